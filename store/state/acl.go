@@ -40,7 +40,6 @@ func aclKey(id string) key {
 
 // secrets are the tokens whose hashes have the same beginning. An index of all hashes would take more memory than the tokens.
 type secrets struct {
-	key    string
 	tokens []*berth.ACLToken
 }
 
@@ -90,18 +89,18 @@ func (t *rows) putACL(idx uint64, d Delta) {
 }
 
 // replace stores a row, or removes the one with its key.
-func replace[T any](t *rows, table string, k key, row *T, deleted bool) {
+func replace(t *rows, in table, k key, row any, deleted bool) {
 	if !deleted {
-		t.insert(table, k, row)
-	} else if lookup[T](t, table, k) != nil {
-		t.remove(table, k, row)
+		t.insert(in, k, row)
+	} else {
+		t.remove(in, k)
 	}
 }
 
 // putSecret removes a token from secrets, or adds one.
 func (t *rows) putSecret(old, added *berth.ACLToken) {
 	k := hashOf(cmp.Or(old, added))[:hashStart]
-	row := &secrets{key: k}
+	row := &secrets{}
 	if was := lookup[secrets](t, tableACLSecrets, key(k)); was != nil {
 		row.tokens = slices.DeleteFunc(slices.Clone(was.tokens), func(o *berth.ACLToken) bool { return o == old })
 	}
@@ -112,7 +111,7 @@ func (t *rows) putSecret(old, added *berth.ACLToken) {
 }
 
 // read reads what t has written so far.
-func (t *rows) read() *Reader { return &Reader{txn: t.txn} }
+func (t *rows) read() *Reader { return &Reader{db: t.db} }
 
 // ACL changes one policy, role or token, and returns it as it is stored.
 func (t *Tx) ACL(idx uint64, now int64, op *berth.ACLOp) (out berth.ACLOp, err error) {
@@ -206,7 +205,7 @@ func (t command) writeRole(verb string, row berth.ACLRole) (*berth.ACLRole, erro
 	if err := row.Validate(); err != nil {
 		return nil, err
 	}
-	for o := range each[berth.ACLRole](r.txn, nil, tableACLRoles, byID, nil) {
+	for o := range each[berth.ACLRole](r.db, nil, tableACLRoles, nil) {
 		if fold(o.Name) == fold(row.Name) && fold(o.ID) != fold(row.ID) {
 			return nil, berth.Rejected(fmt.Sprintf("Invalid Role: A Role with Name %q already exists", row.Name))
 		}
@@ -409,7 +408,7 @@ func (t *Tx) ACLUses(idx uint64, uses []berth.ACLUse) {
 		t.insert(tableACLUses, useKey(&u), &u)
 		t.raise(&t.g.ACLUses, idx)
 	}
-	all := slices.Collect(each[berth.ACLUse](t.txn, nil, tableACLUses, byID, nil))
+	all := slices.Collect(each[berth.ACLUse](t.db, nil, tableACLUses, nil))
 	if len(all) > maxUses {
 		slices.SortStableFunc(all, func(a, b *berth.ACLUse) int { return cmp.Compare(a.Last, b.Last) })
 		t.forgetUses(idx, all[:len(all)-maxUses])
@@ -423,12 +422,12 @@ func (t *Tx) ACLForget(idx uint64, accessor string) {
 	if accessor == "*" {
 		k = nil
 	}
-	t.forgetUses(idx, slices.Collect(each[berth.ACLUse](t.txn, nil, tableACLUses, byID, k)))
+	t.forgetUses(idx, slices.Collect(each[berth.ACLUse](t.db, nil, tableACLUses, k)))
 }
 
 func (t *Tx) forgetUses(idx uint64, rows []*berth.ACLUse) {
 	for _, u := range rows {
-		t.remove(tableACLUses, useKey(u), u)
+		t.remove(tableACLUses, useKey(u))
 		t.raise(&t.g.ACLUses, idx)
 	}
 }

@@ -49,7 +49,7 @@ func (t command) applyCheck(node string, c *berth.Check) *berth.Check {
 	t.watchCheck(old, &row)
 	t.putCheck(t.idx, old, &row)
 	if row.Status == berth.StatusCritical {
-		t.endSessions(byCheck, instanceKey(node, row.CheckID))
+		t.endSessions(sessionsByCheck, instanceKey(node, row.CheckID))
 	}
 	return &row
 }
@@ -60,9 +60,9 @@ func (t *rows) putCheck(idx uint64, old, row *berth.Check) {
 	if old == nil || fold(old.ServiceID) != fold(row.ServiceID) {
 		if old != nil {
 			t.touchCheck(idx, old)
-			t.dropCheckRef(old)
+			t.dropRef(checkRef(old))
 		}
-		t.addCheckRef(row)
+		t.addRef(checkRef(row), row.Node, row.CheckID)
 	}
 	t.insert(tableChecks, instanceKey(row.Node, row.CheckID), row)
 	t.pending.Deltas = append(t.pending.Deltas, Delta{Check: row})
@@ -83,13 +83,13 @@ func (t *rows) touchCheck(idx uint64, c *berth.Check) {
 func (t command) deleteCheck(c *berth.Check) {
 	t.watchCheck(c, nil)
 	t.dropCheck(t.idx, c)
-	t.endSessions(byCheck, instanceKey(c.Node, c.CheckID))
+	t.endSessions(sessionsByCheck, instanceKey(c.Node, c.CheckID))
 }
 
 // dropCheck removes only the row of the check.
 func (t *rows) dropCheck(idx uint64, c *berth.Check) {
-	t.remove(tableChecks, instanceKey(c.Node, c.CheckID), c)
-	t.dropCheckRef(c)
+	t.remove(tableChecks, instanceKey(c.Node, c.CheckID))
+	t.dropRef(checkRef(c))
 	t.pending.Deltas = append(t.pending.Deltas, Delta{Deleted: true, Check: &berth.Check{Node: c.Node, CheckID: c.CheckID}})
 	t.touchCheck(idx, c)
 	t.removedFrom(idx, c.Node)

@@ -97,7 +97,7 @@ func (r *Reader) entry(s *berth.ServiceInstance) *berth.HealthEntry {
 	if host.node == nil {
 		return nil
 	}
-	return &berth.HealthEntry{Node: host.node, Service: s, Checks: r.checksOf(host.checks, s.Node, s.ID)}
+	return &berth.HealthEntry{Node: host.node, Service: s, Checks: r.db.checksOf(host.checks, s.Node, s.ID)}
 }
 
 // host is a node with its own checks. All instances on the node share them.
@@ -111,7 +111,7 @@ func (r *Reader) host(node string) host {
 		return h.(host)
 	}
 	_, n := r.Node(nil, node)
-	h := host{n, slices.Clip(r.checksOf(nil, node, ""))}
+	h := host{n, slices.Clip(r.db.checksOf(nil, node, ""))}
 	r.hosts.Store(node, h)
 	return h
 }

@@ -66,7 +66,7 @@ func (g *globals) members() []member {
 
 // signal is a row that is replaced when one index of globals grows, for readers that wait for that index
 // alone: the row of globals is replaced by every write.
-type signal struct{ kind string }
+type signal struct{}
 
 const (
 	signalServiceNames = "service-names"

@@ -118,7 +118,7 @@ func (t command) lockDelayed(k string) bool {
 	if t.now < d.Until {
 		return true
 	}
-	t.remove(tableLockDelays, kvKey(d.Key), d)
+	t.remove(tableLockDelays, kvKey(d.Key))
 	return false
 }
 
@@ -142,15 +142,15 @@ func (t *rows) putKV(idx uint64, row *berth.KVEntry) {
 }
 
 func (t command) deleteKV(e *berth.KVEntry) {
-	t.remove(tableKV, kvKey(e.Key), e)
+	t.remove(tableKV, kvKey(e.Key))
 	t.addTombstone(e.Key)
 }
 
 // deleteTree deletes all keys below prefix and leaves one tombstone for all.
 func (t command) deleteTree(prefix string) {
 	found := false
-	for e := range each[berth.KVEntry](t.txn, nil, tableKV, byID, kvKey(prefix)) {
-		t.remove(tableKV, kvKey(e.Key), e)
+	for e := range each[berth.KVEntry](t.db, nil, tableKV, kvKey(prefix)) {
+		t.remove(tableKV, kvKey(e.Key))
 		found = true
 	}
 	if found {
@@ -172,16 +172,16 @@ func (t command) addTombstone(k string) {
 // now, the proposer's wall clock in Unix nanoseconds.
 func (t *Tx) Reap(now int64, upTo uint64) {
 	t.began()
-	for d := range each[Tombstone](t.txn, nil, tableTombstones, byIndex, nil) {
+	for d := range each[Tombstone](t.db, nil, tombstonesByIndex, nil) {
 		if d.Index > upTo {
 			break
 		}
-		t.remove(tableTombstones, kvKey(d.Key), d)
+		t.remove(tableTombstones, kvKey(d.Key))
 		t.raise(&t.g.Reaped, d.Index)
 	}
-	for d := range each[LockDelay](t.txn, nil, tableLockDelays, byID, nil) {
+	for d := range each[LockDelay](t.db, nil, tableLockDelays, nil) {
 		if d.Until <= now {
-			t.remove(tableLockDelays, kvKey(d.Key), d)
+			t.remove(tableLockDelays, kvKey(d.Key))
 		}
 	}
 }

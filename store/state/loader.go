@@ -215,11 +215,11 @@ func (l *Loader) addOther(rec *Record) error {
 }
 
 // once refuses a row without a name, and a second row with the same key.
-func once[T any](t *Tx, table string, k key, what, name string) error {
+func once[T any](t *Tx, in table, k key, what, name string) error {
 	if name == "" {
 		return fmt.Errorf("%s %q: the key is not complete", what, name)
 	}
-	if lookup[T](&t.rows, table, k) != nil {
+	if lookup[T](&t.rows, in, k) != nil {
 		return fmt.Errorf("%s %q is there twice", what, name)
 	}
 	return nil
@@ -255,8 +255,9 @@ func (l *Loader) addIndex(row *IndexRow) error {
 func (l *Loader) Done(index uint64) *Store {
 	l.t.complete()
 	l.s.loaded = index
-	l.s.show(l.t.txn, index)
-	l.t.txn.Commit()
+	l.s.show(l.t.db, index)
+	l.s.writer.Notify()
 	l.s.whole.Store(l.s.Read())
+	l.s.writing.Unlock()
 	return l.s
 }

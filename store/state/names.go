@@ -11,8 +11,8 @@ import (
 	"berth"
 )
 
-// names finds instances by their further DNS names, see berth.ServiceInstance.DNSNames. Nearly all instances have such names, and rows of
-// go-memdb for them would take a kilobyte each. So names is not part of a snapshot: it has the newest instances.
+// names finds instances by their further DNS names, see berth.ServiceInstance.DNSNames. Nearly all instances have such names, and a table
+// for them would take several times the memory. So names is not part of a snapshot: it has the newest instances.
 type names struct {
 	mu sync.RWMutex
 	m  map[string][]*berth.ServiceInstance // by name in lower case

@@ -17,7 +17,7 @@ func (t *rows) nodeByID(uuid string) *berth.Node {
 	if uuid == "" {
 		return nil
 	}
-	return first[berth.Node](t.txn, nil, tableNodes, byUUID, uuidKey(uuid))
+	return first[berth.Node](t.db, nodesByUUID, uuidKey(uuid))
 }
 
 // prepareNode completes n for applyNode: without an ID it gets the one of the stored node. An error means that n's
@@ -79,12 +79,12 @@ func sameNode(a, b *berth.Node) bool {
 
 // respell changes upper and lower case of a node's name in all rows on the node.
 func (t command) respell(n *berth.Node) {
-	for s := range each[berth.ServiceInstance](t.txn, nil, tableServices, byID, nodeKey(n.Name)) {
+	for s := range each[berth.ServiceInstance](t.db, nil, tableServices, nodeKey(n.Name)) {
 		row := *s
 		row.Node, row.ModifyIndex = n.Name, t.idx
 		t.putInstance(t.idx, s, &row)
 	}
-	for c := range each[berth.Check](t.txn, nil, tableChecks, byID, nodeKey(n.Name)) {
+	for c := range each[berth.Check](t.db, nil, tableChecks, nodeKey(n.Name)) {
 		row := *c
 		row.Node, row.ModifyIndex = n.Name, t.idx
 		t.putCheck(t.idx, c, &row)
@@ -106,15 +106,15 @@ func (t *rows) putNode(idx uint64, old, row *berth.Node) {
 // deleteNode deletes a node with all that is on it.
 func (t command) deleteNode(n *berth.Node) {
 	t.watchNode(n, nil)
-	t.endSessions(byNode, nodeKey(n.Name))
-	for s := range each[berth.ServiceInstance](t.txn, nil, tableServices, byID, nodeKey(n.Name)) {
+	t.endSessions(sessionsByNode, nodeKey(n.Name))
+	for s := range each[berth.ServiceInstance](t.db, nil, tableServices, nodeKey(n.Name)) {
 		t.deleteInstance(s)
 	}
-	for c := range each[berth.Check](t.txn, nil, tableChecks, byID, nodeKey(n.Name)) {
+	for c := range each[berth.Check](t.db, nil, tableChecks, nodeKey(n.Name)) {
 		t.deleteCheck(c)
 	}
-	for c := range each[berth.NodeCoordinate](t.txn, nil, tableCoordinates, byID, nodeKey(n.Name)) {
-		t.remove(tableCoordinates, instanceKey(c.Node, c.Segment), c)
+	for c := range each[berth.NodeCoordinate](t.db, nil, tableCoordinates, nodeKey(n.Name)) {
+		t.remove(tableCoordinates, instanceKey(c.Node, c.Segment))
 		t.raise(&t.g.Coordinates, t.idx)
 	}
 	t.dropNode(t.idx, n)
@@ -122,7 +122,7 @@ func (t command) deleteNode(n *berth.Node) {
 
 // dropNode removes only the row of the node.
 func (t *rows) dropNode(idx uint64, n *berth.Node) {
-	t.remove(tableNodes, nodeKey(n.Name), n)
+	t.remove(tableNodes, nodeKey(n.Name))
 	t.pending.Deltas = append(t.pending.Deltas, Delta{Deleted: true, Node: &berth.Node{Name: n.Name}})
 	t.g.NodeCount--
 	t.raise(&t.g.Nodes, idx)

@@ -40,11 +40,10 @@ func deadline(c, serf *berth.Check) (time.Time, bool) {
 // (see AbandonCh) is closed when the result may have changed.
 func (s *Store) Overdue() (all []Overdue, changed, abandon <-chan struct{}) {
 	r := s.Read()
-	it, err := r.txn.Get(tableChecks, byStatus, joinKey(berth.StatusCritical))
-	must(err)
-	for raw := it.Next(); raw != nil; raw = it.Next() {
+	critical, watch := r.db.trees[checksByStatus].Below(joinKey(berth.StatusCritical))
+	for raw := range critical.Values {
 		c := raw.(*berth.Check)
-		serf := first[berth.Check](r.txn, nil, tableChecks, byID, instanceKey(c.Node, berth.NodeHealthCheckID))
+		serf := get[berth.Check](r.db, nil, tableChecks, instanceKey(c.Node, berth.NodeHealthCheckID))
 		switch {
 		case c == serf:
 			all = overdueOn(r, all, serf)
@@ -54,12 +53,12 @@ func (s *Store) Overdue() (all []Overdue, changed, abandon <-chan struct{}) {
 			}
 		}
 	}
-	return all, it.WatchCh(), s.abandon
+	return all, watch.Changed(), s.abandon
 }
 
 // overdueOn appends the overdue checks of a node whose agent is dead.
 func overdueOn(r *Reader, all []Overdue, serf *berth.Check) []Overdue {
-	for c := range each[berth.Check](r.txn, nil, tableChecks, byID, nodeKey(serf.Node)) {
+	for c := range each[berth.Check](r.db, nil, tableChecks, nodeKey(serf.Node)) {
 		if at, ok := deadline(c, serf); ok {
 			all = append(all, Overdue{c, at})
 		}

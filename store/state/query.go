@@ -79,7 +79,7 @@ func (t *Tx) QuerySet(idx uint64, q *berth.PreparedQuery) error {
 	row.CreateIndex, row.ModifyIndex = idx, idx
 	if old := t.query(q.ID); old != nil {
 		row.CreateIndex = old.CreateIndex
-		t.remove(tableQueries, joinKey(fold(old.ID)), old) // frees its name; go-memdb does not check unique indexes
+		t.remove(tableQueries, joinKey(fold(old.ID))) // frees its name
 	}
 	t.putQuery(idx, row)
 	return nil
@@ -92,9 +92,9 @@ func (t *rows) queryConflict(q *preparedQuery) error {
 	}
 	var other *preparedQuery
 	if k := queryNameKey(q); k != nil {
-		other = first[preparedQuery](t.txn, nil, tableQueries, byName, k)
+		other = get[preparedQuery](t.db, nil, queriesByName, k)
 	} else if k := queryTemplateKey(q); k != nil {
-		other = first[preparedQuery](t.txn, nil, tableQueries, byTemplate, k)
+		other = get[preparedQuery](t.db, nil, queriesByTemplate, k)
 	}
 	if other != nil && fold(other.ID) != fold(q.ID) {
 		if q.Name == "" {
@@ -122,6 +122,6 @@ func (t *Tx) QueryDelete(idx uint64, id string) {
 }
 
 func (t *rows) dropQuery(idx uint64, q *preparedQuery) {
-	t.remove(tableQueries, joinKey(fold(q.ID)), q)
+	t.remove(tableQueries, joinKey(fold(q.ID)))
 	t.raise(&t.g.Queries, idx)
 }

@@ -16,20 +16,18 @@ import (
 // watches to ws, unless ws is nil, that fire when the result changes. They may fire without a change: a blocking query
 // then reads from a new Reader and waits again while the index is not larger.
 type Reader struct {
-	txn    *memdb.Txn
+	db     *tables
 	index  uint64
 	loaded uint64 // see Store
 
-	// What was read, for the next reads. A Reader of an open transaction does not read these.
-	services sync.Map // serviceRows by key
-	hosts    sync.Map // hosts by name
+	hosts sync.Map // by name: what was read, for the next reads. A Reader of an open transaction does not read it.
 }
 
 // Index is the raft index up to which the snapshot is complete.
 func (r *Reader) Index() uint64 { return r.index }
 
 func (r *Reader) globals(ws memdb.WatchSet) *globals {
-	if g := first[globals](r.txn, ws, tableGlobals, byID, globalsKey()); g != nil {
+	if g := get[globals](r.db, ws, tableGlobals, globalsKey()); g != nil {
 		return g
 	}
 	return &globals{}
@@ -38,7 +36,7 @@ func (r *Reader) globals(ws memdb.WatchSet) *globals {
 // Nodes returns all nodes, by name.
 func (r *Reader) Nodes(ws memdb.WatchSet) (uint64, []*berth.Node) {
 	nodes := make([]*berth.Node, 0, r.globals(nil).NodeCount)
-	for n := range each[berth.Node](r.txn, ws, tableNodes, byID, nil) {
+	for n := range each[berth.Node](r.db, ws, tableNodes, nil) {
 		nodes = append(nodes, n)
 	}
 	return r.globals(nil).Nodes, nodes
@@ -46,7 +44,7 @@ func (r *Reader) Nodes(ws memdb.WatchSet) (uint64, []*berth.Node) {
 
 // Node returns one node by its name, nil when there is none. The index does not count what is on the node.
 func (r *Reader) Node(ws memdb.WatchSet, name string) (uint64, *berth.Node) {
-	n := first[berth.Node](r.txn, ws, tableNodes, byID, nodeKey(name))
+	n := get[berth.Node](r.db, ws, tableNodes, nodeKey(name))
 	if n == nil {
 		return r.globals(nil).NodeExtinction, nil
 	}
@@ -62,7 +60,7 @@ func (r *Reader) nodeByIDPrefix(ws memdb.WatchSet, prefix string) *berth.Node {
 		return nil
 	}
 	var found *berth.Node
-	for n := range each[berth.Node](r.txn, ws, tableNodes, byUUID, key(fold(prefix))) {
+	for n := range each[berth.Node](r.db, ws, nodesByUUID, key(fold(prefix))) {
 		if found != nil {
 			return nil
 		}
@@ -75,7 +73,7 @@ func (r *Reader) nodeByIDPrefix(ws memdb.WatchSet, prefix string) *berth.Node {
 // is none. When the name is not found, any change of a node may change the result, so the index is at least
 // that of all nodes.
 func (r *Reader) NodeServices(ws memdb.WatchSet, name string) (uint64, *berth.NodeServices) {
-	n := first[berth.Node](r.txn, ws, tableNodes, byID, nodeKey(name))
+	n := get[berth.Node](r.db, ws, tableNodes, nodeKey(name))
 	var idx uint64
 	if n == nil {
 		n, idx = r.nodeByIDPrefix(ws, name), r.globals(nil).Nodes
@@ -87,7 +85,7 @@ func (r *Reader) NodeServices(ws memdb.WatchSet, name string) (uint64, *berth.No
 	onNode, checks := r.NodeChecks(ws, name)
 	idx = max(idx, onNode)
 	ns := &berth.NodeServices{Node: n, Checks: checks}
-	for s := range each[berth.ServiceInstance](r.txn, ws, tableServices, byID, nodeKey(name)) {
+	for s := range each[berth.ServiceInstance](r.db, ws, tableServices, nodeKey(name)) {
 		ns.Services = append(ns.Services, s)
 		idx = max(idx, s.ModifyIndex)
 	}
@@ -96,8 +94,8 @@ func (r *Reader) NodeServices(ws memdb.WatchSet, name string) (uint64, *berth.No
 
 // Fleet returns the whole catalog, or only the nodes on which something has changed after the index since.
 func (r *Reader) Fleet(ws memdb.WatchSet, since uint64) (uint64, berth.Fleet) {
-	each[berth.ServiceInstance](r.txn, ws, tableServices, byID, nil)
-	each[berth.Check](r.txn, ws, tableChecks, byID, nil)
+	each[berth.ServiceInstance](r.db, ws, tableServices, nil)
+	each[berth.Check](r.db, ws, tableChecks, nil)
 	g := r.globals(nil)
 	idx := max(g.Nodes, g.Services, g.Checks)
 	if idx > r.index { // a part of a large commit: the rest of it must end the wait
@@ -105,7 +103,7 @@ func (r *Reader) Fleet(ws memdb.WatchSet, since uint64) (uint64, berth.Fleet) {
 		idx = r.index
 	}
 	out := berth.Fleet{Whole: since <= r.loaded || since < g.NodeExtinction}
-	for n := range each[berth.Node](r.txn, ws, tableNodes, byID, nil) {
+	for n := range each[berth.Node](r.db, ws, tableNodes, nil) {
 		if changed, ns := r.NodeServices(nil, n.Name); out.Whole || changed > since {
 			out.Nodes = append(out.Nodes, ns)
 		}
@@ -127,8 +125,8 @@ func (r *Reader) NodeNamed(name string) *berth.NodeServices {
 func (r *Reader) Services(ws memdb.WatchSet) (uint64, map[string][]string) {
 	g := r.globals(nil)
 	names := make(map[string][]string, g.ServiceCount)
-	first[signal](r.txn, ws, tableSignals, byID, joinKey(signalServiceNames))
-	for row := range each[serviceRow](r.txn, nil, tableServiceIndex, byID, nil) {
+	get[signal](r.db, ws, tableSignals, joinKey(signalServiceNames))
+	for row := range each[serviceRow](r.db, nil, tableServiceIndex, nil) {
 		for _, nt := range row.namesAndTags(r) {
 			names[nt.name] = nt.tags
 		}
@@ -138,13 +136,13 @@ func (r *Reader) Services(ws memdb.WatchSet) (uint64, map[string][]string) {
 
 // AnyNode is the index of all nodes without what is on them, for results that are filtered by properties of nodes.
 func (r *Reader) AnyNode(ws memdb.WatchSet) uint64 {
-	each[berth.Node](r.txn, ws, tableNodes, byID, nil)
+	each[berth.Node](r.db, ws, tableNodes, nil)
 	return r.globals(nil).Nodes
 }
 
 // AnyInstance is the index of all instances and nodes, for results that are filtered by their properties.
 func (r *Reader) AnyInstance(ws memdb.WatchSet) uint64 {
-	each[berth.ServiceInstance](r.txn, ws, tableServices, byID, nil)
+	each[berth.ServiceInstance](r.db, ws, tableServices, nil)
 	return max(r.globals(nil).Services, r.AnyNode(ws))
 }
 
@@ -189,15 +187,7 @@ func (r *Reader) Service(ws memdb.WatchSet, name string) (uint64, []*berth.Healt
 }
 
 func (r *Reader) serviceRow(ws memdb.WatchSet, name string) *serviceRow {
-	name = fold(name)
-	if row, ok := r.services.Load(name); ok && ws == nil {
-		return row.(*serviceRow)
-	}
-	row := first[serviceRow](r.txn, ws, tableServiceIndex, byID, joinKey(name))
-	if row != nil {
-		r.services.Store(row.key, row)
-	}
-	return row
+	return get[serviceRow](r.db, ws, tableServiceIndex, joinKey(fold(name)))
 }
 
 // missingService is the index of a service that has no instance.
@@ -210,26 +200,26 @@ func (g *globals) missingService() uint64 {
 
 // Instance returns one instance, nil when there is none.
 func (r *Reader) Instance(node, id string) *berth.ServiceInstance {
-	return first[berth.ServiceInstance](r.txn, nil, tableServices, byID, instanceKey(node, id))
+	return get[berth.ServiceInstance](r.db, nil, tableServices, instanceKey(node, id))
 }
 
 // Check returns one check, nil when there is none.
 func (r *Reader) Check(node, id string) *berth.Check {
-	return first[berth.Check](r.txn, nil, tableChecks, byID, instanceKey(node, id))
+	return get[berth.Check](r.db, nil, tableChecks, instanceKey(node, id))
 }
 
 // NodeChecks returns the checks of a node and of the services on it.
 func (r *Reader) NodeChecks(ws memdb.WatchSet, node string) (uint64, []*berth.Check) {
-	n := first[berth.Node](r.txn, ws, tableNodes, byID, nodeKey(node))
+	n := get[berth.Node](r.db, ws, tableNodes, nodeKey(node))
 	if n == nil {
 		return r.globals(nil).NodeExtinction, nil
 	}
 	idx := n.CreateIndex
-	if row := first[nodeRow](r.txn, nil, tableNodeIndex, byID, nodeKey(node)); row != nil {
+	if row := get[nodeRow](r.db, nil, tableNodeIndex, nodeKey(node)); row != nil {
 		idx = max(idx, row.Index)
 	}
 	var checks []*berth.Check
-	for c := range each[berth.Check](r.txn, ws, tableChecks, byID, nodeKey(node)) {
+	for c := range each[berth.Check](r.db, ws, tableChecks, nodeKey(node)) {
 		checks = append(checks, c)
 		idx = max(idx, c.ModifyIndex)
 	}
@@ -253,12 +243,12 @@ func (r *Reader) ServiceChecks(ws memdb.WatchSet, service string) (uint64, []*be
 // StateChecks returns the checks with a status, or all for berth.StatusAny.
 func (r *Reader) StateChecks(ws memdb.WatchSet, status string) (uint64, []*berth.Check) {
 	status = strings.ToLower(status)
-	index, k := byStatus, joinKey(status)
+	index, k := checksByStatus, joinKey(status)
 	if status == berth.StatusAny || status == berth.StatusPassing {
-		index, k = byID, nil
+		index, k = tableChecks, nil
 	}
 	var checks []*berth.Check
-	for c := range each[berth.Check](r.txn, ws, tableChecks, index, k) {
+	for c := range each[berth.Check](r.db, ws, index, k) {
 		if status == berth.StatusAny || c.Status == status {
 			checks = append(checks, c)
 		}
@@ -269,6 +259,6 @@ func (r *Reader) StateChecks(ws memdb.WatchSet, status string) (uint64, []*berth
 // Usage returns the numbers of nodes, services and instances.
 func (r *Reader) Usage(ws memdb.WatchSet) (uint64, berth.Usage) {
 	g := r.globals(nil)
-	first[signal](r.txn, ws, tableSignals, byID, joinKey(signalUsage))
+	get[signal](r.db, ws, tableSignals, joinKey(signalUsage))
 	return g.Usage, berth.Usage{Nodes: g.NodeCount, Services: g.ServiceCount, ServiceInstances: g.InstanceCount}
 }

@@ -25,7 +25,7 @@ var (
 
 // aclIndex is the index of all reads about access control, and watches all that they show.
 func (r *Reader) aclIndex(ws memdb.WatchSet) uint64 {
-	first[signal](r.txn, ws, tableSignals, byID, joinKey(signalACL))
+	get[signal](r.db, ws, tableSignals, joinKey(signalACL))
 	return r.globals(nil).ACL
 }
 
@@ -36,11 +36,11 @@ func (r *Reader) ACLIndex() uint64 { return r.aclIndex(nil) }
 func (r *Reader) policies() iter.Seq[*berth.ACLPolicy] {
 	return func(yield func(*berth.ACLPolicy) bool) {
 		for _, p := range builtinPolicies {
-			if first[berth.ACLPolicy](r.txn, nil, tableACLPolicies, byID, aclKey(p.ID)) == nil && !yield(withRules(p)) {
+			if get[berth.ACLPolicy](r.db, nil, tableACLPolicies, aclKey(p.ID)) == nil && !yield(withRules(p)) {
 				return
 			}
 		}
-		for p := range each[berth.ACLPolicy](r.txn, nil, tableACLPolicies, byID, nil) {
+		for p := range each[berth.ACLPolicy](r.db, nil, tableACLPolicies, nil) {
 			if !yield(withRules(p)) {
 				return
 			}
@@ -67,7 +67,7 @@ func (r *Reader) ACLPolicies(ws memdb.WatchSet) (uint64, []*berth.ACLPolicy) {
 
 // ACLPolicy returns one policy, nil when there is none.
 func (r *Reader) ACLPolicy(id string) *berth.ACLPolicy {
-	if p := first[berth.ACLPolicy](r.txn, nil, tableACLPolicies, byID, aclKey(id)); p != nil {
+	if p := get[berth.ACLPolicy](r.db, nil, tableACLPolicies, aclKey(id)); p != nil {
 		return withRules(p)
 	}
 	if i := slices.IndexFunc(builtinPolicies, func(p *berth.ACLPolicy) bool { return p.ID == id }); i >= 0 {
@@ -79,7 +79,7 @@ func (r *Reader) ACLPolicy(id string) *berth.ACLPolicy {
 // ACLRoles returns all roles, by name.
 func (r *Reader) ACLRoles(ws memdb.WatchSet) (uint64, []*berth.ACLRole) {
 	var all []*berth.ACLRole
-	for row := range each[berth.ACLRole](r.txn, nil, tableACLRoles, byID, nil) {
+	for row := range each[berth.ACLRole](r.db, nil, tableACLRoles, nil) {
 		all = append(all, r.namedRole(row))
 	}
 	slices.SortFunc(all, func(a, b *berth.ACLRole) int { return strings.Compare(a.Name, b.Name) })
@@ -88,7 +88,7 @@ func (r *Reader) ACLRoles(ws memdb.WatchSet) (uint64, []*berth.ACLRole) {
 
 // ACLRole returns one role, nil when there is none.
 func (r *Reader) ACLRole(id string) *berth.ACLRole {
-	if row := first[berth.ACLRole](r.txn, nil, tableACLRoles, byID, aclKey(id)); row != nil {
+	if row := get[berth.ACLRole](r.db, nil, tableACLRoles, aclKey(id)); row != nil {
 		return r.namedRole(row)
 	}
 	return nil
@@ -97,10 +97,10 @@ func (r *Reader) ACLRole(id string) *berth.ACLRole {
 // ACLTokens returns the tokens whose time is not over at now, by AccessorID.
 func (r *Reader) ACLTokens(ws memdb.WatchSet, now int64) (uint64, []*berth.ACLToken) {
 	var all []*berth.ACLToken
-	if first[berth.ACLToken](r.txn, nil, tableACLTokens, byID, aclKey(berth.ACLAnonymousID)) == nil {
+	if get[berth.ACLToken](r.db, nil, tableACLTokens, aclKey(berth.ACLAnonymousID)) == nil {
 		all = append(all, anonymous)
 	}
-	for row := range each[berth.ACLToken](r.txn, nil, tableACLTokens, byID, nil) {
+	for row := range each[berth.ACLToken](r.db, nil, tableACLTokens, nil) {
 		if row.Expires == 0 || row.Expires > now {
 			all = append(all, r.named(row))
 		}
@@ -119,7 +119,7 @@ func (r *Reader) ACLToken(ws memdb.WatchSet, accessor string, now int64) (uint64
 
 // token returns a token as it is stored.
 func (r *Reader) token(accessor string) *berth.ACLToken {
-	row := first[berth.ACLToken](r.txn, nil, tableACLTokens, byID, aclKey(accessor))
+	row := get[berth.ACLToken](r.db, nil, tableACLTokens, aclKey(accessor))
 	if row == nil && accessor == berth.ACLAnonymousID {
 		return anonymous
 	}
@@ -134,7 +134,7 @@ func (r *Reader) TokenByHash(hash string) *berth.ACLToken {
 	if len(hash) < hashStart {
 		return nil
 	}
-	if row := first[secrets](r.txn, nil, tableACLSecrets, byID, key(hash[:hashStart])); row != nil {
+	if row := get[secrets](r.db, nil, tableACLSecrets, key(hash[:hashStart])); row != nil {
 		if i := slices.IndexFunc(row.tokens, func(t *berth.ACLToken) bool { return hashOf(t) == hash }); i >= 0 {
 			return row.tokens[i]
 		}
@@ -144,7 +144,7 @@ func (r *Reader) TokenByHash(hash string) *berth.ACLToken {
 
 // ExpiredTokens returns the tokens whose time is over at now, and when the next one's is; 0: never.
 func (r *Reader) ExpiredTokens(now int64) (accessors []string, next int64) {
-	for t := range each[berth.ACLToken](r.txn, nil, tableACLTokens, byID, nil) {
+	for t := range each[berth.ACLToken](r.db, nil, tableACLTokens, nil) {
 		switch {
 		case t.Expires == 0:
 		case t.Expires <= now:
@@ -158,7 +158,7 @@ func (r *Reader) ExpiredTokens(now int64) (accessors []string, next int64) {
 
 // ACLSettings returns what the datacenter has decided.
 func (r *Reader) ACLSettings() ACLSettings {
-	if s := first[ACLSettings](r.txn, nil, tableACLSettings, byID, globalsKey()); s != nil {
+	if s := get[ACLSettings](r.db, nil, tableACLSettings, globalsKey()); s != nil {
 		return *s
 	}
 	return ACLSettings{}
@@ -166,7 +166,7 @@ func (r *Reader) ACLSettings() ACLSettings {
 
 // ACLUses returns what mode deny would have refused.
 func (r *Reader) ACLUses(ws memdb.WatchSet) (uint64, []*berth.ACLUse) {
-	return r.globals(nil).ACLUses, slices.Collect(each[berth.ACLUse](r.txn, ws, tableACLUses, byID, nil))
+	return r.globals(nil).ACLUses, slices.Collect(each[berth.ACLUse](r.db, ws, tableACLUses, nil))
 }
 
 // findPolicy returns the ID of the policy that a link means, "" when there is none.
@@ -185,9 +185,9 @@ func (r *Reader) findPolicy(l berth.ACLLink) string {
 // findRole is findPolicy for roles.
 func (r *Reader) findRole(l berth.ACLLink) string {
 	if l.ID != "" {
-		return cmp.Or(first[berth.ACLRole](r.txn, nil, tableACLRoles, byID, aclKey(l.ID)), &berth.ACLRole{}).ID
+		return cmp.Or(get[berth.ACLRole](r.db, nil, tableACLRoles, aclKey(l.ID)), &berth.ACLRole{}).ID
 	}
-	for row := range each[berth.ACLRole](r.txn, nil, tableACLRoles, byID, nil) {
+	for row := range each[berth.ACLRole](r.db, nil, tableACLRoles, nil) {
 		if fold(row.Name) == fold(l.Name) {
 			return row.ID
 		}
@@ -201,7 +201,7 @@ func (r *Reader) named(t *berth.ACLToken) *berth.ACLToken {
 	c := *t
 	c.Grants.Policies, c.Roles = r.policyLinks(t.Grants.Policies), nil
 	for _, l := range t.Roles {
-		if row := first[berth.ACLRole](r.txn, nil, tableACLRoles, byID, aclKey(l.ID)); row != nil {
+		if row := get[berth.ACLRole](r.db, nil, tableACLRoles, aclKey(l.ID)); row != nil {
 			c.Roles = append(c.Roles, berth.ACLLink{ID: row.ID, Name: row.Name})
 		}
 	}
@@ -232,13 +232,13 @@ type ACLShared struct {
 // ACLShared returns the shared objects: policies, then roles, then tokens.
 func (r *Reader) ACLShared() ACLShared {
 	out := ACLShared{Index: r.aclIndex(nil)}
-	for p := range each[berth.ACLPolicy](r.txn, nil, tableACLPolicies, byID, nil) {
+	for p := range each[berth.ACLPolicy](r.db, nil, tableACLPolicies, nil) {
 		out.Objects = append(out.Objects, berth.ACLOp{Verb: berth.ACLUpdate, Policy: p})
 	}
-	for x := range each[berth.ACLRole](r.txn, nil, tableACLRoles, byID, nil) {
+	for x := range each[berth.ACLRole](r.db, nil, tableACLRoles, nil) {
 		out.Objects = append(out.Objects, berth.ACLOp{Verb: berth.ACLUpdate, Role: x})
 	}
-	for t := range each[berth.ACLToken](r.txn, nil, tableACLTokens, byID, nil) {
+	for t := range each[berth.ACLToken](r.db, nil, tableACLTokens, nil) {
 		if !t.Local {
 			out.Objects = append(out.Objects, berth.ACLOp{Verb: berth.ACLUpdate, Token: t})
 		}

@@ -11,7 +11,7 @@ import (
 
 // KVGet returns one key, or nil with the index of the whole key/value store.
 func (r *Reader) KVGet(ws memdb.WatchSet, k string) (uint64, *berth.KVEntry) {
-	e := first[berth.KVEntry](r.txn, ws, tableKV, byID, kvKey(k))
+	e := get[berth.KVEntry](r.db, ws, tableKV, kvKey(k))
 	if e == nil {
 		return r.globals(nil).kvIndex(), nil
 	}
@@ -27,7 +27,7 @@ func (g *globals) kvIndex() uint64 {
 func (r *Reader) KVList(ws memdb.WatchSet, prefix string) (uint64, []*berth.KVEntry) {
 	var entries []*berth.KVEntry
 	var idx uint64
-	for e := range each[berth.KVEntry](r.txn, ws, tableKV, byID, kvKey(prefix)) {
+	for e := range each[berth.KVEntry](r.db, ws, tableKV, kvKey(prefix)) {
 		entries = append(entries, e)
 		idx = max(idx, e.ModifyIndex)
 	}
@@ -40,7 +40,7 @@ func (r *Reader) prefixIndex(prefix string, idx uint64) uint64 {
 	if idx == 0 || prefix == "" {
 		return r.globals(nil).kvIndex()
 	}
-	for d := range each[Tombstone](r.txn, nil, tableTombstones, byID, kvKey(prefix)) {
+	for d := range each[Tombstone](r.db, nil, tableTombstones, kvKey(prefix)) {
 		idx = max(idx, d.Index)
 	}
 	return idx
@@ -51,7 +51,7 @@ func (r *Reader) prefixIndex(prefix string, idx uint64) uint64 {
 func (r *Reader) KVKeys(ws memdb.WatchSet, prefix, separator string) (uint64, []string) {
 	var keys []string
 	var idx uint64
-	for e := range each[berth.KVEntry](r.txn, ws, tableKV, byID, kvKey(prefix)) {
+	for e := range each[berth.KVEntry](r.db, ws, tableKV, kvKey(prefix)) {
 		idx = max(idx, e.ModifyIndex)
 		k := e.Key
 		if separator != "" {
@@ -71,17 +71,15 @@ func (r *Reader) KVKeys(ws memdb.WatchSet, prefix, separator string) (uint64, []
 func (r *Reader) KVDeleted(k string, below bool) uint64 {
 	idx := r.globals(nil).Reaped
 	if below {
-		for d := range each[Tombstone](r.txn, nil, tableTombstones, byID, kvKey(k)) {
+		for d := range each[Tombstone](r.db, nil, tableTombstones, kvKey(k)) {
 			idx = max(idx, d.Index)
 		}
 	}
 	for { // the tombstones of k and of its prefixes
-		raw, err := r.txn.LongestPrefix(tableTombstones, byID+"_prefix", kvKey(k))
-		must(err)
-		if raw == nil {
+		d := longest[Tombstone](r.db, tableTombstones, kvKey(k))
+		if d == nil {
 			return idx
 		}
-		d := raw.(*Tombstone)
 		idx = max(idx, d.Index)
 		k = d.Key[:len(d.Key)-1]
 	}
@@ -89,7 +87,7 @@ func (r *Reader) KVDeleted(k string, below bool) uint64 {
 
 // LockDelay is the time, in Unix nanoseconds, until which a key cannot be locked; 0 when it can be.
 func (r *Reader) LockDelay(k string) int64 {
-	if d := first[LockDelay](r.txn, nil, tableLockDelays, byID, kvKey(k)); d != nil {
+	if d := get[LockDelay](r.db, nil, tableLockDelays, kvKey(k)); d != nil {
 		return d.Until
 	}
 	return 0
@@ -97,10 +95,10 @@ func (r *Reader) LockDelay(k string) int64 {
 
 // HasTombstones is whether Reap(now, upTo) would remove anything.
 func (r *Reader) HasTombstones(now int64, upTo uint64) bool {
-	if d := first[Tombstone](r.txn, nil, tableTombstones, byIndex, nil); d != nil && d.Index <= upTo {
+	if d := first[Tombstone](r.db, tombstonesByIndex, nil); d != nil && d.Index <= upTo {
 		return true
 	}
-	for d := range each[LockDelay](r.txn, nil, tableLockDelays, byID, nil) {
+	for d := range each[LockDelay](r.db, nil, tableLockDelays, nil) {
 		if d.Until <= now {
 			return true
 		}
@@ -110,7 +108,7 @@ func (r *Reader) HasTombstones(now int64, upTo uint64) bool {
 
 // Session returns one session, nil when there is none.
 func (r *Reader) Session(ws memdb.WatchSet, id string) (uint64, *berth.Session) {
-	s := first[berth.Session](r.txn, ws, tableSessions, byID, joinKey(fold(id)))
+	s := get[berth.Session](r.db, ws, tableSessions, joinKey(fold(id)))
 	if s == nil {
 		return r.globals(nil).Sessions, nil
 	}
@@ -119,12 +117,12 @@ func (r *Reader) Session(ws memdb.WatchSet, id string) (uint64, *berth.Session) 
 
 // Sessions returns the sessions of a node, or all for "".
 func (r *Reader) Sessions(ws memdb.WatchSet, node string) (uint64, []*berth.Session) {
-	index, k := byID, key(nil)
+	index, k := tableSessions, key(nil)
 	if node != "" {
-		index, k = byNode, nodeKey(node)
+		index, k = sessionsByNode, nodeKey(node)
 	}
 	var sessions []*berth.Session
-	for s := range each[berth.Session](r.txn, ws, tableSessions, index, k) {
+	for s := range each[berth.Session](r.db, ws, index, k) {
 		sessions = append(sessions, s)
 	}
 	return r.globals(nil).Sessions, sessions
@@ -137,7 +135,7 @@ func (r *Reader) Coordinates(ws memdb.WatchSet, node string) (uint64, []berth.No
 		k = nodeKey(node)
 	}
 	var cs []berth.NodeCoordinate
-	for c := range each[berth.NodeCoordinate](r.txn, ws, tableCoordinates, byID, k) {
+	for c := range each[berth.NodeCoordinate](r.db, ws, tableCoordinates, k) {
 		cs = append(cs, *c)
 	}
 	return r.globals(nil).Coordinates, cs
@@ -145,7 +143,7 @@ func (r *Reader) Coordinates(ws memdb.WatchSet, node string) (uint64, []berth.No
 
 // Query returns a prepared query by its ID, nil when there is none.
 func (r *Reader) Query(ws memdb.WatchSet, id string) (uint64, *berth.PreparedQuery) {
-	q := first[preparedQuery](r.txn, ws, tableQueries, byID, joinKey(fold(id)))
+	q := get[preparedQuery](r.db, ws, tableQueries, joinKey(fold(id)))
 	if q == nil {
 		return r.globals(nil).Queries, nil
 	}
@@ -155,7 +153,7 @@ func (r *Reader) Query(ws memdb.WatchSet, id string) (uint64, *berth.PreparedQue
 // Queries returns all prepared queries, by ID.
 func (r *Reader) Queries(ws memdb.WatchSet) (uint64, []*berth.PreparedQuery) {
 	var qs []*berth.PreparedQuery
-	for q := range each[preparedQuery](r.txn, ws, tableQueries, byID, nil) {
+	for q := range each[preparedQuery](r.db, ws, tableQueries, nil) {
 		qs = append(qs, &q.PreparedQuery)
 	}
 	return r.globals(nil).Queries, qs
@@ -167,19 +165,14 @@ func (r *Reader) QueryLookup(idOrName string) (*berth.PreparedQuery, *regexp.Reg
 	if idOrName == "" {
 		return nil, nil
 	}
-	if q := first[preparedQuery](r.txn, nil, tableQueries, byID, joinKey(fold(idOrName))); q != nil && q.Template.Type == "" {
+	if q := get[preparedQuery](r.db, nil, tableQueries, joinKey(fold(idOrName))); q != nil && q.Template.Type == "" {
 		return &q.PreparedQuery, nil
 	}
-	if q := first[preparedQuery](r.txn, nil, tableQueries, byName, joinKey(fold(idOrName))); q != nil {
+	if q := get[preparedQuery](r.db, nil, queriesByName, joinKey(fold(idOrName))); q != nil {
 		return &q.PreparedQuery, nil
 	}
-	raw, err := r.txn.LongestPrefix(tableQueries, byTemplate+"_prefix", templateKey(idOrName))
-	must(err)
-	if raw == nil {
-		return nil, nil
-	}
-	q := raw.(*preparedQuery)
-	if q.Template.Regexp != "" && q.re == nil {
+	q := longest[preparedQuery](r.db, queriesByTemplate, templateKey(idOrName))
+	if q == nil || q.Template.Regexp != "" && q.re == nil {
 		return nil, nil
 	}
 	return &q.PreparedQuery, q.re
@@ -187,6 +180,6 @@ func (r *Reader) QueryLookup(idOrName string) (*berth.PreparedQuery, *regexp.Reg
 
 // Autopilot returns autopilot's configuration, nil when none was set.
 func (r *Reader) Autopilot() (uint64, *berth.AutopilotConfig) {
-	c := first[berth.AutopilotConfig](r.txn, nil, tableAutopilot, byID, globalsKey())
+	c := get[berth.AutopilotConfig](r.db, nil, tableAutopilot, globalsKey())
 	return r.globals(nil).Autopilot, c
 }

@@ -3,6 +3,7 @@ package state
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
 	"iter"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
@@ -129,8 +130,8 @@ func indexRecords(r *Reader, yield func(Record) bool, catalog bool) bool {
 }
 
 // records yields the rows of a table. It returns false when yield has done so.
-func records[T any](r *Reader, table string, yield func(Record) bool, wrap func(*T) Record) bool {
-	for row := range each[T](r.txn, nil, table, byID, nil) {
+func records[T any](r *Reader, in table, yield func(Record) bool, wrap func(*T) Record) bool {
+	for row := range each[T](r.db, nil, in, nil) {
 		if !yield(wrap(row)) {
 			return false
 		}
@@ -152,7 +153,9 @@ func hashRecords(records iter.Seq[Record]) string {
 	handle.Canonical = true
 	enc := codec.NewEncoder(h, handle)
 	for rec := range records {
-		must(enc.Encode(rec))
+		if err := enc.Encode(rec); err != nil {
+			panic(fmt.Sprintf("state: a row cannot be encoded: %v", err))
+		}
 	}
 	return hex.EncodeToString(h.Sum(nil))
 }

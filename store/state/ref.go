@@ -6,11 +6,9 @@ import (
 	"github.com/hashicorp/go-memdb"
 )
 
-// ref finds an instance or a check by another key than its own. A secondary index of go-memdb would do the
-// same, but go-memdb rewrites it whenever a row is replaced, and rows are replaced much more often (a new status,
-// a new output) than these keys change.
+// ref finds an instance or a check by another key than its own. A secondary index would do the same, but is written
+// again whenever a row is replaced, and rows are replaced much more often (a new status, a new output) than these keys change.
 type ref struct {
-	key  key
 	node string
 	id   string // of the instance or check
 }
@@ -47,46 +45,25 @@ func checkRef(c *berth.Check) key {
 
 func (t *rows) addRef(k key, node, id string) {
 	if k != nil {
-		t.insert(tableRefs, k, &ref{key: k, node: node, id: id})
+		t.insert(tableRefs, k, &ref{node: node, id: id})
 	}
 }
 
 func (t *rows) dropRef(k key) {
 	if k != nil {
-		t.remove(tableRefs, k, &ref{key: k})
+		t.remove(tableRefs, k)
 	}
-}
-
-func (t *rows) addCheckRef(c *berth.Check) {
-	t.refsWritten[string(checkRefs(c.Node, c.ServiceID))] = true
-	t.addRef(checkRef(c), c.Node, c.CheckID)
-}
-
-func (t *rows) dropCheckRef(c *berth.Check) {
-	t.refsWritten[string(checkRefs(c.Node, c.ServiceID))] = true
-	t.dropRef(checkRef(c))
 }
 
 // checksOf returns the checks of an instance, or those of the node itself for "".
 func (t *rows) checksOf(node, serviceID string) []*berth.Check {
-	k := checkRefs(node, serviceID)
-	txn := t.base // see rows.written
-	if t.refsWritten[string(k)] {
-		txn = t.txn
-	}
-	var checks []*berth.Check
-	for r := range each[ref](txn, nil, tableRefs, byID, k) {
-		if c := t.check(r.node, r.id); c != nil {
-			checks = append(checks, c)
-		}
-	}
-	return checks
+	return t.db.checksOf(nil, node, serviceID)
 }
 
 // checksOf appends the checks of an instance, or those of the node itself for "", to checks.
-func (r *Reader) checksOf(checks []*berth.Check, node, serviceID string) []*berth.Check {
-	for f := range each[ref](r.txn, nil, tableRefs, byID, checkRefs(node, serviceID)) {
-		if c := r.Check(f.node, f.id); c != nil {
+func (db *tables) checksOf(checks []*berth.Check, node, serviceID string) []*berth.Check {
+	for f := range each[ref](db, nil, tableRefs, checkRefs(node, serviceID)) {
+		if c := get[berth.Check](db, nil, tableChecks, instanceKey(f.node, f.id)); c != nil {
 			checks = append(checks, c)
 		}
 	}
@@ -95,7 +72,7 @@ func (r *Reader) checksOf(checks []*berth.Check, node, serviceID string) []*bert
 
 // instances calls f for the instances under a key of refs, by node and ID.
 func (r *Reader) instances(ws memdb.WatchSet, k key, f func(*berth.ServiceInstance)) {
-	for x := range each[ref](r.txn, ws, tableRefs, byID, k) {
+	for x := range each[ref](r.db, ws, tableRefs, k) {
 		if s := r.Instance(x.node, x.id); s != nil {
 			f(s)
 		}

@@ -2,58 +2,106 @@ package state
 
 import (
 	"encoding/binary"
-	"fmt"
 	"net/netip"
-	"slices"
 	"strings"
 
 	"berth"
-
-	"github.com/hashicorp/go-memdb"
 )
 
-// Tables.
+// table names one tree of the state: rows by their primary key, or a secondary index. DESIGN.md lists the keys.
+type table int
+
 const (
-	tableNodes       = "nodes"
-	tableServices    = "services"
-	tableChecks      = "checks"
-	tableKV          = "kv"
-	tableTombstones  = "tombstones"
-	tableLockDelays  = "lock_delays"
-	tableSessions    = "sessions"
-	tableCoordinates = "coordinates"
-	tableQueries     = "queries"
-	tableAutopilot   = "autopilot"
+	tableNodes table = iota
+	tableServices
+	tableChecks
+	tableKV
+	tableTombstones
+	tableLockDelays
+	tableSessions
+	tableCoordinates
+	tableQueries
+	tableAutopilot
 
-	tableACLPolicies = "acl_policies"
-	tableACLRoles    = "acl_roles"
-	tableACLTokens   = "acl_tokens"
-	tableACLSecrets  = "acl_secrets" // other way into the tokens
-	tableACLSettings = "acl_settings"
-	tableACLUses     = "acl_uses"
+	tableACLPolicies
+	tableACLRoles
+	tableACLTokens
+	tableACLSecrets // other way into the tokens
+	tableACLSettings
+	tableACLUses
 
-	tableRefs = "refs" // see ref.go
+	tableRefs // see ref.go
 
 	// See index.go.
-	tableGlobals      = "globals"
-	tableSignals      = "signals"
-	tableServiceIndex = "service_index"
-	tableNodeIndex    = "node_index"
+	tableGlobals
+	tableSignals
+	tableServiceIndex
+	tableNodeIndex
+
+	// See secondaries.
+	nodesByUUID
+	nodesByAddr
+	checksByStatus
+	kvBySession
+	tombstonesByIndex
+	sessionsByNode
+	sessionsByCheck
+	queriesByName
+	queriesByTemplate
+	queriesBySession
+
+	tableCount
 )
 
-// Secondary indexes; every table also has "id".
-const (
-	byID       = "id"
-	byUUID     = "uuid"
-	byAddr     = "addr"
-	byName     = "name"
-	byStatus   = "status"
-	byIndex    = "index"
-	bySession  = "session"
-	byNode     = "node"
-	byCheck    = "check"
-	byTemplate = "template"
-)
+// secondaries are the indexes that insert and remove keep up to date.
+var secondaries = [tableCount][]secondary{
+	tableNodes: {
+		{table: nodesByUUID, keys: oneKey(func(n *berth.Node) key { return uuidKey(n.ID) })},
+		{table: nodesByAddr, keys: oneKey(func(n *berth.Node) key { return addrKey(n.Address) })},
+	},
+	tableChecks:     {{table: checksByStatus, keys: oneKey(statusKey)}},
+	tableKV:         {{table: kvBySession, keys: oneKey(func(e *berth.KVEntry) key { return optionalKey(e.Session) })}},
+	tableTombstones: {{table: tombstonesByIndex, keys: oneKey(func(t *Tombstone) key { return indexKey(t.Index) })}},
+	tableSessions: {
+		{table: sessionsByNode, keys: oneKey(func(s *berth.Session) key { return nodeKey(s.Node) })},
+		{table: sessionsByCheck, keys: sessionCheckKeys},
+	},
+	tableQueries: {
+		{table: queriesByName, keys: oneKey(queryNameKey), unique: true},
+		{table: queriesByTemplate, keys: oneKey(queryTemplateKey), unique: true},
+		{table: queriesBySession, keys: oneKey(func(q *preparedQuery) key { return optionalKey(q.Session) })},
+	},
+}
+
+// secondary finds the rows of a table by other keys.
+type secondary struct {
+	table  table
+	keys   func(row any) []key
+	unique bool // no two rows have the same key; otherwise the primary key is appended
+}
+
+func (x secondary) keysOf(row any, primary key) []key {
+	if row == nil {
+		return nil
+	}
+	keys := x.keys(row)
+	if !x.unique {
+		for i := range keys {
+			keys[i] = append(keys[i], primary...)
+		}
+	}
+	return keys
+}
+
+// oneKey is for indexes with one key for each row. A row whose key is nil is left out.
+func oneKey[T any](of func(*T) key) func(any) []key {
+	return func(row any) []key {
+		if k := of(row.(*T)); k != nil {
+			return []key{k}
+		}
+		return nil
+	}
+}
 
 // key has parts that each end with a zero byte. So a key is a prefix of exactly those keys that begin with the
 // same parts.
@@ -74,131 +122,6 @@ func joinKey(parts ...string) key {
 
 // fold is for comparing names: in lower case, as DNS does.
 func fold(s string) string { return strings.ToLower(s) }
-
-// indexer makes the keys of rows with a function; look-ups pass a key.
-type indexer[T any] struct {
-	of func(row T) key // nil: the row is not in this index
-}
-
-// FromObject implements memdb.SingleIndexer.
-func (x indexer[T]) FromObject(obj any) (bool, []byte, error) {
-	row, ok := obj.(T)
-	if !ok {
-		return false, nil, fmt.Errorf("row is a %T", obj)
-	}
-	k := x.of(row)
-	return k != nil, k, nil
-}
-
-// FromArgs implements memdb.Indexer.
-func (x indexer[T]) FromArgs(args ...any) ([]byte, error) {
-	k, ok := args[0].(key)
-	if len(args) != 1 || !ok {
-		return nil, fmt.Errorf("look-up takes one key, got %v", args)
-	}
-	return k, nil
-}
-
-// PrefixFromArgs implements memdb.PrefixIndexer.
-func (x indexer[T]) PrefixFromArgs(args ...any) ([]byte, error) { return x.FromArgs(args...) }
-
-// multiIndexer is an indexer for rows with several keys.
-type multiIndexer[T any] struct {
-	of func(row T) [][]byte
-}
-
-// FromObject implements memdb.MultiIndexer.
-func (x multiIndexer[T]) FromObject(obj any) (bool, [][]byte, error) {
-	row, ok := obj.(T)
-	if !ok {
-		return false, nil, fmt.Errorf("row is a %T", obj)
-	}
-	ks := x.of(row)
-	return len(ks) > 0, ks, nil
-}
-
-// FromArgs implements memdb.Indexer.
-func (x multiIndexer[T]) FromArgs(args ...any) ([]byte, error) {
-	return indexer[T]{}.FromArgs(args...)
-}
-
-func table(name string, indexes ...*memdb.IndexSchema) *memdb.TableSchema {
-	t := &memdb.TableSchema{Name: name, Indexes: make(map[string]*memdb.IndexSchema, len(indexes))}
-	for _, x := range indexes {
-		t.Indexes[x.Name] = x
-	}
-	return t
-}
-
-func id[T any](of func(T) key) *memdb.IndexSchema {
-	return &memdb.IndexSchema{Name: byID, Unique: true, Indexer: indexer[T]{of}}
-}
-
-func secondary[T any](name string, of func(T) key) *memdb.IndexSchema {
-	return &memdb.IndexSchema{Name: name, AllowMissing: true, Indexer: indexer[T]{of}}
-}
-
-func schema() *memdb.DBSchema {
-	s := &memdb.DBSchema{Tables: make(map[string]*memdb.TableSchema)}
-	for _, t := range slices.Concat(catalogTables(), otherTables(), aclTables()) {
-		s.Tables[t.Name] = t
-	}
-	return s
-}
-
-func catalogTables() []*memdb.TableSchema {
-	return []*memdb.TableSchema{
-		table(tableNodes,
-			id(func(n *berth.Node) key { return nodeKey(n.Name) }),
-			secondary(byUUID, func(n *berth.Node) key { return uuidKey(n.ID) }),
-			secondary(byAddr, func(n *berth.Node) key { return addrKey(n.Address) })),
-		table(tableServices,
-			id(func(s *berth.ServiceInstance) key { return instanceKey(s.Node, s.ID) })),
-		table(tableChecks,
-			id(func(c *berth.Check) key { return instanceKey(c.Node, c.CheckID) }),
-			secondary(byStatus, statusKey)),
-		table(tableRefs, id(func(r *ref) key { return r.key })),
-		table(tableGlobals, id(func(*globals) key { return globalsKey() })),
-		table(tableSignals, id(func(s *signal) key { return joinKey(s.kind) })),
-		table(tableServiceIndex, id(func(r *serviceRow) key { return joinKey(r.key) })),
-		table(tableNodeIndex, id(func(r *nodeRow) key { return joinKey(r.key) })),
-	}
-}
-
-func otherTables() []*memdb.TableSchema {
-	return []*memdb.TableSchema{
-		table(tableKV,
-			id(func(e *berth.KVEntry) key { return kvKey(e.Key) }),
-			secondary(bySession, func(e *berth.KVEntry) key { return optionalKey(e.Session) })),
-		table(tableTombstones,
-			id(func(t *Tombstone) key { return kvKey(t.Key) }),
-			secondary(byIndex, func(t *Tombstone) key { return indexKey(t.Index) })),
-		table(tableLockDelays, id(func(d *LockDelay) key { return kvKey(d.Key) })),
-		table(tableSessions,
-			id(func(s *berth.Session) key { return joinKey(fold(s.ID)) }),
-			secondary(byNode, func(s *berth.Session) key { return nodeKey(s.Node) }),
-			&memdb.IndexSchema{Name: byCheck, AllowMissing: true, Indexer: multiIndexer[*berth.Session]{sessionCheckKeys}}),
-		table(tableCoordinates,
-			id(func(c *berth.NodeCoordinate) key { return instanceKey(c.Node, c.Segment) })),
-		table(tableQueries,
-			id(func(q *preparedQuery) key { return joinKey(fold(q.ID)) }),
-			&memdb.IndexSchema{Name: byName, Unique: true, AllowMissing: true, Indexer: indexer[*preparedQuery]{queryNameKey}},
-			&memdb.IndexSchema{Name: byTemplate, Unique: true, AllowMissing: true, Indexer: indexer[*preparedQuery]{queryTemplateKey}},
-			secondary(bySession, func(q *preparedQuery) key { return optionalKey(q.Session) })),
-		table(tableAutopilot, id(func(*berth.AutopilotConfig) key { return globalsKey() })),
-	}
-}
-
-func aclTables() []*memdb.TableSchema {
-	return []*memdb.TableSchema{
-		table(tableACLPolicies, id(func(p *berth.ACLPolicy) key { return aclKey(p.ID) })),
-		table(tableACLRoles, id(func(r *berth.ACLRole) key { return aclKey(r.ID) })),
-		table(tableACLTokens, id(func(t *berth.ACLToken) key { return aclKey(t.AccessorID) })),
-		table(tableACLSecrets, id(func(s *secrets) key { return key(s.key) })),
-		table(tableACLSettings, id(func(*ACLSettings) key { return globalsKey() })),
-		table(tableACLUses, id(useKey)),
-	}
-}
 
 func nodeKey(name string) key { return joinKey(fold(name)) }
 
@@ -251,21 +174,13 @@ func indexKey(i uint64) key {
 
 func globalsKey() key { return key{1} }
 
-func sessionCheckKeys(s *berth.Session) [][]byte {
-	ks := make([][]byte, 0, len(s.NodeChecks)+len(s.ServiceChecks))
-	seen := make(map[string]bool, cap(ks))
-	add := func(check string) {
-		k := instanceKey(s.Node, check)
-		if !seen[string(k)] {
-			seen[string(k)] = true
-			ks = append(ks, k)
-		}
-	}
+func sessionCheckKeys(row any) (keys []key) {
+	s := row.(*berth.Session)
 	for _, c := range s.NodeChecks {
-		add(c)
+		keys = append(keys, instanceKey(s.Node, c))
 	}
 	for _, c := range s.ServiceChecks {
-		add(c.ID)
+		keys = append(keys, instanceKey(s.Node, c.ID))
 	}
-	return ks
+	return keys
 }

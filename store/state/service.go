@@ -93,7 +93,7 @@ func (t command) deleteInstance(s *berth.ServiceInstance) {
 
 // dropInstance removes only the row of the instance.
 func (t *rows) dropInstance(idx uint64, s *berth.ServiceInstance) {
-	t.remove(tableServices, instanceKey(s.Node, s.ID), s)
+	t.remove(tableServices, instanceKey(s.Node, s.ID))
 	t.dropRef(nameRef(s))
 	t.dropRef(addrRef(s))
 	t.replaced = append(t.replaced, [2]*berth.ServiceInstance{s, nil})

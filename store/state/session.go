@@ -88,8 +88,8 @@ func (t *Tx) SessionDestroy(idx uint64, now int64, id string) {
 }
 
 // endSessions ends all sessions under a key of an index.
-func (t command) endSessions(index string, k key) {
-	for s := range each[berth.Session](t.txn, nil, tableSessions, index, k) {
+func (t command) endSessions(index table, k key) {
+	for s := range each[berth.Session](t.db, nil, index, k) {
 		if t.session(s.ID) != nil { // else the end of another one has ended this one
 			t.endSession(s)
 		}
@@ -97,9 +97,9 @@ func (t command) endSessions(index string, k key) {
 }
 
 func (t command) endSession(s *berth.Session) {
-	t.remove(tableSessions, joinKey(fold(s.ID)), s)
+	t.remove(tableSessions, joinKey(fold(s.ID)))
 	t.raise(&t.g.Sessions, t.idx)
-	for e := range each[berth.KVEntry](t.txn, nil, tableKV, bySession, joinKey(fold(s.ID))) {
+	for e := range each[berth.KVEntry](t.db, nil, kvBySession, joinKey(fold(s.ID))) {
 		if s.Behavior == berth.SessionDelete {
 			t.deleteKV(e)
 		} else {
@@ -111,7 +111,7 @@ func (t command) endSession(s *berth.Session) {
 			t.insert(tableLockDelays, kvKey(e.Key), &LockDelay{Key: e.Key, Until: t.now + min(s.LockDelay, int64(maxLockDelay))})
 		}
 	}
-	for q := range each[preparedQuery](t.txn, nil, tableQueries, bySession, joinKey(fold(s.ID))) {
+	for q := range each[preparedQuery](t.db, nil, queriesBySession, joinKey(fold(s.ID))) {
 		t.dropQuery(t.idx, q)
 	}
 	t.followSession(s, berth.StatusCritical)
@@ -123,7 +123,7 @@ func (t command) followSession(s *berth.Session, status string) {
 	if s.Name == "" {
 		return
 	}
-	for c := range each[berth.Check](t.txn, nil, tableChecks, byID, nodeKey(s.Node)) {
+	for c := range each[berth.Check](t.db, nil, tableChecks, nodeKey(s.Node)) {
 		if c.Type == checkTypeSession && strings.EqualFold(c.Definition.SessionName, s.Name) {
 			row := *c
 			row.Status = status

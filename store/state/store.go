@@ -1,13 +1,11 @@
 package state
 
 import (
-	"fmt"
-	"iter"
+	"sync"
 	"sync/atomic"
 
 	"berth"
-
-	"github.com/hashicorp/go-memdb"
+	"berth/store/radix"
 )
 
 // Commit is what one committed Tx changed.
@@ -24,7 +22,8 @@ type Commit struct {
 
 // Store holds the tables. One goroutine writes, by Begin; any number read.
 type Store struct {
-	db       *memdb.MemDB
+	writing  sync.Mutex // held from Begin to Commit; guards writer
+	writer   radix.Writer
 	onCommit func(Commit)
 	latest   atomic.Pointer[Reader]
 	whole    atomic.Pointer[Reader]
@@ -37,19 +36,10 @@ type Store struct {
 // get the new state and before those are woken who wait for it: they may have other rights now. It must only copy and signal. It may
 // keep the slices that it gets, but must not change the rows.
 func New(onCommit func(Commit)) *Store {
-	db, err := memdb.NewMemDB(schema())
-	must(err)
-	s := &Store{db: db, onCommit: onCommit, abandon: make(chan struct{})}
-	s.latest.Store(&Reader{txn: db.Txn(false)})
+	s := &Store{onCommit: onCommit, abandon: make(chan struct{})}
+	s.latest.Store(&Reader{db: newTables()})
 	s.whole.Store(s.Read())
 	return s
-}
-
-// must panics on errors of go-memdb: all of them mean that the code uses a table against its schema.
-func must(err error) {
-	if err != nil {
-		panic(fmt.Sprintf("state: tables are used against their schema: %v", err))
-	}
 }
 
 // Read returns the newest committed state as one immutable snapshot. It never blocks.
@@ -72,34 +62,9 @@ func (s *Store) AbandonCh() <-chan struct{} { return s.abandon }
 // Abandon closes AbandonCh. It must be called once, when readers can find the new store.
 func (s *Store) Abandon() { close(s.abandon) }
 
-// show lets readers get what txn wrote as the state at index. Its Commit comes after that, and wakes those who wait for a change: a
+// show lets readers get the tables of a Tx as the state at index. Those who wait for a change are woken after that: a
 // woken reader that got the old state would see its watch fire again at once, and spin.
-func (s *Store) show(txn *memdb.Txn, index uint64) {
-	s.latest.Store(&Reader{txn: txn.Snapshot(), index: index, loaded: s.loaded})
-}
-
-// first returns the row under k, nil when there is none, and adds a watch on that key to ws.
-func first[T any](txn *memdb.Txn, ws memdb.WatchSet, table, index string, k key) *T {
-	ch, raw, err := txn.FirstWatch(table, index, k)
-	must(err)
-	ws.Add(ch)
-	if raw == nil {
-		return nil
-	}
-	return raw.(*T)
-}
-
-// each yields the rows whose keys begin with k, in key order, and adds a watch on all of them to ws. In a write
-// transaction the rows are those at the time of the call.
-func each[T any](txn *memdb.Txn, ws memdb.WatchSet, table, index string, k key) iter.Seq[*T] {
-	it, err := txn.Get(table, index, k)
-	must(err)
-	ws.Add(it.WatchCh())
-	return func(yield func(*T) bool) {
-		for raw := it.Next(); raw != nil; raw = it.Next() {
-			if !yield(raw.(*T)) {
-				return
-			}
-		}
-	}
+func (s *Store) show(db *tables, index uint64) {
+	db.writer = nil
+	s.latest.Store(&Reader{db: db, index: index, loaded: s.loaded})
 }

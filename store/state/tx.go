@@ -5,8 +5,6 @@ import (
 	"slices"
 
 	"berth"
-
-	"github.com/hashicorp/go-memdb"
 )
 
 // Tx is a write to the store: any number of commands from consecutive log entries, which readers see together
@@ -17,7 +15,7 @@ import (
 type Tx struct {
 	rows
 	s       *Store
-	was     globals // g before txn
+	was     globals // g at the last flush
 	changed map[berth.Change]bool
 	flushed int // length of pending.Deltas at the last flush
 	ops     int // since the last flush
@@ -37,14 +35,7 @@ type command struct {
 
 // rows stores and removes single rows, and raises the indexes that depend on them.
 type rows struct {
-	txn  *memdb.Txn
-	base *memdb.Txn // the tables before txn
-
-	// written has the rows that txn inserted, and nil for removed ones. lookup takes rows from here or from
-	// base, never from txn: go-memdb copies modified tree nodes again after a read of them.
-	written map[rowKey]any
-	// refsWritten has the prefixes under which txn changed references to checks.
-	refsWritten map[string]bool
+	db *tables
 
 	g        globals
 	gDirty   bool
@@ -63,14 +54,12 @@ type rows struct {
 	pending Commit // for onCommit
 }
 
-type rowKey struct{ table, key string }
-
-// opsPerFlush bounds how much one memdb transaction changes: after more than some 8,000 tree nodes
-// go-memdb compares whole tables to find the watches to fire.
+// opsPerFlush bounds how many replaced rows a Tx keeps in memory.
 const opsPerFlush = 400
 
 // Begin starts a Tx.
 func (s *Store) Begin() *Tx {
+	s.writing.Lock()
 	t := &Tx{s: s, changed: make(map[berth.Change]bool), watched: make(map[slot]int)}
 	t.reset()
 	return t
@@ -78,8 +67,8 @@ func (s *Store) Begin() *Tx {
 
 func (t *Tx) reset() {
 	t.rows = rows{
-		txn: t.s.db.Txn(true), base: t.s.Read().txn, g: *t.s.Read().globals(nil), pending: t.pending,
-		written: make(map[rowKey]any), refsWritten: make(map[string]bool), services: make(map[string]*touchedService),
+		db: &tables{t.s.Read().db.trees, &t.s.writer}, g: *t.s.Read().globals(nil), pending: t.pending,
+		services: make(map[string]*touchedService),
 		removals: make(map[string]uint64), nodeTouched: make(map[string]uint64), history: t.s.Read().history(nil),
 	}
 	t.was, t.ops = t.g, 0
@@ -89,17 +78,18 @@ func (t *Tx) reset() {
 func (t *Tx) Commit(index uint64) {
 	t.complete()
 	t.pending.Index = index
-	t.s.show(t.txn, index)
+	t.s.show(t.db, index)
 	t.s.whole.Store(t.s.Read())
 	if t.s.onCommit != nil {
 		t.s.onCommit(t.pending)
 	}
 	t.wakeReaders()
+	t.s.writing.Unlock()
 }
 
 // wakeReaders ends the waits of readers for what has changed.
 func (t *Tx) wakeReaders() {
-	t.txn.Commit()
+	t.s.writer.Notify()
 	if t.recorded && t.was.History != nil {
 		close(t.was.History.next)
 	}
@@ -108,7 +98,7 @@ func (t *Tx) wakeReaders() {
 // flush makes the changes so far visible without raising the store's index.
 func (t *Tx) flush() {
 	t.complete()
-	t.s.show(t.txn, t.s.Index())
+	t.s.show(t.db, t.s.Index())
 	t.wakeReaders()
 	t.reset()
 }
@@ -122,7 +112,7 @@ func (t *Tx) began() {
 
 // discard drops all changes since the last flush.
 func (t *Tx) discard() {
-	t.txn.Abort()
+	t.s.writer.Discard()
 	t.pending.Deltas = t.pending.Deltas[:t.flushed]
 	t.reset()
 }
@@ -130,7 +120,7 @@ func (t *Tx) discard() {
 // complete writes the indexes that follow from the changed rows, and lists what changed.
 func (t *Tx) complete() {
 	for node, idx := range t.nodeTouched {
-		for s := range each[berth.ServiceInstance](t.txn, nil, tableServices, byID, nodeKey(node)) {
+		for s := range each[berth.ServiceInstance](t.db, nil, tableServices, nodeKey(node)) {
 			t.touchService(idx, s.Name, 0).dirty.addNode(node)
 		}
 	}
@@ -143,7 +133,7 @@ func (t *Tx) complete() {
 	}
 	if slices.ContainsFunc(t.pending.Deltas[t.flushed:], func(d Delta) bool { return d.forACL() }) {
 		t.change(berth.Change{ACL: true})
-		t.insert(tableSignals, joinKey(signalACL), &signal{signalACL})
+		t.insert(tableSignals, joinKey(signalACL), &signal{})
 	}
 	if t.recorded {
 		t.g.History, t.gDirty = &history{t.history, make(chan struct{})}, true
@@ -152,10 +142,10 @@ func (t *Tx) complete() {
 		g := t.g
 		t.insert(tableGlobals, globalsKey(), &g)
 		if g.ServiceNames != t.was.ServiceNames {
-			t.insert(tableSignals, joinKey(signalServiceNames), &signal{signalServiceNames})
+			t.insert(tableSignals, joinKey(signalServiceNames), &signal{})
 		}
 		if g.Usage != t.was.Usage {
-			t.insert(tableSignals, joinKey(signalUsage), &signal{signalUsage})
+			t.insert(tableSignals, joinKey(signalUsage), &signal{})
 		}
 	}
 	for _, d := range t.pending.Deltas[t.flushed:] {
@@ -183,7 +173,7 @@ func (t *rows) writeServiceRow(name string, touched *touchedService) {
 	old := lookup[serviceRow](t, tableServiceIndex, joinKey(name))
 	if touched.instances == 0 {
 		if old != nil {
-			t.remove(tableServiceIndex, joinKey(name), old)
+			t.remove(tableServiceIndex, joinKey(name))
 		}
 		return
 	}
@@ -206,7 +196,7 @@ func (t *rows) writeNodeRow(name string, index uint64) {
 		}
 		t.insert(tableNodeIndex, joinKey(name), &nodeRow{key: name, Index: index})
 	case old != nil:
-		t.remove(tableNodeIndex, joinKey(name), old)
+		t.remove(tableNodeIndex, joinKey(name))
 	}
 }
 
@@ -263,27 +253,4 @@ func (t *rows) touchServicesOf(idx uint64, node string) {
 func (t *rows) raise(index *uint64, idx uint64) {
 	*index = max(*index, idx)
 	t.gDirty = true
-}
-
-// lookup returns the row under a primary key, with the changes of t; nil when there is none.
-func lookup[T any](t *rows, table string, k key) *T {
-	if row, ok := t.written[rowKey{table, string(k)}]; ok {
-		if row == nil {
-			return nil
-		}
-		return row.(*T)
-	}
-	return first[T](t.base, nil, table, byID, k)
-}
-
-// insert stores a row under its primary key.
-func (t *rows) insert(table string, k key, row any) {
-	must(t.txn.Insert(table, row))
-	t.written[rowKey{table, string(k)}] = row
-}
-
-// remove takes out the row under a primary key.
-func (t *rows) remove(table string, k key, row any) {
-	must(t.txn.Delete(table, row))
-	t.written[rowKey{table, string(k)}] = nil
 }

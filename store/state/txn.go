@@ -13,7 +13,7 @@ import (
 // nanoseconds, and by the accessor of the token that asked.
 func (t *Tx) Txn(idx uint64, now int64, by string, ops []berth.TxnOp) berth.TxnResponse {
 	t.flush() // earlier commands stay when this one fails
-	x := txnRun{t: command{t, idx, now}, r: &Reader{txn: t.txn}}
+	x := txnRun{t: command{t, idx, now}, r: &Reader{db: t.db}}
 	res := x.run(ops)
 	x.t.record(berth.Origin{Cause: berth.CauseAPI, By: by})
 	if res.Errors != nil {
@@ -223,7 +223,7 @@ func (x *txnRun) node(op *berth.TxnNodeOp) error {
 	n := &op.Node
 	_, old := x.r.Node(nil, n.Name)
 	if n.ID != "" {
-		old = first[berth.Node](x.r.txn, nil, tableNodes, byUUID, uuidKey(n.ID))
+		old = first[berth.Node](x.r.db, nodesByUUID, uuidKey(n.ID))
 	}
 	row := rowOp{verb: op.Verb, kind: "Node", name: fmt.Sprintf("node %q", n.Name), want: n.ModifyIndex}
 	if old != nil {

@@ -27,7 +27,7 @@ func (v View) Service(name string) []*berth.HealthEntry {
 
 // Node returns a node by its name; upper and lower case are the same.
 func (v View) Node(name string) (*berth.Node, bool) {
-	n := first[berth.Node](v.r.txn, nil, tableNodes, byID, nodeKey(name))
+	n := get[berth.Node](v.r.db, nil, tableNodes, nodeKey(name))
 	return n, n != nil
 }
 
@@ -48,7 +48,7 @@ func (v View) Addr(ip netip.Addr) []berth.Name {
 		return nil
 	}
 	var names []berth.Name
-	for n := range each[berth.Node](v.r.txn, nil, tableNodes, byAddr, ipKey(ip)) {
+	for n := range each[berth.Node](v.r.db, nil, nodesByAddr, ipKey(ip)) {
 		names = append(names, berth.Name{Node: n.Name})
 	}
 	v.r.instances(nil, addrRefs(ipKey(ip)), func(s *berth.ServiceInstance) {
