@@ -16,11 +16,11 @@ import (
 
 const (
 	period = time.Second
-	busy   = 16 << 20  // bytes allocated in a period under load, at least
-	idle   = 5         // periods without load until GOGC is normal again
-	normal = 100       // Go's default GOGC
-	most   = 400       // highest GOGC under load
-	budget = 128 << 20 // bytes up to which the heap may grow under load
+	busy   = 16 << 20 // bytes allocated in a period under load, at least
+	idle   = 5        // periods without load until GOGC is normal again
+	normal = 100      // Go's default GOGC
+	most   = 400      // highest GOGC under load
+	budget = 48 << 20 // bytes of garbage that may collect under load
 )
 
 // Run adjusts GOGC of this process until ctx ends. It does nothing when the environment sets GOGC or GOMEMLIMIT.
@@ -68,21 +68,16 @@ type pacer struct {
 func (p *pacer) next(allocated, live uint64) int {
 	if allocated >= busy {
 		p.quiet = 0
-		return max(normal, min(most, room(live)))
+		return room(live)
 	}
 	if p.quiet++; p.quiet < idle {
-		return min(p.percent, max(normal, room(live)))
+		return min(p.percent, room(live))
 	}
 	return normal
 }
 
-// room is the GOGC with which a heap with so many live bytes grows to the budget.
-func room(live uint64) int {
-	if live >= budget {
-		return 0
-	}
-	return int(min(most, (budget-live)*100/max(live, 1)))
-}
+// room is the GOGC with which a heap with so many live bytes grows by the budget.
+func room(live uint64) int { return int(max(normal, min(most, budget*100/max(live, 1)))) }
 
 // read returns the bytes allocated since the process began, and the live bytes after the last collection.
 func read() (allocated, live uint64) {

@@ -17,7 +17,7 @@ func TestPacer(t *testing.T) {
 	step("the same load", 100*mb, 12*mb, 400)
 	step("the heap grows", 100*mb, 64*mb, 100)
 	step("a heap beyond the budget", 100*mb, 300*mb, 100)
-	step("the heap is small again", 100*mb, 32*mb, 300)
+	step("the heap is small again", 100*mb, 16*mb, 300)
 	for range idle - 1 {
 		step("a pause", 0, 10*mb, 300)
 	}
