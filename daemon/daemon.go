@@ -377,7 +377,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	c.Resolve = func(ctx context.Context, name, recordType string) (berth.Resolution, error) {
 		return d.dns.Resolve(ctx, name, recordType) // made after the API
 	}
-	c.Metrics = d.metrics.json()
+	c.Metrics, c.Measure = d.metrics.json(), d.metrics.request
 	if d.metrics.registry != nil {
 		c.Gatherer = d.metrics.registry
 	}

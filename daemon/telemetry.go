@@ -3,6 +3,7 @@ package daemon
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,7 +11,7 @@ import (
 	"berth/agent"
 	"berth/daemon/options"
 	"berth/dnsproxy"
-	requests "berth/internal/metrics"
+	samples "berth/internal/metrics"
 	"berth/registrator"
 	"berth/store"
 
@@ -23,9 +24,10 @@ import (
 // telemetry sends metrics to three places: one minute of them to memory, for the API; Prometheus' registry; and the metrics servers
 // in the configuration.
 type telemetry struct {
-	memory     *requests.Requests
-	components *prometheus.Registry // the parts' own counters
-	registry   *prometheus.Registry // Prometheus' own, with all; nil: off
+	memory     *samples.Sink
+	components *prometheus.Registry                     // the parts' own counters
+	registry   *prometheus.Registry                     // Prometheus' own, with all; nil: off
+	request    func(ms float32, labels []metrics.Label) // takes a sample of api.http
 }
 
 // Metrics are gathered in intervals of memoryInterval, for memoryKept.
@@ -47,7 +49,7 @@ func openTelemetry(c options.Telemetry, log *slog.Logger) (*telemetry, error) {
 		}
 		shown = append(shown, s)
 	}
-	t.memory = requests.NewRequests(metrics.NewInmemSink(memoryInterval, memoryKept), memoryInterval, c.PrometheusRetention, shown...)
+	t.memory = samples.NewSink(metrics.NewInmemSink(memoryInterval, memoryKept), memoryInterval, c.PrometheusRetention, shown...)
 	if t.registry != nil {
 		t.registry.MustRegister(t.memory)
 	}
@@ -81,7 +83,19 @@ func openTelemetry(c options.Telemetry, log *slog.Logger) (*telemetry, error) {
 	if _, err := metrics.NewGlobal(mc, sinks); err != nil {
 		return nil, fmt.Errorf("telemetry: %w", err)
 	}
+	t.request = requestSamples(mc, sinks)
 	return t, nil
+}
+
+// requestSamples returns the function for samples of api.http. Unless a filter may block them, it goes straight to the sinks: go-metrics would
+// copy name and labels and take a lock for each request.
+func requestSamples(c *metrics.Config, sinks metrics.MetricSink) func(float32, []metrics.Label) {
+	name, add := []string{"api", "http"}, metrics.AddSampleWithLabels
+	blocks := func(prefix string) bool { return strings.HasPrefix(c.ServiceName+".api.http", prefix) }
+	if c.FilterDefault && !slices.ContainsFunc(c.BlockedPrefixes, blocks) && c.ServiceName != "" {
+		name, add = slices.Insert(name, 0, c.ServiceName), sinks.AddSampleWithLabels
+	}
+	return func(ms float32, labels []metrics.Label) { add(name, ms, labels) }
 }
 
 // watch adds the counters of the parts.

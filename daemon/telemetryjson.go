@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	requests "berth/internal/metrics"
+	samples "berth/internal/metrics"
 
 	"github.com/hashicorp/go-metrics"
 	"github.com/prometheus/client_golang/prometheus"
@@ -14,7 +14,7 @@ import (
 
 // metricsJSON shows the metrics in memory and, as gauges, the parts' own counters under their names in Prometheus.
 type metricsJSON struct {
-	memory     *requests.Requests
+	memory     *samples.Sink
 	components prometheus.Gatherer
 }
 

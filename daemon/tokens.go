@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"berth/daemon/options"
 	"berth/internal/sealed"
@@ -29,7 +30,9 @@ type tokens struct {
 	file    string // "": those set by API are forgotten at the end
 	changed signal.Broadcast
 
-	mu         sync.RWMutex // guards the maps
+	valid atomic.Pointer[map[string]string] // both maps in one, for requests
+
+	mu         sync.Mutex // guards the maps
 	configured map[string]string
 	set        map[string]string
 }
@@ -57,6 +60,7 @@ func newTokens(c *options.Config, log *slog.Logger) (*tokens, error) {
 			log.Warn("a token that was set by API replaces the configured one", "token", kind, "file", t.file)
 		}
 	}
+	t.publish()
 	return t, nil
 }
 
@@ -64,18 +68,19 @@ func newTokens(c *options.Config, log *slog.Logger) (*tokens, error) {
 func (t *tokens) configure(c options.ACLTokens) {
 	t.mu.Lock()
 	t.configured = map[string]string{tokenDefault: c.Default, tokenRecovery: c.Recovery, tokenDNS: c.DNS}
+	t.publish()
 	t.mu.Unlock()
+}
+
+// publish puts a change of the maps into force.
+func (t *tokens) publish() {
+	valid := maps.Clone(t.configured)
+	maps.Copy(valid, t.set)
+	t.valid.Store(&valid)
 	t.changed.Fire()
 }
 
-func (t *tokens) get(kind string) string {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	if v, ok := t.set[kind]; ok {
-		return v
-	}
-	return t.configured[kind]
-}
+func (t *tokens) get(kind string) string { return (*t.valid.Load())[kind] }
 
 // UserToken is for requests without a token.
 func (t *tokens) UserToken() string { return t.get(tokenDefault) }
@@ -104,13 +109,13 @@ func (t *tokens) SetToken(kind, token string) error {
 		}
 	}
 	t.set = next
-	t.changed.Fire()
+	t.publish()
 	return nil
 }
 
 // String names the kinds that are set, and no secret.
 func (t *tokens) String() string {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	return strings.Join(slices.Sorted(maps.Keys(t.set)), " ")
 }

@@ -71,7 +71,7 @@ func (c *call) resolve() (err error) {
 	if c.opts.MinIndex > 0 {
 		c.opts.Wake = who.RightsChanged()
 	}
-	if agent := c.r.Header.Get(headerAs); agent != "" && !c.local && c.secret == "" {
+	if agent := c.header(headerAs); agent != "" && !c.local && c.secret == "" {
 		c.rights = who.AgentRights(agent)
 		return nil
 	}

@@ -104,6 +104,9 @@ func (c *call) mayCopy(checks ...*berth.CheckDefinition) error {
 
 // mayWriteKnown judges a change of this agent's check with an ID, in upper or lower case. About an unknown one the agent says so.
 func (c *call) mayWriteKnown(id string) error {
+	if c.rights.Off {
+		return nil
+	}
 	for _, k := range c.s.cfg.Agent.Checks() {
 		if strings.EqualFold(k.CheckID, id) {
 			if err := c.mayWriteCheck(k.ServiceID); err != nil {

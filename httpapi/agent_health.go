@@ -110,7 +110,7 @@ func healthStatus(state string) int {
 // answerHealth answers with value, or with reason alone for clients that ask for text.
 func answerHealth(c *call, status int, reason string, value any) *reply {
 	c.w.Header().Set("X-Consul-Reason", reason)
-	if c.form.get("format") == "text" || c.form.get("format") == "" && strings.HasPrefix(c.r.Header.Get("Accept"), "text/plain") {
+	if c.form.get("format") == "text" || c.form.get("format") == "" && strings.HasPrefix(c.header("Accept"), "text/plain") {
 		return &reply{status: status, contentType: "text/plain", body: []byte(reason)}
 	}
 	return &reply{status: status, value: value}

@@ -153,6 +153,9 @@ func agentServiceMaintenance(c *call) (any, error) {
 // mayLocal judges what is done with this agent's instance with an ID, in upper or lower case, since the catalog has only one of
 // them. About an unknown one the agent says so.
 func (c *call) mayLocal(level acl.Level, id string) error {
+	if c.rights.Off {
+		return nil
+	}
 	for _, s := range c.s.cfg.Agent.Services() {
 		if strings.EqualFold(s.ID, id) {
 			if err := c.may(acl.Service, level, s.Name); err != nil {

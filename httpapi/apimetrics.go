@@ -31,9 +31,7 @@ func (s apiSamples) labels(method string) []metrics.Label {
 	return s[""]
 }
 
-var sampleName = []string{"api", "http"}
-
-// measure adds the sample api.http in milliseconds, with the time that a blocking query waited.
-func (e *entry) measure(method string, began time.Time) {
-	metrics.MeasureSinceWithLabels(sampleName, began, e.samples.labels(method))
+// measure adds the sample api.http, with the time that a blocking query waited.
+func (s *Server) measure(e *entry, method string, began time.Time) {
+	s.cfg.Measure(float32(time.Since(began))/float32(time.Millisecond), e.samples.labels(method))
 }

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"testing"
-	"time"
 
 	"github.com/hashicorp/go-metrics"
 
@@ -14,13 +13,5 @@ func TestAPISamples_Labels(t *testing.T) {
 	point, _ := newTable(endpoints()).find("/v1/kv/some/secret")
 	for method, want := range map[string]string{"GET": "GET", "PUT": "PUT", "BREW": "other"} {
 		testutil.Equal(t, point.samples.labels(method), []metrics.Label{{Name: "method", Value: want}, {Name: "path", Value: "v1_kv_"}})
-	}
-}
-
-func BenchmarkAPISample(b *testing.B) {
-	point, _ := newTable(endpoints()).find("/v1/health/service/web")
-	began := time.Now()
-	for b.Loop() {
-		point.measure("GET", began)
 	}
 }

@@ -52,7 +52,7 @@ func (c *call) checkClient() error {
 	if checksHost(r) && !s.hosts.has(r.Host) {
 		return httpError(http.StatusForbidden, fmt.Sprintf(textForeignHost, hostOf(r.Host)))
 	}
-	origin := r.Header.Get("Origin")
+	origin := c.header("Origin")
 	foreign := s.foreign(r)
 	if foreign && !isLink(r) && (!reads(r.Method) || h.Get("Access-Control-Allow-Origin") == "") {
 		if origin == "" || origin == "null" {

@@ -28,17 +28,29 @@ var (
 // eight headers, which fit into a small map of Go.
 const lengthKnown = 2048
 
+type header struct {
+	name  string
+	value []string
+}
+
 // commonHeaders are the headers of every endpoint's answers.
-func commonHeaders(c *Config) http.Header {
-	h := make(http.Header)
-	h["Vary"] = valueEncoding
+func commonHeaders(c *Config) []header {
+	vary := header{"Vary", valueEncoding}
 	if len(c.AllowedOrigins) > 0 {
-		h["Vary"] = []string{"Accept-Encoding, Origin"}
+		vary.value = []string{"Accept-Encoding, Origin"}
 	}
 	if c.TranslateWANAddrs {
-		h["X-Consul-Translate-Addresses"] = valueTrue
+		return []header{vary, {"X-Consul-Translate-Addresses", valueTrue}}
 	}
-	return h
+	return []header{vary}
+}
+
+// header is http.Header.Get of the request, for a name in canonical form.
+func (c *call) header(name string) string {
+	if values := c.r.Header[name]; len(values) > 0 {
+		return values[0]
+	}
+	return ""
 }
 
 // setMeta sets the headers of a read.

@@ -46,7 +46,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		}
 		addr := clientOf(conn)
 		if l.take(addr) {
-			return &limitedConn{Conn: conn, release: sync.OnceFunc(func() { l.release(addr) })}, nil
+			return &limitedConn{Conn: newQuickConn(conn), release: sync.OnceFunc(func() { l.release(addr) })}, nil
 		}
 		l.refuse(conn)
 	}

@@ -26,9 +26,6 @@ const headerVia = "X-Berth-Via"
 // headerTarget is on requests that other agents have passed on to this one because of node=.
 const headerTarget = "X-Berth-Target"
 
-// writeTime is how long a write may run.
-const writeTime = 60 * time.Second
-
 // call is one request and what the middleware has found out about it. Only the request's
 // goroutine uses it.
 type call struct {
@@ -79,12 +76,14 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, local bool) {
 		s.serveOther(c)
 		return
 	}
-	if local {
-		defer found.measure(r.Method, time.Now())
+	if local && s.cfg.Measure != nil {
+		defer s.measure(found, r.Method, time.Now())
 	}
 	c.tail = tail
 	c.endpoint = found.endpoint(r.Method)
-	maps.Copy(h, s.common)
+	for _, common := range s.common {
+		h[common.name] = common.value
+	}
 	h["X-Consul-Default-Acl-Policy"] = valueAllow
 	if s.cfg.Store.ACLMode() == berth.ACLDeny {
 		h["X-Consul-Default-Acl-Policy"] = valueDeny
@@ -140,9 +139,7 @@ func (c *call) run() {
 	}
 	if c.r.Method != http.MethodGet && c.r.Method != http.MethodHead {
 		// A write is finished even if its client disconnects or the server stops.
-		var cancel context.CancelFunc
-		c.ctx, cancel = context.WithTimeout(context.WithoutCancel(c.ctx), writeTime)
-		defer cancel()
+		c.ctx = c.s.writes.begin(c.ctx)
 	}
 	c.respond(c.endpoint.handle(c))
 }
@@ -163,7 +160,7 @@ func (c *call) forwarded(route berth.Route) bool {
 		}
 	}
 	// The other agent must see the token that this agent has chosen.
-	if c.secret != "" && c.r.Header.Get("X-Consul-Token") == "" {
+	if c.secret != "" && c.header("X-Consul-Token") == "" {
 		c.r.Header.Set("X-Consul-Token", c.secret)
 	}
 	c.forward.clientWriter = &c.w

@@ -63,7 +63,7 @@ const headerAgent = "X-Berth-Agent"
 // addSource adds the agent and the client to the request, because a prepared query may sort by the distance
 // from one of them.
 func addSource(c *call, to *berth.Route) error {
-	if c.local || c.r.Header.Get(headerAgent) == "" {
+	if c.local || c.header(headerAgent) == "" {
 		c.r.Header.Set(headerAgent, c.s.cfg.Self.NodeName)
 	}
 	if c.dc != "" {
@@ -77,7 +77,7 @@ func addSource(c *call, to *berth.Route) error {
 
 // querySource returns what addSource has added.
 func querySource(c *call) berth.QuerySource {
-	return berth.QuerySource{Near: c.form.get("near"), Agent: c.r.Header.Get(headerAgent), IP: source(c.r)}
+	return berth.QuerySource{Near: c.form.get("near"), Agent: c.header(headerAgent), IP: source(c.r)}
 }
 
 // nodeWithAddress returns the name of the node with an address, or "".

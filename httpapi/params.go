@@ -43,10 +43,10 @@ func (c *call) token() string {
 	if t := c.form.get("token"); t != "" {
 		return t
 	}
-	if t := c.r.Header.Get("X-Consul-Token"); t != "" {
+	if t := c.header("X-Consul-Token"); t != "" {
 		return t
 	}
-	scheme, value, ok := strings.Cut(strings.TrimSpace(c.r.Header.Get("Authorization")), " ")
+	scheme, value, ok := strings.Cut(strings.TrimSpace(c.header("Authorization")), " ")
 	if ok && strings.EqualFold(scheme, "bearer") {
 		if t := strings.TrimSpace(value); t != "" {
 			return t
@@ -82,7 +82,7 @@ func (c *call) refuseEnterprise() error {
 	if c.form.has("partition") {
 		return berth.Invalid(`Invalid query parameter: "partition" - Partitions are a Consul Enterprise feature`)
 	}
-	if c.r.Header.Get("X-Consul-Partition") != "" {
+	if c.header("X-Consul-Partition") != "" {
 		return berth.Invalid(`Invalid header: "X-Consul-Partition" - Partitions are a Consul Enterprise feature`)
 	}
 	if c.endpoint.tenancy == tenancyPartition {
@@ -91,7 +91,7 @@ func (c *call) refuseEnterprise() error {
 	if c.form.has("ns") {
 		return berth.Invalid(`Invalid query parameter: "ns" - Namespaces are a Consul Enterprise feature`)
 	}
-	if c.r.Header.Get("X-Consul-Namespace") != "" {
+	if c.header("X-Consul-Namespace") != "" {
 		return berth.Invalid(`Invalid header: "X-Consul-Namespace" - Namespaces are a Consul Enterprise feature`)
 	}
 	return nil
@@ -135,7 +135,7 @@ func (c *call) parseCached() error {
 	c.cached = true
 	maxAge := time.Duration(-1)
 	revalidate := false
-	for directive := range strings.SplitSeq(strings.ToLower(c.r.Header.Get("Cache-Control")), ",") {
+	for directive := range strings.SplitSeq(strings.ToLower(c.header("Cache-Control")), ",") {
 		name, value, _ := strings.Cut(strings.TrimSpace(directive), "=")
 		switch name {
 		case "must-revalidate":

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hashicorp/go-metrics"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"berth"
@@ -56,6 +57,7 @@ type Config struct {
 	Leave    func(context.Context) error                   // leaves the cluster and ends the process; nil: only leaves
 	Reload   func(context.Context) (report any, err error) // reads the configuration again; nil: cannot
 	Metrics  Metrics                                       // nil: none kept in memory
+	Measure  func(ms float32, labels []metrics.Label)      // takes the time of each request; nil: not measured
 	Gatherer prometheus.Gatherer                           // nil: no Prometheus text
 	Logs     Logs                                          // nil: /v1/agent/monitor is off
 	Debug    bool                                          `key:"enable_debug" doc:"offer /debug/pprof"`
@@ -126,8 +128,9 @@ type Server struct {
 	log       *slog.Logger
 	table     *table
 	headers   http.Header // for every answer
-	common    http.Header // for the answers of endpoints
+	common    []header    // for the answers of endpoints
 	health    healthCache
+	writes    writeLimits
 	hosts     hostNames
 	pages     http.CrossOriginProtection
 	origins   map[string]bool // of Config.AllowedOrigins

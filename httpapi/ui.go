@@ -35,7 +35,10 @@ const textUnmarkedPage = "This write comes from a web page of this agent, but no
 
 // unmarked tells whether a page that this server has sent writes without headerUI. Pages of ui_config.dir do not know the header.
 func (s *Server) unmarked(r *http.Request) bool {
+	if reads(r.Method) {
+		return false
+	}
 	_, own := s.cfg.UI.(ownPages)
 	fromPage := r.Header["Origin"] != nil || r.Header["Sec-Fetch-Site"] != nil
-	return own && fromPage && !reads(r.Method) && r.Header.Get(headerUI) == "" && !s.origins[r.Header.Get("Origin")]
+	return own && fromPage && r.Header.Get(headerUI) == "" && !s.origins[r.Header.Get("Origin")]
 }

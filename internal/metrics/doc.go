@@ -1,2 +1,2 @@
-// Package metrics measures API requests at little cost.
+// Package metrics keeps the samples of metrics, such as the times of requests, at little cost.
 package metrics

@@ -7,13 +7,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-var _ prometheus.Collector = (*Requests)(nil)
+var _ prometheus.Collector = (*Sink)(nil)
 
-// Describe is empty, since the series depend on the requests.
-func (r *Requests) Describe(chan<- *prometheus.Desc) {}
+// Describe is empty, since the series depend on the samples.
+func (r *Sink) Describe(chan<- *prometheus.Desc) {}
 
 // Collect sends a summary for each series.
-func (r *Requests) Collect(ch chan<- prometheus.Metric) {
+func (r *Sink) Collect(ch chan<- prometheus.Metric) {
 	now := time.Now()
 	for _, s := range *r.all.Load() {
 		if m := s.summary(now, r.interval, r.kept); m != nil {
@@ -34,5 +34,6 @@ func (s *series) summary(now time.Time, interval, kept time.Duration) prometheus
 	}
 	name := strings.NewReplacer(" ", "_", ".", "_", "=", "_", "-", "_", "/", "_").Replace(s.name)
 	desc := prometheus.NewDesc(name, name, nil, labels)
-	return prometheus.MustNewConstSummary(desc, s.count, s.sum, s.quantiles(now, interval))
+	m, _ := prometheus.NewConstSummary(desc, s.count, s.sum, s.quantiles(now, interval)) // nil for a name or label that Prometheus does not take
+	return m
 }

@@ -8,7 +8,7 @@ import (
 	gometrics "github.com/hashicorp/go-metrics"
 )
 
-// series are the samples of one method and endpoint.
+// series are the samples with one name and the same labels.
 type series struct {
 	name   string
 	labels []gometrics.Label
@@ -27,8 +27,8 @@ type period struct {
 	buckets [buckets]uint32
 }
 
-func (s *series) add(now time.Time, interval time.Duration, ms float32) {
-	v := float64(ms)
+func (s *series) add(now time.Time, interval time.Duration, value float32) {
+	v := float64(value)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if now.Sub(s.now.begin) >= interval {
@@ -42,10 +42,17 @@ func (s *series) add(now time.Time, interval time.Duration, ms float32) {
 	t.Sum += v
 	t.SumSq += v * v
 	t.Min, t.Max = min(t.Min, v), max(t.Max, v)
-	s.now.buckets[bucketOf(ms)]++
+	s.now.buckets[bucketOf(value)]++
 	s.count++
 	s.sum += v
 	s.last = now
+}
+
+// idle is the time since the last sample.
+func (s *series) idle(now time.Time) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return now.Sub(s.last)
 }
 
 // sample returns the interval that begins at timestamp, the time of a summary. ok is false when it has no samples.
@@ -69,18 +76,18 @@ func (s *series) sample(timestamp string, interval time.Duration) (v gometrics.S
 	return v, false
 }
 
-// Eight buckets share the values from one power of two to the next, from 1/1024 ms to 2^20 ms.
+// Eight buckets share the values from one power of two to the next, from 1/1024 to 2^34: samples are milliseconds, nanoseconds or sizes.
 const (
 	lowest  = 127 - 10 // exponents as a float32 has them
-	highest = 127 + 20
+	highest = 127 + 34
 	buckets = (highest - lowest) * 8
 )
 
-func bucketOf(ms float32) int {
-	if !(ms > 0) {
+func bucketOf(value float32) int {
+	if !(value > 0) {
 		return 0
 	}
-	return min(max(int(math.Float32bits(ms)>>20)-lowest*8, 0), buckets-1)
+	return min(max(int(math.Float32bits(value)>>20)-lowest*8, 0), buckets-1)
 }
 
 // middle is the value that represents a bucket.
@@ -92,11 +99,11 @@ func middle(bucket int) float64 {
 func (s *series) quantiles(now time.Time, interval time.Duration) map[float64]float64 {
 	q := map[float64]float64{0.5: math.NaN(), 0.9: math.NaN(), 0.99: math.NaN()}
 	var recent []*period
-	n := 0
+	n, low, high := 0, math.Inf(1), math.Inf(-1)
 	for _, p := range []*period{&s.now, &s.before} {
 		if now.Sub(p.begin) < 2*interval {
 			recent = append(recent, p)
-			n += p.total.Count
+			n, low, high = n+p.total.Count, min(low, p.total.Min), max(high, p.total.Max)
 		}
 	}
 	if n == 0 {
@@ -108,7 +115,7 @@ func (s *series) quantiles(now time.Time, interval time.Duration) map[float64]fl
 			for _, p := range recent {
 				left -= int(p.buckets[b])
 			}
-			q[at] = middle(b)
+			q[at] = min(max(middle(b), low), high)
 		}
 	}
 	return q

@@ -1,9 +1,9 @@
 package command
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
@@ -29,7 +29,7 @@ func newHandle() *codec.MsgpackHandle {
 // Encoder turns commands into log entries. It is for one goroutine; the zero value is ready.
 type Encoder struct {
 	enc *codec.Encoder
-	w   writer
+	buf []byte
 }
 
 // Encode returns c as a log entry.
@@ -46,27 +46,18 @@ func (e *Encoder) Value(t byte, v any) ([]byte, error) {
 const maxScratch = 64 << 10
 
 func (e *Encoder) encode(t Type, v any) ([]byte, error) {
-	if cap(e.w.b) > maxScratch {
-		e.w.b = nil
+	if cap(e.buf) > maxScratch {
+		e.buf = nil
 	}
-	e.w.b = append(e.w.b[:0], byte(t))
 	if e.enc == nil {
-		e.enc = codec.NewEncoder(&e.w, handle)
+		e.enc = codec.NewEncoderBytes(&e.buf, handle)
 	} else {
-		e.enc.Reset(&e.w)
+		e.enc.ResetBytes(&e.buf)
 	}
 	if err := e.enc.Encode(v); err != nil {
 		return nil, fmt.Errorf("encode %T: %w", v, err)
 	}
-	return bytes.Clone(e.w.b), nil
-}
-
-// writer appends to a slice.
-type writer struct{ b []byte }
-
-func (w *writer) Write(p []byte) (int, error) {
-	w.b = append(w.b, p...)
-	return len(p), nil
+	return slices.Concat([]byte{byte(t)}, e.buf), nil
 }
 
 // encoders are reused because a new one costs as much as encoding ten commands.

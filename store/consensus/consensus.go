@@ -216,6 +216,9 @@ func (l *Log) Leader() string {
 	if r == nil {
 		return ""
 	}
+	if r.State() == raft.Leader { // each read asks, and LeaderWithID takes a lock
+		return l.opt.Addr
+	}
 	addr, _ := r.LeaderWithID()
 	if addr == "" {
 		select {

@@ -108,14 +108,9 @@ func oneKey[T any](of func(*T) key) func(any) []key {
 type key []byte
 
 func joinKey(parts ...string) key {
-	n := len(parts)
+	k := make(key, 0, 64) // on the caller's stack, if the key is only looked up
 	for _, p := range parts {
-		n += len(p)
-	}
-	k := make(key, 0, n)
-	for _, p := range parts {
-		k = append(k, p...)
-		k = append(k, 0)
+		k = append(append(k, p...), 0)
 	}
 	return k
 }

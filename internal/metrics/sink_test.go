@@ -22,10 +22,10 @@ var get = []gometrics.Label{{Name: "method", Value: "GET"}, {Name: "path", Value
 const interval = 10 * time.Second
 
 // The metrics of requests are the same as those of the sink in memory.
-func TestRequests_DisplayedAsMemoryDoes(t *testing.T) {
+func TestSink_DisplayedAsMemoryDoes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		plain, memory := gometrics.NewInmemSink(interval, time.Minute), gometrics.NewInmemSink(interval, time.Minute)
-		r := metrics.NewRequests(memory, interval, time.Minute)
+		r := metrics.NewSink(memory, interval, time.Minute)
 		for _, sink := range []gometrics.MetricSink{plain, r} {
 			for _, ms := range []float32{3, 1, 8} {
 				sink.AddSampleWithLabels([]string{"consul", "api", "http"}, ms, get)
@@ -54,7 +54,7 @@ func TestRequests_DisplayedAsMemoryDoes(t *testing.T) {
 }
 
 // collect gives the values of Prometheus' text by name and labels.
-func collect(t *testing.T, r *metrics.Requests) map[string]float64 {
+func collect(t *testing.T, r *metrics.Sink) map[string]float64 {
 	t.Helper()
 	registry := prometheus.NewRegistry()
 	testutil.NoError(t, registry.Register(r))
@@ -71,9 +71,9 @@ func collect(t *testing.T, r *metrics.Requests) map[string]float64 {
 	return out
 }
 
-func TestRequests_Collected(t *testing.T) {
+func TestSink_Collected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := metrics.NewRequests(gometrics.NewInmemSink(interval, time.Minute), interval, time.Minute)
+		r := metrics.NewSink(gometrics.NewInmemSink(interval, time.Minute), interval, time.Minute)
 		for i := range 1000 {
 			r.AddSampleWithLabels([]string{"consul", "api", "http"}, float32(i+1), get)
 		}
@@ -96,16 +96,16 @@ func TestRequests_Collected(t *testing.T) {
 	})
 }
 
-func TestRequests_AnyDuration(t *testing.T) {
-	r := metrics.NewRequests(gometrics.NewInmemSink(interval, time.Minute), interval, time.Minute)
+func TestSink_AnyDuration(t *testing.T) {
+	r := metrics.NewSink(gometrics.NewInmemSink(interval, time.Minute), interval, time.Minute)
 	for _, ms := range []float32{0, -1, float32(math.NaN()), float32(math.Inf(1)), math.MaxFloat32, math.SmallestNonzeroFloat32} {
 		r.AddSampleWithLabels([]string{"consul", "api", "http"}, ms, get)
 	}
 	testutil.Equal(t, collect(t, r)[`consul_api_http_count{method="GET",path="v1_kv_"}`], 6.0)
 }
 
-func BenchmarkRequests(b *testing.B) {
-	r := metrics.NewRequests(gometrics.NewInmemSink(interval, time.Minute), interval, time.Minute)
+func BenchmarkSink(b *testing.B) {
+	r := metrics.NewSink(gometrics.NewInmemSink(interval, time.Minute), interval, time.Minute)
 	name := []string{"consul", "api", "http"}
 	b.ReportAllocs()
 	for b.Loop() {
