@@ -57,12 +57,8 @@ func (t command) applyCheck(node string, c *berth.Check) *berth.Check {
 // putCheck stores row in the place of old, nil for none, and raises the indexes of the services that the check was
 // for and is for.
 func (t *rows) putCheck(idx uint64, old, row *berth.Check) {
-	if old == nil || fold(old.ServiceID) != fold(row.ServiceID) {
-		if old != nil {
-			t.touchCheck(idx, old)
-			t.dropRef(checkRef(old))
-		}
-		t.addRef(checkRef(row), row.Node, row.CheckID)
+	if old != nil && fold(old.ServiceID) != fold(row.ServiceID) {
+		t.touchCheck(idx, old)
 	}
 	t.insert(tableChecks, instanceKey(row.Node, row.CheckID), row)
 	t.pending.Deltas = append(t.pending.Deltas, Delta{Check: row})
@@ -89,8 +85,20 @@ func (t command) deleteCheck(c *berth.Check) {
 // dropCheck removes only the row of the check.
 func (t *rows) dropCheck(idx uint64, c *berth.Check) {
 	t.remove(tableChecks, instanceKey(c.Node, c.CheckID))
-	t.dropRef(checkRef(c))
 	t.pending.Deltas = append(t.pending.Deltas, Delta{Deleted: true, Check: &berth.Check{Node: c.Node, CheckID: c.CheckID}})
 	t.touchCheck(idx, c)
 	t.removedFrom(idx, c.Node)
+}
+
+// checksOf returns the checks of an instance, or those of the node itself for "".
+func (t *rows) checksOf(node, serviceID string) []*berth.Check {
+	return t.db.checksOf(nil, node, serviceID)
+}
+
+// checksOf appends the checks of an instance, or those of the node itself for "", to checks.
+func (db *tables) checksOf(checks []*berth.Check, node, serviceID string) []*berth.Check {
+	for c := range each[berth.Check](db, nil, checksByInstance, joinKey(fold(node), fold(serviceID))) {
+		checks = append(checks, c)
+	}
+	return checks
 }

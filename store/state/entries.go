@@ -8,7 +8,7 @@ import (
 	"berth"
 )
 
-// The health entries of a service are computed at the first read and kept with its serviceRow. When one of them
+// The health entries of a service are computed once, see prepare, and kept with its serviceRow. When one of them
 // changes, the next serviceRow starts with the old entries and a note of which are out of date. So a change in a
 // service with thousands of instances costs readers only that change.
 
@@ -70,6 +70,17 @@ func (row *serviceRow) inherit(old *serviceRow, d *dirt) {
 	}
 }
 
+// fewInstances is the size up to which a service gets its entries when it is written.
+const fewInstances = 4
+
+// prepare computes the entries of a small service. That is cheap for the writer, which has just used the rows, and would be a
+// third of the work for the first DNS answer.
+func (row *serviceRow) prepare(r *Reader) {
+	if row != nil && row.instances <= fewInstances {
+		row.health(r)
+	}
+}
+
 // health returns the health entries of the service, by node and ID.
 func (row *serviceRow) health(r *Reader) []*berth.HealthEntry {
 	if memo := row.entries.Load(); memo != nil {
@@ -80,11 +91,11 @@ func (row *serviceRow) health(r *Reader) []*berth.HealthEntry {
 		all = row.patched(r, before)
 	} else {
 		all = make([]*berth.HealthEntry, 0, row.instances)
-		r.instances(nil, nameRefs(row.key), func(s *berth.ServiceInstance) {
+		for s := range each[berth.ServiceInstance](r.db, nil, servicesByName, joinKey(row.key)) {
 			if e := r.entry(s); e != nil {
 				all = append(all, e)
 			}
-		})
+		}
 	}
 	row.entries.Store(&all)
 	row.before.Store(nil)
@@ -93,33 +104,20 @@ func (row *serviceRow) health(r *Reader) []*berth.HealthEntry {
 
 // entry is nil on a replica that has the instance and not yet its node.
 func (r *Reader) entry(s *berth.ServiceInstance) *berth.HealthEntry {
-	host := r.host(s.Node)
-	if host.node == nil {
+	node := get[berth.Node](r.db, nil, tableNodes, joinKey(fold(s.Node)))
+	if node == nil {
 		return nil
 	}
-	return &berth.HealthEntry{Node: host.node, Service: s, Checks: r.db.checksOf(host.checks, s.Node, s.ID)}
-}
-
-// host is a node with its own checks. All instances on the node share them.
-type host struct {
-	node   *berth.Node
-	checks []*berth.Check
-}
-
-func (r *Reader) host(node string) host {
-	if h, ok := r.hosts.Load(node); ok {
-		return h.(host)
-	}
-	_, n := r.Node(nil, node)
-	h := host{n, slices.Clip(r.db.checksOf(nil, node, ""))}
-	r.hosts.Store(node, h)
-	return h
+	return &berth.HealthEntry{Node: node, Service: s, Checks: r.db.checksOf(r.db.checksOf(nil, s.Node, ""), s.Node, s.ID)}
 }
 
 // patched returns the entries of an earlier row with the changed ones computed again.
 func (row *serviceRow) patched(r *Reader, before *stale) []*berth.HealthEntry {
 	all := slices.Clone(before.entries)
-	slots := maps.Clone(before.dirty.slots)
+	slots := before.dirty.slots
+	if len(before.dirty.nodes) > 0 {
+		slots = maps.Clone(slots)
+	}
 	for node := range before.dirty.nodes {
 		i, _ := slices.BinarySearchFunc(all, slot{node: node}, compareSlot)
 		for ; i < len(all) && fold(all[i].Service.Node) == node; i++ {

@@ -479,7 +479,9 @@ func (r *Reader) History(ws memdb.WatchSet, f berth.HistoryFilter) (uint64, []*b
 // nodesAbout returns the nodes that have an instance, or had one: what happens to them happens to the instance.
 func (r *Reader) nodesAbout(about string, entries []*berth.HistoryEntry) map[string]bool {
 	nodes := map[string]bool{}
-	r.instances(nil, nameRefs(about), func(s *berth.ServiceInstance) { nodes[fold(s.Node)] = true })
+	for s := range each[berth.ServiceInstance](r.db, nil, servicesByName, joinKey(fold(about))) {
+		nodes[fold(s.Node)] = true
+	}
 	for _, e := range entries {
 		if e.Service != "" && !strings.EqualFold(e.Node, about) && isAbout(e, about) {
 			nodes[fold(e.Node)] = true

@@ -257,6 +257,9 @@ func (l *Loader) Done(index uint64) *Store {
 	l.s.loaded = index
 	l.s.show(l.t.db, index)
 	l.s.writer.Notify()
+	for row := range each[serviceRow](l.t.db, nil, tableServiceIndex, nil) {
+		row.prepare(l.s.Read())
+	}
 	l.s.whole.Store(l.s.Read())
 	l.s.writing.Unlock()
 	return l.s

@@ -3,7 +3,6 @@ package state
 import (
 	"slices"
 	"strings"
-	"sync"
 
 	"berth"
 
@@ -19,8 +18,6 @@ type Reader struct {
 	db     *tables
 	index  uint64
 	loaded uint64 // see Store
-
-	hosts sync.Map // by name: what was read, for the next reads. A Reader of an open transaction does not read it.
 }
 
 // Index is the raft index up to which the snapshot is complete.
@@ -151,14 +148,14 @@ func (row *serviceRow) namesAndTags(r *Reader) []nameTags {
 		return *memo
 	}
 	var all []nameTags
-	r.instances(nil, nameRefs(row.key), func(s *berth.ServiceInstance) {
+	for s := range each[berth.ServiceInstance](r.db, nil, servicesByName, joinKey(row.key)) {
 		i := slices.IndexFunc(all, func(nt nameTags) bool { return nt.name == s.Name })
 		if i < 0 {
 			i = len(all)
 			all = append(all, nameTags{name: s.Name, tags: []string{}})
 		}
 		all[i].tags = union(all[i].tags, s.Tags)
-	})
+	}
 	for _, nt := range all {
 		slices.Sort(nt.tags) // Traefik believes the last of two that differ in their value: true comes after false
 	}

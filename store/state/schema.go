@@ -30,8 +30,6 @@ const (
 	tableACLSettings
 	tableACLUses
 
-	tableRefs // see ref.go
-
 	// See index.go.
 	tableGlobals
 	tableSignals
@@ -41,6 +39,9 @@ const (
 	// See secondaries.
 	nodesByUUID
 	nodesByAddr
+	servicesByName
+	servicesByAddr
+	checksByInstance
 	checksByStatus
 	kvBySession
 	tombstonesByIndex
@@ -59,7 +60,14 @@ var secondaries = [tableCount][]secondary{
 		{table: nodesByUUID, keys: oneKey(func(n *berth.Node) key { return uuidKey(n.ID) })},
 		{table: nodesByAddr, keys: oneKey(func(n *berth.Node) key { return addrKey(n.Address) })},
 	},
-	tableChecks:     {{table: checksByStatus, keys: oneKey(statusKey)}},
+	tableServices: {
+		{table: servicesByName, keys: oneKey(func(s *berth.ServiceInstance) key { return joinKey(fold(s.Name)) })},
+		{table: servicesByAddr, keys: oneKey(func(s *berth.ServiceInstance) key { return addrKey(s.Address) })},
+	},
+	tableChecks: {
+		{table: checksByInstance, keys: oneKey(func(c *berth.Check) key { return joinKey(fold(c.Node), fold(c.ServiceID), fold(c.CheckID)) }), unique: true},
+		{table: checksByStatus, keys: oneKey(statusKey)},
+	},
 	tableKV:         {{table: kvBySession, keys: oneKey(func(e *berth.KVEntry) key { return optionalKey(e.Session) })}},
 	tableTombstones: {{table: tombstonesByIndex, keys: oneKey(func(t *Tombstone) key { return indexKey(t.Index) })}},
 	tableSessions: {

@@ -58,23 +58,15 @@ func (t *rows) putInstance(idx uint64, old, row *berth.ServiceInstance) {
 		t.g.InstanceCount++
 		t.raise(&t.g.Usage, idx)
 		t.touchTags(idx, t.touchInstance(idx, row, 1))
-		t.addRef(nameRef(row), row.Node, row.ID)
-		t.addRef(addrRef(row), row.Node, row.ID)
 	case fold(old.Name) != fold(row.Name):
 		t.raise(&t.g.Usage, idx)
 		t.touchTags(idx, t.touchInstance(idx, old, -1))
 		t.touchTags(idx, t.touchInstance(idx, row, 1))
-		t.dropRef(nameRef(old))
-		t.addRef(nameRef(row), row.Node, row.ID)
 	default:
 		touched := t.touchInstance(idx, row, 0)
 		if old.Name != row.Name || !slices.Equal(old.Tags, row.Tags) {
 			t.touchTags(idx, touched)
 		}
-	}
-	if old != nil && old.Address != row.Address {
-		t.dropRef(addrRef(old))
-		t.addRef(addrRef(row), row.Node, row.ID)
 	}
 	t.replaced = append(t.replaced, [2]*berth.ServiceInstance{old, row})
 	t.insert(tableServices, instanceKey(row.Node, row.ID), row)
@@ -94,8 +86,6 @@ func (t command) deleteInstance(s *berth.ServiceInstance) {
 // dropInstance removes only the row of the instance.
 func (t *rows) dropInstance(idx uint64, s *berth.ServiceInstance) {
 	t.remove(tableServices, instanceKey(s.Node, s.ID))
-	t.dropRef(nameRef(s))
-	t.dropRef(addrRef(s))
 	t.replaced = append(t.replaced, [2]*berth.ServiceInstance{s, nil})
 	t.pending.Deltas = append(t.pending.Deltas, Delta{Deleted: true, Service: &berth.ServiceInstance{Node: s.Node, ID: s.ID}})
 	t.g.InstanceCount--

@@ -2,6 +2,7 @@ package state
 
 import (
 	"iter"
+	"slices"
 
 	"berth/store/radix"
 
@@ -86,10 +87,13 @@ func (t *rows) remove(from table, k key) {
 // reindex replaces old by row in the secondary indexes of a table. Each of them may be nil.
 func (db *tables) reindex(of table, primary key, old, row any) {
 	for _, x := range secondaries[of] {
-		for _, k := range x.keysOf(old, primary) {
-			db.writer.Delete(&db.trees[x.table], k)
+		keys := x.keysOf(row, primary)
+		if was := x.keysOf(old, primary); !slices.EqualFunc(was, keys, slices.Equal) {
+			for _, k := range was {
+				db.writer.Delete(&db.trees[x.table], k)
+			}
 		}
-		for _, k := range x.keysOf(row, primary) {
+		for _, k := range keys {
 			db.writer.Put(&db.trees[x.table], k, row)
 		}
 	}

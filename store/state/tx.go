@@ -78,6 +78,12 @@ func (t *Tx) reset() {
 func (t *Tx) Commit(index uint64) {
 	t.complete()
 	t.pending.Index = index
+	r := t.read()
+	for _, c := range t.pending.Changes {
+		if c.Service != "" {
+			r.serviceRow(nil, c.Service).prepare(r)
+		}
+	}
 	t.s.show(t.db, index)
 	t.s.whole.Store(t.s.Read())
 	if t.s.onCommit != nil {

@@ -51,8 +51,8 @@ func (v View) Addr(ip netip.Addr) []berth.Name {
 	for n := range each[berth.Node](v.r.db, nil, nodesByAddr, ipKey(ip)) {
 		names = append(names, berth.Name{Node: n.Name})
 	}
-	v.r.instances(nil, addrRefs(ipKey(ip)), func(s *berth.ServiceInstance) {
+	for s := range each[berth.ServiceInstance](v.r.db, nil, servicesByAddr, ipKey(ip)) {
 		names = append(names, berth.Name{Node: s.Node, Service: s.Name})
-	})
+	}
 	return names
 }
