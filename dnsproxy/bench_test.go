@@ -144,7 +144,7 @@ func BenchmarkRebuild(b *testing.B) {
 	h := newHandler(b, many(200), "big.service.consul.", dns.TypeA, true)
 	for b.Loop() {
 		h.s.zones.versions.all.Add(1)
-		count(h.s.zones.versions.services, "big")
+		h.s.zones.versions.of("big").Add(1)
 		h.once()
 	}
 }

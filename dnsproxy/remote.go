@@ -245,14 +245,14 @@ func (z *zones) remote(b *build, n *catalogName) plan {
 		b.dc = n.dc
 	}
 	if n.kind == kindQuery {
-		return plan{remote: n, build: b}
+		return plan{remote: n, build: b.clone()}
 	}
 	now := time.Now()
 	known := z.remotes.name(remoteKeyOf(n), now)
 	seen := known.version.Load()
 	r := known.current(now)
 	if r == nil {
-		return plan{remote: n, build: b}
+		return plan{remote: n, build: b.clone()}
 	}
 	p := b.fromRemote(n, r)
 	if p.answer != nil {

@@ -1,6 +1,7 @@
 package dnsproxy
 
 import (
+	"bytes"
 	"fmt"
 	"net/netip"
 	"strconv"
@@ -13,6 +14,9 @@ import (
 
 // reverseAddr reads a reverse name. full is false for names that cover a whole network.
 func reverseAddr(name []byte) (ip netip.Addr, full, ok bool) {
+	if !bytes.HasSuffix(name, []byte("arpa\x00")) { // most names need not be split
+		return ip, false, false
+	}
 	labels := wire.SplitName(name)
 	n := len(labels)
 	if n < 2 || labels[n-1] != "arpa" {

@@ -26,9 +26,15 @@ type build struct {
 	dc    string
 	asker berth.Asker
 
-	chosen bool                                   // a prepared query has picked the instances by health
-	known  func(host []byte, ttl uint32) [][]byte // addresses of a host name in the cache
-	once   bool                                   // the answer has such addresses
+	chosen bool   // a prepared query has picked the instances by health
+	zones  *zones // for the addresses of host names in the cache; may be nil
+	once   bool   // the answer has such addresses
+}
+
+// clone is for plans that are carried out later. For all others the build stays on the stack.
+func (b *build) clone() *build {
+	c := *b
+	return &c
 }
 
 // instance is a service instance as it can be answered.
@@ -42,8 +48,8 @@ type instance struct {
 	weight uint16
 }
 
-// healthy picks the instances with all tags that clients may see. exists tells whether there is any instance with these tags.
-func (b *build) healthy(entries []*berth.HealthEntry, tags ...string) (out []instance, exists bool) {
+// healthy appends the instances with all tags that clients may see to out. exists tells whether there is any instance with these tags.
+func (b *build) healthy(out []instance, entries []*berth.HealthEntry, tags ...string) (_ []instance, exists bool) {
 	for _, e := range entries {
 		if e.Node == nil || e.Service == nil || slices.ContainsFunc(tags, func(t string) bool { return !hasTag(e.Service.Tags, t) }) {
 			continue
@@ -103,12 +109,12 @@ func (b *build) instance(e *berth.HealthEntry, status string) (instance, bool) {
 func addresses(plain, t4, t6 string) (v4, v6 netip.Addr, host string) {
 	ip, err := netip.ParseAddr(plain)
 	ip = ip.Unmap().WithZone("")
-	if a, err := netip.ParseAddr(t4); err == nil && a.Unmap().Is4() {
+	if a := optionalAddr(t4); a.Unmap().Is4() {
 		v4 = a.Unmap()
 	} else if ip.Is4() {
 		v4 = ip
 	}
-	if a, err := netip.ParseAddr(t6); err == nil && a.Is6() && !a.Is4In6() {
+	if a := optionalAddr(t6); a.Is6() && !a.Is4In6() {
 		v6 = a.WithZone("")
 	} else if ip.Is6() {
 		v6 = ip
@@ -119,6 +125,14 @@ func addresses(plain, t4, t6 string) (v4, v6 netip.Addr, host string) {
 		}
 	}
 	return v4, v6, host
+}
+
+// optionalAddr is not valid for a text that is no address. Most are empty, and the error for them would be allocated.
+func optionalAddr(s string) (a netip.Addr) {
+	if s != "" {
+		a, _ = netip.ParseAddr(s)
+	}
+	return a
 }
 
 // hostName tells whether an address can be the name of a host. URLs, host:port and mistyped IP addresses cannot:
@@ -141,7 +155,7 @@ func hostName(s string) bool {
 func (b *build) serviceTTL(name string, entries []*berth.HealthEntry) uint32 {
 	ttl, set := uint32(0), false
 	for _, e := range entries {
-		if e.Service == nil {
+		if e.Service == nil || e.Service.Meta[berth.MetaDNSTTL] == "" {
 			continue
 		}
 		if d, err := time.ParseDuration(e.Service.Meta[berth.MetaDNSTTL]); err == nil && d >= 0 {
@@ -158,9 +172,9 @@ func (b *build) serviceTTL(name string, entries []*berth.HealthEntry) uint32 {
 
 // service answers from a service's instances. A tag with dots may also be several tags.
 func (b *build) service(entries []*berth.HealthEntry, tag string, ttl uint32) plan {
-	list, exists := b.healthy(entries, tag)
+	list, exists := b.healthy(make([]instance, 0, 8), entries, tag)
 	if !exists && strings.Contains(tag, ".") {
-		list, exists = b.healthy(entries, strings.Split(tag, ".")...)
+		list, exists = b.healthy(list, entries, strings.Split(tag, ".")...)
 	}
 	if len(list) == 0 {
 		if !exists && tagBelow(entries, tag) {
@@ -203,13 +217,17 @@ func tagBelow(entries []*berth.HealthEntry, tag string) bool {
 func (b *build) addressAnswer(list []instance, ttl uint32) plan {
 	a := b.answer()
 	a.partial, a.limit = true, b.set.zone.ARecordLimit
-	weights := map[netip.Addr]uint32{}
-	var order []netip.Addr
+	type weighted struct {
+		ip     netip.Addr
+		weight uint16
+	}
+	distinct, places := make([]weighted, 0, 8), map[netip.Addr]int{}
 	add := func(ip netip.Addr, w uint16) {
-		if _, ok := weights[ip]; !ok {
-			order = append(order, ip)
+		if i, ok := places[ip]; ok {
+			distinct[i].weight += min(w, 65535-distinct[i].weight)
+			return
 		}
-		weights[ip] = min(weights[ip]+uint32(w), 65535)
+		places[ip], distinct = len(distinct), append(distinct, weighted{ip, w})
 	}
 	hosts, ips, positive := "", false, false
 	for _, in := range list {
@@ -232,13 +250,12 @@ func (b *build) addressAnswer(list []instance, ttl uint32) plan {
 	if !ips {
 		return b.alias(hosts, ttl)
 	}
-	for _, ip := range order {
-		w := weights[ip]
-		if w == 0 && positive {
-			continue
+	a.recs = make([]record, 0, len(distinct))
+	for _, d := range distinct {
+		if d.weight > 0 || !positive {
+			a.recs = append(a.recs, record{body: addressBody(d.ip, ttl), weight: d.weight})
+			a.weighted = a.weighted || d.weight != a.recs[0].weight
 		}
-		a.recs = append(a.recs, record{body: addressBody(ip, ttl), weight: uint16(w)})
-		a.weighted = a.weighted || w != uint32(a.recs[0].weight)
 	}
 	if len(a.recs) == 0 {
 		return plan{answer: b.nodata()}
@@ -247,7 +264,9 @@ func (b *build) addressAnswer(list []instance, ttl uint32) plan {
 }
 
 // alias follows a host name.
-func (b *build) alias(host string, ttl uint32) plan { return plan{cname: host, ttl: ttl, build: b} }
+func (b *build) alias(host string, ttl uint32) plan {
+	return plan{cname: host, ttl: ttl, build: b.clone()}
+}
 
 // srvAnswer has one SRV record per distinct (node, address, port), with the target's addresses for ADDITIONAL. A record
 // that cannot be packed is left out.
@@ -276,8 +295,8 @@ func (b *build) srvAnswer(list []instance, entries []*berth.HealthEntry, ttl uin
 		if v6.IsValid() {
 			r.extra = append(r.extra, addressBody(v6, ttl))
 		}
-		if in.host != "" && b.known != nil {
-			r.extra, b.once = b.known(target, ttl), true
+		if in.host != "" && b.zones != nil {
+			r.extra, b.once = b.zones.known(target, ttl), true
 		}
 		a.recs = append(a.recs, r)
 	}

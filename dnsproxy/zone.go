@@ -67,7 +67,7 @@ func (z *zones) plan(set *settings, q *wire.Query) plan {
 // firstPlan is the first answer in this order: static data, reverse names of the catalog, per-domain upstreams longer
 // than our domain, catalog names, hosts of containers, special names, short names, reverse names of private networks, upstreams.
 func (z *zones) firstPlan(set *settings, q *wire.Query) plan {
-	b := &build{set: set, qtype: q.Type, zone: set.domain, at: -1, dc: set.dc, known: z.known, asker: berth.Asker{Node: set.node, Networks: q.Networks}}
+	b := &build{set: set, qtype: q.Type, zone: set.domain, at: -1, dc: set.dc, zones: z, asker: berth.Asker{Node: set.node, Networks: q.Networks}}
 	rule, ruleAt := zoneOf(set.rules, q.Name())
 	if rule != nil && rule.index < 0 {
 		b.apex = ruleAt
@@ -123,10 +123,11 @@ func (z *zones) catalog(b *build, labels []string) plan {
 		if n.kind == kindContainer || n.kind == kindProject { // known in their own datacenter only
 			return plan{answer: b.nxdomain()}
 		}
-		return z.remote(b, &n)
+		remote := n // only this one needs memory of its own
+		return z.remote(b, &remote)
 	}
-	version := z.versions.of(n.kind, n.name)
-	seen := version.Load()
+	version := z.versions.of(n.name)
+	seen, seenOfAll := version.Load(), z.versions.all.Load()
 	v := z.view()
 	if v == nil || !v.Synced() {
 		return plan{answer: b.servfail(dns.ExtendedErrorCodeNotReady)}
@@ -134,17 +135,15 @@ func (z *zones) catalog(b *build, labels []string) plan {
 	if b.set.tooOld(v) {
 		return plan{answer: b.servfail(dns.ExtendedErrorCodeNoReachableAuthority)}
 	}
-	if version == &z.versions.all && n.exactRows(v).found() { // the name exists: from now on it has a version of its own
-		z.versions.add(n.kind, n.name)
-		version = z.versions.of(n.kind, n.name)
-		seen = version.Load()
-		v = z.view()
+	r := n.exactRows(v)
+	if !r.found() { // the answer depends on other names, too
+		r, version, seen = n.otherRows(v), &z.versions.all, seenOfAll
 	}
 	var p plan
 	if n.kind == kindApex {
 		p.answer = b.apexAnswer(v)
 	} else {
-		p = b.fromRows(&n, n.rowsIn(v))
+		p = b.fromRows(&n, r)
 	}
 	if p.answer != nil {
 		p.answer.version, p.answer.seen, p.answer.own = version, seen, version != &z.versions.all
@@ -171,9 +170,9 @@ func (n *catalogName) exactRows(v View) (r rows) {
 	return r
 }
 
-// rowsIn is what the local replica has for n. A service my_app is registered as my-app, because not all programs accept
-// names with an underscore.
-func (n *catalogName) rowsIn(v View) rows {
+// otherRows is what the local replica has for n if it has no exact rows. A service my_app is registered as my-app, because
+// not all programs accept names with an underscore.
+func (n *catalogName) otherRows(v View) rows {
 	clean := strings.ReplaceAll(n.name, "_", "-")
 	switch n.kind {
 	case kindContainer:
@@ -181,11 +180,10 @@ func (n *catalogName) rowsIn(v View) rows {
 	case kindProject:
 		return rows{instances: named(v, clean+".project")}
 	}
-	r := n.exactRows(v)
-	if n.kind == kindService && !r.found() && clean != n.name {
-		r.instances = v.Service(clean)
+	if n.kind == kindService && clean != n.name {
+		return rows{instances: v.Service(clean)}
 	}
-	return r
+	return rows{}
 }
 
 // named is all instances that have a further name.

@@ -3,7 +3,6 @@ package forward
 import (
 	"net/netip"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"berth/dnsproxy/wire"
@@ -12,13 +11,20 @@ import (
 // atOnce is the time in which a repeated question is no sign of a slow upstream: musl asks all name servers at once.
 const atOnce = 20 * time.Millisecond
 
+// lateStep is the shortest pause between two searches for late openings.
+const lateStep = 2 * time.Millisecond
+
 // flights merge identical questions: many clients wait for one exchange with the upstreams. Otherwise an attacker
 // could guess IDs more easily by asking more often.
 type flights struct {
 	maxWaiters int
 
-	mu sync.Mutex // guards m and the waiters of its flights
+	mu sync.Mutex // guards what follows, and the last fields of each flight
 	m  map[flightKey]*flight
+
+	// One timer ends the waits of all openings. A timer for each would wake another thread for each question.
+	timer *time.Timer
+	next  time.Time // when the timer fires; zero: it does not run
 }
 
 type flightKey struct {
@@ -28,14 +34,25 @@ type flightKey struct {
 }
 
 type flight struct {
-	done     chan struct{}              // closed when entry and err are set
-	repeated chan struct{}              // the first client has asked again
-	resume   chan struct{}              // upstreams that were silent answer again
-	slow     atomic.Pointer[time.Timer] // of an opening: ends the wait for the first upstream alone
-	first    netip.AddrPort
-	waiters  int
-	entry    *entry
-	err      error
+	first netip.AddrPort
+	entry *entry
+	err   error
+
+	waiters int
+	opening *opening // waits for the first upstream alone, until due; or nil
+	due     time.Time
+
+	// These are nil until a goroutine waits, see prepare.
+	done     chan struct{} // closed when entry and err are set
+	repeated chan struct{} // the first client has asked again
+	resume   chan struct{} // upstreams that were silent answer again
+}
+
+// prepare makes the channels. The caller holds the mutex of the flights.
+func (fl *flight) prepare() {
+	if fl.done == nil {
+		fl.done, fl.repeated, fl.resume = make(chan struct{}), make(chan struct{}, 1), make(chan struct{}, 1)
+	}
 }
 
 func keyOf(q *wire.Query, g *group) flightKey { return flightKey{string(q.Key()), q.DO, q.CD(), g.id} }
@@ -52,7 +69,7 @@ func (f *flights) add(k flightKey, q *wire.Query) *flight {
 	if f.m[k] != nil {
 		return nil
 	}
-	fl := &flight{done: make(chan struct{}), repeated: make(chan struct{}, 1), resume: make(chan struct{}, 1), first: q.Src}
+	fl := &flight{first: q.Src}
 	f.m[k] = fl
 	return fl
 }
@@ -64,20 +81,71 @@ func (f *flights) join(q *wire.Query, g *group) (fl *flight, first, ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if fl = f.add(k, q); fl != nil {
+		fl.prepare()
 		return fl, true, true
 	}
 	fl = f.m[k]
 	if fl.waiters >= f.maxWaiters {
 		return nil, false, false
 	}
+	fl.prepare()
 	fl.waiters++
 	if fl.first == q.Src {
 		signal(fl.repeated)
-		if t := fl.slow.Swap(nil); t != nil {
-			t.Reset(atOnce)
+		if soon := time.Now().Add(atOnce); fl.opening != nil && soon.Before(fl.due) {
+			fl.due = soon
+			f.wakeAt(soon)
 		}
 	}
 	return fl, false, true
+}
+
+// prepare lets a goroutine go on with the flight of an opening.
+func (f *flights) prepare(fl *flight) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	fl.prepare()
+}
+
+// await has o.late called at due, unless its flight has landed by then.
+func (f *flights) await(o *opening, due time.Time) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	o.fl.opening, o.fl.due = o, due
+	f.wakeAt(due)
+}
+
+// wakeAt makes the timer fire no later than at t. The caller holds mu.
+func (f *flights) wakeAt(t time.Time) {
+	if !f.next.IsZero() && !t.Before(f.next) {
+		return
+	}
+	f.next = t
+	if wait := max(time.Until(t), lateStep); f.timer == nil {
+		f.timer = time.AfterFunc(wait, f.findLate)
+	} else {
+		f.timer.Reset(wait)
+	}
+}
+
+func (f *flights) findLate() {
+	var late []*opening
+	f.mu.Lock()
+	now := time.Now()
+	f.next = time.Time{}
+	for _, fl := range f.m {
+		switch {
+		case fl.opening == nil:
+		case fl.due.After(now):
+			f.wakeAt(fl.due)
+		default:
+			late, fl.opening = append(late, fl.opening), nil
+		}
+	}
+	f.mu.Unlock()
+	for _, o := range late {
+		o.late()
+	}
 }
 
 // resume sends every question under way once more.
@@ -85,6 +153,7 @@ func (f *flights) resume() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, fl := range f.m {
+		fl.prepare()
 		signal(fl.resume)
 	}
 }
@@ -95,7 +164,9 @@ func (f *flights) land(q *wire.Query, g *group, fl *flight, e *entry, err error)
 	f.mu.Lock()
 	delete(f.m, keyOf(q, g))
 	f.mu.Unlock()
-	close(fl.done)
+	if fl.done != nil {
+		close(fl.done)
+	}
 }
 
 // signal wakes the reader of a channel with one place.

@@ -20,7 +20,6 @@ type opening struct {
 	fl    *flight
 	ups   []*upstream // in the order to ask them; the first one is asked
 	try   *try
-	slow  *time.Timer
 	taken atomic.Bool // by the answer, or by the timer
 	reply func([]byte)
 }
@@ -50,17 +49,16 @@ func (f *Forwarder) Ask(ctx context.Context, r Route, q *wire.Query, reply func(
 	o := &opening{f: f, ctx: ctx, g: g, r: r, fl: fl, ups: ups, reply: reply}
 	o.try = f.firstTry(u, q)
 	o.try.done = o.answered
-	o.slow = time.AfterFunc(time.Hour, func() {
-		if o.taken.CompareAndSwap(false, true) {
-			o.goOn()
-		}
-	})
 	o.try.send()
-	if !o.taken.Load() { // the timer runs only now, because goOn uses the socket that send opens
-		o.slow.Reset(min(g.patience(u), f.routes.Load().cfg.Timeout))
-		fl.slow.Store(o.slow)
-	}
+	f.flights.await(o, now.Add(min(g.patience(u), f.routes.Load().cfg.Timeout))) // only now, because goOn uses the socket that send opens
 	return true
+}
+
+// late ends the wait for the first upstream alone.
+func (o *opening) late() {
+	if o.taken.CompareAndSwap(false, true) {
+		o.goOn()
+	}
 }
 
 // answered takes the outcome of the try.
@@ -69,7 +67,6 @@ func (o *opening) answered(out outcome) {
 		o.try.came <- out
 		return
 	}
-	o.slow.Stop()
 	e, reply, err := o.finish(out.m)
 	if err != nil {
 		o.try.came <- out
@@ -95,12 +92,13 @@ func (o *opening) finish(m *dns.Msg) (e *entry, reply []byte, err error) {
 	now := time.Now()
 	o.try.u.done(now.Sub(o.try.began), nil, now)
 	e = o.f.accept(o.g, o.r, o.try.q, e)
-	return e, o.f.replyFresh(e, o.try.q, make([]byte, 0, 512)), nil
+	return e, o.f.replyFresh(e, o.try.q, make([]byte, 0, o.try.q.End()+len(e.body)+wire.OptLen)), nil
 }
 
 // goOn lets a goroutine wait for the outcome of the try and ask other upstreams.
 func (o *opening) goOn() {
 	o.try.u.inFlight.Add(-1)
+	o.f.flights.prepare(o.fl)
 	go func() {
 		defer o.f.exchanges.Done()
 		o.f.fly(o.ctx, o.g, o.r, o.try.q, o.fl, o)

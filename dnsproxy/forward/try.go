@@ -20,7 +20,7 @@ const (
 	portTries   = 16                     // random ports of a range that are tried; other programs may hold some
 )
 
-// try is a question to one upstream over UDP, from a new socket with a random port.
+// try is a question to one upstream over UDP, from a new random port.
 type try struct {
 	f      *Forwarder
 	u      *upstream

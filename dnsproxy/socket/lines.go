@@ -13,17 +13,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Lines are UDP sockets for questions to other servers, a new one for each question. One goroutine reads them all, with
+// maxSpare is how many sockets of a family wait for their next line.
+const maxSpare = 128
+
+// Lines are UDP sockets for questions to other servers, with a new port for each question. One goroutine reads them all, with
 // an epoll descriptor of its own: registered with Go's poller one by one, sockets cost twice as much.
 type Lines struct {
 	file   *os.File // of the epoll descriptor
 	epoll  int
 	events [64]unix.EpollEvent
-	ready  int
 	buf    [4096]byte
 
 	mu     sync.Mutex // guards what follows
 	open   map[int]*Line
+	spare  map[int][]int // by family: sockets without a port, which epoll has already
 	closed bool
 }
 
@@ -31,6 +34,8 @@ type Lines struct {
 type Line struct {
 	all     *Lines
 	got     func([]byte, error)
+	family  int
+	bound   bool       // to an address or port, which the socket would keep
 	mu      sync.Mutex // guards what follows; taken before Lines.mu
 	fd      int        // -1: closed
 	watched bool       // is in Lines.open
@@ -46,7 +51,7 @@ func NewLines() (*Lines, error) {
 		unix.Close(fd)
 		return nil, os.NewSyscallError("fcntl", err)
 	}
-	return &Lines{file: os.NewFile(uintptr(fd), "epoll"), epoll: fd, open: map[int]*Line{}}, nil
+	return &Lines{file: os.NewFile(uintptr(fd), "epoll"), epoll: fd, open: map[int]*Line{}, spare: map[int][]int{}}, nil
 }
 
 // Run reads all lines until ctx ends. Then it closes those that are still open and gives them an error.
@@ -58,13 +63,15 @@ func (s *Lines) Run(ctx context.Context) error {
 	}
 	stop := context.AfterFunc(ctx, func() { _ = s.file.SetReadDeadline(time.Unix(1, 0)) })
 	defer stop()
-	for raw.Read(s.wait) == nil {
-		for _, e := range s.events[:s.ready] {
-			s.read(int(e.Fd))
-		}
+	for raw.Read(s.readReady) == nil {
 	}
 	s.mu.Lock()
 	s.closed = true
+	for _, spare := range s.spare {
+		for _, fd := range spare {
+			closeSocket(fd)
+		}
+	}
 	left := make([]*Line, 0, len(s.open))
 	for _, l := range s.open {
 		left = append(left, l)
@@ -77,39 +84,46 @@ func (s *Lines) Run(ctx context.Context) error {
 	return nil
 }
 
-// wait is false when no line has a datagram. It does not tell the Go scheduler about the call, which never blocks.
-func (s *Lines) wait(fd uintptr) bool {
+// readReady reads the lines that have a datagram, and tells whether there may be more. It does not tell the Go scheduler about
+// the call, which never blocks.
+func (s *Lines) readReady(fd uintptr) (more bool) {
 	n, _, e := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, fd, uintptr(unsafe.Pointer(&s.events[0])), uintptr(len(s.events)), 0, 0, 0)
-	s.ready = 0
-	if e == 0 {
-		s.ready = int(n)
+	if e != 0 {
+		return e == unix.EINTR
 	}
-	return s.ready > 0 || e == unix.EINTR
+	for _, event := range s.events[:n] {
+		s.mu.Lock()
+		l := s.open[int(event.Fd)] // the line may have been closed, and its socket may belong to a new one
+		s.mu.Unlock()
+		for l != nil && l.read(s.buf[:]) {
+		}
+	}
+	return int(n) == len(s.events)
 }
 
-// read hands over the next datagram of a line, or the error that a datagram of ours has caused. Meanwhile the line may
-// have been closed, and its number may belong to a new one.
-func (s *Lines) read(fd int) {
-	s.mu.Lock()
-	l := s.open[fd]
-	s.mu.Unlock()
-	if l == nil {
-		return
-	}
+// read hands over the next datagram, or the error that a datagram of ours has caused; false: there is none.
+func (l *Line) read(buf []byte) bool {
+	n, e := 0, unix.EAGAIN
 	l.mu.Lock()
-	if l.fd != fd {
-		l.mu.Unlock()
-		return
+	if l.fd >= 0 {
+		n, e = receive(l.fd, buf)
 	}
-	n, _, e := unix.RawSyscall6(unix.SYS_RECVFROM, uintptr(fd), uintptr(unsafe.Pointer(&s.buf[0])), uintptr(len(s.buf)), unix.MSG_DONTWAIT, 0, 0)
 	l.mu.Unlock()
 	switch e {
 	case 0:
-		l.got(s.buf[:n], nil)
-	case unix.EAGAIN, unix.EINTR:
+		l.got(buf[:n], nil)
+	case unix.EAGAIN:
+		return false
+	case unix.EINTR:
 	default:
 		l.got(nil, os.NewSyscallError("recvfrom", e))
 	}
+	return true
+}
+
+func receive(fd int, buf []byte) (int, unix.Errno) {
+	n, _, e := unix.RawSyscall6(unix.SYS_RECVFROM, uintptr(fd), uintptr(unsafe.Pointer(&buf[0])), uintptr(len(buf)), unix.MSG_DONTWAIT, 0, 0)
+	return int(n), e
 }
 
 // Open makes a line to a server. from may lack the address, or the port, or both: the system then chooses, and takes a
@@ -120,12 +134,12 @@ func (s *Lines) Open(from, to netip.AddrPort, got func(datagram []byte, err erro
 	if to.Addr().Is6() {
 		family = unix.AF_INET6
 	}
-	fd, _, e := unix.RawSyscall(unix.SYS_SOCKET, uintptr(family), unix.SOCK_DGRAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
-	if e != 0 {
-		return nil, os.NewSyscallError("socket", e)
+	fd, err := s.socket(family)
+	if err != nil {
+		return nil, err
 	}
-	l := &Line{all: s, fd: int(fd), got: got}
-	if from.Addr().IsValid() || from.Port() != 0 {
+	l := &Line{all: s, fd: int(fd), got: got, family: family, bound: from.Addr().IsValid() || from.Port() != 0}
+	if l.bound {
 		addr, size := sockaddr(l.fd, from, family)
 		if _, _, e := unix.RawSyscall(unix.SYS_BIND, fd, uintptr(unsafe.Pointer(&addr)), size); e != 0 {
 			l.Close()
@@ -140,17 +154,35 @@ func (s *Lines) Open(from, to netip.AddrPort, got func(datagram []byte, err erro
 	return l, nil
 }
 
+// socket returns a spare socket, or a new one.
+func (s *Lines) socket(family int) (uintptr, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return 0, net.ErrClosed
+	}
+	if spare := s.spare[family]; len(spare) > 0 {
+		s.spare[family] = spare[:len(spare)-1]
+		return uintptr(spare[len(spare)-1]), nil
+	}
+	fd, _, e := unix.RawSyscall(unix.SYS_SOCKET, uintptr(family), unix.SOCK_DGRAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
+	if e != 0 {
+		return 0, os.NewSyscallError("socket", e)
+	}
+	event := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLET, Fd: int32(fd)}
+	if err := unix.EpollCtl(s.epoll, unix.EPOLL_CTL_ADD, int(fd), &event); err != nil {
+		closeSocket(int(fd))
+		return 0, os.NewSyscallError("epoll_ctl", err)
+	}
+	return fd, nil
+}
+
 // watch has the line read. The caller holds l.mu.
 func (s *Lines) watch(l *Line) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
 		return net.ErrClosed
-	}
-	event := unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(l.fd)}
-	_, _, e := unix.RawSyscall6(unix.SYS_EPOLL_CTL, uintptr(s.epoll), unix.EPOLL_CTL_ADD, uintptr(l.fd), uintptr(unsafe.Pointer(&event)), 0, 0)
-	if e != 0 {
-		return os.NewSyscallError("epoll_ctl", e)
 	}
 	s.open[l.fd], l.watched = l, true
 	return nil
@@ -182,14 +214,35 @@ func (l *Line) Close() {
 	if l.fd < 0 {
 		return
 	}
-	if l.watched {
-		l.all.mu.Lock()
-		delete(l.all.open, l.fd)
-		l.all.mu.Unlock()
+	s, keep := l.all, !l.bound && disconnect(l.fd)
+	s.mu.Lock()
+	delete(s.open, l.fd)
+	if keep = keep && !s.closed && len(s.spare[l.family]) < maxSpare; keep {
+		s.spare[l.family] = append(s.spare[l.family], l.fd)
 	}
-	_, _, _ = unix.RawSyscall(unix.SYS_CLOSE, uintptr(l.fd), 0, 0)
+	s.mu.Unlock()
+	if !keep {
+		closeSocket(l.fd)
+	}
 	l.fd = -1
 }
+
+// disconnect makes a socket as good as a new one, which costs several times more: the system takes its port back, and chooses a
+// random one at the next connect. It returns false when the socket still has a port, a datagram or an error.
+func disconnect(fd int) bool {
+	addr, size := unix.RawSockaddrInet6{Family: unix.AF_UNSPEC}, uint32(unix.SizeofSockaddrInet6)
+	if _, _, e := unix.RawSyscall(unix.SYS_CONNECT, uintptr(fd), uintptr(unsafe.Pointer(&addr)), uintptr(size)); e != 0 {
+		return false
+	}
+	_, _, e := unix.RawSyscall(unix.SYS_GETSOCKNAME, uintptr(fd), uintptr(unsafe.Pointer(&addr)), uintptr(unsafe.Pointer(&size)))
+	if e != 0 || addr.Port != 0 {
+		return false
+	}
+	_, e = receive(fd, []byte{0})
+	return e == unix.EAGAIN
+}
+
+func closeSocket(fd int) { _, _, _ = unix.RawSyscall(unix.SYS_CLOSE, uintptr(fd), 0, 0) }
 
 // sockaddr is ap as the system reads it; an address that is missing is any address. fd is a socket, to look up a zone.
 func sockaddr(fd int, ap netip.AddrPort, family int) (addr unix.RawSockaddrInet6, size uintptr) {

@@ -104,9 +104,9 @@ func Suffix(name, zone []byte) (int, bool) {
 
 // SplitName is the labels of a wire name, without the root.
 func SplitName(name []byte) []string {
-	var out []string
+	out, text := make([]string, 0, 4), string(name)
 	for i := 0; i < len(name) && name[i] != 0; i += 1 + int(name[i]) {
-		out = append(out, string(name[i+1:i+1+int(name[i])]))
+		out = append(out, text[i+1:i+1+int(name[i])])
 	}
 	return out
 }

@@ -45,7 +45,7 @@ if [ "${1:-}" = tokens ]; then
 	exit
 fi
 if [ "${1:-}" = rest ]; then
-	! command -v dnsmasq >/dev/null || { dnsmasq -k -p "$base" -a 127.0.0.1 -z -C /dev/null & pids+=($!); }
+	! command -v dnsmasq >/dev/null || { dnsmasq --pid-file -k -p "$base" -a 127.0.0.1 -z -C /dev/null & pids+=($!); }
 	busy() { cat /proc/"$1"/task/*/schedstat | awk '{s += $1} END {print s / 1e9}'; }
 	sleep 30 # for what an agent does only after its start
 	for pid in "${pids[@]}"; do

@@ -34,7 +34,7 @@ start() { # name port program arguments...
 	pids+=($!)
 	declare -g "pid_$1=$!"
 }
-masq() { echo dnsmasq -k -p "$1" -a 127.0.0.1 -z -R -h -u "$(id -un)" -g "$(id -gn)" --dns-forward-max=1000 "${@:2}"; }
+masq() { echo dnsmasq --pid-file -k -p "$1" -a 127.0.0.1 -z -R -h -u "$(id -un)" -g "$(id -gn)" --dns-forward-max=1000 "${@:2}"; }
 go build -o "$dir/dns" .
 up=127.0.0.1:$base
 start upstream "$base" setsid $(masq "$base" -C "$dir/upstream.conf")
