@@ -155,8 +155,8 @@ type ACLUse struct {
 
 var (
 	policyName   = regexp.MustCompile(`^[A-Za-z0-9_-]+(/[A-Za-z0-9_-]*)?$`)
-	roleName     = regexp.MustCompile(`^[A-Za-z0-9_-]{1,256}$`)
-	identityName = regexp.MustCompile(`^[a-z0-9]([a-z0-9_-]{0,254}[a-z0-9])?$`)
+	roleName     = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
+	identityName = regexp.MustCompile(`^[a-z0-9]([a-z0-9_-]*[a-z0-9])?$`)
 )
 
 // Validate says why a policy cannot be stored. `acl.Parse` checks its rules.
@@ -182,7 +182,7 @@ func (r *ACLRole) Validate() error {
 	if r.Name == "" {
 		return Rejected("Invalid Role: no Name is set")
 	}
-	if !roleName.MatchString(r.Name) {
+	if len(r.Name) > 256 || !roleName.MatchString(r.Name) {
 		return Rejected("Invalid Role: invalid Name. Only alphanumeric characters, '-' and '_' are allowed")
 	}
 	return r.Grants.validate("role", false)
@@ -255,7 +255,7 @@ func checkIdentity(kind, field, name, of string) error {
 	if name == "" {
 		return Rejected(kind + " identity is missing the " + field + " field on this " + of)
 	}
-	if identityName.MatchString(name) {
+	if len(name) <= 256 && identityName.MatchString(name) {
 		return nil
 	}
 	if of == "token" {

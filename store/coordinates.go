@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"math/rand/v2"
+	"reflect"
 	"time"
 
 	"berth"
@@ -31,7 +32,8 @@ func (s *writes) sendCoordinates(ctx context.Context) error {
 			return nil
 		}
 		c := s.lan.Coordinate()
-		if c == nil {
+		_, stored := s.role.state().Read().Coordinates(nil, s.cfg.NodeName)
+		if c == nil || len(stored) == 1 && reflect.DeepEqual(stored[0].Coord, c) { // a server that is alone lets its disk rest
 			continue
 		}
 		if err := s.CoordinateUpdate(ctx, berth.NodeCoordinate{Node: s.cfg.NodeName, Coord: c}); err != nil && ctx.Err() == nil {
@@ -42,13 +44,14 @@ func (s *writes) sendCoordinates(ctx context.Context) error {
 
 // writeCoordinates puts the positions that this server collected into the catalog.
 func (s *server) writeCoordinates(ctx context.Context) error {
-	tick := time.NewTicker(coordinateEvery)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-s.coords.Wake():
+		}
+		if backoff.Sleep(ctx, coordinateEvery) != nil {
+			return nil
 		}
 		at := map[string]int{}
 		var updates []berth.NodeCoordinate

@@ -28,8 +28,7 @@ const (
 // Join joins the pools of the members at addrs (host or host:port). It returns how many members it has reached, and an
 // error when there are none: ErrOnlySelf when all addresses are this agent's own.
 func (p *Pool) Join(ctx context.Context, addrs []string) (int, error) {
-	s := p.serf.Load()
-	if s == nil {
+	if p.serf.Load() == nil {
 		return 0, ErrNotRunning
 	}
 	all, err := p.lookup(ctx, addrs)
@@ -48,6 +47,10 @@ func (p *Pool) Join(ctx context.Context, addrs []string) (int, error) {
 		defer func() { <-p.turn }()
 	case <-ctx.Done():
 		return 0, ctx.Err()
+	}
+	s := p.connected()
+	if s == nil {
+		return 0, ErrNotRunning
 	}
 	n, err := s.Join(up, true)
 	return n, explain(err)

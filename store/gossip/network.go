@@ -24,6 +24,8 @@ type network struct {
 	drop    func(addr string) bool
 	packets chan *memberlist.Packet
 	streams chan net.Conn
+	needed  chan struct{} // 1 slot: somebody waits for started
+	started chan struct{} // closed when the real serf is complete
 	closing sync.Once
 	closed  chan struct{}
 	readers sync.WaitGroup
@@ -35,10 +37,25 @@ func (n *network) PacketCh() <-chan *memberlist.Packet { return n.packets }
 // StreamCh has the connections that others open.
 func (n *network) StreamCh() <-chan net.Conn { return n.streams }
 
-// receive takes packets and connections from now on, until Shutdown. serf must not get any before it is complete.
+// receive takes packets and connections from now on, until Shutdown.
 func (n *network) receive() {
 	n.readers.Go(n.readPackets)
 	n.readers.Go(n.acceptStreams)
+}
+
+// awaitSerf asks for the real serf and waits for it: serf must get nothing before it is complete. It returns false when the pool
+// has ended without one.
+func (n *network) awaitSerf() bool {
+	select {
+	case n.needed <- struct{}{}:
+	default:
+	}
+	select {
+	case <-n.started:
+		return true
+	case <-n.closed:
+		return false
+	}
 }
 
 func (n *network) readPackets() {
@@ -51,7 +68,7 @@ func (n *network) readPackets() {
 			}
 			continue
 		}
-		if size == 0 {
+		if size == 0 || !n.awaitSerf() {
 			continue
 		}
 		metrics.IncrCounter([]string{"memberlist", "udp", "received"}, float32(size))
@@ -71,6 +88,10 @@ func (n *network) acceptStreams() {
 				return
 			}
 			continue
+		}
+		if !n.awaitSerf() {
+			c.Close()
+			return
 		}
 		select {
 		case n.streams <- c:
@@ -107,6 +128,7 @@ var errDropped = errors.New("link is cut")
 // bind opens the pool's TCP and UDP sockets.
 func bind(cfg Config, logger *log.Logger) (*network, error) {
 	n := &network{log: logger, drop: cfg.Drop, packets: make(chan *memberlist.Packet), streams: make(chan net.Conn), closed: make(chan struct{})}
+	n.needed, n.started = make(chan struct{}, 1), make(chan struct{})
 	proto, err := n.open(cfg)
 	for tries := 1; err != nil && cfg.BindPort == 0 && tries < 10; tries++ {
 		proto, err = n.open(cfg) // the port that the system chose is free for TCP, but not for UDP

@@ -97,8 +97,11 @@ func New(cfg Config) (*Pool, error) {
 	return p, nil
 }
 
-// writable creates a file and its folder, unless they exist.
+// writable creates a file and its folder, unless they exist or name is empty.
 func writable(name string) error {
+	if name == "" {
+		return nil
+	}
 	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
 		return err
 	}
@@ -114,36 +117,68 @@ func (p *Pool) Port() int { return p.net.port() }
 
 // Run starts the pool and blocks until ctx ends, then shuts it down without leaving.
 func (p *Pool) Run(ctx context.Context) error {
-	if p.cfg.Snapshot != "" {
-		if err := writable(p.cfg.Snapshot); disk.Full(err) {
-			p.log.Warn("the members of the cluster cannot be saved for the next start", "err", err)
-			p.cfg.Snapshot = ""
+	defer p.net.Shutdown()
+	p.net.receive()
+	err := p.gossip(ctx)
+	if err != nil {
+		err = fmt.Errorf("start gossip: %w", err)
+	}
+	if s := p.serf.Swap(nil); s != nil {
+		if stop := s.Shutdown(); stop != nil {
+			err = errors.Join(err, fmt.Errorf("stop gossip: %w", stop))
+		}
+		p.saveKeyring()
+	}
+	return err
+}
+
+// gossip starts serf and passes on its events until ctx ends. alone.go says why there may be two starts.
+func (p *Pool) gossip(ctx context.Context) error {
+	if err := writable(p.cfg.Snapshot); disk.Full(err) {
+		p.withoutSnapshot(err)
+	} else if err != nil {
+		return err
+	}
+	if !p.knowsOthers() {
+		if err := p.create(true); err != nil {
+			return err
+		}
+		if p.dispatch(ctx, p.net.needed); ctx.Err() != nil {
+			return nil
+		}
+		if err := writable(p.cfg.Snapshot); err != nil { // no reason to end an agent that runs
+			p.withoutSnapshot(err)
 		}
 	}
-	s, err := p.create()
-	if err != nil {
-		p.net.Shutdown()
-		return fmt.Errorf("start gossip: %w", err)
+	if err := p.create(false); err != nil {
+		return err
 	}
-	p.net.receive()
-	p.dispatch(ctx)
-	p.serf.Store(nil)
-	err = s.Shutdown()
-	p.saveKeyring()
-	if err != nil {
-		return fmt.Errorf("stop gossip: %w", err)
-	}
+	close(p.net.started)
+	p.dispatch(ctx, nil)
 	return nil
 }
 
-func (p *Pool) create() (*serf.Serf, error) {
+func (p *Pool) withoutSnapshot(why error) {
+	p.log.Warn("the members of the cluster cannot be saved for the next start", "err", why)
+	p.cfg.Snapshot = ""
+}
+
+// create starts a serf in place of the one that runs.
+func (p *Pool) create(alone bool) error {
 	p.tagging.Lock()
 	defer p.tagging.Unlock()
-	s, err := serf.Create(p.serfConfig())
-	if err == nil {
-		p.serf.Store(s)
+	c := p.serfConfig()
+	if alone {
+		p.withoutTimers(c)
 	}
-	return s, err
+	s, err := serf.Create(c)
+	if err != nil {
+		return err
+	}
+	if old := p.serf.Swap(s); old != nil {
+		return old.Shutdown()
+	}
+	return nil
 }
 
 // SetTags changes the tags of this agent, and waits until the news is on its way.
@@ -163,8 +198,8 @@ func (p *Pool) Close() { p.net.Shutdown() }
 // saveEvery is how often the keys are compared with the keyring file. Until then serf has a file of its own with changed keys.
 const saveEvery = 5 * time.Second
 
-// dispatch passes serf's events to the callbacks until ctx ends, all that wait at once, and saves the keyring.
-func (p *Pool) dispatch(ctx context.Context) {
+// dispatch passes serf's events to the callbacks until ctx ends or stop has a value, all that wait at once, and saves the keyring.
+func (p *Pool) dispatch(ctx context.Context, stop <-chan struct{}) {
 	var save <-chan time.Time
 	if p.keyring != nil {
 		t := time.NewTicker(saveEvery)
@@ -174,6 +209,8 @@ func (p *Pool) dispatch(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
+			return
+		case <-stop:
 			return
 		case <-save:
 			p.saveKeyring()
@@ -285,7 +322,7 @@ const leaveLimit = 5 * time.Second
 // Leave tells the others that this agent leaves, and waits until the news has spread. It lets a running join end first:
 // news of a join after that of the leave would cancel the leave, and the others would see this agent fail.
 func (p *Pool) Leave() error {
-	s := p.serf.Load()
+	s := p.connected()
 	if s == nil {
 		return ErrNotRunning
 	}
@@ -299,7 +336,7 @@ func (p *Pool) Leave() error {
 
 // ForceLeave gives a failed member the status of one that left; with prune it is removed.
 func (p *Pool) ForceLeave(name string, prune bool) error {
-	s := p.serf.Load()
+	s := p.connected()
 	if s == nil {
 		return ErrNotRunning
 	}
@@ -311,7 +348,7 @@ func (p *Pool) ForceLeave(name string, prune bool) error {
 
 // UserEvent sends a user event to all members.
 func (p *Pool) UserEvent(name string, payload []byte) error {
-	s := p.serf.Load()
+	s := p.connected()
 	if s == nil {
 		return ErrNotRunning
 	}

@@ -25,8 +25,17 @@ func (c *Config) removeExpired(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		r, now := c.State().Read(), time.Now().UnixNano()
-		if r.ACLIndex() == seen && (next == 0 || now < next) {
+		st := c.State()
+		r, now := st.Read(), time.Now().UnixNano()
+		if r.ACLIndex() == seen && next == 0 { // no token will expire
+			select {
+			case <-ctx.Done():
+			case <-r.ACLChanged():
+			case <-st.AbandonCh():
+			}
+			continue
+		}
+		if r.ACLIndex() == seen && now < next {
 			continue
 		}
 		seen = r.ACLIndex()

@@ -29,6 +29,12 @@ func (r *Reader) aclIndex(ws memdb.WatchSet) uint64 {
 	return r.globals(nil).ACL
 }
 
+// ACLChanged returns a channel that is closed at the next change of access control.
+func (r *Reader) ACLChanged() <-chan struct{} {
+	_, watch := r.db.trees[tableSignals].Get(joinKey(signalACL))
+	return watch.Changed()
+}
+
 // ACLIndex is the index of the last change of access control.
 func (r *Reader) ACLIndex() uint64 { return r.aclIndex(nil) }
 
