@@ -121,13 +121,15 @@ bench-ui: build ## the web interface with 10,000 instances: time to the first pi
 	@BERTH_NO_DOCKER=1 scripts/setup.sh chromium
 	cd test/browser && $(GO) test -run '^$$' -bench . -benchtime 3x
 
-bench-api: build ## HTTP API of a durable server next to net/http without any work but the disk; reads with a token; waiting queries; checks; an agent at rest
+bench-api: build ## HTTP API of a durable server next to net/http without any work but the disk; reads with a token; waiting queries; checks
 	@BERTH_NO_DOCKER=1 scripts/setup.sh curl
 	@test/bench/api/bench.sh
 	@test/bench/api/bench.sh tokens
 	@test/bench/api/bench.sh -blocked 10000 | tail -n 1
 	@test/bench/api/bench.sh -checks 2000 | tail -n 1
-	@BENCH_CONFIG='registrator: {enabled: true}' test/bench/api/bench.sh rest | grep 'at rest'
+
+bench-rest: build ## processor time and memory of agents that have nothing to do, next to gossip alone
+	@test/bench/rest/bench.sh
 
 fuzz: ## each fuzz target for 30 seconds
 	@scripts/fuzz.sh 30s

@@ -294,3 +294,46 @@ func TestBatch_ClientsThatAreGone(t *testing.T) {
 	_, err = c.Read(make([]byte, 16384))
 	testutil.NoError(t, err)
 }
+
+// A socket is used for many lines. An attacker must not learn the next port from that, nor leave a datagram for the next line.
+func TestLines_NothingStaysOfAnEarlierLine(t *testing.T) {
+	for _, addr := range []string{"127.0.0.1:0", "[::1]:0"} {
+		t.Run(addr, func(t *testing.T) {
+			server, err := net.ListenPacket("udp", addr)
+			if err != nil {
+				t.Skip(err)
+			}
+			defer server.Close()
+			lines, err := socket.NewLines()
+			testutil.NoError(t, err)
+			var reader sync.WaitGroup
+			reader.Go(func() { _ = lines.Run(t.Context()) })
+			t.Cleanup(reader.Wait)
+			ports := map[string]bool{}
+			for i := range byte(200) {
+				got, closed := make(chan byte, 2), make(chan struct{})
+				l, err := lines.Open(netip.AddrPort{}, server.LocalAddr().(*net.UDPAddr).AddrPort(), func(b []byte, err error) {
+					if err == nil {
+						got <- b[0]
+						<-closed // so that a second datagram is not read
+					}
+				})
+				testutil.NoError(t, err)
+				testutil.NoError(t, l.Send([]byte{i}))
+				_, from, err := server.ReadFrom(make([]byte, 1))
+				testutil.NoError(t, err)
+				ports[from.String()] = true
+				for range 1 + i%2 {
+					_, _ = server.WriteTo([]byte{i}, from)
+				}
+				answer := <-got
+				l.Close()
+				close(closed)
+				testutil.Equal(t, answer, i)
+			}
+			if len(ports) < 180 {
+				t.Errorf("200 questions came from %d ports", len(ports))
+			}
+		})
+	}
+}

@@ -13,12 +13,16 @@ import (
 )
 
 // runPool runs a pool that gossips fast, on a port of its own.
-func runPool(t *testing.T, name string) *Pool {
+func runPool(t *testing.T, name string, options ...func(*Config)) *Pool {
 	t.Helper()
-	p, err := New(Config{
+	cfg := Config{
 		Logger: slog.New(slog.DiscardHandler), Name: name, BindAddr: "127.0.0.1", AdvertiseAddr: "127.0.0.1", LeaveDelay: 100 * time.Millisecond,
 		Timing: Timing{GossipInterval: 10 * time.Millisecond},
-	})
+	}
+	for _, set := range options {
+		set(&cfg)
+	}
+	p, err := New(cfg)
 	testutil.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	over := make(chan error)

@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
 # Requests per second of a durable berth server next to a server on net/http that does nothing but
 # wait for the disk before it answers a write, in turns on one machine and over loopback. Needs the ports BENCH_PORT to +8.
-# usage: bench.sh [options of the generator]; BENCH_CONFIG is further configuration of berth
+# usage: bench.sh [options of the generator]; BENCH_CONFIG is further configuration of berth, BENCH_BEFORE the full path of an older binary to compare
 #        bench.sh tokens [options]: reads with a token, next to a berth without access control
-#        bench.sh rest: processor time and memory of an agent that has nothing to do, next to dnsmasq if there is one
 set -euo pipefail
 cd "$(dirname "$0")"
 base=${BENCH_PORT:-24600}
@@ -17,8 +16,8 @@ cleanup() {
 trap cleanup EXIT
 
 # Runs a berth whose HTTP API is at a port; the next three are used, too.
-berth() { # port, configuration
-	../../../bin/berth agent -server -bootstrap-expect=1 -node=bench -bind=127.0.0.1 -data-dir="$dir/data$1" -log-level=error \
+berth() { # port, configuration, binary
+	"${3:-../../../bin/berth}" agent -server -bootstrap-expect=1 -node=bench -bind=127.0.0.1 -data-dir="$dir/data$1" -log-level=error \
 		-config="ports: {http: $1, server: $(($1 + 1)), serf_lan: $(($1 + 2)), serf_wan: $(($1 + 3)), dns: -1}" \
 		-config='limits: {http_max_conns_per_client: 100000}' \
 		-config='registrator: {enabled: false}' -config="$2" &
@@ -44,19 +43,12 @@ if [ "${1:-}" = tokens ]; then
 	"$dir/api" -reads "$@" open=127.0.0.1:$((base + 1)),"${pids[0]}" token=127.0.0.1:$((base + 5)),"${pids[1]}",$token
 	exit
 fi
-if [ "${1:-}" = rest ]; then
-	! command -v dnsmasq >/dev/null || { dnsmasq --pid-file -k -p "$base" -a 127.0.0.1 -z -C /dev/null & pids+=($!); }
-	busy() { cat /proc/"$1"/task/*/schedstat | awk '{s += $1} END {print s / 1e9}'; }
-	sleep 30 # for what an agent does only after its start
-	for pid in "${pids[@]}"; do
-		before=$(busy "$pid")
-		sleep 30
-		echo "$(cat /proc/"$pid"/comm) at rest: $(awk "BEGIN {printf \"%.2f\", ($(busy "$pid") - $before) / 30 * 100}") % of a processor," \
-			"$(awk '/^VmRSS/ {printf "%.1f", $2 / 1024}' /proc/"$pid"/status) MB resident"
-	done
-	exit
-fi
 "$dir/api" noop 127.0.0.1:$base "$dir/noop" &
 pids+=($!)
 curl -sfo "$dir/answer" --retry 20 --retry-delay 1 --retry-connrefused "127.0.0.1:$base"
-"$dir/api" "$@" noop=127.0.0.1:$base,"${pids[1]}" berth=127.0.0.1:$((base + 1)),"${pids[0]}"
+others=("noop=127.0.0.1:$base,${pids[1]}")
+if [ -n "${BENCH_BEFORE:-}" ]; then
+	berth $((base + 5)) "${BENCH_CONFIG:-}" "$BENCH_BEFORE"
+	others+=("before=127.0.0.1:$((base + 5)),${pids[2]}")
+fi
+"$dir/api" "$@" "${others[@]}" berth=127.0.0.1:$((base + 1)),"${pids[0]}"

@@ -3,7 +3,7 @@
 # does nothing, by dnsperf, in turns on one machine. Each figure is the median of all rounds.
 # Servers run in sessions of their own, as under systemd or Docker: the kernel then shares the processors between server
 # and client in another way than inside one session. The first table compares these layouts.
-# Needs dnsperf and dnsmasq (Debian: dnsperf, dnsmasq-base) and the ports BENCH_PORT to +11.
+# Needs dnsperf and dnsmasq (Debian: dnsperf, dnsmasq-base) and the ports BENCH_PORT to +12.
 # usage: bench.sh [rounds] [seconds per measurement]
 set -euo pipefail
 cd "$(dirname "$0")"
@@ -16,11 +16,12 @@ for tool in dnsperf dnsmasq; do
 done
 
 # What is asked: one service of three instances, 2,000 names of the upstream, these with one in
-# ten that no cache may keep, and every service of the large catalog, most of them for the first time.
+# ten that no cache may keep, only such names, and every service of the large catalog.
 echo "svc0.service.consul A" >"$dir/a"
 echo "_svc0._tcp.service.consul SRV" >"$dir/srv"
 seq -f 'name%g.example A' 0 1999 >"$dir/cached"
 awk '{print; if (NR % 9 == 0) print "n" NR ".miss A"}' "$dir/cached" >"$dir/mix"
+seq -f 'n%g.miss A' 0 19999 >"$dir/miss"
 seq -f 'svc%g.service.consul A' 0 33332 >"$dir/all"
 {
 	seq -f 'host-record=name%g.example,192.0.2.1,300' 0 1999
@@ -55,7 +56,7 @@ start berth10k $((base + 10)) setsid "$dir/dns" berth 127.0.0.1:$((base + 10)) 1
 start berth100k $((base + 11)) setsid "$dir/dns" berth 127.0.0.1:$((base + 11)) 100000 "$up"
 
 port() { local v=port_$1; echo "${!v}"; }
-ticks() { local v=pid_$1; awk '{print $14 + $15}' "/proc/${!v}/stat"; } # processor time so far
+busy() { local v=pid_$1; cat /proc/"${!v}"/task/*/schedstat | awk '{ns += $1} END {printf "%.0f", ns}'; } # processor time so far
 ready() { # server: answers, with the caches filled
 	for _ in $(seq 60); do
 		dnsperf -s 127.0.0.1 -p "$(port "$1")" -d "$dir/a" -n 1 -t 1 2>/dev/null | grep -q 'completed: *1 ' && break
@@ -64,19 +65,28 @@ ready() { # server: answers, with the caches filled
 }
 for s in "${!port_@}"; do ready "${s#port_}"; done
 
-rate() { # label server questions client-threads
+rate() { # label server questions client-threads options-of-dnsperf...
 	local before after
-	before=$(ticks "$2")
-	dnsperf -s 127.0.0.1 -p "$(port "$2")" -d "$dir/$3" -l "$secs" -c 20 -T "${4:-2}" -q 200 >"$dir/out" 2>/dev/null
-	after=$(ticks "$2")
-	awk -v l="$1" -v t=$((after - before)) -v hz="$(getconf CLK_TCK)" '
+	before=$(busy "$2")
+	dnsperf -s 127.0.0.1 -p "$(port "$2")" -d "$dir/$3" -l "$secs" -c 20 -T "${4:-2}" -q 200 "${@:5}" >"$dir/out" 2>/dev/null
+	after=$(busy "$2")
+	awk -v l="$1" -v t=$((after - before)) '
 		/Queries per second/ {q = $4} /Queries completed/ {n = $3} /Queries lost/ {lost = $3}
-		END {printf "%s\t%d\t%.2f\t%d\n", l, q, n ? t / hz * 1e6 / n : 0, lost}' "$dir/out" >>"$dir/rates"
+		END {printf "%s\t%d\t%.2f\t%d\n", l, q, n ? t / 1e3 / n : 0, lost}' "$dir/out" >>"$dir/rates"
 }
 latency() { # label server questions: percentiles over all queries of a fixed rate
 	dnsperf -v -s 127.0.0.1 -p "$(port "$2")" -d "$dir/$3" -l "$secs" -c 8 -Q 20000 2>/dev/null |
 		awk '$1 == ">" {print $NF * 1e6}' | sort -n |
 		awk -v l="$1" '{v[NR] = $1} END {printf "%s\t%.1f\t%.1f\n", l, v[int(NR * .5)], v[int(NR * .99)]}' >>"$dir/latencies"
+}
+first_answers() { # a new server, so that each name is really asked for the first time
+	start fresh $((base + 12)) setsid "$dir/dns" berth 127.0.0.1:$((base + 12)) 100000 "$up"
+	ready fresh
+	rate "berth 33,333 names, first time" fresh all 2 -n 1 -l 60
+	rate "berth 33,333 names, known" fresh all
+	kill "${pids[-1]}"
+	wait "${pids[-1]}"
+	unset 'pids[-1]'
 }
 alone() { printf '%s, alone\t%s\n' "$1" "$("$dir/dns" lone "127.0.0.1:$(port "$2")" svc0.service.consul)" >>"$dir/latencies"; }
 
@@ -92,7 +102,7 @@ for _ in $(seq "$rounds"); do
 	rate "berth A" berth a
 	rate "berth A, 10 k instances" berth10k a
 	rate "berth A, 100 k instances" berth100k a
-	rate "berth A, 33,333 names, cold" berth100k all
+	first_answers
 	rate "no-op" noop a
 	rate "berth SRV" berth srv
 	rate "dnsmasq SRV (one record)" dnsmasq srv
@@ -100,6 +110,7 @@ for _ in $(seq "$rounds"); do
 	rate "berth cached" berth cached
 	rate "dnsmasq 10 % misses" dnsmasq mix
 	rate "berth 10 % misses" berth mix
+	for s in dnsmasq berth; do rate "$s only misses" $s miss 2 -q 100; done
 	for s in noop dnsmasq berth; do alone $s $s; done
 	latency "no-op" noop a
 	latency "dnsmasq A" dnsmasq a
@@ -152,7 +163,8 @@ END {
 	ratio("berth SRV / no-op", "berth SRV", "no-op")
 	ratio("berth cached / dnsmasq cached", "berth cached", "dnsmasq cached")
 	ratio("berth 10 % misses / dnsmasq 10 % misses", "berth 10 % misses", "dnsmasq 10 % misses")
-	ratio("berth A, 33,333 names / one name", "berth A, 33,333 names, cold", "berth A")
+	ratio("berth only misses / dnsmasq only misses", "berth only misses", "dnsmasq only misses")
+	ratio("berth 33,333 names, first time / known", "berth 33,333 names, first time", "berth 33,333 names, known")
 	ratio("berth A, 10 k instances / 3 instances", "berth A, 10 k instances", "berth A")
 	ratio("berth A, 100 k instances / 3 instances", "berth A, 100 k instances", "berth A")
 }' "$dir/rates"
