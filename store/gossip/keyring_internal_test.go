@@ -115,7 +115,7 @@ func TestKeyring_RotationIsKept(t *testing.T) {
 	copied := filepath.Join(t.TempDir(), "local.keyring")
 	testutil.NoError(t, os.CopyFS(filepath.Dir(copied), os.DirFS(filepath.Dir(file))))
 	wantKeys(t, testKey, copied, otherKey)
-	testutil.Eventually(t, 5*time.Second, 10*time.Millisecond, func() error {
+	testutil.Eventually(t, 3*saveEvery, 10*time.Millisecond, func() error {
 		if _, err := os.Stat(p.changedKeyring()); err == nil {
 			return fmt.Errorf("%s is still there", p.changedKeyring())
 		}
