@@ -147,3 +147,15 @@ func TestLoader_FillsWeights(t *testing.T) {
 		t.Errorf("weights are %v", w)
 	}
 }
+
+func TestApplyDeltas_AnInstanceAppearsWhenItsNodeComesLater(t *testing.T) {
+	node := func(name string) state.Delta { return state.Delta{Node: &berth.Node{Name: name}} }
+	web := func(on string) state.Delta {
+		return state.Delta{Service: &berth.ServiceInstance{Node: on, ID: "web", Name: "web"}}
+	}
+	s := state.New(nil)
+	testutil.NoError(t, s.ApplyDeltas(1, []state.Delta{node("a"), web("a"), node("b"), web("b"), web("c")}))
+	testutil.NoError(t, s.ApplyDeltas(2, []state.Delta{node("c")}))
+	_, entries := s.Read().Service(nil, "web")
+	testutil.Equal(t, len(entries), 3)
+}
