@@ -5,6 +5,7 @@ import (
 	"compress/flate"
 	"encoding/binary"
 	"io"
+	"sync"
 )
 
 const (
@@ -12,20 +13,25 @@ const (
 	packSize = 1 << 20 // of the frames in one packed frame, before compression
 )
 
+// compressors are reused: a new one takes more than a megabyte.
+var compressors = sync.Pool{New: func() any {
+	w, _ := flate.NewWriter(nil, flate.BestSpeed) // the level is valid
+	return w
+}}
+
 // pack makes one packed frame of frames that are long enough.
 func pack(frames []byte) ([]byte, error) {
 	if len(frames) < packFrom {
 		return frames, nil
 	}
 	out := bytes.NewBuffer([]byte{0, 0, 0, 0, framePacked})
-	w, err := flate.NewWriter(out, flate.BestSpeed)
-	if err != nil {
-		return nil, err
-	}
+	w := compressors.Get().(*flate.Writer)
+	defer compressors.Put(w)
+	w.Reset(out)
 	if _, err := w.Write(frames); err != nil {
 		return nil, err
 	}
-	err = w.Close()
+	err := w.Close()
 	b := out.Bytes()
 	binary.BigEndian.PutUint32(b, uint32(len(b)-4))
 	return b, err
