@@ -16,11 +16,11 @@ import (
 
 const (
 	period = time.Second
-	busy   = 16 << 20 // bytes allocated in a period under load, at least
-	idle   = 5        // periods without load until GOGC is normal again
-	normal = 100      // Go's default GOGC
-	most   = 400      // highest GOGC under load
-	budget = 48 << 20 // bytes of garbage that may collect under load
+	busy   = 16 << 20  // bytes allocated in a period under load, at least
+	idle   = 5         // periods without load until GOGC is normal again
+	normal = 100       // Go's default GOGC
+	most   = 300       // highest GOGC under load
+	budget = 128 << 20 // bytes of garbage that may collect under load
 )
 
 // Run adjusts GOGC of this process until ctx ends. It does nothing when the environment sets GOGC or GOMEMLIMIT.

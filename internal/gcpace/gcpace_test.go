@@ -13,13 +13,13 @@ func TestPacer(t *testing.T) {
 		p.percent = want
 	}
 	step("idle", 0, 10*mb, 100)
-	step("a burst begins", 100*mb, 10*mb, 400)
-	step("the same load", 100*mb, 12*mb, 400)
-	step("the heap grows", 100*mb, 64*mb, 100)
+	step("a burst begins", 100*mb, 10*mb, 300)
+	step("the same load", 100*mb, 12*mb, 300)
+	step("the heap grows", 100*mb, 64*mb, 200)
 	step("a heap beyond the budget", 100*mb, 300*mb, 100)
-	step("the heap is small again", 100*mb, 16*mb, 300)
+	step("the heap is small again", 100*mb, 50*mb, 256)
 	for range idle - 1 {
-		step("a pause", 0, 10*mb, 300)
+		step("a pause", 0, 10*mb, 256)
 	}
 	step("a longer pause", 0, 10*mb, 100)
 }
