@@ -21,51 +21,26 @@ type stale struct {
 	dirty   dirt
 }
 
-// dirt names changed entries of a service: single ones, and all on some nodes.
-type dirt struct {
-	slots map[slot]bool
-	nodes map[string]bool
-}
+// dirt has the changed entries of a service.
+type dirt map[slot]bool
 
-func (d *dirt) addSlot(node, id string) {
-	if d.slots == nil {
-		d.slots = make(map[slot]bool)
-	}
-	d.slots[slot{fold(node), fold(id)}] = true
-}
-
-func (d *dirt) addNode(node string) {
-	if d.nodes == nil {
-		d.nodes = make(map[string]bool)
-	}
-	d.nodes[node] = true
-}
-
-func (d *dirt) size() int { return len(d.slots) + len(d.nodes) }
-
-// with returns the union of d and e in new maps.
-func (d *dirt) with(e *dirt) dirt {
-	var sum dirt
-	for _, x := range []*dirt{d, e} {
-		for s := range x.slots {
-			sum.addSlot(s.node, s.id)
-		}
-		for n := range x.nodes {
-			sum.addNode(n)
-		}
-	}
+// with returns the union of d and e in a new map.
+func (d dirt) with(e dirt) dirt {
+	sum := make(dirt, len(d)+len(e))
+	maps.Copy(sum, d)
+	maps.Copy(sum, e)
 	return sum
 }
 
 // inherit gives row the entries of its predecessor, unless more than half of them changed.
-func (row *serviceRow) inherit(old *serviceRow, d *dirt) {
+func (row *serviceRow) inherit(old *serviceRow, d dirt) {
 	var from *stale
 	if memo := old.entries.Load(); memo != nil {
-		from = &stale{entries: *memo, dirty: *d}
+		from = &stale{entries: *memo, dirty: d}
 	} else if before := old.before.Load(); before != nil {
 		from = &stale{entries: before.entries, dirty: before.dirty.with(d)}
 	}
-	if from != nil && from.dirty.size()*2 <= len(from.entries) {
+	if from != nil && len(from.dirty)*2 <= len(from.entries) {
 		row.before.Store(from)
 	}
 }
@@ -114,20 +89,7 @@ func (r *Reader) entry(s *berth.ServiceInstance) *berth.HealthEntry {
 // patched returns the entries of an earlier row with the changed ones computed again.
 func (row *serviceRow) patched(r *Reader, before *stale) []*berth.HealthEntry {
 	all := slices.Clone(before.entries)
-	slots := before.dirty.slots
-	if len(before.dirty.nodes) > 0 {
-		slots = maps.Clone(slots)
-	}
-	for node := range before.dirty.nodes {
-		i, _ := slices.BinarySearchFunc(all, slot{node: node}, compareSlot)
-		for ; i < len(all) && fold(all[i].Service.Node) == node; i++ {
-			if slots == nil {
-				slots = make(map[slot]bool)
-			}
-			slots[slot{node, fold(all[i].Service.ID)}] = true
-		}
-	}
-	for at := range slots {
+	for at := range before.dirty {
 		i, found := slices.BinarySearchFunc(all, at, compareSlot)
 		var e *berth.HealthEntry
 		if s := r.Instance(at.node, at.id); s != nil && fold(s.Name) == row.key {

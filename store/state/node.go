@@ -96,9 +96,6 @@ func (t *rows) putNode(idx uint64, old, row *berth.Node) {
 	if old == nil {
 		t.g.NodeCount++
 		t.raise(&t.g.Usage, idx)
-		for s := range each[berth.ServiceInstance](t.db, nil, tableServices, nodeKey(row.Name)) {
-			t.touchInstance(idx, s, 0) // a replica can get an instance before its node: the instance has no entry yet
-		}
 	}
 	t.insert(tableNodes, nodeKey(row.Name), row)
 	t.pending.Deltas = append(t.pending.Deltas, Delta{Node: row})

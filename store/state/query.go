@@ -79,7 +79,6 @@ func (t *Tx) QuerySet(idx uint64, q *berth.PreparedQuery) error {
 	row.CreateIndex, row.ModifyIndex = idx, idx
 	if old := t.query(q.ID); old != nil {
 		row.CreateIndex = old.CreateIndex
-		t.remove(tableQueries, joinKey(fold(old.ID))) // frees its name
 	}
 	t.putQuery(idx, row)
 	return nil

@@ -127,7 +127,7 @@ func (t *Tx) discard() {
 func (t *Tx) complete() {
 	for node, idx := range t.nodeTouched {
 		for s := range each[berth.ServiceInstance](t.db, nil, tableServices, nodeKey(node)) {
-			t.touchService(idx, s.Name, 0).dirty.addNode(node)
+			t.touchInstance(idx, s, 0)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.services)) {
@@ -185,7 +185,7 @@ func (t *rows) writeServiceRow(name string, touched *touchedService) {
 	}
 	row := &serviceRow{key: name, Index: touched.index, instances: touched.instances}
 	if old != nil {
-		row.inherit(old, &touched.dirty)
+		row.inherit(old, touched.dirty)
 		if !touched.tags {
 			row.tags.Store(old.tags.Load())
 		}
@@ -209,7 +209,7 @@ func (t *rows) writeNodeRow(name string, index uint64) {
 // touchInstance is touchService for a change of one instance or its checks.
 func (t *rows) touchInstance(idx uint64, s *berth.ServiceInstance, n int) *touchedService {
 	touched := t.touchService(idx, s.Name, n)
-	touched.dirty.addSlot(s.Node, s.ID)
+	touched.dirty[slot{fold(s.Node), fold(s.ID)}] = true
 	return touched
 }
 
@@ -218,7 +218,7 @@ func (t *rows) touchService(idx uint64, name string, n int) *touchedService {
 	k := fold(name)
 	s := t.services[k]
 	if s == nil {
-		s = &touchedService{}
+		s = &touchedService{dirty: dirt{}}
 		if row := lookup[serviceRow](t, tableServiceIndex, joinKey(k)); row != nil {
 			s.index, s.instances = row.Index, row.instances
 		}

@@ -13,7 +13,7 @@ import (
 // nanoseconds, and by the accessor of the token that asked.
 func (t *Tx) Txn(idx uint64, now int64, by string, ops []berth.TxnOp) berth.TxnResponse {
 	t.flush() // earlier commands stay when this one fails
-	x := txnRun{t: command{t, idx, now}, r: &Reader{db: t.db}}
+	x := txnRun{t: command{t, idx, now}, r: t.read()}
 	res := x.run(ops)
 	x.t.record(berth.Origin{Cause: berth.CauseAPI, By: by})
 	if res.Errors != nil {
