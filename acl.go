@@ -255,7 +255,7 @@ func checkIdentity(kind, field, name, of string) error {
 	if name == "" {
 		return Rejected(kind + " identity is missing the " + field + " field on this " + of)
 	}
-	if len(name) <= 256 && identityName.MatchString(name) {
+	if ValidIdentityName(name) {
 		return nil
 	}
 	if of == "token" {
@@ -265,3 +265,6 @@ func checkIdentity(kind, field, name, of string) error {
 	}
 	return Rejected(kind + " has an invalid name. Only lowercase alphanumeric characters, '-' and '_' are allowed")
 }
+
+// ValidIdentityName tells whether an identity or a template may have this name of a service or node.
+func ValidIdentityName(name string) bool { return len(name) <= 256 && identityName.MatchString(name) }

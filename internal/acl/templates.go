@@ -2,7 +2,6 @@ package acl
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -65,8 +64,6 @@ func Templates() []Template {
 	return all
 }
 
-var validName = regexp.MustCompile(`^[a-z0-9]([a-z0-9_-]*[a-z0-9])?$`)
-
 // Expand returns the rules of a template with its variable filled in. Identities of services and nodes are the templates
 // builtin/service and builtin/node.
 func Expand(t berth.ACLTemplate) (rules string, err error) {
@@ -76,7 +73,7 @@ func Expand(t berth.ACLTemplate) (rules string, err error) {
 	}
 	problem := ""
 	switch {
-	case templates[i].Schema == "" || len(t.Name) <= 256 && validName.MatchString(t.Name):
+	case templates[i].Schema == "" || berth.ValidIdentityName(t.Name):
 		return strings.ReplaceAll(templates[i].Rules, variable, t.Name), nil
 	case t.Name == "": // Consul's text says nothing to a user, but clients may know it
 		problem = "1 error occurred:\n\t* Invalid type. Expected: object, given: null\n\nthe variable \"name\" is missing"
