@@ -9,6 +9,9 @@ import (
 
 var _ prometheus.Collector = (*Sink)(nil)
 
+// underscores replaces what Prometheus does not take in a name.
+var underscores = strings.NewReplacer(" ", "_", ".", "_", "=", "_", "-", "_", "/", "_")
+
 // Describe is empty, since the series depend on the samples.
 func (r *Sink) Describe(chan<- *prometheus.Desc) {}
 
@@ -32,7 +35,7 @@ func (s *series) summary(now time.Time, interval, kept time.Duration) prometheus
 	for _, l := range s.labels {
 		labels[l.Name] = l.Value
 	}
-	name := strings.NewReplacer(" ", "_", ".", "_", "=", "_", "-", "_", "/", "_").Replace(s.name)
+	name := underscores.Replace(s.name)
 	desc := prometheus.NewDesc(name, name, nil, labels)
 	m, _ := prometheus.NewConstSummary(desc, s.count, s.sum, s.quantiles(now, interval)) // nil for a name or label that Prometheus does not take
 	return m

@@ -35,7 +35,7 @@ type Sink struct {
 }
 
 // NewSink makes a sink in front of memory and others. interval is that of memory. kept is how long Prometheus still gets a
-// series without new samples; 0 is for ever.
+// series without new samples; with 0, until the series is dropped, see forgetAfter.
 func NewSink(memory Memory, interval, kept time.Duration, others ...gometrics.MetricSink) *Sink {
 	r := &Sink{FanoutSink: append(gometrics.FanoutSink{memory}, others...), memory: memory, interval: interval, kept: kept}
 	r.all.Store(&map[string]*series{})
