@@ -301,7 +301,7 @@ func TestLines_NothingStaysOfAnEarlierLine(t *testing.T) {
 		t.Run(addr, func(t *testing.T) {
 			server, err := net.ListenPacket("udp", addr)
 			if err != nil {
-				t.Skip(err)
+				t.Skip("this machine has no such loopback address: ", err)
 			}
 			defer server.Close()
 			lines, err := socket.NewLines()

@@ -11,7 +11,7 @@ import (
 )
 
 // The timers of serf and memberlist wake the process eight times a second, also when there is no other member, and they cannot be
-// paused. So a pool that knows nobody begins with a serf that has no timers, no network and no file. The real one replaces it
+// paused. So a pool that is alone begins with a serf that has no timers, no network and no file. The real one replaces it
 // before the first packet is sent or read. No other member has seen the first one, so nothing is lost.
 
 // withoutTimers makes the configuration that of a pool that is alone.

@@ -50,7 +50,7 @@ func common(key []byte, part string) (n int) {
 }
 
 // find follows key as far as the tree has it. below tells that n's keys are those that begin with key, exact that key ends
-// where n ends. Whoever adds a key that begins with key has to replace n.
+// where n ends. Put replaces n when it adds a key with this prefix.
 func (t Tree) find(key []byte) (n *node, below, exact bool) {
 	for n = t.root; len(key) > 0; key = key[len(n.part):] {
 		i, found := n.place(key[0])
