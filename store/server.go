@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -58,13 +57,7 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 		return nil, err
 	}
 	r.stopped = s.raft.Stopped()
-	s.feed = replica.NewFeed(replica.Server{
-		State: s.state, EntryHash: s.raft.EntryHash,
-		InTouch: func() bool { // a client agent of a new cluster waits until that has its mode of access control
-			return s.current() && s.inTouch() && !leader.Undecided(s.state().Read())
-		},
-		Leader: s.leader, LeaderChanged: s.changed.leader.Wait, LastContact: s.lastContact,
-	})
+	s.feed = s.newFeed()
 	s.duties = leader.New(leader.Config{
 		Log: s.log, Members: s.lan.Members, Raft: s.raft, State: s.state, Propose: s.propose, Progress: s.progress, Forget: func(name string) { s.forget.Put(name) },
 		Self: leader.Self{
@@ -152,41 +145,6 @@ func (s *server) readable(consistent bool) error {
 	return s.raft.Verify()
 }
 
-// staleGrace is how long a new server waits for a leader's latest index. After that it answers with the state it has.
-const staleGrace = 30 * time.Second
-
-func (s *server) synced() bool {
-	return s.state().Index() > 0 && (s.current() || time.Since(s.born) > staleGrace)
-}
-
-// current tells whether this server has, at some time since its start, had everything that the cluster had committed. A
-// new server, or one that lost its data, learns from a leader how much that is.
-func (s *server) current() bool {
-	if s.caughtUp.Load() {
-		return true
-	}
-	if !s.leads() && !(s.inTouch() && s.raft.AppliedAll()) {
-		return false
-	}
-	s.caughtUp.Store(true)
-	return true
-}
-
-// contactLimit is how old the leader's last message may be.
-const contactLimit = time.Second
-
-// inTouch tells whether this server leads or hears from the leader.
-func (s *server) inTouch() bool {
-	return s.leads() || s.leader() != "" && s.lastContact() < contactLimit
-}
-
-func (s *server) lastContact() time.Duration {
-	if d := s.raft.LastContact(); d >= 0 {
-		return d
-	}
-	return replica.Never
-}
-
 func (s *server) leader() string { return s.raft.Leader() }
 
 // leads tells whether this server is the leader and has caught up with the log, so that it may
@@ -212,59 +170,6 @@ func (s *server) leadsSoon(ctx context.Context) bool {
 		}
 	}
 }
-
-func (s *server) pick(leader bool, avoid string) (peer, error) {
-	if !leader || s.leads() {
-		return here{s}, nil
-	}
-	if a := s.leader(); a != "" && a != s.addr && a != avoid {
-		return remote{s.router, a}, nil
-	}
-	return nil, berth.ErrNoLeader
-}
-
-// forward answers a request that runs elsewhere or is over the limits; false: it runs here.
-func (s *server) forward(w http.ResponseWriter, r *http.Request, route berth.Route) (answered bool) {
-	if route.Node != "" {
-		return s.forwardToNode(w, r, target{Datacenter: route.Datacenter, Node: route.Node})
-	}
-	via := forwardedBy(r)
-	if s.elsewhere(route) {
-		s.forwardDatacenter(w, r, route.Datacenter, via)
-		return true
-	}
-	runsHere := !route.Leader
-	if route.Stale {
-		runsHere = s.fresh(route.MaxStale) // if not, the leader answers
-	}
-	switch {
-	case runsHere || s.leads():
-	case via == viaLAN: // never passed on again: when this server does not lead soon, the other agent asks elsewhere
-		if s.refused(w, r) {
-			return true
-		}
-	case s.pass(w, r, true):
-		return true
-	}
-	return !s.admit(w, r)
-}
-
-// forwardDatacenter passes a request to a server of another datacenter.
-func (s *server) forwardDatacenter(w http.ResponseWriter, r *http.Request, dc, via string) {
-	err := berth.ErrNoPath // for a request that came from another datacenter
-	if via != viaWAN {
-		var body *replay
-		if body, err = newReplay(r); err == nil {
-			err = s.tryDatacenter(dc, func(to remote) error { return to.proxy(w, r, viaWAN, body) })
-		}
-	}
-	if err != nil {
-		answerError(w, err)
-	}
-}
-
-func (s *server) leaderIs(string)   {} // raft knows
-func (s *server) serverGone(string) {}
 
 // firstMode is the mode that this server's configuration asks for, while its files are read, in a new cluster, and when all living
 // servers want the same. So a new cluster is never open, and one server with another configuration does not close an open one.

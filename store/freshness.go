@@ -1,0 +1,54 @@
+package store
+
+import (
+	"time"
+
+	"berth/store/leader"
+	"berth/store/replica"
+)
+
+// newFeed returns the change stream, which tells client agents how fresh this server is.
+func (s *server) newFeed() *replica.Feed {
+	return replica.NewFeed(replica.Server{
+		State: s.state, EntryHash: s.raft.EntryHash,
+		InTouch: func() bool { // a client agent of a new cluster waits until that has its mode of access control
+			return s.current() && s.inTouch() && !leader.Undecided(s.state().Read())
+		},
+		Leader: s.leader, LeaderChanged: s.changed.leader.Wait, LastContact: s.lastContact,
+	})
+}
+
+// staleGrace is how long a new server waits for a leader's latest index. After that it answers with the state it has.
+const staleGrace = 30 * time.Second
+
+func (s *server) synced() bool {
+	return s.state().Index() > 0 && (s.current() || time.Since(s.born) > staleGrace)
+}
+
+// current tells whether this server has, at some time since its start, had everything that the cluster had committed. A
+// new server, or one that lost its data, learns from a leader how much that is.
+func (s *server) current() bool {
+	if s.caughtUp.Load() {
+		return true
+	}
+	if !s.leads() && !(s.inTouch() && s.raft.AppliedAll()) {
+		return false
+	}
+	s.caughtUp.Store(true)
+	return true
+}
+
+// contactLimit is how old the leader's last message may be.
+const contactLimit = time.Second
+
+// inTouch tells whether this server leads or hears from the leader.
+func (s *server) inTouch() bool {
+	return s.leads() || s.leader() != "" && s.lastContact() < contactLimit
+}
+
+func (s *server) lastContact() time.Duration {
+	if d := s.raft.LastContact(); d >= 0 {
+		return d
+	}
+	return replica.Never
+}
