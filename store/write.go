@@ -10,7 +10,7 @@ import (
 	"berth/store/command"
 )
 
-// writes send commands to the leader, and return when the leader has applied them. Concurrent writes share log entries.
+// writes send commands to the leader, and return when the leader has applied them. Concurrent writes share a disk write.
 type writes struct{ *router }
 
 func now() int64 { return time.Now().UnixNano() }

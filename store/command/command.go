@@ -108,7 +108,7 @@ type ACL struct {
 }
 
 // Batch has several encoded commands in one log entry. They are applied in order at the same index, each with its own
-// result. Members must not be batches.
+// result. Members must not be batches. Only berth 0.1.0 writes them.
 type Batch struct {
 	Members [][]byte
 }

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	maxBatchEntries = 512
+	maxBatchEntries = 128 // also bounds one message to a follower that catches up
 	maxBatchBytes   = 512 * 1024
 	maxInFlight     = 3 // batches given to raft and not yet applied
 	enqueueTimeout  = 5 * time.Second
@@ -23,26 +23,22 @@ const (
 // proposal is one command on its way into the log.
 type proposal struct {
 	data   []byte
-	result *command.Result // nil after an error
+	future raft.ApplyFuture
 	err    error
 	done   chan struct{}
 }
 
-// batcher makes one log entry of proposals that come at the same time. While the disk writes one batch, the next one collects
-// proposals. So batches grow with the load, and a single writer never waits.
+// batcher makes one disk write of proposals that come at the same time. While the disk writes one batch, the next one collects
+// proposals. So batches grow with the load, and a single writer never waits. Each proposal is a log entry of its own, because the
+// entry's index becomes the version of the rows that it writes.
 type batcher struct {
 	queue  chan *proposal
-	flight chan flight
+	flight chan []*proposal
 	log    *Log
 }
 
-type flight struct {
-	future raft.ApplyFuture
-	props  []*proposal
-}
-
 func newBatcher(l *Log) *batcher {
-	return &batcher{queue: make(chan *proposal, 4*maxBatchEntries), flight: make(chan flight, maxInFlight-1), log: l}
+	return &batcher{queue: make(chan *proposal, 4*maxBatchEntries), flight: make(chan []*proposal, maxInFlight-1), log: l}
 }
 
 // propose waits until the command has been applied here, and returns the FSM's answer.
@@ -58,7 +54,11 @@ func (b *batcher) propose(ctx context.Context, data []byte) (command.Result, err
 		if p.err != nil {
 			return command.Result{}, p.err
 		}
-		return *p.result, nil
+		res, ok := p.future.Response().(command.Result)
+		if !ok {
+			return res, fmt.Errorf("raft gave %T for a command", p.future.Response())
+		}
+		return res, nil
 	case <-ctx.Done():
 		return command.Result{}, ctx.Err()
 	}
@@ -105,67 +105,50 @@ func (b *batcher) gather(first *proposal) []*proposal {
 	return props
 }
 
-// submit gives raft one log entry with all props, and returns when this server's disk has it. Raft could not write another one
-// earlier. deliver waits for the result.
+// submit gives raft all props, and returns when this server's disk has written. Raft could not write more
+// earlier. deliver waits for the results.
 func (b *batcher) submit(props []*proposal) {
-	data := props[0].data
-	if len(props) > 1 {
-		all := make([][]byte, len(props))
-		for i, p := range props {
-			all[i] = p.data
-		}
-		var err error
-		if data, err = command.Encode(&command.Batch{Members: all}); err != nil {
-			finish(props, err)
-			return
-		}
-	}
 	r := b.log.raft.Load()
 	if r == nil {
-		finish(props, berth.ErrNotLeader)
+		for _, p := range props {
+			p.finish(berth.ErrNotLeader)
+		}
 		return
 	}
-	if b.log.disk == nil {
-		b.flight <- flight{r.Apply(data, enqueueTimeout), props}
-		return
+	var written <-chan struct{}
+	if b.log.disk != nil {
+		written = b.log.disk.written.Wait()
 	}
-	written := b.log.disk.written.Wait()
-	b.flight <- flight{r.Apply(data, enqueueTimeout), props}
-	<-written
+	deadline := time.Now().Add(enqueueTimeout)
+	for _, p := range props {
+		p.future = r.Apply(p.data, max(time.Millisecond, time.Until(deadline)))
+	}
+	b.flight <- props
+	if written != nil {
+		<-written
+	}
 }
 
-// deliver waits until raft has applied a batch, and gives each proposal its own result.
-func (b *batcher) deliver(f flight) {
-	if err := b.log.wait(f.future); err != nil {
+// deliver waits until raft has applied or refused each proposal of a batch.
+func (b *batcher) deliver(props []*proposal) {
+	// Raft answers in order: once the last entry is applied, no future before it can block.
+	last := len(props) - 1
+	outcome, lastErr := raft.Future.Error, b.log.wait(props[last].future)
+	if lastErr != nil {
+		outcome = b.log.wait
 		if b.log.disk != nil {
 			b.log.disk.written.Fire()
 		}
-		finish(f.props, applyError(err))
-		return
 	}
-	res, ok := f.future.Response().(command.Result)
-	switch {
-	case !ok:
-		finish(f.props, fmt.Errorf("raft gave %T for a command", f.future.Response()))
-		return
-	case len(f.props) == 1:
-		f.props[0].result = &res
-	case len(res.Members) != len(f.props):
-		finish(f.props, fmt.Errorf("batch of %d commands gave %d results: %w", len(f.props), len(res.Members), res.Err))
-		return
-	default:
-		for i, p := range f.props {
-			p.result = &res.Members[i]
-		}
+	for _, p := range props[:last] {
+		p.finish(applyError(outcome(p.future)))
 	}
-	finish(f.props, nil)
+	props[last].finish(applyError(lastErr))
 }
 
-func finish(props []*proposal, err error) {
-	for _, p := range props {
-		p.err = err
-		close(p.done)
-	}
+func (p *proposal) finish(err error) {
+	p.err = err
+	close(p.done)
 }
 
 // refuse answers the proposals that are left in the queue when the store stops.
@@ -173,7 +156,7 @@ func (b *batcher) refuse() {
 	for {
 		select {
 		case p := <-b.queue:
-			finish([]*proposal{p}, berth.ErrClosed)
+			p.finish(berth.ErrClosed)
 		default:
 			return
 		}

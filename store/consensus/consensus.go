@@ -123,7 +123,7 @@ func (l *Log) config() *raft.Config {
 	rc.LocalID, rc.Logger, rc.NotifyCh = raft.ServerID(l.opt.ID), l.log, l.notify
 	k := time.Duration(c.Multiplier)
 	rc.HeartbeatTimeout, rc.ElectionTimeout, rc.LeaderLeaseTimeout = k*baseHeartbeat, k*baseElection, k*baseLease
-	rc.CommitTimeout = 20 * time.Millisecond
+	rc.CommitTimeout, rc.MaxAppendEntries = 20*time.Millisecond, maxBatchEntries
 	rc.SnapshotThreshold, rc.SnapshotInterval, rc.TrailingLogs = c.SnapshotThreshold, c.SnapshotInterval, c.TrailingLogs
 	rc.BatchApplyCh, rc.ShutdownOnRemove, rc.PreVoteDisabled = true, false, c.NoPreVote
 	rc.NoSnapshotRestoreOnStart = true // replay has done that, and more

@@ -115,7 +115,7 @@ func (t *rows) read() *Reader { return &Reader{db: t.db} }
 
 // ACL changes one policy, role or token, and returns it as it is stored.
 func (t *Tx) ACL(idx uint64, now int64, op *berth.ACLOp) (out berth.ACLOp, err error) {
-	t.began()
+	t.began(idx)
 	out.Verb = op.Verb
 	known := op.Verb == berth.ACLCreate || op.Verb == berth.ACLUpdate || op.Verb == berth.ACLDelete
 	switch c := (command{t, idx, now}); {
@@ -309,7 +309,7 @@ func (t *Tx) ACLBootstrap(idx uint64, now int64, token *berth.ACLToken, initial 
 	case initial == "":
 		out, err = t.ACL(idx, now, &berth.ACLOp{Verb: berth.ACLCreate, Token: token})
 	case t.read().TokenByHash(initial) == nil:
-		t.began()
+		t.began(idx)
 		out.Token, err = command{t, idx, now}.writeToken(berth.ACLCreate, *token) // with any text as SecretID, as Consul
 	}
 	if err != nil {
@@ -326,7 +326,7 @@ func (t *Tx) ACLBootstrap(idx uint64, now int64, token *berth.ACLToken, initial 
 // ACLSet changes the mode in force and the datacenter that shared objects are copied from. Empty arguments change nothing. With
 // another datacenter's objects come its management tokens, so a bootstrap is refused from then on.
 func (t *Tx) ACLSet(idx uint64, mode, source string) {
-	t.began()
+	t.began(idx)
 	was := t.read().ACLSettings()
 	s := was
 	s.Mode, s.Source = cmp.Or(mode, was.Mode), cmp.Or(source, was.Source)
@@ -342,7 +342,7 @@ func (t *Tx) ACLSet(idx uint64, mode, source string) {
 // Local tokens stay as they are.
 func (t *Tx) ACLCopy(idx uint64, ops []berth.ACLOp) {
 	for _, op := range ops {
-		t.began()
+		t.began(idx)
 		d := Delta{Deleted: op.Verb == berth.ACLDelete, Policy: op.Policy, Role: op.Role, Token: op.Token}
 		if d.check() != nil {
 			continue
@@ -383,7 +383,7 @@ func (t *Tx) ACLCopy(idx uint64, ops []berth.ACLOp) {
 // ACLExpire removes those of the tokens whose time is over at now.
 func (t *Tx) ACLExpire(idx uint64, now int64, accessors []string) {
 	for _, id := range accessors {
-		t.began()
+		t.began(idx)
 		if old := lookup[berth.ACLToken](&t.rows, tableACLTokens, aclKey(id)); old != nil && old.Expires > 0 && old.Expires <= now {
 			t.putACL(idx, Delta{Deleted: true, Token: &berth.ACLToken{AccessorID: old.AccessorID}})
 		}
@@ -400,7 +400,7 @@ func useKey(u *berth.ACLUse) key {
 // ACLUses adds to the counts of what mode deny would refuse.
 func (t *Tx) ACLUses(idx uint64, uses []berth.ACLUse) {
 	for _, u := range uses {
-		t.began()
+		t.began(idx)
 		if old := lookup[berth.ACLUse](&t.rows, tableACLUses, useKey(&u)); old != nil {
 			u.Count += old.Count
 			u.First, u.Last = min(u.First, old.First), max(u.Last, old.Last)
@@ -417,7 +417,7 @@ func (t *Tx) ACLUses(idx uint64, uses []berth.ACLUse) {
 
 // ACLForget removes the counts of one token, or all for "*".
 func (t *Tx) ACLForget(idx uint64, accessor string) {
-	t.began()
+	t.began(idx)
 	k := joinKey(accessor)
 	if accessor == "*" {
 		k = nil

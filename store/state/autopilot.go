@@ -4,7 +4,7 @@ import "berth"
 
 // Autopilot sets the configuration; with cas only when the stored one has the ModifyIndex of c.
 func (t *Tx) Autopilot(idx uint64, c berth.AutopilotConfig, cas bool) bool {
-	t.began()
+	t.began(idx)
 	old := lookup[berth.AutopilotConfig](&t.rows, tableAutopilot, globalsKey())
 	var was berth.AutopilotConfig
 	if old != nil {

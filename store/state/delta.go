@@ -98,7 +98,6 @@ func (s *Store) ApplyDeltas(index uint64, deltas []Delta) error {
 	}
 	t := s.Begin()
 	for i := range deltas {
-		t.began()
 		t.applyDelta(index, &deltas[i])
 	}
 	t.Commit(index)

@@ -28,8 +28,9 @@ func (l *Loader) Add(rec Record) error {
 	if l.t.ops == opsPerFlush {
 		l.t.pending = Commit{}
 		l.t.flushed = 0
+		l.t.flush()
 	}
-	l.t.began()
+	l.t.ops++
 	if err := l.add(&rec); err != nil || l.rules == nil {
 		return err
 	}

@@ -135,7 +135,7 @@ func (t *rows) dropNode(idx uint64, n *berth.Node) {
 // Coordinates sets the network coordinates of nodes. Those of unknown nodes are dropped.
 func (t *Tx) Coordinates(idx uint64, updates []berth.NodeCoordinate) {
 	for _, u := range updates {
-		t.began()
+		t.began(idx)
 		n := t.node(u.Node)
 		if n == nil || u.Coord == nil || berth.ValidateNames("segment", u.Segment) != nil {
 			continue

@@ -65,7 +65,7 @@ func (t *Tx) QueryUpdate(idx uint64, q *berth.PreparedQuery) error {
 
 // QuerySet adds a prepared query, or replaces the one with its ID; q is not changed.
 func (t *Tx) QuerySet(idx uint64, q *berth.PreparedQuery) error {
-	t.began()
+	t.began(idx)
 	if q.ID == "" {
 		return errMissingQueryID
 	}
@@ -114,7 +114,7 @@ func (t *rows) putQuery(idx uint64, row *preparedQuery) {
 
 // QueryDelete removes a prepared query, if there is one with that ID.
 func (t *Tx) QueryDelete(idx uint64, id string) {
-	t.began()
+	t.began(idx)
 	if q := t.query(id); q != nil {
 		t.dropQuery(idx, q)
 	}

@@ -18,7 +18,7 @@ var (
 // that end start then.
 func (t *Tx) Catalog(idx uint64, now int64, ops []berth.CatalogOp) (errs []error) {
 	for i := range ops {
-		t.began()
+		t.began(idx)
 		var err error
 		switch op := &ops[i]; {
 		case op.Register != nil:

@@ -23,7 +23,7 @@ func (t *rows) session(id string) *berth.Session {
 // SessionCreate adds a session with the ID that the proposer has chosen; s is not changed. now is the
 // proposer's wall clock in Unix nanoseconds.
 func (t *Tx) SessionCreate(idx uint64, now int64, s *berth.Session) error {
-	t.began()
+	t.began(idx)
 	if s.ID == "" {
 		return errMissingSessionID
 	}
@@ -79,7 +79,7 @@ func (t *rows) sessionChecks(s *berth.Session) error {
 // SessionDestroy ends a session, if there is one with that ID. now is the proposer's wall clock in Unix
 // nanoseconds: lock-delays start then.
 func (t *Tx) SessionDestroy(idx uint64, now int64, id string) {
-	t.began()
+	t.began(idx)
 	if s := t.session(id); s != nil {
 		c := command{t, idx, now}
 		c.endSession(s)

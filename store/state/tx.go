@@ -17,8 +17,9 @@ type Tx struct {
 	s       *Store
 	was     globals // g at the last flush
 	changed map[berth.Change]bool
-	flushed int // length of pending.Deltas at the last flush
-	ops     int // since the last flush
+	flushed int    // length of pending.Deltas at the last flush
+	ops     int    // since the last flush
+	last    uint64 // index of the last operation
 
 	// What the present operation changes, for the history; see watch.
 	watched  map[slot]int
@@ -109,11 +110,13 @@ func (t *Tx) flush() {
 	t.reset()
 }
 
-// began must be called before each command.
-func (t *Tx) began() {
-	if t.ops++; t.ops > opsPerFlush {
+// began must be called before each operation, with the index of its command. It flushes only
+// between commands: readers must not see two states under one index.
+func (t *Tx) began(idx uint64) {
+	if t.ops++; t.ops > opsPerFlush && idx != t.last {
 		t.flush()
 	}
+	t.last = idx
 }
 
 // discard drops all changes since the last flush.
