@@ -59,6 +59,7 @@ var fuzzedRequests = []struct{ method, target, body string }{
 	{"PUT", "/v1/operator/keyring", `{"Key":"pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s="}`}, {"DELETE", "/v1/operator/keyring", `{"Key":"pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s="}`},
 	{"GET", "/v1/operator/autopilot/configuration", ""}, {"PUT", "/v1/operator/autopilot/configuration?cas=4", `{"LastContactThreshold":"200ms","ServerStabilizationTime":"10s","MaxTrailingLogs":250,"MinQuorum":0}`},
 	{"GET", "/v1/operator/autopilot/health", ""}, {"GET", "/v1/operator/autopilot/state", ""}, {"GET", "/v1/operator/usage?global", ""},
+	{"GET", "/v1/status/health", ""},
 	{"GET", "/v1/snapshot", ""}, {"PUT", "/v1/snapshot", "archive"}, {"GET", "/v1/status/leader", ""}, {"GET", "/v1/catalog/changes?since=1h&about=web&after=1&limit=5", ""}, {"GET", "/v1/status/peers?dc=dc1", ""},
 	{"PUT", "/v1/acl/bootstrap", `{"BootstrapSecret":"x"}`}, {"GET", "/v1/acl/replication", ""}, {"GET", "/v1/acl/status", ""}, {"POST", "/v1/acl/adopt", ""},
 	{"GET", "/v1/acl/seen?accessor=x", ""}, {"DELETE", "/v1/acl/seen?accessor=x", ""}, {"GET", "/v1/acl/propose?accessor=x", ""},

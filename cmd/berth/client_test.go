@@ -93,6 +93,10 @@ func TestClient_NoPasswordInMessages(t *testing.T) {
 func TestClient_Token(t *testing.T) {
 	var token string
 	a := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v1/status/leader" {
+			http.NotFound(w, r)
+			return
+		}
 		token = r.Header.Get("X-Consul-Token")
 		w.Header().Set("X-Berth-Warning", `service "" matches nothing`)
 		_, _ = w.Write([]byte(`"x"`))

@@ -106,6 +106,9 @@ func TestCommands(t *testing.T) {
 			`Error registering service "web": Unexpected response code: 400 (Invalid service address)`, ""},
 		{"deregister", "services deregister -id web-1", map[string]string{"PUT /v1/agent/service/deregister/web-1": ""}, 0, "Deregistered service: web-1\n", "", ""},
 		{"health", "health", map[string]string{"GET /v1/status/leader": `"10.0.0.1:8300"`}, 0, "healthy: leader is 10.0.0.1:8300\n", "", ""},
+		{"health with problems", "health", map[string]string{
+			"GET /v1/status/leader": `"10.0.0.1:8300"`, "GET /v1/status/health": `{"Problems":["a","b"]}`,
+		}, 1, "", "unhealthy: a\nunhealthy: b\n", ""},
 		{"health without leader", "health", map[string]string{"GET /v1/status/leader": `""`}, 1, "", "unhealthy: No cluster leader", ""},
 		{"explain", "explain", map[string]string{"GET /v1/catalog/explain": hostsJSON}, 0, hostsText,
 			"Warning: the containers of db-5, db-6 are not known: does not answer", "GET /v1/catalog/explain"},

@@ -1,14 +1,17 @@
 package main
 
 import (
+	"net/http"
 	"strings"
 
 	"berth"
+	"berth/internal/client"
 )
 
 var healthSpecs = []spec{{
 	name: "health", synopsis: "Check whether the agent works, for example in a HEALTHCHECK",
-	help: "The exit status is 0 when the agent answers and the datacenter has a leader, otherwise 1.",
+	help: "The exit status is 0 when the agent answers, has a leader, is current and knows of " +
+		"no other problem. Otherwise it is 1, and each problem is printed with its remedy.",
 	make: func() action { return new(healthCommand) },
 }}
 
@@ -17,6 +20,17 @@ type healthCommand struct{}
 func (c *healthCommand) flags(f *flagSet) { f.http() }
 
 func (c *healthCommand) run(e *env, _ []string) int {
+	var health struct{ Problems []string }
+	err := e.agent.Get(e.ctx, "/v1/status/health", nil, &health)
+	if err != nil && !client.HasStatus(err, http.StatusNotFound) { // 0.1.0 lacks the route
+		return e.errorf("unhealthy: %v", err)
+	}
+	for _, problem := range health.Problems {
+		e.errorf("unhealthy: %s", problem)
+	}
+	if len(health.Problems) > 0 {
+		return 1
+	}
 	var leader string
 	if err := e.agent.Get(e.ctx, "/v1/status/leader", nil, &leader); err != nil {
 		return e.errorf("unhealthy: %v", err)

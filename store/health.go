@@ -1,0 +1,44 @@
+package store
+
+import (
+	"fmt"
+	"time"
+
+	"berth"
+	"berth/store/replica"
+)
+
+// unhealthyLag is the lag from which on an agent reports a problem. A client agent needs less to
+// change servers.
+const unhealthyLag = 5 * time.Second
+
+// Problems lists why this agent does not work as it should, each with its remedy. It is empty on a
+// healthy agent. It asks no other agent and does not block.
+func (s *Store) Problems() []string {
+	problems := s.clusterProblems()
+	if lag := s.lastContact(); s.leader() != "" && lag > unhealthyLag {
+		problems = append(problems, s.whyStale(lag))
+	}
+	return problems
+}
+
+func (s *Store) whyNoLeader() string {
+	if !s.cfg.Server && len(s.aliveServers()) == 0 {
+		return berth.ErrNoServers.Error() + ": check retry_join, and that the servers run"
+	}
+	return berth.ErrNoLeader.Error() + ": check with `berth members` that most servers run, " +
+		"and that this agent and all servers reach each server's port (ports.server)"
+}
+
+func (s *Store) whyStale(lag time.Duration) string {
+	behind := fmt.Sprintf("is %v behind the leader", lag.Round(time.Second))
+	if lag >= replica.Never {
+		behind = "has not caught up with the leader since its start"
+	}
+	if s.cfg.Server {
+		return "this server " + behind + ": check the free space in its data directory, " +
+			"its connection to the other servers, and its log"
+	}
+	return "this agent " + behind + ": check that it reaches the servers' port (ports.server), " +
+		"and run `berth health` on each server"
+}
