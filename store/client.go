@@ -42,7 +42,7 @@ func (c *client) endpoints(api http.Handler) http.Handler {
 }
 
 func (c *client) loops() []func(context.Context) error {
-	loops := []func(context.Context) error{c.follow}
+	loops := []func(context.Context) error{c.follow, c.avoidStaleServers}
 	if c.api != nil {
 		a := &reach.Agent{Log: c.log, Node: c.cfg.NodeName, API: c.api, Pick: c.anyServer, Changed: c.changed.members.Wait, Send: c.trans.RoundTrip}
 		loops = append(loops, a.Run)
@@ -54,6 +54,7 @@ func (c *client) loops() []func(context.Context) error {
 func (c *client) follow(ctx context.Context) error {
 	return c.replica.Follow(ctx, replica.Servers{
 		Pick: c.anyServer, Changed: c.changed.members.Wait, Failed: c.serverGone, Leader: c.leaderIs,
+		Watched: true,
 		Get: func(ctx context.Context, addr, path string) (*http.Response, error) {
 			req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+path, nil)
 			if err != nil {
@@ -95,22 +96,44 @@ func (c *client) leaderIs(addr string) {
 }
 
 func (c *client) serverGone(addr string) {
-	for _, remembered := range []*atomic.Pointer[string]{&c.preferred, &c.known} {
-		if p := remembered.Load(); p != nil && *p == addr {
-			remembered.CompareAndSwap(p, nil)
-		}
+	forget := func(remembered *atomic.Pointer[string]) bool {
+		p := remembered.Load()
+		return p != nil && *p == addr && remembered.CompareAndSwap(p, nil)
 	}
-	c.changed.leader.Fire()
+	forget(&c.preferred)
+	if forget(&c.known) { // else requests that wait for a leader would retry without a pause
+		c.changed.leader.Fire()
+	}
 }
 
+// pick returns the first server that responds: the leader if it is wanted, then the preferred
+// server, then any.
 func (c *client) pick(leader bool, avoid string) (peer, error) {
-	if a := c.leader(); leader && a != "" && a != avoid && slices.Contains(c.aliveServers(), a) {
-		return remote{c.router, a}, nil
+	alive := c.aliveServers()
+	if len(alive) == 0 {
+		return nil, berth.ErrNoServers
 	}
-	if a := c.anyServer(avoid); a != "" {
-		return remote{c.router, a}, nil
+	known := c.leader()
+	if len(alive) == 1 && (known == "" || known == alive[0]) { // no choice, so no probe
+		return remote{c.router, alive[0]}, nil
 	}
-	return nil, berth.ErrNoServers
+	usable := func(addr string) bool { return addr != "" && c.links.reachable(addr) && addr != avoid }
+	// A retry goes to the leader too: all followers may be too stale for a read.
+	if (leader || avoid != "") && usable(known) {
+		return remote{c.router, known}, nil
+	}
+	preferred := c.anyServer(avoid)
+	if usable(preferred) {
+		return remote{c.router, preferred}, nil
+	}
+	rand.Shuffle(len(alive), func(i, j int) { alive[i], alive[j] = alive[j], alive[i] })
+	if i := slices.IndexFunc(alive, usable); i >= 0 {
+		return remote{c.router, alive[i]}, nil
+	}
+	if slices.Contains(alive, avoid) && !c.links.isDown(avoid) {
+		return remote{c.router, avoid}, nil
+	}
+	return remote{c.router, alive[0]}, nil // all may just be slow
 }
 
 // anyServer picks a server for requests that every server can answer: the one that answered last while it is alive, else

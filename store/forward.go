@@ -14,13 +14,14 @@ import (
 )
 
 // Headers between agents. headerVia says where a request was forwarded from, so that it cannot go in a circle. A request
-// from an agent of this datacenter is never forwarded inside the datacenter. A request from another datacenter is never
-// forwarded to a third one.
+// from an agent of this datacenter is never forwarded inside the datacenter, except once when it asks for a relay.
+// A request from another datacenter is never forwarded to a third one.
 const (
 	headerVia       = "X-Berth-Via"
 	headerNode      = "X-Berth-Node"       // of the agent that asks for itself
 	headerNotLeader = "X-Berth-Not-Leader" // on an answer: the request was surely not run; with the leader's address if known
 	viaLAN          = "lan"
+	viaRelay        = "relay" // from a client agent that cannot reach the leader
 	viaWAN          = "wan"
 )
 
@@ -95,6 +96,7 @@ func (p remote) proxy(w http.ResponseWriter, r *http.Request, via string, body *
 		return p.proxyError(r, body, err)
 	}
 	stopTimer() // the answer has begun
+	p.links.record(p.addr, true)
 	defer resp.Body.Close()
 	if older(r, resp) {
 		return errOlder

@@ -38,17 +38,16 @@ func (s *server) current() bool {
 	return true
 }
 
-// contactLimit is how old the leader's last message may be.
+// contactLimit is the lag up to which a server counts as current.
 const contactLimit = time.Second
 
-// inTouch tells whether this server leads or hears from the leader.
-func (s *server) inTouch() bool {
-	return s.leads() || s.leader() != "" && s.lastContact() < contactLimit
-}
+// inTouch reports whether this server has a leader and keeps up with it.
+func (s *server) inTouch() bool { return s.leader() != "" && s.lastContact() < contactLimit }
 
+// lastContact is this server's lag: how long ago it had all that the leader had committed.
 func (s *server) lastContact() time.Duration {
 	if d := s.raft.LastContact(); d >= 0 {
-		return d
+		return max(d, s.meter.lag(d == 0))
 	}
 	return replica.Never
 }

@@ -8,9 +8,9 @@ import (
 	"berth/store/replica"
 )
 
-// unhealthyLag is the lag from which on an agent reports a problem. A client agent needs less to
-// change servers.
-const unhealthyLag = 5 * time.Second
+// unhealthyLag is the lag from which on an agent reports a problem. By then a client agent has
+// changed servers, if it can.
+const unhealthyLag = replica.StaleAfter + surveyTimeout
 
 // Problems lists why this agent does not work as it should, each with its remedy. It is empty on a
 // healthy agent. It asks no other agent and does not block.

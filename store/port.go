@@ -72,11 +72,11 @@ func (p here) updateCoordinate(_ context.Context, c berth.NodeCoordinate) error 
 func (s *server) endpoints(api http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	for pattern, handle := range map[string]func(here, http.ResponseWriter, *http.Request){
-		"POST /internal/store/propose":    here.servePropose,
-		"POST /internal/store/renew":      here.serveRenew,
+		"POST /internal/store/propose":    orRelay(here.servePropose),
+		"POST /internal/store/renew":      orRelay(here.serveRenew),
 		"POST /internal/store/leave":      here.serveLeave,
-		"GET /internal/store/node":        here.serveNodeState,
-		"GET /internal/store/token":       here.serveToken,
+		"GET /internal/store/node":        orRelay(here.serveNodeState),
+		"GET /internal/store/token":       orRelay(here.serveToken),
 		"GET /internal/store/acl":         here.serveShared,
 		"POST /internal/store/query":      here.serveQuery,
 		"GET /internal/store/datacenters": here.serveDatacenters,
@@ -244,8 +244,6 @@ func (p here) serveKeyring(w http.ResponseWriter, r *http.Request) {
 	}
 	answerJSON(w, p.lan.Keyring(q.Op, q.Key, q.Relay, false))
 }
-
-func (p here) serveProgress(w http.ResponseWriter, _ *http.Request) { answerJSON(w, p.raft.Progress()) }
 
 func (p here) serveWho(w http.ResponseWriter, _ *http.Request) {
 	who := identity{Node: p.cfg.NodeName, ID: p.id, Datacenter: p.cfg.Datacenter, LANPort: p.lan.Port()}

@@ -29,7 +29,9 @@ func (p remote) propose(ctx context.Context, data []byte) (command.Result, error
 	if err != nil {
 		return command.Result{}, err
 	}
-	p.role.leaderIs(p.addr)
+	if p.via() != viaRelay {
+		p.role.leaderIs(p.addr)
+	}
 	return decodeResult(b)
 }
 
@@ -106,7 +108,7 @@ func (p remote) updateCoordinate(ctx context.Context, c berth.NodeCoordinate) er
 }
 
 func (p remote) answer(w http.ResponseWriter, r *http.Request, body *replay) (answered bool, err error) {
-	return true, p.proxy(w, r, viaLAN, body)
+	return true, p.proxy(w, r, p.via(), body)
 }
 
 // call sends one internal request and returns the answer's body. errRetry: the other server has changed nothing.
@@ -115,7 +117,7 @@ func (p remote) call(ctx context.Context, method, path string, body []byte) ([]b
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set(headerVia, viaLAN)
+	req.Header.Set(headerVia, p.via())
 	req.Header.Set(headerNode, p.cfg.NodeName)
 	resp, err := p.trans.RoundTrip(req)
 	if err != nil {
@@ -129,7 +131,9 @@ func (p remote) call(ctx context.Context, method, path string, body []byte) ([]b
 		return nil, &rpcError{p.addr, err}
 	}
 	defer resp.Body.Close()
+	p.links.record(p.addr, true)
 	if leader, ok := resp.Header[headerNotLeader]; ok {
+		p.role.serverGone(p.addr) // it may be cut off from the leader: ask another one next
 		if len(leader) > 0 {
 			p.role.leaderIs(leader[0])
 		}

@@ -22,7 +22,7 @@ type role interface {
 	synced() bool                   // the state has been filled
 	readable(consistent bool) error // why the state does not answer a read
 	leader() string                 // address of the leader, "" while there is none
-	lastContact() time.Duration     // since this agent heard from the leader: 0 on the leader
+	lastContact() time.Duration     // lag: since this agent had all that the leader had committed
 
 	pick(leader bool, avoid string) (peer, error) // a server for a request, not the one at avoid; an error when there is none now
 	forward(w http.ResponseWriter, r *http.Request, route berth.Route) (answered bool)

@@ -15,6 +15,7 @@ import (
 type router struct {
 	*cluster
 	role    role
+	links   links
 	limits  atomic.Pointer[limiter]
 	stopped <-chan struct{} // closed when this server's part in raft has ended; never on clients
 }

@@ -29,6 +29,7 @@ type server struct {
 	duties *leader.Leader
 	agents reach.Agents // client agents that wait for requests here
 	first  bootstrap
+	meter  lagMeter
 
 	born      time.Time
 	ready     atomic.Bool                         // leads, and has applied all that was committed before
@@ -97,6 +98,7 @@ func (s *server) start() error {
 
 func (s *server) loops() []func(context.Context) error {
 	return []func(context.Context) error{
+		s.measureLag,
 		s.raft.Run, s.feed.Run, s.monitorLeadership, s.watchLeader, s.first.run, s.floodWAN, s.writeCoordinates, s.forgetFailed,
 	}
 }

@@ -32,6 +32,8 @@ func (s *server) forward(w http.ResponseWriter, r *http.Request, route berth.Rou
 	}
 	switch {
 	case runsHere || s.leads():
+	case s.relayed(w, r):
+		return true
 	case via == viaLAN: // never passed on again: when this server does not lead soon, the other agent asks elsewhere
 		if s.refused(w, r) {
 			return true

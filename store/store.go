@@ -144,6 +144,7 @@ func (s *Store) Run(ctx context.Context) error {
 		if s.wan != nil {
 			pools.Go(func() error { return s.wan.Run(poolCtx) })
 		}
+		work.Go(func() error { return s.probeLinks(workCtx) })
 		for _, loop := range append(s.loops(), s.joinLoop, s.joinWANLoop, s.dropGone, s.sendCoordinates, s.retireKeys, s.keepID, s.sendUses) {
 			work.Go(func() error { return loop(workCtx) })
 		}

@@ -26,7 +26,7 @@ type Server struct {
 	InTouch       func() bool               // this server hears from the leader and has all that was committed at its start
 	Leader        func() string             // its address, "" while there is none
 	LeaderChanged func() <-chan struct{}    // closed at the next change of Leader
-	LastContact   func() time.Duration      // since this server heard from the leader; 0 on the leader
+	LastContact   func() time.Duration      // since this server had all that the leader had committed
 }
 
 // Feed is the server's end of all change streams. It collects the commits of each framePause, keeps only the last change of each

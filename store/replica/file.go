@@ -3,6 +3,7 @@ package replica
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 
@@ -49,7 +50,7 @@ func (r *Replica) load() error {
 	}
 	b, ok := bytes.CutPrefix(b, []byte(magic))
 	if !ok {
-		return errors.New("it is of another format version")
+		return unknownFormat(b)
 	}
 	in := bytes.NewReader(b)
 	l := r.newLoader()
@@ -79,6 +80,17 @@ func (r *Replica) load() error {
 	}
 }
 
+// unknownFormat explains a file that does not begin with magic.
+func unknownFormat(content []byte) error {
+	var version int
+	_, err := fmt.Fscanf(bytes.NewReader(content), "berthrep%d\n", &version)
+	if err != nil || version <= 1 {
+		return errors.New("it is not a replica file")
+	}
+	return fmt.Errorf("it has format %d, of a newer version of berth: "+
+		"the servers will send a new copy", version)
+}
+
 // loader makes a state from the frames of a snapshot.
 type loader struct {
 	*state.Loader
@@ -93,6 +105,9 @@ func (l *loader) add(payload []byte) error {
 		return err
 	}
 	for _, rec := range batch.Records {
+		if rec == (state.Record{}) { // the decoder skips kinds of rows that it does not know
+			return errors.New("it has a record of a newer version of berth: upgrade this agent")
+		}
 		if err := l.Add(rec); err != nil {
 			return err
 		}

@@ -3,6 +3,7 @@ package replica
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"compress/flate"
 	"context"
 	"errors"
@@ -29,6 +30,9 @@ type Servers struct {
 	Get     func(ctx context.Context, addr, path string) (*http.Response, error)
 	Failed  func(addr string) // called when a server's stream has ended
 	Leader  func(addr string) // called with the leader's address at each heartbeat
+
+	// Watched says that the caller leaves stale servers by Abandon. Otherwise they end the stream.
+	Watched bool
 }
 
 // Follow receives changes from one server until ctx ends. When this server fails, Follow goes on with another one.
@@ -52,7 +56,7 @@ func (r *Replica) Follow(ctx context.Context, s Servers) error {
 			break
 		}
 		r.log.Info("change stream ended, following another server", "server", addr, "err", err)
-		if progressed {
+		if progressed || errors.Is(err, errAbandoned) {
 			pause.Reset()
 		}
 		s.Failed(addr)
@@ -69,16 +73,23 @@ func (r *Replica) followServer(ctx context.Context, s Servers, addr string) (pro
 	silence := time.AfterFunc(firstLimit, func() { cancel(errors.New("server says nothing")) })
 	defer silence.Stop()
 	at := position{r.feed, r.seq, r.State().Index(), r.entryHash}
-	resp, err := s.Get(ctx, addr, at.path())
+	path := at.path()
+	if s.Watched {
+		path += "&watched=1"
+	}
+	src := &source{addr: addr, cancel: cancel}
+	r.source.Store(src)
+	defer r.source.Store(nil)
+	resp, err := s.Get(ctx, addr, path)
 	if err != nil {
-		return false, err
+		return false, cmp.Or(context.Cause(ctx), err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
 		why, _ := io.ReadAll(io.LimitReader(resp.Body, 200))
 		return false, fmt.Errorf("server answered %s: %s", resp.Status, bytes.TrimSpace(why))
 	}
-	f := &follower{r: r, leader: s.Leader}
+	f := &follower{r: r, source: src, leader: s.Leader}
 	in := bufio.NewReaderSize(resp.Body, 64<<10)
 	var buf []byte
 	for {
@@ -100,6 +111,7 @@ func (r *Replica) followServer(ctx context.Context, s Servers, addr string) (pro
 // follower applies one stream to the replica.
 type follower struct {
 	r      *Replica
+	source *source
 	leader func(addr string)
 	dec    command.Decoder
 	feed   string
@@ -163,6 +175,7 @@ func (f *follower) hello(payload []byte) error {
 		return nil
 	}
 	f.loader = f.r.newLoader()
+	f.source.loading.Store(true)
 	return nil
 }
 
@@ -180,6 +193,7 @@ func (f *follower) end(payload []byte) error {
 	r.filled.Store(true)
 	r.feed, r.seq, r.entryHash, r.dirty = f.feed, e.Seq, e.EntryHash, true
 	f.loader, f.live = nil, true
+	f.source.loading.Store(false)
 	r.snapshots.Add(1)
 	r.onChange([]berth.Change{{All: true}})
 	old.Abandon()
@@ -218,6 +232,7 @@ func (f *follower) heartbeat(payload []byte) error {
 		f.r.contact = contact
 	}
 	f.r.mu.Unlock()
+	f.source.exact.Store(h.Exact)
 	f.leader(h.Leader)
 	if time.Since(f.saved) > saveEvery {
 		f.saved = time.Now()

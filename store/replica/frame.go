@@ -61,7 +61,8 @@ type deltas struct {
 type heartbeat struct {
 	Index  uint64
 	Leader string
-	Lag    time.Duration // since the server heard from the leader
+	Lag    time.Duration // since the server had all that the leader had committed
+	Exact  bool          // false from servers of 0.1.0, whose Lag is only the time since any message of the leader
 }
 
 // position is how far a follower has come. The zero value means that it has nothing yet.

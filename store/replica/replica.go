@@ -22,6 +22,7 @@ type Replica struct {
 	onChange func([]berth.Change)
 	store    atomic.Pointer[state.Store]
 	filled   atomic.Bool
+	source   atomic.Pointer[source]
 
 	snapshots, resumed atomic.Uint64 // streams that began with a snapshot, and those that did not need one
 
@@ -32,7 +33,7 @@ type Replica struct {
 	dirty     bool   // the file is older than the state
 
 	mu      sync.Mutex // guards contact
-	contact time.Time  // when a server that the replica follows last heard from the leader, as far as heartbeats told
+	contact time.Time  // when a server that the replica follows was last current, as far as heartbeats told
 }
 
 // Open loads the file of the last run, so that a restarted host can answer before it reaches a server. onChange is called after
@@ -57,7 +58,7 @@ func (r *Replica) Synced() bool { return r.filled.Load() }
 // Never is the Lag of an agent that has not heard from a leader yet.
 const Never = 10 * 365 * 24 * time.Hour
 
-// Lag is how old the copy may be: the time since the server that the replica follows heard from the leader.
+// Lag is how old the copy may be: the time since its server had all that the leader had committed.
 func (r *Replica) Lag() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -22,7 +22,8 @@ func (f *Feed) Serve(w http.ResponseWriter, r *http.Request) {
 	}
 	at := parsePosition(r.URL.Query())
 	seq, resumed := f.resume(at)
-	if !resumed {
+	watched := r.URL.Query().Has("watched")
+	if !resumed || !watched && f.stale() {
 		if !f.caughtUp(r.Context(), at.index) {
 			http.Error(w, "this server has not caught up with its leader yet", http.StatusServiceUnavailable)
 			return
@@ -31,6 +32,7 @@ func (f *Feed) Serve(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
 	s := &stream{feed: f, rc: http.NewResponseController(w), packed: r.URL.Query().Has("packed")}
+	s.watched = watched
 	s.w = &deadlineWriter{ResponseWriter: w, rc: s.rc}
 	s.send(frameHello, &hello{Version: streamVersion, Feed: f.id, Resumed: resumed, Seq: seq})
 	if !resumed {
@@ -38,6 +40,10 @@ func (f *Feed) Serve(w http.ResponseWriter, r *http.Request) {
 	}
 	s.follow(r.Context(), seq)
 }
+
+// stale reports whether followers should be elsewhere. Those of 0.1.0 change servers only when
+// their stream ends. When all servers are stale they wait in caughtUp, which spaces their attempts.
+func (f *Feed) stale() bool { return !f.server.InTouch() && f.server.LastContact() > StaleAfter }
 
 // A snapshot must not take a follower back in time, so a server that has just started or lags waits up to
 // catchUpLimit until it has what the follower has, then refuses. When the server is behind the follower for
@@ -73,9 +79,10 @@ func (f *Feed) caughtUp(ctx context.Context, index uint64) bool {
 // stream sends frames to one follower.
 type stream struct {
 	frameWriter
-	feed   *Feed
-	rc     *http.ResponseController
-	packed bool // the follower can read packed frames
+	feed    *Feed
+	rc      *http.ResponseController
+	packed  bool // the follower can read packed frames
+	watched bool // the follower leaves a stale server by itself
 }
 
 // pass sends a frame that all followers get.
@@ -134,12 +141,17 @@ func (s *stream) follow(ctx context.Context, seq uint64) {
 			s.heartbeat()
 		case <-beat.C:
 			s.heartbeat()
+			if !s.watched && s.feed.stale() {
+				return
+			}
 		}
 	}
 }
 
 func (s *stream) heartbeat() {
 	server := &s.feed.server
-	s.send(frameHeartbeat, &heartbeat{Index: server.State().Index(), Leader: server.Leader(), Lag: server.LastContact()})
+	s.send(frameHeartbeat, &heartbeat{
+		Index: server.State().Index(), Leader: server.Leader(), Lag: server.LastContact(), Exact: true,
+	})
 	s.flush()
 }

@@ -3,6 +3,7 @@
 package fault
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,6 +27,7 @@ type host struct {
 	server bool
 	ns     string
 	dir    string // its disk: configuration, data, log
+	binary string // of the agent; "": the one under test
 	env    []string
 	wrap   []string       // put before the command line of berth
 	config map[string]any // with the keys of Consul's configuration files
@@ -78,7 +80,7 @@ func (h *host) start() error {
 	}
 	defer log.Close()
 	args := append([]string{"netns", "exec", h.ns}, h.wrap...)
-	cmd := exec.Command("ip", append(args, berthBinary(), "agent", "-config-file", file)...)
+	cmd := exec.Command("ip", append(args, cmp.Or(h.binary, berthBinary()), "agent", "-config-file", file)...)
 	cmd.Env, cmd.Stdout, cmd.Stderr, cmd.Dir = h.environ(), log, log, h.dir
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start %s: %w", h.name, err)

@@ -27,6 +27,24 @@ func (c *Cluster) rule(at *host, match ...string) {
 	testutil.NoError(c.t, at.iptables(append(args, "-j", "DROP")...))
 }
 
+// Refuse makes a server reset the connections of a host to its server port.
+func (c *Cluster) Refuse(server, from *host) {
+	c.t.Helper()
+	c.cut[server] = true
+	testutil.NoError(c.t, server.iptables("-A", "INPUT", "-s", from.addr(), "-p", "tcp",
+		"--dport", "8300", "-j", "REJECT", "--reject-with", "tcp-reset"))
+}
+
+// CutFromServers cuts a server off from the other servers; clients still reach it.
+func (c *Cluster) CutFromServers(h *host) {
+	c.t.Helper()
+	for _, other := range c.servers {
+		if other != h {
+			c.Partition(h, other)
+		}
+	}
+}
+
 // Partition cuts the link between two hosts in both directions.
 func (c *Cluster) Partition(a, b *host) {
 	c.t.Helper()

@@ -1,0 +1,30 @@
+package replica_test
+
+import (
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"berth"
+	"berth/internal/sealed"
+	"berth/internal/testutil"
+	"berth/store/replica"
+)
+
+func TestOpen_NamesANewerFormat(t *testing.T) {
+	for content, want := range map[string]string{
+		"berthrep2\nrows":  "format 2, of a newer version of berth",
+		"berthrep10\nrows": "format 10, of a newer version of berth",
+		"berthrep1\n":      "cut short",
+		"something else":   "not a replica file",
+	} {
+		file := filepath.Join(t.TempDir(), "replica")
+		testutil.NoError(t, sealed.Write(file, []byte(content), 0o600))
+		var log strings.Builder
+		r := replica.Open(file, func([]berth.Change) {}, slog.New(slog.NewTextHandler(&log, nil)))
+		if r.Synced() || !strings.Contains(log.String(), want) {
+			t.Errorf("%q: synced: %v, log %q; want %q", content, r.Synced(), log.String(), want)
+		}
+	}
+}
