@@ -128,6 +128,7 @@ func (c *Config) CheckDefinitions(scripts bool) error {
 // that Consul's clients read.
 func (c *Config) Debug() map[string]any {
 	m := table().Show(c)
+	maps.Copy(m, c.legacyDebug())
 	var dns []string
 	for _, a := range append(append([]string{}, c.Addrs.DNS...), c.Addrs.DNSOptional...) {
 		dns = append(dns, "tcp://"+a, "udp://"+a)
