@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 
 	"berth/daemon/options"
+	"berth/internal/format"
 	"berth/internal/sealed"
 	"berth/internal/signal"
 )
@@ -48,6 +49,12 @@ func newTokens(c *options.Config, log *slog.Logger) (*tokens, error) {
 	b, err := sealed.Read(t.file, log)
 	if errors.Is(err, fs.ErrNotExist) {
 		return t, nil
+	}
+	if err == nil { // format 1 has no such member; later ones must
+		err = format.CheckJSON(t.file, b, "format_version", 1)
+	}
+	if errors.Is(err, format.ErrNewer) {
+		return nil, err
 	}
 	if err == nil {
 		err = json.Unmarshal(b, &t.set)

@@ -73,14 +73,16 @@ func New(cfg Config) (*Registrator, error) {
 }
 
 // Run works until ctx ends, and returns when all its goroutines have ended. It fails only when another agent uses the same
-// data directory. When the engine cannot be reached, Run tries again until it can.
+// data directory, or a newer version has. When the engine cannot be reached, Run tries again until it can.
 func (r *Registrator) Run(ctx context.Context) error {
 	unlock, err := lockDir(r.cfg.DataDir)
 	if err != nil {
 		return fmt.Errorf("registrator: %w", err)
 	}
 	defer unlock()
-	r.loadOwned()
+	if err := r.loadOwned(); err != nil {
+		return fmt.Errorf("registrator: %w", err)
+	}
 	g, gctx := run.New(ctx)
 	g.Go(func() error { return r.watcher.connectLoop(gctx) })
 	g.Go(func() error { return r.saveLoop(gctx) })

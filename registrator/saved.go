@@ -15,6 +15,7 @@ import (
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/disk"
+	"berth/internal/format"
 	"berth/internal/sealed"
 )
 
@@ -64,7 +65,8 @@ func lockDir(dir string) (unlock func(), err error) {
 
 // loadOwned restores what was registered before a restart of the agent, so that no service is removed before its container
 // has been inspected. After a reboot of the host no container runs: then the set is empty.
-func (r *Registrator) loadOwned() {
+// It fails only for a newer format, which the next save would overwrite.
+func (r *Registrator) loadOwned() error {
 	r.mu.Lock()
 	r.state.nodeAddr, r.state.nodeAddr6 = r.cfg.nodeAddresses()
 	if r.cfg.Unfit(r.state.nodeAddr) != "" && r.cfg.Unfit(r.state.nodeAddr6) != "" {
@@ -73,22 +75,24 @@ func (r *Registrator) loadOwned() {
 	}
 	r.mu.Unlock()
 	if r.cfg.DataDir == "" {
-		return
+		return nil
 	}
 	path := filepath.Join(r.cfg.DataDir, ownedFile)
 	f, err := readOwned(path, r.log)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
-		return
+		return nil
+	case errors.Is(err, format.ErrNewer):
+		return fmt.Errorf("%w, or move the file away: it is rebuilt from the engine", err)
 	case err != nil:
 		r.log.Warn("docker.json cannot be read, starting without it", "file", path, "err", err)
-		return // what the catalog has stays until the first pass is complete
+		return nil // what the catalog has stays until the first pass is complete
 	case f.BootID != bootID():
 		r.log.Info("the host was restarted, the services of its former containers are removed", "containers", len(f.Containers))
 		f.Containers = nil
 	case f.Node != r.cfg.Node:
 		r.log.Info("the node has another name now, its services are registered again", "before", f.Node)
-		return // under the old name the instances stay until the first pass is complete
+		return nil // under the old name the instances stay until the first pass is complete
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -99,12 +103,16 @@ func (r *Registrator) loadOwned() {
 		rec := s.record(id)
 		rec.name, rec.defs = c.Name, c.Services
 	}
+	return nil
 }
 
 func readOwned(path string, log *slog.Logger) (owned, error) {
 	var f owned
 	b, err := sealed.Read(path, log)
 	if err != nil {
+		return f, err
+	}
+	if err := format.CheckJSON(path, b, "Version", ownedVersion); err != nil {
 		return f, err
 	}
 	if err := json.Unmarshal(b, &f); err != nil {

@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"berth/internal/format"
 )
 
 // A journal is rewritten when it is larger than compactBytes and than four times its map.
@@ -45,7 +47,7 @@ type Journal struct {
 var errClosed = errors.New("journal is closed")
 
 // Open reads the journal at path, if there is one. With durable, each Commit waits for fsync; without, changes survive
-// the end of the process but not a power cut.
+// the end of the process but not a power cut. A journal of a newer format is an error.
 func Open(path string, durable bool, log *slog.Logger) (*Journal, error) {
 	j := &Journal{log: log, file: file{path: path, durable: durable}, live: map[string][]byte{}}
 	j.idle.L = &j.mu
@@ -55,6 +57,9 @@ func Open(path string, durable bool, log *slog.Logger) (*Journal, error) {
 	}
 	if err == nil && len(data) == 0 { // a journal has at least its header
 		log.Error("journal is empty, though berth always writes a header: a user or a failing disk has emptied the file", "file", path)
+	}
+	if err := format.CheckHeader(path, data, "berth-journal", 1); err != nil {
+		return nil, fmt.Errorf("%w, or move the file away to start without its records", err)
 	}
 	j.file.size = len(data)
 	if bad := j.load(data); bad > 0 {

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -9,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"berth/internal/format"
 	"berth/internal/testutil"
 )
 
@@ -52,7 +54,7 @@ func TestJournal_Damage_IsSetAside(t *testing.T) {
 		{"unfinished last record", func(b []byte) []byte { return b[:len(b)-5] }, "a=1 b=2", 0},
 		{"flipped bit", func(b []byte) []byte { b[len(header)+14] ^= 1; return b }, "b=2 c=3", 1},
 		{"zeros", func([]byte) []byte { return make([]byte, 100) }, "", 1},
-		{"other version", func(b []byte) []byte { return append([]byte("berth-journal 9\n"), b[16:]...) }, "", 1},
+		{"corrupt header", func(b []byte) []byte { return append([]byte("berth-journal !\n"), b[16:]...) }, "", 1},
 		{"empty file", func([]byte) []byte { return nil }, "", 0},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -143,7 +145,7 @@ func TestJournal_Commit_Concurrent(t *testing.T) {
 	testutil.Equal(t, n, 800)
 }
 
-// Any file can be opened, and opening it twice gives the same entries.
+// Any file but one of a newer format can be opened, and opening it twice gives the same entries.
 func FuzzJournal_Open(f *testing.F) {
 	f.Add([]byte(header))
 	f.Add([]byte("berth-journal 2\n"))
@@ -157,7 +159,11 @@ func FuzzJournal_Open(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		path := filepath.Join(t.TempDir(), "journal")
 		testutil.NoError(t, os.WriteFile(path, data, 0o600))
-		first := openTest(t, path)
+		first, err := Open(path, true, testutil.Logger(t))
+		if errors.Is(err, format.ErrNewer) {
+			return
+		}
+		testutil.NoError(t, err)
 		got := content(first)
 		testutil.NoError(t, first.Close())
 		again := openTest(t, path)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"berth/internal/format"
 	"berth/store/archive"
 )
 
@@ -141,9 +143,20 @@ func readSnapshotState(name string, rows func(io.Reader, int64) error) (*archive
 		return nil, fmt.Errorf("open snapshot: %w", err)
 	}
 	defer f.Close()
-	meta, err := archive.Read(bufio.NewReader(f), rows)
+	// The checksums decide whether the file is corrupt. Rows that cannot be read may be newer.
+	var rowsErr error
+	meta, err := archive.Read(bufio.NewReader(f), func(r io.Reader, size int64) error {
+		rowsErr = rows(r, size)
+		return nil
+	})
+	if errors.Is(err, format.ErrNewer) {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s is not a snapshot, or a damaged one: %w", name, err)
+	}
+	if rowsErr != nil {
+		return nil, fmt.Errorf("%s: %w", name, rowsErr)
 	}
 	return meta, nil
 }

@@ -262,7 +262,7 @@ func TestUninstall_Symlink(t *testing.T) {
 func TestRecord_OfAnotherBerth(t *testing.T) {
 	b := newBench(t)
 	b.write(stateFile, `{"format_version": 2}`)
-	wantError(t, b.install(Options{}), "format 2", "this berth knows 1")
+	wantError(t, b.install(Options{}), "format 2", "written by a newer version of berth")
 	b.write(stateFile, `{`)
 	wantError(t, b.Uninstall(t.Context(), false, false), "changes[].before.data")
 	testutil.Equal(t, b.read(resolvConf), corporate)

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"berth/internal/format"
 )
 
 // stateVersion is the format of the record.
@@ -67,6 +69,9 @@ func readRecord(path string) (*record, error) {
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read record: %w", err)
+	}
+	if err := format.CheckJSON(path, data, "format_version", stateVersion); err != nil {
+		return nil, err
 	}
 	r := new(record)
 	if err := json.Unmarshal(data, r); err != nil {

@@ -1,6 +1,9 @@
 // Package sealed writes small files that the next start needs, with checksums. After a crash a file has either its old or its
 // new content, and damage is noticed. The checksums are in a second file, so that people and older versions can read the
 // first one. A file without checksums is accepted as it is.
+//
+// Format 1 of the checksums has no header. A later one must begin with "berth-sum <version>":
+// Read and Write refuse it with format.ErrNewer.
 package sealed
 
 import (
@@ -14,6 +17,7 @@ import (
 	"strings"
 
 	"berth/internal/disk"
+	"berth/internal/format"
 )
 
 // Suffix is added to the name of a file for the file with its checksums.
@@ -29,6 +33,9 @@ const maxRepair = 4 << 10
 
 // Write replaces a file and its checksums. It writes nothing when the file has that content already.
 func Write(name string, content []byte, mode fs.FileMode) error {
+	if err := checkFormat(name); err != nil {
+		return err
+	}
 	// The checksums are replaced first. A crash may leave the old content, so they must match that too.
 	lines := line(content)
 	if old, err := os.ReadFile(name); err == nil && bytes.Equal(old, content) {
@@ -51,6 +58,9 @@ func sum(b []byte) string { return fmt.Sprintf("%08x", crc32.Checksum(b, castagn
 
 // Read returns the content of a file. In a small file it corrects one changed bit. For other damage it returns ErrDamaged.
 func Read(name string, log *slog.Logger) ([]byte, error) {
+	if err := checkFormat(name); err != nil {
+		return nil, err
+	}
 	b, err := os.ReadFile(name)
 	known := sums(name)
 	if err != nil || known == nil || known[sum(b)] {
@@ -71,6 +81,11 @@ func Read(name string, log *slog.Logger) ([]byte, error) {
 func Holds(name string, content []byte) bool {
 	known := sums(name)
 	return known == nil || known[sum(content)]
+}
+
+func checkFormat(name string) error {
+	b, _ := os.ReadFile(name + Suffix) // checksums are optional
+	return format.CheckHeader(name+Suffix, b, "berth-sum", 1)
 }
 
 // sums are the checksums for the file name; nil when they are missing or damaged.

@@ -5,6 +5,7 @@ package archive
 
 import (
 	"archive/tar"
+	"cmp"
 	"compress/gzip"
 	"crypto/sha256"
 	"encoding/hex"
@@ -14,6 +15,8 @@ import (
 	"io"
 	"strings"
 	"time"
+
+	"berth/internal/format"
 )
 
 // Members of an archive.
@@ -24,9 +27,13 @@ const (
 )
 
 const (
-	maxSmall   = 1 << 20  // bytes of meta.json and of SHA256SUMS
-	maxPadding = 64 << 10 // zeros that tar programs write after the last member
+	maxSmall   = 1 << 20   // bytes of meta.json and of SHA256SUMS
+	maxPadding = 64 << 10  // zeros that tar programs write after the last member
+	maxSkipped = 256 << 20 // bytes of a newer archive that are unpacked only for its checksum
 )
+
+// version is the newest Meta.Version. Every format must begin with meta.json.
+const version = 1
 
 // Meta is the part of meta.json that berth reads.
 type Meta struct {
@@ -94,7 +101,11 @@ func Read(r io.Reader, state func(r io.Reader, size int64) error) (*Meta, error)
 		in := io.TeeReader(tr, sum)
 		switch h.Name {
 		case metaFile:
-			err = json.NewDecoder(in).Decode(meta)
+			if err = readMeta(in, meta); errors.Is(err, format.ErrNewer) {
+				// Corruption can change a number too; gzip's checksum tells.
+				_, corrupt := io.Copy(io.Discard, io.LimitReader(gz, maxSkipped))
+				return nil, cmp.Or(corrupt, err)
+			}
 		case stateFile:
 			size = h.Size
 			err = state(in, size)
@@ -119,6 +130,17 @@ func Read(r io.Reader, state func(r io.Reader, size int64) error) (*Meta, error)
 	}
 	meta.Size = size
 	return meta, nil
+}
+
+func readMeta(r io.Reader, meta *Meta) error {
+	var text json.RawMessage
+	if err := json.NewDecoder(r).Decode(&text); err != nil {
+		return err
+	}
+	if err := format.CheckJSON("the archive", text, "Version", version); err != nil {
+		return err
+	}
+	return json.Unmarshal(text, meta)
 }
 
 // checkMember refuses files that no snapshot archive has. seen are the files before.
