@@ -241,6 +241,7 @@ type QueryOptions struct {
 	Consistency Consistency   // "" is ConsistencyDefault
 	NodeMeta    map[string]string
 	Near        string // name of the node by whose distance to sort
+	Token       string // of the HTTP request, for stores other than berth's own
 
 	// Wake ends a wait when it is closed; the error is then ErrWoken.
 	Wake <-chan struct{}

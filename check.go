@@ -31,6 +31,8 @@ type CheckDefinition struct {
 	Container string `json:",omitempty"`
 	// ForeignTargets lets a check connect to other addresses than the one in its definition.
 	ForeignTargets bool `json:",omitempty"`
+	// StayOnHost keeps an HTTP check from following a redirect to another host.
+	StayOnHost bool `json:",omitempty"`
 
 	CheckTarget
 

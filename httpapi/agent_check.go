@@ -51,6 +51,9 @@ func agentCheckRegister(c *call) (any, error) {
 	if err := def.Validate(); err != nil {
 		return nil, err
 	}
+	if err := c.authorizeCheck(def.ServiceID); err != nil {
+		return nil, err
+	}
 	if err := c.mayWriteCheck(def.ServiceID); err != nil {
 		return nil, err
 	}

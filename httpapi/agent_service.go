@@ -99,6 +99,9 @@ func agentServiceRegister(c *call) (any, error) {
 	if err := def.Validate(berth.SourceAPI); err != nil {
 		return nil, err
 	}
+	if err := c.authorize("service", Write, def.Name); err != nil {
+		return nil, err
+	}
 	if err := c.may(acl.Service, acl.Write, def.Name); err != nil {
 		return nil, err
 	}

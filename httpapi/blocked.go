@@ -38,9 +38,12 @@ func (t *table) block(prefixes []string) error {
 		r := &t.rows[i]
 		for _, path := range blocked {
 			if r.blocked == "" && r.reaches(path) {
-				r.blocked = fmt.Sprintf("%s: it returns or changes the data of %s, which is blocked", textBlocked, path)
+				r.blocked = textReaches(path)
 			}
 		}
+	}
+	for _, p := range prefixes {
+		t.blockNames(p)
 	}
 	return CheckBlocked(prefixes)
 }
@@ -57,7 +60,7 @@ func CheckBlocked(prefixes []string) error {
 	}
 	var errs []error
 	for _, p := range prefixes {
-		found, near, common := false, "", -1
+		found, near, common := belowEndpoint(p), "", -1
 		for _, path := range all {
 			found = found || p != "" && coveredBy([]string{p}, path)
 		}

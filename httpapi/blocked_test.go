@@ -76,9 +76,8 @@ func TestBlockEndpoints_Prefixes(t *testing.T) {
 }
 
 func TestBlockEndpoints_UnknownIsRefused(t *testing.T) {
-	err := httpapi.CheckBlocked([]string{"/v1/kv/", "/v1/kv/secret", "/v1/catlog/nodes", "/v1/snapshots", "kv", ""})
+	err := httpapi.CheckBlocked([]string{"/v1/kv/", "/v1/kv/secret", "/v1/config/mesh", "/v1/catlog/nodes", "/v1/snapshots", "kv", ""})
 	want := []string{
-		`http_config.block_endpoints: "/v1/kv/secret" is no endpoint and would block nothing, the nearest is /v1/kv/`,
 		`"/v1/catlog/nodes" is no endpoint and would block nothing, the nearest is /v1/catalog/register`,
 		`"/v1/snapshots" is no endpoint and would block nothing, the nearest is /v1/snapshot`, `"kv" is no endpoint`, `"" is no endpoint`,
 	}

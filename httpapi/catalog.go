@@ -22,6 +22,9 @@ func catalogRegister(c *call) (any, error) {
 	if err := completeRegistration(r); err != nil {
 		return nil, err
 	}
+	if err := c.authorizeRegistration(r); err != nil {
+		return nil, err
+	}
 	if err := mayRegister(c, r); err != nil {
 		return nil, err
 	}
@@ -76,6 +79,9 @@ func catalogDeregister(c *call) (any, error) {
 	}
 	if d.ServiceID != "" && d.CheckID != "" {
 		d.ServiceID = "" // Consul removes only the check
+	}
+	if err := c.authorize("node", Write, d.Node); err != nil {
+		return nil, err
 	}
 	if err := mayDeregister(c, d); err != nil {
 		return nil, err
@@ -142,6 +148,9 @@ func placeDeregistration(c *call, to *berth.Route) error {
 	}
 	if d.CheckID != "" {
 		d.ServiceID = "" // as in catalogDeregister
+	}
+	if err := c.authorize("node", Write, d.Node); err != nil {
+		return err
 	}
 	if c.resolve() == nil && c.mayForget(&d) && c.s.cfg.Agent.Forget(c.ctx, &d) { // else the leader says why not
 		c.r.Header.Set(headerForgotten, "true")

@@ -77,6 +77,9 @@ func coordinateUpdate(c *call) (any, error) {
 	if !finite(body.Coord) {
 		return nil, berth.Invalid("Invalid coordinate: it needs 8 dimensions, all of them finite")
 	}
+	if err := c.authorize("node", Write, body.Node); err != nil {
+		return nil, err
+	}
 	if err := c.may(acl.Node, acl.Write, body.Node); err != nil {
 		return nil, err
 	}

@@ -19,6 +19,10 @@ func serveProfile(c *call) {
 	}
 	c.secret = c.token()
 	c.endpoint.need = need{noName, acl.Operator, acl.Read}
+	if err := c.authorizeEndpoint(); err != nil {
+		c.fail(err)
+		return
+	}
 	if err := c.judge(); err != nil {
 		c.fail(err)
 		return

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
@@ -85,10 +86,10 @@ func kvKeys(c *call) (any, error) {
 	if err := mayList(c); err != nil {
 		return nil, err
 	}
-	separator := c.form.get("separator")
-	if separator == "" {
-		separator = c.form.get("seperator") // old clients write it so
+	if err := c.authorize("key", List, c.tail); err != nil {
+		return nil, err
 	}
+	separator := keySeparator(c)
 	keys, err := read(c, func(ctx context.Context, q berth.QueryOptions) ([]string, berth.QueryMeta, error) {
 		return c.s.cfg.Store.KVKeys(ctx, c.tail, separator, q)
 	})
@@ -100,6 +101,10 @@ func kvKeys(c *call) (any, error) {
 		return kvMissing, nil
 	}
 	return list(keys), nil
+}
+
+func keySeparator(c *call) string {
+	return cmp.Or(c.form.get("separator"), c.form.get("seperator")) // old clients write it so
 }
 
 // conflict returns an error reply when more than one of the parameters is present.

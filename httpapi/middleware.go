@@ -85,7 +85,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, local bool) {
 		h[common.name] = common.value
 	}
 	h["X-Consul-Default-Acl-Policy"] = valueAllow
-	if s.cfg.Store.ACLMode() == berth.ACLDeny {
+	if s.cfg.Store.ACLMode() == berth.ACLDeny || s.cfg.DefaultPolicy == "deny" {
 		h["X-Consul-Default-Acl-Policy"] = valueDeny
 	}
 	if err := c.admit(found); err != nil {
@@ -119,6 +119,10 @@ func (c *call) run() {
 		c.fail(berth.Invalid("Missing " + c.endpoint.name))
 		return
 	}
+	if err := c.authorizeEndpoint(); err != nil {
+		c.fail(err)
+		return
+	}
 	if err := c.limitBody(); err != nil {
 		c.fail(err)
 		return
@@ -130,10 +134,18 @@ func (c *call) run() {
 			return
 		}
 	}
+	if err := c.admitKeys(); err != nil {
+		c.fail(err)
+		return
+	}
 	if c.forwarded(route) {
 		return
 	}
 	if err := c.judge(); err != nil {
+		c.fail(err)
+		return
+	}
+	if err := c.admitSessions(); err != nil {
 		c.fail(err)
 		return
 	}
@@ -205,6 +217,9 @@ func (c *call) admit(found *entry) error {
 	}
 	if c.endpoint.blocked != "" && (c.local || c.arrived()) {
 		return httpError(http.StatusForbidden, c.endpoint.blocked)
+	}
+	if c.nameBlocked() && (c.local || c.arrived()) {
+		return httpError(http.StatusForbidden, textBlocked)
 	}
 	if c.local && !reads(c.r.Method) && c.mayOnlyRead() {
 		return httpError(http.StatusForbidden, "Access is restricted: http_config.allow_write_http_from of this agent does not have the address of this client")

@@ -26,6 +26,7 @@ func (c *call) parseParams() error {
 		c.dc = ""
 	}
 	c.secret = c.token()
+	c.opts.Token = c.secret
 	if c.endpoint.place != onRead {
 		return nil
 	}

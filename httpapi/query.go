@@ -178,6 +178,9 @@ func queryCreate(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := c.authorize("query", Write, q.Name); err != nil {
+		return nil, err
+	}
 	if _, err := mayChangeQuery(c, q); err != nil {
 		return nil, err
 	}

@@ -68,6 +68,15 @@ type Config struct {
 	SessionTTLMin     time.Duration `default:"10s"`
 
 	Limits Limits `key:"limits"`
+
+	// Authorizer is asked about every request, in addition to ACLs; nil allows all.
+	//
+	// Deprecated: use ACLs.
+	Authorizer Authorizer
+	// DefaultPolicy is what clients are told of Authorizer: "allow" (the default) or "deny".
+	//
+	// Deprecated: use ACLs.
+	DefaultPolicy string
 }
 
 // UnixSocket says who owns a unix socket and who may use it. Empty members leave what the

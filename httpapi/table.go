@@ -41,7 +41,8 @@ type endpoint struct {
 	cacheable bool // ?cached applies
 	binary    bool // an empty answer to PUT has the type application/octet-stream
 
-	blocked string // error text when the configuration blocks the endpoint
+	blocked      string   // error text when the configuration blocks the endpoint
+	blockedNames []string // prefixes of the name in the path that the configuration blocks
 }
 
 // reaches tells whether path is one of those in also.
@@ -79,6 +80,8 @@ type table struct {
 	exact    map[string]*entry
 	prefixes map[string]*entry // paths that end in a slash
 	depth    int               // most slashes in a prefix
+
+	blockedKeys []string // prefixes of keys that the configuration blocks
 }
 
 func newTable(rows []endpoint) *table {

@@ -158,6 +158,9 @@ func prepareTxn(c *call, to *berth.Route) error {
 			return httpError(http.StatusRequestEntityTooLarge,
 				fmt.Sprintf("Value for key %q is too large (%d > %d bytes)", op.KV.Entry.Key, len(op.KV.Entry.Value), limit))
 		}
+		if err := c.authorizeTxnOp(&op, writes); err != nil {
+			return err
+		}
 		t.ops[i] = op
 		t.write = t.write || writes
 	}

@@ -53,6 +53,8 @@ func (r *Runners) newHTTP(def *berth.CheckDefinition, confined bool, outputMax i
 	c := &http.Client{Transport: r.transport(def, r.dialer(def, confined, u.Host)), Timeout: cmp.Or(def.Timeout.D(), defaultTimeout)}
 	if def.DisableRedirects {
 		c.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	} else if def.StayOnHost {
+		c.CheckRedirect = stayOnHost
 	}
 	return &httpRunner{def: def, method: cmp.Or(def.Method, http.MethodGet), client: c, outputMax: outputMax}, nil
 }

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -110,7 +111,8 @@ func (p *Pool) own(addr string) bool {
 	if err != nil {
 		return false
 	}
-	return port == strconv.Itoa(p.Port()) && (host == p.cfg.AdvertiseAddr || host == p.cfg.BindAddr)
+	return host == p.cfg.BindAddr && port == strconv.Itoa(p.Port()) ||
+		host == p.cfg.AdvertiseAddr && port == strconv.Itoa(cmp.Or(p.cfg.AdvertisePort, p.Port()))
 }
 
 // reachable returns the addresses that accept a connection, so that a join does not wait for hosts that are down.

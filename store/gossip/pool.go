@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,7 @@ type Config struct {
 	BindAddr      string
 	BindPort      int // 0: any
 	AdvertiseAddr string
+	AdvertisePort int // 0: the bound port
 	Tags          map[string]string
 
 	Key         string // base64 gossip key; "": clear text
@@ -40,6 +42,7 @@ type Config struct {
 
 	ReconnectTimeout time.Duration // a failed member is removed after this
 	TombstoneTimeout time.Duration // a member that left is removed after this
+	ReapInterval     time.Duration // how often both are checked; 0: derived from them
 	LeaveDelay       time.Duration // how long Leave waits for the news to spread
 	NoCoordinates    bool
 	Timing           Timing
@@ -257,7 +260,7 @@ func (p *Pool) serfConfig() *serf.Config {
 	logger := stdLogger(p.log, p.remarks)
 	ml.Name, ml.Logger, ml.LogOutput = p.cfg.Name, logger, nil
 	ml.Transport, ml.BindAddr, ml.BindPort = p.net, p.cfg.BindAddr, p.Port()
-	ml.AdvertiseAddr, ml.AdvertisePort = p.cfg.AdvertiseAddr, p.Port()
+	ml.AdvertiseAddr, ml.AdvertisePort = p.cfg.AdvertiseAddr, cmp.Or(p.cfg.AdvertisePort, p.Port())
 	ml.EnableCompression = false // it takes 70 KB for each packet, and packets are small; others may compress theirs
 	p.cfg.Timing.apply(ml)
 	p.cfg.allow(ml)
@@ -274,6 +277,7 @@ func (p *Pool) serfConfig() *serf.Config {
 	setIf(&c.LeavePropagateDelay, p.cfg.LeaveDelay)
 	c.ReconnectTimeoutOverride = memberTimes{}
 	c.ReapInterval = min(reapEvery, max(200*time.Millisecond, min(c.ReconnectTimeout, c.TombstoneTimeout)/4))
+	c.ReapInterval = cmp.Or(p.cfg.ReapInterval, c.ReapInterval)
 	return c
 }
 

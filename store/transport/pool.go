@@ -19,9 +19,11 @@ import (
 const connsPerPeer = 2
 
 // notSentError is an error from before anything of the request was sent.
-type notSentError struct{ error }
+type notSentError struct{ Err error }
 
-func (e *notSentError) Unwrap() error { return e.error }
+func (e *notSentError) Error() string { return e.Err.Error() }
+
+func (e *notSentError) Unwrap() error { return e.Err }
 
 // NotSent is whether the peer surely got nothing of the request, so that any request may be sent again.
 func NotSent(err error) bool {

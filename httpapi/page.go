@@ -9,8 +9,8 @@ func (p placement) String() string {
 	return [...]string{"agent", "agent, or dc=", "agent, or node=", "any server", "by read mode", "leader"}[p]
 }
 
-// Reference returns docs/http-api.md.
-func Reference() string {
+// referencePage returns docs/http-api.md.
+func referencePage() string {
 	var b strings.Builder
 	b.WriteString(referenceHead)
 	for _, r := range endpoints() {
@@ -72,6 +72,7 @@ const referenceSameData = `
 ## Several ways to the same data
 
 ` + "`http_config.block_endpoints`" + ` takes endpoints of this table, common beginnings of endpoints, ` + "`/ui/`" + ` and ` + "`/debug/pprof/`" + `.
+It also takes an endpoint with the beginning of a name: see [security.md](security.md#blocking-a-prefix).
 If you block an endpoint, these endpoints with the same data are blocked too:
 
 `
