@@ -19,6 +19,7 @@ import (
 const (
 	headerVia       = "X-Berth-Via"
 	headerNode      = "X-Berth-Node"       // of the agent that asks for itself
+	headerNodeAddr  = "X-Berth-Node-Addr"  // its gossip address
 	headerNotLeader = "X-Berth-Not-Leader" // on an answer: the request was surely not run; with the leader's address if known
 	viaLAN          = "lan"
 	viaRelay        = "relay" // from a client agent that cannot reach the leader

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"berth"
@@ -46,6 +47,32 @@ func (p here) guard(r *http.Request, c command.Command) error {
 		}
 	}
 	return nil
+}
+
+// refusedTwin refuses a write of an agent whose node is alive at another address. That covers the
+// time until a clone has found its original. An agent that has moved tries again, and succeeds once
+// gossip has given up its former address. Older agents name no address.
+func (p here) refusedTwin(w http.ResponseWriter, r *http.Request) bool {
+	name, addr := r.Header.Get(headerNode), r.Header.Get(headerNodeAddr)
+	if addr == "" {
+		return false
+	}
+	known := p.lan.AliveAt(name)
+	if known == "" || known == addr {
+		return false
+	}
+	http.Error(w, fmt.Sprintf("node %q is alive at %s, so the agent at %s may not write for it: "+
+		"after a change of address this ends by itself; a cloned host needs a node_name of its own "+
+		"and an empty data directory", name, known, addr), http.StatusConflict)
+	return true
+}
+
+// gossipAddr is "" for the zero Member, which a pool gives while it does not run.
+func gossipAddr(m berth.Member) string {
+	if m.Addr == "" {
+		return ""
+	}
+	return joinHostPort(m.Addr, strconv.Itoa(int(m.Port)))
 }
 
 func refusal(from, about, why string) error {

@@ -135,7 +135,7 @@ func (p here) servePropose(w http.ResponseWriter, r *http.Request) {
 		answerValue(w, toWireResult(command.Result{Err: err}), nil)
 		return
 	}
-	if p.refused(w, r) {
+	if p.refused(w, r) || p.refusedTwin(w, r) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), time.Minute)
@@ -171,7 +171,7 @@ func (p here) serveRenew(w http.ResponseWriter, r *http.Request) {
 }
 
 func (p here) serveLeave(w http.ResponseWriter, r *http.Request) {
-	if p.refused(w, r) {
+	if p.refused(w, r) || p.refusedTwin(w, r) {
 		return
 	}
 	if err := p.removeServer(r.Context(), r.URL.Query().Get("id")); err != nil {

@@ -119,6 +119,7 @@ func (p remote) call(ctx context.Context, method, path string, body []byte) ([]b
 	}
 	req.Header.Set(headerVia, p.via())
 	req.Header.Set(headerNode, p.cfg.NodeName)
+	req.Header.Set(headerNodeAddr, gossipAddr(p.lan.Local()))
 	resp, err := p.trans.RoundTrip(req)
 	if err != nil {
 		if ctx.Err() != nil {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"os"
 	"runtime"
 	"slices"
 	"strconv"
@@ -16,6 +17,7 @@ import (
 	"berth/internal/disk"
 	"berth/internal/run"
 	"berth/store/access"
+	"berth/store/gossip"
 	"berth/store/state"
 )
 
@@ -30,6 +32,7 @@ type Store struct {
 	operator // what an operator does at a server
 
 	unkept    bool // the node ID could not be written yet
+	claim     gossip.Claim
 	api       http.Handler
 	changeFns []func([]berth.Change)
 }
@@ -44,6 +47,8 @@ func New(cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
+	_, err = os.Stat(dir.join(nodeIDFile))
+	newID := err != nil && cfg.NodeID == ""
 	id, err := dir.nodeID(cfg.NodeID, cfg.Logger)
 	s := &Store{unkept: disk.Full(err)}
 	if s.unkept {
@@ -57,6 +62,7 @@ func New(cfg Config) (*Store, error) {
 		dir.close()
 		return nil, err
 	}
+	s.claim = gossip.Claim{Pool: c.lan, Dir: dir.join(), Join: cfg.Join.LAN, NewID: newID}
 	s.router = &router{cluster: c}
 	s.limits.Store(newLimiter(cfg.Limits))
 	rights := access.New(access.Config{
@@ -129,6 +135,10 @@ func (s *Store) LeaderChanged() <-chan struct{} { return s.changed.leader.Wait()
 // handed over, raft, gossip, the port. It returns when everything has ended. An error means
 // that the store could not start or that a part of it failed.
 func (s *Store) Run(ctx context.Context) error {
+	if err := s.claim.Check(ctx); err != nil || ctx.Err() != nil {
+		s.Close()
+		return err
+	}
 	defer s.dir.close()
 	base := context.WithoutCancel(ctx)
 	port, portCtx := run.New(base)
@@ -144,6 +154,7 @@ func (s *Store) Run(ctx context.Context) error {
 		if s.wan != nil {
 			pools.Go(func() error { return s.wan.Run(poolCtx) })
 		}
+		work.Go(func() error { return s.claim.Watch(workCtx) })
 		work.Go(func() error { return s.probeLinks(workCtx) })
 		for _, loop := range append(s.loops(), s.joinLoop, s.joinWANLoop, s.dropGone, s.sendCoordinates, s.retireKeys, s.keepID, s.sendUses) {
 			work.Go(func() error { return loop(workCtx) })

@@ -48,6 +48,12 @@ func (m merge) check(n *memberlist.Node) error {
 		if id := tags["id"]; id != "" && id != cfg.NodeID && !former {
 			return fmt.Errorf("member %q at %s has this agent's name but another node ID: set a different node_name on one of them", n.Name, n.Addr)
 		}
+		if m.p.isTwin(n) { // or this agent has moved: Claim.Watch finds out
+			select {
+			case m.p.twins <- n.Address():
+			default:
+			}
+		}
 		return nil
 	}
 	if dc := tags["dc"]; !cfg.WAN && dc != cfg.Datacenter {

@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -77,6 +79,9 @@ type Pool struct {
 	events  chan serf.Event
 	turn    chan struct{} // 1 slot: held while a join or the leave runs
 
+	twins    chan string // 1 slot: another address at which a peer lists this node
+	snapshot string      // Config.Snapshot, also when it cannot be written
+
 	saved     []byte // content of the keyring file
 	saveFails bool   // since the last success
 }
@@ -84,6 +89,7 @@ type Pool struct {
 // New checks the configuration and binds the TCP and UDP sockets.
 func New(cfg Config) (*Pool, error) {
 	p := &Pool{cfg: cfg, log: cfg.Logger, events: make(chan serf.Event, 2048), remarks: newRemarks(), turn: make(chan struct{}, 1), tags: cfg.Tags}
+	p.twins, p.snapshot = make(chan string, 1), cfg.Snapshot
 	if len(cfg.Name) > 128 {
 		return nil, fmt.Errorf("node name %q is longer than 128 characters: set a shorter node_name", cfg.Name)
 	}
@@ -300,6 +306,18 @@ func (p *Pool) Members() []berth.Member {
 	}
 	slices.SortFunc(out, func(a, b berth.Member) int { return strings.Compare(a.Name, b.Name) })
 	return out
+}
+
+// AliveAt returns the gossip address of a living member, or "". Unlike Members it sorts nothing.
+func (p *Pool) AliveAt(name string) string {
+	if s := p.serf.Load(); s != nil {
+		for _, m := range s.Members() {
+			if m.Name == name && m.Status == serf.StatusAlive {
+				return net.JoinHostPort(m.Addr.String(), strconv.Itoa(int(m.Port)))
+			}
+		}
+	}
+	return ""
 }
 
 // Local is this agent as a member; the zero Member before Run.

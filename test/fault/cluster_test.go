@@ -35,6 +35,7 @@ type options struct {
 // failed the logs' ends are shown.
 type Cluster struct {
 	t       testing.TB
+	prefix  string // of its namespaces
 	sw      *switchNS
 	hosts   []*host
 	servers []*host // of the first datacenter
@@ -47,7 +48,7 @@ type Cluster struct {
 func newCluster(t testing.TB, o options) *Cluster {
 	t.Helper()
 	p := fmt.Sprintf("%s-%d", prefix, clusters.Add(1))
-	c := &Cluster{t: t, cut: map[*host]bool{}}
+	c := &Cluster{t: t, prefix: p, cut: map[*host]bool{}}
 	t.Cleanup(func() { c.finish(p) })
 	c.sw = newSwitch(t, p+"-sw")
 	for dc := range max(1, o.datacenters) {
