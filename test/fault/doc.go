@@ -6,6 +6,13 @@
 // hosts; whatever happens to the test process, a janitor process removes what it made.
 //
 // TestPromise_* are the rows of the table of failures in docs/operations.md. TestSchedule runs
-// registrations, KV reads and writes while faults come at random; BERTH_SEED runs one schedule
-// again, BERTH_FAULT_DURATION says for how long.
+// registrations, KV reads and writes, transactions and locks while faults come at random. Each run
+// also adds, removes and replaces a server, fills a disk and makes partial partitions; with an odd
+// seed it upgrades the servers from the last release. At the end it compares the servers' state
+// hashes, and each client's DNS with the leader's.
+//
+//	BERTH_SEED            the schedules to run, such as 7 or 1-20 or 3,8; default: a random one
+//	BERTH_FAULT_PARALLEL  how many run at once; default 2
+//	BERTH_FAULT_DURATION  the least duration of each; default 1m
+//	BERTH_FAULT_KEEP      if set, the hosts' logs stay in the temporary directory
 package fault

@@ -12,73 +12,38 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/anishathalye/porcupine"
 )
 
-// kvInput is what a client asked of one key. Values are unique, so that a compare-and-set on a
-// value is the same as one on the index at which the value was written.
-type kvInput struct {
-	op   string // get, put, cas, delete
-	key  string
-	from string // cas: the value that must be there; "" is none
-	to   string // put and cas
-}
-
-// kvOutput is the answer. A lost answer leaves open whether a write was done, and when: such a
-// call ends at the end of time.
-type kvOutput struct {
-	value string // get
-	ok    bool   // cas
-	lost  bool
-}
-
-// kvModel is one key that is written and read one operation after the other.
-var kvModel = porcupine.Model{
-	Partition: func(history []porcupine.Operation) [][]porcupine.Operation {
-		byKey := map[string][]porcupine.Operation{}
-		for _, o := range history {
-			k := o.Input.(kvInput).key
-			byKey[k] = append(byKey[k], o)
-		}
-		var out [][]porcupine.Operation
-		for _, ops := range byKey {
-			out = append(out, ops)
-		}
-		return out
-	},
-	Init: func() any { return "" },
-	Step: func(state, input, output any) (bool, any) {
-		have, in, out := state.(string), input.(kvInput), output.(kvOutput)
-		switch in.op {
-		case "get":
-			return out.lost || out.value == have, have
-		case "put":
-			return true, in.to
-		case "delete":
-			return true, ""
-		}
-		done := have == in.from
-		if !out.lost && done != out.ok {
-			return false, have
-		}
-		if done {
-			have = in.to
-		}
-		return true, have
-	},
-	DescribeOperation: func(input, output any) string {
-		in, out := input.(kvInput), output.(kvOutput)
-		return fmt.Sprintf("%s %s %q->%q = %q ok=%v lost=%v", in.op, in.key, in.from, in.to, out.value, out.ok, out.lost)
-	},
+// Writes to one key that arrive together are batched, and must still get an index each.
+func TestHistory_OneContendedKey(t *testing.T) {
+	beside(t)
+	c := newCluster(t, options{servers: 1, clients: 1})
+	rec := newRecorder(c)
+	rec.keys, rec.keyLife, rec.maxPause = 1, 100*time.Millisecond, time.Microsecond
+	var clients sync.WaitGroup
+	for seed := range uint64(5) {
+		clients.Go(func() { rec.runN(t.Context(), c.hosts, seed, 1000) })
+	}
+	clients.Wait()
+	rec.check(t, patience(20*time.Second))
 }
 
 // recorder runs operations on a few keys at a time and writes their history.
 type recorder struct {
-	began   time.Time
+	began    time.Time
+	sessions []string      // they never end, so only operations release locks
+	keys     int           // at a time
+	keyLife  time.Duration // keys change, so that the history of one is short enough to check
+	maxPause time.Duration
+	noTxn    atomic.Bool // servers of 0.1.0 give batched transactions one index
+
 	mu      sync.Mutex // guards the rest
 	ops     []porcupine.Operation
 	next    int // client number: one whose call was lost is not used again
@@ -86,34 +51,91 @@ type recorder struct {
 	slowest time.Duration
 }
 
-func newRecorder() *recorder { return &recorder{began: time.Now()} }
+func newRecorder(c *Cluster) *recorder {
+	c.t.Helper()
+	r := &recorder{began: time.Now(), keys: 4, keyLife: 8 * time.Second, maxPause: 40 * time.Millisecond}
+	h := c.servers[0]
+	for range 2 {
+		var session struct{ ID string }
+		c.eventually(patience(10*time.Second), func() error {
+			err := h.put("/v1/catalog/register", `{"Node":"locks","Address":"10.214.200.4"}`)
+			if err != nil {
+				return err
+			}
+			b, _, err := h.do(c.t.Context(), http.MethodPut, "/v1/session/create",
+				`{"Node":"locks","NodeChecks":[]}`)
+			if err != nil {
+				return err
+			}
+			return json.Unmarshal(b, &session)
+		})
+		r.sessions = append(r.sessions, session.ID)
+	}
+	return r
+}
 
-// Keys change with time, so that a history of one key stays short enough to be checked.
-const (
-	keysAtATime = 4
-	keyLife     = 8 * time.Second
-	callLimit   = 4 * time.Second
-)
+const callLimit = 4 * time.Second
 
 // run uses random agents until ctx ends; seed makes the choices the same again.
 func (r *recorder) run(ctx context.Context, hosts []*host, seed uint64) {
+	r.runN(ctx, hosts, seed, math.MaxInt)
+}
+
+// runN is run with at most n operations.
+func (r *recorder) runN(ctx context.Context, hosts []*host, seed uint64, n int) {
 	rnd := rand.New(rand.NewPCG(seed, 1))
 	client := r.client()
 	known := map[string]kvSeen{}
-	for ctx.Err() == nil {
-		h := hosts[rnd.IntN(len(hosts))]
-		key := fmt.Sprintf("hist/%d/%d", time.Since(r.began)/keyLife, rnd.IntN(keysAtATime))
-		if !r.one(ctx, rnd, h, client, key, known) {
+	for ; n > 0 && ctx.Err() == nil; n-- {
+		key := fmt.Sprintf("hist/%d/%d", time.Since(r.began)/r.keyLife, rnd.IntN(r.keys))
+		if !r.one(ctx, anyActive(rnd, hosts), client, r.draw(rnd, key, known[key]), known) {
 			client = r.client()
 		}
-		time.Sleep(time.Duration(5+rnd.IntN(30)) * time.Millisecond)
+		time.Sleep(time.Duration(rnd.Int64N(int64(r.maxPause))))
 	}
 }
 
-// kvSeen is a value with the index that it was read with.
-type kvSeen struct {
-	value string
-	index uint64
+// draw picks the next operation of a client that last saw the key as seen.
+func (r *recorder) draw(rnd *rand.Rand, key string, seen kvSeen) kvInput {
+	in := kvInput{key: key, to: r.value(), txn: rnd.IntN(3) > 0 && !r.noTxn.Load()}
+	session := r.sessions[rnd.IntN(len(r.sessions))]
+	switch p := rnd.IntN(100); {
+	case p < 25:
+		return kvInput{op: "get", key: key}
+	case p < 50:
+		in.op = "set"
+	case p < 54:
+		in.op, in.to = "delete", ""
+	case p < 62:
+		in.op, in.session = "lock", session
+	case p < 70:
+		in.op, in.session = "unlock", session
+	default:
+		in.op, in.from, in.index = "cas", seen.value, seen.index
+	}
+	return in
+}
+
+func (in kvInput) request() (method, path, body string) {
+	path = "/v1/kv/" + in.key
+	switch {
+	case in.txn:
+		b, _ := json.Marshal([]map[string]any{{"KV": map[string]any{
+			"Verb": in.op, "Key": in.key, "Value": []byte(in.to), "Index": in.index, "Session": in.session,
+		}}})
+		return http.MethodPut, "/v1/txn", string(b)
+	case in.op == "get":
+		return http.MethodGet, path + "?consistent", ""
+	case in.op == "delete":
+		return http.MethodDelete, path, ""
+	case in.op == "cas":
+		path += fmt.Sprint("?cas=", in.index)
+	case in.op == "lock":
+		path += "?acquire=" + in.session
+	case in.op == "unlock":
+		path += "?release=" + in.session
+	}
+	return http.MethodPut, path, in.to
 }
 
 func (r *recorder) client() int {
@@ -131,22 +153,8 @@ func (r *recorder) value() string {
 }
 
 // one does one operation and records it; false: its answer was lost.
-func (r *recorder) one(ctx context.Context, rnd *rand.Rand, h *host, client int, key string, known map[string]kvSeen) bool {
-	in := kvInput{key: key}
-	path, method, body := "/v1/kv/"+key, http.MethodPut, ""
-	switch p := rnd.IntN(100); {
-	case p < 40:
-		in.op, method, path = "get", http.MethodGet, path+"?consistent"
-	case p < 65:
-		in.op, in.to = "put", r.value()
-	case p < 70:
-		in.op, method = "delete", http.MethodDelete
-	default:
-		seen := known[key]
-		in.op, in.from, in.to = "cas", seen.value, r.value()
-		path += fmt.Sprintf("?cas=%d", seen.index)
-	}
-	body = in.to
+func (r *recorder) one(ctx context.Context, h *host, client int, in kvInput, known map[string]kvSeen) bool {
+	method, path, body := in.request()
 	call, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
 	start := time.Since(r.began)
@@ -156,8 +164,8 @@ func (r *recorder) one(ctx context.Context, rnd *rand.Rand, h *host, client int,
 	if !sent {
 		return true // it was never sent
 	}
-	if in.op == "get" && !out.lost {
-		known[key] = kvSeen{out.value, kvIndex(b)}
+	if in.op == "get" && !out.lost || out.index > 0 {
+		known[in.key] = returned(in, out)
 	}
 	op := porcupine.Operation{ClientId: client, Input: in, Output: out, Call: int64(start), Return: int64(end)}
 	if out.lost {
@@ -180,28 +188,35 @@ func kvAnswer(in kvInput, b []byte, err error) (out kvOutput, sent bool) {
 	switch {
 	case errors.As(err, &status) && status.code == http.StatusNotFound && in.op == "get":
 		return kvOutput{}, true
+	case errors.As(err, &status) && status.code == http.StatusConflict && in.txn:
+		return kvOutput{}, true // rolled back
 	case errors.As(err, &op) && op.Op == "dial":
 		return kvOutput{}, false
 	case err != nil:
 		return kvOutput{lost: true}, true
 	}
+	type entry struct {
+		Value       []byte
+		Session     string
+		ModifyIndex uint64
+	}
+	if in.txn {
+		var txn struct{ Results []struct{ KV entry } }
+		out = kvOutput{ok: true, lost: json.Unmarshal(b, &txn) != nil}
+		if len(txn.Results) > 0 {
+			out.index = txn.Results[0].KV.ModifyIndex
+		}
+		return out, true
+	}
 	if in.op != "get" {
 		return kvOutput{ok: string(b) == "true"}, true
 	}
-	var entries []struct{ Value []byte }
+	var entries []entry
 	if err := json.Unmarshal(b, &entries); err != nil || len(entries) != 1 {
 		return kvOutput{lost: true}, true
 	}
-	return kvOutput{value: string(entries[0].Value)}, true
-}
-
-// kvIndex is the modification index of the entry in an answer; 0 for none.
-func kvIndex(b []byte) uint64 {
-	var entries []struct{ ModifyIndex uint64 }
-	if json.Unmarshal(b, &entries) != nil || len(entries) != 1 {
-		return 0
-	}
-	return entries[0].ModifyIndex
+	e := entries[0]
+	return kvOutput{kvState: kvState{string(e.Value), e.Session}, index: e.ModifyIndex}, true
 }
 
 // check judges the history; every key must look as if operations came one after the other.
@@ -213,6 +228,9 @@ func (r *recorder) check(t testing.TB, limit time.Duration) {
 			lost++
 		}
 	}
+	if cases := sharedIndexes(r.ops); len(cases) > 0 {
+		t.Errorf("an index is not a version in %d cases: %s", len(cases), cases[0])
+	}
 	began := time.Now()
 	result, info := porcupine.CheckOperationsVerbose(kvModel, r.ops, limit)
 	t.Logf("history of %d operations, %d of unknown outcome, slowest %v: %s, judged in %v", len(r.ops), lost, r.slowest.Round(time.Millisecond), result, time.Since(began).Round(time.Millisecond))
@@ -222,7 +240,7 @@ func (r *recorder) check(t testing.TB, limit time.Duration) {
 	case result == porcupine.Unknown:
 		t.Log("the judge ran out of time: not every key was judged")
 	case result == porcupine.Illegal:
-		file := baseDir + "-history.html"
+		file := baseDir + "-" + strings.ReplaceAll(t.Name(), "/", "-") + ".html"
 		_ = porcupine.VisualizePath(kvModel, info, file)
 		t.Errorf("the history is not linearizable, see %s: %v", file, r.firstBad())
 	}

@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -32,6 +33,7 @@ type host struct {
 	wrap   []string       // put before the command line of berth
 	config map[string]any // with the keys of Consul's configuration files
 	http   *http.Client   // opens its connections inside the host
+	spare  atomic.Bool    // not part of the cluster now, so it gets no load
 
 	mu      sync.Mutex // guards the rest
 	ip      string
@@ -186,7 +188,10 @@ func (h *host) WipeData() error {
 	if h.running() {
 		return errors.New("wipe of the data of a running process")
 	}
-	return os.RemoveAll(h.dataDir())
+	if err := os.RemoveAll(h.dataDir()); !errors.Is(err, syscall.EBUSY) {
+		return err
+	}
+	return nil // the mount point of a SmallDisk stays
 }
 
 func (h *host) logFile() string { return filepath.Join(h.dir, "log") }

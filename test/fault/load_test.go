@@ -46,11 +46,20 @@ func (r *registrations) agent(ctx context.Context, h *host, seed uint64) {
 	}
 }
 
+// anyActive picks a host that is not a spare.
+func anyActive(rnd *rand.Rand, hosts []*host) *host {
+	for {
+		if h := hosts[rnd.IntN(len(hosts))]; !h.spare.Load() {
+			return h
+		}
+	}
+}
+
 // catalog works on nodes that no agent runs on until ctx ends.
 func (r *registrations) catalog(ctx context.Context, hosts []*host, seed uint64) {
 	rnd := rand.New(rand.NewPCG(seed, 3))
 	for ctx.Err() == nil {
-		h, node := hosts[rnd.IntN(len(hosts))], fmt.Sprintf("ext-%d", rnd.IntN(externalNodes))
+		h, node := anyActive(rnd, hosts), fmt.Sprintf("ext-%d", rnd.IntN(externalNodes))
 		if rnd.IntN(3) > 0 {
 			r.do(ctx, h, node, true, "/v1/catalog/register", fmt.Sprintf(`{"Node":%q,"Address":"10.214.200.1","Service":{"ID":%q,"Service":"load","Port":80}}`, node, node))
 		} else {

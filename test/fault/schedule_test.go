@@ -3,15 +3,19 @@
 package fault
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"berth/internal/testrelease"
 	"berth/internal/testutil"
 )
 
@@ -26,10 +30,28 @@ type event struct {
 // gives the same faults in the same order.
 type schedule struct {
 	*Cluster
-	rnd *rand.Rand
+	rnd     *rand.Rand
+	spares  []*host // may become servers
+	history *recorder
 }
 
-var events = []event{
+// requiredEvents are those of which every run has each at least once.
+var requiredEvents = []event{
+	{"server added", 1, (*schedule).grow},
+	{"server removed", 1, (*schedule).shrink},
+	{"server replaced", 1, (*schedule).replace},
+	{"disk full", 2, (*schedule).fullDisk},
+	{"server cut off from servers only", 2, func(s *schedule) {
+		s.CutFromServers(s.pick(s.servers))
+		s.healAfter(3000, 8000)
+	}},
+	{"random links cut", 2, func(s *schedule) {
+		s.cutRandomLinks()
+		s.healAfter(2000, 8000)
+	}},
+}
+
+var events = append([]event{
 	{"leader killed", 4, func(s *schedule) { s.restartAfter((*host).Kill, s.lead()) }},
 	{"follower killed", 3, func(s *schedule) { s.restartAfter((*host).Kill, s.follow()) }},
 	{"leader stopped", 2, func(s *schedule) { s.restartAfter((*host).Stop, s.lead()) }},
@@ -49,7 +71,7 @@ var events = []event{
 	{"data wiped", 1, func(s *schedule) { s.wipe() }},
 	{"new address", 1, func(s *schedule) { s.move() }},
 	{"server leaves and returns", 1, func(s *schedule) { s.leave() }},
-}
+}, requiredEvents...)
 
 // draw gives the next event.
 func (s *schedule) draw() event {
@@ -126,16 +148,31 @@ func (s *schedule) lossy() {
 	}
 }
 
+func (s *schedule) cutRandomLinks() {
+	for range 4 {
+		if a, b := s.pick(s.servers), s.pick(s.active()); a != b {
+			s.Partition(a, b)
+		}
+	}
+}
+
+func (s *schedule) fullDisk() {
+	s.settle() // filling the log takes a leader
+	free := s.exhaustDisk(s.pick(s.servers))
+	time.Sleep(s.between(2000, 8000))
+	free()
+}
+
 // wipe takes the data of a server away, when the others have it all.
 func (s *schedule) wipe() {
 	h := s.follow()
-	if s.voters(3) != nil {
+	if s.voters(len(s.servers)) != nil {
 		return
 	}
 	h.Kill()
 	testutil.NoError(s.t, h.WipeData())
 	h.Start()
-	s.waitVoters(3, patience(90*time.Second))
+	s.settle()
 }
 
 func (s *schedule) move() {
@@ -147,42 +184,78 @@ func (s *schedule) move() {
 
 func (s *schedule) leave() {
 	h := s.follow()
-	if s.voters(3) != nil {
+	if s.voters(len(s.servers)) != nil {
 		return
 	}
-	if out, err := h.berth("leave"); err != nil {
-		s.t.Logf("leave of %s: %v: %s", h.name, err, out)
-	}
-	if err := h.awaitExit(patience(25 * time.Second)); err != nil {
-		s.t.Errorf("leave: %v", err)
-	}
-	h.Kill()
+	s.leaveCluster(h)
 	h.Start()
-	s.waitVoters(3, patience(90*time.Second))
+	s.settle()
 }
 
-// settings of a run from the environment.
-func runSettings(t *testing.T) (seed uint64, d time.Duration) {
+// scheduleSeeds reads BERTH_SEED: numbers and ranges with commas between, such as 7,20-29.
+func scheduleSeeds(t *testing.T) (seeds []uint64) {
 	t.Helper()
-	seed, d = uint64(time.Now().UnixNano())%1_000_000, 60*time.Second
-	var err error
-	if v := os.Getenv("BERTH_SEED"); v != "" {
-		seed, err = strconv.ParseUint(v, 10, 64)
-		testutil.NoError(t, err)
+	text := cmp.Or(os.Getenv("BERTH_SEED"), fmt.Sprint(rand.IntN(1_000_000)))
+	for part := range strings.SplitSeq(text, ",") {
+		from, to, _ := strings.Cut(part, "-")
+		first, err1 := strconv.ParseUint(from, 10, 63)
+		last, err2 := strconv.ParseUint(cmp.Or(to, from), 10, 63)
+		if err1 != nil || err2 != nil || last < first {
+			t.Fatalf("BERTH_SEED=%s: write numbers and ranges, such as 7,20-29", text)
+		}
+		for seed := first; seed <= last; seed++ {
+			seeds = append(seeds, seed)
+		}
 	}
-	if v := os.Getenv("BERTH_FAULT_DURATION"); v != "" {
-		d, err = time.ParseDuration(v)
-		testutil.NoError(t, err)
-	}
-	return seed, d
+	return seeds
 }
 
 func TestSchedule(t *testing.T) {
 	t.Parallel() // without beside: this test is the longest, and must not wait for a place
-	seed, d := runSettings(t)
-	t.Logf("BERTH_SEED=%d BERTH_FAULT_DURATION=%v", seed, d)
-	c := newCluster(t, options{servers: 3, clients: 3})
+	d, err := time.ParseDuration(cmp.Or(os.Getenv("BERTH_FAULT_DURATION"), "1m"))
+	testutil.NoError(t, err)
+	atOnce, err := strconv.Atoi(cmp.Or(os.Getenv("BERTH_FAULT_PARALLEL"), "2"))
+	testutil.NoError(t, err)
+	running := make(chan struct{}, max(1, atOnce))
+	var all sync.WaitGroup
+	for _, seed := range scheduleSeeds(t) {
+		running <- struct{}{}
+		all.Go(func() {
+			defer func() { <-running }()
+			t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { runSchedule(t, seed, d) })
+		})
+	}
+	all.Wait()
+}
+
+// newSchedule starts three servers and three clients. With an odd seed the servers begin with the
+// last release, and one client stays there.
+func newSchedule(t *testing.T, seed uint64) *schedule {
+	c := newCluster(t, options{servers: maxServers, clients: 3, stopped: true})
 	s := &schedule{Cluster: c, rnd: rand.New(rand.NewPCG(seed, 0))}
+	for i, h := range c.servers {
+		h.set(map[string]any{"bootstrap_expect": minServers})
+		h.spare.Store(i >= minServers)
+		c.smallDisk(h, 128)
+	}
+	c.servers, s.spares = slices.Clone(c.servers[:minServers]), c.servers[minServers:]
+	for _, h := range s.active() {
+		if seed%2 == 1 && (h.server || h == c.clients[2]) {
+			h.binary = testrelease.Binary(t, testrelease.Second)
+		}
+		h.Start()
+	}
+	s.settle()
+	c.awaitHealth(c.clients[0], "healthy")
+	s.history = newRecorder(c)
+	s.history.noTxn.Store(len(s.oldServers()) > 0)
+	return s
+}
+
+func runSchedule(t *testing.T, seed uint64, d time.Duration) {
+	t.Logf("BERTH_SEED=%d BERTH_FAULT_DURATION=%v", seed, d)
+	s := newSchedule(t, seed)
+	c := s.Cluster
 	steady := c.clients[0] // is never killed
 	testutil.NoError(t, steady.put("/v1/catalog/register", `{"Node":"steady","Address":"10.214.200.2","Service":{"ID":"steady","Service":"steady","Port":80}}`))
 	c.eventually(patience(5*time.Second), func() error { return steady.resolves("steady.service.consul", 1) })
@@ -191,7 +264,7 @@ func TestSchedule(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var load sync.WaitGroup
-	rec, regs, smp := newRecorder(), &registrations{want: map[string]bool{}}, &sampler{samples: map[*host][]usage{}}
+	rec, regs, smp := s.history, &registrations{want: map[string]bool{}}, &sampler{samples: map[*host][]usage{}}
 	for i := range 6 {
 		load.Go(func() { rec.run(ctx, c.hosts, seed+uint64(i)) })
 	}
@@ -208,34 +281,49 @@ func TestSchedule(t *testing.T) {
 	load.Wait()
 	acks.stop()
 	settled := time.Now()
-	c.waitVoters(3, patience(90*time.Second))
-	for _, h := range c.hosts {
+	s.settle()
+	for _, h := range s.active() {
 		c.eventually(patience(60*time.Second), func() error { return regs.hold(h) })
 	}
 	c.agree(patience(30 * time.Second))
+	c.sameDNS()
 	t.Logf("healed and agreed %v after the last fault; %d registrations acknowledged", time.Since(settled).Round(time.Millisecond), regs.n)
 	acks.present(t, c.servers[0], "acked")
 	dns.withoutGap(t)
 	rec.check(t, patience(max(60*time.Second, d/5)))
-	smp.noGrowth(t, c.hosts)
+	smp.noGrowth(t, s.active())
 	for _, h := range c.hosts {
 		if bad := h.linesWith("panic:"); len(bad) > 0 {
 			t.Errorf("%s panicked: %v", h.name, bad)
 		}
 	}
+	for _, h := range s.active() {
+		c.awaitHealth(h, "healthy")
+	}
+	c.sameHashes()
 }
 
-// run makes faults, with pauses between them, until the time is over; then it heals all links.
+// run makes faults, with pauses between them, until the time is over and all required events and upgrades
+// have happened; then it heals all links.
 func (s *schedule) run(t *testing.T, d time.Duration) {
 	counts := map[string]int{}
-	for began := time.Now(); time.Since(began) < d; {
+	due := slices.Clone(requiredEvents)
+	for range s.oldServers() {
+		due = append(due, event{name: "server upgraded", run: (*schedule).upgrade})
+	}
+	s.rnd.Shuffle(len(due), func(i, j int) { due[i], due[j] = due[j], due[i] })
+	for began := time.Now(); time.Since(began) < d || len(due) > 0; {
 		time.Sleep(s.between(500, 6000))
 		e := s.draw()
+		if len(due) > 0 && s.rnd.IntN(5) < 3 {
+			e, due = due[0], due[1:]
+		}
 		counts[e.name]++
 		at := time.Now()
 		e.run(s)
 		t.Logf("%6.1fs %s, for %v", at.Sub(began).Seconds(), e.name, time.Since(at).Round(time.Millisecond))
-		for _, h := range s.hosts {
+		s.history.noTxn.Store(len(s.oldServers()) > 0)
+		for _, h := range s.active() {
 			if !h.running() {
 				t.Errorf("%s has ended by itself:\n%s", h.name, h.tail(2000))
 				h.Start()
