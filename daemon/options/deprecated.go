@@ -30,7 +30,7 @@ func (c *Config) legacyAgent() group {
 			"ID":                c.Node.ID,
 			"Datacenter":        c.Node.Datacenter,
 			"PrimaryDatacenter": c.Node.PrimaryDatacenter,
-			"Meta":              c.Node.Meta,
+			"Meta":              orEmpty(c.Node.Meta),
 			"DataDir":           c.Node.DataDir,
 			"PIDFile":           c.Node.PIDFile,
 			"TaggedAddresses":   c.Node.TaggedAddresses,
@@ -59,7 +59,7 @@ func (c *Config) legacyAgent() group {
 			"Prefix":              c.Telemetry.Prefix,
 			"FilterDefault":       c.Telemetry.FilterDefault,
 			"AllowPrefixes":       c.Telemetry.Allowed(),
-			"BlockPrefixes":       c.Telemetry.Blocked(),
+			"BlockPrefixes":       c.Telemetry.prefixes("-"),
 			"PrometheusRetention": c.Telemetry.PrometheusRetention,
 			"StatsdAddr":          c.Telemetry.StatsdAddr,
 			"StatsiteAddr":        c.Telemetry.StatsiteAddr,
@@ -194,7 +194,8 @@ func legacyTLS(t TLSConfig) group {
 }
 
 func (c *Config) legacyDNS() group {
-	d := &c.DNS
+	d, static := &c.DNS, c.DNS.Static
+	static.Hosts, static.Addresses = orEmpty(static.Hosts), orEmpty(static.Addresses)
 	return group{
 		"Domain":        d.Zone.Domain,
 		"AltDomain":     d.Zone.AltDomain,
@@ -206,7 +207,7 @@ func (c *Config) legacyDNS() group {
 		"MaxPerClient":  d.Limits.PerClient,
 		"MaxTCP":        d.Limits.TCPConns,
 		"LogQueries":    d.QueryLog,
-		"Static":        d.Static,
+		"Static":        static,
 		"Zone": group{
 			"MaxStale":          d.Zone.MaxStale,
 			"NodeTTL":           d.Zone.NodeTTL,
@@ -250,6 +251,10 @@ func (c *Config) legacyDNS() group {
 
 func (c *Config) legacyRegistrator() group {
 	r := &c.Registrator
+	mode := r.AddressMode
+	if r.Internal {
+		mode = "internal"
+	}
 	return group{
 		"Enabled": r.Enabled,
 		"Profile": r.Profile,
@@ -271,7 +276,7 @@ func (c *Config) legacyRegistrator() group {
 			"Internal":        r.Internal,
 			"IPFromContainer": r.IPFromContainer,
 			"UseIPFromLabel":  r.UseIPFromLabel,
-			"Mode":            r.AddressMode,
+			"Mode":            mode,
 			"Networks":        r.Networks,
 			"Family":          r.AddressFamily,
 			"Loopback":        r.Loopback,
@@ -305,4 +310,12 @@ func (c *Config) legacyRegistrator() group {
 			"TLSVerify": !r.EngineTLS.SkipVerify,
 		},
 	}
+}
+
+// orEmpty makes a nil map {} in JSON instead of null.
+func orEmpty[V any](m map[string]V) map[string]V {
+	if m == nil {
+		return map[string]V{}
+	}
+	return m
 }
