@@ -1,0 +1,72 @@
+//go:build releases
+
+package releases
+
+import (
+	"os/exec"
+	"testing"
+
+	"berth/internal/testutil"
+)
+
+// configReference returns the keys that a binary declares, each with its flags and variable.
+func configReference(t *testing.T, binary string) facts {
+	f := facts{}
+	page := output(t, exec.Command(binary, "docs", "config"))
+	for _, row := range matches("^\\| `([^`]+)` \\|(?:([^|\n]*\\|[^|\n]*)\\|.)?", page) {
+		f.add("%s", row[1])
+		for _, m := range matches("`(-[\\w-]+|BERTH_\\w+)`", row[2]) {
+			f.add("%s by %s", row[1], m[1])
+		}
+	}
+	return f
+}
+
+func TestConfigKeys(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r release) {
+		want := configReference(t, r.binary).drop(`^acl_\*token$`) // now listed one by one
+		atLeast(t, "keys, flags and variables", len(want), 500)
+		testutil.NoError(t, want.keptIn(configReference(t, candidate)))
+	})
+}
+
+// One configuration has the same effective values, as DebugConfig shows them.
+func TestConfigValues(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r release) {
+		for _, document := range []string{"{}", readFile(t, "testdata/options.yaml")} {
+			a := newServer(t, r, document)
+			effective := func(binary string) facts {
+				a.start(binary)
+				defer a.reset()
+				f := facts{}
+				f.addValues("", a.await("GET /v1/agent/self").value.(map[string]any)["DebugConfig"])
+				return f.drop(`^\.Warnings`) // prose
+			}
+			want := effective(r.binary)
+			atLeast(t, "values", len(want), 200)
+			if err := want.keptIn(effective(candidate)); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+}
+
+// The prefix is blocked whatever the version of the server that would run the request.
+func TestBlockedPrefix(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r release) {
+		server := newAgent(t, "server", serverOf(1))
+		a := newAgent(t, "client", "http_config: {block_endpoints: [/v1/kv/secret]}")
+		a.join(server)
+		server.start(r.binary)
+		a.start(candidate)
+		server.await("PUT /v1/kv/secret/a kept")
+		a.await("PUT /v1/kv/open x")
+		for _, request := range []string{
+			"GET /v1/kv/secret/a", "GET /v1/kv/?recurse", "DELETE /v1/kv/s?recurse",
+			`PUT /v1/txn [{"KV":{"Verb":"delete-tree"}}]`, "GET /v1/snapshot",
+		} {
+			wantStatus(a, "", request, 403)
+		}
+		server.await("GET /v1/kv/secret/a?raw", "kept")
+	})
+}
