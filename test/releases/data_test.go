@@ -135,6 +135,7 @@ func TestSnapshotArchive(t *testing.T) {
 		snapshot(candidate, "inspect")
 		a.reset()
 		a.start(candidate)
+		a.await("GET /v1/operator/autopilot/health", `"Healthy":true`)
 		a.await("PUT /v1/kv/deleted x")
 		snapshot(candidate, "restore")
 		wantStored(a, r.hasACLs(), want)

@@ -23,7 +23,6 @@ import (
 
 // apidiff does not look at which type implements which interface of another package.
 var (
-	//lint:ignore SA1019 the deprecated names are under test
 	_ = []any{httpapi.Catalog(anyStore), httpapi.Raft(anyStore), httpapi.Autopilot(anyStore),
 		httpapi.AgentServices(anyAgent), httpapi.AgentChecks(anyAgent)}
 
@@ -33,8 +32,6 @@ var (
 
 // movedTypes are aliases of types in another package. apidiff calls them changed and looks no
 // further, so addMovedFields compares them.
-//
-//lint:ignore SA1019 the deprecated names are under test
 var movedTypes = map[string]any{
 	"CacheConfig":   dnsproxy.CacheConfig(dnsproxy.Config{}.Cache),
 	"ForwardConfig": dnsproxy.ForwardConfig(dnsproxy.Config{}.Forward),

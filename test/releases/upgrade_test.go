@@ -118,7 +118,7 @@ func upgradeAndRollBack(t *testing.T, r release) {
 		a.start(old)
 	}
 	awaitHealthy := func() {
-		client.await("GET /v1/operator/autopilot/health", `"FailureTolerance":1`)
+		servers[0].await("GET /v1/operator/autopilot/health", `"FailureTolerance":1`)
 	}
 	awaitHealthy()
 	populate(client, acls)
@@ -159,6 +159,7 @@ func upgradeAndRollBack(t *testing.T, r release) {
 		testutil.NoError(t, os.Rename(s.dir+"/data/raft", s.dir+"/raft.new"))
 		s.start(old)
 	}
+	awaitHealthy() // a first leader writes its initial settings, even over a restore
 	servers[0].await("PUT /v1/snapshot " + backup)
 	testutil.NoError(t, os.Remove(client.dir+"/data/replica.snapshot"))
 	client.start(old)
