@@ -71,10 +71,21 @@ func (s *schedule) shrink() {
 	s.settle()
 }
 
-// replace loses a server for good. Autopilot has to remove it.
+// replace loses a server for good.
 func (s *schedule) replace() {
 	s.settle()
-	s.retire(s.pick(s.servers))
+	lost := s.pick(s.servers)
+	// Autopilot removes a dead voter only if that lowers the quorum, so not one of five.
+	byOperator := len(s.servers)%2 == 0
+	s.retire(lost)
+	if byOperator {
+		s.eventually(patience(60*time.Second), func() error {
+			if err := s.servers[0].put("/v1/agent/force-leave/"+lost.name, ""); err != nil {
+				return err
+			}
+			return s.voters(len(s.servers))
+		})
+	}
 	s.addServer()
 }
 
