@@ -15,7 +15,7 @@ import (
 var serviceSpecs = []spec{
 	{
 		name: "services register", args: "[FILE...]", synopsis: "Register services with this agent",
-		help: "Registers the services in the files (YAML or JSON, as in the agent's configuration), or the one that\nthe options describe.",
+		help: "Registers the services in the files (YAML, JSON or HCL, as in the agent's configuration), or the one that\nthe options describe.",
 		make: func() action { return new(registerCommand) },
 	},
 	{

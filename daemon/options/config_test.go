@@ -88,13 +88,13 @@ func TestLoad_Dir(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"20.json": "# Consul allows this\n{\"node_name\": \"late\"}", "10.yml": "node_name: early\ndata_dir: /d",
-		"notes.txt": "this is no configuration", "old.hcl": "x = 1", ".hidden.yaml": "bogus: 1",
+		"notes.txt": "this is no configuration", "old.hcl.bak": "x = 1", ".hidden.yaml": "bogus: 1",
 	} {
 		testutil.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	c := load(t, "-config-dir", dir)
 	testutil.Equal(t, c.Node.Name, "late")
-	testutil.Equal(t, len(c.Warnings), 2) // notes.txt and old.hcl
+	testutil.Equal(t, len(c.Warnings), 2) // notes.txt and old.hcl.bak
 	for _, w := range c.Warnings {
 		if !strings.Contains(w, "is skipped") {
 			t.Errorf("warning %q", w)
@@ -132,7 +132,7 @@ func TestLoad_Errors(t *testing.T) {
 		"syntax":            {"node_name: \"x\ndata_dir: [\n", "c.yaml:"},
 		"more follows":      {"{\"server\": true}}\n", "c.yaml: did not find expected <document start>"},
 		"two documents":     {"node_name: x\n---\nnode_name: y\n", "c.yaml:3: a second document starts here; a configuration file is one"},
-		"hcl":               {"data_dir = \"/d\"\n", "this looks like HCL: write it as YAML or JSON"},
+		"hcl":               {"data_dir = \"/d\"\n", "this looks like HCL: give the file the extension .hcl"},
 		"data dir":          {"server: true\n", "data_dir cannot be empty: set data_dir (-data-dir /var/lib/berth), or use -dev to keep nothing"},
 		"bootstrap client":  {"data_dir: /d\nbootstrap_expect: 3\n", "bootstrap and bootstrap_expect need server: set server = true or remove them"},
 		"bootstrap twice":   {"data_dir: /d\nserver: true\nbootstrap: true\nbootstrap_expect: 3\n", "bootstrap and bootstrap_expect are mutually exclusive: keep bootstrap_expect"},

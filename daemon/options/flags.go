@@ -18,8 +18,8 @@ var ignoredFlags = [][2]string{
 // AgentFlags defines the flags of `berth agent` on fs. They set src.
 func AgentFlags(fs *flag.FlagSet, src *Sources) {
 	src.flags(fs)
-	src.InlineFlag(fs, "config", "a piece of configuration as YAML or JSON, after all files; repeatable")
-	src.InlineFlag(fs, "hcl", "the same, under Consul's name; YAML or JSON")
+	src.InlineFlag(fs, "config", "a piece of configuration as YAML, JSON or HCL, after all files; repeatable")
+	src.InlineFlag(fs, "hcl", "the same, under Consul's name")
 	table().Flags(fs, &src.Sources, "flag")
 	fs.Var(fs.Lookup("datacenter").Value, "dc", "same as -datacenter")
 	for _, f := range ignoredFlags {

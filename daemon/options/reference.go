@@ -6,9 +6,13 @@ func Reference() string { return table().Reference(introduction) }
 const introduction = `# Configuration
 
 An agent reads its options from ` + "`-dev`" + `, files, environment variables and flags, in this order. Later values replace earlier ones; lists are
-appended, and maps are merged. Files are YAML or JSON, so Consul's JSON files work; JSON files may have ` + "`#`" + ` comments. ` + "`-config-file`" + ` names a
-file. ` + "`-config-dir`" + ` names a folder; its files *.yaml, *.yml and *.json are read in alphabetical order.
+appended, and maps are merged. Files are YAML, JSON or HCL, so Consul's files work; JSON files may have ` + "`#`" + ` comments. ` + "`-config-file`" + ` names a
+file. ` + "`-config-dir`" + ` names a folder; its files *.yaml, *.yml, *.json and *.hcl are read in alphabetical order.
 
+- The extension gives the format. For a single file with another extension, and for inline configuration, the content does.
+- A file that cannot be read stops the start: bad syntax, missing permissions, a dangling link.
+- In HCL, repeated blocks of a section (acl, ports) merge, and repeated service, check or watches blocks form a list. A value that is set
+  twice in one file is an error.
 - If a file has an unknown key, the agent does not start. The message has the file, the line and the most similar key. Keys of Consul's service
   mesh and enterprise edition only give a warning.
 - Write durations like ` + "`10s`" + `. Addresses may be go-sockaddr templates such as ` + "`{{ GetInterfaceIP \"eth0\" }}`" + `.

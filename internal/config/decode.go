@@ -18,16 +18,21 @@ const maxDepth = 64
 // their fields, see option.set.
 type values map[string]reflect.Value
 
-// decoder reads one YAML document and collects all errors.
+// decoder reads one document and collects all errors.
 type decoder struct {
 	name     string // of the file, for messages
 	table    *Table // of the whole configuration
+	hcl      bool   // blocks may be repeated
 	problems []string
 	warnings []string
 }
 
 // document reads text, a whole configuration file.
 func (d *decoder) document(text []byte, into values) {
+	if isHCL(d.name, text) {
+		d.hclDocument(text, into)
+		return
+	}
 	doc, ok := d.onlyDocument(text)
 	if !ok {
 		return
@@ -88,17 +93,8 @@ func (d *decoder) syntax(text []byte, err error) {
 
 // hclHint returns what to do if text looks like HCL.
 func hclHint(text []byte) string {
-	for line := range strings.Lines(string(text)) {
-		line = strings.TrimSpace(line)
-		if line == "" || line[0] == '#' || strings.HasPrefix(line, "//") {
-			continue
-		}
-		key, _, ok := strings.Cut(line, "=")
-		if key = strings.TrimSpace(key); ok && key != "" && !strings.ContainsAny(key, ":{}\"' ") ||
-			strings.HasSuffix(line, " {") && !strings.Contains(line, ":") {
-			return " (this looks like HCL: write it as YAML or JSON)"
-		}
-		return ""
+	if startsLikeHCL(text) {
+		return " (this looks like HCL: give the file the extension .hcl)"
 	}
 	return ""
 }
@@ -122,6 +118,7 @@ func (p place) in(name string) place {
 
 // section reads a mapping of keys that p's table knows.
 func (d *decoder) section(n *yaml.Node, p place, depth int) {
+	n = d.mergeBlocks(n)
 	if n.Kind == yaml.SequenceNode && len(n.Content) == 1 {
 		n = n.Content[0] // HCL's JSON writes a section as a list of one
 	}
@@ -141,6 +138,9 @@ func (d *decoder) section(n *yaml.Node, p place, depth int) {
 		if value.Kind == yaml.ScalarNode && value.Tag == "!!null" {
 			return
 		}
+		if d.hcl && value.Kind == yaml.SequenceNode {
+			name = p.listFor(name)
+		}
 		in := p.in(name)
 		o := p.table.byKey[in.section]
 		if o == nil {
@@ -159,6 +159,9 @@ func (d *decoder) section(n *yaml.Node, p place, depth int) {
 			v = reflect.Append(v, one)
 		} else {
 			d.value(value, v, o, in.path, depth+1)
+		}
+		if d.hcl { // "check" blocks and "checks" fill the same list
+			v = over(p.values[o.key], v, true)
 		}
 		p.values[o.key] = v
 	})
@@ -184,6 +187,9 @@ func (d *decoder) pairs(n *yaml.Node, path string, depth int, f func(key, value 
 	if depth > maxDepth {
 		d.fail(n, "%s is nested too deeply", path)
 		return
+	}
+	if d.hcl {
+		n = groupBlocks(n)
 	}
 	seen := map[string]int{}
 	for i := 0; i+1 < len(n.Content); i += 2 {
@@ -260,6 +266,7 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, o *option, path string, de
 }
 
 func (d *decoder) mapping(n *yaml.Node, v reflect.Value, o *option, path string, depth int) {
+	n = d.mergeBlocks(n)
 	if n.Kind == yaml.SequenceNode && len(n.Content) == 1 {
 		n = n.Content[0]
 	}
@@ -286,7 +293,7 @@ func (d *decoder) any(n *yaml.Node, path string, depth int) any {
 		d.fail(n, "%s is nested too deeply", path)
 		return nil
 	}
-	switch n.Kind {
+	switch n = d.mergeBlocks(n); n.Kind {
 	case yaml.MappingNode:
 		m := map[string]any{}
 		d.pairs(n, path, depth, func(key, value *yaml.Node) {

@@ -8,8 +8,8 @@ import (
 
 // FileFlags defines -config-file and -config-dir on fs.
 func (s *Sources) FileFlags(fs *flag.FlagSet) {
-	fs.Func("config-file", "configuration file, YAML or JSON; a folder is read like -config-dir; repeatable", appendTo(&s.Files))
-	fs.Func("config-dir", "folder with *.yaml, *.yml and *.json, read in alphabetical order; repeatable", appendTo(&s.Dirs))
+	fs.Func("config-file", "configuration file, YAML, JSON or HCL; a folder is read like -config-dir; repeatable", appendTo(&s.Files))
+	fs.Func("config-dir", "folder with *.yaml, *.yml, *.json and *.hcl, read in alphabetical order; repeatable", appendTo(&s.Dirs))
 }
 
 // InlineFlag defines a flag that holds a document.

@@ -103,12 +103,10 @@ func (g *Given) dir(dir string) {
 			continue
 		}
 		switch filepath.Ext(name) {
-		case ".yaml", ".yml", ".json":
+		case ".yaml", ".yml", ".json", ".hcl":
 			g.file(name, false)
-		case ".hcl":
-			g.Warnings = append(g.Warnings, fmt.Sprintf("%s is skipped: HCL is not read, write it as YAML or JSON", name))
 		default:
-			g.Warnings = append(g.Warnings, fmt.Sprintf("%s is skipped: only .yaml, .yml and .json are read", name))
+			g.Warnings = append(g.Warnings, fmt.Sprintf("%s is skipped: only .yaml, .yml, .json and .hcl are read", name))
 		}
 	}
 }

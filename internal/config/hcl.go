@@ -1,0 +1,185 @@
+package config
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/hcl/hcl/ast"
+	"github.com/hashicorp/hcl/hcl/parser"
+	"github.com/hashicorp/hcl/hcl/scanner"
+	hclstrconv "github.com/hashicorp/hcl/hcl/strconv"
+	"github.com/hashicorp/hcl/hcl/token"
+	"gopkg.in/yaml.v3"
+)
+
+// isHCL reports whether a document is HCL: by its extension, or else by its first tokens.
+func isHCL(name string, text []byte) bool {
+	switch filepath.Ext(name) {
+	case ".yaml", ".yml", ".json":
+		return false
+	case ".hcl":
+		// JSON is valid HCL, and -config-file has always read YAML under any name.
+		next := hclTokens(text)
+		first, second := next(), next()
+		return first.Type != token.LBRACE && first.Type != token.SUB && second.Text != ":"
+	}
+	return startsLikeHCL(text)
+}
+
+// startsLikeHCL reports whether text starts with an assignment or a block. No YAML mapping with
+// valid keys does.
+func startsLikeHCL(text []byte) bool {
+	next := hclTokens(text)
+	key, after := next().Type, next().Type
+	return (key == token.IDENT || key == token.STRING) &&
+		(after == token.ASSIGN || after == token.LBRACE || after == token.STRING)
+}
+
+// normalizeHCL removes a byte order mark and ends every line with LF. The scanner ends a comment
+// at LF only, so with CR line ends the first comment would swallow the rest of the file.
+func normalizeHCL(text []byte) []byte {
+	text = bytes.TrimPrefix(text, []byte("\uFEFF"))
+	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
+	text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
+	if !bytes.HasSuffix(text, []byte("\n")) {
+		text = append(text, '\n')
+	}
+	return text
+}
+
+// hclTokens returns a function that yields the next token that is not a comment.
+func hclTokens(text []byte) func() token.Token {
+	s := scanner.New(normalizeHCL(text))
+	s.Error = func(token.Pos, string) {} // the parser reports it
+	return func() token.Token {
+		for {
+			if t := s.Scan(); t.Type != token.COMMENT {
+				return t
+			}
+		}
+	}
+}
+
+// hclDocument translates HCL into the nodes that YAML gives, and reads those.
+func (d *decoder) hclDocument(text []byte, into values) {
+	d.hcl = true
+	file, err := parseHCL(text)
+	if err != nil {
+		at := &parser.PosError{Pos: token.Pos{Line: 1}, Err: err}
+		errors.As(err, &at)
+		d.fail(&yaml.Node{Line: at.Pos.Line}, "%v", at.Err)
+		return
+	}
+	root := d.hclObject(file.Node.(*ast.ObjectList), 1)
+	d.section(root, place{table: d.table, values: into}, 0)
+}
+
+func parseHCL(text []byte) (*ast.File, error) {
+	if bytes.IndexByte(text, 0) >= 0 {
+		return nil, errors.New("the file has NUL bytes, as UTF-16 has: save it as UTF-8")
+	}
+	if err := checkHCLTokens(text); err != nil {
+		return nil, err
+	}
+	return parser.Parse(normalizeHCL(text))
+}
+
+// checkHCLTokens finds what the parser mishandles. It recurses without a limit, and it drops a
+// key without an error if the value is missing or is a list that a brace closes.
+func checkHCLTokens(text []byte) error {
+	closers := map[token.Type]token.Type{token.LBRACE: token.RBRACE, token.LBRACK: token.RBRACK}
+	fail := func(t token.Token, format string, args ...any) error {
+		return &parser.PosError{Pos: t.Pos, Err: fmt.Errorf(format, args...)}
+	}
+	var open []token.Token
+	var last token.Token
+	for next := hclTokens(text); last.Type != token.EOF; {
+		t := next()
+		if last.Type == token.ASSIGN {
+			switch t.Type {
+			case token.EOF, token.RBRACE, token.IDENT:
+				return fail(last, "a value must follow =; write text in double quotes")
+			}
+		}
+		switch t.Type {
+		case token.LBRACE, token.LBRACK:
+			if open = append(open, t); len(open) > maxDepth {
+				return fail(t, "this is nested too deeply")
+			}
+		case token.RBRACE, token.RBRACK:
+			if len(open) == 0 {
+				return fail(t, "this %s closes nothing", t.Text)
+			}
+			opener := open[len(open)-1]
+			if closers[opener.Type] != t.Type {
+				return fail(opener, "this %s is not closed before the %s in line %d",
+					opener.Text, t.Text, t.Pos.Line)
+			}
+			open = open[:len(open)-1]
+		}
+		last = t
+	}
+	return nil
+}
+
+// hclObject keeps repeated keys: only the option's type says whether blocks merge or form a list.
+func (d *decoder) hclObject(list *ast.ObjectList, line int) *yaml.Node {
+	object := &yaml.Node{Kind: yaml.MappingNode, Line: line}
+	for _, item := range list.Items {
+		value := d.hclValue(item.Val)
+		for _, label := range slices.Backward(item.Keys[1:]) { // a "b" {} means a { b {} }
+			pair := []*yaml.Node{d.hclScalar(label.Token), value}
+			value = &yaml.Node{Kind: yaml.MappingNode, Line: label.Pos().Line, Content: pair}
+		}
+		object.Content = append(object.Content, d.hclScalar(item.Keys[0].Token), value)
+	}
+	return object
+}
+
+func (d *decoder) hclValue(n ast.Node) *yaml.Node {
+	switch n := n.(type) {
+	case *ast.ObjectType:
+		return d.hclObject(n.List, n.Pos().Line)
+	case *ast.ListType:
+		list := &yaml.Node{Kind: yaml.SequenceNode, Line: n.Pos().Line}
+		for _, item := range n.List {
+			list.Content = append(list.Content, d.hclValue(item))
+		}
+		return list
+	}
+	return d.hclScalar(n.(*ast.LiteralType).Token)
+}
+
+// hclScalar converts strings and numbers itself, because Token.Value panics on bad ones.
+func (d *decoder) hclScalar(t token.Token) *yaml.Node {
+	n := &yaml.Node{Kind: yaml.ScalarNode, Line: t.Pos.Line, Tag: "!!str", Value: t.Text}
+	switch t.Type {
+	case token.BOOL:
+		n.Tag = "!!bool"
+	case token.FLOAT:
+		n.Tag = "!!float"
+	case token.HEREDOC:
+		n.Value = t.Value().(string)
+	case token.STRING:
+		var err error
+		if n.Value, err = hclstrconv.Unquote(t.Text); err != nil {
+			d.fail(n, `this string is not valid: write a backslash as \\, and close each ${`)
+		}
+	case token.NUMBER:
+		number, err := strconv.ParseInt(t.Text, 0, 64)
+		n.Tag, n.Value = "!!int", strconv.FormatInt(number, 10)
+		switch {
+		case err != nil:
+			d.fail(n, "%s is not a 64-bit integer: write it in double quotes", t.Text)
+		case n.Value != t.Text && !strings.ContainsAny(t.Text, "xX"):
+			// The file mode 0660 would silently become the mode 432.
+			d.fail(n, "%s is octal in HCL: remove the 0, or write it in double quotes", t.Text)
+		}
+	}
+	return n
+}
