@@ -16,6 +16,7 @@ import (
 	"berth"
 	"berth/agent/check"
 	"berth/internal/config"
+	"berth/internal/datadir"
 	"berth/internal/run"
 )
 
@@ -94,6 +95,10 @@ func New(cfg Config) (*Agent, error) {
 	}
 	if cfg.ClusterSize == nil {
 		cfg.ClusterSize = func() int { return 1 }
+	}
+	var err error
+	if cfg.DataDir, err = datadir.Resolve(cfg.DataDir, false); err != nil {
+		return nil, fmt.Errorf("agent: %w", err)
 	}
 	h := newHost(cfg)
 	if cfg.DataDir != "" {

@@ -22,6 +22,7 @@ import (
 	"berth/httpapi"
 	"berth/internal/backoff"
 	"berth/internal/client"
+	"berth/internal/datadir"
 	"berth/internal/disk"
 	"berth/internal/gcpace"
 	"berth/internal/hostdns"
@@ -90,6 +91,8 @@ func Run(ctx context.Context, sources options.Sources, ui io.Writer) error {
 
 // runOnce runs the agent as configured. signals brings those that do not end the agent.
 func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal, ui io.Writer) error {
+	configuredDir := cfg.Node.DataDir
+	dirErr := resolveDataDir(cfg)
 	raiseBindRight()
 	useProcessors(cfg)
 	if !cfg.Log.JSON { // then the output is JSON only
@@ -107,6 +110,11 @@ func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal,
 	for _, w := range cfg.Warnings {
 		d.log.Warn(w)
 	}
+	if dirErr != nil {
+		d.forwardBeforeEnd(ctx, dirErr)
+		return dirErr
+	}
+	datadir.Explain(d.log, configuredDir, cfg.Node.DataDir)
 	if err := d.open(ctx); err != nil {
 		d.closeAll()
 		d.forwardBeforeEnd(ctx, err)

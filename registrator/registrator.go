@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/datadir"
 	"berth/internal/run"
 	"berth/registrator/labels"
 )
@@ -64,6 +65,9 @@ func New(cfg Config) (*Registrator, error) {
 	}
 	settings, err := labels.NewReader(cfg.Options, httpGet)
 	if err != nil {
+		return nil, fmt.Errorf("registrator: %w", err)
+	}
+	if cfg.DataDir, err = datadir.Resolve(cfg.DataDir, false); err != nil {
 		return nil, fmt.Errorf("registrator: %w", err)
 	}
 	sh := &shared{cfg: cfg, log: cfg.Logger.With("part", "registrator"), labels: settings,

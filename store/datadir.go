@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"berth/internal/datadir"
 	"berth/internal/disk"
 	"berth/internal/sealed"
 )
@@ -24,6 +25,18 @@ type dataDir struct {
 
 // lockWait is how long a data directory may still be in use at a start.
 const lockWait = 2 * time.Second
+
+// openOwnDataDir opens the directory in which berth may write, and puts it into cfg, so that no
+// message tells an operator to move or remove another program's files.
+func openOwnDataDir(cfg *Config) (dataDir, error) {
+	path, err := datadir.Resolve(cfg.DataDir, cfg.Server)
+	if err != nil {
+		return dataDir{}, err
+	}
+	datadir.Explain(cfg.Logger, cfg.DataDir, path)
+	cfg.DataDir = path
+	return openDataDir(path)
+}
 
 // openDataDir makes the directory and locks it against a second agent. If another agent has the lock, openDataDir waits for
 // its end, up to lockWait. If a full disk has no space for the lock file, it locks the directory itself.

@@ -43,7 +43,7 @@ func New(cfg Config) (*Store, error) {
 	if err := cfg.complete(); err != nil {
 		return nil, err
 	}
-	dir, err := openDataDir(cfg.DataDir)
+	dir, err := openOwnDataDir(&cfg)
 	if err != nil {
 		return nil, err
 	}

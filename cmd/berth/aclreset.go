@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"berth/internal/client"
+	"berth/internal/datadir"
 )
 
 var aclResetSpecs = []spec{{
@@ -34,7 +35,7 @@ func (c *aclReset) flags(f *flagSet) {
 
 func (c *aclReset) run(e *env, _ []string) int {
 	dir := cmp.Or(c.dataDir, e.get("BERTH_DATA_DIR"), packagedDataDir)
-	socket := filepath.Join(dir, "admin.sock")
+	socket := filepath.Join(datadir.Current(dir), "admin.sock")
 	agent := client.New(new(client.Flags), func(names ...string) string {
 		if names[0] == "BERTH_HTTP_ADDR" {
 			return "unix://" + socket
