@@ -98,6 +98,7 @@ func (s *Server) Run(ctx context.Context) error {
 	g, gctx := run.New(ctx)
 	g.Go(func() error { return s.forwarder.Run(gctx) })
 	g.Go(func() error { return s.watchFiles(gctx) })
+	g.Go(func() error { return s.followBridges(gctx) })
 	g.Go(func() error { return s.zones.remotes.run(gctx) })
 	g.Go(func() error { return s.queryLog.run(gctx) })
 	for _, b := range s.listeners.list() {

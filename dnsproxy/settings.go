@@ -54,6 +54,8 @@ type settings struct {
 	self     netip.Addr
 	static   *staticData
 	rules    []rule // per-domain upstreams and local zones, longest first
+
+	publicNets []netip.Prefix // the part of the default access list that depends on the interfaces
 }
 
 type ttlRule struct {
@@ -77,6 +79,7 @@ func newSettings(c *Config, static *staticData) *settings {
 	}
 	if s.access.Allow == nil {
 		s.access.Allow = localNets()
+		s.publicNets = publicNets(s.access.Allow)
 	}
 	s.suffixes = append(s.suffixes, newDomain(c.Zone.Domain))
 	if c.Zone.AltDomain != "" {
