@@ -6,16 +6,24 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-ARG VERSION=0.1.0
-RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=${VERSION}" -o /out/berth ./cmd/berth \
+# Without these, the version is that of internal/version/VERSION and the commit is the clone's HEAD.
+ARG VERSION
+ARG COMMIT
+RUN head=$(sed 's/^ref: //' .git/HEAD 2>/dev/null); \
+    case $head in refs/*) head=$(cat ".git/$head" 2>/dev/null || sed -n "s| $head\$||p" .git/packed-refs) ;; esac; \
+    CGO_ENABLED=0 go build -trimpath -buildvcs=false -o /out/berth \
+      -ldflags "-s -w -X main.version=${VERSION} -X berth/internal/version.commit=${COMMIT:-$head}" ./cmd/berth \
  && CGO_ENABLED=0 go run -trimpath ./internal/setcap /out/berth \
  && mkdir -p /out/data
 
 FROM scratch
-ARG VERSION=0.1.0
+# A label cannot be read from a file. A test keeps this default equal to internal/version/VERSION.
+ARG VERSION=0.2.0
+ARG COMMIT
 LABEL org.opencontainers.image.title="berth" \
       org.opencontainers.image.description="Service discovery for Docker hosts: registrator, catalog and DNS in one daemon" \
       org.opencontainers.image.version="${VERSION}" \
+      org.opencontainers.image.revision="${COMMIT}" \
       org.opencontainers.image.licenses="Apache-2.0" \
       SERVICE_IGNORE="true"
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt

@@ -1,8 +1,11 @@
 # Two commands do everything: `make demo` shows the product, `make test` runs its tests.
 # Both set the machine up first (scripts/setup.sh).
 
-VERSION     ?= 0.1.0
-LDFLAGS     := -s -w -X main.version=$(VERSION)
+VERSION     ?= $(shell cat internal/version/VERSION)
+# The go command finds the commit by itself in a clone, but not in a worktree.
+COMMIT      ?= $(shell test -e .git && git rev-parse --short=8 HEAD 2>/dev/null)
+BINARY      := bin/berth
+LDFLAGS     := -s -w -X main.version=$(VERSION) -X berth/internal/version.commit=$(COMMIT)
 GO          ?= go
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 RACE        := ./registrator/... ./store/... ./agent/... ./dnsproxy/... ./httpapi/... ./internal/...
@@ -15,7 +18,10 @@ export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS 2>/dev/null))
 .PHONY: $(shell sed -n "s/^\([a-z0-9-]*\):.*/\1/p" Makefile)
 
 build: ## static binary in bin/berth
-	$(GO) build -ldflags '$(LDFLAGS)' -o bin/berth ./cmd/berth
+	$(GO) build -ldflags '$(LDFLAGS)' -o $(BINARY) ./cmd/berth
+
+version: ## the version and the commit of a build
+	@echo $(VERSION) $(COMMIT)
 
 setup:
 	@scripts/setup.sh

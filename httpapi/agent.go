@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/version"
 	"berth/internal/acl"
 )
 
@@ -77,6 +78,8 @@ func agentStats(c *call) map[string]map[string]string {
 		"version":    runtime.Version(),
 	}
 	out["build"] = map[string]string{"revision": self.Revision[:min(8, len(self.Revision))], "version": self.Version, "version_metadata": "", "prerelease": ""}
+	// Clients read "version" as Consul's, so berth's own build has keys of its own.
+	out["build"]["berth_version"], out["build"]["berth_commit"] = self.Revision, version.Commit()
 	checks := c.s.cfg.Agent.Checks()
 	ttls := 0
 	for _, k := range checks {

@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 command -v ansible-playbook >/dev/null || { echo "ansible-test: needs Ansible: apt-get install ansible" >&2; exit 1; }
-deb=$(ls "$PWD"/dist/berth_*_"$(dpkg --print-architecture)".deb | head -n 1)
+deb=$(ls -t "$PWD"/dist/berth_*_"$(dpkg --print-architecture)".deb | head -n 1)
 work=$(mktemp -d)
 hosts="server1 server2 server3 client1"
 cleanup() {

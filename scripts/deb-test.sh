@@ -3,7 +3,7 @@
 # remove, purge. Each line it prints was checked; the first that fails ends it.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-deb=$(ls dist/berth_*_"$(dpkg --print-architecture)".deb | head -n 1)
+deb=$(ls -t dist/berth_*_"$(dpkg --print-architecture)".deb | head -n 1)
 name=berth-stack-deb
 trap 'docker rm -f $name >/dev/null 2>&1 || true' EXIT
 scripts/debian-image.sh

@@ -3,13 +3,13 @@
 # manual page and the completions. Needs no root.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-version=${VERSION:-0.1.0}
+read -r version commit < <(make -s --no-print-directory version)
 arch=${ARCH:-$(dpkg --print-architecture)}
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 root=$dir/root
 
-GOARCH=${arch/armhf/arm} CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=$version" -o "$dir/berth" ./cmd/berth
+GOARCH=${arch/armhf/arm} make -s --no-print-directory build BINARY="$dir/berth"
 native=bin/berth # what runs here; the same commands whatever the target
 if [ "$arch" = "$(dpkg --print-architecture)" ]; then native=$dir/berth; fi
 
@@ -34,7 +34,8 @@ install -d "$root/DEBIAN"
 for script in postinst prerm postrm; do install -m 755 "packaging/deb/$script" "$root/DEBIAN/"; done
 echo /etc/berth/berth.yaml >"$root/DEBIAN/conffiles"
 size=$(du -sk --exclude=DEBIAN "$root" | cut -f 1)
-sed -e "s/@VERSION@/$version/" -e "s/@ARCH@/$arch/" -e "s/@SIZE@/$size/" packaging/deb/control.in >"$root/DEBIAN/control"
+sed -e "s/@VERSION@/$version/" -e "s/@COMMIT@/${commit:-unknown}/" \
+	-e "s/@ARCH@/$arch/" -e "s/@SIZE@/$size/" packaging/deb/control.in >"$root/DEBIAN/control"
 (cd "$root" && find . -type f ! -path './DEBIAN/*' -printf '%P\0' | LC_ALL=C sort -z | xargs -0 md5sum >DEBIAN/md5sums)
 mkdir -p dist
 chmod 755 "$root"

@@ -35,7 +35,11 @@ stages+=("$(docker build -q -f compose/mysql-failover/Dockerfile --target mysqls
 size=$(docker image inspect -f '{{.Size}}' $image)
 [ "$size" -lt 40000000 ] || { echo "the image has $size bytes, want less than 40 MB"; exit 1; }
 echo "ok  $size bytes, less than 40 MB"
-docker run --rm $image version | head -n 1 | sed 's/^/ok  /'
+says=$(docker run --rm $image version | xargs)
+want="berth v$(cat internal/version/VERSION) "
+if [ -d .git ]; then want+=".*Revision $(git rev-parse HEAD | cut -c 1-8)"; fi
+[[ $says =~ $want ]] || { echo "the image says '$says', want '$want'"; exit 1; }
+echo "ok  $says"
 
 docker rm -f $name >/dev/null 2>&1 || true
 docker run -d --name $name --hostname multistage -e BERTH_BOOTSTRAP_EXPECT=1 -e BERTH_SERVER=true $image >/dev/null

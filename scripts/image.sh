@@ -5,11 +5,11 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 image=${1:-berth}
-version=${VERSION:-0.1.0}
+read -r version commit < <(make -s --no-print-directory version)
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 
-CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=$version" -o bin/berth ./cmd/berth
+make -s --no-print-directory build
 # One archive in place of the stage's copies: an archive keeps the right to bind port 53, which the
 # classic builder drops from copied files. Equal content makes equal archives.
 mkdir -p "$dir/root/etc/ssl/certs" "$dir/root/data"
@@ -21,5 +21,5 @@ tar "${same[@]}" --xattrs --xattrs-include=security.capability --owner 0 --group
 tar "${same[@]}" --owner 65532 --group 65532 -rf "$dir/root.tar" -C "$dir/root" data
 rm -rf "$dir/root"
 sed -n '/^FROM scratch/,$p' Dockerfile | sed -e '/^COPY --from=build \/etc/s/.*/ADD root.tar \//' -e '/^COPY/d' >"$dir/Dockerfile"
-scripts/dockerbuild.sh "$image" "$dir" --build-arg "VERSION=$version"
+scripts/dockerbuild.sh "$image" "$dir" --build-arg "VERSION=$version" --build-arg "COMMIT=$commit"
 docker image inspect -f '{{.Size}} bytes' "$image"

@@ -76,10 +76,10 @@ func TestCommands(t *testing.T) {
 		asked   string // last request
 	}{
 		{"members", "members", map[string]string{"GET /v1/agent/members": membersJSON}, 0,
-			"Node      Address        Status  Type    Build  Protocol  DC   Partition  Segment\n" +
-				"s1        10.0.0.1:8301  alive   server  0.1.0  2         dc1  default    <all>\n" +
-				"s2        10.0.0.2:8301  alive   server  0.1.0  2         dc1  default    <all>\n" +
-				"b-client  10.0.0.3:8301  failed  client  0.1.0  2         dc1  default    <default>\n", "", ""},
+			"Node      Address        Status  Type    Build      Protocol  DC   Partition  Segment\n" +
+				"s1        10.0.0.1:8301  alive   server  0.1.0:abc  2         dc1  default    <all>\n" +
+				"s2        10.0.0.2:8301  alive   server  0.1.0:abc  2         dc1  default    <all>\n" +
+				"b-client  10.0.0.3:8301  failed  client  0.1.0:abc  2         dc1  default    <default>\n", "", ""},
 		{"members by status", "members -status=failed -detailed", map[string]string{"GET /v1/agent/members": membersJSON}, 0,
 			"Node      Address        Status  Tags\nb-client  10.0.0.3:8301  failed  build=0.1.0:abc,dc=dc1,role=node,vsn=2\n", "", ""},
 		{"members, none", "members -status=left", map[string]string{"GET /v1/agent/members": membersJSON}, 2, "", "", ""},

@@ -14,9 +14,6 @@ import (
 	"github.com/hashicorp/cli"
 )
 
-// version is set at build time by -ldflags "-X main.version=...".
-var version = "0.1.0"
-
 func main() {
 	os.Exit(run(os.Args, os.Environ(), os.Stdin, os.Stdout, os.Stderr))
 }

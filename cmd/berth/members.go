@@ -69,7 +69,7 @@ func (c *membersCommand) run(e *env, _ []string) int {
 	}
 	rows := [][]string{{"Node", "Address", "Status", "Type", "Build", "Protocol", "DC", "Partition", "Segment"}}
 	for _, m := range members {
-		build, _, _ := strings.Cut(m.Tags["build"], ":")
+		build := strings.TrimSuffix(m.Tags["build"], ":") // version:commit, if the commit is known
 		rows = append(rows, []string{
 			m.Name, memberAddr(m), m.Status.String(), memberType(m), build, memberProtocol(m), m.Tags["dc"],
 			cmp.Or(m.Tags["ap"], "default"), memberSegment(m),

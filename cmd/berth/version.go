@@ -1,6 +1,16 @@
 package main
 
-import "encoding/json"
+import (
+	"cmp"
+	"encoding/json"
+
+	build "berth/internal/version"
+)
+
+// version can be set with -ldflags "-X main.version=...", which an initializer would overwrite.
+var version string
+
+func init() { version = cmp.Or(version, build.Number()) }
 
 var versionSpecs = []spec{{name: "version", synopsis: "Show the version", make: func() action { return new(versionCommand) }}}
 
@@ -17,7 +27,7 @@ func (c *versionCommand) run(e *env, _ []string) int {
 	switch c.format {
 	case "json":
 		text, err := json.MarshalIndent(map[string]any{
-			"Version": version, "HumanVersion": version, "Revision": "", "Consul": apiVersion,
+			"Version": version, "HumanVersion": version, "Revision": build.Commit(), "Consul": apiVersion,
 			"RPC": map[string]int{"Default": 2, "Min": 2, "Max": 3},
 		}, "", "  ")
 		if err != nil {
@@ -26,6 +36,9 @@ func (c *versionCommand) run(e *env, _ []string) int {
 		e.text(string(text))
 	case "pretty":
 		e.printf("berth v%s\nSpeaks the HTTP API of Consul %s", version, apiVersion)
+		if commit := build.Commit(); commit != "" {
+			e.printf("Revision %s", commit)
+		}
 	default:
 		return e.errorf("Error: -format %q: use pretty or json", c.format)
 	}

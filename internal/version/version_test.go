@@ -1,14 +1,23 @@
 package version
 
 import (
+	"os"
 	"regexp"
 	"runtime/debug"
+	"strings"
 	"testing"
 )
 
 func TestNumber_IsSemantic(t *testing.T) {
 	if !regexp.MustCompile(`^\d+\.\d+\.\d+$`).MatchString(Number()) {
 		t.Errorf("VERSION holds %q", Number())
+	}
+}
+
+func TestNumber_IsTheImageLabel(t *testing.T) {
+	text, err := os.ReadFile("../../Dockerfile")
+	if want := "ARG VERSION=" + Number() + "\n"; !strings.Contains(string(text), want) {
+		t.Errorf("the Dockerfile must have %q (%v)", want, err)
 	}
 }
 

@@ -3,7 +3,6 @@
 all:
   vars:
     ansible_user: root
-    berth_deb: ../../dist/berth_0.1.0_amd64.deb
     berth_datacenter: dc1
     berth_encrypt: "{{ vault_berth_encrypt }}"
   children:

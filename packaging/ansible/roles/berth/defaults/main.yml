@@ -1,5 +1,7 @@
 # The package, on the machine that runs Ansible: `make deb` builds it.
-berth_deb: ../../dist/berth_0.1.0_amd64.deb
+# Set berth_deb where the role is used outside berth's repository.
+berth_version: "{{ lookup('file', role_path ~ '/../../../../internal/version/VERSION') }}"
+berth_deb: "../../dist/berth_{{ berth_version }}_amd64.deb"
 berth_datacenter: dc1
 # One key for all hosts, from `berth keygen`. Empty: nothing is encrypted.
 berth_encrypt: ""
