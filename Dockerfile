@@ -1,7 +1,8 @@
 # berth on an empty image: the static binary, certificates of the public authorities, nothing else.
 # `docker build -t berth .` needs a golang image; `make image` builds the same from the local
 # toolchain, for machines that can pull nothing.
-FROM golang:1.26 AS build
+ARG GO_IMAGE=golang:1.26
+FROM ${GO_IMAGE} AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -98,7 +98,7 @@ compat: build ## other people's Consul clients against the binary
 	test/compat/run.sh -v
 
 ahead: ## compiles what race, compat and lint need
-	@test/compat/install.sh
+	@test/compat/run.sh prepare
 	@CGO_ENABLED=1 $(GO) list -race -test -export $(RACE) >/dev/null
 	@$(GO) run $(STATICCHECK) -version >/dev/null
 

@@ -61,7 +61,8 @@ on_host() {
 step "1. Images: berth, a small web server, and $stack"
 scripts/image.sh berth | tail -n 1
 scripts/webapp.sh berth-webapp
-scripts/standin.sh "$stack"
+proxy=$(scripts/standin.sh "$stack")
+export "${stack^^}_IMAGE=$proxy"
 CGO_ENABLED=0 go build -o "$work/loadgen" ./test/load
 
 step "2. berth, $stack and three web containers"

@@ -1,12 +1,10 @@
 #!/usr/bin/env bash
-# Makes sure that the image golang:1.26 is there, which the Dockerfile builds with: one that is here
-# stays, else it is pulled, else a stand-in is built: busybox as the shell, the local toolchain, the
+# Builds berth-standin-golang, for the Dockerfiles where the official golang image cannot be pulled
+# (scripts/standin.sh decides): busybox as the shell, the local toolchain, the
 # modules and compiled packages of this repository, the public authorities' certificates.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-image=golang:1.26
-if docker image inspect $image >/dev/null 2>&1; then exit 0; fi
-if [ "${BERTH_NO_PULL:-}" != 1 ] && timeout 300 docker pull -q $image >/dev/null 2>&1; then exit 0; fi
+image=berth-standin-golang
 case $(go env GOVERSION) in go1.26*) ;; *) echo "golang-image: the local toolchain is $(go env GOVERSION), the stand-in needs go1.26" >&2; exit 1 ;; esac
 
 scripts/debroot.sh build/debroot/busybox busybox-static
@@ -56,4 +54,3 @@ mkdir -p "$root/root/.cache/go-build"
 tar --owner 0 --group 0 -cf - -C "$root" . | docker import -c 'LABEL berth.standin="golang from the local toolchain"' \
 	-c 'ENV PATH=/go/bin:/usr/local/go/bin:/bin GOPATH=/go HOME=/root GOTOOLCHAIN=local GOPROXY=off GONOSUMDB=* GOFLAGS=-buildvcs=false' \
 	-c 'WORKDIR /go' -c 'CMD ["/bin/sh"]' - $image >/dev/null
-echo "  $image cannot be pulled here: stand-in built from the local toolchain"

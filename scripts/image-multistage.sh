@@ -15,12 +15,13 @@ cleanup() {
 }
 trap cleanup EXIT
 start=$(date +%s)
-scripts/golang-image.sh
+golang=$(scripts/standin.sh golang)
 echo "ok  a golang image in $(($(date +%s) - start)) s"
 
 build() { # IMAGE OPTION...: the first stage, then the last
 	local image=$1 start
 	shift
+	set -- --build-arg "GO_IMAGE=$golang" "$@"
 	start=$(date +%s)
 	docker build --target build "$@" >"$log" 2>&1 || { tail -n 40 "$log"; exit 1; }
 	stages+=("$(docker build -q --target build "$@" 2>/dev/null || true)")
@@ -31,7 +32,7 @@ build() { # IMAGE OPTION...: the first stage, then the last
 build $image .
 build $image-webapp test/webapp
 build $image-mysql -f compose/mysql-failover/Dockerfile .
-stages+=("$(docker build -q -f compose/mysql-failover/Dockerfile --target mysqlstub . 2>/dev/null || true)")
+stages+=("$(docker build -q --build-arg "GO_IMAGE=$golang" -f compose/mysql-failover/Dockerfile --target mysqlstub . 2>/dev/null || true)")
 size=$(docker image inspect -f '{{.Size}}' $image)
 [ "$size" -lt 40000000 ] || { echo "the image has $size bytes, want less than 40 MB"; exit 1; }
 echo "ok  $size bytes, less than 40 MB"

@@ -1,11 +1,13 @@
 #!/usr/bin/env bash
-# Makes sure that the engine has the official images that the stacks use. A missing image is pulled; where
-# that fails, a stand-in of the same name is built from Debian's package: a scratch image with the program,
-# the libraries that ldd names, and the files that the program reads.
+# Prints the name of an image of a program: the official image, if the engine has it or can pull it.
+# Otherwise it builds berth-standin-PROGRAM: a scratch image with Debian's program, the libraries
+# that ldd names and the files that the program reads. A stand-in never has an official image's
+# name, because it stays in the engine.
 #
-# Debian has no Traefik: scripts/traefik.sh builds it.
+# Debian has no Traefik: its stand-in holds the static binary that BERTH_TEST_TRAEFIK names.
+# The exit status is 3 if there is neither an image nor a stand-in. BERTH_NO_PULL=1 does not pull.
 #
-#   scripts/standin.sh haproxy|nginx|caddy|traefik...      BERTH_NO_PULL=1 does not try to pull
+#   scripts/standin.sh haproxy|nginx|caddy|traefik|prometheus|golang...
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -75,32 +77,67 @@ build_caddy() { # ROOT
 }
 
 build_traefik() { # ROOT
-	scripts/traefik.sh >&2
-	install -D -m 755 bin/compat/traefik "$1/usr/local/bin/traefik"
+	install -D -m 755 "$BERTH_TEST_TRAEFIK" "$1/usr/local/bin/traefik"
 	install -d "$1/etc/traefik" "$1/tmp"
 	echo 'ENTRYPOINT ["/usr/local/bin/traefik"]'
 }
 
-for name in "$@"; do
-	case $name in
-	haproxy) image=haproxy:2.8 ;;
-	nginx) image=nginx:1.27 ;;
-	caddy) image=caddy:2 ;;
-	traefik) image=traefik:v3.6 ;;
-	*) echo "standin: no stand-in for $name: say haproxy, nginx, caddy or traefik" >&2; exit 1 ;;
-	esac
-	if docker image inspect "$image" >/dev/null 2>&1; then continue; fi
-	if [ "${BERTH_NO_PULL:-}" != 1 ] && timeout 120 docker pull -q "$image" >/dev/null 2>&1; then continue; fi
+# have_official IMAGE. Version 0.1.0 left stand-ins under official names: such a tag is removed.
+have_official() {
+	local labels
+	if labels=$(docker image inspect -f '{{json .Config.Labels}}' "$1" 2>/dev/null); then
+		[[ $labels == *'"berth.standin"'* ]] || return 0
+		echo "  $1 is an old stand-in of berth's, not the official image: removing it" >&2
+		docker rmi "$1" >/dev/null || true
+	fi
+	[ "${BERTH_NO_PULL:-}" != 1 ] && timeout 300 docker pull -q "$1" >/dev/null 2>&1
+}
+
+build_standin() { # PROGRAM
 	dir=$(mktemp -d)
 	trap 'rm -rf "$dir"' EXIT
 	mkdir "$dir/root"
 	{
-		printf 'FROM scratch\nLABEL berth.standin="%s"\nADD root.tar /\n' "$name"
-		"build_$name" "$dir/root"
+		printf 'FROM scratch\nLABEL berth.standin="%s"\nADD root.tar /\n' "$1"
+		"build_$1" "$dir/root"
 	} >"$dir/Dockerfile"
-	tar --owner 0 --group 0 -cf "$dir/root.tar" -C "$dir/root" .
+	tar --owner 0 --group 0 --sort=name --mtime=@0 -cf "$dir/root.tar" -C "$dir/root" .
 	rm -rf "$dir/root"
-	DOCKER_BUILDKIT=0 docker build -q -t "$image" "$dir" >/dev/null 2>&1
+	scripts/dockerbuild.sh "berth-standin-$1" "$dir"
 	rm -rf "$dir"
-	echo "  $image cannot be pulled here: a stand-in was built"
+}
+
+unavailable() { # IMAGE VARIABLE
+	echo "$1 cannot be pulled here: load that image, or name the program's binary in $2" >&2
+	exit 3
+}
+
+for name in "$@"; do
+	case $name in
+	haproxy) official=haproxy:2.8 ;;
+	nginx) official=nginx:1.27 ;;
+	caddy) official=caddy:2 ;;
+	traefik) official=traefik:v3.6 ;;
+	prometheus) official=prom/prometheus:v3.5.0 ;;
+	golang) official=golang:1.26 ;;
+	*) echo "standin: $name is unknown: say haproxy, nginx, caddy, traefik, prometheus or golang" >&2; exit 1 ;;
+	esac
+	standin=berth-standin-$name built=
+	if docker image inspect "$standin" >/dev/null 2>&1; then built=1; fi
+	# A stand-in shows that a pull has failed before, which can take long. Remove it to try again.
+	if BERTH_NO_PULL=${built:-${BERTH_NO_PULL:-}} have_official "$official"; then
+		echo "$official"
+		continue
+	fi
+	case $name in
+	prometheus) unavailable "$official" BERTH_TEST_PROMETHEUS ;;
+	traefik)
+		[ -n "${BERTH_TEST_TRAEFIK:-}" ] || unavailable "$official" BERTH_TEST_TRAEFIK
+		build_standin traefik
+		;;
+	golang) [ -n "$built" ] || scripts/golang-image.sh >&2 ;;
+	*) [ -n "$built" ] || build_standin "$name" ;;
+	esac
+	echo "  $official cannot be pulled here: $standin stands in" >&2
+	echo "$standin"
 done

@@ -37,7 +37,7 @@ services:
     deploy: {replicas: 3}
 
   caddy:
-    image: caddy:2
+    image: ${CADDY_IMAGE:-caddy:2}
     restart: unless-stopped
     volumes: ["./Caddyfile:/etc/caddy/Caddyfile:ro"]
     ports: ["127.0.0.1:21380:80"]

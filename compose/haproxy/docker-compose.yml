@@ -38,7 +38,7 @@ services:
     deploy: {replicas: 3}
 
   haproxy:
-    image: haproxy:2.8
+    image: ${HAPROXY_IMAGE:-haproxy:2.8}
     restart: unless-stopped
     volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
     ports: ["127.0.0.1:21080:8080", "127.0.0.1:21081:8404"]

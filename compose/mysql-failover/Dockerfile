@@ -1,6 +1,7 @@
 # The images of this stack: `docker compose build` makes them where a golang image can be had,
 # scripts/goimage.sh from the local toolchain.
-FROM golang:1.26 AS build
+ARG GO_IMAGE=golang:1.26
+FROM ${GO_IMAGE} AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 COPY test/mysqlstub test/mysqlstub

@@ -37,7 +37,7 @@ services:
     deploy: {replicas: 3}
 
   nginx:
-    image: nginx:1.27
+    image: ${NGINX_IMAGE:-nginx:1.27}
     restart: unless-stopped
     volumes: ["./default.conf:/etc/nginx/conf.d/default.conf:ro"]
     ports: ["127.0.0.1:21180:80"]

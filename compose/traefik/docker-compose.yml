@@ -58,7 +58,7 @@ services:
     labels: {<<: *labels, berth.host: two, traefik.http.services.shop.loadbalancer.server.weight: "3"}
 
   traefik:
-    image: traefik:v3.6
+    image: ${TRAEFIK_IMAGE:-traefik:v3.6}
     restart: unless-stopped
     volumes: ["./traefik.yml:/etc/traefik/traefik.yml:ro"]
     ports: ["127.0.0.1:21480:80", "127.0.0.1:21481:8080"]

@@ -54,7 +54,7 @@ func TestPrometheus_Rights(t *testing.T) {
 		scrape(what, rules, "")
 	}
 	listen := fmt.Sprintf("127.0.0.1:%d", freePort(t))
-	start(t, exec.Command(program(t, "prometheus"), "--config.file="+writeFile(t, "prometheus.yml", config.String()), "--storage.tsdb.path="+t.TempDir(), "--web.listen-address="+listen))
+	start(t, exec.Command(official(t, "prometheus"), "--config.file="+writeFile(t, "prometheus.yml", config.String()), "--storage.tsdb.path="+t.TempDir(), "--web.listen-address="+listen))
 	eventually(t, 30*time.Second, func() error { return wantTargets(listen, "one all rules dc1 up, one datacenter dc1 up") })
 	register("two") // by now the others have looked, too
 	eventually(t, 20*time.Second, func() error {

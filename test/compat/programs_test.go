@@ -62,11 +62,11 @@ func writeFile(t testing.TB, name, text string) string {
 // Prometheus and VictoriaMetrics find their targets by consul_sd_configs, and scrape berth's own metrics.
 func TestPrometheus(t *testing.T) {
 	t.Parallel()
-	for name, command := range map[string]func(config, listen string) *exec.Cmd{
-		"prometheus": func(config, listen string) *exec.Cmd {
-			return exec.Command(program(t, "prometheus"), "--config.file="+config, "--storage.tsdb.path="+t.TempDir(), "--web.listen-address="+listen)
+	for name, command := range map[string]func(t *testing.T, config, listen string) *exec.Cmd{
+		"prometheus": func(t *testing.T, config, listen string) *exec.Cmd {
+			return exec.Command(official(t, "prometheus"), "--config.file="+config, "--storage.tsdb.path="+t.TempDir(), "--web.listen-address="+listen)
 		},
-		"VictoriaMetrics": func(config, listen string) *exec.Cmd {
+		"VictoriaMetrics": func(t *testing.T, config, listen string) *exec.Cmd {
 			return exec.Command(program(t, "victoria-metrics/usr/bin/victoria-metrics"), "-promscrape.config="+config, "-storageDataPath="+t.TempDir(),
 				"-httpListenAddr="+listen, "-promscrape.consulSDCheckInterval=1s", "-promscrape.config.strictParse=false")
 		},
@@ -78,7 +78,7 @@ func TestPrometheus(t *testing.T) {
 	}
 }
 
-func testTargets(t *testing.T, command func(config, listen string) *exec.Cmd) {
+func testTargets(t *testing.T, command func(t *testing.T, config, listen string) *exec.Cmd) {
 	a := dev(t)
 	register := func(id string, tags ...string) {
 		noError(t, a.Agent().ServiceRegister(&api.AgentServiceRegistration{ID: id, Name: "scraped", Address: a.ip, Port: a.http, Tags: tags, Meta: map[string]string{"team": "blue"}}))
@@ -99,7 +99,7 @@ scrape_configs:
   - {source_labels: [__meta_consul_dc], target_label: dc}
 `, a.addr()))
 	listen := fmt.Sprintf("127.0.0.1:%d", freePort(t))
-	start(t, command(config, listen))
+	start(t, command(t, config, listen))
 
 	targets := func(want string) func() error { return func() error { return wantTargets(listen, want) } }
 	eventually(t, 30*time.Second, targets("one blue dc1 up"))

@@ -21,7 +21,7 @@ func TestTraefik(t *testing.T) {
 	t.Parallel()
 	a := dev(t)
 	listen := fmt.Sprintf("127.0.0.1:%d", freePort(t))
-	start(t, exec.Command(program(t, "traefik"), "--entryPoints.web.address="+listen, "--providers.providersThrottleDuration=100ms",
+	start(t, exec.Command(official(t, "traefik"), "--entryPoints.web.address="+listen, "--providers.providersThrottleDuration=100ms",
 		"--providers.consulCatalog.endpoint.address="+a.addr(), "--providers.consulCatalog.watch=true", "--providers.consulCatalog.exposedByDefault=false",
 		"--providers.consul.endpoints="+a.addr()))
 	answers := func(host, want string) {

@@ -1,15 +1,40 @@
 #!/usr/bin/env bash
 # Other people's Consul clients against bin/berth: installs what is missing and runs test/compat and the recorded exchanges.
+#
+#   test/compat/run.sh [FLAG OF go test...]
+#   test/compat/run.sh prepare                only installs and compiles
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
 say() { printf '==> %s\n' "$*" >&2; }
+tools=$PWD/bin/compat
+
+# unpack PACKAGE PATH TARGET takes a path out of a Debian package, so that no service starts.
+unpack() {
+	if [ -e "$tools/$3" ]; then return; fi
+	say "fetching $1"
+	tmp=$(mktemp -d)
+	(cd "$tmp" && apt-get download -qq "$1" 2>/dev/null && dpkg -x "$1"_*.deb files)
+	mkdir -p "$(dirname "$tools/$3")"
+	mv "$tmp/files/$2" "$tools/$3"
+	rm -rf "$tmp"
+}
+
+BERTH_NO_DOCKER=1 scripts/setup.sh patroni postgresql postgresql-client python3-psycopg2 python3-consul ansible-core
+unpack python3-consul2 usr python-consul2/usr
+unpack victoria-metrics usr victoria-metrics/usr
+unpack prometheus usr/bin/promtool promtool
+collection=ansible_collections/community/general
+unpack ansible "usr/lib/python3/dist-packages/$collection" "$collection"
+[ -x "$tools/consul-template" ] || GOBIN=$tools go install github.com/hashicorp/consul-template@v0.41.1
+go -C test/compat/modules test -c -o "$tools/modules.test" .
+go -C test/compat vet -tags programs ./... # which also compiles the dependencies
+if [ "${1:-}" = prepare ]; then exit 0; fi
+
 scripts/setup.sh
-test/compat/install.sh
 export BERTH_BIN=$PWD/bin/berth
 say "recorded exchanges"
 go test -count=1 -run TestBinary_ ./httpapi
 say "clients"
 cd test/compat
-go vet -tags programs ./...
 go test -tags programs -count=1 -parallel 4 -timeout 8m "$@" ./...

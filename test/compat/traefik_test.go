@@ -6,9 +6,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"os/exec"
-	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -41,27 +41,23 @@ var labelledContainers = []labelled{
 		"traefik.tcp.services.stream.loadbalancer.server.port=8080"}},
 }
 
-// Traefik makes the same of containers by Consul's catalog, with their labels as tags, as by Docker itself.
-func TestTraefik_ServesContainersAsItsDockerProviderDoes(t *testing.T) {
-	t.Parallel()
-	run := fmt.Sprint("berth-compat-", freePort(t))
-	docker := func(args ...string) string {
-		t.Helper()
-		out, err := exec.Command("docker", args...).CombinedOutput()
-		if err != nil {
-			t.Fatalf("docker %s: %v\n%s", strings.Join(args, " "), err, out)
-		}
-		return strings.TrimSpace(string(out))
-	}
-	if out, err := exec.Command("../../scripts/webapp.sh").CombinedOutput(); err != nil {
+// buildWebapp runs once, because two builds at a time would share a directory.
+var buildWebapp = sync.OnceValues(exec.Command("../../scripts/webapp.sh").CombinedOutput)
+
+// startLabelled runs labelledContainers, with the label berth.test=run, and an agent that
+// registers them. named replaces what differs between providers by the containers' names.
+func startLabelled(t *testing.T) (a *agent, run string, named *strings.Replacer) {
+	t.Helper()
+	run = fmt.Sprint("berth-compat-", freePort(t))
+	if out, err := buildWebapp(); err != nil {
 		t.Fatalf("the image of the containers: %v\n%s", err, out)
 	}
 	t.Cleanup(func() {
-		if ids := strings.Fields(docker("ps", "-aq", "--filter", "label=berth.test="+run)); len(ids) > 0 {
-			docker(append([]string{"rm", "-f"}, ids...)...)
+		if ids := strings.Fields(docker(t, "ps", "-aq", "--filter", "label=berth.test="+run)); len(ids) > 0 {
+			docker(t, append([]string{"rm", "-f"}, ids...)...)
 		}
 	})
-	a := dev(t, "-docker-constraint", "label(berth.test)="+run)
+	a = dev(t, "-docker-constraint", "label(berth.test)="+run)
 	var sockets []string // pairs: where a port is reached, and whose it is
 	for _, c := range labelledContainers {
 		args := []string{"run", "-d", "-l", "berth.test=" + run, "-l", "SERVICE_NAME=" + c.name}
@@ -71,16 +67,24 @@ func TestTraefik_ServesContainersAsItsDockerProviderDoes(t *testing.T) {
 		for _, p := range c.ports {
 			args = append(args, "-p", p, "--expose", p)
 		}
-		id := docker(append(append(args, "--name", run+"-"+c.name, "berth-webapp"), c.ports...)...)
-		ip := docker("inspect", "-f", "{{.NetworkSettings.IPAddress}}", id)
+		id := docker(t, append(append(args, "--name", run+"-"+c.name, "berth-webapp"), c.ports...)...)
+		ip := docker(t, "inspect", "-f", "{{.NetworkSettings.IPAddress}}", id)
 		for _, p := range c.ports {
-			_, published, _ := strings.Cut(strings.Fields(docker("port", id, p))[0], ":")
+			_, published, _ := strings.Cut(strings.Fields(docker(t, "port", id, p))[0], ":")
 			sockets = append(sockets, ip+":"+p, c.name+":"+p, "127.0.0.1:"+published, c.name+":"+p)
 		}
 	}
+	sockets = append(sockets, run+"-", "", "@docker", "", "@consulcatalog", "")
+	return a, run, strings.NewReplacer(sockets...)
+}
 
+// Traefik makes the same of containers by Consul's catalog, with their labels as tags, as by Docker itself.
+func TestTraefik_ServesContainersAsItsDockerProviderDoes(t *testing.T) {
+	t.Parallel()
+	traefik := official(t, "traefik")
+	a, run, named := startLabelled(t)
 	dashboard := freePort(t)
-	start(t, exec.Command(program(t, "traefik"), "--configfile="+writeFile(t, "traefik.yml", fmt.Sprintf(`
+	start(t, exec.Command(traefik, "--configfile="+writeFile(t, "traefik.yml", fmt.Sprintf(`
 entryPoints:
   traefik: {address: "127.0.0.1:%d"}
   web: {address: "127.0.0.1:%d", asDefault: true}
@@ -92,7 +96,6 @@ providers:
   consulCatalog: {endpoint: {address: "%s"}, watch: true}
 `, dashboard, freePort(t), freePort(t), run, a.addr()))))
 
-	named := strings.NewReplacer(append(sockets, run+"-", "", "@docker", "", "@consulcatalog", "")...)
 	eventually(t, 60*time.Second, func() error {
 		byDocker, err := traefikView(dashboard, "@docker", named)
 		if err != nil {
@@ -102,33 +105,45 @@ providers:
 		if err != nil {
 			return err
 		}
-		if len(byDocker) < 15 || !reflect.DeepEqual(byDocker, byCatalog) {
-			return fmt.Errorf("by Docker:\n%s\nby the catalog:\n%s", strings.Join(byDocker, "\n"), strings.Join(byCatalog, "\n"))
-		}
-		return nil
+		return sameViews(byDocker, byCatalog)
 	})
+}
+
+func sameViews(byDocker, byCatalog []string) error {
+	if len(byDocker) < 15 || !slices.Equal(byDocker, byCatalog) {
+		return fmt.Errorf("by Docker:\n%s\nby the catalog:\n%s",
+			strings.Join(byDocker, "\n"), strings.Join(byCatalog, "\n"))
+	}
+	return nil
+}
+
+// traefikObjects are routers, middlewares and services, by kind and name.
+type traefikObjects map[string]map[string]struct {
+	Rule, Service, Status    string
+	EntryPoints, Middlewares []string
+	BasicAuth                json.RawMessage
+	LoadBalancer             struct {
+		Servers []struct {
+			URL, Address string
+			Weight       int
+		}
+	}
 }
 
 // traefikView is what Traefik has from one provider: a line for each router, middleware and service, with its servers.
 func traefikView(dashboard int, provider string, named *strings.Replacer) ([]string, error) {
-	var raw map[string]map[string]struct {
-		Rule, Service, Status    string
-		EntryPoints, Middlewares []string
-		BasicAuth                json.RawMessage
-		LoadBalancer             struct {
-			Servers []struct {
-				URL, Address string
-				Weight       int
-			}
-		}
-	}
+	var raw traefikObjects
 	if err := getJSON(fmt.Sprintf("http://127.0.0.1:%d/api/rawdata", dashboard), &raw); err != nil {
 		return nil, err
 	}
+	return raw.describe(provider, named), nil
+}
+
+func (raw traefikObjects) describe(provider string, named *strings.Replacer) []string {
 	var out []string
 	for kind, entries := range raw {
 		for name, e := range entries {
-			if !strings.HasSuffix(name, provider) || strings.HasPrefix(name, "consul@") {
+			if !strings.HasSuffix(name, provider) || name == "consul"+provider {
 				continue
 			}
 			var servers []string
@@ -140,5 +155,5 @@ func traefikView(dashboard int, provider string, named *strings.Replacer) ([]str
 		}
 	}
 	slices.Sort(out)
-	return out, nil
+	return out
 }

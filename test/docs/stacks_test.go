@@ -28,17 +28,17 @@ var stacks = []stack{
 		`cold start, from docker compose up: \d+ ms`, `web\.service\.dc2\.consul\.\s+\d+\s+A`, `a write is accepted again: after \d+ ms`,
 		`votes again`, `Done`,
 	}},
-	{"haproxy", "docs/recipes/haproxy.md", []string{"demo-proxy.sh", "haproxy"}, []string{
+	{"haproxy", "docs/recipes/haproxy.md", []string{"demo-proxy.sh", "haproxy", "nginx", "caddy"}, []string{
+		`127.0.0.1:21182/: sent \d{3,}, failed 0\n`, `127.0.0.1:21382/: sent \d{3,}, failed 0\n`,
 		`10 instances answer`, `only 2 instances answer`, `requests sent \d{4,}, failed 0,`, `Done`,
 	}},
-	{"nginx", "docs/recipes/nginx.md", nil, nil}, // under load in the demonstration of Traefik
+	{"nginx", "docs/recipes/nginx.md", nil, nil}, // under load in the demonstration of HAProxy
 	{"caddy", "docs/recipes/caddy.md", nil, nil}, // as well
 	{"mysql-failover", "docs/recipes/mysql.md", []string{"demo-mysql.sh"}, []string{
 		`seconds from kill to the name pointing at the replica: \d`, `one address or none, never the old one after the switch`, `Done`,
 	}},
-	{"traefik", "docs/recipes/traefik.md", []string{"demo-proxy.sh", "traefik", "haproxy", "nginx", "caddy"}, []string{
-		`10 instances answer`, `only 2 instances answer`, `127.0.0.1:21082/: sent \d{3,}, failed 0\n`, `127.0.0.1:21182/: sent \d{3,}, failed 0\n`,
-		`127.0.0.1:21382/: sent \d{3,}, failed 0\n`, `127.0.0.1:21480/: sent \d{3,}, failed 0\n`, `requests sent \d{4,}, failed 0,`, `Done`,
+	{"traefik", "docs/recipes/traefik.md", []string{"demo-proxy.sh", "traefik"}, []string{
+		`10 instances answer`, `only 2 instances answer`, `requests sent \d{4,}, failed 0,`, `Done`,
 	}},
 	{"one-host", "", []string{"demo.sh"}, []string{
 		`web\.service\.consul\.\s+0\s+SRV`, `the name is gone, as it should be`, `Done`,
@@ -63,8 +63,11 @@ func TestStacks_RunAndSayWhatTheyShould(t *testing.T) {
 	for _, s := range stacks {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
-			if s.name == "traefik" { // on a new machine this compiles Traefik, for longer than a block of a page may take
+			if s.name == "traefik" { // Debian has no package to build a stand-in from
 				out, err := script(t, "standin.sh", s.name)
+				if exit, ok := err.(*exec.ExitError); ok && exit.ExitCode() == 3 {
+					t.Skip(out)
+				}
 				if err != nil {
 					t.Fatalf("the image of Traefik: %v\n%s", err, out)
 				}

@@ -1,6 +1,7 @@
 # The small web server of the demos and stacks. scripts/webapp.sh builds the same from the local
 # toolchain, for machines that can pull nothing.
-FROM golang:1.26 AS build
+ARG GO_IMAGE=golang:1.26
+FROM ${GO_IMAGE} AS build
 WORKDIR /src
 COPY main.go .
 RUN CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o /webapp main.go
