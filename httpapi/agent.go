@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/version"
 	"berth/internal/acl"
+	"berth/internal/version"
 )
 
 // Self describes this agent.

@@ -16,7 +16,7 @@ var imageNames = []*regexp.Regexp{
 	regexp.MustCompile(`\bimage=(\S+)`),
 }
 
-var ownImage = regexp.MustCompile(`^"?(berth\b|\$image\b|\$1\b|\$\{1:-berth\b)`)
+var ownImage = regexp.MustCompile(`^"?(berth\b|\$image\b|\$1\b|\$\{1:-berth\b|\$\(scripts/)`)
 
 // An image stays in the user's engine, where one named nginx:1.27 would pass for the official one.
 func TestScripts_NameImagesAfterBerth(t *testing.T) {
