@@ -3,6 +3,7 @@ package fsm
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -18,6 +19,15 @@ import (
 
 // ErrBadSnapshot: the input is damaged, incomplete, or no snapshot of a version that this server knows.
 var ErrBadSnapshot = errors.New("not a valid snapshot")
+
+// newerError says what this version does not know of a snapshot that may well be intact.
+type newerError string
+
+func (e newerError) Error() string {
+	return "the snapshot was written by a newer version of berth: " + string(e) + "; use that version"
+}
+
+func (newerError) Is(target error) bool { return target == ErrBadSnapshot }
 
 // Restore replaces the state by a snapshot. After an error the state is as before.
 func (f *FSM) Restore(rc io.ReadCloser) error {
@@ -90,6 +100,7 @@ func (rr *recordReader) load(l *state.Loader) error {
 
 // each calls f with all records between header and trailer, and checks the trailer.
 func (rr *recordReader) each(f func(t byte, body []byte) error) error {
+	var newer error // counts only if the checksum shows that it is no corruption
 	for {
 		sum := rr.sum.Sum32()
 		t, body, err := rr.next()
@@ -97,9 +108,14 @@ func (rr *recordReader) each(f func(t byte, body []byte) error) error {
 			return err
 		}
 		if t == recTrailer {
-			return rr.finish(body, sum)
+			return cmp.Or(rr.finish(body, sum), newer)
 		}
-		if err := f(t, body); err != nil {
+		if newer == nil {
+			err = f(t, body)
+		}
+		if _, ok := errors.AsType[newerError](err); ok {
+			newer = err
+		} else if err != nil {
 			return fmt.Errorf("%w: record %d: %w", ErrBadSnapshot, rr.records, err)
 		}
 		rr.records++
@@ -126,6 +142,9 @@ func (rr *recordReader) start() (uint64, error) {
 	}
 	if err := rr.dec.Value(body, &h); err != nil {
 		return 0, fmt.Errorf("%w: header: %w", ErrBadSnapshot, err)
+	}
+	if h.Version > version {
+		return 0, newerError(fmt.Sprintf("it has version %d, this server knows version %d", h.Version, version))
 	}
 	if h.Version != version {
 		return 0, fmt.Errorf("%w: it has version %d, this server knows version %d; use a berth that wrote it", ErrBadSnapshot, h.Version, version)
@@ -167,7 +186,7 @@ func (rr *recordReader) add(l *state.Loader, t byte, body []byte) error {
 		if t&byte(command.Ignorable) != 0 {
 			return nil
 		}
-		return fmt.Errorf("type %d is not known; use the berth that wrote the snapshot, or a newer one", t)
+		return newerError(fmt.Sprintf("record type %d is not known", t))
 	}
 	if err := rr.dec.Value(body, row); err != nil {
 		return err
