@@ -148,6 +148,10 @@ func newCommand(t Type) Command {
 		return new(Autopilot)
 	case TypeACL:
 		return new(ACL)
+	case TypeClusterID:
+		return new(ClusterID)
+	case TypeVerify:
+		return new(Verify)
 	}
 	return nil
 }

@@ -17,6 +17,8 @@ const (
 	TypeQuery       Type = 8
 	TypeAutopilot   Type = 9
 	TypeACL         Type = 10
+	TypeClusterID   Type = 11 | Ignorable
+	TypeVerify      Type = 12 | Ignorable
 
 	// Ignorable is the bit of types that servers may skip when they do not know them.
 	Ignorable Type = 0x80
@@ -113,6 +115,14 @@ type Batch struct {
 	Members [][]byte
 }
 
+// ClusterID gives its ID to a cluster that began without one. The first one counts. It changes no row.
+type ClusterID struct{ ID string }
+
+// Verify marks the index at which the servers compare their states. It changes no row.
+type Verify struct{}
+
+func (*ClusterID) Type() Type   { return TypeClusterID }
+func (*Verify) Type() Type      { return TypeVerify }
 func (*Catalog) Type() Type     { return TypeCatalog }
 func (*KV) Type() Type          { return TypeKV }
 func (*Session) Type() Type     { return TypeSession }

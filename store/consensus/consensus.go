@@ -42,7 +42,7 @@ type Settings struct {
 	SegmentBytes      int    // size of a file of the log
 }
 
-// Options of a Log. All but Dir are required.
+// Options of a Log. All but Dir and OnClusterID are required.
 type Options struct {
 	Dir  string // "": in memory
 	ID   string // this server's, in raft
@@ -59,6 +59,9 @@ type Options struct {
 
 	// Fatal is called when a damaged entry is read while the server runs. It does not return.
 	Fatal func(error)
+
+	// OnClusterID is called once, when this server gets its cluster ID. It must only signal.
+	OnClusterID func()
 }
 
 // Machine applies the entries of the log. For each entry it returns a command.Result.
@@ -89,6 +92,7 @@ type Log struct {
 	notify chan bool // leadership gained and lost, in order
 	batch  *batcher
 
+	identity identity
 	timeouts timeouts
 	tuning   tuning
 
@@ -115,6 +119,8 @@ func Open(o Options) (*Log, error) {
 		return nil, err
 	}
 	l.disk, l.logs, l.stable, l.snaps = disk, cache, disk, disk.snaps
+	stored, _ := disk.rec.now()
+	l.identity.id = string(stored.Stable[clusterKey])
 	return l, nil
 }
 
@@ -158,16 +164,17 @@ func (l *Log) start(rc *raft.Config) error {
 	if err := l.replay(); err != nil {
 		return err
 	}
-	guarded := raftTransport{l.trans, l.disk, make(chan raft.RPC)}
+	l.identity.opened = time.Now()
+	guarded := raftTransport{l.trans, l, l.disk, make(chan raft.RPC)}
 	r, err := raft.NewRaft(rc, l.opt.Machine, l.logs, l.stable, l.snaps, guarded)
 	if err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}
-	l.passing.Go(func() { guarded.pass(l.stopped) })
 	l.tuning.mu.Lock()
 	defer l.tuning.mu.Unlock()
 	l.raft.Store(r)
 	l.tuned()
+	l.passing.Go(func() { guarded.pass(l.stopped) })
 	return nil
 }
 

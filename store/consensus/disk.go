@@ -112,7 +112,9 @@ func (d *storage) openRecord() (err error) {
 	if d.rec != nil {
 		return nil
 	}
-	if d.rec, err = openRecord(d.opt.Dir); err != nil {
+	if d.rec, err = openRecord(d.opt.Dir); errors.Is(err, errNewerFormat) {
+		return err
+	} else if err != nil {
 		return &damageError{File: d.path(recordName), Why: err}
 	}
 	if d.rec == nil {
@@ -276,7 +278,7 @@ func (d *storage) configured(c raft.Configuration) error {
 	if f, _ := d.rec.now(); f.Others == others {
 		return nil
 	}
-	return d.rec.change(func(f *facts) { f.Others = others })
+	return d.rec.change(func(f *facts) { f.Others, f.Shared = others, true })
 }
 
 // restore runs an operator's restore. The library writes the restored state to this server's disk before the other servers

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// raftTransport adds two things to the library's transport.
+// raftTransport adds the cluster ID (identity.go) and two more things to the library's transport.
 //
 // Pipelines end after a refusal. The library then reads no more answers, but notices the refusal only between two sends. A
 // send that waits for space in the queue of answers could wait until the leader changes. Until then the follower would get
@@ -18,6 +18,7 @@ import (
 // them.
 type raftTransport struct {
 	*raft.NetworkTransport
+	log  *Log
 	disk *storage
 	rpcs chan raft.RPC // what came in, without the votes that are refused here
 }
@@ -32,7 +33,7 @@ func (t raftTransport) pass(stop <-chan struct{}) {
 	for {
 		select {
 		case rpc := <-t.NetworkTransport.Consumer():
-			if t.refused(rpc) {
+			if t.log.refuseForeign(rpc) || t.refused(rpc) {
 				continue
 			}
 			select {
@@ -76,7 +77,7 @@ func (t raftTransport) RequestVote(id raft.ServerID, addr raft.ServerAddress, re
 	if t.disk.missing() != (Position{}) {
 		return errNotWhole
 	}
-	return t.NetworkTransport.RequestVote(id, addr, req, resp)
+	return t.NetworkTransport.RequestVote(id, addr, t.log.stampedVote(*req), resp)
 }
 
 // RequestPreVote asks whether a vote would be given.
@@ -93,7 +94,7 @@ func (t raftTransport) AppendEntriesPipeline(id raft.ServerID, addr raft.ServerA
 	if err != nil {
 		return nil, err
 	}
-	return newPipeline(p), nil
+	return newPipeline(stampedPipeline{p, t.log}), nil
 }
 
 // pipeline passes answers on. After a refusal it closes itself, which ends a send that waits.

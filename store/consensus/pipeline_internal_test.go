@@ -19,7 +19,7 @@ func TestPipeline_ARefusalEndsWaitingSends(t *testing.T) {
 		t.Cleanup(func() { tr.Close() })
 		return tr
 	}
-	leader, follower := raftTransport{NetworkTransport: open()}, open()
+	leader, follower := raftTransport{NetworkTransport: open(), log: new(Log)}, open()
 	ended := make(chan struct{})
 	t.Cleanup(func() { close(ended) })
 	go func() {

@@ -27,10 +27,14 @@ func (p Position) Before(q Position) bool {
 
 // facts are what a server must know even when its log is damaged. They are on the disk before another server learns of them.
 type facts struct {
+	// Format is raised by a version whose raft files the earlier ones must not open; 0 is the first.
+	Format int `json:",omitempty"`
+
 	ID     string                // whose files these are
 	Log    types.PersistentState // the files of the log
 	Stable map[string][]byte     // raft's term and vote
 	Others int                   // other voters in the newest configuration
+	Shared bool                  `json:",omitempty"` // there have been other voters
 
 	// SumsFrom is the first entry that must have a checksum, since older versions wrote none; 0: not known yet.
 	SumsFrom uint64
@@ -66,6 +70,8 @@ const (
 	factsRoom   = 128 << 10 // the files of a log of 32 GB
 	reachedRoom = 4 << 10   // a page, so that the copies are never damaged together
 )
+
+var errNewerFormat = errors.New("it was written by a newer version of berth, and is left unchanged: start that version")
 
 // record is the file that keeps facts and reached, each in two copies.
 type record struct {
@@ -107,6 +113,10 @@ func (r *record) load() error {
 	if err != nil {
 		return err
 	}
+	var head struct{ Format int } // first, since a newer format may have other types
+	if json.Unmarshal(text, &head) == nil && head.Format > 0 {
+		return errNewerFormat
+	}
 	if err := json.Unmarshal(text, &r.facts); err != nil {
 		return err
 	}
@@ -115,7 +125,7 @@ func (r *record) load() error {
 		return err
 	}
 	if len(b) != len(r.scratch) {
-		return errors.New("it is of a newer version of berth")
+		return errNewerFormat
 	}
 	u := binary.LittleEndian.Uint64
 	r.reached = reached{Position{u(b), u(b[8:])}, u(b[16:])}

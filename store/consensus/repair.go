@@ -57,7 +57,7 @@ func (d *storage) setAside(damage *damageError) error {
 	}
 	err = d.rec.change(func(f *facts) {
 		// An older version did not note how far the log went.
-		*f = facts{ID: f.ID, Stable: f.Stable, Others: f.Others, Missing: lacks, SumsFrom: 1, New: r.last == Position{}}
+		*f = facts{ID: f.ID, Stable: f.Stable, Others: f.Others, Shared: f.Shared, Missing: lacks, SumsFrom: 1, New: r.last == Position{}}
 	})
 	if err != nil {
 		return err

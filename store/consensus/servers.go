@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 
@@ -89,12 +90,27 @@ func (l *Log) Bootstrap(servers []Server) error {
 	for _, s := range servers {
 		c.Servers = append(c.Servers, raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(s.ID), Address: raft.ServerAddress(s.Addr)})
 	}
-	err := r.BootstrapCluster(c).Error()
+	err := l.found(r, c)
 	if err != nil && !errors.Is(err, raft.ErrCantBootstrap) && !errors.Is(err, raft.ErrRaftShutdown) {
 		return fmt.Errorf("bootstrap raft: %w", err)
 	}
-	l.elect()
+	if err == nil {
+		l.elect()
+	}
 	return nil
+}
+
+// found writes the first configuration and a new cluster ID, unless a leader has claimed this server meanwhile.
+func (l *Log) found(r *raft.Raft, c raft.Configuration) error {
+	l.identity.mu.Lock()
+	defer l.identity.mu.Unlock()
+	if l.identity.id != "" {
+		return raft.ErrCantBootstrap
+	}
+	if err := r.BootstrapCluster(c).Error(); err != nil {
+		return err
+	}
+	return l.adoptLocked(rand.Text())
 }
 
 // elect makes this server a candidate without waiting for a timeout. It sends itself the message with which a leader hands

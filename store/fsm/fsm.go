@@ -22,6 +22,11 @@ type FSM struct {
 	// others'. It must not return; by default it panics. Set it before raft starts.
 	Fatal func(error)
 
+	// OnClusterID gets the ID of each `command.ClusterID`, and OnVerify the state at each `command.Verify`. They may be nil. Set
+	// them before raft starts.
+	OnClusterID func(id string)
+	OnVerify    func(*state.Reader)
+
 	logger   *slog.Logger
 	onCommit func(state.Commit)
 	store    atomic.Pointer[state.Store]
@@ -66,6 +71,11 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 		last = max(last, l.Index)
 		if l.Type == raft.LogCommand && l.Index > f.replayed {
 			results[i] = f.apply(tx, l.Index, l.Data, false)
+			if f.OnVerify != nil && len(l.Data) > 0 && command.Type(l.Data[0]) == command.TypeVerify {
+				tx.Commit(last) // servers group entries differently, and all need the state at this one
+				f.OnVerify(f.State().Whole())
+				tx = f.State().Begin()
+			}
 		}
 	}
 	tx.Commit(last)
@@ -125,6 +135,10 @@ func (f *FSM) apply(tx *state.Tx, idx uint64, entry []byte, member bool) command
 		res.OK = tx.Autopilot(idx, c.Config, c.CAS)
 	case *command.ACL:
 		applyACL(tx, idx, c, &res)
+	case *command.ClusterID:
+		if f.OnClusterID != nil {
+			f.OnClusterID(c.ID)
+		}
 	case *command.Batch:
 		if member {
 			f.Fatal(fmt.Errorf("apply log entry %d: a batch inside a batch", idx))
