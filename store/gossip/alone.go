@@ -3,7 +3,6 @@ package gossip
 import (
 	"net"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -36,13 +35,7 @@ func (p *Pool) knowsOthers() bool {
 		return false
 	}
 	text, err := os.ReadFile(p.cfg.Snapshot)
-	for line := range strings.Lines(string(text)) {
-		// "alive: NAME ADDRESS", and names may have blanks
-		if strings.HasPrefix(line, "alive: ") && line[:strings.LastIndex(line, " ")] != "alive: "+p.cfg.Name {
-			return true
-		}
-	}
-	return err != nil
+	return err != nil || len(snapshotMembers(string(text), p.cfg.Name)) > 0
 }
 
 // unplugged is a network from which nothing comes, and which stays open.

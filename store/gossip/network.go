@@ -22,6 +22,7 @@ type network struct {
 	udp     *net.UDPConn
 	log     *log.Logger
 	drop    func(addr string) bool
+	shun    func(from net.Addr) bool // nil: nobody; set before receive
 	packets chan *memberlist.Packet
 	streams chan net.Conn
 	needed  chan struct{} // 1 slot: somebody waits for started
@@ -68,7 +69,7 @@ func (n *network) readPackets() {
 			}
 			continue
 		}
-		if size == 0 || !n.awaitSerf() {
+		if size == 0 || n.shun != nil && n.shun(from) || !n.awaitSerf() {
 			continue
 		}
 		metrics.IncrCounter([]string{"memberlist", "udp", "received"}, float32(size))
@@ -87,6 +88,10 @@ func (n *network) acceptStreams() {
 			if !n.goOn("accept a connection", err) {
 				return
 			}
+			continue
+		}
+		if n.shun != nil && n.shun(c.RemoteAddr()) {
+			c.Close()
 			continue
 		}
 		if !n.awaitSerf() {

@@ -37,10 +37,11 @@ type Config struct {
 	AdvertisePort int // 0: the bound port
 	Tags          map[string]string
 
-	Key         string // base64 gossip key; "": clear text
-	KeyringFile string // has the keys after a change of the keyring; "": no file
-	Snapshot    string // serf's file of known members; "": none
-	Rejoin      bool   // rejoin members of the snapshot even after a leave
+	Key         string   // base64 gossip key; "": clear text
+	KeyringFile string   // has the keys after a change of the keyring; "": no file
+	Snapshot    string   // serf's file of known members; "": none
+	Rejoin      bool     // rejoin members of the snapshot even after a leave
+	Seeds       []string // join addresses that overrule the snapshot when it knows none of them
 
 	ReconnectTimeout time.Duration // a failed member is removed after this
 	TombstoneTimeout time.Duration // a member that left is removed after this
@@ -127,6 +128,7 @@ func (p *Pool) Port() int { return p.net.port() }
 // Run starts the pool and blocks until ctx ends, then shuts it down without leaving.
 func (p *Pool) Run(ctx context.Context) error {
 	defer p.net.Shutdown()
+	p.shunFormer(ctx)
 	p.net.receive()
 	err := p.gossip(ctx)
 	if err != nil {
