@@ -20,6 +20,11 @@ func (f *Feed) Serve(w http.ResponseWriter, r *http.Request) {
 		return
 	case <-f.began: // else followers would get the log that they have
 	}
+	packed := r.URL.Query().Has("packed")
+	if !packed && f.enforcesACL() {
+		http.Error(w, textPreACL, http.StatusForbidden)
+		return
+	}
 	at := parsePosition(r.URL.Query())
 	seq, resumed := f.resume(at)
 	watched := r.URL.Query().Has("watched")
@@ -31,7 +36,7 @@ func (f *Feed) Serve(w http.ResponseWriter, r *http.Request) {
 		seq, resumed = f.resume(at)
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
-	s := &stream{feed: f, rc: http.NewResponseController(w), packed: r.URL.Query().Has("packed")}
+	s := &stream{feed: f, rc: http.NewResponseController(w), packed: packed}
 	s.watched = watched
 	s.w = &deadlineWriter{ResponseWriter: w, rc: s.rc}
 	s.send(frameHello, &hello{Version: streamVersion, Feed: f.id, Resumed: resumed, Seq: seq})
@@ -88,7 +93,7 @@ type stream struct {
 // pass sends a frame that all followers get.
 func (s *stream) pass(frame []byte) {
 	if !s.packed && s.err == nil {
-		frame, s.err = unpack(frame)
+		frame, s.err = s.feed.forPreACL(frame)
 	}
 	s.write(frame)
 }
