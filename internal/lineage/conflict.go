@@ -1,0 +1,49 @@
+package lineage
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Problem describes why the servers are not one cluster, with the remedy. It is "" if they are,
+// or are about to be.
+func (p Plan) Problem(v View) string {
+	keepers := slices.DeleteFunc(slices.Clone(p.Foreign), Server.Disposable)
+	switch {
+	case p.Join != nil, len(p.Foreign)+len(p.Held) == 0:
+		return ""
+	case len(keepers) > 0:
+		return conflict(v.Self, keepers)
+	case v.Self.Disposable() && (v.Silent > 0 || 1+len(v.Others) < v.Expect):
+		return fmt.Sprintf("the servers are not one cluster yet: %d of %d (bootstrap_expect) respond; "+
+			"start the others, and check retry_join and the server port",
+			1+len(v.Others), max(v.Expect, 1+len(v.Others)+v.Silent))
+	}
+	return fmt.Sprintf("server %s has not joined this cluster yet: if this lasts, "+
+		"run `berth health` there", slices.Concat(p.Foreign, p.Held)[0].Name)
+}
+
+func conflict(self Server, others []Server) string {
+	var all []string
+	for _, s := range append([]Server{self}, others...) {
+		all = append(all, s.describe())
+	}
+	remedy := "Choose the cluster that stays. On each server of another one, save what you need " +
+		"(`berth kv export`, `berth snapshot save`), stop berth, move the directory raft out of its " +
+		"data_dir, and start berth; then run `berth kv import`"
+	if slices.ContainsFunc(others, func(s Server) bool { return s.Legacy }) {
+		remedy = "Upgrade those that run 0.1.0; a lone server without user data then joins by itself"
+	}
+	return "cluster conflict: these servers have unrelated data, and each keeps its own: " +
+		strings.Join(all, "; ") + ". " + remedy
+}
+
+func (s Server) describe() string {
+	if s.Legacy {
+		return s.Name + " (runs 0.1.0)"
+	}
+	return fmt.Sprintf("%s (cluster %.8s, %s)", s.Name, cmp.Or(s.Cluster, "unnamed"),
+		cmp.Or(strings.Join(s.UserData, ", "), "no user data"))
+}
