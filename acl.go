@@ -111,6 +111,7 @@ type ACLStatus struct {
 	Wanted       map[string]string // mode in the configuration of each living server, by node
 	Bootstrapped uint64            // index at which the first management token was made; 0: not yet
 	Primary      string            // datacenter where shared objects are written
+	OldAgents    []string          `json:",omitempty"` // not known to support access control, whose mode waits for them
 }
 
 // ACLReplication says how far a datacenter has copied the shared objects of the primary one.

@@ -140,6 +140,7 @@ type ServerHealth struct {
 	Healthy     bool
 	Voter       bool
 	StableSince time.Time
+	Diverged    bool `json:",omitempty"` // its state differs from that of the others
 }
 
 // AutopilotHealth is the health of all servers.
@@ -147,4 +148,5 @@ type AutopilotHealth struct {
 	Healthy          bool
 	FailureTolerance int
 	Servers          []ServerHealth
+	Problems         []string `json:",omitempty"` // of the cluster as a whole, each with its remedy
 }

@@ -72,7 +72,8 @@ type daemon struct {
 }
 
 // Run loads the configuration and runs the agent until ctx ends, a stop signal or request arrives, or a part fails; again from
-// the start whenever the host's address has changed. A signal to reload that comes during a start waits for its end. The
+// the start whenever the host's address has changed or a lone server joins a cluster.
+// A signal to reload that comes during a start waits for its end. The
 // error is a *config.Error when the configuration is wrong.
 func Run(ctx context.Context, sources options.Sources, ui io.Writer) error {
 	signals := make(chan os.Signal, 4)
@@ -83,7 +84,7 @@ func Run(ctx context.Context, sources options.Sources, ui io.Writer) error {
 		if err != nil {
 			return err
 		}
-		if err = runOnce(ctx, cfg, signals, ui); !errors.Is(err, errMoved) {
+		if err = runOnce(ctx, cfg, signals, ui); !errors.Is(err, errMoved) && !errors.Is(err, store.ErrRejoin) {
 			return err
 		}
 	}

@@ -170,6 +170,11 @@ func (c *clusterCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 	add("cluster_servers", "servers, as the leader knows them", float64(len(health.Servers)), prometheus.Labels{})
 	add("cluster_spare_servers", "servers that may fail before nothing can be written", float64(health.FailureTolerance), prometheus.Labels{})
+	add("cluster_problems", "problems of the whole cluster, which `berth health` names", float64(len(health.Problems)), prometheus.Labels{})
+	for _, s := range health.Servers {
+		labels := prometheus.Labels{"server": s.Name, "id": s.ID}
+		add("cluster_server_diverged", "1 when the server's state differs from that of the others", bit(s.Diverged), labels)
+	}
 	for _, m := range c.store.Members(false) {
 		if m.Status != berth.MemberLeft {
 			add("cluster_member_alive", "1 when the member answers others, as the leader knows it", bit(m.Status != berth.MemberFailed), prometheus.Labels{"member": m.Name})

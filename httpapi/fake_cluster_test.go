@@ -265,6 +265,10 @@ func (f *fakeCluster) RaftRemovePeer(_ context.Context, id, address string) erro
 	}
 	return berth.Rejected(fmt.Sprintf("address %q was not found in the Raft configuration", id+address))
 }
+func (f *fakeCluster) RaftVerify(context.Context) (berth.Verification, error) {
+	return berth.Verification{}, nil
+}
+
 func (f *fakeCluster) TransferLeader(context.Context, string) error { return nil }
 
 func (f *fakeCluster) AutopilotConfig() (berth.AutopilotConfig, error) {

@@ -54,6 +54,7 @@ var fuzzedRequests = []struct{ method, target, body string }{
 	{"POST", "/v1/query", `{"Name":"","Template":{"Type":"name_prefix_match","Regexp":"^(.*)$"},"Service":{"Service":"${match(1)}"}}`},
 	{"GET", "/v1/query", ""}, {"GET", "/v1/query/q", ""}, {"GET", "/v1/query/q/execute?near=_agent&limit=2", ""}, {"GET", "/v1/query/q/explain", ""},
 	{"PUT", "/v1/query/q", `{"Name":"q","Service":{"Service":"web"}}`}, {"DELETE", "/v1/query/none", ""},
+	{"POST", "/v1/operator/raft/verify", ""},
 	{"GET", "/v1/operator/raft/configuration?stale", ""}, {"POST", "/v1/operator/raft/transfer-leader?id=a", ""}, {"DELETE", "/v1/operator/raft/peer?address=10.0.0.9:8300", ""},
 	{"GET", "/v1/operator/keyring?local-only=true&relay-factor=2", ""}, {"POST", "/v1/operator/keyring", `{"Key":"pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s="}`},
 	{"PUT", "/v1/operator/keyring", `{"Key":"pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s="}`}, {"DELETE", "/v1/operator/keyring", `{"Key":"pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s="}`},

@@ -202,6 +202,7 @@ type autopilotServer struct {
 	Status      string // leader, voter or non-voter
 	NodeType    string
 	Meta        map[string]string
+	Diverged    bool `json:",omitempty"`
 }
 
 // autopilotState answers GET /v1/operator/autopilot/state.
@@ -217,7 +218,8 @@ func autopilotState(c *call) (any, error) {
 		Servers                    map[string]autopilotServer
 		Leader                     string
 		Voters                     []string
-	}{Healthy: health.Healthy, FailureTolerance: health.FailureTolerance, OptimisticFailureTolerance: health.FailureTolerance,
+		Problems                   []string `json:",omitempty"`
+	}{Healthy: health.Healthy, Problems: health.Problems, FailureTolerance: health.FailureTolerance, OptimisticFailureTolerance: health.FailureTolerance,
 		Servers: make(map[string]autopilotServer, len(health.Servers)), Voters: []string{}}
 	for _, s := range health.Servers {
 		status := "non-voter"
@@ -231,7 +233,7 @@ func autopilotState(c *call) (any, error) {
 		}
 		out.Servers[s.ID] = autopilotServer{ID: s.ID, Name: s.Name, Address: s.Address, NodeStatus: s.SerfStatus, Version: s.Version,
 			LastContact: s.LastContact, LastTerm: s.LastTerm, LastIndex: s.LastIndex, Healthy: s.Healthy, StableSince: s.StableSince,
-			Status: status, NodeType: "voter", Meta: map[string]string{}}
+			Status: status, NodeType: "voter", Meta: map[string]string{}, Diverged: s.Diverged}
 	}
 	return out, nil
 }

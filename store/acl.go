@@ -195,6 +195,9 @@ func (c *control) ACLBootstrap(ctx context.Context, secret string) (*berth.ACLTo
 func (c *control) ACLStatus(context.Context) (berth.ACLStatus, error) {
 	s := c.objects.state().Read().ACLSettings()
 	out := berth.ACLStatus{Mode: c.rights.Mode(), Wanted: map[string]string{}, Bootstrapped: s.Bootstrapped, Primary: c.writes.cfg.ACL.Primary}
+	if srv, ok := c.writes.role.(*server); ok {
+		out.OldAgents = srv.versions.holdsACL()
+	}
 	for _, srv := range c.writes.servers() {
 		if srv.Status == berth.MemberAlive {
 			out.Wanted[srv.Name] = cmp.Or(srv.ACL, berth.ACLOff)

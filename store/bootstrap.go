@@ -21,10 +21,14 @@ const promiseFor = 10 * time.Second
 // server that has lost its data joins its old cluster instead of starting a new one.
 const loneBootstrapWait = 3 * time.Second
 
+// foundClusterWait is how long such a server waits for a cluster that it has seen, and that is gone again.
+const foundClusterWait = time.Minute
+
 // bootstrap makes a cluster of servers that meet for the first time.
 type bootstrap struct {
 	*server
 	promise
+	told sync.Once // that there is a cluster already
 }
 
 // run writes raft's first configuration once the expected servers have met. It ends
@@ -83,7 +87,8 @@ func (b *bootstrap) expected() []member.Server {
 // bootstrapWith collects the promises and writes the configuration. done is false when a server did not answer, or has
 // promised the same to another one.
 func (b *bootstrap) bootstrapWith(ctx context.Context, set []member.Server) (done bool, err error) {
-	if !b.give(b.id) {
+	others := slices.DeleteFunc(b.otherServers(), func(srv member.Server) bool { return slices.Contains(set, srv) })
+	if b.clusterAmong(ctx, others) || !b.give(b.id) {
 		return false, nil
 	}
 	servers := []consensus.Server{{ID: b.id, Addr: b.addr, Voter: true}}
@@ -105,20 +110,25 @@ func (b *bootstrap) bootstrapWith(ctx context.Context, set []member.Server) (don
 	return true, b.raft.Bootstrap(servers)
 }
 
-// bootstrapAlone starts a cluster of one server. If there are addresses to join, it first looks for an existing cluster.
+// clusterAmong reports whether one of the servers is part of a cluster, whose leader will add this server.
+func (b *bootstrap) clusterAmong(ctx context.Context, servers []member.Server) bool {
+	for _, l := range b.lineages(ctx, servers) {
+		if !l.Empty {
+			b.told.Do(func() { b.log.Info("an existing cluster was found: not bootstrapping a new one", "server", l.Name) })
+			return true
+		}
+	}
+	return false
+}
+
+// bootstrapAlone starts a cluster of one server. If there may be other servers, it first looks for an existing cluster.
 func (b *bootstrap) bootstrapAlone(ctx context.Context) error {
-	if len(b.cfg.Join.LAN) > 0 && !b.lan.OnlySelf(ctx, b.cfg.Join.LAN) {
+	if b.gaveWay() || len(b.cfg.Join.LAN) > 0 && !b.lan.OnlySelf(ctx, b.cfg.Join.LAN) {
 		deadline := time.Now().Add(loneBootstrapWait)
-		for time.Now().Before(deadline) {
+		for b.raft.Empty() && time.Now().Before(deadline) {
 			changed := b.changed.members.Wait()
-			for _, srv := range b.servers() {
-				if srv.ID == b.id || srv.Status != berth.MemberAlive {
-					continue
-				}
-				if ok, err := b.askPromise(ctx, srv.Addr); err == nil && !ok {
-					b.log.Info("an existing cluster was found: not bootstrapping a new one", "server", srv.Name)
-					return nil
-				}
+			if b.clusterAmong(ctx, b.otherServers()) {
+				deadline = time.Now().Add(foundClusterWait)
 			}
 			if err := backoff.SleepOr(ctx, 200*time.Millisecond, changed); err != nil {
 				return nil // the context ended

@@ -26,7 +26,9 @@ type client struct {
 }
 
 func openClient(r *router, onChange func([]berth.Change)) *client {
-	return &client{router: r, replica: replica.Open(r.dir.join("replica.snapshot"), onChange, r.log)}
+	c := &client{router: r, replica: replica.Open(r.dir.join("replica.snapshot"), onChange, r.log)}
+	c.loadHome()
+	return c
 }
 
 func (c *client) start() error                              { return nil }
@@ -42,7 +44,7 @@ func (c *client) endpoints(api http.Handler) http.Handler {
 }
 
 func (c *client) loops() []func(context.Context) error {
-	loops := []func(context.Context) error{c.follow, c.avoidStaleServers}
+	loops := []func(context.Context) error{c.followHome, c.follow, c.avoidStaleServers}
 	if c.api != nil {
 		a := &reach.Agent{Log: c.log, Node: c.cfg.NodeName, API: c.api, Pick: c.anyServer, Changed: c.changed.members.Wait, Send: c.trans.RoundTrip}
 		loops = append(loops, a.Run)

@@ -17,6 +17,7 @@ import (
 	"berth"
 	"berth/internal/signal"
 	"berth/internal/sockets"
+	"berth/internal/version"
 	"berth/store/gossip"
 	"berth/store/member"
 	"berth/store/transport"
@@ -39,6 +40,8 @@ type cluster struct {
 	changed   struct{ leader, members, wan, acl signal.Broadcast }
 	mode      atomic.Pointer[string] // of access control, in the configuration
 	gone      *signal.Queue[string]  // addresses of servers that have failed or left
+	home      home
+	tagging   sync.Mutex // keeps older tags from overwriting newer ones
 	leaving   atomic.Bool
 	onMembers func([]berth.Member) // runs on the gossip goroutine: copies and signals only
 	eventLog
@@ -103,6 +106,9 @@ func (c *cluster) openGossip() (err error) {
 	g.BindAddr, g.Allowed, g.Timing = c.cfg.Net.BindLAN, c.cfg.Net.AllowedLAN, c.cfg.Gossip.LAN
 	g.ReconnectTimeout = c.cfg.ReconnectAfter
 	g.OnMembers, g.OnEvent, g.Tags = c.onLAN, c.onEvent, c.gossipTags()
+	if !c.cfg.Server { // a server belongs to the cluster of its log
+		g.Seeds = c.cfg.Join.LAN
+	}
 	c.lan, err = gossip.New(g)
 	return err
 }
@@ -110,8 +116,8 @@ func (c *cluster) openGossip() (err error) {
 // gossipTags are the tags of this agent in gossip.
 func (c *cluster) gossipTags() map[string]string {
 	t := map[string]string{
-		"role": member.RoleClient, "dc": c.cfg.Datacenter, "id": c.id, "segment": "", "build": c.cfg.Version + ":",
-		"vsn": "2", "vsn_min": "2", "vsn_max": "3", "berth": "1",
+		"role": member.RoleClient, "dc": c.cfg.Datacenter, "id": c.id, "segment": "", "build": c.cfg.Version + ":" + version.Commit(),
+		"vsn": "2", "vsn_min": "2", "vsn_max": "3", "berth": "1", "features": features,
 	}
 	if r := c.cfg.Gossip.ReconnectIn; r > 0 {
 		t[gossip.ReconnectTag] = strconv.FormatInt(int64(r/time.Second), 10)
@@ -122,6 +128,9 @@ func (c *cluster) gossipTags() map[string]string {
 	maps.Copy(t, map[string]string{"role": member.RoleServer, "port": strconv.Itoa(c.port), "raft_vsn": "3", "acls": "0", "ft_fs": "1", "ft_si": "1"})
 	if m := *c.mode.Load(); m != berth.ACLOff {
 		t["acls"], t["acl"] = "1", m
+	}
+	if id := c.home.id(); id != "" {
+		t["cluster"] = id
 	}
 	if c.wan != nil {
 		t["wan_join_port"] = strconv.Itoa(c.wan.Port())
@@ -144,15 +153,21 @@ func (c *cluster) gossipTags() map[string]string {
 // WantACLMode changes the mode of access control that this server's configuration asks for. The mode in force follows when all
 // living servers want the same.
 func (c *cluster) WantACLMode(mode string) {
-	if old := c.mode.Swap(&mode); *old == mode || !c.cfg.Server {
-		return
+	if old := c.mode.Swap(&mode); *old != mode && c.cfg.Server {
+		c.announceTags()
 	}
+}
+
+// announceTags tells the other agents that this one's tags have changed.
+func (c *cluster) announceTags() {
+	c.tagging.Lock()
+	defer c.tagging.Unlock()
 	for _, pool := range []*gossip.Pool{c.lan, c.wan} {
 		if pool == nil {
 			continue
 		}
 		if err := pool.SetTags(c.gossipTags()); err != nil {
-			c.log.Warn("tell the other servers the wanted mode of access control", "mode", mode, "err", err)
+			c.log.Warn("announce this server's cluster and its wanted mode of access control", "err", err)
 		}
 	}
 }
@@ -187,11 +202,11 @@ func (c *cluster) addressOf(id string) string {
 	return ""
 }
 
-// aliveServers lists the addresses of the servers that are alive in gossip.
+// aliveServers lists the addresses of this cluster's servers that are alive in gossip.
 func (c *cluster) aliveServers() []string {
 	var out []string
 	for _, srv := range c.servers() {
-		if srv.Status == berth.MemberAlive {
+		if srv.Status == berth.MemberAlive && c.home.includes(srv) {
 			out = append(out, srv.Addr)
 		}
 	}

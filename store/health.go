@@ -13,7 +13,7 @@ import (
 const unhealthyLag = replica.StaleAfter + surveyTimeout
 
 // Problems lists why this agent does not work as it should, each with its remedy. It is empty on a
-// healthy agent. It asks no other agent and does not block.
+// healthy agent. It waits up to a second for what the leader knows.
 func (s *Store) Problems() []string {
 	problems := s.clusterProblems()
 	if lag := s.lastContact(); s.leader() != "" && lag > unhealthyLag {

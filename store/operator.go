@@ -106,7 +106,13 @@ func (s operations) AutopilotConfig() (berth.AutopilotConfig, error) {
 }
 
 // AutopilotHealth is what the leader thinks of the servers.
-func (s operations) AutopilotHealth() (berth.AutopilotHealth, error) { return s.duties.Health() }
+func (s operations) AutopilotHealth() (berth.AutopilotHealth, error) {
+	h, err := s.duties.Health()
+	if err != nil {
+		return h, err
+	}
+	return s.withProblems(h), nil
+}
 
 // ACLReplication says how far the shared objects of access control were copied from the primary datacenter. The leader knows.
 func (s operations) ACLReplication() berth.ACLReplication { return s.duties.Replication() }

@@ -85,6 +85,9 @@ func (s *server) endpoints(api http.Handler) http.Handler {
 		"GET /internal/store/stats":       here.serveProgress,
 		"GET /internal/store/who":         here.serveWho,
 		"GET /internal/store/waits":       here.serveWaits,
+		"GET " + pathLineage:              here.serveLineage,
+		"GET " + pathDigest:               here.serveDigest,
+		"GET " + pathProblems:             here.serveProblems,
 	} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { handle(here{s}, w, r) })
 	}

@@ -1,9 +1,57 @@
 package store
 
-// clusterProblems lists what is wrong with the cluster as a whole, as this agent sees it.
-func (s *Store) clusterProblems() []string {
-	if s.leader() != "" {
-		return nil
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"berth"
+)
+
+const (
+	pathProblems    = "/internal/store/problems"
+	problemsTimeout = time.Second
+)
+
+// clusterProblems lists what is wrong with the cluster as a whole. The leader knows; one that is
+// unreachable or runs 0.1.0 adds nothing to what this agent sees by itself.
+func (s *Store) clusterProblems() (problems []string) {
+	leader := s.leader()
+	if leader == "" {
+		return []string{s.whyNoLeader()}
 	}
-	return []string{s.whyNoLeader()}
+	if srv, ok := s.role.(*server); ok && leader == s.addr {
+		return srv.leaderProblems()
+	}
+	_ = s.callJSON(context.Background(), http.MethodGet, leader, pathProblems, nil, &problems, problemsTimeout)
+	return problems
+}
+
+func (s *server) leaderProblems() []string {
+	all := []string{s.admission.last().problem, s.verifier.problem(), s.versions.problem()}
+	return slices.DeleteFunc(all, func(p string) bool { return p == "" })
+}
+
+func (p here) serveProblems(w http.ResponseWriter, _ *http.Request) {
+	answerJSON(w, p.leaderProblems())
+}
+
+// withProblems adds what the autopilot library cannot see: it compares the lengths of logs only.
+func (s *server) withProblems(h berth.AutopilotHealth) berth.AutopilotHealth {
+	h.Problems = s.leaderProblems()
+	foreign := s.admission.last().Foreign
+	for i := range h.Servers {
+		srv := &h.Servers[i]
+		srv.Diverged = s.verifier.hasDiverged(srv.ID)
+		if !srv.Diverged && !listed(foreign, srv.ID) {
+			continue
+		}
+		if srv.Healthy && srv.Voter {
+			h.FailureTolerance = max(0, h.FailureTolerance-1)
+		}
+		srv.Healthy, h.Healthy = false, false
+	}
+	h.Healthy = h.Healthy && len(foreign) == 0
+	return h
 }

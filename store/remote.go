@@ -170,6 +170,7 @@ func (c *cluster) callJSON(ctx context.Context, method, addr, path string, in, o
 		return err
 	}
 	req.Header.Set(headerVia, viaLAN)
+	req.Header.Set(headerNode, c.cfg.NodeName)
 	resp, err := c.trans.RoundTrip(req)
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/lineage"
 	"berth/internal/signal"
 	"berth/store/consensus"
 	"berth/store/fsm"
@@ -31,6 +32,16 @@ type server struct {
 	first  bootstrap
 	meter  lagMeter
 
+	admission   admission
+	verifier    verifier
+	versions    versions
+	checkpoints checkpoints
+
+	identified chan struct{}       // closed when raft gets a cluster ID after Open
+	successor  chan lineage.Server // 1 slot: the server whose cluster this one joins
+	givingWay  atomic.Bool
+	started    atomic.Bool // raft runs
+
 	born      time.Time
 	ready     atomic.Bool                         // leads, and has applied all that was committed before
 	caughtUp  atomic.Bool                         // has had, at some time, all that the cluster had committed
@@ -45,14 +56,16 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 	s := &server{
 		router: r, born: time.Now(), onChange: onChange,
 		coords: signal.NewQueue[berth.NodeCoordinate](coordinateBatch), forget: signal.NewQueue[string](64),
+		identified: make(chan struct{}), successor: make(chan lineage.Server, 1),
 	}
-	s.first.server = s
+	s.first.server, s.admission.server, s.verifier.server, s.versions.server = s, s, s, s
 	s.fsm = fsm.New(s.log, s.onCommit)
-	s.fsm.Fatal = s.unreadable
+	s.fsm.Fatal, s.fsm.OnClusterID, s.fsm.OnVerify = s.unreadable, s.adoptClusterID, s.checkpoints.mark
 	var err error
 	s.raft, err = consensus.Open(consensus.Options{
 		Dir: s.dir.join("raft"), ID: s.id, Addr: s.addr, Settings: consensus.Settings(s.cfg.Raft), Logger: s.log, Network: s.trans, AddressOf: s.addressOf,
 		Machine: s.fsm, NewMachine: func() consensus.Machine { return fsm.New(s.log, nil) }, Fatal: s.fatal,
+		OnClusterID: func() { close(s.identified) },
 	})
 	if err != nil {
 		return nil, err
@@ -67,6 +80,7 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 		},
 		Interval: s.cfg.ReconcileInterval, ReconnectAfter: s.cfg.ReconnectAfter, TombstoneTTL: s.cfg.TombstoneTTL, Autopilot: s.cfg.Autopilot,
 		Primary: s.cfg.ACL.Primary, InitialToken: s.cfg.ACL.InitialToken, Shared: s.sharedACL,
+		Admitted: s.admission.admitted, HoldsACL: s.versions.holdsACL,
 	})
 	s.onMembers = func(all []berth.Member) { s.duties.MembersChanged(all...) }
 	return s, nil
@@ -90,6 +104,8 @@ func (s *server) start() error {
 	if err := s.raft.Start(); err != nil {
 		return err
 	}
+	s.tagCluster()
+	s.started.Store(true)
 	if s.raft.Recalled() {
 		s.caughtUp.Store(true) // a client starts with its copy in the same way
 	}
@@ -100,6 +116,7 @@ func (s *server) loops() []func(context.Context) error {
 	return []func(context.Context) error{
 		s.measureLag,
 		s.raft.Run, s.feed.Run, s.monitorLeadership, s.watchLeader, s.first.run, s.floodWAN, s.writeCoordinates, s.forgetFailed,
+		s.announceCluster, s.awaitSuccessor, s.versions.run,
 	}
 }
 
@@ -119,6 +136,9 @@ func (s *server) stop() error {
 	defer t.Stop()
 	select {
 	case err := <-done:
+		if err == nil && s.givingWay.Load() {
+			return s.moveRaftAside()
+		}
 		return err
 	case <-t.C:
 		return errors.New("raft did not stop in time")
@@ -180,7 +200,7 @@ func (s *server) firstMode() string {
 	if known, _ := s.raft.Servers(); want == berth.ACLOff || len(known) == 0 || leader.Undecided(s.state().Read()) {
 		return want
 	}
-	if agreed, _ := s.duties.AgreedMode(); agreed == want {
+	if agreed, _ := s.duties.AgreedMode(); agreed == want && len(s.unannounced()) == 0 {
 		return want
 	}
 	return berth.ACLOff
@@ -270,6 +290,11 @@ func (s *server) lead(ctx context.Context) {
 	}
 	s.ready.Store(true)
 	s.changed.leader.Fire()
+	var loops sync.WaitGroup
+	defer loops.Wait()
+	for _, loop := range []func(context.Context){s.admission.run, s.verifier.run} {
+		loops.Go(func() { loop(ctx) })
+	}
 	s.duties.Run(ctx)
 }
 

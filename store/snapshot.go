@@ -66,6 +66,9 @@ func (s operations) SnapshotRestore(ctx context.Context, r io.Reader) error {
 	if err != nil {
 		return berth.Invalid(fmt.Sprintf("failed to read snapshot file: %.500s", err))
 	}
+	if err := s.versions.mayRestore(ctx, io.NewSectionReader(f, 0, size)); err != nil {
+		return err
+	}
 	mode := cmp.Or(s.state().Read().ACLSettings().Mode, berth.ACLOff)
 	if err := s.raft.Restore(index, size, f); err != nil {
 		return fmt.Errorf("restore snapshot: %w", err)

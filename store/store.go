@@ -133,7 +133,7 @@ func (s *Store) LeaderChanged() <-chan struct{} { return s.changed.leader.Wait()
 
 // Run takes part in the cluster until ctx ends, then stops in order: duties, leadership
 // handed over, raft, gossip, the port. It returns when everything has ended. An error means
-// that the store could not start or that a part of it failed.
+// that the store could not start or that a part of it failed, or is ErrRejoin.
 func (s *Store) Run(ctx context.Context) error {
 	if err := s.claim.Check(ctx); err != nil || ctx.Err() != nil {
 		s.Close()
@@ -165,11 +165,14 @@ func (s *Store) Run(ctx context.Context) error {
 		case <-poolCtx.Done():
 		case <-workCtx.Done():
 		}
-		errs = append(errs, s.stop())
+		err = s.stop()
 	}
 	for _, g := range []*run.Group{work, pools, port} {
 		g.Stop()
 		errs = append(errs, g.Wait())
+	}
+	if err != nil { // the files may not have been moved, and another start would end the same way
+		errs = slices.DeleteFunc(errs, func(e error) bool { return errors.Is(e, ErrRejoin) })
 	}
 	return errors.Join(append([]error{err}, errs...)...)
 }
@@ -187,6 +190,7 @@ func (s *Store) keepID(ctx context.Context) error {
 func (s *Store) Stats() map[string]map[string]string {
 	out := map[string]map[string]string{
 		"consul": {
+			"cluster_id":  s.home.id(),
 			"leader_addr": s.leader(), "known_servers": strconv.Itoa(len(s.aliveServers())), "known_datacenters": strconv.Itoa(len(s.datacenters())),
 		},
 		"serf_lan": s.lan.Stats(),

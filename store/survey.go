@@ -18,9 +18,12 @@ type serverStatus struct {
 
 func (s serverStatus) leads() bool { return s.LastContact == 0 }
 
-func (p here) serveProgress(w http.ResponseWriter, _ *http.Request) {
-	lag := p.lastContact()
-	answerJSON(w, serverStatus{p.raft.Progress(), p.raft.CommitIndex(), &lag})
+func (p here) serveProgress(w http.ResponseWriter, r *http.Request) {
+	progress, lag := p.raft.Progress(), p.lastContact()
+	if p.askedByForeignLeader(r) {
+		progress.LastContact = -1
+	}
+	answerJSON(w, serverStatus{progress, p.raft.CommitIndex(), &lag})
 }
 
 const surveyTimeout = time.Second

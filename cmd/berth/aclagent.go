@@ -145,6 +145,8 @@ func statusText(s berth.ACLStatus) string {
 	b.section("\nServers whose configuration has another mode", others)
 	switch {
 	case len(others) == 0:
+	case len(s.OldAgents) > 0:
+		b.WriteString("The mode stays until these agents run a version of berth with ACLs: " + strings.Join(s.OldAgents, ", ") + ".\n")
 	case agreed:
 		b.WriteString("All servers agree, so the leader changes the mode within seconds.\n")
 	default:

@@ -118,7 +118,7 @@ func (c *autopilotState) run(e *env, _ []string) int {
 		Healthy          bool
 		FailureTolerance int
 		Leader           string
-		Voters           []string
+		Voters, Problems []string
 		Servers          map[string]struct {
 			Name, Address, NodeStatus, SerfStatus, Version, Status string
 			Healthy, Leader, Voter                                 bool
@@ -139,5 +139,8 @@ func (c *autopilotState) run(e *env, _ []string) int {
 	}
 	e.printf("")
 	e.table(rows)
+	for _, p := range state.Problems {
+		e.printf("\nProblem: %s", p)
+	}
 	return 0
 }

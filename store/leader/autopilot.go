@@ -157,7 +157,7 @@ func (p promoter) CalculatePromotionsAndDemotions(c *autopilot.Config, st *autop
 	changes := p.Promoter.CalculatePromotionsAndDemotions(c, st)
 	never := map[raft.ServerID]bool{}
 	for _, srv := range p.servers() {
-		never[raft.ServerID(srv.ID)] = srv.NonVoter
+		never[raft.ServerID(srv.ID)] = srv.NonVoter || srv.Status == berth.MemberAlive && !p.admitted(srv)
 	}
 	changes.Promotions = slices.DeleteFunc(changes.Promotions, func(id raft.ServerID) bool { return never[id] })
 	return changes

@@ -13,10 +13,11 @@ import (
 	"berth/internal/signal"
 	"berth/store/command"
 	"berth/store/consensus"
+	"berth/store/member"
 	"berth/store/state"
 )
 
-// Config is what the duties need. All fields are required, except Autopilot and InitialToken.
+// Config is what the duties need. All fields are required, except Autopilot, InitialToken, Admitted and HoldsACL.
 type Config struct {
 	Log     *slog.Logger
 	Self    Self
@@ -30,6 +31,10 @@ type Config struct {
 	Progress func(context.Context) map[string]consensus.Progress
 	// Forget has gossip forget a server that has failed. It does not wait.
 	Forget func(server string)
+	// Admitted reports whether a server is empty or shares this cluster's history; nil: all do.
+	Admitted func(member.Server) bool
+	// HoldsACL names the agents that must be upgraded before access control is turned on; nil: none.
+	HoldsACL func() []string
 
 	Interval       time.Duration          // between two looks at all members
 	ReconnectAfter time.Duration          // how long gossip remembers a failed member
@@ -90,6 +95,8 @@ const (
 	lookEvery = 10 * time.Second
 	lookRetry = 500 * time.Millisecond
 )
+
+func (c *Config) admitted(srv member.Server) bool { return c.Admitted == nil || c.Admitted(srv) }
 
 // write applies catalog operations in order as one log entry.
 func (c *Config) write(ctx context.Context, ops ...berth.CatalogOp) error {

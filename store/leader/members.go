@@ -141,6 +141,9 @@ func (d *members) reconcile(ctx context.Context, m berth.Member) error {
 	var err error
 	switch m.Status {
 	case berth.MemberAlive:
+		if isServer && !d.admitted(srv) {
+			return nil
+		}
 		if isServer {
 			err = d.addServer(srv)
 		}

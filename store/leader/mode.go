@@ -49,6 +49,9 @@ func (l *Leader) AdoptMode(ctx context.Context) (done bool) {
 	if !known || mode == "" {
 		return known
 	}
+	if mode != berth.ACLOff && l.HoldsACL != nil && len(l.HoldsACL()) > 0 {
+		return false
+	}
 	return l.SetMode(ctx, mode)
 }
 

@@ -33,7 +33,7 @@ func (d *members) addServer(srv member.Server) error {
 	if !found && srv.ID == d.Self.ID {
 		return nil // this server leaves
 	}
-	if !found && srv.Bootstrap {
+	if !found && srv.Bootstrap && srv.Features == "" { // later versions refuse a leader once they have bootstrapped
 		return fmt.Errorf("server %q has bootstrap_expect 1 and may lead a cluster of its own: set bootstrap_expect to the same number on all servers, or remove its raft directory", srv.Name)
 	}
 	if voter {

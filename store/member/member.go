@@ -28,6 +28,8 @@ type Server struct {
 	Status     berth.MemberStatus
 	ACL        string // mode of access control in its configuration; "": off
 	WANPort    string // "": it is not in the WAN pool
+	Cluster    string // ID of its cluster; "": it has none yet
+	Features   string // what it understands, separated by commas
 }
 
 // ParseServer reads a member's tags; false for clients and for tags that make no sense.
@@ -41,6 +43,7 @@ func ParseServer(m berth.Member) (Server, bool) {
 		Name: strings.TrimSuffix(m.Name, "."+m.Tags["dc"]), ID: m.Tags["id"], Datacenter: m.Tags["dc"],
 		Addr: net.JoinHostPort(m.Addr, m.Tags["port"]), Build: Build(m), Expect: expect, Bootstrap: m.Tags["bootstrap"] == "1",
 		NonVoter: m.Tags["nonvoter"] == "1", Status: m.Status, WANPort: m.Tags["wan_join_port"], ACL: m.Tags["acl"],
+		Cluster: m.Tags["cluster"], Features: m.Tags["features"],
 	}, true
 }
 

@@ -1,0 +1,124 @@
+package store
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"berth/internal/backoff"
+	"berth/internal/lineage"
+	"berth/store/consensus"
+	"berth/store/member"
+)
+
+const (
+	admissionRetry = time.Second // while some server is not admitted
+	admissionEvery = 10 * time.Second
+
+	// legacySettle is how long a server of 0.1.0 must look admissible: while it starts, it looks
+	// empty whatever its log holds.
+	legacySettle = time.Second
+)
+
+// admission is the leader loop that decides which servers in gossip may be in raft.
+type admission struct {
+	*server
+	verdict atomic.Pointer[verdict] // nil while this server does not lead
+}
+
+type verdict struct {
+	lineage.Plan
+	problem string
+	since   map[string]time.Time // by ID: since when a server has looked admissible
+}
+
+func listed(servers []lineage.Server, id string) bool {
+	return slices.ContainsFunc(servers, func(s lineage.Server) bool { return s.ID == id })
+}
+
+func (a *admission) last() *verdict {
+	if v := a.verdict.Load(); v != nil {
+		return v
+	}
+	return &verdict{}
+}
+
+// admitted reports whether the leader may add a server to raft, promote it and register it.
+func (a *admission) admitted(srv member.Server) bool {
+	return a.isOwnVoter(srv) || listed(a.last().Admit, srv.ID)
+}
+
+// isOwnVoter reports whether a server votes in this cluster and does not announce another one.
+func (a *admission) isOwnVoter(srv member.Server) bool {
+	if own := a.raft.ClusterID(); own != "" && srv.Cluster != "" && srv.Cluster != own {
+		return false
+	}
+	peers, _ := a.raft.Servers()
+	return slices.ContainsFunc(peers, func(p consensus.Server) bool { return p.ID == srv.ID && p.Voter })
+}
+
+func (a *admission) run(ctx context.Context) {
+	defer a.verdict.Store(nil)
+	for {
+		changed, pause := a.changed.members.Wait(), admissionRetry
+		if named := a.nameCluster(ctx); a.look(ctx) && named {
+			pause = admissionEvery
+		}
+		if backoff.SleepOr(ctx, pause, changed) != nil {
+			return
+		}
+	}
+}
+
+// look examines the servers that do not vote here, and acts. It reports whether nothing is left
+// to decide.
+func (a *admission) look(ctx context.Context) (settled bool) {
+	outside := slices.DeleteFunc(a.otherServers(), a.isOwnVoter)
+	if len(outside) == 0 {
+		a.publish(&verdict{})
+		return true
+	}
+	others := a.lineages(ctx, outside)
+	view := lineage.View{
+		Self: a.ownLineage(), Others: others, Silent: len(outside) - len(others),
+		Expect: a.cfg.BootstrapExpect, NeverShared: a.raft.NeverShared(),
+	}
+	if ctx.Err() != nil {
+		return false
+	}
+	v := &verdict{Plan: lineage.Decide(view), since: map[string]time.Time{}}
+	v.problem = v.Problem(view)
+	v.Admit = slices.DeleteFunc(v.Admit, func(srv lineage.Server) bool {
+		since, seen := a.last().since[srv.ID]
+		if !seen {
+			since = time.Now()
+		}
+		v.since[srv.ID] = since
+		return srv.Legacy && (time.Since(since) < legacySettle || a.versions.cannotReadState(srv.Name))
+	})
+	a.publish(v)
+	// Added by a leader of 0.1.0, or just before they bootstrapped by themselves.
+	for _, p := range view.Self.Peers {
+		if !p.Voter && listed(v.Foreign, p.ID) {
+			if err := a.raft.RemoveServer(p.ID); err != nil {
+				a.log.Warn("remove a server of another cluster from raft", "id", p.ID, "err", err)
+			}
+		}
+	}
+	if v.Join != nil {
+		a.giveWay(*v.Join)
+	}
+	return len(v.Admit) == len(outside)
+}
+
+func (a *admission) publish(v *verdict) {
+	before := a.last()
+	a.verdict.Store(v)
+	if v.problem != "" && v.problem != before.problem {
+		a.log.Warn(v.problem)
+	}
+	if slices.ContainsFunc(v.Admit, func(s lineage.Server) bool { return !listed(before.Admit, s.ID) }) {
+		a.duties.LookAgain()
+	}
+}

@@ -1,0 +1,65 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"berth/internal/disk"
+	"berth/internal/lineage"
+)
+
+// ErrRejoin ends Run on a lone server without user data that has met another cluster. The server
+// has moved its raft files aside. Call New and Run again, and it joins that cluster.
+var ErrRejoin = errors.New("this server starts again to join another cluster")
+
+// formerRaft begins the names of raft directories that were moved aside.
+const formerRaft = "raft.before-join-"
+
+// giveWay ends Run, so that this server can join the cluster of another one.
+func (s *server) giveWay(to lineage.Server) {
+	select {
+	case s.successor <- to:
+	default:
+	}
+}
+
+func (s *server) awaitSuccessor(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return nil
+	case to := <-s.successor:
+		s.log.Info("this lone server holds no user data, and joins the cluster of another server",
+			"server", to.Name, "cluster_id", to.Cluster)
+		s.givingWay.Store(true)
+		return ErrRejoin
+	}
+}
+
+// moveRaftAside is the last step of giving way. Raft has stopped, so no write can be acknowledged
+// between the check and the move.
+func (s *server) moveRaftAside() error {
+	if !s.ownLineage().Disposable() {
+		s.log.Warn("this server has just received data, and keeps its files")
+		return nil
+	}
+	kept := s.dir.join(formerRaft + time.Now().UTC().Format("20060102T150405.000"))
+	if err := os.Rename(s.dir.join("raft"), kept); err != nil {
+		return fmt.Errorf("join another cluster: %w: empty %s by hand, and start again",
+			err, s.dir.join("raft"))
+	}
+	s.log.Info("the raft files were moved aside; they are no longer needed", "dir", kept)
+	return disk.SyncDir(s.dir.path)
+}
+
+// gaveWay reports whether this server has ever moved its files aside to join a cluster.
+func (s *server) gaveWay() bool {
+	files, _ := os.ReadDir(s.dir.path) // none in memory
+	return slices.ContainsFunc(files, func(f os.DirEntry) bool {
+		return strings.HasPrefix(f.Name(), formerRaft)
+	})
+}

@@ -1,0 +1,143 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"berth"
+	"berth/internal/sealed"
+	"berth/store/member"
+)
+
+const (
+	homeFile   = "cluster-id"
+	homeFormat = "berth-cluster 1 " // the ID follows
+
+	// rivalAfter separates a cluster that runs beside a client's own from one that has replaced
+	// it: gossip needs less to notice that the old servers are gone.
+	rivalAfter = time.Minute
+)
+
+// home is the cluster whose servers this agent uses. It matters only while gossip has servers of
+// several clusters.
+type home struct{ cluster atomic.Pointer[string] }
+
+func (h *home) set(id string) { h.cluster.Store(&id) }
+
+func (h *home) id() string {
+	if id := h.cluster.Load(); id != nil {
+		return *id
+	}
+	return ""
+}
+
+func (h *home) includes(srv member.Server) bool {
+	id := h.id()
+	return id == "" || srv.Cluster == "" || srv.Cluster == id
+}
+
+// homeChooser keeps a client agent with its cluster.
+type homeChooser struct {
+	own    string               // the cluster that it returns to; stored
+	wasUp  bool                 // own had a living server at the last call
+	seen   map[string]time.Time // since when other clusters have had living servers
+	rivals map[string]bool      // those that ran beside own
+}
+
+// choose returns the cluster to use now; "" for any.
+func (h *homeChooser) choose(servers []member.Server, now time.Time) string {
+	alive, remembered := map[string]int{}, false
+	for _, srv := range servers {
+		if srv.Status == berth.MemberAlive {
+			alive[srv.Cluster]++
+		}
+		remembered = remembered || h.own != "" && srv.Cluster == h.own && srv.Status != berth.MemberLeft
+	}
+	unnamed := alive[""] // servers that are empty, or of a cluster without an ID
+	delete(alive, "")
+	maps.DeleteFunc(h.seen, func(id string, _ time.Time) bool { return alive[id] == 0 })
+	largest := ""
+	for _, id := range slices.Sorted(maps.Keys(alive)) {
+		if since, ok := h.seen[id]; !ok {
+			h.seen[id] = now
+		} else if id != h.own && h.wasUp && now.Sub(since) > rivalAfter {
+			h.rivals[id] = true
+		}
+		if alive[id] > alive[largest] && !(remembered && h.rivals[id]) {
+			largest = id
+		}
+	}
+	if !remembered && alive[largest] > unnamed {
+		h.own = largest
+	}
+	h.wasUp = alive[h.own] > 0
+	switch {
+	case h.wasUp, largest == "":
+		return h.own
+	case remembered:
+		return largest
+	}
+	return ""
+}
+
+// loadHome reads the cluster of the last run.
+func (c *client) loadHome() {
+	if c.dir.path == "" {
+		return
+	}
+	b, err := sealed.Read(c.dir.join(homeFile), c.log)
+	id, ok := strings.CutPrefix(strings.TrimSpace(string(b)), homeFormat)
+	switch {
+	case errors.Is(err, os.ErrNotExist):
+	case err != nil:
+		c.log.Warn("the stored cluster ID cannot be read; the servers tell it again", "err", err)
+	case !ok:
+		c.log.Warn("the stored cluster ID is of a newer version of berth; the servers tell it again")
+	default:
+		c.home.set(id)
+	}
+}
+
+// followHome chooses this agent's cluster whenever members change, until ctx ends.
+func (c *client) followHome(ctx context.Context) error {
+	stored := c.home.id()
+	chooser := homeChooser{own: stored, seen: map[string]time.Time{}, rivals: map[string]bool{}}
+	for {
+		changed := c.changed.members.Wait()
+		servers := c.servers()
+		if id := chooser.choose(servers, time.Now()); id != c.home.id() {
+			c.moveHome(id, servers)
+		}
+		if chooser.own != stored && c.dir.path != "" {
+			err := sealed.Write(c.dir.join(homeFile), []byte(homeFormat+chooser.own+"\n"), 0o644)
+			if err == nil { // else at the next change
+				stored = chooser.own
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-changed:
+		}
+	}
+}
+
+func (c *client) moveHome(id string, servers []member.Server) {
+	if before := c.home.id(); before != "" && id != "" {
+		c.log.Warn("this agent now uses another cluster", "cluster_id", id, "before", before)
+	}
+	c.home.set(id)
+	for _, srv := range servers {
+		if !c.home.includes(srv) {
+			c.serverGone(srv.Addr)
+			c.gone.Put(srv.Addr) // ends the change stream
+		}
+	}
+	c.changed.members.Fire()
+}

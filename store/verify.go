@@ -1,0 +1,210 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"berth"
+	"berth/internal/backoff"
+	"berth/store/command"
+	"berth/store/member"
+)
+
+const (
+	verifyEvery   = time.Minute
+	verifyRetry   = 10 * time.Second // after a mismatch, or when a living server was not compared
+	verifyPoll    = 2 * time.Second  // for servers that came or went
+	digestTimeout = 30 * time.Second
+
+	// verifyRest times the duration of hashing is the least pause, so that a large state costs at
+	// most 1 % of a CPU.
+	verifyRest = 100
+)
+
+var errServerDown = errors.New("it is not alive in gossip")
+
+// verifier is the leader loop that compares the servers' states. It only reports.
+type verifier struct {
+	*server
+	running  sync.Mutex                        // servers keep one checkpoint only
+	diverged atomic.Pointer[map[string]string] // names by ID
+	hashTime atomic.Int64                      // of this server's last digest
+}
+
+// RaftVerify compares the states of all servers at one index. It runs on the leader.
+func (s *Store) RaftVerify(ctx context.Context) (berth.Verification, error) {
+	if srv, ok := s.role.(*server); ok && srv.leads() {
+		return srv.verifier.verify(ctx)
+	}
+	return berth.Verification{}, berth.ErrNotLeader
+}
+
+// run verifies when this server becomes the leader, when servers change, and periodically.
+func (v *verifier) run(ctx context.Context) {
+	defer v.diverged.Store(nil)
+	var compared []member.Server
+	var due time.Time
+	for {
+		servers := v.raftServers()
+		if len(servers) < 2 {
+			v.diverged.Store(nil)
+		} else if time.Now().After(due) || !slices.Equal(servers, compared) {
+			result, err := v.verify(ctx)
+			pause := verifyEvery
+			missed := func(s berth.ServerVerification) bool {
+				return s.Error != "" && s.Error != errServerDown.Error()
+			}
+			if err != nil || result.Problem != "" || slices.ContainsFunc(result.Servers, missed) {
+				pause = verifyRetry
+			}
+			compared, due = servers, time.Now().Add(max(pause, verifyRest*time.Duration(v.hashTime.Load())))
+		}
+		if backoff.Sleep(ctx, verifyPoll) != nil {
+			return
+		}
+	}
+}
+
+// raftServers lists raft's members as gossip knows them, by name.
+func (s *server) raftServers() []member.Server {
+	known := s.servers()
+	var out []member.Server
+	for _, p := range (operations{s}).members() {
+		srv := member.Server{ID: p.ID, Name: p.Addr}
+		for _, k := range known {
+			if k.ID == p.ID && srv.Status != berth.MemberAlive {
+				srv = k
+			}
+		}
+		out = append(out, srv)
+	}
+	slices.SortFunc(out, func(a, b member.Server) int { return cmp.Compare(a.Name, b.Name) })
+	return out
+}
+
+func (v *verifier) verify(ctx context.Context) (berth.Verification, error) {
+	v.running.Lock()
+	defer v.running.Unlock()
+	servers := v.raftServers()
+	var old []string
+	for _, srv := range servers {
+		if srv.Status == berth.MemberAlive && !understands(srv.Features, featureVerify) {
+			old = append(old, fmt.Sprintf("%s (%s)", srv.Name, srv.Build))
+		}
+	}
+	if len(old) > 0 {
+		return berth.Verification{}, berth.Rejected(fmt.Sprintf("these servers cannot compare their "+
+			"state with the leader's: %s; run berth %s on all servers", strings.Join(old, ", "), v.cfg.Version))
+	}
+	res, err := v.propose(ctx, &command.Verify{})
+	if err != nil {
+		return berth.Verification{}, err
+	}
+	results := make([]berth.ServerVerification, len(servers))
+	digests := make([]stateDigest, len(servers))
+	var asking sync.WaitGroup
+	for i, srv := range servers {
+		results[i] = berth.ServerVerification{ID: srv.ID, Node: srv.Name, Leader: srv.ID == v.id}
+		asking.Go(func() {
+			var err error
+			if digests[i], err = v.digestFrom(ctx, srv, res.Index); err != nil {
+				results[i].Error = err.Error()
+			}
+		})
+	}
+	asking.Wait()
+	if err := ctx.Err(); err != nil {
+		return berth.Verification{}, err
+	}
+	compareDigests(results, digests)
+	v.remember(results)
+	return berth.Verification{
+		ClusterID: v.raft.ClusterID(), Index: res.Index, Servers: results, Problem: v.problem(),
+	}, nil
+}
+
+func (v *verifier) digestFrom(ctx context.Context, srv member.Server, index uint64) (d stateDigest, err error) {
+	switch {
+	case srv.ID == v.id:
+		began := time.Now()
+		d, err = v.checkpoints.digestAt(ctx, index)
+		if err == nil {
+			v.hashTime.Store(int64(time.Since(began)))
+		}
+	case srv.Status != berth.MemberAlive:
+		err = errServerDown
+	default:
+		path := fmt.Sprintf("%s?index=%d", pathDigest, index)
+		err = v.callJSON(ctx, http.MethodGet, srv.Addr, path, nil, &d, digestTimeout)
+	}
+	return d, err
+}
+
+// compareDigests completes the results. The reference is the most frequent state; in a tie, the
+// leader's.
+func compareDigests(results []berth.ServerVerification, digests []stateDigest) {
+	count := map[string]int{}
+	for i, d := range digests {
+		if r := &results[i]; r.Error == "" {
+			r.Hash, r.Rows = d.sum(), map[string]int{}
+			count[r.Hash]++
+			for table, t := range d {
+				r.Rows[table] = t.Rows
+			}
+		}
+	}
+	reference := 0
+	for i, r := range results {
+		if lead := count[r.Hash] - count[results[reference].Hash]; lead > 0 || lead == 0 && r.Leader {
+			reference = i
+		}
+	}
+	for i, d := range digests {
+		if results[i].Error == "" {
+			results[i].Differs = d.differences(digests[reference])
+		}
+	}
+}
+
+// remember keeps the verdicts. A server that was not compared keeps its last one.
+func (v *verifier) remember(results []berth.ServerVerification) {
+	before, diverged := v.problem(), map[string]string{}
+	for _, r := range results {
+		if len(r.Differs) > 0 || r.Error != "" && v.hasDiverged(r.ID) {
+			diverged[r.ID] = r.Node
+		}
+	}
+	v.diverged.Store(&diverged)
+	switch now := v.problem(); now {
+	case before:
+	case "":
+		v.log.Info("the servers have the same state again")
+	default:
+		v.log.Error(now)
+	}
+}
+
+func (v *verifier) hasDiverged(id string) bool {
+	diverged := v.diverged.Load()
+	return diverged != nil && (*diverged)[id] != ""
+}
+
+func (v *verifier) problem() string {
+	diverged := v.diverged.Load()
+	if diverged == nil || len(*diverged) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("the servers' data have diverged: %s differs from the rest. Nothing was deleted, "+
+		"and the majority may be wrong. See `berth operator raft verify`, run `berth snapshot save -stale FILE` "+
+		"on each server, then `berth snapshot restore` the right one",
+		strings.Join(slices.Sorted(maps.Values(*diverged)), ", "))
+}
