@@ -142,8 +142,12 @@ func TestPromise_StaleServer_FullDisk(t *testing.T) {
 func TestPromise_StaleServer_OfTheLastRelease(t *testing.T) {
 	beside(t)
 	c, lead, stale := newStaleCluster(t, true)
-	c.exhaustDisk(stale)
+	free := c.exhaustDisk(stale)
 	c.currentWithin5s(lead, "full-disk")
+	free()
+
+	c.Refuse(lead, c.clients[0]) // old followers relay requests of the API too
+	c.write(c.clients[0], "relayed")
 }
 
 func TestPromise_StaleServer_CutOffFromServers(t *testing.T) {
