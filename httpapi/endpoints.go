@@ -118,7 +118,7 @@ func sessionEndpoints() []endpoint {
 
 func statusEndpoints() []endpoint {
 	return []endpoint{
-		{path: "/v1/status/health", methods: "GET", need: need{scope: nothing}, handle: statusHealth, tenancy: tenancyIgnored},
+		{path: "/v1/status/health", methods: "GET", place: onAgentOrDC, need: need{scope: nothing}, handle: statusHealth, tenancy: tenancyIgnored},
 		{path: "/v1/status/leader", methods: "GET", place: onServer, need: need{scope: nothing}, handle: statusLeader, tenancy: tenancyIgnored},
 		{path: "/v1/status/peers", methods: "GET", place: onServer, need: need{scope: nothing}, handle: statusPeers, tenancy: tenancyIgnored},
 	}

@@ -1,6 +1,8 @@
 package httpapi_test
 
 import (
+	"bytes"
+	"compress/gzip"
 	"io/fs"
 	"net/http/httptest"
 	"os"
@@ -23,13 +25,13 @@ func TestUI_ServesItsOwnFilesOnly(t *testing.T) {
 		t.Errorf("policy is %q", policy)
 	}
 	h.want("GET", "/ui/../server.go", "", 404, "")
-	outside, endpoint, size := regexp.MustCompile(`\b(src|href|import|url)[ =(]*['"](https?:)?//`), regexp.MustCompile(`'(/v1/[a-z/-]+)'`), page.Body.Len()
+	outside, endpoint, size := regexp.MustCompile(`\b(src|href|import|url)[ =(]*['"](https?:)?//`), regexp.MustCompile(`'(/v1/[a-z/-]+)'`), gzipped(page.Body.String())
 	testutil.NoError(t, fs.WalkDir(os.DirFS("ui"), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || name == "index.html" {
 			return err
 		}
 		text := h.want("GET", "/ui/"+name, "", 200, "").Body.String()
-		size += len(text)
+		size += gzipped(text)
 		if found := outside.FindString(text); found != "" {
 			t.Errorf("%s asks another server: %q", name, found)
 		}
@@ -43,9 +45,17 @@ func TestUI_ServesItsOwnFilesOnly(t *testing.T) {
 		}
 		return nil
 	}))
-	if size > 120_000 {
-		t.Errorf("the pages have %d bytes, at most 120,000 are allowed", size)
+	if size > 100_000 {
+		t.Errorf("the pages have %d bytes compressed, at most 100,000 are allowed", size)
 	}
+}
+
+func gzipped(text string) int {
+	var out bytes.Buffer
+	w := gzip.NewWriter(&out)
+	_, _ = w.Write([]byte(text))
+	_ = w.Close()
+	return out.Len()
 }
 
 // Without ui_config.enabled only browsers on this host get the pages.

@@ -4,6 +4,7 @@ import { h } from './dom.js';
 import { fleet, where } from './fleet.js';
 import { answerOf, cell, clock, copyable, head, section, state, table, to } from './parts.js';
 import { servers } from './overview.js';
+import { reported } from './problems.js';
 
 const raft = (dc) => read('/v1/operator/raft/configuration', { dc, stale: '' }, 10);
 
@@ -35,8 +36,11 @@ function between() {
 
 export function cluster() {
   const rows = fleet.datacenters.flatMap((dc) => fleet.hosts.filter((x) => x.dc === dc && x.server).map((x) => ({ x, server: raft(dc).value?.Servers.find((s) => s.Node === x.name) })));
+  const problems = fleet.datacenters.flatMap((dc) =>
+    reported(dc).map((text) => h('p', { key: dc + text }, state('out', dc), ` ${text}.`)));
   return { title: 'Cluster', body: [
     head('Cluster', 'Servers agree on the catalog. While most of them are up, it can be changed; names are answered in any case.', servers()),
+    problems.length > 0 && section('Problems', problems),
     table(['Server', 'Datacenter', 'State', '-Role', '-Address', '-Last log entry'], rows, ({ x, server }) => h('tr', { key: where(x) }, cell('', to.host(x)), cell('', x.dc),
       cell('', x.alive ? state('ok', 'alive') : state('out', `silent since ${clock(x.since)}`)), cell('-', !x.alive || !server ? '' : server.Leader ? 'leads' : server.Voter ? 'follows' : 'follows, does not vote'),
       cell('-', copyable(server?.Address || x.address)), cell('-', server?.LastIndex?.toLocaleString('en') || ''))),

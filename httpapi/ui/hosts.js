@@ -1,5 +1,5 @@
 // All hosts, and one host with what runs on it.
-import { call, path } from './api.js';
+import { call, path, read } from './api.js';
 import { ask } from './actions.js';
 import { reasons, waiting } from './containers.js';
 import { h } from './dom.js';
@@ -12,11 +12,25 @@ import { distances, leaders } from './cluster.js';
 const role = (x) => !x.server ? x.agent ? 'client' : 'without an agent' : leaders().has(where(x)) ? 'server, leads' : 'server';
 const roundTrip = (x) => { const ms = x.dc === fleet.datacenters[0] ? distances().get(x.name) : undefined; return x.alive && ms !== undefined ? ms.toFixed(1) + ' ms' : ''; };
 
+/**
+ * Returns a function that gives a host's version, with the commit where gossip knows it.
+ * @returns {(host: {dc: string, name: string, version: string}) => string}
+ */
+function builds() {
+  const members = read('/v1/agent/members', {}, 30).value || [];
+  const commits = new Map(members.map((m) => [m.Name, m.Tags.build?.split(':')[1]]));
+  return (host) => {
+    const commit = host.dc === fleet.datacenters[0] && commits.get(host.name);
+    return commit ? `${host.version} (${commit})` : host.version;
+  };
+}
+
 export function hosts() {
+  const build = builds();
   const rows = steady('hosts', [...fleet.hosts].sort((a, b) => a.alive - b.alive), where);
   const row = (x) => h('tr', { key: where(x) }, cell('', h('span', { class: 'state' }, icon(x.alive ? 'ok' : 'out'), link(placeOf(x), x.name), h('small', {}, x.dc))),
     cell('-', x.alive ? 'alive' : h('span', { class: 'state out' }, `silent since ${x.since ? clock(x.since) : 'some time'}`)), cell('', [h('small', { class: 'number' }, x.instances.length), bar(x.instances)]),
-    cell('-', copyable(x.address)), cell('-', role(x)), cell('-', x.version), cell('>-', roundTrip(x)));
+    cell('-', copyable(x.address)), cell('-', role(x)), cell('-', build(x)), cell('>-', roundTrip(x)));
   return { title: 'Hosts', body: [head('Hosts', `${fleet.hosts.filter((x) => x.alive).length} of ${fleet.hosts.length} answer.`),
     h('div', { 'data-steady': 'hosts' }, table(['Host', '-State', 'Instances', '-Address', '-Role', '-berth', '>-Round trip'], rows, row))] };
 }
@@ -25,7 +39,7 @@ export function host(name) {
   const x = fleet.hosts.find((x) => where(x) === name);
   if (!x) return null;
   const on = steady('instances', x.instances.toSorted((a, b) => (a.status === 'ok') - (b.status === 'ok')), (i) => i.key), mine = waiting().list.filter((u) => where(u) === name), blind = waiting().blind.find((b) => where(b) === name);
-  const facts = [['Address', copyable(x.address)], ['Datacenter', x.dc], ['Role', role(x)], ['berth', x.version], ['Round trip', roundTrip(x)]].filter(([, v]) => v);
+  const facts = [['Address', copyable(x.address)], ['Datacenter', x.dc], ['Role', role(x)], ['berth', builds()(x)], ['Round trip', roundTrip(x)]].filter(([, v]) => v);
   return { title: x.name, body: [
     h('p', { class: 'crumb' }, link('hosts', 'Hosts')),
     head(x.name, x.alive ? `${x.agent ? 'Alive. ' : ''}${count(on.length, 'instance')}; ${blind ? 'new containers get no name' : mine.length ? `${count(mine.length, 'container')} not registered` : 'every container is registered'}.`

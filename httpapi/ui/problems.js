@@ -1,4 +1,5 @@
 // What is wrong, in sentences: one entry for each cause. A silent host explains all that was on it.
+import { read } from './api.js';
 import { h } from './dom.js';
 import { called, fleet, unique, where, words } from './fleet.js';
 import { brief, count, names, placeOf } from './parts.js';
@@ -47,6 +48,26 @@ function ofDatacenter(dc) {
     [h('b', {}, dc), `${stuck ? ' cannot be changed, names are still answered' : ' may lose no more servers'}: ${up} of ${all.length} are up`]);
 }
 
+/**
+ * What `berth health` reports in a datacenter, each text with its remedy.
+ * @param {string} dc
+ * @returns {string[]}
+ */
+export function reported(dc) {
+  const local = dc === fleet.datacenters[0];
+  if (fleet.silent.has(dc) || spare(dc).stuck || local && leaderless()) return []; // ofDatacenter says so
+  return read('/v1/status/health', local ? {} : { dc }, 5).value?.Problems || [];
+}
+
+/** @param {string} dc */
+function ofReports(dc) {
+  return reported(dc).map((text, n) => {
+    const [headline, ...cause] = text.split(': ');
+    const address = `cluster?problem=${encodeURIComponent(dc)}-${n}`; // also the entry's key
+    return entry(0, 'out', address, null, null, [h('b', {}, dc), `: ${headline}`], cause.join(': '));
+  });
+}
+
 function ofContainers() {
   const { list, blind } = waiting();
   return [...blind.map((b) => entry(3, 'warn', placeOf(b), null, (i) => where(i) === where(b), [h('b', {}, called(b)), ' does not know its containers: new ones get no name'], b.text)), list.length && entry(5, 'none', 'containers', null, null, [h('b', {}, count(list.length, 'container')), ` not registered: ${names(unique(list.map((u) => u.name)))}`])];
@@ -54,6 +75,7 @@ function ofContainers() {
 
 export function problems() {
   return [...[...fleet.services.values()].flatMap(ofService), ...fleet.hosts.filter((x) => !x.alive).map(ofHost), ...fleet.datacenters.map(ofDatacenter), ...ofContainers()]
+    .concat(fleet.datacenters.flatMap(ofReports))
     .filter(Boolean).sort((a, b) => a.rank - b.rank || (b.since || 0) - (a.since || 0));
 }
 

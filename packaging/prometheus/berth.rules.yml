@@ -20,6 +20,23 @@ groups:
           description: >-
             Nothing can be registered or written. DNS goes on with what it knows. Start the servers that are down: more than half of
             them must run. If they are lost for good, see "Most servers are lost" in docs/operations.md.
+      - alert: BerthServerDiverged
+        expr: max by (datacenter, server) (berth_cluster_server_diverged) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: The server {{ $labels.server }} has other data than the rest of {{ $labels.datacenter }}
+          description: >-
+            Responses depend on the server that is asked. Delete nothing: this server may be the one with the right data. Run
+            `berth operator raft verify`, and see "Servers have diverged" in docs/operations.md.
+      - alert: BerthClusterProblem
+        expr: >-
+          max by (datacenter) (berth_cluster_problems) > max by (datacenter) (berth_cluster_server_diverged)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Datacenter {{ $labels.datacenter }} has servers of another cluster, or agents that are too old for its ACLs
+          description: >-
+            Run `berth health` on a server. It names the agents and the remedy.
       - alert: BerthNoSpareServer
         expr: max by (datacenter) (berth_cluster_spare_servers) == 0 and max by (datacenter) (berth_cluster_servers) > 1
         for: 5m

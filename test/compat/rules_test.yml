@@ -66,3 +66,21 @@ tests:
           - {labels: '{alertname="BerthDNSOverload", node="app-2"}', value: 1}
           - {labels: '{alertname="BerthRaftSlow", node="app-1"}', value: 1}
           - {labels: '{alertname="BerthBug", node="app-2"}', value: 1}
+
+  - name: a server of dc1 has diverged, dc2 has a cluster conflict, dc3 is well
+    interval: 15s
+    input_series:
+      - {series: 'berth_agent_info{job="berth", instance="a", node="s1", datacenter="dc1", version="1.0"}', values: '1x80'}
+      - {series: 'berth_cluster_server_diverged{datacenter="dc1", server="s1"}', values: '0x80'}
+      - {series: 'berth_cluster_server_diverged{datacenter="dc1", server="s2"}', values: '1x80'}
+      - {series: 'berth_cluster_problems{datacenter="dc1"}', values: '1x80'}
+      - {series: 'berth_cluster_server_diverged{datacenter="dc2", server="s1"}', values: '0x80'}
+      - {series: 'berth_cluster_problems{datacenter="dc2"}', values: '1x80'}
+      - {series: 'berth_cluster_server_diverged{datacenter="dc3", server="s1"}', values: '0x80'}
+      - {series: 'berth_cluster_problems{datacenter="dc3"}', values: '0x80'}
+    promql_expr_test:
+      - expr: count by (alertname, datacenter, server) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="BerthServerDiverged", datacenter="dc1", server="s2"}', value: 1}
+          - {labels: '{alertname="BerthClusterProblem", datacenter="dc2"}', value: 1}
