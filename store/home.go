@@ -91,6 +91,10 @@ func (c *client) loadHome() {
 	if c.dir.path == "" {
 		return
 	}
+	if _, err := os.Stat(c.dir.join("raft")); err == nil {
+		c.log.Warn("this client was a server before, and does not use that data: to export its keys, "+
+			"start it as a server again; otherwise remove the directory", "dir", c.dir.join("raft"))
+	}
 	b, err := sealed.Read(c.dir.join(homeFile), c.log)
 	id, ok := strings.CutPrefix(strings.TrimSpace(string(b)), homeFormat)
 	switch {

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hashicorp/raft"
+
 	"berth"
 	"berth/internal/testutil"
 	"berth/store/command"
@@ -73,4 +75,20 @@ func TestTx_ReadersNeverSeePartOfACommand(t *testing.T) {
 	tx.Commit(1)
 	_, nodes = s.Read().Nodes(nil)
 	testutil.Equal(t, len(nodes), 1000)
+}
+
+func TestFSM_VerifySeesTheStateAtItsOwnIndex(t *testing.T) {
+	f := newFeeder(t)
+	var seen *state.Reader
+	f.f.OnVerify = func(r *state.Reader) { seen = r }
+	set := func(key string) command.Command {
+		return &command.KV{Op: berth.KVOp{Verb: berth.KVSet, Entry: berth.KVEntry{Key: key}}}
+	}
+	var logs []*raft.Log
+	for i, c := range []command.Command{set("before"), &command.Verify{}, set("after")} {
+		logs = append(logs, &raft.Log{Index: uint64(i + 1), Data: f.encode(c)})
+	}
+	f.f.ApplyBatch(logs)
+	_, keys := seen.KVKeys(nil, "", "")
+	testutil.Equal(t, fmt.Sprint(seen.Index(), keys), "2 [before]")
 }

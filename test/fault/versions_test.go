@@ -20,7 +20,9 @@ func (c *Cluster) runAs(h *host, binary string) {
 	h.Stop()
 	h.binary = binary
 	h.Start()
-	c.waitVoters(len(c.servers), patience(joinLimit))
+	if h.server {
+		c.waitVoters(len(c.servers), patience(joinLimit))
+	}
 }
 
 // clusterID waits until all servers have one cluster ID.

@@ -1,0 +1,51 @@
+package store
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"berth"
+	"berth/internal/testutil"
+	"berth/store/member"
+)
+
+func TestHomeChooser(t *testing.T) {
+	// A step is "SERVERS>CHOICE". A letter is a server of that cluster, failed if in lower case;
+	// "-" has no cluster ID. Steps are 40 s apart.
+	for name, steps := range map[string]string{
+		"stays with its own":          "A>A ABB>A",
+		"a new one takes the largest": "ABB>B",
+		"its server joins the other":  "A>A AB>A -B> BB>B",
+		"its cluster is rebuilt":      "A>A AB>A aB>B B>B",
+		"returns to its own":          "A>A aB>B AB>A",
+		"never takes a rival":         "A>A AB>A AB>A aB>A aB>A B>B",
+		"a stray beside old servers":  "--B> AAB>A",
+	} {
+		h := homeChooser{seen: map[string]time.Time{}, rivals: map[string]bool{}}
+		for i, step := range strings.Fields(steps) {
+			letters, want, _ := strings.Cut(step, ">")
+			var servers []member.Server
+			for _, letter := range strings.Split(letters, "") {
+				srv := member.Server{Cluster: strings.Trim(strings.ToUpper(letter), "-"), Status: berth.MemberAlive}
+				if letter != strings.ToUpper(letter) {
+					srv.Status = berth.MemberFailed
+				}
+				servers = append(servers, srv)
+			}
+			if got := h.choose(servers, time.Unix(int64(40*i), 0)); got != want {
+				t.Errorf("%s, step %s: got %q", name, step, got)
+			}
+		}
+	}
+}
+
+func TestHome_StoredFormat(t *testing.T) {
+	for text, want := range map[string]string{"berth-cluster 1 ABC\n": "ABC", "berth-cluster 2 ABC\n": ""} {
+		c := &client{router: &router{cluster: &cluster{dir: dataDir{path: t.TempDir()}, log: testutil.Logger(t)}}}
+		testutil.NoError(t, os.WriteFile(c.dir.join("cluster-id"), []byte(text), 0o644))
+		c.loadHome()
+		testutil.Equal(t, c.home.id(), want)
+	}
+}
