@@ -66,8 +66,9 @@ func (l *Leader) initAutopilot(ctx context.Context) {
 	c := berth.DefaultAutopilot()
 	if l.Config.Autopilot != nil {
 		c = *l.Config.Autopilot
+		c.ModifyIndex = 0
 	}
-	if _, err := l.Propose(ctx, &command.Autopilot{Config: c}); err != nil && ctx.Err() == nil {
+	if _, err := l.Propose(ctx, &command.Autopilot{Config: c, CAS: true}); err != nil && ctx.Err() == nil {
 		l.Log.Warn("write autopilot configuration", "err", err)
 	}
 }
