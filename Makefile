@@ -62,8 +62,8 @@ demo-mysql: ## a name that follows the writable database, with the primary kille
 test: ## every test, with real Docker
 	@scripts/setup.sh docker-compose curl iproute2 iptables chromium
 	@$(MAKE) -s build
-	@for tag in unit e2e fault; do $(GO) list -test -export -tags $$tag ./... >/dev/null; done # compilers would disturb clusters under test
-	@BERTH_REQUIRE_DOCKER=1 FAULT_ARGS='-skip TestSchedule' scripts/beside.sh docs fault e2e browser unit
+	@for tag in unit e2e fault releases; do $(GO) list -test -export -tags $$tag ./... >/dev/null; done # compilers would disturb clusters under test
+	@BERTH_REQUIRE_DOCKER=1 FAULT_ARGS='-skip TestSchedule' scripts/beside.sh docs fault e2e browser unit releases
 
 e2e: build ## the binary with real Docker engines, DNS clients and databases
 	$(GO) test -tags e2e -timeout 25m -count=1 -parallel 4 ./test/e2e
@@ -88,6 +88,9 @@ soak: build ## an hour of random failures under load, judged
 	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables
 	BERTH_REQUIRE_FAULT=1 BERTH_FAULT_DURATION=$(SOAK) $(GO) test -tags fault -timeout 90m -count=1 -v -run TestSchedule ./test/fault
 
+releases: ## the data, interfaces and upgrades of earlier releases, built from the git history
+	$(GO) test -tags releases -timeout 15m -count=1 ./test/releases
+
 unit: ## tests without Docker
 	$(GO) test -timeout 10m -parallel 4 ./...
 
@@ -104,8 +107,8 @@ ahead: ## compiles what race, compat and lint need
 
 lint: ## formatting, vet, static analysis, import rules
 	@bad=$$(gofmt -l .); test -z "$$bad" || { echo "not formatted: $$bad" >&2; exit 1; }
-	$(GO) vet -tags e2e,fault ./...
-	$(GO) run $(STATICCHECK) -tags e2e,fault ./...
+	$(GO) vet -tags e2e,fault,releases ./...
+	$(GO) run $(STATICCHECK) -tags e2e,fault,releases ./...
 	$(GO) test ./internal/arch
 
 bench-latency: build ## container start to name, stop to gone, on real containers
