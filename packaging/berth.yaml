@@ -11,6 +11,7 @@ bootstrap_expect: 1
 #   bootstrap_expect: 3
 #   retry_join: [server-1.example.com, server-2.example.com, server-3.example.com]
 # and on all other hosts the same retry_join, with `server: false` and without bootstrap_expect.
+# Then restart berth on each. One of the servers may already hold keys or tokens: the others join it.
 #
 # Set the same key on all hosts to encrypt everything between them. `berth keygen` makes a key:
 #   encrypt: "..."
