@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 // raft goes on storing entries and answering heartbeats while the state machine is stuck.
 func TestStuckApply_CountsAsLag(t *testing.T) {
 	t.Parallel()
+	var blocked atomic.Int32
 	gates := map[string]*sync.Mutex{}
 	c := testcluster.New(t, testcluster.Options{Servers: 3, Clients: 1,
 		// No elections on a busy machine: a stuck server would win them.
@@ -26,7 +28,10 @@ func TestStuckApply_CountsAsLag(t *testing.T) {
 			gate := new(sync.Mutex)
 			gates[n.Name] = gate
 			n.OnChange(func([]berth.Change) {
-				gate.Lock()
+				if !gate.TryLock() {
+					blocked.Add(1)
+					gate.Lock()
+				}
 				defer gate.Unlock()
 			})
 			return nil
@@ -43,14 +48,18 @@ func TestStuckApply_CountsAsLag(t *testing.T) {
 		gates[n.Name].Lock()
 		defer gates[n.Name].Unlock()
 	}
-	// The batch in which a server gets stuck is still published, so it takes more than one write.
-	writes := 0
+	// The batch in which a server gets stuck is still published, so it takes a second write.
+	// Many more would fill raft's queue for the state machine, and cost the quorum.
+	eventually(func() error { return client.RegisterOwn("first") })
+	eventually(func() error {
+		if n := blocked.Load(); int(n) < len(stuck) {
+			return fmt.Errorf("%d servers are stuck", n)
+		}
+		return nil
+	})
+	eventually(func() error { return client.RegisterOwn("second") })
 	for _, n := range stuck {
 		eventually(func() error {
-			writes++
-			if err := client.RegisterOwn(fmt.Sprint("web-", writes)); err != nil {
-				return err
-			}
 			if got := fmt.Sprint(n.Problems()); !strings.Contains(got, "this server ") {
 				return fmt.Errorf("%s reports %s", n.Name, got)
 			}
@@ -58,7 +67,7 @@ func TestStuckApply_CountsAsLag(t *testing.T) {
 		})
 	}
 	eventually(func() error {
-		if len(client.View().Service(fmt.Sprint("web-", writes))) == 0 {
+		if len(client.View().Service("second")) == 0 {
 			return errors.New("the client is not current")
 		}
 		return nil
