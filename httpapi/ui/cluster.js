@@ -40,10 +40,10 @@ export function cluster() {
     reported(dc).map((text) => h('p', { key: dc + text }, state('out', dc), ` ${text}.`)));
   return { title: 'Cluster', body: [
     head('Cluster', 'Servers agree on the catalog. While most of them are up, it can be changed; names are answered in any case.', servers()),
-    problems.length > 0 && section('Problems', problems),
     table(['Server', 'Datacenter', 'State', '-Role', '-Address', '-Last log entry'], rows, ({ x, server }) => h('tr', { key: where(x) }, cell('', to.host(x)), cell('', x.dc),
       cell('', x.alive ? state('ok', 'alive') : state('out', `silent since ${clock(x.since)}`)), cell('-', !x.alive || !server ? '' : server.Leader ? 'leads' : server.Voter ? 'follows' : 'follows, does not vote'),
       cell('-', copyable(server?.Address || x.address)), cell('-', server?.LastIndex?.toLocaleString('en') || ''))),
+    problems.length > 0 && section('Problems', problems),
     section('Between datacenters', between()),
   ] };
 }

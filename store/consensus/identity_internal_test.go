@@ -1,5 +1,7 @@
 package consensus
 
+//lint:file-ignore SA1019 the deprecated fields carry the cluster ID
+
 import (
 	"context"
 	"errors"
