@@ -63,9 +63,12 @@ var errCut = errors.New("link is cut")
 func dropDial(drop func(addr string) bool) func(context.Context, string) (net.Conn, error) {
 	d := &net.Dialer{}
 	return func(ctx context.Context, addr string) (net.Conn, error) {
-		if drop(addr) {
-			<-ctx.Done() // packets vanish: no refusal comes back
-			return nil, errCut
+		for drop(addr) { // packets vanish: no refusal comes back, and TCP tries again
+			select {
+			case <-ctx.Done():
+				return nil, errCut
+			case <-time.After(100 * time.Millisecond):
+			}
 		}
 		c, err := d.DialContext(ctx, "tcp", addr)
 		if err != nil {

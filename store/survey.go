@@ -29,7 +29,7 @@ func (p here) serveProgress(w http.ResponseWriter, r *http.Request) {
 const surveyTimeout = time.Second
 
 // surveyor asks servers for their status. Its owner calls requests.Wait at the end: a request may
-// outlast its survey, because it queues behind other dials of a server that drops packets.
+// outlast its survey.
 type surveyor struct {
 	*cluster
 	requests sync.WaitGroup

@@ -48,7 +48,7 @@ type peer struct {
 
 // slot is one connection. dial is held while it is opened, so that requests at the same time share it.
 type slot struct {
-	dial sync.Mutex
+	dial chan struct{} // 1 slot
 	cc   atomic.Pointer[clientConn]
 }
 
@@ -141,6 +141,9 @@ func (p *pool) conn(ctx context.Context, addr string) (*clientConn, error) {
 	pr := p.peers[addr]
 	if pr == nil {
 		pr = &peer{}
+		for i := range pr.slots {
+			pr.slots[i].dial = make(chan struct{}, 1)
+		}
 		p.peers[addr] = pr
 	}
 	p.mu.Unlock()
@@ -148,8 +151,12 @@ func (p *pool) conn(ctx context.Context, addr string) (*clientConn, error) {
 	if cc := s.cc.Load(); cc != nil && cc.ReserveNewRequest() {
 		return cc, nil
 	}
-	s.dial.Lock()
-	defer s.dial.Unlock()
+	select {
+	case s.dial <- struct{}{}:
+		defer func() { <-s.dial }()
+	case <-ctx.Done(): // another request's dial may take the whole handshake timeout
+		return nil, ctx.Err()
+	}
 	old := s.cc.Load()
 	if old != nil && old.ReserveNewRequest() {
 		return old, nil
