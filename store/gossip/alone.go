@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"net"
-	"os"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -31,11 +30,7 @@ func (p *Pool) connected() *serf.Serf {
 
 // knowsOthers tells whether serf's file may have other members, which serf joins at its start.
 func (p *Pool) knowsOthers() bool {
-	if p.cfg.Snapshot == "" {
-		return false
-	}
-	text, err := os.ReadFile(p.cfg.Snapshot)
-	return err != nil || len(snapshotMembers(string(text), p.cfg.Name)) > 0
+	return len(p.othersIn(p.cfg.Snapshot)) > 0
 }
 
 // unplugged is a network from which nothing comes, and which stays open.

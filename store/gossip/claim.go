@@ -14,10 +14,12 @@ import (
 	"berth/internal/sealed"
 )
 
-// Files in the data directory. Each has a node ID and a gossip address.
+// Files in the data directory. Each has a format version, a node ID and a gossip address.
 const (
 	homeFile   = "node-address" // where the node is established
 	clonedFile = "cloned"       // where the original ran when this copy was refused
+
+	claimFormat = "1"
 )
 
 const (
@@ -163,7 +165,7 @@ func (c *Claim) home() string {
 	if content, err := sealed.Read(c.path(homeFile), c.Pool.log); err == nil {
 		return c.parse(content)
 	}
-	return c.Pool.savedMembers()[c.Pool.cfg.Name]
+	return savedMembers(c.Pool.snapshot)[c.Pool.cfg.Name]
 }
 
 // record may fail, as on a full disk: the next start then asks the cluster.
@@ -183,12 +185,14 @@ func (c *Claim) path(file string) string {
 	return filepath.Join(c.Dir, file)
 }
 
-func (c *Claim) format(addr string) []byte { return fmt.Appendln(nil, c.Pool.cfg.NodeID, addr) }
+func (c *Claim) format(addr string) []byte {
+	return fmt.Appendln(nil, claimFormat, c.Pool.cfg.NodeID, addr)
+}
 
-// parse returns the address in a file; "" if the file is about another node ID.
+// parse returns the address in a file; "" if the file is about another node ID or of another format.
 func (c *Claim) parse(content []byte) string {
-	if f := strings.Fields(string(content)); len(f) >= 2 && f[0] == c.Pool.cfg.NodeID {
-		return f[1]
+	if f := strings.Fields(string(content)); len(f) >= 3 && f[0] == claimFormat && f[1] == c.Pool.cfg.NodeID {
+		return f[2]
 	}
 	return ""
 }

@@ -3,11 +3,9 @@ package gossip
 import (
 	"cmp"
 	"context"
-	"maps"
 	"net"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -24,30 +22,9 @@ const (
 	formerFor    = 72 * time.Hour // unless Config.ReconnectTimeout is set
 )
 
-// snapshotMembers returns the addresses of the other members that serf would rejoin.
-func snapshotMembers(snapshot, self string) []string {
-	alive := map[string]string{}
-	for line := range strings.Lines(snapshot) {
-		verb, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), ": ")
-		switch blank := strings.LastIndex(rest, " "); { // names may have blanks
-		case verb == "alive" && blank >= 0:
-			alive[rest[:blank]] = rest[blank+1:]
-		case verb == "not-alive":
-			delete(alive, rest)
-		}
-	}
-	delete(alive, self)
-	return slices.Sorted(maps.Values(alive))
-}
-
-func (p *Pool) membersIn(file string) []string {
-	text, _ := os.ReadFile(file) // serf reports a snapshot that it cannot read
-	return snapshotMembers(string(text), p.cfg.Name)
-}
-
 // hasMoved reports whether the seeds work, and are all unknown to the snapshot.
 func (p *Pool) hasMoved(ctx context.Context) bool {
-	known := p.membersIn(p.cfg.Snapshot)
+	known := p.othersIn(p.cfg.Snapshot)
 	if len(known) == 0 {
 		return false
 	}
@@ -80,7 +57,7 @@ func (p *Pool) shunFormer(ctx context.Context) {
 	}
 	until := info.ModTime().Add(cmp.Or(p.cfg.ReconnectTimeout, formerFor))
 	var former sync.Map // by host: a connection does not show its sender's gossip port
-	for _, addr := range p.membersIn(file) {
+	for _, addr := range p.othersIn(file) {
 		former.Store(hostOf(addr), true)
 	}
 	p.net.shun = func(from net.Addr) bool {

@@ -5,12 +5,9 @@ import (
 	"errors"
 	"io"
 	"log"
-	"maps"
 	"net"
-	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -85,9 +82,7 @@ func (p *Pool) listedAt(ctx context.Context, join []string) string {
 	defer cancel()
 	witnesses, _ := p.lookup(ctx, join) // the join reports what cannot be looked up
 	if witnesses = slices.DeleteFunc(witnesses, p.own); len(witnesses) == 0 {
-		saved := p.savedMembers()
-		delete(saved, p.cfg.Name)
-		witnesses = slices.DeleteFunc(slices.Collect(maps.Values(saved)), p.own)
+		witnesses = slices.DeleteFunc(p.othersIn(p.snapshot), p.own)
 	}
 	lists := make([][]*memberlist.Node, min(len(witnesses), maxWitnesses))
 	var wg sync.WaitGroup
@@ -108,17 +103,4 @@ func (p *Pool) listedAt(ctx context.Context, join []string) string {
 		}
 	}
 	return addr
-}
-
-// savedMembers returns the last address of each name in serf's file.
-func (p *Pool) savedMembers() map[string]string {
-	members := map[string]string{}
-	text, _ := os.ReadFile(p.snapshot) // none: no members
-	for line := range strings.Lines(string(text)) {
-		rest, ok := strings.CutPrefix(line, "alive: ")
-		if i := strings.LastIndex(rest, " "); ok && i > 0 && strings.HasSuffix(rest, "\n") {
-			members[rest[:i]] = strings.TrimSpace(rest[i:])
-		}
-	}
-	return members
 }

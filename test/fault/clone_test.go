@@ -135,7 +135,7 @@ func TestPromise_Clone_FoundWhileItRuns_WritesNothing(t *testing.T) {
 
 	members, err := original.members(false)
 	testutil.NoError(t, err)
-	record := fmt.Appendln(nil, members[original.name].Tags["id"], established.addr()+":8301")
+	record := fmt.Appendln(nil, "1", members[original.name].Tags["id"], established.addr()+":8301")
 	testutil.NoError(t, sealed.Write(filepath.Join(established.dataDir(), "node-address"), record, 0o644))
 	established.Start()
 	c.awaitRefusal(established, original)
