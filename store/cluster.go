@@ -37,13 +37,14 @@ type cluster struct {
 	lan   *gossip.Pool
 	wan   *gossip.Pool // nil: this agent is not in the WAN pool; clients never are
 
-	changed   struct{ leader, members, wan, acl signal.Broadcast }
-	mode      atomic.Pointer[string] // of access control, in the configuration
-	gone      *signal.Queue[string]  // addresses of servers that have failed or left
-	home      home
-	tagging   sync.Mutex // keeps older tags from overwriting newer ones
-	leaving   atomic.Bool
-	onMembers func([]berth.Member) // runs on the gossip goroutine: copies and signals only
+	changed      struct{ leader, members, wan, acl signal.Broadcast }
+	mode         atomic.Pointer[string] // of access control, in the configuration
+	gone         *signal.Queue[string]  // addresses of servers that have failed or left
+	home         home
+	tagging      sync.Mutex  // keeps older tags from overwriting newer ones
+	joinedByHand atomic.Bool // an operator has run a join here
+	leaving      atomic.Bool
+	onMembers    func([]berth.Member) // runs on the gossip goroutine: copies and signals only
 	eventLog
 }
 

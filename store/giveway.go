@@ -35,7 +35,7 @@ func (s *server) awaitSuccessor(ctx context.Context) error {
 	case to := <-s.successor:
 		s.log.Info("this lone server holds no user data, and joins the cluster of another server",
 			"server", to.Name, "cluster_id", to.Cluster)
-		s.givingWay.Store(true)
+		s.givingWay.Store(&to)
 		return ErrRejoin
 	}
 }
@@ -53,7 +53,27 @@ func (s *server) moveRaftAside() error {
 			err, s.dir.join("raft"))
 	}
 	s.log.Info("the raft files were moved aside; they are no longer needed", "dir", kept)
+	if err := s.storeHome(s.givingWay.Load().Cluster); err != nil {
+		s.log.Warn("store the ID of the cluster to join", "err", err)
+	}
 	return disk.SyncDir(s.dir.path)
+}
+
+// recallChoice reads which cluster this server has just given way to. Another leader may still have
+// it in its raft configuration, and must not claim it first.
+func (s *server) recallChoice() {
+	info, err := os.Stat(s.dir.join(homeFile))
+	if err == nil && s.gaveWay() && time.Since(info.ModTime()) < foundClusterWait {
+		s.chosen = s.storedHome()
+	}
+}
+
+// joining returns that cluster's ID, but not for ever: the cluster may be gone.
+func (s *server) joining() string {
+	if time.Since(s.born) > foundClusterWait {
+		return ""
+	}
+	return s.chosen
 }
 
 // gaveWay reports whether this server has ever moved its files aside to join a cluster.

@@ -95,8 +95,16 @@ func (c *client) loadHome() {
 		c.log.Warn("this client was a server before, and does not use that data: to export its keys, "+
 			"start it as a server again; otherwise remove the directory", "dir", c.dir.join("raft"))
 	}
+	c.home.set(c.storedHome())
+}
+
+func (c *cluster) storeHome(id string) error {
+	return sealed.Write(c.dir.join(homeFile), []byte(homeFormat+id+"\n"), 0o644)
+}
+
+func (c *cluster) storedHome() string {
 	b, err := sealed.Read(c.dir.join(homeFile), c.log)
-	id, ok := strings.CutPrefix(strings.TrimSpace(string(b)), homeFormat)
+	id, ok := strings.CutPrefix(strings.TrimRight(string(b), "\r\n"), homeFormat)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
 	case err != nil:
@@ -104,8 +112,9 @@ func (c *client) loadHome() {
 	case !ok:
 		c.log.Warn("the stored cluster ID is of a newer version of berth; the servers tell it again")
 	default:
-		c.home.set(id)
+		return id
 	}
+	return ""
 }
 
 // followHome chooses this agent's cluster whenever members change, until ctx ends.
@@ -119,8 +128,7 @@ func (c *client) followHome(ctx context.Context) error {
 			c.moveHome(id, servers)
 		}
 		if chooser.own != stored && c.dir.path != "" {
-			err := sealed.Write(c.dir.join(homeFile), []byte(homeFormat+chooser.own+"\n"), 0o644)
-			if err == nil { // else at the next change
+			if c.storeHome(chooser.own) == nil { // else at the next change
 				stored = chooser.own
 			}
 		}

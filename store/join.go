@@ -36,6 +36,9 @@ func (c *cluster) Join(addrs []string, wan bool) (int, error) {
 			return 0, berth.Invalid("this agent is not a server: it cannot join the WAN pool")
 		}
 	}
+	if !wan {
+		c.joinedByHand.Store(true)
+	}
 	n, err := pool.Join(context.Background(), addrs) // the method has no context
 	if errors.Is(err, gossip.ErrOnlySelf) {
 		return 1, nil // as it was asked for

@@ -10,7 +10,6 @@ import (
 
 	"berth"
 	"berth/internal/lineage"
-	"berth/store/consensus"
 	"berth/store/member"
 	"berth/store/state"
 )
@@ -28,7 +27,9 @@ func (s *server) ownLineage() lineage.Server {
 		Name: s.cfg.NodeName, ID: s.id, Addr: s.addr,
 		Cluster: s.raft.ClusterID(), Leader: s.leader(),
 		UserData: userData(now, s.cfg), Instances: usage.ServiceInstances, Durable: s.dir.path != "",
+		Joins: s.joining(), Invites: s.joinedByHand.Load(),
 	}
+	out.Unasked = len(s.cfg.Join.LAN) == 0 && s.cfg.BootstrapExpect == 1 && !out.Invites
 	peers, _ := s.raft.Servers()
 	for _, p := range peers {
 		out.Peers = append(out.Peers, lineage.Peer(p))
@@ -104,9 +105,12 @@ func (s *server) askLineage(ctx context.Context, srv member.Server) (out lineage
 		return out, err
 	}
 	out = lineage.Server{Name: srv.Name, ID: srv.ID, Addr: srv.Addr, Legacy: true}
-	var progress consensus.Progress
+	var progress serverStatus
 	if err := get("/internal/store/stats", &progress); err != nil {
 		return out, err
+	}
+	if progress.Lag != nil {
+		return out, errors.New("it was just upgraded, and gossip has its old tags")
 	}
 	if out.Empty = progress.LastIndex == 0; out.Empty {
 		return out, nil

@@ -39,7 +39,8 @@ type server struct {
 
 	identified chan struct{}       // closed when raft gets a cluster ID after Open
 	successor  chan lineage.Server // 1 slot: the server whose cluster this one joins
-	givingWay  atomic.Bool
+	givingWay  atomic.Pointer[lineage.Server]
+	chosen     string      // the cluster to which it gave way just before this start
 	started    atomic.Bool // raft runs
 
 	born      time.Time
@@ -59,13 +60,14 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 		identified: make(chan struct{}), successor: make(chan lineage.Server, 1),
 	}
 	s.first.server, s.admission.server, s.verifier.server, s.versions.server = s, s, s, s
+	s.recallChoice()
 	s.fsm = fsm.New(s.log, s.onCommit)
 	s.fsm.Fatal, s.fsm.OnClusterID, s.fsm.OnVerify = s.unreadable, s.adoptClusterID, s.checkpoints.mark
 	var err error
 	s.raft, err = consensus.Open(consensus.Options{
 		Dir: s.dir.join("raft"), ID: s.id, Addr: s.addr, Settings: consensus.Settings(s.cfg.Raft), Logger: s.log, Network: s.trans, AddressOf: s.addressOf,
 		Machine: s.fsm, NewMachine: func() consensus.Machine { return fsm.New(s.log, nil) }, Fatal: s.fatal,
-		OnClusterID: func() { close(s.identified) },
+		OnClusterID: func() { close(s.identified) }, Joining: s.joining,
 	})
 	if err != nil {
 		return nil, err
@@ -136,7 +138,7 @@ func (s *server) stop() error {
 	defer t.Stop()
 	select {
 	case err := <-done:
-		if err == nil && s.givingWay.Load() {
+		if err == nil && s.givingWay.Load() != nil {
 			return s.moveRaftAside()
 		}
 		return err

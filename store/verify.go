@@ -203,8 +203,8 @@ func (v *verifier) problem() string {
 	if diverged == nil || len(*diverged) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the servers' data have diverged: %s differs from the rest. Nothing was deleted, "+
-		"and the majority may be wrong. See `berth operator raft verify`, run `berth snapshot save -stale FILE` "+
+	return fmt.Sprintf("the servers' data have diverged: mismatch on %s. Any server may be the one with the right data. "+
+		"Restart none yet: see `berth operator raft verify`, run `berth snapshot save -stale FILE` "+
 		"on each server, then `berth snapshot restore` the right one",
 		strings.Join(slices.Sorted(maps.Values(*diverged)), ", "))
 }

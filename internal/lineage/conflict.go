@@ -14,6 +14,9 @@ func (p Plan) Problem(v View) string {
 	switch {
 	case p.Join != nil, len(p.Foreign)+len(p.Held) == 0:
 		return ""
+	case v.Self.Disposable() && v.Self.Unasked && len(p.Foreign) > 0:
+		return fmt.Sprintf("this lone server has met %s, of another cluster: to join it, set retry_join "+
+			"and restart, or run `berth join` here", p.Foreign[0].Name)
 	case len(keepers) > 0:
 		return conflict(v.Self, keepers)
 	case v.Self.Disposable() && (v.Silent > 0 || 1+len(v.Others) < v.Expect):
@@ -31,8 +34,9 @@ func conflict(self Server, others []Server) string {
 		all = append(all, s.describe())
 	}
 	remedy := "Choose the cluster that stays. On each server of another one, save what you need " +
-		"(`berth kv export`, `berth snapshot save`), stop berth, move the directory raft out of its " +
-		"data_dir, and start berth; then run `berth kv import`"
+		"(`berth kv export`, `berth snapshot save`), and stop berth. When all are stopped, move the " +
+		"directory raft out of each data_dir, start them, run `berth kv import`, and create tokens, " +
+		"queries and external services again"
 	if slices.ContainsFunc(others, func(s Server) bool { return s.Legacy }) {
 		remedy = "Upgrade those that run 0.1.0; a lone server without user data then joins by itself"
 	}
@@ -44,6 +48,10 @@ func (s Server) describe() string {
 	if s.Legacy {
 		return s.Name + " (runs 0.1.0)"
 	}
-	return fmt.Sprintf("%s (cluster %.8s, %s)", s.Name, cmp.Or(s.Cluster, "unnamed"),
+	size := ""
+	if len(s.Peers) > 1 {
+		size = fmt.Sprintf(" of %d servers", len(s.Peers))
+	}
+	return fmt.Sprintf("%s (cluster %.8s%s, %s)", s.Name, cmp.Or(s.Cluster, "unnamed"), size,
 		cmp.Or(strings.Join(s.UserData, ", "), "no user data"))
 }

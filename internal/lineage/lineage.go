@@ -16,6 +16,10 @@ type Server struct {
 	Leader  string // address; "" while it knows none
 	Peers   []Peer // its raft configuration
 
+	Joins   string // the cluster for which an empty server has just given up its history
+	Unasked bool   // nobody told it to join anything
+	Invites bool   // an operator ran `berth join` on it
+
 	UserData  []string // kinds of data that no agent would register again
 	Instances int      // in its catalog
 	Durable   bool     // it has a data directory, to which it can move its files
@@ -89,6 +93,10 @@ func Decide(v View) Plan {
 	var empty []Server
 	for _, other := range v.Others {
 		switch {
+		case other.Empty && other.Joins != "":
+			if other.Joins == v.Self.Cluster {
+				plan.Admit = append(plan.Admit, other)
+			}
 		case other.Empty:
 			empty = append(empty, other)
 		case v.Self.related(other):
@@ -106,7 +114,9 @@ func Decide(v View) Plan {
 	} else {
 		plan.Admit = append(plan.Admit, empty...)
 	}
-	if v.Self.Disposable() && len(plan.Admit) == 0 && v.Silent == 0 {
+	// Gossip pools also meet by accident, through a client that was moved.
+	wanted := !v.Self.Unasked || slices.ContainsFunc(plan.Foreign, func(s Server) bool { return s.Invites })
+	if wanted && v.Self.Disposable() && len(plan.Admit) == 0 && v.Silent == 0 {
 		plan.Join = successor(v, plan.Foreign, complete)
 	}
 	return plan
@@ -116,8 +126,12 @@ func Decide(v View) Plan {
 func successor(v View, foreign []Server, complete bool) *Server {
 	keepers := slices.DeleteFunc(slices.Clone(foreign), Server.Disposable)
 	if len(keepers) == 0 {
+		all := append([]Server{v.Self}, foreign...)
+		if slices.ContainsFunc(all, func(s Server) bool { return s.Unasked }) {
+			all = slices.DeleteFunc(all, func(s Server) bool { return !s.Unasked })
+		}
 		// The largest catalog stays, so that the fewest names have to be registered again.
-		best := slices.MinFunc(append([]Server{v.Self}, foreign...), func(a, b Server) int {
+		best := slices.MinFunc(all, func(a, b Server) int {
 			return cmp.Or(cmp.Compare(b.Instances, a.Instances), cmp.Compare(a.ID, b.ID))
 		})
 		if best.ID == v.Self.ID || !complete {
@@ -133,7 +147,7 @@ func successor(v View, foreign []Server, complete bool) *Server {
 			return nil // that leader never adds a server with bootstrap_expect 1
 		}
 	}
-	if !complete && !slices.ContainsFunc(keepers, Server.established) {
+	if (!complete || keepers[0].Legacy) && !slices.ContainsFunc(keepers, Server.established) {
 		return nil
 	}
 	return &keepers[0]

@@ -42,7 +42,7 @@ type Settings struct {
 	SegmentBytes      int    // size of a file of the log
 }
 
-// Options of a Log. All but Dir and OnClusterID are required.
+// Options of a Log. All but Dir, OnClusterID and Joining are required.
 type Options struct {
 	Dir  string // "": in memory
 	ID   string // this server's, in raft
@@ -62,6 +62,8 @@ type Options struct {
 
 	// OnClusterID is called once, when this server gets its cluster ID. It must only signal.
 	OnClusterID func()
+	// Joining returns the only cluster that may claim this server while it has no ID; "": any.
+	Joining func() string
 }
 
 // Machine applies the entries of the log. For each entry it returns a command.Result.

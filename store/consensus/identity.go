@@ -127,7 +127,13 @@ func (l *Log) admit(sender, stamp []byte, leads bool) error {
 	l.identity.mu.Lock()
 	defer l.identity.mu.Unlock()
 	ours := l.identity.id
+	joining := ""
+	if ours == "" && l.opt.Joining != nil {
+		joining = l.opt.Joining()
+	}
 	switch {
+	case joining != "" && joining != theirs:
+		return fmt.Errorf("the server at %s is about to join another cluster", l.opt.Addr)
 	case l.raft.Load() == nil:
 		return errStarting
 	case ours != "" && ours == theirs:

@@ -80,3 +80,15 @@ func TestOpen_ANewerFormatIsNoDamage(t *testing.T) {
 	testutil.NoError(t, err)
 	testutil.Equal(t, string(after) == string(before), true)
 }
+
+func TestIdentity_OnlyTheChosenClusterClaimsAServer(t *testing.T) {
+	l := single(t, t.TempDir())
+	l.opt.Joining = func() string { return "CHOSEN" }
+	testutil.NoError(t, l.Start())
+	testutil.Start(t, func(ctx context.Context) error { return errors.Join(l.Run(ctx), l.Stop()) })
+	for _, stamp := range []string{stampPrefix + "OTHER", "10.0.0.1:8300"} {
+		testutil.Equal(t, l.admit([]byte("n2"), []byte(stamp), true) != nil, true)
+	}
+	testutil.NoError(t, l.admit([]byte("n2"), []byte(stampPrefix+"CHOSEN"), true))
+	testutil.Equal(t, l.ClusterID(), "CHOSEN")
+}
