@@ -3,6 +3,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -84,11 +85,14 @@ func Run(ctx context.Context, sources options.Sources, ui io.Writer) error {
 		if err != nil {
 			return err
 		}
-		if err = runOnce(ctx, cfg, signals, ui); !errors.Is(err, errMoved) && !errors.Is(err, store.ErrRejoin) {
+		if err = runOnce(ctx, cfg, signals, ui); !startsAgain(err) {
 			return err
 		}
 	}
 }
+
+// startsAgain reports whether a run has ended only to begin anew.
+func startsAgain(err error) bool { return errors.Is(err, errMoved) || errors.Is(err, store.ErrRejoin) }
 
 // runOnce runs the agent as configured. signals brings those that do not end the agent.
 func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal, ui io.Writer) error {
@@ -287,7 +291,7 @@ func (d *daemon) run(ctx context.Context, signals <-chan os.Signal) error {
 		}
 	}
 	d.left = make(chan error, 1)
-	defer d.watchSignals(ctx, signals)()
+	stopSignals := d.watchSignals(ctx, signals)
 	s := startParts(ctx, parts)
 	var failed error
 	select {
@@ -300,8 +304,15 @@ func (d *daemon) run(ctx context.Context, signals <-chan os.Signal) error {
 		}
 	}
 	err := s.stopAll(d.log)
-	if failed != nil {
-		return failed
+	stopSignals()
+	return outcome(failed, err, failed == nil || len(end) > 0)
+}
+
+// outcome is the result of a run. A request to stop wins over a restart that is under way.
+func outcome(failed, stopping error, askedToStop bool) error {
+	err := cmp.Or(failed, stopping)
+	if askedToStop && startsAgain(err) {
+		return nil
 	}
 	return err
 }

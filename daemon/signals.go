@@ -34,7 +34,14 @@ func (d *daemon) watchSignals(ctx context.Context, others <-chan os.Signal) (sto
 			}
 		}
 	}()
-	return func() { cancel(); <-done; signal.Stop(got) }
+	return func() {
+		signal.Stop(got)
+		cancel()
+		<-done
+		if len(got) > 0 { // came at the last moment
+			d.stop(false)
+		}
+	}
 }
 
 // signalGrace is the time within which a repeated signal counts as the same one: timeout(1) and some init systems send theirs

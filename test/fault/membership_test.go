@@ -52,6 +52,8 @@ func (s *schedule) addServer() {
 
 func (s *schedule) runAlone(h *host) {
 	s.t.Logf("%s runs alone first", h.name)
+	s.Isolate(h) // the cluster may remember this address, and reconnect
+	defer s.Heal()
 	joined := maps.Clone(h.config)
 	h.set(map[string]any{"bootstrap_expect": 1, "retry_join": []string{}})
 	h.Start()
