@@ -7,10 +7,11 @@ image=berth-stack-debian:12
 if docker image inspect $image >/dev/null 2>&1; then exit 0; fi
 command -v debootstrap >/dev/null || { echo "debian-image: needs debootstrap: apt-get install debootstrap" >&2; exit 1; }
 if [ ! -f build/debian12.tar ]; then
+	mirror=$(scripts/mirror.sh)
 	dir=$(mktemp -d)
 	trap 'rm -rf "$dir"' EXIT
 	debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,adduser,python3-minimal,python3-apt,iproute2,procps,ca-certificates,man-db \
-		bookworm "$dir/root" "${DEBIAN_MIRROR:-http://deb.debian.org/debian}" >"$dir/log" 2>&1 || { tail "$dir/log" >&2; exit 1; }
+		bookworm "$dir/root" "$mirror" >"$dir/log" 2>&1 || { tail "$dir/log" >&2; exit 1; }
 	mkdir -p build
 	tar -C "$dir/root" -cf build/debian12.tar.part .
 	mv build/debian12.tar.part build/debian12.tar

@@ -24,6 +24,7 @@ const Image = "berth-webapp"
 type Engine struct {
 	t      testing.TB
 	dir    string
+	bin    string // the directory of its programs
 	netns  string // "" is the network namespace of this process
 	bridge string
 	flags  []string
@@ -65,13 +66,20 @@ func Start(t testing.TB, flags ...string) *Engine {
 // StartIn is Start in a named network namespace, which is the host's for containers. Its bridge is docker0, as on a real host.
 func StartIn(t testing.TB, netns string, flags ...string) *Engine {
 	t.Helper()
+	return Default().StartIn(t, netns, flags...)
+}
+
+// StartIn is the function StartIn with this suite's Docker. netns may be "".
+func (s Suite) StartIn(t testing.TB, netns string, flags ...string) *Engine {
+	t.Helper()
 	Require(t)
+	bin := s.binDir(t)
 	dir, err := os.MkdirTemp("", "berth-engine-")
 	if err != nil {
 		t.Fatal(err)
 	}
 	n, release := claim(t)
-	e := &Engine{t: t, dir: dir, netns: netns, bridge: fmt.Sprint("berth-test", n), flags: flags}
+	e := &Engine{t: t, dir: dir, bin: bin, netns: netns, bridge: fmt.Sprint("berth-test", n), flags: flags}
 	if netns != "" {
 		e.bridge = "docker0"
 	}
@@ -142,6 +150,18 @@ func (e *Engine) setPorts(first, count int) {
 // Host is the value for DOCKER_HOST.
 func (e *Engine) Host() string { return "unix://" + filepath.Join(e.dir, "docker.sock") }
 
+// Env is the environment in which docker is this engine's CLI and talks to this engine.
+func (e *Engine) Env() []string {
+	return append(os.Environ(), "DOCKER_HOST="+e.Host(), "PATH="+e.bin+":"+os.Getenv("PATH"))
+}
+
+// Command is a command of this engine's CLI.
+func (e *Engine) Command(ctx context.Context, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, filepath.Join(e.bin, "docker"), args...)
+	cmd.Env = e.Env()
+	return cmd
+}
+
 // Up starts dockerd and waits until it answers.
 func (e *Engine) Up() {
 	e.t.Helper()
@@ -149,17 +169,15 @@ func (e *Engine) Up() {
 		"-m", "-n", "-t", fmt.Sprint(e.mounts.Process.Pid), "dockerd",
 		"--config-file", filepath.Join(e.dir, "daemon.json"), "--data-root", filepath.Join(e.dir, "data"),
 		"--exec-root", filepath.Join(e.dir, "exec"), "-p", filepath.Join(e.dir, "pid"), "-H", e.Host(),
-		"--bridge", e.bridge, "--iptables=false", "--ip-masq=false",
+		"--bridge", e.bridge, "--iptables=false", "--ip6tables=false", "--ip-masq=false",
 	}, e.flags...)
-	if _, err := exec.LookPath("fuse-overlayfs"); err == nil {
-		args = append(args, "--storage-driver", "fuse-overlayfs")
-	}
 	log, err := os.OpenFile(filepath.Join(e.dir, "log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		e.t.Fatal(err)
 	}
 	defer log.Close()
 	cmd := exec.Command("nsenter", args...)
+	cmd.Env = e.Env()
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := cmd.Start(); err != nil {
@@ -181,7 +199,7 @@ func (e *Engine) Up() {
 func (e *Engine) answers() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	return exec.CommandContext(ctx, "docker", "-H", e.Host(), "version").Run() == nil
+	return e.Command(ctx, "version").Run() == nil
 }
 
 // Down stops dockerd gracefully, which stops its containers unless it runs with live-restore.
@@ -230,7 +248,7 @@ func (e *Engine) Docker(args ...string) string {
 func (e *Engine) TryDocker(args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 90*time.Second)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, "docker", append([]string{"-H", e.Host()}, args...)...).CombinedOutput()
+	out, err := e.Command(ctx, args...).CombinedOutput()
 	return strings.TrimSpace(string(out)), err
 }
 

@@ -3,6 +3,7 @@ package dockertest
 import (
 	"archive/tar"
 	"bytes"
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -45,7 +46,7 @@ func (e *Engine) importImage() {
 	if err != nil {
 		e.t.Fatal(err)
 	}
-	cmd := exec.Command("docker", "-H", e.Host(), "import", "-c", `ENTRYPOINT ["/webapp"]`, "-c", `CMD ["8080"]`, "-", Image)
+	cmd := e.Command(context.Background(), "import", "-c", `ENTRYPOINT ["/webapp"]`, "-c", `CMD ["8080"]`, "-", Image)
 	cmd.Stdin = bytes.NewReader(archive)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		e.t.Fatalf("docker import: %v\n%s", err, out)

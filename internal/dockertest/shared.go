@@ -24,7 +24,7 @@ func Shared(t testing.TB) *Engine {
 	if shared.engine == nil {
 		shared.engine = Start(&process{})
 	}
-	e := &Engine{t: t, dir: shared.engine.dir}
+	e := &Engine{t: t, dir: shared.engine.dir, bin: shared.engine.bin}
 	t.Cleanup(e.removeContainers)
 	return e
 }

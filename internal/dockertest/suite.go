@@ -1,0 +1,77 @@
+package dockertest
+
+import (
+	"cmp"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// Suite is the Debian suite whose Docker an engine runs. scripts/engine.sh unpacks it.
+type Suite string
+
+// The suites that BERTH_TEST_ENGINE may name.
+const (
+	Oldest Suite = "bookworm" // Docker 20.10, without Compose
+	Stable Suite = "trixie"   // Docker 26.1, Compose 2.26
+	Newest Suite = "unstable"
+	System Suite = "system" // whatever is on the PATH
+)
+
+// Default is the suite of Start, StartIn and Shared: BERTH_TEST_ENGINE, or Stable.
+func Default() Suite { return cmp.Or(Suite(os.Getenv("BERTH_TEST_ENGINE")), Stable) }
+
+// binDirs maps a Suite to the directory of its programs.
+var binDirs sync.Map
+
+// binDir returns the directory of the suite's docker command, and unpacks the suite on first use.
+func (s Suite) binDir(t testing.TB) string {
+	t.Helper()
+	if s == System {
+		docker, _ := exec.LookPath("docker") // Require has found it
+		return filepath.Dir(docker)
+	}
+	if dir, ok := binDirs.Load(s); ok {
+		return dir.(string)
+	}
+	root := output(t, "go", "list", "-m", "-f", "{{.Dir}}", "berth")
+	dir := output(t, filepath.Join(root, "scripts/engine.sh"), string(s))
+	binDirs.Store(s, dir)
+	return dir
+}
+
+func output(t testing.TB, name string, args ...string) string {
+	t.Helper()
+	var stderr strings.Builder
+	cmd := exec.Command(name, args...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%v: %v\n%s", cmd.Args, err, &stderr)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+// Upgrade restarts the engine with the programs of another suite, on the same data.
+func (e *Engine) Upgrade(to Suite) {
+	e.t.Helper()
+	e.Down()
+	e.bin = to.binDir(e.t)
+	e.Up()
+}
+
+// Major returns the major version of the running engine, such as 26.
+func (e *Engine) Major() int {
+	e.t.Helper()
+	version := e.Docker("version", "--format", "{{.Server.Version}}")
+	first, _, _ := strings.Cut(version, ".")
+	major, err := strconv.Atoi(first)
+	if err != nil {
+		e.t.Fatalf("engine version %q: %v", version, err)
+	}
+	return major
+}

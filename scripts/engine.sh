@@ -1,0 +1,66 @@
+#!/usr/bin/env bash
+# Unpacks the Docker engine, CLI, Compose and buildx of a Debian suite, and prints the directory to
+# put first on the PATH. Nothing is installed: apt runs with a state directory of its own, and runc
+# stays the machine's. The result is cached. That of unstable is replaced when it is a day old.
+#
+#   PATH=$(scripts/engine.sh bookworm|trixie|unstable):$PATH
+set -euo pipefail
+suite=${1:?usage: scripts/engine.sh bookworm|trixie|unstable}
+scripts=$(cd "$(dirname "$0")" && pwd)
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/berth/engines
+dir=$cache/$suite
+keyring=/usr/share/keyrings/debian-archive-keyring.gpg
+
+packages=(docker.io containerd docker-cli docker-compose docker-buildx)
+# Debian 12 has the CLI in docker.io, and neither Compose v2 nor buildx.
+if [ "$suite" = bookworm ]; then packages=(docker.io containerd); fi
+
+private_apt() {
+	apt-get -qq -o Dir::Etc::SourceList="$dir/apt/sources.list" -o Dir::Etc::SourceParts=- \
+		-o Dir::State="$dir/apt" -o Dir::State::status=/dev/null -o Dir::Cache="$dir/apt" \
+		-o APT::Default-Release= -o APT::Sandbox::User=root -o APT::Update::Error-Mode=any "$@" >&2
+}
+
+download() {
+	local mirror deb
+	mirror=$("$scripts/mirror.sh")
+	mkdir -p "$dir/apt/lists/partial"
+	echo "deb [signed-by=$keyring target=Packages] $mirror $suite main" >"$dir/apt/sources.list"
+	private_apt update
+	(cd "$dir/apt" && private_apt download "${packages[@]}")
+	for deb in "$dir"/apt/*.deb; do dpkg-deb -x "$deb" "$dir"; done
+	rm -rf "$dir/apt"
+}
+
+# The CLI finds plugins only in fixed directories and by its configuration, so a wrapper names one.
+link_programs() {
+	mkdir -p "$dir/bin" "$dir/config"
+	find "$dir/usr/bin" "$dir/usr/sbin" -type f ! -name docker -exec ln -st "$dir/bin" {} +
+	ln -s "$dir/usr/libexec/docker/cli-plugins" "$dir/config/cli-plugins"
+	printf '#!/bin/sh\nDOCKER_CONFIG=%q exec %q "$@"\n' "$dir/config" "$dir/usr/bin/docker" \
+		>"$dir/bin/docker"
+	chmod +x "$dir/bin/docker"
+}
+
+cached() {
+	[ -f "$dir/.complete" ] || return 1
+	[ "$suite" != unstable ] || [ -n "$(find "$dir/.complete" -mtime 0)" ]
+}
+
+mkdir -p "$cache"
+exec 9>"$dir.lock"
+flock 9
+if ! cached; then
+	if [ ! -f $keyring ] || ! command -v apt-get >/dev/null; then
+		echo "engine: needs apt and debian-archive-keyring. BERTH_TEST_ENGINE=system" \
+			"tests with this machine's own Docker instead" >&2
+		exit 1
+	fi
+	echo "==> unpacking the Docker of Debian $suite into $dir" >&2
+	rm -rf "$dir"
+	download
+	link_programs
+	"$dir/bin/dockerd" --version >&2
+	touch "$dir/.complete"
+fi
+echo "$dir/bin"
