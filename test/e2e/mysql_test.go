@@ -194,6 +194,19 @@ func TestMariaDB_FailoverByName(t *testing.T) {
 		t.Errorf("the name answered %q, want %q with nothing else but NXDOMAIN between", answers, want)
 	}
 	t.Logf("%d questions, never two addresses, never the old one after the switch", asked)
+
+	// A second failover, in which the primary leaves the catalog as a container does.
+	_, err = a.put("/v1/agent/service/deregister/mysql-1", "")
+	testutil.NoError(t, err)
+	d.run["mysql-1"].kill()
+	log.waitFor(t, second)
+	_, err = d.sql(second, "INSERT INTO shop.orders VALUES (4)")
+	testutil.NoError(t, err)
+	d.start("mysql-1")
+	_, err = a.put("/v1/agent/service/register",
+		fmt.Sprintf(`{"Name":"mysql","ID":"mysql-1","Address":%q,"Port":%d}`, first, d.port))
+	testutil.NoError(t, err)
+	d.want("mysql-1", "SELECT COUNT(*) FROM shop.orders", "4")
 }
 
 // controller builds and runs the failover controller with MariaDB's hooks.

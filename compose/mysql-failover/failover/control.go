@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -22,7 +23,7 @@ type controller struct {
 	keys      map[string]string // primary, want
 	published string            // address the name points at by our last write; "" none, "?" unknown
 	away      time.Time         // since when the primary is not healthy
-	following map[string]string // replica -> primary it was made to follow
+	following map[string]string // replica -> address of the primary it was made to follow
 }
 
 // fenceTimeout is the time limit for making an unhealthy primary read-only.
@@ -200,18 +201,22 @@ func (c *controller) install(ctx context.Context, in instance) error {
 	return c.follow(ctx, in)
 }
 
-// follow makes every other healthy database a read-only replica of the primary, once each.
+// follow makes every other healthy database a read-only replica of the primary. It does so again
+// when the database was away or the primary itself, and when the primary has a new address.
 func (c *controller) follow(ctx context.Context, primary instance) error {
+	maps.DeleteFunc(c.following, func(id, _ string) bool {
+		_, healthy := c.find(id)
+		return !healthy || id == primary.ID
+	})
+	address := fmt.Sprint(primary.Address, ":", primary.Port)
 	for _, in := range c.instances {
-		switch {
-		case !in.Passing:
-			delete(c.following, in.ID)
-		case in.ID != primary.ID && c.following[in.ID] != primary.ID:
-			if err := c.hook(ctx, "demote", c.cfg.demote, in, primary, c.cfg.hookTimeout); err != nil {
-				return err
-			}
-			c.following[in.ID] = primary.ID
+		if !in.Passing || in.ID == primary.ID || c.following[in.ID] == address {
+			continue
 		}
+		if err := c.hook(ctx, "demote", c.cfg.demote, in, primary, c.cfg.hookTimeout); err != nil {
+			return err
+		}
+		c.following[in.ID] = address
 	}
 	return nil
 }
