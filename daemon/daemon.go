@@ -26,6 +26,7 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/disk"
 	"berth/internal/gcpace"
+	"berth/internal/hostclaims"
 	"berth/internal/hostdns"
 	"berth/internal/logs"
 	"berth/registrator"
@@ -56,6 +57,7 @@ type daemon struct {
 	agent   *agent.Agent
 	api     *httpapi.Server
 	docker  *registrator.Registrator // nil: containers are not registered
+	claims  *hostclaims.Arbiter      // nil when docker is
 	watches *watches
 	local   *localInstances
 	metrics *telemetry
@@ -80,6 +82,7 @@ func Run(ctx context.Context, sources options.Sources, ui io.Writer) error {
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGHUP, syscall.SIGUSR1)
 	defer signal.Stop(signals)
+	raiseBindRight() // before Load, which chooses port 53 only if it can be bound
 	for {
 		cfg, err := options.Load(sources)
 		if err != nil {
@@ -98,7 +101,6 @@ func startsAgain(err error) bool { return errors.Is(err, errMoved) || errors.Is(
 func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal, ui io.Writer) error {
 	configuredDir := cfg.Node.DataDir
 	dirErr := resolveDataDir(cfg)
-	raiseBindRight()
 	useProcessors(cfg)
 	if !cfg.Log.JSON { // then the output is JSON only
 		fmt.Fprint(ui, banner(cfg))
@@ -152,9 +154,7 @@ func (d *daemon) open(ctx context.Context) (err error) {
 		return err
 	}
 	if d.cfg.Registrator.Enabled {
-		rc := d.cfg.Registrator.Config
-		rc.Logger, rc.Sink = d.log, d.agent
-		if d.docker, err = registrator.New(rc); err != nil {
+		if err = d.openRegistrator(); err != nil {
 			return err
 		}
 	}
@@ -281,6 +281,7 @@ func (d *daemon) run(ctx context.Context, signals <-chan os.Signal) error {
 		parts = append(parts, part{name: "auto reload", run: d.autoReload, limit: time.Second})
 	}
 	if d.docker != nil {
+		parts = append(parts, part{name: "host claims", run: d.claims.Run, limit: 3 * time.Second})
 		parts = append(parts, part{name: "registrator", run: d.docker.Run, limit: 3 * time.Second})
 	}
 	end := make(chan bool, 1)
@@ -389,10 +390,11 @@ func (d *daemon) apiConfig() httpapi.Config {
 		c.Explainer = explainer{
 			wanted: d.docker, local: d.agent, domain: d.cfg.DNS.Zone.Domain,
 			named: func(name string) []string { return d.store.View().Named(name) },
+			owner: d.claims.Owner,
 			known: func(service string) bool { return len(d.store.View().Service(service)) > 0 },
 			hides: func(name string) string { return d.dns.Hidden(name) }, // made after the API
 		}
-		c.Networks = d.docker.Networks
+		c.Networks, c.Problems = d.docker.Networks, d.dockerProblems
 	}
 	c.Resolve = func(ctx context.Context, name, recordType string) (berth.Resolution, error) {
 		return d.dns.Resolve(ctx, name, recordType) // made after the API

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/hostclaims"
 	"berth/registrator/labels"
 )
 
@@ -22,7 +23,9 @@ type explainer struct {
 	named  func(name string) []string // services to which a further DNS name leads, the oldest first
 	known  func(service string) bool  // the catalog has instances of the service
 	hides  func(name string) string   // why DNS does not answer a container's complete name, or ""
-	local  interface {
+
+	owner func(name, service string) (owner string, borrowed bool) // see hostclaims.Arbiter
+	local interface {
 		Services() []*berth.ServiceInstance
 		Checks() []*berth.Check
 		Refusal(serviceID string) string
@@ -71,7 +74,14 @@ func (x explainer) lostNames(r *berth.ContainerReport, p *berth.PortReport) {
 		}
 		holders, hint := x.named(name), ""
 		own := func(p berth.PortReport) bool { return strings.EqualFold(p.Service, holders[0]) }
+		owner, borrowed := x.owner(name, service)
 		switch {
+		case borrowed:
+			hint = fmt.Sprintf("%s leads here until the service %s, which had the name first, returns",
+				strings.TrimSuffix(name, "."), owner)
+		case owner != "" && len(holders) == 0:
+			hint = fmt.Sprintf("%s belongs to the service %s, and leads here if that stays away for %.0f s",
+				strings.TrimSuffix(name, "."), owner, hostclaims.Grace.Seconds())
 		case !strings.HasSuffix(name, ".") || len(holders) == 0:
 		case x.hides(name) != "":
 			hint = fmt.Sprintf("%s does not lead here: %s", strings.TrimSuffix(name, "."), x.hides(name))

@@ -105,7 +105,8 @@ func TestExplainer_NamesOfAnotherService(t *testing.T) {
 	}
 	known := func(service string) bool { return service == "proxy" }
 	hides := func(name string) string { return map[string]string{"wpad.lan.": "no"}[name] }
-	got := explainer{domain: "consul", wanted: wantedPorts{port, {ServiceID: "w", Service: "web-443", Status: "passing"}}, named: named, known: known, hides: hides, local: localState{services: []*berth.ServiceInstance{mine}}}.Explain("")[0]
+	owner := func(string, string) (string, bool) { return "", false }
+	got := explainer{domain: "consul", owner: owner, wanted: wantedPorts{port, {ServiceID: "w", Service: "web-443", Status: "passing"}}, named: named, known: known, hides: hides, local: localState{services: []*berth.ServiceInstance{mine}}}.Explain("")[0]
 	testutil.Equal(t, got.Hints, []string{
 		"shop.lan leads to the service shop, which had the name first",
 		"lost.lan leads to the service gone, which does not exist: give the proxy's container the label SERVICE_80_NAME=gone",

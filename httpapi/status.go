@@ -15,5 +15,8 @@ func statusHealth(c *call) (any, error) {
 	if store, ok := c.s.cfg.Store.(problemReporter); ok {
 		problems = store.Problems()
 	}
+	if more := c.s.cfg.Problems; more != nil {
+		problems = append(problems, more()...)
+	}
 	return struct{ Problems []string }{list(problems)}, nil
 }

@@ -62,36 +62,26 @@ func (n *names) remove(name string, row *berth.ServiceInstance) {
 	}
 }
 
+// Claimants returns the instances that have a further DNS name, the oldest first.
+func (n *names) Claimants(name string) []*berth.ServiceInstance {
+	n.mu.RLock()
+	rows := slices.Clone(n.m[fold(name)])
+	n.mu.RUnlock()
+	slices.SortFunc(rows, func(a, b *berth.ServiceInstance) int {
+		return cmp.Or(cmp.Compare(a.CreateIndex, b.CreateIndex), strings.Compare(a.Node, b.Node), strings.Compare(a.ID, b.ID))
+	})
+	return rows
+}
+
 // Named returns the services to which a further DNS name leads: first the service whose instance has had the name for the longest time.
 func (n *names) Named(name string) []string {
-	type holder struct {
-		service string
-		first   *berth.ServiceInstance
-	}
-	older := func(a, b *berth.ServiceInstance) int {
-		return cmp.Or(cmp.Compare(a.CreateIndex, b.CreateIndex), strings.Compare(a.Node, b.Node), strings.Compare(a.ID, b.ID))
-	}
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	var holders []holder
-	for _, row := range n.m[fold(name)] {
+	var services []string
+	for _, row := range n.Claimants(name) {
 		for own, service := range row.DNSNames() {
-			if !strings.EqualFold(own, name) {
-				continue
-			}
-			i := slices.IndexFunc(holders, func(h holder) bool { return h.service == service })
-			switch {
-			case i < 0:
-				holders = append(holders, holder{service, row})
-			case older(row, holders[i].first) < 0:
-				holders[i].first = row
+			if strings.EqualFold(own, name) && !slices.Contains(services, service) {
+				services = append(services, service)
 			}
 		}
-	}
-	slices.SortStableFunc(holders, func(a, b holder) int { return older(a.first, b.first) })
-	var services []string
-	for _, h := range holders {
-		services = append(services, h.service)
 	}
 	return services
 }

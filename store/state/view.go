@@ -25,6 +25,11 @@ func (v View) Service(name string) []*berth.HealthEntry {
 	return row.health(v.r)
 }
 
+// Instance returns an instance by its node and ID, or nil.
+func (v View) Instance(node, id string) *berth.ServiceInstance {
+	return get[berth.ServiceInstance](v.r.db, nil, tableServices, instanceKey(node, id))
+}
+
 // Node returns a node by its name; upper and lower case are the same.
 func (v View) Node(name string) (*berth.Node, bool) {
 	n := get[berth.Node](v.r.db, nil, tableNodes, nodeKey(name))

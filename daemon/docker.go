@@ -1,0 +1,38 @@
+package daemon
+
+import (
+	"errors"
+	"io/fs"
+
+	"berth/internal/hostclaims"
+	"berth/registrator"
+)
+
+// openRegistrator makes the registrator, whose services reach the agent through the arbiter of
+// host names.
+func (d *daemon) openRegistrator() (err error) {
+	rc := d.cfg.Registrator.Config
+	d.claims, err = hostclaims.New(hostclaims.Config{
+		Logger:  d.part("registrator"),
+		Node:    d.cfg.Node.Name,
+		DataDir: rc.DataDir,
+		Catalog: func() hostclaims.Catalog { return d.store.View() },
+		Replace: d.agent.Replace,
+	})
+	if err != nil {
+		return err
+	}
+	d.store.OnChange(d.claims.CatalogChanged)
+	rc.Logger, rc.Sink = d.log, d.claims
+	d.docker, err = registrator.New(rc)
+	return err
+}
+
+// dockerProblems reports a socket that the agent may not open. Unlike an engine that is down, that
+// does not pass, and containers run meanwhile without being registered.
+func (d *daemon) dockerProblems() []string {
+	if err := d.docker.Trouble(); errors.Is(err, fs.ErrPermission) {
+		return []string{err.Error() + "; an agent that registers no containers needs -docker off"}
+	}
+	return nil
+}

@@ -1,0 +1,136 @@
+// Package hostclaims keeps a name of SERVICE_HOSTS with the service that had it first.
+//
+// DNS gives a contested name to the oldest instance in the catalog, but a restarted container is a
+// new instance. So the agent of a later claimant keeps that claim out of the catalog. All agents
+// then agree, whatever their version, and the owner may return on any host. When the owner stays
+// away for longer than Grace, the claimant borrows the name until the owner returns.
+package hostclaims
+
+import (
+	"context"
+	"log/slog"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"berth"
+)
+
+// Grace is how long a contested name waits for its owner.
+const Grace = time.Minute
+
+// Catalog is the agent's view of the catalog.
+type Catalog interface {
+	Synced() bool
+	Claimants(name string) []*berth.ServiceInstance // the oldest first
+	Instance(node, id string) *berth.ServiceInstance
+}
+
+// Config is what an Arbiter needs.
+type Config struct {
+	Logger  *slog.Logger
+	Node    string
+	DataDir string // "" keeps nothing on disk
+	Catalog func() Catalog
+	Replace func(source string, defs []berth.ServiceDefinition) error // the agent's
+}
+
+// Arbiter stands between the registrator and the agent, and removes the names that other services
+// own from the containers' definitions.
+type Arbiter struct {
+	cfg   Config
+	wake  chan struct{}
+	saved []byte // the content of the file; belongs to Run
+
+	mu        sync.Mutex // guards what follows
+	started   bool       // the registrator has called Replace
+	desired   []berth.ServiceDefinition
+	published []berth.ServiceDefinition
+	conflicts map[claim]*conflict
+}
+
+// New returns an Arbiter that knows the conflicts of the agent's last run.
+func New(cfg Config) (*Arbiter, error) {
+	a := &Arbiter{cfg: cfg, wake: make(chan struct{}, 1), conflicts: map[claim]*conflict{}}
+	if err := a.load(); err != nil {
+		return nil, err
+	}
+	a.saved = a.encode()
+	return a, nil
+}
+
+// Replace implements registrator.Sink.
+func (a *Arbiter) Replace(source string, desired []berth.ServiceDefinition) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.started, a.desired = true, desired
+	hadConflicts := len(a.conflicts) > 0
+	a.published = a.decide(time.Now())
+	if hadConflicts || len(a.conflicts) > 0 {
+		a.notify()
+	}
+	return a.cfg.Replace(source, a.published)
+}
+
+// CatalogChanged takes the store's changes. It never blocks.
+func (a *Arbiter) CatalogChanged(changes []berth.Change) {
+	if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All || c.Host != "" }) {
+		a.notify()
+	}
+}
+
+func (a *Arbiter) notify() {
+	select {
+	case a.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Owner returns the other service that owns a name which service claims on this host, or "".
+// borrowed reports whether service has the name while the owner is away.
+func (a *Arbiter) Owner(name, service string) (owner string, borrowed bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if c := a.conflicts[newClaim(name, service)]; c != nil {
+		return c.Owner, c.Borrowed
+	}
+	return "", false
+}
+
+// Run follows the catalog and saves the conflicts until ctx ends.
+func (a *Arbiter) Run(ctx context.Context) error {
+	for {
+		var poll <-chan time.Time
+		if a.review() {
+			poll = time.After(time.Second)
+		}
+		a.save()
+		select {
+		case <-ctx.Done():
+			a.save()
+			return nil
+		case <-a.wake:
+		case <-poll:
+		}
+	}
+}
+
+// review decides again, and reports whether a name waits for an absent owner.
+func (a *Arbiter) review() (waiting bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.started {
+		return false
+	}
+	if next := a.decide(time.Now()); !reflect.DeepEqual(next, a.published) {
+		a.published = next
+		if err := a.cfg.Replace(berth.SourceDocker, next); err != nil {
+			a.cfg.Logger.Warn("updating the containers' host names failed", "err", err)
+		}
+	}
+	for _, c := range a.conflicts {
+		waiting = waiting || !c.Borrowed && !c.ownerLeft.IsZero()
+	}
+	return waiting
+}
