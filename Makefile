@@ -60,20 +60,27 @@ demo-mysql: ## a name that follows the writable database, with the primary kille
 	@scripts/demo-mysql.sh
 
 test: ## every test, with real Docker
-	@scripts/setup.sh docker-compose curl iproute2 iptables chromium
+	@scripts/setup.sh curl iproute2 iptables chromium
 	@$(MAKE) -s build
 	@for tag in unit e2e fault releases; do $(GO) list -test -export -tags $$tag ./... >/dev/null; done # compilers would disturb clusters under test
-	@BERTH_REQUIRE_DOCKER=1 FAULT_ARGS='-skip TestSchedule' scripts/beside.sh docs fault e2e browser unit releases
+	@BERTH_REQUIRE_DOCKER=1 FAULT_ARGS='-skip TestSchedule' scripts/beside.sh docs fault e2e browser unit releases engine-oldest
 
 e2e: build ## the binary with real Docker engines, DNS clients and databases
 	$(GO) test -tags e2e -timeout 25m -count=1 -parallel 4 ./test/e2e
+
+engine-oldest: build ## the main job on Docker 20.10
+	BERTH_TEST_ENGINE=bookworm BERTH_REQUIRE_DOCKER=1 $(GO) test -tags e2e -timeout 10m -count=1 \
+		-run 'TestContainer_|TestEngine_|TestNetworks_' -skip Storm ./test/e2e
+
+engine-newest: build ## the tests with containers on the Docker and Compose of Debian unstable; not in CI
+	BERTH_TEST_ENGINE=unstable BERTH_REQUIRE_DOCKER=1 scripts/beside.sh docs e2e unit
 
 browser: build ## the web interface in Chromium, with real agents and containers
 	@scripts/setup.sh chromium
 	cd test/browser && $(GO) vet . && BERTH_REQUIRE_DOCKER=1 $(GO) test -timeout 10m -count=1 .
 
 docs: build ## every command of the pages for users, and the demonstrations
-	@scripts/setup.sh docker-compose curl
+	@scripts/setup.sh curl iproute2 iptables
 	BERTH_REQUIRE_DOCKER=1 $(GO) test -tags e2e -timeout 25m -count=1 -parallel 2 ./test/docs
 
 # One schedule again: make fault BERTH_SEED=1234
@@ -110,6 +117,8 @@ lint: ## formatting, vet, static analysis, import rules
 	$(GO) vet -tags e2e,fault,releases ./...
 	$(GO) run $(STATICCHECK) -tags e2e,fault,releases ./...
 	$(GO) test ./internal/arch
+	@BERTH_NO_DOCKER=1 scripts/setup.sh shellcheck
+	git ls-files '*.sh' | grep -vxFf .ci/shellcheck-exempt | xargs shellcheck
 
 bench-latency: build ## container start to name, stop to gone, on real containers
 	$(GO) test -tags e2e -run '^$$' -bench 'Container|RemoveAtOnce' -benchtime 1x -v ./test/e2e

@@ -52,10 +52,13 @@ fi
 need gcc gcc
 need make make
 for p in "$@"; do
+	# Debian's package conflicts with Docker's own plugin.
+	if [ "$p" = docker-compose ] && docker compose version >/dev/null 2>&1; then continue; fi
 	dpkg-query -W -f='${Status}' "$p" 2>/dev/null | grep -q 'ok installed' || install "$p"
 done
 if [ "${BERTH_NO_DOCKER:-}" != 1 ]; then
 	need docker docker.io
+	if can_install; then need docker docker-cli; fi # a package of its own since Debian 13
 	if command -v docker >/dev/null && ! docker_answers; then
 		if [ "$(id -u)" = 0 ]; then
 			start_docker || missing+=("a Docker engine that answers (dockerd did not start, see /var/log/dockerd-berth.log)")
