@@ -12,9 +12,9 @@ ARG VERSION
 ARG COMMIT
 RUN head=$(sed 's/^ref: //' .git/HEAD 2>/dev/null); \
     case $head in refs/*) head=$(cat ".git/$head" 2>/dev/null || sed -n "s| $head\$||p" .git/packed-refs) ;; esac; \
-    CGO_ENABLED=0 go build -trimpath -buildvcs=false -o /out/berth \
+    CGO_ENABLED=0 go build -trimpath -buildvcs=false -o /out/bin/berth \
       -ldflags "-s -w -X main.version=${VERSION} -X berth/internal/version.commit=${COMMIT:-$head}" ./cmd/berth \
- && CGO_ENABLED=0 go run -trimpath ./internal/setcap /out/berth \
+ && CGO_ENABLED=0 go run -trimpath ./internal/setcap /out/bin/berth \
  && mkdir -p /out/data
 
 FROM scratch
@@ -28,7 +28,8 @@ LABEL org.opencontainers.image.title="berth" \
       org.opencontainers.image.licenses="Apache-2.0" \
       SERVICE_IGNORE="true"
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
-COPY --from=build /out/berth /berth
+# A directory, because the classic builder drops the capability for port 53 from a single file.
+COPY --from=build /out/bin/ /
 COPY --from=build --chown=65532:65532 /out/data /data
 USER 65532:65532
 VOLUME /data

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Drives compose/two-datacenters: two datacenters on this machine, a name asked across them, the
+# Drives compose.yaml: two datacenters on this machine, a name asked across them, the
 # leader stopped, a server's data wiped. Explains each step and removes everything it made.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 . scripts/demolib.sh
-use_compose berth-demo compose/two-datacenters/docker-compose.yml
+use_compose berth-demo compose.yaml
 berth=bin/berth
 dc1=(env BERTH_HTTP_ADDR=127.0.0.1:8501) dc2=(env BERTH_HTTP_ADDR=127.0.0.1:8503)
 dns1="-dns-addr 127.0.0.1:9600" dns2="-dns-addr 127.0.0.1:9601"

@@ -9,18 +9,21 @@ log=$work/dns
 
 container() { docker ps -aq --filter "label=com.docker.compose.project=berth-stack-$stack" --filter "label=com.docker.compose.service=$1"; }
 address() { docker inspect -f '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' "$(container "$1")"; }
-who() { docker exec "$(container "$1")" /mysqlstub who 127.0.0.1:3306; }
-mode() { [ "$(who "$1")" = "$1 $2" ]; }
+# sql SERVICE STATEMENT: as the application, which cannot write to a replica.
+sql() { docker exec "$(container "$1")" mariadb --no-defaults -N -h 127.0.0.1 -u app -papp -e "$2" shop; }
+read_only() { [ "$(sql "$1" 'SELECT @@read_only + 0')" = 1 ]; }
+has_orders() { [ "$(sql "$1" 'SELECT COUNT(*) FROM orders')" = "$2" ]; }
 name_is() { [ "$(tail -n 1 "$log" | cut -d ' ' -f 3)" = "$1" ]; }
 healthy() { curl -sf "$api/v1/health/service/mysql?passing" | grep -q "\"$1\""; }
 # moved_at ADDRESS: when the name last began to answer that address, in ns.
 moved_at() { awk -v a="$1" '$3 == a {t = $2} END {print t}' "$log"; }
 seconds() { awk -v a="$1" -v b="$2" 'BEGIN {printf "%.2f", (b - a) / 1e9}'; }
 
-step "1. Images: berth, a database stand-in, the failover controller"
+step "1. Images: berth, MariaDB, the failover controller"
 scripts/image.sh berth | tail -n 1
-scripts/goimage.sh berth-mysqlstub ./test/mysqlstub
-scripts/goimage.sh berth-failover ./compose/mysql-failover/failover ./test/mysqlstub
+MARIADB_IMAGE=$(scripts/standin.sh mariadb)
+export MARIADB_IMAGE
+scripts/failover-image.sh
 CGO_ENABLED=0 go build -o "$work/dnswatch" ./test/dnswatch
 
 step "2. berth, two databases, two controllers (one acts, one waits)"
@@ -31,21 +34,24 @@ started+=("$watcher")
 first=$(address mysql-1) second=$(address mysql-2)
 until_ok "mysql-vip.service.consul is mysql-1 ($first)" name_is "$first"
 until_ok "mysql-2 is healthy" healthy mysql-2
-until_ok "mysql-2 is its read-only replica" mode mysql-2 read-only
+until_ok "mysql-2 is its read-only replica" read_only mysql-2
 run $berth resolve -dns-addr 127.0.0.1:21800 mysql-vip.service.consul SRV
-run who mysql-1
+run sql mysql-1 'SELECT VERSION()'
+run sql mysql-1 'CREATE TABLE orders (id INT PRIMARY KEY); INSERT INTO orders VALUES (1)'
+until_ok "mysql-2 has the order" has_orders mysql-2 1
 
 step "3. The primary is killed"
 killed=$(date +%s%N)
 run docker kill "$(container mysql-1)" >/dev/null
 until_ok "mysql-vip.service.consul is mysql-2 ($second)" name_is "$second"
 say "  seconds from kill to the name pointing at the replica: $(seconds "$killed" "$(moved_at "$second")")"
-run who mysql-2
+run sql mysql-2 'INSERT INTO orders VALUES (2)'
 
 step "4. The old primary returns: as a replica, the name stays"
 docker start "$(container mysql-1)" >/dev/null
 until_ok "mysql-1 is healthy" healthy mysql-1
-until_ok "mysql-1 is read-only" mode mysql-1 read-only
+until_ok "mysql-1 is read-only" read_only mysql-1
+until_ok "mysql-1 has the order that it missed" has_orders mysql-1 2
 name_is "$second"
 say "  the name is still $second"
 first=$(address mysql-1)
@@ -56,8 +62,9 @@ run curl -s -X PUT -d mysql-1 $api/v1/kv/failover/mysql/want
 say ""
 until_ok "mysql-vip.service.consul is mysql-1 ($first)" name_is "$first"
 say "  seconds from the command to the name pointing at mysql-1: $(seconds "$asked" "$(moved_at "$first")")"
-run who mysql-1
-until_ok "mysql-2 is read-only" mode mysql-2 read-only
+run sql mysql-1 'INSERT INTO orders VALUES (3)'
+until_ok "mysql-2 has all three orders" has_orders mysql-2 3
+until_ok "mysql-2 is read-only" read_only mysql-2
 
 step "6. Every answer of the name, asked without a pause"
 kill -INT "$watcher"

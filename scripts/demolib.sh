@@ -36,8 +36,6 @@ until_ok() {
 
 # use_compose PROJECT FILE: sets the command `compose`, of whichever version is installed.
 use_compose() {
-	DOCKER_GID=$(stat -c %g /var/run/docker.sock)
-	export DOCKER_GID
 	if docker compose version >/dev/null 2>&1; then compose=(docker compose); else compose=(docker-compose); fi
 	compose+=(-p "$1" -f "$2")
 }

@@ -12,7 +12,7 @@ dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 root=$dir/root
 mkdir -p "$root"/{bin,tmp,etc/ssl/certs,usr/local/go/pkg,go/pkg/mod/cache/download}
-install -m 755 build/debroot/busybox/bin/busybox "$root/bin/busybox"
+install -m 755 "$(find build/debroot/busybox -type f -path '*/bin/busybox')" "$root/bin/busybox"
 for tool in $("$root/bin/busybox" --list); do [ "$tool" = busybox ] || ln -s busybox "$root/bin/$tool"; done
 chmod 1777 "$root/tmp"
 cp /etc/ssl/certs/ca-certificates.crt "$root/etc/ssl/certs/"
@@ -26,7 +26,7 @@ cp -a $link "$goroot"/pkg/{include,tool} "$root/usr/local/go/pkg/"
 
 # Some engines read every file of the image after each step of a build. So of the standard library and of the
 # modules only those folders are copied that the images need, with what the compiler has made of them.
-packages() { go list -deps -trimpath "$@" ./cmd/berth ./internal/setcap ./test/webapp ./test/mysqlstub ./compose/mysql-failover/failover; }
+packages() { go list -deps -trimpath "$@" ./cmd/berth ./internal/setcap ./test/webapp ./compose/mysql-failover/failover; }
 take() { # FROM TO: the files of the folders below FROM that the input names
 	(cd "$1" && sed -n "s|^$1/||p" | xargs -I{} find {} -maxdepth 1 -type f ! -name '*_test.go' | xargs cp -a $link --parents -t "$2")
 }

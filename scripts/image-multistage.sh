@@ -31,8 +31,7 @@ build() { # IMAGE OPTION...: the first stage, then the last
 }
 build $image .
 build $image-webapp test/webapp
-build $image-mysql -f compose/mysql-failover/Dockerfile .
-stages+=("$(docker build -q --build-arg "GO_IMAGE=$golang" -f compose/mysql-failover/Dockerfile --target mysqlstub . 2>/dev/null || true)")
+build $image-failover --build-arg "MARIADB_IMAGE=$(scripts/standin.sh mariadb)" -f compose/mysql-failover/Dockerfile .
 size=$(docker image inspect -f '{{.Size}}' $image)
 [ "$size" -lt 40000000 ] || { echo "the image has $size bytes, want less than 40 MB"; exit 1; }
 echo "ok  $size bytes, less than 40 MB"
@@ -43,7 +42,9 @@ if [ -d .git ]; then want+=".*Revision $(git rev-parse HEAD | cut -c 1-8)"; fi
 echo "ok  $says"
 
 docker rm -f $name >/dev/null 2>&1 || true
-docker run -d --name $name --hostname multistage -e BERTH_BOOTSTRAP_EXPECT=1 -e BERTH_SERVER=true $image >/dev/null
+# With this sysctl, as on the host network, port 53 needs the capability of the program file.
+docker run -d --name $name --sysctl net.ipv4.ip_unprivileged_port_start=1024 \
+	--hostname multistage -e BERTH_BOOTSTRAP_EXPECT=1 -e BERTH_SERVER=true $image >/dev/null
 for _ in $(seq 100); do docker exec $name /berth health >/dev/null 2>&1 && break; sleep 0.1; done
 docker exec $name /berth health >/dev/null || { docker logs $name | tail -n 20; exit 1; }
 echo "ok  an agent with the image's own command has a leader"

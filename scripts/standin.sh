@@ -7,7 +7,7 @@
 # Debian has no Traefik: its stand-in holds the static binary that BERTH_TEST_TRAEFIK names.
 # The exit status is 3 if there is neither an image nor a stand-in. BERTH_NO_PULL=1 does not pull.
 #
-#   scripts/standin.sh haproxy|nginx|caddy|traefik|prometheus|golang...
+#   scripts/standin.sh haproxy|nginx|caddy|mariadb|traefik|prometheus|golang...
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -76,6 +76,26 @@ build_caddy() { # ROOT
 	END
 }
 
+build_mariadb() { # ROOT
+	local from=build/debroot/mariadb busybox=build/debroot/busybox program
+	scripts/debroot.sh $from mariadb-server-core mariadb-client-core
+	scripts/debroot.sh $busybox busybox-static
+	for program in sbin/mariadbd bin/mariadb bin/my_print_defaults bin/resolveip; do
+		LD_LIBRARY_PATH=$(cat $from/.libs) add_program "$1" $from/usr/$program /usr/$program
+	done
+	install -m 755 $from/usr/bin/mariadb-install-db "$1/usr/bin/"
+	cp -a $from/usr/share "$1/usr/"
+	install -D -m 755 "$(find $busybox -type f -path '*/bin/busybox')" "$1/bin/busybox"
+	for program in $("$1/bin/busybox" --list); do
+		[ "$program" = busybox ] || ln -s busybox "$1/bin/$program"
+	done
+	install -d "$1/etc"
+	install -d -m 1777 "$1/tmp" "$1/run/mysqld" "$1/var/lib/mysql"
+	printf 'root:x:0:0::/:\nmysql:x:999:999::/var/lib/mysql:\n' >"$1/etc/passwd"
+	printf 'root:x:0:\nmysql:x:999:\n' >"$1/etc/group"
+	printf 'VOLUME /var/lib/mysql\nEXPOSE 3306\n'
+}
+
 build_traefik() { # ROOT
 	install -D -m 755 "$BERTH_TEST_TRAEFIK" "$1/usr/local/bin/traefik"
 	install -d "$1/etc/traefik" "$1/tmp"
@@ -117,10 +137,11 @@ for name in "$@"; do
 	haproxy) official=haproxy:2.8 ;;
 	nginx) official=nginx:1.27 ;;
 	caddy) official=caddy:2 ;;
+	mariadb) official=mariadb:10.11 ;;
 	traefik) official=traefik:v3.6 ;;
 	prometheus) official=prom/prometheus:v3.5.0 ;;
 	golang) official=golang:1.26 ;;
-	*) echo "standin: $name is unknown: say haproxy, nginx, caddy, traefik, prometheus or golang" >&2; exit 1 ;;
+	*) echo "standin: $name is unknown: say haproxy, nginx, caddy, mariadb, traefik, prometheus or golang" >&2; exit 1 ;;
 	esac
 	standin=berth-standin-$name built=
 	if docker image inspect "$standin" >/dev/null 2>&1; then built=1; fi

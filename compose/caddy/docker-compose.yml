@@ -1,27 +1,27 @@
 # Caddy with backends by DNS: web containers come and go, Caddy follows, no request is lost.
 #
 #   make image && scripts/webapp.sh       where no golang image can be pulled
-#   docker compose up -d                  (or docker-compose)
+#   docker compose up -d
 #   curl http://127.0.0.1:21380/          answered by one of the web containers
 #   docker compose up -d --scale web=10
 #
-# `make demo-caddy` drives it under load. berth reads the engine's socket: set DOCKER_GID to its
-# group (stat -c %g /var/run/docker.sock) where that is not 999.
-version: "3.7"
+# `make demo-caddy` drives it under load.
 
 services:
   berth:
     image: berth
+    pull_policy: never
     build: ../..
     command: agent -config-file /etc/berth/berth.yaml
     restart: unless-stopped
-    group_add: ["${DOCKER_GID:-999}"]
+    user: "0:0" # the group of Docker's socket differs from host to host
     volumes: ["./berth.yaml:/etc/berth/berth.yaml:ro", "/var/run/docker.sock:/var/run/docker.sock"]
     ports: ["127.0.0.1:21503:8500", "127.0.0.1:21900:8600/udp", "127.0.0.1:21900:8600/tcp"]
     networks: {stack: {ipv4_address: 10.21.4.53}}
 
   web:
     image: berth-webapp
+    pull_policy: never
     build: ../../test/webapp
     # After the stop signal the server answers for 6 s more. At the signal it leaves DNS. Caddy asks
     # every second, so no request is lost.

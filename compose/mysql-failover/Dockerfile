@@ -1,17 +1,14 @@
-# The images of this stack: `docker compose build` makes them where a golang image can be had,
-# scripts/goimage.sh from the local toolchain.
+# The failover controller, on MariaDB's image because its hooks need the client.
+# scripts/failover-image.sh builds the same from the local toolchain.
 ARG GO_IMAGE=golang:1.26
+ARG MARIADB_IMAGE=mariadb:10.11
 FROM ${GO_IMAGE} AS build
 WORKDIR /src
 COPY go.mod go.sum ./
-COPY test/mysqlstub test/mysqlstub
-COPY compose/mysql-failover/failover compose/mysql-failover/failover
-RUN mkdir /out && CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o /out ./test/mysqlstub ./compose/mysql-failover/failover
+COPY compose/mysql-failover/failover failover
+RUN CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o /failover ./failover
 
-FROM scratch AS mysqlstub
-COPY --from=build /out/mysqlstub /
-ENTRYPOINT ["/mysqlstub"]
-
-FROM scratch AS failover
-COPY --from=build /out /
+FROM ${MARIADB_IMAGE} AS failover
+COPY --from=build /failover /failover
+USER mysql
 ENTRYPOINT ["/failover"]

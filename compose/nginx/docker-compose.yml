@@ -1,27 +1,27 @@
 # nginx with backends by DNS: web containers come and go, nginx follows, no request is lost.
 #
 #   make image && scripts/webapp.sh       where no golang image can be pulled
-#   docker compose up -d                  (or docker-compose)
+#   docker compose up -d
 #   curl http://127.0.0.1:21180/          by the full name; /short/ by the short one
 #   docker compose up -d --scale web=10
 #
-# `make demo-nginx` drives it under load. berth reads the engine's socket: set DOCKER_GID to its
-# group (stat -c %g /var/run/docker.sock) where that is not 999.
-version: "3.7"
+# `make demo-nginx` drives it under load.
 
 services:
   berth:
     image: berth
+    pull_policy: never
     build: ../..
     command: agent -config-file /etc/berth/berth.yaml
     restart: unless-stopped
-    group_add: ["${DOCKER_GID:-999}"]
+    user: "0:0" # the group of Docker's socket differs from host to host
     volumes: ["./berth.yaml:/etc/berth/berth.yaml:ro", "/var/run/docker.sock:/var/run/docker.sock"]
     ports: ["127.0.0.1:21501:8500", "127.0.0.1:21700:8600/udp", "127.0.0.1:21700:8600/tcp"]
     networks: {stack: {ipv4_address: 10.21.2.53}}
 
   web:
     image: berth-webapp
+    pull_policy: never
     build: ../../test/webapp
     # After the stop signal the server answers for 6 s more. At the signal it leaves DNS. nginx asks
     # every second, so no request is lost.

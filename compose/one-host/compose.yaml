@@ -1,6 +1,6 @@
 # berth on one Docker host, with one example service:
 #
-#   docker compose up -d                  (or docker-compose)
+#   docker compose up -d
 #   http://127.0.0.1:8500/ui/             in a browser on this host
 #   dig @127.0.0.1 web.service.consul     the example service
 #
@@ -9,6 +9,7 @@
 services:
   berth:
     image: berth
+    pull_policy: never
     build: ../..
     # One server that this host's programs reach at 127.0.0.1, and containers at the address of docker0: there it answers DNS on port 53.
     command: agent -server -bootstrap-expect 1 -data-dir /data -bind 127.0.0.1 -advertise '{{ GetInterfaceIP "docker0" }}'
@@ -23,6 +24,7 @@ services:
   # Your own containers need no more than the label and a published port.
   web:
     image: berth-webapp
+    pull_policy: never
     build: ../../test/webapp
     ports: ["8080"]
     labels: {SERVICE_8080_NAME: web}

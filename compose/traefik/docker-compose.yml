@@ -1,26 +1,24 @@
 # One Traefik for the containers of two hosts: they have Traefik's usual labels, berth puts them into the catalog.
 #
 #   make image && scripts/webapp.sh       where no golang image can be pulled
-#   docker compose up -d                  (or docker-compose)
+#   docker compose up -d
 #   curl -H 'Host: shop.example.lan' http://127.0.0.1:21480/
 #   docker compose up -d --scale web=9    21481 is Traefik's dashboard
 #
 # Two agents play two hosts on one engine: each registers the containers with its own label berth.host.
-# `make demo-traefik` drives it under load. berth reads the engine's socket: set DOCKER_GID to its
-# group (stat -c %g /var/run/docker.sock) where that is not 999.
-version: "3.7"
+# `make demo-traefik` drives it under load.
 
 x-berth: &berth
   image: berth
-  build: ../..
+  pull_policy: never
   command: agent -config-file /etc/berth/berth.yaml
   restart: unless-stopped
-  group_add: ["${DOCKER_GID:-999}"]
+  user: "0:0" # the group of Docker's socket differs from host to host
   volumes: ["./berth.yaml:/etc/berth/berth.yaml:ro", "/var/run/docker.sock:/var/run/docker.sock"]
 
 x-web: &web
   image: berth-webapp
-  build: ../../test/webapp
+  pull_policy: never
   # After the stop signal the server answers for 6 s more. At the signal it becomes critical in the
   # catalog. Traefik follows within 2 s, so no request is lost.
   command: ["-drain", "6s", "8080"]
@@ -39,6 +37,7 @@ x-labels: &labels
 services:
   berth:
     <<: *berth
+    build: ../..
     environment: {BERTH_NODE_NAME: one, BERTH_SERVER: "true", BERTH_BOOTSTRAP_EXPECT: "1", BERTH_REGISTRATOR_CONSTRAINT: label(berth.host)=one}
     ports: ["127.0.0.1:21504:8500", "127.0.0.1:22000:8600/udp", "127.0.0.1:22000:8600/tcp"]
     networks: {stack: {ipv4_address: 10.21.5.53}}
@@ -50,6 +49,7 @@ services:
 
   web:
     <<: *web
+    build: ../../test/webapp
     labels: {<<: *labels, berth.host: one}
     deploy: {replicas: 2}
 

@@ -165,7 +165,7 @@ func pages(t *testing.T) []string {
 }
 
 // Each page is read on a host of its own, with an engine of its own where it speaks of containers.
-// The recipes' stacks run on this machine's engine: TestStacks_RunAndSayWhatTheyShould runs them.
+// The recipes' stacks share one engine: TestStacks_RunAndSayWhatTheyShould runs them.
 func TestPages_EveryCommandWorks(t *testing.T) {
 	dockertest.Require(t)
 	requireBinary(t)
@@ -181,7 +181,7 @@ func TestPages_EveryCommandWorks(t *testing.T) {
 			count++
 			t.Run(page, func(t *testing.T) {
 				t.Parallel()
-				read(t, page, list, newHost(t, list))
+				read(t, page, list, newShell(t, hostFor(t, list).command))
 			})
 		}
 	})

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -25,7 +24,6 @@ import (
 type shell struct {
 	t     *testing.T
 	start func(command string) *exec.Cmd // another terminal on the same host
-	edit  *strings.Replacer
 	dir   string
 	in    io.WriteCloser
 	lines chan string // of its standard output, closed at its end
@@ -41,7 +39,7 @@ const endOfBlock = "\x01end of block "
 // newShell starts bash in the repository's root.
 func newShell(t *testing.T, start func(command string) *exec.Cmd) *shell {
 	t.Helper()
-	s := &shell{t: t, start: start, edit: strings.NewReplacer(), dir: t.TempDir(), lines: make(chan string, 1024)}
+	s := &shell{t: t, start: start, dir: t.TempDir(), lines: make(chan string, 1024)}
 	cmd := start("exec bash --norc --noprofile")
 	in, err := cmd.StdinPipe()
 	testutil.NoError(t, err)
@@ -74,7 +72,7 @@ func newShell(t *testing.T, start func(command string) *exec.Cmd) *shell {
 func (s *shell) run(text string) (string, error) {
 	s.n++
 	file := filepath.Join(s.dir, fmt.Sprint("block", s.n))
-	testutil.NoError(s.t, os.WriteFile(file, []byte(s.edit.Replace(text)), 0o600))
+	testutil.NoError(s.t, os.WriteFile(file, []byte(text), 0o600))
 	fmt.Fprintf(s.in, "failed=; trap 'failed=$?' ERR; . %[1]q 2>%[1]q.err </dev/null; trap - ERR; echo; echo \"%[2]s$failed\"\n", file, endOfBlock)
 	var out strings.Builder
 	deadline := time.After(patience)
@@ -116,7 +114,7 @@ func (s *shell) look(at, text, want string) {
 func (s *shell) background(text string) {
 	t := s.t
 	t.Helper()
-	cmd := s.start("exec " + s.edit.Replace(text))
+	cmd := s.start("exec " + text)
 	log, err := os.Create(filepath.Join(s.dir, "agent.log"))
 	testutil.NoError(t, err)
 	cmd.Stdout, cmd.Stderr = log, log
@@ -131,52 +129,54 @@ func (s *shell) background(text string) {
 	})
 }
 
-var hosts atomic.Int32
+// host is a network namespace, where every port is free.
+type host struct {
+	netns  string
+	engine *dockertest.Engine // nil without Docker
+	env    []string
+}
 
-// newHost is a shell on a host of its own: a network namespace, where every port is free. A page
-// that uses docker has an engine of its own as well.
-func newHost(t *testing.T, list []block) *shell {
-	t.Helper()
-	name := fmt.Sprintf("berthdocs%d.%d", os.Getpid(), hosts.Add(1))
-	for _, args := range [][]string{{"netns", "add", name}, {"-n", name, "link", "set", "lo", "up"}} {
-		if out, err := exec.Command("ip", args...).CombinedOutput(); err != nil {
-			t.Fatalf("ip %v: %v\n%s", args, err, out)
-		}
-	}
-	t.Cleanup(func() {
-		endAll(t, name)
-		_ = exec.Command("ip", "netns", "del", name).Run()
-	})
-	docker, tmp := "unix:///nowhere/docker.sock", t.TempDir()
+func newHost(t *testing.T) *host {
+	h := &host{netns: dockertest.Netns(t)}
+	h.env = append(os.Environ(), "DOCKER_HOST=unix:///nowhere/docker.sock", "TMPDIR="+t.TempDir())
+	t.Cleanup(func() { endAll(t, h.netns) })
+	return h
+}
+
+// newDockerHost is a host with an engine whose socket has a group that no image knows.
+func newDockerHost(t *testing.T, flags ...string) *host {
+	h := newHost(t)
+	flags = append(flags, "--iptables=true", "--ip-masq=true", "--group", "4242")
+	h.engine = dockertest.StartIn(t, h.netns, flags...)
+	h.env = append(h.engine.Env(), "TMPDIR="+t.TempDir(), "BERTH_NO_PULL=1")
+	return h
+}
+
+// hostFor is a host for a page, with an engine if the page uses docker.
+func hostFor(t *testing.T, list []block) *host {
 	if slices.ContainsFunc(list, func(b block) bool {
 		return strings.HasPrefix(b.kind, "sh ") && strings.Contains("\n"+b.text, "\ndocker ")
 	}) {
-		docker = dockertest.StartIn(t, name).Host()
+		return newDockerHost(t)
 	}
-	sh := newShell(t, func(command string) *exec.Cmd {
-		cmd := exec.Command("ip", "netns", "exec", name, "bash", "-c", command)
-		cmd.Dir, cmd.Env = root, environment(t, "DOCKER_HOST="+docker, "TMPDIR="+tmp)
-		return cmd
-	})
-	sh.useCompose()
-	return sh
+	return newHost(t)
 }
 
-// useCompose has the shell run the command of whichever version of Compose is installed, and returns that command.
-func (s *shell) useCompose() []string {
-	if exec.Command("docker", "compose", "version").Run() == nil {
-		return []string{"docker", "compose"}
-	}
-	s.edit = strings.NewReplacer("docker compose", "docker-compose")
-	return []string{"docker-compose"}
+// command is a command line on the host, in the repository's root and with its programs.
+func (h *host) command(line string) *exec.Cmd {
+	cmd := exec.Command("ip", "netns", "exec", h.netns, "bash", "-c", `PATH=$PWD/bin:$PATH; `+line)
+	cmd.Dir, cmd.Env = root, h.env
+	return cmd
 }
 
-// environment is this process's, with the repository's programs.
-func environment(t *testing.T, more ...string) []string {
+// prepare runs a command line with the host's engine but on this machine's network, for apt.
+func (h *host) prepare(t *testing.T, line string) {
 	t.Helper()
-	bin, err := filepath.Abs(filepath.Join(root, "bin"))
-	testutil.NoError(t, err)
-	return append(append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH")), more...)
+	cmd := exec.Command("bash", "-c", line)
+	cmd.Dir, cmd.Env = root, h.env
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", line, err, out)
+	}
 }
 
 // endAll ends what a page left running on its host.

@@ -3,10 +3,9 @@
 package docs
 
 import (
-	"context"
-	"os/exec"
-	"path/filepath"
+	"os"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,7 +13,7 @@ import (
 	"berth/internal/testutil"
 )
 
-// stack is a page and the demonstration of the same thing, on this machine's engine. They have
+// stack is a page and the demonstration of the same thing. They have
 // ports and networks of their own, so that stacks may run at the same time.
 type stack struct {
 	name   string
@@ -35,6 +34,7 @@ var stacks = []stack{
 	{"nginx", "docs/recipes/nginx.md", nil, nil}, // under load in the demonstration of HAProxy
 	{"caddy", "docs/recipes/caddy.md", nil, nil}, // as well
 	{"mysql-failover", "docs/recipes/mysql.md", []string{"demo-mysql.sh"}, []string{
+		`-MariaDB`, `mysql-2 has all three orders`,
 		`seconds from kill to the name pointing at the replica: \d`, `one address or none, never the old one after the switch`, `Done`,
 	}},
 	{"traefik", "docs/recipes/traefik.md", []string{"demo-proxy.sh", "traefik"}, []string{
@@ -49,76 +49,33 @@ var stacks = []stack{
 func TestStacks_RunAndSayWhatTheyShould(t *testing.T) {
 	dockertest.Require(t)
 	requireBinary(t)
+	h := newDockerHost(t)
 	// Images first: stacks that run at the same time find them made.
-	for _, args := range [][]string{
-		{"image.sh", "berth"}, {"webapp.sh", "berth-webapp"}, {"standin.sh", "haproxy", "nginx", "caddy"},
-		{"goimage.sh", "berth-mysqlstub", "./test/mysqlstub"},
-		{"goimage.sh", "berth-failover", "./compose/mysql-failover/failover", "./test/mysqlstub"},
-	} {
-		out, err := script(t, args...)
-		if err != nil {
-			t.Fatalf("%v: %v\n%s", args, err, out)
-		}
-	}
+	h.prepare(t, "scripts/image.sh && scripts/webapp.sh && "+
+		"scripts/standin.sh haproxy nginx caddy && scripts/failover-image.sh")
 	for _, s := range stacks {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
-			if s.name == "traefik" { // Debian has no package to build a stand-in from
-				out, err := script(t, "standin.sh", s.name)
-				if exit, ok := err.(*exec.ExitError); ok && exit.ExitCode() == 3 {
-					t.Skip(out)
-				}
-				if err != nil {
-					t.Fatalf("the image of Traefik: %v\n%s", err, out)
-				}
+			if s.name == "traefik" && os.Getenv("BERTH_TEST_TRAEFIK") == "" {
+				t.Skip("Debian has no Traefik: name its binary in BERTH_TEST_TRAEFIK")
 			}
 			if s.page != "" {
 				began := time.Now()
-				readRecipe(t, s)
+				read(t, s.page, blocks(t, s.page), newShell(t, h.command))
 				t.Logf("%s in %v", s.page, time.Since(began).Round(time.Second))
 			}
 			if s.script == nil {
 				return
 			}
 			began := time.Now()
-			out, err := script(t, s.script...)
+			out, err := h.command("timeout 10m scripts/" + strings.Join(s.script, " ")).CombinedOutput()
 			t.Logf("%v in %v:\n%s", s.script, time.Since(began).Round(time.Second), out)
 			testutil.NoError(t, err)
 			for _, want := range s.says {
-				if !regexp.MustCompile(want).MatchString(out) {
+				if !regexp.MustCompile(want).Match(out) {
 					t.Errorf("it does not say %q", want)
 				}
 			}
 		})
 	}
-}
-
-// script runs one of scripts/ to its end.
-func script(t *testing.T, args ...string) (string, error) {
-	ctx, stop := context.WithTimeout(t.Context(), 10*time.Minute)
-	defer stop()
-	cmd := exec.CommandContext(ctx, filepath.Join("scripts", args[0]), args[1:]...)
-	cmd.Dir, cmd.Env = root, environment(t)
-	out, err := cmd.CombinedOutput()
-	return string(out), err
-}
-
-// readRecipe reads a recipe's page, and takes away what it made.
-func readRecipe(t *testing.T, s stack) {
-	t.Helper()
-	project := "COMPOSE_PROJECT_NAME=berth-docs-" + s.name
-	sh := newShell(t, func(command string) *exec.Cmd {
-		cmd := exec.Command("bash", "-c", command)
-		cmd.Dir, cmd.Env = root, environment(t, project)
-		return cmd
-	})
-	compose := sh.useCompose()
-	defer func() {
-		down := exec.Command(compose[0], append(compose[1:], "-f", "compose/"+s.name+"/docker-compose.yml", "down", "-v", "-t", "1")...)
-		down.Dir, down.Env = root, environment(t, project, "DOCKER_GID=0")
-		if out, err := down.CombinedOutput(); err != nil {
-			t.Errorf("clean up: %v\n%s", err, out)
-		}
-	}()
-	read(t, s.page, blocks(t, s.page), sh)
 }

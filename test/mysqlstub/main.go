@@ -1,4 +1,4 @@
-// Command mysqlstub stands in for a MySQL server where no image of one can be pulled: it listens,
+// Command mysqlstub stands in for a MySQL server in the failover controller's tests: it listens,
 // says who it is and whether it may be written to, and can be asked to change that.
 //
 //	mysqlstub serve ID ADDR      a database, read-only at first; ADDR like :3306
