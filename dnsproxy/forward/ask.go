@@ -85,7 +85,7 @@ func (f *Forwarder) permitted(r Route, q *wire.Query, e *entry) *entry {
 		return &entry{key: e.key, do: e.do, cd: e.cd, ede: dns.ExtendedErrorCodeBlocked} // NODATA: the name may have harmless addresses of another type
 	}
 	if e.rcode == dns.RcodeNameError && r.Exists {
-		e.rcode = dns.RcodeSuccess
+		e.rcode, e.ad = dns.RcodeSuccess, false // not what the upstream has validated
 	}
 	return e
 }
@@ -137,6 +137,7 @@ func (f *Forwarder) ask(ctx context.Context, g *group, q *wire.Query, fl *flight
 		}
 	}
 	var last error
+	var partial *entry // serves if no upstream has the whole answer
 	for {
 		select {
 		case <-timer.C:
@@ -146,11 +147,17 @@ func (f *Forwarder) ask(ctx context.Context, g *group, q *wire.Query, fl *flight
 		case <-fl.resume:
 			a.resume(ctx)
 		case r := <-a.results:
+			if r.err == nil && r.e.cutOff {
+				partial, r.err = r.e, errNoTCP
+			}
 			if r.err == nil {
 				return r.e, nil
 			}
 			last = r.err
 			pause, more := a.failed(r)
+			if !more && partial != nil {
+				return partial, nil
+			}
 			if !more {
 				return nil, last
 			}
@@ -158,6 +165,9 @@ func (f *Forwarder) ask(ctx context.Context, g *group, q *wire.Query, fl *flight
 		case <-ctx.Done():
 			for ; a.pending > 0; a.pending-- {
 				<-a.results // that the upstreams are silent is known before the client asks again
+			}
+			if partial != nil {
+				return partial, nil
 			}
 			if last == nil {
 				last = errUpstreams

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -28,14 +29,9 @@ func (e Endpoint) String() string {
 // behind it for the address to send questions from.
 func ParseEndpoint(s string) (Endpoint, error) {
 	to, from, sourced := strings.Cut(s, "@")
-	to = strings.Replace(to, "#", ":", 1)
-	ap, err := netip.ParseAddrPort(to)
+	ap, err := parseServer(to)
 	if err != nil || ap.Port() == 0 {
-		a, err := netip.ParseAddr(strings.Trim(to, "[]"))
-		if err != nil {
-			return Endpoint{}, fmt.Errorf("%q is not an IP address, with :port if it is not 53", s)
-		}
-		ap = netip.AddrPortFrom(a, 53)
+		return Endpoint{}, fmt.Errorf("%q is not an IP address, with :port if it is not 53", s)
 	}
 	ap = netip.AddrPortFrom(ap.Addr().Unmap(), ap.Port())
 	e := Endpoint{AddrPort: ap}
@@ -46,6 +42,26 @@ func ParseEndpoint(s string) (Endpoint, error) {
 		return Endpoint{}, fmt.Errorf("%q needs an IP address of this host, of the same family, behind @", s)
 	}
 	return e, nil
+}
+
+// parseServer splits at "#" first: with ":" in its place, fd00::1#53 is another IPv6 address.
+func parseServer(s string) (netip.AddrPort, error) {
+	host, port, found := strings.Cut(s, "#")
+	if !found {
+		if ap, err := netip.ParseAddrPort(s); err == nil {
+			return ap, nil
+		}
+		port = "53"
+	}
+	ip, err := netip.ParseAddr(strings.Trim(host, "[]"))
+	if err != nil {
+		return netip.AddrPort{}, err
+	}
+	if strings.ContainsAny(ip.Zone(), ":[]") {
+		return netip.AddrPort{}, strconv.ErrSyntax // a port that was read as part of the zone
+	}
+	n, err := strconv.ParseUint(port, 10, 16)
+	return netip.AddrPortFrom(ip, uint16(n)), err
 }
 
 // dialTCP connects to e; the connection breaks when ctx ends. stop closes it.

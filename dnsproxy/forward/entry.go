@@ -3,6 +3,7 @@ package forward
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -20,6 +21,7 @@ type entry struct {
 	ede    uint16 // extended error, NoEDE for answers
 	cutOff bool   // the upstream cut the answer, and TCP failed
 	ad     bool   // validated by an upstream on this host
+	proof  bool   // AUTHORITY is part of the answer: a response without it is truncated
 
 	stored     int64  // clock of the cache, nanoseconds
 	life       uint32 // seconds until it expires; 0: only for clients that wait now
@@ -61,9 +63,16 @@ func newEntry(q *wire.Query, m *dns.Msg, cfg *CacheConfig) (*entry, error) {
 	if err := e.cut(msg, q.End(), q.DO || !positive); err != nil {
 		return nil, err
 	}
+	e.proof = e.ns > 0 && (!positive || slices.ContainsFunc(m.Ns, isDenial))
 	e.life = e.lifetime(m, positive, cfg)
 	e.findTurns()
 	return e, nil
+}
+
+// isDenial reports whether rr proves that a name does not exist. A positive answer from a wildcard
+// needs that too (RFC 4035, 3.1.3.3).
+func isDenial(rr dns.RR) bool {
+	return rr.Header().Rrtype == dns.TypeNSEC || rr.Header().Rrtype == dns.TypeNSEC3
 }
 
 // chain drops records of ANSWER that do not belong to the question or its CNAME chain and
@@ -187,7 +196,7 @@ func (e *entry) write(q *wire.Query, out []byte, age uint32, stale bool) (reply 
 	base, room := len(out), q.Limit-q.OptSize(ede)
 	an, ns := e.an, e.ns
 	if base+len(e.body) > room {
-		ns = 0
+		ns, cut = 0, e.proof
 		for an > 0 && base+e.ends[an-1] > room {
 			an, cut = an-1, true
 		}

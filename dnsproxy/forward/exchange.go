@@ -16,6 +16,7 @@ import (
 var (
 	errRcode  = errors.New("upstream cannot answer")
 	errNoEDNS = fmt.Errorf("%w: no EDNS", errRcode)
+	errNoTCP  = fmt.Errorf("%w: truncated, and TCP failed", errRcode)
 )
 
 // pack is the question for an upstream. name is the wire name in the spelling to send.
@@ -91,16 +92,22 @@ func (f *Forwarder) settle(ctx context.Context, t *try) (*entry, error) {
 func (t *try) entry(m *dns.Msg) (e *entry, err error) {
 	defer t.guard(&err)
 	if m.Rcode != dns.RcodeSuccess && m.Rcode != dns.RcodeNameError {
-		if t.edns && (m.Rcode == dns.RcodeFormatError || m.Rcode == dns.RcodeNotImplemented) && m.IsEdns0() == nil {
+		// An OPT record in FORMERR proves nothing: old servers send the query's bytes back.
+		unknown := m.Rcode == dns.RcodeNotImplemented && m.IsEdns0() == nil
+		if t.edns && (m.Rcode == dns.RcodeFormatError || unknown) {
 			return nil, errNoEDNS
 		}
 		return nil, fmt.Errorf("%w: rcode %d", errRcode, m.Rcode)
 	}
+	// The remains of a truncated response must not pass for NODATA, or for unsigned data.
 	cut := m.Truncated
+	if cut && (len(m.Answer) == 0 || t.q.DO || !chain(m, t.q)) {
+		return nil, errNoTCP
+	}
 	if e, err = newEntry(t.q, m, t.f.cache.cfg.Load()); err != nil {
 		return nil, err
 	}
-	e.ad = e.ad && t.u.addr.Addr().IsLoopback()
+	e.ad = e.ad && t.u.trusted()
 	e.cutOff = cut
 	return e, nil
 }
@@ -124,6 +131,9 @@ func (f *Forwarder) overTCP(ctx context.Context, t *try) (*dns.Msg, error) {
 		if m := t.parse(msg); m != nil {
 			return m, nil
 		}
+	}
+	if m := retryHeader(t.packet, msg, t.q.End()); m != nil {
+		return m, nil
 	}
 	return nil, errMalformed
 }

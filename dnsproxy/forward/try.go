@@ -42,15 +42,20 @@ type outcome struct {
 	err error
 }
 
-// firstTry prepares the question q for u, with EDNS unless u does not know it.
+// firstTry prepares the question q for u, with EDNS unless u does not know it. DO needs
+// EDNS, so it is always tried: one stray FORMERR must not strip signatures for an hour.
 func (f *Forwarder) firstTry(u *upstream, q *wire.Query) *try {
 	u.sent.Add(1)
-	return f.newTry(u, q, u.noEDNS.Load() < time.Now().UnixNano())
+	return f.newTry(u, q, q.DO || u.noEDNS.Load() < time.Now().UnixNano())
 }
 
 func (f *Forwarder) newTry(u *upstream, q *wire.Query, edns bool) *try {
 	name, mixed := u.spell(q)
 	t := f.plainTry(u, q, pack(q, name, edns))
+	if u.trusted() {
+		// Whatever this client set: clients with and without AD share the cache entry (RFC 6840, 5.7).
+		t.packet[3] |= wire.FlagAD
+	}
 	t.edns, t.mixed = edns, mixed
 	return t
 }
@@ -101,11 +106,36 @@ func (t *try) read(msg []byte, err error) {
 		t.u.sawCase(true, false)
 		t.end(outcome{})
 	default:
+		if m = retryHeader(t.packet, msg, t.q.End()); m != nil {
+			t.end(outcome{m: m})
+			return
+		}
 		t.u.spoofs.Add(1)
 		if t.drops++; t.drops == maxSpoofs {
 			t.end(outcome{})
 		}
 	}
+}
+
+// retryHeader returns the header of an incomplete response to sent, if it is a reason to ask again:
+// an error or truncation. Servers omit the question that they cannot parse, and cut at any byte.
+// Otherwise it returns nil. Such a response is easier to forge, so it never becomes an answer.
+// end is the offset behind the question.
+func retryHeader(sent, msg []byte, end int) *dns.Msg {
+	if len(msg) < wire.HeaderLen || wire.Get16(msg, 0) != wire.Get16(sent, 0) || msg[2]&0xf8 != 0x80 {
+		return nil
+	}
+	questions, n := wire.Get16(msg, 4), min(len(msg), end)
+	if questions > 1 || questions == 1 && !wire.EqualFold(sent[wire.HeaderLen:n], msg[wire.HeaderLen:n]) {
+		return nil
+	}
+	// A datagram above the advertised size may have been cut by the receive buffer.
+	truncated := wire.Get16(msg, 2)&wire.FlagTC != 0 || len(msg) > wire.MaxUDP
+	rcode := int(msg[3] & 0xf)
+	if !truncated && (rcode == dns.RcodeSuccess || rcode == dns.RcodeNameError) {
+		return nil
+	}
+	return &dns.Msg{MsgHdr: dns.MsgHdr{Response: true, Truncated: truncated, Rcode: rcode}}
 }
 
 func (t *try) end(o outcome) {

@@ -46,6 +46,10 @@ func (u *upstream) done(rtt time.Duration, err error, now time.Time) {
 	u.srtt.Store(old + (int64(rtt)-old)/8)
 }
 
+// trusted reports whether the upstream's AD bit is passed on. Anyone on the path could set it, so
+// the path must not leave this host (RFC 4035, 4.9.3).
+func (u *upstream) trusted() bool { return u.addr.Addr().IsLoopback() }
+
 // recovered forgets failures: the upstream has answered.
 func (u *upstream) recovered() {
 	u.silent.Store(false)

@@ -32,13 +32,20 @@ type dnsSite struct {
 
 var dnsSites atomic.Int32
 
-func startDNSSite(t *testing.T) *dnsSite {
+// newDNSSite has the programs, and runs none yet.
+func newDNSSite(t *testing.T) *dnsSite {
 	t.Helper()
 	if os.Geteuid() != 0 {
 		t.Skip("port 53 and mount namespaces need root")
 	}
 	s := &dnsSite{t: t, dir: t.TempDir(), addr: fmt.Sprintf("127.24.%d.%d", os.Getpid()%250, dnsSites.Add(1))}
 	s.root, s.env = debRoot(t, "dns", "unbound", "bind9", "bind9-libs", "bind9-dnsutils", "dnsmasq-base", "knot-dnsutils", "musl-dev")
+	return s
+}
+
+func startDNSSite(t *testing.T) *dnsSite {
+	t.Helper()
+	s := newDNSSite(t)
 	upstream := s.dnsmasq("--local=/example.test/", "--host-record=www.example.test,192.0.2.1,2001:db8::1",
 		"--host-record=four.example.test,192.0.2.4", "--local-ttl=60")
 	cfg := writeFile(t, filepath.Join(s.dir, "berth.yaml"), fmt.Sprintf(
