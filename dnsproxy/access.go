@@ -28,13 +28,13 @@ type limiter struct {
 
 func newLimiter(rate int) *limiter { return &limiter{rate: rate, seed: maphash.MakeSeed()} }
 
-// excess counts an answer to the network of ip, and returns how many such answers in this second are over the rate.
-func (l *limiter) excess(ip netip.Addr, answer uint64, now time.Time) int {
+// excess counts an answer to the client's network, and returns how many such answers in this second are over the rate.
+func (l *limiter) excess(q *wire.Query, answer uint64, now time.Time) int {
 	if l.rate < 0 {
 		return 0
 	}
-	rate := l.rate
-	if isLocal(ip) {
+	rate, ip := l.rate, q.Src.Addr()
+	if onSite(q) {
 		rate *= rrlLocal
 	}
 	raw := ip.As16()
@@ -59,6 +59,9 @@ func (l *limiter) excess(ip netip.Addr, answer uint64, now time.Time) int {
 // isLocal tells whether ip is in a private or link-local network.
 func isLocal(ip netip.Addr) bool { return ip.IsPrivate() || ip.IsLinkLocalUnicast() }
 
+// onSite reports whether the client is in a private network or a container of this host.
+func onSite(q *wire.Query) bool { return q.Networks != "" || isLocal(q.Src.Addr()) }
+
 // limited returns the reply, or over the rate an empty truncated one, after which an honest client asks over TCP. Every
 // second reply over the rate is dropped, but not for private networks.
 func (s *Server) limited(q *wire.Query, reply, out []byte, now time.Time, c *counters) []byte {
@@ -69,12 +72,12 @@ func (s *Server) limited(q *wire.Query, reply, out []byte, now time.Time, c *cou
 	if rcode := reply[3] & 0xf; rcode != dns.RcodeSuccess {
 		answer = uint64(rcode)
 	}
-	over := s.limiter.excess(q.Src.Addr(), answer, now)
+	over := s.limiter.excess(q, answer, now)
 	if over == 0 {
 		return reply
 	}
 	c.limited.Add(1)
-	if over%2 == 0 && !isLocal(q.Src.Addr()) {
+	if over%2 == 0 && !onSite(q) {
 		return nil
 	}
 	q.Echo = false
@@ -130,7 +133,7 @@ func maxReply(q *wire.Query) int {
 	switch ip := q.Src.Addr(); {
 	case ip.IsLoopback():
 		return min(size, socket.MaxReply)
-	case isLocal(ip):
+	case onSite(q):
 		return min(size, 4096)
 	case q.Type == dns.TypeANY:
 		return dns.MinMsgSize

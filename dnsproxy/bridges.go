@@ -10,22 +10,28 @@ import (
 	"berth/internal/sockets"
 )
 
-// bridgesPause bounds how often the interfaces are listed while many containers start.
-const bridgesPause = 500 * time.Millisecond
+// The pause between two listings of the interfaces is a multiple of what a listing takes. That bounds
+// the cost while many containers start, yet a new network is known before its first query.
+const (
+	bridgesPauseFactor = 20
+	bridgesPause       = 500 * time.Millisecond // at most
+)
 
 // followBridges keeps the default of allow_from current until ctx ends. At boot the agent starts
 // before Docker has made its bridges, and a bridge's range need not be a private one.
 func (s *Server) followBridges(ctx context.Context) error {
 	changed := sockets.Changes(ctx)
 	for {
+		began, pause := time.Now(), bridgesPause
 		s.refreshAllowed()
 		if changed != nil { // else the kernel reports no changes, and this loop polls
+			pause = min(pause, bridgesPauseFactor*time.Since(began))
 			select {
 			case <-changed:
 			case <-ctx.Done():
 			}
 		}
-		if backoff.Sleep(ctx, bridgesPause) != nil {
+		if backoff.Sleep(ctx, pause) != nil {
 			return nil
 		}
 	}
@@ -50,4 +56,11 @@ func publicNets(nets []netip.Prefix) []netip.Prefix {
 	return slices.DeleteFunc(slices.Clone(nets), func(p netip.Prefix) bool {
 		return isLocal(p.Addr())
 	})
+}
+
+// admits reports whether a client may ask. By default this host's containers may, also those on a
+// bridge with a name of the user's choice.
+func (s *Server) admits(set *settings, ip netip.Addr) bool {
+	return set.allowed(ip) ||
+		s.networks != nil && s.config.Load().Access.Allow == nil && s.networks(ip) != ""
 }

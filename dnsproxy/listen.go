@@ -42,6 +42,9 @@ func (l *listeners) listen(addrs, optional []string) error {
 	}
 	for _, addr := range socket.Expand(addrs) {
 		b, err := socket.Listen(addr)
+		if errors.Is(err, syscall.EADDRNOTAVAIL) && !slices.Contains(addrs, addr) {
+			continue // one of a wildcard that is tentative (RFC 4862) or just gone; follow retries
+		}
 		if err != nil {
 			l.close()
 			return err

@@ -169,7 +169,7 @@ func (s *Server) respond(q *wire.Query, raw, out []byte, c *counters) (reply []b
 	}
 	q.Limit = maxReply(q)
 	switch {
-	case !set.allowed(q.Src.Addr()):
+	case !s.admits(set, q.Src.Addr()):
 		return s.limited(q, refuse(q, set, out, c), out, now, c), nil
 	case what == wire.Valid:
 		rcode = unsupported(q)

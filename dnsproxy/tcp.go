@@ -88,7 +88,7 @@ func (t *tcpConn) serve(ctx context.Context) {
 	var busy sync.WaitGroup
 	defer t.conn.Close()
 	defer busy.Wait()
-	if !t.s.zones.set.Load().allowed(t.src.Addr()) {
+	if !t.s.admits(t.s.zones.set.Load(), t.src.Addr()) {
 		t.c.refused.Add(1)
 		return
 	}

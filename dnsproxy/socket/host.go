@@ -3,6 +3,7 @@ package socket
 import (
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"berth/internal/sockets"
@@ -17,12 +18,12 @@ func HostNets() []netip.Prefix {
 	return nets
 }
 
-// BridgeNets are the networks of docker's bridges, docker0 and br-*.
+// BridgeNets are the networks of docker's bridges: docker0, docker_gwbridge and br-*.
 func BridgeNets() []netip.Prefix {
 	var nets []netip.Prefix
 	list, _ := net.Interfaces()
 	for _, i := range list {
-		if i.Name != "docker0" && !strings.HasPrefix(i.Name, "br-") {
+		if !strings.HasPrefix(i.Name, "docker") && !strings.HasPrefix(i.Name, "br-") {
 			continue
 		}
 		addrs, _ := i.Addrs()
@@ -43,6 +44,7 @@ func Wildcard(addr string) bool {
 }
 
 // Expand replaces wildcards by the addresses of this host, and names of interfaces by their present addresses.
+// "::" includes IPv4, as a dual-stack socket does. An address on two interfaces is listed once.
 func Expand(list []string) []string {
 	var out []string
 	for _, addr := range list {
@@ -56,12 +58,17 @@ func Expand(list []string) []string {
 		}
 		want := netip.MustParseAddrPort(addr)
 		for _, ip := range sockets.HostAddrs() {
-			if ip.Is4() == want.Addr().Is4() && !ip.IsLinkLocalUnicast() {
+			if (ip.Is4() || want.Addr().Is6()) && !ip.IsLinkLocalUnicast() {
 				out = append(out, netip.AddrPortFrom(ip, want.Port()).String())
 			}
 		}
 	}
-	return out
+	seen := map[string]bool{}
+	return slices.DeleteFunc(out, func(addr string) bool {
+		repeated := seen[addr] && !strings.HasSuffix(addr, ":0") // port 0 is a new one each time
+		seen[addr] = true
+		return repeated
+	})
 }
 
 // named splits name:port, where name is no address.
