@@ -7,6 +7,7 @@ import (
 
 	"berth/daemon/options"
 	"berth/internal/backoff"
+	"berth/internal/lastaddr"
 	"berth/internal/sockets"
 )
 
@@ -61,4 +62,15 @@ func (d *daemon) watchAddress(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// saveInterface records where the advertised address is, for a start at which it is gone.
+func (d *daemon) saveInterface() {
+	on, err := d.cfg.AdvertisedOn()
+	if err != nil || d.cfg.Node.DataDir == "" {
+		return
+	}
+	if err := lastaddr.SaveInterface(d.cfg.Node.DataDir, on, d.cfg.Addrs.Chosen); err != nil {
+		d.log.Warn("the advertised interface cannot be saved for the next start", "err", err)
+	}
 }

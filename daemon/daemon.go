@@ -134,9 +134,12 @@ func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal,
 // the disk, Go keeps its thread occupied for a moment.
 func useProcessors(cfg *options.Config) {
 	if cfg.Store.Server && cfg.Node.DataDir != "" && os.Getenv("GOMAXPROCS") == "" {
-		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1)
+		addProcessor()
 	}
 }
+
+// addProcessor acts once, since the agent may start again in the same process.
+var addProcessor = sync.OnceFunc(func() { runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1) })
 
 // open makes all parts and binds all listeners; nothing runs yet.
 func (d *daemon) open(ctx context.Context) (err error) {
@@ -146,6 +149,7 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	d.saveInterface()
 	ac := agentConfig(d.cfg, d.part("agent"), d.store)
 	if ac.CheckTLS, err = checkTLS(d.cfg); err != nil {
 		return err

@@ -94,14 +94,14 @@ func (l *loader) advertise() {
 	given := cmp.Or(a.AdvertiseText, ofFamily(a.Bind, a.AdvertiseIPv4, a.AdvertiseIPv6))
 	a.Advertise = l.addr("advertise_addr", given, a.Bind)
 	if given == "" && a.Bind.IsUnspecified() {
-		found, err := advertisable(l.sources.Host)
+		found, err := l.chooseAddress()
 		if err != nil && l.Dev {
 			found, err = netip.MustParseAddr("127.0.0.1"), nil
 		}
 		if err != nil {
 			l.fail("%v", err)
 		}
-		a.Advertise = found
+		a.Advertise, a.Chosen = found, true
 	}
 	if a.Advertise.IsValid() && a.Advertise.IsUnspecified() {
 		l.fail("advertise_addr: %s is not an address that others can reach", a.Advertise)
@@ -147,6 +147,10 @@ func (l *loader) listeners(name, given string, port int) []string {
 	}
 	if given == "" && port > 0 {
 		list = withPort(l.Addrs.Client, port)
+	}
+	// Both wildcards become the same dual-stack socket, which can be bound only once.
+	if suffix := ":" + strconv.Itoa(port); slices.Contains(list, "0.0.0.0"+suffix) {
+		list = slices.DeleteFunc(list, func(addr string) bool { return addr == "[::]"+suffix })
 	}
 	return list
 }

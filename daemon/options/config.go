@@ -78,6 +78,7 @@ type Addrs struct {
 	Client       []netip.Addr
 	Advertise    netip.Addr
 	AdvertiseWAN netip.Addr
+	Chosen       bool // the configuration leaves Advertise to the agent
 
 	HTTP  []string // host:port or unix:///path; empty: off
 	HTTPS []string
@@ -91,7 +92,7 @@ type Addrs struct {
 type addressTexts struct {
 	BindText         string `key:"bind_addr" flag:"bind" initial:"0.0.0.0" doc:"address for gossip and servers' traffic; a go-sockaddr template is allowed"`
 	ClientText       string `key:"client_addr" flag:"client" initial:"127.0.0.1" doc:"addresses for HTTP and DNS, separated by spaces; templates are allowed"`
-	AdvertiseText    string `key:"advertise_addr" flag:"advertise" doc:"address at which other agents reach this one; empty is bind_addr or the only private IPv4 address"`
+	AdvertiseText    string `key:"advertise_addr" flag:"advertise" doc:"address at which other agents reach this one; empty is bind_addr, or else chosen as described above"`
 	AdvertiseIPv4    string `key:"advertise_addr_ipv4" doc:"IPv4 address of this agent, in addition to advertise_addr"`
 	AdvertiseIPv6    string `key:"advertise_addr_ipv6" doc:"IPv6 address of this agent, in addition to advertise_addr"`
 	AdvertiseWANText string `key:"advertise_addr_wan" flag:"advertise-wan" doc:"address at which other datacenters reach this agent; empty is advertise_addr"`

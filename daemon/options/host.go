@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"berth/internal/sockets"
+
 	"github.com/hashicorp/go-sockaddr/template"
 )
 
@@ -17,6 +19,7 @@ type Host interface {
 	// Hostname is the machine's name.
 	Hostname() (string, error)
 	// Interfaces lists the addresses of interfaces that are up, in the kernel's order.
+	// It omits IPv6 addresses that will not last.
 	Interfaces() ([]HostAddr, error)
 	// LowPorts says whether this process may bind port 53.
 	LowPorts() bool
@@ -64,9 +67,12 @@ func (machine) Interfaces() ([]HostAddr, error) {
 		return nil, fmt.Errorf("list network interfaces: %w", err)
 	}
 	var all []HostAddr
+	transient := sockets.TransientAddrs()
 	for _, i := range ifs {
 		for _, addr := range addrsOf(i) {
-			all = append(all, HostAddr{i.Name, addr})
+			if !slices.Contains(transient, addr) {
+				all = append(all, HostAddr{i.Name, addr})
+			}
 		}
 	}
 	return all, nil
@@ -127,36 +133,6 @@ func containerBridge(name string) bool {
 		}
 	}
 	return false
-}
-
-// advertisable chooses the address for other hosts: the only private IPv4 address, else the only public one.
-func advertisable(h Host) (netip.Addr, error) {
-	all, err := h.Interfaces()
-	if err != nil {
-		return netip.Addr{}, err
-	}
-	var private, public []string
-	for _, a := range all {
-		switch {
-		case !a.Addr.Is4() || !a.Addr.IsGlobalUnicast() || containerBridge(a.Interface):
-		case a.Addr.IsPrivate():
-			private = append(private, a.Addr.String())
-		default:
-			public = append(public, a.Addr.String())
-		}
-	}
-	const remedy = "set bind_addr or advertise_addr to the one that other hosts reach"
-	kind, found := "private", private
-	if len(private) == 0 {
-		kind, found = "public", public
-	}
-	switch len(found) {
-	case 0:
-		return netip.Addr{}, fmt.Errorf("this host has no IPv4 address except loopback: %s, or use -dev", remedy)
-	case 1:
-		return netip.ParseAddr(found[0])
-	}
-	return netip.Addr{}, fmt.Errorf("this host has several %s IPv4 addresses (%s): %s", kind, strings.Join(found, ", "), remedy)
 }
 
 // dockerBridge returns the address of docker0, if it exists.

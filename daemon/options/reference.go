@@ -21,6 +21,10 @@ file. ` + "`-config-dir`" + ` names a folder; its files *.yaml, *.yml, *.json an
 - If ` + "`ports.dns`" + ` is not set, DNS listens on port 8600 of client_addr. It also listens on port 53 of 127.0.0.1, ::1, docker0 and the advertise
   address, if the port is free and the process may bind it. If ` + "`ports.dns`" + ` is set, DNS listens only on that port of client_addr. With ` + "`-dev`" + ` DNS
   listens only on port 8600.
+- Without advertise_addr and bind_addr, an agent keeps the address that it had, also when the host gets more. If that is gone, it takes the new
+  address of the same interface. Otherwise it takes the only address of the first kind that the host has: private IPv4, public IPv4, unique local
+  IPv6, global IPv6. Container bridges and temporary IPv6 addresses do not count. An agent never moves by itself from IPv4 to IPv6, or from another
+  interface to a VPN's (wg*, tun*, tap*, tailscale*, zt*, nebula*).
 - ` + "`berth validate FILE...`" + ` checks files.
 - The column ` + "`reload`" + ` says which options change with ` + "`berth reload`" + ` or SIGHUP. All others need a restart. If a file has an error, a reload changes
   nothing. ` + "`berth reload`" + ` lists the options that have changed, and those that need a restart.

@@ -11,13 +11,14 @@ import (
 
 	"berth/internal/backoff"
 	"berth/internal/disk"
+	"berth/internal/lastaddr"
 	"berth/internal/sealed"
 )
 
 // Files in the data directory. Each has a format version, a node ID and a gossip address.
 const (
-	homeFile   = "node-address" // where the node is established
-	clonedFile = "cloned"       // where the original ran when this copy was refused
+	homeFile   = lastaddr.HomeFile // where the node is established
+	clonedFile = "cloned"          // where the original ran when this copy was refused
 
 	claimFormat = "1"
 )
@@ -165,7 +166,7 @@ func (c *Claim) home() string {
 	if content, err := sealed.Read(c.path(homeFile), c.Pool.log); err == nil {
 		return c.parse(content)
 	}
-	return savedMembers(c.Pool.snapshot)[c.Pool.cfg.Name]
+	return lastaddr.Members(c.Pool.snapshot)[c.Pool.cfg.Name]
 }
 
 // record may fail, as on a full disk: the next start then asks the cluster.

@@ -1,0 +1,57 @@
+package options
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"berth/internal/testutil"
+)
+
+// The files are written here as fixtures of their format 1.
+func TestLoad_AdvertiseOnAHostWithAPast(t *testing.T) {
+	for name, c := range map[string]struct{ before, now, want string }{
+		"new tunnel":        {"eth0=10.0.0.1", "wg0=10.8.0.1 eth0=10.0.0.1", "10.0.0.1"},
+		"public stays":      {"eth0=192.0.2.1", "eth0=192.0.2.1 eth1=10.8.0.1", "192.0.2.1"},
+		"floating address":  {"eth0=10.0.0.1", "eth0=10.0.0.9 eth0=10.0.0.1", "10.0.0.1"},
+		"new lease":         {"eth0=10.0.0.1", "eth1=10.8.0.1 eth0=10.0.0.2", "10.0.0.2"},
+		"renamed interface": {"eth0=10.0.0.1", "wg0=10.8.0.1 ens3=10.0.0.2", "10.0.0.2"},
+		"late lease":        {"eth0=10.0.0.1", "wg0=10.8.0.1 eth0=fd77::1", "no longer has"},
+		"tunnel is back":    {"wg0=192.0.2.1", "eth0=192.0.2.1 wg0=10.8.0.1", "10.8.0.1"},
+		"all is new":        {"eth0=10.0.0.1", "ens3=10.1.0.1 ens4=10.2.0.1", "several private"},
+		"IPv6 stays":        {"eth0=fd77::1", "eth0=fd77::1 eth1=10.8.0.1", "fd77::1"},
+		"on two interfaces": {"", "eth0=10.0.0.1 eth1=10.0.0.1", "10.0.0.1"},
+		"IPv6 only":         {"", "docker0=172.17.0.1 clat=192.0.0.1 eth0=2001:db8::1", "2001:db8::1"},
+		"unique local":      {"", "eth0=fe80::1 eth0=2001:db8::1 eth0=fd77::1", "fd77::1"},
+		"several IPv6":      {"", "eth0=fd77::1 eth1=fd78::1", "several private IPv6"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			if iface, ip, ok := strings.Cut(c.before, "="); ok {
+				for file, text := range map[string]string{
+					"node-address":   "1 id " + net.JoinHostPort(ip, "8301") + "\n",
+					"node-interface": "berth-interface 1\n" + iface + "\n",
+				} {
+					testutil.NoError(t, os.WriteFile(filepath.Join(dir, file), []byte(text), 0o644))
+				}
+			}
+			var now host
+			for pair := range strings.FieldsSeq(c.now) {
+				iface, ip, _ := strings.Cut(pair, "=")
+				now.addrs = append(now.addrs, addr(iface, ip))
+			}
+			src := sources(t, nil, "-data-dir", dir)
+			src.Host = now
+			cfg, err := Load(src)
+			if net.ParseIP(c.want) != nil {
+				testutil.NoError(t, err)
+				testutil.Equal(t, cfg.Addrs.Advertise.String(), c.want)
+			} else if !strings.Contains(fmt.Sprint(err), c.want) {
+				t.Fatalf("got %v, want %q", err, c.want)
+			}
+		})
+	}
+}
