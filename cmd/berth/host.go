@@ -72,6 +72,11 @@ func (e *env) host() (h *hostdns.Host, ctx context.Context, stop func()) {
 	h = &hostdns.Host{Out: plain.NewWriter(e.stdout), Ask: func(q string) bool { return e.ask(ctx, q) }}
 	if e.agent != nil {
 		h.Reload = func(ctx context.Context) error { return e.agent.Put(ctx, "/v1/agent/reload", nil, nil, nil) }
+		h.Warnings = func(ctx context.Context) []string {
+			var health struct{ Warnings []string }
+			_ = e.agent.Get(ctx, "/v1/status/health", nil, &health) // no agent: no warnings
+			return health.Warnings
+		}
 	}
 	return h, ctx, stop
 }
@@ -221,6 +226,7 @@ type hostDoctor struct {
 }
 
 func (c *hostDoctor) flags(f *flagSet) {
+	f.http()
 	c.address(f, &c.o.Address, "where berth answers; empty is the installed address, else 127.0.0.1")
 	f.StringVar(&c.o.Domain, "domain", "", "berth's domain; empty: the installed domain, or consul")
 	f.StringVar(&c.o.TestName, "test-name", "", "a name outside the catalog that must resolve; empty is example.com")

@@ -117,8 +117,11 @@ func (d *doctor) listener(ctx context.Context) {
 		return
 	}
 	if err := d.h.checkListener(ctx, at, d.o); err != nil {
-		d.add(bad, "start the agent: berth agent", "%v", err)
+		d.add(bad, "see the message", "%v", err)
 		return
+	}
+	if why := d.h.whySilent(ctx); why != "" { // at other addresses
+		d.add(warn, "", "%s", why)
 	}
 	external := d.r != nil && d.r.TestName == d.o.TestName || d.r == nil && d.h.externalNow(ctx, d.o.TestName)
 	for _, p := range selfTest(ctx, at, d.o, external) {

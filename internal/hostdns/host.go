@@ -53,6 +53,9 @@ type Host struct {
 	Addrs  func() []Address // of the interfaces; nil: this machine's
 	Settle time.Duration    // how long the new resolver may take until it works; 0 is 5 s
 	Now    func() time.Time // nil: time.Now
+
+	// Warnings asks the agent for the warnings of `berth health`. It may be nil.
+	Warnings func(ctx context.Context) []string
 }
 
 // Address is an address of one of the host's interfaces.

@@ -48,6 +48,11 @@ func (h *Host) Install(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
+	revoke, err := p.grant(ctx)
+	if err != nil {
+		return err
+	}
+	defer revoke()
 	names, failure := p.preflight(ctx)
 	if failure != nil && !o.DryRun {
 		return failure

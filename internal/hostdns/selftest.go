@@ -133,6 +133,8 @@ func (h *Host) checkListener(ctx context.Context, at netip.AddrPort, o Options) 
 	hint := "start the agent first: berth agent, as root or with the right to bind port 53 (cap_net_bind_service)"
 	if !errors.Is(err, syscall.ECONNREFUSED) {
 		hint = "the agent may be starting, or a firewall drops the question"
+	} else if why := h.whySilent(ctx); why != "" {
+		hint = why
 	}
 	return fmt.Errorf("no answer from berth at %s: %w; %s", at, err, hint)
 }
