@@ -25,6 +25,7 @@ import (
 	"berth/internal/client"
 	"berth/internal/datadir"
 	"berth/internal/disk"
+	"berth/internal/dnsport"
 	"berth/internal/gcpace"
 	"berth/internal/hostclaims"
 	"berth/internal/hostdns"
@@ -66,6 +67,8 @@ type daemon struct {
 	access  *dnsAccess // what DNS may read
 	https   *serverTLS // nil: no certificate
 	rpc     *rpcTLS    // nil: follows from the gossip key
+
+	port53 *dnsport.Guard // nil: no default listeners on port 53
 
 	reloading sync.Mutex      // held by a reload; guards applied
 	applied   *options.Config // by the last reload; before the first one cfg
@@ -118,10 +121,12 @@ func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal,
 		d.log.Warn(w)
 	}
 	if dirErr != nil {
+		d.openPort53("")
 		d.forwardBeforeEnd(ctx, dirErr)
 		return dirErr
 	}
 	datadir.Explain(d.log, configuredDir, cfg.Node.DataDir)
+	d.openPort53(cfg.Node.DataDir)
 	if err := d.open(ctx); err != nil {
 		d.closeAll()
 		d.forwardBeforeEnd(ctx, err)
@@ -178,7 +183,7 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	d.access = &dnsAccess{log: d.part("dns"), store: d.store, tokens: d.tokens, view: d.local.view}
 	d.access.policy.Store(&d.cfg.ACL.DNS)
 	dns.View, dns.Remote, dns.Networks = d.access.current, d.remote(), d.docker.Networks
-	if d.dns, err = dnsproxy.New(dns); err != nil {
+	if d.dns, err = d.listenDNS(dns); err != nil {
 		return dnsFailure(err)
 	}
 	d.local.dns, d.access.dns = d.dns, d.dns
@@ -267,6 +272,9 @@ func (d *daemon) run(ctx context.Context, signals <-chan os.Signal) error {
 	}
 	if d.cfg.Node.DataDir != "" {
 		parts = append(parts, part{name: "admin socket", run: d.serveAdmin, limit: time.Second})
+	}
+	if d.port53 != nil {
+		parts = append(parts, part{name: "port 53", run: d.port53.Run, limit: 3 * time.Second})
 	}
 	if d.cfg.Node.PIDFile != "" {
 		parts = append(parts, part{name: "pid file", run: d.keepPIDFile, limit: time.Second})
@@ -412,5 +420,6 @@ func (d *daemon) apiConfig() httpapi.Config {
 	}
 	c.Reload = func(context.Context) (any, error) { return d.reload() }
 	c.Leave = d.leaveAndWait
+	c.Warnings = d.port53Warnings
 	return c
 }

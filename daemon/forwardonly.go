@@ -17,7 +17,7 @@ import (
 func (d *daemon) forward(ctx context.Context) (stop func() error, err error) {
 	c := dnsConfig(d.cfg, d.part("dns"))
 	c.View = func() dnsproxy.View { return noCatalog{state.New(nil).View()} }
-	dns, err := dnsproxy.New(c)
+	dns, err := d.listenDNS(c)
 	if err != nil {
 		return nil, dnsFailure(err)
 	}

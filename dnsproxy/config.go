@@ -63,6 +63,13 @@ type Config struct {
 	// tried again every few seconds (docker bridges come and go). name:port stands for what the
 	// interface of that name has.
 	OptionalAddrs []string
+	// Guard, if set, has the last word on addresses that need not be bound.
+	Guard interface {
+		// Filter returns those of wanted that the server may have. It releases the others.
+		Filter(wanted, bound []string) []string
+		// Changed gets a value when Filter would return something else.
+		Changed() <-chan struct{}
+	}
 
 	Datacenter    string `default:"dc1"`
 	NodeName      string

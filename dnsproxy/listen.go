@@ -27,6 +27,9 @@ type listeners struct {
 	optional []string                 // addresses that may be missing; a wildcard's addresses come and go
 	failed   map[string]syscall.Errno // optional addresses that could not be bound, and why
 
+	filter   func(wanted, bound []string) []string // see Config.Guard; may be nil
+	refilter <-chan struct{}
+
 	mu     sync.Mutex // guards bound and closed
 	bound  []*socket.Binding
 	closed bool
@@ -51,7 +54,8 @@ func (l *listeners) listen(addrs, optional []string) error {
 		}
 		l.bound = append(l.bound, b)
 	}
-	l.bindOptional()
+	permitted, _ := l.applyFilter()
+	l.bindOptional(permitted)
 	return nil
 }
 
@@ -86,14 +90,43 @@ func (l *listeners) isClosed() bool {
 	return l.closed
 }
 
-// bindOptional binds the optional addresses that are not bound yet, as far as possible, and returns the new ones.
-func (l *listeners) bindOptional() []*socket.Binding {
+// applyFilter returns the optional addresses that may be bound now, and releases the others.
+func (l *listeners) applyFilter() (permitted []string, released bool) {
+	wanted := socket.Expand(l.optional)
+	if l.filter == nil {
+		return wanted, false
+	}
+	var bound []string
+	for _, b := range l.list() {
+		bound = append(bound, b.Asked)
+	}
+	permitted = l.filter(wanted, bound)
+	for _, b := range l.list() {
+		if slices.Contains(wanted, b.Asked) && !slices.Contains(permitted, b.Asked) {
+			l.remove(b)
+			l.log.Info("dns address released", "addr", b.Addr)
+			released = true
+		}
+	}
+	return permitted, released
+}
+
+func (l *listeners) remove(b *socket.Binding) {
+	b.Close()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.bound = slices.DeleteFunc(l.bound, func(other *socket.Binding) bool { return other == b })
+}
+
+// bindOptional binds those of addrs that are not bound yet, as far as possible, and returns the new ones.
+func (l *listeners) bindOptional(addrs []string) []*socket.Binding {
+	maps.DeleteFunc(l.failed, func(a string, _ syscall.Errno) bool { return !slices.Contains(addrs, a) })
 	var added []*socket.Binding
 	have := map[string]bool{}
 	for _, b := range l.list() {
 		have[b.Asked] = true
 	}
-	for _, addr := range socket.Expand(l.optional) {
+	for _, addr := range addrs {
 		if have[addr] {
 			continue
 		}
@@ -102,7 +135,12 @@ func (l *listeners) bindOptional() []*socket.Binding {
 			var reason syscall.Errno
 			errors.As(err, &reason)
 			if last, known := l.failed[addr]; !known || last != reason { // once per reason
-				l.log.Info("dns address cannot be bound now, trying again", "addr", addr, "err", err)
+				level := slog.LevelWarn
+				if reason == syscall.EADDRNOTAVAIL || reason == syscall.EAFNOSUPPORT {
+					level = slog.LevelInfo
+				}
+				l.log.Log(context.Background(), level,
+					"dns address cannot be bound now, trying again", "addr", addr, "err", err)
 			}
 			l.failed[addr] = reason
 			continue
@@ -127,7 +165,7 @@ func (l *listeners) add(b *socket.Binding) bool {
 	return !l.closed
 }
 
-// follow binds optional addresses when they appear, and calls serve for each. A socket whose address went away works
+// follow binds optional addresses when they appear, and calls serve after each change. A socket whose address went away works
 // again when the address returns.
 func (l *listeners) follow(ctx context.Context, serve func(added []*socket.Binding)) error {
 	if len(l.optional) == 0 {
@@ -135,7 +173,8 @@ func (l *listeners) follow(ctx context.Context, serve func(added []*socket.Bindi
 	}
 	changed := sockets.Changes(ctx)
 	for {
-		if added := l.bindOptional(); len(added) > 0 {
+		permitted, released := l.applyFilter()
+		if added := l.bindOptional(permitted); len(added) > 0 || released {
 			serve(added)
 		}
 		var again <-chan time.Time
@@ -146,6 +185,7 @@ func (l *listeners) follow(ctx context.Context, serve func(added []*socket.Bindi
 		case <-ctx.Done():
 			return nil
 		case <-again:
+		case <-l.refilter:
 		case <-changed:
 			_ = backoff.Sleep(ctx, settle)
 		}

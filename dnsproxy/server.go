@@ -53,6 +53,9 @@ func New(cfg Config) (*Server, error) {
 	s.config.Store(&cfg)
 	s.inProcess = s.stats.reader()
 	s.listeners.log = s.log
+	if cfg.Guard != nil {
+		s.listeners.filter, s.listeners.refilter = cfg.Guard.Filter, cfg.Guard.Changed()
+	}
 	s.slots.init(cfg.Limits.Concurrent, cfg.Limits.PerClient)
 	s.conns.init(cfg.Limits)
 	s.queryLog.init(&cfg)

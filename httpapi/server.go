@@ -56,6 +56,7 @@ type Config struct {
 	DisableCoordinates bool
 
 	Leave    func(context.Context) error                   // leaves the cluster and ends the process; nil: only leaves
+	Warnings func() []string                               // shown by `berth health`, though the agent is healthy; may be nil
 	Reload   func(context.Context) (report any, err error) // reads the configuration again; nil: cannot
 	Metrics  Metrics                                       // nil: none kept in memory
 	Measure  func(ms float32, labels []metrics.Label)      // takes the time of each request; nil: not measured

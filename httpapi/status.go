@@ -18,5 +18,12 @@ func statusHealth(c *call) (any, error) {
 	if more := c.s.cfg.Problems; more != nil {
 		problems = append(problems, more()...)
 	}
-	return struct{ Problems []string }{list(problems)}, nil
+	var warnings []string
+	if c.s.cfg.Warnings != nil {
+		warnings = c.s.cfg.Warnings()
+	}
+	return struct {
+		Problems []string
+		Warnings []string `json:",omitempty"`
+	}{list(problems), warnings}, nil
 }

@@ -20,10 +20,13 @@ type healthCommand struct{}
 func (c *healthCommand) flags(f *flagSet) { f.http() }
 
 func (c *healthCommand) run(e *env, _ []string) int {
-	var health struct{ Problems []string }
+	var health struct{ Problems, Warnings []string }
 	err := e.agent.Get(e.ctx, "/v1/status/health", nil, &health)
 	if err != nil && !client.HasStatus(err, http.StatusNotFound) { // 0.1.0 lacks the route
 		return e.errorf("unhealthy: %v", err)
+	}
+	for _, warning := range health.Warnings {
+		e.errorf("warning: %s", warning)
 	}
 	for _, problem := range health.Problems {
 		e.errorf("unhealthy: %s", problem)

@@ -182,7 +182,10 @@ func (l *loader) dnsListeners() {
 		return
 	}
 	a.DNS = withPort(addrs, defaultDNSPort)
-	if given || l.Dev || !l.sources.Host.LowPorts() {
+	if given || l.Dev {
+		return
+	}
+	if a.DNSDenied = !l.sources.Host.LowPorts(); a.DNSDenied {
 		return
 	}
 	bridge := "docker0" // docker may start after this agent

@@ -86,6 +86,7 @@ type Addrs struct {
 	// DNSOptional are bound when they are free and present, and tried again when not; docker0:53 is
 	// what that bridge will have.
 	DNSOptional []string
+	DNSDenied   bool // DNSOptional is empty because the process may not bind port 53
 }
 
 // addressTexts are addresses as they are written: templates are allowed.

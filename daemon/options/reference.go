@@ -19,7 +19,7 @@ file. ` + "`-config-dir`" + ` names a folder; its files *.yaml, *.yml, *.json an
 - In variables, separate the items of a list with commas, and write a map as ` + "`key=value`" + ` pairs. ` + "`BERTH_LOCAL_CONFIG`" + ` (or ` + "`CONSUL_LOCAL_CONFIG`" + `)
   may contain a whole document. An empty variable has no effect.
 - If ` + "`ports.dns`" + ` is not set, DNS listens on port 8600 of client_addr. It also listens on port 53 of 127.0.0.1, ::1, docker0 and the advertise
-  address, if the port is free and the process may bind it. If ` + "`ports.dns`" + ` is set, DNS listens only on that port of client_addr. With ` + "`-dev`" + ` DNS
+  address, if [no other program has held it](dns.md#port-53) and the process may bind it. If ` + "`ports.dns`" + ` is set, DNS listens only on that port of client_addr. With ` + "`-dev`" + ` DNS
   listens only on port 8600.
 - Without advertise_addr and bind_addr, an agent keeps the address that it had, also when the host gets more. If that is gone, it takes the new
   address of the same interface. Otherwise it takes the only address of the first kind that the host has: private IPv4, public IPv4, unique local

@@ -11,6 +11,11 @@ import (
 	"syscall"
 )
 
+// LowPortRemedy says how a process gets the permission to bind port 53.
+const LowPortRemedy = "ports below 1024 need root or CAP_NET_BIND_SERVICE " +
+	"(systemd: AmbientCapabilities=CAP_NET_BIND_SERVICE; a binary: setcap cap_net_bind_service=+p; " +
+	"Docker: --user 0 --cap-add NET_BIND_SERVICE)"
+
 // ListenTCP binds ip:port. what names the purpose in errors.
 func ListenTCP(what, ip string, port int) (net.Listener, error) {
 	addr := net.JoinHostPort(ip, strconv.Itoa(port))
@@ -31,7 +36,7 @@ func Explain(err error, what, network, ip string, port int) error {
 		}
 		return fmt.Errorf("listen for %s on %s/%s: port is in use by another process: %w", what, addr, network, err)
 	case isErrno(err, syscall.EACCES):
-		return fmt.Errorf("listen for %s on %s/%s: not allowed: ports below 1024 need root or CAP_NET_BIND_SERVICE: %w", what, addr, network, err)
+		return fmt.Errorf("listen for %s on %s/%s: not allowed: %s: %w", what, addr, network, LowPortRemedy, err)
 	case isErrno(err, syscall.EADDRNOTAVAIL):
 		return fmt.Errorf("listen for %s on %s/%s: this host does not have that address: %w", what, addr, network, err)
 	}
