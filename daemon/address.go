@@ -64,13 +64,14 @@ func (d *daemon) watchAddress(ctx context.Context) error {
 	return nil
 }
 
-// saveInterface records where the advertised address is, for a start at which it is gone.
-func (d *daemon) saveInterface() {
+// saveAddress records the advertised address, for a start at which the host has others.
+func (d *daemon) saveAddress() {
 	on, err := d.cfg.AdvertisedOn()
 	if err != nil || d.cfg.Node.DataDir == "" {
 		return
 	}
-	if err := lastaddr.SaveInterface(d.cfg.Node.DataDir, on, d.cfg.Addrs.Chosen); err != nil {
-		d.log.Warn("the advertised interface cannot be saved for the next start", "err", err)
+	a := d.cfg.Addrs
+	if err := lastaddr.Save(d.cfg.Node.DataDir, a.Advertise, on, a.Chosen); err != nil {
+		d.log.Warn("the advertised address cannot be saved for the next start", "err", err)
 	}
 }

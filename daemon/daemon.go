@@ -154,7 +154,7 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	d.saveInterface()
+	d.saveAddress()
 	ac := agentConfig(d.cfg, d.part("agent"), d.store)
 	if ac.CheckTLS, err = checkTLS(d.cfg); err != nil {
 		return err

@@ -33,8 +33,8 @@ func (l *loader) chooseAddress() (netip.Addr, error) {
 	if l.Node.DataDir == "" || l.sources.lenient {
 		return soleAddress(all)
 	}
-	dir := datadir.Current(l.Node.DataDir)
-	return keepAddress(all, lastaddr.Addrs(dir, l.Node.Name), lastaddr.Interface(dir))
+	former, iface := lastaddr.Load(datadir.Current(l.Node.DataDir), l.Node.Name)
+	return keepAddress(all, former, iface)
 }
 
 // keepAddress chooses for an agent that had the addresses former, the latest first, on iface.

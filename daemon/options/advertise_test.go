@@ -3,15 +3,14 @@ package options
 import (
 	"fmt"
 	"net"
-	"os"
-	"path/filepath"
+	"net/netip"
 	"strings"
 	"testing"
 
+	"berth/internal/lastaddr"
 	"berth/internal/testutil"
 )
 
-// The files are written here as fixtures of their format 1.
 func TestLoad_AdvertiseOnAHostWithAPast(t *testing.T) {
 	for name, c := range map[string]struct{ before, now, want string }{
 		"new tunnel":        {"eth0=10.0.0.1", "wg0=10.8.0.1 eth0=10.0.0.1", "10.0.0.1"},
@@ -31,12 +30,7 @@ func TestLoad_AdvertiseOnAHostWithAPast(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			if iface, ip, ok := strings.Cut(c.before, "="); ok {
-				for file, text := range map[string]string{
-					"node-address":   "1 id " + net.JoinHostPort(ip, "8301") + "\n",
-					"node-interface": "berth-interface 1\n" + iface + "\n",
-				} {
-					testutil.NoError(t, os.WriteFile(filepath.Join(dir, file), []byte(text), 0o644))
-				}
+				testutil.NoError(t, lastaddr.Save(dir, netip.MustParseAddr(ip), iface, false))
 			}
 			var now host
 			for pair := range strings.FieldsSeq(c.now) {

@@ -18,19 +18,37 @@ import (
 // HomeFile has a format version, the node ID and the gossip address. store/gossip writes it.
 const HomeFile = "node-address"
 
+// The record has a header and the line "ADDRESS INTERFACE". HomeFile cannot stand in for it: that
+// keeps the former address for a while after a move.
 const (
-	interfaceFile   = "node-interface"
-	interfaceMagic  = "berth-interface"
-	interfaceHeader = interfaceMagic + " 1\n"
+	recordFile   = "advertised"
+	recordMagic  = "berth-advertised"
+	recordHeader = recordMagic + " 1\n"
 )
 
-// Addrs returns the recorded addresses of a node, the latest first. HomeFile lags after a move, and
-// 0.1.0 did not write it.
-func Addrs(dir, node string) (addrs []netip.Addr) {
-	texts := []string{Members(filepath.Join(dir, "serf", "local.snapshot"))[node]}
+// Load returns the former addresses of a node, the latest first, and its interface if that is known.
+func Load(dir, node string) (addrs []netip.Addr, iface string) {
+	switch ip, iface := readRecord(dir); {
+	case ip.IsLoopback():
+		return nil, ""
+	case ip.IsValid():
+		return []netip.Addr{ip}, iface
+	}
+	return withoutRecord(dir, node), ""
+}
+
+// withoutRecord looks in the files that earlier versions have left.
+func withoutRecord(dir, node string) (addrs []netip.Addr) {
+	var texts []string
 	home, _ := sealed.Read(filepath.Join(dir, HomeFile), slog.New(slog.DiscardHandler))
 	if f := strings.Fields(string(home)); len(f) >= 3 && f[0] == "1" {
 		texts = append(texts, f[2])
+	}
+	if own := Members(filepath.Join(dir, "serf", "local.snapshot"))[node]; own != "" {
+		texts = append(texts, own)
+	}
+	if len(texts) == 0 {
+		texts = raftServers(dir)
 	}
 	for _, text := range texts {
 		if addr, err := netip.ParseAddrPort(text); err == nil && !addr.Addr().IsLoopback() {
@@ -58,27 +76,31 @@ func parseMembers(text string) map[string]string {
 	return members
 }
 
-// Interface returns the name that SaveInterface recorded, or "".
-func Interface(dir string) string {
-	data, _ := os.ReadFile(filepath.Join(dir, interfaceFile))
-	if name, ok := strings.CutPrefix(string(data), interfaceHeader); ok {
-		return strings.TrimSpace(name)
+func readRecord(dir string) (ip netip.Addr, iface string) {
+	data, _ := os.ReadFile(filepath.Join(dir, recordFile))
+	if line, ok := strings.CutPrefix(string(data), recordHeader); ok {
+		line, iface, _ = strings.Cut(strings.TrimSpace(line), " ")
+		ip, _ = netip.ParseAddr(line)
 	}
-	return ""
+	return ip, iface
 }
 
-// SaveInterface records the interface of the advertised address. One that the agent has chosen by
+// Save records the advertised address and its interface. An interface that the agent has chosen by
 // itself does not replace a tunnel, which may only be late at this boot.
-func SaveInterface(dir, name string, chosen bool) error {
-	if old := Interface(dir); old == name || chosen && IsTunnel(old) && !IsTunnel(name) {
+func Save(dir string, ip netip.Addr, iface string, chosen bool) error {
+	oldIP, oldIface := readRecord(dir)
+	if chosen && IsTunnel(oldIface) && !IsTunnel(iface) {
+		iface = oldIface
+	}
+	if ip == oldIP && iface == oldIface {
 		return nil
 	}
-	path := filepath.Join(dir, interfaceFile)
+	path := filepath.Join(dir, recordFile)
 	data, _ := os.ReadFile(path)
-	if err := format.CheckHeader(path, data, interfaceMagic, 1); err != nil {
+	if err := format.CheckHeader(path, data, recordMagic, 1); err != nil {
 		return err
 	}
-	return disk.Replace(path, []byte(interfaceHeader+name+"\n"), 0o644)
+	return disk.Replace(path, []byte(recordHeader+ip.String()+" "+iface+"\n"), 0o644)
 }
 
 // IsTunnel reports whether an interface has the name of a VPN's.

@@ -119,7 +119,8 @@ func (m *machine) dnsmasq(addr string, args ...string) *process {
 	m.t.Helper()
 	site := newDNSSite(m.t)
 	program := []string{site.root + "/usr/sbin/dnsmasq", "-k", "-C", "/dev/null", "-u", "root",
-		"-g", "root", "-R", "-h", "-x", "", "--host-record=www.corp.example,192.0.2.1"}
+		"-g", "root", "-R", "-h", "-x", "", "--local=/example/",
+		"--host-record=www.corp.example,192.0.2.1"}
 	p := startProcess(m.t, site.env, "nsenter", slices.Concat(m.enter, program, args)...)
 	m.await("berth resolve -dns-addr "+addr+" www.corp.example", `192\.0\.2\.1`)
 	return p
