@@ -25,7 +25,9 @@ func (d *daemon) openPort53(dir string) {
 	}
 	d.port53 = dnsport.New(dnsport.Config{
 		Log: d.part("dns"), Dir: dir, Granted: new(hostdns.Host).Granted,
-		OnBridge: func(ip netip.Addr) bool { return options.InterfaceHas("docker0", ip) },
+		OnBridge: func(ip netip.Addr) bool { // also while the bridge is down
+			return ip != d.cfg.Addrs.Advertise || options.InterfaceHas("docker0", ip)
+		},
 	})
 }
 

@@ -51,7 +51,7 @@ func TestLoad_EachSource(t *testing.T) {
 		"node-address":               "1 id 10.0.0.1:8301\n",
 		"serf/local.snapshot":        serfSnapshot,
 		"raft/wal/1.wal":             segment,
-		"raft/snapshots/1/meta.json": `{"Configuration":{"Servers":[{"Address":"10.0.0.1:8300"}]}}`,
+		"raft/snapshots/1/meta.json": `{"Configuration":{"Servers":[{"Address":"10.0.0.1:8300"}]}} sum`,
 	} {
 		dir := t.TempDir()
 		testutil.NoError(t, disk.Replace(filepath.Join(dir, file), []byte(text), 0o644))

@@ -20,7 +20,7 @@ func raftServers(dir string) (addrs []string) {
 			Configuration struct{ Servers []struct{ Address string } }
 		}
 		data, _ := os.ReadFile(filepath.Join(snapshot, "meta.json"))
-		_ = json.Unmarshal(data, &meta)
+		_ = json.NewDecoder(bytes.NewReader(data)).Decode(&meta) // a checksum may follow
 		for _, s := range meta.Configuration.Servers {
 			addrs = append(addrs, s.Address)
 		}
