@@ -116,11 +116,16 @@ func (d *doctor) listener(ctx context.Context) {
 		d.add(bad, "stop it, or give berth another address (addresses.dns, --address)", "%s is held by %s, not by berth", at, ownersOf(s))
 		return
 	}
+	why := d.h.whySilent(ctx)
 	if err := d.h.checkListener(ctx, at, d.o); err != nil {
-		d.add(bad, "see the message", "%v", err)
+		fix := "start the agent: berth agent"
+		if why != "" {
+			fix = "see the message"
+		}
+		d.add(bad, fix, "%v", err)
 		return
 	}
-	if why := d.h.whySilent(ctx); why != "" { // at other addresses
+	if why != "" { // at other addresses
 		d.add(warn, "", "%s", why)
 	}
 	external := d.r != nil && d.r.TestName == d.o.TestName || d.r == nil && d.h.externalNow(ctx, d.o.TestName)

@@ -54,8 +54,13 @@ func soundResponse(q *dns.Msg) *dns.Msg {
 
 // withFault makes an upstream that answers soundResponse, except for the named fault.
 func withFault(fault string) func(dns.ResponseWriter, *dns.Msg) bool {
+	var seen sync.Map
 	return func(w dns.ResponseWriter, q *dns.Msg) bool {
 		const tc = 2
+		// Retransmissions get nothing, so a forwarder has to act on the first response.
+		if _, again := seen.LoadOrStore(fmt.Sprintf("%T %[1]v %v", w.RemoteAddr(), q), true); again {
+			return true
+		}
 		udp, edns := w.LocalAddr().Network() == "udp", q.IsEdns0() != nil
 		m := soundResponse(q)
 		if udp && edns {
