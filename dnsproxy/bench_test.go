@@ -24,7 +24,7 @@ type handler struct {
 
 func newHandler(t testing.TB, c *catalog, name string, typ uint16, edns bool) *handler {
 	t.Helper()
-	s, err := New(Config{Logger: testutil.Logger(t), View: c.view, Forward: forward.Config{Upstreams: []string{"192.0.2.1"}}})
+	s, err := New(Config{Logger: testutil.Logger(t), View: c.view, Forward: forward.Config{Upstreams: []string{"203.0.113.1"}}})
 	testutil.NoError(t, err)
 	m := new(dns.Msg)
 	m.SetQuestion(name, typ)

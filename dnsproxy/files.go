@@ -14,6 +14,8 @@ import (
 
 	"berth/dnsproxy/forward"
 	"berth/internal/filewatch"
+	"berth/internal/hostdns"
+	"berth/internal/resolved"
 )
 
 // PrepareReload checks a new configuration and reads its hosts files. apply puts the configuration in force, except
@@ -36,25 +38,31 @@ func (s *Server) apply(cfg Config, hosts []hostsEntry) {
 	if s.config.Swap(&cfg).QueryLog != cfg.QueryLog {
 		s.SetQueryLog(cfg.QueryLog, 1)
 	}
-	s.zones.set.Store(newSettings(&cfg, newStatic(&cfg.Static, hosts)))
-	s.configureForwarder(&cfg)
+	s.configure(&cfg, newStatic(&cfg.Static, hosts))
 	s.Purge("")
 }
 
-// configureForwarder reads resolv.conf if need be and hands the upstreams to the forwarder, without this server's own
-// addresses. It tells whether the default upstreams have changed.
-func (s *Server) configureForwarder(c *Config) bool {
+// configure reads the host's resolver settings, hands the upstreams to the forwarder, without this
+// server's own addresses, and replaces the settings. It reports whether the default upstreams changed.
+func (s *Server) configure(c *Config, static *staticData) bool {
 	cfg := c.Forward
-	if len(cfg.Upstreams) == 0 && cfg.ResolvConf != "" {
-		cfg.Upstreams = s.readResolvConf(cfg.ResolvConf)
-	} else {
+	s.links.inUse = s.readLinks(c)
+	explicit := len(cfg.Upstreams) > 0
+	if explicit || cfg.ResolvConf == "" {
 		cfg.Upstreams = s.withoutSelf(cfg.Upstreams)
+	} else if cfg.Upstreams = catchAll(s.links.inUse); cfg.Upstreams == nil {
+		cfg.Upstreams = s.readResolvConf(cfg.ResolvConf)
 	}
 	cfg.Domains = slices.Clone(cfg.Domains)
 	for i := range cfg.Domains {
 		cfg.Domains[i].Servers = s.withoutSelf(cfg.Domains[i].Servers)
 	}
-	return s.forwarder.Configure(cfg, c.Cache)
+	set := newSettings(c, static)
+	set.site = newSite(&cfg, explicit, searchDomains(cfg.ResolvConf), s.links.inUse)
+	cfg.SiteGroups = set.site.groups
+	changed := s.forwarder.Configure(cfg, c.Cache)
+	s.zones.set.Store(set)
+	return changed
 }
 
 // readResolvConf reads the upstreams in a resolv.conf. If the file cannot be read, the upstreams stay as they are.
@@ -71,6 +79,18 @@ func (s *Server) readResolvConf(name string) []string {
 		s.log.Warn("no upstream but this host: names outside the catalog get SERVFAIL", "file", name)
 	}
 	return list
+}
+
+// searchDomains returns the host's search list. The last search or domain line counts.
+func searchDomains(resolvConf string) (domains []string) {
+	data, _ := readFile(hostdns.SearchFile(resolvConf)) // no file, no search list
+	for line := range strings.Lines(string(data)) {
+		line, _, _ = strings.Cut(line, "#")
+		if f := strings.Fields(line); len(f) > 0 && (f[0] == "search" || f[0] == "domain") {
+			domains = f[1:]
+		}
+	}
+	return domains
 }
 
 // nameservers are the IP addresses in the nameserver lines of a resolv.conf.
@@ -104,8 +124,8 @@ func (s *Server) withoutSelf(upstreams []string) []string {
 func (s *Server) files() []string {
 	cfg := s.config.Load()
 	paths := slices.Clone(cfg.Static.HostsFiles)
-	if cfg.Forward.ResolvConf != "" && len(cfg.Forward.Upstreams) == 0 {
-		paths = append(paths, cfg.Forward.ResolvConf)
+	if cfg.Forward.ResolvConf != "" {
+		paths = append(paths, cfg.Forward.ResolvConf, hostdns.SearchFile(cfg.Forward.ResolvConf))
 	}
 	return paths
 }
@@ -113,9 +133,14 @@ func (s *Server) files() []string {
 // watchFiles reads hosts files and resolv.conf again when they change, until ctx ends.
 func (s *Server) watchFiles(ctx context.Context) error {
 	filewatch.Watcher{
-		Paths: s.files,
+		Paths: func() []string {
+			if hostdns.BypassesResolved(s.config.Load().Forward.ResolvConf) {
+				return append(s.files(), resolved.Dir+"/resolv.conf")
+			}
+			return s.files()
+		},
 		Look: func() {
-			if now := fingerprint(s.files()); now != s.filesRead {
+			if now := fingerprint(s.files()); now != s.filesRead || s.linksChanged() {
 				s.filesRead = now
 				s.filesChanged()
 			}
@@ -130,16 +155,16 @@ func (s *Server) filesChanged() {
 	s.reload.Lock()
 	defer s.reload.Unlock()
 	cfg := s.config.Load()
+	static := s.zones.set.Load().static
 	if hosts, err := s.readHosts(cfg.Static.HostsFiles); err != nil {
 		s.log.Warn("reading hosts files failed, keeping the entries known", "err", err)
 	} else {
-		s.zones.set.Store(newSettings(cfg, newStatic(&cfg.Static, hosts)))
-		s.Purge("")
+		static = newStatic(&cfg.Static, hosts)
 	}
-	if s.configureForwarder(cfg) {
+	if s.configure(cfg, static) {
 		s.log.Info("upstreams changed", "upstreams", s.forwarder.Upstreams())
-		s.Purge("")
 	}
+	s.Purge("")
 }
 
 // fingerprint changes when one of the files, or a file of a directory among them, does.

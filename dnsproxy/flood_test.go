@@ -112,11 +112,11 @@ func TestForwarder_WhatClientsElsewhereGet(t *testing.T) {
 }
 
 // TestForwarder_TopOfTheTree forwards what validators need of the root and of top-level domains, but no other types of a
-// single label.
+// single label with domain_needed.
 func TestForwarder_TopOfTheTree(t *testing.T) {
 	u := dnstest.NewUpstream(t, ". 300 NS a.root-servers.net.", ". 300 SOA a. b. 1 2 3 4 5", "com. 300 NS a.gtld-servers.net.",
 		"com. 300 DS 1 8 2 00", "com. 300 DNSKEY 257 3 8 AAAA", "com. 300 SOA a. b. 1 2 3 4 5")
-	s := start(t, sample(), upstreams(u))
+	s := start(t, sample(), upstreams(u), func(c *Config) { c.Forward.StrictDomainNeeded = true })
 	for _, typ := range []string{"NS", "SOA", "DS", "DNSKEY"} {
 		testutil.Equal(t, len(ask(t, s, "com", typ, "do").Answer), 1)
 	}

@@ -126,11 +126,11 @@ func TestForwarder_Routing(t *testing.T) {
 	} {
 		c.check(t, s)
 	}
-	for _, name := range []string{"printer", "wpad", "a.invalid", "b.onion", "c.local", "resolver.arpa"} {
+	for _, name := range []string{"a.invalid", "b.onion", "resolver.arpa"} {
 		ask(t, s, name, "A")
 		ask(t, s, name, "TXT")
 	}
-	testutil.Equal(t, def.Queries.Load(), int64(3))
+	testutil.Equal(t, def.Queries.Load(), int64(4))
 }
 
 func TestForwarder_Filters(t *testing.T) {

@@ -85,7 +85,10 @@ func (z *zones) privateReverse(b *build, q *wire.Query) (plan, bool) {
 	seen := z.versions.all.Load() // the address may come into the catalog
 	a := b.local(at == 0 || !full && ip.IsValid())
 	a.version, a.seen = &z.versions.all, seen
-	return plan{answer: a}, true
+	if full && (ip.IsLoopback() || ip.IsUnspecified()) {
+		return plan{answer: a}, true
+	}
+	return b.askLAN(q, b.set.fwd.StrictBogusPriv, a), true
 }
 
 // pointers is at most 8 names of an address, nodes first; nil if there is none.

@@ -192,7 +192,8 @@ var rfcChecks = map[string]func(*rfcCase){
 			}
 		}
 	},
-	"6303 private reverse zones stay here": func(c *rfcCase) {
+	"6303 private reverse zones stay here with bogus_priv": func(c *rfcCase) {
+		c.s = start(c.t, sample(), upstreams(c.u), func(c *Config) { c.Forward.StrictBogusPriv = true })
 		c.want(c.ask("1.2.168.192.in-addr.arpa", dns.TypePTR), "NXDOMAIN aa", "ns 168.192.in-addr.arpa. 0 SOA ns.consul. hostmaster.consul. 1 3600 600 86400 0")
 		testutil.Equal(c.t, c.ask("d.f.ip6.arpa", dns.TypePTR).Rcode, dns.RcodeSuccess)
 		testutil.Equal(c.t, c.u.Queries.Load(), int64(0))

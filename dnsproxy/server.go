@@ -42,6 +42,7 @@ type Server struct {
 	reload    sync.Mutex             // held while settings are replaced
 	config    atomic.Pointer[Config] // as of the last reload
 	filesRead string                 // fingerprint of the files that were read last
+	links     hostLinks
 }
 
 // New checks the configuration and binds all addresses; it starts nothing.
@@ -72,11 +73,10 @@ func New(cfg Config) (*Server, error) {
 	}
 	s.zones.log, s.zones.view, s.zones.forwarder = s.log, cfg.View, s.forwarder
 	s.zones.remotes = remotes{ask: cfg.Remote, asked: make(chan struct{}, 1), m: map[remoteKey]*remoteName{}}
-	s.zones.set.Store(newSettings(&cfg, newStatic(&cfg.Static, hosts)))
 	if err := s.listeners.listen(cfg.Addrs, cfg.OptionalAddrs); err != nil {
 		return nil, err
 	}
-	s.configureForwarder(&cfg)
+	s.configure(&cfg, newStatic(&cfg.Static, hosts))
 	return s, nil
 }
 
@@ -200,14 +200,18 @@ func (s *Server) local(q *wire.Query, set *settings, out []byte, now time.Time, 
 		c.zoneHits.Add(1)
 		return s.send(q, a, out, now, c), "zone", nil
 	}
-	if !s.zones.hosts.have(q) { // a container may have got the name since it was forwarded
+	planFirst := mayJoinCatalog(q)
+	if !planFirst && !s.zones.hosts.have(q) { // a container may have got the name since it was forwarded
 		if reply := s.forwarder.Cached(q, out, now); reply != nil {
-			c.cacheHits.Add(1)
-			c.reply(reply)
-			return reply, "cache", nil
+			return c.cacheHit(reply), "cache", nil
 		}
 	}
 	p := s.zones.plan(set, q)
+	if planFirst && p.route != nil {
+		if reply := s.forwarder.Cached(q, out, now); reply != nil {
+			return c.cacheHit(s.orFallback(q, &p, reply, out)), "cache", nil
+		}
+	}
 	if p.answer == nil {
 		later := p // only a plan for later needs memory of its own
 		return nil, "", &later
@@ -217,6 +221,13 @@ func (s *Server) local(q *wire.Query, set *settings, out []byte, now time.Time, 
 	}
 	c.zoneMisses.Add(1)
 	return s.send(q, p.answer, out, now, c), "zone", nil
+}
+
+// cacheHit counts and returns a reply from the forwarder's cache.
+func (c *counters) cacheHit(reply []byte) []byte {
+	c.cacheHits.Add(1)
+	c.reply(reply)
+	return reply
 }
 
 // unsupported is the rcode for a well-formed query that is not answered, or 0.
@@ -247,7 +258,7 @@ func (s *Server) send(q *wire.Query, a *answer, out []byte, now time.Time, c *co
 func (s *Server) respondLater(ctx context.Context, q *wire.Query, p *plan, out []byte, c *counters) []byte {
 	began := time.Now()
 	if p.route != nil {
-		reply := s.forwarder.Reply(ctx, *p.route, q, out)
+		reply := s.orFallback(q, p, s.forwarder.Reply(ctx, *p.route, q, out), out)
 		s.fromUpstream(q, reply, began, c)
 		return reply
 	}

@@ -54,6 +54,7 @@ type settings struct {
 	self     netip.Addr
 	static   *staticData
 	rules    []rule // per-domain upstreams and local zones, longest first
+	site     site
 
 	publicNets []netip.Prefix // the part of the default access list that depends on the interfaces
 }

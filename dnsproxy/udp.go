@@ -62,7 +62,7 @@ func (s *Server) askOthers(ctx context.Context, q *wire.Query, p *plan, back soc
 			back.Send(reply)
 		}
 	}
-	if p.route != nil && s.forwarder.Ask(ctx, *p.route, own, func(reply []byte) {
+	if p.route != nil && p.fallback == nil && s.forwarder.Ask(ctx, *p.route, own, func(reply []byte) {
 		s.fromUpstream(own, reply, began, c)
 		send(reply)
 	}) {

@@ -34,6 +34,8 @@ type plan struct {
 	ttl    uint32         // of the CNAME
 	route  *forward.Route // upstreams to ask
 	build  *build
+
+	fallback *answer // with route: the answer unless an upstream knows the name
 }
 
 // route tells where the forwarder sends q; false: q is not forwarded.
@@ -56,6 +58,12 @@ func (z *zones) plan(set *settings, q *wire.Query) plan {
 	switch {
 	case p.route != nil:
 		p.route.Exists = set.static.exists(q.Name())
+		if a := p.fallback; a != nil {
+			a.version, a.seen = &z.versions.all, seen
+			if p.route.Exists {
+				a.rcode = dns.RcodeSuccess
+			}
+		}
 	case p.answer != nil && p.answer.rcode == dns.RcodeNameError && set.static.exists(q.Name()):
 		a := *p.answer
 		a.rcode, a.empty = dns.RcodeSuccess, false
@@ -268,6 +276,9 @@ func (z *zones) other(b *build, q *wire.Query) plan {
 	if p, ok := z.privateReverse(b, q); ok {
 		return p
 	}
+	if r, _ := zoneOf(b.set.site.rules, q.Name()); r != nil {
+		return b.forward(q, r.index)
+	}
 	return b.forward(q, forward.Default)
 }
 
@@ -285,7 +296,7 @@ func (b *build) forward(q *wire.Query, rule int) plan {
 }
 
 // short answers a single label as the service of that name, or else the node or the container: the resolvers of HAProxy,
-// nginx and containers with ndots:0 have no search list. Unknown labels are not forwarded.
+// nginx and containers with ndots:0 have no search list. Unknown labels go only to the LAN.
 func (z *zones) short(b *build, q *wire.Query) (plan, bool) {
 	switch q.Type {
 	case dns.TypeSOA, dns.TypeNS, dns.TypeDS, dns.TypeDNSKEY:
@@ -300,9 +311,13 @@ func (z *zones) short(b *build, q *wire.Query) (plan, bool) {
 				break
 			}
 		}
+		// The service nas at the host name nas: only an upstream can know the address.
+		if strings.EqualFold(strings.TrimSuffix(p.cname, "."), label) {
+			p, unknown = plan{answer: b.nxdomain()}, true
+		}
 		switch q.Type {
 		case dns.TypeA, dns.TypeAAAA, dns.TypeSRV, dns.TypeANY:
-			if !unknown || !b.set.fwd.NoDomainNeeded {
+			if !unknown || p.answer.empty && !b.set.fwd.NoDomainNeeded {
 				return p, true
 			}
 		default:
@@ -314,7 +329,7 @@ func (z *zones) short(b *build, q *wire.Query) (plan, bool) {
 	if b.set.fwd.NoDomainNeeded {
 		return plan{}, false
 	}
-	return plan{answer: b.nxdomain()}, true
+	return b.askLAN(q, b.set.fwd.StrictDomainNeeded, b.nxdomain()), true
 }
 
 // minimalANY answers ANY outside our zones (RFC 8482): ask again over TCP, or HINFO.
@@ -330,7 +345,7 @@ func (b *build) minimalANY(q *wire.Query) *answer {
 	return a
 }
 
-// specialNames are never forwarded (RFC 6761, 7686, 9462).
+// specialNames are not forwarded (RFC 6761, 7686, 9462), except for .local where the site uses it.
 var specialNames = []domain{
 	newDomain("localhost"), newDomain("invalid"), newDomain("onion"), newDomain("local"), newDomain("resolver.arpa"),
 }
@@ -340,6 +355,9 @@ func (b *build) special(q *wire.Query) (plan, bool) {
 	special, at := zoneOf(specialNames, q.Name())
 	if special == nil {
 		return plan{}, false
+	}
+	if r, _ := zoneOf(b.set.site.rules, q.Name()); r != nil && special.text == "local" {
+		return b.forward(q, r.index), true
 	}
 	b.apex = at
 	if special.text == "localhost" {

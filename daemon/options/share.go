@@ -30,6 +30,8 @@ func (c *Config) share() {
 
 	d := &c.DNS
 	d.Addrs, d.OptionalAddrs, d.Datacenter, d.NodeName, d.AdvertiseAddr = a.DNS, a.DNSOptional, n.Datacenter, n.Name, a.Advertise
+	d.Forward.StrictBogusPriv = c.given.Has("dns_config.bogus_priv")
+	d.Forward.StrictDomainNeeded = c.given.Has("dns_config.domain_needed")
 
 	r := &c.Registrator.Config
 	r.Node, r.DataDir, r.AllowLoopback, r.Own = n.Name, n.DataDir, a.Advertise.IsLoopback(), c.ownSockets()

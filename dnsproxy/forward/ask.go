@@ -77,7 +77,7 @@ func (f *Forwarder) accept(g *group, r Route, q *wire.Query, e *entry) *entry {
 
 // permitted is e as clients may see it.
 func (f *Forwarder) permitted(r Route, q *wire.Query, e *entry) *entry {
-	if r.Rule < 0 && e.rebinds(f.routes.Load().cfg.StopRebind) {
+	if e.rebinds(f.routes.Load().rebindMode(r.Rule)) {
 		if f.rebindLog.Allow(time.Now(), time.Minute) {
 			f.log.Warn("removed addresses of this host or its network from the answer for a public name; "+
 				"if that is right, name the domain in dns_config.upstreams, with server #, or change dns_config.stop_rebind", "name", wire.NameText(q.Name()))

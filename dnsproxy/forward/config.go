@@ -34,8 +34,13 @@ type Config struct {
 	// Domains have upstreams of their own; the longest match wins.
 	Domains        []DomainConfig `key:"upstreams" reload:"yes" doc:"upstreams for single domains and all names below them, each with domain and servers; server # stands for the default upstreams"`
 	LocalZones     []string       `key:"local_zones" valid:"domain" reload:"yes" doc:"domains that are never forwarded"`
-	NoBogusPriv    bool           `key:"!bogus_priv" reload:"yes" doc:"do not forward reverse look-ups of private addresses"`
-	NoDomainNeeded bool           `key:"!domain_needed" reload:"yes" doc:"do not forward single-label names"`
+	NoBogusPriv    bool           `key:"!bogus_priv" reload:"yes" doc:"do not forward reverse look-ups of private addresses; unless the key is set, upstreams on the LAN still get them"`
+	NoDomainNeeded bool           `key:"!domain_needed" reload:"yes" doc:"do not forward single-label names; unless the key is set, upstreams on the LAN still get them"`
+	// StrictBogusPriv and StrictDomainNeeded keep those names from upstreams on the LAN too.
+	StrictBogusPriv, StrictDomainNeeded bool
+	// SiteGroups are the upstreams for names of the host's own networks; `dnsproxy` sets them. Their
+	// Route.Rule continues the indexes of Domains.
+	SiteGroups [][]string
 	// ForwardANY of false answers HINFO (RFC 8482).
 	ForwardANY  bool   `key:"forward_any" reload:"yes" doc:"forward questions of type ANY"`
 	FilterAAAA  bool   `key:"filter_aaaa" reload:"yes" doc:"give empty answers to AAAA questions instead of forwarding them"`

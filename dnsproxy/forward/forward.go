@@ -66,6 +66,8 @@ const Default = -1
 type Route struct {
 	Rule   int  // index in Config.Domains, or Default
 	Exists bool // the name has records of other types here: NXDOMAIN of an upstream becomes NODATA
+	// Wait, if above 0, is how long Reply waits for upstreams. A later answer is still cached.
+	Wait time.Duration
 }
 
 // refresh is a cached answer that is asked for again before it expires.
@@ -129,11 +131,14 @@ func (f *Forwarder) Reply(ctx context.Context, r Route, q *wire.Query, out []byt
 	if old != nil && f.cache.resting(old, now) {
 		return f.replyStale(old, q, out)
 	}
-	wait := time.Duration(0)
-	if old != nil {
+	wait := r.Wait
+	if old != nil && wait == 0 {
 		wait = f.cache.cfg.Load().StaleAfter
-		if f.routes.Load().group(r.Rule).silent() { // waiting is useless
-			wait = time.Millisecond
+	}
+	if wait > 0 && f.routes.Load().group(r.Rule).silent() { // waiting is useless
+		wait = time.Millisecond
+		if old == nil { // an upstream that drops only some names gets its chance
+			wait = r.Wait / 10
 		}
 	}
 	e, err := f.lookup(ctx, r, q, wait)

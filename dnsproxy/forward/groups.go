@@ -1,12 +1,16 @@
 package forward
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // routes are the upstreams of a configuration; they are replaced as a whole.
 type routes struct {
 	cfg     Config
 	def     *group
 	domains []*group // by index in Config.Domains
+	site    []*group // by index in Config.SiteGroups
 }
 
 // newRoutes makes the groups of a configuration. What old knows about its upstreams stays.
@@ -22,6 +26,10 @@ func newRoutes(cfg Config, old *routes) *routes {
 			continue
 		}
 		r.domains = append(r.domains, newGroup(i, cfg.Policy, d.Servers, known))
+	}
+	// libc asks in order, and often only the first server knows the site's names.
+	for i, servers := range cfg.SiteGroups {
+		r.site = append(r.site, newGroup(len(r.domains)+i, PolicySequential, servers, known))
 	}
 	return r
 }
@@ -53,6 +61,11 @@ func (r *routes) groups() []*group {
 			all = append(all, g)
 		}
 	}
+	for _, g := range r.site { // most of them only repeat the default upstreams
+		if slices.ContainsFunc(g.ups, func(u *upstream) bool { return !slices.Contains(r.def.ups, u) }) {
+			all = append(all, g)
+		}
+	}
 	return all
 }
 
@@ -73,6 +86,9 @@ func (r *routes) upstreams() []*upstream {
 
 // group has the upstreams of a rule; without that rule, the default ones.
 func (r *routes) group(rule int) *group {
+	if i := rule - len(r.domains); i >= 0 && i < len(r.site) {
+		return r.site[i]
+	}
 	if rule < 0 || rule >= len(r.domains) {
 		return r.def
 	}

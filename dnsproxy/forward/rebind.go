@@ -9,6 +9,15 @@ import (
 	"github.com/miekg/dns"
 )
 
+// rebindMode is the filter for the answers of a rule. Outsiders cannot create the site's names, so
+// those are filtered only if the operator chose the strict mode.
+func (r *routes) rebindMode(rule int) string {
+	if rule < 0 || rule >= len(r.domains) && r.cfg.StopRebind == RebindPrivate {
+		return r.cfg.StopRebind
+	}
+	return RebindOff
+}
+
 // rebinds tells whether the answer has an address that public names must not have. A web page under such a name
 // could reach whatever listens at the address.
 func (e *entry) rebinds(mode string) bool {

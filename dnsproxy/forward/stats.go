@@ -41,7 +41,9 @@ func (f *Forwarder) Stats() Stats {
 	now, r := time.Now(), f.routes.Load()
 	for _, g := range r.groups() {
 		domain := ""
-		if g.id >= 0 {
+		if g.id >= len(r.domains) {
+			domain = "(link)"
+		} else if g.id >= 0 {
 			domain = r.cfg.Domains[g.id].Domain
 		}
 		for _, u := range g.ups {

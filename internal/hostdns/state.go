@@ -134,3 +134,17 @@ func upstreamsBelow(root, configured string) string {
 	}
 	return configured
 }
+
+// SearchFile is the file with the search list that belongs to a result of UpstreamsFile.
+func SearchFile(upstreams string) string {
+	if upstreams == upstreamsFile {
+		return resolvConf
+	}
+	return upstreams
+}
+
+// BypassesResolved reports whether an agent with this result of UpstreamsFile does not go through
+// the stub of systemd-resolved, which would route the domains of links.
+func BypassesResolved(upstreams string) bool {
+	return upstreams == upstreamsFile || upstreams == resolvedReal
+}

@@ -1,0 +1,151 @@
+package dnsproxy
+
+import (
+	"net"
+	"net/netip"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"berth/dnsproxy/forward"
+	"berth/dnsproxy/wire"
+	"berth/internal/hostdns"
+	"berth/internal/logs"
+	"berth/internal/resolved"
+)
+
+// site has the routes that follow from the host's own resolver settings, so that the names of its
+// LAN, cloud and VPNs resolve as they do without berth. Configured rules come before all of them.
+type site struct {
+	first   int        // the forward.Route.Rule of groups[0]
+	groups  [][]string // for forward.Config.SiteGroups; groups[0] are the upstreams on the LAN
+	rules   []rule     // longest first; at equal length a link's comes first
+	subnets []subnetRule
+}
+
+// subnetRule routes the reverse names of a link's subnet.
+type subnetRule struct {
+	prefix netip.Prefix
+	index  int
+}
+
+// siteDomains are domains in which no outsider can create a name: RFC 6762 appendix G, RFC 8375,
+// and those in which clouds have link-local addresses.
+var siteDomains = []string{
+	"internal", "intranet", "private", "corp", "home", "lan", "localdomain", "home.arpa",
+	"metadata.goog", "tencentyun.com",
+}
+
+// newSite makes the routes for cfg, whose Upstreams are complete. explicit reports whether the
+// operator named them.
+func newSite(cfg *forward.Config, explicit bool, search []string, links []resolved.Link) site {
+	s := site{first: len(cfg.Domains)}
+	lan, all := s.addGroup(onLAN(cfg.Upstreams)), s.addGroup(cfg.Upstreams)
+	for _, l := range links {
+		index := s.addGroup(l.Servers)
+		s.addRules(index, l.Domains...)
+		for _, p := range l.Subnets {
+			s.subnets = append(s.subnets, subnetRule{p, index})
+		}
+	}
+	s.addRules(all, search...)
+	s.addRules(all, siteDomains...)
+	if s.hasLAN() {
+		s.addRules(lan, "local")
+	} else if explicit {
+		s.addRules(all, "local")
+	}
+	sortLongest(s.rules)
+	return s
+}
+
+func (s *site) addGroup(servers []string) (index int) {
+	s.groups = append(s.groups, servers)
+	return s.first + len(s.groups) - 1
+}
+
+func (s *site) addRules(index int, domains ...string) {
+	for _, text := range domains {
+		if _, ok := wire.PackName(text); ok && strings.Trim(text, ".") != "" {
+			s.rules = append(s.rules, rule{newDomain(text), index})
+		}
+	}
+}
+
+func (s *site) hasLAN() bool { return len(s.groups) > 0 && len(s.groups[0]) > 0 }
+
+// privateRule finds the upstreams that may see a single label or a private reverse name.
+func (s *site) privateRule(name []byte) (index int, ok bool) {
+	if r, _ := zoneOf(s.rules, name); r != nil && strings.Contains(r.text, ".") {
+		return r.index, true
+	}
+	if ip, full, _ := reverseAddr(name); full {
+		for _, r := range s.subnets {
+			if r.prefix.Contains(ip) {
+				return r.index, true
+			}
+		}
+	}
+	return s.first, s.hasLAN()
+}
+
+// onLAN returns the servers that have a private address, or one in a subnet of this host.
+func onLAN(servers []string) []string {
+	nets := []netip.Prefix{
+		netip.MustParsePrefix("100.64.0.0/10"),    // RFC 6598: Tailscale, some clouds
+		netip.MustParsePrefix("168.63.129.16/32"), // the resolver of each Azure network
+	}
+	addrs, _ := net.InterfaceAddrs() // without them, private addresses still count
+	for _, a := range addrs {
+		if p, err := netip.ParsePrefix(a.String()); err == nil {
+			nets = append(nets, p)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(servers), func(text string) bool {
+		e, err := forward.ParseEndpoint(text)
+		ip := e.Addr()
+		public := ip.IsGlobalUnicast() && !ip.IsPrivate()
+		contains := func(p netip.Prefix) bool { return p.Contains(ip) }
+		return err != nil || public && !slices.ContainsFunc(nets, contains)
+	})
+}
+
+// hostLinks follows the links of systemd-resolved. Server.reload guards it.
+type hostLinks struct {
+	reader resolved.Reader
+	inUse  []resolved.Link
+	warn   logs.Every
+}
+
+// readLinks returns the links whose domains berth must route because it bypasses resolved.
+func (s *Server) readLinks(cfg *Config) []resolved.Link {
+	if !hostdns.BypassesResolved(cfg.Forward.ResolvConf) {
+		return nil
+	}
+	links, err := s.links.reader.Links()
+	if err != nil && s.links.warn.Allow(time.Now(), time.Hour) {
+		s.log.Warn("reading the links of systemd-resolved failed; if that lasts, "+
+			"name the domains of VPNs in dns_config.upstreams", "err", err)
+	}
+	for i := range links {
+		links[i].Servers = s.withoutSelf(links[i].Servers)
+	}
+	return slices.DeleteFunc(links, func(l resolved.Link) bool { return len(l.Servers) == 0 })
+}
+
+func (s *Server) linksChanged() bool {
+	s.reload.Lock()
+	defer s.reload.Unlock()
+	return !reflect.DeepEqual(s.readLinks(s.config.Load()), s.links.inUse)
+}
+
+// catchAll returns the servers of links with the domain "~.", such as a full-tunnel VPN.
+func catchAll(links []resolved.Link) (servers []string) {
+	for _, l := range links {
+		if slices.Contains(l.Domains, ".") {
+			servers = append(servers, l.Servers...)
+		}
+	}
+	return servers
+}
