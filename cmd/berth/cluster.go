@@ -62,6 +62,7 @@ func (c *leaveCommand) run(e *env, args []string) int {
 	if len(args) > 0 {
 		return e.errorf("Error: leave takes no argument; to make another node leave use force-leave")
 	}
+	e.warnDependents()
 	if err := e.agent.Put(e.ctx, "/v1/agent/leave", nil, nil, nil); err != nil {
 		return e.errorf("Error leaving: %v", err)
 	}

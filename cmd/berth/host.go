@@ -145,6 +145,11 @@ func (c *hostInstall) flags(f *flagSet) {
 	f.BoolVar(&c.o.Link, "link", false, "mode resolved: use a network interface for berth until the next boot, not a drop-in file")
 	f.StringVar(&c.o.Domain, "domain", "", "berth's domain; empty: the agent's domain, or consul")
 	f.StringVar(&c.o.TestName, "test-name", "", "a name outside the catalog that must resolve; empty is example.com")
+	f.Func("compare", "a name or IP address that must resolve afterwards if it does now; may be repeated",
+		func(name string) error {
+			c.o.Compare = append(c.o.Compare, name)
+			return nil
+		})
 	f.IntVar(&c.confirm, "confirm", 0, "undo after this many seconds unless `berth host confirm` is run")
 	f.BoolVar(&c.o.Yes, "yes", false, "do not ask")
 	c.dry(f, "show the plan only")
@@ -256,9 +261,14 @@ func (c *hostConfirm) run(e *env, args []string) int {
 }
 
 // hostLookup resolves a name with Go's resolver, which reads resolv.conf when the process starts.
-type hostLookup struct{ hostUsage }
+type hostLookup struct {
+	hostUsage
+	reverse bool
+}
 
-func (c *hostLookup) flags(*flagSet) {}
+func (c *hostLookup) flags(f *flagSet) {
+	f.BoolVar(&c.reverse, "reverse", false, "NAME is an IP address: print its names")
+}
 
 func (c *hostLookup) run(e *env, args []string) int {
 	if len(args) != 1 {
@@ -267,7 +277,12 @@ func (c *hostLookup) run(e *env, args []string) int {
 	}
 	ctx, cancel := context.WithTimeout(e.ctx, 5*time.Second)
 	defer cancel()
-	list, err := (&net.Resolver{PreferGo: true}).LookupHost(ctx, args[0])
+	resolver := &net.Resolver{PreferGo: true}
+	lookup := resolver.LookupHost
+	if c.reverse {
+		lookup = resolver.LookupAddr
+	}
+	list, err := lookup(ctx, args[0])
 	if err != nil {
 		return e.hostExit(err)
 	}
@@ -275,4 +290,17 @@ func (c *hostLookup) run(e *env, args []string) int {
 		fmt.Fprintln(e.stdout, a)
 	}
 	return 0
+}
+
+// warnDependents warns if the agent, which is about to stop, is the DNS server of containers.
+func (e *env) warnDependents() {
+	ctx, cancel := context.WithTimeout(e.ctx, 5*time.Second)
+	defer cancel()
+	api, local := e.agent.LocalPort()
+	if !local {
+		return
+	}
+	if text := new(hostdns.Host).StopWarning(ctx, api); text != "" {
+		e.errorf("Warning: %s", text)
+	}
 }

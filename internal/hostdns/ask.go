@@ -19,10 +19,11 @@ import (
 // askLimit is the timeout of one question.
 const askLimit = 4 * time.Second
 
-// answer is a reply to a question of type A.
+// answer is a reply to a question.
 type answer struct {
-	rcode dnsmessage.RCode
-	addrs []netip.Addr
+	rcode   dnsmessage.RCode
+	addrs   []netip.Addr
+	records int // in the answer section, of any type
 }
 
 // found tells whether the reply has an address.
@@ -60,9 +61,15 @@ func rcodeName(r dnsmessage.RCode) string {
 
 // ask sends one question of type A to a server and does not repeat it.
 func ask(ctx context.Context, network string, server netip.AddrPort, name string) (answer, error) {
+	return askType(ctx, network, server, name, dnsmessage.TypeA)
+}
+
+func askType(
+	ctx context.Context, network string, server netip.AddrPort, name string, typ dnsmessage.Type,
+) (answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()
-	packet, id, err := question(name)
+	packet, id, err := question(name, typ)
 	if err != nil {
 		return answer{}, err
 	}
@@ -91,7 +98,7 @@ func ask(ctx context.Context, network string, server netip.AddrPort, name string
 	}
 }
 
-func question(name string) ([]byte, uint16, error) {
+func question(name string, typ dnsmessage.Type) ([]byte, uint16, error) {
 	n, err := dnsmessage.NewName(strings.TrimSuffix(name, ".") + ".")
 	if err != nil {
 		return nil, 0, fmt.Errorf("name %q: %w", name, err)
@@ -100,7 +107,7 @@ func question(name string) ([]byte, uint16, error) {
 	_, _ = rand.Read(id[:])
 	m := dnsmessage.Message{
 		Header:    dnsmessage.Header{ID: binary.BigEndian.Uint16(id[:]), RecursionDesired: true},
-		Questions: []dnsmessage.Question{{Name: n, Type: dnsmessage.TypeA, Class: dnsmessage.ClassINET}},
+		Questions: []dnsmessage.Question{{Name: n, Type: typ, Class: dnsmessage.ClassINET}},
 	}
 	packet, err := m.Pack()
 	return packet, m.ID, err
@@ -139,6 +146,7 @@ func parseReply(packet []byte, id uint16) (a answer, ok bool, err error) {
 		if err != nil {
 			return a, false, err
 		}
+		a.records++
 		if rh.Type == dnsmessage.TypeA {
 			r, err := p.AResource()
 			if err != nil {

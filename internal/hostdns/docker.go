@@ -5,8 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -37,6 +35,10 @@ func (p *plan) docker() error {
 	if old != nil && equalJSON(old, value) {
 		return nil
 	}
+	if former, _, _ := p.h.dockerServers(); len(former) > 0 {
+		p.notes = append(p.notes, "containers ask "+strings.Join(former, ", ")+" so far: to keep "+
+			"what only those servers know or block, name them in the agent's recursors")
+	}
 	doc.set("dns", value)
 	if err := p.write(daemonJSON, string(doc.bytes(before.Data)), modeFile); err != nil {
 		return err
@@ -54,6 +56,7 @@ func (p *plan) docker() error {
 		"running containers keep the servers they have until they are created again",
 		"containers that ask berth resolve names only while an agent runs: run berth host uninstall before you stop it for good",
 		"if a firewall drops input from bridges: ufw allow in on docker0 to any port 53; and for user networks: ufw allow in on br-+ to any port 53",
+		"containers on a macvlan or ipvlan network that you create later cannot reach berth: give them --dns",
 		"for one container only, without this: docker run --dns "+bridge.String()+" ...")
 	if _, ok := doc.get("dns-opts"); ok {
 		p.notes = append(p.notes, "daemon.json has dns-opts: with ndots:1 or more there, a catalog service shadows the compose service of the same name")
@@ -63,14 +66,8 @@ func (p *plan) docker() error {
 
 // checkEngine says why the running dockerd would not use the servers in file.
 func (p *plan) checkEngine(file string) (err error) {
-	namespace := func(dir string) string { link, _ := os.Readlink(dir + "/ns/pid"); return link }
-	list, _ := filepath.Glob(p.h.path("/proc/[0-9]*/cmdline"))
-	for _, name := range list {
-		line, _ := os.ReadFile(name) // a process that has ended has none
-		args := strings.Split(string(line), "\x00")
-		if filepath.Base(args[0]) != "dockerd" || optionOf(args, "--bridge") != "" || namespace(filepath.Dir(name)) != namespace(p.h.path("/proc/self")) {
-			continue // not dockerd, or a second engine, such as one in a container
-		}
+	for _, d := range p.h.dockerds() {
+		args := d.args
 		other := optionOf(args, "--config-file")
 		switch {
 		case other != "" && other != file:

@@ -26,6 +26,8 @@ const (
 	bad  = "FAIL"
 )
 
+const reinstall = "berth host uninstall, then berth host install"
+
 // doctor collects findings.
 type doctor struct {
 	h    *Host
@@ -67,9 +69,10 @@ func (h *Host) Doctor(ctx context.Context, o Options) error {
 	d.listener(ctx)
 	d.installable(ctx)
 	d.resolvConf()
+	d.hostLookup(ctx)
 	d.nsswitch()
 	d.upstreams()
-	d.docker()
+	d.docker(ctx)
 	n := 0
 	for _, f := range d.out {
 		fmt.Fprintf(h.Out, "[%s] %s\n", f.level, f.text)
@@ -92,7 +95,6 @@ func (d *doctor) record() {
 		d.add(warn, "berth host install", "berth is not installed as this host's resolver")
 		return
 	}
-	const again = "berth host uninstall, then berth host install"
 	switch {
 	case r.Phase == phaseApplying:
 		d.add(bad, "berth host uninstall", "an installation of mode %s did not finish", r.Mode)
@@ -101,8 +103,11 @@ func (d *doctor) record() {
 	default:
 		d.add(fine, "", "installed in mode %s, berth at %s", r.Mode, r.Address)
 	}
+	if text := d.h.outdatedDropIn(r); text != "" {
+		d.add(warn, reinstall, "%s", text)
+	}
 	for _, text := range d.h.differences(r) {
-		fix := again
+		fix := reinstall
 		if strings.HasPrefix(text, resolvConf) && d.f.owner != r.Mode {
 			fix += " --mode " + d.f.owner
 		}
@@ -184,6 +189,19 @@ func (d *doctor) resolvConf() {
 	}
 }
 
+// hostLookup resolves a catalog name as programs do: correct files do not prove that.
+func (d *doctor) hostLookup(ctx context.Context) {
+	if d.r == nil || d.r.Mode == Docker {
+		return
+	}
+	name := localName(d.o.Domain)
+	if addrs, err := d.h.lookup(ctx, name); err != nil {
+		d.add(bad, "correct the other findings; or "+reinstall, "getaddrinfo %s: %v", name, err)
+	} else {
+		d.add(fine, "", "getaddrinfo %s: %s", name, addrs)
+	}
+}
+
 func (d *doctor) nsswitch() {
 	data, err := os.ReadFile(d.h.path("/etc/nsswitch.conf"))
 	if err != nil {
@@ -221,7 +239,7 @@ func (d *doctor) upstreams() {
 	}
 }
 
-func (d *doctor) docker() {
+func (d *doctor) docker(ctx context.Context) {
 	if !d.h.exists("/etc/docker") && !d.f.docker0.IsValid() {
 		return
 	}
@@ -235,17 +253,20 @@ func (d *doctor) docker() {
 		return err == nil && d.h.berthAt(d.list, ip)
 	}
 	switch n := len(servers); {
-	case n == 0 && d.r == nil:
-		d.add(warn, "berth host install", "containers do not ask berth")
 	case n == 0:
-		d.add(warn, "berth host uninstall, then berth host install", "containers do not ask berth")
+		fix := reinstall + " --docker"
+		if d.r == nil {
+			fix = "berth host install"
+		}
+		d.add(warn, fix, "containers do not ask berth on the default bridge: %s has no dns", daemonJSON)
 	case !slices.ContainsFunc(servers, berth):
 		d.add(warn, "let berth listen there (addresses.dns)", "containers ask %s, where berth does not answer", strings.Join(servers, ", "))
 	case n > 1:
 		d.add(warn, "leave only berth's address in dns of "+daemonJSON, "containers ask %s: musl asks all at once, and a \"no such name\" may win", strings.Join(servers, ", "))
 	default:
-		d.add(fine, "", "containers ask berth at %s", servers[0])
+		d.engineRestarted(servers[0])
 	}
+	d.containers(ctx, slices.ContainsFunc(servers, berth))
 	for _, o := range options {
 		if strings.HasPrefix(o, "ndots:") && o != "ndots:0" {
 			d.add(warn, "take it out of dns-opts", "dns-opts %s lets a catalog service shadow the compose service of the same name", o)

@@ -152,7 +152,7 @@ func newBench(t *testing.T) *bench {
 	b.dns = newFakeDNS(t, map[string]string{
 		"consul.service.consul": "10.0.0.1", "web.service.consul": "10.0.0.2", "web": "10.0.0.2", "example.com": "192.0.2.1",
 	})
-	b.runner = &fakeRunner{missing: []string{"dockerd"}, reply: map[string]func([]string) (string, error){}}
+	b.runner = &fakeRunner{missing: []string{"dockerd", "docker"}, reply: map[string]func([]string) (string, error){}}
 	b.runner.reply["getent ahosts"] = b.getent
 	b.Host = &Host{
 		Root: t.TempDir(), Run: b.runner, Out: b.out, Port: b.dns.addr.Port(), UID: func() int { return 0 },

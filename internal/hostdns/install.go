@@ -64,6 +64,7 @@ func (h *Host) Install(ctx context.Context, o Options) error {
 	if !o.Yes && (h.Ask == nil || !h.Ask("Apply?")) {
 		return errors.New("you did not agree, so nothing was changed; --yes agrees beforehand")
 	}
+	p.baseline = p.takeBaseline(ctx)
 	return p.apply(ctx, names)
 }
 
@@ -79,6 +80,9 @@ func (h *Host) again(r *record, o Options) error {
 		return fmt.Errorf("installed already in mode %s; run `berth host uninstall` first", r.Mode)
 	}
 	fmt.Fprintf(h.Out, "installed already in mode %s; to change options run `berth host uninstall` first\n", r.Mode)
+	if text := h.outdatedDropIn(r); text != "" {
+		fmt.Fprintf(h.Out, "Note: %s; to correct that: %s\n", text, reinstall)
+	}
 	return nil
 }
 
@@ -169,6 +173,9 @@ func (p *plan) apply(ctx context.Context, names []string) error {
 	if err == nil && len(names) > 0 {
 		fmt.Fprintln(h.Out, "Test of this host's resolver:")
 		err = h.verify(ctx, o, names)
+	}
+	if err == nil {
+		err = p.compare(ctx)
 	}
 	if err == nil {
 		r.Phase = phaseInstalled

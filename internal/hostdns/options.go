@@ -22,9 +22,12 @@ type Options struct {
 	Domain   string         // berth's; "" is consul
 	TestName string         // a name outside the catalog that must resolve; "" is example.com
 	Services []string       // names in the catalog; the test looks up one of them by its short name
+	Compare  []string       // further names and addresses that must resolve afterwards if they do now
 	Confirm  time.Duration  // undo the installation unless it is confirmed within this time; 0: keep it
 	DryRun   bool
 	Yes      bool
+
+	dockerRequested bool // Docker was the user's choice, not the default
 }
 
 // linkAddr is the address of the link of mode resolved.
@@ -53,6 +56,11 @@ func (o *Options) fill(port uint16) error {
 	}
 	if !validDomain(strings.TrimSuffix(o.TestName, ".")) || !strings.Contains(strings.TrimSuffix(o.TestName, "."), ".") {
 		return fmt.Errorf("%w: --test-name %q is not a full domain name", ErrUsage, o.TestName)
+	}
+	for _, name := range o.Compare {
+		if !isAddress(name) && !isHostName(name) {
+			return fmt.Errorf("%w: --compare %q is neither a name nor an IP address", ErrUsage, name)
+		}
 	}
 	if o.Confirm < 0 {
 		return fmt.Errorf("%w: --confirm takes a number of seconds", ErrUsage)
@@ -83,6 +91,7 @@ func (o *Options) choose(h *Host, f *facts) {
 		o.Bridge = f.docker0
 	}
 	_, rotate := f.stub.option("rotate")
+	o.dockerRequested = o.Docker || o.Mode == Docker
 	o.Docker = o.Mode == Docker || !o.NoDocker && (o.Docker || o.Bridge.IsValid())
 	o.Fallback = !o.Alone && (o.Fallback || !h.musl() && !(rotate && o.Mode == ResolvConf))
 }

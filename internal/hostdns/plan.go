@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
 )
 
@@ -14,8 +13,9 @@ type plan struct {
 	o         Options
 	f         *facts
 	changes   []change
-	upstreams entry    // for upstreamsFile; without a Kind that file is not written
-	notes     []string // for the user
+	upstreams entry        // for upstreamsFile; without a Kind that file is not written
+	notes     []string     // for the user
+	baseline  []resolution // what the host resolved before the changes
 }
 
 // plan decides what the mode changes. It changes nothing yet.
@@ -35,7 +35,7 @@ func (h *Host) plan(o Options, f *facts) (*plan, error) {
 	switch {
 	case err != nil:
 	case o.Docker:
-		if err = p.docker(); err != nil && o.Mode != Docker {
+		if err = p.dockerIfReachable(); err != nil && o.Mode != Docker {
 			err = fmt.Errorf("%w; --no-docker leaves containers as they are", err)
 		}
 	default:
@@ -134,8 +134,11 @@ make_resolv_conf() {
 func (p *plan) systemdResolved() error {
 	o := p.o
 	p.upstreams = entry{Kind: symlink, Target: resolvedReal}
-	if data, err := os.ReadFile(p.h.path(resolvedReal)); p.hasGlobalServers() && err == nil {
-		p.keepUpstreams("", parseStub(data)) // the drop-in below replaces global servers, so resolvedReal will not have them
+	data, err := os.ReadFile(p.h.path(resolvedReal))
+	present := parseStub(data)
+	if len(p.h.resolvedSetting("DNS")) > 0 && err == nil {
+		// The drop-in below replaces global servers, so resolvedReal will not have them.
+		p.keepUpstreams("", p.h.globalUpstreams(present))
 	}
 	domains := "~" + o.Domain
 	if o.Search != None {
@@ -149,34 +152,23 @@ func (p *plan) systemdResolved() error {
 	if o.Address.Port() != 53 {
 		server = o.Address.String()
 	}
-	text := "# Written by `berth host install`.\n[Resolve]\nDNS=\nDNS=" + server + "\nDomains=" + domains + "\nDNSSEC=no\n"
-	if err := p.write("/etc/systemd/resolved.conf.d/berth.conf", text, modeFile); err != nil {
+	text := "# Written by `berth host install`.\n"
+	if o.Search == Last {
+		text += searchLastComment
+		domains = strings.Join(append(searchList(present.domains(), o.Domain, Last), "~"+o.Domain), " ")
+		p.notes = append(p.notes, "search domains that a link gets later come after service."+o.Domain+
+			"; berth host doctor reports them")
+	}
+	text += "[Resolve]\nDNS=\nDNS=" + server + "\nDomains=" + domains + "\n"
+	if err := p.write(resolvedDropIn, text, modeFile); err != nil {
+		return err
+	}
+	if err := p.write(trustAnchorFile, p.h.negativeTrustAnchors(o.Domain), modeFile); err != nil {
 		return err
 	}
 	restart := []string{"systemctl", "restart", "systemd-resolved"}
 	p.run(restart, restart, "")
-	if o.Search == Last {
-		p.notes = append(p.notes, "systemd-resolved puts global search domains behind those of links by itself; --search last needs nothing else")
-	}
 	return nil
-}
-
-// hasGlobalServers tells whether the administrator gave resolved servers that belong to no link.
-func (p *plan) hasGlobalServers() bool {
-	files := []string{p.h.path("/etc/systemd/resolved.conf")}
-	for _, dir := range []string{"/usr/lib", "/run", "/etc"} {
-		more, _ := filepath.Glob(p.h.path(dir + "/systemd/resolved.conf.d/*.conf"))
-		files = append(files, more...)
-	}
-	for _, file := range files {
-		data, _ := os.ReadFile(file)
-		for line := range strings.Lines(string(data)) {
-			if v, ok := strings.CutPrefix(strings.TrimSpace(line), "DNS="); ok && v != "" && filepath.Base(file) != "berth.conf" {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // link makes an interface for resolved, on which it asks berth for berth's domain only.

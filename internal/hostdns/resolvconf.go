@@ -63,6 +63,13 @@ func (s stub) option(name string) (value string, ok bool) {
 	return value, ok
 }
 
+// domains is the search list without the "." that stands for an empty one.
+func (s stub) domains() []string {
+	return slices.DeleteFunc(slices.Clone(s.search), func(d string) bool {
+		return !validDomain(strings.TrimSuffix(d, "."))
+	})
+}
+
 // searchList adds berth's domain to a search list, at the position that where names.
 func searchList(old []string, domain, where string) []string {
 	own := "service." + domain

@@ -135,7 +135,9 @@ systemd-resolved from version 246, /etc/systemd/resolved.conf.d/berth.conf:
     [Resolve]
     DNS=%[1]s
     Domains=service.%[4]s ~%[4]s
-    DNSSEC=no
+  with DNSSEC on, also /etc/dnssec-trust-anchors.d/berth.negative; it replaces the built-in
+  list of private domains, so add those that you use:
+    %[4]s
 
 resolv.conf, when berth answers on port 53:
     nameserver %[2]s

@@ -1,0 +1,60 @@
+package hostdns
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// dockerIfReachable plans daemon.json unless that would cut off macvlan or ipvlan containers: its
+// "dns" applies to all networks. Without "dns", Docker's embedded resolver asks the host's loopback
+// server from the host's namespace, so that only the default bridge goes without berth.
+func (p *plan) dockerIfReachable() error {
+	e, err := p.h.inspectEngine(context.Background())
+	if err != nil && !errors.Is(err, errNoDockerCLI) {
+		p.notes = append(p.notes, "could not look for macvlan and ipvlan networks, whose containers "+
+			"would lose DNS; use --no-docker if there are any: "+err.Error())
+	}
+	why := e.bypassWarning()
+	configured, _, _ := p.h.dockerServers() // docker reports that error
+	// Nothing gets worse if the administrator has named berth already.
+	if why == "" || slices.Equal(configured, []string{p.o.Bridge.String()}) {
+		return p.docker()
+	}
+	// Without a former server in resolv.conf, the default bridge would fall back to 8.8.8.8.
+	if !p.o.dockerRequested && (p.o.Fallback || p.o.Mode == Resolved || len(configured) > 0) {
+		p.o.Docker = false
+		without := "containers on the default bridge"
+		if len(configured) > 0 {
+			without = "containers"
+		}
+		p.notes = append(p.notes, why+", so "+daemonJSON+" stays as it is",
+			without+" keep their servers, and ask berth only with --dns "+p.o.Bridge.String())
+		return nil
+	}
+	cutOff := slices.DeleteFunc(e.containers, func(c container) bool {
+		return len(c.HostConfig.DNS) > 0 || !e.attached(c, network.bypassesHost)
+	})
+	if len(cutOff) > 0 {
+		return fmt.Errorf("%s, so %s would lose DNS: give each a server of its own "+
+			"(--dns, or dns: in Compose)", why, containerNames(cutOff))
+	}
+	p.notes = append(p.notes, why+": give each new one --dns")
+	return p.docker()
+}
+
+// bypassWarning names the networks that cannot reach docker0, or is "".
+func (e engine) bypassWarning() string {
+	var names []string
+	for _, n := range e.networks {
+		if n.bypassesHost() {
+			names = append(names, "the "+n.Driver+" network "+n.Name)
+		}
+	}
+	if names == nil {
+		return ""
+	}
+	return "containers on " + strings.Join(names, " and ") + " cannot reach this host's addresses"
+}
