@@ -50,27 +50,63 @@ func TestHost_Print(t *testing.T) {
 
 // TestHost_Namespace runs the real program in mount and network namespaces of its own, on a
 // copy of this machine's root: TestHost_InNamespace has what happens there.
-func TestHost_Namespace(t *testing.T) { runInNamespace(t) }
+func TestHost_Namespace(t *testing.T) {
+	t.Parallel()
+	runInNamespace(t, nil)
+}
 
-// runInNamespace starts TestHost_InNamespace with more environment.
-func runInNamespace(t *testing.T, environ ...string) {
+// unavailable skips the test, unless BERTH_REQUIRE_DOCKER=1 says that everything must run.
+func unavailable(t *testing.T, why ...any) {
 	t.Helper()
-	if testing.Short() || os.Geteuid() != 0 {
-		t.Skip("needs root")
+	if os.Getenv("BERTH_REQUIRE_DOCKER") == "1" {
+		t.Fatal(why...)
 	}
-	for _, tool := range []string{"unshare", "dnsmasq", "getent", "ip"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			t.Skip(err)
+	t.Skip(why...)
+}
+
+// prepare runs a command that gets or checks something that the test needs.
+func prepare(t *testing.T, argv ...string) string {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("runs real resolvers")
+	}
+	if os.Geteuid() != 0 {
+		unavailable(t, "needs root")
+	}
+	var stderr strings.Builder
+	cmd := exec.Command(argv[0], argv[1:]...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		unavailable(t, argv, err, stderr.String())
+	}
+	return strings.TrimSpace(string(out))
+}
+
+// runInNamespace starts TestHost_InNamespace with more Debian packages and more environment.
+func runInNamespace(t *testing.T, packages []string, environ ...string) {
+	t.Helper()
+	// All processes end with the PID namespace. The shell is its init, and reaps orphans.
+	unshare := []string{
+		"unshare", "-mnupf", "--mount-proc", "--kill-child", "sh", "-c", `"$@"; exit $?`, "sh",
+	}
+	prepare(t, append(unshare, "ip", "link")...)
+	var roots []string
+	for _, set := range [][]string{{"dnsmasq-base", "busybox-static"}, packages} {
+		if len(set) > 0 {
+			root, err := filepath.Abs("../../build/debroot/host-" + set[0])
+			testutil.NoError(t, err)
+			prepare(t, append([]string{"../../scripts/debroot.sh", root}, set...)...)
+			roots = append(roots, root)
 		}
 	}
-	if out, err := exec.Command("unshare", "-m", "-n", "true").CombinedOutput(); err != nil {
-		t.Skipf("no namespaces here: %v %s", err, out)
-	}
+	environ = append(environ, "BERTH_TEST_PACKAGES="+strings.Join(roots, ":"), "DOCKER_HOST=")
 	dir := t.TempDir()
 	self, err := os.Executable()
 	testutil.NoError(t, err)
 	testutil.NoError(t, copyProgram(self, filepath.Join(dir, "berth")))
-	cmd := exec.Command("unshare", "-m", "-n", self, "-test.run=^TestHost_InNamespace$", "-test.v")
+	cmd := exec.Command(unshare[0], append(unshare[1:],
+		self, "-test.run=^TestHost_InNamespace$", "-test.v", "-test.timeout=5m")...)
 	cmd.Env = append(append(os.Environ(), "BERTH_TEST_NAMESPACE="+dir), environ...)
 	out, err := cmd.CombinedOutput()
 	t.Logf("%s", out)
@@ -102,6 +138,7 @@ type hostBench struct {
 	berth   string
 	agent   *exec.Cmd
 	dnsmasq *exec.Cmd
+	config  string // more YAML for the agent
 }
 
 const corporateConf = "# corporate\nsearch corp.example\nnameserver 10.99.0.53\noptions edns0 rotate\n"
@@ -112,7 +149,7 @@ func TestHost_InNamespace(t *testing.T) {
 	if dir == "" {
 		t.Skip("TestHost_Namespace starts it")
 	}
-	b := &hostBench{t: t, berth: filepath.Join(dir, "berth")}
+	b := &hostBench{t: t, berth: "/usr/local/bin/berth"}
 	owner := os.Getenv("BERTH_TEST_OWNER")
 	script, err := os.ReadFile(filepath.Join("testdata", "host", owner+".sh"))
 	if owner != "" {
@@ -122,10 +159,17 @@ func TestHost_InNamespace(t *testing.T) {
 	b.write("/etc/resolv.conf", corporateConf)
 	b.write("/etc/nsswitch.conf", "hosts: files dns\n")
 	b.dnsmasq = b.start("dnsmasq", "--no-daemon", "--no-resolv", "--no-hosts", "--listen-address=10.99.0.53", "--bind-interfaces",
-		"--address=/example.com/192.0.2.7", "--local=/corp.example/")
+		"--address=/example.com/192.0.2.7", "--local=/corp.example/", "--local=/local/",
+		"--host-record=wiki.corp.local,10.7.0.1", "--host-record=nas,10.7.0.3",
+		"--host-record=ns.corp.example,10.99.0.53", "--host-record=www.corp.example,10.7.0.4",
+		"--host-record=metadata.google.internal,169.254.7.7")
 	b.startAgent()
 	defer b.kill(&b.dnsmasq)
 	defer b.kill(&b.agent)
+	if os.Getenv("BERTH_TEST_CONTAINERS") != "" {
+		b.containers(t)
+		return
+	}
 	if owner != "" {
 		b.owner(t, owner, string(script))
 		return
@@ -139,6 +183,8 @@ func TestHost_InNamespace(t *testing.T) {
 		{"bind mount is written in place", b.bindMount},
 		{"not confirmed", b.notConfirmed},
 		{"rolled back", b.rolledBack},
+		{"names of the site", b.siteNames},
+		{"a lost name rolls back", b.lostName},
 		{"docker", b.docker},
 		{"musl", b.musl},
 		{"dhclient", b.dhclient},
@@ -164,14 +210,27 @@ func (b *hostBench) enter(dir string) {
 	}
 	root := filepath.Join(ov, "m")
 	if err := unix.Mount("overlay", root, "overlay", 0, fmt.Sprintf("lowerdir=/,upperdir=%s/u,workdir=%s/w", ov, ov)); err != nil {
-		b.t.Skipf("no overlay file system here: %v", err)
+		unavailable(b.t, "no overlay file system here:", err)
 	}
-	for _, d := range []string{"/proc", "/dev"} {
+	for _, d := range []string{"/proc", "/dev", "/sys"} {
 		must(unix.Mount(d, root+d, "", unix.MS_BIND|unix.MS_REC, ""))
 	}
 	must(unix.Mount("tmpfs", root+"/run", "tmpfs", 0, ""))
-	must(unix.Chroot(root))
+	must(copyProgram(filepath.Join(dir, "berth"), root+b.berth))
+	for _, from := range filepath.SplitList(os.Getenv("BERTH_TEST_PACKAGES")) {
+		b.sh(fmt.Sprintf("tar -C %q -c . | tar -C %q -x --keep-directory-symlink --skip-old-files",
+			from, root))
+	}
+	if bin := os.Getenv("BERTH_TEST_CONTAINERS"); bin != "" { // it may be on another file system
+		engine := filepath.Dir(bin)
+		must(os.MkdirAll(root+engine, 0o755))
+		must(unix.Mount(engine, root+engine, "", unix.MS_BIND, ""))
+	}
+	must(os.Chdir(root))
+	must(unix.PivotRoot(".", ".")) // runc does not work in a chroot
+	must(unix.Unmount(".", unix.MNT_DETACH))
 	must(os.Chdir("/"))
+	must(os.RemoveAll("/etc/docker"))
 	b.sh("ip link set lo up && ip addr add 10.99.0.53/32 dev lo")
 	_ = os.RemoveAll("/var/lib/berth")
 	_ = os.Remove("/etc/resolv.conf")
@@ -205,7 +264,8 @@ func (b *hostBench) startAgent() {
 
 func (b *hostBench) startAgentUntil(name string) {
 	b.t.Helper()
-	b.write("/tmp/berth.yaml", "services:\n  - name: web\n    address: 10.1.2.3\n    port: 80\nregistrator:\n  enabled: false\n")
+	b.write("/tmp/berth.yaml", "services:\n  - name: web\n    address: 10.1.2.3\n    port: 80\n"+
+		"  - {name: www, address: 10.1.2.4}\nregistrator:\n  enabled: false\n"+b.config)
 	b.agent = b.start(b.berth, "agent", "-server", "-bootstrap-expect=1", "-data-dir=/tmp/berth-data", "-bind=127.0.0.1", "-config-file=/tmp/berth.yaml")
 	testutil.Eventually(b.t, 20*time.Second, 50*time.Millisecond, func() error {
 		out, err := exec.Command(b.berth, "resolve", "-dns-addr=127.0.0.1:53", name, "A").CombinedOutput()
@@ -328,7 +388,7 @@ func (b *hostBench) docker(t *testing.T) {
 	b.startAgent()
 	b.host(t, 0, "install --yes", "berth at 172.17.0.1:53", "restart dockerd yourself", "live-restore is on")
 	b.file(t, "/etc/docker/daemon.json", "{\n    \"live-restore\": true,\n    \"dns\": [\n        \"172.17.0.1\"\n    ]\n}\n")
-	b.host(t, 0, "doctor", "containers ask berth at 172.17.0.1")
+	b.host(t, 0, "doctor", "names berth at 172.17.0.1, but no dockerd was seen")
 	b.host(t, 0, "install --yes", "installed already")
 	b.host(t, 0, "uninstall")
 	b.file(t, "/etc/docker/daemon.json", conf)

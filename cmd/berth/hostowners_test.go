@@ -4,9 +4,7 @@ import (
 	"errors"
 	"os"
 	"os/exec"
-	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -14,25 +12,27 @@ import (
 )
 
 // TestHost_Owners installs over the real owners of resolv.conf, each in namespaces of its own.
-// BERTH_TEST_DEBS is a folder with Debian 12's packages resolvconf, openresolv and
-// systemd-resolved, and network-manager with what it needs in the folder nm below it
-// (apt-get download).
 func TestHost_Owners(t *testing.T) {
-	if os.Getenv("BERTH_TEST_DEBS") == "" {
-		t.Skip("BERTH_TEST_DEBS names no packages")
-	}
-	for _, owner := range []string{"resolvconf", "openresolv", "resolved", "networkmanager"} {
-		t.Run(owner, func(t *testing.T) { runInNamespace(t, "BERTH_TEST_OWNER="+owner) })
+	t.Parallel()
+	bus := []string{"dbus-daemon", "dbus-system-bus-common"}
+	for owner, packages := range map[string][]string{
+		"resolvconf":     {"resolvconf"},
+		"openresolv":     {"openresolv"},
+		"resolved":       append([]string{"systemd-resolved", "systemd", "libnss-resolve"}, bus...),
+		"networkmanager": append([]string{"network-manager"}, bus...),
+	} {
+		t.Run(owner, func(t *testing.T) {
+			t.Parallel()
+			runInNamespace(t, packages, "BERTH_TEST_OWNER="+owner)
+		})
 	}
 }
 
 // owner is TestHost_InNamespace for one of them.
 func (b *hostBench) owner(t *testing.T, owner, script string) {
 	cmd := exec.Command("sh", "-ec", script)
-	cmd.Env = append(os.Environ(), "DEBS="+os.Getenv("BERTH_TEST_DEBS"), "DEBIAN_FRONTEND=noninteractive")
 	cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr
 	testutil.NoError(t, cmd.Run())
-	defer b.stopOwner()
 	testutil.Eventually(t, 20*time.Second, 100*time.Millisecond, func() error {
 		out, err := exec.Command("getent", "ahosts", "example.com").Output()
 		if err == nil && !strings.HasPrefix(string(out), "192.0.2.7") {
@@ -60,6 +60,13 @@ func (b *hostBench) owner(t *testing.T, owner, script string) {
 	if left := b.sh("find /etc /lib/resolvconf /var/lib/berth -name '*berth*' -not -path '/var/lib/berth' 2>/dev/null || true"); strings.TrimSpace(left) != "" {
 		t.Errorf("left behind: %s", left)
 	}
+	if owner == "resolved" {
+		b.startAgent()
+		t.Run("routing domains", b.routingDomains)
+		t.Run("search last", b.searchLast)
+		t.Run("DNSSEC", b.dnssec)
+		t.Run("installed by a release", b.installedByRelease)
+	}
 }
 
 // picture is resolv.conf: a link's target and what it says.
@@ -69,14 +76,4 @@ func (b *hostBench) picture(t *testing.T) string {
 	testutil.NoError(t, err)
 	target, _ := os.Readlink("/etc/resolv.conf")
 	return target + "\n" + string(data)
-}
-
-// stopOwner ends what the script started.
-func (b *hostBench) stopOwner() {
-	data, _ := os.ReadFile("/run/stop.pids")
-	for f := range strings.FieldsSeq(string(data)) {
-		if pid, err := strconv.Atoi(f); err == nil {
-			_ = syscall.Kill(pid, syscall.SIGTERM)
-		}
-	}
 }

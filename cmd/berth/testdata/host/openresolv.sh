@@ -1,4 +1,3 @@
 # openresolv with a lease on eth0.
 mkdir -p /run/lock
-dpkg --force-depends --force-conflicts -i "$DEBS"/openresolv_*.deb
 printf 'search corp.example\nnameserver 10.99.0.53\n' | resolvconf -a eth0.dhclient

@@ -1,6 +1,5 @@
 # Debian's resolvconf with a lease on eth0.
 mkdir -p /run/lock
-dpkg --force-depends --force-conflicts -i "$DEBS"/resolvconf_*.deb
 mkdir -p /run/resolvconf/interface
 resolvconf --enable-updates || true # hooks of other packages may fail here
 ln -sf /run/resolvconf/resolv.conf /etc/resolv.conf

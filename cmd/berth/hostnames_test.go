@@ -1,0 +1,73 @@
+package main
+
+import (
+	"fmt"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"berth/internal/testutil"
+)
+
+const localConf = "search corp.local\nnameserver 10.99.0.53\n"
+
+// prints waits until the output of a shell command contains want.
+func (b *hostBench) prints(t *testing.T, line, want string) {
+	t.Helper()
+	testutil.Eventually(t, 30*time.Second, 100*time.Millisecond, func() error {
+		if out, _ := exec.Command("sh", "-c", line).CombinedOutput(); !strings.Contains(string(out), want) {
+			return fmt.Errorf("%s: %q, want %q", line, out, want)
+		}
+		return nil
+	})
+}
+
+// serve runs another dnsmasq, which denies all names but those in args, until the test ends.
+func (b *hostBench) serve(t *testing.T, ip string, args ...string) {
+	b.sh("ip addr replace " + ip + "/32 dev lo")
+	cmd := b.start(append([]string{"dnsmasq", "--no-daemon", "--no-resolv", "--no-hosts", "--local=/#/",
+		"--bind-interfaces", "--listen-address=" + ip, "--address=/example.com/192.0.2.7"}, args...)...)
+	t.Cleanup(func() { b.kill(&cmd) })
+	b.prints(t, "berth resolve -dns-addr="+ip+":53 example.com A", "192.0.2.7")
+}
+
+// install installs until the test ends.
+func (b *hostBench) install(t *testing.T, args string, want ...string) {
+	t.Helper()
+	t.Cleanup(func() { b.host(t, 0, "uninstall") })
+	b.host(t, 0, "install --yes "+args, want...)
+}
+
+func (b *hostBench) restartAgent(config string) {
+	b.kill(&b.agent)
+	b.config = config
+	b.startAgent()
+}
+
+func (b *hostBench) siteNames(t *testing.T) {
+	b.write("/etc/resolv.conf", localConf)
+	t.Cleanup(func() { b.write("/etc/resolv.conf", corporateConf) })
+	const lookUp = "getent hosts wiki wiki.corp.local nas 10.7.0.1 metadata.google.internal || true"
+	before := b.sh(lookUp)
+	testutil.Equal(t, strings.Count(before, "\n"), 5)
+	b.install(t, "--no-fallback")
+	testutil.Equal(t, b.sh(lookUp), before)
+
+	b.restartAgent("dns_config: {bogus_priv: true, domain_needed: true}\n")
+	defer b.restartAgent("")
+	testutil.Equal(t, b.sh("getent hosts nas 10.7.0.1 || true"), "")
+}
+
+// lostName: the agent's recursor knows public names only.
+func (b *hostBench) lostName(t *testing.T) {
+	b.serve(t, "10.99.0.60")
+	b.write("/etc/resolv.conf", localConf)
+	b.restartAgent("recursors: [10.99.0.60]\n")
+	defer b.restartAgent("")
+	defer b.write("/etc/resolv.conf", corporateConf)
+	b.host(t, 1, "install --yes --compare nas", "everything is as before",
+		"resolved [10.99.0.53 (ns.corp.example) metadata.google.internal. (169.254.7.7) "+
+			"nas (10.7.0.3) search domain corp.local ns.corp.example (10.99.0.53)] before")
+	b.file(t, "/etc/resolv.conf", localConf)
+}
