@@ -294,7 +294,7 @@ func (c *hostLookup) run(e *env, args []string) int {
 
 // warnDependents warns if the agent, which is about to stop, is the DNS server of containers.
 func (e *env) warnDependents() {
-	ctx, cancel := context.WithTimeout(e.ctx, 5*time.Second)
+	ctx, cancel := context.WithTimeout(e.ctx, 15*time.Second)
 	defer cancel()
 	api, local := e.agent.LocalPort()
 	if !local {

@@ -265,7 +265,8 @@ func (b *hostBench) startAgent() {
 func (b *hostBench) startAgentUntil(name string) {
 	b.t.Helper()
 	b.write("/tmp/berth.yaml", "services:\n  - name: web\n    address: 10.1.2.3\n    port: 80\n"+
-		"  - {name: www, address: 10.1.2.4}\nregistrator:\n  enabled: false\n"+b.config)
+		"  - {name: www, address: 10.1.2.4}\nregistrator:\n  enabled: false\n"+
+		"performance: {leave_drain_time: 10ms}\n"+b.config)
 	b.agent = b.start(b.berth, "agent", "-server", "-bootstrap-expect=1", "-data-dir=/tmp/berth-data", "-bind=127.0.0.1", "-config-file=/tmp/berth.yaml")
 	testutil.Eventually(b.t, 20*time.Second, 50*time.Millisecond, func() error {
 		out, err := exec.Command(b.berth, "resolve", "-dns-addr=127.0.0.1:53", name, "A").CombinedOutput()
