@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"berth/internal/backoff"
+	"berth/internal/dockerapi"
 	"berth/internal/run"
 )
 
@@ -264,7 +265,7 @@ func (w *watcher) listLoop(ctx context.Context, eng *engine, info engineInfo, re
 			return nil
 		case err != nil:
 			w.stats.update(func(s *Stats) { s.ListErrors++ })
-			if wrongVersion(err) {
+			if dockerapi.WrongVersion(err) {
 				return err
 			}
 			w.log.Warn("docker list failed, keeping what is known", "err", err)
@@ -278,11 +279,6 @@ func (w *watcher) list(ctx context.Context, eng *engine) ([]listed, error) {
 	lctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	return eng.list(lctx)
-}
-
-// wrongVersion reports whether the engine was replaced by another version since the API version was negotiated.
-func wrongVersion(err error) bool {
-	return strings.Contains(err.Error(), "is too new") || strings.Contains(err.Error(), "is too old")
 }
 
 // send hands m to the loop unless ctx ends first.

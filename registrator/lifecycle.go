@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"berth/internal/dockerapi"
 	"berth/registrator/labels"
 )
 
@@ -142,7 +143,7 @@ func (s *state) inspectFailed(rec *record, res *result, now time.Time) {
 		s.enqueue(rec.id) // the error may come from the end of that connection
 		return
 	}
-	if wrongVersion(res.err) {
+	if dockerapi.WrongVersion(res.err) {
 		s.reconnect.fire()
 	}
 	rec.failures++

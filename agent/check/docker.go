@@ -14,6 +14,7 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 
 	"berth"
+	"berth/internal/dockerapi"
 )
 
 // engine is the connection to the Docker engine.
@@ -28,9 +29,14 @@ func dockerFromEnv() (*client.Client, error) {
 }
 
 // dockerEngine makes the client when the first check needs it. All checks share it.
-func (r *Runners) dockerEngine() (*engine, error) {
+// A client negotiates its API version only once, so one that the engine has refused is replaced.
+func (r *Runners) dockerEngine(refused *engine) (*engine, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if refused != nil && r.engine == refused {
+		refused.Close() // only idle connections: other checks may still use it
+		r.engine = nil
+	}
 	if r.engine != nil {
 		return r.engine, nil
 	}
@@ -44,7 +50,7 @@ func (r *Runners) dockerEngine() (*engine, error) {
 
 // execRunner runs a command in a container.
 type execRunner struct {
-	engine    func() (*engine, error)
+	engine    func(refused *engine) (*engine, error)
 	container string
 	argv      []string
 	timeout   time.Duration
@@ -69,12 +75,17 @@ func execArgv(def *berth.CheckDefinition) []string {
 func (x *execRunner) Run(ctx context.Context) Result {
 	ctx, cancel := context.WithTimeout(ctx, x.timeout)
 	defer cancel()
-	engine, err := x.engine()
+	engine, err := x.engine(nil)
 	if err != nil {
 		return critical("%v", err)
 	}
 	out := newTail(x.outputMax)
 	code, err := x.exec(ctx, engine, out)
+	if dockerapi.WrongVersion(err) {
+		if engine, err = x.engine(engine); err == nil {
+			code, err = x.exec(ctx, engine, out)
+		}
+	}
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		r := critical("Timed out (%s) running check in container %s", x.timeout, x.container)
@@ -93,7 +104,11 @@ func (x *execRunner) Run(ctx context.Context) Result {
 
 func (x *execRunner) exec(ctx context.Context, c *engine, out io.Writer) (code int, err error) {
 	if x.running != "" {
-		if state, err := c.ContainerExecInspect(ctx, x.running); err == nil && state.Running {
+		state, err := c.ContainerExecInspect(ctx, x.running)
+		if dockerapi.WrongVersion(err) {
+			return 0, err
+		}
+		if err == nil && state.Running {
 			return 0, fmt.Errorf("the command of an earlier run still runs in container %s; none is started beside it", x.container)
 		}
 		x.running = ""
