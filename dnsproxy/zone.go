@@ -10,6 +10,7 @@ import (
 	"berth"
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/wire"
+	"berth/internal/servicename"
 
 	"github.com/miekg/dns"
 )
@@ -188,10 +189,18 @@ func (n *catalogName) otherRows(v View) rows {
 	case kindProject:
 		return rows{instances: named(v, clean+".project")}
 	}
-	if n.kind == kindService && clean != n.name {
-		return rows{instances: v.Service(clean)}
+	if n.kind == kindService {
+		return rows{instances: serviceOrAlias(v, clean)}
 	}
 	return rows{}
+}
+
+// serviceOrAlias returns the instances of a service, or else of the one with that alias.
+func serviceOrAlias(v View, name string) []*berth.HealthEntry {
+	if entries := v.Service(name); len(entries) > 0 {
+		return entries
+	}
+	return servicename.Unambiguous(named(v, name+servicename.AliasSuffix))
 }
 
 // named is all instances that have a further name.

@@ -3,10 +3,12 @@ package httpapi
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/servicename"
 )
 
 // agentHealth is an instance of this host with the worst status among its checks and those of the node.
@@ -133,10 +135,7 @@ func agentHealthByID(c *call) (any, error) {
 func agentHealthByName(c *call) (any, error) {
 	found := []*agentHealth{}
 	worst := berth.StatusPassing
-	for _, s := range c.s.cfg.Agent.Services() {
-		if s.Name != c.tail {
-			continue
-		}
+	for _, s := range localServicesNamed(c, c.tail) {
 		h := localHealth(c, s)
 		found = append(found, h)
 		if badness(h.AggregatedStatus) > badness(worst) {
@@ -147,4 +146,23 @@ func agentHealthByName(c *call) (any, error) {
 		return answerHealth(c, http.StatusNotFound, fmt.Sprintf("ServiceName %s Not Found", c.tail), found), nil
 	}
 	return answerHealth(c, healthStatus(worst), worst, found), nil
+}
+
+// localServicesNamed returns this host's instances of a service. Like the catalog, it falls back
+// to the one service that was registered under another spelling of name.
+func localServicesNamed(c *call, name string) []*berth.ServiceInstance {
+	var exact, renamed []*berth.ServiceInstance
+	for _, s := range c.s.cfg.Agent.Services() {
+		switch {
+		case s.Name == name:
+			exact = append(exact, s)
+		case servicename.Matches(s, name) && c.reads(acl.Service, s.Name):
+			renamed = append(renamed, s)
+		}
+	}
+	differs := func(s *berth.ServiceInstance) bool { return s.Name != renamed[0].Name }
+	if len(exact) > 0 || slices.ContainsFunc(renamed, differs) {
+		return exact
+	}
+	return renamed
 }

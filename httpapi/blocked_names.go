@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"berth"
+	"berth/internal/servicename"
 )
 
 const (
@@ -75,7 +76,18 @@ func (c *call) nameBlocked() bool {
 			name = strings.ToLower(name)
 		}
 	}
-	return slices.ContainsFunc(names, func(p string) bool { return strings.HasPrefix(name, p) })
+	return slices.ContainsFunc(names, func(p string) bool {
+		return strings.HasPrefix(name, p) ||
+			strings.EqualFold(c.endpoint.name, "service name") && spellingBlocked(name, p)
+	})
+}
+
+// spellingBlocked reports whether name is another spelling of a service that prefix blocks.
+func spellingBlocked(name, prefix string) bool {
+	label := servicename.Label(name)
+	return strings.HasPrefix(label, prefix) ||
+		strings.HasPrefix(servicename.AliasOfLabel(label), prefix) ||
+		name != "" && name == servicename.AliasOfLabel(prefix)
 }
 
 // admitKeys refuses a client's request that reaches blocked keys from a parent or by its body.

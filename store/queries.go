@@ -148,7 +148,7 @@ func nodeWith(r *state.Reader, ip netip.Addr) string {
 
 // instances returns this datacenter's healthy instances that match, in random order, then sorted by distance from near.
 func instances(r *state.Reader, q *berth.ServiceQuery, near string) []*berth.HealthEntry {
-	_, all := r.Service(nil, q.Service)
+	_, all := r.LookupService(nil, q.Service)
 	out := filter(all, func(e *berth.HealthEntry) bool { return fits(q, e) })
 	rand.Shuffle(len(out), func(i, j int) { out[i], out[j] = out[j], out[i] })
 	return nearFirst(r, out, near)

@@ -94,7 +94,7 @@ func servicesOn(r *state.Reader, all map[string][]string, meta map[string]string
 // Service returns all instances of a service, healthy or not.
 func (s *reads) Service(ctx context.Context, name string, o berth.QueryOptions) (out []*berth.HealthEntry, m berth.QueryMeta, err error) {
 	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
-		idx, out = r.Service(ws, name)
+		idx, out = r.LookupService(ws, name)
 		if len(o.NodeMeta) > 0 {
 			out = filter(out, func(e *berth.HealthEntry) bool { return hasMeta(e.Node.Meta, o.NodeMeta) })
 		}

@@ -201,10 +201,10 @@ func (b *builder) addInstances(a *accepted, group bool) {
 
 // addInstance adds the instance for the nth name of a port, and completes its report; or it returns why there is none.
 func (b *builder) addInstance(a *accepted, name serviceName, nth int, group bool, rep *berth.PortReport) (reason, detail string) {
-	if why := b.nameForbidden(name.dns); why != "" {
+	if why := b.nameForbidden(name); why != "" {
 		return reasonName, why
 	}
-	id, from, problem := b.id(a, group, name.dns, nth)
+	id, from, problem := b.id(a, group, cmp.Or(name.alias, name.dns), nth)
 	rep.From["id"] = from
 	if problem != "" {
 		return reasonBadID, problem

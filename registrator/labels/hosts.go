@@ -8,11 +8,12 @@ import (
 	"strings"
 
 	"berth"
+	"berth/internal/servicename"
 )
 
 // dnsNames are the further names of the instance of p in DNS, see berth.ServiceInstance.DNSNames: those of the key HOSTS, those
 // in Traefik's rules, then the container and its Compose service.
-func (b *builder) dnsNames(p Port) []string {
+func (b *builder) dnsNames(p Port, own serviceName) []string {
 	var out []string
 	size := 0
 	add := func(name, from string) {
@@ -43,6 +44,9 @@ func (b *builder) dnsNames(p Port) []string {
 			}
 			add(host+".="+b.opts.TraefikService, "label "+label)
 		}
+	}
+	if own.alias != "" && b.nameForbidden(serviceName{dns: own.alias}) == "" {
+		add(own.alias+servicename.AliasSuffix, "service name")
 	}
 	if name := dnsPath(b.c.Name); name != "" {
 		add(name+".container", "container name")

@@ -146,7 +146,7 @@ func (b *builder) reserved(out map[string]string, p Port, name serviceName) {
 	if name.original != name.dns {
 		out[berth.MetaOrigName] = cut(name.original, maxMetaValue)
 	}
-	if names := b.dnsNames(p); len(names) > 0 {
+	if names := b.dnsNames(p, name); len(names) > 0 {
 		out[berth.MetaNames] = strings.Join(names, " ")
 	}
 	if v := b.keys.value(p, "ttl"); v != "" {

@@ -7,12 +7,14 @@ import (
 
 	"berth"
 	"berth/internal/plain"
+	"berth/internal/servicename"
 )
 
 // serviceName is a name as registered, and as given by the container.
 type serviceName struct {
 	dns      string
 	original string
+	alias    string // see servicename.Alias
 }
 
 const (
@@ -58,6 +60,12 @@ func (b *builder) names(p Port, group bool) ([]serviceName, string) {
 			seen[sn.dns] = true
 			out = append(out, sn)
 		}
+	}
+	for i := range out { // an alias is part of the ID, which must be unique
+		if seen[out[i].alias] {
+			out[i].alias = ""
+		}
+		seen[out[i].alias] = true
 	}
 	return out, from
 }
@@ -156,30 +164,16 @@ func (b *builder) dnsName(name string) serviceName {
 	if b.keys.compat && len(name) <= maxLegacyName && plain.Is(name) {
 		return serviceName{dns: name, original: name}
 	}
-	out := make([]byte, 0, len(name))
-	for _, c := range name {
-		switch {
-		case len(out) == maxNameBytes:
-		case c >= 'A' && c <= 'Z':
-			out = append(out, byte(c)+'a'-'A')
-		case c >= 'a' && c <= 'z', c >= '0' && c <= '9':
-			out = append(out, byte(c))
-		default:
-			out = append(out, '-')
-		}
-	}
-	dns := strings.Trim(string(out), "-")
-	if dns == "" {
-		dns = "unnamed"
-	}
+	dns := servicename.Label(name)
 	if dns != name && !strings.EqualFold(dns, name) {
 		b.keys.hint("the service " + strconv.Quote(cut(name, 80)) + " is registered as " + dns + ", because a name in DNS has only letters, digits and hyphens, 63 at most")
 	}
-	return serviceName{dns: dns, original: name}
+	return serviceName{dns: dns, original: name, alias: servicename.Alias(name)}
 }
 
 // nameForbidden says why no container may have a service name, or "".
-func (b *builder) nameForbidden(name string) string {
+func (b *builder) nameForbidden(sn serviceName) string {
+	name := sn.dns
 	if strings.EqualFold(name, berth.ConsulServiceName) {
 		return "the service " + berth.ConsulServiceName + " is the cluster's own servers; SERVICE_NAME gives another name"
 	}
@@ -188,6 +182,9 @@ func (b *builder) nameForbidden(name string) string {
 	}
 	for _, g := range b.opts.AllowNames {
 		if ok, err := path.Match(g, name); err == nil && ok {
+			return ""
+		}
+		if ok, _ := path.Match(g, sn.alias); ok && sn.alias != "" {
 			return ""
 		}
 	}

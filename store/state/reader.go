@@ -225,7 +225,7 @@ func (r *Reader) NodeChecks(ws memdb.WatchSet, node string) (uint64, []*berth.Ch
 
 // ServiceChecks returns the checks of a service's instances, without those of their nodes.
 func (r *Reader) ServiceChecks(ws memdb.WatchSet, service string) (uint64, []*berth.Check) {
-	idx, entries := r.Service(ws, service)
+	idx, entries := r.LookupService(ws, service)
 	var checks []*berth.Check
 	for _, e := range entries {
 		for _, c := range e.Checks {
