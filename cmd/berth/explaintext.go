@@ -156,7 +156,8 @@ func (e *env) explainOne(r located) {
 	if len(r.Hints)+len(r.Dropped) > 0 {
 		e.printf("")
 	}
-	e.fields("Hint", r.Hints)
+	dropped := func(hint string) bool { return slices.Contains(r.Dropped, hint) }
+	e.fields("Hint", slices.DeleteFunc(slices.Clone(r.Hints), dropped))
 	e.fields("Not taken", r.Dropped)
 }
 

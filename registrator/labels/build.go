@@ -151,6 +151,9 @@ func (b *builder) portExcluded(p Port) (reason, detail string) {
 		}
 		b.keys.note(st.from() + "=" + cut(st.value, 80) + ": registered all the same; for gliderlabs/registrator any text meant yes")
 	}
+	if why := b.keys.lostName(p); why != "" {
+		return reasonTooMuch, why
+	}
 	if b.opts.Explicit && b.keys.value(p, "name") == "" {
 		return reasonExplicit, "no SERVICE_NAME for this port"
 	}

@@ -29,7 +29,7 @@ func (b *builder) checks(in *Instance, vars variables) {
 		cb := checkBuilder{b: b, in: in, vars: vars, prefix: prefix}
 		if b.checkN >= maxChecks {
 			if b.keys.hasPrefix(prefix) {
-				b.keys.note(tooManyChecks)
+				b.keys.unusable(tooManyChecks)
 			}
 			return
 		}
@@ -164,20 +164,20 @@ func (cb *checkBuilder) request(scheme string) bool {
 
 func (cb *checkBuilder) http(scheme, value string) bool {
 	c := &cb.c
-	addr, ok := cb.addr(scheme, value, "tcp")
-	if !ok || !cb.request(scheme) {
+	url, why := cb.url(scheme, cb.vars.expand(value))
+	if why != "" {
+		cb.drop(scheme, value, why)
 		return false
 	}
-	p := cb.vars.expand(value)
-	if !strings.HasPrefix(p, "/") {
-		p = "/" + p // also keeps a path from naming another host
+	if !cb.request(scheme) {
+		return false
 	}
-	c.HTTP = scheme + "://" + addr + p
+	c.HTTP = url
 	c.DisableRedirects = cb.isSet("disable_redirects")
 	if h := cb.get("header"); h != "" {
 		c.Header = cb.header(h)
 	}
-	if scheme == "https" {
+	if strings.HasPrefix(url, "https:") {
 		c.TLSSkipVerify, c.TLSServerName = cb.isSet("tls_skip_verify"), cb.get("tls_server_name")
 	}
 	return true

@@ -19,18 +19,24 @@ func (l *locator) checkTarget(in *Instance, proto string) (to Socket, why string
 	case !l.hasPort(p):
 		return to, "the service is at port " + in.port.String() + ", and the container neither publishes nor exposes " + p.String()
 	default:
-		ts, _, _ := l.detect(p)
-		if len(ts) == 0 && l.net.kind() == "network" { // exposed is enough: this host reaches the network
-			ts, _, _ = l.internal(p)
-		}
-		if len(ts) > 0 {
-			to = ts[0].at
-		}
+		to = l.ownSocket(p)
 	}
 	if !to.IP.IsValid() {
 		return to, foreignTarget
 	}
 	return to, l.targetForbidden(to)
+}
+
+// ownSocket is where this host reaches the container's port p; zero: nowhere.
+func (l *locator) ownSocket(p Port) Socket {
+	ts, _, _ := l.detect(p)
+	if len(ts) == 0 && l.net.kind() == "network" { // this host reaches the network
+		ts, _, _ = l.internal(p)
+	}
+	if len(ts) == 0 {
+		return Socket{}
+	}
+	return ts[0].at
 }
 
 // targetForbidden says why the checks of a container may not connect to s, or "". Without this rule labels could make this

@@ -37,6 +37,10 @@ func (s *settings) hintSpelling(c *Container) {
 // meant for another program.
 func (s *settings) hintName(st setting) {
 	meant := intended(st.name)
+	if _, field, _ := parseKey(st.name); meant == "" && st.label &&
+		strings.HasPrefix(field, "check_") && !isAnyCheckKey(field) {
+		s.unusable(cut(st.from(), maxHintedName) + ": checks have no such key, see docs/labels.md")
+	}
 	if meant == "" || len(s.hints) == maxHints {
 		return
 	}
@@ -97,6 +101,15 @@ func nearestKey(field string) string {
 var allKeys = slices.Concat(slices.Sorted(maps.Keys(controlKeys)), slices.Sorted(maps.Keys(checkKeys)))
 
 func isCheckKey(field string) bool { _, ok := checkKeys[field]; return ok }
+
+// isAnyCheckKey is isCheckKey that also knows the further checks, check_2_http to check_9_http.
+func isAnyCheckKey(field string) bool {
+	rest, ok := strings.CutPrefix(field, "check_")
+	if len(rest) > 2 && rest[0] >= '2' && rest[0] <= '0'+lastCheckIndex && rest[1] == '_' {
+		rest = rest[2:]
+	}
+	return ok && isCheckKey("check_"+rest)
+}
 
 func sameLetters(a, b string) bool {
 	x, y := []byte(a), []byte(b)

@@ -104,6 +104,7 @@ type settings struct {
 	fields   []string // sorted
 	compat   bool     // the rules of gliderlabs/registrator apply
 	networks []Network
+	lost     []setting // NAME and IGNORE keys above a limit
 
 	dropped []string // what has no effect, and why
 	hints   []string // what is probably not as meant
@@ -117,32 +118,21 @@ func readSettings(c *Container, compat bool, networks []Network) *settings {
 	if compat {
 		parse = parseKeyCompat
 	}
-	count, total := 0, 0
+	var all []setting
 	add := func(name, value string, label bool) {
 		sc, field, ok := parse(name)
 		if !ok || sc.lo < 0 {
 			return
 		}
+		if !compat {
+			value = unquoteValue(field, value)
+		}
 		st := setting{scope: sc, name: name, field: field, value: value, label: label}
 		if text, bad := badPort(name); bad && label && !compat {
-			s.drop(&st, fmt.Sprintf("%s is no port: use 1 to 65535, or low-high", text))
+			s.unusable(st.from() + ": " + text + " is no port: use 1 to 65535, or low-high")
 			return
 		}
-		switch {
-		case len(value) > maxValueBytes:
-			s.drop(&st, fmt.Sprintf("value is longer than %d bytes", maxValueBytes))
-			return
-		case count >= maxKeys:
-			s.drop(&st, fmt.Sprintf("more than %d keys", maxKeys))
-			return
-		case total+len(name)+len(value) > maxKeysBytes:
-			s.drop(&st, fmt.Sprintf("keys and values exceed %d bytes", maxKeysBytes))
-			return
-		}
-		count++
-		total += len(name) + len(value)
-		st.secret = !label && looksSecret(name, value)
-		s.byField[field] = append(s.byField[field], st)
+		all = append(all, st)
 	}
 	names := make([]string, 0, len(c.Labels))
 	for k := range c.Labels {
@@ -159,6 +149,7 @@ func readSettings(c *Container, compat bool, networks []Network) *settings {
 			add(k, v, false)
 		}
 	}
+	s.admit(all)
 	for f, list := range s.byField {
 		sort.SliceStable(list, func(i, j int) bool { return list[i].scope.rank() > list[j].scope.rank() })
 		s.fields = append(s.fields, f)
@@ -196,7 +187,14 @@ func (s *settings) reject(field, value, why string) {
 	if strings.HasSuffix(field, "header") || strings.HasSuffix(field, "body") || looksSecret(field, value) {
 		value = "..."
 	}
-	s.note(name + "=" + cut(value, 80) + ": " + why)
+	s.unusable(name + "=" + cut(value, 80) + ": " + why)
+}
+
+// unusable reports a setting that was meant for berth and has no effect. It is also a hint, so
+// that the overview shows it: an instance that has lost its check looks healthy.
+func (s *settings) unusable(text string) {
+	s.note(text)
+	s.hint(text)
 }
 
 // note adds text to the report, once.

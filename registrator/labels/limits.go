@@ -1,6 +1,7 @@
 package labels
 
 import (
+	"fmt"
 	"slices"
 	"sort"
 	"strconv"
@@ -45,4 +46,77 @@ func (b *builder) exceedsLimit(def *berth.ServiceDefinition) bool {
 	b.bytes += n
 	b.full = b.bytes > maxDefsBytes
 	return b.full
+}
+
+// Which settings are kept first when a container has too many.
+const (
+	keepContainerKey = iota // steers all ports
+	keepPortName
+	keepPortKey
+	keepMetadata
+)
+
+func (s *setting) decidesName() bool { return s.field == "name" || s.field == "ignore" }
+
+func (s *setting) keepOrder() int {
+	_, control := controlKeys[s.field]
+	switch {
+	case !control && !isAnyCheckKey(s.field):
+		return keepMetadata
+	case s.scope.general():
+		return keepContainerKey
+	case s.decidesName():
+		return keepPortName
+	}
+	return keepPortKey
+}
+
+// admit takes as many settings as the limits allow.
+func (s *settings) admit(all []setting) {
+	var ordered [keepMetadata + 1][]setting
+	for _, st := range all {
+		ordered[st.keepOrder()] = append(ordered[st.keepOrder()], st)
+	}
+	count, total := 0, 0
+	for _, st := range slices.Concat(ordered[:]...) {
+		var why string
+		switch size := len(st.name) + len(st.value); {
+		case len(st.value) > maxValueBytes:
+			why = fmt.Sprintf("value is longer than %d bytes", maxValueBytes)
+		case count >= maxKeys:
+			why = fmt.Sprintf("more than %d keys", maxKeys)
+		case total+size > maxKeysBytes:
+			why = fmt.Sprintf("keys and values exceed %d bytes", maxKeysBytes)
+		default:
+			count, total = count+1, total+size
+			st.secret = !st.label && looksSecret(st.name, st.value)
+			s.byField[st.field] = append(s.byField[st.field], st)
+			continue
+		}
+		s.drop(&st, why)
+		if st.keepOrder() == keepMetadata {
+			s.hint("metadata is left out: " + why)
+		} else {
+			s.hint(st.from() + ": " + why)
+		}
+		if st.decidesName() && len(s.lost) < maxPorts {
+			s.lost = append(s.lost, st)
+		}
+	}
+}
+
+// lostName says which key above a limit would have named or ignored p, or "". Without that key
+// the port would join a service that nobody chose.
+func (s *settings) lostName(p Port) string {
+	for i := range s.lost {
+		st := &s.lost[i]
+		if !st.scope.covers(p) {
+			continue
+		}
+		if kept := s.find(p, st.field); kept == nil || kept.scope.rank() < st.scope.rank() {
+			return fmt.Sprintf("%s is above the limit of %d keys, %d bytes each and %d in all",
+				st.from(), maxKeys, maxValueBytes, maxKeysBytes)
+		}
+	}
+	return ""
 }

@@ -50,7 +50,7 @@ var advices = map[string]berth.Advice{
 	reasonName: {Title: "The service may not have this name",
 		Remedy: "Choose another SERVICE_NAME. The option registrator.allow_names says which names are allowed, and consul is the cluster's own."},
 	reasonTooMuch: {Title: "The container asks for too much",
-		Remedy: "Give the container fewer ports, tags or metadata: 1 MiB is the limit."},
+		Remedy: "Give the container fewer keys, ports, tags or metadata: 256 keys and 1 MiB are the limits."},
 
 	ReasonFlapping: {Title: "The container restarts again and again", Try: "docker logs --tail 50 {name}",
 		Remedy: "The service is registered when the container stays up. The log of the container says why it ends."},
