@@ -96,6 +96,7 @@ func (b *builder) readLabelTags(ports []accepted, group bool) {
 	}
 	names, _ := b.names(t.at.port, group)
 	t.service = names[0].dns
+	b.useCatalogProvider(traefik)
 	ownServices(traefik, t.at.port)
 	for _, name := range slices.Sorted(maps.Keys(traefik)) {
 		if tag := portTag(ports, t.at, traefik, name); tag != "" {
