@@ -1,6 +1,8 @@
 package registrator
 
 import (
+	"strconv"
+	"strings"
 	"time"
 
 	"berth/registrator/labels"
@@ -71,4 +73,14 @@ type engineInfo struct {
 	clock    time.Time // of the engine; zero: not known
 	podman   bool
 	rootless bool
+}
+
+// dockerMajor is Docker's major version; 0 for Podman, or when it is not known.
+func (i engineInfo) dockerMajor() int {
+	if i.podman {
+		return 0
+	}
+	first, _, _ := strings.Cut(i.version, ".")
+	major, _ := strconv.Atoi(first)
+	return major
 }

@@ -40,6 +40,8 @@ type engine struct {
 	date   atomic.Int64 // Date header of the last answer, unix seconds
 	detail bool         // keep the inspect object for templates
 	podman atomic.Bool
+
+	routings routings
 }
 
 type dateReader struct {
@@ -234,6 +236,12 @@ func isGone(err error) bool {
 	return client.IsErrNotFound(err) && strings.Contains(text, "no such container") || strings.HasSuffix(text, "no such container")
 }
 
+// unanswered reports whether a request for optional details got no response. Then the inspect
+// fails and is repeated. An error response leaves the details out: socket proxies deny them.
+func unanswered(ctx context.Context, err error) bool {
+	return err != nil && (ctx.Err() != nil || client.IsErrConnectionFailed(err))
+}
+
 // inspect returns the container, or errGone. ref is an ID or a name.
 func (e *engine) inspect(ctx context.Context, ref string) (*inspected, error) {
 	in, err := e.cli.ContainerInspect(ctx, ref)
@@ -250,6 +258,11 @@ func (e *engine) inspect(ctx context.Context, ref string) (*inspected, error) {
 	if labels.IsImageID(c.Image) && in.Image != "" {
 		if img, ierr := e.cli.ImageInspect(ctx, in.Image); ierr == nil && len(img.RepoTags) > 0 {
 			c.RepoTag = img.RepoTags[0]
+		}
+	}
+	if c.state.up() {
+		if err := e.addRouting(ctx, c); err != nil {
+			return nil, err
 		}
 	}
 	if e.detail {
@@ -296,6 +309,8 @@ func toContainer(in *container.InspectResponse) (*inspected, error) {
 				for _, b := range bs {
 					if s := toSocket(b.HostIP, b.HostPort, pp.Proto); s.Port.Number > 0 {
 						c.Ports[pp] = append(c.Ports[pp], s)
+					} else if len(c.Wanted[pp]) == 0 { // -P in a routed network: open, without a host port
+						c.Wanted[pp] = []labels.Socket{s}
 					}
 				}
 			}

@@ -286,6 +286,9 @@ func (c *inspected) lacksPorts() bool {
 	if c.Mode == "host" || c.Mode == "none" || strings.HasPrefix(c.Mode, "container:") {
 		return false
 	}
+	if slices.ContainsFunc(c.Networks, labels.Network.Direct) {
+		return false // such networks bind no host ports
+	}
 	for p, want := range c.Wanted {
 		if len(want) > 0 && len(c.Ports[p]) == 0 {
 			return true

@@ -52,7 +52,7 @@ func (s *state) logDropped(rec *record, dropped []string) {
 // host describes this host for the reader of labels, which does no I/O itself.
 func (s *state) host() labels.Host {
 	return labels.Host{Node: s.cfg.Node, Engine: s.engineID, Rootless: s.info.rootless, IPv4: s.nodeAddr, IPv6: s.nodeAddr6,
-		Interface: interfaceAddrs}
+		Docker: s.info.dockerMajor(), Interface: interfaceAddrs}
 }
 
 // interfaceAddrs returns the addresses of one of the host's network interfaces.

@@ -95,8 +95,11 @@ func (l *locator) detect(p Port) ([]target, string, string) {
 	case mode == addressInternal:
 		return l.internal(p)
 	}
+	if networks := l.directNetworks(p); len(networks) > 0 {
+		return l.direct(p, networks)
+	}
 	if len(bound) == 0 {
-		return nil, reasonNotPublished, "the port is not published on the host (-p), and address mode is " + mode
+		return nil, reasonNotPublished, l.notPublished()
 	}
 	ts, reason, detail := l.published(p, bound)
 	if reason == "" && l.opts.IPFromContainer {
@@ -154,6 +157,8 @@ func (l *locator) published(p Port, bound []Socket) ([]target, string, string) {
 			return nil, reasonLoopback, "published on loopback only, which other hosts cannot reach"
 		case onlyIPv6(bound):
 			return nil, reasonNoAddress, "published on [::] only, and the host has no routable IPv6 address; set advertise_addr_ipv6"
+		case l.host.IPv6.IsValid():
+			return nil, reasonNoAddress, "published on IPv4 only, and the host has only IPv6; publish it on [::]"
 		}
 		return nil, reasonNoAddress, "the host has no routable address; set the advertise address or -ip"
 	}
@@ -208,6 +213,8 @@ func (l *locator) usable(bound []Socket) (out []Socket, loopback bool) {
 // reachable is a binding with the address at which other hosts reach it.
 func (l *locator) reachable(x Socket) Socket {
 	switch {
+	case !x.IP.IsValid() && !l.host.IPv4.IsValid():
+		x.IP = l.host.IPv6
 	case !x.IP.IsValid() || x.IP == netip.IPv4Unspecified():
 		x.IP = l.host.IPv4
 	case x.IP == netip.IPv6Unspecified():
@@ -249,6 +256,20 @@ func (l *locator) family(p Port) string {
 	return l.opts.AddressFamily
 }
 
+// familyOr6 is family, except that the default yields to IPv6 if use6 is set.
+func (l *locator) familyOr6(p Port, use6 bool) string {
+	family := l.family(p)
+	if use6 && family == familyIPv4 && l.keys.value(p, "address_family") != familyIPv4 {
+		return familyPreferIPv6
+	}
+	return family
+}
+
+// hostFamily is the family for an address of the host: IPv6 if -ip or the host has no other.
+func (l *locator) hostFamily(p Port) string {
+	return l.familyOr6(p, !l.host.IPv4.IsValid() || ParseAddr(l.opts.IP).Is6())
+}
+
 // noHostAddr says that the host has no address of the family that p asks for, and what to do.
 func (l *locator) noHostAddr(p Port) string {
 	family := l.family(p)
@@ -260,12 +281,21 @@ func (l *locator) noHostAddr(p Port) string {
 
 const otherFamily = "; SERVICE_ADDRESS_FAMILY can ask for another one"
 
-// choose picks the address by the family that p asks for; for dual both become tagged addresses. ok is false when there
-// is no address of that family.
+// choose picks one of the host's addresses for p.
 func (l *locator) choose(p Port, v4, v6 Socket) (t target, ok bool) {
+	family := l.hostFamily(p)
+	if family != l.family(p) && v6.IP.IsValid() {
+		family = familyIPv6 // nobody asked for both
+	}
+	return l.chooseFamily(family, v4, v6)
+}
+
+// chooseFamily picks the address of a family; for dual both become tagged addresses. ok is false when there
+// is no address of that family.
+func (l *locator) chooseFamily(family string, v4, v6 Socket) (t target, ok bool) {
 	v4, v6 = l.allowed(v4), l.allowed(v6)
 	first, second := v4, Socket{}
-	switch l.family(p) {
+	switch family {
 	case familyIPv6:
 		first = v6
 	case familyDual:
@@ -320,6 +350,9 @@ func (l *locator) portlessTarget(p Port) ([]target, string, string) {
 		return []target{{at: Socket{ip, p}}}, "", ""
 	case l.mode(p, false) == addressInternal && l.net.kind() == "network":
 		return l.internal(p)
+	}
+	if networks := l.directNetworks(p); len(networks) > 0 {
+		return l.direct(p, networks)
 	}
 	return l.atHost(p)
 }

@@ -226,6 +226,7 @@ func (b *builder) addInstance(a *accepted, name serviceName, nth int, group bool
 		def.EnableTagOverride = yes
 	}
 	b.checks(&s, vars)
+	b.hintReach(&s, a.target.at)
 	if yes, ok := b.keys.yesNo("check_docker_health", b.keys.value(a.port, "check_docker_health")); ok {
 		s.UseHealth = yes
 	}

@@ -36,6 +36,7 @@ type Network struct {
 	Name, ID   string
 	IPv4, IPv6 netip.Addr
 	Priority   int
+	Routing
 }
 
 // kind sorts network modes by where ports and addresses come from.
@@ -53,6 +54,7 @@ func (n *Networking) kind() string {
 type Host struct {
 	Node       string     // name of the node, first part of service IDs
 	Engine     string     // ID of the engine
+	Docker     int        // major version of the engine; 0: not known, or not Docker
 	Rootless   bool       // the engine is not root: host networking is not the host's network
 	IPv4, IPv6 netip.Addr // of published instances; invalid: none
 

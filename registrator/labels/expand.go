@@ -10,7 +10,7 @@ type variables map[string]string
 
 func (b *builder) variables(in *Instance, a *accepted) variables {
 	ip := ""
-	if n, _ := b.network(a.port); n != nil {
+	if n, _ := b.network(a.port, b.net.Networks); n != nil {
 		ip = n.IPv4.String()
 		if !n.IPv4.IsValid() {
 			ip = n.IPv6.String()

@@ -3,6 +3,7 @@ package labels
 import (
 	"net/netip"
 	"path"
+	"slices"
 	"sort"
 	"strings"
 
@@ -11,22 +12,27 @@ import (
 
 // internal returns the container's own address in one of its networks.
 func (l *locator) internal(p Port) ([]target, string, string) {
-	n, why := l.network(p)
+	return l.inNetwork(p, l.net.Networks)
+}
+
+// inNetwork returns the container's own address in one of networks.
+func (l *locator) inNetwork(p Port, networks []Network) ([]target, string, string) {
+	n, why := l.network(p, networks)
 	if n == nil {
 		return nil, reasonNoAddress, why
 	}
 	l.usedNetwork = n.Name + ": " + why
-	if t, ok := l.choose(p, Socket{n.IPv4, p}, Socket{n.IPv6, p}); ok {
+	if t, ok := l.chooseFamily(l.familyOr6(p, !n.IPv4.IsValid()), Socket{n.IPv4, p}, Socket{n.IPv6, p}); ok {
 		return []target{t}, "", ""
 	}
 	return nil, reasonNoAddress, "no address of family " + l.family(p) + " in network " + n.Name + otherFamily
 }
 
-// network chooses one of the container's networks, and says why. The key comes first, then the option, the network that
-// the container was started with, the priority as gateway, and the alphabet.
-func (l *locator) network(p Port) (*Network, string) {
+// network chooses one of the container's networks, and says why. The key comes first, then the option, the priority as
+// gateway, the network that the container was started with, and the alphabet.
+func (l *locator) network(p Port, networks []Network) (*Network, string) {
 	var usable []Network
-	for _, n := range l.net.Networks {
+	for _, n := range networks {
 		if n.Name != "ingress" && (n.IPv4.IsValid() || n.IPv6.IsValid()) {
 			usable = append(usable, n)
 		}
@@ -45,6 +51,12 @@ func (l *locator) network(p Port) (*Network, string) {
 			return n, "by the option network"
 		}
 	}
+	sort.SliceStable(usable, func(i, j int) bool { return usable[i].Priority > usable[j].Priority })
+	top := usable[0].Priority
+	if len(usable) > 1 && usable[1].Priority < top {
+		return &usable[0], "the highest gw-priority"
+	}
+	usable = slices.DeleteFunc(usable, func(n Network) bool { return n.Priority < top })
 	mode := l.net.Mode
 	if mode == "default" || mode == "" {
 		mode = "bridge"
@@ -54,7 +66,6 @@ func (l *locator) network(p Port) (*Network, string) {
 			return &usable[i], "the network it was started with"
 		}
 	}
-	sort.SliceStable(usable, func(i, j int) bool { return usable[i].Priority > usable[j].Priority })
 	if len(usable) == 1 {
 		return &usable[0], "its only network"
 	}
@@ -104,6 +115,9 @@ func (l *locator) addressKey(p Port) (ip netip.Addr, port int, problem string) {
 		return netip.Addr{}, 0, ""
 	case v == "host":
 		ip := l.preferred(p, l.host.IPv4, l.host.IPv6)
+		if l.hostFamily(p) == familyPreferIPv6 && l.host.IPv6.IsValid() {
+			ip = l.host.IPv6
+		}
 		if !ip.IsValid() {
 			return ip, 0, "the host has no routable address"
 		}

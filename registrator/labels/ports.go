@@ -3,6 +3,7 @@ package labels
 import (
 	"maps"
 	"slices"
+	"strings"
 )
 
 // bindings are the sockets of the host at which p is published.
@@ -63,6 +64,9 @@ func (l *locator) networkPorts(set map[Port]bool) {
 		}
 	}
 	if l.net != &l.c.Networking {
+		for p := range l.net.Wanted { // a macvlan network shows no Ports
+			set[p] = true
+		}
 		l.removeOthersPorts(set)
 	} else {
 		l.addExposed(set)
@@ -73,7 +77,7 @@ func (l *locator) networkPorts(set map[Port]bool) {
 }
 
 // removeOthersPorts is for a container in another one's network: of the ports in set, which are those of the owner, only
-// those stay that the container exposes or names. All stay when there are none.
+// those stay that the container exposes or names. All stay when it exposes and names none.
 func (l *locator) removeOthersPorts(set map[Port]bool) {
 	own := map[Port]bool{}
 	l.addExposed(own)
@@ -82,6 +86,21 @@ func (l *locator) removeOthersPorts(set map[Port]bool) {
 	maps.DeleteFunc(common, func(p Port, _ bool) bool { return !own[p] })
 	if len(common) > 0 {
 		maps.DeleteFunc(set, func(p Port, _ bool) bool { return !own[p] })
+		return
+	}
+	for name, value := range l.c.Labels {
+		if m := traefikPort.FindStringSubmatch(name); m != nil {
+			if strings.EqualFold(m[2], "udp") {
+				value += "/udp"
+			}
+			if p, ok := ParsePort(value); ok {
+				own[p] = true
+			}
+		}
+	}
+	if len(own) > 0 {
+		clear(set)
+		maps.Copy(set, own)
 	}
 }
 

@@ -109,5 +109,6 @@ type locator struct {
 	noPorts     string               // why candidates found nothing
 	usedNetwork string               // Result.Network
 	ifaces      map[string]ifaceAddr // answers of Host.Interface
+	onHost      *bool                // result of publishesOnHost
 	boundTo     map[Socket]bool      // result of hostSockets
 }

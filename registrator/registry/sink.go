@@ -149,12 +149,13 @@ func (s *Sink) self(ctx context.Context) (engine string, err error) {
 // outward is the address from which this host reaches other networks, loopback without any. No packet is sent: the kernel only
 // chooses the route.
 func outward() netip.Addr {
-	c, err := net.Dial("udp", "192.0.2.1:9")
-	if err != nil {
-		return netip.MustParseAddr("127.0.0.1")
+	for _, remote := range []string{"192.0.2.1:9", "[2001:db8::1]:9"} {
+		if c, err := net.Dial("udp", remote); err == nil {
+			c.Close()
+			return c.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
+		}
 	}
-	defer c.Close()
-	return c.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
+	return netip.MustParseAddr("127.0.0.1")
 }
 
 // brief leaves out the advice for users of berth's commands.
