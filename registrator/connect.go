@@ -36,7 +36,7 @@ var errReconnect = errors.New("events were missed or the engine changed, connect
 // watcher follows the engine: events go to the dirty set, everything else to the loop.
 type watcher struct {
 	*shared
-	inbox chan any // connected, disconnected or listResult
+	inbox chan any // connected, disconnected, listResult or stillRunning
 }
 
 // Messages from the watcher to the loop.
@@ -145,6 +145,9 @@ func (w *watcher) connection(ctx context.Context) (*engine, error) {
 	})
 	g.Go(func() error { return watchdog(cctx, eng) })
 	g.Go(func() error { return w.listLoop(cctx, eng, info, ready) })
+	if info.podman {
+		g.Go(func() error { return w.pollStops(cctx, eng) })
+	}
 	err = g.Wait()
 	return eng, err
 }

@@ -13,7 +13,9 @@ type inspected struct {
 	labels.Container
 	state       containerState
 	stopSignal  string
-	stopTimeout int // seconds; below 0: not set
+	stopTimeout int // seconds; 0: not set; below 0: no limit
+	java        bool
+	pod         string // ID of the Podman pod whose network it has
 }
 
 type containerState struct {

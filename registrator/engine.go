@@ -41,7 +41,8 @@ type engine struct {
 	detail bool         // keep the inspect object for templates
 	podman atomic.Bool
 
-	routings routings
+	routings  routings
+	libpodURL string
 }
 
 type dateReader struct {
@@ -84,7 +85,7 @@ func newEngine(ep engineEndpoint, dial dialFunc, detail bool) (*engine, error) {
 	case strings.HasPrefix(ep.host, "tcp:"):
 		tr.DialContext = (&net.Dialer{Timeout: 5 * time.Second, KeepAlive: 15 * time.Second}).DialContext
 	}
-	e := &engine{cli: cli, detail: detail}
+	e := &engine{cli: cli, detail: detail, libpodURL: libpodURL(ep)}
 	hc.Transport = dateReader{tr, e} // replaces the tracing of Docker's library
 	return e, nil
 }
@@ -260,6 +261,9 @@ func (e *engine) inspect(ctx context.Context, ref string) (*inspected, error) {
 			c.RepoTag = img.RepoTags[0]
 		}
 	}
+	if err := e.dropImageProject(ctx, c, in.Image); err != nil {
+		return nil, err
+	}
 	if c.state.up() {
 		if err := e.addRouting(ctx, c); err != nil {
 			return nil, err
@@ -281,7 +285,7 @@ func toContainer(in *container.InspectResponse) (*inspected, error) {
 			Env: serviceVariables(in.Config.Env), Labels: in.Config.Labels, Started: in.State.StartedAt,
 			Networking: labels.Networking{Wanted: map[labels.Port][]labels.Socket{}, Ports: map[labels.Port][]labels.Socket{}},
 		},
-		state: toState(in.State), stopSignal: in.Config.StopSignal, stopTimeout: -1,
+		state: toState(in.State), stopSignal: in.Config.StopSignal, java: runsJava(in.Path, in.Config.Env),
 	}
 	if in.Config.StopTimeout != nil {
 		c.stopTimeout = *in.Config.StopTimeout

@@ -15,6 +15,7 @@ import (
 const (
 	healthOutputBytes = 4096
 	dockerCheckPrefix = "docker:"
+	outputStopping    = "stopping"
 	dockerCheckName   = "Docker"
 	probeAfter        = 10 * time.Second // without an answer of the engine
 	probeEvery        = 10 * time.Second

@@ -87,6 +87,9 @@ func (r *Registrator) examine(ctx context.Context, eng *engine, id string) (res 
 	if err != nil {
 		return result{err: err}
 	}
+	if err := eng.addSiblings(ctx, c); err != nil {
+		return result{err: err}
+	}
 	res.c = c
 	c.Tags, c.TagsErr = r.labels.Tags(c.Inspect)
 	if !r.cfg.AllowTagTemplates {

@@ -13,15 +13,13 @@ import (
 )
 
 const (
-	dieConfirm  = 2 * time.Second      // without an inspect the event counts after this
-	dieHold     = 5 * time.Millisecond // wait for the inspect, so that one write is enough
-	stopDefault = 10                   // seconds, the default of Docker
-	stopSlack   = 5 * time.Second
-	staleLimit  = 4
-	flapWindow  = time.Minute
-	flapStarts  = 3
-	flapMin     = 2 * time.Second
-	flapMax     = 30 * time.Second
+	dieConfirm = 2 * time.Second      // without an inspect the event counts after this
+	dieHold    = 5 * time.Millisecond // wait for the inspect, so that one write is enough
+	staleLimit = 4
+	flapWindow = time.Minute
+	flapStarts = 3
+	flapMin    = 2 * time.Second
+	flapMax    = 30 * time.Second
 )
 
 // act applies the events that take instances out of DNS before any inspect: die, destroy, pause and the stop signal. An
@@ -31,6 +29,9 @@ func (s *state) act(rec *record, m *change, now time.Time) {
 		ev := &m.acts[i]
 		first := s.seen.isNew(ev)
 		p, ok := rec.phase.(*running)
+		if first && !ok && ev.action == "kill" {
+			rec.earlyKill = ev
+		}
 		if !first || !ok || ev.at <= p.c.state.started.UnixNano() {
 			m.inspect = m.inspect || ev.action != "kill"
 			continue
@@ -73,29 +74,6 @@ func (c *inspected) shadows(names ...string) bool {
 func (s *state) outdateInspects(rec *record) {
 	s.seq++
 	rec.validFrom = s.seq
-}
-
-// stopSignal makes the instances critical when ev asks the container to stop. Other signals mean nothing.
-func (s *state) stopSignal(rec *record, p *running, ev *event, now time.Time) {
-	if p.c.shadows("signal") {
-		return
-	}
-	sig := signalNumber(ev.attrs["signal"])
-	stop := cmp.Or(signalNumber(p.c.stopSignal), 15)
-	if sig == 0 || (sig != stop && sig != 9) || p.death != nil || !*cmp.Or(p.settings.DeregisterOnStop, s.cfg.DeregisterOnStop) {
-		return
-	}
-	secs := p.c.stopTimeout
-	if secs < 0 {
-		secs = stopDefault
-	}
-	if p.stop == nil {
-		p.stop = &stopping{since: now}
-	}
-	p.stop.until = now.Add(time.Duration(secs)*time.Second + stopSlack)
-	if len(p.settings.Instances) > 0 {
-		s.log.Info("container was asked to stop, draining", "container", labels.ShortID(rec.id), "name", rec.name, "signal", sig)
-	}
 }
 
 // applyResult handles the result of an inspect: it changes the phase of the record, and settle then its definitions.
@@ -165,7 +143,7 @@ func (s *state) gone(rec *record, now time.Time) {
 		s.forget(rec)
 		return
 	}
-	end := &kept{lifetime: s.ended(rec), why: "stopping", since: now}
+	end := &kept{lifetime: s.ended(rec), why: outputStopping, since: now}
 	switch p := rec.phase.(type) {
 	case *running:
 		end.since = p.criticalSince(now)
@@ -200,6 +178,7 @@ func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 	c := res.c
 	rec.failures, rec.lastErr, rec.retryAt = 0, nil, time.Time{}
 	s.addresses.move(rec.last, c)
+	c.keepSiblings(rec.last)
 	rec.name, rec.last = c.Name, c
 	p, isRunning := rec.phase.(*running)
 	switch {
@@ -209,6 +188,8 @@ func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 		rec.retryAt = now.Add(retryPause(p.death.stale))
 	case c.state.up():
 		s.updateRunning(rec, res, now)
+	case rec.stoppingInPodman() && isRunning && p.death == nil:
+		s.beginStop(rec, p, now, time.Time{})
 	case !c.state.restarting:
 		s.exited(rec, now)
 	default:
@@ -257,6 +238,10 @@ func (s *state) updateRunning(rec *record, res *result, now time.Time) {
 	}
 	p.lifetime, p.death, p.paused, p.refused = life, nil, c.state.paused, false
 	s.rebuild(rec, p)
+	if !isRunning {
+		s.resumeStop(rec, p, now)
+		s.inspectSiblings(c)
+	}
 }
 
 // portWait counts the inspects of one run that showed no published ports yet.

@@ -80,7 +80,7 @@ func (p *kept) critical() string     { return p.why }
 func (p *running) critical() string {
 	switch {
 	case p.stop != nil:
-		return "stopping"
+		return outputStopping
 	case p.death != nil:
 		return "exited"
 	case p.paused:

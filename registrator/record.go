@@ -26,6 +26,7 @@ type record struct {
 	lastErr   error
 	retryAt   time.Time
 	ports     portWait
+	earlyKill *event // the last signal that came while the container was not known to run
 }
 
 // outranks decides which of two containers gets a service ID that both want.
@@ -46,6 +47,8 @@ func (rec *record) rank() int {
 		switch {
 		case p.death != nil:
 			return 0
+		case p.c.OneOff():
+			return 1
 		case p.stop != nil, p.paused:
 			return 2
 		}

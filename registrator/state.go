@@ -109,6 +109,9 @@ func (s *state) applyChanges(now time.Time) time.Time {
 			delete(s.unannounced, id)
 		}
 		rec := s.records[id]
+		if rec == nil && len(m.acts) > 0 && (m.evenUnknown || s.queued[id] || s.inflight[id] != 0) {
+			rec = s.record(id) // keeps a stop signal for the first inspect
+		}
 		if rec != nil && len(m.acts) > 0 {
 			s.act(rec, m, now)
 		}
@@ -150,6 +153,8 @@ func (s *state) handle(m any, now time.Time) {
 			s.lostAt = now
 		}
 		s.eng, s.lostErr = nil, m.err
+	case stillRunning:
+		s.inspectStopping(m)
 	case listResult:
 		s.compareList(m.list, now)
 	}
@@ -224,6 +229,9 @@ func (s *state) compareList(list []listed, now time.Time) {
 		s.fullAt = now
 	}
 	suspect := func(id string) {
+		if s.records[id].stoppingInPodman() {
+			return // there is no event for that
+		}
 		// The list may be older than events that came while it was on its way.
 		if heard, ok := s.lastEvents[id]; (!ok || heard.Before(lastAt.Add(-missedAfter))) && s.inflight[id] == 0 {
 			if _, known := s.unannounced[id]; !known {

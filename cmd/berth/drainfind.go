@@ -9,6 +9,7 @@ import (
 	"berth"
 	"berth/internal/client"
 	"berth/internal/plain"
+	"berth/internal/servicename"
 )
 
 // drainKinds are the values of -type: the kinds of things that a name can mean.
@@ -27,7 +28,8 @@ func (c *drainCommand) find(e *env, name string) ([]*berth.HealthEntry, error) {
 		return nil, err
 	}
 	found := c.meanings(all, func(x *berth.HealthEntry) []bool {
-		return []bool{strings.EqualFold(x.Service.Name, name), strings.HasPrefix(x.Service.ID, x.Node.Name+":"+name+":"), x.Service.ID == name}
+		service := strings.EqualFold(x.Service.Name, name) || servicename.Matches(x.Service, name)
+		return []bool{service, strings.HasPrefix(x.Service.ID, x.Node.Name+":"+name+":"), x.Service.ID == name}
 	})
 	if len(found) == 0 && strings.Trim(name, "0123456789abcdef") == "" {
 		id := name[:min(12, len(name))] // the catalog has no more of it

@@ -39,6 +39,9 @@ var webapp = sync.OnceValues(func() ([]byte, error) {
 	return b.Bytes(), t.Close()
 })
 
+// RootFS returns the files of Image as a tar archive, for an engine that is not Docker.
+func RootFS() ([]byte, error) { return webapp() }
+
 // importImage gives the engine Image. An import needs no container, which a build does.
 func (e *Engine) importImage() {
 	e.t.Helper()

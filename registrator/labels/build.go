@@ -49,7 +49,9 @@ func (b *builder) build() Result {
 	if b.keys.compat {
 		count = published
 	}
-	b.readLabelTags(list, count > 1)
+	if !b.ownNamesOnly || !b.c.Regular.forTraefik() { // else the one-off would join its router
+		b.readLabelTags(list, count > 1)
+	}
 	for i := range list {
 		b.addInstances(&list[i], count > 1)
 	}
@@ -134,8 +136,10 @@ func (b *builder) excluded() (reason, detail string) {
 		return reasonKubernetes, "Kubernetes registers its containers itself; see the option kubernetes"
 	case l[labelNomadAlloc] != "" && !named:
 		return reasonNomad, "Nomad registers its allocations itself; SERVICE_NAME overrides that"
-	case strings.EqualFold(l[labelComposeOneOff], "true") && !named:
-		return reasonOneOff, "started by docker compose run; SERVICE_NAME overrides that"
+	case b.oneOffExcluded():
+		return reasonOneOff, oneOffDetail
+	case b.podExcluded() != "":
+		return reasonPod, b.podExcluded()
 	case !b.filter.match(b.c):
 		return reasonConstraint, "the constraint " + b.opts.Constraint + " does not hold"
 	}
@@ -150,6 +154,9 @@ func (b *builder) portExcluded(p Port) (reason, detail string) {
 			return reasonIgnored, st.from()
 		}
 		b.keys.note(st.from() + "=" + cut(st.value, 80) + ": registered all the same; for gliderlabs/registrator any text meant yes")
+	}
+	if b.ownNamesOnly && b.inherited(p, "name") {
+		return reasonOneOff, oneOffDetail
 	}
 	if why := b.keys.lostName(p); why != "" {
 		return reasonTooMuch, why

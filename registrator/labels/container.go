@@ -17,6 +17,10 @@ type Container struct {
 	Exposed  []Port
 	Networking
 
+	Regular *Container   // for a one-off of Compose: a regular container of its service, or nil
+	Pod     []*Container // the other containers of its Podman pod that share the pod's network
+	Infra   bool         // holds the network of a Podman pod
+
 	Inspect any    // the engine's inspect object for templates in tags; nil unless they are allowed
 	Tags    string // what Reader.Tags made of Inspect
 	TagsErr error

@@ -26,7 +26,8 @@ func (b *builder) dnsNames(p Port, own serviceName) []string {
 			size += len(name) + 1
 		}
 	}
-	if st := b.keys.find(p, "hosts"); st != nil && (!st.scope.general() || len(b.out.Instances) == 0) { // else a name would lead to several ports
+	if st := b.keys.find(p, "hosts"); st != nil && !(b.ownNamesOnly && b.inherited(p, "hosts")) &&
+		(!st.scope.general() || len(b.out.Instances) == 0) { // else a name would lead to several ports
 		for _, host := range splitList(st.value) {
 			name := strings.ToLower(strings.Trim(host, " ."))
 			if why := b.hostForbidden(name); why != "" {
@@ -52,7 +53,7 @@ func (b *builder) dnsNames(p Port, own serviceName) []string {
 		add(name+".container", "container name")
 	}
 	service, project := b.composeService()
-	if service, project := dnsPath(service), dnsPath(project); service != "" && project != "" {
+	if service, project := dnsPath(service), dnsPath(project); service != "" && project != "" && !b.ownNamesOnly {
 		add(service+"."+project+".project", "compose service")
 	}
 	return out

@@ -204,6 +204,16 @@ func ForTraefik(tags []string) bool {
 	return slices.ContainsFunc(tags, func(tag string) bool { return strings.HasPrefix(tag, traefikPrefix) && tag != traefikDisabled })
 }
 
+// forTraefik reports whether labels ask Traefik to serve c.
+func (c *Container) forTraefik() bool {
+	for name, value := range c.Labels {
+		if ForTraefik([]string{name + "=" + value}) {
+			return true
+		}
+	}
+	return false
+}
+
 // hasPrefixFold ignores case, as Traefik does in the names of labels.
 func hasPrefixFold(s, prefix string) bool {
 	return len(s) >= len(prefix) && strings.EqualFold(s[:len(prefix)], prefix)

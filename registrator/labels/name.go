@@ -202,7 +202,7 @@ func (b *builder) id(a *accepted, group bool, name string, nth int) (id, from, p
 		proto = ":" + p.Proto
 	}
 	id, from = b.host.Node+":"+b.c.Name+port+proto, "default"
-	if st := b.keys.find(p, "id"); st != nil && strings.TrimSpace(st.value) != "" {
+	if st := b.keys.find(p, "id"); st != nil && strings.TrimSpace(st.value) != "" && !b.inherited(p, "id") {
 		id, from = strings.TrimSpace(st.value), st.from()
 		if st.scope.general() && group {
 			id += port + proto // else the ports would overwrite one another

@@ -90,6 +90,7 @@ func (r *Reader) Read(c *Container, network *Networking, host Host) Result {
 // builder computes the Result for one container.
 type builder struct {
 	locator
+	oneOff
 	filter *constraint
 	out    Result
 	labels labelTags

@@ -21,6 +21,7 @@ const (
 	reasonBadID        = "bad-id"
 	reasonName         = "name-not-allowed"
 	reasonOneOff       = "oneoff"
+	reasonPod          = "pod"
 	reasonKubernetes   = "k8s"
 	reasonNomad        = "nomad"
 	reasonTooMuch      = "too-much"
@@ -72,7 +73,9 @@ var advices = map[string]berth.Advice{
 	reasonConstraint: {OnPurpose: true, Title: "Left out by the option registrator.constraint",
 		Remedy: "To register the container, change the option, or the labels that it looks at."},
 	reasonOneOff: {OnPurpose: true, Title: "Started by docker compose run",
-		Remedy: "Such containers are registered only when they have a SERVICE_NAME."},
+		Remedy: "To register it, run it with --service-ports or -l SERVICE_ONEOFF=true."},
+	reasonPod: {OnPurpose: true, Title: "Not the service of its pod",
+		Remedy: "The containers of a pod share its ports. To register this one, give it a SERVICE_<port>_NAME."},
 	reasonKubernetes: {OnPurpose: true, Title: "Belongs to Kubernetes",
 		Remedy: "Kubernetes registers its containers itself. The option registrator.kubernetes registers them here, too."},
 	reasonNomad: {OnPurpose: true, Title: "Belongs to Nomad",

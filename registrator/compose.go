@@ -1,0 +1,69 @@
+package registrator
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"strings"
+
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/filters"
+)
+
+const composePrefix = "com.docker.compose."
+
+// dropImageProject removes Compose's labels from a container that has them only from its image.
+// Compose v2 puts project and service into the images that it builds; docker commit keeps all.
+func (e *engine) dropImageProject(ctx context.Context, c *inspected, imageID string) error {
+	label := func(name string) string { return c.Labels[composePrefix+name] }
+	if label("service") == "" || label("image") == imageID && imageID != "" {
+		return nil
+	}
+	img, err := e.cli.ImageInspect(ctx, imageID)
+	if unanswered(ctx, err) {
+		return err
+	}
+	// Without the image, go by the labels that Compose gives to containers and not to builds.
+	inherited := label("version") != "" && label("config-hash")+label("container-number") == ""
+	if err == nil && img.Config != nil {
+		inherited = true
+		for name, value := range c.Labels {
+			if strings.HasPrefix(name, composePrefix) && img.Config.Labels[name] != value {
+				inherited = false
+			}
+		}
+	}
+	if inherited {
+		c.Labels = maps.Clone(c.Labels) // templates see the inspect as it was
+		maps.DeleteFunc(c.Labels, func(name, _ string) bool {
+			return strings.HasPrefix(name, composePrefix)
+		})
+	}
+	return nil
+}
+
+// addRegular finds a regular container of a one-off's service, running or not. What the two have
+// in common is from the Compose file, the rest from the command line.
+func (e *engine) addRegular(ctx context.Context, c *inspected) error {
+	same := filters.NewArgs(filters.Arg("label", composePrefix+"oneoff=False"))
+	for _, name := range []string{composePrefix + "project", composePrefix + "service"} {
+		same.Add("label", name+"="+c.Labels[name])
+	}
+	list, err := e.cli.ContainerList(ctx, container.ListOptions{All: true, Filters: same})
+	if err != nil {
+		return err
+	}
+	for i := range list {
+		other, err := e.inspect(ctx, list[i].ID)
+		switch {
+		case errors.Is(err, errGone):
+		case err != nil:
+			return err
+		case same.MatchKVList("label", other.Labels): // and not only its image
+			other.Inspect = nil
+			c.Regular = &other.Container
+			return nil
+		}
+	}
+	return nil
+}

@@ -1,0 +1,60 @@
+package registrator
+
+import (
+	"context"
+	"errors"
+)
+
+// addSiblings adds the other containers on which the settings of c depend.
+func (e *engine) addSiblings(ctx context.Context, c *inspected) error {
+	if !c.state.up() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
+	defer cancel()
+	if e.podman.Load() {
+		if err := e.addPod(ctx, c); err != nil && !errors.Is(err, errNoLibpod) {
+			return err
+		}
+	}
+	if c.OneOff() {
+		return e.addRegular(ctx, c)
+	}
+	return nil
+}
+
+// keepSiblings remembers the siblings that were removed since the last inspect, so that a one-off
+// or sidecar does not take the service's place in the middle of a redeploy.
+func (c *inspected) keepSiblings(last *inspected) {
+	if last == nil || last.Started != c.Started {
+		return
+	}
+	if c.Regular == nil {
+		c.Regular = last.Regular
+	}
+	if len(c.Pod) < len(last.Pod) {
+		c.Pod = last.Pod
+	}
+}
+
+// inspectSiblings asks for an inspect of the containers that depend on one that has started.
+func (s *state) inspectSiblings(started *inspected) {
+	if started.pod == "" && started.Labels[composePrefix+"service"] == "" {
+		return
+	}
+	for id, rec := range s.records {
+		if rec.running() && rec.last.siblingOf(started) {
+			s.enqueue(id)
+		}
+	}
+}
+
+// siblingOf reports whether the settings of c depend on other: c is a one-off of its service, or
+// in its pod.
+func (c *inspected) siblingOf(other *inspected) bool {
+	same := func(name string) bool {
+		return c.Labels[composePrefix+name] == other.Labels[composePrefix+name]
+	}
+	return c.ID != other.ID && (c.pod != "" && c.pod == other.pod ||
+		c.OneOff() && !other.OneOff() && same("project") && same("service"))
+}
