@@ -90,3 +90,11 @@ func TestBlockEndpoints_OtherNames(t *testing.T) {
 	h.wantBlocked(false, "GET /v1/catalog/service/web", "GET /v1/health/service/web",
 		"PUT /v1/event/fire/other", "PUT /v1/agent/check/update/cpu", "GET /v1/agent/services")
 }
+
+func TestBlockEndpoints_OtherSpellingsOfAService(t *testing.T) {
+	const path = "/v1/health/service/"
+	h := newHarness(t, blocking(path+"order-api", path+"xn--bcher-kva", path+"m-ller"))
+	h.wantBlocked(true, "GET "+path+"order_api", "GET "+path+"Order.API",
+		"GET "+path+"b%C3%BCcher", "GET "+path+"b-cher", "GET "+path+"xn--mller-kva")
+	h.wantBlocked(false, "GET "+path+"order_db")
+}

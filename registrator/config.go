@@ -1,6 +1,7 @@
 package registrator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -124,8 +125,8 @@ func (c *Config) nodeAddresses() (v4, v6 netip.Addr) {
 	if c.NodeAddress6 != nil {
 		v6 = c.NodeAddress6()
 	}
-	if v4.Is6() && !v4.Is4In6() && !v6.IsValid() {
-		v4, v6 = netip.Addr{}, v4
+	if v4.Is6() && !v4.Is4In6() {
+		v4, v6 = netip.Addr{}, cmp.Or(v6, v4)
 	}
 	return v4.Unmap(), v6
 }

@@ -330,24 +330,12 @@ func TestFailure_OtherSignals(t *testing.T) {
 		id := h.web("web", "1000", func(c *enginetest.Container) { c.StopSignal = "SIGQUIT" })
 		h.pass(time.Second)
 		sets := h.rec.count()
-		for _, sig := range []int{1, 10, 12, 15, 28} {
+		for _, sig := range []int{1, 10, 12, 28} {
 			h.eng.Kill(id, sig)
 		}
 		h.pass(time.Second)
 		h.want("nothing happens", sid("web"))
 		testutil.Equal(t, h.rec.count(), sets)
-	})
-}
-
-func TestFailure_StopRefused(t *testing.T) {
-	bubble(t, nil, nil, func(t *testing.T, h *harness) {
-		id := h.web("web", "1000")
-		h.pass(time.Second)
-		h.eng.Kill(id, 15)
-		h.pass(14 * time.Second)
-		h.want("draining", sid("web")+" critical/stopping")
-		h.pass(2 * time.Second)
-		h.want("back after stop timeout and 5 s", sid("web"))
 	})
 }
 

@@ -128,7 +128,7 @@ func TestRealSignals(t *testing.T) {
 	rec.await(t, realLimit, "gone", gone(sid(name)))
 }
 
-func TestRealStopRefused(t *testing.T) {
+func TestRealStopLongerThanStopTimeout(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for the stop timeout")
 	}
@@ -137,9 +137,16 @@ func TestRealStopRefused(t *testing.T) {
 	id := runContainer(t, name, "-p", "80", "--stop-timeout", "1", "--", "-ignore")
 	rec.await(t, realLimit, "registered", is(sid(name), ""))
 	awaitReady(t, id)
-	docker(t, "kill", "-s", "TERM", id)
+	stopped := make(chan error, 1)
+	go func() { _, err := dockerTry("stop", "-t", "7", id); stopped <- err }()
 	rec.await(t, realLimit, "draining", is(sid(name), "critical/stopping"))
-	rec.await(t, realLimit, "back after 6 s", is(sid(name), ""))
+	rec.await(t, realLimit+7*time.Second, "gone", func(m defs) bool {
+		if is(sid(name), "")(m) {
+			t.Error("back in service while it stops")
+		}
+		return gone(sid(name))(m)
+	})
+	testutil.NoError(t, <-stopped)
 }
 
 func TestRealHealth(t *testing.T) {

@@ -33,7 +33,7 @@ func (c *inspected) keepSiblings(last *inspected) {
 		c.Regular = last.Regular
 	}
 	if len(c.Pod) < len(last.Pod) {
-		c.Pod = last.Pod
+		c.Pod, c.Infra, c.pod = last.Pod, last.Infra, last.pod
 	}
 }
 

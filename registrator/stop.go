@@ -15,8 +15,8 @@ import (
 // that the program ignores. So instances stay out for longer than most stops take, and come back
 // if the container outlives that.
 const (
-	stopHold      = 10 * time.Minute // after the container's stop signal or SIGKILL
-	otherStopHold = time.Minute      // after another signal that usually ends a program
+	stopHold      = 5 * time.Minute // after the container's stop signal or SIGKILL
+	otherStopHold = time.Minute     // after another signal that usually ends a program
 	endlessStop   = 100 * 365 * 24 * time.Hour
 	stopSlack     = 5 * time.Second
 )

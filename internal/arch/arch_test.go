@@ -23,7 +23,7 @@ var components = []string{"registrator", "agent", "store", "dnsproxy", "httpapi"
 
 // confined names the only places (folder, or folder/file.go) where a module may be imported.
 var confined = map[string][]string{
-	"github.com/docker/docker":            {"registrator/engine.go", "agent/check/docker.go"},
+	"github.com/docker/docker":            {"registrator/engine.go", "registrator/compose.go", "registrator/podman.go", "registrator/routing.go", "agent/check/docker.go"},
 	"github.com/hashicorp/raft":           {"store/consensus", "store/fsm", "store/leader/autopilot.go"},
 	"github.com/hashicorp/raft-wal":       {"store/consensus"},
 	"github.com/hashicorp/raft-autopilot": {"store/consensus/servers.go", "store/leader/autopilot.go"},
@@ -42,7 +42,7 @@ var confined = map[string][]string{
 }
 
 // pure packages compute what they return from their arguments: no clock, no chance, no files, no network.
-var pure = []string{"internal/acl", "internal/netaddr", "internal/plain", "internal/spelling", "registrator/labels"}
+var pure = []string{"internal/acl", "internal/netaddr", "internal/plain", "internal/servicename", "internal/spelling", "registrator/labels"}
 
 // impure is what they may not use: packages, and names of packages that are harmless otherwise.
 var impure = []string{"context", "log/slog", "math/rand", "math/rand/v2", "net/http", "os", "os/exec", "syscall",

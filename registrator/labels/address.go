@@ -3,6 +3,7 @@ package labels
 import (
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -203,6 +204,10 @@ func (l *locator) usable(bound []Socket) (out []Socket, loopback bool) {
 			if l.opts.Loopback == "host" {
 				add(x.IP, x.Port)
 			}
+		case !x.IP.IsValid() && ParseAddr(l.opts.IP).Is6() &&
+			slices.ContainsFunc(l.net.Networks, func(n Network) bool { return n.IPv6.IsValid() }):
+			add(l.host.IPv4, x.Port) // Podman shows one binding for the families that the container has
+			add(l.host.IPv6, x.Port)
 		default:
 			add(l.reachable(x).IP, x.Port)
 		}

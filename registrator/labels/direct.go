@@ -65,11 +65,16 @@ func (l *locator) directNetworks(p Port) (out []Network) {
 	return out
 }
 
+func (l *locator) onlyOnLAN() bool {
+	all := l.net.Networks
+	return len(all) > 0 && !slices.ContainsFunc(all, func(n Network) bool { return !n.onLAN() })
+}
+
 func (l *locator) publishesOnHost() bool {
 	if l.onHost == nil {
 		l.onHost = new(bool)
-		for p, bound := range l.net.Ports {
-			if ts, _, _ := l.published(p, bound); len(ts) > 0 {
+		for p := range l.net.Ports {
+			if ts, _, _ := l.published(p, l.bindings(p)); len(ts) > 0 {
 				*l.onHost = true
 			}
 		}

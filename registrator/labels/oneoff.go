@@ -35,7 +35,8 @@ func (b *builder) oneOffExcluded() bool {
 	// Compose does not record --service-ports. Without it a one-off has only the ports of -p.
 	names := b.keys.byField["name"]
 	if c.Regular == nil {
-		return len(c.Wanted) == 0 || len(names) == 0
+		bound := func(p Port) bool { return len(c.Ports[p]) > 0 }
+		return len(names) == 0 || len(c.Wanted) == 0 && !slices.ContainsFunc(c.Exposed, bound)
 	}
 	if len(c.Wanted) > 0 && maps.EqualFunc(c.Wanted, c.Regular.Wanted, slices.Equal) {
 		return false

@@ -8,6 +8,9 @@ import (
 
 // bindings are the sockets of the host at which p is published.
 func (l *locator) bindings(p Port) []Socket {
+	if l.onlyOnLAN() { // Podman shows the bindings that were asked for, and forwards nothing
+		return nil
+	}
 	if list := l.net.Ports[p]; len(list) > 0 {
 		return list
 	}
@@ -101,6 +104,9 @@ func (l *locator) removeOthersPorts(set map[Port]bool) {
 	if len(own) > 0 {
 		clear(set)
 		maps.Copy(set, own)
+	} else if len(set) > 0 && len(l.c.Pod) == 0 {
+		l.keys.hint("exposes no port, so it gets all ports of the container whose network it shares; " +
+			"SERVICE_PORTS names its own")
 	}
 }
 
