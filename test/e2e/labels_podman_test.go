@@ -93,7 +93,11 @@ func TestLabels_Podman(t *testing.T) {
 		h.wantReachable(t, "10.77.0.1:7001")
 		stop := p.command("stop -t 600 slow")
 		testutil.NoError(t, stop.Start())
-		t.Cleanup(func() { _ = stop.Process.Kill(); _ = stop.Wait() })
+		t.Cleanup(func() {
+			_ = p.command("kill slow").Run() // rm -f leaves a stopping container running
+			_ = stop.Process.Kill()
+			_ = stop.Wait()
+		})
 		h.wantService(t, "slow", "n:slow:8080 10.77.0.1:7001 critical")
 		p.do(t, "kill slow")
 		h.wantService(t, "slow")
