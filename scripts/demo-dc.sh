@@ -23,7 +23,7 @@ trap cleanup EXIT
 "${compose[@]}" down -v --remove-orphans >/dev/null 2>&1 || true
 
 alive() { [ "$("${dc1[@]}" $berth members -status alive | tail -n +2 | wc -l)" = 5 ] && [ "$("${dc2[@]}" $berth members -status alive | tail -n +2 | wc -l)" = 2 ]; }
-container() { echo "$("${compose[@]}" ps -q "$1")"; }
+container() { "${compose[@]}" ps -aq "$1"; }
 leader_service() {
 	local ip
 	ip=$("${dc1[@]}" curl -s 127.0.0.1:8501/v1/status/leader | tr -d '"' | cut -d: -f1)
