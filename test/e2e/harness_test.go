@@ -58,6 +58,8 @@ func newAgent(t testing.TB, dockerHost string, args ...string) *agent {
 	env := append(os.Environ(), "DOCKER_HOST="+dockerHost, "BERTH_NODE_NAME=e2e", "BERTH_BIND_ADDR=127.0.0.1",
 		fmt.Sprint("BERTH_PORTS_HTTP=", a.http), fmt.Sprint("BERTH_PORTS_DNS=", a.dns), fmt.Sprint("BERTH_PORTS_SERF_LAN=", a.lan),
 		fmt.Sprint("BERTH_PORTS_SERVER=", testutil.FreePort(t)), fmt.Sprint("BERTH_PORTS_SERF_WAN=", testutil.FreePort(t)))
+	// Queries of tests do not go to the resolver of the machine.
+	env = append(env, "BERTH_DNS_CONFIG_RESOLV_CONF="+filepath.Join(t.TempDir(), "no-resolv.conf"))
 	a.process = newProcess(t, env, berthBin(t), args...)
 	return a
 }

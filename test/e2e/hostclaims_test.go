@@ -17,7 +17,7 @@ import (
 // A name of SERVICE_HOSTS stays with its service, as another host sees it.
 func TestHostClaims_OwnerSurvivesRestartAndRedeploy(t *testing.T) {
 	e := dockertest.Shared(t)
-	server, client := twoNodes(t, e, false, "-recursor", fmt.Sprint("127.0.0.1:", testutil.FreePort(t)))
+	server, client := twoNodes(t, e, false)
 	await := func(f func() error) {
 		t.Helper()
 		testutil.Eventually(t, soon, 20*time.Millisecond, f)
@@ -41,6 +41,10 @@ func TestHostClaims_OwnerSurvivesRestartAndRedeploy(t *testing.T) {
 	await(leadsTo("8080"))
 
 	e.Docker("restart", "pay")
+	await(leadsTo("8080"))
+	e.Docker("stop", "pay")
+	await(server.unnamed("pay"))
+	e.Docker("start", "pay")
 	await(leadsTo("8080"))
 
 	e.Docker("rm", "-f", "pay")

@@ -30,10 +30,9 @@ import (
 // Failures that need a whole agent or a cluster; the tests of package registrator have the others.
 
 // twoNodes is a server without containers and a second node that watches e.
-func twoNodes(t testing.TB, e *dockertest.Engine, server bool, flags ...string) (a, b *agent) {
+func twoNodes(t testing.TB, e *dockertest.Engine, server bool) (a, b *agent) {
 	t.Helper()
 	node := func(name, dockerHost string, args ...string) *agent {
-		args = append(args, flags...)
 		return newAgent(t, dockerHost, append([]string{"agent", "-node", name, "-data-dir", t.TempDir()}, args...)...)
 	}
 	servers := []string{"-server", "-bootstrap-expect", "1"}
