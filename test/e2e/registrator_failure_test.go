@@ -323,13 +323,13 @@ func netns(t *testing.T) (run func(name string, args ...string) (string, error),
 }
 
 // docker0 appears after the start of the agent: DNS answers there as well. An optional address that another
-// program has is bound as soon as it is free.
+// program has is bound when the operator hands it over.
 func TestDocker0ComesLater_DNSAnswersThere(t *testing.T) {
 	t.Parallel()
 	run, ns := netns(t)
-	holder := heldIn(t, ns, "127.0.0.1:53")
+	holder, dir := heldIn(t, ns, "127.0.0.1:53"), t.TempDir()
 	startProcess(t, append(os.Environ(), "DOCKER_HOST=unix:///nowhere/docker.sock"), "ip", "netns", "exec", ns, berthBin(t),
-		"agent", "-node", "later", "-bind", "127.0.0.1", "-server", "-bootstrap-expect", "1", "-data-dir", t.TempDir())
+		"agent", "-node", "later", "-bind", "127.0.0.1", "-server", "-bootstrap-expect", "1", "-data-dir", dir)
 	ask := func(addr string) func() error {
 		return func() error {
 			out, err := run(berthBin(t), "resolve", "-dns-addr", addr, "-timeout", "1s", "consul.service.consul")
@@ -351,6 +351,7 @@ func TestDocker0ComesLater_DNSAnswersThere(t *testing.T) {
 	}
 	testutil.Eventually(t, soon, 50*time.Millisecond, ask("172.17.0.1:53"))
 	holder.Close()
+	testutil.NoError(t, os.Remove(dir+"/port-53-holders"))
 	testutil.Eventually(t, soon, 200*time.Millisecond, ask("127.0.0.1:53"))
 }
 
