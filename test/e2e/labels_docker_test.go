@@ -167,7 +167,7 @@ func (h labelEngine) stop(t *testing.T) {
 	h.run(t, "slow", "-p 7030:8080 -l SERVICE_NAME=slow")
 	h.wantService(t, "slow", "n:slow:8080 10.77.0.1:7030 passing")
 	h.wantReachable(t, "10.77.0.1:7030")
-	stop := h.engine.Command(t.Context(), "stop", "-s", "SIGINT", "-t", "600", "slow")
+	stop := h.engine.Command(t.Context(), "stop", "-s", "SIGQUIT", "-t", "600", "slow")
 	testutil.NoError(t, stop.Start())
 	h.wantService(t, "slow", "n:slow:8080 10.77.0.1:7030 critical")
 	h.docker(t, "kill slow")
