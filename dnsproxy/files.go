@@ -50,7 +50,7 @@ func (s *Server) configure(c *Config, static *staticData) bool {
 	explicit := len(cfg.Upstreams) > 0
 	if explicit || cfg.ResolvConf == "" {
 		cfg.Upstreams = s.withoutSelf(cfg.Upstreams)
-	} else if cfg.Upstreams = catchAll(s.links.inUse); cfg.Upstreams == nil {
+	} else if cfg.Upstreams = serversFor(s.links.inUse, "."); cfg.Upstreams == nil {
 		cfg.Upstreams = s.readResolvConf(cfg.ResolvConf)
 	}
 	cfg.Domains = slices.Clone(cfg.Domains)
@@ -59,7 +59,7 @@ func (s *Server) configure(c *Config, static *staticData) bool {
 	}
 	set := newSettings(c, static)
 	set.site = newSite(&cfg, explicit, searchDomains(cfg.ResolvConf), s.links.inUse)
-	cfg.SiteGroups = set.site.groups
+	cfg.SiteGroups, cfg.SiteLinks = set.site.groups, set.site.links
 	changed := s.forwarder.Configure(cfg, c.Cache)
 	s.zones.set.Store(set)
 	return changed
@@ -75,6 +75,10 @@ func (s *Server) readResolvConf(name string) []string {
 		return s.forwarder.Upstreams()
 	}
 	list := s.withoutSelf(nameservers(data))
+	if len(list) == 0 && len(nameservers(data)) > 0 {
+		// A container's resolv.conf still names berth after `host uninstall`.
+		list = s.withoutSelf(s.forwarder.Upstreams())
+	}
 	if len(list) == 0 {
 		s.log.Warn("no upstream but this host: names outside the catalog get SERVFAIL", "file", name)
 	}

@@ -22,6 +22,7 @@ type site struct {
 	groups  [][]string // for forward.Config.SiteGroups; groups[0] are the upstreams on the LAN
 	rules   []rule     // longest first; at equal length a link's comes first
 	subnets []subnetRule
+	links   map[string]int // for forward.Config.SiteLinks
 }
 
 // subnetRule routes the reverse names of a link's subnet.
@@ -40,11 +41,21 @@ var siteDomains = []string{
 // newSite makes the routes for cfg, whose Upstreams are complete. explicit reports whether the
 // operator named them.
 func newSite(cfg *forward.Config, explicit bool, search []string, links []resolved.Link) site {
-	s := site{first: len(cfg.Domains)}
+	s := site{first: len(cfg.Domains), links: map[string]int{}}
 	lan, all := s.addGroup(onLAN(cfg.Upstreams)), s.addGroup(cfg.Upstreams)
 	for _, l := range links {
 		index := s.addGroup(l.Servers)
-		s.addRules(index, l.Domains...)
+		for _, server := range l.Servers {
+			if !explicit || !slices.ContainsFunc(cfg.Upstreams, func(text string) bool {
+				e, _ := forward.ParseEndpoint(text)
+				return e.String() == server
+			}) { // recursors stand in for one another, whichever links have them too
+				s.links[server] = index
+			}
+		}
+		for _, d := range l.Domains {
+			s.addRules(s.addGroup(serversFor(links, d)), d)
+		}
 		for _, p := range l.Subnets {
 			s.subnets = append(s.subnets, subnetRule{p, index})
 		}
@@ -61,6 +72,10 @@ func newSite(cfg *forward.Config, explicit bool, search []string, links []resolv
 }
 
 func (s *site) addGroup(servers []string) (index int) {
+	same := func(g []string) bool { return slices.Equal(g, servers) }
+	if i := slices.IndexFunc(s.groups, same); i > 0 {
+		return s.first + i
+	}
 	s.groups = append(s.groups, servers)
 	return s.first + len(s.groups) - 1
 }
@@ -140,11 +155,14 @@ func (s *Server) linksChanged() bool {
 	return !reflect.DeepEqual(s.readLinks(s.config.Load()), s.links.inUse)
 }
 
-// catchAll returns the servers of links with the domain "~.", such as a full-tunnel VPN.
-func catchAll(links []resolved.Link) (servers []string) {
+// serversFor returns the servers of all links with a domain. A full-tunnel VPN has ".".
+func serversFor(links []resolved.Link, domain string) (servers []string) {
 	for _, l := range links {
-		if slices.Contains(l.Domains, ".") {
-			servers = append(servers, l.Servers...)
+		has := slices.ContainsFunc(l.Domains, func(d string) bool { return strings.EqualFold(d, domain) })
+		for _, server := range l.Servers {
+			if has && !slices.Contains(servers, server) {
+				servers = append(servers, server)
+			}
 		}
 	}
 	return servers

@@ -63,6 +63,7 @@ func (b *hostBench) owner(t *testing.T, owner, script string) {
 	if owner == "resolved" {
 		b.startAgent()
 		t.Run("routing domains", b.routingDomains)
+		t.Run("several links match", b.severalLinks)
 		t.Run("search last", b.searchLast)
 		t.Run("DNSSEC", b.dnssec)
 		t.Run("installed by a release", b.installedByRelease)

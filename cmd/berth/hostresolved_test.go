@@ -94,3 +94,20 @@ func (b *hostBench) installedByRelease(t *testing.T) {
 	b.install(t, "", "Installed")
 	testutil.Equal(t, strings.Contains(b.sh("berth host doctor"), "DNSSEC"), false)
 }
+
+// severalLinks: two links share a domain, and a global server has a domain of its own.
+func (b *hostBench) severalLinks(t *testing.T) {
+	const ask = "berth resolve -dns-addr=127.0.0.1:53 "
+	b.serve(t, "10.99.0.54", "--host-record=git.vpn.example,10.8.3.9")
+	b.write("/etc/systemd/resolved.conf", "[Resolve]\nDNS=10.99.0.54\nDomains=~vpn.example\n")
+	t.Cleanup(func() { b.sh("rm /etc/systemd/resolved.conf; systemctl restart systemd-resolved") })
+	b.sh("systemctl restart systemd-resolved")
+	b.vpn(t, "vpn2", "10.8.2", "10.8.2.53", "corp.example")
+	b.install(t, "")
+	for name, want := range map[string]string{
+		"git.corp.example": "10.8.2.9", "www.corp.example": "10.7.0.4", "no.corp.example": "not exist",
+		"git.vpn.example": "10.8.3.9", "metadata.google.internal": "169.254.7.7", "nas": "10.7.0.3",
+	} {
+		b.prints(t, ask+name+" A", want)
+	}
+}

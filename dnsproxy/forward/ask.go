@@ -142,6 +142,9 @@ func (f *Forwarder) ask(ctx context.Context, g *group, q *wire.Query, fl *flight
 		select {
 		case <-timer.C:
 			timer.Reset(a.startNext(ctx))
+			if a.pending == 0 && partial != nil { // the turns that were left were those of refusers
+				return partial, nil
+			}
 		case <-fl.repeated:
 			timer.Reset(0)
 		case <-fl.resume:
@@ -149,6 +152,9 @@ func (f *Forwarder) ask(ctx context.Context, g *group, q *wire.Query, fl *flight
 		case r := <-a.results:
 			if r.err == nil && r.e.cutOff {
 				partial, r.err = r.e, errNoTCP
+			}
+			if r.err == nil && r.e.rcode == dns.RcodeNameError && a.otherLinkMayKnow(r.u) {
+				partial, r.err = r.e, errRcode
 			}
 			if r.err == nil {
 				return r.e, nil
@@ -212,6 +218,7 @@ func (a *attempts) follow(ctx context.Context, t *try) {
 	a.pending++
 	a.f.exchanges.Go(func() {
 		e, err := a.f.exchange(ctx, t)
+		a.noteMiss(t, err)
 		a.results <- result{t.u, e, err}
 	})
 }

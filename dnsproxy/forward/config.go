@@ -41,6 +41,8 @@ type Config struct {
 	// SiteGroups are the upstreams for names of the host's own networks; `dnsproxy` sets them. Their
 	// Route.Rule continues the indexes of Domains.
 	SiteGroups [][]string
+	// SiteLinks numbers the links of systemd-resolved by their servers, as ip:port; others are 0.
+	SiteLinks map[string]int
 	// ForwardANY of false answers HINFO (RFC 8482).
 	ForwardANY  bool   `key:"forward_any" reload:"yes" doc:"forward questions of type ANY"`
 	FilterAAAA  bool   `key:"filter_aaaa" reload:"yes" doc:"give empty answers to AAAA questions instead of forwarding them"`

@@ -20,6 +20,9 @@ func newRoutes(cfg Config, old *routes) *routes {
 		known[u.addr] = u
 	}
 	r := &routes{cfg: cfg, def: newGroup(Default, cfg.Policy, cfg.Upstreams, known)}
+	if g := newSiteGroup(Default, cfg.Upstreams, cfg.SiteLinks, known); g.links != nil {
+		r.def = g
+	}
 	for i, d := range cfg.Domains {
 		if len(d.Servers) == 1 && d.Servers[0] == "#" {
 			r.domains = append(r.domains, r.def)
@@ -27,9 +30,8 @@ func newRoutes(cfg Config, old *routes) *routes {
 		}
 		r.domains = append(r.domains, newGroup(i, cfg.Policy, d.Servers, known))
 	}
-	// libc asks in order, and often only the first server knows the site's names.
 	for i, servers := range cfg.SiteGroups {
-		r.site = append(r.site, newGroup(len(r.domains)+i, PolicySequential, servers, known))
+		r.site = append(r.site, newSiteGroup(len(r.domains)+i, servers, cfg.SiteLinks, known))
 	}
 	return r
 }

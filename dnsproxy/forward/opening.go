@@ -29,7 +29,7 @@ type opening struct {
 // likely to answer.
 func (f *Forwarder) Ask(ctx context.Context, r Route, q *wire.Query, reply func([]byte)) bool {
 	g, now := f.routes.Load().group(r.Rule), time.Now()
-	if g.policy == PolicyAll || int(g.busy.Load()) >= f.perGroup || f.cache.find(q) != nil {
+	if g.policy == PolicyAll || g.links != nil || int(g.busy.Load()) >= f.perGroup || f.cache.find(q) != nil {
 		return false
 	}
 	ups := g.order(now)

@@ -29,8 +29,9 @@ func (g *group) silent() bool {
 // revive sends a small question to each upstream of the groups that are silent. So clients notice the return of an
 // upstream within a second, and not when a remembered failure ends. It returns false when there is nothing to look for.
 func (f *Forwarder) revive(ctx context.Context, now time.Time) (again bool) {
+	again = f.reviveSkipped(ctx)
 	if f.cache.clock(now)-f.lastAsked.Load() > int64(reviveIdle) {
-		return false
+		return again
 	}
 	for _, g := range f.routes.Load().groups() {
 		if !g.silent() {

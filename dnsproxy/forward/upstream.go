@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"berth/dnsproxy/wire"
 )
 
 // upstream is one resolver that questions are forwarded to, and what is known about it.
@@ -20,6 +22,9 @@ type upstream struct {
 	loop     atomic.Bool  // sends our own questions back; not asked
 	silent   atomic.Bool  // the last attempt got no answer of any kind
 	inFlight atomic.Int32
+
+	missed  atomic.Pointer[wire.Query] // a site group's query that timed out, with no answer since
+	probing atomic.Bool                // reviveSkipped waits for it
 
 	sent, answered, failed, spoofs atomic.Uint64
 }
@@ -53,6 +58,7 @@ func (u *upstream) trusted() bool { return u.addr.Addr().IsLoopback() }
 // recovered forgets failures: the upstream has answered.
 func (u *upstream) recovered() {
 	u.silent.Store(false)
+	u.missed.Store(nil)
 	u.fails.Store(0)
 	u.downTill.Store(0)
 }
@@ -85,10 +91,16 @@ type group struct {
 	explored atomic.Int64 // when an upstream that is not the fastest was last asked first
 	busy     atomic.Int32 // questions under way
 	reported atomic.Bool  // a warning says that all upstreams are silent
+
+	site  bool           // see newSiteGroup
+	links map[string]int // Config.SiteLinks, if ups belong to several links
 }
 
 // patience is how long to wait for u before the next upstream of the group is asked too.
 func (g *group) patience(u *upstream) time.Duration {
+	if g.site && len(g.ups) > 2 { // the third server must have its turn within Route.Wait
+		return 600 * time.Millisecond
+	}
 	if g.policy == PolicySequential {
 		return time.Second
 	}
@@ -121,7 +133,7 @@ func (g *group) order(now time.Time) []*upstream {
 		}
 	}
 	slices.SortStableFunc(list, func(a, b *upstream) int {
-		switch da, db := a.down(now), b.down(now); {
+		switch da, db := a.down(now) || g.skips(a), b.down(now) || g.skips(b); {
 		case da == db:
 			return 0
 		case da:

@@ -55,8 +55,8 @@ func (h *Host) resolvedSetting(key string) (values []string) {
 	return values
 }
 
-// globalUpstreams drops the servers of links from all if the administrator routes domains to the
-// global servers, as with Domains=~. for a Pi-hole. berth takes the place of those servers.
+// globalUpstreams drops the servers of links from all if the administrator routes all names to the
+// global servers with Domains=~., as for a Pi-hole. berth takes the place of those servers.
 func (h *Host) globalUpstreams(all stub) stub {
 	var global stub
 	for _, text := range h.resolvedSetting("DNS") {
@@ -65,7 +65,7 @@ func (h *Host) globalUpstreams(all stub) stub {
 			global.servers = append(global.servers, ip)
 		}
 	}
-	if len(global.servers) == 0 || len(h.resolvedSetting("Domains")) == 0 {
+	if len(global.servers) == 0 || !slices.Contains(h.resolvedSetting("Domains"), "~.") {
 		return all
 	}
 	return global
