@@ -145,7 +145,7 @@ func (c *hostInstall) flags(f *flagSet) {
 	f.BoolVar(&c.o.Link, "link", false, "mode resolved: use a network interface for berth until the next boot, not a drop-in file")
 	f.StringVar(&c.o.Domain, "domain", "", "berth's domain; empty: the agent's domain, or consul")
 	f.StringVar(&c.o.TestName, "test-name", "", "a name outside the catalog that must resolve; empty is example.com")
-	f.Func("compare", "a name or IP address that must resolve afterwards if it does now; may be repeated",
+	f.Func("compare", "a name or IP address that must resolve afterwards; may be repeated",
 		func(name string) error {
 			c.o.Compare = append(c.o.Compare, name)
 			return nil

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 
 	"berth/internal/backoff"
+	"berth/internal/sockets"
 )
 
 // resolution is a look-up and its result.
@@ -43,10 +44,22 @@ func isAddress(s string) bool {
 func isHostName(s string) bool { return validDomain(strings.TrimSuffix(s, ".")) && s[0] != '-' }
 
 // takeBaseline samples what the host resolves now. DNS cannot list that, so it tries the names
-// that the host's configuration suggests.
+// that the host's configuration suggests. Those of --compare are included even without a result.
 func (p *plan) takeBaseline(ctx context.Context) []resolution {
-	if p.o.Mode == Docker {
+	if p.o.Mode == Docker || p.o.DryRun {
 		return nil
+	}
+	first := netip.AddrFrom4([4]byte{127, 0, 0, 1}) // libc's default
+	if len(p.f.stub.servers) > 0 {
+		first = p.f.stub.servers[0]
+	}
+	self := p.h.isBerthFor(sockets.Listening(p.h.Root, p.h.port()), containerServer{first, true})
+	if self || len(p.f.stub.servers) > 0 && first == p.o.Address.Addr() {
+		p.notes = append(p.notes, "what a former server at "+first.String()+" resolved cannot be "+
+			"compared: name what must resolve with --compare")
+	}
+	if self {
+		return lookups(p.o.Compare)
 	}
 	services := p.o.Services[:min(len(p.o.Services), maxServiceNames)]
 	names := slices.Concat(p.o.Compare, cloudNames, services)
@@ -74,12 +87,11 @@ func (p *plan) takeBaseline(ctx context.Context) []resolution {
 		if isAddress(r.name) && !slices.Contains(names, r.result) {
 			targets = append(targets, r.result)
 		}
-		if r.result == "" && !r.zone && slices.Contains(p.o.Compare, r.name) {
-			fmt.Fprintf(p.h.Out, "  [warn] --compare %s: it does not resolve now\n", r.name)
-		}
 	}
 	found = append(found, p.h.resolveAll(ctx, lookups(targets))...)
-	return slices.DeleteFunc(found, func(r resolution) bool { return r.result == "" })
+	return slices.DeleteFunc(found, func(r resolution) bool {
+		return r.result == "" && (r.zone || !slices.Contains(p.o.Compare, r.name))
+	})
 }
 
 func lookups(names []string) (list []resolution) {
@@ -154,6 +166,8 @@ func (p *plan) compare(ctx context.Context) error {
 			switch before := pending[i]; {
 			case now.result == "", before.result == zoneHasSOA && now.result != zoneHasSOA:
 				lost = append(lost, before)
+			case before.result == "":
+				fmt.Fprintf(p.h.Out, "  [ok  ] resolves: %s\n", now)
 			case now.zone || isAddress(now.name) || overlap(before.result, now.result):
 				fmt.Fprintf(p.h.Out, "  [ok  ] still resolves: %s\n", now)
 			default:
@@ -164,6 +178,10 @@ func (p *plan) compare(ctx context.Context) error {
 			return nil
 		}
 		if time.Now().After(end) {
+			if i := slices.IndexFunc(lost, func(r resolution) bool { return r.result == "" }); i >= 0 {
+				return fmt.Errorf("--compare %s does not resolve through berth: add it to the agent's "+
+					"dns_config.static, or its server to dns_config.upstreams", lost[i].name)
+			}
 			return fmt.Errorf("the host resolved %v before, but not through berth: name the server for "+
 				"that in the agent's dns_config.upstreams, or check its recursors, local_zones and "+
 				"stop_rebind", lost)

@@ -22,6 +22,9 @@ func (h *Host) StopWarning(ctx context.Context, api uint16) string {
 	}
 	var defaults []containerServer
 	texts, _, _ := h.dockerServers() // dockerd cannot use a broken file
+	if r, err := h.loadRecord(); err == nil && h.inContainer() {
+		texts = h.installedDockerServers(r)
+	}
 	for _, text := range texts {
 		ip, _ := netip.ParseAddr(text)
 		defaults = append(defaults, containerServer{ip: ip})

@@ -42,6 +42,12 @@ func (h *Host) Granted(ip netip.Addr) bool {
 		_, err = os.Stat(h.path(stateFile))
 		return err == nil && (ip.IsLoopback() || slices.Contains(h.addrs(), Address{"docker0", ip}))
 	}
+	servers := h.installedDockerServers(r)
+	return r.Mode != Docker && r.Address == at || len(servers) > 0 && servers[0] == ip.String()
+}
+
+// installedDockerServers is "dns" of daemon.json as install left it.
+func (h *Host) installedDockerServers(r *record) []string {
 	servers, _, _ := h.dockerServers() // install records no change if the file was right already
 	for _, c := range r.Changes {
 		for _, p := range c.Pointers {
@@ -50,7 +56,7 @@ func (h *Host) Granted(ip netip.Addr) bool {
 			}
 		}
 	}
-	return r.Mode != Docker && r.Address == at || len(servers) > 0 && servers[0] == ip.String()
+	return servers
 }
 
 // grant lets the agent bind those of the plan's addresses that it has left to a program that is
@@ -71,23 +77,58 @@ func (p *plan) grant(ctx context.Context) (revoke func(), err error) {
 	if p.o.DryRun || len(addrs) == 0 || len(sockets.Listening(h.Root, agentPort)) == 0 {
 		return func() {}, nil
 	}
-	path := h.path(grantFile)
+	path, before := h.path(grantFile), h.bound()
 	_, dirErr := os.Stat(filepath.Dir(path))
 	e := entry{Kind: plain, Data: []byte(strings.Join(addrs, "\n") + "\n"), Mode: modeFile, UID: h.uid()}
 	if err := errors.Join(h.makeDir(grantFile), e.put(path)); err != nil {
 		return nil, fmt.Errorf("give port 53 to the agent: %w", err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, h.settle())
+	wait, cancel := context.WithTimeout(ctx, h.settle())
 	defer cancel()
-	for len(free()) > 0 && ctx.Err() == nil { // preflight reports an agent that does not bind
-		_ = backoff.Sleep(ctx, 100*time.Millisecond)
+	for len(free()) > 0 && wait.Err() == nil { // preflight reports an agent that does not bind
+		_ = backoff.Sleep(wait, 100*time.Millisecond)
 	}
+	p.handedOver = slices.DeleteFunc(h.bound(), func(at netip.AddrPort) bool {
+		return slices.Contains(before, at)
+	})
 	return func() {
 		_ = os.Remove(path)
 		if errors.Is(dirErr, fs.ErrNotExist) {
 			_ = os.Remove(filepath.Dir(path)) // if it is empty
 		}
+		if !h.exists(stateFile) {
+			h.awaitRelease(ctx, p.handedOver)
+		}
 	}, nil
+}
+
+// bound lists the addresses on which any program has the DNS port.
+func (h *Host) bound() (addrs []netip.AddrPort) {
+	for _, s := range sockets.Listening(h.Root, h.port()) {
+		addrs = append(addrs, s.Addr)
+	}
+	slices.SortFunc(addrs, netip.AddrPort.Compare)
+	return slices.Compact(addrs)
+}
+
+// awaitRelease waits until the former program can bind its addresses again, and asks for that.
+// The agent keeps them if the operator has given them to it in another way since.
+func (h *Host) awaitRelease(ctx context.Context, addrs []netip.AddrPort) {
+	ctx, cancel := context.WithTimeout(ctx, h.settle())
+	defer cancel()
+	var free []netip.AddrPort
+	for len(free) < len(addrs) && backoff.Sleep(ctx, 100*time.Millisecond) == nil {
+		bound := h.bound()
+		free = slices.DeleteFunc(slices.Clone(addrs), func(at netip.AddrPort) bool {
+			return slices.Contains(bound, at)
+		})
+	}
+	if len(free) > 0 {
+		fmt.Fprintf(h.Out, "Warning: berth gave port 53 back, and nothing answers at %v. Programs and "+
+			"containers that ask there have no DNS until you start the former program (for example: "+
+			"systemctl enable --now dnsmasq). For berth to answer instead, delete port-53-holders in "+
+			"its data directory.\n", free)
+	}
 }
 
 // whySilent is the agent's own account of why it does not answer on port 53, or "".

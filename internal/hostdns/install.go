@@ -48,6 +48,7 @@ func (h *Host) Install(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
+	p.baseline = p.takeBaseline(ctx) // before berth answers in the place of a stopped program
 	revoke, err := p.grant(ctx)
 	if err != nil {
 		return err
@@ -64,7 +65,6 @@ func (h *Host) Install(ctx context.Context, o Options) error {
 	if !o.Yes && (h.Ask == nil || !h.Ask("Apply?")) {
 		return errors.New("you did not agree, so nothing was changed; --yes agrees beforehand")
 	}
-	p.baseline = p.takeBaseline(ctx)
 	return p.apply(ctx, names)
 }
 
@@ -163,6 +163,7 @@ func (p *plan) listeners() []netip.AddrPort {
 func (p *plan) apply(ctx context.Context, names []string) error {
 	h, o := p.h, p.o
 	r := &record{Phase: phaseApplying, Mode: o.Mode, Address: o.Address.String(), Domain: o.Domain, Installed: h.now().UTC(), Changes: p.changes}
+	r.HandedOver = p.handedOver
 	if slices.Contains(names, absolute(o.TestName)) {
 		r.TestName = o.TestName
 	}

@@ -13,11 +13,12 @@ import (
 // server from the host's namespace, so that only the default bridge goes without berth.
 func (p *plan) dockerIfReachable() error {
 	e, err := p.h.inspectEngine(context.Background())
-	if err != nil && !errors.Is(err, errNoDockerCLI) {
-		p.notes = append(p.notes, "could not look for macvlan and ipvlan networks, whose containers "+
-			"would lose DNS; use --no-docker if there are any: "+err.Error())
-	}
 	why := e.bypassWarning()
+	unknown := err != nil && !errors.Is(err, errNoDockerCLI)
+	if unknown {
+		why = "Docker cannot be asked for macvlan and ipvlan containers, which would lose DNS (" +
+			err.Error() + ")"
+	}
 	configured, _, _ := p.h.dockerServers() // docker reports that error
 	// Nothing gets worse if the administrator has named berth already.
 	if why == "" || slices.Equal(configured, []string{p.o.Bridge.String()}) {
@@ -32,7 +33,13 @@ func (p *plan) dockerIfReachable() error {
 		}
 		p.notes = append(p.notes, why+", so "+daemonJSON+" stays as it is",
 			without+" keep their servers, and ask berth only with --dns "+p.o.Bridge.String())
+		if unknown {
+			p.notes = append(p.notes, "to include them, install while dockerd runs, or with --docker")
+		}
 		return nil
+	}
+	if unknown && !p.o.dockerRequested {
+		return fmt.Errorf("%s: start dockerd, or use --docker if there are none", why)
 	}
 	cutOff := slices.DeleteFunc(e.containers, func(c container) bool {
 		return len(c.HostConfig.DNS) > 0 || !e.attached(c, network.bypassesHost)

@@ -22,7 +22,7 @@ type Options struct {
 	Domain   string         // berth's; "" is consul
 	TestName string         // a name outside the catalog that must resolve; "" is example.com
 	Services []string       // names in the catalog; the test looks up one of them by its short name
-	Compare  []string       // further names and addresses that must resolve afterwards if they do now
+	Compare  []string       // further names and addresses that must resolve afterwards
 	Confirm  time.Duration  // undo the installation unless it is confirmed within this time; 0: keep it
 	DryRun   bool
 	Yes      bool

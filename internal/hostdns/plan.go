@@ -3,6 +3,7 @@ package hostdns
 import (
 	"fmt"
 	"io/fs"
+	"net/netip"
 	"os"
 	"strings"
 )
@@ -16,6 +17,8 @@ type plan struct {
 	upstreams entry        // for upstreamsFile; without a Kind that file is not written
 	notes     []string     // for the user
 	baseline  []resolution // what the host resolved before the changes
+
+	handedOver []netip.AddrPort // for the record
 }
 
 // plan decides what the mode changes. It changes nothing yet.

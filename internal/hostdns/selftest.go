@@ -122,7 +122,7 @@ func failed(list []probe) error {
 func (h *Host) checkListener(ctx context.Context, at netip.AddrPort, o Options) error {
 	if s, ok := h.foreign(sockets.Listening(h.Root, at.Port()), at); ok {
 		return fmt.Errorf("%s is held by %s, not by berth. Either stop that (for example: systemctl disable --now %s), "+
-			"or let berth listen on another address (addresses.dns) and name it with --address, "+
+			"or let berth listen on another address (addresses.dns, with ports.dns: 53) and name it with --address, "+
 			"or run berth behind it: leave berth on port 8600 and see `berth host install --mode print --address 127.0.0.1:8600`",
 			at, ownersOf(s), s.Owners[0].Name)
 	}
@@ -135,6 +135,10 @@ func (h *Host) checkListener(ctx context.Context, at netip.AddrPort, o Options) 
 		hint = "the agent may be starting, or a firewall drops the question"
 	} else if why := h.whySilent(ctx); why != "" {
 		hint = why
+	} else if len(sockets.Listening(h.Root, agentPort)) > 0 ||
+		h.berthAt(sockets.Listening(h.Root, h.port()), o.Address.Addr()) {
+		hint = fmt.Sprintf("the agent does not listen there: add %s to addresses.dns, "+
+			"set ports.dns: %d, and restart it", at.Addr(), at.Port())
 	}
 	return fmt.Errorf("no answer from berth at %s: %w; %s", at, err, hint)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"time"
@@ -33,6 +34,9 @@ type record struct {
 	Installed time.Time `json:"installed"`
 	ConfirmBy time.Time `json:"confirm_by,omitzero"`
 	Changes   []change  `json:"changes"`
+
+	// HandedOver are the addresses that the agent took over from a stopped program.
+	HandedOver []netip.AddrPort `json:"handed_over,omitempty"`
 }
 
 // change is a file that install wrote, or a program that it ran.

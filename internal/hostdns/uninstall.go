@@ -45,6 +45,7 @@ func (h *Host) Uninstall(ctx context.Context, dryRun, force bool) error {
 	}
 	h.tellAgent(ctx, h.port())
 	fmt.Fprintf(h.Out, "Uninstalled, mode %s.\n", r.Mode)
+	h.awaitRelease(ctx, r.HandedOver)
 	return nil
 }
 
@@ -187,6 +188,9 @@ func (u *removal) values(c change, now entry) (ok bool) {
 func (u *removal) show() {
 	h, r := u.h, u.r
 	fmt.Fprintf(h.Out, "Plan, undo of mode %s:\n", r.Mode)
+	if len(r.HandedOver) > 0 {
+		fmt.Fprintf(h.Out, "berth gives %v back: start the former program afterwards\n", r.HandedOver)
+	}
 	for _, c := range slices.Backward(r.Changes) {
 		if c.Path == "" {
 			continue

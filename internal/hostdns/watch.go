@@ -37,6 +37,10 @@ type Hijack struct {
 // (RecordFile), which may be made later. onHijack runs on the goroutine of Watch.
 func Watch(ctx context.Context, path string, onHijack func(Hijack)) {
 	w := &watcher{h: &Host{Root: rootOf(path)}, path: path, report: onHijack, seen: map[string]string{}, now: time.Now}
+	if w.h.inContainer() {
+		<-ctx.Done()
+		return
+	}
 	w.run(ctx)
 }
 

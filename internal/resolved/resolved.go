@@ -48,6 +48,9 @@ type indexedLink struct {
 // error come the links of the last successful read.
 func (r *Reader) Links() ([]Link, error) {
 	st, err := os.Stat(Dir)
+	if err == nil { // Docker creates an empty Dir for a bind mount
+		_, err = os.Stat(Dir + "/resolv.conf")
+	}
 	if err != nil {
 		return nil, nil
 	}

@@ -1,0 +1,26 @@
+package hostdns
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// inContainer reports whether the record is mounted from a host whose /etc this process cannot see.
+func (h *Host) inContainer() bool {
+	if !h.exists("/.dockerenv") && !h.exists("/run/.containerenv") {
+		return false
+	}
+	mounts, _ := os.ReadFile(h.path("/proc/self/mounts"))
+	return strings.Contains(string(mounts), " "+filepath.Dir(stateFile)+" ")
+}
+
+// UpstreamsWarnings reports an upstreams file that links to a file which this process cannot see.
+func UpstreamsWarnings(configured string) []string {
+	target, err := os.Readlink(upstreamsFile)
+	if err != nil || UpstreamsFile(configured) != resolvConf {
+		return nil
+	}
+	return []string{"the host's upstreams are in " + target + ", which is missing: mount " +
+		filepath.Dir(target) + " into the agent's container, or set recursors"}
+}
