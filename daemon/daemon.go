@@ -420,6 +420,6 @@ func (d *daemon) apiConfig() httpapi.Config {
 	}
 	c.Reload = func(context.Context) (any, error) { return d.reload() }
 	c.Leave = d.leaveAndWait
-	c.Warnings = d.port53Warnings
+	c.Warnings = d.dnsWarnings
 	return c
 }

@@ -55,3 +55,11 @@ func (d *daemon) port53Warnings() []string {
 	}
 	return warnings
 }
+
+func (d *daemon) dnsWarnings() []string {
+	warnings := d.port53Warnings()
+	if c := d.cfg.DNS.Forward; len(c.Upstreams) == 0 {
+		warnings = append(warnings, hostdns.UpstreamsWarnings(c.ResolvConf)...)
+	}
+	return warnings
+}
