@@ -155,6 +155,8 @@ func TestHost_InNamespace(t *testing.T) {
 	if owner != "" {
 		testutil.NoError(t, err)
 	}
+	oneHost, err := os.ReadFile("../../compose/one-host/compose.yaml")
+	testutil.NoError(t, err)
 	b.enter(dir)
 	b.write("/etc/resolv.conf", corporateConf)
 	b.write("/etc/nsswitch.conf", "hosts: files dns\n")
@@ -168,6 +170,7 @@ func TestHost_InNamespace(t *testing.T) {
 	defer b.kill(&b.agent)
 	if os.Getenv("BERTH_TEST_CONTAINERS") != "" {
 		b.containers(t)
+		b.oneHost(t, string(oneHost))
 		return
 	}
 	if owner != "" {
@@ -191,6 +194,7 @@ func TestHost_InNamespace(t *testing.T) {
 		{"without getent", b.withoutGetent},
 		{"read-only", b.readOnly},
 		{"not root", b.notRoot},
+		{"in the place of dnsmasq", b.replacesDnsmasq},
 		{"port held", b.portHeld},
 	} {
 		t.Run(x.name, x.run)
@@ -387,7 +391,7 @@ func (b *hostBench) docker(t *testing.T) {
 	}
 	b.kill(&b.agent)
 	b.startAgent()
-	b.host(t, 0, "install --yes", "berth at 172.17.0.1:53", "restart dockerd yourself", "live-restore is on")
+	b.host(t, 0, "install --yes --docker", "berth at 172.17.0.1:53", "restart dockerd yourself", "live-restore is on")
 	b.file(t, "/etc/docker/daemon.json", "{\n    \"live-restore\": true,\n    \"dns\": [\n        \"172.17.0.1\"\n    ]\n}\n")
 	b.host(t, 0, "doctor", "names berth at 172.17.0.1, but no dockerd was seen")
 	b.host(t, 0, "install --yes", "installed already")

@@ -57,6 +57,12 @@ func (b *hostBench) containers(t *testing.T) {
 	findsWeb("camera")
 	b.host(t, 0, "doctor", "[ok  ] containers ask berth at 127.0.0.1: camera\n")
 	b.host(t, 0, "uninstall")
+	stop()
+	b.host(t, 1, "install --yes --no-fallback", "start dockerd, or use --docker")
+	b.host(t, 0, "install --yes", "Docker cannot be asked", "daemon.json stays as it is")
+	b.sh("test ! -e /etc/docker/daemon.json")
+	b.host(t, 0, "uninstall")
+	stop = b.startDocker(t)
 	b.sh("docker rm -f camera")
 
 	// The doctor reports what containers have, not what daemon.json says.
@@ -82,4 +88,42 @@ func (b *hostBench) containers(t *testing.T) {
 	b.restartAgent("")
 	b.sh("docker rm -f app late new")
 	testutil.Equal(t, b.sh("berth leave"), "Graceful leave complete\n")
+}
+
+// oneHost runs the agent as compose/one-host does. A dnsmasq stands in for the stub of resolved.
+func (b *hostBench) oneHost(t *testing.T, file string) {
+	const compose = "docker compose -f /tmp/one/compose.yaml "
+	forwards := func(name, want string) {
+		t.Helper()
+		b.prints(t, "berth resolve -dns-addr=172.17.0.1:53 "+name+" A", want)
+	}
+	b.kill(&b.agent)
+	b.write("/tmp/one/compose.yaml", file)
+	b.serve(t, "127.0.0.53", "--host-record=stub.example,10.7.0.8")
+	b.write("/run/systemd/resolve/resolv.conf", corporateConf)
+	b.write("/etc/resolv.conf", "nameserver 127.0.0.53\n")
+	stop := b.startDocker(t)
+	defer func() { b.sh(compose + "down -t 0"); stop() }()
+	// With the race detector the program needs libc.
+	b.sh(`tar -hc $(ldd ` + b.berth + ` | grep -o '/[^ ]*') -C /usr/local/bin berth |
+		docker import -c 'ENTRYPOINT ["/berth"]' - berth && ` + compose + "up -d berth")
+	b.prints(t, "berth health", "healthy: leader")
+	b.host(t, 0, "install --yes --docker --no-fallback --mode resolvconf-file")
+	stop()
+	stop = b.startDocker(t)
+	b.sh(compose + "restart -t 0 berth")
+	forwards("www.corp.example", "10.7.0.4")
+
+	b.sh("mv /run/systemd/resolve/resolv.conf /run/away")
+	b.prints(t, "berth health", "mount /run/systemd/resolve into")
+	b.sh("mv /run/away /run/systemd/resolve/resolv.conf")
+	b.prints(t, compose+"exec -T berth /berth leave", "only DNS server of new containers")
+	b.sh(compose + "restart -t 0 berth")
+	b.prints(t, "berth health", "healthy: leader")
+	testutil.Equal(t, strings.Contains(b.sh(compose+"logs berth"), "has replaced"), false)
+
+	b.host(t, 0, "uninstall") // dockerd goes on naming berth to its containers
+	forwards("ns.corp.example", "10.99.0.53")
+	b.sh(compose + "restart -t 0 berth")
+	forwards("stub.example", "10.7.0.8")
 }

@@ -71,3 +71,43 @@ func (b *hostBench) lostName(t *testing.T) {
 			"nas (10.7.0.3) search domain corp.local ns.corp.example (10.99.0.53)] before")
 	b.file(t, "/etc/resolv.conf", localConf)
 }
+
+func (b *hostBench) replacesDnsmasq(t *testing.T) {
+	const dnsmasq = "dnsmasq --no-resolv --bind-interfaces -a 127.0.0.1 -a ::1 -u root -x /run/dm.pid"
+	stopDnsmasq := func() {
+		b.sh("kill $(cat /run/dm.pid)")
+		b.prints(t, "ss -Hlntu src 127.0.0.1:53 | wc -l", "0")
+	}
+	start := func(config string) {
+		b.write("/tmp/dm.yaml", "registrator: {enabled: false}\nrecursors: [10.99.0.53]\n"+config)
+		b.agent = b.start(b.berth, "agent", "-server", "-bootstrap-expect=1", "-bind=127.0.0.1",
+			"-data-dir=/tmp/dm-data", "-config-file=/tmp/dm.yaml")
+		b.prints(t, "berth resolve -dns-addr=127.0.0.1:8600 example.com A", "192.0.2.7")
+	}
+	comparesNothing := func() {
+		out := b.sh("berth host install --yes --compare nas")
+		if strings.Contains(out, "169.254.7.7") || !strings.Contains(out, "] resolves: nas") {
+			t.Errorf("berth was compared with itself:\n%s", out)
+		}
+	}
+	b.restartAgent("recursors: [10.99.0.53]\n")
+	b.write("/etc/resolv.conf", "nameserver 127.0.0.1\n")
+	defer b.write("/etc/resolv.conf", corporateConf)
+	comparesNothing()
+	b.host(t, 0, "uninstall")
+
+	b.kill(&b.agent)
+	b.sh(dnsmasq)
+	start("")
+	stopDnsmasq()
+	b.host(t, 1, "install --yes --compare printer.corp.example",
+		"printer.corp.example does not resolve", "start the former program")
+	comparesNothing()
+	b.host(t, 0, "uninstall", "nothing answers at [127.0.0.1:53", "start the former program")
+	b.sh(dnsmasq)
+	stopDnsmasq()
+
+	b.kill(&b.agent)
+	start("addresses: {dns: 127.0.0.1}\n")
+	b.host(t, 1, "install --yes", "add 127.0.0.1 to addresses.dns, set ports.dns: 53")
+}
