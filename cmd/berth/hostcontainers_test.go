@@ -109,6 +109,7 @@ func (b *hostBench) oneHost(t *testing.T, file string) {
 		docker import -c 'ENTRYPOINT ["/berth"]' - berth && ` + compose + "up -d berth")
 	b.prints(t, "berth health", "healthy: leader")
 	b.host(t, 0, "install --yes --docker --no-fallback --mode resolvconf-file")
+	testutil.Equal(t, strings.Contains(b.sh("berth host doctor || true"), "one-berth-1"), false)
 	stop()
 	stop = b.startDocker(t)
 	b.sh(compose + "restart -t 0 berth")

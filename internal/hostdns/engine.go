@@ -114,10 +114,11 @@ func (e engine) attached(c container, kind func(network) bool) bool {
 	})
 }
 
-// running lists the running containers that can use a DNS server.
+// running lists the running containers that can use a DNS server and do not mount the host's
+// resolv.conf, which daemon.json does not affect.
 func (e engine) running() []container {
 	return slices.DeleteFunc(slices.Clone(e.containers), func(c container) bool {
-		return c.State.Pid == 0 || !e.attached(c, network.external)
+		return c.State.Pid == 0 || c.ResolvConfPath == resolvConf || !e.attached(c, network.external)
 	})
 }
 
