@@ -18,7 +18,8 @@ import (
 const (
 	podmanStopping = "stopping" // a container's status during podman stop
 	stopPollEvery  = time.Second
-	stopPollRest   = 20 // the pause is at least so many times as long as the list took
+	stopPollMax    = 5 * time.Second
+	stopPollRest   = 20 // the pause aims at so many times as long as the list took
 )
 
 // errNoLibpod means that Podman's own API refused a request, as behind a socket proxy.
@@ -104,7 +105,8 @@ func (w *watcher) pollStops(ctx context.Context, eng *engine) error {
 		lctx, cancel := context.WithTimeout(ctx, listTimeout)
 		err := eng.libpod(lctx, "/containers/json", &list)
 		cancel()
-		pause = max(stopPollEvery, min(stopPollRest*time.Since(began), w.cfg.Resync))
+		// The pause grows slowly, so that one slow list does not hide a whole stop.
+		pause = max(stopPollEvery, min(stopPollRest*time.Since(began), pause*5/4, stopPollMax))
 		if err != nil {
 			w.log.Debug("podman does not list its containers, stops are seen late", "err", err)
 			continue

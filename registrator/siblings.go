@@ -29,7 +29,8 @@ func (c *inspected) keepSiblings(last *inspected) {
 	if last == nil || last.Started != c.Started {
 		return
 	}
-	if c.Regular == nil {
+	c.LeftOut = last.LeftOut
+	if last.Regular != nil { // a later one may be from a changed Compose file
 		c.Regular = last.Regular
 	}
 	if len(c.Pod) < len(last.Pod) {

@@ -18,6 +18,7 @@ type Container struct {
 	Networking
 
 	Regular *Container   // for a one-off of Compose: a regular container of its service, or nil
+	LeftOut bool         // it ran, and was not registered, before this start of the agent
 	Pod     []*Container // the other containers of its Podman pod that share the pod's network
 	Infra   bool         // holds the network of a Podman pod
 

@@ -7,7 +7,7 @@ import (
 )
 
 const oneOffDetail = "started by docker compose run; " +
-	"--service-ports or -l SERVICE_ONEOFF=true registers it"
+	"-l SERVICE_ONEOFF=true registers it, as does --service-ports beside a regular container"
 
 // oneOff is the builder's state for a container of `docker compose run`. Such a container inherits
 // its service's labels and variables, but mostly runs another program.
@@ -34,12 +34,15 @@ func (b *builder) oneOffExcluded() bool {
 	}
 	// Compose does not record --service-ports. Without it a one-off has only the ports of -p.
 	names := b.keys.byField["name"]
-	if c.Regular == nil {
+	switch {
+	case c.Regular != nil && len(c.Wanted) > 0 &&
+		maps.EqualFunc(c.Wanted, c.Regular.Wanted, slices.Equal):
+		return false
+	case c.LeftOut: // what it was compared with may be gone
+		return true
+	case c.Regular == nil:
 		bound := func(p Port) bool { return len(c.Ports[p]) > 0 }
 		return len(names) == 0 || len(c.Wanted) == 0 && !slices.ContainsFunc(c.Exposed, bound)
-	}
-	if len(c.Wanted) > 0 && maps.EqualFunc(c.Wanted, c.Regular.Wanted, slices.Equal) {
-		return false
 	}
 	b.ownNamesOnly = slices.ContainsFunc(names, func(st setting) bool {
 		return !slices.Contains(b.regular.byField["name"], st)

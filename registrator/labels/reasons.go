@@ -73,7 +73,7 @@ var advices = map[string]berth.Advice{
 	reasonConstraint: {OnPurpose: true, Title: "Left out by the option registrator.constraint",
 		Remedy: "To register the container, change the option, or the labels that it looks at."},
 	reasonOneOff: {OnPurpose: true, Title: "Started by docker compose run",
-		Remedy: "To register it, run it with --service-ports or -l SERVICE_ONEOFF=true."},
+		Remedy: "To register it, run it with -l SERVICE_ONEOFF=true."},
 	reasonPod: {OnPurpose: true, Title: "Not the service of its pod",
 		Remedy: "The containers of a pod share its ports. To register this one, give it a SERVICE_<port>_NAME."},
 	reasonKubernetes: {OnPurpose: true, Title: "Belongs to Kubernetes",
