@@ -63,7 +63,7 @@ test: ## every test, with real Docker
 	@scripts/setup.sh curl iproute2 iptables chromium
 	@$(MAKE) -s build
 	@for tag in unit e2e fault releases; do $(GO) list -test -export -tags $$tag ./... >/dev/null; done # compilers would disturb clusters under test
-	@BERTH_REQUIRE_DOCKER=1 FAULT_ARGS='-skip TestSchedule' scripts/beside.sh docs fault e2e browser unit releases engine-oldest
+	@BERTH_REQUIRE_DOCKER=1 FAULT_ARGS='-skip TestSchedule' scripts/beside.sh e2e docs fault unit engine-oldest browser releases
 
 e2e: build ## the binary with real Docker engines, DNS clients and databases
 	$(GO) test -tags e2e -timeout 25m -count=1 -parallel 4 ./test/e2e
