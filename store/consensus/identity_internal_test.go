@@ -92,3 +92,12 @@ func TestIdentity_OnlyTheChosenClusterClaimsAServer(t *testing.T) {
 	testutil.NoError(t, l.admit([]byte("n2"), []byte(stampPrefix+"CHOSEN"), true))
 	testutil.Equal(t, l.ClusterID(), "CHOSEN")
 }
+
+// An agent may be stopped in the middle of its first start.
+func TestBootstrap_OvertakenByStop(t *testing.T) {
+	l := single(t, t.TempDir())
+	testutil.NoError(t, l.Start())
+	testutil.NoError(t, l.Stop())
+	testutil.NoError(t, l.Bootstrap([]Server{{ID: "n1", Addr: l.opt.Addr, Voter: true}}))
+	testutil.Equal(t, l.ClusterID(), "")
+}

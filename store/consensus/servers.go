@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/hashicorp/raft"
 	autopilot "github.com/hashicorp/raft-autopilot"
@@ -83,15 +84,17 @@ func (l *Log) Bootstrap(servers []Server) error {
 	if r == nil {
 		return berth.ErrNoLeader
 	}
-	if err := l.disk.complete(); err != nil {
-		return fmt.Errorf("bootstrap raft: %w", err)
-	}
 	var c raft.Configuration
 	for _, s := range servers {
 		c.Servers = append(c.Servers, raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(s.ID), Address: raft.ServerAddress(s.Addr)})
 	}
-	err := l.found(r, c)
-	if err != nil && !errors.Is(err, raft.ErrCantBootstrap) && !errors.Is(err, raft.ErrRaftShutdown) {
+	err := l.disk.complete()
+	if err == nil {
+		err = l.found(r, c)
+	}
+	// Stop may come at any point. The next start goes on as after a crash.
+	stopped := errors.Is(err, raft.ErrRaftShutdown) || errors.Is(err, fs.ErrClosed)
+	if err != nil && !errors.Is(err, raft.ErrCantBootstrap) && !stopped {
 		return fmt.Errorf("bootstrap raft: %w", err)
 	}
 	if err == nil {
