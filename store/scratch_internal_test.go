@@ -41,7 +41,7 @@ func TestUnpack_LeavesMemory(t *testing.T) {
 	testutil.NoError(t, err)
 	defer f.Close()
 	runtime.GC()
-	if _, _, err = unpack(bytes.NewReader(snap.Bytes()), f, 120<<20); !errors.Is(err, errNoRoom) {
+	if _, err = unpack(bytes.NewReader(snap.Bytes()), f, 120<<20); !errors.Is(err, errNoRoom) {
 		t.Fatalf("%d kB that become %d MB: %v", snap.Len()>>10, size>>20, err)
 	}
 	var m runtime.MemStats

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -17,6 +18,7 @@ import (
 	"strconv"
 
 	"berth"
+	"berth/internal/consulsnap"
 	"berth/internal/disk"
 	"berth/store/archive"
 	"berth/store/fsm"
@@ -45,7 +47,7 @@ func (s operations) SnapshotSave(_ context.Context, w io.Writer) error {
 }
 
 // SnapshotRestore replaces the whole state, on all servers, by the state of an archive. It runs on the leader, and checks the
-// whole archive before it changes anything.
+// whole archive before it changes anything. The archive may be Consul's.
 func (s operations) SnapshotRestore(ctx context.Context, r io.Reader) error {
 	if !s.leads() {
 		return berth.ErrNotLeader
@@ -59,47 +61,68 @@ func (s operations) SnapshotRestore(ctx context.Context, r io.Reader) error {
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
 	defer f.Close()
-	index, size, err := unpack(r, f, freeMemory())
+	u, err := unpack(r, f, freeMemory())
+	if err == nil && u.consul != nil {
+		err = s.convertConsul(&u, f)
+	}
 	if disk := new(fs.PathError); errors.As(err, &disk) || errors.Is(err, errNoRoom) {
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
 	if err != nil {
 		return berth.Invalid(fmt.Sprintf("failed to read snapshot file: %.500s", err))
 	}
-	if err := s.versions.mayRestore(ctx, io.NewSectionReader(f, 0, size)); err != nil {
+	if err := s.versions.mayRestore(ctx, io.NewSectionReader(f, 0, u.size)); err != nil {
 		return err
 	}
 	mode := cmp.Or(s.state().Read().ACLSettings().Mode, berth.ACLOff)
-	if err := s.raft.Restore(index, size, f); err != nil {
+	if u.consul != nil {
+		s.duties.AwaitMembers()
+	}
+	if err := s.raft.Restore(u.newest, u.size, io.NewSectionReader(f, 0, u.size)); err != nil {
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
-	s.log.Info("state restored from a snapshot by an operator", "index", index)
+	s.log.Info("state restored from a snapshot by an operator", "index", u.newest)
+	if u.consul != nil {
+		s.logConversion(u.consul.Report)
+	}
 	s.duties.SetMode(ctx, mode) // the snapshot may have another one
 	s.duties.LookAgain()        // the restored catalog has other nodes
 	return nil
 }
 
-// unpack writes the state of an archive to f and checks it. It returns the newest index in the state and the state's size.
-func unpack(r io.Reader, f *scratch, memory uint64) (newest uint64, size int64, err error) {
+// unpacked is the checked state of an archive.
+type unpacked struct {
+	newest uint64               // highest index
+	size   int64                // bytes in the scratch file
+	consul *consulsnap.Snapshot // nil for berth's own format
+}
+
+// unpack checks the state of an archive, and writes it to f unless it is Consul's.
+func unpack(r io.Reader, f *scratch, memory uint64) (u unpacked, err error) {
 	var index uint64
 	meta, err := archive.Read(r, func(r io.Reader, size int64) (err error) {
 		f.room /= 2 // raft makes a copy
 		if err := f.fits(size); err != nil {
 			return err
 		}
-		index, newest, err = fsm.Check(newMemoryGuard(io.TeeReader(r, f), memory), time.Now())
+		in := bufio.NewReader(r)
+		if consulsnap.Detect(in) {
+			// The guard sees only the rows; their tables are built afterwards.
+			u.consul, err = consulsnap.Read(newMemoryGuard(in, memory/2))
+			return err
+		}
+		u.size = size
+		index, u.newest, err = fsm.Check(newMemoryGuard(io.TeeReader(in, f), memory), time.Now())
 		return err
 	})
-	if err != nil {
-		return 0, 0, err
+	switch {
+	case err != nil:
+	case u.consul != nil:
+		u.newest, err = meta.Index, checkConsul(u.consul, meta.Index)
+	case meta.Index != index:
+		err = fmt.Errorf("meta.json has the index %d, the state itself %d", meta.Index, index)
 	}
-	if meta.Index != index {
-		return 0, 0, fmt.Errorf("meta.json has the index %d, the state itself %d", meta.Index, index)
-	}
-	if _, err := f.Seek(0, io.SeekStart); err != nil {
-		return 0, 0, err
-	}
-	return newest, meta.Size, nil
+	return u, err
 }
 
 // scratch is a temporary file without a name, so that it does not remain after a crash. It uses at most half of the free

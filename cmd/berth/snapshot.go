@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"berth/internal/consulsnap"
 	"berth/internal/format"
 	"berth/store/archive"
 )
@@ -112,7 +113,14 @@ func (c *snapshotRestore) run(e *env, args []string) int {
 	if len(args) != 1 {
 		return e.errorf("Error: snapshot restore needs one FILE")
 	}
-	if _, err := readSnapshot(args[0]); err != nil {
+	var report *consulsnap.Report
+	_, err := readSnapshotState(args[0], func(r io.Reader, _ int64) (err error) {
+		if in := bufio.NewReader(r); consulsnap.Detect(in) {
+			report, err = consulsnap.Inspect(in, func(consulsnap.Record) {})
+		}
+		return err
+	})
+	if err != nil {
 		return e.errorf("Error: %v", err)
 	}
 	f, err := os.Open(args[0])
@@ -128,7 +136,27 @@ func (c *snapshotRestore) run(e *env, args []string) int {
 	}
 	resp.Body.Close()
 	e.printf("Restored snapshot")
+	e.consulReport("Left out of Consul's snapshot:", report)
 	return 0
+}
+
+// consulReport prints nothing for nil, which stands for a snapshot of berth.
+func (e *env) consulReport(title string, report *consulsnap.Report) {
+	if report != nil {
+		e.snapshotFindings(title, report.LeftOut)
+		e.snapshotFindings("Needs attention after the restore:", report.Warnings)
+	}
+}
+
+func (e *env) snapshotFindings(title string, all consulsnap.Findings) {
+	if len(all) == 0 {
+		return
+	}
+	e.printf("")
+	e.printf("%s", title)
+	for _, f := range all {
+		e.printf("  %s", f.String())
+	}
 }
 
 // readSnapshot checks a snapshot file.

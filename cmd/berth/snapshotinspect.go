@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"berth/internal/consulsnap"
 	"berth/store/archive"
 	"berth/store/fsm"
 )
@@ -40,7 +42,8 @@ type snapshotStats struct {
 	Stats       []snapshotStat
 	StatsKV     []snapshotStat `json:",omitempty"`
 	TotalSize   int
-	TotalSizeKV int `json:",omitempty"`
+	TotalSizeKV int                `json:",omitempty"`
+	Consul      *consulsnap.Report `json:",omitempty"`
 }
 
 func (c *snapshotInspect) run(e *env, args []string) int {
@@ -71,23 +74,30 @@ func (c *snapshotInspect) run(e *env, args []string) int {
 	if c.kvDetails {
 		e.statsTable("Key Name", out.StatsKV, out.TotalSizeKV)
 	}
+	e.consulReport("Left out when berth restores this snapshot of Consul:", out.Consul)
 	return 0
 }
 
-// read counts the rows of a snapshot file. foreign is the error when another program, such as Consul, has
+// read counts the rows of a snapshot file. foreign is the error when an unknown program has
 // written them.
 func (c *snapshotInspect) read(name string) (out *snapshotStats, foreign, err error) {
 	kinds, keys := map[string]*snapshotStat{}, map[string]*snapshotStat{}
 	out = new(snapshotStats)
-	out.Meta, err = readSnapshotState(name, func(r io.Reader, _ int64) error {
-		err := fsm.Inspect(r, func(row fsm.Row) {
+	out.Meta, err = readSnapshotState(name, func(r io.Reader, _ int64) (err error) {
+		count := func(row fsm.Row) {
 			countRow(kinds, row.Kind, row.Size)
 			out.TotalSize += row.Size
 			if row.Key != "" && c.kvDetails && strings.HasPrefix(row.Key, c.kvFilter) {
 				countRow(keys, c.firstParts(row.Key), row.Size)
 				out.TotalSizeKV += row.Size
 			}
-		})
+		}
+		in := bufio.NewReader(r)
+		if consulsnap.Detect(in) {
+			out.Consul, err = consulsnap.Inspect(in, func(r consulsnap.Record) { count(fsm.Row(r)) })
+			return err
+		}
+		err = fsm.Inspect(in, count)
 		if errors.Is(err, fsm.ErrBadSnapshot) {
 			foreign, err = err, nil
 		}

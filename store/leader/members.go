@@ -3,6 +3,8 @@ package leader
 import (
 	"context"
 	"errors"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"berth"
@@ -25,6 +27,7 @@ const (
 type members struct {
 	*Config
 	born      time.Time
+	awaited   atomic.Int64 // time from born to the last AwaitMembers
 	changed   *signal.Queue[berth.Member]
 	again     chan struct{} // 1 slot: look at all members again
 	departing departures
@@ -45,6 +48,9 @@ func (l *Leader) LookAgain() {
 	l.members.lookAgain()
 	l.changed.Fire()
 }
+
+// AwaitMembers gives nodes that gossip does not know as much time to join as after a start.
+func (l *Leader) AwaitMembers() { l.members.awaited.Store(int64(time.Since(l.members.born))) }
 
 func (d *members) lookAgain() {
 	select {
@@ -117,7 +123,7 @@ func (d *members) reconcileAll(ctx context.Context) (retry bool) {
 		if ctx.Err() != nil {
 			return false
 		}
-		known[m.Name] = true
+		known[strings.ToLower(m.Name)] = true
 		retry = d.failed(ctx, d.reconcile(ctx, m), "member", m.Name) || retry
 	}
 	if len(all) == 0 {
@@ -125,7 +131,7 @@ func (d *members) reconcileAll(ctx context.Context) (retry bool) {
 	}
 	_, checks := d.State().Read().StateChecks(nil, berth.StatusAny)
 	for _, c := range checks {
-		if c.CheckID == berth.NodeHealthCheckID && !known[c.Node] {
+		if c.CheckID == berth.NodeHealthCheckID && !known[strings.ToLower(c.Node)] {
 			retry = d.failed(ctx, d.nodeUnknown(ctx, c.Node), "node", c.Node) || retry
 		}
 	}

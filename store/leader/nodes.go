@@ -21,7 +21,7 @@ const (
 // nodeUnknown handles a node that was once in gossip and is not any more. This server may have restarted, and may not have met
 // the node again. So the leader first does nothing, then takes the node for failed, and in the end removes it.
 func (d *members) nodeUnknown(ctx context.Context, node string) error {
-	switch up := time.Since(d.born); {
+	switch up := time.Since(d.born) - time.Duration(d.awaited.Load()); {
 	case up < staleGrace:
 		return nil
 	case up < min(forgetAfter, d.ReconnectAfter):
