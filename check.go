@@ -76,7 +76,7 @@ type CheckTarget struct {
 	GRPC                           string              `key:"grpc" doc:"host:port[/service] to ask by gRPC" json:",omitempty"`
 	GRPCUseTLS                     bool                `key:"grpc_use_tls" doc:"with TLS" json:",omitempty"`
 	DockerContainerID              string              `key:"docker_container_id" doc:"container in which args runs" json:",omitempty"`
-	Shell                          string              `key:"shell" doc:"shell for args in the container" json:",omitempty"`
+	Shell                          string              `key:"shell" doc:"shell in the container, used only if args is one whole command line" json:",omitempty"`
 	ScriptArgs                     []string            `key:"args" doc:"command and its arguments" json:",omitempty"`
 	AliasNode                      string              `key:"alias_node" doc:"node whose status the check copies" json:",omitempty"`
 	AliasService                   string              `key:"alias_service" doc:"ID of the service whose status the check copies" json:",omitempty"`

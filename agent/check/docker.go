@@ -58,16 +58,18 @@ type execRunner struct {
 	running   string // the exec that had not ended when its time was over, or ""
 }
 
-// execArgv is the command to run: the arguments as they are, or passed to the shell that the check names.
+// execArgv is the command to run. As in Consul, arguments run as they are, whatever Shell says.
+// The shell gets only a whole command line in a single argument, which cannot run without one.
 func execArgv(def *berth.CheckDefinition) []string {
-	if def.Shell == "" {
+	commandLine := len(def.ScriptArgs) == 1 && strings.ContainsAny(def.ScriptArgs[0], " \t\n;|&<>$")
+	if def.Shell == "" || !commandLine {
 		return def.ScriptArgs
 	}
 	shell := def.Shell
 	if strings.HasPrefix(shell, "$") {
 		shell = os.Getenv(shell[1:])
 	}
-	return []string{shell, "-c", strings.Join(def.ScriptArgs, " ")}
+	return []string{shell, "-c", def.ScriptArgs[0]}
 }
 
 // Run handles exit codes as for scripts. The engine cannot stop a command. So after a timeout, no other one is started

@@ -103,6 +103,12 @@ func TestDockerExec(t *testing.T) {
 	e.set(func() { e.exit = 127 })
 	expect(t, exec(target), "critical", `the container has no "probe"`)
 	target.Shell = "/bin/bash"
+	for _, args := range [][]string{{"sh", "-c", "exit 2"}, {"probe", "$a b", ""}, {"/probe"}} {
+		target.ScriptArgs = args
+		exec(target)
+		testutil.Equal(t, e.cmd, args)
+	}
+	target.ScriptArgs = []string{"probe -x"}
 	exec(target)
 	testutil.Equal(t, e.cmd, []string{"/bin/bash", "-c", "probe -x"})
 	expect(t, exec(berth.CheckTarget{DockerContainerID: "none", ScriptArgs: []string{"x"}}), "critical", "No such container")
