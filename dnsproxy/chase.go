@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 
+	"berth"
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/wire"
 
@@ -84,15 +85,25 @@ func (z *zones) fetch(ctx context.Context, route forward.Route, sub *wire.Query,
 	}
 }
 
-// known is the addresses of a host name that the cache has.
-func (z *zones) known(host []byte, ttl uint32) (extra [][]byte) {
+// known is the addresses of a host name that local data or the cache has. An SRV response never
+// waits for an upstream.
+func (z *zones) known(set *settings, client berth.Asker, host []byte, ttl uint32) (extra [][]byte) {
 	for _, typ := range []uint16{dns.TypeA, dns.TypeAAAA} {
-		for _, r := range z.forwarder.CachedRecords(wire.NewQuery(host, typ)) {
-			if wire.Get16(r.Body, 0) == typ {
-				if ip, ok := netip.AddrFromSlice(r.Body[10:]); ok {
-					extra = append(extra, addressBody(ip, min(ttl, wire.Get32(r.Body, 4))))
-				}
+		add := func(body []byte) {
+			if ip, ok := netip.AddrFromSlice(body[10:]); ok && wire.Get16(body, 0) == typ {
+				extra = append(extra, addressBody(ip, min(ttl, wire.Get32(body, 4))))
 			}
+		}
+		q := wire.NewQuery(host, typ)
+		q.Networks = client.Networks
+		if local := z.plan(set, q).answer; local != nil {
+			for _, r := range local.recs {
+				add(r.body)
+			}
+			continue
+		}
+		for _, r := range z.forwarder.CachedRecords(q) {
+			add(r.Body)
 		}
 	}
 	return extra

@@ -2,6 +2,7 @@ package dnsproxy
 
 import (
 	"encoding/hex"
+	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"strings"
@@ -187,6 +188,10 @@ func (b *build) service(entries []*berth.HealthEntry, tag string, ttl uint32) pl
 		a.empty = exists
 		return plan{answer: a}
 	}
+	hasIP := func(in instance) bool { return in.host == "" }
+	if b.qtype != dns.TypeSRV && !slices.ContainsFunc(list, hasIP) {
+		return b.alias(b.pickHost(list), ttl)
+	}
 	switch b.qtype {
 	case dns.TypeA, dns.TypeAAAA, dns.TypeANY:
 		return b.addressAnswer(list, ttl)
@@ -212,8 +217,24 @@ func tagBelow(entries []*berth.HealthEntry, tag string) bool {
 	return false
 }
 
-// addressAnswer has one record per distinct address, or follows the host name that the instances have instead. Instances
-// of weight 0 are used only if there are no others.
+// pickHost draws one of the instances' host names by weight: a name has at most one CNAME
+// (RFC 2181, 10.1). A prepared query has already shuffled its instances, or put the nearest first.
+func (b *build) pickHost(list []instance) string {
+	if b.chosen {
+		return list[0].host
+	}
+	host, total := list[rand.IntN(len(list))].host, 0
+	for _, in := range list {
+		total += int(in.weight)
+		if total > 0 && rand.IntN(total) < int(in.weight) {
+			host = in.host
+		}
+	}
+	return host
+}
+
+// addressAnswer has one record per distinct address. Instances of weight 0 are used only if there
+// are no others.
 func (b *build) addressAnswer(list []instance, ttl uint32) plan {
 	a := b.answer()
 	a.partial, a.limit = true, b.set.zone.ARecordLimit
@@ -229,15 +250,8 @@ func (b *build) addressAnswer(list []instance, ttl uint32) plan {
 		}
 		places[ip], distinct = len(distinct), append(distinct, weighted{ip, w})
 	}
-	hosts, ips, positive := "", false, false
+	positive := false
 	for _, in := range list {
-		if in.host != "" {
-			if hosts == "" {
-				hosts = in.host
-			}
-			continue
-		}
-		ips = true
 		if in.v4.IsValid() && b.qtype != dns.TypeAAAA {
 			add(in.v4, in.weight)
 			positive = positive || in.weight > 0
@@ -246,9 +260,6 @@ func (b *build) addressAnswer(list []instance, ttl uint32) plan {
 			add(in.v6, in.weight)
 			positive = positive || in.weight > 0
 		}
-	}
-	if !ips {
-		return b.alias(hosts, ttl)
 	}
 	a.recs = make([]record, 0, len(distinct))
 	for _, d := range distinct {
@@ -296,7 +307,7 @@ func (b *build) srvAnswer(list []instance, entries []*berth.HealthEntry, ttl uin
 			r.extra = append(r.extra, addressBody(v6, ttl))
 		}
 		if in.host != "" && b.zones != nil {
-			r.extra, b.once = b.zones.known(target, ttl), true
+			r.extra, b.once = b.zones.known(b.set, b.asker, target, ttl), true
 		}
 		a.recs = append(a.recs, r)
 	}

@@ -330,7 +330,7 @@ func (z *zones) short(b *build, q *wire.Query) (plan, bool) {
 				return p, true
 			}
 		default:
-			if p.answer != nil && !unknown {
+			if !unknown {
 				return p, true
 			}
 		}
