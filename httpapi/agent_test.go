@@ -48,7 +48,7 @@ func TestAgentRegister_Refusals(t *testing.T) {
 		{service, `{"Name":"a","Port":-1}`, 400, "Validation failed: "},
 		{service, `{"Name":"a","Port":80,"SocketPath":"/s"}`, 400, "Validation failed: "},
 		{service, `{"Name":"a","Check":{"TTL":"1s","Status":"x"}}`, 400, "Status for checks must 'passing', 'warning', 'critical'"},
-		{service, `{"Name":"a","Check":{}}`, 400, "Invalid check: TTL must be > 0 for TTL checks"},
+		{service, `{"Name":"a","Checks":[{}]}`, 400, "Invalid check: TTL must be > 0 for TTL checks"},
 		{service, `{"Name":"a","Check":{"HTTP":"x","Interval":"1s","TTL":"1s"}}`, 400, "Invalid check: Interval and TTL cannot both be specified"},
 		{service, `{"Name":"a","Check":{"TCP":"x"}}`, 400, "Invalid check: Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or OSService checks"},
 		{service, `{"Name":"a","Check":{"AliasService":"x","Interval":"1s"}}`, 400, "Interval cannot be set for Alias checks"},

@@ -35,3 +35,25 @@ func (s apiSamples) labels(method string) []metrics.Label {
 func (s *Server) measure(e *entry, method string, began time.Time) {
 	s.cfg.Measure(float32(time.Since(began))/float32(time.Millisecond), e.samples.labels(method))
 }
+
+// writeTimers has Consul's names for the time that the leader takes for a write, by endpoint.
+var writeTimers = map[string][]string{
+	pathKV:                   {"kvs", "apply"},
+	pathTxn:                  {"txn", "apply"},
+	"/v1/catalog/register":   {"catalog", "register"},
+	"/v1/catalog/deregister": {"catalog", "deregister"},
+	"/v1/session/create":     {"session", "apply"},
+	pathSessionDestroy:       {"session", "apply"},
+	"/v1/session/renew/":     {"session", "renew"},
+}
+
+// countForward counts a request that went to another agent, which in Consul is an RPC.
+func (c *call) countForward() {
+	metrics.IncrCounter([]string{"client", "rpc"}, 1)
+	switch status := c.forward.status; {
+	case status == http.StatusTooManyRequests:
+		metrics.IncrCounter([]string{"client", "rpc", "exceeded"}, 1)
+	case status >= http.StatusInternalServerError && c.ctx.Err() == nil:
+		metrics.IncrCounter([]string{"client", "rpc", "failed"}, 1)
+	}
+}

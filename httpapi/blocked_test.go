@@ -24,7 +24,8 @@ func TestBlockEndpoints_NoOtherDoor(t *testing.T) {
 		}
 	}
 	for _, path := range []string{"//v1/kv/?recurse", "/v1//kv/?recurse", "/./v1/kv/a", "/v1/../v1/kv/a"} {
-		h.want("GET", path, "", 404, "Invalid URL path") // matches no endpoint
+		clean := h.want("GET", path, "", 301, "").Header().Get("Location")
+		h.want("GET", clean, "", 403, "Endpoint is blocked")
 	}
 	h.want("PUT", "/v1/txn", "[]", 403, "it returns or changes the data of /v1/kv/")
 	h.want("GET", "/v1/catalog/nodes", "", 200, "")

@@ -243,6 +243,9 @@ func readEntries(c *call) ([]*berth.HealthEntry, error) {
 	if err != nil {
 		return nil, err
 	}
+	if c.form.get("peer") != "" { // berth has no peers, and local instances are not theirs
+		entries = nil
+	}
 	return reachable(c, withTags(visibleEntries(c, entries), c.form.all("tag"))), nil
 }
 

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"encoding/json"
 	"fmt"
+	"reflect"
 
 	"berth"
 )
@@ -39,6 +40,9 @@ func (b *serviceBody) definition() (*berth.ServiceDefinition, error) {
 	if b.Check != nil {
 		if d.Check, err = b.Check.definition(); err != nil {
 			return nil, err
+		}
+		if reflect.ValueOf(*d.Check).IsZero() { // clients send "Check": {} for no check
+			d.Check = nil
 		}
 	}
 	for _, c := range b.Checks {

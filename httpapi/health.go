@@ -20,6 +20,9 @@ func healthService(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if c.form.get("peer") != "" {
+		return healthList{}, nil // and the cached response stays
+	}
 	// Only entries that were neither selected nor ordered for this request can have a cached answer.
 	if filter == nil && !c.partial && !c.form.has("tag") && c.opts.Near == "" && c.opts.NodeMeta == nil && !c.pretty() {
 		return cachedHealth(c, entries, passing), nil

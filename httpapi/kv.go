@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"strings"
 
 	"berth"
 	"berth/internal/acl"
@@ -89,18 +90,39 @@ func kvKeys(c *call) (any, error) {
 	if err := c.authorize("key", List, c.tail); err != nil {
 		return nil, err
 	}
-	separator := keySeparator(c)
+	// Rules apply to whole keys, so names are cut only after the filter. The token may change
+	// during a blocking query.
+	separator, inStore := keySeparator(c), ""
+	if c.opts.MinIndex == 0 && (c.rights.Off || c.rights.AllowsBelow(acl.Key, acl.Read, c.tail)) {
+		separator, inStore = "", separator
+	}
 	keys, err := read(c, func(ctx context.Context, q berth.QueryOptions) ([]string, berth.QueryMeta, error) {
-		return c.s.cfg.Store.KVKeys(ctx, c.tail, separator, q)
+		return c.s.cfg.Store.KVKeys(ctx, c.tail, inStore, q)
 	})
 	if err != nil {
 		return nil, err
 	}
-	keys = visible(c, keys, c.readsKey)
+	keys = cutKeys(visible(c, keys, c.readsKey), c.tail, separator)
 	if len(keys) == 0 && c.tail != "" {
 		return kvMissing, nil
 	}
 	return list(keys), nil
+}
+
+// cutKeys ends each of the sorted keys at the first separator after prefix, and drops repeats.
+func cutKeys(keys []string, prefix, separator string) (names []string) {
+	if separator == "" {
+		return keys
+	}
+	for _, key := range keys {
+		if i := strings.Index(key[len(prefix):], separator); i >= 0 {
+			key = key[:len(prefix)+i+len(separator)]
+		}
+		if len(names) == 0 || names[len(names)-1] != key {
+			names = append(names, key)
+		}
+	}
+	return names
 }
 
 func keySeparator(c *call) string {

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"encoding/json"
+	"mime"
 	"net/http"
 	"strings"
 
@@ -38,8 +39,17 @@ func wantsPrometheus(c *call) bool {
 	if c.form.has("format") {
 		return c.form.get("format") == "prometheus"
 	}
-	accept := strings.ReplaceAll(strings.Join(c.r.Header["Accept"], ","), " ", "")
-	return strings.Contains(accept, "application/openmetrics-text") || strings.Contains(accept, "text/plain;version=0.4.0")
+	for accepted := range strings.SplitSeq(strings.Join(c.r.Header["Accept"], ","), ",") {
+		media, params, _ := mime.ParseMediaType(accepted)
+		switch {
+		case params["q"] == "0":
+		case media == "application/openmetrics-text",
+			media == "text/plain" && params["version"] != "", // HTTP libraries send it without one
+			params["proto"] == "io.prometheus.client.MetricFamily":
+			return true
+		}
+	}
+	return false
 }
 
 // agentMetricsStream answers GET /v1/agent/metrics/stream with a JSON object for each interval.

@@ -10,6 +10,8 @@ import (
 
 	"berth"
 	"berth/internal/acl"
+
+	"github.com/hashicorp/go-metrics"
 )
 
 // Texts for paths that no endpoint has.
@@ -35,6 +37,7 @@ type call struct {
 	ctx      context.Context // ends with the request; that of a write does not end when the client disconnects
 	endpoint *endpoint
 	tail     string // the part of the path after the endpoint's path
+	clean    string // the escaped path without empty and dot segments; "" if it has none
 	form     form   // query parameters
 	dc       string // another datacenter to ask; "" is this one
 	opts     berth.QueryOptions
@@ -72,6 +75,10 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, local bool) {
 		}
 	}
 	found, tail := s.table.find(r.URL.Path)
+	if c.clean = cleanPath(r.URL); c.clean != "" && !takesAnyName(found, r.Method) {
+		c.redirect()
+		return
+	}
 	if found == nil {
 		s.serveOther(c)
 		return
@@ -141,6 +148,9 @@ func (c *call) run() {
 	if c.forwarded(route) {
 		return
 	}
+	if c.clean != "" && c.redirectedUnknownName() {
+		return
+	}
 	if err := c.judge(); err != nil {
 		c.fail(err)
 		return
@@ -152,6 +162,9 @@ func (c *call) run() {
 	if c.r.Method != http.MethodGet && c.r.Method != http.MethodHead {
 		// A write is finished even if its client disconnects or the server stops.
 		c.ctx = c.s.writes.begin(c.ctx)
+		if name := writeTimers[c.endpoint.path]; name != nil && route.Leader {
+			defer metrics.MeasureSince(name, time.Now())
+		}
 	}
 	c.respond(c.endpoint.handle(c))
 }
@@ -182,6 +195,7 @@ func (c *call) forwarded(route berth.Route) bool {
 	if !c.s.cfg.Store.Forward(&c.forward, c.r, route) {
 		return false
 	}
+	c.countForward()
 	c.w.writeDeadline(writeTimeout) // for what net/http has buffered
 	if !c.forward.written {
 		c.fail(berth.ErrClosed) // the store gave up, because this server stops or the client has disconnected
@@ -194,11 +208,12 @@ func (c *call) forwarded(route berth.Route) bool {
 type forwardWriter struct {
 	*clientWriter
 	written bool
+	status  int
 }
 
 // WriteHeader implements http.ResponseWriter.
 func (w *forwardWriter) WriteHeader(status int) {
-	w.written = true
+	w.written, w.status = true, status
 	w.clientWriter.WriteHeader(status)
 }
 

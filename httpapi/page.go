@@ -52,6 +52,9 @@ differences. berth has these, too:
 - ` + "`/v1/catalog/explain`" + `: the same for all hosts, in 2 s at most. A host that is silent has an ` + "`Error`" + `.
 - ` + "`/v1/agent/resolve?name=web.service.consul&type=SRV`" + `: what the DNS of a host answers now.
 
+A path with an empty or dot segment, such as ` + "`/v1/kv//shop/`" + `, is redirected to the clean path: 301 for reads, 307 for writes.
+It counts as written if a key, ID or name is stored under it, if its slashes are percent-encoded, and in every PUT and DELETE of keys.
+
 How to read the table:
 
 - If a path ends in /, a name follows. Endpoints with GET also accept HEAD, and all endpoints accept OPTIONS.

@@ -80,7 +80,7 @@ func (c *call) refuseEnterprise() error {
 	if c.endpoint.tenancy == tenancyIgnored {
 		return nil
 	}
-	if c.form.has("partition") {
+	if c.form.get("partition") != "" {
 		return berth.Invalid(`Invalid query parameter: "partition" - Partitions are a Consul Enterprise feature`)
 	}
 	if c.header("X-Consul-Partition") != "" {
@@ -89,7 +89,7 @@ func (c *call) refuseEnterprise() error {
 	if c.endpoint.tenancy == tenancyPartition {
 		return nil
 	}
-	if c.form.has("ns") {
+	if c.form.get("ns") != "" {
 		return berth.Invalid(`Invalid query parameter: "ns" - Namespaces are a Consul Enterprise feature`)
 	}
 	if c.header("X-Consul-Namespace") != "" {

@@ -24,7 +24,9 @@ func TestUI_ServesItsOwnFilesOnly(t *testing.T) {
 	if policy := page.Header().Get("Content-Security-Policy"); !strings.Contains(policy, "default-src 'self';") || strings.Contains(policy, "unsafe") {
 		t.Errorf("policy is %q", policy)
 	}
-	h.want("GET", "/ui/../server.go", "", 404, "")
+	h.want("GET", "/ui/%2e%2e/server.go", "", 404, "")
+	h.want("GET", "/ui/../server.go", "", 301, "use /server.go")
+	h.want("GET", "/server.go", "", 404, "")
 	outside, endpoint, size := regexp.MustCompile(`\b(src|href|import|url)[ =(]*['"](https?:)?//`), regexp.MustCompile(`'(/v1/[a-z/-]+)'`), gzipped(page.Body.String())
 	testutil.NoError(t, fs.WalkDir(os.DirFS("ui"), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || name == "index.html" {

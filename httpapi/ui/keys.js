@@ -8,7 +8,7 @@ import { answerOf, copyable, head, nothing } from './parts.js';
 import { button } from './rights.js';
 
 const mostKeys = 500; // in the tree; the filter finds the others
-const address = (key) => path('/v1/kv/', ...(/(^|\/)\./.test(key) ? [key] : key.split('/'))); // browsers resolve /../
+const address = (key) => path('/v1/kv/', ...(/(^|\/)[./]/.test(key) ? [key] : key.split('/'))); // browsers resolve /../, the agent //
 const place = (key) => 'keys/' + key.split('/').map(encodeURIComponent).join('/');
 
 export function keys(name, query) {
