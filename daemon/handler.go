@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 
 // RunHandler runs a watch's command, or posts to its URL.
 func RunHandler(ctx context.Context, w options.Watch, index uint64, result []byte, environ []string, out io.Writer) error {
+	result = asLine(result)
 	if len(w.Args) == 0 {
 		return postHandler(ctx, w, index, result)
 	}
@@ -56,4 +58,13 @@ func postHandler(ctx context.Context, w options.Watch, index uint64, result []by
 		return fmt.Errorf("post to watch handler %s: status %d", w.HTTP.URL, resp.StatusCode)
 	}
 	return nil
+}
+
+// asLine puts JSON on one terminated line, which handlers in shell take with `read`.
+func asLine(result []byte) []byte {
+	var line bytes.Buffer
+	if json.Compact(&line, result) != nil {
+		return result
+	}
+	return append(line.Bytes(), '\n')
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"path"
 	"strconv"
 	"strings"
 	"time"
@@ -44,6 +45,9 @@ var errLockConflict = errors.New("the key exists and is not a lock: choose anoth
 func (l *locker) begin(ctx context.Context) error {
 	var out struct{ ID string }
 	body := map[string]string{"Name": l.name, "TTL": lockTTL.String()}
+	if l.limit > 1 {
+		body["Behavior"] = "delete" // a contender that is killed leaves no key behind
+	}
 	if err := l.cl.Put(ctx, "/v1/session/create", nil, body, &out); err != nil {
 		return fmt.Errorf("create session: %w", err)
 	}
@@ -59,7 +63,10 @@ func (l *locker) renew(ctx context.Context) {
 	}
 }
 
-func (l *locker) key(name string) string { return strings.TrimSuffix(l.prefix, "/") + "/" + name }
+// key cleans the path as Consul's client does, so that both contend for the same key.
+func (l *locker) key(name string) string {
+	return strings.TrimPrefix(path.Join(l.prefix, name), "/")
+}
 
 // acquire waits until the lock is held or ctx ends.
 func (l *locker) acquire(ctx context.Context) error {
@@ -136,7 +143,7 @@ func errUnless(ok bool, text string) error {
 // slots reads the semaphore, without holders whose session has ended. at is the index for writeSlots, next
 // the one for waiting.
 func (l *locker) slots(ctx context.Context, index uint64) (state holders, at, next uint64, err error) {
-	entries, next, err := l.read(ctx, strings.TrimSuffix(l.prefix, "/")+"/", true, index)
+	entries, next, err := l.read(ctx, strings.TrimSuffix(l.key(lockKey), lockKey), true, index)
 	state = holders{Limit: l.limit, Holders: map[string]bool{}}
 	if err != nil {
 		return state, 0, 0, err
@@ -222,14 +229,23 @@ func (l *locker) release(ctx context.Context) {
 			}
 		}
 		_ = l.cl.Call(ctx, http.MethodDelete, client.KeyPath(l.key(l.session)), nil, nil, nil)
+		// An unused semaphore would hold the next user to its limit.
+		if state, at, _, err := l.slots(ctx, 0); err == nil && at > 0 && len(state.Holders) == 0 {
+			l.remove(ctx, at)
+		}
 	} else if ok, err := l.write(ctx, l.key(lockKey), nil, mutexFlag, "release", l.session); err == nil && ok {
 		entries, _, err := l.read(ctx, l.key(lockKey), false, 0)
 		if err == nil && len(entries) > 0 && entries[0].Session == "" {
-			q := client.Query("cas", strconv.FormatUint(entries[0].ModifyIndex, 10))
-			_ = l.cl.Call(ctx, http.MethodDelete, client.KeyPath(entries[0].Key), q, nil, nil)
+			l.remove(ctx, entries[0].ModifyIndex)
 		}
 	}
 	_ = l.cl.Put(ctx, "/v1/session/destroy/"+l.session, nil, nil, nil)
+}
+
+// remove deletes the lock's key unless it has changed since index.
+func (l *locker) remove(ctx context.Context, index uint64) {
+	q := client.Query("cas", strconv.FormatUint(index, 10))
+	_ = l.cl.Call(ctx, http.MethodDelete, client.KeyPath(l.key(lockKey)), q, nil, nil)
 }
 
 // read reads a key or prefix. With an index it waits for a change.

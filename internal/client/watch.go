@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"berth/internal/backoff"
@@ -18,10 +19,11 @@ import (
 
 // Watch repeats one request to the agent, and each time waits for a change.
 type Watch struct {
-	cl    *Client
-	path  string
-	query url.Values
-	one   bool // the answer is a list with one element, or 404
+	cl     *Client
+	path   string
+	query  url.Values
+	one    bool // the answer is a list with one element, or 404
+	events bool // the response lists recent events, and its index is a hash of the last one
 }
 
 // Watch makes a watch of one of Consul's types, such as "service", with its parameters.
@@ -63,7 +65,7 @@ func (c *Client) Watch(typ string, params map[string]any) *Watch {
 			p.path = "/v1/health/checks/" + Segment(s)
 		}
 	case "event":
-		p.path = "/v1/event/list"
+		p.path, p.events = "/v1/event/list", true
 		if s := text("name"); s != "" {
 			p.query.Set("name", s)
 		}
@@ -118,22 +120,46 @@ func (c *Client) Wait(ctx context.Context, path string, query url.Values, index 
 // Ask reads the result, in the form that handlers of Consul get. With an index it waits as Wait does.
 func (p *Watch) Ask(ctx context.Context, index uint64) (json.RawMessage, uint64, error) {
 	body, next, err := p.cl.Wait(ctx, p.path, p.query, index)
-	if err != nil || !p.one {
+	if err != nil || !strings.HasPrefix(p.path, KeyPath("")) {
 		return body, next, err
 	}
 	var items []json.RawMessage
 	if err := json.Unmarshal(body, &items); err != nil || len(items) == 0 {
 		return json.RawMessage("null"), next, err
 	}
-	return items[0], next, nil
+	entries := make([][]byte, len(items))
+	for i, item := range items {
+		entries[i] = withSession(item)
+	}
+	if p.one {
+		return entries[0], next, nil
+	}
+	return jsonList(entries), next, nil
+}
+
+// withSession completes the lock fields of an unlocked key. The API omits an empty Session, but
+// handlers written for Consul compare it with "".
+func withSession(entry []byte) []byte {
+	var lock struct{ LockIndex, Session json.RawMessage }
+	if json.Unmarshal(entry, &lock) != nil || lock.LockIndex == nil || lock.Session != nil {
+		return entry
+	}
+	return fmt.Appendf(nil, `%s,"Session":""}`, bytes.TrimSuffix(entry, []byte("}")))
+}
+
+func jsonList(items [][]byte) json.RawMessage {
+	return fmt.Appendf(nil, "[%s]", bytes.Join(items, []byte(",")))
 }
 
 // Follow calls handle with every answer that differs from the one before, until ctx ends. It calls failed
-// with errors, and tries again after a pause that grows.
+// with errors, and tries again after a pause that grows. A watch of events passes each event once.
 func (p *Watch) Follow(ctx context.Context, handle func(index uint64, result json.RawMessage), failed func(error)) {
 	pause := backoff.Backoff{Min: 5 * time.Second, Max: 180 * time.Second}
 	var index uint64
-	var last [sha256.Size]byte
+	news := changedResults()
+	if p.events {
+		news = unseenEvents()
+	}
 	for ctx.Err() == nil {
 		result, next, err := p.Ask(ctx, index)
 		if err != nil {
@@ -147,16 +173,58 @@ func (p *Watch) Follow(ctx context.Context, handle func(index uint64, result jso
 			continue
 		}
 		pause.Reset()
-		if sum := sha256.Sum256(result); sum != last {
-			last = sum
+		if result = news(result); result != nil {
 			handle(next, result)
 		}
-		if next < index {
+		if next < index && !p.events {
 			next = 0 // the servers have restored a snapshot: start again
 		}
 		if next == 0 && backoff.Sleep(ctx, time.Second) != nil {
 			return // without an index, the next request would not wait
 		}
 		index = next
+	}
+}
+
+// resultFilter returns what a handler gets of each response in turn, or nil if nothing is new.
+type resultFilter func(json.RawMessage) json.RawMessage
+
+func changedResults() resultFilter {
+	var last [sha256.Size]byte
+	return func(result json.RawMessage) json.RawMessage {
+		sum := sha256.Sum256(result)
+		if sum == last {
+			return nil
+		}
+		last = sum
+		return result
+	}
+}
+
+// unseenEvents passes the first list whole, even if it is empty, as Consul does.
+func unseenEvents() resultFilter {
+	var seen map[string]bool
+	return func(result json.RawMessage) json.RawMessage {
+		var events []json.RawMessage
+		if json.Unmarshal(result, &events) != nil {
+			return result
+		}
+		var unseen [][]byte
+		listed := map[string]bool{}
+		for _, raw := range events {
+			var event struct{ ID string }
+			if json.Unmarshal(raw, &event) != nil || !seen[event.ID] {
+				unseen = append(unseen, raw)
+			}
+			listed[event.ID] = true
+		}
+		first := seen == nil
+		if first || len(listed) > 0 { // a restarted agent lists nothing until gossip repeats events
+			seen = listed
+		}
+		if !first && len(unseen) == 0 {
+			return nil
+		}
+		return jsonList(unseen)
 	}
 }
