@@ -28,6 +28,7 @@ type telemetry struct {
 	components *prometheus.Registry                     // the parts' own counters
 	registry   *prometheus.Registry                     // Prometheus' own, with all; nil: off
 	request    func(ms float32, labels []metrics.Label) // takes a sample of api.http
+	state      stateGauges
 }
 
 // Metrics are gathered in intervals of memoryInterval, for memoryKept.
@@ -43,15 +44,19 @@ func openTelemetry(c options.Telemetry, log *slog.Logger) (*telemetry, error) {
 	if c.PrometheusRetention > 0 {
 		t.registry = prometheus.NewRegistry()
 		t.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-		s, err := promsink.NewPrometheusSinkFrom(promsink.PrometheusOpts{Expiration: c.PrometheusRetention, Registerer: t.registry})
+		s, err := promsink.NewPrometheusSinkFrom(prometheusOptions(c))
 		if err != nil {
 			return nil, fmt.Errorf("telemetry: %w", err)
 		}
+		t.registry.MustRegister(refreshing{s, &t.state})
 		shown = append(shown, s)
 	}
 	t.memory = samples.NewSink(metrics.NewInmemSink(memoryInterval, memoryKept), memoryInterval, c.PrometheusRetention, shown...)
 	if t.registry != nil {
 		t.registry.MustRegister(t.memory)
+		for _, name := range metricKeys(c, declaredTimers) {
+			t.memory.Declare(name)
+		}
 	}
 	sinks = append(sinks, t.memory)
 	for name, open := range map[string]func() (metrics.MetricSink, error){
@@ -100,6 +105,7 @@ func requestSamples(c *metrics.Config, sinks metrics.MetricSink) func(float32, [
 
 // watch adds the counters of the parts.
 func (t *telemetry) watch(cluster *clusterCollector, checks *agent.Agent, dns *dnsproxy.Server, docker *registrator.Registrator) {
+	t.state.cluster.Store(cluster)
 	all := []prometheus.Collector{cluster, &checkCollector{checks}, &dnsCollector{dns}}
 	if docker != nil {
 		all = append(all, &dockerCollector{docker})

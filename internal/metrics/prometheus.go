@@ -28,7 +28,7 @@ func (r *Sink) Collect(ch chan<- prometheus.Metric) {
 func (s *series) summary(now time.Time, interval, kept time.Duration) prometheus.Metric {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if kept > 0 && now.Sub(s.last) > kept {
+	if kept > 0 && now.Sub(s.last) > kept && !s.declared.Load() {
 		return nil
 	}
 	labels := make(prometheus.Labels, len(s.labels))

@@ -3,6 +3,7 @@ package metrics
 import (
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	gometrics "github.com/hashicorp/go-metrics"
@@ -10,8 +11,9 @@ import (
 
 // series are the samples with one name and the same labels.
 type series struct {
-	name   string
-	labels []gometrics.Label
+	name     string
+	labels   []gometrics.Label
+	declared atomic.Bool // never expires
 
 	mu          sync.Mutex // guards what follows
 	now, before period     // the present interval, and the last one before it that has samples

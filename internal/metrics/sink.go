@@ -47,13 +47,7 @@ func (r *Sink) AddSample(name []string, value float32) { r.AddSampleWithLabels(n
 
 // AddSampleWithLabels takes one sample.
 func (r *Sink) AddSampleWithLabels(name []string, value float32, labels []gometrics.Label) {
-	key := make([]byte, 0, 128)
-	for _, part := range name {
-		key = append(append(key, part...), '.')
-	}
-	for _, l := range labels {
-		key = append(append(append(append(key, ';'), l.Name...), '='), l.Value...)
-	}
+	key := appendKey(make([]byte, 0, 128), name, labels)
 	s, now := (*r.all.Load())[string(key)], time.Now()
 	if s == nil {
 		s = r.add(string(key), name, labels, now)
@@ -63,6 +57,21 @@ func (r *Sink) AddSampleWithLabels(name []string, value float32, labels []gometr
 		r.next.Store(now.Truncate(r.interval).Add(r.interval).UnixNano())
 		r.memory.Data() // begins the interval there, in case no counter or gauge does
 	}
+}
+
+func appendKey(key []byte, name []string, labels []gometrics.Label) []byte {
+	for _, part := range name {
+		key = append(append(key, part...), '.')
+	}
+	for _, l := range labels {
+		key = append(append(append(append(key, ';'), l.Name...), '='), l.Value...)
+	}
+	return key
+}
+
+// Declare makes a series without labels that Prometheus gets from now on, with or without samples.
+func (r *Sink) Declare(name []string) {
+	r.add(string(appendKey(nil, name, nil)), name, nil, time.Now()).declared.Store(true)
 }
 
 // forgetAfter is when a series that is no longer shown may be dropped. Raft has series for each server that it ever had.
@@ -77,7 +86,7 @@ func (r *Sink) add(k string, name []string, labels []gometrics.Label, now time.T
 	}
 	all := make(map[string]*series, len(old)+1)
 	for k, s := range old {
-		if s.idle(now) < r.kept+forgetAfter {
+		if s.declared.Load() || s.idle(now) < r.kept+forgetAfter {
 			all[k] = s
 		}
 	}
