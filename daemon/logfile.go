@@ -42,7 +42,7 @@ func openLog(c options.Log, ui io.Writer) (l *logs.Log, closeAll func(), err err
 			closeAll()
 			return nil, nil, fmt.Errorf("enable_syslog: %w", err)
 		}
-		writers, closers = append(writers, s), append(closers, s)
+		writers, closers = append(writers, syslogWriter{s}), append(closers, s)
 	}
 	return logs.New(writers, level, c.JSON), closeAll, nil
 }
@@ -55,19 +55,6 @@ func (e everywhere) Write(p []byte) (int, error) {
 		_, _ = w.Write(p)
 	}
 	return len(p), nil
-}
-
-// facility reads LOCAL0 to LOCAL7, DAEMON and USER; anything else is LOCAL0.
-func facility(name string) syslog.Priority {
-	switch name = strings.ToUpper(name); {
-	case name == "DAEMON":
-		return syslog.LOG_DAEMON
-	case name == "USER":
-		return syslog.LOG_USER
-	case len(name) == 6 && strings.HasPrefix(name, "LOCAL") && name[5] >= '0' && name[5] <= '7':
-		return syslog.LOG_LOCAL0 + syslog.Priority(name[5]-'0')<<3
-	}
-	return syslog.LOG_LOCAL0
 }
 
 // logFile is a log that starts a new file by size and age, and keeps a number of old ones.
