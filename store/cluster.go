@@ -37,6 +37,8 @@ type cluster struct {
 	lan   *gossip.Pool
 	wan   *gossip.Pool // nil: this agent is not in the WAN pool; clients never are
 
+	isolated bool // see isolate
+
 	changed      struct{ leader, members, wan, acl signal.Broadcast }
 	mode         atomic.Pointer[string] // of access control, in the configuration
 	gone         *signal.Queue[string]  // addresses of servers that have failed or left
@@ -78,7 +80,7 @@ func openCluster(cfg *Config, dir dataDir, id string) (*cluster, error) {
 		return nil, err
 	}
 	tc.TLS = c.tls
-	if cfg.TLS == nil {
+	if cfg.TLS == nil && !c.isolated {
 		tc.TakeClear, tc.SendClear = cfg.Gossip.TakeClear, cfg.Gossip.SendClear
 	}
 	c.trans = transport.New(tc)
@@ -107,7 +109,8 @@ func (c *cluster) openGossip() (err error) {
 	g.BindAddr, g.Allowed, g.Timing = c.cfg.Net.BindLAN, c.cfg.Net.AllowedLAN, c.cfg.Gossip.LAN
 	g.ReconnectTimeout = c.cfg.ReconnectAfter
 	g.OnMembers, g.OnEvent, g.Tags = c.onLAN, c.onEvent, c.gossipTags()
-	if !c.cfg.Server { // a server belongs to the cluster of its log
+	// A server belongs to the cluster of its log, and a command may name any member.
+	if !c.cfg.Server && !slices.ContainsFunc(c.cfg.Join.LAN, isJoinCommand) {
 		g.Seeds = c.cfg.Join.LAN
 	}
 	c.lan, err = gossip.New(g)

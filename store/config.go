@@ -39,6 +39,7 @@ type Config struct {
 
 	EncryptKey string        `key:"encrypt" flag:"encrypt" secret:"yes" doc:"base64 key of 16, 24 or 32 bytes (berth keygen); secures gossip and the server port"`
 	TLS        transport.TLS // overrides what EncryptKey gives on the server port
+	Isolated   bool          // a lone server that has no key in its data directory refuses all other agents
 	Gossip     GossipConfig
 	ACL        ACLConfig
 	Limits     Limits `key:"limits"`
@@ -110,10 +111,10 @@ type GossipConfig struct {
 
 // JoinConfig names the agents to meet.
 type JoinConfig struct {
-	LAN      []string      `key:"retry_join" flag:"retry-join" doc:"agents to join: host or host:port; looked up again at every try"`
+	LAN      []string      `key:"retry_join" flag:"retry-join" doc:"agents to join: host, host:port, or exec=COMMAND that prints such; looked up again at every try"`
 	Interval time.Duration `key:"retry_interval" flag:"retry-interval" default:"30s" valid:">0" doc:"pause between tries to join"`
 	Max      int           `key:"retry_max" flag:"retry-max" initial:"0" doc:"tries to join, retry_interval apart, before the agent gives up; 0: it never does"`
-	WAN      []string      `key:"retry_join_wan" flag:"retry-join-wan" doc:"servers of other datacenters to join"`
+	WAN      []string      `key:"retry_join_wan" flag:"retry-join-wan" doc:"servers of other datacenters to join, written as in retry_join"`
 	// IntervalWAN is by default Interval.
 	IntervalWAN time.Duration `key:"retry_interval_wan" flag:"retry-interval-wan" initial:"30s" valid:">0" doc:"pause between tries to join the WAN pool"`
 	MaxWAN      int           `key:"retry_max_wan" flag:"retry-max-wan" initial:"0" doc:"tries to join the WAN pool, retry_interval_wan apart, before the agent gives up; 0: it never does"`

@@ -30,6 +30,9 @@ func joinHostPort(host, port string) string { return net.JoinHostPort(strings.Tr
 
 // Join contacts the addresses and merges with their pools; it returns how many answered.
 func (c *cluster) Join(addrs []string, wan bool) (int, error) {
+	if c.isolated {
+		return 0, berth.Invalid(isolatedText)
+	}
 	pool := c.lan
 	if wan {
 		if pool = c.wan; pool == nil {
@@ -70,7 +73,8 @@ func (c *cluster) joinWANLoop(ctx context.Context) error {
 type joining struct {
 	pool      string
 	addrs     []string
-	limit     int // failed tries, an interval apart, before the agent ends; 0: none
+	found     []string // addrs at the last try, with the output of commands in their place
+	limit     int      // failed tries, an interval apart, before the agent ends; 0: none
 	interval  time.Duration
 	changed   *signal.Broadcast
 	connected func() bool
@@ -78,7 +82,7 @@ type joining struct {
 }
 
 func (c *cluster) keepJoined(ctx context.Context, j *joining) error {
-	if len(j.addrs) == 0 {
+	if len(j.addrs) == 0 || c.isolated {
 		return nil
 	}
 	pause := backoff.Backoff{Min: min(200*time.Millisecond, j.interval), Max: j.interval}
@@ -92,28 +96,40 @@ func (c *cluster) keepJoined(ctx context.Context, j *joining) error {
 			every := 10 * time.Second
 			if up && time.Since(began) < announceFor && !c.leaving.Load() {
 				every, wake = announceEvery, nil
-				_, _ = j.join(ctx, j.addrs) // the others may have this agent under an old address
+				if j.found == nil {
+					j.found, _ = joinAddresses(ctx, j.addrs)
+				}
+				_, _ = j.join(ctx, j.found) // the others may have this agent under an old address
 			}
 			if err := backoff.SleepOr(ctx, every, wake); err != nil {
 				return nil // the context ended
 			}
 			continue
 		}
-		n, err := j.join(ctx, j.addrs)
+		n, err := c.tryJoin(ctx, j)
 		if err == nil && n > 0 {
 			c.log.Info("joined", "pool", j.pool, "contacted", n)
 			failing = time.Time{}
 		} else if errors.Is(err, gossip.ErrOnlySelf) || errors.Is(err, errOtherDatacenter) {
 			failing = time.Time{} // the names may lead to other agents later
 		} else if j.spent(&failing) {
-			return fmt.Errorf("join %s: none of %v answered in %d tries %v apart: %s", j.pool, j.addrs, j.limit, j.interval, flat(err))
+			return fmt.Errorf("join %s: none of %v answered in %d tries %v apart: %s", j.pool, j.found, j.limit, j.interval, flat(err))
 		} else if !errors.Is(err, gossip.ErrNotRunning) {
-			c.log.Warn("join failed, will try again", "pool", j.pool, "addrs", j.addrs, "err", flat(err))
+			c.log.Warn("join failed, will try again", "pool", j.pool, "addrs", j.found, "err", flat(err))
 		}
 		if err := backoff.Sleep(ctx, pause.Next()); err != nil {
 			return nil // the context ended
 		}
 	}
+}
+
+func (c *cluster) tryJoin(ctx context.Context, j *joining) (n int, err error) {
+	if j.found, err = joinAddresses(ctx, j.addrs); len(j.found) == 0 {
+		return 0, err
+	} else if err != nil {
+		c.log.Warn("a command for join addresses failed", "pool", j.pool, "err", flat(err))
+	}
+	return j.join(ctx, j.found)
 }
 
 // spent tells whether the try that has just failed was the last one. The limit is a time, limit times the interval, so that

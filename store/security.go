@@ -17,6 +17,8 @@ import (
 // gossip key, else clear text, with a warning if other hosts can reach the ports.
 func (c *cluster) openTLS() error {
 	switch {
+	case c.cfg.Isolated && (c.cfg.TLS != nil || !c.lan.Encrypted() || c.cfg.Gossip.TakeClear):
+		return c.isolate()
 	case c.cfg.TLS != nil:
 		c.tls = c.cfg.TLS
 	case c.lan.Encrypted():

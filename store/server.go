@@ -106,6 +106,9 @@ func (s *server) start() error {
 	if err := s.raft.Start(); err != nil {
 		return err
 	}
+	if err := s.checkAlone(); err != nil {
+		return errors.Join(err, s.raft.Stop())
+	}
 	s.tagCluster()
 	s.started.Store(true)
 	if s.raft.Recalled() {

@@ -1,0 +1,44 @@
+package store
+
+import (
+	"crypto/rand"
+	"fmt"
+
+	"berth/internal/lastaddr"
+	"berth/store/transport"
+)
+
+const isolationRemedy = "give all agents the same encrypt key (berth keygen) and restart them"
+
+const isolatedText = "this server has ACLs and no encrypt key, so it is closed to other agents: " +
+	isolationRemedy
+
+// isolate closes a lone server to other agents. Gossip is closed too: a member that claims to be a
+// server would be sent the raft log, with all tokens. The server port gets a key that only this
+// process has, so that it refuses other programs on this host as well, in both directions.
+func (c *cluster) isolate() (err error) {
+	c.isolated = true
+	c.lan.Isolate(isolatedText)
+	if c.wan != nil {
+		c.wan.Isolate(isolatedText)
+	}
+	key := make([]byte, 32)
+	_, _ = rand.Read(key) // never fails
+	c.tls, err = transport.NewKeyTLS(func() [][]byte { return [][]byte{key} })
+	return err
+}
+
+// checkAlone refuses to cut an isolated server off from agents that it knew before its start.
+func (s *server) checkAlone() error {
+	if !s.isolated {
+		return nil
+	}
+	peers, _ := s.raft.Servers()
+	lan := lastaddr.Members(s.dir.join("serf", "local.snapshot"))
+	wan := lastaddr.Members(s.dir.join("serf", "remote.snapshot"))
+	if n := max(len(peers), len(lan), len(wan)); n > 1 {
+		return fmt.Errorf("acl.enabled needs encrypt, because this server has been one of %d agents: %s",
+			n, isolationRemedy)
+	}
+	return nil
+}
