@@ -18,7 +18,7 @@ import (
 const (
 	textUnknownV1   = "Invalid URL path: not a recognized HTTP API endpoint\n"
 	textUnknownPath = "Invalid URL path: if attempting to use the HTTP API, ensure the path starts with '/v1/'\n"
-	textUnprintable = "Invalid URL path: it has characters that cannot be printed, or that are not UTF-8; http_config.disable_http_unprintable_char_filter lets them through\n"
+	textUnprintable = "Invalid URL path: it has characters that cannot be printed, or that are not UTF-8; disable_http_unprintable_char_filter lets them through\n"
 	textUIOff       = "Consul Agent: UI disabled. To enable, set ui_config.enabled=true in the agent configuration and restart."
 )
 

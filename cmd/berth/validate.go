@@ -14,20 +14,21 @@ var validateSpecs = []spec{{
 }}
 
 type validateCommand struct {
-	quiet  bool
-	format string
+	quiet   bool
+	sources options.Sources
 }
 
 func (c *validateCommand) flags(f *flagSet) {
 	f.BoolVar(&c.quiet, "quiet", false, "print nothing when all is well")
-	f.StringVar(&c.format, "config-format", "", "accepted; berth finds the format itself")
+	c.sources.FormatFlag(f.FlagSet)
 }
 
 func (c *validateCommand) run(e *env, args []string) int {
 	if len(args) == 0 {
 		return e.errorf("Error: name at least one configuration file or folder")
 	}
-	cfg, err := options.Validate(args)
+	c.sources.Files = args
+	cfg, err := c.sources.Validate()
 	if err == nil {
 		err = cfg.CheckDefinitions(true)
 	}

@@ -1,7 +1,10 @@
 package options
 
 import (
-	"net/netip"
+	"errors"
+	"net"
+	"slices"
+	"strconv"
 
 	"berth"
 )
@@ -52,13 +55,57 @@ func (l *loader) validateACL() {
 	if secret := l.ACL.Tokens.InitialManagement; secret != "" && !berth.IsUUID(secret) {
 		l.warn("acl.tokens.initial_management is no UUID: use one, because short secrets can be guessed")
 	}
-	if !l.ACL.Enabled || !l.Store.Server || l.Store.EncryptKey != "" || l.TLS.RPC.VerifyIncoming {
-		return
+	switch {
+	case !l.ACL.Enabled || !l.Store.Server:
+	case l.authenticatesAgents():
+		if rpc := l.TLS.RPC; rpc.CertFile != "" && !rpc.VerifyIncoming {
+			l.warn("set tls.internal_rpc.verify_incoming: with certificates, encrypt does not " +
+				"protect port 8300, and any program that reaches it could pass as an agent")
+		}
+	case l.Addrs.Bind.IsLoopback():
+		l.warn(openServerPort)
+	case l.loneServer():
+		l.Store.Isolated = true
+		l.warn("acl.enabled without encrypt: this server is closed to other agents; to add some, " +
+			keyRemedy)
+	default:
+		l.fail(openServerPort + "; " + keyRemedy)
 	}
-	const why = "acl.enabled needs encrypt, or tls.internal_rpc with verify_incoming: any program that reaches port 8300 could pass as an agent"
-	if l.Addrs.Bind.IsLoopback() || l.Addrs.Bind == (netip.Addr{}) {
-		l.warn(why)
-		return
+}
+
+const (
+	openServerPort = "acl.enabled needs encrypt, or tls.internal_rpc with verify_incoming: " +
+		"any program that reaches port 8300 could pass as an agent"
+	keyRemedy = "give all agents the same encrypt key (berth keygen)"
+)
+
+func (c *Config) authenticatesAgents() bool {
+	return c.Store.EncryptKey != "" || c.TLS.RPC.VerifyIncoming
+}
+
+// loneServer reports whether this server elects itself and names no other agent.
+func (c *Config) loneServer() bool {
+	own := []string{"127.0.0.1", "::1", "localhost", c.Node.Name, c.Addrs.Advertise.String()}
+	other := func(addr string) bool {
+		host, port, err := net.SplitHostPort(addr)
+		if err == nil && port == strconv.Itoa(c.Ports.SerfLAN) {
+			addr = host
+		}
+		return !slices.Contains(own, addr)
 	}
-	l.fail(why)
+	byFlag := c.sources.lenient && c.Store.BootstrapExpect == 0 // validate does not see -bootstrap
+	return (c.Store.BootstrapExpect == 1 || byFlag) && c.Node.PrimaryDatacenter == c.Node.Datacenter &&
+		len(c.Store.Join.WAN) == 0 && !slices.ContainsFunc(c.Store.Join.LAN, other)
+}
+
+// checkACLReload refuses a reload that would leave ACLs on with an open server port. Isolation, a
+// key and first certificates come into force only at the start, which was with c.
+func (c *Config) checkACLReload(next *Config) error {
+	closed := c.Store.Isolated || c.Store.EncryptKey != "" ||
+		c.TLS.RPC.CertFile != "" && next.TLS.RPC.VerifyIncoming
+	if closed || !next.ACL.Enabled || !c.Store.Server || c.Addrs.Bind.IsLoopback() {
+		return nil
+	}
+	return errors.New("acl.enabled: this server was started without encrypt, " +
+		"so its server port would be open: restart it instead")
 }

@@ -78,7 +78,7 @@ func (l *loader) addresses() {
 	a.Bind = l.addr("bind_addr", a.BindText, netip.IPv4Unspecified())
 	a.Client = l.addrList("client_addr", a.ClientText)
 	if len(a.Client) == 0 {
-		l.fail("client_addr cannot be empty")
+		l.warn("client_addr is empty: HTTP listens only on addresses.http and addresses.https")
 	}
 	l.Store.Net.BindLAN = l.addr("serf_lan", a.SerfLANText, a.Bind).String()
 	l.Store.Net.BindWAN = l.addr("serf_wan", a.SerfWANText, a.Bind).String()

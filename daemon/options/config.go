@@ -60,13 +60,13 @@ type Node struct {
 	TaggedAddresses   map[string]string `key:"tagged_addresses" doc:"further addresses of the node by tag, such as wan or lan_ipv6"`
 }
 
-// Ports are the port numbers; -1 turns a listener off. DNS is 0 when the user asked for none.
+// Ports are the port numbers; -1 turns a listener off. DNS is 0 when it is not set.
 type Ports struct {
-	DNS     int `key:"dns" flag:"dns-port" doc:"DNS port on client_addr; unset: 8600, and 53 on local addresses where allowed; -1 is off"`
-	HTTP    int `key:"http" flag:"http-port" initial:"8500" doc:"HTTP port; -1 is off"`
-	HTTPS   int `key:"https" flag:"https-port" initial:"-1" doc:"HTTPS port; -1 is off"`
+	DNS     int `key:"dns" flag:"dns-port" doc:"DNS port on client_addr; unset: 8600, and 53 on local addresses where allowed; 0 or -1 is off"`
+	HTTP    int `key:"http" flag:"http-port" initial:"8500" doc:"HTTP port; 0 or -1 is off"`
+	HTTPS   int `key:"https" flag:"https-port" initial:"-1" doc:"HTTPS port; 0 or -1 is off"`
 	SerfLAN int `key:"serf_lan" flag:"serf-lan-port" initial:"8301" doc:"LAN gossip port, TCP and UDP"`
-	SerfWAN int `key:"serf_wan" flag:"serf-wan-port" initial:"8302" doc:"WAN gossip port, TCP and UDP; -1 is off"`
+	SerfWAN int `key:"serf_wan" flag:"serf-wan-port" initial:"8302" doc:"WAN gossip port, TCP and UDP; 0 or -1 is off"`
 	Server  int `key:"server" flag:"server-port" initial:"8300" doc:"port for raft and forwarded requests"`
 }
 
@@ -178,7 +178,7 @@ type Registrator struct {
 
 // Log is about the log.
 type Log struct {
-	Level          string        `key:"log_level" flag:"log-level" initial:"INFO" case:"upper" valid:"TRACE DEBUG INFO WARN ERROR" reload:"yes" doc:"TRACE, DEBUG, INFO, WARN or ERROR"`
+	Level          string        `key:"log_level" flag:"log-level" initial:"INFO" case:"upper" same:"ERR=ERROR" valid:"TRACE DEBUG INFO WARN ERROR" reload:"yes" doc:"TRACE, DEBUG, INFO, WARN or ERROR"`
 	JSON           bool          `key:"log_json" flag:"log-json" doc:"one JSON object per line"`
 	File           string        `key:"log_file" flag:"log-file" doc:"also log to this file, or to a file in this folder (ending in /)"`
 	RotateBytes    int           `key:"log_rotate_bytes" flag:"log-rotate-bytes" initial:"0" doc:"start a new log file at this size; 0 is never"`

@@ -141,7 +141,7 @@ func TestLoad_Errors(t *testing.T) {
 		"key length":        {"data_dir: /d\nencrypt: aGFsbG8=\n", "encrypt: the key has 5 bytes instead of 16, 24 or 32: make one with `berth keygen`"},
 		"key":               {"data_dir: /d\nencrypt: '%%'\n", "encrypt: the key is not base64: make one with `berth keygen`"},
 		"same port":         {"data_dir: /d\nports: {http: 8300}\n", "ports.server: port 8300 is also that of ports.http"},
-		"port":              {"data_dir: /d\nports: {http: 0}\n", "ports.http: 0 is not a port"},
+		"port":              {"data_dir: /d\nports: {server: 0}\n", "ports.server: 0 is not a port"},
 		"multiplier":        {"data_dir: /d\nperformance: {raft_multiplier: 11}\n", "performance.raft_multiplier: 11 is not within 1 to 10"},
 		"log level":         {"data_dir: /d\nlog_level: loud\n", `log_level: "LOUD" is not one of TRACE, DEBUG, INFO, WARN, ERROR`},
 		"stop rebind":       {"data_dir: /d\ndns_config: {stop_rebind: some}\n", `dns_config.stop_rebind: "some" is not one of local, private, off`},
@@ -155,7 +155,7 @@ func TestLoad_Errors(t *testing.T) {
 		"bind":              {"data_dir: /d\nbind_addr: here\n", `bind_addr: "here" is not an IP address`},
 		"template":          {"data_dir: /d\nbind_addr: '{{ broken }}'\n", `bind_addr: template "{{ broken }}": unknown function`},
 		"cidr":              {"data_dir: /d\nserf_lan_allowed_cidrs: [10.0.0.0/99]\n", `serf_lan_allowed_cidrs: "10.0.0.0/99" is not a network such as 10.0.0.0/8`},
-		"recursor":          {"data_dir: /d\nrecursors: [dns.corp]\n", `recursors: "dns.corp" is not an IP address, with :port if it is not 53`},
+		"recursor":          {"data_dir: /d\nrecursors: [10.0.2]\n", `recursors: "10.0.2" is not an IP address, with :port if it is not 53`},
 		"recursor port":     {"data_dir: /d\nrecursors: ['10.0.0.2:0']\n", `recursors: "10.0.0.2:0" is not an IP address, with :port if it is not 53`},
 		"default upstreams": {"data_dir: /d\ndns_config: {upstreams: [{domain: x, servers: ['#', 10.0.0.2]}]}\n", `dns_config.upstreams.x: "#" is not an IP address`},
 		"all upstreams":     {"data_dir: /d\ndns_config: {upstreams: [{domain: ., servers: [10.0.0.2]}]}\n", `dns_config.upstreams..: "." is not a domain name`},
@@ -167,7 +167,6 @@ func TestLoad_Errors(t *testing.T) {
 		"docker port":       {"data_dir: /d\nregistrator: {docker: 'tcp://foo:bar'}\n", `registrator.docker: "tcp://foo:bar" is not an endpoint`},
 		"docker by ssh":     {"data_dir: /d\nregistrator: {docker: 'ssh://foo'}\n", `registrator.docker: "ssh://foo": ssh is not supported, forward the socket`},
 		"meta":              {"data_dir: /d\nnode_meta: {consul-x: y}\n", `node_meta: key "consul-x": the prefix consul- is reserved`},
-		"service id":        {"data_dir: /d\nservices: [{name: a, port: 1}, {name: a, port: 2}]\n", `services[1] "a": another service has the ID "a": give each its own id`},
 		"service name":      {"data_dir: /d\nservice: {port: 1}\n", `services[0] "": name is missing`},
 		"check kind":        {"data_dir: /d\nservice: {name: a, check: {interval: 10s}}\n", `services[0] "a": checks[0]: TTL must be > 0 for TTL checks`},
 		"check interval":    {"data_dir: /d\nservice: {name: a, check: {http: 'http://x'}}\n", "Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or OSService checks"},
@@ -175,7 +174,7 @@ func TestLoad_Errors(t *testing.T) {
 		"watch type":        {"data_dir: /d\nwatches: [{type: moon, args: [x]}]\n", `watches[0]: type "moon": use checks, event, key, keyprefix, nodes, service, services`},
 		"watch key":         {"data_dir: /d\nwatches: [{type: key, args: [x]}]\n", "watches[0]: a watch of type key needs key"},
 		"watch args":        {"data_dir: /d\nwatches: [{type: nodes}]\n", "watches[0]: args is missing: the command to run"},
-		"provider":          {"data_dir: /d\nretry_join: ['provider=aws tag_key=x']\n", "cloud providers are not supported"},
+		"provider":          {"data_dir: /d\nretry_join: ['provider=aws tag_key=x']\n", `or "exec=COMMAND"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := Load(sources(t, nil, "-config-file", write(t, "c.yaml", x.text)))

@@ -3,6 +3,7 @@ package options
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"berth"
 )
@@ -11,6 +12,21 @@ func (l *loader) definitions() {
 	services := l.serviceDefinitions()
 	l.checkDefinitions(services)
 	l.watchDefinitions()
+	d := &l.Definitions
+	d.Services = lastOfEach(d.Services, func(s berth.ServiceDefinition) string { return s.ID })
+	d.Checks = lastOfEach(d.Checks, func(c berth.CheckDefinition) string { return cmp.Or(c.ID, c.Name) })
+}
+
+// lastOfEach drops the definitions that a later one with the same ID replaces, as in Consul.
+func lastOfEach[T any](all []T, id func(T) string) (kept []T) {
+	seen := map[string]bool{}
+	for _, def := range slices.Backward(all) {
+		if !seen[id(def)] {
+			seen[id(def)], kept = true, append(kept, def)
+		}
+	}
+	slices.Reverse(kept)
+	return kept
 }
 
 // serviceDefinitions gives the IDs of the services.
@@ -24,7 +40,7 @@ func (l *loader) serviceDefinitions() map[string]bool {
 			continue
 		}
 		if ids[s.ID] {
-			l.fail("services[%d] %q: another service has the ID %q: give each its own id", i, s.Name, s.ID)
+			l.warn("services[%d] %q: another service has the ID %q, and the last one counts: give each its own id", i, s.Name, s.ID)
 		}
 		ids[s.ID] = true
 		for _, c := range s.Checks {
@@ -51,6 +67,7 @@ func (l *loader) checkDefinitions(services map[string]bool) {
 	ids := map[string]bool{}
 	for i := range l.Definitions.Checks {
 		c := &l.Definitions.Checks[i]
+		c.Name = cmp.Or(c.Name, c.ID)
 		err := completeCheck(c)
 		if err == nil && c.Name == "" {
 			err = fmt.Errorf("name is missing")
@@ -61,7 +78,7 @@ func (l *loader) checkDefinitions(services map[string]bool) {
 		}
 		id := cmp.Or(c.ID, c.Name)
 		if ids[id] {
-			l.fail("checks[%d]: another check has the ID %q: give each its own id", i, id)
+			l.warn("checks[%d]: another check has the ID %q, and the last one counts: give each its own id", i, id)
 		}
 		ids[id] = true
 		if c.ServiceID != "" && !services[c.ServiceID] {
@@ -88,7 +105,15 @@ func (l *loader) watchDefinitions() {
 // completeService checks a service of a configuration file and sets its ID.
 func completeService(s *berth.ServiceDefinition) error {
 	s.ID = cmp.Or(s.ID, s.Name)
-	s.Check, s.Checks = nil, s.AllChecks()
+	if s.Check != nil { // in a file, Consul numbers it after the others
+		s.Check, s.Checks = nil, append(slices.Clip(s.Checks), s.Check)
+	}
+	if s.Kind == "typical" {
+		s.Kind = ""
+	}
+	if slices.Contains(s.Checks, nil) {
+		return fmt.Errorf("one of checks is null: remove it")
+	}
 	switch w := s.Weights; {
 	case s.Name == "":
 		return fmt.Errorf("name is missing")

@@ -12,14 +12,13 @@ var ignoredFlags = [][2]string{
 	{"primary-gateway", "there are no mesh gateways"},
 	{"protocol", "the gossip protocol is chosen by the members"},
 	{"segment", "there are no network segments"},
-	{"config-format", "the format is seen from the file"},
 }
 
 // AgentFlags defines the flags of `berth agent` on fs. They set src.
 func AgentFlags(fs *flag.FlagSet, src *Sources) {
 	src.flags(fs)
 	src.InlineFlag(fs, "config", "a piece of configuration as YAML, JSON or HCL, after all files; repeatable")
-	src.InlineFlag(fs, "hcl", "the same, under Consul's name")
+	src.OverrideFlag(fs, "hcl", "like -config, but after all flags; repeatable")
 	table().Flags(fs, &src.Sources, "flag")
 	fs.Var(fs.Lookup("datacenter").Value, "dc", "same as -datacenter")
 	for _, f := range ignoredFlags {

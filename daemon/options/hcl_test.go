@@ -110,8 +110,6 @@ func TestHCL_MergesByFileNameAndReloads(t *testing.T) {
 var badHCL = map[string]string{
 	"acl {\n enabeld = true\n}":                "2: invalid config key acl.enabeld, did you mean",
 	"\nports { http = \"many\" }":              `2: ports.http: "many" is not a whole number`,
-	"server = true\nserver = false":            "2: server is given twice, first in line 1",
-	"ports { dns = 1 }\nports { dns = 2 }":     "2: ports.dns is given twice, first in line 1",
 	"server = true\nencrypt =":                 "2: a value must follow =",
 	"acl { default_policy = } }":               "1: a value must follow =",
 	"acl { default_policy = deny }":            "1: a value must follow =",
@@ -120,7 +118,7 @@ var badHCL = map[string]string{
 	"acl {\n enabled = true":                   "3: object expected closing RBRACE",
 	"/* open\nacl { enabled = true }":          "3: comment not terminated",
 	"ui = true, server: true":                  "1: illegal char",
-	"#\x00 \x00":                               "1: the file has NUL bytes",
+	"ui = true #\x00":                          "1: the file has NUL bytes",
 	`node_name = "\777"`:                       "1: this string is not valid",
 	"unix_sockets { mode = 0660 }":             "1: 0660 is octal",
 	"node_name = 99999999999999999999":         "1: 99999999999999999999 is not a 64-bit integer",

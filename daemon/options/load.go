@@ -50,6 +50,7 @@ func Load(src Sources) (*Config, error) {
 	if err != nil {
 		return nil, err
 	}
+	given.Tolerate(tolerated...)
 	var layers []string
 	if src.Dev {
 		layers = append(layers, devLayer)
@@ -57,8 +58,12 @@ func Load(src Sources) (*Config, error) {
 	if src.Registrator || given.Text("registrator.profile") == labels.ProfileRegistrator {
 		layers = append(layers, "registrator: "+registrator.ProfileDefaults)
 	}
+	if given.Text("acl_datacenter") != "" { // Consul's switch before acl.enabled
+		layers = append(layers, "acl: {enabled: true}")
+	}
 	c := &Config{Dev: src.Dev, Version: src.Version, Files: given.Files, sources: src, given: given}
 	l := &loader{Config: c, problems: given.Fill(c, layers...)}
+	l.consulValues()
 	l.node()
 	l.cluster()
 	l.addresses()
@@ -80,7 +85,16 @@ func Load(src Sources) (*Config, error) {
 }
 
 // Reload reads the same files, environment and flags again.
-func (c *Config) Reload() (*Config, error) { return Load(c.sources) }
+func (c *Config) Reload() (*Config, error) {
+	next, err := Load(c.sources)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.checkACLReload(next); err != nil {
+		return nil, err
+	}
+	return next, nil
+}
 
 // Changed lists the keys whose values differ between c and next, first those that a reload applies.
 func (c *Config) Changed(next *Config) (reload, restart []string) { return c.given.Changed(next.given) }
@@ -145,7 +159,7 @@ func (l *loader) cluster() {
 	switch {
 	case (bootstrap || expect > 0) && !s.Server:
 		l.fail("bootstrap and bootstrap_expect need server: set server = true or remove them")
-	case bootstrap && expect > 0:
+	case bootstrap && expect > 1:
 		l.fail("bootstrap and bootstrap_expect are mutually exclusive: keep bootstrap_expect")
 	case expect < 0:
 		l.fail("bootstrap_expect: %d is not a number of servers", expect)
@@ -158,7 +172,8 @@ func (l *loader) cluster() {
 		s.BootstrapExpect = 1
 	}
 	if s.NonVoter && !s.Server {
-		l.fail("read_replica needs server: set server = true or remove it")
+		l.warn("read_replica is ignored: this agent is no server")
+		s.NonVoter = false
 	}
 	s.Join.LAN, s.Join.WAN = l.joinList("retry_join", s.Join.LAN), l.joinList("retry_join_wan", s.Join.WAN)
 	s.Raft.SegmentBytes = c.SegmentSizeMB << 20
@@ -170,19 +185,32 @@ func (l *loader) cluster() {
 	}
 }
 
+// cloudProvider matches an entry for Consul's cloud auto-join. Its other words may be secrets.
+var cloudProvider = regexp.MustCompile(`\bprovider=\S*`)
+
 func (l *loader) joinList(key string, texts []string) []string {
+	var hosts, commands []string
 	for _, text := range texts {
-		if strings.HasPrefix(strings.TrimSpace(text), "provider=") {
-			l.fail("%s: %q: cloud providers are not supported; use host names, which are looked up again at every try", key, text)
+		switch text = strings.TrimSpace(text); {
+		case text == "exec=":
+			l.fail("%s: a command that prints addresses must follow exec=", key)
+		case strings.HasPrefix(text, "exec="):
+			commands = append(commands, text)
+		case cloudProvider.MatchString(text):
+			l.fail(`%s: %s: cloud providers are not supported; use host names, or "exec=COMMAND" `+
+				`with a command that prints addresses, such as "exec=discover -q addrs %[2]s ..."`,
+				key, cloudProvider.FindString(text))
+		default:
+			hosts = append(hosts, text)
 		}
 	}
-	return l.expandList(key, texts)
+	return append(l.expandList(key, hosts), commands...)
 }
 
 // parts computes the options of DNS, HTTP, TLS, registrator and metrics.
 func (l *loader) parts() {
 	f := &l.DNS.Forward
-	f.Upstreams = l.expandList("recursors", f.Upstreams)
+	f.Upstreams = l.resolveRecursors(l.expandList("recursors", f.Upstreams))
 	for i, d := range f.Domains {
 		f.Domains[i].Servers = l.expandList("dns_config.upstreams."+d.Domain, d.Servers)
 	}
@@ -201,7 +229,7 @@ func (l *loader) parts() {
 	}
 	for _, p := range l.Telemetry.PrefixFilter {
 		if !strings.HasPrefix(p, "+") && !strings.HasPrefix(p, "-") {
-			l.fail("telemetry.prefix_filter: %q starts with neither + nor -", p)
+			l.warn("telemetry.prefix_filter: %q is ignored: it starts with neither + nor -", p)
 		}
 	}
 	if !l.given.Has("leave_on_terminate") {
@@ -215,7 +243,7 @@ func (l *loader) parts() {
 // minTLS reads a TLS version in Consul's spellings, also those before 1.12. Versions before 1.2 become 1.2, which is safer.
 func (l *loader) minTLS(name, v string) string {
 	switch strings.ToLower(v) {
-	case "tls12", "tls_auto", "tlsv1_2":
+	case "", "tls12", "tls_auto", "tlsv1_2":
 		return "TLSv1_2"
 	case "tls13", "tlsv1_3":
 		return "TLSv1_3"
@@ -329,13 +357,33 @@ func (l *loader) validatePorts() {
 // different addresses.
 func (l *loader) sameHost(x, y string) bool {
 	client := func(key string) bool { return key == "ports.dns" || key == "ports.http" || key == "ports.https" }
+	if client(x) && client(y) {
+		addrs := map[string][]string{
+			"ports.dns": l.Addrs.DNS, "ports.http": l.Addrs.HTTP, "ports.https": l.Addrs.HTTPS,
+		}
+		return overlap(addrs[x], addrs[y]) || overlap(addrs[y], addrs[x])
+	}
 	return client(x) == client(y) || l.Addrs.Bind.IsUnspecified() || slices.Contains(l.Addrs.Client, l.Addrs.Bind)
+}
+
+// overlap reports whether one of the addresses a, all with the port of b, covers one of b.
+func overlap(a, b []string) bool {
+	return slices.ContainsFunc(a, func(addr string) bool {
+		return slices.Contains(b, addr) ||
+			strings.HasPrefix(addr, "0.0.0.0:") || strings.HasPrefix(addr, "[::]:")
+	})
 }
 
 // Validate checks files and folders as an agent does. data_dir and the address to advertise may be missing, because users often set
 // them by flags.
 func Validate(paths []string) (*Config, error) {
-	return Load(Sources{Sources: config.Sources{Files: paths}, Host: anywhere{machine{}}, lenient: true})
+	return Sources{Sources: config.Sources{Files: paths}}.Validate()
+}
+
+// Validate is the function of that name for any sources.
+func (s Sources) Validate() (*Config, error) {
+	s.Host, s.lenient = anywhere{machine{}}, true
+	return Load(s)
 }
 
 // LoadRegistrator returns the options of a registrator that registers at another agent. That needs neither a data directory nor

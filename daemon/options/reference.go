@@ -6,13 +6,19 @@ func Reference() string { return table().Reference(introduction) }
 const introduction = `# Configuration
 
 An agent reads its options from ` + "`-dev`" + `, files, environment variables and flags, in this order. Later values replace earlier ones; lists are
-appended, and maps are merged. Files are YAML, JSON or HCL, so Consul's files work; JSON files may have ` + "`#`" + ` comments. ` + "`-config-file`" + ` names a
+appended, and maps are merged. Files are YAML, JSON or HCL, so Consul's files work; JSON may have comments (#, //, /* */) and trailing commas. ` + "`-config-file`" + ` names a
 file. ` + "`-config-dir`" + ` names a folder; its files *.yaml, *.yml, *.json and *.hcl are read in alphabetical order.
 
-- The extension gives the format. For a single file with another extension, and for inline configuration, the content does.
+- Files and directories are read in the order of the command line. -hcl comes after all flags. Hidden files of a directory are skipped.
+- With -config-format, all files have that format, and a directory's files are read whatever their extension.
+- Otherwise the extension gives the format. For a single file with another extension, and for inline configuration, the content does.
 - A file that cannot be read stops the start: bad syntax, missing permissions, a dangling link.
-- In HCL, repeated blocks of a section (acl, ports) merge, and repeated service, check or watches blocks form a list. A value that is set
-  twice in one file is an error.
+- In HCL, repeated blocks of a section (acl, ports) merge, and repeated service, check or watches blocks form a list. Repeated lists are joined.
+  Of any other repeated key in HCL or JSON, and of services or checks with one ID, the last counts, with a warning. In YAML a repeated key is an error.
+- Byte order marks, UTF-16 and CR line ends are read. Outside strings, a no-break space is a space in JSON and HCL and an error in YAML;
+  a curly quote is an error.
+- Where Consul takes a limit or an interval that berth cannot use, such as 0 or -1, a warning names the value that is used instead.
+- As in Consul, acl_datacenter also turns ACLs on, unless acl.enabled is set.
 - If a file has an unknown key, the agent does not start. The message has the file, the line and the most similar key. Keys of Consul's service
   mesh and enterprise edition only give a warning.
 - Write durations like ` + "`10s`" + `. Addresses may be go-sockaddr templates such as ` + "`{{ GetInterfaceIP \"eth0\" }}`" + `.

@@ -94,7 +94,9 @@ func (w *Watch) handler(take func(string) (any, bool)) error {
 	}
 	if v, ok := take("args"); ok {
 		list, ok := v.([]any)
-		if !ok {
+		if program, one := v.(string); one {
+			list = []any{program}
+		} else if !ok {
 			return fmt.Errorf("args is a list: the command and its arguments")
 		}
 		for _, a := range list {
@@ -113,7 +115,7 @@ func (w *Watch) handler(take func(string) (any, bool)) error {
 	case kind != "http":
 		return fmt.Errorf("handler_type %q: use script or http", kind)
 	}
-	m, ok := httpConfig.(map[string]any)
+	m, ok := block(httpConfig)
 	if !hasHTTP || !ok {
 		return fmt.Errorf("http_handler_config is missing: a mapping with path")
 	}
@@ -149,8 +151,17 @@ func (w *Watch) httpHandler(m map[string]any) error {
 	return nil
 }
 
+// block returns a mapping, which HCL's JSON writes as a list of one.
+func block(v any) (map[string]any, bool) {
+	if list, ok := v.([]any); ok && len(list) == 1 {
+		v = list[0]
+	}
+	m, ok := v.(map[string]any)
+	return m, ok
+}
+
 func headers(v any) map[string][]string {
-	m, _ := v.(map[string]any)
+	m, _ := block(v)
 	h := make(map[string][]string, len(m))
 	for k, v := range m {
 		list, ok := v.([]any)

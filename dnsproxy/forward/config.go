@@ -24,7 +24,7 @@ const (
 // Config says which questions leave this host, and which upstreams are asked. The options on what leaves (LocalZones,
 // NoBogusPriv, NoDomainNeeded, ForwardANY, FilterAAAA) are read by `dnsproxy`, which plans each answer.
 type Config struct {
-	Upstreams  []string `key:"/recursors" flag:"recursor" reload:"yes" doc:"upstream resolvers, ip or ip:port, also with @source-ip; empty: the resolvers in dns_config.resolv_conf"`
+	Upstreams  []string `key:"/recursors" flag:"recursor" reload:"yes" doc:"upstream resolvers: a host name, looked up at the start and at each reload, or ip or ip:port, also with @source-ip; empty: the resolvers in dns_config.resolv_conf"`
 	ResolvConf string   `key:"resolv_conf" initial:"/etc/resolv.conf" reload:"yes" doc:"file with upstream resolvers when recursors is empty; empty: forward nothing"`
 	Policy     string   `key:"recursor_strategy" default:"fastest" valid:"fastest sequential round_robin all random" same:"random=round_robin" reload:"yes" doc:"fastest, sequential, round_robin, all; random is round_robin"`
 	// Timeout is for one question over all upstreams.

@@ -43,6 +43,9 @@ func Complete(options any, layers ...string) error {
 	return errors.Join(errs...)
 }
 
+// unbounded is the highest number of a range without an end.
+const unbounded = 1 << 30
+
 // check compares a value with the tag valid and returns what is wrong.
 func (o *option) check(v reflect.Value) []error {
 	wrong := func(format string, args ...any) []error { return []error{fmt.Errorf(format, args...)} }
@@ -71,7 +74,7 @@ func (o *option) check(v reflect.Value) []error {
 		lowest, _ := strconv.ParseInt(from, 10, 64)
 		highest, err := strconv.ParseInt(to, 10, 64)
 		if err != nil {
-			highest = 1 << 30
+			highest = unbounded
 		}
 		n := int64(math.MaxInt64)
 		if v.CanInt() {

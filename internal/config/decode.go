@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"gopkg.in/yaml.v3"
+
+	"berth/internal/textfile"
 )
 
 // maxDepth limits nesting, so that no input can use up the stack.
@@ -22,17 +24,25 @@ type values map[string]reflect.Value
 type decoder struct {
 	name     string // of the file, for messages
 	table    *Table // of the whole configuration
-	hcl      bool   // blocks may be repeated
+	format   string // that the extension or -config-format claims
+	hcl      bool   // keys and blocks may be repeated
+	json     bool   // keys may be repeated
 	problems []string
 	warnings []string
 }
 
 // document reads text, a whole configuration file.
 func (d *decoder) document(text []byte, into values) {
-	if isHCL(d.name, text) {
-		d.hclDocument(text, into)
-		return
+	text = textfile.Clean(text)
+	if isHCL(d.format, textfile.PlainSpaces(text)) {
+		d.hclDocument(plainHCL(text), into)
+	} else if !d.jsonDocument(text, into) {
+		d.yamlDocument(text, into)
+		d.explainYAML(text)
 	}
+}
+
+func (d *decoder) yamlDocument(text []byte, into values) {
 	doc, ok := d.onlyDocument(text)
 	if !ok {
 		return
@@ -48,7 +58,9 @@ func (d *decoder) document(text []byte, into values) {
 		d.fail(n, "a configuration file is a mapping of keys to values, this is %s%s", kindName(n), hclHint(text))
 		return
 	}
-	d.section(n, place{table: d.table, values: into}, 0)
+	if d.checkUnquoted(n, false); len(d.problems) == 0 {
+		d.section(n, place{table: d.table, values: into}, 0)
+	}
 }
 
 // onlyDocument parses text. A second document in text is an error: the text is two files in one, or has a brace too many.
@@ -103,6 +115,11 @@ func (d *decoder) fail(n *yaml.Node, format string, args ...any) {
 	d.problems = append(d.problems, fmt.Sprintf("%s:%d: %s", d.name, n.Line, fmt.Sprintf(format, args...)))
 }
 
+func (d *decoder) warn(n *yaml.Node, format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	d.warnings = append(d.warnings, fmt.Sprintf("%s:%d: %s", d.name, n.Line, text))
+}
+
 // place is a section of a configuration, or of a stanza in it such as a service.
 type place struct {
 	table   *Table
@@ -128,6 +145,9 @@ func (d *decoder) section(n *yaml.Node, p place, depth int) {
 	}
 	d.pairs(n, p.path, depth, func(key, value *yaml.Node) {
 		name, ok := find(p.table.inside[p.section], key.Value)
+		if !ok && Plain(key.Value) == "scriptargs" { // the API's name, which Consul takes in files too
+			name, ok = find(p.table.inside[p.section], "args")
+		}
 		if !ok {
 			d.unknown(key, p)
 			return
@@ -148,11 +168,6 @@ func (d *decoder) section(n *yaml.Node, p place, depth int) {
 			return
 		}
 		v := reflect.New(stored(o.typ)).Elem()
-		if value.Kind == yaml.ScalarNode {
-			now := *value
-			now.Value = o.translate(value.Value)
-			value = &now
-		}
 		if o.alias != nil && o.alias.One {
 			one := reflect.New(v.Type().Elem()).Elem()
 			d.value(value, one, o, in.path, depth+1)
@@ -188,8 +203,8 @@ func (d *decoder) pairs(n *yaml.Node, path string, depth int, f func(key, value 
 		d.fail(n, "%s is nested too deeply", path)
 		return
 	}
-	if d.hcl {
-		n = groupBlocks(n)
+	if d.hcl || d.json {
+		n = d.withoutRepeats(n, path)
 	}
 	seen := map[string]int{}
 	for i := 0; i+1 < len(n.Content); i += 2 {
@@ -237,10 +252,12 @@ func (d *decoder) value(n *yaml.Node, v reflect.Value, o *option, path string, d
 		if x := d.any(n, path, depth); x != nil {
 			v.Set(reflect.ValueOf(x))
 		}
+	case n.Kind == yaml.SequenceNode && len(n.Content) == 1 && (d.hcl || d.json):
+		d.value(n.Content[0], v, o, path, depth+1) // Consul takes a list of one for its item
 	case n.Kind != yaml.ScalarNode:
 		d.fail(n, "%s is a single value, this is %s", path, kindName(n))
 	default:
-		if err := o.scalar(v, n.Value); err != nil {
+		if err := o.scalar(v, o.translate(n.Value)); err != nil {
 			d.fail(n, "%s: %v", path, err)
 		}
 	}

@@ -38,7 +38,7 @@ func (g *Given) environment(environ []string) {
 		o := byName[name]
 		switch {
 		case name == envPrefix+"LOCAL_CONFIG" || name == "CONSUL_LOCAL_CONFIG":
-			g.text("environment variable "+name, []byte(text))
+			g.text("environment variable "+name, "", []byte(text))
 		case text == "": // as compose files leave a variable that has no value
 		case o == nil:
 			g.unknownVar(name, names)
@@ -50,7 +50,7 @@ func (g *Given) environment(environ []string) {
 			layer[o.key] = v
 		}
 	}
-	g.set.add(layer)
+	g.add(layer)
 }
 
 // translate changes the text of an alias into the text for its key.

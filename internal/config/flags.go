@@ -1,15 +1,36 @@
 package config
 
 import (
+	"errors"
 	"flag"
 	"reflect"
+	"slices"
 	"strings"
 )
 
-// FileFlags defines -config-file and -config-dir on fs.
+// FileFlags defines -config-file and -config-dir, which are read in the order of the command
+// line, and -config-format.
 func (s *Sources) FileFlags(fs *flag.FlagSet) {
 	fs.Func("config-file", "configuration file, YAML, JSON or HCL; a folder is read like -config-dir; repeatable", appendTo(&s.Files))
-	fs.Func("config-dir", "folder with *.yaml, *.yml, *.json and *.hcl, read in alphabetical order; repeatable", appendTo(&s.Dirs))
+	fs.Func("config-dir", "folder with *.yaml, *.yml, *.json and *.hcl, read in alphabetical order; repeatable", appendTo(&s.Files))
+	s.FormatFlag(fs)
+}
+
+// FormatFlag defines -config-format on fs.
+func (s *Sources) FormatFlag(fs *flag.FlagSet) {
+	const usage = "json, hcl or yaml: read all files in this format, whatever their extension"
+	fs.Func("config-format", usage, func(format string) error {
+		if !slices.Contains([]string{"", "json", "hcl", "yaml"}, format) {
+			return errors.New("use json, hcl or yaml")
+		}
+		s.format = format
+		return nil
+	})
+}
+
+// OverrideFlag defines a flag that holds a document which wins over the other flags.
+func (s *Sources) OverrideFlag(fs *flag.FlagSet, name, usage string) {
+	fs.Func(name, usage, appendTo(&s.overrides))
 }
 
 // InlineFlag defines a flag that holds a document.

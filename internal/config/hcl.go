@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,12 +16,12 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// isHCL reports whether a document is HCL: by its extension, or else by its first tokens.
-func isHCL(name string, text []byte) bool {
-	switch filepath.Ext(name) {
-	case ".yaml", ".yml", ".json":
+// isHCL reports whether a document is HCL: by the format that it claims, or else by its first tokens.
+func isHCL(format string, text []byte) bool {
+	switch format {
+	case "yaml", "yml", "json":
 		return false
-	case ".hcl":
+	case "hcl":
 		// JSON is valid HCL, and -config-file has always read YAML under any name.
 		next := hclTokens(text)
 		first, second := next(), next()
@@ -40,21 +39,9 @@ func startsLikeHCL(text []byte) bool {
 		(after == token.ASSIGN || after == token.LBRACE || after == token.STRING)
 }
 
-// normalizeHCL removes a byte order mark and ends every line with LF. The scanner ends a comment
-// at LF only, so with CR line ends the first comment would swallow the rest of the file.
-func normalizeHCL(text []byte) []byte {
-	text = bytes.TrimPrefix(text, []byte("\uFEFF"))
-	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
-	text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
-	if !bytes.HasSuffix(text, []byte("\n")) {
-		text = append(text, '\n')
-	}
-	return text
-}
-
 // hclTokens returns a function that yields the next token that is not a comment.
 func hclTokens(text []byte) func() token.Token {
-	s := scanner.New(normalizeHCL(text))
+	s := scanner.New(text)
 	s.Error = func(token.Pos, string) {} // the parser reports it
 	return func() token.Token {
 		for {
@@ -72,7 +59,7 @@ func (d *decoder) hclDocument(text []byte, into values) {
 	if err != nil {
 		at := &parser.PosError{Pos: token.Pos{Line: 1}, Err: err}
 		errors.As(err, &at)
-		d.fail(&yaml.Node{Line: at.Pos.Line}, "%v", at.Err)
+		d.fail(&yaml.Node{Line: at.Pos.Line}, "%v%s", at.Err, quoteHint(text, at.Pos.Line))
 		return
 	}
 	root := d.hclObject(file.Node.(*ast.ObjectList), 1)
@@ -83,10 +70,13 @@ func parseHCL(text []byte) (*ast.File, error) {
 	if bytes.IndexByte(text, 0) >= 0 {
 		return nil, errors.New("the file has NUL bytes, as UTF-16 has: save it as UTF-8")
 	}
+	if line := lineNotUTF8(text); line > 0 {
+		return nil, &parser.PosError{Pos: token.Pos{Line: line}, Err: errors.New(notUTF8)}
+	}
 	if err := checkHCLTokens(text); err != nil {
 		return nil, err
 	}
-	return parser.Parse(normalizeHCL(text))
+	return parser.Parse(text)
 }
 
 // checkHCLTokens finds what the parser mishandles. It recurses without a limit, and it drops a
@@ -100,6 +90,9 @@ func checkHCLTokens(text []byte) error {
 	var last token.Token
 	for next := hclTokens(text); last.Type != token.EOF; {
 		t := next()
+		if t.Type == token.ILLEGAL && strings.ContainsAny(t.Text, curlyQuotes) {
+			return fail(t, "unexpected %s", t.Text)
+		}
 		if last.Type == token.ASSIGN {
 			switch t.Type {
 			case token.EOF, token.RBRACE, token.IDENT:

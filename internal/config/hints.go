@@ -27,7 +27,7 @@ func (t *Table) ignoredWhy(full string) string {
 func (d *decoder) unknown(key *yaml.Node, p place) {
 	full := join(p.path, key.Value)
 	if why := d.table.ignoredWhy(full); why != "" {
-		d.warnings = append(d.warnings, fmt.Sprintf("%s:%d: %s is ignored: %s", d.name, key.Line, full, why))
+		d.warn(key, "%s is ignored: %s", full, why)
 		return
 	}
 	hint := nearest(key.Value, p.table.inside[p.section])

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -17,8 +18,10 @@ type Sources struct {
 	Inline  []string // one document each
 	Environ []string // KEY=value, as os.Environ gives
 
-	flags    values
-	warnings []string
+	flags     values
+	overrides []string // one document each
+	format    string   // of all files; "": by their extensions
+	warnings  []string
 }
 
 // Error has all errors of a configuration.
@@ -39,6 +42,7 @@ type Given struct {
 	Warnings []string
 
 	table    *Table
+	format   string
 	problems []string
 	set      values // by the user
 	all      values // with layers and defaults, after Fill
@@ -46,7 +50,7 @@ type Given struct {
 
 // Read reads all sources. The error is an *Error with all problems.
 func (t *Table) Read(src Sources) (*Given, error) {
-	g := &Given{table: t, Warnings: slices.Clone(src.warnings), set: values{}}
+	g := &Given{table: t, format: src.format, Warnings: slices.Clone(src.warnings), set: values{}}
 	for _, name := range src.Files {
 		g.file(name, true)
 	}
@@ -54,20 +58,31 @@ func (t *Table) Read(src Sources) (*Given, error) {
 		g.dir(dir)
 	}
 	for _, text := range src.Inline {
-		g.text("inline configuration", []byte(text))
+		g.text("inline configuration", "", []byte(text))
 	}
 	g.environment(src.Environ)
-	g.set.add(src.flags)
+	g.add(src.flags)
+	for _, text := range src.overrides {
+		g.text("inline configuration", "", []byte(text))
+	}
 	if len(g.problems) > 0 {
 		return nil, &Error{g.problems}
 	}
 	return g, nil
 }
 
-// add merges the values of a later source into v: lists grow, and maps are merged.
-func (v values) add(later values) {
-	for key, now := range later {
-		v[key] = over(v[key], now, true)
+// add merges the values of a later source: lists grow, maps are merged, and a single value
+// replaces the earlier one under any of its names.
+func (g *Given) add(later values) {
+	for _, o := range slices.Backward(g.table.options) { // a key comes before its aliases, and wins
+		now, ok := later[o.key]
+		if !ok {
+			continue
+		}
+		g.set[o.key] = over(g.set[o.key], now, true)
+		if o.alias != nil && now.Kind() != reflect.Slice {
+			g.set[o.alias.Of] = now
+		}
 	}
 }
 
@@ -99,11 +114,15 @@ func (g *Given) dir(dir string) {
 	for _, e := range entries { // sorted by name
 		name := filepath.Join(dir, e.Name())
 		info, err := os.Stat(name) // follow links, as Kubernetes makes them
-		if err == nil && info.IsDir() || strings.HasPrefix(e.Name(), ".") {
+		if err == nil && info.IsDir() {
 			continue
 		}
-		switch filepath.Ext(name) {
-		case ".yaml", ".yml", ".json", ".hcl":
+		switch ext := filepath.Ext(name); {
+		case strings.HasPrefix(e.Name(), "."):
+			if ext == ".json" || ext == ".hcl" { // Consul reads it
+				g.Warnings = append(g.Warnings, name+" is skipped: remove the leading dot to have it read")
+			}
+		case g.format != "" || slices.Contains([]string{".yaml", ".yml", ".json", ".hcl"}, ext):
 			g.file(name, false)
 		default:
 			g.Warnings = append(g.Warnings, fmt.Sprintf("%s is skipped: only .yaml, .yml, .json and .hcl are read", name))
@@ -125,11 +144,11 @@ func (g *Given) file(name string, mayBeDir bool) {
 		text, err = readLimited(name)
 	}
 	if err != nil {
-		g.problems = append(g.problems, fmt.Sprintf("config-file: %v", err))
+		g.problems = append(g.problems, fmt.Sprintf("cannot read the configuration: %v", err))
 		return
 	}
 	g.Files = append(g.Files, name)
-	g.text(name, text)
+	g.text(name, cmp.Or(g.format, strings.TrimPrefix(filepath.Ext(name), ".")), text)
 }
 
 // readLimited reads a file of at most maxFileSize. It does not trust the file's own size, because a device has size 0.
@@ -149,13 +168,13 @@ func readLimited(name string) ([]byte, error) {
 	return text, nil
 }
 
-func (g *Given) text(name string, text []byte) {
-	d := &decoder{name: name, table: g.table}
+func (g *Given) text(name, format string, text []byte) {
+	d := &decoder{name: name, format: format, table: g.table}
 	layer := values{}
 	d.document(text, layer)
 	g.problems = append(g.problems, d.problems...)
 	g.Warnings = append(g.Warnings, d.warnings...)
-	g.set.add(layer)
+	g.add(layer)
 }
 
 // value returns what the user has set for a key, under any of its names. It is invalid if there is nothing.

@@ -3,6 +3,7 @@ package config
 import (
 	"encoding"
 	"fmt"
+	"math"
 	"net/netip"
 	"reflect"
 	"strconv"
@@ -51,7 +52,7 @@ func (o *option) scalar(v reflect.Value, text string) error {
 		}
 		v.SetBool(b)
 	case reflect.Int:
-		n, err := strconv.Atoi(strings.TrimSpace(text))
+		n, err := wholeNumber(strings.TrimSpace(text))
 		if err != nil {
 			return fmt.Errorf("%q is not a whole number", text)
 		}
@@ -66,6 +67,19 @@ func (o *option) scalar(v reflect.Value, text string) error {
 		return fmt.Errorf("a single value cannot stand here")
 	}
 	return nil
+}
+
+// wholeNumber also reads 8080.0 and 1e3, which programs write whose numbers are all floats.
+func wholeNumber(text string) (int, error) {
+	n, err := strconv.Atoi(text)
+	if err == nil {
+		return n, nil
+	}
+	f, notFloat := strconv.ParseFloat(text, 64)
+	if notFloat != nil || f != math.Trunc(f) || math.Abs(f) >= math.MaxInt {
+		return 0, err
+	}
+	return int(f), nil
 }
 
 // spelling returns the same text for all spellings of a value.

@@ -1,0 +1,99 @@
+package config
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"unicode/utf8"
+
+	"gopkg.in/yaml.v3"
+
+	"berth/internal/textfile"
+)
+
+const jsonString = `"(?:[^"\\\n]|\\.)*"`
+
+var (
+	stringOrComment       = regexp.MustCompile(jsonString + `|#.*|//.*|(?s:/\*.*?\*/)`)
+	stringOrTrailingComma = regexp.MustCompile(jsonString + `|,\s*[\]}]`)
+)
+
+// strictJSON removes what people add to JSON: comments, trailing commas and no-break spaces.
+// Lines keep their numbers.
+func strictJSON(text []byte) []byte {
+	text = stringOrComment.ReplaceAllFunc(textfile.PlainSpaces(text), func(match []byte) []byte {
+		if match[0] == '"' {
+			return match
+		}
+		return append(bytes.Repeat([]byte("\n"), newlines(match)), ' ')
+	})
+	return stringOrTrailingComma.ReplaceAllFunc(text, func(match []byte) []byte {
+		return bytes.TrimPrefix(match, []byte(","))
+	})
+}
+
+func newlines(text []byte) int { return bytes.Count(text, []byte("\n")) }
+
+// jsonDocument reads text if it is a JSON object, or is meant to be one. It returns false for
+// YAML, which files of any name may hold.
+func (d *decoder) jsonDocument(text []byte, into values) bool {
+	strict := strictJSON(text)
+	if content := bytes.TrimSpace(strict); !bytes.HasPrefix(content, []byte("{")) {
+		return len(content) == 0
+	}
+	var syntax *json.SyntaxError
+	if errors.As(json.Unmarshal(strict, new(json.RawMessage)), &syntax) {
+		if _, isYAML := new(decoder).onlyDocument(text); isYAML || d.format != "json" {
+			return false
+		}
+		line := 1 + newlines(strict[:max(syntax.Offset-1, 0)])
+		d.fail(&yaml.Node{Line: line}, "%v%s", syntax, quoteHint(text, line))
+		return true
+	}
+	if !utf8.Valid(strict) { // Consul starts with it
+		d.warn(&yaml.Node{Line: lineNotUTF8(strict)}, "%s; characters were replaced", notUTF8)
+	}
+	r := &jsonReader{tokens: json.NewDecoder(bytes.NewReader(strict)), text: strict, line: 1}
+	r.tokens.UseNumber()
+	d.json = true
+	d.section(r.node(), place{table: d.table, values: into}, 0)
+	return true
+}
+
+// jsonReader translates valid JSON into the nodes that YAML gives.
+type jsonReader struct {
+	tokens *json.Decoder
+	text   []byte
+	line   int
+}
+
+func (r *jsonReader) next() json.Token {
+	from := r.tokens.InputOffset()
+	token, _ := r.tokens.Token() // the text is valid, which also bounds its depth
+	r.line += newlines(r.text[from:r.tokens.InputOffset()])
+	return token
+}
+
+func (r *jsonReader) node() *yaml.Node {
+	token := r.next()
+	n := &yaml.Node{Kind: yaml.ScalarNode, Line: r.line}
+	switch token := token.(type) {
+	case nil:
+		n.Tag = "!!null"
+	case string:
+		n.Tag, n.Value = "!!str", token
+	case json.Delim:
+		if n.Kind = yaml.SequenceNode; token == '{' {
+			n.Kind = yaml.MappingNode
+		}
+		for r.tokens.More() {
+			n.Content = append(n.Content, r.node())
+		}
+		r.next()
+	default:
+		n.Value = fmt.Sprint(token)
+	}
+	return n
+}

@@ -1,0 +1,97 @@
+package config
+
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/hashicorp/hcl/hcl/token"
+	"gopkg.in/yaml.v3"
+
+	"berth/internal/textfile"
+)
+
+// What web pages and word processors leave in a text.
+const (
+	curlyQuotes = "“”„‘’"
+	oddSpace    = `[\x{a0}\x{2000}-\x{200b}\x{202f}\x{2060}\x{3000}\x{feff}]`
+
+	curlyQuoteFound = `a curly quote: write "`
+	oddSpaceFound   = "a no-break or zero-width space: write a plain space"
+	notUTF8         = "this line is not UTF-8: save the file as UTF-8"
+)
+
+var (
+	spaceAsSyntax = regexp.MustCompile(`^-?` + oddSpace + `|` + oddSpace + `(#|$)`)
+	spaceInPair   = regexp.MustCompile(`:` + oddSpace)
+	curlyQuoted   = regexp.MustCompile(`^[` + curlyQuotes + `].*["'` + curlyQuotes + `]$`)
+	curlyOpened   = regexp.MustCompile(`^[` + curlyQuotes + `]`)
+	slashComment  = regexp.MustCompile(`(^|\s)(//(\s|.*")|/\*\s.*\*/)|\s//`)
+)
+
+// checkUnquoted reports unquoted YAML values that have swallowed what was meant as syntax.
+func (d *decoder) checkUnquoted(n *yaml.Node, inFlow bool) {
+	for _, child := range n.Content {
+		d.checkUnquoted(child, n.Style&yaml.FlowStyle != 0)
+	}
+	switch text := n.Value; {
+	case n.Kind != yaml.ScalarNode || n.Style != 0:
+	case spaceAsSyntax.MatchString(text) || inFlow && spaceInPair.MatchString(text):
+		d.fail(n, "this line has %s", oddSpaceFound)
+	case curlyQuoted.MatchString(text) || inFlow && curlyOpened.MatchString(text):
+		d.fail(n, "this line has %s", curlyQuoteFound)
+	case inFlow && slashComment.MatchString(text):
+		d.fail(n, "this is YAML and not valid JSON, so a comment must start with #")
+	}
+}
+
+// explainYAML adds the likely cause of a document's problems, if that cannot be seen in an editor.
+func (d *decoder) explainYAML(text []byte) {
+	named := func(problem string) bool { return strings.Contains(problem, oddSpaceFound) }
+	if len(d.problems) == 0 || slices.ContainsFunc(d.problems, named) {
+		return
+	}
+	if line := lineNotUTF8(text); line > 0 {
+		d.fail(&yaml.Node{Line: line}, notUTF8)
+	}
+	odd := func(line []byte) bool { return !bytes.Equal(line, textfile.PlainSpaces(line)) }
+	if line := firstLine(text, odd); line > 0 {
+		d.fail(&yaml.Node{Line: line}, "this line has %s", oddSpaceFound)
+	}
+}
+
+// quoteHint names a curly quote in the line of a syntax error.
+func quoteHint(text []byte, line int) string {
+	lines := bytes.Split(text, []byte("\n"))
+	if line < 1 || line > len(lines) || !bytes.ContainsAny(lines[line-1], curlyQuotes) {
+		return ""
+	}
+	return fmt.Sprintf(" (this line has %s)", curlyQuoteFound)
+}
+
+func lineNotUTF8(text []byte) int {
+	return firstLine(text, func(line []byte) bool { return !utf8.Valid(line) })
+}
+
+// firstLine returns the number of the first line that matches, or 0.
+func firstLine(text []byte, matches func([]byte) bool) int {
+	return 1 + slices.IndexFunc(bytes.Split(text, []byte("\n")), matches)
+}
+
+// plainHCL makes the spaces between tokens plain, and ends the last line, which a heredoc needs.
+// It asks the scanner, because heredocs must stay as they are.
+func plainHCL(text []byte) []byte {
+	var out []byte
+	done, next := 0, hclTokens(text)
+	for t := next(); t.Type != token.EOF; t = next() {
+		at := t.Pos.Offset
+		if t.Type == token.ILLEGAL && at >= done && bytes.HasPrefix(text[at:], []byte(t.Text)) {
+			out = append(append(out, text[done:at]...), textfile.PlainSpaces([]byte(t.Text))...)
+			done = at + len(t.Text)
+		}
+	}
+	return append(bytes.TrimSuffix(append(out, text[done:]...), []byte("\n")), '\n')
+}
