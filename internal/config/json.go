@@ -67,12 +67,13 @@ type jsonReader struct {
 	tokens *json.Decoder
 	text   []byte
 	line   int
+	offset int64 // up to which lines are counted
 }
 
 func (r *jsonReader) next() json.Token {
-	from := r.tokens.InputOffset()
 	token, _ := r.tokens.Token() // the text is valid, which also bounds its depth
-	r.line += newlines(r.text[from:r.tokens.InputOffset()])
+	r.line += newlines(r.text[r.offset:r.tokens.InputOffset()])
+	r.offset = r.tokens.InputOffset()
 	return token
 }
 
