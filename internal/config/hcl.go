@@ -14,6 +14,8 @@ import (
 	hclstrconv "github.com/hashicorp/hcl/hcl/strconv"
 	"github.com/hashicorp/hcl/hcl/token"
 	"gopkg.in/yaml.v3"
+
+	"berth/internal/textfile"
 )
 
 // isHCL reports whether a document is HCL: by the format that it claims, or else by its first tokens.
@@ -175,4 +177,19 @@ func (d *decoder) hclScalar(t token.Token) *yaml.Node {
 		}
 	}
 	return n
+}
+
+// plainHCL makes the spaces between tokens plain, and ends the last line, which a heredoc needs.
+// It asks the scanner, because heredocs must stay as they are.
+func plainHCL(text []byte) []byte {
+	var out []byte
+	done, next := 0, hclTokens(text)
+	for t := next(); t.Type != token.EOF; t = next() {
+		at := t.Pos.Offset
+		if t.Type == token.ILLEGAL && at >= done && bytes.HasPrefix(text[at:], []byte(t.Text)) {
+			out = append(append(out, text[done:at]...), textfile.PlainSpaces([]byte(t.Text))...)
+			done = at + len(t.Text)
+		}
+	}
+	return append(bytes.TrimSuffix(append(out, text[done:]...), []byte("\n")), '\n')
 }

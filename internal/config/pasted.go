@@ -8,7 +8,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/hashicorp/hcl/hcl/token"
 	"gopkg.in/yaml.v3"
 
 	"berth/internal/textfile"
@@ -79,19 +78,4 @@ func lineNotUTF8(text []byte) int {
 // firstLine returns the number of the first line that matches, or 0.
 func firstLine(text []byte, matches func([]byte) bool) int {
 	return 1 + slices.IndexFunc(bytes.Split(text, []byte("\n")), matches)
-}
-
-// plainHCL makes the spaces between tokens plain, and ends the last line, which a heredoc needs.
-// It asks the scanner, because heredocs must stay as they are.
-func plainHCL(text []byte) []byte {
-	var out []byte
-	done, next := 0, hclTokens(text)
-	for t := next(); t.Type != token.EOF; t = next() {
-		at := t.Pos.Offset
-		if t.Type == token.ILLEGAL && at >= done && bytes.HasPrefix(text[at:], []byte(t.Text)) {
-			out = append(append(out, text[done:at]...), textfile.PlainSpaces([]byte(t.Text))...)
-			done = at + len(t.Text)
-		}
-	}
-	return append(bytes.TrimSuffix(append(out, text[done:]...), []byte("\n")), '\n')
 }
