@@ -48,6 +48,7 @@ func TestFiles_ErrorsNameTheCause(t *testing.T) {
 		{"json", "/*\n*/{\n\"serevr\": true}", ":3: invalid config key"},
 		{"json", "{retry_join: [\"a\", // b\n\"c\"]}", "must start with #"},
 		{"hcl", "pid_file = “a”", "curly quote"},
+		{"yaml", "ports:\n\tdns: 1", "not tabs"},
 		{"yaml", "pid_file: “a”", "curly quote"},
 		{"yaml", "retry_join:\n  -\u00a0a", ":2: this line has a no-break"},
 		{"yaml", "ui: true\npid_file:\u00a0a", ":2: this line has a no-break"},

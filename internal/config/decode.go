@@ -94,6 +94,9 @@ func (d *decoder) syntax(text []byte, err error) {
 	if errors.As(err, &te) {
 		msg = strings.Join(te.Errors, "; ")
 	}
+	if strings.HasSuffix(msg, "cannot start any token") {
+		msg += ": indent with spaces and not tabs, remove Markdown's ```, and quote @ and %"
+	}
 	if rest, ok := strings.CutPrefix(msg, "line "); ok {
 		if line, what, ok := strings.Cut(rest, ": "); ok {
 			d.problems = append(d.problems, fmt.Sprintf("%s:%s: %s%s", d.name, line, what, hclHint(text)))
