@@ -11,6 +11,7 @@ import (
 	"berth"
 	"berth/agent/journal"
 	"berth/internal/backoff"
+	"berth/internal/datadir"
 )
 
 // Keys in the journal of registrations.
@@ -28,6 +29,7 @@ type saved struct {
 	flush         chan struct{}          // has one slot; tells saveLoop that there is something to write
 	unsaved       idSet                  // IDs of checks whose status must be saved
 	restored      map[string]savedStatus // statuses of the last run, by check ID, until the check is registered again
+	receipts      map[string]receipt     // of what was taken over from Consul, by key of the entry
 	loading       bool                   // registrations are being loaded; they are logged at debug level
 	cleaned       bool                   // see dropMissing
 }
@@ -48,6 +50,11 @@ func (h *host) openJournals() (err error) {
 	}
 	if h.statuses, err = journal.Open(filepath.Join(h.cfg.DataDir, "checks", "journal"), false, h.log); err != nil {
 		return errors.Join(err, h.registrations.Close())
+	}
+	if dir := datadir.Consul(h.cfg.DataDir); dir != "" {
+		if err := h.takeOver(dir); err != nil {
+			return errors.Join(err, h.statuses.Close(), h.registrations.Close())
+		}
 	}
 	h.statuses.Entries(func(id string, value []byte) {
 		var st savedStatus

@@ -57,6 +57,7 @@ func (h *host) registerService(w *wantedService, checks []wantedCheck, records [
 		api.services[id] = w
 		h.registrations.Put(records[0])
 	}
+	h.disinherit(id)
 	h.undropService(id, changed)
 	h.refreshService(id)
 	h.refreshChecks(changed)

@@ -291,6 +291,9 @@ func (h *host) replaceServices(s *source, services map[string]*wantedService, ch
 	if s.name == berth.SourceConfig {
 		h.preferConfig(s, changed, changedChecks)
 	}
+	if s.name == berth.SourceDocker {
+		h.retireInherited(s)
+	}
 	h.refreshServices(changed)
 	h.refreshChecks(changedChecks)
 	if h.registrations.Pending() {

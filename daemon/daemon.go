@@ -126,6 +126,10 @@ func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal,
 		return dirErr
 	}
 	datadir.Explain(d.log, configuredDir, cfg.Node.DataDir)
+	if err := takeOverTokens(d.cfg, d.log); err != nil {
+		d.log.Error("Consul's agent tokens are not taken over: "+
+			"set them with `berth acl set-agent-token`", "err", err)
+	}
 	d.openPort53(cfg.Node.DataDir)
 	if err := d.open(ctx); err != nil {
 		d.closeAll()

@@ -8,12 +8,16 @@ import (
 	"io/fs"
 	"log/slog"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 
 	"berth/daemon/options"
+	"berth/internal/consuldir"
+	"berth/internal/datadir"
 	"berth/internal/format"
 	"berth/internal/sealed"
 	"berth/internal/signal"
@@ -38,6 +42,30 @@ type tokens struct {
 	set        map[string]string
 }
 
+const tokensFile = "acl-tokens.json"
+
+// takeOverTokens copies the tokens that Consul has persisted, before the first start only: later
+// they would change the permissions of an agent that works without them.
+func takeOverTokens(c *options.Config, log *slog.Logger) error {
+	dir := datadir.Consul(c.Node.DataDir)
+	if !c.ACL.Persist || dir == "" || datadir.Started(c.Node.DataDir) {
+		return nil
+	}
+	set, err := consuldir.Tokens(dir)
+	if len(set) == 0 {
+		return err
+	}
+	b, err := json.Marshal(set)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(c.Node.DataDir, 0o755); err != nil {
+		return err
+	}
+	log.Info("taking over Consul's agent tokens", "kinds", slices.Sorted(maps.Keys(set)))
+	return sealed.Write(filepath.Join(c.Node.DataDir, tokensFile), b, 0o600)
+}
+
 // newTokens reads the tokens that an earlier run has kept.
 func newTokens(c *options.Config, log *slog.Logger) (*tokens, error) {
 	t := &tokens{set: map[string]string{}}
@@ -45,7 +73,7 @@ func newTokens(c *options.Config, log *slog.Logger) (*tokens, error) {
 	if !c.ACL.Persist || c.Node.DataDir == "" {
 		return t, nil
 	}
-	t.file = c.Node.DataDir + "/acl-tokens.json"
+	t.file = filepath.Join(c.Node.DataDir, tokensFile)
 	b, err := sealed.Read(t.file, log)
 	if errors.Is(err, fs.ErrNotExist) {
 		return t, nil

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"berth/internal/consuldir"
 	"berth/internal/datadir"
 	"berth/internal/disk"
 	"berth/internal/sealed"
@@ -112,6 +113,7 @@ func (d dataDir) nodeID(configured string, log *slog.Logger) (string, error) {
 		case errors.Is(err, sealed.ErrDamaged):
 			return "", fmt.Errorf("%w: %s", err, lostID)
 		case errors.Is(err, os.ErrNotExist):
+			id = d.consulNodeID(log)
 		case err != nil:
 			return "", fmt.Errorf("read node ID: %w", err)
 		case !berth.IsUUID(id):
@@ -120,6 +122,20 @@ func (d dataDir) nodeID(configured string, log *slog.Logger) (string, error) {
 	}
 	id = cmp.Or(id, berth.NewUUID())
 	return id, d.keepID(id)
+}
+
+// consulNodeID returns the ID of the Consul agent that this one replaces, or "". With that ID the
+// agent continues its node of a restored snapshot, and the node's sessions last.
+func (d dataDir) consulNodeID(log *slog.Logger) string {
+	dir := datadir.Consul(d.path)
+	if dir == "" || datadir.Started(d.path) { // then node-id was removed to get a new ID
+		return ""
+	}
+	id, err := consuldir.NodeID(dir)
+	if err != nil {
+		log.Warn("Consul's node ID cannot be read, so this agent gets a new one", "err", err)
+	}
+	return id
 }
 
 // keepID writes the ID, unless the file exists.

@@ -24,6 +24,17 @@ func Current(configured string) string {
 	return configured
 }
 
+// Consul returns the data directory of Consul in which resolved lies, or "".
+func Consul(resolved string) string {
+	if filepath.Base(resolved) != subdirectory {
+		return ""
+	}
+	return filepath.Dir(filepath.Clean(resolved))
+}
+
+// Started reports whether an agent has got as far as having an identity in resolved.
+func Started(resolved string) bool { return directory(resolved).find("node-id", "serf") != "" }
+
 // Resolve returns the directory for berth's files: configured itself, or a subdirectory if
 // configured is Consul's. It refuses the directory of any other program that it recognizes.
 // usesRaft says that the caller will open the raft log. Resolving a result again returns it.
@@ -42,6 +53,9 @@ func Resolve(configured string, usesRaft bool) (string, error) {
 	case "":
 		return configured, nil
 	case consul:
+		if Consul(configured) != "" { // the evidence is a file that berth has taken over
+			return configured, nil
+		}
 		return filepath.Join(configured, subdirectory), nil
 	default:
 		return "", fmt.Errorf("data directory %s belongs to %s (it has %s) and was not changed: "+
@@ -59,9 +73,9 @@ func Explain(log *slog.Logger, configured, resolved string) {
 		log.Info("data_dir was Consul's: berth keeps working in its subdirectory", "dir", resolved)
 		return
 	}
-	log.Warn("data_dir is Consul's: berth neither loads nor changes Consul's data, "+
-		"and works in a subdirectory", "dir", resolved,
-		"import", "run `consul kv export >keys.json` against Consul, then "+
-			"`berth kv import @keys.json`; for tokens, queries and services see "+
+	log.Warn("data_dir is Consul's: berth works in a subdirectory, takes over this agent's "+
+		"services and checks, and changes none of Consul's files", "dir", resolved,
+		"import", "keys, tokens and queries move with `consul snapshot save` and "+
+			"`berth snapshot restore`, keys alone with `berth kv import`; see "+
 			"docs/migration-consul.md")
 }

@@ -65,6 +65,8 @@ func TestConsulDataDir_IsNotChanged(t *testing.T) {
 				dir = consulDataDir(t, kind)
 			}
 			before := foreignFiles(t, dir)
+			nodeID, err := os.ReadFile(filepath.Join(dir, "node-id"))
+			testutil.NoError(t, err)
 			_, a := scripted(t, append(role, "-data-dir", dir, "-hcl", config)...)
 			a.env = append(a.env, "BERTH_HTTP_TOKEN="+management)
 			run := func(args ...string) {
@@ -94,8 +96,13 @@ func TestConsulDataDir_IsNotChanged(t *testing.T) {
 			}
 			a.start()
 			run("kv", "get", "kept")
-			_, err := a.get("/v1/agent/service/kept")
+			_, err = a.get("/v1/agent/service/kept")
 			testutil.NoError(t, err)
+			_, err = a.get("/v1/agent/service/web") // registered with Consul
+			testutil.NoError(t, err)
+			var self struct{ Config struct{ NodeID string } }
+			a.getJSON("/v1/agent/self", &self)
+			testutil.Equal(t, self.Config.NodeID, string(nodeID))
 			testutil.Equal(t, foreignFiles(t, dir), map[string]string{})
 		})
 	}
