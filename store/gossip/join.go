@@ -40,8 +40,11 @@ func (p *Pool) Join(ctx context.Context, addrs []string) (int, error) {
 		return 0, err
 	}
 	up, err := p.reachable(others)
+	up, refused := p.withoutConsul(up)
 	if len(up) == 0 {
-		return 0, err
+		return 0, errors.Join(refused, err)
+	} else if refused != nil {
+		p.log.Warn("join address skipped", "err", refused)
 	}
 	select {
 	case p.turn <- struct{}{}:

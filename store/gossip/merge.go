@@ -17,18 +17,28 @@ type merge struct{ p *Pool }
 // NotifyMerge returns why the peers cannot be in one pool with this agent, or nil.
 func (m merge) NotifyMerge(peers []*memberlist.Node) error {
 	for _, n := range peers {
+		if isConsul(n) {
+			continue // NotifyAlive leaves it out; an older berth may have it in its list
+		}
 		if err := m.check(n); err != nil {
-			if m.p.remarks.due(n.Name + "/" + n.Addr.String()) {
-				m.p.log.Warn("gossip peer refused", "peer", n.Name, "addr", n.Addr.String(), "err", err)
-			}
-			return err
+			return m.refuse(n, err)
 		}
 	}
 	return nil
 }
 
+func (m merge) refuse(n *memberlist.Node, err error) error {
+	if m.p.remarks.due(n.Name + "/" + n.Addr.String()) {
+		m.p.log.Warn("gossip peer refused", "peer", n.Name, "addr", n.Addr.String(), "err", err)
+	}
+	return err
+}
+
 // NotifyAlive returns why a member that announces itself cannot be in this pool, or nil.
 func (m merge) NotifyAlive(peer *memberlist.Node) error {
+	if isConsul(peer) {
+		return m.refuse(peer, fmt.Errorf("member %q at %s %w", peer.Name, peer.Addr, errConsul))
+	}
 	return m.NotifyMerge([]*memberlist.Node{peer})
 }
 

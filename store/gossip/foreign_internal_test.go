@@ -1,0 +1,61 @@
+package gossip
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/serf/serf"
+
+	"berth/internal/testutil"
+)
+
+// runConsul runs a plain serf with Consul's tags, and returns it with its address.
+func runConsul(t *testing.T) (*serf.Serf, string) {
+	t.Helper()
+	c := serf.DefaultConfig()
+	c.NodeName, c.Tags = "consul", map[string]string{"role": "consul", "vsn": "2"}
+	c.LogOutput, c.MemberlistConfig.LogOutput = io.Discard, io.Discard
+	c.MemberlistConfig.BindAddr, c.MemberlistConfig.BindPort = "127.0.0.1", 0
+	s, err := serf.Create(c)
+	testutil.NoError(t, err)
+	t.Cleanup(func() { testutil.NoError(t, s.Shutdown()) })
+	return s, s.Memberlist().LocalNode().Address()
+}
+
+func berthTags(c *Config) { c.Tags = map[string]string{"role": "consul", "vsn": "2", "berth": "1"} }
+
+func TestJoin_LeavesNoTraceInConsulsPool(t *testing.T) {
+	consul, consulAddr := runConsul(t)
+	agent := runPool(t, "agent", berthTags)
+	_, err := agent.Join(t.Context(), []string{consulAddr})
+	if !errors.Is(err, errConsul) {
+		t.Fatalf("got %v", err)
+	}
+
+	// A list of servers of which only some have moved.
+	moved := runPool(t, "moved", berthTags)
+	n, err := agent.Join(t.Context(), []string{consulAddr, moved.address()})
+	testutil.NoError(t, err)
+	testutil.Equal(t, n, 1)
+	testutil.Equal(t, len(agent.Members()), 2)
+	testutil.Equal(t, len(consul.Members()), 1)
+}
+
+func TestMerge_LeavesOutAConsulAgentThatJoins(t *testing.T) {
+	consul, _ := runConsul(t)
+	agent := runPool(t, "agent", berthTags)
+	_, err := consul.Join([]string{agent.address()}, true)
+	testutil.NoError(t, err)
+	testutil.Eventually(t, 5*time.Second, time.Millisecond, func() error {
+		agent.remarks.mu.Lock()
+		defer agent.remarks.mu.Unlock()
+		if _, refused := agent.remarks.logged["consul/127.0.0.1"]; !refused {
+			return fmt.Errorf("no refusal among %v", agent.remarks.logged)
+		}
+		return nil
+	})
+	testutil.Equal(t, len(agent.Members()), 1)
+}
