@@ -45,7 +45,8 @@ func (l *Leader) startAutopilot(ctx context.Context) (stop func()) {
 	stabilize := AutopilotConfig(l.State()).ServerStabilizationTime.D()
 	every := min(autopilot.DefaultReconcileInterval, max(200*time.Millisecond, stabilize))
 	p := &pilot{Config: &l.Config}
-	p.Autopilot = l.Raft.Autopilot(p, autopilot.WithPromoter(promoter{&l.Config, time.Now(), autopilot.DefaultPromoter()}),
+	promotions := promoter{&l.Config, time.Now(), &l.members.departing, autopilot.DefaultPromoter()}
+	p.Autopilot = l.Raft.Autopilot(p, autopilot.WithPromoter(promotions),
 		autopilot.WithUpdateInterval(min(autopilot.DefaultUpdateInterval, every)), autopilot.WithReconcileInterval(every))
 	p.Start(ctx)
 	l.pilot.Store(p)
@@ -149,18 +150,24 @@ func (p *pilot) RemoveFailedServer(srv *autopilot.Server) {
 // promoter never promotes servers that must not vote. It keeps dead voters until their removal makes the cluster safer.
 type promoter struct {
 	*Config
-	since time.Time // of the leadership
+	since     time.Time // of the leadership
+	departing *departures
 	autopilot.Promoter
 }
 
-// CalculatePromotionsAndDemotions ignores servers that must not vote.
+// CalculatePromotionsAndDemotions ignores servers that must not vote. st is up to an update interval
+// old: promoting a server that has left since would add it to raft again, as a dead voter.
 func (p promoter) CalculatePromotionsAndDemotions(c *autopilot.Config, st *autopilot.State) autopilot.RaftChanges {
 	changes := p.Promoter.CalculatePromotionsAndDemotions(c, st)
-	never := map[raft.ServerID]bool{}
+	peers, _ := p.Raft.Servers()
+	mayVote := map[raft.ServerID]bool{}
 	for _, srv := range p.servers() {
-		never[raft.ServerID(srv.ID)] = srv.NonVoter || srv.Status == berth.MemberAlive && !p.admitted(srv)
+		inRaft := slices.ContainsFunc(peers, func(s consensus.Server) bool { return s.ID == srv.ID })
+		if inRaft && srv.Status == berth.MemberAlive && !p.departing.has(srv.ID) {
+			mayVote[raft.ServerID(srv.ID)] = !srv.NonVoter && p.admitted(srv)
+		}
 	}
-	changes.Promotions = slices.DeleteFunc(changes.Promotions, func(id raft.ServerID) bool { return never[id] })
+	changes.Promotions = slices.DeleteFunc(changes.Promotions, func(id raft.ServerID) bool { return !mayVote[id] })
 	return changes
 }
 
