@@ -11,7 +11,7 @@ var hiddenCommands = []string{"docs", "docs config", "docs man", "host lookup"}
 // specs lists all commands. Each file declares its own.
 func specs() []spec {
 	all := slices.Concat(aclSpecs, agentSpecs, autopilotSpecs, catalogSpecs, clusterSpecs, debugSpecs, docsSpecs, drainSpecs, eventSpecs, execSpecs, explainSpecs,
-		healthSpecs, historySpecs, hostSpecs, infoSpecs, instancesSpecs, keygenSpecs, keyringSpecs, kvSpecs, lockSpecs, maintSpecs, memberSpecs, monitorSpecs, operatorSpecs,
+		healthSpecs, historySpecs, hostSpecs, infoSpecs, instancesSpecs, keygenSpecs, keyringSpecs, kvSpecs, lockSpecs, maintSpecs, memberSpecs, migrateSpecs, monitorSpecs, operatorSpecs,
 		registratorSpecs, resolveSpecs, rttSpecs, serviceSpecs, snapshotSpecs, validateSpecs, versionSpecs, watchSpecs)
 	slices.SortFunc(all, func(a, b spec) int { return strings.Compare(a.name, b.name) })
 	return all
@@ -28,6 +28,7 @@ var groups = map[string]group{
 	"docs":                 {"Print the references"},
 	"host":                 {"Make berth this host's resolver, and back"},
 	"kv":                   {"Read and write the key/value store"},
+	"migrate":              {"Move hosts from Consul without an outage"},
 	"operator":             {"Look after the servers"},
 	"operator autopilot":   {"Show how well the servers are, and set what autopilot does"},
 	"operator raft":        {"Show and change which servers take part in raft"},

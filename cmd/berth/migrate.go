@@ -1,0 +1,217 @@
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os/signal"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"berth/internal/client"
+	"berth/internal/migrate"
+)
+
+var migrateSpecs = []spec{
+	{
+		name: "migrate consul", args: "ADDRESS", mixed: true,
+		synopsis: "Mirror Consul's nodes, services and health into berth",
+		help: "ADDRESS is the HTTP API of a Consul agent, best of the server that moves last. " +
+			"The mirror runs until it is stopped. Its copies then stay, and a new start continues. " +
+			"It does not mirror keys, sessions or ACLs: `berth snapshot restore` moves those.",
+		make: func() action { return new(migrateConsul) },
+	},
+	{
+		name: "migrate status", args: "ADDRESS", mixed: true,
+		synopsis: "Show which nodes have moved, and which are left in Consul",
+		help:     "The exit status is 2 if the copies differ from the healthy instances that they mirror.",
+		make:     func() action { return new(migrateStatus) },
+	},
+	{
+		name: "migrate hold", args: "NODE", mixed: true,
+		synopsis: "Keep a host's instances in DNS while its agent is replaced",
+		help: "Returns when the agent may be stopped. The running mirror keeps each healthy instance " +
+			"until it is healthy at the host's agent of the other cluster. It works in both directions.",
+		make: func() action { return new(migrateHold) },
+	},
+	{
+		name: "migrate cleanup", args: "[ADDRESS]", mixed: true,
+		synopsis: "Remove what the mirror wrote",
+		help:     "Stop the mirror first. With ADDRESS the copies in Consul are removed too.",
+		make:     func() action { return new(migrateCleanup) },
+	},
+}
+
+// consulFlags has the flags for the second agent of a command: those of the first, with a prefix.
+type consulFlags struct {
+	client client.Flags
+	set    *flag.FlagSet
+}
+
+func (c *consulFlags) define(f *flagSet) {
+	f.http()
+	c.set = flag.NewFlagSet("consul", flag.ContinueOnError)
+	c.client.Define(c.set)
+	c.set.VisitAll(func(x *flag.Flag) {
+		if x.Name != "http-addr" {
+			what, _, _ := strings.Cut(x.Usage, ";")
+			_, variable, _ := strings.Cut(x.Usage, "then ")
+			f.Var(x.Value, "consul-"+x.Name, fmt.Sprintf("for Consul: %s; %s", what, variable))
+		}
+	})
+}
+
+// open returns a client for the only argument. It ignores BERTH_ variables, whose token is not for Consul.
+func (c *consulFlags) open(e *env, args []string) (*client.Client, error) {
+	if len(args) != 1 || strings.TrimSpace(args[0]) == "" {
+		return nil, errors.New("give one ADDRESS, the HTTP API of a Consul agent, such as 10.0.0.1:8500")
+	}
+	if err := c.set.Set("http-addr", withHTTPPort(args[0])); err != nil {
+		return nil, err
+	}
+	consul := client.New(&c.client, func(names ...string) string {
+		return e.get(slices.DeleteFunc(names, func(n string) bool { return strings.HasPrefix(n, "BERTH_") })...)
+	})
+	return consul, consul.Err()
+}
+
+// withHTTPPort adds Consul's port to a bare host.
+func withHTTPPort(address string) string {
+	if strings.Contains(address, ":") && !strings.HasSuffix(address, "]") {
+		return address
+	}
+	return address + ":8500"
+}
+
+type migrateConsul struct {
+	consul   consulFlags
+	toConsul bool
+}
+
+func (c *migrateConsul) flags(f *flagSet) {
+	c.consul.define(f)
+	f.BoolVar(&c.toConsul, "to-consul", false, "also mirror berth's nodes to Consul; without it Consul is only read")
+}
+
+func (c *migrateConsul) run(e *env, args []string) int {
+	consul, err := c.consul.open(e, args)
+	if err != nil {
+		return e.errorf("Error: %v", err)
+	}
+	ctx, stop := signal.NotifyContext(e.ctx, syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	e.agent.Warn = nil // the mirror has its own message, and logs it once
+	log := func(line string) { e.printf("%s %s", time.Now().Format(time.DateTime), line) }
+	err = migrate.Run(ctx, migrate.Config{Consul: consul, Berth: e.agent, ToConsul: c.toConsul, Log: log})
+	if err != nil {
+		return e.errorf("Error: %v", err)
+	}
+	log("Stopped. The copies keep their present health until the mirror runs again, " +
+		"or `berth migrate cleanup` removes them")
+	return 0
+}
+
+type migrateStatus struct{ consul consulFlags }
+
+func (c *migrateStatus) flags(f *flagSet) { c.consul.define(f) }
+
+func (c *migrateStatus) run(e *env, args []string) int {
+	consul, err := c.consul.open(e, args)
+	if err != nil {
+		return e.errorf("Error: %v", err)
+	}
+	report, err := migrate.Status(e.ctx, consul, e.agent)
+	if err != nil {
+		return e.errorf("Error: %v", err)
+	}
+	rows := [][]string{{"Node", "Cluster", "Instances", "Healthy", "Notes"}}
+	for _, n := range report.Nodes {
+		rows = append(rows, []string{
+			n.Name, n.Cluster(), strconv.Itoa(n.Instances), strconv.Itoa(n.Healthy), strings.Join(n.Notes, "; "),
+		})
+	}
+	e.table(rows)
+	e.printf("\n%s", report.Summary())
+	if len(report.Mesh) > 0 {
+		e.printf("Not mirrored, because berth has no service mesh: %s", strings.Join(report.Mesh, ", "))
+	}
+	if !report.ToConsul {
+		e.printf("Consul's clients do not see berth's nodes. To mirror those too, use -to-consul.")
+	}
+	if len(report.Differences) == 0 {
+		e.printf("The copies are up to date.")
+		return 0
+	}
+	e.printf("The copies are out of date. Start `berth migrate consul`, or read its errors:")
+	for _, line := range report.Differences {
+		e.printf("  %s", line)
+	}
+	return 2
+}
+
+type migrateHold struct {
+	lasting time.Duration
+	release bool
+}
+
+func (c *migrateHold) flags(f *flagSet) {
+	f.http()
+	f.DurationVar(&c.lasting, "for", 10*time.Minute, "longest time; the instances are not checked meanwhile")
+	f.BoolVar(&c.release, "release", false, "end the hold now")
+}
+
+func (c *migrateHold) run(e *env, args []string) int {
+	switch {
+	case len(args) != 1:
+		return e.errorf("Error: migrate hold needs one NODE, the node name of the host that moves")
+	case c.lasting <= 0:
+		return e.errorf("Error: -for needs a duration such as 10m; -release ends a hold")
+	case c.release:
+		if err := migrate.Release(e.ctx, e.agent, args[0]); err != nil {
+			return e.errorf("Error: %v", err)
+		}
+		e.printf("Released %s", args[0])
+		return 0
+	}
+	ctx, stop := signal.NotifyContext(e.ctx, syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	until := time.Now().Add(c.lasting)
+	held, err := migrate.Hold(ctx, e.agent, args[0], until)
+	if err != nil {
+		return e.errorf("Error: %v", err)
+	}
+	e.printf("Holding %s until %s. Healthy instances: %d. Stop %s there now.",
+		args[0], until.Format(time.TimeOnly), held.Instances, held.From)
+	return 0
+}
+
+type migrateCleanup struct {
+	consul consulFlags
+	force  bool
+}
+
+func (c *migrateCleanup) flags(f *flagSet) {
+	c.consul.define(f)
+	f.BoolVar(&c.force, "force", false, "also if a cluster that is in use loses healthy instances")
+}
+
+func (c *migrateCleanup) run(e *env, args []string) int {
+	var consul *client.Client
+	if len(args) > 0 {
+		var err error
+		if consul, err = c.consul.open(e, args); err != nil {
+			return e.errorf("Error: %v", err)
+		}
+	}
+	removed, err := migrate.Cleanup(e.ctx, consul, e.agent, c.force)
+	if err != nil {
+		return e.errorf("Error: %v", err)
+	}
+	for _, r := range removed {
+		e.printf("Removed from %s: nodes %d, instances %d", r.Cluster, r.Nodes, r.Instances)
+	}
+	return 0
+}
