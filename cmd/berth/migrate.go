@@ -145,9 +145,13 @@ func (c *migrateStatus) run(e *env, args []string) int {
 		e.printf("The copies are up to date.")
 		return 0
 	}
-	e.printf("The copies are out of date. Start `berth migrate consul`, or read its errors:")
-	for _, line := range report.Differences {
+	const maxShown = 20
+	e.printf("The clusters differ. Is `berth migrate consul` running, and without errors?")
+	for _, line := range report.Differences[:min(len(report.Differences), maxShown)] {
 		e.printf("  %s", line)
+	}
+	if more := len(report.Differences) - maxShown; more > 0 {
+		e.printf("  and %d more", more)
 	}
 	return 2
 }

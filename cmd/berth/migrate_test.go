@@ -194,6 +194,17 @@ func TestMigrate_RemovesOnlyWhatItWrote(t *testing.T) {
 	m.old.awaitInstances("db", "Ext/db-1=passing")
 }
 
+func TestMigrate_StatusNamesAnExternalNodeThatBothClustersOwn(t *testing.T) {
+	t.Parallel()
+	m := newMigration(t)
+	m.old.catalogPut("register", fmt.Sprintf(externalDB, "critical"))
+	m.next.catalogPut("register", fmt.Sprintf(externalDB, "passing"))
+	m.mirror(true)
+	m.next.run("migrate", "status", m.old.addr).mustSay(t, 2, "db at 192.0.2.1:5432 is healthy in only one cluster")
+	m.next.catalogPut("deregister", `{"Node": "Ext"}`)
+	m.next.awaitInstances("db", "Ext/db-1=critical")
+}
+
 // The marks are a stored format: a later version must know these as a mirror's.
 func TestMigrate_KnowsTheMarksOfFormat1(t *testing.T) {
 	t.Parallel()

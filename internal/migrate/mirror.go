@@ -20,7 +20,7 @@ import (
 const (
 	minPause   = 20 * time.Millisecond // between passes
 	retryPause = time.Second
-	idlePause  = 10 * time.Second // gossip and the end of a hold wake no blocking query
+	idlePause  = 10 * time.Second // gossip wakes no blocking query
 
 	// nameLinger is how long a name stays reserved after it has left an agent's member list. The
 	// leader may learn that later, and then deregisters the node once more.
@@ -40,6 +40,7 @@ type mirror struct {
 	gossiped map[string]map[string]time.Time // by cluster and node: since when it is gone, if it is
 	logged   map[string]bool                 // the lines of the last pass
 	failing  bool
+	holding  bool // a hold may end by the clock alone
 }
 
 // Run mirrors until ctx ends, and leaves its copies in place. It fails only if it cannot read both
@@ -73,7 +74,7 @@ func Run(ctx context.Context, cfg Config) error {
 		// A pass reads both catalogs in full. The pause leaves the servers half of the time.
 		_ = backoff.Sleep(ctx, min(max(time.Since(began), minPause), idlePause))
 		pause := idlePause
-		if len(errs) > 0 {
+		if len(errs) > 0 || m.holding {
 			pause = retryPause
 		}
 		_ = backoff.SleepOr(ctx, pause, wake)
@@ -107,6 +108,7 @@ func (m *mirror) pass(ctx context.Context, now time.Time) (lines []string, errs 
 		m.reserveNames(old, now)
 	}
 	m.reserveNames(next, now)
+	m.holding = len(next.standIns()) > 0
 	p := makePlan(old, next, m.ToConsul, now)
 	errs = append(errs, m.berth.apply(ctx, next, p.berth)...)
 	if p.consul != nil {

@@ -18,7 +18,14 @@ const (
 	metaHoldFrom   = metaHoldPrefix + "from"  // the cluster that the host is leaving
 	metaHoldReady  = metaHoldPrefix + "ready" // "true" once every cluster has the instances
 
+	// metaHoldStale is set if the other cluster has old instances of the host, from a snapshot or
+	// an earlier agent. It is "true" until the new agent runs, and then the time to trust them from.
+	metaHoldStale = metaHoldPrefix + "stale"
+
 	standInSuffix = "-moving"
+
+	// firstSync is how long a new agent may take to replace old instances. Consul's waits up to 3 s.
+	firstSync = 5 * time.Second
 )
 
 // standIns returns the stand-ins in berth's catalog.
@@ -55,19 +62,18 @@ func advanceHold(standIn *node, old, next *catalog, now time.Time) (*node, strin
 	}
 	want := standIn.copy(standIn.Name, berthName)
 	want.Meta = maps.Clone(standIn.Meta)
-	if !standIn.holdReady() {
-		if old != nil {
-			fill(want, old, next)
-		}
-		return want, ""
+	if !standIn.holdReady() && old != nil {
+		fill(want, old, next)
 	}
 	from, to := old, next
-	if standIn.Meta[metaHoldFrom] == berthName {
+	if want.Meta[metaHoldFrom] == berthName {
 		from, to = next, old
 	}
-	// The former agent must be gone too, or its instances would count as the mirror's copies.
-	if to == nil || !to.alive(fold(name)) || from != nil && from.alive(fold(name)) {
+	if to == nil || !awaitAgent(want, to, now) || !standIn.holdReady() {
 		return want, ""
+	}
+	if from != nil && from.alive(fold(name)) {
+		return want, "" // while its node looks alive there, that cluster gets no copies
 	}
 	arrived := to.original(fold(name))
 	maps.DeleteFunc(want.instances, func(_ string, s *instance) bool { return arrived.serves(s) })
@@ -75,6 +81,26 @@ func advanceHold(standIn *node, old, next *catalog, now time.Time) (*node, strin
 		return nil, fmt.Sprintf("%s has moved to %s", name, title(to.name))
 	}
 	return want, ""
+}
+
+// awaitAgent reports whether the host's new agent runs, and the instances on its node are its own.
+// Old ones look healthy from when it joins until it has registered its checks.
+func awaitAgent(standIn *node, to *catalog, now time.Time) bool {
+	key := fold(standIn.Meta[metaHoldNode])
+	if !to.alive(key) {
+		if n := to.original(key); n != nil && len(n.instances) > 0 {
+			standIn.Meta[metaHoldStale] = "true"
+		}
+		return false
+	}
+	if standIn.Meta[metaHoldStale] == "true" {
+		standIn.Meta[metaHoldStale] = now.Add(firstSync).UTC().Format(time.RFC3339Nano)
+	}
+	if trusted, _ := time.Parse(time.RFC3339, standIn.Meta[metaHoldStale]); now.Before(trusted) {
+		return false
+	}
+	delete(standIn.Meta, metaHoldStale)
+	return true
 }
 
 // fill adds the healthy instances of the host's running agent to its stand-in. What an earlier hold

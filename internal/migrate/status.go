@@ -74,7 +74,7 @@ func Status(ctx context.Context, consul, berth *client.Client) (Report, error) {
 		}
 		r := newReport(old, next)
 		p := makePlan(old, next, r.ToConsul, time.Now())
-		r.Differences = differences(next, p.berth)
+		r.Differences = append(externalConflicts(old, next), differences(next, p.berth)...)
 		if r.ToConsul {
 			r.Differences = append(r.Differences, differences(old, p.consul)...)
 		}
@@ -181,6 +181,24 @@ func differences(have *catalog, want copies) []string {
 		}
 	}
 	slices.Sort(lines)
+	return lines
+}
+
+// externalConflicts finds instances of external nodes that are registered in both clusters, as after
+// a restore, and have failed in one. Neither is a copy, so the mirror cannot repair that.
+func externalConflicts(old, next *catalog) (lines []string) {
+	for _, n := range inOrder(old.nodes) {
+		a, b := old.original(fold(n.Name)), next.original(fold(n.Name))
+		if a == nil || b == nil || a.hasAgent() || b.hasAgent() {
+			continue
+		}
+		for _, s := range inOrder(a.instances) {
+			if twin := b.instances[fold(s.ID)]; twin != nil && a.healthy(s) != b.healthy(twin) {
+				lines = append(lines, fmt.Sprintf("%s is healthy in only one cluster: both have the "+
+					"external node %s, so deregister that where nothing updates it", a.endpoint(s), n.Name))
+			}
+		}
+	}
 	return lines
 }
 
