@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -17,8 +18,8 @@ import (
 
 // The two clusters of a move. The old one is Consul if BERTH_TEST_CONSUL names its binary, else berth.
 const (
-	oldServer = "10.90.0.10"
-	newServer = "10.90.0.20"
+	oldServer = "10.0.0.10"
+	newServer = "10.0.0.20"
 
 	oldCluster = `encrypt = "b2xkLWNsdXN0ZXIta2V5IQ==", retry_join = ["` + oldServer + `"]`
 	newCluster = `encrypt = "bmV3LWNsdXN0ZXIta2V5IQ==", retry_join = ["` + newServer + `"]`
@@ -60,15 +61,27 @@ type move struct {
 	consul   string // the program of the old cluster
 	old, new *movingHost
 	hosts    []*movingHost
+
+	restore, mirror string // the commands of docs/migration-consul.md
+}
+
+func (m *move) readPage() {
+	page, err := os.ReadFile("../../docs/migration-consul.md")
+	testutil.NoError(m.t, err)
+	blocks := regexp.MustCompile("(?s)```sh move\n(.*?)```").FindAllStringSubmatch(string(page), -1)
+	testutil.Equal(m.t, len(blocks), 2)
+	m.restore = `consul() { "$CONSUL" "$@"; }; cd /run; ` + blocks[0][1]
+	m.mirror = blocks[1][1]
 }
 
 func newMove(t *testing.T) *move {
 	m := &move{t: t, consul: cmp.Or(os.Getenv("BERTH_TEST_CONSUL"), berthBin(t))}
+	m.readPage()
 	m.new = m.newHost("new", newServer, true, "")
 	m.old = m.newHost("old", oldServer, true, "")
 	for i, name := range []string{"h1", "h2", "h3"} {
 		server := i == 0
-		m.hosts = append(m.hosts, m.newHost(name, fmt.Sprint("10.90.0.", i+1), server, fmt.Sprintf(hostServices, name)))
+		m.hosts = append(m.hosts, m.newHost(name, fmt.Sprint("10.0.0.", i+1), server, fmt.Sprintf(hostServices, name)))
 	}
 	m.new.sh("ip link add lan type bridge; ip link set lan up")
 	for _, h := range append(m.hosts, m.old, m.new) {
@@ -139,7 +152,7 @@ func (m *move) swap(h *movingHost, to string) {
 }
 
 func (m *move) startMirror() *process {
-	p := m.new.start(berthBin(m.t), "migrate", "consul", "-to-consul", oldServer)
+	p := m.new.start(append([]string{berthBin(m.t)}, strings.Fields(m.mirror)[1:]...)...)
 	m.new.awaitLog(p, "Left in Consul")
 	return p
 }
@@ -153,7 +166,9 @@ func TestMigrate_ThreeHostsMoveAndReturnWithoutAFailedLookup(t *testing.T) {
 	for _, h := range m.hosts {
 		m.startOld(h)
 	}
+	m.old.awaitAllNames()
 	m.new.await("berth health", "healthy")
+	m.new.sh(m.restore)
 	mirror := m.startMirror()
 	m.new.awaitAllNames()
 	var clients []*process
@@ -173,8 +188,10 @@ func TestMigrate_ThreeHostsMoveAndReturnWithoutAFailedLookup(t *testing.T) {
 	m.old.sh(`"$CONSUL" force-leave -prune h3`)
 	m.old.await(`"$CONSUL" catalog nodes -service only-h3 | cut -d " " -f 1`, `^Node\nh3\n$`)
 
-	m.moveKeys()
 	m.hosts[2].await("berth kv get shop/colour", "^blue\n")
+	m.old.sh(`"$CONSUL" kv put shop/colour green`)
+	m.moveKeys()
+	m.hosts[2].await("berth kv get shop/colour", "^green\n")
 
 	for _, h := range m.hosts {
 		m.swap(h, "Consul")
@@ -196,7 +213,7 @@ func TestMigrate_ThreeHostsMoveAndReturnWithoutAFailedLookup(t *testing.T) {
 
 // moveKeys uses a snapshot only with Consul: the restore of berth's own replaces the live catalog too.
 func (m *move) moveKeys() {
-	script := `"$CONSUL" snapshot save -http-addr ` + oldServer + `:8500 /run/old.snap; berth snapshot restore /run/old.snap`
+	script := m.restore
 	if m.consul == berthBin(m.t) {
 		script = "berth kv export -http-addr " + oldServer + ":8500 | berth kv import -"
 	}
