@@ -12,6 +12,7 @@ import (
 	"berth/dnsproxy"
 	"berth/httpapi"
 	"berth/internal/hostdns"
+	"berth/internal/textfile"
 	"berth/registrator"
 	"berth/store"
 )
@@ -61,7 +62,7 @@ func ownNames(c *options.Config) []string {
 		}
 	}
 	file, _ := os.ReadFile("/etc/hosts") // where most hosts have their full name
-	for line := range strings.Lines(string(file)) {
+	for line := range strings.Lines(string(textfile.Plain(file))) {
 		line, _, _ = strings.Cut(line, "#")
 		if f := strings.Fields(line); host != "" && slices.Contains(f, host) {
 			names = append(names, f[1:]...)

@@ -21,6 +21,7 @@ import (
 	"berth/internal/format"
 	"berth/internal/sealed"
 	"berth/internal/signal"
+	"berth/internal/textfile"
 )
 
 // Kinds of tokens that the agent uses. Clients may set others, too, which have no use here.
@@ -78,6 +79,7 @@ func newTokens(c *options.Config, log *slog.Logger) (*tokens, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return t, nil
 	}
+	b = textfile.Plain(b)
 	if err == nil { // format 1 has no such member; later ones must
 		err = format.CheckJSON(t.file, b, "format_version", 1)
 	}

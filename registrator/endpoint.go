@@ -3,12 +3,13 @@ package registrator
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+
+	"berth/internal/textfile"
 )
 
 // findEngine decides which engine to use: that of the configuration, DOCKER_HOST, DOCKER_CONTEXT, the current context of
@@ -110,7 +111,7 @@ func currentContext(cfg *Config) string {
 	var f struct {
 		CurrentContext string `json:"currentContext"`
 	}
-	if json.Unmarshal(b, &f) != nil {
+	if textfile.DecodeJSON(b, &f) != nil {
 		return ""
 	}
 	return f.CurrentContext

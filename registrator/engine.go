@@ -6,7 +6,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -24,6 +23,7 @@ import (
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/client"
 
+	"berth/internal/textfile"
 	"berth/registrator/labels"
 )
 
@@ -416,7 +416,7 @@ type engineEndpoint struct {
 func (f *EngineTLS) load() (*tls.Config, error) {
 	conf := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: f.SkipVerify} // asked for by the user
 	if f.CA != "" {
-		pem, err := os.ReadFile(f.CA)
+		pem, err := textfile.ReadPEM(f.CA)
 		if err != nil {
 			return nil, fmt.Errorf("docker TLS: %w", err)
 		}
@@ -426,7 +426,7 @@ func (f *EngineTLS) load() (*tls.Config, error) {
 		}
 	}
 	if f.Cert != "" || f.Key != "" {
-		pair, err := tls.LoadX509KeyPair(f.Cert, f.Key)
+		pair, err := textfile.KeyPair(f.Cert, f.Key)
 		if err != nil {
 			return nil, fmt.Errorf("docker TLS: %w", err)
 		}
@@ -450,5 +450,5 @@ func readContext(dir, id string) (contextMeta, error) {
 	if err != nil {
 		return m, err
 	}
-	return m, json.Unmarshal(b, &m)
+	return m, textfile.DecodeJSON(b, &m)
 }

@@ -16,6 +16,7 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/disk"
 	"berth/internal/sealed"
+	"berth/internal/textfile"
 )
 
 // dataDir is a locked data directory; the zero value is memory only.
@@ -108,7 +109,7 @@ func (d dataDir) nodeID(configured string, log *slog.Logger) (string, error) {
 	}
 	if d.path != "" && id == "" {
 		b, err := sealed.Read(d.join(nodeIDFile), log)
-		id = strings.ToLower(strings.TrimSpace(string(b)))
+		id = strings.ToLower(textfile.Token(b))
 		switch {
 		case errors.Is(err, sealed.ErrDamaged):
 			return "", fmt.Errorf("%w: %s", err, lostID)

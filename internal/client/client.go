@@ -20,6 +20,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"berth/internal/textfile"
 )
 
 // Flags has the flags of every command that asks an agent.
@@ -157,7 +159,7 @@ func (c *Flags) readToken(get func(names ...string) string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("read token: %w", err)
 	}
-	return strings.TrimSpace(string(b)), nil
+	return textfile.Token(b), nil
 }
 
 func boolVar(get func(names ...string) string, name string, def bool) (bool, error) {

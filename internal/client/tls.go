@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"berth/internal/textfile"
 )
 
 // TLS has the files and names for a client's TLS.
@@ -39,7 +41,7 @@ func (t TLS) Config() (*tls.Config, error) {
 		c.RootCAs = x509.NewCertPool()
 	}
 	for _, f := range files {
-		pem, err := os.ReadFile(f)
+		pem, err := textfile.ReadPEM(f)
 		if err != nil {
 			return nil, fmt.Errorf("certificate authorities: %w", err)
 		}
@@ -51,7 +53,7 @@ func (t TLS) Config() (*tls.Config, error) {
 		return nil, fmt.Errorf("client-cert and client-key go together")
 	}
 	if t.Cert != "" {
-		pair, err := tls.LoadX509KeyPair(t.Cert, t.Key)
+		pair, err := textfile.KeyPair(t.Cert, t.Key)
 		if err != nil {
 			return nil, fmt.Errorf("client certificate: %w", err)
 		}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"berth/internal/textfile"
 )
 
 // docker makes berth the only resolver of containers. There is no second one, since musl asks all servers at once and
@@ -111,12 +113,16 @@ type object struct {
 
 func parseObject(data []byte) (*object, error) {
 	o := &object{values: map[string]json.RawMessage{}}
+	data, err := textfile.Code(data)
+	if err != nil {
+		return nil, err
+	}
 	if len(bytes.TrimSpace(data)) == 0 {
 		return o, nil
 	}
 	if !json.Valid(data) {
 		var any map[string]json.RawMessage
-		return nil, fmt.Errorf("not valid JSON: %w", json.Unmarshal(data, &any))
+		return nil, fmt.Errorf("not valid JSON: %w", textfile.DecodeJSON(data, &any))
 	}
 	dec := json.NewDecoder(bytes.NewReader(data))
 	if t, err := dec.Token(); err != nil || t != json.Delim('{') {
@@ -156,7 +162,7 @@ func (o *object) remove(key string) {
 // bytes writes the object with the indentation of like.
 func (o *object) bytes(like []byte) []byte {
 	indent := "  "
-	for line := range strings.Lines(string(like)) {
+	for line := range strings.Lines(string(textfile.Plain(like))) {
 		if rest := strings.TrimLeft(line, " \t"); rest != line && strings.HasPrefix(rest, `"`) {
 			indent = line[:len(line)-len(rest)]
 			break

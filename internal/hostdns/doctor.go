@@ -1,6 +1,7 @@
 package hostdns
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"strings"
 
 	"berth/internal/sockets"
+	"berth/internal/textfile"
 )
 
 // finding is the result of one examination.
@@ -71,6 +73,7 @@ func (h *Host) Doctor(ctx context.Context, o Options) error {
 	d.resolvConf()
 	d.hostLookup(ctx)
 	d.nsswitch()
+	d.plainText()
 	d.upstreams()
 	d.docker(ctx)
 	n := 0
@@ -207,7 +210,7 @@ func (d *doctor) nsswitch() {
 	if err != nil {
 		return // musl has none
 	}
-	for line := range strings.Lines(string(data)) {
+	for line := range strings.Lines(string(textfile.Plain(data))) {
 		text, ok := strings.CutPrefix(strings.TrimSpace(line), "hosts:")
 		if !ok {
 			continue
@@ -221,6 +224,17 @@ func (d *doctor) nsswitch() {
 			d.add(bad, "berth host uninstall, then berth host install --mode resolved", "/etc/nsswitch.conf asks systemd-resolved before %s is looked at", resolvConf)
 		default:
 			d.add(fine, "", "/etc/nsswitch.conf: hosts: %s", strings.Join(f, " "))
+		}
+	}
+}
+
+// plainText warns of files that berth reads as they were meant, and libc does not.
+func (d *doctor) plainText() {
+	for _, name := range []string{resolvConf, "/etc/nsswitch.conf"} {
+		data, _ := os.ReadFile(d.h.follow(name)) // a missing file has nothing to repair
+		if !bytes.Equal(data, textfile.Plain(data)) {
+			d.add(warn, "save it as UTF-8 without a byte order mark, with LF and plain spaces",
+				"%s has a byte order mark, CR line ends or no-break spaces: libc skips such lines", name)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package hostdns
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"berth/internal/sockets"
+	"berth/internal/textfile"
 )
 
 // report is what Status prints.
@@ -184,7 +184,7 @@ func (h *Host) dockerServers() (servers, options []string, err error) {
 		DNS     []string `json:"dns"`
 		Options []string `json:"dns-opts"`
 	}
-	err = json.Unmarshal(data, &d)
+	err = textfile.DecodeJSON(data, &d)
 	return d.DNS, d.Options, err
 }
 

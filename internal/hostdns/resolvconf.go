@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"berth/internal/textfile"
 )
 
 // stub is the configuration of the resolver in libc: the content of a resolv.conf, see resolv.conf(5).
@@ -21,7 +23,7 @@ type stub struct {
 // parseStub reads a resolv.conf. Like libc, it ignores lines with errors.
 func parseStub(data []byte) stub {
 	var s stub
-	sc := bufio.NewScanner(bytes.NewReader(data))
+	sc := bufio.NewScanner(bytes.NewReader(textfile.Plain(data)))
 	for sc.Scan() {
 		line := strings.TrimSpace(sc.Text())
 		if line == "" {

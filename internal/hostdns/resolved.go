@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"berth/internal/textfile"
 )
 
 const (
@@ -32,7 +34,7 @@ func (h *Host) systemdLines(patterns ...string) (lines []string) {
 		delete(files, filepath.Base(trustAnchorFile))
 		for _, name := range slices.Sorted(maps.Keys(files)) {
 			data, _ := os.ReadFile(files[name]) // resolved skips an unreadable file too
-			for line := range strings.Lines(string(data)) {
+			for line := range strings.Lines(string(textfile.Plain(data))) {
 				if line = strings.TrimSpace(line); line != "" && line[0] != '#' && line[0] != ';' {
 					lines = append(lines, line)
 				}

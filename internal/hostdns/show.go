@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+
+	"berth/internal/textfile"
 )
 
 // diff shows how a file changes, line by line.
@@ -28,7 +30,7 @@ func describe(e entry) string {
 }
 
 func lines(e entry) []string {
-	text := strings.TrimSuffix(string(e.Data), "\n")
+	text := strings.TrimSuffix(string(textfile.Clean(e.Data)), "\n")
 	if text == "" {
 		return nil
 	}

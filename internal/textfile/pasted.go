@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 )
 
 const (
@@ -28,28 +29,50 @@ func PlainSpaces(text []byte) []byte {
 		return text
 	}
 	return spaceOrVerbatim.ReplaceAllFunc(text, func(match []byte) []byte {
-		switch {
-		case match[0] <= unicode.MaxASCII:
+		if match[0] <= unicode.MaxASCII {
 			return match
-		case strings.Contains(zeroWidth, string(match)):
-			return nil
 		}
-		return []byte{' '}
+		return plainEverywhere(match)
 	})
 }
 
-// Code prepares JSON, or HCL without heredocs, for its parser: Clean, then PlainSpaces. A curly
-// quote outside strings and comments is an error, because the end of that string would be a guess.
+// plainEverywhere is PlainSpaces for text without strings and comments.
+func plainEverywhere(text []byte) []byte {
+	return bytes.Map(func(r rune) rune {
+		switch {
+		case strings.ContainsRune(zeroWidth, r):
+			return -1
+		case strings.ContainsRune(oddSpaces, r):
+			return ' '
+		}
+		return r
+	}, text)
+}
+
+// HasOddSpace reports whether s has a no-break space, a zero-width character or the like.
+func HasOddSpace(s string) bool { return strings.ContainsAny(s, oddSpaces) }
+
+// Plain is Clean, then PlainSpaces.
+func Plain(data []byte) []byte { return PlainSpaces(Clean(data)) }
+
+// Code prepares JSON, or HCL without heredocs, for its parser: it is Plain, but refuses what would
+// take a guess: a curly quote outside strings and comments, and a string that is not UTF-8.
 func Code(data []byte) ([]byte, error) {
-	text := PlainSpaces(Clean(data))
-	if !bytes.ContainsAny(text, curlyQuotes) {
+	text := Plain(data)
+	if utf8.Valid(text) && !bytes.ContainsAny(text, curlyQuotes) {
 		return text, nil
 	}
 	for _, at := range quoteOrVerbatim.FindAllIndex(text, -1) {
-		if text[at[0]] > unicode.MaxASCII {
-			line := 1 + bytes.Count(text[:at[0]], []byte("\n"))
-			return nil, fmt.Errorf(`line %d has the curly quote %s: write "`, line, text[at[0]:at[1]])
+		switch match := text[at[0]:at[1]]; {
+		case match[0] > unicode.MaxASCII:
+			return nil, fmt.Errorf(`line %d has the curly quote %s: write "`, lineAt(text, at[0]), match)
+		case match[0] == '"' && !utf8.Valid(match):
+			return nil, fmt.Errorf("line %d is not UTF-8: save the file as UTF-8", lineAt(text, at[0]))
 		}
 	}
 	return text, nil
+}
+
+func lineAt(text []byte, offset int) int {
+	return 1 + bytes.Count(text[:min(offset, len(text))], []byte("\n"))
 }

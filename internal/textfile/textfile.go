@@ -4,7 +4,6 @@ package textfile
 
 import (
 	"bytes"
-	"crypto/tls"
 	"os"
 
 	"golang.org/x/text/encoding/unicode"
@@ -52,17 +51,4 @@ func utf16Order(data []byte) (order unicode.Endianness, ok bool) {
 		return unicode.LittleEndian, true
 	}
 	return unicode.BigEndian, bytes.HasPrefix(data, []byte{0xfe, 0xff}) || asciiAt(1, 0)
-}
-
-// KeyPair is tls.LoadX509KeyPair for PEM files that need Clean.
-func KeyPair(certFile, keyFile string) (tls.Certificate, error) {
-	cert, err := Read(certFile)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	key, err := Read(keyFile)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	return tls.X509KeyPair(cert, key)
 }

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"unicode/utf8"
 )
 
 func TestClean(t *testing.T) {
@@ -42,6 +43,23 @@ func TestCode(t *testing.T) {
 	}
 }
 
+func TestDecodeJSON(t *testing.T) {
+	for in, want := range map[string]string{
+		"\ufeff[\r\u00a0\"é\u00a0\"]": "é\u00a0",
+		"[\r\"\xe9\"]":                "line 2 is not UTF-8: save the file as UTF-8",
+		"[\r\r\"a\",]":                "line 3: invalid character ']' looking for beginning of value",
+		"[\r\n1]":                     "line 2: json: cannot unmarshal number into Go value of type string",
+	} {
+		got := make([]string, 1)
+		if err := DecodeJSON([]byte(in), &got); err != nil {
+			got[0] = err.Error()
+		}
+		if got[0] != want {
+			t.Errorf("DecodeJSON(%q) = %q, want %q", in, got[0], want)
+		}
+	}
+}
+
 // Valid JSON means the same afterwards.
 func FuzzCode(f *testing.F) {
 	f.Add([]byte("{\"a\u00a0#\":\r[\"“\\\"\ufeff\"]}"))
@@ -52,7 +70,7 @@ func FuzzCode(f *testing.F) {
 			t.Fatalf("a CR is left in %q", text)
 		}
 		var before, after any
-		if json.Unmarshal(data, &before) != nil {
+		if !utf8.Valid(data) || json.Unmarshal(data, &before) != nil {
 			return
 		}
 		if err != nil || json.Unmarshal(text, &after) != nil || !reflect.DeepEqual(before, after) {

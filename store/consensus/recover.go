@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 
 	"github.com/hashicorp/raft"
+
+	"berth/internal/textfile"
 )
 
 // recover replaces raft's configuration by the one in raft/peers.json, and removes the file. An operator writes this file
@@ -20,7 +22,7 @@ func (l *Log) recover(rc *raft.Config) error {
 	if _, err := os.Stat(file); errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	conf, err := raft.ReadConfigJSON(file)
+	conf, err := readPeers(file)
 	if err != nil {
 		return fmt.Errorf("recover with %s: %w: it must be a list of {\"id\", \"address\", \"non_voter\"}", file, err)
 	}
@@ -44,6 +46,35 @@ func (l *Log) recover(rc *raft.Config) error {
 	}
 	l.log.Error("raft configuration was replaced from peers.json", "servers", len(conf.Servers))
 	return nil
+}
+
+// readPeers reads the format of raft.ReadConfigJSON, which takes no byte order mark.
+// raft.RecoverCluster checks for duplicates and voters.
+func readPeers(file string) (conf raft.Configuration, err error) {
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return conf, err
+	}
+	var peers []struct {
+		ID       string `json:"id"`
+		Address  string `json:"address"`
+		NonVoter bool   `json:"non_voter"`
+	}
+	if err := textfile.DecodeJSON(data, &peers); err != nil {
+		return conf, err
+	}
+	for _, p := range peers {
+		// Nobody sees a space around a pasted ID, but it would name another server.
+		server := raft.Server{
+			ID:      raft.ServerID(textfile.Token([]byte(p.ID))),
+			Address: raft.ServerAddress(textfile.Token([]byte(p.Address))),
+		}
+		if p.NonVoter {
+			server.Suffrage = raft.Nonvoter
+		}
+		conf.Servers = append(conf.Servers, server)
+	}
+	return conf, nil
 }
 
 // checkPeers refuses a configuration with which the server with an ID could never have a leader.

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hashicorp/raft"
+
 	"berth/internal/testutil"
 )
 
@@ -26,4 +28,21 @@ func TestLog_peersFileIsRefused(t *testing.T) {
 			t.Errorf("%s: %v", text, err)
 		}
 	}
+}
+
+func TestReadPeers_AsSaved(t *testing.T) {
+	const text = `[
+  {"id": "a", "address": "10.0.0.1:8300"},
+  {"id": "b\u00a0", "address": "10.0.0.2:8300", "non_voter": true}
+]`
+	testutil.AsSaved(t, text, func(t *testing.T, saved string) {
+		file := filepath.Join(t.TempDir(), "peers.json")
+		testutil.NoError(t, os.WriteFile(file, []byte(saved), 0o600))
+		conf, err := readPeers(file)
+		testutil.NoError(t, err)
+		testutil.Equal(t, conf.Servers, []raft.Server{
+			{ID: "a", Address: "10.0.0.1:8300", Suffrage: raft.Voter},
+			{ID: "b", Address: "10.0.0.2:8300", Suffrage: raft.Nonvoter},
+		})
+	})
 }

@@ -14,6 +14,7 @@ import (
 
 	"berth"
 	"berth/internal/sealed"
+	"berth/internal/textfile"
 )
 
 var errNotEncrypted = errors.New("gossip is not encrypted: set encrypt on every agent first")
@@ -88,7 +89,7 @@ func (p *Pool) readKeyring() ([]string, error) {
 }
 
 func parseKeyring(b []byte) (keys []string, err error) {
-	if err := json.Unmarshal(b, &keys); err != nil {
+	if err := textfile.DecodeJSON(b, &keys); err != nil {
 		return nil, err
 	}
 	if len(keys) == 0 {

@@ -123,3 +123,12 @@ func TestKeyring_RotationIsKept(t *testing.T) {
 	})
 	wantKeys(t, testKey, file, otherKey)
 }
+
+func TestKeyring_AsSaved(t *testing.T) {
+	const key = "AAAAAAAAAAAAAAAAAAAA//=="
+	testutil.AsSaved(t, "[\n  \""+key+"\"\n]\n", func(t *testing.T, saved string) {
+		keys, err := parseKeyring([]byte(saved))
+		testutil.NoError(t, err)
+		testutil.Equal(t, keys, []string{key})
+	})
+}
