@@ -153,6 +153,10 @@ func writePolicy(c *call, verb string) (any, error) {
 	if err := checkObjectID(c, "policy", "Policy ID", body.ID); err != nil {
 		return nil, err
 	}
+	var err error
+	if body.Rules, err = acl.Clean(body.Rules); err != nil {
+		return nil, err
+	}
 	_, hints, err := acl.Parse(body.Name, body.Rules)
 	if err != nil {
 		return nil, err

@@ -139,7 +139,8 @@ func complete(op berth.ACLOp) (berth.ACLOp, error) {
 		if builtin, rules := builtinRules(p.ID); builtin != "" && p.Rules != rules {
 			return op, berth.Rejected("Changing the Rules for the builtin " + builtin + " policy is not permitted")
 		}
-		_, _, err := acl.Parse(p.Name, p.Rules)
+		var err error
+		p.Rules, err = acl.Clean(p.Rules)
 		return op, err
 	case op.Role != nil:
 		r := *op.Role

@@ -9,6 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/textfile"
 )
 
 // aclAgentSpecs are the commands about access control as a whole, and the agent's own tokens.
@@ -55,7 +56,7 @@ func (c *aclBootstrap) run(e *env, args []string) int {
 		if err != nil {
 			return e.aclFailed("reading the secret", err)
 		}
-		body = map[string]string{"BootstrapSecret": strings.TrimSpace(string(secret))}
+		body = map[string]string{"BootstrapSecret": textfile.Token(secret)}
 	}
 	t := new(aclToken)
 	if err := e.agent.Put(e.ctx, "/v1/acl/bootstrap", nil, body, t); err != nil {
@@ -96,7 +97,7 @@ func (c *setAgentToken) run(e *env, args []string) int {
 	}
 	secret, err := e.data(args[1:], "")
 	if err == nil {
-		err = e.agent.Put(e.ctx, "/v1/agent/token/"+kind, nil, map[string]string{"Token": strings.TrimSpace(string(secret))}, nil)
+		err = e.agent.Put(e.ctx, "/v1/agent/token/"+kind, nil, map[string]string{"Token": textfile.Token(secret)}, nil)
 	}
 	if err != nil {
 		return e.aclFailed(fmt.Sprintf("setting ACL token %q", args[0]), err)

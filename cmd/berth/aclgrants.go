@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"berth"
+	"berth/internal/textfile"
 )
 
 // grantFlags are flags that say what a role or a token gives.
@@ -101,6 +102,9 @@ func templated(name, file string, vars pairs) ([]aclTemplated, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
+	}
+	if text, err = textfile.Code(text); err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	more, err := readTemplated(string(text))
 	if err != nil {

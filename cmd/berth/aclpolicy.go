@@ -1,6 +1,9 @@
 package main
 
-import "berth/internal/client"
+import (
+	"berth/internal/client"
+	"berth/internal/textfile"
+)
 
 var aclPolicySpecs = []spec{
 	{
@@ -30,6 +33,15 @@ func (p *policyFlags) define(f *flagSet) {
 	f.Var(&p.datacenters, "valid-datacenter", "datacenter where the policy holds, if not in all; may be repeated")
 }
 
+// readRules returns what -rules names. A JSON request could not carry UTF-16 or Latin-1.
+func (c *policyFlags) readRules(e *env) (string, error) {
+	text, err := e.data([]string{c.rules}, "")
+	if err == nil {
+		text, err = textfile.Code(text)
+	}
+	return string(text), err
+}
+
 type policyCreate struct {
 	aclOutput
 	policyFlags
@@ -47,11 +59,11 @@ func (c *policyCreate) run(e *env, _ []string) int {
 	if c.name == "" {
 		return e.errorf("Error creating policy: give its -name")
 	}
-	rules, err := e.data([]string{c.rules}, "")
+	rules, err := c.readRules(e)
 	if err != nil {
 		return e.aclFailed("reading the rules", err)
 	}
-	p, err := putObject(e, policyKind.one, &aclPolicy{Name: c.name, Description: c.description, Rules: string(rules), Datacenters: c.datacenters})
+	p, err := putObject(e, policyKind.one, &aclPolicy{Name: c.name, Description: c.description, Rules: rules, Datacenters: c.datacenters})
 	if err != nil {
 		return e.aclFailed("creating policy", err)
 	}
@@ -76,7 +88,7 @@ func (c *policyUpdate) flags(f *flagSet) {
 }
 
 func (c *policyUpdate) run(e *env, _ []string) int {
-	rules, err := e.data([]string{c.rules}, "")
+	rules, err := c.readRules(e)
 	if err != nil {
 		return e.aclFailed("reading the rules", err)
 	}
@@ -91,7 +103,7 @@ func (c *policyUpdate) run(e *env, _ []string) int {
 		p.Description = c.description
 	}
 	if c.noMerge || c.set.given("rules") {
-		p.Rules = string(rules)
+		p.Rules = rules
 	}
 	if c.noMerge || len(c.datacenters) > 0 {
 		p.Datacenters = c.datacenters

@@ -8,6 +8,7 @@ import (
 
 	"berth"
 	"berth/internal/client"
+	"berth/internal/textfile"
 )
 
 // exported is a key in the JSON of kv export and kv import.
@@ -66,8 +67,8 @@ func (c *kvImport) run(e *env, args []string) int {
 		return e.errorf("Error! %v", err)
 	}
 	var entries []exported
-	if err := json.Unmarshal(text, &entries); err != nil {
-		return e.errorf("Error! Cannot read the data: %s", jsonError(text, err))
+	if err := textfile.DecodeJSON(text, &entries); err != nil {
+		return e.errorf("Error! Cannot read the data: %v", err)
 	}
 	for _, kv := range entries {
 		key := kv.Key
@@ -89,20 +90,4 @@ func (c *kvImport) run(e *env, args []string) int {
 		e.printf("Imported: %s", key)
 	}
 	return 0
-}
-
-// jsonError adds the line to an error of encoding/json.
-func jsonError(text []byte, err error) string {
-	var at int64 = -1
-	var syntax *json.SyntaxError
-	var typ *json.UnmarshalTypeError
-	if errors.As(err, &syntax) {
-		at = syntax.Offset
-	} else if errors.As(err, &typ) {
-		at = typ.Offset
-	}
-	if at < 0 || at > int64(len(text)) {
-		return err.Error()
-	}
-	return fmt.Sprintf("line %d: %v", 1+strings.Count(string(text[:at]), "\n"), err)
 }
