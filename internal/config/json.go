@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"unicode/utf8"
 
 	"gopkg.in/yaml.v3"
@@ -13,33 +12,12 @@ import (
 	"berth/internal/textfile"
 )
 
-const jsonString = `"(?:[^"\\\n]|\\.)*"`
-
-var (
-	stringOrComment       = regexp.MustCompile(jsonString + `|#.*|//.*|(?s:/\*.*?\*/)`)
-	stringOrTrailingComma = regexp.MustCompile(jsonString + `|,\s*[\]}]`)
-)
-
-// strictJSON removes what people add to JSON: comments, trailing commas and no-break spaces.
-// Lines keep their numbers.
-func strictJSON(text []byte) []byte {
-	text = stringOrComment.ReplaceAllFunc(textfile.PlainSpaces(text), func(match []byte) []byte {
-		if match[0] == '"' {
-			return match
-		}
-		return append(bytes.Repeat([]byte("\n"), newlines(match)), ' ')
-	})
-	return stringOrTrailingComma.ReplaceAllFunc(text, func(match []byte) []byte {
-		return bytes.TrimPrefix(match, []byte(","))
-	})
-}
-
 func newlines(text []byte) int { return bytes.Count(text, []byte("\n")) }
 
 // jsonDocument reads text if it is a JSON object, or is meant to be one. It returns false for
 // YAML, which files of any name may hold.
 func (d *decoder) jsonDocument(text []byte, into values) bool {
-	strict := strictJSON(text)
+	strict := textfile.StrictJSON(text)
 	if content := bytes.TrimSpace(strict); !bytes.HasPrefix(content, []byte("{")) {
 		return len(content) == 0
 	}

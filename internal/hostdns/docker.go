@@ -120,9 +120,9 @@ func parseObject(data []byte) (*object, error) {
 	if len(bytes.TrimSpace(data)) == 0 {
 		return o, nil
 	}
-	if !json.Valid(data) {
+	if !json.Valid(data) { // dockerd takes no comments, and writing the file would drop them
 		var any map[string]json.RawMessage
-		return nil, fmt.Errorf("not valid JSON: %w", textfile.DecodeJSON(data, &any))
+		return nil, fmt.Errorf("not valid JSON: %w", json.Unmarshal(data, &any))
 	}
 	dec := json.NewDecoder(bytes.NewReader(data))
 	if t, err := dec.Token(); err != nil || t != json.Delim('{') {

@@ -1,17 +1,41 @@
 package textfile
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 )
 
-// DecodeJSON is json.Unmarshal after Code. Its errors have the line.
+const jsonString = `"(?:[^"\\\n]|\\.)*"`
+
+var (
+	stringOrComment       = regexp.MustCompile(jsonString + `|#.*|//.*|(?s:/\*.*?\*/)`)
+	stringOrTrailingComma = regexp.MustCompile(jsonString + `|,\s*[\]}]`)
+)
+
+// StrictJSON removes what people add to JSON: comments, trailing commas and no-break spaces.
+// Lines keep their numbers. text must be Clean.
+func StrictJSON(text []byte) []byte {
+	text = stringOrComment.ReplaceAllFunc(PlainSpaces(text), func(match []byte) []byte {
+		if match[0] == '"' {
+			return match
+		}
+		return append(bytes.Repeat([]byte("\n"), lineAt(match, len(match))-1), ' ')
+	})
+	return stringOrTrailingComma.ReplaceAllFunc(text, func(match []byte) []byte {
+		return bytes.TrimPrefix(match, []byte(","))
+	})
+}
+
+// DecodeJSON is json.Unmarshal after Code and StrictJSON. Its errors have the line.
 func DecodeJSON(data []byte, v any) error {
 	text, err := Code(data)
 	if err != nil {
 		return err
 	}
+	text = StrictJSON(text)
 	err = json.Unmarshal(text, v)
 	var syntax *json.SyntaxError
 	var mismatch *json.UnmarshalTypeError

@@ -2,6 +2,7 @@ package textfile
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -59,6 +60,9 @@ func Plain(data []byte) []byte { return PlainSpaces(Clean(data)) }
 // take a guess: a curly quote outside strings and comments, and a string that is not UTF-8.
 func Code(data []byte) ([]byte, error) {
 	text := Plain(data)
+	if bytes.HasPrefix(bytes.TrimSpace(text), []byte("```")) {
+		return nil, errors.New("the text starts with Markdown's ```: remove that line and the last")
+	}
 	if utf8.Valid(text) && !bytes.ContainsAny(text, curlyQuotes) {
 		return text, nil
 	}

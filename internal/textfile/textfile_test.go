@@ -47,7 +47,9 @@ func TestDecodeJSON(t *testing.T) {
 	for in, want := range map[string]string{
 		"\ufeff[\r\u00a0\"é\u00a0\"]": "é\u00a0",
 		"[\r\"\xe9\"]":                "line 2 is not UTF-8: save the file as UTF-8",
-		"[\r\r\"a\",]":                "line 3: invalid character ']' looking for beginning of value",
+		"// ours\r[\"a//b\",]":        "a//b",
+		"```json\n[]\n```":            "the text starts with Markdown's ```: remove that line and the last",
+		"[\r\r,1]":                    "line 3: invalid character ',' looking for beginning of value",
 		"[\r\n1]":                     "line 2: json: cannot unmarshal number into Go value of type string",
 	} {
 		got := make([]string, 1)
