@@ -10,6 +10,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/policytext"
 )
 
 // hiddenSecret stands for a secret that the client may not see.
@@ -153,14 +154,11 @@ func writePolicy(c *call, verb string) (any, error) {
 	if err := checkObjectID(c, "policy", "Policy ID", body.ID); err != nil {
 		return nil, err
 	}
-	var err error
-	if body.Rules, err = acl.Clean(body.Rules); err != nil {
-		return nil, err
-	}
-	_, hints, err := acl.Parse(body.Name, body.Rules)
+	rules, hints, err := policytext.Clean(body.Rules)
 	if err != nil {
 		return nil, err
 	}
+	body.Rules = rules
 	stored, err := c.s.cfg.Store.ACLWrite(c.ctx, berth.ACLOp{Verb: verb, Policy: &berth.ACLPolicy{ID: c.tail, Name: body.Name, Description: body.Description, Rules: body.Rules, Datacenters: body.Datacenters}})
 	if err != nil {
 		return nil, err

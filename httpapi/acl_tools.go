@@ -9,6 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/policytext"
 )
 
 // aclStatus answers GET /v1/acl/status: the mode in force, and what the servers' configurations say.
@@ -72,7 +73,7 @@ func aclPropose(c *call) (any, error) {
 			text = strings.TrimRight(p.Rules, "\n") + "\n"
 		}
 	}
-	old, _, err := acl.Parse("", text)
+	old, err := policytext.ParseStored("", text)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"berth"
 	"berth/internal/acl"
 	"berth/internal/backoff"
+	"berth/internal/policytext"
 	"berth/store/access"
 	"berth/store/command"
 	"berth/store/state"
@@ -140,7 +141,7 @@ func complete(op berth.ACLOp) (berth.ACLOp, error) {
 			return op, berth.Rejected("Changing the Rules for the builtin " + builtin + " policy is not permitted")
 		}
 		var err error
-		p.Rules, err = acl.Clean(p.Rules)
+		p.Rules, _, err = policytext.Clean(p.Rules)
 		return op, err
 	case op.Role != nil:
 		r := *op.Role

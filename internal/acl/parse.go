@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"berth"
-	"berth/internal/textfile"
 )
 
 // Policy is a set of rules that was read.
@@ -38,43 +37,7 @@ func (r *rule) String() string {
 }
 
 // Parse reads rules in HCL or JSON. hints are about rules that are valid and have no effect.
-// It is for stored rules, so it accepts whatever a release has accepted; new rules go through Clean.
 func Parse(name, text string) (p *Policy, hints []string, err error) {
-	clean := plain(text)
-	p, hints, err = parse(name, clean)
-	if err != nil && clean != text {
-		// Earlier releases took a lone CR as part of a comment, and never saw the errors behind it.
-		if p, hints, err := parse(name, text); err == nil {
-			return p, hints, nil
-		}
-	}
-	return p, hints, err
-}
-
-// Clean validates new rules and returns the text to store, which every release reads alike.
-func Clean(text string) (string, error) {
-	clean := plain(text)
-	_, _, err := parse("", clean)
-	if err == nil {
-		return clean, nil
-	}
-	if _, cause := textfile.Code([]byte(text)); cause != nil {
-		return "", new(reader).failed("%v", cause)
-	}
-	return "", err
-}
-
-// plain removes byte order marks, lone CRs and no-break spaces. A text with none of them keeps its
-// CRLF, because tools such as Terraform compare what they read with what they wrote.
-func plain(text string) string {
-	clean := string(textfile.Plain([]byte(text)))
-	if clean == strings.ReplaceAll(text, "\r\n", "\n") {
-		return text
-	}
-	return clean
-}
-
-func parse(name, text string) (p *Policy, hints []string, err error) {
 	r := reader{text: strings.ReplaceAll(text, "\r\n", "\n"), policy: &Policy{Name: name}}
 	members, err := r.members()
 	if err == nil {
@@ -171,8 +134,8 @@ func (r *reader) named(m member, word string, to rule) error {
 	if hint := word + ` "" matches nothing; ` + word + `_prefix "" matches all`; m.name == "" && !to.prefix && !slices.Contains(r.hints, hint) {
 		r.hints = append(r.hints, hint)
 	}
-	if textfile.HasOddSpace(m.name) {
-		r.hints = append(r.hints, fmt.Sprintf("%s %+q has a no-break or zero-width space", word, m.name))
+	if strings.ContainsFunc(m.name, func(c rune) bool { return !strconv.IsPrint(c) && c > 0x7f }) {
+		r.hints = append(r.hints, fmt.Sprintf("%s %+q has an invisible character", word, m.name))
 	}
 	return r.add(policy, word, to)
 }

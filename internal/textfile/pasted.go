@@ -50,9 +50,6 @@ func plainEverywhere(text []byte) []byte {
 	}, text)
 }
 
-// HasOddSpace reports whether s has a no-break space, a zero-width character or the like.
-func HasOddSpace(s string) bool { return strings.ContainsAny(s, oddSpaces) }
-
 // Plain is Clean, then PlainSpaces.
 func Plain(data []byte) []byte { return PlainSpaces(Clean(data)) }
 

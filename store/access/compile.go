@@ -7,6 +7,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/policytext"
 	"berth/store/state"
 )
 
@@ -80,7 +81,7 @@ func (r *Resolver) compile(byDefault acl.Level, parts []part) (*acl.Rules, error
 		if err != nil {
 			return nil, err
 		}
-		policy, _, err := acl.Parse(p.name, text)
+		policy, err := policytext.ParseStored(p.name, text)
 		if err != nil { // a rule that is left out could be one that denies
 			return nil, fmt.Errorf("this agent cannot read policy %q: %w", p.name, err)
 		}
