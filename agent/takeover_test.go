@@ -207,3 +207,10 @@ func TestTakeover_ContainersPassToDocker(t *testing.T) {
 	})
 	c.wantServices("app:prod:80 n1:live:80 plain")
 }
+
+func TestTakeover_AliasWithAnInterval(t *testing.T) {
+	c := newConsulHost(t, "web")
+	c.write("checks/alias", `{"Check": {"CheckID": "alias"}, "Source": "remote",
+		"ChkType": {"AliasService": "web", "Interval": 5000000000}}`)
+	c.run(func(a *Agent) { testutil.Equal(t, len(a.Checks()), 1) })
+}

@@ -118,6 +118,9 @@ func (r *Registrations) check(f File, b []byte) error {
 		return nil
 	default:
 		def.Token, def.CheckTarget = in.Token, how.CheckTarget
+		if def.Kind() == berth.CheckAlias {
+			def.Interval = 0 // Consul accepts one and does not use it
+		}
 		def.SuccessBeforePassing = how.SuccessBeforePassing
 		def.FailuresBeforeWarning = how.FailuresBeforeWarning
 		def.FailuresBeforeCritical = how.FailuresBeforeCritical
