@@ -171,7 +171,7 @@ func TestLoad_Errors(t *testing.T) {
 		"check kind":        {"data_dir: /d\nservice: {name: a, check: {interval: 10s}}\n", `services[0] "a": checks[0]: TTL must be > 0 for TTL checks`},
 		"check interval":    {"data_dir: /d\nservice: {name: a, check: {http: 'http://x'}}\n", "Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or OSService checks"},
 		"check both":        {"data_dir: /d\nservice: {name: a, check: {ttl: 10s, interval: 10s}}\n", "Interval and TTL cannot both be specified"},
-		"watch type":        {"data_dir: /d\nwatches: [{type: moon, args: [x]}]\n", `watches[0]: type "moon": use checks, event, key, keyprefix, nodes, service, services`},
+		"watch type":        {"data_dir: /d\nwatches: [{type: moon, args: [x]}]\n", `watches[0]: type "moon": use agent_service, checks, event, key, keyprefix, nodes, service, services`},
 		"watch key":         {"data_dir: /d\nwatches: [{type: key, args: [x]}]\n", "watches[0]: a watch of type key needs key"},
 		"watch args":        {"data_dir: /d\nwatches: [{type: nodes}]\n", "watches[0]: args is missing: the command to run"},
 		"provider":          {"data_dir: /d\nretry_join: ['provider=aws tag_key=x']\n", `or "exec=COMMAND"`},

@@ -42,6 +42,8 @@ var watchParams = map[string][]string{
 	"service":   {"*service", "tag", "passingonly", "filter"},
 	"checks":    {"service", "state", "filter"},
 	"event":     {"name"},
+
+	"agent_service": {"*service_id"},
 }
 
 // ParseWatch reads one entry of watches, or the flags of `berth watch`.

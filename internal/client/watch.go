@@ -64,6 +64,8 @@ func (c *Client) Watch(typ string, params map[string]any) *Watch {
 		if s := text("service"); s != "" {
 			p.path = "/v1/health/checks/" + Segment(s)
 		}
+	case "agent_service": // it has no index, so Follow polls
+		p.path = "/v1/agent/service/" + Segment(text("service_id"))
 	case "event":
 		p.path, p.events = "/v1/event/list", true
 		if s := text("name"); s != "" {
