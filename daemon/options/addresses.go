@@ -19,7 +19,12 @@ func (l *loader) expand(key, text string) string {
 		l.fail("%s: template %q: %v", key, text, err)
 		return ""
 	}
-	if strings.TrimSpace(out) == "" {
+	switch {
+	case strings.TrimSpace(out) != "":
+	case l.sources.lenient && key != "bind_addr" && key != "registrator.ip":
+		// As Consul's validate does: the file may be meant for a host with other interfaces.
+		l.warn("%s: template %q gives no address on this host: no agent can start here", key, text)
+	default:
 		l.fail("%s: template %q gives no address on this host", key, text)
 	}
 	return strings.TrimSpace(out)
@@ -92,8 +97,12 @@ func (l *loader) addresses() {
 func (l *loader) advertise() {
 	a := &l.Addrs
 	given := cmp.Or(a.AdvertiseText, ofFamily(a.Bind, a.AdvertiseIPv4, a.AdvertiseIPv6))
-	a.Advertise = l.addr("advertise_addr", given, a.Bind)
-	if given == "" && a.Bind.IsUnspecified() {
+	a.Advertise = l.addr("advertise_addr", given, netip.Addr{})
+	unset := !a.Advertise.IsValid()
+	if unset {
+		a.Advertise = a.Bind
+	}
+	if unset && a.Bind.IsUnspecified() {
 		found, err := l.chooseAddress()
 		if err != nil && l.Dev {
 			found, err = netip.MustParseAddr("127.0.0.1"), nil

@@ -69,6 +69,10 @@ type unused struct {
 	_ int           `key:"cache.entry_fetch_max_burst" doc:"the replica needs no fetches"`
 }
 
+// noIssuer has the remedy for clients that a server with verify_incoming would refuse.
+const noIssuer = "berth issues no certificates: give each client its own, " +
+	"or keep TLS files under tls.https only and let encrypt secure the cluster"
+
 // ignored are keys without an effect. Each gives one warning. Patterns are those of path.Match for the whole key.
 var ignored = []config.Ignored{
 	{Pattern: "connect", Why: "there is no service mesh"},
@@ -92,8 +96,8 @@ var ignored = []config.Ignored{
 	{Pattern: "primary_gateways_interval", Why: "there are no mesh gateways"},
 	{Pattern: "server_name", Why: "the TLS name is server.<datacenter>.<domain>"},
 	{Pattern: "experiments", Why: "there are no experiments"},
-	{Pattern: "auto_encrypt", Why: "encrypt alone secures the cluster"},
-	{Pattern: "auto_config", Why: "encrypt alone secures the cluster"},
+	{Pattern: "auto_encrypt", Why: noIssuer},
+	{Pattern: "auto_config", Why: noIssuer},
 	{Pattern: "protocol", Why: "the gossip protocol is chosen by the members"},
 	{Pattern: "enable_acl_replication", Why: "use acl.enable_token_replication"},
 	{Pattern: "ports.grpc", Why: "there is no gRPC API"},
@@ -145,6 +149,7 @@ var ignored = []config.Ignored{
 	{Pattern: "segment_query_limit", Why: "there are no network segments"},
 	{Pattern: "telemetry.disable_compat_*.*", Why: "there are no old metric names"},
 	{Pattern: "acl_ttl", Why: "agents have copies of all tokens"},
+	{Pattern: "acl_enforce_version_8", Why: "all rules are always enforced"},
 	{Pattern: "acl_agent_token", Why: "agents need no token"},
 	{Pattern: "acl_replication_token", Why: "servers need no token"},
 	{Pattern: "ae_interval", Why: "users cannot set it"},

@@ -136,10 +136,23 @@ func completeService(s *berth.ServiceDefinition) error {
 	return nil
 }
 
+// dropIgnored unsets the values that Consul accepts and does not use.
+func dropIgnored(d *berth.CheckDefinition) {
+	if d.Kind() == berth.CheckAlias {
+		d.Interval = 0
+	}
+	d.Timeout = max(d.Timeout, 0)
+	d.DeregisterCriticalServiceAfter = max(d.DeregisterCriticalServiceAfter, 0)
+	d.SuccessBeforePassing = max(d.SuccessBeforePassing, 0)
+	d.FailuresBeforeWarning = max(d.FailuresBeforeWarning, 0)
+	d.FailuresBeforeCritical = max(d.FailuresBeforeCritical, 0)
+}
+
 // completeCheck checks a check of a configuration file. Its errors have the same text as those of Consul's agent, if there is one.
 func completeCheck(d *berth.CheckDefinition) error {
 	d.H2PingUseTLS = d.H2PingUseTLS && d.H2PING != ""
 	kind := d.Kind()
+	dropIgnored(d)
 	interval, ttl := d.Interval.D(), d.TTL.D()
 	switch d.Status {
 	case "", berth.StatusPassing, berth.StatusWarning, berth.StatusCritical:
@@ -147,7 +160,7 @@ func completeCheck(d *berth.CheckDefinition) error {
 		return fmt.Errorf("status %q: use passing, warning or critical", d.Status)
 	}
 	switch {
-	case interval < 0 || ttl < 0 || d.Timeout < 0 || d.DeregisterCriticalServiceAfter < 0:
+	case interval < 0 || ttl < 0:
 		return fmt.Errorf("a duration is negative")
 	case interval > 0 && ttl > 0:
 		//lint:ignore ST1005 as Consul says it
@@ -155,9 +168,6 @@ func completeCheck(d *berth.CheckDefinition) error {
 	case kind == "":
 		//lint:ignore ST1005 as Consul says it
 		return fmt.Errorf("TTL must be > 0 for TTL checks; or give one of args, http, tcp, udp, grpc, h2ping, alias_service")
-	case kind == berth.CheckAlias && interval > 0:
-		//lint:ignore ST1005 as Consul says it
-		return fmt.Errorf("Interval cannot be set for Alias checks")
 	case kind != berth.CheckAlias && kind != berth.CheckTTL && interval <= 0:
 		//lint:ignore ST1005 as Consul says it
 		return fmt.Errorf("Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or OSService checks")

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"berth"
 	"berth/internal/testutil"
@@ -112,4 +113,27 @@ func TestLoad_ACLsWithoutAKeyOnlyAlone(t *testing.T) {
 		_, err := Load(sources(t, nil, append(lone, flag)...))
 		wantError(t, err, "berth keygen")
 	}
+}
+
+func TestLoad_ValuesThatConsulIgnores(t *testing.T) {
+	c := load(t, "-dev", "-hcl", `acl_enforce_version_8 = true
+		check { name = "a" alias_service = "web" interval = "5s" }
+		check { name = "b" ttl = "5s" timeout = "-1s" failures_before_critical = -1
+			deregister_critical_service_after = "-1s" }`)
+	testutil.NoError(t, c.CheckDefinitions(false))
+	alias, ttl := c.Definitions.Checks[0], c.Definitions.Checks[1]
+	testutil.Equal(t, alias.Kind(), berth.CheckAlias)
+	testutil.Equal(t, ttl.DeregisterCriticalServiceAfter.D(), time.Duration(0))
+}
+
+func TestValidate_TemplateForAnotherHost(t *testing.T) {
+	file := write(t, "c.hcl", `advertise_addr = "{{ GetInterfaceIP \"absent0\" }}"`)
+	c, err := Validate([]string{file})
+	testutil.NoError(t, err)
+	testutil.Equal(t, strings.Contains(strings.Join(c.Warnings, "\n"), "no agent can start here"), true)
+
+	src := sources(t, nil, "-dev", "-config-file", file)
+	src.Host = nil
+	_, err = Load(src)
+	wantError(t, err, "gives no address on this host")
 }
