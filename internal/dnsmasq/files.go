@@ -1,0 +1,194 @@
+package dnsmasq
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"berth/internal/textfile"
+)
+
+// maxFileSize allows for block lists of millions of lines.
+const maxFileSize = 128 << 20
+
+// packageLeftovers are the suffixes that distributions tell dnsmasq to skip.
+var packageLeftovers = []string{
+	".dpkg-dist", ".dpkg-old", ".dpkg-new", ".rpmnew", ".rpmsave", ".rpmorig", ".apk-new",
+}
+
+func (p *parser) readPath(path string) error {
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		return p.readDir(path, packageLeftovers)
+	}
+	return p.readFile(path)
+}
+
+// readFile parses a file unless it was read before, under any name. That also ends include loops.
+func (p *parser) readFile(name string) error {
+	info, err := os.Stat(name)
+	if err != nil {
+		return err
+	}
+	if p.wasRead(info) || name == os.DevNull {
+		return nil
+	}
+	text, err := readText(name)
+	if err != nil {
+		return err
+	}
+	p.seen = append(p.seen, info)
+	p.Files = append(p.Files, name)
+	p.parse(name, text)
+	return nil
+}
+
+func (p *parser) wasRead(info os.FileInfo) bool {
+	return slices.ContainsFunc(p.seen, func(seen os.FileInfo) bool { return os.SameFile(seen, info) })
+}
+
+func readText(name string) (string, error) {
+	// A pipe may never end, and would be empty at a reload.
+	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
+		return "", fmt.Errorf("%s is not a regular file", name)
+	}
+	f, err := os.Open(name)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	data, err := io.ReadAll(io.LimitReader(f, maxFileSize+1))
+	if err != nil {
+		return "", err
+	}
+	if len(data) > maxFileSize {
+		return "", fmt.Errorf("%s is larger than %d MiB", name, maxFileSize>>20)
+	}
+	return string(textfile.Clean(data)), nil
+}
+
+func (p *parser) readDir(dir string, suffixes []string) error {
+	files, err := listDir(dir, suffixes)
+	if err != nil {
+		return err
+	}
+	p.Files = append(p.Files, dir) // so that auto_reload_config sees a new file
+	for _, name := range files {
+		if err := p.readFile(name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// listDir returns the configuration files of a directory, sorted by name.
+func listDir(dir string, suffixes []string) (files []string, err error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		if IsBackup(e.Name()) || !passes(e.Name(), suffixes) {
+			continue
+		}
+		name := filepath.Join(dir, e.Name())
+		info, err := os.Stat(name) // follows links
+		if err != nil {
+			return nil, err
+		}
+		if info.Mode().IsRegular() {
+			files = append(files, name)
+		}
+	}
+	return files, nil
+}
+
+// IsBackup reports whether a file of a directory is hidden or was left by an editor.
+func IsBackup(name string) bool {
+	return strings.HasPrefix(name, ".") || strings.HasSuffix(name, "~") ||
+		strings.HasPrefix(name, "#") && strings.HasSuffix(name, "#")
+}
+
+// passes applies the filters of conf-dir: ".bak" skips a suffix, "*.conf" requires one.
+func passes(name string, filters []string) bool {
+	required, found := false, false
+	for _, filter := range filters {
+		suffix, star := strings.CutPrefix(filter, "*")
+		if suffix == "" {
+			continue
+		}
+		has := len(name) > len(suffix) && strings.HasSuffix(name, suffix)
+		if has && !star {
+			return false
+		}
+		required, found = required || star, found || has
+	}
+	return found || !required
+}
+
+// warnOfUnreadDirectory is for Debian and Ubuntu, where the service and not dnsmasq.conf names
+// /etc/dnsmasq.d.
+func (p *parser) warnOfUnreadDirectory(paths []string) {
+	for _, path := range paths {
+		dir := filepath.Join(filepath.Dir(path), "dnsmasq.d")
+		if filepath.Base(path) != "dnsmasq.conf" {
+			continue
+		}
+		files, _ := listDir(dir, packageLeftovers) // no directory, no warning
+		files = slices.DeleteFunc(files, func(name string) bool { return filepath.Base(name) == "README" })
+		anyRead := slices.ContainsFunc(files, func(name string) bool {
+			info, err := os.Stat(name)
+			return err == nil && p.wasRead(info)
+		})
+		if len(files) > 0 && !anyRead {
+			p.Warnings = append(p.Warnings, fmt.Sprintf(
+				"%s is not read: if dnsmasq's service names it with -7, add -dnsmasq-conf %[1]s", dir))
+		}
+	}
+}
+
+func (p *parser) confFile(l line) error {
+	if l.value() == "" {
+		return nil
+	}
+	return p.readFile(l.value())
+}
+
+func (p *parser) confDir(l line) error {
+	f := l.fields()
+	if f[0] == "" {
+		return nil
+	}
+	return p.readDir(f[0], f[1:])
+}
+
+// serversFile may be missing: other programs write it while dnsmasq runs.
+func (p *parser) serversFile(l line) error {
+	err := p.confFile(l)
+	if errors.Is(err, fs.ErrNotExist) {
+		p.Files = append(p.Files, l.value())
+		p.warn(p.at, "servers-file: %s does not exist; a reload reads it when it does", l.value())
+		return nil
+	}
+	return err
+}
+
+func (p *parser) resolvFile(l line) error {
+	if l.value() == "" {
+		p.noResolv = true
+		return nil
+	}
+	p.resolvFiles = append(p.resolvFiles, l.value())
+	return nil
+}
+
+func (p *parser) hostsFile(l line) error {
+	if l.value() != "" && l.value() != os.DevNull {
+		p.HostsFiles = append(p.HostsFiles, l.value())
+	}
+	return nil
+}
