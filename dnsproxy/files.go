@@ -16,6 +16,7 @@ import (
 	"berth/internal/filewatch"
 	"berth/internal/hostdns"
 	"berth/internal/resolved"
+	"berth/internal/textfile"
 )
 
 // PrepareReload checks a new configuration and reads its hosts files. apply puts the configuration in force, except
@@ -207,5 +208,5 @@ func readFile(name string) ([]byte, error) {
 	if err == nil && len(data) > maxFile {
 		err = fmt.Errorf("%s: %w", name, errTooLarge)
 	}
-	return data, err
+	return textfile.PlainSpaces(textfile.Clean(data)), err
 }

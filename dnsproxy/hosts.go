@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"berth/dnsproxy/wire"
+	"berth/internal/dnsmasq"
 )
 
 // hostsEntry is one line of a hosts file.
@@ -56,8 +57,10 @@ func hostsFiles(paths []string) []string {
 			continue
 		}
 		for _, e := range list {
-			if e.Type().IsRegular() && !strings.HasPrefix(e.Name(), ".") && !strings.HasSuffix(e.Name(), "~") {
-				out = append(out, filepath.Join(p, e.Name()))
+			name := filepath.Join(p, e.Name())
+			info, err := os.Stat(name) // follows links, as Kubernetes makes them
+			if err == nil && info.Mode().IsRegular() && !dnsmasq.IsBackup(e.Name()) {
+				out = append(out, name)
 			}
 		}
 	}
