@@ -40,12 +40,13 @@ func (s *Server) followBridges(ctx context.Context) error {
 func (s *Server) refreshAllowed() {
 	s.reload.Lock()
 	defer s.reload.Unlock()
-	if s.config.Load().Access.Allow != nil {
+	cfg := s.config.Load()
+	if cfg.Access.Allow != nil {
 		return
 	}
 	// New settings invalidate cached responses, so a container's link-local address is no change.
-	next, nets := *s.zones.set.Load(), localNets()
-	if public := publicNets(nets); !slices.Equal(public, next.publicNets) {
+	next, nets := *s.zones.set.Load(), cfg.defaultAllow()
+	if public := cfg.changingNets(nets); !slices.Equal(public, next.publicNets) {
 		next.access.Allow, next.publicNets = nets, public
 		s.zones.set.Store(&next)
 	}

@@ -15,6 +15,7 @@ import (
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/socket"
 	"berth/internal/config"
+	"berth/internal/dnsmasq"
 )
 
 // View is a consistent snapshot of the catalog in local memory. No method blocks.
@@ -81,6 +82,9 @@ type Config struct {
 	Cache   forward.CacheConfig `key:"dns_config"`
 	Access  AccessConfig        `key:"dns_config"`
 	Limits  Limits              `key:"dns_config"`
+
+	// Dnsmasq, if set, has listeners, records and routes from dnsmasq's files. Those above come first.
+	Dnsmasq *dnsmasq.Config
 
 	// QueryLog is the state at the start; SetQueryLog switches it.
 	QueryLog bool `key:"dns_config.log_queries" reload:"yes" doc:"log every question"`

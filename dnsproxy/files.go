@@ -26,20 +26,20 @@ func (s *Server) PrepareReload(cfg Config) (apply func(), err error) {
 	if err := cfg.fill(); err != nil {
 		return nil, err
 	}
-	hosts, err := s.readHosts(cfg.Static.HostsFiles)
+	static, err := s.loadStatic(&cfg)
 	if err != nil {
 		return nil, fmt.Errorf("dns hosts files: %w", err)
 	}
-	return func() { s.apply(cfg, hosts) }, nil
+	return func() { s.apply(cfg, static) }, nil
 }
 
-func (s *Server) apply(cfg Config, hosts []hostsEntry) {
+func (s *Server) apply(cfg Config, static *staticData) {
 	s.reload.Lock()
 	defer s.reload.Unlock()
 	if s.config.Swap(&cfg).QueryLog != cfg.QueryLog {
 		s.SetQueryLog(cfg.QueryLog, 1)
 	}
-	s.configure(&cfg, newStatic(&cfg.Static, hosts))
+	s.configure(&cfg, static)
 	s.Purge("")
 }
 
@@ -49,16 +49,22 @@ func (s *Server) configure(c *Config, static *staticData) bool {
 	cfg := c.Forward
 	s.links.inUse = s.readLinks(c)
 	explicit := len(cfg.Upstreams) > 0
-	if explicit || cfg.ResolvConf == "" {
+	var inherited []string
+	if c.Dnsmasq != nil {
+		inherited = s.dnsmasqUpstreams(c)
+		explicit = explicit || len(c.Dnsmasq.Servers) > 0
+		cfg.Upstreams = joinUpstreams(s.withoutSelf(cfg.Upstreams), inherited)
+	} else if explicit || cfg.ResolvConf == "" {
 		cfg.Upstreams = s.withoutSelf(cfg.Upstreams)
 	} else if cfg.Upstreams = serversFor(s.links.inUse, "."); cfg.Upstreams == nil {
 		cfg.Upstreams = s.readResolvConf(cfg.ResolvConf)
 	}
-	cfg.Domains = slices.Clone(cfg.Domains)
+	cfg.Domains = slices.Concat(cfg.Domains, dnsmasqGroups(c.Dnsmasq))
 	for i := range cfg.Domains {
 		cfg.Domains[i].Servers = s.withoutSelf(cfg.Domains[i].Servers)
 	}
 	set := newSettings(c, static)
+	set.dnsmasqForwards = len(inherited) > 0
 	set.site = newSite(&cfg, explicit, searchDomains(cfg.ResolvConf), s.links.inUse)
 	cfg.SiteGroups, cfg.SiteLinks = set.site.groups, set.site.links
 	changed := s.forwarder.Configure(cfg, c.Cache)
@@ -129,6 +135,9 @@ func (s *Server) withoutSelf(upstreams []string) []string {
 func (s *Server) files() []string {
 	cfg := s.config.Load()
 	paths := slices.Clone(cfg.Static.HostsFiles)
+	if cfg.Dnsmasq != nil {
+		paths = append(paths, cfg.Dnsmasq.HostsFiles...)
+	}
 	if cfg.Forward.ResolvConf != "" {
 		paths = append(paths, cfg.Forward.ResolvConf, hostdns.SearchFile(cfg.Forward.ResolvConf))
 	}
@@ -145,7 +154,7 @@ func (s *Server) watchFiles(ctx context.Context) error {
 			return s.files()
 		},
 		Look: func() {
-			if now := fingerprint(s.files()); now != s.filesRead || s.linksChanged() {
+			if now := s.sourcesStamp(); now != s.filesRead || s.linksChanged() {
 				s.filesRead = now
 				s.filesChanged()
 			}
@@ -160,11 +169,10 @@ func (s *Server) filesChanged() {
 	s.reload.Lock()
 	defer s.reload.Unlock()
 	cfg := s.config.Load()
-	static := s.zones.set.Load().static
-	if hosts, err := s.readHosts(cfg.Static.HostsFiles); err != nil {
+	static, err := s.loadStatic(cfg)
+	if err != nil {
 		s.log.Warn("reading hosts files failed, keeping the entries known", "err", err)
-	} else {
-		static = newStatic(&cfg.Static, hosts)
+		static = s.zones.set.Load().static
 	}
 	if s.configure(cfg, static) {
 		s.log.Info("upstreams changed", "upstreams", s.forwarder.Upstreams())

@@ -27,6 +27,9 @@ type listeners struct {
 	optional []string                 // addresses that may be missing; a wildcard's addresses come and go
 	failed   map[string]syscall.Errno // optional addresses that could not be bound, and why
 
+	// dynamic, if set, lists further addresses. Those that the host has at the start must be free.
+	dynamic func() []string
+
 	filter   func(wanted, bound []string) []string // see Config.Guard; may be nil
 	refilter <-chan struct{}
 
@@ -43,9 +46,10 @@ func (l *listeners) listen(addrs, optional []string) error {
 			l.optional = append(l.optional, addr)
 		}
 	}
-	for _, addr := range socket.Expand(addrs) {
+	for _, addr := range l.expand(addrs) {
 		b, err := socket.Listen(addr)
-		if errors.Is(err, syscall.EADDRNOTAVAIL) && !slices.Contains(addrs, addr) {
+		missing := errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT)
+		if missing && !slices.Contains(addrs, addr) {
 			continue // one of a wildcard that is tentative (RFC 4862) or just gone; follow retries
 		}
 		if err != nil {
@@ -57,6 +61,14 @@ func (l *listeners) listen(addrs, optional []string) error {
 	permitted, _ := l.applyFilter()
 	l.bindOptional(permitted)
 	return nil
+}
+
+// expand returns what addrs and dynamic stand for now.
+func (l *listeners) expand(addrs []string) []string {
+	if l.dynamic != nil {
+		addrs = slices.Concat(addrs, l.dynamic())
+	}
+	return socket.Expand(addrs)
 }
 
 // list is the addresses bound now.
@@ -92,7 +104,7 @@ func (l *listeners) isClosed() bool {
 
 // applyFilter returns the optional addresses that may be bound now, and releases the others.
 func (l *listeners) applyFilter() (permitted []string, released bool) {
-	wanted := socket.Expand(l.optional)
+	wanted := l.expand(l.optional)
 	if l.filter == nil {
 		return wanted, false
 	}
@@ -168,7 +180,7 @@ func (l *listeners) add(b *socket.Binding) bool {
 // follow binds optional addresses when they appear, and calls serve after each change. A socket whose address went away works
 // again when the address returns.
 func (l *listeners) follow(ctx context.Context, serve func(added []*socket.Binding)) error {
-	if len(l.optional) == 0 {
+	if len(l.optional) == 0 && l.dynamic == nil {
 		return nil
 	}
 	changed := sockets.Changes(ctx)

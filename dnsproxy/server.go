@@ -16,6 +16,7 @@ import (
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
+	"berth/internal/dnsmasq"
 	"berth/internal/run"
 
 	"github.com/miekg/dns"
@@ -43,6 +44,8 @@ type Server struct {
 	config    atomic.Pointer[Config] // as of the last reload
 	filesRead string                 // fingerprint of the files that were read last
 	links     hostLinks
+
+	fromResolvConf []string // with Config.Dnsmasq: the upstreams that were read last; reload guards it
 }
 
 // New checks the configuration and binds all addresses; it starts nothing.
@@ -57,11 +60,15 @@ func New(cfg Config) (*Server, error) {
 	if cfg.Guard != nil {
 		s.listeners.filter, s.listeners.refilter = cfg.Guard.Filter, cfg.Guard.Changed()
 	}
+	if c := cfg.Dnsmasq; c != nil && c.Listen.Port != 0 {
+		listen := c.Listen // a copy, so that a reload frees the rest
+		s.listeners.dynamic = func() []string { return listen.Addrs(dnsmasq.HostAddrs()) }
+	}
 	s.slots.init(cfg.Limits.Concurrent, cfg.Limits.PerClient)
 	s.conns.init(cfg.Limits)
 	s.queryLog.init(&cfg)
-	s.filesRead = fingerprint(s.files()) // before they are read
-	hosts, err := s.readHosts(cfg.Static.HostsFiles)
+	s.filesRead = s.sourcesStamp() // before they are read
+	static, err := s.loadStatic(&cfg)
 	if err != nil {
 		return nil, fmt.Errorf("dns hosts files: %w", err)
 	}
@@ -76,7 +83,7 @@ func New(cfg Config) (*Server, error) {
 	if err := s.listeners.listen(cfg.Addrs, cfg.OptionalAddrs); err != nil {
 		return nil, err
 	}
-	s.configure(&cfg, newStatic(&cfg.Static, hosts))
+	s.configure(&cfg, static)
 	return s, nil
 }
 

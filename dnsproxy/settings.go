@@ -56,6 +56,8 @@ type settings struct {
 	rules    []rule // per-domain upstreams and local zones, longest first
 	site     site
 
+	dnsmasqForwards bool // dnsmasq's files give default upstreams
+
 	publicNets []netip.Prefix // the part of the default access list that depends on the interfaces
 }
 
@@ -79,8 +81,8 @@ func newSettings(c *Config, static *staticData) *settings {
 		self: c.AdvertiseAddr.Unmap(), static: static, access: c.Access,
 	}
 	if s.access.Allow == nil {
-		s.access.Allow = localNets()
-		s.publicNets = publicNets(s.access.Allow)
+		s.access.Allow = c.defaultAllow()
+		s.publicNets = c.changingNets(s.access.Allow)
 	}
 	s.suffixes = append(s.suffixes, newDomain(c.Zone.Domain))
 	if c.Zone.AltDomain != "" {

@@ -18,6 +18,7 @@ type staticData struct {
 	reverse map[netip.Addr][]string
 	trees   []staticTree // longest first
 	ttl     uint32
+	dnsmasq *dnsmasqZone // comes after all of the above; may be nil
 }
 
 type staticName struct {
@@ -130,7 +131,7 @@ func (d *staticData) find(name []byte) *staticName {
 
 // exists tells whether a lower-cased wire name has records of any type, or names below it.
 func (d *staticData) exists(name []byte) bool {
-	if d.find(name) != nil || d.above[string(name)] {
+	if d.find(name) != nil || d.above[string(name)] || d.dnsmasq.exists(name) {
 		return true
 	}
 	ip, full, _ := reverseAddr(name)
@@ -162,7 +163,7 @@ func (b *build) static(q *wire.Query) (plan, bool) {
 	}
 	tree, at := zoneOf(d.trees, q.Name())
 	if tree == nil {
-		return plan{}, false
+		return d.dnsmasq.lookup(b, q)
 	}
 	b.apex = at
 	if len(tree.addrs) == 0 {

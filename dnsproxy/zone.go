@@ -10,6 +10,7 @@ import (
 	"berth"
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/wire"
+	"berth/internal/dnsmasq"
 	"berth/internal/servicename"
 
 	"github.com/miekg/dns"
@@ -52,7 +53,7 @@ func (z *zones) route(q *wire.Query) (forward.Route, bool) {
 // other sources say.
 func (z *zones) plan(set *settings, q *wire.Query) plan {
 	seen := z.versions.all.Load()
-	p := z.firstPlan(set, q)
+	p := set.static.dnsmasq.restrict(set, q, z.firstPlan(set, q))
 	if p.answer != nil && p.answer.version == nil { // a container may get the name
 		p.answer.version, p.answer.seen = &z.versions.all, seen
 	}
@@ -90,13 +91,19 @@ func (z *zones) firstPlan(set *settings, q *wire.Query) plan {
 	if p, ok := z.reverseOfCatalog(b, q); ok {
 		return p
 	}
-	if zone, at := zoneOf(set.suffixes, q.Name()); zone != nil && (rule == nil || ruleAt >= at) {
+	match := set.static.dnsmasq.match(q)
+	if zone, at := zoneOf(set.suffixes, q.Name()); zone != nil && (rule == nil || ruleAt >= at) && !overridesCatalog(match, zone) {
 		b.zone, b.at = zone, at
 		_, b.apex = zoneOf(set.apexes, q.Name())
 		return z.catalog(b, wire.SplitName(q.Name()[:at]))
 	}
 	if z.hosts.have(q) {
 		if p, ok := z.host(b, wire.SplitName(q.Name())); ok {
+			return p
+		}
+	}
+	if rule == nil || match.Length > len(rule.text) && match.Action != dnsmasq.Catalog {
+		if p, ok := z.byDomain(b, q, match); ok {
 			return p
 		}
 	}

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"flag"
 	"fmt"
+	"path/filepath"
+	"slices"
 
 	"berth/daemon/options"
 )
@@ -9,22 +12,29 @@ import (
 var validateSpecs = []spec{{
 	name: "validate", args: "FILE_OR_FOLDER...", synopsis: "Check configuration files",
 	help: "Reads the files as the agent does and reports all errors in them. Required options may be missing when\n" +
-		"they are usually flags.",
-	make: func() action { return new(validateCommand) },
+		"they are usually flags. -dnsmasq-conf checks dnsmasq's files, alone or with the others.",
+	mixed: true,
+	make:  func() action { return new(validateCommand) },
 }}
 
 type validateCommand struct {
 	quiet   bool
 	sources options.Sources
+	dnsmasq func() bool // reports whether -dnsmasq-conf was given
 }
 
 func (c *validateCommand) flags(f *flagSet) {
 	f.BoolVar(&c.quiet, "quiet", false, "print nothing when all is well")
 	c.sources.FormatFlag(f.FlagSet)
+	c.sources.DnsmasqFlag(f.FlagSet)
+	c.dnsmasq = func() (used bool) {
+		f.Visit(func(given *flag.Flag) { used = used || given.Name == "dnsmasq-conf" })
+		return used
+	}
 }
 
 func (c *validateCommand) run(e *env, args []string) int {
-	if len(args) == 0 {
+	if len(args) == 0 && !c.dnsmasq() {
 		return e.errorf("Error: name at least one configuration file or folder")
 	}
 	c.sources.Files = args
@@ -34,6 +44,9 @@ func (c *validateCommand) run(e *env, args []string) int {
 	}
 	if err != nil {
 		e.printProblems(err)
+		if i := slices.IndexFunc(args, isDnsmasqPath); i >= 0 {
+			e.errorf("If that is dnsmasq's file, run: berth validate -dnsmasq-conf %s", args[i])
+		}
 		return 1
 	}
 	for _, w := range cfg.Warnings {
@@ -47,3 +60,5 @@ func (c *validateCommand) run(e *env, args []string) int {
 	}
 	return 0
 }
+
+func isDnsmasqPath(path string) bool { return filepath.Base(path) == "dnsmasq.conf" }

@@ -24,6 +24,7 @@ type Config struct {
 	Ports       Ports           `key:"ports"`
 	DNS         dnsproxy.Config `title:"DNS"`
 	HostDNS     HostDNS
+	Dnsmasq     dnsmasqFiles
 	Store       store.Config          `title:"Cluster"`
 	Cluster     Cluster               // what Store needs in other terms
 	Autopilot   berth.AutopilotConfig `key:"autopilot"` // first settings of a new cluster; later they are changed by API

@@ -68,6 +68,7 @@ func Load(src Sources) (*Config, error) {
 	l.cluster()
 	l.addresses()
 	l.parts()
+	l.dnsmasq()
 	l.definitions()
 	c.Warnings = slices.Concat(given.Warnings, l.warnings, given.Unused())
 	l.warnings = nil
@@ -78,6 +79,7 @@ func Load(src Sources) (*Config, error) {
 		return nil, &config.Error{Problems: slices.Compact(l.problems)}
 	}
 	c.share()
+	l.shareDnsmasq()
 	if err := c.checkRegistrator(); err != nil {
 		return nil, &config.Error{Problems: []string{err.Error()}}
 	}
@@ -97,13 +99,25 @@ func (c *Config) Reload() (*Config, error) {
 }
 
 // Changed lists the keys whose values differ between c and next, first those that a reload applies.
-func (c *Config) Changed(next *Config) (reload, restart []string) { return c.given.Changed(next.given) }
+func (c *Config) Changed(next *Config) (reload, restart []string) {
+	reload, restart = c.given.Changed(next.given)
+	content, listeners := c.dnsmasqChanged(next)
+	if content && !slices.Contains(reload, "dnsmasq_conf") {
+		reload = append(reload, "dnsmasq_conf")
+	}
+	if listeners {
+		restart = append(restart, "dnsmasq_conf")
+	}
+	return reload, restart
+}
 
 // loader computes values that follow from several options, and collects the problems.
 type loader struct {
 	*Config
 	problems []string
 	warnings []string
+
+	dnsmasqAddrs []string // those of Addrs.DNS that only dnsmasq's files ask for
 }
 
 func (l *loader) fail(format string, args ...any) {

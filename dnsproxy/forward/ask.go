@@ -77,6 +77,9 @@ func (f *Forwarder) accept(g *group, r Route, q *wire.Query, e *entry) *entry {
 
 // permitted is e as clients may see it.
 func (f *Forwarder) permitted(r Route, q *wire.Query, e *entry) *entry {
+	if r.Filter != nil {
+		e = f.filtered(r.Filter, q, e)
+	}
 	if e.rebinds(f.routes.Load().rebindMode(r.Rule)) {
 		if f.rebindLog.Allow(time.Now(), time.Minute) {
 			f.log.Warn("removed addresses of this host or its network from the answer for a public name; "+

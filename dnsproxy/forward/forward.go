@@ -15,6 +15,7 @@ import (
 
 	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
+	"berth/internal/dnsmasq"
 	"berth/internal/logs"
 
 	"github.com/miekg/dns"
@@ -68,6 +69,8 @@ type Route struct {
 	Exists bool // the name has records of other types here: NXDOMAIN of an upstream becomes NODATA
 	// Wait, if above 0, is how long Reply waits for upstreams. A later answer is still cached.
 	Wait time.Duration
+	// Filter, if set, checks and rewrites the addresses of the answer.
+	Filter *dnsmasq.Filter
 }
 
 // refresh is a cached answer that is asked for again before it expires.

@@ -17,7 +17,7 @@ type Config struct {
 	Servers      []string // default upstreams as ip#port[@source], in addition to ResolvFile's
 	ResolvFile   string   // "": none
 	Domains      Domains
-	Groups       [][]string // upstreams by Domain.Group
+	Groups       []Group // by Match.Group
 	DomainNeeded bool
 	BogusPriv    bool
 	FilterTypes  []uint16 // queries of these types are not forwarded
@@ -26,6 +26,12 @@ type Config struct {
 	HostsFiles []string
 	LocalTTL   uint32
 	data       localData
+}
+
+// Group has the upstreams of one or more domains.
+type Group struct {
+	Pattern string // the first that uses them
+	Servers []string
 }
 
 // Tuning has the settings for which berth has keys of its own. Zero means that the files are silent.

@@ -32,11 +32,12 @@ var escapes = map[byte]byte{
 	'"': '"', '\\': '\\', 't': '\t', 'n': '\n', 'r': '\r', 'b': '\b', 'e': 0x1b,
 }
 
-// parseLine splits a line. Outside quotes a run of white space is one space, and # begins a comment
-// only at the start or after white space: in 127.0.0.1#8600 it does not.
+// parseLine splits a line. Outside quotes, # begins a comment at the start or after white space:
+// in 127.0.0.1#8600 it does not.
 func parseLine(text string) (l line, err error) {
 	var field []byte
-	space, start := true, true // start: nothing of the name, or of the value, was read yet
+	spaces := 1   // read since the last other character; the start of the line counts as one
+	start := true // nothing of the name, or of the value, was read yet
 	for text != "" {
 		_, size := utf8.DecodeRuneInString(text)
 		char := text[:size]
@@ -48,22 +49,22 @@ func parseLine(text string) (l line, err error) {
 		case char == "":
 			continue
 		case len(char) == 1 && strings.Contains(" \t\n\v\f", char):
-			space = true
+			spaces++
 			continue
-		case char == "#" && space:
+		case char == "#" && spaces > 0:
 			text = ""
 			continue
 		case char == "=" && !l.hasValue:
 			l.name, l.hasValue = string(field), true
-			field, space, start = nil, false, true
+			field, spaces, start = nil, 0, true
 			continue
 		case size > 1 && strings.Contains("“”„", char):
 			return l, fmt.Errorf(`the curly quote %s is no quote: write "`, char)
 		}
-		if space && !start {
-			field = append(field, ' ')
+		if !start {
+			field = append(field, strings.Repeat(" ", spaces)...)
 		}
-		space, start = false, false
+		spaces, start = 0, false
 		switch {
 		case char == `"`:
 			if field, text, err = appendQuoted(field, text); err != nil {

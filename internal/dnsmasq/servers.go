@@ -131,7 +131,7 @@ func (p *parser) finishServers() {
 		}
 		key := strings.Join(group, " ")
 		if groups[key] == 0 {
-			p.Groups = append(p.Groups, group)
+			p.Groups = append(p.Groups, Group{pattern, group})
 			groups[key] = len(p.Groups)
 		}
 		p.Domains.rule(pattern).group = groups[key]

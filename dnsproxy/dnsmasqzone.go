@@ -1,0 +1,177 @@
+package dnsproxy
+
+import (
+	"bytes"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"berth/dnsproxy/forward"
+	"berth/dnsproxy/wire"
+	"berth/internal/dnsmasq"
+
+	"github.com/miekg/dns"
+)
+
+// dnsmasqZone answers by dnsmasq's rules. They differ from those of staticData: a record or an
+// address hides only its own type, and the longest domain wins among address, server and local.
+// Methods take a nil zone, which has nothing.
+type dnsmasqZone struct {
+	conf    *dnsmasq.Config
+	records map[string][]dnsmasq.Record // a name that only has others below it has nil
+}
+
+func newDnsmasqZone(c *dnsmasq.Config, hosts []hostsEntry) *dnsmasqZone {
+	lines := func(yield func(netip.Addr, []string) bool) {
+		for _, h := range hosts {
+			if !yield(h.ip.WithZone(""), h.names) {
+				return
+			}
+		}
+	}
+	d := &dnsmasqZone{conf: c, records: map[string][]dnsmasq.Record{}}
+	for _, r := range c.Records(lines, dnsmasq.HostAddrs()) {
+		same := func(o dnsmasq.Record) bool { return o.Type == r.Type && bytes.Equal(o.Data, r.Data) }
+		if !slices.ContainsFunc(d.records[r.Name], same) {
+			d.records[r.Name] = append(d.records[r.Name], r)
+		}
+		for _, above, ok := strings.Cut(r.Name, "."); ok; _, above, ok = strings.Cut(above, ".") {
+			if _, known := d.records[above]; known {
+				break
+			}
+			d.records[above] = nil
+		}
+	}
+	return d
+}
+
+// dotted is a wire name in the form that package dnsmasq takes.
+func dotted(name []byte) string { return strings.TrimSuffix(wire.NameText(name), ".") }
+
+// exists reports whether a wire name has records of any type, or names below it.
+func (d *dnsmasqZone) exists(packed []byte) bool {
+	if d == nil {
+		return false
+	}
+	name := dotted(packed)
+	_, known := d.records[name]
+	_, synthetic := d.conf.SynthAddress(name)
+	return known || synthetic || d.conf.Domains.Match(name, dns.TypeANY).Action == dnsmasq.Answer
+}
+
+// lookup answers from records; false: there is none of the query's type.
+func (d *dnsmasqZone) lookup(b *build, q *wire.Query) (plan, bool) {
+	if d == nil {
+		return plan{}, false
+	}
+	name, a := dotted(q.Name()), b.answer()
+	add := func(r dnsmasq.Record) {
+		if r.Type == q.Type || q.Type == dns.TypeANY {
+			a.recs = append(a.recs, d.pack(r))
+		}
+	}
+	for _, r := range d.records[name] {
+		if r.Type == dns.TypeCNAME && r.Target != "" {
+			return b.alias(r.Target, r.TTL), true
+		}
+		add(r)
+	}
+	if len(a.recs) == 0 {
+		if r, ok := d.synthesize(name, q.Name()); ok {
+			add(r)
+		}
+	}
+	a.partial = true
+	return plan{answer: a}, len(a.recs) > 0
+}
+
+func (d *dnsmasqZone) synthesize(name string, packed []byte) (dnsmasq.Record, bool) {
+	if ip, full, _ := reverseAddr(packed); full {
+		return d.conf.SynthPointer(ip)
+	}
+	return d.conf.SynthAddress(name)
+}
+
+// pack adds the local addresses of the target of an MX or SRV record, for ADDITIONAL.
+func (d *dnsmasqZone) pack(r dnsmasq.Record) record {
+	body := func(r dnsmasq.Record) []byte { return append(rrBody(r.Type, r.TTL, len(r.Data)), r.Data...) }
+	out := record{body: body(r)}
+	if r.Target == "" {
+		return out
+	}
+	out.target = len(out.body) - len(r.Target) - 2 // the first label's length, and the root
+	for _, glue := range d.records[r.Target] {
+		if glue.Type == dns.TypeA || glue.Type == dns.TypeAAAA {
+			out.extra = append(out.extra, body(glue))
+		}
+	}
+	return out
+}
+
+// match finds the rule of address, server or local for q.
+func (d *dnsmasqZone) match(q *wire.Query) dnsmasq.Match {
+	if d == nil {
+		return dnsmasq.Match{}
+	}
+	return d.conf.Domains.Match(dotted(q.Name()), q.Type)
+}
+
+// overridesCatalog reports whether a rule is meant for a part of the catalog's domain.
+func overridesCatalog(m dnsmasq.Match, zone *domain) bool {
+	return m.Action != dnsmasq.Catalog && m.Length >= len(zone.text)
+}
+
+// byDomain plans q as a rule says; false: the rule leaves q to the usual way.
+func (z *zones) byDomain(b *build, q *wire.Query, m dnsmasq.Match) (plan, bool) {
+	// dnsmasq prefers a server to "local" for the same pattern, and so also for all names.
+	if m.Action == dnsmasq.NoMatch || m.Action == dnsmasq.Local && m.Any && b.set.dnsmasqForwards {
+		return plan{}, false
+	}
+	if q.Labels == 1 && m.Length == 0 { // a service's short name is more specific than the rule
+		if p, ok := z.short(b, q); ok && p.route == nil && !p.missing() {
+			return p, true
+		}
+	}
+	switch m.Action {
+	case dnsmasq.Answer:
+		a := b.answer()
+		for _, ip := range m.Addrs {
+			a.recs = append(a.recs, record{body: addressBody(ip, b.set.static.dnsmasq.conf.LocalTTL)})
+		}
+		a.partial = true
+		return plan{answer: a}, true
+	case dnsmasq.Forward:
+		return b.forward(q, len(b.set.fwd.Domains)+m.Group), true
+	case dnsmasq.Standard:
+		return b.forward(q, forward.Default), true
+	}
+	if at := len(q.Name()) - m.Length - 2; m.Length > 0 && at >= 0 {
+		if _, whole := wire.Suffix(q.Name(), q.Name()[at:]); whole { // not so for /*example/
+			b.apex = at
+		}
+	}
+	return plan{answer: b.nxdomain()}, true
+}
+
+// missing reports whether the plan is NXDOMAIN.
+func (p *plan) missing() bool { return p.answer != nil && p.answer.rcode == dns.RcodeNameError }
+
+// restrict applies domain-needed and the filters to a query that would be forwarded. Those of
+// berth's own upstreams are left alone.
+func (d *dnsmasqZone) restrict(set *settings, q *wire.Query, p plan) plan {
+	if d == nil || p.route == nil || p.route.Rule >= 0 && p.route.Rule < len(set.fwd.Domains) {
+		return p
+	}
+	b := &build{set: set, qtype: q.Type, zone: set.domain, at: -1}
+	switch {
+	case d.conf.DomainNeeded && q.Labels == 1 && (q.Type == dns.TypeA || q.Type == dns.TypeAAAA):
+		return plan{answer: b.nxdomain()}
+	case slices.Contains(d.conf.FilterTypes, q.Type) && q.Type != dns.TypeANY:
+		a := b.answer()
+		a.aa = false
+		return plan{answer: a}
+	case !d.conf.Filter.Empty():
+		p.route.Filter = &d.conf.Filter
+	}
+	return p
+}
