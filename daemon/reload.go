@@ -152,9 +152,9 @@ const autoReloadEvery = time.Second
 
 // autoReload reloads when a configuration file has changed and has then stayed the same for a second, until ctx ends.
 func (d *daemon) autoReload(ctx context.Context) error {
-	last := stamps(d.cfg.Files)
+	last := stamps(d.configFiles())
 	for before := last; backoff.Sleep(ctx, autoReloadEvery) == nil; {
-		now := stamps(d.cfg.Files)
+		now := stamps(d.configFiles())
 		if now != last && now == before {
 			last = now
 			_, _ = d.reload() // which has logged the result
@@ -162,6 +162,13 @@ func (d *daemon) autoReload(ctx context.Context) error {
 		before = now
 	}
 	return nil
+}
+
+// configFiles are those of the last reload: a file of dnsmasq may have come to include others.
+func (d *daemon) configFiles() []string {
+	d.reloading.Lock()
+	defer d.reloading.Unlock()
+	return d.applied.Files
 }
 
 // stamps returns a text that changes when one of the files changes.

@@ -74,6 +74,18 @@ func TestDnsmasq_UpstreamsAddUp(t *testing.T) {
 	testutil.Equal(t, len(s.forwarder.Upstreams()), 0)
 }
 
+func TestDnsmasq_DropsItselfAsServerOfADomain(t *testing.T) {
+	u := dnstest.NewUpstream(t, "a.dev.test. 9 A 10.9.0.1")
+	s := start(t, sample())
+	next := *s.config.Load()
+	text := "server=/dev.test/" + s.Addrs()[0] + "\nserver=/test/" + u.Addr
+	withDnsmasq(t, strings.ReplaceAll(text, ":", "#"))(&next)
+	apply, err := s.PrepareReload(next)
+	testutil.NoError(t, err)
+	apply()
+	Case{"a.dev.test", "A", "NOERROR\nan a.dev.test. 9 A 10.9.0.1"}.check(t, s)
+}
+
 func TestDnsmasq_IsNoOpenResolver(t *testing.T) {
 	public, routed := netip.MustParseAddr("192.88.99.1"), netip.MustParseAddr("fdab:cd12:3456::1")
 	for text, wantRouted := range map[string]bool{"listen-address=0.0.0.0": true, "local-service": false} {

@@ -109,11 +109,16 @@ func (d *dnsmasqZone) pack(r dnsmasq.Record) record {
 }
 
 // match finds the rule of address, server or local for q.
-func (d *dnsmasqZone) match(q *wire.Query) dnsmasq.Match {
+func (d *dnsmasqZone) match(set *settings, q *wire.Query) dnsmasq.Match {
 	if d == nil {
 		return dnsmasq.Match{}
 	}
-	return d.conf.Domains.Match(dotted(q.Name()), q.Type)
+	for m := range d.conf.Domains.Matches(dotted(q.Name()), q.Type) {
+		if !set.dnsmasqRoutes.ignores(m) {
+			return m
+		}
+	}
+	return dnsmasq.Match{}
 }
 
 // overridesCatalog reports whether a rule is meant for a part of the catalog's domain.
@@ -123,8 +128,7 @@ func overridesCatalog(m dnsmasq.Match, zone *domain) bool {
 
 // byDomain plans q as a rule says; false: the rule leaves q to the usual way.
 func (z *zones) byDomain(b *build, q *wire.Query, m dnsmasq.Match) (plan, bool) {
-	// dnsmasq prefers a server to "local" for the same pattern, and so also for all names.
-	if m.Action == dnsmasq.NoMatch || m.Action == dnsmasq.Local && m.Any && b.set.dnsmasqForwards {
+	if m.Action == dnsmasq.NoMatch {
 		return plan{}, false
 	}
 	if q.Labels == 1 && m.Length == 0 { // a service's short name is more specific than the rule
@@ -169,6 +173,11 @@ func (d *dnsmasqZone) restrict(set *settings, q *wire.Query, p plan) plan {
 	case slices.Contains(d.conf.FilterTypes, q.Type) && q.Type != dns.TypeANY:
 		a := b.answer()
 		a.aa = false
+		return plan{answer: a}
+	case set.dnsmasqRoutes.noUpstreams && p.fallback == nil &&
+		(p.route.Rule == forward.Default || p.route.Rule >= set.site.first):
+		a := b.servfail(dns.ExtendedErrorCodeNotReady)
+		a.rcode = dns.RcodeRefused
 		return plan{answer: a}
 	case !d.conf.Filter.Empty():
 		p.route.Filter = &d.conf.Filter

@@ -64,7 +64,11 @@ func (s *Server) configure(c *Config, static *staticData) bool {
 		cfg.Domains[i].Servers = s.withoutSelf(cfg.Domains[i].Servers)
 	}
 	set := newSettings(c, static)
-	set.dnsmasqForwards = len(inherited) > 0
+	set.dnsmasqRoutes = dnsmasqRoutes{
+		groups:      cfg.Domains[len(c.Forward.Domains):],
+		hasDefaults: len(inherited) > 0,
+		noUpstreams: len(cfg.Upstreams) == 0 && cfg.ResolvConf == "",
+	}
 	set.site = newSite(&cfg, explicit, searchDomains(cfg.ResolvConf), s.links.inUse)
 	cfg.SiteGroups, cfg.SiteLinks = set.site.groups, set.site.links
 	changed := s.forwarder.Configure(cfg, c.Cache)

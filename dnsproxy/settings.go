@@ -56,7 +56,7 @@ type settings struct {
 	rules    []rule // per-domain upstreams and local zones, longest first
 	site     site
 
-	dnsmasqForwards bool // dnsmasq's files give default upstreams
+	dnsmasqRoutes dnsmasqRoutes
 
 	publicNets []netip.Prefix // the part of the default access list that depends on the interfaces
 }

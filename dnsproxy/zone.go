@@ -91,7 +91,7 @@ func (z *zones) firstPlan(set *settings, q *wire.Query) plan {
 	if p, ok := z.reverseOfCatalog(b, q); ok {
 		return p
 	}
-	match := set.static.dnsmasq.match(q)
+	match := set.static.dnsmasq.match(set, q)
 	if zone, at := zoneOf(set.suffixes, q.Name()); zone != nil && (rule == nil || ruleAt >= at) && !overridesCatalog(match, zone) {
 		b.zone, b.at = zone, at
 		_, b.apex = zoneOf(set.apexes, q.Name())

@@ -51,29 +51,32 @@ type Match struct {
 	Any    bool // the pattern is /#/
 }
 
-// Match finds the longest pattern with something to say about a query. name is in lower case,
-// without the final dot. An address of the other family says nothing.
+// Match returns the first of Matches.
 func (d *Domains) Match(name string, qtype uint16) Match {
-	for pattern, r := range d.matching(name) {
-		m := Match{Length: len(strings.TrimPrefix(pattern, "*")), Any: pattern == anyName}
-		m.Addrs = r.addresses(qtype)
-		switch {
-		case len(m.Addrs) > 0:
-			m.Action = Answer
-		case r.catalog:
-			m.Action = Catalog
-		case r.standard:
-			m.Action = Standard
-		case r.group > 0:
-			m.Action, m.Group = Forward, r.group-1
-		case r.local:
-			m.Action = Local
-		default:
-			continue
-		}
+	for m := range d.Matches(name, qtype) {
 		return m
 	}
 	return Match{}
+}
+
+// Matches yields what the rules say about a query, the longest pattern first. name is in lower
+// case, without the final dot. An address of the other family says nothing.
+func (d *Domains) Matches(name string, qtype uint16) iter.Seq[Match] {
+	return func(yield func(Match) bool) {
+		for pattern, r := range d.matching(name) {
+			m := Match{Length: len(strings.TrimPrefix(pattern, "*")), Any: pattern == anyName}
+			m.Addrs, m.Group = r.addresses(qtype), r.group-1
+			says := func(applies bool, action Action) bool {
+				m.Action = action
+				return !applies || yield(m)
+			}
+			more := says(len(m.Addrs) > 0, Answer) && says(r.catalog, Catalog) &&
+				says(r.standard, Standard) && says(r.group > 0, Forward) && says(r.local, Local)
+			if !more {
+				return
+			}
+		}
+	}
 }
 
 // matching yields the rules for a name, the longest pattern first.

@@ -51,10 +51,10 @@ func (l *Listen) wants(a InterfaceAddr) bool {
 	switch {
 	case a.matches(l.except...):
 		return false
-	case len(l.interfaces) == 0 && len(l.addrs) == 0, slices.ContainsFunc(l.addrs, wildcard):
-		return true
+	case len(l.interfaces) > 0: // listen-address=0.0.0.0 does not widen these
+		return a.Name == "lo" || a.matches(l.interfaces...)
 	}
-	return len(l.interfaces) > 0 && (a.Name == "lo" || a.matches(l.interfaces...))
+	return len(l.addrs) == 0 || slices.ContainsFunc(l.addrs, wildcard)
 }
 
 // finish applies local-service, which counts only if nothing else says where to listen.

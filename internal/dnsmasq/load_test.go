@@ -243,6 +243,7 @@ func TestListen_Addrs(t *testing.T) {
 		"except-interface=eth0":                   "127.0.0.1:53 [fd00::1]:53",
 		"listen-address=172.17.0.1, ::1":          "172.17.0.1:53 [::1]:53",
 		"listen-address=0.0.0.0":                  "127.0.0.1:53 10.1.2.3:53 10.1.2.4:53",
+		"listen-address=0.0.0.0\ninterface=wg0":   "127.0.0.1:53",
 		"local-service=host":                      "127.0.0.1:53",
 		"local-service=host\nlisten-address=::1":  "[::1]:53",
 		"interface=br-1\nlisten-address=10.1.2.3": "10.1.2.3:53 127.0.0.1:53 [fd00::1]:53",

@@ -5,7 +5,9 @@ package e2e
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -127,6 +129,7 @@ server=/consul/CONSUL
 server=/open.example/#
 `, `www.example A; www.example AAAA; plain A; a.open.example A; web.service.consul A`,
 	},
+	{"no-upstream", "address=/dev.example/10.0.0.1\n", "dev.example A; dev.example AAAA; nas.lan A"},
 	{"allow-list", "address=/#/\nserver=/corp.example/CORP\n", "www.example A; a.corp.example A"},
 }
 
@@ -146,6 +149,7 @@ func TestDnsmasqConf_SameResponsesAsDnsmasq(t *testing.T) {
 			s := &dnsSite{t: t, root: root.root, env: root.env, dir: t.TempDir()}
 			conf := filepath.Join(s.dir, "main.conf")
 			s.agent = newAgent(t, "", "agent", "-dev", "-dnsmasq-conf", conf)
+			s.agent.env = append(s.agent.env, "BERTH_DNS_CONFIG_RESOLV_CONF=") // the file has no-resolv
 			fill := strings.NewReplacer("PUBLIC", numberedUpstream(t, 1), "CORP", numberedUpstream(t, 2),
 				"CONSUL", fmt.Sprint("127.0.0.1#", s.dns), "DIR", s.dir).Replace
 			testutil.NoError(t, os.Mkdir(filepath.Join(s.dir, "conf.d"), 0o700))
@@ -222,6 +226,29 @@ func responseText(t *testing.T, port int, query string) string {
 	}
 	slices.Sort(records)
 	return dns.RcodeToString[m.Rcode] + " " + strings.Join(records, ", ")
+}
+
+func TestDnsmasqConf_KnowsEveryOption(t *testing.T) {
+	s := newDNSSite(t)
+	cmd := exec.Command(filepath.Join(s.root, "usr/sbin/dnsmasq"), "--help")
+	cmd.Env = s.env
+	help, err := cmd.Output()
+	testutil.NoError(t, err)
+	options := regexp.MustCompile(`(?m)^(?:-\w,|   ) --([\w-]+)`).FindAllStringSubmatch(string(help), -1)
+	if len(options) < 150 {
+		t.Fatalf("only %d options in:\n%s", len(options), help)
+	}
+	for some := range slices.Chunk(options, 40) { // berth reports no more than 50 problems
+		text := ""
+		for _, option := range some {
+			text += option[1] + "\n"
+		}
+		conf := writeFile(t, filepath.Join(s.dir, "conf"), text)
+		out, _ := exec.Command(berthBin(t), "validate", "-dnsmasq-conf", conf).CombinedOutput()
+		if len(out) == 0 || strings.Contains(string(out), "unknown directive") {
+			t.Errorf("berth validate:\n%s", out)
+		}
+	}
 }
 
 func TestDnsmasqConf_ListensAndReloads(t *testing.T) {
