@@ -92,7 +92,8 @@ func (z *zones) firstPlan(set *settings, q *wire.Query) plan {
 		return p
 	}
 	match := set.static.dnsmasq.match(set, q)
-	if zone, at := zoneOf(set.suffixes, q.Name()); zone != nil && (rule == nil || ruleAt >= at) && !overridesCatalog(match, zone) {
+	zone, at := zoneOf(set.suffixes, q.Name())
+	if zone != nil && (rule == nil || ruleAt >= at) && !overridesCatalog(match, zone) {
 		b.zone, b.at = zone, at
 		_, b.apex = zoneOf(set.apexes, q.Name())
 		return z.catalog(b, wire.SplitName(q.Name()[:at]))

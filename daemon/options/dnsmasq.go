@@ -106,7 +106,7 @@ func (l *loader) dnsmasqTuning(t dnsmasq.Tuning) {
 	} else if t.AllServers {
 		unlessGiven(l, "dns_config.recursor_strategy", &f.Policy, forward.PolicyAll)
 	}
-	if ports := (forward.PortRange{}); f.SourcePorts == ports && t.MinPort+t.MaxPort > 0 {
+	if f.SourcePorts == (forward.PortRange{}) && t.MinPort+t.MaxPort > 0 {
 		f.SourcePorts = forward.PortRange{Min: cmp.Or(t.MinPort, 1024), Max: cmp.Or(t.MaxPort, 65535)}
 	}
 	if t.NoNegCache { // 0 would mean the default
