@@ -31,6 +31,7 @@ type dnsAccess struct {
 type dnsRights struct {
 	*acl.Rights        // nil: the token is not valid
 	secret      string // "": DNS asks like a client without a token
+	reported    bool   // the log says that the token is not valid
 }
 
 // tokenLook is how often the token is looked at, because it may have expired.
@@ -78,12 +79,13 @@ func (a *dnsAccess) find(ctx context.Context) *dnsRights {
 	defer cancel()
 	rights, err := a.store.Rights(ctx, secret)
 	if err != nil {
-		if old := a.now.Load(); old == nil || old.Rights != nil {
+		old, synced := a.now.Load(), a.view().Synced() // before the first sync no token is known
+		if synced && (old == nil || !old.reported) {
 			a.log.Error("the token for DNS is not valid, so that names of the catalog are answered with SERVFAIL: set another one with `berth acl set-agent-token dns`", "err", err)
 		}
-		return &dnsRights{nil, secret}
+		return &dnsRights{secret: secret, reported: synced}
 	}
-	return &dnsRights{rights, secret}
+	return &dnsRights{Rights: rights, secret: secret}
 }
 
 // current is the source of DNS answers.
