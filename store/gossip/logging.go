@@ -73,14 +73,15 @@ func nameConflict(msg string) bool {
 
 // keyHint explains the libraries' messages about encryption and names the remedy; "" for other messages.
 func keyHint(msg string) string {
+	const unlessConsul = ". If that peer is a Consul agent, keep the keys apart, and correct retry_join"
 	msg = strings.ToLower(msg)
 	switch {
 	case strings.Contains(msg, "no installed keys could decrypt"):
-		return "a gossip peer's encrypt key differs from this agent's: give both the same key"
+		return "a gossip peer's encrypt key differs from this agent's: give both the same key" + unlessConsul
 	case strings.Contains(msg, "is encrypted and encryption is not configured"):
-		return "a gossip peer has an encrypt key and this agent has none: set the same encrypt key here"
+		return "a gossip peer has an encrypt key and this agent has none: set the same encrypt key here" + unlessConsul
 	case strings.Contains(msg, "encryption is configured but remote"):
-		return "a gossip peer has no encrypt key: set this agent's encrypt key there"
+		return "a gossip peer has no encrypt key: set this agent's encrypt key there" + unlessConsul
 	}
 	return ""
 }
