@@ -25,10 +25,11 @@ var migrateSpecs = []spec{
 		make: func() action { return new(migrateConsul) },
 	},
 	{
-		name: "migrate status", args: "ADDRESS", mixed: true,
+		name: "migrate status", args: "[ADDRESS]", mixed: true,
 		synopsis: "Show which nodes have moved, and which are left in Consul",
-		help:     "The exit status is 2 if the copies differ from the healthy instances that they mirror.",
-		make:     func() action { return new(migrateStatus) },
+		help: "With ADDRESS it compares the clusters, and exits with 2 if their healthy instances differ. " +
+			"Without, it shows what berth has.",
+		make: func() action { return new(migrateStatus) },
 	},
 	{
 		name: "migrate hold", args: "NODE", mixed: true,
@@ -78,6 +79,14 @@ func (c *consulFlags) open(e *env, args []string) (*client.Client, error) {
 	return consul, consul.Err()
 }
 
+// openIfGiven returns nil without an argument.
+func (c *consulFlags) openIfGiven(e *env, args []string) (*client.Client, error) {
+	if len(args) == 0 {
+		return nil, nil
+	}
+	return c.open(e, args)
+}
+
 // withHTTPPort adds Consul's port to a bare host.
 func withHTTPPort(address string) string {
 	if strings.Contains(address, ":") && !strings.HasSuffix(address, "]") {
@@ -119,7 +128,7 @@ type migrateStatus struct{ consul consulFlags }
 func (c *migrateStatus) flags(f *flagSet) { c.consul.define(f) }
 
 func (c *migrateStatus) run(e *env, args []string) int {
-	consul, err := c.consul.open(e, args)
+	consul, err := c.consul.openIfGiven(e, args)
 	if err != nil {
 		return e.errorf("Error: %v", err)
 	}
@@ -135,6 +144,10 @@ func (c *migrateStatus) run(e *env, args []string) int {
 	}
 	e.table(rows)
 	e.printf("\n%s", report.Summary())
+	if consul == nil {
+		e.printf("Consul was not asked. Give its ADDRESS to compare the clusters.")
+		return 0
+	}
 	if len(report.Mesh) > 0 {
 		e.printf("Not mirrored, because berth has no service mesh: %s", strings.Join(report.Mesh, ", "))
 	}
@@ -142,7 +155,7 @@ func (c *migrateStatus) run(e *env, args []string) int {
 		e.printf("Consul's clients do not see berth's nodes. To mirror those too, use -to-consul.")
 	}
 	if len(report.Differences) == 0 {
-		e.printf("The copies are up to date.")
+		e.printf("The copies are up to date. They stay so only while `berth migrate consul` runs.")
 		return 0
 	}
 	const maxShown = 20
@@ -203,12 +216,9 @@ func (c *migrateCleanup) flags(f *flagSet) {
 }
 
 func (c *migrateCleanup) run(e *env, args []string) int {
-	var consul *client.Client
-	if len(args) > 0 {
-		var err error
-		if consul, err = c.consul.open(e, args); err != nil {
-			return e.errorf("Error: %v", err)
-		}
+	consul, err := c.consul.openIfGiven(e, args)
+	if err != nil {
+		return e.errorf("Error: %v", err)
 	}
 	removed, err := migrate.Cleanup(e.ctx, consul, e.agent, c.force)
 	if err != nil {

@@ -155,6 +155,7 @@ func TestMigrate_StopsAndContinues(t *testing.T) {
 		"Ext Consul 1 1 external; moves with the snapshot", "new berth 1 1 server",
 		"Nodes in berth: 1. Left in Consul: 2 (Ext, old)", "up to date")
 	stop()
+	m.next.run("migrate", "status").mustSay(t, 0, "Ext Consul 1 1 as last mirrored", "Left in Consul: 2 (Ext, old)")
 	written := m.next.entries("db")[0].Service.ModifyIndex
 
 	m.next.want("services", "register", "-name", "web", "-address", "192.0.2.3", "-port", "80")
@@ -217,7 +218,7 @@ func TestMigrate_KnowsTheMarksOfFormat1(t *testing.T) {
 		"migrate-hold-ready": "true"}, "Service": {"Service": "web", "Meta": {"migrate-origin": "berth"}}}`)
 	m.mirror(false)
 	m.next.awaitInstances("web", "h1-moving/web=passing")
-	m.next.run("migrate", "status", m.old.addr).mustSay(t, 0, "h1 Consul 0 0 no agent runs; held until", "for web")
+	m.next.run("migrate", "status", m.old.addr).mustSay(t, 0, "h1 Consul 0 0 in neither cluster yet; held until", "for web")
 }
 
 // proxyTo serves an agent's API, and lets intercept answer first.
@@ -351,6 +352,8 @@ func TestMigrate_RefusesTheWrongAgents(t *testing.T) {
 	closed := startClosed(t, t.TempDir(), managementSecret, "")
 	next.run("migrate", "consul").mustSay(t, 1, "give one ADDRESS")
 	next.run("migrate", "consul", next.addr).mustSay(t, 1, "agents of the same cluster")
+	next.run("migrate", "cleanup", next.addr).mustSay(t, 1, "agents of the same cluster")
+	next.run("migrate", "status", "127.0.0.1:1").mustSay(t, 1, "no agent answers at ADDRESS")
 	next.run("migrate", "consul", elsewhere.addr).mustSay(t, 1, `"dc2" in Consul and "dc1" in berth`)
 	newFakeAgent(t, nil).ask(t, "migrate", "consul", next.addr).mustSay(t, 1, "-http-addr is Consul's")
 

@@ -25,6 +25,9 @@ func Cleanup(ctx context.Context, consul, berth *client.Client, force bool) ([]R
 	}
 	sides := []cluster{c.berth}
 	if consul != nil {
+		if _, _, err := c.read(ctx); err != nil { // they must be two clusters
+			return nil, err
+		}
 		sides = append(sides, c.consul)
 	}
 	var removed []Removed

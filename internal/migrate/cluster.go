@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -52,7 +53,7 @@ func (c cluster) get(ctx context.Context, path string, query url.Values, out any
 	defer cancel()
 	resp, err := c.api.Open(ctx, http.MethodGet, path, query, nil)
 	if err != nil {
-		return err
+		return c.explain(err)
 	}
 	defer resp.Body.Close()
 	// Without a token the response does not say whether it was filtered.
@@ -64,6 +65,17 @@ func (c cluster) get(ctx context.Context, path string, query url.Values, out any
 		return fmt.Errorf("cannot read the response to %s: %w", path, err)
 	}
 	return nil
+}
+
+// explain replaces the client's advice, which is for berth's own agent.
+func (c cluster) explain(err error) error {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("no response in %v, does the cluster have a leader? %w", requestTimeout, err)
+	}
+	if dial := new(net.OpError); c.name == consulName && errors.As(err, &dial) {
+		return fmt.Errorf("no agent answers at ADDRESS: %w", dial)
+	}
+	return err
 }
 
 func (c cluster) errHidden() error {
@@ -254,8 +266,8 @@ func (c clusters) read(ctx context.Context) (old, next *catalog, err error) {
 	case oldErr != nil:
 		return nil, next, oldErr
 	case old.identity == next.identity:
-		return nil, next, errors.New("ADDRESS and -http-addr are agents of the same cluster: " +
-			"ADDRESS must be a Consul agent, best the server that moves last")
+		return nil, next, errors.New("ADDRESS and -http-addr are agents of the same cluster: name a " +
+			"Consul agent. If none is left, run `berth migrate status` and `cleanup` without ADDRESS")
 	case old.datacenter != next.datacenter:
 		return nil, next, fmt.Errorf("the datacenter is %q in Consul and %q in berth: "+
 			"start the new cluster with the same datacenter", old.datacenter, next.datacenter)

@@ -61,11 +61,19 @@ func (r Report) Summary() string {
 // catchUp is how long Status gives a running mirror to repair a difference.
 const catchUp = 2 * time.Second
 
-// Status compares the clusters, and changes nothing.
+// Status compares the clusters, and changes nothing. If consul is nil, it reports Consul's nodes as
+// berth's copies have them.
 func Status(ctx context.Context, consul, berth *client.Client) (Report, error) {
 	c := newClusters(consul, berth)
 	if err := c.berth.checkBerth(ctx); err != nil {
 		return Report{}, err
+	}
+	if consul == nil {
+		next, err := c.berth.read(ctx)
+		if err != nil {
+			return Report{}, err
+		}
+		return reportOfCopies(next), nil
 	}
 	for deadline := time.Now().Add(catchUp); ; {
 		old, next, err := c.read(ctx)
@@ -100,6 +108,28 @@ func newReport(old, next *catalog) Report {
 	return r
 }
 
+func reportOfCopies(next *catalog) Report {
+	r := newReport(&catalog{name: consulName, nodes: map[string]*node{}}, next)
+	for _, n := range inOrder(next.nodes) {
+		listed := slices.ContainsFunc(r.Nodes, func(s NodeStatus) bool { return s.Name == n.Name })
+		if n.isCopy() && n.Meta[metaOrigin] == consulName && !listed {
+			s := NodeStatus{InConsul: true, Notes: []string{"as last mirrored"}}
+			s.count(n)
+			r.Nodes = append(r.Nodes, s)
+		}
+	}
+	return r
+}
+
+func (n *NodeStatus) count(of *node) {
+	n.Name, n.Instances = of.Name, len(of.instances)
+	for _, s := range of.instances {
+		if of.healthy(s) {
+			n.Healthy++
+		}
+	}
+}
+
 // nodeStatus places a node where its agent runs, or else where it is registered.
 func nodeStatus(old, next *catalog, key string, toConsul bool) (NodeStatus, bool) {
 	inConsul, inBerth := old.original(key), next.original(key)
@@ -114,12 +144,7 @@ func nodeStatus(old, next *catalog, key string, toConsul bool) (NodeStatus, bool
 	} else if !s.InBerth {
 		return s, false // a copy, or what a snapshot brought
 	}
-	s.Name, s.Instances = n.Name, len(n.instances)
-	for _, instance := range n.instances {
-		if n.healthy(instance) {
-			s.Healthy++
-		}
-	}
+	s.count(n)
 	_, inOldGossip := old.members[key]
 	_, inNewGossip := next.members[key]
 	s.note(n.server, "server")
@@ -146,7 +171,7 @@ func (r *Report) addHold(standIn *node) {
 		from := standIn.Meta[metaHoldFrom]
 		r.Nodes = append(r.Nodes, NodeStatus{
 			Name: name, InConsul: from != berthName, InBerth: from == berthName,
-			Notes: []string{"no agent runs"},
+			Notes: []string{"in neither cluster yet"},
 		})
 	}
 	note := "held until " + standIn.heldUntil().Local().Format(time.TimeOnly)
