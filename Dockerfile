@@ -1,8 +1,15 @@
-# berth on an empty image: the static binary, certificates of the public authorities, nothing else.
-# `docker build -t berth .` needs a golang image; `make image` builds the same from the local
-# toolchain, for machines that can pull nothing.
-ARG GO_IMAGE=golang:1.26
-FROM ${GO_IMAGE} AS build
+# Two images, described in docs/image.md:
+#
+#   docker build -t berth .                          the static binary on an empty image, not root
+#   docker build -t berth-dropin --target dropin .   in place of Consul's or registrator's image
+#
+# Both need a golang image. `make image` builds them from the local toolchain, for machines that
+# can pull nothing.
+ARG GO_IMAGE
+# The base of dropin. The classic builder builds that stage for the default target too, so a build
+# that names its own golang image needs no other one.
+ARG BASE_IMAGE=${GO_IMAGE:-alpine:3.22}
+FROM ${GO_IMAGE:-golang:1.26} AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
@@ -15,7 +22,31 @@ RUN head=$(sed 's/^ref: //' .git/HEAD 2>/dev/null); \
     CGO_ENABLED=0 go build -trimpath -buildvcs=false -o /out/bin/berth \
       -ldflags "-s -w -X main.version=${VERSION} -X berth/internal/version.commit=${COMMIT:-$head}" ./cmd/berth \
  && CGO_ENABLED=0 go run -trimpath ./internal/setcap /out/bin/berth \
- && mkdir -p /out/data
+ && sh packaging/image/layout.sh default /out/root \
+ && mkdir -p /out/data \
+ && mkdir -p -m 775 /out/consul/config /out/consul/data
+
+FROM ${BASE_IMAGE} AS dropin
+COPY packaging/image/layout.sh /tmp/
+# Health checks and script checks written for Consul's image use curl and jq.
+RUN if command -v apk; then apk add --no-cache ca-certificates curl jq tzdata; fi \
+ && sh /tmp/layout.sh dropin "" \
+ && rm /tmp/layout.sh
+ARG VERSION=0.2.0
+ARG COMMIT
+LABEL org.opencontainers.image.title="berth-dropin" \
+      org.opencontainers.image.description="berth with the entrypoint of Consul's and registrator's images" \
+      org.opencontainers.image.version="${VERSION}" \
+      org.opencontainers.image.revision="${COMMIT}" \
+      org.opencontainers.image.licenses="Apache-2.0" \
+      SERVICE_IGNORE="true"
+COPY --from=build /out/bin/ /
+VOLUME /consul/data
+EXPOSE 8300 8301/udp 8301/tcp 8302/udp 8302/tcp 8500 8600/udp 8600/tcp
+# No HEALTHCHECK, as in the images that it replaces: Swarm resolves only the names of healthy
+# tasks, so servers that wait for each other would never meet.
+ENTRYPOINT ["docker-entrypoint.sh"]
+CMD ["agent", "-dev", "-client", "0.0.0.0"]
 
 FROM scratch
 # A label cannot be read from a file. A test keeps this default equal to internal/version/VERSION.
@@ -30,7 +61,10 @@ LABEL org.opencontainers.image.title="berth" \
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 # A directory, because the classic builder drops the capability for port 53 from a single file.
 COPY --from=build /out/bin/ /
+COPY --from=build /out/root/ /
 COPY --from=build --chown=65532:65532 /out/data /data
+# The group is that of the user consul.
+COPY --from=build --chown=65532:1000 /out/consul /consul
 USER 65532:65532
 VOLUME /data
 EXPOSE 53/udp 53/tcp 8300 8301/udp 8301/tcp 8302/udp 8302/tcp 8500 8600/udp 8600/tcp

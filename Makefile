@@ -154,8 +154,9 @@ fuzz: ## each fuzz target for 30 seconds
 
 check: lint test race compat ## what CI runs
 
-image: ## the image `berth` from the local toolchain
+image: ## the images `berth` and `berth-dropin` from the local toolchain
 	@VERSION=$(VERSION) scripts/image.sh berth
+	@VERSION=$(VERSION) scripts/image.sh berth-dropin dropin
 
 image-multistage: ## the Dockerfile as it is, with a stand-in for the golang image
 	@scripts/image-multistage.sh

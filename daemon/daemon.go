@@ -30,6 +30,7 @@ import (
 	"berth/internal/hostclaims"
 	"berth/internal/hostdns"
 	"berth/internal/logs"
+	"berth/internal/sdnotify"
 	"berth/registrator"
 	"berth/store"
 
@@ -69,6 +70,8 @@ type daemon struct {
 	rpc     *rpcTLS    // nil: follows from the gossip key
 
 	port53 *dnsport.Guard // nil: no default listeners on port 53
+
+	systemd sdnotify.Socket // empty unless the unit has Type=notify
 
 	reloading sync.Mutex      // held by a reload; guards applied
 	applied   *options.Config // by the last reload; before the first one cfg
@@ -114,6 +117,7 @@ func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal,
 	}
 	defer closeLog()
 	d := &daemon{cfg: cfg, applied: cfg, out: out, log: out.Logger()}
+	d.systemd = sdnotify.FromContext(ctx)
 	if d.metrics, err = openTelemetry(cfg.Telemetry, d.log); err != nil {
 		return err
 	}
@@ -277,6 +281,10 @@ func (d *daemon) run(ctx context.Context, signals <-chan os.Signal) error {
 	if d.cfg.Node.DataDir != "" {
 		parts = append(parts, part{name: "admin socket", run: d.serveAdmin, limit: time.Second})
 	}
+	if socket := healthSocket(); socket != "" {
+		serve := func(ctx context.Context) error { return serveHealth(ctx, socket, d.healthHandler(), d.log) }
+		parts = append(parts, part{name: "health socket", run: serve, limit: time.Second})
+	}
 	if d.port53 != nil {
 		parts = append(parts, part{name: "port 53", run: d.port53.Run, limit: 3 * time.Second})
 	}
@@ -310,11 +318,13 @@ func (d *daemon) run(ctx context.Context, signals <-chan os.Signal) error {
 	d.left = make(chan error, 1)
 	stopSignals := d.watchSignals(ctx, signals)
 	s := startParts(ctx, parts)
+	d.notifyReady(ctx, func() bool { return len(s.failed) > 0 || len(end) > 0 })
 	var failed error
 	select {
 	case <-ctx.Done():
 	case failed = <-s.failed:
 	case leave := <-end:
+		logNotify(d.log, d.systemd.Stopping())
 		if leave {
 			d.drain(ctx)
 			s.delay("http", "store", d.leave)

@@ -11,6 +11,7 @@ import (
 	"berth/daemon/options"
 	"berth/internal/client"
 	"berth/internal/run"
+	"berth/internal/sdnotify"
 	"berth/registrator"
 	"berth/registrator/registry"
 )
@@ -36,9 +37,17 @@ func RunRegistrator(ctx context.Context, sources options.Sources, api *client.Cl
 	}
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
+	// Ready before the agent answers: that may take for ever.
+	logNotify(log, sdnotify.FromContext(ctx).Ready())
+	health := new(registratorHealth)
+	defer health.serve(ctx, log)()
 	o := &cfg.Registrator
-	sink := registry.New(registry.Config{Logger: log.With("part", "registry"), Agent: api, Node: cfg.Node.Name,
+	if o.Node = stableNodeName(ctx, o.Config, log); ctx.Err() != nil {
+		return nil
+	}
+	sink := registry.New(registry.Config{Logger: log.With("part", "registry"), Agent: api, Node: o.Node,
 		Resync: o.Resync, Retry: o.RetryInterval, Cleanup: o.Cleanup})
+	health.sink.Store(sink)
 	if err := sink.Connect(ctx, o.RetryAttempts); err != nil {
 		if ctx.Err() != nil {
 			return nil
@@ -51,6 +60,7 @@ func RunRegistrator(ctx context.Context, sources options.Sources, api *client.Cl
 	if err != nil {
 		return err
 	}
+	health.docker.Store(docker)
 	g, gctx := run.New(ctx)
 	g.Go(func() error { return docker.Run(gctx) })
 	g.Go(func() error { return sink.Run(gctx) })

@@ -53,7 +53,11 @@ const signalGrace = 500 * time.Millisecond
 func (d *daemon) onSignal(s os.Signal, ending time.Time) time.Time {
 	switch s {
 	case syscall.SIGHUP:
-		_, _ = d.reload() // which has logged the result
+		if ending.IsZero() {
+			d.reloadOnSignal()
+		} else { // systemd must not hear that a stopping agent is ready
+			_, _ = d.reload() // which has logged the result
+		}
 	case syscall.SIGUSR1:
 		d.log.Info("dns statistics", "stats", d.dns.Stats())
 	default:

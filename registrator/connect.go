@@ -90,6 +90,9 @@ func (w *watcher) logLost(err error, lived time.Duration, lastText string) strin
 	switch {
 	case text == lastText, lived > longStream && endOfStream(err):
 		level = w.log.Debug
+	case errors.Is(err, errNoSocket): // normal for an agent that only serves the catalog
+		w.log.Info("no Docker socket: containers are registered once there is one", "err", err)
+		return text
 	}
 	args := []any{"err", err}
 	if help := remedy(err); help != "" {

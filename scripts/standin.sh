@@ -7,7 +7,7 @@
 # Debian has no Traefik: its stand-in holds the static binary that BERTH_TEST_TRAEFIK names.
 # The exit status is 3 if there is neither an image nor a stand-in. BERTH_NO_PULL=1 does not pull.
 #
-#   scripts/standin.sh haproxy|nginx|caddy|mariadb|traefik|prometheus|golang...
+#   scripts/standin.sh haproxy|nginx|caddy|mariadb|traefik|prometheus|golang|alpine...
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -96,6 +96,24 @@ build_mariadb() { # ROOT
 	printf 'VOLUME /var/lib/mysql\nEXPOSE 3306\n'
 }
 
+# Alpine's busybox, and the packages that the Dockerfile adds to it.
+build_alpine() { # ROOT
+	local from=build/debroot/curl busybox=build/debroot/busybox program
+	scripts/debroot.sh $from curl jq
+	scripts/debroot.sh $busybox busybox-static
+	for program in curl jq; do
+		LD_LIBRARY_PATH=$(cat $from/.libs) add_program "$1" $from/usr/bin/$program /usr/bin/$program
+	done
+	install -D -m 755 "$(find $busybox -type f -path '*/bin/busybox')" "$1/bin/busybox"
+	for program in $("$1/bin/busybox" --list); do
+		[ "$program" = busybox ] || ln -s busybox "$1/bin/$program"
+	done
+	install -D -m 644 /etc/ssl/certs/ca-certificates.crt "$1/etc/ssl/certs/ca-certificates.crt"
+	install -d -m 1777 "$1/tmp"
+	echo 'root:x:0:0::/root:/bin/sh' >"$1/etc/passwd"
+	echo 'root:x:0:' >"$1/etc/group"
+}
+
 build_traefik() { # ROOT
 	install -D -m 755 "$BERTH_TEST_TRAEFIK" "$1/usr/local/bin/traefik"
 	install -d "$1/etc/traefik" "$1/tmp"
@@ -141,7 +159,8 @@ for name in "$@"; do
 	traefik) official=traefik:v3.6 ;;
 	prometheus) official=prom/prometheus:v3.5.0 ;;
 	golang) official=golang:1.26 ;;
-	*) echo "standin: $name is unknown: say haproxy, nginx, caddy, mariadb, traefik, prometheus or golang" >&2; exit 1 ;;
+	alpine) official=alpine:3.22 ;;
+	*) echo "standin: $name is unknown: say haproxy, nginx, caddy, mariadb, traefik, prometheus, golang or alpine" >&2; exit 1 ;;
 	esac
 	standin=berth-standin-$name built=
 	if docker image inspect "$standin" >/dev/null 2>&1; then built=1; fi

@@ -6,6 +6,7 @@ import (
 	"berth/daemon"
 	"berth/daemon/options"
 	"berth/internal/config"
+	"berth/internal/sdnotify"
 )
 
 var agentSpecs = []spec{{
@@ -44,7 +45,11 @@ const (
 // startAgent runs the agent until it gets a signal to stop, and returns the exit status.
 func startAgent(e *env, sources options.Sources) int {
 	sources.Environ, sources.Version = e.vars, version
-	return e.ended(daemon.Run(e.ctx, sources, e.stdout))
+	if err := e.configureInImage(&sources); err != nil {
+		e.errorf("Error: %v", err)
+		return exitInvalid
+	}
+	return e.ended(daemon.Run(sdnotify.Claim(e.ctx), sources, e.stdout))
 }
 
 // ended prints the error that has ended an agent, and returns the exit status.
@@ -54,12 +59,14 @@ func (e *env) ended(err error) int {
 	}
 	if errors.As(err, new(*config.Error)) {
 		e.printProblems(err)
+		e.adviseOnPermissions(err)
 		return exitInvalid
 	}
 	e.errorf("==> %v", err)
 	if errors.As(err, new(daemon.DNSError)) {
 		return exitNoDNS
 	}
+	e.adviseOnPermissions(err)
 	return exitFailed
 }
 

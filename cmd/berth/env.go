@@ -9,6 +9,7 @@ import (
 	"text/tabwriter"
 
 	"berth/internal/client"
+	"berth/internal/image"
 	"berth/internal/plain"
 )
 
@@ -19,6 +20,8 @@ type env struct {
 	stdin          io.Reader
 	stdout, stderr io.Writer
 	agent          *client.Client // for commands whose flags have http or server
+	image          *image.Image   // nil outside berth's container images
+	container      image.Command  // the command line, in an image
 }
 
 // get returns the value of the first variable among names that is set.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"net"
 	"net/http"
 	"strings"
 
@@ -15,12 +16,21 @@ var healthSpecs = []spec{{
 	make: func() action { return new(healthCommand) },
 }}
 
-type healthCommand struct{}
+type healthCommand struct{ set *flagSet }
 
-func (c *healthCommand) flags(f *flagSet) { f.http() }
+func (c *healthCommand) flags(f *flagSet) {
+	f.http()
+	c.set = f
+}
 
 func (c *healthCommand) run(e *env, _ []string) int {
-	var health struct{ Problems, Warnings []string }
+	if !c.set.given("http-addr") {
+		e.preferHealthSocket()
+	}
+	var health struct {
+		Problems, Warnings []string
+		Registrator        bool // no agent has answered, and there is no leader to ask for
+	}
 	err := e.agent.Get(e.ctx, "/v1/status/health", nil, &health)
 	if err != nil && !client.HasStatus(err, http.StatusNotFound) { // 0.1.0 lacks the route
 		return e.errorf("unhealthy: %v", err)
@@ -34,6 +44,10 @@ func (c *healthCommand) run(e *env, _ []string) int {
 	if len(health.Problems) > 0 {
 		return 1
 	}
+	if health.Registrator {
+		e.printf("healthy: Docker and the agent answer")
+		return 0
+	}
 	var leader string
 	if err := e.agent.Get(e.ctx, "/v1/status/leader", nil, &leader); err != nil {
 		return e.errorf("unhealthy: %v", err)
@@ -43,4 +57,24 @@ func (c *healthCommand) run(e *env, _ []string) int {
 	}
 	e.printf("healthy: leader is %s", leader)
 	return 0
+}
+
+// preferHealthSocket directs requests to the agent or registrator of this container, if one runs.
+// Port 8500 may be closed, or belong to an agent in another container.
+func (e *env) preferHealthSocket() {
+	socket := e.image.HealthSocket()
+	if socket == "" {
+		return
+	}
+	conn, err := net.Dial("unix", socket)
+	if err != nil {
+		return
+	}
+	conn.Close()
+	e.agent = client.New(new(client.Flags), func(names ...string) string {
+		if names[0] == "BERTH_HTTP_ADDR" {
+			return "unix://" + socket
+		}
+		return ""
+	})
 }

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/cli"
+
+	"berth/internal/image"
 )
 
 func main() {
@@ -21,7 +23,14 @@ func main() {
 // run runs a command line and returns the exit status.
 func run(args, environ []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	e := &env{ctx: context.Background(), vars: environ, stdin: stdin, stdout: stdout, stderr: stderr}
-	words := invocation(args)
+	if e.image = image.Detect(environ); e.image != nil && len(args) > 0 {
+		return runInImage(e, args)
+	}
+	return runCommand(e, invocation(args))
+}
+
+// runCommand runs the command that words name.
+func runCommand(e *env, words []string) int {
 	if len(words) == 1 && (words[0] == "-autocomplete-install" || words[0] == "-autocomplete-uninstall") {
 		return autocomplete(e, words[0] == "-autocomplete-install")
 	}

@@ -9,6 +9,7 @@ import (
 	"berth/daemon"
 	"berth/daemon/options"
 	"berth/internal/client"
+	"berth/internal/sdnotify"
 )
 
 var registratorSpecs = []spec{{
@@ -77,11 +78,17 @@ func (c *registratorCommand) run(e *env, args []string) int {
 		return exitWrongUsage
 	}
 	c.sources.Environ, c.sources.Version = e.vars, version
-	return e.ended(daemon.RunRegistrator(e.ctx, c.sources, api, e.stdout))
+	if err := e.checkEngineAccess(c.sources); err != nil {
+		return e.errorf("Error: %v", err)
+	}
+	return e.ended(daemon.RunRegistrator(sdnotify.Claim(e.ctx), c.sources, api, e.stdout))
 }
 
 // registryAddress turns the address of registrator's command line into one for package client; "" is the usual one.
 func registryAddress(address string) (string, error) {
+	if address == "consul:" { // registrator's short form of the usual address
+		return "", nil
+	}
 	u, err := url.Parse(address)
 	if err != nil || u.Scheme == "" || !strings.Contains(address, "://") {
 		return "", fmt.Errorf("%q is not an address such as consul://localhost:8500", address)

@@ -3,6 +3,7 @@
 package registry
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"hash/fnv"
 	"log/slog"
 	"net"
+	"net/http"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -45,11 +47,13 @@ type Sink struct {
 	sent    map[string]string // service ID -> metaOwner, of what this program keeps registered
 	cleaned bool              // the leftovers of former runs are removed
 	rival   bool              // another program registers services for this host's name, and the log says so
+	denied  error             // a write of this comparison that the token does not allow
 
 	mu      sync.Mutex // guards the fields below
 	desired []berth.ServiceDefinition
 	handed  bool // Replace was called: before that nothing is removed
 	address netip.Addr
+	trouble error // why the last comparison failed, or what the agent denied in it
 }
 
 // New makes a Sink. It does not talk to the agent.
@@ -91,6 +95,17 @@ func (s *Sink) Connect(ctx context.Context, attempts int) error {
 	}
 }
 
+// Trouble says why services may be missing at the agent: it does not answer now, or the last
+// comparison has failed, or the token may not write.
+func (s *Sink) Trouble(ctx context.Context) error {
+	if _, err := s.self(ctx); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.trouble
+}
+
 func (s *Sink) warn(err error) {
 	text := "the agent does not answer, trying again until it does"
 	if errors.As(err, new(*client.StatusError)) {
@@ -105,7 +120,11 @@ func (s *Sink) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		began, pause := time.Now(), s.cfg.Resync
 		renew := began.Sub(renewed) >= s.cfg.Resync
+		s.denied = nil
 		err := s.Compare(ctx, renew)
+		s.mu.Lock()
+		s.trouble = cmp.Or(err, s.denied)
+		s.mu.Unlock()
 		switch {
 		case err != nil:
 			if !failing && ctx.Err() == nil {
@@ -350,6 +369,9 @@ func (s *Sink) judge(id string, err error) error {
 	}
 	if !errors.As(err, new(*client.StatusError)) {
 		return brief(err)
+	}
+	if client.HasStatus(err, http.StatusForbidden) {
+		s.denied = fmt.Errorf("service %s: %w", id, err)
 	}
 	if why := err.Error(); s.refused[id] != why {
 		s.refused[id] = why

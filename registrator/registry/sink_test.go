@@ -108,3 +108,25 @@ func TestCompare_HostsWithTheSameName(t *testing.T) {
 		t.Errorf("log: %s", log)
 	}
 }
+
+func TestTrouble_TokenMayNotWrite(t *testing.T) {
+	s, _ := sinkAt(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPut {
+			http.Error(w, "Permission denied", http.StatusForbidden)
+			return
+		}
+		fmt.Fprint(w, "{}")
+	})
+	testutil.NoError(t, s.Trouble(t.Context()))
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan error)
+	go func() { done <- s.Run(ctx) }()
+	testutil.Eventually(t, time.Minute, 5*time.Millisecond, func() error {
+		if err := s.Trouble(ctx); !client.HasStatus(err, http.StatusForbidden) {
+			return fmt.Errorf("the trouble is %v", err)
+		}
+		return nil
+	})
+	cancel()
+	testutil.NoError(t, <-done)
+}

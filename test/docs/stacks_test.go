@@ -51,8 +51,12 @@ func TestStacks_RunAndSayWhatTheyShould(t *testing.T) {
 	requireBinary(t)
 	h := newDockerHost(t)
 	// Images first: stacks that run at the same time find them made.
-	h.prepare(t, "scripts/image.sh && scripts/webapp.sh && "+
+	h.prepare(t, "make -s image && scripts/webapp.sh && "+
 		"scripts/standin.sh haproxy nginx caddy && scripts/failover-image.sh")
+	t.Run("images", func(t *testing.T) {
+		t.Parallel()
+		testImages(t, h)
+	})
 	for _, s := range stacks {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()

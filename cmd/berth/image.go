@@ -1,0 +1,155 @@
+package main
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"berth/daemon/options"
+	"berth/internal/config"
+	"berth/internal/image"
+	"berth/registrator"
+
+	"golang.org/x/sys/unix"
+)
+
+// runInImage runs the command of a container of berth's images.
+func runInImage(e *env, argv []string) int {
+	c := e.image.Parse(argv, isCommand)
+	e.container = c
+	if c.Foreign && !e.image.DropIn {
+		e.errorf("Error: this image has only berth, and no %s: %s", c.Args[0], image.UseDropIn)
+		return noCommand
+	}
+	newUser, err := e.image.Prepare(c, e.agentDataDir)
+	if err != nil {
+		return e.errorf("Error: %v", err)
+	}
+	var status int
+	switch needsInit := e.image.DropIn && os.Getpid() == 1 && c.Name() == "agent"; {
+	case c.Foreign:
+		status, err = image.Exec(c.Args[0], c.Args)
+	case newUser, needsInit:
+		// Only an exec gives the new user the file's capability for port 53.
+		status, err = image.Exec("/berth", argv)
+	default:
+		return runCommand(e, invocation(append([]string{"berth"}, c.Args...)))
+	}
+	if err != nil {
+		e.errorf("Error: %v", err)
+		return noCommand
+	}
+	return status
+}
+
+// isCommand reports whether word is the first word of a command.
+func isCommand(word string) bool {
+	return word == "help" || slices.ContainsFunc(specs(), func(s spec) bool {
+		first, _, _ := strings.Cut(s.name, " ")
+		return first == word
+	})
+}
+
+// configureInImage adds the directories and variables of the image, if any, to an agent's sources.
+func (e *env) configureInImage(sources *options.Sources) error {
+	if e.image == nil {
+		return nil
+	}
+	return e.image.Configure(e.container, &sources.Sources, inspector(*sources))
+}
+
+// agentDataDir returns the data directory of the agent that the container's command starts. It is
+// "" for other commands, and for a configuration with errors, which the agent reports itself.
+func (e *env) agentDataDir() string {
+	if e.container.Name() != "agent" {
+		return ""
+	}
+	var sources options.Sources
+	flags := flag.NewFlagSet("agent", flag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	options.AgentFlags(flags, &sources)
+	sources.Environ = e.vars
+	if flags.Parse(e.container.Args[1:]) != nil || e.configureInImage(&sources) != nil {
+		return ""
+	}
+	settings, _ := inspector(sources)(sources.Sources)
+	return settings.DataDir
+}
+
+// inspector reads configurations for an agent that is started as base says.
+func inspector(base options.Sources) image.Inspect {
+	validate := func(sources config.Sources) (*options.Config, error) {
+		s := base
+		s.Sources = sources
+		return s.Validate()
+	}
+	return func(sources config.Sources) (image.Settings, error) {
+		cfg, err := validate(sources)
+		if err != nil {
+			return image.Settings{Dev: base.Dev}, err
+		}
+		defaults, err := validate(config.Sources{})
+		if err != nil {
+			return image.Settings{Dev: base.Dev}, err
+		}
+		reload, restart := defaults.Changed(cfg)
+		set := slices.Concat(reload, restart)
+		s := image.Settings{
+			Dev:        base.Dev,
+			BindSet:    slices.Contains(set, "bind_addr"),
+			DNSPortSet: cfg.Ports.DNS != 0,
+			Alone:      !cfg.Store.Server && len(cfg.Store.Join.LAN) == 0,
+			Registrator: slices.ContainsFunc(set, func(key string) bool {
+				return strings.HasPrefix(key, "registrator.")
+			}),
+		}
+		if slices.Contains(set, "data_dir") { // else Validate has made one up
+			s.DataDir = cfg.Node.DataDir
+		}
+		return s, nil
+	}
+}
+
+// adviseOnPermissions follows an error with the remedy, if the image's user is its cause.
+func (e *env) adviseOnPermissions(err error) {
+	// Configuration errors are text.
+	if e.image == nil || os.Getuid() == 0 || !strings.Contains(err.Error(), "permission denied") {
+		return
+	}
+	remedy := ", or " + image.UseDropIn + ", which has the user of Consul's image and " +
+		"takes over root-owned directories"
+	if e.image.DropIn {
+		remedy = ", or set CONSUL_UID and CONSUL_GID to their owner and leave out `user:`"
+	}
+	e.errorf("The agent runs as user %d in this container: give that user access to the files%s",
+		os.Getuid(), remedy)
+}
+
+// checkEngineAccess refuses to replace registrator's image as a user who may not open the
+// engine's socket. Waiting would not help, and the container would look as if it worked.
+func (e *env) checkEngineAccess(sources options.Sources) error {
+	if e.image == nil || !e.container.Consul || os.Getuid() == 0 {
+		return nil
+	}
+	cfg, err := options.LoadRegistrator(sources)
+	if err != nil {
+		return nil // the registrator reports it
+	}
+	engine, err := registrator.Clients(cfg.Registrator.Config)()
+	if err != nil {
+		return nil // as well
+	}
+	defer engine.Close()
+	socket, isSocket := strings.CutPrefix(engine.DaemonHost(), "unix://")
+	if !isSocket || unix.Access(socket, unix.W_OK) != unix.EACCES {
+		return nil
+	}
+	remedy := "add the socket's group with `group_add`, or set `user: root`"
+	if !e.image.DropIn {
+		remedy += ", or " + image.UseDropIn
+	}
+	return fmt.Errorf("user %d may not open %s: %s", os.Getuid(), socket, remedy)
+}

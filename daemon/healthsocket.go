@@ -1,0 +1,103 @@
+package daemon
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"berth/internal/image"
+	"berth/registrator"
+	"berth/registrator/registry"
+)
+
+// healthSocket returns the address for the HEALTHCHECK of berth's images, and "" on a host.
+func healthSocket() string { return image.Detect(os.Environ()).HealthSocket() }
+
+// serveHealth answers at socket until ctx ends. Without the socket the program runs on.
+func serveHealth(ctx context.Context, socket string, h http.Handler, log *slog.Logger) error {
+	l, err := net.Listen("unix", socket)
+	if err != nil {
+		log.Warn("the health socket cannot be opened, `berth health` asks the HTTP API", "err", err)
+		<-ctx.Done()
+		return nil
+	}
+	s := &http.Server{Handler: h, ReadHeaderTimeout: 5 * time.Second}
+	defer context.AfterFunc(ctx, func() { _ = s.Close() })()
+	if err := s.Serve(ownersOnly{l}); !errors.Is(err, http.ErrServerClosed) {
+		return fmt.Errorf("health socket: %w", err)
+	}
+	return nil
+}
+
+// healthHandler serves the two routes that `berth health` reads. Neither needs a token.
+func (d *daemon) healthHandler() http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("GET /v1/status/health", d.api.OwnHandler())
+	mux.Handle("GET /v1/status/leader", d.api.OwnHandler())
+	return mux
+}
+
+// registratorHealth answers `berth health` for a registrator that runs without an agent. Its
+// fields are set as the start goes on.
+type registratorHealth struct {
+	sink   atomic.Pointer[registry.Sink]
+	docker atomic.Pointer[registrator.Registrator]
+}
+
+// agentPatience is less than the timeout of the image's HEALTHCHECK, so that it gets the reason.
+const agentPatience = 2 * time.Second
+
+// serve answers at the health socket, if there is one, until stop is called.
+func (h *registratorHealth) serve(ctx context.Context, log *slog.Logger) (stop func()) {
+	socket := healthSocket()
+	if socket == "" {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		if err := serveHealth(ctx, socket, h, log); err != nil {
+			log.Error("`berth health` gets no more responses", "err", err)
+		}
+	}()
+	return func() {
+		cancel()
+		<-done
+	}
+}
+
+// ServeHTTP implements http.Handler.
+func (h *registratorHealth) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	response := struct {
+		Registrator bool
+		Problems    []string
+	}{Registrator: true}
+	if err := h.check(r.Context()); err != nil {
+		response.Problems = []string{err.Error()}
+	}
+	_ = json.NewEncoder(w).Encode(response) // the client has gone
+}
+
+func (h *registratorHealth) check(ctx context.Context) error {
+	sink, docker := h.sink.Load(), h.docker.Load()
+	if sink == nil {
+		return errors.New("the registrator waits for Docker: its log has the cause")
+	}
+	ctx, cancel := context.WithTimeout(ctx, agentPatience)
+	defer cancel()
+	if err := sink.Trouble(ctx); err != nil {
+		return fmt.Errorf("services cannot be registered at the agent: %w", err)
+	}
+	if docker == nil {
+		return errors.New("the registrator has not reached the agent yet")
+	}
+	return docker.Ready()
+}
