@@ -40,6 +40,7 @@ LABEL org.opencontainers.image.title="berth-dropin" \
       org.opencontainers.image.revision="${COMMIT}" \
       org.opencontainers.image.licenses="Apache-2.0" \
       SERVICE_IGNORE="true"
+# The binary has the capability that CONSUL_ALLOW_PRIVILEGED_PORTS asks for in Consul's image.
 COPY --from=build /out/bin/ /
 VOLUME /consul/data
 EXPOSE 8300 8301/udp 8301/tcp 8302/udp 8302/tcp 8500 8600/udp 8600/tcp

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds the repository's Dockerfile as a user would (with a stand-in for golang:1.26 where it
-# cannot be pulled), and checks the image: size, what it holds, and that an agent works in it.
+# cannot be pulled), and checks both images: size, what they hold, and that an agent works in them.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 image=berth-stack-multistage
@@ -8,7 +8,7 @@ name=$image-agent
 log=$(mktemp)
 stages=()
 cleanup() {
-	docker rm -f $name >/dev/null 2>&1 || true
+	docker rm -fv $name >/dev/null 2>&1 || true
 	# The first stage holds the compiler's cache: a gigabyte that is not used again.
 	docker rmi -f "${stages[@]}" >/dev/null 2>&1 || true
 	rm -f "$log"
@@ -23,13 +23,15 @@ build() { # IMAGE OPTION...: the first stage, then the last
 	shift
 	set -- --build-arg "GO_IMAGE=$golang" "$@"
 	start=$(date +%s)
-	docker build --target build "$@" >"$log" 2>&1 || { tail -n 40 "$log"; exit 1; }
-	stages+=("$(docker build -q --target build "$@" 2>/dev/null || true)")
+	docker build "$@" --target build >"$log" 2>&1 || { tail -n 40 "$log"; exit 1; }
+	stages+=("$(docker build -q "$@" --target build 2>/dev/null || true)")
 	docker build -t "$image" "$@" >"$log" 2>&1 || { tail -n 40 "$log"; exit 1; }
 	stages+=("$image")
 	echo "ok  docker build $* in $(($(date +%s) - start)) s"
 }
-build $image .
+base=(--build-arg "BASE_IMAGE=$(scripts/standin.sh alpine)")
+build $image "${base[@]}" .
+build $image-dropin "${base[@]}" --target dropin .
 build $image-webapp test/webapp
 build $image-failover --build-arg "MARIADB_IMAGE=$(scripts/standin.sh mariadb)" -f compose/mysql-failover/Dockerfile .
 size=$(docker image inspect -f '{{.Size}}' $image)
@@ -58,3 +60,16 @@ docker restart -t 10 $name >/dev/null
 for _ in $(seq 100); do [ "$(docker exec $name /berth kv get k 2>/dev/null)" = v ] && break; sleep 0.1; done
 [ "$(docker exec $name /berth kv get k)" = v ]
 echo "ok  its data outlives a restart"
+
+# Owners, modes and the capability are what a builder may lose.
+serves() { # IMAGE COMMAND...
+	docker rm -fv $name >/dev/null
+	docker run -d --name $name --sysctl net.ipv4.ip_unprivileged_port_start=1024 \
+		--mount type=volume,dst=/consul/data "$@" \
+		-server -bootstrap -dns-port 53 -pid-file /tmp/pid >/dev/null
+	for _ in $(seq 100); do docker exec $name berth health >/dev/null 2>&1 && break; sleep 0.1; done
+	docker exec $name consul kv put k v >/dev/null || { docker logs $name | tail -n 20; exit 1; }
+	echo "ok  $* has /consul/data, /tmp and port 53"
+}
+serves $image consul agent
+serves $image-dropin agent

@@ -105,6 +105,9 @@ func TestConfigure_ConfigDirectory(t *testing.T) {
 		"its only file named":    {container{files: one, named: []string{a}}, "a", ""},
 		"direct, one file named": {container{files: two, named: []string{a}, line: direct}, "a", "z.hcl"},
 		"moved":                  {container{files: two, env: []string{"CONSUL_CONFIG_DIR=~/x"}}, "x", ""},
+		"flags only": {container{
+			files: map[string]string{"/config/a.json": one[a]}, line: "/berth -server",
+		}, "a", ""},
 		"local.json is replaced": {container{
 			files: stale, env: []string{variable, keepUser}, dropIn: true, line: viaEntrypoint,
 		}, "new z", ""},

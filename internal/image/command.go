@@ -20,6 +20,9 @@ type Command struct {
 	Direct bool
 	// Unprivileged says that Consul's entrypoint would run the command as the user consul.
 	Unprivileged bool
+	// FlagsOnly says that the command is an agent's flags, as in the images progrium/consul and
+	// gliderlabs/consul-server.
+	FlagsOnly bool
 }
 
 const entrypoint = "docker-entrypoint.sh"
@@ -83,7 +86,7 @@ func (m *Image) parseArgs(args []string, isCommand func(string) bool) Command {
 	case registryURI.MatchString(first), flagName(first) != "" && isRegistrator(args):
 		return Command{Args: prepend("registrator", args), Consul: true}
 	case flagName(first) != "":
-		return Command{Args: prepend("agent", args), Consul: true}
+		return Command{Args: prepend("agent", args), Consul: true, FlagsOnly: true}
 	}
 	return Command{Args: args, Foreign: m.isForeign(first)}
 }

@@ -27,6 +27,11 @@ func (m *Image) localConfigFile() string { return filepath.Join(m.configDir(), "
 // addConfigDir has the agent read Consul's configuration directory before the files that the
 // command names. A directory that cannot be read is added too, so that the start fails.
 func (m *Image) addConfigDir(c Command, src *config.Sources) {
+	if dir := m.root + "/config"; c.FlagsOnly && !names(src.Files, dir) {
+		if _, err := os.Stat(dir); err == nil { // the directory of the images with such commands
+			src.Files = prepend(dir, src.Files)
+		}
+	}
 	dir := m.configDir()
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) && m.getenv("CONSUL_CONFIG_DIR") == "" {
