@@ -34,7 +34,11 @@ func runInImage(e *env, argv []string) int {
 		status, err = image.Exec(c.Args[0], c.Args)
 	case newUser, needsInit:
 		// Only an exec gives the new user the file's capability for port 53.
-		status, err = image.Exec("/berth", argv)
+		program := "/berth"
+		if c.Consul {
+			program = "/bin/consul" // names the process, for health checks with pidof
+		}
+		status, err = image.Exec(program, argv)
 	default:
 		return runCommand(e, invocation(append([]string{"berth"}, c.Args...)))
 	}

@@ -120,6 +120,7 @@ func (p imageProject) checkOwnHealthCheck() {
 func (p imageProject) checkDropInAgent() {
 	p.exec("consul", "consul members", "... alive server ... mounted ...")
 	p.exec("consul", "berth resolve -dns-addr 127.0.0.1:53 consul.service.consul", "... A ...")
+	p.exec("consul", "sh -c 'pidof consul && echo found'", "found")
 	p.says("stat -c %u:%g data/node-id", "100:1000")
 	p.must(`docker exec images-consul-1 sh -c 'sleep 0.1 & echo $! >/tmp/orphan'`)
 	p.exec("consul", `sh -c 'test -e /proc/$(cat /tmp/orphan) || echo reaped'`, "reaped")
