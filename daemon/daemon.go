@@ -277,6 +277,7 @@ func (d *daemon) run(ctx context.Context, signals <-chan os.Signal) error {
 		{name: "http", run: d.api.Run, limit: 6 * time.Second},
 		{name: "watches", run: d.watches.Run, limit: 3 * time.Second},
 		{name: "local instances", run: d.local.run, limit: time.Second},
+		{name: "state gauges", run: d.metrics.state.Run, limit: 3 * time.Second},
 	}
 	if d.cfg.Node.DataDir != "" {
 		parts = append(parts, part{name: "admin socket", run: d.serveAdmin, limit: time.Second})
