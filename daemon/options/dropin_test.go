@@ -137,3 +137,16 @@ func TestValidate_TemplateForAnotherHost(t *testing.T) {
 	_, err = Load(src)
 	wantError(t, err, "gives no address on this host")
 }
+
+func TestFiles_WarnOfPastedCharactersInStrings(t *testing.T) {
+	for text, want := range map[string]string{
+		`retry_join = ["a”, “b"]`:              "c.hcl:1: retry_join[0] is one string with curly quotes",
+		"service { name = \"web\u00a0\" }":     "name begins or ends with a no-break",
+		"node_meta { a = \"the “b\u00a0c”\" }": "",
+	} {
+		got := strings.Join(load(t, "-dev", "-config-file", write(t, "c.hcl", text)).Warnings, "\n")
+		if !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
+	}
+}

@@ -260,6 +260,7 @@ func (d *decoder) value(n *yaml.Node, v reflect.Value, o *option, path string, d
 	case n.Kind != yaml.ScalarNode:
 		d.fail(n, "%s is a single value, this is %s", path, kindName(n))
 	default:
+		d.checkPasted(n, path)
 		if err := o.scalar(v, o.translate(n.Value)); err != nil {
 			d.fail(n, "%s: %v", path, err)
 		}

@@ -28,6 +28,8 @@ var (
 	spaceInPair   = regexp.MustCompile(`:` + oddSpace)
 	curlyQuoted   = regexp.MustCompile(`^[` + curlyQuotes + `].*["'` + curlyQuotes + `]$`)
 	curlyOpened   = regexp.MustCompile(`^[` + curlyQuotes + `]`)
+	curlyJoint    = regexp.MustCompile(`”\s*[,:=]\s*“`)
+	spaceAtEnd    = regexp.MustCompile(`^` + oddSpace + `|` + oddSpace + `$`)
 	slashComment  = regexp.MustCompile(`(^|\s)(//(\s|.*")|/\*\s.*\*/)|\s//`)
 )
 
@@ -44,6 +46,16 @@ func (d *decoder) checkUnquoted(n *yaml.Node, inFlow bool) {
 		d.fail(n, "this line has %s", curlyQuoteFound)
 	case inFlow && slashComment.MatchString(text):
 		d.fail(n, "this is YAML and not valid JSON, so a comment must start with #")
+	}
+}
+
+// checkPasted warns of a valid string that is unlikely to be meant so. It stays as it is.
+func (d *decoder) checkPasted(n *yaml.Node, path string) {
+	switch {
+	case curlyJoint.MatchString(n.Value):
+		d.warn(n, `%s is one string with curly quotes in it: write " if it is meant to be several`, path)
+	case spaceAtEnd.MatchString(n.Value):
+		d.warn(n, "%s begins or ends with a no-break or zero-width space", path)
 	}
 }
 

@@ -187,8 +187,13 @@ func (p *parser) resolvFile(l line) error {
 }
 
 func (p *parser) hostsFile(l line) error {
-	if l.value() != "" && l.value() != os.DevNull {
-		p.HostsFiles = append(p.HostsFiles, l.value())
+	name := l.value()
+	if name == "" || name == os.DevNull {
+		return nil
 	}
+	if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
+		p.warn(p.at, "%s: %s does not exist; it is read when it appears", l.name, name)
+	}
+	p.HostsFiles = append(p.HostsFiles, name)
 	return nil
 }

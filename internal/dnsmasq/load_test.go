@@ -264,3 +264,9 @@ func TestRecords_DynamicHost(t *testing.T) {
 	}
 	testutil.Equal(t, strings.Join(got, ", "), "gw 10.1.2.254, six fd00::8")
 }
+
+func TestParse_WarnsOfAMissingHostsFile(t *testing.T) {
+	dir := t.TempDir()
+	c := mustParse(t, "hostsdir="+dir+"\naddn-hosts="+dir+"/nope\n")
+	testutil.Equal(t, c.Warnings, []string{"f:2: addn-hosts: " + dir + "/nope does not exist; it is read when it appears"})
+}
