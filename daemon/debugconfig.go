@@ -56,6 +56,14 @@ func setField(m map[string]any, path string, value any) {
 	m[path] = value
 }
 
+// recursors lists the upstreams that the configuration names, also in dnsmasq's files.
+func recursors(c *options.Config) []string {
+	if c.DNS.Dnsmasq == nil {
+		return c.DNS.Forward.Upstreams
+	}
+	return slices.Concat(c.DNS.Forward.Upstreams, c.DNS.Dnsmasq.Servers)
+}
+
 // debugDerived has the fields that are not just the value of one key.
 func debugDerived(c *options.Config, nodeID string) map[string]any {
 	tcp := func(host any, port int) string {
@@ -70,6 +78,7 @@ func debugDerived(c *options.Config, nodeID string) map[string]any {
 		"BindAddr":                           c.Addrs.Bind,
 		"ClientAddrs":                        c.Addrs.Client,
 		"DNSPort":                            dnsPort(c),
+		"DNSRecursors":                       recursors(c),
 		"DNSServiceTTL":                      ttls,
 		"DNSSOA.Minttl":                      int(c.DNS.Zone.NegTTL.Seconds()),
 		"EnableLocalScriptChecks":            c.Checks.EnableScriptChecks || c.Checks.EnableLocalScriptChecks,
@@ -145,7 +154,6 @@ var debugRenamed = map[string]string{
 	"DNSOnlyPassing":                            "dns_config.only_passing",
 	"DNSRecursorStrategy":                       "dns_config.recursor_strategy",
 	"DNSRecursorTimeout":                        "dns_config.recursor_timeout",
-	"DNSRecursors":                              "recursors",
 	"EnableRemoteScriptChecks":                  "enable_script_checks",
 	"EncryptKey":                                "encrypt",
 	"HTTPBlockEndpoints":                        "http_config.block_endpoints",

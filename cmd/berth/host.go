@@ -77,6 +77,13 @@ func (e *env) host() (h *hostdns.Host, ctx context.Context, stop func()) {
 			_ = e.agent.Get(ctx, "/v1/status/health", nil, &health) // no agent: no warnings
 			return health.Warnings
 		}
+		h.Recursors = func(ctx context.Context) []string {
+			var self struct {
+				DebugConfig struct{ DNSRecursors []string }
+			}
+			_ = e.agent.Get(ctx, "/v1/agent/self", nil, &self) // no agent or no token: the files tell
+			return self.DebugConfig.DNSRecursors
+		}
 	}
 	return h, ctx, stop
 }
@@ -210,7 +217,10 @@ func (c *hostUninstall) run(e *env, args []string) int {
 
 type hostStatus struct{ hostUsage }
 
-func (c *hostStatus) flags(f *flagSet) { c.dry(f, "accepted; status changes nothing") }
+func (c *hostStatus) flags(f *flagSet) {
+	f.http()
+	c.dry(f, "accepted; status changes nothing")
+}
 
 func (c *hostStatus) run(e *env, args []string) int {
 	name := ""

@@ -74,7 +74,7 @@ func (h *Host) Doctor(ctx context.Context, o Options) error {
 	d.hostLookup(ctx)
 	d.nsswitch()
 	d.plainText()
-	d.upstreams()
+	d.upstreams(ctx)
 	d.docker(ctx)
 	n := 0
 	for _, f := range d.out {
@@ -239,7 +239,11 @@ func (d *doctor) plainText() {
 	}
 }
 
-func (d *doctor) upstreams() {
+func (d *doctor) upstreams(ctx context.Context) {
+	if configured := d.h.recursors(ctx); configured != "" {
+		d.add(fine, "", "upstreams from the agent's configuration: %s", configured)
+		return
+	}
 	file, servers, self := d.h.upstreamsNow(d.f, d.list)
 	switch {
 	case len(servers) == 0 && len(self) > 0:

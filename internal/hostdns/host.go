@@ -56,6 +56,8 @@ type Host struct {
 
 	// Warnings asks the agent for the warnings of `berth health`. It may be nil.
 	Warnings func(ctx context.Context) []string
+	// Recursors asks the agent for the upstreams that its configuration names. It may be nil.
+	Recursors func(ctx context.Context) []string
 }
 
 // Address is an address of one of the host's interfaces.

@@ -24,7 +24,7 @@ type report struct {
 
 // Status prints the installation, resolv.conf, who listens on port 53, berth's upstreams, and who is asked for name, which
 // has no dot.
-func (h *Host) Status(_ context.Context, name string) error {
+func (h *Host) Status(ctx context.Context, name string) error {
 	name = cmp.Or(name, "web")
 	if !validDomain(name) {
 		return fmt.Errorf("%w: %q is not a name", ErrUsage, name)
@@ -41,7 +41,7 @@ func (h *Host) Status(_ context.Context, name string) error {
 	s.record(r)
 	s.resolvConf()
 	s.listeners()
-	s.upstreams()
+	s.upstreams(ctx)
 	fmt.Fprintf(h.Out, "A question for %s:\n", name)
 	fmt.Fprintf(h.Out, "  glibc:  %s\n", f.stub.glibc(name))
 	fmt.Fprintf(h.Out, "  musl:   %s\n", f.stub.musl(name))
@@ -115,8 +115,19 @@ func (h *Host) upstreamsNow(f *facts, list []sockets.Socket) (file string, serve
 	return file, servers, self
 }
 
-func (s *report) upstreams() {
+func (h *Host) recursors(ctx context.Context) string {
+	if h.Recursors == nil {
+		return ""
+	}
+	return strings.Join(h.Recursors(ctx), ", ")
+}
+
+func (s *report) upstreams(ctx context.Context) {
 	h := s.h
+	if configured := h.recursors(ctx); configured != "" {
+		fmt.Fprintf(h.Out, "Upstreams of berth, from its configuration:\n  %s\n", configured)
+		return
+	}
 	file, servers, self := h.upstreamsNow(s.f, s.sockets)
 	fmt.Fprintf(h.Out, "Upstreams of berth, from %s unless recursors are configured:\n", file)
 	for _, ip := range servers {

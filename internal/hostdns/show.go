@@ -97,7 +97,7 @@ func (p *plan) show() {
 			fmt.Fprintf(out, "  %s\n", ip)
 		}
 		if len(parseStub(p.upstreams.Data).servers) == 0 {
-			fmt.Fprintln(out, "  none: set recursors in the agent's configuration")
+			fmt.Fprintln(out, "  none: the agent needs recursors, or server lines in dnsmasq_conf")
 		}
 	}
 	for _, n := range p.notes {
