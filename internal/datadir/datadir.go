@@ -76,6 +76,7 @@ func Explain(log *slog.Logger, configured, resolved string) {
 	log.Warn("data_dir is Consul's: berth works in a subdirectory, takes over this agent's "+
 		"services and checks, and changes none of Consul's files", "dir", resolved,
 		"import", "keys, tokens and queries move with `consul snapshot save` and "+
-			"`berth snapshot restore`, keys alone with `berth kv import`; see "+
+			"`berth snapshot restore`, keys alone with `berth kv import`; until then a new cluster "+
+			"has no tokens, and without acl.tokens.initial_management anyone can bootstrap its ACLs; see "+
 			"docs/migration-consul.md")
 }
