@@ -167,7 +167,7 @@ func TestCommands(t *testing.T) {
 		{"monitor", "monitor -log-level debug", map[string]string{"GET /v1/agent/monitor?loglevel=DEBUG": "line\n"}, 1, "line\n", "The agent ended the log", ""},
 		{"watch once", "watch -type key -key a/b", map[string]string{"GET /v1/kv/a/b": `[{"Key":"a/b"}]`}, 0, "{\n    \"Key\": \"a/b\"\n}\n", "", ""},
 		{"watch a missing key", "watch -type key -key a/b", nil, 0, "null\n", "", ""},
-		{"watch type", "watch -type moon", nil, 1, "", `type "moon": use checks, event`, ""},
+		{"watch type", "watch -type moon", nil, 1, "", `type "moon": use agent_service, checks, event`, ""},
 		{"unknown flag", "members -bogus", nil, 1, "", "flag provided but not defined: -bogus", ""},
 		{"token is refused", "members", map[string]string{"GET /v1/agent/members": "403|Permission denied"}, 1, "", "Unexpected response code: 403 (Permission denied)", ""},
 	} {
