@@ -101,6 +101,7 @@ func TestConsulSnapshot_AgentJoinsLater(t *testing.T) {
 func TestConsulSnapshot_IndexesNeverGoBack(t *testing.T) {
 	s, _ := run(t, serverConfig(t, ""))
 	waitLeader(t, s)
+	testutil.NoError(t, put(s, "first")) // waits until the leader is ready, as the API does for a restore
 	restoreFile(t, s, "../internal/consulsnap/testdata/mesh.snap")
 	testutil.NoError(t, put(s, "shop/colour"))
 	before := wantKey(t, s, "shop/colour").Index
