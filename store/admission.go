@@ -19,6 +19,10 @@ const (
 	// legacySettle is how long a server of 0.1.0 must look admissible: while it starts, it looks
 	// empty whatever its log holds.
 	legacySettle = time.Second
+
+	// joinSettle is how long the choice of another cluster must hold. Gossip brings members one by
+	// one, and the first server with data may be one side of a conflict.
+	joinSettle = 900 * time.Millisecond // the next retry comes later
 )
 
 // admission is the leader loop that decides which servers in gossip may be in raft.
@@ -31,6 +35,7 @@ type verdict struct {
 	lineage.Plan
 	problem string
 	since   map[string]time.Time // by ID: since when a server has looked admissible
+	chosen  time.Time            // since when Join has named this cluster
 }
 
 func listed(servers []lineage.Server, id string) bool {
@@ -97,6 +102,10 @@ func (a *admission) look(ctx context.Context) (settled bool) {
 		v.since[srv.ID] = since
 		return srv.Legacy && (time.Since(since) < legacySettle || a.versions.cannotReadState(srv.Name))
 	})
+	v.chosen = time.Now()
+	if before := a.last(); v.Join != nil && before.Join != nil && v.Join.Leader == before.Join.Leader {
+		v.chosen = before.chosen
+	}
 	a.publish(v)
 	// Added by a leader of 0.1.0, or just before they bootstrapped by themselves.
 	for _, p := range view.Self.Peers {
@@ -106,7 +115,7 @@ func (a *admission) look(ctx context.Context) (settled bool) {
 			}
 		}
 	}
-	if v.Join != nil {
+	if v.Join != nil && time.Since(v.chosen) >= joinSettle {
 		a.giveWay(*v.Join)
 	}
 	return len(v.Admit) == len(outside)

@@ -218,21 +218,9 @@ func TestGrow_TwoWithDataKeepIt(t *testing.T) {
 	c.holdsKeys(b, "other", 6)
 	c.holdsKeys(b, "app", 0)
 
-	// The remedy is for each server of the other cluster. The third one has no data, and has joined b
-	// if it met b before a.
-	others := []*host{b}
-	third, err := c.servers[2].get("/v1/status/peers")
-	testutil.NoError(t, err)
-	if strings.Contains(string(third), `"`+b.ip+":") {
-		others = append(others, c.servers[2])
-	}
-	for _, h := range others {
-		h.Stop()
-		testutil.NoError(t, os.Rename(filepath.Join(h.dataDir(), "raft"), filepath.Join(h.dir, "raft")))
-	}
-	for _, h := range others {
-		h.Start()
-	}
+	b.Stop() // the remedy
+	testutil.NoError(t, os.Rename(filepath.Join(b.dataDir(), "raft"), filepath.Join(b.dir, "raft")))
+	b.Start()
 	c.isOne(30)
 	c.resolveEachOther()
 }
