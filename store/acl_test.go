@@ -150,9 +150,13 @@ func TestACL_TwoBootstrapsAtOnce(t *testing.T) {
 	makeToken(t, c.Nodes[lead], secretA)
 	_, err := c.Nodes[(lead+1)%3].Rights(t.Context(), secretA) // asks the leader if it has not heard of the token
 	testutil.NoError(t, err)
-	status, err := c.Nodes[0].ACLStatus(t.Context())
-	testutil.NoError(t, err)
-	testutil.Equal(t, status.Wanted["n1"], berth.ACLDeny)
+	testutil.Eventually(t, 10*time.Second, 10*time.Millisecond, func() error { // raft may be faster than gossip
+		status, err := c.Nodes[0].ACLStatus(t.Context())
+		if err == nil && status.Wanted["n1"] != berth.ACLDeny {
+			err = fmt.Errorf("n1 wants the mode %q", status.Wanted["n1"])
+		}
+		return err
+	})
 }
 
 func TestRead_Wake(t *testing.T) {
