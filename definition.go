@@ -70,6 +70,8 @@ type ContainerReport struct {
 	Dropped   []string `json:",omitempty"` // labels and variables that were ignored, each with the reason
 	Hints     []string `json:",omitempty"` // what may surprise: misspelt labels, changed names, maintenance
 	Checks    []string `json:",omitempty"`
+	Named     []string `json:",omitempty"` // the service names that its labels or variables ask for
+	Misspelt  []string `json:",omitempty"` // those of Hints that are about a misspelt key
 	Advice
 }
 

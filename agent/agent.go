@@ -47,6 +47,9 @@ type Config struct {
 	Nodes       check.Nodes // for alias checks of other nodes; nil: those are refused
 	ClusterSize func() int  // members of the datacenter, for pacing; nil: 1
 
+	// ExitCause says how the container with this berth.MetaOwner ended, for the history. It may be nil.
+	ExitCause func(owner string) string
+
 	// CheckUpdateInterval paces the replication of check output that comes with no change of
 	// status: after half of it plus up to all of it at random. 0: at once.
 	CheckUpdateInterval time.Duration `key:"check_update_interval" initial:"5m" doc:"how often a new output with the same status is written to the catalog"`

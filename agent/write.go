@@ -75,7 +75,11 @@ func (s *syncer) planRemovals(d *dirtySet, ops []plannedOp) []plannedOp {
 	}
 	for _, id := range slices.Sorted(maps.Keys(d.goneServices)) {
 		if svc := s.host.services[id]; svc == nil || svc.hidden {
-			deregister("service "+id, berth.Deregistration{ServiceID: id, Owner: d.goneServices[id]}, d.why[keyService+id])
+			why := d.why[keyService+id]
+			if cause := s.host.cfg.ExitCause; cause != nil && why.Cause == berth.CauseContainer {
+				why.Text = cause(d.goneServices[id])
+			}
+			deregister("service "+id, berth.Deregistration{ServiceID: id, Owner: d.goneServices[id]}, why)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(d.goneChecks)) {

@@ -15,6 +15,9 @@ type inspected struct {
 	stopSignal  string
 	stopTimeout int // seconds; 0: not set; below 0: no limit
 	java        bool
+	created     time.Time
+	restarts    int // by its restart policy, since it was last started by hand
+	autoRemove  bool
 	pod         string // ID of the Podman pod whose network it has
 }
 
@@ -22,7 +25,8 @@ type containerState struct {
 	status                            string
 	running, paused, restarting, dead bool
 	exitCode, pid                     int
-	started                           time.Time
+	oomKilled                         bool
+	started, finished                 time.Time
 	health                            string // "", none, starting, healthy, unhealthy
 	healthOutput                      string
 }

@@ -256,6 +256,8 @@ func (e *engine) inspect(ctx context.Context, ref string) (*inspected, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.created, _ = time.Parse(time.RFC3339Nano, in.Created)
+	c.restarts, c.autoRemove = in.RestartCount, in.HostConfig != nil && in.HostConfig.AutoRemove
 	if labels.IsImageID(c.Image) && in.Image != "" {
 		if img, ierr := e.cli.ImageInspect(ctx, in.Image); ierr == nil && len(img.RepoTags) > 0 {
 			c.RepoTag = img.RepoTags[0]
@@ -349,7 +351,8 @@ func toSocket(ip, port, proto string) labels.Socket {
 
 func toState(s *container.State) containerState {
 	out := containerState{status: s.Status, running: s.Running, paused: s.Paused, restarting: s.Restarting,
-		dead: s.Dead, exitCode: s.ExitCode, pid: s.Pid}
+		dead: s.Dead, exitCode: s.ExitCode, pid: s.Pid, oomKilled: s.OOMKilled}
+	out.finished, _ = time.Parse(time.RFC3339Nano, s.FinishedAt)
 	out.started, _ = time.Parse(time.RFC3339Nano, s.StartedAt)
 	if s.Health != nil && s.Health.Status != "none" {
 		out.health = s.Health.Status

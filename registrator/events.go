@@ -58,6 +58,8 @@ func (w *watcher) observeContainer(ev event, now time.Time) {
 	case "destroy", "remove":
 		ev.action = "destroy"
 		m.fast, m.acts = true, []event{trim(ev)}
+	case "oom", "stop":
+		m.acts = []event{trim(ev)}
 	case "pause":
 		m.fast, m.acts = true, []event{trim(ev)}
 	case "kill":

@@ -28,6 +28,9 @@ func (s *state) act(rec *record, m *change, now time.Time) {
 	for i := range m.acts {
 		ev := &m.acts[i]
 		first := s.seen.isNew(ev)
+		if first {
+			s.noteEnding(rec, ev)
+		}
 		p, ok := rec.phase.(*running)
 		if first && !ok && ev.action == "kill" {
 			rec.earlyKill = ev
@@ -139,6 +142,7 @@ func (s *state) gone(rec *record, now time.Time) {
 		return
 	}
 	rec.retryAt = time.Time{}
+	s.judgeEnd(rec, rec.last, true, now)
 	if len(rec.defs) == 0 {
 		s.forget(rec)
 		return
@@ -181,6 +185,7 @@ func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 	c.LeftOut = s.loaded && !s.synced && rec.last == nil && len(rec.defs) == 0
 	c.keepSiblings(rec.last)
 	rec.name, rec.last = c.Name, c
+	s.judgeEnd(rec, c, false, now)
 	p, isRunning := rec.phase.(*running)
 	switch {
 	case c.state.up() && isRunning && p.death != nil && c.Started == p.c.Started && p.death.stale < staleLimit:
@@ -240,6 +245,7 @@ func (s *state) updateRunning(rec *record, res *result, now time.Time) {
 	p.lifetime, p.death, p.paused, p.refused = life, nil, c.state.paused, false
 	s.rebuild(rec, p)
 	if !isRunning {
+		s.closeReplaced(rec.id, c, serviceNames(s.define(rec)))
 		s.resumeStop(rec, p, now)
 		s.inspectSiblings(c)
 	}

@@ -27,6 +27,7 @@ type record struct {
 	retryAt   time.Time
 	ports     portWait
 	earlyKill *event // the last signal that came while the container was not known to run
+	ending    ending
 }
 
 // outranks decides which of two containers gets a service ID that both want.
@@ -127,6 +128,9 @@ func (s *state) setDefs(rec *record, defs []berth.ServiceDefinition) {
 		if !slices.ContainsFunc(rec.defs, func(o berth.ServiceDefinition) bool { return o.ID == d.ID }) {
 			s.log.Info("registering", "container", labels.ShortID(rec.id), "name", rec.name, "service", d.Name, "id", d.ID, "address", d.Address, "port", d.Port)
 		}
+	}
+	if len(defs) > 0 {
+		rec.ending.services = serviceNames(defs)
 	}
 	rec.defs = defs
 	s.changed = true

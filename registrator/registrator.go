@@ -22,7 +22,6 @@ type Registrator struct {
 	watcher watcher
 	results chan result // inspects -> loop; as many slots as inspects in flight
 	refresh trigger     // read all settings again
-	save    trigger     // write docker.json
 
 	mu    sync.Mutex // guards state; the loop holds it while it works, never while it waits
 	state state
@@ -39,6 +38,9 @@ type shared struct {
 	relist    trigger        // list the containers now
 	reconnect trigger        // the event stream is not complete
 	exits     sync.WaitGroup // goroutines of watchExit
+
+	save       trigger // write docker.json
+	exitCauses exitCauses
 }
 
 var _ interface {
@@ -71,9 +73,9 @@ func New(cfg Config) (*Registrator, error) {
 		return nil, fmt.Errorf("registrator: %w", err)
 	}
 	sh := &shared{cfg: cfg, log: cfg.Logger.With("part", "registrator"), labels: settings,
-		dirty: newDirtySet(), relist: newTrigger(), reconnect: newTrigger()}
+		dirty: newDirtySet(), relist: newTrigger(), reconnect: newTrigger(), save: newTrigger()}
 	return &Registrator{shared: sh, watcher: watcher{sh, make(chan any)}, results: make(chan result, inspectWorkers),
-		refresh: newTrigger(), save: newTrigger(), state: newState(sh)}, nil
+		refresh: newTrigger(), state: newState(sh)}, nil
 }
 
 // Run works until ctx ends, and returns when all its goroutines have ended. It fails only when another agent uses the same

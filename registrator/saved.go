@@ -16,6 +16,7 @@ import (
 	"berth/internal/backoff"
 	"berth/internal/disk"
 	"berth/internal/format"
+	"berth/internal/problems"
 	"berth/internal/sealed"
 )
 
@@ -34,6 +35,7 @@ type owned struct {
 	Engine     string
 	Node       string
 	Containers map[string]ownedContainer
+	Crashes    []problems.Crash `json:",omitempty"` // 0.1.0 ignores them
 }
 
 type ownedContainer struct {
@@ -99,6 +101,10 @@ func (r *Registrator) loadOwned() error {
 	s := &r.state
 	s.engineID = f.Engine
 	s.loaded, s.changed = true, true
+	for _, crash := range f.Crashes {
+		s.crashes[crash.ContainerID] = &crash
+		s.record(crash.ContainerID).name = crash.Container // so that it is inspected
+	}
 	for id, c := range f.Containers {
 		rec := s.record(id)
 		rec.name, rec.defs = c.Name, c.Services
@@ -181,7 +187,7 @@ func (r *Registrator) saveLoop(ctx context.Context) error {
 func (r *Registrator) writeOwned() error {
 	f := owned{Version: ownedVersion, BootID: bootID(), Node: r.cfg.Node, Containers: map[string]ownedContainer{}}
 	r.mu.Lock()
-	f.Engine = r.state.engineID
+	f.Engine, f.Crashes = r.state.engineID, r.state.sortedCrashes()
 	for id, rec := range r.state.records {
 		if len(rec.defs) > 0 {
 			f.Containers[id] = ownedContainer{rec.name, rec.defs}

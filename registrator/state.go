@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"time"
 
+	"berth/internal/problems"
 	"berth/registrator/labels"
 )
 
@@ -23,7 +24,8 @@ type state struct {
 	timers     map[string]time.Time       // when records have something due
 	dependants map[string]map[string]bool // network owner -> who uses it
 	seen       seenEvents
-	warned     map[string]bool // what logOnce has logged
+	warned     map[string]bool            // what logOnce has logged
+	crashes    map[string]*problems.Crash // by container ID; they may outlive the record
 
 	loaded    bool            // docker.json said what was registered
 	synced    bool            // every container of the first list has been inspected
@@ -39,12 +41,13 @@ type state struct {
 
 // engineState is what is known of the engine.
 type engineState struct {
-	eng       *engine // nil: not connected
-	info      engineInfo
-	engineID  string // the last one known, also from docker.json
-	lostErr   error
-	lostAt    time.Time
-	holdUntil time.Time // another engine answers: containers that it does not know stay until then
+	eng         *engine // nil: not connected
+	info        engineInfo
+	engineID    string // the last one known, also from docker.json
+	lostErr     error
+	lostAt      time.Time
+	connectedAt time.Time
+	holdUntil   time.Time // another engine answers: containers that it does not know stay until then
 }
 
 // listState is what the next list is compared with.
@@ -67,6 +70,7 @@ type publishState struct {
 func newState(sh *shared) state {
 	return state{
 		shared: sh, records: map[string]*record{}, timers: map[string]time.Time{}, dependants: map[string]map[string]bool{}, warned: map[string]bool{},
+		crashes:      map[string]*problems.Crash{},
 		inspectQueue: inspectQueue{queued: map[string]bool{}, repeat: map[string]bool{}, inflight: map[string]uint64{}},
 		listState:    listState{keys: map[string]string{}, lastEvents: map[string]time.Time{}, unannounced: map[string]time.Time{}},
 	}
@@ -166,7 +170,7 @@ func (s *state) engineConnected(m connected, now time.Time) {
 		s.log.Warn("another docker engine answers, waiting before the services of containers that it does not know are removed",
 			"engine", m.info.id, "before", s.engineID, "wait", engineHold)
 	}
-	s.eng, s.info, s.lostErr = m.eng, m.info, nil
+	s.eng, s.info, s.lostErr, s.connectedAt = m.eng, m.info, nil, now
 	if m.info.id != "" {
 		s.engineID = m.info.id
 	}

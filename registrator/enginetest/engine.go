@@ -42,8 +42,8 @@ type Container struct {
 
 	// State; set by the engine's methods.
 	Running, Paused, Restarting, Dead, OOMKilled bool
-	ExitCode                                     int
-	StartedAt, FinishedAt                        time.Time
+	ExitCode, RestartCount                       int
+	CreatedAt, StartedAt, FinishedAt             time.Time
 }
 
 // Event is one line of the event stream.
@@ -131,6 +131,7 @@ func (e *Engine) Create(c Container) string {
 		c.Networks = map[string]Network{"bridge": {ID: "netbridge", IP: fmt.Sprintf("172.17.%d.%d", e.next/250, e.next%250+2)}}
 	}
 	c.Labels = maps.Clone(c.Labels)
+	c.CreatedAt = e.now()
 	cc := c
 	e.containers[c.ID] = &cc
 	e.emit("container", "create", &cc, nil)
@@ -144,6 +145,10 @@ func (e *Engine) Start(id string) {
 	c := e.containers[id]
 	if c == nil || (c.Running && !c.Restarting) {
 		return
+	}
+	c.RestartCount++
+	if !c.Restarting { // started by hand
+		c.RestartCount = 0
 	}
 	c.Running, c.Restarting, c.Paused, c.Dead, c.ExitCode = true, false, false, false, 0
 	at := e.now()

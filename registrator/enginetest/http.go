@@ -249,7 +249,7 @@ func (e *Engine) inspectJSON(c *Container) any {
 	if c.StopTimeout != nil {
 		conf["StopTimeout"] = *c.StopTimeout
 	}
-	return map[string]any{"Id": c.ID, "Name": "/" + c.Name, "Created": stamp(c.StartedAt), "Image": c.ImageID, "State": state, "Config": conf,
+	return map[string]any{"Id": c.ID, "Name": "/" + c.Name, "Created": stamp(c.CreatedAt), "RestartCount": c.RestartCount, "Image": c.ImageID, "State": state, "Config": conf,
 		"HostConfig": map[string]any{"NetworkMode": c.NetworkMode, "PortBindings": wanted, "AutoRemove": c.AutoRemove,
 			"RestartPolicy": map[string]any{"Name": c.Restart}},
 		"NetworkSettings": map[string]any{"Ports": ports, "Networks": nets}}

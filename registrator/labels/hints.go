@@ -49,7 +49,9 @@ func (s *settings) hintName(st setting) {
 	// Programs have variables of their own. Without a port, only swapped letters tell that one was meant for berth.
 	foreign := !st.label && st.scope.general() && (len(meant) != len(st.name) || !strings.HasPrefix(st.name, KeyPrefix))
 	if !set && !foreign && s.applies(&st) {
-		s.hint(st.from() + ": did you mean " + meant + "?")
+		text := st.from() + ": did you mean " + meant + "?"
+		s.hint(text)
+		s.misspelt = append(s.misspelt, text)
 	}
 }
 

@@ -106,9 +106,10 @@ type settings struct {
 	networks []Network
 	lost     []setting // NAME and IGNORE keys above a limit
 
-	dropped []string // what has no effect, and why
-	hints   []string // what is probably not as meant
-	noted   map[string]bool
+	dropped  []string // what has no effect, and why
+	hints    []string // what is probably not as meant
+	misspelt []string // those of hints that are about a key
+	noted    map[string]bool
 }
 
 // readSettings collects the keys of c.

@@ -2,6 +2,7 @@ package labels
 
 import (
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -68,6 +69,26 @@ func (b *builder) names(p Port, group bool) ([]serviceName, string) {
 		seen[out[i].alias] = true
 	}
 	return out, from
+}
+
+// askedNames are the names in the container's settings, unless it is left out on purpose. They do
+// not depend on ports, which a container that has ended does not show.
+func (b *builder) askedNames() (names []string) {
+	if reason, _ := b.excluded(); reason != "" {
+		return nil
+	}
+	if yes, known := parseBool(b.keys.general("ignore")); yes || !known && b.keys.general("ignore") != "" {
+		return nil
+	}
+	for _, st := range b.keys.byField["name"] {
+		for _, name := range splitList(st.value) {
+			if name = strings.TrimSpace(name); name != "" && len(names) < maxNames {
+				names = append(names, b.dnsName(name).dns)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 func (b *builder) suffix(p Port, group bool) string {

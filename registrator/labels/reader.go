@@ -51,6 +51,8 @@ type Result struct {
 	Network        string   // whose address is registered, and why this network
 	Dropped        []string // settings that have no effect, and why
 	Hints          []string // what is probably not as meant: misspelt keys, changed names
+	Misspelt       []string // those of Hints that are about a misspelt key
+	Named          []string // the service names that settings ask for, whether or not they are registered
 }
 
 // Instance is one service instance, without the checks that follow from the container's state.
@@ -84,7 +86,9 @@ func (r *Reader) Read(c *Container, network *Networking, host Host) Result {
 	keys := readSettings(c, r.opts.compat(), network.Networks)
 	keys.hintSpelling(c)
 	b := builder{filter: r.filter, locator: locator{opts: &r.opts, c: c, net: network, host: host, keys: keys}}
-	return b.build()
+	out := b.build()
+	out.Misspelt, out.Named = keys.misspelt, b.askedNames()
+	return out
 }
 
 // builder computes the Result for one container.

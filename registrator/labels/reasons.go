@@ -84,6 +84,9 @@ var advices = map[string]berth.Advice{
 		Remedy: "The service is registered when the container runs."},
 }
 
+// afterMisspelling are the reasons that a misspelt key can cause.
+var afterMisspelling = []string{reasonNoPorts, reasonNotPublished, reasonExplicit}
+
 // Advise completes a report: each reason code gets its advice. When no port is registered, the container gets the reason
 // of its ports.
 func Advise(r *berth.ContainerReport) {
@@ -103,6 +106,9 @@ func Advise(r *berth.ContainerReport) {
 		}
 	}
 	r.Advice = advice(r.Reason, name, first)
+	if len(r.Misspelt) > 0 && slices.Contains(afterMisspelling, r.Reason) {
+		r.Advice = berth.Advice{Title: "A label is misspelt", Remedy: "Correct the label, and create the container again."}
+	}
 }
 
 func advice(reason, name, port string) berth.Advice {

@@ -1,0 +1,121 @@
+// Package problems works out what is wrong in a datacenter. The API, the web UI, `berth doctor`,
+// the metrics and the notifications all show this one list. DESIGN.md says how it is made.
+package problems
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
+	"strings"
+	"time"
+
+	"berth/internal/plain"
+)
+
+// Problem is one cause that needs an operator. Its texts may contain users' text.
+type Problem struct {
+	ID         string // the same for as long as the problem is open
+	Kind       string
+	Severity   string
+	Datacenter string
+	Node       string `json:",omitempty"`
+	Service    string `json:",omitempty"`
+	Container  string `json:",omitempty"`
+	// Nodes are the hosts that Why names, besides Node.
+	Nodes []string `json:",omitempty"`
+	// Down are the services that the problem leaves without a healthy instance.
+	Down        []string `json:",omitempty"`
+	What        string
+	Why         string
+	Remedy      string
+	Since       time.Time
+	ExitCode    *int `json:",omitempty"`
+	Dismissible bool `json:",omitempty"`
+}
+
+// Values of Problem.Severity.
+const (
+	Critical = "critical" // something does not work
+	Warning  = "warning"
+)
+
+// Values of Problem.Kind.
+const (
+	KindServiceDown        = "service-down"
+	KindServiceDegraded    = "service-degraded"
+	KindCrash              = "crash"
+	KindMisspeltLabel      = "misspelt-label"
+	KindUnregistered       = "unregistered"
+	KindNameCollision      = "name-collision"
+	KindDockerUnreachable  = "docker-unreachable"
+	KindUDPBlocked         = "udp-blocked"
+	KindHostSilent         = "host-silent"
+	KindHostCheck          = "host-check"
+	KindStaleReplica       = "stale-replica"
+	KindDiverged           = "diverged"
+	KindNoLeader           = "no-leader"
+	KindUnreachable        = "datacenter-unreachable"
+	KindCluster            = "cluster"
+	KindNoFailureTolerance = "no-failure-tolerance"
+	KindMixedVersions      = "mixed-versions"
+	KindDiskFull           = "disk-full"
+	KindBackupFailed       = "backup-failed"
+	KindNotificationFailed = "notification-failed"
+)
+
+// newID derives an ID from what the problem is about, so that every agent finds the same one.
+func newID(topic string, about ...string) string {
+	sum := sha256.Sum256([]byte(strings.ToLower(strings.Join(about, "\x00"))))
+	return topic + "-" + hex.EncodeToString(sum[:5])
+}
+
+// HasKind reports whether the list has a problem of that kind.
+func HasKind(list []Problem, kind string) bool {
+	return slices.ContainsFunc(list, func(p Problem) bool { return p.Kind == kind })
+}
+
+// Sort puts outages first, and within a severity the newest.
+func Sort(list []Problem) {
+	slices.SortFunc(list, func(a, b Problem) int {
+		return cmp.Or(
+			strings.Compare(a.Severity, b.Severity),
+			b.Since.Compare(a.Since),
+			strings.Compare(a.ID, b.ID))
+	})
+}
+
+const (
+	maxExcerpt = 300 // characters
+	maxNames   = 5
+)
+
+// excerpt makes one short line of a text such as a check's output.
+func excerpt(text string) string {
+	runes := []rune(strings.Join(strings.Fields(text), " "))
+	if len(runes) > maxExcerpt {
+		runes = append(runes[:maxExcerpt], '…')
+	}
+	return plain.Line(string(runes))
+}
+
+// Names lists the first few names in a sentence.
+func Names(names []string) string {
+	if len(names) > maxNames {
+		return strings.Join(names[:maxNames], ", ") + " and others"
+	}
+	return strings.Join(names, ", ")
+}
+
+func sortedSet(names []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+// shellWord quotes a name for a command that an operator may paste.
+func shellWord(s string) string {
+	const safe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+	if s != "" && strings.Trim(s, safe) == "" {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}

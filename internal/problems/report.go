@@ -1,0 +1,153 @@
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"berth"
+)
+
+// Report is what only a host's own agent knows. The leader fetches it.
+type Report struct {
+	Problems []Problem // complete but for Datacenter, and Since where it is not known
+	Crashes  []Crash
+	Labelled []string     // services that containers have named by a label
+	Implicit []Unlabelled // instances with a default name
+	NoUDP    []string     // members that answer this agent over TCP only
+	// Silence is how long the agent has not answered. The leader sets it.
+	Silence time.Duration `json:"-"`
+}
+
+// Unlabelled is a container that is registered under a default name.
+type Unlabelled struct {
+	Service   string
+	Container string
+	Hides     string `json:",omitempty"` // a name in a search domain that has the same first label
+}
+
+// Crash is the end of a service's container that nobody asked for. It is stored in docker.json.
+type Crash struct {
+	ContainerID string
+	Container   string
+	Services    []string
+	ExitCode    int
+	OOM         bool      `json:",omitempty"`
+	Since       time.Time // of the first crash
+	Last        time.Time
+	Count       int
+	Running     bool `json:",omitempty"` // a restart policy has started it again
+	AutoRemove  bool `json:",omitempty"` // the engine removes it, and so an operator cannot
+}
+
+// ID is that of the crash's problem.
+func (c *Crash) ID(node string) string { return newID("crash", node, c.ContainerID) }
+
+// Cause says how the container ended.
+func (c *Crash) Cause() string {
+	if c.OOM {
+		return fmt.Sprintf("was killed for lack of memory (OOM), exit code %d", c.ExitCode)
+	}
+	return fmt.Sprintf("exited with code %d", c.ExitCode)
+}
+
+// AddContainers adds what follows from the registrator's explanations.
+func (r *Report) AddContainers(node string, containers []berth.ContainerReport) {
+	for i := range containers {
+		c := &containers[i]
+		for _, p := range c.Ports {
+			switch {
+			case p.Reason != "" || p.Service == "":
+			case len(c.Named) > 0:
+				r.Labelled = append(r.Labelled, p.Service)
+			default:
+				r.Implicit = append(r.Implicit, Unlabelled{Service: p.Service, Container: c.Name})
+			}
+		}
+		if p, ok := containerProblem(c); ok && c.State == "running" {
+			p.ID, p.Node, p.Container = newID("container", node, c.Name), node, c.Name
+			p.Severity = Warning
+			r.Problems = append(r.Problems, p)
+		}
+	}
+	r.Labelled = sortedSet(r.Labelled)
+}
+
+// Reason codes of `berth explain` that are deliberate, or part of another problem.
+var unremarkable = []string{"", "flapping", "deregistered"}
+
+// Reason codes that are normal for one port of a container which registers another.
+var internalPort = []string{"not-published", "loopback-only"}
+
+func containerProblem(c *berth.ContainerReport) (p Problem, ok bool) {
+	if len(c.Misspelt) > 0 {
+		return Problem{
+			Kind:   KindMisspeltLabel,
+			What:   fmt.Sprintf("Container %s has a misspelt label", c.Name),
+			Why:    excerpt(strings.Join(c.Misspelt, " ")),
+			Remedy: "Correct the label, and create the container again.",
+		}, true
+	}
+	if len(c.Named) == 0 { // it asks for nothing
+		return p, false
+	}
+	reason, detail, advice := c.Reason, c.Detail, c.Advice
+	for _, port := range c.Ports {
+		if reason == "" && !port.OnPurpose && !slices.Contains(internalPort, port.Reason) {
+			reason, detail, advice = port.Reason, port.Detail, port.Advice
+		}
+	}
+	if advice.OnPurpose || slices.Contains(unremarkable, reason) {
+		return p, false
+	}
+	return Problem{
+		Kind:    KindUnregistered,
+		Service: c.Named[0],
+		What:    fmt.Sprintf("Container %s is not registered", c.Name),
+		Why:     excerpt(strings.TrimSuffix(cmp.Or(advice.Title, reason)+": "+detail, ": ")),
+		Remedy:  advice.Remedy,
+	}, true
+}
+
+// AddHost adds a problem of the host itself. There is at most one of each kind.
+func (r *Report) AddHost(node, kind string, cause error) {
+	text := hostTexts[kind]
+	r.Problems = append(r.Problems, Problem{
+		ID: newID(kind, node), Kind: kind, Severity: text.severity, Node: node,
+		What: fmt.Sprintf(text.what, node), Why: excerpt(cause.Error()), Remedy: text.remedy,
+	})
+}
+
+var hostTexts = map[string]struct{ severity, what, remedy string }{
+	KindDockerUnreachable: {Critical, "Docker on %s is unreachable",
+		"Look at `systemctl status docker` on that host. Until Docker answers, " +
+			"its containers stay registered as they were."},
+	KindStaleReplica: {Warning, "%s answers from a stale copy of the catalog",
+		"Run `berth health` on that host, and check that it reaches the servers' port " +
+			"(ports.server)."},
+	KindDiskFull: {Warning, "The disk of %s is nearly full",
+		"Free some space. A server with a full disk takes no writes."},
+	KindBackupFailed: {Warning, "The scheduled backup on %s failed",
+		"Make backup.directory writable for berth, with enough space. " +
+			"The backup is tried again every minute."},
+	KindNotificationFailed: {Warning, "%s cannot deliver notifications",
+		"Check the receiver, and the notify options on that host. Delivery is tried again."},
+}
+
+// Thresholds of a disk that is nearly full. A percentage alone would warn of large disks that
+// have plenty left, and an amount alone of small ones that are empty.
+const (
+	lowDiskPercent = 5
+	lowDiskBytes   = 5 << 30
+	minDiskBytes   = 128 << 20 // two segments of raft's log
+)
+
+// AddDisk adds a problem if the file system of dir is nearly full.
+func (r *Report) AddDisk(node, dir string, free, total uint64) {
+	low := min(max(total/100*lowDiskPercent, minDiskBytes), lowDiskBytes, total/2)
+	if free < low {
+		r.AddHost(node, KindDiskFull, fmt.Errorf("less than %d MiB are free in %s", low>>20, dir))
+	}
+}

@@ -1,0 +1,224 @@
+package registrator
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"berth"
+	"berth/internal/problems"
+)
+
+const (
+	// crashRecovery is how long a container must stay up after its restart policy has started it.
+	// Then the new process counts as its replacement.
+	crashRecovery = 10 * time.Minute
+	// eventSlack is how far the events about one end of a container may be apart.
+	eventSlack = 2 * time.Second
+	// maxCrashes bounds the crashes of removed containers, which only a successor ends.
+	maxCrashes = 256
+	keptKills  = 4
+)
+
+// ending collects the events that say how a container's run has ended. They may come in any order.
+// Times are by the engine's clock.
+type ending struct {
+	die      *event // not judged yet
+	kills    []*event
+	oom      int64
+	stopped  int64
+	services []string // what the container had registered last
+}
+
+// noteEnding keeps an event for judgeEnd. A late one takes back a crash.
+func (s *state) noteEnding(rec *record, ev *event) {
+	e, crash := &rec.ending, s.crashes[rec.id]
+	switch ev.action {
+	case "die":
+		e.die = ev
+	case "oom":
+		e.oom = ev.at
+	case "stop":
+		e.stopped = ev.at
+	case "kill":
+		e.kills = append(e.kills[max(0, len(e.kills)+1-keptKills):], ev)
+	}
+	if crash != nil && rec.last != nil && rec.askedToStop(rec.last, crash.Last.UnixNano()) {
+		s.closeCrash(rec.id)
+		s.exitCauses.forget(rec.id)
+	}
+}
+
+// askedToStop reports whether somebody asked for the end that came at the time at.
+func (rec *record) askedToStop(c *inspected, at int64) bool {
+	e := &rec.ending
+	return e.stopped >= at || slices.ContainsFunc(e.kills, func(ev *event) bool {
+		hold := c.holdAfter(signalNumber(ev.attrs["signal"]))
+		started := c.state.started.UnixNano()
+		earlierRun := ev.at < started && started < at
+		return hold > 0 && !earlierRun && ev.at < at+int64(eventSlack) && at-ev.at < int64(hold)
+	})
+}
+
+// judgeEnd opens or closes the crash of a container. c is its latest inspect, and rec is still in
+// the phase before that. gone says that the container has been removed; then c may be nil.
+func (s *state) judgeEnd(rec *record, c *inspected, gone bool, now time.Time) {
+	if c != nil {
+		if end, ok := s.newEnd(rec, c, now); ok {
+			s.exitCauses.forget(rec.id)
+			if rec.crashed(c, end) {
+				s.openCrash(rec, c, end, now)
+			}
+			rec.ending.kills = nil // they were meant for that run
+		}
+	}
+	crash := s.crashes[rec.id]
+	switch {
+	case crash == nil:
+	case gone && !crash.AutoRemove:
+		s.closeCrash(rec.id)
+	case gone || !c.state.up():
+		crash.Running = false
+	case !c.state.started.After(crash.Last): // the inspect is older than the crash
+	case c.restarts == 0: // only a restart policy counts its starts
+		s.closeCrash(rec.id)
+	default:
+		crash.Running = true
+	}
+}
+
+// runEnd is the end of one run of a container.
+type runEnd struct {
+	at        int64
+	code      int
+	oom       bool
+	witnessed bool // a request to stop would have been seen
+}
+
+// newEnd returns an end that has not been judged yet: that of a die event, or one whose event
+// cannot come any more.
+func (s *state) newEnd(rec *record, c *inspected, now time.Time) (runEnd, bool) {
+	e, finished := &rec.ending, c.state.finished
+	end := runEnd{at: finished.UnixNano(), code: c.state.exitCode}
+	missed := finished.Before(s.connectedAt) || now.Sub(finished) > missedAfter
+	_, wasUnseen := rec.phase.(unseen)
+	switch ev := e.die; {
+	case ev != nil:
+		e.die, end.at = nil, ev.at
+		end.witnessed = !ev.podman // Podman has no event for a stop signal
+		if code, ok := ev.exitCode(); ok && !c.shadows("exitCode", "containerExitCode") {
+			end.code = code
+		}
+	case c.state.up() || !missed || len(rec.defs) == 0 || !wasUnseen && !rec.running():
+		return end, false
+	}
+	end.oom = !c.state.up() && c.state.oomKilled || end.at-e.oom < int64(eventSlack)
+	known := s.crashes[rec.id]
+	return end, known == nil || end.at > known.Last.UnixNano()
+}
+
+func (rec *record) crashed(c *inspected, end runEnd) bool {
+	p, wasRunning := rec.phase.(*running)
+	if rec.askedToStop(c, end.at) || wasRunning && p.stop != nil || isCleanExit(end.code) {
+		return false
+	}
+	return end.witnessed || end.oom || !mayBeStop(end.code)
+}
+
+// isCleanExit covers success, SIGINT and SIGTERM: those signals come from people and supervisors.
+func isCleanExit(code int) bool { return code == 0 || code == 130 || code == 143 }
+
+// mayBeStop covers the codes of a stop that timed out, and of an engine that was shut down. They
+// mean a crash only if the events show that nobody asked.
+func mayBeStop(code int) bool { return code == 137 || code == 255 }
+
+func (s *state) openCrash(rec *record, c *inspected, end runEnd, now time.Time) {
+	at := time.Unix(0, end.at).UTC()
+	crash := problems.Crash{
+		ContainerID: rec.id, Container: c.Name, AutoRemove: c.autoRemove,
+		ExitCode: end.code, OOM: end.oom, Since: at, Last: at, Count: 1,
+		Services: rec.ending.services,
+	}
+	if len(rec.defs) > 0 {
+		crash.Services = serviceNames(rec.defs)
+	} else if len(crash.Services) == 0 && !rec.running() { // it ended before it was registered
+		crash.Services = s.read(rec, c, c).Named
+	}
+	if old := s.crashes[rec.id]; old != nil {
+		crash.Since, crash.Count, crash.Services = old.Since, old.Count+1, old.Services
+	}
+	if len(crash.Services) == 0 || c.OneOff() {
+		return
+	}
+	s.exitCauses.put(rec.id, crash.Cause(), now)
+	s.crashes[rec.id] = &crash
+	s.closeReplaced(rec.id, c, crash.Services)
+	s.dropOldestCrash()
+	s.save.fire()
+}
+
+func serviceNames(defs []berth.ServiceDefinition) (names []string) {
+	for i := range defs {
+		names = append(names, defs[i].Name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// closeReplaced closes the crashes of the containers that c has replaced: it was created after
+// their end, and has the name or a service of theirs.
+func (s *state) closeReplaced(id string, c *inspected, services []string) {
+	for old, crash := range s.crashes {
+		shared := slices.ContainsFunc(services, func(name string) bool {
+			return slices.Contains(crash.Services, name)
+		})
+		successor := old != id && c.created.After(crash.Last) && !c.OneOff()
+		if successor && (shared || c.Name == crash.Container) {
+			s.closeCrash(old)
+		}
+	}
+}
+
+func (s *state) dropOldestCrash() {
+	if len(s.crashes) > maxCrashes {
+		s.closeCrash(s.sortedCrashes()[0].ContainerID)
+	}
+}
+
+func (s *state) closeCrash(id string) {
+	if s.crashes[id] != nil {
+		delete(s.crashes, id)
+		s.save.fire()
+	}
+}
+
+func (s *state) sortedCrashes() (all []problems.Crash) {
+	for _, crash := range s.crashes {
+		all = append(all, *crash)
+	}
+	slices.SortFunc(all, func(a, b problems.Crash) int {
+		return cmp.Or(a.Last.Compare(b.Last), strings.Compare(a.ContainerID, b.ContainerID))
+	})
+	return all
+}
+
+// Crashes lists the containers of services that ended although nobody asked them to, and that have
+// not been started by hand, replaced, removed or dismissed since.
+func (r *Registrator) Crashes() []problems.Crash {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := &r.state
+	for id, crash := range s.crashes {
+		rec := s.records[id]
+		if crash.Running && rec != nil && rec.running() && time.Since(rec.startedAt()) > crashRecovery {
+			s.closeCrash(id)
+		}
+	}
+	return s.sortedCrashes()
+}
+
+// DismissCrash forgets the crash of a container, by its full ID.
+func (r *Registrator) DismissCrash(containerID string) {
+	r.locked(func() { r.state.closeCrash(containerID) })
+}

@@ -1,0 +1,157 @@
+package registrator_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"berth/internal/testutil"
+	"berth/registrator"
+	"berth/registrator/enginetest"
+)
+
+func (h *harness) crashes() string {
+	var lines []string
+	for _, c := range h.reg.Crashes() {
+		line := fmt.Sprintf("%s %v %s x%d", c.Container, c.Services, c.Cause(), c.Count)
+		if c.Running {
+			line += " running"
+		}
+		lines = append(lines, line)
+	}
+	return strings.Join(lines, "; ")
+}
+
+func TestCrash_OpensAndCloses(t *testing.T) {
+	const crashed = "pay [pay] exited with code 1 x1"
+	emit := func(h *harness, id, action string, attrs map[string]string) {
+		h.eng.Emit(enginetest.Event{Type: "container", Action: action, ID: id, Attributes: attrs})
+	}
+	die := func(h *harness, id string, code int, restarting bool) {
+		h.eng.Die(id, code, restarting)
+		h.pass(5 * time.Second)
+	}
+	for name, c := range map[string]struct {
+		do   func(h *harness, id string)
+		want string
+	}{
+		"exit 1":         {func(h *harness, id string) { die(h, id, 1, false) }, crashed},
+		"exit 0":         {func(h *harness, id string) { die(h, id, 0, false) }, ""},
+		"docker stop":    {func(h *harness, id string) { h.eng.Stop(id) }, ""},
+		"docker rm -f":   {func(h *harness, id string) { h.eng.Remove(id) }, ""},
+		"docker kill":    {func(h *harness, id string) { h.eng.Kill(id, 9); die(h, id, 137, false) }, ""},
+		"stop, exit 1":   {func(h *harness, id string) { h.eng.Kill(id, 15); die(h, id, 1, false) }, ""},
+		"reload, exit 1": {func(h *harness, id string) { h.eng.Kill(id, 1); die(h, id, 1, false) }, crashed},
+		"kill -9 of its process": {
+			func(h *harness, id string) { die(h, id, 137, false) }, "pay [pay] exited with code 137 x1"},
+		"OOM": {func(h *harness, id string) {
+			emit(h, id, "oom", nil)
+			die(h, id, 137, false)
+		}, "pay [pay] was killed for lack of memory (OOM), exit code 137 x1"},
+		"the stop signal's event comes last": {func(h *harness, id string) {
+			h.eng.Die(id, 1, false)
+			h.pass(50 * time.Millisecond)
+			emit(h, id, "kill", map[string]string{"signal": "15"})
+		}, ""},
+		"crash after docker restart": {func(h *harness, id string) {
+			h.eng.Stop(id)
+			h.pass(time.Second)
+			h.eng.Start(id)
+			h.pass(time.Second)
+			die(h, id, 1, false)
+		}, crashed},
+		"removed":   {func(h *harness, id string) { die(h, id, 1, false); h.eng.Remove(id) }, ""},
+		"started":   {func(h *harness, id string) { die(h, id, 1, false); h.eng.Start(id) }, ""},
+		"dismissed": {func(h *harness, id string) { die(h, id, 1, false); h.reg.DismissCrash(id) }, ""},
+		"replaced": {func(h *harness, id string) {
+			die(h, id, 1, false)
+			h.web("pay-2", "81", func(c *enginetest.Container) { c.Labels["SERVICE_NAME"] = "pay" })
+		}, ""},
+		"another service starts": {func(h *harness, id string) { die(h, id, 1, false); h.web("db", "81") }, crashed},
+		"an older replica restarts": {func(h *harness, id string) {
+			other := h.web("pay-2", "81", func(c *enginetest.Container) { c.Labels["SERVICE_NAME"] = "pay" })
+			h.pass(time.Second)
+			die(h, id, 1, false)
+			h.eng.Stop(other)
+			h.pass(time.Second)
+			h.eng.Start(other)
+		}, crashed},
+		"restart policy": {func(h *harness, id string) {
+			for range 2 {
+				die(h, id, 1, true)
+				h.eng.Start(id)
+				h.pass(time.Second)
+			}
+		}, "pay [pay] exited with code 1 x2 running"},
+		"restart policy, then it stays up": {func(h *harness, id string) {
+			die(h, id, 1, true)
+			h.eng.Start(id)
+			h.pass(11 * time.Minute)
+		}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, nil, nil, func(t *testing.T, h *harness) {
+				id := h.web("pay", "80")
+				h.pass(time.Second)
+				c.do(h, id)
+				h.pass(time.Minute)
+				testutil.Equal(t, h.crashes(), c.want)
+			})
+		})
+	}
+}
+
+func TestCrash_WhichContainersCount(t *testing.T) {
+	bubble(t, nil, nil, func(t *testing.T, h *harness) {
+		autoRemoved := h.web("pay", "80", func(c *enginetest.Container) { c.AutoRemove = true })
+		tool := h.eng.Run(enginetest.Container{Name: "tool"})
+		h.pass(time.Second)
+		h.eng.Die(autoRemoved, 2, false)
+		h.eng.Die(tool, 1, false)
+		h.pass(time.Second)
+		h.eng.Die(h.web("early", "81"), 3, false) // before the first inspect
+		h.eng.Die(h.web("ignored", "82", func(c *enginetest.Container) { c.Labels["SERVICE_IGNORE"] = "true" }), 1, false)
+		h.pass(time.Minute)
+		testutil.Equal(t, h.crashes(), "pay [pay] exited with code 2 x1; early [early] exited with code 3 x1")
+		testutil.Equal(t, h.reg.ExitCause("engine/"+autoRemoved+"/start"), "exited with code 2")
+	})
+}
+
+func TestCrash_AcrossARestartOfTheAgent(t *testing.T) {
+	dir := t.TempDir()
+	withDir := func(c *registrator.Config) { c.DataDir = dir }
+	bubble(t, nil, withDir, func(t *testing.T, h *harness) {
+		ids := map[string]string{}
+		for i, name := range []string{"before", "removed", "meanwhile", "stopped"} {
+			ids[name] = h.web(name, fmt.Sprint(80+i))
+		}
+		h.pass(time.Second)
+		h.eng.Die(ids["before"], 1, false)
+		h.eng.Die(ids["removed"], 1, false)
+		h.pass(time.Second)
+		h.end()
+		h.eng.Remove(ids["removed"])
+		h.eng.Die(ids["meanwhile"], 2, false)
+		h.eng.Die(ids["stopped"], 137, false) // nobody saw whether it was asked to
+		h.pass(time.Minute)
+		h = startHarness(t, h.eng, withDir)
+		defer h.end()
+		h.pass(time.Minute)
+		testutil.Equal(t, h.crashes(),
+			"before [before] exited with code 1 x1; meanwhile [meanwhile] exited with code 2 x1")
+	})
+}
+
+func TestCrash_StoredFormatOpens(t *testing.T) {
+	dir := t.TempDir()
+	fixture, err := os.ReadFile("testdata/docker-crashes-v1.json")
+	testutil.NoError(t, err)
+	testutil.NoError(t, os.WriteFile(filepath.Join(dir, "docker.json"), fixture, 0o600))
+	bubble(t, nil, func(c *registrator.Config) { c.DataDir = dir }, func(t *testing.T, h *harness) {
+		h.pass(time.Minute)
+		testutil.Equal(t, h.crashes(), "pay-1 [pay] was killed for lack of memory (OOM), exit code 137 x2")
+	})
+}
