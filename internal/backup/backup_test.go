@@ -1,0 +1,77 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"berth/internal/testutil"
+)
+
+type source struct {
+	cluster          string
+	corrupt, lagging atomic.Bool
+}
+
+func (s *source) ClusterID() (string, error) {
+	if s.lagging.Load() {
+		return "", ErrNotCurrent
+	}
+	return s.cluster, nil
+}
+
+func (s *source) Save(_ context.Context, w io.Writer) error {
+	_, err := io.WriteString(w, "state")
+	return err
+}
+
+func (s *source) Verify(r io.Reader) error {
+	if data, _ := io.ReadAll(r); string(data) != "state" || s.corrupt.Load() {
+		return errors.New("bad checksum")
+	}
+	return nil
+}
+
+func TestScheduler(t *testing.T) {
+	dir := t.TempDir()
+	testutil.NoError(t, os.WriteFile(filepath.Join(dir, "19990101T000000Z.snap"), nil, 0o600)) // the operator's
+	synctest.Test(t, func(t *testing.T) {
+		src := &source{cluster: "old"}
+		// run is one life of the agent. The fake clock starts at midnight.
+		run := func(d time.Duration, want string) (failure error) {
+			t.Helper()
+			s := New("n", Config{Directory: dir, Interval: time.Hour, Keep: 2}, src, testutil.Logger(t))
+			ctx, cancel := context.WithTimeout(t.Context(), d)
+			defer cancel()
+			testutil.NoError(t, s.Run(ctx))
+			entries, _ := os.ReadDir(dir)
+			var names []string
+			for _, e := range entries {
+				names = append(names, strings.NewReplacer("berth-n-", "", "20000101T", "", "00Z.snap", "").Replace(e.Name()))
+			}
+			testutil.Equal(t, strings.Join(names, " "), "19990101T0000 "+want)
+			return s.Failure()
+		}
+		run(150*time.Minute, "old-0100 old-0200")
+		run(20*time.Minute, "old-0100 old-0200") // a restart adds none
+		run(20*time.Minute, "old-0200 old-0300") // and skips none
+
+		src.corrupt.Store(true)
+		if run(2*time.Hour, "old-0200 old-0300") == nil {
+			t.Error("a corrupt snapshot is no failure")
+		}
+		src.corrupt.Store(false)
+		src.lagging.Store(true)
+		testutil.NoError(t, run(50*time.Minute, "old-0200 old-0300"))
+
+		src = &source{cluster: "new"} // the server was wiped
+		run(150*time.Minute, "new-0700 new-0800 old-0200 old-0300")
+	})
+}
