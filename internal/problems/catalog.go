@@ -1,0 +1,168 @@
+package problems
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"berth"
+)
+
+// catalog sorts each unhealthy instance under its cause: its host, a crash, or its own check.
+type catalog struct {
+	*Facts
+	services map[string]*service // by lower-case name
+	hosts    []*failedHost
+}
+
+type service struct {
+	Service
+	failed    []failure // by a critical check of their own
+	warned    []failure
+	crashed   bool
+	notDocker []string // nodes with an instance from the API or a file
+}
+
+type failure struct {
+	node  string
+	check *berth.Check
+}
+
+// failedHost is a host whose own check does not pass.
+type failedHost struct {
+	failure
+	services []*service
+}
+
+func newCatalog(f *Facts) *catalog {
+	c := &catalog{Facts: f, services: map[string]*service{}}
+	for _, n := range f.Nodes {
+		c.addNode(n)
+	}
+	for _, r := range f.Reports {
+		for _, crash := range r.Crashes {
+			for _, name := range crash.Services {
+				c.service(name).crashed = true
+			}
+		}
+	}
+	for _, s := range c.services {
+		s.Down = s.Healthy == 0 && (s.Failing > 0 || s.crashed)
+	}
+	return c
+}
+
+func (c *catalog) service(name string) *service {
+	key := strings.ToLower(name)
+	if c.services[key] == nil {
+		c.services[key] = &service{Service: Service{Name: name}}
+	}
+	return c.services[key]
+}
+
+func (c *catalog) addNode(n *berth.NodeServices) {
+	node := n.Node.Name
+	checks := map[string][]*berth.Check{} // those that do not pass; the node's own under ""
+	for _, check := range n.Checks {
+		if check.Status != berth.StatusPassing {
+			id := strings.ToLower(check.ServiceID)
+			checks[id] = append(checks[id], check)
+		}
+	}
+	hostDrained := slices.ContainsFunc(checks[""], isMaintenance)
+	var host *failedHost
+	if check := worst(checks[""]); check != nil && !hostDrained {
+		host = &failedHost{failure: failure{node, check}}
+		c.hosts = append(c.hosts, host)
+	}
+	for _, in := range n.Services {
+		if in.Name == berth.ConsulServiceName {
+			continue
+		}
+		s, own := c.service(in.Name), checks[strings.ToLower(in.ID)]
+		if in.Meta[berth.MetaSource] != berth.SourceDocker {
+			s.notDocker = append(s.notDocker, node)
+		}
+		check := worst(own)
+		switch {
+		case hostDrained || slices.ContainsFunc(own, isMaintenance):
+			s.Drained++
+		case host != nil && host.check.Status == berth.StatusCritical:
+			s.Failing++
+			host.services = append(host.services, s)
+		case check == nil:
+			s.Healthy++
+		case check.Status == berth.StatusWarning:
+			s.Healthy++
+			s.warned = append(s.warned, failure{node, check})
+		case c.hasCrashed(node, in):
+			s.Failing++
+		case inTransition(in, check):
+			s.Drained++
+		default:
+			s.Failing++
+			s.failed = append(s.failed, failure{node, check})
+		}
+	}
+}
+
+// hasCrashed reports whether a crash explains why the instance is critical.
+func (c *catalog) hasCrashed(node string, in *berth.ServiceInstance) bool {
+	r, id := c.Reports[node], in.Meta[berth.MetaContainer]
+	return r != nil && id != "" && slices.ContainsFunc(r.Crashes, func(crash Crash) bool {
+		return strings.HasPrefix(crash.ContainerID, id)
+	})
+}
+
+// inTransition reports whether a container is critical only because it starts, stops or has ended.
+// If that end was a crash, its host reports it.
+func inTransition(in *berth.ServiceInstance, check *berth.Check) bool {
+	if in.Meta[berth.MetaSource] != berth.SourceDocker {
+		return false
+	}
+	if !isContainerState(check) {
+		return check.Output == "" && check.Type != berth.CheckTTL // it has not run yet
+	}
+	return slices.Contains([]string{"starting", "stopping", "restarting"}, check.Output) ||
+		strings.HasPrefix(check.Output, "exited")
+}
+
+func isContainerState(c *berth.Check) bool { return strings.HasPrefix(c.CheckID, "docker:") }
+
+func isMaintenance(c *berth.Check) bool {
+	return c.Type == berth.CheckMaintenance || c.CheckID == berth.NodeMaintenanceCheckID ||
+		strings.HasPrefix(c.CheckID, berth.ServiceMaintenancePrefix)
+}
+
+// worst returns the check that says most about the cause. When an agent is silent or a container
+// ends, the other checks only follow.
+func worst(checks []*berth.Check) *berth.Check {
+	rank := func(c *berth.Check) int {
+		switch {
+		case c.Status != berth.StatusCritical:
+			return 0
+		case c.CheckID == berth.NodeHealthCheckID || isContainerState(c):
+			return 2
+		}
+		return 1
+	}
+	if len(checks) == 0 {
+		return nil
+	}
+	return slices.MaxFunc(checks, func(a, b *berth.Check) int { return rank(a) - rank(b) })
+}
+
+func (f failure) since() time.Time {
+	if f.check.StatusSince == 0 {
+		return time.Time{}
+	}
+	return time.Unix(0, f.check.StatusSince).UTC()
+}
+
+func (f failure) output() string {
+	text := f.check.Output
+	if text == "" {
+		text = "no output"
+	}
+	return excerpt(f.check.Name + ": " + text)
+}

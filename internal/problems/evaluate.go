@@ -1,0 +1,78 @@
+package problems
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"berth"
+)
+
+// Facts are all that the list is made from.
+type Facts struct {
+	Datacenter string
+	Self       string // the node that evaluates
+	Nodes      []*berth.NodeServices
+	Members    []berth.Member
+	Autopilot  *berth.AutopilotHealth // nil: there is no leader
+	Reports    map[string]*Report     // by node
+	Now        time.Time
+}
+
+// Service counts the instances of a service in one datacenter.
+type Service struct {
+	Name    string
+	Healthy int // passing or in warning
+	Failing int // critical, or on a host that is silent or fails a check
+	Drained int // also those that are starting or stopping
+	Down    bool
+}
+
+// Result is the state of a datacenter.
+type Result struct {
+	Problems []Problem
+	Services []Service
+}
+
+// Evaluate lists the problems, one for each cause. Since is zero where the facts have no time.
+func Evaluate(f *Facts) Result {
+	c := newCatalog(f)
+	list := slices.Concat(
+		c.serviceProblems(), c.crashes(), c.hostProblems(), c.collisions(),
+		f.reported(), f.blockedUDP(), f.clusterProblems())
+	for i := range list {
+		list[i].Datacenter = f.Datacenter
+	}
+	out := Result{Problems: list}
+	for _, name := range slices.Sorted(maps.Keys(c.services)) {
+		out.Services = append(out.Services, c.services[name].Service)
+	}
+	return out
+}
+
+// silenceLimit is how long a living agent may leave the leader's requests unanswered.
+const silenceLimit = 10 * time.Second
+
+// reported lists the problems that the hosts have found themselves.
+func (f *Facts) reported() (list []Problem) {
+	for node, r := range f.Reports {
+		stale := f.isStale(node)
+		for _, p := range r.Problems {
+			if p.Kind == KindStaleReplica && (f.Autopilot == nil || HasKind(r.Problems, KindDiskFull)) {
+				continue // a consequence
+			}
+			list = append(list, p)
+		}
+		if stale && !HasKind(r.Problems, KindStaleReplica) {
+			var unreachable Report
+			unreachable.AddHost(node, KindStaleReplica, errNoReport)
+			list = append(list, unreachable.Problems...)
+		}
+	}
+	return list
+}
+
+func (f *Facts) isStale(node string) bool {
+	r := f.Reports[node]
+	return r != nil && (r.Silence >= silenceLimit || HasKind(r.Problems, KindStaleReplica))
+}
