@@ -1,0 +1,254 @@
+package notify
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"berth"
+	"berth/internal/backoff"
+	"berth/internal/problems"
+)
+
+// Tag is the gossip tag of agents that have a receiver.
+const Tag = "notify"
+
+const (
+	pollInterval = time.Second
+	syncInterval = time.Minute // for agents that have become candidates meanwhile
+	peerTimeout  = 3 * time.Second
+	ledgerCopies = 5
+
+	// minNoLeaderDelay outlasts a start and an election, whatever notify.delay says.
+	minNoLeaderDelay = 5 * time.Second
+	// giveUpAfter ends the retries for a problem that is over. An open one starts anew.
+	giveUpAfter = 24 * time.Hour
+)
+
+// Cluster is what a Notifier needs of its datacenter.
+type Cluster interface {
+	Members() []berth.Member
+	Problems(context.Context) ([]problems.Problem, error)
+	// Exchange calls Notifier.Merge on another agent.
+	Exchange(ctx context.Context, node string, own Ledger) (Ledger, error)
+}
+
+// Notifier sends the notifications while its agent is the first candidate.
+type Notifier struct {
+	node    string
+	cluster Cluster
+	log     *slog.Logger
+	ledger  *storedLedger
+	config  atomic.Pointer[Config]
+	failure atomic.Pointer[error]
+	send    func(context.Context, *Config, *Event) error
+
+	// Used by Run only.
+	pending map[string]*change // by problem ID
+	synced  time.Time
+}
+
+// change is a difference between the list of problems and the ledger.
+type change struct {
+	Event
+	due   time.Time // when it has lasted for the delay; from then on it is sent even if it ends
+	next  time.Time // of the next attempt
+	retry backoff.Backoff
+}
+
+// New opens the ledger at path, which may be empty.
+func New(node, path string, c Config, cluster Cluster, log *slog.Logger) (*Notifier, error) {
+	ledger, err := openLedger(path, log)
+	if err != nil {
+		return nil, err
+	}
+	n := &Notifier{
+		node: node, cluster: cluster, log: log, ledger: ledger, send: Send,
+		pending: map[string]*change{},
+	}
+	n.Configure(c)
+	return n, nil
+}
+
+// Configure replaces the configuration.
+func (n *Notifier) Configure(c Config) { n.config.Store(&c) }
+
+// Merge adds another agent's ledger to this one's, and returns the result.
+func (n *Notifier) Merge(other Ledger) Ledger { return n.ledger.merge(other) }
+
+// Failure says why a notification is waiting for another attempt; nil if none is.
+func (n *Notifier) Failure() error {
+	if err := n.failure.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// Run works until ctx ends.
+func (n *Notifier) Run(ctx context.Context) error {
+	for backoff.Sleep(ctx, pollInterval) == nil {
+		n.step(ctx)
+	}
+	return nil
+}
+
+func (n *Notifier) step(ctx context.Context) {
+	config := n.config.Load()
+	var all []string
+	if config.Enabled() {
+		all = candidates(n.cluster.Members())
+	}
+	if len(all) == 0 || all[0] != n.node {
+		clear(n.pending)
+		n.synced = time.Time{}
+		n.failure.Store(nil)
+		return
+	}
+	peers := all[1:min(len(all), ledgerCopies)]
+	if time.Since(n.synced) > syncInterval {
+		n.sync(ctx, peers)
+	}
+	if list, err := n.cluster.Problems(ctx); err == nil {
+		n.compare(list, config.Delay)
+	}
+	n.deliver(ctx, config, peers)
+}
+
+// candidates are the living agents with a receiver, servers first. Gossip alone decides, so there
+// is a sender also without a leader.
+func candidates(members []berth.Member) (names []string) {
+	members = slices.DeleteFunc(slices.Clone(members), func(m berth.Member) bool {
+		return m.Status != berth.MemberAlive || m.Tags[Tag] == ""
+	})
+	slices.SortFunc(members, func(a, b berth.Member) int { // the role "consul" sorts before "node"
+		return cmp.Or(strings.Compare(a.Tags["role"], b.Tags["role"]), strings.Compare(a.Name, b.Name))
+	})
+	for _, m := range members {
+		names = append(names, m.Name)
+	}
+	return names
+}
+
+// sync exchanges ledgers with the agents that would take over.
+func (n *Notifier) sync(ctx context.Context, peers []string) {
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	own := n.Merge(nil)
+	var wg sync.WaitGroup
+	for _, peer := range peers {
+		wg.Go(func() {
+			if theirs, err := n.cluster.Exchange(ctx, peer, own); err == nil {
+				n.Merge(theirs)
+			}
+		})
+	}
+	wg.Wait()
+	n.synced = time.Now()
+}
+
+// says reports whether e tells the receiver nothing beyond last.
+func says(last, e Event) bool {
+	if e.Event == Closed {
+		return last.Event != Opened
+	}
+	return last.Event == Opened &&
+		last.Problem.Kind == e.Problem.Kind && last.Problem.Severity == e.Problem.Severity
+}
+
+// differences are the events that would bring the receiver up to date.
+func differences(list []problems.Problem, sent Ledger) map[string]Event {
+	// Without a leader the list is incomplete: nothing else opens or closes on its word.
+	leaderless := problems.HasKind(list, problems.KindNoLeader)
+	events := map[string]Event{}
+	for id, e := range sent {
+		if !leaderless {
+			events[id] = Event{Event: Closed, Problem: e.Problem}
+		}
+	}
+	for _, p := range list {
+		if p.Kind != problems.KindNotificationFailed && (!leaderless || p.Kind == problems.KindNoLeader) {
+			events[p.ID] = Event{Event: Opened, Problem: p}
+		}
+	}
+	maps.DeleteFunc(events, func(id string, e Event) bool { return says(sent[id], e) })
+	return events
+}
+
+// compare starts the delay of each new difference, and drops those that ended within theirs.
+func (n *Notifier) compare(list []problems.Problem, delay time.Duration) {
+	now, events := time.Now(), differences(list, n.Merge(nil))
+	maps.DeleteFunc(n.pending, func(id string, c *change) bool {
+		return c.next.IsZero() && events[id].Event != c.Event.Event || now.Sub(c.due) > giveUpAfter
+	})
+	for id, e := range events {
+		c := n.pending[id]
+		if c == nil {
+			c = &change{Event: e, due: now.Add(delay)}
+			c.retry = backoff.Backoff{Min: time.Second, Max: time.Minute}
+			if e.Problem.Kind == problems.KindNoLeader {
+				c.due = now.Add(max(delay, minNoLeaderDelay))
+			}
+			n.pending[id] = c
+		}
+		if c.Event.Event == e.Event {
+			c.Problem = e.Problem
+		}
+		if c.next.IsZero() && !now.Before(c.due) {
+			c.next = c.due
+		}
+	}
+}
+
+// deliver sends what is due, the oldest first. After a failure the rest waits for the next step,
+// and comes before the event that failed.
+func (n *Notifier) deliver(ctx context.Context, config *Config, peers []string) {
+	due := slices.DeleteFunc(slices.Collect(maps.Values(n.pending)), func(c *change) bool {
+		return c.next.IsZero() || time.Now().Before(c.next)
+	})
+	if len(n.pending) == 0 {
+		n.failure.Store(nil)
+	}
+	if len(due) == 0 {
+		return
+	}
+	slices.SortFunc(due, func(a, b *change) int {
+		return cmp.Or(a.next.Compare(b.next), strings.Compare(a.Problem.ID, b.Problem.ID))
+	})
+	n.sync(ctx, peers) // another agent may have sent them during a partition
+	defer n.sync(context.WithoutCancel(ctx), peers)
+	for _, c := range due {
+		if err := n.deliverOne(ctx, config, c.Event); err != nil {
+			if n.Failure() == nil && ctx.Err() == nil {
+				n.log.Warn("a notification was not delivered, trying again", "err", err)
+			}
+			n.failure.Store(&err)
+			c.next = time.Now().Add(c.retry.Next())
+			return
+		}
+		delete(n.pending, c.Problem.ID)
+	}
+	n.failure.Store(nil)
+}
+
+func (n *Notifier) deliverOne(ctx context.Context, config *Config, e Event) error {
+	last := n.Merge(nil)[e.Problem.ID]
+	if says(last, e) {
+		return nil
+	}
+	e.Time = time.Now().UTC()
+	if !e.Time.After(last.Time) { // the last sender's clock is ahead
+		e.Time = last.Time.Add(time.Millisecond)
+	}
+	if err := n.send(ctx, config, &e); err != nil {
+		return err
+	}
+	n.log.Info("notification sent", "event", e.Event, "problem", e.Problem.ID)
+	n.Merge(Ledger{e.Problem.ID: e})
+	return nil
+}

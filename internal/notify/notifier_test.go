@@ -1,0 +1,158 @@
+package notify
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"berth"
+	"berth/internal/format"
+	"berth/internal/problems"
+	"berth/internal/testutil"
+)
+
+var (
+	payDown  = problems.Problem{ID: "pay", Kind: problems.KindServiceDown, Severity: problems.Critical}
+	payWorn  = problems.Problem{ID: "pay", Kind: problems.KindServiceDegraded, Severity: problems.Warning}
+	dbDown   = problems.Problem{ID: "db", Kind: problems.KindServiceDown, Severity: problems.Critical}
+	noLeader = problems.Problem{ID: "no-leader", Kind: problems.KindNoLeader, Severity: problems.Critical}
+)
+
+// datacenter has agents a, b and c with one receiver, in fake time.
+type datacenter struct {
+	t      *testing.T
+	dir    string
+	agents map[string]*Notifier // those that run
+	list   []problems.Problem
+	refuse func(*Event) bool
+
+	mu   sync.Mutex
+	sent []string
+}
+
+func simulate(t *testing.T, f func(*datacenter)) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		d := &datacenter{t: t, dir: dir, agents: map[string]*Notifier{}}
+		d.start("a", "b", "c")
+		f(d)
+	})
+}
+
+func (d *datacenter) start(names ...string) {
+	for _, name := range names {
+		config := Config{Webhook: "http://receiver.invalid", Delay: 30 * time.Second}
+		n, err := New(name, filepath.Join(d.dir, name), config, d, testutil.Logger(d.t))
+		testutil.NoError(d.t, err)
+		n.send = func(_ context.Context, _ *Config, e *Event) error {
+			if d.refuse != nil && d.refuse(e) {
+				return errors.New("refused")
+			}
+			d.sent = append(d.sent, name+" "+e.Event+" "+e.Problem.Kind)
+			return nil
+		}
+		d.agents[name] = n
+	}
+}
+
+func (d *datacenter) Members() (members []berth.Member) {
+	for name := range d.agents {
+		members = append(members, berth.Member{Name: name, Status: berth.MemberAlive, Tags: map[string]string{Tag: "1"}})
+	}
+	return members
+}
+
+func (d *datacenter) Problems(context.Context) ([]problems.Problem, error) { return d.list, nil }
+
+func (d *datacenter) Exchange(_ context.Context, node string, own Ledger) (Ledger, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.agents[node].Merge(own), nil
+}
+
+// hold keeps a list of problems for a time, and checks what is sent meanwhile.
+func (d *datacenter) hold(seconds int, want string, list ...problems.Problem) {
+	d.t.Helper()
+	d.list, d.sent = list, nil
+	for range seconds {
+		time.Sleep(pollInterval)
+		for _, n := range d.agents {
+			n.step(d.t.Context())
+		}
+	}
+	testutil.Equal(d.t, strings.Join(d.sent, ", "), want)
+}
+
+func TestNotifier_DelayAgainstFlapping(t *testing.T) {
+	simulate(t, func(d *datacenter) {
+		for range 3 {
+			d.hold(25, "", payDown)
+			d.hold(2, "")
+		}
+		d.hold(100, "a opened service-degraded", payWorn)
+		d.hold(25, "")
+		d.hold(100, "a opened service-down", payDown)
+		d.hold(100, "a closed service-down")
+	})
+}
+
+func TestNotifier_OnceAcrossSendersAndRestarts(t *testing.T) {
+	simulate(t, func(d *datacenter) {
+		d.hold(31, "a opened service-down", payDown)
+		delete(d.agents, "a")
+		d.hold(100, "", payDown)
+		d.hold(100, "b closed service-down")
+		d.start("a") // with a ledger in which the problem is open
+		d.hold(100, "")
+		d.hold(100, "a opened service-down", payDown)
+		d.start("a", "b", "c")
+		d.hold(100, "", payDown)
+	})
+}
+
+func TestNotifier_WithoutALeader(t *testing.T) {
+	simulate(t, func(d *datacenter) {
+		d.hold(100, "a opened service-down", payDown)
+		delete(d.agents, "a")
+		delete(d.agents, "b")
+		d.hold(100, "c opened no-leader", noLeader, dbDown) // the list is not to be trusted
+		d.start("a", "b")
+		d.hold(100, "a closed no-leader", payDown)
+	})
+}
+
+func TestNotifier_Retries(t *testing.T) {
+	simulate(t, func(d *datacenter) {
+		d.refuse = func(e *Event) bool { return e.Problem.ID == "pay" }
+		d.hold(100, "a opened service-down", payWorn, dbDown) // one refusal blocks no other event
+		if d.agents["a"].Failure() == nil {
+			t.Error("the failure is not reported")
+		}
+		d.hold(100, "", dbDown)
+		d.refuse = nil
+		d.hold(200, "a opened service-degraded, a closed service-degraded", dbDown)
+		testutil.NoError(t, d.agents["a"].Failure())
+	})
+}
+
+func TestLedger_StoredFormats(t *testing.T) {
+	fixture, err := os.ReadFile("testdata/notified-v1.json")
+	testutil.NoError(t, err)
+	simulate(t, func(d *datacenter) {
+		testutil.NoError(t, os.WriteFile(filepath.Join(d.dir, "a"), fixture, 0o600))
+		d.start("a")
+		d.hold(100, "", payDown)
+		d.hold(100, "a closed service-down")
+	})
+	newer := filepath.Join(t.TempDir(), FileName)
+	testutil.NoError(t, os.WriteFile(newer, []byte(`{"Version":2,"Sent":[]}`), 0o600))
+	if _, err := openLedger(newer, testutil.Logger(t)); !errors.Is(err, format.ErrNewer) {
+		t.Errorf("got %v, want a newer format", err)
+	}
+}
