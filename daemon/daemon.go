@@ -22,6 +22,7 @@ import (
 	"berth/dnsproxy"
 	"berth/httpapi"
 	"berth/internal/backoff"
+	"berth/internal/backup"
 	"berth/internal/client"
 	"berth/internal/datadir"
 	"berth/internal/disk"
@@ -30,6 +31,8 @@ import (
 	"berth/internal/hostclaims"
 	"berth/internal/hostdns"
 	"berth/internal/logs"
+	"berth/internal/notify"
+	"berth/internal/problems"
 	"berth/internal/sdnotify"
 	"berth/registrator"
 	"berth/store"
@@ -68,6 +71,11 @@ type daemon struct {
 	access  *dnsAccess // what DNS may read
 	https   *serverTLS // nil: no certificate
 	rpc     *rpcTLS    // nil: follows from the gossip key
+
+	monitor  *problems.Monitor
+	reporter *hostReporter
+	notifier *notify.Notifier
+	backups  *backup.Scheduler
 
 	port53 *dnsport.Guard // nil: no default listeners on port 53
 
@@ -163,11 +171,7 @@ func (d *daemon) open(ctx context.Context) (err error) {
 		return err
 	}
 	d.saveAddress()
-	ac := agentConfig(d.cfg, d.part("agent"), d.store)
-	if ac.CheckTLS, err = checkTLS(d.cfg); err != nil {
-		return err
-	}
-	if d.agent, err = agent.New(ac); err != nil {
+	if err = d.openAgent(); err != nil {
 		return err
 	}
 	if d.cfg.Registrator.Enabled {
@@ -181,10 +185,13 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	if d.tokens, err = newTokens(d.cfg, d.log); err != nil {
 		return err
 	}
+	if err = d.openProblems(); err != nil {
+		return err
+	}
 	if d.api, err = httpapi.New(d.apiConfig()); err != nil {
 		return err
 	}
-	d.store.Handle(d.api.InternalHandler())
+	d.store.Handle(problemPeers{d}.handler(d.api.InternalHandler()))
 	d.store.FilterEvents(func(e *berth.UserEvent) bool { return eventMeans(e, d.cfg.Node.Name, d.agent.Services()) })
 	dns := dnsConfig(d.cfg, d.part("dns"))
 	d.local = &localInstances{node: d.cfg.Node.Name, store: d.store, agent: d.agent, docker: d.docker}
@@ -212,6 +219,16 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	}
 	watch()
 	return nil
+}
+
+func (d *daemon) openAgent() (err error) {
+	c := agentConfig(d.cfg, d.part("agent"), d.store)
+	c.ExitCause = d.exitCause
+	if c.CheckTLS, err = checkTLS(d.cfg); err != nil {
+		return err
+	}
+	d.agent, err = agent.New(c)
+	return err
 }
 
 func (d *daemon) openStore() (err error) {
@@ -278,6 +295,10 @@ func (d *daemon) run(ctx context.Context, signals <-chan os.Signal) error {
 		{name: "watches", run: d.watches.Run, limit: 3 * time.Second},
 		{name: "local instances", run: d.local.run, limit: time.Second},
 		{name: "state gauges", run: d.metrics.state.Run, limit: 3 * time.Second},
+		{name: "host report", run: d.reporter.run, limit: 3 * time.Second},
+		{name: "problems", run: d.monitor.Run, limit: 3 * time.Second},
+		{name: "notifications", run: d.notifier.Run, limit: 5 * time.Second},
+		{name: "backups", run: d.backups.Run, limit: 5 * time.Second},
 	}
 	if d.cfg.Node.DataDir != "" {
 		parts = append(parts, part{name: "admin socket", run: d.serveAdmin, limit: time.Second})
@@ -414,13 +435,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	c := httpConfig(d.cfg, d.part("http"), d.store.ID())
 	c.Store, c.Agent, c.Tokens, c.Logs = d.store, d.agent, d.tokens, d.out
 	if d.docker != nil {
-		c.Explainer = explainer{
-			wanted: d.docker, local: d.agent, domain: d.cfg.DNS.Zone.Domain,
-			named: func(name string) []string { return d.store.View().Named(name) },
-			owner: d.claims.Owner,
-			known: func(service string) bool { return len(d.store.View().Service(service)) > 0 },
-			hides: func(name string) string { return d.dns.Hidden(name) }, // made after the API
-		}
+		c.Explainer = d.explainer()
 		c.Networks, c.Problems = d.docker.Networks, d.dockerProblems
 	}
 	c.Resolve = func(ctx context.Context, name, recordType string) (berth.Resolution, error) {
@@ -435,6 +450,6 @@ func (d *daemon) apiConfig() httpapi.Config {
 	}
 	c.Reload = func(context.Context) (any, error) { return d.reload() }
 	c.Leave = d.leaveAndWait
-	c.Warnings = d.dnsWarnings
+	c.Warnings, c.Monitor = d.dnsWarnings, d.monitor
 	return c
 }

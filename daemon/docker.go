@@ -28,6 +28,14 @@ func (d *daemon) openRegistrator() (err error) {
 	return err
 }
 
+// exitCause is for the agent, which is made before the registrator.
+func (d *daemon) exitCause(owner string) string {
+	if d.docker == nil {
+		return ""
+	}
+	return d.docker.ExitCause(owner)
+}
+
 // dockerProblems reports a socket that the agent may not open. Unlike an engine that is down, that
 // does not pass, and containers run meanwhile without being registered.
 func (d *daemon) dockerProblems() []string {

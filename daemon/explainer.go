@@ -32,6 +32,17 @@ type explainer struct {
 	}
 }
 
+// explainer needs the registrator.
+func (d *daemon) explainer() explainer {
+	return explainer{
+		wanted: d.docker, local: d.agent, domain: d.cfg.DNS.Zone.Domain,
+		named: func(name string) []string { return d.store.View().Named(name) },
+		owner: d.claims.Owner,
+		known: func(service string) bool { return len(d.store.View().Service(service)) > 0 },
+		hides: func(name string) string { return d.dns.Hidden(name) }, // made after the API
+	}
+}
+
 func (x explainer) Trouble() error { return x.wanted.Trouble() }
 func (x explainer) Engine() string { return x.wanted.Engine() }
 

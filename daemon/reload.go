@@ -63,6 +63,7 @@ func (d *daemon) prepareReload() (next *options.Config, apply []func(), err erro
 	}
 	for _, prepare := range []func(*options.Config) (func(), error){
 		d.prepareLog, d.prepareTLS, d.prepareStore, d.prepareMetrics, d.prepareDNS, d.prepareACL, d.prepareDefinitions,
+		d.prepareProblems,
 	} {
 		f, err := prepare(next)
 		if err != nil {

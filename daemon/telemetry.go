@@ -110,6 +110,10 @@ func (t *telemetry) watch(cluster *clusterCollector, checks *agent.Agent, dns *d
 	if docker != nil {
 		all = append(all, &dockerCollector{docker})
 	}
+	t.register(all...)
+}
+
+func (t *telemetry) register(all ...prometheus.Collector) {
 	t.components.MustRegister(all...)
 	if t.registry != nil {
 		t.registry.MustRegister(all...)

@@ -94,6 +94,9 @@ func healthEndpoints() []endpoint {
 		discoveryRead(endpoint{path: "/v1/health/checks/", need: need{inAnswer, acl.Service, acl.Read}, handle: healthChecks, name: "service name"}),
 		discoveryRead(endpoint{path: "/v1/health/state/", need: need{inAnswer, acl.Node, acl.Read}, handle: healthState, name: "check state",
 			also: "/v1/health/node/,/v1/health/checks/,/v1/agent/checks"}),
+		{path: "/v1/health/problems", methods: "GET", place: onLeaderOrAgent, need: need{inAnswer, acl.Service, acl.Read}, handle: healthProblems,
+			also: "/v1/health/state/,/v1/health/service/,/v1/agent/explain"},
+		{path: "/v1/health/problem/", methods: "DELETE", place: onLeaderOrAgent, need: need{inHandler, acl.Service, acl.Write}, handle: healthDismiss, name: "problem ID"},
 	}
 }
 

@@ -179,6 +179,10 @@ func (c *call) forwarded(route berth.Route) bool {
 		if route.Datacenter == "" {
 			return false
 		}
+	case onLeaderOrAgent:
+		if route.Datacenter == "" && !route.Leader {
+			return false
+		}
 	case onNode:
 		if route.Node == "" || c.arrived() || route.Datacenter == "" && strings.EqualFold(route.Node, c.s.cfg.Self.NodeName) {
 			return false

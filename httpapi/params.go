@@ -208,6 +208,8 @@ func (c *call) route() berth.Route {
 		route.Node = c.form.get("node")
 	case onWrite:
 		route.Leader = true
+	case onLeaderOrAgent:
+		route.Leader = c.s.cfg.Store.Leader() != ""
 	case onRead:
 		route.Stale = c.opts.Consistency == berth.ConsistencyStale
 		route.Leader = !route.Stale

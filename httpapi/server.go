@@ -37,6 +37,7 @@ type Config struct {
 	Explainer Explainer                                                                    // nil: no Docker on this agent
 	Resolve   func(ctx context.Context, name, recordType string) (berth.Resolution, error) // what this agent's DNS answers; nil: no DNS
 	Problems  func() []string                                                              // for /v1/status/health, beside those of Store; may be nil
+	Monitor   problemMonitor                                                               // for /v1/health/problems; may be nil
 	Tokens    Tokens                                                                       // nil: this agent has none of its own
 	Networks  func(netip.Addr) string                                                      // Docker networks of the container with an address; nil: no Docker on this agent
 

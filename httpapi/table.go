@@ -12,12 +12,13 @@ import (
 type placement int
 
 const (
-	onAgent     placement = iota // on the agent that was asked
-	onAgentOrDC                  // there, unless dc= names another datacenter
-	onNode                       // there, unless node= names the agent of another node, in the datacenter of dc=
-	onServer                     // on any server of the datacenter
-	onRead                       // by the read mode: on the leader or on any replica
-	onWrite                      // on the leader
+	onAgent         placement = iota // on the agent that was asked
+	onAgentOrDC                      // there, unless dc= names another datacenter
+	onNode                           // there, unless node= names the agent of another node, in the datacenter of dc=
+	onServer                         // on any server of the datacenter
+	onRead                           // by the read mode: on the leader or on any replica
+	onWrite                          // on the leader
+	onLeaderOrAgent                  // on the leader; without one, on the agent that was asked
 )
 
 // endpoint is one row of the table.

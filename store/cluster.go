@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/notify"
 	"berth/internal/signal"
 	"berth/internal/sockets"
 	"berth/internal/version"
@@ -41,6 +42,7 @@ type cluster struct {
 
 	changed      struct{ leader, members, wan, acl signal.Broadcast }
 	mode         atomic.Pointer[string] // of access control, in the configuration
+	notifier     atomic.Bool            // the configuration has a receiver for notifications
 	gone         *signal.Queue[string]  // addresses of servers that have failed or left
 	home         home
 	tagging      sync.Mutex  // keeps older tags from overwriting newer ones
@@ -126,6 +128,9 @@ func (c *cluster) gossipTags() map[string]string {
 	if r := c.cfg.Gossip.ReconnectIn; r > 0 {
 		t[gossip.ReconnectTag] = strconv.FormatInt(int64(r/time.Second), 10)
 	}
+	if c.notifier.Load() {
+		t[notify.Tag] = "1"
+	}
 	if !c.cfg.Server {
 		return t
 	}
@@ -158,6 +163,13 @@ func (c *cluster) gossipTags() map[string]string {
 // living servers want the same.
 func (c *cluster) WantACLMode(mode string) {
 	if old := c.mode.Swap(&mode); *old != mode && c.cfg.Server {
+		c.announceTags()
+	}
+}
+
+// AnnounceNotifier tells the other agents whether this one can send notifications.
+func (c *cluster) AnnounceNotifier(can bool) {
+	if c.notifier.Swap(can) != can {
 		c.announceTags()
 	}
 }

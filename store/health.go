@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -20,6 +21,17 @@ func (s *Store) Problems() []string {
 		problems = append(problems, s.whyStale(lag))
 	}
 	return problems
+}
+
+// Staleness says why this agent's copy of the catalog may be out of date; nil if it is current.
+func (s *Store) Staleness() error {
+	switch lag := s.lastContact(); {
+	case lag <= unhealthyLag:
+		return nil
+	case lag >= replica.Never:
+		return errors.New("it has not caught up with the leader since its start")
+	}
+	return fmt.Errorf("it is more than %v behind the leader", unhealthyLag)
 }
 
 func (s *Store) whyNoLeader() string {

@@ -14,6 +14,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/problems"
 	"berth/store/fsm"
 	"berth/store/leader"
 	"berth/store/member"
@@ -26,7 +27,7 @@ const (
 	featureClusterID = "cid"
 	featureVerify    = "vfy1" // the number changes with the definition of stateDigest
 
-	features = featureACL + "," + featureClusterID + "," + featureVerify
+	features = featureACL + "," + featureClusterID + "," + featureVerify + "," + problems.Feature
 )
 
 // legacyVersion is what both releases without that tag call themselves. Only one has ACLs.

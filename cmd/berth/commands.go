@@ -10,7 +10,7 @@ var hiddenCommands = []string{"docs", "docs config", "docs man", "host lookup"}
 
 // specs lists all commands. Each file declares its own.
 func specs() []spec {
-	all := slices.Concat(aclSpecs, agentSpecs, autopilotSpecs, catalogSpecs, clusterSpecs, debugSpecs, docsSpecs, drainSpecs, eventSpecs, execSpecs, explainSpecs,
+	all := slices.Concat(aclSpecs, agentSpecs, autopilotSpecs, catalogSpecs, clusterSpecs, debugSpecs, docsSpecs, doctorSpecs, drainSpecs, eventSpecs, execSpecs, explainSpecs,
 		healthSpecs, historySpecs, hostSpecs, infoSpecs, instancesSpecs, keygenSpecs, keyringSpecs, kvSpecs, lockSpecs, maintSpecs, memberSpecs, migrateSpecs, monitorSpecs, operatorSpecs,
 		registratorSpecs, resolveSpecs, rttSpecs, serviceSpecs, snapshotSpecs, validateSpecs, versionSpecs, watchSpecs)
 	slices.SortFunc(all, func(a, b spec) int { return strings.Compare(a.name, b.name) })

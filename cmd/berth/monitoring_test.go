@@ -36,7 +36,7 @@ func TestLive_DashboardAndAlertsKnowTheMetrics(t *testing.T) {
 		a.run("resolve", "nosuch.service.consul")
 		a.want("kv", "put", "colour", "blue")
 		known = series(a.get("/v1/agent/metrics?format=prometheus"))
-		for _, late := range []string{"berth_docker_containers", "berth_check_run_seconds_count", "berth_dns_replies_total", "consul_raft_commitTime_sum"} {
+		for _, late := range []string{"berth_problem", "berth_docker_containers", "berth_check_run_seconds_count", "berth_dns_replies_total", "consul_raft_commitTime_sum"} {
 			if known[late] == nil {
 				return fmt.Errorf("no %s", late)
 			}

@@ -11,7 +11,9 @@ import (
 	"berth/agent"
 	"berth/dnsproxy"
 	"berth/httpapi"
+	"berth/internal/backup"
 	"berth/internal/config"
+	"berth/internal/notify"
 	"berth/registrator"
 	"berth/store"
 )
@@ -37,6 +39,8 @@ type Config struct {
 	Registrator Registrator           `key:"registrator" title:"Registrator"`
 	Log         Log                   `title:"Log and metrics"`
 	Telemetry   Telemetry             `key:"telemetry"`
+	Notify      notify.Config         `key:"notify" title:"Notifications and backups"`
+	Backup      backup.Config         `key:"backup"`
 	Leave       Leave                 `title:"Leaving and reloading"`
 	Unused      unused                `title:"Without effect"`
 

@@ -274,7 +274,11 @@ func (l *loader) validate() {
 	l.validateNode()
 	l.validatePorts()
 	l.validateACL()
-	l.check(errors.Join(l.DNS.Validate(), l.HTTP.Validate(), l.Registrator.Validate()))
+	l.check(errors.Join(l.DNS.Validate(), l.HTTP.Validate(), l.Registrator.Validate(), l.Notify.Validate()))
+	if l.Backup.Directory != "" && !l.Store.Server {
+		l.warn("backup.directory has no effect on a client agent: set it on the servers")
+		l.Backup.Directory = ""
+	}
 	if key := l.Store.EncryptKey; key != "" {
 		if _, err := gossip.DecodeKey(key); err != nil {
 			l.fail("encrypt: %v", err)

@@ -10,69 +10,76 @@ groups:
           summary: Prometheus gets no metrics of any berth agent
           description: >-
             The other alerts cannot warn now. Look at the page Targets of Prometheus: it shows why the agents cannot be read.
+      # These show the list of problems. Each takes the label severity from its problem.
       - alert: BerthNoLeader
-        expr: >-
-          min by (datacenter) (berth_dns_replica_lag_seconds * on (job, instance) group_left (datacenter) berth_agent_info) > 15
+        expr: max by (datacenter, id, severity, node, service, what, remedy) (berth_problem{kind="no-leader"})
         for: 30s
-        labels: {severity: critical}
         annotations:
-          summary: Datacenter {{ $labels.datacenter }} has no leader
-          description: >-
-            Nothing can be registered or written. DNS goes on with what it knows. Start the servers that are down: more than half of
-            them must run. If they are lost for good, see "Most servers are lost" in docs/operations.md.
-      - alert: BerthServerDiverged
-        expr: max by (datacenter, server) (berth_cluster_server_diverged) == 1
-        labels: {severity: critical}
-        annotations:
-          summary: The server {{ $labels.server }} has other data than the rest of {{ $labels.datacenter }}
-          description: >-
-            Responses depend on the server that is asked. Delete nothing: this server may be the one with the right data. Run
-            `berth operator raft verify`, and see "Servers have diverged" in docs/operations.md.
-      - alert: BerthClusterProblem
-        expr: >-
-          max by (datacenter) (berth_cluster_problems) > max by (datacenter) (berth_cluster_server_diverged)
-        for: 2m
-        labels: {severity: critical}
-        annotations:
-          summary: Datacenter {{ $labels.datacenter }} has servers of another cluster, or agents that are too old for its ACLs
-          description: >-
-            Run `berth health` on a server. It names the agents and the remedy.
-      - alert: BerthNoSpareServer
-        expr: max by (datacenter) (berth_cluster_spare_servers) == 0 and max by (datacenter) (berth_cluster_servers) > 1
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: Datacenter {{ $labels.datacenter }} cannot lose another server
-          description: >-
-            If one more server fails, nothing can be written. Start the server that is down, or add one: it takes three servers to do
-            without one. `berth operator autopilot state` shows which server is not healthy.
-      - alert: BerthHostSilent
-        expr: max by (datacenter, member) (berth_cluster_member_alive) == 0
+          summary: "{{ $labels.what }}"
+          description: "{{ $labels.remedy }} `berth doctor` says why."
+      - alert: BerthServiceDown
+        expr: max by (datacenter, id, severity, node, service, what, remedy) (berth_problem{kind="service-down"})
         for: 1m
-        labels: {severity: warning}
         annotations:
-          summary: The host {{ $labels.member }} does not answer
-          description: >-
-            DNS leaves out all instances of this host. Look whether the host runs and whether others reach it, then start its agent. If the
-            host is gone for good, run `berth force-leave {{ $labels.member }}`.
+          summary: "{{ $labels.what }}"
+          description: "{{ $labels.remedy }} `berth doctor` says why."
       - alert: BerthChecksCritical
-        expr: berth_checks{status="critical"} * on (job, instance) group_left (node) berth_agent_info > 0
+        expr: max by (datacenter, id, severity, node, service, what, remedy) (berth_problem{kind=~"service-degraded|host-check"})
         for: 5m
-        labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.node }} has critical checks: {{ $value }}"
-          description: >-
-            DNS leaves out the instances with these checks. The web interface shows what the checks print; so does
-            `berth explain CONTAINER`. If it is on purpose, use `berth drain`: then this alert ends.
-      - alert: BerthDockerSilent
-        expr: berth_docker_up * on (job, instance) group_left (node) berth_agent_info == 0
+          summary: "{{ $labels.what }}"
+          description: "{{ $labels.remedy }} `berth doctor` says why."
+      - alert: BerthContainerCrashed
+        expr: max by (datacenter, id, severity, node, service, what, remedy) (berth_problem{kind="crash"})
+        for: 30s
+        annotations:
+          summary: "{{ $labels.what }}"
+          description: "{{ $labels.remedy }} `berth doctor` says why."
+      - alert: BerthHostSilent
+        expr: max by (datacenter, id, severity, node, service, what, remedy) (berth_problem{kind="host-silent"})
         for: 1m
-        labels: {severity: critical}
         annotations:
-          summary: Docker does not answer berth on {{ $labels.node }}
-          description: >-
-            The containers of this host stay registered as they were, and new ones are missing. Look at `systemctl status docker` on the
-            host. If Docker runs, the log of berth says why there is no answer.
+          summary: "{{ $labels.what }}"
+          description: "{{ $labels.remedy }} `berth doctor` says why."
+      - alert: BerthDockerSilent
+        expr: max by (datacenter, id, severity, node, service, what, remedy) (berth_problem{kind="docker-unreachable"})
+        for: 1m
+        annotations:
+          summary: "{{ $labels.what }}"
+          description: "{{ $labels.remedy }} `berth doctor` says why."
+      - alert: BerthDNSOldCatalog
+        expr: max by (datacenter, id, severity, node, service, what, remedy) (berth_problem{kind="stale-replica"})
+        for: 1m
+        annotations:
+          summary: "{{ $labels.what }}"
+          description: "{{ $labels.remedy }} `berth doctor` says why."
+      - alert: BerthServerDiverged
+        expr: max by (datacenter, id, severity, node, service, what, remedy) (berth_problem{kind="diverged"})
+        annotations:
+          summary: "{{ $labels.what }}"
+          description: "{{ $labels.remedy }} `berth doctor` says why."
+      - alert: BerthClusterProblem
+        expr: max by (datacenter, id, severity, node, service, what, remedy) (berth_problem{kind="cluster"})
+        for: 2m
+        annotations:
+          summary: "{{ $labels.what }}"
+          description: "{{ $labels.remedy }} `berth doctor` says why."
+      - alert: BerthNoSpareServer
+        expr: max by (datacenter, id, severity, node, service, what, remedy) (berth_problem{kind="no-failure-tolerance"})
+        for: 5m
+        annotations:
+          summary: "{{ $labels.what }}"
+          description: "{{ $labels.remedy }} `berth doctor` says why."
+      - alert: BerthProblem
+        expr: >-
+          max by (datacenter, id, kind, severity, node, service, what, remedy) (berth_problem{
+          kind!~"no-leader|service-down|service-degraded|host-check|crash|host-silent",
+          kind!~"docker-unreachable|stale-replica|diverged|cluster|no-failure-tolerance"})
+        for: 5m
+        annotations:
+          summary: "{{ $labels.what }}"
+          description: "{{ $labels.remedy }} `berth doctor` says why."
+      # These watch rates and delays, which the list does not have.
       - alert: BerthContainersWait
         expr: min_over_time(berth_docker_dirty[1m]) * on (job, instance) group_left (node) berth_agent_info > 0
         for: 1m
@@ -91,25 +98,15 @@ groups:
             berth found these changes itself, up to 30 seconds late, and connects to Docker anew when it happens often. If that does not
             help, restart Docker.
       - alert: BerthContainerRestarts
-        expr: increase(berth_docker_flaps_damped_total[10m]) * on (job, instance) group_left (node) berth_agent_info > 0
+        expr: >-
+          increase(berth_docker_flaps_damped_total[10m]) * on (job, instance) group_left (node) berth_agent_info > 0
+          unless on (node) berth_problem{kind="crash"}
         labels: {severity: warning}
         annotations:
           summary: A container on {{ $labels.node }} restarts again and again
           description: >-
             berth registers the container when it stays up. `berth explain -node {{ $labels.node }}` names the container, and
             `docker logs` shows why it ends.
-      - alert: BerthDNSOldCatalog
-        expr: >-
-          (berth_dns_replica_synced == 0 or berth_dns_replica_lag_seconds > 60)
-          * on (job, instance) group_left (node, datacenter) berth_agent_info
-          unless on (datacenter)
-          min by (datacenter) (berth_dns_replica_lag_seconds * on (job, instance) group_left (datacenter) berth_agent_info) > 15
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: DNS on {{ $labels.node }} answers from an old copy of the catalog
-          description: >-
-            The agent hears no server. Run `berth members` on the host, and look whether the servers' ports can be reached from there.
       - alert: BerthDNSForwardFails
         expr: >-
           rate(berth_dns_failed_total[5m]) / (rate(berth_dns_forwarded_total[5m]) > 0)

@@ -1,0 +1,177 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"berth/internal/client"
+	"berth/internal/problems"
+)
+
+var doctorSpecs = []spec{{
+	name: "doctor", synopsis: "List what is broken in the whole cluster, with the remedy",
+	help: "The exit status is 0 without problems, 2 with problems, and 1 if the agent cannot be\n" +
+		"asked. `berth host doctor` checks this host's resolver.",
+	make: func() action { return new(doctorCommand) },
+}}
+
+const (
+	exitProblems  = 2
+	doctorTimeout = 20 * time.Second
+)
+
+type doctorCommand struct {
+	aclOutput
+	set     *flagSet
+	dismiss string
+}
+
+func (c *doctorCommand) flags(f *flagSet) {
+	f.http()
+	f.datacenter("only this datacenter; empty is all")
+	c.aclOutput.flags(f)
+	f.StringVar(&c.dismiss, "dismiss", "", "close a crash, by its `ID` or its container's name")
+	c.set = f
+}
+
+// diagnosis is the response of one datacenter.
+type diagnosis struct {
+	problems []problems.Problem
+	partial  bool // the token may not read everything
+	err      error
+}
+
+func (c *doctorCommand) run(e *env, args []string) int {
+	if len(args) > 0 {
+		return e.errorf("Error: doctor takes no arguments; got %q", args)
+	}
+	all := c.diagnoseAll(e)
+	if all.err != nil {
+		return e.errorf("Error: %v", all.err)
+	}
+	if c.dismiss != "" {
+		return c.dismissCrash(e, all.problems)
+	}
+	if c.format == "json" {
+		c.print(e, all.problems, "")
+	} else {
+		printProblems(e, all.problems, time.Now())
+	}
+	if all.partial {
+		e.errorf("The list may be incomplete: the token lacks node:read or service:read for some names.")
+	}
+	switch {
+	case len(all.problems) > 0:
+		return exitProblems
+	case all.partial && readsNoNode(e):
+		return e.errorf("Error: the token may read no host: run as root, or set BERTH_HTTP_TOKEN")
+	case c.format != "json":
+		e.printf("No problems.")
+	}
+	return 0
+}
+
+// diagnoseAll fails only for the first datacenter. Another one's silence is a problem to report.
+func (c *doctorCommand) diagnoseAll(e *env) diagnosis {
+	ctx, cancel := context.WithTimeout(e.ctx, doctorTimeout)
+	defer cancel()
+	all := diagnose(ctx, e.agent, "")
+	var names []string
+	if all.err != nil || c.set.given("datacenter") {
+		return all
+	}
+	err := e.agent.Get(ctx, "/v1/catalog/datacenters", nil, &names) // the agent's own is first
+	if err != nil && !problems.HasKind(all.problems, problems.KindNoLeader) {
+		return diagnosis{err: fmt.Errorf("list the datacenters: %w", err)}
+	}
+	names = names[min(1, len(names)):]
+	others := make([]diagnosis, len(names))
+	var wg sync.WaitGroup
+	for i, name := range names {
+		wg.Go(func() { others[i] = diagnose(ctx, e.agent, name) })
+	}
+	wg.Wait()
+	for i, d := range others {
+		if d.err != nil {
+			d.problems = []problems.Problem{problems.Unreachable(names[i], d.err, time.Now())}
+		}
+		all.problems, all.partial = append(all.problems, d.problems...), all.partial || d.partial
+	}
+	problems.Sort(all.problems)
+	return all
+}
+
+var errNoProblemList = errors.New("the agent or the leader runs a version without `berth doctor`: upgrade it")
+
+// diagnose asks again after a failure, which a change of leader causes.
+func diagnose(ctx context.Context, agent *client.Client, datacenter string) (d diagnosis) {
+	ask := func() (*http.Response, error) {
+		return agent.Open(ctx, http.MethodGet, "/v1/health/problems", client.Query("dc", datacenter), nil)
+	}
+	resp, err := ask()
+	if client.HasStatus(err, http.StatusServiceUnavailable) || client.HasStatus(err, http.StatusInternalServerError) {
+		resp, err = ask()
+	}
+	if client.HasStatus(err, http.StatusNotFound) {
+		err = errNoProblemList
+	}
+	if err != nil {
+		return diagnosis{err: err}
+	}
+	defer resp.Body.Close()
+	d.partial = resp.Header.Get("X-Consul-Results-Filtered-By-ACLs") != ""
+	d.err = json.NewDecoder(resp.Body).Decode(&d.problems)
+	return d
+}
+
+func readsNoNode(e *env) bool {
+	var nodes []struct{}
+	return e.agent.Get(e.ctx, "/v1/catalog/nodes", nil, &nodes) != nil || len(nodes) == 0
+}
+
+func printProblems(e *env, list []problems.Problem, now time.Time) {
+	for i, p := range list {
+		if i > 0 {
+			e.printf("")
+		}
+		e.printf("%s in %s: %s", strings.ToUpper(p.Severity), p.Datacenter, p.What)
+		age := max(0, now.Sub(p.Since)).Round(time.Second)
+		for _, row := range [][2]string{
+			{"since", fmt.Sprintf("%s (%v ago)", shortTime(p.Since, now), age)},
+			{"why", p.Why},
+			{"down", strings.Join(p.Down, ", ")},
+			{"remedy", p.Remedy},
+		} {
+			if row[1] != "" {
+				e.printf("  %-7s %s", row[0], row[1])
+			}
+		}
+	}
+}
+
+func (c *doctorCommand) dismissCrash(e *env, list []problems.Problem) int {
+	list = slices.DeleteFunc(list, func(p problems.Problem) bool {
+		return p.ID != c.dismiss && (p.Container != c.dismiss || !p.Dismissible)
+	})
+	if len(list) == 0 {
+		return e.errorf("Error: no open crash has the ID or container %q; `berth doctor` lists them", c.dismiss)
+	}
+	if len(list) > 1 {
+		printProblems(e, list, time.Now())
+		return e.errorf("Error: several containers are called %q: give the ID of one crash", c.dismiss)
+	}
+	p := list[0]
+	path := "/v1/health/problem/" + client.Segment(p.ID)
+	if err := e.agent.Call(e.ctx, http.MethodDelete, path, client.Query("dc", p.Datacenter), nil, nil); err != nil {
+		return e.errorf("Error: %v", err)
+	}
+	e.printf("Dismissed: %s", p.What)
+	return 0
+}

@@ -1,0 +1,87 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"berth/internal/problems"
+)
+
+// hostReporter collects what only this agent knows.
+type hostReporter struct {
+	*daemon
+	shadows problems.Shadows
+
+	mu        sync.Mutex // guards firstSeen
+	firstSeen map[string]time.Time
+}
+
+// reportInterval is how often an agent looks at itself unasked, to know since when it has a problem.
+const reportInterval = 15 * time.Second
+
+func (h *hostReporter) report() *problems.Report {
+	node, r := h.cfg.Node.Name, new(problems.Report)
+	add := func(kind string, cause error) {
+		if cause != nil {
+			r.AddHost(node, kind, cause)
+		}
+	}
+	if h.docker != nil {
+		add(problems.KindDockerUnreachable, h.docker.Trouble())
+		r.Crashes = h.docker.Crashes()
+		r.AddContainers(node, h.explainer().Explain(""))
+		h.shadows.Mark(r.Implicit)
+	}
+	var fs syscall.Statfs_t
+	if dir := h.cfg.Node.DataDir; dir != "" && syscall.Statfs(dir, &fs) == nil {
+		r.AddDisk(node, dir, uint64(fs.Bsize)*fs.Bavail, uint64(fs.Bsize)*fs.Blocks)
+	}
+	err := h.backups.Failure()
+	if !errors.Is(err, syscall.ENOSPC) || !problems.HasKind(r.Problems, problems.KindDiskFull) {
+		add(problems.KindBackupFailed, err)
+	}
+	add(problems.KindStaleReplica, h.store.Staleness())
+	add(problems.KindNotificationFailed, h.notifier.Failure())
+	for _, m := range h.store.Members(false) {
+		if strings.HasPrefix(m.Remark, "UDP") {
+			r.NoUDP = append(r.NoUDP, m.Name)
+		}
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.firstSeen = problems.Date(r.Problems, h.firstSeen, time.Now())
+	return r
+}
+
+// run keeps the times of the problems, and looks up the names that containers may hide.
+func (h *hostReporter) run(ctx context.Context) error {
+	tick := time.NewTicker(reportInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+			h.report()
+		case <-h.shadows.Wanted():
+			h.shadows.Update(ctx, h.dns)
+		}
+	}
+}
+
+// dismiss forgets the crash with this problem ID.
+func (h *hostReporter) dismiss(id string) {
+	if h.docker == nil {
+		return
+	}
+	crashes := h.docker.Crashes()
+	i := slices.IndexFunc(crashes, func(c problems.Crash) bool { return c.ID(h.cfg.Node.Name) == id })
+	if i >= 0 {
+		h.docker.DismissCrash(crashes[i].ContainerID)
+	}
+}

@@ -1,0 +1,117 @@
+package daemon
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"path/filepath"
+
+	"berth"
+	"berth/daemon/options"
+	"berth/internal/backup"
+	"berth/internal/client"
+	"berth/internal/notify"
+	"berth/internal/problems"
+)
+
+// Paths on the server port. They are not part of the HTTP API: only agents reach them.
+const (
+	pathList    = "/internal/problems/list"
+	pathReport  = "/internal/problems/report"
+	pathDismiss = "/internal/problems/dismiss"
+	pathLedger  = "/internal/problems/notified"
+)
+
+// openProblems makes the list of problems, and the parts that feed it or act on it.
+func (d *daemon) openProblems() (err error) {
+	node, peers := d.cfg.Node.Name, problemPeers{d}
+	d.reporter = &hostReporter{daemon: d}
+	d.monitor = problems.NewMonitor(d.cfg.Node.Datacenter, node, d.store, peers)
+	d.backups = backup.New(node, d.cfg.Backup, backupSource{d.store}, d.part("backup"))
+	ledger := ""
+	if dir := d.cfg.Node.DataDir; dir != "" {
+		ledger = filepath.Join(dir, notify.FileName)
+	}
+	d.notifier, err = notify.New(node, ledger, d.cfg.Notify, peers, d.part("notify"))
+	d.store.AnnounceNotifier(d.cfg.Notify.Enabled())
+	d.metrics.register(&problemCollector{d.cfg.Node.Datacenter, d.monitor, d.backups})
+	return err
+}
+
+func (d *daemon) prepareProblems(next *options.Config) (func(), error) {
+	return func() {
+		if d.cfg.Store.Server {
+			d.backups.Configure(next.Backup)
+		}
+		d.notifier.Configure(next.Notify)
+		d.store.AnnounceNotifier(next.Notify.Enabled())
+	}, nil
+}
+
+// problemPeers carries reports, the list and the ledger of notifications between agents.
+type problemPeers struct{ *daemon }
+
+// handler answers the paths above, and passes all others to api.
+func (p problemPeers) handler(api http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var out any
+		var err error
+		switch r.URL.Path {
+		case pathList:
+			if p.store.Leader() != "" && p.store.Forward(w, r, berth.Route{Leader: true}) {
+				return
+			}
+			var result problems.Result
+			result, err = p.monitor.Current(r.Context())
+			out = result.Problems
+		case pathReport:
+			out = p.reporter.report()
+		case pathDismiss:
+			p.reporter.dismiss(r.URL.Query().Get("id"))
+		case pathLedger:
+			var theirs notify.Ledger
+			err = json.NewDecoder(r.Body).Decode(&theirs)
+			out = p.notifier.Merge(theirs)
+		default:
+			api.ServeHTTP(w, r)
+			return
+		}
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		_ = json.NewEncoder(w).Encode(out) // the caller sees a short body as an error
+	})
+}
+
+// agentOf returns a client for the agent of a node, which may be this one.
+func (p problemPeers) agentOf(node string) *client.Client {
+	return client.InProcess(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if node == p.cfg.Node.Name || !p.store.Forward(w, r, berth.Route{Node: node}) {
+			p.handler(http.NotFoundHandler()).ServeHTTP(w, r)
+		}
+	}))
+}
+
+func (p problemPeers) Report(ctx context.Context, node string) (*problems.Report, error) {
+	out := new(problems.Report)
+	return out, p.agentOf(node).Get(ctx, pathReport, nil, out)
+}
+
+func (p problemPeers) Dismiss(ctx context.Context, node, id string) error {
+	return p.agentOf(node).Put(ctx, pathDismiss, client.Query("id", id), nil, nil)
+}
+
+func (p problemPeers) Members() []berth.Member { return p.store.Members(false) }
+
+func (p problemPeers) Problems(ctx context.Context) (list []problems.Problem, err error) {
+	ctx, cancel := context.WithTimeout(ctx, reportInterval)
+	defer cancel()
+	err = p.agentOf(p.cfg.Node.Name).Get(ctx, pathList, nil, &list)
+	return list, err
+}
+
+func (p problemPeers) Exchange(ctx context.Context, node string, own notify.Ledger) (theirs notify.Ledger, err error) {
+	err = p.agentOf(node).Put(ctx, pathLedger, nil, own, &theirs)
+	return theirs, err
+}
