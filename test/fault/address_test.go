@@ -94,6 +94,7 @@ func TestPromise_UDPBlocked_StaysAliveAndSays(t *testing.T) {
 		}
 		return fmt.Errorf("berth members says it nowhere")
 	})
+	c.awaitProblems(c.servers[0], "udp-blocked "+client.name)
 	for until := time.Now().Add(15 * time.Second); time.Now().Before(until); time.Sleep(100 * time.Millisecond) {
 		for _, h := range c.servers {
 			testutil.NoError(t, h.memberIs(client.name, memberAlive))
