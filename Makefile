@@ -95,6 +95,11 @@ soak: build ## an hour of random failures under load, judged
 	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables
 	BERTH_REQUIRE_FAULT=1 BERTH_FAULT_DURATION=$(SOAK) $(GO) test -tags fault -timeout 90m -count=1 -v -run TestSchedule ./test/fault
 
+hosts: ## three hosts with systemd, the package and an engine each, from init to restore; needs root
+	@scripts/setup.sh debootstrap
+	@scripts/debian-image.sh host docker.io,iptables,haproxy,dnsmasq-base >/dev/null
+	$(GO) test -tags hosts -timeout 20m -count=1 -v ./test/hosts $(HOSTS_ARGS)
+
 releases: ## the data, interfaces and upgrades of earlier releases, built from the git history
 	$(GO) test -tags releases -timeout 15m -count=1 ./test/releases
 

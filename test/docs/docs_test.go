@@ -7,7 +7,7 @@
 // until its output is what the following `output` block says, with `...` for anything; `sh agent`
 // is a command that goes on running, as in a terminal of its own; `sh fails` must fail. A `yaml` or
 // `json` block is a configuration that must validate. `sh move` needs several hosts, and is run by
-// TestMigrate in test/e2e. Other blocks with `sh` are refused.
+// TestMigrate in test/e2e; `sh hosts` likewise by test/hosts. Other blocks with `sh` are refused.
 package docs
 
 import (
@@ -190,7 +190,7 @@ func TestPages_EveryCommandWorks(t *testing.T) {
 }
 
 // kinds are what may stand behind a fence.
-var kinds = []string{"", "output", "yaml", "json", "nginx", "go", "sh run", "sh look", "sh agent", "sh fails", "sh move"}
+var kinds = []string{"", "output", "yaml", "json", "nginx", "go", "sh run", "sh look", "sh agent", "sh fails", "sh move", "sh hosts"}
 
 // refuseOthers makes sure that no block of commands is left out, and that no plain block holds some.
 func refuseOthers(t *testing.T, page string, list []block) {

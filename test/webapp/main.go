@@ -1,7 +1,7 @@
 // Command webapp is the small web server that the demo, the stacks and the tests run in
 // containers: it answers every request with its name, and stops gracefully.
 //
-//	webapp [-name NAME] [-drain DURATION] [-health FILE] [-away URL] PORT...
+//	webapp [-name NAME] [-drain DURATION] [-health FILE] [-away URL] [-delay DURATION] PORT...
 //	webapp -check URL      exit 0 when URL answers 200: for HEALTHCHECK
 package main
 
@@ -23,6 +23,7 @@ func main() {
 	check := flag.String("check", "", "ask this URL and exit")
 	health := flag.String("health", "", "answer 503 on /health while this file exists")
 	away := flag.String("away", "", "where /away redirects to")
+	delay := flag.Duration("delay", 0, "listen only after this long")
 	flag.Parse()
 	if *check != "" {
 		os.Exit(ask(*check))
@@ -38,6 +39,8 @@ func main() {
 	})
 	mux.HandleFunc("/away", func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, *away, http.StatusFound) })
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, *name) })
+	mux.HandleFunc("POST /crash", func(http.ResponseWriter, *http.Request) { os.Exit(1) })
+	time.Sleep(*delay)
 	var servers []*http.Server
 	for _, port := range flag.Args() {
 		s := &http.Server{Addr: ":" + port, Handler: mux}

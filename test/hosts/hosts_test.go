@@ -1,0 +1,236 @@
+//go:build hosts
+
+// Package hosts takes three hosts, each with systemd, the package and an engine, through the
+// commands of docs/three-hosts.md and through failures, under lookups and HAProxy requests.
+package hosts
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"berth/internal/notify"
+	"berth/internal/testutil"
+)
+
+var clients = flag.Bool("clients", false, "join host-2 and host-3 as clients")
+
+// page has the commands of docs/three-hosts.md.
+type page struct {
+	t        *testing.T
+	commands []string
+	unused   map[string]bool
+}
+
+func readPage(t *testing.T) *page {
+	text, err := os.ReadFile(filepath.Join(root, "docs/three-hosts.md"))
+	testutil.NoError(t, err)
+	_, block, _ := strings.Cut(string(text), "```sh hosts\n")
+	block, _, _ = strings.Cut(block, "```")
+	p := &page{t: t, unused: map[string]bool{}}
+	for line := range strings.Lines(block) {
+		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+			p.commands, p.unused[line] = append(p.commands, line), true
+		}
+	}
+	return p
+}
+
+// command returns the page's first command that starts with prefix.
+func (p *page) command(prefix string) string {
+	p.t.Helper()
+	i := slices.IndexFunc(p.commands, func(c string) bool { return strings.HasPrefix(c, prefix) })
+	if i < 0 {
+		p.t.Fatalf("the page has no command %q", prefix)
+	}
+	delete(p.unused, p.commands[i])
+	return p.commands[i]
+}
+
+// receiver takes the notifications about crashes.
+type receiver struct {
+	url    string
+	mu     sync.Mutex
+	events []string
+}
+
+func newReceiver(t *testing.T, ip string) *receiver {
+	listener, err := net.Listen("tcp", ip+":0")
+	testutil.NoError(t, err)
+	t.Cleanup(func() { listener.Close() })
+	r := &receiver{url: "http://" + listener.Addr().String()}
+	go http.Serve(listener, http.HandlerFunc(func(_ http.ResponseWriter, req *http.Request) {
+		var e notify.Event
+		if json.NewDecoder(req.Body).Decode(&e) == nil && e.Problem.ExitCode != nil {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.events = append(r.events, fmt.Sprint(e.Event, " ", e.Problem.Container, " ", *e.Problem.ExitCode))
+		}
+	}))
+	return r
+}
+
+func (r *receiver) await(t *testing.T, want ...string) {
+	t.Helper()
+	testutil.Eventually(t, patience, 100*time.Millisecond, func() error {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if !slices.Equal(r.events, want) {
+			return fmt.Errorf("notifications %q, want %q", r.events, want)
+		}
+		return nil
+	})
+}
+
+// healthy succeeds when `berth doctor` lists nothing but the test machine's own full disk.
+const healthy = `out=$(berth doctor) || [ $? = 2 ]; echo "$out"; ! echo "$out" | grep -E '^(CRITICAL|WARNING)' | grep -v 'is nearly full'`
+
+func TestThreeHosts(t *testing.T) {
+	const oldVersion, newVersion = "0.2.0~a", "0.2.0~b"
+	l, doc := newLab(t), readPage(t)
+	h1, h2, h3 := l.newHost(1), l.newHost(2), l.newHost(3)
+	all, backends := []*host{h1, h2, h3}, []*host{h2, h3}
+	l.build(oldVersion, newVersion)
+	tr, hooks := newTraffic(l), newReceiver(t, l.address(1))
+	install := func(h *host, version string) {
+		h.sh("rm -f berth_*.deb; cp /shared/berth_" + version + "_*.deb .; " + doc.command("apt-get install"))
+	}
+	deploy := func(h *host) {
+		h.sh(doc.command("docker run"))
+		h.sh(doc.command("berth wait"))
+	}
+	// whole waits until the datacenter can take the next failure.
+	whole := func() {
+		h1.await(healthy)
+		h1.await("berth wait -timeout 5s -count 2 web.service.consul")
+		if !*clients {
+			h1.await("berth operator autopilot state | grep 'Failure Tolerance: *1'")
+		}
+		tr.settle()
+	}
+	for _, h := range all {
+		h.env = []string{"IMAGE=webapp", "WEBHOOK=" + hooks.url, "INTERVAL=2s"}
+		h.await("docker info")
+		h.importImages()
+		tr.lookUp(h, "upstream", "example.com")
+	}
+	tr.settle()
+	defer tr.judge(t)
+
+	tr.begin("install")
+	for _, h := range all {
+		install(h, oldVersion)
+	}
+
+	tr.begin("init")
+	printed := h1.sh(doc.command("berth init -yes"))
+	token := regexp.MustCompile(`(?m)^ *berth init -join (\S+)`).FindStringSubmatch(printed)
+	if token == nil {
+		t.Fatalf("no line for other hosts in:\n%s", printed)
+	}
+
+	tr.begin("two joins")
+	for _, h := range backends {
+		join := doc.command("berth init -join")
+		if *clients {
+			join = strings.Replace(join, " -server", "", 1)
+		}
+		h.sh("TOKEN=" + token[1] + "; " + join)
+	}
+	for _, h := range all {
+		h.sh(doc.command(`echo "notify`) + "\n" + doc.command(`echo "backup`))
+		h.sh("echo 'notify: {delay: 1s}' >/etc/berth/sooner.yaml; " + doc.command("systemctl reload"))
+	}
+
+	tr.begin("deploy")
+	for _, h := range backends {
+		deploy(h)
+	}
+	h3.sh("docker run -d --name pay -p 8082:8080 -l SERVICE_8080_NAME=pay -l SERVICE_8080_CHECK_HTTP=/health webapp; berth wait pay")
+	for _, h := range all {
+		h.sh("berth wait pay.service.consul; " + doc.command("getent"))
+		tr.lookUp(h, "web", "web.service.consul", "web")
+		tr.lookUp(h, "pay", "pay.service.consul") // which has one instance
+	}
+	startHAProxy(h1)
+	tr.request("http://" + h1.ip + ":8080/")
+	whole()
+
+	tr.begin("redeploy")
+	for _, h := range backends {
+		h.sh(doc.command("docker stop"))
+		deploy(h)
+	}
+	whole()
+
+	tr.begin("upgrade")
+	for _, h := range all {
+		install(h, newVersion)
+		h.await("berth health")
+		if h == h1 {
+			h2.await(doc.command("berth doctor") + " | grep 'several versions'")
+		}
+	}
+	h1.await(fmt.Sprintf("[ $(berth members | grep -c %s) = 3 ]", newVersion))
+	whole()
+
+	tr.begin("kill -9")
+	for _, h := range all {
+		h.sh(`kill -9 "$(systemctl show -p MainPID --value berth)"`)
+		h.await("[ $(systemctl show -p NRestarts --value berth) = 1 ] && berth health")
+		whole()
+	}
+
+	tr.begin("reboot")
+	h2.reboot()
+	whole()
+
+	tr.begin("crash")
+	tr.stopLookups("pay", all...)
+	_, _ = http.Post("http://"+h3.ip+":8082/crash", "", nil) // it ends without a response
+	h2.await("berth doctor | grep -A3 'Container pay crashed on host-3' | grep 'exited with code 1'")
+	hooks.await(t, "opened pay 1")
+	h3.sh("docker start pay; berth wait pay")
+	hooks.await(t, "opened pay 1", "closed pay 1")
+	whole()
+
+	tr.begin("restore")
+	h1.sh("berth kv put colour blue; sleep 1; touch written")
+	h1.await("find /var/backups/berth -name '*.snap' -newer written | grep .")
+	h1.sh("rm /etc/berth/backup.yaml; berth reload; berth kv put colour red")
+	h1.sh(doc.command("berth snapshot restore"))
+	testutil.Equal(t, h1.sh("berth kv get colour"), "blue")
+	whole()
+
+	for command := range doc.unused {
+		t.Errorf("the page's command was not run: %s", command)
+	}
+}
+
+// startHAProxy runs Debian's service with the recipe's configuration.
+func startHAProxy(h *host) {
+	recipe, err := os.ReadFile(filepath.Join(root, "compose/haproxy/haproxy.cfg"))
+	testutil.NoError(h.t, err)
+	config := strings.ReplaceAll(string(recipe), "10.21.1.53", "127.0.0.1")
+	h.sh("cat >/etc/haproxy/haproxy.cfg <<'END'\n" + config + "END\nsystemctl start haproxy")
+	testutil.Eventually(h.t, patience, 100*time.Millisecond, func() error {
+		resp, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Get("http://" + h.ip + ":8080/")
+		if err == nil {
+			resp.Body.Close()
+			if resp.StatusCode != http.StatusOK {
+				err = fmt.Errorf("HAProxy responds with %s", resp.Status)
+			}
+		}
+		return err
+	})
+}
