@@ -101,7 +101,7 @@ type host struct {
 func (l *lab) newHost(n int) *host {
 	h := &host{t: l.t, name: fmt.Sprint("host-", n), ip: l.address(10 + n)}
 	h.container = l.start(h.name, h.ip,
-		"--cap-add", "SYS_ADMIN", "--cap-add", "NET_ADMIN", "--cap-add", "SYS_PTRACE", "--cap-add", "SYS_RESOURCE",
+		"--cap-add", "SYS_ADMIN", "--cap-add", "NET_ADMIN", "--cap-add", "SYS_PTRACE",
 		"--security-opt", "seccomp=unconfined", "--security-opt", "apparmor=unconfined",
 		"--security-opt", "systempaths=unconfined", "--cgroupns", "private",
 		"--stop-signal", "SIGRTMIN+3", "--tmpfs", "/run", "--tmpfs", "/run/lock", "--tmpfs", "/tmp",
