@@ -1,12 +1,45 @@
 package httpapi
 
 import (
+	"bytes"
+	"compress/gzip"
 	"embed"
+	"io/fs"
+	"mime"
 	"net/http"
+	"path"
+	"strconv"
+	"sync"
 )
 
 //go:embed ui
 var uiFiles embed.FS
+
+// gzippedUI has each file of the web interface compressed, by its URL path. An agent whose pages
+// nobody opens never spends the time and the memory.
+var gzippedUI = sync.OnceValue(func() map[string]gzippedFile {
+	files := map[string]gzippedFile{}
+	// Neither reading an embedded file nor writing to a buffer can fail.
+	names, _ := fs.Glob(uiFiles, "ui/*")
+	for _, name := range names {
+		plain, _ := uiFiles.ReadFile(name)
+		var body bytes.Buffer
+		z, _ := gzip.NewWriterLevel(&body, gzip.BestCompression)
+		_, _ = z.Write(plain)
+		_ = z.Close()
+		urlPath := "/" + name
+		if urlPath == uiPrefix+"index.html" {
+			urlPath = uiPrefix
+		}
+		files[urlPath] = gzippedFile{mime.TypeByExtension(path.Ext(name)), body.Bytes()}
+	}
+	return files
+})
+
+type gzippedFile struct {
+	contentType string
+	body        []byte
+}
 
 // ownPages is the web interface that berth has built in.
 type ownPages struct{ files http.Handler }
@@ -23,7 +56,16 @@ func (p ownPages) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cache-Control", "no-cache")
-	p.files.ServeHTTP(w, r)
+	h.Set("Vary", "Accept-Encoding")
+	file, found := gzippedUI()[r.URL.Path]
+	if !found || !acceptsGzip(r) {
+		p.files.ServeHTTP(w, r)
+		return
+	}
+	h.Set("Content-Type", file.contentType)
+	h.Set("Content-Encoding", "gzip")
+	h.Set("Content-Length", strconv.Itoa(len(file.body)))
+	_, _ = w.Write(file.body) // fails when the client has disconnected
 }
 
 // headerUI is on all writes of the built-in pages. Another page that this server sends, such as a stored value that a browser shows

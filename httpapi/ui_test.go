@@ -1,8 +1,8 @@
 package httpapi_test
 
 import (
-	"bytes"
 	"compress/gzip"
+	"io"
 	"io/fs"
 	"net/http/httptest"
 	"os"
@@ -14,7 +14,7 @@ import (
 	"berth/internal/testutil"
 )
 
-// The pages load nothing from elsewhere, use only endpoints that the API has, and stay small.
+// The pages load nothing from elsewhere and use only endpoints that the API has.
 func TestUI_ServesItsOwnFilesOnly(t *testing.T) {
 	h := newHarness(t, func(c *httpapi.Config) { c.UI, c.UIForAll = httpapi.UI(), true })
 	for _, entry := range []string{"/", "/ui"} {
@@ -27,13 +27,12 @@ func TestUI_ServesItsOwnFilesOnly(t *testing.T) {
 	h.want("GET", "/ui/%2e%2e/server.go", "", 404, "")
 	h.want("GET", "/ui/../server.go", "", 301, "use /server.go")
 	h.want("GET", "/server.go", "", 404, "")
-	outside, endpoint, size := regexp.MustCompile(`\b(src|href|import|url)[ =(]*['"](https?:)?//`), regexp.MustCompile(`'(/v1/[a-z/-]+)'`), gzipped(page.Body.String())
+	outside, endpoint := regexp.MustCompile(`\b(src|href|import|url)[ =(]*['"](https?:)?//`), regexp.MustCompile(`'(/v1/[a-z/-]+)'`)
 	testutil.NoError(t, fs.WalkDir(os.DirFS("ui"), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || name == "index.html" {
 			return err
 		}
 		text := h.want("GET", "/ui/"+name, "", 200, "").Body.String()
-		size += gzipped(text)
 		if found := outside.FindString(text); found != "" {
 			t.Errorf("%s asks another server: %q", name, found)
 		}
@@ -47,17 +46,37 @@ func TestUI_ServesItsOwnFilesOnly(t *testing.T) {
 		}
 		return nil
 	}))
-	if size > 100_000 {
-		t.Errorf("the pages have %d bytes compressed, at most 100,000 are allowed", size)
-	}
 }
 
-func gzipped(text string) int {
-	var out bytes.Buffer
-	w := gzip.NewWriter(&out)
-	_, _ = w.Write([]byte(text))
-	_ = w.Close()
-	return out.Len()
+// The budget counts the bytes that a browser receives.
+func TestUI_StaysWithinItsBudgetAsServed(t *testing.T) {
+	const budget = 100_000
+	h := newHarness(t, func(c *httpapi.Config) { c.UI, c.UIForAll = httpapi.UI(), true })
+	size := 0
+	testutil.NoError(t, fs.WalkDir(os.DirFS("ui"), ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		path := "/ui/" + strings.TrimSuffix(name, "index.html")
+		plain := h.do("GET", path, "", "Accept-Encoding", "gzip;q=0")
+		served := h.do("GET", path, "", "Accept-Encoding", "gzip, deflate, br")
+		size += served.Body.Len()
+		testutil.Equal(t, plain.Header().Get("Content-Encoding"), "")
+		testutil.Equal(t, served.Header().Get("Content-Encoding"), "gzip")
+		testutil.Equal(t, served.Header().Get("Vary"), "Accept-Encoding")
+		for _, header := range []string{"Content-Type", "Content-Security-Policy"} {
+			testutil.Equal(t, served.Header().Get(header), plain.Header().Get(header))
+		}
+		z, err := gzip.NewReader(served.Body)
+		testutil.NoError(t, err)
+		text, err := io.ReadAll(z)
+		testutil.Equal(t, string(text), plain.Body.String())
+		return err
+	}))
+	t.Logf("%d bytes as served", size)
+	if size > budget {
+		t.Errorf("the pages have %d bytes as served, at most %d are allowed", size, budget)
+	}
 }
 
 // Without ui_config.enabled only browsers on this host get the pages.
