@@ -2,9 +2,10 @@
 import { call, path, read, refresh } from './api.js';
 import { ask } from './actions.js';
 import { keep } from './address.js';
+import { difference } from './diff.js';
 import { h } from './dom.js';
 import { compare } from './fleet.js';
-import { answerOf, copyable, head, nothing } from './parts.js';
+import { answerOf, copyable, count, head, nothing } from './parts.js';
 import { button } from './rights.js';
 
 const mostKeys = 500; // in the tree; the filter finds the others
@@ -47,7 +48,11 @@ function value(key) {
   if (gone && !drafts.has(key)) return nothing(`The key ${key} does not exist.`);
   return answerOf(gone ? { value: [{ ModifyIndex: 0 }] } : answer, ([entry]) => {
     const stored = text(entry.Value), draft = drafts.get(key), right = `key write ${key}`;
-    if (stored === null) return h('div', {}, copyable(key), nothing(`Its value is not text: ${atob(entry.Value).length} bytes.`));
+    const deleteButton = button('Delete...', right, () => remove(key, entry), 'button bad');
+    if (stored === null) {
+      const note = nothing(`Its value is not text: ${count(atob(entry.Value).length, 'byte')}.`);
+      return h('div', { class: 'binary' }, copyable(key), note, deleteButton);
+    }
     const changed = draft && draft.text !== stored, typed = (e) => {
       const text = stored.includes('\r\n') ? e.target.value.replaceAll('\n', '\r\n') : e.target.value; // fields have only \n
       drafts.set(key, { text, index: draft?.index ?? entry.ModifyIndex });
@@ -56,16 +61,11 @@ function value(key) {
     const save = button('Save this change', right, () => store(key, drafts.get(key)), 'button main');
     save.disabled ||= !changed;
     return h('div', { key }, copyable(key), h('textarea', { 'aria-label': 'Value of ' + key, spellcheck: 'false', value: changed ? draft.text : stored, oninput: typed }),
-      changed && difference(stored, draft.text), changed && draft.index !== entry.ModifyIndex && h('p', { class: 'failed', role: 'alert' }, 'Somebody changed this key while you typed. What is stored now stands at the left of the difference. ',
+      changed && difference(stored, draft.text), changed && draft.index !== entry.ModifyIndex && h('p', { class: 'failed', role: 'alert' }, 'Somebody changed this key while you typed. Lines marked - are stored now, and saving removes them. ',
         h('button', { class: 'go', onclick: () => { draft.index = entry.ModifyIndex; dispatchEvent(new Event('kept')); } }, 'Keep my text')),
-      h('div', { class: 'buttons' }, save, button('Delete...', right, () => remove(key, entry), 'button bad')),
+      h('div', { class: 'buttons' }, save, deleteButton),
       h('p', {}, h('small', {}, 'Saved only if nobody else changed it in between.', entry.Session && ' It is locked by a session.')));
   });
-}
-
-function difference(before, after) {
-  const old = new Set(before.split('\n')), now = new Set(after.split('\n'));
-  return h('pre', { class: 'diff' }, [...old.difference(now)].map((l) => h('del', {}, '- ' + l)), [...now.difference(old)].map((l) => h('ins', {}, '+ ' + l)));
 }
 
 async function store(key, draft) {

@@ -102,6 +102,17 @@ func (p *page) open(screen string) {
 	value[bool](p, fmt.Sprintf(`location.hash = %s; true`, quote("#/"+screen)))
 }
 
+// show is open, and waits until the page has drawn the other screen.
+func (p *page) show(screen string) {
+	p.t.Helper()
+	value[bool](p, `new Promise((done) => {
+		const hash = `+quote("#/"+screen)+`
+		if (location.hash === hash) done(true)
+		addEventListener("hashchange", () => done(true), {once: true})
+		location.hash = hash
+	})`)
+}
+
 // evaluate returns what an expression gives in the page, or an error, also when the page is left meanwhile.
 func evaluate[T any](p *page, expression string) (T, error) {
 	ctx, cancel := context.WithTimeout(p.ctx, soon)
