@@ -3,8 +3,9 @@ import { call, path, read, refresh, token } from './api.js';
 import { ask } from './actions.js';
 import { h } from './dom.js';
 import { fleet } from './fleet.js';
-import { answerOf, cell, clock, copyable, head, nothing, section, table } from './parts.js';
+import { answerOf, clock, copyable, head, nothing, section } from './parts.js';
 import { button } from './rights.js';
+import { cell, table } from './table.js';
 
 function use(secret) {
   token.set(secret);
@@ -36,8 +37,8 @@ export function access() {
       h('div', { class: 'buttons' }, button('New token...', 'acl write', create), token.get() && h('button', { class: 'button', onclick: () => use('') }, 'Sign out'))),
     (!token.get() || me.error) && signIn(token.get() && unknown),
     section('Tokens', listOf(read('/v1/acl/tokens', {}, 15), (all) => table(['Token', '-AccessorID', 'Gives', '>-Created', '>'], all, (t) => h('tr', { key: t.AccessorID }, cell('', t.Description || t.AccessorID.slice(0, 8)),
-      cell('-', copyable(t.AccessorID)), h('td', { class: 'text' }, links(t) || 'nothing'), cell('>-', clock(Date.parse(t.CreateTime))), cell('>', button('Delete...', 'acl write', () => remove(t), 'act')))))),
-    section('Policies', listOf(read('/v1/acl/policies', {}, 15), (all) => table(['Policy', 'For'], all, (p) => h('tr', { key: p.ID }, cell('', p.Name), h('td', { class: 'text' }, p.Description))))),
+      cell('-', copyable(t.AccessorID)), cell('', links(t) || 'nothing'), cell('>-', clock(Date.parse(t.CreateTime))), cell('>', button('Delete...', 'acl write', () => remove(t), 'act')))))),
+    section('Policies', listOf(read('/v1/acl/policies', {}, 15), (all) => table(['Policy', 'For'], all, (p) => h('tr', { key: p.ID }, cell('', p.Name), cell('', p.Description))))),
   ] };
 }
 

@@ -3,7 +3,7 @@ import { call, path } from './api.js';
 import { h } from './dom.js';
 import { called, fleet } from './fleet.js';
 import { clock, count, names, state } from './parts.js';
-import { answers, dark } from './problems.js';
+import { answers, dark } from './health.js';
 
 // ask opens a dialog. With an action it has a button for that, which calls done; an error of done is shown and the dialog stays.
 export function ask(title, text, body, action, done) {
@@ -40,7 +40,7 @@ export function drain(name, list) {
   const title = `Drain ${list.length > 1 ? `${list.length} instances of ${name}` : list.length ? `${name} on ${called(list[0])}` : name}`;
   if (!list.length) return ask(title, 'There is nothing to drain: its instances are drained already, or no agent answers on their hosts.');
   const note = !down.length ? `${list.length > 1 ? 'They leave DNS now and come' : 'It leaves DNS now and comes'} back by itself. ${count(left.length, 'healthy instance')} will be left.`
-    : state('out', `No healthy instance will be left${left.length ? ` in ${names(down)}` : ''}: the name will not resolve${left.length ? ' there' : ''}.`);
+    : state('down', `No healthy instance will be left${left.length ? ` in ${names(down)}` : ''}: the name will not resolve${left.length ? ' there' : ''}.`);
   return ask(title, note, h('div', { class: 'fields' }, time, why), 'Drain', () => maintain(list, { enable: true, for: time.value || undefined, reason: why.value }));
 }
 

@@ -1,7 +1,8 @@
 // What changed, newest first, by hour.
 import { keep } from './address.js';
 import { h } from './dom.js';
-import { event, events, history } from './events.js';
+import { event, events } from './events.js';
+import { history } from './history.js';
 import { answerOf, clock, head, nothing } from './parts.js';
 
 const kinds = { all: () => true, health: (e) => ['passing', 'warning', 'critical'].includes(e.what), deploys: (e) => ['registered', 'changed', 'deregistered'].includes(e.what), 'by people': (e) => e.person || e.what === 'drained' };

@@ -1,4 +1,7 @@
 // Requests to the agent that sent this page. Addresses are relative to the page: a proxy may show it below a path of its own.
+import { inTurn } from './remote.js';
+
+/** @typedef {Error & {status: number, aborted?: boolean}} CallError */
 
 const tokenKey = 'berth-token';
 export const token = {
@@ -9,8 +12,26 @@ export const token = {
 // path joins the parts of an address, which may hold any character.
 export const path = (base, ...parts) => base + parts.map(encodeURIComponent).join('/');
 
-// call sends one request. `partial` says that the answer may lack what this page's token may not read. The error has the agent's words, and its status: 0 when there was no answer.
-export async function call(method, address, { query = {}, body, stop = new AbortController(), again } = {}) {
+let localDatacenter = '';
+
+/** @param {string} dc the agent's own: reads from the others wait for their turn */
+export function setLocalDatacenter(dc) {
+  localDatacenter = dc;
+}
+
+/**
+ * @param {string} method
+ * @param {string} address
+ * @param {{query?: Record<string, unknown>, body?: string, stop?: AbortController}} [options]
+ */
+export function call(method, address, options = {}) {
+  const dc = options.query?.dc;
+  const remote = method === 'GET' && dc && dc !== localDatacenter;
+  return remote ? inTurn(dc, () => send(method, address, options)) : send(method, address, options);
+}
+
+// send sends one request. `partial` says that the answer may lack what this page's token may not read. The error has the agent's words, and its status: 0 when there was no answer.
+async function send(method, address, { query = {}, body, stop = new AbortController(), again } = {}) {
   const headers = { 'X-Consul-Token': token.get() };
   if (!token.get()) delete headers['X-Consul-Token'];
   if (method !== 'GET') headers['X-Berth-UI'] = '1';
@@ -22,7 +43,7 @@ export async function call(method, address, { query = {}, body, stop = new Abort
   } catch (e) {
     if (method === 'GET' && !again && e.name === 'TypeError') { // browsers drop requests when an interface comes or goes, as with each container
       await new Promise((done) => setTimeout(done, 200));
-      return call(method, address, { query, stop, again: true });
+      return send(method, address, { query, stop, again: true });
     }
     throw Object.assign(new Error('the agent does not answer'), { status: 0, aborted: e.name === 'AbortError' });
   } finally {

@@ -13,7 +13,8 @@ import { host, hosts } from './hosts.js';
 import { keys } from './keys.js';
 import { overview } from './overview.js';
 import { clock, head, link, names } from './parts.js';
-import { own } from './problems.js';
+import { countFor } from './problemlist.js';
+import { followProblems } from './problems.js';
 import { leaderless, onRights } from './rights.js';
 import { service, services } from './services.js';
 
@@ -22,9 +23,9 @@ const $ = (id) => document.getElementById(id), main = $('main'), root = document
 // A screen is a function of the rest of the address and the query. It returns a title and elements, or null when nothing has that name.
 const pages = [
   { path: '', text: 'Overview', screen: overview },
-  { path: 'services', text: 'Services', screen: (name, query) => name ? service(name, query) : services(name, query), wrong: () => [...fleet.services.values()].filter((s) => own(s.instances).some((i) => i.status === 'out')).length },
-  { path: 'hosts', text: 'Hosts', screen: (name) => name ? host(name) : hosts(), wrong: () => fleet.hosts.filter((x) => !x.alive).length },
-  { path: 'containers', text: 'Containers', screen: containers, wrong: () => waiting().list.length, calm: true },
+  { path: 'services', text: 'Services', screen: (name, query) => name ? service(name, query) : services(name, query) },
+  { path: 'hosts', text: 'Hosts', screen: (name) => name ? host(name) : hosts() },
+  { path: 'containers', text: 'Containers', screen: containers },
   { path: 'activity', text: 'Activity', screen: activity },
   { path: 'keys', text: 'Keys', screen: keys },
   { path: 'cluster', text: 'Cluster', screen: cluster },
@@ -40,15 +41,19 @@ function draw() {
   const closed = fleet.refused || (fleet.partial && !fleet.hosts.length && !(token.get() && parts[0] === 'keys'));
   const view = closed && parts[0] !== 'access' ? refused() : page?.screen(name, query) || missing(name || parts[0]);
   show(main, view.body);
-  show($('nav'), pages.map((p) => navigation(p, parts[0])), h('button', { class: 'more', onclick: () => openSearch(pages, true) }, 'More'));
+  show($('nav'), pages.map((p) => navigation(p, parts[0])), h('button', { class: 'more', onclick: () => openSearch(pages, true) }, 'More', badge('cluster')));
   document.title = view.title + ' · berth';
   announce(main.querySelector('h1')?.textContent);
 }
 
 function navigation(page, chosen) {
-  const n = page.wrong?.();
-  return h('a', { href: '#/' + page.path, 'aria-current': page.path === chosen ? 'page' : null }, page.text,
-    n > 0 && h('b', { class: page.calm ? 'calm' : null, 'aria-label': page.calm ? `${n} not registered` : `${n} with problems` }, n));
+  return h('a', { href: '#/' + page.path, 'aria-current': page.path === chosen ? 'page' : null }, page.text, badge(page.path));
+}
+
+/** @param {string} screen */
+function badge(screen) {
+  const { n, critical } = countFor(screen);
+  return n > 0 && h('b', { class: critical ? null : 'calm', 'aria-label': `${n} with problems` }, n);
 }
 
 // Data comes in bursts, so a new screen is drawn at most each 250 ms. What the user does is drawn at once.
@@ -111,4 +116,9 @@ onAnswer(() => drawSoon(30)); // somebody waits for the first of them
 onRights(() => drawSoon(30));
 setInterval(() => { if (!document.hidden) drawSoon(); }, 20e3); // "5 min" grows
 setTimeout(() => { if (!fleet.loaded && !fleet.refused) show(main, h('p', { class: 'well' }, `Asking ${fleet.agent || location.host}`)); }, 400);
-start(() => { waiting(); drawSoon(); refresh(); }); // the first picture has the containers
+start(() => {
+  followProblems(() => drawSoon());
+  waiting(); // the first picture has the containers
+  drawSoon();
+  refresh();
+});

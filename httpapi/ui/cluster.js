@@ -2,14 +2,14 @@
 import { read } from './api.js';
 import { h } from './dom.js';
 import { fleet, where } from './fleet.js';
-import { answerOf, cell, clock, copyable, head, section, state, table, to } from './parts.js';
-import { servers } from './overview.js';
-import { reported } from './problems.js';
-
-const raft = (dc) => read('/v1/operator/raft/configuration', { dc, stale: '' }, 10);
+import { answerOf, clock, copyable, head, section, state, to } from './parts.js';
+import { problemList, screenOf } from './problemlist.js';
+import { problems } from './problems.js';
+import { cell, table } from './table.js';
+import { failureTolerance, raftServers } from './tolerance.js';
 
 // leaders has the servers that lead, as `where` writes them.
-export const leaders = () => new Set(fleet.datacenters.flatMap((dc) => raft(dc).value?.Servers.filter((s) => s.Leader).map((s) => `${dc}/${s.Node}`) || []));
+export const leaders = () => new Set(fleet.datacenters.flatMap((dc) => raftServers(dc).filter((s) => s.Leader).map((s) => `${dc}/${s.Node}`)));
 
 // distances has the estimated round trips from this agent to the hosts of its datacenter, in milliseconds.
 export function distances() {
@@ -35,15 +35,13 @@ function between() {
 }
 
 export function cluster() {
-  const rows = fleet.datacenters.flatMap((dc) => fleet.hosts.filter((x) => x.dc === dc && x.server).map((x) => ({ x, server: raft(dc).value?.Servers.find((s) => s.Node === x.name) })));
-  const problems = fleet.datacenters.flatMap((dc) =>
-    reported(dc).map((text) => h('p', { key: dc + text }, state('out', dc), ` ${text}.`)));
+  const rows = fleet.datacenters.flatMap((dc) => fleet.hosts.filter((x) => x.dc === dc && x.server).map((x) => ({ x, server: raftServers(dc).find((s) => s.Node === x.name) })));
   return { title: 'Cluster', body: [
-    head('Cluster', 'Servers agree on the catalog. While most of them are up, it can be changed; names are answered in any case.', servers()),
+    head('Cluster', 'Servers agree on the catalog. While most of them are up, it can be changed; names are answered in any case.', failureTolerance()),
+    problemList(problems().filter((p) => screenOf(p) === 'cluster')),
     table(['Server', 'Datacenter', 'State', '-Role', '-Address', '-Last log entry'], rows, ({ x, server }) => h('tr', { key: where(x) }, cell('', to.host(x)), cell('', x.dc),
       cell('', x.alive ? state('ok', 'alive') : state('out', `silent since ${clock(x.since)}`)), cell('-', !x.alive || !server ? '' : server.Leader ? 'leads' : server.Voter ? 'follows' : 'follows, does not vote'),
       cell('-', copyable(server?.Address || x.address)), cell('-', server?.LastIndex?.toLocaleString('en') || ''))),
-    problems.length > 0 && section('Problems', problems),
     section('Between datacenters', between()),
   ] };
 }

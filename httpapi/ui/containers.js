@@ -2,8 +2,11 @@
 import { ask } from './actions.js';
 import { call, read } from './api.js';
 import { h } from './dom.js';
-import { called, fleet, where } from './fleet.js';
-import { cell, copyable, count, head, names, section, table, to } from './parts.js';
+import { called, fleet, unique, where } from './fleet.js';
+import { copyable, count, head, names, section, to } from './parts.js';
+import { problemList, screenOf } from './problemlist.js';
+import { problems } from './problems.js';
+import { cell, table } from './table.js';
 
 // waiting has the containers that are not registered, the others that need somebody, how many are kept out on purpose, and hosts whose
 // containers nobody knows.
@@ -42,22 +45,27 @@ function add(out, c, at) {
 
 const most = 20; // containers of one reason
 
+// One reason can have several titles, as when a misspelt label is what is behind it.
+const advice = (u) => `${u.title}\n${u.remedy}`;
+
 // reasons shows containers by why they are not registered, the most frequent reason first. What is true for several is said once.
 export function reasons(list) {
   const groups = (all, by) => [...Map.groupBy(all, by).values()].sort((a, b) => b.length - a.length);
-  return groups(list, (u) => u.reason).map((group) => h('div', { class: 'reason', key: group[0].reason },
+  return groups(list, advice).map((group) => h('div', { class: 'reason', key: advice(group[0]) },
     h('div', {}, h('h2', {}, group[0].title), groups(group, (u) => u.detail + u.hints).map((same) => h('p', { key: same[0].detail + same[0].hints },
       same.slice(0, most).map((u, n) => [n > 0 && h('br'), h('b', {}, u.name), ' on ', to.host(u), u.ports.length > 0 && `, port ${names(u.ports)}`]), same.length > most && [h('br'), `and ${same.length - most} more`],
       [same[0].detail, ...same[0].hints].filter(Boolean).map((line) => [h('br'), line])))),
-    h('div', {}, group[0].remedy, group[0].try && h('p', {}, copyable(group[0].try)))));
+    h('div', {}, group[0].remedy, unique(group.map((u) => u.try)).filter(Boolean).slice(0, most).map((line) => h('p', {}, copyable(line))))));
 }
 
 export function containers() {
   const { list, troubled, blind, onPurpose, silent, error, partial, sure } = waiting(), registered = fleet.instances.filter((i) => i.by === 'label');
   const said = [`${count(registered.length, 'instance comes', 'instances come')} from containers.`, onPurpose && `${count(onPurpose, 'container is', 'containers are')} kept out on purpose, by SERVICE_IGNORE or a setting.`,
     silent.length && `${names(silent)} did not answer.`, error && `Not known: ${error.message}.`, partial && 'Your token may not see those of every host: it lacks agent:read.'].filter(Boolean).join(' ');
+  const explained = (p) => [...list, ...troubled].some((u) => u.dc === p.Datacenter && u.host === p.Node && u.name === p.Container);
   return { title: 'Containers', body: [
     head(list.length ? `${count(list.length, 'container')} not registered` : sure ? 'Every container is registered' : 'Containers', said),
+    problemList(problems().filter((p) => screenOf(p) === 'containers' && !explained(p))),
     blind.map((b) => h('div', { class: 'reason', key: where(b) }, h('h2', {}, called(b)), h('div', {}, b.text))),
     reasons([...list, ...troubled]),
     registered.length > 0 && section('Registered', table(['Container', 'Host', '-Service', '-Address', '-Image', '>'], registered, (i) => h('tr', { key: i.key }, cell('', i.container), cell('', to.host(i)),

@@ -1,62 +1,101 @@
 // The history of the catalog, in sentences.
-import { read } from './api.js';
 import { h } from './dom.js';
-import { called, fleet, unique } from './fleet.js';
-import { brief, clock, icon, names, to } from './parts.js';
+import { called, unique } from './fleet.js';
+import { clock, icon, names, to } from './parts.js';
 
-// history is an answer of `read` with the changes of all datacenters, the newest first.
-export function history(query) {
-  const answers = fleet.datacenters.map((dc) => read('/v1/catalog/changes', { stale: '', dc, ...query }, 15));
-  const all = answers.flatMap((a, n) => (a.value || []).map((e) => change(e, fleet.datacenters[n]))).sort((a, b) => b.at - a.at);
-  return { value: all.length || answers.every((a) => a.value) ? all : undefined, error: answers.find((a) => a.error)?.error };
-}
+/** @typedef {import('./history.js').Change} Change */
 
-const pictures = { registered: 'start', changed: 'start', deregistered: 'none', drained: 'drained', returned: 'ok', passing: 'ok', warning: 'warn', critical: 'out' };
-const verbs = { registered: 'registered', changed: 'changed', deregistered: 'removed', drained: 'drained', returned: 'back', passing: 'healthy', warning: 'in warning', critical: 'out' };
-const states = { passing: 'ok', warning: 'warn', critical: 'out', '': 'none' };
-const ofHosts = { ...verbs, registered: 'joined', deregistered: 'left the catalog', passing: 'answers again', critical: 'does not answer; its instances left DNS' };
-
-function change(e, dc) {
-  const what = e.Kind === 'health' ? e.Status : e.Kind;
-  return {
-    key: `${e.Number} ${dc}`, at: Date.parse(e.Time), what, icon: pictures[what], status: what === 'drained' ? what : states[e.Status], service: e.Service, host: e.Node, dc, id: e.ServiceID, name: e.Container || e.ServiceID,
-    cause: what === 'passing' || what === 'registered' ? '' : brief(e.Text), by: e.ByName || e.By || { api: 'API', file: 'file' }[e.Cause] || '', person: Boolean(e.By),
-  };
-}
+/** @type {Record<string, {icon: string, ofInstance: string, ofHost?: string}>} */
+const kinds = {
+  registered: { icon: 'start', ofInstance: 'registered', ofHost: 'joined' },
+  changed: { icon: 'start', ofInstance: 'changed' },
+  deregistered: { icon: 'none', ofInstance: 'removed', ofHost: 'left the catalog' },
+  drained: { icon: 'drained', ofInstance: 'drained' },
+  returned: { icon: 'ok', ofInstance: 'back' },
+  passing: { icon: 'ok', ofInstance: 'healthy', ofHost: 'answers again' },
+  warning: { icon: 'warn', ofInstance: 'in warning' },
+  critical: { icon: 'out', ofInstance: 'out', ofHost: 'does not answer; its instances left DNS' },
+};
 
 const soon = 5 * 60e3;
 
-// events puts changes together: what happens to a service again and again, with less than `soon` between, is one entry.
+/**
+ * Groups changes: what happens to a service again and again, with less than `soon` between, is one
+ * entry. An entry shows one cause, so different exits stay apart.
+ * @param {Change[]} list the newest first
+ * @param {number} [most]
+ * @returns {Change[][]}
+ */
 export function events(list, most = Infinity) {
-  const groups = [], open = new Map();
-  for (const e of withoutRecoveries(list)) {
-    const name = `${e.service} ${e.what} ${e.by}`, group = open.get(name);
-    if (group && (e.service || e.what === 'registered') && group.at(-1).at - e.at < soon) group.push(e);
-    else {
-      if (groups.length === most) break;
-      open.set(name, [e]);
-      groups.push(open.get(name));
+  /** @type {Change[][]} */
+  const groups = [];
+  /** @type {Map<string, Change[]>} */
+  const open = new Map();
+  for (const change of withoutRecoveries(list)) {
+    const name = JSON.stringify([change.service, change.what, change.by, change.exit && change.cause]);
+    const group = open.get(name);
+    const mayJoin = change.service || change.what === 'registered';
+    if (group && mayJoin && group[group.length - 1].at - change.at < soon) {
+      group.push(change);
+      continue;
     }
+    if (groups.length === most) {
+      break;
+    }
+    const next = [change];
+    open.set(name, next);
+    groups.push(next);
   }
   return groups;
 }
 
-// withoutRecoveries leaves out what happens to an instance between two failures. Otherwise a container that crashes all the time fills the page.
+/**
+ * Leaves out what happens to an instance between two failures, except for exits and what people
+ * did. Otherwise a container that crashes all the time fills the page.
+ * @param {Change[]} list the newest first
+ */
 function withoutRecoveries(list) {
-  const hidden = new Set(), failures = new Map(); // by instance: the one seen last, and what happened before it
-  for (const e of list) {
-    const place = `${e.dc} ${e.host} ${e.id}`, failure = failures.get(place);
-    if (e.what === 'critical') {
-      if (failure?.at - e.at < soon) failure.before.forEach((x) => hidden.add(x));
-      failures.set(place, { at: e.at, before: [] });
-    } else if (!e.person) failure?.before.push(e);
+  const hidden = new Set();
+  /** @type {Map<string, {at: number, before: Change[]}>} the failure seen last, by instance */
+  const failures = new Map();
+  for (const change of list) {
+    const instance = `${change.dc} ${change.host} ${change.id}`;
+    const failure = failures.get(instance);
+    if (change.what === 'critical') {
+      if (failure && failure.at - change.at < soon) {
+        failure.before.forEach((between) => hidden.add(between));
+      }
+      failures.set(instance, { at: change.at, before: [] });
+    } else if (!change.person && !change.exit) {
+      failure?.before.push(change);
+    }
   }
-  return list.filter((e) => !hidden.has(e));
+  return list.filter((change) => !hidden.has(change));
 }
 
+/**
+ * Shows one group of `events`.
+ * @param {Change[]} group
+ */
 export function event(group) {
-  const e = group[0], hosts = unique(group.map(called)), who = unique(group.map((x) => x.name).reverse()), times = who.length === 1 && hosts.length === 1 && group.length > 1 ? ` ${group.length} times since ${clock(group.at(-1).at)}` : '';
-  const text = e.service ? `${names(who.filter((name) => name !== e.service))} ${verbs[e.what]}${times}` : ofHosts[e.what];
-  return h('li', { key: group.at(-1).key }, h('time', {}, clock(e.at)), icon(e.icon), h('span', {}, h('b', {}, e.service ? to.service(e.service) : hosts.length === 1 ? to.host(e) : names(hosts)), ` ${text}${e.service && e.cause ? `: ${e.cause}` : ''}`),
-    h('small', {}, [e.service && names(hosts, 2), e.by && `by ${e.by}`].filter(Boolean).join(', ')));
+  const [newest] = group;
+  const oldest = group[group.length - 1];
+  const kind = kinds[newest.what] || { icon: 'none', ofInstance: newest.what };
+  const hosts = unique(group.map(called));
+  let subject = hosts.length === 1 ? to.host(newest) : names(hosts);
+  let text = kind.ofHost || kind.ofInstance;
+  if (newest.service) {
+    const instances = unique(group.map((change) => change.name).reverse());
+    const repeated = group.length > 1 && instances.length === 1 && hosts.length === 1;
+    subject = to.service(newest.service);
+    text = `${names(instances.filter((name) => name !== newest.service))} ${kind.ofInstance}`;
+    text += repeated ? ` ${group.length} times since ${clock(oldest.at, { seconds: true })}` : '';
+    text += newest.cause ? `: ${newest.cause}` : '';
+  }
+  const origin = [newest.service && names(hosts, 2), newest.by && `by ${newest.by}`];
+  return h('li', { key: oldest.key },
+    h('time', {}, clock(newest.at, { seconds: true })),
+    icon(kind.icon),
+    h('span', {}, h('b', {}, subject), ` ${text}`),
+    h('small', {}, origin.filter(Boolean).join(', ')));
 }

@@ -4,7 +4,7 @@ import { waiting } from './containers.js';
 import { h } from './dom.js';
 import { called, fleet } from './fleet.js';
 import { count, icon, placeOf } from './parts.js';
-import { summary } from './problems.js';
+import { summary } from './health.js';
 
 const encode = encodeURIComponent, most = 40;
 
@@ -58,7 +58,7 @@ export function openSearch(pages, pagesFirst) {
       e.preventDefault();
     } else if (e.key === 'Enter') go(at);
   };
-  const input = h('input', { placeholder: 'Service, host, container, key, name or address', 'aria-label': 'Find anything', role: 'combobox', 'aria-expanded': 'true', 'aria-controls': 'found',
+  const input = h('input', { placeholder: 'Service, host, container or key', 'aria-label': 'Find anything', role: 'combobox', 'aria-expanded': 'true', 'aria-controls': 'found',
     'aria-activedescendant': 'f0', spellcheck: 'false', oninput: search, onkeydown: press });
   box.replaceChildren(input, list);
   box.showModal();

@@ -1,8 +1,18 @@
 // The fleet as the agent sees it now: all hosts and instances.
-import { call } from './api.js';
+import { call, setLocalDatacenter } from './api.js';
+
+/**
+ * @typedef {{Name: string, Output?: string, Notes?: string, status: string, since: number | null}} Check
+ * @typedef {Record<'key' | 'id' | 'service' | 'host' | 'dc' | 'address' | 'version' | 'container' | 'by' | 'status', string>
+ *   & {agent: boolean, started: number | null, since: number | null, checks: Check[]}} Instance
+ * @typedef {{name: string, dc: string, server: boolean, alive: boolean, instances: Instance[]}} Host
+ */
 
 export const fleet = {
-  hosts: [], instances: [], services: new Map(), datacenters: [], // the agent's own datacenter first
+  hosts: /** @type {Host[]} */ ([]),
+  instances: /** @type {Instance[]} */ ([]),
+  services: new Map(),
+  datacenters: /** @type {string[]} */ ([]), // the agent's own datacenter first
   agent: '', loaded: false,
   lost: 0, // since when the agent does not answer; 0: it does
   refused: null, // the error when the agent refuses this page's token
@@ -24,11 +34,29 @@ export async function start(onChange) {
   changed = onChange;
   document.addEventListener('visibilitychange', tryNow);
   while (!fleet.datacenters.length) fleet.datacenters = await attempt(async () => (await call('GET', '/v1/catalog/datacenters')).value) || [];
+  setLocalDatacenter(fleet.datacenters[0]);
   call('GET', '/v1/agent/self').then(({ value }) => { fleet.agent = value.Config.NodeName; changed(); }, () => {});
   fleet.datacenters.forEach(follow);
 }
 
 export function tryNow() { retries.dispatchEvent(new Event('now')); }
+
+/**
+ * Waits for a time, or until tryNow is called.
+ * @param {number} milliseconds
+ * @returns {Promise<void>}
+ */
+export function pause(milliseconds) {
+  return new Promise((resolve) => {
+    const end = () => {
+      clearTimeout(timer);
+      retries.removeEventListener('now', end);
+      resolve();
+    };
+    const timer = setTimeout(end, milliseconds);
+    retries.addEventListener('now', end);
+  });
+}
 
 // attempt returns null when f failed, after a pause that grows with each failure in a row.
 const failures = new Map(); // datacenter -> how many
@@ -37,10 +65,11 @@ async function attempt(f, dc = fleet.datacenters[0]) {
     const answer = await f();
     failures.delete(dc);
     if (dc === fleet.datacenters[0]) {
+      if (fleet.lost) tryNow(); // others who wait for the agent need not wait longer
       fleet.lost = 0;
       fleet.refused = null;
     }
-    fleet.silent.delete(dc);
+    if (fleet.silent.delete(dc)) changed();
     return answer;
   } catch (e) {
     if (e.aborted) return null;
@@ -50,10 +79,7 @@ async function attempt(f, dc = fleet.datacenters[0]) {
     changed();
     const before = failures.get(dc) || 0;
     failures.set(dc, before + 1);
-    await new Promise((done) => {
-      setTimeout(done, Math.min(15, 2 ** before) * 1000);
-      retries.addEventListener('now', done, { once: true });
-    });
+    await pause(Math.min(15, 2 ** before) * 1000);
     return null;
   }
 }

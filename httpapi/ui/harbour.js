@@ -3,9 +3,9 @@
 import { h, part } from './dom.js';
 import { called, fleet, unique, where, words } from './fleet.js';
 import { clock, count, icon, link, placeOf } from './parts.js';
-import { says } from './problems.js';
+import { says } from './health.js';
 import { plan, berths } from './plan.js';
-import { shipColours, ship } from './ship.js';
+import { shipColours, ship, shortened } from './ship.js';
 
 const tip = document.getElementById('tip');
 let current = null; // the harbour on the screen
@@ -136,10 +136,11 @@ function drawGround(pen, { rows, piers, size }, c, font) {
     pen.beginPath(); pen.roundRect(b.x, top - 3, b.width, 4, 2); pen.fill();
     if (b.more) continue;
     pen.textAlign = 'left'; pen.fillStyle = c.text; pen.font = `600 13px ${font}`;
-    pen.fillText(b.dc, b.x, row.y + 12);
-    const after = pen.measureText(b.dc).width;
+    const name = shortened(pen, b.dc, b.width);
+    pen.fillText(name, b.x, row.y + 12);
+    const after = pen.measureText(name).width;
     pen.fillStyle = c.muted; pen.font = `12px ${font}`;
-    pen.fillText(b.text, b.x + after + 8, row.y + 12);
+    if (after + 8 + pen.measureText(b.text).width <= b.width) pen.fillText(b.text, b.x + after + 8, row.y + 12);
   }
   for (const p of piers) drawPier(pen, p, size, c, font);
 }
@@ -156,7 +157,9 @@ function drawPier(pen, p, size, c, font) {
   }
   if (host.server) { pen.fillStyle = host.alive ? c.muted : c.out; pen.beginPath(); pen.arc(p.x, p.y - 1, 4.5, 0, 7); pen.fill(); }
   pen.textAlign = 'center'; pen.fillStyle = host.alive ? c.muted : c.out; pen.font = `${host.alive ? 400 : 600} 12px ${font}`;
-  pen.fillText(host.name, p.x, p.y - 10, p.pitch - 6);
+  if (size.columns === 1) pen.textAlign = 'left'; // its ships lie to the right of the pier
+  const room = size.columns === 1 ? (p.pitch + s) / 2 : p.pitch - 6;
+  pen.fillText(shortened(pen, host.name, room), size.columns === 1 ? p.x - 4 : p.x, p.y - 10, room);
   pen.strokeStyle = c.muted; pen.lineWidth = 1.3; pen.setLineDash([2, 1.8]);
   for (let i = 0; i < Math.min(waiting, 3); i++) {
     pen.beginPath(); pen.arc(p.x + i * 12 - (Math.min(waiting, 3) - 1) * 6, p.y + length + 7, 4, 0, 7); pen.stroke();

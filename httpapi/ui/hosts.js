@@ -4,9 +4,12 @@ import { ask } from './actions.js';
 import { reasons, waiting } from './containers.js';
 import { h } from './dom.js';
 import { fleet, where } from './fleet.js';
-import { ago, bar, cell, clock, copyable, count, head, icon, link, placeOf, section, steady, table, to } from './parts.js';
+import { ago, bar, clock, copyable, count, head, icon, link, placeOf, section, steady, to } from './parts.js';
+import { problemList, screenOf } from './problemlist.js';
+import { problems } from './problems.js';
 import { button } from './rights.js';
-import { instanceTable } from './services.js';
+import { instanceTable } from './instances.js';
+import { cell, table } from './table.js';
 import { distances, leaders } from './cluster.js';
 
 const role = (x) => !x.server ? x.agent ? 'client' : 'without an agent' : leaders().has(where(x)) ? 'server, leads' : 'server';
@@ -28,11 +31,12 @@ function builds() {
 export function hosts() {
   const build = builds();
   const rows = steady('hosts', [...fleet.hosts].sort((a, b) => a.alive - b.alive), where);
-  const row = (x) => h('tr', { key: where(x) }, cell('', h('span', { class: 'state' }, icon(x.alive ? 'ok' : 'out'), link(placeOf(x), x.name), h('small', {}, x.dc))),
+  const row = (x) => h('tr', { key: where(x) }, cell('', h('span', { class: 'state' }, icon(x.alive ? 'ok' : 'out'), h('span', {}, link(placeOf(x), x.name), h('small', {}, ' ' + x.dc)))),
     cell('-', x.alive ? 'alive' : h('span', { class: 'state out' }, `silent since ${x.since ? clock(x.since) : 'some time'}`)), cell('', [h('small', { class: 'number' }, x.instances.length), bar(x.instances)]),
     cell('-', copyable(x.address)), cell('-', role(x)), cell('-', build(x)), cell('>-', roundTrip(x)));
   return { title: 'Hosts', body: [head('Hosts', `${fleet.hosts.filter((x) => x.alive).length} of ${fleet.hosts.length} answer.`),
-    h('div', { 'data-steady': 'hosts' }, table(['Host', '-State', 'Instances', '-Address', '-Role', '-berth', '>-Round trip'], rows, row))] };
+    problemList(problems().filter((p) => screenOf(p) === 'hosts'), { brief: true }),
+    h('div', { 'data-steady': 'hosts', key: 'hosts' }, table(['Host', '-State', 'Instances', '-Address', '-Role', '-berth', '>-Round trip'], rows, row))] };
 }
 
 export function host(name) {
@@ -44,6 +48,7 @@ export function host(name) {
     h('p', { class: 'crumb' }, link('hosts', 'Hosts')),
     head(x.name, x.alive ? `${x.agent ? 'Alive. ' : ''}${count(on.length, 'instance')}; ${blind ? 'new containers get no name' : mine.length ? `${count(mine.length, 'container')} not registered` : 'every container is registered'}.`
       : `Does not answer since ${clock(x.since)}, ${ago(x.since)}. What follows is what it said last.`),
+    problemList(problems().filter((p) => p.Datacenter === x.dc && p.Node === x.name && screenOf(p) !== 'containers')),
     h('dl', { class: 'facts' }, facts.map(([k, v]) => h('div', {}, h('dt', {}, k), h('dd', {}, v)))),
     !x.alive && section('What to do', h('p', {}, 'Start it, or its agent: it comes back by itself. If it is gone for good: ', copyable('berth force-leave ' + x.name), ' ',
       button('Forget it...', 'operator write', () => forget(x), 'go'))),

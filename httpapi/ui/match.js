@@ -25,8 +25,8 @@ export const select = (query) => query.trim() ? fleet.instances.filter(matcher(q
 export function filterBox(text, chips, change, label = 'Filter') {
   const chosen = text.split(/\s+/).filter(Boolean);
   const toggle = (chip) => change((chosen.includes(chip) ? chosen.filter((w) => w !== chip) : [...chosen, chip]).join(' '));
-  return h('div', { class: 'filter' },
-    h('input', { type: 'search', placeholder: 'Name, or tag:blue host:db-2 version:v2', 'aria-label': label, spellcheck: 'false', value: text, oninput: (e) => change(e.target.value) }),
+  return h('div', { class: 'filter', key: 'filter' },
+    h('input', { type: 'search', placeholder: 'Name, tag:blue or host:db-2', title: `Any text, or ${Object.keys(fields).join(': ')}:`, 'aria-label': label, spellcheck: 'false', value: text, oninput: (e) => change(e.target.value) }),
     h('span', { class: 'chips' }, chips.map((chip) => h('button', { class: 'chip', 'aria-pressed': String(chosen.includes(chip)), onclick: () => toggle(chip) }, chip))));
 }
 

@@ -1,45 +1,135 @@
 // The first screen: what is broken, the whole fleet in one picture, and the last hour.
+import { keep } from './address.js';
+import { waiting } from './containers.js';
 import { h } from './dom.js';
-import { event, events, history } from './events.js';
+import { event, events } from './events.js';
 import { fleet } from './fleet.js';
 import { harbour, light } from './harbour.js';
+import { history } from './history.js';
 import { filterBox, matcher, usualWords } from './match.js';
-import { answerOf, clock, count, head, icon, link, nothing, section, since, steady } from './parts.js';
-import { problems, spare } from './problems.js';
-import { waiting } from './containers.js';
-import { keep } from './address.js';
+import { answerOf, clock, count, head, icon, link, names, nothing, section } from './parts.js';
+import { problemList } from './problemlist.js';
+import { gaps, problems } from './problems.js';
+import { failureTolerance } from './tolerance.js';
 
-export const servers = () => h('div', { class: 'servers' }, h('h2', {}, 'Servers that may fail now'), fleet.datacenters.map((dc) => {
-  const t = spare(dc);
-  return [h('span', {}, dc), h('span', { class: 'pips', role: 'img', 'aria-label': `${t.up} of ${t.all.length} are up` }, t.all.map((x) => icon(x.alive ? 'ok' : 'out'))),
-    h('b', { class: t.left || t.all.length === 1 ? '' : 'none' }, t.left ? String(t.left) : 'none')];
-}));
+/** @typedef {import('./problems.js').Problem} Problem */
+/** @typedef {import('./history.js').Change} Change */
 
-function headline(list) {
-  const broken = list.filter((p) => p.status === 'out'), healthy = fleet.instances.filter((i) => i.status === 'ok').length;
-  const last = history({ since: '24h', limit: 500 }).value?.find((e) => e.what === 'passing' || e.what === 'returned');
-  const title = broken.length ? `${broken.length === 1 ? 'One thing is' : `${broken.length} things are`} broken` : 'Everything is healthy';
-  const start = broken.length ? Math.min(...broken.map((p) => p.since || Date.now())) : last?.at;
-  return head(title, !fleet.instances.length ? '' : `${start ? `Since ${clock(start)}. ` : ''}${healthy.toLocaleString('en')} of ${count(fleet.instances.length, 'instance')} on ${count(fleet.hosts.length, 'host')} are healthy.${fleet.partial ? ' You see what your token may read.' : ''}`, servers());
+const allWell = 'Everything is healthy';
+
+/** @param {Problem[]} list */
+function title(list) {
+  const broken = list.filter((problem) => problem.Severity === 'critical').length;
+  if (broken) {
+    return broken === 1 ? 'One thing is broken' : `${broken} things are broken`;
+  }
+  if (list.length) {
+    return list.length === 1 ? 'One thing needs attention' : `${list.length} things need attention`;
+  }
+  const { pending, partial } = gaps();
+  if (pending.length) {
+    return 'Looking for problems';
+  }
+  if (partial) {
+    return 'No problem in what your token may read';
+  }
+  // The catalog can be ahead of the list, and a check that only warns need not be in it.
+  const fails = fleet.hosts.some((host) => !host.alive) ||
+    fleet.instances.some((i) => i.status !== 'ok' && i.status !== 'drained');
+  return fails ? 'Not every check passes' : allWell;
 }
 
-const problem = (p) => h('li', { key: p.address + p.rank }, h('a', { href: '#/' + p.address, onpointerenter: () => light(p.light), onpointerleave: () => light(null) },
-  icon(p.status), h('span', {}, p.text), since(p.since)));
+/**
+ * Returns since when the headline is true, or undefined when that is not known.
+ * @param {Problem[]} list
+ * @param {string} headline
+ */
+function startOf(list, headline) {
+  if (list.length) {
+    const worst = list.filter((problem) => problem.Severity === list[0].Severity);
+    return Math.min(...worst.map((problem) => Date.parse(problem.Since)));
+  }
+  if (headline !== allWell) {
+    return undefined;
+  }
+  const changes = history({ since: '24h', limit: 500 }).value;
+  return changes?.find((change) => change.what === 'passing' || change.what === 'returned')?.at;
+}
 
-const most = 10; // problems on this screen
+/**
+ * @param {Problem[]} list
+ * @param {string} headline
+ */
+function subtitle(list, headline) {
+  const { pending, partial } = gaps();
+  const start = startOf(list, headline) || 0;
+  const warnings = list.filter((problem) => problem.Severity !== 'critical').length;
+  const healthy = fleet.instances.filter((i) => i.status === 'ok').length.toLocaleString('en');
+  const instances = count(fleet.instances.length, 'instance');
+  const hosts = count(fleet.hosts.length, 'host');
+  return [
+    start > 0 && `Since ${clock(start)}.`,
+    warnings > 0 && warnings < list.length && `${count(warnings, 'more needs', 'more need')} attention.`,
+    fleet.instances.length > 0 && `${healthy} of ${instances} on ${hosts} are healthy.`,
+    pending.length > 0 && `Waiting for ${names(pending)}.`,
+    partial && 'You see only what your token may read.',
+  ].filter(Boolean).join(' ');
+}
 
-export function overview(_, query) {
-  const list = steady('problems', problems(), (p) => p.address + p.rank), q = query.get('q') || '';
-  const search = (text) => keep('', { q: text }), { byHost, sure } = waiting();
-  const chosen = q.trim() ? { test: matcher(q), name: q, address: 'services?view=instances&q=' + encodeURIComponent(q) } : null;
-  const lights = (e) => { const name = e.target.closest('[data-light]')?.dataset.light; light(name ? (i) => i.service === name : null); };
-  return { title: 'Overview', body: [
-    headline(list),
-    list.length ? h('ol', { class: 'problems', 'data-steady': 'problems' }, list.slice(0, most).map(problem)) : nothing(icon('ok'), `All checks pass${sure ? ', every container that wants a name has one' : ''}.`),
-    list.length > most && h('p', { class: 'rest' }, `and ${list.length - most} more, under `, link('services', 'Services', 'go'), ', ', link('hosts', 'Hosts', 'go'), ' and ', link('containers', 'Containers', 'go')),
-    h('section', {}, h('div', { class: 'title' }, h('h2', {}, 'Harbour'), filterBox(q, usualWords().slice(0, 4), search, 'Light up instances')),
-      fleet.instances.length ? harbour({ chosen, waiting: byHost, showAll: () => q && search('') }) : nothing('No instance is registered yet. Start a container with a published port, and it appears here.')),
-    section(['Last hour', link('activity', 'All activity', 'go')], answerOf(history({ since: '1h', limit: 50 }), (all) => all.length
-      ? h('ol', { class: 'events', onpointerover: lights, onpointerleave: () => light(null) }, events(all, 8).map(event)) : nothing('Nothing changed.'))),
-  ] };
+/** @param {string} filter */
+function harbourSection(filter) {
+  /** @param {string} text */
+  const search = (text) => keep('', { q: text });
+  const address = `services?view=instances&q=${encodeURIComponent(filter)}`;
+  const chosen = filter.trim() ? { test: matcher(filter), name: filter, address } : null;
+  const picture = fleet.instances.length
+    ? harbour({ chosen, waiting: waiting().byHost, showAll: () => filter && search('') })
+    : nothing('No instance is registered yet. Start a container with a published port and the ' +
+      'label SERVICE_NAME, and it appears here.');
+  // The key keeps the field and the picture while problems come and go above them.
+  return h('section', { key: 'harbour' },
+    h('div', { class: 'title' },
+      h('h2', {}, 'Harbour'),
+      filterBox(filter, usualWords().slice(0, 4), search, 'Light up instances')),
+    picture);
+}
+
+/** @param {PointerEvent} pointer */
+function lightService(pointer) {
+  const target = /** @type {Element} */ (pointer.target);
+  const name = target.closest('[data-light]')?.getAttribute('data-light');
+  /** @param {import('./fleet.js').Instance} instance */
+  const test = (instance) => instance.service === name;
+  light(name ? test : null);
+}
+
+/** @param {Change[]} changes */
+function lastChanges(changes) {
+  if (!changes.length) {
+    return nothing('Nothing changed.');
+  }
+  const handlers = { onpointerover: lightService, onpointerleave: () => light(null) };
+  return h('ol', { class: 'events', ...handlers }, events(changes, 8).map(event));
+}
+
+/**
+ * @param {string} _name
+ * @param {URLSearchParams} query
+ */
+export function overview(_name, query) {
+  const list = problems();
+  const headline = title(list);
+  return {
+    title: 'Overview',
+    body: [
+      head(headline, subtitle(list, headline), failureTolerance()),
+      problemList(list, { brief: true }),
+      headline === allWell && h('p', { class: 'well', key: 'well' }, icon('ok'), 'No open problem.'),
+      harbourSection(query.get('q') || ''),
+      section(
+        ['Last hour', link('activity', 'All activity', 'go')],
+        answerOf(history({ since: '1h', limit: 50 }), lastChanges),
+      ),
+    ],
+  };
 }

@@ -1,5 +1,5 @@
 // The small parts that screens are made of.
-import { h, part, show } from './dom.js';
+import { h } from './dom.js';
 import { called, words } from './fleet.js';
 
 export const link = (address, text, look) => h('a', { href: '#/' + address, class: look }, text);
@@ -31,8 +31,9 @@ export const brief = (output) => output.trim().replace(/HTTP GET \S+: (.*?) Outp
 
 // Times are shown as a clock shows them, and how long ago that is.
 const minute = 60e3, day = 24 * 60 * minute;
-export function clock(t) {
-  const at = new Date(t), hours = `${at.getHours()}`.padStart(2, '0') + ':' + `${at.getMinutes()}`.padStart(2, '0');
+export function clock(t, { seconds = false } = {}) {
+  const at = new Date(t);
+  const hours = at.toTimeString().slice(0, seconds ? 8 : 5);
   const midnight = new Date().setHours(0, 0, 0, 0);
   if (t >= midnight && t < midnight + day) return hours;
   if (t < midnight && t >= midnight - day) return 'yesterday ' + hours;
@@ -76,36 +77,6 @@ export const nothing = (text, ...more) => h('p', { class: 'well' }, text, ...mor
 export function answerOf(answer, draw) {
   if (answer.value !== undefined) return draw(answer.value);
   return answer.error ? h('p', { class: 'well' }, icon('warn'), answer.error.message) : h('p', { class: 'well slow' }, 'Asking ...');
-}
-
-// table shows rows, whose elements row makes. Beyond 200 rows only the visible ones exist, so that 10,000 cost as much as 50.
-// A column is a heading: one that begins with - is left out on small screens, one with > stands at the right.
-const look = (column) => [/^>?-/.test(column) && 'wide', column[0] === '>' && 'end'].filter(Boolean).join(' ') || null;
-export const cell = (column, content) => h('td', { class: look(column) }, content);
-const rowHeight = 41;
-
-export function table(columns, rows, row) {
-  const headings = h('thead', {}, h('tr', {}, columns.map((c) => h('th', { scope: 'col', class: look(c) }, c.replace(/^[->]+/, '')))));
-  const body = h('tbody', {}, rows.length > 200 ? [] : rows.map(row)), box = h('div', { class: 'table' }, h('table', {}, headings, body));
-  return rows.length > 200 ? part(box, { rows, row, width: columns.length }, longTable) : box;
-}
-
-function longTable(box) {
-  const body = box.querySelector('tbody');
-  let shown = -1;
-  const space = (n) => h('tr', { 'aria-hidden': 'true' }, h('td', { colspan: box.state.width, class: 'space', style: { height: n * rowHeight + 'px' } }));
-  const first = () => Math.min(box.state.rows.length, Math.max(0, Math.floor(-box.getBoundingClientRect().top / rowHeight) - 6)) & ~3;
-  const draw = () => {
-    const { rows, row } = box.state, last = Math.min(rows.length, first() + Math.ceil(innerHeight / rowHeight) + 16);
-    shown = first();
-    show(body, space(shown), rows.slice(shown, last).map(row), space(rows.length - last));
-  };
-  const scrolled = () => {
-    if (!box.isConnected) removeEventListener('scroll', scrolled);
-    else if (first() !== shown) draw();
-  };
-  addEventListener('scroll', scrolled, { passive: true });
-  return draw;
 }
 
 // steady keeps the order of a list while the pointer is on it, so that a row does not move away under a click.

@@ -7,11 +7,14 @@ const squares = [18, 16, 14, 12, 10, 8, 7, 6, 5, 4, 3].flatMap((s) => [1, 2, 3].
   .map((k) => ({ w: s, h: s, gap: s > 11 ? 4 : s > 6 ? 2 : 1, label: s > 7, columns: 2 * k }))); // ships side by side at a pier, half of them at each side
 const named = (hosts, width) => [4, 2, 1].filter((columns) => (columns * 140 + 20) * hosts < width).map((columns) => ({ w: 134, h: 25, gap: 6, label: true, columns }));
 
+// On a narrow screen, piers with names go into several rows, two side by side on a phone.
+const namedInRows = (width) => width < 900 ? [{ w: 116, h: 25, gap: 6, label: true, columns: 1 }] : [];
+
 // plan divides the hosts into rows of basins, one for each datacenter, or several if the hosts of one do not fit a row.
 export function plan(width, height, waiting) {
   const hosts = fleet.hosts.map((host) => ({ host, waiting: waiting.get(where(host)) || 0 }));
   let best;
-  for (const size of [...named(hosts.length, width), ...squares]) {
+  for (const size of [...named(hosts.length, width), ...namedInRows(width), ...squares]) {
     best = fill(size, hosts, width);
     if (best.height <= height * (size.w > 100 ? 1.4 : 1)) break;
   }

@@ -1,91 +1,175 @@
-// What is wrong, in sentences: one entry for each cause. A silent host explains all that was on it.
-import { read } from './api.js';
-import { h } from './dom.js';
-import { called, fleet, unique, where, words } from './fleet.js';
-import { brief, count, names, placeOf } from './parts.js';
-import { waiting } from './containers.js';
-import { leaderless } from './rights.js';
+// The open problems of all datacenters, as /v1/health/problems lists them. The page adds only
+// what no server can say: that the list of a datacenter is missing.
+import { call, path } from './api.js';
+import { fleet, pause } from './fleet.js';
 
-// spare says how many servers of a datacenter may fail.
-export function spare(dc) {
-  const all = fleet.hosts.filter((x) => x.dc === dc && x.server), up = all.filter((x) => x.alive).length;
-  return { all, up, left: Math.max(0, up - Math.floor(all.length / 2) - 1), stuck: up * 2 <= all.length };
-}
+/**
+ * @typedef {object} Problem
+ * @property {string} ID
+ * @property {string} Kind
+ * @property {'critical' | 'warning'} Severity
+ * @property {string} Datacenter
+ * @property {string} What
+ * @property {string} Why
+ * @property {string} Remedy
+ * @property {string} Since
+ * @property {string} [Node]
+ * @property {string} [Service]
+ * @property {string} [Container]
+ * @property {string[]} [Down] the services that it leaves without a healthy instance
+ * @property {boolean} [Dismissible]
+ */
 
-export const answers = (i) => i.status === 'ok' || i.status === 'warn'; // with this instance, in DNS
-// dark are the datacenters of some instances in which none of `up` is: each datacenter answers with its own.
-export const dark = (list, up) => unique(list.map((i) => i.dc)).filter((dc) => !up.some((i) => i.dc === dc));
-export const own = (list) => list.filter((i) => i.status !== 'lost'); // without those that a silent host explains
-const first = (list) => Math.min(...list.map((i) => i.since || Date.now()));
-const entry = (rank, status, address, since, light, text, cause) => ({ rank, status, address, since, light, text: [h('span', {}, text), cause && h('code', {}, cause)] });
-export const says = (check) => check ? `${check.Name}: ${brief(check.Output || check.Notes || 'no output')}` : '';
+/** @typedef {import('./api.js').CallError} CallError */
+/** @typedef {{value: Problem[], index: string | null, partial: boolean}} Answer */
 
-function ofService(s) {
-  const out = s.instances.filter((i) => i.status === 'out'), warned = s.instances.filter((i) => i.status === 'warn');
-  const up = s.instances.filter(answers), down = dark(out, up);
-  const light = (i) => i.service === s.name, address = 'services/' + encodeURIComponent(s.name), name = h('b', {}, s.name);
-  const on = (list) => `${list.length} of ${count(s.instances.length, 'instance')} ${list[0].status === 'out' ? 'out' : 'in warning'}, on ${names(unique(list.map(called)))}`;
-  return [
-    down.length > 0 && entry(0, 'out', address, first(out), light, [name, ` is down${up.length ? ` in ${names(down)}` : ''}: no healthy instance, its name does not resolve${up.length ? ' there' : ''}`], says(out[0].checks[0])),
-    out.length > 0 && !down.length && entry(2, 'out', address, first(out), light, [name, `: ${on(out)}`], says(out[0].checks[0])),
-    warned.length && entry(4, 'warn', address, first(warned), light, [name, `: ${on(warned)}`], says(warned[0].checks[0])),
-  ];
-}
+/**
+ * What is known of one datacenter.
+ * @typedef {object} Report
+ * @property {Problem[] | null} list the last response; null before the first
+ * @property {boolean} partial ACLs may have hidden problems
+ * @property {{error: CallError, since: number} | null} failure
+ */
 
-function ofHost(x) {
-  const only = [...fleet.services.values()].filter((s) => s.instances.every((i) => where(i) === where(x))).map((s) => s.name);
-  const lost = !x.instances.length ? 'nothing ran there' : `${count(x.instances.length, 'instance')} lost, ${only.length ? `${names(only)} ran only there` : 'their services have others'}`;
-  return entry(1, 'out', placeOf(x), x.since, (i) => where(i) === where(x), [h('b', {}, called(x)), ` does not answer: ${lost}`]);
-}
+/** @type {Map<string, Report>} */
+const reports = new Map();
 
-function ofDatacenter(dc) {
-  const { all, up, left, stuck } = spare(dc), since = first(all.filter((x) => !x.alive));
-  const gone = fleet.silent.get(dc);
-  if (gone) return entry(1, 'out', 'cluster', gone, null, [h('b', {}, dc), ' does not answer: you see what it said last']);
-  if (dc === fleet.datacenters[0] && leaderless()) return entry(0, 'out', 'cluster', null, null, [h('b', {}, dc), ' cannot be changed, names are still answered: its servers have no leader']);
-  if (left || up === all.length) return null;
-  return entry(stuck ? 0 : 3, stuck ? 'out' : 'warn', 'cluster', since, null,
-    [h('b', {}, dc), `${stuck ? ' cannot be changed, names are still answered' : ' may lose no more servers'}: ${up} of ${all.length} are up`]);
+/**
+ * Follows the datacenters that are not followed yet.
+ * @param {() => void} onChange
+ */
+export function followProblems(onChange) {
+  for (const dc of fleet.datacenters.filter((name) => !reports.has(name))) {
+    const report = { list: null, partial: false, failure: null };
+    reports.set(dc, report);
+    follow(dc, report, onChange);
+  }
 }
 
 /**
- * What `berth health` reports in a datacenter, each text with its remedy.
  * @param {string} dc
- * @returns {string[]}
+ * @param {Report} report
+ * @param {() => void} onChange
  */
-export function reported(dc) {
+async function follow(dc, report, onChange) {
+  /** @type {string | null} */
+  let index = null;
+  let failures = 0;
+  for (;;) {
+    while (document.hidden) {
+      await pause(60e3); // ends when the tab is shown
+    }
+    // All windows share six connections, so only the one with the focus holds one for this list.
+    const blocks = dc === fleet.datacenters[0] && document.hasFocus();
+    const before = JSON.stringify(report);
+    try {
+      /** @type {Answer} */
+      const answer = await request(blocks && index ? { dc, index, wait: '10s' } : { dc });
+      index = answer.index;
+      failures = 0;
+      Object.assign(report, { list: answer.value, partial: answer.partial, failure: null });
+    } catch (caught) {
+      const error = /** @type {CallError} */ (caught);
+      index = null;
+      if (!error.aborted) {
+        failures++;
+        report.failure = { error, since: report.failure?.since || Date.now() };
+      }
+    }
+    if (JSON.stringify(report) !== before) {
+      onChange();
+    }
+    const usual = blocks && index ? 250 : 2000;
+    await pause(failures ? Math.min(15, 2 ** (failures - 1)) * 1000 : usual);
+  }
+}
+
+/**
+ * Asks for the list. A tab that is hidden meanwhile gives its connection back.
+ * @param {Record<string, string>} query
+ * @returns {Promise<Answer>}
+ */
+async function request(query) {
+  const stop = new AbortController();
+  const abort = () => stop.abort();
+  document.addEventListener('visibilitychange', abort);
+  try {
+    return await call('GET', '/v1/health/problems', { query, stop });
+  } finally {
+    document.removeEventListener('visibilitychange', abort);
+  }
+}
+
+/**
+ * Returns the problem that stands for a datacenter's missing list, or null.
+ * @param {string} dc
+ * @param {Report} report
+ * @returns {Problem | null}
+ */
+function missingList(dc, { list, failure }) {
   const local = dc === fleet.datacenters[0];
-  if (fleet.silent.has(dc) || spare(dc).stuck || local && leaderless()) return []; // ofDatacenter says so
-  return read('/v1/status/health', local ? {} : { dc }, 5).value?.Problems || [];
+  const silentSince = local ? fleet.lost : fleet.silent.get(dc);
+  const since = silentSince || failure?.since;
+  if (!since) {
+    return null;
+  }
+  /** @type {Problem} */
+  const problem = {
+    ID: 'missing list',
+    Kind: 'missing-list',
+    Severity: 'warning',
+    Datacenter: dc,
+    Since: new Date(since).toISOString(),
+    What: `The problems of ${dc} are not known`,
+    Why: failure?.error.status ? failure.error.message : 'The request for its list got no response.',
+    Remedy: 'Run berth health on its servers. The page keeps trying.',
+  };
+  if (silentSince) {
+    const shown = list ? ': you see what it said last' : '';
+    problem.Severity = 'critical';
+    problem.What = `${local ? 'This agent' : dc} does not answer${shown}`;
+    problem.Remedy = local
+      ? 'Check that the agent runs, or open this page on another host.'
+      : 'Check its servers, and the network between the datacenters.';
+  } else if (failure?.error.status === 404) {
+    problem.Why = 'Its servers run an older version of berth, which has no list of problems.';
+    problem.Remedy = 'Upgrade them. Until then, Services and Hosts show what fails there.';
+  } else if (failure?.error.status === 403) {
+    problem.Remedy = 'Sign in with a token that is valid there.';
+  }
+  return problem;
 }
 
-/** @param {string} dc */
-function ofReports(dc) {
-  return reported(dc).map((text, n) => {
-    const [headline, ...cause] = text.split(': ');
-    const address = `cluster?problem=${encodeURIComponent(dc)}-${n}`; // also the entry's key
-    return entry(0, 'out', address, null, null, [h('b', {}, dc), `: ${headline}`], cause.join(': '));
-  });
-}
-
-function ofContainers() {
-  const { list, blind } = waiting();
-  return [...blind.map((b) => entry(3, 'warn', placeOf(b), null, (i) => where(i) === where(b), [h('b', {}, called(b)), ' does not know its containers: new ones get no name'], b.text)), list.length && entry(5, 'none', 'containers', null, null, [h('b', {}, count(list.length, 'container')), ` not registered: ${names(unique(list.map((u) => u.name)))}`])];
-}
-
+/**
+ * Returns the problems of all datacenters: the worst first, then the newest.
+ * @returns {Problem[]}
+ */
 export function problems() {
-  return [...[...fleet.services.values()].flatMap(ofService), ...fleet.hosts.filter((x) => !x.alive).map(ofHost), ...fleet.datacenters.map(ofDatacenter), ...ofContainers()]
-    .concat(fleet.datacenters.flatMap(ofReports))
-    .filter(Boolean).sort((a, b) => a.rank - b.rank || (b.since || 0) - (a.since || 0));
+  const all = [...reports].flatMap(([dc, report]) => {
+    const missing = missingList(dc, report);
+    return [...missing ? [missing] : [], ...report.list || []];
+  });
+  /** @param {Problem} problem */
+  const rank = (problem) => problem.Severity === 'critical' ? 0 : 1;
+  return all.sort((a, b) => rank(a) - rank(b) || Date.parse(b.Since) - Date.parse(a.Since));
 }
 
-// summary says of a list of instances what is worst about them.
-export function summary(list) {
-  const n = (s) => own(list).filter((i) => i.status === s).length, lost = list.length - own(list).length;
-  const worst = ['out', 'warn', 'drained'].find(n);
-  if (worst === 'out' && !n('ok') && !n('warn')) return { status: 'out', text: 'down' };
-  if (worst) return { status: worst, text: `${n(worst)} of ${list.length} ${worst === 'warn' ? 'in warning' : words[worst]}` };
-  if (!lost) return { status: 'ok', text: 'all healthy' };
-  return lost < list.length ? { status: 'ok', text: `${lost} of ${list.length} lost with ${names(unique(list.filter((i) => i.status === 'lost').map(called)))}` }
-    : { status: 'out', text: `down with ${names(unique(list.map(called)))}` };
+/**
+ * Says what the list may lack: the datacenters that have not responded yet, and whether the token
+ * sees only a part.
+ * @returns {{pending: string[], partial: boolean}}
+ */
+export function gaps() {
+  return {
+    pending: fleet.datacenters.filter((dc) => !reports.get(dc)?.list && !reports.get(dc)?.failure),
+    partial: fleet.partial || [...reports.values()].some((report) => report.partial),
+  };
+}
+
+/**
+ * The problem leaves the page when the servers no longer list it.
+ * @param {Problem} problem
+ */
+export async function dismiss({ ID, Datacenter }) {
+  await call('DELETE', path('/v1/health/problem/', ID), { query: { dc: Datacenter } });
 }

@@ -4,11 +4,29 @@ export function shipColours(colour) {
   return { ...c, ok: c.moored, lost: c.out };
 }
 
+/**
+ * Takes the middle out of a name that does not fit: names often differ only at their end.
+ * A canvas would squeeze it until nobody can read it, so only a little of that is left to it.
+ * @param {CanvasRenderingContext2D} pen
+ * @param {string} name
+ * @param {number} width
+ */
+export function shortened(pen, name, width) {
+  const letters = [...name];
+  let text = name;
+  let half = Math.min(40, letters.length >> 1);
+  while (half > 0 && pen.measureText(text).width > width * 1.15) {
+    text = `${letters.slice(0, half).join('')}…${letters.slice(-half).join('')}`;
+    half--;
+  }
+  return text;
+}
+
 export function ship(pen, p, size, c, i, font) {
   const s = size.w, { x, y } = p;
   if (s > 100) { // room for a name
     pen.fillStyle = c.ship; pen.beginPath(); pen.roundRect(x, y, size.w, size.h, 5); pen.fill();
-    pen.fillStyle = c.text; pen.textAlign = 'left'; pen.font = `12.5px ${font}`; pen.fillText(i.service, x + 25, y + 17, size.w - 32);
+    pen.fillStyle = c.text; pen.textAlign = 'left'; pen.font = `12.5px ${font}`; pen.fillText(shortened(pen, i.service, size.w - 32), x + 25, y + 17, size.w - 32);
     ship(pen, { x: x + 8, y: y + 7.5 }, { w: 10, h: 10 }, c, i, font);
     return;
   }

@@ -46,6 +46,13 @@ func TestTenThousandInstances(t *testing.T) {
 			t.Errorf("%q has %d elements, want fewer than 2000", screen, n)
 		}
 	}
+
+	// Rows are higher on a phone; scrolling still fills the screen and ends at the last one.
+	p.size(360, 800)
+	p.show("services?view=instances")
+	p.whole("ten-thousand-360")
+	p.until(`scrollTo(0, document.body.scrollHeight / 2), document.elementFromPoint(100, 400).closest("tr:not(.space)")`)
+	p.until(`scrollTo(0, document.body.scrollHeight), document.querySelector("tbody").innerText.includes("i-09999")`)
 }
 
 // BenchmarkHarbour prints how long a page with 10,000 instances takes until its first picture, and how long each frame is shown

@@ -1,0 +1,67 @@
+// How a list of instances is doing, in a word and an icon.
+import { called, unique, words } from './fleet.js';
+import { brief, names } from './parts.js';
+
+/** @typedef {import('./fleet.js').Instance} Instance */
+
+/**
+ * Reports whether DNS answers with this instance.
+ * @param {Instance} instance
+ */
+export const answers = (instance) => instance.status === 'ok' || instance.status === 'warn';
+
+/**
+ * Returns the datacenters of some instances that have none of `up`. Each datacenter answers with
+ * its own instances only.
+ * @param {Instance[]} list
+ * @param {Instance[]} up
+ * @returns {string[]}
+ */
+export function dark(list, up) {
+  return unique(list.map((i) => i.dc)).filter((dc) => !up.some((i) => i.dc === dc));
+}
+
+/**
+ * Leaves out the instances that a silent host explains.
+ * @param {Instance[]} list
+ */
+export const own = (list) => list.filter((i) => i.status !== 'lost');
+
+/** @param {{Name: string, Output?: string, Notes?: string} | undefined} check */
+export function says(check) {
+  return check ? `${check.Name}: ${brief(check.Output || check.Notes || 'no output')}` : '';
+}
+
+/**
+ * Says what is worst about the instances of a service. An outage is `down`; bad replicas next to
+ * ones that answer are `degraded`.
+ * @param {Instance[]} list
+ * @returns {{status: string, text: string}}
+ */
+export function summary(list) {
+  /** @param {string} status */
+  const having = (status) => list.filter((i) => i.status === status);
+  const out = having('out');
+  const lost = having('lost');
+  const lostWith = names(unique(lost.map(called)));
+  const up = list.filter(answers);
+  const downIn = dark([...out, ...lost], up);
+  if (downIn.length && up.length) {
+    return { status: 'down', text: `down in ${names(downIn)}` };
+  }
+  if (downIn.length) {
+    return { status: 'down', text: out.length ? 'down' : `down with ${lostWith}` };
+  }
+  const worst = /** @type {const} */ (['out', 'warn', 'drained']).find((s) => having(s).length);
+  if (worst) {
+    const word = worst === 'warn' ? 'in warning' : words[worst];
+    return {
+      status: worst === 'out' ? 'degraded' : worst,
+      text: `${having(worst).length} of ${list.length} ${word}`,
+    };
+  }
+  if (lost.length) {
+    return { status: 'ok', text: `${lost.length} of ${list.length} lost with ${lostWith}` };
+  }
+  return { status: 'ok', text: 'all healthy' };
+}

@@ -1,0 +1,71 @@
+// The changes of the catalog, as the servers of all datacenters keep them.
+import { read } from './api.js';
+import { fleet } from './fleet.js';
+import { brief } from './parts.js';
+
+/**
+ * @typedef {object} Change
+ * @property {string} key
+ * @property {number} at
+ * @property {string} what its kind, or for a change of health the new status
+ * @property {string} status of the instance afterwards
+ * @property {string} service empty for a change of a host
+ * @property {string} host
+ * @property {string} dc
+ * @property {string} id
+ * @property {string} name of the container, or else the instance's ID
+ * @property {string} cause
+ * @property {boolean} exit the cause says how a container ended
+ * @property {string} by
+ * @property {boolean} person
+ */
+
+/** @type {Record<string, string>} */
+const states = { passing: 'ok', warning: 'warn', critical: 'out', '': 'none' };
+/** @type {Record<string, string>} */
+const sources = { api: 'API', file: 'file' };
+
+/**
+ * @param {Record<string, string>} entry of /v1/catalog/changes
+ * @param {string} dc
+ * @returns {Change}
+ */
+function change(entry, dc) {
+  const what = entry.Kind === 'health' ? entry.Status : entry.Kind;
+  const exit = /\bexit(ed with)? (code|status)|\bexited \(?\d|out of memory/i.test(entry.Text);
+  const needsCause = exit || (what !== 'passing' && what !== 'registered');
+  return {
+    key: `${entry.Number} ${dc}`,
+    at: Date.parse(entry.Time),
+    what,
+    status: what === 'drained' ? what : states[entry.Status],
+    service: entry.Service,
+    host: entry.Node,
+    dc,
+    id: entry.ServiceID,
+    name: entry.Container || entry.ServiceID,
+    cause: needsCause ? brief(entry.Text) : '',
+    exit,
+    by: entry.ByName || entry.By || sources[entry.Cause] || '',
+    person: Boolean(entry.By),
+  };
+}
+
+/**
+ * Returns an answer like that of `read`, with the changes of all datacenters, the newest first.
+ * @param {{since?: string, about?: string, limit: number}} query
+ * @returns {{value: Change[] | undefined, error: Error | undefined}}
+ */
+export function history(query) {
+  const answers = fleet.datacenters.map((dc) => {
+    const answer = read('/v1/catalog/changes', { stale: '', dc, ...query }, 15);
+    /** @type {Record<string, string>[] | undefined} */
+    const entries = answer.value;
+    return { changes: entries?.map((entry) => change(entry, dc)), error: answer.error };
+  });
+  const all = answers.flatMap((answer) => answer.changes || []).sort((a, b) => b.at - a.at);
+  return {
+    value: all.length || answers.every((answer) => answer.changes) ? all : undefined,
+    error: answers.find((answer) => answer.error)?.error,
+  };
+}
