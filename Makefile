@@ -126,6 +126,7 @@ lint: ## formatting, vet, static analysis, import rules
 	$(GO) test ./internal/arch
 	@BERTH_NO_DOCKER=1 scripts/setup.sh shellcheck
 	git ls-files '*.sh' | grep -vxFf .ci/shellcheck-exempt | xargs shellcheck
+	scripts/lint-js.sh
 
 bench-latency: build ## container start to name, stop to gone, on real containers
 	$(GO) test -tags e2e -run '^$$' -bench 'Container|RemoveAtOnce' -benchtime 1x -v ./test/e2e
