@@ -51,7 +51,8 @@ async function send(method, address, { query = {}, body, stop = new AbortControl
   }
   const text = await response.text().catch(() => '');
   if (!response.ok) throw Object.assign(new Error(text.trim() || `the agent answers ${response.status}`), { status: response.status });
-  const partial = token.get() ? response.headers.get('X-Consul-Results-Filtered-By-Acls') === 'true' : response.headers.get('X-Consul-Default-Acl-Policy') === 'deny';
+  const filtered = response.headers.get('X-Consul-Results-Filtered-By-Acls') === 'true';
+  const partial = filtered || !token.get() && response.headers.get('X-Consul-Default-Acl-Policy') === 'deny';
   return { value: text ? JSON.parse(text) : null, index: response.headers.get('X-Consul-Index'), partial };
 }
 

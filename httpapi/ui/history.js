@@ -32,7 +32,7 @@ const sources = { api: 'API', file: 'file' };
  */
 function change(entry, dc) {
   const what = entry.Kind === 'health' ? entry.Status : entry.Kind;
-  const exit = /\bexit(ed with)? (code|status)|\bexited \(?\d|out of memory/i.test(entry.Text);
+  const exit = /\bexit(ed with)? code \d/.test(entry.Text);
   const needsCause = exit || (what !== 'passing' && what !== 'registered');
   return {
     key: `${entry.Number} ${dc}`,

@@ -85,11 +85,18 @@ function lightUp({ Datacenter, Node, Service, Down = [] }) {
   light(fleet.instances.some(test) ? test : null);
 }
 
+/**
+ * Names are inside of sentences here, where a character that changes the direction of writing
+ * would turn the rest around. It is shown as a replacement character.
+ * @param {string} text
+ */
+const inOrder = (text) => text.replace(/[\u202a-\u202e\u2066-\u2069]/g, '\ufffd');
+
 /** @param {Problem} problem */
 function dismissButton(problem) {
   const confirm = () => ask(
     'Dismiss this problem',
-    `${problem.What.replace(/\.$/, '')}. It leaves the list for everybody.`,
+    `${inOrder(problem.What).replace(/\.$/, '')}. It leaves the list for everybody.`,
     null,
     'Dismiss',
     () => dismiss(problem),
@@ -101,6 +108,14 @@ function dismissButton(problem) {
 
 /** @param {Problem} problem */
 const keyOf = (problem) => `${problem.Datacenter}/${problem.ID}`;
+
+/**
+ * A remedy has its commands in backquotes.
+ * @param {string} text
+ */
+function withCommands(text) {
+  return text.split(/`([^`]+)`/).map((piece, n) => n % 2 ? h('code', {}, piece) : piece);
+}
 
 const maxWhy = 240; // characters, in a brief list
 
@@ -122,11 +137,11 @@ function row(problem, brief) {
     icon(critical ? 'down' : 'degraded'),
     h('p', { class: 'what' },
       h('span', { class: 'unseen' }, critical ? 'Critical: ' : 'Warning: '),
-      link(addressOf(problem), What),
+      link(addressOf(problem), inOrder(What)),
       fleet.datacenters.length > 1 && h('small', {}, Datacenter)),
     start > 0 && since(start),
-    why && h('p', { class: 'why' }, why.trim()),
-    Remedy && h('p', { class: 'todo' }, h('b', {}, 'Remedy: '), Remedy),
+    why && h('p', { class: 'why' }, inOrder(why.trim())),
+    Remedy && h('p', { class: 'todo' }, h('b', {}, 'Remedy: '), withCommands(inOrder(Remedy))),
     problem.Dismissible && dismissButton(problem));
 }
 

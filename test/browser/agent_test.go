@@ -35,6 +35,7 @@ func startAgent(t testing.TB, node, dockerHost string, args ...string) *agent {
 	t.Helper()
 	if dockerHost == "" {
 		dockerHost = "unix://" + filepath.Join(t.TempDir(), "no-engine.sock")
+		args = append([]string{"-docker=false"}, args...) // or else the missing engine is a problem
 	}
 	port := testutil.FreePort(t)
 	a := &agent{t: t, url: fmt.Sprint("http://127.0.0.1:", port), lan: testutil.FreePort(t)}

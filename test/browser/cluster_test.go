@@ -14,7 +14,7 @@ func TestCluster_ShowsWhatHealthReports(t *testing.T) {
 	p := newPage(t, a.url, "")
 	p.says("Everything is healthy")
 	a.put(fmt.Sprint("/v1/agent/join/127.0.0.1:", b.lan), nil)
-	p.says("dc1: cluster conflict")
+	p.says("Cluster conflict")
 	p.says("One thing is broken")
 	p.picture("conflict-overview")
 	value[bool](p, `document.querySelector('.problems a').click(), true`)

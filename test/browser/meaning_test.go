@@ -65,9 +65,9 @@ func TestMeaning_HistoryHasSecondsAndExitCodes(t *testing.T) {
 	changes := "["
 	for i, c := range []struct{ kind, status, text string }{
 		{"health", "critical", "connection refused"},
-		{"deregistered", "", "exit code 137, out of memory"},
+		{"deregistered", "", "was killed for lack of memory (OOM), exit code 137"},
 		{"registered", "passing", ""},
-		{"deregistered", "", "exit code 1"},
+		{"deregistered", "", "exited with code 1"},
 		{"health", "critical", "connection refused"},
 	} {
 		changes += fmt.Sprintf(`{"Number": %d, "Time": %q, "Kind": %q, "Status": %q, "Text": %q,
@@ -83,8 +83,8 @@ func TestMeaning_HistoryHasSecondsAndExitCodes(t *testing.T) {
 	}), "activity")
 	p.says("pay-1 out")
 	p.picture("history")
-	p.says("pay-1 removed: exit code 137, out of memory")
-	p.says("pay-1 removed: exit code 1\n")
+	p.says("pay-1 removed: was killed for lack of memory (OOM), exit code 137")
+	p.says("pay-1 removed: exited with code 1\n")
 	p.says(start.Format("15:04:05"))
 }
 

@@ -38,7 +38,9 @@ func TestOdd_SameNamesInTwoDatacenters(t *testing.T) {
 	p.click("Cancel")
 	west.check("shop", "critical", "boom")
 	p.open("")
-	p.says("shop is down in west: no healthy instance, its name does not resolve there")
+	p.until(`/shop is down.*west/.test(document.querySelector(".problems .what")?.innerText)`)
+	p.open("services")
+	p.says("down in west")
 	p.open("services/only-west")
 	p.says("only-west.service.west.consul")
 	testutil.Equal(t, value[bool](p, `document.body.innerText.includes("does not exist")`), false)
@@ -58,8 +60,8 @@ func TestOdd_Names(t *testing.T) {
 		p.until(`[document.documentElement, ...document.querySelectorAll(".table")].every((e) => e.scrollWidth <= e.clientWidth)`)
 	}
 	p.open("")
-	p.says(" is down: no healthy instance")
-	testutil.Equal(t, value[string](p, `getComputedStyle(document.querySelector(".problems b")).unicodeBidi`), "isolate")
+	p.says("gnp.exe is down: no instance is healthy")
+	testutil.Equal(t, value[bool](p, `document.querySelector(".problems").innerText.includes("\u202e")`), false)
 }
 
 // What a key holds is saved as it was, except for what the user changes; a key never stands for another one.

@@ -55,7 +55,7 @@ func TestProblems_HealthyOnlyWhenKnown(t *testing.T) {
 			return true
 		}
 		if filtered.Load() {
-			w.Header().Set("X-Consul-Default-Acl-Policy", "deny")
+			w.Header().Set("X-Consul-Results-Filtered-By-ACLs", "true")
 		}
 		w.Header().Set("X-Consul-Index", "1")
 		w.WriteHeader(int(status.Load()))

@@ -9,7 +9,7 @@ import (
 	"berth/internal/dockertest"
 )
 
-// Each screen, light and dark, on a desk and on a telephone: no script error, no report of the content policy, no sideways scrolling,
+// Each screen, light and dark, on a desk and on a telephone: no script error, no report of the content policy, nothing clipped,
 // no button or field without a name, no text that is hard to read.
 //
 // With BERTH_UI=http://127.0.0.1:8501 it shows the fleet of an agent that runs already, with BERTH_PICTURES=folder it keeps a picture of each screen.
@@ -29,10 +29,10 @@ func TestScreens(t *testing.T) {
 				"overview": "", "lit": "?q=service:shop", "services": "services", "instances": "services?view=instances", "service": "services/shop", "hosts": "hosts", "host": "hosts/" + host,
 				"containers": "containers", "activity": "activity", "keys": "keys", "cluster": "cluster", "access": "access", "missing": "services/none",
 			} {
-				p.open(screen)
+				p.show(screen)
 				p.until(`document.querySelector("main h1") && !document.querySelector("main .slow")`)
-				if wide := value[int64](p, `document.documentElement.scrollWidth`); wide > width {
-					t.Errorf("%s is %d pixels wide on a screen of %d", name, wide, width)
+				if faults := value[string](p, clipped); faults != "" {
+					t.Errorf("%s, %d pixels wide:\n%s", name, width, faults)
 				}
 				if without := value[string](p, `[...document.querySelectorAll("a, button, input, select, textarea, canvas[tabindex]")].filter((e) => !(e.ariaLabel || e.innerText).trim()).map((e) => e.outerHTML).join("\n")`); without != "" {
 					t.Errorf("%s: nobody can hear what this is:\n%s", name, without)
@@ -75,6 +75,8 @@ func fleet(t *testing.T) string {
 	dead.kill()
 	p := newPage(t, a.url, "")
 	p.says("app-2 does not answer")
-	p.says("1 container not registered: news")
+	p.says("Container news has a misspelt label")
+	p.open("containers")
+	p.says("A label is misspelt")
 	return a.url
 }
