@@ -28,7 +28,7 @@ export function waiting() {
 
 function add(out, c, at) {
   if (c.OnPurpose) {
-    out.onPurpose++;
+    if (c.Reason !== 'not-running') out.onPurpose++; // it may have crashed
     return;
   }
   const unnamed = (c.Ports || []).filter((p) => p.Reason && !p.OnPurpose), why = c.Reason ? c : unnamed[0];

@@ -3,7 +3,7 @@ import { ask } from './actions.js';
 import { h } from './dom.js';
 import { fleet } from './fleet.js';
 import { light } from './harbour.js';
-import { icon, link, placeOf, since, steady } from './parts.js';
+import { icon, link, placeOf, since, steady, to } from './parts.js';
 import { dismiss, problems } from './problems.js';
 import { button } from './rights.js';
 
@@ -117,6 +117,19 @@ function withCommands(text) {
   return text.split(/`([^`]+)`/).map((piece, n) => n % 2 ? h('code', {}, piece) : piece);
 }
 
+/**
+ * Names the services that a problem takes down, unless that is its headline.
+ * @param {Problem} problem
+ */
+function outage({ Kind, Down = [] }) {
+  if (Kind === 'service-down' || !Down.length) {
+    return null;
+  }
+  const links = Down.slice(0, 8).map((name, n) => [n > 0 && ', ', to.service(name)]);
+  const rest = Down.length > links.length && ` and ${Down.length - links.length} more`;
+  return h('p', { class: 'outage' }, 'Down: ', links, rest);
+}
+
 const maxWhy = 240; // characters, in a brief list
 
 /**
@@ -140,6 +153,7 @@ function row(problem, brief) {
       link(addressOf(problem), inOrder(What)),
       fleet.datacenters.length > 1 && h('small', {}, Datacenter)),
     start > 0 && since(start),
+    outage(problem),
     why && h('p', { class: 'why' }, inOrder(why.trim())),
     Remedy && h('p', { class: 'todo' }, h('b', {}, 'Remedy: '), withCommands(inOrder(Remedy))),
     problem.Dismissible && dismissButton(problem));

@@ -39,11 +39,12 @@ func TestCrash_ShownUntilDismissed(t *testing.T) {
 	p.headline("One thing is broken")
 	p.says("Container pay-1 crashed on host-1")
 	p.says("exited with code 1")
+	p.says("Down: pay")
 	p.counts("Services 1")
 	p.picture("crash")
 	p.size(360, 800)
 	p.whole("crash-360")
-	p.until(`document.querySelector(".problems a").click(), location.hash === "#/services/pay"`)
+	p.click("Container pay-1 crashed on host-1")
 	p.says("No instance is registered.")
 
 	other := signIn(reader)

@@ -135,7 +135,7 @@ func (p *page) until(expression string) time.Duration {
 	p.t.Helper()
 	began := time.Now()
 	testutil.Eventually(p.t, soon, 10*time.Millisecond, func() error {
-		if is, err := evaluate[bool](p, "Boolean("+expression+")"); err != nil || !is {
+		if is, err := evaluate[bool](p, "Boolean(("+expression+"))"); err != nil || !is {
 			says, _ := evaluate[string](p, `document.body?.innerText || ""`)
 			return fmt.Errorf("the page never had %s (%v); it says:\n%s", expression, err, says)
 		}

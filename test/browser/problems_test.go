@@ -102,10 +102,11 @@ func TestProblems_Rows(t *testing.T) {
 		return r.URL.Path == problemsPath && json.NewEncoder(w).Encode(list) == nil
 	}), "")
 	p.headline("One thing is broken")
+	p.says("Down: db, shop")
 	p.says("11 more need attention")
 	p.says(evil + "\n\nRemedy: " + evil)
 	p.counts("Services 2, Hosts 1, Containers 1, Cluster 9")
-	links := `[...document.querySelectorAll(".problems a")].map((a) => a.hash)`
+	links := `[...document.querySelectorAll(".problems .what a")].map((a) => a.hash)`
 	testutil.Equal(t, value[[]string](p, links)[:5],
 		[]string{"#/hosts/dc1/host-1", "#/services/shop", "#/containers", "#/cluster", "#/cluster"})
 
