@@ -11,7 +11,8 @@ mapfile -t files < <(git ls-files --cached --others --exclude-standard '*.js' | 
 eslint --format unix "${files[@]}"
 
 # tsc reports on every file that is imported, so its findings in exempt files are dropped. A
-# finding is a line that begins with the file's name, and the indented lines below it.
+# finding is a line that begins with the file's name, and the indented lines below it. Syntax
+# errors (TS1xxx) count in any file: after one, tsc checks no types at all.
 status=0
 report=$(tsc --allowJs --checkJs --noEmit --strict --skipLibCheck --pretty false \
 	--target es2022 --module es2022 --lib es2022,dom,dom.iterable "${files[@]}") || status=$?
@@ -20,7 +21,7 @@ if [ "$status" != 0 ] && [ -z "$report" ]; then
 fi
 awk -F '(' '
 	NR == FNR { exempt[$0]; next }
-	/^[^ ]/ { shown = !($1 in exempt) }
+	/^[^ ]/ { shown = !($1 in exempt) || /error TS1[0-9][0-9][0-9]:/ }
 	shown { print; failed = 1 }
 	END { exit failed }
 ' .ci/js-exempt - <<<"$report"
