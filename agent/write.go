@@ -41,7 +41,7 @@ func (s *syncer) plan(d *dirtySet) []plannedOp {
 			reg := s.registration()
 			reg.Service, reg.Checks = svc.row, checks[id]
 			delete(checks, id)
-			register("service "+id, reg, d.why[keyService+id])
+			register("service "+id, reg, s.withExitCause(d.why[keyService+id], svc.row.Meta[berth.MetaOwner]))
 		}
 	}
 	for _, sid := range slices.Sorted(maps.Keys(checks)) {
@@ -52,6 +52,14 @@ func (s *syncer) plan(d *dirtySet) []plannedOp {
 		}
 	}
 	return s.planRemovals(d, ops)
+}
+
+// withExitCause adds how the container with this owner has last ended, for the history.
+func (s *syncer) withExitCause(why berth.Origin, owner string) berth.Origin {
+	if cause := s.host.cfg.ExitCause; cause != nil && why.Cause == berth.CauseContainer {
+		why.Text = cause(owner)
+	}
+	return why
 }
 
 // checksByService are the rows of dirty checks by the ID of their service.
@@ -75,10 +83,7 @@ func (s *syncer) planRemovals(d *dirtySet, ops []plannedOp) []plannedOp {
 	}
 	for _, id := range slices.Sorted(maps.Keys(d.goneServices)) {
 		if svc := s.host.services[id]; svc == nil || svc.hidden {
-			why := d.why[keyService+id]
-			if cause := s.host.cfg.ExitCause; cause != nil && why.Cause == berth.CauseContainer {
-				why.Text = cause(d.goneServices[id])
-			}
+			why := s.withExitCause(d.why[keyService+id], d.goneServices[id])
 			deregister("service "+id, berth.Deregistration{ServiceID: id, Owner: d.goneServices[id]}, why)
 		}
 	}

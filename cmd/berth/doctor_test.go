@@ -126,6 +126,17 @@ func TestLive_Doctor_CrashIsShownEverywhere(t *testing.T) {
 	notified("closed pay")
 }
 
+func TestLive_History_ExitCodeUnderARestartPolicy(t *testing.T) {
+	engine, docker := serveEngine(t)
+	a := startLive(t, "-docker", docker, "-docker-ip", "192.0.2.10")
+	id := runContainer(engine, "pay-1", "8080", "SERVICE_NAME=pay")
+	a.awaitOutput("pay", "catalog", "services")
+	engine.Die(id, 3, true)
+	a.awaitProblems(problems.KindCrash)
+	engine.Start(id)
+	a.awaitOutput("container started again after it exited with code 3", "history", "pay")
+}
+
 func TestLive_Doctor_Labels(t *testing.T) {
 	engine, docker := serveEngine(t)
 	a := startLive(t, "-docker", docker, "-docker-ip", "192.0.2.10")

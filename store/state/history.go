@@ -166,6 +166,9 @@ func (t command) record(why berth.Origin) {
 			t.add(e, berth.KindDeregistered, s.was.text(), "", cmp.Or(why.Text, t.lost(s), s.was.end(why.Cause)))
 			continue
 		case text != "":
+			if rest, ok := strings.CutPrefix(text, startedAgain); ok && why.Text != "" {
+				text = startedAgain + " after it " + why.Text + rest
+			}
 			t.add(e, berth.KindChanged, "", "", text)
 		}
 		if s.looked {
@@ -386,6 +389,8 @@ func nodeChanges(was, is *berth.Node) string {
 	return string(c)
 }
 
+const startedAgain = "container started again"
+
 // instanceChanges says what differs, or the address of a new instance.
 func instanceChanges(was, is *berth.ServiceInstance) string {
 	switch {
@@ -396,7 +401,7 @@ func instanceChanges(was, is *berth.ServiceInstance) string {
 	}
 	var c changes
 	if owner := is.Meta[berth.MetaOwner]; owner != "" && owner != was.Meta[berth.MetaOwner] {
-		c.say("container started again")
+		c.say(startedAgain)
 	}
 	c.add("name", was.Name, is.Name)
 	if was.Port != is.Port || was.Address != is.Address || was.SocketPath != is.SocketPath {
