@@ -167,7 +167,7 @@ func differences(list []problems.Problem, sent Ledger) map[string]Event {
 	leaderless := problems.HasKind(list, problems.KindNoLeader)
 	events := map[string]Event{}
 	for id, e := range sent {
-		if !leaderless {
+		if !leaderless && !isMasked(e.Problem, list) {
 			events[id] = Event{Event: Closed, Problem: e.Problem}
 		}
 	}
@@ -178,6 +178,17 @@ func differences(list []problems.Problem, sent Ledger) map[string]Event {
 	}
 	maps.DeleteFunc(events, func(id string, e Event) bool { return says(sent[id], e) })
 	return events
+}
+
+// isMasked reports whether a problem may be missing from the list only because a larger one has
+// taken its place. It is not resolved until that one is.
+func isMasked(p problems.Problem, list []problems.Problem) bool {
+	return slices.ContainsFunc(list, func(other problems.Problem) bool {
+		hostIsOut := other.Kind == problems.KindHostSilent || other.Kind == problems.KindStaleReplica
+		onHost := other.Node == p.Node || slices.Contains(p.Nodes, other.Node)
+		stillDown := p.Kind == problems.KindServiceDown && slices.Contains(other.Down, p.Service)
+		return hostIsOut && onHost || stillDown
+	})
 }
 
 // compare starts the delay of each new difference, and drops those that ended within theirs.

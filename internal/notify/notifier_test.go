@@ -127,6 +127,17 @@ func TestNotifier_WithoutALeader(t *testing.T) {
 	})
 }
 
+func TestNotifier_ALargerProblemResolvesNothing(t *testing.T) {
+	crash := problems.Problem{ID: "crash", Kind: problems.KindCrash, Node: "x"}
+	down := problems.Problem{ID: "pay", Kind: problems.KindServiceDown, Service: "pay"}
+	silent := problems.Problem{ID: "x", Kind: problems.KindHostSilent, Node: "x", Down: []string{"pay"}}
+	simulate(t, func(d *datacenter) {
+		d.hold(100, "a opened crash, a opened service-down", crash, down)
+		d.hold(100, "a opened host-silent", silent)
+		d.hold(100, "a closed service-down, a closed host-silent", crash)
+	})
+}
+
 func TestNotifier_Retries(t *testing.T) {
 	simulate(t, func(d *datacenter) {
 		d.refuse = func(e *Event) bool { return e.Problem.ID == "pay" }

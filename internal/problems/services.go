@@ -31,8 +31,11 @@ func (c *catalog) serviceProblems() (list []Problem) {
 			Remedy: fmt.Sprintf("Repair the instances: `berth instances %s` lists them. "+
 				"`berth drain` takes one out of use on purpose.", shellWord(s.Name)),
 		}
-		p.Why = fmt.Sprintf("checks %s for %d of %d instances, on %s. %s", state, len(failures),
-			s.Healthy+s.Failing+s.Drained, Names(p.Nodes), failures[0].output())
+		share := "its only instance"
+		if all := s.Healthy + s.Failing + s.Drained; all > 1 {
+			share = fmt.Sprintf("%d of %d instances", len(failures), all)
+		}
+		p.Why = fmt.Sprintf("checks %s for %s, on %s. %s", state, share, Names(p.Nodes), failures[0].output())
 		if s.Down {
 			p.Kind, p.Severity, p.Down = KindServiceDown, Critical, []string{s.Name}
 			p.What = s.Name + " is down: no instance is healthy"
