@@ -10,11 +10,13 @@ import (
 	"path/filepath"
 	"time"
 
+	"berth/internal/enroll"
+
 	"golang.org/x/sys/unix"
 )
 
 // adminSocket is the file in the data directory where the owner of this host can ask for a management token.
-const adminSocket = "admin.sock"
+const adminSocket = enroll.AdminSocket
 
 // serveAdmin answers at the admin socket until ctx ends. Without the socket the agent runs on.
 func (d *daemon) serveAdmin(ctx context.Context) error {
@@ -29,7 +31,7 @@ func (d *daemon) serveAdmin(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
-	s := &http.Server{Handler: d.api.AdminHandler(), ReadHeaderTimeout: 5 * time.Second}
+	s := &http.Server{Handler: d.adminHandler(), ReadHeaderTimeout: 5 * time.Second}
 	defer context.AfterFunc(ctx, func() { _ = s.Close() })()
 	if err := s.Serve(ownersOnly{l}); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("admin socket: %w", err)

@@ -77,6 +77,9 @@ type daemon struct {
 	notifier *notify.Notifier
 	backups  *backup.Scheduler
 
+	enrollment *store.Enrollment
+	cli        *cliToken // nil without acl.root_cli
+
 	port53 *dnsport.Guard // nil: no default listeners on port 53
 
 	systemd sdnotify.Socket // empty unless the unit has Type=notify
@@ -192,6 +195,9 @@ func (d *daemon) open(ctx context.Context) (err error) {
 		return err
 	}
 	d.store.Handle(problemPeers{d}.handler(d.api.InternalHandler()))
+
+	d.enrollment = store.NewEnrollment(d.store, d.cfg.DNS.Zone.Domain)
+	d.cli = newCLIToken(d)
 	d.store.FilterEvents(func(e *berth.UserEvent) bool { return eventMeans(e, d.cfg.Node.Name, d.agent.Services()) })
 	dns := dnsConfig(d.cfg, d.part("dns"))
 	d.local = &localInstances{node: d.cfg.Node.Name, store: d.store, agent: d.agent, docker: d.docker}
@@ -291,6 +297,7 @@ func (d *daemon) run(ctx context.Context, signals <-chan os.Signal) error {
 		{name: "store", run: d.store.Run, limit: 12 * time.Second},
 		{name: "agent", run: d.agent.Run, limit: 5 * time.Second},
 		{name: "deregistrations", run: d.gone.run, limit: 3 * time.Second},
+		{name: "cli socket", run: d.serveCLI, limit: 2 * time.Second},
 		{name: "http", run: d.api.Run, limit: 6 * time.Second},
 		{name: "watches", run: d.watches.Run, limit: 3 * time.Second},
 		{name: "local instances", run: d.local.run, limit: time.Second},
@@ -350,6 +357,7 @@ func (d *daemon) run(ctx context.Context, signals <-chan os.Signal) error {
 		if leave {
 			d.drain(ctx)
 			s.delay("http", "store", d.leave)
+			s.delay("cli socket", "store", nil)
 		}
 	}
 	err := s.stopAll(d.log)

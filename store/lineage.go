@@ -49,12 +49,17 @@ func (p here) serveLineage(w http.ResponseWriter, _ *http.Request) {
 // userData lists the kinds of data in a state that neither an agent nor the configuration would
 // create again in another cluster.
 func userData(r *state.Reader, cfg *Config) []string {
+	return userDataExcept(r, cfg, func(state.Record) bool { return false })
+}
+
+func userDataExcept(r *state.Reader, cfg *Config, skip func(state.Record) bool) []string {
 	source := r.ACLSettings().Source
 	ownACL := source == "" || source == cfg.Datacenter // else copied from the primary datacenter
 	var kinds []string
 	for rec := range r.Records() {
 		kind := ""
 		switch {
+		case skip(rec):
 		case rec.KV != nil:
 			kind = "keys"
 		case rec.Session != nil:

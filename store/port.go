@@ -88,6 +88,7 @@ func (s *server) endpoints(api http.Handler) http.Handler {
 		"GET " + pathLineage:              here.serveLineage,
 		"GET " + pathDigest:               here.serveDigest,
 		"GET " + pathProblems:             here.serveProblems,
+		"POST " + pathCLIToken:            here.serveCLIToken,
 	} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { handle(here{s}, w, r) })
 	}

@@ -49,6 +49,9 @@ func startAgent(e *env, sources options.Sources) int {
 		e.errorf("Error: %v", err)
 		return exitInvalid
 	}
+	if err := e.enrollAgent(&sources); err != nil {
+		return e.errorf("Error: %v", err)
+	}
 	return e.ended(daemon.Run(sdnotify.Claim(e.ctx), sources, e.stdout))
 }
 

@@ -120,6 +120,7 @@ func (c *command) Run(args []string) int {
 	}
 	e := *c.env
 	if fs.client != nil {
+		fs.client.Sockets = e.cliSockets()
 		e.agent = client.New(fs.client, e.get)
 		e.agent.Hidden = new(atomic.Bool)
 		e.agent.Warn = func(text string) { e.errorf("Warning: %s", text) }

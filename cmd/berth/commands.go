@@ -12,6 +12,7 @@ var hiddenCommands = []string{"docs", "docs config", "docs man", "host lookup"}
 func specs() []spec {
 	all := slices.Concat(aclSpecs, agentSpecs, autopilotSpecs, catalogSpecs, clusterSpecs, debugSpecs, docsSpecs, doctorSpecs, drainSpecs, eventSpecs, execSpecs, explainSpecs,
 		healthSpecs, historySpecs, hostSpecs, infoSpecs, instancesSpecs, keygenSpecs, keyringSpecs, kvSpecs, lockSpecs, maintSpecs, memberSpecs, migrateSpecs, monitorSpecs, operatorSpecs,
+		initSpecs, joinTokenSpecs,
 		registratorSpecs, resolveSpecs, rttSpecs, serviceSpecs, snapshotSpecs, validateSpecs, versionSpecs, watchSpecs)
 	slices.SortFunc(all, func(a, b spec) int { return strings.Compare(a.name, b.name) })
 	return all
@@ -27,6 +28,7 @@ var groups = map[string]group{
 	"catalog":              {"Look into the catalog"},
 	"docs":                 {"Print the references"},
 	"host":                 {"Make berth this host's resolver, and back"},
+	"join-token":           {"Create, list and revoke the tokens with which hosts join"},
 	"kv":                   {"Read and write the key/value store"},
 	"migrate":              {"Move hosts from Consul without an outage"},
 	"operator":             {"Look after the servers"},

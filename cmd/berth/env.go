@@ -10,6 +10,7 @@ import (
 
 	"berth/internal/client"
 	"berth/internal/image"
+	"berth/internal/jointoken"
 	"berth/internal/plain"
 )
 
@@ -58,7 +59,7 @@ func (e *env) write(data []byte) { fmt.Fprintf(e.stdout, "%s\n", data) }
 
 // errorf prints an error and returns the exit status 1.
 func (e *env) errorf(format string, args ...any) int {
-	fmt.Fprintln(e.stderr, plain.Text(fmt.Sprintf(format, args...)))
+	fmt.Fprintln(e.stderr, plain.Text(jointoken.Redact(fmt.Sprintf(format, args...))))
 	return 1
 }
 

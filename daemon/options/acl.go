@@ -17,6 +17,7 @@ type ACL struct {
 	DryRun        bool      `key:"dry_run" reload:"yes" doc:"refuse nothing yet, and note what deny would refuse (berth acl report)"`
 	DNS           string    `key:"dns" valid:"token all" reload:"yes" doc:"what DNS may read: all, or token for what tokens.dns, tokens.default or the anonymous token may; unset: what tokens.dns may, and all without such a token"`
 	Persist       bool      `key:"enable_token_persistence" doc:"keep tokens that are set by API in data_dir; they replace those of the configuration"`
+	RootCLI       bool      `key:"root_cli" doc:"commands of root on this host need no token: on a server they may do everything, on a client read the catalog and control the own agent"`
 	Tokens        ACLTokens `key:"tokens"`
 
 	_ string `key:"token_ttl" initial:"30s" doc:"agents have copies of all tokens, and learn of changes at once"`

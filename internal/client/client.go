@@ -32,6 +32,10 @@ type Flags struct {
 
 	Datacenter string // "" is the agent's own
 	Stale      bool   // any server may answer
+
+	// Sockets are tried before the default address, if neither an address nor a token is given.
+	// There the local agent adds a token of its own.
+	Sockets []string
 }
 
 // Define adds the flags to fs.
@@ -108,6 +112,9 @@ func (c *Client) configure(f *Flags, get func(names ...string) string) error {
 	}
 	switch scheme {
 	case "http":
+		if c.Token == "" && strings.TrimSpace(pick(f.addr, "HTTP_ADDR")) == "" {
+			transport.DialContext = preferSockets(f.Sockets, transport.DialContext)
+		}
 	case "https":
 		verify, err := boolVar(get, "HTTP_SSL_VERIFY", true)
 		if err != nil {
@@ -240,7 +247,8 @@ func (c *Client) Open(ctx context.Context, method, path string, q url.Values, bo
 		}
 	}
 	if c.Hidden != nil {
-		c.Hidden.Store(c.Token == "" && resp.Header.Get("X-Consul-Default-Acl-Policy") == "deny")
+		anonymous := c.Token == "" && resp.Header.Get(HeaderHostToken) == ""
+		c.Hidden.Store(anonymous && resp.Header.Get("X-Consul-Default-Acl-Policy") == "deny")
 	}
 	if resp.StatusCode/100 != 2 {
 		text, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10))

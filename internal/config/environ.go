@@ -13,7 +13,7 @@ const envPrefix = "BERTH_"
 // otherVars are variables of the client commands and of the tests.
 var otherVars = []string{
 	"HTTP_ADDR", "HTTP_TOKEN", "HTTP_TOKEN_FILE", "HTTP_AUTH", "HTTP_SSL", "HTTP_SSL_VERIFY", "CACERT", "CAPATH",
-	"CLIENT_CERT", "CLIENT_KEY", "TLS_SERVER_NAME", "DNS_ADDR",
+	"CLIENT_CERT", "CLIENT_KEY", "TLS_SERVER_NAME", "DNS_ADDR", "JOIN_TOKEN", "JOIN_TOKEN_FILE",
 }
 
 // envName is the variable that sets a key.

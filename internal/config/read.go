@@ -15,6 +15,7 @@ import (
 type Sources struct {
 	Files   []string // each a file, or a folder as in Dirs
 	Dirs    []string
+	Last    []string // files that override those above
 	Inline  []string // one document each
 	Environ []string // KEY=value, as os.Environ gives
 
@@ -56,6 +57,9 @@ func (t *Table) Read(src Sources) (*Given, error) {
 	}
 	for _, dir := range src.Dirs {
 		g.dir(dir)
+	}
+	for _, name := range src.Last {
+		g.file(name, false)
 	}
 	for _, text := range src.Inline {
 		g.text("inline configuration", "", []byte(text))

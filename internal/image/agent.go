@@ -46,7 +46,7 @@ func (m *Image) Configure(c Command, src *config.Sources, inspect Inspect) error
 			setDefault(src, "BERTH_REGISTRATOR_DOCKER", "off")
 		}
 	}
-	if s.Alone && slices.Equal(c.Args, defaultCommand) {
+	if s.Alone && slices.Equal(c.Args, defaultCommand) && !m.joinsByToken() {
 		src.Warn("this agent is no server and joins none: set BERTH_RETRY_JOIN, or give a command. " +
 			"For a dev agent without a command, as in Consul's image, " + UseDropIn)
 	}

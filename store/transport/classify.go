@@ -54,8 +54,16 @@ func (t *Transport) secure(c net.Conn, first byte) (string, net.Conn, error) {
 	}
 	cfg := t.cfg.TLS.Server()
 	cfg.NextProtos = []string{protoRaft, protoHTTP}
+	isGuest := t.offerGuests(cfg)
 	tc := tls.Server(&prefixConn{Conn: c, prefix: []byte{first}}, cfg)
-	if err := tc.Handshake(); err != nil {
+	err := tc.Handshake()
+	if *isGuest {
+		if err != nil {
+			t.hints.warn(c.RemoteAddr(), "a host was refused: its join token is unknown, revoked or expired")
+		}
+		return protoGuest, tc, err
+	}
+	if err != nil {
 		t.hints.server(c.RemoteAddr(), t.derived(), err)
 		return "", nil, err
 	}

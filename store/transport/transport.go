@@ -64,6 +64,8 @@ type Transport struct {
 	pool  *pool
 	hints hints
 
+	guests Guests
+
 	goAwayServer *http.Server // its Shutdown makes h2 send GOAWAY
 	busy         atomic.Int64 // requests that Drain waits for
 
@@ -156,11 +158,14 @@ func (t *Transport) serveConn(ctx context.Context, raw net.Conn, h http.Handler)
 		return
 	}
 	proto, conn, err := t.classify(c)
-	if err == nil {
+	if err == nil && proto != protoGuest {
 		t.remember(c, conn)
 	}
 	switch {
 	case err != nil:
+		c.Close()
+	case proto == protoGuest:
+		t.serveGuest(ctx, conn)
 		c.Close()
 	case proto == protoRaft:
 		t.markRaft(c)

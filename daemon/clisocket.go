@@ -1,0 +1,149 @@
+package daemon
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"berth"
+	"berth/internal/backoff"
+	"berth/internal/client"
+	"berth/internal/disk"
+	"berth/internal/enroll"
+	"berth/internal/textfile"
+	"berth/store"
+)
+
+const cliTokenRetry = 250 * time.Millisecond
+
+// cliToken is the token that the agent adds to the requests of root's commands. The commands never
+// have it, so they cannot send it elsewhere. The file lets it work while no server is reachable.
+type cliToken struct {
+	from *store.Enrollment
+	file string
+	log  *slog.Logger
+
+	mu     sync.Mutex // guards secret and the file
+	secret string
+}
+
+func newCLIToken(d *daemon) *cliToken {
+	if !d.cfg.ACL.RootCLI || d.cfg.Node.DataDir == "" {
+		return nil
+	}
+	file := filepath.Join(d.cfg.Node.DataDir, enroll.CLITokenFile)
+	text, _ := os.ReadFile(file) // a missing or corrupt token is replaced
+	return &cliToken{from: d.enrollment, file: file, log: d.part("cli"), secret: textfile.Token(text)}
+}
+
+func (t *cliToken) known() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.secret
+}
+
+// current replaces a token that was deleted, or that a restored snapshot does not have.
+func (t *cliToken) current(ctx context.Context) (string, error) {
+	known := t.known()
+	secret, err := t.from.CLIToken(ctx, known)
+	if err != nil || secret == known {
+		return t.known(), err
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.secret = secret
+	if err := disk.Replace(t.file, []byte(secret+"\n"), 0o600); err != nil {
+		t.log.Warn("the token of root's commands cannot be saved for the next start", "err", err)
+	}
+	return secret, nil
+}
+
+// keep has the token ready before it is needed. On a first server that also bootstraps the ACLs.
+func (t *cliToken) keep(ctx context.Context, s *store.Store) {
+	pause := backoff.Backoff{Min: cliTokenRetry, Max: 10 * time.Second}
+	for ctx.Err() == nil {
+		changed, wait := s.RightsChanged(), time.Hour
+		switch _, err := t.current(ctx); {
+		case errors.Is(err, berth.ErrNoLeader): // nobody was asked
+			changed, wait = s.LeaderChanged(), cliTokenRetry
+		case err != nil:
+			t.log.Debug("get the token of root's commands", "err", err)
+			wait = pause.Next()
+		default:
+			pause.Reset()
+		}
+		_ = backoff.SleepOr(ctx, wait, changed)
+	}
+}
+
+// serveCLI serves the HTTP API to root and the agent's user, with the token of this host.
+func (d *daemon) serveCLI(ctx context.Context) error {
+	if d.cli == nil {
+		<-ctx.Done()
+		return nil
+	}
+	file := filepath.Join(d.cfg.Node.DataDir, enroll.CLISocket)
+	_ = os.Remove(file) // of an earlier run: the data directory is locked
+	var keeper sync.WaitGroup
+	defer keeper.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	keeper.Go(func() { d.cli.keep(ctx, d.store) })
+	l, err := net.Listen("unix", file)
+	if err == nil {
+		defer l.Close()
+		err = os.Chmod(file, 0o600)
+	}
+	if err != nil {
+		d.log.Warn("the socket for root's commands cannot be opened, so they need a token", "err", err)
+		<-ctx.Done()
+		return nil
+	}
+	api := d.api.Handler()
+	withToken := func(w http.ResponseWriter, r *http.Request) {
+		if secret, _ := d.cli.current(r.Context()); secret != "" { // else the API says what is missing
+			r.Header.Set("X-Consul-Token", secret)
+			w.Header().Set(client.HeaderHostToken, "true")
+		}
+		api.ServeHTTP(w, r)
+	}
+	s := &http.Server{Handler: http.HandlerFunc(withToken), ReadHeaderTimeout: 5 * time.Second}
+	keeper.Go(func() {
+		<-ctx.Done()
+		// The API has stopped, and responses such as that to `berth leave` are on their way.
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+		_ = s.Shutdown(last)
+		_ = s.Close()
+	})
+	if err := s.Serve(ownersOnly{l}); !errors.Is(err, http.ErrServerClosed) {
+		return fmt.Errorf("socket for root's commands: %w", err)
+	}
+	return nil
+}
+
+// adminHandler adds what `berth init` asks to the routes of the admin socket.
+func (d *daemon) adminHandler() http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("/", d.api.AdminHandler())
+	mux.HandleFunc("GET "+enroll.PathStatus, func(w http.ResponseWriter, _ *http.Request) {
+		status := d.enrollment.Status()
+		status.RootCLI = d.cli != nil && (d.cli.known() != "" || status.ACLMode == berth.ACLOff)
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(status) // the client sees a short body as an error
+	})
+	mux.HandleFunc("POST "+enroll.PathLeave, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Length", "0")
+		_ = http.NewResponseController(w).Flush() // the socket closes before the leave ends
+		d.stop(true)
+	})
+	return mux
+}

@@ -1,0 +1,24 @@
+package client
+
+import (
+	"context"
+	"net"
+)
+
+// HeaderHostToken marks the response to a request to which the agent has added its host's token.
+const HeaderHostToken = "X-Berth-Host-Token"
+
+type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
+
+// preferSockets connects to the first unix socket that this user can open, else as next does. It
+// decides for each connection, because the agent may restart while a command runs.
+func preferSockets(sockets []string, next dialFunc) dialFunc {
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		for _, socket := range sockets {
+			if conn, err := next(ctx, "unix", socket); err == nil {
+				return conn, nil
+			}
+		}
+		return next(ctx, network, addr)
+	}
+}

@@ -1,0 +1,265 @@
+package hostinit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"berth/daemon/options"
+	"berth/internal/enroll"
+	"berth/internal/newinstall"
+)
+
+const leaveLimit = 25 * time.Second
+
+// plan is what a run changes, and what the agent is to be afterwards.
+type plan struct {
+	file    confFile
+	cfg     *options.Config // with file
+	data    *dataChange     // nil: none
+	cluster string          // ID that the agent must have; "": any
+	enters  bool            // the host is new to that cluster, and leaves it after a failure
+}
+
+// inForce reports whether the agent already runs as planned.
+func (h *host) inForce(p *plan) bool {
+	s := h.status
+	return h.running && p.file == h.file && p.data == nil && s.Encrypted && s.RootCLI &&
+		s.Server == p.cfg.Store.Server && s.Addr == p.cfg.Addrs.Advertise.String()
+}
+
+// carryOut shows the plan or applies it.
+func (h *host) carryOut(ctx context.Context, p *plan) (Result, error) {
+	running := Result{Running: true, Agent: h.socket(enroll.CLISocket)}
+	switch {
+	case h.inForce(p) && h.DryRun:
+		h.say("Dry run: there is nothing to change.")
+		return Result{}, nil
+	case h.inForce(p):
+		h.say("There is nothing to change.")
+		return running, h.await(ctx, p)
+	case h.service == nil && h.running && p.data != nil && len(p.data.keys) > 0:
+		return Result{}, errors.New("the agent is running, and no systemd unit berth.service " +
+			"can restart it: stop it, and run this command again")
+	case h.DryRun:
+		h.show(p)
+		return Result{}, nil
+	case ctx.Err() != nil:
+		return Result{}, ctx.Err()
+	}
+	t := &transaction{host: h, plan: p}
+	if err := t.run(ctx); err != nil {
+		return Result{}, t.rollBack(ctx, err)
+	}
+	if p.data != nil && p.data.clean {
+		if kept := p.data.keep(h.dataDir); kept != "" {
+			h.say("The files of the former server are in %s, and are no longer needed.", kept)
+		}
+	}
+	if h.service == nil {
+		return Result{}, nil
+	}
+	return running, nil
+}
+
+func (h *host) show(p *plan) {
+	h.say("Dry run: nothing is changed. Without -dry-run this command would")
+	if h.isNew() {
+		h.say("  write %s", filepath.Join(h.confDir, newinstall.FileName))
+	}
+	if p.file != h.file {
+		h.say("  write %s:\n%s", filepath.Join(h.confDir, FileName), p.file.shown(h.file))
+	}
+	if p.enters && h.status.Server {
+		h.say("  move this server's raft log aside, in %s", h.dataDir)
+	}
+	if h.service != nil {
+		h.say("  restart %s, and wait until this host resolves the cluster's names", unit)
+	} else {
+		h.say("  say how to start the agent, since there is no systemd unit %s", unit)
+	}
+}
+
+// transaction applies a plan, and remembers the way back.
+type transaction struct {
+	*host
+	*plan
+	undo      []func() error // of the configuration
+	restarted bool
+}
+
+func (t *transaction) run(ctx context.Context) error {
+	if err := t.writeFiles(); err != nil {
+		return err
+	}
+	change := func(*os.Root) error { return nil }
+	if t.data != nil {
+		change = func(root *os.Root) error { return t.data.apply(root, t.owner) }
+	}
+	switch {
+	case t.service == nil && t.running:
+		return nil // the data stays as it is
+	case t.service == nil:
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		return whenUnused(ctx, t.dataDir, change)
+	}
+	t.say("Restarting %s", unit)
+	t.restarted = true
+	if err := t.restartAround(ctx, change); err != nil {
+		return err
+	}
+	return t.await(ctx, t.plan)
+}
+
+func (t *transaction) writeFiles() error {
+	isNew := t.isNew()
+	if err := t.mkdir(t.dataDir, t.owner.uid, 0o700); err != nil {
+		return err
+	}
+	if err := t.mkdir(t.confDir, 0, 0o750); err != nil {
+		return err
+	}
+	if isNew {
+		if err := t.write(newinstall.FileName, newinstall.Defaults, ""); err != nil {
+			return err
+		}
+	}
+	if err := t.write(FileName, string(t.plan.file), string(t.host.file)); err != nil {
+		return err
+	}
+	if t.confDir != ConfigDir {
+		return nil
+	}
+	if socket := filepath.Join(t.dataDir, enroll.CLISocket); t.dataDir != DataDir {
+		if os.Symlink(socket, SocketLink) == nil { // else it is there
+			t.undo = append(t.undo, func() error { return os.Remove(SocketLink) })
+		}
+	}
+	return t.checkOverrides()
+}
+
+// checkOverrides finds files that sort after that of init and take its settings back.
+func (t *transaction) checkOverrides() error {
+	src := t.sources
+	src.Dirs = []string{t.confDir}
+	actual, err := options.Load(src)
+	if err != nil {
+		return err
+	}
+	reload, restart := t.plan.cfg.Changed(actual)
+	keys := slices.DeleteFunc(slices.Concat(reload, restart), func(key string) bool {
+		return !slices.Contains(decisive, key)
+	})
+	if len(keys) > 0 {
+		return fmt.Errorf("%s is read after %s and overrides %v: remove that from it, or rename it",
+			actual.Files[len(actual.Files)-1], FileName, keys)
+	}
+	return nil
+}
+
+var decisive = []string{
+	"server", "bootstrap", "bootstrap_expect", "encrypt", "datacenter", "advertise_addr",
+	"acl.enabled", "acl.default_policy", "acl.dry_run", "acl.root_cli",
+}
+
+func (t *transaction) mkdir(dir string, uid int, mode os.FileMode) error {
+	made, err := t.owner.mkdir(dir, uid, mode)
+	if made {
+		t.undo = append(t.undo, func() error {
+			_ = os.Remove(dir) // unless an agent has used it
+			return nil
+		})
+	}
+	return err
+}
+
+// write replaces a configuration file. before is "" if there is none.
+func (t *transaction) write(name, text, before string) error {
+	if text == before {
+		return nil
+	}
+	path := filepath.Join(t.confDir, name)
+	if err := t.owner.writeConfig(path, text); err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	t.say("Wrote %s", path)
+	t.undo = append(t.undo, func() error {
+		if before == "" {
+			return os.Remove(path)
+		}
+		return t.owner.writeConfig(path, before)
+	})
+	return nil
+}
+
+// rollBack puts the host back as it was found, and returns cause with what has become of that.
+func (t *transaction) rollBack(ctx context.Context, cause error) error {
+	if ctx.Err() != nil {
+		cause = errors.New("interrupted")
+	} else if t.restarted {
+		cause = fmt.Errorf("%w%s", cause, t.service.log(ctx))
+	}
+	ctx = context.WithoutCancel(ctx)
+	t.say("Undoing the changes")
+	var errs []error
+	for _, undo := range slices.Backward(t.undo) {
+		errs = append(errs, undo())
+	}
+	if err := errors.Join(append(errs, t.restoreAgent(ctx))...); err != nil {
+		return fmt.Errorf("%w\nNot all changes could be undone: %w", cause, err)
+	}
+	return fmt.Errorf("%w\nAll changes were undone", cause)
+}
+
+// restoreAgent follows the return of the former configuration.
+func (t *transaction) restoreAgent(ctx context.Context) error {
+	undone := t.data == nil || t.data.aside == ""
+	undo := func(root *os.Root) error {
+		if undone {
+			return nil
+		}
+		undone = true
+		return t.data.undo(root)
+	}
+	limit := time.Second
+	// Without a leave, the cluster would wait for this host for days, or count it for its quorum.
+	if t.restarted && t.enters && t.leave(ctx) {
+		limit = leaveLimit
+	}
+	if !undone {
+		stopping, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		err := whenUnused(stopping, t.dataDir, undo)
+		if err != nil && !(t.restarted && errors.Is(err, errInUse)) {
+			return err
+		}
+	}
+	if !t.restarted {
+		return nil
+	}
+	if _, err := os.Stat(t.dataDir); err != nil {
+		return t.service.do(ctx, "stop")
+	}
+	err := t.restartAround(ctx, undo)
+	if !t.running && undone {
+		return t.service.do(ctx, "stop")
+	}
+	return err
+}
+
+// leave asks the agent to leave the cluster and end. One that is starting may have joined already.
+func (t *transaction) leave(ctx context.Context) (asked bool) {
+	for end := time.Now().Add(3 * time.Second); time.Now().Before(end); time.Sleep(pollEvery) {
+		admin := t.socket(enroll.AdminSocket)
+		if admin.Call(ctx, http.MethodPost, enroll.PathLeave, nil, nil, nil) == nil {
+			return true
+		}
+	}
+	return false
+}

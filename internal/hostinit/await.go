@@ -1,0 +1,114 @@
+package hostinit
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"berth"
+	"berth/daemon/options"
+	"berth/internal/backoff"
+)
+
+const (
+	readyLimit = time.Minute
+	voterLimit = time.Minute // autopilot promotes a server after 10 s of health
+)
+
+// await returns when the agent is a working member.
+func (h *host) await(ctx context.Context, p *plan) error {
+	for tries, end := 1, time.Now().Add(readyLimit); ; tries++ {
+		missing := h.missing(ctx, p)
+		switch {
+		case missing == "":
+			return nil
+		case time.Now().After(end):
+			return fmt.Errorf("after %v %s", readyLimit, missing)
+		case tries%10 == 0 && !h.inForce(p) && h.service.keepsFailing(ctx):
+			return fmt.Errorf("%s does not stay up", unit)
+		}
+		if err := backoff.Sleep(ctx, pollEvery); err != nil {
+			return err
+		}
+	}
+}
+
+// missing names the first thing that the agent lacks; "" when it is ready.
+func (h *host) missing(ctx context.Context, p *plan) string {
+	s, err := h.ask(ctx)
+	switch {
+	case err != nil || s.Starting:
+		return "the agent does not respond"
+	case !s.Encrypted || s.Server != p.cfg.Store.Server:
+		return "the agent does not run with the settings of " + h.confDir +
+			": see `systemctl cat berth` for flags and variables that override them"
+	case !s.HasLeader || s.Cluster == "" || p.cluster != "" && s.Cluster != p.cluster:
+		return "the agent has found no leader of the cluster"
+	case !s.Registered:
+		return "this host is not in the catalog"
+	case p.cluster == "" && s.ACLMode != p.cfg.ACL.Mode():
+		return "ACLs are not in force: `berth acl status` says why"
+	case !s.RootCLI:
+		return "root's commands have no token"
+	}
+	if err := resolves(ctx, p.cfg); err != nil {
+		return "the agent's DNS does not answer: " + err.Error()
+	}
+	return ""
+}
+
+// restrictsDNS reports whether a token decides what DNS may read.
+func restrictsDNS(cfg *options.Config) bool {
+	return cfg.ACL.DNS == "token" || cfg.ACL.DNS == "" && cfg.ACL.Tokens.DNS != ""
+}
+
+// resolves asks the agent's DNS for the servers.
+func resolves(ctx context.Context, cfg *options.Config) error {
+	if len(cfg.Addrs.DNS) == 0 || restrictsDNS(cfg) {
+		return nil
+	}
+	addr, err := netip.ParseAddrPort(cfg.Addrs.DNS[0])
+	if err != nil {
+		return nil // an interface, whose address only the agent follows
+	}
+	resolver := net.Resolver{PreferGo: true}
+	resolver.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, network, addr.String())
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	name := berth.ConsulServiceName + ".service." + strings.Trim(cfg.DNS.Zone.Domain, ".") + "."
+	if _, err := resolver.LookupHost(ctx, name); err != nil {
+		return fmt.Errorf("no address for %s at %s", name, addr)
+	}
+	return nil
+}
+
+// awaitVote waits until a new server counts for the quorum. It is a member either way.
+func (h *host) awaitVote(ctx context.Context) {
+	s, _ := h.ask(ctx) // no response: no vote
+	if !s.Voter {
+		h.say("Waiting until this server votes")
+	}
+	for end := time.Now().Add(voterLimit); !s.Voter; s, _ = h.ask(ctx) {
+		if time.Now().After(end) || backoff.Sleep(ctx, pollEvery) != nil {
+			h.say("Warning: this server does not vote yet; `berth operator autopilot state` says why.")
+			return
+		}
+	}
+	if s.Servers == 2 {
+		h.say("Two servers have no failure tolerance: add a third with -server.")
+	}
+}
+
+// some names the first few of a list.
+func some(names []string) string {
+	if len(names) > 5 {
+		names = append(slices.Clone(names[:5]), "...")
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,166 @@
+package hostinit
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"berth/internal/backoff"
+	"berth/internal/enroll"
+)
+
+// Patterns of files in the data directory. The services of this host are not among them.
+var (
+	keyrings = []string{"serf/*.keyring*"}
+	// The node ID goes too: hosts that were cloned from one image all have the same.
+	membership = []string{
+		"raft", "serf", "node-id*", "cluster-id*", "replica.snapshot*", "acl-tokens.json*",
+		enroll.CLITokenFile,
+	}
+)
+
+// dataChange moves files of the data directory aside, and gives the agent the cluster's keys.
+// The agent's user can write there, so all access goes through an os.Root.
+type dataChange struct {
+	patterns []string
+	keys     []string
+
+	aside string   // directory of the former files
+	moved []string // their names
+	clean bool     // all are aside, so whatever matches the patterns is new
+}
+
+func (c *dataChange) matches(root *os.Root) (names []string) {
+	for _, pattern := range c.patterns {
+		found, _ := fs.Glob(root.FS(), pattern) // the patterns are valid
+		names = append(names, found...)
+	}
+	return names
+}
+
+func (c *dataChange) apply(root *os.Root, o owner) error {
+	c.aside = "before-init-" + time.Now().UTC().Format("20060102T150405.000")
+	for _, name := range c.matches(root) {
+		if err := root.MkdirAll(path.Join(c.aside, path.Dir(name)), 0o700); err != nil {
+			return err
+		}
+		if err := root.Rename(name, path.Join(c.aside, name)); err != nil {
+			return err
+		}
+		c.moved = append(c.moved, name)
+	}
+	c.clean = true
+	if len(c.keys) < 2 { // the option encrypt gives a single key
+		return nil
+	}
+	// A rotation is under way. With the primary key alone the agent would miss the next one.
+	text, _ := json.Marshal(c.keys) // strings
+	errs := []error{root.MkdirAll("serf", 0o700)}
+	for _, name := range []string{"serf/local.keyring", "serf/remote.keyring", "serf"} {
+		if name != "serf" {
+			errs = append(errs, root.WriteFile(name, text, 0o600))
+		}
+		if os.Geteuid() == 0 {
+			errs = append(errs, root.Lchown(name, o.uid, o.gid))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (c *dataChange) undo(root *os.Root) error {
+	var errs []error
+	if c.clean {
+		for _, name := range c.matches(root) {
+			errs = append(errs, root.RemoveAll(name))
+		}
+	}
+	for _, name := range c.moved {
+		errs = append(errs, root.Rename(path.Join(c.aside, name), name))
+	}
+	if err := errors.Join(errs...); err != nil || c.aside == "" {
+		return err
+	}
+	return root.RemoveAll(c.aside)
+}
+
+// keep ends the change. Of the former files only a raft log is worth keeping; kept is its place.
+func (c *dataChange) keep(dataDir string) (kept string) {
+	root, err := os.OpenRoot(dataDir)
+	if err != nil {
+		return ""
+	}
+	defer root.Close()
+	if _, err := root.Stat(path.Join(c.aside, "raft")); err == nil {
+		return filepath.Join(dataDir, c.aside)
+	}
+	_ = root.RemoveAll(c.aside) // they do no harm
+	return ""
+}
+
+// lockFile is the file by which an agent locks its data directory.
+const lockFile = "lock"
+
+func tryLock(f *os.File) bool {
+	return syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil
+}
+
+// inUse reports whether an agent has the data directory.
+func inUse(dataDir string) bool {
+	f, err := os.Open(filepath.Join(dataDir, lockFile))
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	return !tryLock(f)
+}
+
+var errInUse = errors.New("an agent keeps using the data directory: stop it, and try again")
+
+// whenUnused runs change as soon as no agent has the data directory. An agent that starts
+// meanwhile waits for the lock. It returns errInUse when ctx ends first.
+func whenUnused(ctx context.Context, dataDir string, change func(*os.Root) error) error {
+	root, err := os.OpenRoot(dataDir)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	lock, err := root.Open(lockFile)
+	if errors.Is(err, fs.ErrNotExist) { // no agent has run here
+		return change(root)
+	}
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	for !tryLock(lock) {
+		if backoff.Sleep(ctx, time.Millisecond) != nil {
+			return errInUse
+		}
+	}
+	return change(root)
+}
+
+// restartTries covers a new agent that gets the lock before this process does.
+const restartTries = 3
+
+// restartAround restarts the service, and runs change between the old agent and the new one.
+// Stopping the service instead would not do: with socket activation any query starts it again.
+func (h *host) restartAround(ctx context.Context, change func(*os.Root) error) (err error) {
+	for range restartTries {
+		restarting, restarted := context.WithCancel(context.WithoutCancel(ctx))
+		changed := make(chan error, 1)
+		go func() { changed <- whenUnused(restarting, h.dataDir, change) }()
+		restartErr := h.service.do(ctx, "restart")
+		restarted()
+		if err = <-changed; restartErr != nil || !errors.Is(err, errInUse) {
+			return errors.Join(restartErr, err)
+		}
+	}
+	return err
+}

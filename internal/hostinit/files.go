@@ -1,0 +1,82 @@
+package hostinit
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"syscall"
+
+	"berth/internal/disk"
+)
+
+// owner is the user and group of the agent.
+type owner struct{ uid, gid int }
+
+// findOwner takes the owner of the data directory, else the package's user, else this process's.
+func findOwner(dataDir, confDir string) owner {
+	o := owner{os.Geteuid(), os.Getegid()}
+	var data, conf syscall.Stat_t
+	if syscall.Stat(dataDir, &data) == nil {
+		o = owner{int(data.Uid), int(data.Gid)}
+	} else if u, err := user.Lookup("berth"); err == nil && o.uid == 0 {
+		o.uid, _ = strconv.Atoi(u.Uid) // numbers on Linux
+		o.gid, _ = strconv.Atoi(u.Gid)
+	}
+	if o.gid == 0 && syscall.Stat(confDir, &conf) == nil {
+		o.gid = int(conf.Gid)
+	}
+	return o
+}
+
+// give hands a file to uid and the agent's group. Without root, files are the agent's already.
+func (o owner) give(f *os.File, uid int) error {
+	if os.Geteuid() != 0 {
+		return nil
+	}
+	return f.Chown(uid, o.gid)
+}
+
+// mkdir creates a directory that is missing, and reports whether it has.
+func (o owner) mkdir(dir string, uid int, mode fs.FileMode) (made bool, err error) {
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
+		return false, err
+	}
+	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+		return false, err
+	}
+	if err := os.Mkdir(dir, mode); err != nil {
+		return false, err
+	}
+	f, err := os.OpenFile(dir, os.O_RDONLY|syscall.O_NOFOLLOW, 0)
+	if err != nil {
+		return true, err
+	}
+	defer f.Close()
+	return true, errors.Join(o.give(f, uid), f.Chmod(mode)) // whatever the umask is
+}
+
+// writeConfig replaces a file that root writes and the agent reads. The agent skips the hidden
+// temporary file, and never sees a part of the text or the wrong owner.
+func (o owner) writeConfig(path, text string) error {
+	f, err := os.CreateTemp(filepath.Dir(path), ".init-")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name())
+	mode := fs.FileMode(0o640)
+	uid := 0
+	if o.gid == 0 || os.Geteuid() != 0 { // no group of its own: only the agent's user reads it
+		mode, uid = 0o600, o.uid
+	}
+	_, err = f.WriteString(text)
+	if err := errors.Join(err, o.give(f, uid), f.Chmod(mode), f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(f.Name(), path); err != nil {
+		return err
+	}
+	return disk.SyncDir(filepath.Dir(path))
+}

@@ -1,0 +1,96 @@
+package hostinit
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+
+	"berth"
+)
+
+// First makes this host the first server of a cluster with a gossip key and ACLs with default
+// deny. A lone server keeps its data. On a server of such a cluster it changes nothing that
+// matters to the others.
+func First(ctx context.Context, o Options) (Result, error) {
+	h, release, err := open(ctx, o)
+	if err != nil {
+		return Result{}, err
+	}
+	defer release()
+	p, err := h.planFirst()
+	if err != nil {
+		return Result{}, err
+	}
+	if !h.running {
+		if err := checkFree(p.cfg); err != nil {
+			return Result{}, err
+		}
+	}
+	result, err := h.carryOut(ctx, p)
+	switch {
+	case err != nil || h.DryRun:
+	case !result.Running:
+		h.sayHowToStart("Then run `berth init` again: it prints the line for other hosts.")
+	default:
+		h.say("%s is a server of a secured cluster, at %s. Other hosts must reach %s.",
+			p.cfg.Node.Name, p.cfg.Addrs.Advertise, describe(listeners(p.cfg)))
+	}
+	return result, err
+}
+
+func (h *host) planFirst() (p *plan, err error) {
+	s, cfg := h.status, h.cfg
+	p = &plan{file: h.file}
+	_, err = os.Stat(filepath.Join(h.dataDir, "serf", "local.keyring"))
+	hasKeyring := err == nil
+	secured := (hasKeyring || cfg.Store.EncryptKey != "") && cfg.ACL.Mode() == berth.ACLDeny
+	switch shared := s.Peers > 0 || len(s.Members) > 0; {
+	case !cfg.Store.Server && (shared || len(cfg.Store.Join.LAN) > 0):
+		return nil, errors.New("this host is a client of a cluster. For a join token run " +
+			"`berth join-token create` on a server. To start a new cluster here, run `berth leave` " +
+			"and remove retry_join from " + h.confDir + " first")
+	case h.file != "" && cfg.Store.Server && cfg.ACL.RootCLI && cfg.ACL.Enabled:
+		// An earlier run has done it, and later edits stay.
+	case shared && !secured:
+		return nil, fmt.Errorf("this server has other agents (%s), which a new key or default deny "+
+			"would cut off: secure the cluster as docs/security.md and docs/access-control.md "+
+			"describe, then run this command again", some(s.Members))
+	case shared:
+		p.file = p.file.with("acl", map[string]any{"root_cli": true})
+	default:
+		key := cfg.Store.EncryptKey
+		if key == "" {
+			key = newKey()
+		}
+		p.file = h.withMember(h.withRole(p.file, true, 1), key, berth.ACLDeny, !secured)
+		if !hasKeyring { // after a failure the new key must not stay
+			p.data = &dataChange{patterns: keyrings}
+		}
+		if len(s.UserData) > 0 && !secured {
+			h.say("This server keeps its %s. Programs that use the HTTP API need a token from now "+
+				"on: see docs/access-control.md.", some(s.UserData))
+		}
+	}
+	p.file, p.cfg, err = h.withAddress(p.file, netip.Addr{})
+	return p, err
+}
+
+func newKey() string {
+	key := make([]byte, 32)
+	_, _ = rand.Read(key) // never fails
+	return base64.StdEncoding.EncodeToString(key)
+}
+
+func (h *host) sayHowToStart(then string) {
+	verb := "Start"
+	if h.running {
+		verb = "Restart"
+	}
+	h.say("This host has no systemd unit %s. %s the agent with\n\n  berth agent -config-dir %s\n\n%s",
+		unit, verb, h.confDir, then)
+}

@@ -1,0 +1,199 @@
+// Package hostinit makes this host the first server of a cluster, or a member of one. It looks at
+// the host and checks all that it can, then changes configuration, data and service, and undoes
+// those changes if the agent does not come up.
+package hostinit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"berth/daemon/options"
+	"berth/internal/backoff"
+	"berth/internal/client"
+	"berth/internal/config"
+	"berth/internal/datadir"
+	"berth/internal/enroll"
+	"berth/internal/lastaddr"
+	"berth/store"
+)
+
+// The directories of the package.
+const (
+	ConfigDir = "/etc/berth"
+	DataDir   = "/var/lib/berth"
+)
+
+// SocketLink leads commands to the agent's socket if data_dir is not the package's.
+const SocketLink = ConfigDir + "/." + enroll.CLISocket
+
+const (
+	pollEvery    = 100 * time.Millisecond
+	startupLimit = 30 * time.Second // for an agent that is starting when init begins
+)
+
+// Options are the choices of the user.
+type Options struct {
+	Out       io.Writer
+	Advertise string // IP address or interface; "": chosen
+	Server    bool   // join as a server
+	DryRun    bool
+}
+
+// Result says where a run without an error has ended.
+type Result struct {
+	Running bool           // false after a dry run, and while the user has to start the agent
+	Agent   *client.Client // with the token of root's commands, if Running
+}
+
+// host is this machine as it was found.
+type host struct {
+	Options
+	sources options.Sources // of the agent
+	confDir string          // where the files of init go
+	service *service        // nil: nothing here can start the agent
+	owner   owner
+
+	cfg     *options.Config // with made-up values where an agent would refuse to start
+	set     []string        // keys of cfg that differ from the defaults
+	dataDir string          // resolved
+	file    confFile        // that init has written before; "": none
+	running bool
+	status  enroll.Status
+}
+
+func (h *host) say(format string, args ...any) { fmt.Fprintf(h.Out, format+"\n", args...) }
+
+// open looks at a host whose agent reads ConfigDir. release lets the next init begin.
+func open(ctx context.Context, o Options) (h *host, release func(), err error) {
+	if os.Geteuid() != 0 {
+		return nil, nil, errors.New("this reads and changes " + ConfigDir + ", and needs root: use sudo")
+	}
+	h = &host{Options: o, confDir: ConfigDir, service: findService(ctx)}
+	release = func() {}
+	switch dir, err := os.Open(ConfigDir); {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		return nil, nil, err
+	case syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == syscall.EWOULDBLOCK:
+		dir.Close()
+		return nil, nil, errors.New("another `berth init` is running on this host: wait for its end")
+	default:
+		h.sources.Dirs = []string{ConfigDir}
+		release = func() { dir.Close() }
+	}
+	if err = h.readConfig(); err == nil {
+		err = h.readState(ctx)
+	}
+	if err != nil {
+		release()
+		return nil, nil, err
+	}
+	return h, release, nil
+}
+
+func (h *host) readConfig() (err error) {
+	if h.cfg, err = h.sources.Validate(); err != nil {
+		return fmt.Errorf("the configuration has errors, correct them first: %w", err)
+	}
+	defaults, err := options.Validate(nil)
+	if err != nil {
+		return err
+	}
+	reload, restart := defaults.Changed(h.cfg)
+	if h.set = slices.Concat(reload, restart); !slices.Contains(h.set, "data_dir") {
+		h.cfg.Node.DataDir = DataDir
+	}
+	if h.dataDir, err = datadir.Resolve(h.cfg.Node.DataDir, h.cfg.Store.Server); err != nil {
+		return err
+	}
+	h.owner = findOwner(h.dataDir, h.confDir)
+	if h.confDir == "" {
+		return nil
+	}
+	text, err := os.ReadFile(filepath.Join(h.confDir, FileName))
+	if h.file = confFile(text); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// readState asks the agent, or else reads its data.
+func (h *host) readState(ctx context.Context) (err error) {
+	for end := time.Now().Add(startupLimit); ; {
+		h.status, err = h.ask(ctx)
+		if h.running = err == nil && !h.status.Starting; h.running {
+			return nil
+		}
+		if client.HasStatus(err, http.StatusNotFound) {
+			return errors.New("the running agent is older than this program: restart it first")
+		}
+		if !inUse(h.dataDir) && !h.service.active(ctx) {
+			break
+		}
+		if time.Now().After(end) {
+			return fmt.Errorf("the agent runs, but does not respond at %s: restart or stop it first",
+				filepath.Join(h.dataDir, enroll.AdminSocket))
+		}
+		if err := backoff.Sleep(ctx, pollEvery); err != nil {
+			return err
+		}
+	}
+	c := h.cfg.Store
+	c.DataDir = h.dataDir
+	if h.status, err = store.Inspect(ctx, c); err != nil {
+		return fmt.Errorf("what %s holds cannot be found out: %w", h.dataDir, err)
+	}
+	if h.status.Voter {
+		for name := range lastaddr.Members(filepath.Join(h.dataDir, "serf", "local.snapshot")) {
+			if name != h.cfg.Node.Name {
+				h.status.Members = append(h.status.Members, name)
+			}
+		}
+		slices.Sort(h.status.Members)
+	}
+	return nil
+}
+
+func (h *host) ask(ctx context.Context) (status enroll.Status, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	err = h.socket(enroll.AdminSocket).Get(ctx, enroll.PathStatus, nil, &status)
+	return status, err
+}
+
+// socket is a client for a socket in the data directory, which ignores the user's variables.
+func (h *host) socket(name string) *client.Client {
+	return client.New(new(client.Flags), func(names ...string) string {
+		if names[0] == "BERTH_HTTP_ADDR" {
+			return "unix://" + filepath.Join(h.dataDir, name)
+		}
+		return ""
+	})
+}
+
+// load returns the configuration that the agent would have with this file of init.
+func (h *host) load(file confFile) (*options.Config, error) {
+	src := h.sources
+	src.Inline = append(slices.Clone(src.Inline), string(file))
+	cfg, err := options.Load(src)
+	if problems := new(config.Error); errors.As(err, &problems) {
+		return nil, fmt.Errorf("the agent could not start with this configuration: %w", err)
+	}
+	return cfg, err
+}
+
+// isNew reports whether the host has neither a configuration nor data.
+func (h *host) isNew() bool {
+	// A container's files come with it, and say nothing about its past.
+	configured := h.confDir == ConfigDir && len(h.cfg.Files) > 0
+	return !configured && !datadir.Started(h.dataDir)
+}

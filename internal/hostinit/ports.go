@@ -1,0 +1,309 @@
+package hostinit
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"berth/daemon/options"
+	"berth/internal/enroll"
+	"berth/internal/jointoken"
+	"berth/internal/sockets"
+	"berth/store/gossip"
+)
+
+const datagramWait = 2 * time.Second
+
+// port is one that agents use between each other.
+type port struct {
+	network string // tcp or udp
+	number  uint16
+	bind    string // on this host
+	wan     bool   // a single datacenter works without it
+}
+
+func (p port) String() string { return fmt.Sprintf("%d/%s", p.number, p.network) }
+
+func describe(ports []port) string {
+	var names []string
+	for _, p := range ports {
+		if !p.wan {
+			names = append(names, p.String())
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+// listeners are the ports that an agent opens for the others.
+func listeners(cfg *options.Config) (ports []port) {
+	n, numbers := cfg.Store.Net, cfg.Ports
+	if cfg.Store.Server {
+		ports = append(ports, port{"tcp", uint16(numbers.Server), n.BindAddr, false})
+	}
+	for _, network := range []string{"tcp", "udp"} {
+		ports = append(ports, port{network, uint16(numbers.SerfLAN), n.BindLAN, false})
+		if cfg.Store.Server && numbers.SerfWAN > 0 {
+			ports = append(ports, port{network, uint16(numbers.SerfWAN), n.BindWAN, true})
+		}
+	}
+	return ports
+}
+
+func (p port) listen() (c io.Closer, err error) {
+	addr := net.JoinHostPort(p.bind, strconv.Itoa(int(p.number)))
+	if p.network == "tcp" {
+		c, err = net.Listen("tcp", addr) // the kernel completes the handshakes
+	} else {
+		c, err = net.ListenPacket("udp", addr)
+	}
+	if err != nil {
+		return nil, sockets.Explain(err, "other agents", p.network, p.bind, int(p.number))
+	}
+	return c, nil
+}
+
+// checkFree names a program that has one of the agent's ports.
+func checkFree(cfg *options.Config) error {
+	for _, p := range listeners(cfg) {
+		c, err := p.listen()
+		if err != nil {
+			return err
+		}
+		c.Close()
+	}
+	return nil
+}
+
+// inbox collects the servers' datagrams.
+type inbox struct {
+	sockets []io.Closer
+	readers sync.WaitGroup
+	blind   []port // UDP ports that cannot be watched
+
+	mu       sync.Mutex // guards received
+	received [][]byte
+}
+
+// openInbox listens on the agent's ports. Where the running agent does that itself, a raw socket
+// gets copies of the datagrams that pass the firewall, so that the agent need not be stopped.
+func (h *host) openInbox(ports []port, advertise netip.Addr) (*inbox, error) {
+	in := new(inbox)
+	for _, p := range ports {
+		c, err := p.listen()
+		switch {
+		case err == nil:
+		case !h.running || !slices.ContainsFunc(listeners(h.cfg), p.same):
+			in.close()
+			return nil, err
+		case p.network == "tcp":
+			continue
+		default:
+			network := "ip4:17"
+			if advertise.Is6() {
+				network = "ip6:17"
+			}
+			if c, err = net.ListenPacket(network, ""); err != nil {
+				in.blind = append(in.blind, p)
+				continue
+			}
+		}
+		in.sockets = append(in.sockets, c)
+		if packets, ok := c.(net.PacketConn); ok {
+			in.readers.Go(func() { in.read(packets) })
+		}
+	}
+	return in, nil
+}
+
+func (p port) same(other port) bool { return p.network == other.network && p.number == other.number }
+
+func (in *inbox) read(c net.PacketConn) {
+	buf := make([]byte, 256)
+	for {
+		n, _, err := c.ReadFrom(buf)
+		if err != nil {
+			return
+		}
+		if at := bytes.Index(buf[:n], []byte(enroll.DatagramPrefix)); at >= 0 {
+			in.mu.Lock()
+			in.received = append(in.received, bytes.Clone(buf[at:n]))
+			in.mu.Unlock()
+		}
+	}
+}
+
+// gets waits a moment for a datagram.
+func (in *inbox) gets(datagram []byte) bool {
+	for end := time.Now().Add(datagramWait); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+		in.mu.Lock()
+		found := slices.ContainsFunc(in.received, func(b []byte) bool { return bytes.Equal(b, datagram) })
+		in.mu.Unlock()
+		if found {
+			return true
+		}
+	}
+	return false
+}
+
+func (in *inbox) close() {
+	for _, c := range in.sockets {
+		c.Close()
+	}
+	in.readers.Wait()
+}
+
+// link is the result of the checks between this host and one server.
+type link struct {
+	server   enroll.Server
+	outbound []port // of the server, which this host does not reach
+	inbound  []port // of this host, which the server does not reach
+	down     bool   // nothing responds
+	unasked  error  // why the server has not checked this host's ports
+}
+
+// portCheck has what is the same for all servers.
+type portCheck struct {
+	token jointoken.Token
+	key   string
+	cfg   *options.Config
+	own   []port
+	inbox *inbox
+}
+
+// checkPorts tries TCP and UDP, in both directions, with every living server.
+func (h *host) checkPorts(ctx context.Context, t jointoken.Token, c enroll.Cluster,
+	cfg *options.Config) (err error) {
+	check := portCheck{token: t, key: c.Keys[0], cfg: cfg, own: listeners(cfg)}
+	if check.inbox, err = h.openInbox(check.own, cfg.Addrs.Advertise); err != nil {
+		return err
+	}
+	defer check.inbox.close()
+	for _, p := range check.inbox.blind {
+		h.say("Warning: %s of this host is not checked, since the agent has it.", p)
+	}
+	// A running agent that is bound to another address cannot accept the servers' connections.
+	if bind := h.cfg.Addrs.Bind; h.running && !bind.IsUnspecified() && bind != cfg.Addrs.Bind {
+		check.own = slices.DeleteFunc(check.own, func(p port) bool { return p.network == "tcp" })
+	}
+	var links []*link
+	var checks sync.WaitGroup
+	for _, server := range c.Servers {
+		if server.Alive && server.Name != cfg.Node.Name {
+			l := &link{server: server}
+			links = append(links, l)
+			checks.Go(func() { check.outbound(ctx, l) })
+			checks.Go(func() { check.inbound(ctx, l) })
+		}
+	}
+	if checks.Wait(); ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return h.report(links, cfg.Addrs.Advertise)
+}
+
+func (c *portCheck) outbound(ctx context.Context, l *link) {
+	s := l.server
+	ports := []port{
+		{network: "tcp", number: s.Addr.Port()},
+		{network: "tcp", number: s.LANPort},
+		{network: "udp", number: s.LANPort},
+	}
+	if c.cfg.Store.Server && c.cfg.Ports.SerfWAN > 0 && s.WANPort > 0 {
+		ports = append(ports, port{"tcp", s.WANPort, "", true}, port{"udp", s.WANPort, "", true})
+	}
+	l.outbound = failing(ports, func(p port) bool {
+		addr := netip.AddrPortFrom(s.Addr.Addr(), p.number)
+		if p.network == "udp" {
+			return gossip.Ping(ctx, addr, c.key) == nil
+		}
+		return enroll.Connects(ctx, addr)
+	})
+	l.down = len(l.outbound) == len(ports)
+}
+
+func (c *portCheck) inbound(ctx context.Context, l *link) {
+	probe := enroll.Probe{Addr: c.cfg.Addrs.Advertise, Nonce: rand.Text()}
+	for _, p := range c.own {
+		if p.network == "tcp" {
+			probe.TCP = append(probe.TCP, p.number)
+		} else {
+			probe.UDP = append(probe.UDP, p.number)
+		}
+	}
+	result, err := probe.Ask(ctx, c.token, l.server.Addr)
+	if l.unasked = err; err != nil {
+		return
+	}
+	l.inbound = failing(c.own, func(p port) bool {
+		if p.network == "tcp" {
+			return !slices.Contains(result.Closed, p.number)
+		}
+		return slices.Contains(c.inbox.blind, p) || c.inbox.gets(probe.Datagram(p.number))
+	})
+}
+
+// failing tries all ports at once.
+func failing(ports []port, works func(port) bool) (failed []port) {
+	ok := make([]bool, len(ports))
+	var tries sync.WaitGroup
+	for i, p := range ports {
+		tries.Go(func() { ok[i] = works(p) })
+	}
+	tries.Wait()
+	for i, p := range ports {
+		if !ok[i] {
+			failed = append(failed, p)
+		}
+	}
+	return failed
+}
+
+func (h *host) report(links []*link, own netip.Addr) error {
+	var problems, checked []string
+	for _, l := range links {
+		server := fmt.Sprintf("%s (%s)", l.server.Name, l.server.Addr.Addr())
+		if l.down && slices.ContainsFunc(links, func(other *link) bool { return !other.down }) {
+			h.say("Warning: server %s does not respond on any port. If it is up, check the firewalls.",
+				server)
+			continue
+		}
+		if closed := describe(l.outbound); closed != "" {
+			problems = append(problems, fmt.Sprintf("this host cannot reach %s of %s: "+
+				"allow that from %s, in the firewall there and on the way", closed, server, own))
+		}
+		if closed := describe(l.inbound); closed != "" {
+			problems = append(problems, fmt.Sprintf("%s cannot reach %s of this host (%s): "+
+				"allow that in the firewall here and on the way; if the address is wrong, %s",
+				server, closed, own, advertiseRemedy))
+		}
+		for _, p := range slices.Concat(l.outbound, l.inbound) {
+			if p.wan {
+				h.say("Warning: %s is closed between this host and %s. A second datacenter needs it.",
+					p, server)
+				break
+			}
+		}
+		if l.unasked != nil {
+			h.say("Warning: %s has not checked this host's ports; it may run an older berth.", server)
+		} else {
+			checked = append(checked, l.server.Name)
+		}
+	}
+	if len(problems) > 0 {
+		return errors.New("ports are closed, and nothing was changed:\n  " + strings.Join(problems, "\n  "))
+	}
+	if len(checked) > 0 {
+		h.say("TCP and UDP pass in both directions between this host and %s.", some(checked))
+	}
+	return nil
+}

@@ -1,0 +1,172 @@
+package store
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"net/netip"
+	"strconv"
+	"strings"
+	"time"
+
+	"berth"
+	"berth/internal/acl"
+	"berth/internal/enroll"
+	"berth/internal/jointoken"
+	"berth/store/member"
+	"berth/store/transport"
+)
+
+// Enrollment is a store's part in `berth init`: it lets hosts with a join token in, describes
+// this agent, and gets the token of root's commands.
+type Enrollment struct {
+	store  *Store
+	domain string
+}
+
+// NewEnrollment opens the server port of s to hosts with a join token. Call it before Run.
+// domain is the DNS domain that they are told.
+func NewEnrollment(s *Store, domain string) *Enrollment {
+	e := &Enrollment{store: s, domain: domain}
+	if s.cfg.Server && s.lan.Encrypted() && !s.isolated {
+		mux := http.NewServeMux()
+		mux.HandleFunc("POST "+enroll.PathEnroll, e.serveEnroll)
+		mux.HandleFunc("POST "+enroll.PathProbe, enroll.ServeProbe)
+		s.trans.Admit(transport.Guests{TLS: e.guestTLS, Handler: e.confirmed(mux)})
+	}
+	return e
+}
+
+var errNoJoinToken = errors.New("no such join token")
+
+// joinToken returns the unexpired ACL token behind a TLS server name, or nil.
+func (e *Enrollment) joinToken(serverName string) *berth.ACLToken {
+	accessor, _ := jointoken.AccessorOf(serverName)
+	_, t := e.store.state().Read().ACLToken(nil, accessor, now())
+	if t == nil || !jointoken.Is(t.Description, t.Local, t.Expires != 0) {
+		return nil
+	}
+	return t
+}
+
+// guestTLS runs for peers that have proved nothing yet, so it reads memory only.
+func (e *Enrollment) guestTLS(serverName string) (*tls.Config, error) {
+	if _, ok := jointoken.AccessorOf(serverName); !ok {
+		return nil, nil
+	}
+	t := e.joinToken(serverName)
+	if t == nil {
+		return nil, errNoJoinToken
+	}
+	issuer := jointoken.Issuer{Cluster: e.store.home.id(), Accessor: t.AccessorID, SecretID: t.SecretID}
+	return issuer.ServerTLS()
+}
+
+// confirmed asks the leader about the token: a server that is cut off may have missed its
+// revocation.
+func (e *Enrollment) confirmed(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var index uint64
+		var err error
+		if t := e.joinToken(r.TLS.ServerName); t != nil {
+			err = e.store.withServer(r.Context(), true, func(ctx context.Context, to peer) (err error) {
+				index, err = to.token(ctx, acl.Hash(t.SecretID))
+				return err
+			})
+		}
+		switch {
+		case err != nil:
+			http.Error(w, "it reaches no leader; `berth health` on that server says why",
+				http.StatusServiceUnavailable)
+		case index == 0:
+			http.Error(w, errNoJoinToken.Error(), http.StatusForbidden)
+		default:
+			next.ServeHTTP(w, r)
+		}
+	})
+}
+
+func (e *Enrollment) serveEnroll(w http.ResponseWriter, r *http.Request) {
+	var host enroll.Request
+	if json.NewDecoder(http.MaxBytesReader(w, r.Body, enroll.MaxRequest)).Decode(&host) != nil {
+		http.Error(w, "the request cannot be read", http.StatusBadRequest)
+		return
+	}
+	s := e.store
+	out := enroll.Cluster{
+		ID: s.home.id(), Datacenter: s.cfg.Datacenter, PrimaryDatacenter: s.cfg.ACL.Primary,
+		Domain: e.domain, ACLMode: s.ACLMode(), OwnCertificates: s.cfg.TLS != nil, Now: time.Now(),
+	}
+	for _, key := range s.lan.Keys() {
+		out.Keys = append(out.Keys, base64.StdEncoding.EncodeToString(key))
+	}
+	for _, m := range s.lan.Members() {
+		if m.Status == berth.MemberAlive && strings.EqualFold(m.Name, host.Node) {
+			out.Namesake = m.Addr
+		}
+		srv, ok := member.ParseServer(m)
+		addr, err := netip.ParseAddrPort(srv.Addr)
+		if !ok || err != nil || m.Status == berth.MemberLeft || !s.home.includes(srv) {
+			continue
+		}
+		wan, _ := strconv.ParseUint(srv.WANPort, 10, 16) // none: 0
+		out.Servers = append(out.Servers, enroll.Server{
+			Name: m.Name, Alive: m.Status == berth.MemberAlive,
+			Addr: addr, LANPort: m.Port, WANPort: uint16(wan),
+		})
+	}
+	accessor, _ := jointoken.AccessorOf(r.TLS.ServerName)
+	s.log.Info("a host with a join token has received the gossip key",
+		"node", host.Node, "from", r.RemoteAddr, "token_id", accessor)
+	answerJSON(w, out)
+}
+
+// Status describes this agent. The caller fills in RootCLI.
+func (e *Enrollment) Status() enroll.Status {
+	s := e.store
+	out := enroll.Status{
+		Cluster: s.home.id(), Server: s.cfg.Server, Addr: s.cfg.Net.AdvertiseAddr,
+		HasLeader: s.leader() != "", Encrypted: s.lan.Encrypted(), ACLMode: s.ACLMode(),
+	}
+	_, node := s.state().Read().Node(nil, s.cfg.NodeName)
+	out.Registered = node != nil && node.ID == s.id
+	for _, m := range s.lan.Members() {
+		if m.Status == berth.MemberLeft {
+			continue
+		}
+		srv, isServer := member.ParseServer(m)
+		if isServer {
+			out.Servers++
+		}
+		if m.Name != s.cfg.NodeName {
+			out.Members = append(out.Members, m.Name)
+			out.Clusters = append(out.Clusters, srv.Cluster)
+		}
+	}
+	if srv, ok := s.role.(*server); ok {
+		srv.describe(&out)
+	}
+	return out
+}
+
+// describe adds what raft and the state say.
+func (s *server) describe(out *enroll.Status) {
+	if out.Starting = !s.started.Load(); out.Starting {
+		return
+	}
+	applied := s.ready.Load() // a lone server knows its whole log once it leads
+	peers, _ := s.raft.Servers()
+	left := len(peers) > 0
+	for _, p := range peers {
+		if p.ID == s.id {
+			left, out.Voter, out.Peers = false, p.Voter, len(peers)-1
+		}
+	}
+	if !left && out.Peers == 0 { // else the other servers have the data
+		out.Starting = out.Voter && !applied
+		out.UserData = userDataExcept(s.state().Whole(), s.cfg, madeByInit)
+	}
+}

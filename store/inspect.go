@@ -1,0 +1,87 @@
+package store
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"time"
+
+	"berth/internal/backoff"
+	"berth/internal/enroll"
+)
+
+const inspectTimeout = time.Minute
+
+// Inspect describes the data directory of a stopped agent, and changes nothing there. Only raft
+// can tell what its log holds, so a server that reaches nobody runs on a copy for a moment.
+// Of cfg it uses DataDir, NodeName, NodeID, Datacenter and ACL.
+func Inspect(ctx context.Context, cfg Config) (enroll.Status, error) {
+	log := slog.New(slog.DiscardHandler)
+	original := dataDir{path: cfg.DataDir}
+	if _, err := os.Stat(original.join("raft")); errors.Is(err, fs.ErrNotExist) {
+		return enroll.Status{Cluster: (&cluster{dir: original, log: log}).storedHome()}, nil
+	}
+	dir, err := os.MkdirTemp(cfg.DataDir, "scratch-")
+	if err != nil {
+		return enroll.Status{}, err
+	}
+	defer os.RemoveAll(dir)
+	if err := os.CopyFS(filepath.Join(dir, "raft"), os.DirFS(original.join("raft"))); err != nil {
+		return enroll.Status{}, err
+	}
+	if id, err := os.ReadFile(original.join(nodeIDFile)); err == nil {
+		if err := os.WriteFile(filepath.Join(dir, nodeIDFile), id, 0o600); err != nil {
+			return enroll.Status{}, err
+		}
+	}
+	s, err := New(Config{
+		Logger: log, DataDir: dir, Server: true,
+		NodeName: cfg.NodeName, NodeID: cfg.NodeID, Datacenter: cfg.Datacenter, ACL: cfg.ACL,
+		Net: NetConfig{BindAddr: "127.0.0.1", WANPort: -1, Drop: func(string) bool { return true }},
+		// A key of its own keeps other programs on this host away from the copy.
+		EncryptKey: randomKey(),
+	})
+	if err != nil {
+		return enroll.Status{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
+	var runErr error
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		defer cancel()
+		runErr = s.Run(ctx)
+	}()
+	out, err := s.role.(*server).describeSettled(ctx)
+	cancel()
+	if <-ended; err != nil {
+		return out, fmt.Errorf("read the raft log: %w", errors.Join(err, runErr))
+	}
+	return out, nil
+}
+
+// describeSettled waits until a lone server has applied its whole log.
+func (s *server) describeSettled(ctx context.Context) (enroll.Status, error) {
+	for {
+		out := enroll.Status{Server: true}
+		if s.describe(&out); !out.Starting {
+			out.Cluster = s.raft.ClusterID()
+			return out, nil
+		}
+		if err := backoff.Sleep(ctx, 20*time.Millisecond); err != nil {
+			return enroll.Status{}, err
+		}
+	}
+}
+
+func randomKey() string {
+	key := make([]byte, 32)
+	_, _ = rand.Read(key) // never fails
+	return base64.StdEncoding.EncodeToString(key)
+}
