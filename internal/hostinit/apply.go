@@ -43,7 +43,7 @@ func (h *host) carryOut(ctx context.Context, p *plan) (Result, error) {
 	case h.inForce(p):
 		h.say("There is nothing to change.")
 		return running, h.await(ctx, p)
-	case h.service == nil && h.running && p.data != nil && len(p.data.keys) > 0:
+	case h.service == nil && h.running && p.data != nil && p.data.acts():
 		return Result{}, errors.New("the agent is running, and no systemd unit berth.service " +
 			"can restart it: stop it, and run this command again")
 	case h.DryRun:

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -35,6 +36,9 @@ type dataChange struct {
 	moved []string // their names
 	clean bool     // all are aside, so whatever matches the patterns is new
 }
+
+// acts reports whether the change does more than to prepare its own undo.
+func (c *dataChange) acts() bool { return len(c.keys) > 0 || !slices.Equal(c.patterns, keyrings) }
 
 func (c *dataChange) matches(root *os.Root) (names []string) {
 	for _, pattern := range c.patterns {

@@ -1,6 +1,7 @@
 package hostinit
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/base64"
@@ -11,6 +12,7 @@ import (
 	"path/filepath"
 
 	"berth"
+	"berth/internal/textfile"
 )
 
 // First makes this host the first server of a cluster with a gossip key and ACLs with default
@@ -46,14 +48,13 @@ func First(ctx context.Context, o Options) (Result, error) {
 func (h *host) planFirst() (p *plan, err error) {
 	s, cfg := h.status, h.cfg
 	p = &plan{file: h.file}
-	_, err = os.Stat(filepath.Join(h.dataDir, "serf", "local.keyring"))
-	hasKeyring := err == nil
-	secured := (hasKeyring || cfg.Store.EncryptKey != "") && cfg.ACL.Mode() == berth.ACLDeny
+	keyring := h.keyringKey()
+	secured := cmp.Or(keyring, cfg.Store.EncryptKey) != "" && cfg.ACL.Mode() == berth.ACLDeny
 	switch shared := s.Peers > 0 || len(s.Members) > 0; {
 	case !cfg.Store.Server && (shared || len(cfg.Store.Join.LAN) > 0):
 		return nil, errors.New("this host is a client of a cluster. For a join token run " +
 			"`berth join-token create` on a server. To start a new cluster here, run `berth leave` " +
-			"and remove retry_join from " + h.confDir + " first")
+			"and remove " + FileName + " and any other retry_join from " + h.confDir + " first")
 	case h.file != "" && cfg.Store.Server && cfg.ACL.RootCLI && cfg.ACL.Enabled:
 		// An earlier run has done it, and later edits stay.
 	case shared && !secured:
@@ -63,14 +64,13 @@ func (h *host) planFirst() (p *plan, err error) {
 	case shared:
 		p.file = p.file.with("acl", map[string]any{"root_cli": true})
 	default:
-		key := cfg.Store.EncryptKey
-		if key == "" {
-			key = newKey()
-		}
-		p.file = h.withMember(h.withRole(p.file, true, 1), key, berth.ACLDeny, !secured)
-		if !hasKeyring { // after a failure the new key must not stay
+		key := cmp.Or(keyring, cfg.Store.EncryptKey, newKey())
+		if s.Cluster != "" && !s.Voter { // a former member must not meet its old cluster again
+			key, p.data = newKey(), &dataChange{patterns: membership}
+		} else if keyring == "" { // after a failure the new key must not stay
 			p.data = &dataChange{patterns: keyrings}
 		}
+		p.file = h.withMember(h.withRole(p.file, true, 1), key, berth.ACLDeny, !secured)
 		if len(s.UserData) > 0 && !secured {
 			h.say("This server keeps its %s. Programs that use the HTTP API need a token from now "+
 				"on: see docs/access-control.md.", some(s.UserData))
@@ -78,6 +78,16 @@ func (h *host) planFirst() (p *plan, err error) {
 	}
 	p.file, p.cfg, err = h.withAddress(p.file, netip.Addr{})
 	return p, err
+}
+
+// keyringKey is the primary key in the data directory, which wins over the option encrypt.
+func (h *host) keyringKey() string {
+	var keys []string
+	text, _ := os.ReadFile(filepath.Join(h.dataDir, "serf", "local.keyring")) // none: no key
+	if textfile.DecodeJSON(text, &keys) != nil || len(keys) == 0 {
+		return ""
+	}
+	return keys[0]
 }
 
 func newKey() string {

@@ -35,7 +35,8 @@ func Ping(ctx context.Context, addr netip.AddrPort, key string) error {
 	c.Name, c.Logger, c.Transport, c.SecretKey = "port check", quiet, sockets, secret
 	// Without a port in the ping, the ack goes to the packet's source, which also passes NAT.
 	c.AdvertiseAddr, c.AdvertisePort = "127.0.0.1", 0
-	c.GossipInterval, c.ProbeInterval, c.PushPullInterval, c.ProbeTimeout = 0, 0, 0, pingTimeout
+	c.GossipInterval, c.PushPullInterval = 0, 0
+	c.ProbeInterval, c.ProbeTimeout = pingTimeout, pingTimeout // both limit the wait for the ack
 	list, err := memberlist.Create(c)
 	if err != nil {
 		return err
