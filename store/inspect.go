@@ -43,7 +43,8 @@ func Inspect(ctx context.Context, cfg Config) (enroll.Status, error) {
 	s, err := New(Config{
 		Logger: log, DataDir: dir, Server: true,
 		NodeName: cfg.NodeName, NodeID: cfg.NodeID, Datacenter: cfg.Datacenter, ACL: cfg.ACL,
-		Net: NetConfig{BindAddr: "127.0.0.1", WANPort: -1, Drop: func(string) bool { return true }},
+		Net:    NetConfig{BindAddr: "127.0.0.1", WANPort: -1, Drop: func(string) bool { return true }},
+		Limits: Limits{Handshake: 100 * time.Millisecond}, // the stop waits for dials to its old address
 		// A key of its own keeps other programs on this host away from the copy.
 		EncryptKey: randomKey(),
 	})

@@ -1,0 +1,163 @@
+package store_test
+
+import (
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"berth"
+	"berth/internal/enroll"
+	"berth/internal/jointoken"
+	"berth/internal/testcluster"
+	"berth/internal/testutil"
+	"berth/store"
+)
+
+const (
+	enrollKey    = "YWFhYWFhYWFhYWFhYWFhYWFhYWFhYWFhYWFhYWFhYWE="
+	enrollNewKey = "YmJiYmJiYmJiYmJiYmJiYmJiYmJiYmJiYmJiYmJiYmI="
+	enrollWait   = 30 * time.Second
+)
+
+// enrolling is a cluster whose servers let hosts in. Its API responds with 418 to everything.
+func enrolling(t *testing.T, servers int) *testcluster.Cluster {
+	return testcluster.New(t, testcluster.Options{
+		Servers: servers, Key: enrollKey,
+		Handler: func(n *testcluster.Node) http.Handler {
+			store.NewEnrollment(n.Store, "consul")
+			return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				w.WriteHeader(http.StatusTeapot)
+			})
+		},
+	})
+}
+
+// issue stores an ACL token that lives for this long, and returns the join token from it.
+func issue(t *testing.T, c *testcluster.Cluster, description string, life time.Duration) jointoken.Token {
+	t.Helper()
+	var made berth.ACLOp
+	var cluster string
+	testutil.Eventually(t, enrollWait, 50*time.Millisecond, func() (err error) {
+		if cluster = c.Nodes[0].Stats()["consul"]["cluster_id"]; cluster == "" {
+			return errors.New("no cluster ID")
+		}
+		made, err = c.Nodes[0].ACLWrite(t.Context(), berth.ACLOp{
+			Verb: berth.ACLCreate,
+			Token: &berth.ACLToken{
+				Description: description, Local: true,
+				Created: time.Now().Add(-time.Hour).UnixNano(), Expires: time.Now().Add(life).UnixNano(),
+			},
+		})
+		return err
+	})
+	var servers []netip.AddrPort
+	for _, n := range c.Nodes {
+		servers = append(servers, netip.MustParseAddrPort(n.Addr()))
+	}
+	issuer := jointoken.Issuer{Cluster: cluster, Accessor: made.Token.AccessorID, SecretID: made.Token.SecretID}
+	token, err := issuer.Token(servers, time.Unix(0, made.Token.Expires))
+	testutil.NoError(t, err)
+	return token
+}
+
+func TestJoinToken_EndsWhenRevokedOrExpired(t *testing.T) {
+	c := enrolling(t, 1)
+	refused := func(token jointoken.Token, text string) {
+		t.Helper()
+		_, _, err := enroll.Enroll(t.Context(), token, "new")
+		if !errors.Is(err, enroll.ErrRefused) || !strings.Contains(err.Error(), text) {
+			t.Errorf("want a refusal with %q, got %v", text, err)
+		}
+	}
+	refused(issue(t, c, jointoken.Description, -time.Second), "expired at")
+	refused(issue(t, c, "some program", time.Hour), "revoked")
+
+	token := issue(t, c, jointoken.Description, time.Hour)
+	got, _, err := enroll.Enroll(t.Context(), token, "n0")
+	testutil.NoError(t, err)
+	if !slices.Equal(got.Keys, []string{enrollKey}) || got.Namesake != c.Nodes[0].IP {
+		t.Errorf("%+v", got)
+	}
+	revoke := berth.ACLOp{Verb: berth.ACLDelete, Token: &berth.ACLToken{AccessorID: token.ID()}}
+	_, err = c.Nodes[0].ACLWrite(t.Context(), revoke)
+	testutil.NoError(t, err)
+	refused(token, "revoked")
+}
+
+func TestJoinToken_OutlivesKeyAndFirstServer(t *testing.T) {
+	c := enrolling(t, 3)
+	token := issue(t, c, jointoken.Description, time.Hour)
+	for _, step := range [][2]string{{"install", enrollNewKey}, {"use", enrollNewKey}, {"remove", enrollKey}} {
+		testutil.Eventually(t, enrollWait, 50*time.Millisecond, func() error {
+			pools, err := c.Nodes[0].Keyring(t.Context(), step[0], step[1], 0, false)
+			if lan := pools[len(pools)-1]; lan.Error != "" || lan.NumNodes != 3 {
+				return errors.New("not all servers have done it: " + lan.Error)
+			}
+			return err
+		})
+	}
+	c.Stop(0)
+	var got enroll.Cluster
+	testutil.Eventually(t, enrollWait, 50*time.Millisecond, func() (err error) {
+		got, _, err = enroll.Enroll(t.Context(), token, "new")
+		return err
+	})
+	if !slices.Equal(got.Keys, []string{enrollNewKey}) || len(got.Servers) != 3 {
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestJoinToken_ReachesOnlyEnrollment(t *testing.T) {
+	c := enrolling(t, 1)
+	token := issue(t, c, jointoken.Description, time.Hour)
+	config, err := token.ClientTLS()
+	testutil.NoError(t, err)
+	post := func(config *tls.Config, path, body string) (int, error) {
+		transport := &http.Transport{TLSClientConfig: config, ForceAttemptHTTP2: true}
+		defer transport.CloseIdleConnections()
+		url := "https://" + c.Nodes[0].Addr() + path
+		resp, err := (&http.Client{Transport: transport}).Post(url, "", strings.NewReader(body))
+		if err != nil {
+			return 0, err
+		}
+		return resp.StatusCode, resp.Body.Close()
+	}
+	for _, r := range []struct {
+		path, body string
+		want       int
+	}{
+		{enroll.PathEnroll, "{}", 200},
+		{"/v1/kv/x", "", 404},
+		{"/internal/store/propose", "", 404},
+		{"/internal/store/cli-token", "", 404},
+		{enroll.PathEnroll, `{"Node":"` + strings.Repeat("x", enroll.MaxRequest) + `"}`, 400},
+		{enroll.PathProbe, `{"Addr":"` + c.Nodes[0].IP + `","TCP":[18300,18300,18300,18300]}`, 400},
+	} {
+		if status, err := post(config.Clone(), r.path, r.body); status != r.want {
+			t.Errorf("%s: %d, want %d: %v", r.path, status, r.want, err)
+		}
+	}
+
+	onlyID := config.Clone()
+	onlyID.Certificates = nil
+	if status, err := post(onlyID, enroll.PathEnroll, "{}"); err == nil {
+		t.Errorf("without the secret: %d", status)
+	}
+	asMember := config.Clone()
+	asMember.ServerName, asMember.VerifyConnection = "agent.berth.internal", nil
+	if status, err := post(asMember, "/v1/kv/x", ""); err == nil {
+		t.Errorf("as a member: %d", status)
+	}
+	raft := config.Clone()
+	raft.NextProtos = []string{"berth-raft"}
+	if conn, err := tls.DialWithDialer(new(net.Dialer), "tcp", c.Nodes[0].Addr(), raft); err == nil {
+		conn.Close()
+		t.Error("a guest may speak raft")
+	}
+}
