@@ -141,6 +141,10 @@ func (e *Enrollment) Status() enroll.Status {
 		if isServer {
 			out.Servers++
 		}
+		// Among servers of 0.1.0, which announce no ID, a client does not settle on one.
+		if !s.cfg.Server && out.Cluster == "" {
+			out.Cluster = srv.Cluster
+		}
 		if m.Name != s.cfg.NodeName {
 			out.Members = append(out.Members, m.Name)
 			out.Clusters = append(out.Clusters, srv.Cluster)

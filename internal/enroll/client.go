@@ -53,8 +53,8 @@ func explain(t jointoken.Token, err error) error {
 		return fmt.Errorf("the join token expired at %s: %s\n%w",
 			t.Expires.UTC().Format("2006-01-02 15:04 MST"), renew, err)
 	case refused:
-		return fmt.Errorf("the join token was revoked, has expired or is of another cluster: %s\n%w",
-			renew, err)
+		return fmt.Errorf("the join token was revoked or has expired, or these are not its "+
+			"cluster's servers, or they run an older berth: %s\n%w", renew, err)
 	case errors.As(err, new(*net.OpError)):
 		return fmt.Errorf("no server of the join token can be reached: check that berth runs there "+
 			"and that firewalls let this host reach %d/tcp; if those servers are gone, %s\n%w",

@@ -33,6 +33,7 @@ func Ping(ctx context.Context, addr netip.AddrPort, key string) error {
 	sockets.receive()
 	c := memberlist.DefaultLANConfig()
 	c.Name, c.Logger, c.Transport, c.SecretKey = "port check", quiet, sockets, secret
+	c.Alive = new(observer) // or the ping would announce this memberlist as a member
 	// Without a port in the ping, the ack goes to the packet's source, which also passes NAT.
 	c.AdvertiseAddr, c.AdvertisePort = "127.0.0.1", 0
 	c.GossipInterval, c.PushPullInterval = 0, 0

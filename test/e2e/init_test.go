@@ -151,8 +151,9 @@ func TestInit_ThreeHosts(t *testing.T) {
 	c.await("berth catalog services", "web")
 	a.refuses("berth acl bootstrap -http-addr 127.0.0.1:8500", "no longer allowed")
 	for _, m := range hosts {
-		if log := m.sh("cat /run/berth.log"); anyJoinToken.MatchString(log) {
-			t.Errorf("a token is in the log:\n%s", log)
+		if log := m.sh("cat /run/berth.log"); anyJoinToken.MatchString(log) ||
+			strings.Contains(log, "gossip peer refused") {
+			t.Errorf("a token, or the port check, is in the log:\n%s", log)
 		}
 	}
 }

@@ -1,0 +1,28 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"berth/internal/testrelease"
+)
+
+func TestInit_BesideAServerOfTheLastRelease(t *testing.T) {
+	t.Parallel()
+	release := testrelease.Binary(t, testrelease.Second)
+	hosts := initHosts(t, 3)
+	old, first, added := hosts[0], hosts[1], hosts[2]
+	first.installPackage("first")
+	added.installPackage("added")
+	join := first.initCluster("")
+	key := first.sh(`sed -n 's/^encrypt: "\(.*\)"/\1/p' /etc/berth/zz-init.yaml`)
+	old.start(release, "agent", "-server", "-node", "old", "-data-dir", old.data,
+		"-encrypt", strings.TrimSpace(key), "-retry-join", "10.9.0.2",
+		"-config", "acl: {enabled: true, default_policy: deny}")
+	first.await("berth operator raft list-peers", "old")
+	added.says(join, "old .* may run an older berth")
+	added.says("berth members", "old +10.9.0.1:8301 +alive")
+	added.says(join, "nothing to change")
+}
