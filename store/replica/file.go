@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"time"
 
 	"berth/internal/sealed"
 	"berth/store/command"
@@ -15,24 +16,28 @@ import (
 // magic starts the replica's file; the digit is its format version.
 const magic = "berthrep1\n"
 
-// save writes the replica to its file when it has changed.
-func (r *Replica) save() {
-	if r.file == "" || !r.dirty || !r.Synced() {
-		return
+// save writes the replica to its file when it has changed, and returns the pause before the next write.
+func (r *Replica) save() time.Duration {
+	v := r.unsaved.Swap(nil)
+	if v == nil {
+		return 0
 	}
-	b, err := r.encode()
+	b, err := v.encode()
 	if err == nil {
 		err = sealed.Write(r.file, b, 0o600)
 	}
-	if r.dirty = err != nil; r.dirty {
+	if err != nil {
 		r.log.Warn("the copy of the catalog cannot be saved, trying again", "err", err)
+		r.unsaved.CompareAndSwap(nil, v)
+		return savePauseMax
 	}
+	return min(max(time.Duration(len(b))*time.Second/saveRate, savePauseMin), savePauseMax)
 }
 
-func (r *Replica) encode() ([]byte, error) {
+func (v *version) encode() ([]byte, error) {
 	out := bytes.NewBufferString(magic)
 	w := frameWriter{w: out}
-	w.snapshot(r.State().Read(), endRecords{EntryHash: r.entryHash})
+	w.snapshot(v.state, endRecords{EntryHash: v.entryHash})
 	return out.Bytes(), w.err
 }
 

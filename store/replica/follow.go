@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"sync"
 	"time"
 
 	"berth"
@@ -20,7 +21,6 @@ import (
 const (
 	silenceLimit = 5 * heartbeatTime // after so long without a frame the replica goes to another server
 	firstLimit   = 4 * silenceLimit  // for the first frame: after a power cut a server gets thousands of new connections at once
-	saveEvery    = 30 * time.Second
 )
 
 // Servers has the functions with which a replica finds and reaches servers.
@@ -38,7 +38,11 @@ type Servers struct {
 // Follow receives changes from one server until ctx ends. When this server fails, Follow goes on with another one.
 func (r *Replica) Follow(ctx context.Context, s Servers) error {
 	pause := backoff.Backoff{Min: 50 * time.Millisecond, Max: 5 * time.Second}
-	defer r.save()
+	saving, stopSaving := context.WithCancel(context.WithoutCancel(ctx)) // after the last change
+	var saver sync.WaitGroup
+	saver.Go(func() { r.keepSaved(saving) })
+	defer saver.Wait()
+	defer stopSaving()
 	failed := ""
 	for ctx.Err() == nil {
 		changed := s.Changed()
@@ -117,7 +121,6 @@ type follower struct {
 	feed   string
 	loader *loader // of the snapshot that is being received
 	live   bool    // the snapshot is complete, changes follow
-	saved  time.Time
 }
 
 func (f *follower) take(kind byte, payload []byte) error {
@@ -191,7 +194,8 @@ func (f *follower) end(payload []byte) error {
 	r := f.r
 	old := r.store.Swap(s)
 	r.filled.Store(true)
-	r.feed, r.seq, r.entryHash, r.dirty = f.feed, e.Seq, e.EntryHash, true
+	r.feed, r.seq, r.entryHash = f.feed, e.Seq, e.EntryHash
+	r.changed()
 	f.loader, f.live = nil, true
 	f.source.loading.Store(false)
 	r.snapshots.Add(1)
@@ -210,12 +214,12 @@ func (f *follower) deltas(payload []byte) error {
 		return fmt.Errorf("change stream: frame %d after %d", d.Seq, r.seq)
 	}
 	if s := r.State(); d.Index > s.Index() { // else the snapshot had these changes
-		r.dirty = true
 		if err := s.ApplyDeltas(d.Index, d.Deltas); err != nil {
 			r.feed, r.entryHash = "", 0 // the next stream begins with a snapshot
 			return fmt.Errorf("change stream: %w", err)
 		}
 		r.entryHash = d.EntryHash
+		r.changed()
 	}
 	r.seq = d.Seq
 	return nil
@@ -234,9 +238,5 @@ func (f *follower) heartbeat(payload []byte) error {
 	f.r.mu.Unlock()
 	f.source.exact.Store(h.Exact)
 	f.leader(h.Leader)
-	if time.Since(f.saved) > saveEvery {
-		f.saved = time.Now()
-		f.r.save()
-	}
 	return nil
 }

@@ -30,7 +30,9 @@ type Replica struct {
 	feed      string // ID of the feed that seq belongs to
 	seq       uint64 // number of the last frame
 	entryHash uint64 // of the log's entry at the state's index
-	dirty     bool   // the file is older than the state
+
+	unsaved   atomic.Pointer[version] // nil: the file is up to date
+	wakeSaver chan struct{}           // has one slot
 
 	mu      sync.Mutex // guards contact
 	contact time.Time  // when a server that the replica follows was last current, as far as heartbeats told
@@ -39,7 +41,7 @@ type Replica struct {
 // Open loads the file of the last run, so that a restarted host can answer before it reaches a server. onChange is called after
 // each change with the changed rows. It must only copy and signal.
 func Open(file string, onChange func([]berth.Change), log *slog.Logger) *Replica {
-	r := &Replica{file: file, log: log, onChange: onChange}
+	r := &Replica{file: file, log: log, onChange: onChange, wakeSaver: make(chan struct{}, 1)}
 	r.store.Store(state.New(r.committed))
 	if err := r.load(); err != nil {
 		log.Warn("replica file cannot be used, starting empty", "file", file, "err", err)
