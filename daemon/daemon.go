@@ -82,7 +82,8 @@ type daemon struct {
 
 	port53 *dnsport.Guard // nil: no default listeners on port 53
 
-	systemd sdnotify.Socket // empty unless the unit has Type=notify
+	systemd sdnotify.Socket   // empty unless the unit has Type=notify
+	sockets *sdnotify.FDStore // nil unless the unit has a file descriptor store
 
 	reloading sync.Mutex      // held by a reload; guards applied
 	applied   *options.Config // by the last reload; before the first one cfg
@@ -93,28 +94,32 @@ type daemon struct {
 
 // Run loads the configuration and runs the agent until ctx ends, a stop signal or request arrives, or a part fails; again from
 // the start whenever the host's address has changed or a lone server joins a cluster.
-// A signal to reload that comes during a start waits for its end. The
+// A signal to reload or restart that comes during a start waits for its end. The
 // error is a *config.Error when the configuration is wrong.
 func Run(ctx context.Context, sources options.Sources, ui io.Writer) error {
 	signals := make(chan os.Signal, 4)
-	signal.Notify(signals, syscall.SIGHUP, syscall.SIGUSR1)
+	signal.Notify(signals, syscall.SIGHUP, syscall.SIGUSR1, restartSignal)
 	defer signal.Stop(signals)
 	raiseBindRight() // before Load, which chooses port 53 only if it can be bound
 	for {
 		cfg, err := options.Load(sources)
+		if err == nil {
+			err = runOnce(ctx, cfg, signals, ui)
+		}
+		if startsAgain(err) {
+			continue
+		}
 		if err != nil {
-			return err
+			releaseSockets(ctx, sdnotify.StoreFromContext(ctx))
 		}
-		if err = runOnce(ctx, cfg, signals, ui); !startsAgain(err) {
-			return err
-		}
+		return err
 	}
 }
 
 // startsAgain reports whether a run has ended only to begin anew.
 func startsAgain(err error) bool { return errors.Is(err, errMoved) || errors.Is(err, store.ErrRejoin) }
 
-// runOnce runs the agent as configured. signals brings those that do not end the agent.
+// runOnce runs the agent as configured. signals brings those that outlast a run.
 func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal, ui io.Writer) error {
 	configuredDir := cfg.Node.DataDir
 	dirErr := resolveDataDir(cfg)
@@ -128,7 +133,7 @@ func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal,
 	}
 	defer closeLog()
 	d := &daemon{cfg: cfg, applied: cfg, out: out, log: out.Logger()}
-	d.systemd = sdnotify.FromContext(ctx)
+	d.systemd, d.sockets = sdnotify.FromContext(ctx), sdnotify.StoreFromContext(ctx)
 	if d.metrics, err = openTelemetry(cfg.Telemetry, d.log); err != nil {
 		return err
 	}
@@ -202,6 +207,8 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	dns := dnsConfig(d.cfg, d.part("dns"))
 	d.local = &localInstances{node: d.cfg.Node.Name, store: d.store, agent: d.agent, docker: d.docker}
 	d.access = &dnsAccess{log: d.part("dns"), store: d.store, tokens: d.tokens, view: d.local.view}
+	d.access.known = make(chan struct{})
+	d.access.now.Store(new(dnsRights)) // nothing may be read before the first look
 	d.access.policy.Store(&d.cfg.ACL.DNS)
 	dns.View, dns.Remote, dns.Networks = d.access.current, d.remote(), d.docker.Networks
 	if d.dns, err = d.listenDNS(dns); err != nil {
@@ -242,6 +249,7 @@ func (d *daemon) openStore() (err error) {
 	c.Logger = d.part("store")
 	c.Fatal = func(err error) {
 		d.log.Error("ending at once", "err", err)
+		releaseSockets(context.Background(), d.sockets)
 		os.Exit(1)
 	}
 	if d.rpc, err = newRPCTLS(d.cfg); err != nil {
@@ -292,7 +300,7 @@ func (d *daemon) run(ctx context.Context, signals <-chan os.Signal) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	parts := []part{
-		{name: "dns", run: d.dns.Run, limit: 3 * time.Second},
+		{name: "dns", run: d.runDNS, limit: 5 * time.Second},
 		{name: "dns rights", run: d.access.run, limit: time.Second},
 		{name: "store", run: d.store.Run, limit: 12 * time.Second},
 		{name: "agent", run: d.agent.Run, limit: 5 * time.Second},

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,6 +23,7 @@ type dnsAccess struct {
 	tokens *tokens
 	view   func() dnsproxy.View // of the whole catalog
 	dns    *dnsproxy.Server
+	known  chan struct{} // closed after the first look at the stored tokens
 
 	policy atomic.Pointer[string]    // acl.dns
 	now    atomic.Pointer[dnsRights] // nil: everything
@@ -39,12 +41,19 @@ const tokenLook = 5 * time.Second
 
 // run follows changes of the token and its rights until ctx ends.
 func (a *dnsAccess) run(ctx context.Context) error {
+	select {
+	case <-a.store.Loaded():
+	case <-ctx.Done():
+		return nil
+	}
+	looked := sync.OnceFunc(func() { close(a.known) })
 	tick := time.NewTicker(tokenLook)
 	defer tick.Stop()
 	for {
 		set := a.tokens.changed.Wait()
 		changed := a.store.RightsChanged()
 		a.look(ctx)
+		looked()
 		select {
 		case <-ctx.Done():
 			return nil

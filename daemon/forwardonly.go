@@ -41,6 +41,9 @@ func (d *daemon) awaitRoom(ctx context.Context, why error) error {
 	if err != nil {
 		return err
 	}
+	// A full disk must not hold up the boot. Without a status an upgrade sends SIGTERM or SIGKILL,
+	// which also end this wait.
+	logNotify(d.log, d.systemd.Ready())
 	pause := backoff.Backoff{Min: time.Second, Max: 10 * time.Second}
 	for err = why; disk.Full(err) && pause.Wait(ctx) == nil; {
 		err = d.openStore()

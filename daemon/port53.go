@@ -33,6 +33,9 @@ func (d *daemon) openPort53(dir string) {
 
 // listenDNS makes a DNS server that leaves port 53 to the program that has held it.
 func (d *daemon) listenDNS(c dnsproxy.Config) (*dnsproxy.Server, error) {
+	if d.sockets != nil {
+		c.Sockets = d.sockets
+	}
 	if d.port53 != nil {
 		c.Guard = d.port53
 		// By name too: the bridge has another address after a change of Docker's bip.

@@ -13,7 +13,7 @@ import (
 )
 
 // watchSignals acts on signals until the returned function is called. HUP reloads, USR1 logs DNS statistics; both also come from
-// elsewhere. INT and TERM end the agent; a second one ends it at once.
+// elsewhere. INT, TERM and restartSignal end the agent; a second one ends it at once.
 func (d *daemon) watchSignals(ctx context.Context, others <-chan os.Signal) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	got := make(chan os.Signal, 4)
@@ -69,8 +69,11 @@ func (d *daemon) onSignal(s os.Signal, ending time.Time) time.Time {
 			os.Exit(1)
 		}
 		leave := d.cfg.Leave.OnTerminate
-		if s == syscall.SIGINT {
+		switch s {
+		case syscall.SIGINT:
 			leave = !d.cfg.Leave.SkipOnInterrupt
+		case restartSignal:
+			leave = d.cfg.Leave.OnRestart
 		}
 		d.log.Info("signal received, stopping", "signal", s.String(), "leave", leave)
 		d.stop(leave)

@@ -71,6 +71,8 @@ type Config struct {
 		// Changed gets a value when Filter would return something else.
 		Changed() <-chan struct{}
 	}
+	// Sockets, if set, has the sockets of an earlier server, and gets those that this one binds.
+	Sockets SocketStore
 
 	Datacenter    string `default:"dc1"`
 	NodeName      string

@@ -18,7 +18,7 @@ import (
 
 const (
 	bindAgain = 500 * time.Millisecond // pause between tries to bind an address that another program uses
-	settle    = 100 * time.Millisecond // an interface gets its addresses in several steps
+	settle    = 100 * time.Millisecond // the longest pause between two looks at the interfaces
 )
 
 // listeners are the bound addresses of a server.
@@ -32,6 +32,7 @@ type listeners struct {
 
 	filter   func(wanted, bound []string) []string // see Config.Guard; may be nil
 	refilter <-chan struct{}
+	store    SocketStore // may be nil
 
 	mu     sync.Mutex // guards bound and closed
 	bound  []*socket.Binding
@@ -46,8 +47,13 @@ func (l *listeners) listen(addrs, optional []string) error {
 			l.optional = append(l.optional, addr)
 		}
 	}
+	l.adopt(l.expand(slices.Concat(addrs, optional)))
+	adopted := l.list()
 	for _, addr := range l.expand(addrs) {
-		b, err := socket.Listen(addr)
+		if slices.ContainsFunc(adopted, func(b *socket.Binding) bool { return b.Asked == addr }) {
+			continue
+		}
+		b, err := l.bind(addr)
 		missing := errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT)
 		if missing && !slices.Contains(addrs, addr) {
 			continue // one of a wildcard that is tentative (RFC 4862) or just gone; follow retries
@@ -125,6 +131,7 @@ func (l *listeners) applyFilter() (permitted []string, released bool) {
 
 func (l *listeners) remove(b *socket.Binding) {
 	b.Close()
+	l.unstore(b.Asked)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.bound = slices.DeleteFunc(l.bound, func(other *socket.Binding) bool { return other == b })
@@ -142,7 +149,7 @@ func (l *listeners) bindOptional(addrs []string) []*socket.Binding {
 		if have[addr] {
 			continue
 		}
-		b, err := socket.Listen(addr)
+		b, err := l.bind(addr)
 		if err != nil {
 			var reason syscall.Errno
 			errors.As(err, &reason)
@@ -185,9 +192,15 @@ func (l *listeners) follow(ctx context.Context, serve func(added []*socket.Bindi
 	}
 	changed := sockets.Changes(ctx)
 	for {
+		began := time.Now()
 		permitted, released := l.applyFilter()
 		if added := l.bindOptional(permitted); len(added) > 0 || released {
 			serve(added)
+		}
+		// A new bridge is bound at once, before its first container asks. The pause bounds the
+		// cost while many containers start.
+		if backoff.Sleep(ctx, min(settle, bridgesPauseFactor*time.Since(began))) != nil {
+			return nil
 		}
 		var again <-chan time.Time
 		if changed == nil || slices.Contains(slices.Collect(maps.Values(l.failed)), syscall.EADDRINUSE) {
@@ -199,7 +212,6 @@ func (l *listeners) follow(ctx context.Context, serve func(added []*socket.Bindi
 		case <-again:
 		case <-l.refilter:
 		case <-changed:
-			_ = backoff.Sleep(ctx, settle)
 		}
 	}
 }

@@ -38,6 +38,7 @@ type Server struct {
 	slots     slots
 	conns     connTable
 	limiter   *limiter
+	readers   atomic.Int64   // goroutines that read a UDP socket or accept connections
 	later     sync.WaitGroup // questions answered on their own goroutine
 
 	reload    sync.Mutex             // held while settings are replaced
@@ -56,7 +57,7 @@ func New(cfg Config) (*Server, error) {
 	s := &Server{log: cfg.Logger, limiter: newLimiter(cfg.Access.RRLPerSecond), tcpTimes: defaultTCPTimes, networks: cfg.Networks}
 	s.config.Store(&cfg)
 	s.inProcess = s.stats.reader()
-	s.listeners.log = s.log
+	s.listeners.log, s.listeners.store = s.log, cfg.Sockets
 	if cfg.Guard != nil {
 		s.listeners.filter, s.listeners.refilter = cfg.Guard.Filter, cfg.Guard.Changed()
 	}
@@ -99,13 +100,13 @@ func (s *Server) Addrs() []string {
 // Close unbinds a server that was never run.
 func (s *Server) Close() error { return s.listeners.close() }
 
-// Run answers until ctx ends, then waits for all questions under way.
+// Run answers until ctx ends, then finishes the queries in flight.
 func (s *Server) Run(ctx context.Context) error {
 	if s.listeners.isClosed() {
 		return berth.ErrClosed
 	}
-	s.CatalogChanged([]berth.Change{{All: true}}) // a restarted agent has the catalog of its last run, without a change
-	g, gctx := run.New(ctx)
+	s.CatalogChanged([]berth.Change{{All: true}})  // a restarted agent has the catalog of its last run, without a change
+	g, gctx := run.New(context.WithoutCancel(ctx)) // queries in flight outlast ctx
 	g.Go(func() error { return s.forwarder.Run(gctx) })
 	g.Go(func() error { return s.watchFiles(gctx) })
 	g.Go(func() error { return s.followBridges(gctx) })
@@ -124,12 +125,19 @@ func (s *Server) Run(ctx context.Context) error {
 		})
 	})
 	g.Go(func() error {
-		<-gctx.Done()
-		return s.Close()
+		select {
+		case <-ctx.Done():
+			s.drain()
+		case <-gctx.Done():
+			s.listeners.stopReading()
+		}
+		g.Stop()
+		return nil
 	})
 	err := g.Wait()
 	s.later.Wait()
 	s.forwarder.Wait()
+	err = errors.Join(err, s.Close())
 	if ctx.Err() != nil {
 		return nil
 	}
@@ -138,8 +146,12 @@ func (s *Server) Run(ctx context.Context) error {
 
 // serve starts the readers of one bound address in g.
 func (s *Server) serve(ctx context.Context, g *run.Group, b *socket.Binding) {
+	s.readers.Add(int64(len(b.UDP)) + 1)
 	for _, c := range b.UDP {
-		g.Go(func() error { return s.serveUDP(ctx, c) })
+		g.Go(func() error {
+			defer s.readers.Add(-1)
+			return s.serveUDP(ctx, c)
+		})
 	}
 	g.Go(func() error { return s.serveTCP(ctx, b.TCP) })
 }

@@ -31,6 +31,7 @@ var defaultTCPTimes = tcpTimes{first: 3 * time.Second, message: 2 * time.Second,
 func (s *Server) serveTCP(ctx context.Context, l *net.TCPListener) error {
 	var conns sync.WaitGroup
 	defer conns.Wait()
+	defer s.readers.Add(-1)
 	c := s.stats.reader()
 	for {
 		conn, err := l.AcceptTCP()

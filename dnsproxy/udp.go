@@ -2,7 +2,9 @@ package dnsproxy
 
 import (
 	"context"
+	"errors"
 	"net"
+	"os"
 	"time"
 
 	"berth/dnsproxy/socket"
@@ -11,7 +13,7 @@ import (
 	"github.com/miekg/dns"
 )
 
-// serveUDP reads one socket until it is closed. It answers from local data and from the cache; askOthers takes the other
+// serveUDP reads one socket until it is closed or its deadline has passed. It answers from local data and from the cache; askOthers takes the other
 // questions.
 func (s *Server) serveUDP(ctx context.Context, conn *net.UDPConn) error {
 	c := s.stats.reader()
@@ -23,7 +25,7 @@ func (s *Server) serveUDP(ctx context.Context, conn *net.UDPConn) error {
 	for {
 		n, err := b.Read()
 		if err != nil {
-			if ctx.Err() != nil || closedErr(err) {
+			if ctx.Err() != nil || closedErr(err) || errors.Is(err, os.ErrDeadlineExceeded) {
 				return nil
 			}
 			continue

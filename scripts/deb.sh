@@ -16,6 +16,7 @@ if [ "$arch" = "$(dpkg --print-architecture)" ]; then native=$dir/berth; fi
 install -D -m 755 "$dir/berth" "$root/usr/bin/berth"
 install -D -m 644 packaging/berth.service "$root/lib/systemd/system/berth.service"
 install -D -m 640 packaging/berth.yaml "$root/etc/berth/berth.yaml"
+install -D -m 644 internal/newinstall/defaults.yaml "$root/usr/share/berth/defaults.yaml"
 install -d "$root/usr/share/man/man1" "$root/usr/share/doc/berth"
 "$native" docs man | gzip -9n >"$root/usr/share/man/man1/berth.1.gz"
 gzip -9nc CHANGELOG.md >"$root/usr/share/doc/berth/changelog.gz"

@@ -35,6 +35,7 @@ type Store struct {
 	claim     gossip.Claim
 	api       http.Handler
 	changeFns []func([]berth.Change)
+	loaded    chan struct{}
 }
 
 // New checks the configuration, locks and opens the data directory, and binds the ports. It starts nothing. If you do not
@@ -50,7 +51,7 @@ func New(cfg Config) (*Store, error) {
 	_, err = os.Stat(dir.join(nodeIDFile))
 	newID := err != nil && cfg.NodeID == ""
 	id, err := dir.nodeID(cfg.NodeID, cfg.Logger)
-	s := &Store{unkept: disk.Full(err)}
+	s := &Store{unkept: disk.Full(err), loaded: make(chan struct{})}
 	if s.unkept {
 		cfg.Logger.Warn("the data directory cannot be written, going on without it; trying again", "dir", cfg.DataDir, "err", err)
 	} else if err != nil {
@@ -85,6 +86,7 @@ func New(cfg Config) (*Store, error) {
 	} else {
 		agent := openClient(s.router, s.tellChanges)
 		s.role, s.operator = agent, agent
+		close(s.loaded)
 		s.onMembers = func([]berth.Member) {
 			if agent.state().Index() == 0 { // then the mode comes from gossip
 				rights.Change()
@@ -119,6 +121,10 @@ func (s *Store) tellChanges(changes []berth.Change) {
 	}
 }
 
+// Loaded is closed when View has what the data directory holds: on a client at once, on a server
+// when Run has replayed the log.
+func (s *Store) Loaded() <-chan struct{} { return s.loaded }
+
 // ID is this agent's node ID.
 func (s *Store) ID() string { return s.id }
 
@@ -150,6 +156,9 @@ func (s *Store) Run(ctx context.Context) error {
 	err := s.start()
 	var errs []error
 	if err == nil {
+		if s.cfg.Server {
+			close(s.loaded)
+		}
 		pools.Go(func() error { return s.lan.Run(poolCtx) })
 		if s.wan != nil {
 			pools.Go(func() error { return s.wan.Run(poolCtx) })

@@ -236,6 +236,7 @@ func (t *Telemetry) Blocked() []string {
 // Leave says what ends with leaving the cluster.
 type Leave struct {
 	OnTerminate     bool          `key:"leave_on_terminate" doc:"leave the cluster on SIGTERM; unset: true for clients, false for servers"`
+	OnRestart       bool          // leave_on_terminate is set to true, not only by default
 	SkipOnInterrupt bool          `key:"skip_leave_on_interrupt" doc:"stop without leaving on SIGINT; unset: false for clients, true for servers"`
 	DrainTime       time.Duration `key:"performance.leave_drain_time" initial:"5s" doc:"how long a leaving server still answers"`
 	AutoReload      bool          `key:"auto_reload_config" flag:"auto-reload-config" doc:"reload when a configuration file changes"`

@@ -246,6 +246,7 @@ func (l *loader) parts() {
 			l.warn("telemetry.prefix_filter: %q is ignored: it starts with neither + nor -", p)
 		}
 	}
+	l.Leave.OnRestart = l.given.Has("leave_on_terminate") && l.Leave.OnTerminate
 	if !l.given.Has("leave_on_terminate") {
 		l.Leave.OnTerminate = !l.Store.Server
 	}

@@ -4,6 +4,7 @@ package sdnotify
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -23,11 +24,12 @@ type Socket string
 
 type contextKey struct{}
 
-// Claim moves the socket from the environment into a context. Child processes, such as script
+// Claim moves the socket and the FDStore from the environment into a context. Child processes, such as script
 // checks, must not inherit it: they would speak for the unit.
 func Claim(ctx context.Context) context.Context {
 	socket := Socket(os.Getenv(variable))
 	_ = os.Unsetenv(variable) // the name is valid
+	ctx = context.WithValue(ctx, storeKey{}, claimStore(socket))
 	return context.WithValue(ctx, contextKey{}, socket)
 }
 
@@ -39,6 +41,9 @@ func FromContext(ctx context.Context) Socket {
 
 // Ready reports that the start, or a reload, has ended.
 func (s Socket) Ready() error { return s.send("READY=1") }
+
+// Status sets the line that `systemctl status` shows.
+func (s Socket) Status(text string) error { return s.send("STATUS=" + text) }
 
 // Stopping reports that the shutdown has begun.
 func (s Socket) Stopping() error { return s.send("STOPPING=1") }
@@ -52,18 +57,35 @@ func (s Socket) Reloading() error {
 	return s.send(fmt.Sprint("RELOADING=1\nMONOTONIC_USEC=", now.Nano()/1000))
 }
 
-func (s Socket) send(state string) error {
+func (s Socket) send(state string, fds ...int) error {
 	if s == "" {
 		return nil
 	}
-	conn, err := net.Dial("unixgram", string(s))
+	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: string(s), Net: "unixgram"})
 	if err != nil {
 		return fmt.Errorf("%s: %w", variable, err)
 	}
 	defer conn.Close()
 	_ = conn.SetWriteDeadline(time.Now().Add(sendTimeout))
-	if _, err := conn.Write([]byte(state)); err != nil {
+	if err := write(conn, state, fds); err != nil {
 		return fmt.Errorf("%s: %w", variable, err)
 	}
 	return nil
+}
+
+// write does what WriteMsgUnix refuses to do on a connected datagram socket.
+func write(conn *net.UnixConn, state string, fds []int) error {
+	raw, err := conn.SyscallConn()
+	if err != nil {
+		return err
+	}
+	var rights []byte
+	if len(fds) > 0 {
+		rights = unix.UnixRights(fds...)
+	}
+	timeout := raw.Write(func(fd uintptr) bool {
+		err = unix.Sendmsg(int(fd), []byte(state), rights, nil, 0)
+		return err != unix.EAGAIN
+	})
+	return errors.Join(timeout, err)
 }

@@ -18,7 +18,8 @@ type Socket struct {
 	Addr    netip.AddrPort
 	Owners  []Process // empty when the owner is not visible from here: it may be in another container, or of another user
 
-	link string // as in /proc/<pid>/fd
+	link   string // as in /proc/<pid>/fd
+	byRoot bool   // root has created it
 }
 
 // Process is one that has a socket open.
@@ -101,7 +102,7 @@ func parseSocket(line, network string) (s Socket, ok bool) {
 		return s, false
 	}
 	addr, ok := parseAddr(f[1])
-	return Socket{Network: network, Addr: addr, link: "socket:[" + f[9] + "]"}, ok
+	return Socket{Network: network, Addr: addr, link: "socket:[" + f[9] + "]", byRoot: f[7] == "0"}, ok
 }
 
 // parseAddr reads an address such as 0100007F:0035. Its 32-bit words have the byte order of the machine.
@@ -135,6 +136,13 @@ func findOwners(root string, list []Socket) {
 					list[i].Owners = append(list[i].Owners, p)
 				}
 			}
+		}
+	}
+	// systemd holds copies of its services' sockets. It counts only for one that it has made for a
+	// socket unit, and while no service has that.
+	for i := range list {
+		if s := &list[i]; !s.byRoot || len(s.Owners) > 1 {
+			s.Owners = slices.DeleteFunc(s.Owners, func(p Process) bool { return p.PID == 1 && p.Name == "systemd" })
 		}
 	}
 }

@@ -1,0 +1,50 @@
+package daemon
+
+import (
+	"context"
+	"log/slog"
+	"syscall"
+	"time"
+
+	"berth/internal/backoff"
+	"berth/internal/sdnotify"
+)
+
+// restartSignal stops an agent that is about to be started again: the unit's RestartKillSignal.
+const restartSignal = syscall.SIGUSR2
+
+// catalogWait is how long queries wait in their sockets for the stored catalog. It is well below
+// the 5 s after which resolvers give up.
+const catalogWait = 2 * time.Second
+
+// runDNS answers queries from the moment at which the stored catalog can be used. Earlier ones
+// would get SERVFAIL.
+func (d *daemon) runDNS(ctx context.Context) error {
+	wait, cancel := context.WithTimeout(ctx, catalogWait)
+	defer cancel()
+	select {
+	case <-d.access.known:
+	case <-wait.Done():
+	}
+	// The age of a stored catalog is unknown until a leader is heard of.
+	tooOld := func() bool {
+		v, limit := d.store.View(), d.cfg.DNS.Zone.MaxStale
+		return d.sockets != nil && v.Synced() && limit > 0 && v.Lag() > limit
+	}
+	for tooOld() && backoff.Sleep(wait, 5*time.Millisecond) == nil {
+	}
+	return d.dns.Run(ctx)
+}
+
+// failedPause keeps an agent that cannot run from using up a CPU: its unit restarts it at once.
+const failedPause = 500 * time.Millisecond
+
+// releaseSockets frees the stored sockets of an agent that has failed. The next start may fail as
+// well, and a refused query goes to the next resolver at once, while an unread one costs 5 s.
+func releaseSockets(ctx context.Context, store *sdnotify.FDStore) {
+	if store == nil {
+		return
+	}
+	logNotify(slog.Default(), store.Clear())
+	_ = backoff.Sleep(ctx, failedPause)
+}
