@@ -1,0 +1,284 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	"berth"
+	"berth/internal/client"
+	"berth/internal/servicename"
+)
+
+// errHidden says that ACLs have filtered a response, so that it proves nothing.
+var errHidden = errors.New("ACLs hide the service")
+
+// catalogLook is one look at the agent's own copy of the catalog, from which its DNS answers.
+type catalogLook struct {
+	*waitCommand
+	e           *env
+	onlyPassing bool
+	services    map[string][]*berth.HealthEntry
+	answers     map[string]berth.Resolution // by service
+}
+
+func (c *waitCommand) lookInCatalog(e *env) (seen sighting, err error) {
+	var self struct {
+		DebugConfig struct {
+			DNSDomain      string
+			DNSOnlyPassing bool
+		}
+	}
+	if err := e.agent.Get(e.ctx, "/v1/agent/self", nil, &self); err != nil {
+		return seen, err
+	}
+	c.domain = strings.TrimSuffix(cmp.Or(self.DebugConfig.DNSDomain, "consul"), ".")
+	l := &catalogLook{
+		waitCommand: c, e: e, onlyPassing: self.DebugConfig.DNSOnlyPassing,
+		services: map[string][]*berth.HealthEntry{}, answers: map[string]berth.Resolution{},
+	}
+	entries, err := l.instances(c.name)
+	if err != nil {
+		return seen, err
+	}
+	if !c.serviceOnly {
+		if seen.local, err = l.localContainers(len(entries) > 0); err != nil {
+			return seen, err
+		}
+	}
+	if len(entries) == 0 && len(seen.local) == 0 {
+		if entries, err = l.byOtherNames(); err != nil {
+			return seen, err
+		}
+	}
+	seen.service, err = l.candidates(entries)
+	return seen, err
+}
+
+// instances returns all instances of a service.
+func (l *catalogLook) instances(service string) ([]*berth.HealthEntry, error) {
+	list, known := l.services[service]
+	if known {
+		return list, nil
+	}
+	filtered := false
+	l.e.agent.Warn = func(text string) { filtered = filtered || strings.Contains(text, "token may not read") }
+	defer func() { l.e.agent.Warn = nil }()
+	path := "/v1/health/service/" + client.Segment(service)
+	if err := l.e.agent.Get(l.e.ctx, path, client.Query("stale", "true"), &list); err != nil {
+		return nil, err
+	}
+	if len(list) == 0 && (filtered || l.e.agent.Hidden.Load()) {
+		return nil, errHidden
+	}
+	l.services[service] = list
+	return list, nil
+}
+
+// byOtherNames finds instances by the alias of their service, or by their container on any host.
+func (l *catalogLook) byOtherNames() (found []*berth.HealthEntry, err error) {
+	name := strings.ToLower(strings.ReplaceAll(l.name, "_", "-"))
+	filter := fmt.Sprintf("ServiceName == %s or ServiceMeta[%q] matches %s or ServiceMeta[%q] matches %s",
+		quoted(name), berth.MetaNames, quoted(regexp.QuoteMeta(name)),
+		berth.MetaContainer, quoted("^"+regexp.QuoteMeta(name[:min(12, len(name))])))
+	var services map[string][]string
+	q := client.Query("stale", "true", "filter", filter)
+	if err := l.e.agent.Get(l.e.ctx, "/v1/catalog/services", q, &services); err != nil {
+		return nil, err
+	}
+	for _, service := range slices.Sorted(maps.Keys(services)) {
+		list, err := l.instances(service)
+		if err != nil {
+			return nil, err
+		}
+		for _, x := range list {
+			s := x.Service
+			container := s.HasDNSName(name+".container") || s.HasDNSName(name+".project") ||
+				isIDOf(name[:min(12, len(name))], s.Meta[berth.MetaContainer])
+			if s.Name == name || servicename.Matches(s, name) || container && !l.serviceOnly {
+				found = append(found, x)
+			}
+		}
+	}
+	return found, nil
+}
+
+// candidates judges instances. The ports of one container are one candidate if they belong to
+// different services: then the name was the container's.
+func (l *catalogLook) candidates(entries []*berth.HealthEntry) (list []candidate, err error) {
+	several := slices.ContainsFunc(entries, func(x *berth.HealthEntry) bool {
+		return !strings.EqualFold(x.Service.Name, entries[0].Service.Name)
+	})
+	index := map[string]int{} // by container
+	for _, x := range entries {
+		faults, err := l.faults(x)
+		if err != nil {
+			return nil, err
+		}
+		id := x.Service.Meta[berth.MetaContainer]
+		if i, known := index[id]; known && several && id != "" {
+			list[i].faults = append(list[i].faults, faults...)
+			continue
+		}
+		index[id] = len(list)
+		list = append(list, candidate{place(x), faults})
+	}
+	return list, nil
+}
+
+// faults says why an instance is not healthy in DNS. One that DNS only holds is not.
+func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) {
+	for _, c := range x.Checks {
+		if c.Status == berth.StatusCritical || l.onlyPassing && c.Status != berth.StatusPassing {
+			output, _, _ := strings.Cut(strings.TrimSpace(cmp.Or(c.Output, c.Notes, "no result yet")), "\n")
+			faults = append(faults, fmt.Sprintf("check %q is %s: %s", c.Name, c.Status, output))
+		}
+	}
+	if len(faults) > 0 {
+		return faults, nil
+	}
+	if l.engine.ended(l.e.ctx, x.Service) {
+		return []string{"it belongs to an earlier run of its container"}, nil
+	}
+	service := x.Service.Name
+	r, known := l.answers[service]
+	if !known {
+		q := client.Query("name", service+".service."+l.domain, "type", "SRV")
+		if err := l.e.agent.Get(l.e.ctx, "/v1/agent/resolve", q, &r); err != nil {
+			return nil, err
+		}
+		l.answers[service] = r
+	}
+	if len(r.Answers) == 0 {
+		return []string{fmt.Sprintf("its checks pass, but DNS has no record for %s (%s)", r.Name, r.Status)}, nil
+	}
+	return nil, nil
+}
+
+// localContainers judges the containers of the agent's host that the name means.
+func (l *catalogLook) localContainers(isService bool) (list []candidate, err error) {
+	var reports []berth.ContainerReport
+	err = l.e.agent.Get(l.e.ctx, "/v1/agent/explain", nil, &reports)
+	if client.HasStatus(err, http.StatusNotFound) { // the agent registers no containers
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	found := reportedContainers(reports, l.name)
+	if l.engine != nil {
+		if found, err = l.engine.find(l.e.ctx, l.name); err != nil {
+			return nil, fmt.Errorf("asking Docker: %w", err)
+		}
+	}
+	for _, c := range found {
+		i := slices.IndexFunc(reports, func(r berth.ContainerReport) bool { return r.Container == c.id })
+		switch {
+		case i >= 0 && c.compose && isService && c.state == "running" && reports[i].OnPurpose &&
+			reports[i].State == c.state: // an unrelated project uses the name too
+		case c.state != "running":
+			list = append(list, candidate{c.name, []string{"the container is " + c.state + ": see `docker logs`"}})
+		case i < 0:
+			list = append(list, candidate{c.name, []string{"the agent has not seen the container: run `berth health`"}})
+		default:
+			faults, err := l.containerFaults(c, reports[i])
+			if err != nil {
+				return nil, err
+			}
+			list = append(list, candidate{c.name, faults})
+		}
+	}
+	return list, nil
+}
+
+// reportedContainers is waitEngine.find for a user without access to Docker. Compose calls its
+// containers PROJECT-SERVICE-NUMBER.
+func reportedContainers(reports []berth.ContainerReport, name string) (found []localContainer) {
+	project := ".+"
+	service, given, ok := strings.Cut(name, ".")
+	if ok {
+		project = regexp.QuoteMeta(given)
+	}
+	compose, err := regexp.Compile("^" + project + "[-_]" + regexp.QuoteMeta(service) + `[-_]\d+$`)
+	for _, r := range reports {
+		c := localContainer{id: r.Container, name: r.Name, state: r.State}
+		if r.Name == name || isIDOf(name, r.Container) {
+			return []localContainer{c}
+		}
+		if c.compose = err == nil && compose.MatchString(r.Name); c.compose {
+			found = append(found, c)
+		}
+	}
+	return found
+}
+
+// containerFaults says why not all instances of a container's present run are healthy in DNS.
+func (l *catalogLook) containerFaults(c localContainer, r berth.ContainerReport) (faults []string, err error) {
+	registered := false
+	for _, p := range r.Ports {
+		if p.ServiceID == "" || p.Reason != "" {
+			continue
+		}
+		registered = true
+		entries, err := l.instances(p.Service)
+		if err != nil {
+			return nil, err
+		}
+		i := slices.IndexFunc(entries, func(x *berth.HealthEntry) bool {
+			meta := x.Service.Meta
+			return x.Service.ID == p.ServiceID && isIDOf(meta[berth.MetaContainer], c.id) &&
+				(c.started == "" || c.started == meta[berth.MetaStarted])
+		})
+		if i < 0 {
+			faults = append(faults, "the catalog does not have "+p.ServiceID+" yet: run `berth health`")
+			continue
+		}
+		more, err := l.faults(entries[i])
+		if err != nil {
+			return nil, err
+		}
+		faults = append(faults, more...)
+	}
+	if !registered {
+		return []string{notRegistered(r)}, nil
+	}
+	return faults, nil
+}
+
+// notRegistered is the gist of what `berth explain` says of a container without instances.
+func notRegistered(r berth.ContainerReport) string {
+	advice, detail := r.Advice, r.Detail
+	if advice.Title == "" && len(r.Ports) > 0 {
+		advice, detail = r.Ports[0].Advice, r.Ports[0].Detail
+	}
+	parts := slices.DeleteFunc([]string{"not registered", advice.Title, detail, advice.Remedy},
+		func(s string) bool { return s == "" })
+	return strings.Join(parts, ". ")
+}
+
+// unregistered explains a name that the catalog does not have, by the containers of all hosts.
+func (c *waitCommand) unregistered(outer *env) (lines []string) {
+	e := *outer
+	var cancel context.CancelFunc
+	e.ctx, cancel = context.WithTimeout(e.ctx, lookLimit)
+	defer cancel()
+	hosts, _ := new(explainCommand).ask(&e, "") // without them the last line says enough
+	for _, h := range hosts {
+		for _, r := range h.Containers {
+			named := slices.ContainsFunc(r.Ports, func(p berth.PortReport) bool { return p.Service == c.name })
+			if named || len(reportedContainers([]berth.ContainerReport{r}, c.name)) > 0 {
+				lines = append(lines, located{r, h.Node}.place()+": "+notRegistered(r))
+			}
+		}
+	}
+	if len(lines) == 0 {
+		return []string{"no service or container has this name: `berth explain` lists the containers"}
+	}
+	return lines
+}

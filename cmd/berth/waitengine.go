@@ -1,0 +1,105 @@
+package main
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/docker/docker/api/types/container"
+	docker "github.com/docker/docker/client"
+
+	"berth"
+	"berth/registrator"
+)
+
+// waitEngine is this host's Docker. It knows of a new run of a container before the agent does.
+type waitEngine struct {
+	api *docker.Client
+	id  string
+}
+
+// localContainer is a container of this host that the name of `berth wait` means.
+type localContainer struct {
+	id, name string
+	state    string       // running, exited ...
+	started  string       // as in berth.MetaStarted; "": not known
+	addrs    []netip.Addr // in its networks
+	compose  bool         // the name is that of its Compose service
+}
+
+// openWaitEngine returns nil if there is no engine, or the user may not ask it.
+func openWaitEngine(e *env) *waitEngine {
+	api, err := registrator.Clients(registrator.Config{Getenv: func(name string) string { return e.get(name) }})()
+	if err != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(e.ctx, lookLimit)
+	defer cancel()
+	info, err := api.Info(ctx)
+	if err != nil {
+		_ = api.Close()
+		return nil
+	}
+	return &waitEngine{api: api, id: info.ID}
+}
+
+func (w *waitEngine) close() {
+	if w != nil {
+		_ = w.api.Close()
+	}
+}
+
+// isIDOf reports whether name abbreviates a container's ID. A short word such as "db" does not.
+func isIDOf(name, id string) bool { return len(name) >= 8 && strings.HasPrefix(id, name) }
+
+// find returns the container with a name or ID, or else those of a Compose service, which may be
+// written SERVICE.PROJECT.
+func (w *waitEngine) find(ctx context.Context, name string) ([]localContainer, error) {
+	all, err := w.api.ContainerList(ctx, container.ListOptions{All: true})
+	if err != nil {
+		return nil, err
+	}
+	var ids []string
+	compose := true
+	for _, c := range all {
+		if slices.Contains(c.Names, "/"+name) || isIDOf(name, c.ID) {
+			ids, compose = []string{c.ID}, false
+			break
+		}
+		label := func(key string) string { return c.Labels["com.docker.compose."+key] }
+		if service := label("service"); !strings.EqualFold(label("oneoff"), "true") &&
+			(name == service || name == service+"."+label("project")) {
+			ids = append(ids, c.ID)
+		}
+	}
+	var found []localContainer
+	for _, id := range ids {
+		in, err := w.api.ContainerInspect(ctx, id)
+		if err != nil { // also when it was removed just now: the next look finds its successor
+			return nil, err
+		}
+		c := localContainer{
+			id: id, name: strings.TrimPrefix(in.Name, "/"), compose: compose,
+			state: string(in.State.Status), started: in.State.StartedAt,
+		}
+		for _, network := range in.NetworkSettings.Networks {
+			for _, text := range []string{network.IPAddress, network.GlobalIPv6Address} {
+				if ip, err := netip.ParseAddr(text); err == nil {
+					c.addrs = append(c.addrs, ip)
+				}
+			}
+		}
+		found = append(found, c)
+	}
+	return found, nil
+}
+
+// ended reports whether an instance belongs to a run of a container that this engine no longer has.
+func (w *waitEngine) ended(ctx context.Context, s *berth.ServiceInstance) bool {
+	if w == nil || s.Meta[berth.MetaEngine] != w.id || s.Meta[berth.MetaContainer] == "" {
+		return false
+	}
+	in, err := w.api.ContainerInspect(ctx, s.Meta[berth.MetaContainer])
+	return err != nil || !in.State.Running || in.State.StartedAt != s.Meta[berth.MetaStarted]
+}
