@@ -207,6 +207,10 @@ const (
 	MetaNodeVersion = "consul-version"
 )
 
+// MetaDNSHold is the metadata key with which a service opts out of dns_config.hold_last_healthy, by
+// the value "false". It has no reserved prefix, so that every source can set it.
+const MetaDNSHold = "dns_hold"
+
 // Change says what a write has changed in the catalog. Exactly one member is set.
 type Change struct {
 	Service string // the instances of this service, their checks or their nodes

@@ -52,6 +52,14 @@ func (c *Check) Reason() string {
 	return c.Notes
 }
 
+// OutputTimedOut begins the output of a check that had passed and has only timed out since.
+const OutputTimedOut = "Stopped answering: "
+
+// TimedOut reports whether the check is critical for no other reason than timeouts after a pass.
+func (c *Check) TimedOut() bool {
+	return c.Status == StatusCritical && strings.HasPrefix(c.Output, OutputTimedOut)
+}
+
 // Maintenance takes a node or an instance out of use.
 type Maintenance struct {
 	Reason string        // for people

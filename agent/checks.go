@@ -27,6 +27,8 @@ type localCheck struct {
 	removal       *time.Timer // for DeregisterCriticalServiceAfter
 	end           *time.Timer // of a maintenance with an end; calls endInTime
 	laterOutput   *time.Timer // will write a change of output alone
+	quickUntil    time.Time   // see check.Task
+	worked        bool        // see noteResult
 	reasons       int         // outputs alone that were written at once since the status changed
 }
 
@@ -98,8 +100,9 @@ func (c *localCheck) firstStatus(old *localCheck) {
 		c.counters.Restart()
 	}
 	if c.host.cfg.DiscardCheckOutput {
-		c.row.Output = ""
+		c.row.Output = keptOutput(c.row.Output)
 	}
+	c.worked = c.row.Status != berth.StatusCritical || c.row.TimedOut()
 }
 
 // start starts what the type of the check needs. old is the same owner's check that this one replaces, or nil.
@@ -121,7 +124,16 @@ func (c *localCheck) start(old *localCheck) {
 			c.row.Status, c.row.Output = berth.StatusCritical, err.Error()
 			return
 		}
-		c.job = h.scheduler.Start(check.Task{Run: runner, Interval: c.def.Interval.D(), Report: c.report})
+		switch {
+		case c.worked || kind == berth.CheckAlias:
+		case old != nil:
+			c.quickUntil = old.quickUntil
+		default:
+			c.quickUntil = time.Now().Add(check.QuickFor)
+		}
+		c.job = h.scheduler.Start(check.Task{
+			Run: runner, Interval: c.def.Interval.D(), Report: c.report, QuickUntil: c.quickUntil,
+		})
 		if old != nil && old.job != nil {
 			c.counters.Adopt(old.counters)
 		}
@@ -140,19 +152,20 @@ func (c *localCheck) report(r check.Result) {
 		r.Took = 0 // it waited for a change
 	}
 	h.countRun(c.def.Kind(), r.Took)
+	c.noteResult(r)
 	status, ok := c.counters.Next(r)
-	if !ok {
+	if !ok && (c.worked || !c.row.TimedOut()) { // else the failure that it answers with ends the hold
 		h.log.Debug("check result is below its threshold", "check", c.id, "result", r.Status, "status", c.row.Status)
 		return
 	}
-	c.setResult(status, r.Output)
+	c.setResult(status, c.output(r))
 }
 
 // setResult has a new status written to the catalog at once, and new output alone after some time.
 func (c *localCheck) setResult(status, output string) {
 	h := c.host
 	if h.cfg.DiscardCheckOutput {
-		output = ""
+		output = keptOutput(output)
 	}
 	old := c.row
 	if old.Status == status && old.Output == output {
@@ -161,6 +174,12 @@ func (c *localCheck) setResult(status, output string) {
 	row := *old
 	row.Status, row.Output = status, output
 	c.row = &row
+	if old.Status == status && old.TimedOut() != row.TimedOut() { // DNS depends on it
+		h.dirty.putCheck(c.id)
+		h.saveStatus(c.id)
+		h.notifyAndSync()
+		return
+	}
 	if old.Status == status {
 		h.notify()
 		c.writeOutput(h.dirty)

@@ -278,7 +278,7 @@ func (h *host) refreshCheck(id string) {
 	switch {
 	case sameOwner && onlyResultDiffers(old.def, w.def):
 		old.def = w.def
-		old.setResult(w.def.Status, w.def.Output)
+		old.reportPassive(w.def.Status, w.def.Output)
 	case !sameOwner || !reflect.DeepEqual(old.def, w.def):
 		h.putCheck(id, s, w, old)
 	case svc != nil && (old.row.ServiceName != svc.row.Name || !slices.Equal(old.row.ServiceTags, svc.row.Tags)):

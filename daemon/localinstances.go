@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"maps"
@@ -84,6 +85,8 @@ type localInstances struct {
 	docker *registrator.Registrator // nil: containers are not registered
 	dns    *dnsproxy.Server
 	now    atomic.Pointer[instanceSet] // nil: the catalog is up to date
+
+	timedOut map[string]int64 // by check ID: since when, in Unix nanoseconds; for gather alone
 }
 
 // view returns the source of DNS answers. It never blocks.
@@ -112,6 +115,7 @@ func (l *localInstances) run(ctx context.Context) error {
 			l.show(l.gather())
 		case l.now.Load() != nil:
 			l.show(nil)
+			l.timedOut = nil
 		default:
 			changed, poll = nil, nil // nothing to follow
 		}
@@ -156,6 +160,33 @@ func (l *localInstances) show(set *instanceSet) {
 	l.dns.CatalogChanged(slices.Collect(maps.Keys(changed)))
 }
 
+// datedChecks returns this host's checks. Those that have timed out get the time that the catalog
+// has or would give them: DNS holds their instances for a while.
+func (l *localInstances) datedChecks() []*berth.Check {
+	checks, since := slices.Clone(l.agent.Checks()), map[string]int64{}
+	for i, c := range checks {
+		if c.TimedOut() {
+			dated := *c
+			dated.CriticalSince = cmp.Or(l.timedOut[c.CheckID], l.criticalSince(c), time.Now().UnixNano())
+			checks[i], since[c.CheckID] = &dated, dated.CriticalSince
+		}
+	}
+	l.timedOut = since
+	return checks
+}
+
+// criticalSince is since when the catalog has a check of this host as critical; 0 if it has not.
+func (l *localInstances) criticalSince(c *berth.Check) int64 {
+	for _, e := range l.store.View().Service(c.ServiceName) {
+		for _, known := range e.Checks {
+			if e.Node.Name == l.node && known.CheckID == c.CheckID {
+				return known.CriticalSince
+			}
+		}
+	}
+	return 0
+}
+
 // gather returns this host's present instances, or nil while the catalog does not have the host.
 func (l *localInstances) gather() *instanceSet {
 	node, known := l.store.View().Node(l.node)
@@ -164,7 +195,7 @@ func (l *localInstances) gather() *instanceSet {
 	}
 	out := &instanceSet{entries: map[string][]*berth.HealthEntry{}, partial: l.docker != nil && l.docker.Ready() != nil}
 	byService := map[string][]*berth.Check{}
-	for _, c := range l.agent.Checks() {
+	for _, c := range l.datedChecks() {
 		byService[c.ServiceID] = append(byService[c.ServiceID], c)
 	}
 	for _, s := range l.services() {

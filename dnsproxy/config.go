@@ -120,6 +120,7 @@ type ZoneConfig struct {
 	NegTTL            time.Duration            `key:"neg_ttl" initial:"0s" reload:"yes" doc:"how long resolvers may cache a negative answer; same as soa.min_ttl"`
 	OnlyPassing       bool                     `key:"only_passing" reload:"yes" doc:"leave out instances in warning"`
 	EmptyService      string                   `key:"empty_service" default:"nxdomain" valid:"nxdomain nodata last_known" reload:"yes" doc:"nxdomain, nodata or last_known when no instance is healthy"`
+	HoldLastHealthy   time.Duration            `key:"hold_last_healthy" initial:"0s" reload:"yes" doc:"how long a service without a healthy instance is answered with those that have only timed out, or whose host has; 0 is never"`
 	Truncate          string                   `key:"truncate" default:"auto" valid:"auto always never" reload:"yes" doc:"when to set the TC bit on cut answers: auto, always or never"`
 	ARecordLimit      int                      `key:"a_record_limit" initial:"0" valid:"0.." reload:"yes" doc:"maximum number of addresses in an answer; 0 is no limit"`
 	NodeMetaTXT       bool                     `key:"node_meta_txt" reload:"yes" doc:"node metadata as TXT records in the additional section"`
@@ -216,6 +217,9 @@ func (c *Config) Validate() error {
 	}
 	if d := z.MaxStale; d < 0 || d > 0 && d < minMaxStale {
 		bad("dns_config.max_stale: %v is too short, replicas hear from the leader once a second: use %v or more, or 0 for no limit", d, minMaxStale)
+	}
+	if z.HoldLastHealthy < 0 {
+		bad("dns_config.hold_last_healthy: %v is negative: use a time such as 1m, or 0 to hold nothing", z.HoldLastHealthy)
 	}
 	c.Forward.Validate(bad)
 	c.Static.validate(bad)

@@ -173,9 +173,18 @@ func (b *build) serviceTTL(name string, entries []*berth.HealthEntry) uint32 {
 
 // service answers from a service's instances. A tag with dots may also be several tags.
 func (b *build) service(entries []*berth.HealthEntry, tag string, ttl uint32) plan {
-	list, exists := b.healthy(make([]instance, 0, 8), entries, tag)
+	tags := []string{tag}
+	list, exists := b.healthy(make([]instance, 0, 8), entries, tags...)
 	if !exists && strings.Contains(tag, ".") {
-		list, exists = b.healthy(list, entries, strings.Split(tag, ".")...)
+		tags = strings.Split(tag, ".")
+		list, exists = b.healthy(list, entries, tags...)
+	}
+	if len(list) == 0 && exists {
+		if list, _ = b.healthy(list, b.held(entries, time.Now()), tags...); len(list) > 0 {
+			p := b.instances(list, entries, ttl)
+			p.once = true // the hold ends without a change in the catalog
+			return p
+		}
 	}
 	if len(list) == 0 {
 		if !exists && tagBelow(entries, tag) {
@@ -188,6 +197,11 @@ func (b *build) service(entries []*berth.HealthEntry, tag string, ttl uint32) pl
 		a.empty = exists
 		return plan{answer: a}
 	}
+	return b.instances(list, entries, ttl)
+}
+
+// instances answers with list, which is not empty.
+func (b *build) instances(list []instance, entries []*berth.HealthEntry, ttl uint32) plan {
 	hasIP := func(in instance) bool { return in.host == "" }
 	if b.qtype != dns.TypeSRV && !slices.ContainsFunc(list, hasIP) {
 		return b.alias(b.pickHost(list), ttl)

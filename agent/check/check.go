@@ -6,8 +6,10 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -19,10 +21,11 @@ import (
 
 // Result is the outcome of one run.
 type Result struct {
-	Status string // berth.StatusPassing, StatusWarning or StatusCritical
-	Output string
-	Final  bool          // changes the status at once, whatever the thresholds: a command did not end in time
-	Took   time.Duration // set by the Scheduler
+	Status   string // berth.StatusPassing, StatusWarning or StatusCritical
+	Output   string
+	Final    bool          // changes the status at once, whatever the thresholds: a command did not end in time
+	TimedOut bool          // critical because nothing answered in time
+	Took     time.Duration // set by the Scheduler
 }
 
 // Runner does one run of a check. It has a timeout of its own and stops when ctx ends.
@@ -127,6 +130,14 @@ func (r *Runners) Close() {
 
 func critical(format string, args ...any) Result {
 	return Result{Status: berth.StatusCritical, Output: fmt.Sprintf(format, args...)}
+}
+
+// orTimeout marks a critical result whose cause err is a timeout.
+func (r Result) orTimeout(ctx context.Context, err error) Result {
+	var netErr net.Error
+	deadline, limited := ctx.Deadline() // may have passed before ctx notices
+	r.TimedOut = errors.As(err, &netErr) && netErr.Timeout() || limited && !time.Now().Before(deadline)
+	return r
 }
 
 func passing(format string, args ...any) Result {

@@ -91,7 +91,7 @@ func (x *execRunner) Run(ctx context.Context) Result {
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		r := critical("Timed out (%s) running check in container %s", x.timeout, x.container)
-		r.Final = true
+		r.Final, r.TimedOut = true, true
 		return r
 	case err != nil:
 		return critical("%v", err)

@@ -41,7 +41,7 @@ func (g *grpcRunner) Run(ctx context.Context) Result {
 	defer conn.Close()
 	resp, err := healthpb.NewHealthClient(conn).Check(ctx, &healthpb.HealthCheckRequest{Service: g.service})
 	if err != nil {
-		return critical("gRPC check %s: %v", g.target, err)
+		return critical("gRPC check %s: %v", g.target, err).orTimeout(ctx, err)
 	}
 	if resp.GetStatus() != healthpb.HealthCheckResponse_SERVING {
 		return critical("gRPC check %s: status is %s", g.target, resp.GetStatus())

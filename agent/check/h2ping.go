@@ -26,7 +26,7 @@ func (h *h2pingRunner) Run(ctx context.Context) Result {
 	defer cancel()
 	conn, err := h.connectHTTP2(ctx)
 	if err != nil {
-		return critical("HTTP2 ping %s: %v", h.addr, err)
+		return critical("HTTP2 ping %s: %v", h.addr, err).orTimeout(ctx, err)
 	}
 	defer conn.Close()
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
@@ -34,11 +34,11 @@ func (h *h2pingRunner) Run(ctx context.Context) Result {
 	t := &http2.Transport{AllowHTTP: true}
 	cc, err := t.NewClientConn(conn)
 	if err != nil {
-		return critical("HTTP2 ping %s: %v", h.addr, err)
+		return critical("HTTP2 ping %s: %v", h.addr, err).orTimeout(ctx, err)
 	}
 	defer cc.Close()
 	if err := cc.Ping(ctx); err != nil {
-		return critical("HTTP2 ping %s failed: %v", h.addr, err)
+		return critical("HTTP2 ping %s failed: %v", h.addr, err).orTimeout(ctx, err)
 	}
 	return passing("HTTP2 ping was successful")
 }

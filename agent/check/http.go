@@ -80,7 +80,7 @@ func (h *httpRunner) Run(ctx context.Context) Result {
 	}
 	resp, err := h.client.Do(req)
 	if err != nil {
-		return critical("%v", err)
+		return critical("%v", err).orTimeout(ctx, err)
 	}
 	defer resp.Body.Close()
 	body, remark := newTail(h.outputMax), ""

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"sync"
 	"time"
+
+	"berth"
 )
 
 // Task is a check that runs again and again.
@@ -13,6 +15,10 @@ type Task struct {
 	Run      Runner
 	Interval time.Duration // from the end of a run to the start of the next
 	Report   func(Result)  // called after each run, on the goroutine of that run
+
+	// QuickUntil is until when the task is also probed between its runs, as long as all results are
+	// critical. A probe that fails is not reported.
+	QuickUntil time.Time
 }
 
 // Scheduler runs tasks. Each run has a goroutine, so that a slow check does not delay others. A task has at most one run at
@@ -23,6 +29,7 @@ type Scheduler struct {
 	mu    sync.Mutex // guards the fields below
 	queue jobQueue
 	fresh int // how many tasks wait for the end of their first run
+	quick int // how many tasks are probed
 	ctx   context.Context
 	wg    sync.WaitGroup
 }
@@ -35,6 +42,9 @@ type Job struct {
 	index   int       // in the queue; -1: not in it
 	spread  float64   // 0 to 1: the part of the interval by which the second run may come earlier, at random
 	ran     bool      // once at least
+	due     time.Time // next regular run
+	quick   bool      // is probed between its regular runs
+	probe   bool      // the next run is a probe
 	stopped bool
 	cancel  context.CancelFunc // ends the present run
 }
@@ -56,6 +66,9 @@ func (s *Scheduler) Start(task Task) *Job {
 	window := min(time.Duration(s.fresh)*firstStep, firstMax)
 	j := &Job{s: s, task: task, index: -1, spread: float64(window) / float64(firstMax)}
 	j.at = time.Now().Add(rand.N(min(window, max(task.Interval, 1))))
+	if j.quick = time.Now().Before(task.QuickUntil); j.quick {
+		s.quick++
+	}
 	s.push(j)
 	return j
 }
@@ -68,6 +81,7 @@ func (j *Job) Stop() {
 		return
 	}
 	j.stopped = true
+	j.s.endQuick(j)
 	if !j.ran {
 		j.s.fresh--
 		j.ran = true
@@ -131,7 +145,8 @@ func (s *Scheduler) runOne(ctx context.Context, j *Job) {
 	began := time.Now()
 	r := j.task.Run.Run(ctx)
 	r.Took = time.Since(began)
-	if ctx.Err() == nil {
+	counts := !j.probe || r.Status != berth.StatusCritical
+	if ctx.Err() == nil && counts {
 		j.task.Report(r)
 	}
 	s.mu.Lock()
@@ -148,7 +163,11 @@ func (s *Scheduler) runOne(ctx context.Context, j *Job) {
 		// Checks that were started together are spread over the interval.
 		wait -= time.Duration(rand.Float64() * j.spread * float64(wait))
 	}
-	j.at = time.Now().Add(wait)
+	now := time.Now()
+	if counts {
+		j.due = now.Add(wait)
+	}
+	s.plan(j, r, now)
 	s.push(j)
 }
 

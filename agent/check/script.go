@@ -34,7 +34,7 @@ func (s *scriptRunner) Run(ctx context.Context) Result {
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		r := critical("Timed out (%s) running check", s.timeout)
-		r.Final = true
+		r.Final, r.TimedOut = true, true
 		if kept := out.String(); kept != "" {
 			r.Output += ": " + kept
 		}

@@ -16,7 +16,11 @@ x-database: &database
   volumes: ["./mariadb:/demo:ro"]
   networks: [stack]
 
-x-check: &check {SERVICE_3306_CHECK_TCP: "true", SERVICE_3306_CHECK_INTERVAL: 1s, SERVICE_3306_CHECK_TIMEOUT: 10s}
+x-check: &check
+  SERVICE_3306_CHECK_TCP: "true"
+  SERVICE_3306_CHECK_INTERVAL: 1s
+  SERVICE_3306_CHECK_TIMEOUT: 10s
+  SERVICE_3306_DNS_HOLD: "false" # a database that has stalled may have been replaced
 
 services:
   berth:

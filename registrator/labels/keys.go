@@ -27,7 +27,7 @@ var controlKeys = map[string]controlKey{
 	"address_family": {valid: oneOf(familyIPv4, familyIPv6, familyDual, familyPreferIPv6)},
 	"internal":       {valid: isBool}, "port": {}, "ports": {}, "portless": {valid: isBool}, "force_register": {valid: isBool},
 	"weight": {valid: isWeight}, "weight_warning": {valid: isWeight}, "ttl": {valid: isDuration}, "enable_tag_override": {valid: isBool},
-	"hosts": {valid: isHosts}, "oneoff": {valid: isBool},
+	"hosts": {valid: isHosts}, "oneoff": {valid: isBool}, "dns_hold": {valid: isBool},
 	"drain": {valid: isDuration}, "deregister_on_stop": {valid: isBool},
 	"deregister": {valid: oneOf(DeregisterAlways, DeregisterOnSuccess, DeregisterNever)},
 }

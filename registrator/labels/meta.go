@@ -35,6 +35,9 @@ func looksSecret(name, value string) bool {
 // meta is the metadata of a service: the settings that are no control keys, and the reserved keys.
 func (b *builder) meta(p Port, name serviceName) map[string]string {
 	out := map[string]string{}
+	if hold, ok := b.keys.yesNo("dns_hold", b.keys.value(p, "dns_hold")); ok { // first: no limit may drop it
+		out[berth.MetaDNSHold] = strconv.FormatBool(hold)
+	}
 	for _, explicit := range []bool{true, false} { // SERVICE_META_X goes before SERVICE_X
 		for _, field := range b.keys.fields { // sorted: with too many of them always the same ones are left out
 			if st := b.attribute(p, field); st != nil && b.isExplicit(st) == explicit {

@@ -228,7 +228,7 @@ func (c *controller) locked() op { return kvOp("check-session", c.prefix+"lock",
 func (c *controller) pointAt(in instance) []op {
 	node := map[string]any{"Node": c.cfg.vip, "Address": in.Address, "Meta": map[string]string{"external-node": "true"}}
 	service := map[string]any{"ID": c.cfg.vip, "Service": c.cfg.vip, "Address": in.Address, "Port": in.Port,
-		"Meta": map[string]string{"failover-instance": in.ID}}
+		"Meta": map[string]string{"failover-instance": in.ID, "dns_hold": "false"}}
 	return []op{
 		c.locked(),
 		{"Node": map[string]any{"Verb": "set", "Node": node}},
