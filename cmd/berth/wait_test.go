@@ -1,0 +1,116 @@
+package main
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"berth/internal/testutil"
+	"berth/registrator/enginetest"
+)
+
+func TestWait_BadArguments(t *testing.T) {
+	for want, args := range map[string][]string{
+		"name one service": {"a", "b"},
+		"give 1 or more":   {"-count", "0", "web"},
+		"give a time":      {"web", "-timeout", "-1s"},
+	} {
+		berthCommand(t, nil, "", append([]string{"wait"}, args...)...).mustSay(t, 1, want)
+	}
+}
+
+// waitHost is an agent with an engine.
+type waitHost struct {
+	*liveAgent
+	engine *enginetest.Engine
+	socket string
+}
+
+func startWaitHost(t *testing.T, token string, args ...string) *waitHost {
+	dir, err := os.MkdirTemp("", "wait") // a socket's path is short
+	testutil.NoError(t, err)
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	h := &waitHost{engine: enginetest.New(), socket: filepath.Join(dir, "sock")}
+	h.engine.Serve(t, h.socket)
+	h.liveAgent = startLiveWith(t, token, append(args, "-server", "-bootstrap-expect", "1",
+		"-data-dir", t.TempDir(), "-docker", "unix://"+h.socket, "-dns-port", "18600",
+		"-config", "registrator: {address_mode: internal}")...)
+	return h
+}
+
+// compose starts a container of the Compose service app, which registers the service web.
+func (h *waitHost) compose(name, health string) string {
+	id := h.engine.Run(enginetest.Container{
+		Name: name, Image: "app", Exposed: []string{"80/tcp"}, Health: "starting",
+		Labels: map[string]string{
+			"SERVICE_NAME": "web", "com.docker.compose.service": "app", "com.docker.compose.project": "shop",
+		},
+	})
+	h.engine.SetHealth(id, health, "db is down")
+	return id
+}
+
+func (h *waitHost) wait(args ...string) result {
+	ip, _, _ := net.SplitHostPort(h.addr)
+	environ := append(h.environ(), "DOCKER_HOST=unix://"+h.socket, "BERTH_DNS_ADDR="+ip+":18600")
+	return berthCommand(h.t, environ, "", append([]string{"wait"}, args...)...)
+}
+
+func TestWait_ServicesAndContainers(t *testing.T) {
+	h := startWaitHost(t, "")
+	first := h.compose("shop-app-1", "healthy")
+	second := h.compose("shop-app-2", "unhealthy")
+	for _, name := range []string{"web", "web.service.consul", "shop-app-1", first[:12], "app", "app.shop"} {
+		h.wait(name).mustSay(t, 0, "is healthy in DNS", "shop-app-1")
+	}
+	h.awaitFailure("web")
+	h.wait("-timeout", "1ms", "-count", "2", "web").mustSay(t, 1, "1 healthy, 2 wanted", "db is down")
+	h.wait("-timeout", "1ms", "shop-app-2").mustSay(t, 1, "db is down")
+	h.wait("-timeout", "1ms", "nothing").mustSay(t, 1, "no service or container has this name")
+	h.engine.SetHealth(second, "healthy", "")
+	h.wait("-count", "2", "app").mustSay(t, 0, "shop-app-1, shop-app-2")
+
+	// The agent has not heard of the replacement yet, and the catalog has the old container.
+	h.engine.Silence(true)
+	h.engine.Vanish(first)
+	h.compose("shop-app-1", "starting")
+	h.wait("-timeout", "1ms", "shop-app-1").mustSay(t, 1, "shop-app-1: ")
+	h.wait("-timeout", "1ms", "-count", "2", "web").mustSay(t, 1, "1 healthy, 2 wanted")
+	h.engine.Silence(false)
+
+	// The service does not stand in for this host's container of the same name.
+	h.compose("web", "starting")
+	h.wait("-timeout", "1ms", "web").mustSay(t, 1, "not this host's container", "web.service.consul")
+	h.wait("web.service.consul").mustSay(t, 0, "shop-app-2")
+
+	h.socket += "-none"
+	h.wait("app").mustSay(t, 0, "shop-app-2")
+}
+
+func TestWait_WithoutATokenAsksDNS(t *testing.T) {
+	h := startWaitHost(t, managementSecret, "-domain", "lan.test", "-config",
+		"acl: {enabled: true, default_policy: deny, tokens: {initial_management: "+managementSecret+"}}")
+	h.compose("shop-app-1", "healthy")
+	h.compose("shop-app-2", "unhealthy")
+	h.wait("app").mustSay(t, 0, "shop-app-1")
+	h.token = ""
+	for _, name := range []string{"web", "shop-app-1", "app"} {
+		h.wait(name).mustSay(t, 0, "is healthy in DNS")
+	}
+	h.wait("-timeout", "1ms", "shop-app-2").mustSay(t, 1, "shop-app-2.container.lan.test", "ACLs hide")
+	h.wait("-timeout", "1ms", "-count", "2", "web").mustSay(t, 1, "1 healthy, 2 wanted")
+}
+
+// awaitFailure waits until the catalog has the output of an unhealthy container.
+func (h *waitHost) awaitFailure(service string) {
+	testutil.Eventually(h.t, 20*time.Second, 20*time.Millisecond, func() error {
+		if text := indented(h.entries(service)); !strings.Contains(text, "unhealthy") {
+			return fmt.Errorf("no instance is unhealthy: %s", text)
+		}
+		return nil
+	})
+}
