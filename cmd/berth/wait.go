@@ -118,6 +118,7 @@ func healthyNames(list []candidate) (names []string) {
 			names = append(names, x.name)
 		}
 	}
+	slices.Sort(names)
 	return names
 }
 

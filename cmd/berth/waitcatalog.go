@@ -257,9 +257,7 @@ func notRegistered(r berth.ContainerReport) string {
 	if advice.Title == "" && len(r.Ports) > 0 {
 		advice, detail = r.Ports[0].Advice, r.Ports[0].Detail
 	}
-	parts := slices.DeleteFunc([]string{"not registered", advice.Title, detail, advice.Remedy},
-		func(s string) bool { return s == "" })
-	return strings.Join(parts, ". ")
+	return strings.TrimSpace("not registered: " + cmp.Or(detail, advice.Title, "no instance") + ". " + advice.Remedy)
 }
 
 // unregistered explains a name that the catalog does not have, by the containers of all hosts.

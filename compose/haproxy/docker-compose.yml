@@ -24,7 +24,7 @@ services:
     pull_policy: never
     build: ../../test/webapp
     # After the stop signal the server answers for 6 s more. At the signal it leaves DNS. HAProxy
-    # asks every second and uses it for 2 s more, so no request is lost.
+    # notices within 0.1 s and uses it for 1 s more, so no request is lost.
     command: ["-drain", "6s", "8080"]
     stop_grace_period: 15s
     labels:
