@@ -103,16 +103,12 @@ func Run(ctx context.Context, sources options.Sources, ui io.Writer) error {
 	raiseBindRight() // before Load, which chooses port 53 only if it can be bound
 	for {
 		cfg, err := options.Load(sources)
-		if err == nil {
-			err = runOnce(ctx, cfg, signals, ui)
-		}
-		if startsAgain(err) {
-			continue
-		}
 		if err != nil {
-			releaseSockets(ctx, sdnotify.StoreFromContext(ctx))
+			return err
 		}
-		return err
+		if err = runOnce(ctx, cfg, signals, ui); !startsAgain(err) {
+			return err
+		}
 	}
 }
 
@@ -249,7 +245,7 @@ func (d *daemon) openStore() (err error) {
 	c.Logger = d.part("store")
 	c.Fatal = func(err error) {
 		d.log.Error("ending at once", "err", err)
-		releaseSockets(context.Background(), d.sockets)
+		d.sockets.Fail()
 		os.Exit(1)
 	}
 	if d.rpc, err = newRPCTLS(d.cfg); err != nil {

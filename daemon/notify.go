@@ -30,6 +30,7 @@ func (d *daemon) notifyReady(ctx context.Context, ending func() bool) {
 // agent that knows restartSignal.
 func (d *daemon) reportReady() {
 	if d.sockets != nil {
+		logNotify(d.log, d.sockets.Started())
 		logNotify(d.log, d.systemd.Status("Restarts keep the DNS sockets open"))
 	}
 	logNotify(d.log, d.systemd.Ready())

@@ -2,12 +2,10 @@ package daemon
 
 import (
 	"context"
-	"log/slog"
 	"syscall"
 	"time"
 
 	"berth/internal/backoff"
-	"berth/internal/sdnotify"
 )
 
 // restartSignal stops an agent that is about to be started again: the unit's RestartKillSignal.
@@ -34,17 +32,4 @@ func (d *daemon) runDNS(ctx context.Context) error {
 	for tooOld() && backoff.Sleep(wait, 5*time.Millisecond) == nil {
 	}
 	return d.dns.Run(ctx)
-}
-
-// failedPause keeps an agent that cannot run from using up a CPU: its unit restarts it at once.
-const failedPause = 500 * time.Millisecond
-
-// releaseSockets frees the stored sockets of an agent that has failed. The next start may fail as
-// well, and a refused query goes to the next resolver at once, while an unread one costs 5 s.
-func releaseSockets(ctx context.Context, store *sdnotify.FDStore) {
-	if store == nil {
-		return
-	}
-	logNotify(slog.Default(), store.Clear())
-	_ = backoff.Sleep(ctx, failedPause)
 }

@@ -69,6 +69,7 @@ report "no lookup is lost after kill -9" no_lookup_lost "systemctl kill -s KILL 
 sh 'cp -a /etc/berth/berth.yaml /run/good && echo "nonsense: [" >>/etc/berth/berth.yaml && systemctl restart berth || true'
 soon "started again for ever while it cannot run" sh '[ "$(systemctl show -p NRestarts --value berth)" -gt 8 ]'
 soon "meanwhile queries are refused, not left waiting" sh '! ss -Hlun "sport = :53" | grep .'
+ok "and units that start after it are not held up" sh 'timeout 20 systemd-run --wait -p After=berth.service true'
 sh 'cp -a /run/good /etc/berth/berth.yaml'
 soon "it runs by itself when it can" inside berth health
 

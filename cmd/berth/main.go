@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/cli"
 
 	"berth/internal/image"
+	"berth/internal/sdnotify"
 )
 
 func main() {
@@ -26,7 +27,21 @@ func run(args, environ []string, stdin io.Reader, stdout, stderr io.Writer) int 
 	if e.image = image.Detect(environ); e.image != nil && len(args) > 0 {
 		return runInImage(e, args)
 	}
-	return runCommand(e, invocation(args))
+	words := invocation(args)
+	if len(words) > 0 && words[0] == "agent" {
+		return runAsUnit(e, words)
+	}
+	return runCommand(e, words)
+}
+
+// runAsUnit runs the agent so that systemd hears of every failure, also of a wrong flag.
+func runAsUnit(e *env, words []string) int {
+	e.ctx = sdnotify.Claim(e.ctx)
+	status := runCommand(e, words)
+	if status != 0 {
+		sdnotify.StoreFromContext(e.ctx).Fail()
+	}
+	return status
 }
 
 // runCommand runs the command that words name.

@@ -94,7 +94,7 @@ func (u *storingUnit) remove(name string) {
 	delete(u.files, name)
 }
 
-// holds waits until the store has the sockets of these ports and no others.
+// holds waits until the store has the sockets of these ports and nothing else.
 func (u *storingUnit) holds(ports ...string) {
 	u.t.Helper()
 	testutil.Eventually(u.t, time.Minute, 10*time.Millisecond, func() error {
@@ -184,7 +184,7 @@ func TestRestart_ServerAnswersQueuedQueriesUnderACLs(t *testing.T) {
 	u.holds("18601")
 	_ = u.stop(syscall.SIGKILL)
 	u.start("-config", "nonsense: [")
-	u.holds()
+	u.holds("starting")
 }
 
 func TestRestart_IsNoLeaveUnlessConfigured(t *testing.T) {

@@ -54,8 +54,9 @@ func claimStore(socket Socket) *FDStore {
 	pid, count, names := take("LISTEN_PID"), take("LISTEN_FDS"), take("LISTEN_FDNAMES")
 	list := strings.Split(names, ":")
 	if pid != strconv.Itoa(os.Getpid()) || count != strconv.Itoa(len(list)) {
-		return s
+		list = nil
 	}
+	s.beginStart(slices.Contains(list, startingName))
 	for i, stored := range list {
 		unix.CloseOnExec(firstFD + i)
 		escaped, ours := strings.CutPrefix(stored, namePrefix)
@@ -121,15 +122,6 @@ func (s *FDStore) Remove(name string) error {
 	closeAll(s.fds[name])
 	delete(s.fds, name)
 	return s.socket.send("FDSTOREREMOVE=1\n" + fdName(name))
-}
-
-// Clear removes all descriptors.
-func (s *FDStore) Clear() error {
-	var errs []error
-	for _, name := range s.Names() {
-		errs = append(errs, s.Remove(name))
-	}
-	return errors.Join(errs...)
 }
 
 func duplicate(fd uintptr) (int, error) { return unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, firstFD) }

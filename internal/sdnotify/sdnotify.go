@@ -27,6 +27,9 @@ type contextKey struct{}
 // Claim moves the socket and the FDStore from the environment into a context. Child processes, such as script
 // checks, must not inherit it: they would speak for the unit.
 func Claim(ctx context.Context) context.Context {
+	if ctx.Value(contextKey{}) != nil { // claimed before
+		return ctx
+	}
 	socket := Socket(os.Getenv(variable))
 	_ = os.Unsetenv(variable) // the name is valid
 	ctx = context.WithValue(ctx, storeKey{}, claimStore(socket))
