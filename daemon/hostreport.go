@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -47,11 +46,7 @@ func (h *hostReporter) report() *problems.Report {
 	}
 	add(problems.KindStaleReplica, h.store.Staleness())
 	add(problems.KindNotificationFailed, h.notifier.Failure())
-	for _, m := range h.store.Members(false) {
-		if strings.HasPrefix(m.Remark, "UDP") {
-			r.NoUDP = append(r.NoUDP, m.Name)
-		}
-	}
+	r.NoUDP = h.store.FailedUDPProbes()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.firstSeen = problems.Date(r.Problems, h.firstSeen, time.Now())

@@ -34,6 +34,9 @@ func (s *Store) Staleness() error {
 	return fmt.Errorf("it is more than %v behind the leader", unhealthyLag)
 }
 
+// FailedUDPProbes counts, by member, the recent gossip probes that only TCP has answered.
+func (s *Store) FailedUDPProbes() map[string]int { return s.lan.FailedUDPProbes() }
+
 func (s *Store) whyNoLeader() string {
 	if !s.cfg.Server && len(s.aliveServers()) == 0 {
 		return berth.ErrNoServers.Error() + ": check retry_join, and that the servers run"

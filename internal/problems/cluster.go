@@ -186,29 +186,44 @@ func (f *Facts) mixedVersions() []Problem {
 	return []Problem{p}
 }
 
-// blockedUDP blames the fewest hosts that explain all broken pairs: one firewall makes every
+// minFailedProbes is more than a restart or a busy moment causes. A firewall causes two a second.
+const minFailedProbes = 8
+
+// blockedUDP blames the fewest hosts that explain the failed probes: one firewall makes every
 // other agent complain.
 func (f *Facts) blockedUDP() (list []Problem) {
-	peers := map[string][]string{}
+	failed := map[string]map[string]int{} // in both directions
+	count := func(from, to string, n int) {
+		if failed[from] == nil {
+			failed[from] = map[string]int{}
+		}
+		failed[from][to] += n
+	}
 	for node, r := range f.Reports {
-		for _, other := range r.NoUDP {
+		for other, n := range r.NoUDP {
 			if f.isAlive(other) {
-				peers[node] = sortedSet(append(peers[node], other))
-				peers[other] = sortedSet(append(peers[other], node))
+				count(node, other, n)
+				count(other, node, n)
 			}
 		}
 	}
-	for len(peers) > 0 {
-		node := slices.MaxFunc(slices.Sorted(maps.Keys(peers)), func(a, b string) int {
-			return len(peers[a]) - len(peers[b])
+	total := func(node string) (sum int) {
+		for _, n := range failed[node] {
+			sum += n
+		}
+		return sum
+	}
+	for len(failed) > 0 {
+		node := slices.MaxFunc(slices.Sorted(maps.Keys(failed)), func(a, b string) int {
+			return total(a) - total(b)
 		})
-		others := peers[node]
-		delete(peers, node)
+		if total(node) < minFailedProbes {
+			break
+		}
+		others := slices.Sorted(maps.Keys(failed[node]))
+		delete(failed, node)
 		for _, other := range others {
-			peers[other] = slices.DeleteFunc(peers[other], func(n string) bool { return n == node })
-			if len(peers[other]) == 0 {
-				delete(peers, other)
-			}
+			delete(failed[other], node)
 		}
 		list = append(list, Problem{
 			ID: newID(KindUDPBlocked, node), Kind: KindUDPBlocked, Severity: Warning,

@@ -115,9 +115,10 @@ func TestEvaluate_OneCauseIsOneProblem(t *testing.T) {
 		"mixed versions": {func(f *Facts) { f.Members[1].Tags["build"] = "0.1.0:" },
 			"mixed-versions warning  []", "0.1.0 on b; 0.2.0 on a, c"},
 		"one firewall": {func(f *Facts) {
-			f.Reports["a"].NoUDP, f.Reports["c"].NoUDP = []string{"b"}, []string{"b"}
-			f.Reports["b"].NoUDP = []string{"a", "c"}
+			f.Reports["a"].NoUDP, f.Reports["c"].NoUDP = map[string]int{"b": 3}, map[string]int{"b": 3}
+			f.Reports["b"].NoUDP = map[string]int{"a": 3, "c": 3}
 		}, "udp-blocked warning b []", "a, c"},
+		"probes during a restart": {func(f *Facts) { f.Reports["a"].NoUDP = map[string]int{"b": 2} }, "", ""},
 		"no leader": {func(f *Facts) {
 			f.Autopilot, f.Members[1].Status, f.Members[2].Status = nil, berth.MemberFailed, berth.MemberFailed
 			f.Reports["a"].AddHost("a", KindStaleReplica, cause)

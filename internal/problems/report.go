@@ -14,9 +14,9 @@ import (
 type Report struct {
 	Problems []Problem // complete but for Datacenter, and Since where it is not known
 	Crashes  []Crash
-	Labelled []string     // services that containers have named by a label
-	Implicit []Unlabelled // instances with a default name
-	NoUDP    []string     // members that answer this agent over TCP only
+	Labelled []string       // services that containers have named by a label
+	Implicit []Unlabelled   // instances with a default name
+	NoUDP    map[string]int // by member: recent gossip probes that only TCP has answered
 	// Silence is how long the agent has not answered. The leader sets it.
 	Silence time.Duration `json:"-"`
 }

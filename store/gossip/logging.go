@@ -118,6 +118,7 @@ type remarks struct {
 	mu     sync.Mutex // guards the rest
 	by     map[string]remark
 	logged map[string]time.Time
+	noUDP  []failedProbe // within udpWindow, the oldest first
 }
 
 type remark struct {
@@ -166,5 +167,6 @@ func (r *remarks) read(line string) {
 	}
 	if name, tail, ok := strings.Cut(rest, " over TCP but UDP probes failed"); ok || tail != "" {
 		r.set(name, "UDP is blocked between this agent and the member: open the gossip port for UDP in both directions")
+		r.addFailedProbe(name)
 	}
 }
