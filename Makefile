@@ -95,9 +95,11 @@ soak: build ## an hour of random failures under load, judged
 	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables
 	BERTH_REQUIRE_FAULT=1 BERTH_FAULT_DURATION=$(SOAK) $(GO) test -tags fault -timeout 90m -count=1 -v -run TestSchedule ./test/fault
 
-hosts: ## three hosts with systemd, the package and an engine each, from init to restore; needs root
+hosts-image:
 	@scripts/setup.sh debootstrap
 	@scripts/debian-image.sh host docker.io,iptables,haproxy,dnsmasq-base >/dev/null
+
+hosts: hosts-image ## three hosts with systemd, the package and an engine each, from init to restore; needs root
 	$(GO) test -tags hosts -timeout 20m -count=1 -v ./test/hosts $(HOSTS_ARGS)
 
 releases: ## the data, interfaces and upgrades of earlier releases, built from the git history
@@ -121,8 +123,8 @@ ahead: ## compiles what race, compat and lint need
 
 lint: ## formatting, vet, static analysis, import rules
 	@bad=$$(gofmt -l .); test -z "$$bad" || { echo "not formatted: $$bad" >&2; exit 1; }
-	$(GO) vet -tags e2e,fault,releases ./...
-	$(GO) run $(STATICCHECK) -tags e2e,fault,releases ./...
+	$(GO) vet -tags e2e,fault,hosts,releases ./...
+	$(GO) run $(STATICCHECK) -tags e2e,fault,hosts,releases ./...
 	$(GO) test ./internal/arch
 	@BERTH_NO_DOCKER=1 scripts/setup.sh shellcheck
 	git ls-files '*.sh' | grep -vxFf .ci/shellcheck-exempt | xargs shellcheck

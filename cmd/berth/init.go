@@ -138,12 +138,21 @@ func (c *initCommand) offerInstall(e *env) int {
 		return 0
 	}
 	e.printf("")
+	dockerBefore := hostinit.DockerConfig()
 	install := new(hostInstall)
 	newFlagSet("host install", install) // sets the defaults
 	install.o.Yes = true
 	if install.run(e, nil) != 0 {
 		return e.errorf("This host is in the cluster, but keeps its former resolver. "+
 			"When the error above is resolved, run `%s`.", command)
+	}
+	switch {
+	case hostinit.DockerConfig() == dockerBefore:
+	case hostinit.RestartUnusedDocker(e.ctx) == nil:
+		e.printf("\nDocker had no containers and was restarted: new ones resolve the cluster's names.")
+	default:
+		e.printf("\nOne step is left. Containers do not resolve the cluster's names until you run" +
+			"\n\n  systemctl restart docker\n\nThat stops the running containers, unless live-restore is on.")
 	}
 	return 0
 }

@@ -122,8 +122,9 @@ func TestThreeHosts(t *testing.T) {
 		h.env = []string{"IMAGE=webapp", "WEBHOOK=" + hooks.url, "INTERVAL=2s"}
 		h.await("docker info")
 		h.importImages()
-		tr.lookUp(h, "upstream", "example.com")
+		tr.lookUpOnHost(h, "upstream", "example.com")
 	}
+	tr.lookUpInContainer(h1, "upstream", "example.com") // so host-1 has a past
 	tr.settle()
 	defer tr.judge(t)
 
@@ -139,6 +140,11 @@ func TestThreeHosts(t *testing.T) {
 		t.Fatalf("no line for other hosts in:\n%s", printed)
 	}
 
+	if !strings.Contains(printed, "One step is left") {
+		t.Fatalf("Docker has a container, and init does not ask for its restart:\n%s", printed)
+	}
+	h1.sh(doc.command("systemctl restart docker"))
+
 	tr.begin("two joins")
 	for _, h := range backends {
 		join := doc.command("berth init -join")
@@ -146,6 +152,7 @@ func TestThreeHosts(t *testing.T) {
 			join = strings.Replace(join, " -server", "", 1)
 		}
 		h.sh("TOKEN=" + token[1] + "; " + join)
+		tr.lookUpInContainer(h, "upstream", "example.com")
 	}
 	for _, h := range all {
 		h.sh(doc.command(`echo "notify`) + "\n" + doc.command(`echo "backup`))
@@ -159,8 +166,10 @@ func TestThreeHosts(t *testing.T) {
 	h3.sh("docker run -d --name pay -p 8082:8080 -l SERVICE_8080_NAME=pay -l SERVICE_8080_CHECK_HTTP=/health webapp; berth wait pay")
 	for _, h := range all {
 		h.sh("berth wait pay.service.consul; " + doc.command("getent"))
-		tr.lookUp(h, "web", "web.service.consul", "web")
-		tr.lookUp(h, "pay", "pay.service.consul") // which has one instance
+		for _, lookUp := range []func(*host, string, ...string){tr.lookUpOnHost, tr.lookUpInContainer} {
+			lookUp(h, "web", "web.service.consul", "web")
+			lookUp(h, "pay", "pay.service.consul") // which has one instance
+		}
 	}
 	startHAProxy(h1)
 	tr.request("http://" + h1.ip + ":8080/")

@@ -62,16 +62,21 @@ func newTraffic(l *lab) *traffic {
 	return &traffic{lab: l, stop: func() {}}
 }
 
-// lookUp starts lookups on the host and in a container there. Both start again after a reboot.
-func (tr *traffic) lookUp(h *host, id string, names ...string) {
-	command := func(place string) string {
-		return fmt.Sprintf("/usr/bin/python3 /shared/lookups.py /shared/%s-%s-%s.log %s", h.name, place, id, strings.Join(names, " "))
-	}
+func lookupCommand(log string, names []string) string {
+	return fmt.Sprintf("/usr/bin/python3 /shared/lookups.py /shared/%s.log %s", log, strings.Join(names, " "))
+}
+
+// lookUpOnHost starts lookups, which start again after a reboot.
+func (tr *traffic) lookUpOnHost(h *host, id string, names ...string) {
 	h.sh(fmt.Sprintf(`
-		printf '[Unit]\nAfter=nss-lookup.target\n[Service]\nExecStart=%s\n[Install]\nWantedBy=multi-user.target\n' >/etc/systemd/system/%s.service
-		systemctl -q enable --now %[2]s
-		docker run -d --init --name %[2]s --restart always -v /usr:/usr:ro -v /shared:/shared glibc %s`,
-		command("host"), "lookups-"+id, command("container")))
+		printf '[Unit]\nAfter=nss-lookup.target\n[Service]\nExecStart=%s\n[Install]\nWantedBy=multi-user.target\n' >/etc/systemd/system/lookups-%s.service
+		systemctl -q enable --now lookups-%[2]s`, lookupCommand(h.name+"-host-"+id, names), id))
+}
+
+// lookUpInContainer does the same in a container, whose first act at boot is a lookup.
+func (tr *traffic) lookUpInContainer(h *host, id string, names ...string) {
+	h.sh("docker run -d --init --restart always -v /usr:/usr:ro -v /shared:/shared --name lookups-" + id +
+		" glibc " + lookupCommand(h.name+"-container-"+id, names))
 }
 
 // stopLookups ends those for a name that is about to go.
