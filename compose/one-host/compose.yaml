@@ -13,6 +13,9 @@ services:
     build: ../..
     # One server that this host's programs reach at 127.0.0.1, and containers at the address of docker0: there it answers DNS on port 53.
     command: agent -server -bootstrap-expect 1 -data-dir /data -bind 127.0.0.1 -advertise '{{ GetInterfaceIP "docker0" }}'
+    environment:
+      BERTH_REGISTRATOR_EXPLICIT: "true" # register only containers with a SERVICE_NAME
+      BERTH_DNS_CONFIG_HOLD_LAST_HEALTHY: 1m
     network_mode: host
     user: "0:0" # may read Docker's socket on every host
     restart: unless-stopped
