@@ -116,10 +116,11 @@ race: ## the race detector on everything that has goroutines
 compat: build ## other people's Consul clients against the binary
 	test/compat/run.sh -v
 
-ahead: ## compiles what race, compat and lint need
+ahead: ## prepares what race, compat, lint and hosts need
 	@test/compat/run.sh prepare
 	@CGO_ENABLED=1 $(GO) list -race -test -export $(RACE) >/dev/null
 	@$(GO) run $(STATICCHECK) -version >/dev/null
+	@$(MAKE) -s hosts-image
 
 lint: ## formatting, vet, static analysis, import rules
 	@bad=$$(gofmt -l .); test -z "$$bad" || { echo "not formatted: $$bad" >&2; exit 1; }

@@ -200,18 +200,9 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	d.enrollment = store.NewEnrollment(d.store, d.cfg.DNS.Zone.Domain)
 	d.cli = newCLIToken(d)
 	d.store.FilterEvents(func(e *berth.UserEvent) bool { return eventMeans(e, d.cfg.Node.Name, d.agent.Services()) })
-	dns := dnsConfig(d.cfg, d.part("dns"))
-	d.local = &localInstances{node: d.cfg.Node.Name, store: d.store, agent: d.agent, docker: d.docker}
-	d.access = &dnsAccess{log: d.part("dns"), store: d.store, tokens: d.tokens, view: d.local.view}
-	d.access.known = make(chan struct{})
-	d.access.now.Store(new(dnsRights)) // nothing may be read before the first look
-	d.access.policy.Store(&d.cfg.ACL.DNS)
-	dns.View, dns.Remote, dns.Networks = d.access.current, d.remote(), d.docker.Networks
-	if d.dns, err = d.listenDNS(dns); err != nil {
-		return dnsFailure(err)
+	if err = d.openDNS(); err != nil {
+		return err
 	}
-	d.local.dns, d.access.dns = d.dns, d.dns
-	d.store.OnChange(d.dns.CatalogChanged)
 	d.gone = newDeregistrations(d)
 	d.store.OnChange(d.gone.changed)
 	d.metrics.watch(&clusterCollector{d.store, d.cfg.Node.Datacenter, d.cfg.Node.Name, d.cfg.Version}, d.agent, d.dns, d.docker)
@@ -227,6 +218,22 @@ func (d *daemon) open(ctx context.Context) (err error) {
 		return err
 	}
 	watch()
+	return nil
+}
+
+func (d *daemon) openDNS() (err error) {
+	dns := dnsConfig(d.cfg, d.part("dns"))
+	d.local = &localInstances{node: d.cfg.Node.Name, store: d.store, agent: d.agent, docker: d.docker}
+	d.access = &dnsAccess{log: d.part("dns"), store: d.store, tokens: d.tokens, view: d.local.view}
+	d.access.known = make(chan struct{})
+	d.access.now.Store(new(dnsRights)) // nothing may be read before the first look
+	d.access.policy.Store(&d.cfg.ACL.DNS)
+	dns.View, dns.Remote, dns.Networks = d.access.current, d.remote(), d.docker.Networks
+	if d.dns, err = d.listenDNS(dns); err != nil {
+		return dnsFailure(err)
+	}
+	d.local.dns, d.access.dns = d.dns, d.dns
+	d.store.OnChange(d.dns.CatalogChanged)
 	return nil
 }
 
