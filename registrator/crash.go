@@ -103,6 +103,7 @@ func (s *state) newEnd(rec *record, c *inspected, now time.Time) (runEnd, bool) 
 	end := runEnd{at: finished.UnixNano(), code: c.state.exitCode}
 	missed := finished.Before(s.connectedAt) || now.Sub(finished) > missedAfter
 	_, wasUnseen := rec.phase.(unseen)
+	wasRegistered := len(rec.defs) > 0 || len(e.services) > 0
 	switch ev := e.die; {
 	case ev != nil:
 		e.die, end.at = nil, ev.at
@@ -110,7 +111,7 @@ func (s *state) newEnd(rec *record, c *inspected, now time.Time) (runEnd, bool) 
 		if code, ok := ev.exitCode(); ok && !c.shadows("exitCode", "containerExitCode") {
 			end.code = code
 		}
-	case c.state.up() || !missed || len(rec.defs) == 0 || !wasUnseen && !rec.running():
+	case c.state.up() || !missed || !wasRegistered || !wasUnseen && !rec.running():
 		return end, false
 	}
 	end.oom = !c.state.up() && c.state.oomKilled || end.at-e.oom < int64(eventSlack)
@@ -123,15 +124,15 @@ func (rec *record) crashed(c *inspected, end runEnd) bool {
 	if rec.askedToStop(c, end.at) || wasRunning && p.stop != nil || isCleanExit(end.code) {
 		return false
 	}
-	return end.witnessed || end.oom || !mayBeStop(end.code)
+	return end.witnessed || end.oom || end.code != exitKilled
 }
 
 // isCleanExit covers success, SIGINT and SIGTERM: those signals come from people and supervisors.
 func isCleanExit(code int) bool { return code == 0 || code == 130 || code == 143 }
 
-// mayBeStop covers the codes of a stop that timed out, and of an engine that was shut down. They
-// mean a crash only if the events show that nobody asked.
-func mayBeStop(code int) bool { return code == 137 || code == 255 }
+// exitKilled is also the code of a stop that timed out. It means a crash only if the events show
+// that nobody asked.
+const exitKilled = 137
 
 func (s *state) openCrash(rec *record, c *inspected, end runEnd, now time.Time) {
 	at := time.Unix(0, end.at).UTC()

@@ -1,6 +1,7 @@
 package registrator_test
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -142,6 +143,30 @@ func TestCrash_AcrossARestartOfTheAgent(t *testing.T) {
 		h.pass(time.Minute)
 		testutil.Equal(t, h.crashes(),
 			"before [before] exited with code 1 x1; meanwhile [meanwhile] exited with code 2 x1")
+	})
+}
+
+func TestCrash_PowerCut(t *testing.T) {
+	dir := t.TempDir()
+	withDir := func(c *registrator.Config) { c.DataDir = dir }
+	bubble(t, nil, withDir, func(t *testing.T, h *harness) {
+		lost, returns := h.web("lost", "80"), h.web("returns", "81")
+		h.pass(5 * time.Second)
+		h.end()
+		file := filepath.Join(dir, "docker.json")
+		saved, err := os.ReadFile(file)
+		testutil.NoError(t, err)
+		testutil.NoError(t, os.Remove(file+".sum"))
+		saved = bytes.Replace(saved, []byte(`"BootID":"`), []byte(`"BootID":"before `), 1)
+		testutil.NoError(t, os.WriteFile(file, saved, 0o600))
+		h.eng.Die(lost, 255, false) // what dockerd records for the containers that it finds dead
+		h.eng.Die(returns, 255, false)
+		h.eng.Start(returns)
+		h.pass(time.Minute)
+		h = startHarness(t, h.eng, withDir)
+		defer h.end()
+		h.pass(time.Minute)
+		testutil.Equal(t, h.crashes(), "lost [lost] exited with code 255 x1")
 	})
 }
 

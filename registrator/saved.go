@@ -81,6 +81,7 @@ func (r *Registrator) loadOwned() error {
 	}
 	path := filepath.Join(r.cfg.DataDir, ownedFile)
 	f, err := readOwned(path, r.log)
+	var beforeBoot map[string]ownedContainer
 	switch {
 	case errors.Is(err, os.ErrNotExist):
 		return nil
@@ -91,7 +92,7 @@ func (r *Registrator) loadOwned() error {
 		return nil // what the catalog has stays until the first pass is complete
 	case f.BootID != bootID():
 		r.log.Info("the host was restarted, the services of its former containers are removed", "containers", len(f.Containers))
-		f.Containers = nil
+		f.Containers, beforeBoot = nil, f.Containers
 	case f.Node != r.cfg.Node:
 		r.log.Info("the node has another name now, its services are registered again", "before", f.Node)
 		return nil // under the old name the instances stay until the first pass is complete
@@ -101,6 +102,10 @@ func (r *Registrator) loadOwned() error {
 	s := &r.state
 	s.engineID = f.Engine
 	s.loaded, s.changed = true, true
+	for id, c := range beforeBoot { // one that a power cut has ended for good is a crash
+		rec := s.record(id)
+		rec.name, rec.ending.services = c.Name, serviceNames(c.Services)
+	}
 	for _, crash := range f.Crashes {
 		s.crashes[crash.ContainerID] = &crash
 		s.record(crash.ContainerID).name = crash.Container // so that it is inspected

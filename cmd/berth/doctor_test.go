@@ -119,6 +119,9 @@ func TestLive_Doctor_CrashIsShownEverywhere(t *testing.T) {
 		t.Errorf("the metrics do not show the outage:\n%s", metrics)
 	}
 	notified("opened pay")
+	if self := a.get("/v1/agent/self"); strings.Contains(self, receiver.URL) {
+		t.Error("/v1/agent/self shows the webhook's URL")
+	}
 
 	a.run("doctor", "-dismiss", "other").mustSay(t, 1, "no open crash")
 	a.want("doctor", "-dismiss", "pay-1")

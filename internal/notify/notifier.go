@@ -20,10 +20,11 @@ import (
 const Tag = "notify"
 
 const (
-	pollInterval = time.Second
-	syncInterval = time.Minute // for agents that have become candidates meanwhile
-	peerTimeout  = 3 * time.Second
-	ledgerCopies = 5
+	pollInterval    = time.Second
+	maxPollInterval = 5 * time.Second
+	syncInterval    = time.Minute // for agents that have become candidates meanwhile
+	peerTimeout     = 3 * time.Second
+	ledgerCopies    = 5
 
 	// minNoLeaderDelay outlasts a start and an election, whatever notify.delay says.
 	minNoLeaderDelay = 5 * time.Second
@@ -92,10 +93,15 @@ func (n *Notifier) Failure() error {
 
 // Run works until ctx ends.
 func (n *Notifier) Run(ctx context.Context) error {
-	for backoff.Sleep(ctx, pollInterval) == nil {
+	for backoff.Sleep(ctx, n.pause()) == nil {
 		n.step(ctx)
 	}
 	return nil
+}
+
+// pause grows with the delay, because each look makes the leader ask all hosts.
+func (n *Notifier) pause() time.Duration {
+	return min(max(n.config.Load().Delay/6, pollInterval), maxPollInterval)
 }
 
 func (n *Notifier) step(ctx context.Context) {
