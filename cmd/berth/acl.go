@@ -100,6 +100,7 @@ func (e *env) aclFailed(what string, err error) int {
 	case client.HasStatus(err, 403) && strings.HasSuffix(err.Error(), "(ACL not found)"):
 		help = "\nNo token has this SecretID now. To get a new one that may do everything, run `berth acl reset`, on a server of the primary datacenter:\n" +
 			"there the local tokens of other datacenters are unknown."
+	case strings.Contains(err.Error(), client.HostTokenRemedy):
 	case client.HasStatus(err, 403) && e.agent.Token == "" && !strings.Contains(err.Error(), "ACL bootstrap"): // which needs no token
 		help = "\nThe request had no token. Give one by -token, -token-file or BERTH_HTTP_TOKEN; `berth acl bootstrap` makes the first one."
 	}

@@ -52,6 +52,7 @@ func (c *doctorCommand) run(e *env, args []string) int {
 	if len(args) > 0 {
 		return e.errorf("Error: doctor takes no arguments; got %q", args)
 	}
+	e.agent.Warn = nil // this command says what is missing, once
 	all := c.diagnoseAll(e)
 	if all.err != nil {
 		return e.errorf("Error: %v", all.err)

@@ -253,7 +253,11 @@ func (c *Client) Open(ctx context.Context, method, path string, q url.Values, bo
 	if resp.StatusCode/100 != 2 {
 		text, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10))
 		resp.Body.Close()
-		return resp, &StatusError{resp.StatusCode, strings.TrimSpace(string(text))}
+		failure := &StatusError{resp.StatusCode, strings.TrimSpace(string(text))}
+		if resp.Header.Get(HeaderHostToken) != "" && strings.Contains(failure.Text, "lacks permission") {
+			failure.Text += HostTokenRemedy
+		}
+		return resp, failure
 	}
 	return resp, nil
 }

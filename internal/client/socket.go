@@ -8,6 +8,9 @@ import (
 // HeaderHostToken marks the response to a request to which the agent has added its host's token.
 const HeaderHostToken = "X-Berth-Host-Token"
 
+// HostTokenRemedy ends the refusal of such a request. Only a client's token lacks permissions.
+const HostTokenRemedy = "; root on a client may not do this: run it on a server, or give a token"
+
 type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
 
 // preferSockets connects to the first unix socket that this user can open, else as next does. It

@@ -150,7 +150,7 @@ func (u *removal) file(c change) (ok bool) {
 		return false
 	}
 	if c.Path == daemonJSON {
-		fmt.Fprintln(h.Out, "  restart dockerd for new containers to see that")
+		fmt.Fprintln(h.Out, "  until you restart dockerd (systemctl restart docker), new containers still ask berth, and resolve nothing without it")
 	}
 	if c.Before.Kind == absent {
 		fmt.Fprintf(h.Out, "  removed %s\n", c.Path)

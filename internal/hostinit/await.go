@@ -47,7 +47,8 @@ func (h *host) missing(ctx context.Context, p *plan) string {
 		return "the agent does not run with the settings of " + h.confDir +
 			": see `systemctl cat berth` for flags and variables that override them"
 	case !s.HasLeader || s.Cluster == "" || p.cluster != "" && s.Cluster != p.cluster:
-		return "the agent has found no leader of the cluster"
+		return "the agent has found no leader of the cluster: start its servers. " +
+			"If they were replaced, run `berth leave`, and join with a token of the new ones"
 	case !s.Registered:
 		return "this host is not in the catalog"
 	case p.cluster == "" && s.ACLMode != p.cfg.ACL.Mode():

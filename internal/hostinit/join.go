@@ -23,9 +23,14 @@ func Join(ctx context.Context, t jointoken.Token, o Options) (Result, error) {
 		return Result{}, err
 	}
 	defer release()
-	if h.status.Cluster == t.Cluster && h.cfg.Store.Server && !h.Server {
-		h.say("This host is a server of that cluster, and stays one.")
+	switch s := &h.status; {
+	case s.Cluster != t.Cluster || !h.cfg.Store.Server || h.Server:
+	case s.Voter || s.Peers > 0:
+		h.say("This host is a server of that cluster, and stays one. " +
+			"To make it a client, run `berth leave` first.")
 		h.Server = true
+	default: // a server that has left enters anew, without its log
+		s.Cluster = ""
 	}
 	p, err := h.planAgain(ctx, t)
 	if p == nil && err == nil {

@@ -121,6 +121,10 @@ func (f *Facts) quorum() (q quorum) {
 	return q
 }
 
+func (f *Facts) isMember(node string) bool {
+	return slices.ContainsFunc(f.Members, func(m berth.Member) bool { return m.Name == node })
+}
+
 func (f *Facts) isAlive(node string) bool {
 	return slices.ContainsFunc(f.Members, func(m berth.Member) bool {
 		return m.Name == node && m.Status == berth.MemberAlive

@@ -114,6 +114,11 @@ func (c *catalog) hostProblems() (list []Problem) {
 			p.Why = "its agent answers no other agent" + c.effectOnQuorum(h.node)
 			p.Remedy = fmt.Sprintf("Start the host or its agent, or repair its network. "+
 				"If it is gone for good, run `berth force-leave %s`.", shellWord(h.node))
+			if !c.isMember(h.node) {
+				p.Why = "it is in the catalog, but not in gossip" + c.effectOnQuorum(h.node)
+				p.Remedy += " After a restore into a new cluster, its agent needs that cluster's " +
+					"encrypt key and retry_join."
+			}
 		}
 		p.markDown(h.services)
 		list = append(list, p)

@@ -135,7 +135,7 @@ func TestInit_ThreeHosts(t *testing.T) {
 	c.says("echo '"+join+"' | berth init -join -", "berth host install")
 	c.says("berth resolve web.service.consul; berth members", `(?s)10\.9\.0\.1.*c +10\.9\.0\.3:8301 +alive +client`)
 	c.refuses("berth kv put x y", "lacks permission")
-	c.refuses("berth join-token create", "lacks permission")
+	c.refuses("berth join-token create", `run it on a server, or give a token\)\s*$`)
 	c.refuses("berth init", "is a client")
 	a.sh("berth keyring -use $(cat /run/key)")
 
@@ -156,6 +156,32 @@ func TestInit_ThreeHosts(t *testing.T) {
 			t.Errorf("a token, or the port check, is in the log:\n%s", log)
 		}
 	}
+
+	b.sh("berth leave")
+	b.await("systemctl show --value --property ActiveState berth.service", "inactive")
+	b.says("berth init -join "+a.sh("berth join-token create -quiet"), "b is a client")
+}
+
+// The steps of "All servers are lost" in docs/operations.md.
+func TestInit_AllServersAreLost(t *testing.T) {
+	t.Parallel()
+	hosts := initHosts(t, 2)
+	server, client := hosts[0], hosts[1]
+	server.installPackage("a")
+	client.installPackage("b")
+	client.sh(server.initCluster(""))
+	snapshot := filepath.Join(t.TempDir(), "last.snap")
+	server.sh("berth kv put old kept; berth snapshot save " + snapshot)
+
+	server.sh("systemctl stop berth.service; rm -r /var/lib/berth/* /etc/berth/zz-init.yaml; systemctl restart berth.service")
+	server.sh("echo '" + strings.TrimSpace(client.sh("grep ^encrypt: /etc/berth/zz-init.yaml")) + "' >/etc/berth/key.yaml")
+	server.initCluster("")
+	server.sh("berth snapshot restore " + snapshot)
+	server.await("berth kv get old", "kept")
+	client.sh("systemctl restart berth.service") // instead of waiting for gossip's next attempt
+	client.await("berth health", "healthy")
+	server.sh("berth services register -name web -port 80")
+	client.await("berth resolve web.service.consul", "10.9.0.1")
 }
 
 func TestInit_FailuresChangeNothing(t *testing.T) {
