@@ -72,6 +72,7 @@ type ContainerReport struct {
 	Checks    []string `json:",omitempty"`
 	Named     []string `json:",omitempty"` // the service names that its labels or variables ask for
 	Misspelt  []string `json:",omitempty"` // those of Hints that are about a misspelt key
+	Unusable  []string `json:",omitempty"` // those of Hints that are about a setting without effect
 	Advice
 }
 

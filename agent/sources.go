@@ -179,6 +179,15 @@ func (a *Agent) Refusal(id string) string {
 	return a.host.logged["service "+id]
 }
 
+// Overdue reports whether a service is out of the catalog because a check was critical for longer
+// than its DeregisterCriticalServiceAfter.
+func (a *Agent) Overdue(id string) bool {
+	a.host.mu.Lock()
+	defer a.host.mu.Unlock()
+	svc := a.host.services[id]
+	return svc != nil && svc.hidden
+}
+
 // warnInvalid logs the first error in a desired set, unless it was logged for the last set too.
 func (h *host) warnInvalid(source string, err error) {
 	text := ""

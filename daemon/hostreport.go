@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -14,7 +15,8 @@ import (
 // hostReporter collects what only this agent knows.
 type hostReporter struct {
 	*daemon
-	shadows problems.Shadows
+	shadows      problems.Shadows
+	reloadFailed atomic.Bool
 
 	mu        sync.Mutex // guards firstSeen
 	firstSeen map[string]time.Time
@@ -22,6 +24,9 @@ type hostReporter struct {
 
 // reportInterval is how often an agent looks at itself unasked, to know since when it has a problem.
 const reportInterval = 15 * time.Second
+
+// errReloadFailed leaves the details to the log: they may quote the configuration.
+var errReloadFailed = errors.New("it has errors, so the next start may fail too")
 
 func (h *hostReporter) report() *problems.Report {
 	node, r := h.cfg.Node.Name, new(problems.Report)
@@ -33,7 +38,7 @@ func (h *hostReporter) report() *problems.Report {
 	if h.docker != nil {
 		add(problems.KindDockerUnreachable, h.docker.Trouble())
 		r.Crashes = h.docker.Crashes()
-		r.AddContainers(node, h.explainer().Explain(""))
+		r.AddContainers(node, h.explainer().Explain(""), h.agent.Overdue)
 		h.shadows.Mark(r.Implicit)
 	}
 	var fs syscall.Statfs_t
@@ -46,6 +51,9 @@ func (h *hostReporter) report() *problems.Report {
 	}
 	add(problems.KindStaleReplica, h.store.Staleness())
 	add(problems.KindNotificationFailed, h.notifier.Failure())
+	if h.reloadFailed.Load() {
+		add(problems.KindReloadFailed, errReloadFailed)
+	}
 	r.NoUDP = h.store.FailedUDPProbes()
 	h.mu.Lock()
 	defer h.mu.Unlock()

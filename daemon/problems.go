@@ -33,7 +33,6 @@ func (d *daemon) openProblems() (err error) {
 		ledger = filepath.Join(dir, notify.FileName)
 	}
 	d.notifier, err = notify.New(node, ledger, d.cfg.Notify, peers, d.part("notify"))
-	d.store.AnnounceNotifier(d.cfg.Notify.Enabled())
 	d.metrics.register(&problemCollector{d.cfg.Node.Datacenter, d.monitor, d.backups})
 	return err
 }
@@ -44,7 +43,6 @@ func (d *daemon) prepareProblems(next *options.Config) (func(), error) {
 			d.backups.Configure(next.Backup)
 		}
 		d.notifier.Configure(next.Notify)
-		d.store.AnnounceNotifier(next.Notify.Enabled())
 	}, nil
 }
 
@@ -103,6 +101,10 @@ func (p problemPeers) Dismiss(ctx context.Context, node, id string) error {
 }
 
 func (p problemPeers) Members() []berth.Member { return p.store.Members(false) }
+
+func (p problemPeers) InTouch() bool { return p.store.Leader() != "" && p.store.Staleness() == nil }
+
+func (p problemPeers) Announce(value string) { p.store.AnnounceNotifier(value) }
 
 func (p problemPeers) Problems(ctx context.Context) (list []problems.Problem, err error) {
 	ctx, cancel := context.WithTimeout(ctx, reportInterval)

@@ -30,6 +30,7 @@ func (d *daemon) reload() (*Reloaded, error) {
 	d.reloading.Lock()
 	defer d.reloading.Unlock()
 	next, apply, err := d.prepareReload()
+	d.reporter.reloadFailed.Store(err != nil)
 	if err != nil {
 		d.log.Error("reload failed, nothing was changed", "err", err)
 		return nil, err

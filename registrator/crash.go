@@ -18,7 +18,11 @@ const (
 	eventSlack = 2 * time.Second
 	// maxCrashes bounds the crashes of removed containers, which only a successor ends.
 	maxCrashes = 256
-	keptKills  = 4
+	// A container that ends within loopRun, after so many restarts, has crashed even with code 0.
+	loopRestarts = 3
+	loopRun      = 10 * time.Second
+
+	keptKills = 4
 )
 
 // ending collects the events that say how a container's run has ended. They may come in any order.
@@ -121,8 +125,12 @@ func (s *state) newEnd(rec *record, c *inspected, now time.Time) (runEnd, bool) 
 
 func (rec *record) crashed(c *inspected, end runEnd) bool {
 	p, wasRunning := rec.phase.(*running)
-	if rec.askedToStop(c, end.at) || wasRunning && p.stop != nil || isCleanExit(end.code) {
+	if rec.askedToStop(c, end.at) || wasRunning && p.stop != nil {
 		return false
+	}
+	if isCleanExit(end.code) {
+		ran := c.state.finished.Sub(c.state.started)
+		return end.code == 0 && c.state.restarting && c.restarts >= loopRestarts && ran < loopRun
 	}
 	return end.witnessed || end.oom || end.code != exitKilled
 }

@@ -87,6 +87,14 @@ func TestCrash_OpensAndCloses(t *testing.T) {
 				h.pass(time.Second)
 			}
 		}, "pay [pay] exited with code 1 x2 running"},
+		"restart loop with exit 0": {func(h *harness, id string) {
+			for range 3 {
+				die(h, id, 0, true)
+				h.eng.Start(id)
+				h.pass(time.Second)
+			}
+			die(h, id, 0, true)
+		}, "pay [pay] exited with code 0 right after each start x1"},
 		"restart policy, then it stays up": {func(h *harness, id string) {
 			die(h, id, 1, true)
 			h.eng.Start(id)

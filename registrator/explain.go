@@ -49,7 +49,7 @@ func (r *Registrator) report(rec *record) berth.ContainerReport {
 		s := &rec.lifetime().settings
 		rep.Reason, rep.Detail, rep.Network = s.Reason, cmp.Or(s.Detail, rec.phase.critical()), s.Network
 		rep.Dropped, rep.Hints = append(rep.Dropped, s.Dropped...), append(rep.Hints, s.Hints...)
-		rep.Named, rep.Misspelt = s.Named, s.Misspelt
+		rep.Named, rep.Misspelt, rep.Unusable = s.Named, s.Misspelt, s.Unusable
 		r.portReports(rec, s.Ports, &rep)
 	}
 	r.reportTrouble(rec, &rep)

@@ -42,7 +42,7 @@ type cluster struct {
 
 	changed      struct{ leader, members, wan, acl signal.Broadcast }
 	mode         atomic.Pointer[string] // of access control, in the configuration
-	notifier     atomic.Bool            // the configuration has a receiver for notifications
+	notifier     atomic.Pointer[string] // value of notify.Tag
 	gone         *signal.Queue[string]  // addresses of servers that have failed or left
 	home         home
 	tagging      sync.Mutex  // keeps older tags from overwriting newer ones
@@ -128,8 +128,8 @@ func (c *cluster) gossipTags() map[string]string {
 	if r := c.cfg.Gossip.ReconnectIn; r > 0 {
 		t[gossip.ReconnectTag] = strconv.FormatInt(int64(r/time.Second), 10)
 	}
-	if c.notifier.Load() {
-		t[notify.Tag] = "1"
+	if value := c.notifier.Load(); value != nil && *value != "" {
+		t[notify.Tag] = *value
 	}
 	if !c.cfg.Server {
 		return t
@@ -167,9 +167,9 @@ func (c *cluster) WantACLMode(mode string) {
 	}
 }
 
-// AnnounceNotifier tells the other agents whether this one can send notifications.
-func (c *cluster) AnnounceNotifier(can bool) {
-	if c.notifier.Swap(can) != can {
+// AnnounceNotifier tells the other agents how fit this one is to send notifications; "": not at all.
+func (c *cluster) AnnounceNotifier(value string) {
+	if old := c.notifier.Swap(&value); old == nil && value != "" || old != nil && *old != value {
 		c.announceTags()
 	}
 }

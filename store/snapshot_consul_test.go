@@ -25,7 +25,14 @@ func restoreFile(t *testing.T, s *store.Store, name string) {
 	t.Helper()
 	b, err := os.ReadFile(name)
 	testutil.NoError(t, err)
-	testutil.NoError(t, s.SnapshotRestore(t.Context(), bytes.NewReader(b)))
+	// A leader that was just elected is not ready. The API waits for it, too.
+	testutil.Eventually(t, 10*time.Second, 10*time.Millisecond, func() error {
+		if err = s.SnapshotRestore(t.Context(), bytes.NewReader(b)); errors.Is(err, berth.ErrNotLeader) {
+			return err
+		}
+		return nil
+	})
+	testutil.NoError(t, err)
 }
 
 func TestConsulSnapshot_Cluster(t *testing.T) {

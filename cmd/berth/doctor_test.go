@@ -148,7 +148,11 @@ func TestLive_Doctor_Labels(t *testing.T) {
 	runContainer(engine, "db", "5433")
 	runContainer(engine, "shop", "", "SERVICE_8080_NAEM=shop")
 	runContainer(engine, "cart", "", "SERVICE_NAME=cart")
-	a.awaitProblems(problems.KindNameCollision, problems.KindMisspeltLabel, problems.KindUnregistered)
+	runContainer(engine, "wrong-port", "82", "SERVICE_8080_NAME=blog")
+	runContainer(engine, "no-check", "83", "SERVICE_NAME=wiki", "SERVICE_CHECK_TTL=soon")
+	engine.Run(enginetest.Container{Name: "traced", Env: []string{"SERVICE_NAME=for-its-own-traces"}})
+	a.awaitProblems(problems.KindNameCollision, problems.KindMisspeltLabel, problems.KindIgnoredLabel,
+		problems.KindUnregistered, problems.KindUnregistered)
 	a.run("doctor").mustSay(t, exitProblems,
 		"The unlabelled container db has joined the service db", "did you mean SERVICE_8080_NAME?")
 	a.awaitOutput("A label is misspelt", "explain", "shop")
@@ -180,6 +184,18 @@ func TestLive_Doctor_TokenSeesItsPart(t *testing.T) {
 	(&liveAgent{t: t, addr: a.addr}).run("doctor").mustSay(t, 1, "may read no host")
 	as("writer", `node_prefix "" {policy = "read"} service "pay" {policy = "write"}`).want("doctor", "-dismiss", "pay-1")
 	a.awaitProblems(problems.KindCrash, problems.KindMisspeltLabel)
+}
+
+func TestLive_Doctor_FailedReload(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "notify.yaml")
+	testutil.NoError(t, os.WriteFile(file, nil, 0o600))
+	a := startLive(t, "-config-file", file)
+	testutil.NoError(t, os.WriteFile(file, []byte("notify: {format: teams}"), 0o600))
+	a.run("reload").mustSay(t, 1, "notify.format")
+	a.awaitProblems(problems.KindReloadFailed)
+	testutil.NoError(t, os.WriteFile(file, nil, 0o600))
+	a.want("reload")
+	a.awaitProblems()
 }
 
 func TestLive_Backup_FailsVisiblyAndRestores(t *testing.T) {

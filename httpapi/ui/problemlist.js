@@ -9,7 +9,7 @@ import { button } from './rights.js';
 
 /** @typedef {import('./problems.js').Problem} Problem */
 
-const containerKinds = ['misspelt-label', 'unregistered'];
+const containerKinds = ['misspelt-label', 'ignored-label', 'unregistered'];
 const clusterKinds = [
   'cluster', 'no-leader', 'no-failure-tolerance', 'stale-replica', 'diverged', 'mixed-versions',
   'backup-failed',

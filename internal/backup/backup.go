@@ -113,6 +113,10 @@ func (s *Scheduler) step(ctx context.Context, c *Config) (pause time.Duration, e
 	if c.Directory == "" {
 		return c.Interval, nil
 	}
+	mounts, _ := os.ReadFile("/proc/self/mountinfo") // without it nothing is known
+	if isPrivateTmp(string(mounts), c.Directory) {
+		return 0, fmt.Errorf("systemd deletes the unit's %s at each restart: use /var/backups/berth", c.Directory)
+	}
 	cluster, err := s.source.ClusterID()
 	if err != nil {
 		return 0, err
@@ -144,9 +148,23 @@ func (s *Scheduler) step(ctx context.Context, c *Config) (pause time.Duration, e
 	return max(time.Until(newest.Add(c.Interval)), time.Second/10), nil
 }
 
+// isPrivateTmp reports whether dir is in a directory that PrivateTmp= has mounted.
+func isPrivateTmp(mountinfo, dir string) bool {
+	for line := range strings.Lines(mountinfo) {
+		const root, mountPoint = 3, 4 // see proc_pid_mountinfo(5)
+		f := strings.Fields(line)
+		if len(f) > mountPoint && strings.Contains(f[root], "/systemd-private-") &&
+			strings.HasPrefix(filepath.Clean(dir)+"/", f[mountPoint]+"/") {
+			return true
+		}
+	}
+	return false
+}
+
 func explain(err error, dir string) error {
 	if errors.Is(err, syscall.EROFS) {
-		return fmt.Errorf("%w; under systemd, add ReadWritePaths=%s with `systemctl edit berth`", err, dir)
+		return fmt.Errorf("%w; under systemd, add ReadWritePaths=%s with `systemctl edit berth`, "+
+			"and restart", err, dir)
 	}
 	return err
 }

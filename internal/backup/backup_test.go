@@ -39,6 +39,14 @@ func (s *source) Verify(r io.Reader) error {
 	return nil
 }
 
+func TestIsPrivateTmp(t *testing.T) {
+	const mounts = "700 650 0:50 /systemd-private-1f-berth.service-AbC/tmp /tmp rw,relatime - tmpfs tmpfs rw\n" +
+		"701 650 8:1 / /var rw - ext4 /dev/sda1 rw\n"
+	for dir, want := range map[string]bool{"/tmp": true, "/tmp/bk/": true, "/tmpfiles": false, "/var/backups": false} {
+		testutil.Equal(t, isPrivateTmp(mounts, dir), want)
+	}
+}
+
 func TestScheduler(t *testing.T) {
 	dir := t.TempDir()
 	testutil.NoError(t, os.WriteFile(filepath.Join(dir, "19990101T000000Z.snap"), nil, 0o600)) // the operator's

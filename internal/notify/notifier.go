@@ -19,6 +19,12 @@ import (
 // Tag is the gossip tag of agents that have a receiver.
 const Tag = "notify"
 
+// Values of Tag, the better one first.
+const (
+	tagCurrent = "1"
+	tagCutOff  = "2" // it reaches no leader, so it sends only if no other agent does either
+)
+
 const (
 	pollInterval    = time.Second
 	maxPollInterval = 5 * time.Second
@@ -26,8 +32,10 @@ const (
 	peerTimeout     = 3 * time.Second
 	ledgerCopies    = 5
 
-	// minNoLeaderDelay outlasts a start and an election, whatever notify.delay says.
-	minNoLeaderDelay = 5 * time.Second
+	// cutOffAfter outlasts a start and an election.
+	cutOffAfter = 3 * time.Second
+	// minNoLeaderDelay lets an agent that is merely cut off give way first, whatever notify.delay says.
+	minNoLeaderDelay = 8 * time.Second
 	// giveUpAfter ends the retries for a problem that is over. An open one starts anew.
 	giveUpAfter = 24 * time.Hour
 )
@@ -35,6 +43,10 @@ const (
 // Cluster is what a Notifier needs of its datacenter.
 type Cluster interface {
 	Members() []berth.Member
+	// InTouch reports whether this agent keeps up with a leader.
+	InTouch() bool
+	// Announce sets this agent's Tag; "" removes it.
+	Announce(value string)
 	Problems(context.Context) ([]problems.Problem, error)
 	// Exchange calls Notifier.Merge on another agent.
 	Exchange(ctx context.Context, node string, own Ledger) (Ledger, error)
@@ -53,6 +65,7 @@ type Notifier struct {
 	// Used by Run only.
 	pending map[string]*change // by problem ID
 	synced  time.Time
+	inTouch time.Time // when that was last so
 }
 
 // change is a difference between the list of problems and the ledger.
@@ -71,7 +84,7 @@ func New(node, path string, c Config, cluster Cluster, log *slog.Logger) (*Notif
 	}
 	n := &Notifier{
 		node: node, cluster: cluster, log: log, ledger: ledger, send: Send,
-		pending: map[string]*change{},
+		pending: map[string]*change{}, inTouch: time.Now(),
 	}
 	n.Configure(c)
 	return n, nil
@@ -106,6 +119,7 @@ func (n *Notifier) pause() time.Duration {
 
 func (n *Notifier) step(ctx context.Context) {
 	config := n.config.Load()
+	n.cluster.Announce(n.tag(config))
 	var all []string
 	if config.Enabled() {
 		all = candidates(n.cluster.Members())
@@ -126,14 +140,30 @@ func (n *Notifier) step(ctx context.Context) {
 	n.deliver(ctx, config, peers)
 }
 
-// candidates are the living agents with a receiver, servers first. Gossip alone decides, so there
+func (n *Notifier) tag(config *Config) string {
+	if !config.Enabled() || n.cluster.InTouch() {
+		n.inTouch = time.Now()
+	}
+	switch {
+	case !config.Enabled():
+		return ""
+	case time.Since(n.inTouch) > cutOffAfter:
+		return tagCutOff
+	}
+	return tagCurrent
+}
+
+// candidates are the living agents with a receiver, the best first. Gossip alone decides, so there
 // is a sender also without a leader.
 func candidates(members []berth.Member) (names []string) {
 	members = slices.DeleteFunc(slices.Clone(members), func(m berth.Member) bool {
 		return m.Status != berth.MemberAlive || m.Tags[Tag] == ""
 	})
 	slices.SortFunc(members, func(a, b berth.Member) int { // the role "consul" sorts before "node"
-		return cmp.Or(strings.Compare(a.Tags["role"], b.Tags["role"]), strings.Compare(a.Name, b.Name))
+		return cmp.Or(
+			strings.Compare(a.Tags[Tag], b.Tags[Tag]),
+			strings.Compare(a.Tags["role"], b.Tags["role"]),
+			strings.Compare(a.Name, b.Name))
 	})
 	for _, m := range members {
 		names = append(names, m.Name)

@@ -31,6 +31,8 @@ type datacenter struct {
 	agents map[string]*Notifier // those that run
 	list   []problems.Problem
 	refuse func(*Event) bool
+	cutOff string // the agent that reaches no leader
+	tags   map[string]string
 
 	mu   sync.Mutex
 	sent []string
@@ -39,7 +41,7 @@ type datacenter struct {
 func simulate(t *testing.T, f func(*datacenter)) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		d := &datacenter{t: t, dir: dir, agents: map[string]*Notifier{}}
+		d := &datacenter{t: t, dir: dir, agents: map[string]*Notifier{}, tags: map[string]string{}}
 		d.start("a", "b", "c")
 		f(d)
 	})
@@ -48,7 +50,7 @@ func simulate(t *testing.T, f func(*datacenter)) {
 func (d *datacenter) start(names ...string) {
 	for _, name := range names {
 		config := Config{Webhook: "http://receiver.invalid", Delay: 30 * time.Second}
-		n, err := New(name, filepath.Join(d.dir, name), config, d, testutil.Logger(d.t))
+		n, err := New(name, filepath.Join(d.dir, name), config, agent{d, name}, testutil.Logger(d.t))
 		testutil.NoError(d.t, err)
 		n.send = func(_ context.Context, _ *Config, e *Event) error {
 			if d.refuse != nil && d.refuse(e) {
@@ -63,12 +65,29 @@ func (d *datacenter) start(names ...string) {
 
 func (d *datacenter) Members() (members []berth.Member) {
 	for name := range d.agents {
-		members = append(members, berth.Member{Name: name, Status: berth.MemberAlive, Tags: map[string]string{Tag: "1"}})
+		members = append(members, berth.Member{Name: name, Status: berth.MemberAlive, Tags: map[string]string{Tag: d.tags[name]}})
 	}
 	return members
 }
 
-func (d *datacenter) Problems(context.Context) ([]problems.Problem, error) { return d.list, nil }
+// agent is the datacenter as one of them sees it.
+type agent struct {
+	*datacenter
+	name string
+}
+
+func (a agent) Announce(value string) { a.tags[a.name] = value }
+
+func (a agent) InTouch() bool {
+	return a.name != a.cutOff && !problems.HasKind(a.list, problems.KindNoLeader)
+}
+
+func (a agent) Problems(context.Context) ([]problems.Problem, error) {
+	if a.name == a.cutOff {
+		return []problems.Problem{noLeader}, nil
+	}
+	return a.list, nil
+}
 
 func (d *datacenter) Exchange(_ context.Context, node string, own Ledger) (Ledger, error) {
 	d.mu.Lock()
@@ -104,7 +123,7 @@ func TestNotifier_DelayAgainstFlapping(t *testing.T) {
 
 func TestNotifier_OnceAcrossSendersAndRestarts(t *testing.T) {
 	simulate(t, func(d *datacenter) {
-		d.hold(31, "a opened service-down", payDown)
+		d.hold(32, "a opened service-down", payDown)
 		delete(d.agents, "a")
 		d.hold(100, "", payDown)
 		d.hold(100, "b closed service-down")
@@ -135,6 +154,16 @@ func TestNotifier_ALargerProblemResolvesNothing(t *testing.T) {
 		d.hold(100, "a opened crash, a opened service-down", crash, down)
 		d.hold(100, "a opened host-silent", silent)
 		d.hold(100, "a closed service-down, a closed host-silent", crash)
+	})
+}
+
+func TestNotifier_ASenderThatIsCutOffGivesWay(t *testing.T) {
+	simulate(t, func(d *datacenter) {
+		d.hold(10, "")
+		d.cutOff = "a"
+		d.hold(100, "b opened service-down", payDown)
+		d.cutOff = ""
+		d.hold(100, "a closed service-down")
 	})
 }
 

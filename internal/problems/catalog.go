@@ -19,7 +19,7 @@ type service struct {
 	Service
 	failed    []failure // by a critical check of their own
 	warned    []failure
-	crashed   bool
+	lost      bool     // a failure has removed an instance from the catalog
 	notDocker []string // nodes with an instance from the API or a file
 }
 
@@ -42,12 +42,17 @@ func newCatalog(f *Facts) *catalog {
 	for _, r := range f.Reports {
 		for _, crash := range r.Crashes {
 			for _, name := range crash.Services {
-				c.service(name).crashed = true
+				c.service(name).lost = true
+			}
+		}
+		for _, p := range r.Problems {
+			if p.Kind == KindOverdue {
+				c.service(p.Service).lost = true
 			}
 		}
 	}
 	for _, s := range c.services {
-		s.Down = s.Healthy == 0 && (s.Failing > 0 || s.crashed)
+		s.Down = s.Healthy == 0 && (s.Failing > 0 || s.lost)
 	}
 	return c
 }

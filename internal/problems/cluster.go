@@ -37,10 +37,18 @@ func (f *Facts) noLeader() Problem {
 			`If they are gone for good, see "Most servers are lost" in docs/operations.md.`,
 	}
 	var silent []string
+	alive := 0
 	for _, m := range f.Members {
 		if isServer(m) && m.Status == berth.MemberFailed {
 			silent = append(silent, m.Name)
+		} else if isServer(m) && m.Status == berth.MemberAlive {
+			alive++
 		}
+	}
+	if alive > len(silent) { // then there may well be a leader
+		p.What = "An agent of " + f.Datacenter + " reaches no leader, although most servers run"
+		p.Remedy = "Check that all agents reach the servers' port (ports.server, 8300 by default), " +
+			"and run `berth doctor` on the other servers."
 	}
 	p.Nodes = sortedSet(append(silent, f.Self))
 	p.Why = f.Self + " reaches no leader"

@@ -39,7 +39,7 @@ func Evaluate(f *Facts) Result {
 	c := newCatalog(f)
 	list := slices.Concat(
 		c.serviceProblems(), c.crashes(), c.hostProblems(), c.collisions(),
-		f.reported(), f.blockedUDP(), f.clusterProblems())
+		c.reported(), f.blockedUDP(), f.clusterProblems())
 	for i := range list {
 		list[i].Datacenter = f.Datacenter
 	}
@@ -54,12 +54,16 @@ func Evaluate(f *Facts) Result {
 const silenceLimit = 10 * time.Second
 
 // reported lists the problems that the hosts have found themselves.
-func (f *Facts) reported() (list []Problem) {
+func (c *catalog) reported() (list []Problem) {
+	f := c.Facts
 	for node, r := range f.Reports {
 		stale := f.isStale(node)
 		for _, p := range r.Problems {
 			if p.Kind == KindStaleReplica && (f.Autopilot == nil || HasKind(r.Problems, KindDiskFull)) {
 				continue // a consequence
+			}
+			if p.Kind == KindOverdue {
+				p.markDown([]*service{c.service(p.Service)})
 			}
 			list = append(list, p)
 		}

@@ -123,6 +123,12 @@ func TestEvaluate_OneCauseIsOneProblem(t *testing.T) {
 			f.Autopilot, f.Members[1].Status, f.Members[2].Status = nil, berth.MemberFailed, berth.MemberFailed
 			f.Reports["a"].AddHost("a", KindStaleReplica, cause)
 		}, "no-leader critical  []", "do not answer: b, c"},
+		"deregistered by its check": {func(f *Facts) {
+			f.Nodes[2].Services = nil
+			port := berth.PortReport{Service: "pay", Reason: reasonDeregistered}
+			f.Reports["c"].AddContainers("c", []berth.ContainerReport{{State: "running", Ports: []berth.PortReport{port}}},
+				func(string) bool { return true })
+		}, "deregistered critical c [pay]", "so long"},
 		"unlabelled twin": {func(f *Facts) {
 			f.Reports["a"].Labelled = []string{"web"}
 			f.Reports["b"].Implicit = []Unlabelled{{Service: "web", Container: "x"}, {Service: "web", Container: "x"}}

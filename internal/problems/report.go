@@ -1,13 +1,8 @@
 package problems
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
-
-	"berth"
 )
 
 // Report is what only a host's own agent knows. The leader fetches it.
@@ -50,65 +45,10 @@ func (c *Crash) Cause() string {
 	if c.OOM {
 		return fmt.Sprintf("was killed for lack of memory (OOM), exit code %d", c.ExitCode)
 	}
+	if c.ExitCode == 0 {
+		return "exited with code 0 right after each start"
+	}
 	return fmt.Sprintf("exited with code %d", c.ExitCode)
-}
-
-// AddContainers adds what follows from the registrator's explanations.
-func (r *Report) AddContainers(node string, containers []berth.ContainerReport) {
-	for i := range containers {
-		c := &containers[i]
-		for _, p := range c.Ports {
-			switch {
-			case p.Reason != "" || p.Service == "":
-			case len(c.Named) > 0:
-				r.Labelled = append(r.Labelled, p.Service)
-			default:
-				r.Implicit = append(r.Implicit, Unlabelled{Service: p.Service, Container: c.Name})
-			}
-		}
-		if p, ok := containerProblem(c); ok && c.State == "running" {
-			p.ID, p.Node, p.Container = newID("container", node, c.Name), node, c.Name
-			p.Severity = Warning
-			r.Problems = append(r.Problems, p)
-		}
-	}
-	r.Labelled = sortedSet(r.Labelled)
-}
-
-// Reason codes of `berth explain` that are deliberate, or part of another problem.
-var unremarkable = []string{"", "flapping", "deregistered"}
-
-// Reason codes that are normal for one port of a container which registers another.
-var internalPort = []string{"not-published", "loopback-only"}
-
-func containerProblem(c *berth.ContainerReport) (p Problem, ok bool) {
-	if len(c.Misspelt) > 0 {
-		return Problem{
-			Kind:   KindMisspeltLabel,
-			What:   fmt.Sprintf("Container %s has a misspelt label", c.Name),
-			Why:    excerpt(strings.Join(c.Misspelt, " ")),
-			Remedy: "Correct the label, and create the container again.",
-		}, true
-	}
-	if len(c.Named) == 0 { // it asks for nothing
-		return p, false
-	}
-	reason, detail, advice := c.Reason, c.Detail, c.Advice
-	for _, port := range c.Ports {
-		if reason == "" && !port.OnPurpose && !slices.Contains(internalPort, port.Reason) {
-			reason, detail, advice = port.Reason, port.Detail, port.Advice
-		}
-	}
-	if advice.OnPurpose || slices.Contains(unremarkable, reason) {
-		return p, false
-	}
-	return Problem{
-		Kind:    KindUnregistered,
-		Service: c.Named[0],
-		What:    fmt.Sprintf("Container %s is not registered", c.Name),
-		Why:     excerpt(strings.TrimSuffix(cmp.Or(advice.Title, reason)+": "+detail, ": ")),
-		Remedy:  advice.Remedy,
-	}, true
 }
 
 // AddHost adds a problem of the host itself. There is at most one of each kind.
@@ -132,6 +72,8 @@ var hostTexts = map[string]struct{ severity, what, remedy string }{
 	KindBackupFailed: {Warning, "The scheduled backup on %s failed",
 		"Make backup.directory writable for berth, with enough space. " +
 			"The backup is tried again every minute."},
+	KindReloadFailed: {Warning, "The configuration of %s was not reloaded",
+		"Run `berth validate /etc/berth` on that host, correct the errors, and reload."},
 	KindNotificationFailed: {Warning, "%s cannot deliver notifications",
 		"Check the receiver, and the notify options on that host. Delivery is tried again."},
 }

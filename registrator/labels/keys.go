@@ -106,10 +106,11 @@ type settings struct {
 	networks []Network
 	lost     []setting // NAME and IGNORE keys above a limit
 
-	dropped  []string // what has no effect, and why
-	hints    []string // what is probably not as meant
-	misspelt []string // those of hints that are about a key
-	noted    map[string]bool
+	dropped     []string // what has no effect, and why
+	hints       []string // what is probably not as meant
+	misspelt    []string // those of hints that are about a key
+	ineffective []string // see unusable
+	noted       map[string]bool
 }
 
 // readSettings collects the keys of c.
@@ -194,6 +195,9 @@ func (s *settings) reject(field, value, why string) {
 // unusable reports a setting that was meant for berth and has no effect. It is also a hint, so
 // that the overview shows it: an instance that has lost its check looks healthy.
 func (s *settings) unusable(text string) {
+	if !s.noted[text] && len(s.ineffective) < maxHints {
+		s.ineffective = append(s.ineffective, text)
+	}
 	s.note(text)
 	s.hint(text)
 }

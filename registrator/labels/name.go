@@ -81,6 +81,9 @@ func (b *builder) askedNames() (names []string) {
 		return nil
 	}
 	for _, st := range b.keys.byField["name"] {
+		if !st.label && st.scope.general() && b.out.Reason == reasonNoPorts && len(b.c.Wanted) == 0 {
+			continue // many programs have a variable SERVICE_NAME of their own
+		}
 		for _, name := range splitList(st.value) {
 			if name = strings.TrimSpace(name); name != "" && len(names) < maxNames {
 				names = append(names, b.dnsName(name).dns)

@@ -52,6 +52,7 @@ type Result struct {
 	Dropped        []string // settings that have no effect, and why
 	Hints          []string // what is probably not as meant: misspelt keys, changed names
 	Misspelt       []string // those of Hints that are about a misspelt key
+	Unusable       []string // those of Hints that are about a setting without effect
 	Named          []string // the service names that settings ask for, whether or not they are registered
 }
 
@@ -87,7 +88,7 @@ func (r *Reader) Read(c *Container, network *Networking, host Host) Result {
 	keys.hintSpelling(c)
 	b := builder{filter: r.filter, locator: locator{opts: &r.opts, c: c, net: network, host: host, keys: keys}}
 	out := b.build()
-	out.Misspelt, out.Named = keys.misspelt, b.askedNames()
+	out.Misspelt, out.Unusable, out.Named = keys.misspelt, keys.ineffective, b.askedNames()
 	return out
 }
 

@@ -67,7 +67,7 @@ func TestHistory_Cluster(t *testing.T) {
 		Ports: map[string][]enginetest.Binding{"80/tcp": {{HostIP: "0.0.0.0", HostPort: "18080"}}}})
 	want("shop_web_3", "registered a passing container 127.0.0.1:18080")
 	eng.Die(id, 1, false)
-	want("shop_web_3", "registered a passing container 127.0.0.1:18080", "deregistered a  container")
+	want("shop_web_3", "registered a passing container 127.0.0.1:18080", "deregistered a  container exited with code 1")
 
 	put := func(s *agent, path, body string) {
 		t.Helper()

@@ -124,6 +124,21 @@ func TestPromise_Notifications_ClientReportsTheOnlyServer(t *testing.T) {
 	in.await("no-leader", "opened closed")
 }
 
+func TestPromise_Notifications_SenderIsCutOffFromTheServers(t *testing.T) {
+	beside(t)
+	in := inbox{t, filepath.Join(t.TempDir(), "events")}
+	c := newCluster(t, options{servers: 3, configure: in.configure})
+	for _, chain := range []string{"INPUT", "OUTPUT"} {
+		for _, end := range []string{"--dport", "--sport"} {
+			testutil.NoError(t, c.servers[0].iptables("-I", chain, "-p", "tcp", end, "8300", "-j", "DROP"))
+		}
+	}
+	testutil.NoError(t, c.servers[1].putWithin(patience(10*time.Second), "/v1/agent/service/register",
+		`{"Name": "pay", "Check": {"TTL": "1h", "Status": "critical"}}`))
+	in.await("service-down pay", "opened")
+	in.await("stale-replica s1", "opened")
+}
+
 func TestProblems_OtherDatacenterIsIncluded(t *testing.T) {
 	beside(t)
 	c := newCluster(t, options{servers: 1, datacenters: 2})

@@ -156,7 +156,7 @@ func TestThreeHosts(t *testing.T) {
 	}
 	for _, h := range all {
 		h.sh(doc.command(`echo "notify`) + "\n" + doc.command(`echo "backup`))
-		h.sh("echo 'notify: {delay: 1s}' >/etc/berth/sooner.yaml; " + doc.command("systemctl reload"))
+		h.sh("echo 'notify: {delay: 1s}' >/etc/berth/sooner.yaml; " + doc.command("berth reload"))
 	}
 
 	tr.begin("deploy")

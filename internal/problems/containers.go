@@ -1,0 +1,114 @@
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"berth"
+)
+
+// Reason codes of `berth explain`.
+const (
+	reasonIgnored      = "ignored-by-key"
+	reasonUnnamed      = "explicit-no-name"
+	reasonDeregistered = "deregistered"
+	reasonFlapping     = "flapping"
+)
+
+// internalPort has the reasons that are normal for one port of a container that registers another.
+var internalPort = []string{"not-published", "loopback-only"}
+
+const recreateRemedy = "Correct the label, and create the container again."
+
+// AddContainers adds what follows from the registrator's explanations. overdue reports whether an
+// instance was deregistered because its check stayed critical.
+func (r *Report) AddContainers(
+	node string, containers []berth.ContainerReport, overdue func(serviceID string) bool,
+) {
+	for i := range containers {
+		c := &containers[i]
+		for _, port := range c.Ports {
+			switch {
+			case port.Reason != "" || port.Service == "":
+			case isNamed(c, port):
+				r.Labelled = append(r.Labelled, port.Service)
+			default:
+				r.Implicit = append(r.Implicit, Unlabelled{Service: port.Service, Container: c.Name})
+			}
+		}
+		if p := containerProblem(c, overdue); p.Kind != "" && c.State == "running" {
+			p.ID, p.Node, p.Container = newID("container", node, c.Name), node, c.Name
+			p.Severity, p.Why = cmp.Or(p.Severity, Warning), excerpt(p.Why)
+			r.Problems = append(r.Problems, p)
+		}
+	}
+	r.Labelled = sortedSet(r.Labelled)
+}
+
+// isNamed reports whether a port's service has its name from the container's settings. With
+// several ports, the name has a suffix.
+func isNamed(c *berth.ContainerReport, port berth.PortReport) bool {
+	return slices.ContainsFunc(c.Named, func(name string) bool {
+		return port.Service == name || strings.HasPrefix(port.Service, name+"-")
+	})
+}
+
+// containerProblem returns the container's first problem, or one without a Kind.
+func containerProblem(c *berth.ContainerReport, overdue func(string) bool) Problem {
+	for _, port := range c.Ports {
+		if port.Reason == reasonDeregistered && overdue(port.ServiceID) {
+			return Problem{
+				Kind: KindOverdue, Service: port.Service,
+				What:   fmt.Sprintf("Container %s keeps failing its check", c.Name),
+				Why:    "the check was critical for so long that its service was deregistered",
+				Remedy: "Repair the container. It is registered again when the check passes.",
+			}
+		}
+	}
+	if len(c.Misspelt) > 0 {
+		return Problem{
+			Kind: KindMisspeltLabel, What: fmt.Sprintf("Container %s has a misspelt label", c.Name),
+			Why: strings.Join(c.Misspelt, " "), Remedy: recreateRemedy,
+		}
+	}
+	if why, remedy := whyUnregistered(c); why != "" {
+		return Problem{
+			Kind: KindUnregistered, Service: c.Named[0], Why: why, Remedy: remedy,
+			What: fmt.Sprintf("Container %s is not registered as %s", c.Name, c.Named[0]),
+		}
+	}
+	registered := slices.ContainsFunc(c.Ports, func(p berth.PortReport) bool { return p.Reason == "" })
+	if registered && len(c.Unusable) > 0 { // an instance that has lost its check looks healthy
+		return Problem{
+			Kind: KindIgnoredLabel, What: fmt.Sprintf("A label of container %s has no effect", c.Name),
+			Why: strings.Join(c.Unusable, "; "), Remedy: recreateRemedy,
+		}
+	}
+	return Problem{}
+}
+
+// whyUnregistered is empty unless the container asks for a name, and lacks it by mistake.
+func whyUnregistered(c *berth.ContainerReport) (why, remedy string) {
+	if len(c.Named) == 0 {
+		return "", ""
+	}
+	reason, detail, advice := c.Reason, c.Detail, c.Advice
+	nameIsUsed := false
+	for _, port := range c.Ports {
+		nameIsUsed = nameIsUsed || isNamed(c, port) || port.Reason == reasonIgnored
+		if reason == "" && !port.OnPurpose && !slices.Contains(internalPort, port.Reason) {
+			reason, detail, advice = port.Reason, port.Detail, port.Advice
+		}
+	}
+	switch {
+	case (reason == "" || reason == reasonUnnamed) && !nameIsUsed && len(c.Ports) > 0:
+		return "the name is for none of its published ports",
+			"Use the container's own port in SERVICE_<port>_NAME, publish it, " +
+				"and create the container again."
+	case reason == "", advice.OnPurpose, reason == reasonDeregistered, reason == reasonFlapping:
+		return "", "" // deliberate, or part of a crash
+	}
+	return strings.TrimSuffix(cmp.Or(advice.Title, reason)+": "+detail, ": "), advice.Remedy
+}
