@@ -87,11 +87,13 @@ func TestPromise_Notifications_OnceAcrossLostServers(t *testing.T) {
 		`{"Name": "pay", "Check": {"TTL": "1h", "Status": "critical"}}`))
 	in.await("service-down pay", "opened")
 
-	c.eventually(patience(30*time.Second), func() error { // s1 both leads and sends
+	id, err := os.ReadFile(filepath.Join(s1.dataDir(), "node-id"))
+	testutil.NoError(t, err)
+	c.eventually(patience(10*time.Second), func() error { // s1 both leads and sends
 		if c.waitLeader("dc1", patience(20*time.Second)) == s1 {
 			return nil
 		}
-		out, _ := s1.berth("operator", "raft", "transfer-leader")
+		out, _ := s1.berth("operator", "raft", "transfer-leader", "-id", strings.TrimSpace(string(id)))
 		return fmt.Errorf("s1 does not lead: %s", out)
 	})
 	s1.Kill()
