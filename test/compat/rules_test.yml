@@ -11,24 +11,13 @@ tests:
         exp_samples:
           - {labels: '{alertname="BerthNoMetrics"}', value: 1}
 
-  - name: dc1 has several problems, dc2 lost its leader, dc3 has one server and is well
+  - name: the hosts of dc1 are slow or overloaded, the others are well
     interval: 15s
     input_series:
       - {series: 'berth_agent_info{job="berth", instance="a", node="app-1", datacenter="dc1", version="1.0"}', values: '1x80'}
       - {series: 'berth_agent_info{job="berth", instance="b", node="app-2", datacenter="dc1", version="1.0"}', values: '1x80'}
       - {series: 'berth_agent_info{job="berth", instance="c", node="app-3", datacenter="dc2", version="1.0"}', values: '1x80'}
       - {series: 'berth_agent_info{job="berth", instance="d", node="app-4", datacenter="dc3", version="1.0"}', values: '1x80'}
-      - {series: 'berth_cluster_servers{job="berth", instance="a", datacenter="dc1"}', values: '3x80'}
-      - {series: 'berth_cluster_spare_servers{job="berth", instance="a", datacenter="dc1"}', values: '0x80'}
-      - {series: 'berth_cluster_member_alive{job="berth", instance="a", datacenter="dc1", member="app-1"}', values: '1x80'}
-      - {series: 'berth_cluster_member_alive{job="berth", instance="a", datacenter="dc1", member="db-5"}', values: '0x80'}
-      - {series: 'berth_cluster_servers{job="berth", instance="d", datacenter="dc3"}', values: '1x80'}
-      - {series: 'berth_cluster_spare_servers{job="berth", instance="d", datacenter="dc3"}', values: '0x80'}
-      - {series: 'berth_dns_replica_lag_seconds{job="berth", instance="a"}', values: '0x80'}
-      - {series: 'berth_dns_replica_lag_seconds{job="berth", instance="b"}', values: '0+15x80'}
-      - {series: 'berth_dns_replica_lag_seconds{job="berth", instance="c"}', values: '0+15x80'}
-      - {series: 'berth_dns_replica_lag_seconds{job="berth", instance="d"}', values: '0x80'}
-      - {series: 'berth_dns_replica_synced{job="berth", instance="b"}', values: '1x80'}
       - {series: 'berth_dns_forwarded_total{job="berth", instance="a"}', values: '0+10x80'}
       - {series: 'berth_dns_failed_total{job="berth", instance="a"}', values: '0+1x80'}
       - {series: 'berth_dns_forwarded_total{job="berth", instance="d"}', values: '7x80'}
@@ -38,10 +27,6 @@ tests:
       - {series: 'berth_dns_rate_limited_total{job="berth", instance="b"}', values: '0x80'}
       - {series: 'berth_dns_socket_drops_total{job="berth", instance="b"}', values: '0x80'}
       - {series: 'berth_dns_panics_total{job="berth", instance="b"}', values: '0x70 1x10'}
-      - {series: 'berth_checks{job="berth", instance="a", status="critical"}', values: '2x80'}
-      - {series: 'berth_checks{job="berth", instance="b", status="maintenance"}', values: '2x80'}
-      - {series: 'berth_docker_up{job="berth", instance="a"}', values: '1x80'}
-      - {series: 'berth_docker_up{job="berth", instance="b"}', values: '0x80'}
       - {series: 'berth_docker_dirty{job="berth", instance="a"}', values: '3x80'}
       - {series: 'berth_docker_dirty{job="berth", instance="b"}', values: '3 0x79'}
       - {series: 'berth_docker_events_missed_total{job="berth", instance="b"}', values: '0x70 1x10'}
@@ -49,38 +34,57 @@ tests:
       - {series: 'consul_raft_commitTime_sum{job="berth", instance="a"}', values: '0+3000x80'}
       - {series: 'consul_raft_commitTime_count{job="berth", instance="a"}', values: '0+10x80'}
     promql_expr_test:
-      - expr: count by (alertname, datacenter, member, node) (ALERTS{alertstate="firing"})
+      - expr: count by (alertname, node) (ALERTS{alertstate="firing"})
         eval_time: 19m
         exp_samples:
-          - {labels: '{alertname="BerthNoLeader", datacenter="dc2"}', value: 1}
-          - {labels: '{alertname="BerthNoSpareServer", datacenter="dc1"}', value: 1}
-          - {labels: '{alertname="BerthHostSilent", datacenter="dc1", member="db-5"}', value: 1}
-          - {labels: '{alertname="BerthChecksCritical", node="app-1"}', value: 1}
-          - {labels: '{alertname="BerthDockerSilent", node="app-2"}', value: 1}
           - {labels: '{alertname="BerthContainersWait", node="app-1"}', value: 1}
           - {labels: '{alertname="BerthContainerEventsLost", node="app-2"}', value: 1}
           - {labels: '{alertname="BerthContainerRestarts", node="app-1"}', value: 1}
-          - {labels: '{alertname="BerthDNSOldCatalog", datacenter="dc1", node="app-2"}', value: 1}
           - {labels: '{alertname="BerthDNSForwardFails", node="app-1"}', value: 1}
           - {labels: '{alertname="BerthDNSUpstreamSilent", node="app-1"}', value: 1}
           - {labels: '{alertname="BerthDNSOverload", node="app-2"}', value: 1}
           - {labels: '{alertname="BerthRaftSlow", node="app-1"}', value: 1}
           - {labels: '{alertname="BerthBug", node="app-2"}', value: 1}
 
-  - name: a server of dc1 has diverged, dc2 has a cluster conflict, dc3 is well
+  - name: each problem fires one alert, also when several agents export it
     interval: 15s
     input_series:
-      - {series: 'berth_agent_info{job="berth", instance="a", node="s1", datacenter="dc1", version="1.0"}', values: '1x80'}
-      - {series: 'berth_cluster_server_diverged{datacenter="dc1", server="s1"}', values: '0x80'}
-      - {series: 'berth_cluster_server_diverged{datacenter="dc1", server="s2"}', values: '1x80'}
-      - {series: 'berth_cluster_problems{datacenter="dc1"}', values: '1x80'}
-      - {series: 'berth_cluster_server_diverged{datacenter="dc2", server="s1"}', values: '0x80'}
-      - {series: 'berth_cluster_problems{datacenter="dc2"}', values: '1x80'}
-      - {series: 'berth_cluster_server_diverged{datacenter="dc3", server="s1"}', values: '0x80'}
-      - {series: 'berth_cluster_problems{datacenter="dc3"}', values: '0x80'}
+      - {series: 'berth_agent_info{job="berth", instance="a", node="app-1"}', values: '1x80'}
+      - {series: 'berth_docker_flaps_damped_total{job="berth", instance="a"}', values: '0x50 1x30'}
+      - {series: 'berth_problem{instance="b", id="no-leader", kind="no-leader"}', values: '1x80'}
+      - {series: 'berth_problem{instance="a", id="no-leader", kind="no-leader"}', values: '1x80'}
+      - {series: 'berth_problem{instance="a", id="service-down", kind="service-down"}', values: '1x80'}
+      - {series: 'berth_problem{instance="a", id="service-degraded", kind="service-degraded"}', values: '1x80'}
+      - {series: 'berth_problem{instance="a", id="host-check", kind="host-check"}', values: '1x80'}
+      - {series: 'berth_problem{instance="a", id="crash", kind="crash", node="app-1", severity="critical", what="Container pay crashed", remedy="Start it."}', values: '1x80'}
+      - {series: 'berth_problem{instance="a", id="host-silent", kind="host-silent"}', values: '1x80'}
+      - {series: 'berth_problem{instance="a", id="docker-unreachable", kind="docker-unreachable"}', values: '1x80'}
+      - {series: 'berth_problem{instance="a", id="stale-replica", kind="stale-replica"}', values: '1x80'}
+      - {series: 'berth_problem{instance="a", id="diverged", kind="diverged"}', values: '1x80'}
+      - {series: 'berth_problem{instance="a", id="cluster", kind="cluster"}', values: '1x80'}
+      - {series: 'berth_problem{instance="a", id="no-failure-tolerance", kind="no-failure-tolerance"}', values: '1x80'}
+      - {series: 'berth_problem{instance="a", id="disk-full", kind="disk-full"}', values: '1x80'}
+      - {series: 'berth_problem{instance="a", id="of-a-later-version", kind="of-a-later-version"}', values: '1x80'}
     promql_expr_test:
-      - expr: count by (alertname, datacenter, server) (ALERTS{alertstate="firing"})
+      - expr: count by (alertname, id) (ALERTS{alertstate="firing"})
         eval_time: 15m
         exp_samples:
-          - {labels: '{alertname="BerthServerDiverged", datacenter="dc1", server="s2"}', value: 1}
-          - {labels: '{alertname="BerthClusterProblem", datacenter="dc2"}', value: 1}
+          - {labels: '{alertname="BerthNoLeader", id="no-leader"}', value: 1}
+          - {labels: '{alertname="BerthServiceDown", id="service-down"}', value: 1}
+          - {labels: '{alertname="BerthChecksCritical", id="service-degraded"}', value: 1}
+          - {labels: '{alertname="BerthChecksCritical", id="host-check"}', value: 1}
+          - {labels: '{alertname="BerthContainerCrashed", id="crash"}', value: 1}
+          - {labels: '{alertname="BerthHostSilent", id="host-silent"}', value: 1}
+          - {labels: '{alertname="BerthDockerSilent", id="docker-unreachable"}', value: 1}
+          - {labels: '{alertname="BerthDNSOldCatalog", id="stale-replica"}', value: 1}
+          - {labels: '{alertname="BerthServerDiverged", id="diverged"}', value: 1}
+          - {labels: '{alertname="BerthClusterProblem", id="cluster"}', value: 1}
+          - {labels: '{alertname="BerthNoSpareServer", id="no-failure-tolerance"}', value: 1}
+          - {labels: '{alertname="BerthProblem", id="disk-full"}', value: 1}
+          - {labels: '{alertname="BerthProblem", id="of-a-later-version"}', value: 1}
+    alert_rule_test:
+      - alertname: BerthContainerCrashed
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {id: crash, node: app-1, severity: critical, what: Container pay crashed, remedy: Start it.}
+            exp_annotations: {summary: Container pay crashed, description: Start it. `berth doctor` says why.}
