@@ -145,6 +145,8 @@ func TestThreeHosts(t *testing.T) {
 	}
 	h1.sh(doc.command("systemctl restart docker"))
 
+	h1.sh("berth operator autopilot set-config -server-stabilization-time 1s") // to save the test 20 s
+
 	tr.begin("two joins")
 	for _, h := range backends {
 		join := doc.command("berth init -join")
