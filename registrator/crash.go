@@ -18,6 +18,7 @@ const (
 	eventSlack = 2 * time.Second
 	// maxCrashes bounds the crashes of removed containers, which only a successor ends.
 	maxCrashes = 256
+
 	// A container that ends within loopRun, after so many restarts, has crashed even with code 0.
 	loopRestarts = 3
 	loopRun      = 10 * time.Second
@@ -115,6 +116,8 @@ func (s *state) newEnd(rec *record, c *inspected, now time.Time) (runEnd, bool) 
 		if code, ok := ev.exitCode(); ok && !c.shadows("exitCode", "containerExitCode") {
 			end.code = code
 		}
+	case !finished.After(c.state.started): // the code is of an earlier run, as while Podman stops it
+		return end, false
 	case c.state.up() || !missed || !wasRegistered || !wasUnseen && !rec.running():
 		return end, false
 	}
