@@ -155,10 +155,11 @@ func TestLines_EachGetsItsOwnAnswer(t *testing.T) {
 			}
 		}()
 	}
-	gone, err := net.ListenPacket("udp", "127.0.0.1:0")
+	// A connected socket refuses all others, and keeps a line from getting its port and hearing itself.
+	refusing, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(servers[0]))
 	testutil.NoError(t, err)
-	servers = append(servers, gone.LocalAddr().(*net.UDPAddr).AddrPort())
-	testutil.NoError(t, gone.Close())
+	defer refusing.Close()
+	servers = append(servers, refusing.LocalAddr().(*net.UDPAddr).AddrPort())
 	var all sync.WaitGroup
 	for i := range 20 {
 		all.Go(func() {
