@@ -8,9 +8,11 @@ BINARY      := bin/berth
 LDFLAGS     := -s -w -X main.version=$(VERSION) -X berth/internal/version.commit=$(COMMIT)
 GO          ?= go
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
-RACE        := ./registrator/... ./store/... ./agent/... ./dnsproxy/... ./httpapi/... ./internal/...
+# The two that are left out have no goroutines, and are slow under the race detector.
+RACE         = $(filter-out berth/internal/arch berth/registrator/labels, \
+	$(shell $(GO) list ./registrator/... ./store/... ./agent/... ./dnsproxy/... ./httpapi/... ./internal/...))
 
-# Tests are compiled as the binary is, so that no package is compiled twice.
+# Tests are compiled as the binary is, so that no package is compiled twice. They leave vet to `make lint`.
 export CGO_ENABLED := 0
 export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath
 
@@ -66,10 +68,10 @@ test: ## every test, with real Docker
 	@BERTH_REQUIRE_DOCKER=1 FAULT_ARGS='-skip TestSchedule' scripts/beside.sh e2e docs fault unit engine-oldest browser releases
 
 e2e: build ## the binary with real Docker engines, DNS clients and databases
-	$(GO) test -tags e2e -timeout 25m -count=1 -parallel 4 ./test/e2e
+	$(GO) test -vet off -tags e2e -timeout 25m -count=1 -parallel 4 ./test/e2e
 
 engine-oldest: build ## the main job on Docker 20.10
-	BERTH_TEST_ENGINE=bookworm BERTH_REQUIRE_DOCKER=1 $(GO) test -tags e2e -timeout 10m -count=1 \
+	BERTH_TEST_ENGINE=bookworm BERTH_REQUIRE_DOCKER=1 $(GO) test -vet off -tags e2e -timeout 10m -count=1 \
 		-run 'TestContainer_|TestEngine_|TestNetworks_' -skip Storm ./test/e2e
 
 engine-newest: build ## the tests with containers on the Docker and Compose of Debian unstable; not in CI
@@ -81,32 +83,32 @@ browser: build ## the web interface in Chromium, with real agents and containers
 
 docs: build ## every command of the pages for users, and the demonstrations
 	@scripts/setup.sh curl iproute2 iptables
-	BERTH_REQUIRE_DOCKER=1 $(GO) test -tags e2e -timeout 25m -count=1 -parallel 2 ./test/docs
+	BERTH_REQUIRE_DOCKER=1 $(GO) test -vet off -tags e2e -timeout 25m -count=1 -parallel 2 ./test/docs
 
 # One schedule again: make fault BERTH_SEED=1234
 FAULT_DURATION ?= 1m
 fault: build ## every promised failure on real processes in network namespaces, then random ones; needs root
 	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables
 	BERTH_FLIPS=300 $(GO) test -count=1 -run Flip ./store/consensus
-	BERTH_REQUIRE_FAULT=1 BERTH_REQUIRE_DOCKER=1 BERTH_FAULT_DURATION=$(FAULT_DURATION) $(GO) test -tags fault -timeout 30m -count=1 -parallel 64 $(FAULT_ARGS) ./test/fault
+	BERTH_REQUIRE_FAULT=1 BERTH_REQUIRE_DOCKER=1 BERTH_FAULT_DURATION=$(FAULT_DURATION) $(GO) test -vet off -tags fault -timeout 30m -count=1 -parallel 64 $(FAULT_ARGS) ./test/fault
 
 SOAK ?= 60m
 soak: build ## an hour of random failures under load, judged
 	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables
-	BERTH_REQUIRE_FAULT=1 BERTH_FAULT_DURATION=$(SOAK) $(GO) test -tags fault -timeout 90m -count=1 -v -run TestSchedule ./test/fault
+	BERTH_REQUIRE_FAULT=1 BERTH_FAULT_DURATION=$(SOAK) $(GO) test -vet off -tags fault -timeout 90m -count=1 -v -run TestSchedule ./test/fault
 
 hosts-image:
 	@scripts/setup.sh debootstrap
 	@scripts/debian-image.sh host docker.io,iptables,haproxy,dnsmasq-base >/dev/null
 
 hosts: hosts-image ## three hosts with systemd, the package and an engine each, from init to restore; needs root
-	$(GO) test -tags hosts -timeout 20m -count=1 -v ./test/hosts $(HOSTS_ARGS)
+	$(GO) test -vet off -tags hosts -timeout 20m -count=1 -v ./test/hosts $(HOSTS_ARGS)
 
 releases: ## the data, interfaces and upgrades of earlier releases, built from the git history
-	$(GO) test -tags releases -timeout 15m -count=1 ./test/releases
+	$(GO) test -vet off -tags releases -timeout 15m -count=1 ./test/releases
 
 unit: ## tests without Docker
-	$(GO) test -timeout 10m -parallel 4 ./...
+	$(GO) test -vet off -timeout 10m -parallel 4 ./...
 
 # The skipped test runs in `make unit`. raft 1.8.0 reads a peer's ID without its lock (updateLastAppended) while an
 # address change writes the same ID, and Go cannot suppress a single report.
@@ -116,11 +118,10 @@ race: ## the race detector on everything that has goroutines
 compat: build ## other people's Consul clients against the binary
 	test/compat/run.sh -v
 
-ahead: ## prepares what race, compat, lint and hosts need
+ahead: ## compiles what race, compat and lint need
 	@test/compat/run.sh prepare
 	@CGO_ENABLED=1 $(GO) list -race -test -export $(RACE) >/dev/null
 	@$(GO) run $(STATICCHECK) -version >/dev/null
-	@$(MAKE) -s hosts-image
 
 lint: ## formatting, vet, static analysis, import rules
 	@bad=$$(gofmt -l .); test -z "$$bad" || { echo "not formatted: $$bad" >&2; exit 1; }
@@ -132,15 +133,15 @@ lint: ## formatting, vet, static analysis, import rules
 	scripts/lint-js.sh
 
 bench-latency: build ## container start to name, stop to gone, on real containers
-	$(GO) test -tags e2e -run '^$$' -bench 'Container|RemoveAtOnce' -benchtime 1x -v ./test/e2e
+	$(GO) test -vet off -tags e2e -run '^$$' -bench 'Container|RemoveAtOnce' -benchtime 1x -v ./test/e2e
 
 bench-cluster: build ## forming, fail-over, writes of three servers, changes to clients, DNS meanwhile
 	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables
-	BERTH_REQUIRE_FAULT=1 BERTH_FIGURES=1 $(GO) test -tags fault -timeout 15m -count=1 -v -run 'TestFigure|ThreeServersForm|LeaderKilled|AllServersGone' ./test/fault
+	BERTH_REQUIRE_FAULT=1 BERTH_FIGURES=1 $(GO) test -vet off -tags fault -timeout 15m -count=1 -v -run 'TestFigure|ThreeServersForm|LeaderKilled|AllServersGone' ./test/fault
 
 bench-scale: build ## three servers and up to 1,000 hosts: costs, a lost server, a power cut; then the law for 5,000 hosts
 	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables
-	BERTH_REQUIRE_FAULT=1 BERTH_FIGURES=1 $(GO) test -tags fault -timeout 10m -count=1 -v -run TestScale ./test/fault
+	BERTH_REQUIRE_FAULT=1 BERTH_FIGURES=1 $(GO) test -vet off -tags fault -timeout 10m -count=1 -v -run TestScale ./test/fault
 
 bench-dns: ## DNS next to dnsmasq and to a responder that does nothing
 	@BERTH_NO_DOCKER=1 scripts/setup.sh dnsperf dnsmasq-base
