@@ -106,7 +106,7 @@ func TestHTTP_TLS(t *testing.T) {
 }
 
 func TestTCP(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", testutil.FreePort(t)))
 	testutil.NoError(t, err)
 	addr := l.Addr().String()
 	expect(t, run(t, berth.CheckTarget{TCP: addr}), "passing", "TCP connect "+addr+": Success")

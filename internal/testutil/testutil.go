@@ -3,14 +3,10 @@ package testutil
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
-	"math/rand/v2"
-	"net"
 	"reflect"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -46,47 +42,6 @@ func Eventually(t testing.TB, limit, every time.Duration, f func() error) {
 		}
 		time.Sleep(every)
 	}
-}
-
-// FreePort takes ports below those that the kernel chooses itself: the kernel could give such a port to
-// another program before the test uses it. Tests with fixed ports use those below firstPort.
-const (
-	firstPort = 26_000
-	lastPort  = 32_000
-)
-
-// portsTried counts the ports; each process begins at another one.
-var portsTried atomic.Uint32
-
-func init() { portsTried.Store(rand.Uint32N(lastPort - firstPort)) }
-
-// FreePort returns a port that is free on all addresses for TCP and UDP now, and that no other call in
-// this process has got.
-func FreePort(t testing.TB) int {
-	t.Helper()
-	for range lastPort - firstPort {
-		port := firstPort + int(portsTried.Add(1)%(lastPort-firstPort))
-		if free(port) {
-			return port
-		}
-	}
-	t.Fatal("no port is free for both TCP and UDP")
-	return 0
-}
-
-func free(port int) bool {
-	addr := fmt.Sprintf(":%d", port)
-	l, err := net.Listen("tcp", addr)
-	if err != nil {
-		return false
-	}
-	defer l.Close()
-	p, err := net.ListenPacket("udp", addr)
-	if err != nil {
-		return false
-	}
-	p.Close()
-	return true
 }
 
 // Logger writes to the test's log; lines that come after the test's end are dropped.

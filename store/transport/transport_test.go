@@ -130,10 +130,7 @@ func TestTransport_RotationHasNoBreak(t *testing.T) {
 
 func TestTransport_RoundTrip_NobodyThere(t *testing.T) {
 	a := listen(t, nil)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	testutil.NoError(t, err)
-	l.Close()
-	req, err := http.NewRequest(http.MethodGet, "http://"+l.Addr().String()+"/", nil)
+	req, err := http.NewRequest(http.MethodGet, fmt.Sprintf("http://127.0.0.1:%d/", testutil.FreePort(t)), nil)
 	testutil.NoError(t, err)
 	if _, err := a.RoundTrip(req); err == nil || !transport.NotSent(err) {
 		t.Errorf("got %v", err)

@@ -1,0 +1,62 @@
+package testutil
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"sync/atomic"
+	"syscall"
+	"testing"
+)
+
+// FreePort takes ports below those that the kernel chooses itself: the kernel could give such a port to
+// another program before the test uses it. Tests with fixed ports use those below firstPort.
+const (
+	firstPort = 26_000
+	lastPort  = 32_000
+)
+
+// portsTried counts the ports; each process begins at another one.
+var portsTried atomic.Uint32
+
+func init() { portsTried.Store(rand.Uint32N(lastPort - firstPort)) }
+
+// FreePort returns a port that is free on all addresses for TCP and UDP now. No other call gets it
+// until the test ends, in this process or another.
+func FreePort(t testing.TB) int {
+	t.Helper()
+	for range lastPort - firstPort {
+		port := firstPort + int(portsTried.Add(1)%(lastPort-firstPort))
+		// An abstract socket has the scope of a port, the network namespace, and ends with its process.
+		claim, err := net.ListenPacket("unixgram", fmt.Sprint("@berth-test-port-", port))
+		if err != nil {
+			continue
+		}
+		if free(port) {
+			t.Cleanup(func() { claim.Close() })
+			return port
+		}
+		claim.Close()
+	}
+	t.Fatal("no port is free for both TCP and UDP")
+	return 0
+}
+
+// free tries a port. No program may be started meanwhile: between fork and exec it would hold the
+// sockets open after they were closed here.
+func free(port int) bool {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	addr := fmt.Sprintf(":%d", port)
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
+		return false
+	}
+	defer l.Close()
+	p, err := net.ListenPacket("udp", addr)
+	if err != nil {
+		return false
+	}
+	p.Close()
+	return true
+}
