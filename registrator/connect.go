@@ -150,6 +150,8 @@ func (w *watcher) connection(ctx context.Context) (*engine, error) {
 	g.Go(func() error { return w.listLoop(cctx, eng, info, ready) })
 	if info.podman {
 		g.Go(func() error { return w.pollStops(cctx, eng) })
+	} else {
+		g.Go(func() error { return w.findFailedAtBoot(cctx, eng) })
 	}
 	err = g.Wait()
 	return eng, err

@@ -19,6 +19,8 @@ type inspected struct {
 	restarts    int // by its restart policy, since it was last started by hand
 	autoRemove  bool
 	pod         string // ID of the Podman pod whose network it has
+
+	hasRestartPolicy bool
 }
 
 type containerState struct {
@@ -26,6 +28,7 @@ type containerState struct {
 	running, paused, restarting, dead bool
 	exitCode, pid                     int
 	oomKilled                         bool
+	startError                        string // why the last start has failed
 	started, finished                 time.Time
 	health                            string // "", none, starting, healthy, unhealthy
 	healthOutput                      string

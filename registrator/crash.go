@@ -34,6 +34,8 @@ type ending struct {
 	oom      int64
 	stopped  int64
 	services []string // what the container had registered last
+
+	startError string // that judgeStart has seen last
 }
 
 // noteEnding keeps an event for judgeEnd. A late one takes back a crash.
@@ -150,12 +152,7 @@ func (s *state) openCrash(rec *record, c *inspected, end runEnd, now time.Time) 
 	crash := problems.Crash{
 		ContainerID: rec.id, Container: c.Name, AutoRemove: c.autoRemove,
 		ExitCode: end.code, OOM: end.oom, Since: at, Last: at, Count: 1,
-		Services: rec.ending.services,
-	}
-	if len(rec.defs) > 0 {
-		crash.Services = serviceNames(rec.defs)
-	} else if len(crash.Services) == 0 && !rec.running() { // it ended before it was registered
-		crash.Services = s.read(rec, c, c).Named
+		Services: s.servicesOf(rec, c),
 	}
 	if old := s.crashes[rec.id]; old != nil {
 		crash.Since, crash.Count, crash.Services = old.Since, old.Count+1, old.Services
@@ -164,10 +161,25 @@ func (s *state) openCrash(rec *record, c *inspected, end runEnd, now time.Time) 
 		return
 	}
 	s.exitCauses.put(rec.id, crash.Cause(), now)
-	s.crashes[rec.id] = &crash
-	s.closeReplaced(rec.id, c, crash.Services)
+	s.addCrash(&crash, c)
+}
+
+func (s *state) addCrash(crash *problems.Crash, c *inspected) {
+	s.crashes[crash.ContainerID] = crash
+	s.closeReplaced(c, crash.Services)
 	s.dropOldestCrash()
 	s.save.fire()
+}
+
+// servicesOf names the services that a container has had, or has asked for.
+func (s *state) servicesOf(rec *record, c *inspected) []string {
+	switch {
+	case len(rec.defs) > 0:
+		return serviceNames(rec.defs)
+	case len(rec.ending.services) == 0 && !rec.running(): // it ended before it was registered
+		return s.read(rec, c, c).Named
+	}
+	return rec.ending.services
 }
 
 func serviceNames(defs []berth.ServiceDefinition) (names []string) {
@@ -178,18 +190,22 @@ func serviceNames(defs []berth.ServiceDefinition) (names []string) {
 	return slices.Compact(names)
 }
 
-// closeReplaced closes the crashes of the containers that c has replaced: it was created after
-// their end, and has the name or a service of theirs.
-func (s *state) closeReplaced(id string, c *inspected, services []string) {
-	for old, crash := range s.crashes {
-		shared := slices.ContainsFunc(services, func(name string) bool {
-			return slices.Contains(crash.Services, name)
-		})
-		successor := old != id && c.created.After(crash.Last) && !c.OneOff()
-		if successor && (shared || c.Name == crash.Container) {
-			s.closeCrash(old)
+// closeReplaced closes the crashes of the containers that c has replaced.
+func (s *state) closeReplaced(c *inspected, services []string) {
+	for id, crash := range s.crashes {
+		if replaces(c, services, crash) {
+			s.closeCrash(id)
 		}
 	}
+}
+
+// replaces reports whether c was created after a crash, and has the name or a service of its container.
+func replaces(c *inspected, services []string, crash *problems.Crash) bool {
+	shared := slices.ContainsFunc(services, func(name string) bool {
+		return slices.Contains(crash.Services, name)
+	})
+	successor := c.ID != crash.ContainerID && c.created.After(crash.Last) && !c.OneOff()
+	return successor && (shared || c.Name == crash.Container)
 }
 
 func (s *state) dropOldestCrash() {

@@ -17,6 +17,7 @@ type change struct {
 	fromEvent   bool    // seen in an event, not by a timer
 	inspect     bool    // inspect the container if it has a record
 	evenUnknown bool    // inspect the container also without a record
+	created     bool    // the container is new, and may not have started
 	acts        []event // events that have an effect before the inspect: the latest die, destroy, kill and pause
 }
 
@@ -57,6 +58,7 @@ func (d *dirtySet) add(id string, c change, now time.Time) {
 	cur.fromEvent = cur.fromEvent || c.fromEvent
 	cur.inspect = cur.inspect || c.inspect
 	cur.evenUnknown = cur.evenUnknown || c.evenUnknown
+	cur.created = cur.created || c.created
 	for _, a := range c.acts {
 		cur.act(a)
 	}

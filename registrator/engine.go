@@ -258,6 +258,7 @@ func (e *engine) inspect(ctx context.Context, ref string) (*inspected, error) {
 	}
 	c.created, _ = time.Parse(time.RFC3339Nano, in.Created)
 	c.restarts, c.autoRemove = in.RestartCount, in.HostConfig != nil && in.HostConfig.AutoRemove
+	c.hasRestartPolicy = in.HostConfig != nil && !in.HostConfig.RestartPolicy.IsNone()
 	if labels.IsImageID(c.Image) && in.Image != "" {
 		if img, ierr := e.cli.ImageInspect(ctx, in.Image); ierr == nil && len(img.RepoTags) > 0 {
 			c.RepoTag = img.RepoTags[0]
@@ -351,7 +352,7 @@ func toSocket(ip, port, proto string) labels.Socket {
 
 func toState(s *container.State) containerState {
 	out := containerState{status: s.Status, running: s.Running, paused: s.Paused, restarting: s.Restarting,
-		dead: s.Dead, exitCode: s.ExitCode, pid: s.Pid, oomKilled: s.OOMKilled}
+		dead: s.Dead, exitCode: s.ExitCode, pid: s.Pid, oomKilled: s.OOMKilled, startError: s.Error}
 	out.finished, _ = time.Parse(time.RFC3339Nano, s.FinishedAt)
 	out.started, _ = time.Parse(time.RFC3339Nano, s.StartedAt)
 	if s.Health != nil && s.Health.Status != "none" {
@@ -364,7 +365,7 @@ func toState(s *container.State) containerState {
 }
 
 // watchedActions are the events that the engine is asked for. The exec_* events of health probes would be far too many.
-var watchedActions = []string{"start", "die", "destroy", "kill", "stop", "restart", "pause", "unpause", "oom", "rename",
+var watchedActions = []string{"create", "start", "die", "destroy", "kill", "stop", "restart", "pause", "unpause", "oom", "rename",
 	"update", "health_status", "connect", "disconnect", "remove", "reload"}
 
 // events passes events to put until the stream ends, and returns why. ready is called when the engine has answered.

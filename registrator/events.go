@@ -8,7 +8,7 @@ import (
 
 // ignoredActions do not change what is registered.
 var ignoredActions = map[string]bool{
-	"create": true, "attach": true, "detach": true, "commit": true, "copy": true, "export": true, "resize": true,
+	"attach": true, "detach": true, "commit": true, "copy": true, "export": true, "resize": true,
 	"top": true, "archive-path": true, "extract-to-dir": true, "prune": true, "checkpoint": true,
 	"init": true, "mount": true, "unmount": true, "cleanup": true, "history": true, "exec_died": true, // Podman
 }
@@ -58,6 +58,8 @@ func (w *watcher) observeContainer(ev event, now time.Time) {
 	case "destroy", "remove":
 		ev.action = "destroy"
 		m.fast, m.acts = true, []event{trim(ev)}
+	case "create":
+		m = change{created: true}
 	case "oom", "stop":
 		m.acts = []event{trim(ev)}
 	case "pause":

@@ -186,6 +186,7 @@ func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 	c.keepSiblings(rec.last)
 	rec.name, rec.last = c.Name, c
 	s.judgeEnd(rec, c, false, now)
+	s.judgeStart(rec, c, now)
 	p, isRunning := rec.phase.(*running)
 	switch {
 	case c.state.up() && isRunning && p.death != nil && c.Started == p.c.Started && p.death.stale < staleLimit:
@@ -245,7 +246,7 @@ func (s *state) updateRunning(rec *record, res *result, now time.Time) {
 	p.lifetime, p.death, p.paused, p.refused = life, nil, c.state.paused, false
 	s.rebuild(rec, p)
 	if !isRunning {
-		s.closeReplaced(rec.id, c, serviceNames(s.define(rec)))
+		s.closeReplaced(c, serviceNames(s.define(rec)))
 		s.resumeStop(rec, p, now)
 		s.inspectSiblings(c)
 	}

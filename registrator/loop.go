@@ -59,6 +59,8 @@ func (r *Registrator) step(ctx context.Context) time.Duration {
 			delete(r.state.timers, id)
 			if rec := r.state.records[id]; rec != nil {
 				r.state.settle(rec, now)
+			} else {
+				r.state.enqueue(id) // see awaitStart
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"berth"
@@ -41,6 +42,7 @@ type shared struct {
 
 	save       trigger // write docker.json
 	exitCauses exitCauses
+	rebooted   atomic.Bool // docker.json is of an earlier boot, and findFailedAtBoot is not done
 }
 
 var _ interface {

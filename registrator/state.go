@@ -21,7 +21,7 @@ const (
 type state struct {
 	*shared
 	records    map[string]*record
-	timers     map[string]time.Time       // when records have something due
+	timers     map[string]time.Time       // when records, or new containers, have something due
 	dependants map[string]map[string]bool // network owner -> who uses it
 	seen       seenEvents
 	warned     map[string]bool            // what logOnce has logged
@@ -111,6 +111,9 @@ func (s *state) applyChanges(now time.Time) time.Time {
 		if m.fromEvent {
 			s.lastEvents[id] = now
 			delete(s.unannounced, id)
+		}
+		if m.created {
+			s.awaitStart(id, now)
 		}
 		rec := s.records[id]
 		if rec == nil && len(m.acts) > 0 && (m.evenUnknown || s.queued[id] || s.inflight[id] != 0) {

@@ -23,7 +23,8 @@ type Unlabelled struct {
 	Hides     string `json:",omitempty"` // a name in a search domain that has the same first label
 }
 
-// Crash is the end of a service's container that nobody asked for. It is stored in docker.json.
+// Crash is the end of a service's container that nobody asked for, or its failed start. It is
+// stored in docker.json.
 type Crash struct {
 	ContainerID string
 	Container   string
@@ -35,6 +36,8 @@ type Crash struct {
 	Count       int
 	Running     bool `json:",omitempty"` // a restart policy has started it again
 	AutoRemove  bool `json:",omitempty"` // the engine removes it, and so an operator cannot
+
+	StartError string `json:",omitempty"` // why the engine could not start it
 }
 
 // ID is that of the crash's problem.
@@ -42,6 +45,9 @@ func (c *Crash) ID(node string) string { return newID("crash", node, c.Container
 
 // Cause says how the container ended.
 func (c *Crash) Cause() string {
+	if c.StartError != "" {
+		return "could not be started: " + excerpt(c.StartError)
+	}
 	if c.OOM {
 		return fmt.Sprintf("was killed for lack of memory (OOM), exit code %d", c.ExitCode)
 	}

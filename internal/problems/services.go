@@ -71,13 +71,16 @@ func (c *catalog) crash(node string, crash Crash) Problem {
 		p.Service = services[0].Name
 	}
 	p.markDown(services)
-	if crash.Count > 1 {
+	if crash.Count > 1 && crash.StartError == "" {
 		p.Why += fmt.Sprintf(", and has crashed %d times", crash.Count)
 	}
 	if crash.Running {
 		p.Why += "; its restart policy has started it again"
 	}
 	switch {
+	case crash.StartError != "":
+		p.What = fmt.Sprintf("Container %s failed to start on %s", crash.Container, node)
+		p.Remedy = "Repair what Docker's error names. "
 	case crash.OOM:
 		p.Remedy = "Give it more memory, or find what uses so much. "
 	case !crash.AutoRemove:

@@ -1,6 +1,7 @@
 package enginetest
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -44,6 +45,7 @@ type Container struct {
 	Running, Paused, Restarting, Dead, OOMKilled bool
 	ExitCode, RestartCount                       int
 	CreatedAt, StartedAt, FinishedAt             time.Time
+	StartError                                   string
 }
 
 // Event is one line of the event stream.
@@ -151,6 +153,7 @@ func (e *Engine) Start(id string) {
 		c.RestartCount = 0
 	}
 	c.Running, c.Restarting, c.Paused, c.Dead, c.ExitCode = true, false, false, false, 0
+	c.StartError = ""
 	at := e.now()
 	if !at.After(c.StartedAt) && e.clock >= 0 {
 		at = c.StartedAt.Add(1)
@@ -163,6 +166,13 @@ func (e *Engine) Start(id string) {
 		e.put(Event{Type: "network", Action: "connect", ID: n.ID, Attributes: map[string]string{"container": id, "name": name}})
 	}
 	e.emit("container", "start", c, nil)
+}
+
+// FailStart is a start that fails with this error. As with Docker, no event says so.
+func (e *Engine) FailStart(id, text string) {
+	e.Change(id, func(c *Container) {
+		c.Running, c.Restarting, c.ExitCode, c.StartError = false, false, cmp.Or(c.ExitCode, 128), text
+	})
 }
 
 // Die ends a container's process with a code. With a restart policy it goes into back-off

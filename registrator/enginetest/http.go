@@ -200,7 +200,7 @@ func stamp(t time.Time) string {
 
 func (e *Engine) inspectJSON(c *Container) any {
 	state := map[string]any{"Status": stateText(c), "Running": c.Running, "Paused": c.Paused, "Restarting": c.Restarting,
-		"Dead": c.Dead, "OOMKilled": c.OOMKilled, "ExitCode": c.ExitCode, "StartedAt": stamp(c.StartedAt), "FinishedAt": stamp(c.FinishedAt)}
+		"Dead": c.Dead, "OOMKilled": c.OOMKilled, "Error": c.StartError, "ExitCode": c.ExitCode, "StartedAt": stamp(c.StartedAt), "FinishedAt": stamp(c.FinishedAt)}
 	if c.Health != "" {
 		state["Health"] = map[string]any{"Status": c.Health, "FailingStreak": 0,
 			"Log": []any{map[string]any{"Start": stamp(c.StartedAt), "End": stamp(c.StartedAt), "ExitCode": 0, "Output": c.HealthOutput}}}
@@ -267,8 +267,9 @@ func (e *Engine) list(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	out := []any{}
+	exited := strings.Contains(r.FormValue("filters"), `"exited"`)
 	for _, c := range rows {
-		if c.Running {
+		if exited && stateText(c) == "exited" || !exited && c.Running {
 			out = append(out, listJSON(c, e.Now()))
 		}
 	}

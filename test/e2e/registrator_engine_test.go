@@ -280,3 +280,26 @@ func TestEngine_Storm(t *testing.T) {
 	})
 	t.Logf("all gone %v after docker rm -f returned", time.Since(removed).Round(time.Millisecond))
 }
+
+// A start that fails has no event of its own.
+func TestEngine_FailedStartIsAProblem(t *testing.T) {
+	e := dockertest.Shared(t)
+	a := startAgent(t, e.Host(), "-dev")
+	says := func(text string, want bool) {
+		t.Helper()
+		testutil.Eventually(t, soon, 100*time.Millisecond, func() error {
+			if out, _ := a.berth("doctor"); strings.Contains(out, text) != want {
+				return fmt.Errorf("want %q to be %v in:\n%s", text, want, out)
+			}
+			return nil
+		})
+	}
+	run := []string{"run", "-d", "-p", "8080", "-l", "SERVICE_8080_NAME=pay"}
+	if _, err := e.TryDocker(append(run, "--name", "pay-1", "--entrypoint", "/missing", dockertest.Image)...); err == nil {
+		t.Fatal("the container has started")
+	}
+	says("Container pay-1 failed to start", true)
+	says("/missing", true)
+	e.Docker(append(run, "--name", "pay-2", dockertest.Image)...)
+	says("pay-1", false)
+}

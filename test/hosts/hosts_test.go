@@ -71,7 +71,7 @@ func newReceiver(t *testing.T, ip string) *receiver {
 	r := &receiver{url: "http://" + listener.Addr().String()}
 	go http.Serve(listener, http.HandlerFunc(func(_ http.ResponseWriter, req *http.Request) {
 		var e notify.Event
-		if json.NewDecoder(req.Body).Decode(&e) == nil && e.Problem.ExitCode != nil {
+		if json.NewDecoder(req.Body).Decode(&e) == nil && e.Problem.ExitCode != nil && e.Problem.Service == "pay" {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			r.events = append(r.events, fmt.Sprint(e.Event, " ", e.Problem.Container, " ", *e.Problem.ExitCode))
@@ -203,7 +203,11 @@ func TestThreeHosts(t *testing.T) {
 	}
 
 	tr.begin("reboot")
-	h2.reboot()
+	h2.sh("mkdir /run/data; docker run -d --name db --restart always --mount type=bind,src=/run/data,dst=/data " +
+		"-p 8083:8080 -l SERVICE_8080_NAME=db webapp")
+	h2.reboot() // which empties /run
+	h1.await("berth doctor | grep -A3 'Container db failed to start on host-2' | grep /run/data")
+	h2.sh("docker rm db")
 	whole()
 
 	tr.begin("crash")

@@ -1,0 +1,106 @@
+package registrator
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/filters"
+
+	"berth/internal/backoff"
+	"berth/internal/problems"
+)
+
+// The engine sends no event for a start that fails, and lists only running containers. So berth
+// looks at a new container that has not started, and once after a boot at the stopped ones.
+
+// startPatience is how long after its creation a container is first looked at.
+const startPatience = 2 * time.Second
+
+// awaitStart asks for an inspect unless the container's start comes first.
+func (s *state) awaitStart(id string, now time.Time) {
+	if s.records[id] == nil {
+		s.timers[id] = now.Add(startPatience)
+	}
+}
+
+// judgeStart counts a failed start as a crash, once. c is the container's latest inspect.
+func (s *state) judgeStart(rec *record, c *inspected, now time.Time) {
+	if s.info.podman { // it keeps the errors of other commands in the same field
+		return
+	}
+	if c.state.running || c.state.dead {
+		rec.ending.startError = ""
+		return
+	}
+	if c.state.startError == "" && c.state.status == "created" { // it may wait for its dependencies
+		rec.retryAt = now.Add(min(max(now.Sub(c.created)/2, startPatience), s.cfg.FullInspect))
+	}
+	if c.state.startError == "" || c.state.startError == rec.ending.startError {
+		return
+	}
+	rec.ending.startError = c.state.startError
+	crash := s.crashes[rec.id]
+	if crash == nil {
+		crash = &problems.Crash{
+			ContainerID: rec.id, Container: c.Name, ExitCode: c.state.exitCode, Count: 1,
+			Since: now.UTC(), Last: c.created.UTC(), Services: s.servicesOf(rec, c),
+		}
+		if c.state.finished.After(c.created) {
+			crash.Last = c.state.finished.UTC()
+		}
+		if len(crash.Services) == 0 || c.OneOff() || c.autoRemove || s.hasSuccessor(crash) {
+			return
+		}
+		s.addCrash(crash, c)
+	}
+	crash.StartError = c.state.startError
+	s.save.fire()
+}
+
+// hasSuccessor reports whether a running container has replaced that of crash already.
+func (s *state) hasSuccessor(crash *problems.Crash) bool {
+	for _, rec := range s.records {
+		if rec.running() && replaces(rec.lifetime().c, serviceNames(rec.defs), crash) {
+			return true
+		}
+	}
+	return false
+}
+
+// findFailedAtBoot has the loop inspect the containers that their restart policy could not start.
+// The engine answers only after it has tried them all.
+func (w *watcher) findFailedAtBoot(ctx context.Context, eng *engine) error {
+	for w.rebooted.Load() {
+		err := eng.eachFailedRestart(ctx, func(id string) {
+			w.dirty.add(id, change{inspect: true, evenUnknown: true}, time.Now())
+		})
+		if err == nil {
+			w.rebooted.Store(false)
+			break
+		}
+		w.log.Debug("look for containers that did not start at boot", "err", err)
+		if backoff.Sleep(ctx, w.cfg.Resync) != nil {
+			break
+		}
+	}
+	return nil
+}
+
+func (e *engine) eachFailedRestart(ctx context.Context, found func(id string)) error {
+	listing, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	exited := filters.NewArgs(filters.Arg("status", "exited"))
+	rows, err := e.cli.ContainerList(listing, container.ListOptions{All: true, Filters: exited})
+	for i := range rows {
+		c, failure := inspectWithin(ctx, e, rows[i].ID)
+		switch {
+		case failure == nil && c.hasRestartPolicy && c.state.startError != "":
+			found(c.ID)
+		case failure != nil && !errors.Is(failure, errGone):
+			err = failure
+		}
+	}
+	return err
+}

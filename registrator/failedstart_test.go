@@ -1,0 +1,114 @@
+package registrator_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"berth/internal/testutil"
+	"berth/registrator"
+	"berth/registrator/enginetest"
+)
+
+func TestFailedStart_OpensAndCloses(t *testing.T) {
+	const text, failed = "port is\nalready allocated", "pay [pay] could not be started: port is already allocated x1"
+	fail := func(h *harness, id string) {
+		h.eng.FailStart(id, text)
+		h.pass(3 * time.Second)
+	}
+	replace := func(h *harness) {
+		h.web("pay-2", "81", func(c *enginetest.Container) { c.Labels["SERVICE_NAME"] = "pay" })
+	}
+	for name, c := range map[string]struct {
+		do   func(h *harness, id string)
+		want string
+	}{
+		"only created":       {func(*harness, string) {}, ""},
+		"at once":            {fail, failed},
+		"after a long wait":  {func(h *harness, id string) { h.pass(time.Hour); fail(h, id) }, failed},
+		"started afterwards": {func(h *harness, id string) { fail(h, id); h.eng.Start(id) }, ""},
+		"removed":            {func(h *harness, id string) { fail(h, id); h.eng.Remove(id) }, ""},
+		"dismissed":          {func(h *harness, id string) { fail(h, id); h.reg.DismissCrash(id) }, ""},
+		"replaced":           {func(h *harness, id string) { fail(h, id); replace(h) }, ""},
+		"replaced before berth looks": {func(h *harness, id string) {
+			h.eng.FailStart(id, text)
+			h.pass(time.Second)
+			replace(h)
+		}, ""},
+		"after a stop": {func(h *harness, id string) {
+			h.eng.Start(id)
+			h.pass(time.Second)
+			h.eng.Stop(id)
+			h.pass(time.Second)
+			fail(h, id)
+		}, failed},
+		"by the restart policy, after a crash": {func(h *harness, id string) {
+			h.eng.Start(id)
+			h.pass(time.Second)
+			h.eng.Die(id, 1, true)
+			h.pass(time.Second)
+			fail(h, id)
+		}, failed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, nil, nil, func(t *testing.T, h *harness) {
+				c.do(h, h.eng.Create(webContainer("pay", "80")))
+				h.pass(12 * time.Minute) // with two inspects of all
+				testutil.Equal(t, h.crashes(), c.want)
+			})
+		})
+	}
+}
+
+func TestFailedStart_OnlyOfServices(t *testing.T) {
+	bubble(t, nil, nil, func(t *testing.T, h *harness) {
+		h.eng.FailStart(h.eng.Create(enginetest.Container{Name: "tool"}), "no such file")
+		h.eng.FailStart(h.eng.Create(webContainer("pay", "80")), "no such file")
+		h.pass(3 * time.Second)
+		testutil.Equal(t, h.crashes(), "pay [pay] could not be started: no such file x1")
+	})
+}
+
+// A shutdown stops the containers first, so docker.json has none of them.
+func TestFailedStart_AtBoot(t *testing.T) {
+	dir := t.TempDir()
+	withDir := func(c *registrator.Config) { c.DataDir = dir }
+	bubble(t, nil, withDir, func(t *testing.T, h *harness) {
+		always := func(c *enginetest.Container) { c.Restart = "always" }
+		lost, returns, old := h.web("lost", "80", always), h.web("returns", "81", always), h.web("old", "82")
+		h.pass(5 * time.Second)
+		for _, id := range []string{lost, returns, old} {
+			h.eng.Stop(id)
+		}
+		h.pass(time.Minute)
+		h.end()
+		pretendReboot(t, dir)
+		h.eng.FailStart(lost, "no such volume")
+		h.eng.FailStart(old, "an error of long ago")
+		h.eng.Start(returns)
+		h.pass(time.Minute)
+		const want = "lost [lost] could not be started: no such volume x1"
+		for range 2 { // the second is a restart of the agent alone
+			h = startHarness(t, h.eng, withDir)
+			h.pass(5 * time.Second)
+			got := h.crashes()
+			h.end()
+			testutil.Equal(t, got, want)
+		}
+	})
+}
+
+func TestFailedStart_StoredFormatOpens(t *testing.T) {
+	dir := t.TempDir()
+	fixture, err := os.ReadFile("testdata/docker-failed-start-v1.json")
+	testutil.NoError(t, err)
+	testutil.NoError(t, os.WriteFile(filepath.Join(dir, "docker.json"), fixture, 0o600))
+	exists := func(e *enginetest.Engine) {
+		e.Create(enginetest.Container{ID: "7a9be35d1f0c7a9be35d1f0c7a9be35d1f0c7a9be35d1f0c7a9be35d1f0c7a9b"})
+	}
+	bubble(t, exists, func(c *registrator.Config) { c.DataDir = dir }, func(t *testing.T, h *harness) {
+		h.pass(time.Minute)
+		testutil.Equal(t, h.crashes(), "db-1 [db] could not be started: port is already allocated x1")
+	})
+}
