@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"berth/internal/hostdns"
 	"berth/internal/problems"
 )
 
@@ -28,6 +29,9 @@ const reportInterval = 15 * time.Second
 // errReloadFailed leaves the details to the log: they may quote the configuration.
 var errReloadFailed = errors.New("it has errors, so the next start may fail too")
 
+var errDockerRestart = errors.New("Docker has not restarted since `berth host install`, " +
+	"and reads its resolvers only when it starts")
+
 func (h *hostReporter) report() *problems.Report {
 	node, r := h.cfg.Node.Name, new(problems.Report)
 	add := func(kind string, cause error) {
@@ -40,6 +44,9 @@ func (h *hostReporter) report() *problems.Report {
 		r.Crashes = h.docker.Crashes()
 		r.AddContainers(node, h.explainer().Explain(""), h.agent.Overdue)
 		h.shadows.Mark(r.Implicit)
+	}
+	if new(hostdns.Host).DockerAwaitsRestart() {
+		add(problems.KindDockerRestart, errDockerRestart)
 	}
 	var fs syscall.Statfs_t
 	if dir := h.cfg.Node.DataDir; dir != "" && syscall.Statfs(dir, &fs) == nil {

@@ -129,6 +129,7 @@ func (c *initCommand) run(e *env, args []string) int {
 func (c *initCommand) offerInstall(e *env) int {
 	const command = "berth host install"
 	if _, err := os.Stat(hostdns.RecordFile); err == nil {
+		e.finishDocker(c.yes)
 		return 0
 	}
 	terminal, _ := e.stdin.(io.Writer)
@@ -138,7 +139,6 @@ func (c *initCommand) offerInstall(e *env) int {
 		return 0
 	}
 	e.printf("")
-	dockerBefore := hostinit.DockerConfig()
 	install := new(hostInstall)
 	newFlagSet("host install", install) // sets the defaults
 	install.o.Yes = true
@@ -146,15 +146,20 @@ func (c *initCommand) offerInstall(e *env) int {
 		return e.errorf("This host is in the cluster, but keeps its former resolver. "+
 			"When the error above is resolved, run `%s`.", command)
 	}
+	e.finishDocker(true)
+	return 0
+}
+
+// finishDocker restarts a Docker that does not ask berth yet, or names that step.
+func (e *env) finishDocker(mayRestart bool) {
 	switch {
-	case hostinit.DockerConfig() == dockerBefore:
-	case hostinit.RestartUnusedDocker(e.ctx) == nil:
+	case !new(hostdns.Host).DockerAwaitsRestart():
+	case mayRestart && hostinit.RestartUnusedDocker(e.ctx) == nil:
 		e.printf("\nDocker had no containers and was restarted: new ones resolve the cluster's names.")
 	default:
 		e.printf("\nOne step is left. Containers do not resolve the cluster's names until you run" +
 			"\n\n  systemctl restart docker\n\nThat stops the running containers, unless live-restore is on.")
 	}
-	return 0
 }
 
 // invite prints the line for other hosts. It makes a token unless one has hours left.

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"os"
 	"testing"
+	"time"
 
 	"berth/internal/testutil"
 )
@@ -115,4 +116,26 @@ func TestDocker_OptionsOfTheEngine(t *testing.T) {
 		testutil.Equal(t, b.read(resolvConf), corporate)
 		testutil.NoError(t, b.install(Options{NoDocker: true}))
 	}
+}
+
+func TestDocker_AwaitsRestart(t *testing.T) {
+	b := newBench(t)
+	onBridge(b)
+	start := func(afterInstall time.Duration) {
+		b.write(dockerPIDFile, "1")
+		testutil.NoError(t, os.Chtimes(b.path(dockerPIDFile), time.Time{}, b.Now().Add(afterInstall)))
+	}
+	start(-time.Hour)
+	testutil.Equal(t, b.DockerAwaitsRestart(), false)
+	testutil.NoError(t, b.install(Options{Mode: Docker}))
+	testutil.Equal(t, b.DockerAwaitsRestart(), true)
+	start(time.Second)
+	testutil.Equal(t, b.DockerAwaitsRestart(), false)
+
+	// daemon.json has named berth all along.
+	testutil.NoError(t, b.Uninstall(t.Context(), false, false))
+	b.write(daemonJSON, `{"dns":["127.0.0.1"]}`)
+	start(-time.Hour)
+	testutil.NoError(t, b.install(Options{Mode: Docker}))
+	testutil.Equal(t, b.DockerAwaitsRestart(), false)
 }

@@ -3,14 +3,7 @@ package hostinit
 import (
 	"context"
 	"errors"
-	"os"
 )
-
-// DockerConfig is the text of dockerd's configuration file; "" if there is none.
-func DockerConfig() string {
-	text, _ := os.ReadFile("/etc/docker/daemon.json")
-	return string(text)
-}
 
 // RestartUnusedDocker restarts an engine that has no container, so that nothing can be disturbed.
 // Stopped containers count: a restart starts those with a restart policy.

@@ -52,6 +52,7 @@ const (
 	KindUnregistered       = "unregistered"
 	KindNameCollision      = "name-collision"
 	KindDockerUnreachable  = "docker-unreachable"
+	KindDockerRestart      = "docker-restart"
 	KindUDPBlocked         = "udp-blocked"
 	KindHostSilent         = "host-silent"
 	KindHostCheck          = "host-check"

@@ -70,6 +70,9 @@ var hostTexts = map[string]struct{ severity, what, remedy string }{
 	KindDockerUnreachable: {Critical, "Docker on %s is unreachable",
 		"Look at `systemctl status docker` on that host. Until Docker answers, " +
 			"its containers stay registered as they were."},
+	KindDockerRestart: {Warning, "Containers on %s do not ask berth yet",
+		"Run `systemctl restart docker` on that host. That stops the running containers, " +
+			"unless live-restore is on."},
 	KindStaleReplica: {Warning, "%s answers from a stale copy of the catalog",
 		"Run `berth health` on that host, and check that it reaches the servers' port " +
 			"(ports.server)."},

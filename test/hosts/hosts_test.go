@@ -140,9 +140,12 @@ func TestThreeHosts(t *testing.T) {
 		t.Fatalf("no line for other hosts in:\n%s", printed)
 	}
 
-	if !strings.Contains(printed, "One step is left") {
-		t.Fatalf("Docker has a container, and init does not ask for its restart:\n%s", printed)
+	for _, printed := range []string{printed, h1.sh(doc.command("berth init -yes"))} {
+		if !strings.Contains(printed, "One step is left") {
+			t.Fatalf("Docker has a container, and init does not ask for its restart:\n%s", printed)
+		}
 	}
+	h1.await("berth doctor | grep 'Containers on host-1 do not ask berth yet'")
 	h1.sh(doc.command("systemctl restart docker"))
 
 	h1.sh("berth operator autopilot set-config -server-stabilization-time 1s") // to save the test 20 s
