@@ -3,8 +3,10 @@ package notify
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"maps"
+	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -31,6 +33,7 @@ const (
 	syncInterval    = time.Minute // for agents that have become candidates meanwhile
 	peerTimeout     = 3 * time.Second
 	ledgerCopies    = 5
+	missesLogged    = 10 // more than a change of leader takes
 
 	// cutOffAfter outlasts a start and an election.
 	cutOffAfter = 3 * time.Second
@@ -66,6 +69,7 @@ type Notifier struct {
 	pending map[string]*change // by problem ID
 	synced  time.Time
 	inTouch time.Time // when that was last so
+	misses  int       // of the list, one after the other
 }
 
 // change is a difference between the list of problems and the ledger.
@@ -96,10 +100,15 @@ func (n *Notifier) Configure(c Config) { n.config.Store(&c) }
 // Merge adds another agent's ledger to this one's, and returns the result.
 func (n *Notifier) Merge(other Ledger) Ledger { return n.ledger.merge(other) }
 
-// Failure says why a notification is waiting for another attempt; nil if none is.
+// Failure says why a notification is waiting for another attempt, or why the next one will.
 func (n *Notifier) Failure() error {
 	if err := n.failure.Load(); err != nil {
 		return *err
+	}
+	if argv := n.config.Load().Command; len(argv) > 0 {
+		if _, err := exec.LookPath(argv[0]); err != nil {
+			return fmt.Errorf("notify.command: %w", err)
+		}
 	}
 	return nil
 }
@@ -134,10 +143,21 @@ func (n *Notifier) step(ctx context.Context) {
 	if time.Since(n.synced) > syncInterval {
 		n.sync(ctx, peers)
 	}
-	if list, err := n.cluster.Problems(ctx); err == nil {
+	list, err := n.cluster.Problems(ctx)
+	if n.noteList(err); err == nil {
 		n.compare(list, config.Delay)
 	}
 	n.deliver(ctx, config, peers)
+}
+
+// noteList logs that the list stays unavailable, as under a leader of 0.1.0.
+func (n *Notifier) noteList(err error) {
+	if err == nil {
+		n.misses = 0
+	} else if n.misses++; n.misses == missesLogged {
+		n.log.Warn("no notifications are sent, since the leader gives no list of problems",
+			"err", err, "remedy", "upgrade the servers if they are older than this agent")
+	}
 }
 
 func (n *Notifier) tag(config *Config) string {
@@ -271,7 +291,7 @@ func (n *Notifier) deliver(ctx context.Context, config *Config, peers []string) 
 	defer n.sync(context.WithoutCancel(ctx), peers)
 	for _, c := range due {
 		if err := n.deliverOne(ctx, config, c.Event); err != nil {
-			if n.Failure() == nil && ctx.Err() == nil {
+			if n.failure.Load() == nil && ctx.Err() == nil {
 				n.log.Warn("a notification was not delivered, trying again", "err", err)
 			}
 			n.failure.Store(&err)

@@ -3,6 +3,7 @@ package notify
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -33,6 +34,8 @@ type datacenter struct {
 	refuse func(*Event) bool
 	cutOff string // the agent that reaches no leader
 	tags   map[string]string
+
+	listErr error
 
 	mu   sync.Mutex
 	sent []string
@@ -86,7 +89,7 @@ func (a agent) Problems(context.Context) ([]problems.Problem, error) {
 	if a.name == a.cutOff {
 		return []problems.Problem{noLeader}, nil
 	}
-	return a.list, nil
+	return a.list, a.listErr
 }
 
 func (d *datacenter) Exchange(_ context.Context, node string, own Ledger) (Ledger, error) {
@@ -195,4 +198,38 @@ func TestLedger_StoredFormats(t *testing.T) {
 	if _, err := openLedger(newer, testutil.Logger(t)); !errors.Is(err, format.ErrNewer) {
 		t.Errorf("got %v, want a newer format", err)
 	}
+}
+
+func TestNotifier_SaysOnceThatItGetsNoList(t *testing.T) {
+	simulate(t, func(d *datacenter) {
+		var log strings.Builder
+		d.agents["a"].log = slog.New(slog.NewTextHandler(&log, nil))
+		without := func(seconds, wantLines int) {
+			t.Helper()
+			d.listErr = errors.New("404 page not found")
+			d.hold(seconds, "")
+			testutil.Equal(t, strings.Count(log.String(), "no notifications are sent"), wantLines)
+			d.listErr = nil
+			d.hold(1, "")
+		}
+		without(8, 0)
+		without(8, 0)
+		without(600, 1)
+	})
+}
+
+// Otherwise the first outage would be the one that shows it.
+func TestNotifier_MissingProgramFailsBeforeAnyProblem(t *testing.T) {
+	program := filepath.Join(t.TempDir(), "page-me")
+	n, err := New("a", "", Config{Command: []string{program}}, nil, testutil.Logger(t))
+	testutil.NoError(t, err)
+	if err := n.Failure(); !errors.Is(err, os.ErrNotExist) {
+		t.Fatalf("without the program: %v", err)
+	}
+	testutil.NoError(t, os.WriteFile(program, nil, 0o600))
+	if err := n.Failure(); !errors.Is(err, os.ErrPermission) {
+		t.Fatalf("with a file that is not executable: %v", err)
+	}
+	testutil.NoError(t, os.Chmod(program, 0o700))
+	testutil.NoError(t, n.Failure())
 }
