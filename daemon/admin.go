@@ -20,12 +20,7 @@ const adminSocket = enroll.AdminSocket
 
 // serveAdmin answers at the admin socket until ctx ends. Without the socket the agent runs on.
 func (d *daemon) serveAdmin(ctx context.Context) error {
-	file := filepath.Join(d.cfg.Node.DataDir, adminSocket)
-	_ = os.Remove(file) // of an earlier run: the data directory is locked, so that no other agent has it
-	l, err := net.Listen("unix", file)
-	if err == nil {
-		err = os.Chmod(file, 0o600)
-	}
+	l, err := d.listenForOwners(adminSocket)
 	if err != nil {
 		d.log.Warn("the admin socket cannot be opened, `berth acl reset` does not work on this host", "err", err)
 		<-ctx.Done()
@@ -33,10 +28,25 @@ func (d *daemon) serveAdmin(ctx context.Context) error {
 	}
 	s := &http.Server{Handler: d.adminHandler(), ReadHeaderTimeout: 5 * time.Second}
 	defer context.AfterFunc(ctx, func() { _ = s.Close() })()
-	if err := s.Serve(ownersOnly{l}); !errors.Is(err, http.ErrServerClosed) {
+	if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("admin socket: %w", err)
 	}
 	return nil
+}
+
+// listenForOwners opens a socket in the data directory for root and this process's user.
+func (d *daemon) listenForOwners(name string) (net.Listener, error) {
+	file := filepath.Join(d.cfg.Node.DataDir, name)
+	_ = os.Remove(file) // of an earlier run: the data directory is locked, so that no other agent has it
+	l, err := net.Listen("unix", file)
+	if err != nil {
+		return nil, err
+	}
+	if err := os.Chmod(file, 0o600); err != nil {
+		l.Close()
+		return nil, err
+	}
+	return ownersOnly{l}, nil
 }
 
 // ownersOnly accepts connections of root and of this process's user.

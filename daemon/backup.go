@@ -16,7 +16,7 @@ import (
 type backupSource struct{ store *store.Store }
 
 func (b backupSource) ClusterID() (string, error) {
-	if b.store.Leader() == "" || b.store.Staleness() != nil {
+	if !inTouch(b.store) {
 		return "", backup.ErrNotCurrent
 	}
 	if _, err := b.store.AutopilotHealth(); err != nil && b.store.Leader() == b.store.Addr() {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -90,18 +89,12 @@ func (d *daemon) serveCLI(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
-	file := filepath.Join(d.cfg.Node.DataDir, enroll.CLISocket)
-	_ = os.Remove(file) // of an earlier run: the data directory is locked
 	var keeper sync.WaitGroup
 	defer keeper.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	keeper.Go(func() { d.cli.keep(ctx, d.store) })
-	l, err := net.Listen("unix", file)
-	if err == nil {
-		defer l.Close()
-		err = os.Chmod(file, 0o600)
-	}
+	l, err := d.listenForOwners(enroll.CLISocket)
 	if err != nil {
 		d.log.Warn("the socket for root's commands cannot be opened, so they need a token", "err", err)
 		<-ctx.Done()
@@ -124,7 +117,7 @@ func (d *daemon) serveCLI(ctx context.Context) error {
 		_ = s.Shutdown(last)
 		_ = s.Close()
 	})
-	if err := s.Serve(ownersOnly{l}); !errors.Is(err, http.ErrServerClosed) {
+	if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("socket for root's commands: %w", err)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"berth/internal/disk"
 	"berth/internal/hostdns"
 	"berth/internal/problems"
 )
@@ -48,9 +49,8 @@ func (h *hostReporter) report() *problems.Report {
 	if new(hostdns.Host).DockerAwaitsRestart() {
 		add(problems.KindDockerRestart, errDockerRestart)
 	}
-	var fs syscall.Statfs_t
-	if dir := h.cfg.Node.DataDir; dir != "" && syscall.Statfs(dir, &fs) == nil {
-		r.AddDisk(node, dir, uint64(fs.Bsize)*fs.Bavail, uint64(fs.Bsize)*fs.Blocks)
+	if free, total, err := disk.Space(h.cfg.Node.DataDir); err == nil { // -dev has no directory
+		r.AddDisk(node, h.cfg.Node.DataDir, free, total)
 	}
 	err := h.backups.Failure()
 	if !errors.Is(err, syscall.ENOSPC) || !problems.HasKind(r.Problems, problems.KindDiskFull) {

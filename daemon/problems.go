@@ -12,6 +12,7 @@ import (
 	"berth/internal/client"
 	"berth/internal/notify"
 	"berth/internal/problems"
+	"berth/store"
 )
 
 // Paths on the server port. They are not part of the HTTP API: only agents reach them.
@@ -102,7 +103,10 @@ func (p problemPeers) Dismiss(ctx context.Context, node, id string) error {
 
 func (p problemPeers) Members() []berth.Member { return p.store.Members(false) }
 
-func (p problemPeers) InTouch() bool { return p.store.Leader() != "" && p.store.Staleness() == nil }
+func (p problemPeers) InTouch() bool { return inTouch(p.store) }
+
+// inTouch reports whether the agent keeps up with a leader.
+func inTouch(s *store.Store) bool { return s.Leader() != "" && s.Staleness() == nil }
 
 func (p problemPeers) Announce(value string) { p.store.AnnounceNotifier(value) }
 

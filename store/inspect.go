@@ -2,8 +2,6 @@ package store
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,6 +12,7 @@ import (
 
 	"berth/internal/backoff"
 	"berth/internal/enroll"
+	"berth/store/gossip"
 )
 
 const inspectTimeout = time.Minute
@@ -46,7 +45,7 @@ func Inspect(ctx context.Context, cfg Config) (enroll.Status, error) {
 		Net:    NetConfig{BindAddr: "127.0.0.1", WANPort: -1, Drop: func(string) bool { return true }},
 		Limits: Limits{Handshake: 100 * time.Millisecond}, // the stop waits for dials to its old address
 		// A key of its own keeps other programs on this host away from the copy.
-		EncryptKey: randomKey(),
+		EncryptKey: gossip.NewKey(),
 	})
 	if err != nil {
 		return enroll.Status{}, err
@@ -79,10 +78,4 @@ func (s *server) describeSettled(ctx context.Context) (enroll.Status, error) {
 			return enroll.Status{}, err
 		}
 	}
-}
-
-func randomKey() string {
-	key := make([]byte, 32)
-	_, _ = rand.Read(key) // never fails
-	return base64.StdEncoding.EncodeToString(key)
 }

@@ -145,7 +145,7 @@ func (d dataDir) newScratch() (*scratch, error) {
 	s := &scratch{File: f, dir: filepath.Dir(f.Name())}
 	free := uint64(0)
 	if err = os.Remove(f.Name()); err == nil {
-		free, err = disk.Free(s.dir)
+		free, _, err = disk.Space(s.dir)
 	}
 	if err != nil {
 		f.Close()

@@ -44,13 +44,13 @@ func Replace(name string, content []byte, mode fs.FileMode) error {
 	return SyncDir(dir)
 }
 
-// Free is how many bytes this user can still write to the disk of dir.
-func Free(dir string) (uint64, error) {
+// Space is how many bytes this user can still write to the disk of dir, and the size of that disk.
+func Space(dir string) (free, total uint64, err error) {
 	var fs syscall.Statfs_t
 	if err := syscall.Statfs(dir, &fs); err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	return uint64(fs.Bsize) * fs.Bavail, nil
+	return uint64(fs.Bsize) * fs.Bavail, uint64(fs.Bsize) * fs.Blocks, nil
 }
 
 // SyncDir returns when the names in a folder are on disk.

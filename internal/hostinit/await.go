@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"slices"
 	"strings"
 	"time"
 
@@ -104,12 +103,4 @@ func (h *host) awaitVote(ctx context.Context) {
 	if s.Servers == 2 {
 		h.say("Two servers have no failure tolerance: add a third with -server.")
 	}
-}
-
-// some names the first few of a list.
-func some(names []string) string {
-	if len(names) > 5 {
-		names = append(slices.Clone(names[:5]), "...")
-	}
-	return strings.Join(names, ", ")
 }

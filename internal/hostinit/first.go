@@ -3,8 +3,6 @@ package hostinit
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -12,7 +10,9 @@ import (
 	"path/filepath"
 
 	"berth"
+	"berth/internal/problems"
 	"berth/internal/textfile"
+	"berth/store/gossip"
 )
 
 // First makes this host the first server of a cluster with a gossip key and ACLs with default
@@ -60,20 +60,20 @@ func (h *host) planFirst() (p *plan, err error) {
 	case shared && !secured:
 		return nil, fmt.Errorf("this server has other agents (%s), which a new key or default deny "+
 			"would cut off: secure the cluster as docs/security.md and docs/access-control.md "+
-			"describe, then run this command again", some(s.Members))
+			"describe, then run this command again", problems.Names(s.Members))
 	case shared:
 		p.file = p.file.with("acl", map[string]any{"root_cli": true})
 	default:
-		key := cmp.Or(keyring, cfg.Store.EncryptKey, newKey())
+		key := cmp.Or(keyring, cfg.Store.EncryptKey, gossip.NewKey())
 		if s.Cluster != "" && !s.Voter { // a former member must not meet its old cluster again
-			key, p.data = newKey(), &dataChange{patterns: membership}
+			key, p.data = gossip.NewKey(), &dataChange{patterns: membership}
 		} else if keyring == "" { // after a failure the new key must not stay
 			p.data = &dataChange{patterns: keyrings}
 		}
 		p.file = h.withMember(h.withRole(p.file, true, 1), key, berth.ACLDeny, !secured)
 		if len(s.UserData) > 0 && !secured {
 			h.say("This server keeps its %s. Programs that use the HTTP API need a token from now "+
-				"on: see docs/access-control.md.", some(s.UserData))
+				"on: see docs/access-control.md.", problems.Names(s.UserData))
 		}
 	}
 	p.file, p.cfg, err = h.withAddress(p.file, netip.Addr{})
@@ -88,12 +88,6 @@ func (h *host) keyringKey() string {
 		return ""
 	}
 	return keys[0]
-}
-
-func newKey() string {
-	key := make([]byte, 32)
-	_, _ = rand.Read(key) // never fails
-	return base64.StdEncoding.EncodeToString(key)
 }
 
 func (h *host) sayHowToStart(then string) {

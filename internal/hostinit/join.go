@@ -10,6 +10,7 @@ import (
 
 	"berth/internal/enroll"
 	"berth/internal/jointoken"
+	"berth/internal/problems"
 	"berth/internal/sockets"
 )
 
@@ -132,16 +133,16 @@ func (h *host) mayLeaveBehind(cluster string) error {
 			"`berth leave`, or move %s/raft away if that cluster is gone", h.dataDir)
 	case s.Server && s.Peers == 0 && len(s.Members) > 0 && !amid:
 		return fmt.Errorf("this host is the only server of other agents (%s): move them first, "+
-			"or stop the agent and move %s/raft away", some(s.Members), h.dataDir)
+			"or stop the agent and move %s/raft away", problems.Names(s.Members), h.dataDir)
 	case s.Peers > 0 || len(s.Members) > 0 && !amid:
 		return fmt.Errorf("this host is a member of another cluster, with %s: run `berth leave`, "+
-			"then this command again", some(s.Members))
+			"then this command again", problems.Names(s.Members))
 	case len(s.UserData) > 0:
 		return fmt.Errorf("this host's server has %s that would be lost. Either run `berth init` "+
 			"here and join the other hosts to it. Or save them with `berth kv export >keys.json` and "+
 			"`berth snapshot save old.snap`, stop the agent, move %s/raft away and run this command "+
 			"again; then `berth kv import @keys.json` on a server brings the keys back",
-			some(s.UserData), h.dataDir)
+			problems.Names(s.UserData), h.dataDir)
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"berth/daemon/options"
 	"berth/internal/enroll"
 	"berth/internal/jointoken"
+	"berth/internal/problems"
 	"berth/internal/sockets"
 	"berth/store/gossip"
 )
@@ -269,7 +270,7 @@ func failing(ports []port, works func(port) bool) (failed []port) {
 }
 
 func (h *host) report(links []*link, own netip.Addr) error {
-	var problems, checked []string
+	var faults, checked []string
 	for _, l := range links {
 		server := fmt.Sprintf("%s (%s)", l.server.Name, l.server.Addr.Addr())
 		if l.down && slices.ContainsFunc(links, func(other *link) bool { return !other.down }) {
@@ -278,11 +279,11 @@ func (h *host) report(links []*link, own netip.Addr) error {
 			continue
 		}
 		if closed := describe(l.outbound); closed != "" {
-			problems = append(problems, fmt.Sprintf("this host cannot reach %s of %s: "+
+			faults = append(faults, fmt.Sprintf("this host cannot reach %s of %s: "+
 				"allow that from %s, in the firewall there and on the way", closed, server, own))
 		}
 		if closed := describe(l.inbound); closed != "" {
-			problems = append(problems, fmt.Sprintf("%s cannot reach %s of this host (%s): "+
+			faults = append(faults, fmt.Sprintf("%s cannot reach %s of this host (%s): "+
 				"allow that in the firewall here and on the way; if the address is wrong, %s",
 				server, closed, own, advertiseRemedy))
 		}
@@ -299,11 +300,11 @@ func (h *host) report(links []*link, own netip.Addr) error {
 			checked = append(checked, l.server.Name)
 		}
 	}
-	if len(problems) > 0 {
-		return errors.New("ports are closed, and nothing was changed:\n  " + strings.Join(problems, "\n  "))
+	if len(faults) > 0 {
+		return errors.New("ports are closed, and nothing was changed:\n  " + strings.Join(faults, "\n  "))
 	}
 	if len(checked) > 0 {
-		h.say("TCP and UDP pass in both directions between this host and %s.", some(checked))
+		h.say("TCP and UDP pass in both directions between this host and %s.", problems.Names(checked))
 	}
 	return nil
 }

@@ -75,7 +75,7 @@ func (d *storage) reopen() error {
 	if !d.failed {
 		return nil
 	}
-	free, err := disk.Free(d.opt.Dir)
+	free, _, err := disk.Space(d.opt.Dir)
 	if err != nil {
 		return fmt.Errorf("raft log: %w", err)
 	}

@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"bytes"
+	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -18,6 +19,13 @@ import (
 )
 
 var errNotEncrypted = errors.New("gossip is not encrypted: set encrypt on every agent first")
+
+// NewKey makes a gossip key of 32 bytes, in base64.
+func NewKey() string {
+	key := make([]byte, 32)
+	_, _ = rand.Read(key) // never fails
+	return base64.StdEncoding.EncodeToString(key)
+}
 
 // DecodeKey reads a base64 gossip key of 16, 24 or 32 bytes.
 func DecodeKey(key string) ([]byte, error) {
