@@ -61,7 +61,7 @@ demo-mysql: ## a name that follows the writable database, with the primary kille
 	@$(MAKE) -s build
 	@scripts/demo-mysql.sh
 
-test: ## every test, with real Docker
+test: ## the main suites, with real Docker
 	@scripts/setup.sh curl iproute2 iptables chromium
 	@$(MAKE) -s build
 	@for tag in unit e2e fault releases; do $(GO) list -test -export -tags $$tag ./... >/dev/null; done # compilers would disturb clusters under test
