@@ -176,6 +176,16 @@ func (e *engine) list(ctx context.Context) ([]listed, error) {
 	return out, nil
 }
 
+// listExited returns the IDs of the containers that have run and do not any more.
+func (e *engine) listExited(ctx context.Context) (ids []string, err error) {
+	exited := filters.NewArgs(filters.Arg("status", "exited"))
+	sums, err := e.cli.ContainerList(ctx, container.ListOptions{All: true, Filters: exited})
+	for i := range sums {
+		ids = append(ids, sums[i].ID)
+	}
+	return ids, err
+}
+
 // maxUptime is the longest time that a status such as "Up 3 minutes" can mean.
 func maxUptime(status string) (time.Duration, bool) {
 	text, ok := strings.CutPrefix(status, "Up ")

@@ -5,9 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/filters"
-
 	"berth/internal/backoff"
 	"berth/internal/problems"
 )
@@ -73,7 +70,7 @@ func (s *state) hasSuccessor(crash *problems.Crash) bool {
 // The engine answers only after it has tried them all.
 func (w *watcher) findFailedAtBoot(ctx context.Context, eng *engine) error {
 	for w.rebooted.Load() {
-		err := eng.eachFailedRestart(ctx, func(id string) {
+		err := eachFailedRestart(ctx, eng, func(id string) {
 			w.dirty.add(id, change{inspect: true, evenUnknown: true}, time.Now())
 		})
 		if err == nil {
@@ -88,16 +85,15 @@ func (w *watcher) findFailedAtBoot(ctx context.Context, eng *engine) error {
 	return nil
 }
 
-func (e *engine) eachFailedRestart(ctx context.Context, found func(id string)) error {
+func eachFailedRestart(ctx context.Context, eng *engine, found func(id string)) error {
 	listing, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	exited := filters.NewArgs(filters.Arg("status", "exited"))
-	rows, err := e.cli.ContainerList(listing, container.ListOptions{All: true, Filters: exited})
-	for i := range rows {
-		c, failure := inspectWithin(ctx, e, rows[i].ID)
+	ids, err := eng.listExited(listing)
+	for _, id := range ids {
+		c, failure := inspectWithin(ctx, eng, id)
 		switch {
 		case failure == nil && c.hasRestartPolicy && c.state.startError != "":
-			found(c.ID)
+			found(id)
 		case failure != nil && !errors.Is(failure, errGone):
 			err = failure
 		}
