@@ -19,7 +19,7 @@ const (
 	// maxCrashes bounds the crashes of removed containers, which only a successor ends.
 	maxCrashes = 256
 
-	// A container that ends within loopRun, after so many restarts, has crashed even with code 0.
+	// A container that ends within loopRun, after so many restarts, has crashed even with a clean exit.
 	loopRestarts = 3
 	loopRun      = 10 * time.Second
 
@@ -38,14 +38,19 @@ type ending struct {
 	startError string // that judgeStart has seen last
 }
 
-// noteEnding keeps an event for judgeEnd. A late one takes back a crash.
-func (s *state) noteEnding(rec *record, ev *event) {
+// noteEnding keeps an event for judgeEnd. A late one corrects a crash, or takes it back.
+func (s *state) noteEnding(rec *record, ev *event, now time.Time) {
 	e, crash := &rec.ending, s.crashes[rec.id]
 	switch ev.action {
 	case "die":
 		e.die = ev
 	case "oom":
 		e.oom = ev.at
+		if crash != nil && time.Duration(ev.at-crash.Last.UnixNano()).Abs() < eventSlack {
+			crash.OOM = true
+			s.exitCauses.put(rec.id, crash.Cause(), now)
+			s.save.fire()
+		}
 	case "stop":
 		e.stopped = ev.at
 	case "kill":
@@ -81,6 +86,9 @@ func (s *state) judgeEnd(rec *record, c *inspected, gone bool, now time.Time) {
 		}
 	}
 	crash := s.crashes[rec.id]
+	if crash != nil && c != nil {
+		crash.Container = c.Name // it may have been renamed
+	}
 	switch {
 	case crash == nil:
 	case gone && !crash.AutoRemove:
@@ -133,15 +141,12 @@ func (rec *record) crashed(c *inspected, end runEnd) bool {
 	if rec.askedToStop(c, end.at) || wasRunning && p.stop != nil {
 		return false
 	}
-	if isCleanExit(end.code) {
+	if problems.IsCleanExit(end.code) {
 		ran := c.state.finished.Sub(c.state.started)
-		return end.code == 0 && c.state.restarting && c.restarts >= loopRestarts && ran < loopRun
+		return c.state.restarting && c.restarts >= loopRestarts && ran < loopRun
 	}
 	return end.witnessed || end.oom || end.code != exitKilled
 }
-
-// isCleanExit covers success, SIGINT and SIGTERM: those signals come from people and supervisors.
-func isCleanExit(code int) bool { return code == 0 || code == 130 || code == 143 }
 
 // exitKilled is also the code of a stop that timed out. It means a crash only if the events show
 // that nobody asked.
@@ -190,13 +195,20 @@ func serviceNames(defs []berth.ServiceDefinition) (names []string) {
 	return slices.Compact(names)
 }
 
-// closeReplaced closes the crashes of the containers that c has replaced.
+// closeReplaced closes the crash of the one container that c has replaced: that of its name, or
+// else the oldest.
 func (s *state) closeReplaced(c *inspected, services []string) {
-	for id, crash := range s.crashes {
-		if replaces(c, services, crash) {
-			s.closeCrash(id)
-		}
+	open := slices.DeleteFunc(s.sortedCrashes(), func(crash problems.Crash) bool {
+		return !replaces(c, services, &crash)
+	})
+	if len(open) == 0 {
+		return
 	}
+	for _, crash := range open {
+		s.crashes[crash.ContainerID].NotReplacedBy = append(slices.Clip(crash.NotReplacedBy), c.ID)
+	}
+	namesake := slices.IndexFunc(open, func(crash problems.Crash) bool { return crash.Container == c.Name })
+	s.closeCrash(open[max(namesake, 0)].ContainerID)
 }
 
 // replaces reports whether c was created after a crash, and has the name or a service of its container.
@@ -204,7 +216,8 @@ func replaces(c *inspected, services []string, crash *problems.Crash) bool {
 	shared := slices.ContainsFunc(services, func(name string) bool {
 		return slices.Contains(crash.Services, name)
 	})
-	successor := c.ID != crash.ContainerID && c.created.After(crash.Last) && !c.OneOff()
+	successor := c.ID != crash.ContainerID && c.created.After(crash.Last) && !c.OneOff() &&
+		!slices.Contains(crash.NotReplacedBy, c.ID)
 	return successor && (shared || c.Name == crash.Container)
 }
 

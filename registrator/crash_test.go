@@ -35,6 +35,16 @@ func TestCrash_OpensAndCloses(t *testing.T) {
 		h.eng.Die(id, code, restarting)
 		h.pass(5 * time.Second)
 	}
+	loop := func(code int) func(*harness, string) {
+		return func(h *harness, id string) {
+			for range 3 {
+				die(h, id, code, true)
+				h.eng.Start(id)
+				h.pass(time.Second)
+			}
+			die(h, id, code, true)
+		}
+	}
 	for name, c := range map[string]struct {
 		do   func(h *harness, id string)
 		want string
@@ -52,6 +62,15 @@ func TestCrash_OpensAndCloses(t *testing.T) {
 			emit(h, id, "oom", nil)
 			die(h, id, 137, false)
 		}, "pay [pay] was killed for lack of memory (OOM), exit code 137 x1"},
+		"the OOM's event comes last": {func(h *harness, id string) {
+			h.eng.Die(id, 137, false)
+			h.pass(50 * time.Millisecond)
+			emit(h, id, "oom", nil)
+		}, "pay [pay] was killed for lack of memory (OOM), exit code 137 x1"},
+		"renamed": {func(h *harness, id string) {
+			die(h, id, 1, false)
+			h.eng.Rename(id, "old")
+		}, "old [pay] exited with code 1 x1"},
 		"the stop signal's event comes last": {func(h *harness, id string) {
 			h.eng.Die(id, 1, false)
 			h.pass(50 * time.Millisecond)
@@ -87,14 +106,9 @@ func TestCrash_OpensAndCloses(t *testing.T) {
 				h.pass(time.Second)
 			}
 		}, "pay [pay] exited with code 1 x2 running"},
-		"restart loop with exit 0": {func(h *harness, id string) {
-			for range 3 {
-				die(h, id, 0, true)
-				h.eng.Start(id)
-				h.pass(time.Second)
-			}
-			die(h, id, 0, true)
-		}, "pay [pay] exited with code 0 right after each start x1"},
+		"restart loop with exit 0":   {loop(0), "pay [pay] exited with code 0 right after each start x1"},
+		"restart loop with exit 130": {loop(130), "pay [pay] exited with code 130 right after each start x1"},
+		"restart loop with exit 143": {loop(143), "pay [pay] exited with code 143 right after each start x1"},
 		"restart policy, then it stays up": {func(h *harness, id string) {
 			die(h, id, 1, true)
 			h.eng.Start(id)
@@ -111,6 +125,49 @@ func TestCrash_OpensAndCloses(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestCrash_OneContainerReplacesOne(t *testing.T) {
+	dir := t.TempDir()
+	withDir := func(c *registrator.Config) { c.DataDir = dir }
+	bubble(t, nil, withDir, func(t *testing.T, h *harness) {
+		ports := 80
+		replica := func(name string) string {
+			ports++
+			id := h.web(name, fmt.Sprint(ports), func(c *enginetest.Container) {
+				c.Labels["SERVICE_NAME"], c.AutoRemove = "api", name != "b" // --rm frees the name
+			})
+			h.pass(time.Second)
+			return id
+		}
+		open := func(want ...string) {
+			t.Helper()
+			var names []string
+			for _, c := range h.reg.Crashes() {
+				names = append(names, c.Container)
+			}
+			testutil.Equal(t, names, want)
+		}
+		for _, id := range []string{replica("a1"), replica("a2"), replica("a3")} {
+			h.eng.Die(id, 1, false)
+			h.pass(time.Second)
+		}
+		replica("a3")
+		open("a1", "a2")
+		b := replica("b")
+		open("a2")
+		h.eng.Stop(b)
+		h.pass(time.Second)
+		h.eng.Start(b)
+		h.pass(5 * time.Second)
+		h.end()
+		h = startHarness(t, h.eng, withDir)
+		defer h.end()
+		h.pass(time.Minute)
+		open("a2")
+		replica("c")
+		open()
+	})
 }
 
 func TestCrash_WhichContainersCount(t *testing.T) {

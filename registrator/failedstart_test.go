@@ -105,10 +105,11 @@ func TestFailedStart_StoredFormatOpens(t *testing.T) {
 	testutil.NoError(t, err)
 	testutil.NoError(t, os.WriteFile(filepath.Join(dir, "docker.json"), fixture, 0o600))
 	exists := func(e *enginetest.Engine) {
-		e.Create(enginetest.Container{ID: "7a9be35d1f0c7a9be35d1f0c7a9be35d1f0c7a9be35d1f0c7a9be35d1f0c7a9b"})
+		e.Create(enginetest.Container{Name: "db-1", ID: "7a9be35d1f0c7a9be35d1f0c7a9be35d1f0c7a9be35d1f0c7a9be35d1f0c7a9b"})
 	}
 	bubble(t, exists, func(c *registrator.Config) { c.DataDir = dir }, func(t *testing.T, h *harness) {
 		h.pass(time.Minute)
 		testutil.Equal(t, h.crashes(), "db-1 [db] could not be started: port is already allocated x1")
+		testutil.Equal(t, len(h.reg.Crashes()[0].NotReplacedBy), 1)
 	})
 }

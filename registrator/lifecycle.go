@@ -29,7 +29,7 @@ func (s *state) act(rec *record, m *change, now time.Time) {
 		ev := &m.acts[i]
 		first := s.seen.isNew(ev)
 		if first {
-			s.noteEnding(rec, ev)
+			s.noteEnding(rec, ev, now)
 		}
 		p, ok := rec.phase.(*running)
 		if first && !ok && ev.action == "kill" {

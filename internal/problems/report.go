@@ -37,11 +37,15 @@ type Crash struct {
 	Running     bool `json:",omitempty"` // a restart policy has started it again
 	AutoRemove  bool `json:",omitempty"` // the engine removes it, and so an operator cannot
 
-	StartError string `json:",omitempty"` // why the engine could not start it
+	StartError    string   `json:",omitempty"` // why the engine could not start it
+	NotReplacedBy []string `json:",omitempty"` // IDs of newer containers that have replaced another
 }
 
 // ID is that of the crash's problem.
 func (c *Crash) ID(node string) string { return newID("crash", node, c.ContainerID) }
+
+// IsCleanExit covers success, SIGINT and SIGTERM: those signals come from people and supervisors.
+func IsCleanExit(code int) bool { return code == 0 || code == 130 || code == 143 }
 
 // Cause says how the container ended.
 func (c *Crash) Cause() string {
@@ -51,8 +55,8 @@ func (c *Crash) Cause() string {
 	if c.OOM {
 		return fmt.Sprintf("was killed for lack of memory (OOM), exit code %d", c.ExitCode)
 	}
-	if c.ExitCode == 0 {
-		return "exited with code 0 right after each start"
+	if IsCleanExit(c.ExitCode) {
+		return fmt.Sprintf("exited with code %d right after each start", c.ExitCode)
 	}
 	return fmt.Sprintf("exited with code %d", c.ExitCode)
 }
@@ -68,8 +72,8 @@ func (r *Report) AddHost(node, kind string, cause error) {
 
 var hostTexts = map[string]struct{ severity, what, remedy string }{
 	KindDockerUnreachable: {Critical, "Docker on %s is unreachable",
-		"Look at `systemctl status docker` on that host. Until Docker answers, " +
-			"its containers stay registered as they were."},
+		"Repair what the reason names, or look at `systemctl status docker` on that host. " +
+			"Until Docker answers, its containers stay registered as they were."},
 	KindDockerRestart: {Warning, "Containers on %s do not ask berth yet",
 		"Run `systemctl restart docker` on that host. That stops the running containers, " +
 			"unless live-restore is on."},
