@@ -128,6 +128,9 @@ func TestLoad_Errors(t *testing.T) {
 		"twice":             {"server: true\nserver: false\n", "c.yaml:2: server is given twice, first in line 1"},
 		"a list for a word": {"node_name: [a, b]\n", "c.yaml:1: node_name is a single value, this is a list"},
 		"a word for a map":  {"ports: 8500\n", `c.yaml:1: ports is a section with keys of its own, this is the value "8500"`},
+		"no interval":       {"server: true\nbackup: {directory: /b, interval: 0}\n", "backup.interval is 0: for no backups, leave backup.directory empty"},
+		"a relative backup": {"server: true\nbackup: {directory: b}\n", `backup.directory "b" is relative`},
+		"no port":           {"notify: {webhook: 'http://h:99999/'}\n", "notify.webhook is no URL"},
 		"not a mapping":     {"- a\n", "c.yaml:1: a configuration file is a mapping of keys to values, this is a list"},
 		"syntax":            {"node_name: \"x\ndata_dir: [\n", "c.yaml:"},
 		"more follows":      {"{\"server\": true}}\n", "c.yaml: did not find expected <document start>"},
@@ -182,6 +185,26 @@ func TestLoad_Errors(t *testing.T) {
 				t.Fatalf("got  %v\nwant %s", err, x.want)
 			}
 		})
+	}
+}
+
+// Errors go to the log, and a secret in the wrong place is still a secret.
+func TestLoad_ErrorsRepeatNoSecret(t *testing.T) {
+	for _, text := range []string{
+		"SECRET",
+		"notify: http://h/SECRET",
+		"notify: {webhook: 'http://h/', headers: 'Authorization: Bearer SECRET'}",
+		"notify: {webhook: 'http://h/', headers: ['Authorization: Bearer SECRET']}",
+		"notify: {webhook: 'http://h/', headers: {'Authorization: Bearer SECRET': ''}}",
+		"notify: {webhook: 'h/SECRET'}",
+		"acl: {tokens: SECRET}",
+		"retry_join: [berthjoin_SECRET]",
+		"retry_join_wan: berthjoin_SECRET",
+	} {
+		_, err := Load(sources(t, nil, "-dev", "-config-file", write(t, "c.yaml", text)))
+		if err == nil || strings.Contains(err.Error(), "SECRET") {
+			t.Errorf("%s: got %v", text, err)
+		}
 	}
 }
 

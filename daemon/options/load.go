@@ -10,6 +10,7 @@ import (
 
 	"berth"
 	"berth/internal/config"
+	"berth/internal/jointoken"
 	"berth/registrator"
 	"berth/registrator/labels"
 	"berth/store/gossip"
@@ -210,6 +211,9 @@ func (l *loader) joinList(key string, texts []string) []string {
 			l.fail("%s: a command that prints addresses must follow exec=", key)
 		case strings.HasPrefix(text, "exec="):
 			commands = append(commands, text)
+		case jointoken.Redact(text) != text:
+			l.fail("%s takes addresses, not a join token: run `berth init -join`, "+
+				"or set BERTH_JOIN_TOKEN for a container", key)
 		case cloudProvider.MatchString(text):
 			l.fail(`%s: %s: cloud providers are not supported; use host names, or "exec=COMMAND" `+
 				`with a command that prints addresses, such as "exec=discover -q addrs %[2]s ..."`,
@@ -276,6 +280,7 @@ func (l *loader) validate() {
 	l.validatePorts()
 	l.validateACL()
 	l.check(errors.Join(l.DNS.Validate(), l.HTTP.Validate(), l.Registrator.Validate(), l.Notify.Validate()))
+	l.check(l.Backup.Validate())
 	if l.Backup.Directory != "" && !l.Store.Server {
 		l.warn("backup.directory has no effect on a client agent: set it on the servers")
 		l.Backup.Directory = ""

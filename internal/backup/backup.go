@@ -29,6 +29,18 @@ type Config struct {
 	Keep      int           `key:"keep" default:"24" valid:"1.." reload:"yes" doc:"number of backups to keep"`
 }
 
+// Validate refuses what would do harm: without a pause, new backups replace all others at once.
+func (c *Config) Validate() (err error) {
+	if c.Interval == 0 {
+		err = errors.New("backup.interval is 0: for no backups, leave backup.directory empty")
+	}
+	if c.Directory != "" && !filepath.IsAbs(c.Directory) {
+		err = errors.Join(err, fmt.Errorf("backup.directory %q is relative: write the whole path, "+
+			"such as /var/backups/berth", c.Directory))
+	}
+	return err
+}
+
 // ErrNotCurrent says that the server may lack data, so that a backup could push out better ones.
 var ErrNotCurrent = errors.New("this server has no leader, or is behind it")
 
@@ -163,8 +175,9 @@ func isPrivateTmp(mountinfo, dir string) bool {
 
 func explain(err error, dir string) error {
 	if errors.Is(err, syscall.EROFS) {
-		return fmt.Errorf("%w; under systemd, add ReadWritePaths=%s with `systemctl edit berth`, "+
-			"and restart", err, dir)
+		// With the dash, a directory that is missing does not keep the unit from starting.
+		return fmt.Errorf("%w; under systemd, run `install -d -o berth %s`, add ReadWritePaths=-%[2]s "+
+			"with `systemctl edit berth`, and restart", err, dir)
 	}
 	return err
 }

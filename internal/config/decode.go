@@ -342,5 +342,8 @@ func kindName(n *yaml.Node) string {
 	case yaml.SequenceNode:
 		return "a list"
 	}
-	return fmt.Sprintf("the value %q", n.Value)
+	if n.Tag == "!!int" || n.Tag == "!!bool" {
+		return fmt.Sprintf("the value %q", n.Value)
+	}
+	return "a single value" // text in the wrong place may be a secret
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"strconv"
+	"strings"
 	"time"
 
 	"golang.org/x/net/http/httpguts"
@@ -30,7 +32,7 @@ func (c *Config) Validate() error {
 		errs = append(errs, errors.New("notify.webhook and notify.command are both set: keep one"))
 	}
 	u, err := url.Parse(c.Webhook)
-	if c.Webhook != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "") {
+	if c.Webhook != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || !isHostPort(u)) {
 		errs = append(errs, errors.New("notify.webhook is no URL: write https://host/path"))
 	}
 	if len(c.Command) > 0 && c.Command[0] == "" {
@@ -41,8 +43,14 @@ func (c *Config) Validate() error {
 	}
 	for name, value := range c.Headers {
 		if !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value) {
+			name, _, _ = strings.Cut(name, ":") // the whole line may have been taken for the name
 			errs = append(errs, fmt.Errorf("notify.headers: %q: write Name: value, on one line", name))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+func isHostPort(u *url.URL) bool {
+	_, err := strconv.ParseUint(u.Port(), 10, 16)
+	return u.Hostname() != "" && (u.Port() == "" || err == nil)
 }
