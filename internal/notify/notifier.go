@@ -39,6 +39,10 @@ const (
 	cutOffAfter = 3 * time.Second
 	// minNoLeaderDelay lets an agent that is merely cut off give way first, whatever notify.delay says.
 	minNoLeaderDelay = 8 * time.Second
+	// rebootTime is how long the problems of a host that has left count as open. They leave the
+	// list with it, and may come back with it, within returnTime.
+	rebootTime = 15 * time.Minute
+	returnTime = 10 * time.Second
 	// giveUpAfter ends the retries for a problem that is over. An open one starts anew.
 	giveUpAfter = 24 * time.Hour
 )
@@ -75,6 +79,7 @@ type Notifier struct {
 // change is a difference between the list of problems and the ledger.
 type change struct {
 	Event
+	began time.Time
 	due   time.Time // when it has lasted for the delay; from then on it is sent even if it ends
 	next  time.Time // of the next attempt
 	retry backoff.Backoff
@@ -256,7 +261,7 @@ func (n *Notifier) compare(list []problems.Problem, delay time.Duration) {
 	for id, e := range events {
 		c := n.pending[id]
 		if c == nil {
-			c = &change{Event: e, due: now.Add(delay)}
+			c = &change{Event: e, began: now, due: now.Add(delay)}
 			c.retry = backoff.Backoff{Min: time.Second, Max: time.Minute}
 			if e.Problem.Kind == problems.KindNoLeader {
 				c.due = now.Add(max(delay, minNoLeaderDelay))
@@ -266,10 +271,21 @@ func (n *Notifier) compare(list []problems.Problem, delay time.Duration) {
 		if c.Event.Event == e.Event {
 			c.Problem = e.Problem
 		}
+		if c.next.IsZero() && e.Event == Closed && now.Sub(c.began) < rebootTime && n.leftWithHost(e.Problem) {
+			c.due = now.Add(max(delay, returnTime))
+		}
 		if c.next.IsZero() && !now.Before(c.due) {
 			c.next = c.due
 		}
 	}
+}
+
+// leftWithHost reports whether a problem is missing because its host has left, as a client does
+// when it shuts down. For a silent host that is the repair.
+func (n *Notifier) leftWithHost(p problems.Problem) bool {
+	return p.Kind != problems.KindHostSilent && slices.ContainsFunc(n.cluster.Members(), func(m berth.Member) bool {
+		return m.Name == p.Node && (m.Status == berth.MemberLeft || m.Status == berth.MemberLeaving)
+	})
 }
 
 // deliver sends what is due, the oldest first. After a failure the rest waits for the next step,

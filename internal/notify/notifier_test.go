@@ -36,6 +36,7 @@ type datacenter struct {
 	tags   map[string]string
 
 	listErr error
+	left    string // a member that has left
 
 	mu   sync.Mutex
 	sent []string
@@ -44,7 +45,7 @@ type datacenter struct {
 func simulate(t *testing.T, f func(*datacenter)) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		d := &datacenter{t: t, dir: dir, agents: map[string]*Notifier{}, tags: map[string]string{}}
+		d := &datacenter{t: t, dir: dir, agents: map[string]*Notifier{}, tags: map[string]string{}, left: "nobody"}
 		d.start("a", "b", "c")
 		f(d)
 	})
@@ -70,7 +71,7 @@ func (d *datacenter) Members() (members []berth.Member) {
 	for name := range d.agents {
 		members = append(members, berth.Member{Name: name, Status: berth.MemberAlive, Tags: map[string]string{Tag: d.tags[name]}})
 	}
-	return members
+	return append(members, berth.Member{Name: d.left, Status: berth.MemberLeft})
 }
 
 // agent is the datacenter as one of them sees it.
@@ -232,4 +233,22 @@ func TestNotifier_MissingProgramFailsBeforeAnyProblem(t *testing.T) {
 	}
 	testutil.NoError(t, os.Chmod(program, 0o700))
 	testutil.NoError(t, n.Failure())
+}
+
+func TestNotifier_RebootOfAClientResolvesNothing(t *testing.T) {
+	crash := problems.Problem{ID: "crash", Kind: problems.KindCrash, Node: "x"}
+	silent := problems.Problem{ID: "host", Kind: problems.KindHostSilent, Node: "y"}
+	simulate(t, func(d *datacenter) {
+		d.hold(100, "a opened crash, a opened host-silent", crash, silent)
+		d.left = "y" // by force-leave
+		d.hold(40, "a closed host-silent", crash)
+		d.left = "x"
+		d.hold(300, "")
+		d.left = "y"
+		d.hold(5, "") // until the leader has its report
+		d.hold(100, "", crash)
+		d.left = "x"
+		d.hold(14*60, "")
+		d.hold(2*60, "a closed crash")
+	})
 }
