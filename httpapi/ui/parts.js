@@ -41,7 +41,7 @@ export function clock(t, { seconds = false } = {}) {
 }
 export function ago(t) {
   const m = Math.floor((Date.now() - t) / minute);
-  return m < 1 ? 'now' : m < 60 ? `${m} min` : m < 24 * 60 ? `${Math.floor(m / 60)} h${m % 60 ? ` ${m % 60} min` : ''}` : `${Math.floor(m / 24 / 60)} d`;
+  return m < 1 ? '< 1 min' : m < 60 ? `${m} min` : m < 24 * 60 ? `${Math.floor(m / 60)} h${m % 60 ? ` ${m % 60} min` : ''}` : `${Math.floor(m / 24 / 60)} d`;
 }
 export const since = (t) => t ? h('span', { class: 'since' }, clock(t), h('small', {}, ago(t))) : '';
 
