@@ -35,7 +35,7 @@ type waitCommand struct {
 
 	name        string
 	serviceOnly bool        // the argument was a service's full name
-	domain      string      // of the catalog's names; "" until it is known
+	domain      string      // what follows .service. in its DNS name; "" until it is known
 	engine      *waitEngine // nil: Docker cannot be asked
 	denied      bool        // ACLs keep the catalog from this command
 }
@@ -72,6 +72,7 @@ func (c *waitCommand) run(e *env, args []string) int {
 		return e.errorf("Error: %v", e.agent.Err())
 	}
 	c.name, c.domain, c.serviceOnly = strings.Cut(strings.TrimPrefix(args[0], "/"), ".service.")
+	c.domain = strings.ToLower(strings.TrimSuffix(c.domain, "."))
 	e.agent.Warn = nil // it would be repeated at each look
 	if _, local := e.agent.LocalPort(); local {
 		c.engine = openWaitEngine(e)
@@ -82,6 +83,9 @@ func (c *waitCommand) run(e *env, args []string) int {
 		if healthy, enough := c.verdict(seen); err == nil && enough {
 			e.printf("%s is healthy in DNS: %s", c.name, strings.Join(healthy, ", "))
 			return 0
+		}
+		if errors.Is(err, errOtherDomain) {
+			return e.errorf("Error: %v", err)
 		}
 		if c.timeout > 0 && time.Since(began) >= c.timeout || backoff.Sleep(e.ctx, waitPoll) != nil {
 			e.errorf("Error: %s is not healthy in DNS after %v:",

@@ -61,12 +61,19 @@ func (h *waitHost) wait(args ...string) result {
 }
 
 func TestWait_ServicesAndContainers(t *testing.T) {
-	h := startWaitHost(t, "")
+	h := startWaitHost(t, "", "-alt-domain", "alt")
 	first := h.compose("shop-app-1", "healthy")
 	second := h.compose("shop-app-2", "unhealthy")
 	for _, name := range []string{"web", "web.service.consul", "shop-app-1", first[:12], "app", "app.shop"} {
 		h.wait(name).mustSay(t, 0, "is healthy in DNS", "shop-app-1")
 	}
+	for _, name := range []string{"web.service.Consul.", "web.service.dc1.consul", "web.service.dc1.dc.consul", "web.service.alt"} {
+		h.wait(name).mustSay(t, 0, "is healthy in DNS")
+	}
+	h.wait("web.service.example.com").mustSay(t, 1, "not in the catalog's domain: write web.service.consul")
+	h.wait("-timeout", "1ms", "web.service.dc9.consul").mustSay(t, 1, "No path to datacenter")
+	h.engine.FailStart(h.engine.Create(enginetest.Container{Name: "late"}), "port is already allocated")
+	h.wait("-timeout", "1ms", "late").mustSay(t, 1, "port is already allocated")
 	h.awaitFailure("web")
 	h.wait("-timeout", "1ms", "-count", "2", "web").mustSay(t, 1, "1 healthy, 2 wanted", "db is down")
 	h.wait("-timeout", "1ms", "shop-app-2").mustSay(t, 1, "db is down")

@@ -19,10 +19,13 @@ import (
 // errHidden says that ACLs have filtered a response, so that it proves nothing.
 var errHidden = errors.New("ACLs hide the service")
 
+var errOtherDomain = errors.New("not in the catalog's domain")
+
 // catalogLook is one look at the agent's own copy of the catalog, from which its DNS answers.
 type catalogLook struct {
 	*waitCommand
 	e           *env
+	datacenter  string // "": the agent's
 	onlyPassing bool
 	services    map[string][]*berth.HealthEntry
 	answers     map[string]berth.Resolution // by service
@@ -31,16 +34,22 @@ type catalogLook struct {
 func (c *waitCommand) lookInCatalog(e *env) (seen sighting, err error) {
 	var self struct {
 		DebugConfig struct {
-			DNSDomain      string
-			DNSOnlyPassing bool
+			DNSDomain, DNSAltDomain string
+			DNSOnlyPassing          bool
 		}
 	}
 	if err := e.agent.Get(e.ctx, "/v1/agent/self", nil, &self); err != nil {
 		return seen, err
 	}
-	c.domain = strings.TrimSuffix(cmp.Or(self.DebugConfig.DNSDomain, "consul"), ".")
+	domain := strings.ToLower(strings.TrimSuffix(cmp.Or(self.DebugConfig.DNSDomain, "consul"), "."))
+	c.domain = cmp.Or(c.domain, domain)
+	dc, ok := datacenterIn(c.domain, domain, self.DebugConfig.DNSAltDomain)
+	if !ok {
+		return seen, fmt.Errorf("%s.service.%s is %w: write %[1]s.service.%[4]s",
+			c.name, c.domain, errOtherDomain, domain)
+	}
 	l := &catalogLook{
-		waitCommand: c, e: e, onlyPassing: self.DebugConfig.DNSOnlyPassing,
+		waitCommand: c, e: e, datacenter: dc, onlyPassing: self.DebugConfig.DNSOnlyPassing,
 		services: map[string][]*berth.HealthEntry{}, answers: map[string]berth.Resolution{},
 	}
 	entries, err := l.instances(c.name)
@@ -61,6 +70,18 @@ func (c *waitCommand) lookInCatalog(e *env) (seen sighting, err error) {
 	return seen, err
 }
 
+// datacenterIn reads "DOMAIN", "DATACENTER.DOMAIN" or "DATACENTER.dc.DOMAIN".
+func datacenterIn(suffix string, domains ...string) (dc string, ok bool) {
+	for _, domain := range domains {
+		rest, found := strings.CutSuffix("."+suffix, "."+strings.ToLower(strings.TrimSuffix(domain, ".")))
+		dc = strings.TrimPrefix(strings.TrimSuffix(rest, ".dc"), ".")
+		if found && !strings.Contains(dc, ".") {
+			return dc, true
+		}
+	}
+	return "", false
+}
+
 // instances returns all instances of a service.
 func (l *catalogLook) instances(service string) ([]*berth.HealthEntry, error) {
 	list, known := l.services[service]
@@ -71,7 +92,7 @@ func (l *catalogLook) instances(service string) ([]*berth.HealthEntry, error) {
 	l.e.agent.Warn = func(text string) { filtered = filtered || strings.Contains(text, "token may not read") }
 	defer func() { l.e.agent.Warn = nil }()
 	path := "/v1/health/service/" + client.Segment(service)
-	if err := l.e.agent.Get(l.e.ctx, path, client.Query("stale", "true"), &list); err != nil {
+	if err := l.e.agent.Get(l.e.ctx, path, client.Query("stale", "true", "dc", l.datacenter), &list); err != nil {
 		return nil, err
 	}
 	if len(list) == 0 && (filtered || l.e.agent.Hidden.Load()) {
@@ -88,7 +109,7 @@ func (l *catalogLook) byOtherNames() (found []*berth.HealthEntry, err error) {
 		quoted(name), berth.MetaNames, quoted(regexp.QuoteMeta(name)),
 		berth.MetaContainer, quoted("^"+regexp.QuoteMeta(name[:min(12, len(name))])))
 	var services map[string][]string
-	q := client.Query("stale", "true", "filter", filter)
+	q := client.Query("stale", "true", "dc", l.datacenter, "filter", filter)
 	if err := l.e.agent.Get(l.e.ctx, "/v1/catalog/services", q, &services); err != nil {
 		return nil, err
 	}
@@ -183,7 +204,7 @@ func (l *catalogLook) localContainers(isService bool) (list []candidate, err err
 		case i >= 0 && c.compose && isService && c.state == "running" && reports[i].OnPurpose &&
 			reports[i].State == c.state: // an unrelated project uses the name too
 		case c.state != "running":
-			list = append(list, candidate{c.name, []string{"the container is " + c.state + ": see `docker logs`"}})
+			list = append(list, candidate{c.name, []string{c.whyStopped()}})
 		case i < 0:
 			list = append(list, candidate{c.name, []string{"the agent has not seen the container: run `berth health`"}})
 		default:

@@ -48,7 +48,7 @@ func (c *waitCommand) lookInDNS(e *env) (seen sighting, err error) {
 // dnsFaults says why DNS does not have a container. Other hosts may have one of the same name.
 func (c *waitCommand) dnsFaults(e *env, container localContainer) ([]string, error) {
 	if container.state != "running" {
-		return []string{"the container is " + container.state + ": see `docker logs`"}, nil
+		return []string{container.whyStopped()}, nil
 	}
 	name := container.name + ".container." + c.domain
 	targets, err := c.targets(e, name)

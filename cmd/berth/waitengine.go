@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"slices"
@@ -21,11 +22,16 @@ type waitEngine struct {
 
 // localContainer is a container of this host that the name of `berth wait` means.
 type localContainer struct {
-	id, name string
-	state    string       // running, exited ...
-	started  string       // as in berth.MetaStarted; "": not known
-	addrs    []netip.Addr // in its networks
-	compose  bool         // the name is that of its Compose service
+	id, name   string
+	state      string // running, exited ...
+	startError string
+	started    string       // as in berth.MetaStarted; "": not known
+	addrs      []netip.Addr // in its networks
+	compose    bool         // the name is that of its Compose service
+}
+
+func (c localContainer) whyStopped() string {
+	return "the container is " + c.state + ": " + cmp.Or(c.startError, "see `docker logs`")
 }
 
 // openWaitEngine returns nil if there is no engine, or the user may not ask it.
@@ -81,7 +87,7 @@ func (w *waitEngine) find(ctx context.Context, name string) ([]localContainer, e
 		}
 		c := localContainer{
 			id: id, name: strings.TrimPrefix(in.Name, "/"), compose: compose,
-			state: string(in.State.Status), started: in.State.StartedAt,
+			state: string(in.State.Status), started: in.State.StartedAt, startError: in.State.Error,
 		}
 		for _, network := range in.NetworkSettings.Networks {
 			for _, text := range []string{network.IPAddress, network.GlobalIPv6Address} {

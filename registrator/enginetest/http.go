@@ -269,7 +269,7 @@ func (e *Engine) list(w http.ResponseWriter, r *http.Request) {
 	out := []any{}
 	exited := strings.Contains(r.FormValue("filters"), `"exited"`)
 	for _, c := range rows {
-		if exited && stateText(c) == "exited" || !exited && c.Running {
+		if exited && stateText(c) == "exited" || !exited && (c.Running || r.FormValue("all") == "1") {
 			out = append(out, listJSON(c, e.Now()))
 		}
 	}
