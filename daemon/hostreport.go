@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"errors"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -46,8 +47,12 @@ func (h *hostReporter) report() *problems.Report {
 		r.AddContainers(node, h.explainer().Explain(""), h.agent.Overdue)
 		h.shadows.Mark(r.Implicit)
 	}
-	if new(hostdns.Host).DockerAwaitsRestart() {
-		add(problems.KindDockerRestart, errDockerRestart)
+	if h.servesHost() {
+		host := new(hostdns.Host)
+		add(problems.KindHostDNS, host.Trouble(h.dns.Addrs()))
+		if host.DockerAwaitsRestart() {
+			add(problems.KindDockerRestart, errDockerRestart)
+		}
 	}
 	if free, total, err := disk.Space(h.cfg.Node.DataDir); err == nil { // -dev has no directory
 		r.AddDisk(node, h.cfg.Node.DataDir, free, total)
@@ -66,6 +71,11 @@ func (h *hostReporter) report() *problems.Report {
 	defer h.mu.Unlock()
 	h.firstSeen = problems.Date(r.Problems, h.firstSeen, time.Now())
 	return r
+}
+
+// servesHost tells the agent that `berth host install` has meant from a second one on other ports.
+func (h *hostReporter) servesHost() bool {
+	return h.port53 != nil || h.cfg.Node.DataDir == filepath.Dir(hostdns.RecordFile)
 }
 
 // run keeps the times of the problems, and looks up the names that containers may hide.

@@ -54,20 +54,6 @@ func (d dockerd) age() (_ time.Duration, ok bool) {
 	return time.Duration((uptime - ticks/ticksPerSecond) * float64(time.Second)), err == nil
 }
 
-// dockerPIDFile is written when dockerd starts. Unlike its process, every user may look at it.
-const dockerPIDFile = "/run/docker.pid"
-
-// DockerAwaitsRestart reports whether dockerd has run since before the installation made berth the
-// resolver of containers. It reads that setting only when it starts.
-func (h *Host) DockerAwaitsRestart() bool {
-	r, err := h.loadRecord()
-	if err != nil || !slices.ContainsFunc(r.Changes, func(c change) bool { return c.Path == daemonJSON }) {
-		return false
-	}
-	pid, err := os.Stat(h.path(dockerPIDFile))
-	return err == nil && pid.ModTime().Before(r.Installed)
-}
-
 // engine is what `docker inspect` shows.
 type engine struct {
 	networks   []network

@@ -53,6 +53,7 @@ const (
 	KindNameCollision      = "name-collision"
 	KindDockerUnreachable  = "docker-unreachable"
 	KindDockerRestart      = "docker-restart"
+	KindHostDNS            = "host-dns"
 	KindUDPBlocked         = "udp-blocked"
 	KindHostSilent         = "host-silent"
 	KindHostCheck          = "host-check"

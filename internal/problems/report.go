@@ -77,6 +77,8 @@ var hostTexts = map[string]struct{ severity, what, remedy string }{
 	KindDockerRestart: {Warning, "Containers on %s do not ask berth yet",
 		"Run `systemctl restart docker` on that host. That stops the running containers, " +
 			"unless live-restore is on."},
+	KindHostDNS: {Critical, "Programs on %s do not reach berth's DNS",
+		"Run `berth host doctor` on that host: it names the cause and the repair."},
 	KindStaleReplica: {Warning, "%s answers from a stale copy of the catalog",
 		"Run `berth health` on that host, and check that it reaches the servers' port " +
 			"(ports.server)."},
