@@ -295,9 +295,8 @@ func (c *cluster) leave() error {
 	return nil
 }
 
-// ForceLeave gives failed members the status of members that left. node is a name, or a pattern with * and ?. With prune,
-// gossip also forgets the members.
-func (c *cluster) ForceLeave(node string, prune, wan bool) error {
+// forceLeave is the part of Store.ForceLeave that concerns gossip.
+func (c *cluster) forceLeave(node string, prune, wan bool) error {
 	pool := c.lan
 	if wan {
 		if pool = c.wan; pool == nil {

@@ -3,6 +3,7 @@ package store_test
 import (
 	"context"
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 
@@ -36,4 +37,24 @@ func TestCluster_DepartingServerIsNotAddedAgain(t *testing.T) {
 		}
 	}
 	c.WaitVoters(2, 20*time.Second) // it stayed after all
+}
+
+// A restored catalog has hosts that the gossip of the new cluster has never seen.
+func TestForceLeave_HostThatOnlyTheCatalogKnows(t *testing.T) {
+	t.Parallel()
+	s, _ := run(t, serverConfig(t, t.TempDir()))
+	waitLeader(t, s)
+	for node, check := range map[string]*berth.Check{
+		"lost":     {CheckID: berth.NodeHealthCheckID, Status: berth.StatusCritical},
+		"awaited":  {CheckID: berth.NodeHealthCheckID, Status: berth.StatusPassing},
+		"external": {CheckID: "ping", Status: berth.StatusCritical},
+	} {
+		check.Node, check.Name = node, check.CheckID
+		testutil.NoError(t, s.Register(t.Context(), &berth.Registration{Node: node, Address: "192.0.2.1", Check: check}))
+		err := s.ForceLeave(node, false, false)
+		testutil.Equal(t, err == nil, node == "lost")
+		nodes, _, err := s.Nodes(t.Context(), berth.QueryOptions{})
+		testutil.NoError(t, err)
+		testutil.Equal(t, slices.ContainsFunc(nodes, func(n *berth.Node) bool { return n.Name == node }), node != "lost")
+	}
 }
