@@ -8,8 +8,10 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
+	"berth"
 	"berth/internal/backoff"
 	"berth/internal/enroll"
 	"berth/store/gossip"
@@ -66,12 +68,27 @@ func Inspect(ctx context.Context, cfg Config) (enroll.Status, error) {
 	return out, nil
 }
 
+// agentsInCatalog names the other agents that have not left. Gossip's own file cannot tell those
+// from failed ones.
+func (s *server) agentsInCatalog() (names []string) {
+	_, checks := s.state().Read().StateChecks(nil, berth.StatusAny)
+	for _, c := range checks {
+		if c.CheckID == berth.NodeHealthCheckID && !strings.EqualFold(c.Node, s.cfg.NodeName) {
+			names = append(names, c.Node)
+		}
+	}
+	return names
+}
+
 // describeSettled waits until a lone server has applied its whole log.
 func (s *server) describeSettled(ctx context.Context) (enroll.Status, error) {
 	for {
 		out := enroll.Status{Server: true}
 		if s.describe(&out); !out.Starting {
 			out.Cluster = s.raft.ClusterID()
+			if out.Voter && out.Peers == 0 {
+				out.Members = s.agentsInCatalog()
+			}
 			return out, nil
 		}
 		if err := backoff.Sleep(ctx, 20*time.Millisecond); err != nil {

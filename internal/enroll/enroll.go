@@ -50,12 +50,12 @@ type Status struct {
 	Server   bool
 	Peers    int      // other servers in its raft configuration, unless it has left
 	UserData []string // kinds of data that no agent would register again
+	Members  []string // other agents that have not left
 
 	// Of a running agent only.
 	Starting   bool     // the other fields may be incomplete
 	Addr       string   // advertised
-	Members    []string // other agents that have not left
-	Clusters   []string // IDs of the clusters of the other servers among them
+	Clusters   []string // IDs of the clusters of the other servers among Members
 	Servers    int      // in gossip, with this agent
 	HasLeader  bool
 	Registered bool // its copy of the catalog has its node

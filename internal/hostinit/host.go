@@ -152,7 +152,7 @@ func (h *host) readState(ctx context.Context) (err error) {
 	if h.status, err = store.Inspect(ctx, c); err != nil {
 		return fmt.Errorf("what %s holds cannot be found out: %w", h.dataDir, err)
 	}
-	if h.status.Voter {
+	if h.status.Peers > 0 { // without them its catalog may be incomplete
 		for name := range lastaddr.Members(filepath.Join(h.dataDir, "serf", "local.snapshot")) {
 			if name != h.cfg.Node.Name {
 				h.status.Members = append(h.status.Members, name)

@@ -133,7 +133,8 @@ func (h *host) mayLeaveBehind(cluster string) error {
 			"`berth leave`, or move %s/raft away if that cluster is gone", h.dataDir)
 	case s.Server && s.Peers == 0 && len(s.Members) > 0 && !amid:
 		return fmt.Errorf("this host is the only server of other agents (%s): move them first, "+
-			"or stop the agent and move %s/raft away", problems.Names(s.Members), h.dataDir)
+			"or stop the agent and move %s/raft away, which has the cluster's keys and tokens",
+			problems.Names(s.Members), h.dataDir)
 	case s.Peers > 0 || len(s.Members) > 0 && !amid:
 		return fmt.Errorf("this host is a member of another cluster, with %s: run `berth leave`, "+
 			"then this command again", problems.Names(s.Members))
