@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"berth/internal/consulsnap"
@@ -137,7 +138,26 @@ func (c *snapshotRestore) run(e *env, args []string) int {
 	resp.Body.Close()
 	e.printf("Restored snapshot")
 	e.consulReport("Left out of Consul's snapshot:", report)
+	e.warnOfOtherDatacenter()
 	return 0
+}
+
+// warnOfOtherDatacenter looks for restored hosts that cannot return. It is silent if the restore
+// has taken this command's permissions away.
+func (e *env) warnOfOtherDatacenter() {
+	var own []string // the first is the agent's
+	var nodes []struct{ Datacenter string }
+	if e.agent.Get(e.ctx, "/v1/catalog/datacenters", nil, &own) != nil ||
+		e.agent.Get(e.ctx, "/v1/catalog/nodes", nil, &nodes) != nil {
+		return
+	}
+	for _, n := range nodes {
+		if n.Datacenter != "" && len(own) > 0 && !slices.Contains(own, n.Datacenter) {
+			e.errorf("Warning: the snapshot is of datacenter %s, and this is %s. Its hosts return "+
+				"only to servers that have datacenter: %[1]s in their configuration.", n.Datacenter, own[0])
+			return
+		}
+	}
 }
 
 // consulReport prints nothing for nil, which stands for a snapshot of berth.

@@ -40,6 +40,20 @@ func snapshotFile(t *testing.T, damage bool) []byte {
 	return out.Bytes()
 }
 
+func TestSnapshot_RestoreWarnsOfAnotherDatacenter(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "backup.snap")
+	testutil.NoError(t, os.WriteFile(file, snapshotFile(t, false), 0o600))
+	for dc, warns := range map[string]bool{"fra": true, "dc1": false, "": false} {
+		a := newFakeAgent(t, map[string]string{
+			"PUT /v1/snapshot": "", "GET /v1/catalog/datacenters": `["dc1"]`,
+			"GET /v1/catalog/nodes": `[{"Datacenter":"dc1"},{"Datacenter":"` + dc + `"}]`,
+		})
+		r := a.ask(t, "snapshot", "restore", file)
+		testutil.Equal(t, r.status, 0)
+		testutil.Equal(t, strings.Contains(r.stderr, "is of datacenter "+dc+", and this is dc1"), warns)
+	}
+}
+
 func TestSnapshot(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "backup.snap")

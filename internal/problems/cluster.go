@@ -46,9 +46,9 @@ func (f *Facts) noLeader() Problem {
 		}
 	}
 	if alive > len(silent) { // then there may well be a leader
-		p.What = "An agent of " + f.Datacenter + " reaches no leader, although most servers run"
-		p.Remedy = "Check that all agents reach the servers' port (ports.server, 8300 by default), " +
-			"and run `berth doctor` on the other servers."
+		p.What = "An agent of " + f.Datacenter + " reaches no leader, although gossip shows most servers alive"
+		p.Remedy = "Check that the servers run, and that all agents reach their port " +
+			"(ports.server, 8300 by default). Run `berth doctor` on the other servers."
 	}
 	p.Nodes = sortedSet(append(silent, f.Self))
 	p.Why = f.Self + " reaches no leader"

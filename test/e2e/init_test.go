@@ -165,6 +165,12 @@ func TestInit_ThreeHosts(t *testing.T) {
 // The steps of "All servers are lost" in docs/operations.md.
 func TestInit_AllServersAreLost(t *testing.T) {
 	t.Parallel()
+	t.Run("init first", func(t *testing.T) { replaceAllServers(t, false) })
+	t.Run("the clients return first", func(t *testing.T) { replaceAllServers(t, true) })
+}
+
+func replaceAllServers(t *testing.T, clientsFirst bool) {
+	t.Parallel()
 	hosts := initHosts(t, 2)
 	server, client := hosts[0], hosts[1]
 	server.installPackage("a")
@@ -174,14 +180,22 @@ func TestInit_AllServersAreLost(t *testing.T) {
 	server.sh("berth kv put old kept; berth snapshot save " + snapshot)
 
 	server.sh("systemctl stop berth.service; rm -r /var/lib/berth/* /etc/berth/zz-init.yaml; systemctl restart berth.service")
-	server.sh("echo '" + strings.TrimSpace(client.sh("grep ^encrypt: /etc/berth/zz-init.yaml")) + "' >/etc/berth/key.yaml")
+	server.await("berth health", "healthy")
+	lines := client.sh("grep -E '^(encrypt|acl|datacenter|primary_datacenter|domain):' /etc/berth/zz-init.yaml")
+	server.sh("cat >/etc/berth/old.yaml <<'END'\n" + lines + "\nEND")
+	if clientsFirst {
+		server.sh("systemctl restart berth.service")
+		client.sh("systemctl restart berth.service") // instead of waiting for gossip's next attempt
+		server.await("berth members", `b .* alive`)
+	}
 	server.initCluster("")
 	server.sh("berth snapshot restore " + snapshot)
 	server.await("berth kv get old", "kept")
-	client.sh("systemctl restart berth.service") // instead of waiting for gossip's next attempt
+	client.sh("systemctl restart berth.service")
 	client.await("berth health", "healthy")
 	server.sh("berth services register -name web -port 80")
 	client.await("berth resolve web.service.consul", "10.9.0.1")
+	server.refuses("berth kv get -http-addr 127.0.0.1:8500 old", "403")
 }
 
 func TestInit_FailuresChangeNothing(t *testing.T) {
@@ -235,6 +249,11 @@ func TestInit_FailuresChangeNothing(t *testing.T) {
 	b.refuses(other, "member of another cluster")
 	b.sh("berth leave")
 	a.await("berth members", `b .* left`)
+
+	// Without that client, what counts is the keys.
+	a.await("berth catalog nodes | wc -l", `^2\n`)
+	a.sh("berth kv put only here; systemctl stop berth.service")
+	a.refuses(other, "has keys that would be lost")
 }
 
 func TestInit_WithoutSystemd(t *testing.T) {
