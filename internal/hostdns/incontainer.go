@@ -11,8 +11,12 @@ func (h *Host) inContainer() bool {
 	if !h.exists("/.dockerenv") && !h.exists("/run/.containerenv") {
 		return false
 	}
+	return h.isMounted(filepath.Dir(stateFile))
+}
+
+func (h *Host) isMounted(path string) bool {
 	mounts, _ := os.ReadFile(h.path("/proc/self/mounts"))
-	return strings.Contains(string(mounts), " "+filepath.Dir(stateFile)+" ")
+	return strings.Contains(string(mounts), " "+path+" ")
 }
 
 // UpstreamsWarnings reports an upstreams file that links to a file which this process cannot see.

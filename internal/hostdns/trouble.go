@@ -15,7 +15,8 @@ import (
 // sent them there. listening are the agent's DNS addresses.
 func (h *Host) Trouble(listening []string) error {
 	r, err := h.loadRecord()
-	if err != nil || r.Phase != phaseInstalled || h.inContainer() {
+	// The unit mounts the record too, on a host that is itself a container with its own resolv.conf.
+	if err != nil || r.Phase != phaseInstalled || h.inContainer() && h.isMounted(resolvConf) {
 		return nil
 	}
 	var asked []netip.AddrPort

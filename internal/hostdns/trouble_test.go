@@ -33,3 +33,15 @@ func TestTrouble_OnlyForContainers(t *testing.T) {
 	b.Addrs = func() []Address { return nil }
 	testutil.NoError(t, b.Trouble(nil))
 }
+
+func TestTrouble_AnAgentInAContainerCannotTell(t *testing.T) {
+	b := newBench(t)
+	testutil.NoError(t, b.install(Options{}))
+	b.write(resolvConf, corporate)
+	b.write("/.dockerenv", "")
+	const record = "/dev/a /var/lib/berth ext4 rw 0 0\n"
+	b.write("/proc/self/mounts", record)
+	contains(t, fmt.Sprint(b.Trouble(nil)), "no longer names berth")
+	b.write("/proc/self/mounts", record+"/dev/a /etc/resolv.conf ext4 rw 0 0\n")
+	testutil.NoError(t, b.Trouble(nil))
+}
