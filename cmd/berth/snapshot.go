@@ -145,6 +145,7 @@ func (c *snapshotRestore) run(e *env, args []string) int {
 // warnOfOtherDatacenter looks for restored hosts that cannot return. It is silent if the restore
 // has taken this command's permissions away.
 func (e *env) warnOfOtherDatacenter() {
+	e.agent.Warn = nil // of a filtered list, which the user has not asked for
 	var own []string // the first is the agent's
 	var nodes []struct{ Datacenter string }
 	if e.agent.Get(e.ctx, "/v1/catalog/datacenters", nil, &own) != nil ||

@@ -75,7 +75,7 @@ func datacenterIn(suffix string, domains ...string) (dc string, ok bool) {
 	for _, domain := range domains {
 		rest, found := strings.CutSuffix("."+suffix, "."+strings.ToLower(strings.TrimSuffix(domain, ".")))
 		dc = strings.TrimPrefix(strings.TrimSuffix(rest, ".dc"), ".")
-		if found && !strings.Contains(dc, ".") {
+		if found && domain != "" && !strings.Contains(dc, ".") {
 			return dc, true
 		}
 	}
