@@ -37,6 +37,8 @@ var errReconnect = errors.New("events were missed or the engine changed, connect
 type watcher struct {
 	*shared
 	inbox chan any // connected, disconnected, listResult or stillRunning
+
+	sawStopped bool // findFailedStarts is done; one connection at a time uses it
 }
 
 // Messages from the watcher to the loop.
@@ -151,7 +153,7 @@ func (w *watcher) connection(ctx context.Context) (*engine, error) {
 	if info.podman {
 		g.Go(func() error { return w.pollStops(cctx, eng) })
 	} else {
-		g.Go(func() error { return w.findFailedAtBoot(cctx, eng) })
+		g.Go(func() error { return w.findFailedStarts(cctx, eng) })
 	}
 	err = g.Wait()
 	return eng, err

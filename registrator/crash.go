@@ -256,10 +256,18 @@ func (r *Registrator) Crashes() []problems.Crash {
 			s.closeCrash(id)
 		}
 	}
-	return s.sortedCrashes()
+	return slices.DeleteFunc(s.sortedCrashes(), func(crash problems.Crash) bool { return crash.Dismissed })
 }
 
 // DismissCrash forgets the crash of a container, by its full ID.
 func (r *Registrator) DismissCrash(containerID string) {
-	r.locked(func() { r.state.closeCrash(containerID) })
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := &r.state
+	if crash := s.crashes[containerID]; crash != nil && crash.StartError != "" {
+		crash.Dismissed = true // or the agent's next start would find it again
+		s.save.fire()
+		return
+	}
+	s.closeCrash(containerID)
 }

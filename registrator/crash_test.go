@@ -211,16 +211,6 @@ func TestCrash_AcrossARestartOfTheAgent(t *testing.T) {
 	})
 }
 
-// pretendReboot makes the docker.json in dir one of an earlier boot.
-func pretendReboot(t *testing.T, dir string) {
-	file := filepath.Join(dir, "docker.json")
-	saved, err := os.ReadFile(file)
-	testutil.NoError(t, err)
-	testutil.NoError(t, os.Remove(file+".sum"))
-	saved = bytes.Replace(saved, []byte(`"BootID":"`), []byte(`"BootID":"before `), 1)
-	testutil.NoError(t, os.WriteFile(file, saved, 0o600))
-}
-
 func TestCrash_PowerCut(t *testing.T) {
 	dir := t.TempDir()
 	withDir := func(c *registrator.Config) { c.DataDir = dir }
@@ -228,7 +218,12 @@ func TestCrash_PowerCut(t *testing.T) {
 		lost, returns := h.web("lost", "80"), h.web("returns", "81")
 		h.pass(5 * time.Second)
 		h.end()
-		pretendReboot(t, dir)
+		file := filepath.Join(dir, "docker.json")
+		saved, err := os.ReadFile(file)
+		testutil.NoError(t, err)
+		testutil.NoError(t, os.Remove(file+".sum"))
+		saved = bytes.Replace(saved, []byte(`"BootID":"`), []byte(`"BootID":"before `), 1)
+		testutil.NoError(t, os.WriteFile(file, saved, 0o600))
 		h.eng.Die(lost, 255, false) // what dockerd records for the containers that it finds dead
 		h.eng.Die(returns, 255, false)
 		h.eng.Start(returns)

@@ -10,7 +10,7 @@ import (
 )
 
 // The engine sends no event for a start that fails, and lists only running containers. So berth
-// looks at a new container that has not started, and once after a boot at the stopped ones.
+// looks at a new container that has not started, and once after its own start at the stopped ones.
 
 // startPatience is how long after its creation a container is first looked at.
 const startPatience = 2 * time.Second
@@ -52,6 +52,7 @@ func (s *state) judgeStart(rec *record, c *inspected, now time.Time) {
 		}
 		s.addCrash(crash, c)
 	}
+	crash.Dismissed = crash.Dismissed && crash.StartError == c.state.startError
 	crash.StartError = c.state.startError
 	s.save.fire()
 }
@@ -66,18 +67,18 @@ func (s *state) hasSuccessor(crash *problems.Crash) bool {
 	return false
 }
 
-// findFailedAtBoot has the loop inspect the containers that their restart policy could not start.
-// The engine answers only after it has tried them all.
-func (w *watcher) findFailedAtBoot(ctx context.Context, eng *engine) error {
-	for w.rebooted.Load() {
+// findFailedStarts has the loop inspect the containers that their restart policy could not start
+// while berth was away, as at a boot. A starting engine answers only after it has tried them all.
+func (w *watcher) findFailedStarts(ctx context.Context, eng *engine) error {
+	for !w.sawStopped {
 		err := eachFailedRestart(ctx, eng, func(id string) {
 			w.dirty.add(id, change{inspect: true, evenUnknown: true}, time.Now())
 		})
 		if err == nil {
-			w.rebooted.Store(false)
+			w.sawStopped = true
 			break
 		}
-		w.log.Debug("look for containers that did not start at boot", "err", err)
+		w.log.Debug("look for containers that could not start", "err", err)
 		if backoff.Sleep(ctx, w.cfg.Resync) != nil {
 			break
 		}

@@ -83,19 +83,26 @@ func TestFailedStart_AtBoot(t *testing.T) {
 		}
 		h.pass(time.Minute)
 		h.end()
-		pretendReboot(t, dir)
 		h.eng.FailStart(lost, "no such volume")
 		h.eng.FailStart(old, "an error of long ago")
 		h.eng.Start(returns)
 		h.pass(time.Minute)
-		const want = "lost [lost] could not be started: no such volume x1"
-		for range 2 { // the second is a restart of the agent alone
+		startAgent := func(want string, dismiss ...string) {
+			t.Helper()
 			h = startHarness(t, h.eng, withDir)
+			defer h.end()
 			h.pass(5 * time.Second)
-			got := h.crashes()
-			h.end()
-			testutil.Equal(t, got, want)
+			testutil.Equal(t, h.crashes(), want)
+			for _, id := range dismiss {
+				h.reg.DismissCrash(id)
+			}
 		}
+		const want = "lost [lost] could not be started: no such volume x1"
+		startAgent(want)
+		startAgent(want, lost)
+		startAgent("")
+		h.eng.FailStart(lost, "port is taken")
+		startAgent("lost [lost] could not be started: port is taken x1")
 	})
 }
 
@@ -106,6 +113,7 @@ func TestFailedStart_StoredFormatOpens(t *testing.T) {
 	testutil.NoError(t, os.WriteFile(filepath.Join(dir, "docker.json"), fixture, 0o600))
 	exists := func(e *enginetest.Engine) {
 		e.Create(enginetest.Container{Name: "db-1", ID: "7a9be35d1f0c7a9be35d1f0c7a9be35d1f0c7a9be35d1f0c7a9be35d1f0c7a9b"})
+		e.Create(enginetest.Container{Name: "db-2", ID: "0c7a9be35d1f0c7a9be35d1f0c7a9be35d1f0c7a9be35d1f0c7a9be35d1f0c7a"})
 	}
 	bubble(t, exists, func(c *registrator.Config) { c.DataDir = dir }, func(t *testing.T, h *harness) {
 		h.pass(time.Minute)

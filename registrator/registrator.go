@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"berth"
@@ -42,7 +41,6 @@ type shared struct {
 
 	save       trigger // write docker.json
 	exitCauses exitCauses
-	rebooted   atomic.Bool // docker.json is of an earlier boot, and findFailedAtBoot is not done
 }
 
 var _ interface {
@@ -76,7 +74,7 @@ func New(cfg Config) (*Registrator, error) {
 	}
 	sh := &shared{cfg: cfg, log: cfg.Logger.With("part", "registrator"), labels: settings,
 		dirty: newDirtySet(), relist: newTrigger(), reconnect: newTrigger(), save: newTrigger()}
-	return &Registrator{shared: sh, watcher: watcher{sh, make(chan any)}, results: make(chan result, inspectWorkers),
+	return &Registrator{shared: sh, watcher: watcher{shared: sh, inbox: make(chan any)}, results: make(chan result, inspectWorkers),
 		refresh: newTrigger(), state: newState(sh)}, nil
 }
 

@@ -93,7 +93,6 @@ func (r *Registrator) loadOwned() error {
 	case f.BootID != bootID():
 		r.log.Info("the host was restarted, the services of its former containers are removed", "containers", len(f.Containers))
 		f.Containers, beforeBoot = nil, f.Containers
-		r.rebooted.Store(true)
 	case f.Node != r.cfg.Node:
 		r.log.Info("the node has another name now, its services are registered again", "before", f.Node)
 		return nil // under the old name the instances stay until the first pass is complete

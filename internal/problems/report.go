@@ -38,6 +38,7 @@ type Crash struct {
 	AutoRemove  bool `json:",omitempty"` // the engine removes it, and so an operator cannot
 
 	StartError    string   `json:",omitempty"` // why the engine could not start it
+	Dismissed     bool     `json:",omitempty"` // a failed start that is no longer listed
 	NotReplacedBy []string `json:",omitempty"` // IDs of newer containers that have replaced another
 }
 
