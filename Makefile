@@ -110,10 +110,11 @@ releases: ## the data, interfaces and upgrades of earlier releases, built from t
 unit: ## tests without Docker
 	$(GO) test -vet off -timeout 10m -parallel 4 ./...
 
-# The skipped test runs in `make unit`. raft 1.8.0 reads a peer's ID without its lock (updateLastAppended) while an
-# address change writes the same ID, and Go cannot suppress a single report.
+# The skipped tests run in `make unit`. For the first, raft 1.8.0 reads a peer's ID without its lock (updateLastAppended)
+# while an address change writes the same ID, and Go cannot suppress a single report. The others are slow and sequential.
+RACE_SKIP := AllServersRestartWithNewAddresses|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave
 race: ## the race detector on everything that has goroutines
-	CGO_ENABLED=1 $(GO) test -race -vet off -timeout 15m -parallel 4 -skip AllServersRestartWithNewAddresses $(RACE)
+	CGO_ENABLED=1 $(GO) test -race -vet off -timeout 15m -parallel 4 -skip '$(RACE_SKIP)' $(RACE)
 
 compat: build ## other people's Consul clients against the binary
 	test/compat/run.sh -v
