@@ -146,7 +146,7 @@ func (c *snapshotRestore) run(e *env, args []string) int {
 // has taken this command's permissions away.
 func (e *env) warnOfOtherDatacenter() {
 	e.agent.Warn = nil // of a filtered list, which the user has not asked for
-	var own []string // the first is the agent's
+	var own []string   // the first is the agent's
 	var nodes []struct{ Datacenter string }
 	if e.agent.Get(e.ctx, "/v1/catalog/datacenters", nil, &own) != nil ||
 		e.agent.Get(e.ctx, "/v1/catalog/nodes", nil, &nodes) != nil {
