@@ -2,7 +2,6 @@ package registrator
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"berth/internal/backoff"
@@ -95,8 +94,8 @@ func eachFailedRestart(ctx context.Context, eng *engine, found func(id string)) 
 		switch {
 		case failure == nil && c.hasRestartPolicy && c.state.startError != "":
 			found(id)
-		case failure != nil && !errors.Is(failure, errGone):
-			err = failure
+		case unanswered(ctx, failure): // an error for one container is no reason to read all again
+			return failure
 		}
 	}
 	return err

@@ -106,6 +106,19 @@ func TestFailedStart_AtBoot(t *testing.T) {
 	})
 }
 
+func TestFailedStart_StoppedContainersAreReadOnce(t *testing.T) {
+	unreadable := func(e *enginetest.Engine) {
+		id := e.Run(webContainer("old", "80"))
+		e.Stop(id)
+		e.FailInspect(id, 500)
+		time.Sleep(time.Hour) // until its events are not repeated
+	}
+	bubble(t, unreadable, nil, func(t *testing.T, h *harness) {
+		h.pass(10 * time.Minute)
+		testutil.Equal(t, h.eng.Requests("inspect"), 1)
+	})
+}
+
 func TestFailedStart_StoredFormatOpens(t *testing.T) {
 	dir := t.TempDir()
 	fixture, err := os.ReadFile("testdata/docker-failed-start-v1.json")
