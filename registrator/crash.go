@@ -92,6 +92,7 @@ func (s *state) judgeEnd(rec *record, c *inspected, gone bool, now time.Time) {
 	switch {
 	case crash == nil:
 	case gone && !crash.AutoRemove:
+		s.reserveName(crash)
 		s.closeCrash(rec.id)
 	case gone || !c.state.up():
 		crash.Running = false
@@ -211,11 +212,22 @@ func (s *state) closeReplaced(c *inspected, services []string) {
 	s.closeCrash(open[max(namesake, 0)].ContainerID)
 }
 
+// reserveName keeps the next container with a removed one's name from replacing another replica.
+func (s *state) reserveName(removed *problems.Crash) {
+	for _, other := range s.crashes {
+		if hasService(other, removed.Services) && !slices.Contains(other.NotReplacedBy, removed.Container) {
+			other.NotReplacedBy = append(slices.Clip(other.NotReplacedBy), removed.Container)
+		}
+	}
+}
+
+func hasService(crash *problems.Crash, oneOf []string) bool {
+	return slices.ContainsFunc(oneOf, func(name string) bool { return slices.Contains(crash.Services, name) })
+}
+
 // replaces reports whether c was created after a crash, and has the name or a service of its container.
 func replaces(c *inspected, services []string, crash *problems.Crash) bool {
-	shared := slices.ContainsFunc(services, func(name string) bool {
-		return slices.Contains(crash.Services, name)
-	})
+	shared := hasService(crash, services) && !slices.Contains(crash.NotReplacedBy, c.Name)
 	successor := c.ID != crash.ContainerID && c.created.After(crash.Last) && !c.OneOff() &&
 		!slices.Contains(crash.NotReplacedBy, c.ID)
 	return successor && (shared || c.Name == crash.Container)

@@ -170,6 +170,22 @@ func TestCrash_OneContainerReplacesOne(t *testing.T) {
 	})
 }
 
+func TestCrash_RemovedAndRunAgainReplacesOnlyItself(t *testing.T) {
+	bubble(t, nil, nil, func(t *testing.T, h *harness) {
+		api := func(c *enginetest.Container) { c.Labels["SERVICE_NAME"] = "api" }
+		first, second := h.web("a1", "81", api), h.web("a2", "82", api)
+		h.pass(time.Second)
+		h.eng.Die(first, 1, false)
+		h.eng.Die(second, 1, false)
+		h.pass(time.Second)
+		h.eng.Remove(first)
+		h.pass(time.Second)
+		h.web("a1", "81", api)
+		h.pass(time.Minute)
+		testutil.Equal(t, h.crashes(), "a2 [api] exited with code 1 x1")
+	})
+}
+
 func TestCrash_WhichContainersCount(t *testing.T) {
 	bubble(t, nil, nil, func(t *testing.T, h *harness) {
 		autoRemoved := h.web("pay", "80", func(c *enginetest.Container) { c.AutoRemove = true })

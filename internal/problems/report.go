@@ -39,7 +39,7 @@ type Crash struct {
 
 	StartError    string   `json:",omitempty"` // why the engine could not start it
 	Dismissed     bool     `json:",omitempty"` // a failed start that is no longer listed
-	NotReplacedBy []string `json:",omitempty"` // IDs of newer containers that have replaced another
+	NotReplacedBy []string `json:",omitempty"` // IDs and names of containers that replace another
 }
 
 // ID is that of the crash's problem.
