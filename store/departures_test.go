@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 	"testing"
@@ -56,5 +57,25 @@ func TestForceLeave_HostThatOnlyTheCatalogKnows(t *testing.T) {
 		nodes, _, err := s.Nodes(t.Context(), berth.QueryOptions{})
 		testutil.NoError(t, err)
 		testutil.Equal(t, slices.ContainsFunc(nodes, func(n *berth.Node) bool { return n.Name == node }), node != "lost")
+	}
+}
+
+// The package starts a server in dc1, before its operator has chosen a datacenter.
+func TestCatalog_FollowsAServersNewDatacenter(t *testing.T) {
+	t.Parallel()
+	cfg := serverConfig(t, t.TempDir())
+	cfg.Net.ServerPort, cfg.Net.LANPort = testutil.FreePort(t), testutil.FreePort(t) // nothing else changes
+	for _, dc := range []string{"dc1", "ams"} {
+		cfg.Datacenter = dc
+		s, stop := run(t, cfg)
+		waitLeader(t, s)
+		testutil.Eventually(t, 20*time.Second, 10*time.Millisecond, func() error {
+			nodes, _, err := s.Nodes(t.Context(), berth.QueryOptions{})
+			if err != nil || len(nodes) != 1 || nodes[0].Datacenter != dc {
+				return fmt.Errorf("want one node in %s: %v, %v", dc, nodes, err)
+			}
+			return nil
+		})
+		stop()
 	}
 }

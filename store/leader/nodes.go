@@ -49,7 +49,8 @@ func (d *members) nodeAlive(ctx context.Context, m berth.Member) error {
 	}
 	if have != nil {
 		n := have.Node
-		if n.Address == r.Address && n.ID == r.ID && hasCheck(have, r.Check) && hasService(have, r.Service) {
+		moved := n.Address != r.Address || n.Datacenter != "" && n.Datacenter != r.Datacenter
+		if !moved && n.ID == r.ID && hasCheck(have, r.Check) && hasService(have, r.Service) {
 			return nil
 		}
 		keepAgentFields(r, n)
