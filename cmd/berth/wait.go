@@ -71,8 +71,10 @@ func (c *waitCommand) run(e *env, args []string) int {
 	case e.agent.Err() != nil:
 		return e.errorf("Error: %v", e.agent.Err())
 	}
-	c.name, c.domain, c.serviceOnly = strings.Cut(strings.TrimPrefix(args[0], "/"), ".service.")
-	c.domain = strings.ToLower(strings.TrimSuffix(c.domain, "."))
+	c.name = strings.TrimPrefix(args[0], "/") // only the names of containers heed case
+	if service, domain, ok := strings.Cut(strings.ToLower(c.name), ".service."); ok {
+		c.name, c.domain, c.serviceOnly = service, strings.TrimSuffix(domain, "."), true
+	}
 	e.agent.Warn = nil // it would be repeated at each look
 	if _, local := e.agent.LocalPort(); local {
 		c.engine = openWaitEngine(e)

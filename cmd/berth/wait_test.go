@@ -81,7 +81,7 @@ func TestWait_ServicesAndContainers(t *testing.T) {
 	for _, name := range []string{"web", "web.service.consul", "shop-app-1", first[:12], "app", "app.shop"} {
 		h.wait(name).mustSay(t, 0, "is healthy in DNS", "shop-app-1")
 	}
-	for _, name := range []string{"web.service.Consul.", "web.service.dc1.consul", "web.service.dc1.dc.consul", "web.service.alt"} {
+	for _, name := range []string{"WEB.Service.Consul.", "web.service.dc1.consul", "web.service.dc1.dc.consul", "web.service.alt"} {
 		h.wait(name).mustSay(t, 0, "is healthy in DNS")
 	}
 	h.wait("web.service.example.com").mustSay(t, 1, "not in the catalog's domain: write web.service.consul")
