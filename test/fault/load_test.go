@@ -175,6 +175,9 @@ func (s *sampler) noGrowth(t testing.TB, hosts []*host) {
 		first, last := mostOf(all[:third]), mostOf(all[len(all)-third:])
 		t.Logf("%s: at most %d goroutines and %d MiB in the first third, %d and %d in the last, %d and %d at rest",
 			h.name, first.goroutines, first.rss>>10, last.goroutines, last.rss>>10, now.goroutines, now.rss>>10)
+		if h.binary != "" { // a release is not under test
+			continue
+		}
 		if now.goroutines > first.goroutines+moreGoroutines || last.goroutines > 2*first.goroutines+moreGoroutines {
 			t.Errorf("%s: goroutines grow", h.name)
 		}
