@@ -71,7 +71,8 @@ func newReceiver(t *testing.T, ip string) *receiver {
 	r := &receiver{url: "http://" + listener.Addr().String()}
 	go http.Serve(listener, http.HandlerFunc(func(_ http.ResponseWriter, req *http.Request) {
 		var e notify.Event
-		if json.NewDecoder(req.Body).Decode(&e) == nil && e.Problem.ExitCode != nil && e.Problem.Service == "pay" {
+		// Whether the failed start of db outlasts notify.delay depends on the machine's speed.
+		if json.NewDecoder(req.Body).Decode(&e) == nil && e.Problem.ExitCode != nil && e.Problem.Container != "db" {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			r.events = append(r.events, fmt.Sprint(e.Event, " ", e.Problem.Container, " ", *e.Problem.ExitCode))
