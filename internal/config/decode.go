@@ -29,10 +29,13 @@ type decoder struct {
 	json     bool   // keys may be repeated
 	problems []string
 	warnings []string
+
+	stanzas map[reflect.Type]*Table // made once: aliases can repeat a stanza many times
 }
 
 // document reads text, a whole configuration file.
 func (d *decoder) document(text []byte, into values) {
+	d.stanzas = map[reflect.Type]*Table{}
 	text = textfile.Clean(text)
 	if isHCL(d.format, textfile.PlainSpaces(text)) {
 		d.hclDocument(plainHCL(text), into)
@@ -58,7 +61,7 @@ func (d *decoder) yamlDocument(text []byte, into values) {
 		d.fail(n, "a configuration file is a mapping of keys to values, this is %s%s", kindName(n), hclHint(text))
 		return
 	}
-	if d.checkUnquoted(n, false); len(d.problems) == 0 {
+	if d.checkUnquoted(n, false); len(d.problems) == 0 && d.checkAliases(n) {
 		d.section(n, place{table: d.table, values: into}, 0)
 	}
 }
@@ -187,7 +190,10 @@ func (d *decoder) section(n *yaml.Node, p place, depth int) {
 
 // stanza reads a mapping into struct v, whose fields have their own keys.
 func (d *decoder) stanza(n *yaml.Node, v reflect.Value, path string, depth int) {
-	p := place{table: NewTable(v.Interface(), nil, nil), values: values{}, path: path}
+	if d.stanzas[v.Type()] == nil {
+		d.stanzas[v.Type()] = NewTable(v.Interface(), nil, nil)
+	}
+	p := place{table: d.stanzas[v.Type()], values: values{}, path: path}
 	d.section(n, p, depth)
 	for _, o := range p.table.options {
 		given, ok := p.values[o.key]
