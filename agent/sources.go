@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -10,6 +11,7 @@ import (
 
 	"berth"
 	"berth/agent/journal"
+	"berth/internal/limits"
 )
 
 // sourceMaintenance is the source of the checks of maintenance mode.
@@ -240,12 +242,15 @@ func Validate(cfg Config, source string, services []berth.ServiceDefinition, che
 	r := rules{cfg, slog.New(slog.DiscardHandler)} // a raised interval is logged when the definition is used
 	var errs []error
 	for i := range services {
-		if _, _, err := r.service(&services[i], source); err != nil {
+		s := &services[i]
+		_, _, err := r.service(s, source)
+		if err = cmp.Or(limits.Check(s), limits.CheckInstance(s.Tags, len(s.AllChecks())), err); err != nil {
 			errs = append(errs, serviceError(&services[i], source, err))
 		}
 	}
 	for i := range checks {
-		if _, err := r.check(&checks[i], source); err != nil {
+		_, err := r.check(&checks[i], source)
+		if err = cmp.Or(limits.Check(&checks[i]), err); err != nil {
 			errs = append(errs, checkError(&checks[i], source, err))
 		}
 	}
@@ -261,11 +266,11 @@ func checkReplaceable(source string) error {
 }
 
 func serviceError(d *berth.ServiceDefinition, source string, err error) error {
-	return fmt.Errorf("service %q of %s: %w", serviceLabel(d), source, err)
+	return fmt.Errorf("service %.200q of %s: %w", serviceLabel(d), source, err)
 }
 
 func checkError(d *berth.CheckDefinition, source string, err error) error {
-	return fmt.Errorf("check %q of %s: %w", d.Name, source, err)
+	return fmt.Errorf("check %.200q of %s: %w", d.Name, source, err)
 }
 
 func serviceLabel(d *berth.ServiceDefinition) string {

@@ -1,32 +1,32 @@
 package daemon
 
 import (
-	"regexp"
 	"slices"
 
 	"berth"
+	"berth/internal/limits"
 )
 
 // eventMeans tells whether an event is for this node: its filters are regular expressions for the node's name and for one
 // of its services by ID or name, with a tag. Each agent decides for itself, since the sender does not know which node has
 // which service. An expression that does not compile matches nothing.
 func eventMeans(e *berth.UserEvent, node string, services []*berth.ServiceInstance) bool {
-	if !matches(e.NodeFilter, node) {
+	if !matcher(e.NodeFilter)(node) {
 		return false
 	}
 	if e.ServiceFilter == "" {
 		return true
 	}
+	service, tag := matcher(e.ServiceFilter), matcher(e.TagFilter)
 	return slices.ContainsFunc(services, func(s *berth.ServiceInstance) bool {
-		return matches(e.ServiceFilter, s.ID, s.Name) && (e.TagFilter == "" || matches(e.TagFilter, s.Tags...))
+		return service(s.ID, s.Name) && tag(s.Tags...)
 	})
 }
 
-// matches tells whether expr matches one of texts. An empty expr always matches.
-func matches(expr string, texts ...string) bool {
-	if expr == "" {
-		return true
+// matcher returns a function that reports whether expr matches one of texts. An empty expr always matches.
+func matcher(expr string) func(texts ...string) bool {
+	re, err := limits.Regexp(expr)
+	return func(texts ...string) bool {
+		return expr == "" || err == nil && slices.ContainsFunc(texts, re.MatchString)
 	}
-	re, err := regexp.Compile(expr)
-	return err == nil && slices.ContainsFunc(texts, re.MatchString)
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"text/template"
 	tree "text/template/parse"
+
+	"berth/internal/limits"
 )
 
 const templateBytes = 64 << 10
@@ -132,7 +134,7 @@ func templateFuncs(httpGet func(url string) []byte) template.FuncMap {
 			}
 			return strings.Join(s, sep), nil
 		},
-		"split": func(sep, s string) []string { return strings.Split(s, sep) },
+		"split": splitLimited,
 		"splitIndex": func(i int, sep, s string) string {
 			parts := strings.Split(s, sep)
 			return parts[position(i, len(parts), len(parts)-1)]
@@ -141,10 +143,60 @@ func templateFuncs(httpGet func(url string) []byte) template.FuncMap {
 		"matchAllElements":  matchAll,
 		"httpGet":           httpGet,
 		"jsonParse":         jsonParse,
+		// The built-in functions that can return more than they get.
+		"printf":   printfLimited,
+		"print":    limited(fmt.Sprint),
+		"println":  limited(fmt.Sprintln),
+		"html":     limited(template.HTMLEscaper),
+		"js":       limited(template.JSEscaper),
+		"urlquery": limited(template.URLQueryEscaper),
 	}
 }
 
+// limited makes f fail when its arguments are too long, so that no chain of calls doubles a text
+// again and again.
+func limited(f func(...any) string) func(...any) (string, error) {
+	return func(args ...any) (string, error) {
+		if printedBytes(args) > templateBytes {
+			return "", errTooLong
+		}
+		return f(args...), nil
+	}
+}
+
+func printedBytes(args []any) (n int) {
+	for _, a := range args {
+		if n += len(fmt.Sprint(a)); n > templateBytes {
+			break
+		}
+	}
+	return n
+}
+
+// expandingVerb finds a verb with a width or precision of 100 or more, or with one from an argument.
+var expandingVerb = regexp.MustCompile(`%[-+# .\d\[\]]*(?:[1-9]\d\d|\*)`)
+
+// printfLimited is fmt.Sprintf with a limit on the result.
+func printfLimited(format string, args ...any) (string, error) {
+	if expandingVerb.MatchString(strings.ReplaceAll(format, "%%", "")) {
+		return "", errors.New("the limit for a width or a precision is 99")
+	}
+	uses := 1 + strings.Count(format, "[") // an index can use an argument again
+	if len(format)+uses*printedBytes(args) > templateBytes {
+		return "", errTooLong
+	}
+	return fmt.Sprintf(format, args...), nil
+}
+
 var errTooLong = errors.New("the text is longer than 64 KiB")
+
+// splitLimited is strings.Split with a limit on the parts, each of which takes 16 bytes.
+func splitLimited(sep, s string) ([]string, error) {
+	if err := limits.CheckCount("the result of split", strings.Count(s, sep)+1, limits.Tags); err != nil {
+		return nil, err
+	}
+	return strings.Split(s, sep), nil
+}
 
 // replaceLimited is strings.Replace with a limit on the result.
 func replaceLimited(n int, old, repl, s string) (string, error) {
@@ -190,7 +242,7 @@ func matchFirst(expr string, list []string) (string, error) {
 }
 
 func matchAll(expr string, list []string) ([]string, error) {
-	re, err := regexp.Compile(expr)
+	re, err := limits.Regexp(expr)
 	if err != nil {
 		return nil, err
 	}

@@ -196,7 +196,11 @@ func TestTagTemplates(t *testing.T) {
 	}
 	for _, bad := range []string{`{{.Nothing}}`, `{{sIndex 1 2}}`, `{{define "x"}}{{template "x"}}{{end}}{{template "x"}}`, `{{matchFirstElement "(" .Config.Env}}`,
 		`{{range 1000000000}}{{range 1000000000}}{{end}}{{end}}`, `{{if true}}{{range .Config.Env}}x{{end}}{{end}}`, `{{block "x" .}}{{end}}`,
-		`{{"aaaaaaaaaaaaaaaa"` + strings.Repeat(` | replace -1 "a" "aaaaaaaaaaaaaaaa"`, 20) + `}}`} {
+		`{{"aaaaaaaaaaaaaaaa"` + strings.Repeat(` | replace -1 "a" "aaaaaaaaaaaaaaaa"`, 20) + `}}`,
+		// These print only a length: the limit of the output does not stop them.
+		`{{$a := "a"}}` + strings.Repeat(`{{$a = print $a $a}}`, 20) + `{{len $a}}`, `{{len (printf "%999999d" 1)}}`, `{{len (printf "%*d" 999999 1)}}`,
+		`{{"a"` + strings.Repeat(` | printf "%[1]s%[1]s"`, 20) + ` | len}}`, `{{"\\"` + strings.Repeat(` | js`, 20) + ` | len}}`,
+		`{{len (matchAllElements "(?:` + strings.Repeat("a", 100) + `){1000}" .Config.Env)}}`} {
 		if got, err := runTagTemplate(bad, dot); err == nil {
 			t.Errorf("%s: %q and no error", bad, got)
 		}

@@ -1,0 +1,154 @@
+// Package limits bounds what a small input may expand to. docs/limits.md lists the values.
+//
+// Only the places where input arrives use it. The state machine, snapshots and the journal do
+// not, so stored data above a limit still opens and all versions apply a log alike.
+package limits
+
+import (
+	"fmt"
+	"reflect"
+)
+
+// Limits of the values in a definition, such as a service, a check, a session or a token.
+const (
+	Text     = 4 << 10  // bytes of a name, an ID, a tag and any text that has no other limit
+	LongText = 64 << 10 // bytes of a key, a description, a URL, a header and the like
+	Items    = 1000     // of a list or a map other than tags
+
+	Tags     = 10_000    // of one instance
+	TagBytes = 128 << 10 // of all its tags
+	// TagCopies bounds the bytes of an instance's tags times its checks: each check repeats the
+	// tags, in responses and in every replica.
+	TagCopies = 8 << 20
+)
+
+// textLimits has the members whose texts have another limit than Text. 0 leaves them to the limit
+// of the request or the file.
+var textLimits = map[string]int{
+	"Key": LongText, "Description": LongText, "Notes": LongText, "HTTP": LongText,
+	"Header": LongText, "ScriptArgs": LongText, "Args": LongText, "Args2": LongText,
+	"Body": 0, "Output": 0, "Rules": 0,
+}
+
+// Check refuses a struct in which a text, a list or a map is above its limit. The limits follow
+// from the names of the members, so they also hold for types that are added later.
+func Check(v any) error { return check(reflect.ValueOf(v), "the value") }
+
+// CheckText refuses a text of more than limit bytes.
+func CheckText(what, text string, limit int) error {
+	if len(text) > limit {
+		return fmt.Errorf("%s is too long: it has %d bytes, and the limit is %d", what, len(text), limit)
+	}
+	return nil
+}
+
+// CheckCount refuses a list of more than limit items.
+func CheckCount(what string, n, limit int) error {
+	if n > limit {
+		return fmt.Errorf("%s has too many items: it has %d, and the limit is %d", what, n, limit)
+	}
+	return nil
+}
+
+// CheckInstance refuses an instance whose checks are too many, or repeat too many tags.
+func CheckInstance(tags []string, checks int) error {
+	if err := CheckCount("Checks", checks, Items); err != nil {
+		return err
+	}
+	if size := tagBytes(tags); size*checks > TagCopies {
+		return fmt.Errorf("%d checks each repeat %d bytes of tags, and the limit is %d bytes in all: "+
+			"use fewer checks or tags", checks, size, TagCopies)
+	}
+	return nil
+}
+
+func check(v reflect.Value, member string) error {
+	switch v.Kind() {
+	case reflect.String:
+		if v.Len() <= Text {
+			return nil
+		}
+		return checkLongText(member, v.String())
+	case reflect.Pointer, reflect.Interface:
+		return check(v.Elem(), member)
+	case reflect.Slice:
+		return checkList(v, member)
+	case reflect.Map:
+		return checkMap(v, member)
+	case reflect.Struct:
+		return checkStruct(v)
+	}
+	return nil
+}
+
+func checkLongText(member, text string) error {
+	limit, special := textLimits[member]
+	switch {
+	case !special:
+		limit = Text
+	case limit == 0:
+		return nil
+	}
+	return CheckText(member, text, limit)
+}
+
+func checkStruct(v reflect.Value) error {
+	for i := range v.NumField() {
+		if v.Field(i).IsZero() { // most are, and Type().Field is slow
+			continue
+		}
+		if err := check(v.Field(i), v.Type().Field(i).Name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkList(v reflect.Value, member string) error {
+	if v.Type().Elem().Kind() == reflect.Uint8 { // a value of a key, which has its own limit
+		return nil
+	}
+	limit, isTags := Items, member == "Tags" || member == "ServiceTags"
+	if isTags {
+		limit = Tags
+	}
+	if err := CheckCount(member, v.Len(), limit); err != nil {
+		return err
+	}
+	size := 0
+	for i := range v.Len() {
+		item := v.Index(i)
+		if err := check(item, member); err != nil {
+			return err
+		}
+		if item.Kind() == reflect.String {
+			size += item.Len()
+		}
+	}
+	if isTags && size > TagBytes {
+		return fmt.Errorf("%s are too long: they have %d bytes, and the limit is %d", member, size, TagBytes)
+	}
+	return nil
+}
+
+func checkMap(v reflect.Value, member string) error {
+	if err := CheckCount(member, v.Len(), Items); err != nil {
+		return err
+	}
+	for key, value := range v.Seq2() {
+		if err := check(key, member); err != nil {
+			return err
+		}
+		if err := check(value, member); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func tagBytes(tags []string) (n int) {
+	for _, tag := range tags {
+		n += len(tag)
+	}
+	return n
+}
