@@ -31,7 +31,7 @@ var confined = map[string][]string{
 	"github.com/hashicorp/serf":           {"store/gossip"},
 	"github.com/hashicorp/memberlist":     {"store/gossip"},
 	"github.com/hashicorp/go-msgpack/v2":  {"store", "store/command", "store/fsm", "store/state", "internal/consulsnap"},
-	"github.com/hashicorp/go-bexpr":       {"httpapi"},
+	"github.com/hashicorp/go-bexpr":       {"internal/filter"},
 	"github.com/hashicorp/hcl":            {"internal/acl", "internal/config/hcl.go"},
 	"github.com/hashicorp/cli":            {"cmd/berth"},
 	"github.com/miekg/dns":                {"dnsproxy", "cmd/berth/resolve.go"},
