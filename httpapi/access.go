@@ -120,6 +120,18 @@ func (c *call) readsAll() bool {
 	return c.rights.Off || c.rights.AllowsAll(acl.Node, acl.Read) && c.rights.AllowsAll(acl.Service, acl.Read)
 }
 
+// readsEvery reports whether nothing of a kind is hidden from the token. In a dry run nothing is, and that is noted.
+func (c *call) readsEvery(what acl.Resource) bool {
+	r := c.rights
+	if r.Off || r.AllowsAll(what, acl.Read) {
+		return true
+	}
+	if r.DryRun {
+		c.wouldDeny(what, acl.Read, "*")
+	}
+	return r.DryRun
+}
+
 // readsOn tells whether the token allows an instance or check on a node; service is "" for checks of the node itself.
 func (c *call) readsOn(node, service string) bool {
 	return c.reads(acl.Node, node) && (service == "" || c.reads(acl.Service, service))
@@ -127,6 +139,9 @@ func (c *call) readsOn(node, service string) bool {
 
 // visible returns the items that the token may read. The store shares its slices, so what is left of one is a copy.
 func visible[T any](c *call, items []T, reads func(T) bool) []T {
+	if len(items) > longList {
+		_ = c.takeTurn() // without a client the request ends at its next step
+	}
 	for i, x := range items {
 		if reads(x) {
 			continue

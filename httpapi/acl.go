@@ -10,6 +10,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/limits"
 	"berth/internal/policytext"
 )
 
@@ -46,10 +47,10 @@ func (c *call) decodeObject(kind string, v any) error {
 	if err != nil {
 		return err
 	}
-	if err := decodeStrict(b, v); err != nil {
+	if err := c.decodeJSON(b, v, decodeStrict); err != nil {
 		return berth.Invalid(kind + " decoding failed: " + err.Error())
 	}
-	return nil
+	return overLimit(limits.Check(v))
 }
 
 // deleteACL deletes an object of a kind.

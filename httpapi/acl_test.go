@@ -30,7 +30,7 @@ type guarded struct {
 }
 
 // newGuarded starts a cluster in a mode and makes the first management token.
-func newGuarded(t *testing.T, mode string) *guarded {
+func newGuarded(t *testing.T, mode string, change ...func(*httpapi.Config)) *guarded {
 	t.Helper()
 	g := &guarded{t: t, apis: map[string]*httptest.Server{}}
 	var mu sync.Mutex // guards g.apis
@@ -45,6 +45,9 @@ func newGuarded(t *testing.T, mode string) *guarded {
 			if n.Name != "n0" { // which has no Docker
 				cfg.Explainer = explainer{}
 			}
+			for _, f := range change {
+				f(&cfg)
+			}
 			api, err := httpapi.New(cfg)
 			testutil.NoError(t, err)
 			testutil.Start(t, local.Run)
@@ -57,7 +60,12 @@ func newGuarded(t *testing.T, mode string) *guarded {
 		},
 	})
 	g.WaitLeader(10 * time.Second)
-	g.want("n0", "", "PUT", "/v1/acl/bootstrap", `{"BootstrapSecret":"`+managementSecret+`"}`, 200, "")
+	if len(change) == 0 {
+		g.want("n0", "", "PUT", "/v1/acl/bootstrap", `{"BootstrapSecret":"`+managementSecret+`"}`, 200, "")
+	} else { // the API may refuse writes
+		_, err := g.Nodes[0].Store.ACLBootstrap(t.Context(), managementSecret)
+		testutil.NoError(t, err)
+	}
 	testutil.Eventually(t, 10*time.Second, 10*time.Millisecond, func() error {
 		if got := g.ask("n1", managementSecret, "GET", "/v1/catalog/nodes?stale", ""); !strings.Contains(got.body, `"n1"`) {
 			return fmt.Errorf("the client agent does not see itself in the catalog: %v", got)

@@ -9,6 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/limits"
 	"berth/internal/version"
 )
 
@@ -158,6 +159,9 @@ func maintenanceParams(c *call) (*berth.Maintenance, error) {
 		return nil, nil
 	}
 	m := &berth.Maintenance{Reason: c.form.get("reason")}
+	if err := limits.CheckText("reason", m.Reason, limits.Text); err != nil {
+		return nil, overLimit(err)
+	}
 	if lasts == "" {
 		return m, nil
 	}

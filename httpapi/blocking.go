@@ -28,6 +28,7 @@ func read[T any](c *call, f func(context.Context, berth.QueryOptions) (T, berth.
 		meta.Index = max(meta.Index, since) // so that the client takes the answer for a new one
 		return v, meta, err
 	}
+	c.rest()
 	v, meta, err := ask(c.ctx, c.opts)
 	for errors.Is(err, berth.ErrWoken) {
 		if err = c.resolve(); err == nil {

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"berth"
+	"berth/internal/limits"
 )
 
 // bodyLimit says which limit the body of a request has.
@@ -101,7 +102,7 @@ func (c *call) body() ([]byte, error) {
 	}
 	var b []byte
 	var err error
-	if n := c.r.ContentLength; n > 0 && n <= c.maxBody() {
+	if n := c.r.ContentLength; n > 0 && n <= pieceBytes { // a longer one takes memory only as it arrives
 		b = make([]byte, n)
 		_, err = io.ReadFull(c.r.Body, b)
 	} else {
@@ -155,14 +156,44 @@ const decodeFailed = "Request decode failed: "
 // decode reads a JSON body into v and refuses members that v does not have. The case of names does
 // not matter.
 func (c *call) decode(v any) error {
+	if err := c.decodeAnySize(v); err != nil {
+		return err
+	}
+	return overLimit(limits.Check(v))
+}
+
+// decodeAnySize is decode without the limits of single values, for bodies that are not stored.
+func (c *call) decodeAnySize(v any) error {
 	b, err := c.body()
 	if err != nil {
 		return err
 	}
-	if err := decodeStrict(b, v); err != nil {
+	if err := c.decodeJSON(b, v, decodeStrict); err != nil {
 		return berth.Invalid(decodeFailed + err.Error())
 	}
 	return nil
+}
+
+// decodeJSON has unmarshal decode a body, unless that would take much more memory than the body.
+func (c *call) decodeJSON(b []byte, v any, unmarshal func([]byte, any) error) error {
+	if len(b) > longInput {
+		if err := c.takeTurn(); err != nil {
+			return err
+		}
+		defer c.rest()
+	}
+	if err := limits.CheckJSON(b); err != nil {
+		return err
+	}
+	return unmarshal(b, v)
+}
+
+// overLimit turns an error of package limits into a response. It returns nil for nil.
+func overLimit(err error) error {
+	if err == nil {
+		return nil
+	}
+	return berth.Invalid("Request exceeds a limit: " + err.Error())
 }
 
 // decodeLax is decode for bodies that may be missing and may have unknown members.
@@ -174,10 +205,10 @@ func (c *call) decodeLax(v any) error {
 	if err := checkUTF8(b); err != nil {
 		return berth.Invalid(decodeFailed + err.Error())
 	}
-	if err := json.Unmarshal(b, v); err != nil {
+	if err := c.decodeJSON(b, v, json.Unmarshal); err != nil {
 		return berth.Invalid(decodeFailed + err.Error())
 	}
-	return nil
+	return overLimit(limits.Check(v))
 }
 
 func decodeStrict(b []byte, v any) error {

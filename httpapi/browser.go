@@ -67,7 +67,7 @@ func (c *call) checkClient() error {
 		h.Set("Access-Control-Allow-Origin", origin)
 		h.Set("Access-Control-Expose-Headers", "*")
 	}
-	if foreign || !s.mayWrite(r) {
+	if foreign || !s.mayWrite(remoteAddr(r)) {
 		r.Header.Set(headerReader, "true")
 	}
 	return nil

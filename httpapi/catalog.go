@@ -9,6 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/limits"
 )
 
 // catalogRegister answers PUT /v1/catalog/register.
@@ -45,6 +46,9 @@ func completeRegistration(r *berth.Registration) error {
 		}
 		if err := s.Validate(); err != nil {
 			return err
+		}
+		if err := limits.CheckInstance(s.Tags, len(r.Checks)); err != nil {
+			return overLimit(err)
 		}
 	}
 	checks := r.Checks
@@ -95,7 +99,7 @@ func catalogDeregister(c *call) (any, error) {
 
 func decodeDeregistration(c *call) (*berth.Deregistration, error) {
 	var body deregistrationBody
-	if err := c.decode(&body); err != nil {
+	if err := c.decodeAnySize(&body); err != nil { // it may name what was stored before there were limits
 		return nil, err
 	}
 	if body.Owner != nil {
@@ -254,6 +258,9 @@ func visibleEntries(c *call, entries []*berth.HealthEntry) []*berth.HealthEntry 
 	if c.readsAll() {
 		return entries
 	}
+	if c.showsWritable() {
+		return writableEntries(c, entries)
+	}
 	allNodes := c.rights.AllowsAll(acl.Node, acl.Read)
 	service, readable := "", true // most lists have one service, which is judged once
 	return visible(c, entries, func(e *berth.HealthEntry) bool {
@@ -350,10 +357,10 @@ func catalogNode(c *call) (any, error) {
 	for _, s := range instances {
 		byID[s.ID] = s
 	}
-	return struct {
+	return inPieces{struct {
 		Node     *node
 		Services map[string]*nodeService
-	}{found, byID}, nil
+	}{found, byID}}, nil
 }
 
 // catalogNodeServices answers GET /v1/catalog/node-services/<node>.
@@ -362,8 +369,8 @@ func catalogNodeServices(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return struct {
+	return inPieces{struct {
 		Node     *node
 		Services []*nodeService
-	}{found, instances}, nil
+	}{found, instances}}, nil
 }

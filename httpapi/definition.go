@@ -6,6 +6,7 @@ import (
 	"reflect"
 
 	"berth"
+	"berth/internal/limits"
 )
 
 // serviceBody is a service definition as clients send it: with Consul's snake_case aliases, and with
@@ -54,6 +55,9 @@ func (b *serviceBody) definition() (*berth.ServiceDefinition, error) {
 			return nil, err
 		}
 		d.Checks = append(d.Checks, def)
+	}
+	if err := limits.CheckInstance(d.Tags, len(d.AllChecks())); err != nil {
+		return nil, overLimit(err)
 	}
 	return &d, nil
 }

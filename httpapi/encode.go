@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"encoding/base64"
 	"encoding/json"
 	"maps"
 	"reflect"
@@ -11,61 +10,28 @@ import (
 	"berth"
 )
 
-// appender is a value that writes its own JSON. Health answers and single keys do so, because they are requested most
-// often and reflection would be most of their cost. The JSON is the same, byte for byte, as that of encoding/json.
-type appender interface {
-	appendJSON(b []byte) []byte
-}
-
-// healthList is the answer of /v1/health/service.
+// healthList is the answer of /v1/health/service. Its entries write their own JSON, because reflection would be most of
+// their cost (docs/decisions/0002). The JSON is the same, byte for byte, as that of encoding/json.
 type healthList []*berth.HealthEntry
 
-// MarshalJSON implements json.Marshaler, for lists inside other values.
-func (l healthList) MarshalJSON() ([]byte, error) { return l.appendJSON(nil), nil }
+// healthItem is an entry for encoding/json, which indents it.
+type healthItem struct{ entry *berth.HealthEntry }
 
-func (l healthList) appendJSON(b []byte) []byte {
-	b = append(b, '[')
-	for i, e := range l {
+// MarshalJSON implements json.Marshaler.
+func (i healthItem) MarshalJSON() ([]byte, error) { return appendEntry(nil, i.entry), nil }
+
+func appendEntry(b []byte, e *berth.HealthEntry) []byte {
+	b = appendNode(append(b, `{"Node":`...), e.Node)
+	b = appendService(append(b, `,"Service":`...), e.Service)
+	b = append(b, `,"Checks":[`...)
+	for i, c := range e.Checks {
 		if i > 0 {
 			b = append(b, ',')
 		}
-		b = append(b, `{"Node":`...)
-		b = appendNode(b, e.Node)
-		b = append(b, `,"Service":`...)
-		b = appendService(b, e.Service)
-		b = append(b, `,"Checks":[`...)
-		for j, c := range e.Checks {
-			if j > 0 {
-				b = append(b, ',')
-			}
-			b = appendCheck(b, c)
-		}
-		b = append(b, "]}"...)
+		b = appendCheck(b, c)
 	}
-	return append(b, ']')
+	return append(b, "]}"...)
 }
-
-// kvAnswer is the answer of /v1/kv for one key.
-type kvAnswer berth.KVEntry
-
-func (e *kvAnswer) appendJSON(b []byte) []byte {
-	b = strconv.AppendUint(append(b, `[{"LockIndex":`...), e.LockIndex, 10)
-	b = appendMember(b, `,"Key":`, e.Key)
-	b = strconv.AppendUint(append(b, `,"Flags":`...), e.Flags, 10)
-	b = append(b, `,"Value":`...)
-	if e.Value == nil {
-		b = append(b, "null"...)
-	} else {
-		b = append(base64.StdEncoding.AppendEncode(append(b, '"'), e.Value), '"')
-	}
-	if e.Session != "" {
-		b = appendMember(b, `,"Session":`, e.Session)
-	}
-	return append(appendIndexes(b, e.CreateIndex, e.ModifyIndex), "}]"...)
-}
-
-// MarshalJSON implements json.Marshaler, for indented answers.
-func (e *kvAnswer) MarshalJSON() ([]byte, error) { return e.appendJSON(nil), nil }
 
 func appendNode(b []byte, n *berth.Node) []byte {
 	if n == nil {

@@ -14,12 +14,12 @@ func sameJSON(t *testing.T, e *berth.HealthEntry) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := healthList([]*berth.HealthEntry{e}).appendJSON(nil); string(got) != string(want) {
+	if got := shortJSON(healthList{e}); string(got) != string(want) {
 		t.Fatalf("got  %s\nwant %s", got, want)
 	}
 }
 
-// appendJSON writes the same as encoding/json.
+// appendEntry writes the same as encoding/json.
 func TestHealthList_IsTheSameJSON(t *testing.T) {
 	sameJSON(t, &berth.HealthEntry{Node: &berth.Node{}, Service: &berth.ServiceInstance{}})
 	sameJSON(t, &berth.HealthEntry{
@@ -32,22 +32,6 @@ func TestHealthList_IsTheSameJSON(t *testing.T) {
 			ServiceTags: []string{"t"}, Type: "http", Interval: "10s", Timeout: "1s", ExposedPort: 7,
 			Definition: berth.CheckTarget{HTTP: "http://x/?a&b", Header: map[string][]string{"A": {"b"}}, Interval: berth.Duration(time.Second)}, CreateIndex: 8, Until: 9, By: "a<"}, {}},
 	})
-}
-
-func TestKVAnswer_IsTheSameJSON(t *testing.T) {
-	for _, e := range []*berth.KVEntry{
-		{},
-		{Key: "a/ü<\x00", Value: []byte{}},
-		{LockIndex: 1, Key: "k", Flags: 1<<64 - 1, Value: []byte{0, 1, 2, 255}, Session: "s\"", CreateIndex: 3, ModifyIndex: 4},
-	} {
-		want, err := json.Marshal([]*berth.KVEntry{e})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := (*kvAnswer)(e).appendJSON(nil); string(got) != string(want) {
-			t.Errorf("got  %s\nwant %s", got, want)
-		}
-	}
 }
 
 func FuzzHealthList(f *testing.F) {

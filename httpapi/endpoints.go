@@ -25,8 +25,8 @@ func agentEndpoints() []endpoint {
 		{path: "/v1/agent/health/service/name/", methods: "GET", need: need{inPath, acl.Service, acl.Read}, handle: agentHealthByName, name: "service Name", also: "/v1/agent/service/,/v1/agent/checks"},
 		{path: "/v1/agent/host", methods: "GET", need: need{noName, acl.Operator, acl.Read}, handle: agentHost, tenancy: tenancyIgnored},
 		{path: "/v1/agent/metrics", methods: "GET", need: need{ownNode, acl.Agent, acl.Read}, handle: agentMetrics, tenancy: tenancyIgnored},
-		{path: "/v1/agent/metrics/stream", methods: "GET", need: need{ownNode, acl.Agent, acl.Read}, handle: agentMetricsStream, tenancy: tenancyIgnored},
-		{path: "/v1/agent/monitor", methods: "GET", need: need{ownNode, acl.Agent, acl.Read}, handle: agentMonitor, tenancy: tenancyIgnored},
+		{path: "/v1/agent/metrics/stream", methods: "GET", need: need{ownNode, acl.Agent, acl.Read}, handle: agentMetricsStream, endless: true, tenancy: tenancyIgnored},
+		{path: "/v1/agent/monitor", methods: "GET", need: need{ownNode, acl.Agent, acl.Read}, handle: agentMonitor, endless: true, tenancy: tenancyIgnored},
 		{path: "/v1/agent/explain", methods: "GET", place: onNode, need: need{ownNode, acl.Agent, acl.Read}, handle: agentExplain},
 		{path: "/v1/agent/resolve", methods: "GET", place: onNode, need: need{ownNode, acl.Agent, acl.Read}, handle: agentResolve},
 	}

@@ -3,12 +3,12 @@ package httpapi
 import (
 	"fmt"
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/limits"
 )
 
 // eventVersion is the version of the event format that clients see.
@@ -22,7 +22,7 @@ func eventFire(c *call) (any, error) {
 		return nil, berth.Rejected("Cannot provide tag filter without service filter")
 	}
 	for what, expr := range map[string]string{"node": e.NodeFilter, "service": e.ServiceFilter, "tag": e.TagFilter} {
-		if _, err := regexp.Compile(expr); err != nil {
+		if _, err := limits.Regexp(expr); err != nil {
 			return nil, berth.Rejected(fmt.Sprintf("Invalid %s filter: %v", what, err))
 		}
 	}

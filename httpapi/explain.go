@@ -32,6 +32,10 @@ func agentExplain(c *call) (any, error) {
 	}
 	container := c.form.get("container")
 	reports := c.s.cfg.Explainer.Explain(container)
+	if !c.readsEvery(acl.Service) {
+		c.hidden() // whether or not it leaves something out, so that names cannot be probed
+		reports = visible(c, reports, c.readsContainer)
+	}
 	if container != "" && len(reports) == 0 {
 		return nil, httpError(http.StatusNotFound, "No container matches "+container)
 	}
@@ -69,6 +73,9 @@ func agentResolve(c *call) (any, error) {
 	if c.form.get("name") == "" {
 		return nil, berth.Invalid("Missing name: say what to resolve, as in ?name=web.service.consul&type=SRV")
 	}
+	if err := c.mayResolve(c.form.get("name")); err != nil {
+		return nil, err
+	}
 	return c.s.cfg.Resolve(c.ctx, c.form.get("name"), c.form.get("type"))
 }
 
@@ -78,7 +85,7 @@ const explainLimit = 2 * time.Second
 // hostContainers is what one agent answers to /v1/agent/explain.
 type hostContainers struct {
 	Node       string
-	Containers json.RawMessage
+	Containers []json.RawMessage
 	Error      string `json:",omitempty"` // there is no answer
 	Warning    string `json:",omitempty"` // containers may be missing or shown as last seen
 }
@@ -109,13 +116,21 @@ func catalogExplain(c *call) (any, error) {
 		wg.Go(func() { answers[i] = c.explainHost(ctx, node, q) })
 	}
 	wg.Wait()
-	return slices.DeleteFunc(answers, func(h *hostContainers) bool { return h == nil }), nil
+	answers = slices.DeleteFunc(answers, func(h *hostContainers) bool { return h == nil })
+	if c.readsEvery(acl.Service) {
+		return answers, nil
+	}
+	c.hidden()
+	return slices.DeleteFunc(answers, func(h *hostContainers) bool {
+		h.Containers = c.readableContainers(h.Containers)
+		return len(h.Containers) == 0 && h.Error == "" && c.form.get("container") != ""
+	}), nil
 }
 
 // explainHost asks the agent of one node; nil: it registers no containers, or has none of that name. The client's token stays here:
 // it allows the answer, and other hosts need not know it.
 func (c *call) explainHost(ctx context.Context, node string, q url.Values) *hostContainers {
-	out := &hostContainers{Node: node, Containers: json.RawMessage("[]")}
+	out := &hostContainers{Node: node, Containers: []json.RawMessage{}}
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "/v1/agent/explain?node="+url.QueryEscape(node)+"&"+q.Encode(), http.NoBody)
 	if err != nil {
 		out.Error = err.Error()
@@ -130,7 +145,7 @@ func (c *call) explainHost(ctx context.Context, node string, q url.Values) *host
 	switch {
 	case err != nil || ctx.Err() != nil || resp.StatusCode == http.StatusServiceUnavailable:
 		c.s.log.Debug("an agent does not say what it registers", "node", node, "err", err)
-		out.Containers, out.Error = json.RawMessage("[]"), "does not answer"
+		out.Containers, out.Error = []json.RawMessage{}, "does not answer"
 	case resp.StatusCode == http.StatusNotFound:
 		return nil
 	case resp.StatusCode != http.StatusOK:

@@ -9,12 +9,13 @@ import (
 type Endpoint struct {
 	Path, Methods, Also string
 	Declared, Free      bool // its need is declared; it needs nothing
+	OnNode              bool // node= names the agent that answers
 }
 
 // Endpoints lists the table's rows.
 func Endpoints() (rows []Endpoint) {
 	for _, p := range endpoints() {
-		rows = append(rows, Endpoint{p.path, p.methods, p.also, p.need.scope != undeclared, p.need.scope == nothing})
+		rows = append(rows, Endpoint{p.path, p.methods, p.also, p.need.scope != undeclared, p.need.scope == nothing, p.place == onNode})
 	}
 	return rows
 }
@@ -33,6 +34,9 @@ func EndpointOf(r *http.Request) Endpoint {
 
 // ServeOn makes a server serve on a listener of a test's own.
 func (s *Server) ServeOn(l net.Listener) { s.listeners = append(s.listeners, s.limitConns(l, false)) }
+
+// LimitOpenFiles makes a server that does not run yet assume an RLIMIT_NOFILE.
+func (s *Server) LimitOpenFiles(n int) { s.descriptors = newDescriptors(n) }
 
 // CachedBytes is the memory that cached answers take.
 func (s *Server) CachedBytes() int {

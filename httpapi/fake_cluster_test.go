@@ -1,6 +1,7 @@
 package httpapi_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -204,6 +205,7 @@ func (s *fakeStore) QueryExplain(_ context.Context, idOrName string) (*berth.Pre
 // fakeCluster is the part of fakeStore that is not the replicated state.
 type fakeCluster struct {
 	store      *fakeStore
+	address    string // of the agent; "" is 127.0.0.1
 	coords     []berth.NodeCoordinate
 	lastNear   string
 	lastSource berth.QuerySource
@@ -337,7 +339,7 @@ func (f *fakeCluster) Members(wan bool) []berth.Member {
 }
 
 func (f *fakeCluster) LocalMember() berth.Member {
-	return berth.Member{Name: "n1", Addr: "127.0.0.1", Port: 8301, Tags: map[string]string{"role": "consul", "dc": "dc1"}, Status: berth.MemberAlive,
+	return berth.Member{Name: "n1", Addr: cmp.Or(f.address, "127.0.0.1"), Port: 8301, Tags: map[string]string{"role": "consul", "dc": "dc1"}, Status: berth.MemberAlive,
 		ProtocolMin: 1, ProtocolMax: 5, ProtocolCur: 2, DelegateMin: 2, DelegateMax: 5, DelegateCur: 4}
 }
 

@@ -4,36 +4,37 @@ import (
 	"fmt"
 	"reflect"
 
-	"github.com/hashicorp/go-bexpr"
-
 	"berth"
+	expression "berth/internal/filter"
 )
 
-// maxFilterSteps limits the time and memory for parsing an expression.
-const maxFilterSteps = 200_000
+// longFilter is the length from which parsing a filter needs a turn.
+const longFilter = 256
 
 // filter selects elements of type T by a boolean expression over their members. A nil filter matches
 // everything.
 type filter[T any] struct {
-	eval *bexpr.Evaluator
+	c    *call
+	expr *expression.Filter
 }
 
 // newFilter reads the request's filter parameter. It refuses expressions that cannot be parsed or that
 // name a member that T does not have.
 func newFilter[T any](c *call) (*filter[T], error) {
-	expr := c.form.get("filter")
-	if expr == "" {
+	text := c.form.get("filter")
+	if text == "" {
 		return nil, nil
 	}
-	expr, err := expandLists(expr)
+	if len(text) > longFilter {
+		if err := c.takeTurn(); err != nil {
+			return nil, err
+		}
+	}
+	expr, err := expression.Parse(text)
 	if err != nil {
 		return nil, filterError(err)
 	}
-	eval, err := bexpr.CreateEvaluator(expr, bexpr.WithMaxExpressions(maxFilterSteps))
-	if err != nil {
-		return nil, filterError(err)
-	}
-	f := &filter[T]{eval: eval}
+	f := &filter[T]{c: c, expr: expr}
 	if _, err := f.match(sample[T]()); err != nil {
 		return nil, err
 	}
@@ -59,7 +60,10 @@ func (f *filter[T]) match(v *T) (bool, error) {
 	if f == nil {
 		return true, nil
 	}
-	ok, err := f.eval.Evaluate(v)
+	if err := f.c.work(); err != nil {
+		return false, err
+	}
+	ok, err := f.expr.Match(v)
 	if err != nil {
 		return false, filterError(err)
 	}

@@ -3,13 +3,12 @@ package httpapi
 import (
 	"testing"
 
-	"github.com/hashicorp/go-bexpr"
-
 	"berth"
+	expression "berth/internal/filter"
 )
 
-// expandLists returns an expression with the same meaning.
-func TestExpandLists_KeepsTheMeaning(t *testing.T) {
+// A member of Checks is compared for each check.
+func TestFilter_MembersOfChecks(t *testing.T) {
 	entry := &healthEntry{
 		Node:    &node{Node: "a", Meta: map[string]string{"r k": `x"y\`, "Checks": "1"}},
 		Service: &nodeService{Service: "web", Tags: []string{"v1"}, Port: 80},
@@ -38,18 +37,13 @@ func TestExpandLists_KeepsTheMeaning(t *testing.T) {
 		`Checks is not empty and "/Service/Service" == "web"`:                              true,
 		`"/Service/Service" == "web" and Checks.Status == "critical"`:                      true,
 	} {
-		text, err := expandLists(expr)
+		f, err := expression.Parse(expr)
 		if err != nil {
 			t.Errorf("%s: %v", expr, err)
 			continue
 		}
-		eval, err := bexpr.CreateEvaluator(text)
-		if err != nil {
-			t.Errorf("%s became %s: %v", expr, text, err)
-			continue
-		}
-		if got, err := eval.Evaluate(entry); err != nil || got != want {
-			t.Errorf("%s became %s: got %v %v, want %v", expr, text, got, err, want)
+		if got, err := f.Match(entry); err != nil || got != want {
+			t.Errorf("%s: got %v %v, want %v", expr, got, err, want)
 		}
 	}
 }

@@ -25,19 +25,31 @@ func healthService(c *call) (any, error) {
 	}
 	// Only entries that were neither selected nor ordered for this request can have a cached answer.
 	if filter == nil && !c.partial && !c.form.has("tag") && c.opts.Near == "" && c.opts.NodeMeta == nil && !c.pretty() {
-		return cachedHealth(c, entries, passing), nil
+		if cached := cachedHealth(c, entries, passing); cached != nil {
+			return cached, nil
+		}
 	}
 	return selectHealth(entries, passing, filter)
 }
 
-// cachedHealth returns the answer with all entries, or with the passing ones.
+// cachedHealth returns the answer with all entries, or with the passing ones; nil: it is too long
+// to be held in memory.
 func cachedHealth(c *call, entries healthList, passing bool) *healthAnswer {
-	k := healthKey{c.tail, passing}
-	if found := c.s.health.find(k, entries); found != nil {
-		return found
+	c.rest()
+	cache, k := &c.s.health, healthKey{c.tail, passing}
+	found := cache.find(k, entries)
+	if found == nil {
+		cache.adding.Lock()
+		defer cache.adding.Unlock()
+		if found = cache.find(k, entries); found == nil {
+			selected, _ := selectHealth(entries, passing, nil) // only a filter has errors
+			found = cache.add(k, entries, selected)
+		}
 	}
-	selected, _ := selectHealth(entries, passing, nil) // only a filter has errors
-	return c.s.health.add(k, entries, selected)
+	if found.json == nil {
+		return nil
+	}
+	return found
 }
 
 // selectHealth returns the entries that match the filter and, with passing, pass all their checks.
@@ -91,6 +103,9 @@ func checksOf(c *call, by checksBy) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	checks = visible(c, checks, func(k *berth.Check) bool { return c.readsOn(k.Node, k.ServiceName) })
+	writable := c.showsWritable() && !c.rights.Off
+	checks = visible(c, checks, func(k *berth.Check) bool {
+		return writable && c.writesService(k.ServiceName) || c.readsOn(k.Node, k.ServiceName)
+	})
 	return filter.apply(newChecks(checks))
 }

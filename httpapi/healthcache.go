@@ -10,10 +10,15 @@ import (
 // maxCachedBytes bounds the memory of a healthCache.
 const maxCachedBytes = 8 << 20
 
+// maxCachedAnswer leaves room for the compressed form. Longer answers are streamed.
+const maxCachedAnswer = maxCachedBytes/2 - 1<<16
+
 // healthCache holds JSON answers of /v1/health/service. An answer is valid while the store returns
 // the same slice of entries, and the store does so until one of them changes. So most requests need
 // a look-up and a write, and many waiting readers share one answer. It is safe for concurrent use.
 type healthCache struct {
+	adding sync.Mutex // held while an answer is made, so that readers who wake together make it once
+
 	mu      sync.RWMutex // guards the fields below
 	answers map[healthKey]*healthAnswer
 	bytes   int
@@ -27,7 +32,7 @@ type healthKey struct {
 // healthAnswer is the JSON of entries. It never changes.
 type healthAnswer struct {
 	entries []*berth.HealthEntry // as the store returned them
-	json    []byte
+	json    []byte               // nil: longer than maxCachedAnswer
 	gzipped func() []byte
 }
 
@@ -44,7 +49,7 @@ func (h *healthCache) find(k healthKey, entries []*berth.HealthEntry) *healthAns
 
 // add makes an answer from selected, which is a part of entries, and stores it for these entries.
 func (h *healthCache) add(k healthKey, entries, selected healthList) *healthAnswer {
-	made := &healthAnswer{entries: entries, json: selected.appendJSON(nil)}
+	made := &healthAnswer{entries: entries, json: shortJSON(selected)}
 	made.gzipped = sync.OnceValue(func() []byte {
 		var buf bytes.Buffer
 		compress(&buf, made.json)
@@ -67,6 +72,20 @@ func (h *healthCache) add(k healthKey, entries, selected healthList) *healthAnsw
 		h.answers[k] = made
 	}
 	return made
+}
+
+// shortJSON returns the JSON of entries, or nil if it is longer than maxCachedAnswer.
+func shortJSON(entries healthList) []byte {
+	b := []byte{'['}
+	for i, e := range entries {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		if b = appendEntry(b, e); len(b) > maxCachedAnswer {
+			return nil
+		}
+	}
+	return append(b, ']')
 }
 
 // size estimates the memory of an answer, with its compressed form.

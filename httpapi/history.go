@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/acl"
 )
 
 // catalogChanges answers GET /v1/catalog/changes with the history of the catalog, newest first.
@@ -60,13 +61,13 @@ func optionalNumber(f form, name string) (uint64, error) {
 	return n, nil
 }
 
-// withTokenNames adds the present descriptions of the tokens that asked for changes. The entries belong to the store, so
-// those are copies.
+// withTokenNames adds the present descriptions of the tokens that asked for changes: with acl:read of all, else
+// of the client's own. The entries belong to the store, so those are copies.
 func withTokenNames(c *call, all []*berth.HistoryEntry) ([]*berth.HistoryEntry, error) {
 	out, names := make([]*berth.HistoryEntry, len(all)), map[string]string{"": ""}
 	for i, e := range all {
 		name, known := names[e.By]
-		if !known {
+		if !known && (e.By == c.rights.Accessor || c.rights.Off || c.rights.Allows(acl.ACL, acl.Read, "")) {
 			t, _, err := c.s.cfg.Store.ACLToken(c.ctx, e.By, berth.QueryOptions{Consistency: berth.ConsistencyStale})
 			if err != nil {
 				return nil, err

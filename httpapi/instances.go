@@ -14,8 +14,8 @@ import (
 
 // fleet is the answer of /v1/catalog/instances.
 type fleet struct {
-	Whole bool // Nodes are all nodes; otherwise they replace those that the client has
-	Nodes []fleetNode
+	Whole bool       // Nodes are all nodes; otherwise they replace those that the client has
+	Nodes []inPieces // of fleetNode: each instance repeats the failing checks of its node
 }
 
 // fleetNode is a host with all its instances.
@@ -66,15 +66,15 @@ func catalogInstances(c *call) (any, error) {
 		return nil, err
 	}
 	nodes := visible(c, all.Nodes, func(n *berth.NodeServices) bool { return c.reads(acl.Node, n.Node.Name) })
-	out := fleet{Whole: all.Whole, Nodes: make([]fleetNode, len(nodes))}
+	out := fleet{Whole: all.Whole, Nodes: make([]inPieces, len(nodes))}
 	for i, n := range nodes {
 		n := *n
 		n.Services = visible(c, n.Services, func(s *berth.ServiceInstance) bool {
 			return s.Name == berth.ConsulServiceName || c.reads(acl.Service, s.Name) // who may read a node may know that it is a server
 		})
-		out.Nodes[i] = newFleetNode(&n)
+		out.Nodes[i] = inPieces{newFleetNode(&n)}
 	}
-	return out, nil
+	return inPieces{out}, nil
 }
 
 func newFleetNode(n *berth.NodeServices) fleetNode {

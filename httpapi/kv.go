@@ -8,6 +8,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/limits"
 )
 
 // kvMissing is the answer for a key or prefix that does not exist.
@@ -38,7 +39,7 @@ func kvGet(c *call) (any, error) {
 	case e == nil:
 		return kvMissing, nil
 	case !c.form.has("raw"):
-		return (*kvAnswer)(e), nil
+		return []*berth.KVEntry{e}, nil
 	}
 	h := c.w.Header()
 	h.Set("X-Content-Type-Options", "nosniff") // browsers must not run the value as a page or script
@@ -148,8 +149,11 @@ func kvPut(c *call) (any, error) {
 	if r := conflict(c, "cas", "acquire", "release"); r != nil {
 		return r, nil
 	}
+	err := limits.CheckText("Key", c.tail, limits.LongText)
+	if err != nil {
+		return nil, overLimit(err)
+	}
 	op := berth.KVOp{Verb: berth.KVSet, Entry: berth.KVEntry{Key: c.tail}}
-	var err error
 	if c.form.has("flags") {
 		if op.Entry.Flags, err = c.form.number("flags"); err != nil {
 			return nil, err

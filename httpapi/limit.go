@@ -1,17 +1,20 @@
 package httpapi
 
 import (
+	"fmt"
 	"io"
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 // textTooMany is the answer to a client over its connection limit.
-const textTooMany = "HTTP/1.1 429 Too Many Requests\r\n" +
-	"Content-Type: text/plain\r\nContent-Length: 81\r\nConnection: close\r\n\r\n" +
-	"Your IP is issuing too many concurrent connections, please rate limit your calls\n"
+const textTooMany = "Your IP is issuing too many concurrent connections, please rate limit your calls\n"
+
+const refusalFormat = "HTTP/1.1 429 Too Many Requests\r\n" +
+	"Content-Type: text/plain\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s"
 
 const (
 	refusalTime = 500 * time.Millisecond // for each step of a refusal
@@ -21,6 +24,7 @@ const (
 // limitedListener counts connections by client address. It is safe for concurrent use.
 type limitedListener struct {
 	net.Listener
+	s         *Server
 	perClient int  // 0: no limit
 	total     int  // 0: no limit
 	secure    bool // TLS: a refused client gets no answer, since it could not read plain text
@@ -33,7 +37,7 @@ type limitedListener struct {
 }
 
 func (s *Server) limitConns(l net.Listener, secure bool) net.Listener {
-	return &limitedListener{Listener: l, perClient: s.cfg.Limits.MaxConnsPerClient, total: s.cfg.Limits.MaxConns, secure: secure,
+	return &limitedListener{Listener: l, s: s, perClient: s.cfg.Limits.MaxConnsPerClient, total: s.cfg.Limits.MaxConns, secure: secure,
 		byClient: make(map[netip.Addr]int)}
 }
 
@@ -45,10 +49,22 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		addr := clientOf(conn)
-		if l.take(addr) {
-			return &limitedConn{Conn: newQuickConn(conn), release: sync.OnceFunc(func() { l.release(addr) })}, nil
+		if !l.take(addr) {
+			l.refuse(conn, textTooMany)
+			continue
 		}
-		l.refuse(conn)
+		d, c := l.s.descriptors, &limitedConn{Conn: newQuickConn(conn)}
+		c.changed.Store(time.Now().UnixNano())
+		c.release = sync.OnceFunc(func() {
+			l.release(addr)
+			d.release(c)
+		})
+		if d.take(c) {
+			return c, nil
+		}
+		c.release()
+		l.s.warnFull("connections")
+		l.refuse(conn, d.refusal("connections", int64(d.maxConns)))
 	}
 }
 
@@ -97,7 +113,7 @@ func (l *limitedListener) release(addr netip.Addr) {
 }
 
 // refuse answers with 429 and closes the connection.
-func (l *limitedListener) refuse(conn net.Conn) {
+func (l *limitedListener) refuse(conn net.Conn, text string) {
 	l.mu.Lock()
 	busy := l.secure || l.refusing >= maxRefusals
 	if !busy {
@@ -111,7 +127,7 @@ func (l *limitedListener) refuse(conn net.Conn) {
 	}
 	go func() {
 		defer l.wg.Done()
-		answerRefused(conn)
+		answerRefused(conn, text)
 		l.mu.Lock()
 		l.refusing--
 		l.mu.Unlock()
@@ -121,12 +137,12 @@ func (l *limitedListener) refuse(conn net.Conn) {
 // answerRefused waits for the beginning of the request, since an answer before it confuses clients. After
 // the answer it waits for the rest: if it closed the connection at once, a client that is still sending
 // could lose the answer. Errors only mean that the client has disconnected.
-func answerRefused(conn net.Conn) {
+func answerRefused(conn net.Conn, text string) {
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(refusalTime))
 	_, _ = conn.Read(make([]byte, 512))
 	_ = conn.SetDeadline(time.Now().Add(refusalTime))
-	if _, err := io.WriteString(conn, textTooMany); err != nil {
+	if _, err := fmt.Fprintf(conn, refusalFormat, len(text), text); err != nil {
 		return
 	}
 	if half, ok := conn.(interface{ CloseWrite() error }); ok {
@@ -139,6 +155,10 @@ func answerRefused(conn net.Conn) {
 type limitedConn struct {
 	net.Conn
 	release func()
+
+	busy    atomic.Bool  // it has a request
+	changed atomic.Int64 // when busy was set, in Unix nanoseconds
+	waiting atomic.Int32 // its blocking queries
 }
 
 // Close implements net.Conn.

@@ -26,13 +26,14 @@ func agentMetrics(c *call) (any, error) {
 			return nil, httpError(http.StatusUnsupportedMediaType, "Prometheus is not enabled since its retention time is not positive")
 		}
 		c.w.writeDeadline(writeTimeout)
-		promhttp.HandlerFor(c.s.cfg.Gatherer, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}).ServeHTTP(c.w.ResponseWriter, c.r)
+		promhttp.HandlerFor(c.readableGatherer(), promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}).ServeHTTP(c.w.ResponseWriter, c.r)
 		return answered, nil
 	}
 	if c.s.cfg.Metrics == nil {
 		return nil, httpError(http.StatusNotFound, "This agent keeps no metrics in memory")
 	}
-	return c.s.cfg.Metrics.DisplayMetrics(c.w.ResponseWriter, c.r)
+	summary, err := c.s.cfg.Metrics.DisplayMetrics(c.w.ResponseWriter, c.r)
+	return c.readableSummary(summary), err
 }
 
 func wantsPrometheus(c *call) bool {
@@ -83,7 +84,7 @@ type flushingEncoder struct {
 func (e *flushingEncoder) Encode(v any) error {
 	err := e.c.judge()
 	if err == nil {
-		err = e.enc.Encode(v)
+		err = e.enc.Encode(e.c.readableSummary(v))
 	}
 	if err == nil {
 		err = e.w.Flush()

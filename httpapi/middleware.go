@@ -28,6 +28,9 @@ const headerVia = "X-Berth-Via"
 // headerTarget is on requests that other agents have passed on to this one because of node=.
 const headerTarget = "X-Berth-Target"
 
+// writeTime is how long a write may run.
+const writeTime = 60 * time.Second
+
 // call is one request and what the middleware has found out about it. Only the request's
 // goroutine uses it.
 type call struct {
@@ -49,6 +52,7 @@ type call struct {
 	partial  bool // the token may not see all of the answer
 	txn      *txn // set by prepareTxn
 	forward  forwardWriter
+	worker   worker
 }
 
 // handler answers a request, on the agent where it has to run. DESIGN.md describes what it may return.
@@ -113,7 +117,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, local bool) {
 		c.fail(berth.Invalid(err.Error()))
 		return
 	}
-	c.run()
+	c.runCounted()
 }
 
 // run places the request. If its place is here, run judges whether the token allows it, and answers.
@@ -161,7 +165,9 @@ func (c *call) run() {
 	}
 	if c.r.Method != http.MethodGet && c.r.Method != http.MethodHead {
 		// A write is finished even if its client disconnects or the server stops.
-		c.ctx = c.s.writes.begin(c.ctx)
+		var cancel context.CancelFunc
+		c.ctx, cancel = context.WithTimeout(context.WithoutCancel(c.ctx), writeTime)
+		defer cancel()
 		if name := writeTimers[c.endpoint.path]; name != nil && route.Leader {
 			defer metrics.MeasureSince(name, time.Now())
 		}
@@ -187,11 +193,15 @@ func (c *call) forwarded(route berth.Route) bool {
 		if route.Node == "" || c.arrived() || route.Datacenter == "" && strings.EqualFold(route.Node, c.s.cfg.Self.NodeName) {
 			return false
 		}
+		if c.local && !reads(c.r.Method) {
+			c.r.Header.Set(headerClient, c.clientAsSeenElsewhere().String())
+		}
 	}
 	// The other agent must see the token that this agent has chosen.
 	if c.secret != "" && c.header("X-Consul-Token") == "" {
 		c.r.Header.Set("X-Consul-Token", c.secret)
 	}
+	c.rest()
 	c.forward.clientWriter = &c.w
 	if c.r.Body != nil && c.r.Body != http.NoBody {
 		c.r.Body = forwardBody{c.r.Body, c}
@@ -240,8 +250,8 @@ func (c *call) admit(found *entry) error {
 	if c.nameBlocked() && (c.local || c.arrived()) {
 		return httpError(http.StatusForbidden, textBlocked)
 	}
-	if c.local && !reads(c.r.Method) && c.mayOnlyRead() {
-		return httpError(http.StatusForbidden, "Access is restricted: http_config.allow_write_http_from of this agent does not have the address of this client")
+	if err := c.admitWriter(); err != nil {
+		return err
 	}
 	if !supported && c.r.Method != http.MethodOptions {
 		c.w.Header().Set("Allow", found.allow)
@@ -252,23 +262,6 @@ func (c *call) admit(found *entry) error {
 
 // arrived tells whether node= of a request that another agent passed on has led here.
 func (c *call) arrived() bool { return !c.local && c.r.Header[headerTarget] != nil }
-
-// mayOnlyRead tells whether the agent that the client has asked lets it only read.
-func (c *call) mayOnlyRead() bool { return c.r.Header[headerReader] != nil }
-
-// mayWrite tells whether http_config.allow_write_http_from has the client's address.
-func (s *Server) mayWrite(r *http.Request) bool {
-	if len(s.cfg.AllowWriteFrom) == 0 {
-		return true
-	}
-	addr := remoteAddr(r)
-	for _, p := range s.cfg.AllowWriteFrom {
-		if addr.IsValid() && p.Contains(addr) {
-			return true
-		}
-	}
-	return false
-}
 
 // serveOther answers paths outside the table.
 func (s *Server) serveOther(c *call) {

@@ -52,6 +52,11 @@ differences. berth has these, too:
 - ` + "`/v1/catalog/explain`" + `: the same for all hosts, in 2 s at most. A host that is silent has an ` + "`Error`" + `.
 - ` + "`/v1/agent/resolve?name=web.service.consul&type=SRV`" + `: what the DNS of a host answers now.
 
+With access control, these three also need service:read. A container is shown if the token may read all its services. One that names no service, and a DNS
+name other than ` + "`NAME.service.DOMAIN`" + `, need service:read on all services; such a name also needs node:read on all nodes.
+With ` + "`?writable`" + `, lists of instances and checks also have those of services that the token may write, and of a node that it may not read only the name.
+[limits.md](limits.md) lists what a request may contain.
+
 A path with an empty or dot segment, such as ` + "`/v1/kv//shop/`" + `, is redirected to the clean path: 301 for reads, 307 for writes.
 It counts as written if a key, ID or name is stored under it, if its slashes are percent-encoded, and in every PUT and DELETE of keys.
 

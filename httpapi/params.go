@@ -11,7 +11,12 @@ import (
 	"unicode/utf8"
 
 	"berth"
+	"berth/internal/limits"
 )
+
+// maxSelectors bounds the tags and metadata by which a request selects: each is compared with those
+// of every instance.
+const maxSelectors = 100
 
 // parseParams reads the parameters that all endpoints share.
 func (c *call) parseParams() error {
@@ -29,6 +34,11 @@ func (c *call) parseParams() error {
 	c.opts.Token = c.secret
 	if c.endpoint.place != onRead {
 		return nil
+	}
+	for _, name := range []string{"tag", "node-meta"} {
+		if err := limits.CheckCount(name, len(c.form.all(name)), maxSelectors); err != nil {
+			return overLimit(err)
+		}
 	}
 	if err := c.parseConsistency(); err != nil {
 		return err

@@ -1,13 +1,13 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +16,7 @@ import (
 	"berth"
 	"berth/internal/acl"
 	"berth/internal/client"
+	"berth/internal/limits"
 )
 
 // preparedQuery is the JSON of a prepared query, with members that only Consul Enterprise uses.
@@ -115,8 +116,11 @@ func checkQuery(q *berth.PreparedQuery) error {
 	if err := q.Validate(); err != nil {
 		return err
 	}
-	if _, err := regexp.Compile(q.Template.Regexp); err != nil {
+	if _, err := limits.Regexp(q.Template.Regexp); err != nil {
 		return fmt.Errorf("Bad Template.Regexp '%s': %w", q.Template.Regexp, err) // clients match this text
+	}
+	if err := limitQuery(q); err != nil {
+		return err
 	}
 	if err := checkTemplate(q); err != nil {
 		return err
@@ -129,14 +133,34 @@ func checkQuery(q *berth.PreparedQuery) error {
 	return nil
 }
 
+// maxPlaceholders bounds what a template expands to: each placeholder can become the whole name.
+const maxPlaceholders = 100
+
+// limitQuery refuses a definition whose execution would cost much more than its result.
+func limitQuery(q *berth.PreparedQuery) error {
+	s := &q.Service
+	placeholders := 0
+	for _, text := range templateTexts(s) {
+		placeholders += strings.Count(text, "${")
+	}
+	return cmp.Or(
+		limits.CheckCount("Tags", len(s.Tags), maxSelectors),
+		limits.CheckCount("Failover", len(s.Failover.Datacenters)+len(s.Failover.Targets), maxSelectors),
+		limits.CheckCount("the list of placeholders", placeholders, maxPlaceholders))
+}
+
+// templateTexts returns the texts in which a template may have placeholders.
+func templateTexts(s *berth.ServiceQuery) []string {
+	return slices.Concat([]string{s.Service, s.Near}, s.Tags, s.Failover.Datacenters,
+		slices.Collect(maps.Values(s.NodeMeta)), slices.Collect(maps.Values(s.ServiceMeta)))
+}
+
 // checkTemplate refuses a template with a wrong placeholder.
 func checkTemplate(q *berth.PreparedQuery) error {
 	if q.Template.Type == "" {
 		return nil
 	}
-	s := q.Service
-	texts := slices.Concat([]string{s.Service, s.Near}, s.Tags, s.Failover.Datacenters, slices.Collect(maps.Values(s.NodeMeta)), slices.Collect(maps.Values(s.ServiceMeta)))
-	for _, t := range texts {
+	for _, t := range templateTexts(&q.Service) {
 		if _, err := berth.ExpandTemplate(t, func(string, int) string { return "" }); err != nil {
 			return err
 		}
@@ -230,6 +254,10 @@ func mayChangeQuery(c *call, q *berth.PreparedQuery) (known bool, err error) {
 
 // queryGet answers GET /v1/query/<id>, /v1/query/<id or name>/execute and .../explain.
 func queryGet(c *call) (any, error) {
+	name := strings.TrimSuffix(strings.TrimSuffix(c.tail, "/execute"), "/explain")
+	if err := limits.CheckText("the name", name, limits.Text); err != nil { // a template repeats it
+		return nil, overLimit(err)
+	}
 	if name, ok := strings.CutSuffix(c.tail, "/execute"); ok {
 		return queryExecute(c, name)
 	}
@@ -321,7 +349,7 @@ func queryExecute(c *call, name string) (any, error) {
 		}
 	}
 	meta.Index = max(meta.Index, 1)
-	return struct {
+	return inPieces{struct {
 		Service    string
 		Nodes      healthList
 		DNS        berth.QueryDNSOptions
@@ -330,7 +358,7 @@ func queryExecute(c *call, name string) (any, error) {
 		Failovers  int
 		*queryMeta
 	}{result.Service, nodes, result.DNS, result.Datacenter, "", result.Failovers,
-		c.queryMeta(meta, string(c.opts.Consistency))}, nil
+		c.queryMeta(meta, string(c.opts.Consistency))}}, nil
 }
 
 // useQueryToken judges the rest of the request by the token that the query itself has, if any.

@@ -80,6 +80,7 @@ func statusOf(err error) int {
 
 // respond writes the answer for the result of a handler.
 func (c *call) respond(v any, err error) {
+	c.rest()
 	if err != nil {
 		c.fail(err)
 		return
@@ -132,44 +133,6 @@ func putBuffer(b *bytes.Buffer) {
 		buffers.Put(b)
 	}
 }
-
-// writeJSON answers with v as JSON. It encodes into a buffer first, so that an error of the encoder can
-// still become the answer.
-func (c *call) writeJSON(status int, v any) {
-	pretty := c.pretty()
-	if done, ok := v.(bool); ok && !pretty { // most writes
-		c.w.reply(status, typeJSON, jsonBool[done])
-		return
-	}
-	if list, ok := listOf(v); ok && !pretty && status <= http.StatusOK && c.r.Method != http.MethodHead { // the answer to HEAD has the length, so it cannot be a stream
-		c.writeList(list)
-		return
-	}
-	buf := getBuffer()
-	defer putBuffer(buf)
-	if a, ok := v.(appender); ok && !pretty {
-		body := a.appendJSON(buf.AvailableBuffer())
-		c.w.reply(status, typeJSON, body)
-		buf.Write(body) // lets buf grow, for the next answer
-		return
-	}
-	enc := json.NewEncoder(buf)
-	if pretty {
-		enc.SetIndent("", "    ")
-	}
-	if err := enc.Encode(v); err != nil {
-		c.cannotEncode(err, false)
-		return
-	}
-	body := buf.Bytes()
-	if !pretty || !c.form.has("pretty") {
-		body = bytes.TrimSuffix(body, []byte("\n"))
-	}
-	c.w.reply(status, typeJSON, body)
-}
-
-// pretty tells whether to indent JSON.
-func (c *call) pretty() bool { return c.s.cfg.Dev || c.form.has("pretty") }
 
 var gzipWriters = sync.Pool{New: func() any {
 	w, _ := gzip.NewWriterLevel(nil, gzip.BestSpeed) // the level is a valid constant

@@ -11,14 +11,15 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-metrics"
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
 
 	"berth"
 	"berth/internal/config"
-	"berth/internal/run"
 )
 
 // Config is all that a Server needs. Addrs, Self, Store, Agent and Logger are required; the zero
@@ -93,7 +94,7 @@ type UnixSocket struct {
 // Limits bound what clients can make the server hold.
 type Limits struct {
 	MaxConnsPerClient int   `key:"http_max_conns_per_client" initial:"200" valid:"0.." doc:"maximum number of connections from one address; 0 is no limit"`
-	MaxConns          int   `key:"http_max_conns" initial:"0" valid:"0.." doc:"maximum number of connections; 0 is no limit"`
+	MaxConns          int   `key:"http_max_conns" initial:"0" valid:"0.." doc:"maximum number of connections; never more than half of the open file limit, also with 0"`
 	KVMaxValueSize    int64 `key:"kv_max_value_size" default:"524288" valid:"1.." doc:"maximum size of a value"`
 	TxnMaxRequestLen  int64 `key:"txn_max_req_len" default:"524288" valid:"1.." doc:"maximum size of a transaction"`
 	MaxBodyBytes      int64 `default:"1048576"` // of any other JSON body
@@ -142,13 +143,16 @@ type Server struct {
 	headers   http.Header // for every answer
 	common    []header    // for the answers of endpoints
 	health    healthCache
-	writes    writeLimits
 	hosts     hostNames
 	pages     http.CrossOriginProtection
 	origins   map[string]bool // of Config.AllowedOrigins
 	listeners []net.Listener
 	base      context.Context // parent of all requests; ends when the server stops
 	stop      context.CancelFunc
+
+	descriptors *descriptors
+	turns       chan struct{} // has an element for each request that computes at length
+	compressing atomic.Int64  // long responses
 }
 
 // New checks the configuration and binds all listeners. When an address is in use, the error names the
@@ -170,6 +174,7 @@ func New(cfg Config) (*Server, error) {
 		cfg.TLS.NextProtos = []string{"h2", "http/1.1"}
 	}
 	s := &Server{cfg: cfg, log: cfg.Logger, table: newTable(endpoints()), headers: make(http.Header), common: commonHeaders(&cfg), hosts: newHostNames(cfg.AllowedHosts)}
+	s.descriptors, s.turns = newDescriptors(openFileLimit()), newTurns()
 	for k, v := range cfg.ResponseHeaders {
 		s.headers.Set(k, v)
 	}
@@ -206,7 +211,7 @@ func (s *Server) stopping() bool { return s.base.Err() != nil }
 func (s *Server) Run(ctx context.Context) error {
 	defer s.stop()
 	server := s.newServer()
-	g, gctx := run.New(ctx)
+	g, gctx := errgroup.WithContext(ctx)
 	for _, l := range s.listeners {
 		g.Go(func() error {
 			s.log.Info("serving http", "addr", l.Addr().String())
@@ -238,6 +243,8 @@ func (s *Server) newServer() *http.Server {
 		MaxHeaderBytes:    s.cfg.Limits.MaxHeaderBytes,
 		ErrorLog:          slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
 		BaseContext:       s.listenerContext,
+		ConnContext:       connContext,
+		ConnState:         connState,
 	}
 }
 

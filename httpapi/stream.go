@@ -2,16 +2,16 @@ package httpapi
 
 import (
 	"bufio"
+	"cmp"
 	"compress/gzip"
-	"encoding/json"
 	"io"
 	"net/http"
-	"reflect"
 )
 
 // streamWriter writes a body of unknown length. The header is sent with the first byte.
 type streamWriter struct {
 	w           *clientWriter
+	status      int // 0 is 200
 	contentType string
 	started     bool
 }
@@ -22,7 +22,7 @@ func (w *streamWriter) start() {
 	}
 	w.started = true
 	w.w.Header().Set("Content-Type", w.contentType)
-	w.w.WriteHeader(http.StatusOK)
+	w.w.WriteHeader(cmp.Or(w.status, http.StatusOK))
 }
 
 // Write implements io.Writer.
@@ -37,94 +37,76 @@ func (w *streamWriter) Flush() error {
 	return w.w.FlushError()
 }
 
-// listOf returns v as a slice whose elements can be encoded one by one.
-func listOf(v any) (reflect.Value, bool) {
-	if _, own := v.(json.Marshaler); own {
-		return reflect.Value{}, false
-	}
-	list := reflect.ValueOf(v)
-	return list, list.Kind() == reflect.Slice && list.Len() > 1 && list.Type().Elem().Kind() != reflect.Uint8
+// maxCompressing is how many long responses are compressed at the same time. A compressor takes
+// more than 1 MB for as long as its client reads, so further responses are sent as they are.
+const maxCompressing = 16
+
+// longBody is a JSON body of unknown length, compressed when the client accepts that. Of the
+// response to HEAD it sends only the length.
+type longBody struct {
+	c      *call
+	w      *streamWriter
+	length uint64
+	z      *gzip.Writer  // nil: not compressed
+	buf    *bufio.Writer // below z
 }
 
-// writeList sends a list as JSON. A long list is encoded in pieces while the client reads: a client
-// that does not read costs the memory of one piece and no processor time.
-func (c *call) writeList(list reflect.Value) {
-	buf := getBuffer()
-	defer putBuffer(buf)
-	enc := json.NewEncoder(buf)
-	var out *listStream
-	for i := range list.Len() {
-		buf.WriteByte("[,"[min(i, 1)])
-		if err := enc.Encode(list.Index(i).Addr().Interface()); err != nil {
-			c.cannotEncode(err, out != nil)
-			return
-		}
-		buf.Truncate(buf.Len() - 1) // Encode's line break
-		if buf.Len() < pieceBytes {
-			continue
-		}
-		if out == nil {
-			out = c.openList()
-			defer out.free()
-		}
-		if _, err := out.Write(buf.Bytes()); err != nil {
-			return
-		}
-		buf.Reset()
-	}
-	buf.WriteByte(']')
-	if out == nil {
-		c.w.reply(http.StatusOK, typeJSON, buf.Bytes())
-		return
-	}
-	if _, err := out.Write(buf.Bytes()); err == nil {
-		out.finish()
-	}
-}
-
-// cannotEncode answers with the error that a value has no JSON. If the body has begun, it closes the
-// connection, so that the client does not take the answer for complete.
-func (c *call) cannotEncode(err error, begun bool) {
-	c.s.log.Error("cannot encode response", "path", c.r.URL.Path, "err", err)
-	if begun {
-		panic(http.ErrAbortHandler)
-	}
-	c.fail(err)
-}
-
-// listStream writes a body of unknown length, compressed when the client accepts that.
-type listStream struct {
-	io.Writer
-	z   *gzip.Writer // nil: not compressed
-	buf *bufio.Writer
-}
-
-func (c *call) openList() *listStream {
-	w := &streamWriter{w: &c.w, contentType: typeJSON}
+func (c *call) openLongBody(status int) *longBody {
+	b := &longBody{c: c, w: &streamWriter{w: &c.w, status: status, contentType: typeJSON}}
 	if !acceptsGzip(c.r) {
-		return &listStream{Writer: w}
+		return b
+	}
+	if c.s.compressing.Add(1) > maxCompressing {
+		c.s.compressing.Add(-1)
+		return b
 	}
 	c.w.Header()["Content-Encoding"] = valueGzip
-	s := &listStream{z: gzipWriters.Get().(*gzip.Writer), buf: bufio.NewWriterSize(w, 16<<10)}
-	s.z.Reset(s.buf)
-	s.Writer = s.z
-	return s
+	b.z, b.buf = gzipWriters.Get().(*gzip.Writer), bufio.NewWriterSize(writerFunc(b.send), pieceBytes)
+	b.z.Reset(b.buf)
+	return b
+}
+
+type writerFunc func([]byte) (int, error)
+
+func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
+
+// Write implements io.Writer.
+func (b *longBody) Write(p []byte) (int, error) {
+	if b.z != nil {
+		return b.z.Write(p)
+	}
+	return b.send(p)
+}
+
+func (b *longBody) send(p []byte) (int, error) {
+	if b.c.r.Method == http.MethodHead {
+		b.length += uint64(len(p))
+		return len(p), nil
+	}
+	b.c.rest() // the client may be slow
+	n, err := b.w.Write(p)
+	if err == nil && b.z != nil { // which goes on with its input
+		err = b.c.work()
+	}
+	return n, err
 }
 
 // finish sends the rest of the body.
-func (s *listStream) finish() {
-	if s.z == nil {
-		return
+func (b *longBody) finish() {
+	if b.z != nil && b.z.Close() == nil {
+		_ = b.buf.Flush() // fails when the client has disconnected
 	}
-	if s.z.Close() == nil {
-		_ = s.buf.Flush() // fails when the client has disconnected
+	if b.c.r.Method == http.MethodHead {
+		b.c.w.Header()["Content-Length"] = numberValue(b.length)
+		b.w.start()
 	}
 }
 
 // free returns the compressor to the pool.
-func (s *listStream) free() {
-	if s.z != nil {
-		s.z.Reset(io.Discard)
-		gzipWriters.Put(s.z)
+func (b *longBody) free() {
+	if b.z != nil {
+		b.z.Reset(io.Discard)
+		gzipWriters.Put(b.z)
+		b.c.s.compressing.Add(-1)
 	}
 }

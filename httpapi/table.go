@@ -40,6 +40,7 @@ type endpoint struct {
 	effective bool // the answer has the header X-Consul-Effective-Consistency
 	discovery bool // discovery_max_stale applies
 	cacheable bool // ?cached applies
+	endless   bool // the response goes on until the client disconnects
 	binary    bool // an empty answer to PUT has the type application/octet-stream
 
 	blocked      string   // error text when the configuration blocks the endpoint

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/limits"
 )
 
 // maxTxnOps is how many operations one transaction may have.
@@ -95,6 +96,23 @@ func txnWrites(verb string) bool {
 	return false
 }
 
+// stores reports whether an operation stores what it has. The others may name what was stored
+// before there were limits.
+func stores(op *berth.TxnOp) bool {
+	verb := ""
+	switch {
+	case op.KV != nil:
+		verb = op.KV.Verb
+	case op.Node != nil:
+		verb = op.Node.Verb
+	case op.Service != nil:
+		verb = op.Service.Verb
+	case op.Check != nil:
+		verb = op.Check.Verb
+	}
+	return verb == berth.KVSet || verb == berth.KVCAS || verb == berth.KVLock
+}
+
 // badVerb returns an error text for an unknown verb, or "".
 func badVerb(op *berth.TxnOp) string {
 	var what, verb string
@@ -139,7 +157,7 @@ func prepareTxn(c *call, to *berth.Route) error {
 	}
 	c.setBody(raw)
 	var bodies []txnOpBody
-	if err := decodeStrict(raw, &bodies); err != nil {
+	if err := c.decodeJSON(raw, &bodies, decodeStrict); err != nil {
 		return berth.Invalid("Failed to parse body: " + err.Error())
 	}
 	if len(bodies) > maxTxnOps {
@@ -150,6 +168,9 @@ func prepareTxn(c *call, to *berth.Route) error {
 		op, writes, err := bodies[i].op()
 		if op.Node != nil && op.Node.Node.Datacenter == "" {
 			op.Node.Node.Datacenter = c.s.cfg.Self.Datacenter
+		}
+		if err == nil && stores(&op) {
+			err = limits.Check(&op)
 		}
 		if err != nil {
 			return berth.Invalid(fmt.Sprintf("Failed to parse body: operation %d: %v", i, err))
@@ -222,6 +243,11 @@ func txnApply(c *call) (any, error) {
 			return nil, err
 		}
 	}
+	if len(response.Errors) == 0 {
+		if err := limitTrees(c, t.ops); err != nil {
+			return nil, err
+		}
+	}
 	switch {
 	case len(response.Errors) > 0:
 	case t.write:
@@ -243,7 +269,7 @@ func txnApply(c *call) (any, error) {
 	if len(response.Errors) > 0 {
 		status = http.StatusConflict
 	}
-	return &reply{status: status, value: answer}, nil
+	return &reply{status: status, value: inPieces{answer}}, nil
 }
 
 func newTxnAnswer(r berth.TxnResponse) *txnAnswer {

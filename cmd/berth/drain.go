@@ -194,7 +194,7 @@ func (c *drainCommand) needsAgent(x *berth.HealthEntry) error {
 // list shows what is drained in the datacenter.
 func (c *drainCommand) list(e *env) int {
 	var checks []berth.Check
-	if err := e.agent.Get(e.ctx, "/v1/health/state/critical", nil, &checks); err != nil {
+	if err := e.agent.Get(e.ctx, "/v1/health/state/critical", writable(), &checks); err != nil {
 		return e.errorf("Error listing what is drained: %v", err)
 	}
 	checks = slices.DeleteFunc(checks, func(k berth.Check) bool {

@@ -146,3 +146,24 @@ func TestLive_Drain(t *testing.T) {
 		t.Errorf("a container's ID: %+v", r)
 	}
 }
+
+func TestLive_DrainNeedsOnlyServiceWrite(t *testing.T) {
+	a := startClosed(t, t.TempDir(), managementSecret, "")
+	a.want("services", "register", "-name", "web", "-id", "n1:shop_web:80", "-port", "80")
+	a.want("services", "register", "-name", "db", "-port", "81")
+	a.awaitOutput("db\nweb", "catalog", "services")
+	a.want("acl", "policy", "create", "-name", "web", "-rules", `service "web" { policy = "write" } service "db" { policy = "read" }`)
+	a.token = strings.TrimSpace(a.want("acl", "token", "create", "-policy-name", "web", "-format=secret"))
+	for _, name := range []string{"web", "shop_web"} {
+		testutil.Equal(t, strings.Contains(a.want("drain", name, "-yes"), "Drained n1:shop_web:80 on n1"), true)
+		a.awaitOutput("n1:shop_web:80", "drain")
+		testutil.Equal(t, strings.Contains(a.want("drain", "-end", name), "Put back"), true)
+		testutil.Eventually(t, 10*time.Second, 10*time.Millisecond, func() error {
+			if r := a.run("drain"); r.stdout != "" {
+				return fmt.Errorf("still drained: %s", r.stdout)
+			}
+			return nil
+		})
+	}
+	testutil.Equal(t, a.run("drain", "db", "-yes").status, 1)
+}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -63,7 +64,7 @@ func (c *drainCommand) onHost() string {
 // read returns all instances of the services with these names, and of those that have an instance for which the filter is true.
 func (c *drainCommand) read(e *env, filter string, names ...string) (all []*berth.HealthEntry, err error) {
 	matching := map[string][]string{}
-	if err := e.agent.Get(e.ctx, "/v1/catalog/services", client.Query("filter", filter), &matching); err != nil {
+	if err := e.agent.Get(e.ctx, "/v1/catalog/services", client.Query("filter", filter, "writable", "true"), &matching); err != nil {
 		return nil, err
 	}
 	for name := range matching {
@@ -77,7 +78,7 @@ func (c *drainCommand) read(e *env, filter string, names ...string) (all []*bert
 		}
 		if _, known := c.services[key]; !known {
 			var list []*berth.HealthEntry
-			if err := e.agent.Get(e.ctx, "/v1/health/service/"+client.Segment(name), nil, &list); err != nil {
+			if err := e.agent.Get(e.ctx, "/v1/health/service/"+client.Segment(name), writable(), &list); err != nil {
 				return nil, err
 			}
 			c.services[key] = list
@@ -86,6 +87,9 @@ func (c *drainCommand) read(e *env, filter string, names ...string) (all []*bert
 	}
 	return all, nil
 }
+
+// writable asks also for the instances that the token may drain, though it may not read their nodes.
+func writable() url.Values { return client.Query("writable", "true") }
 
 // meanings sorts instances by what the name means for each: is has a value for each of drainKinds. Two kinds with the same
 // instances are one meaning.

@@ -42,6 +42,9 @@ var jobs = []job{
 	{"health passing", 64, http.MethodGet,
 		func(b []byte, _, _ int) []byte { return append(b, "/v1/health/service/three?passing"...) },
 		func(b []byte, _, _ int) []byte { return b }},
+	{"health by tag", 64, http.MethodGet, // such responses are not cached
+		func(b []byte, _, _ int) []byte { return append(b, "/v1/health/service/three?tag=v1"...) },
+		func(b []byte, _, _ int) []byte { return b }},
 }
 
 // headerLength tells the no-op server how long an answer must be; others do not know it.
@@ -71,7 +74,7 @@ func prepare(servers []server) error {
 			return err
 		}
 		for i := range 3 {
-			body := fmt.Sprintf(`{"Node":"three-%d","Address":"10.2.0.%d","Service":{"ID":"three","Service":"three","Port":80},`+
+			body := fmt.Sprintf(`{"Node":"three-%d","Address":"10.2.0.%d","Service":{"ID":"three","Service":"three","Port":80,"Tags":["v1"]},`+
 				`"Check":{"CheckID":"c","Name":"c","Status":"passing","ServiceID":"three"}}`, i, i+1)
 			if _, err := once(s, http.MethodPut, "/v1/catalog/register", body); err != nil {
 				return err
