@@ -13,11 +13,12 @@ import (
 	"net/netip"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"berth"
 	"berth/agent/check"
 	"berth/internal/config"
 	"berth/internal/datadir"
-	"berth/internal/run"
 )
 
 // Catalog is the replicated catalog, as far as an agent needs it. Calls may take as long as
@@ -118,7 +119,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	a.host.mu.Lock()
 	a.host.waitEnd = time.Now().Add(a.cfg.AwaitSources)
 	a.host.mu.Unlock()
-	g, ctx := run.New(ctx)
+	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return a.host.scheduler.Run(ctx) })
 	g.Go(func() error { return a.sync.run(ctx) })
 	g.Go(func() error { return a.host.saveLoop(ctx) })

@@ -8,9 +8,10 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"berth/daemon/options"
 	"berth/internal/client"
-	"berth/internal/run"
 	"berth/internal/sdnotify"
 	"berth/registrator"
 	"berth/registrator/registry"
@@ -61,7 +62,7 @@ func RunRegistrator(ctx context.Context, sources options.Sources, api *client.Cl
 		return err
 	}
 	health.docker.Store(docker)
-	g, gctx := run.New(ctx)
+	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return docker.Run(gctx) })
 	g.Go(func() error { return sink.Run(gctx) })
 	err = g.Wait()

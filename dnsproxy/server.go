@@ -17,9 +17,9 @@ import (
 	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
 	"berth/internal/dnsmasq"
-	"berth/internal/run"
 
 	"github.com/miekg/dns"
+	"golang.org/x/sync/errgroup"
 )
 
 // Server answers DNS on the addresses of its Config.
@@ -105,8 +105,10 @@ func (s *Server) Run(ctx context.Context) error {
 	if s.listeners.isClosed() {
 		return berth.ErrClosed
 	}
-	s.CatalogChanged([]berth.Change{{All: true}})  // a restarted agent has the catalog of its last run, without a change
-	g, gctx := run.New(context.WithoutCancel(ctx)) // queries in flight outlast ctx
+	s.CatalogChanged([]berth.Change{{All: true}})                // a restarted agent has the catalog of its last run, without a change
+	base, stop := context.WithCancel(context.WithoutCancel(ctx)) // queries in flight outlast ctx
+	defer stop()
+	g, gctx := errgroup.WithContext(base)
 	g.Go(func() error { return s.forwarder.Run(gctx) })
 	g.Go(func() error { return s.watchFiles(gctx) })
 	g.Go(func() error { return s.followBridges(gctx) })
@@ -131,7 +133,7 @@ func (s *Server) Run(ctx context.Context) error {
 		case <-gctx.Done():
 			s.listeners.stopReading()
 		}
-		g.Stop()
+		stop()
 		return nil
 	})
 	err := g.Wait()
@@ -145,7 +147,7 @@ func (s *Server) Run(ctx context.Context) error {
 }
 
 // serve starts the readers of one bound address in g.
-func (s *Server) serve(ctx context.Context, g *run.Group, b *socket.Binding) {
+func (s *Server) serve(ctx context.Context, g *errgroup.Group, b *socket.Binding) {
 	s.readers.Add(int64(len(b.UDP)) + 1)
 	for _, c := range b.UDP {
 		g.Go(func() error {

@@ -12,9 +12,10 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"berth/internal/backoff"
 	"berth/internal/dockerapi"
-	"berth/internal/run"
 )
 
 const (
@@ -138,7 +139,7 @@ func (w *watcher) connection(ctx context.Context) (*engine, error) {
 	if err != nil {
 		return eng, err
 	}
-	g, cctx := run.New(ctx)
+	g, cctx := errgroup.WithContext(ctx)
 	ready := make(chan struct{})
 	since := w.since(info)
 	g.Go(func() error {

@@ -10,9 +10,10 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"berth"
 	"berth/internal/datadir"
-	"berth/internal/run"
 	"berth/registrator/labels"
 )
 
@@ -89,7 +90,7 @@ func (r *Registrator) Run(ctx context.Context) error {
 	if err := r.loadOwned(); err != nil {
 		return fmt.Errorf("registrator: %w", err)
 	}
-	g, gctx := run.New(ctx)
+	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return r.watcher.connectLoop(gctx) })
 	g.Go(func() error { return r.saveLoop(gctx) })
 	g.Go(func() error { return r.probeLoop(gctx) })

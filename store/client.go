@@ -162,7 +162,7 @@ func (c *client) forward(w http.ResponseWriter, r *http.Request, route berth.Rou
 	if !elsewhere && route.Node == "" && route.Stale && !route.Servers && c.fresh(route.MaxStale) {
 		return false
 	}
-	if !c.limits.Load().forward.take() {
+	if !c.limits.Load().forward.Allow() {
 		tooMany(w, textForwardLimit)
 		return true
 	}

@@ -4,9 +4,10 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"berth/store/reach"
 )
@@ -43,8 +44,8 @@ const (
 // limiter has the limits in force; a reload replaces it.
 type limiter struct {
 	limits              Limits
-	forward             *bucket
-	read, write         *bucket
+	forward             *rate.Limiter
+	read, write         *rate.Limiter
 	lastRead, lastWrite atomic.Int64 // when a refusal was last logged, Unix ns
 }
 
@@ -59,15 +60,15 @@ func newLimiter(l Limits) *limiter {
 // admit tells whether the limits allow a request to run on this server. If not, it has answered the request.
 func (s *server) admit(w http.ResponseWriter, r *http.Request) bool {
 	g := s.limits.Load()
-	b, last, kind, rate := g.write, &g.lastWrite, "write", g.limits.WriteRate
+	b, last, kind := g.write, &g.lastWrite, "write"
 	if r.Method == http.MethodGet || r.Method == http.MethodHead {
-		b, last, kind, rate = g.read, &g.lastRead, "read", g.limits.ReadRate
+		b, last, kind = g.read, &g.lastRead, "read"
 	}
-	if b.take() {
+	if b == nil || b.Allow() {
 		return true
 	}
 	if at := last.Load(); time.Since(time.Unix(0, at)) > time.Second && last.CompareAndSwap(at, time.Now().UnixNano()) {
-		s.log.Warn("requests are over their limit", "kind", kind, "rate", rate, "mode", g.limits.Mode, "path", r.URL.Path)
+		s.log.Warn("requests are over their limit", "kind", kind, "rate", float64(b.Limit()), "mode", g.limits.Mode, "path", r.URL.Path)
 	}
 	if g.limits.Mode != LimitsEnforcing {
 		return true
@@ -114,36 +115,10 @@ func (r *router) PrepareReload(l Limits, c RaftConfig) (apply func(), err error)
 	}, nil
 }
 
-// bucket allows rate events a second, and burst at one moment. A nil bucket allows all. It is safe for concurrent use.
-type bucket struct {
-	rate, burst float64
-
-	mu     sync.Mutex // guards tokens, at
-	tokens float64
-	at     time.Time
-}
-
-func newBucket(rate float64, burst int) *bucket {
-	if rate <= 0 {
-		return nil
+// newBucket allows perSecond events a second, and burst at one moment. Without a rate it allows all.
+func newBucket(perSecond float64, burst int) *rate.Limiter {
+	if perSecond <= 0 {
+		return rate.NewLimiter(rate.Inf, 0)
 	}
-	b := &bucket{rate: rate, burst: max(1, float64(burst)), at: time.Now()}
-	b.tokens = b.burst
-	return b
-}
-
-func (b *bucket) take() bool {
-	if b == nil {
-		return true
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	now := time.Now()
-	b.tokens = min(b.burst, b.tokens+now.Sub(b.at).Seconds()*b.rate)
-	b.at = now
-	if b.tokens < 1 {
-		return false
-	}
-	b.tokens--
-	return true
+	return rate.NewLimiter(rate.Limit(perSecond), max(1, burst))
 }

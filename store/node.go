@@ -13,8 +13,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"berth"
-	"berth/internal/run"
 	"berth/store/member"
 	"berth/store/reach"
 )
@@ -168,12 +169,12 @@ func (s *server) whereWaits(ctx context.Context, to target) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, findLimit)
 	defer cancel()
-	g, ctx := run.New(ctx)
+	var g errgroup.Group
 	var at atomic.Pointer[string]
 	g.Go(func() error {
 		if s.agents.Await(ctx, to.Node) {
 			at.Store(&s.addr)
-			g.Stop()
+			cancel()
 		}
 		return nil
 	})
@@ -185,7 +186,7 @@ func (s *server) whereWaits(ctx context.Context, to target) string {
 			var waits bool
 			err := s.callJSON(ctx, http.MethodGet, addr, "/internal/store/waits?node="+url.QueryEscape(to.Node), nil, &waits, findLimit)
 			if err == nil && waits && at.CompareAndSwap(nil, &addr) {
-				g.Stop()
+				cancel()
 			}
 			return nil
 		})

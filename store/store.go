@@ -12,10 +12,11 @@ import (
 	"strconv"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/disk"
-	"berth/internal/run"
 	"berth/store/access"
 	"berth/store/gossip"
 	"berth/store/state"
@@ -146,15 +147,13 @@ func (s *Store) Run(ctx context.Context) error {
 		return err
 	}
 	defer s.dir.close()
-	base := context.WithoutCancel(ctx)
-	port, portCtx := run.New(base)
-	pools, poolCtx := run.New(base)
-	work, workCtx := run.New(base)
+	port, portCtx, stopPort := detachedGroup(ctx)
+	pools, poolCtx, stopPools := detachedGroup(ctx)
+	work, workCtx, stopWork := detachedGroup(ctx)
 	endpoints := s.endpoints(s.api)
 	port.Go(func() error { return s.trans.Serve(portCtx, endpoints) })
 
 	err := s.start()
-	var errs []error
 	if err == nil {
 		if s.cfg.Server {
 			close(s.loaded)
@@ -176,14 +175,21 @@ func (s *Store) Run(ctx context.Context) error {
 		}
 		err = s.stop()
 	}
-	for _, g := range []*run.Group{work, pools, port} {
-		g.Stop()
-		errs = append(errs, g.Wait())
-	}
+	errs := []error{stopWork(), stopPools(), stopPort()}
 	if err != nil { // the files may not have been moved, and another start would end the same way
 		errs = slices.DeleteFunc(errs, func(e error) bool { return errors.Is(e, ErrRejoin) })
 	}
 	return errors.Join(append([]error{err}, errs...)...)
+}
+
+// detachedGroup returns a group that does not end with ctx. stop ends it and returns its first error.
+func detachedGroup(ctx context.Context) (g *errgroup.Group, gctx context.Context, stop func() error) {
+	base, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	g, gctx = errgroup.WithContext(base)
+	return g, gctx, func() error {
+		cancel()
+		return g.Wait()
+	}
 }
 
 // keepID writes the node ID if the disk was full at the start.
