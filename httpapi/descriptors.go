@@ -4,12 +4,10 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"math"
 	"net"
 	"net/http"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 )
 
@@ -37,15 +35,6 @@ func newDescriptors(ofProcess int) *descriptors {
 	conns := ofProcess / 2
 	return &descriptors{ofProcess: ofProcess, maxConns: conns, maxWaiting: int64(conns - conns/4),
 		conns: map[*limitedConn]struct{}{}}
-}
-
-// openFileLimit returns RLIMIT_NOFILE, which Go has raised as far as it may.
-func openFileLimit() int {
-	var l syscall.Rlimit
-	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &l) != nil {
-		return math.MaxInt32
-	}
-	return int(min(l.Cur, math.MaxInt32))
 }
 
 // take counts a connection, if need be in the place of another one, which it closes.

@@ -20,6 +20,7 @@ import (
 
 	"berth"
 	"berth/internal/config"
+	"berth/internal/sockets"
 )
 
 // Config is all that a Server needs. Addrs, Self, Store, Agent and Logger are required; the zero
@@ -174,7 +175,7 @@ func New(cfg Config) (*Server, error) {
 		cfg.TLS.NextProtos = []string{"h2", "http/1.1"}
 	}
 	s := &Server{cfg: cfg, log: cfg.Logger, table: newTable(endpoints()), headers: make(http.Header), common: commonHeaders(&cfg), hosts: newHostNames(cfg.AllowedHosts)}
-	s.descriptors, s.turns = newDescriptors(openFileLimit()), newTurns()
+	s.descriptors, s.turns = newDescriptors(sockets.OpenFileLimit()), newTurns()
 	for k, v := range cfg.ResponseHeaders {
 		s.headers.Set(k, v)
 	}

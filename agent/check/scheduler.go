@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/sockets"
 )
 
 // Task is a check that runs again and again.
@@ -25,6 +26,9 @@ type Task struct {
 // a time.
 type Scheduler struct {
 	wake chan struct{}
+	// slots has an element for each run that may hold a file descriptor. Checks that hang get a quarter
+	// of the descriptors; then others wait and keep their status, and raft and DNS can still open files.
+	slots chan struct{}
 
 	mu    sync.Mutex // guards the fields below
 	queue jobQueue
@@ -56,7 +60,9 @@ const (
 )
 
 // NewScheduler starts nothing.
-func NewScheduler() *Scheduler { return &Scheduler{wake: make(chan struct{}, 1)} }
+func NewScheduler() *Scheduler {
+	return &Scheduler{wake: make(chan struct{}, 1), slots: make(chan struct{}, max(1, sockets.OpenFileLimit()/4))}
+}
 
 // Start runs task until Stop, the first time almost at once. It may be called before Run.
 func (s *Scheduler) Start(task Task) *Job {
@@ -141,10 +147,24 @@ func (s *Scheduler) startDue() time.Duration {
 	return time.Hour
 }
 
-func (s *Scheduler) runOne(ctx context.Context, j *Job) {
+// runInSlot returns the zero Result if ctx ends before there is a slot.
+func (s *Scheduler) runInSlot(ctx context.Context, runner Runner) Result {
+	if _, waits := runner.(*aliasRunner); !waits {
+		select {
+		case s.slots <- struct{}{}:
+			defer func() { <-s.slots }()
+		case <-ctx.Done():
+			return Result{}
+		}
+	}
 	began := time.Now()
-	r := j.task.Run.Run(ctx)
+	r := runner.Run(ctx)
 	r.Took = time.Since(began)
+	return r
+}
+
+func (s *Scheduler) runOne(ctx context.Context, j *Job) {
+	r := s.runInSlot(ctx, j.task.Run)
 	counts := !j.probe || r.Status != berth.StatusCritical
 	if ctx.Err() == nil && counts {
 		j.task.Report(r)

@@ -160,3 +160,22 @@ func TestScheduler_Stop_EndsRunAndReports(t *testing.T) {
 		testutil.Equal(t, f.ended, 2) // Run waited for it
 	})
 }
+
+func TestScheduler_HangingChecksTakeOnlyTheirSlots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := NewScheduler()
+		s.slots = make(chan struct{}, 3)
+		testutil.Start(t, s.Run)
+		hangs := &fakeRunner{takes: 10 * time.Second}
+		reports := make(chan Result, 9)
+		for range cap(reports) {
+			s.Start(Task{Run: hangs, Interval: time.Hour, Report: func(r Result) { reports <- r }})
+		}
+		for range cap(reports) {
+			testutil.Equal(t, <-reports, Result{Status: berth.StatusPassing, Took: 10 * time.Second})
+		}
+		hangs.mu.Lock()
+		defer hangs.mu.Unlock()
+		testutil.Equal(t, hangs.most, 3)
+	})
+}
