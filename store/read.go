@@ -38,17 +38,25 @@ func (s *reads) read(ctx context.Context, o berth.QueryOptions, q query) (berth.
 	if o.MinIndex == 0 {
 		return s.meta(q(nil, s.state().Read())), nil
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, waitTime(o.MaxWait), errWaited)
+	return s.await(ctx, o, new(pacer), q)
+}
+
+// await is read with a MinIndex.
+func (s *reads) await(request context.Context, o berth.QueryOptions, pace *pacer, q query) (berth.QueryMeta, error) {
+	ctx, cancel := context.WithTimeoutCause(request, waitTime(o.MaxWait), errWaited)
 	defer cancel()
 	first := s.state()
 	for {
-		st := s.state()
+		var st *state.Store
+		var idx uint64
 		ws := memdb.NewWatchSet()
+		if err := pace.run(request, func() { st = s.state(); idx = q(ws, st.Read()) }); err != nil {
+			return s.meta(o.MinIndex), err
+		}
 		ws.Add(st.AbandonCh())
 		if o.Wake != nil {
 			ws.Add(o.Wake)
 		}
-		idx := q(ws, st.Read())
 		if isClosed(o.Wake) {
 			return s.meta(idx), berth.ErrWoken
 		}

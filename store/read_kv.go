@@ -29,18 +29,43 @@ func stillNothing(r *state.Reader, o berth.QueryOptions, empty bool, key string,
 
 // KVList gives all keys below a prefix.
 func (s *reads) KVList(ctx context.Context, prefix string, o berth.QueryOptions) (out []*berth.KVEntry, m berth.QueryMeta, err error) {
-	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
-		idx, out = r.KVList(ws, prefix)
-		return stillNothing(r, o, len(out) == 0, prefix, true, idx)
+	m, err = s.readPrefix(ctx, prefix, o, func(r *state.Reader) (idx uint64, empty bool) {
+		idx, out = r.KVList(nil, prefix)
+		return idx, len(out) == 0
 	})
 	return out, m, err
 }
 
+// readPrefix is read for the keys below a prefix. It collects them only after the wait, so that
+// blocking queries hold no lists.
+func (s *reads) readPrefix(ctx context.Context, prefix string, o berth.QueryOptions,
+	collect func(*state.Reader) (idx uint64, empty bool)) (m berth.QueryMeta, err error) {
+	if err := s.readable(o.Consistency == berth.ConsistencyConsistent); err != nil {
+		return berth.QueryMeta{Index: 1}, err
+	}
+	pace := pacer{long: s.state().Read().KVMoreThan(prefix, longList)}
+	if o.MinIndex > 0 {
+		m, err = s.await(ctx, o, &pace, func(ws memdb.WatchSet, r *state.Reader) uint64 {
+			idx, empty := r.KVListIndex(ws, prefix)
+			return stillNothing(r, o, empty, prefix, true, idx)
+		})
+		if err != nil {
+			return m, err
+		}
+	}
+	err = pace.run(ctx, func() {
+		r := s.state().Read()
+		idx, empty := collect(r)
+		m = s.meta(stillNothing(r, o, empty, prefix, true, idx))
+	})
+	return m, err
+}
+
 // KVKeys returns the names of the keys below a prefix. With a separator, a name ends after its first separator.
 func (s *reads) KVKeys(ctx context.Context, prefix, separator string, o berth.QueryOptions) (out []string, m berth.QueryMeta, err error) {
-	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
-		idx, out = r.KVKeys(ws, prefix, separator)
-		return stillNothing(r, o, len(out) == 0, prefix, true, idx)
+	m, err = s.readPrefix(ctx, prefix, o, func(r *state.Reader) (idx uint64, empty bool) {
+		idx, out = r.KVKeys(nil, prefix, separator)
+		return idx, len(out) == 0
 	})
 	return out, m, err
 }

@@ -34,6 +34,25 @@ func (r *Reader) KVList(ws memdb.WatchSet, prefix string) (uint64, []*berth.KVEn
 	return r.prefixIndex(prefix, idx), entries
 }
 
+// KVListIndex returns the index of KVList, and whether the list is empty, without making it.
+func (r *Reader) KVListIndex(ws memdb.WatchSet, prefix string) (idx uint64, empty bool) {
+	empty = true
+	for e := range each[berth.KVEntry](r.db, ws, tableKV, kvKey(prefix)) {
+		idx, empty = max(idx, e.ModifyIndex), false
+	}
+	return r.prefixIndex(prefix, idx), empty
+}
+
+// KVMoreThan reports whether more than n keys start with prefix.
+func (r *Reader) KVMoreThan(prefix string, n int) bool {
+	for range each[berth.KVEntry](r.db, nil, tableKV, kvKey(prefix)) {
+		if n--; n < 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // prefixIndex is the index for a list of the keys with a prefix. idx is the highest index of such a key, 0 when there
 // is none. Tombstones of shorter prefixes do not count: they are older than the keys.
 func (r *Reader) prefixIndex(prefix string, idx uint64) uint64 {

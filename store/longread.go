@@ -1,0 +1,36 @@
+package store
+
+import (
+	"context"
+	"runtime"
+	"time"
+)
+
+// longRead is the time from which a query's next run needs a slot.
+const longRead = time.Millisecond
+
+// longList is the number of keys from which even the first run needs one.
+const longList = 2000
+
+// longReads has an element for each long query that runs. One write can wake a thousand blocking
+// queries; if all went through their lists at once, raft and DNS would wait for seconds.
+var longReads = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))
+
+// pacer runs the passes of one blocking query.
+type pacer struct{ long bool }
+
+// run runs pass, after other queries if its last pass was long. It fails if ctx ends first.
+func (p *pacer) run(ctx context.Context, pass func()) error {
+	if p.long {
+		select {
+		case longReads <- struct{}{}:
+			defer func() { <-longReads }()
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	began := time.Now()
+	pass()
+	p.long = time.Since(began) >= longRead
+	return nil
+}
