@@ -162,6 +162,9 @@ bench-api: build ## HTTP API of a durable server next to net/http without any wo
 bench-rest: build ## processor time and memory of agents that have nothing to do, next to gossip alone
 	@test/bench/rest/bench.sh
 
+bench-growth: build ## CPU and peak memory at the usual size and at ten times; BASELINE=older-berth compares, GROWTH_ARGS='-only kv' filters
+	@$(GO) run ./test/bench/growth -baseline '$(BASELINE)' $(GROWTH_ARGS) $(BINARY)
+
 fuzz: ## each fuzz target for 30 seconds
 	@scripts/fuzz.sh 30s
 
