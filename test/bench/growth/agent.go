@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"syscall"
 	"time"
 
@@ -114,15 +115,10 @@ func (a *agent) awaitReady(ctx context.Context, acls bool) error {
 	if err != nil || !acls {
 		return err
 	}
-	return a.createToken(ctx, "app", appRules, appToken)
-}
-
-// createToken creates a policy, and a token that links to it by name. The secret may be empty.
-func (a *agent) createToken(ctx context.Context, name, rules, secret string) error {
-	if err := a.admin.Put(ctx, "/v1/acl/policy", nil, object{"Name": name, "Rules": rules}, nil); err != nil {
+	if err := a.admin.Put(ctx, "/v1/acl/policy", nil, object{"Name": "app", "Rules": appRules}, nil); err != nil {
 		return err
 	}
-	return a.admin.Put(ctx, "/v1/acl/token", nil, object{"SecretID": secret, "Policies": []object{{"Name": name}}}, nil)
+	return a.admin.Put(ctx, "/v1/acl/token", nil, object{"SecretID": appToken, "Policies": []object{{"Name": "app"}}}, nil)
 }
 
 // stop kills the agent: after a timeout it may be too busy to end by itself.
@@ -136,6 +132,11 @@ func (a *agent) stop() {
 
 // command runs a berth command with the application's token, and counts its cost.
 func (a *agent) command(ctx context.Context, args ...string) (stdout []byte, err error) {
+	// The peak of a child begins at that of its parent.
+	debug.FreeOSMemory()
+	if err := resetPeak("/proc/self"); err != nil {
+		return nil, err
+	}
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, a.binary, args...)
 	cmd.Env, cmd.Stderr = []string{"BERTH_HTTP_ADDR=" + a.httpAddr, "BERTH_HTTP_TOKEN=" + a.app.Token}, &stderr
@@ -148,11 +149,11 @@ func (a *agent) command(ctx context.Context, args ...string) (stdout []byte, err
 	return stdout, nil
 }
 
-// resolve sends one query over UDP. A response without an address is an error.
-func (a *agent) resolve(ctx context.Context, name string) error {
-	response, err := dns.ExchangeContext(ctx, new(dns.Msg).SetQuestion(name, dns.TypeA), a.dnsAddr)
+// resolve sends one query over UDP. A response without records is an error.
+func (a *agent) resolve(ctx context.Context, name string, qtype uint16) error {
+	response, err := dns.ExchangeContext(ctx, new(dns.Msg).SetQuestion(name, qtype), a.dnsAddr)
 	if err == nil && len(response.Answer) == 0 {
-		err = fmt.Errorf("%s has no address: %s", name, dns.RcodeToString[response.Rcode])
+		err = fmt.Errorf("%s has no records: %s", name, dns.RcodeToString[response.Rcode])
 	}
 	return err
 }

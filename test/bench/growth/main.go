@@ -18,6 +18,7 @@ import (
 	"os/signal"
 	"regexp"
 	"slices"
+	"strconv"
 	"syscall"
 	"time"
 )
@@ -72,9 +73,6 @@ func run(ctx context.Context, o options) error {
 	printHeader(os.Stdout, len(o.binaries) > 1)
 	for _, s := range chosen {
 		for _, acls := range []bool{false, true} {
-			if s.needsACLs && !acls {
-				continue
-			}
 			rows, err := measure(ctx, o, s, acls)
 			if err != nil {
 				return fmt.Errorf("%s: %w", s.name, err)
@@ -130,7 +128,7 @@ func runScenario(ctx context.Context, o options, s scenario, binary string, size
 		}
 		costs[i], err = a.measure(ctx, o.timeout, func(ctx context.Context) error { return j.run(ctx, a, size) })
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", j.what, err)
+			return nil, fmt.Errorf("%s: %w", fmt.Sprintf(j.what, strconv.Itoa(size)), err)
 		}
 	}
 	return costs, nil

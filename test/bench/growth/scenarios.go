@@ -6,21 +6,23 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/miekg/dns"
 
 	"berth/internal/client"
 )
 
 // scenario is a series of jobs on one agent.
 type scenario struct {
-	name      string // for -only
-	size      int    // the usual one
-	needsACLs bool
-	prepare   work // is not measured; may be nil
-	jobs      []job
+	name    string // for -only
+	size    int    // the usual one
+	prepare work   // is not measured; may be nil
+	jobs    []job
 }
 
 // job is the work of one row.
@@ -52,16 +54,13 @@ func scenarios() []scenario {
 		}},
 		{name: "sessions", size: 1000, jobs: []job{
 			{what: "create %s sessions with locks", run: each(createSession)},
-			{what: "renew each of the %s sessions", run: each(renewSession)},
-		}},
-		{name: "policies", size: 300, needsACLs: true, jobs: []job{
-			{what: "create %s policies, each with a token", run: each(createPolicy)},
+			{what: "renew a tenth of the %s sessions", run: renewSessions},
 		}},
 		{name: "hosts", size: 20_000, jobs: []job{
-			{what: "load a hosts file with %s addresses for one name, and query it", run: loadHosts},
+			{what: "hosts file with %s addresses for one name", run: loadHosts},
 		}},
 		{name: "dns", size: 500, prepare: registerLargeService, jobs: []job{
-			{what: "100 changes of a service with %s instances, read by DNS", run: changeAndResolve},
+			{what: "100 changes of a service with %s instances, read by DNS (A, SRV)", run: changeAndResolve},
 		}},
 		{name: "kv", size: 2000, prepare: writeKeyFile, jobs: []job{
 			{what: "kv import of %s keys, command and agent", run: importKeys, showWall: true},
@@ -169,13 +168,13 @@ func createSession(ctx context.Context, a *agent, i int) error {
 	return err
 }
 
-func renewSession(ctx context.Context, a *agent, i int) error {
-	return a.app.Put(ctx, "/v1/session/renew/"+a.sessions[i], nil, nil, nil)
-}
-
-func createPolicy(ctx context.Context, a *agent, i int) error {
-	name := serviceName(i)
-	return a.createToken(ctx, name, fmt.Sprintf(`service %q { policy = "write" }`, name), "")
+func renewSessions(ctx context.Context, a *agent, size int) error {
+	for _, id := range a.sessions[:size/10] {
+		if err := a.app.Put(ctx, "/v1/session/renew/"+id, nil, nil, nil); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // loadHosts replaces the hosts file, and waits until the agent has read it.
@@ -191,7 +190,7 @@ func loadHosts(ctx context.Context, a *agent, size int) error {
 	if err := os.Rename(next, a.hostsFile()); err != nil {
 		return err
 	}
-	return poll(ctx, 100*time.Millisecond, func() error { return a.resolve(ctx, "many.lan.") })
+	return poll(ctx, 100*time.Millisecond, func() error { return a.resolve(ctx, "many.lan.", dns.TypeA) })
 }
 
 // registerLargeService registers 20 instances on each node, by one transaction for each node.
@@ -208,7 +207,12 @@ func registerLargeService(ctx context.Context, a *agent, size int) error {
 			return err
 		}
 	}
-	return a.resolve(ctx, largeService+".service.consul.")
+	return resolveLargeService(ctx, a)
+}
+
+func resolveLargeService(ctx context.Context, a *agent) error {
+	const name = largeService + ".service.consul."
+	return errors.Join(a.resolve(ctx, name, dns.TypeA), a.resolve(ctx, name, dns.TypeSRV))
 }
 
 // changeAndResolve gives one instance a new address, again and again.
@@ -218,7 +222,7 @@ func changeAndResolve(ctx context.Context, a *agent, size int) error {
 		if err := register(ctx, a, 0, instance); err != nil {
 			return err
 		}
-		if err := a.resolve(ctx, largeService+".service.consul."); err != nil {
+		if err := resolveLargeService(ctx, a); err != nil {
 			return err
 		}
 	}
