@@ -86,7 +86,7 @@ func registeredNode(r *berth.Registration) *berth.Node {
 // knownServices refuses checks of instances that are neither on the node nor s.
 func (t command) knownServices(node *berth.Node, s *berth.ServiceInstance, checks []*berth.Check) error {
 	for _, c := range checks {
-		if c.ServiceID == "" || s != nil && strings.EqualFold(c.ServiceID, instanceID(s)) {
+		if c.ServiceID == "" || s != nil && namesInstance(c.ServiceID, s) {
 			continue
 		}
 		if t.instance(node.Name, c.ServiceID) == nil {
@@ -94,6 +94,12 @@ func (t command) knownServices(node *berth.Node, s *berth.ServiceInstance, check
 		}
 	}
 	return nil
+}
+
+// namesInstance reports whether id is that of s. The comparisons differ for letters such as ſ and İ. The table finds s only by
+// fold, and servers of all releases must refuse what fails strings.EqualFold.
+func namesInstance(id string, s *berth.ServiceInstance) bool {
+	return fold(id) == fold(instanceID(s)) && strings.EqualFold(id, instanceID(s))
 }
 
 func (t command) deregister(d *berth.Deregistration) error {
