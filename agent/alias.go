@@ -15,10 +15,18 @@ func isLocalAlias(node string, def *berth.CheckDefinition) bool {
 // refreshAliases updates the alias checks of a service after one of its checks has changed. A check of the node ("")
 // concerns all of them.
 func (h *host) refreshAliases(serviceID string) {
-	for id := range h.aliases {
-		if c := h.checks[id]; serviceID == "" || c.def.AliasService == serviceID {
-			c.followLocal()
-		}
+	if serviceID != "" {
+		h.follow(h.aliases[serviceID])
+		return
+	}
+	for _, aliases := range h.aliases {
+		h.follow(aliases)
+	}
+}
+
+func (h *host) follow(aliases idSet) {
+	for id := range aliases {
+		h.checks[id].followLocal()
 	}
 }
 

@@ -116,7 +116,7 @@ func (c *localCheck) start(old *localCheck) {
 	case kind == berth.CheckTTL:
 		c.startTTL()
 	case kind == berth.CheckAlias && isLocalAlias(h.cfg.Node, c.def):
-		h.aliases.add(c.id)
+		h.aliases.add(c.def.AliasService, c.id)
 		c.followLocal()
 	default:
 		runner, err := h.runners.New(c.def, c.src.name == berth.SourceDocker)

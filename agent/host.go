@@ -42,8 +42,20 @@ type desired struct {
 type effective struct {
 	services  map[string]*localService // by service ID
 	checks    map[string]*localCheck   // by check ID
-	byService map[string]idSet         // service ID -> its check IDs; "": those of the node
-	aliases   idSet                    // IDs of alias checks whose target is on this node
+	byService idIndex                  // service ID -> its check IDs; "": those of the node
+	aliases   idIndex                  // service ID -> IDs of the alias checks that follow it; "": this node
+
+	servicesByName      idIndex
+	servicesByCatalogID idIndex
+	checksByCatalogID   idIndex
+}
+
+func newEffective() effective {
+	return effective{
+		services: map[string]*localService{}, checks: map[string]*localCheck{},
+		byService: idIndex{}, aliases: idIndex{},
+		servicesByName: idIndex{}, servicesByCatalogID: idIndex{}, checksByCatalogID: idIndex{},
+	}
 }
 
 // localService is the instance that this host registers under its ID.
@@ -82,7 +94,7 @@ func newHost(cfg Config) *host {
 		scheduler: check.NewScheduler(),
 		wake:      make(chan struct{}, 1),
 		desired:   desired{waitEnd: time.Now().Add(cfg.AwaitSources)},
-		effective: effective{services: map[string]*localService{}, checks: map[string]*localCheck{}, byService: map[string]idSet{}, aliases: idSet{}},
+		effective: newEffective(),
 		saved:     saved{flush: make(chan struct{}, 1), restored: map[string]savedStatus{}, unsaved: idSet{}},
 		dirty:     newDirtySet(),
 		logged:    lastLogged{},
@@ -168,7 +180,7 @@ func (h *host) refreshService(id string) {
 }
 
 func (h *host) putService(id string, old, svc *localService) {
-	h.services[id] = svc
+	h.setService(id, svc)
 	h.endOldMaintenance(id, svc)
 	if old != nil && !old.hidden && sameService(old.row, svc.row) {
 		svc.row, svc.tagsOpen = old.row, old.tagsOpen
@@ -224,7 +236,7 @@ func (h *host) writeService(id string) {
 // removeService removes a service, with the checks on it that came by the API or are of maintenance mode. The maintenance of a
 // container is kept: it goes on when the container starts again.
 func (h *host) removeService(id string, old *localService) {
-	delete(h.services, id)
+	h.setService(id, nil)
 	h.dirty.removeService(id, old.row.Meta[berth.MetaOwner])
 	h.because(keyService+id, old.src)
 	for _, name := range []string{berth.SourceAPI, sourceMaintenance} {
@@ -310,13 +322,9 @@ func (h *host) putCheck(id string, s *source, w *wantedCheck, old *localCheck) {
 	c.firstStatus(same)
 	if old != nil {
 		old.stop()
-		h.detach(id, old)
+		h.detach(old)
 	}
-	h.checks[id] = c
-	if h.byService[w.def.ServiceID] == nil {
-		h.byService[w.def.ServiceID] = idSet{}
-	}
-	h.byService[w.def.ServiceID].add(id)
+	h.attach(c)
 	c.start(same)
 	if old == nil || !sameCheck(old.row, c.row) {
 		h.dirty.putCheck(id)
@@ -327,21 +335,9 @@ func (h *host) putCheck(id string, s *source, w *wantedCheck, old *localCheck) {
 	h.notifyAndSync()
 }
 
-// detach removes a check from the indexes.
-func (h *host) detach(id string, c *localCheck) {
-	delete(h.checks, id)
-	delete(h.aliases, id)
-	if set := h.byService[c.def.ServiceID]; set != nil {
-		delete(set, id)
-		if len(set) == 0 {
-			delete(h.byService, c.def.ServiceID)
-		}
-	}
-}
-
 func (h *host) removeCheck(id string, c *localCheck) {
 	c.stop()
-	h.detach(id, c)
+	h.detach(c)
 	h.dirty.removeCheck(id)
 	h.because(keyCheck+id, c.src)
 	h.unsaved.add(id)

@@ -180,7 +180,7 @@ func (h *host) saveStatuses() {
 			h.log.Error("check status cannot be saved", "check", id, "err", err)
 		}
 	}
-	clear(h.unsaved)
+	h.unsaved = idSet{} // a cleared map stays as slow to range over as when it was full
 }
 
 // commitStatuses writes the unsaved statuses now.

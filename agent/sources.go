@@ -26,7 +26,7 @@ type source struct {
 	replaced  bool // Replace was called since the start
 	services  map[string]*wantedService
 	checks    map[string]*wantedCheck
-	byService map[string]idSet // service ID -> IDs in checks
+	byService idIndex // service ID -> IDs in checks
 
 	// dropped are entries that a user deregistered, by "service:<id>" or "check:<id>", with their owner then. They are
 	// not registered again until that owner has gone.
@@ -59,7 +59,7 @@ func (h *host) source(name string) *source {
 		name: name, journal: h.registrations,
 		services:  map[string]*wantedService{},
 		checks:    map[string]*wantedCheck{},
-		byService: map[string]idSet{},
+		byService: idIndex{},
 		dropped:   map[string]string{},
 	}
 	h.sources = append(h.sources, s)
@@ -89,22 +89,14 @@ func (s *source) setCheck(id string, w *wantedCheck) bool {
 	}
 	s.checks[id] = w
 	if sid := w.def.ServiceID; sid != "" {
-		if s.byService[sid] == nil {
-			s.byService[sid] = idSet{}
-		}
-		s.byService[sid].add(id)
+		s.byService.add(sid, id)
 	}
 	return true
 }
 
 func (s *source) detach(id string, w *wantedCheck) {
 	delete(s.checks, id)
-	if set := s.byService[w.def.ServiceID]; set != nil {
-		delete(set, id)
-		if len(set) == 0 {
-			delete(s.byService, w.def.ServiceID)
-		}
-	}
+	s.byService.remove(w.def.ServiceID, id)
 }
 
 // deleteCheck removes a check from the set and from the journal.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 
 	"berth"
 	"berth/internal/acl"
@@ -110,11 +109,9 @@ func (c *call) mayWriteKnown(id string) error {
 	if c.rights.Off {
 		return nil
 	}
-	for _, k := range c.s.cfg.Agent.Checks() {
-		if strings.EqualFold(k.CheckID, id) {
-			if err := c.mayWriteCheck(k.ServiceID); err != nil {
-				return err
-			}
+	for _, k := range c.agentLookup().ChecksWithID(id) {
+		if err := c.mayWriteCheck(k.ServiceID); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -58,13 +58,9 @@ type emptyDefinition struct {
 // localHealth returns an instance with its checks, followed by those of the node.
 func localHealth(c *call, s *berth.ServiceInstance) *agentHealth {
 	h := &agentHealth{Service: newAgentService(s, c.s.cfg.Self.Datacenter)}
-	all := c.s.cfg.Agent.Checks()
 	var deciding []*berth.Check
 	for _, owner := range []string{s.ID, ""} {
-		for _, k := range all {
-			if k.ServiceID != owner {
-				continue
-			}
+		for _, k := range c.agentLookup().ChecksOf(owner) {
 			deciding = append(deciding, k)
 			h.Checks = append(h.Checks, &agentHealthCheck{Node: k.Node, CheckID: k.CheckID, Name: k.Name, Status: k.Status, Notes: k.Notes,
 				Output: k.Output, ServiceID: k.ServiceID, ServiceName: k.ServiceName, ServiceTags: k.ServiceTags, ExposedPort: k.ExposedPort,
@@ -151,18 +147,14 @@ func agentHealthByName(c *call) (any, error) {
 // localServicesNamed returns this host's instances of a service. Like the catalog, it falls back
 // to the one service that was registered under another spelling of name.
 func localServicesNamed(c *call, name string) []*berth.ServiceInstance {
-	var exact, renamed []*berth.ServiceInstance
-	for _, s := range c.s.cfg.Agent.Services() {
-		switch {
-		case s.Name == name:
-			exact = append(exact, s)
-		case servicename.Matches(s, name) && c.reads(acl.Service, s.Name):
-			renamed = append(renamed, s)
-		}
-	}
-	differs := func(s *berth.ServiceInstance) bool { return s.Name != renamed[0].Name }
-	if len(exact) > 0 || slices.ContainsFunc(renamed, differs) {
+	if exact := c.agentLookup().ServicesNamed(name); len(exact) > 0 {
 		return exact
+	}
+	renamed := where(c.s.cfg.Agent.Services(), func(s *berth.ServiceInstance) bool {
+		return servicename.Matches(s, name) && c.reads(acl.Service, s.Name)
+	})
+	if slices.ContainsFunc(renamed, func(s *berth.ServiceInstance) bool { return s.Name != renamed[0].Name }) {
+		return nil
 	}
 	return renamed
 }

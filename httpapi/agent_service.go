@@ -36,7 +36,7 @@ func agentServices(c *call) (any, error) {
 
 // localService returns the instance with an ID on this agent, or nil.
 func localService(c *call, id string) *berth.ServiceInstance {
-	for _, s := range c.s.cfg.Agent.Services() {
+	for _, s := range c.agentLookup().ServicesWithID(id) {
 		if s.ID == id {
 			return s
 		}
@@ -159,11 +159,9 @@ func (c *call) mayLocal(level acl.Level, id string) error {
 	if c.rights.Off {
 		return nil
 	}
-	for _, s := range c.s.cfg.Agent.Services() {
-		if strings.EqualFold(s.ID, id) {
-			if err := c.may(acl.Service, level, s.Name); err != nil {
-				return err
-			}
+	for _, s := range c.agentLookup().ServicesWithID(id) {
+		if err := c.may(acl.Service, level, s.Name); err != nil {
+			return err
 		}
 	}
 	return nil

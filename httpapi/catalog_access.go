@@ -141,7 +141,7 @@ func (c *call) mayForget(d *berth.Deregistration) bool {
 	}
 	id := d.ServiceID
 	if d.CheckID != "" {
-		for _, k := range c.s.cfg.Agent.Checks() {
+		for _, k := range c.agentLookup().ChecksWithID(d.CheckID) {
 			if k.CheckID == d.CheckID {
 				id = k.ServiceID
 			}
