@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 
@@ -220,6 +221,7 @@ func filteredTags(c *call, name string, filter *filter[catalogInstance]) (tags [
 	if err != nil {
 		return nil, false, err
 	}
+	union := map[string]bool{}
 	for _, e := range visibleEntries(c, entries) {
 		ok, err := filter.match(newCatalogInstance(e))
 		if err != nil {
@@ -230,13 +232,10 @@ func filteredTags(c *call, name string, filter *filter[catalogInstance]) (tags [
 		}
 		found = true
 		for _, tag := range e.Service.Tags {
-			if !slices.Contains(tags, tag) {
-				tags = append(tags, tag)
-			}
+			union[tag] = true
 		}
 	}
-	slices.Sort(tags)
-	return tags, found, nil
+	return slices.Sorted(maps.Keys(union)), found, nil
 }
 
 // readEntries reads the instances of the service that the path names, if they have all requested tags.

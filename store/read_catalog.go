@@ -72,6 +72,7 @@ func servicesOn(r *state.Reader, all map[string][]string, meta map[string]string
 	out := map[string][]string{}
 	for name := range all {
 		_, entries := r.Service(nil, name)
+		seen := map[string]bool{}
 		for _, e := range entries {
 			if e.Service.Name != name || !hasMeta(e.Node.Meta, meta) {
 				continue
@@ -81,7 +82,8 @@ func servicesOn(r *state.Reader, all map[string][]string, meta map[string]string
 				tags = []string{}
 			}
 			for _, t := range e.Service.Tags {
-				if !slices.Contains(tags, t) {
+				if !seen[t] {
+					seen[t] = true
 					tags = append(tags, t)
 				}
 			}

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -147,30 +148,23 @@ func (row *serviceRow) namesAndTags(r *Reader) []nameTags {
 	if memo := row.tags.Load(); memo != nil {
 		return *memo
 	}
-	var all []nameTags
+	tagsOf := map[string]map[string]bool{}
 	for s := range each[berth.ServiceInstance](r.db, nil, servicesByName, joinKey(row.key)) {
-		i := slices.IndexFunc(all, func(nt nameTags) bool { return nt.name == s.Name })
-		if i < 0 {
-			i = len(all)
-			all = append(all, nameTags{name: s.Name, tags: []string{}})
+		if tagsOf[s.Name] == nil {
+			tagsOf[s.Name] = map[string]bool{}
 		}
-		all[i].tags = union(all[i].tags, s.Tags)
+		for _, tag := range s.Tags {
+			tagsOf[s.Name][tag] = true
+		}
 	}
-	for _, nt := range all {
-		slices.Sort(nt.tags) // Traefik believes the last of two that differ in their value: true comes after false
+	all := make([]nameTags, 0, len(tagsOf))
+	for name, set := range tagsOf {
+		tags := slices.AppendSeq(make([]string, 0, len(set)), maps.Keys(set))
+		slices.Sort(tags) // Traefik believes the last of two that differ in their value: true comes after false
+		all = append(all, nameTags{name, tags})
 	}
 	row.tags.Store(&all)
 	return all
-}
-
-// union appends the elements of b that a lacks.
-func union(a, b []string) []string {
-	for _, s := range b {
-		if !slices.Contains(a, s) {
-			a = append(a, s)
-		}
-	}
-	return a
 }
 
 // Service returns all instances of a service, healthy or not, by node and ID. Upper and lower case in name are the
