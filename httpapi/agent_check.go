@@ -88,7 +88,7 @@ func (c *call) mayCopy(checks ...*berth.CheckDefinition) error {
 			continue
 		}
 		node := cmp.Or(k.AliasNode, c.s.cfg.Self.NodeName)
-		have, err := catalogNodeNamed(c, node)
+		have, err := catalogEntries(c, node, &berth.ServiceInstance{ID: k.AliasService})
 		if err != nil {
 			return err
 		}

@@ -18,13 +18,13 @@ func mayRegister(c *call, r *berth.Registration) error {
 	if err := mayTakeID(c, r.ID, r.Node); err != nil {
 		return err
 	}
-	have, err := catalogNodeNamed(c, r.Node)
-	if err != nil {
-		return err
-	}
 	checks := r.Checks
 	if r.Check != nil {
 		checks = append(checks[:len(checks):len(checks)], r.Check)
+	}
+	have, err := catalogEntries(c, r.Node, r.Service, checks...)
+	if err != nil {
+		return err
 	}
 	nodeOnly := r.Service == nil && len(checks) == 0
 	if have.Node == nil || nodeOnly || !r.SkipNodeUpdate && !r.SameNode(have.Node) {
@@ -57,13 +57,13 @@ func mayTakeID(c *call, id, name string) error {
 	if id == "" {
 		return nil
 	}
-	have, _, err := c.s.cfg.Store.Node(c.ctx, id, berth.QueryOptions{})
+	have, err := nodePart(c, id, nil, nil)
 	switch {
 	case err != nil || have == nil || have.Node == nil:
 		return err
 	case !strings.EqualFold(have.Node.ID, id): // found by its name, which hides the node with that ID
 		return c.may(acl.Node, acl.Write, "")
-	case strings.EqualFold(have.Node.Name, name):
+	case sameID(have.Node.Name, name):
 		return nil
 	}
 	return c.may(acl.Node, acl.Write, have.Node.Name)
@@ -72,7 +72,7 @@ func mayTakeID(c *call, id, name string) error {
 // mayRegisterCheck judges one check of r, and the check that it replaces.
 func mayRegisterCheck(c *call, r *berth.Registration, have *berth.NodeServices, k *berth.Check) error {
 	owner := ""
-	if s := r.Service; s != nil && strings.EqualFold(s.ID, k.ServiceID) {
+	if s := r.Service; s != nil && sameID(s.ID, k.ServiceID) {
 		owner = s.Name
 	} else if s := instanceOf(have, k.ServiceID); s != nil {
 		owner = s.Name
@@ -103,7 +103,7 @@ func mayDeregister(c *call, d *berth.Deregistration) error {
 	if r := c.rights; r.Off || r.Allows(acl.Node, acl.Write, d.Node) {
 		return nil
 	}
-	have, err := catalogNodeNamed(c, d.Node)
+	have, err := catalogEntries(c, d.Node, &berth.ServiceInstance{ID: d.ServiceID}, &berth.Check{CheckID: d.CheckID})
 	if err != nil {
 		return err
 	}
@@ -149,34 +149,4 @@ func (c *call) mayForget(d *berth.Deregistration) bool {
 	}
 	s := localService(c, id)
 	return s != nil && c.rights.Allows(acl.Service, acl.Write, s.Name)
-}
-
-// catalogNodeNamed returns what the catalog has for a node, empty when it does not have the node.
-func catalogNodeNamed(c *call, name string) (*berth.NodeServices, error) {
-	have, _, err := c.s.cfg.Store.Node(c.ctx, name, berth.QueryOptions{})
-	if err != nil {
-		return nil, err
-	}
-	if have == nil || have.Node == nil || !strings.EqualFold(have.Node.Name, name) { // found by the beginning of an ID
-		return &berth.NodeServices{}, nil
-	}
-	return have, nil
-}
-
-func instanceOf(have *berth.NodeServices, id string) *berth.ServiceInstance {
-	for _, s := range have.Services {
-		if id != "" && strings.EqualFold(s.ID, id) {
-			return s
-		}
-	}
-	return nil
-}
-
-func checkOf(have *berth.NodeServices, id string) *berth.Check {
-	for _, k := range have.Checks {
-		if strings.EqualFold(k.CheckID, id) {
-			return k
-		}
-	}
-	return nil
 }

@@ -34,6 +34,15 @@ func (s *reads) Node(ctx context.Context, nameOrIDPrefix string, o berth.QueryOp
 	return out, m, err
 }
 
+// NodePart is Node with only the instances and checks that have these IDs. It does not block.
+func (s *reads) NodePart(ctx context.Context, nameOrIDPrefix string, serviceIDs, checkIDs []string) (out *berth.NodeServices, err error) {
+	_, err = s.read(ctx, berth.QueryOptions{}, func(_ memdb.WatchSet, r *state.Reader) uint64 {
+		out = r.NodePart(nameOrIDPrefix, serviceIDs, checkIDs)
+		return r.Index()
+	})
+	return out, err
+}
+
 // Fleet returns all nodes with what is on them. With MinIndex it waits for a change after that, and returns the nodes with changes.
 func (s *reads) Fleet(ctx context.Context, o berth.QueryOptions) (out berth.Fleet, m berth.QueryMeta, err error) {
 	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {

@@ -90,6 +90,29 @@ func (r *Reader) NodeServices(ws memdb.WatchSet, name string) (uint64, *berth.No
 	return max(idx, n.ModifyIndex), ns
 }
 
+// NodePart is NodeServices with only the instances and checks that have these IDs, in the order of the IDs.
+func (r *Reader) NodePart(name string, serviceIDs, checkIDs []string) *berth.NodeServices {
+	_, n := r.Node(nil, name)
+	if n == nil {
+		n = r.nodeByIDPrefix(nil, name)
+	}
+	if n == nil {
+		return nil
+	}
+	part := &berth.NodeServices{Node: n}
+	for _, id := range serviceIDs {
+		if s := r.Instance(n.Name, id); s != nil {
+			part.Services = append(part.Services, s)
+		}
+	}
+	for _, id := range checkIDs {
+		if c := r.Check(n.Name, id); c != nil {
+			part.Checks = append(part.Checks, c)
+		}
+	}
+	return part
+}
+
 // Fleet returns the whole catalog, or only the nodes on which something has changed after the index since.
 func (r *Reader) Fleet(ws memdb.WatchSet, since uint64) (uint64, berth.Fleet) {
 	each[berth.ServiceInstance](r.db, ws, tableServices, nil)
