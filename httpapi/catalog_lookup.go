@@ -59,15 +59,3 @@ func checkOf(have *berth.NodeServices, id string) *berth.Check {
 	}
 	return nil
 }
-
-// catalogNodeNamed returns what the catalog has for a node, empty when it does not have the node.
-func catalogNodeNamed(c *call, name string) (*berth.NodeServices, error) {
-	have, _, err := c.s.cfg.Store.Node(c.ctx, name, berth.QueryOptions{})
-	if err != nil {
-		return nil, err
-	}
-	if have == nil || have.Node == nil || !sameID(have.Node.Name, name) { // found by the beginning of an ID
-		return &berth.NodeServices{}, nil
-	}
-	return have, nil
-}

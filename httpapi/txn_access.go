@@ -64,7 +64,7 @@ func mayRunKV(c *call, op *berth.KVOp) error {
 
 // mayRunService judges by the name that an instance gets, and by the one that it has in the catalog.
 func mayRunService(c *call, op *berth.TxnServiceOp) error {
-	have, err := catalogNodeNamed(c, op.Node)
+	have, err := catalogEntries(c, op.Node, &op.Service)
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func mayRunService(c *call, op *berth.TxnServiceOp) error {
 
 // mayRunCheck also knows the instances that earlier operations of the transaction register.
 func mayRunCheck(c *call, k *berth.Check, earlier []berth.TxnOp) error {
-	have, err := catalogNodeNamed(c, k.Node)
+	have, err := catalogEntries(c, k.Node, nil, k)
 	if err != nil {
 		return err
 	}
