@@ -1,41 +1,43 @@
 package leader
 
 import (
+	"container/heap"
 	"context"
 	"time"
-
-	"github.com/hashicorp/go-memdb"
 
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/signal"
 	"berth/store/command"
+	"berth/store/state"
 )
 
 // ttlGrace is how many TTLs a session lives after its last renewal.
 const ttlGrace = 2
 
+// minSweep is how many ended sessions are not worth a sweep.
+const minSweep = 1024
+
 // sessions destroys sessions that were not renewed in time. After an election every session starts its TTL again.
 type sessions struct {
 	*Config
-	ends     map[string]time.Time // when each session with a TTL ends
-	renewals *signal.Queue[renewal]
-}
+	renewals *signal.Queue[deadline]
 
-// renewal is a session with a new end.
-type renewal struct {
-	id  string
-	end time.Time
+	// Only expire uses the fields below.
+	cursor  state.SessionCursor
+	ends    map[string]time.Time // when each session with a TTL ends; those that have ended otherwise stay until sweep
+	queue   deadlines            // has each session of ends once; a renewal moves its end only in ends
+	sweepAt int                  // size of ends
 }
 
 func newSessions(c *Config) sessions {
-	return sessions{Config: c, renewals: signal.NewQueue[renewal](65536)}
+	return sessions{Config: c, renewals: signal.NewQueue[deadline](65536)}
 }
 
 // Renew starts a session's TTL again.
 func (l *Leader) Renew(x *berth.Session) {
 	if ttl, ok := sessionTTL(x); ok {
-		l.sessions.renewals.Put(renewal{x.ID, time.Now().Add(ttlGrace * ttl)})
+		l.sessions.renewals.Put(deadline{x.ID, time.Now().Add(ttlGrace * ttl)})
 	}
 }
 
@@ -47,50 +49,69 @@ func sessionTTL(x *berth.Session) (time.Duration, bool) {
 // expire does the duty until ctx ends. It reads the sessions from the state, so it does not matter which server created a
 // session.
 func (d *sessions) expire(ctx context.Context) {
-	d.ends = map[string]time.Time{}
+	d.cursor = state.SessionCursor{}
 	d.renewals.Drain() // those before this leadership
+	timer := time.NewTimer(0)
+	defer timer.Stop()
 	for ctx.Err() == nil {
-		ws, st := memdb.NewWatchSet(), d.State()
-		ws.Add(st.AbandonCh())
-		_, all := st.Read().Sessions(ws, "")
-		next := d.update(all, time.Now())
+		st := d.State()
+		changed := d.track(st)
 		d.destroyOverdue(ctx, d.destroy)
-		wctx, cancel := context.WithDeadline(ctx, next)
-		select {
-		case <-wctx.Done():
-		case <-d.renewals.Wake():
-		case <-ws.WatchCh(wctx):
+		if timer.Stop(); len(d.queue) > 0 {
+			timer.Reset(time.Until(d.queue[0].end))
 		}
-		cancel()
-		d.renew()
+		select {
+		case <-ctx.Done():
+		case <-timer.C:
+		case <-d.renewals.Wake():
+		case <-st.AbandonCh():
+		case <-changed:
+		}
 	}
 }
 
-// update adds new sessions, drops ended ones, and returns when to check again.
-func (d *sessions) update(all []*berth.Session, now time.Time) time.Time {
-	next := now.Add(time.Minute)
-	seen := make(map[string]bool, len(all))
-	for _, x := range all {
-		ttl, ok := sessionTTL(x)
-		if !ok {
-			continue
-		}
-		seen[x.ID] = true
-		end, known := d.ends[x.ID]
-		if !known {
-			end = now.Add(ttlGrace * ttl)
-			d.ends[x.ID] = end
-		}
-		if end.Before(next) {
-			next = end
+// track starts the TTL of each new session; after a restore that of all. It returns a channel that is closed when the sessions
+// change.
+func (d *sessions) track(st *state.Store) <-chan struct{} {
+	added, restarted, changed := d.cursor.Next(st)
+	if restarted {
+		d.ends, d.queue, d.sweepAt = map[string]time.Time{}, nil, minSweep
+	}
+	now := time.Now()
+	for _, x := range added {
+		_, known := d.ends[x.ID]
+		if ttl, ok := sessionTTL(x); ok && !known {
+			d.schedule(x.ID, now.Add(ttlGrace*ttl))
 		}
 	}
-	for id := range d.ends {
-		if !seen[id] {
-			delete(d.ends, id)
+	if len(d.ends) >= d.sweepAt {
+		d.sweep()
+	}
+	return changed
+}
+
+// schedule adds a session that is not in the queue.
+func (d *sessions) schedule(id string, end time.Time) {
+	d.ends[id] = end
+	heap.Push(&d.queue, deadline{id, end})
+}
+
+// sweep drops the sessions that have ended before their time. It runs when the number of sessions has doubled, so its cost for
+// each session is constant.
+func (d *sessions) sweep() {
+	all := d.ends
+	d.ends, d.queue = map[string]time.Time{}, nil
+	for id, end := range all {
+		if d.exists(id) {
+			d.schedule(id, end)
 		}
 	}
-	return next
+	d.sweepAt = 2*len(d.ends) + minSweep
+}
+
+func (d *sessions) exists(id string) bool {
+	_, x := d.State().Read().Session(nil, id)
+	return x != nil
 }
 
 // renew applies the renewals that have arrived.
@@ -106,10 +127,11 @@ func (d *sessions) renew() {
 // next one.
 func (d *sessions) destroyOverdue(ctx context.Context, destroy func(ctx context.Context, id string) error) {
 	pause := backoff.Backoff{Min: 100 * time.Millisecond, Max: 2 * time.Second}
-	for id := range d.ends {
-		now := time.Now()
-		d.renew()
-		if now.Before(d.ends[id]) {
+	due := time.Now()
+	for d.renew(); len(d.queue) > 0 && !d.queue[0].end.After(due); d.renew() {
+		id := heap.Pop(&d.queue).(deadline).id
+		if end := d.ends[id]; end.After(due) {
+			d.schedule(id, end)
 			continue
 		}
 		if err := destroy(ctx, id); err != nil {
@@ -117,15 +139,20 @@ func (d *sessions) destroyOverdue(ctx context.Context, destroy func(ctx context.
 				return
 			}
 			d.Log.Warn("destroy expired session, will try again", "session", id, "err", err)
-			d.ends[id] = time.Now().Add(pause.Next())
+			d.schedule(id, time.Now().Add(pause.Next()))
 			continue
 		}
-		d.Log.Debug("session expired", "session", id)
 		delete(d.ends, id)
 	}
 }
 
 func (d *sessions) destroy(ctx context.Context, id string) error {
+	if !d.exists(id) {
+		return nil
+	}
 	_, err := d.Propose(ctx, &command.Session{Now: time.Now().UnixNano(), Verb: command.VerbDestroy, Session: berth.Session{ID: id}})
+	if err == nil {
+		d.Log.Debug("session expired", "session", id)
+	}
 	return err
 }

@@ -5,6 +5,7 @@
 package radix
 
 import (
+	"iter"
 	"math/bits"
 	"sync/atomic"
 )
@@ -117,6 +118,28 @@ func (n *node) walk(yield func(any) bool) bool {
 	}
 	for _, child := range n.children {
 		if !child.walk(yield) {
+			return false
+		}
+	}
+	return true
+}
+
+// Since yields, in key order, the values that were put after old was a copy of t. It also yields some older values next to
+// them, but skips every subtree that the two trees share. old is from the end of a round, see Writer.
+func (t Tree) Since(old Tree) iter.Seq[any] {
+	return func(yield func(any) bool) { t.root.walkAfter(old.root.round, yield) }
+}
+
+// walkAfter relies on a change copying the whole path to its key: no node is of a later round than its parent.
+func (n *node) walkAfter(round uint64, yield func(any) bool) bool {
+	if n.round <= round {
+		return true
+	}
+	if n.leaf != nil && !yield(n.leaf.value) {
+		return false
+	}
+	for _, child := range n.children {
+		if !child.walkAfter(round, yield) {
 			return false
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"berth"
+	"berth/store/radix"
 
 	"github.com/hashicorp/go-memdb"
 )
@@ -145,6 +146,27 @@ func (r *Reader) Sessions(ws memdb.WatchSet, node string) (uint64, []*berth.Sess
 		sessions = append(sessions, s)
 	}
 	return r.globals(nil).Sessions, sessions
+}
+
+// SessionCursor finds the new sessions of a Store without reading the others. The zero value has seen none.
+type SessionCursor struct {
+	store *Store
+	seen  radix.Tree
+}
+
+// Next returns the sessions that s has got since the last call. It may repeat some earlier ones. At the first call with a
+// store it returns all, and restarted is true. changed is closed when there may be more.
+func (c *SessionCursor) Next(s *Store) (added []*berth.Session, restarted bool, changed <-chan struct{}) {
+	if restarted = c.store != s; restarted {
+		c.store, c.seen = s, radix.New()
+	}
+	now := s.Read().db.trees[tableSessions]
+	for row := range now.Since(c.seen) {
+		added = append(added, row.(*berth.Session))
+	}
+	c.seen = now
+	_, watch := now.Below(nil)
+	return added, restarted, watch.Changed()
 }
 
 // Coordinates returns the coordinates of a node, or of all for "", one per segment.
