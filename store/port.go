@@ -38,14 +38,12 @@ func (p here) propose(ctx context.Context, data []byte) (command.Result, error) 
 }
 
 func (p here) renewSession(_ context.Context, id string) (*berth.Session, error) {
-	_, all := p.state().Read().Sessions(nil, "")
-	for _, x := range all {
-		if strings.EqualFold(x.ID, id) {
-			p.duties.Renew(x)
-			return x, nil
-		}
+	_, x := p.state().Read().Session(nil, id)
+	if x == nil {
+		return nil, berth.ErrSessionNotFound
 	}
-	return nil, berth.ErrSessionNotFound
+	p.duties.Renew(x)
+	return x, nil
 }
 
 func (p here) removeServer(_ context.Context, id string) error { return p.duties.Remove(id) }
