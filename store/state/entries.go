@@ -18,30 +18,26 @@ type slot struct{ node, id string }
 // stale has the entries of an earlier row, and which of them are out of date.
 type stale struct {
 	entries []*berth.HealthEntry
-	dirty   dirt
+
+	// dirty may have a slot several times. The next row shares its array, and appends where no reader of this row looks.
+	dirty []slot
 }
 
 // dirt has the changed entries of a service.
 type dirt map[slot]bool
 
-// with returns the union of d and e in a new map.
-func (d dirt) with(e dirt) dirt {
-	sum := make(dirt, len(d)+len(e))
-	maps.Copy(sum, d)
-	maps.Copy(sum, e)
-	return sum
-}
-
-// inherit gives row the entries of its predecessor, unless more than half of them changed.
+// inherit gives row the entries of its predecessor, unless there were more than half as many changes as entries.
 func (row *serviceRow) inherit(old *serviceRow, d dirt) {
-	var from *stale
+	var from stale
 	if memo := old.entries.Load(); memo != nil {
-		from = &stale{entries: *memo, dirty: d}
+		from.entries = *memo
 	} else if before := old.before.Load(); before != nil {
-		from = &stale{entries: before.entries, dirty: before.dirty.with(d)}
+		from = *before
+	} else {
+		return
 	}
-	if from != nil && len(from.dirty)*2 <= len(from.entries) {
-		row.before.Store(from)
+	if (len(from.dirty)+len(d))*2 <= len(from.entries) {
+		row.before.Store(&stale{from.entries, slices.AppendSeq(from.dirty, maps.Keys(d))})
 	}
 }
 
@@ -88,26 +84,28 @@ func (r *Reader) entry(s *berth.ServiceInstance) *berth.HealthEntry {
 
 // patched returns the entries of an earlier row with the changed ones computed again.
 func (row *serviceRow) patched(r *Reader, before *stale) []*berth.HealthEntry {
-	all := slices.Clone(before.entries)
-	for at := range before.dirty {
-		i, found := slices.BinarySearchFunc(all, at, compareSlot)
-		var e *berth.HealthEntry
-		if s := r.Instance(at.node, at.id); s != nil && fold(s.Name) == row.key {
-			e = r.entry(s)
+	dirty := slices.Compact(slices.SortedFunc(slices.Values(before.dirty), slot.compare))
+	all, rest := make([]*berth.HealthEntry, 0, row.instances), before.entries
+	for _, at := range dirty {
+		i, found := slices.BinarySearchFunc(rest, at, compareSlot)
+		all, rest = append(all, rest[:i]...), rest[i:]
+		if found {
+			rest = rest[1:]
 		}
-		switch {
-		case found && e != nil:
-			all[i] = e
-		case found:
-			all = slices.Delete(all, i, i+1)
-		case e != nil:
-			all = slices.Insert(all, i, e)
+		if s := r.Instance(at.node, at.id); s != nil && fold(s.Name) == row.key {
+			if e := r.entry(s); e != nil {
+				all = append(all, e)
+			}
 		}
 	}
-	return all
+	return append(all, rest...)
 }
 
-// compareSlot orders entries as the tables order their keys.
+// compare orders slots as the tables order their keys.
+func (s slot) compare(other slot) int {
+	return cmp.Or(cmp.Compare(s.node, other.node), cmp.Compare(s.id, other.id))
+}
+
 func compareSlot(e *berth.HealthEntry, at slot) int {
-	return cmp.Or(cmp.Compare(fold(e.Service.Node), at.node), cmp.Compare(fold(e.Service.ID), at.id))
+	return slot{fold(e.Service.Node), fold(e.Service.ID)}.compare(at)
 }
