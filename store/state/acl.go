@@ -156,8 +156,8 @@ func (t command) writePolicy(verb string, row berth.ACLPolicy) (*berth.ACLPolicy
 	if err := row.Validate(); err != nil {
 		return nil, err
 	}
-	for p := range r.policies() {
-		if fold(p.Name) == fold(row.Name) && fold(p.ID) != fold(row.ID) {
+	for _, p := range r.policiesNamed(row.Name) {
+		if fold(p.ID) != fold(row.ID) {
 			return nil, berth.Rejected(fmt.Sprintf("Invalid Policy: A Policy with Name %q already exists", row.Name))
 		}
 	}
@@ -205,8 +205,8 @@ func (t command) writeRole(verb string, row berth.ACLRole) (*berth.ACLRole, erro
 	if err := row.Validate(); err != nil {
 		return nil, err
 	}
-	for o := range each[berth.ACLRole](r.db, nil, tableACLRoles, nil) {
-		if fold(o.Name) == fold(row.Name) && fold(o.ID) != fold(row.ID) {
+	for _, o := range r.rolesNamed(row.Name) {
+		if fold(o.ID) != fold(row.ID) {
 			return nil, berth.Rejected(fmt.Sprintf("Invalid Role: A Role with Name %q already exists", row.Name))
 		}
 	}
@@ -280,6 +280,7 @@ func keep(old, row *berth.ACLToken) error {
 // errors for that.
 func links(all []berth.ACLLink, find func(berth.ACLLink) string, unknownID, unknownName string) ([]berth.ACLLink, error) {
 	var out []berth.ACLLink
+	seen := map[string]bool{}
 	for _, l := range all {
 		id := find(l)
 		switch {
@@ -288,7 +289,8 @@ func links(all []berth.ACLLink, find func(berth.ACLLink) string, unknownID, unkn
 		case id == "":
 			return nil, berth.Rejected(fmt.Sprintf(unknownName, l.Name))
 		}
-		if !slices.Contains(out, berth.ACLLink{ID: id}) {
+		if !seen[id] {
+			seen[id] = true
 			out = append(out, berth.ACLLink{ID: id})
 		}
 	}

@@ -180,12 +180,36 @@ func (r *Reader) findPolicy(l berth.ACLLink) string {
 	if p := r.ACLPolicy(l.ID); p != nil || l.ID != "" {
 		return cmp.Or(p, &berth.ACLPolicy{}).ID
 	}
-	for p := range r.policies() {
-		if fold(p.Name) == fold(l.Name) {
-			return p.ID
-		}
+	if named := r.policiesNamed(l.Name); len(named) > 0 {
+		return named[0].ID
 	}
 	return ""
+}
+
+// policiesNamed returns the policies with a name, in the order of policies. There can be several while they are copied from
+// another datacenter.
+func (r *Reader) policiesNamed(name string) (found []*berth.ACLPolicy) {
+	for _, p := range builtinPolicies {
+		if fold(p.Name) == fold(name) && get[berth.ACLPolicy](r.db, nil, tableACLPolicies, aclKey(p.ID)) == nil {
+			found = append(found, p)
+		}
+	}
+	for p := range each[berth.ACLPolicy](r.db, nil, policiesByName, joinKey(fold(name))) {
+		if fold(p.Name) == fold(name) { // a zero byte in name reaches into the ID
+			found = append(found, p)
+		}
+	}
+	return found
+}
+
+// rolesNamed is policiesNamed for roles.
+func (r *Reader) rolesNamed(name string) (found []*berth.ACLRole) {
+	for role := range each[berth.ACLRole](r.db, nil, rolesByName, joinKey(fold(name))) {
+		if fold(role.Name) == fold(name) {
+			found = append(found, role)
+		}
+	}
+	return found
 }
 
 // findRole is findPolicy for roles.
@@ -193,10 +217,8 @@ func (r *Reader) findRole(l berth.ACLLink) string {
 	if l.ID != "" {
 		return cmp.Or(get[berth.ACLRole](r.db, nil, tableACLRoles, aclKey(l.ID)), &berth.ACLRole{}).ID
 	}
-	for row := range each[berth.ACLRole](r.db, nil, tableACLRoles, nil) {
-		if fold(row.Name) == fold(l.Name) {
-			return row.ID
-		}
+	if named := r.rolesNamed(l.Name); len(named) > 0 {
+		return named[0].ID
 	}
 	return ""
 }

@@ -43,6 +43,7 @@ const (
 	servicesByAddr
 	checksByInstance
 	checksByStatus
+	sessionChecksByNode
 	kvBySession
 	tombstonesByIndex
 	sessionsByNode
@@ -50,6 +51,8 @@ const (
 	queriesByName
 	queriesByTemplate
 	queriesBySession
+	policiesByName
+	rolesByName
 
 	tableCount
 )
@@ -67,6 +70,7 @@ var secondaries = [tableCount][]secondary{
 	tableChecks: {
 		{table: checksByInstance, keys: oneKey(func(c *berth.Check) key { return joinKey(fold(c.Node), fold(c.ServiceID), fold(c.CheckID)) }), unique: true},
 		{table: checksByStatus, keys: oneKey(statusKey)},
+		{table: sessionChecksByNode, keys: oneKey(sessionCheckNodeKey)},
 	},
 	tableKV:         {{table: kvBySession, keys: oneKey(func(e *berth.KVEntry) key { return optionalKey(e.Session) })}},
 	tableTombstones: {{table: tombstonesByIndex, keys: oneKey(func(t *Tombstone) key { return indexKey(t.Index) })}},
@@ -79,6 +83,8 @@ var secondaries = [tableCount][]secondary{
 		{table: queriesByTemplate, keys: oneKey(queryTemplateKey), unique: true},
 		{table: queriesBySession, keys: oneKey(func(q *preparedQuery) key { return optionalKey(q.Session) })},
 	},
+	tableACLPolicies: {{table: policiesByName, keys: oneKey(func(p *berth.ACLPolicy) key { return joinKey(fold(p.Name)) })}},
+	tableACLRoles:    {{table: rolesByName, keys: oneKey(func(r *berth.ACLRole) key { return joinKey(fold(r.Name)) })}},
 }
 
 // secondary finds the rows of a table by other keys.
@@ -144,6 +150,14 @@ func statusKey(c *berth.Check) key {
 		return nil
 	}
 	return joinKey(c.Status)
+}
+
+// sessionCheckNodeKey is nil for all checks but those of type "session".
+func sessionCheckNodeKey(c *berth.Check) key {
+	if c.Type != checkTypeSession {
+		return nil
+	}
+	return nodeKey(c.Node)
 }
 
 // uuidKey's only zero byte is at its end, so that the first characters of an ID find the node.

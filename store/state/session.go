@@ -123,8 +123,8 @@ func (t command) followSession(s *berth.Session, status string) {
 	if s.Name == "" {
 		return
 	}
-	for c := range each[berth.Check](t.db, nil, tableChecks, nodeKey(s.Node)) {
-		if c.Type == checkTypeSession && strings.EqualFold(c.Definition.SessionName, s.Name) {
+	for c := range each[berth.Check](t.db, nil, sessionChecksByNode, nodeKey(s.Node)) {
+		if strings.EqualFold(c.Definition.SessionName, s.Name) {
 			row := *c
 			row.Status = status
 			t.applyCheck(row.Node, &row)
