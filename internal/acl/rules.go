@@ -125,8 +125,9 @@ func (r *Rules) AllowsBelow(what Resource, level Level, prefix string) bool {
 	if e, _ := t.find(prefix); !e.prefix.allows(level) {
 		return false
 	}
-	for i := range t {
-		if e := &t[i]; strings.HasPrefix(e.name, prefix) && (!e.prefix.allows(level) || e.exact != nil && !e.exact.allows(level)) {
+	first, _ := slices.BinarySearchFunc(t, prefix, func(e entry, name string) int { return strings.Compare(e.name, name) })
+	for i := first; i < len(t) && strings.HasPrefix(t[i].name, prefix); i++ {
+		if e := &t[i]; !e.prefix.allows(level) || e.exact != nil && !e.exact.allows(level) {
 			return false
 		}
 	}
