@@ -18,6 +18,9 @@ var (
 // StrictJSON removes what people add to JSON: comments, trailing commas and no-break spaces.
 // Lines keep their numbers. text must be Clean.
 func StrictJSON(text []byte) []byte {
+	if json.Valid(text) { // many times faster than the regular expressions
+		return text
+	}
 	text = stringOrComment.ReplaceAllFunc(PlainSpaces(text), func(match []byte) []byte {
 		if match[0] == '"' {
 			return match
