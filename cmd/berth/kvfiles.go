@@ -2,8 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"errors"
-	"fmt"
 	"strings"
 
 	"berth"
@@ -70,24 +68,13 @@ func (c *kvImport) run(e *env, args []string) int {
 	if err := textfile.DecodeJSON(text, &entries); err != nil {
 		return e.errorf("Error! Cannot read the data: %v", err)
 	}
-	for _, kv := range entries {
-		key := kv.Key
-		if c.prefix != "" {
-			key = strings.Trim(c.prefix, "/") + "/" + key // not tidied: a//b is another key than a/b
+	if c.prefix != "" {
+		for i := range entries {
+			entries[i].Key = strings.Trim(c.prefix, "/") + "/" + entries[i].Key // not tidied: a//b is another key than a/b
 		}
-		q := client.Query()
-		if kv.Flags != 0 {
-			q.Set("flags", fmt.Sprint(kv.Flags))
-		}
-		var ok bool
-		err := e.agent.Put(e.ctx, client.KeyPath(key), q, kv.Value, &ok)
-		if err == nil && !ok {
-			err = errors.New("the key was not taken")
-		}
-		if err != nil {
-			return e.errorf("Error! Failed writing data for key %s: %v", key, err)
-		}
-		e.printf("Imported: %s", key)
+	}
+	if err := importKeys(e, entries); err != nil {
+		return e.errorf("Error! %v", err)
 	}
 	return 0
 }

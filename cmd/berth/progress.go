@@ -38,6 +38,13 @@ func (p *progress) Read(b []byte) (int, error) {
 	return n, err
 }
 
+// count prints how many items are finished, for work without a reader.
+func (p *progress) count(finished, total int) {
+	if p.w != nil {
+		fmt.Fprintf(p.w, "\r%s: %d of %d", p.what, finished, total)
+	}
+}
+
 // done clears the line.
 func (p *progress) done() {
 	if p.w != nil {
