@@ -62,6 +62,7 @@ func (t *rows) putCheck(idx uint64, old, row *berth.Check) {
 	}
 	t.insert(tableChecks, instanceKey(row.Node, row.CheckID), row)
 	t.pending.Deltas = append(t.pending.Deltas, Delta{Check: row})
+	t.changedOn(max(idx, row.ModifyIndex), row.Node)
 	t.touchCheck(idx, row)
 }
 

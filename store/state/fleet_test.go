@@ -1,6 +1,7 @@
 package state_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -51,5 +52,26 @@ func TestReader_Fleet_ChangedNodesOnly(t *testing.T) {
 	register("b", "web", "passing")
 	if timeout := ws.Watch(nil); timeout {
 		t.Error("a change did not wake the reader")
+	}
+}
+
+// A reader who follows the catalog must not pay for the rows of nodes without a change.
+func TestReader_Fleet_SkipsUnchangedNodes(t *testing.T) {
+	b := newBox(t)
+	register := func(node, port int) {
+		b.register(&berth.Registration{
+			Node: fmt.Sprint("n", node), Address: "10.0.0.1", Service: &berth.ServiceInstance{Name: "web", Port: port},
+		})
+	}
+	const nodes = 200
+	for node := range nodes {
+		register(node, 80)
+	}
+	known := b.index
+	register(7, 81)
+	var fleet berth.Fleet
+	allocations := testing.AllocsPerRun(1, func() { _, fleet = b.read().Fleet(nil, known) })
+	if len(fleet.Nodes) != 1 || allocations > nodes/4 {
+		t.Errorf("%d changed nodes took %.0f allocations", len(fleet.Nodes), allocations)
 	}
 }

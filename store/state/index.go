@@ -100,6 +100,9 @@ type nodeRow struct {
 	Index uint64
 }
 
+// nodeChange has an index after which neither a node nor anything on it has changed. Snapshots do not have it.
+type nodeChange struct{ index uint64 }
+
 // touchedService is what a Tx has changed of a service name so far.
 type touchedService struct {
 	index     uint64

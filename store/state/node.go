@@ -101,6 +101,7 @@ func (t *rows) putNode(idx uint64, old, row *berth.Node) {
 	t.pending.Deltas = append(t.pending.Deltas, Delta{Node: row})
 	t.raise(&t.g.Nodes, idx)
 	t.touchServicesOf(idx, row.Name)
+	t.changedOn(max(idx, row.ModifyIndex), row.Name)
 }
 
 // deleteNode deletes a node with all that is on it.
@@ -123,6 +124,7 @@ func (t command) deleteNode(n *berth.Node) {
 // dropNode removes only the row of the node.
 func (t *rows) dropNode(idx uint64, n *berth.Node) {
 	t.remove(tableNodes, nodeKey(n.Name))
+	t.remove(tableNodeChanges, nodeKey(n.Name))
 	t.pending.Deltas = append(t.pending.Deltas, Delta{Deleted: true, Node: &berth.Node{Name: n.Name}})
 	t.g.NodeCount--
 	t.raise(&t.g.Nodes, idx)

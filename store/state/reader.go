@@ -125,6 +125,9 @@ func (r *Reader) Fleet(ws memdb.WatchSet, since uint64) (uint64, berth.Fleet) {
 	}
 	out := berth.Fleet{Whole: since <= r.loaded || since < g.NodeExtinction}
 	for n := range each[berth.Node](r.db, ws, tableNodes, nil) {
+		if !out.Whole && get[nodeChange](r.db, nil, tableNodeChanges, joinKey(fold(n.Name))).index <= since {
+			continue
+		}
 		if changed, ns := r.NodeServices(nil, n.Name); out.Whole || changed > since {
 			out.Nodes = append(out.Nodes, ns)
 		}

@@ -35,6 +35,7 @@ const (
 	tableSignals
 	tableServiceIndex
 	tableNodeIndex
+	tableNodeChanges
 
 	// See secondaries.
 	nodesByUUID

@@ -71,6 +71,7 @@ func (t *rows) putInstance(idx uint64, old, row *berth.ServiceInstance) {
 	t.replaced = append(t.replaced, [2]*berth.ServiceInstance{old, row})
 	t.insert(tableServices, instanceKey(row.Node, row.ID), row)
 	t.pending.Deltas = append(t.pending.Deltas, Delta{Service: row})
+	t.changedOn(max(idx, row.ModifyIndex), row.Node)
 	t.raise(&t.g.Services, idx)
 }
 

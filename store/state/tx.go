@@ -250,6 +250,15 @@ func (t *rows) touchTags(idx uint64, s *touchedService) {
 func (t *rows) removedFrom(idx uint64, node string) {
 	k := fold(node)
 	t.removals[k] = max(t.removals[k], idx)
+	t.changedOn(idx, node)
+}
+
+// changedOn is called after each change of a node, or of an instance or a check on it.
+func (t *rows) changedOn(idx uint64, node string) {
+	k := nodeKey(node)
+	if last := lookup[nodeChange](t, tableNodeChanges, k); last == nil || last.index < idx {
+		t.insert(tableNodeChanges, k, &nodeChange{idx})
+	}
 }
 
 // touchServicesOf raises the index of all services with an instance on a node.
