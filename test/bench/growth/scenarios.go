@@ -8,6 +8,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"time"
@@ -59,8 +61,9 @@ func scenarios() []scenario {
 		{name: "hosts", size: 20_000, jobs: []job{
 			{what: "hosts file with %s addresses for one name", run: loadHosts},
 		}},
-		{name: "dns", size: 500, prepare: registerLargeService, jobs: []job{
+		{name: "changes", size: 500, prepare: registerLargeService, jobs: []job{
 			{what: "100 changes of a service with %s instances, read by DNS (A, SRV)", run: changeAndResolve},
+			{what: "100 changes among %s instances, read by the web UI's request", run: changeAndFollow},
 		}},
 		{name: "kv", size: 2000, prepare: writeKeyFile, jobs: []job{
 			{what: "kv import of %s keys, command and agent", run: importKeys, showWall: true},
@@ -215,11 +218,14 @@ func resolveLargeService(ctx context.Context, a *agent) error {
 	return errors.Join(a.resolve(ctx, name, dns.TypeA), a.resolve(ctx, name, dns.TypeSRV))
 }
 
-// changeAndResolve gives one instance a new address, again and again.
+// moveInstance gives one instance of the large service another address.
+func moveInstance(ctx context.Context, a *agent, to string) error {
+	return register(ctx, a, 0, object{"ID": serviceName(0), "Service": largeService, "Address": to})
+}
+
 func changeAndResolve(ctx context.Context, a *agent, size int) error {
 	for i := range 100 {
-		instance := object{"ID": serviceName(0), "Service": largeService, "Address": address(size + i)}
-		if err := register(ctx, a, 0, instance); err != nil {
+		if err := moveInstance(ctx, a, address(size+i)); err != nil {
 			return err
 		}
 		if err := resolveLargeService(ctx, a); err != nil {
@@ -227,6 +233,28 @@ func changeAndResolve(ctx context.Context, a *agent, size int) error {
 		}
 	}
 	return nil
+}
+
+// changeAndFollow asks after each change for the nodes that have changed.
+func changeAndFollow(ctx context.Context, a *agent, size int) error {
+	index, err := readIndex(ctx, a, "/v1/catalog/node/host-0", "")
+	for i := 0; i < 100 && err == nil; i++ {
+		if err = moveInstance(ctx, a, address(2*size+i)); err == nil {
+			index, err = readIndex(ctx, a, "/v1/catalog/instances", index)
+		}
+	}
+	return err
+}
+
+// readIndex sends a blocking query, unless after is empty, and returns the index of the response.
+func readIndex(ctx context.Context, a *agent, path, after string) (string, error) {
+	response, err := a.app.Open(ctx, http.MethodGet, path, client.Query("index", after), nil)
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close()
+	_, err = io.Copy(io.Discard, response.Body)
+	return response.Header.Get("X-Consul-Index"), err
 }
 
 func keyFile(a *agent) string { return filepath.Join(a.dir, "keys.json") }
