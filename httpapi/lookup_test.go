@@ -77,6 +77,7 @@ func TestLookup_ListsNothing(t *testing.T) {
 	g.want("n0", managementSecret, "PUT", "/v1/agent/service/register", `{"Name":"billing","Check":{"TTL":"1h"}}`, 200, "")
 	g.want("n0", managementSecret, "PUT", "/v1/catalog/register", `{"Node":"far","Address":"10.0.0.9",
 		"ID":"f0000000-0000-4000-8000-000000000001","Service":{"Service":"billing"},"Check":{"Name":"paid","ServiceID":"billing"}}`, 200, "")
+	g.want("n0", managementSecret, "PUT", "/v1/catalog/register", `{"Node":"far","SkipNodeUpdate":true,"Service":{"Service":"shop"}}`, 200, "")
 	web, _ := g.token(`service "web" { policy = "write" }`)
 	const far = `{"Node":"far","SkipNodeUpdate":true,`
 	for _, x := range []struct {
@@ -107,6 +108,9 @@ func TestLookup_ListsNothing(t *testing.T) {
 		{"PUT", "/v1/agent/service/register", `{"Name":"web","ID":"bİlling"}`, 403},
 		{"PUT", "/v1/catalog/register", far + `"Service":{"Service":"web","ID":"bİlling"}}`, 403},
 		{"PUT", "/v1/txn", `[{"Service":{"Verb":"set","Node":"far","Service":{"Service":"web","ID":"bİlling"}}}]`, 409},
+		// ſ is no s there, so the check would go to another token's shop.
+		{"PUT", "/v1/txn", `[{"Service":{"Verb":"set","Node":"far","Service":{"Service":"web","ID":"ſhop"}}},
+			{"Check":{"Verb":"set","Check":{"Node":"far","CheckID":"down","ServiceID":"shop"}}}]`, 409},
 	} {
 		lists.Store(0)
 		if got := g.ask("n0", web, x.method, x.path, x.body); got.status != x.status || lists.Load() > 0 {

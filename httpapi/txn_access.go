@@ -3,7 +3,6 @@ package httpapi
 import (
 	"cmp"
 	"errors"
-	"strings"
 
 	"berth"
 	"berth/internal/acl"
@@ -85,7 +84,7 @@ func mayRunCheck(c *call, k *berth.Check, earlier []berth.TxnOp) error {
 	}
 	r := &berth.Registration{Node: k.Node}
 	for _, op := range earlier {
-		if s := op.Service; s != nil && s.Verb != berth.KVGet && strings.EqualFold(s.Node, k.Node) && strings.EqualFold(cmp.Or(s.Service.ID, s.Service.Name), k.ServiceID) {
+		if s := op.Service; s != nil && s.Verb != berth.KVGet && sameID(s.Node, k.Node) && sameID(cmp.Or(s.Service.ID, s.Service.Name), k.ServiceID) {
 			r.Service = &berth.ServiceInstance{ID: k.ServiceID, Name: s.Service.Name}
 		}
 	}
