@@ -29,13 +29,13 @@ type importer struct {
 	e        *env
 	entries  []exported
 	written  int // how many of entries
-	maxOps   int // 1: no transactions
+	maxBytes int // of a transaction; 0: single writes only
 	progress *progress
 }
 
 // importKeys stops at the first key that cannot be written. The error says how far it came.
 func importKeys(e *env, entries []exported) error {
-	im := importer{e: e, entries: entries, maxOps: importOps, progress: e.progress("Importing keys", nil)}
+	im := importer{e: e, entries: entries, maxBytes: importBytes, progress: e.progress("Importing keys", nil)}
 	defer im.progress.done()
 	for im.written < len(entries) {
 		if err := im.writeNext(); err != nil {
@@ -46,7 +46,7 @@ func importKeys(e *env, entries []exported) error {
 }
 
 func (im *importer) writeNext() error {
-	batch := im.nextBatch()
+	batch, size := im.nextBatch()
 	var err error
 	if len(batch) == 1 {
 		err = im.put(batch[0])
@@ -59,25 +59,26 @@ func (im *importer) writeNext() error {
 	case len(batch) == 1 || !isRefusal(err):
 		return im.failure(batch, err)
 	case client.HasStatus(err, http.StatusRequestEntityTooLarge): // the agent has smaller limits
-		im.maxOps = len(batch) / 2
+		im.maxBytes = size / 2
 	default: // single writes find the key that is denied, and work where /v1/txn is blocked
-		im.maxOps = 1
+		im.maxBytes = 0
 	}
 	return nil
 }
 
-// nextBatch returns the keys for the next request, at least one.
-func (im *importer) nextBatch() []exported {
+// nextBatch returns the keys for the next request, at least one. size is about that of their
+// transaction.
+func (im *importer) nextBatch() (batch []exported, size int) {
 	rest := im.entries[im.written:]
-	rest = rest[:min(len(rest), im.maxOps)]
-	size := 0
+	rest = rest[:min(len(rest), importOps)]
 	for i, kv := range rest {
-		size += opOverhead + len(kv.Key) + base64.StdEncoding.EncodedLen(len(kv.Value))
-		if size > importBytes || !utf8.ValidString(kv.Key) { // JSON would change such a key
-			return rest[:max(i, 1)]
+		more := opOverhead + len(kv.Key) + base64.StdEncoding.EncodedLen(len(kv.Value))
+		if size+more > im.maxBytes || !utf8.ValidString(kv.Key) { // JSON would change such a key
+			return rest[:max(i, 1)], size
 		}
+		size += more
 	}
-	return rest
+	return rest, size
 }
 
 func (im *importer) transact(batch []exported) error {

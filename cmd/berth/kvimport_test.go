@@ -77,7 +77,8 @@ func TestKVImport(t *testing.T) {
 	const management, limited = "a0000000-0000-4000-8000-000000000001", "a0000000-0000-4000-8000-000000000002"
 	a := startLiveWith(t, management, "-dev",
 		"-config", "acl: {enabled: true, default_policy: deny, tokens: {initial_management: "+management+"}}")
-	keys := append(numberedKeys("k", 300),
+	keys := append([]exported{{Key: "first", Value: bytes.Repeat([]byte("x"), 4000)}}, numberedKeys("k", 300)...)
+	keys = append(keys,
 		exported{Key: "k299", Value: []byte("the later one wins")},
 		exported{Key: "k000", Value: bytes.Repeat([]byte{0xff}, 512<<10)},
 		exported{Key: "empty", Value: []byte{}},
@@ -98,7 +99,7 @@ func TestKVImport(t *testing.T) {
 		requests int32 // at most
 	}{
 		{"usual", func(*http.Request) int { return 0 }, 5},
-		{"small-limit", refuseTxn(http.StatusRequestEntityTooLarge, 3000), 15},
+		{"small-limit", refuseTxn(http.StatusRequestEntityTooLarge, 3000), 20},
 		{"no-txn", refuseTxn(http.StatusForbidden, 0), int32(len(keys)) + 1},
 	} {
 		environ, requests := a.proxy(x.refuse)
