@@ -10,7 +10,12 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"berth/internal/client"
 )
+
+// settle is the pause before a job, for the agent's delayed writes and its garbage collector.
+const settle = 150 * time.Millisecond
 
 // cost is what a job took, in the agent and in the commands that the job ran.
 type cost struct {
@@ -21,6 +26,11 @@ type cost struct {
 
 // measure runs a job. A timeout is a result, not an error.
 func (a *agent) measure(ctx context.Context, timeout time.Duration, job func(context.Context) error) (cost, error) {
+	// A job of milliseconds must not pay for the garbage of the work before it.
+	if err := a.admin.Get(ctx, "/debug/pprof/heap", client.Query("gc", "1"), nil); err != nil {
+		return cost{}, err
+	}
+	time.Sleep(settle)
 	proc := fmt.Sprintf("/proc/%d", a.process.Pid)
 	if err := resetPeak(proc); err != nil {
 		return cost{}, err
