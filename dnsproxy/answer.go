@@ -1,7 +1,6 @@
 package dnsproxy
 
 import (
-	"math/rand/v2"
 	"time"
 
 	"berth/dnsproxy/wire"
@@ -27,12 +26,13 @@ type answer struct {
 	tc    bool   // the client must ask over TCP
 	ede   uint16 // extended error, or wire.NoEDE
 
-	recs     []record // ANSWER
-	lead     int      // records that keep their place
-	weighted bool     // the weights of recs differ
-	limit    int      // most records of ANSWER after the lead; 0: all
-	partial  bool     // a cut set is useful without TC (A, AAAA, ANY)
-	dated    bool     // the first of recs is an SOA without its serial
+	recs     []record  // ANSWER
+	pooled   []*record // ANSWER instead of recs, shared with a pool
+	lead     int       // records that keep their place
+	heaviest uint16    // the highest weight in ANSWER; 0: all are equal
+	limit    int       // most records of ANSWER after the lead; 0: all
+	partial  bool      // a cut set is useful without TC (A, AAAA, ANY)
+	dated    bool      // the first of recs is an SOA without its serial
 
 	auth []record // AUTHORITY
 	meta []record // ADDITIONAL; dropped first
@@ -56,6 +56,17 @@ type source struct {
 // maxAge is when an answer is built again in any case, so that a lost notification does not last.
 const maxAge = 10 * time.Second
 
+// count is the number of records for ANSWER.
+func (a *answer) count() int { return len(a.recs) + len(a.pooled) }
+
+// record is the i-th of count.
+func (a *answer) record(i int) *record {
+	if a.pooled != nil {
+		return a.pooled[i]
+	}
+	return &a.recs[i]
+}
+
 // fresh tells whether the answer still agrees with catalog and settings.
 func (a *answer) fresh(set *settings, now time.Time) bool {
 	return a.set == set && (a.version == nil || a.version.Load() == a.seen) && now.UnixNano()-a.born < int64(maxAge)
@@ -76,7 +87,7 @@ func (a *answer) write(q *wire.Query, out []byte, now uint32) (reply []byte, tru
 	out = q.Header(out, a.rcode, flags)
 	room := q.Limit - q.OptSize(a.ede)
 	an, ns, ar := 0, 0, 0
-	if len(a.recs) > 0 {
+	if a.count() > 0 {
 		first := len(out)
 		out, an, truncated = a.answers(q, out, room)
 		if a.dated && an > 0 {
@@ -100,64 +111,22 @@ func (a *answer) write(q *wire.Query, out []byte, now uint32) (reply []byte, tru
 
 // answers appends as many records of ANSWER as fit, in random order behind the lead.
 func (a *answer) answers(q *wire.Query, out []byte, room int) (_ []byte, n int, cut bool) {
-	want := len(a.recs)
+	want := a.count()
 	if a.limit > 0 {
 		want = min(want, a.lead+a.limit)
 	}
-	perm := order(q, len(a.recs))
+	perm := order(q, a.count())
 	for i := range want {
 		if i >= a.lead {
 			a.draw(perm, i)
 		}
-		r := &a.recs[perm[i]]
+		r := a.record(int(perm[i]))
 		if len(out)+max(2, len(r.owner))+len(r.body) > room {
 			return out, i, true
 		}
 		out = r.append(out)
 	}
 	return out, want, false
-}
-
-// order is the identity permutation of n in the scratch of q.
-func order(q *wire.Query, n int) []uint16 {
-	if n > 65535 {
-		n = 65535
-	}
-	for len(q.Perm) < n {
-		q.Perm = append(q.Perm, 0)
-	}
-	p := q.Perm[:n]
-	for i := range p {
-		p[i] = uint16(i)
-	}
-	return p
-}
-
-// draw picks the record for place i from those not placed yet: by weight for the first places, then at random.
-func (a *answer) draw(perm []uint16, i int) {
-	left := len(perm) - i
-	if left < 2 {
-		return
-	}
-	j := i
-	if a.weighted && i < a.lead+16 {
-		total := uint32(0)
-		for _, p := range perm[i:] {
-			total += uint32(a.recs[p].weight)
-		}
-		if total > 0 {
-			for x := rand.Uint32N(total); j < len(perm)-1; j++ {
-				w := uint32(a.recs[perm[j]].weight)
-				if x < w {
-					break
-				}
-				x -= w
-			}
-		}
-	} else {
-		j += int(rand.Uint32N(uint32(left)))
-	}
-	perm[i], perm[j] = perm[j], perm[i]
 }
 
 func (r *record) append(out []byte) []byte {
@@ -174,7 +143,7 @@ func (r *record) append(out []byte) []byte {
 func (a *answer) additional(q *wire.Query, out []byte, first, n, room int) ([]byte, int) {
 	ar := 0
 	for _, p := range q.Perm[:n] {
-		r := &a.recs[p]
+		r := a.record(int(p))
 		at := first + max(2, len(r.owner)) + r.target
 		first = at - r.target + len(r.body)
 		for _, body := range r.extra {

@@ -14,6 +14,9 @@ import (
 // maxChain is the most CNAME records in an answer of ours.
 const maxChain = 8
 
+// maxGlue is the most addresses of each family that ADDITIONAL has for one SRV or MX record.
+const maxGlue = 32
+
 // elsewhere answers what the local replica cannot: names of other datacenters, prepared queries, and aliases. It blocks.
 func (z *zones) elsewhere(ctx context.Context, q *wire.Query, p plan) *answer {
 	if p.remote != nil {
@@ -60,7 +63,8 @@ func (z *zones) follow(ctx context.Context, q *wire.Query, p plan) *answer {
 
 // take adds the records of another local answer, which are about name.
 func (a *answer) take(other *answer, name []byte) {
-	for _, r := range other.recs {
+	for i := range spread(other.count(), maxRecords) {
+		r := *other.record(i)
 		if r.owner == nil {
 			r.owner = name
 		}
@@ -97,13 +101,14 @@ func (z *zones) known(set *settings, client berth.Asker, host []byte, ttl uint32
 		q := wire.NewQuery(host, typ)
 		q.Networks = client.Networks
 		if local := z.plan(set, q).answer; local != nil {
-			for _, r := range local.recs {
-				add(r.body)
+			for i := range spread(local.count(), maxGlue) {
+				add(local.record(i).body)
 			}
 			continue
 		}
-		for _, r := range z.forwarder.CachedRecords(q) {
-			add(r.Body)
+		cached := z.forwarder.CachedRecords(q)
+		for i := range spread(len(cached), maxGlue) {
+			add(cached[i].Body)
 		}
 	}
 	return extra

@@ -22,7 +22,8 @@ import (
 type View interface {
 	// Synced is false until the replica was filled once.
 	Synced() bool
-	// Service gives all instances of a lower-cased service name, whatever their health.
+	// Service gives all instances of a lower-cased service name, whatever their health. Neither the slice
+	// nor its entries change afterwards. An entry that is the same pointer as before is not read again.
 	Service(name string) []*berth.HealthEntry
 	// Node finds a node by name, in any case.
 	Node(name string) (*berth.Node, bool)

@@ -268,7 +268,7 @@ func (s *Server) send(q *wire.Query, a *answer, out []byte, now time.Time, c *co
 	if cut {
 		c.truncated.Add(1)
 		if q.TCP && s.stats.cutLog.Allow(now, time.Minute) {
-			s.log.Warn("answer is too large even for TCP, cut", "name", wire.NameText(q.Name()), "records", len(a.recs))
+			s.log.Warn("answer is too large even for TCP, cut", "name", wire.NameText(q.Name()), "records", a.count())
 		}
 	}
 	c.rcode(a.rcode)

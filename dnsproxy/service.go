@@ -14,7 +14,8 @@ import (
 	"github.com/miekg/dns"
 )
 
-// maxInstances is the most instances of one service in an answer: a registrator may have gone wrong.
+// maxInstances is the most instances in an answer that is built without a pool: a registrator may have
+// gone wrong.
 const maxInstances = 8192
 
 // build is what the answer to one question depends on, except the records.
@@ -52,15 +53,11 @@ type instance struct {
 // healthy appends the instances with all tags that clients may see to out. exists tells whether there is any instance with these tags.
 func (b *build) healthy(out []instance, entries []*berth.HealthEntry, tags ...string) (_ []instance, exists bool) {
 	for _, e := range entries {
-		if e.Node == nil || e.Service == nil || slices.ContainsFunc(tags, func(t string) bool { return !hasTag(e.Service.Tags, t) }) {
+		if !hasTags(e, tags...) {
 			continue
 		}
 		exists = true
-		status := e.Status()
-		if !b.chosen && (status == berth.StatusCritical || b.set.zone.OnlyPassing && status != berth.StatusPassing) {
-			continue
-		}
-		if in, ok := b.instance(e, status); ok {
+		if in, ok := b.healthyInstance(e); ok {
 			out = append(out, in)
 		}
 		if len(out) >= maxInstances {
@@ -68,6 +65,21 @@ func (b *build) healthy(out []instance, entries []*berth.HealthEntry, tags ...st
 		}
 	}
 	return berth.Reachable(out, func(in instance) berth.Way { return in.way }), exists
+}
+
+// hasTags reports whether e is complete and has all tags.
+func hasTags(e *berth.HealthEntry, tags ...string) bool {
+	lacks := func(tag string) bool { return !hasTag(e.Service.Tags, tag) }
+	return e.Node != nil && e.Service != nil && !slices.ContainsFunc(tags, lacks)
+}
+
+// healthyInstance is instance; false also if clients may not see it because of its health.
+func (b *build) healthyInstance(e *berth.HealthEntry) (instance, bool) {
+	status := e.Status()
+	if !b.chosen && (status == berth.StatusCritical || b.set.zone.OnlyPassing && status != berth.StatusPassing) {
+		return instance{}, false
+	}
+	return b.instance(e, status)
 }
 
 func hasTag(tags []string, tag string) bool {
@@ -156,19 +168,23 @@ func hostName(s string) bool {
 func (b *build) serviceTTL(name string, entries []*berth.HealthEntry) uint32 {
 	ttl, set := uint32(0), false
 	for _, e := range entries {
-		if e.Service == nil || e.Service.Meta[berth.MetaDNSTTL] == "" {
-			continue
-		}
-		if d, err := time.ParseDuration(e.Service.Meta[berth.MetaDNSTTL]); err == nil && d >= 0 {
-			if t := wire.TTL(d); !set || t < ttl {
-				ttl, set = t, true
-			}
+		if t, ok := metaTTL(e); ok && (!set || t < ttl) {
+			ttl, set = t, true
 		}
 	}
 	if set {
 		return ttl
 	}
 	return b.set.serviceTTL(name)
+}
+
+// metaTTL is the TTL in the metadata of an instance; false: it has no valid one.
+func metaTTL(e *berth.HealthEntry) (uint32, bool) {
+	if e.Service == nil || e.Service.Meta[berth.MetaDNSTTL] == "" {
+		return 0, false
+	}
+	d, err := time.ParseDuration(e.Service.Meta[berth.MetaDNSTTL])
+	return wire.TTL(d), err == nil && d >= 0
 }
 
 // service answers from a service's instances. A tag with dots may also be several tags.
@@ -276,11 +292,15 @@ func (b *build) addressAnswer(list []instance, ttl uint32) plan {
 		}
 	}
 	a.recs = make([]record, 0, len(distinct))
+	heaviest, equal := uint16(0), true
 	for _, d := range distinct {
 		if d.weight > 0 || !positive {
 			a.recs = append(a.recs, record{body: addressBody(d.ip, ttl), weight: d.weight})
-			a.weighted = a.weighted || d.weight != a.recs[0].weight
+			heaviest, equal = max(heaviest, d.weight), equal && d.weight == a.recs[0].weight
 		}
+	}
+	if !equal {
+		a.heaviest = heaviest
 	}
 	if len(a.recs) == 0 {
 		return plan{answer: b.nodata()}
@@ -297,33 +317,16 @@ func (b *build) alias(host string, ttl uint32) plan {
 // that cannot be packed is left out.
 func (b *build) srvAnswer(list []instance, entries []*berth.HealthEntry, ttl uint32) *answer {
 	a := b.answer()
-	type id struct {
-		node, host string
-		v4, v6     netip.Addr
-		port       uint16
-	}
-	seen := map[id]bool{}
+	seen := map[recordKey]bool{}
 	for _, in := range list {
-		k := id{in.node, in.host, in.v4, in.v6, in.port}
-		if seen[k] {
+		key := srvKey(in)
+		if seen[key] {
 			continue
 		}
-		seen[k] = true
-		target, v4, v6, ok := b.srvTarget(in)
-		if !ok {
-			continue
+		seen[key] = true
+		if r, ok := b.srvRecord(in, ttl); ok {
+			a.recs = append(a.recs, r)
 		}
-		r := record{body: srvBody(ttl, 1, in.weight, in.port, target), target: 16}
-		if v4.IsValid() {
-			r.extra = append(r.extra, addressBody(v4, ttl))
-		}
-		if v6.IsValid() {
-			r.extra = append(r.extra, addressBody(v6, ttl))
-		}
-		if in.host != "" && b.zones != nil {
-			r.extra, b.once = b.zones.known(b.set, b.asker, target, ttl), true
-		}
-		a.recs = append(a.recs, r)
 	}
 	if len(a.recs) == 0 {
 		return b.nodata()
@@ -332,6 +335,48 @@ func (b *build) srvAnswer(list []instance, entries []*berth.HealthEntry, ttl uin
 		a.meta = b.nodeMeta(entries, ttl)
 	}
 	return a
+}
+
+// recordKey is equal for instances that share a record.
+type recordKey struct {
+	node, host string
+	v4, v6     netip.Addr
+	port       uint16
+}
+
+func srvKey(in instance) recordKey { return recordKey{in.node, in.host, in.v4, in.v6, in.port} }
+
+// recordKeys appends a key for each record of the query's type that an instance has.
+func (b *build) recordKeys(keys []recordKey, in instance) []recordKey {
+	if b.qtype == dns.TypeSRV {
+		return append(keys, srvKey(in))
+	}
+	if in.v4.IsValid() && (b.qtype == dns.TypeA || b.qtype == dns.TypeANY) {
+		keys = append(keys, recordKey{v4: in.v4})
+	}
+	if in.v6.IsValid() && (b.qtype == dns.TypeAAAA || b.qtype == dns.TypeANY) {
+		keys = append(keys, recordKey{v6: in.v6})
+	}
+	return keys
+}
+
+// srvRecord is the SRV record of an instance; false: it cannot be packed.
+func (b *build) srvRecord(in instance, ttl uint32) (record, bool) {
+	target, v4, v6, ok := b.srvTarget(in)
+	if !ok {
+		return record{}, false
+	}
+	r := record{body: srvBody(ttl, 1, in.weight, in.port, target), target: 16}
+	if v4.IsValid() {
+		r.extra = append(r.extra, addressBody(v4, ttl))
+	}
+	if v6.IsValid() {
+		r.extra = append(r.extra, addressBody(v6, ttl))
+	}
+	if in.host != "" && b.zones != nil {
+		r.extra, b.once = b.zones.known(b.set, b.asker, target, ttl), true
+	}
+	return r, true
 }
 
 // srvTarget is a name that this server resolves to the instance, and the addresses of that name.

@@ -56,7 +56,7 @@ func (t *table) keep(q *wire.Query, a *answer, now time.Time) {
 		return
 	}
 	if a.empty && a.set.zone.EmptyService == EmptyLastKnown {
-		if old := t.find(q); old != nil && len(old.recs) > 0 && old.set == a.set {
+		if old := t.find(q); old != nil && old.count() > 0 && old.set == a.set {
 			version, seen := a.version, a.seen
 			*a = *old
 			a.version, a.seen = version, seen

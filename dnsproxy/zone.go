@@ -24,6 +24,7 @@ type zones struct {
 	remotes   remotes
 	forwarder *forward.Forwarder // for the targets of aliases
 	hosts     hostZones
+	pools     pools
 	set       atomic.Pointer[settings]
 }
 
@@ -229,6 +230,9 @@ func (b *build) fromRows(n *catalogName, r rows) plan {
 	case n.kind == kindEmpty, n.open && len(r.instances) == 0:
 		return plan{answer: b.nodata()}
 	case n.kind == kindService, n.kind == kindContainer, n.kind == kindProject:
+		if a := b.zones.pools.answer(b, n, r.instances); a != nil {
+			return plan{answer: a}
+		}
 		return b.service(r.instances, n.tag, b.serviceTTL(n.name, r.instances))
 	case r.node == nil:
 		return plan{answer: b.nxdomain()}
