@@ -120,7 +120,11 @@ func (v readableView) reads(node, service string) bool {
 
 // Service returns the instances that the token may read.
 func (v readableView) Service(name string) (out []*berth.HealthEntry) {
-	for _, e := range v.View.Service(name) {
+	all := v.View.Service(name)
+	if v.rights != nil && v.rights.AllowsAll(acl.Node, acl.Read) && v.rights.AllowsAll(acl.Service, acl.Read) {
+		return all
+	}
+	for _, e := range all {
 		if v.reads(e.Node.Name, e.Service.Name) {
 			out = append(out, e)
 		}
