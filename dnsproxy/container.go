@@ -109,7 +109,7 @@ func (s *Server) Hidden(name string) string {
 	if !ok {
 		return ""
 	}
-	tree, _ := zoneOf(set.static.trees, packed)
+	tree, _ := set.static.trees.find(packed)
 	switch {
 	case tree != nil || set.static.find(packed) != nil:
 		return "a static record or a hosts file has the name"

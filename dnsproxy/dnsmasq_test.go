@@ -13,7 +13,7 @@ import (
 	"berth/internal/testutil"
 )
 
-func withDnsmasq(t *testing.T, text string) func(*Config) {
+func withDnsmasq(t testing.TB, text string) func(*Config) {
 	path := filepath.Join(t.TempDir(), "conf")
 	testutil.NoError(t, os.WriteFile(path, []byte("no-hosts\nport=0\n"+text), 0o600))
 	conf, problems := dnsmasq.Load([]string{path}, dnsmasq.Agent{Domains: []string{"consul"}, Port: 8600})

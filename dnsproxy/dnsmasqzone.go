@@ -1,9 +1,10 @@
 package dnsproxy
 
 import (
-	"bytes"
+	"cmp"
 	"net/netip"
 	"slices"
+	"sort"
 	"strings"
 
 	"berth/dnsproxy/forward"
@@ -18,7 +19,7 @@ import (
 // Methods take a nil zone, which has nothing.
 type dnsmasqZone struct {
 	conf    *dnsmasq.Config
-	records map[string][]dnsmasq.Record // a name that only has others below it has nil
+	records map[string][]dnsmasq.Record // by type; a name that only has others below it has nil
 }
 
 func newDnsmasqZone(c *dnsmasq.Config, hosts []hostsEntry) *dnsmasqZone {
@@ -31,10 +32,7 @@ func newDnsmasqZone(c *dnsmasq.Config, hosts []hostsEntry) *dnsmasqZone {
 	}
 	d := &dnsmasqZone{conf: c, records: map[string][]dnsmasq.Record{}}
 	for _, r := range c.Records(lines, dnsmasq.HostAddrs()) {
-		same := func(o dnsmasq.Record) bool { return o.Type == r.Type && bytes.Equal(o.Data, r.Data) }
-		if !slices.ContainsFunc(d.records[r.Name], same) {
-			d.records[r.Name] = append(d.records[r.Name], r)
-		}
+		d.records[r.Name] = append(d.records[r.Name], r)
 		for _, above, ok := strings.Cut(r.Name, "."); ok; _, above, ok = strings.Cut(above, ".") {
 			if _, known := d.records[above]; known {
 				break
@@ -42,7 +40,39 @@ func newDnsmasqZone(c *dnsmasq.Config, hosts []hostsEntry) *dnsmasqZone {
 			d.records[above] = nil
 		}
 	}
+	for name, list := range d.records {
+		if len(list) > 1 {
+			d.records[name] = distinctByType(list)
+		}
+	}
 	return d
+}
+
+// distinctByType sorts records by type, and keeps the first of those with the same data.
+func distinctByType(list []dnsmasq.Record) []dnsmasq.Record {
+	type content struct {
+		rtype uint16
+		data  string
+	}
+	seen := make(map[content]bool, len(list))
+	list = slices.DeleteFunc(list, func(r dnsmasq.Record) bool {
+		key := content{r.Type, string(r.Data)}
+		repeated := seen[key]
+		seen[key] = true
+		return repeated
+	})
+	slices.SortStableFunc(list, func(a, b dnsmasq.Record) int { return cmp.Compare(a.Type, b.Type) })
+	return list
+}
+
+// ofType returns the records of a name that a query of this type asks for.
+func (d *dnsmasqZone) ofType(name string, qtype uint16) []dnsmasq.Record {
+	list := d.records[name]
+	if qtype == dns.TypeANY {
+		return list
+	}
+	list = list[sort.Search(len(list), func(i int) bool { return list[i].Type >= qtype }):]
+	return list[:sort.Search(len(list), func(i int) bool { return list[i].Type > qtype })]
 }
 
 // dotted is a wire name in the form that package dnsmasq takes.
@@ -65,20 +95,18 @@ func (d *dnsmasqZone) lookup(b *build, q *wire.Query) (plan, bool) {
 		return plan{}, false
 	}
 	name, a := dotted(q.Name()), b.answer()
-	add := func(r dnsmasq.Record) {
-		if r.Type == q.Type || q.Type == dns.TypeANY {
-			a.recs = append(a.recs, d.pack(r))
-		}
-	}
-	for _, r := range d.records[name] {
-		if r.Type == dns.TypeCNAME && r.Target != "" {
+	for _, r := range d.ofType(name, dns.TypeCNAME) {
+		if r.Target != "" {
 			return b.alias(r.Target, r.TTL), true
 		}
-		add(r)
+	}
+	list := d.ofType(name, q.Type)
+	for i := range spread(len(list), maxRecords) {
+		a.recs = append(a.recs, d.pack(list[i]))
 	}
 	if len(a.recs) == 0 {
-		if r, ok := d.synthesize(name, q.Name()); ok {
-			add(r)
+		if r, ok := d.synthesize(name, q.Name()); ok && (r.Type == q.Type || q.Type == dns.TypeANY) {
+			a.recs = append(a.recs, d.pack(r))
 		}
 	}
 	a.partial = true
@@ -100,9 +128,10 @@ func (d *dnsmasqZone) pack(r dnsmasq.Record) record {
 		return out
 	}
 	out.target = len(out.body) - len(r.Target) - 2 // the first label's length, and the root
-	for _, glue := range d.records[r.Target] {
-		if glue.Type == dns.TypeA || glue.Type == dns.TypeAAAA {
-			out.extra = append(out.extra, body(glue))
+	for _, family := range []uint16{dns.TypeA, dns.TypeAAAA} {
+		glue := d.ofType(r.Target, family)
+		for i := range spread(len(glue), maxGlue) {
+			out.extra = append(out.extra, body(glue[i]))
 		}
 	}
 	return out
@@ -139,9 +168,7 @@ func (z *zones) byDomain(b *build, q *wire.Query, m dnsmasq.Match) (plan, bool) 
 	switch m.Action {
 	case dnsmasq.Answer:
 		a := b.answer()
-		for _, ip := range m.Addrs {
-			a.recs = append(a.recs, record{body: addressBody(ip, b.set.static.dnsmasq.conf.LocalTTL)})
-		}
+		a.addAddresses(m.Addrs, b.set.static.dnsmasq.conf.LocalTTL)
 		a.partial = true
 		return plan{answer: a}, true
 	case dnsmasq.Forward:

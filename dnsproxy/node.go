@@ -95,13 +95,15 @@ func (b *build) addr(digits string) *answer {
 func (b *build) address(ttl uint32, ips ...netip.Addr) *answer {
 	a := b.answer()
 	a.partial = true
+	wanted := make([]netip.Addr, 0, 4)
 	for _, ip := range ips {
 		if ip = ip.Unmap(); ip.IsValid() && b.qtype == dns.TypeANY || ip.Is4() == (b.qtype == dns.TypeA) && ip.Is6() == (b.qtype == dns.TypeAAAA) {
-			a.recs = append(a.recs, record{body: addressBody(ip, ttl)})
+			wanted = append(wanted, ip)
 		}
 	}
-	if len(a.recs) == 0 {
+	if len(wanted) == 0 {
 		return b.nodata()
 	}
+	a.addAddresses(wanted, ttl)
 	return a
 }

@@ -3,6 +3,7 @@ package dnsproxy
 import (
 	"encoding/binary"
 	"net/netip"
+	"slices"
 
 	"berth/dnsproxy/wire"
 
@@ -72,6 +73,14 @@ func addressBody(ip netip.Addr, ttl uint32) []byte {
 	}
 	data := ip.As16()
 	return append(rrBody(dns.TypeAAAA, ttl, len(data)), data[:]...)
+}
+
+// addAddresses adds a record for each address, or for a sample if no message could hold them all.
+func (a *answer) addAddresses(addrs []netip.Addr, ttl uint32) {
+	a.recs = slices.Grow(a.recs, min(len(addrs), maxRecords))
+	for i := range spread(len(addrs), maxRecords) {
+		a.recs = append(a.recs, record{body: addressBody(addrs[i], ttl)})
+	}
 }
 
 // rrBody is a packed record up to its data, which has n bytes.

@@ -12,6 +12,9 @@ import (
 	"github.com/miekg/dns"
 )
 
+// maxPointers is the most names in the answer for an address.
+const maxPointers = 8
+
 // reverseAddr reads a reverse name. full is false for names that cover a whole network.
 func reverseAddr(name []byte) (ip netip.Addr, full, ok bool) {
 	if !bytes.HasSuffix(name, []byte("arpa\x00")) { // most names need not be split
@@ -91,7 +94,7 @@ func (z *zones) privateReverse(b *build, q *wire.Query) (plan, bool) {
 	return b.askLAN(q, b.set.fwd.StrictBogusPriv, a), true
 }
 
-// pointers is at most 8 names of an address, nodes first; nil if there is none.
+// pointers is at most maxPointers names of an address, nodes first; nil if there is none.
 func (b *build) pointers(v View, ip netip.Addr) *answer {
 	a := b.answer()
 	for _, n := range v.Addr(ip) {
@@ -102,7 +105,7 @@ func (b *build) pointers(v View, ip netip.Addr) *answer {
 		if name, ok := b.below(prefix); ok {
 			a.recs = append(a.recs, record{body: nameBody(dns.TypePTR, b.set.nodeTTL, name)})
 		}
-		if len(a.recs) == 8 {
+		if len(a.recs) == maxPointers {
 			break
 		}
 	}

@@ -35,6 +35,28 @@ func zoneOf[Z zone](list []Z, name []byte) (*Z, int) {
 	return nil, 0
 }
 
+// zoneIndex is for lists of zones that may be long, such as block lists. Its keys are wire names.
+type zoneIndex[Z zone] map[string]*Z
+
+// indexZones keeps the first of the zones with the same domain.
+func indexZones[Z zone](list []Z) zoneIndex[Z] {
+	index := make(zoneIndex[Z], len(list))
+	for i := range slices.Backward(list) {
+		index[string(list[i].packed())] = &list[i]
+	}
+	return index
+}
+
+// find is the longest zone that name belongs to, and the zone's offset in name, or nil.
+func (x zoneIndex[Z]) find(name []byte) (*Z, int) {
+	for at := 0; at < len(name) && len(x) > 0; at += 1 + int(name[at]) {
+		if z := x[string(name[at:])]; z != nil {
+			return z, at
+		}
+	}
+	return nil, 0
+}
+
 // settings are a Config and the files it names, in the form that answers need. They are replaced as a whole; answers made
 // under old settings are stale.
 type settings struct {
@@ -53,7 +75,7 @@ type settings struct {
 	exact    map[string]uint32
 	self     netip.Addr
 	static   *staticData
-	rules    []rule // per-domain upstreams and local zones, longest first
+	rules    zoneIndex[rule] // per-domain upstreams and local zones
 	site     site
 
 	dnsmasqRoutes dnsmasqRoutes
@@ -131,8 +153,8 @@ type rule struct {
 	index int // in forward.Config.Domains; -1: local, never forwarded
 }
 
-// newRules are the rules for local zones and for per-domain upstreams, longest domain first.
-func newRules(f *forward.Config) []rule {
+// newRules are the rules for local zones and for per-domain upstreams.
+func newRules(f *forward.Config) zoneIndex[rule] {
 	var rules []rule
 	for _, z := range f.LocalZones {
 		rules = append(rules, rule{newDomain(z), -1})
@@ -144,8 +166,7 @@ func newRules(f *forward.Config) []rule {
 		}
 		rules = append(rules, r)
 	}
-	sortLongest(rules)
-	return rules
+	return indexZones(rules)
 }
 
 // tooOld tells whether the replica has not heard from a leader for longer than answers may be old. Kept answers are built

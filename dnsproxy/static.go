@@ -3,6 +3,7 @@ package dnsproxy
 import (
 	"net/netip"
 	"slices"
+	"sort"
 	"strings"
 
 	"berth/dnsproxy/wire"
@@ -16,13 +17,13 @@ type staticData struct {
 	above   map[string]bool        // names that have others below them
 	wild    bool                   // there are names that begin with *.
 	reverse map[netip.Addr][]string
-	trees   []staticTree // longest first
+	trees   zoneIndex[staticTree]
 	ttl     uint32
 	dnsmasq *dnsmasqZone // comes after all of the above; may be nil
 }
 
 type staticName struct {
-	addrs []netip.Addr
+	addrs []netip.Addr // sorted, so IPv4 comes first
 	cname string
 	srvs  []SRV
 	txts  []string
@@ -67,27 +68,31 @@ func newStatic(c *StaticConfig, hosts []hostsEntry) *staticData {
 		}
 		d.name(name).ptr = target
 	}
+	for _, n := range d.names {
+		slices.SortFunc(n.addrs, netip.Addr.Compare)
+		n.addrs = slices.Compact(n.addrs)
+	}
+	var trees []staticTree
 	for name, addrs := range c.Addresses {
 		if dom := newDomain(name); dom.wire != nil {
-			d.trees = append(d.trees, staticTree{dom, addrs})
+			trees = append(trees, staticTree{dom, addrs})
 			if len(addrs) > 0 {
-				d.addAbove(dom.wire)
+				d.addAbove(string(dom.wire))
 			}
 		}
 	}
-	sortLongest(d.trees)
+	d.trees = indexZones(trees)
 	return d
 }
 
 func (d *staticData) addHost(name string, ip netip.Addr) {
 	n := d.name(name)
 	ip = ip.Unmap().WithZone("")
-	if slices.Contains(n.addrs, ip) {
-		return
-	}
 	n.addrs = append(n.addrs, ip)
-	if len(d.reverse[ip]) < 8 && !strings.HasPrefix(name, "*.") {
-		d.reverse[ip] = append(d.reverse[ip], strings.TrimSuffix(name, "."))
+	name, known := strings.TrimSuffix(name, "."), d.reverse[ip]
+	same := func(other string) bool { return strings.EqualFold(other, name) }
+	if len(known) < maxPointers && !strings.HasPrefix(name, "*.") && !slices.ContainsFunc(known, same) {
+		d.reverse[ip] = append(known, name)
 	}
 }
 
@@ -100,17 +105,18 @@ func (d *staticData) name(text string) *staticName {
 	n := d.names[string(packed)]
 	if n == nil {
 		n = &staticName{}
-		d.names[string(packed)] = n
+		key := string(packed)
+		d.names[key] = n
 		d.wild = d.wild || strings.HasPrefix(text, "*.")
-		d.addAbove(packed)
+		d.addAbove(key)
 	}
 	return n
 }
 
 // addAbove records that all names above a name exist.
-func (d *staticData) addAbove(packed []byte) {
-	for packed = packed[1+packed[0]:]; len(packed) > 1 && !d.above[string(packed)]; packed = packed[1+packed[0]:] {
-		d.above[string(packed)] = true
+func (d *staticData) addAbove(packed string) {
+	for packed = packed[1+packed[0]:]; len(packed) > 1 && !d.above[packed]; packed = packed[1+packed[0]:] {
+		d.above[packed] = true
 	}
 }
 
@@ -161,7 +167,7 @@ func (b *build) static(q *wire.Query) (plan, bool) {
 			return plan{answer: a}, true
 		}
 	}
-	tree, at := zoneOf(d.trees, q.Name())
+	tree, at := d.trees.find(q.Name())
 	if tree == nil {
 		return d.dnsmasq.lookup(b, q)
 	}
@@ -179,21 +185,24 @@ func (d *staticData) nameAnswer(b *build, n *staticName) (plan, bool) {
 	}
 	a := b.answer()
 	is := func(t uint16) bool { return b.qtype == t || b.qtype == dns.TypeANY }
-	for _, ip := range n.addrs {
-		if ip.Is4() && is(dns.TypeA) || ip.Is6() && is(dns.TypeAAAA) {
-			a.recs = append(a.recs, record{body: addressBody(ip, d.ttl)})
-		}
+	firstV6 := sort.Search(len(n.addrs), func(i int) bool { return n.addrs[i].Is6() })
+	if is(dns.TypeA) {
+		a.addAddresses(n.addrs[:firstV6], d.ttl)
+	}
+	if is(dns.TypeAAAA) {
+		a.addAddresses(n.addrs[firstV6:], d.ttl)
 	}
 	a.partial = true
 	if is(dns.TypeTXT) {
-		for _, t := range n.txts {
-			if body := txtBody(d.ttl, t); body != nil {
+		for i := range spread(len(n.txts), maxRecords) {
+			if body := txtBody(d.ttl, n.txts[i]); body != nil {
 				a.recs = append(a.recs, record{body: body})
 			}
 		}
 	}
 	if is(dns.TypeSRV) {
-		for _, v := range n.srvs {
+		for i := range spread(len(n.srvs), maxRecords) {
+			v := n.srvs[i]
 			if target, ok := wire.AppendName(nil, v.Target); ok {
 				a.recs = append(a.recs, record{body: srvBody(d.ttl, uint16(v.Priority), uint16(v.Weight), uint16(v.Port), target)})
 			}

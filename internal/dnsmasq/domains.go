@@ -5,6 +5,7 @@ import (
 	"iter"
 	"net/netip"
 	"slices"
+	"sort"
 	"strings"
 )
 
@@ -23,8 +24,8 @@ type Domains struct {
 }
 
 type rule struct {
-	addrs                    []netip.Addr
-	group                    int // 1 + the index in Config.Groups
+	addrs                    []netip.Addr // sorted by finish, so IPv4 comes first
+	group                    int          // 1 + the index in Config.Groups
 	null                     bool
 	standard, local, catalog bool
 }
@@ -100,22 +101,39 @@ func (d *Domains) matching(name string) iter.Seq2[string, *rule] {
 	}
 }
 
-func (r *rule) addresses(qtype uint16) (addrs []netip.Addr) {
-	for _, null := range []netip.Addr{netip.IPv4Unspecified(), netip.IPv6Unspecified()} {
-		if qtype != addressType(null) && qtype != typeANY {
+// addresses returns a part of r.addrs, which must not be changed.
+func (r *rule) addresses(qtype uint16) []netip.Addr {
+	firstV6 := sort.Search(len(r.addrs), func(i int) bool { return !r.addrs[i].Is4() })
+	switch qtype {
+	case TypeA:
+		return r.addrs[:firstV6]
+	case TypeAAAA:
+		return r.addrs[firstV6:]
+	case typeANY:
+		return r.addrs
+	}
+	return nil
+}
+
+// nullAddrs are what # stands for. The rules of a block list share them.
+var nullAddrs = []netip.Addr{netip.IPv4Unspecified(), netip.IPv6Unspecified()}
+
+// finish sorts the addresses of each rule, and fills in # for a family that has none.
+func (d *Domains) finish() {
+	for _, r := range d.rules {
+		if r.null && len(r.addrs) == 0 {
+			r.addrs = nullAddrs
 			continue
 		}
-		before := len(addrs)
-		for _, ip := range r.addrs {
-			if ip.Is4() == null.Is4() {
-				addrs = append(addrs, ip)
+		for _, null := range nullAddrs {
+			sameFamily := func(ip netip.Addr) bool { return ip.Is4() == null.Is4() }
+			if r.null && !slices.ContainsFunc(r.addrs, sameFamily) {
+				r.addrs = append(r.addrs, null)
 			}
 		}
-		if r.null && len(addrs) == before {
-			addrs = append(addrs, null)
-		}
+		slices.SortFunc(r.addrs, netip.Addr.Compare)
+		r.addrs = slices.Compact(r.addrs)
 	}
-	return addrs
 }
 
 // rule returns the rule of a pattern, made if need be.
@@ -170,7 +188,7 @@ func (p *parser) address(l line) error {
 			r.local = true
 		case text == "#":
 			r.null = true
-		case !slices.Contains(r.addrs, ip):
+		default:
 			r.addrs = append(r.addrs, ip)
 		}
 	}

@@ -92,6 +92,7 @@ func (p *parser) finish() (*Config, []string) {
 	}
 	p.chooseResolvFile()
 	p.finishServers()
+	p.Domains.finish()
 	p.finishRecords()
 	p.Listen.finish()
 	if len(p.problems) > 0 {

@@ -77,10 +77,8 @@ func (p *parser) cname(l line) error {
 		if _, ok := p.cnames[name]; ok {
 			return fmt.Errorf("%s is an alias already", name)
 		}
-		for next, ok := target, true; ok; next, ok = p.cnames[next] {
-			if next == name {
-				return fmt.Errorf("%s leads back to itself", name)
-			}
+		if p.leadsTo(target, name) {
+			return fmt.Errorf("%s leads back to itself", name)
 		}
 		if strings.HasPrefix(name, "*.") {
 			p.warn(p.at, "cname: %s is no wildcard here; dns_config.static.cnames has wildcards", name)
@@ -92,6 +90,21 @@ func (p *parser) cname(l line) error {
 		p.cnames[name] = target
 	}
 	return nil
+}
+
+// loopSearch is how many aliases leadsTo follows. A longer loop does no harm, since a response ends
+// after far fewer, and following whole chains would take quadratic time.
+const loopSearch = 64
+
+// leadsTo reports whether from is name or an alias of it.
+func (p *parser) leadsTo(from, name string) bool {
+	for steps, ok := 0, true; ok && steps < loopSearch; steps++ {
+		if from == name {
+			return true
+		}
+		from, ok = p.cnames[from]
+	}
+	return false
 }
 
 func (p *parser) srvHost(l line) error {
