@@ -49,6 +49,7 @@ type source struct {
 	empty   bool     // no instance of the service is healthy
 	born    int64    // unix nanoseconds
 	key     string   // name and type, if the answer is kept
+	size    int64    // in bytes, if the answer is kept
 
 	networks string // of the clients that get the answer, see berth.Asker
 }

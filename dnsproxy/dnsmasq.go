@@ -57,7 +57,7 @@ func (s *Server) dnsmasqUpstreams(c *Config) []string {
 	name := c.Forward.ResolvConf
 	if vpn := serversFor(s.links.inUse, "."); vpn != nil || name == "" {
 		s.fromResolvConf = vpn
-	} else if data, err := readFile(name); err == nil {
+	} else if data, err := readFile(name, dnsmasq.MaxResolvConf); err == nil {
 		s.fromResolvConf = nameservers(data)
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		s.log.Warn("reading upstreams failed, keeping those known", "file", name, "err", err)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net/netip"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"berth/dnsproxy/forward"
+	"berth/internal/dnsmasq"
 	"berth/internal/filewatch"
 	"berth/internal/hostdns"
 	"berth/internal/resolved"
@@ -78,7 +78,7 @@ func (s *Server) configure(c *Config, static *staticData) bool {
 
 // readResolvConf reads the upstreams in a resolv.conf. If the file cannot be read, the upstreams stay as they are.
 func (s *Server) readResolvConf(name string) []string {
-	data, err := readFile(name)
+	data, err := readFile(name, dnsmasq.MaxResolvConf)
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
 			s.log.Warn("reading upstreams failed, keeping those known", "file", name, "err", err)
@@ -98,7 +98,7 @@ func (s *Server) readResolvConf(name string) []string {
 
 // searchDomains returns the host's search list. The last search or domain line counts.
 func searchDomains(resolvConf string) (domains []string) {
-	data, _ := readFile(hostdns.SearchFile(resolvConf)) // no file, no search list
+	data, _ := readFile(hostdns.SearchFile(resolvConf), dnsmasq.MaxResolvConf) // no file, no search list
 	for line := range strings.Lines(string(data)) {
 		line, _, _ = strings.Cut(line, "#")
 		if f := strings.Fields(line); len(f) > 0 && (f[0] == "search" || f[0] == "domain") {
@@ -108,12 +108,15 @@ func searchDomains(resolvConf string) (domains []string) {
 	return domains
 }
 
+// maxNameservers is how many nameserver lines count; the C library uses three.
+const maxNameservers = 64
+
 // nameservers are the IP addresses in the nameserver lines of a resolv.conf.
 func nameservers(data []byte) []string {
 	var out []string
 	for line := range strings.Lines(string(data)) {
 		f := strings.Fields(line)
-		if len(f) < 2 || f[0] != "nameserver" {
+		if len(f) < 2 || f[0] != "nameserver" || len(out) == maxNameservers {
 			continue
 		}
 		if ip, err := netip.ParseAddr(f[1]); err == nil {
@@ -198,27 +201,7 @@ func fingerprint(paths []string) string {
 	return sb.String()
 }
 
-// maxFile is the largest hosts file or resolv.conf that is read.
-const maxFile = 64 << 20
-
-var errTooLarge = errors.New("file is larger than 64 MiB")
-
-func readFile(name string) ([]byte, error) {
-	st, err := os.Stat(name)
-	if err != nil {
-		return nil, err
-	}
-	if !st.Mode().IsRegular() { // reading a pipe or a device may never end
-		return nil, fmt.Errorf("%s is not a regular file", name)
-	}
-	f, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, maxFile+1))
-	if err == nil && len(data) > maxFile {
-		err = fmt.Errorf("%s: %w", name, errTooLarge)
-	}
+func readFile(name string, limit int64) ([]byte, error) {
+	data, err := dnsmasq.ReadFile(name, limit)
 	return textfile.PlainSpaces(textfile.Clean(data)), err
 }

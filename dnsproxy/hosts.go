@@ -3,6 +3,7 @@ package dnsproxy
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net/netip"
 	"os"
@@ -11,6 +12,13 @@ import (
 
 	"berth/dnsproxy/wire"
 	"berth/internal/dnsmasq"
+)
+
+// Limits of the hosts files that one configuration names: berth's own, or dnsmasq's.
+const (
+	maxFile       = 64 << 20  // bytes of one
+	maxHostsBytes = 128 << 20 // bytes of all
+	maxHostsFiles = 10_000
 )
 
 // hostsEntry is one line of a hosts file.
@@ -50,7 +58,12 @@ func parseHosts(data []byte) (out []hostsEntry, bad int) {
 // hostsFiles is the configured files; a directory stands for the files in it.
 func hostsFiles(paths []string) []string {
 	var out []string
+	seen := map[string]bool{}
 	for _, p := range paths {
+		if seen[p] {
+			continue
+		}
+		seen[p] = true
 		list, err := os.ReadDir(p)
 		if err != nil {
 			out = append(out, p)
@@ -67,11 +80,32 @@ func hostsFiles(paths []string) []string {
 	return out
 }
 
+// checkHostsSize refuses too many or too large files before any is read.
+func checkHostsSize(files []string) error {
+	if len(files) > maxHostsFiles {
+		return fmt.Errorf("%d files are over the limit of %d", len(files), maxHostsFiles)
+	}
+	var total int64
+	for _, name := range files {
+		if info, err := os.Stat(name); err == nil {
+			total += info.Size()
+		}
+		if total > maxHostsBytes {
+			return fmt.Errorf("%s: over the limit of %d MiB for all files", name, maxHostsBytes>>20)
+		}
+	}
+	return nil
+}
+
 // readHosts reads all hosts files; a missing file is empty.
 func (s *Server) readHosts(paths []string) ([]hostsEntry, error) {
+	files := hostsFiles(paths)
+	if err := checkHostsSize(files); err != nil {
+		return nil, err
+	}
 	var all []hostsEntry
-	for _, name := range hostsFiles(paths) {
-		data, err := readFile(name)
+	for _, name := range files {
+		data, err := readFile(name, maxFile)
 		if errors.Is(err, fs.ErrNotExist) {
 			s.log.Debug("hosts file does not exist", "file", name)
 			continue

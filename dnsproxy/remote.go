@@ -77,7 +77,8 @@ func (r *remotes) name(k remoteKey, now time.Time) *remoteName {
 	return n
 }
 
-// makeRoom drops names that are not in use; if all are, any name. The caller holds mu.
+// makeRoom drops names that are not in use; if these are few, others too, so that
+// not each invented name costs a search. The caller holds mu.
 func (r *remotes) makeRoom(now time.Time) {
 	for k, n := range r.m {
 		if now.Sub(n.lastUse()) > remoteInUse {
@@ -85,7 +86,7 @@ func (r *remotes) makeRoom(now time.Time) {
 		}
 	}
 	for k := range r.m {
-		if len(r.m) < remoteMax {
+		if len(r.m) <= remoteMax-remoteMax/16 {
 			return
 		}
 		delete(r.m, k)

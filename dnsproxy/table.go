@@ -3,6 +3,7 @@ package dnsproxy
 import (
 	"hash/maphash"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"berth/dnsproxy/wire"
@@ -15,11 +16,16 @@ const (
 	shardMax    = 512  // answers per shard
 	shardNames  = 1024 // the same when the new answer is about a service or node in the catalog
 	shardDrop   = 8    // how many answers a full shard drops
+
+	// tableBytes bounds the size of all answers. Clients can invent names for a large one: below a
+	// wildcard, or with other spellings of a service's name.
+	tableBytes = 64 << 20
 )
 
 // table keeps local answers by name and type. It is bounded: names that clients invent may replace other answers, but
 // these are quickly built again from memory.
 type table struct {
+	bytes  atomic.Int64 // sum of the sizes
 	shards [tableShards]struct {
 		mu sync.RWMutex // guards m
 		m  map[uint64]*answer
@@ -68,7 +74,7 @@ func (t *table) keep(q *wire.Query, a *answer, now time.Time) {
 
 // put stores an answer. Answers about names in the catalog may fill more of the table than others.
 func (t *table) put(q *wire.Query, a *answer) {
-	a.key, a.networks = string(q.Key()), q.Networks
+	a.key, a.networks, a.size = string(q.Key()), q.Networks, estimateSize(a)
 	h := slot(q)
 	sh := &t.shards[h%tableShards]
 	sh.mu.Lock()
@@ -80,16 +86,38 @@ func (t *table) put(q *wire.Query, a *answer) {
 	if a.own {
 		limit = shardNames
 	}
-	if sh.m[h] == nil && len(sh.m) >= limit {
-		n := 0
-		for k := range sh.m { // map order is random enough
+	drop := 0
+	if old := sh.m[h]; old != nil {
+		t.bytes.Add(-old.size)
+		delete(sh.m, h)
+	} else if len(sh.m) >= limit {
+		drop = shardDrop
+	}
+	if total := t.bytes.Add(a.size); drop > 0 || total > tableBytes {
+		for k, old := range sh.m { // map order is random enough
 			delete(sh.m, k)
-			if n++; n == shardDrop {
+			if drop--; t.bytes.Add(-old.size) <= tableBytes && drop <= 0 {
 				break
 			}
 		}
 	}
 	sh.m[h] = a
+}
+
+// estimateSize is about how many bytes the records of a hold.
+func estimateSize(a *answer) int64 {
+	const overhead = 100 // of a record or an address, beside its body
+	size := func(r *record) int64 { return int64(len(r.owner) + len(r.body) + overhead*(1+len(r.extra))) }
+	var sum int64
+	if len(a.pooled) > 0 { // these are alike, and too many to look at after each change
+		sum = int64(len(a.pooled)) * size(a.pooled[0])
+	}
+	for _, section := range [][]record{a.recs, a.meta} {
+		for i := range section {
+			sum += size(&section[i])
+		}
+	}
+	return sum
 }
 
 // len is how many answers are kept.

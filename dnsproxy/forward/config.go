@@ -75,10 +75,16 @@ type CacheConfig struct {
 	StaleAfter time.Duration `default:"1.8s"`
 }
 
+// maxServers is the most upstreams for the same names. The policy all opens a socket to each.
+const maxServers = 256
+
 // Validate reports what the tags cannot judge.
 func (f *Config) Validate(bad func(string, ...any)) {
 	if p := f.SourcePorts; (p.Min == 0) != (p.Max == 0) || p.Min > p.Max {
 		bad("dns_config.source_port_min %d and source_port_max %d: give both, the lower one first", p.Min, p.Max)
+	}
+	if len(f.Upstreams) > maxServers {
+		bad("recursors: %d are over the limit of %d", len(f.Upstreams), maxServers)
 	}
 	for _, s := range f.Upstreams {
 		if _, err := ParseEndpoint(s); err != nil {
@@ -92,6 +98,9 @@ func (f *Config) Validate(bad func(string, ...any)) {
 		}
 		if err := config.CheckName(d.Domain); err != nil {
 			bad("dns_config.upstreams.%s: %w", d.Domain, err)
+		}
+		if len(d.Servers) > maxServers {
+			bad("dns_config.upstreams.%s: %d servers are over the limit of %d", d.Domain, len(d.Servers), maxServers)
 		}
 		for _, s := range d.Servers {
 			if _, err := ParseEndpoint(s); err != nil && (s != "#" || len(d.Servers) > 1) {

@@ -18,6 +18,9 @@ const lateStep = 2 * time.Millisecond
 // could guess IDs more easily by asking more often.
 type flights struct {
 	maxWaiters int
+	// limit bounds the flights, and so the sockets. Slots do not: a flight goes on after its client
+	// has got an expired answer, and a refresh has no client. 0 is no limit.
+	limit int
 
 	mu sync.Mutex // guards what follows, and the last fields of each flight
 	m  map[flightKey]*flight
@@ -57,16 +60,16 @@ func (fl *flight) prepare() {
 
 func keyOf(q *wire.Query, g *group) flightKey { return flightKey{string(q.Key()), q.DO, q.CD(), g.id} }
 
-// begin makes the flight for q, or returns nil if there is one. The caller does the work and calls land.
+// begin makes the flight for q, or returns nil as add does. The caller does the work and calls land.
 func (f *flights) begin(q *wire.Query, g *group) *flight {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.add(keyOf(q, g), q)
 }
 
-// add makes the flight for k, or returns nil if there is one. The caller holds mu.
+// add makes the flight for k, or returns nil if there is one, or no room. The caller holds mu.
 func (f *flights) add(k flightKey, q *wire.Query) *flight {
-	if f.m[k] != nil {
+	if f.m[k] != nil || f.limit > 0 && len(f.m) >= f.limit {
 		return nil
 	}
 	fl := &flight{first: q.Src}
@@ -75,7 +78,7 @@ func (f *flights) add(k flightKey, q *wire.Query) *flight {
 }
 
 // join finds or makes the flight for q. The caller that is first does the work and calls land. ok is false when too
-// many clients wait already.
+// many clients or flights wait already.
 func (f *flights) join(q *wire.Query, g *group) (fl *flight, first, ok bool) {
 	k := keyOf(q, g)
 	f.mu.Lock()
@@ -85,7 +88,7 @@ func (f *flights) join(q *wire.Query, g *group) (fl *flight, first, ok bool) {
 		return fl, true, true
 	}
 	fl = f.m[k]
-	if fl.waiters >= f.maxWaiters {
+	if fl == nil || fl.waiters >= f.maxWaiters {
 		return nil, false, false
 	}
 	fl.prepare()

@@ -88,8 +88,9 @@ func New(o Options) (*Forwarder, error) {
 	f := &Forwarder{
 		lines: lines,
 		log:   o.Log, route: o.Route, perGroup: max(o.Concurrent/2, 1), cache: newCache(o.Cache),
-		flights: flights{maxWaiters: o.Waiters, m: map[flightKey]*flight{}},
-		probes:  probes{wake: make(chan struct{}, 1), sent: map[string]*upstream{}}, refreshes: make(chan *refresh, 64), silent: make(chan struct{}, 1),
+		flights:   flights{maxWaiters: o.Waiters, limit: 2 * o.Concurrent, m: map[flightKey]*flight{}},
+		probes:    probes{wake: make(chan struct{}, 1), turns: make(chan struct{}, maxProbes), sent: map[string]*upstream{}},
+		refreshes: make(chan *refresh, 64), silent: make(chan struct{}, 1),
 	}
 	f.cache.refresh = f.wantRefresh
 	f.routes.Store(&routes{def: &group{}})

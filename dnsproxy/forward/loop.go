@@ -17,10 +17,14 @@ import (
 // probeAgain is how often a disabled upstream is looked at again.
 const probeAgain = 60 * time.Second
 
+// maxProbes is how many probes are under way at once. Each has a socket.
+const maxProbes = 64
+
 // probes find upstreams that send our questions back to us: a question for <secret>.<n>.loop.test goes to each
 // upstream, and the upstream whose question comes in here is disabled.
 type probes struct {
-	wake chan struct{} // asks for a round soon
+	wake  chan struct{} // asks for a round soon
+	turns chan struct{} // held by the probes under way
 
 	mu   sync.Mutex // guards sent
 	sent map[string]*upstream
@@ -50,7 +54,13 @@ func (f *Forwarder) findLoops(ctx context.Context) {
 	var round sync.WaitGroup
 	defer round.Wait()
 	for n, u := range f.routes.Load().upstreams() {
+		select {
+		case f.probes.turns <- struct{}{}:
+		case <-ctx.Done():
+			return
+		}
 		round.Go(func() {
+			defer func() { <-f.probes.turns }()
 			var random [16]byte
 			_, _ = rand.Read(random[:])
 			secret := hex.EncodeToString(random[:])

@@ -64,6 +64,9 @@ func Load(paths []string, agent Agent) (c *Config, problems []string) {
 		if err := p.readPath(path); err != nil {
 			p.problems = append(p.problems, "dnsmasq_conf: "+err.Error())
 		}
+		if p.stopped {
+			return nil, p.problems
+		}
 	}
 	p.warnOfUnreadDirectory(paths)
 	return p.finish()

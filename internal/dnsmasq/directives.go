@@ -201,6 +201,9 @@ func unknown(name string) error {
 }
 
 func nearest(name string) (near string) {
+	if len(name) > 64 { // no typing error, and slow to compare
+		return ""
+	}
 	best := max(2, len(name)/3) + 1
 	for _, known := range slices.Sorted(maps.Keys(directives)) {
 		if d := spelling.Distance(name, strings.ToLower(known)); d < best {

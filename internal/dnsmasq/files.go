@@ -3,18 +3,15 @@ package dnsmasq
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"berth/internal/textfile"
 )
-
-// maxFileSize allows for block lists of millions of lines.
-const maxFileSize = 128 << 20
 
 // packageLeftovers are the suffixes that distributions tell dnsmasq to skip.
 var packageLeftovers = []string{
@@ -34,63 +31,58 @@ func (p *parser) readFile(name string) error {
 	if err != nil {
 		return err
 	}
-	if p.wasRead(info) || name == os.DevNull {
+	if p.seen[idOf(info)] || name == os.DevNull {
 		return nil
 	}
-	text, err := readText(name)
+	if p.depth == maxDepth {
+		return p.exceeded(maxDepth, "files that include one another")
+	}
+	if p.bytes += info.Size(); p.bytes > maxBytes {
+		return fmt.Errorf("%s: %w", name, p.exceeded(maxBytes>>20, "MiB for all files"))
+	}
+	data, err := ReadFile(name, maxBytes)
 	if err != nil {
 		return err
 	}
-	p.seen = append(p.seen, info)
+	p.seen[idOf(info)] = true
 	p.Files = append(p.Files, name)
-	p.parse(name, text)
+	p.depth++
+	p.parse(name, string(textfile.Clean(data)))
+	p.depth--
 	return nil
 }
 
-func (p *parser) wasRead(info os.FileInfo) bool {
-	return slices.ContainsFunc(p.seen, func(seen os.FileInfo) bool { return os.SameFile(seen, info) })
-}
+// fileID is the same for all names of a file.
+type fileID struct{ device, inode uint64 }
 
-func readText(name string) (string, error) {
-	// A pipe may never end, and would be empty at a reload.
-	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
-		return "", fmt.Errorf("%s is not a regular file", name)
-	}
-	f, err := os.Open(name)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, maxFileSize+1))
-	if err != nil {
-		return "", err
-	}
-	if len(data) > maxFileSize {
-		return "", fmt.Errorf("%s is larger than %d MiB", name, maxFileSize>>20)
-	}
-	return string(textfile.Clean(data)), nil
+func idOf(info os.FileInfo) fileID {
+	stat := info.Sys().(*syscall.Stat_t)
+	return fileID{uint64(stat.Dev), stat.Ino} //nolint:unconvert // Dev has 32 bits on some systems
 }
 
 func (p *parser) readDir(dir string, suffixes []string) error {
-	files, err := listDir(dir, suffixes)
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	if err := p.countFiles(len(entries)); err != nil {
+		return err
+	}
+	files, err := configFiles(dir, entries, suffixes)
 	if err != nil {
 		return err
 	}
 	p.Files = append(p.Files, dir) // so that auto_reload_config sees a new file
 	for _, name := range files {
-		if err := p.readFile(name); err != nil {
+		if err := p.readFile(name); err != nil || p.stopped {
 			return err
 		}
 	}
 	return nil
 }
 
-// listDir returns the configuration files of a directory, sorted by name.
-func listDir(dir string, suffixes []string) (files []string, err error) {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
+// configFiles returns the configuration files among the entries of a directory.
+func configFiles(dir string, entries []os.DirEntry, suffixes []string) (files []string, err error) {
 	for _, e := range entries {
 		if IsBackup(e.Name()) || !passes(e.Name(), suffixes) {
 			continue
@@ -138,11 +130,12 @@ func (p *parser) warnOfUnreadDirectory(paths []string) {
 		if filepath.Base(path) != "dnsmasq.conf" {
 			continue
 		}
-		files, _ := listDir(dir, packageLeftovers) // no directory, no warning
+		entries, _ := os.ReadDir(dir) // no directory, no warning
+		files, _ := configFiles(dir, entries, packageLeftovers)
 		files = slices.DeleteFunc(files, func(name string) bool { return filepath.Base(name) == "README" })
 		anyRead := slices.ContainsFunc(files, func(name string) bool {
 			info, err := os.Stat(name)
-			return err == nil && p.wasRead(info)
+			return err == nil && p.seen[idOf(info)]
 		})
 		if len(files) > 0 && !anyRead {
 			p.Warnings = append(p.Warnings, fmt.Sprintf(
@@ -155,6 +148,9 @@ func (p *parser) confFile(l line) error {
 	if l.value() == "" {
 		return nil
 	}
+	if err := p.countFiles(1); err != nil {
+		return err
+	}
 	return p.readFile(l.value())
 }
 
@@ -162,6 +158,9 @@ func (p *parser) confDir(l line) error {
 	f := l.fields()
 	if f[0] == "" {
 		return nil
+	}
+	if err := p.countFiles(1); err != nil {
+		return err
 	}
 	return p.readDir(f[0], f[1:])
 }

@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"berth/internal/textfile"
 )
 
 // localData has the directives that make records.
@@ -241,7 +243,7 @@ func (p *parser) domain(l line) error {
 	p.data.rangeDomains = append(p.data.rangeDomains, rangeDomain{r, name})
 	if field(rest, 0) == "local" && name != "" {
 		prefix, _ := parsePrefix(f[1])
-		return p.addServer(append(reverseZones(prefix), name), "")
+		return p.addReverseServer(prefix, "", name)
 	}
 	return nil
 }
@@ -252,8 +254,8 @@ func (p *parser) readSearchDomain() {
 		return
 	}
 	file := cmp.Or(p.ResolvFile, "/etc/resolv.conf")
-	text, _ := readText(file) // no file, no search line
-	for line := range strings.Lines(text) {
+	data, _ := ReadFile(file, MaxResolvConf) // no file, no search line
+	for line := range strings.Lines(string(textfile.Clean(data))) {
 		if f := strings.Fields(line); field(f, 0) == "search" && len(f) > 1 {
 			p.data.domain, _ = parseName(f[1])
 			return

@@ -25,8 +25,14 @@ type parser struct {
 	agent    Agent
 	at       position
 	problems []string
-	seen     []os.FileInfo
+	seen     map[fileID]bool
 	warned   map[string]bool // directives that were reported as ignored
+
+	// What counts against the limits.
+	bytes                      int64
+	files, depth, reverseZones int
+	serverNames                map[string]bool
+	stopped                    bool // by a limit
 
 	noHosts, noResolv bool
 	resolvFiles       []string
@@ -46,7 +52,7 @@ func newParser(agent Agent) *parser {
 	agent.Domains = slices.DeleteFunc(agent.Domains, func(d string) bool { return d == "" })
 	return &parser{
 		Config: &Config{Listen: Listen{Port: 53}},
-		agent:  agent, warned: map[string]bool{},
+		agent:  agent, warned: map[string]bool{}, seen: map[fileID]bool{}, serverNames: map[string]bool{},
 		servers: map[string][]server{}, cnames: map[string]string{},
 	}
 }
@@ -76,14 +82,27 @@ func (p *parser) parse(file, text string) {
 	p.at = position{file: file}
 	for raw := range strings.Lines(text) {
 		p.at.line++
-		l, err := parseLine(raw)
-		if err == nil && (l.name != "" || l.hasValue) {
-			err = p.apply(l)
-		}
-		if err != nil {
+		if err := p.parseDirective(raw); err != nil {
 			p.fail(p.at, "%v", err)
 		}
+		if p.stopped || len(p.problems) > maxMessages {
+			return
+		}
 	}
+}
+
+func (p *parser) parseDirective(raw string) error {
+	if len(raw) > maxLine {
+		return p.exceeded(maxLine, "bytes in a line")
+	}
+	l, err := parseLine(raw)
+	if err != nil || l.name == "" && !l.hasValue {
+		return err
+	}
+	if err := p.apply(l); err != nil || p.stopped {
+		return err
+	}
+	return p.checkLists()
 }
 
 func (p *parser) finish() (*Config, []string) {

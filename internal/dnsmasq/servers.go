@@ -82,7 +82,16 @@ func (p *parser) revServer(l line) error {
 	if err != nil {
 		return err
 	}
-	return p.addServer(reverseZones(prefix), strings.Join(f[1:], ","))
+	return p.addReverseServer(prefix, strings.Join(f[1:], ","))
+}
+
+// addReverseServer is addServer for the reverse zones of a network, and for further patterns.
+func (p *parser) addReverseServer(network netip.Prefix, text string, further ...string) error {
+	zones := reverseZones(network)
+	if p.reverseZones += len(zones); p.reverseZones > maxReverseZones {
+		return p.exceeded(maxReverseZones, "reverse zones")
+	}
+	return p.addServer(append(zones, further...), text)
 }
 
 func (p *parser) addServer(patterns []string, text string) (err error) {
@@ -90,6 +99,11 @@ func (p *parser) addServer(patterns []string, text string) (err error) {
 	if text != "" && text != "#" {
 		if s, err = p.parseServer(text); err != nil {
 			return err
+		}
+	}
+	if s.host != "" { // each is looked up
+		if p.serverNames[s.host] = true; len(p.serverNames) > maxServers {
+			return p.exceeded(maxServers, "servers with a host name")
 		}
 	}
 	for _, pattern := range patterns {
@@ -100,12 +114,27 @@ func (p *parser) addServer(patterns []string, text string) (err error) {
 		case text == "#":
 			p.Domains.rule(pattern).standard = true
 		case pattern == anyName:
-			p.defaults = append(p.defaults, s)
+			p.defaults, err = p.appendServer(p.defaults, s)
 		default:
-			p.servers[pattern] = append(p.servers[pattern], s)
+			p.servers[pattern], err = p.appendServer(p.servers[pattern], s)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// appendServer adds s unless an earlier line has named it.
+func (p *parser) appendServer(list []server, s server) ([]server, error) {
+	same := func(other server) bool { other.at = s.at; return other == s }
+	if slices.ContainsFunc(list, same) {
+		return list, nil
+	}
+	if len(list) == maxServers {
+		return list, p.exceeded(maxServers, "servers for the same names")
+	}
+	return append(list, s), nil
 }
 
 // finishServers makes the groups of upstreams, without those that the agent has replaced.
@@ -131,6 +160,10 @@ func (p *parser) finishServers() {
 		}
 		key := strings.Join(group, " ")
 		if groups[key] == 0 {
+			if len(p.Groups) == maxListed {
+				p.fail(p.servers[pattern][0].at, "server: %v", p.exceeded(maxListed, "different sets of servers"))
+				return
+			}
 			p.Groups = append(p.Groups, Group{pattern, group})
 			groups[key] = len(p.Groups)
 		}

@@ -1,0 +1,45 @@
+package dnsmasq
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"syscall"
+)
+
+// MaxResolvConf is the size of the largest resolv.conf that is read.
+const MaxResolvConf = 64 << 10
+
+// ReadFile reads a regular file of at most limit bytes. A pipe or a device may never end, and would
+// be empty at a reload.
+func ReadFile(name string, limit int64) ([]byte, error) {
+	tooLarge := fmt.Errorf("%s is larger than the limit of %s", name, sizeText(limit))
+	info, err := os.Stat(name)
+	switch {
+	case err != nil:
+		return nil, err
+	case !info.Mode().IsRegular():
+		return nil, fmt.Errorf("%s is not a regular file", name)
+	case info.Size() > limit:
+		return nil, tooLarge
+	}
+	f, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // it may be a pipe by now
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	data := bytes.NewBuffer(make([]byte, 0, info.Size()+bytes.MinRead))
+	n, err := data.ReadFrom(io.LimitReader(f, limit+1))
+	if n > limit {
+		return nil, tooLarge
+	}
+	return data.Bytes(), err
+}
+
+func sizeText(n int64) string {
+	if n < 1<<20 {
+		return fmt.Sprintf("%d KiB", n>>10)
+	}
+	return fmt.Sprintf("%d MiB", n>>20)
+}
