@@ -174,7 +174,7 @@ func overTCP(t *testing.T, addr string, packet []byte) []byte {
 	defer c.Close()
 	testutil.NoError(t, writeMessage(c, packet))
 	_ = c.(*net.TCPConn).CloseWrite() // it may be closed already
-	msg, err := readMessage(c, 5*time.Second, 5*time.Second, func() {})
+	msg, err := readMessage(c)
 	if err != nil {
 		return nil
 	}

@@ -237,7 +237,7 @@ var rfcChecks = map[string]func(*rfcCase){
 		conn := dialTCP(c.t, c.s)
 		for range 3 {
 			testutil.NoError(c.t, writeMessage(conn, dnstest.Packet(0x0100, [4]uint16{1}, dnstest.WebA)))
-			_, err := readMessage(conn, 5*time.Second, 5*time.Second, func() {})
+			_, err := readMessage(conn)
 			testutil.NoError(c.t, err)
 		}
 	},

@@ -2,20 +2,23 @@ package dnsproxy
 
 import (
 	"context"
-	"encoding/binary"
-	"io"
 	"net"
 	"net/netip"
 	"sync"
 	"time"
 
+	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
 
 	"github.com/miekg/dns"
 )
 
-// tcpParallel is how many questions of one connection are answered at once.
-const tcpParallel = 32
+const (
+	// tcpParallel is how many queries of one connection may wait for other hosts.
+	tcpParallel = 32
+	// tcpBatch is the size from which responses are sent although more queries have arrived.
+	tcpBatch = 16 << 10
+)
 
 // tcpTimes are the limits of a connection.
 type tcpTimes struct {
@@ -65,9 +68,11 @@ type tcpConn struct {
 	conn  *net.TCPConn
 	src   netip.AddrPort
 	c     *counters
-	slots chan struct{} // held by questions being answered
+	slots chan struct{} // held by queries that wait for other hosts
 
-	write sync.Mutex // one reply at a time
+	stream *stream
+	write  sync.Mutex // one write at a time
+	later  sync.WaitGroup
 
 	idle    int64 // unix nanoseconds since when it is idle; 0: busy; guarded by the connTable
 	pending int   // questions without an answer; guarded by the connTable
@@ -81,86 +86,118 @@ func newTCPConn(s *Server, conn *net.TCPConn, c *counters) *tcpConn {
 	}
 }
 
-// serve answers the questions of the connection, up to tcpParallel at a time and not always in order. It returns when the
-// client leaves, is too slow or is idle.
+// serve answers the queries of the connection, not always in order. It returns when the client leaves, is too slow or is
+// idle.
 func (t *tcpConn) serve(ctx context.Context) {
 	stop := context.AfterFunc(ctx, func() { t.conn.Close() })
 	defer stop()
-	var busy sync.WaitGroup
 	defer t.conn.Close()
-	defer busy.Wait()
+	defer t.later.Wait()
 	if !t.s.admits(t.s.zones.set.Load(), t.src.Addr()) {
 		t.c.refused.Add(1)
 		return
 	}
+	var err error
+	if t.stream, err = newStream(t.conn); err != nil {
+		return
+	}
 	for wait := t.s.tcpTimes.first; ; wait = t.s.tcpTimes.idle {
-		msg, err := readMessage(t.conn, wait, t.s.tcpTimes.message, func() { t.s.conns.busy(t) })
-		if err != nil {
+		if !t.stream.begun() && t.stream.read(time.Now().Add(wait)) != nil {
 			return
 		}
-		t.slots <- struct{}{}
-		busy.Go(func() {
-			t.answer(ctx, msg)
-			<-t.slots
-			t.s.conns.answered(t)
-		})
+		t.s.conns.busy(t)
+		for deadline := time.Now().Add(t.s.tcpTimes.message); !t.stream.complete(); {
+			if t.stream.read(deadline) != nil {
+				return
+			}
+		}
+		if !t.answerArrived(ctx) {
+			return
+		}
+		t.s.conns.answered(t)
 	}
 }
 
-// answer answers one question.
-func (t *tcpConn) answer(ctx context.Context, msg []byte) {
-	reply := t.s.answerWhole(ctx, t.src, msg, t.c)
-	if reply == nil {
-		return
+// tcpScratch is the memory for answering. Idle connections hold none.
+type tcpScratch struct {
+	q      wire.Query
+	out    [socket.MaxReply]byte
+	framed []byte
+}
+
+var tcpScratches = sync.Pool{New: func() any { return new(tcpScratch) }}
+
+// answerArrived answers the queries that have been read. Responses from memory share one write; only a query for other
+// hosts gets a goroutine. false: the connection has to be closed.
+func (t *tcpConn) answerArrived(ctx context.Context) bool {
+	scratch := tcpScratches.Get().(*tcpScratch)
+	defer tcpScratches.Put(scratch)
+	q := &scratch.q
+	q.Src, q.TCP = t.src, true
+	flush := func() bool {
+		sent := t.send(scratch.framed)
+		scratch.framed = scratch.framed[:0]
+		return sent
+	}
+	for t.stream.complete() {
+		msg := t.stream.next()
+		if len(msg) < wire.HeaderLen {
+			flush()
+			return false
+		}
+		reply, later := t.s.respondGuarded(q, msg, scratch.out[:0], t.c)
+		scratch.framed = appendMessage(scratch.framed, reply)
+		if (later != nil || len(scratch.framed) >= tcpBatch) && !flush() {
+			return false
+		}
+		if later != nil {
+			t.askOthers(ctx, q.Clone(), later)
+		}
+	}
+	return flush()
+}
+
+// askOthers starts to answer a query that needs other hosts. It waits while tcpParallel others do.
+func (t *tcpConn) askOthers(ctx context.Context, q *wire.Query, p *plan) {
+	t.slots <- struct{}{}
+	t.s.conns.busy(t)
+	t.later.Go(func() {
+		t.send(appendMessage(nil, t.s.awaitOthers(ctx, q, p, t.c)))
+		<-t.slots
+		t.s.conns.answered(t)
+	})
+}
+
+// send closes the connection and returns false if the client does not read.
+func (t *tcpConn) send(framed []byte) bool {
+	if len(framed) == 0 {
+		return true
 	}
 	t.write.Lock()
 	defer t.write.Unlock()
-	_ = t.conn.SetWriteDeadline(time.Now().Add(t.s.tcpTimes.write))
-	if writeMessage(t.conn, reply) != nil {
-		t.conn.Close() // the client does not read
+	if t.stream.write(framed, t.s.tcpTimes.write) != nil {
+		t.conn.Close()
+		return false
 	}
+	return true
 }
 
 // answerWhole makes the reply to a message, in full length. It blocks until there is one; nil means that the client gets none.
 func (s *Server) answerWhole(ctx context.Context, src netip.AddrPort, msg []byte, c *counters) []byte {
 	q := &wire.Query{Src: src, TCP: true}
-	out := make([]byte, 0, 1024)
-	reply, later := s.respondGuarded(q, msg, out, c)
+	reply, later := s.respondGuarded(q, msg, make([]byte, 0, 1024), c)
 	if later == nil {
 		return reply
 	}
-	if !s.slots.take(src.Addr()) {
+	return s.awaitOthers(ctx, q, later, c)
+}
+
+// awaitOthers makes the reply to a query that needs other hosts, or SERVFAIL if too many wait already.
+func (s *Server) awaitOthers(ctx context.Context, q *wire.Query, p *plan, c *counters) []byte {
+	if !s.slots.take(q.Src.Addr()) {
 		c.shed.Add(1)
-		return q.Fail(out, dns.RcodeServerFailure, wire.NoEDE)
+		return q.Fail(nil, dns.RcodeServerFailure, wire.NoEDE)
 	}
-	defer s.slots.free(src.Addr())
-	return s.laterGuarded(ctx, q, later, c)
-}
-
-// readMessage reads one message. The first byte must arrive within wait, the others within rest after that. begun is
-// called after the first byte.
-func readMessage(conn net.Conn, wait, rest time.Duration, begun func()) ([]byte, error) {
-	var head [2]byte
-	_ = conn.SetReadDeadline(time.Now().Add(wait))
-	if _, err := io.ReadFull(conn, head[:1]); err != nil {
-		return nil, err
-	}
-	begun()
-	_ = conn.SetReadDeadline(time.Now().Add(rest))
-	if _, err := io.ReadFull(conn, head[1:]); err != nil {
-		return nil, err
-	}
-	n := int(binary.BigEndian.Uint16(head[:]))
-	if n < wire.HeaderLen {
-		return nil, io.ErrUnexpectedEOF
-	}
-	msg := make([]byte, n)
-	_, err := io.ReadFull(conn, msg)
-	return msg, err
-}
-
-// writeMessage writes a message and its length at once.
-func writeMessage(conn net.Conn, msg []byte) error {
-	_, err := conn.Write(append(wire.Put16(make([]byte, 0, 2+len(msg)), uint16(len(msg))), msg...))
-	return err
+	defer s.slots.free(q.Src.Addr())
+	return s.laterGuarded(ctx, q, p, c)
 }

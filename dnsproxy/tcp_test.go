@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"slices"
 	"testing"
 	"time"
 
@@ -38,6 +39,45 @@ func dialTCP(t *testing.T, s *Server) net.Conn {
 	t.Cleanup(func() { c.Close() })
 	_ = c.SetDeadline(time.Now().Add(10 * time.Second))
 	return c
+}
+
+func writeMessage(conn net.Conn, msg []byte) error {
+	_, err := conn.Write(appendMessage(nil, msg))
+	return err
+}
+
+func readMessage(conn net.Conn) ([]byte, error) {
+	_ = conn.SetReadDeadline(time.Now().Add(5 * time.Second))
+	return (&dns.Conn{Conn: conn}).ReadMsgHeader(nil)
+}
+
+// Messages may be cut anywhere, and may be longer than the buffer.
+func TestTCP_MessagesAcrossReads(t *testing.T) {
+	c := dialTCP(t, start(t, sample()))
+	var all []byte
+	const n = 300
+	for id := range uint16(n) {
+		m := dnstest.Message("web.service.consul", "A")
+		if m.Id = id; id%100 == 50 {
+			m.Extra = nil
+			m.SetEdns0(1232, false).IsEdns0().Option = []dns.EDNS0{&dns.EDNS0_PADDING{Padding: make([]byte, 60000)}}
+		}
+		packet, err := m.Pack()
+		testutil.NoError(t, err)
+		all = appendMessage(all, packet)
+	}
+	go func() {
+		for part := range slices.Chunk(all, 997) {
+			_, _ = c.Write(part)
+		}
+	}()
+	for id := range uint16(n) {
+		reply, err := readMessage(c)
+		testutil.NoError(t, err)
+		if wire.Get16(reply, 0) != id || wire.Get16(reply, 6) == 0 {
+			t.Fatalf("response %d: % x", id, reply[:wire.HeaderLen])
+		}
+	}
 }
 
 // closedWithin reads until the server closes and fails unless that takes between lo and hi.
@@ -128,7 +168,7 @@ func TestTCP_Pipelining(t *testing.T) {
 		testutil.NoError(t, writeMessage(c, m))
 	}
 	recv := func() uint16 {
-		m, err := readMessage(c, 5*time.Second, 5*time.Second, func() {})
+		m, err := readMessage(c)
 		testutil.NoError(t, err)
 		return wire.Get16(m, 0)
 	}
@@ -170,7 +210,7 @@ func TestTCP_ConnectionLimits(t *testing.T) {
 		c := dialTCP(t, s)
 		conns = append(conns, c)
 		testutil.NoError(t, writeMessage(c, dnstest.Packet(0x0100, [4]uint16{1}, dnstest.WebA)))
-		_, err := readMessage(c, 5*time.Second, 5*time.Second, func() {})
+		_, err := readMessage(c)
 		testutil.NoError(t, err)
 		// One after the other, so that the first one is idle for longest.
 		testutil.Eventually(t, 5*time.Second, time.Millisecond, func() error { return idleConns(s, i+1) })

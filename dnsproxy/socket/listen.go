@@ -50,7 +50,7 @@ func Listen(addr string) (*Binding, error) {
 
 func tryListen(addr string) (b *Binding, again bool, err error) {
 	want := netip.MustParseAddrPort(addr)
-	var lc net.ListenConfig
+	lc := net.ListenConfig{KeepAlive: -1} // idle connections are closed sooner, and it costs four system calls
 	l, err := lc.Listen(context.Background(), network("tcp", want), addr)
 	if err != nil {
 		return nil, false, bindError{"tcp", addr, err}
