@@ -144,8 +144,8 @@ bench-scale: build ## three servers and up to 1,000 hosts: costs, a lost server,
 	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables
 	BERTH_REQUIRE_FAULT=1 BERTH_FIGURES=1 $(GO) test -vet off -tags fault -timeout 10m -count=1 -v -run TestScale ./test/fault
 
-bench-dns: ## DNS next to dnsmasq and to a responder that does nothing
-	@BERTH_NO_DOCKER=1 scripts/setup.sh dnsperf dnsmasq-base
+bench-dns: build ## DNS next to dnsmasq, unbound and a responder that does nothing; BASELINE is an older binary
+	@BERTH_NO_DOCKER=1 scripts/setup.sh dnsmasq-base unbound iproute2
 	@test/bench/dns/bench.sh
 
 bench-ui: build ## the web interface with 10,000 instances: time to the first picture, frames, memory

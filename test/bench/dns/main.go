@@ -1,21 +1,18 @@
-// Command dns serves DNS for bench.sh: "berth" is dnsproxy with a catalog of so many instances and
-// a forwarder, "noop" answers each datagram with itself, the least that a UDP server can do, and "lone" is a client that
-// waits for each answer.
+// Command dns is the benchmark that bench.sh starts. "compare" runs it. It starts this program again
+// as "noop", which sends each query back, and as "berth", which is dnsproxy with a catalog of so many
+// instances.
 package main
 
 import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"os/signal"
 	"strconv"
 	"syscall"
 
 	"berth/dnsproxy"
-	"berth/dnsproxy/forward"
-	"berth/dnsproxy/socket"
 )
 
 func main() {
@@ -25,12 +22,12 @@ func main() {
 	switch args := os.Args[1:]; {
 	case len(args) == 2 && args[0] == "noop":
 		err = noop(ctx, args[1])
-	case len(args) == 4 && args[0] == "berth":
-		err = serve(ctx, args[1], args[2], args[3])
-	case len(args) == 3 && args[0] == "lone":
-		err = lone(ctx, args[1], args[2])
+	case len(args) == 3 && args[0] == "berth":
+		err = serve(ctx, args[1], args[2])
+	case len(args) > 0 && args[0] == "compare":
+		err = compare(ctx, args[1:])
 	default:
-		fmt.Fprintln(os.Stderr, "usage: dns noop ip:port, dns berth ip:port instances upstream, or dns lone ip:port name")
+		fmt.Fprintln(os.Stderr, "usage: dns compare [options], dns noop ip:port, or dns berth ip:port instances")
 		os.Exit(2)
 	}
 	if err != nil {
@@ -39,7 +36,7 @@ func main() {
 	}
 }
 
-func serve(ctx context.Context, addr, instances, upstream string) error {
+func serve(ctx context.Context, addr, instances string) error {
 	n, err := strconv.Atoi(instances)
 	if err != nil {
 		return err
@@ -50,39 +47,10 @@ func serve(ctx context.Context, addr, instances, upstream string) error {
 	}
 	s, err := dnsproxy.New(dnsproxy.Config{
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)), Addrs: []string{addr},
-		View:    view,
-		Forward: forward.Config{Upstreams: []string{upstream}, NoLoopProbe: true},
+		View: view, Access: dnsproxy.AccessConfig{RRLPerSecond: -1},
 	})
 	if err != nil {
 		return err
 	}
 	return s.Run(ctx)
-}
-
-func noop(ctx context.Context, addr string) error {
-	b, err := socket.Listen(addr)
-	if err != nil {
-		return err
-	}
-	for _, c := range b.UDP {
-		go echo(c)
-	}
-	<-ctx.Done()
-	return b.Close()
-}
-
-// echo sends every datagram back with the QR bit set.
-func echo(c *net.UDPConn) {
-	b, err := socket.NewBatch(c)
-	for err == nil {
-		var n int
-		n, err = b.Read()
-		for i := range n {
-			if msg, _ := b.Packet(i); len(msg) > 2 {
-				msg[2] |= 0x80
-				b.Reply(i, append(b.Room(), msg...))
-			}
-		}
-		b.Flush()
-	}
 }

@@ -1,0 +1,59 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+)
+
+func percentile(values []float64, p int) float64 {
+	if len(values) == 0 {
+		return 0
+	}
+	return slices.Sorted(slices.Values(values))[len(values)*p/100]
+}
+
+// median has the median of each figure, and the sum of the failed queries.
+func median(rounds []result) result {
+	of := func(figure func(result) float64) float64 {
+		var values []float64
+		for _, r := range rounds {
+			values = append(values, figure(r))
+		}
+		return percentile(values, 50)
+	}
+	m := result{
+		rate:      of(func(r result) float64 { return r.rate }),
+		p50:       of(func(r result) float64 { return r.p50 }),
+		p99:       of(func(r result) float64 { return r.p99 }),
+		cpu:       of(func(r result) float64 { return r.cpu }),
+		clientCPU: of(func(r result) float64 { return r.clientCPU }),
+		forwarded: of(func(r result) float64 { return r.forwarded }),
+		changes:   of(func(r result) float64 { return r.changes }),
+	}
+	for _, r := range rounds {
+		m.failed += r.failed
+	}
+	return m
+}
+
+// printRow compares each server with the peer that has the higher rate. In the ratios, more is
+// better for the rate, and less for p99 and CPU.
+func printRow(l load, servers []*server, results map[string][]result) {
+	peer := "dnsmasq"
+	if median(results["unbound"]).rate > median(results[peer]).rate {
+		peer = "unbound"
+	}
+	best := median(results[peer])
+	fmt.Printf("\n%s: latency at %d queries a second; ratios to %s\n", l.name, l.paced, peer)
+	fmt.Printf("%-9s %9s %6s %7s %8s %6s %7s %6s %14s %11s %6s\n",
+		"", "queries/s", "ratio", "p50 µs", "p99 µs", "ratio", "CPU µs", "ratio", "client CPU µs", "forwarded %", "failed")
+	for _, s := range servers {
+		m := median(results[s.name])
+		fmt.Printf("%-9s %9.0f %6.2f %7.0f %8.0f %6.2f %7.2f %6.2f %14.2f %11.1f %6.0f", s.name,
+			m.rate, m.rate/best.rate, m.p50, m.p99, m.p99/best.p99, m.cpu, m.cpu/best.cpu, m.clientCPU, m.forwarded, m.failed)
+		if m.changes > 0 {
+			fmt.Printf("  with %.0f changes a second", m.changes)
+		}
+		fmt.Println()
+	}
+}
