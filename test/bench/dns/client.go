@@ -133,11 +133,14 @@ func (c *client) sendDue() (wait time.Duration, err error) {
 		}
 		for conn.inFlight < c.window && (!c.tcp || conn.used < c.perConn) && !c.finished() {
 			if wait := c.untilNext(); wait > 0 {
-				return wait, nil
+				return wait, conn.flush()
 			}
 			if err := c.send(conn); err != nil {
 				return 0, err
 			}
+		}
+		if err := conn.flush(); err != nil {
+			return 0, err
 		}
 	}
 	return lostAfter, nil

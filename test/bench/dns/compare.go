@@ -24,6 +24,7 @@ type bench struct {
 	only                 *regexp.Regexp
 
 	upstream *upstream
+	agent    *server // berth
 	started  []*server
 }
 
@@ -94,7 +95,8 @@ func (b *bench) startAll(ctx context.Context) (servers []*server, err error) {
 	if b.baseline != "" {
 		err = errors.Join(err, b.startAgent(ctx, add("baseline"), b.baseline))
 	}
-	if err = errors.Join(err, b.startAgent(ctx, add("berth"), b.berth)); err != nil {
+	b.agent = add("berth")
+	if err = errors.Join(err, b.startAgent(ctx, b.agent, b.berth)); err != nil {
 		return nil, err
 	}
 	for _, s := range servers {
@@ -136,10 +138,15 @@ func (b *bench) measureAll(ctx context.Context, l load, servers []*server) (map[
 	return results, nil
 }
 
-// measureWithChanges changes the catalog meanwhile if the load says so. The peers have none.
+// measureWithChanges changes a catalog meanwhile if the load says so. A peer has none and runs next
+// to berth's: the machine is as busy, but the changes are not part of the peer's CPU time.
 func (b *bench) measureWithChanges(ctx context.Context, l load, s *server, queries [][]byte) (result, error) {
-	if !l.changes || s.api == "" {
+	if !l.changes {
 		return b.measure(ctx, l, s, queries)
+	}
+	agent := s
+	if s.api == "" {
+		agent = b.agent
 	}
 	var r result
 	changing, stop := context.WithCancel(ctx)
@@ -150,7 +157,7 @@ func (b *bench) measureWithChanges(ctx context.Context, l load, s *server, queri
 		r, err = b.measure(ctx, l, s, queries)
 		done <- err
 	}()
-	changes, err := s.changeCatalog(changing)
+	changes, err := agent.changeCatalog(changing)
 	err = errors.Join(err, <-done)
 	r.changes = changes
 	return r, err

@@ -15,6 +15,7 @@ type conn struct {
 	tcp      bool
 	inFlight int
 	used     int // queries sent since open
+	udp      datagrams
 	have     int // bytes of an incomplete message in buf
 	buf      [8192]byte
 }
@@ -44,33 +45,33 @@ func (c *conn) close() {
 	c.fd, c.inFlight, c.used, c.have = -1, 0, 0, 0
 }
 
-// send sends a query with another ID.
+// send sends a query with another ID; over UDP at the next flush.
 func (c *conn) send(id uint16, query []byte) error {
-	packet := make([]byte, 0, 512)
-	if c.tcp {
-		packet = wire.Put16(packet, uint16(len(query)))
-	}
+	framed := wire.Put16(make([]byte, 0, 512), uint16(len(query)))
+	framed = append(wire.Put16(framed, id), query[2:]...)
 	c.inFlight++
 	c.used++
-	_, err := unix.Write(c.fd, append(wire.Put16(packet, id), query[2:]...))
+	if !c.tcp {
+		c.udp.queue(framed[2:])
+		return nil
+	}
+	_, err := unix.Write(c.fd, framed)
 	return err
 }
 
+func (c *conn) flush() error { return c.udp.flush(c.fd) }
+
 // receive hands over the responses that have arrived. What is in flight on a broken socket is lost.
 func (c *conn) receive(got func(response []byte)) {
-	for more := true; more; more = !c.tcp && c.inFlight > 0 {
-		n, err := unix.Read(c.fd, c.buf[c.have:])
-		switch {
-		case err == unix.EAGAIN || err == unix.EINTR:
-			return
-		case n <= 0:
-			c.close()
-		case c.tcp:
-			c.split(c.buf[:c.have+n], got)
-		default:
-			c.inFlight--
-			got(c.buf[:n])
-		}
+	if !c.tcp {
+		n, _ := c.udp.receive(c.fd, got) // the queries count as lost
+		c.inFlight -= n
+		return
+	}
+	if n, err := unix.Read(c.fd, c.buf[c.have:]); n > 0 {
+		c.split(c.buf[:c.have+n], got)
+	} else if err != unix.EAGAIN {
+		c.close()
 	}
 }
 
