@@ -124,15 +124,14 @@ func (s *Server) Hidden(name string) string {
 func (b *build) fromHost(v View, name, service, tag string) plan {
 	service = strings.ToLower(service)
 	entries := v.Service(service)
-	ttl := b.serviceTTL(service, entries)
 	var own []*berth.HealthEntry
 	for _, e := range entries {
 		if e.Service.HasDNSName(name) {
 			own = append(own, e)
 		}
 	}
-	if len(own) > 0 {
-		entries = own
+	if len(own) == 0 || len(own) == len(entries) {
+		return b.fromRows(&catalogName{kind: kindService, name: service, tag: tag}, rows{instances: entries})
 	}
-	return b.service(entries, tag, ttl)
+	return b.service(own, tag, b.serviceTTL(service, entries))
 }

@@ -65,7 +65,7 @@ func (p *pool) update(b *build, entries []*berth.HealthEntry, tag string, ttl ui
 	}
 	used := p.usedClasses()
 	if p.members == nil || ttl != p.ttl || contradicts(used, p.used) {
-		p.members = make(map[recordKey]*member, len(entries))
+		p.members = make(map[recordKey]*member, p.tagged)
 		p.ttl, p.placed, p.recs, p.weights = ttl, nil, nil, counts[uint16]{}
 		gone, added = nil, entries
 	}

@@ -124,9 +124,13 @@ func (h *handler) setStatus(c *catalog, i int, st string) {
 func TestPool_ChangeCostsOnlyTheChange(t *testing.T) {
 	for name, typ := range map[string]uint16{
 		"big.service.consul.": dns.TypeA, "a.big.service.consul.": dns.TypeA, "_big._tcp.service.consul.": dns.TypeSRV,
+		"shop.example.lan.": dns.TypeA,
 	} {
-		c := largeService(500)
+		c := largeService(500, func(e *berth.HealthEntry) {
+			e.Service.Meta = map[string]string{berth.MetaNames: "shop.example.lan."}
+		})
 		h := newHandler(t, c, name, typ, false)
+		h.s.CatalogChanged([]berth.Change{{All: true}})
 		h.q.TCP, h.out = true, make([]byte, 0, dns.MaxMsgSize)
 		h.once()
 		down := 0
