@@ -145,7 +145,7 @@ bench-scale: build ## three servers and up to 1,000 hosts: costs, a lost server,
 	BERTH_REQUIRE_FAULT=1 BERTH_FIGURES=1 $(GO) test -vet off -tags fault -timeout 10m -count=1 -v -run TestScale ./test/fault
 
 bench-dns: build ## DNS next to dnsmasq, unbound and a responder that does nothing; BASELINE is an older binary
-	@BERTH_NO_DOCKER=1 scripts/setup.sh dnsmasq-base unbound iproute2
+	@BERTH_NO_DOCKER=1 scripts/setup.sh dnsmasq-base iproute2
 	@test/bench/dns/bench.sh
 
 bench-ui: build ## the web interface with 10,000 instances: time to the first picture, frames, memory

@@ -6,12 +6,14 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 PATH=$PATH:/usr/sbin
-for tool in dnsmasq unbound; do
-	if ! command -v "$tool" >/dev/null; then
-		echo "bench-dns: no $tool: apt-get install dnsmasq-base unbound" >&2
-		exit 1
-	fi
-done
+if ! command -v dnsmasq >/dev/null; then
+	echo "bench-dns: no dnsmasq: apt-get install dnsmasq-base" >&2
+	exit 1
+fi
+if ! command -v unbound >/dev/null; then # make leaves it to you: the package starts a resolver on port 53
+	echo "bench-dns: no unbound: apt-get install unbound && systemctl disable --now unbound" >&2
+	exit 1
+fi
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 go build -o "$dir/dns" .

@@ -49,7 +49,7 @@ func compare(ctx context.Context, args []string) error {
 	flags.TextVar(&b.clientIP, "client", loopback, "address of the clients")
 	flags.IntVar(&b.port, "port", 24500, "the first of 30 ports")
 	flags.IntVar(&b.rounds, "rounds", 5, "rounds, of which the median counts")
-	flags.DurationVar(&b.length, "for", 500*time.Millisecond, "length of a measurement")
+	flags.DurationVar(&b.length, "for", 400*time.Millisecond, "length of a measurement")
 	flags.TextVar(b.only, "only", b.only, "regular expression for the rows")
 	_ = flags.Parse(args) // exits
 

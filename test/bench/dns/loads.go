@@ -26,7 +26,10 @@ type load struct {
 }
 
 var (
+	// Bursts cost the client little, so they show what the server can do.
 	udp = traffic{sockets: 8, window: 12}
+	// Each query costs the client two system calls, as in dnsperf, which may bound the rate.
+	udpSingly = traffic{sockets: 32, window: 1}
 	// dnsmasq closes a connection after 100 queries, and serves 20 connections.
 	tcpPipelined = traffic{tcp: true, sockets: 10, window: 10, perConn: 100}
 	tcpOneQuery  = traffic{tcp: true, sockets: 10, window: 1, perConn: 1}
@@ -34,6 +37,7 @@ var (
 
 var loads = []load{
 	{name: "UDP, A of a service", queries: serviceA, traffic: udp, paced: 20_000},
+	{name: "UDP, the same without bursts", queries: serviceA, traffic: udpSingly, paced: 20_000},
 	{name: "UDP, SRV", queries: serviceSRV, traffic: udp, paced: 20_000},
 	{name: "UDP, cached", queries: cached, traffic: udp, paced: 20_000},
 	{name: "UDP, all forwarded", queries: misses, traffic: udp, paced: 5000},
