@@ -135,7 +135,7 @@ func (f *Forwarder) ask(ctx context.Context, g *group, q *wire.Query, fl *flight
 	timer := time.NewTimer(a.startFirst(ctx, o))
 	defer timer.Stop()
 	if g.policy == PolicyAll {
-		for a.next < len(a.ups) {
+		for a.next < min(len(a.ups), a.limit) {
 			a.startNext(ctx)
 		}
 	}

@@ -75,7 +75,7 @@ type CacheConfig struct {
 	StaleAfter time.Duration `default:"1.8s"`
 }
 
-// maxServers is the most upstreams for the same names. The policy all opens a socket to each.
+// maxServers is the most upstreams for the same names. They are sorted for each query.
 const maxServers = 256
 
 // Validate reports what the tags cannot judge.

@@ -82,6 +82,15 @@ func TestPolicy_All(t *testing.T) {
 	testutil.Equal(t, asked(a, b), []int64{4, 4})
 }
 
+func TestPolicy_AllWithMoreUpstreamsThanAttempts(t *testing.T) {
+	var list []*dnstest.Upstream
+	for range 9 {
+		list = append(list, dnstest.NewUpstream(t, "a.test. 60 A 192.0.2.1"))
+	}
+	s := start(t, upstreams(list...), func(c *setup) { c.Forward.Policy = PolicyAll })
+	testutil.Equal(t, len(ask(t, s, "a.test", "A").Answer), 1)
+}
+
 // TestPolicy_Fastest settles on the upstream that answers first.
 func TestPolicy_Fastest(t *testing.T) {
 	s, a, b := policy(t, PolicyFastest)
