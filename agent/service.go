@@ -2,12 +2,14 @@ package agent
 
 import (
 	"context"
+	"fmt"
 	"reflect"
 	"slices"
 	"time"
 
 	"berth"
 	"berth/agent/journal"
+	"berth/internal/limits"
 )
 
 // RegisterService registers a service for the API. It replaces what the API registered under that ID before and survives
@@ -30,9 +32,29 @@ func (a *Agent) RegisterService(ctx context.Context, def *berth.ServiceDefinitio
 		}
 	}
 	return a.change(ctx, "service "+w.def.ID, func(h *host) error {
+		if !replaceChecks {
+			if err := h.limitChecks(w.def.ID, w.def.Tags, def.CheckIDs()...); err != nil {
+				return err
+			}
+		}
 		h.registerService(w, checks, records, replaceChecks)
 		return nil
 	})
+}
+
+// limitChecks refuses what would take a service above the limits, with the checks that it has already.
+func (h *host) limitChecks(serviceID string, tags []string, checkIDs ...string) error {
+	have := h.byService[serviceID]
+	n := len(have)
+	for _, id := range checkIDs {
+		if _, known := have[id]; !known {
+			n++
+		}
+	}
+	if err := limits.CheckInstance(tags, n); err != nil {
+		return berth.Invalid(fmt.Sprintf("Service %q exceeds a limit: %v", serviceID, err))
+	}
+	return nil
 }
 
 // registerService takes the records of the service and its checks in that order.
@@ -84,6 +106,11 @@ func (a *Agent) RegisterCheck(ctx context.Context, def *berth.CheckDefinition) e
 	return a.change(ctx, "check "+id, func(h *host) error {
 		if w.def.ServiceID != "" && h.services[w.def.ServiceID] == nil {
 			return berth.ErrUnknownService
+		}
+		if svc := h.services[w.def.ServiceID]; svc != nil {
+			if err := h.limitChecks(w.def.ServiceID, svc.row.Tags, id); err != nil {
+				return err
+			}
 		}
 		changed := idSet{}
 		if h.source(berth.SourceAPI).setCheck(id, w) {

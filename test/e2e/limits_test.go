@@ -190,6 +190,11 @@ func TestLimits_SmallInputsThatExpand(t *testing.T) {
 	a.refuses("10,000 checks", service(`"Name":"s","Checks":[`+numbered(`{"TTL":"1h"}`, ",", 10_000)+`]`), "1000")
 	a.refuses("20,000 empty checks", external(`"Checks":[`+numbered(`{}`, ",", 20_000)+`]`), "1000")
 	a.refuses("300,000 empty checks", service(`"Checks":[`+numbered(`{}`, ",", 300_000)+`]`), "20000")
+	full := service(`"Name":"s","Checks":[` + numbered(`{"TTL":"1h"}`, ",", 1000) + `]`)
+	_, err = a.put(full.path, full.body)
+	testutil.NoError(t, err)
+	a.refuses("one more check", request{"PUT", "/v1/agent/check/register", `{"Name":"more","ServiceID":"s","TTL":"1h"}`}, "1000")
+	a.refuses("tags for the checks that stay", request{"PUT", "/v1/agent/service/register", `{"Name":"s","Tags":[` + tagsOf(9000) + `]}`}, "8388608")
 	a.refuses("a name of 500 KB", service(`"Name":"`+letters(500_000)+`"`), "4096")
 
 	// What is large because it asks for much is streamed: these are 85 MB.
