@@ -10,7 +10,6 @@ import (
 
 	"berth"
 	"berth/internal/acl"
-	"berth/internal/limits"
 )
 
 // catalogRegister answers PUT /v1/catalog/register.
@@ -30,6 +29,9 @@ func catalogRegister(c *call) (any, error) {
 	if err := mayRegister(c, r); err != nil {
 		return nil, err
 	}
+	if err := limitRegistration(c, r); err != nil {
+		return nil, err
+	}
 	if err := c.s.cfg.Store.Register(c.ctx, r); err != nil {
 		return nil, err
 	}
@@ -47,9 +49,6 @@ func completeRegistration(r *berth.Registration) error {
 		}
 		if err := s.Validate(); err != nil {
 			return err
-		}
-		if err := limits.CheckInstance(s.Tags, len(r.Checks)); err != nil {
-			return overLimit(err)
 		}
 	}
 	checks := r.Checks

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -244,7 +245,7 @@ func txnApply(c *call) (any, error) {
 		}
 	}
 	if len(response.Errors) == 0 {
-		if err := limitTrees(c, t.ops); err != nil {
+		if err := cmp.Or(limitTrees(c, t.ops), limitTxnInstances(c, t.ops)); err != nil {
 			return nil, err
 		}
 	}

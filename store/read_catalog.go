@@ -43,6 +43,11 @@ func (s *reads) NodePart(ctx context.Context, nameOrIDPrefix string, serviceIDs,
 	return out, err
 }
 
+// InstanceChecks returns an instance, or nil, with its own checks. It does not block.
+func (s *reads) InstanceChecks(node, id string) (*berth.ServiceInstance, []*berth.Check) {
+	return s.state().Read().InstanceChecks(node, id)
+}
+
 // Fleet returns all nodes with what is on them. With MinIndex it waits for a change after that, and returns the nodes with changes.
 func (s *reads) Fleet(ctx context.Context, o berth.QueryOptions) (out berth.Fleet, m berth.QueryMeta, err error) {
 	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {

@@ -55,7 +55,7 @@ func CheckInstance(tags []string, checks int) error {
 	if err := CheckCount("Checks", checks, Items); err != nil {
 		return err
 	}
-	if size := tagBytes(tags); size*checks > TagCopies {
+	if size := TagSize(tags); size*checks > TagCopies {
 		return fmt.Errorf("%d checks each repeat %d bytes of tags, and the limit is %d bytes in all: "+
 			"use fewer checks or tags", checks, size, TagCopies)
 	}
@@ -146,9 +146,10 @@ func checkMap(v reflect.Value, member string) error {
 	return nil
 }
 
-func tagBytes(tags []string) (n int) {
+// TagSize returns the bytes of all tags. An empty one counts too, as its copies take room.
+func TagSize(tags []string) (n int) {
 	for _, tag := range tags {
-		n += len(tag)
+		n += max(1, len(tag))
 	}
 	return n
 }

@@ -113,6 +113,11 @@ func (r *Reader) NodePart(name string, serviceIDs, checkIDs []string) *berth.Nod
 	return part
 }
 
+// InstanceChecks returns an instance, or nil, with its own checks.
+func (r *Reader) InstanceChecks(node, id string) (*berth.ServiceInstance, []*berth.Check) {
+	return r.Instance(node, id), r.db.checksOf(nil, node, id)
+}
+
 // Fleet returns the whole catalog, or only the nodes on which something has changed after the index since.
 func (r *Reader) Fleet(ws memdb.WatchSet, since uint64) (uint64, berth.Fleet) {
 	each[berth.ServiceInstance](r.db, ws, tableServices, nil)

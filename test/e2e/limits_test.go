@@ -195,6 +195,20 @@ func TestLimits_SmallInputsThatExpand(t *testing.T) {
 	testutil.NoError(t, err)
 	a.refuses("one more check", request{"PUT", "/v1/agent/check/register", `{"Name":"more","ServiceID":"s","TTL":"1h"}`}, "1000")
 	a.refuses("tags for the checks that stay", request{"PUT", "/v1/agent/service/register", `{"Name":"s","Tags":[` + tagsOf(9000) + `]}`}, "8388608")
+	checks := func(id string, n int) request {
+		return external(`"Checks":[` + numbered(`{"Name":"`+id+`#","ServiceID":"`+id+`"}`, ",", n) + `]`)
+	}
+	tagged := func(id string) request {
+		return external(`"Service":{"Service":"` + id + `","Tags":[` + tagsOf(100_000) + `]}`)
+	}
+	for _, r := range []request{tagged("a"), external(`"Service":{"Service":"b"}`), checks("b", 100)} {
+		_, err = a.put(r.path, r.body)
+		testutil.NoError(t, err)
+	}
+	a.refuses("checks for stored tags", checks("a", 100), "8388608")
+	a.refuses("tags for stored checks", tagged("b"), "8388608")
+	a.refuses("the same in a transaction", request{"PUT", "/v1/txn",
+		"[" + numbered(`{"Check":{"Verb":"set","Check":{"Node":"ext","CheckID":"#","ServiceID":"A"}}}`, ",", 100) + "]"}, "8388608")
 	a.refuses("a name of 500 KB", service(`"Name":"`+letters(500_000)+`"`), "4096")
 
 	// What is large because it asks for much is streamed: these are 85 MB.
