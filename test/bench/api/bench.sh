@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Requests per second of a durable berth server next to a server on net/http that does nothing but
 # wait for the disk before it answers a write, in turns on one machine and over loopback. Needs the ports BENCH_PORT to +8.
-# usage: bench.sh [options of the generator]; BENCH_CONFIG is further configuration of berth, BENCH_BEFORE the full path of an older binary to compare
+# usage: bench.sh [options of the generator]; BENCH_CONFIG is further configuration of berth, BASELINE the full path of an older binary to compare
 #        bench.sh tokens [options]: reads with a token, next to a berth without access control
 set -euo pipefail
 cd "$(dirname "$0")"
@@ -47,8 +47,8 @@ fi
 pids+=($!)
 curl -sfo "$dir/answer" --retry 20 --retry-delay 1 --retry-connrefused "127.0.0.1:$base"
 others=("noop=127.0.0.1:$base,${pids[1]}")
-if [ -n "${BENCH_BEFORE:-}" ]; then
-	berth $((base + 5)) "${BENCH_CONFIG:-}" "$BENCH_BEFORE"
+if [ -n "${BASELINE:-}" ]; then
+	berth $((base + 5)) "${BENCH_CONFIG:-}" "$BASELINE"
 	others+=("before=127.0.0.1:$((base + 5)),${pids[2]}")
 fi
 "$dir/api" "$@" "${others[@]}" berth=127.0.0.1:$((base + 1)),"${pids[0]}"
