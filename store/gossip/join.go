@@ -52,7 +52,7 @@ func (p *Pool) Join(ctx context.Context, addrs []string) (int, error) {
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
-	s := p.connected()
+	s := p.serf.Load()
 	if s == nil {
 		return 0, ErrNotRunning
 	}

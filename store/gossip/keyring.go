@@ -173,7 +173,7 @@ func (p *Pool) Keys() [][]byte {
 // Keyring runs one operation (list, install, use, remove) on all members of the pool.
 func (p *Pool) Keyring(op, key string, relay int, localOnly bool) berth.KeyringResponse {
 	out := berth.KeyringResponse{WAN: p.cfg.WAN, Datacenter: p.cfg.Datacenter, Keys: map[string]int{}, PrimaryKeys: map[string]int{}}
-	s := p.connected()
+	s := p.serf.Load()
 	switch {
 	case s == nil:
 		out.Error = ErrNotRunning.Error()

@@ -25,8 +25,6 @@ type network struct {
 	shun    func(from net.Addr) bool // nil: nobody; set before receive
 	packets chan *memberlist.Packet
 	streams chan net.Conn
-	needed  chan struct{} // 1 slot: somebody waits for started
-	started chan struct{} // closed when the real serf is complete
 	closing sync.Once
 	closed  chan struct{}
 	readers sync.WaitGroup
@@ -44,21 +42,6 @@ func (n *network) receive() {
 	n.readers.Go(n.acceptStreams)
 }
 
-// awaitSerf asks for the real serf and waits for it: serf must get nothing before it is complete. It returns false when the pool
-// has ended without one.
-func (n *network) awaitSerf() bool {
-	select {
-	case n.needed <- struct{}{}:
-	default:
-	}
-	select {
-	case <-n.started:
-		return true
-	case <-n.closed:
-		return false
-	}
-}
-
 func (n *network) readPackets() {
 	buf := make([]byte, 64<<10)
 	for {
@@ -69,7 +52,7 @@ func (n *network) readPackets() {
 			}
 			continue
 		}
-		if size == 0 || n.shun != nil && n.shun(from) || !n.awaitSerf() {
+		if size == 0 || n.shun != nil && n.shun(from) {
 			continue
 		}
 		metrics.IncrCounter([]string{"memberlist", "udp", "received"}, float32(size))
@@ -93,10 +76,6 @@ func (n *network) acceptStreams() {
 		if n.shun != nil && n.shun(c.RemoteAddr()) {
 			c.Close()
 			continue
-		}
-		if !n.awaitSerf() {
-			c.Close()
-			return
 		}
 		select {
 		case n.streams <- c:
@@ -133,7 +112,6 @@ var errDropped = errors.New("link is cut")
 // bind opens the pool's TCP and UDP sockets.
 func bind(cfg Config, logger *log.Logger) (*network, error) {
 	n := &network{log: logger, drop: cfg.Drop, packets: make(chan *memberlist.Packet), streams: make(chan net.Conn), closed: make(chan struct{})}
-	n.needed, n.started = make(chan struct{}, 1), make(chan struct{})
 	proto, err := n.open(cfg)
 	for tries := 1; err != nil && cfg.BindPort == 0 && tries < 10; tries++ {
 		proto, err = n.open(cfg) // the port that the system chose is free for TCP, but not for UDP

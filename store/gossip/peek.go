@@ -37,6 +37,13 @@ func (p *Pool) peek(addr string) []*memberlist.Node {
 	return seen.members
 }
 
+// unplugged is a network from which nothing comes, and which stays open.
+type unplugged struct{ *network }
+
+func (unplugged) PacketCh() <-chan *memberlist.Packet { return nil }
+func (unplugged) StreamCh() <-chan net.Conn           { return nil }
+func (unplugged) Shutdown() error                     { return nil }
+
 // observer keeps the members of a join, and admits none.
 type observer struct{ members []*memberlist.Node }
 

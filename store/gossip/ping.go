@@ -29,7 +29,6 @@ func Ping(ctx context.Context, addr netip.AddrPort, key string) error {
 		return err
 	}
 	defer sockets.Shutdown()
-	close(sockets.started)
 	sockets.receive()
 	c := memberlist.DefaultLANConfig()
 	c.Name, c.Logger, c.Transport, c.SecretKey = "port check", quiet, sockets, secret

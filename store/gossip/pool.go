@@ -129,67 +129,36 @@ func (p *Pool) Port() int { return p.net.port() }
 func (p *Pool) Run(ctx context.Context) error {
 	defer p.net.Shutdown()
 	p.shunFormer(ctx)
-	p.net.receive()
-	err := p.gossip(ctx)
+	s, err := p.start()
 	if err != nil {
-		err = fmt.Errorf("start gossip: %w", err)
+		return fmt.Errorf("start gossip: %w", err)
 	}
-	if s := p.serf.Swap(nil); s != nil {
-		if stop := s.Shutdown(); stop != nil {
-			err = errors.Join(err, fmt.Errorf("stop gossip: %w", stop))
-		}
-		p.saveKeyring()
+	p.net.receive() // serf must get nothing before it is complete
+	p.dispatch(ctx)
+	p.serf.Store(nil)
+	defer p.saveKeyring()
+	if err := s.Shutdown(); err != nil {
+		return fmt.Errorf("stop gossip: %w", err)
 	}
-	return err
-}
-
-// gossip starts serf and passes on its events until ctx ends. alone.go says why there may be two starts.
-func (p *Pool) gossip(ctx context.Context) error {
-	if err := writable(p.cfg.Snapshot); disk.Full(err) {
-		p.withoutSnapshot(err)
-	} else if err != nil {
-		return err
-	}
-	if !p.knowsOthers() {
-		if err := p.create(true); err != nil {
-			return err
-		}
-		if p.dispatch(ctx, p.net.needed); ctx.Err() != nil {
-			return nil
-		}
-		if err := writable(p.cfg.Snapshot); err != nil { // no reason to end an agent that runs
-			p.withoutSnapshot(err)
-		}
-	}
-	if err := p.create(false); err != nil {
-		return err
-	}
-	close(p.net.started)
-	p.dispatch(ctx, nil)
 	return nil
 }
 
-func (p *Pool) withoutSnapshot(why error) {
-	p.log.Warn("the members of the cluster cannot be saved for the next start", "err", why)
-	p.cfg.Snapshot = ""
-}
-
-// create starts a serf in place of the one that runs.
-func (p *Pool) create(alone bool) error {
+// start creates the serf, which at once joins the members of its snapshot.
+func (p *Pool) start() (*serf.Serf, error) {
+	if err := writable(p.cfg.Snapshot); disk.Full(err) {
+		p.log.Warn("the members of the cluster cannot be saved for the next start", "err", err)
+		p.cfg.Snapshot = ""
+	} else if err != nil {
+		return nil, err
+	}
 	p.tagging.Lock()
 	defer p.tagging.Unlock()
-	c := p.serfConfig()
-	if alone {
-		p.withoutTimers(c)
-	}
-	s, err := serf.Create(c)
+	s, err := serf.Create(p.serfConfig())
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if old := p.serf.Swap(s); old != nil {
-		return old.Shutdown()
-	}
-	return nil
+	p.serf.Store(s)
+	return s, nil
 }
 
 // SetTags changes the tags of this agent, and waits until the news is on its way.
@@ -209,8 +178,8 @@ func (p *Pool) Close() { p.net.Shutdown() }
 // saveEvery is how often the keys are compared with the keyring file. Until then serf has a file of its own with changed keys.
 const saveEvery = 5 * time.Second
 
-// dispatch passes serf's events to the callbacks until ctx ends or stop has a value, all that wait at once, and saves the keyring.
-func (p *Pool) dispatch(ctx context.Context, stop <-chan struct{}) {
+// dispatch passes serf's events to the callbacks until ctx ends, all that wait at once, and saves the keyring.
+func (p *Pool) dispatch(ctx context.Context) {
 	var save <-chan time.Time
 	if p.keyring != nil {
 		t := time.NewTicker(saveEvery)
@@ -220,8 +189,6 @@ func (p *Pool) dispatch(ctx context.Context, stop <-chan struct{}) {
 	for {
 		select {
 		case <-ctx.Done():
-			return
-		case <-stop:
 			return
 		case <-save:
 			p.saveKeyring()
@@ -346,7 +313,7 @@ const leaveLimit = 5 * time.Second
 // Leave tells the others that this agent leaves, and waits until the news has spread. It lets a running join end first:
 // news of a join after that of the leave would cancel the leave, and the others would see this agent fail.
 func (p *Pool) Leave() error {
-	s := p.connected()
+	s := p.serf.Load()
 	if s == nil {
 		return ErrNotRunning
 	}
@@ -360,7 +327,7 @@ func (p *Pool) Leave() error {
 
 // ForceLeave gives a failed member the status of one that left; with prune it is removed.
 func (p *Pool) ForceLeave(name string, prune bool) error {
-	s := p.connected()
+	s := p.serf.Load()
 	if s == nil {
 		return ErrNotRunning
 	}
@@ -372,7 +339,7 @@ func (p *Pool) ForceLeave(name string, prune bool) error {
 
 // UserEvent sends a user event to all members.
 func (p *Pool) UserEvent(name string, payload []byte) error {
-	s := p.connected()
+	s := p.serf.Load()
 	if s == nil {
 		return ErrNotRunning
 	}
