@@ -140,9 +140,12 @@ bench-cluster: build ## forming, fail-over, writes of three servers, changes to 
 	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables
 	BERTH_REQUIRE_FAULT=1 BERTH_FIGURES=1 $(GO) test -vet off -tags fault -timeout 15m -count=1 -v -run 'TestFigure|ThreeServersForm|LeaderKilled|AllServersGone' ./test/fault
 
-bench-scale: build ## three servers and up to 1,000 hosts: costs, a lost server, a power cut; then the law for 5,000 hosts
-	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables
-	BERTH_REQUIRE_FAULT=1 BERTH_FIGURES=1 $(GO) test -vet off -tags fault -timeout 10m -count=1 -v -run TestScale ./test/fault
+# More agents, and an older binary beside this one: make bench-scale AGENTS=200 BASELINE=/path/to/berth
+AGENTS ?= 100
+bench-scale: build ## up to 1,000 simulated hosts and the law for 5,000; then 100 real agents with gossip, ACLs, containers and the web UI
+	@scripts/setup.sh iproute2 iptables chromium
+	BERTH_REQUIRE_FAULT=1 BERTH_REQUIRE_DOCKER=1 BERTH_FIGURES=1 BERTH_AGENTS=$(AGENTS) BERTH_BASELINE=$(abspath $(BASELINE)) \
+		$(GO) test -vet off -tags fault -timeout 30m -count=1 -v -run 'TestScale|TestAgents' ./test/fault
 
 bench-dns: build ## DNS next to dnsmasq, unbound and a responder that does nothing; BASELINE is an older binary
 	@BERTH_NO_DOCKER=1 scripts/setup.sh dnsmasq-base iproute2

@@ -57,6 +57,9 @@ func (h *host) do(ctx context.Context, method, path, body string) ([]byte, http.
 	if err != nil {
 		return nil, nil, err
 	}
+	if h.token != "" {
+		req.Header.Set("X-Consul-Token", h.token)
+	}
 	resp, err := h.http.Do(req)
 	if err != nil {
 		return nil, nil, err

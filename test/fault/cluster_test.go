@@ -87,7 +87,7 @@ func newCluster(t testing.TB, o options) *Cluster {
 
 func (c *Cluster) add(p string, dc int, name string, server bool) *host {
 	n := len(c.hosts) + 1
-	h := &host{t: c.t, name: name, dc: fmt.Sprintf("dc%d", dc), server: server, ns: fmt.Sprintf("%s-%d", p, n), ip: fmt.Sprintf("10.214.%d.%d", dc, n)}
+	h := &host{t: c.t, name: name, dc: fmt.Sprintf("dc%d", dc), server: server, ns: fmt.Sprintf("%s-%d", p, n), ip: hostIP(dc, n)}
 	h.dir = filepath.Join(baseDir, h.ns)
 	testutil.NoError(c.t, os.MkdirAll(h.dir, 0o755))
 	testutil.NoError(c.t, os.MkdirAll(filepath.Join(etcNetns, h.ns), 0o755))
@@ -98,6 +98,9 @@ func (c *Cluster) add(p string, dc int, name string, server bool) *host {
 	c.hosts = append(c.hosts, h)
 	return h
 }
+
+// hostIP is the address of the nth host: 10.214.dc.n for the first 249.
+func hostIP(dc, n int) string { return fmt.Sprintf("10.214.%d.%d", dc+n/250*10, n%250) }
 
 // defaults fills in the configuration that all hosts share, with Consul's keys and the default timing.
 func (c *Cluster) defaults(h *host, o options) {

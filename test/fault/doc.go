@@ -15,4 +15,11 @@
 //	BERTH_FAULT_PARALLEL  how many run at once; default 2
 //	BERTH_FAULT_DURATION  the least duration of each; default 1m
 //	BERTH_FAULT_KEEP      if set, the hosts' logs stay in the temporary directory
+//
+// TestScale and TestAgents only measure, with simulated hosts and with real agents:
+// `make bench-scale`.
+//
+//	BERTH_AGENTS          the number of real agents; default 100
+//	BERTH_SAMPLES         the number of container starts that are timed; default 100
+//	BERTH_BASELINE        another binary that TestAgents measures first
 package fault

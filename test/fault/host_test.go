@@ -29,6 +29,7 @@ type host struct {
 	ns     string
 	dir    string // its disk: configuration, data, log
 	binary string // of the agent; "": the one under test
+	token  string // sent with the requests of the test
 	env    []string
 	wrap   []string       // put before the command line of berth
 	config map[string]any // with the keys of Consul's configuration files
