@@ -86,20 +86,22 @@ func (m merge) checkID(n *memberlist.Node, id string) error {
 	if id == m.p.cfg.NodeID {
 		return fmt.Errorf("member %q at %s has conflicting node ID %q with this agent: it was cloned with its data directory; delete node-id in one of the data directories", n.Name, n.Addr, id)
 	}
-	s := m.p.serf.Load()
-	if s == nil {
-		return nil
-	}
-	for _, other := range s.Members() {
-		if other.Tags["id"] == id && other.Name != n.Name && other.Status == serf.StatusAlive {
-			return fmt.Errorf("member %q at %s has conflicting node ID %q with member %q: delete node-id in one of their data directories", n.Name, n.Addr, id, other.Name)
+	if s := m.p.serf.Load(); s != nil && m.p.ids.lastClaimedByOther(id, n.Name) {
+		for _, other := range s.Members() {
+			if other.Tags["id"] == id && other.Name != n.Name && other.Status == serf.StatusAlive {
+				return fmt.Errorf("member %q at %s has conflicting node ID %q with member %q: delete node-id in one of their data directories", n.Name, n.Addr, id, other.Name)
+			}
 		}
 	}
+	m.p.ids.claim(id, n.Name)
 	return nil
 }
 
 // tagMagic is the first byte of tags in serf's encoding.
 const tagMagic = 255
+
+// tagHandle is shared, because a handle caches what it has found out about types.
+var tagHandle codec.MsgpackHandle
 
 // decodeTags reads a member's tags as serf encodes them.
 func decodeTags(meta []byte) (map[string]string, error) {
@@ -107,6 +109,6 @@ func decodeTags(meta []byte) (map[string]string, error) {
 		return map[string]string{"role": string(meta)}, nil
 	}
 	tags := map[string]string{}
-	err := codec.NewDecoderBytes(meta[1:], &codec.MsgpackHandle{}).Decode(&tags)
+	err := codec.NewDecoderBytes(meta[1:], &tagHandle).Decode(&tags)
 	return tags, err
 }

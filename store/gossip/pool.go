@@ -74,6 +74,7 @@ type Pool struct {
 	net     *network
 	keyring *memberlist.Keyring
 	remarks *remarks
+	ids     nodeIDs
 	serf    atomic.Pointer[serf.Serf]
 	tagging sync.Mutex // held while tags change, and while gossip starts with them
 	tags    map[string]string
@@ -216,6 +217,7 @@ func (p *Pool) handle(e serf.Event, members []berth.Member) []berth.Member {
 			bm := p.member(m)
 			if e.Type == serf.EventMemberReap {
 				bm.Status = berth.MemberLeft
+				p.ids.release(m.Tags["id"], m.Name)
 			}
 			members = append(members, bm)
 		}
