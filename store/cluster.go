@@ -39,6 +39,7 @@ type cluster struct {
 	wan   *gossip.Pool // nil: this agent is not in the WAN pool; clients never are
 
 	isolated bool // see isolate
+	lanIndex memberIndex
 
 	changed      struct{ leader, members, wan, acl signal.Broadcast }
 	mode         atomic.Pointer[string] // of access control, in the configuration
@@ -205,12 +206,15 @@ func (c *cluster) servers() []member.Server {
 	return member.Servers(c.lan.Members())
 }
 
+// indexed is the LAN pool as of its last event.
+func (c *cluster) indexed() *indexedMembers { return c.lanIndex.get(c.lan.Members) }
+
 // addressOf returns the server port of the living server with an ID, or "".
 func (c *cluster) addressOf(id string) string {
 	if id == c.id {
 		return c.addr
 	}
-	for _, srv := range c.servers() {
+	for _, srv := range c.indexed().servers {
 		if srv.ID == id && srv.Status == berth.MemberAlive {
 			return srv.Addr
 		}
@@ -221,7 +225,7 @@ func (c *cluster) addressOf(id string) string {
 // aliveServers lists the addresses of this cluster's servers that are alive in gossip.
 func (c *cluster) aliveServers() []string {
 	var out []string
-	for _, srv := range c.servers() {
+	for _, srv := range c.indexed().servers {
 		if srv.Status == berth.MemberAlive && c.home.includes(srv) {
 			out = append(out, srv.Addr)
 		}
@@ -231,6 +235,7 @@ func (c *cluster) aliveServers() []string {
 
 // onLAN runs on the gossip goroutine: copy and signal only.
 func (c *cluster) onLAN(members []berth.Member) {
+	c.lanIndex.changed()
 	c.leaveGone(members)
 	c.onMembers(members)
 	c.changed.members.Fire()

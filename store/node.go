@@ -150,16 +150,14 @@ func (s *server) askNode(w http.ResponseWriter, r *http.Request, to target, body
 
 // agentOf finds the living agent of a node.
 func (s *server) agentOf(node string) (berth.Member, error) {
-	for _, m := range s.lan.Members() {
-		switch {
-		case !strings.EqualFold(m.Name, node):
-		case m.Status == berth.MemberAlive:
-			return m, nil
-		default:
-			return m, &silentError{node, fmt.Sprintf("its status is %q, see `berth members`", m.Status)}
-		}
+	m, known := s.indexed().byName[strings.ToLower(node)]
+	switch {
+	case !known:
+		return m, unknownNodeError(node)
+	case m.Status != berth.MemberAlive:
+		return m, &silentError{node, fmt.Sprintf("its status is %q, see `berth members`", m.Status)}
 	}
-	return berth.Member{}, unknownNodeError(node)
+	return m, nil
 }
 
 // whereWaits returns the address of the server at which a client agent waits for requests, "" if there is none.

@@ -1,0 +1,55 @@
+package store
+
+import (
+	"strings"
+	"sync"
+	"time"
+
+	"berth"
+	"berth/store/member"
+)
+
+// memberIndexAge limits the age of an index, because gossip has no event for a member that begins
+// to leave, or takes that back.
+const memberIndexAge = time.Second
+
+// memberIndex finds servers and members for requests and raft messages, which would otherwise each
+// copy and sort the whole LAN pool. The zero value is ready.
+type memberIndex struct {
+	mu   sync.Mutex // guards last
+	last *indexedMembers
+}
+
+// indexedMembers never changes.
+type indexedMembers struct {
+	made    time.Time
+	servers []member.Server
+	byName  map[string]berth.Member // by lower-case name
+}
+
+// get returns the index of the members. It calls list only if they may have changed.
+func (x *memberIndex) get(list func() []berth.Member) *indexedMembers {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.last != nil && time.Since(x.last.made) < memberIndexAge {
+		return x.last
+	}
+	all := list()
+	x.last = &indexedMembers{
+		made: time.Now(), servers: member.Servers(all), byName: make(map[string]berth.Member, len(all)),
+	}
+	for _, m := range all {
+		name := strings.ToLower(m.Name)
+		if _, taken := x.last.byName[name]; !taken {
+			x.last.byName[name] = m
+		}
+	}
+	return x.last
+}
+
+// changed drops the index. Call it before anybody is told of the change.
+func (x *memberIndex) changed() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.last = nil
+}
