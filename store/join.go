@@ -17,7 +17,7 @@ import (
 )
 
 // When an agent comes back with another address, the others use the old address until the agent has failed. So an agent
-// joins again several times after its start.
+// joins again after its start, until the agents at its join addresses know it.
 const (
 	announceFor   = time.Minute
 	announceEvery = 3 * time.Second
@@ -43,6 +43,7 @@ func (c *cluster) Join(addrs []string, wan bool) (int, error) {
 		c.joinedByHand.Store(true)
 	}
 	n, err := pool.Join(context.Background(), addrs) // the method has no context
+	c.lanIndex.changed()                             // the events may come after the caller's next request
 	if errors.Is(err, gossip.ErrOnlySelf) {
 		return 1, nil // as it was asked for
 	}
@@ -55,6 +56,7 @@ func (c *cluster) joinLoop(ctx context.Context) error {
 	return c.keepJoined(ctx, &joining{
 		pool: "LAN", addrs: c.cfg.Join.LAN, limit: c.cfg.Join.Max, interval: c.cfg.Join.Interval,
 		changed: &c.changed.members, connected: c.lanConnected, join: c.joinLAN,
+		strangers: c.lan.Strangers,
 	})
 }
 
@@ -64,7 +66,7 @@ func (c *cluster) joinWANLoop(ctx context.Context) error {
 	}
 	return c.keepJoined(ctx, &joining{
 		pool: "WAN", addrs: c.cfg.Join.WAN, limit: c.cfg.Join.MaxWAN, interval: c.cfg.Join.IntervalWAN,
-		changed: &c.changed.wan, connected: c.wanConnected,
+		changed: &c.changed.wan, connected: c.wanConnected, strangers: c.wan.Strangers,
 		join: func(ctx context.Context, addrs []string) (int, error) { return c.wan.Join(ctx, addrs) },
 	})
 }
@@ -79,6 +81,24 @@ type joining struct {
 	changed   *signal.Broadcast
 	connected func() bool
 	join      func(context.Context, []string) (int, error)
+	strangers func(context.Context, []string) []string
+	joined    bool // a join of the addresses has succeeded
+}
+
+// announce joins those who may have this agent under an old address. A join makes both sides send
+// their whole member list, so a fleet that starts at once must not repeat it without need.
+func (j *joining) announce(ctx context.Context) {
+	if j.found == nil {
+		j.found, _ = joinAddresses(ctx, j.addrs)
+	}
+	addrs := j.found
+	if j.joined {
+		addrs = j.strangers(ctx, addrs)
+	}
+	if len(addrs) > 0 {
+		n, _ := j.join(ctx, addrs) // the next call tries again
+		j.joined = j.joined || n > 0
+	}
 }
 
 func (c *cluster) keepJoined(ctx context.Context, j *joining) error {
@@ -96,10 +116,7 @@ func (c *cluster) keepJoined(ctx context.Context, j *joining) error {
 			every := 10 * time.Second
 			if up && time.Since(began) < announceFor && !c.leaving.Load() {
 				every, wake = announceEvery, nil
-				if j.found == nil {
-					j.found, _ = joinAddresses(ctx, j.addrs)
-				}
-				_, _ = j.join(ctx, j.found) // the others may have this agent under an old address
+				j.announce(ctx)
 			}
 			if err := backoff.SleepOr(ctx, every, wake); err != nil {
 				return nil // the context ended
@@ -109,7 +126,7 @@ func (c *cluster) keepJoined(ctx context.Context, j *joining) error {
 		n, err := c.tryJoin(ctx, j)
 		if err == nil && n > 0 {
 			c.log.Info("joined", "pool", j.pool, "contacted", n)
-			failing = time.Time{}
+			j.joined, failing = true, time.Time{}
 		} else if errors.Is(err, gossip.ErrOnlySelf) || errors.Is(err, errOtherDatacenter) {
 			failing = time.Time{} // the names may lead to other agents later
 		} else if j.spent(&failing) {

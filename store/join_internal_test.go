@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"berth/internal/signal"
+	"berth/internal/testutil"
 )
 
 // The limit of tries is a time of so many intervals. The quick tries at the start do not count.
@@ -33,4 +34,22 @@ func TestJoining_LimitCountsIntervals(t *testing.T) {
 			t.Errorf("gave up after %v and %d tries", took, tries)
 		}
 	})
+}
+
+func TestAnnounce_RepeatsAJoinOnlyWithStrangers(t *testing.T) {
+	var joins [][]string
+	strangers := []string{"b"}
+	j := &joining{
+		addrs:     []string{"a", "b"},
+		strangers: func(context.Context, []string) []string { return strangers },
+		join: func(_ context.Context, addrs []string) (int, error) {
+			joins = append(joins, addrs)
+			return len(addrs), nil
+		},
+	}
+	j.announce(t.Context())
+	j.announce(t.Context())
+	strangers = nil
+	j.announce(t.Context())
+	testutil.Equal(t, joins, [][]string{{"a", "b"}, {"b"}})
 }

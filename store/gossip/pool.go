@@ -83,6 +83,7 @@ type Pool struct {
 
 	twins    chan string // 1 slot: another address at which a peer lists this node
 	snapshot string      // Config.Snapshot, also when it cannot be written
+	listedBy sync.Map    // as keys, the addresses of agents that have listed this one: see Strangers
 
 	saved     []byte // content of the keyring file
 	saveFails bool   // since the last success
