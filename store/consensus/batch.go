@@ -140,6 +140,7 @@ func (b *batcher) deliver(props []*proposal) {
 			b.log.disk.written.Fire()
 		}
 	}
+	b.log.commits.Fire()
 	for _, p := range props[:last] {
 		p.finish(applyError(outcome(p.future)))
 	}

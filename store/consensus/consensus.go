@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"berth"
+	"berth/internal/signal"
 	"berth/store/command"
 )
 
@@ -94,6 +95,7 @@ type Log struct {
 	notify chan bool // leadership gained and lost, in order
 	batch  *batcher
 
+	commits  signal.Broadcast // a batch of this leader is committed
 	identity identity
 	timeouts timeouts
 	tuning   tuning
@@ -131,7 +133,7 @@ func (l *Log) config() *raft.Config {
 	rc.LocalID, rc.Logger, rc.NotifyCh = raft.ServerID(l.opt.ID), l.log, l.notify
 	k := time.Duration(c.Multiplier)
 	rc.HeartbeatTimeout, rc.ElectionTimeout, rc.LeaderLeaseTimeout = k*baseHeartbeat, k*baseElection, k*baseLease
-	rc.CommitTimeout, rc.MaxAppendEntries = 20*time.Millisecond, maxBatchEntries
+	rc.MaxAppendEntries = maxBatchEntries
 	rc.SnapshotThreshold, rc.SnapshotInterval, rc.TrailingLogs = c.SnapshotThreshold, c.SnapshotInterval, c.TrailingLogs
 	rc.BatchApplyCh, rc.ShutdownOnRemove, rc.PreVoteDisabled = true, false, c.NoPreVote
 	rc.NoSnapshotRestoreOnStart = true // replay has done that, and more

@@ -94,7 +94,7 @@ func (t raftTransport) AppendEntriesPipeline(id raft.ServerID, addr raft.ServerA
 	if err != nil {
 		return nil, err
 	}
-	return newPipeline(stampedPipeline{p, t.log}), nil
+	return newPipeline(stampedPipeline{p, t.log}, t.log), nil
 }
 
 // pipeline passes answers on. After a refusal it closes itself, which ends a send that waits.
@@ -103,12 +103,18 @@ type pipeline struct {
 	answers chan raft.AppendFuture
 	close   sync.Once
 	closed  chan struct{}
-	done    chan struct{} // closed when pass has ended
+	running sync.WaitGroup
+
+	sending sync.Mutex                // held during a send, and guards sequel
+	sequel  raft.AppendEntriesRequest // without entries, and follows the last request (announce.go)
+	sent    chan struct{}             // has one slot: entries have been sent
 }
 
-func newPipeline(p raft.AppendPipeline) *pipeline {
-	w := &pipeline{AppendPipeline: p, answers: make(chan raft.AppendFuture), closed: make(chan struct{}), done: make(chan struct{})}
-	go w.pass()
+func newPipeline(p raft.AppendPipeline, commits commitSource) *pipeline {
+	w := &pipeline{AppendPipeline: p, answers: make(chan raft.AppendFuture), closed: make(chan struct{})}
+	w.sent = make(chan struct{}, 1)
+	w.running.Go(w.pass)
+	w.running.Go(func() { w.announceCommits(commits) })
 	return w
 }
 
@@ -119,12 +125,11 @@ func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.answers }
 func (p *pipeline) Close() error {
 	p.close.Do(func() { close(p.closed) })
 	err := p.AppendPipeline.Close()
-	<-p.done
+	p.running.Wait()
 	return err
 }
 
 func (p *pipeline) pass() {
-	defer close(p.done)
 	for {
 		var f raft.AppendFuture
 		select {
