@@ -196,7 +196,8 @@ func TestRestart_IsNoLeaveUnlessConfigured(t *testing.T) {
 	u.want("wait", "late")
 	testutil.Eventually(t, 20*time.Second, 20*time.Millisecond, func() error {
 		saved, _ := os.ReadFile(filepath.Join(u.dir, "data", "replica.snapshot"))
-		if !strings.Contains(string(saved), "late") {
+		journal, _ := os.ReadFile(filepath.Join(u.dir, "data", "replica.snapshot.journal"))
+		if !strings.Contains(string(saved)+string(journal), "late") {
 			return errors.New("the stored catalog lacks the newest service")
 		}
 		return nil
