@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"time"
 
 	"berth/internal/sealed"
 	"berth/store/command"
@@ -15,24 +14,6 @@ import (
 
 // magic starts the replica's file; the digit is its format version.
 const magic = "berthrep1\n"
-
-// save writes the replica to its file when it has changed, and returns the pause before the next write.
-func (r *Replica) save() time.Duration {
-	v := r.unsaved.Swap(nil)
-	if v == nil {
-		return 0
-	}
-	b, err := v.encode()
-	if err == nil {
-		err = sealed.Write(r.file, b, 0o600)
-	}
-	if err != nil {
-		r.log.Warn("the copy of the catalog cannot be saved, trying again", "err", err)
-		r.unsaved.CompareAndSwap(nil, v)
-		return savePauseMax
-	}
-	return min(max(time.Duration(len(b))*time.Second/saveRate, savePauseMin), savePauseMax)
-}
 
 func (v *version) encode() ([]byte, error) {
 	out := bytes.NewBufferString(magic)
@@ -53,11 +34,11 @@ func (r *Replica) load() error {
 	if err != nil {
 		return err
 	}
-	b, ok := bytes.CutPrefix(b, []byte(magic))
+	frames, ok := bytes.CutPrefix(b, []byte(magic))
 	if !ok {
 		return unknownFormat(b)
 	}
-	in := bytes.NewReader(b)
+	in := bytes.NewReader(frames)
 	l := r.newLoader()
 	for {
 		kind, payload, _, err := readFrame(in, nil)
@@ -80,6 +61,10 @@ func (r *Replica) load() error {
 			r.entryHash = e.EntryHash
 			r.store.Store(s)
 			r.filled.Store(true)
+			if err := r.replayJournal(b); err != nil {
+				r.log.Warn("the last changes of the replica are lost, servers will send them again",
+					"file", r.file+journalSuffix, "err", err)
+			}
 			return nil
 		}
 	}

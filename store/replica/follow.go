@@ -40,7 +40,7 @@ func (r *Replica) Follow(ctx context.Context, s Servers) error {
 	pause := backoff.Backoff{Min: 50 * time.Millisecond, Max: 5 * time.Second}
 	saving, stopSaving := context.WithCancel(context.WithoutCancel(ctx)) // after the last change
 	var saver sync.WaitGroup
-	saver.Go(func() { r.keepSaved(saving) })
+	saver.Go(func() { r.saver.run(saving) })
 	defer saver.Wait()
 	defer stopSaving()
 	failed := ""
@@ -195,7 +195,7 @@ func (f *follower) end(payload []byte) error {
 	old := r.store.Swap(s)
 	r.filled.Store(true)
 	r.feed, r.seq, r.entryHash = f.feed, e.Seq, e.EntryHash
-	r.changed()
+	r.saver.replaced(r.version())
 	f.loader, f.live = nil, true
 	f.source.loading.Store(false)
 	r.snapshots.Add(1)
@@ -219,7 +219,7 @@ func (f *follower) deltas(payload []byte) error {
 			return fmt.Errorf("change stream: %w", err)
 		}
 		r.entryHash = d.EntryHash
-		r.changed()
+		r.saver.changed(r.version(), payload)
 	}
 	r.seq = d.Seq
 	return nil

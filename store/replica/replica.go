@@ -31,8 +31,7 @@ type Replica struct {
 	seq       uint64 // number of the last frame
 	entryHash uint64 // of the log's entry at the state's index
 
-	unsaved   atomic.Pointer[version] // nil: the file is up to date
-	wakeSaver chan struct{}           // has one slot
+	saver *saver
 
 	mu      sync.Mutex // guards contact
 	contact time.Time  // when a server that the replica follows was last current, as far as heartbeats told
@@ -41,15 +40,19 @@ type Replica struct {
 // Open loads the file of the last run, so that a restarted host can answer before it reaches a server. onChange is called after
 // each change with the changed rows. It must only copy and signal.
 func Open(file string, onChange func([]berth.Change), log *slog.Logger) *Replica {
-	r := &Replica{file: file, log: log, onChange: onChange, wakeSaver: make(chan struct{}, 1)}
+	r := &Replica{file: file, log: log, saver: newSaver(file, log)}
+	r.onChange = func([]berth.Change) {} // what is on disk is no change
 	r.store.Store(state.New(r.committed))
 	if err := r.load(); err != nil {
 		log.Warn("replica file cannot be used, starting empty", "file", file, "err", err)
 	}
+	r.onChange = onChange
 	return r
 }
 
 func (r *Replica) committed(c state.Commit) { r.onChange(c.Changes) }
+
+func (r *Replica) version() *version { return &version{r.State().Read(), r.entryHash} }
 
 // State returns the present copy. The next snapshot replaces it.
 func (r *Replica) State() *state.Store { return r.store.Load() }

@@ -1,19 +1,27 @@
 package replica
 
 import (
+	"cmp"
 	"context"
+	"log/slog"
+	"sync"
 	"time"
 
 	"berth/internal/backoff"
+	"berth/internal/disk"
+	"berth/internal/sealed"
 	"berth/store/state"
 )
 
-// The file follows each change, so that an agent that was killed knows the newest services. The
+// The disk follows each change, so that an agent that was killed knows the newest services. The
 // pause after a write grows with its size, which bounds the load on the disk.
 const (
 	savePauseMin = 250 * time.Millisecond
 	savePauseMax = 30 * time.Second
 	saveRate     = 512 << 10 // bytes per second
+
+	// The journal may grow to the size of the file, or to this if it is more.
+	minJournalSize = 64 << 10
 )
 
 // version is the copy at one index.
@@ -22,32 +30,110 @@ type version struct {
 	entryHash uint64
 }
 
-// changed has the present copy saved. It does not wait for the disk.
-func (r *Replica) changed() {
-	if r.file == "" {
+// saver keeps a replica on disk: changes go to the journal, and when that is full, the whole copy
+// to the file. One goroutine calls changed and replaced, and another one run.
+type saver struct {
+	file string // "": nothing is saved
+	log  *slog.Logger
+	wake chan struct{} // has one slot
+
+	mu      sync.Mutex // guards the rest
+	latest  *version   // nil: the file has it, even without the journal
+	entries []byte     // for the journal; they lead from what is on disk to latest
+	room    int        // bytes that the journal can still take
+	whole   bool       // the journal cannot lead to latest, so the file must be written
+}
+
+func newSaver(file string, log *slog.Logger) *saver {
+	return &saver{file: file, log: log, wake: make(chan struct{}, 1)}
+}
+
+// changed has v saved, which the payload of a deltas frame has made of the version before. It does
+// not wait for the disk.
+func (s *saver) changed(v *version, payload []byte) {
+	if s.file == "" {
 		return
 	}
-	r.unsaved.Store(&version{r.State().Read(), r.entryHash})
+	s.mu.Lock()
+	s.latest = v
+	s.room -= entryHeadSize + len(payload)
+	if s.whole = s.whole || payload == nil || s.room < 0; s.whole {
+		s.entries = nil
+	} else {
+		s.entries = appendEntry(s.entries, payload)
+	}
+	s.mu.Unlock()
+	s.wakeUp()
+}
+
+// replaced is changed for a version that does not follow from the one before.
+func (s *saver) replaced(v *version) { s.changed(v, nil) }
+
+func (s *saver) wakeUp() {
 	select {
-	case r.wakeSaver <- struct{}{}:
+	case s.wake <- struct{}{}:
 	default:
 	}
 }
 
-// keepSaved writes the file after changes until ctx ends, and then a last time.
-func (r *Replica) keepSaved(ctx context.Context) {
-	defer r.save()
-	for {
-		if r.unsaved.Load() == nil {
-			select {
-			case <-ctx.Done():
-				return
-			case <-r.wakeSaver:
-				continue
-			}
-		}
-		if backoff.Sleep(ctx, r.save()) != nil {
-			return
+// run saves changes until ctx ends. Then it writes the file, which older versions can read too.
+func (s *saver) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		select {
+		case <-ctx.Done():
+		case <-s.wake:
+			_ = backoff.Sleep(ctx, s.save())
 		}
 	}
+	s.mu.Lock()
+	s.whole = s.latest != nil
+	s.mu.Unlock()
+	s.save()
+}
+
+// save writes what has changed, and returns the pause before the next write.
+func (s *saver) save() time.Duration {
+	s.mu.Lock()
+	v, entries, whole := s.latest, s.entries, s.whole
+	s.entries, s.whole = nil, false
+	if whole {
+		s.latest, s.room = nil, minJournalSize
+	}
+	s.mu.Unlock()
+
+	var err error
+	written := len(entries)
+	switch {
+	case whole:
+		written, err = s.writeFile(v)
+	case written > 0:
+		err = appendSynced(s.file+journalSuffix, entries)
+	default:
+		return 0
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err != nil {
+		s.log.Warn("the copy of the catalog cannot be saved, trying again", "err", err)
+		s.latest, s.entries, s.whole = cmp.Or(s.latest, v), nil, true
+		s.wakeUp()
+		return savePauseMax
+	}
+	if whole {
+		s.room += max(0, written-minJournalSize)
+	}
+	return min(max(time.Duration(written)*time.Second/saveRate, savePauseMin), savePauseMax)
+}
+
+// writeFile replaces the file, and then the journal by an empty one.
+func (s *saver) writeFile(v *version) (size int, err error) {
+	content, err := v.encode()
+	if err != nil {
+		return 0, err
+	}
+	if err := sealed.Write(s.file, content, 0o600); err != nil {
+		return 0, err
+	}
+	return len(content), disk.Replace(s.file+journalSuffix, journalHeader(content), 0o600)
 }

@@ -1,0 +1,127 @@
+package replica
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"berth"
+	"berth/internal/testutil"
+	"berth/store/command"
+	"berth/store/state"
+)
+
+// followed is a replica that gets the changes of a server's state, and saves only when told to.
+type followed struct {
+	*Replica
+	t      *testing.T
+	server *state.Store
+}
+
+func reopen(file string) *Replica {
+	return Open(file, func([]berth.Change) {}, slog.New(slog.DiscardHandler))
+}
+
+// newFollowed returns a replica whose file has node 1.
+func newFollowed(t *testing.T) *followed {
+	f := &followed{Replica: reopen(filepath.Join(t.TempDir(), "replica")), t: t}
+	stream := &follower{r: f.Replica, live: true}
+	f.server = state.New(func(c state.Commit) {
+		d := deltas{Index: c.Index, Seq: c.Index, EntryHash: 1000 + c.Index, Deltas: c.Deltas}
+		frame, err := command.EncodeValue(frameDeltas, &d)
+		testutil.NoError(t, err)
+		testutil.NoError(t, stream.take(frame[0], frame[1:]))
+	})
+	f.addNode("")
+	return f
+}
+
+func (f *followed) addNode(meta string) {
+	index := f.server.Index() + 1
+	tx := f.server.Begin()
+	tx.Catalog(index, 0, []berth.CatalogOp{{Register: &berth.Registration{
+		Node: fmt.Sprint("n", index), Address: "10.0.0.1", NodeMeta: map[string]string{"m": meta},
+	}}})
+	tx.Commit(index)
+	f.saver.save()
+}
+
+func (f *followed) read(suffix string) []byte {
+	b, err := os.ReadFile(f.file + suffix)
+	testutil.NoError(f.t, err)
+	return b
+}
+
+// startsAt checks what an agent would find after a kill.
+func (f *followed) startsAt(index uint64) {
+	f.t.Helper()
+	r := reopen(f.file)
+	testutil.Equal(f.t, r.State().Index(), index)
+	testutil.Equal(f.t, r.entryHash, 1000+index)
+	if index == f.server.Index() {
+		testutil.Equal(f.t, r.State().Read().CatalogHash(), f.server.Read().CatalogHash())
+	}
+}
+
+func TestSave_AppendsAChangeAndLeavesTheFile(t *testing.T) {
+	f := newFollowed(t)
+	file := f.read("")
+	f.addNode("")
+	f.addNode("")
+	testutil.Equal(t, f.read(""), file)
+	f.startsAt(3)
+}
+
+func TestSave_EmptiesAFullJournalIntoTheFile(t *testing.T) {
+	f := newFollowed(t)
+	f.addNode("")
+	outdated := f.read(journalSuffix)
+	f.addNode(strings.Repeat("x", minJournalSize))
+	testutil.Equal(t, f.read(journalSuffix), journalHeader(f.read("")))
+	f.addNode("")
+	f.startsAt(4)
+
+	// A crash may come between the writes of the file and of its empty journal.
+	testutil.NoError(t, os.WriteFile(f.file+journalSuffix, outdated, 0o600))
+	f.startsAt(3)
+}
+
+func TestSave_WritesTheFileAfterAFailedAppend(t *testing.T) {
+	f := newFollowed(t)
+	testutil.NoError(t, os.Remove(f.file+journalSuffix))
+	f.addNode("")
+	f.startsAt(1)
+	f.saver.save()
+	f.startsAt(2)
+}
+
+// Older versions do not read the journal.
+func TestSaver_LeavesEverythingInTheFileAtItsEnd(t *testing.T) {
+	f := newFollowed(t)
+	f.addNode("")
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	f.saver.run(ended)
+	testutil.NoError(t, os.Remove(f.file+journalSuffix))
+	f.startsAt(2)
+}
+
+func TestOpen_UsesTheJournalUpToItsFirstBadEntry(t *testing.T) {
+	f := newFollowed(t)
+	f.addNode("")
+	intact := len(f.read(journalSuffix))
+	f.addNode("")
+	journal := f.read(journalSuffix)
+	for at := intact; at < len(journal); at++ {
+		testutil.NoError(t, os.WriteFile(f.file+journalSuffix, journal[:at], 0o600))
+		f.startsAt(2)
+		journal[at] ^= 1
+		testutil.NoError(t, os.WriteFile(f.file+journalSuffix, journal, 0o600))
+		f.startsAt(2)
+		journal[at] ^= 1
+	}
+}
