@@ -63,7 +63,7 @@ func (c *cluster) elsewhere(route berth.Route) bool {
 func (r *router) pass(w http.ResponseWriter, req *http.Request, leader bool) (answered bool) {
 	body, err := newReplay(req)
 	if err == nil {
-		err = r.withServer(req.Context(), leader, func(_ context.Context, to peer) (err error) {
+		err = r.withServerHolding(req.Context(), leader, len(body.kept), func(_ context.Context, to peer) (err error) {
 			answered, err = to.answer(w, req, body)
 			return err
 		})

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +17,7 @@ type router struct {
 	*cluster
 	role    role
 	links   links
+	held    heldBodies
 	limits  atomic.Pointer[limiter]
 	stopped <-chan struct{} // closed when this server's part in raft has ended; never on clients
 }
@@ -29,14 +31,25 @@ type attempt func(ctx context.Context, to peer) error
 // withServer has the leader, or any server, do something. It waits for one, and tries again after errRetry, for up to
 // Config.HoldTimeout. When this server's raft has ended, the last attempt goes to the server that took over.
 func (r *router) withServer(ctx context.Context, leader bool, try attempt) error {
+	return r.withServerHolding(ctx, leader, 0, try)
+}
+
+// withServerHolding is withServer for a request that keeps a body of this size in memory. It does
+// not wait if too many others do.
+func (r *router) withServerHolding(ctx context.Context, leader bool, size int, try attempt) error {
 	avoid := ""
 	to, err := r.role.pick(leader, avoid)
 	if err == nil { // the usual case: nothing has to be waited for
 		if err := try(ctx, to); !errors.Is(err, errRetry) {
 			return err
 		}
-		avoid = to.address()
+		avoid, err = to.address(), berth.ErrNoLeader
 	}
+	if !r.held.hold(size) {
+		return fmt.Errorf("%w, and %d MiB of requests are waiting already: try again later",
+			err, maxHeldBytes>>20)
+	}
+	defer r.held.release(size)
 	deadline := time.NewTimer(r.cfg.HoldTimeout)
 	defer deadline.Stop()
 	pause := backoff.Backoff{Min: 5 * time.Millisecond, Max: 250 * time.Millisecond}
