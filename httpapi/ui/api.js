@@ -57,23 +57,30 @@ async function send(method, address, { query = {}, body, stop = new AbortControl
 }
 
 // What screens read besides the fleet. A screen asks for an address each time it is drawn; the answer is kept, and asked for again
-// when it is older than a number of seconds, for as long as a screen uses it.
+// when it is older than a number of seconds, for as long as a screen uses it. A change of the catalog shortens that time to `spacing`.
 const kept = new Map();
 let round = 0;
 let redraw = () => {};
 
-export function read(address, query = {}, seconds = 10) {
+export function read(address, query = {}, seconds = 10, spacing = 1) {
   const name = address + JSON.stringify(query);
   let answer = kept.get(name);
   if (!answer) kept.set(name, answer = { address, query, asked: 0, value: undefined, error: null });
   answer.round = round;
   answer.seconds = seconds;
-  if (!answer.asking && Date.now() - answer.asked > seconds * 1000) load(answer);
+  answer.spacing = spacing;
+  loadIfDue(answer);
   return answer;
+}
+
+function loadIfDue(answer) {
+  const seconds = answer.outdated ? answer.spacing : answer.seconds;
+  if (!answer.asking && Date.now() - answer.asked >= seconds * 1000) load(answer);
 }
 
 async function load(answer) {
   answer.asking = true;
+  answer.outdated = false;
   answer.asked = Date.now();
   try {
     Object.assign(answer, await call('GET', answer.address, { query: answer.query }), { error: null });
@@ -84,11 +91,22 @@ async function load(answer) {
   redraw();
 }
 
+// inUse returns the answers that the present screen uses, and forgets those of long ago.
+function inUse() {
+  for (const [name, answer] of kept) if (answer.round < round - 20) kept.delete(name);
+  return [...kept.values()].filter((answer) => answer.round === round);
+}
+
 // refresh asks again for what the present screen uses.
 export function refresh() {
-  for (const [name, answer] of kept) {
-    if (answer.round < round - 20) kept.delete(name);
-    else if (answer.round === round && !answer.asking) load(answer);
+  for (const answer of inUse()) if (!answer.asking) load(answer);
+}
+
+// refreshSoon is refresh for changes of the catalog, of which a large fleet has many each second.
+export function refreshSoon() {
+  for (const answer of inUse()) {
+    answer.outdated = true;
+    loadIfDue(answer);
   }
 }
 
@@ -96,6 +114,5 @@ export function onAnswer(f) { redraw = f; }
 export function nextRound() { round++; }
 
 setInterval(() => {
-  if (document.hidden) return;
-  for (const answer of kept.values()) if (answer.round === round && !answer.asking && Date.now() - answer.asked > answer.seconds * 1000) load(answer);
+  if (!document.hidden) inUse().forEach(loadIfDue);
 }, 1000);

@@ -3,7 +3,7 @@ import { access, refused } from './access.js';
 import { activity } from './activity.js';
 import { ask } from './actions.js';
 import { parse } from './address.js';
-import { nextRound, onAnswer, refresh, token } from './api.js';
+import { nextRound, onAnswer, refreshSoon, token } from './api.js';
 import { cluster } from './cluster.js';
 import { containers, waiting } from './containers.js';
 import { h, show } from './dom.js';
@@ -120,5 +120,5 @@ start(() => {
   followProblems(() => drawSoon());
   waiting(); // the first picture has the containers
   drawSoon();
-  refresh();
+  refreshSoon();
 });

@@ -8,12 +8,16 @@ import { problemList, screenOf } from './problemlist.js';
 import { problems } from './problems.js';
 import { cell, table } from './table.js';
 
+// Each request for the containers goes on to every host, so a larger fleet is asked less often.
+const hostsPerSecond = 10;
+
 // waiting has the containers that are not registered, the others that need somebody, how many are kept out on purpose, and hosts whose
 // containers nobody knows.
 export function waiting() {
   const out = { list: [], troubled: [], byHost: new Map(), onPurpose: 0, silent: [], blind: [], error: null, partial: false };
+  const spacing = fleet.hosts.length / hostsPerSecond;
   for (const dc of fleet.datacenters) {
-    const answer = read('/v1/catalog/explain', { dc, registered: 'false' }, 15);
+    const answer = read('/v1/catalog/explain', { dc, registered: 'false' }, Math.max(15, spacing), spacing);
     out.error ||= answer.error;
     out.partial ||= answer.partial;
     for (const host of answer.value || []) {

@@ -134,7 +134,8 @@ const byName = (a, b) => a.name.localeCompare(b.name, 'en', { numeric: true });
 
 function rebuild() {
   fleet.hosts = fleet.datacenters.flatMap((dc) => [...(nodes.get(dc)?.values() || [])].sort(byName));
-  fleet.twins = new Set(fleet.hosts.map((x) => x.name).filter((name, n, all) => all.indexOf(name) < n));
+  const namesakes = [...Map.groupBy(fleet.hosts, (x) => x.name)];
+  fleet.twins = new Set(namesakes.filter(([, hosts]) => hosts.length > 1).map(([name]) => name));
   fleet.instances = fleet.hosts.flatMap((x) => x.instances);
   fleet.services = new Map();
   for (const i of fleet.instances) {
