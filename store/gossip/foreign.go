@@ -15,11 +15,13 @@ var errConsul = errors.New("is a Consul agent, and berth cannot be a member of C
 	"set retry_join to berth's servers, and give berth's cluster an encrypt key of its own " +
 	"(docs/migration-consul.md)")
 
-// isConsul reports whether n has Consul's tags without the one that every version of berth adds.
 func isConsul(n *memberlist.Node) bool {
 	tags, _ := decodeTags(n.Meta) // none: not Consul
-	return tags["vsn"] != "" && tags["berth"] == ""
+	return hasConsulTags(tags)
 }
+
+// hasConsulTags reports whether tags are Consul's, without the one that every version of berth adds.
+func hasConsulTags(tags map[string]string) bool { return tags["vsn"] != "" && tags["berth"] == "" }
 
 // withoutConsul returns the addresses at which no Consul agent runs, and an error for the others.
 // Refusing the join itself would be too late: by then Consul has merged this agent's members.

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"errors"
 	"fmt"
 	"net"
 
@@ -17,10 +18,8 @@ type merge struct{ p *Pool }
 // NotifyMerge returns why the peers cannot be in one pool with this agent, or nil.
 func (m merge) NotifyMerge(peers []*memberlist.Node) error {
 	for _, n := range peers {
-		if isConsul(n) {
-			continue // NotifyAlive leaves it out; an older berth may have it in its list
-		}
-		if err := m.check(n); err != nil {
+		// NotifyAlive leaves a Consul agent out; an older berth may have it in its list.
+		if err := m.check(n); err != nil && !errors.Is(err, errConsul) {
 			return m.refuse(n, err)
 		}
 	}
@@ -36,18 +35,21 @@ func (m merge) refuse(n *memberlist.Node, err error) error {
 
 // NotifyAlive returns why a member that announces itself cannot be in this pool, or nil.
 func (m merge) NotifyAlive(peer *memberlist.Node) error {
-	if isConsul(peer) {
-		return m.refuse(peer, fmt.Errorf("member %q at %s %w", peer.Name, peer.Addr, errConsul))
+	if err := m.check(peer); err != nil {
+		return m.refuse(peer, err)
 	}
-	return m.NotifyMerge([]*memberlist.Node{peer})
+	return nil
 }
 
 func (m merge) check(n *memberlist.Node) error {
 	cfg := m.p.cfg
+	tags, err := decodeTags(n.Meta)
+	if hasConsulTags(tags) {
+		return fmt.Errorf("member %q at %s %w", n.Name, n.Addr, errConsul)
+	}
 	if len(n.Addr) != net.IPv4len && len(n.Addr) != net.IPv6len {
 		return fmt.Errorf("member %q has an address of %d bytes", n.Name, len(n.Addr))
 	}
-	tags, err := decodeTags(n.Meta)
 	if err != nil {
 		return fmt.Errorf("member %q at %s has tags that cannot be read: %w", n.Name, n.Addr, err)
 	}
