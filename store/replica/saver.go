@@ -21,7 +21,7 @@ const (
 	saveRate     = 512 << 10 // bytes per second
 
 	// The journal may grow to the size of the file, or to this if it is more.
-	minJournalSize = 64 << 10
+	minJournalSize = 1 << 20
 )
 
 // version is the copy at one index.
