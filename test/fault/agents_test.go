@@ -152,10 +152,15 @@ func (c *Cluster) pinNeighbours() {
 	}
 }
 
-// form starts all agents at once, and waits until each knows all members and all instances.
+// form starts the agents, and waits until each knows all members and all instances. Only a few are
+// starting at any time: all together would keep each other from the CPU until gossip's probes fail.
 func (a *agents) form() {
-	began := time.Now()
-	for _, h := range a.hosts {
+	began, atOnce := time.Now(), setting(a.t, "BERTH_AT_ONCE", 5, len(a.servers), 1000)
+	for i, h := range a.hosts {
+		if i >= atOnce {
+			earlier := a.hosts[i-atOnce]
+			a.eventually(2*time.Minute, func() error { return earlier.resolves(earlier.name+".node.consul", 1) })
+		}
 		h.Start()
 	}
 	a.onEachHost(func(h *host) error {
@@ -165,7 +170,7 @@ func (a *agents) form() {
 		}
 		return err
 	})
-	a.results.add("start of all agents until each knows all members", "%.1f s", since(began))
+	a.results.add("start of the first agent until each knows all members", "%.1f s", since(began))
 
 	a.lead = a.waitLeader("dc1", time.Minute)
 	var index string

@@ -20,6 +20,7 @@
 // `make bench-scale`.
 //
 //	BERTH_AGENTS          the number of real agents; default 100
+//	BERTH_AT_ONCE         how many of them may be starting at a time; default 5
 //	BERTH_SAMPLES         the number of container starts that are timed; default 100
 //	BERTH_BASELINE        another binary that TestAgents measures first
 package fault
