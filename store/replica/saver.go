@@ -16,7 +16,8 @@ import (
 // The disk follows each change, so that an agent that was killed knows the newest services. The
 // pause after a write grows with its size, which bounds the load on the disk.
 const (
-	savePauseMin = 250 * time.Millisecond
+	saveDelay    = 100 * time.Millisecond // readers that a change wakes go first
+	savePauseMin = 150 * time.Millisecond
 	savePauseMax = 30 * time.Second
 	saveRate     = 512 << 10 // bytes per second
 
@@ -82,7 +83,9 @@ func (s *saver) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-s.wake:
-			_ = backoff.Sleep(ctx, s.save())
+			if backoff.Sleep(ctx, saveDelay) == nil {
+				_ = backoff.Sleep(ctx, s.save())
+			}
 		}
 	}
 	s.mu.Lock()
