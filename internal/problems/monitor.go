@@ -19,6 +19,10 @@ const (
 	// Interval is how long a result is reused, and so how often it is worth asking.
 	Interval = 500 * time.Millisecond
 
+	// reusePerNode extends Interval in a large datacenter, where each evaluation reads a large
+	// catalog: an open web UI then costs the leader no more than with 500 hosts.
+	reusePerNode = time.Millisecond
+
 	// reportSpacing limits the leader to 50 requests a second, however many hosts there are.
 	reportSpacing  = 20 * time.Millisecond
 	reportTimeout  = 2 * time.Second
@@ -52,8 +56,8 @@ type Monitor struct {
 
 	turn      chan struct{} // has one slot, and guards the rest; unlike a mutex it can be given up
 	result    Result
-	leads     bool // when result was made
-	evaluated time.Time
+	leads     bool      // when result was made
+	expires   time.Time // of result
 	fetched   time.Time
 	reports   map[string]*Report
 	failing   map[string]time.Time // since when a node has sent no report
@@ -88,13 +92,13 @@ func (m *Monitor) Current(ctx context.Context) (Result, error) {
 	health, err := m.cluster.AutopilotHealth()
 	leads := err == nil
 	if leads != m.leads || !leads && m.cluster.Leader() != "" {
-		m.evaluated, m.fetched = time.Time{}, time.Time{}
+		m.expires, m.fetched = time.Time{}, time.Time{}
 		m.reports, m.failing, m.firstSeen = nil, nil, nil
 	}
 	if m.leads = leads; !leads && m.cluster.Leader() != "" {
 		return Result{}, berth.ErrNotLeader
 	}
-	if time.Since(m.evaluated) < Interval {
+	if time.Now().Before(m.expires) {
 		return m.result, nil
 	}
 	facts := &Facts{Datacenter: m.datacenter, Self: m.node, Members: m.cluster.Members(false)}
@@ -111,7 +115,8 @@ func (m *Monitor) Current(ctx context.Context) (Result, error) {
 		return Result{}, err
 	}
 	facts.Nodes, facts.Reports, facts.Now = fleet.Nodes, m.reports, time.Now()
-	m.result, m.evaluated = Evaluate(facts), facts.Now
+	m.result = Evaluate(facts)
+	m.expires = facts.Now.Add(max(Interval, time.Duration(len(fleet.Nodes))*reusePerNode))
 	m.firstSeen = Date(m.result.Problems, m.firstSeen, facts.Now)
 	Sort(m.result.Problems)
 	return m.result, nil
@@ -187,7 +192,7 @@ func (m *Monitor) Dismiss(ctx context.Context, p Problem) error {
 		return err
 	}
 	m.turn <- struct{}{}
-	m.evaluated, m.fetched = time.Time{}, time.Time{}
+	m.expires, m.fetched = time.Time{}, time.Time{}
 	<-m.turn
 	return nil
 }

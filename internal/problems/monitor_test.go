@@ -1,0 +1,49 @@
+package problems
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"berth"
+	"berth/internal/testutil"
+)
+
+// countedCluster is led by this agent, and counts the reads of its catalog.
+type countedCluster struct {
+	fleet berth.Fleet
+	reads int
+}
+
+func (*countedCluster) Leader() string              { return "10.0.0.1:8300" }
+func (*countedCluster) Members(bool) []berth.Member { return nil }
+
+func (*countedCluster) AutopilotHealth() (berth.AutopilotHealth, error) {
+	return berth.AutopilotHealth{Healthy: true}, nil
+}
+
+func (c *countedCluster) Fleet(context.Context, berth.QueryOptions) (berth.Fleet, berth.QueryMeta, error) {
+	c.reads++
+	return c.fleet, berth.QueryMeta{}, nil
+}
+
+func TestMonitor_ReadsALargerCatalogLessOften(t *testing.T) {
+	for hosts, want := range map[int]int{3: 20, 500: 20, 5000: 2} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster := new(countedCluster)
+			for i := range hosts {
+				node := &berth.NodeServices{Node: &berth.Node{Name: fmt.Sprint("host-", i)}}
+				cluster.fleet.Nodes = append(cluster.fleet.Nodes, node)
+			}
+			m := NewMonitor("dc1", "host-0", cluster, nil)
+			for range 20 {
+				_, err := m.Current(t.Context())
+				testutil.NoError(t, err)
+				time.Sleep(Interval)
+			}
+			testutil.Equal(t, cluster.reads, want)
+		})
+	}
+}
