@@ -137,7 +137,7 @@ func (c *Cluster) writeHosts() {
 // finish ends all processes and removes what the cluster made on the machine.
 func (c *Cluster) finish(p string) {
 	if c.t.Failed() {
-		for _, h := range c.hosts {
+		for _, h := range c.hosts[:min(len(c.hosts), 12)] { // servers come first
 			c.t.Logf("the end of the log of %s (%s, %s):\n%s", h.name, h.dc, h.addr(), h.tail(6000))
 		}
 	}
