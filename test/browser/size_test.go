@@ -39,6 +39,17 @@ func TestTenThousandInstances(t *testing.T) {
 	a.fill()
 	p := newPage(t, a.url, "")
 	p.until(`document.querySelector(".harbour").dataset.instances === "10000"`)
+
+	// A request for the containers goes on to every host, so a change must not cause one.
+	const asked = `performance.getEntriesByType("resource").filter((r) => r.name.includes("/explain")).length`
+	for n := 1; n <= 3; n++ {
+		a.service("late", fmt.Sprint("added-", n), "passing", "")
+		p.until(fmt.Sprintf(`document.querySelector(".harbour").dataset.instances === "%d"`, 10000+n))
+	}
+	if n := value[int](p, asked); n < 1 || n > 2 {
+		t.Errorf("%d requests for the containers of 500 hosts, want the first and at most one more", n)
+	}
+
 	for _, screen := range []string{"", "services", "services?view=instances", "services/service-007", "hosts", "activity", "services?view=instances&q=" + url.QueryEscape("status:out")} {
 		p.open(screen)
 		p.until(`document.querySelector("main h1")`)
