@@ -125,3 +125,34 @@ func TestOpen_UsesTheJournalUpToItsFirstBadEntry(t *testing.T) {
 		journal[at] ^= 1
 	}
 }
+
+// copyFixture returns the name of a copy of a replica whose file has node 1, and its journal of
+// version 1 nodes 2 and 3.
+func copyFixture(t testing.TB) string {
+	dir := t.TempDir()
+	testutil.NoError(t, os.CopyFS(dir, os.DirFS("testdata/journal-1")))
+	return filepath.Join(dir, "replica.snapshot")
+}
+
+func TestOpen_ReadsJournalVersion1(t *testing.T) {
+	r := reopen(copyFixture(t))
+	testutil.Equal(t, r.State().Index(), uint64(3))
+	for name, meta := range map[string]string{"n1": "", "n2": "a", "n3": "b"} {
+		_, node := r.State().Read().Node(nil, name)
+		testutil.Equal(t, node.Meta, map[string]string{"m": meta})
+	}
+}
+
+// Whatever follows the intact entries, they are used.
+func FuzzJournal(f *testing.F) {
+	f.Add([]byte{0, 0, 0, 1, 0, 0, 0, 0, 7})
+	f.Add([]byte{255, 255, 255, 255, 0, 0, 0, 0})
+	f.Add(appendEntry(nil, []byte("no deltas")))
+	f.Fuzz(func(t *testing.T, tail []byte) {
+		file := copyFixture(t)
+		testutil.NoError(t, appendSynced(file+journalSuffix, tail))
+		if index := reopen(file).State().Index(); index < 3 {
+			t.Errorf("the replica is at index %d", index)
+		}
+	})
+}
