@@ -123,9 +123,9 @@ func TestParse_ErrorsSayWhere(t *testing.T) {
 }
 
 func TestMatch_OnlyWorkThatMultipliesIsLimited(t *testing.T) {
-	large := &item{Tags: slices.Repeat([]string{"t"}, 2*maxFuel), Text: strings.Repeat("a", 1<<16)}
+	large := &item{Tags: slices.Repeat([]string{"t"}, 10_000), Text: strings.Repeat("a", 1<<16)}
 	small := &item{Tags: slices.Repeat([]string{"t"}, 30), Text: "a"}
-	medium := &item{Tags: slices.Repeat([]string{"t"}, 60)}
+	medium := &item{Tags: slices.Repeat([]string{"t"}, 100)}
 	const nested = `any Tags as a { any Tags as b { b == x } }`
 	for _, c := range []struct {
 		expr    string
@@ -134,6 +134,7 @@ func TestMatch_OnlyWorkThatMultipliesIsLimited(t *testing.T) {
 		refused bool
 	}{
 		{`any Tags as a { a == x }`, large, 1, false},
+		{`any Tags as a { a == x or a == y or a == z }`, large, 1, true},
 		{`Text matches "b[a-z]{30}"`, large, 1, false},
 		{`Text matches "b[a-z]{600}"`, small, 20, false},
 		{`Text matches "b[a-z]{600}"`, large, 1, true},
@@ -148,7 +149,7 @@ func TestMatch_OnlyWorkThatMultipliesIsLimited(t *testing.T) {
 		for i := 0; i < c.items && err == nil; i++ {
 			_, err = f.Match(c.item)
 		}
-		if c.refused && !strings.Contains(fmt.Sprint(err), "the limit is 10000") || !c.refused && err != nil {
+		if c.refused && !strings.Contains(fmt.Sprint(err), "the limit is 25000") || !c.refused && err != nil {
 			t.Errorf("%.60s on %d items with %d tags: %v", c.expr, c.items, len(c.item.Tags), err)
 		}
 	}

@@ -9,17 +9,17 @@ import (
 	"github.com/mitchellh/pointerstructure"
 )
 
-// Work that is linear in the data is free. A loop in a loop, and a large regular expression on a
+// Work that is linear in the number of items is free. Loops, and a large regular expression on a
 // long text, use fuel: a step is a comparison, or as much matching as takes the same time.
 const (
-	maxFuel        = 10_000 // steps for one item
-	fuelPerItem    = 1000   // steps for each item, on average
+	maxFuel        = 25_000 // steps for one item
+	fuelPerItem    = 4000   // steps for each item, on average
 	freeRegexpSize = 500    // of all regular expressions of a filter
 	matchesPerStep = 200    // instructions times bytes
 )
 
 var errNoFuel = fmt.Errorf("the filter takes too many steps: the limit is %d for one item and %d on "+
-	"average; use fewer any and all inside one another, or smaller regular expressions", maxFuel, fuelPerItem)
+	"average; use fewer comparisons inside any and all, or smaller regular expressions", maxFuel, fuelPerItem)
 
 // implicitList is the member of health entries for which clients write Checks.Status == "critical"
 // and mean any of the checks.
@@ -69,12 +69,11 @@ type scope struct {
 	item      any
 	outer     *scope
 	variables map[string]any
-	depth     int // of loops
 }
 
 // inner returns the scope for the body of a loop.
 func (s *scope) inner() *scope {
-	return &scope{filter: s.filter, item: s.item, outer: s, variables: map[string]any{}, depth: s.depth + 1}
+	return &scope{filter: s.filter, item: s.item, outer: s, variables: map[string]any{}}
 }
 
 // holder returns what has the first member of a path, and whether that is a variable.
@@ -87,9 +86,9 @@ func (s *scope) holder(path []string) (holder any, variable bool) {
 	return s.item, false
 }
 
-// step uses fuel if s is in a loop in a loop.
+// step uses fuel if s is in a loop.
 func (s *scope) step() error {
-	if s.depth < 2 {
+	if s.outer == nil {
 		return nil
 	}
 	if s.filter.fuel--; s.filter.fuel < 0 {

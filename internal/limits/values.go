@@ -56,7 +56,7 @@ func CheckInstance(tags []string, checks int) error {
 		return err
 	}
 	if size := TagSize(tags); size*checks > TagCopies {
-		return fmt.Errorf("%d checks each repeat %d bytes of tags, and the limit is %d bytes in all: "+
+		return fmt.Errorf("%d checks each repeat tags of %d bytes in memory, and the limit is %d bytes in all: "+
 			"use fewer checks or tags", checks, size, TagCopies)
 	}
 	return nil
@@ -146,10 +146,13 @@ func checkMap(v reflect.Value, member string) error {
 	return nil
 }
 
-// TagSize returns the bytes of all tags. An empty one counts too, as its copies take room.
+// tagOverhead is the memory of an empty string.
+const tagOverhead = 16
+
+// TagSize returns the memory that a copy of tags takes.
 func TagSize(tags []string) (n int) {
 	for _, tag := range tags {
-		n += max(1, len(tag))
+		n += tagOverhead + len(tag)
 	}
 	return n
 }

@@ -127,7 +127,8 @@ var apiLimits = []struct {
 	{"bytes of tags", 131072, func(n int) request { return external(`"Service":{"Service":"e","Tags":[` + tagsOf(n) + `]}`) }},
 	{"checks", 1000, func(n int) request { return service(`"Name":"s","Checks":[` + numbered(`{"TTL":"1h"}`, ",", n) + `]`) }},
 	{"tags times checks", 8388608, func(n int) request {
-		return service(`"Name":"s","Tags":[` + tagsOf((n+127)/128) + `],"Checks":[` + numbered(`{"TTL":"1h"}`, ",", 128) + `]`)
+		const overhead = 65 * 16 // of the tags, beyond their bytes
+		return service(`"Name":"s","Tags":[` + tagsOf((n+127)/128-overhead) + `],"Checks":[` + numbered(`{"TTL":"1h"}`, ",", 128) + `]`)
 	}},
 	{"metadata pairs", 64, func(n int) request { return service(`"Name":"s","Meta":{` + numbered(`"k#":""`, ",", n) + `}`) }},
 	{"filter", 20480, func(n int) request { return filtered(`Node == "` + letters(n-10) + `"`) }},
@@ -185,7 +186,7 @@ func TestLimits_SmallInputsThatExpand(t *testing.T) {
 	a.refuses("repeats in many expressions", filtered(numbered(`Node matches "a{1000}#"`, " or ", 300)), "20000")
 	a.refuses("repeats in an event", request{"PUT", "/v1/event/fire/e?node=" + url.QueryEscape(huge), ""}, "20000")
 	a.refuses("repeats in a prepared query", request{"POST", "/v1/query", `{"Template":{"Type":"name_prefix_match","Regexp":"` + huge + `"},"Service":{"Service":"s"}}`}, "20000")
-	a.refuses("loops in loops", filtered(strings.Repeat("all Meta as k { ", 9)+"k != x"+strings.Repeat("}", 9)), "10000")
+	a.refuses("loops in loops", filtered(strings.Repeat("all Meta as k { ", 9)+"k != x"+strings.Repeat("}", 9)), "25000")
 	a.refuses("100,000 tags", service(`"Name":"s","Tags":[`+numbered(`"#"`, ",", 100_000)+`]`), `"Tags" has too many items`)
 	a.refuses("10,000 checks", service(`"Name":"s","Checks":[`+numbered(`{"TTL":"1h"}`, ",", 10_000)+`]`), "1000")
 	a.refuses("20,000 empty checks", external(`"Checks":[`+numbered(`{}`, ",", 20_000)+`]`), "1000")
@@ -205,6 +206,7 @@ func TestLimits_SmallInputsThatExpand(t *testing.T) {
 		_, err = a.put(r.path, r.body)
 		testutil.NoError(t, err)
 	}
+	a.refuses("empty tags", service(`"Name":"s","Tags":[`+numbered(`""`, ",", 10_000)+`],"Checks":[`+numbered(`{"TTL":"1h"}`, ",", 100)+`]`), "8388608")
 	a.refuses("checks for stored tags", checks("a", 100), "8388608")
 	a.refuses("tags for stored checks", tagged("b"), "8388608")
 	a.refuses("the same in a transaction", request{"PUT", "/v1/txn",
