@@ -54,11 +54,15 @@ func (c *drainCommand) run(e *env, names []string) int {
 		return c.list(e)
 	}
 	c.services = map[string][]*berth.HealthEntry{}
+	hidden := e.holdFilterWarning() // a token for one service never sees all
 	var chosen []*berth.HealthEntry
 	for _, name := range names {
 		found, err := c.find(e, name)
 		if err != nil {
 			e.nothing("Error: " + err.Error())
+			if *hidden {
+				e.errorf("The token may not read everything, and a drain needs service:write.")
+			}
 			return 1
 		}
 		for _, x := range found {
@@ -77,6 +81,19 @@ func (c *drainCommand) run(e *env, names []string) int {
 		return e.errorf("Nothing was drained. With -yes, this command does not ask.")
 	}
 	return c.drain(e, chosen)
+}
+
+// holdFilterWarning drops the warning that ACLs have filtered a response, and notes that one came.
+func (e *env) holdFilterWarning() (came *bool) {
+	came, warn := new(bool), e.agent.Warn
+	e.agent.Warn = func(text string) {
+		if text == client.WarningFiltered {
+			*came = true
+		} else if warn != nil {
+			warn(text)
+		}
+	}
+	return came
 }
 
 // confirmed says what will be left of each service, and asks if that is nothing.

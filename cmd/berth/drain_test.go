@@ -155,7 +155,9 @@ func TestLive_DrainNeedsOnlyServiceWrite(t *testing.T) {
 	a.want("acl", "policy", "create", "-name", "web", "-rules", `service "web" { policy = "write" } service "db" { policy = "read" }`)
 	a.token = strings.TrimSpace(a.want("acl", "token", "create", "-policy-name", "web", "-format=secret"))
 	for _, name := range []string{"web", "shop_web"} {
-		testutil.Equal(t, strings.Contains(a.want("drain", name, "-yes"), "Drained n1:shop_web:80 on n1"), true)
+		if r := a.run("drain", name, "-yes"); !strings.Contains(r.stdout, "Drained n1:shop_web:80 on n1") || r.stderr != "" {
+			t.Fatalf("drain %s: %+v", name, r)
+		}
 		a.awaitOutput("n1:shop_web:80", "drain")
 		testutil.Equal(t, strings.Contains(a.want("drain", "-end", name), "Put back"), true)
 		testutil.Eventually(t, 10*time.Second, 10*time.Millisecond, func() error {
@@ -165,5 +167,7 @@ func TestLive_DrainNeedsOnlyServiceWrite(t *testing.T) {
 			return nil
 		})
 	}
-	testutil.Equal(t, a.run("drain", "db", "-yes").status, 1)
+	if r := a.run("drain", "db", "-yes"); r.status != 1 || !strings.Contains(r.stderr, "a drain needs service:write") {
+		t.Errorf("a service that the token may only read: %+v", r)
+	}
 }

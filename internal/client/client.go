@@ -243,7 +243,7 @@ func (c *Client) Open(ctx context.Context, method, path string, q url.Values, bo
 			c.Warn(text)
 		}
 		if resp.Header.Get("X-Consul-Results-Filtered-By-Acls") == "true" {
-			c.Warn("entries are missing that the token may not read")
+			c.Warn(WarningFiltered)
 		}
 	}
 	if c.Hidden != nil {
@@ -314,6 +314,9 @@ func (c *Client) Put(ctx context.Context, path string, q url.Values, body, out a
 
 // Segment escapes a text as one element of a path.
 func Segment(s string) string { return url.PathEscape(s) }
+
+// WarningFiltered is what Client.Warn gets when ACLs have filtered a response.
+const WarningFiltered = "entries are missing that the token may not read"
 
 // KeyPath returns the path for a key of the key/value store.
 func KeyPath(key string) string {
