@@ -6,7 +6,7 @@ import (
 )
 
 func (p placement) String() string {
-	return [...]string{"agent", "agent, or dc=", "agent, or node=", "any server", "by read mode", "leader"}[p]
+	return [...]string{"agent", "agent, or dc=", "agent, or node=", "any server", "by read mode", "leader", "leader; without one, agent"}[p]
 }
 
 // referencePage returns docs/http-api.md.
@@ -54,7 +54,8 @@ differences. berth has these, too:
 
 With access control, these three also need service:read. A container is shown if the token may read all its services. One that names no service, and a DNS
 name other than ` + "`NAME.service.DOMAIN`" + `, need service:read on all services; such a name also needs node:read on all nodes.
-With ` + "`?writable`" + `, lists of instances and checks also have those of services that the token may write, and of a node that it may not read only the name.
+With ` + "`?writable`" + `, ` + "`/v1/catalog/services`, `/v1/catalog/service/`" + ` and the lists of instances and checks below ` + "`/v1/health/`" + `
+also have those of services that the token may write, and of a node that it may not read only the name.
 [limits.md](limits.md) lists what a request may contain.
 
 A path with an empty or dot segment, such as ` + "`/v1/kv//shop/`" + `, is redirected to the clean path: 301 for reads, 307 for writes.

@@ -24,6 +24,9 @@ func TestReference_IsCurrent(t *testing.T) {
 	if string(got) != want {
 		t.Fatalf("%s is not generated from the present table: run `go test ./httpapi -run Reference -update`", file)
 	}
+	if strings.Contains(want, "%!") {
+		t.Error("the page has an error of package fmt")
+	}
 	for _, r := range httpapi.Endpoints() {
 		if !strings.Contains(want, "| `"+r.Path+"` | "+strings.ReplaceAll(r.Methods, ",", ", ")+" |") {
 			t.Errorf("%s %s is missing", r.Methods, r.Path)
