@@ -228,6 +228,7 @@ func TestPages_SettingsExist(t *testing.T) {
 	testutil.NoError(t, err)
 	known := map[string]bool{
 		"accepted_payload_size": true, "last_known": true, "group_add": true, "my_app": true, // HAProxy's, a value, Docker's, and a service
+		"net.ipv4.neigh.default.gc_thresh2": true, "gc_thresh3": true, // the kernel's
 	}
 	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z0-9_.*]+)`").FindAllSubmatch(settings, -1) {
 		path := strings.Split(string(m[1]), ".")
@@ -236,7 +237,7 @@ func TestPages_SettingsExist(t *testing.T) {
 			known[strings.Join(path[:i+1], ".")] = true
 		}
 	}
-	for _, page := range []string{"docs/dns.md", "docs/security.md", "docs/clusters.md", "docs/migration-dnsmasq.md"} {
+	for _, page := range []string{"docs/dns.md", "docs/security.md", "docs/clusters.md", "docs/migration-dnsmasq.md", "docs/limits.md"} {
 		text, err := os.ReadFile(filepath.Join(root, page))
 		testutil.NoError(t, err)
 		for _, m := range regexp.MustCompile("`([a-z]+(?:[_.][a-z0-9]+)*_[a-z0-9_.]*[a-z0-9])[:`]").FindAllSubmatch(text, -1) {
