@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"berth"
 	"berth/internal/testutil"
@@ -41,13 +43,17 @@ func newFollowed(t *testing.T) *followed {
 }
 
 func (f *followed) addNode(meta string) {
+	f.register(meta)
+	f.saver.save()
+}
+
+func (f *followed) register(meta string) {
 	index := f.server.Index() + 1
 	tx := f.server.Begin()
 	tx.Catalog(index, 0, []berth.CatalogOp{{Register: &berth.Registration{
 		Node: fmt.Sprint("n", index), Address: "10.0.0.1", NodeMeta: map[string]string{"m": meta},
 	}}})
 	tx.Commit(index)
-	f.saver.save()
 }
 
 func (f *followed) read(suffix string) []byte {
@@ -154,5 +160,23 @@ func FuzzJournal(f *testing.F) {
 		if index := reopen(file).State().Index(); index < 3 {
 			t.Errorf("the replica is at index %d", index)
 		}
+	})
+}
+
+func TestSaver_AppendsSoonAfterALargeFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFollowed(t)
+		testutil.Start(t, func(ctx context.Context) error { f.saver.run(ctx); return nil })
+		f.register(strings.Repeat("x", 4*saveRate))
+		time.Sleep(time.Second)
+		f.register("")
+		time.Sleep(time.Second)
+		f.startsAt(3)
+
+		f.register(strings.Repeat("x", 8*saveRate)) // too much for the journal, and too soon for the file
+		time.Sleep(time.Second)
+		f.startsAt(3)
+		time.Sleep(2 * time.Second)
+		f.startsAt(4)
 	})
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // The disk follows each change, so that an agent that was killed knows the newest services. The
-// pause after a write grows with its size, which bounds the load on the disk.
+// pause between writes of the whole file grows with its size, which bounds the load on the disk.
 const (
 	saveDelay    = 100 * time.Millisecond // readers that a change wakes go first
 	savePauseMin = 150 * time.Millisecond
@@ -79,14 +79,24 @@ func (s *saver) wakeUp() {
 
 // run saves changes until ctx ends. Then it writes the file, which older versions can read too.
 func (s *saver) run(ctx context.Context) {
+	var fileDue time.Time // the file is not written again before it; the journal need not wait
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
+			continue
 		case <-s.wake:
-			if backoff.Sleep(ctx, saveDelay) == nil {
-				_ = backoff.Sleep(ctx, s.save())
-			}
 		}
+		delay := saveDelay
+		if s.needsFile() {
+			delay = max(delay, time.Until(fileDue))
+		}
+		if backoff.Sleep(ctx, delay) != nil {
+			continue
+		}
+		if pause := s.save(); pause > time.Until(fileDue) {
+			fileDue = time.Now().Add(pause)
+		}
+		_ = backoff.Sleep(ctx, savePauseMin)
 	}
 	s.mu.Lock()
 	s.whole = s.latest != nil
@@ -94,7 +104,13 @@ func (s *saver) run(ctx context.Context) {
 	s.save()
 }
 
-// save writes what has changed, and returns the pause before the next write.
+func (s *saver) needsFile() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.whole
+}
+
+// save writes what has changed, and returns the pause before the next write of the file.
 func (s *saver) save() time.Duration {
 	s.mu.Lock()
 	v, entries, whole := s.latest, s.entries, s.whole
