@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"berth"
@@ -73,12 +74,18 @@ func (im *importer) nextBatch() (batch []exported, size int) {
 	rest = rest[:min(len(rest), importOps)]
 	for i, kv := range rest {
 		more := opOverhead + len(kv.Key) + base64.StdEncoding.EncodedLen(len(kv.Value))
-		if size+more > im.maxBytes || !utf8.ValidString(kv.Key) { // JSON would change such a key
+		if size+more > im.maxBytes || !plainKey(kv.Key) {
 			return rest[:max(i, 1)], size
 		}
 		size += more
 	}
 	return rest, size
+}
+
+// plainKey is false for a key that JSON would change, and for one that the agent may refuse in a
+// URL: a transaction would store it, and nobody could read it.
+func plainKey(key string) bool {
+	return utf8.ValidString(key) && !strings.ContainsFunc(key, func(r rune) bool { return !unicode.IsPrint(r) })
 }
 
 func (im *importer) transact(batch []exported) error {
@@ -134,6 +141,6 @@ func (im *importer) failure(batch []exported, err error) error {
 		last := plain.Line(batch[len(batch)-1].Key)
 		rest = fmt.Sprintf("The next %d, up to %s, may have been; those after it were not.", len(batch), last)
 	}
-	return fmt.Errorf("Failed writing data for key %s: %w\nThe first %d of %d keys were imported. %s",
+	return fmt.Errorf("Failed writing data for key %.300s: %w\nThe first %d of %d keys were imported. %s",
 		plain.Line(batch[0].Key), err, im.written, len(im.entries), rest)
 }

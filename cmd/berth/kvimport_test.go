@@ -160,3 +160,12 @@ func wantImportError(t *testing.T, r result, stdout string, texts ...string) {
 		}
 	}
 }
+
+func TestLive_ImportRefusesUnprintableKeysInABatchToo(t *testing.T) {
+	a := startLive(t)
+	r := a.run("kv", "import", `[{"key":"a"},{"key":"b\nc"},{"key":"d"}]`)
+	if r.status != 1 || !strings.Contains(r.stderr, "cannot be printed") || !strings.Contains(r.stderr, "first 1 of 3") {
+		t.Errorf("%+v", r)
+	}
+	testutil.Equal(t, a.want("kv", "get", "-keys"), "a\n")
+}
