@@ -150,7 +150,7 @@ func kvPut(c *call) (any, error) {
 		return r, nil
 	}
 	err := limits.CheckText("Key", c.tail, limits.LongText)
-	if err != nil {
+	if err != nil && !c.form.has("release") { // which creates no key
 		return nil, overLimit(err)
 	}
 	op := berth.KVOp{Verb: berth.KVSet, Entry: berth.KVEntry{Key: c.tail}}

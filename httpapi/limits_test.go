@@ -46,6 +46,7 @@ func TestLimits_StoredDataStaysUsable(t *testing.T) {
 	testutil.NoError(t, json.Unmarshal([]byte(g.want("n1", "", "GET", "/v1/health/service/web", "", 200, "").body), &entries))
 	testutil.Equal(t, len(entries[1].Service.Tags), 10_001)
 	g.want("n1", "", "GET", "/v1/kv/"+long, "", 200, long)
+	g.want("n1", "", "PUT", "/v1/kv/"+long+"?release="+berth.NewUUID(), "", 200, "false")
 	g.want("n1", "", "DELETE", "/v1/kv/"+long, "", 200, "true")
 	g.want("n1", "", "PUT", "/v1/catalog/deregister", `{"Node":"old","ServiceID":"`+long+`a"}`, 200, "true")
 	g.want("n1", "", "PUT", "/v1/txn", `[{"Service":{"Verb":"delete","Node":"old","Service":{"ID":"`+long+`b"}}}]`, 200, "")
