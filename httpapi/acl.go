@@ -10,7 +10,6 @@ import (
 
 	"berth"
 	"berth/internal/acl"
-	"berth/internal/limits"
 	"berth/internal/policytext"
 )
 
@@ -50,7 +49,7 @@ func (c *call) decodeObject(kind string, v any) error {
 	if err := c.decodeJSON(b, v, decodeStrict); err != nil {
 		return berth.Invalid(kind + " decoding failed: " + err.Error())
 	}
-	return overLimit(limits.Check(v))
+	return c.limitValues(v)
 }
 
 // deleteACL deletes an object of a kind.

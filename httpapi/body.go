@@ -159,7 +159,7 @@ func (c *call) decode(v any) error {
 	if err := c.decodeAnySize(v); err != nil {
 		return err
 	}
-	return overLimit(limits.Check(v))
+	return c.limitValues(v)
 }
 
 // decodeAnySize is decode without the limits of single values, for bodies that are not stored.
@@ -176,7 +176,7 @@ func (c *call) decodeAnySize(v any) error {
 
 // decodeJSON has unmarshal decode a body, unless that would take much more memory than the body.
 func (c *call) decodeJSON(b []byte, v any, unmarshal func([]byte, any) error) error {
-	if len(b) > longInput {
+	if c.decoded = len(b); len(b) > longInput {
 		if err := c.takeTurn(); err != nil {
 			return err
 		}
@@ -186,6 +186,14 @@ func (c *call) decodeJSON(b []byte, v any, unmarshal func([]byte, any) error) er
 		return err
 	}
 	return unmarshal(b, v)
+}
+
+// limitValues refuses a decoded body in which a value is above its limit.
+func (c *call) limitValues(v any) error {
+	if c.decoded <= limits.SmallJSON { // as most are, and reflection costs a tenth of a registration
+		return nil
+	}
+	return overLimit(limits.Check(v))
 }
 
 // overLimit turns an error of package limits into a response. It returns nil for nil.
@@ -208,7 +216,7 @@ func (c *call) decodeLax(v any) error {
 	if err := c.decodeJSON(b, v, json.Unmarshal); err != nil {
 		return berth.Invalid(decodeFailed + err.Error())
 	}
-	return overLimit(limits.Check(v))
+	return c.limitValues(v)
 }
 
 func decodeStrict(b []byte, v any) error {

@@ -83,6 +83,9 @@ func (t tagCopies) limit(c *call) error {
 }
 
 func limitRegistration(c *call, r *berth.Registration) error {
+	if r.Check == nil && len(r.Checks) == 0 && (r.Service == nil || len(r.Service.Tags) == 0) {
+		return nil
+	}
 	t := tagCopies{}
 	t.addService(r.Node, r.Service)
 	t.addChecks(r.Node, r.Check)

@@ -53,6 +53,7 @@ type call struct {
 	txn      *txn // set by prepareTxn
 	forward  forwardWriter
 	worker   worker
+	decoded  int // bytes of JSON
 }
 
 // handler answers a request, on the agent where it has to run. DESIGN.md describes what it may return.

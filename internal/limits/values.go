@@ -22,6 +22,9 @@ const (
 	TagCopies = 8 << 20
 )
 
+// SmallJSON is the size up to which no value in a JSON text can fail Check.
+const SmallJSON = 2 * Items
+
 // textLimits has the members whose texts have another limit than Text. 0 leaves them to the limit
 // of the request or the file.
 var textLimits = map[string]int{
