@@ -3,7 +3,10 @@ package store
 import (
 	"context"
 	"runtime"
+	"slices"
+	"sync/atomic"
 	"time"
+	"weak"
 )
 
 // longRead is the time from which a query's next run needs a slot.
@@ -33,4 +36,26 @@ func (p *pacer) run(ctx context.Context, pass func()) error {
 	pass()
 	p.long = time.Since(began) >= longRead
 	return nil
+}
+
+// listKept is how long lastList holds a list, and so values that may have been deleted.
+const listKept = 10 * time.Second
+
+// lastList lets blocking queries that wake together hold one copy of a long list while their
+// responses are sent.
+type lastList[T comparable] struct{ list atomic.Pointer[[]T] }
+
+// share returns the last list if it is equal to this one.
+func (l *lastList[T]) share(list []T) []T {
+	if len(list) <= longList {
+		return list
+	}
+	if last := l.list.Load(); last != nil && slices.Equal(*last, list) {
+		return *last
+	}
+	kept := new(list)
+	l.list.Store(kept)
+	ref := weak.Make(kept) // the timer must not hold a list that another has replaced
+	time.AfterFunc(listKept, func() { l.list.CompareAndSwap(ref.Value(), nil) })
+	return list
 }

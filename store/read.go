@@ -22,6 +22,9 @@ const (
 type reads struct {
 	role
 	view atomic.Pointer[View]
+
+	lastEntries lastList[*berth.KVEntry]
+	lastKeys    lastList[string]
 }
 
 // query reads one result from a snapshot and returns the result's index. It adds watches to ws that fire when the result

@@ -31,6 +31,7 @@ func stillNothing(r *state.Reader, o berth.QueryOptions, empty bool, key string,
 func (s *reads) KVList(ctx context.Context, prefix string, o berth.QueryOptions) (out []*berth.KVEntry, m berth.QueryMeta, err error) {
 	m, err = s.readPrefix(ctx, prefix, o, func(r *state.Reader) (idx uint64, empty bool) {
 		idx, out = r.KVList(nil, prefix)
+		out = s.lastEntries.share(out)
 		return idx, len(out) == 0
 	})
 	return out, m, err
@@ -65,6 +66,7 @@ func (s *reads) readPrefix(ctx context.Context, prefix string, o berth.QueryOpti
 func (s *reads) KVKeys(ctx context.Context, prefix, separator string, o berth.QueryOptions) (out []string, m berth.QueryMeta, err error) {
 	m, err = s.readPrefix(ctx, prefix, o, func(r *state.Reader) (idx uint64, empty bool) {
 		idx, out = r.KVKeys(nil, prefix, separator)
+		out = s.lastKeys.share(out)
 		return idx, len(out) == 0
 	})
 	return out, m, err
