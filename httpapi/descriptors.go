@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"berth/internal/logs"
 )
 
 // When all connections are taken, a new one replaces one that has been in its state for this long.
@@ -25,7 +27,7 @@ type descriptors struct {
 	maxConns   int
 	maxWaiting int64
 	waiting    atomic.Int64
-	warned     atomic.Int64 // when, in Unix seconds
+	warned     logs.Every
 
 	mu    sync.Mutex // guards conns
 	conns map[*limitedConn]struct{}
@@ -84,8 +86,7 @@ func (d *descriptors) refusal(what string, limit int64) string {
 
 // warnFull logs one refusal a minute.
 func (s *Server) warnFull(what string) {
-	now, d := time.Now().Unix(), s.descriptors
-	if last := d.warned.Load(); now-last >= 60 && d.warned.CompareAndSwap(last, now) {
+	if d := s.descriptors; d.warned.Allow(time.Now(), time.Minute) {
 		s.log.Warn("the API refuses "+what+", to leave file descriptors to DNS, checks and raft: "+
 			"raise LimitNOFILE or ulimit -n", "open_file_limit", d.ofProcess)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/plain"
 
 	"github.com/hashicorp/go-metrics"
 )
@@ -66,7 +67,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, local bool) {
 	if local { // the agent that forwards a request sets its own headers
 		maps.Copy(h, s.headers)
 	}
-	if !s.cfg.AllowUnprintable && !printable(r.URL.Path) {
+	if !s.cfg.AllowUnprintable && !plain.Printable(r.URL.Path) {
 		h.Set("Content-Type", typeText)
 		w.WriteHeader(http.StatusBadRequest)
 		_, _ = io.WriteString(w, textUnprintable)

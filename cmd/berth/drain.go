@@ -83,19 +83,6 @@ func (c *drainCommand) run(e *env, names []string) int {
 	return c.drain(e, chosen)
 }
 
-// holdFilterWarning drops the warning that ACLs have filtered a response, and notes that one came.
-func (e *env) holdFilterWarning() (came *bool) {
-	came, warn := new(bool), e.agent.Warn
-	e.agent.Warn = func(text string) {
-		if text == client.WarningFiltered {
-			*came = true
-		} else if warn != nil {
-			warn(text)
-		}
-	}
-	return came
-}
-
 // confirmed says what will be left of each service, and asks if that is nothing.
 func (c *drainCommand) confirmed(e *env, chosen []*berth.HealthEntry) bool {
 	ask := false

@@ -91,6 +91,19 @@ func (e *env) nothing(text string) int {
 	return 0
 }
 
+// holdFilterWarning drops the warning that ACLs have filtered a response, and notes that one came.
+func (e *env) holdFilterWarning() (came *bool) {
+	came, warn := new(bool), e.agent.Warn
+	e.agent.Warn = func(text string) {
+		if text == client.WarningFiltered {
+			*came = true
+		} else if warn != nil {
+			warn(text)
+		}
+	}
+	return came
+}
+
 // indented returns v as JSON for people.
 func indented(v any) string {
 	text, err := json.MarshalIndent(v, "", "    ")

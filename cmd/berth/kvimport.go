@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"berth"
 	"berth/internal/client"
@@ -74,18 +72,13 @@ func (im *importer) nextBatch() (batch []exported, size int) {
 	rest = rest[:min(len(rest), importOps)]
 	for i, kv := range rest {
 		more := opOverhead + len(kv.Key) + base64.StdEncoding.EncodedLen(len(kv.Value))
-		if size+more > im.maxBytes || !plainKey(kv.Key) {
+		// JSON would change a key that is not UTF-8, and a transaction would store one that no URL can name.
+		if size+more > im.maxBytes || !plain.Printable(kv.Key) {
 			return rest[:max(i, 1)], size
 		}
 		size += more
 	}
 	return rest, size
-}
-
-// plainKey is false for a key that JSON would change, and for one that the agent may refuse in a
-// URL: a transaction would store it, and nobody could read it.
-func plainKey(key string) bool {
-	return utf8.ValidString(key) && !strings.ContainsFunc(key, func(r rune) bool { return !unicode.IsPrint(r) })
 }
 
 func (im *importer) transact(batch []exported) error {

@@ -88,14 +88,13 @@ func (l *catalogLook) instances(service string) ([]*berth.HealthEntry, error) {
 	if known {
 		return list, nil
 	}
-	filtered := false
-	l.e.agent.Warn = func(text string) { filtered = filtered || strings.Contains(text, "token may not read") }
+	filtered := l.e.holdFilterWarning()
 	defer func() { l.e.agent.Warn = nil }()
 	path := "/v1/health/service/" + client.Segment(service)
 	if err := l.e.agent.Get(l.e.ctx, path, client.Query("stale", "true", "dc", l.datacenter), &list); err != nil {
 		return nil, err
 	}
-	if len(list) == 0 && (filtered || l.e.agent.Hidden.Load()) {
+	if len(list) == 0 && (*filtered || l.e.agent.Hidden.Load()) {
 		return nil, errHidden
 	}
 	l.services[service] = list

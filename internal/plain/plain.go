@@ -18,6 +18,12 @@ func isControl(c rune) bool {
 // Is tells whether any terminal shows s unchanged, on one line.
 func Is(s string) bool { return utf8.ValidString(s) && !strings.ContainsFunc(s, isControl) }
 
+// Printable reports whether s is UTF-8 with only printable characters, as the API requires of a
+// path. It is stricter than Is.
+func Printable(s string) bool {
+	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
+}
+
 // Line escapes control characters, also line ends and tabs.
 func Line(s string) string { return escape(s, "") }
 
