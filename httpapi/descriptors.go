@@ -9,8 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"berth/internal/logs"
 )
 
 // When all connections are taken, a new one replaces one that has been in its state for this long.
@@ -27,7 +25,6 @@ type descriptors struct {
 	maxConns   int
 	maxWaiting int64
 	waiting    atomic.Int64
-	warned     logs.Every
 
 	mu    sync.Mutex // guards conns
 	conns map[*limitedConn]struct{}
@@ -84,12 +81,10 @@ func (d *descriptors) refusal(what string, limit int64) string {
 		"Raise that with LimitNOFILE or ulimit -n, or try again later\n", what, limit, d.ofProcess)
 }
 
-// warnFull logs one refusal a minute.
-func (s *Server) warnFull(what string) {
-	if d := s.descriptors; d.warned.Allow(time.Now(), time.Minute) {
-		s.log.Warn("the API refuses "+what+", to leave file descriptors to DNS, checks and raft: "+
-			"raise LimitNOFILE or ulimit -n", "open_file_limit", d.ofProcess)
-	}
+// noteFull records a refusal for lack of file descriptors.
+func (s *Server) noteFull(what string) {
+	s.overload.Note(s.log, fmt.Errorf("the API refuses %s, to leave some of its %d file descriptors "+
+		"to DNS, checks and raft: raise LimitNOFILE or ulimit -n", what, s.descriptors.ofProcess))
 }
 
 // waits reports whether a request may hold its connection for minutes.
@@ -120,7 +115,7 @@ func (c *call) admitWaiting() (done func(), err error) {
 	d := c.s.descriptors
 	if d.waiting.Add(1) > d.maxWaiting {
 		d.waiting.Add(-1)
-		c.s.warnFull("blocking queries")
+		c.s.noteFull("blocking queries")
 		if c.r.ProtoMajor == 1 {
 			c.w.Header().Set("Connection", "close")
 		}

@@ -32,6 +32,7 @@ type limitedListener struct {
 	mu       sync.Mutex // guards the fields below
 	open     int
 	byClient map[netip.Addr]int
+	spares   int // not counted above
 	refusing int
 	wg       sync.WaitGroup // running refusals
 }
@@ -49,21 +50,22 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		addr := clientOf(conn)
-		if !l.take(addr) {
+		spare, ok := l.take(addr)
+		if !ok {
 			l.refuse(conn, textTooMany)
 			continue
 		}
-		d, c := l.s.descriptors, &limitedConn{Conn: newQuickConn(conn)}
+		d, c := l.s.descriptors, &limitedConn{Conn: newQuickConn(conn), spare: spare}
 		c.changed.Store(time.Now().UnixNano())
 		c.release = sync.OnceFunc(func() {
-			l.release(addr)
+			l.release(addr, spare)
 			d.release(c)
 		})
 		if d.take(c) {
 			return c, nil
 		}
 		c.release()
-		l.s.warnFull("connections")
+		l.s.noteFull("connections")
 		l.refuse(conn, d.refusal("connections", int64(d.maxConns)))
 	}
 }
@@ -84,29 +86,42 @@ func clientOf(conn net.Conn) netip.Addr {
 	return ap.Addr().Unmap().WithZone("")
 }
 
-func (l *limitedListener) take(addr netip.Addr) bool {
+// take counts a connection, as a spare one if its address is at the limit. It records a refusal.
+func (l *limitedListener) take(addr netip.Addr) (spare, ok bool) {
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.total > 0 && l.open >= l.total {
-		return false
-	}
-	if addr.IsValid() && l.perClient > 0 && l.byClient[addr] >= l.perClient {
-		return false
-	}
-	l.open++
-	if addr.IsValid() {
+	full := l.total > 0 && l.open >= l.total
+	spare = addr.IsValid() && l.perClient > 0 && l.byClient[addr] >= l.perClient
+	ok = !full && (!spare || l.spares < maxSpare)
+	if ok && spare {
+		l.spares++
+	} else if ok {
+		l.open++
 		l.byClient[addr]++
 	}
-	return true
+	l.mu.Unlock()
+	if full {
+		l.s.overload.Note(l.s.log, fmt.Errorf("the API refuses connections beyond %d: "+
+			"raise limits.http_max_conns", l.total))
+	} else if !ok {
+		l.s.noteTooMany(addr)
+	}
+	return spare, ok
 }
 
-func (l *limitedListener) release(addr netip.Addr) {
+// noteTooMany records that a client was refused at the limit of its address.
+func (s *Server) noteTooMany(addr netip.Addr) {
+	s.overload.Note(s.log, fmt.Errorf("the API refuses connections from %s beyond %d: "+
+		"raise limits.http_max_conns_per_client", addr, s.cfg.Limits.MaxConnsPerClient))
+}
+
+func (l *limitedListener) release(addr netip.Addr, spare bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.open--
-	if !addr.IsValid() {
+	if spare {
+		l.spares--
 		return
 	}
+	l.open--
 	if l.byClient[addr]--; l.byClient[addr] == 0 {
 		delete(l.byClient, addr)
 	}
@@ -155,6 +170,7 @@ func answerRefused(conn net.Conn, text string) {
 type limitedConn struct {
 	net.Conn
 	release func()
+	spare   bool // see maxSpare
 
 	busy    atomic.Bool  // it has a request
 	changed atomic.Int64 // when busy was set, in Unix nanoseconds

@@ -20,6 +20,7 @@ import (
 
 	"berth"
 	"berth/internal/config"
+	"berth/internal/overload"
 	"berth/internal/sockets"
 )
 
@@ -152,6 +153,7 @@ type Server struct {
 	stop      context.CancelFunc
 
 	descriptors *descriptors
+	overload    overload.Record
 	turns       chan struct{} // has an element for each request that computes at length
 	compressing atomic.Int64  // long responses
 }
@@ -204,6 +206,9 @@ func (s *Server) Handler() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.serve(w, r, true) })
 }
 
+// Overload says why clients were refused at a limit of connections in the last minute, or is nil.
+func (s *Server) Overload() error { return s.overload.Recent() }
+
 // stopping tells whether Run has begun to shut down.
 func (s *Server) stopping() bool { return s.base.Err() != nil }
 
@@ -238,7 +243,7 @@ func (s *Server) Run(ctx context.Context) error {
 
 func (s *Server) newServer() *http.Server {
 	return &http.Server{
-		Handler:           s.Handler(),
+		Handler:           s.guardSpare(s.Handler()),
 		ReadHeaderTimeout: s.cfg.Limits.HandshakeTimeout, // bounds the TLS handshake, too
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    s.cfg.Limits.MaxHeaderBytes,

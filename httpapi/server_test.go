@@ -305,3 +305,41 @@ func TestRun_StreamsEndWithTheirToken(t *testing.T) {
 		testutil.NoError(t, err)
 	}
 }
+
+// Programs on one host share 127.0.0.1, and the watches of one must not let another's check expire.
+func TestLimits_TTLUpdatesPassAnAddressAtItsLimit(t *testing.T) {
+	onePerAddress := func(c *httpapi.Config) { c.Limits.MaxConnsPerClient, c.Limits.HandshakeTimeout = 1, time.Minute }
+	h, addr := running(t, onePerAddress)
+	ask := func(conn net.Conn, line, body string) *http.Response {
+		t.Helper()
+		_, err := fmt.Fprintf(conn, "%s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s", line, len(body), body)
+		testutil.NoError(t, err)
+		r, err := http.ReadResponse(bufio.NewReader(conn), nil)
+		testutil.NoError(t, err)
+		return r
+	}
+	testutil.Equal(t, ask(dial(t, addr), "PUT /v1/agent/check/register", `{"Name":"beat","TTL":"1h"}`).StatusCode, 200)
+	testutil.NoError(t, h.srv.Overload())
+	for range 20 { // more connections than there are spare ones
+		for line, want := range map[string]int{
+			"PUT /v1/agent/check/pass/beat": 200, "PUT /v1/agent/check/warn/beat": 200,
+			"PUT /v1/agent/check/fail/beat": 200, "PUT /v1/agent/check/update/beat": 200,
+			"PUT /v1/agent/check/deregister/beat": 429, "GET /v1/kv/k?index=99": 429, "GET /ui/": 429,
+		} {
+			conn := dial(t, addr)
+			if r := ask(conn, line, `{"Status":"passing"}`); r.StatusCode != want || !r.Close {
+				t.Fatalf("%s: %s, closed: %v; want %d, closed", line, r.Status, r.Close, want)
+			}
+			testutil.NoError(t, conn.Close())
+		}
+	}
+	if got := fmt.Sprint(h.srv.Overload()); !strings.Contains(got, "127.0.0.1") || !strings.Contains(got, "http_max_conns_per_client") {
+		t.Errorf("the reason for the list of problems: %s", got)
+	}
+
+	_, addr = running(t, onePerAddress)
+	for range 1 + 64 {
+		dial(t, addr)
+	}
+	testutil.Equal(t, ask(dial(t, addr), "PUT /v1/agent/check/pass/beat", "").StatusCode, 429)
+}

@@ -65,6 +65,7 @@ const (
 	KindNoFailureTolerance = "no-failure-tolerance"
 	KindMixedVersions      = "mixed-versions"
 	KindDiskFull           = "disk-full"
+	KindOverload           = "overload"
 	KindBackupFailed       = "backup-failed"
 	KindNotificationFailed = "notification-failed"
 )
