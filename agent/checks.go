@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"errors"
 	"math/rand/v2"
 	"time"
 
@@ -133,12 +134,21 @@ func (c *localCheck) start(old *localCheck) {
 		}
 		c.job = h.scheduler.Start(check.Task{
 			Run: runner, Interval: c.def.Interval.D(), Report: c.report, QuickUntil: c.quickUntil,
+			Late: h.noteLate,
 		})
 		if old != nil && old.job != nil {
 			c.counters.Adopt(old.counters)
 		}
 	}
 }
+
+var errChecksWait = errors.New("checks run late, because those that hang hold the file descriptors " +
+	"for checks: shorten their Timeout, or raise LimitNOFILE or ulimit -n")
+
+func (h *host) noteLate() { h.overload.Note(h.log, errChecksWait) }
+
+// Overload says why checks have run late in the last minute, or is nil.
+func (a *Agent) Overload() error { return a.host.overload.Recent() }
 
 // report receives the result of a run. The caller does not hold the mutex.
 func (c *localCheck) report(r check.Result) {

@@ -9,6 +9,7 @@ import (
 
 	"berth"
 	"berth/agent/check"
+	"berth/internal/overload"
 )
 
 // host holds the services and checks of this host: what the sources want, and what counts of that.
@@ -18,6 +19,7 @@ type host struct {
 	rules     rules
 	runners   *check.Runners
 	scheduler *check.Scheduler
+	overload  overload.Record
 	wake      chan struct{} // has one slot; tells the sync loop that dirty has something
 
 	mu sync.Mutex // guards everything below; no I/O and no call to other components while it is held

@@ -20,15 +20,16 @@ type Task struct {
 	// QuickUntil is until when the task is also probed between its runs, as long as all results are
 	// critical. A probe that fails is not reported.
 	QuickUntil time.Time
+
+	// Late, if set, is called again and again while a run waits for others that hang.
+	Late func()
 }
 
 // Scheduler runs tasks. Each run has a goroutine, so that a slow check does not delay others. A task has at most one run at
 // a time.
 type Scheduler struct {
-	wake chan struct{}
-	// slots has an element for each run that may hold a file descriptor. Checks that hang get a quarter
-	// of the descriptors; then others wait and keep their status, and raft and DNS can still open files.
-	slots chan struct{}
+	wake  chan struct{}
+	slots slots // a quarter of the file descriptors
 
 	mu    sync.Mutex // guards the fields below
 	queue jobQueue
@@ -49,6 +50,7 @@ type Job struct {
 	due     time.Time // next regular run
 	quick   bool      // is probed between its regular runs
 	probe   bool      // the next run is a probe
+	prompt  bool      // the last run took less than promptRun
 	stopped bool
 	cancel  context.CancelFunc // ends the present run
 }
@@ -61,7 +63,7 @@ const (
 
 // NewScheduler starts nothing.
 func NewScheduler() *Scheduler {
-	return &Scheduler{wake: make(chan struct{}, 1), slots: make(chan struct{}, max(1, sockets.OpenFileLimit()/4))}
+	return &Scheduler{wake: make(chan struct{}, 1), slots: newSlots(max(1, sockets.OpenFileLimit()/4))}
 }
 
 // Start runs task until Stop, the first time almost at once. It may be called before Run.
@@ -148,23 +150,23 @@ func (s *Scheduler) startDue() time.Duration {
 }
 
 // runInSlot returns the zero Result if ctx ends before there is a slot.
-func (s *Scheduler) runInSlot(ctx context.Context, runner Runner) Result {
-	if _, waits := runner.(*aliasRunner); !waits {
-		select {
-		case s.slots <- struct{}{}:
-			defer func() { <-s.slots }()
-		case <-ctx.Done():
+func (s *Scheduler) runInSlot(ctx context.Context, j *Job) Result {
+	if _, waits := j.task.Run.(*aliasRunner); !waits {
+		release, ok := s.slots.take(ctx, j.prompt, j.task.Late)
+		if !ok {
 			return Result{}
 		}
+		defer release()
 	}
 	began := time.Now()
-	r := runner.Run(ctx)
+	r := j.task.Run.Run(ctx)
 	r.Took = time.Since(began)
+	j.prompt = r.Took < promptRun
 	return r
 }
 
 func (s *Scheduler) runOne(ctx context.Context, j *Job) {
-	r := s.runInSlot(ctx, j.task.Run)
+	r := s.runInSlot(ctx, j)
 	counts := !j.probe || r.Status != berth.StatusCritical
 	if ctx.Err() == nil && counts {
 		j.task.Report(r)

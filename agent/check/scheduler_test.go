@@ -3,6 +3,7 @@ package check
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -164,7 +165,7 @@ func TestScheduler_Stop_EndsRunAndReports(t *testing.T) {
 func TestScheduler_HangingChecksTakeOnlyTheirSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := NewScheduler()
-		s.slots = make(chan struct{}, 3)
+		s.slots = newSlots(3)
 		testutil.Start(t, s.Run)
 		hangs := &fakeRunner{takes: 10 * time.Second}
 		reports := make(chan Result, 9)
@@ -177,5 +178,33 @@ func TestScheduler_HangingChecksTakeOnlyTheirSlots(t *testing.T) {
 		hangs.mu.Lock()
 		defer hangs.mu.Unlock()
 		testutil.Equal(t, hangs.most, 3)
+	})
+}
+
+func TestScheduler_PromptChecksGoOnBesideHangingOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := NewScheduler()
+		s.slots = newSlots(4)
+		testutil.Start(t, s.Run)
+		var promptLate, othersLate atomic.Int32
+		prompt, hangs := new(fakeRunner), &fakeRunner{takes: time.Hour}
+		s.Start(Task{Run: prompt, Interval: time.Second, Report: func(Result) {}, Late: func() { promptLate.Add(1) }})
+		advance(time.Second)
+		var jobs []*Job
+		for range 5 {
+			jobs = append(jobs, s.Start(Task{Run: hangs, Interval: time.Second, Report: func(Result) {}, Late: func() { othersLate.Add(1) }}))
+		}
+		before := prompt.count()
+		advance(61 * time.Second)
+		testutil.Equal(t, prompt.count()-before, 61)
+		testutil.Equal(t, hangs.count(), 3)
+		testutil.Equal(t, []int32{promptLate.Load(), othersLate.Load()}, []int32{0, 2 * 12})
+
+		for _, j := range jobs {
+			j.Stop()
+		}
+		advance(time.Minute)
+		testutil.Equal(t, othersLate.Load(), int32(2*12))
+		testutil.Equal(t, len(s.slots.other), 0)
 	})
 }
