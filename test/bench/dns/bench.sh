@@ -10,12 +10,18 @@ if ! command -v dnsmasq >/dev/null; then
 	echo "bench-dns: no dnsmasq: apt-get install dnsmasq-base" >&2
 	exit 1
 fi
-if ! command -v unbound >/dev/null; then # make leaves it to you: the package starts a resolver on port 53
+dir=$(mktemp -d)
+trap 'rm -rf "$dir"' EXIT
+if ! command -v unbound >/dev/null && command -v apt-get >/dev/null; then
+	# Only unpacked: installing it would start a resolver on port 53.
+	apt-cache depends unbound | awk '/Depends: lib/ {print $2}' | BERTH_NO_DOCKER=1 xargs ../../../scripts/setup.sh
+	(cd "$dir" && apt-get download -qq unbound 2>/dev/null && dpkg -x unbound_*.deb unbound) || true
+	PATH=$PATH:$dir/unbound/usr/sbin
+fi
+if ! unbound -V >/dev/null; then
 	echo "bench-dns: no unbound: apt-get install unbound && systemctl disable --now unbound" >&2
 	exit 1
 fi
-dir=$(mktemp -d)
-trap 'rm -rf "$dir"' EXIT
 go build -o "$dir/dns" .
 
 bench=("$dir/dns" compare -dir "$dir" -port "${BENCH_PORT:-24500}"
