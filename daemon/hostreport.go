@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"path/filepath"
@@ -61,6 +62,7 @@ func (h *hostReporter) report() *problems.Report {
 	if !errors.Is(err, syscall.ENOSPC) || !problems.HasKind(r.Problems, problems.KindDiskFull) {
 		add(problems.KindBackupFailed, err)
 	}
+	add(problems.KindOverload, cmp.Or(h.agent.Overload(), h.api.Overload()))
 	add(problems.KindStaleReplica, h.store.Staleness())
 	add(problems.KindNotificationFailed, h.notifier.Failure())
 	if h.reloadFailed.Load() {

@@ -85,6 +85,9 @@ var hostTexts = map[string]struct{ severity, what, remedy string }{
 			"(ports.server)."},
 	KindDiskFull: {Warning, "The disk of %s is nearly full",
 		"Free some space. A server with a full disk takes no writes."},
+	KindOverload: {Warning, "%s refuses or delays work at a limit",
+		"Stop what uses up the limit, or do what the reason says and restart berth on that host. " +
+			"The problem closes after a minute without overload."},
 	KindBackupFailed: {Warning, "The scheduled backup on %s failed",
 		"Make backup.directory writable for berth, with enough space. " +
 			"The backup is tried again every minute."},

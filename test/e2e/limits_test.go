@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -288,4 +289,33 @@ func TestLimits_BlockingQueriesStarveNothing(t *testing.T) {
 	if log := a.log.String(); strings.Contains(log, "too many open files") || !strings.Contains(log, "LimitNOFILE") {
 		t.Errorf("the log: %s", tail(log, 1000))
 	}
+	testutil.NoError(t, a.overloaded("the API refuses"))
+}
+
+// overloaded checks that `berth doctor` names a limit.
+func (a *agent) overloaded(reason string) error {
+	if out, err := a.berth("doctor"); err == nil || !strings.Contains(out, reason) || !strings.Contains(out, "LimitNOFILE") {
+		return fmt.Errorf("berth doctor: %v: %s", err, tail(out, 1000))
+	}
+	return nil
+}
+
+// With more hanging checks than there are descriptors for checks, a service that dies leaves DNS.
+func TestLimits_HangingChecksHideNoFailure(t *testing.T) {
+	t.Parallel()
+	web := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer web.Close()
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	testutil.NoError(t, err)
+	defer silent.Close()
+	a := startCapped(t)
+	_, err = a.put("/v1/agent/service/register", `{"Name":"web","Check":{"HTTP":"`+web.URL+`","Interval":"1s"}}`)
+	testutil.NoError(t, err)
+	testutil.Eventually(t, soon, 10*time.Millisecond, func() error { return a.resolves("web.service.consul", dns.TypeA) })
+	hanging := service(`"Name":"s","Checks":[` + numbered(`{"HTTP":"http://`+silent.Addr().String()+`/#","Interval":"1s","Timeout":"1h"}`, ",", 300) + `]`)
+	_, err = a.put(hanging.path, hanging.body)
+	testutil.NoError(t, err)
+	testutil.Eventually(t, soon, 500*time.Millisecond, func() error { return a.overloaded("checks run late") })
+	web.Close()
+	testutil.Eventually(t, soon, 10*time.Millisecond, func() error { return a.gone("web.service.consul") })
 }
