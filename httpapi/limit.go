@@ -10,9 +10,6 @@ import (
 	"time"
 )
 
-// textTooMany is the answer to a client over its connection limit.
-const textTooMany = "Your IP is issuing too many concurrent connections, please rate limit your calls\n"
-
 const refusalFormat = "HTTP/1.1 429 Too Many Requests\r\n" +
 	"Content-Type: text/plain\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s"
 
@@ -50,15 +47,15 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		addr := clientOf(conn)
-		spare, ok := l.take(addr)
+		over, ok := l.take(addr)
 		if !ok {
-			l.refuse(conn, textTooMany)
+			l.refuse(conn, l.s.noteExcess(over))
 			continue
 		}
-		d, c := l.s.descriptors, &limitedConn{Conn: newQuickConn(conn), spare: spare}
+		d, c := l.s.descriptors, &limitedConn{Conn: newQuickConn(conn), over: over}
 		c.changed.Store(time.Now().UnixNano())
 		c.release = sync.OnceFunc(func() {
-			l.release(addr, spare)
+			l.release(addr, over != nil)
 			d.release(c)
 		})
 		if d.take(c) {
@@ -86,32 +83,26 @@ func clientOf(conn net.Conn) netip.Addr {
 	return ap.Addr().Unmap().WithZone("")
 }
 
-// take counts a connection, as a spare one if its address is at the limit. It records a refusal.
-func (l *limitedListener) take(addr netip.Addr) (spare, ok bool) {
+// take counts a connection. If that is over a limit, take returns which, and counts it as a spare
+// one; ok is false if there is none left.
+func (l *limitedListener) take(addr netip.Addr) (over *excess, ok bool) {
 	l.mu.Lock()
-	full := l.total > 0 && l.open >= l.total
-	spare = addr.IsValid() && l.perClient > 0 && l.byClient[addr] >= l.perClient
-	ok = !full && (!spare || l.spares < maxSpare)
-	if ok && spare {
-		l.spares++
-	} else if ok {
+	defer l.mu.Unlock()
+	switch {
+	case addr.IsValid() && l.perClient > 0 && l.byClient[addr] >= l.perClient:
+		over = &excess{from: addr, limit: l.perClient}
+	case l.total > 0 && l.open >= l.total:
+		over = &excess{limit: l.total}
+	default:
 		l.open++
 		l.byClient[addr]++
+		return nil, true
 	}
-	l.mu.Unlock()
-	if full {
-		l.s.overload.Note(l.s.log, fmt.Errorf("the API refuses connections beyond %d: "+
-			"raise limits.http_max_conns", l.total))
-	} else if !ok {
-		l.s.noteTooMany(addr)
+	if l.spares == maxSpare {
+		return over, false
 	}
-	return spare, ok
-}
-
-// noteTooMany records that a client was refused at the limit of its address.
-func (s *Server) noteTooMany(addr netip.Addr) {
-	s.overload.Note(s.log, fmt.Errorf("the API refuses connections from %s beyond %d: "+
-		"raise limits.http_max_conns_per_client", addr, s.cfg.Limits.MaxConnsPerClient))
+	l.spares++
+	return over, true
 }
 
 func (l *limitedListener) release(addr netip.Addr, spare bool) {
@@ -170,7 +161,7 @@ func answerRefused(conn net.Conn, text string) {
 type limitedConn struct {
 	net.Conn
 	release func()
-	spare   bool // see maxSpare
+	over    *excess // set for a spare connection
 
 	busy    atomic.Bool  // it has a request
 	changed atomic.Int64 // when busy was set, in Unix nanoseconds

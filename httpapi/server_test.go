@@ -307,9 +307,13 @@ func TestRun_StreamsEndWithTheirToken(t *testing.T) {
 }
 
 // Programs on one host share 127.0.0.1, and the watches of one must not let another's check expire.
-func TestLimits_TTLUpdatesPassAnAddressAtItsLimit(t *testing.T) {
-	onePerAddress := func(c *httpapi.Config) { c.Limits.MaxConnsPerClient, c.Limits.HandshakeTimeout = 1, time.Minute }
-	h, addr := running(t, onePerAddress)
+func TestLimits_TTLUpdatesPassAtTheLimit(t *testing.T) {
+	ttlUpdatesPass(t, func(c *httpapi.Config) { c.Limits.MaxConnsPerClient = 1 }, "from 127.0.0.1 beyond 1: raise limits.http_max_conns_per_client")
+	ttlUpdatesPass(t, func(c *httpapi.Config) { c.Limits.MaxConns = 1 }, "from all addresses beyond 1: raise limits.http_max_conns")
+}
+
+func ttlUpdatesPass(t *testing.T, limit func(*httpapi.Config), reason string) {
+	h, addr := running(t, limit)
 	ask := func(conn net.Conn, line, body string) *http.Response {
 		t.Helper()
 		_, err := fmt.Fprintf(conn, "%s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s", line, len(body), body)
@@ -327,17 +331,19 @@ func TestLimits_TTLUpdatesPassAnAddressAtItsLimit(t *testing.T) {
 			"PUT /v1/agent/check/deregister/beat": 429, "GET /v1/kv/k?index=99": 429, "GET /ui/": 429,
 		} {
 			conn := dial(t, addr)
-			if r := ask(conn, line, `{"Status":"passing"}`); r.StatusCode != want || !r.Close {
-				t.Fatalf("%s: %s, closed: %v; want %d, closed", line, r.Status, r.Close, want)
+			r := ask(conn, line, `{"Status":"passing"}`)
+			body, _ := io.ReadAll(r.Body)
+			if r.StatusCode != want || !r.Close || want == 429 && !bytes.Contains(body, []byte(reason)) {
+				t.Fatalf("%s: %s %s, closed: %v; want %d, closed", line, r.Status, body, r.Close, want)
 			}
 			testutil.NoError(t, conn.Close())
 		}
 	}
-	if got := fmt.Sprint(h.srv.Overload()); !strings.Contains(got, "127.0.0.1") || !strings.Contains(got, "http_max_conns_per_client") {
+	if got := fmt.Sprint(h.srv.Overload()); !strings.HasSuffix(got, reason) {
 		t.Errorf("the reason for the list of problems: %s", got)
 	}
 
-	_, addr = running(t, onePerAddress)
+	_, addr = running(t, limit, func(c *httpapi.Config) { c.Limits.HandshakeTimeout = time.Minute })
 	for range 1 + 64 {
 		dial(t, addr)
 	}

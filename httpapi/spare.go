@@ -1,22 +1,44 @@
 package httpapi
 
 import (
+	"fmt"
 	"io"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
 )
 
-// maxSpare is how many connections a listener takes beyond their address's limit, for a TTL update each.
-// The programs of a host share an address, so without them one's watches would fail another's check.
+// maxSpare is how many connections a listener takes beyond its limits, for one TTL update each.
+// Without them one program's watches would fail another's check.
 const maxSpare = 64
+
+// textTooMany ends the answer to a client over its connection limit, since programs know it.
+const textTooMany = "Your IP is issuing too many concurrent connections, please rate limit your calls\n"
+
+// excess is the limit that a connection is over.
+type excess struct {
+	from  netip.Addr // the zero Addr: the limit for all addresses together
+	limit int
+}
+
+// noteExcess records a refusal, and returns the text for the client.
+func (s *Server) noteExcess(e *excess) string {
+	from, key := "all addresses", "limits.http_max_conns"
+	if e.from.IsValid() {
+		from, key = e.from.String(), "limits.http_max_conns_per_client"
+	}
+	cause := fmt.Errorf("the API refuses connections from %s beyond %d: raise %s", from, e.limit, key)
+	s.overload.Note(s.log, cause)
+	return cause.Error() + ". " + textTooMany
+}
 
 // guardSpare refuses all other requests on a spare connection.
 func (s *Server) guardSpare(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn, _ := r.Context().Value(connKey{}).(*limitedConn)
-		if conn == nil || !conn.spare {
+		if conn == nil || conn.over == nil {
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -25,12 +47,11 @@ func (s *Server) guardSpare(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		s.noteTooMany(clientOf(conn))
 		// net/http waits for the rest of the body before it closes the connection.
 		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(refusalTime))
 		w.Header().Set("Content-Type", "text/plain")
 		w.WriteHeader(http.StatusTooManyRequests)
-		_, _ = io.WriteString(w, textTooMany)
+		_, _ = io.WriteString(w, s.noteExcess(conn.over))
 	})
 }
 
