@@ -80,17 +80,21 @@ func hostsFiles(paths []string) []string {
 	return out
 }
 
-// checkHostsSize refuses too many or too large files before any is read.
+// checkHostsSize refuses too many or too large files, pipes and devices, before any is read.
 func checkHostsSize(files []string) error {
 	if len(files) > maxHostsFiles {
 		return fmt.Errorf("%d files are over the limit of %d", len(files), maxHostsFiles)
 	}
 	var total int64
 	for _, name := range files {
-		if info, err := os.Stat(name); err == nil {
-			total += info.Size()
+		info, err := os.Stat(name)
+		if err != nil {
+			continue
 		}
-		if total > maxHostsBytes {
+		if err := dnsmasq.CheckFile(name, info, maxFile); err != nil {
+			return err
+		}
+		if total += info.Size(); total > maxHostsBytes {
 			return fmt.Errorf("%s: over the limit of %d MiB for all files", name, maxHostsBytes>>20)
 		}
 	}

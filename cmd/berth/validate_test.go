@@ -31,3 +31,18 @@ func TestValidate_DnsmasqConf(t *testing.T) {
 		}
 	}
 }
+
+// The agent does not start with such a file, so a restart after `berth validate` would fail.
+func TestValidate_HostsFileOverTheLimit(t *testing.T) {
+	dir := t.TempDir()
+	hosts, conf, own := filepath.Join(dir, "hosts"), filepath.Join(dir, "dnsmasq.conf"), filepath.Join(dir, "own.yaml")
+	testutil.NoError(t, os.WriteFile(conf, []byte("no-hosts\naddn-hosts="+hosts), 0o600))
+	testutil.NoError(t, os.WriteFile(own, []byte("dns_config: {static: {hosts_files: ["+hosts+"]}}"), 0o600))
+	for _, args := range [][]string{{"validate", own}, {"validate", "-dnsmasq-conf", conf}} {
+		testutil.NoError(t, os.WriteFile(hosts, nil, 0o600))
+		testutil.NoError(t, os.Truncate(hosts, 64<<20))
+		berthCommand(t, nil, "", args...).mustSay(t, 0, "valid")
+		testutil.NoError(t, os.Truncate(hosts, 64<<20+1))
+		berthCommand(t, nil, "", args...).mustSay(t, 1, "limit of 64 MiB")
+	}
+}

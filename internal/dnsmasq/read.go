@@ -14,15 +14,12 @@ const MaxResolvConf = 64 << 10
 // ReadFile reads a regular file of at most limit bytes. A pipe or a device may never end, and would
 // be empty at a reload.
 func ReadFile(name string, limit int64) ([]byte, error) {
-	tooLarge := fmt.Errorf("%s is larger than the limit of %s", name, sizeText(limit))
 	info, err := os.Stat(name)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case !info.Mode().IsRegular():
-		return nil, fmt.Errorf("%s is not a regular file", name)
-	case info.Size() > limit:
-		return nil, tooLarge
+	}
+	if err := CheckFile(name, info, limit); err != nil {
+		return nil, err
 	}
 	f, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // it may be a pipe by now
 	if err != nil {
@@ -32,9 +29,24 @@ func ReadFile(name string, limit int64) ([]byte, error) {
 	data := bytes.NewBuffer(make([]byte, 0, info.Size()+bytes.MinRead))
 	n, err := data.ReadFrom(io.LimitReader(f, limit+1))
 	if n > limit {
-		return nil, tooLarge
+		return nil, tooLarge(name, limit)
 	}
 	return data.Bytes(), err
+}
+
+// CheckFile says why ReadFile would refuse a file, without reading it.
+func CheckFile(name string, info os.FileInfo, limit int64) error {
+	switch {
+	case !info.Mode().IsRegular():
+		return fmt.Errorf("%s is not a regular file", name)
+	case info.Size() > limit:
+		return tooLarge(name, limit)
+	}
+	return nil
+}
+
+func tooLarge(name string, limit int64) error {
+	return fmt.Errorf("%s is larger than the limit of %s", name, sizeText(limit))
 }
 
 func sizeText(n int64) string {
