@@ -11,8 +11,9 @@ import (
 
 var healthSpecs = []spec{{
 	name: "health", synopsis: "Check whether the agent works, for example in a HEALTHCHECK",
-	help: "The exit status is 0 when the agent answers, has a leader, is current and knows of " +
-		"no other problem. Otherwise it is 1, and each problem is printed with its remedy.",
+	help: "The exit status is 0 when the agent answers, has a leader, is current, agrees " +
+		"with its cluster and is not denied Docker's socket. Otherwise it is 1, and each problem is " +
+		"printed with its remedy. `berth doctor` lists the problems of services and hosts.",
 	make: func() action { return new(healthCommand) },
 }}
 

@@ -122,7 +122,7 @@ var badHCL = map[string]string{
 	`node_name = "\777"`:                       "1: this string is not valid",
 	"unix_sockets { mode = 0660 }":             "1: 0660 is octal",
 	"node_name = 99999999999999999999":         "1: 99999999999999999999 is not a 64-bit integer",
-	"a = " + strings.Repeat("[", 100):          "1: this is nested too deeply",
+	"a = " + strings.Repeat("[", 100):          "1: this is nested too deeply: the limit is 64 levels",
 }
 
 func TestHCL_ErrorsNameFileAndLine(t *testing.T) {

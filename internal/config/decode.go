@@ -209,7 +209,7 @@ func (d *decoder) stanza(n *yaml.Node, v reflect.Value, path string, depth int) 
 // pairs goes through a mapping. It resolves merge keys, and reports a key that is there twice.
 func (d *decoder) pairs(n *yaml.Node, path string, depth int, f func(key, value *yaml.Node)) {
 	if depth > maxDepth {
-		d.fail(n, "%s is nested too deeply", path)
+		d.fail(n, "%s is nested too deeply: the limit is %d levels", path, maxDepth)
 		return
 	}
 	if d.hcl || d.json {
@@ -241,7 +241,7 @@ func (d *decoder) value(n *yaml.Node, v reflect.Value, o *option, path string, d
 		n = n.Alias
 	}
 	if depth > maxDepth {
-		d.fail(n, "%s is nested too deeply", path)
+		d.fail(n, "%s is nested too deeply: the limit is %d levels", path, maxDepth)
 		return
 	}
 	if n.Kind == yaml.ScalarNode && n.Tag == "!!null" {
@@ -317,7 +317,7 @@ func (d *decoder) any(n *yaml.Node, path string, depth int) any {
 		return nil
 	}
 	if depth > maxDepth {
-		d.fail(n, "%s is nested too deeply", path)
+		d.fail(n, "%s is nested too deeply: the limit is %d levels", path, maxDepth)
 		return nil
 	}
 	switch n = d.mergeBlocks(n); n.Kind {

@@ -104,7 +104,7 @@ func checkHCLTokens(text []byte) error {
 		switch t.Type {
 		case token.LBRACE, token.LBRACK:
 			if open = append(open, t); len(open) > maxDepth {
-				return fail(t, "this is nested too deeply")
+				return fail(t, "this is nested too deeply: the limit is %d levels", maxDepth)
 			}
 		case token.RBRACE, token.RBRACK:
 			if len(open) == 0 {

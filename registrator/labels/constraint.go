@@ -76,7 +76,7 @@ func (p *constraintParser) chain(depth int, op string, operand func(int) (predic
 
 func (p *constraintParser) not(depth int) (predicate, error) {
 	if depth > constraintDepth {
-		return nil, fmt.Errorf("nested too deeply")
+		return nil, fmt.Errorf("nested too deeply: the limit is %d levels", constraintDepth)
 	}
 	if p.eat("!") {
 		x, err := p.not(depth + 1)
