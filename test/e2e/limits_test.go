@@ -289,7 +289,7 @@ func TestLimits_BlockingQueriesStarveNothing(t *testing.T) {
 	if log := a.log.String(); strings.Contains(log, "too many open files") || !strings.Contains(log, "LimitNOFILE") {
 		t.Errorf("the log: %s", tail(log, 1000))
 	}
-	testutil.NoError(t, a.overloaded("the API refuses"))
+	testutil.Eventually(t, soon, 100*time.Millisecond, func() error { return a.overloaded("the API refuses") })
 }
 
 // overloaded checks that `berth doctor` names a limit.
