@@ -40,10 +40,10 @@ func agentWriteEndpoints() []endpoint {
 		{path: "/v1/agent/maintenance", methods: "PUT", place: onNode, need: need{ownNode, acl.Node, acl.Write}, handle: agentMaintenance},
 		{path: "/v1/agent/check/register", methods: "PUT", need: need{inHandler, acl.Service, acl.Write}, handle: agentCheckRegister},
 		{path: "/v1/agent/check/deregister/", methods: "PUT", need: need{inHandler, acl.Service, acl.Write}, handle: agentCheckDeregister, name: "check ID"},
-		{path: "/v1/agent/check/pass/", methods: "PUT", need: need{inHandler, acl.Service, acl.Write}, handle: agentCheckPass, name: "check ID", also: "/v1/agent/check/update/"},
-		{path: "/v1/agent/check/warn/", methods: "PUT", need: need{inHandler, acl.Service, acl.Write}, handle: agentCheckWarn, name: "check ID", also: "/v1/agent/check/update/"},
-		{path: "/v1/agent/check/fail/", methods: "PUT", need: need{inHandler, acl.Service, acl.Write}, handle: agentCheckFail, name: "check ID", also: "/v1/agent/check/update/"},
-		{path: "/v1/agent/check/update/", methods: "PUT", need: need{inHandler, acl.Service, acl.Write}, handle: agentCheckUpdate, name: "check ID", also: "/v1/agent/check/pass/,/v1/agent/check/warn/,/v1/agent/check/fail/"},
+		{path: "/v1/agent/check/pass/", methods: "PUT", need: need{inHandler, acl.Service, acl.Write}, handle: agentCheckPass, ttlUpdate: true, name: "check ID", also: "/v1/agent/check/update/"},
+		{path: "/v1/agent/check/warn/", methods: "PUT", need: need{inHandler, acl.Service, acl.Write}, handle: agentCheckWarn, ttlUpdate: true, name: "check ID", also: "/v1/agent/check/update/"},
+		{path: "/v1/agent/check/fail/", methods: "PUT", need: need{inHandler, acl.Service, acl.Write}, handle: agentCheckFail, ttlUpdate: true, name: "check ID", also: "/v1/agent/check/update/"},
+		{path: "/v1/agent/check/update/", methods: "PUT", need: need{inHandler, acl.Service, acl.Write}, handle: agentCheckUpdate, ttlUpdate: true, name: "check ID", also: "/v1/agent/check/pass/,/v1/agent/check/warn/,/v1/agent/check/fail/"},
 	}
 }
 

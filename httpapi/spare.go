@@ -5,8 +5,6 @@ import (
 	"io"
 	"net/http"
 	"net/netip"
-	"slices"
-	"strings"
 	"time"
 )
 
@@ -43,7 +41,7 @@ func (s *Server) guardSpare(next http.Handler) http.Handler {
 			return
 		}
 		w.Header().Set("Connection", "close")
-		if updatesTTL(r) {
+		if s.updatesTTL(r) {
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -55,9 +53,11 @@ func (s *Server) guardSpare(next http.Handler) http.Handler {
 	})
 }
 
-func updatesTTL(r *http.Request) bool {
-	rest, ofCheck := strings.CutPrefix(r.URL.Path, "/v1/agent/check/")
-	verb, _, _ := strings.Cut(rest, "/")
-	return r.Method == http.MethodPut && ofCheck &&
-		slices.Contains([]string{"pass", "warn", "fail", "update"}, verb)
+func (s *Server) updatesTTL(r *http.Request) bool {
+	found, _ := s.table.find(r.URL.Path)
+	if found == nil {
+		return false
+	}
+	p := found.endpoint(r.Method)
+	return p != nil && p.ttlUpdate
 }

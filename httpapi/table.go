@@ -41,6 +41,7 @@ type endpoint struct {
 	discovery bool // discovery_max_stale applies
 	cacheable bool // ?cached applies
 	endless   bool // the response goes on until the client disconnects
+	ttlUpdate bool // it may use a spare connection, see maxSpare
 	binary    bool // an empty answer to PUT has the type application/octet-stream
 
 	blocked      string   // error text when the configuration blocks the endpoint
