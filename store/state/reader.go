@@ -130,6 +130,7 @@ func (r *Reader) Fleet(ws memdb.WatchSet, since uint64) (uint64, berth.Fleet) {
 	}
 	out := berth.Fleet{Whole: since <= r.loaded || since < g.NodeExtinction}
 	for n := range each[berth.Node](r.db, ws, tableNodes, nil) {
+		// The key is that of nodeKey, which would allocate for each node.
 		if !out.Whole && get[nodeChange](r.db, nil, tableNodeChanges, joinKey(fold(n.Name))).index <= since {
 			continue
 		}
