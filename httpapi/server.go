@@ -95,8 +95,8 @@ type UnixSocket struct {
 
 // Limits bound what clients can make the server hold.
 type Limits struct {
-	MaxConnsPerClient int   `key:"http_max_conns_per_client" initial:"200" valid:"0.." doc:"maximum number of connections from one address; 0 is no limit"`
-	MaxConns          int   `key:"http_max_conns" initial:"0" valid:"0.." doc:"maximum number of connections; never more than half of the open file limit, also with 0"`
+	MaxConnsPerClient int   `key:"http_max_conns_per_client" initial:"200" valid:"0.." doc:"maximum number of connections from one address, with some spare ones for TTL updates; 0 is no limit"`
+	MaxConns          int   `key:"http_max_conns" initial:"0" valid:"0.." doc:"maximum number of connections, with some spare ones for TTL updates; never more than half of the open file limit, also with 0"`
 	KVMaxValueSize    int64 `key:"kv_max_value_size" default:"524288" valid:"1.." doc:"maximum size of a value"`
 	TxnMaxRequestLen  int64 `key:"txn_max_req_len" default:"524288" valid:"1.." doc:"maximum size of a transaction"`
 	MaxBodyBytes      int64 `default:"1048576"` // of any other JSON body
