@@ -21,6 +21,7 @@ const (
 	pathReport  = "/internal/problems/report"
 	pathDismiss = "/internal/problems/dismiss"
 	pathLedger  = "/internal/problems/notified"
+	pathSent    = "/internal/problems/sent"
 )
 
 // openProblems makes the list of problems, and the parts that feed it or act on it.
@@ -67,10 +68,12 @@ func (p problemPeers) handler(api http.Handler) http.Handler {
 			out = p.reporter.report()
 		case pathDismiss:
 			p.reporter.dismiss(r.URL.Query().Get("id"))
-		case pathLedger:
+		case pathLedger, pathSent:
 			var theirs notify.Ledger
 			err = json.NewDecoder(r.Body).Decode(&theirs)
-			out = p.notifier.Merge(theirs)
+			if merged := p.notifier.Merge(theirs); r.URL.Path == pathLedger {
+				out = merged
+			}
 		default:
 			api.ServeHTTP(w, r)
 			return
@@ -120,4 +123,8 @@ func (p problemPeers) Problems(ctx context.Context) (list []problems.Problem, er
 func (p problemPeers) Exchange(ctx context.Context, node string, own notify.Ledger) (theirs notify.Ledger, err error) {
 	err = p.agentOf(node).Put(ctx, pathLedger, nil, own, &theirs)
 	return theirs, err
+}
+
+func (p problemPeers) Tell(ctx context.Context, node string, news notify.Ledger) error {
+	return p.agentOf(node).Put(ctx, pathSent, nil, news, nil)
 }

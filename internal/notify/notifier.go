@@ -37,6 +37,8 @@ const (
 
 	// cutOffAfter outlasts a start and an election.
 	cutOffAfter = 3 * time.Second
+	// takeOverTime lets gossip reach the previous sender, which would send the same events.
+	takeOverTime = 3 * time.Second
 	// minNoLeaderDelay lets an agent that is merely cut off give way first, whatever notify.delay says.
 	minNoLeaderDelay = 8 * time.Second
 	// rebootTime is how long the problems of a host that has left count as open. They leave the
@@ -57,6 +59,8 @@ type Cluster interface {
 	Problems(context.Context) ([]problems.Problem, error)
 	// Exchange calls Notifier.Merge on another agent.
 	Exchange(ctx context.Context, node string, own Ledger) (Ledger, error)
+	// Tell does the same without fetching the result.
+	Tell(ctx context.Context, node string, news Ledger) error
 }
 
 // Notifier sends the notifications while its agent is the first candidate.
@@ -71,6 +75,7 @@ type Notifier struct {
 
 	// Used by Run only.
 	pending map[string]*change // by problem ID
+	first   time.Time          // since when this agent is the first candidate
 	synced  time.Time
 	inTouch time.Time // when that was last so
 	misses  int       // of the list, one after the other
@@ -140,9 +145,12 @@ func (n *Notifier) step(ctx context.Context) {
 	}
 	if len(all) == 0 || all[0] != n.node {
 		clear(n.pending)
-		n.synced = time.Time{}
+		n.first, n.synced = time.Time{}, time.Time{}
 		n.failure.Store(nil)
 		return
+	}
+	if n.first.IsZero() {
+		n.first = time.Now()
 	}
 	peers := all[1:min(len(all), ledgerCopies)]
 	if time.Since(n.synced) > syncInterval {
@@ -152,7 +160,9 @@ func (n *Notifier) step(ctx context.Context) {
 	if n.noteList(err); err == nil {
 		n.compare(list, config.Delay)
 	}
-	n.deliver(ctx, config, peers)
+	if time.Since(n.first) >= takeOverTime {
+		n.deliver(ctx, config, peers)
+	}
 }
 
 // noteList logs that the list stays unavailable, as under a leader of 0.1.0.
@@ -196,21 +206,44 @@ func candidates(members []berth.Member) (names []string) {
 	return names
 }
 
-// sync exchanges ledgers with the agents that would take over.
-func (n *Notifier) sync(ctx context.Context, peers []string) {
+// sync exchanges ledgers with the agents that would take over, and returns those that it reached.
+func (n *Notifier) sync(ctx context.Context, peers []string) []string {
+	own := n.Merge(nil)
+	reached := callAll(ctx, peers, func(ctx context.Context, peer string) error {
+		theirs, err := n.cluster.Exchange(ctx, peer, own)
+		if err == nil {
+			n.Merge(theirs)
+		}
+		return err
+	})
+	n.synced = time.Now()
+	return reached
+}
+
+// record notes a delivered event, first at the peers: they need it if this agent dies now.
+// It returns those that have it.
+func (n *Notifier) record(ctx context.Context, peers []string, news Ledger) []string {
+	defer n.Merge(news)
+	return callAll(context.WithoutCancel(ctx), peers, func(ctx context.Context, peer string) error {
+		return n.cluster.Tell(ctx, peer, news)
+	})
+}
+
+// callAll calls the peers side by side, and returns those for which that worked in time.
+func callAll(ctx context.Context, peers []string, call func(context.Context, string) error) []string {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	own := n.Merge(nil)
+	reached := make([]string, len(peers))
 	var wg sync.WaitGroup
-	for _, peer := range peers {
+	for i, peer := range peers {
 		wg.Go(func() {
-			if theirs, err := n.cluster.Exchange(ctx, peer, own); err == nil {
-				n.Merge(theirs)
+			if call(ctx, peer) == nil {
+				reached[i] = peer
 			}
 		})
 	}
 	wg.Wait()
-	n.synced = time.Now()
+	return slices.DeleteFunc(reached, func(peer string) bool { return peer == "" })
 }
 
 // says reports whether e tells the receiver nothing beyond last.
@@ -303,10 +336,10 @@ func (n *Notifier) deliver(ctx context.Context, config *Config, peers []string) 
 	slices.SortFunc(due, func(a, b *change) int {
 		return cmp.Or(a.next.Compare(b.next), strings.Compare(a.Problem.ID, b.Problem.ID))
 	})
-	n.sync(ctx, peers) // another agent may have sent them during a partition
-	defer n.sync(context.WithoutCancel(ctx), peers)
+	reached := n.sync(ctx, peers) // another agent may have sent them during a partition
 	for _, c := range due {
-		if err := n.deliverOne(ctx, config, c.Event); err != nil {
+		news, err := n.deliverOne(ctx, config, c.Event)
+		if err != nil {
 			if n.failure.Load() == nil && ctx.Err() == nil {
 				n.log.Warn("a notification was not delivered, trying again", "err", err)
 			}
@@ -315,23 +348,29 @@ func (n *Notifier) deliver(ctx context.Context, config *Config, peers []string) 
 			return
 		}
 		delete(n.pending, c.Problem.ID)
+		if news != nil {
+			reached = n.record(ctx, reached, news)
+		}
+		if len(reached) < len(peers) {
+			n.synced = time.Time{} // the next step tries the others again
+		}
 	}
 	n.failure.Store(nil)
 }
 
-func (n *Notifier) deliverOne(ctx context.Context, config *Config, e Event) error {
+// deliverOne returns what the ledgers have to learn: nothing if the receiver knew it already.
+func (n *Notifier) deliverOne(ctx context.Context, config *Config, e Event) (Ledger, error) {
 	last := n.Merge(nil)[e.Problem.ID]
 	if says(last, e) {
-		return nil
+		return nil, nil
 	}
 	e.Time = time.Now().UTC()
 	if !e.Time.After(last.Time) { // the last sender's clock is ahead
 		e.Time = last.Time.Add(time.Millisecond)
 	}
 	if err := n.send(ctx, config, &e); err != nil {
-		return err
+		return nil, err
 	}
 	n.log.Info("notification sent", "event", e.Event, "problem", e.Problem.ID)
-	n.Merge(Ledger{e.Problem.ID: e})
-	return nil
+	return Ledger{e.Problem.ID: e}, nil
 }

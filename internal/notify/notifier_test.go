@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -37,6 +39,10 @@ type datacenter struct {
 
 	listErr error
 	left    string // a member that has left
+	unseen  string // an agent of which gossip has not told the others yet
+	silent  string // an agent that responds to no other
+	waited  int    // requests to it
+	taken   func() // runs when the receiver has an event, before the sender knows that
 
 	mu   sync.Mutex
 	sent []string
@@ -57,27 +63,32 @@ func (d *datacenter) start(names ...string) {
 		n, err := New(name, filepath.Join(d.dir, name), config, agent{d, name}, testutil.Logger(d.t))
 		testutil.NoError(d.t, err)
 		n.send = func(_ context.Context, _ *Config, e *Event) error {
-			if d.refuse != nil && d.refuse(e) {
+			if d.agents[name] == nil || d.refuse != nil && d.refuse(e) {
 				return errors.New("refused")
 			}
 			d.sent = append(d.sent, name+" "+e.Event+" "+e.Problem.Kind)
+			if d.taken != nil {
+				d.taken()
+			}
 			return nil
 		}
 		d.agents[name] = n
 	}
 }
 
-func (d *datacenter) Members() (members []berth.Member) {
-	for name := range d.agents {
-		members = append(members, berth.Member{Name: name, Status: berth.MemberAlive, Tags: map[string]string{Tag: d.tags[name]}})
-	}
-	return append(members, berth.Member{Name: d.left, Status: berth.MemberLeft})
-}
-
 // agent is the datacenter as one of them sees it.
 type agent struct {
 	*datacenter
 	name string
+}
+
+func (a agent) Members() (members []berth.Member) {
+	for name := range a.agents {
+		if name != a.unseen || name == a.name {
+			members = append(members, berth.Member{Name: name, Status: berth.MemberAlive, Tags: map[string]string{Tag: a.tags[name]}})
+		}
+	}
+	return append(members, berth.Member{Name: a.left, Status: berth.MemberLeft})
 }
 
 func (a agent) Announce(value string) { a.tags[a.name] = value }
@@ -93,10 +104,21 @@ func (a agent) Problems(context.Context) ([]problems.Problem, error) {
 	return a.list, a.listErr
 }
 
-func (d *datacenter) Exchange(_ context.Context, node string, own Ledger) (Ledger, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.agents[node].Merge(own), nil
+func (a agent) Exchange(_ context.Context, node string, own Ledger) (Ledger, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if node == a.silent {
+		a.waited++
+	}
+	if node == a.silent || a.agents[a.name] == nil {
+		return nil, context.DeadlineExceeded
+	}
+	return a.agents[node].Merge(own), nil
+}
+
+func (a agent) Tell(ctx context.Context, node string, news Ledger) error {
+	_, err := a.Exchange(ctx, node, news)
+	return err
 }
 
 // hold keeps a list of problems for a time, and checks what is sent meanwhile.
@@ -136,6 +158,58 @@ func TestNotifier_OnceAcrossSendersAndRestarts(t *testing.T) {
 		d.hold(100, "a opened service-down", payDown)
 		d.start("a", "b", "c")
 		d.hold(100, "", payDown)
+	})
+}
+
+func TestNotifier_ASenderThatDiesRepeatsOneEventAtMost(t *testing.T) {
+	crash := problems.Problem{ID: "worker", Kind: problems.KindCrash}
+	simulate(t, func(d *datacenter) {
+		d.taken = func() {
+			if len(d.sent) == 2 {
+				delete(d.agents, "a")
+			}
+		}
+		d.hold(100, "a opened service-down, a opened service-degraded, b opened service-degraded, b opened crash",
+			dbDown, payWorn, crash)
+	})
+}
+
+func TestNotifier_ASilentPeerIsNotAwaitedForEachEvent(t *testing.T) {
+	waited := func(events int) (n int) {
+		simulate(t, func(d *datacenter) {
+			var list []problems.Problem
+			for i := range events {
+				list = append(list, problems.Problem{ID: strconv.Itoa(i), Kind: problems.KindCrash})
+			}
+			d.silent = "b"
+			d.hold(40, strings.Join(slices.Repeat([]string{"a opened crash"}, events), ", "), list...)
+			delete(d.agents, "a")
+			d.hold(100, "", list...) // b has it from c
+			n = d.waited
+		})
+		return n
+	}
+	testutil.Equal(t, waited(20), waited(1))
+}
+
+func TestNotifier_TwoThatBelieveToBeFirstSendOnce(t *testing.T) {
+	simulate(t, func(d *datacenter) {
+		delete(d.agents, "a")
+		d.hold(10, "")
+		d.start("a")
+		for _, n := range d.agents {
+			n.Configure(Config{Webhook: "http://receiver.invalid"}) // without a delay
+		}
+		d.unseen, d.list = "a", []problems.Problem{payDown}
+		d.taken = func() {
+			d.taken = nil
+			d.agents["a"].step(d.t.Context())
+		}
+		d.agents["b"].step(d.t.Context())
+		testutil.Equal(t, strings.Join(d.sent, ", "), "b opened service-down")
+		d.unseen = ""
+		d.hold(10, "", payDown)
+		d.hold(1, "a closed service-down")
 	})
 }
 

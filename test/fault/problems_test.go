@@ -78,11 +78,30 @@ func (in inbox) await(problem, want string) {
 	})
 }
 
+// awaitRecorded waits until the host knows that a problem was sent. The receiver has it earlier, and
+// the death of the sender in between repeats it.
+func (c *Cluster) awaitRecorded(h *host, problem string) {
+	c.t.Helper()
+	c.eventually(patience(20*time.Second), func() error {
+		var ledger struct{ Sent notify.Ledger }
+		data, err := os.ReadFile(filepath.Join(h.dataDir(), notify.FileName))
+		if err == nil {
+			err = json.Unmarshal(data, &ledger)
+		}
+		for _, e := range ledger.Sent {
+			if problemName(e.Problem) == problem {
+				return nil
+			}
+		}
+		return fmt.Errorf("%s has not recorded %s (%v): %s", h.name, problem, err, data)
+	})
+}
+
 func TestPromise_Notifications_OnceAcrossLostServers(t *testing.T) {
 	beside(t)
 	in := inbox{t, filepath.Join(t.TempDir(), "events")}
 	c := newCluster(t, options{servers: 3, clients: 1, configure: in.configure})
-	client, s1, s2 := c.clients[0], c.servers[0], c.servers[1]
+	client, s1, s2, s3 := c.clients[0], c.servers[0], c.servers[1], c.servers[2]
 	testutil.NoError(t, client.putWithin(patience(10*time.Second), "/v1/agent/service/register",
 		`{"Name": "pay", "Check": {"TTL": "1h", "Status": "critical"}}`))
 	in.await("service-down pay", "opened")
@@ -96,10 +115,12 @@ func TestPromise_Notifications_OnceAcrossLostServers(t *testing.T) {
 		out, _ := s1.berth("operator", "raft", "transfer-leader", "-id", strings.TrimSpace(string(id)))
 		return fmt.Errorf("s1 does not lead: %s", out)
 	})
+	c.awaitRecorded(s2, "service-down pay")
 	s1.Kill()
 	c.awaitProblems(client, "host-silent s1", "service-down pay")
 	in.await("host-silent s1", "opened")
 
+	c.awaitRecorded(s3, "host-silent s1")
 	s2.Kill()
 	in.await("no-leader", "opened")
 	if out, err := client.berth("doctor"); err == nil || !strings.Contains(out, "has no leader") {
@@ -112,6 +133,41 @@ func TestPromise_Notifications_OnceAcrossLostServers(t *testing.T) {
 	in.await("no-leader", "opened closed")
 	testutil.NoError(t, client.putWithin(patience(10*time.Second), "/v1/agent/check/pass/service:pay", ""))
 	in.await("service-down pay", "opened closed")
+}
+
+func TestPromise_Notifications_ASenderThatDiesRepeatsOne(t *testing.T) {
+	beside(t)
+	in := inbox{t, filepath.Join(t.TempDir(), "events")}
+	const down = `"Kind":"service-down"`
+	const killsAtTheSecond = `cat >>"$0"; if [ "$(grep -c "$1" "$0")" = 2 ] && mkdir "$0.once"; then kill -9 $PPID; fi`
+	c := newCluster(t, options{servers: 3, configure: func(h *host) {
+		h.set(map[string]any{"notify": map[string]any{
+			"command": []string{"sh", "-c", killsAtTheSecond, in.file, down}, "delay": "1s",
+		}})
+	}})
+	services := []string{"db", "pay", "web"}
+	var ops []string
+	for _, name := range services {
+		ops = append(ops, fmt.Sprintf(`{"Service": {"Verb": "set", "Node": "x", "Service": {"ID": %[1]q, "Service": %[1]q}}},
+			{"Check": {"Verb": "set", "Check": {"Node": "x", "CheckID": %[1]q, "ServiceID": %[1]q, "Status": "critical"}}}`, name))
+	}
+	testutil.NoError(t, c.servers[1].putWithin(patience(10*time.Second), "/v1/txn",
+		`[{"Node": {"Verb": "set", "Node": {"Node": "x", "Address": "192.0.2.1"}}}, `+strings.Join(ops, ", ")+"]"))
+	var alive []*host
+	c.eventually(patience(30*time.Second), func() error {
+		if alive = slices.DeleteFunc(slices.Clone(c.servers), func(h *host) bool { return !h.running() }); len(alive) != 2 {
+			return fmt.Errorf("%d servers run, want all but the sender", len(alive))
+		}
+		return nil
+	})
+	for _, name := range services {
+		c.awaitRecorded(alive[1], "service-down "+name)
+	}
+	data, err := os.ReadFile(in.file)
+	testutil.NoError(t, err)
+	if n := strings.Count(string(data), down); n != len(services)+1 {
+		t.Errorf("%d events, want one for each service and one repeated:\n%s", n, data)
+	}
 }
 
 func TestPromise_Notifications_ClientReportsTheOnlyServer(t *testing.T) {
