@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -65,7 +66,9 @@ func (h *hostReporter) report() *problems.Report {
 	add(problems.KindOverload, cmp.Or(h.agent.Overload(), h.api.Overload()))
 	add(problems.KindStaleReplica, h.store.Staleness())
 	add(problems.KindNotificationFailed, h.notifier.Failure())
-	if h.reloadFailed.Load() {
+	if err := h.dns.HostsError(); err != nil {
+		add(problems.KindReloadFailed, fmt.Errorf("the next start would fail on a hosts file: %w", err))
+	} else if h.reloadFailed.Load() {
 		add(problems.KindReloadFailed, errReloadFailed)
 	}
 	r.NoUDP = h.store.FailedUDPProbes()

@@ -39,8 +39,17 @@ func (s *Server) apply(cfg Config, static *staticData) {
 	if s.config.Swap(&cfg).QueryLog != cfg.QueryLog {
 		s.SetQueryLog(cfg.QueryLog, 1)
 	}
+	s.hostsErr.Store(nil)
 	s.configure(&cfg, static)
 	s.Purge("")
+}
+
+// HostsError says why the changed hosts files are not in force, or is nil. New would fail for the same reason.
+func (s *Server) HostsError() error {
+	if err := s.hostsErr.Load(); err != nil {
+		return *err
+	}
+	return nil
 }
 
 // configure reads the host's resolver settings, hands the upstreams to the forwarder, without this
@@ -177,7 +186,7 @@ func (s *Server) filesChanged() {
 	defer s.reload.Unlock()
 	cfg := s.config.Load()
 	static, err := s.loadStatic(cfg)
-	if err != nil {
+	if s.hostsErr.Store(&err); err != nil {
 		s.log.Warn("reading hosts files failed, keeping the entries known", "err", err)
 		static = s.zones.set.Load().static
 	}

@@ -44,6 +44,7 @@ type Server struct {
 	reload    sync.Mutex             // held while settings are replaced
 	config    atomic.Pointer[Config] // as of the last reload
 	filesRead string                 // fingerprint of the files that were read last
+	hostsErr  atomic.Pointer[error]  // of the last reading of the hosts files
 	links     hostLinks
 
 	fromResolvConf []string // with Config.Dnsmasq: the upstreams that were read last; reload guards it

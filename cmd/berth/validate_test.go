@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"berth/internal/problems"
 	"berth/internal/testutil"
 )
 
@@ -45,4 +46,15 @@ func TestValidate_HostsFileOverTheLimit(t *testing.T) {
 		testutil.NoError(t, os.Truncate(hosts, 64<<20+1))
 		berthCommand(t, nil, "", args...).mustSay(t, 1, "limit of 64 MiB")
 	}
+}
+
+func TestLive_Doctor_HostsFileOutgrowsTheLimit(t *testing.T) {
+	hosts := filepath.Join(t.TempDir(), "hosts")
+	testutil.NoError(t, os.WriteFile(hosts, nil, 0o600))
+	a := startLive(t, "-config", "{dns_config: {static: {hosts_files: ["+hosts+"]}}}")
+	testutil.NoError(t, os.Truncate(hosts, 64<<20+1))
+	a.awaitProblems(problems.KindReloadFailed)
+	a.run("doctor").mustSay(t, exitProblems, "next start", "limit of 64 MiB")
+	testutil.NoError(t, os.Truncate(hosts, 0))
+	a.awaitProblems()
 }

@@ -92,7 +92,7 @@ var hostTexts = map[string]struct{ severity, what, remedy string }{
 		"Make backup.directory writable for berth, with enough space. " +
 			"The backup is tried again every minute."},
 	KindReloadFailed: {Warning, "The configuration of %s was not reloaded",
-		"Run `berth validate /etc/berth` on that host, correct the errors, and reload."},
+		"Correct what the reason names, or what `berth validate /etc/berth` finds on that host, and reload."},
 	KindNotificationFailed: {Warning, "%s cannot deliver notifications",
 		"Check the receiver, and the notify options on that host. Delivery is tried again."},
 }
