@@ -75,11 +75,17 @@ func TestFlippedBit_InAnyFileOfAnAgent(t *testing.T) {
 				}
 				return nil
 			})
+			ended := false // an agent that refuses the file names it first, and ends a moment later
+			c.eventually(patience(10*time.Second), func() error {
+				if ended = !client.running() && named(); ended {
+					return nil
+				}
+				return client.register("web", "web", 80)
+			})
 			if len(client.linesWith("goroutine ")) > 0 {
 				t.Fatalf("bit %d of byte %d of %s: a panic", bit, at, file)
 			}
-			if client.running() {
-				c.eventually(patience(10*time.Second), func() error { return client.register("web", "web", 80) })
+			if !ended {
 				c.eventually(patience(10*time.Second), works)
 				client.Kill()
 			}
