@@ -142,6 +142,7 @@ func TestDamage_AllServers(t *testing.T) {
 		s.Start()
 	}
 	quietFor(t, 3*time.Second, c.servers, "leadership gained")
+	c.eventually(patience(10*time.Second), func() error { return h.logged("were set aside") })
 	for _, s := range c.servers {
 		s.Kill()
 	}
