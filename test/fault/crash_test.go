@@ -37,6 +37,8 @@ func crashConfig(dir string) store.Config {
 		Logger: slog.New(slog.DiscardHandler), NodeName: "n1", DataDir: filepath.Join(dir, "data"), Server: true, BootstrapExpect: 1,
 		Net:  store.NetConfig{BindAddr: "127.0.0.1", WANPort: -1},
 		Raft: store.RaftConfig{SegmentBytes: 8 << 10, SnapshotThreshold: 8, SnapshotInterval: 20 * time.Millisecond, TrailingLogs: 4},
+
+		HoldTimeout: patience(7 * time.Second), // the first write waits for the election
 	}
 }
 
@@ -49,7 +51,7 @@ func serving(dir string, f func(context.Context, *store.Store) error) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- s.Run(ctx) }()
-	work, end := context.WithTimeout(ctx, 20*time.Second)
+	work, end := context.WithTimeout(ctx, patience(20*time.Second))
 	defer end()
 	err = f(work, s)
 	cancel()
