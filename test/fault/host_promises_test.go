@@ -101,13 +101,7 @@ func TestPromise_FullDisk_StepsDown(t *testing.T) {
 	client := c.clients[0]
 	acks := startWriters(t, "acked", client, client)
 	lead := c.waitLeader("dc1", patience(5*time.Second))
-	free := c.FillDisk(lead)
-	large := strings.Repeat("x", 100<<10) // the log has its next megabyte already
-	for n := range 20 {
-		if client.putWithin(2*time.Second, fmt.Sprintf("/v1/kv/large/%d", n%4), large) != nil {
-			break
-		}
-	}
+	free := c.exhaustDisk(lead)
 	began := time.Now()
 	c.eventually(patience(20*time.Second), func() error {
 		var next string
