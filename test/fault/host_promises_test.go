@@ -92,6 +92,7 @@ func newSmallDisks(t *testing.T) *Cluster {
 		h.Start()
 	}
 	c.waitVoters(3, patience(30*time.Second))
+	c.eventually(patience(20*time.Second), func() error { _, err := c.clients[0].get("/v1/agent/self"); return err })
 	return c
 }
 
