@@ -289,6 +289,7 @@ func TestFederation_FirstAnswerIsQuick(t *testing.T) {
 		}
 		return err
 	})
+	c.eventually(patience(20*time.Second), func() error { return c.clients[0].resolves("consul.service.consul", 1) }) // it has joined
 	for _, h := range []*host{c.servers[0], c.clients[0]} {
 		meter := measureStalls()
 		began := time.Now()
