@@ -67,6 +67,15 @@ func (a *liveAgent) proxy(refuse func(*http.Request) int) (environ []string, req
 			http.Error(w, "refused", status)
 			return
 		}
+		// net/http closes r.Body when the response begins. If the proxy has not read its end by then,
+		// it drops the connection to the agent, and the rest of the response with it.
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadGateway)
+			return
+		}
+		r = r.Clone(r.Context())
+		r.Body = io.NopCloser(bytes.NewReader(body))
 		forward.ServeHTTP(w, r)
 	}))
 	a.t.Cleanup(server.Close)
