@@ -26,7 +26,8 @@ func TestCheckID_ReadsAllMembersOnlyForAContestedID(t *testing.T) {
 	testutil.NoError(t, check("renamed", "2"))
 
 	known := &memberlist.Node{Name: "other"}
-	copies := testing.AllocsPerRun(100, func() { err = merge{p}.checkID(known, "1") })
+	// The count is of the whole process, so the runs must outnumber what the two pools allocate meanwhile.
+	copies := testing.AllocsPerRun(20_000, func() { err = merge{p}.checkID(known, "1") })
 	testutil.NoError(t, err)
 	testutil.Equal(t, copies, 0.0)
 }
