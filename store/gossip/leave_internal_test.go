@@ -15,6 +15,11 @@ import (
 // runPool runs a pool that gossips fast, on a port of its own.
 func runPool(t *testing.T, name string, options ...func(*Config)) *Pool {
 	t.Helper()
+	return running(t, newPool(t, name, options...))
+}
+
+func newPool(t *testing.T, name string, options ...func(*Config)) *Pool {
+	t.Helper()
 	cfg := Config{
 		Logger: slog.New(slog.DiscardHandler), Name: name, BindAddr: "127.0.0.1", AdvertiseAddr: "127.0.0.1", LeaveDelay: 100 * time.Millisecond,
 		Timing: Timing{GossipInterval: 10 * time.Millisecond},
@@ -24,6 +29,11 @@ func runPool(t *testing.T, name string, options ...func(*Config)) *Pool {
 	}
 	p, err := New(cfg)
 	testutil.NoError(t, err)
+	return p
+}
+
+func running(t *testing.T, p *Pool) *Pool {
+	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	over := make(chan error)
 	go func() { over <- p.Run(ctx) }()

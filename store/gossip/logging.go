@@ -24,6 +24,7 @@ type lineWriter struct {
 func (w *lineWriter) Write(b []byte) (int, error) {
 	level, msg := splitLevel(strings.TrimSpace(string(b)))
 	w.remarks.read(msg)
+	w.remarks.readSuspicion(msg)
 	if strings.Contains(msg, "Shutdown without a Leave") {
 		level = slog.LevelDebug // this is how servers stop
 	}
@@ -115,6 +116,8 @@ const remarkAge = 2 * time.Minute
 
 // remarks has problems of members that were found in the libraries' logs, and what was logged recently.
 type remarks struct {
+	suspects chan string // see readSuspicion
+
 	mu     sync.Mutex // guards the rest
 	by     map[string]remark
 	logged map[string]time.Time
@@ -126,7 +129,9 @@ type remark struct {
 	at   time.Time
 }
 
-func newRemarks() *remarks { return &remarks{by: map[string]remark{}, logged: map[string]time.Time{}} }
+func newRemarks() *remarks {
+	return &remarks{suspects: make(chan string, 16), by: map[string]remark{}, logged: map[string]time.Time{}}
+}
 
 func (r *remarks) of(member string) string {
 	r.mu.Lock()

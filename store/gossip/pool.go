@@ -84,6 +84,7 @@ type Pool struct {
 	twins    chan string // 1 slot: another address at which a peer lists this node
 	snapshot string      // Config.Snapshot, also when it cannot be written
 	listedBy sync.Map    // as keys, the addresses of agents that have listed this one: see Strangers
+	telling  sync.Map    // as keys, the members for which tellSuspect runs
 
 	saved     []byte // content of the keyring file
 	saveFails bool   // since the last success
@@ -194,6 +195,8 @@ func (p *Pool) dispatch(ctx context.Context) {
 			return
 		case <-save:
 			p.saveKeyring()
+		case name := <-p.remarks.suspects:
+			go p.tellSuspect(ctx, name) // not awaited, like memberlist's own exchanges: it may hang for 10 s
 		case e := <-p.events:
 			var members []berth.Member
 			for more := true; more; {
