@@ -168,13 +168,43 @@ func (p *page) press(keys string) {
 	}
 }
 
+// aim returns the middle of the element that find gives. The page may move it before the click
+// arrives. A click on anything else then has no effect, and leaves window.missed set.
+const aim = `(find) => {
+	const element = find()
+	if (!element) return {Found: false}
+	window.missed = true
+	addEventListener("click", (click) => {
+		window.missed = !find()?.contains(click.target)
+		if (window.missed) {
+			click.preventDefault()
+			click.stopPropagation()
+		}
+	}, {capture: true, once: true})
+	element.scrollIntoView({block: "nearest"})
+	const box = element.getBoundingClientRect()
+	return {Found: true, X: box.x + box.width / 2, Y: box.y + box.height / 2}
+}`
+
 // click clicks the middle of what a user would take for the button or link of that name.
 func (p *page) click(name string) {
 	p.t.Helper()
 	find := `[...(document.querySelector("dialog[open]") || document).querySelectorAll("a, button, summary")].find((e) => !e.disabled && e.checkVisibility() && e.innerText.trim() === ` + quote(name) + `)`
-	p.until(find)
-	at := value[struct{ X, Y float64 }](p, `(() => { const e = `+find+`; e.scrollIntoView({block: "nearest"}); const r = e.getBoundingClientRect(); return {X: r.x + r.width / 2, Y: r.y + r.height / 2} })()`)
-	p.do(chromedp.MouseClickXY(at.X, at.Y))
+	testutil.Eventually(p.t, soon, 10*time.Millisecond, func() error {
+		p.until(find)
+		at := value[struct {
+			Found bool
+			X, Y  float64
+		}](p, "("+aim+")(() => "+find+")")
+		if !at.Found {
+			return fmt.Errorf("%q has gone again", name)
+		}
+		p.do(chromedp.MouseClickXY(at.X, at.Y))
+		if missed, _ := evaluate[bool](p, `window.missed === true`); missed { // an error: the click has left the page
+			return fmt.Errorf("a click on the middle of %q does not reach it", name)
+		}
+		return nil
+	})
 }
 
 // clickAndLoad clicks on something that loads the page anew, and waits for the new one.
