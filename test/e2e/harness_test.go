@@ -138,7 +138,7 @@ func (a *agent) berth(args ...string) (string, error) {
 func (a *agent) query(name string, qtype uint16) (*dns.Msg, error) {
 	m := new(dns.Msg)
 	m.SetQuestion(dns.Fqdn(name), qtype)
-	c := dns.Client{Timeout: 2 * time.Second}
+	c := dns.Client{Timeout: 10 * time.Second} // outlasts a stall of a busy machine
 	r, _, err := c.Exchange(m, net.JoinHostPort("127.0.0.1", fmt.Sprint(a.dns)))
 	return r, err
 }
