@@ -111,6 +111,7 @@ func TestRegistrator_Options(t *testing.T) {
 	e.Docker("run", "-d", "--name", "silent", "-p", "8080", dockertest.Image)
 	named := e.Docker("run", "-d", "--name", "named", "-p", "25915:8080", "-l", "SERVICE_8080_NAME=web", dockertest.Image)
 	a.lists("docker1:named:8080 web:25915 " + dockertest.Image + ",blue")
+	testutil.Eventually(t, soon, 10*time.Millisecond, a.named("web")) // the catalog has it later than the agent
 	got, _, err := a.answers("web.service.consul", 1)
 	testutil.NoError(t, err)
 	testutil.Equal(t, got, []string{"203.0.113.7"})
@@ -129,6 +130,7 @@ func TestRegistrator_InternalAndLabel(t *testing.T) {
 	e.Docker("run", "-d", "--name", "lab", "--expose", "8080", "-l", "SERVICE_NAME=lab", "-l", "my.ip=198.51.100.9/24", dockertest.Image)
 	a.lists("docker1:in:8080 in:8080", "docker1:lab:8080 lab:8080")
 	for name, want := range map[string]string{"in": e.Docker("inspect", "-f", "{{.NetworkSettings.IPAddress}}", id), "lab": "198.51.100.9"} {
+		testutil.Eventually(t, soon, 10*time.Millisecond, a.named(name))
 		got, _, err := a.answers(name+".service.consul", 1)
 		testutil.NoError(t, err)
 		testutil.Equal(t, got, []string{want})
