@@ -50,7 +50,8 @@ type Job struct {
 	due     time.Time // next regular run
 	quick   bool      // is probed between its regular runs
 	probe   bool      // the next run is a probe
-	prompt  bool      // the last run took less than promptRun
+	fast    bool      // the last run took less than promptRun
+	prompt  bool      // it is fast, or was until one slow run that passed
 	stopped bool
 	cancel  context.CancelFunc // ends the present run
 }
@@ -161,7 +162,8 @@ func (s *Scheduler) runInSlot(ctx context.Context, j *Job) Result {
 	began := time.Now()
 	r := j.task.Run.Run(ctx)
 	r.Took = time.Since(began)
-	j.prompt = r.Took < promptRun
+	fast := r.Took < promptRun
+	j.prompt, j.fast = fast || j.fast && r.Status == berth.StatusPassing, fast
 	return r
 }
 

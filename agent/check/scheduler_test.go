@@ -181,6 +181,47 @@ func TestScheduler_HangingChecksTakeOnlyTheirSlots(t *testing.T) {
 	})
 }
 
+// scriptedRunner takes the next of its durations for each run, and no time after the last.
+type scriptedRunner struct {
+	takes  []time.Duration
+	status string
+	runs   atomic.Int32
+}
+
+func (r *scriptedRunner) Run(context.Context) Result {
+	if n := int(r.runs.Add(1)); n <= len(r.takes) {
+		time.Sleep(r.takes[n-1])
+	}
+	return Result{Status: r.status}
+}
+
+func TestScheduler_OneSlowRunThatPassesKeepsTheReserve(t *testing.T) {
+	const slow = 2 * time.Second
+	for _, c := range []struct {
+		runner *scriptedRunner
+		goesOn bool
+	}{
+		{&scriptedRunner{takes: []time.Duration{0, 0, 0, slow, 0, slow}, status: berth.StatusPassing}, true},
+		{&scriptedRunner{takes: []time.Duration{0, 0, 0, slow, slow}, status: berth.StatusPassing}, false},
+		{&scriptedRunner{takes: []time.Duration{0, 0, 0, slow}, status: berth.StatusCritical}, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := NewScheduler()
+			s.slots = newSlots(4)
+			testutil.Start(t, s.Run)
+			s.Start(Task{Run: c.runner, Interval: time.Second, Report: func(Result) {}})
+			advance(time.Second)
+			for range 5 {
+				s.Start(Task{Run: &fakeRunner{takes: time.Hour}, Interval: time.Second, Report: func(Result) {}})
+			}
+			advance(time.Minute)
+			if runs := int(c.runner.runs.Load()); runs > len(c.runner.takes) != c.goesOn {
+				t.Errorf("%v, %s: %d runs", c.runner.takes, c.runner.status, runs)
+			}
+		})
+	}
+}
+
 func TestScheduler_PromptChecksGoOnBesideHangingOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := NewScheduler()
