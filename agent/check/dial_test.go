@@ -39,12 +39,12 @@ func TestConfined_RedirectsLeadNowhereElse(t *testing.T) {
 	defer app.Close()
 	expect(t, confined(t, apiAddr, berth.CheckDefinition{CheckTarget: berth.CheckTarget{HTTP: app.URL + "?to=/ok"}}), "passing", "200 OK")
 	for to, want := range map[string][2]string{ // without foreign targets, and with
-		api.URL + "/v1/kv/":                        {"listens at", "listens at"},
-		"http://localhost:" + port + "/":           {"listens at", "listens at"},
-		"http://127.0.0.2:1/":                      {"may connect to", "loopback"},
-		"http://169.254.169.254/latest/meta-data/": {"may connect to", "cloud metadata"},
-		"http://[64:ff9b::a9fe:a9fe]/":             {"may connect to", "cloud metadata"},
-		"http://[::ffff:169.254.169.254]/":         {"may connect to", "cloud metadata"},
+		api.URL + "/v1/kv/":                    {"listens at", "listens at"},
+		"http://localhost:" + port + "/":       {"listens at", "listens at"},
+		"http://127.0.0.2:1/":                  {"may connect to", "loopback"},
+		"http://169.254.7.7/latest/meta-data/": {"may connect to", "cloud metadata"},
+		"http://[64:ff9b::a9fe:707]/":          {"may connect to", "cloud metadata"},
+		"http://[::ffff:169.254.7.7]/":         {"may connect to", "cloud metadata"},
 	} {
 		for i, foreign := range []bool{false, true} {
 			def := berth.CheckDefinition{ForeignTargets: foreign, CheckTarget: berth.CheckTarget{HTTP: app.URL + "?to=" + to}}

@@ -44,7 +44,7 @@ func hostile() map[string]enginetest.Container {
 		"zero":     one(map[string]string{"SERVICE_NAME": "a\x00b", "SERVICE_ID": "c\x00d", "SERVICE_META_x\x00y": "z\x00"}),
 		"odd":      one(map[string]string{"SERVICE_NAME": "../../Ä \u202e.consul.", "SERVICE_ID": "../x?y#z%00", "SERVICE_TAGS": "a.b,c/d,\u202e"}),
 		"reserved": one(map[string]string{"SERVICE_META_berth-owner": "me", "SERVICE_META_consul-x": "me", "SERVICE_BERTH-SOURCE": "api"}),
-		"metadata": one(map[string]string{"SERVICE_IP": "169.254.169.254", "SERVICE_CHECK_HTTP": "/latest/meta-data"}),
+		"metadata": one(map[string]string{"SERVICE_IP": "169.254.7.7", "SERVICE_CHECK_HTTP": "/latest/meta-data"}),
 		"other":    one(map[string]string{"SERVICE_NAME": "other", "SERVICE_CHECK_TCP": "10.0.0.1:22", "SERVICE_CHECK_2_GRPC": "true"}),
 		"script":   one(map[string]string{"SERVICE_NAME": "script", "SERVICE_CHECK_SCRIPT": "touch /tmp/berth-was-here"}),
 		"template": one(map[string]string{"SERVICE_TAGS": "{{range 1000000000}}{{range 1000000000}}{{end}}{{end}}"}),
@@ -140,7 +140,7 @@ func hostileChecks(t *testing.T, e *dockertest.Engine, a *agent) {
 	}
 	run("named", "-p", "8080", "-l", "SERVICE_CHECK_TCP=localhost:"+api, dockertest.Image)
 	run("address", "-p", "8080", "-l", "SERVICE_IP=127.0.0.1", "-l", "SERVICE_PORT="+api, "-l", "SERVICE_CHECK_HTTP=/v1/agent/self", dockertest.Image)
-	for name, to := range map[string]string{"away": self, "away-name": strings.Replace(self, "127.0.0.1", "localhost", 1), "away-meta": "http://169.254.169.254/latest/"} {
+	for name, to := range map[string]string{"away": self, "away-name": strings.Replace(self, "127.0.0.1", "localhost", 1), "away-meta": "http://169.254.7.7/latest/"} {
 		run(name, "-p", "8080", "-l", "SERVICE_CHECK_HTTP=/away", dockertest.Image, "-away", to, "8080")
 		testutil.Eventually(t, soon, 20*time.Millisecond, func() error {
 			b, err := a.get("/v1/agent/checks?filter=" + url.QueryEscape("ServiceName == \""+name+"\""))
