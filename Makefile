@@ -13,8 +13,10 @@ RACE         = $(filter-out berth/internal/arch berth/registrator/labels, \
 	$(shell $(GO) list ./registrator/... ./store/... ./agent/... ./dnsproxy/... ./httpapi/... ./internal/...))
 
 # Tests are compiled as the binary is, so that no package is compiled twice. They leave vet to `make lint`.
+# The linker drops debug information, and not making it saves a tenth of the compiler's time.
+COMPILE := -trimpath -gcflags=all=-dwarf=false
 export CGO_ENABLED := 0
-export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath
+export GOFLAGS := $(filter-out $(COMPILE),$(shell $(GO) env GOFLAGS 2>/dev/null)) $(COMPILE)
 
 # No target is a file.
 .PHONY: $(shell sed -n "s/^\([a-z0-9-]*\):.*/\1/p" Makefile)
@@ -79,7 +81,7 @@ engine-newest: build ## the tests with containers on the Docker and Compose of D
 
 browser: build ## the web interface in Chromium, with real agents and containers
 	@scripts/setup.sh chromium
-	cd test/browser && $(GO) vet . && BERTH_REQUIRE_DOCKER=1 $(GO) test -timeout 10m -count=1 .
+	cd test/browser && $(GO) vet . && BERTH_REQUIRE_DOCKER=1 $(GO) test -vet off -timeout 10m -count=1 .
 
 docs: build ## every command of the pages for users, and the demonstrations
 	@scripts/setup.sh curl iproute2 iptables
@@ -89,7 +91,7 @@ docs: build ## every command of the pages for users, and the demonstrations
 FAULT_DURATION ?= 1m
 fault: build ## every promised failure on real processes in network namespaces, then random ones; needs root
 	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables
-	BERTH_FLIPS=300 $(GO) test -count=1 -run Flip ./store/consensus
+	BERTH_FLIPS=300 $(GO) test -vet off -count=1 -run Flip ./store/consensus
 	BERTH_REQUIRE_FAULT=1 BERTH_REQUIRE_DOCKER=1 BERTH_FAULT_DURATION=$(FAULT_DURATION) $(GO) test -vet off -tags fault -timeout 30m -count=1 -parallel 64 $(FAULT_ARGS) ./test/fault
 
 SOAK ?= 60m
@@ -128,7 +130,7 @@ lint: ## formatting, vet, static analysis, import rules
 	@bad=$$(gofmt -l .); test -z "$$bad" || { echo "not formatted: $$bad" >&2; exit 1; }
 	$(GO) vet -tags e2e,fault,hosts,releases ./...
 	$(GO) run $(STATICCHECK) -tags e2e,fault,hosts,releases ./...
-	$(GO) test ./internal/arch
+	$(GO) test -vet off ./internal/arch
 	@BERTH_NO_DOCKER=1 scripts/setup.sh shellcheck
 	git ls-files '*.sh' | grep -vxFf .ci/shellcheck-exempt | xargs shellcheck
 	scripts/lint-js.sh

@@ -52,5 +52,6 @@ mkdir -p "$root/root/.cache/go-build"
 (cd "$cache" && xargs -a "$dir/entries" cp -a $link --parents -t "$root/root/.cache/go-build")
 
 tar --owner 0 --group 0 -cf - -C "$root" . | docker import -c 'LABEL berth.standin="golang from the local toolchain"' \
-	-c 'ENV PATH=/go/bin:/usr/local/go/bin:/bin GOPATH=/go HOME=/root GOTOOLCHAIN=local GOPROXY=off GONOSUMDB=* GOFLAGS=-buildvcs=false' \
+	-c 'ENV PATH=/go/bin:/usr/local/go/bin:/bin GOPATH=/go HOME=/root GOTOOLCHAIN=local GOPROXY=off GONOSUMDB=*' \
+	-c "ENV GOFLAGS=\"-buildvcs=false $(go env GOFLAGS)\"" \
 	-c 'WORKDIR /go' -c 'CMD ["/bin/sh"]' - $image >/dev/null

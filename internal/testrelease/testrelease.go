@@ -25,6 +25,10 @@ const (
 // All lists the releases, oldest first.
 var All = []string{First, Second}
 
+// GoFlags is the environment variable for builds of releases. It has the Makefile's flags, so that
+// the dependencies are compiled once.
+const GoFlags = "GOFLAGS=-trimpath -gcflags=all=-dwarf=false"
+
 // Binary returns the path of berth as built from commit. The caller must not change the file.
 // Without the commit in the history the test is skipped, or fails under CI=true.
 func Binary(t testing.TB, commit string) string {
@@ -35,7 +39,7 @@ func Binary(t testing.TB, commit string) string {
 		cmd := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", tmp, "./cmd/berth")
 		cmd.Dir = source
 		// The flags of the test run, such as -race or -tags, are not those of a release.
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-trimpath", "GOWORK=off")
+		cmd.Env = append(os.Environ(), "CGO_ENABLED=0", GoFlags, "GOWORK=off")
 		_, err := output(cmd)
 		return err
 	})

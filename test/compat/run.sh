@@ -34,7 +34,7 @@ if [ "${1:-}" = prepare ]; then exit 0; fi
 scripts/setup.sh
 export BERTH_BIN=$PWD/bin/berth
 say "recorded exchanges"
-go test -count=1 -run TestBinary_ ./httpapi
+go test -vet off -count=1 -run TestBinary_ ./httpapi
 say "clients"
 cd test/compat
-go test -tags programs -count=1 -parallel 4 -timeout 8m "$@" ./...
+go test -vet off -tags programs -count=1 -parallel 4 -timeout 8m "$@" ./...

@@ -40,7 +40,7 @@ func TestMain(m *testing.M) {
 
 func goCommand(dir string, args ...string) *exec.Cmd {
 	cmd := exec.Command("go", args...)
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-trimpath")
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0", testrelease.GoFlags)
 	return cmd
 }
 
