@@ -181,6 +181,7 @@ func TestNotifier_ASilentPeerIsNotAwaitedForEachEvent(t *testing.T) {
 			for i := range events {
 				list = append(list, problems.Problem{ID: strconv.Itoa(i), Kind: problems.KindCrash})
 			}
+			d.hold(2, "") // until a knows its peers
 			d.silent = "b"
 			d.hold(40, strings.Join(slices.Repeat([]string{"a opened crash"}, events), ", "), list...)
 			delete(d.agents, "a")
