@@ -39,6 +39,8 @@ const (
 	cutOffAfter = 3 * time.Second
 	// takeOverTime lets gossip reach the previous sender, which would send the same events.
 	takeOverTime = 3 * time.Second
+	// stopGrace is how long a stop waits for the delivery under way, which would be repeated.
+	stopGrace = 3 * time.Second
 	// minNoLeaderDelay lets an agent that is merely cut off give way first, whatever notify.delay says.
 	minNoLeaderDelay = 8 * time.Second
 	// rebootTime is how long the problems of a host that has left count as open. They leave the
@@ -224,7 +226,7 @@ func (n *Notifier) sync(ctx context.Context, peers []string) []string {
 // It returns those that have it.
 func (n *Notifier) record(ctx context.Context, peers []string, news Ledger) []string {
 	defer n.Merge(news)
-	return callAll(context.WithoutCancel(ctx), peers, func(ctx context.Context, peer string) error {
+	return callAll(ctx, peers, func(ctx context.Context, peer string) error {
 		return n.cluster.Tell(ctx, peer, news)
 	})
 }
@@ -337,8 +339,13 @@ func (n *Notifier) deliver(ctx context.Context, config *Config, peers []string) 
 		return cmp.Or(a.next.Compare(b.next), strings.Compare(a.Problem.ID, b.Problem.ID))
 	})
 	reached := n.sync(ctx, peers) // another agent may have sent them during a partition
+	sending, cancel := outlast(ctx, stopGrace)
+	defer cancel()
 	for _, c := range due {
-		news, err := n.deliverOne(ctx, config, c.Event)
+		if ctx.Err() != nil {
+			return
+		}
+		news, err := n.deliverOne(sending, config, c.Event)
 		if err != nil {
 			if n.failure.Load() == nil && ctx.Err() == nil {
 				n.log.Warn("a notification was not delivered, trying again", "err", err)
@@ -349,13 +356,23 @@ func (n *Notifier) deliver(ctx context.Context, config *Config, peers []string) 
 		}
 		delete(n.pending, c.Problem.ID)
 		if news != nil {
-			reached = n.record(ctx, reached, news)
+			reached = n.record(sending, reached, news)
 		}
 		if len(reached) < len(peers) {
 			n.synced = time.Time{} // the next step tries the others again
 		}
 	}
 	n.failure.Store(nil)
+}
+
+// outlast returns a context that ends some time after ctx.
+func outlast(ctx context.Context, by time.Duration) (context.Context, context.CancelFunc) {
+	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	forget := context.AfterFunc(ctx, func() { time.AfterFunc(by, cancel) })
+	return longer, func() {
+		forget()
+		cancel()
+	}
 }
 
 // deliverOne returns what the ledgers have to learn: nothing if the receiver knew it already.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/backoff"
 	"berth/internal/format"
 	"berth/internal/problems"
 	"berth/internal/testutil"
@@ -172,6 +173,29 @@ func TestNotifier_ASenderThatDiesRepeatsOneEventAtMost(t *testing.T) {
 		d.hold(100, "a opened service-down, a opened service-degraded, b opened service-degraded, b opened crash",
 			dbDown, payWorn, crash)
 	})
+}
+
+func TestNotifier_AStopAwaitsTheDeliveryUnderWay(t *testing.T) {
+	for takes, want := range map[time.Duration]string{
+		time.Second: "b opened service-degraded",
+		time.Hour:   "b opened service-down, b opened service-degraded", // a stop has its limit
+	} {
+		simulate(t, func(d *datacenter) {
+			d.hold(30, "", dbDown, payWorn)
+			ctx, stop := context.WithCancel(d.t.Context())
+			defer stop()
+			d.agents["a"].send = func(ctx context.Context, _ *Config, _ *Event) error {
+				stop()
+				return backoff.Sleep(ctx, takes)
+			}
+			time.Sleep(5 * time.Second)
+			began := time.Now()
+			d.agents["a"].step(ctx)
+			testutil.Equal(d.t, time.Since(began), min(takes, stopGrace))
+			delete(d.agents, "a")
+			d.hold(100, want, dbDown, payWorn)
+		})
+	}
 }
 
 func TestNotifier_ASilentPeerIsNotAwaitedForEachEvent(t *testing.T) {
