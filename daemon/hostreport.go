@@ -67,7 +67,7 @@ func (h *hostReporter) report() *problems.Report {
 	add(problems.KindStaleReplica, h.store.Staleness())
 	add(problems.KindNotificationFailed, h.notifier.Failure())
 	if err := h.dns.HostsError(); err != nil {
-		add(problems.KindReloadFailed, fmt.Errorf("the next start would fail on a hosts file: %w", err))
+		add(problems.KindReloadFailed, fmt.Errorf("no change of a hosts file takes effect, and the next start would fail: %w", err))
 	} else if h.reloadFailed.Load() {
 		add(problems.KindReloadFailed, errReloadFailed)
 	}

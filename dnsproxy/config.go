@@ -224,11 +224,11 @@ func (c *Config) Validate() error {
 	}
 	c.Forward.Validate(bad)
 	c.Static.validate(bad)
-	if err := checkHostsSize(hostsFiles(c.Static.HostsFiles)); err != nil {
+	if err := checkHostsFiles(hostsFiles(c.Static.HostsFiles)); err != nil {
 		bad("dns_config.static.hosts_files: %w", err)
 	}
 	if c.Dnsmasq != nil {
-		if err := checkHostsSize(hostsFiles(c.Dnsmasq.HostsFiles)); err != nil {
+		if err := checkHostsFiles(hostsFiles(c.Dnsmasq.HostsFiles)); err != nil {
 			bad("dnsmasq's hosts files: %w", err)
 		}
 	}

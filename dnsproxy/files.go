@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"berth/dnsproxy/forward"
@@ -205,7 +206,11 @@ func fingerprint(paths []string) string {
 			fmt.Fprintf(&sb, "%s gone\n", p)
 			continue
 		}
-		fmt.Fprintf(&sb, "%s %d %d\n", p, st.Size(), st.ModTime().UnixNano())
+		fmt.Fprintf(&sb, "%s %d %d %v", p, st.Size(), st.ModTime().UnixNano(), st.Mode())
+		if owner, ok := st.Sys().(*syscall.Stat_t); ok { // with the mode, it decides whether the file can be read
+			fmt.Fprintf(&sb, " %d:%d", owner.Uid, owner.Gid)
+		}
+		sb.WriteByte('\n')
 	}
 	return sb.String()
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"berth/dnsproxy/wire"
 	"berth/internal/dnsmasq"
@@ -80,18 +81,23 @@ func hostsFiles(paths []string) []string {
 	return out
 }
 
-// checkHostsSize refuses too many or too large files, pipes and devices, before any is read.
-func checkHostsSize(files []string) error {
+// checkHostsFiles refuses too many, too large or unreadable files, pipes and devices, before any is read.
+func checkHostsFiles(files []string) error {
 	if len(files) > maxHostsFiles {
 		return fmt.Errorf("%d files are over the limit of %d", len(files), maxHostsFiles)
 	}
 	var total int64
 	for _, name := range files {
 		info, err := os.Stat(name)
-		if err != nil {
-			continue
+		if err == nil {
+			err = dnsmasq.CheckFile(name, info, maxFile)
 		}
-		if err := dnsmasq.CheckFile(name, info, maxFile); err != nil {
+		if err == nil {
+			err = tryOpen(name)
+		}
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		} else if err != nil {
 			return err
 		}
 		if total += info.Size(); total > maxHostsBytes {
@@ -101,10 +107,18 @@ func checkHostsSize(files []string) error {
 	return nil
 }
 
+func tryOpen(name string) error {
+	f, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // it may be a pipe by now
+	if err != nil {
+		return err
+	}
+	return f.Close()
+}
+
 // readHosts reads all hosts files; a missing file is empty.
 func (s *Server) readHosts(paths []string) ([]hostsEntry, error) {
 	files := hostsFiles(paths)
-	if err := checkHostsSize(files); err != nil {
+	if err := checkHostsFiles(files); err != nil {
 		return nil, err
 	}
 	var all []hostsEntry

@@ -36,11 +36,11 @@ func TestLimits_Files(t *testing.T) {
 	s := newHandler(t, sample(), "a.", dns.TypeA, false).s
 	read := func(paths ...string) error { _, err := s.readHosts(paths); return err }
 	full := []string{sparse("a", maxFile), sparse("b", maxFile)}
-	testutil.NoError(t, checkHostsSize(hostsFiles(slices.Concat(full, full))))
+	testutil.NoError(t, checkHostsFiles(hostsFiles(slices.Concat(full, full))))
 	wantError(t, read(append(full, sparse("c", 1))...), "limit of 128 MiB for all files")
 	wantError(t, read(sparse("d", maxFile+1)), "limit of 64 MiB")
-	testutil.NoError(t, checkHostsSize(make([]string, maxHostsFiles)))
-	wantError(t, checkHostsSize(make([]string, maxHostsFiles+1)), "limit of 10000")
+	testutil.NoError(t, checkHostsFiles(make([]string, maxHostsFiles)))
+	wantError(t, checkHostsFiles(make([]string, maxHostsFiles+1)), "limit of 10000")
 
 	testutil.NoError(t, syscall.Mkfifo(filepath.Join(dir, "pipe"), 0o600))
 	wantError(t, read(filepath.Join(dir, "pipe")), "not a regular file")
