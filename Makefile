@@ -116,7 +116,7 @@ unit: ## tests without Docker
 # while an address change writes the same ID, and Go cannot suppress a single report. The others are slow and sequential.
 RACE_SKIP := AllServersRestartWithNewAddresses|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave
 race: ## the race detector on everything that has goroutines
-	CGO_ENABLED=1 $(GO) test -race -vet off -timeout 15m -parallel 4 -skip '$(RACE_SKIP)' $(RACE)
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -race -vet off -timeout 15m -parallel 4 -skip '$(RACE_SKIP)' $(RACE)
 
 compat: build ## other people's Consul clients against the binary
 	test/compat/run.sh -v
