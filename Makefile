@@ -31,43 +31,43 @@ setup:
 	@scripts/setup.sh
 
 demo: setup build ## a labelled container becomes a name, step by step
-	@scripts/demo.sh
+	@scripts/demo/demo.sh
 
 demo-dc: ## two datacenters in containers, with failures, explained
 	@scripts/setup.sh docker-compose curl
 	@$(MAKE) -s build
-	@scripts/demo-dc.sh
+	@scripts/demo/demo-dc.sh
 
 demo-haproxy: ## HAProxy's backends by DNS, scaled under load
 	@scripts/setup.sh docker-compose curl
 	@$(MAKE) -s build
-	@scripts/demo-proxy.sh haproxy
+	@scripts/demo/demo-proxy.sh haproxy
 
 demo-nginx: ## nginx's backends by DNS, scaled under load
 	@scripts/setup.sh docker-compose curl
 	@$(MAKE) -s build
-	@scripts/demo-proxy.sh nginx
+	@scripts/demo/demo-proxy.sh nginx
 
 demo-caddy: ## Caddy's backends by DNS, scaled under load
 	@scripts/setup.sh docker-compose curl
 	@$(MAKE) -s build
-	@scripts/demo-proxy.sh caddy
+	@scripts/demo/demo-proxy.sh caddy
 
 demo-traefik: ## one Traefik for the containers of two hosts, scaled under load
 	@scripts/setup.sh docker-compose curl
 	@$(MAKE) -s build
-	@scripts/demo-proxy.sh traefik
+	@scripts/demo/demo-proxy.sh traefik
 
 demo-mysql: ## a name that follows the writable database, with the primary killed
 	@scripts/setup.sh docker-compose curl
 	@$(MAKE) -s build
-	@scripts/demo-mysql.sh
+	@scripts/demo/demo-mysql.sh
 
 test: ## the main suites, with real Docker
 	@scripts/setup.sh curl iproute2 iptables chromium
 	@$(MAKE) -s build
 	@for tag in unit e2e fault releases; do $(GO) list -test -export -tags $$tag ./... >/dev/null; done # compilers would disturb clusters under test
-	@BERTH_REQUIRE_DOCKER=1 FAULT_ARGS='-skip TestSchedule' scripts/beside.sh e2e docs fault unit engine-oldest browser releases
+	@BERTH_REQUIRE_DOCKER=1 FAULT_ARGS='-skip TestSchedule' scripts/test/beside.sh e2e docs fault unit engine-oldest browser releases
 
 e2e: build ## the binary with real Docker engines, DNS clients and databases
 	$(GO) test -vet off -tags e2e -timeout 25m -count=1 -parallel 4 ./test/e2e
@@ -77,7 +77,7 @@ engine-oldest: build ## the main job on Docker 20.10
 		-run 'TestContainer_|TestEngine_|TestNetworks_' -skip Storm ./test/e2e
 
 engine-newest: build ## the tests with containers on the Docker and Compose of Debian unstable; not in CI
-	BERTH_TEST_ENGINE=unstable BERTH_REQUIRE_DOCKER=1 scripts/beside.sh docs e2e unit
+	BERTH_TEST_ENGINE=unstable BERTH_REQUIRE_DOCKER=1 scripts/test/beside.sh docs e2e unit
 
 browser: build ## the web interface in Chromium, with real agents and containers
 	@scripts/setup.sh chromium
@@ -101,7 +101,7 @@ soak: build ## an hour of random failures under load, judged
 
 hosts-image:
 	@scripts/setup.sh debootstrap
-	@scripts/debian-image.sh host docker.io,iptables,haproxy,dnsmasq-base >/dev/null
+	@scripts/test/debian-image.sh host docker.io,iptables,haproxy,dnsmasq-base >/dev/null
 
 hosts: hosts-image ## three hosts with systemd, the package and an engine each, from init to restore; needs root
 	$(GO) test -vet off -tags hosts -timeout 20m -count=1 -v ./test/hosts $(HOSTS_ARGS)
@@ -133,7 +133,7 @@ lint: ## formatting, vet, static analysis, import rules
 	$(GO) test -vet off ./internal/arch
 	@BERTH_NO_DOCKER=1 scripts/setup.sh shellcheck
 	git ls-files '*.sh' | grep -vxFf .ci/shellcheck-exempt | xargs shellcheck
-	scripts/lint-js.sh
+	scripts/test/lint-js.sh
 
 bench-latency: build ## container start to name, stop to gone, on real containers
 	$(GO) test -vet off -tags e2e -run '^$$' -bench 'Container|RemoveAtOnce' -benchtime 1x -v ./test/e2e
@@ -171,27 +171,27 @@ bench-growth: build ## CPU and peak memory at the usual size and at ten times; B
 	@$(GO) run ./test/bench/growth -baseline '$(BASELINE)' $(GROWTH_ARGS) $(BINARY)
 
 fuzz: ## each fuzz target for 30 seconds
-	@scripts/fuzz.sh 30s
+	@scripts/test/fuzz.sh 30s
 
 check: lint test race compat ## what CI runs
 
 image: ## the images `berth` and `berth-dropin` from the local toolchain
-	@VERSION=$(VERSION) scripts/image.sh berth
-	@VERSION=$(VERSION) scripts/image.sh berth-dropin dropin
+	@VERSION=$(VERSION) scripts/packaging/image.sh berth
+	@VERSION=$(VERSION) scripts/packaging/image.sh berth-dropin dropin
 
 image-multistage: ## the Dockerfile as it is, with a stand-in for the golang image
-	@scripts/image-multistage.sh
+	@scripts/test/image-multistage.sh
 
 deb: ## dist/berth_VERSION_ARCH.deb
-	@VERSION=$(VERSION) scripts/deb.sh
+	@VERSION=$(VERSION) scripts/packaging/deb.sh
 
 deb-test: deb ## install, service, upgrade, remove and purge in a Debian with systemd
 	@scripts/setup.sh debootstrap
-	@scripts/deb-test.sh
+	@scripts/test/deb-test.sh
 
 ansible-test: build deb ## the Ansible role against four such machines
 	@scripts/setup.sh debootstrap ansible
-	@scripts/ansible-test.sh
+	@scripts/test/ansible-test.sh
 
 clean:
 	rm -rf bin build dist

@@ -96,7 +96,7 @@ func runInNamespace(t *testing.T, packages []string, environ ...string) {
 		if len(set) > 0 {
 			root, err := filepath.Abs("../../build/debroot/host-" + set[0])
 			testutil.NoError(t, err)
-			prepare(t, append([]string{"../../scripts/debroot.sh", root}, set...)...)
+			prepare(t, append([]string{"../../scripts/test/debroot.sh", root}, set...)...)
 			roots = append(roots, root)
 		}
 	}

@@ -18,7 +18,7 @@ func TestHost_Containers(t *testing.T) {
 	if dockertest.Default() == dockertest.Newest {
 		suite = dockertest.Newest
 	}
-	bin := prepare(t, "../../scripts/engine.sh", string(suite))
+	bin := prepare(t, "../../scripts/test/engine.sh", string(suite))
 	runInNamespace(t, nil, "BERTH_TEST_CONTAINERS="+bin, "PATH="+bin+":"+os.Getenv("PATH"))
 }
 

@@ -21,7 +21,7 @@ import (
 )
 
 // storingUnit plays systemd for an agent whose unit has a file descriptor store.
-// scripts/deb-test.sh tries the real one.
+// scripts/test/deb-test.sh tries the real one.
 type storingUnit struct {
 	t       *testing.T
 	ip, dir string

@@ -1,6 +1,6 @@
 # HAProxy with backends by DNS: web containers come and go, HAProxy follows, no request is lost.
 #
-#   make image && scripts/webapp.sh       where no golang image can be pulled
+#   make image && scripts/demo/webapp.sh       where no golang image can be pulled
 #   docker compose up -d
 #   curl http://127.0.0.1:21080/          answered by one of the web containers; 21081 shows them all
 #   docker compose up -d --scale web=10

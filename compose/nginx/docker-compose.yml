@@ -1,6 +1,6 @@
 # nginx with backends by DNS: web containers come and go, nginx follows, no request is lost.
 #
-#   make image && scripts/webapp.sh       where no golang image can be pulled
+#   make image && scripts/demo/webapp.sh       where no golang image can be pulled
 #   docker compose up -d
 #   curl http://127.0.0.1:21180/          by the full name; /short/ by the short one
 #   docker compose up -d --scale web=10

@@ -1,6 +1,6 @@
 # One Traefik for the containers of two hosts: they have Traefik's usual labels, berth puts them into the catalog.
 #
-#   make image && scripts/webapp.sh       where no golang image can be pulled
+#   make image && scripts/demo/webapp.sh       where no golang image can be pulled
 #   docker compose up -d
 #   curl -H 'Host: shop.example.lan' http://127.0.0.1:21480/
 #   docker compose up -d --scale web=9    21481 is Traefik's dashboard

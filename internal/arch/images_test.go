@@ -12,7 +12,7 @@ import (
 var imageNames = []*regexp.Regexp{
 	regexp.MustCompile(`docker (?:\w+ )?build\b.* (?:-t|--tag)[ =](\S+)`),
 	regexp.MustCompile(`docker (?:\w+ )?(?:tag|import|commit) [^>|;]* ([^\s>|;]+)`),
-	regexp.MustCompile(`scripts/(?:dockerbuild|goimage|image|webapp)\.sh +([^\s>|;&]+)`),
+	regexp.MustCompile(`scripts/\w+/(?:dockerbuild|image|webapp)\.sh +([^\s>|;&]+)`),
 	regexp.MustCompile(`\bimage=(\S+)`),
 }
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// Suite is the Debian suite whose Docker an engine runs. scripts/engine.sh unpacks it.
+// Suite is the Debian suite whose Docker an engine runs. scripts/test/engine.sh unpacks it.
 type Suite string
 
 // The suites that BERTH_TEST_ENGINE may name.
@@ -39,7 +39,7 @@ func (s Suite) binDir(t testing.TB) string {
 		return dir.(string)
 	}
 	root := output(t, "go", "list", "-m", "-f", "{{.Dir}}", "berth")
-	dir := output(t, filepath.Join(root, "scripts/engine.sh"), string(s))
+	dir := output(t, filepath.Join(root, "scripts/test/engine.sh"), string(s))
 	binDirs.Store(s, dir)
 	return dir
 }

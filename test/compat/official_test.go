@@ -25,7 +25,7 @@ func official(t *testing.T, name string) string {
 	}
 	const unavailable = 3 // an exit status of the script
 	var reason strings.Builder
-	find := exec.CommandContext(t.Context(), "../../scripts/standin.sh", name)
+	find := exec.CommandContext(t.Context(), "../../scripts/test/standin.sh", name)
 	find.Stderr = &reason
 	image, err := find.Output()
 	if find.ProcessState.ExitCode() == unavailable {

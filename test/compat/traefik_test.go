@@ -42,7 +42,7 @@ var labelledContainers = []labelled{
 }
 
 // buildWebapp runs once, because two builds at a time would share a directory.
-var buildWebapp = sync.OnceValues(exec.Command("../../scripts/webapp.sh").CombinedOutput)
+var buildWebapp = sync.OnceValues(exec.Command("../../scripts/demo/webapp.sh").CombinedOutput)
 
 // startLabelled runs labelledContainers, with the label berth.test=run, and an agent that
 // registers them. named replaces what differs between providers by the containers' names.

@@ -22,7 +22,7 @@ func TestCompose_UpIsTheDemo(t *testing.T) {
 	h := newDockerHost(t, "--config-file", config)
 	h.engine.Docker("rmi", "berth-webapp")
 	// The official name does no harm here: the engine ends with the test.
-	h.prepare(t, `docker tag "$(scripts/standin.sh golang)" golang:1.26`)
+	h.prepare(t, `docker tag "$(scripts/test/standin.sh golang)" golang:1.26`)
 	sh := newShell(t, h.command)
 	run := func(line string) {
 		t.Helper()

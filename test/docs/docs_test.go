@@ -11,6 +11,7 @@
 package docs
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -107,9 +108,25 @@ func squeezed(s string) string {
 // ran counts the commands of all pages.
 var ran atomic.Int32
 
+// scaffold prepares what a page takes for granted on a reader's host. If docs/NAME.md has a
+// testdata/scaffold/NAME.sh, the page's shell runs that first, in the repository's root.
+func scaffold(t *testing.T, page string, sh *shell) {
+	t.Helper()
+	name := strings.TrimSuffix(filepath.Base(page), ".md") + ".sh"
+	text, err := os.ReadFile(filepath.Join("testdata/scaffold", name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return
+	}
+	testutil.NoError(t, err)
+	if out, err := sh.run(string(text)); err != nil {
+		t.Fatalf("the scaffold of %s: %v\n%s", page, err, out)
+	}
+}
+
 // read runs the blocks of a page in a shell.
 func read(t *testing.T, page string, list []block, sh *shell) {
 	t.Helper()
+	scaffold(t, page, sh)
 	count := 0
 	for i, b := range list {
 		at := fmt.Sprintf("%s:%d", page, b.line)

@@ -18,7 +18,7 @@ import (
 type stack struct {
 	name   string
 	page   string   // read first; "" is none
-	script []string // of scripts/; nil is none
+	script []string // of scripts/demo; nil is none
 	says   []string // patterns of what it must say
 }
 
@@ -51,8 +51,8 @@ func TestStacks_RunAndSayWhatTheyShould(t *testing.T) {
 	requireBinary(t)
 	h := newDockerHost(t)
 	// Images first: stacks that run at the same time find them made.
-	h.prepare(t, "make -s image && scripts/webapp.sh && "+
-		"scripts/standin.sh haproxy nginx caddy && scripts/failover-image.sh")
+	h.prepare(t, "make -s image && scripts/demo/webapp.sh && "+
+		"scripts/test/standin.sh haproxy nginx caddy && scripts/demo/failover-image.sh")
 	t.Run("images", func(t *testing.T) {
 		t.Parallel()
 		testImages(t, h)
@@ -72,7 +72,7 @@ func TestStacks_RunAndSayWhatTheyShould(t *testing.T) {
 				return
 			}
 			began := time.Now()
-			out, err := h.command("timeout 10m scripts/" + strings.Join(s.script, " ")).CombinedOutput()
+			out, err := h.command("timeout 10m scripts/demo/" + strings.Join(s.script, " ")).CombinedOutput()
 			t.Logf("%v in %v:\n%s", s.script, time.Since(began).Round(time.Second), out)
 			testutil.NoError(t, err)
 			for _, want := range s.says {

@@ -23,7 +23,7 @@ func debRoot(t *testing.T, name string, packages ...string) (string, []string) {
 	t.Helper()
 	dir, err := filepath.Abs("../../build/debroot/" + name)
 	testutil.NoError(t, err)
-	cmd := exec.Command("../../scripts/debroot.sh", append([]string{dir}, packages...)...)
+	cmd := exec.Command("../../scripts/test/debroot.sh", append([]string{dir}, packages...)...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		if os.Getenv("BERTH_REQUIRE_DOCKER") == "1" {
 			t.Fatalf("fetch %v: %v\n%s", packages, err, out)

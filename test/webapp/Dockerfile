@@ -1,4 +1,4 @@
-# The small web server of the demos and stacks. scripts/webapp.sh builds the same from the local
+# The small web server of the demos and stacks. scripts/demo/webapp.sh builds the same from the local
 # toolchain, for machines that can pull nothing.
 ARG GO_IMAGE=golang:1.26
 FROM ${GO_IMAGE} AS build

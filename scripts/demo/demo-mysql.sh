@@ -20,10 +20,10 @@ moved_at() { awk -v a="$1" '$3 == a {t = $2} END {print t}' "$log"; }
 seconds() { awk -v a="$1" -v b="$2" 'BEGIN {printf "%.2f", (b - a) / 1e9}'; }
 
 step "1. Images: berth, MariaDB, the failover controller"
-scripts/image.sh berth | tail -n 1
-MARIADB_IMAGE=$(scripts/standin.sh mariadb)
+scripts/packaging/image.sh berth | tail -n 1
+MARIADB_IMAGE=$(scripts/test/standin.sh mariadb)
 export MARIADB_IMAGE
-scripts/failover-image.sh
+scripts/demo/failover-image.sh
 CGO_ENABLED=0 go build -o "$work/dnswatch" ./test/dnswatch
 
 step "2. berth, two databases, two controllers (one acts, one waits)"

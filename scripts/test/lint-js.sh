@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Lints and type-checks all JavaScript but that of .ci/js-exempt, with Debian's eslint and tsc.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 BERTH_NO_DOCKER=1 scripts/setup.sh eslint node-typescript
 # Only Debian's own build of Node.js looks there by itself.

@@ -2,9 +2,9 @@
 # Builds berth-failover-mariadb, the last stage of compose/mysql-failover/Dockerfile, from the
 # local Go toolchain. Prints its name.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 image=berth-failover-mariadb
-base=${MARIADB_IMAGE:-$(scripts/standin.sh mariadb)}
+base=${MARIADB_IMAGE:-$(scripts/test/standin.sh mariadb)}
 dir=build/image/$image
 mkdir -p $dir
 CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o $dir/failover ./compose/mysql-failover/failover
@@ -12,5 +12,5 @@ CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o $dir/failover ./compose/mys
 	echo "FROM $base"
 	sed -e '1,/ AS failover$/d' -e 's|--from=build /||' compose/mysql-failover/Dockerfile
 } >$dir/Dockerfile
-scripts/dockerbuild.sh $image $dir
+scripts/packaging/dockerbuild.sh $image $dir
 echo $image

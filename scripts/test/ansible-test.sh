@@ -2,7 +2,7 @@
 # Runs packaging/ansible against containers with systemd: three servers and a client become a
 # cluster; a second run changes nothing; a changed key restarts one server after another.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 command -v ansible-playbook >/dev/null || { echo "ansible-test: needs Ansible: apt-get install ansible" >&2; exit 1; }
 deb=$(ls -t "$PWD"/dist/berth_*_"$(dpkg --print-architecture)".deb | head -n 1)
 work=$(mktemp -d)
@@ -13,9 +13,9 @@ cleanup() {
 	rm -rf "$work"
 }
 trap cleanup EXIT
-scripts/debian-image.sh
+scripts/test/debian-image.sh
 docker network create berth-stack-ansible >/dev/null
-for h in $hosts; do scripts/systemd-container.sh "berth-stack-$h" --network berth-stack-ansible; done
+for h in $hosts; do scripts/test/systemd-container.sh "berth-stack-$h" --network berth-stack-ansible; done
 
 cat >"$work/inventory.yml" <<END
 all:

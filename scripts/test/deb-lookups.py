@@ -1,6 +1,6 @@
 """Runs a shell command while it asks 127.0.0.1 for consul.service.consul, and fails if a query does.
 
-scripts/deb-test.sh runs it in its container, which has no other DNS client that can count.
+scripts/test/deb-test.sh runs it in its container, which has no other DNS client that can count.
 """
 import socket
 import subprocess

@@ -2,7 +2,7 @@
 # Builds dist/berth_VERSION_ARCH.deb with dpkg-deb: the program, its unit, its configuration, the
 # manual page and the completions. Needs no root.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 read -r version commit < <(make -s --no-print-directory version)
 arch=${ARCH:-$(dpkg --print-architecture)}
 dir=$(mktemp -d)

@@ -1,9 +1,9 @@
 # Shared by the demos of compose/haproxy, compose/nginx and compose/mysql-failover: sourced after
 # `stack=NAME` is set. Starts nothing itself; whatever the demo made is removed when it ends.
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
-. scripts/demolib.sh
+. scripts/demo/demolib.sh
 use_compose "berth-stack-$stack" "compose/$stack/docker-compose.yml"
 berth=bin/berth
 work=$(mktemp -d)

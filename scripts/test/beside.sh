@@ -3,9 +3,9 @@
 # leaders where more compete. Prints the output of each target in one piece when it has ended, and at the end
 # which of them failed: with RESULTS=FILE, of all calls that had this file.
 #
-#   scripts/beside.sh TARGET...
+#   scripts/test/beside.sh TARGET...
 set -uo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 dir=$(mktemp -d)
 results=${RESULTS:-$dir/.results}
 trap 'rm -rf "$dir"' EXIT
@@ -16,7 +16,7 @@ for target in "$@"; do
 	{
 		began=$SECONDS status=passed
 		${MAKE:-make} --no-print-directory -o build "$target" >"$dir/$target" 2>&1 </dev/null || status=FAILED
-		flock scripts/beside.sh cat <(printf '\n==> make %s\n' "$target") "$dir/$target"
+		flock scripts/test/beside.sh cat <(printf '\n==> make %s\n' "$target") "$dir/$target"
 		printf '%s  make %s, %d min %02d s\n' $status "$target" $(((SECONDS - began) / 60)) $(((SECONDS - began) % 60)) >>"$results"
 	} &
 done

@@ -3,7 +3,7 @@
 # those that fail are counted for each proxy. Debian's HAProxy, nginx and Caddy can run beside the container, on the host, with the
 # configuration of their stacks. Removes everything it made.
 #
-#   scripts/demo-proxy.sh haproxy|nginx|caddy|traefik [haproxy|nginx|caddy...]      first the stack, then programs on the host
+#   scripts/demo/demo-proxy.sh haproxy|nginx|caddy|traefik [haproxy|nginx|caddy...]      first the stack, then programs on the host
 stack=${1:?haproxy, nginx, caddy or traefik}
 . "$(dirname "$0")/stack.sh"
 
@@ -27,13 +27,13 @@ on_host() {
 	case $name in
 	haproxy)
 		port=21082
-		scripts/debroot.sh "$root" haproxy
+		scripts/test/debroot.sh "$root" haproxy
 		sed -e "s/10.21.1.53:53/127.0.0.1:$dns/" -e "s/bind :8080/bind 127.0.0.1:$port/" -e 's/bind :8404/bind 127.0.0.1:21083/' compose/haproxy/haproxy.cfg >"$conf"
 		set -- "$root/usr/sbin/haproxy" -db -f "$conf"
 		;;
 	nginx)
 		port=21182
-		scripts/debroot.sh "$root" nginx nginx-common
+		scripts/test/debroot.sh "$root" nginx nginx-common
 		{
 			printf 'daemon off;\npid %s/pid;\nevents {}\nhttp {\naccess_log off;\n' "$temp"
 			for kind in client_body proxy fastcgi uwsgi scgi; do echo "${kind}_temp_path $temp/$kind;"; done
@@ -44,7 +44,7 @@ on_host() {
 		;;
 	caddy)
 		port=21382
-		scripts/debroot.sh "$root" caddy
+		scripts/test/debroot.sh "$root" caddy
 		{
 			printf '{\n\tadmin off\n}\n'
 			sed -e "s/10.21.4.53:53/127.0.0.1:$dns/" -e "s/^:80 /http:\/\/127.0.0.1:$port /" compose/caddy/Caddyfile
@@ -59,9 +59,9 @@ on_host() {
 }
 
 step "1. Images: berth, a small web server, and $stack"
-scripts/image.sh berth | tail -n 1
-scripts/webapp.sh berth-webapp
-proxy=$(scripts/standin.sh "$stack")
+scripts/packaging/image.sh berth | tail -n 1
+scripts/demo/webapp.sh berth-webapp
+proxy=$(scripts/test/standin.sh "$stack")
 export "${stack^^}_IMAGE=$proxy"
 CGO_ENABLED=0 go build -o "$work/loadgen" ./test/load
 

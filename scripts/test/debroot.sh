@@ -2,12 +2,12 @@
 # Unpacks Debian packages, with the libraries that this machine lacks, into a folder: programs to
 # run from there. Nothing is installed, no service is started. The folder is kept and reused.
 #
-#   scripts/debroot.sh FOLDER PACKAGE...
+#   scripts/test/debroot.sh FOLDER PACKAGE...
 #   LD_LIBRARY_PATH=$(cat FOLDER/.libs) FOLDER/usr/sbin/PROGRAM
 set -euo pipefail
 dir=$1
 shift
-exec 9<"$(dirname "$0")" # the lock of setup.sh: one at a time
+exec 9<"$(dirname "$0")/.." # the lock of setup.sh: one at a time
 flock 9
 if [ -f "$dir/.complete" ] && [ "$(cat "$dir/.complete")" = "$*" ]; then exit 0; fi
 command -v apt-get >/dev/null || { echo "debroot: needs apt-get of Debian or Ubuntu to fetch $*" >&2; exit 1; }

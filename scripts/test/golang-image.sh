@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # Builds berth-standin-golang, for the Dockerfiles where the official golang image cannot be pulled
-# (scripts/standin.sh decides): busybox as the shell, the local toolchain, the
+# (scripts/test/standin.sh decides): busybox as the shell, the local toolchain, the
 # modules and compiled packages of this repository, the public authorities' certificates.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 image=berth-standin-golang
 case $(go env GOVERSION) in go1.26*) ;; *) echo "golang-image: the local toolchain is $(go env GOVERSION), the stand-in needs go1.26" >&2; exit 1 ;; esac
 
-scripts/debroot.sh build/debroot/busybox busybox-static
+scripts/test/debroot.sh build/debroot/busybox busybox-static
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 root=$dir/root

@@ -3,9 +3,9 @@
 # put first on the PATH. Nothing is installed: apt runs with a state directory of its own, and runc
 # stays the machine's. The result is cached. That of unstable is replaced when it is a day old.
 #
-#   PATH=$(scripts/engine.sh bookworm|trixie|unstable):$PATH
+#   PATH=$(scripts/test/engine.sh bookworm|trixie|unstable):$PATH
 set -euo pipefail
-suite=${1:?usage: scripts/engine.sh bookworm|trixie|unstable}
+suite=${1:?usage: scripts/test/engine.sh bookworm|trixie|unstable}
 scripts=$(cd "$(dirname "$0")" && pwd)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/berth/engines
 dir=$cache/$suite
@@ -23,7 +23,7 @@ private_apt() {
 
 download() {
 	local mirror deb
-	mirror=$("$scripts/mirror.sh")
+	mirror=$("$scripts/test/mirror.sh")
 	mkdir -p "$dir/apt/lists/partial"
 	echo "deb [signed-by=$keyring target=Packages] $mirror $suite main" >"$dir/apt/sources.list"
 	private_apt update

@@ -2,9 +2,9 @@
 # Drives compose.yaml: two datacenters on this machine, a name asked across them, the
 # leader stopped, a server's data wiped. Explains each step and removes everything it made.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
-. scripts/demolib.sh
+. scripts/demo/demolib.sh
 use_compose berth-demo compose.yaml
 berth=bin/berth
 dc1=(env BERTH_HTTP_ADDR=127.0.0.1:8501) dc2=(env BERTH_HTTP_ADDR=127.0.0.1:8503)
@@ -40,8 +40,8 @@ votes_anew() { # node former-id
 has_leader() { [ "$("${dc1[@]}" curl -sf -m 1 127.0.0.1:8501/v1/status/leader)" != '""' ]; }
 
 step "1. Images: berth and a small web server, both on scratch"
-scripts/image.sh berth | tail -n 1
-scripts/webapp.sh berth-webapp 2>/dev/null
+scripts/packaging/image.sh berth | tail -n 1
+scripts/demo/webapp.sh berth-webapp 2>/dev/null
 
 step "2. Two datacenters: three servers and two clients in dc1, one server and a client in dc2"
 start=$(date +%s%N)

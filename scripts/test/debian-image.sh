@@ -2,15 +2,15 @@
 # Builds the image berth-stack-debian:12, a Debian with systemd in which packages and the Ansible
 # role are tried out: by debootstrap, since nothing needs to be pulled for it. Needs root.
 #
-#   scripts/debian-image.sh [NAME PACKAGE,...]     berth-stack-NAME:12, with these packages too
+#   scripts/test/debian-image.sh [NAME PACKAGE,...]     berth-stack-NAME:12, with these packages too
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 image=berth-stack-${1:-debian}:12
 tar=build/${1:-debian}12.tar
 if docker image inspect "$image" >/dev/null 2>&1; then exit 0; fi
 command -v debootstrap >/dev/null || { echo "debian-image: needs debootstrap: apt-get install debootstrap" >&2; exit 1; }
 if [ ! -f "$tar" ]; then
-	mirror=$(scripts/mirror.sh)
+	mirror=$(scripts/test/mirror.sh)
 	dir=$(mktemp -d)
 	trap 'rm -rf "$dir"' EXIT
 	debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,adduser,python3-minimal,python3-apt,iproute2,procps,ca-certificates,man-db"${2:+,$2}" \

@@ -3,12 +3,12 @@
 # remove, purge. Each line it prints was checked; the first that fails ends it. OLD_DEB may name the
 # package of an older release in dist, to try the upgrade from that too.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 deb=$(ls -t dist/berth_*_"$(dpkg --print-architecture)".deb | head -n 1)
 name=${NAME:-berth-stack-deb}
 trap 'docker rm -f "$name" >/dev/null 2>&1 || true' EXIT
-scripts/debian-image.sh
-scripts/systemd-container.sh "$name" -v "$PWD/dist:/dist:ro"
+scripts/test/debian-image.sh
+scripts/test/systemd-container.sh "$name" -v "$PWD/dist:/dist:ro"
 
 inside() { docker exec "$name" "$@"; }
 sh() { docker exec "$name" sh -c "$1"; }
@@ -38,7 +38,7 @@ report() { # WHAT COMMAND...: as ok, with the command's output
 }
 same_resolv() { [ "$(sh 'cat /etc/resolv.conf')" = "$resolv" ]; }
 no_lookup_lost() { # COMMAND: lookups run before, during and after it
-	docker exec -i "$name" python3 - "$1" <scripts/deb-lookups.py
+	docker exec -i "$name" python3 - "$1" <scripts/test/deb-lookups.py
 }
 resolv=$(sh 'cat /etc/resolv.conf')
 sh 'getent group docker >/dev/null || groupadd -r docker'

@@ -2,9 +2,9 @@
 # Shows the main job on this machine: an agent, two labelled containers, their names in DNS,
 # one stopped and gone. Looks at no other containers, uses free ports, and removes everything it made.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
-. scripts/demolib.sh
+. scripts/demo/demolib.sh
 
 berth=bin/berth
 log=$(mktemp)
@@ -35,7 +35,7 @@ trap cleanup EXIT
 until_gone() { until_ok "$1 is gone" bash -c "! $berth resolve $1"; }
 
 step "1. An image to run: a small web server on scratch"
-image=$(scripts/webapp.sh berth-webapp)
+image=$(scripts/demo/webapp.sh berth-webapp)
 echo "built $image"
 
 step "2. One agent: server, registrator, DNS and HTTP API in one process"

@@ -2,7 +2,7 @@
 # Builds the repository's Dockerfile as a user would (with a stand-in for golang:1.26 where it
 # cannot be pulled), and checks both images: size, what they hold, and that an agent works in them.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 image=berth-stack-multistage
 name=$image-agent
 log=$(mktemp)
@@ -15,7 +15,7 @@ cleanup() {
 }
 trap cleanup EXIT
 start=$(date +%s)
-golang=$(scripts/standin.sh golang)
+golang=$(scripts/test/standin.sh golang)
 echo "ok  a golang image in $(($(date +%s) - start)) s"
 
 build() { # IMAGE OPTION...: the first stage, then the last
@@ -29,11 +29,11 @@ build() { # IMAGE OPTION...: the first stage, then the last
 	stages+=("$image")
 	echo "ok  docker build $* in $(($(date +%s) - start)) s"
 }
-base=(--build-arg "BASE_IMAGE=$(scripts/standin.sh alpine)")
+base=(--build-arg "BASE_IMAGE=$(scripts/test/standin.sh alpine)")
 build $image "${base[@]}" .
 build $image-dropin "${base[@]}" --target dropin .
 build $image-webapp test/webapp
-build $image-failover --build-arg "MARIADB_IMAGE=$(scripts/standin.sh mariadb)" -f compose/mysql-failover/Dockerfile .
+build $image-failover --build-arg "MARIADB_IMAGE=$(scripts/test/standin.sh mariadb)" -f compose/mysql-failover/Dockerfile .
 size=$(docker image inspect -f '{{.Size}}' $image)
 [ "$size" -lt 40000000 ] || { echo "the image has $size bytes, want less than 40 MB"; exit 1; }
 echo "ok  $size bytes, less than 40 MB"

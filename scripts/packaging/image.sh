@@ -2,9 +2,9 @@
 # Builds an image from the local Go toolchain, for machines that cannot pull a golang image. What
 # it holds is what that target of the Dockerfile holds. Nothing is built again that did not change.
 #
-#   scripts/image.sh [IMAGE [default|dropin]]        BASE_IMAGE names the base of dropin
+#   scripts/packaging/image.sh [IMAGE [default|dropin]]        BASE_IMAGE names the base of dropin
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 image=${1:-berth} target=${2:-default}
 read -r version commit < <(make -s --no-print-directory version)
 dir=$(mktemp -d)
@@ -35,7 +35,7 @@ default)
 dropin)
 	archive 0 0 berth
 	cp --parents packaging/image/layout.sh "$dir"
-	base=${BASE_IMAGE:-$(scripts/standin.sh alpine)}
+	base=${BASE_IMAGE:-$(scripts/test/standin.sh alpine)}
 	echo "FROM $base" >"$dir/Dockerfile"
 	sed -e '1,/ AS dropin$/d' -e '/^FROM scratch/,$d' Dockerfile >>"$dir/Dockerfile"
 	;;
@@ -43,5 +43,5 @@ dropin)
 esac
 rm -rf "$dir/root"
 sed -i -e 's|^COPY --from=build /out/bin/ .*|ADD root.tar /|' -e '/^COPY --from=build/d' "$dir/Dockerfile"
-scripts/dockerbuild.sh "$image" "$dir" --build-arg "VERSION=$version" --build-arg "COMMIT=$commit"
+scripts/packaging/dockerbuild.sh "$image" "$dir" --build-arg "VERSION=$version" --build-arg "COMMIT=$commit"
 docker image inspect -f '{{.Size}} bytes' "$image"

@@ -2,7 +2,7 @@
 # docker build with the classic builder, which every engine has. Removes the image that had the name
 # before, unless a container runs it.
 #
-#   scripts/dockerbuild.sh IMAGE FOLDER [OPTION...]
+#   scripts/packaging/dockerbuild.sh IMAGE FOLDER [OPTION...]
 set -euo pipefail
 image=$1 dir=$2
 shift 2
