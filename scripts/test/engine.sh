@@ -23,7 +23,7 @@ private_apt() {
 
 download() {
 	local mirror deb
-	mirror=$("$scripts/test/mirror.sh")
+	mirror=$("$scripts/mirror.sh")
 	mkdir -p "$dir/apt/lists/partial"
 	echo "deb [signed-by=$keyring target=Packages] $mirror $suite main" >"$dir/apt/sources.list"
 	private_apt update
