@@ -5,6 +5,7 @@ package dockertest
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -34,28 +35,6 @@ type Engine struct {
 	cmd *exec.Cmd
 }
 
-// Require ends the test as skipped when no engine can be run here; with BERTH_REQUIRE_DOCKER=1
-// it fails instead.
-func Require(t testing.TB) {
-	t.Helper()
-	var why string
-	if os.Getuid() != 0 {
-		why = "not root"
-	}
-	for _, tool := range []string{"dockerd", "docker", "ip"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			why = err.Error()
-		}
-	}
-	switch {
-	case why == "":
-	case os.Getenv("BERTH_REQUIRE_DOCKER") == "1":
-		t.Fatalf("a Docker engine is required: %s", why)
-	default:
-		t.Skipf("no Docker engine can be run here: %s", why)
-	}
-}
-
 // Start runs an engine that ends, with all its containers, when the test ends. flags are
 // further flags of dockerd, such as "--live-restore".
 func Start(t testing.TB, flags ...string) *Engine {
@@ -78,12 +57,14 @@ func (s Suite) StartIn(t testing.TB, netns string, flags ...string) *Engine {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n, release := claim(t)
+	n, lock := claim(t)
 	e := &Engine{t: t, dir: dir, bin: bin, netns: netns, bridge: fmt.Sprint("berth-test", n), flags: flags}
+	machineBridge := e.bridge
 	if netns != "" {
-		e.bridge = "docker0"
+		e.bridge, machineBridge = "docker0", ""
 	}
-	t.Cleanup(func() { e.remove(); release() })
+	ifKilled(t, lock, removeEngine, dir, filepath.Join(bin, "docker"), machineBridge)
+	t.Cleanup(func() { e.remove(); lock.Close() })
 	_ = e.ip("link", "del", e.bridge).Run() // of a test that was killed
 	for _, cmd := range []*exec.Cmd{e.ip("link", "add", e.bridge, "type", "bridge"),
 		e.ip("addr", "add", fmt.Sprintf("10.213.%d.1/24", n), "dev", e.bridge), e.ip("link", "set", e.bridge, "up")} {
@@ -108,12 +89,16 @@ const (
 	portsEach = 100
 )
 
-// claim gives a number that no other engine of this machine's tests has until release is called or the process ends.
-func claim(t testing.TB) (n int, release func()) {
+// claim gives a number that no other engine of this machine's tests has while lock is open.
+func claim(t testing.TB) (n int, lock *os.File) {
 	t.Helper()
 	for n := range engines {
 		if l, err := net.Listen("unix", fmt.Sprint("@berth-test-engine-", n)); err == nil {
-			return n, func() { l.Close() }
+			defer l.Close()
+			if lock, err = l.(*net.UnixListener).File(); err != nil {
+				t.Fatal(err)
+			}
+			return n, lock
 		}
 	}
 	t.Fatalf("%d engines run already", engines)
@@ -134,8 +119,12 @@ func (e *Engine) setPorts(first, count int) {
 		run = "mount -t tmpfs tmpfs /run && " // the engine's socket is /var/run/docker.sock there, as containers expect
 		e.flags = append(e.flags, "-H", "unix:///run/docker.sock")
 	}
-	e.mounts = exec.Command(args[0], append(args[1:], "sh", "-c", run+`mount --bind "$0" /proc/sys/net/ipv4/ip_local_port_range && echo && exec sleep infinity`, file)...)
-	out, err := e.mounts.StdoutPipe()
+	e.mounts = exec.Command(args[0], append(args[1:], "sh", "-c", run+`mount --bind "$0" /proc/sys/net/ipv4/ip_local_port_range && echo && exec cat`, file)...)
+	_, err := e.mounts.StdinPipe() // it ends with this process
+	var out io.Reader
+	if err == nil {
+		out, err = e.mounts.StdoutPipe()
+	}
 	if err == nil {
 		err = e.mounts.Start()
 	}

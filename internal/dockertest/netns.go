@@ -17,6 +17,7 @@ func Netns(t testing.TB) string {
 	Require(t)
 	name := fmt.Sprintf("berth-host-%d-%d", os.Getpid(), namespaces.Add(1))
 	output(t, "ip", "netns", "add", name)
+	ifKilled(t, nil, removeNetns, name)
 	t.Cleanup(func() { _ = exec.Command("ip", "netns", "del", name).Run() })
 	output(t, "ip", "-n", name, "link", "set", "lo", "up")
 	return name

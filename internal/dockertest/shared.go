@@ -19,6 +19,7 @@ var shared struct {
 func Shared(t testing.TB) *Engine {
 	t.Helper()
 	Require(t)
+	Default().binDir(t) // may skip, which the stand-in for t cannot
 	shared.Lock()
 	defer shared.Unlock()
 	if shared.engine == nil {

@@ -2,6 +2,7 @@ package dockertest
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,8 +23,15 @@ const (
 	System Suite = "system" // whatever is on the PATH
 )
 
-// Default is the suite of Start, StartIn and Shared: BERTH_TEST_ENGINE, or Stable.
-func Default() Suite { return cmp.Or(Suite(os.Getenv("BERTH_TEST_ENGINE")), Stable) }
+// Default is the suite of Start, StartIn and Shared: BERTH_TEST_ENGINE, or Stable, or System
+// on a machine that cannot verify Debian's packages.
+func Default() Suite {
+	fallback := Stable
+	if _, err := os.Stat("/usr/share/keyrings/debian-archive-keyring.gpg"); err != nil {
+		fallback = System
+	}
+	return cmp.Or(Suite(os.Getenv("BERTH_TEST_ENGINE")), fallback)
+}
 
 // binDirs maps a Suite to the directory of its programs.
 var binDirs sync.Map
@@ -39,21 +47,32 @@ func (s Suite) binDir(t testing.TB) string {
 		return dir.(string)
 	}
 	root := output(t, "go", "list", "-m", "-f", "{{.Dir}}", "berth")
-	dir := output(t, filepath.Join(root, "scripts/test/engine.sh"), string(s))
+	dir, err := tryOutput(filepath.Join(root, "scripts/test/engine.sh"), string(s))
+	if err != nil {
+		unavailable(t, fmt.Sprintf("Debian's %s engine cannot be unpacked: %v", s, err))
+	}
 	binDirs.Store(s, dir)
 	return dir
 }
 
 func output(t testing.TB, name string, args ...string) string {
 	t.Helper()
+	out, err := tryOutput(name, args...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return out
+}
+
+func tryOutput(name string, args ...string) (string, error) {
 	var stderr strings.Builder
 	cmd := exec.Command(name, args...)
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("%v: %v\n%s", cmd.Args, err, &stderr)
+		return "", fmt.Errorf("%v: %w\n%s", cmd.Args, err, &stderr)
 	}
-	return strings.TrimSpace(string(out))
+	return strings.TrimSpace(string(out)), nil
 }
 
 // Upgrade restarts the engine with the programs of another suite, on the same data.

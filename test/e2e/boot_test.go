@@ -53,10 +53,7 @@ func TestBoot_UnitHasNoCycleWithDocker(t *testing.T) {
 func TestBoot_AgentPicksUpEngineAndBridges(t *testing.T) {
 	dockertest.Require(t)
 	t.Parallel()
-	host := fmt.Sprint("berth-boot-", os.Getpid())
-	testutil.NoError(t, exec.Command("ip", "netns", "add", host).Run())
-	t.Cleanup(func() { _ = exec.Command("ip", "netns", "del", host).Run() })
-	testutil.NoError(t, exec.Command("ip", "-n", host, "link", "set", "lo", "up").Run())
+	host := dockertest.Netns(t)
 
 	socket := filepath.Join(t.TempDir(), "sock")
 	inHost := []string{"--net=/run/netns/" + host, berthBin(t)}

@@ -305,20 +305,11 @@ func TestDNSPortBusy_EndsTheStart(t *testing.T) {
 // netns is a network namespace with its own loopback; run runs a command in it.
 func netns(t *testing.T) (run func(name string, args ...string) (string, error), name string) {
 	t.Helper()
-	if os.Getuid() != 0 {
-		t.Skip("needs root")
-	}
-	name = fmt.Sprintf("berth%d", os.Getpid())
-	if out, err := exec.Command("ip", "netns", "add", name).CombinedOutput(); err != nil {
-		t.Skipf("no network namespaces here: %v %s", err, out)
-	}
-	t.Cleanup(func() { _ = exec.Command("ip", "netns", "del", name).Run() })
+	name = dockertest.Netns(t)
 	run = func(cmd string, args ...string) (string, error) {
 		out, err := exec.Command("ip", append([]string{"netns", "exec", name, cmd}, args...)...).CombinedOutput()
 		return string(out), err
 	}
-	_, err := run("ip", "link", "set", "lo", "up")
-	testutil.NoError(t, err)
 	return run, name
 }
 
