@@ -15,15 +15,15 @@ import (
 // aclAgentSpecs are the commands about access control as a whole, and the agent's own tokens.
 var aclAgentSpecs = []spec{
 	{
-		name: "acl adopt", synopsis: "Take the policies, roles and tokens of the primary datacenter",
+		name: "acl adopt", synopsis: "Adopt the policies, roles and tokens of the primary datacenter",
 		help: "A datacenter that has objects of its own does not copy those of the primary one, so that nothing is lost. This\n" +
 			"command says why nothing is copied. With -replace, it deletes the objects that the primary one does not know.",
 		make: func() action { return new(aclAdopt) },
 	},
 	{
-		name: "acl bootstrap", args: "[FILE]", synopsis: "Create the first token, which may do everything",
+		name: "acl bootstrap", args: "[FILE]", synopsis: "Create the first management token",
 		help: "This works once. FILE has the SecretID for the token, a UUID; - reads it from standard input. Without FILE the\n" +
-			"servers make one. If the token is lost, run `berth acl reset` on a server.",
+			"servers generate one. If the token is lost, run `berth acl reset` on a server.",
 		make: func() action { return new(aclBootstrap) },
 	},
 	{
@@ -32,7 +32,7 @@ var aclAgentSpecs = []spec{
 			"TOKEN is the SecretID, @FILE to read it from a file, - for standard input, or \"\" to have none.",
 		make: func() action { return new(setAgentToken) },
 	},
-	{name: "acl status", synopsis: "Show whether access control is on, and what it does by default", make: func() action { return new(aclStatus) }},
+	{name: "acl status", synopsis: "Show whether ACLs are enabled, and the default policy", make: func() action { return new(aclStatus) }},
 }
 
 type aclBootstrap struct{ aclOutput }
@@ -198,7 +198,7 @@ type aclAdopt struct {
 func (c *aclAdopt) flags(f *flagSet) {
 	f.server()
 	c.aclOutput.flags(f)
-	f.BoolVar(&c.replace, "replace", false, "do it: delete what the primary datacenter does not know")
+	f.BoolVar(&c.replace, "replace", false, "delete the objects that the primary datacenter lacks")
 }
 
 // aclReplication is the part of the API's answer that matters here.

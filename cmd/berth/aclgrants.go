@@ -20,10 +20,10 @@ type grantFlags struct {
 
 // define adds the flags of a role, or of a token, which can have roles, too. prefix is "" or append-, effect what they do to present grants.
 func (g *grantFlags) define(f *flagSet, k *aclKind, prefix, effect string) {
-	f.Var(&g.policyIDs, prefix+"policy-id", "ID of a policy, or the beginning of one; may be repeated"+effect)
+	f.Var(&g.policyIDs, prefix+"policy-id", "ID of a policy, or a prefix of it; may be repeated"+effect)
 	f.Var(&g.policyNames, prefix+"policy-name", "name of a policy; may be repeated"+effect)
 	if k == tokenKind {
-		f.Var(&g.roleIDs, prefix+"role-id", "ID of a role, or the beginning of one; may be repeated"+effect)
+		f.Var(&g.roleIDs, prefix+"role-id", "ID of a role, or a prefix of it; may be repeated"+effect)
 		f.Var(&g.roleNames, prefix+"role-name", "name of a role; may be repeated"+effect)
 	}
 	f.Var(&g.services, prefix+"service-identity", "service whose instances may register, NAME or NAME:DATACENTER,...; may be repeated"+effect)
@@ -232,10 +232,10 @@ type grantUpdate struct {
 
 func (u *grantUpdate) define(f *flagSet, k *aclKind, effect string) {
 	u.given.define(f, k, "", effect)
-	u.more.define(f, k, "append-", "; the present ones stay")
-	u.instead.defineTemplates(f, "replace-", "; instead of the present ones")
+	u.more.define(f, k, "append-", "; keeps the existing ones")
+	u.instead.defineTemplates(f, "replace-", "; replaces the existing ones")
 	varsFlag(f, &u.vars)
-	f.BoolVar(&u.noMerge, "no-merge", false, "keep nothing that is not repeated here")
+	f.BoolVar(&u.noMerge, "no-merge", false, "replace all fields instead of merging")
 }
 
 // read returns what the three sets of flags say. -var belongs to the template that the command line names.

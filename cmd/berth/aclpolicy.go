@@ -28,9 +28,9 @@ type policyFlags struct {
 }
 
 func (p *policyFlags) define(f *flagSet) {
-	f.StringVar(&p.description, "description", "", "what the policy is for")
+	f.StringVar(&p.description, "description", "", "description of the policy")
 	f.StringVar(&p.rules, "rules", "", "the rules, @FILE, or - for standard input")
-	f.Var(&p.datacenters, "valid-datacenter", "datacenter where the policy holds, if not in all; may be repeated")
+	f.Var(&p.datacenters, "valid-datacenter", "restrict the policy to this datacenter; may be repeated")
 }
 
 // readRules returns what -rules names. A JSON request could not carry UTF-16 or Latin-1.
@@ -83,7 +83,7 @@ func (c *policyUpdate) flags(f *flagSet) {
 	c.metaFlags(f)
 	c.aclTarget.flags(f)
 	c.define(f)
-	f.BoolVar(&c.noMerge, "no-merge", false, "keep nothing that is not repeated here")
+	f.BoolVar(&c.noMerge, "no-merge", false, "replace all fields instead of merging")
 	c.set = f
 }
 

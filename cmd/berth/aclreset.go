@@ -13,7 +13,7 @@ import (
 )
 
 var aclResetSpecs = []spec{{
-	name: "acl reset", synopsis: "Create a new token that may do everything, when the first one is lost",
+	name: "acl reset", synopsis: "Create a new management token when the first is lost",
 	help: "Run it on a server, as root or as the user of the agent. It needs no token.",
 	make: func() action { return new(aclReset) },
 }}
@@ -29,7 +29,7 @@ type aclReset struct {
 
 func (c *aclReset) flags(f *flagSet) {
 	c.tokenFlags(f)
-	f.BoolVar(&c.revoke, "revoke", false, "delete all other tokens that may do everything")
+	f.BoolVar(&c.revoke, "revoke", false, "delete all other management tokens")
 	f.StringVar(&c.dataDir, "data-dir", "", "data_dir of the agent on this host; BERTH_DATA_DIR, then "+packagedDataDir)
 }
 

@@ -25,7 +25,7 @@ func (c *roleCreate) flags(f *flagSet) {
 	f.server()
 	c.metaFlags(f)
 	f.StringVar(&c.name, "name", "", "name of the role")
-	f.StringVar(&c.description, "description", "", "what the role is for")
+	f.StringVar(&c.description, "description", "", "description of the role")
 	c.define(f, roleKind, "", "")
 	varsFlag(f, &c.vars)
 }
@@ -57,8 +57,8 @@ func (c *roleUpdate) flags(f *flagSet) {
 	f.server()
 	c.metaFlags(f)
 	c.aclTarget.flags(f)
-	f.StringVar(&c.description, "description", "", "what the role is for")
-	c.define(f, roleKind, "; the present ones stay")
+	f.StringVar(&c.description, "description", "", "description of the role")
+	c.define(f, roleKind, "; keeps the existing ones")
 	c.set = f
 }
 

@@ -14,12 +14,12 @@ import (
 // aclSeenSpecs are the commands for the way from dry run to deny.
 var aclSeenSpecs = []spec{
 	{
-		name: "acl report", synopsis: "Show which requests mode deny would refuse",
-		help: "Agents note such requests while acl.dry_run is on. The NAME * is a list from which something would be missing.",
+		name: "acl report", synopsis: "Show which requests default deny would refuse",
+		help: "Agents record such requests while acl.dry_run is on. The NAME * is a list from which something would be missing.",
 		make: func() action { return new(aclReport) },
 	},
 	{
-		name: "acl propose", synopsis: "Write the rules that a token needs, from what it did in dry run",
+		name: "acl propose", synopsis: "Propose rules for a token from its requests in the dry run",
 		help: "Read the rules before you apply them: they allow everything that the token tried. With -apply, they are added to those\n" +
 			"that the policy has.",
 		make: func() action { return new(aclPropose) },
@@ -37,8 +37,8 @@ func (c *aclReport) flags(f *flagSet) {
 	f.server()
 	c.aclOutput.flags(f)
 	accessorFlag(f, &c.accessor)
-	f.DurationVar(&c.since, "since", 0, "only requests of the last time, such as 24h; 0 shows all")
-	f.BoolVar(&c.forget, "forget", false, "delete the notes instead, to start anew")
+	f.DurationVar(&c.since, "since", 0, "only requests within this duration, such as 24h; 0 shows all")
+	f.BoolVar(&c.forget, "forget", false, "delete the recorded requests instead")
 }
 
 func (c *aclReport) run(e *env, _ []string) int {
@@ -132,7 +132,7 @@ func (c *aclPropose) flags(f *flagSet) {
 	f.server()
 	c.aclOutput.flags(f)
 	accessorFlag(f, &c.accessor)
-	f.StringVar(&c.name, "name", "", "with -apply: name of the policy; the default is seen- and the beginning of the token's ID")
+	f.StringVar(&c.name, "name", "", "with -apply: name of the policy; the default is seen- and a prefix of the token's ID")
 	f.BoolVar(&c.apply, "apply", false, "write the rules into a policy, and give it to the token")
 }
 

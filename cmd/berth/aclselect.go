@@ -24,12 +24,12 @@ func (t *aclTarget) flags(f *flagSet) {
 		f.StringVar(&t.id, "id", "", "the same as -accessor-id")
 		return
 	}
-	f.StringVar(&t.id, "id", "", "ID of the "+t.kind.word+", or the beginning of one")
+	f.StringVar(&t.id, "id", "", "ID of the "+t.kind.word+", or a prefix of it")
 	f.StringVar(&t.name, "name", "", "name of the "+t.kind.word)
 }
 
 func accessorFlag(f *flagSet, id *string) {
-	f.StringVar(id, "accessor-id", "", "public ID of the token, or its beginning; or the token's description; or anonymous")
+	f.StringVar(id, "accessor-id", "", "AccessorID of the token, or a prefix of it; or the token's description; or anonymous")
 }
 
 // fullID returns the ID that begins with start. An ID of full length is not looked up.

@@ -11,9 +11,9 @@ import (
 
 var aclTemplateSpecs = []spec{
 	{name: "acl templated-policy list", synopsis: "List the templated policies", make: func() action { return new(templateList) }},
-	{name: "acl templated-policy read", synopsis: "Show what a templated policy is for", make: func() action { return new(templateRead) }},
+	{name: "acl templated-policy read", synopsis: "Show a templated policy", make: func() action { return new(templateRead) }},
 	{
-		name: "acl templated-policy preview", synopsis: "Show the rules that a templated policy stands for",
+		name: "acl templated-policy preview", synopsis: "Show the rules that a templated policy expands to",
 		make: func() action { return new(templatePreview) },
 	},
 }

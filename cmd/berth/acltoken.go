@@ -14,12 +14,12 @@ var aclTokenSpecs = []spec{
 	},
 	{name: "acl token read", synopsis: "Show a token", make: func() action { return &tokenRead{aclTarget: aclTarget{kind: tokenKind}} }},
 	{
-		name: "acl token update", synopsis: "Change what a token gives",
-		help: "Each list that is given replaces the present one, -append-... adds to it, and the rest stays.",
+		name: "acl token update", synopsis: "Change a token's permissions",
+		help: "Each list that is given replaces the existing one, -append-... adds to it, and the rest stays.",
 		make: func() action { return &tokenUpdate{aclTarget: aclTarget{kind: tokenKind}} },
 	},
 	{
-		name: "acl token clone", synopsis: "Create a token that gives the same as another",
+		name: "acl token clone", synopsis: "Create a token with the permissions of another",
 		make: func() action { return &tokenClone{aclTarget: aclTarget{kind: tokenKind}} },
 	},
 	{name: "acl token delete", synopsis: "Delete a token", make: func() action { return &aclDelete{aclTarget: aclTarget{kind: tokenKind}} }},
@@ -38,11 +38,11 @@ type tokenCreate struct {
 func (c *tokenCreate) flags(f *flagSet) {
 	f.server()
 	c.tokenFlags(f)
-	f.StringVar(&c.description, "description", "", "who uses the token")
-	f.StringVar(&c.accessor, "accessor", "", "AccessorID, a UUID; empty makes one")
-	f.StringVar(&c.secret, "secret", "", "SecretID, a UUID; empty makes one")
-	f.BoolVar(&c.local, "local", false, "valid only in the datacenter that makes it")
-	f.DurationVar(&c.ttl, "expires-ttl", 0, "how long the token is valid, such as 24h; 0 is for ever")
+	f.StringVar(&c.description, "description", "", "description of the token")
+	f.StringVar(&c.accessor, "accessor", "", "AccessorID, a UUID; empty generates one")
+	f.StringVar(&c.secret, "secret", "", "SecretID, a UUID; empty generates one")
+	f.BoolVar(&c.local, "local", false, "valid only in the datacenter that creates it")
+	f.DurationVar(&c.ttl, "expires-ttl", 0, "lifetime of the token, such as 24h; 0 never expires")
 	c.define(f, tokenKind, "", "")
 	varsFlag(f, &c.vars)
 }
@@ -108,8 +108,8 @@ func (c *tokenUpdate) flags(f *flagSet) {
 	f.server()
 	c.metaFlags(f)
 	c.aclTarget.flags(f)
-	f.StringVar(&c.description, "description", "", "who uses the token")
-	c.define(f, tokenKind, "; instead of the present ones")
+	f.StringVar(&c.description, "description", "", "description of the token")
+	c.define(f, tokenKind, "; replaces the existing ones")
 	f.BoolVar(&c.policies, "merge-policies", false, "add the given policies; the same as -append-policy-...")
 	f.BoolVar(&c.roles, "merge-roles", false, "add the given roles; the same as -append-role-...")
 	f.BoolVar(&c.services, "merge-service-identities", false, "add the given ones; the same as -append-service-identity")
@@ -164,7 +164,7 @@ func (c *tokenClone) flags(f *flagSet) {
 	f.server()
 	c.tokenFlags(f)
 	c.aclTarget.flags(f)
-	f.StringVar(&c.description, "description", "", "who uses the new token; empty takes that of the other")
+	f.StringVar(&c.description, "description", "", "description of the new token; empty copies the original's")
 }
 
 func (c *tokenClone) run(e *env, _ []string) int {

@@ -12,8 +12,8 @@ import (
 var agentSpecs = []spec{{
 	name: "agent", synopsis: "Run the agent",
 	help: "Registers this host's containers, checks their health, answers DNS and the HTTP API,\n" +
-		"and is a member of the cluster. Every option is also a key of the configuration files and\n" +
-		"an environment variable; docs/config.md lists them.",
+		"and is a member of the cluster. Most options are also keys of the configuration files and\n" +
+		"environment variables; docs/config.md lists them.",
 	make: func() action { return new(agentCommand) },
 }}
 

@@ -57,17 +57,17 @@ func (c *autopilotSet) flags(f *flagSet) {
 		_, err := fmt.Sscan(s, &b)
 		return func(a *berth.AutopilotConfig) { a.CleanupDeadServers = b }, err
 	})
-	change("max-trailing-logs", "most entries a healthy server may be behind", func(s string) (func(*berth.AutopilotConfig), error) {
+	change("max-trailing-logs", "maximum log lag of a healthy server, in entries", func(s string) (func(*berth.AutopilotConfig), error) {
 		var n uint64
 		_, err := fmt.Sscan(s, &n)
 		return func(a *berth.AutopilotConfig) { a.MaxTrailingLogs = n }, err
 	})
-	change("min-quorum", "servers that are never removed by clean-up", func(s string) (func(*berth.AutopilotConfig), error) {
+	change("min-quorum", "minimum servers that dead server cleanup leaves", func(s string) (func(*berth.AutopilotConfig), error) {
 		var n uint
 		_, err := fmt.Sscan(s, &n)
 		return func(a *berth.AutopilotConfig) { a.MinQuorum = n }, err
 	})
-	change("last-contact-threshold", "longest silence of a healthy server", func(s string) (func(*berth.AutopilotConfig), error) {
+	change("last-contact-threshold", "maximum time without contact for a healthy server", func(s string) (func(*berth.AutopilotConfig), error) {
 		d, err := time.ParseDuration(s)
 		return func(a *berth.AutopilotConfig) { a.LastContactThreshold = berth.Duration(d) }, err
 	})

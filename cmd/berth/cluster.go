@@ -15,11 +15,11 @@ var clusterSpecs = []spec{
 	{name: "join", args: "ADDRESS...", synopsis: "Make this agent join a cluster", make: func() action { return new(joinCommand) }},
 	{name: "leave", synopsis: "Make this agent leave the cluster and stop", make: func() action { return new(leaveCommand) }},
 	{
-		name: "force-leave", args: "NODE", synopsis: "Put a failed member into the left state",
+		name: "force-leave", args: "NODE", synopsis: "Mark a failed member as left",
 		help: "With -prune the member is also taken off the list.",
 		make: func() action { return new(forceLeaveCommand) },
 	},
-	{name: "reload", synopsis: "Make this agent read its configuration again", make: func() action { return new(reloadCommand) }},
+	{name: "reload", synopsis: "Reload this agent's configuration", make: func() action { return new(reloadCommand) }},
 }
 
 type joinCommand struct {
@@ -76,7 +76,7 @@ type forceLeaveCommand struct {
 
 func (c *forceLeaveCommand) flags(f *flagSet) {
 	f.http()
-	f.BoolVar(&c.prune, "prune", false, "take the member off the list")
+	f.BoolVar(&c.prune, "prune", false, "remove the member from the list")
 	f.BoolVar(&c.wan, "wan", false, "look in the WAN pool")
 }
 

@@ -135,7 +135,7 @@ type group struct{ synopsis string }
 func (g group) Synopsis() string { return g.synopsis }
 
 // Help implements cli.Command.
-func (g group) Help() string { return g.synopsis + ".\n\nIt needs one of these sub-commands." }
+func (g group) Help() string { return g.synopsis + ".\n\nIt needs a subcommand." }
 
 // Run implements cli.Command.
 func (g group) Run([]string) int { return cli.RunResultHelp }

@@ -20,7 +20,7 @@ import (
 )
 
 var debugSpecs = []spec{{
-	name: "debug", synopsis: "Collect what helps to find a fault",
+	name: "debug", synopsis: "Collect diagnostics from the agent",
 	help: "Writes the agent's state, metrics and log into a .tar.gz file, and also profiles when enable_debug is on.",
 	make: func() action { return new(debugCommand) },
 }}
@@ -38,11 +38,11 @@ type debugCommand struct {
 
 func (c *debugCommand) flags(f *flagSet) {
 	f.http()
-	f.DurationVar(&c.interval, "interval", 30*time.Second, "pause between captures")
+	f.DurationVar(&c.interval, "interval", 30*time.Second, "interval between captures")
 	f.DurationVar(&c.duration, "duration", 5*time.Minute, "how long to capture")
 	f.DurationVar(&c.since, "since", 0, "accepted; the agent keeps no old log lines")
 	f.Var(&c.capture, "capture", strings.Join(captures, ", ")+"; repeatable; default: all")
-	f.StringVar(&c.output, "output", "", "folder to write to, or name of the file without .tar.gz; empty is berth-debug-<time>")
+	f.StringVar(&c.output, "output", "", "directory to write to, or name of the file without .tar.gz; empty is berth-debug-<time>")
 	f.BoolVar(&c.archive, "archive", true, "pack everything into one .tar.gz file")
 }
 

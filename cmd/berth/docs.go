@@ -49,7 +49,7 @@ func manual() string {
 			fmt.Fprintf(&b, ".TP\n.B \\-%s\n%s\n", roff(o.name), roff(o.usage))
 		}
 	}
-	b.WriteString(".SH ENVIRONMENT\nEvery configuration key has a variable BERTH_<KEY>; the commands read variables such as BERTH_HTTP_ADDR, then the variables of Consul, such as CONSUL_HTTP_ADDR.\n")
+	b.WriteString(".SH ENVIRONMENT\nConfiguration keys have variables BERTH_<KEY>, with the exceptions in docs/config.md; the commands read variables such as BERTH_HTTP_ADDR, then the variables of Consul, such as CONSUL_HTTP_ADDR.\n")
 	b.WriteString(".SH SEE ALSO\ndocs/config.md, docs/labels.md, docs/dns.md, docs/http-api.md\n")
 	return b.String()
 }

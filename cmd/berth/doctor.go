@@ -16,7 +16,7 @@ import (
 )
 
 var doctorSpecs = []spec{{
-	name: "doctor", synopsis: "List what is broken in the whole cluster, with the remedy",
+	name: "doctor", synopsis: "List the cluster's problems and their remedies",
 	help: "The exit status is 0 without problems, 2 with problems, and 1 if the agent cannot be\n" +
 		"asked. `berth host doctor` checks this host's resolver.",
 	make: func() action { return new(doctorCommand) },

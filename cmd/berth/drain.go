@@ -16,9 +16,9 @@ import (
 )
 
 var drainSpecs = []spec{{
-	name: "drain", args: "[NAME...]", synopsis: "Take services or containers out of DNS on any host, and back", mixed: true,
-	help: "NAME is a service, a container (its name or ID) or an instance ID. Says how many healthy instances will be\n" +
-		"left, and asks if there will be none. Without a NAME, shows what is drained in the datacenter.",
+	name: "drain", args: "[NAME...]", synopsis: "Remove services or containers from DNS on any host, or restore them", mixed: true,
+	help: "NAME is a service, a container (its name or ID) or an instance ID. Shows how many healthy instances will be\n" +
+		"left, and prompts if there will be none. Without a NAME, shows what is drained in the datacenter.",
 	make: func() action { return new(drainCommand) },
 }}
 
@@ -32,13 +32,13 @@ type drainCommand struct {
 
 func (c *drainCommand) flags(f *flagSet) {
 	f.http()
-	f.datacenter("datacenter to ask; empty is the agent's own")
+	f.datacenter("datacenter to query; empty is the agent's own")
 	f.lasting(&c.lasts)
-	f.StringVar(&c.reason, "reason", "", "reason, shown to people")
+	f.StringVar(&c.reason, "reason", "", "reason, shown to operators")
 	f.StringVar(&c.node, "node", "", "only on this host")
 	f.StringVar(&c.kind, "type", "", "what NAME is, if it can be several things: service, container or instance")
-	f.BoolVar(&c.end, "end", false, "put back into use")
-	f.BoolVar(&c.yes, "yes", false, "do not ask")
+	f.BoolVar(&c.end, "end", false, "end the drain")
+	f.BoolVar(&c.yes, "yes", false, "do not prompt for confirmation")
 }
 
 func (c *drainCommand) run(e *env, names []string) int {

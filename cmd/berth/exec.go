@@ -21,7 +21,7 @@ import (
 
 var execSpecs = []spec{{
 	name: "exec", args: "COMMAND...", synopsis: "Run a command on many nodes",
-	help: "Only agents with disable_remote_exec = false take part. The command travels by the key/value\nstore and a user event; the filters are regular expressions. - reads a script from stdin.",
+	help: "Only agents with disable_remote_exec = false take part. The command is sent through the key/value\nstore and a user event; the filters are regular expressions. - reads a script from stdin.",
 	make: func() action { return new(execCommand) },
 }}
 
@@ -38,10 +38,10 @@ func (c *execCommand) flags(f *flagSet) {
 	f.StringVar(&c.service, "service", "", "only on nodes with a service that matches")
 	f.StringVar(&c.tag, "tag", "", "only where that service has a tag that matches")
 	f.StringVar(&c.prefix, "prefix", daemon.ExecName, "prefix in the key/value store")
-	f.BoolVar(&c.shell, "shell", true, "run the command by /bin/sh")
-	f.DurationVar(&c.wait, "wait", 2*time.Second, "end when no agent has answered for this time")
-	f.DurationVar(&c.waitRepl, "wait-repl", 200*time.Millisecond, "pause before the event, so that every server has the job")
-	f.BoolVar(&c.verbose, "verbose", false, "say what happens")
+	f.BoolVar(&c.shell, "shell", true, "run the command with /bin/sh")
+	f.DurationVar(&c.wait, "wait", 2*time.Second, "stop after this long without a response")
+	f.DurationVar(&c.waitRepl, "wait-repl", 200*time.Millisecond, "wait this long for the job to replicate before firing the event")
+	f.BoolVar(&c.verbose, "verbose", false, "print progress")
 }
 
 func (c *execCommand) run(e *env, args []string) int {

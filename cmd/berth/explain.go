@@ -15,7 +15,7 @@ import (
 var explainSpecs = []spec{{
 	name: "explain", args: "[CONTAINER]", synopsis: "Show what is registered for each container, and why",
 	help: "Without an argument, shows the containers of all hosts in the datacenter: first those that are not registered, with\n" +
-		"what to do. With one, shows the details of the container with that name, ID or beginning of an ID.",
+		"what to do. With one, shows the details of the container with that name, ID or ID prefix.",
 	make: func() action { return new(explainCommand) },
 }}
 

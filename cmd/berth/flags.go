@@ -35,8 +35,8 @@ func (f *flagSet) datacenter(usage string) {
 // server adds the flags for commands that read from servers.
 func (f *flagSet) server() {
 	f.http()
-	f.datacenter("datacenter to ask; empty is the agent's own")
-	f.BoolVar(&f.client.Stale, "stale", false, "any server may answer, not only the leader")
+	f.datacenter("datacenter to query; empty is the agent's own")
+	f.BoolVar(&f.client.Stale, "stale", false, "allow a stale read instead of querying the leader")
 }
 
 // given tells whether the command line has a flag, even with an empty value.
@@ -57,7 +57,7 @@ func (f *flagSet) mixed() (words []string, err error) {
 
 // lasting adds the flag for the duration of a maintenance.
 func (f *flagSet) lasting(to *time.Duration) {
-	f.Func("for", "how long, such as 30m; without it, until somebody ends it", func(text string) (err error) {
+	f.Func("for", "duration, such as 30m; the default is until -end", func(text string) (err error) {
 		if *to, err = time.ParseDuration(text); err != nil || *to <= 0 {
 			return errors.New("use a duration such as 30m")
 		}

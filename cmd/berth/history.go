@@ -14,7 +14,7 @@ import (
 var historySpecs = []spec{{
 	name: "history", args: "[NAME]", mixed: true, synopsis: "Show what changed in the catalog, and why",
 	help: "With NAME, shows only what is about that service, node or container. NAME can also be the ID of an instance, or the\n" +
-		"beginning of a container's ID. The servers keep the last 10,000 changes.",
+		"prefix of a container ID. The servers keep the last 10,000 changes.",
 	make: func() action { return new(historyCommand) },
 }}
 

@@ -36,7 +36,7 @@ var hostSpecs = []spec{{
 		"upstreams, and what glibc, musl and containers do with NAME (web).",
 	make: func() action { return new(hostStatus) },
 }, {
-	name: "host doctor", synopsis: "Find out why names do not resolve, and how to repair it",
+	name: "host doctor", synopsis: "Diagnose this host's name resolution",
 	help: "The exit status is 1 if something is wrong.",
 	make: func() action { return new(hostDoctor) },
 }, {
@@ -142,13 +142,13 @@ func (hostUsage) address(f *flagSet, to *netip.AddrPort, usage string) {
 func (c *hostInstall) flags(f *flagSet) {
 	f.http()
 	f.StringVar(&c.o.Mode, "mode", hostdns.Auto, strings.Join(hostdns.Modes[:], ", "))
-	f.BoolVar(&c.o.Docker, "docker", false, "let containers ask berth too; the default if the host has a Docker engine")
+	f.BoolVar(&c.o.Docker, "docker", false, "make berth the resolver of containers too; the default if the host has a Docker engine")
 	f.BoolVar(&c.o.NoDocker, "no-docker", false, "leave containers as they are")
-	c.address(f, &c.o.Address, "where berth answers, ip or ip:port; empty is 127.0.0.1")
+	c.address(f, &c.o.Address, "berth's DNS address, ip or ip:port; empty is 127.0.0.1")
 	f.TextVar(&c.o.Bridge, "docker-address", netip.Addr{}, "IP where containers reach berth; empty is the address of docker0")
 	f.StringVar(&c.o.Search, "search", hostdns.First, "place of service.DOMAIN in the search list: first, last, none")
-	f.BoolVar(&c.o.Fallback, "fallback", false, "keep the host's servers behind berth; the default unless programs use musl")
-	f.BoolVar(&c.o.Alone, "no-fallback", false, "keep no other server behind berth")
+	f.BoolVar(&c.o.Fallback, "fallback", false, "keep the host's name servers as fallbacks; the default unless programs use musl")
+	f.BoolVar(&c.o.Alone, "no-fallback", false, "keep no fallback name servers")
 	f.BoolVar(&c.o.Link, "link", false, "mode resolved: use a network interface for berth until the next boot, not a drop-in file")
 	f.StringVar(&c.o.Domain, "domain", "", "berth's domain; empty: the agent's domain, or consul")
 	f.StringVar(&c.o.TestName, "test-name", "", "a name outside the catalog that must resolve; empty is example.com")
@@ -158,7 +158,7 @@ func (c *hostInstall) flags(f *flagSet) {
 			return nil
 		})
 	f.IntVar(&c.confirm, "confirm", 0, "undo after this many seconds unless `berth host confirm` is run")
-	f.BoolVar(&c.o.Yes, "yes", false, "do not ask")
+	f.BoolVar(&c.o.Yes, "yes", false, "do not prompt for confirmation")
 	c.dry(f, "show the plan only")
 }
 
@@ -201,9 +201,9 @@ type hostUninstall struct {
 
 func (c *hostUninstall) flags(f *flagSet) {
 	f.http()
-	f.BoolVar(&c.force, "force", false, "also restore files that somebody else has changed")
-	f.Bool("yes", false, "accepted; uninstall does not ask")
-	c.dry(f, "show what would be put back")
+	f.BoolVar(&c.force, "force", false, "also restore files that were changed since")
+	f.Bool("yes", false, "accepted; uninstall does not prompt")
+	c.dry(f, "show what would be restored")
 }
 
 func (c *hostUninstall) run(e *env, args []string) int {
@@ -242,7 +242,7 @@ type hostDoctor struct {
 
 func (c *hostDoctor) flags(f *flagSet) {
 	f.http()
-	c.address(f, &c.o.Address, "where berth answers; empty is the installed address, else 127.0.0.1")
+	c.address(f, &c.o.Address, "berth's DNS address; empty is the installed address, else 127.0.0.1")
 	f.StringVar(&c.o.Domain, "domain", "", "berth's domain; empty: the installed domain, or consul")
 	f.StringVar(&c.o.TestName, "test-name", "", "a name outside the catalog that must resolve; empty is example.com")
 	c.dry(f, "accepted; doctor changes nothing")
@@ -259,7 +259,7 @@ func (c *hostDoctor) run(e *env, args []string) int {
 
 type hostConfirm struct{ hostUsage }
 
-func (c *hostConfirm) flags(f *flagSet) { c.dry(f, "say what would be confirmed") }
+func (c *hostConfirm) flags(f *flagSet) { c.dry(f, "show what would be confirmed") }
 
 func (c *hostConfirm) run(e *env, args []string) int {
 	if !c.noArgs(e, args) {

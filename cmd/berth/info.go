@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-var infoSpecs = []spec{{name: "info", synopsis: "Show facts about this agent", make: func() action { return new(infoCommand) }}}
+var infoSpecs = []spec{{name: "info", synopsis: "Show this agent's status and statistics", make: func() action { return new(infoCommand) }}}
 
 type infoCommand struct{}
 

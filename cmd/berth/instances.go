@@ -11,7 +11,7 @@ import (
 )
 
 var instancesSpecs = []spec{{
-	name: "instances", args: "[NAME]", mixed: true, synopsis: "Show what runs where, and what is wrong with it",
+	name: "instances", args: "[NAME]", mixed: true, synopsis: "List service instances with their hosts and health",
 	help: "Those that are not healthy come first. With NAME, shows only the instances of that service, host or container, or with that\n" +
 		"tag or version.",
 	make: func() action { return new(instancesCommand) },

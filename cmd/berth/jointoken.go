@@ -15,7 +15,7 @@ import (
 )
 
 var joinTokenSpecs = []spec{{
-	name: "join-token create", synopsis: "Create a token with which hosts join the cluster",
+	name: "join-token create", synopsis: "Create a token for joining the cluster",
 	help: "Any number of hosts can join with it, as clients or servers, until it expires or is " +
 		"revoked. Each gets the gossip key, so keep the token as safe as that. Needs acl:write.",
 	make: func() action { return new(joinTokenCreate) },
@@ -23,8 +23,8 @@ var joinTokenSpecs = []spec{{
 	name: "join-token list", synopsis: "List the join tokens that are valid",
 	make: func() action { return new(joinTokenList) },
 }, {
-	name: "join-token revoke", args: "ID|TOKEN", mixed: true, synopsis: "End a join token now",
-	help: "The beginning of an ID is enough. Hosts that have joined stay members.",
+	name: "join-token revoke", args: "ID|TOKEN", mixed: true, synopsis: "Revoke a join token",
+	help: "An ID prefix is enough. Hosts that have joined stay members.",
 	make: func() action { return new(joinTokenRevoke) },
 }}
 

@@ -2,7 +2,7 @@ package main
 
 import "berth/store/gossip"
 
-var keygenSpecs = []spec{{name: "keygen", synopsis: "Make a gossip key", make: func() action { return new(keygenCommand) }}}
+var keygenSpecs = []spec{{name: "keygen", synopsis: "Generate a gossip encryption key", make: func() action { return new(keygenCommand) }}}
 
 type keygenCommand struct{}
 

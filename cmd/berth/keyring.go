@@ -31,7 +31,7 @@ func (c *keyringCommand) flags(f *flagSet) {
 	f.BoolVar(&c.list, "list", false, "list all keys")
 	f.BoolVar(&c.primary, "list-primary", false, "list the keys in use")
 	f.BoolVar(&c.local, "local-only", false, "with -list: only this datacenter")
-	f.IntVar(&c.relay, "relay-factor", 0, "0 to 5: members that pass each answer on")
+	f.IntVar(&c.relay, "relay-factor", 0, "0 to 5: members that relay each response")
 }
 
 func (c *keyringCommand) run(e *env, _ []string) int {

@@ -20,9 +20,9 @@ var kvSpecs = []spec{
 		make: func() action { return new(kvPut) },
 	},
 	{name: "kv delete", args: "KEY_OR_PREFIX", synopsis: "Delete keys", make: func() action { return new(kvDelete) }},
-	{name: "kv export", args: "[PREFIX]", synopsis: "Write keys as JSON", make: func() action { return new(kvExport) }},
+	{name: "kv export", args: "[PREFIX]", synopsis: "Export keys as JSON", make: func() action { return new(kvExport) }},
 	{
-		name: "kv import", args: "[DATA]", synopsis: "Read keys from JSON",
+		name: "kv import", args: "[DATA]", synopsis: "Import keys from JSON",
 		help: "DATA is the JSON itself, @FILE to read it from a file, or - (the default) for standard input.",
 		make: func() action { return new(kvImport) },
 	},
@@ -63,7 +63,7 @@ func (c *kvGet) flags(f *flagSet) {
 	f.BoolVar(&c.detailed, "detailed", false, "print all details of the key")
 	f.BoolVar(&c.keys, "keys", false, "print the names of keys with this prefix")
 	f.BoolVar(&c.recurse, "recurse", false, "print all keys with this prefix")
-	f.StringVar(&c.separator, "separator", "/", "with -keys: cut names after this")
+	f.StringVar(&c.separator, "separator", "/", "with -keys: list names up to this separator")
 }
 
 func (c *kvGet) run(e *env, args []string) int {
@@ -151,11 +151,11 @@ func (c *kvPut) flags(f *flagSet) {
 	f.datacenter("datacenter to write to; empty is the agent's own")
 	f.BoolVar(&c.cas, "cas", false, "write only if the key still has this -modify-index")
 	f.Uint64Var(&c.modifyIndex, "modify-index", 0, "with -cas: the key's ModifyIndex; 0 is a key that does not exist")
-	f.Uint64Var(&c.flagBits, "flags", 0, "number kept with the key")
+	f.Uint64Var(&c.flagBits, "flags", 0, "integer stored with the key")
 	f.BoolVar(&c.b64, "base64", false, "DATA is base64")
-	f.StringVar(&c.session, "session", "", "session that holds or takes the lock")
-	f.BoolVar(&c.acquire, "acquire", false, "take the lock")
-	f.BoolVar(&c.release, "release", false, "give the lock back")
+	f.StringVar(&c.session, "session", "", "session that holds or acquires the lock")
+	f.BoolVar(&c.acquire, "acquire", false, "acquire the lock")
+	f.BoolVar(&c.release, "release", false, "release the lock")
 }
 
 func (c *kvPut) run(e *env, args []string) int {

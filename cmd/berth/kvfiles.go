@@ -53,7 +53,7 @@ type kvImport struct {
 func (c *kvImport) flags(f *flagSet) {
 	f.http()
 	f.datacenter("datacenter to write to; empty is the agent's own")
-	f.StringVar(&c.prefix, "prefix", "", "put in front of every key")
+	f.StringVar(&c.prefix, "prefix", "", "prefix for every key")
 }
 
 func (c *kvImport) run(e *env, args []string) int {

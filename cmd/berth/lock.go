@@ -28,15 +28,15 @@ type lockCommand struct {
 func (c *lockCommand) flags(f *flagSet) {
 	f.http()
 	f.datacenter("datacenter of the lock; empty is the agent's own")
-	f.IntVar(&c.limit, "n", 1, "how many may hold it; 1 is a lock, more is a semaphore")
-	f.StringVar(&c.name, "name", "", "name of the session, for people")
+	f.IntVar(&c.limit, "n", 1, "maximum holders; 1 is a lock, more is a semaphore")
+	f.StringVar(&c.name, "name", "", "name of the session")
 	f.DurationVar(&c.timeout, "timeout", 0, "give up after this time; 0 is never")
 	f.DurationVar(&c.try, "try", 0, "old name of -timeout")
 	f.IntVar(&c.retry, "monitor-retry", 3, "failed requests in a row after which the lock counts as lost")
 	f.BoolVar(&c.childStatus, "child-exit-code", false, "exit with 2 when the command fails")
-	f.BoolVar(&c.passStdin, "pass-stdin", false, "give standard input to the command")
-	f.BoolVar(&c.shell, "shell", true, "run the command by /bin/sh")
-	f.BoolVar(&c.verbose, "verbose", false, "say what happens")
+	f.BoolVar(&c.passStdin, "pass-stdin", false, "pass standard input to the command")
+	f.BoolVar(&c.shell, "shell", true, "run the command with /bin/sh")
+	f.BoolVar(&c.verbose, "verbose", false, "print progress")
 }
 
 // exitChild is the exit status when the command has failed and -child-exit-code is set.

@@ -12,8 +12,8 @@ import (
 )
 
 var maintSpecs = []spec{{
-	name: "maint", synopsis: "Take this node or one of its services out of use, and back",
-	help: "Without an option, shows what is in maintenance.",
+	name: "maint", synopsis: "Set maintenance mode for this node or one of its services",
+	help: "Without options, shows what is in maintenance.",
 	make: func() action { return new(maintCommand) },
 }}
 
@@ -25,9 +25,9 @@ type maintCommand struct {
 
 func (c *maintCommand) flags(f *flagSet) {
 	f.http()
-	f.BoolVar(&c.enable, "enable", false, "take it out of use")
-	f.BoolVar(&c.disable, "disable", false, "take it back into use")
-	f.StringVar(&c.reason, "reason", "", "reason, shown to people")
+	f.BoolVar(&c.enable, "enable", false, "enable maintenance mode")
+	f.BoolVar(&c.disable, "disable", false, "disable maintenance mode")
+	f.StringVar(&c.reason, "reason", "", "reason, shown to operators")
 	f.lasting(&c.lasts)
 	f.StringVar(&c.service, "service", "", "ID of the service; empty is the whole node")
 }

@@ -19,7 +19,7 @@ var migrateSpecs = []spec{
 	{
 		name: "migrate consul", args: "ADDRESS", mixed: true,
 		synopsis: "Mirror Consul's nodes, services and health into berth",
-		help: "ADDRESS is the HTTP API of a Consul agent, best of the server that moves last. " +
+		help: "ADDRESS is the HTTP API of a Consul agent, preferably of the server that moves last. " +
 			"The mirror runs until it is stopped. Its copies then stay, and a new start continues. " +
 			"It does not mirror keys, sessions or ACLs: `berth snapshot restore` moves those.",
 		make: func() action { return new(migrateConsul) },
@@ -176,7 +176,7 @@ type migrateHold struct {
 
 func (c *migrateHold) flags(f *flagSet) {
 	f.http()
-	f.DurationVar(&c.lasting, "for", 10*time.Minute, "longest time; the instances are not checked meanwhile")
+	f.DurationVar(&c.lasting, "for", 10*time.Minute, "maximum duration; the instances are not checked meanwhile")
 	f.BoolVar(&c.release, "release", false, "end the hold now")
 }
 

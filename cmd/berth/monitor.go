@@ -9,7 +9,7 @@ import (
 )
 
 var monitorSpecs = []spec{{
-	name: "monitor", synopsis: "Show the agent's log as it is written",
+	name: "monitor", synopsis: "Stream the agent's log",
 	make: func() action { return new(monitorCommand) },
 }}
 

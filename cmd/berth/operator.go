@@ -11,8 +11,8 @@ import (
 )
 
 var operatorSpecs = []spec{
-	{name: "operator raft list-peers", synopsis: "List the servers that take part in raft", make: func() action { return new(listPeers) }},
-	{name: "operator raft remove-peer", synopsis: "Take a server out of raft", make: func() action { return new(removePeer) }},
+	{name: "operator raft list-peers", synopsis: "List the raft peers", make: func() action { return new(listPeers) }},
+	{name: "operator raft remove-peer", synopsis: "Remove a raft peer", make: func() action { return new(removePeer) }},
 	{name: "operator raft transfer-leader", synopsis: "Make another server the leader", make: func() action { return new(transferLeader) }},
 	verifySpec,
 	{name: "operator usage instances", synopsis: "Count services and instances", make: func() action { return new(usageCommand) }},

@@ -15,9 +15,9 @@ import (
 )
 
 var resolveSpecs = []spec{{
-	name: "resolve", args: "NAME [TYPE]", synopsis: "Ask an agent's DNS",
-	help: "Prints one answer per line. TYPE is A, AAAA, SRV, TXT, PTR, ANY ...; the default is A and AAAA, or PTR when\n" +
-		"NAME is an address. The exit status is 1 when the name does not exist. With -node, the DNS of that node's agent answers.",
+	name: "resolve", args: "NAME [TYPE]", synopsis: "Query an agent's DNS",
+	help: "Prints one record per line. TYPE is A, AAAA, SRV, TXT, PTR, ANY ...; the default is A and AAAA, or PTR when\n" +
+		"NAME is an address. The exit status is 1 when the name does not exist. With -node, it queries that node's agent.",
 	make: func() action { return new(resolveCommand) },
 }}
 
@@ -30,10 +30,10 @@ type resolveCommand struct {
 
 func (c *resolveCommand) flags(f *flagSet) {
 	f.http()
-	f.StringVar(&c.addr, "dns-addr", "", "DNS server to ask, host:port; BERTH_DNS_ADDR, then the agent's own, then 127.0.0.1:8600")
-	f.StringVar(&c.node, "node", "", "node whose agent answers")
-	f.BoolVar(&c.tcp, "tcp", false, "ask by TCP")
-	f.DurationVar(&c.timeout, "timeout", 5*time.Second, "how long to wait for an answer")
+	f.StringVar(&c.addr, "dns-addr", "", "DNS server to query, host:port; BERTH_DNS_ADDR, then the agent's own, then 127.0.0.1:8600")
+	f.StringVar(&c.node, "node", "", "node whose agent to query")
+	f.BoolVar(&c.tcp, "tcp", false, "query over TCP")
+	f.DurationVar(&c.timeout, "timeout", 5*time.Second, "query timeout")
 }
 
 // defaultDNSAddr is the default address of an agent's DNS.

@@ -22,7 +22,7 @@ var snapshotSpecs = []spec{
 		help: "An existing file is replaced only after the new one has been checked.",
 		make: func() action { return new(snapshotSave) },
 	},
-	{name: "snapshot restore", args: "FILE", synopsis: "Replace the servers' state by that of a file", make: func() action { return new(snapshotRestore) }},
+	{name: "snapshot restore", args: "FILE", synopsis: "Restore the servers' state from a file", make: func() action { return new(snapshotRestore) }},
 	{name: "snapshot inspect", args: "FILE", synopsis: "Show what a snapshot file contains", make: func() action { return new(snapshotInspect) }},
 }
 

@@ -24,9 +24,9 @@ type snapshotInspect struct {
 
 func (c *snapshotInspect) flags(f *flagSet) {
 	f.StringVar(&c.format, "format", "pretty", "pretty or json")
-	f.BoolVar(&c.kvDetails, "kvdetails", false, "also count the keys by their first parts")
-	f.IntVar(&c.kvDepth, "kvdepth", 2, "with -kvdetails: how many parts")
-	f.StringVar(&c.kvFilter, "kvfilter", "", "with -kvdetails: only keys that begin with this")
+	f.BoolVar(&c.kvDetails, "kvdetails", false, "also count the keys by prefix")
+	f.IntVar(&c.kvDepth, "kvdepth", 2, "with -kvdetails: path segments per prefix")
+	f.StringVar(&c.kvFilter, "kvfilter", "", "with -kvdetails: only keys with this prefix")
 }
 
 // snapshotStat has the number and size of all rows of one kind, or of all keys below one prefix.

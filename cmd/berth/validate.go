@@ -24,7 +24,7 @@ type validateCommand struct {
 }
 
 func (c *validateCommand) flags(f *flagSet) {
-	f.BoolVar(&c.quiet, "quiet", false, "print nothing when all is well")
+	f.BoolVar(&c.quiet, "quiet", false, "print nothing if the configuration is valid")
 	c.sources.FormatFlag(f.FlagSet)
 	c.sources.DnsmasqFlag(f.FlagSet)
 	c.dnsmasq = func() (used bool) {

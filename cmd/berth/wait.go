@@ -18,9 +18,9 @@ var waitSpecs = []spec{{
 	name: "wait", args: "SERVICE|CONTAINER", mixed: true,
 	synopsis: "Wait until a service or container is healthy in DNS",
 	help: "A container is given by its name, its ID or its Compose service. If this host has such a\n" +
-		"container, its present run must be healthy, also when a service has the same name;\n" +
+		"container, its current run must be healthy, also when a service has the same name;\n" +
 		"NAME.service.consul means the service alone. After the timeout the command says what is\n" +
-		"missing, and the exit status is 1. Where ACLs refuse the request, it asks DNS instead.",
+		"missing, and the exit status is 1. Where ACLs refuse the request, it queries DNS instead.",
 	make: func() action { return new(waitCommand) },
 }}
 
@@ -42,10 +42,10 @@ type waitCommand struct {
 
 func (c *waitCommand) flags(f *flagSet) {
 	f.http()
-	f.DurationVar(&c.timeout, "timeout", time.Minute, "how long to wait; 0 is without limit")
+	f.DurationVar(&c.timeout, "timeout", time.Minute, "how long to wait; 0 is unlimited")
 	f.IntVar(&c.count, "count", 1, "how many instances of the service, or containers, must be healthy")
 	f.StringVar(&c.dns.addr, "dns-addr", "",
-		"DNS server to ask where ACLs refuse the request; BERTH_DNS_ADDR, then 127.0.0.1:8600")
+		"DNS server to query where ACLs refuse the request; BERTH_DNS_ADDR, then 127.0.0.1:8600")
 }
 
 // candidate is an instance or a container that the name can mean.

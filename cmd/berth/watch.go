@@ -11,8 +11,8 @@ import (
 )
 
 var watchSpecs = []spec{{
-	name: "watch", args: "[COMMAND...]", synopsis: "Wait for a change, and run a command at each",
-	help: "Without a command, prints the present state as JSON. With one, runs the command at once\n" +
+	name: "watch", args: "[COMMAND...]", synopsis: "Watch for changes and run a command on each",
+	help: "Without a command, prints the current state as JSON. With one, runs the command at once\n" +
 		"and at every change, with the JSON on standard input and CONSUL_INDEX in its environment.",
 	make: func() action { return new(watchCommand) },
 }}
@@ -32,7 +32,7 @@ func (c *watchCommand) flags(f *flagSet) {
 	f.StringVar(&c.service, "service", "", "service to watch")
 	f.Var(&c.tags, "tag", "with a service: only instances with this tag; repeatable")
 	f.BoolVar(&c.passing, "passingonly", false, "with a service: only instances whose checks all pass")
-	f.BoolVar(&c.shell, "shell", true, "run the command by /bin/sh")
+	f.BoolVar(&c.shell, "shell", true, "run the command with /bin/sh")
 	f.StringVar(&c.state, "state", "", "with checks: only this status")
 	f.StringVar(&c.name, "name", "", "with events: only of this name")
 	f.StringVar(&c.filter, "filter", "", "only results for which this expression is true")

@@ -17,7 +17,7 @@ var ignoredFlags = [][2]string{
 // AgentFlags defines the flags of `berth agent` on fs. They set src.
 func AgentFlags(fs *flag.FlagSet, src *Sources) {
 	src.flags(fs)
-	src.InlineFlag(fs, "config", "a piece of configuration as YAML, JSON or HCL, after all files; repeatable")
+	src.InlineFlag(fs, "config", "inline YAML, JSON or HCL, applied after all files; repeatable")
 	src.OverrideFlag(fs, "hcl", "like -config, but after all flags; repeatable")
 	table().Flags(fs, &src.Sources, "flag")
 	fs.Var(fs.Lookup("datacenter").Value, "dc", "same as -datacenter")
@@ -39,5 +39,5 @@ func RegistratorFlags(fs *flag.FlagSet, src *Sources) {
 // flags defines the flags that both commands have.
 func (s *Sources) flags(fs *flag.FlagSet) {
 	s.FileFlags(fs)
-	fs.BoolVar(&s.Dev, "dev", false, "one server on the loopback address that keeps nothing")
+	fs.BoolVar(&s.Dev, "dev", false, "run one in-memory server on the loopback address")
 }

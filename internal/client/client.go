@@ -40,11 +40,11 @@ type Flags struct {
 
 // Define adds the flags to fs.
 func (c *Flags) Define(fs *flag.FlagSet) {
-	fs.StringVar(&c.addr, "http-addr", "", "agent to ask: host:port, http(s)://host:port or unix:///path; BERTH_HTTP_ADDR, then CONSUL_HTTP_ADDR, then 127.0.0.1:8500")
+	fs.StringVar(&c.addr, "http-addr", "", "agent address: host:port, http(s)://host:port or unix:///path; BERTH_HTTP_ADDR, then CONSUL_HTTP_ADDR, then 127.0.0.1:8500")
 	fs.StringVar(&c.token, "token", "", "ACL token; BERTH_HTTP_TOKEN, then CONSUL_HTTP_TOKEN")
 	fs.StringVar(&c.tokenFile, "token-file", "", "file with the ACL token; BERTH_HTTP_TOKEN_FILE, then CONSUL_HTTP_TOKEN_FILE")
-	fs.StringVar(&c.caFile, "ca-file", "", "PEM file with authorities to trust; BERTH_CACERT, then CONSUL_CACERT")
-	fs.StringVar(&c.caPath, "ca-path", "", "folder with such files; BERTH_CAPATH, then CONSUL_CAPATH")
+	fs.StringVar(&c.caFile, "ca-file", "", "PEM file of trusted CAs; BERTH_CACERT, then CONSUL_CACERT")
+	fs.StringVar(&c.caPath, "ca-path", "", "directory of trusted CAs; BERTH_CAPATH, then CONSUL_CAPATH")
 	fs.StringVar(&c.cert, "client-cert", "", "PEM file with the client certificate; BERTH_CLIENT_CERT, then CONSUL_CLIENT_CERT")
 	fs.StringVar(&c.key, "client-key", "", "PEM file with its key; BERTH_CLIENT_KEY, then CONSUL_CLIENT_KEY")
 	fs.StringVar(&c.tlsServerName, "tls-server-name", "", "name to expect in the agent's certificate; BERTH_TLS_SERVER_NAME, then CONSUL_TLS_SERVER_NAME")

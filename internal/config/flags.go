@@ -11,8 +11,8 @@ import (
 // FileFlags defines -config-file and -config-dir, which are read in the order of the command
 // line, and -config-format.
 func (s *Sources) FileFlags(fs *flag.FlagSet) {
-	fs.Func("config-file", "configuration file, YAML, JSON or HCL; a folder is read like -config-dir; repeatable", appendTo(&s.Files))
-	fs.Func("config-dir", "folder with *.yaml, *.yml, *.json and *.hcl, read in alphabetical order; repeatable", appendTo(&s.Files))
+	fs.Func("config-file", "configuration file, YAML, JSON or HCL; a directory is read like -config-dir; repeatable", appendTo(&s.Files))
+	fs.Func("config-dir", "directory with *.yaml, *.yml, *.json and *.hcl, read in alphabetical order; repeatable", appendTo(&s.Files))
 	s.FormatFlag(fs)
 }
 
