@@ -2,8 +2,8 @@
 # gossip and server traffic encrypted. The clients register the services that run in each.
 #
 #   docker compose up
-#   dig -p 9600 @127.0.0.1 web.service.consul           the web of dc1
-#   dig -p 9600 @127.0.0.1 web.service.dc2.consul       the web of dc2, asked in dc1
+#   dig -p 9600 @127.0.0.1 web.service.consul           web in dc1
+#   dig -p 9600 @127.0.0.1 web.service.dc2.consul       web in dc2, queried in dc1
 #
 # The web interface of each agent is at its HTTP port: http://127.0.0.1:8501/ui/. Some services are broken, so that there
 # is something to see. `make demo-dc` drives all of it and explains what happens.
@@ -87,7 +87,7 @@ services:
   shop-1:
     <<: *app
     labels: {SERVICE_8080_NAME: shop, SERVICE_8080_CHECK_HTTP: /health, SERVICE_TAGS: blue, berth.host: dc1-client-1}
-  shop-2: # answers that it is not well, as long as this file exists
+  shop-2: # fails its health check while this file exists
     <<: *app
     command: ["-health", "/webapp", "8080"]
     labels: {SERVICE_8080_NAME: shop, SERVICE_8080_CHECK_HTTP: /health, SERVICE_TAGS: green, berth.host: dc1-client-2}
@@ -100,12 +100,12 @@ services:
   orders-2:
     <<: *app
     labels: {SERVICE_8080_NAME: orders, SERVICE_8080_CHECK_TCP: "true", berth.host: dc1-client-2}
-  mailer: # does not find what it needs, and ends
+  mailer: # exits for a missing dependency
     <<: *app
     command: ["-check", "http://127.0.0.1:1/"]
     restart: always
     labels: {SERVICE_8080_NAME: mailer, berth.host: dc1-client-2}
-  news: # somebody wrote the letter O for a zero
+  news: # a label has the letter O instead of a zero
     <<: *app
     labels: {SERVICE_8O80_NAME: news, berth.host: dc1-client-2}
 

@@ -1,8 +1,7 @@
 # Caddy with backends by DNS: web containers come and go, Caddy follows, no request is lost.
 #
-#   make image && scripts/demo/webapp.sh       where no golang image can be pulled
 #   docker compose up -d
-#   curl http://127.0.0.1:21380/          answered by one of the web containers
+#   curl http://127.0.0.1:21380/          served by one of the web containers
 #   docker compose up -d --scale web=10
 #
 # `make demo-caddy` drives it under load.
@@ -23,15 +22,15 @@ services:
     image: berth-webapp
     pull_policy: never
     build: ../../test/webapp
-    # After the stop signal the server answers for 6 s more. At the signal it leaves DNS. Caddy asks
+    # After the stop signal the server keeps serving for 6 s. At the signal it leaves DNS. Caddy queries
     # every second, so no request is lost.
     command: ["-drain", "6s", "8080"]
     stop_grace_period: 15s
     labels:
       SERVICE_8080_NAME: web
-      SERVICE_8080_CHECK_HTTP: /health # asked by berth; for a HEALTHCHECK, Docker would start a process each time
+      SERVICE_8080_CHECK_HTTP: /health # run by berth; a HEALTHCHECK would start a process each time
       SERVICE_8080_CHECK_INTERVAL: 2s
-      SERVICE_8080_CHECK_TIMEOUT: 10s  # slow on a busy host is not dead
+      SERVICE_8080_CHECK_TIMEOUT: 10s  # tolerates a busy host
       berth.stack: caddy
     networks: [stack]
     deploy: {replicas: 3}

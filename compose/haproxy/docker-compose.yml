@@ -1,8 +1,7 @@
 # HAProxy with backends by DNS: web containers come and go, HAProxy follows, no request is lost.
 #
-#   make image && scripts/demo/webapp.sh       where no golang image can be pulled
 #   docker compose up -d
-#   curl http://127.0.0.1:21080/          answered by one of the web containers; 21081 shows them all
+#   curl http://127.0.0.1:21080/          served by one of the web containers; 21081 shows them all
 #   docker compose up -d --scale web=10
 #
 # `make demo-haproxy` drives it under load.
@@ -23,16 +22,16 @@ services:
     image: berth-webapp
     pull_policy: never
     build: ../../test/webapp
-    # After the stop signal the server answers for 6 s more. At the signal it leaves DNS. HAProxy
+    # After the stop signal the server keeps serving for 6 s. At the signal it leaves DNS. HAProxy
     # notices within 0.1 s and uses it for 1 s more, so no request is lost.
     command: ["-drain", "6s", "8080"]
     stop_grace_period: 15s
     labels:
       SERVICE_8080_NAME: web
       SERVICE_8080_WEIGHT: "10"
-      SERVICE_8080_CHECK_HTTP: /health # asked by berth; for a HEALTHCHECK, Docker would start a process each time
+      SERVICE_8080_CHECK_HTTP: /health # run by berth; a HEALTHCHECK would start a process each time
       SERVICE_8080_CHECK_INTERVAL: 2s
-      SERVICE_8080_CHECK_TIMEOUT: 10s  # slow on a busy host is not dead
+      SERVICE_8080_CHECK_TIMEOUT: 10s  # tolerates a busy host
       berth.stack: haproxy
     networks: [stack]
     deploy: {replicas: 3}

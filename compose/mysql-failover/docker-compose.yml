@@ -1,7 +1,7 @@
 # mysql-vip.service.consul always points to the database that accepts writes. When this database
-# fails, a replica is promoted and the name moves. It moves back only when you ask for it.
+# fails, a replica is promoted and the name moves. It moves back only on request.
 #
-#   docker compose up -d              (docs/recipes/mysql.md: without a golang image)
+#   docker compose up -d
 #   dig -p 21800 @127.0.0.1 mysql-vip.service.consul
 #   docker compose kill mysql-1
 #   docker compose start mysql-1      it returns as a replica

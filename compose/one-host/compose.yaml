@@ -21,7 +21,7 @@ services:
     restart: unless-stopped
     volumes:
       - /var/run/docker.sock:/var/run/docker.sock
-      - /var/lib/berth:/var/lib/berth:ro # `berth host install` keeps the servers for all other names there
+      - /var/lib/berth:/var/lib/berth:ro # `berth host install` keeps the upstreams there
       - /run/systemd/resolve:/run/systemd/resolve:ro # or links to one of these two
       - /run/NetworkManager:/run/NetworkManager:ro
       - /etc/resolv.conf:/etc/resolv.conf:ro # Docker's own copy would name only berth itself

@@ -4,4 +4,4 @@ data_dir: /data
 client_addr: 0.0.0.0
 registrator:
   address_mode: internal                 # register the containers' own addresses in the shared network
-  traefik_service: traefik               # DNS leads shop.example.lan to this service
+  traefik_service: traefik               # shop.example.lan resolves to this service

@@ -1,6 +1,5 @@
 # One Traefik for the containers of two hosts: they have Traefik's usual labels, berth puts them into the catalog.
 #
-#   make image && scripts/demo/webapp.sh       where no golang image can be pulled
 #   docker compose up -d
 #   curl -H 'Host: shop.example.lan' http://127.0.0.1:21480/
 #   docker compose up -d --scale web=9    21481 is Traefik's dashboard
@@ -19,7 +18,7 @@ x-berth: &berth
 x-web: &web
   image: berth-webapp
   pull_policy: never
-  # After the stop signal the server answers for 6 s more. At the signal it becomes critical in the
+  # After the stop signal the server keeps serving for 6 s. At the signal it becomes critical in the
   # catalog. Traefik follows within 2 s, so no request is lost.
   command: ["-drain", "6s", "8080"]
   stop_grace_period: 15s
@@ -27,9 +26,9 @@ x-web: &web
 
 x-labels: &labels
   SERVICE_8080_NAME: web
-  SERVICE_8080_CHECK_HTTP: /health       # asked by berth; for a HEALTHCHECK, Docker would start a process each time
+  SERVICE_8080_CHECK_HTTP: /health       # run by berth; a HEALTHCHECK would start a process each time
   SERVICE_8080_CHECK_INTERVAL: 2s
-  SERVICE_8080_CHECK_TIMEOUT: 10s        # slow on a busy host is not dead
+  SERVICE_8080_CHECK_TIMEOUT: 10s        # tolerates a busy host
   traefik.enable: "true"
   traefik.http.routers.shop.rule: Host(`shop.example.lan`) || Host(`127.0.0.1`)
   traefik.http.services.shop.loadbalancer.server.port: "8080"

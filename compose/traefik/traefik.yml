@@ -6,4 +6,4 @@ providers:
   consulCatalog:
     endpoint: {address: "10.21.5.53:8500"}
     exposedByDefault: false              # only containers with the label traefik.enable=true
-    watch: true                          # follow changes; without this line Traefik asks every 15 s
+    watch: true                          # follow changes; without this line Traefik polls every 15 s

@@ -3,5 +3,5 @@ registrator:
   # Register only containers that have a SERVICE_NAME or SERVICE_<port>_NAME.
   explicit: true
 dns_config:
-  # When all instances of a service time out at once, keep answering with them for this long.
+  # When all instances of a service time out at once, keep them in DNS for this long.
   hold_last_healthy: 1m
