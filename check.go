@@ -14,10 +14,10 @@ import (
 type CheckDefinition struct {
 	ID        string `key:"id" doc:"ID, unique on the node; empty is the name" json:",omitempty"` // empty: service:<service id>[:<n>] or the name
 	Name      string `key:"name" doc:"name of the check" json:",omitempty"`
-	Notes     string `key:"notes" doc:"description for people" json:",omitempty"`
+	Notes     string `key:"notes" doc:"free text" json:",omitempty"`
 	ServiceID string `key:"service_id" doc:"service that the check belongs to" json:",omitempty"`
 	Token     string `key:"token" secret:"yes" doc:"ACL token for the registration" json:",omitempty"`
-	Status    string `key:"status" doc:"status until the first result; empty is critical" json:",omitempty"`
+	Status    string `key:"status" doc:"initial status; empty is critical" json:",omitempty"`
 	Output    string `json:",omitempty"`
 
 	// Passive: the agent does not run the check; its source sets Status and Output.
@@ -36,9 +36,9 @@ type CheckDefinition struct {
 
 	CheckTarget
 
-	SuccessBeforePassing   int `key:"success_before_passing" doc:"successes in a row before the check passes" json:",omitempty"`
-	FailuresBeforeWarning  int `key:"failures_before_warning" doc:"failures in a row before the check warns" json:",omitempty"`
-	FailuresBeforeCritical int `key:"failures_before_critical" doc:"failures in a row before the check is critical" json:",omitempty"`
+	SuccessBeforePassing   int `key:"success_before_passing" doc:"consecutive successes before passing" json:",omitempty"`
+	FailuresBeforeWarning  int `key:"failures_before_warning" doc:"consecutive failures before warning" json:",omitempty"`
+	FailuresBeforeCritical int `key:"failures_before_critical" doc:"consecutive failures before critical" json:",omitempty"`
 }
 
 // noReason ends the notes of a maintenance for which no reason was given, as in Consul.
@@ -68,7 +68,7 @@ type Maintenance struct {
 
 // CheckTarget says what a check does and how often. It is the "Definition" of a check in the catalog.
 type CheckTarget struct {
-	HTTP                           string              `key:"http" doc:"URL to ask" json:",omitempty"`
+	HTTP                           string              `key:"http" doc:"URL to request" json:",omitempty"`
 	Header                         map[string][]string `key:"header" doc:"request headers" json:",omitempty"`
 	Method                         string              `key:"method" doc:"request method" json:",omitempty"`
 	Body                           string              `key:"body" doc:"request body" json:",omitempty"`
@@ -81,17 +81,17 @@ type CheckTarget struct {
 	H2PING                         string              `key:"h2ping" doc:"host:port to ping by HTTP/2" json:",omitempty"`
 	H2PingUseTLS                   bool                `key:"h2ping_use_tls" initial:"true" doc:"with TLS; true unless set" json:",omitempty"`
 	OSService                      string              `key:"os_service" doc:"Windows service; not available on Linux" json:",omitempty"`
-	GRPC                           string              `key:"grpc" doc:"host:port[/service] to ask by gRPC" json:",omitempty"`
+	GRPC                           string              `key:"grpc" doc:"host:port[/service] for gRPC health checks" json:",omitempty"`
 	GRPCUseTLS                     bool                `key:"grpc_use_tls" doc:"with TLS" json:",omitempty"`
 	DockerContainerID              string              `key:"docker_container_id" doc:"container in which args runs" json:",omitempty"`
-	Shell                          string              `key:"shell" doc:"shell in the container, used only if args is one whole command line" json:",omitempty"`
+	Shell                          string              `key:"shell" doc:"container shell, if args is one command line" json:",omitempty"`
 	ScriptArgs                     []string            `key:"args" doc:"command and its arguments" json:",omitempty"`
 	AliasNode                      string              `key:"alias_node" doc:"node whose status the check copies" json:",omitempty"`
 	AliasService                   string              `key:"alias_service" doc:"ID of the service whose status the check copies" json:",omitempty"`
-	TTL                            Duration            `key:"ttl" doc:"the check becomes critical when no status arrives for this time" json:",omitzero"`
-	Interval                       Duration            `key:"interval" doc:"pause between runs" json:",omitzero"`
-	Timeout                        Duration            `key:"timeout" doc:"time limit of a run" json:",omitzero"`
-	DeregisterCriticalServiceAfter Duration            `key:"deregister_critical_service_after" doc:"remove the instance when the check has been critical for this time" json:",omitzero"`
+	TTL                            Duration            `key:"ttl" doc:"critical after this long without an update" json:",omitzero"`
+	Interval                       Duration            `key:"interval" doc:"interval between runs" json:",omitzero"`
+	Timeout                        Duration            `key:"timeout" doc:"timeout per run" json:",omitzero"`
+	DeregisterCriticalServiceAfter Duration            `key:"deregister_critical_service_after" doc:"deregister the instance after this long in critical" json:",omitzero"`
 	OutputMaxSize                  int                 `key:"output_max_size" doc:"bytes kept of the output" json:",omitempty"`
 	SessionName                    string              `json:",omitempty"`
 }

@@ -13,11 +13,11 @@ type ServiceDefinition struct {
 	Name              string                    `key:"name" doc:"name of the service"`
 	Tags              []string                  `key:"tags" doc:"tags" json:",omitempty"`
 	Address           string                    `key:"address" doc:"address of the instance; empty is the node's" json:",omitempty"`
-	TaggedAddresses   map[string]ServiceAddress `key:"tagged_addresses" doc:"further addresses by tag" json:",omitempty"`
+	TaggedAddresses   map[string]ServiceAddress `key:"tagged_addresses" doc:"address and port by tag" json:",omitempty"`
 	Meta              map[string]string         `key:"meta" doc:"metadata" json:",omitempty"`
 	Port              int                       `key:"port" doc:"port" json:",omitempty"`
 	SocketPath        string                    `key:"socket_path" doc:"unix socket instead of address and port" json:",omitempty"`
-	Weights           *Weights                  `key:"weights" doc:"SRV weights by health" json:",omitempty"`
+	Weights           *Weights                  `key:"weights" doc:"SRV weights: passing and warning" json:",omitempty"`
 	EnableTagOverride bool                      `key:"enable_tag_override" doc:"others may change the tags in the catalog" json:",omitempty"`
 	Token             string                    `key:"token" secret:"yes" doc:"ACL token for the registration" json:",omitempty"`
 	Check             *CheckDefinition          `key:"check" doc:"one check of the instance" json:",omitempty"`

@@ -108,10 +108,10 @@ const FingerprintPrefix = "fingerprint:"
 
 // AutopilotConfig has the settings for the leader's care of the servers.
 type AutopilotConfig struct {
-	CleanupDeadServers      bool     `key:"cleanup_dead_servers" initial:"true" doc:"remove failed servers when a new one has taken their place"`
-	LastContactThreshold    Duration `key:"last_contact_threshold" initial:"200ms" doc:"a server that is silent for longer is not healthy"`
-	MaxTrailingLogs         uint64   `key:"max_trailing_logs" initial:"250" valid:"0.." doc:"a server that lacks more log entries is not healthy"`
-	MinQuorum               uint     `key:"min_quorum" initial:"0" valid:"0.." doc:"minimum number of servers that cleanup_dead_servers leaves"`
+	CleanupDeadServers      bool     `key:"cleanup_dead_servers" initial:"true" doc:"remove failed servers once they are replaced"`
+	LastContactThreshold    Duration `key:"last_contact_threshold" initial:"200ms" doc:"maximum time without contact for a healthy server"`
+	MaxTrailingLogs         uint64   `key:"max_trailing_logs" initial:"250" valid:"0.." doc:"maximum log lag of a healthy server"`
+	MinQuorum               uint     `key:"min_quorum" initial:"0" valid:"0.." doc:"minimum servers that cleanup_dead_servers leaves"`
 	ServerStabilizationTime Duration `key:"server_stabilization_time" initial:"10s" doc:"how long a new server must be healthy before it votes"`
 	RedundancyZoneTag       string
 	DisableUpgradeMigration bool

@@ -53,12 +53,12 @@ type Config struct {
 
 	// CheckUpdateInterval paces the replication of check output that comes with no change of
 	// status: after half of it plus up to all of it at random. 0: at once.
-	CheckUpdateInterval time.Duration `key:"check_update_interval" initial:"5m" doc:"how often a new output with the same status is written to the catalog"`
+	CheckUpdateInterval time.Duration `key:"check_update_interval" initial:"5m" doc:"interval for syncing output-only changes to the catalog"`
 	CheckOutputMaxSize  int           `key:"check_output_max_size" flag:"check_output_max_size" default:"4096" valid:"1.." doc:"bytes kept of a check's output"`
-	DiscardCheckOutput  bool          `key:"discard_check_output" doc:"keep no output of checks"`
+	DiscardCheckOutput  bool          `key:"discard_check_output" doc:"discard check output"`
 
-	EnableScriptChecks      bool `key:"enable_script_checks" flag:"enable-script-checks" doc:"run script checks, also those registered by the API; only safe if nobody else reaches the HTTP port"`
-	EnableLocalScriptChecks bool `key:"enable_local_script_checks" flag:"enable-local-script-checks" doc:"run script checks of configuration files"`
+	EnableScriptChecks      bool `key:"enable_script_checks" flag:"enable-script-checks" doc:"run script checks, even from the API; unsafe if others reach the HTTP port"`
+	EnableLocalScriptChecks bool `key:"enable_local_script_checks" flag:"enable-local-script-checks" doc:"run script checks from configuration files"`
 
 	Docker check.DockerClient // of exec checks; nil: DOCKER_HOST or the default socket
 

@@ -90,7 +90,7 @@ type Config struct {
 	Dnsmasq *dnsmasq.Config
 
 	// QueryLog is the state at the start; SetQueryLog switches it.
-	QueryLog bool `key:"dns_config.log_queries" reload:"yes" doc:"log every question"`
+	QueryLog bool `key:"dns_config.log_queries" reload:"yes" doc:"log every query"`
 	// QueryLogger takes the query log at level Info; nil: Logger, at level Debug.
 	QueryLogger *slog.Logger
 }
@@ -115,33 +115,33 @@ type ZoneConfig struct {
 	AltDomain string `key:"/alt_domain" flag:"alt-domain" valid:"domain" doc:"a second suffix"`
 
 	// MaxStale of 0 is no limit.
-	MaxStale          time.Duration            `key:"max_stale" initial:"87600h" reload:"yes" doc:"stop answering when the replica has heard from no leader for this time; 0 is never"`
+	MaxStale          time.Duration            `key:"max_stale" initial:"87600h" reload:"yes" doc:"stop answering after this long without leader contact; 0 is never"`
 	NodeTTL           time.Duration            `key:"node_ttl" initial:"0s" reload:"yes" doc:"TTL of node names"`
 	ServiceTTL        map[string]time.Duration `key:"service_ttl" initial:"*=0s" reload:"yes" doc:"TTL by service: exact name, prefix* or *"`
-	NegTTL            time.Duration            `key:"neg_ttl" initial:"0s" reload:"yes" doc:"how long resolvers may cache a negative answer; same as soa.min_ttl"`
-	OnlyPassing       bool                     `key:"only_passing" reload:"yes" doc:"leave out instances in warning"`
+	NegTTL            time.Duration            `key:"neg_ttl" initial:"0s" reload:"yes" doc:"TTL of negative responses"`
+	OnlyPassing       bool                     `key:"only_passing" reload:"yes" doc:"omit instances in warning"`
 	EmptyService      string                   `key:"empty_service" default:"nxdomain" valid:"nxdomain nodata last_known" reload:"yes" doc:"nxdomain, nodata or last_known when no instance is healthy"`
-	HoldLastHealthy   time.Duration            `key:"hold_last_healthy" initial:"0s" reload:"yes" doc:"how long a service without a healthy instance is answered with those that have only timed out, or whose host has; 0 is never"`
-	Truncate          string                   `key:"truncate" default:"auto" valid:"auto always never" reload:"yes" doc:"when to set the TC bit on cut answers: auto, always or never"`
-	ARecordLimit      int                      `key:"a_record_limit" initial:"0" valid:"0.." reload:"yes" doc:"maximum number of addresses in an answer; 0 is no limit"`
-	NodeMetaTXT       bool                     `key:"node_meta_txt" reload:"yes" doc:"node metadata as TXT records in the additional section"`
-	SRVWeightScale    int                      `key:"srv_weight_scale" default:"1" valid:"1..65535" reload:"yes" doc:"SRV weights are multiplied by this; use 256 for HAProxy"`
-	NoShortNames      bool                     `key:"!short_names" reload:"yes" doc:"answer single-label names as services"`
-	ShortNamesExclude []string                 `key:"short_names_exclude" default:"wpad,isatap,localhost" reload:"yes" doc:"names without a dot that are never services"`
-	Zones             []string                 `key:"zones" valid:"domain" reload:"yes" doc:"further zones below domain, for a resolver that forwards only these to berth"`
+	HoldLastHealthy   time.Duration            `key:"hold_last_healthy" initial:"0s" reload:"yes" doc:"how long to serve timed-out instances, or those of timed-out hosts, when none is healthy"`
+	Truncate          string                   `key:"truncate" default:"auto" valid:"auto always never" reload:"yes" doc:"set TC on truncated responses: auto, always or never"`
+	ARecordLimit      int                      `key:"a_record_limit" initial:"0" valid:"0.." reload:"yes" doc:"maximum addresses per response; 0 is unlimited"`
+	NodeMetaTXT       bool                     `key:"node_meta_txt" reload:"yes" doc:"add node metadata as additional TXT records"`
+	SRVWeightScale    int                      `key:"srv_weight_scale" default:"1" valid:"1..65535" reload:"yes" doc:"multiplier for SRV weights; 256 for HAProxy"`
+	NoShortNames      bool                     `key:"!short_names" reload:"yes" doc:"resolve single-label names as services"`
+	ShortNamesExclude []string                 `key:"short_names_exclude" default:"wpad,isatap,localhost" reload:"yes" doc:"single-label names that are never services"`
+	Zones             []string                 `key:"zones" valid:"domain" reload:"yes" doc:"subzones of domain, for resolvers that forward only those"`
 }
 
 // StaticConfig is data of the administrator; it is answered before anything else.
 type StaticConfig struct {
 	Hosts      map[string][]netip.Addr `key:"hosts" valid:"domain" reload:"yes" doc:"name to addresses, forward and reverse"`
-	Addresses  map[string][]netip.Addr `key:"addresses" valid:"domain" reload:"yes" doc:"domain and all below it to addresses; an empty list is NXDOMAIN"`
+	Addresses  map[string][]netip.Addr `key:"addresses" valid:"domain" reload:"yes" doc:"domain and subdomains to addresses; an empty list is NXDOMAIN"`
 	CNAMEs     map[string]string       `key:"cnames" valid:"domain" reload:"yes" doc:"alias to name"`
 	TXTs       map[string][]string     `key:"txt" valid:"domain" reload:"yes" doc:"name to texts"`
 	PTRs       map[string]string       `key:"ptr" valid:"domain" reload:"yes" doc:"address or reverse name to name"`
-	SRVs       []SRV                   `key:"srv" reload:"yes" doc:"SRV records, each with name, target, port, priority and weight"`
-	HostsFiles []string                `key:"hosts_files" reload:"yes" doc:"files or folders in the format of /etc/hosts, read again when they change"`
-	Expand     string                  `key:"expand_hosts" valid:"domain" reload:"yes" doc:"domain added to plain names of hosts files"`
-	TTL        time.Duration           `key:"ttl" initial:"0s" reload:"yes" doc:"TTL of these records"`
+	SRVs       []SRV                   `key:"srv" reload:"yes" doc:"SRV records"`
+	HostsFiles []string                `key:"hosts_files" reload:"yes" doc:"hosts files or directories, reread on change"`
+	Expand     string                  `key:"expand_hosts" valid:"domain" reload:"yes" doc:"domain appended to single labels in hosts files"`
+	TTL        time.Duration           `key:"ttl" initial:"0s" reload:"yes" doc:"TTL of static records"`
 }
 
 // SRV is a static SRV record.
@@ -157,18 +157,18 @@ type SRV struct {
 type AccessConfig struct {
 	// Allow is by default loopback, private, unique-local and link-local networks, docker's
 	// bridges, and this host itself.
-	Allow []netip.Prefix `key:"allow_from" reload:"yes" doc:"networks that may ask; empty: local and private ones"`
+	Allow []netip.Prefix `key:"allow_from" reload:"yes" doc:"client networks; empty is local and private ones"`
 	// Drop of false answers REFUSED.
-	Drop bool `key:"drop_refused" reload:"yes" doc:"do not answer clients that may not ask, instead of REFUSED"`
+	Drop bool `key:"drop_refused" reload:"yes" doc:"drop other clients' queries instead of sending REFUSED"`
 	// RRLPerSecond counts per client /24 or /56.
-	RRLPerSecond int `key:"rate_limit" default:"200" doc:"answers a second for one network that is not local; -1 is no limit"`
+	RRLPerSecond int `key:"rate_limit" default:"200" doc:"identical responses per second and remote network; -1 is unlimited"`
 }
 
 // Limits against floods.
 type Limits struct {
-	Concurrent int `key:"max_concurrent" default:"1000" doc:"maximum number of forwarded questions at one time"`
-	PerClient  int `key:"max_concurrent_per_client" default:"200" doc:"the same for one client"`
-	TCPConns   int `key:"max_tcp_connections" default:"512" doc:"maximum number of TCP connections"`
+	Concurrent int `key:"max_concurrent" default:"1000" doc:"maximum concurrent forwarded queries"`
+	PerClient  int `key:"max_concurrent_per_client" default:"200" doc:"the same per client"`
+	TCPConns   int `key:"max_tcp_connections" default:"512" doc:"maximum TCP connections"`
 
 	Waiters             int `default:"256"` // per identical question
 	TCPConnsPerAddr     int `default:"32"`

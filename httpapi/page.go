@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -11,87 +12,118 @@ func (p placement) String() string {
 
 // referencePage returns docs/http-api.md.
 func referencePage() string {
-	var b strings.Builder
-	b.WriteString(referenceHead)
+	var routes, blocked, missing pathRows
 	for _, r := range endpoints() {
-		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", "`"+r.path+"`", strings.ReplaceAll(r.methods, ",", ", "), r.place, r.need)
-	}
-	b.WriteString(referenceSameData)
-	last := ""
-	for _, r := range endpoints() {
-		if others := sameData(r.path); len(others) > 0 && r.path != last {
-			fmt.Fprintf(&b, "- `%s`: %s\n", r.path, strings.Join(others, ", "))
+		resource := strings.Split(r.path, "/")[2]
+		methods := strings.ReplaceAll(r.methods, ",", ", ")
+		routes.add(resource, r.path, fmt.Sprintf("%s | %s | %s", methods, r.place, r.need))
+		if others := sameData(r.path); len(others) > 0 {
+			blocked.add("", r.path, strings.Join(others, ", "))
 		}
-		last = r.path
 	}
-	b.WriteString(referenceAbsent)
 	for _, a := range absent() {
-		fmt.Fprintf(&b, "| `%s` | %s |\n", a[0], a[1])
+		missing.add("", a[0], a[1])
+	}
+	return referenceHead + routes.format("| %s | %s |\n") +
+		referenceSameData + blocked.format("- %s: %s\n") +
+		referenceAbsent + missing.format("| %s | %s |\n")
+}
+
+// pathRows gives the paths of one group that have the same text a common row.
+type pathRows []pathRow
+
+type pathRow struct {
+	group, text string
+	paths       []string
+}
+
+func (rows *pathRows) add(group, path, text string) {
+	path = "`" + path + "`"
+	i := slices.IndexFunc(*rows, func(r pathRow) bool { return r.group == group && r.text == text })
+	if i < 0 {
+		*rows = append(*rows, pathRow{group, text, []string{path}})
+	} else if row := &(*rows)[i]; !slices.Contains(row.paths, path) {
+		row.paths = append(row.paths, path)
+	}
+}
+
+func (rows pathRows) format(layout string) string {
+	var b strings.Builder
+	for _, r := range rows {
+		fmt.Fprintf(&b, layout, strings.Join(r.paths, ", "), r.text)
 	}
 	return b.String()
 }
 
-// sameData lists the other endpoints with the data of path.
+// sameData lists the other endpoints with the data of path. It names their methods unless all
+// are meant.
 func sameData(path string) (others []string) {
-	for _, r := range endpoints() {
+	all := endpoints()
+	partly := map[string]bool{}
+	for _, r := range all {
+		partly[r.path] = partly[r.path] || !r.reaches(path)
+	}
+	for _, r := range all {
+		name := r.path
+		if partly[r.path] {
+			name = strings.ReplaceAll(r.methods, ",", ", ") + " " + name
+		}
 		if r.reaches(path) {
-			others = append(others, "`"+strings.ReplaceAll(r.methods, ",", ", ")+" "+r.path+"`")
+			others = append(others, "`"+name+"`")
 		}
 	}
-	return others
+	return slices.Compact(others)
 }
 
 const referenceHead = `# HTTP API
 
-berth has the HTTP API of Consul 1.21 on port 8500, so Consul's clients work unchanged. ` + "`make compat`" + ` tests berth with some
-of them, which [migration-consul.md](migration-consul.md) names. Consul's documentation describes the endpoints; httpapi/DESIGN.md lists the
-differences. berth has these, too:
+Point a Consul client at port 8500: berth serves the HTTP API of Consul 1.21, which Consul's documentation describes.
+See also the [differences](../httpapi/DESIGN.md#differences-from-consul), the [limits](limits.md) and the
+[tested clients](migration-consul.md).
 
-- ` + "`/v1/agent/explain`" + `: what is registered for each container of a host, and why. ` + "`container=`" + ` is a name or an ID; with
-  ` + "`registered=false`" + ` the answer has only containers of which something is not registered.
-- ` + "`/v1/catalog/explain`" + `: the same for all hosts, in 2 s at most. A host that is silent has an ` + "`Error`" + `.
-- ` + "`/v1/agent/resolve?name=web.service.consul&type=SRV`" + `: what the DNS of a host answers now.
+## Additions
 
-With access control, these three also need service:read. A container is shown if the token may read all its services. One that names no service, and a DNS
-name other than ` + "`NAME.service.DOMAIN`" + `, need service:read on all services; such a name also needs node:read on all nodes.
-With ` + "`?writable`" + `, ` + "`/v1/catalog/services`, `/v1/catalog/service/`" + ` and the lists of instances and checks below ` + "`/v1/health/`" + `
-also have those of services that the token may write, and of a node that it may not read only the name.
-[limits.md](limits.md) lists what a request may contain.
+- ` + "`/v1/agent/explain`" + ` shows what is registered for each container, and why. ` + "`container=`" + ` selects a name or ID, and
+  ` + "`registered=false`" + ` the containers with something unregistered.
+- ` + "`/v1/catalog/explain`" + ` does so for all hosts within 2 s. An unresponsive host has an ` + "`Error`" + `.
+- ` + "`/v1/agent/resolve?name=web.service.consul&type=SRV`" + ` returns a host's DNS response.
+- Both maintenance endpoints take ` + "`for=30m`" + ` (1s to 720h). The check then has ` + "`Until`" + `, the end in Unix nanoseconds,
+  and ` + "`By`" + `, the requester's AccessorID.
+- With ` + "`?writable`" + `, ` + "`/v1/catalog/services`" + `, ` + "`/v1/catalog/service/`" + ` and the instance and check lists under ` + "`/v1/health/`" + `
+  include services that the token may write. Of unreadable nodes they show only the name.
 
-A path with an empty or dot segment, such as ` + "`/v1/kv//shop/`" + `, is redirected to the clean path: 301 for reads, 307 for writes.
-It counts as written if a key, ID or name is stored under it, if its slashes are percent-encoded, and in every PUT and DELETE of keys.
+The first three also need service:read, for a container on each of its services. A container without services, or a DNS
+name other than ` + "`NAME.service.DOMAIN`" + `, needs it on all services; such a name also needs node:read on all nodes.
 
-How to read the table:
+## Endpoints
 
-- If a path ends in /, a name follows. Endpoints with GET also accept HEAD, and all endpoints accept OPTIONS.
-- where: which agent answers. **agent** is the one that you ask. **by read mode** is the leader, or any agent with ` + "`?stale`" + `. **dc=** selects another datacenter.
-  **node=** names the node whose agent answers, and dc= then its datacenter: 404 when no agent has that name, 503 when it does not answer.
-- needs: what the client's token must allow while [access control](access-control.md) is on. **own node** is the node of the agent that answers.
-  Lists leave out what the token may not read. Endpoints below ` + "`/v1/acl/`" + ` answer 401 while access control is off, except the status.
-- The two endpoints for maintenance also take ` + "`for=30m`" + ` (1s to 720h): the maintenance then ends by itself. Its check has two more members:
-  ` + "`Until`" + `, that time in Unix nanoseconds, and ` + "`By`" + `, the AccessorID of the token that asked.
+A name follows a trailing slash. GET implies HEAD, and every endpoint accepts OPTIONS. A path with an empty or dot segment
+is redirected (301 for reads, 307 for writes), unless something is stored under it, its slashes are percent-encoded, or
+the request writes or deletes keys.
 
-This page is generated from the code: ` + "`go test ./httpapi -run Reference -update`" + `.
+- **agent** is the one that receives the request. **by read mode** is the leader, or any agent with ` + "`?stale`" + `.
+- **dc=** selects a datacenter. **node=** selects that node's agent: 404 if there is none, 503 if it does not respond.
+- Permissions apply with [ACLs](access-control.md): on the **named** object, or on the **local** node of the serving
+  agent. A **filtered** list omits what the token may not read. Without ACLs, ` + "`/v1/acl/`" + ` endpoints return 401, except the status.
 
-| endpoint | methods | where | needs |
+| endpoints | methods | served by | permission |
 |---|---|---|---|
 `
 
 const referenceSameData = `
 ## Several ways to the same data
 
-` + "`http_config.block_endpoints`" + ` takes endpoints of this table, common beginnings of endpoints, ` + "`/ui/`" + ` and ` + "`/debug/pprof/`" + `.
-It also takes an endpoint with the beginning of a name: see [security.md](security.md#blocking-a-prefix).
-If you block an endpoint, these endpoints with the same data are blocked too:
+` + "`http_config.block_endpoints`" + ` takes endpoints, their prefixes, ` + "`/ui/`" + `, ` + "`/debug/pprof/`" + `, and an endpoint with a
+[name prefix](security.md#blocking-a-prefix). Blocking an endpoint before the colon also blocks those after it:
 
 `
 
 const referenceAbsent = `
 ## Missing endpoints
 
-They are answered with 404 and Consul's text for unknown endpoints.
+These return 404, as unknown endpoints do in Consul.
 
-| endpoint | belongs to |
+| endpoints | belong to |
 |---|---|
 `
 
@@ -101,11 +133,11 @@ func (n need) String() string {
 	case nothing:
 		return "nothing"
 	case ownNode:
-		return right + " on the own node"
+		return right + " (local)"
 	case inAnswer:
-		return right + " for each entry"
+		return right + " (filtered)"
 	case noName:
 		return right
 	}
-	return right + " on the name"
+	return right + " (named)"
 }

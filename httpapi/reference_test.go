@@ -28,7 +28,8 @@ func TestReference_IsCurrent(t *testing.T) {
 		t.Error("the page has an error of package fmt")
 	}
 	for _, r := range httpapi.Endpoints() {
-		if !strings.Contains(want, "| `"+r.Path+"` | "+strings.ReplaceAll(r.Methods, ",", ", ")+" |") {
+		row := "`" + r.Path + "`[^|\n]* \\| " + strings.ReplaceAll(r.Methods, ",", ", ") + " \\|"
+		if !regexp.MustCompile(row).MatchString(want) {
 			t.Errorf("%s %s is missing", r.Methods, r.Path)
 		}
 	}
@@ -37,12 +38,18 @@ func TestReference_IsCurrent(t *testing.T) {
 // What the page says about each endpoint's status is what a client sees.
 func TestReference_StatusesAreTrue(t *testing.T) {
 	h := newHarness(t)
-	rows := regexp.MustCompile("(?m)^\\| `(/v1/[^`]*)` \\| (.*) \\|$").FindAllStringSubmatch(httpapi.Reference(), -1)
+	var rows [][2]string // a path, and the cells after it
+	line := regexp.MustCompile("(?m)^\\| (`/v1/[^|]*) \\| (.*) \\|$")
+	for _, m := range line.FindAllStringSubmatch(httpapi.Reference(), -1) {
+		for path := range strings.SplitSeq(m[1], ", ") {
+			rows = append(rows, [2]string{strings.Trim(path, "`"), m[2]})
+		}
+	}
 	if len(rows) < 100 {
 		t.Fatalf("only %d rows", len(rows))
 	}
 	for _, row := range rows {
-		path, cells := row[1], strings.Split(row[2], " | ")
+		path, cells := row[0], strings.Split(row[1], " | ")
 		w := h.do("OPTIONS", path, "")
 		switch in := len(cells) == 3; {
 		case in && w.Code != 200:

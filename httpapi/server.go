@@ -45,14 +45,14 @@ type Config struct {
 	Networks  func(netip.Addr) string                                                      // Docker networks of the container with an address; nil: no Docker on this agent
 
 	Dev               bool              // indent all JSON
-	BlockEndpoints    []string          `key:"http_config.block_endpoints" doc:"endpoints, or common beginnings of endpoints, that answer 403; other endpoints with the same data are blocked too (docs/http-api.md)"`
+	BlockEndpoints    []string          `key:"http_config.block_endpoints" doc:"path prefixes that return 403, as do endpoints with the same data (docs/http-api.md)"`
 	AllowWriteFrom    []netip.Prefix    `key:"http_config.allow_write_http_from" doc:"networks that may write; empty is all"`
-	AllowedHosts      []string          `key:"http_config.allowed_hosts" doc:"further host names for the API, *.example for all names below example; checked for browsers, and on loopback addresses for all clients; addresses, localhost, names without a dot, this host's names and berth's own zones always work"`
-	AllowedOrigins    []string          `key:"http_config.allowed_origins" doc:"web sites whose pages may use the API: scheme://host, with :port if it is not the default port"`
-	ResponseHeaders   map[string]string `key:"http_config.response_headers" doc:"headers added to every answer"`
-	NoCache           bool              `key:"!http_config.use_cache" doc:"answer ?cached from the replica"`
-	TranslateWANAddrs bool              `key:"translate_wan_addrs" doc:"answer questions from other datacenters with WAN addresses"`
-	KeyListPolicy     bool              `key:"acl.enable_key_list_policy" doc:"listing keys needs the right list on their prefix"`
+	AllowedHosts      []string          `key:"http_config.allowed_hosts" doc:"Host headers, such as *.example, to accept besides addresses, single labels, this host's names and berth's zones; checked for browsers, and on loopback for all clients"`
+	AllowedOrigins    []string          `key:"http_config.allowed_origins" doc:"browser origins that may use the API: scheme://host[:port], without a default port"`
+	ResponseHeaders   map[string]string `key:"http_config.response_headers" doc:"headers added to every response"`
+	NoCache           bool              `key:"!http_config.use_cache" doc:"serve ?cached from the replica"`
+	TranslateWANAddrs bool              `key:"translate_wan_addrs" doc:"return WAN addresses to other datacenters"`
+	KeyListPolicy     bool              `key:"acl.enable_key_list_policy" doc:"listing keys needs the list permission"`
 	AllowUnprintable  bool              `key:"disable_http_unprintable_char_filter" doc:"accept unprintable characters in URL paths"`
 
 	UI                 http.Handler // nil: off
@@ -66,11 +66,11 @@ type Config struct {
 	Measure  func(ms float32, labels []metrics.Label)      // takes the time of each request; nil: not measured
 	Gatherer prometheus.Gatherer                           // nil: no Prometheus text
 	Logs     Logs                                          // nil: /v1/agent/monitor is off
-	Debug    bool                                          `key:"enable_debug" doc:"offer /debug/pprof"`
+	Debug    bool                                          `key:"enable_debug" doc:"serve /debug/pprof"`
 
-	DefaultQueryTime  time.Duration `key:"default_query_time" flag:"default-query-time" default:"5m" valid:">0" doc:"how long a blocking query waits if it sets no time"`
-	MaxQueryTime      time.Duration `key:"max_query_time" flag:"max-query-time" default:"10m" valid:">0" doc:"maximum time that a blocking query may wait"`
-	DiscoveryMaxStale time.Duration `key:"discovery_max_stale" initial:"0s" doc:"if above 0, replicas up to this age may answer default reads"`
+	DefaultQueryTime  time.Duration `key:"default_query_time" flag:"default-query-time" default:"5m" valid:">0" doc:"default wait of blocking queries"`
+	MaxQueryTime      time.Duration `key:"max_query_time" flag:"max-query-time" default:"10m" valid:">0" doc:"maximum wait of blocking queries"`
+	DiscoveryMaxStale time.Duration `key:"discovery_max_stale" initial:"0s" doc:"if positive, replicas this stale may serve default reads"`
 	SessionTTLMin     time.Duration `default:"10s"`
 
 	Limits Limits `key:"limits"`
@@ -88,21 +88,21 @@ type Config struct {
 // UnixSocket says who owns a unix socket and who may use it. Empty members leave what the
 // process has.
 type UnixSocket struct {
-	User  string `key:"user" doc:"owner of unix sockets, name or number"`
-	Group string `key:"group" doc:"group of unix sockets, name or number"`
-	Mode  string `key:"mode" doc:"permissions of unix sockets, octal"`
+	User  string `key:"user" doc:"socket ownership, by name or number"`
+	Group string `key:"group" doc:"socket ownership, by name or number"`
+	Mode  string `key:"mode" doc:"socket permissions, octal"`
 }
 
 // Limits bound what clients can make the server hold.
 type Limits struct {
-	MaxConnsPerClient int   `key:"http_max_conns_per_client" initial:"200" valid:"0.." doc:"maximum number of connections from one address, with some spare ones for TTL updates; 0 is no limit"`
-	MaxConns          int   `key:"http_max_conns" initial:"0" valid:"0.." doc:"maximum number of connections, with some spare ones for TTL updates; never more than half of the open file limit, also with 0"`
-	KVMaxValueSize    int64 `key:"kv_max_value_size" default:"524288" valid:"1.." doc:"maximum size of a value"`
-	TxnMaxRequestLen  int64 `key:"txn_max_req_len" default:"524288" valid:"1.." doc:"maximum size of a transaction"`
+	MaxConnsPerClient int   `key:"http_max_conns_per_client" initial:"200" valid:"0.." doc:"connections per address; 0 is unlimited"`
+	MaxConns          int   `key:"http_max_conns" initial:"0" valid:"0.." doc:"connections per listener; even with 0, at most half the open file limit"`
+	KVMaxValueSize    int64 `key:"kv_max_value_size" default:"524288" valid:"1.." doc:"maximum value size"`
+	TxnMaxRequestLen  int64 `key:"txn_max_req_len" default:"524288" valid:"1.." doc:"maximum transaction size"`
 	MaxBodyBytes      int64 `default:"1048576"` // of any other JSON body
-	MaxHeaderBytes    int   `key:"/http_config.max_header_bytes" initial:"0" valid:"0.." doc:"maximum size of a request header; 0 is Go's default, 1 MiB"`
+	MaxHeaderBytes    int   `key:"/http_config.max_header_bytes" initial:"0" valid:"0.." doc:"maximum header size; 0 is 1 MiB"`
 
-	HandshakeTimeout time.Duration `key:"https_handshake_timeout" default:"5s" valid:">0" doc:"time for a TLS handshake, and then for the header of a request"`
+	HandshakeTimeout time.Duration `key:"https_handshake_timeout" default:"5s" valid:">0" doc:"timeout for the TLS handshake, then for request headers"`
 }
 
 const (

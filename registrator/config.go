@@ -37,7 +37,7 @@ type Config struct {
 	NodeAddress6 func() netip.Addr
 	DataDir      string // keeps docker.json; "": nothing is remembered over a restart
 
-	Engine    string `key:"docker" rflag:"docker" initial:"auto" same:"auto=" doc:"endpoint of the engine; auto looks at DOCKER_HOST, the context and the usual sockets, off is the same as enabled: false"`
+	Engine    string `key:"docker" rflag:"docker" initial:"auto" same:"auto=" doc:"engine endpoint, off, or auto: DOCKER_HOST, the context, the usual sockets"`
 	EngineTLS EngineTLS
 	Getenv    func(string) string // nil: os.Getenv
 	// Dial connects to the engine, Probe to an instance's port while the engine is away; nil: as usual.
@@ -50,20 +50,20 @@ type Config struct {
 	Resync           time.Duration `key:"resync" rflag:"resync" unit:"s" default:"30s" doc:"how often all containers are listed; a number is seconds"`
 	FullInspect      time.Duration `key:"full_inspect" rflag:"full-inspect" unit:"s" default:"5m" doc:"how often every container is inspected"`
 	Deregister       string        `key:"deregister" rflag:"deregister" default:"always" valid:"always on-success never" doc:"when a container exits: always, on-success or never"`
-	DeregisterOnStop *bool         `key:"deregister_on_stop" rflag:"deregister-on-stop" default:"true" doc:"make the instance critical at the container's stop signal, not only when the container has ended"`
-	Drain            time.Duration `key:"drain" rflag:"drain" unit:"s" initial:"0s" doc:"minimum time that a stopping instance stays in the catalog as critical"`
-	DeadTTL          time.Duration `key:"dead_ttl" rflag:"dead-ttl" unit:"s" default:"1h" valid:">0" doc:"with deregister on-success: how long a failed container stays in the catalog as critical"`
-	RestartGrace     time.Duration `key:"restart_grace" rflag:"restart-grace" unit:"s" default:"1m" valid:">0" doc:"how long an instance stays in the catalog while Docker restarts its container"`
-	FlapDamping      *bool         `key:"flap_damping" rflag:"flap-damping" default:"true" doc:"wait before registering a container that restarts again and again"`
-	LeaveOnExit      bool          `key:"leave_on_exit" rflag:"leave-on-exit" doc:"remove all services of containers from the catalog when the agent ends"`
+	DeregisterOnStop *bool         `key:"deregister_on_stop" rflag:"deregister-on-stop" default:"true" doc:"mark the instance critical at the stop signal, before exit"`
+	Drain            time.Duration `key:"drain" rflag:"drain" unit:"s" initial:"0s" doc:"minimum time a stopping instance stays registered as critical"`
+	DeadTTL          time.Duration `key:"dead_ttl" rflag:"dead-ttl" unit:"s" default:"1h" valid:">0" doc:"with on-success: how long a failed container stays critical"`
+	RestartGrace     time.Duration `key:"restart_grace" rflag:"restart-grace" unit:"s" default:"1m" valid:">0" doc:"how long a restarting container stays registered"`
+	FlapDamping      *bool         `key:"flap_damping" rflag:"flap-damping" default:"true" doc:"delay registration of crash-looping containers"`
+	LeaveOnExit      bool          `key:"leave_on_exit" rflag:"leave-on-exit" doc:"deregister all containers when the agent exits"`
 }
 
 // EngineTLS are files for a TLS endpoint; empty ones follow DOCKER_CERT_PATH.
 type EngineTLS struct {
-	CA         string `key:"docker_tls_ca" rflag:"docker-tls-ca" doc:"PEM file with the engine's certificate authority"`
-	Cert       string `key:"docker_tls_cert" rflag:"docker-tls-cert" doc:"PEM file with the client certificate"`
-	Key        string `key:"docker_tls_key" rflag:"docker-tls-key" doc:"PEM file with its key"`
-	SkipVerify bool   `key:"!docker_tls_verify" rflag:"docker-tls-verify" doc:"check the engine's certificate; false accepts any"`
+	CA         string `key:"docker_tls_ca" rflag:"docker-tls-ca" doc:"the engine's PEM CA certificate"`
+	Cert       string `key:"docker_tls_cert" rflag:"docker-tls-cert" doc:"PEM client certificate"`
+	Key        string `key:"docker_tls_key" rflag:"docker-tls-key" doc:"PEM client key"`
+	SkipVerify bool   `key:"!docker_tls_verify" rflag:"docker-tls-verify" doc:"verify the engine's certificate"`
 }
 
 // ProfileDefaults are gliderlabs/registrator's defaults where they differ from those in the tags.

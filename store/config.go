@@ -25,10 +25,10 @@ type Config struct {
 	// what to do about it. The server cannot go on: it does not return. nil: panics.
 	Fatal func(error)
 
-	Server   bool `key:"server" flag:"server" doc:"take part in raft and keep the catalog"`
-	NonVoter bool `key:"read_replica" flag:"read-replica" doc:"server that never votes"`
+	Server   bool `key:"server" flag:"server" doc:"run as a raft server"`
+	NonVoter bool `key:"read_replica" flag:"read-replica" doc:"run as a non-voting server"`
 	// BootstrapExpect of 1 elects this server at once.
-	BootstrapExpect int `key:"bootstrap_expect" flag:"bootstrap-expect" doc:"number of servers to wait for before the first election"`
+	BootstrapExpect int `key:"bootstrap_expect" flag:"bootstrap-expect" doc:"servers to wait for before the first election"`
 
 	Net  NetConfig
 	Join JoinConfig
@@ -44,16 +44,16 @@ type Config struct {
 	ACL        ACLConfig
 	Limits     Limits `key:"limits"`
 
-	RejoinAfter    bool          `key:"rejoin_after_leave" flag:"rejoin" doc:"after a leave, join the members again that the agent knew before"`
+	RejoinAfter    bool          `key:"rejoin_after_leave" flag:"rejoin" doc:"rejoin known members after a leave"`
 	NoCoordinates  bool          `key:"disable_coordinates" doc:"do not measure round-trip times"`
-	ReconnectAfter time.Duration `key:"reconnect_timeout" default:"72h" valid:">0" doc:"how long a failed member is remembered"`
+	ReconnectAfter time.Duration `key:"reconnect_timeout" default:"72h" valid:">0" doc:"time until a failed member is reaped"`
 	TombstoneAfter time.Duration `default:"24h"` // how long a left member is remembered
 	LeaveDelay     time.Duration `default:"1s"`  // how long a leave is given to spread
 
 	HoldTimeout       time.Duration          `key:"performance.rpc_hold_timeout" default:"7s" doc:"how long a request waits for a leader"`
 	ReconcileInterval time.Duration          `default:"1m"` // between the leader's full passes over the members
-	SessionTTLMin     time.Duration          `key:"session_ttl_min" default:"10s" valid:">0" doc:"shortest TTL that a session may have"`
-	TombstoneTTL      time.Duration          `key:"tombstone_ttl" default:"15m" doc:"how long the index of a deleted key is kept, for blocking queries"`
+	SessionTTLMin     time.Duration          `key:"session_ttl_min" default:"10s" valid:">0" doc:"minimum session TTL"`
+	TombstoneTTL      time.Duration          `key:"tombstone_ttl" default:"15m" doc:"lifetime of deleted keys' tombstones, for blocking queries"`
 	Autopilot         *berth.AutopilotConfig // first autopilot settings of a new cluster
 }
 
@@ -67,8 +67,8 @@ type NetConfig struct {
 	WANPort          int    // 0 any, -1 no WAN pool
 	BindLAN, BindWAN string // of gossip; "": BindAddr
 
-	AllowedLAN []netip.Prefix `key:"serf_lan_allowed_cidrs" flag:"serf-lan-allowed-cidrs" doc:"networks whose members may join the LAN pool; empty is all"`
-	AllowedWAN []netip.Prefix `key:"serf_wan_allowed_cidrs" flag:"serf-wan-allowed-cidrs" doc:"networks whose members may join the WAN pool; empty is all"`
+	AllowedLAN []netip.Prefix `key:"serf_lan_allowed_cidrs" flag:"serf-lan-allowed-cidrs" doc:"networks allowed in the LAN pool; empty is all"`
+	AllowedWAN []netip.Prefix `key:"serf_wan_allowed_cidrs" flag:"serf-wan-allowed-cidrs" doc:"networks allowed in the WAN pool; empty is all"`
 
 	// Drop says whether what this store sends to addr is lost; for tests.
 	Drop func(addr string) bool
@@ -91,7 +91,7 @@ type ACLConfig struct {
 	// InitialToken is the secret of a management token that the leader makes, once for each value.
 	InitialToken string
 
-	Down string `key:"acl.down_policy" default:"extend-cache" valid:"allow deny extend-cache async-cache" doc:"what a token may do that this agent does not know yet while it reaches no server: allow, deny, or (the other two) the answer 503"`
+	Down string `key:"acl.down_policy" default:"extend-cache" valid:"allow deny extend-cache async-cache" doc:"for unknown tokens while no server is reachable: allow, deny, or 503 with extend-cache and async-cache"`
 }
 
 // GossipConfig tunes the gossip pools.
@@ -100,33 +100,33 @@ type GossipConfig struct {
 	WAN gossip.Timing `key:"gossip_wan" initial:"gossip_nodes=3 gossip_interval=500ms probe_interval=5s probe_timeout=3s suspicion_mult=6 retransmit_mult=4"`
 
 	// On the way to an encrypted cluster clear text is still taken in, and sent out.
-	TakeClear bool `key:"!encrypt_verify_incoming" doc:"refuse clear text, in gossip and on the server port, when encrypt is set"`
-	SendClear bool `key:"!encrypt_verify_outgoing" doc:"never send clear text, in gossip and to server ports, when encrypt is set"`
+	TakeClear bool `key:"!encrypt_verify_incoming" doc:"with encrypt: refuse plaintext gossip and RPC"`
+	SendClear bool `key:"!encrypt_verify_outgoing" doc:"with encrypt: never send plaintext gossip or RPC"`
 
-	NoKeyringFile bool `key:"disable_keyring_file" flag:"disable-keyring-file" doc:"do not keep the gossip keys in data_dir"`
+	NoKeyringFile bool `key:"disable_keyring_file" flag:"disable-keyring-file" doc:"do not persist gossip keys"`
 	// ReconnectAfterWAN is by default Config.ReconnectAfter.
-	ReconnectAfterWAN time.Duration `key:"reconnect_timeout_wan" initial:"72h" valid:">0" doc:"how long a failed member of the WAN pool is remembered"`
-	ReconnectIn       time.Duration `key:"advertise_reconnect_timeout" valid:"1s.." doc:"how long other agents remember this one after it failed, in whole seconds; unset: their reconnect_timeout"`
+	ReconnectAfterWAN time.Duration `key:"reconnect_timeout_wan" initial:"72h" valid:">0" doc:"time until a failed WAN member is reaped"`
+	ReconnectIn       time.Duration `key:"advertise_reconnect_timeout" valid:"1s.." doc:"overrides other agents' reconnect_timeout for this one, in whole seconds"`
 }
 
 // JoinConfig names the agents to meet.
 type JoinConfig struct {
-	LAN      []string      `key:"retry_join" flag:"retry-join" doc:"agents to join: host, host:port, or exec=COMMAND that prints such; looked up again at every try"`
-	Interval time.Duration `key:"retry_interval" flag:"retry-interval" default:"30s" valid:">0" doc:"pause between tries to join"`
-	Max      int           `key:"retry_max" flag:"retry-max" initial:"0" doc:"tries to join, retry_interval apart, before the agent gives up; 0: it never does"`
-	WAN      []string      `key:"retry_join_wan" flag:"retry-join-wan" doc:"servers of other datacenters to join, written as in retry_join"`
+	LAN      []string      `key:"retry_join" flag:"retry-join" doc:"agents to join: host[:port], or exec=COMMAND that prints them; resolved on every attempt"`
+	Interval time.Duration `key:"retry_interval" flag:"retry-interval" default:"30s" valid:">0" doc:"interval between join attempts"`
+	Max      int           `key:"retry_max" flag:"retry-max" initial:"0" doc:"maximum join attempts; 0 is unlimited"`
+	WAN      []string      `key:"retry_join_wan" flag:"retry-join-wan" doc:"servers of other datacenters, as in retry_join"`
 	// IntervalWAN is by default Interval.
-	IntervalWAN time.Duration `key:"retry_interval_wan" flag:"retry-interval-wan" initial:"30s" valid:">0" doc:"pause between tries to join the WAN pool"`
-	MaxWAN      int           `key:"retry_max_wan" flag:"retry-max-wan" initial:"0" doc:"tries to join the WAN pool, retry_interval_wan apart, before the agent gives up; 0: it never does"`
+	IntervalWAN time.Duration `key:"retry_interval_wan" flag:"retry-interval-wan" initial:"30s" valid:">0" doc:"interval between WAN join attempts"`
+	MaxWAN      int           `key:"retry_max_wan" flag:"retry-max-wan" initial:"0" doc:"maximum WAN join attempts; 0 is unlimited"`
 }
 
 // RaftConfig tunes raft.
 type RaftConfig struct {
-	Multiplier        int           `key:"performance.raft_multiplier" default:"1" valid:"1..10" doc:"1 to 10: multiplies raft's timeouts; with 1 a new leader is elected within about 2 s"`
+	Multiplier        int           `key:"performance.raft_multiplier" default:"1" valid:"1..10" doc:"scales raft's timeouts, 1 to 10; with 1 an election takes about 2 s"`
 	SnapshotThreshold uint64        `key:"raft_snapshot_threshold" default:"16384" valid:"1.." reload:"yes" doc:"log entries between snapshots"`
-	SnapshotInterval  time.Duration `key:"raft_snapshot_interval" default:"30s" valid:">0" reload:"yes" doc:"how often the agent checks whether a snapshot is due"`
+	SnapshotInterval  time.Duration `key:"raft_snapshot_interval" default:"30s" valid:">0" reload:"yes" doc:"interval between checks for a due snapshot"`
 	TrailingLogs      uint64        `key:"raft_trailing_logs" default:"10240" valid:"0.." reload:"yes" doc:"log entries kept after a snapshot"`
-	NoPreVote         bool          `key:"raft_prevote_disabled" doc:"elect leaders without raft's pre-vote"`
+	NoPreVote         bool          `key:"raft_prevote_disabled" doc:"disable raft's pre-vote"`
 	SegmentBytes      int           `default:"67108864"` // size of a file of the log
 }
 

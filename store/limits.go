@@ -15,17 +15,17 @@ import (
 // Limits are for requests from other agents and for this agent's own requests. Zero means no limit.
 type Limits struct {
 	// Handshake is for both ends; 0: 10 s.
-	Handshake    time.Duration `key:"rpc_handshake_timeout" initial:"5s" valid:">0" doc:"time for a TLS handshake on the server port"`
-	ConnsPerAddr int           `key:"rpc_max_conns_per_client" initial:"100" valid:"0.." doc:"connections to the server port from one address; 0 is no limit"`
+	Handshake    time.Duration `key:"rpc_handshake_timeout" initial:"5s" valid:">0" doc:"TLS handshake timeout on the server port"`
+	ConnsPerAddr int           `key:"rpc_max_conns_per_client" initial:"100" valid:"0.." doc:"server port connections per address; 0 is unlimited"`
 
-	ForwardTimeout time.Duration `key:"rpc_client_timeout" initial:"1m" reload:"yes" doc:"time limit of a forwarded request that does not block"`
-	ForwardRate    float64       `key:"rpc_rate" initial:"-1" reload:"yes" doc:"API requests a second that an agent forwards to servers; -1 is no limit"`
-	ForwardBurst   int           `key:"rpc_max_burst" initial:"1000" valid:"1.." reload:"yes" doc:"maximum number of such requests at one moment"`
+	ForwardTimeout time.Duration `key:"rpc_client_timeout" initial:"1m" reload:"yes" doc:"timeout of non-blocking forwarded requests"`
+	ForwardRate    float64       `key:"rpc_rate" initial:"-1" reload:"yes" doc:"requests per second forwarded to servers; -1 is unlimited"`
+	ForwardBurst   int           `key:"rpc_max_burst" initial:"1000" valid:"1.." reload:"yes" doc:"burst size for rpc_rate"`
 
 	// Mode is that of the rates below.
 	Mode      string  `key:"request_limits.mode" default:"disabled" valid:"disabled permissive enforcing" reload:"yes" doc:"disabled, permissive (log only) or enforcing"`
-	ReadRate  float64 `key:"request_limits.read_rate" initial:"-1" reload:"yes" doc:"reads a second; -1 is no limit"`
-	WriteRate float64 `key:"request_limits.write_rate" initial:"-1" reload:"yes" doc:"writes a second; -1 is no limit"`
+	ReadRate  float64 `key:"request_limits.read_rate" initial:"-1" reload:"yes" doc:"requests of that kind per second; -1 is unlimited"`
+	WriteRate float64 `key:"request_limits.write_rate" initial:"-1" reload:"yes" doc:"requests of that kind per second; -1 is unlimited"`
 }
 
 // Values of Limits.Mode.

@@ -12,26 +12,26 @@ import (
 // ACL is about access control. The mode is one for the whole datacenter: it changes when all living servers are configured alike. The tokens
 // are this agent's own.
 type ACL struct {
-	Enabled       bool      `key:"enabled" reload:"yes" doc:"judge requests by their tokens; only servers need this"`
-	DefaultPolicy string    `key:"default_policy" initial:"allow" valid:"allow deny" reload:"yes" doc:"allow or deny what no rule names"`
-	DryRun        bool      `key:"dry_run" reload:"yes" doc:"refuse nothing yet, and note what deny would refuse (berth acl report)"`
-	DNS           string    `key:"dns" valid:"token all" reload:"yes" doc:"what DNS may read: all, or token for what tokens.dns, tokens.default or the anonymous token may; unset: what tokens.dns may, and all without such a token"`
-	Persist       bool      `key:"enable_token_persistence" doc:"keep tokens that are set by API in data_dir; they replace those of the configuration"`
-	RootCLI       bool      `key:"root_cli" doc:"commands of root on this host need no token: on a server they may do everything, on a client read the catalog and control the own agent"`
+	Enabled       bool      `key:"enabled" reload:"yes" doc:"enable ACLs; only servers need this"`
+	DefaultPolicy string    `key:"default_policy" initial:"allow" valid:"allow deny" reload:"yes" doc:"allow or deny when no rule matches"`
+	DryRun        bool      `key:"dry_run" reload:"yes" doc:"only record what deny would refuse (berth acl report)"`
+	DNS           string    `key:"dns" valid:"token all" reload:"yes" doc:"what DNS may read: all, or token (tokens.dns, tokens.default or anonymous); unset: tokens.dns if set, else all"`
+	Persist       bool      `key:"enable_token_persistence" doc:"persist tokens set by API; they override the configuration"`
+	RootCLI       bool      `key:"root_cli" doc:"root's commands need no token: full access on servers; catalog reads and local agent control on clients"`
 	Tokens        ACLTokens `key:"tokens"`
 
-	_ string `key:"token_ttl" initial:"30s" doc:"agents have copies of all tokens, and learn of changes at once"`
-	_ string `key:"policy_ttl" initial:"30s" doc:"agents have copies of all policies, and learn of changes at once"`
-	_ string `key:"role_ttl" initial:"30s" doc:"agents have copies of all roles, and learn of changes at once"`
-	_ bool   `key:"enable_token_replication" doc:"all datacenters always have the shared tokens"`
+	_ string `key:"token_ttl" initial:"30s" doc:"ACL changes replicate to agents at once"`
+	_ string `key:"policy_ttl" initial:"30s" doc:"ACL changes replicate to agents at once"`
+	_ string `key:"role_ttl" initial:"30s" doc:"ACL changes replicate to agents at once"`
+	_ bool   `key:"enable_token_replication" doc:"global tokens are always replicated"`
 }
 
 // ACLTokens are the tokens of this agent.
 type ACLTokens struct {
-	InitialManagement string `key:"initial_management" secret:"yes" doc:"UUID of a management token that the leader makes once"`
-	Default           string `key:"default" secret:"yes" reload:"yes" doc:"for requests to this agent that bring no token"`
-	Recovery          string `key:"agent_recovery" secret:"yes" reload:"yes" doc:"controls this agent, also while no server can be reached"`
-	DNS               string `key:"dns" secret:"yes" reload:"yes" doc:"what DNS on this agent may read"`
+	InitialManagement string `key:"initial_management" secret:"yes" doc:"UUID of a management token that the leader creates once"`
+	Default           string `key:"default" secret:"yes" reload:"yes" doc:"for requests without a token"`
+	Recovery          string `key:"agent_recovery" secret:"yes" reload:"yes" doc:"controls this agent, even without servers"`
+	DNS               string `key:"dns" secret:"yes" reload:"yes" doc:"for DNS queries"`
 
 	_ string `key:"agent" secret:"yes" inert:"agents need no token" doc:"for the agent's own requests"`
 	_ string `key:"replication" secret:"yes" inert:"servers need no token" doc:"for copying from the primary datacenter"`

@@ -54,7 +54,7 @@ type unused struct {
 	_ bool          `key:"disable_host_node_id" flag:"disable-host-node-id" initial:"true" doc:"node IDs never come from the hardware"`
 	_ time.Duration `key:"server_rejoin_age_max" initial:"168h" doc:"a server may return after any time"`
 	_ bool          `key:"dns_config.allow_stale" initial:"true" doc:"every agent answers from its own replica"`
-	_ int           `key:"dns_config.udp_answer_limit" doc:"answers are as long as the client can take"`
+	_ int           `key:"dns_config.udp_answer_limit" doc:"the client's buffer size limits responses"`
 	_ bool          `key:"dns_config.disable_compression" doc:"names are always compressed"`
 	_ int           `key:"dns_config.soa.refresh" initial:"3600" doc:"there are no secondaries"`
 	_ int           `key:"dns_config.soa.retry" initial:"600" doc:"there are no secondaries"`

@@ -26,8 +26,8 @@ var notOptions = strings.Fields(`handler_type http_handler_config http_handler_c
 
 func TestMessages_NameOptionsThatExist(t *testing.T) {
 	known := map[string]bool{}
-	for _, row := range regexp.MustCompile("(?m)^\\| `([\\w.\\[\\]]+)`").FindAllStringSubmatch(Reference(), -1) {
-		parts := strings.Split(strings.ReplaceAll(row[1], "[]", ""), ".")
+	for _, key := range listedKeys(Reference()) {
+		parts := strings.Split(key, ".")
 		for i, part := range parts {
 			known[part], known[strings.Join(parts[:i+1], ".")] = true, true
 		}

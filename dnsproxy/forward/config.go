@@ -24,18 +24,18 @@ const (
 // Config says which questions leave this host, and which upstreams are asked. The options on what leaves (LocalZones,
 // NoBogusPriv, NoDomainNeeded, ForwardANY, FilterAAAA) are read by `dnsproxy`, which plans each answer.
 type Config struct {
-	Upstreams  []string `key:"/recursors" flag:"recursor" reload:"yes" doc:"upstream resolvers: a host name, looked up at the start and at each reload, or ip or ip:port, also with @source-ip; empty: the resolvers in dns_config.resolv_conf"`
-	ResolvConf string   `key:"resolv_conf" initial:"/etc/resolv.conf" reload:"yes" doc:"file with upstream resolvers when recursors is empty; empty: forward nothing"`
+	Upstreams  []string `key:"/recursors" flag:"recursor" reload:"yes" doc:"default upstreams: ip[:port][@source-ip], or a host name, resolved at start and reload"`
+	ResolvConf string   `key:"resolv_conf" initial:"/etc/resolv.conf" reload:"yes" doc:"source of upstreams without recursors; empty forwards nothing"`
 	Policy     string   `key:"recursor_strategy" default:"fastest" valid:"fastest sequential round_robin all random" same:"random=round_robin" reload:"yes" doc:"fastest, sequential, round_robin, all; random is round_robin"`
 	// Timeout is for one question over all upstreams.
-	Timeout time.Duration `key:"recursor_timeout" default:"3.8s" valid:">0" reload:"yes" doc:"time limit of a question, for all upstreams together"`
+	Timeout time.Duration `key:"recursor_timeout" default:"3.8s" valid:">0" reload:"yes" doc:"query timeout across all upstreams"`
 	// SourcePorts is where UDP questions are sent from; the zero value is any port.
 	SourcePorts PortRange
 	// Domains have upstreams of their own; the longest match wins.
-	Domains        []DomainConfig `key:"upstreams" reload:"yes" doc:"upstreams for single domains and all names below them, each with domain and servers; server # stands for the default upstreams"`
+	Domains        []DomainConfig `key:"upstreams" reload:"yes" doc:"upstreams per domain"`
 	LocalZones     []string       `key:"local_zones" valid:"domain" reload:"yes" doc:"domains that are never forwarded"`
-	NoBogusPriv    bool           `key:"!bogus_priv" reload:"yes" doc:"do not forward reverse look-ups of private addresses; unless the key is set, upstreams on the LAN still get them"`
-	NoDomainNeeded bool           `key:"!domain_needed" reload:"yes" doc:"do not forward single-label names; unless the key is set, upstreams on the LAN still get them"`
+	NoBogusPriv    bool           `key:"!bogus_priv" reload:"yes" doc:"do not forward private reverse lookups; if unset, LAN upstreams get them"`
+	NoDomainNeeded bool           `key:"!domain_needed" reload:"yes" doc:"do not forward single-label names; if unset, LAN upstreams get them"`
 	// StrictBogusPriv and StrictDomainNeeded keep those names from upstreams on the LAN too.
 	StrictBogusPriv, StrictDomainNeeded bool
 	// SiteGroups are the upstreams for names of the host's own networks; `dnsproxy` sets them. Their
@@ -44,33 +44,33 @@ type Config struct {
 	// SiteLinks numbers the links of systemd-resolved by their servers, as ip:port; others are 0.
 	SiteLinks map[string]int
 	// ForwardANY of false answers HINFO (RFC 8482).
-	ForwardANY  bool   `key:"forward_any" reload:"yes" doc:"forward questions of type ANY"`
-	FilterAAAA  bool   `key:"filter_aaaa" reload:"yes" doc:"give empty answers to AAAA questions instead of forwarding them"`
-	StopRebind  string `key:"stop_rebind" default:"local" valid:"local private off" case:"lower" same:"true=private yes=private on=private 1=private false=off no=off 0=off" reload:"yes" doc:"remove addresses of this host (local), or also of private networks (private, or true), from forwarded answers; off, or false, removes none; names below a domain of upstreams are not touched"`
-	NoLoopProbe bool   `key:"!loop_probe" reload:"yes" doc:"find upstreams that send questions back to berth"`
+	ForwardANY  bool   `key:"forward_any" reload:"yes" doc:"forward ANY queries"`
+	FilterAAAA  bool   `key:"filter_aaaa" reload:"yes" doc:"return NODATA instead of forwarding AAAA queries"`
+	StopRebind  string `key:"stop_rebind" default:"local" valid:"local private off" case:"lower" same:"true=private yes=private on=private 1=private false=off no=off 0=off" reload:"yes" doc:"DNS rebinding protection: local, private (true) or off (false)"`
+	NoLoopProbe bool   `key:"!loop_probe" reload:"yes" doc:"detect forwarding loops"`
 }
 
 // DomainConfig sends a domain and all below it to its own upstreams.
 type DomainConfig struct {
-	Domain  string   `key:"domain" doc:"domain; all below it is included"`
-	Servers []string `key:"servers" doc:"ip or ip:port, also with @source-ip; # stands for the default upstreams; empty: the domain is local"`
+	Domain  string   `key:"domain" doc:"domain, including subdomains"`
+	Servers []string `key:"servers" doc:"ip[:port][@source-ip], or # for the default upstreams; empty is a local domain"`
 }
 
 // PortRange is the ports that questions are sent from over UDP, both ends included; the zero value is all ports. A range
 // is for firewalls: it makes guessing answers easier.
 type PortRange struct {
-	Min int `key:"source_port_min" initial:"0" valid:"0..65535" reload:"yes" doc:"lowest UDP port for questions to upstreams; 0 is any port"`
-	Max int `key:"source_port_max" initial:"0" valid:"0..65535" reload:"yes" doc:"highest UDP port for questions to upstreams"`
+	Min int `key:"source_port_min" initial:"0" valid:"0..65535" reload:"yes" doc:"lowest UDP source port for upstream queries; 0 is any"`
+	Max int `key:"source_port_max" initial:"0" valid:"0..65535" reload:"yes" doc:"highest UDP source port"`
 }
 
 // CacheConfig bounds the cache of forwarded answers.
 type CacheConfig struct {
-	Entries  int           `key:"cache_entries" default:"10000" doc:"maximum number of answers in the cache; -1 is no cache"`
-	Bytes    int           `key:"cache_bytes" default:"16777216" doc:"maximum size of the cache in bytes"`
-	MaxTTL   time.Duration `key:"cache_max_ttl" default:"1h" doc:"longest time an answer is kept"`
-	MinTTL   time.Duration `key:"cache_min_ttl" initial:"0s" doc:"shortest time an answer is kept"`
-	MaxNeg   time.Duration `key:"cache_max_negative_ttl" default:"15m" doc:"longest time a negative answer is kept"`
-	StaleFor time.Duration `key:"cache_stale" initial:"24h" doc:"how long an expired answer is still used while upstreams fail"`
+	Entries  int           `key:"cache_entries" default:"10000" doc:"maximum cached responses; -1 disables the cache"`
+	Bytes    int           `key:"cache_bytes" default:"16777216" doc:"maximum cache size"`
+	MaxTTL   time.Duration `key:"cache_max_ttl" default:"1h" doc:"maximum cache TTL"`
+	MinTTL   time.Duration `key:"cache_min_ttl" initial:"0s" doc:"minimum cache TTL"`
+	MaxNeg   time.Duration `key:"cache_max_negative_ttl" default:"15m" doc:"maximum TTL of cached negative responses"`
+	StaleFor time.Duration `key:"cache_stale" initial:"24h" doc:"how long to serve expired responses while upstreams fail"`
 	// StaleAfter is how long a client waits for upstreams before it is given an expired entry.
 	StaleAfter time.Duration `default:"1.8s"`
 }

@@ -24,8 +24,8 @@ import (
 
 // Config is the section backup of the configuration.
 type Config struct {
-	Directory string        `key:"directory" reload:"yes" doc:"directory in which this server saves snapshots; empty is no scheduled backups"`
-	Interval  time.Duration `key:"interval" default:"1h" valid:"1s.." reload:"yes" doc:"time between two backups"`
+	Directory string        `key:"directory" reload:"yes" doc:"directory for this server's scheduled snapshots; empty is off"`
+	Interval  time.Duration `key:"interval" default:"1h" valid:"1s.." reload:"yes" doc:"interval between backups"`
 	Keep      int           `key:"keep" default:"24" valid:"1.." reload:"yes" doc:"number of backups to keep"`
 }
 

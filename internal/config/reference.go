@@ -1,68 +1,140 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 )
 
-// Reference returns a description of every key in Markdown, after an introduction: its flag, variable and default, and whether a
-// reload applies it.
+// Reference returns a description of every key in Markdown, after an introduction: its flag and
+// default, and whether a reload applies it.
 func (t *Table) Reference(intro string) string {
 	var b strings.Builder
 	b.WriteString(intro)
-	for _, o := range t.options {
-		if title := t.titles[o.key]; title != "" {
-			fmt.Fprintf(&b, "\n## %s\n\n| key | flag | variable | default | reload | |\n|---|---|---|---|---|---|\n", title)
-		}
-		if o.alias == nil {
-			fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s | %s |\n", o.key, o.flagText(), o.variable(), cell(o.startText()), o.tag.Get("reload"), cell(o.doc()))
-		}
-	}
-	b.WriteString("\n## Other names\n\n| key | flag | variable | same as |\n|---|---|---|---|\n")
-	for _, o := range t.options {
-		if o.alias != nil {
-			fmt.Fprintf(&b, "| `%s` | %s | %s | `%s` |\n", o.key, o.flagText(), o.variable(), o.alias.Of)
-		}
-	}
-	b.WriteString("\n## Stanzas\n")
-	for _, o := range t.options {
-		if o.alias == nil && o.typ.Kind() == reflect.Slice && isSection(o.typ.Elem()) {
-			fmt.Fprintf(&b, "\nKeys of each of `%s`:\n\n| key | type | |\n|---|---|---|\n", o.key)
-			for _, f := range NewTable(reflect.Zero(o.typ.Elem()).Interface(), nil, nil).options {
-				fmt.Fprintf(&b, "| `%s` | %s | %s |\n", f.key, typeName(f.typ), cell(f.doc()))
-			}
-		}
-	}
-	b.WriteString("\n## Accepted and ignored\n\nEach of these keys gives a warning and has no effect.\n\n| key | why |\n|---|---|\n")
-	for _, i := range t.ignored {
-		fmt.Fprintf(&b, "| `%s` | %s |\n", i.Pattern, i.Why)
-	}
+	t.writeFileOnly(&b)
+	t.writeSections(&b)
+	t.writeAliases(&b)
+	t.writeStanzas(&b)
+	t.writeIgnored(&b)
 	return b.String()
 }
 
-func (o *option) flagText() string {
-	if name := o.flag("flag"); name != "" {
-		return "`-" + name + "`"
+func (t *Table) writeFileOnly(b *strings.Builder) {
+	var keys []string
+	for _, o := range t.options {
+		if !o.fromText() {
+			keys = append(keys, "`"+o.key+"`")
+		}
 	}
-	return ""
+	fmt.Fprintf(b, "\nThese keys have no variable: %s.\n", strings.Join(keys, ", "))
 }
 
-func (o *option) variable() string {
-	if o.fromText() {
-		return "`" + envName(o.key) + "`"
+// writeSections writes a table for each title. Keys with the same description share a row.
+func (t *Table) writeSections(b *strings.Builder) {
+	title := ""
+	sections := groupBy(t.options, func(o *option) string {
+		title = cmp.Or(t.titles[o.key], title)
+		return title
+	})
+	for _, section := range sections {
+		fmt.Fprintf(b, "\n## %s\n\n", t.titles[section[0].key])
+		b.WriteString("| key (flag) | default | description |\n|---|---|---|\n")
+		section = slices.DeleteFunc(section, func(o *option) bool { return o.alias != nil })
+		for _, row := range groupBy(section, (*option).doc) {
+			var defaults []string
+			for _, o := range row {
+				defaults = append(defaults, cmp.Or(o.startText(), "unset"))
+			}
+			initial := strings.Join(defaults, "; ")
+			if len(slices.Compact(defaults)) == 1 {
+				initial = row[0].startText()
+			}
+			fmt.Fprintf(b, "| %s | %s | %s |\n", keysText(row), cell(initial), cell(row[0].doc()))
+		}
 	}
-	return ""
 }
 
-// doc is the description. For a key without effect it begins with the reason.
+func (t *Table) writeAliases(b *strings.Builder) {
+	b.WriteString("\n## Other names\n\n| key (flag) | same as |\n|---|---|\n")
+	for _, o := range t.options {
+		if o.alias != nil {
+			fmt.Fprintf(b, "| %s | `%s` |\n", keysText([]*option{o}), o.alias.Of)
+		}
+	}
+}
+
+func (t *Table) writeStanzas(b *strings.Builder) {
+	b.WriteString("\n## Stanzas\n")
+	for _, o := range t.options {
+		if o.alias != nil || o.typ.Kind() != reflect.Slice || !isSection(o.typ.Elem()) {
+			continue
+		}
+		fmt.Fprintf(b, "\n| key in `%s` (type) | description |\n|---|---|\n", o.key)
+		for _, f := range NewTable(reflect.Zero(o.typ.Elem()).Interface(), nil, nil).options {
+			typ := ""
+			if f.typ.Kind() != reflect.String {
+				typ = " (" + typeName(f.typ) + ")"
+			}
+			fmt.Fprintf(b, "| `%s`%s | %s |\n", f.key, typ, cell(f.doc()))
+		}
+	}
+}
+
+func (t *Table) writeIgnored(b *strings.Builder) {
+	b.WriteString("\n## Accepted and ignored\n\nThese keys only log a warning.\n\n")
+	b.WriteString("| keys | why |\n|---|---|\n")
+	for _, row := range groupBy(t.ignored, func(i Ignored) string { return i.Why }) {
+		var patterns []string
+		for _, i := range row {
+			patterns = append(patterns, "`"+i.Pattern+"`")
+		}
+		fmt.Fprintf(b, "| %s | %s |\n", strings.Join(patterns, ", "), row[0].Why)
+	}
+}
+
+// groupBy collects the items with the same key, in the order of first appearance.
+func groupBy[T any](items []T, key func(T) string) (groups [][]T) {
+	index := map[string]int{}
+	for _, item := range items {
+		k := key(item)
+		if _, ok := index[k]; !ok {
+			index[k] = len(groups)
+			groups = append(groups, nil)
+		}
+		groups[index[k]] = append(groups[index[k]], item)
+	}
+	return groups
+}
+
+// keysText lists keys, each with its flag.
+func keysText(options []*option) string {
+	var keys []string
+	for _, o := range options {
+		key := "`" + o.key + "`"
+		if name := o.flag("flag"); name != "" {
+			key += " (`-" + name + "`)"
+		}
+		keys = append(keys, key)
+	}
+	return strings.Join(keys, ", ")
+}
+
+// doc is the description. For a key without effect it is the reason.
 func (o *option) doc() string {
-	doc := o.tag.Get("doc")
-	if o.index == nil {
-		doc = "accepted; " + doc
-	}
 	if why := o.tag.Get("inert"); why != "" {
-		return "accepted; " + why + " (" + o.tag.Get("doc") + ")"
+		return "ignored: " + why
+	}
+	if o.index == nil {
+		return "ignored: " + o.tag.Get("doc")
+	}
+	doc := o.tag.Get("doc")
+	if i := strings.LastIndex(o.instead, "."); i > 0 {
+		doc = "overrides the same key of `" + o.instead[:i] + "`"
+	}
+	if o.tag.Get("reload") != "" {
+		doc += " (reloadable)"
 	}
 	return doc
 }
@@ -71,6 +143,9 @@ func cell(s string) string { return strings.ReplaceAll(s, "|", `\|`) }
 
 // startText is the default in the form that the table has.
 func (o *option) startText() string {
+	if o.instead != "" {
+		return ""
+	}
 	if v := o.start(); v.IsValid() && v.Kind() == reflect.Slice {
 		return strings.ReplaceAll(o.initial, ",", ", ")
 	}
@@ -82,14 +157,14 @@ func typeName(t reflect.Type) string {
 	case reflect.Pointer:
 		return typeName(t.Elem())
 	case reflect.Slice:
-		return "list of " + typeName(t.Elem())
+		return typeName(t.Elem()) + " list"
 	case reflect.Map:
-		return "map to " + typeName(t.Elem())
+		return typeName(t.Elem()) + " map"
 	case reflect.Struct:
-		return strings.ToLower(t.Name())
+		return "object"
 	}
 	if isDuration(t) {
 		return "duration"
 	}
-	return map[reflect.Kind]string{reflect.Int: "number", reflect.Float64: "number", reflect.Bool: "true or false", reflect.String: "text"}[t.Kind()]
+	return map[reflect.Kind]string{reflect.Int: "number", reflect.Float64: "number", reflect.Bool: "boolean", reflect.String: "string"}[t.Kind()]
 }

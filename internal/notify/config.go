@@ -17,9 +17,9 @@ import (
 type Config struct {
 	Webhook string            `key:"webhook" reload:"yes" secret:"yes" doc:"URL that gets a POST when a problem opens or closes (docs/problems.md)"`
 	Format  string            `key:"format" default:"json" valid:"json slack ntfy" reload:"yes" doc:"body of the POST: json, slack or ntfy"`
-	Headers map[string]string `key:"headers" reload:"yes" secret:"yes" doc:"further headers of the POST, such as Authorization"`
-	Command []string          `key:"command" reload:"yes" doc:"program and arguments to run instead, without a shell; it gets the JSON on stdin"`
-	Delay   time.Duration     `key:"delay" initial:"30s" reload:"yes" doc:"how long a problem must stay open, or closed, before it is sent"`
+	Headers map[string]string `key:"headers" reload:"yes" secret:"yes" doc:"additional headers, such as Authorization"`
+	Command []string          `key:"command" reload:"yes" doc:"command to run instead, without a shell, with JSON on stdin"`
+	Delay   time.Duration     `key:"delay" initial:"30s" reload:"yes" doc:"how long a problem must stay open or closed first"`
 }
 
 // Enabled reports whether there is a receiver.

@@ -55,30 +55,30 @@ type Addresses struct {
 	IPFromContainer bool     `key:"ip_from_container" rflag:"ip-from-container" doc:"container address, with the published port"`
 	UseIPFromLabel  string   `key:"use_ip_from_label" rflag:"useIpFromLabel" doc:"label whose value is the address"`
 	AddressMode     string   `key:"address_mode" rflag:"address-mode" default:"published" valid:"published internal auto" doc:"published, internal or auto"`
-	Networks        []string `key:"network" rflag:"network" list:"commas" doc:"networks in order for internal addresses, comma-separated: names, globs or CIDRs"`
+	Networks        []string `key:"network" rflag:"network" list:"commas" doc:"preferred networks for internal addresses: comma-separated names, globs or CIDRs"`
 	AddressFamily   string   `key:"address_family" rflag:"address-family" default:"ipv4" valid:"ipv4 ipv6 dual prefer-ipv6" doc:"ipv4, ipv6, dual or prefer-ipv6"`
-	Loopback        string   `key:"loopback" rflag:"loopback" default:"skip" valid:"skip host" refused:"local is not possible: all hosts see one catalog, so an instance is there for all or for none; use skip or host" doc:"ports that are published only on loopback: skip, or host to register them with this address"`
-	AllBindings     bool     `key:"all_bindings" rflag:"all-bindings" doc:"register a port once for each address and port of the host that it is published on"`
-	HostModePorts   string   `key:"host_mode_ports" rflag:"host-mode-ports" default:"declared" valid:"declared exposed" doc:"ports of containers in the host's network: declared or exposed"`
+	Loopback        string   `key:"loopback" rflag:"loopback" default:"skip" valid:"skip host" refused:"local is not possible: all hosts see one catalog, so an instance is there for all or for none; use skip or host" doc:"ports published only on loopback: skip, or host to register them with this address"`
+	AllBindings     bool     `key:"all_bindings" rflag:"all-bindings" doc:"register every host binding of a port"`
+	HostModePorts   string   `key:"host_mode_ports" rflag:"host-mode-ports" default:"declared" valid:"declared exposed" doc:"ports of host-network containers: declared or exposed"`
 }
 
 // Naming chooses which containers are registered, and with which names, IDs, tags and metadata.
 type Naming struct {
-	Explicit          bool     `key:"explicit" rflag:"explicit" doc:"register only ports that have a name in metadata"`
+	Explicit          bool     `key:"explicit" rflag:"explicit" doc:"register only ports with a SERVICE_NAME or SERVICE_<port>_NAME"`
 	Tags              string   `key:"tags" rflag:"tags" doc:"tags for every service, comma-separated; a Go template over the container"`
-	LabelTags         []string `key:"label_tags" rflag:"label-tags" initial:"traefik." list:"commas" doc:"labels of containers whose names begin with one of these texts become tags name=value, comma-separated"`
+	LabelTags         []string `key:"label_tags" rflag:"label-tags" initial:"traefik." list:"commas" doc:"comma-separated prefixes of labels that become name=value tags"`
 	Constraint        string   `key:"constraint" rflag:"constraint" doc:"register only containers that match: label(k)=v, image~glob, name~glob, && || !"`
-	DefaultName       string   `key:"default_name" rflag:"default-name" default:"auto" valid:"auto image compose container" doc:"name when metadata has none: auto, image, compose or container"`
-	NamePortSuffix    string   `key:"name_port_suffix" rflag:"name-port-suffix" default:"multi" valid:"multi always never proto" doc:"when to add the port to the name: multi (several ports), always, never, or proto (as multi, with the protocol if it is not TCP)"`
+	DefaultName       string   `key:"default_name" rflag:"default-name" default:"auto" valid:"auto image compose container" doc:"name without SERVICE_NAME: auto, image, compose or container"`
+	NamePortSuffix    string   `key:"name_port_suffix" rflag:"name-port-suffix" default:"multi" valid:"multi always never proto" doc:"append the port to the name: multi (with several ports), always, never, or proto (multi, plus non-TCP protocols)"`
 	EnvMeta           string   `key:"env_meta" rflag:"env-meta" default:"filtered" valid:"all filtered labels none" doc:"what becomes metadata: all, filtered, labels or none"`
 	AllowCustomID     *bool    `key:"allow_custom_id" rflag:"allow-custom-id" default:"true" doc:"accept SERVICE_ID outside this node's prefix"`
-	AllowNames        []string `key:"allow_names" rflag:"allow-names" list:"commas" doc:"patterns of names that containers may take, comma-separated; empty is all"`
-	AllowHosts        []string `key:"allow_hosts" rflag:"allow-hosts" list:"commas" default:"lan,internal,home.arpa,test,intranet,private,corp,home" doc:"domains below which containers may take names with SERVICE_HOSTS, comma-separated"`
-	TraefikService    string   `key:"traefik_service" rflag:"traefik-service" doc:"the service of your Traefik: the hosts in the rules of containers' traefik labels lead to it"`
-	AutoTags          bool     `key:"auto_tags" rflag:"auto-tags" doc:"tags of the image's tag, the Compose project, the container's ID and host name"`
-	AllowTagTemplates bool     `key:"allow_tag_templates" rflag:"allow-tag-templates" doc:"expand templates in the containers' SERVICE_TAGS"`
+	AllowNames        []string `key:"allow_names" rflag:"allow-names" list:"commas" doc:"comma-separated patterns of allowed service names; empty is all"`
+	AllowHosts        []string `key:"allow_hosts" rflag:"allow-hosts" list:"commas" default:"lan,internal,home.arpa,test,intranet,private,corp,home" doc:"comma-separated domains allowed in SERVICE_HOSTS"`
+	TraefikService    string   `key:"traefik_service" rflag:"traefik-service" doc:"service to which the hosts in Traefik labels resolve"`
+	AutoTags          bool     `key:"auto_tags" rflag:"auto-tags" doc:"tag with image tag, Compose project, container ID and host name"`
+	AllowTagTemplates bool     `key:"allow_tag_templates" rflag:"allow-tag-templates" doc:"expand templates in SERVICE_TAGS"`
 	AllowTemplateHTTP bool     `key:"allow_template_http" rflag:"allow-template-http" doc:"templates may fetch URLs"`
-	Kubernetes        bool     `key:"kubernetes" rflag:"kubernetes" doc:"also register containers of Kubernetes"`
+	Kubernetes        bool     `key:"kubernetes" rflag:"kubernetes" doc:"also register Kubernetes containers"`
 }
 
 // Checks limit the health checks that containers ask for.
@@ -86,8 +86,8 @@ type Checks struct {
 	DockerHealth        string `key:"docker_health" rflag:"docker-health" default:"auto" valid:"auto off" doc:"use Docker's health: auto or off"`
 	AllowScriptChecks   bool   `key:"allow_script_checks" rflag:"allow-script-checks" doc:"labels may run commands on the host"`
 	AllowExecChecks     *bool  `key:"allow_exec_checks" rflag:"allow-exec-checks" default:"true" doc:"labels may run commands in their container"`
-	AllowForeignTargets bool   `key:"allow_foreign_targets" rflag:"allow-foreign-targets" doc:"checks in labels may connect to other addresses than the container's"`
-	AllowCheckMethods   bool   `key:"allow_check_methods" rflag:"allow-check-methods" doc:"HTTP checks in labels may use other methods than GET and HEAD, and send a body"`
+	AllowForeignTargets bool   `key:"allow_foreign_targets" rflag:"allow-foreign-targets" doc:"label checks may target addresses outside the container"`
+	AllowCheckMethods   bool   `key:"allow_check_methods" rflag:"allow-check-methods" doc:"label checks may use any HTTP method, and a body"`
 
 	// Own reports whether this agent itself listens at addr: no container's check goes there. nil: nowhere.
 	Own func(network string, addr netip.AddrPort) bool

@@ -13,12 +13,12 @@ import (
 
 // Timing of a pool. Zero values are memberlist's defaults for LAN or WAN.
 type Timing struct {
-	GossipNodes    int           `key:"gossip_nodes" valid:"1.." doc:"number of members that get a message in each round"`
-	GossipInterval time.Duration `key:"gossip_interval" valid:">0" doc:"pause between rounds of gossip"`
-	ProbeInterval  time.Duration `key:"probe_interval" valid:">0" doc:"pause between probes of members"`
-	ProbeTimeout   time.Duration `key:"probe_timeout" valid:">0" doc:"how long a probe waits"`
-	SuspicionMult  int           `key:"suspicion_mult" valid:"1.." doc:"how long a silent member has to answer before it is failed, as a multiple"`
-	RetransmitMult int           `key:"retransmit_mult" valid:"1.." doc:"how often a message is repeated, as a multiple"`
+	GossipNodes    int           `key:"gossip_nodes" valid:"1.." doc:"gossip fan-out"`
+	GossipInterval time.Duration `key:"gossip_interval" valid:">0" doc:"interval between gossip rounds"`
+	ProbeInterval  time.Duration `key:"probe_interval" valid:">0" doc:"interval between probes"`
+	ProbeTimeout   time.Duration `key:"probe_timeout" valid:">0" doc:"probe timeout"`
+	SuspicionMult  int           `key:"suspicion_mult" valid:"1.." doc:"multiplier for the suspicion timeout"`
+	RetransmitMult int           `key:"retransmit_mult" valid:"1.." doc:"multiplier for retransmissions"`
 }
 
 // ReconnectTag is the gossip tag with the time, in whole seconds, after which others remove the member when it has

@@ -4,6 +4,7 @@ package releases
 
 import (
 	"os/exec"
+	"strings"
 	"testing"
 
 	"berth/internal/testutil"
@@ -13,6 +14,11 @@ import (
 func configReference(t *testing.T, binary string) facts {
 	f := facts{}
 	page := output(t, exec.Command(binary, "docs", "config"))
+	if exceptions := matches("^These keys have no variable: .*", page); len(exceptions) > 0 {
+		addKeysByRule(f, page, exceptions[0][0])
+		return f
+	}
+	// 0.1.0 has one key in a row, and columns for its flag and variable.
 	for _, row := range matches("^\\| `([^`]+)` \\|(?:([^|\n]*\\|[^|\n]*)\\|.)?", page) {
 		f.add("%s", row[1])
 		for _, m := range matches("`(-[\\w-]+|BERTH_\\w+)`", row[2]) {
@@ -20,6 +26,26 @@ func configReference(t *testing.T, binary string) facts {
 		}
 	}
 	return f
+}
+
+// addKeysByRule reads a page that names the variables by a rule, which a test of daemon/options
+// holds. Keys of stanzas and ignored keys have no variable.
+func addKeysByRule(f facts, page, exceptions string) {
+	options, rest, _ := strings.Cut(page, "\n## Stanzas\n")
+	for _, part := range []string{options, rest} {
+		for _, cell := range matches("^\\| `[^|]*", part) {
+			for _, m := range matches("`([^`]+)`(?: \\(`(-[\\w-]+)`\\))?", cell[0]) {
+				key, flag := m[1], m[2]
+				f.add("%s", key)
+				if flag != "" {
+					f.add("%s by %s", key, flag)
+				}
+				if part == options && !strings.Contains(exceptions, "`"+key+"`") {
+					f.add("%s by BERTH_%s", key, strings.ToUpper(strings.ReplaceAll(key, ".", "_")))
+				}
+			}
+		}
+	}
 }
 
 func TestConfigKeys(t *testing.T) {

@@ -17,9 +17,11 @@ import (
 func (r release) routes(t *testing.T) map[string][]string {
 	all := map[string][]string{}
 	page := readFile(t, r.source, "docs/http-api.md")
-	for _, m := range matches("^\\| `(/v1/[^`]*)` \\| ([A-Z, ]+) \\|.*", page) {
+	for _, m := range matches("^\\| (`/v1/[^|]*) \\| ([A-Z, ]+) \\|.*", page) {
 		if !strings.HasSuffix(m[0], "| 401 |") { // listed, but not implemented
-			all[m[1]] = append(all[m[1]], strings.Split(m[2], ", ")...)
+			for _, path := range matches("`([^`]+)`", m[1]) {
+				all[path[1]] = append(all[path[1]], strings.Split(m[2], ", ")...)
+			}
 		}
 	}
 	atLeast(t, "routes", len(all), 60)
