@@ -18,7 +18,7 @@ import (
 var doctorSpecs = []spec{{
 	name: "doctor", synopsis: "List the cluster's problems and their remedies",
 	help: "The exit status is 0 without problems, 2 with problems, and 1 if the agent cannot be\n" +
-		"asked. `berth host doctor` checks this host's resolver.",
+		"reached. `berth host doctor` checks this host's resolver.",
 	make: func() action { return new(doctorCommand) },
 }}
 
