@@ -5,9 +5,21 @@
 //
 // A fenced block with the words `sh run` is run once and must succeed; `sh look` is run again
 // until its output is what the following `output` block says, with `...` for anything; `sh agent`
-// is a command that goes on running, as in a terminal of its own; `sh fails` must fail. A `yaml` or
-// `json` block is a configuration that must validate. `sh move` needs several hosts, and is run by
-// TestMigrate in test/e2e; `sh hosts` likewise by test/hosts. Other blocks with `sh` are refused.
+// is a command that goes on running, as in a terminal of its own; `sh fails` must fail, and if an
+// `output` block follows, it is run again until it fails with that on its standard output and error.
+// A `yaml` or `json` block is a configuration that must validate. `sh move` needs several hosts, and
+// is run by TestMigrate in test/e2e; `sh hosts` likewise by test/hosts. Other blocks with `sh` are
+// refused.
+//
+// A page runs in one shell in the repository's root, unless its fences name hosts, as in
+// `sh run server-1 server-2`. Then every `sh run`, `sh look` and `sh fails` must do so, and runs on
+// those hosts in turn, as root in an empty directory. `yaml server-1` writes the block there, to the
+// file that its first line names: `# /etc/berth/FILE`. Readers do not see the names, so the prose
+// must give them. Each host is a set of namespaces in which the package's agent is running:
+// testdata/host has its files, and stand-ins for systemctl and journalctl.
+//
+// testdata/scaffold/NAME.sh prepares what docs/NAME.md takes for granted. With named hosts it runs on
+// each, before the agent starts.
 package docs
 
 import (
@@ -33,9 +45,20 @@ const root = "../.."
 
 // block is one fenced block of a page.
 type block struct {
-	line int
-	kind string // what stands behind the fence
-	text string
+	line  int
+	kind  string   // what stands behind the fence, without the hosts
+	hosts []string // where it runs or is written; none on a page with one shell
+	text  string
+}
+
+// openBlock begins a block with the words behind its fence.
+func openBlock(line int, words string) *block {
+	for _, kind := range []string{"sh run", "sh look", "sh fails", "yaml"} {
+		if hosts, ok := strings.CutPrefix(words, kind+" "); ok {
+			return &block{line: line, kind: kind, hosts: strings.Fields(hosts)}
+		}
+	}
+	return &block{line: line, kind: words}
 }
 
 // blocks reads the fenced blocks of a page.
@@ -49,7 +72,7 @@ func blocks(t *testing.T, page string) []block {
 		kind, fence := strings.CutPrefix(line, "```")
 		switch {
 		case open == nil && fence:
-			open = &block{line: i + 1, kind: kind}
+			open = openBlock(i+1, kind)
 		case open != nil && fence:
 			list = append(list, *open)
 			open = nil
@@ -108,51 +131,61 @@ func squeezed(s string) string {
 // ran counts the commands of all pages.
 var ran atomic.Int32
 
-// scaffold prepares what a page takes for granted on a reader's host. If docs/NAME.md has a
-// testdata/scaffold/NAME.sh, the page's shell runs that first, in the repository's root.
-func scaffold(t *testing.T, page string, sh *shell) {
+// scaffoldOf is the script testdata/scaffold/NAME.sh of docs/NAME.md, or empty.
+func scaffoldOf(t *testing.T, page string) string {
 	t.Helper()
 	name := strings.TrimSuffix(filepath.Base(page), ".md") + ".sh"
 	text, err := os.ReadFile(filepath.Join("testdata/scaffold", name))
-	if errors.Is(err, fs.ErrNotExist) {
-		return
+	if !errors.Is(err, fs.ErrNotExist) {
+		testutil.NoError(t, err)
 	}
-	testutil.NoError(t, err)
-	if out, err := sh.run(string(text)); err != nil {
-		t.Fatalf("the scaffold of %s: %v\n%s", page, err, out)
-	}
+	return string(text)
+}
+
+// scaffold prepares what a page takes for granted on a reader's host, in the repository's root.
+func scaffold(t *testing.T, page string, sh *shell) {
+	t.Helper()
+	sh.must("the scaffold of "+page, scaffoldOf(t, page))
 }
 
 // read runs the blocks of a page in a shell.
 func read(t *testing.T, page string, list []block, sh *shell) {
 	t.Helper()
 	scaffold(t, page, sh)
+	runBlocks(t, page, list, func(block) []*shell { return []*shell{sh} })
+}
+
+// runBlocks runs each block in the shells that where gives for it.
+func runBlocks(t *testing.T, page string, list []block, where func(block) []*shell) {
+	t.Helper()
 	count := 0
 	for i, b := range list {
 		at := fmt.Sprintf("%s:%d", page, b.line)
-		out, err := "", error(nil)
-		switch b.kind {
-		case "sh run":
-			out, err = sh.run(b.text)
-		case "sh fails":
-			if out, err = sh.run(b.text); err == nil {
-				t.Fatalf("%s: it does not fail:\n%s", at, out)
-			}
-			err = nil
-		case "sh agent":
-			sh.background(b.text)
-		case "sh look":
-			if i+1 == len(list) || list[i+1].kind != "output" {
+		hasOutput := i+1 < len(list) && list[i+1].kind == "output"
+		for _, sh := range where(b) {
+			switch {
+			case b.kind == "sh run":
+				sh.must(at, b.text)
+			case b.kind == "sh fails" && hasOutput:
+				sh.lookAtFailure(at, b.text, list[i+1].text)
+			case b.kind == "sh fails":
+				if out, err := sh.run(b.text); err == nil {
+					t.Fatalf("%s: it does not fail:\n%s", at, out)
+				}
+			case b.kind == "sh agent":
+				sh.background(b.text)
+			case b.kind == "sh look" && hasOutput:
+				sh.look(at, b.text, list[i+1].text)
+			case b.kind == "sh look":
 				t.Fatalf("%s: no output block follows", at)
+			case b.kind == "yaml" && len(b.hosts) > 0:
+				sh.writeConfig(at, b.text)
+				continue
+			default:
+				continue
 			}
-			sh.look(at, b.text, list[i+1].text)
-		default:
-			continue
+			count += b.commands()
 		}
-		if err != nil {
-			t.Fatalf("%s: %v\n%s", at, err, out)
-		}
-		count += b.commands()
 	}
 	ran.Add(int32(count))
 	t.Logf("%s: %d commands ran", page, count)
@@ -182,7 +215,7 @@ func pages(t *testing.T) []string {
 	return list
 }
 
-// Each page is read on a host of its own, with an engine of its own where it speaks of containers.
+// Each page is read on hosts of its own, with an engine of its own where it speaks of containers.
 // The recipes' stacks share one engine: TestStacks_RunAndSayWhatTheyShould runs them.
 func TestPages_EveryCommandWorks(t *testing.T) {
 	dockertest.Require(t)
@@ -199,6 +232,10 @@ func TestPages_EveryCommandWorks(t *testing.T) {
 			count++
 			t.Run(page, func(t *testing.T) {
 				t.Parallel()
+				if len(hostNames(list)) > 0 {
+					readOnHosts(t, page, list)
+					return
+				}
 				read(t, page, list, newShell(t, hostFor(t, list).command))
 			})
 		}
@@ -276,15 +313,19 @@ func TestPages_AreInTheREADME(t *testing.T) {
 	}
 }
 
-// Links between pages lead somewhere.
+// Links in all Markdown files lead to a file, and to a heading if they name one.
 func TestPages_LinksLeadSomewhere(t *testing.T) {
-	link := regexp.MustCompile(`\]\(([^)#:]+)(#[^)]*)?\)`)
-	for _, page := range append(pages(t), "docs/architecture.md", "docs/config.md", "docs/http-api.md", "packaging/ansible/README.md", "CONTRIBUTING.md") {
-		text, err := os.ReadFile(filepath.Join(root, page))
-		testutil.NoError(t, err)
-		for _, m := range link.FindAllSubmatch(text, -1) {
-			if _, err := os.Stat(filepath.Join(root, filepath.Dir(page), string(m[1]))); err != nil {
+	for _, page := range markdownFiles(t) {
+		text := codeSpan.ReplaceAllString(prose(t, page), "")
+		for _, m := range link.FindAllStringSubmatch(text, -1) {
+			target, anchor := page, m[2]
+			if m[1] != "" {
+				target = filepath.Join(filepath.Dir(page), m[1])
+			}
+			if _, err := os.Stat(filepath.Join(root, target)); err != nil {
 				t.Errorf("%s: the link to %s leads nowhere", page, m[1])
+			} else if anchor != "" && filepath.Ext(target) == ".md" && !slices.Contains(anchors(prose(t, target)), anchor) {
+				t.Errorf("%s: %s has no heading for #%s", page, target, anchor)
 			}
 		}
 	}

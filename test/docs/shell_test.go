@@ -94,6 +94,14 @@ func (s *shell) run(text string) (string, error) {
 	}
 }
 
+// must runs a block that has to succeed.
+func (s *shell) must(at, text string) {
+	s.t.Helper()
+	if out, err := s.run(text); err != nil {
+		s.t.Fatalf("%s: %v\n%s", at, err, out)
+	}
+}
+
 // look runs a block again and again until its output is as the page says.
 func (s *shell) look(at, text, want string) {
 	s.t.Helper()
@@ -107,6 +115,22 @@ func (s *shell) look(at, text, want string) {
 			err = fmt.Errorf("%s gives\n%s\nwant\n%s", at, out, want)
 		}
 		return err
+	})
+}
+
+// lookAtFailure runs a block again and again until it fails with the message that the page shows.
+func (s *shell) lookAtFailure(at, text, want string) {
+	s.t.Helper()
+	match := pattern(want)
+	testutil.Eventually(s.t, 30*time.Second, 100*time.Millisecond, func() error {
+		out, err := s.run("{\n" + text + "} 2>&1")
+		if err == nil {
+			return fmt.Errorf("%s does not fail:\n%s", at, out)
+		}
+		if !match.MatchString(squeezed(out)) {
+			return fmt.Errorf("%s gives\n%s\nwant\n%s", at, out, want)
+		}
+		return nil
 	})
 }
 
