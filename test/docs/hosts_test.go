@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"berth/internal/dockertest"
@@ -98,6 +99,9 @@ func (h *host) boot(t *testing.T, name, hostsFile string) *shell {
 		if t.Failed() {
 			log, _ := sh.run("tail -n 25 /run/berth.log") // an agent that never started has none
 			t.Logf("the log of %s:\n%s", name, log)
+		}
+		if h.engine == nil { // an agent that is asked to stop takes seconds to leave its cluster
+			endAll(t, h.netns, syscall.SIGKILL)
 		}
 	})
 	return sh

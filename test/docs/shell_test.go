@@ -163,7 +163,7 @@ type host struct {
 func newHost(t *testing.T) *host {
 	h := &host{netns: dockertest.Netns(t)}
 	h.env = append(os.Environ(), "DOCKER_HOST=unix:///nowhere/docker.sock", "TMPDIR="+t.TempDir())
-	t.Cleanup(func() { endAll(t, h.netns) })
+	t.Cleanup(func() { endAll(t, h.netns, syscall.SIGTERM, syscall.SIGKILL) })
 	return h
 }
 
@@ -203,9 +203,9 @@ func (h *host) prepare(t *testing.T, line string) {
 	}
 }
 
-// endAll ends what a page left running on its host.
-func endAll(t *testing.T, name string) {
-	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
+// endAll ends what a page left running on its host, with one signal after the other.
+func endAll(t *testing.T, name string, signals ...syscall.Signal) {
+	for _, sig := range signals {
 		deadline := time.Now().Add(5 * time.Second)
 		for first := true; first || time.Now().Before(deadline); first = false {
 			out, err := exec.Command("ip", "netns", "pids", name).Output()
