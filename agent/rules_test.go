@@ -57,7 +57,7 @@ func TestAgent_RegisterService_Refuses(t *testing.T) {
 		{target(berth.CheckTarget{OSService: "x", Interval: sec}), 400, "not implemented on this platform"},
 		{target(berth.CheckTarget{ScriptArgs: []string{"true"}, Interval: sec}), 500, "Scripts are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true"},
 		{target(berth.CheckTarget{DockerContainerID: "c", ScriptArgs: []string{"true"}, Interval: sec}), 500, "Scripts are disabled on this agent from remote calls"},
-		{target(berth.CheckTarget{TTL: sec, OutputMaxSize: 1 << 40}), 400, "use at most 1048576 bytes"},
+		{target(berth.CheckTarget{TTL: sec, OutputMaxSize: 1 << 30}), 400, "use at most 1048576 bytes"},
 		{withCheck(berth.CheckDefinition{ID: "c\x00d", CheckTarget: berth.CheckTarget{TTL: sec}}), 400, "zero byte; take it out"},
 		{withCheck(berth.CheckDefinition{Name: "c\x00d", CheckTarget: berth.CheckTarget{TTL: sec}}), 400, "zero byte; take it out"},
 		{withCheck(berth.CheckDefinition{ID: "_node_maintenance", CheckTarget: berth.CheckTarget{TTL: sec}}), 400, "Invalid check: ID"},

@@ -233,7 +233,7 @@ func (e *entry) copyBody(out []byte, size int) []byte {
 		return append(out, e.body[:size]...)
 	}
 	start, end := e.turns.start, e.turns.start+e.turns.size*e.turns.n
-	at := start + e.turns.size*(int(e.hits.Load())%e.turns.n)
+	at := start + e.turns.size*int(e.hits.Load()%uint32(e.turns.n))
 	out = append(out, e.body[:start]...)
 	out = append(out, e.body[at:end]...)
 	out = append(out, e.body[start:at]...)

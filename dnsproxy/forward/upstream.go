@@ -128,7 +128,7 @@ func (g *group) order(now time.Time) []*upstream {
 		slices.SortStableFunc(list, func(a, b *upstream) int { return int(a.srtt.Load()/1e5 - b.srtt.Load()/1e5) })
 		last := g.explored.Load()
 		if turn%50 == 0 || now.UnixNano()-last > int64(20*time.Second) && g.explored.CompareAndSwap(last, now.UnixNano()) {
-			n := 1 + int(turn/50)%(len(list)-1)
+			n := 1 + int(turn/50%uint64(len(list)-1))
 			list[0], list[n] = list[n], list[0]
 		}
 	}

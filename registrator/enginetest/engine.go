@@ -118,7 +118,7 @@ func (e *Engine) Create(c Container) string {
 	defer e.mu.Unlock()
 	e.next++
 	if c.ID == "" {
-		c.ID = fmt.Sprintf("%012x%052x", 0xc0000000+e.next, e.next)
+		c.ID = fmt.Sprintf("%012x%052x", 0xc0000000+int64(e.next), e.next)
 	}
 	if c.Name == "" {
 		c.Name = fmt.Sprintf("c%d", e.next)

@@ -42,7 +42,7 @@ func (p *pair) load() (value []byte, alike bool, err error) {
 			continue // the other copy has to do
 		}
 		n := int(binary.LittleEndian.Uint32(b[4:]))
-		if n > p.room-pairHead || binary.LittleEndian.Uint32(b) != crc32.Checksum(b[4:pairHead+n], castagnoli) {
+		if n < 0 || n > p.room-pairHead || binary.LittleEndian.Uint32(b) != crc32.Checksum(b[4:pairHead+n], castagnoli) {
 			continue
 		}
 		seq := binary.LittleEndian.Uint64(b[8:])

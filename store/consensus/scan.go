@@ -70,7 +70,7 @@ func (s *scan) write(from int) (end int, whole bool) {
 		switch {
 		case kind == segment.FrameCommit:
 			return at + 8, crc32.Checksum(s.file[from:at], castagnoli) == n
-		case kind != segment.FrameEntry && kind != segment.FrameIndex, int(n) > len(data):
+		case kind != segment.FrameEntry && kind != segment.FrameIndex, int64(n) > int64(len(data)):
 			return 0, false
 		case kind == segment.FrameEntry:
 			if typeOf(data[:n]) == raft.LogConfiguration {

@@ -46,6 +46,8 @@ type peer struct {
 	slots [connsPerPeer]slot
 }
 
+func (pr *peer) nextSlot() *slot { return &pr.slots[pr.next.Add(1)%connsPerPeer] }
+
 // slot is one connection. dial is held while it is opened, so that requests at the same time share it.
 type slot struct {
 	dial chan struct{} // 1 slot
@@ -147,7 +149,7 @@ func (p *pool) conn(ctx context.Context, addr string) (*clientConn, error) {
 		p.peers[addr] = pr
 	}
 	p.mu.Unlock()
-	s := &pr.slots[int(pr.next.Add(1))%connsPerPeer]
+	s := pr.nextSlot()
 	if cc := s.cc.Load(); cc != nil && cc.ReserveNewRequest() {
 		return cc, nil
 	}
