@@ -3,13 +3,14 @@
 #   docker build -t berth .                          the static binary on an empty image, not root
 #   docker build -t berth-dropin --target dropin .   in place of Consul's or registrator's image
 #
-# Both need a golang image. `make image` builds them from the local toolchain, for machines that
-# can pull nothing.
+# Both need a golang image. `make image` builds them from the local toolchain instead.
+# With BuildKit, --platform linux/arm64 or linux/arm/v7 cross-compiles. Only dropin needs emulation.
 ARG GO_IMAGE
 # The base of dropin. The classic builder builds that stage for the default target too, so a build
 # that names its own golang image needs no other one.
 ARG BASE_IMAGE=${GO_IMAGE:-alpine:3.22}
-FROM ${GO_IMAGE:-golang:1.26} AS build
+# The classic builder sets neither BUILDPLATFORM nor TARGETARCH. "linux" is the engine's own platform.
+FROM --platform=${BUILDPLATFORM:-linux} ${GO_IMAGE:-golang:1.26} AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
@@ -17,9 +18,12 @@ COPY . .
 # Without these, the version is that of internal/version/VERSION and the commit is the clone's HEAD.
 ARG VERSION
 ARG COMMIT
+ARG TARGETARCH
+ARG TARGETVARIANT
 RUN head=$(sed 's/^ref: //' .git/HEAD 2>/dev/null); \
     case $head in refs/*) head=$(cat ".git/$head" 2>/dev/null || sed -n "s| $head\$||p" .git/packed-refs) ;; esac; \
-    CGO_ENABLED=0 go build -trimpath -buildvcs=false -o /out/bin/berth \
+    case $TARGETARCH/$TARGETVARIANT in arm/v*) variant=GOARM=${TARGETVARIANT#v} ;; amd64/v*) variant=GOAMD64=$TARGETVARIANT ;; esac; \
+    env CGO_ENABLED=0 GOARCH=$TARGETARCH $variant go build -trimpath -buildvcs=false -o /out/bin/berth \
       -ldflags "-s -w -X main.version=${VERSION} -X berth/internal/version.commit=${COMMIT:-$head}" ./cmd/berth \
  && CGO_ENABLED=0 go run -trimpath ./internal/setcap /out/bin/berth \
  && sh packaging/image/layout.sh default /out/root \
