@@ -175,23 +175,10 @@ fuzz: ## each fuzz target for 30 seconds
 
 check: lint test race compat ## what CI runs
 
-image: ## the images `berth` and `berth-dropin` from the local toolchain
-	@VERSION=$(VERSION) scripts/packaging/image.sh berth
-	@VERSION=$(VERSION) scripts/packaging/image.sh berth-dropin dropin
-
 image-multistage: ## the Dockerfile as it is, with a stand-in for the golang image
 	@scripts/test/image-multistage.sh
 
-deb: ## dist/berth_VERSION_ARCH.deb
-	@VERSION=$(VERSION) scripts/packaging/deb.sh
-
-deb-test: deb ## install, service, upgrade, remove and purge in a Debian with systemd
-	@scripts/setup.sh debootstrap
-	@scripts/test/deb-test.sh
-
-ansible-test: build deb ## the Ansible role against four such machines
-	@scripts/setup.sh debootstrap ansible
-	@scripts/test/ansible-test.sh
+include packaging/packaging.mk
 
 clean:
 	rm -rf bin build dist

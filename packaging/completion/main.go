@@ -1,7 +1,7 @@
 // Command completion writes shell completions from what `berth` itself says of its commands: the
 // manual page names them, -help of each lists its options.
 //
-//	completion -berth bin/berth bash|zsh|fish
+//	completion -berth bin/berth DIRECTORY
 package main
 
 import (
@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -28,17 +29,36 @@ type option struct{ name, help string }
 func main() {
 	berth := flag.String("berth", "bin/berth", "the program to ask")
 	flag.Parse()
-	write := map[string]func([]command) string{"bash": bash, "zsh": zsh, "fish": fish}[flag.Arg(0)]
-	if write == nil || flag.NArg() != 1 {
-		fmt.Fprintln(os.Stderr, "usage: completion [-berth FILE] bash|zsh|fish")
+	if flag.NArg() != 1 {
+		fmt.Fprintln(os.Stderr, "usage: completion [-berth FILE] DIRECTORY")
 		os.Exit(2)
 	}
-	all, err := commandsOf(*berth)
-	if err != nil {
+	if err := write(*berth, flag.Arg(0)); err != nil {
 		fmt.Fprintln(os.Stderr, "completion:", err)
 		os.Exit(1)
 	}
-	fmt.Print(write(all))
+}
+
+// write puts each shell's file where that shell looks for it below a directory like /usr/share.
+func write(berth, share string) error {
+	all, err := commandsOf(berth)
+	if err != nil {
+		return err
+	}
+	for name, text := range map[string]string{
+		"bash-completion/completions/berth":    bash(all),
+		"zsh/site-functions/_berth":            zsh(all),
+		"fish/vendor_completions.d/berth.fish": fish(all),
+	} {
+		path := filepath.Join(share, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			return err
+		}
+		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 var (

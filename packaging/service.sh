@@ -1,0 +1,88 @@
+#!/bin/sh
+# Sets up berth's user, configuration and systemd service, or takes the service down. install.sh and
+# the rpm run it as root. The Debian package does the same in its maintainer scripts.
+#
+#   service.sh install|upgrade|remove PREFIX
+set -eu
+PATH=$PATH:/usr/sbin:/sbin
+action=$1 prefix=$2
+berth=$prefix/bin/berth
+
+fail() {
+	echo "berth: $*" >&2
+	exit 1
+}
+
+booted() { [ -d /run/systemd/system ]; }
+property() { systemctl show --value -p "$1" berth.service; }
+
+# Reports whether berth.service belongs to another installation.
+foreign_unit() {
+	booted && [ "$(property LoadState)" = loaded ] && ! property ExecStart | grep -qF "path=$berth ;"
+}
+
+configure() {
+	getent group berth >/dev/null || groupadd --system berth
+	getent passwd berth >/dev/null || useradd --system --gid berth --comment berth \
+		--home-dir /var/lib/berth --no-create-home --shell "$(command -v nologin || echo /bin/false)" berth
+	if getent group docker >/dev/null; then
+		usermod -aG docker berth
+	else
+		echo "There is no group docker. After installing Docker, run: usermod -aG docker berth && systemctl restart berth"
+	fi
+	install -d -o root -g berth -m 750 /etc/berth
+	# The example would change the meaning of any configuration that is there.
+	if [ -z "$(ls /etc/berth)" ]; then
+		install -o root -g berth -m 640 "$prefix/share/berth/berth.yaml" /etc/berth/
+		if [ ! -e /var/lib/berth/node-id ]; then
+			install -o root -g berth -m 640 "$prefix/share/berth/defaults.yaml" /etc/berth/00-defaults.yaml
+		fi
+	elif [ -f /etc/berth/berth.yaml ]; then
+		chown root:berth /etc/berth/berth.yaml
+		chmod 640 /etc/berth/berth.yaml
+	fi
+	# The place for backup.directory that the unit may write to.
+	[ -d /var/backups ] || install -d -m 755 /var/backups
+	if [ "$action" = install ] || [ ! -e /var/backups/berth ]; then
+		install -d -o berth -g berth -m 700 /var/backups/berth
+	fi
+}
+
+# `berth init` starts the unit but does not enable it, and the host's resolver must survive a reboot.
+start() {
+	if [ "$(systemctl is-enabled berth.service 2>/dev/null)" = masked ]; then
+		echo "berth.service is masked. To start it, run:"
+		echo "  systemctl unmask berth && '$prefix/share/berth/service.sh' install '$prefix'"
+		return
+	fi
+	# With its path, systemd also finds a unit outside its own directories.
+	systemctl --quiet --force enable "$prefix/lib/systemd/system/berth.service"
+	booted || return 0
+	systemctl restart berth.service || fail "the service did not start: see journalctl -u berth"
+	echo "The service is running. To start a secured cluster or join one, run as root: $berth init"
+}
+
+case $action in
+install | upgrade)
+	if booted; then systemctl daemon-reload; fi
+	if foreign_unit; then
+		echo "$(property FragmentPath) runs another program than $berth, and was left alone."
+		exit 0
+	fi
+	configure
+	if [ "$action" = install ]; then
+		start
+	elif booted; then
+		systemctl try-restart berth.service || fail "the service did not restart: see journalctl -u berth"
+	fi
+	;;
+remove)
+	if foreign_unit; then exit 0; fi
+	if [ -e /var/lib/berth/host-dns.json ]; then
+		"$berth" host uninstall || fail "nothing was removed, because this host still resolves through berth"
+	fi
+	if booted && [ "$(property LoadState)" = loaded ]; then systemctl stop berth.service; fi
+	systemctl --quiet disable berth.service 2>/dev/null || true # there may be no systemd, or no unit
+	;;
+*) fail "usage: $0 install|upgrade|remove PREFIX" ;;
+esac
