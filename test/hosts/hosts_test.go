@@ -21,41 +21,10 @@ import (
 
 	"berth/internal/notify"
 	"berth/internal/testutil"
+	"berth/test/hosts/lab"
 )
 
 var clients = flag.Bool("clients", false, "join host-2 and host-3 as clients")
-
-// page has the commands of docs/three-hosts.md.
-type page struct {
-	t        *testing.T
-	commands []string
-	unused   map[string]bool
-}
-
-func readPage(t *testing.T) *page {
-	text, err := os.ReadFile(filepath.Join(root, "docs/three-hosts.md"))
-	testutil.NoError(t, err)
-	_, block, _ := strings.Cut(string(text), "```sh hosts\n")
-	block, _, _ = strings.Cut(block, "```")
-	p := &page{t: t, unused: map[string]bool{}}
-	for line := range strings.Lines(block) {
-		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
-			p.commands, p.unused[line] = append(p.commands, line), true
-		}
-	}
-	return p
-}
-
-// command returns the page's first command that starts with prefix.
-func (p *page) command(prefix string) string {
-	p.t.Helper()
-	i := slices.IndexFunc(p.commands, func(c string) bool { return strings.HasPrefix(c, prefix) })
-	if i < 0 {
-		p.t.Fatalf("the page has no command %q", prefix)
-	}
-	delete(p.unused, p.commands[i])
-	return p.commands[i]
-}
 
 // receiver takes the notifications about crashes.
 type receiver struct {
@@ -83,7 +52,7 @@ func newReceiver(t *testing.T, ip string) *receiver {
 
 func (r *receiver) await(t *testing.T, want ...string) {
 	t.Helper()
-	testutil.Eventually(t, patience, 100*time.Millisecond, func() error {
+	testutil.Eventually(t, lab.Patience, 100*time.Millisecond, func() error {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if !slices.Equal(r.events, want) {
@@ -98,31 +67,34 @@ const healthy = `out=$(berth doctor) || [ $? = 2 ]; echo "$out"; ! echo "$out" |
 
 func TestThreeHosts(t *testing.T) {
 	const oldVersion, newVersion = "0.2.0~a", "0.2.0~b"
-	l, doc := newLab(t), readPage(t)
-	h1, h2, h3 := l.newHost(1), l.newHost(2), l.newHost(3)
-	all, backends := []*host{h1, h2, h3}, []*host{h2, h3}
-	l.build(oldVersion, newVersion)
-	tr, hooks := newTraffic(l), newReceiver(t, l.address(1))
-	install := func(h *host, version string) {
-		h.sh("rm -f berth_*.deb; cp /shared/berth_" + version + "_*.deb .; " + doc.command("apt-get install"))
+	l, doc := lab.New(t), lab.ReadPage(t, "docs/three-hosts.md")
+	h1, h2, h3 := l.NewHost(1), l.NewHost(2), l.NewHost(3)
+	all, backends := []*lab.Host{h1, h2, h3}, []*lab.Host{h2, h3}
+	for _, version := range []string{oldVersion, newVersion} {
+		lab.Must(t, "make", "-s", "deb", "VERSION="+version, "DIST="+l.Shared, "GZIP_LEVEL=0")
 	}
-	deploy := func(h *host) {
-		h.sh(doc.command("docker run"))
-		h.sh(doc.command("berth wait"))
+	l.BuildWebapp()
+	tr, hooks := newTraffic(l), newReceiver(t, l.Address(1))
+	install := func(h *lab.Host, version string) {
+		h.Sh("rm -f berth_*.deb; cp /shared/berth_" + version + "_*.deb .; " + doc.Command("apt-get install"))
+	}
+	deploy := func(h *lab.Host) {
+		h.Sh(doc.Command("docker run"))
+		h.Sh(doc.Command("berth wait"))
 	}
 	// whole waits until the datacenter can take the next failure.
 	whole := func() {
-		h1.await(healthy)
-		h1.await("berth wait -timeout 5s -count 2 web.service.consul")
+		h1.Await(healthy)
+		h1.Await("berth wait -timeout 5s -count 2 web.service.consul")
 		if !*clients {
-			h1.await("berth operator autopilot state | grep 'Failure Tolerance: *1'")
+			h1.Await("berth operator autopilot state | grep 'Failure Tolerance: *1'")
 		}
 		tr.settle()
 	}
 	for _, h := range all {
-		h.env = []string{"IMAGE=webapp", "WEBHOOK=" + hooks.url, "INTERVAL=2s"}
-		h.await("docker info")
-		h.importImages()
+		h.Env = []string{"IMAGE=webapp", "WEBHOOK=" + hooks.url, "INTERVAL=2s"}
+		h.Await("docker info")
+		h.ImportImages()
 		tr.lookUpOnHost(h, "upstream", "example.com")
 	}
 	tr.lookUpInContainer(h1, "upstream", "example.com") // so host-1 has a past
@@ -135,55 +107,55 @@ func TestThreeHosts(t *testing.T) {
 	}
 
 	tr.begin("init")
-	printed := h1.sh(doc.command("berth init -yes"))
+	printed := h1.Sh(doc.Command("berth init -yes"))
 	token := regexp.MustCompile(`(?m)^ *berth init -join (\S+)`).FindStringSubmatch(printed)
 	if token == nil {
 		t.Fatalf("no line for other hosts in:\n%s", printed)
 	}
 
-	for _, printed := range []string{printed, h1.sh(doc.command("berth init -yes"))} {
+	for _, printed := range []string{printed, h1.Sh(doc.Command("berth init -yes"))} {
 		if !strings.Contains(printed, "One step is left") {
 			t.Fatalf("Docker has a container, and init does not ask for its restart:\n%s", printed)
 		}
 	}
-	h1.await("berth doctor | grep 'Containers on host-1 do not ask berth yet'")
-	h1.sh(doc.command("systemctl restart docker"))
+	h1.Await("berth doctor | grep 'Containers on host-1 do not ask berth yet'")
+	h1.Sh(doc.Command("systemctl restart docker"))
 
-	h1.sh("berth operator autopilot set-config -server-stabilization-time 1s") // to save the test 20 s
+	h1.Sh("berth operator autopilot set-config -server-stabilization-time 1s") // to save the test 20 s
 
 	tr.begin("two joins")
 	for _, h := range backends {
-		join := doc.command("berth init -join")
+		join := doc.Command("berth init -join")
 		if *clients {
 			join = strings.Replace(join, " -server", "", 1)
 		}
-		h.sh("TOKEN=" + token[1] + "; " + join)
+		h.Sh("TOKEN=" + token[1] + "; " + join)
 		tr.lookUpInContainer(h, "upstream", "example.com")
 	}
 	for _, h := range all {
-		h.sh(doc.command(`echo "notify`) + "\n" + doc.command(`echo "backup`))
-		h.sh("echo 'notify: {delay: 1s}' >/etc/berth/sooner.yaml; " + doc.command("berth reload"))
+		h.Sh(doc.Command(`echo "notify`) + "\n" + doc.Command(`echo "backup`))
+		h.Sh("echo 'notify: {delay: 1s}' >/etc/berth/sooner.yaml; " + doc.Command("berth reload"))
 	}
 
 	tr.begin("deploy")
 	for _, h := range backends {
 		deploy(h)
 	}
-	h3.sh("docker run -d --name pay -p 8082:8080 -l SERVICE_8080_NAME=pay -l SERVICE_8080_CHECK_HTTP=/health webapp; berth wait pay")
+	h3.Sh("docker run -d --name pay -p 8082:8080 -l SERVICE_8080_NAME=pay -l SERVICE_8080_CHECK_HTTP=/health webapp; berth wait pay")
 	for _, h := range all {
-		h.sh("berth wait pay.service.consul; " + doc.command("getent"))
-		for _, lookUp := range []func(*host, string, ...string){tr.lookUpOnHost, tr.lookUpInContainer} {
+		h.Sh("berth wait pay.service.consul; " + doc.Command("getent"))
+		for _, lookUp := range []func(*lab.Host, string, ...string){tr.lookUpOnHost, tr.lookUpInContainer} {
 			lookUp(h, "web", "web.service.consul", "web")
 			lookUp(h, "pay", "pay.service.consul") // which has one instance
 		}
 	}
-	startHAProxy(h1)
-	tr.request("http://" + h1.ip + ":8080/")
+	startHAProxy(t, h1)
+	tr.request("http://" + h1.IP + ":8080/")
 	whole()
 
 	tr.begin("redeploy")
 	for _, h := range backends {
-		h.sh(doc.command("docker stop"))
+		h.Sh(doc.Command("docker stop"))
 		deploy(h)
 	}
 	whole()
@@ -191,59 +163,57 @@ func TestThreeHosts(t *testing.T) {
 	tr.begin("upgrade")
 	for _, h := range all {
 		install(h, newVersion)
-		h.await("berth health")
+		h.Await("berth health")
 		if h == h1 {
-			h2.await(doc.command("berth doctor") + " | grep 'several versions'")
+			h2.Await(doc.Command("berth doctor") + " | grep 'several versions'")
 		}
 	}
-	h1.await(fmt.Sprintf("[ $(berth members | grep -c %s) = 3 ]", newVersion))
+	h1.Await(fmt.Sprintf("[ $(berth members | grep -c %s) = 3 ]", newVersion))
 	whole()
 
 	tr.begin("kill -9")
 	for _, h := range all {
-		h.sh(`kill -9 "$(systemctl show -p MainPID --value berth)"`)
-		h.await("[ $(systemctl show -p NRestarts --value berth) = 1 ] && berth health")
+		h.Sh(`kill -9 "$(systemctl show -p MainPID --value berth)"`)
+		h.Await("[ $(systemctl show -p NRestarts --value berth) = 1 ] && berth health")
 		whole()
 	}
 
 	tr.begin("reboot")
-	h2.sh("mkdir /run/data; docker run -d --name db --restart always --mount type=bind,src=/run/data,dst=/data " +
+	h2.Sh("mkdir /run/data; docker run -d --name db --restart always --mount type=bind,src=/run/data,dst=/data " +
 		"-p 8083:8080 -l SERVICE_8080_NAME=db webapp")
-	h2.reboot() // which empties /run
-	h1.await("berth doctor | grep -A3 'Container db failed to start on host-2' | grep /run/data")
-	h2.sh("docker rm db")
+	h2.Reboot() // which empties /run
+	h1.Await("berth doctor | grep -A3 'Container db failed to start on host-2' | grep /run/data")
+	h2.Sh("docker rm db")
 	whole()
 
 	tr.begin("crash")
 	tr.stopLookups("pay", all...)
-	_, _ = http.Post("http://"+h3.ip+":8082/crash", "", nil) // it ends without a response
-	h2.await("berth doctor | grep -A3 'Container pay crashed on host-3' | grep 'exited with code 1'")
+	_, _ = http.Post("http://"+h3.IP+":8082/crash", "", nil) // it ends without a response
+	h2.Await("berth doctor | grep -A3 'Container pay crashed on host-3' | grep 'exited with code 1'")
 	hooks.await(t, "opened pay 1")
-	h3.sh("docker start pay; berth wait pay")
+	h3.Sh("docker start pay; berth wait pay")
 	hooks.await(t, "opened pay 1", "closed pay 1")
 	whole()
 
 	tr.begin("restore")
-	h1.sh("berth kv put colour blue; sleep 1; touch written")
-	h1.await("find /var/backups/berth -name '*.snap' -newer written | grep .")
-	h1.sh("rm /etc/berth/backup.yaml; berth reload; berth kv put colour red")
-	h1.sh(doc.command("berth snapshot restore"))
-	testutil.Equal(t, h1.sh("berth kv get colour"), "blue")
+	h1.Sh("berth kv put colour blue; sleep 1; touch written")
+	h1.Await("find /var/backups/berth -name '*.snap' -newer written | grep .")
+	h1.Sh("rm /etc/berth/backup.yaml; berth reload; berth kv put colour red")
+	h1.Sh(doc.Command("berth snapshot restore"))
+	testutil.Equal(t, h1.Sh("berth kv get colour"), "blue")
 	whole()
 
-	for command := range doc.unused {
-		t.Errorf("the page's command was not run: %s", command)
-	}
+	doc.RequireAllUsed()
 }
 
 // startHAProxy runs Debian's service with the recipe's configuration.
-func startHAProxy(h *host) {
-	recipe, err := os.ReadFile(filepath.Join(root, "compose/haproxy/haproxy.cfg"))
-	testutil.NoError(h.t, err)
+func startHAProxy(t *testing.T, h *lab.Host) {
+	recipe, err := os.ReadFile(filepath.Join(lab.Root, "compose/haproxy/haproxy.cfg"))
+	testutil.NoError(t, err)
 	config := strings.ReplaceAll(string(recipe), "10.21.1.53", "127.0.0.1")
-	h.sh("cat >/etc/haproxy/haproxy.cfg <<'END'\n" + config + "END\nsystemctl start haproxy")
-	testutil.Eventually(h.t, patience, 100*time.Millisecond, func() error {
-		resp, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Get("http://" + h.ip + ":8080/")
+	h.Sh("cat >/etc/haproxy/haproxy.cfg <<'END'\n" + config + "END\nsystemctl start haproxy")
+	testutil.Eventually(t, lab.Patience, 100*time.Millisecond, func() error {
+		resp, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Get("http://" + h.IP + ":8080/")
 		if err == nil {
 			resp.Body.Close()
 			if resp.StatusCode != http.StatusOK {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"berth/internal/testutil"
+	"berth/test/hosts/lab"
 )
 
 // lookupScript asks glibc for each name in turn, and logs when it asked, for how long, and the result.
@@ -43,7 +44,7 @@ type sample struct {
 
 // traffic runs lookups and requests, and counts them by step.
 type traffic struct {
-	*lab
+	*lab.Lab
 	steps   []step
 	stopped []string // how the names of finished logs end
 
@@ -57,9 +58,9 @@ type step struct {
 	began time.Time
 }
 
-func newTraffic(l *lab) *traffic {
-	testutil.NoError(l.t, os.WriteFile(filepath.Join(l.shared, "lookups.py"), []byte(lookupScript), 0o644))
-	return &traffic{lab: l, stop: func() {}}
+func newTraffic(l *lab.Lab) *traffic {
+	testutil.NoError(l.T, os.WriteFile(filepath.Join(l.Shared, "lookups.py"), []byte(lookupScript), 0o644))
+	return &traffic{Lab: l, stop: func() {}}
 }
 
 func lookupCommand(log string, names []string) string {
@@ -67,22 +68,22 @@ func lookupCommand(log string, names []string) string {
 }
 
 // lookUpOnHost starts lookups, which start again after a reboot.
-func (tr *traffic) lookUpOnHost(h *host, id string, names ...string) {
-	h.sh(fmt.Sprintf(`
+func (tr *traffic) lookUpOnHost(h *lab.Host, id string, names ...string) {
+	h.Sh(fmt.Sprintf(`
 		printf '[Unit]\nAfter=nss-lookup.target\n[Service]\nExecStart=%s\n[Install]\nWantedBy=multi-user.target\n' >/etc/systemd/system/lookups-%s.service
-		systemctl -q enable --now lookups-%[2]s`, lookupCommand(h.name+"-host-"+id, names), id))
+		systemctl -q enable --now lookups-%[2]s`, lookupCommand(h.Name+"-host-"+id, names), id))
 }
 
 // lookUpInContainer does the same in a container, whose first act at boot is a lookup.
-func (tr *traffic) lookUpInContainer(h *host, id string, names ...string) {
-	h.sh("docker run -d --init --restart always -v /usr:/usr:ro -v /shared:/shared --name lookups-" + id +
-		" glibc " + lookupCommand(h.name+"-container-"+id, names))
+func (tr *traffic) lookUpInContainer(h *lab.Host, id string, names ...string) {
+	h.Sh("docker run -d --init --restart always -v /usr:/usr:ro -v /shared:/shared --name lookups-" + id +
+		" glibc " + lookupCommand(h.Name+"-container-"+id, names))
 }
 
 // stopLookups ends those for a name that is about to go.
-func (tr *traffic) stopLookups(id string, hosts ...*host) {
+func (tr *traffic) stopLookups(id string, hosts ...*lab.Host) {
 	for _, h := range hosts {
-		h.sh(fmt.Sprintf("systemctl -q disable --now lookups-%s; docker rm -f lookups-%[1]s", id))
+		h.Sh(fmt.Sprintf("systemctl -q disable --now lookups-%s; docker rm -f lookups-%[1]s", id))
 	}
 	tr.stopped = append(tr.stopped, id+".log")
 }
@@ -118,19 +119,19 @@ func (tr *traffic) request(url string) {
 		}
 	})
 	tr.stop = sync.OnceFunc(func() { close(done); wg.Wait() })
-	tr.t.Cleanup(tr.stop)
+	tr.T.Cleanup(tr.stop)
 }
 
 func (tr *traffic) begin(name string) {
-	tr.t.Log(time.Now().Format(time.TimeOnly), name)
+	tr.T.Log(time.Now().Format(time.TimeOnly), name)
 	tr.steps = append(tr.steps, step{name, time.Now()})
 }
 
 func (tr *traffic) lookups() (all []sample) {
-	files, _ := filepath.Glob(filepath.Join(tr.shared, "*.log"))
+	files, _ := filepath.Glob(filepath.Join(tr.Shared, "*.log"))
 	for _, file := range files {
 		data, err := os.ReadFile(file)
-		testutil.NoError(tr.t, err)
+		testutil.NoError(tr.T, err)
 		for line := range strings.Lines(string(data)) {
 			s := sample{source: filepath.Base(file)}
 			var at int64
@@ -147,7 +148,7 @@ func (tr *traffic) lookups() (all []sample) {
 // settle waits until all sources of lookups have worked since now, so that each step is seen by all.
 func (tr *traffic) settle() {
 	since := time.Now()
-	testutil.Eventually(tr.t, patience, 200*time.Millisecond, func() error {
+	testutil.Eventually(tr.T, lab.Patience, 200*time.Millisecond, func() error {
 		later := map[string]int{}
 		for _, s := range tr.lookups() {
 			if later[s.source] += 0; s.at.After(since) {
