@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tries the package in a Debian with systemd: install, files, service, rights, reload, upgrade,
-# remove, purge. Each line it prints was checked; the first that fails ends it. OLD_DEB may name the
-# package of an older release in dist, to try the upgrade from that too.
+# remove, purge. Each line it prints was checked; the first that fails ends it. OLD_DEB may name
+# packages of older releases in dist, to try the upgrade from those too.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 deb=$(ls -t dist/berth_*_"$(dpkg --print-architecture)".deb | head -n 1)
@@ -103,10 +103,12 @@ ok "nothing is left" sh '! ls -d /etc/berth /var/lib/berth /usr/bin/berth /lib/s
 ok "the user is gone" sh '! getent passwd berth && ! getent group berth'
 ok "dpkg knows nothing of it" sh '! dpkg-query -W berth 2>/dev/null | grep .'
 
-if [ -n "${OLD_DEB:-}" ]; then
-	ok "dpkg -i of the older release" inside dpkg -i "/dist/$(basename "$OLD_DEB")"
+for old in ${OLD_DEB:-}; do
+	ok "dpkg -i of $old" inside dpkg -i "/dist/$(basename "$old")"
 	soon "it works" inside berth health
 	ok "the upgrade does not wait for its stop timeout" sh "timeout 19 dpkg -i /dist/$(basename "$deb")"
+	ok "the unchanged configuration is the new one" sh '! dpkg --verify berth | grep /etc/berth'
 	ok "it adds no defaults" sh '[ ! -e /etc/berth/00-defaults.yaml ]'
 	report "no lookup is lost in the next restart" no_lookup_lost "systemctl restart berth"
-fi
+	ok "dpkg -P" inside dpkg -P berth
+done

@@ -14,6 +14,7 @@ func TestWordSize_PairWithACorruptLength(t *testing.T) {
 	c := &caching{disk: make([]byte, 256)}
 	p := pair{f: c, room: 128}
 	testutil.NoError(t, p.store([]byte("vote"), true))
+	testutil.NoError(t, c.Sync()) // the second copy
 	c.disk[7] |= 0x80
 	p = pair{f: c, room: 128}
 	got, _, err := p.load()
