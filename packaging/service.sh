@@ -74,6 +74,8 @@ install | upgrade)
 		start
 	elif booted; then
 		systemctl try-restart berth.service || fail "the service did not restart: see journalctl -u berth"
+		systemctl --quiet is-active berth.service ||
+			echo "The service is not running. To start it, run: systemctl enable --now '$prefix/lib/systemd/system/berth.service'"
 	fi
 	;;
 remove)

@@ -71,11 +71,15 @@ compile() { # ARCH
 
 # The manual page and the completions come from the binary that runs here.
 describe() {
-	local berth=$stages/$native/bin/berth
-	rm -rf "$stages/share"
+	local berth=$stages/$native/bin/berth inputs
+	# Asking each command for its options takes seconds.
+	inputs=$(cksum "$berth" packaging/completion/*.go "scripts/packaging/${0##*/}")
+	if [ "$inputs" = "$(cat "$stages/described" 2>/dev/null)" ]; then return; fi
+	rm -rf "$stages/share" "$stages/described"
 	mkdir -p "$stages/share/man/man1"
 	env -i "$berth" docs man >"$stages/share/man/man1/berth.1"
 	"$go" run -exec 'env -i' ./packaging/completion -berth "$berth" "$stages/share"
+	echo "$inputs" >"$stages/described"
 }
 
 stage() { # ARCH
