@@ -1,7 +1,7 @@
 # Installation, packages and images: docs/install.md. The scripts read these variables, which make
 # passes on from its command line: PREFIX, DESTDIR, SERVICE, ARCH, HOMEPAGE, DIST, GZIP_LEVEL.
 
-.PHONY: all install uninstall dist deb image deb-test ansible-test install-test dist-test
+##@ Install and package (docs/install.md)
 
 # `sudo make install` compiles nothing, so a plain `make` prepares all that it needs.
 .DEFAULT_GOAL := all
@@ -37,9 +37,9 @@ ansible-test: build deb ## the Ansible role against four such machines
 
 install-test: hosts-image ## docs/install.md on a host with systemd: deb, rpm, tarball and source; needs root
 	@scripts/test/debroot.sh build/debroot/rpm rpm rpm-common
-	$(GO) test -vet off -tags hosts -timeout 20m -count=1 -run TestInstall ./test/install $(INSTALL_ARGS)
+	$(GOTEST) -tags hosts -timeout 20m -run TestInstall ./test/install $(INSTALL_ARGS)
 
 dist-test: ## the files of `make dist`: contents, reproducibility, and the arm agents under qemu-user
 	@scripts/test/debroot.sh build/debroot/rpm rpm rpm-common
 	@scripts/test/debroot.sh build/debroot/qemu qemu-user
-	$(GO) test -vet off -tags hosts -timeout 20m -count=1 -run TestDist ./test/install $(INSTALL_ARGS)
+	$(GOTEST) -tags hosts -timeout 20m -run TestDist ./test/install $(INSTALL_ARGS)

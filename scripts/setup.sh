@@ -1,9 +1,17 @@
 #!/usr/bin/env bash
-# Makes this machine ready for `make demo` and `make test`: Go, a C compiler for the race
-# detector, and a Docker engine that answers. Needs root and apt for what is missing; without
-# them it says exactly what is missing and exits 1. Arguments are further Debian packages.
+# Makes this machine ready for demos and tests: Go, a Docker engine that answers, and the Debian
+# packages in the arguments. Needs root and apt for what is missing; without them it says what is
+# missing and exits 1. With --optional only Go is required, unless CI=true.
+#
+#   scripts/setup.sh [--optional] [PACKAGE...]
 set -euo pipefail
 cd "$(dirname "$0")/.."
+
+optional=
+if [ "${1:-}" = --optional ]; then
+	shift
+	[ "${CI:-}" = true ] || optional=1
+fi
 
 say() { printf '==> %s\n' "$*" >&2; }
 missing=()
@@ -22,7 +30,7 @@ install() { # package...
 		apt update -qq || true
 		updated=1
 	fi
-	DEBIAN_FRONTEND=noninteractive apt install -y -qq --no-install-recommends "$@"
+	DEBIAN_FRONTEND=noninteractive apt install -y -qq --no-install-recommends "$@" || missing+=("$@")
 }
 need() { # command package
 	command -v "$1" >/dev/null || install "$2"
@@ -49,7 +57,6 @@ if ! command -v go >/dev/null && [ -x /usr/local/go/bin/go ]; then
 elif ! command -v go >/dev/null; then
 	missing+=("Go 1.26 or newer from https://go.dev/dl")
 fi
-need gcc gcc
 need make make
 for p in "$@"; do
 	# Debian's package conflicts with Docker's own plugin.
@@ -70,5 +77,6 @@ fi
 if [ ${#missing[@]} -gt 0 ]; then
 	printf 'missing on this machine:\n' >&2
 	printf '  - %s\n' "${missing[@]}" >&2
-	exit 1
+	if [ -z "$optional" ] || ! command -v go >/dev/null; then exit 1; fi
+	say "continuing: tests that need these will be skipped"
 fi

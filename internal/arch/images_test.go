@@ -21,7 +21,7 @@ var ownImage = regexp.MustCompile(`^"?(berth\b|\$image\b|\$1\b|\$\{1:-berth\b|\$
 // An image stays in the user's engine, where one named nginx:1.27 would pass for the official one.
 func TestScripts_NameImagesAfterBerth(t *testing.T) {
 	eachFile(t, func(name, text string) {
-		if filepath.Ext(name) != ".sh" && name != "Makefile" && name != ".ci/run" {
+		if ext := filepath.Ext(name); ext != ".sh" && ext != ".mk" && name != "Makefile" && name != ".ci/run" {
 			return
 		}
 		for line := range strings.Lines(strings.ReplaceAll(text, "\\\n", " ")) {

@@ -7,6 +7,9 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 image=berth-stack-${1:-debian}:12
 tar=build/${1:-debian}12.tar
+mkdir -p build
+exec 9>"$tar.lock" # another suite may be building it
+flock 9
 if docker image inspect "$image" >/dev/null 2>&1; then exit 0; fi
 command -v debootstrap >/dev/null || { echo "debian-image: needs debootstrap: apt-get install debootstrap" >&2; exit 1; }
 if [ ! -f "$tar" ]; then
@@ -15,7 +18,6 @@ if [ ! -f "$tar" ]; then
 	trap 'rm -rf "$dir"' EXIT
 	debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,adduser,python3-minimal,python3-apt,iproute2,procps,ca-certificates,man-db"${2:+,$2}" \
 		bookworm "$dir/root" "$mirror" >"$dir/log" 2>&1 || { tail "$dir/log" >&2; exit 1; }
-	mkdir -p build
 	tar -C "$dir/root" -cf "$tar.part" .
 	mv "$tar.part" "$tar"
 fi

@@ -1,0 +1,89 @@
+package main
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+)
+
+type syncBuffer struct {
+	mu sync.Mutex
+	strings.Builder
+}
+
+func (b *syncBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.Builder.Write(p)
+}
+
+func (b *syncBuffer) WriteString(s string) (int, error) { return b.Write([]byte(s)) }
+
+var project = map[string]string{
+	"go.mod": "module sample\n\ngo 1.26\n",
+	"Makefile": `good: ; go test -vet off $(JSON) -run 'Passes|Skips' .
+nothing: ; go test -vet off $(JSON) -run Skips .
+bad: ; go test -vet off $(JSON) -run 'Passes|Fails' .
+dies: ; go test -vet off $(JSON) -run Exits .
+typo: ; go test -vet off $(JSON) ./broken
+script: ; echo the script complains; false
+`,
+	"broken/b_test.go": "package broken\nvar _ = missing\n",
+	"a_test.go": `package sample
+import ("os"; "testing")
+func TestPasses(t *testing.T) { t.Log("chatter"); t.Run("sub", func(*testing.T) {}) }
+func TestSkips(t *testing.T) { t.Log("chatter"); t.Skip("needs root\nand more") }
+func TestFails(t *testing.T) { t.Run("sub", func(t *testing.T) { t.Error("got 1, want 2") }) }
+func TestExits(t *testing.T) { t.Log("last words"); os.Exit(3) }
+`,
+}
+
+func TestRunAll(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("MAKEFLAGS", "")
+	for name, text := range project {
+		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	interrupted, cancel := context.WithCancel(t.Context())
+	cancel()
+	for _, c := range []struct {
+		ctx           context.Context
+		targets, idle string
+		pass          bool
+		want          []string
+	}{
+		{t.Context(), "good nothing", "", true, []string{
+			`ok  \tsample`, `Skipped:\n  needs root\n      TestSkips\n`,
+			`passed +make good .* 1 passed, 1 skipped`, `skipped +make nothing`, `PASS in \w+\n$`,
+		}},
+		{t.Context(), "bad dies typo", "", false, []string{
+			`got 1, want 2`, `last words`, `undefined: missing`,
+			`FAILED +make bad .* 1 passed, failed: TestFails\n`, `FAIL: bad, dies, typo, after \w+\n$`,
+		}},
+		{t.Context(), "", "script", false, []string{`the script complains`, `FAIL: script,`}},
+		{interrupted, "good", "", false, []string{`FAIL: good,`}},
+	} {
+		var out syncBuffer
+		r := runner{make: "make", out: &out}
+		if got := r.runAll(c.ctx, strings.Fields(c.targets), strings.Fields(c.idle)); got != c.pass {
+			t.Errorf("%s %s: passed is %v:\n%s", c.targets, c.idle, got, out.String())
+		}
+		for _, want := range c.want {
+			if !regexp.MustCompile(want).MatchString(out.String()) {
+				t.Errorf("%s %s: the output lacks %q:\n%s", c.targets, c.idle, want, out.String())
+			}
+		}
+		if strings.Contains(out.String(), "chatter") {
+			t.Errorf("%s: the output has that of tests that did not fail:\n%s", c.targets, out.String())
+		}
+	}
+}

@@ -1,0 +1,36 @@
+##@ Benchmarks (docs/speed.md)
+
+bench-latency: build ## container start to name, stop to gone, on real containers
+	$(GO) test -vet off -tags e2e -run '^$$' -bench 'Container|RemoveAtOnce' -benchtime 1x -v ./test/e2e
+
+bench-cluster: build ## bootstrap, failover, and replicated writes
+	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables
+	BERTH_REQUIRE_FAULT=1 BERTH_FIGURES=1 $(GO) test -vet off -tags fault -timeout 15m -count=1 -v -run 'TestFigure|ThreeServersForm|LeaderKilled|AllServersGone' ./test/fault
+
+# More agents, and an older binary beside this one: make bench-scale AGENTS=200 BASELINE=/path/to/berth
+AGENTS ?= 100
+bench-scale: build ## 1,000 simulated hosts, then AGENTS=100 real agents
+	@scripts/setup.sh iproute2 iptables chromium
+	BERTH_REQUIRE_FAULT=1 BERTH_REQUIRE_DOCKER=1 BERTH_FIGURES=1 BERTH_AGENTS=$(AGENTS) BERTH_BASELINE=$(abspath $(BASELINE)) \
+		$(GO) test -vet off -tags fault -timeout 30m -count=1 -v -run 'TestScale|TestAgents' ./test/fault
+
+bench-dns: build ## DNS beside dnsmasq, unbound and a no-op server
+	@BERTH_NO_DOCKER=1 scripts/setup.sh dnsmasq-base iproute2
+	@test/bench/dns/bench.sh
+
+bench-ui: build ## the web UI with 10,000 instances
+	@BERTH_NO_DOCKER=1 scripts/setup.sh chromium
+	cd test/browser && $(GO) test -run '^$$' -bench . -benchtime 3x
+
+bench-api: build ## the HTTP API beside a no-op server; tokens, blocking queries, checks
+	@BERTH_NO_DOCKER=1 scripts/setup.sh curl
+	@test/bench/api/bench.sh
+	@test/bench/api/bench.sh tokens
+	@test/bench/api/bench.sh -blocked 10000 | tail -n 1
+	@test/bench/api/bench.sh -checks 2000 | tail -n 1
+
+bench-rest: build ## CPU and memory of idle agents
+	@test/bench/rest/bench.sh
+
+bench-growth: build ## CPU and memory at ten times the size; GROWTH_ARGS='-only kv' filters
+	@$(GO) run ./test/bench/growth -baseline '$(BASELINE)' $(GROWTH_ARGS) $(BINARY)

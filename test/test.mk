@@ -1,0 +1,113 @@
+# Vet is left to `make lint`. internal/suites sets JSON.
+GOTEST      = $(GO) test $(JSON) -vet off -count=1
+SUITES      = MAKE='$(MAKE_COMMAND)' $(GO) run ./internal/suites
+TAGS       := e2e,fault,hosts,releases
+STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
+
+# In CI, a test that lacks root or an engine fails instead of being skipped.
+ifeq ($(CI),true)
+export BERTH_REQUIRE_DOCKER := 1
+endif
+
+##@ Tests (CONTRIBUTING.md)
+
+test: ## unit and e2e-quick; skips and lists what needs root or Docker, unless CI=true
+	@scripts/setup.sh --optional curl iproute2 iptables
+	@echo '==> compiling'
+	@$(MAKE) -s build
+	@$(GO) list -test -export -tags e2e ./... >/dev/null # compilers would disturb clusters under test
+	@$(SUITES) unit e2e-quick
+
+test-all: test ## test, then lint and the long suites; needs root and Debian
+	@scripts/setup.sh curl iproute2 iptables chromium debootstrap gcc
+	@for tag in fault releases; do $(GO) list -test -export -tags $$tag ./test/$$tag >/dev/null; done
+	@BERTH_REQUIRE_DOCKER=1 SOAK=3m FAULT_ARGS='-skip TestSchedule' $(SUITES) -idle 'ahead lint' \
+		e2e-long docs fault engine-oldest browser releases hosts soak install-test race compat image-multistage
+
+check: test-all
+
+# Most packages wait more than they compute.
+unit: ## the tests of all packages
+	$(GOTEST) -timeout 10m -p 4 -parallel 4 ./...
+
+e2e: build ## the binary with real Docker engines, DNS clients and databases
+	$(GOTEST) -tags e2e -timeout 25m -parallel 4 ./test/e2e
+
+QUICK := TestContainer_|TestEngine_[^S]|TestServer_|TestAgent_|TestHistory_|TestLimits_At
+e2e-quick: build ## of e2e, containers' life cycle, crashes and limits; the manual's links and examples
+	$(GOTEST) -tags e2e -timeout 10m -parallel 2 -run '$(QUICK)|TestPages_' -skip TestPages_EveryCommand ./test/e2e ./test/docs
+
+e2e-long: build ## the rest of e2e
+	$(GOTEST) -tags e2e -timeout 25m -parallel 4 -skip '$(QUICK)' ./test/e2e
+
+engine-oldest: build ## containers' life cycle on Docker 20.10
+	BERTH_TEST_ENGINE=bookworm BERTH_REQUIRE_DOCKER=1 $(GOTEST) -tags e2e -timeout 10m \
+		-run 'TestContainer_|TestEngine_|TestNetworks_' -skip Storm ./test/e2e
+
+engine-newest: build ## unit, e2e and docs on the Docker and Compose of Debian unstable; not in test-all
+	BERTH_TEST_ENGINE=unstable BERTH_REQUIRE_DOCKER=1 $(SUITES) docs e2e unit
+
+browser: build ## the web UI in Chromium, with real agents and containers
+	@scripts/setup.sh chromium
+	cd test/browser && BERTH_REQUIRE_DOCKER=1 $(GOTEST) -timeout 10m .
+
+docs: build ## every command of the manual, and the demos
+	@scripts/setup.sh curl iproute2 iptables
+	BERTH_REQUIRE_DOCKER=1 $(GOTEST) -tags e2e -timeout 25m -parallel 2 ./test/docs
+
+FAULT_DURATION ?= 1m
+fault: build ## every promised failure on real processes, then random ones; BERTH_SEED=N repeats a schedule
+	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables
+	BERTH_FLIPS=300 $(GOTEST) -run Flip ./store/consensus
+	BERTH_REQUIRE_FAULT=1 BERTH_REQUIRE_DOCKER=1 BERTH_FAULT_DURATION=$(FAULT_DURATION) \
+		$(GOTEST) -tags fault -timeout 30m -parallel 64 $(FAULT_ARGS) ./test/fault
+
+SOAK ?= 60m
+soak: build ## random failures under load, for SOAK=60m
+	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables
+	BERTH_REQUIRE_FAULT=1 BERTH_FAULT_DURATION=$(SOAK) $(GOTEST) -tags fault -timeout 90m -v -run TestSchedule ./test/fault
+
+hosts-image:
+	@scripts/setup.sh debootstrap
+	@scripts/test/debian-image.sh host docker.io,iptables,haproxy,dnsmasq-base >/dev/null
+
+hosts: hosts-image ## docs/three-hosts.md on hosts with systemd and the package; HOSTS_ARGS=-clients joins clients
+	$(GOTEST) -tags hosts -timeout 20m -v ./test/hosts $(HOSTS_ARGS)
+
+releases: ## the data, interfaces and upgrades of earlier releases, built from the git history
+	$(GOTEST) -tags releases -timeout 15m ./test/releases
+
+# Packages whose own code starts no goroutine are left out, and so is test support.
+RACE = $(filter-out $(addprefix berth/,internal/arch internal/dockertest registrator/labels), \
+	$(shell $(GO) list ./registrator/... ./store/... ./agent/... ./dnsproxy/... ./httpapi/... ./internal/...))
+# The skipped tests run in `make unit`. For the first, raft 1.8.0 reads a peer's ID without its lock (updateLastAppended)
+# while an address change writes the same ID, and Go cannot suppress a single report. The others are slow and sequential.
+RACE_SKIP := AllServersRestartWithNewAddresses|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave
+race: ## the components under the race detector
+	@BERTH_NO_DOCKER=1 scripts/setup.sh gcc
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -timeout 15m -parallel 4 -skip '$(RACE_SKIP)' $(RACE)
+
+compat: build ## third-party Consul clients against the binary
+	test/compat/run.sh $(or $(JSON),-v)
+
+image-multistage: ## the Dockerfiles with the classic builder
+	@scripts/test/image-multistage.sh
+
+# What the later suites of test-all need.
+ahead: hosts-image
+	@test/compat/run.sh prepare
+	@CGO_ENABLED=1 $(GO) list -race -test -export $(RACE) >/dev/null
+
+lint: ## gofmt, vet, staticcheck, shellcheck, eslint, tsc and the import rules
+	@bad=$$(gofmt -l .); test -z "$$bad" || { echo "not formatted: $$bad" >&2; exit 1; }
+	$(GO) vet -tags $(TAGS) ./...
+	$(GO) -C test/browser vet .
+	$(GO) -C packaging/pack vet .
+	$(GO) run $(STATICCHECK) -tags $(TAGS) ./...
+	$(GO) test -vet off ./internal/arch
+	@BERTH_NO_DOCKER=1 scripts/setup.sh shellcheck
+	git ls-files '*.sh' | grep -vxFf .ci/shellcheck-exempt | xargs shellcheck
+	scripts/test/lint-js.sh
+
+fuzz: ## each fuzz target for 30 seconds; not in test-all
+	@scripts/test/fuzz.sh 30s
