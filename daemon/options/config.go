@@ -238,6 +238,6 @@ type Leave struct {
 	OnTerminate     bool          `key:"leave_on_terminate" doc:"leave the cluster on SIGTERM; unset: true for clients, false for servers"`
 	OnRestart       bool          // leave_on_terminate is set to true, not only by default
 	SkipOnInterrupt bool          `key:"skip_leave_on_interrupt" doc:"stop without leaving on SIGINT; unset: false for clients, true for servers"`
-	DrainTime       time.Duration `key:"performance.leave_drain_time" initial:"5s" doc:"how long a leaving server keeps serving"`
+	DrainTime       time.Duration `key:"performance.leave_drain_time" initial:"5s" doc:"how long a leaving agent waits after taking its services out of DNS"`
 	AutoReload      bool          `key:"auto_reload_config" flag:"auto-reload-config" doc:"reload when a configuration file changes"`
 }

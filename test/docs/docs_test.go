@@ -8,8 +8,8 @@
 // is a command that goes on running, as in a terminal of its own; `sh fails` must fail, and if an
 // `output` block follows, it is run again until it fails with that on its standard output and error.
 // A `yaml` or `json` block is a configuration that must validate. `sh move` needs several hosts, and
-// is run by TestMigrate in test/e2e; `sh hosts` likewise by test/hosts. Other blocks with `sh` are
-// refused.
+// is run by TestMigrate in test/e2e; `sh hosts` likewise by test/hosts and test/install. Other blocks
+// with `sh` are refused.
 //
 // A page runs in one shell in the repository's root, unless its fences name hosts, as in
 // `sh run server-1 server-2`. Then every `sh run`, `sh look` and `sh fails` must do so, and runs on
@@ -284,11 +284,13 @@ func TestPages_SettingsExist(t *testing.T) {
 		"accepted_payload_size": true, "last_known": true, "group_add": true, "my_app": true, // HAProxy's, a value, Docker's, and a service
 		"net.ipv4.neigh.default.gc_thresh2": true, "gc_thresh3": true, // the kernel's
 	}
-	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z0-9_.*]+)`").FindAllSubmatch(settings, -1) {
-		path := strings.Split(string(m[1]), ".")
-		for i := range path {
-			known[strings.Join(path[i:], ".")] = true
-			known[strings.Join(path[:i+1], ".")] = true
+	for _, m := range regexp.MustCompile("(?m)^\\| (`[^|]+)").FindAllSubmatch(settings, -1) {
+		for _, key := range regexp.MustCompile("`([a-z0-9_.*]+)`").FindAllSubmatch(m[1], -1) {
+			path := strings.Split(string(key[1]), ".")
+			for i := range path {
+				known[strings.Join(path[i:], ".")] = true
+				known[strings.Join(path[:i+1], ".")] = true
+			}
 		}
 	}
 	for _, page := range []string{"docs/dns.md", "docs/security.md", "docs/clusters.md", "docs/migration-dnsmasq.md", "docs/limits.md"} {

@@ -9,7 +9,8 @@
 // registrations, KV reads and writes, transactions and locks while faults come at random. Each run
 // also adds, removes and replaces a server, fills a disk and makes partial partitions; with an odd
 // seed it upgrades the servers from the last release. At the end it compares the servers' state
-// hashes, and each client's DNS with the leader's.
+// hashes, and each client's DNS with the leader's. Keys must be linearizable, no acknowledged write
+// or registration may be lost, every DNS query (one each 5 ms) must be answered, and no process may grow.
 //
 //	BERTH_SEED            the schedules to run, such as 7 or 1-20 or 3,8; default: a random one
 //	BERTH_FAULT_PARALLEL  how many run at once; default 2
