@@ -117,6 +117,7 @@ func TestInstall(t *testing.T) {
 	m.works(t, "/usr/bin/berth")
 	refused(t, "the package berth is installed")(m.Try(inCheckout + "make install"))
 	refused(t, "belongs to the package")(m.Try(inCheckout + "make uninstall PREFIX=/usr"))
+	m.Sh("mv /etc/berth/berth.yaml /etc/berth/mine.yaml; dpkg -i berth_*.deb; mv /etc/berth/mine.yaml /etc/berth/berth.yaml")
 	m.Sh(page.Command("sudo apt-get remove"))
 	m.removed(t)
 	m.Sh("apt-get purge -y berth")
