@@ -90,18 +90,20 @@ See also the [differences](../httpapi/DESIGN.md#differences-from-consul), the [l
 - Both maintenance endpoints take ` + "`for=30m`" + ` (1s to 720h). The check then has ` + "`Until`" + `, the end in Unix nanoseconds,
   and ` + "`By`" + `, the requester's AccessorID.
 - With ` + "`?writable`" + `, ` + "`/v1/catalog/services`" + `, ` + "`/v1/catalog/service/`" + ` and the instance and check lists under ` + "`/v1/health/`" + `
-  include services that the token may write. Of unreadable nodes they show only the name.
+  include services that the token may write. For a node that it may not read, they show only the name.
 
-The first three also need service:read, for a container on each of its services. A container without services, or a DNS
-name other than ` + "`NAME.service.DOMAIN`" + `, needs it on all services; such a name also needs node:read on all nodes.
+The explain endpoints show a container if the token has service:read on each of its services, or on all services if it
+has none. Resolving ` + "`NAME.service.DOMAIN`" + ` needs read access to the service and its nodes; other names need it to all
+services and nodes.
 
 ## Endpoints
 
-A name follows a trailing slash. GET implies HEAD, and every endpoint accepts OPTIONS. A path with an empty or dot segment
-is redirected (301 for reads, 307 for writes), unless something is stored under it, its slashes are percent-encoded, or
-the request writes or deletes keys.
+A path that ends in a slash takes a name. GET implies HEAD, and every endpoint accepts OPTIONS. A path with an empty or
+dot segment is redirected to the clean path (301 for reads, 307 for writes). It is taken literally if something is stored
+under it, its slashes are percent-encoded, or the request writes or deletes keys.
 
-- **agent** is the one that receives the request. **by read mode** is the leader, or any agent with ` + "`?stale`" + `.
+- **agent** is the one that receives the request. **by read mode** is the leader, or with ` + "`?stale`" + ` any agent that has
+  the data.
 - **dc=** selects a datacenter. **node=** selects that node's agent: 404 if there is none, 503 if it does not respond.
 - Permissions apply with [ACLs](access-control.md): on the **named** object, or on the **local** node of the serving
   agent. A **filtered** list omits what the token may not read. Without ACLs, ` + "`/v1/acl/`" + ` endpoints return 401, except the status.

@@ -6,7 +6,8 @@ func Reference() string { return table().Reference(introduction) }
 const introduction = `# Configuration
 
 Configure an agent with ` + "`-dev`" + `, files, environment variables and flags. They apply in this order, and ` + "`-hcl`" + ` last.
-Later values replace earlier ones; lists are appended and maps merged. ` + "`berth validate FILE...`" + ` checks files.
+Later values replace earlier ones; lists are appended and maps merged. A list that you set replaces its default.
+` + "`berth validate FILE...`" + ` checks files.
 ` + "`berth reload`" + ` or SIGHUP applies the keys marked reloadable, or nothing if a file has an error. Other keys need a restart.
 
 Durations look like ` + "`10s`" + `. Addresses may be go-sockaddr templates such as ` + "`{{ GetInterfaceIP \"eth0\" }}`" + `.
@@ -23,15 +24,15 @@ for all files, and reads a directory's files whatever their extension.
   Outside strings, a curly quote is an error, and in YAML also a no-break space.
 - In HCL, repeated sections merge, repeated service, check or watches blocks form a list, and repeated lists are joined.
   Of other repeated keys, and of services or checks with one ID, the last wins, with a warning. YAML refuses repeated keys.
-- Consul's files work. A limit or interval that berth cannot use, such as 0 or -1, is replaced with a warning.
+- Consul's files work. For a limit or interval that it cannot use, such as 0 or -1, berth warns and uses another value.
   As in Consul, ` + "`acl_datacenter`" + ` enables ACLs unless ` + "`acl.enabled`" + ` is set.
 
 ## The advertise address
 
-Without ` + "`advertise_addr`" + ` and ` + "`bind_addr`" + `, an agent keeps its previous address, or else takes that interface's new one.
-Otherwise it takes the host's only address of the first available kind: private IPv4, public IPv4, unique local IPv6,
-global IPv6. Container bridges and temporary IPv6 addresses do not count. It never moves by itself from IPv4 to IPv6,
-or to a VPN interface (wg*, tun*, tap*, tailscale*, zt*, nebula*).
+Without ` + "`advertise_addr`" + ` and ` + "`bind_addr`" + `, an agent keeps its previous address. If that is gone, it takes the new address
+of the same interface. Failing that, it takes the first kind that the host has: private IPv4, public IPv4, unique local
+IPv6, global IPv6. Several addresses of that kind stop the start. Container bridges and temporary IPv6 addresses do not
+count. An agent never moves by itself from IPv4 to IPv6, or to a VPN interface (wg*, tun*, tap*, tailscale*, zt*, nebula*).
 
 ## Environment variables
 
