@@ -69,7 +69,7 @@ func (c *initCommand) flags(f *flagSet) {
 	f.BoolVar(&c.o.Server, "server", false, "join as a server; a cluster should have three or five")
 	f.StringVar(&c.o.Advertise, "advertise", "",
 		"IP address or interface at which other hosts reach this one; empty chooses")
-	f.BoolVar(&c.yes, "yes", false, "also run `berth host install`, without prompting")
+	f.BoolVar(&c.yes, "yes", false, "also run `berth host install`, without prompting, and restart Docker if it has no containers")
 	f.BoolVar(&c.o.DryRun, "dry-run", false, "check everything and show the plan, but change nothing")
 }
 

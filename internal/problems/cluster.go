@@ -99,7 +99,7 @@ func (f *Facts) leaderFindings() (list []Problem) {
 		list = append(list, Problem{
 			ID: newID(KindCluster, what), Kind: KindCluster, Severity: Critical,
 			What: strings.ToUpper(what[:1]) + what[1:], Why: why,
-			Remedy: "Follow the steps above; docs/troubleshooting.md has more.",
+			Remedy: "Follow the steps above; docs/clusters.md has more.",
 		})
 	}
 	return list

@@ -41,7 +41,6 @@ type runner struct {
 
 // runAll runs every target, prints the summary, and reports whether all passed.
 func (r runner) runAll(ctx context.Context, targets, idle []string) bool {
-	began := time.Now()
 	suites := make([]*suite, len(targets)+len(idle))
 	var wg sync.WaitGroup
 	wg.Go(func() {
@@ -58,7 +57,7 @@ func (r runner) runAll(ctx context.Context, targets, idle []string) bool {
 		})
 	}
 	wg.Wait()
-	return summarize(r.out, suites, time.Since(began))
+	return summarize(r.out, suites)
 }
 
 // run runs one target. The binary is built already, and must not change under other suites.

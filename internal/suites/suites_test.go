@@ -63,14 +63,14 @@ func TestRunAll(t *testing.T) {
 	}{
 		{t.Context(), "good nothing", "", true, []string{
 			`ok  \tsample`, `Skipped:\n  needs root\n      TestSkips\n`,
-			`passed +make good .* 1 passed, 1 skipped`, `skipped +make nothing`, `PASS in \w+\n$`,
+			`passed +make good .* 1 passed, 1 skipped`, `skipped +make nothing`, `\nPASS\n$`,
 		}},
 		{t.Context(), "bad dies typo", "", false, []string{
 			`got 1, want 2`, `last words`, `undefined: missing`,
-			`FAILED +make bad .* 1 passed, failed: TestFails\n`, `FAIL: bad, dies, typo, after \w+\n$`,
+			`FAILED +make bad .* 1 passed, failed: TestFails\n`, `FAIL: bad, dies, typo\n$`,
 		}},
-		{t.Context(), "", "script", false, []string{`the script complains`, `FAIL: script,`}},
-		{interrupted, "good", "", false, []string{`FAIL: good,`}},
+		{t.Context(), "", "script", false, []string{`the script complains`, `FAIL: script\n`}},
+		{interrupted, "good", "", false, []string{`FAIL: good\n`}},
 	} {
 		var out syncBuffer
 		r := runner{make: "make", out: &out}

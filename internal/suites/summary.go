@@ -11,7 +11,7 @@ import (
 )
 
 // summarize prints the skipped tests and then a line for each suite. It reports whether all passed.
-func summarize(w io.Writer, suites []*suite, took time.Duration) bool {
+func summarize(w io.Writer, suites []*suite) bool {
 	printSkipped(w, suites)
 	fmt.Fprintln(w, "\nSummary:")
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
@@ -27,10 +27,10 @@ func summarize(w io.Writer, suites []*suite, took time.Duration) bool {
 	}
 	table.Flush()
 	if len(broken) > 0 {
-		fmt.Fprintf(w, "FAIL: %s, after %v\n", strings.Join(broken, ", "), took.Round(time.Second))
+		fmt.Fprintf(w, "FAIL: %s\n", strings.Join(broken, ", "))
 		return false
 	}
-	fmt.Fprintf(w, "PASS in %v\n", took.Round(time.Second))
+	fmt.Fprintln(w, "PASS")
 	return true
 }
 
