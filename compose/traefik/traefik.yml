@@ -1,7 +1,7 @@
 # Traefik reads the catalog of any berth, and so serves the containers of all hosts.
 entryPoints:
   web: {address: ":80"}
-api: {insecure: true}                    # the dashboard at port 8080
+api: {insecure: true}                    # for the demo only: the dashboard at port 8080, without a password
 providers:
   consulCatalog:
     endpoint: {address: "10.21.5.53:8500"}
