@@ -58,11 +58,13 @@ elif ! command -v go >/dev/null; then
 	missing+=("Go 1.26 or newer from https://go.dev/dl")
 fi
 need make make
+wanted=()
 for p in "$@"; do
 	# Debian's package conflicts with Docker's own plugin.
 	if [ "$p" = docker-compose ] && docker compose version >/dev/null 2>&1; then continue; fi
-	dpkg-query -W -f='${Status}' "$p" 2>/dev/null | grep -q 'ok installed' || install "$p"
+	dpkg-query -W -f='${Status}' "$p" 2>/dev/null | grep -q 'ok installed' || wanted+=("$p")
 done
+[ ${#wanted[@]} = 0 ] || install "${wanted[@]}"
 if [ "${BERTH_NO_DOCKER:-}" != 1 ]; then
 	need docker docker.io
 	if can_install; then need docker docker-cli; fi # a package of its own since Debian 13

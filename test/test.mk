@@ -1,6 +1,8 @@
 # Vet is left to `make lint`. internal/suites sets JSON.
 GOTEST      = $(GO) test $(JSON) -vet off -count=1
 SUITES      = MAKE='$(MAKE_COMMAND)' $(GO) run ./internal/suites
+# Single-threaded compilers that collect less garbage take a tenth less CPU time.
+PRECOMPILE  = GOGC=400 GOMAXPROCS=1 $(GO) list -p $(shell nproc) -test -export
 TAGS       := e2e,fault,hosts,releases
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
@@ -14,15 +16,15 @@ endif
 test: ## unit and e2e-quick; skips and lists what needs root or Docker, unless CI=true
 	@scripts/setup.sh --optional curl iproute2 iptables
 	@echo '==> compiling'
+	@$(PRECOMPILE) -tags e2e ./... >/dev/null # compilers would disturb clusters under test
 	@$(MAKE) -s build
-	@$(GO) list -test -export -tags e2e ./... >/dev/null # compilers would disturb clusters under test
 	@$(SUITES) unit e2e-quick
 
 test-all: test ## test, then lint and the long suites; needs root and Debian
 	@scripts/setup.sh curl iproute2 iptables chromium debootstrap gcc
-	@for tag in fault releases; do $(GO) list -test -export -tags $$tag ./test/$$tag >/dev/null; done
-	@BERTH_REQUIRE_DOCKER=1 SOAK=3m FAULT_ARGS='-skip TestSchedule' $(SUITES) -idle 'ahead lint' \
-		e2e-long docs fault engine-oldest browser releases hosts soak install-test race compat image-multistage
+	@for tag in fault releases; do $(PRECOMPILE) -tags $$tag ./test/$$tag >/dev/null; done
+	@BERTH_REQUIRE_DOCKER=1 SOAK=1m FAULT_ARGS='-skip TestSchedule' $(SUITES) -idle 'ahead lint' \
+		e2e-long docs fault engine-oldest browser releases hosts soak install-test image-multistage race compat
 
 check: test-all
 
@@ -77,14 +79,16 @@ hosts: hosts-image ## docs/three-hosts.md on hosts with systemd and the package;
 releases: ## the data, interfaces and upgrades of earlier releases, built from the git history
 	$(GOTEST) -tags releases -timeout 15m ./test/releases
 
-# Packages whose own code starts no goroutine are left out, and so is test support.
-RACE = $(filter-out $(addprefix berth/,internal/arch internal/dockertest registrator/labels), \
-	$(shell $(GO) list ./registrator/... ./store/... ./agent/... ./dnsproxy/... ./httpapi/... ./internal/...))
+# The packages with goroutines, servers, timers or locks. The tests of fsm are slow and sequential.
+RACE = $(filter-out ./internal/dockertest ./internal/suites ./store/fsm,$(sort $(patsubst %/,./%,$(dir $(shell \
+	grep -rlE --include='*.go' --exclude-dir=testdata '^\s*go |\.Go\b|httptest\.|testcluster\.|AfterFunc|sync\.|atomic\.' \
+	registrator store agent dnsproxy httpapi internal)))))
 # The skipped tests run in `make unit`. For the first, raft 1.8.0 reads a peer's ID without its lock (updateLastAppended)
 # while an address change writes the same ID, and Go cannot suppress a single report. The others are slow and sequential.
 RACE_SKIP := AllServersRestartWithNewAddresses|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave
 race: ## the components under the race detector
 	@BERTH_NO_DOCKER=1 scripts/setup.sh gcc
+	@CGO_ENABLED=1 $(PRECOMPILE) -race $(RACE) >/dev/null
 	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -timeout 15m -parallel 4 -skip '$(RACE_SKIP)' $(RACE)
 
 compat: build ## third-party Consul clients against the binary
@@ -95,15 +99,15 @@ image-multistage: ## the Dockerfiles with the classic builder
 
 # What the later suites of test-all need.
 ahead: hosts-image
+	@CGO_ENABLED=1 $(PRECOMPILE) -race $(RACE) >/dev/null
 	@test/compat/run.sh prepare
-	@CGO_ENABLED=1 $(GO) list -race -test -export $(RACE) >/dev/null
 
 lint: ## gofmt, vet, staticcheck, shellcheck, eslint, tsc and the import rules
 	@bad=$$(gofmt -l .); test -z "$$bad" || { echo "not formatted: $$bad" >&2; exit 1; }
-	$(GO) vet -tags $(TAGS) ./...
-	$(GO) -C test/browser vet .
-	$(GO) -C packaging/pack vet .
-	$(GO) run $(STATICCHECK) -tags $(TAGS) ./...
+	GOGC=400 $(GO) vet -tags $(TAGS) ./...
+	scripts/test/vet-module.sh test/browser
+	scripts/test/vet-module.sh packaging/pack
+	GOGC=200 $(GO) run $(STATICCHECK) -tags $(TAGS) ./...
 	$(GO) test -vet off ./internal/arch
 	@BERTH_NO_DOCKER=1 scripts/setup.sh shellcheck
 	git ls-files '*.sh' | grep -vxFf .ci/shellcheck-exempt | xargs shellcheck

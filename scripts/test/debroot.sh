@@ -12,6 +12,13 @@ flock 9
 if [ -f "$dir/.complete" ] && [ "$(cat "$dir/.complete")" = "$*" ]; then exit 0; fi
 command -v apt-get >/dev/null || { echo "debroot: needs apt-get of Debian or Ubuntu to fetch $*" >&2; exit 1; }
 
+# Debian's images turn apt's cache off, and then each call parses all package lists.
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/berth/apt
+mkdir -p "$cache"
+cached=(-o "Dir::Cache::pkgcache=$cache/pkgcache.bin" -o "Dir::Cache::srcpkgcache=$cache/srcpkgcache.bin")
+apt-cache() { command apt-cache "${cached[@]}" "$@"; }
+apt-get() { command apt-get "${cached[@]}" "$@"; }
+
 if ! apt-cache show "$@" >/dev/null 2>&1; then
 	apt-get update -qq >/dev/null 2>&1 || { echo "debroot: apt-get update failed: run it as root, then again" >&2; exit 1; }
 fi

@@ -26,9 +26,15 @@ unpack victoria-metrics usr victoria-metrics/usr
 unpack prometheus usr/bin/promtool promtool
 collection=ansible_collections/community/general
 unpack ansible "usr/lib/python3/dist-packages/$collection" "$collection"
-[ -x "$tools/consul-template" ] || GOBIN=$tools go install github.com/hashicorp/consul-template@v0.41.1
-go -C test/compat/modules test -c -o "$tools/modules.test" .
-go -C test/compat vet -tags programs ./... # which also compiles the dependencies
+# The clients take far longer to compile than to run, so they are not optimized.
+unoptimized=('-gcflags=all=-N -l -dwarf=false' -gcflags=std=-dwarf=false)
+(
+	GOFLAGS="$(go env GOFLAGS) -p=$(nproc)"
+	export GOFLAGS GOGC=400 GOMAXPROCS=1
+	[ -x "$tools/consul-template" ] || GOBIN=$tools go install "${unoptimized[@]}" github.com/hashicorp/consul-template@v0.41.1
+	go -C test/compat/modules test "${unoptimized[@]}" -vet off -c -o "$tools/modules.test" .
+	scripts/test/vet-module.sh test/compat "${unoptimized[@]}" -tags programs # which also compiles the dependencies
+)
 if [ "${1:-}" = prepare ]; then exit 0; fi
 
 scripts/setup.sh
@@ -37,4 +43,4 @@ say "recorded exchanges"
 go test -vet off -count=1 -run TestBinary_ ./httpapi
 say "clients"
 cd test/compat
-go test -vet off -tags programs -count=1 -parallel 4 -timeout 8m "$@" ./...
+go test "${unoptimized[@]}" -vet off -tags programs -count=1 -parallel 4 -timeout 8m "$@" ./...

@@ -106,7 +106,7 @@ func (s *shell) must(at, text string) {
 func (s *shell) look(at, text, want string) {
 	s.t.Helper()
 	match := pattern(want)
-	testutil.Eventually(s.t, 30*time.Second, 100*time.Millisecond, func() error {
+	testutil.Eventually(s.t, 30*time.Second, 300*time.Millisecond, func() error {
 		out, err := s.run(text)
 		if err != nil {
 			return fmt.Errorf("%s: %w\n%s", at, err, out)
@@ -122,7 +122,7 @@ func (s *shell) look(at, text, want string) {
 func (s *shell) lookAtFailure(at, text, want string) {
 	s.t.Helper()
 	match := pattern(want)
-	testutil.Eventually(s.t, 30*time.Second, 100*time.Millisecond, func() error {
+	testutil.Eventually(s.t, 30*time.Second, 300*time.Millisecond, func() error {
 		out, err := s.run("{\n" + text + "} 2>&1")
 		if err == nil {
 			return fmt.Errorf("%s does not fail:\n%s", at, out)

@@ -69,7 +69,7 @@ func (m *machine) sh(script string) string {
 // await repeats a script until it succeeds and its output matches.
 func (m *machine) await(script, pattern string) {
 	m.t.Helper()
-	testutil.Eventually(m.t, soon, 100*time.Millisecond, func() error {
+	testutil.Eventually(m.t, soon, 250*time.Millisecond, func() error {
 		out, err := m.try(script)
 		if err == nil && !regexp.MustCompile(pattern).MatchString(out) {
 			err = fmt.Errorf("%s: no %q in\n%s", script, pattern, out)
