@@ -69,7 +69,7 @@ func TestClient_SaysThatEntriesAreMissing(t *testing.T) {
 		_, _ = w.Write([]byte(`[]`))
 	}))
 	defer a.Close()
-	for _, command := range [][]string{{"members"}, {"catalog", "nodes"}} {
+	for _, command := range [][]string{{"members"}, {"catalog", "nodes"}, {"explain", "web"}, {"explain", "-node", "h"}} {
 		if r := berthCommand(t, []string{"BERTH_HTTP_ADDR=" + a.URL}, "", command...); !strings.Contains(r.stderr, "The request had no token") {
 			t.Errorf("%s without a token: %+v", command, r)
 		}

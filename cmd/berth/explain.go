@@ -74,11 +74,13 @@ func (c *explainCommand) run(e *env, args []string) int {
 	}
 	switch {
 	case len(found) == 0 && container != "":
-		return e.errorf("No container %q: no host that answers knows this name or ID", container)
+		e.nothing(fmt.Sprintf("No container %q: no host that answers knows this name or ID", container))
+		return 1
 	case len(found) == 0 && len(silent) > 0:
 		return 1
 	case len(found) == 0 && c.node != "":
-		return e.errorf("No containers on a host %q; `berth members` lists the hosts", c.node)
+		e.nothing(fmt.Sprintf("No containers on a host %q; `berth members` lists the hosts", c.node))
+		return 1
 	case len(found) == 0:
 		return e.nothing("No containers.")
 	case container == "":
