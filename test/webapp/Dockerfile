@@ -1,5 +1,5 @@
 # The small web server of the demos and stacks. scripts/demo/webapp.sh builds the same from the local
-# toolchain, for machines that can pull nothing.
+# toolchain.
 ARG GO_IMAGE=golang:1.26
 FROM ${GO_IMAGE} AS build
 WORKDIR /src
