@@ -19,9 +19,9 @@ import (
 	"testing"
 	"time"
 
+	"berth/internal/lab"
 	"berth/internal/notify"
 	"berth/internal/testutil"
-	"berth/test/hosts/lab"
 )
 
 var clients = flag.Bool("clients", false, "join host-2 and host-3 as clients")

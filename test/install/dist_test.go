@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"berth/internal/lab"
 	"berth/internal/testutil"
 	"berth/internal/version"
-	"berth/test/hosts/lab"
 )
 
 // target is an architecture by the name that each tool has for it.

@@ -7,8 +7,8 @@ import (
 	"runtime"
 	"testing"
 
+	"berth/internal/lab"
 	"berth/internal/testutil"
-	"berth/test/hosts/lab"
 )
 
 const (
