@@ -22,6 +22,9 @@ const (
 	// rivalAfter separates a cluster that runs beside a client's own from one that has replaced
 	// it: gossip needs less to notice that the old servers are gone.
 	rivalAfter = time.Minute
+
+	// joinTakes bounds the time between the first and the last member that a join delivers.
+	joinTakes = 10 * time.Second
 )
 
 // home is the cluster whose servers this agent uses. It matters only while gossip has servers of
@@ -48,10 +51,34 @@ type homeChooser struct {
 	wasUp  bool                 // own had a living server at the last call
 	seen   map[string]time.Time // since when other clusters have had living servers
 	rivals map[string]bool      // those that ran beside own
+
+	expected  string    // the cluster of the last run, while it may still appear
+	firstSeen time.Time // when gossip first had a server
+}
+
+// awaitExpected returns to the cluster of the last run if that appears just after another one:
+// a join delivers the members one by one, in any order.
+func (h *homeChooser) awaitExpected(servers []member.Server, now time.Time) {
+	if h.expected == "" || len(servers) == 0 {
+		return
+	}
+	if h.firstSeen.IsZero() {
+		h.firstSeen = now
+	}
+	appeared := slices.ContainsFunc(servers, func(srv member.Server) bool {
+		return srv.Cluster == h.expected && srv.Status == berth.MemberAlive
+	})
+	switch {
+	case now.Sub(h.firstSeen) > joinTakes:
+		h.expected = ""
+	case appeared:
+		h.own, h.expected = h.expected, ""
+	}
 }
 
 // choose returns the cluster to use now; "" for any.
 func (h *homeChooser) choose(servers []member.Server, now time.Time) string {
+	h.awaitExpected(servers, now)
 	alive, remembered := map[string]int{}, false
 	for _, srv := range servers {
 		if srv.Status == berth.MemberAlive {
@@ -120,7 +147,7 @@ func (c *cluster) storedHome() string {
 // followHome chooses this agent's cluster whenever members change, until ctx ends.
 func (c *client) followHome(ctx context.Context) error {
 	stored := c.home.id()
-	chooser := homeChooser{own: stored, seen: map[string]time.Time{}, rivals: map[string]bool{}}
+	chooser := homeChooser{own: stored, expected: stored, seen: map[string]time.Time{}, rivals: map[string]bool{}}
 	for {
 		changed := c.changed.members.Wait()
 		servers := c.servers()

@@ -41,6 +41,20 @@ func TestHomeChooser(t *testing.T) {
 	}
 }
 
+func TestHomeChooser_StoredClusterAppearsSecond(t *testing.T) {
+	a := member.Server{Cluster: "A", Status: berth.MemberAlive}
+	b := member.Server{Cluster: "B", Status: berth.MemberAlive}
+	for delay, want := range map[time.Duration]string{time.Millisecond: "A", time.Minute: "B"} {
+		h := homeChooser{own: "A", expected: "A", seen: map[string]time.Time{}, rivals: map[string]bool{}}
+		start := time.Unix(0, 0)
+		joined := start.Add(time.Hour)
+		h.choose(nil, start)
+		h.choose([]member.Server{b}, joined)
+		testutil.Equal(t, h.choose([]member.Server{a, b}, joined.Add(delay)), want)
+		testutil.Equal(t, h.own, want)
+	}
+}
+
 func TestHome_StoredFormat(t *testing.T) {
 	for text, want := range map[string]string{"berth-cluster 1 ABC\n": "ABC", "berth-cluster 2 ABC\n": ""} {
 		c := &client{router: &router{cluster: &cluster{dir: dataDir{path: t.TempDir()}, log: testutil.Logger(t)}}}
