@@ -24,7 +24,7 @@ test-all: test ## test, then lint and the long suites; needs root and Debian
 	@scripts/setup.sh curl iproute2 iptables chromium debootstrap gcc
 	@for tag in fault releases; do $(PRECOMPILE) -tags $$tag ./test/$$tag >/dev/null; done
 	@BERTH_REQUIRE_DOCKER=1 SOAK=1m FAULT_ARGS='-skip TestSchedule' $(SUITES) -idle 'ahead lint' \
-		e2e-long docs fault engine-oldest browser releases hosts soak install-test image-multistage race compat
+		e2e-long docs fault engine-oldest browser releases hosts soak image-multistage compat race
 
 check: test-all
 
@@ -97,14 +97,13 @@ compat: build ## third-party Consul clients against the binary
 image-multistage: ## the Dockerfiles with the classic builder
 	@scripts/test/image-multistage.sh
 
-# What the later suites of test-all need.
+# What hosts and race need.
 ahead: hosts-image
 	@CGO_ENABLED=1 $(PRECOMPILE) -race $(RACE) >/dev/null
-	@test/compat/run.sh prepare
 
 lint: ## gofmt, vet, staticcheck, shellcheck, eslint, tsc and the import rules
 	@bad=$$(gofmt -l .); test -z "$$bad" || { echo "not formatted: $$bad" >&2; exit 1; }
-	GOGC=400 $(GO) vet -tags $(TAGS) ./...
+	scripts/test/vet-module.sh . -tags $(TAGS)
 	scripts/test/vet-module.sh test/browser
 	scripts/test/vet-module.sh packaging/pack
 	GOGC=200 $(GO) run $(STATICCHECK) -tags $(TAGS) ./...

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs vet on a module of tests or tools, but not on its dependencies. The go command would analyze
+# Runs vet on a module, but not on its dependencies. The go command would analyze
 # thousands of them, only to learn which of their functions wrap printf.
 #
 #   scripts/test/vet-module.sh DIRECTORY [FLAG...]

@@ -2,7 +2,6 @@
 # Other people's Consul clients against bin/berth: installs what is missing and runs test/compat and the recorded exchanges.
 #
 #   test/compat/run.sh [FLAG OF go test...]
-#   test/compat/run.sh prepare                only installs and compiles
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -35,7 +34,6 @@ unoptimized=('-gcflags=all=-N -l -dwarf=false' -gcflags=std=-dwarf=false)
 	go -C test/compat/modules test "${unoptimized[@]}" -vet off -c -o "$tools/modules.test" .
 	scripts/test/vet-module.sh test/compat "${unoptimized[@]}" -tags programs # which also compiles the dependencies
 )
-if [ "${1:-}" = prepare ]; then exit 0; fi
 
 scripts/setup.sh
 export BERTH_BIN=$PWD/bin/berth
