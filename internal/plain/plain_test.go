@@ -48,3 +48,13 @@ func TestWriter_CharactersInPieces(t *testing.T) {
 		t.Errorf("got %q, want %q", out.String(), want)
 	}
 }
+
+func TestShell(t *testing.T) {
+	for word, want := range map[string]string{
+		"pay-1": "pay-1", "/var/lib": "/var/lib", "": "''", "a;reboot;b": "'a;reboot;b'", "it's": `'it'\''s'`,
+	} {
+		if got := plain.Shell(word); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

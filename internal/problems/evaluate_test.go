@@ -171,12 +171,6 @@ func TestAddDisk(t *testing.T) {
 	}
 }
 
-func TestShellWord(t *testing.T) {
-	testutil.Equal(t, shellWord("pay-1"), "pay-1")
-	testutil.Equal(t, shellWord("a;reboot;b"), "'a;reboot;b'")
-	testutil.Equal(t, shellWord("it's"), `'it'\''s'`)
-}
-
 type fakeDNS map[string]string
 
 func (d fakeDNS) ShadowedDomains(string) []string { return []string{"wild.example", "corp.example"} }
