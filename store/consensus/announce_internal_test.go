@@ -42,7 +42,7 @@ func TestPipeline_AnnouncesCommitsOfEntriesThatItHasSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader := &fakeLeader{sent: make(chan raft.AppendEntriesRequest, 10)}
 		leader.term.Store(3)
-		p := newPipeline(leader, leader)
+		p := newPipeline(leader, "", leader)
 		defer p.Close()
 		send := func(index, commit uint64) {
 			_, err := p.AppendEntries(&raft.AppendEntriesRequest{

@@ -15,10 +15,11 @@ var errCutShort = errors.New("the restore of a snapshot was cut short")
 // check reads all files once. It checks that snapshots and log are undamaged, that nothing is missing between them, and that
 // they reach as far as they once did.
 func (d *storage) check() error {
-	snap, conf, err := d.snaps.check()
+	snap, servers, err := d.snaps.check()
 	if err != nil {
 		return err
 	}
+	conf := &newestConfiguration{servers, snap}
 	first, last, err := d.ends()
 	if err != nil {
 		return err
@@ -35,9 +36,9 @@ func (d *storage) check() error {
 	}
 	end := snap
 	if last > 0 {
-		if end, err = d.readLog(first, last, &conf); err != nil {
-			if f, _ := d.rec.now(); f.SumsFrom == 0 && conf != nil { // an older version did not note whether there are others
-				err = errors.Join(err, d.configured(*conf))
+		if end, err = d.readLog(first, last, conf); err != nil {
+			if f, _ := d.rec.now(); f.SumsFrom == 0 { // an older version did not note whether there are others
+				err = errors.Join(err, conf.record(d))
 			}
 			return err
 		}
@@ -54,7 +55,7 @@ func (d *storage) check() error {
 }
 
 // readLog checks all entries. It returns the position of the last one and the newest list of servers.
-func (d *storage) readLog(first, last uint64, conf **raft.Configuration) (end Position, err error) {
+func (d *storage) readLog(first, last uint64, conf *newestConfiguration) (end Position, err error) {
 	f, _ := d.rec.now()
 	var e raft.Log
 	for n, s := range f.Log.Segments {
@@ -83,12 +84,13 @@ func (d *storage) readLog(first, last uint64, conf **raft.Configuration) (end Po
 			if found.bad > 0 && i >= found.bad && (f.SumsFrom == 0 || i < f.SumsFrom) {
 				return end, d.gap(i, errSum)
 			}
-			if e.Type == raft.LogConfiguration {
-				if err := configuration(e.Data, conf); err != nil {
+			end = Position{e.Term, i}
+			if e.Type == raft.LogConfiguration && (conf.servers == nil || i > conf.at.Index) {
+				if err := configuration(e.Data, &conf.servers); err != nil {
 					return end, d.gap(i, err)
 				}
+				conf.at = end
 			}
-			end = Position{e.Term, i}
 		}
 		if found.bad > last {
 			return end, d.gap(found.bad, errors.New("the log goes on after a write that is damaged"))
@@ -98,7 +100,7 @@ func (d *storage) readLog(first, last uint64, conf **raft.Configuration) (end Po
 }
 
 // compare compares what was read with the record.
-func (d *storage) compare(snap, end Position, conf *raft.Configuration) error {
+func (d *storage) compare(snap, end Position, conf *newestConfiguration) error {
 	f, r := d.rec.now()
 	if f.Restoring != nil {
 		if d.filledByOthers() && snap.Index > f.Restoring.Index && r.committed <= snap.Index {
@@ -111,7 +113,7 @@ func (d *storage) compare(snap, end Position, conf *raft.Configuration) error {
 	if end.Index < r.last.Index {
 		return d.gap(end.Index+1, fmt.Errorf("the log ends at %d, but %d entries had been written", end.Index, r.last.Index))
 	}
-	if end == (Position{}) && f.Missing == end && f.Stable["LastVoteCand"] == nil {
+	if end == (Position{}) && f.Missing == end && f.Stable[keyVoteCandidate] == nil && !d.hasLostLog() {
 		// The first start was cut short between term and configuration; raft would never begin again.
 		if err := d.rec.change(func(f *facts) { f.Stable = nil }); err != nil {
 			return err
@@ -125,11 +127,28 @@ func (d *storage) compare(snap, end Position, conf *raft.Configuration) error {
 	if end != r.last {
 		d.rec.extend(end)
 	}
-	if conf == nil {
+	if err := conf.record(d); !readOnly(err) { // else the server only answers from its files
+		return err
+	}
+	return nil
+}
+
+// newestConfiguration is the last list of servers in a snapshot or in the log.
+type newestConfiguration struct {
+	servers *raft.Configuration // nil: there is none
+	at      Position
+}
+
+func (c *newestConfiguration) record(d *storage) error {
+	if c.servers == nil {
 		return nil
 	}
-	return d.configured(*conf)
+	d.opened = c.servers.Servers
+	return d.configured(*c.servers, c.at)
 }
+
+// hasLostLog reports whether the log is empty because it was set aside.
+func (d *storage) hasLostLog() bool { return d.unsure() && !d.isNew() }
 
 // superseded tells whether a snapshot has replaced the whole log.
 func (d *storage) superseded(snap Position, first, last uint64) bool {

@@ -17,7 +17,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"berth"
 	"berth/internal/signal"
 	"berth/store/command"
 )
@@ -43,7 +42,7 @@ type Settings struct {
 	SegmentBytes      int    // size of a file of the log
 }
 
-// Options of a Log. All but Dir, OnClusterID and Joining are required.
+// Options of a Log. Dir, Joining, IsOlder and the callbacks that begin with On may be left out.
 type Options struct {
 	Dir  string // "": in memory
 	ID   string // this server's, in raft
@@ -65,6 +64,17 @@ type Options struct {
 	OnClusterID func()
 	// Joining returns the only cluster that may claim this server while it has no ID; "": any.
 	Joining func() string
+
+	// IsOlder reports whether a server is known to run a release whose requests name no recipient.
+	IsOlder func(id string) bool
+	// OnBlank is called while a follower refuses to count as a voter, because it has lost its data. The leader must remove
+	// it and add it again. Like the next two, it must only signal.
+	OnBlank func(id string)
+	// OnCalled gets the address of each server that sends a request, while this one has never had another voter.
+	OnCalled func(addr string)
+	// OnDiverged is called once, when a leader contradicts committed entries. Call Stop, which sets the files aside, and
+	// open the log again.
+	OnDiverged func()
 }
 
 // Machine applies the entries of the log. For each entry it returns a command.Result.
@@ -100,6 +110,12 @@ type Log struct {
 	timeouts timeouts
 	tuning   tuning
 
+	rewindable  rewindableLog         // logs, as raft sees them
+	rounds      rounds                // of Verify
+	barrierTerm atomic.Uint64         // the last term in which this server led and had applied all earlier entries
+	diverged    atomic.Pointer[error] // why Stop sets the files aside
+
+	requests  chan raft.RPC      // to raft, after the checks
 	passing   sync.WaitGroup     // what hands requests of other servers to raft
 	stopped   chan struct{}      // closed when raft has ended
 	successor raft.ServerAddress // the leader at that time, when it is another server; set before
@@ -108,7 +124,7 @@ type Log struct {
 // Open opens the log and the snapshots. It does not yet take part in the cluster.
 func Open(o Options) (*Log, error) {
 	l := &Log{opt: o, log: newLibLogger(o.Logger, "raft"), notify: make(chan bool, 16), stopped: make(chan struct{})}
-	l.batch = newBatcher(l)
+	l.batch, l.requests = newBatcher(l), make(chan raft.RPC)
 	if o.Dir == "" {
 		mem := raft.NewInmemStore()
 		l.logs, l.stable, l.snaps = mem, mem, raft.NewInmemSnapshotStore()
@@ -169,8 +185,9 @@ func (l *Log) start(rc *raft.Config) error {
 		return err
 	}
 	l.identity.opened = time.Now()
-	guarded := raftTransport{l.trans, l, l.disk, make(chan raft.RPC)}
-	r, err := raft.NewRaft(rc, l.opt.Machine, l.logs, l.stable, l.snaps, guarded)
+	guarded := raftTransport{l.trans, l}
+	l.rewindable.LogStore = l.logs
+	r, err := raft.NewRaft(rc, l.opt.Machine, &l.rewindable, ballots{l.stable, l}, l.snaps, guarded)
 	if err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}
@@ -178,7 +195,8 @@ func (l *Log) start(rc *raft.Config) error {
 	defer l.tuning.mu.Unlock()
 	l.raft.Store(r)
 	l.tuned()
-	l.passing.Go(func() { guarded.pass(l.stopped) })
+	l.holdElections()
+	l.passing.Go(guarded.pass)
 	return nil
 }
 
@@ -304,22 +322,11 @@ func (l *Log) AppliedAll() bool {
 
 // Recalled tells whether this server's files had everything that was committed when the server ended.
 func (l *Log) Recalled() bool {
-	return l.disk.committed() > 0 && l.disk.missing() == (Position{})
+	return l.disk.committed() > 0 && !l.disk.lacksEntries()
 }
 
 // Committed records that entries up to index are committed, for the next start.
 func (l *Log) Committed(index uint64) { l.disk.commit(index) }
-
-// Barrier waits until the machine has applied all entries that were written before. It works only on the leader.
-func (l *Log) Barrier(limit time.Duration) error { return l.wait(l.raft.Load().Barrier(limit)) }
-
-// Verify asks a quorum whether this server still leads.
-func (l *Log) Verify() error {
-	if !l.Leads() || l.wait(l.raft.Load().VerifyLeader()) != nil {
-		return berth.ErrNotLeader
-	}
-	return nil
-}
 
 // Stats are raft's counters; nil before Start.
 func (l *Log) Stats() map[string]string {
@@ -391,7 +398,7 @@ func (l *Log) Stop() error {
 		l.Close()
 		return nil
 	}
-	if r.State() == raft.Leader && !l.Alone() {
+	if r.State() == raft.Leader && !l.Alone() && !l.Diverged() {
 		if err := r.LeadershipTransfer().Error(); err != nil {
 			l.log.Warn("leadership could not be handed over", "err", err)
 		}
@@ -407,6 +414,9 @@ func (l *Log) Stop() error {
 	close(l.stopped)
 	l.passing.Wait()
 	l.trans.Close()
+	if why := l.diverged.Load(); why != nil && err == nil {
+		err = l.disk.giveUpHistory(*why)
+	}
 	l.Close()
 	return err
 }

@@ -3,7 +3,6 @@ package consensus
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,7 +12,6 @@ import (
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 
-	"berth/internal/disk"
 	"berth/internal/signal"
 )
 
@@ -25,11 +23,13 @@ type storage struct {
 	lib hclog.Logger // for raft's libraries
 
 	snaps   *snapshots
-	refused sync.Once // a vote; the log says so once
+	opened  []raft.Server // the configuration in the files at the start
+	refused sync.Once     // a vote; the log says so once
 
-	mu     sync.RWMutex // guards w and failed; held for writing while the log is opened again
-	w      *wal.WAL
-	failed bool
+	mu       sync.RWMutex // guards the next three; held for writing while the log is opened again
+	w        *wal.WAL
+	failed   bool
+	unsynced uint64 // the first entry of an append that failed, until it is removed; else 0
 
 	written signal.Broadcast // fires after each write of entries, and when a batch was refused
 }
@@ -97,7 +97,7 @@ func (d *storage) open() error {
 
 // openFailed separates damage from a disk that is full or read-only.
 func (d *storage) openFailed(err error) error {
-	if disk.Full(err) || errors.Is(err, fs.ErrPermission) {
+	if notDamage(err) {
 		return fmt.Errorf("open the raft log in %s: %w", d.path("wal"), err)
 	}
 	return &damageError{File: d.path("wal"), Why: err}
@@ -112,7 +112,7 @@ func (d *storage) openRecord() (err error) {
 	if d.rec != nil {
 		return nil
 	}
-	if d.rec, err = openRecord(d.opt.Dir); errors.Is(err, errNewerFormat) {
+	if d.rec, err = openRecord(d.opt.Dir); errors.Is(err, errNewerFormat) || notDamage(err) {
 		return err
 	} else if err != nil {
 		return &damageError{File: d.path(recordName), Why: err}
@@ -180,74 +180,16 @@ func (d *storage) Close() error {
 	return errors.Join(errs...)
 }
 
-// missing is how far this server's log once reached, while the other servers still send the data; zero when nothing is
-// missing. Until then the server must not lead, and must not vote for a server whose log ends earlier. A new server's files
-// may have been removed, so it does neither until a leader has said how far the log reaches.
-func (d *storage) missing() Position {
-	if d == nil {
-		return Position{}
-	}
-	f, _ := d.rec.now()
-	return f.missing()
-}
-
-// mayLead tells whether a server whose log ends at last has every entry that this server helped to confirm.
-func (d *storage) mayLead(last Position) bool {
-	if !last.Before(d.missing()) {
-		return true
-	}
-	// Of two servers the other one has it, but perhaps not the end of this one's log.
-	if f, _ := d.rec.now(); f.Others == 1 && last.Index > 0 {
-		return true
-	}
-	d.refused.Do(func() {
-		d.opt.Logger.Warn("this server may lack confirmed writes, and until a leader has sent them, it votes for no server that may lack them too: start the other servers; "+
-			"if they are lost for good, see raft/peers.json in the documentation", "candidate_index", last.Index)
-	})
-	return false
-}
-
 // committed is the last entry that is surely committed. A single server commits everything that it writes.
 func (d *storage) committed() uint64 {
 	if d == nil {
 		return 0
 	}
 	f, r := d.rec.now()
-	if f.Others == 0 {
+	if f.Others == 0 && f.missing() == (Position{}) {
 		return r.last.Index
 	}
 	return min(r.committed, r.last.Index)
-}
-
-// unsure tells whether this server does not know how much it lacks, and needs the answer of a leader.
-func (d *storage) unsure() bool {
-	if d == nil {
-		return false
-	}
-	f, _ := d.rec.now()
-	return f.New
-}
-
-// isNew tells whether this server has, as far as it knows, never taken part in a cluster.
-func (d *storage) isNew() bool {
-	if d == nil {
-		return false
-	}
-	f, _ := d.rec.now()
-	return f.New && f.Others == 0
-}
-
-// expect records how far the log of a leader reaches, if this server is unsure.
-func (d *storage) expect(p Position) error {
-	return d.rec.change(func(f *facts) { f.New, f.Missing = false, p })
-}
-
-// complete records that this server lacks nothing: a new cluster begins, or an operator says so.
-func (d *storage) complete() error {
-	if d.missing() == (Position{}) {
-		return nil
-	}
-	return d.expect(Position{})
 }
 
 // commit records that entries up to index are committed, for the next start.
@@ -255,30 +197,6 @@ func (d *storage) commit(index uint64) {
 	if d != nil {
 		d.rec.commit(index)
 	}
-}
-
-// reachedTo records that log or snapshots reach to last, and whether nothing is missing any more.
-func (d *storage) reachedTo(last Position) {
-	d.rec.extend(last)
-	if missing := d.missing(); missing != (Position{}) && !last.Before(missing) {
-		if err := d.rec.change(func(f *facts) { f.Missing = Position{} }); err == nil {
-			d.opt.Logger.Info("this server has caught up with the others, and may vote and lead", "index", last.Index)
-		}
-	}
-}
-
-// configured records how many other voters there are.
-func (d *storage) configured(c raft.Configuration) error {
-	others := 0
-	for _, s := range c.Servers {
-		if s.Suffrage == raft.Voter && string(s.ID) != d.opt.ID {
-			others++
-		}
-	}
-	if f, _ := d.rec.now(); f.Others == others {
-		return nil
-	}
-	return d.rec.change(func(f *facts) { f.Others, f.Shared = others, true })
 }
 
 // restore runs an operator's restore. The library writes the restored state to this server's disk before the other servers

@@ -1,12 +1,8 @@
 package consensus
 
-//lint:file-ignore SA1019 the deprecated fields carry the cluster ID, see stampPrefix
-
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"sync"
 	"time"
@@ -57,34 +53,40 @@ func (l *Log) adoptLocked(id string) error {
 	if l.identity.id != "" || id == "" {
 		return nil
 	}
-	if l.disk != nil {
-		if err := l.disk.rec.SetStable([]byte(clusterKey), []byte(id)); err != nil {
-			return fmt.Errorf("store the cluster ID: %w", err)
-		}
+	if err := l.storeClusterID(id); err != nil {
+		return err
 	}
-	l.identity.id = id
 	if l.opt.OnClusterID != nil {
 		l.opt.OnClusterID()
 	}
 	return nil
 }
 
+// storeClusterID needs the lock of l.identity.
+func (l *Log) storeClusterID(id string) error {
+	if l.disk != nil {
+		if err := l.disk.rec.SetStable([]byte(clusterKey), []byte(id)); err != nil {
+			return fmt.Errorf("store the cluster ID: %w", err)
+		}
+	}
+	l.identity.id = id
+	return nil
+}
+
 // NeverShared reports whether this server has stored a log that never had another voter.
-func (l *Log) NeverShared() bool {
-	if l.disk == nil {
+func (l *Log) NeverShared() bool { return l.disk.neverShared() }
+
+func (d *storage) neverShared() bool {
+	if d == nil {
 		return false
 	}
-	f, _ := l.disk.rec.now()
+	f, _ := d.rec.now()
 	return !f.Shared
 }
 
-// sovereign reports whether no other server can be this log's leader. A server that is being
-// refilled may pass through an old configuration in which it was alone.
-func (l *Log) sovereign() bool { return l.Alone() && l.disk.missing() == Position{} }
-
 // unvetted reports whether this is a sole voter from berth 0.1.0 that has no ID yet. That version
 // adds every server that it sees as a non-voter; one that is empty by now must not get this log.
-func (l *Log) unvetted() bool { return l.ClusterID() == "" && l.sovereign() }
+func (l *Log) unvetted() bool { return l.ClusterID() == "" && l.Alone() }
 
 // stamp returns the value for a request's field Leader or Candidate.
 func (l *Log) stamp(unstamped []byte) []byte {
@@ -94,29 +96,15 @@ func (l *Log) stamp(unstamped []byte) []byte {
 	return unstamped
 }
 
-// refuseForeign responds to a request from another cluster, and reports whether it did.
-func (l *Log) refuseForeign(rpc raft.RPC) bool {
-	var err error
-	var response any
-	switch req := rpc.Command.(type) {
-	case *raft.AppendEntriesRequest:
-		err, response = l.admit(req.ID, req.Leader, true), &raft.AppendEntriesResponse{}
-	case *raft.InstallSnapshotRequest:
-		err, response = l.admit(req.ID, req.Leader, true), &raft.InstallSnapshotResponse{}
-	case *raft.RequestVoteRequest:
-		err, response = l.admit(req.ID, req.Candidate, false), &raft.RequestVoteResponse{}
+// checkCluster refuses a request from another cluster.
+func (l *Log) checkCluster(request any) error {
+	stamp, stamped := carrier(request)
+	if !stamped {
+		return nil
 	}
-	if err == nil {
-		return false
-	}
-	if rpc.Reader != nil { // else the snapshot would be read as the next request
-		_, _ = io.Copy(io.Discard, rpc.Reader)
-	}
-	rpc.Respond(response, err)
-	return true
+	_, vote := request.(*raft.RequestVoteRequest)
+	return l.admit(header(request).ID, *stamp, !vote)
 }
-
-var errStarting = errors.New("the server is starting")
 
 // admit returns why a request must not reach raft. A server without an ID takes its leader's.
 func (l *Log) admit(sender, stamp []byte, leads bool) error {
@@ -134,8 +122,6 @@ func (l *Log) admit(sender, stamp []byte, leads bool) error {
 	switch {
 	case joining != "" && joining != theirs:
 		return fmt.Errorf("the server at %s is about to join another cluster", l.opt.Addr)
-	case l.raft.Load() == nil:
-		return errStarting
 	case ours != "" && ours == theirs:
 		return nil
 	case ours != "" && theirs != "", !l.knows(string(sender), ours != ""):
@@ -156,7 +142,7 @@ func (l *Log) knows(sender string, identified bool) bool {
 		return true
 	case slices.ContainsFunc(servers, func(s Server) bool { return s.Voter && s.ID == sender }):
 		return true
-	case identified, l.sovereign():
+	case identified, l.Alone():
 		return false
 	}
 	silence := l.LastContact()
@@ -164,54 +150,4 @@ func (l *Log) knows(sender string, identified bool) bool {
 		silence = time.Since(l.identity.opened)
 	}
 	return silence > ownLeaderWait
-}
-
-// SetHeartbeatHandler checks heartbeats too, which bypass Consumer.
-func (t raftTransport) SetHeartbeatHandler(handle func(raft.RPC)) {
-	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
-		if !t.log.refuseForeign(rpc) {
-			handle(rpc)
-		}
-	})
-}
-
-// AppendEntries sends entries or a heartbeat.
-func (t raftTransport) AppendEntries(id raft.ServerID, addr raft.ServerAddress,
-	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
-) error {
-	if t.log.unvetted() {
-		return errStarting
-	}
-	req.Leader = t.log.stamp(req.Leader)
-	return t.NetworkTransport.AppendEntries(id, addr, req, resp)
-}
-
-// InstallSnapshot sends a snapshot.
-func (t raftTransport) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress,
-	req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
-) error {
-	if t.log.unvetted() {
-		return errStarting
-	}
-	req.Leader = t.log.stamp(req.Leader)
-	return t.NetworkTransport.InstallSnapshot(id, addr, req, resp, data)
-}
-
-// stampedVote returns a copy, because raft sends one request to all voters at once.
-func (l *Log) stampedVote(req raft.RequestVoteRequest) *raft.RequestVoteRequest {
-	req.Candidate = l.stamp(req.Candidate)
-	return &req
-}
-
-type stampedPipeline struct {
-	raft.AppendPipeline
-	log *Log
-}
-
-// AppendEntries queues entries.
-func (p stampedPipeline) AppendEntries(
-	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
-) (raft.AppendFuture, error) {
-	req.Leader = p.log.stamp(req.Leader)
-	return p.AppendPipeline.AppendEntries(req, resp)
 }

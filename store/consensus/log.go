@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"slices"
 	"syscall"
 
 	"github.com/hashicorp/raft"
@@ -29,7 +28,7 @@ func (d *storage) openLog() (err error) {
 		}
 		return d.openLog()
 	}
-	d.w, d.failed = w, false
+	d.w = w
 	return nil
 }
 
@@ -88,8 +87,27 @@ func (d *storage) reopen() error {
 	if err := d.openLog(); err != nil {
 		return fmt.Errorf("open raft log again: %w", err)
 	}
+	// After a failed fsync the entries can be read from the page cache, but raft was told that they are not stored, and they
+	// may never reach the disk.
+	if last, err := d.w.LastIndex(); err != nil {
+		return fmt.Errorf("raft log: %w", err)
+	} else if d.unsynced != 0 {
+		if err := d.w.DeleteRange(d.unsynced, last); err != nil {
+			return fmt.Errorf("remove the entries of a failed write from the raft log: %w", err)
+		}
+	}
+	d.failed, d.unsynced = false, 0
 	d.opt.Logger.Info("raft log opened again after a failed write")
 	return nil
+}
+
+// appendFailed hides the entries from first on, until reopen has removed them.
+func (d *storage) appendFailed(first uint64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.failed = true; d.unsynced == 0 || first < d.unsynced {
+		d.unsynced = first
+	}
 }
 
 // FirstIndex is the oldest entry's index.
@@ -100,7 +118,12 @@ func (d *storage) FirstIndex() (i uint64, err error) {
 
 // LastIndex is the newest entry's index.
 func (d *storage) LastIndex() (i uint64, err error) {
-	err = d.read(func(w *wal.WAL) error { i, err = w.LastIndex(); return err })
+	err = d.read(func(w *wal.WAL) error {
+		if i, err = w.LastIndex(); d.unsynced != 0 {
+			i = min(i, d.unsynced-1)
+		}
+		return err
+	})
 	return i, err
 }
 
@@ -118,7 +141,13 @@ var errSum = errors.New("its checksum does not match")
 
 func (d *storage) getLog(index uint64, into *raft.Log) (err error) {
 	defer caught(&err)
-	if err := d.read(func(w *wal.WAL) error { return w.GetLog(index, into) }); err != nil {
+	err = d.read(func(w *wal.WAL) error {
+		if d.unsynced != 0 && index >= d.unsynced {
+			return raft.ErrLogNotFound
+		}
+		return w.GetLog(index, into)
+	})
+	if err != nil {
 		return err
 	}
 	sum := into.Extensions
@@ -154,6 +183,10 @@ func (d *storage) StoreLogs(entries []*raft.Log) error {
 	if len(entries) == 0 {
 		return nil
 	}
+	if err := d.dropSuperseded(entries[0].Index); err != nil {
+		d.written.Fire()
+		return err
+	}
 	own, summed := make([]raft.Log, len(entries)), make([]*raft.Log, len(entries))
 	for i, e := range entries {
 		own[i] = *e // raft reads its own copy meanwhile
@@ -162,17 +195,31 @@ func (d *storage) StoreLogs(entries []*raft.Log) error {
 	}
 	err := d.write(func(w *wal.WAL) error { return w.StoreLogs(summed) })
 	d.written.Fire()
+	for _, e := range entries {
+		if err == nil && e.Type == raft.LogConfiguration {
+			err = d.configured(raft.DecodeConfiguration(e.Data), Position{e.Term, e.Index})
+		}
+	}
 	if err != nil {
+		d.appendFailed(entries[0].Index)
 		return err
 	}
 	last := entries[len(entries)-1]
 	d.reachedTo(Position{last.Term, last.Index})
-	for _, e := range slices.Backward(entries) { // the newest one counts
-		if e.Type == raft.LogConfiguration {
-			return d.configured(raft.DecodeConfiguration(e.Data))
-		}
-	}
 	return nil
+}
+
+// dropSuperseded removes a log that a snapshot has replaced, before next follows that snapshot. Raft tries that only once.
+func (d *storage) dropSuperseded(next uint64) error {
+	snap := d.snaps.newest.Load()
+	if snap == nil || next != snap.Index+1 {
+		return nil
+	}
+	first, last, err := d.ends()
+	if err != nil || last == 0 || !d.superseded(*snap, first, last) {
+		return nil // the write finds out what is wrong
+	}
+	return d.DeleteRange(first, last)
 }
 
 // DeleteRange removes entries at one end of the log. Entries that it removes at the newer end were not committed, or are in a
@@ -185,7 +232,7 @@ func (d *storage) DeleteRange(low, high uint64) error {
 	switch {
 	case high < last: // the end stays
 	case low > first:
-		err = d.rec.cut(d.positionOf(low - 1))
+		err = d.truncated(low)
 	default:
 		err = d.emptied()
 	}
@@ -193,6 +240,16 @@ func (d *storage) DeleteRange(low, high uint64) error {
 		return err
 	}
 	return d.write(func(w *wal.WAL) error { return w.DeleteRange(low, high) })
+}
+
+// truncated records that the entries from first on are about to be removed.
+func (d *storage) truncated(first uint64) error {
+	if f, _ := d.rec.now(); f.Partner != nil && f.Partner.Since.Index >= first {
+		if err := d.rec.change(func(f *facts) { f.Partner = nil }); err != nil {
+			return err
+		}
+	}
+	return d.rec.cut(d.positionOf(first - 1))
 }
 
 // emptied records that the newest snapshot replaces the whole log. A leader may send a snapshot that ends before the log did.

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -36,6 +37,9 @@ type facts struct {
 	Others int                   // other voters in the newest configuration
 	Shared bool                  `json:",omitempty"` // there have been other voters
 
+	// Partner is the other voter, if there are exactly two. Releases up to 0.2.0 drop it.
+	Partner *partner `json:",omitempty"`
+
 	// SumsFrom is the first entry that must have a checksum, since older versions wrote none; 0: not known yet.
 	SumsFrom uint64
 
@@ -48,6 +52,12 @@ type facts struct {
 
 	// Restoring is how far the log reached before an operator's restore that has not ended.
 	Restoring *Position
+}
+
+// partner is the other one of two voters.
+type partner struct {
+	ID    string
+	Since Position // of that configuration
 }
 
 // missing returns Missing. For a new server that is unknown, so it returns a position after the end of every log.
@@ -75,7 +85,7 @@ var errNewerFormat = errors.New("it was written by a newer version of berth, and
 
 // record is the file that keeps facts and reached, each in two copies.
 type record struct {
-	f *os.File
+	f *lateFile
 
 	mu      sync.Mutex // guards all below
 	facts   facts
@@ -87,7 +97,7 @@ type record struct {
 
 // openRecord reads the record in dir. It returns nil without an error if there is none.
 func openRecord(dir string) (*record, error) {
-	f, err := os.OpenFile(filepath.Join(dir, recordName), os.O_RDWR, 0)
+	f, err := openLate(filepath.Join(dir, recordName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -102,7 +112,7 @@ func openRecord(dir string) (*record, error) {
 	return r, nil
 }
 
-func newRecord(f *os.File) *record {
+func newRecord(f *lateFile) *record {
 	return &record{
 		f: f, factsAt: pair{f: f, room: factsRoom}, reachAt: pair{f: f, at: 2 * factsRoom, room: reachedRoom},
 	}
@@ -149,7 +159,7 @@ func createRecord(dir string, fa facts) (*record, error) {
 	}
 	// All of the room is taken now, so that later writes need none.
 	_, err = f.Write(make([]byte, 2*(factsRoom+reachedRoom)))
-	r := newRecord(f)
+	r := newRecord(&lateFile{f, true})
 	if err == nil {
 		err = r.change(func(now *facts) { *now = fa })
 	}
@@ -252,8 +262,11 @@ func (r *record) GetStable(key []byte) ([]byte, error) {
 	return f.Stable[string(key)], nil
 }
 
-// SetStable stores one of raft's values.
+// SetStable stores one of raft's values. Raft stores its term at every start, which must work on a read-only disk too.
 func (r *record) SetStable(key, value []byte) error {
+	if old, _ := r.GetStable(key); bytes.Equal(old, value) {
+		return nil
+	}
 	return r.change(func(f *facts) {
 		stable := map[string][]byte{string(key): value}
 		for k, v := range f.Stable {

@@ -6,9 +6,11 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/hashicorp/raft"
 
+	"berth/internal/lineage"
 	"berth/internal/textfile"
 )
 
@@ -33,9 +35,7 @@ func (l *Log) recover(rc *raft.Config) error {
 		return fmt.Errorf("recover with %s: this server's data were damaged and set aside, and no other server has sent its data: "+
 			"replace wal, snapshots and record in %s by those in %s, and start again", file, l.opt.Dir, kept)
 	}
-	rc.NoSnapshotRestoreOnStart = false
-	defer func() { rc.NoSnapshotRestoreOnStart = true }()
-	if err := raft.RecoverCluster(rc, l.opt.NewMachine(), l.logs, l.stable, l.snaps, l.trans, conf); err != nil {
+	if err := l.fork(rc, conf); err != nil {
 		return fmt.Errorf("recover with %s: %w", file, err)
 	}
 	if err := l.disk.complete(); err != nil {
@@ -44,8 +44,51 @@ func (l *Log) recover(rc *raft.Config) error {
 	if err := os.Remove(file); err != nil {
 		return fmt.Errorf("remove %s after the recovery: %w", file, err)
 	}
-	l.log.Error("raft configuration was replaced from peers.json", "servers", len(conf.Servers))
+	l.log.Error("raft configuration was replaced from peers.json", "servers", len(conf.Servers),
+		"cluster_id", l.ClusterID())
 	return nil
+}
+
+// fork replaces the configuration. The servers that are left out may return and go on with the old
+// history, so the cluster gets a new ID. That is stored first: after a crash the old voters are not known.
+func (l *Log) fork(rc *raft.Config, conf raft.Configuration) error {
+	l.identity.mu.Lock()
+	defer l.identity.mu.Unlock()
+	before := l.identity.id
+	lastIndex, err := l.logs.LastIndex()
+	if err != nil {
+		return err
+	}
+	// A recovery empties the log. If it is still empty, the operator corrects the last attempt.
+	again := lastIndex == 0
+	if kept, all := l.disk.votersIn(conf); before != "" && kept < all && (again || kept <= all/2) {
+		var ids []string
+		for _, s := range conf.Servers {
+			ids = append(ids, string(s.ID))
+		}
+		if err := l.storeClusterID(lineage.Recovered(before, ids, again)); err != nil {
+			return err
+		}
+	}
+	if err := raft.RecoverCluster(rc, l.opt.NewMachine(), l.logs, l.stable, l.snaps, l.trans, conf); err != nil {
+		return errors.Join(err, l.storeClusterID(before))
+	}
+	return nil
+}
+
+// votersIn counts the voters that the files had at the start, and how many of them vote in conf too.
+// While most of them do, the others cannot elect a leader of their own.
+func (d *storage) votersIn(conf raft.Configuration) (kept, all int) {
+	for _, s := range d.opened {
+		if s.Suffrage != raft.Voter {
+			continue
+		}
+		all++
+		if slices.ContainsFunc(conf.Servers, func(c raft.Server) bool { return c.ID == s.ID && c.Suffrage == raft.Voter }) {
+			kept++
+		}
+	}
+	return kept, all
 }
 
 // readPeers reads the format of raft.ReadConfigJSON, which takes no byte order mark.

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -45,4 +46,43 @@ func TestReadPeers_AsSaved(t *testing.T) {
 			{ID: "b", Address: "10.0.0.2:8300", Suffrage: raft.Nonvoter},
 		})
 	})
+}
+
+// recovered starts a server with a peers.json of the IDs, and returns its cluster ID.
+func recovered(t *testing.T, dir string, ids ...string) string {
+	var list []string
+	for _, s := range voters(ids...).Servers {
+		list = append(list, fmt.Sprintf(`{"id": %q, "address": %q}`, s.ID, s.Address))
+	}
+	testutil.NoError(t, os.WriteFile(filepath.Join(dir, peersFile), []byte("["+strings.Join(list, ",")+"]"), 0o600))
+	l, stop := started(t, dir)
+	defer stop()
+	return l.ClusterID()
+}
+
+func TestRecover_ChangesTheClusterIDIfTheOthersCouldGoOn(t *testing.T) {
+	five := func() string { return filled(t, entries{}.configure(1, "n1", "n2", "n3", "n4", "n5").grow(1, 2), 3) }
+	testutil.Equal(t, recovered(t, five(), "n1", "n2", "n3"), "CLUSTER")
+	want := recovered(t, five(), "n1", "n2")
+	testutil.Equal(t, want, "CLUSTER.1.fe05e350")
+	testutil.Equal(t, recovered(t, five(), "n2", "n1"), want)
+
+	dir := five()
+	testutil.Equal(t, recovered(t, dir, "n1", "typo") != want, true)
+	testutil.Equal(t, recovered(t, dir, "n1", "n2"), want)
+	testutil.Equal(t, recovered(t, dir, "n1", "n2"), want)
+
+	dir = five()
+	recovered(t, dir, "n1", "n2", "n3")
+	testutil.Equal(t, recovered(t, dir, "n1", "n2"), want)
+}
+
+func TestRecover_AFailureKeepsTheClusterID(t *testing.T) {
+	dir := filled(t, entries{}.configure(1, "n1", "n2", "n3"), 1)
+	twice := `[{"id": "n1", "address": "127.0.0.1:1"}, {"id": "n1", "address": "127.0.0.1:2"}]`
+	testutil.NoError(t, os.WriteFile(filepath.Join(dir, peersFile), []byte(twice), 0o600))
+	testutil.Equal(t, single(t, dir).Start() != nil, true)
+	l := single(t, dir)
+	defer l.Close()
+	testutil.Equal(t, l.ClusterID(), "CLUSTER")
 }

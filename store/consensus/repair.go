@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	wal "github.com/hashicorp/raft-wal"
@@ -43,23 +44,13 @@ func (d *storage) setAside(damage *damageError) error {
 	if err != nil {
 		return fmt.Errorf("%w: the files could not be set aside: %w", damage, err)
 	}
-	if d.w != nil {
-		_ = d.w.Close() // its files are elsewhere now
-		d.w = nil
-	}
 	f, r := d.rec.now()
 	lacks := r.last
 	if lacks.Before(f.Missing) {
 		lacks = f.Missing
 	}
-	if err := d.rec.cut(Position{}); err != nil {
-		return err
-	}
-	err = d.rec.change(func(f *facts) {
-		// An older version did not note how far the log went.
-		*f = facts{ID: f.ID, Stable: f.Stable, Others: f.Others, Shared: f.Shared, Missing: lacks, SumsFrom: 1, New: r.last == Position{}}
-	})
-	if err != nil {
+	// An older version did not note how far the log went.
+	if err := d.restart(func(next *facts) { next.Missing, next.New = lacks, f.New || lacks == Position{} }); err != nil {
 		return err
 	}
 	d.opt.Logger.Error("this server's raft files are damaged: they were set aside, and the other servers send their data; "+
@@ -67,14 +58,37 @@ func (d *storage) setAside(damage *damageError) error {
 	return d.open()
 }
 
-// moveAway moves files into a new folder. It removes older such folders, unless this server still lacks their data.
+// restart makes the record that of an empty log, after the files were moved. lost records what the server lacks now.
+func (d *storage) restart(lost func(*facts)) error {
+	if d.w != nil {
+		_ = d.w.Close() // its files are elsewhere now
+	}
+	// In this order a crash leaves a record that is ahead of the log, and the next start sets the empty log aside too.
+	err := d.rec.change(func(f *facts) {
+		*f = facts{ID: f.ID, Stable: f.Stable, Others: f.Others, Partner: f.Partner, Shared: f.Shared, SumsFrom: 1}
+		lost(f)
+	})
+	if err != nil {
+		return err
+	}
+	return d.rec.cut(Position{})
+}
+
+const damagedPrefix = "damaged-"
+
+// moveAway moves damaged files into a new folder. It removes older such folders, unless this server still lacks their data.
 func (d *storage) moveAway(names ...string) (folder string, err error) {
-	if d.missing() == (Position{}) {
-		for _, f := range d.keptFolders() {
+	if !d.lacksEntries() {
+		for _, f := range d.dirs(damagedPrefix) {
 			_ = os.RemoveAll(f) // what cannot be removed stays
 		}
 	}
-	folder = d.path("damaged-" + time.Now().UTC().Format("20060102T150405.000"))
+	return d.moveInto(damagedPrefix, names...)
+}
+
+// moveInto moves files into a new folder, whose name is the prefix and the time.
+func (d *storage) moveInto(prefix string, names ...string) (folder string, err error) {
+	folder = d.path(prefix + time.Now().UTC().Format("20060102T150405.000"))
 	if err := os.Mkdir(folder, 0o700); err != nil {
 		return "", err
 	}
@@ -94,14 +108,20 @@ func (d *storage) moveAway(names ...string) (folder string, err error) {
 	return folder, disk.SyncDir(d.opt.Dir)
 }
 
-func (d *storage) keptFolders() []string {
-	all, _ := filepath.Glob(d.path("damaged-*")) // the pattern is well-formed
+// dirs lists the folders that moveInto has made with a prefix, oldest first.
+func (d *storage) dirs(prefix string) (all []string) {
+	entries, _ := os.ReadDir(d.opt.Dir) // the record is open in there
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), prefix) {
+			all = append(all, d.path(e.Name()))
+		}
+	}
 	return all
 }
 
 // kept returns the folder with this server's data from before the damage while the data are still missing here, else "".
 func (d *storage) kept() string {
-	if all := d.keptFolders(); len(all) > 0 && d.missing() != (Position{}) {
+	if all := append(d.dirs(damagedPrefix), d.dirs(divergedPrefix)...); len(all) > 0 && d.lacksEntries() {
 		return all[0]
 	}
 	return ""

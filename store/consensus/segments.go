@@ -22,7 +22,7 @@ type segments struct {
 
 // newSegments returns the segments in a directory.
 func newSegments(dir string) *segments {
-	return &segments{SegmentFiler: segment.NewFiler(dir, fs.New())}
+	return &segments{SegmentFiler: segment.NewFiler(dir, readableFS{fs.New()})}
 }
 
 // RecoverTail opens the newest segment for writing.

@@ -33,6 +33,14 @@ func (l *Log) Servers() ([]Server, uint64) {
 	return out, f.Index()
 }
 
+// configuration lists raft's members without copying them. Do not change the result.
+func (l *Log) configuration() []raft.Server {
+	if r := l.raft.Load(); r != nil {
+		return r.GetConfiguration().Configuration().Servers
+	}
+	return nil
+}
+
 // AddServer adds a server, or changes its address. Like the next two, it works only on the leader.
 func (l *Log) AddServer(s Server) error {
 	r := l.raft.Load()
@@ -56,7 +64,8 @@ func (l *Log) HandOver(to Server) error {
 	return l.wait(l.raft.Load().LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Addr)))
 }
 
-// Alone tells whether this server is the only voter.
+// Alone tells whether this server is the only voter. One that is being refilled is not, even while it passes through
+// an old configuration in which it was.
 func (l *Log) Alone() bool {
 	voters, self := 0, false
 	all, _ := l.Servers()
@@ -66,13 +75,13 @@ func (l *Log) Alone() bool {
 			self = self || s.ID == l.opt.ID
 		}
 	}
-	return self && voters == 1
+	return self && voters == 1 && !l.disk.lacksEntries()
 }
 
 // Empty tells whether this server has never been in a cluster.
 func (l *Log) Empty() bool {
 	r := l.raft.Load()
-	return r != nil && (l.disk.missing() == Position{} || l.disk.isNew()) && len(r.GetConfiguration().Configuration().Servers) == 0 && r.LastIndex() == 0
+	return r != nil && !l.Refilling() && len(l.configuration()) == 0 && r.LastIndex() == 0
 }
 
 // ExpectFirst allows another server to bootstrap a cluster with this one. This server then lacks nothing.
@@ -88,10 +97,7 @@ func (l *Log) Bootstrap(servers []Server) error {
 	for _, s := range servers {
 		c.Servers = append(c.Servers, raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(s.ID), Address: raft.ServerAddress(s.Addr)})
 	}
-	err := l.disk.complete()
-	if err == nil {
-		err = l.found(r, c)
-	}
+	err := l.found(r, c)
 	// Stop may come at any point. The next start goes on as after a crash.
 	stopped := errors.Is(err, raft.ErrRaftShutdown) || errors.Is(err, fs.ErrClosed)
 	if err != nil && !errors.Is(err, raft.ErrCantBootstrap) && !stopped {
@@ -110,20 +116,20 @@ func (l *Log) found(r *raft.Raft, c raft.Configuration) error {
 	if l.identity.id != "" {
 		return raft.ErrCantBootstrap
 	}
+	if err := l.disk.complete(); err != nil {
+		return err
+	}
 	if err := r.BootstrapCluster(c).Error(); err != nil {
 		return err
 	}
 	return l.adoptLocked(rand.Text())
 }
 
-// elect makes this server a candidate without waiting for a timeout. It sends itself the message with which a leader hands
-// over.
+// elect makes this server a candidate without waiting for a timeout. It gives raft the message with which a leader hands
+// over. If that fails, the timeout does the same.
 func (l *Log) elect() {
-	id, addr := raft.ServerID(l.opt.ID), l.trans.LocalAddr()
-	req := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: []byte(addr)}}
-	if err := l.trans.TimeoutNow(id, addr, req, &raft.TimeoutNowResponse{}); err != nil {
-		l.log.Debug("early election failed", "err", err)
-	}
+	from := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(l.opt.ID), Addr: []byte(l.opt.Addr)}
+	l.handle(raft.RPC{Command: &raft.TimeoutNowRequest{RPCHeader: from}})
 }
 
 // Autopilot makes an autopilot for this server's raft.

@@ -1,11 +1,14 @@
 package consensus
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"hash/crc64"
 	"io"
 	"os"
 	"path/filepath"
@@ -19,12 +22,13 @@ import (
 )
 
 // snapshots are the library's, with a checksum of the metadata. The library has only a checksum of the state, and would accept
-// a wrong index or server.
+// a wrong index or server. The library only writes them: it cannot be opened on a read-only disk.
 type snapshots struct {
-	*raft.FileSnapshotStore
 	disk *storage
 	dir  string
 	made atomic.Uint64 // since the start
+
+	newest atomic.Pointer[Position] // nil if there is none
 
 	damaged *damagedSnapshot // the newest one that check found
 	checked *openSnapshot    // the one that check has read; the next Open gives it
@@ -52,8 +56,7 @@ func openSnapshots(d *storage) (*snapshots, error) {
 	for _, f := range unfinished {
 		_ = os.RemoveAll(f) // what cannot be removed is passed over
 	}
-	var err error
-	if s.FileSnapshotStore, err = raft.NewFileSnapshotStoreWithLogger(d.opt.Dir, keptSnapshots, d.lib); err != nil {
+	if err := os.MkdirAll(s.dir, 0o755); err != nil {
 		return nil, fmt.Errorf("open raft snapshots in %s: %w", s.dir, err)
 	}
 	return s, nil
@@ -61,7 +64,11 @@ func openSnapshots(d *storage) (*snapshots, error) {
 
 // Create begins a snapshot.
 func (s *snapshots) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, confIndex uint64, t raft.Transport) (raft.SnapshotSink, error) {
-	sink, err := s.FileSnapshotStore.Create(v, index, term, c, confIndex, t)
+	files, err := raft.NewFileSnapshotStoreWithLogger(s.disk.opt.Dir, keptSnapshots, s.disk.lib)
+	if err != nil {
+		return nil, err
+	}
+	sink, err := files.Create(v, index, term, c, confIndex, t)
 	if err != nil {
 		return nil, err
 	}
@@ -89,10 +96,16 @@ func (k *snapshotSink) Close() error {
 	if err := k.s.seal(k.ID()); err != nil {
 		return err
 	}
-	if _, r := k.s.disk.rec.now(); r.last.Before(k.upTo) {
-		k.s.disk.reachedTo(k.upTo)
+	k.s.newest.Store(&k.upTo)
+	_, r := k.s.disk.rec.now()
+	if k.upTo.Before(r.last) { // the log may have a newer configuration
+		return nil
 	}
-	return k.s.disk.configured(k.conf)
+	if err := k.s.disk.configured(k.conf, k.upTo); err != nil {
+		return err
+	}
+	k.s.disk.reachedTo(k.upTo)
+	return nil
 }
 
 func (s *snapshots) metaFile(id string) string { return filepath.Join(s.dir, id, "meta.json") }
@@ -108,25 +121,64 @@ func (s *snapshots) seal(id string) error {
 	return disk.Replace(s.metaFile(id), b, 0o600)
 }
 
-// sealed checks the metadata of a snapshot.
-func (s *snapshots) sealed(id string) error {
+// snapshotMeta is the library's meta.json.
+type snapshotMeta struct {
+	raft.SnapshotMeta
+	CRC []byte // CRC-64/ECMA of state.bin
+}
+
+// readMeta reads and checks the metadata of a snapshot.
+func (s *snapshots) readMeta(id string) (*snapshotMeta, error) {
 	b, err := os.ReadFile(s.metaFile(id))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	meta, sum, ok := strings.Cut(strings.TrimSpace(string(b)), "\n")
-	if ok && sum != fmt.Sprintf("%s%08x", sumPrefix, crc32.Checksum([]byte(meta), castagnoli)) {
-		return errors.New("the checksum does not match")
+	text, sum, ok := strings.Cut(strings.TrimSpace(string(b)), "\n")
+	if ok && sum != fmt.Sprintf("%s%08x", sumPrefix, crc32.Checksum([]byte(text), castagnoli)) {
+		return nil, errors.New("the checksum does not match")
 	}
-	return nil
+	meta := new(snapshotMeta)
+	if err := json.Unmarshal([]byte(text), meta); err != nil {
+		return nil, err
+	}
+	if meta.Version < raft.SnapshotVersionMin || meta.Version > raft.SnapshotVersionMax {
+		return nil, fmt.Errorf("its version %d is not known", meta.Version)
+	}
+	return meta, nil
+}
+
+// snapshotName is what the name of a snapshot's directory says.
+type snapshotName struct {
+	id   string
+	upTo Position
+	ms   uint64
+}
+
+// names lists the finished snapshots, newest first.
+func (s *snapshots) names() (all []snapshotName, err error) {
+	found, err := os.ReadDir(s.dir)
+	for _, f := range found {
+		x := snapshotName{id: f.Name()}
+		n, _ := fmt.Sscanf(x.id, "%d-%d-%d", &x.upTo.Term, &x.upTo.Index, &x.ms)
+		if n == 3 && !strings.HasSuffix(x.id, ".tmp") {
+			all = append(all, x)
+		}
+	}
+	slices.SortFunc(all, func(a, b snapshotName) int {
+		return cmp.Or(cmp.Compare(b.upTo.Term, a.upTo.Term), cmp.Compare(b.upTo.Index, a.upTo.Index), cmp.Compare(b.ms, a.ms))
+	})
+	return all, err
 }
 
 // List returns the usable snapshots, newest first.
-func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
-	all, err := s.FileSnapshotStore.List()
-	return slices.DeleteFunc(all, func(m *raft.SnapshotMeta) bool {
-		return s.damaged != nil && m.ID == s.damaged.id || s.sealed(m.ID) != nil
-	}), err
+func (s *snapshots) List() (usable []*raft.SnapshotMeta, err error) {
+	all, err := s.names()
+	for _, x := range all {
+		if meta, err := s.readMeta(x.id); err == nil && (s.damaged == nil || x.id != s.damaged.id) {
+			usable = append(usable, &meta.SnapshotMeta)
+		}
+	}
+	return usable, err
 }
 
 // Open returns a snapshot after comparing its state with the checksum. The first call, at the start, is for the snapshot that
@@ -139,7 +191,33 @@ func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 		}
 		c.state.Close()
 	}
-	return s.FileSnapshotStore.Open(id)
+	return s.read(id)
+}
+
+// read checks a whole snapshot, and opens its state.
+func (s *snapshots) read(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	meta, err := s.readMeta(id)
+	if err != nil {
+		return nil, nil, fmt.Errorf("meta.json: %w", err)
+	}
+	f, err := os.Open(filepath.Join(s.dir, id, "state.bin"))
+	if err != nil {
+		return nil, nil, err
+	}
+	sum := crc64.New(crc64.MakeTable(crc64.ECMA))
+	if _, err = io.Copy(sum, f); err == nil && !bytes.Equal(sum.Sum(nil), meta.CRC) {
+		err = errors.New("state.bin: the checksum does not match")
+	}
+	if err == nil {
+		_, err = f.Seek(0, io.SeekStart)
+	}
+	if err != nil {
+		return nil, nil, errors.Join(err, f.Close())
+	}
+	return &meta.SnapshotMeta, struct {
+		io.Reader
+		io.Closer
+	}{bufio.NewReader(f), f}, nil
 }
 
 func (s *snapshots) close() {
@@ -152,32 +230,21 @@ func (s *snapshots) close() {
 // check reads the snapshots, newest first, until one is undamaged.
 func (s *snapshots) check() (upTo Position, conf *raft.Configuration, err error) {
 	s.damaged = nil
-	found, err := os.ReadDir(s.dir)
+	all, err := s.names()
 	if err != nil {
 		return upTo, nil, err
 	}
-	type snapshot struct {
-		id   string
-		upTo Position
-		ms   uint64
-	}
-	var all []snapshot
-	for _, f := range found {
-		x := snapshot{id: f.Name()}
-		if n, _ := fmt.Sscanf(x.id, "%d-%d-%d", &x.upTo.Term, &x.upTo.Index, &x.ms); n == 3 {
-			all = append(all, x)
-		}
-	}
-	slices.SortFunc(all, func(a, b snapshot) int {
-		return cmp.Or(cmp.Compare(b.upTo.Term, a.upTo.Term), cmp.Compare(b.upTo.Index, a.upTo.Index), cmp.Compare(b.ms, a.ms))
-	})
 	for _, x := range all {
 		meta, err := s.whole(x.id)
 		if err == nil && (Position{meta.Term, meta.Index}) != x.upTo {
 			err = errors.New("its metadata are of another snapshot")
 		}
 		if err == nil {
+			s.newest.Store(&x.upTo)
 			return x.upTo, &meta.Configuration, nil
+		}
+		if notDamage(err) {
+			return upTo, nil, err
 		}
 		if s.damaged != nil {
 			return upTo, nil, &s.damaged.damageError // and so is the one before
@@ -190,10 +257,7 @@ func (s *snapshots) check() (upTo Position, conf *raft.Configuration, err error)
 // whole reads and checks a whole snapshot, and leaves it open.
 func (s *snapshots) whole(id string) (*raft.SnapshotMeta, error) {
 	s.close()
-	if err := s.sealed(id); err != nil {
-		return nil, fmt.Errorf("meta.json: %w", err)
-	}
-	meta, state, err := s.FileSnapshotStore.Open(id) // the library checks the state here
+	meta, state, err := s.read(id)
 	if err != nil {
 		return nil, err
 	}

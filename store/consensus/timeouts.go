@@ -47,6 +47,7 @@ type timeouts struct {
 	until   time.Time  // when the normal ones hold again
 	restore *time.Timer
 	ended   bool
+	held    bool // see hold
 }
 
 // expectElection shortens the timeouts for a moment. A server whose connection has just ended is probably dead, and may have
@@ -81,9 +82,25 @@ func (t *timeouts) lengthen(r *raft.Raft) {
 	}
 }
 
+// heldElection is the election timeout of a server that cannot win. A leader's request ends its candidacy.
+const heldElection = 24 * time.Hour
+
+// hold makes a candidate wait for a leader, and not start one election after another.
+func (t *timeouts) hold(r *raft.Raft, held bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.held != held && !t.ended {
+		t.held = held
+		t.set(r, r.ReloadableConfig().HeartbeatTimeout)
+	}
+}
+
 func (t *timeouts) set(r *raft.Raft, timeout time.Duration) {
 	c := r.ReloadableConfig()
 	c.HeartbeatTimeout, c.ElectionTimeout = timeout, timeout
+	if t.held {
+		c.ElectionTimeout = heldElection
+	}
 	if err := r.ReloadConfig(c); err != nil {
 		t.log.Error("raft's timeouts could not be set", "err", err)
 	}

@@ -1,0 +1,189 @@
+package consensus
+
+import (
+	"errors"
+	"io"
+
+	"github.com/hashicorp/raft"
+)
+
+// raftTransport is the library's transport with berth's checks. Every request that leaves passes
+// seal, and every request that arrives passes refuse.
+type raftTransport struct {
+	*raft.NetworkTransport
+	log *Log
+}
+
+// Consumer returns the channel of incoming requests.
+func (t raftTransport) Consumer() <-chan raft.RPC { return t.log.requests }
+
+// SetHeartbeatHandler checks heartbeats too, which bypass Consumer.
+func (t raftTransport) SetHeartbeatHandler(handle func(raft.RPC)) {
+	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
+		if !t.log.refuse(rpc) {
+			handle(rpc)
+		}
+	})
+}
+
+// pass hands requests to raft, one at a time, until raft has ended.
+func (t raftTransport) pass() {
+	for {
+		select {
+		case rpc := <-t.NetworkTransport.Consumer():
+			if t.log.refuse(rpc) {
+				continue
+			}
+			response := t.log.handle(rpc)
+			t.log.rewind(rpc.Command, response.Response)
+			t.log.holdElections()
+			rpc.RespChan <- response
+		case <-t.log.stopped:
+			return
+		}
+	}
+}
+
+// handle returns raft's response to a request.
+func (l *Log) handle(rpc raft.RPC) raft.RPCResponse {
+	responses := make(chan raft.RPCResponse, 1)
+	rpc.RespChan = responses
+	for requests := l.requests; ; {
+		select {
+		case requests <- rpc:
+			requests = nil
+		case response := <-responses:
+			return response
+		case <-l.stopped:
+			return raft.RPCResponse{Error: raft.ErrRaftShutdown}
+		}
+	}
+}
+
+// refuse responds to a request that must not reach raft, and reports whether it did.
+func (l *Log) refuse(rpc raft.RPC) bool {
+	err := l.check(rpc.Command)
+	if err == nil {
+		return false
+	}
+	if rpc.Reader != nil { // else the snapshot would be read as the next request
+		_, _ = io.Copy(io.Discard, rpc.Reader)
+	}
+	rpc.Respond(nil, err)
+	return true
+}
+
+var errStarting = errors.New("the server is starting")
+
+// check returns why a request must not reach raft. It takes the request out of its envelope.
+func (l *Log) check(request any) error {
+	if l.raft.Load() == nil {
+		return errStarting
+	}
+	env, err := unseal(request)
+	if err != nil {
+		return err
+	}
+	l.noteCaller(request)
+	if err := l.checkRecipient(request, env); err != nil {
+		return err
+	}
+	if err := l.checkBlank(env); err != nil {
+		return err
+	}
+	if err := l.checkCluster(request); err != nil {
+		return err
+	}
+	if err := l.checkHistory(request, env); err != nil {
+		return err
+	}
+	return l.checkRefill(request)
+}
+
+// noteCaller reports a sender that may know more about this server's address than this server does.
+func (l *Log) noteCaller(request any) {
+	from := header(request)
+	if l.opt.OnCalled != nil && string(from.ID) != l.opt.ID && (l.disk.blank() || l.disk.neverShared()) {
+		l.opt.OnCalled(string(from.Addr))
+	}
+}
+
+func header(message any) raft.RPCHeader { return message.(raft.WithRPCHeader).GetRPCHeader() }
+
+// AppendEntries sends entries or a heartbeat.
+func (t raftTransport) AppendEntries(id raft.ServerID, addr raft.ServerAddress,
+	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
+	if t.log.unvetted() {
+		return errStarting
+	}
+	round := t.log.rounds.current()
+	*resp = raft.AppendEntriesResponse{} // raft uses one for all heartbeats
+	err := t.NetworkTransport.AppendEntries(id, addr, seal(t.log, id, req), resp)
+	t.log.noteBlank(id, err)
+	if err = checkResponder(id, resp, err); err == nil && resp.Success {
+		t.log.rounds.confirm(id, req.Term, round)
+	}
+	return err
+}
+
+// InstallSnapshot sends a snapshot.
+func (t raftTransport) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress,
+	req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
+) error {
+	// The response to a snapshot does not say who gave it, but that to a heartbeat does.
+	heartbeat := &raft.AppendEntriesRequest{RPCHeader: req.RPCHeader, Term: req.Term}
+	if err := t.AppendEntries(id, addr, heartbeat, new(raft.AppendEntriesResponse)); err != nil {
+		return err
+	}
+	return t.NetworkTransport.InstallSnapshot(id, addr, seal(t.log, id, req), resp, data)
+}
+
+// RequestVote asks for a vote.
+func (t raftTransport) RequestVote(id raft.ServerID, addr raft.ServerAddress,
+	req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
+) error {
+	if t.log.disk.lacksEntries() {
+		return errRefilling
+	}
+	return checkResponder(id, resp, t.NetworkTransport.RequestVote(id, addr, seal(t.log, id, req), resp))
+}
+
+// RequestPreVote asks whether a vote would be given.
+func (t raftTransport) RequestPreVote(id raft.ServerID, addr raft.ServerAddress,
+	req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
+) error {
+	if t.log.disk.lacksEntries() {
+		return errRefilling
+	}
+	return checkResponder(id, resp, t.NetworkTransport.RequestPreVote(id, addr, seal(t.log, id, req), resp))
+}
+
+// TimeoutNow tells a server to start an election.
+func (t raftTransport) TimeoutNow(id raft.ServerID, addr raft.ServerAddress,
+	req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
+) error {
+	return t.NetworkTransport.TimeoutNow(id, addr, seal(t.log, id, req), resp)
+}
+
+// AppendEntriesPipeline opens a pipeline to a follower.
+func (t raftTransport) AppendEntriesPipeline(id raft.ServerID, addr raft.ServerAddress) (raft.AppendPipeline, error) {
+	p, err := t.NetworkTransport.AppendEntriesPipeline(id, addr)
+	if err != nil {
+		return nil, err
+	}
+	return newPipeline(sealedPipeline{p, t.log, id}, id, t.log), nil
+}
+
+type sealedPipeline struct {
+	raft.AppendPipeline
+	log *Log
+	to  raft.ServerID
+}
+
+// AppendEntries queues entries.
+func (p sealedPipeline) AppendEntries(
+	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) (raft.AppendFuture, error) {
+	return p.AppendPipeline.AppendEntries(seal(p.log, p.to, req), resp)
+}
