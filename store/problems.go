@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"slices"
 	"time"
@@ -33,18 +34,24 @@ func (s *server) leaderProblems() []string {
 	return slices.DeleteFunc(all, func(p string) bool { return p == "" })
 }
 
-func (p here) serveProblems(w http.ResponseWriter, _ *http.Request) {
-	answerJSON(w, p.leaderProblems())
+// serveProblems adds what concerns only the asking server. One that lags makes no other agent unhealthy.
+func (p here) serveProblems(w http.ResponseWriter, r *http.Request) {
+	problems := p.leaderProblems()
+	if own := p.verifier.notCompared()[r.Header.Get(headerNode)]; own != "" {
+		problems = append(problems, own)
+	}
+	answerJSON(w, problems)
 }
 
 // withProblems adds what the autopilot library cannot see: it compares the lengths of logs only.
 func (s *server) withProblems(h berth.AutopilotHealth) berth.AutopilotHealth {
-	h.Problems = s.leaderProblems()
+	notCompared := s.verifier.notCompared()
+	h.Problems = append(s.leaderProblems(), slices.Sorted(maps.Values(notCompared))...)
 	foreign := s.admission.last().Foreign
 	for i := range h.Servers {
 		srv := &h.Servers[i]
 		srv.Diverged = s.verifier.hasDiverged(srv.ID)
-		if !srv.Diverged && !listed(foreign, srv.ID) {
+		if !srv.Diverged && !listed(foreign, srv.ID) && notCompared[srv.Name] == "" {
 			continue
 		}
 		if srv.Healthy && srv.Voter {

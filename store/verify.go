@@ -28,6 +28,10 @@ const (
 	// verifyRest times the duration of hashing is the least pause, so that a large state costs at
 	// most 1 % of a CPU.
 	verifyRest = 100
+
+	// maxMisses is how often in a row a living server may escape the comparison. One that is being
+	// filled does so once or twice.
+	maxMisses = 3
 )
 
 var errServerDown = errors.New("it is not alive in gossip")
@@ -37,7 +41,24 @@ type verifier struct {
 	*server
 	running  sync.Mutex                        // servers keep one checkpoint only
 	diverged atomic.Pointer[map[string]string] // names by ID
+	misses   atomic.Pointer[map[string]miss]   // by ID
 	hashTime atomic.Int64                      // of this server's last digest
+}
+
+// miss counts the comparisons in a row that a living server has escaped.
+type miss struct {
+	node, why string
+	count     int
+	since     time.Time
+}
+
+// lasts reports whether the server has had the time to catch up. Operators may compare in quick succession.
+func (m miss) lasts() bool {
+	return m.count >= maxMisses && time.Since(m.since) >= (maxMisses-1)*verifyRetry
+}
+
+func missed(s berth.ServerVerification) bool {
+	return s.Error != "" && s.Error != errServerDown.Error()
 }
 
 // RaftVerify compares the states of all servers at one index. It runs on the leader.
@@ -50,19 +71,16 @@ func (s *Store) RaftVerify(ctx context.Context) (berth.Verification, error) {
 
 // run verifies when this server becomes the leader, when servers change, and periodically.
 func (v *verifier) run(ctx context.Context) {
-	defer v.diverged.Store(nil)
+	defer v.forget()
 	var compared []member.Server
 	var due time.Time
 	for {
 		servers := v.raftServers()
 		if len(servers) < 2 {
-			v.diverged.Store(nil)
+			v.forget()
 		} else if time.Now().After(due) || !slices.Equal(servers, compared) {
 			result, err := v.verify(ctx)
 			pause := verifyEvery
-			missed := func(s berth.ServerVerification) bool {
-				return s.Error != "" && s.Error != errServerDown.Error()
-			}
 			if err != nil || result.Problem != "" || slices.ContainsFunc(result.Servers, missed) {
 				pause = verifyRetry
 			}
@@ -72,6 +90,11 @@ func (v *verifier) run(ctx context.Context) {
 			return
 		}
 	}
+}
+
+func (v *verifier) forget() {
+	v.diverged.Store(nil)
+	v.misses.Store(nil)
 }
 
 // raftServers lists raft's members as gossip knows them, by name.
@@ -127,6 +150,7 @@ func (v *verifier) verify(ctx context.Context) (berth.Verification, error) {
 	}
 	compareDigests(results, digests)
 	v.remember(results)
+	v.countMisses(results)
 	return berth.Verification{
 		ClusterID: v.raft.ClusterID(), Index: res.Index, Servers: results, Problem: v.problem(),
 	}, nil
@@ -191,6 +215,35 @@ func (v *verifier) remember(results []berth.ServerVerification) {
 	default:
 		v.log.Error(now)
 	}
+}
+
+func (v *verifier) countMisses(results []berth.ServerVerification) {
+	now := map[string]miss{}
+	for _, r := range results {
+		if !missed(r) {
+			continue
+		}
+		m := miss{since: time.Now()}
+		if before := v.misses.Load(); before != nil && (*before)[r.ID].count > 0 {
+			m = (*before)[r.ID]
+		}
+		now[r.ID] = miss{r.Node, r.Error, m.count + 1, m.since}
+	}
+	v.misses.Store(&now)
+}
+
+// notCompared lists a problem for each server whose state stays unknown, by node name.
+func (v *verifier) notCompared() map[string]string {
+	out := map[string]string{}
+	if misses := v.misses.Load(); misses != nil {
+		for _, m := range *misses {
+			if m.lasts() {
+				out[m.node] = fmt.Sprintf("the state of server %s cannot be compared with the leader's: %s; if its disk and "+
+					"network are sound, stop it, move the directory raft out of its data_dir, and start it", m.node, m.why)
+			}
+		}
+	}
+	return out
 }
 
 func (v *verifier) hasDiverged(id string) bool {
