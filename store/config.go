@@ -29,6 +29,8 @@ type Config struct {
 	NonVoter bool `key:"read_replica" flag:"read-replica" doc:"run as a non-voting server"`
 	// BootstrapExpect of 1 elects this server at once.
 	BootstrapExpect int `key:"bootstrap_expect" flag:"bootstrap-expect" doc:"servers to wait for before the first election"`
+	// SetUpByInit keeps an empty server with BootstrapExpect 1 from starting a cluster, unless `berth init` has asked for one.
+	SetUpByInit bool
 
 	Net  NetConfig
 	Join JoinConfig

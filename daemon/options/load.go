@@ -3,6 +3,7 @@ package options
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"berth"
 	"berth/internal/config"
+	"berth/internal/enroll"
 	"berth/internal/jointoken"
 	"berth/registrator"
 	"berth/registrator/labels"
@@ -67,6 +69,7 @@ func Load(src Sources) (*Config, error) {
 	l.consulValues()
 	l.node()
 	l.cluster()
+	c.Store.SetUpByInit = slices.ContainsFunc(c.Files, func(file string) bool { return filepath.Base(file) == enroll.ConfigFile })
 	l.addresses()
 	l.parts()
 	l.dnsmasq()

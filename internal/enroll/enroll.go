@@ -74,7 +74,14 @@ const (
 	// SettingsDir has the configuration files of an agent that has enrolled itself. In a
 	// container nothing but the data directory outlives the agent.
 	SettingsDir = "init"
+
+	// NewClusterFile is an empty file by which `berth init` lets an empty server start a cluster.
+	// The server removes it. Without it, such a server has lost its data.
+	NewClusterFile = "new-cluster"
 )
+
+// ConfigFile is the name of the configuration file that `berth init` writes.
+const ConfigFile = "zz-init.yaml"
 
 // Requests at the admin socket.
 const (

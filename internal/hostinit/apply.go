@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"berth/daemon/options"
+	"berth/internal/disk"
 	"berth/internal/enroll"
 	"berth/internal/newinstall"
 )
@@ -24,12 +26,13 @@ type plan struct {
 	data    *dataChange     // nil: none
 	cluster string          // ID that the agent must have; "": any
 	enters  bool            // the host is new to that cluster, and leaves it after a failure
+	founds  bool            // the host's server starts a new cluster
 }
 
 // inForce reports whether the agent already runs as planned.
 func (h *host) inForce(p *plan) bool {
 	s := h.status
-	return h.running && p.file == h.file && p.data == nil && s.Encrypted && s.RootCLI &&
+	return h.running && p.file == h.file && p.data == nil && !p.founds && s.Encrypted && s.RootCLI &&
 		s.Server == p.cfg.Store.Server && s.Addr == p.cfg.Addrs.Advertise.String()
 }
 
@@ -133,6 +136,9 @@ func (t *transaction) writeFiles() error {
 	if err := t.write(FileName, string(t.plan.file), string(t.host.file)); err != nil {
 		return err
 	}
+	if err := t.allowNewCluster(); err != nil {
+		return err
+	}
 	if t.confDir != ConfigDir {
 		return nil
 	}
@@ -142,6 +148,25 @@ func (t *transaction) writeFiles() error {
 		}
 	}
 	return t.checkOverrides()
+}
+
+// allowNewCluster tells the agent that its data directory is empty on purpose.
+func (t *transaction) allowNewCluster() error {
+	if !t.founds {
+		return nil
+	}
+	path := filepath.Join(t.dataDir, enroll.NewClusterFile)
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644) // follows no link of the agent's user
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	t.undo = append(t.undo, func() error {
+		_ = os.Remove(path) // unless the agent has
+		return nil
+	})
+	return errors.Join(f.Close(), disk.SyncDir(t.dataDir))
 }
 
 // checkOverrides finds files that sort after that of init and take its settings back.

@@ -7,11 +7,12 @@ import (
 	"strings"
 
 	"berth"
+	"berth/internal/enroll"
 )
 
 // FileName is the configuration file that init writes. It sorts last, so it overrides the
 // package's berth.yaml, which stays as dpkg knows it.
-const FileName = "zz-init.yaml"
+const FileName = enroll.ConfigFile
 
 const fileHeader = "# Written by `berth init`. It overrides the other files, and may be edited.\n" +
 	"# It has the key of the cluster: keep it from other users.\n"

@@ -77,6 +77,7 @@ func (h *host) planFirst() (p *plan, err error) {
 		}
 	}
 	p.file, p.cfg, err = h.withAddress(p.file, netip.Addr{})
+	p.founds = err == nil && p.cfg.Store.BootstrapExpect == 1 && !s.Voter && s.Peers == 0
 	return p, err
 }
 
