@@ -65,6 +65,7 @@ func (h *hostReporter) report() *problems.Report {
 	}
 	add(problems.KindOverload, cmp.Or(h.agent.Overload(), h.api.Overload()))
 	add(problems.KindStaleReplica, h.store.Staleness())
+	add(problems.KindHistorySetAside, h.store.HistorySetAside())
 	add(problems.KindNotificationFailed, h.notifier.Failure())
 	if err := h.dns.HostsError(); err != nil {
 		add(problems.KindReloadFailed, fmt.Errorf("no change of a hosts file takes effect, and the next start would fail: %w", err))

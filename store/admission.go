@@ -8,6 +8,7 @@ import (
 
 	"berth/internal/backoff"
 	"berth/internal/lineage"
+	"berth/internal/signal"
 	"berth/store/consensus"
 	"berth/store/member"
 )
@@ -29,6 +30,7 @@ const (
 type admission struct {
 	*server
 	verdict atomic.Pointer[verdict] // nil while this server does not lead
+	blank   *signal.Queue[string]   // IDs of followers that have lost their data
 }
 
 type verdict struct {
@@ -59,14 +61,39 @@ func (a *admission) isOwnVoter(srv member.Server) bool {
 	if own := a.raft.ClusterID(); own != "" && srv.Cluster != "" && srv.Cluster != own {
 		return false
 	}
-	peers, _ := a.raft.Servers()
-	return slices.ContainsFunc(peers, func(p consensus.Server) bool { return p.ID == srv.ID && p.Voter })
+	return a.votes(srv.ID)
+}
+
+func (s *server) votes(id string) bool {
+	peers, _ := s.raft.Servers()
+	return slices.ContainsFunc(peers, func(p consensus.Server) bool { return p.ID == id && p.Voter })
+}
+
+func (a *admission) foundBlank(id string) {
+	a.blank.Put(id)
+	a.changed.members.Fire()
+}
+
+// removeBlank takes the vote from servers that have lost their data and kept their ID. They are
+// then admitted as any empty server is.
+func (a *admission) removeBlank() {
+	for _, id := range a.blank.Drain() {
+		if !a.votes(id) {
+			continue
+		}
+		a.log.Warn("a server has lost its data: removing it from raft, to add it again as a non-voter", "id", id)
+		if err := a.raft.RemoveServer(id); err != nil { // its next refusal brings it here again
+			a.log.Warn("remove a server that has lost its data", "id", id, "err", err)
+		}
+	}
 }
 
 func (a *admission) run(ctx context.Context) {
 	defer a.verdict.Store(nil)
+	a.blank.Drain() // of an earlier term
 	for {
 		changed, pause := a.changed.members.Wait(), admissionRetry
+		a.removeBlank()
 		if named := a.nameCluster(ctx); a.look(ctx) && named {
 			pause = admissionEvery
 		}

@@ -6,10 +6,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/signal"
 	"berth/store/consensus"
 	"berth/store/member"
 )
@@ -17,18 +19,13 @@ import (
 // promiseFor is how long a server keeps its promise to let another one bootstrap.
 const promiseFor = 10 * time.Second
 
-// loneBootstrapWait is how long a server with bootstrap_expect 1 and a join list looks for an existing cluster. So a
-// server that has lost its data joins its old cluster instead of starting a new one.
-const loneBootstrapWait = 3 * time.Second
-
-// foundClusterWait is how long such a server waits for a cluster that it has seen, and that is gone again.
-const foundClusterWait = time.Minute
-
 // bootstrap makes a cluster of servers that meet for the first time.
 type bootstrap struct {
 	*server
 	promise
-	told sync.Once // that there is a cluster already
+	told    sync.Once             // that there is a cluster already
+	callers *signal.Queue[string] // server ports from which raft requests came
+	heard   atomic.Bool           // a raft request came since the start
 }
 
 // run writes raft's first configuration once the expected servers have met. It ends
@@ -38,6 +35,7 @@ type bootstrap struct {
 // promises, it writes the configuration, and raft sends the configuration to the others. A server that has been in a
 // cluster never promises.
 func (b *bootstrap) run(ctx context.Context) error {
+	defer b.dropPermission()
 	if b.cfg.BootstrapExpect == 0 || !b.raft.Empty() {
 		return nil
 	}
@@ -87,8 +85,8 @@ func (b *bootstrap) expected() []member.Server {
 // bootstrapWith collects the promises and writes the configuration. done is false when a server did not answer, or has
 // promised the same to another one.
 func (b *bootstrap) bootstrapWith(ctx context.Context, set []member.Server) (done bool, err error) {
-	others := slices.DeleteFunc(b.otherServers(), func(srv member.Server) bool { return slices.Contains(set, srv) })
-	if b.clusterAmong(ctx, others) || !b.give(b.id) {
+	// A promise lets a server vote. One that has lost its data must not give it while its cluster lives on.
+	if b.clusterAmong(ctx, b.otherServers()) || !b.give(b.id) {
 		return false, nil
 	}
 	servers := []consensus.Server{{ID: b.id, Addr: b.addr, Voter: true}}
@@ -119,26 +117,6 @@ func (b *bootstrap) clusterAmong(ctx context.Context, servers []member.Server) b
 		}
 	}
 	return false
-}
-
-// bootstrapAlone starts a cluster of one server. If there may be other servers, it first looks for an existing cluster.
-func (b *bootstrap) bootstrapAlone(ctx context.Context) error {
-	if b.gaveWay() || len(b.cfg.Join.LAN) > 0 && !b.lan.OnlySelf(ctx, b.cfg.Join.LAN) {
-		deadline := time.Now().Add(loneBootstrapWait)
-		for b.raft.Empty() && time.Now().Before(deadline) {
-			changed := b.changed.members.Wait()
-			if b.clusterAmong(ctx, b.otherServers()) {
-				deadline = time.Now().Add(foundClusterWait)
-			}
-			if err := backoff.SleepOr(ctx, 200*time.Millisecond, changed); err != nil {
-				return nil // the context ended
-			}
-		}
-	}
-	if !b.raft.Empty() {
-		return nil
-	}
-	return b.raft.Bootstrap([]consensus.Server{{ID: b.id, Addr: b.addr, Voter: true}})
 }
 
 func (b *bootstrap) askPromise(ctx context.Context, addr string) (ok bool, err error) {

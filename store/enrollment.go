@@ -16,6 +16,7 @@ import (
 	"berth/internal/acl"
 	"berth/internal/enroll"
 	"berth/internal/jointoken"
+	"berth/internal/lineage"
 	"berth/store/member"
 	"berth/store/transport"
 )
@@ -61,7 +62,7 @@ func (e *Enrollment) guestTLS(serverName string) (*tls.Config, error) {
 	if t == nil {
 		return nil, errNoJoinToken
 	}
-	issuer := jointoken.Issuer{Cluster: e.store.home.id(), Accessor: t.AccessorID, SecretID: t.SecretID}
+	issuer := jointoken.Issuer{Cluster: e.store.home.origin(), Accessor: t.AccessorID, SecretID: t.SecretID}
 	return issuer.ServerTLS()
 }
 
@@ -97,7 +98,7 @@ func (e *Enrollment) serveEnroll(w http.ResponseWriter, r *http.Request) {
 	}
 	s := e.store
 	out := enroll.Cluster{
-		ID: s.home.id(), Datacenter: s.cfg.Datacenter, PrimaryDatacenter: s.cfg.ACL.Primary,
+		ID: s.home.origin(), Datacenter: s.cfg.Datacenter, PrimaryDatacenter: s.cfg.ACL.Primary,
 		Domain: e.domain, ACLMode: s.ACLMode(), OwnCertificates: s.cfg.TLS != nil, Now: time.Now(),
 	}
 	for _, key := range s.lan.Keys() {
@@ -128,7 +129,7 @@ func (e *Enrollment) serveEnroll(w http.ResponseWriter, r *http.Request) {
 func (e *Enrollment) Status() enroll.Status {
 	s := e.store
 	out := enroll.Status{
-		Cluster: s.home.id(), Server: s.cfg.Server, Addr: s.cfg.Net.AdvertiseAddr,
+		Cluster: s.home.origin(), Server: s.cfg.Server, Addr: s.cfg.Net.AdvertiseAddr,
 		HasLeader: s.leader() != "", Encrypted: s.lan.Encrypted(), ACLMode: s.ACLMode(),
 	}
 	_, node := s.state().Read().Node(nil, s.cfg.NodeName)
@@ -143,11 +144,11 @@ func (e *Enrollment) Status() enroll.Status {
 		}
 		// Among servers of 0.1.0, which announce no ID, a client does not settle on one.
 		if !s.cfg.Server && out.Cluster == "" {
-			out.Cluster = srv.Cluster
+			out.Cluster = lineage.Origin(srv.Cluster)
 		}
 		if m.Name != s.cfg.NodeName {
 			out.Members = append(out.Members, m.Name)
-			out.Clusters = append(out.Clusters, srv.Cluster)
+			out.Clusters = append(out.Clusters, lineage.Origin(srv.Cluster))
 		}
 	}
 	if srv, ok := s.role.(*server); ok {
@@ -171,6 +172,6 @@ func (s *server) describe(out *enroll.Status) {
 	}
 	if !left && out.Peers == 0 { // else the other servers have the data
 		out.Starting = out.Voter && !applied
-		out.UserData = userDataExcept(s.state().Whole(), s.cfg, madeByInit)
+		out.UserData = userData(s.state().Whole(), s.cfg)
 	}
 }

@@ -13,8 +13,9 @@ import (
 	"berth/internal/lineage"
 )
 
-// ErrRejoin ends Run on a lone server without user data that has met another cluster. The server
-// has moved its raft files aside. Call New and Run again, and it joins that cluster.
+// ErrRejoin ends Run on a server that has moved its raft files aside: a lone one without user data
+// that has met another cluster, or one whose committed entries the leader has contradicted. Call New
+// and Run again, and it joins that cluster.
 var ErrRejoin = errors.New("this server starts again to join another cluster")
 
 // formerRaft begins the names of raft directories that were moved aside.
@@ -28,10 +29,13 @@ func (s *server) giveWay(to lineage.Server) {
 	}
 }
 
-func (s *server) awaitSuccessor(ctx context.Context) error {
+// awaitRestart returns ErrRejoin when this server has to give up its history.
+func (s *server) awaitRestart(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return nil
+	case <-s.diverged:
+		return ErrRejoin
 	case to := <-s.successor:
 		s.log.Info("this lone server holds no user data, and joins the cluster of another server",
 			"server", to.Name, "cluster_id", to.Cluster)

@@ -3,9 +3,10 @@ package store
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
-	"berth"
 	"berth/store/replica"
 )
 
@@ -17,6 +18,10 @@ const unhealthyLag = replica.StaleAfter + surveyTimeout
 // healthy agent. It waits up to a second for what the leader knows.
 func (s *Store) Problems() []string {
 	problems := s.clusterProblems()
+	if srv, ok := s.role.(*server); ok && srv.raft.ReadOnly() {
+		problems = slices.Insert(problems, 0, "the data directory "+s.dir.path+" is on a read-only file system, so this server "+
+			"only answers from its files: repair the disk, and mount it for writing")
+	}
 	if lag := s.lastContact(); s.leader() != "" && lag > unhealthyLag {
 		problems = append(problems, s.whyStale(lag))
 	}
@@ -34,16 +39,21 @@ func (s *Store) Staleness() error {
 	return fmt.Errorf("it is more than %v behind the leader", unhealthyLag)
 }
 
+// HistorySetAside names the directories with committed writes that this server has given up, because
+// the leader had other ones; nil if there are none.
+func (s *Store) HistorySetAside() error {
+	srv, ok := s.role.(*server)
+	if !ok {
+		return nil
+	}
+	if dirs := srv.raft.DivergedDirs(); len(dirs) > 0 {
+		return fmt.Errorf("the leader had another history; the server's own is in %s", strings.Join(dirs, ", "))
+	}
+	return nil
+}
+
 // FailedUDPProbes counts, by member, the recent gossip probes that only TCP has answered.
 func (s *Store) FailedUDPProbes() map[string]int { return s.lan.FailedUDPProbes() }
-
-func (s *Store) whyNoLeader() string {
-	if !s.cfg.Server && len(s.aliveServers()) == 0 {
-		return berth.ErrNoServers.Error() + ": check retry_join, and that the servers run"
-	}
-	return berth.ErrNoLeader.Error() + ": check with `berth members` that most servers run, " +
-		"and that this agent and all servers reach each server's port (ports.server)"
-}
 
 func (s *Store) whyStale(lag time.Duration) string {
 	behind := fmt.Sprintf("is %v behind the leader", lag.Round(time.Second))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/lineage"
 	"berth/internal/sealed"
 	"berth/store/member"
 )
@@ -39,6 +40,9 @@ func (h *home) id() string {
 	}
 	return ""
 }
+
+// origin is the ID that users, join tokens and backups know. A recovery by peers.json keeps it.
+func (h *home) origin() string { return lineage.Origin(h.id()) }
 
 func (h *home) includes(srv member.Server) bool {
 	id := h.id()
@@ -76,9 +80,37 @@ func (h *homeChooser) awaitExpected(servers []member.Server, now time.Time) {
 	}
 }
 
+// followRecovery moves to the cluster that peers.json has made of the own one, unless most servers
+// of the own one still run.
+func (h *homeChooser) followRecovery(servers []member.Server) {
+	recovered, running, all := "", 0, 0
+	for _, srv := range servers {
+		own, successor := srv.Cluster == h.own, lineage.Supersedes(srv.Cluster, h.own)
+		if srv.Status == berth.MemberLeft || !own && !successor {
+			continue
+		}
+		if all++; srv.Status == berth.MemberAlive && own {
+			running++
+		} else if srv.Status == berth.MemberAlive {
+			recovered = srv.Cluster
+		}
+	}
+	if recovered != "" && running <= all/2 {
+		h.own = recovered
+	}
+}
+
+// superseded reports whether a server in gossip belongs to a recovery of a cluster.
+func superseded(id string, servers []member.Server) bool {
+	return slices.ContainsFunc(servers, func(srv member.Server) bool {
+		return srv.Status != berth.MemberLeft && lineage.Supersedes(srv.Cluster, id)
+	})
+}
+
 // choose returns the cluster to use now; "" for any.
 func (h *homeChooser) choose(servers []member.Server, now time.Time) string {
 	h.awaitExpected(servers, now)
+	h.followRecovery(servers)
 	alive, remembered := map[string]int{}, false
 	for _, srv := range servers {
 		if srv.Status == berth.MemberAlive {
@@ -96,7 +128,7 @@ func (h *homeChooser) choose(servers []member.Server, now time.Time) string {
 		} else if id != h.own && h.wasUp && now.Sub(since) > rivalAfter {
 			h.rivals[id] = true
 		}
-		if alive[id] > alive[largest] && !(remembered && h.rivals[id]) {
+		if alive[id] > alive[largest] && !(remembered && h.rivals[id]) && !superseded(id, servers) {
 			largest = id
 		}
 	}

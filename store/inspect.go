@@ -14,6 +14,7 @@ import (
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/enroll"
+	"berth/internal/lineage"
 	"berth/store/gossip"
 )
 
@@ -26,7 +27,7 @@ func Inspect(ctx context.Context, cfg Config) (enroll.Status, error) {
 	log := slog.New(slog.DiscardHandler)
 	original := dataDir{path: cfg.DataDir}
 	if _, err := os.Stat(original.join("raft")); errors.Is(err, fs.ErrNotExist) {
-		return enroll.Status{Cluster: (&cluster{dir: original, log: log}).storedHome()}, nil
+		return enroll.Status{Cluster: lineage.Origin((&cluster{dir: original, log: log}).storedHome())}, nil
 	}
 	dir, err := os.MkdirTemp(cfg.DataDir, "scratch-")
 	if err != nil {
@@ -85,7 +86,7 @@ func (s *server) describeSettled(ctx context.Context) (enroll.Status, error) {
 	for {
 		out := enroll.Status{Server: true}
 		if s.describe(&out); !out.Starting {
-			out.Cluster = s.raft.ClusterID()
+			out.Cluster = lineage.Origin(s.raft.ClusterID())
 			if out.Voter && out.Peers == 0 {
 				out.Members = s.agentsInCatalog()
 			}

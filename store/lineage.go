@@ -26,7 +26,7 @@ func (s *server) ownLineage() lineage.Server {
 	out := lineage.Server{
 		Name: s.cfg.NodeName, ID: s.id, Addr: s.addr,
 		Cluster: s.raft.ClusterID(), Leader: s.leader(),
-		UserData: userData(now, s.cfg), Instances: usage.ServiceInstances, Durable: s.dir.path != "",
+		Applied: now.Index(), UserData: userData(now, s.cfg), Instances: usage.ServiceInstances, Durable: s.dir.path != "",
 		Joins: s.joining(), Invites: s.joinedByHand.Load(),
 	}
 	out.Unasked = len(s.cfg.Join.LAN) == 0 && s.cfg.BootstrapExpect == 1 && !out.Invites
@@ -46,20 +46,16 @@ func (p here) serveLineage(w http.ResponseWriter, _ *http.Request) {
 	answerJSON(w, p.ownLineage())
 }
 
-// userData lists the kinds of data in a state that neither an agent nor the configuration would
-// create again in another cluster.
+// userData lists the kinds of data in a state that neither an agent, `berth init` nor the
+// configuration would create again in another cluster.
 func userData(r *state.Reader, cfg *Config) []string {
-	return userDataExcept(r, cfg, func(state.Record) bool { return false })
-}
-
-func userDataExcept(r *state.Reader, cfg *Config, skip func(state.Record) bool) []string {
 	source := r.ACLSettings().Source
 	ownACL := source == "" || source == cfg.Datacenter // else copied from the primary datacenter
 	var kinds []string
 	for rec := range r.Records() {
 		kind := ""
 		switch {
-		case skip(rec):
+		case madeByInit(rec):
 		case rec.KV != nil:
 			kind = "keys"
 		case rec.Session != nil:

@@ -39,6 +39,7 @@ type server struct {
 
 	identified chan struct{}       // closed when raft gets a cluster ID after Open
 	successor  chan lineage.Server // 1 slot: the server whose cluster this one joins
+	diverged   chan struct{}       // closed when a leader has contradicted committed entries
 	givingWay  atomic.Pointer[lineage.Server]
 	chosen     string      // the cluster to which it gave way just before this start
 	started    atomic.Bool // raft runs
@@ -57,8 +58,9 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 	s := &server{
 		router: r, born: time.Now(), onChange: onChange,
 		coords: signal.NewQueue[berth.NodeCoordinate](coordinateBatch), forget: signal.NewQueue[string](64),
-		identified: make(chan struct{}), successor: make(chan lineage.Server, 1),
+		identified: make(chan struct{}), successor: make(chan lineage.Server, 1), diverged: make(chan struct{}),
 	}
+	s.admission.blank, s.first.callers = signal.NewQueue[string](16), signal.NewQueue[string](1)
 	s.first.server, s.admission.server, s.verifier.server, s.versions.server = s, s, s, s
 	s.recallChoice()
 	s.fsm = fsm.New(s.log, s.onCommit)
@@ -68,6 +70,7 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 		Dir: s.dir.join("raft"), ID: s.id, Addr: s.addr, Settings: consensus.Settings(s.cfg.Raft), Logger: s.log, Network: s.trans, AddressOf: s.addressOf,
 		Machine: s.fsm, NewMachine: func() consensus.Machine { return fsm.New(s.log, nil) }, Fatal: s.fatal,
 		OnClusterID: func() { close(s.identified) }, Joining: s.joining,
+		IsOlder: s.isOlder, OnBlank: s.admission.foundBlank, OnCalled: s.first.called, OnDiverged: func() { close(s.diverged) },
 	})
 	if err != nil {
 		return nil, err
@@ -121,7 +124,7 @@ func (s *server) loops() []func(context.Context) error {
 	return []func(context.Context) error{
 		s.measureLag,
 		s.raft.Run, s.feed.Run, s.monitorLeadership, s.watchLeader, s.first.run, s.floodWAN, s.writeCoordinates, s.forgetFailed,
-		s.announceCluster, s.awaitSuccessor, s.versions.run,
+		s.announceCluster, s.awaitRestart, s.first.joinCallers, s.versions.run,
 	}
 }
 
@@ -141,7 +144,7 @@ func (s *server) stop() error {
 	defer t.Stop()
 	select {
 	case err := <-done:
-		if err == nil && s.givingWay.Load() != nil {
+		if err == nil && s.givingWay.Load() != nil && !s.raft.Diverged() {
 			return s.moveRaftAside()
 		}
 		return err

@@ -205,7 +205,7 @@ func (s *Store) keepID(ctx context.Context) error {
 func (s *Store) Stats() map[string]map[string]string {
 	out := map[string]map[string]string{
 		"consul": {
-			"cluster_id":  s.home.id(),
+			"cluster_id":  s.home.origin(),
 			"leader_addr": s.leader(), "known_servers": strconv.Itoa(len(s.aliveServers())), "known_datacenters": strconv.Itoa(len(s.datacenters())),
 		},
 		"serf_lan": s.lan.Stats(),

@@ -26,8 +26,9 @@ const (
 	featureACL       = "acl"
 	featureClusterID = "cid"
 	featureVerify    = "vfy1" // the number changes with the definition of stateDigest
+	featureRecipient = "to"   // raft's requests name their recipient
 
-	features = featureACL + "," + featureClusterID + "," + featureVerify + "," + problems.Feature
+	features = featureACL + "," + featureClusterID + "," + featureVerify + "," + featureRecipient + "," + problems.Feature
 )
 
 // legacyVersion is what both releases without that tag call themselves. Only one has ACLs.
@@ -39,7 +40,25 @@ const (
 )
 
 func understands(announced, feature string) bool {
-	return slices.Contains(strings.Split(announced, ","), feature)
+	for name := range strings.SplitSeq(announced, ",") {
+		if name == feature {
+			return true
+		}
+	}
+	return false
+}
+
+// isOlder reports whether gossip knows a server as one whose raft takes no envelopes.
+func (c *cluster) isOlder(id string) (older bool) {
+	for _, srv := range c.indexed().servers {
+		if srv.ID != id {
+			continue
+		}
+		if older = !understands(srv.Features, featureRecipient); srv.Status == berth.MemberAlive {
+			break // others with its ID are its former names
+		}
+	}
+	return older
 }
 
 // versions finds the agents that cannot read ACL records.

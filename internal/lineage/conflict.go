@@ -14,6 +14,8 @@ func (p Plan) Problem(v View) string {
 	switch {
 	case p.Join != nil, len(p.Foreign)+len(p.Held) == 0:
 		return ""
+	case slices.ContainsFunc(p.Foreign, v.Self.forkedFrom):
+		return fork(v.Self, p.Foreign)
 	case v.Self.Disposable() && v.Self.Unasked && len(p.Foreign) > 0:
 		return fmt.Sprintf("this lone server has met %s, of another cluster: to join it, set retry_join "+
 			"and restart, or run `berth join` here", p.Foreign[0].Name)
@@ -26,6 +28,34 @@ func (p Plan) Problem(v View) string {
 	}
 	return fmt.Sprintf("server %s has not joined this cluster yet: if this lasts, "+
 		"run `berth health` there", slices.Concat(p.Foreign, p.Held)[0].Name)
+}
+
+func (s Server) forkedFrom(other Server) bool {
+	return Supersedes(s.Cluster, other.Cluster) || Supersedes(other.Cluster, s.Cluster)
+}
+
+// fork describes servers that were left out of a recovery, and have returned.
+func fork(self Server, others []Server) string {
+	all := append([]Server{self}, others...)
+	var recovered, leftOut []string
+	for _, s := range all {
+		switch {
+		case slices.ContainsFunc(all, func(o Server) bool { return Supersedes(o.Cluster, s.Cluster) }):
+			leftOut = append(leftOut, s.Name)
+		case slices.ContainsFunc(all, s.forkedFrom):
+			recovered = append(recovered, s.Name)
+		}
+	}
+	slices.Sort(recovered)
+	slices.Sort(leftOut)
+	return LeftOut(recovered, leftOut)
+}
+
+// LeftOut says what to do with servers that have returned after a recovery without them.
+func LeftOut(recovered, leftOut []string) string {
+	return fmt.Sprintf("cluster conflict: the cluster was recovered by peers.json on %s, and the old data on %s stays apart. "+
+		"On %[2]s save what you need (`berth kv export -stale`), and stop berth. When all are stopped, move the directory "+
+		"raft out of each data_dir, and start them", strings.Join(recovered, ", "), strings.Join(leftOut, ", "))
 }
 
 func conflict(self Server, others []Server) string {

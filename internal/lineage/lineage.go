@@ -15,6 +15,7 @@ type Server struct {
 	Empty   bool   // it has no log
 	Leader  string // address; "" while it knows none
 	Peers   []Peer // its raft configuration
+	Applied uint64 // the index of its state; 0 from releases up to 0.2.0
 
 	Joins   string // the cluster for which an empty server has just given up its history
 	Unasked bool   // nobody told it to join anything
@@ -53,6 +54,9 @@ func (s Server) hasVoter(p Peer) bool {
 	})
 }
 
+// misses reports whether s has a voter at the address of other, which has therefore lost its data.
+func (s Server) misses(other Server) bool { return s.hasVoter(Peer{Addr: other.Addr}) }
+
 // related reports whether other, which has a log, got it from the cluster that s leads.
 func (s Server) related(other Server) bool {
 	identified := s.Cluster != "" && other.Cluster != ""
@@ -62,7 +66,9 @@ func (s Server) related(other Server) bool {
 		return false
 	case identified && member, other.Leader == s.Addr:
 		return true
-	case other.Leader != "": // with the same ID, another leader means a fork by peers.json
+	case !member && other.Applied > s.Applied: // the leader runs from an old copy of its files
+		return false
+	case other.Leader != "": // with the same ID, another leader means a fork by the peers.json of 0.2.0
 		return s.hasVoter(Peer{Addr: other.Leader})
 	case identified, member:
 		return true
@@ -115,8 +121,9 @@ func Decide(v View) Plan {
 		plan.Admit = append(plan.Admit, empty...)
 	}
 	// Gossip pools also meet by accident, through a client that was moved.
-	wanted := !v.Self.Unasked || slices.ContainsFunc(plan.Foreign, func(s Server) bool { return s.Invites })
-	if wanted && v.Self.Disposable() && len(plan.Admit) == 0 && v.Silent == 0 {
+	wanted := !v.Self.Unasked || slices.ContainsFunc(plan.Foreign, func(s Server) bool { return s.Invites || s.misses(v.Self) })
+	recovered := slices.ContainsFunc(plan.Foreign, func(s Server) bool { return Supersedes(v.Self.Cluster, s.Cluster) })
+	if wanted && !recovered && v.Self.Disposable() && len(plan.Admit) == 0 && v.Silent == 0 {
 		plan.Join = successor(v, plan.Foreign, complete)
 	}
 	return plan

@@ -34,7 +34,8 @@ func (f *Facts) noLeader() Problem {
 		ID: KindNoLeader, Kind: KindNoLeader, Severity: Critical,
 		What: "Datacenter " + f.Datacenter + " has no leader: nothing can be registered or written",
 		Remedy: "Start the servers that are down: more than half must run and reach each other. " +
-			`If they are gone for good, see "Most servers are lost" in docs/operations.md.`,
+			"If they are gone for good or have lost their data, run `berth health` on a server, " +
+			`and see "Most servers are lost" in docs/operations.md.`,
 	}
 	var silent []string
 	alive := 0
@@ -48,7 +49,7 @@ func (f *Facts) noLeader() Problem {
 	if alive > len(silent) { // then there may well be a leader
 		p.What = "An agent of " + f.Datacenter + " reaches no leader, although gossip shows most servers alive"
 		p.Remedy = "Check that the servers run, and that all agents reach their port " +
-			"(ports.server, 8300 by default). Run `berth doctor` on the other servers."
+			"(ports.server, 8300 by default). Run `berth health` on each server."
 	}
 	p.Nodes = sortedSet(append(silent, f.Self))
 	p.Why = f.Self + " reaches no leader"

@@ -59,6 +59,7 @@ const (
 	KindHostCheck          = "host-check"
 	KindStaleReplica       = "stale-replica"
 	KindDiverged           = "diverged"
+	KindHistorySetAside    = "history-set-aside"
 	KindNoLeader           = "no-leader"
 	KindUnreachable        = "datacenter-unreachable"
 	KindCluster            = "cluster"

@@ -83,6 +83,9 @@ var hostTexts = map[string]struct{ severity, what, remedy string }{
 	KindStaleReplica: {Warning, "%s answers from a stale copy of the catalog",
 		"Run `berth health` on that host, and check that it reaches the servers' port " +
 			"(ports.server)."},
+	KindHistorySetAside: {Critical, "%s has set aside writes that the other servers lack",
+		"An old copy of a data directory was probably put back. Get what is missing as \"Servers have diverged\" in " +
+			"docs/operations.md describes, then remove that directory."},
 	KindDiskFull: {Warning, "The disk of %s is nearly full",
 		"Free some space. A server with a full disk takes no writes."},
 	KindOverload: {Warning, "%s refuses or delays work at a limit",

@@ -1,0 +1,103 @@
+package store
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"berth"
+	"berth/internal/lineage"
+	"berth/internal/plain"
+	"berth/store/consensus"
+	"berth/store/member"
+)
+
+// whyStuck says why this server will not get a leader by waiting, with the remedy; "" if it may.
+func (s *server) whyStuck() string {
+	if !s.started.Load() {
+		return ""
+	}
+	others := s.otherServers()
+	var recovered, withData []string
+	for _, srv := range others {
+		if lineage.Supersedes(srv.Cluster, s.raft.ClusterID()) {
+			recovered = append(recovered, srv.Name)
+		}
+		if srv.Cluster != "" {
+			withData = append(withData, srv.Name)
+		}
+	}
+	switch {
+	case len(recovered) > 0:
+		return lineage.LeftOut(recovered, []string{s.cfg.NodeName})
+	case s.raft.Empty() && len(withData) > 0:
+		return fmt.Sprintf("this server is empty, and waits for a leader to add it. If too few servers are left for one, "+
+			"`berth health` on %s names the command that recovers the cluster with peers.json", slices.Min(withData))
+	case s.first.awaitsInit():
+		return "this server has lost its data, and waits for its cluster. If other servers are left, start them, or run " +
+			"the line of `berth join-token create` there with -server here. If it was the only one, `berth init` " +
+			"starts an empty cluster, into which you can restore a backup"
+	case s.raft.Refilling():
+		return "this server's raft files were set aside, and it waits for a leader to refill it: start the other servers. " +
+			`If they are corrupt too, see "A file is corrupt" in docs/operations.md`
+	}
+	return s.lostQuorum(others)
+}
+
+// lostQuorum names the recovery if so many voters have come back without this cluster's data that the
+// rest is no quorum. Voters that are only down may return, and a recovery would then fork the history.
+func (s *server) lostQuorum(alive []member.Server) string {
+	own := s.raft.ClusterID()
+	peers, _ := s.raft.Servers()
+	voters := slices.DeleteFunc(peers, func(p consensus.Server) bool { return !p.Voter })
+	survivors := []peerEntry{{s.id, s.addr}}
+	var lost []string
+	for _, srv := range alive {
+		if srv.Cluster == own && s.votes(srv.ID) {
+			survivors = append(survivors, peerEntry{srv.ID, srv.Addr})
+		} else if srv.Cluster != own && s.replacesVoter(srv, voters) {
+			lost = append(lost, srv.Name)
+		}
+	}
+	if own == "" || s.dir.path == "" || len(lost) == 0 || len(voters)-len(lost) > len(voters)/2 {
+		return ""
+	}
+	slices.Sort(lost)
+	slices.SortFunc(survivors, func(a, b peerEntry) int { return strings.Compare(a.ID, b.ID) })
+	list, _ := json.Marshal(survivors) // strings
+	where := "here"
+	if len(survivors) > 1 {
+		where = "on each server in this list"
+	}
+	return fmt.Sprintf("the cluster's data is gone from %s, and the other servers are no quorum. To go on with their data, "+
+		"run %s: echo %s >%s && systemctl restart berth", strings.Join(lost, ", "), where,
+		plain.Shell(string(list)), plain.Shell(s.dir.join("raft", "peers.json")))
+}
+
+// peerEntry is an entry of peers.json.
+type peerEntry struct {
+	ID      string `json:"id"`
+	Address string `json:"address"`
+}
+
+// replacesVoter reports whether a server has the ID, the address or the name of a voter.
+func (s *server) replacesVoter(srv member.Server, voters []consensus.Server) bool {
+	_, namesake := s.state().Read().Node(nil, srv.Name)
+	return slices.ContainsFunc(voters, func(v consensus.Server) bool {
+		return v.ID == srv.ID || v.Addr == srv.Addr || namesake != nil && namesake.ID == v.ID
+	})
+}
+
+func (s *Store) whyNoLeader() string {
+	why := "check with `berth members` that most servers run, " +
+		"and that this agent and all servers reach each server's port (ports.server)"
+	if srv, ok := s.role.(*server); ok {
+		if stuck := srv.whyStuck(); stuck != "" {
+			why = stuck
+		}
+	} else if len(s.aliveServers()) == 0 {
+		return berth.ErrNoServers.Error() + ": check retry_join, and that the servers run"
+	}
+	return berth.ErrNoLeader.Error() + ": " + why
+}
