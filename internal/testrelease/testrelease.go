@@ -16,14 +16,18 @@ import (
 	"testing"
 )
 
-// The commits of the releases. Both call themselves 0.1.0.
+// The commits of the releases.
 const (
-	First  = "ed0e246" // has neither ACLs nor history
-	Second = "fca5729"
+	First  = "ed0e246" // 0.1.0, which has neither ACLs nor history
+	Second = "fca5729" // also calls itself 0.1.0
+	Third  = "2220a5c" // 0.2.0
+
+	// Last is the release from which most users upgrade to this build.
+	Last = Third
 )
 
 // All lists the releases, oldest first.
-var All = []string{First, Second}
+var All = []string{First, Second, Third}
 
 // GoFlags is the environment variable for builds of releases. It has the Makefile's flags, so that
 // the dependencies are compiled once.

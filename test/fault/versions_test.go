@@ -46,7 +46,7 @@ func (c *Cluster) clusterID() (id string) {
 
 func TestVersions_RollingUpgradeNamesTheCluster(t *testing.T) {
 	t.Parallel()
-	for _, release := range testrelease.All {
+	for _, release := range []string{testrelease.First, testrelease.Second} { // later ones have a cluster ID
 		t.Run(release, func(t *testing.T) {
 			beside(t)
 			old := testrelease.Binary(t, release)

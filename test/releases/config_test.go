@@ -66,7 +66,8 @@ func TestConfigValues(t *testing.T) {
 				defer a.reset()
 				f := facts{}
 				f.addValues("", a.await("GET /v1/agent/self").value.(map[string]any)["DebugConfig"])
-				return f.drop(`^\.Warnings`) // prose
+				// Warnings are prose, the node ID is random, and the revision names the build.
+				return f.drop(`^\.(Warnings|NodeID |Revision )`)
 			}
 			want := effective(r.binary)
 			atLeast(t, "values", len(want), 200)

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -36,11 +37,25 @@ var labelCases = []string{
 	"CHECK_DOCKER=true", "CHECK_DOCKER_SCRIPT=true", "CHECK_CMD=true", "CHECK_SCRIPT=true",
 }
 
+// labelCasesSince020 have keys that are in the tables of docs/labels.md since 0.2.0.
+var labelCasesSince020 = []string{
+	"ONEOFF=true DNS_HOLD=false",
+	"CHECK_HTTP=/up CHECK_HTTP_METHOD=POST CHECK_BODY=ping",
+	"CHECK_SCRIPT=true CHECK_SHELL=/bin/bash",
+	"CHECK_DOCKER_SCRIPT=true CHECK_DOCKER_SHELL=/bin/bash",
+}
+
 // The same containers give the same definitions. docker.json has all their fields, which no
 // endpoint shows.
 func TestLabels(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r release) {
-		page, cases := readFile(t, r.source, "docs/labels.md"), " "+strings.Join(labelCases, " ")
+		page := readFile(t, r.source, "docs/labels.md")
+		all, options := labelCases, "registrator: {allow_script_checks: true}"
+		if strings.Contains(page, "`ONEOFF`") {
+			all = slices.Concat(labelCases, labelCasesSince020)
+			options = "registrator: {allow_script_checks: true, allow_check_methods: true}"
+		}
+		cases := " " + strings.Join(all, " ")
 		for _, row := range matches("^\\| (`[^|]*)\\|", page) {
 			for _, key := range matches("`([A-Z_]+)[`=]", row[1]) {
 				if !strings.Contains(cases, " "+key[1]+"=") {
@@ -48,10 +63,9 @@ func TestLabels(t *testing.T) {
 				}
 			}
 		}
-		a := newServer(t, r, "enable_local_script_checks: true",
-			"registrator: {allow_script_checks: true}")
+		a := newServer(t, r, "enable_local_script_checks: true", options)
 		engine := a.attachEngine()
-		for i, labels := range labelCases {
+		for i, labels := range all {
 			if !strings.Contains(page, "`HOSTS`") { // it was metadata before it became a key
 				labels, _, _ = strings.Cut(labels, " HOSTS=")
 			}
@@ -69,7 +83,7 @@ func TestLabels(t *testing.T) {
 			eventually(t, func() error {
 				b, _ := os.ReadFile(a.dir + "/data/docker.json")
 				err := json.Unmarshal(b, &saved)
-				if n := len(saved.Containers); n != len(labelCases)-1 { // one is ignored
+				if n := len(saved.Containers); n != len(all)-1 { // one is ignored
 					return fmt.Errorf("%d containers are registered: %v", n, err)
 				}
 				return nil
