@@ -21,7 +21,7 @@ test: ## unit and e2e-quick; skips and lists what needs root or Docker, unless C
 	@$(SUITES) unit e2e-quick
 
 test-all: test ## test, then lint and the long suites; needs root and Debian
-	@scripts/setup.sh curl iproute2 iptables chromium debootstrap gcc
+	@scripts/setup.sh curl iproute2 iptables chromium debootstrap gcc strace
 	@for tag in fault releases; do $(PRECOMPILE) -tags $$tag ./test/$$tag >/dev/null; done
 	@BERTH_REQUIRE_DOCKER=1 SOAK=1m FAULT_ARGS='-skip TestSchedule' $(SUITES) -idle 'ahead lint' \
 		e2e-long docs fault engine-oldest browser releases hosts soak image-multistage compat race
@@ -59,14 +59,14 @@ docs: build ## every command of the manual, and the demos
 
 FAULT_DURATION ?= 1m
 fault: build ## every promised failure on real processes, then random ones; BERTH_SEED=N repeats a schedule
-	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables
+	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables strace
 	BERTH_FLIPS=300 $(GOTEST) -run Flip ./store/consensus
 	BERTH_REQUIRE_FAULT=1 BERTH_REQUIRE_DOCKER=1 BERTH_FAULT_DURATION=$(FAULT_DURATION) \
 		$(GOTEST) -tags fault -timeout 30m -parallel 64 $(FAULT_ARGS) ./test/fault
 
 SOAK ?= 60m
 soak: build ## random failures under load, for SOAK=60m
-	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables
+	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables strace
 	BERTH_REQUIRE_FAULT=1 BERTH_FAULT_DURATION=$(SOAK) $(GOTEST) -tags fault -timeout 90m -v -run TestSchedule ./test/fault
 
 hosts-image:

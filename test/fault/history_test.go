@@ -14,7 +14,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -42,7 +41,6 @@ type recorder struct {
 	keys     int           // at a time
 	keyLife  time.Duration // keys change, so that the history of one is short enough to check
 	maxPause time.Duration
-	noTxn    atomic.Bool // servers of 0.1.0 give batched transactions one index
 
 	mu      sync.Mutex // guards the rest
 	ops     []porcupine.Operation
@@ -97,7 +95,7 @@ func (r *recorder) runN(ctx context.Context, hosts []*host, seed uint64, n int) 
 
 // draw picks the next operation of a client that last saw the key as seen.
 func (r *recorder) draw(rnd *rand.Rand, key string, seen kvSeen) kvInput {
-	in := kvInput{key: key, to: r.value(), txn: rnd.IntN(3) > 0 && !r.noTxn.Load()}
+	in := kvInput{key: key, to: r.value(), txn: rnd.IntN(3) > 0}
 	session := r.sessions[rnd.IntN(len(r.sessions))]
 	switch p := rnd.IntN(100); {
 	case p < 25:

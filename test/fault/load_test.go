@@ -42,7 +42,7 @@ func (r *registrations) agent(ctx context.Context, h *host, seed uint64) {
 		} else {
 			r.do(ctx, h, id, false, "/v1/agent/service/deregister/"+id, "")
 		}
-		time.Sleep(time.Duration(20+rnd.IntN(60)) * time.Millisecond)
+		time.Sleep(time.Duration(50+rnd.IntN(200)) * time.Millisecond)
 	}
 }
 
@@ -65,7 +65,7 @@ func (r *registrations) catalog(ctx context.Context, hosts []*host, seed uint64)
 		} else {
 			r.do(ctx, h, node, false, "/v1/catalog/deregister", fmt.Sprintf(`{"Node":%q}`, node))
 		}
-		time.Sleep(time.Duration(20+rnd.IntN(60)) * time.Millisecond)
+		time.Sleep(time.Duration(50+rnd.IntN(200)) * time.Millisecond)
 	}
 }
 

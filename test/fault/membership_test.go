@@ -3,7 +3,7 @@
 package fault
 
 import (
-	"maps"
+	"fmt"
 	"slices"
 	"time"
 
@@ -17,9 +17,65 @@ const (
 )
 
 // settle waits until all servers are healthy voters, as an operator does between two steps.
+// Autopilot's opinion may be older than the last fault, so each must also apply a new write.
 func (s *schedule) settle() {
 	s.t.Helper()
-	s.waitVoters(len(s.servers), patience(90*time.Second))
+	var index uint64
+	s.await(30*time.Second, 200*time.Millisecond, func() error {
+		lead, err := s.leader("dc1")
+		if err != nil {
+			return err
+		}
+		if index == 0 {
+			if err := lead.put("/v1/kv/settled", "x"); err != nil {
+				return err
+			}
+			stats, err := lead.raftStats()
+			if index = stats.Commit; err != nil {
+				return err
+			}
+		}
+		voters, err := lead.raft()
+		if err != nil {
+			return err
+		}
+		for _, h := range s.servers {
+			if stats, err := h.raftStats(); err != nil || stats.Applied < index {
+				return fmt.Errorf("%s has not applied entry %d: %+v, %v", h.name, index, stats, err)
+			}
+			if !slices.ContainsFunc(voters, h.is) {
+				return fmt.Errorf("raft lacks %s under its present name and ID: %+v", h.nodeName(), voters)
+			}
+		}
+		return s.voters(len(s.servers))
+	})
+}
+
+// is reports whether an entry of raft's configuration has this host's present name and node ID.
+func (h *host) is(server raftServer) bool {
+	var self struct{ Config struct{ NodeID string } }
+	return server.Node == h.nodeName() && h.getJSON("/v1/agent/self", &self) == nil && server.ID == self.Config.NodeID
+}
+
+func (s *schedule) leaderStats() (stats raftStats) {
+	s.t.Helper()
+	s.await(30*time.Second, 100*time.Millisecond, func() error {
+		lead, err := s.leader("dc1")
+		if err == nil {
+			stats, err = lead.raftStats()
+		}
+		return err
+	})
+	return stats
+}
+
+func (s *schedule) serversBut(h *host) []*host {
+	return slices.DeleteFunc(slices.Clone(s.servers), func(other *host) bool { return other == h })
+}
+
+// upgraded lists the active hosts that run the version under test.
+func (s *schedule) upgraded() []*host {
+	return slices.DeleteFunc(s.active(), func(h *host) bool { return h.binary != "" })
 }
 
 // active lists the hosts that are part of the cluster.
@@ -39,11 +95,22 @@ func (s *schedule) grow() {
 
 // addServer makes a spare a server. Some have run alone before, as after installing the package.
 func (s *schedule) addServer() {
-	h := s.spares[0]
-	s.spares = s.spares[1:]
-	if fromPackage := s.rnd.IntN(2) == 0; fromPackage && len(s.oldServers()) == 0 {
+	h := s.takeSpare()
+	if fromPackage := s.rnd.IntN(2) == 0; fromPackage {
 		s.runAlone(h)
 	}
+	s.join(h)
+}
+
+func (s *schedule) takeSpare() *host {
+	h := s.spares[0]
+	s.spares = s.spares[1:]
+	return h
+}
+
+func (s *schedule) join(h *host) {
+	s.note("%s joins", h.name)
+	initJoin(h, s.servers)
 	h.Start()
 	s.servers = append(s.servers, h)
 	s.settle()
@@ -51,15 +118,13 @@ func (s *schedule) addServer() {
 }
 
 func (s *schedule) runAlone(h *host) {
-	s.t.Logf("%s runs alone first", h.name)
+	s.note("%s runs alone first", h.name)
 	s.Isolate(h) // the cluster may remember this address, and reconnect
 	defer s.Heal()
-	joined := maps.Clone(h.config)
 	h.set(map[string]any{"bootstrap_expect": 1, "retry_join": []string{}})
 	h.Start()
 	s.eventually(patience(20*time.Second), func() error { return h.resolves("consul.service.consul", 1) })
 	h.Stop()
-	h.config = joined
 }
 
 func (s *schedule) shrink() {
@@ -82,7 +147,7 @@ func (s *schedule) replace() {
 	s.retire(lost)
 	if byOperator {
 		s.eventually(patience(60*time.Second), func() error {
-			if err := s.servers[0].put("/v1/agent/force-leave/"+lost.name, ""); err != nil {
+			if err := s.servers[0].put("/v1/agent/force-leave/"+lost.nodeName(), ""); err != nil {
 				return err
 			}
 			return s.voters(len(s.servers))
@@ -96,8 +161,13 @@ func (s *schedule) retire(h *host) {
 	h.spare.Store(true)
 	h.Kill()
 	testutil.NoError(s.t, h.WipeData())
+	s.note("%s is retired", h.name)
 	h.binary = ""
-	s.servers = slices.DeleteFunc(s.servers, func(other *host) bool { return other == h })
+	delete(h.config, "node_id")
+	if h == s.first {
+		s.first = nil
+	}
+	s.servers = s.serversBut(h)
 	s.spares = append(s.spares, h)
 }
 
@@ -109,6 +179,7 @@ func (s *schedule) upgrade() {
 	}
 	s.settle()
 	h := s.pick(old)
+	s.note("%s is upgraded", h.name)
 	h.binary = ""
 	h.Restart()
 	s.settle()

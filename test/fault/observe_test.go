@@ -19,7 +19,7 @@ import (
 	"berth/internal/testutil"
 )
 
-// dnsStream asks one host's DNS server for one name every 5 ms.
+// dnsStream asks one host's DNS server for one name at a fixed interval.
 type dnsStream struct {
 	conn net.Conn
 	stop chan struct{}
@@ -47,6 +47,11 @@ const dnsEvery = 5 * time.Millisecond
 // streamDNS starts a stream; name must resolve already.
 func (h *host) streamDNS(t testing.TB, name string) *dnsStream {
 	t.Helper()
+	return h.streamDNSEvery(t, name, dnsEvery)
+}
+
+func (h *host) streamDNSEvery(t testing.TB, name string, every time.Duration) *dnsStream {
+	t.Helper()
 	conn, err := dialIn(context.Background(), h.ns, "udp", dnsAddr)
 	testutil.NoError(t, err)
 	s := &dnsStream{conn: conn, stop: make(chan struct{}), waiting: map[uint16]time.Time{}}
@@ -54,14 +59,14 @@ func (h *host) streamDNS(t testing.TB, name string) *dnsStream {
 	q.SetQuestion(dns.Fqdn(name), dns.TypeA)
 	packed, err := q.Pack()
 	testutil.NoError(t, err)
-	s.wg.Go(func() { s.ask(packed) })
+	s.wg.Go(func() { s.ask(packed, every) })
 	s.wg.Go(s.read)
 	t.Cleanup(func() { s.end() })
 	return s
 }
 
-func (s *dnsStream) ask(q []byte) {
-	tick := time.NewTicker(dnsEvery)
+func (s *dnsStream) ask(q []byte, every time.Duration) {
+	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for id := uint16(1); ; id++ {
 		select {

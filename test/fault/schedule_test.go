@@ -19,73 +19,60 @@ import (
 	"berth/internal/testutil"
 )
 
-// event is one kind of fault; it begins, lasts, and is undone before it returns.
-type event struct {
-	name  string
-	share int // of all events
-	run   func(s *schedule)
-}
-
-// schedule draws faults from a seed. All draws are made by one goroutine, so that a seed always
-// gives the same faults in the same order.
+// schedule draws faults from a seed. Each step has its own source of random numbers, so that the
+// timing of one step cannot change the draws of the next.
 type schedule struct {
 	*Cluster
+	seed    uint64
+	step    int
 	rnd     *rand.Rand
+	first   *host   // founded the cluster; nil once it is retired
 	spares  []*host // may become servers
 	history *recorder
+	ledger  *ledger
 }
 
-// requiredEvents are those of which every run has each at least once.
-var requiredEvents = []event{
-	{"server added", 1, (*schedule).grow},
-	{"server removed", 1, (*schedule).shrink},
-	{"server replaced", 1, (*schedule).replace},
-	{"disk full", 2, (*schedule).fullDisk},
-	{"server cut off from servers only", 2, func(s *schedule) {
-		s.CutFromServers(s.pick(s.servers))
-		s.healAfter(3000, 8000)
-	}},
-	{"random links cut", 2, func(s *schedule) {
-		s.cutRandomLinks()
-		s.healAfter(2000, 8000)
-	}},
+// note logs with the time that the ledger's keys have in their names.
+func (s *schedule) note(format string, args ...any) {
+	s.t.Helper()
+	now := time.Now()
+	s.t.Logf("%s %5.1fs %s", now.UTC().Format("15:04:05.000"), now.Sub(s.ledger.began).Seconds(),
+		fmt.Sprintf(format, args...))
 }
 
-var events = append([]event{
-	{"leader killed", 4, func(s *schedule) { s.restartAfter((*host).Kill, s.lead()) }},
-	{"follower killed", 3, func(s *schedule) { s.restartAfter((*host).Kill, s.follow()) }},
-	{"leader stopped", 2, func(s *schedule) { s.restartAfter((*host).Stop, s.lead()) }},
-	{"client killed", 2, func(s *schedule) { s.restartAfter((*host).Kill, s.pick(s.clients[1:])) }},
-	{"all servers killed", 1, func(s *schedule) { s.restartAfter((*host).Kill, s.servers...) }},
-	{"leader paused", 2, func(s *schedule) { s.lead().Pause(s.between(300, 4000)) }},
-	{"follower paused", 2, func(s *schedule) { s.follow().Pause(s.between(300, 6000)) }},
-	{"leader cut off", 3, func(s *schedule) { s.Isolate(s.lead()); s.healAfter(1000, 7000) }},
-	{"follower cut off", 2, func(s *schedule) { s.Isolate(s.follow()); s.healAfter(1000, 8000) }},
-	{"client cut off from the leader", 1, func(s *schedule) { s.Partition(s.pick(s.clients), s.lead()); s.healAfter(1000, 6000) }},
-	{"leader hears, is not heard", 2, func(s *schedule) { s.oneWay(s.lead(), true); s.healAfter(1000, 6000) }},
-	{"leader is heard, hears not", 2, func(s *schedule) { s.oneWay(s.lead(), false); s.healAfter(1000, 6000) }},
-	{"two servers cut off from one another", 2, func(s *schedule) { s.Partition(s.lead(), s.follow()); s.healAfter(1000, 7000) }},
-	{"packets lost", 2, func(s *schedule) { s.lossy(); s.healAfter(1000, 5000) }},
-	{"a slow link", 1, func(s *schedule) { s.Slow(s.lead(), 400); s.healAfter(1000, 5000) }},
-	{"UDP blocked", 1, func(s *schedule) { s.BlockUDP(s.lead(), s.follow()); s.healAfter(2000, 8000) }},
-	{"data wiped", 1, func(s *schedule) { s.wipe() }},
-	{"new address", 1, func(s *schedule) { s.move() }},
-	{"server leaves and returns", 1, func(s *schedule) { s.leave() }},
-}, requiredEvents...)
-
-// draw gives the next event.
-func (s *schedule) draw() event {
-	sum := 0
-	for _, e := range events {
-		sum += e.share
+// await polls f for a limit that patience stretches. It ends the test as soon as a write is lost or
+// a process has ended, since that explains more than the timeout that would follow.
+func (s *schedule) await(limit, every time.Duration, f func() error) {
+	s.t.Helper()
+	var broken error
+	testutil.Eventually(s.t, patience(limit), every, func() error {
+		if broken = s.broken(); broken != nil {
+			return nil
+		}
+		return f()
+	})
+	if broken != nil {
+		s.t.Fatal(broken)
 	}
-	n := s.rnd.IntN(sum)
-	for _, e := range events {
-		if n -= e.share; n < 0 {
-			return e
+}
+
+func (s *schedule) broken() error {
+	for _, h := range s.active() {
+		if h.pid() != 0 && !h.running() {
+			return fmt.Errorf("%s has ended by itself:\n%s", h.name, h.tail(2000))
 		}
 	}
-	return events[0]
+	return s.ledger.lost()
+}
+
+// awaitAPI waits for a host that may just have been started.
+func (s *schedule) awaitAPI(h *host) {
+	s.t.Helper()
+	s.await(20*time.Second, 100*time.Millisecond, func() error { _, err := h.get("/v1/agent/self"); return err })
+}
+
+func (s *schedule) shuffle(hosts []*host) {
+	s.rnd.Shuffle(len(hosts), func(i, j int) { hosts[i], hosts[j] = hosts[j], hosts[i] })
 }
 
 func (s *schedule) between(low, high int) time.Duration {
@@ -163,18 +150,6 @@ func (s *schedule) fullDisk() {
 	free()
 }
 
-// wipe takes the data of a server away, when the others have it all.
-func (s *schedule) wipe() {
-	h := s.follow()
-	if s.voters(len(s.servers)) != nil {
-		return
-	}
-	h.Kill()
-	testutil.NoError(s.t, h.WipeData())
-	h.Start()
-	s.settle()
-}
-
 func (s *schedule) move() {
 	h := s.follow()
 	h.Kill()
@@ -183,10 +158,8 @@ func (s *schedule) move() {
 }
 
 func (s *schedule) leave() {
+	s.settle()
 	h := s.follow()
-	if s.voters(len(s.servers)) != nil {
-		return
-	}
 	s.leaveCluster(h)
 	h.Start()
 	s.settle()
@@ -228,28 +201,57 @@ func TestSchedule(t *testing.T) {
 	all.Wait()
 }
 
-// newSchedule starts three servers and three clients. With an odd seed the servers begin with the
-// last release, and one client stays there.
+// newSchedule starts one server with some keys, and three clients. With an odd seed the first three
+// servers begin with the last release, and one client stays there.
 func newSchedule(t *testing.T, seed uint64) *schedule {
-	c := newCluster(t, options{servers: maxServers, clients: 3, stopped: true})
-	s := &schedule{Cluster: c, rnd: rand.New(rand.NewPCG(seed, 0))}
+	c := newCluster(t, options{servers: maxServers, clients: 3, stopped: true, configure: likeInit})
+	s := &schedule{Cluster: c, seed: seed, rnd: rand.New(rand.NewPCG(seed, 0)), ledger: newLedger()}
+	compacts := s.rnd.IntN(4) == 0
 	for i, h := range c.servers {
-		h.set(map[string]any{"bootstrap_expect": minServers})
-		h.spare.Store(i >= minServers)
+		h.spare.Store(i > 0)
 		c.smallDisk(h, 128)
-	}
-	c.servers, s.spares = slices.Clone(c.servers[:minServers]), c.servers[minServers:]
-	for _, h := range s.active() {
-		if seed%2 == 1 && (h.server || h == c.clients[2]) {
-			h.binary = testrelease.Binary(t, testrelease.Second)
+		if compacts { // a refill then begins with a snapshot
+			h.set(map[string]any{
+				"raft_snapshot_threshold": 500, "raft_trailing_logs": 500, "raft_snapshot_interval": "2s",
+			})
 		}
+	}
+	if seed%2 == 1 {
+		for _, h := range append(slices.Clone(c.servers[:minServers]), c.clients[2]) {
+			h.binary = testrelease.Binary(t, testrelease.Last)
+		}
+	}
+	s.first, s.spares, c.servers = c.servers[0], c.servers[1:], slices.Clone(c.servers[:1])
+	c.initFirst(s.first)
+	for _, h := range c.clients {
 		h.Start()
 	}
-	s.settle()
-	c.awaitHealth(c.clients[0], "healthy")
+	keys := 100 + s.rnd.IntN(1500)
+	c.writeMany(s.first, "ledger/alone", keys)
+	for i := range keys {
+		s.ledger.add(0, fmt.Sprint("ledger/alone/", i))
+	}
+	s.note("%s has %d keys; logs are compacted early: %v", s.first.name, keys, compacts)
 	s.history = newRecorder(c)
-	s.history.noTxn.Store(len(s.oldServers()) > 0)
+	s.history.maxPause = 120 * time.Millisecond
 	return s
+}
+
+// startLoad starts all clients of the cluster. Their rates let several schedules share two CPUs.
+func (s *schedule) startLoad(regs *registrations, smp *sampler) (stop func()) {
+	ctx, cancel := context.WithCancel(s.t.Context())
+	var load sync.WaitGroup
+	for i := range uint64(4) {
+		load.Go(func() { s.history.run(ctx, s.hosts, s.seed+i) })
+	}
+	for i, h := range s.clients {
+		load.Go(func() { regs.agent(ctx, h, s.seed+uint64(i)) })
+		load.Go(func() { s.ledger.write(ctx, s.hosts, s.seed+uint64(i)) })
+	}
+	load.Go(func() { s.ledger.watch(ctx, s.hosts, s.seed) })
+	load.Go(func() { regs.catalog(ctx, s.hosts, s.seed) })
+	load.Go(func() { smp.run(ctx, s.hosts) })
+	return func() { cancel(); load.Wait() }
 }
 
 func runSchedule(t *testing.T, seed uint64, d time.Duration) {
@@ -257,40 +259,32 @@ func runSchedule(t *testing.T, seed uint64, d time.Duration) {
 	s := newSchedule(t, seed)
 	c := s.Cluster
 	steady := c.clients[0] // is never killed
-	testutil.NoError(t, steady.put("/v1/catalog/register", `{"Node":"steady","Address":"10.214.200.2","Service":{"ID":"steady","Service":"steady","Port":80}}`))
-	c.eventually(patience(5*time.Second), func() error { return steady.resolves("steady.service.consul", 1) })
-	dns := steady.streamDNS(t, "steady.service.consul")
+	name := c.publish(s.first, "steady")
+	c.eventually(patience(20*time.Second), func() error { return steady.resolves(name, 1) })
+	dns := steady.streamDNSEvery(t, name, 20*time.Millisecond)
+	regs, smp := &registrations{want: map[string]bool{}}, &sampler{samples: map[*host][]usage{}}
+	stopLoad := s.startLoad(regs, smp)
+	defer stopLoad()
 
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	var load sync.WaitGroup
-	rec, regs, smp := s.history, &registrations{want: map[string]bool{}}, &sampler{samples: map[*host][]usage{}}
-	for i := range 6 {
-		load.Go(func() { rec.run(ctx, c.hosts, seed+uint64(i)) })
+	for len(s.servers) < minServers {
+		s.join(s.takeSpare())
 	}
-	for i, h := range c.clients {
-		load.Go(func() { regs.agent(ctx, h, seed+uint64(i)) })
-	}
-	load.Go(func() { regs.catalog(ctx, c.hosts, seed) })
-	load.Go(func() { smp.run(ctx, c.hosts) })
-	acks := startWriters(t, "acked", c.clients...)
+	s.run(d)
 
-	s.run(t, d)
-
-	cancel()
-	load.Wait()
-	acks.stop()
+	stopLoad()
 	settled := time.Now()
 	s.settle()
 	for _, h := range s.active() {
-		c.eventually(patience(60*time.Second), func() error { return regs.hold(h) })
+		s.await(60*time.Second, 100*time.Millisecond, func() error { return regs.hold(h) })
+		s.await(10*time.Second, 100*time.Millisecond, func() error { return s.ledger.audit(h) })
 	}
+	testutil.NoError(t, s.ledger.lost())
 	c.agree(patience(30 * time.Second))
 	c.sameDNS()
-	t.Logf("healed and agreed %v after the last fault; %d registrations acknowledged", time.Since(settled).Round(time.Millisecond), regs.n)
-	acks.present(t, c.servers[0], "acked")
+	s.note("healed and agreed %v after the last fault; %d new keys and %d registrations acknowledged",
+		time.Since(settled).Round(time.Millisecond), s.ledger.n, regs.n)
 	dns.withoutGap(t)
-	rec.check(t, patience(max(60*time.Second, d/5)))
+	s.history.check(t, patience(max(10*time.Second, d/5)))
 	smp.noGrowth(t, s.active())
 	for _, h := range c.hosts {
 		if bad := h.linesWith("panic:"); len(bad) > 0 {
@@ -303,33 +297,17 @@ func runSchedule(t *testing.T, seed uint64, d time.Duration) {
 	c.sameHashes()
 }
 
-// run makes faults, with pauses between them, until the time is over and all required events and upgrades
-// have happened; then it heals all links.
-func (s *schedule) run(t *testing.T, d time.Duration) {
-	counts := map[string]int{}
-	due := slices.Clone(requiredEvents)
-	for range s.oldServers() {
-		due = append(due, event{name: "server upgraded", run: (*schedule).upgrade})
-	}
-	s.rnd.Shuffle(len(due), func(i, j int) { due[i], due[j] = due[j], due[i] })
-	for began := time.Now(); time.Since(began) < d || len(due) > 0; {
-		time.Sleep(s.between(500, 6000))
-		e := s.draw()
-		if len(due) > 0 && s.rnd.IntN(5) < 3 {
-			e, due = due[0], due[1:]
-		}
-		counts[e.name]++
-		at := time.Now()
+// run makes the faults that are due, and then random ones until the time is over.
+func (s *schedule) run(d time.Duration) {
+	plan := newPlan(s.t, s.seed, len(s.oldServers()))
+	for began := time.Now(); time.Since(began) < d || len(plan.due) > 0; {
+		s.step++
+		s.rnd = rand.New(rand.NewPCG(s.seed, 100+uint64(s.step)))
+		time.Sleep(s.between(200, 2500))
+		e := plan.next()
+		s.note("step %d: %s", s.step, e.name)
 		e.run(s)
-		t.Logf("%6.1fs %s, for %v", at.Sub(began).Seconds(), e.name, time.Since(at).Round(time.Millisecond))
-		s.history.noTxn.Store(len(s.oldServers()) > 0)
-		for _, h := range s.active() {
-			if !h.running() {
-				t.Errorf("%s has ended by itself:\n%s", h.name, h.tail(2000))
-				h.Start()
-			}
-		}
+		testutil.NoError(s.t, s.broken())
 	}
-	s.Heal()
-	t.Log(fmt.Sprint("faults: ", counts))
+	s.note("the faults are over")
 }
