@@ -61,11 +61,10 @@ func (c *Cluster) writeMany(h *host, prefix string, n int) {
 
 // raftStats is a server's own view of its log.
 type raftStats struct {
-	State   string
-	Term    uint64 `json:"term,string"`
-	Last    uint64 `json:"last_log_index,string"`
-	Commit  uint64 `json:"commit_index,string"`
-	Applied uint64 `json:"applied_index,string"`
+	State  string
+	Term   uint64 `json:"term,string"`
+	Last   uint64 `json:"last_log_index,string"`
+	Commit uint64 `json:"commit_index,string"`
 }
 
 func (h *host) raftStats() (raftStats, error) {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -69,34 +70,81 @@ func (l *ledger) watch(ctx context.Context, hosts []*host, seed uint64) {
 	}
 }
 
+// acknowledged returns the keys so far, by page.
+func (l *ledger) acknowledged() map[int][]string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return maps.Clone(l.pages) // the slices only grow
+}
+
 // audit notes a loss if a consistent read lacks a key that was acknowledged before the read began.
 // It returns an error only if it could not read.
 func (l *ledger) audit(h *host) error {
-	var want, have []string
-	l.mu.Lock()
-	for _, keys := range l.pages {
-		want = append(want, keys...)
+	want := l.acknowledged()
+	have, err := ledgerKeys(h, "consistent")
+	if err == nil {
+		l.compare("a consistent read on "+h.name, want, have)
 	}
-	l.mu.Unlock()
-	var status *statusError
-	err := h.getJSON("/v1/kv/ledger/?keys&consistent", &have)
-	if err != nil && !(errors.As(err, &status) && status.code == http.StatusNotFound) {
-		return err
+	return err
+}
+
+// ledgerMark is a key that was written after others were acknowledged. A state with it must have them.
+type ledgerMark struct {
+	key    string
+	before map[int][]string
+}
+
+func (l *ledger) mark(h *host) (*ledgerMark, error) {
+	page := l.page()
+	m := &ledgerMark{fmt.Sprintf("ledger/%d/mark-%d", page, time.Since(l.began)), l.acknowledged()}
+	if err := h.put("/v1/kv/"+m.key, "x"); err != nil {
+		return nil, err
 	}
+	l.add(page, m.key)
+	return m, nil
+}
+
+// auditCopy is audit for a server's own state. The leader may remember writes that are gone from all
+// logs. auditCopy returns an error until the server has the mark.
+func (l *ledger) auditCopy(h *host, m *ledgerMark) error {
+	if _, err := h.get("/v1/kv/" + m.key + "?stale"); err != nil {
+		return fmt.Errorf("%s does not follow the leader: %w", h.name, err)
+	}
+	have, err := ledgerKeys(h, "stale")
+	if err != nil || !slices.Contains(have, m.key) {
+		return fmt.Errorf("%s lacks %s: %v", h.name, m.key, err)
+	}
+	l.compare("the state of "+h.name, m.before, have)
+	return nil
+}
+
+func ledgerKeys(h *host, mode string) (keys []string, err error) {
+	err = h.getJSON("/v1/kv/ledger/?keys&"+mode, &keys)
+	if status := new(statusError); errors.As(err, &status) && status.code == http.StatusNotFound {
+		return nil, nil
+	}
+	return keys, err
+}
+
+func (l *ledger) compare(where string, want map[int][]string, have []string) {
 	slices.Sort(have)
-	total := len(want)
-	missing := slices.DeleteFunc(want, func(key string) bool {
-		_, found := slices.BinarySearch(have, key)
-		return found
-	})
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	var missing []string
+	total := 0
+	for page := range l.pages { // want may have one that was pruned since
+		total += len(want[page])
+		for _, key := range want[page] {
+			if _, found := slices.BinarySearch(have, key); !found {
+				missing = append(missing, key)
+			}
+		}
+	}
 	if len(missing) > 0 && l.loss == nil {
-		l.loss = fmt.Errorf("at %.1fs a consistent read on %s lacks %d of %d acknowledged writes, such as %s",
-			time.Since(l.began).Seconds(), h.name, len(missing), total,
+		l.loss = fmt.Errorf("at %.1fs %s lacks %d of %d acknowledged writes, such as %s",
+			time.Since(l.began).Seconds(), where, len(missing), total,
 			strings.Join(missing[:min(3, len(missing))], ", "))
 	}
-	return nil
 }
 
 func (l *ledger) prune(h *host) {

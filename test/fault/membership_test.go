@@ -17,21 +17,19 @@ const (
 )
 
 // settle waits until all servers are healthy voters, as an operator does between two steps.
-// Autopilot's opinion may be older than the last fault, so each must also apply a new write.
+// Autopilot's opinion may be older than the last fault, so each must also apply a new write, and
+// have all earlier ones.
 func (s *schedule) settle() {
 	s.t.Helper()
-	var index uint64
+	var mark *ledgerMark
+	audited := map[*host]bool{}
 	s.await(30*time.Second, 200*time.Millisecond, func() error {
 		lead, err := s.leader("dc1")
 		if err != nil {
 			return err
 		}
-		if index == 0 {
-			if err := lead.put("/v1/kv/settled", "x"); err != nil {
-				return err
-			}
-			stats, err := lead.raftStats()
-			if index = stats.Commit; err != nil {
+		if mark == nil {
+			if mark, err = s.ledger.mark(lead); err != nil {
 				return err
 			}
 		}
@@ -40,8 +38,11 @@ func (s *schedule) settle() {
 			return err
 		}
 		for _, h := range s.servers {
-			if stats, err := h.raftStats(); err != nil || stats.Applied < index {
-				return fmt.Errorf("%s has not applied entry %d: %+v, %v", h.name, index, stats, err)
+			if !audited[h] {
+				if err := s.ledger.auditCopy(h, mark); err != nil {
+					return err
+				}
+				audited[h] = true
 			}
 			if !slices.ContainsFunc(voters, h.is) {
 				return fmt.Errorf("raft lacks %s under its present name and ID: %+v", h.nodeName(), voters)

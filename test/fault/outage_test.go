@@ -41,7 +41,7 @@ func (s *schedule) outage(readdress func(down []*host)) {
 	}
 	for i, h := range down {
 		if i > 0 {
-			time.Sleep(s.between(0, 5000))
+			time.Sleep(s.between(1000, 5000))
 		}
 		s.note("%s starts at %s", h.name, h.addr())
 		h.Start()
@@ -53,7 +53,9 @@ func (s *schedule) outage(readdress func(down []*host)) {
 func (s *schedule) swapAddresses(down []*host) {
 	circle := slices.Clone(down)
 	s.shuffle(circle)
-	circle = circle[:2+s.rnd.IntN(len(circle)-1)]
+	if s.rnd.IntN(3) == 0 {
+		circle = circle[:2]
+	}
 	free := circle[0].addr()
 	for _, h := range append(circle[1:], circle[0]) {
 		former := h.addr()

@@ -89,15 +89,16 @@ type plan struct {
 	pool []event
 }
 
-// newPlan draws a few events of each group. All events in each run would take too long, and many
-// short runs find more than one long one, because each begins with a young cluster.
+// newPlan takes both losses of data, and draws from the other groups. All events in each run would take
+// too long, and many short runs find more than one long one, because each begins with a young cluster.
 func newPlan(t testing.TB, seed uint64, oldServers int) *plan {
 	p := &plan{
 		rnd:  rand.New(rand.NewPCG(seed, 6)),
 		pool: slices.Concat(crashEvents, linkEvents, membershipEvents, dataLossEvents, addressEvents, hostEvents),
 	}
+	p.due = slices.Clone(dataLossEvents)
 	for _, group := range [][]event{
-		dataLossEvents, addressEvents, hostEvents, hostEvents, membershipEvents, slices.Concat(crashEvents, linkEvents),
+		addressEvents, hostEvents, hostEvents, membershipEvents, slices.Concat(crashEvents, linkEvents),
 	} {
 		p.due = append(p.due, p.draw(group))
 	}

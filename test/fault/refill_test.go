@@ -68,7 +68,7 @@ func (s *schedule) loseData(destroy func(h *host)) {
 	// Early points are likelier, since the changes of membership are there. The first few entries
 	// could be those of a cluster that a wiped first host has founded.
 	point := 30 + uint64(share*share*float64(entries-30))
-	s.await(60*time.Second, 20*time.Millisecond, func() error {
+	s.await(20*time.Second, 20*time.Millisecond, func() error {
 		partial, _ := filepath.Glob(filepath.Join(h.dataDir(), "raft", "snapshots", "*.tmp"))
 		if inSnapshot && len(partial) > 0 {
 			return nil
