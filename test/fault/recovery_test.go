@@ -1,0 +1,211 @@
+//go:build fault
+
+package fault
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"berth/internal/testutil"
+)
+
+// grownToThree makes a cluster as `berth init` does. The first server takes keys below alone/ before
+// the others join.
+func grownToThree(t *testing.T, keys int) *Cluster {
+	t.Helper()
+	c := newCluster(t, options{servers: 3, stopped: true, configure: func(h *host) {
+		likeInit(h)
+		h.set(map[string]any{"raft_logstore": map[string]any{"wal": map[string]any{"segment_size_mb": 1}}})
+	}})
+	c.initFirst(c.servers[0])
+	c.writeMany(c.servers[0], "alone", keys)
+	for _, h := range c.servers[1:] {
+		initJoin(h, c.servers)
+		h.Start()
+	}
+	c.waitVoters(3, patience(30*time.Second))
+	return c
+}
+
+// leaderFirst returns the leader, and then its two followers.
+func (c *Cluster) leaderFirst() (lead, a, b *host) {
+	c.t.Helper()
+	lead = c.waitLeader("dc1", patience(10*time.Second))
+	i := slices.Index(c.servers, lead)
+	return lead, c.servers[(i+1)%3], c.servers[(i+2)%3]
+}
+
+// takesNoWrite fails the test if a server without a quorum acknowledges a write. It tries for several
+// election timeouts.
+func (c *Cluster) takesNoWrite(h *host) {
+	c.t.Helper()
+	c.eventually(patience(20*time.Second), func() error { _, err := h.get("/v1/agent/self"); return err })
+	for end := time.Now().Add(4 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		if h.putWithin(time.Second, "/v1/kv/minority", "x") == nil {
+			c.t.Errorf("%s has acknowledged a write without any other server", h.name)
+			return
+		}
+	}
+}
+
+// allHold waits until the servers are one cluster, in which each has n keys with a prefix.
+func (c *Cluster) allHold(prefix string, n int) {
+	c.t.Helper()
+	c.waitLeader("dc1", patience(30*time.Second))
+	for _, h := range c.servers {
+		c.holdsKeys(h, prefix, n)
+	}
+	c.waitVoters(len(c.servers), patience(30*time.Second))
+	c.write(c.servers[0], "afterwards")
+	c.agree(patience(10 * time.Second))
+	c.holdsKeys(c.servers[0], prefix, n)
+}
+
+// The refill of the first server passes through the configuration in which it was the only voter.
+func TestRecovery_FirstServerIsCutOffDuringItsRefill(t *testing.T) {
+	beside(t)
+	const keys = 1500
+	c := grownToThree(t, keys)
+	first := c.servers[0]
+	c.writeKeys(first, "grown", 20)
+	first.Kill()
+	first.flipText("raft/wal/0*.wal", "alone/700")
+	c.write(c.waitLeader("dc1", patience(10*time.Second)), "meanwhile")
+
+	fast := c.slowRefill(first, 0)
+	first.Start()
+	c.eventually(patience(30*time.Second), func() error { return first.refilledTo(200) })
+	c.Isolate(first)
+	stats, err := first.raftStats()
+	t.Logf("cut off with %+v, %v", stats, err)
+	c.takesNoWrite(first)
+	fast()
+	c.Heal()
+
+	c.allHold("alone", keys)
+	c.allHold("grown", 20)
+	if len(first.setAside()) == 0 {
+		t.Error("the corrupt files were not set aside")
+	}
+}
+
+// A's configuration says that B is at the address which A has now, so A reaches itself in B's place.
+func TestRecovery_ServerAtAnothersFormerAddress(t *testing.T) {
+	beside(t)
+	c := grownToThree(t, 0)
+	lead, a, b := c.leaderFirst()
+	a.Stop()
+	c.writeKeys(lead, "app", 20)
+	b.Kill()
+	lead.Kill()
+	former := b.addr()
+	c.ChangeIP(b)
+	c.moveTo(a, former)
+	a.Start()
+	c.takesNoWrite(a)
+	b.Start()
+	lead.Start()
+	c.allHold("app", 20)
+}
+
+// The two older copies form a quorum, and write other entries at indexes that the newest has applied.
+func TestRecovery_DiskCopiesOfDifferentAges(t *testing.T) {
+	beside(t)
+	c := grownToThree(t, 0)
+	newest, oldest, middle := c.leaderFirst()
+	oldest.Kill()
+	c.writeKeys(newest, "early", 5)
+	image := filepath.Join(middle.dir, "image")
+	middle.signal(syscall.SIGSTOP)
+	command(t, "cp", "-a", middle.dataDir(), image)
+	middle.signal(syscall.SIGCONT)
+	c.writeKeys(newest, "late", 20)
+	c.holdsKeys(newest, "late", 20)
+	middle.Kill()
+	newest.Stop()
+	testutil.NoError(t, middle.WipeData())
+	testutil.NoError(t, os.Rename(image, middle.dataDir()))
+
+	oldest.Start()
+	middle.Start()
+	c.writeKeys(c.waitLeader("dc1", patience(20*time.Second)), "app", 30)
+	newest.Start()
+	c.allHold("app", 30)
+	c.holdsKeys(newest, "late", 0)
+
+	// The keys below late/ were acknowledged, and are now only in the files that were set aside.
+	aside := newest.setAside()
+	if len(aside) != 1 {
+		t.Fatalf("%s has set aside %q, want one directory", newest.name, aside)
+	}
+	c.says(newest, "health", false, filepath.Base(aside[0]))
+	newest.removeSetAside()
+	c.says(newest, "health", true)
+}
+
+// The two servers that were given up return with a quorum of the old configuration and a higher term.
+func TestRecovery_ServersReturnAfterPeersJSON(t *testing.T) {
+	beside(t)
+	c := grownToThree(t, 5)
+	a, b, survivor := c.leaderFirst()
+	c.holdsKeys(survivor, "alone", 5)
+	survivor.Kill()
+	for range 3 { // each election raises the term
+		lead := c.waitLeader("dc1", patience(20*time.Second))
+		lead.Kill()
+		lead.Start()
+	}
+	c.writeKeys(c.waitLeader("dc1", patience(20*time.Second)), "other", 20)
+	a.Kill()
+	b.Kill()
+
+	id, err := os.ReadFile(filepath.Join(survivor.dataDir(), "node-id"))
+	testutil.NoError(t, err)
+	peers := fmt.Sprintf(`[{"id": %q, "address": "%s:8300"}]`, strings.TrimSpace(string(id)), survivor.addr())
+	testutil.NoError(t, os.WriteFile(filepath.Join(survivor.dataDir(), "raft", "peers.json"), []byte(peers), 0o600))
+	survivor.Start()
+	c.waitLeader("dc1", patience(20*time.Second))
+	c.writeKeys(survivor, "app", 10)
+
+	a.Start()
+	b.Start()
+	c.eventually(patience(20*time.Second), func() error { return a.put("/v1/kv/returned", "x") })
+	kept := func() {
+		t.Helper()
+		var keys []string
+		c.eventually(patience(10*time.Second), func() error { return survivor.getJSON("/v1/kv/?keys&consistent", &keys) })
+		keys = slices.DeleteFunc(keys, func(key string) bool { return !strings.HasPrefix(key, "app/") })
+		if len(keys) != 10 {
+			t.Fatalf("%d of the 10 writes after the recovery are left", len(keys))
+		}
+	}
+	testutil.Eventually(t, patience(30*time.Second), 300*time.Millisecond, func() error {
+		kept()
+		if out, err := survivor.berth("health"); err == nil || !strings.Contains(out, "conflict") {
+			return fmt.Errorf("berth health reports no conflict: %v: %s", err, out)
+		}
+		return nil
+	})
+	c.write(survivor, "afterwards")
+	kept()
+	c.holdsKeys(survivor, "other", 0)
+	c.holdsKeys(a, "other", 20)
+	c.holdsKeys(a, "app", 0)
+}
+
+// Responses that waited in the sockets of a paused leader must not confirm reads that arrived later.
+func TestRecovery_ConsistentReadsAtADeposedLeader(t *testing.T) {
+	beside(t)
+	c := grownToThree(t, 0)
+	rec := newRecorder(c)
+	for round := range 12 {
+		c.readAtDeposedLeader(rec, fmt.Sprint("round/", round))
+	}
+	rec.check(t, patience(20*time.Second))
+}
