@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"berth"
 	"berth/internal/testutil"
@@ -86,4 +88,23 @@ func TestCompareDigests(t *testing.T) {
 		compareDigests(results, digests)
 		testutil.Equal(t, fmt.Sprint([][]string{results[0].Differs, results[1].Differs, results[2].Differs}), want)
 	}
+}
+
+func TestVerifier_AServerThatStaysUncomparedIsAProblem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var v verifier
+		round := []berth.ServerVerification{
+			{ID: "1", Node: "stuck", Error: "no response"}, {ID: "2", Node: "down", Error: errServerDown.Error()}, {ID: "3"},
+		}
+		for range maxMisses {
+			testutil.Equal(t, len(v.notCompared()), 0)
+			v.countMisses(round)
+			time.Sleep(verifyRetry)
+		}
+		testutil.Equal(t, len(v.notCompared()), 1)
+		testutil.Equal(t, strings.Contains(v.notCompared()["stuck"], "no response"), true)
+		round[0].Error = ""
+		v.countMisses(round)
+		testutil.Equal(t, len(v.notCompared()), 0)
+	})
 }

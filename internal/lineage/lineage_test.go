@@ -54,28 +54,35 @@ func TestDecide(t *testing.T) {
 	inMemory.Durable, returning.Leader, fork.Cluster = false, "", "id-a"
 	unasked, inviting, bound := lone("z"), lone("b", "keys"), empty("c")
 	unasked.Unasked, inviting.Invites, bound.Joins = true, true, "id-a"
+	wiped, recovered, ahead := lone("z"), lone("b"), of("c", "c", "d")
+	wiped.Unasked, wiped.Cluster, recovered.Cluster = true, "new", Recovered("id-a", []string{"b"}, false)
+	ahead.Cluster, ahead.Leader, ahead.Applied = "id-a", "", 99
 	for name, tc := range map[string]struct {
 		servers       []Server // the first one decides
 		want, problem string
 	}{
-		"data wins at once":      {[]Server{lone("a"), lone("b", "keys")}, "foreign b, join b", ""},
-		"a cluster wins":         {[]Server{lone("a"), of("b", "b", "c")}, "foreign b, join b", ""},
-		"both have data":         {[]Server{lone("a", "tokens"), lone("b", "keys")}, "foreign b", "b (cluster id-b, keys)"},
-		"two clusters":           {[]Server{of("a", "a", "b"), of("c", "c", "d")}, "foreign c", "cluster conflict"},
-		"the third is missing":   {[]Server{lone("b"), lone("a")}, "foreign a", "2 of 3"},
-		"an empty one waits":     {[]Server{lone("a"), empty("b")}, "hold b", "2 of 3"},
-		"data needs no third":    {[]Server{lone("a", "keys"), empty("b")}, "admit b", ""},
-		"no files to keep":       {[]Server{inMemory, lone("b", "keys")}, "foreign b", "cluster conflict"},
-		"a member returns":       {[]Server{of("a", "a", "b"), returning}, "admit c", ""},
-		"met by accident":        {[]Server{unasked, lone("b", "keys")}, "foreign b", "set retry_join"},
-		"invited":                {[]Server{unasked, inviting}, "foreign b, join b", ""},
-		"the unasked one stays":  {[]Server{lone("a"), lone("b"), unasked}, "foreign b, foreign z, join z", ""},
-		"it gave way to this":    {[]Server{lone("a", "keys"), lone("b", "keys"), bound}, "admit c, foreign b", "conflict"},
-		"it gave way to another": {[]Server{lone("b", "keys"), bound}, "", ""},
-		"old may be empty":       {[]Server{lone("a"), legacy("b", "b", "b"), empty("c")}, "foreign b, hold c", "Upgrade"},
-		"a fork":                 {[]Server{of("a", "a", "b"), fork}, "foreign c", "cluster conflict"},
-		"an old member returns":  {[]Server{of("a", "a", "b"), legacy("c", "", "b", "c")}, "admit c", ""},
-		"an old lone one":        {[]Server{of("a", "a", "b"), legacy("c", "c", "c", "a")}, "foreign c", "Upgrade"},
+		"data wins at once":          {[]Server{lone("a"), lone("b", "keys")}, "foreign b, join b", ""},
+		"a cluster wins":             {[]Server{lone("a"), of("b", "b", "c")}, "foreign b, join b", ""},
+		"both have data":             {[]Server{lone("a", "tokens"), lone("b", "keys")}, "foreign b", "b (cluster id-b, keys)"},
+		"two clusters":               {[]Server{of("a", "a", "b"), of("c", "c", "d")}, "foreign c", "cluster conflict"},
+		"the third is missing":       {[]Server{lone("b"), lone("a")}, "foreign a", "2 of 3"},
+		"an empty one waits":         {[]Server{lone("a"), empty("b")}, "hold b", "2 of 3"},
+		"data needs no third":        {[]Server{lone("a", "keys"), empty("b")}, "admit b", ""},
+		"no files to keep":           {[]Server{inMemory, lone("b", "keys")}, "foreign b", "cluster conflict"},
+		"a member returns":           {[]Server{of("a", "a", "b"), returning}, "admit c", ""},
+		"met by accident":            {[]Server{unasked, lone("b", "keys")}, "foreign b", "set retry_join"},
+		"invited":                    {[]Server{unasked, inviting}, "foreign b, join b", ""},
+		"the unasked one stays":      {[]Server{lone("a"), lone("b"), unasked}, "foreign b, foreign z, join z", ""},
+		"it gave way to this":        {[]Server{lone("a", "keys"), lone("b", "keys"), bound}, "admit c, foreign b", "conflict"},
+		"it gave way to another":     {[]Server{lone("b", "keys"), bound}, "", ""},
+		"old may be empty":           {[]Server{lone("a"), legacy("b", "b", "b"), empty("c")}, "foreign b, hold c", "Upgrade"},
+		"a fork":                     {[]Server{of("a", "a", "b"), fork}, "foreign c", "cluster conflict"},
+		"a wiped first server":       {[]Server{wiped, of("b", "b", "c", "z")}, "foreign b, join b", ""},
+		"a recovery never gives way": {[]Server{recovered, of("a", "a", "b", "c")}, "foreign a", "on b, and the old data on a"},
+		"left out of a recovery":     {[]Server{of("a", "a", "b", "c"), recovered}, "foreign b", "on b, and the old data on a"},
+		"the leader is an old copy":  {[]Server{lone("a", "keys"), ahead}, "foreign c", "cluster conflict"},
+		"an old member returns":      {[]Server{of("a", "a", "b"), legacy("c", "", "b", "c")}, "admit c", ""},
+		"an old lone one":            {[]Server{of("a", "a", "b"), legacy("c", "c", "c", "a")}, "foreign c", "Upgrade"},
 		"a stray blocks no replacement": {
 			[]Server{of("a", "a", "b"), lone("x", "keys"), empty("c")}, "admit c, foreign x", "cluster conflict",
 		},
