@@ -167,7 +167,7 @@ func (l *localInstances) datedChecks() []*berth.Check {
 	for i, c := range checks {
 		if c.TimedOut() {
 			dated := *c
-			dated.CriticalSince = cmp.Or(l.timedOut[c.CheckID], l.criticalSince(c), time.Now().UnixNano())
+			dated.CriticalSince = cmp.Or(l.timedOut[c.CheckID], l.criticalSince(c), l.store.View().Now().UnixNano())
 			checks[i], since[c.CheckID] = &dated, dated.CriticalSince
 		}
 	}

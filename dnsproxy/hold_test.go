@@ -74,3 +74,22 @@ func TestHold_EndsWithoutAChange(t *testing.T) {
 		return nil
 	})
 }
+
+// skewed is a catalog whose leader's clock is off from this host's.
+type skewed struct {
+	*catalog
+	by time.Duration
+}
+
+func (s skewed) Now() time.Time { return time.Now().Add(s.by) }
+
+func TestHold_CountsOnTheLeadersClock(t *testing.T) {
+	const by = -24 * time.Hour
+	b := &build{set: &settings{}, zones: &zones{view: func() View { return skewed{newCatalog(), by} }}}
+	b.set.zone.HoldLastHealthy = time.Hour
+	for since, want := range map[time.Duration]int{-by: 1, -by + 2*time.Hour: 0} {
+		e := &berth.HealthEntry{}
+		failing("http", berth.OutputTimedOut, since)(e)
+		testutil.Equal(t, len(b.held([]*berth.HealthEntry{e})), want)
+	}
+}

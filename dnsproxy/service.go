@@ -196,7 +196,7 @@ func (b *build) service(entries []*berth.HealthEntry, tag string, ttl uint32) pl
 		list, exists = b.healthy(list, entries, tags...)
 	}
 	if len(list) == 0 && exists {
-		if list, _ = b.healthy(list, b.held(entries, time.Now()), tags...); len(list) > 0 {
+		if list, _ = b.healthy(list, b.held(entries), tags...); len(list) > 0 {
 			p := b.instances(list, entries, ttl)
 			p.once = true // the hold ends without a change in the catalog
 			return p

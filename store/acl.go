@@ -65,7 +65,7 @@ func (c *control) sendUses(ctx context.Context) error {
 	for {
 		fresh := c.notes.Fresh.Wait()
 		if uses := c.notes.Take(); len(uses) > 0 {
-			if _, err := c.writes.propose(ctx, &command.ACL{Now: now(), Uses: uses}); err != nil {
+			if _, err := c.writes.propose(ctx, &command.ACL{Uses: uses}); err != nil {
 				for _, u := range uses {
 					c.notes.Add(u)
 				}
@@ -104,7 +104,7 @@ func (c *control) ACLRoles(ctx context.Context, q berth.QueryOptions) (out []*be
 // ACLTokens lists the tokens by accessor.
 func (c *control) ACLTokens(ctx context.Context, q berth.QueryOptions) (out []*berth.ACLToken, m berth.QueryMeta, err error) {
 	m, err = c.objects.read(ctx, q, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
-		idx, out = r.ACLTokens(ws, now())
+		idx, out = r.ACLTokens(ws, c.writes.clock.now())
 		return idx
 	})
 	return out, m, err
@@ -113,7 +113,7 @@ func (c *control) ACLTokens(ctx context.Context, q berth.QueryOptions) (out []*b
 // ACLToken returns one token, nil: unknown.
 func (c *control) ACLToken(ctx context.Context, accessor string, q berth.QueryOptions) (out *berth.ACLToken, m berth.QueryMeta, err error) {
 	m, err = c.objects.read(ctx, q, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
-		idx, out = r.ACLToken(ws, accessor, now())
+		idx, out = r.ACLToken(ws, accessor, c.writes.clock.now())
 		return idx
 	})
 	return out, m, err
@@ -126,7 +126,7 @@ func (c *control) ACLWrite(ctx context.Context, op berth.ACLOp) (stored berth.AC
 			return stored, err
 		}
 	}
-	res, err := c.writes.propose(ctx, &command.ACL{Now: now(), Op: &op})
+	res, err := c.writes.propose(ctx, &command.ACL{Op: &op})
 	return res.ACL, err
 }
 
@@ -189,7 +189,7 @@ func (c *control) ACLBootstrap(ctx context.Context, secret string) (*berth.ACLTo
 	if err := settings.MayBootstrap(); err != nil { // everybody may ask: the log has to stay out of it
 		return nil, err
 	}
-	res, err := c.writes.propose(ctx, &command.ACL{Now: now(), Bootstrap: berth.ManagementToken(secret, "Bootstrap Token (Global Management)")})
+	res, err := c.writes.propose(ctx, &command.ACL{Bootstrap: berth.ManagementToken(secret, "Bootstrap Token (Global Management)")})
 	return res.ACL.Token, err
 }
 
@@ -219,7 +219,7 @@ func (c *control) ACLUses(ctx context.Context, q berth.QueryOptions) (out []*ber
 
 // ACLForgetUses empties that list, for one token or for all.
 func (c *control) ACLForgetUses(ctx context.Context, accessor string) error {
-	_, err := c.writes.propose(ctx, &command.ACL{Now: now(), Forget: cmp.Or(accessor, "*")})
+	_, err := c.writes.propose(ctx, &command.ACL{Forget: cmp.Or(accessor, "*")})
 	return err
 }
 
@@ -235,6 +235,6 @@ func (c *control) ACLAdopt(ctx context.Context) error {
 	if cfg.ACL.Primary == cfg.Datacenter {
 		return berth.Rejected("this is the primary datacenter: the others copy from it")
 	}
-	_, err := c.writes.propose(ctx, &command.ACL{Now: now(), Source: cfg.ACL.Primary})
+	_, err := c.writes.propose(ctx, &command.ACL{Source: cfg.ACL.Primary})
 	return err
 }

@@ -56,7 +56,7 @@ func (c *client) loops() []func(context.Context) error {
 func (c *client) follow(ctx context.Context) error {
 	return c.replica.Follow(ctx, replica.Servers{
 		Pick: c.anyServer, Changed: c.changed.members.Wait, Failed: c.serverGone, Leader: c.leaderIs,
-		Watched: true,
+		Watched: true, Clock: c.clock.observe,
 		Get: func(ctx context.Context, addr, path string) (*http.Response, error) {
 			req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+path, nil)
 			if err != nil {

@@ -100,13 +100,13 @@ func (p here) serveCLIToken(w http.ResponseWriter, r *http.Request) {
 // cliToken returns the secret of a node's token, and makes the token if there is none.
 func (s *server) cliToken(ctx context.Context, node string, manage bool) (string, error) {
 	id, current := cliID(node, manage), s.state().Read()
-	if _, t := current.ACLToken(nil, id, now()); t != nil {
+	if _, t := current.ACLToken(nil, id, s.clock.now()); t != nil {
 		return t.SecretID, nil
 	}
 	t := &berth.ACLToken{
 		AccessorID: id, SecretID: berth.NewUUID(), Description: cliDescription + node, Local: true,
 	}
-	write := &command.ACL{Now: now(), Op: &berth.ACLOp{Verb: berth.ACLCreate, Token: t}}
+	write := &command.ACL{Op: &berth.ACLOp{Verb: berth.ACLCreate, Token: t}}
 	primary := s.cfg.ACL.Primary == s.cfg.Datacenter
 	switch {
 	case manage:
@@ -142,6 +142,6 @@ func (s *server) makeCLIPolicy(ctx context.Context, id, node string) error {
 		Rules: fmt.Sprintf(clientCLIRules, node),
 	}
 	op := &berth.ACLOp{Verb: berth.ACLCreate, Policy: policy}
-	_, err := s.router.propose(ctx, &command.ACL{Now: now(), Op: op})
+	_, err := s.router.propose(ctx, &command.ACL{Op: op})
 	return err
 }

@@ -40,6 +40,7 @@ type cluster struct {
 
 	isolated bool // see isolate
 	lanIndex memberIndex
+	clock    leaderClock
 
 	changed      struct{ leader, members, wan, acl signal.Broadcast }
 	mode         atomic.Pointer[string] // of access control, in the configuration

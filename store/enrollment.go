@@ -45,7 +45,7 @@ var errNoJoinToken = errors.New("no such join token")
 // joinToken returns the unexpired ACL token behind a TLS server name, or nil.
 func (e *Enrollment) joinToken(serverName string) *berth.ACLToken {
 	accessor, _ := jointoken.AccessorOf(serverName)
-	_, t := e.store.state().Read().ACLToken(nil, accessor, now())
+	_, t := e.store.state().Read().ACLToken(nil, accessor, e.store.cluster.clock.now())
 	if t == nil || !jointoken.Is(t.Description, t.Local, t.Expires != 0) {
 		return nil
 	}

@@ -14,7 +14,7 @@ func (s *server) newFeed() *replica.Feed {
 		InTouch: func() bool { // a client agent of a new cluster waits until that has its mode of access control
 			return s.current() && s.inTouch() && !leader.Undecided(s.state().Read())
 		},
-		Leader: s.leader, LeaderChanged: s.changed.leader.Wait, LastContact: s.lastContact,
+		Leader: s.leader, LeaderChanged: s.changed.leader.Wait, LastContact: s.lastContact, Now: s.clock.now,
 	})
 }
 

@@ -79,10 +79,12 @@ func (s *server) measureLag(ctx context.Context) error {
 		next := now.Add(followerSampleEvery)
 		if s.raft.Leads() {
 			s.meter.add(commitSample{s.raft.CommitIndex(), now})
+			s.clock.observe(0)
 			next = now.Add(leaderSampleEvery)
 		} else if addr := s.leader(); addr != "" {
 			if status, ok := servers.survey(ctx, changed, addr)[addr]; ok && status.leads() {
 				s.meter.add(commitSample{cmp.Or(status.CommitIndex, status.LastIndex), now})
+				s.clock.observe(status.Now)
 			}
 		}
 		for !s.meter.settle(time.Now(), applied) && time.Now().Before(next) {

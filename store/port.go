@@ -29,7 +29,13 @@ func (p here) answer(_ http.ResponseWriter, r *http.Request, body *replay) (answ
 	return false, nil
 }
 
-func (p here) propose(ctx context.Context, data []byte) (command.Result, error) {
+// propose is the only way into the log, so every command has the leader's time, whichever agent made it.
+func (p here) propose(ctx context.Context, c command.Command) (command.Result, error) {
+	now := p.lockDelays.timeFor(p.state().Read(), c, time.Now().UnixNano())
+	data, err := command.Encode(command.Stamp(c, now))
+	if err != nil {
+		return command.Result{}, err
+	}
 	res, err := p.raft.Propose(ctx, data)
 	if errors.Is(err, berth.ErrNotLeader) {
 		err = errRetry
@@ -142,7 +148,7 @@ func (p here) servePropose(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), time.Minute)
 	defer cancel()
-	res, err := p.propose(ctx, data)
+	res, err := p.propose(ctx, c)
 	if errors.Is(err, errRetry) {
 		p.answerNotLeader(w)
 		return

@@ -21,7 +21,8 @@ const (
 // reads answer from this agent's own state.
 type reads struct {
 	role
-	view atomic.Pointer[View]
+	clock *leaderClock
+	view  atomic.Pointer[View]
 
 	lastEntries lastList[*berth.KVEntry]
 	lastKeys    lastList[string]
@@ -107,6 +108,7 @@ type View struct {
 	state.View
 	reader *state.Reader
 	role   role
+	clock  *leaderClock
 }
 
 // View gives the catalog of the moment; it never blocks.
@@ -116,7 +118,7 @@ func (s *reads) View() *View {
 	if v := s.view.Load(); v != nil && v.reader == r {
 		return v
 	}
-	v := &View{View: st.View(), reader: r, role: s.role}
+	v := &View{View: st.View(), reader: r, role: s.role, clock: s.clock}
 	s.view.Store(v)
 	return v
 }
@@ -124,6 +126,9 @@ func (s *reads) View() *View {
 // Synced is false on a client whose replica was never filled, on a server that has applied
 // nothing, and for a while on one that has not heard from a leader what it lacks.
 func (v *View) Synced() bool { return v.role.synced() }
+
+// Now is the time on the leader's clock, by which the catalog dates checks.
+func (v *View) Now() time.Time { return time.Unix(0, v.clock.now()) }
 
 // Lag is how long ago this agent last heard from a leader.
 func (v *View) Lag() time.Duration { return v.role.lastContact() }

@@ -24,7 +24,13 @@ type remote struct {
 
 func (p remote) address() string { return p.addr }
 
-func (p remote) propose(ctx context.Context, data []byte) (command.Result, error) {
+// propose sends this host's time along. The leader learns from it how far the other times in the command are off,
+// and a leader of an older version uses it as it is.
+func (p remote) propose(ctx context.Context, c command.Command) (command.Result, error) {
+	data, err := command.Encode(command.Stamp(c, time.Now().UnixNano()))
+	if err != nil {
+		return command.Result{}, err
+	}
 	b, err := p.call(ctx, http.MethodPost, "/internal/store/propose", data)
 	if err != nil {
 		return command.Result{}, err

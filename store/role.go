@@ -42,7 +42,7 @@ type peer interface {
 	address() string
 
 	// Only the leader does these.
-	propose(ctx context.Context, data []byte) (command.Result, error)
+	propose(ctx context.Context, c command.Command) (command.Result, error)
 	renewSession(ctx context.Context, id string) (*berth.Session, error)
 	removeServer(ctx context.Context, id string) error
 	nodeState(ctx context.Context, name string) (*berth.NodeServices, error)

@@ -96,13 +96,9 @@ func isClosed(c <-chan struct{}) bool {
 // propose has the leader put a command into the log, and returns what applying it gave. The command has been
 // applied on the leader when it returns. It is tried again only while nothing can have been written.
 func (r *router) propose(ctx context.Context, c command.Command) (command.Result, error) {
-	data, err := command.Encode(c)
-	if err != nil {
-		return command.Result{}, err
-	}
 	var res command.Result
-	err = r.withServer(ctx, true, func(ctx context.Context, to peer) (err error) {
-		res, err = to.propose(ctx, data)
+	err := r.withServer(ctx, true, func(ctx context.Context, to peer) (err error) {
+		res, err = to.propose(ctx, c)
 		return err
 	})
 	if err == nil {

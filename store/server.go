@@ -36,6 +36,7 @@ type server struct {
 	verifier    verifier
 	versions    versions
 	checkpoints checkpoints
+	lockDelays  lockDelays
 
 	identified chan struct{}       // closed when raft gets a cluster ID after Open
 	successor  chan lineage.Server // 1 slot: the server whose cluster this one joins
@@ -156,6 +157,9 @@ func (s *server) close() { s.raft.Close() }
 // that applies the log, so all three only copy and signal.
 func (s *server) onCommit(c state.Commit) {
 	s.raft.Committed(c.Index)
+	if len(c.Delays) > 0 && s.started.Load() { // those in the log of an earlier run began long ago
+		s.lockDelays.begin(s.state().Read(), c.Delays)
+	}
 	s.feed.Publish(c)
 	s.onChange(c.Changes)
 }

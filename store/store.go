@@ -69,6 +69,7 @@ func New(cfg Config) (*Store, error) {
 	s.limits.Store(newLimiter(cfg.Limits))
 	rights := access.New(access.Config{
 		State: func() *state.Store { return s.role.state() }, Datacenter: cfg.Datacenter, Mode: func() string { return s.role.firstMode() }, Down: cfg.ACL.Down, Ask: s.findToken,
+		Now: c.clock.now,
 	})
 	s.OnChange(func(changes []berth.Change) {
 		if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.ACL || c.All }) {
@@ -95,6 +96,7 @@ func New(cfg Config) (*Store, error) {
 		}
 	}
 	s.control = control{&s.reads, &s.writes, rights, new(access.Notes)}
+	s.reads.clock = &c.clock
 	s.router.role, s.reads.role, s.writes.router = s.role, s.role, s.router
 	return s, nil
 }

@@ -14,6 +14,7 @@ type serverStatus struct {
 	consensus.Progress
 	CommitIndex uint64         // 0 from servers of 0.1.0
 	Lag         *time.Duration // nil from servers of 0.1.0
+	Now         int64          // its wall clock in Unix nanoseconds; 0 from servers before 0.3.0
 }
 
 func (s serverStatus) leads() bool { return s.LastContact == 0 }
@@ -23,7 +24,7 @@ func (p here) serveProgress(w http.ResponseWriter, r *http.Request) {
 	if p.askedByForeignLeader(r) {
 		progress.LastContact = -1
 	}
-	answerJSON(w, serverStatus{progress, p.raft.CommitIndex(), &lag})
+	answerJSON(w, serverStatus{progress, p.raft.CommitIndex(), &lag, time.Now().UnixNano()})
 }
 
 const surveyTimeout = time.Second

@@ -13,8 +13,6 @@ import (
 // writes send commands to the leader, and return when the leader has applied them. Concurrent writes share a disk write.
 type writes struct{ *router }
 
-func now() int64 { return time.Now().UnixNano() }
-
 // Register puts a node, instance and checks into the catalog.
 func (s *writes) Register(ctx context.Context, r *berth.Registration) error {
 	return s.writeOne(ctx, berth.CatalogOp{Register: r, Origin: berth.AskedThrough(ctx)})
@@ -39,7 +37,7 @@ func (s *writes) Write(ctx context.Context, ops []berth.CatalogOp) (errs []error
 	if len(ops) == 0 {
 		return nil, nil
 	}
-	res, err := s.propose(ctx, &command.Catalog{Now: now(), Ops: ops})
+	res, err := s.propose(ctx, &command.Catalog{Ops: ops})
 	for i := range ops {
 		if d := ops[i].Deregister; err == nil && d != nil && d.ServiceID == "" && !d.Overdue && !d.Forgotten {
 			s.deregistered(d.CheckID)
@@ -59,13 +57,13 @@ func (s *writes) deregistered(checkID string) {
 
 // KVApply does one write to the key/value store. It returns false when a compare failed or another session has the lock.
 func (s *writes) KVApply(ctx context.Context, op berth.KVOp) (bool, error) {
-	res, err := s.propose(ctx, &command.KV{Now: now(), Op: op})
+	res, err := s.propose(ctx, &command.KV{Op: op})
 	return res.OK, err
 }
 
 // Txn applies all operations or none. The response's Errors say which have failed.
 func (s *writes) Txn(ctx context.Context, ops []berth.TxnOp) (berth.TxnResponse, error) {
-	res, err := s.propose(ctx, &command.Txn{Now: now(), By: berth.AskedThrough(ctx).By, Ops: ops})
+	res, err := s.propose(ctx, &command.Txn{By: berth.AskedThrough(ctx).By, Ops: ops})
 	for i := range ops {
 		switch op := &ops[i]; {
 		case err != nil || len(res.Txn.Errors) > 0:
@@ -100,7 +98,7 @@ func (s *writes) SessionCreate(ctx context.Context, sess *berth.Session) (string
 	if c.Behavior == "" {
 		c.Behavior = berth.SessionRelease
 	}
-	_, err := s.propose(ctx, &command.Session{Now: now(), Verb: command.VerbCreate, Session: c})
+	_, err := s.propose(ctx, &command.Session{Verb: command.VerbCreate, Session: c})
 	if err != nil {
 		return "", err
 	}
@@ -109,7 +107,7 @@ func (s *writes) SessionCreate(ctx context.Context, sess *berth.Session) (string
 
 // SessionDestroy ends a session. It is no error if the session does not exist.
 func (s *writes) SessionDestroy(ctx context.Context, id string) error {
-	_, err := s.propose(ctx, &command.Session{Now: now(), Verb: command.VerbDestroy, Session: berth.Session{ID: id}})
+	_, err := s.propose(ctx, &command.Session{Verb: command.VerbDestroy, Session: berth.Session{ID: id}})
 	return err
 }
 

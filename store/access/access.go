@@ -29,6 +29,8 @@ type Config struct {
 	// when there is no such token.
 	Ask  func(ctx context.Context, hash string) (index uint64, err error)
 	Down string // answer when Ask has failed: acl.down_policy
+
+	Now func() int64 // the leader's wall clock in Unix nanoseconds, by which tokens expire; nil: this host's
 }
 
 // Resolver turns tokens into rights. All methods may be called from any goroutine.
@@ -126,13 +128,20 @@ func (r *Resolver) Rights(ctx context.Context, secret string) (*acl.Rights, erro
 	if secret != "" {
 		hash = hashOf(secret)
 	}
-	if a := r.slot(&hash).Load(); a != nil && a.changes == d.changes && a.hash == hash && (a.expires == 0 || time.Now().UnixNano() < a.expires) {
+	if a := r.slot(&hash).Load(); a != nil && a.changes == d.changes && a.hash == hash && (a.expires == 0 || r.now() < a.expires) {
 		return a.rights, a.err
 	}
 	if secret == "allow" || secret == "deny" || secret == "manage" {
 		return nil, &berth.InvalidError{Status: http.StatusForbidden, Text: "Cannot resolve root ACL"}
 	}
 	return r.lookUp(ctx, hash)
+}
+
+func (r *Resolver) now() int64 {
+	if r.Now == nil {
+		return time.Now().UnixNano()
+	}
+	return r.Now()
 }
 
 func (r *Resolver) slot(hash *[sha256.Size]byte) *atomic.Pointer[answer] {
@@ -168,7 +177,7 @@ func (r *Resolver) fromState(hash [sha256.Size]byte) *answer {
 	switch {
 	case t == nil:
 		a.err = berth.ErrACLNotFound
-	case t.Expires > 0 && t.Expires <= time.Now().UnixNano():
+	case t.Expires > 0 && t.Expires <= r.now():
 		a.err = fmt.Errorf("the token's time is over: %w", berth.ErrACLNotFound)
 	default:
 		a.expires = t.Expires

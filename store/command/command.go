@@ -40,33 +40,33 @@ type Command interface {
 
 // Catalog registers and deregisters nodes, instances and checks, in order. Each op is applied or refused by itself.
 type Catalog struct {
-	Now int64 // proposer's wall clock in Unix nanoseconds: lock-delays of sessions that end start then
+	Now int64 // leader's wall clock in Unix nanoseconds: lock-delays of sessions that end start then
 	Ops []berth.CatalogOp
 }
 
 // KV is one write to the key/value store.
 type KV struct {
-	Now int64 // proposer's wall clock in Unix nanoseconds: tells whether a lock-delay is over
+	Now int64 // leader's wall clock in Unix nanoseconds: tells whether a lock-delay is over
 	Op  berth.KVOp
 }
 
 // Session creates a session, with the ID that the proposer has chosen, or destroys one, of which only the ID is set.
 type Session struct {
-	Now     int64 // proposer's wall clock in Unix nanoseconds
+	Now     int64 // leader's wall clock in Unix nanoseconds
 	Verb    string
 	Session berth.Session
 }
 
 // Txn applies all its ops or none.
 type Txn struct {
-	Now int64  // proposer's wall clock in Unix nanoseconds
+	Now int64  // leader's wall clock in Unix nanoseconds
 	By  string `codec:",omitempty"` // AccessorID of the token that asked
 	Ops []berth.TxnOp
 }
 
 // Reap removes the tombstones of deletions at or before Index, and the lock-delays that are over at Now.
 type Reap struct {
-	Now   int64 // proposer's wall clock in Unix nanoseconds
+	Now   int64 // leader's wall clock in Unix nanoseconds
 	Index uint64
 }
 
@@ -89,7 +89,7 @@ type Autopilot struct {
 
 // ACL changes access control. Now and one of the groups below it are set.
 type ACL struct {
-	Now int64 // proposer's wall clock in Unix nanoseconds
+	Now int64 // leader's wall clock in Unix nanoseconds
 
 	Op *berth.ACLOp `codec:",omitempty"` // for one object, whose new IDs the proposer has chosen
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"berth"
 	"berth/internal/acl"
@@ -26,7 +25,7 @@ func (l *Leader) makeInitialToken(ctx context.Context) {
 			_ = backoff.SleepOr(ctx, lookEvery, changed) // a restored snapshot may not know the token
 			continue
 		}
-		_, err := l.Propose(ctx, &command.ACL{Now: time.Now().UnixNano(), Initial: hash, Bootstrap: berth.ManagementToken(l.InitialToken, "Initial Management Token")})
+		_, err := l.Propose(ctx, &command.ACL{Initial: hash, Bootstrap: berth.ManagementToken(l.InitialToken, "Initial Management Token")})
 		if invalid := new(berth.InvalidError); errors.As(err, &invalid) {
 			l.Log.Error("acl.tokens.initial_management gives no token: set it to a UUID", "err", err)
 			return

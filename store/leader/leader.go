@@ -103,6 +103,6 @@ func (c *Config) write(ctx context.Context, ops ...berth.CatalogOp) error {
 	for i := range ops {
 		ops[i].Origin.Cause = berth.CauseGossip
 	}
-	res, err := c.Propose(ctx, &command.Catalog{Now: time.Now().UnixNano(), Ops: ops})
+	res, err := c.Propose(ctx, &command.Catalog{Ops: ops})
 	return errors.Join(append(res.Errs, err)...)
 }

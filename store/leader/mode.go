@@ -61,7 +61,7 @@ func (l *Leader) SetMode(ctx context.Context, mode string) (done bool) {
 	if mode == now {
 		return true
 	}
-	if _, err := l.Propose(ctx, &command.ACL{Now: time.Now().UnixNano(), Mode: mode}); err != nil {
+	if _, err := l.Propose(ctx, &command.ACL{Mode: mode}); err != nil {
 		if ctx.Err() == nil {
 			l.Log.Warn("change the mode of access control, will try again", "mode", mode, "err", err)
 		}

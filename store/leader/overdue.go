@@ -54,7 +54,7 @@ func (c *Config) deregister(ctx context.Context, all []state.Overdue) time.Durat
 	}
 	for len(due) > 0 {
 		n := min(len(due), overdueChunk)
-		if _, err := c.Propose(ctx, &command.Catalog{Now: time.Now().UnixNano(), Ops: due[:n]}); err != nil {
+		if _, err := c.Propose(ctx, &command.Catalog{Ops: due[:n]}); err != nil {
 			if ctx.Err() == nil {
 				c.Log.Warn("deregister overdue services, will try again", "err", err)
 			}

@@ -150,7 +150,7 @@ func (d *sessions) destroy(ctx context.Context, id string) error {
 	if !d.exists(id) {
 		return nil
 	}
-	_, err := d.Propose(ctx, &command.Session{Now: time.Now().UnixNano(), Verb: command.VerbDestroy, Session: berth.Session{ID: id}})
+	_, err := d.Propose(ctx, &command.Session{Verb: command.VerbDestroy, Session: berth.Session{ID: id}})
 	if err == nil {
 		d.Log.Debug("session expired", "session", id)
 	}

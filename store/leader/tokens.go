@@ -42,7 +42,7 @@ func (c *Config) removeExpired(ctx context.Context) {
 		var over []string
 		over, next = r.ExpiredTokens(now)
 		for some := range slices.Chunk(over, expiredChunk) {
-			if _, err := c.Propose(ctx, &command.ACL{Now: now, Expired: some}); err != nil {
+			if _, err := c.Propose(ctx, &command.ACL{Expired: some}); err != nil {
 				if seen = 0; ctx.Err() == nil {
 					c.Log.Warn("remove expired tokens, will try again", "err", err)
 				}

@@ -37,7 +37,7 @@ func (d *tombstones) remove(ctx context.Context, c *Config) {
 		if !st.Read().HasTombstones(t.UnixNano(), upTo) {
 			continue
 		}
-		if _, err := c.Propose(ctx, &command.Reap{Now: t.UnixNano(), Index: upTo}); err != nil && ctx.Err() == nil {
+		if _, err := c.Propose(ctx, &command.Reap{Index: upTo}); err != nil && ctx.Err() == nil {
 			c.Log.Warn("remove tombstones, will try again", "err", err)
 		}
 	}

@@ -27,6 +27,7 @@ type Server struct {
 	Leader        func() string             // its address, "" while there is none
 	LeaderChanged func() <-chan struct{}    // closed at the next change of Leader
 	LastContact   func() time.Duration      // since this server had all that the leader had committed
+	Now           func() int64              // the leader's wall clock in Unix nanoseconds; may be nil
 }
 
 // Feed is the server's end of all change streams. It collects the commits of each framePause, keeps only the last change of each

@@ -30,6 +30,7 @@ type Servers struct {
 	Get     func(ctx context.Context, addr, path string) (*http.Response, error)
 	Failed  func(addr string) // called when a server's stream has ended
 	Leader  func(addr string) // called with the leader's address at each heartbeat
+	Clock   func(now int64)   // likewise with the leader's time, which is 0 from older servers; may be nil
 
 	// Watched says that the caller leaves stale servers by Abandon. Otherwise they end the stream.
 	Watched bool
@@ -93,7 +94,7 @@ func (r *Replica) followServer(ctx context.Context, s Servers, addr string) (pro
 		why, _ := io.ReadAll(io.LimitReader(resp.Body, 200))
 		return false, fmt.Errorf("server answered %s: %s", resp.Status, bytes.TrimSpace(why))
 	}
-	f := &follower{r: r, source: src, leader: s.Leader}
+	f := &follower{r: r, source: src, leader: s.Leader, clock: s.Clock}
 	in := bufio.NewReaderSize(resp.Body, 64<<10)
 	var buf []byte
 	for {
@@ -117,6 +118,7 @@ type follower struct {
 	r      *Replica
 	source *source
 	leader func(addr string)
+	clock  func(now int64)
 	dec    command.Decoder
 	feed   string
 	loader *loader // of the snapshot that is being received
@@ -238,5 +240,8 @@ func (f *follower) heartbeat(payload []byte) error {
 	f.r.mu.Unlock()
 	f.source.exact.Store(h.Exact)
 	f.leader(h.Leader)
+	if f.clock != nil {
+		f.clock(h.Now)
+	}
 	return nil
 }

@@ -63,6 +63,7 @@ type heartbeat struct {
 	Leader string
 	Lag    time.Duration // since the server had all that the leader had committed
 	Exact  bool          // false from servers of 0.1.0, whose Lag is only the time since any message of the leader
+	Now    int64         // the leader's wall clock in Unix nanoseconds; 0 from servers before 0.3.0
 }
 
 // position is how far a follower has come. The zero value means that it has nothing yet.

@@ -155,8 +155,10 @@ func (s *stream) follow(ctx context.Context, seq uint64) {
 
 func (s *stream) heartbeat() {
 	server := &s.feed.server
-	s.send(frameHeartbeat, &heartbeat{
-		Index: server.State().Index(), Leader: server.Leader(), Lag: server.LastContact(), Exact: true,
-	})
+	h := heartbeat{Index: server.State().Index(), Leader: server.Leader(), Lag: server.LastContact(), Exact: true}
+	if server.Now != nil {
+		h.Now = server.Now()
+	}
+	s.send(frameHeartbeat, &h)
 	s.flush()
 }

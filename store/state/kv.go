@@ -16,7 +16,7 @@ var (
 )
 
 // KV applies one write. ok is false when a compare failed or a lock was not free. now is the
-// proposer's wall clock in Unix nanoseconds.
+// leader's wall clock in Unix nanoseconds.
 func (t *Tx) KV(idx uint64, now int64, op berth.KVOp) (ok bool, err error) {
 	t.began(idx)
 	ok, _, err = command{t, idx, now}.kvOp(&op)
@@ -169,7 +169,7 @@ func (t command) addTombstone(k string) {
 }
 
 // Reap removes the tombstones of deletions at or before index upTo, and the lock-delays that are over at
-// now, the proposer's wall clock in Unix nanoseconds.
+// now, the leader's wall clock in Unix nanoseconds.
 func (t *Tx) Reap(now int64, upTo uint64) {
 	for d := range each[Tombstone](t.db, nil, tombstonesByIndex, nil) {
 		if d.Index > upTo {

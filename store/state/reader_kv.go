@@ -1,6 +1,7 @@
 package state
 
 import (
+	"iter"
 	"regexp"
 	"strings"
 
@@ -111,6 +112,11 @@ func (r *Reader) LockDelay(k string) int64 {
 		return d.Until
 	}
 	return 0
+}
+
+// LockDelays returns all lock delays, also those that are over and have not been removed yet.
+func (r *Reader) LockDelays() iter.Seq[*LockDelay] {
+	return each[LockDelay](r.db, nil, tableLockDelays, nil)
 }
 
 // HasTombstones is whether Reap(now, upTo) would remove anything.

@@ -14,7 +14,7 @@ var (
 )
 
 // Catalog applies ops in order. errs[i] is why op i was refused; nothing of that op was written. errs is
-// nil when all were applied. now is the proposer's wall clock in Unix nanoseconds: lock-delays of sessions
+// nil when all were applied. now is the leader's wall clock in Unix nanoseconds: lock-delays of sessions
 // that end start then.
 func (t *Tx) Catalog(idx uint64, now int64, ops []berth.CatalogOp) (errs []error) {
 	for i := range ops {

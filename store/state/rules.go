@@ -21,7 +21,6 @@ const (
 	// while entries were being applied, of which raft hands over 64 at a time.
 	maxAhead = 64
 
-	maxLockDelay = time.Minute // longer ones end then, as in Consul
 	maxTTL       = 24 * time.Hour
 	maxClockSkew = 24 * time.Hour // between the writer of a time and its reader
 )

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"berth"
 )
@@ -13,6 +14,9 @@ var (
 	errSessionExists    = errors.New("a session with this ID exists already; choose another ID")
 )
 
+// MaxLockDelay is when longer lock delays end, as in Consul.
+const MaxLockDelay = time.Minute
+
 // checkTypeSession is the type of checks that follow a session, see followSession.
 const checkTypeSession = "session"
 
@@ -21,7 +25,7 @@ func (t *rows) session(id string) *berth.Session {
 }
 
 // SessionCreate adds a session with the ID that the proposer has chosen; s is not changed. now is the
-// proposer's wall clock in Unix nanoseconds.
+// leader's wall clock in Unix nanoseconds.
 func (t *Tx) SessionCreate(idx uint64, now int64, s *berth.Session) error {
 	t.began(idx)
 	if s.ID == "" {
@@ -76,7 +80,7 @@ func (t *rows) sessionChecks(s *berth.Session) error {
 	return nil
 }
 
-// SessionDestroy ends a session, if there is one with that ID. now is the proposer's wall clock in Unix
+// SessionDestroy ends a session, if there is one with that ID. now is the leader's wall clock in Unix
 // nanoseconds: lock-delays start then.
 func (t *Tx) SessionDestroy(idx uint64, now int64, id string) {
 	t.began(idx)
@@ -108,7 +112,10 @@ func (t command) endSession(s *berth.Session) {
 			t.putKV(t.idx, &row)
 		}
 		if s.LockDelay > 0 {
-			t.insert(tableLockDelays, kvKey(e.Key), &LockDelay{Key: e.Key, Until: t.now + min(s.LockDelay, int64(maxLockDelay))})
+			length := min(time.Duration(s.LockDelay), MaxLockDelay)
+			row := LockDelay{Key: e.Key, Until: t.now + int64(length)}
+			t.insert(tableLockDelays, kvKey(e.Key), &row)
+			t.pending.Delays = append(t.pending.Delays, BegunDelay{row, length})
 		}
 	}
 	for q := range each[preparedQuery](t.db, nil, queriesBySession, joinKey(fold(s.ID))) {

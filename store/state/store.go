@@ -3,6 +3,7 @@ package state
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"berth"
 	"berth/store/radix"
@@ -18,6 +19,14 @@ type Commit struct {
 	// Deltas are the new, changed and removed rows of nodes, services, checks and access control, in the order in which a
 	// replica has to apply them.
 	Deltas []Delta
+	// Delays are the lock delays that began. Some may be of a Txn that failed, and have no row.
+	Delays []BegunDelay
+}
+
+// BegunDelay is a new lock delay with its length, which the row does not have.
+type BegunDelay struct {
+	LockDelay
+	Length time.Duration
 }
 
 // Store holds the tables. One goroutine writes, by Begin; any number read.

@@ -26,7 +26,7 @@ type Tx struct {
 	subjects []subject
 }
 
-// command is one command that is applied in a Tx, at the raft index idx. now is the proposer's wall clock in Unix
+// command is one command that is applied in a Tx, at the raft index idx. now is the leader's wall clock in Unix
 // nanoseconds.
 type command struct {
 	*Tx

@@ -9,7 +9,7 @@ import (
 )
 
 // Txn applies all ops, in order, or none of them; later ops see what earlier ones did. The
-// response has an error for each op that failed. now is the proposer's wall clock in Unix
+// response has an error for each op that failed. now is the leader's wall clock in Unix
 // nanoseconds, and by the accessor of the token that asked.
 func (t *Tx) Txn(idx uint64, now int64, by string, ops []berth.TxnOp) berth.TxnResponse {
 	t.flush() // earlier commands stay when this one fails
