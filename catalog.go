@@ -250,6 +250,9 @@ type QueryOptions struct {
 	// Wake ends a wait when it is closed; the error is then ErrWoken.
 	Wake <-chan struct{}
 
+	// IndexFloor is what the caller raises lower indexes to, so a MinIndex up to it need not come from the result.
+	IndexFloor uint64
+
 	// Instances makes a waiting list of services end at every change of an instance or node, not only at
 	// changes of names and tags. Set it when the caller selects services by their instances. NodeMeta
 	// has the same effect.

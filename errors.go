@@ -1,6 +1,9 @@
 package berth
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // Errors that several packages use. Test for them with errors.Is. Do not change the texts that begin with a
 // capital letter: Consul's clients compare them.
@@ -33,6 +36,8 @@ var (
 	ErrSessionNotFound = errors.New("session not found")
 	// ErrWoken: QueryOptions.Wake was closed while the read waited.
 	ErrWoken = errors.New("the read was woken")
+	// ErrReplaced is an ErrWoken after a restore has replaced the state: ask again without MinIndex.
+	ErrReplaced = fmt.Errorf("the state was replaced: %w", ErrWoken)
 	// ErrClosed: the component is stopping.
 	ErrClosed = errors.New("shutting down")
 )

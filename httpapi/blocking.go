@@ -24,6 +24,7 @@ func read[T any](c *call, f func(context.Context, berth.QueryOptions) (T, berth.
 		if since > q.MinIndex { // the client's last answer was for other rights
 			q.MinIndex = 0
 		}
+		q.IndexFloor = since
 		v, meta, err := f(ctx, q)
 		meta.Index = max(meta.Index, since) // so that the client takes the answer for a new one
 		return v, meta, err
@@ -31,13 +32,18 @@ func read[T any](c *call, f func(context.Context, berth.QueryOptions) (T, berth.
 	c.rest()
 	v, meta, err := ask(c.ctx, c.opts)
 	for errors.Is(err, berth.ErrWoken) {
+		replaced := errors.Is(err, berth.ErrReplaced)
 		if err = c.resolve(); err == nil {
 			err = c.mayUse()
 		}
 		if err != nil { // also when the server stops: there are no rights by which to answer
 			return v, err
 		}
-		v, meta, err = ask(c.ctx, c.opts)
+		q := c.opts
+		if replaced { // the restored data is the news, whatever its index
+			q.MinIndex = 0
+		}
+		v, meta, err = ask(c.ctx, q)
 	}
 	if err != nil && c.opts.MinIndex > 0 && c.ctx.Err() != nil && c.s.stopping() {
 		q := c.opts

@@ -16,6 +16,10 @@ const (
 	defaultWait = 5 * time.Minute
 	maxWait     = 10 * time.Minute
 	waitJitter  = 16 // up to 1/16 of the wait is added, so that pollers spread
+
+	// undoneWait limits the wait for an index that a restore has undone. It is not 0, because a client that never
+	// lowers its index would then spin.
+	undoneWait = time.Second
 )
 
 // reads answer from this agent's own state.
@@ -47,8 +51,11 @@ func (s *reads) read(ctx context.Context, o berth.QueryOptions, q query) (berth.
 
 // await is read with a MinIndex.
 func (s *reads) await(request context.Context, o berth.QueryOptions, pace *pacer, q query) (berth.QueryMeta, error) {
-	ctx, cancel := context.WithTimeoutCause(request, waitTime(o.MaxWait), errWaited)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(request)
+	defer cancel(nil)
+	limit := waitTime(o.MaxWait)
+	timer := time.AfterFunc(limit, func() { cancel(errWaited) })
+	defer timer.Stop()
 	first := s.state()
 	for {
 		var st *state.Store
@@ -61,17 +68,23 @@ func (s *reads) await(request context.Context, o berth.QueryOptions, pace *pacer
 		if o.Wake != nil {
 			ws.Add(o.Wake)
 		}
-		if isClosed(o.Wake) {
+		switch woken := isClosed(o.Wake); {
+		case woken && s.state() != first:
+			return s.meta(idx), berth.ErrReplaced
+		case woken:
 			return s.meta(idx), berth.ErrWoken
-		}
-		if idx > o.MinIndex || st != first { // after a restore the old indexes mean nothing
+		case idx > o.MinIndex || st != first: // after a restore the old indexes mean nothing
 			return s.meta(idx), nil
+		case limit > undoneWait && o.MinIndex <= st.Replaced() && o.MinIndex > max(idx, o.IndexFloor, 1):
+			// The client got its index before a restore, and was not waiting at that moment.
+			limit = undoneWait
+			timer.Reset(limit)
 		}
 		if err := ws.WatchCtx(ctx); err != nil {
 			if context.Cause(ctx) == errWaited { // the very value
 				return s.meta(idx), nil
 			}
-			return s.meta(idx), ctx.Err()
+			return s.meta(idx), request.Err()
 		}
 	}
 }

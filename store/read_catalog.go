@@ -51,7 +51,11 @@ func (s *reads) InstanceChecks(node, id string) (*berth.ServiceInstance, []*bert
 // Fleet returns all nodes with what is on them. With MinIndex it waits for a change after that, and returns the nodes with changes.
 func (s *reads) Fleet(ctx context.Context, o berth.QueryOptions) (out berth.Fleet, m berth.QueryMeta, err error) {
 	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
-		idx, out = r.Fleet(ws, o.MinIndex)
+		since := o.MinIndex
+		if since <= s.state().Replaced() { // a restore undoes changes, which no index shows
+			since = 0
+		}
+		idx, out = r.Fleet(ws, since)
 		return idx
 	})
 	return out, m, err

@@ -13,15 +13,18 @@ import (
 func (s *reads) KVGet(ctx context.Context, key string, o berth.QueryOptions) (out *berth.KVEntry, m berth.QueryMeta, err error) {
 	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
 		idx, out = r.KVGet(ws, key)
-		return stillNothing(r, o, out == nil, key, false, idx)
+		return s.stillNothing(r, o, out == nil, key, false, idx)
 	})
 	return out, m, err
 }
 
 // stillNothing returns idx, the index of a read of key. If there was no key at o.MinIndex and there still is none, it returns
-// a lower index, so that a change to another key does not wake this reader.
-func stillNothing(r *state.Reader, o berth.QueryOptions, empty bool, key string, below bool, idx uint64) uint64 {
-	if empty && o.MinIndex > 0 && r.KVDeleted(key, below) <= o.MinIndex {
+// a lower index, so that a change to another key does not wake this reader. A restore removes keys without
+// tombstones, so that is known only for later indexes.
+func (s *reads) stillNothing(
+	r *state.Reader, o berth.QueryOptions, empty bool, key string, below bool, idx uint64,
+) uint64 {
+	if empty && o.MinIndex > s.state().Replaced() && r.KVDeleted(key, below) <= o.MinIndex {
 		return min(idx, o.MinIndex)
 	}
 	return idx
@@ -48,7 +51,7 @@ func (s *reads) readPrefix(ctx context.Context, prefix string, o berth.QueryOpti
 	if o.MinIndex > 0 {
 		m, err = s.await(ctx, o, &pace, func(ws memdb.WatchSet, r *state.Reader) uint64 {
 			idx, empty := r.KVListIndex(ws, prefix)
-			return stillNothing(r, o, empty, prefix, true, idx)
+			return s.stillNothing(r, o, empty, prefix, true, idx)
 		})
 		if err != nil {
 			return m, err
@@ -57,7 +60,7 @@ func (s *reads) readPrefix(ctx context.Context, prefix string, o berth.QueryOpti
 	err = pace.run(ctx, func() {
 		r := s.state().Read()
 		idx, empty := collect(r)
-		m = s.meta(stillNothing(r, o, empty, prefix, true, idx))
+		m = s.meta(s.stillNothing(r, o, empty, prefix, true, idx))
 	})
 	return m, err
 }

@@ -161,7 +161,9 @@ func (r *Resolver) lookUp(ctx context.Context, hash [sha256.Size]byte) (*acl.Rig
 		a.rights, a.err = r.unknown(hash)
 	}
 	slot := r.slot(&hash)
-	if old := slot.Load(); old != nil && old.hash == hash && old.rights != nil && a.rights != nil && old.rights.Same(a.rights) {
+	// After a restore the old rights may be of an index that is undone, and would hide the results' own indexes.
+	if old := slot.Load(); old != nil && old.hash == hash && old.rights != nil && a.rights != nil &&
+		old.rights.Same(a.rights) && old.rights.Since <= a.rights.Since {
 		a.rights = old.rights // who keeps something for these rights finds it again
 	}
 	slot.Store(a)

@@ -37,6 +37,7 @@ func (f *FSM) Restore(rc io.ReadCloser) error {
 		return err
 	}
 	f.replayed, f.given = 0, 0
+	st.Replace(f.State())
 	old := f.store.Swap(st)
 	f.logger.Info("restored the state from a snapshot", "index", st.Index())
 	if f.onCommit != nil {

@@ -194,6 +194,7 @@ func (f *follower) end(payload []byte) error {
 		return err
 	}
 	r := f.r
+	s.Replace(r.State())
 	old := r.store.Swap(s)
 	r.filled.Store(true)
 	r.feed, r.seq, r.entryHash = f.feed, e.Seq, e.EntryHash

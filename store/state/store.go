@@ -39,6 +39,7 @@ type Store struct {
 	abandon  chan struct{}
 	names    names
 	loaded   uint64 // index of the records with which the store began
+	replaced uint64 // see Replaced
 }
 
 // New returns an empty store. onCommit, which may be nil, is called by each `Tx.Commit`, on the committing goroutine, when readers can
@@ -67,6 +68,13 @@ func (s *Store) Index() uint64 { return s.Read().Index() }
 // AbandonCh is closed when another store has replaced this one, as after a restore: blocking queries watch it,
 // too, and then start again on the new store.
 func (s *Store) AbandonCh() <-chan struct{} { return s.abandon }
+
+// Replace tells s which store it replaces. It must be called before readers can find s.
+func (s *Store) Replace(old *Store) { s.replaced = max(old.Index(), old.replaced) }
+
+// Replaced is the highest index of the stores before this one. A restore keeps the indexes of its rows, so a reader
+// with an index up to this one may have seen changes that are undone now.
+func (s *Store) Replaced() uint64 { return s.replaced }
 
 // Abandon closes AbandonCh. It must be called once, when readers can find the new store.
 func (s *Store) Abandon() { close(s.abandon) }
