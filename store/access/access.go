@@ -60,6 +60,7 @@ type answer struct {
 	rights  *acl.Rights
 	err     error
 	expires int64 // Unix nanoseconds; 0: never
+	expired bool  // at that look; the estimate of the leader's clock may go back
 }
 
 // New returns a Resolver. Call Change after each commit that changes access control.
@@ -128,7 +129,8 @@ func (r *Resolver) Rights(ctx context.Context, secret string) (*acl.Rights, erro
 	if secret != "" {
 		hash = hashOf(secret)
 	}
-	if a := r.slot(&hash).Load(); a != nil && a.changes == d.changes && a.hash == hash && (a.expires == 0 || r.now() < a.expires) {
+	if a := r.slot(&hash).Load(); a != nil && a.changes == d.changes && a.hash == hash &&
+		(a.expires == 0 || a.expired == (r.now() >= a.expires)) {
 		return a.rights, a.err
 	}
 	if secret == "allow" || secret == "deny" || secret == "manage" {
@@ -180,6 +182,7 @@ func (r *Resolver) fromState(hash [sha256.Size]byte) *answer {
 	case t == nil:
 		a.err = berth.ErrACLNotFound
 	case t.Expires > 0 && t.Expires <= r.now():
+		a.expires, a.expired = t.Expires, true
 		a.err = fmt.Errorf("the token's time is over: %w", berth.ErrACLNotFound)
 	default:
 		a.expires = t.Expires
