@@ -35,7 +35,7 @@ func (w *lineWriter) Write(b []byte) (int, error) {
 		return len(b), nil
 	}
 	if strings.Contains(msg, "Conflicting address for") || strings.Contains(msg, "Failed push/pull merge: member ") ||
-		strings.Contains(msg, errConsul.Error()) {
+		strings.Contains(msg, errConsul.Error()) || strings.Contains(msg, errFormerName.Error()) {
 		level = slog.LevelDebug // serf and merge log the same with more details
 	}
 	if nameConflict(msg) {

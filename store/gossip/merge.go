@@ -18,6 +18,12 @@ type merge struct{ p *Pool }
 // NotifyMerge returns why the peers cannot be in one pool with this agent, or nil.
 func (m merge) NotifyMerge(peers []*memberlist.Node) error {
 	for _, n := range peers {
+		if m.p.isFormerSelf(n) { // NotifyAlive leaves it out
+			if !isGone(n) {
+				m.p.former.Put(n.Name)
+			}
+			continue
+		}
 		// NotifyAlive leaves a Consul agent out; an older berth may have it in its list.
 		if err := m.check(n); err != nil && !errors.Is(err, errConsul) {
 			return m.refuse(n, err)
@@ -35,6 +41,10 @@ func (m merge) refuse(n *memberlist.Node, err error) error {
 
 // NotifyAlive returns why a member that announces itself cannot be in this pool, or nil.
 func (m merge) NotifyAlive(peer *memberlist.Node) error {
+	if m.p.isFormerSelf(peer) {
+		m.p.former.Put(peer.Name)
+		return errFormerName
+	}
 	if err := m.check(peer); err != nil {
 		return m.refuse(peer, err)
 	}
@@ -53,7 +63,7 @@ func (m merge) check(n *memberlist.Node) error {
 	if err != nil {
 		return fmt.Errorf("member %q at %s has tags that cannot be read: %w", n.Name, n.Addr, err)
 	}
-	gone := n.State == memberlist.StateDead || n.State == memberlist.StateLeft
+	gone := isGone(n)
 	if n.Name == cfg.Name {
 		// An agent that lost its data has a new ID, and its peers know the old one for a while.
 		former := gone || m.p.own(n.Address())
@@ -74,10 +84,14 @@ func (m merge) check(n *memberlist.Node) error {
 	if cfg.WAN && tags["role"] != "consul" {
 		return fmt.Errorf("member %q at %s is not a server: only servers join the WAN pool", n.Name, n.Addr)
 	}
-	if n.State == memberlist.StateLeft {
+	if gone { // its agent may be back under another name
 		return nil
 	}
 	return m.checkID(n, tags["id"])
+}
+
+func isGone(n *memberlist.Node) bool {
+	return n.State == memberlist.StateDead || n.State == memberlist.StateLeft
 }
 
 // checkID refuses the node ID of another living member.
@@ -86,7 +100,9 @@ func (m merge) checkID(n *memberlist.Node, id string) error {
 		return nil
 	}
 	if id == m.p.cfg.NodeID {
-		return fmt.Errorf("member %q at %s has conflicting node ID %q with this agent: it was cloned with its data directory; delete node-id in one of the data directories", n.Name, n.Addr, id)
+		return fmt.Errorf("member %q at %s has conflicting node ID %q with this agent: "+
+			"after a change of both name and address this ends by itself; "+
+			"a cloned host needs an empty data directory", n.Name, n.Addr, id)
 	}
 	if s := m.p.serf.Load(); s != nil && m.p.ids.lastClaimedByOther(id, n.Name) {
 		for _, other := range s.Members() {

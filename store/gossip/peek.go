@@ -22,12 +22,8 @@ const peekTimeout = time.Second
 // pool's keys, and with every version.
 func (p *Pool) peek(addr string) []*memberlist.Node {
 	var seen observer
-	c := memberlist.DefaultLANConfig()
-	c.Name, c.Logger, c.Transport = p.cfg.Name, log.New(io.Discard, "", 0), unplugged{p.net}
-	c.AdvertiseAddr, c.AdvertisePort, c.TCPTimeout = p.cfg.AdvertiseAddr, p.Port(), peekTimeout
-	c.GossipInterval, c.ProbeInterval, c.PushPullInterval = 0, 0, 0
-	c.GossipVerifyIncoming, c.GossipVerifyOutgoing = !p.cfg.TakeClear, !p.cfg.SendClear
-	c.Keyring, c.Merge, c.Alive = p.keyring, &seen, &seen
+	c := p.unpluggedConfig()
+	c.Merge, c.Alive = &seen, &seen
 	list, err := memberlist.Create(c)
 	if err != nil {
 		return nil // Run fails for the same reason, and names it
@@ -35,6 +31,17 @@ func (p *Pool) peek(addr string) []*memberlist.Node {
 	_, _ = list.Join([]string{addr}) // always fails: the observer refuses
 	_ = list.Shutdown()
 	return seen.members
+}
+
+// unpluggedConfig is for a memberlist that does nothing but the joins that it is asked for.
+func (p *Pool) unpluggedConfig() *memberlist.Config {
+	c := memberlist.DefaultLANConfig()
+	c.Name, c.Logger, c.Transport = p.cfg.Name, log.New(io.Discard, "", 0), unplugged{p.net}
+	c.AdvertiseAddr, c.AdvertisePort, c.TCPTimeout = p.cfg.AdvertiseAddr, p.Port(), peekTimeout
+	c.GossipInterval, c.ProbeInterval, c.PushPullInterval = 0, 0, 0
+	c.GossipVerifyIncoming, c.GossipVerifyOutgoing = !p.cfg.TakeClear, !p.cfg.SendClear
+	c.Keyring = p.keyring
+	return c
 }
 
 // unplugged is a network from which nothing comes, and which stays open.

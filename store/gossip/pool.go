@@ -22,6 +22,7 @@ import (
 
 	"berth"
 	"berth/internal/disk"
+	"berth/internal/signal"
 )
 
 // Config of a Pool.
@@ -81,10 +82,11 @@ type Pool struct {
 	events  chan serf.Event
 	turn    chan struct{} // 1 slot: held while a join or the leave runs
 
-	twins    chan string // 1 slot: another address at which a peer lists this node
-	snapshot string      // Config.Snapshot, also when it cannot be written
-	listedBy sync.Map    // as keys, the addresses of agents that have listed this one: see Strangers
-	telling  sync.Map    // as keys, the members for which tellSuspect runs
+	former   *signal.Queue[string] // earlier names of this node that peers still list
+	twins    chan string           // 1 slot: another address at which a peer lists this node
+	snapshot string                // Config.Snapshot, also when it cannot be written
+	listedBy sync.Map              // as keys, the addresses of agents that have listed this one: see Strangers
+	telling  sync.Map              // as keys, the members for which tellSuspect runs
 
 	saved     []byte // content of the keyring file
 	saveFails bool   // since the last success
@@ -94,6 +96,7 @@ type Pool struct {
 func New(cfg Config) (*Pool, error) {
 	p := &Pool{cfg: cfg, log: cfg.Logger, events: make(chan serf.Event, 2048), remarks: newRemarks(), turn: make(chan struct{}, 1), tags: cfg.Tags}
 	p.twins, p.snapshot = make(chan string, 1), cfg.Snapshot
+	p.former = signal.NewQueue[string](16)
 	if len(cfg.Name) > 128 {
 		return nil, fmt.Errorf("node name %q is longer than 128 characters: set a shorter node_name", cfg.Name)
 	}
@@ -131,12 +134,14 @@ func (p *Pool) Port() int { return p.net.port() }
 // Run starts the pool and blocks until ctx ends, then shuts it down without leaving.
 func (p *Pool) Run(ctx context.Context) error {
 	defer p.net.Shutdown()
+	p.dropFormerNames()
 	p.shunFormer(ctx)
 	s, err := p.start()
 	if err != nil {
 		return fmt.Errorf("start gossip: %w", err)
 	}
-	p.net.receive() // serf must get nothing before it is complete
+	p.net.receive()                // serf must get nothing before it is complete
+	go p.retireFormerNames(ctx, s) // not awaited, like tellSuspect
 	p.dispatch(ctx)
 	p.serf.Store(nil)
 	defer p.saveKeyring()
@@ -218,6 +223,9 @@ func (p *Pool) handle(e serf.Event, members []berth.Member) []berth.Member {
 	switch e := e.(type) {
 	case serf.MemberEvent:
 		for _, m := range e.Members {
+			if p.renamed(m) {
+				continue
+			}
 			bm := p.member(m)
 			if e.Type == serf.EventMemberReap {
 				bm.Status = berth.MemberLeft
@@ -277,7 +285,9 @@ func (p *Pool) Members() []berth.Member {
 	all := s.Members()
 	out := make([]berth.Member, 0, len(all))
 	for _, m := range all {
-		out = append(out, p.member(m))
+		if !p.renamed(m) {
+			out = append(out, p.member(m))
+		}
 	}
 	slices.SortFunc(out, func(a, b berth.Member) int { return strings.Compare(a.Name, b.Name) })
 	return out

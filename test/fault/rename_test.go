@@ -1,0 +1,187 @@
+//go:build fault
+
+package fault
+
+import (
+	"fmt"
+	"syscall"
+	"testing"
+	"time"
+
+	"berth/internal/testrelease"
+	"berth/internal/testutil"
+)
+
+// renameTo restarts a host under another node name, and returns the former one. Without a leave the agent stops as it
+// does for the systemd unit's restart. The host keeps its DNS name, which the others have in retry_join.
+func (h *host) renameTo(name string, leave bool) (former string) {
+	h.t.Helper()
+	former = h.config["node_name"].(string)
+	if leave {
+		testutil.NoError(h.t, h.put("/v1/agent/leave", ""))
+		testutil.NoError(h.t, h.awaitExit(patience(20*time.Second)))
+	}
+	h.end(syscall.SIGUSR2)
+	h.set(map[string]any{"node_name": name})
+	h.Start()
+	return former
+}
+
+// knowsOnly is an error until the catalog and the gossip pools of h have a node under its name, and not under its
+// former one.
+func (h *host) knowsOnly(name, former string, server bool) error {
+	var nodes []struct{ Node string }
+	if err := h.getJSON("/v1/catalog/nodes?stale", &nodes); err != nil {
+		return err
+	}
+	listed := map[string]bool{}
+	for _, n := range nodes {
+		listed[n.Node] = true
+	}
+	if !listed[name] || listed[former] {
+		return fmt.Errorf("the catalog of %s has %v, want %s and not %s", h.name, nodes, name, former)
+	}
+	pools := map[string]bool{"": false}
+	if server && h.server {
+		pools[".dc1"] = true
+	}
+	for suffix, wan := range pools {
+		all, err := h.members(wan)
+		if err != nil {
+			return err
+		}
+		if old, ok := all[former+suffix]; ok || all[name+suffix].Status != memberAlive {
+			return fmt.Errorf("%s lists %s with status %d and %s with status %d",
+				h.name, name+suffix, all[name+suffix].Status, former+suffix, old.Status)
+		}
+	}
+	return nil
+}
+
+func (c *Cluster) awaitRenamed(h *host, former string) {
+	c.t.Helper()
+	for _, at := range c.hosts {
+		c.eventually(patience(10*time.Second), func() error {
+			return at.knowsOnly(h.config["node_name"].(string), former, h.server)
+		})
+	}
+}
+
+// awaitVoter waits until all servers vote, one of them under this name.
+func (c *Cluster) awaitVoter(name string) {
+	c.t.Helper()
+	c.waitVoters(len(c.servers), patience(30*time.Second))
+	all, err := c.servers[0].raft()
+	testutil.NoError(c.t, err)
+	for _, s := range all {
+		if s.Node == name {
+			return
+		}
+	}
+	c.t.Fatalf("raft has no voter %s: %+v", name, all)
+}
+
+func TestPromise_Rename_ServerStaysOneVoter(t *testing.T) {
+	for _, tc := range []struct {
+		name          string
+		servers       int
+		leader, leave bool
+	}{
+		{"follower", 3, false, false},
+		{"leader", 3, true, false},
+		{"follower that left", 3, false, true},
+		{"lone server", 1, true, false},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			beside(t)
+			c := newCluster(t, options{servers: tc.servers, clients: 1, key: testKey})
+			c.awaitAddress("c1.node.consul", c.clients[0])
+			h := c.waitLeader("dc1", patience(10*time.Second))
+			if !tc.leader {
+				h = c.follower()
+			}
+			c.write(h, "before")
+			for _, name := range []string{"renamed", h.name} { // and back
+				c.awaitRenamed(h, h.renameTo(name, tc.leave))
+				c.awaitVoter(name)
+			}
+			c.has(c.clients[0], "before")
+			c.awaitHealth(h, "healthy")
+			for _, s := range c.servers {
+				if lines := s.linesWith("removing it from raft"); len(lines) > 0 && !tc.leave {
+					t.Errorf("%s removed a server: %q", s.name, lines)
+				}
+			}
+		})
+	}
+}
+
+func TestPromise_Rename_ClientIsBackWithin3s(t *testing.T) {
+	c := newCluster(t, options{servers: 3, clients: 2, key: testKey})
+	h := c.clients[0]
+	service := c.serve(h, "web")
+	for _, name := range []string{"renamed", "Renamed", "c1"} {
+		former := h.renameTo(name, false)
+		began, stalled := time.Now(), measureStalls()
+		c.awaitAddress(name+".node.consul", h)
+		c.eventually(patience(10*time.Second), func() error { return c.servers[0].memberIs(name, memberAlive) })
+		c.awaitAddress(service, h)
+		took := time.Since(began)
+		if limit := 3*time.Second + stalled.end(); took > limit {
+			t.Errorf("%s is back after %v, want %v at most", name, took, limit)
+		}
+		t.Logf("%s is back after %v", name, took.Round(time.Millisecond))
+		c.awaitRenamed(h, former)
+	}
+	if lines := h.linesWith("cloned"); len(lines) > 0 {
+		t.Errorf("the agent takes itself for a clone: %q", lines)
+	}
+	c.awaitHealth(h, "healthy")
+}
+
+func TestPromise_Rename_WithANewAddress(t *testing.T) {
+	beside(t)
+	c := newCluster(t, options{servers: 1, clients: 1})
+	h := c.clients[0]
+	service := c.serve(h, "web")
+	h.Kill()
+	h.set(map[string]any{"node_name": "renamed"})
+	c.ChangeIP(h)
+	h.Start()
+	c.awaitAddress("renamed.node.consul", h)
+	c.awaitAddress(service, h)
+	c.awaitRenamed(h, "c1")
+}
+
+// A new name does not make a copy of a host a node of its own.
+func TestPromise_Rename_OfACloneIsRefused(t *testing.T) {
+	beside(t)
+	c := newCluster(t, options{servers: 1, clients: 1})
+	original := c.clients[0]
+	dns := c.servers[0].streamDNS(t, c.serve(original, "web"))
+	clone := c.cloneOf(original)
+	clone.set(map[string]any{"node_name": "copy"})
+	clone.Start()
+	c.awaitRefusal(clone, original)
+	dns.withoutGap(t)
+}
+
+func TestPromise_Rename_AmongOlderServers(t *testing.T) {
+	beside(t)
+	old := testrelease.Binary(t, testrelease.Second)
+	c := newCluster(t, options{servers: 3, clients: 1, key: testKey, configure: func(h *host) {
+		if h.server {
+			h.binary = old
+		}
+	}})
+	client, server := c.clients[0], c.follower()
+	service := c.serve(client, "web")
+	client.renameTo("renamed-client", false)
+	c.awaitAddress("renamed-client.node.consul", client)
+	c.awaitAddress(service, client)
+	server.Stop() // that release has no signal for a restart
+	server.binary = ""
+	server.renameTo("renamed-server", false)
+	c.awaitAddress("renamed-server.node.consul", server)
+	c.waitVoters(3, patience(30*time.Second))
+}
