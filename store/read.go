@@ -16,12 +16,17 @@ const (
 	defaultWait = 5 * time.Minute
 	maxWait     = 10 * time.Minute
 	waitJitter  = 16 // up to 1/16 of the wait is added, so that pollers spread
+
+	// undoneWait limits the wait for an index that a restore has undone. It is not 0, because a client that never
+	// lowers its index would then spin.
+	undoneWait = time.Second
 )
 
 // reads answer from this agent's own state.
 type reads struct {
 	role
-	view atomic.Pointer[View]
+	clock *leaderClock
+	view  atomic.Pointer[View]
 
 	lastEntries lastList[*berth.KVEntry]
 	lastKeys    lastList[string]
@@ -46,8 +51,11 @@ func (s *reads) read(ctx context.Context, o berth.QueryOptions, q query) (berth.
 
 // await is read with a MinIndex.
 func (s *reads) await(request context.Context, o berth.QueryOptions, pace *pacer, q query) (berth.QueryMeta, error) {
-	ctx, cancel := context.WithTimeoutCause(request, waitTime(o.MaxWait), errWaited)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(request)
+	defer cancel(nil)
+	limit := waitTime(o.MaxWait)
+	timer := time.AfterFunc(limit, func() { cancel(errWaited) })
+	defer timer.Stop()
 	first := s.state()
 	for {
 		var st *state.Store
@@ -60,17 +68,23 @@ func (s *reads) await(request context.Context, o berth.QueryOptions, pace *pacer
 		if o.Wake != nil {
 			ws.Add(o.Wake)
 		}
-		if isClosed(o.Wake) {
+		switch woken := isClosed(o.Wake); {
+		case woken && s.state() != first:
+			return s.meta(idx), berth.ErrReplaced
+		case woken:
 			return s.meta(idx), berth.ErrWoken
-		}
-		if idx > o.MinIndex || st != first { // after a restore the old indexes mean nothing
+		case idx > o.MinIndex || st != first: // after a restore the old indexes mean nothing
 			return s.meta(idx), nil
+		case limit > undoneWait && o.MinIndex <= st.Replaced() && o.MinIndex > max(idx, o.IndexFloor, 1):
+			// The client got its index before a restore, and was not waiting at that moment.
+			limit = undoneWait
+			timer.Reset(limit)
 		}
 		if err := ws.WatchCtx(ctx); err != nil {
 			if context.Cause(ctx) == errWaited { // the very value
 				return s.meta(idx), nil
 			}
-			return s.meta(idx), ctx.Err()
+			return s.meta(idx), request.Err()
 		}
 	}
 }
@@ -107,6 +121,7 @@ type View struct {
 	state.View
 	reader *state.Reader
 	role   role
+	clock  *leaderClock
 }
 
 // View gives the catalog of the moment; it never blocks.
@@ -116,7 +131,7 @@ func (s *reads) View() *View {
 	if v := s.view.Load(); v != nil && v.reader == r {
 		return v
 	}
-	v := &View{View: st.View(), reader: r, role: s.role}
+	v := &View{View: st.View(), reader: r, role: s.role, clock: s.clock}
 	s.view.Store(v)
 	return v
 }
@@ -124,6 +139,9 @@ func (s *reads) View() *View {
 // Synced is false on a client whose replica was never filled, on a server that has applied
 // nothing, and for a while on one that has not heard from a leader what it lacks.
 func (v *View) Synced() bool { return v.role.synced() }
+
+// Now is the time on the leader's clock, by which the catalog dates checks.
+func (v *View) Now() time.Time { return time.Unix(0, v.clock.now()) }
 
 // Lag is how long ago this agent last heard from a leader.
 func (v *View) Lag() time.Duration { return v.role.lastContact() }

@@ -29,6 +29,8 @@ type Config struct {
 	// when there is no such token.
 	Ask  func(ctx context.Context, hash string) (index uint64, err error)
 	Down string // answer when Ask has failed: acl.down_policy
+
+	Now func() int64 // the leader's wall clock in Unix nanoseconds, by which tokens expire; nil: this host's
 }
 
 // Resolver turns tokens into rights. All methods may be called from any goroutine.
@@ -58,6 +60,7 @@ type answer struct {
 	rights  *acl.Rights
 	err     error
 	expires int64 // Unix nanoseconds; 0: never
+	expired bool  // at that look; the estimate of the leader's clock may go back
 }
 
 // New returns a Resolver. Call Change after each commit that changes access control.
@@ -126,13 +129,21 @@ func (r *Resolver) Rights(ctx context.Context, secret string) (*acl.Rights, erro
 	if secret != "" {
 		hash = hashOf(secret)
 	}
-	if a := r.slot(&hash).Load(); a != nil && a.changes == d.changes && a.hash == hash && (a.expires == 0 || time.Now().UnixNano() < a.expires) {
+	if a := r.slot(&hash).Load(); a != nil && a.changes == d.changes && a.hash == hash &&
+		(a.expires == 0 || a.expired == (r.now() >= a.expires)) {
 		return a.rights, a.err
 	}
 	if secret == "allow" || secret == "deny" || secret == "manage" {
 		return nil, &berth.InvalidError{Status: http.StatusForbidden, Text: "Cannot resolve root ACL"}
 	}
 	return r.lookUp(ctx, hash)
+}
+
+func (r *Resolver) now() int64 {
+	if r.Now == nil {
+		return time.Now().UnixNano()
+	}
+	return r.Now()
 }
 
 func (r *Resolver) slot(hash *[sha256.Size]byte) *atomic.Pointer[answer] {
@@ -152,7 +163,9 @@ func (r *Resolver) lookUp(ctx context.Context, hash [sha256.Size]byte) (*acl.Rig
 		a.rights, a.err = r.unknown(hash)
 	}
 	slot := r.slot(&hash)
-	if old := slot.Load(); old != nil && old.hash == hash && old.rights != nil && a.rights != nil && old.rights.Same(a.rights) {
+	// After a restore the old rights may be of an index that is undone, and would hide the results' own indexes.
+	if old := slot.Load(); old != nil && old.hash == hash && old.rights != nil && a.rights != nil &&
+		old.rights.Same(a.rights) && old.rights.Since <= a.rights.Since {
 		a.rights = old.rights // who keeps something for these rights finds it again
 	}
 	slot.Store(a)
@@ -168,7 +181,8 @@ func (r *Resolver) fromState(hash [sha256.Size]byte) *answer {
 	switch {
 	case t == nil:
 		a.err = berth.ErrACLNotFound
-	case t.Expires > 0 && t.Expires <= time.Now().UnixNano():
+	case t.Expires > 0 && t.Expires <= r.now():
+		a.expires, a.expired = t.Expires, true
 		a.err = fmt.Errorf("the token's time is over: %w", berth.ErrACLNotFound)
 	default:
 		a.expires = t.Expires
