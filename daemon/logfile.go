@@ -6,7 +6,7 @@ import (
 	"log/syslog"
 	"os"
 	"path/filepath"
-	"slices"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -70,6 +70,9 @@ type logFile struct {
 func openLogFile(c options.Log) (*logFile, error) {
 	if st, err := os.Stat(c.File); err == nil && st.IsDir() || strings.HasSuffix(c.File, "/") {
 		c.File = filepath.Join(c.File, "berth.log")
+	}
+	if disk.Special(c.File) {
+		c.RotateBytes, c.RotateDuration = 0, 0 // a rotation would rename /dev/stdout
 	}
 	l := &logFile{cfg: c}
 	if err := l.open(); err != nil && !disk.Full(err) {
@@ -137,13 +140,27 @@ func (l *logFile) prune() {
 	if l.cfg.RotateMaxFiles == 0 {
 		return
 	}
-	base, ext := l.parts()
-	old, _ := filepath.Glob(base + "-*" + ext)
-	slices.Sort(old)
+	old := l.rotated()
 	for len(old) > max(0, l.cfg.RotateMaxFiles) {
 		_ = os.Remove(old[0])
 		old = old[1:]
 	}
+}
+
+// rotated lists the files that rotate has made, the oldest first. Others may have similar names, such as
+// berth-audit.log, so only the 19 digits of a time in nanoseconds count.
+func (l *logFile) rotated() (files []string) {
+	dir, name := filepath.Split(l.cfg.File)
+	_, ext := l.parts()
+	own := regexp.MustCompile(`^-\d{19}$`)
+	entries, _ := os.ReadDir(dir + ".") // what cannot be listed stays
+	for _, e := range entries {
+		rest, hasBase := strings.CutPrefix(e.Name(), strings.TrimSuffix(name, ext))
+		if stamp, hasExt := strings.CutSuffix(rest, ext); hasBase && hasExt && own.MatchString(stamp) {
+			files = append(files, dir+e.Name())
+		}
+	}
+	return files
 }
 
 // Close closes the file.

@@ -84,9 +84,13 @@ func listenUnix(path string, o UnixSocket) (net.Listener, error) {
 		if info.Mode()&fs.ModeSocket == 0 {
 			return nil, fmt.Errorf("http: %s exists and is not a socket", path)
 		}
-		if conn, err := net.DialTimeout("unix", path, time.Second); err == nil {
+		conn, err := net.DialTimeout("unix", path, time.Second)
+		if err == nil {
 			_ = conn.Close()
-			return nil, fmt.Errorf("http: %s is in use by a running process", path)
+		}
+		// A live socket also fails the dial when its backlog is full, or when it is not a stream socket.
+		if err == nil || errors.Is(err, syscall.EAGAIN) || errors.Is(err, syscall.EPROTOTYPE) {
+			return nil, fmt.Errorf("http: %s is in use by a running process: choose another path, or stop it", path)
 		}
 		if err := os.Remove(path); err != nil {
 			return nil, fmt.Errorf("http: remove stale socket: %w", err)

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 )
 
@@ -15,6 +16,9 @@ var completions = [][2]string{
 	{".zshrc", `autoload -U +X bashcompinit && bashcompinit && complete -o nospace -C '"BIN"' berth`},
 	{".config/fish/config.fish", `complete -f -c berth -a '(COMP_LINE=(commandline -cp | string collect -N) "BIN")' # berth`},
 }
+
+// completionLine matches the lines of completions, also those of another release or another path of the program.
+var completionLine = regexp.MustCompile(`^(autoload -U \+X bashcompinit && bashcompinit && )?complete .* berth$`)
 
 // autocomplete adds the line to the files that exist, or removes it, and says what it changed.
 func autocomplete(e *env, install bool) int {
@@ -33,7 +37,7 @@ func autocomplete(e *env, install bool) int {
 		found = true
 		line, before, after := strings.ReplaceAll(c[1], "BIN", bin), string(text), ""
 		for l := range strings.Lines(before) {
-			if t := strings.TrimSpace(l); !strings.Contains(t, "complete ") || !strings.HasSuffix(t, " berth") {
+			if !completionLine.MatchString(strings.TrimSpace(l)) {
 				after += l
 			}
 		}

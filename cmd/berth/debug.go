@@ -5,8 +5,10 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -28,6 +30,14 @@ var debugSpecs = []spec{{
 // captures are the values of -capture.
 var captures = []string{"agent", "host", "members", "metrics", "logs", "pprof"}
 
+// capturedFiles are the patterns of all files that collect writes.
+var capturedFiles = []string{
+	"agent.json", "host.json", "members.json", "metrics-*.json", "berth.log",
+	"heap.prof", "goroutine.prof", "profile.prof",
+}
+
+const archiveSuffix = ".tar.gz"
+
 type debugCommand struct {
 	interval, duration time.Duration
 	since              time.Duration
@@ -42,7 +52,8 @@ func (c *debugCommand) flags(f *flagSet) {
 	f.DurationVar(&c.duration, "duration", 5*time.Minute, "how long to capture")
 	f.DurationVar(&c.since, "since", 0, "accepted; the agent keeps no old log lines")
 	f.Var(&c.capture, "capture", strings.Join(captures, ", ")+"; repeatable; default: all")
-	f.StringVar(&c.output, "output", "", "directory to write to, or name of the file without .tar.gz; empty is berth-debug-<time>")
+	f.StringVar(&c.output, "output", "",
+		"new directory to write to, or name of the new file without .tar.gz; empty is berth-debug-<time>")
 	f.BoolVar(&c.archive, "archive", true, "pack everything into one .tar.gz file")
 }
 
@@ -58,7 +69,8 @@ func (c *debugCommand) run(e *env, _ []string) int {
 	if c.output == "" {
 		c.output = "berth-debug-" + time.Now().UTC().Format("20060102T150405Z")
 	}
-	if err := os.MkdirAll(c.output, 0o755); err != nil {
+	c.output = filepath.Clean(c.output) // with a trailing slash the archive would be inside the directory
+	if err := c.makeOutput(); err != nil {
 		return e.errorf("Error: %v", err)
 	}
 	ctx, stop := signal.NotifyContext(e.ctx, syscall.SIGINT, syscall.SIGTERM)
@@ -69,7 +81,7 @@ func (c *debugCommand) run(e *env, _ []string) int {
 		e.printf("Saved debug data in: %s", c.output)
 		return 0
 	}
-	name := c.output + ".tar.gz"
+	name := c.output + archiveSuffix
 	if err := pack(c.output, name); err != nil {
 		return e.errorf("Error: cannot pack %s: %v", c.output, err)
 	}
@@ -78,6 +90,31 @@ func (c *debugCommand) run(e *env, _ []string) int {
 	}
 	e.printf("Saved debug archive: %s", name)
 	return 0
+}
+
+// makeOutput creates the directory for the captures. One that is packed must be new, because all of its files go
+// into the archive and are then removed.
+func (c *debugCommand) makeOutput() error {
+	taken := func(name string) error { return fmt.Errorf("%s exists: choose another -output, or move it away", name) }
+	if !c.archive {
+		for _, pattern := range capturedFiles {
+			if found, _ := fs.Glob(os.DirFS(c.output), pattern); len(found) > 0 { // the patterns are valid
+				return taken(filepath.Join(c.output, found[0]))
+			}
+		}
+		return os.MkdirAll(c.output, 0o755)
+	}
+	if _, err := os.Lstat(c.output + archiveSuffix); err == nil {
+		return taken(c.output + archiveSuffix)
+	}
+	if err := os.MkdirAll(filepath.Dir(c.output), 0o755); err != nil {
+		return err
+	}
+	err := os.Mkdir(c.output, 0o755)
+	if errors.Is(err, fs.ErrExist) {
+		return taken(c.output)
+	}
+	return err
 }
 
 func (c *debugCommand) wants(name string) bool {
@@ -149,13 +186,17 @@ func (c *debugCommand) fetch(ctx context.Context, e *env, path, name string) {
 	}
 }
 
-// pack puts the files of a folder into a .tar.gz file.
-func pack(dir, name string) error {
-	f, err := os.OpenFile(name, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+// pack puts the files of a directory into a new .tar.gz file.
+func pack(dir, name string) (err error) {
+	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer func() {
+		if err = errors.Join(err, f.Close()); err != nil {
+			_ = os.Remove(name) // it is incomplete, and the directory still has the captures
+		}
+	}()
 	z := gzip.NewWriter(f)
 	t := tar.NewWriter(z)
 	if err := t.AddFS(os.DirFS(dir)); err != nil {

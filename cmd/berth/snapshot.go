@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"berth/internal/consulsnap"
+	"berth/internal/disk"
 	"berth/internal/format"
 	"berth/store/archive"
 )
@@ -42,6 +43,9 @@ func (c *snapshotSave) run(e *env, args []string) int {
 	name, err := c.fileName(e, args[0])
 	if err != nil {
 		return e.errorf("Error: %v", err)
+	}
+	if disk.Special(name) {
+		return e.errorf("Error: %s is a directory, a device or a pipe: name a regular file", name)
 	}
 	resp, err := e.agent.Open(e.ctx, http.MethodGet, "/v1/snapshot", nil, nil)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 )
 
@@ -61,4 +62,14 @@ func SyncDir(dir string) error {
 	}
 	defer d.Close()
 	return d.Sync()
+}
+
+// Special reports whether name exists and is no regular file, as with /dev/null, or is a link to an open file of the
+// process, as /dev/stdout is. Other programs need such a name, so it must not be renamed, replaced or removed.
+func Special(name string) bool {
+	if target, err := os.Readlink(name); err == nil && strings.HasPrefix(target, "/proc/") {
+		return true
+	}
+	info, err := os.Stat(name)
+	return err == nil && !info.Mode().IsRegular()
 }
