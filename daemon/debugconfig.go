@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"berth/daemon/options"
+	"berth/internal/redact"
 )
 
 // debugConfig is DebugConfig of /v1/agent/self: berth's own fields, and Consul's for all that berth
@@ -26,7 +27,7 @@ func debugConfig(c *options.Config, nodeID string) map[string]any {
 	for field, key := range debugRenamed {
 		setField(all, field, all[key])
 	}
-	for field, v := range debugDerived(c, nodeID) {
+	for field, v := range redact.Config(debugDerived(c, nodeID)) {
 		setField(all, field, v)
 	}
 	return all

@@ -5,14 +5,18 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"time"
 
 	"berth/daemon/options"
+	"berth/internal/redact"
 )
 
 // RunHandler runs a watch's command, or posts to its URL.
@@ -28,7 +32,12 @@ func RunHandler(ctx context.Context, w options.Watch, index uint64, result []byt
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = 5 * time.Second
 	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("run %s: %w", w.Args[0], err)
+		if notRun := new(exec.Error); errors.As(err, &notRun) {
+			err = notRun.Err // it quotes Args[0], which may be a whole command line
+		} else if notRun := new(fs.PathError); errors.As(err, &notRun) {
+			err = notRun.Err
+		}
+		return fmt.Errorf("run %s: %w", redact.Command(w.Args)[0], err)
 	}
 	return nil
 }
@@ -39,7 +48,7 @@ func postHandler(ctx context.Context, w options.Watch, index uint64, result []by
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, w.HTTP.Method, w.HTTP.URL, bytes.NewReader(result))
 	if err != nil {
-		return err
+		return postError(w, err)
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("X-Consul-Index", fmt.Sprint(index))
@@ -51,13 +60,21 @@ func postHandler(ctx context.Context, w options.Watch, index uint64, result []by
 	transport.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: w.HTTP.TLSSkipVerify} // only when the user says so
 	resp, err := (&http.Client{Transport: transport}).Do(req)
 	if err != nil {
-		return fmt.Errorf("post to watch handler: %w", err)
+		return postError(w, err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode/100 != 2 {
-		return fmt.Errorf("post to watch handler %s: status %d", w.HTTP.URL, resp.StatusCode)
+		return postError(w, fmt.Errorf("status %d", resp.StatusCode))
 	}
 	return nil
+}
+
+// postError names only the handler's host, because the path of a webhook is its secret.
+func postError(w options.Watch, err error) error {
+	if withURL := new(url.Error); errors.As(err, &withURL) {
+		err = withURL.Err
+	}
+	return fmt.Errorf("post to watch handler %s: %w", redact.URL(w.HTTP.URL), err)
 }
 
 // asLine puts JSON on one terminated line, which handlers in shell take with `read`.

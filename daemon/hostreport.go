@@ -15,6 +15,7 @@ import (
 	"berth/internal/disk"
 	"berth/internal/hostdns"
 	"berth/internal/problems"
+	"berth/internal/redact"
 )
 
 // hostReporter collects what only this agent knows.
@@ -40,7 +41,7 @@ func (h *hostReporter) report() *problems.Report {
 	node, r := h.cfg.Node.Name, new(problems.Report)
 	add := func(kind string, cause error) {
 		if cause != nil {
-			r.AddHost(node, kind, cause)
+			r.AddHost(node, kind, redact.Error(cause))
 		}
 	}
 	if h.docker != nil {

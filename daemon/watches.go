@@ -12,6 +12,7 @@ import (
 
 	"berth/daemon/options"
 	"berth/internal/client"
+	"berth/internal/redact"
 )
 
 // watches runs the handler of each configured watch when the watched content changes. It does not run a handler for an identical
@@ -96,7 +97,8 @@ func (w *watches) follow(ctx context.Context, one options.Watch) {
 		defer cancel()
 		var out tailBuffer
 		if err := RunHandler(ctx, one, index, result, os.Environ(), &out); err != nil && !errors.Is(ctx.Err(), context.Canceled) {
-			w.log.Error("watch handler failed", "type", one.Type, "err", err, "output", out.String())
+			w.log.Error("watch handler failed", "type", one.Type, "err", err,
+				"output", redact.Output(out.String(), one.Args))
 		}
 	}, func(err error) {
 		w.log.Warn("watch cannot be read, trying again", "type", one.Type, "err", err)

@@ -10,6 +10,7 @@ import (
 
 	"berth"
 	"berth/agent"
+	"berth/internal/redact"
 	"berth/internal/sockets"
 	"berth/registrator"
 	"berth/store"
@@ -145,5 +146,5 @@ func (c *Config) Debug() map[string]any {
 	m["NodeName"], m["Datacenter"], m["DataDir"], m["DevMode"] = c.Node.Name, c.Node.Datacenter, c.Node.DataDir, c.Dev
 	m["DNSDomain"], m["EnableDebug"] = c.DNS.Zone.Domain, c.HTTP.Debug
 	m["ConnectEnabled"], m["GRPCPort"], m["GRPCTLSPort"] = false, -1, -1 // clients look here for a service mesh
-	return m
+	return redact.Config(m)
 }

@@ -140,6 +140,7 @@ func (h *handler) Enabled(ctx context.Context, level slog.Level) bool {
 
 // Handle never waits for watchers.
 func (h *handler) Handle(ctx context.Context, r slog.Record) error {
+	r = withoutCredentials(r)
 	var err error
 	if h.main.Enabled(ctx, r.Level) {
 		err = h.main.Handle(ctx, r)
@@ -174,6 +175,7 @@ func (h *handler) with(f func(slog.Handler) slog.Handler) slog.Handler {
 
 // WithAttrs adds attributes to all later records.
 func (h *handler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	attrs = redactAll(attrs)
 	return h.with(func(o slog.Handler) slog.Handler { return o.WithAttrs(attrs) })
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"berth/internal/plain"
 	"berth/internal/problems"
+	"berth/internal/redact"
 )
 
 const sendTimeout = 10 * time.Second
@@ -143,7 +144,7 @@ func run(ctx context.Context, argv []string, e *Event) error {
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = time.Second // a child in the background may keep the pipes open
 	if err := cmd.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
-		return fmt.Errorf("notify.command: %w: %s", err, bytes.TrimSpace(output))
+		return fmt.Errorf("notify.command: %s", redact.Output(fmt.Sprintf("%v: %s", err, bytes.TrimSpace(output)), argv))
 	}
 	return nil
 }
