@@ -173,6 +173,7 @@ func operatorEndpoints() []endpoint {
 		{path: "/v1/operator/raft/configuration", methods: "GET", place: onRead, need: read, handle: raftConfiguration, tenancy: tenancyIgnored},
 		{path: "/v1/operator/raft/transfer-leader", methods: "POST", place: onWrite, need: write, handle: raftTransferLeader, tenancy: tenancyIgnored},
 		{path: "/v1/operator/raft/verify", methods: "POST", place: onWrite, need: write, handle: raftVerify, tenancy: tenancyIgnored},
+		{path: "/v1/operator/federation/accept", methods: "POST", place: onWrite, need: write, handle: federationAccept, tenancy: tenancyIgnored},
 		{path: "/v1/operator/raft/peer", methods: "DELETE", place: onWrite, need: write, handle: raftRemovePeer, tenancy: tenancyIgnored},
 		{path: "/v1/operator/keyring", methods: "GET", place: onServer, need: need{noName, acl.Keyring, acl.Read}, handle: keyring, tenancy: tenancyIgnored},
 		{path: "/v1/operator/keyring", methods: "POST,PUT,DELETE", place: onServer, need: need{noName, acl.Keyring, acl.Write}, handle: keyring, tenancy: tenancyIgnored},

@@ -59,6 +59,9 @@ type Config struct {
 	UIForAll           bool         // false: only clients on this host get it
 	DisableCoordinates bool
 
+	// AcceptDatacenter pins the cluster that runs under a name, and returns its ID; nil: there is no federation.
+	AcceptDatacenter func(ctx context.Context, name string) (string, error)
+
 	Leave    func(context.Context) error                   // leaves the cluster and ends the process; nil: only leaves
 	Warnings func() []string                               // shown by `berth health`, though the agent is healthy; may be nil
 	Reload   func(context.Context) (report any, err error) // reads the configuration again; nil: cannot

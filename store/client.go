@@ -117,25 +117,25 @@ func (c *client) pick(leader bool, avoid string) (peer, error) {
 	}
 	known := c.leader()
 	if len(alive) == 1 && (known == "" || known == alive[0]) { // no choice, so no probe
-		return remote{c.router, alive[0]}, nil
+		return remote{router: c.router, addr: alive[0]}, nil
 	}
 	usable := func(addr string) bool { return addr != "" && c.links.reachable(addr) && addr != avoid }
 	// A retry goes to the leader too: all followers may be too stale for a read.
 	if (leader || avoid != "") && usable(known) {
-		return remote{c.router, known}, nil
+		return remote{router: c.router, addr: known}, nil
 	}
 	preferred := c.anyServer(avoid)
 	if usable(preferred) {
-		return remote{c.router, preferred}, nil
+		return remote{router: c.router, addr: preferred}, nil
 	}
 	rand.Shuffle(len(alive), func(i, j int) { alive[i], alive[j] = alive[j], alive[i] })
 	if i := slices.IndexFunc(alive, usable); i >= 0 {
-		return remote{c.router, alive[i]}, nil
+		return remote{router: c.router, addr: alive[i]}, nil
 	}
 	if slices.Contains(alive, avoid) && !c.links.isDown(avoid) {
-		return remote{c.router, avoid}, nil
+		return remote{router: c.router, addr: avoid}, nil
 	}
-	return remote{c.router, alive[0]}, nil // all may just be slow
+	return remote{router: c.router, addr: alive[0]}, nil // all may just be slow
 }
 
 // anyServer picks a server for requests that every server can answer: the one that answered last while it is alive, else

@@ -152,6 +152,9 @@ func (c *cluster) gossipTags() map[string]string {
 	case c.cfg.BootstrapExpect > 1:
 		t["expect"] = strconv.Itoa(c.cfg.BootstrapExpect)
 	}
+	if c.dir.path == "" {
+		t["memory"] = "1"
+	}
 	if c.cfg.NonVoter {
 		t["nonvoter"] = "1"
 	}

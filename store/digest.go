@@ -29,7 +29,7 @@ func digestOf(r *state.Reader) (stateDigest, error) {
 	enc := codec.NewEncoderBytes(&row, handle)
 	hashes, rows := map[string]hash.Hash{}, map[string]int{}
 	for rec := range r.Records() {
-		if rec.History != nil { // it begins at each server's upgrade from a version without one
+		if rec.History != nil || rec.Pin != nil { // they begin at each server's upgrade from a version without them
 			continue
 		}
 		if rec.Check != nil { // the first release drops these, so they differ after a rolling upgrade

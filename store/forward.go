@@ -87,6 +87,7 @@ func (p remote) proxy(w http.ResponseWriter, r *http.Request, via string, body *
 	for _, h := range []string{"Connection", "Keep-Alive", "Transfer-Encoding", "Upgrade", "Te"} {
 		req.Header.Del(h)
 	}
+	p.addressed(req)
 	req.Header.Set(headerVia, via)
 	req.ContentLength, req.Host = r.ContentLength, r.Host
 	resp, err := p.trans.RoundTrip(req)

@@ -142,7 +142,7 @@ func (s *server) askNode(w http.ResponseWriter, r *http.Request, to target, body
 		return &silentError{to.Node, "it waits for requests at no server, as agents of older versions do"}
 	}
 	to.Last = true
-	if err = (remote{s.router, addr}).askTarget(w, r, to, cmp.Or(forwardedBy(r), viaLAN), body); errors.Is(err, errRetry) {
+	if err = (remote{router: s.router, addr: addr}).askTarget(w, r, to, cmp.Or(forwardedBy(r), viaLAN), body); errors.Is(err, errRetry) {
 		err = &silentError{to.Node, "the server at " + addr + " cannot be reached"}
 	}
 	return err

@@ -104,6 +104,7 @@ func (s *server) endpoints(api http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r = r.WithContext(context.WithValue(r.Context(), onPort{}, true))
 		switch { // the mux would redirect keys such as a//b or a/../b
+		case s.refusedNamesake(w, r):
 		case api != nil && strings.HasPrefix(r.URL.Path, pathTarget+"/"):
 			toAgent.ServeHTTP(w, r)
 		case api != nil && !strings.HasPrefix(r.URL.Path, "/internal/store/"):

@@ -46,7 +46,7 @@ func (p here) serveProblems(w http.ResponseWriter, r *http.Request) {
 // withProblems adds what the autopilot library cannot see: it compares the lengths of logs only.
 func (s *server) withProblems(h berth.AutopilotHealth) berth.AutopilotHealth {
 	notCompared := s.verifier.notCompared()
-	h.Problems = append(s.leaderProblems(), slices.Sorted(maps.Values(notCompared))...)
+	h.Problems = slices.Concat(s.leaderProblems(), slices.Sorted(maps.Values(notCompared)), s.replacedDatacenters())
 	foreign := s.admission.last().Foreign
 	for i := range h.Servers {
 		srv := &h.Servers[i]

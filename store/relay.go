@@ -28,7 +28,7 @@ func (s *server) relayed(w http.ResponseWriter, r *http.Request) bool {
 	}
 	body, err := newReplay(r)
 	if err == nil {
-		err = remote{s.router, leader}.proxy(w, r, viaLAN, body)
+		err = remote{router: s.router, addr: leader}.proxy(w, r, viaLAN, body)
 	}
 	if errors.Is(err, errRetry) {
 		s.answerNotLeader(w)

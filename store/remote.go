@@ -19,7 +19,8 @@ import (
 // remote is another server, reached at its server port. The handlers are in port.go.
 type remote struct {
 	*router
-	addr string
+	addr   string
+	pinned string // ID of its cluster, if it is of another datacenter; see federation.go
 }
 
 func (p remote) address() string { return p.addr }
@@ -123,6 +124,7 @@ func (p remote) call(ctx context.Context, method, path string, body []byte) ([]b
 	if err != nil {
 		return nil, err
 	}
+	p.addressed(req)
 	req.Header.Set(headerVia, p.via())
 	req.Header.Set(headerNode, p.cfg.NodeName)
 	req.Header.Set(headerNodeAddr, gossipAddr(p.lan.Local()))

@@ -11,7 +11,7 @@ func (s *server) pick(leader bool, avoid string) (peer, error) {
 		return here{s}, nil
 	}
 	if a := s.leader(); a != "" && a != s.addr && a != avoid {
-		return remote{s.router, a}, nil
+		return remote{router: s.router, addr: a}, nil
 	}
 	return nil, berth.ErrNoLeader
 }

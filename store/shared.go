@@ -22,9 +22,15 @@ const (
 func (s *server) sharedACL(ctx context.Context, index uint64) (out state.ACLShared, err error) {
 	ctx, cancel := context.WithTimeout(ctx, sharedLimit)
 	defer cancel()
+	if err := s.pinPrimary(ctx); err != nil {
+		return out, err
+	}
 	err = s.tryDatacenter(s.cfg.ACL.Primary, func(to remote) error {
 		b, err := to.call(ctx, http.MethodGet, "/internal/store/acl?index="+strconv.FormatUint(index, 10), nil)
 		if err != nil {
+			return err
+		}
+		if err := to.confirmPinned(ctx); err != nil {
 			return err
 		}
 		return decodeValue(b, &out)

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -13,38 +14,30 @@ import (
 	"berth/store/member"
 )
 
-// remoteServers lists the living servers of a datacenter. known tells whether the WAN pool has any server of it at all.
-func (c *cluster) remoteServers(dc string) (up []string, known bool) {
-	if c.wan == nil {
-		return nil, false
-	}
-	for _, m := range c.wan.Members() {
-		srv, ok := member.ParseServer(m)
-		if !ok || srv.Datacenter != dc || m.Status == berth.MemberLeft {
-			continue
-		}
-		known = true
-		if m.Status == berth.MemberAlive {
-			up = append(up, srv.Addr)
-		}
-	}
-	return up, known
-}
-
 // tryDatacenter tries another datacenter's living servers in random order. It works on servers only, which are in the WAN pool.
-func (r *router) tryDatacenter(dc string, try func(to remote) error) error {
-	up, known := r.remoteServers(dc)
-	if !known {
+func (r *router) tryDatacenter(name string, try func(to remote) error) error {
+	dc, pinned := r.federation()[name], r.role.state().Read().Pinned(name)
+	if len(dc) == 0 {
 		return berth.ErrNoPath
 	}
+	if text := dc.replaced(pinned); text != "" {
+		return fmt.Errorf("%w: %s", berth.ErrRemoteUnreachable, text)
+	}
+	var up []string
+	for _, srv := range dc.usable(pinned) {
+		up = append(up, srv.Addr)
+	}
 	rand.Shuffle(len(up), func(i, j int) { up[i], up[j] = up[j], up[i] })
-	return r.tryEach(up, berth.ErrRemoteUnreachable, try)
+	return r.tryEach(up, berth.ErrRemoteUnreachable, func(to remote) error {
+		to.pinned = pinned
+		return try(to)
+	})
 }
 
 // tryEach tries one server after the other, as long as surely nothing was done. none is the error when there is no further one.
 func (r *router) tryEach(addrs []string, none error, try func(to remote) error) error {
 	for _, addr := range addrs {
-		switch err := try(remote{r, addr}); err { // never wrapped
+		switch err := try(remote{router: r, addr: addr}); err { // never wrapped
 		case errRetry:
 		case errOlder:
 			none = err

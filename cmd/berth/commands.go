@@ -33,6 +33,7 @@ var groups = map[string]group{
 	"migrate":              {"Move hosts from Consul without an outage"},
 	"operator":             {"Manage raft and autopilot"},
 	"operator autopilot":   {"Show server health and configure autopilot"},
+	"operator federation":  {"Manage the trust in other datacenters"},
 	"operator raft":        {"Show and change the raft peers"},
 	"operator usage":       {"Show catalog usage"},
 	"services":             {"Register services with this agent"},

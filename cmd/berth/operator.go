@@ -15,6 +15,7 @@ var operatorSpecs = []spec{
 	{name: "operator raft remove-peer", synopsis: "Remove a raft peer", make: func() action { return new(removePeer) }},
 	{name: "operator raft transfer-leader", synopsis: "Make another server the leader", make: func() action { return new(transferLeader) }},
 	verifySpec,
+	federationAcceptSpec,
 	{name: "operator usage instances", synopsis: "Count services and instances", make: func() action { return new(usageCommand) }},
 }
 

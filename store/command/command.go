@@ -19,6 +19,7 @@ const (
 	TypeACL         Type = 10
 	TypeClusterID   Type = 11 | Ignorable
 	TypeVerify      Type = 12 | Ignorable
+	TypePin         Type = 13 | Ignorable
 
 	// Ignorable is the bit of types that servers may skip when they do not know them.
 	Ignorable Type = 0x80
@@ -121,6 +122,10 @@ type ClusterID struct{ ID string }
 // Verify marks the index at which the servers compare their states. It changes no row.
 type Verify struct{}
 
+// Pin sets the cluster that another datacenter's name stands for.
+type Pin struct{ Datacenter, Cluster string }
+
+func (*Pin) Type() Type         { return TypePin }
 func (*ClusterID) Type() Type   { return TypeClusterID }
 func (*Verify) Type() Type      { return TypeVerify }
 func (*Catalog) Type() Type     { return TypeCatalog }

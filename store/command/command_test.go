@@ -50,6 +50,7 @@ func samples() []command.Command {
 		&command.ACL{Bootstrap: &berth.ACLToken{}, Initial: "i", Mode: "deny", Source: "dc1", Expired: []string{"a"}, Uses: []berth.ACLUse{{Accessor: "a", Count: 1}}, Forget: "*"},
 		&command.ClusterID{ID: "A"},
 		&command.Verify{},
+		&command.Pin{Datacenter: "dc1", Cluster: "A"},
 		&command.Batch{Members: [][]byte{{6, 0x80}, {}}},
 	}
 }
@@ -81,8 +82,9 @@ func TestDecode_OldEntries(t *testing.T) {
 			Ops: []berth.CatalogOp{{Register: &berth.Registration{Node: "n", Service: &berth.ServiceInstance{ID: "s", Name: "web"}}}}},
 		"03" + "83a34e6f7702a456657262a3736574a5456e74727982a34b6579a16ba556616c7565c40176": &command.KV{Now: 2,
 			Op: berth.KVOp{Verb: "set", Entry: berth.KVEntry{Key: "k", Value: []byte("v")}}},
-		"06" + "82a34e6f7705a5496e64657806": &command.Reap{Now: 5, Index: 6},
-		"8b" + "81a24944a141":               &command.ClusterID{ID: "A"},
+		"06" + "82a34e6f7705a5496e64657806":                      &command.Reap{Now: 5, Index: 6},
+		"8b" + "81a24944a141":                                    &command.ClusterID{ID: "A"},
+		"8d82a7436c7573746572a141aa4461746163656e746572a3646331": &command.Pin{Datacenter: "dc1", Cluster: "A"},
 		"8c" + "80":                         &command.Verify{},
 		"01" + "81a74d656d6265727391c40106": &command.Batch{Members: [][]byte{{6}}},
 		// A member of a later version is skipped.

@@ -51,6 +51,7 @@ const (
 	recACL        = 16 // settings
 	recACLUse     = 17
 	recHistory    = 18 | byte(command.Ignorable)
+	recPin        = 19 | byte(command.Ignorable)
 	recTrailer    = 127
 )
 
@@ -163,6 +164,8 @@ func split(rec *state.Record) (byte, any) {
 		return recAutopilot, rec.Autopilot
 	case rec.History != nil:
 		return recHistory, rec.History
+	case rec.Pin != nil:
+		return recPin, rec.Pin
 	case rec.Policy != nil:
 		return recPolicy, rec.Policy
 	case rec.Role != nil:

@@ -64,6 +64,7 @@ func (l *Leader) copyShared(ctx context.Context) {
 		}
 		now, err := l.Shared(ctx, theirs.Index)
 		if err != nil {
+			theirs, same = state.ACLShared{}, [2]uint64{} // another cluster may respond next, with the same index
 			_ = backoff.Sleep(ctx, copyRetry)
 		} else {
 			if now.Index != theirs.Index {

@@ -25,6 +25,7 @@ type Server struct {
 	Expect     int  // bootstrap_expect when it is more than 1
 	Bootstrap  bool // bootstrap_expect is 1
 	NonVoter   bool
+	InMemory   bool // it has no data directory, and starts a new cluster each time
 	Status     berth.MemberStatus
 	ACL        string // mode of access control in its configuration; "": off
 	WANPort    string // "": it is not in the WAN pool
@@ -43,7 +44,7 @@ func ParseServer(m berth.Member) (Server, bool) {
 		Name: strings.TrimSuffix(m.Name, "."+m.Tags["dc"]), ID: m.Tags["id"], Datacenter: m.Tags["dc"],
 		Addr: net.JoinHostPort(m.Addr, m.Tags["port"]), Build: Build(m), Expect: expect, Bootstrap: m.Tags["bootstrap"] == "1",
 		NonVoter: m.Tags["nonvoter"] == "1", Status: m.Status, WANPort: m.Tags["wan_join_port"], ACL: m.Tags["acl"],
-		Cluster: m.Tags["cluster"], Features: m.Tags["features"],
+		Cluster: m.Tags["cluster"], Features: m.Tags["features"], InMemory: m.Tags["memory"] == "1",
 	}, true
 }
 

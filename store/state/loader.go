@@ -198,6 +198,11 @@ func (l *Loader) addOther(rec *Record) error {
 			return err
 		}
 		t.putAutopilot(rec.Autopilot.ModifyIndex, rec.Autopilot)
+	case rec.Pin != nil:
+		if err := once[Pin](t, tablePins, joinKey(rec.Pin.Datacenter), "pin of datacenter", rec.Pin.Datacenter); err != nil {
+			return err
+		}
+		t.insert(tablePins, joinKey(rec.Pin.Datacenter), rec.Pin)
 	case rec.History != nil:
 		e, all := rec.History, t.history
 		if e.Node == "" || len(all) > 0 && e.Number <= all[len(all)-1].Number {

@@ -24,6 +24,7 @@ type Record struct {
 	Query      *berth.PreparedQuery   `codec:",omitempty"`
 	Autopilot  *berth.AutopilotConfig `codec:",omitempty"`
 	History    *berth.HistoryEntry    `codec:",omitempty"`
+	Pin        *Pin                   `codec:",omitempty"`
 
 	Policy      *berth.ACLPolicy `codec:",omitempty"`
 	Role        *berth.ACLRole   `codec:",omitempty"`
@@ -91,6 +92,7 @@ func otherRecords(r *Reader, yield func(Record) bool) bool {
 		records(r, tableCoordinates, yield, func(c *berth.NodeCoordinate) Record { return Record{Coordinate: c} }) &&
 		records(r, tableQueries, yield, func(q *preparedQuery) Record { return Record{Query: &q.PreparedQuery} }) &&
 		records(r, tableAutopilot, yield, func(c *berth.AutopilotConfig) Record { return Record{Autopilot: c} }) &&
+		records(r, tablePins, yield, func(p *Pin) Record { return Record{Pin: p} }) &&
 		historyRecords(r, yield)
 }
 

@@ -68,6 +68,8 @@ func (r *rules) check(t *Tx, rec *Record) error {
 		what, err = fmt.Sprintf("prepared query %q", rec.Query.ID), r.query(rec.Query)
 	case rec.Autopilot != nil:
 		what, err = "configuration of autopilot", r.autopilot(rec.Autopilot)
+	case rec.Pin != nil:
+		what, err = fmt.Sprintf("pin of datacenter %q", rec.Pin.Datacenter), text(rec.Pin.Datacenter, rec.Pin.Cluster)
 	case rec.History != nil:
 		what, err = fmt.Sprintf("entry %d of the history", rec.History.Number), r.history(rec.History)
 	case rec.Policy != nil:

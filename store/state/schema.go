@@ -22,6 +22,7 @@ const (
 	tableCoordinates
 	tableQueries
 	tableAutopilot
+	tablePins
 
 	tableACLPolicies
 	tableACLRoles

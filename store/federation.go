@@ -1,0 +1,204 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+
+	"berth"
+	"berth/internal/backoff"
+	"berth/internal/lineage"
+	"berth/internal/plain"
+	"berth/store/command"
+	"berth/store/member"
+)
+
+// Gossip knows a datacenter only by its name, and a server that has lost its data may start an empty
+// cluster under that name. So each datacenter pins the first cluster ID that it meets for a name, and
+// uses no other until an operator accepts it.
+
+// headerCluster names the cluster for which a request to another datacenter is meant.
+const headerCluster = "X-Berth-Cluster"
+
+// datacenter is what WAN gossip knows of one: its servers that have not left.
+type datacenter []member.Server
+
+// federation lists the datacenters in the WAN pool, this one included.
+func (c *cluster) federation() map[string]datacenter {
+	all := map[string]datacenter{}
+	for _, srv := range member.Servers(c.Members(true)) {
+		if srv.Status != berth.MemberLeft {
+			all[srv.Datacenter] = append(all[srv.Datacenter], srv)
+		}
+	}
+	return all
+}
+
+func (d datacenter) alive() datacenter {
+	return slices.DeleteFunc(slices.Clone(d), func(srv member.Server) bool { return srv.Status != berth.MemberAlive })
+}
+
+// clusters lists the IDs that the servers announce, as a recovery keeps them.
+func (d datacenter) clusters() (ids []string) {
+	for _, srv := range d {
+		if id := lineage.Origin(srv.Cluster); id != "" && !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// settled returns the ID to pin; "" while the servers may still become another cluster.
+func (d datacenter) settled() string {
+	unsettled := func(srv member.Server) bool { return srv.InMemory || len(d) == 1 && srv.Expect > 1 }
+	if ids := d.clusters(); len(ids) == 1 && !slices.ContainsFunc(d, unsettled) {
+		return ids[0]
+	}
+	return ""
+}
+
+// usable lists the living servers of the pinned cluster, without those that a recovery has left out.
+func (d datacenter) usable(pinned string) datacenter {
+	return slices.DeleteFunc(d.alive(), func(srv member.Server) bool {
+		// Servers of 0.1.0 announce no ID, and later ones only while they are empty.
+		other := pinned != "" && lineage.Origin(srv.Cluster) != pinned && understands(srv.Features, featureClusterID)
+		return other || superseded(srv.Cluster, d)
+	})
+}
+
+// replaced says so if only another cluster than the pinned one runs under the name; else it is "".
+func (d datacenter) replaced(pinned string) string {
+	ids := d.alive().clusters()
+	if pinned == "" || len(ids) == 0 || slices.Contains(ids, pinned) {
+		return ""
+	}
+	return fmt.Sprintf("datacenter %s is another cluster than before: its ID is %.8s, not %.8s, so it gets no requests, and no "+
+		"ACLs are copied from it. If all its servers were lost, restore its backup there, then run here: "+
+		"berth operator federation accept %s", d[0].Datacenter, ids[0], pinned, plain.Shell(d[0].Datacenter))
+}
+
+// replacedDatacenters lists a problem for each datacenter that waits for an operator.
+func (s *server) replacedDatacenters() (problems []string) {
+	all := s.federation()
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if text := all[name].replaced(s.state().Read().Pinned(name)); text != "" && name != s.cfg.Datacenter {
+			problems = append(problems, text)
+		}
+	}
+	return problems
+}
+
+// pinDatacenters is the leader loop that pins each datacenter which has no pin yet.
+func (s *server) pinDatacenters(ctx context.Context) {
+	for s.wan != nil {
+		changed := s.changed.wan.Wait()
+		if err := s.pinNew(ctx); err != nil && ctx.Err() == nil {
+			s.log.Warn("pin the cluster ID of another datacenter, will try again", "err", err)
+		}
+		if backoff.SleepOr(ctx, admissionEvery, changed) != nil {
+			return
+		}
+	}
+}
+
+func (s *server) pinNew(ctx context.Context) error {
+	for name, dc := range s.federation() {
+		if id := dc.settled(); id != "" && name != s.cfg.Datacenter && s.state().Read().Pinned(name) == "" {
+			if _, err := s.propose(ctx, &command.Pin{Datacenter: name, Cluster: id}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// pinPrimary runs before ACLs are copied. It asks a server, because gossip may bring the ID only later.
+func (s *server) pinPrimary(ctx context.Context) error {
+	name := s.cfg.ACL.Primary
+	if s.state().Read().Pinned(name) != "" {
+		return nil
+	}
+	dc := s.federation()[name]
+	if len(dc.clusters()) > 1 {
+		return errSeveralClusters(name)
+	}
+	// Servers of 0.1.0 have no ID.
+	if !slices.ContainsFunc(dc, func(srv member.Server) bool { return understands(srv.Features, featureClusterID) }) {
+		return nil
+	}
+	return s.tryDatacenter(name, func(to remote) error {
+		theirs, err := to.lineage(ctx)
+		switch {
+		case err != nil || theirs.Empty:
+			return errRetry
+		case theirs.Cluster != "" && theirs.Durable:
+			_, err = s.propose(ctx, &command.Pin{Datacenter: name, Cluster: lineage.Origin(theirs.Cluster)})
+		}
+		return err
+	})
+}
+
+func errSeveralClusters(datacenter string) error {
+	return berth.Invalid("the servers of datacenter " + datacenter + " are several clusters: run `berth health` there")
+}
+
+// AcceptDatacenter pins the cluster that now runs under a datacenter's name, and returns its ID. It runs on the leader.
+func (s *Store) AcceptDatacenter(ctx context.Context, name string) (clusterID string, err error) {
+	srv, ok := s.role.(*server)
+	if !ok || !srv.leads() {
+		return "", berth.ErrNotLeader
+	}
+	switch ids := s.federation()[name].alive().clusters(); {
+	case name == s.cfg.Datacenter:
+		return "", berth.Invalid(name + " is this datacenter: run the command in each of the others")
+	case len(ids) == 0:
+		return "", berth.Invalid(fmt.Sprintf("datacenter %q has no living cluster: see `berth members -wan`", name))
+	case len(ids) > 1:
+		return "", errSeveralClusters(name)
+	default:
+		clusterID = ids[0]
+	}
+	if _, err := srv.propose(ctx, &command.Pin{Datacenter: name, Cluster: clusterID}); err != nil {
+		return "", err
+	}
+	s.log.Warn("an operator has accepted the cluster of another datacenter", "datacenter", name, "cluster_id", clusterID)
+	return clusterID, nil
+}
+
+// addressed names the cluster that p is taken for. Gossip needs a while to notice that it is another.
+func (p remote) addressed(req *http.Request) {
+	if p.pinned != "" {
+		req.Header.Set(headerCluster, p.pinned)
+	}
+}
+
+// refusedNamesake refuses a request that is meant for another cluster, and reports whether it did.
+func (s *server) refusedNamesake(w http.ResponseWriter, r *http.Request) bool {
+	if meant := r.Header.Get(headerCluster); meant == "" || meant == s.home.origin() {
+		return false
+	}
+	w.Header().Set(headerNotLeader, "") // so the sender tries the next server
+	http.Error(w, "this server belongs to another cluster than the request is meant for", http.StatusServiceUnavailable)
+	return true
+}
+
+// confirmPinned asks a server which cluster it is. Releases up to 0.2.0 ignore headerCluster.
+func (p remote) confirmPinned(ctx context.Context) error {
+	older := slices.ContainsFunc(member.Servers(p.Members(true)), func(srv member.Server) bool {
+		return srv.Addr == p.addr && understands(srv.Features, featureClusterID) && !understands(srv.Features, featureRecipient)
+	})
+	if p.pinned == "" || !older {
+		return nil
+	}
+	if theirs, err := p.lineage(ctx); err != nil || lineage.Origin(theirs.Cluster) != p.pinned {
+		return errRetry
+	}
+	return nil
+}
+
+func (p remote) lineage(ctx context.Context) (theirs lineage.Server, err error) {
+	err = p.callJSON(ctx, http.MethodGet, p.addr, pathLineage, nil, &theirs, lineageTimeout)
+	return theirs, err
+}
