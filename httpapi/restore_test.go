@@ -26,7 +26,8 @@ func TestRestore_BlockingQueriesReturnTheRestoredData(t *testing.T) {
 	put("/v1/kv/changed", "first")
 	put("/v1/kv/dir/first", "")
 	put("/v1/catalog/register", `{"Node":"first","Address":"10.0.0.1","Service":{"Service":"web"}}`)
-	r, err := http.NewRequestWithContext(t.Context(), "GET", g.apis["n0"].URL+"/v1/snapshot?token="+managementSecret, nil)
+	url := g.apis["n0"].URL + "/v1/snapshot?token=" + managementSecret
+	r, err := http.NewRequestWithContext(t.Context(), "GET", url, nil)
 	testutil.NoError(t, err)
 	w, err := http.DefaultClient.Do(r)
 	testutil.NoError(t, err)

@@ -39,6 +39,7 @@ func TestStamp_MovesTheSendersOtherTimes(t *testing.T) {
 
 		uses := []berth.ACLUse{{First: sent/1e9 - 5, Last: sent / 1e9}}
 		last := (now + int64(tc.left)) / 1e9
-		testutil.Equal(t, Stamp(&ACL{Now: sent, Uses: uses}, now).(*ACL).Uses, []berth.ACLUse{{First: last - 5, Last: last}})
+		stamped := Stamp(&ACL{Now: sent, Uses: uses}, now).(*ACL)
+		testutil.Equal(t, stamped.Uses, []berth.ACLUse{{First: last - 5, Last: last}})
 	}
 }
