@@ -2,9 +2,11 @@ package leader
 
 import (
 	"fmt"
+	"net"
 	"sync"
 	"time"
 
+	"berth"
 	"berth/store/consensus"
 	"berth/store/member"
 )
@@ -23,11 +25,14 @@ func (d *members) addServer(srv member.Server) error {
 			return nil
 		case x.ID == srv.ID:
 			voter, found = x.Voter, true
-		case x.Addr == srv.Addr:
-			d.Log.Info("a server came back under a new ID: removing its old one from raft", "server", srv.Name, "old_id", x.ID)
-			if err := d.Raft.RemoveServer(x.ID); err != nil {
-				return fmt.Errorf("remove server %s from raft: %w", x.ID, err)
-			}
+		}
+	}
+	for _, x := range all {
+		if x.Addr != srv.Addr {
+			continue
+		}
+		if err := d.freeAddress(x, srv, found); err != nil {
+			return err
 		}
 	}
 	if !found && srv.ID == d.Self.ID {
@@ -43,6 +48,37 @@ func (d *members) addServer(srv member.Server) error {
 	}
 	if err := d.Raft.AddServer(consensus.Server{ID: srv.ID, Addr: srv.Addr, Voter: voter}); err != nil {
 		return fmt.Errorf("add server %s to raft: %w", srv.Addr, err)
+	}
+	return nil
+}
+
+// freeAddress takes an address from the server that raft has there, because raft allows no address twice. That server
+// keeps its vote unless the one at its address is new and replaces it: the quorum may need it.
+func (d *members) freeAddress(former consensus.Server, now member.Server, known bool) error {
+	moved := false
+	for _, srv := range d.servers() {
+		if srv.ID != former.ID || srv.Status != berth.MemberAlive {
+			continue
+		}
+		if moved = srv.Addr != now.Addr; known && !moved {
+			return fmt.Errorf("gossip has both %s and %s at %s, until one of them fails", srv.Name, now.Name, now.Addr)
+		}
+	}
+	if !known && !moved {
+		d.Log.Info("a server came back under a new ID: removing its old one from raft", "server", now.Name, "old_id", former.ID)
+		if err := d.Raft.RemoveServer(former.ID); err != nil {
+			return fmt.Errorf("remove server %s from raft: %w", former.ID, err)
+		}
+		return nil
+	}
+	d.Log.Info("a server has the former address of another one", "server", now.Name, "addr", now.Addr, "other_id", former.ID)
+	host, _, _ := net.SplitHostPort(former.Addr) // gossip has made it
+	former.Addr = net.JoinHostPort(host, "0")    // until gossip brings its new one
+	if err := d.Raft.AddServer(former); err != nil {
+		return fmt.Errorf("take the address %s from server %s: %w", now.Addr, former.ID, err)
+	}
+	if moved {
+		d.lookAgain()
 	}
 	return nil
 }
