@@ -3,8 +3,10 @@ package testutil
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -66,21 +68,36 @@ func (w *logWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Start runs f in a goroutine with a context that ends with the test, and waits for it.
+// Start runs f in a goroutine with a context that ends with the test, and waits for it. The test fails if f
+// returns an error, other than that of the context after its end.
 func Start(t testing.TB, f func(context.Context) error) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- f(ctx) }()
+	go func() {
+		err := f(ctx)
+		if ctx.Err() != nil && onlyCanceled(err) {
+			err = nil
+		}
+		done <- err
+	}()
 	t.Cleanup(func() {
 		cancel()
 		select {
 		case err := <-done:
-			if err != nil && ctx.Err() == nil {
+			if err != nil {
 				t.Errorf("background function failed: %v", err)
 			}
 		case <-time.After(30 * time.Second):
 			t.Error("background function did not stop within 30 s")
 		}
 	})
+}
+
+// onlyCanceled is errors.Is with context.Canceled, except that a cancellation does not excuse an error joined to it.
+func onlyCanceled(err error) bool {
+	if joined := interface{ Unwrap() []error }(nil); errors.As(err, &joined) {
+		return !slices.ContainsFunc(joined.Unwrap(), func(err error) bool { return !onlyCanceled(err) })
+	}
+	return errors.Is(err, context.Canceled)
 }
