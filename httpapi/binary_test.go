@@ -36,7 +36,8 @@ func replayOnBinary(t *testing.T, recording string, flags ...string) {
 	}
 	var log bytes.Buffer
 	cmd := exec.Command(bin, args...)
-	cmd.Env = append(os.Environ(), "DOCKER_HOST=unix://"+filepath.Join(t.TempDir(), "no-engine.sock"))
+	cmd.Env = append(os.Environ(), testutil.NoResolver,
+		"DOCKER_HOST=unix://"+filepath.Join(t.TempDir(), "no-engine.sock"))
 	cmd.Stdout, cmd.Stderr = &log, &log
 	testutil.NoError(t, cmd.Start())
 	t.Cleanup(func() {

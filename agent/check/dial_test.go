@@ -25,7 +25,9 @@ func confined(t *testing.T, own string, def berth.CheckDefinition) Result {
 	return runner.Run(t.Context())
 }
 
-func TestConfined_RedirectsLeadNowhereElse(t *testing.T) {
+func TestConfined_RedirectsLeadNowhereElse(t *testing.T) { testutil.Offline(t, redirectsLeadNowhere) }
+
+func redirectsLeadNowhere(t *testing.T) {
 	var asked atomic.Int32
 	api := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { asked.Add(1) }))
 	defer api.Close()

@@ -65,6 +65,7 @@ func startLiveWith(t *testing.T, token string, args ...string) *liveAgent {
 	a := &liveAgent{t: t, addr: ip + ":18500", token: token}
 	set := flag.NewFlagSet("agent", flag.ContinueOnError)
 	sources := options.Sources{Version: version}
+	sources.Environ = []string{testutil.NoResolver}
 	options.AgentFlags(set, &sources)
 	testutil.NoError(t, set.Parse(append([]string{
 		"-docker", "off", "-node", "n1", "-bind", ip, "-client", ip, "-http-port", "18500", "-dns-port", "-1",

@@ -37,7 +37,7 @@ func startUnit(t *testing.T, socket string, args ...string) *exec.Cmd {
 	testutil.NoError(t, err)
 	log := new(lockedBuffer)
 	cmd := &exec.Cmd{Path: self, Args: append([]string{"berth"}, args...), Stdout: log, Stderr: log}
-	cmd.Env = []string{"NOTIFY_SOCKET=" + socket, "PATH=" + os.Getenv("PATH")}
+	cmd.Env = []string{"NOTIFY_SOCKET=" + socket, "PATH=" + os.Getenv("PATH"), testutil.NoResolver}
 	testutil.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill()

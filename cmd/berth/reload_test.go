@@ -107,7 +107,7 @@ func TestReload_SignalDuringStart(t *testing.T) {
 	self, err := os.Executable()
 	testutil.NoError(t, err)
 	cmd := exec.Command(self, "agent", "-dev", "-docker", "off", "-bind", "127.0.8.1", "-client", "127.0.8.1", "-dns-port", "-1", "-config-file", file)
-	cmd.Args[0] = "berth"
+	cmd.Args[0], cmd.Env = "berth", append(os.Environ(), testutil.NoResolver)
 	testutil.NoError(t, cmd.Start())
 	defer func() { _ = cmd.Process.Kill(); _ = cmd.Wait() }()
 	first, err := os.OpenFile(file, os.O_WRONLY, 0) // waits for the agent to read its configuration

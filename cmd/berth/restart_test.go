@@ -122,6 +122,7 @@ func (u *storingUnit) start(more ...string) {
 		names = append(names, slices.Repeat([]string{name}, len(files))...)
 	}
 	u.cmd.Env = []string{
+		testutil.NoResolver,
 		"NOTIFY_SOCKET=" + filepath.Join(u.dir, "notify"), "FDSTORE=64",
 		fmt.Sprint("LISTEN_FDS=", len(names)), "LISTEN_FDNAMES=" + strings.Join(names, ":"),
 	}

@@ -33,6 +33,13 @@ func Default() Suite {
 	return cmp.Or(Suite(os.Getenv("BERTH_TEST_ENGINE")), fallback)
 }
 
+// Fetch unpacks the default suite ahead of Start, for a test that then has no network. It skips as Start does.
+func Fetch(t testing.TB) {
+	t.Helper()
+	Require(t)
+	Default().binDir(t)
+}
+
 // binDirs maps a Suite to the directory of its programs.
 var binDirs sync.Map
 

@@ -116,8 +116,9 @@ func TestDoctor(t *testing.T) {
 			[]string{"[ok  ] installed in mode resolvconf-file", "asks berth, and 10.9.9.9 while no agent runs", "upstreams from /var/lib/berth/host-upstreams.conf: 10.9.9.9"}},
 		{"not installed", func(*bench) {}, []string{"[warn] berth is not installed", "fix: berth host install"}},
 		{"no berth for containers", func(b *bench) {
-			b.Addrs = func() []Address { return []Address{{"docker0", testBridge}} }
-		}, []string{"[FAIL] berth host install would refuse: no answer from berth at 172.17.0.1:", "--no-docker leaves containers as they are"}},
+			b.Addrs = func() []Address { return []Address{{"docker0", netip.MustParseAddr("127.0.0.2")}} }
+		}, []string{"[FAIL] berth host install would refuse: no answer from berth at 127.0.0.2:",
+			"--no-docker leaves containers as they are"}},
 		{"no way out", func(b *bench) { // an installation accepts a host without names from outside, and so does the doctor
 			b.dns.set(func(f *fakeDNS) { delete(f.names, "example.com") })
 			b.write(resolvConf, "nameserver 127.0.0.1\nnameserver 10.9.9.9\nsearch service.consul\n")

@@ -41,7 +41,7 @@ func startAgent(t testing.TB, node, dockerHost string, args ...string) *agent {
 	a := &agent{t: t, url: fmt.Sprint("http://127.0.0.1:", port), lan: testutil.FreePort(t)}
 	a.args = append([]string{"agent", "-node", node, "-bind", "127.0.0.1", "-data-dir", t.TempDir(), "-http-port", fmt.Sprint(port), "-dns-port", fmt.Sprint(testutil.FreePort(t)),
 		"-server-port", fmt.Sprint(testutil.FreePort(t)), "-serf-lan-port", fmt.Sprint(a.lan), "-serf-wan-port", fmt.Sprint(testutil.FreePort(t))}, args...)
-	a.env = append(os.Environ(), "DOCKER_HOST="+dockerHost)
+	a.env = append(os.Environ(), testutil.NoResolver, "DOCKER_HOST="+dockerHost)
 	t.Cleanup(a.kill)
 	a.start()
 	return a

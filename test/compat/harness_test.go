@@ -134,6 +134,9 @@ func (s *syncBuffer) String() string {
 	return s.b.String()
 }
 
+// noResolver keeps an agent from sending queries to the resolver of the machine.
+const noResolver = "BERTH_DNS_CONFIG_RESOLV_CONF=/nonexistent/resolv.conf"
+
 // agent is a running berth and the official client for it.
 type agent struct {
 	*process
@@ -156,8 +159,9 @@ func startAgentAs(t testing.TB, secret, node, ip string, args ...string) *agent 
 	cmd := exec.Command(berthBin(t), append([]string{"agent", "-node", node, "-bind", ip, "-client", ip, "-http-port", fmt.Sprint(a.http),
 		"-dns-port", fmt.Sprint(freePort(t)), "-server-port", fmt.Sprint(freePort(t)), "-serf-lan-port", fmt.Sprint(a.serfLAN),
 		"-serf-wan-port", fmt.Sprint(a.serfWAN)}, args...)...)
+	cmd.Env = append(os.Environ(), noResolver)
 	if !slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-docker-") }) {
-		cmd.Env = append(os.Environ(), "DOCKER_HOST=unix://"+filepath.Join(t.TempDir(), "no-engine.sock"))
+		cmd.Env = append(cmd.Env, "DOCKER_HOST=unix://"+filepath.Join(t.TempDir(), "no-engine.sock"))
 	}
 	a.process = start(t, cmd)
 	a.Client = a.client(t)

@@ -74,7 +74,8 @@ func upstreamTests(t *testing.T, dir string, args ...string) ([]byte, error) {
 	args = append([]string{"test", "-v", "-count=1", "-vet=off", "-p", "1", "-timeout", "5m"}, args...)
 	cmd := exec.CommandContext(t.Context(), "go", append(args, "github.com/hashicorp/consul/api", "github.com/hashicorp/consul/api/watch")...)
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "DOCKER_HOST=unix://"+filepath.Join(dir, "no-engine.sock"))
+	cmd.Env = append(os.Environ(), noResolver, "PATH="+dir+":"+os.Getenv("PATH"),
+		"DOCKER_HOST=unix://"+filepath.Join(dir, "no-engine.sock"))
 	// A test that panics leaves its servers behind: they are in the process group.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.WaitDelay = 10 * time.Second

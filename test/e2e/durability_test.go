@@ -82,7 +82,8 @@ func TestServer_KillKeepsServices(t *testing.T) {
 // runToEnd starts an agent that must refuse to run and returns what it said.
 func runToEnd(t *testing.T, args ...string) string {
 	t.Helper()
-	p := startProcess(t, os.Environ(), berthBin(t), append([]string{"agent"}, args...)...)
+	env := append(os.Environ(), testutil.NoResolver)
+	p := startProcess(t, env, berthBin(t), append([]string{"agent"}, args...)...)
 	select {
 	case <-p.stopped:
 	case <-time.After(soon):

@@ -56,7 +56,9 @@ func hostile() map[string]enginetest.Container {
 
 // With all of them running, an ordinary container is registered at once, the daemon lives, and
 // nothing of others was taken.
-func TestHostile_Containers(t *testing.T) {
+func TestHostile_Containers(t *testing.T) { testutil.Offline(t, hostileContainers) }
+
+func hostileContainers(t *testing.T) {
 	eng, a := scripted(t, "-dev")
 	_, err := a.put("/v1/agent/service/register", `{"Name":"ours","ID":"api-1","Address":"127.0.0.9","Port":1}`)
 	testutil.NoError(t, err)
@@ -111,12 +113,15 @@ func TestHostile_Containers(t *testing.T) {
 // With any labels and variables, and with everything that the operator can allow, no check makes the agent ask itself or the
 // cloud's metadata service.
 func TestHostile_ChecksOnRealDocker(t *testing.T) {
-	e := dockertest.Shared(t)
-	for _, allowed := range []string{"{}", "{allow_foreign_targets: true, allow_check_methods: true}"} {
-		t.Run(allowed, func(t *testing.T) {
-			hostileChecks(t, e, startAgent(t, e.Host(), "-dev", "-config", "registrator: "+allowed))
-		})
-	}
+	dockertest.Fetch(t)
+	testutil.Offline(t, func(t *testing.T) {
+		e := dockertest.Start(t)
+		for _, allowed := range []string{"{}", "{allow_foreign_targets: true, allow_check_methods: true}"} {
+			t.Run(allowed, func(t *testing.T) {
+				hostileChecks(t, e, startAgent(t, e.Host(), "-dev", "-config", "registrator: "+allowed))
+			})
+		}
+	})
 }
 
 func hostileChecks(t *testing.T, e *dockertest.Engine, a *agent) {

@@ -131,7 +131,8 @@ func checkAgent(t *testing.T, a target, berth string) {
 	}
 	start := func() (stop func() error) {
 		agent := exec.CommandContext(t.Context(), qemu, args...)
-		agent.Env, agent.Stdout, agent.Stderr = append(os.Environ(), libraries), t.Output(), t.Output()
+		agent.Env = append(os.Environ(), libraries, testutil.NoResolver)
+		agent.Stdout, agent.Stderr = t.Output(), t.Output()
 		testutil.NoError(t, agent.Start())
 		t.Cleanup(func() { _ = agent.Wait() }) // the context has ended it
 		return func() error {
