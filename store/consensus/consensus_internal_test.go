@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"berth"
 	"berth/internal/testutil"
 	"berth/store/fsm"
@@ -61,4 +63,13 @@ func TestTune_BeforeRaftRuns(t *testing.T) {
 	})
 	now := l.raft.Load().ReloadableConfig()
 	testutil.Equal(t, Settings{SnapshotThreshold: now.SnapshotThreshold, SnapshotInterval: now.SnapshotInterval, TrailingLogs: now.TrailingLogs}, want)
+}
+
+// Raft queues some requests even while it shuts down, and never resolves their futures.
+func TestStop_EndsPendingFutures(t *testing.T) {
+	l, stop := started(t, "")
+	stop()
+	for range 20 { // raft either queues or refuses each one, at random
+		wantError(t, l.wait(l.raft.Load().VerifyLeader()), raft.ErrRaftShutdown)
+	}
 }

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -45,4 +46,13 @@ func TestPromoter_SkipsServersThatLeftSinceAutopilotsLastUpdate(t *testing.T) {
 	p.departing.add("departing")
 	changes := p.CalculatePromotionsAndDemotions(&autopilot.Config{}, state)
 	testutil.Equal(t, changes.Promotions, []raft.ServerID{"stays"})
+}
+
+func TestPromoter_RemovesDeadVotersOnlyIfTheQuorumShrinks(t *testing.T) {
+	for voters, removed := range map[int]int{3: 0, 4: 1} {
+		peers := fixedPeers{peers: slices.Repeat([]consensus.Server{{Voter: true}}, voters)}
+		p := promoter{Config: &Config{Raft: peers}, Promoter: autopilot.DefaultPromoter()}
+		failed := &autopilot.FailedServers{FailedVoters: []*autopilot.Server{{ID: "dead"}}}
+		testutil.Equal(t, len(p.FilterFailedServerRemovals(&autopilot.Config{}, &autopilot.State{}, failed).FailedVoters), removed)
+	}
 }
