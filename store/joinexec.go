@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"berth/internal/redact"
 )
 
 const (
@@ -53,7 +55,7 @@ func runJoinCommand(ctx context.Context, command string) ([]string, error) {
 	// Errors leave out the arguments, which may have credentials.
 	if err := cmd.Run(); err != nil {
 		return nil, fmt.Errorf("%s%s: %w: %.500s",
-			joinExec, args[0], errors.Join(ctx.Err(), err), bytes.TrimSpace(stderr))
+			joinExec, args[0], errors.Join(ctx.Err(), err), redact.Output(string(bytes.TrimSpace(stderr)), args))
 	}
 	addrs := strings.Fields(string(stdout))
 	if len(addrs) == 0 {
