@@ -44,7 +44,7 @@ func (h *host) breakSync(errno string, once bool) (mend func()) {
 	}
 }
 
-// failSync expects the server to write its log again without a restart, which settle checks.
+// failSync expects the server to write its log again without a restart.
 func (s *schedule) failSync() {
 	s.settle()
 	h := s.pick(s.servers)
@@ -55,5 +55,8 @@ func (s *schedule) failSync() {
 		time.Sleep(s.between(200, 3000))
 	}
 	mend()
+	// The limit of settle is too long here: a stuck log goes on once a snapshot replaces it.
+	next := s.leaderStats().Commit + 10
+	s.await(5*time.Second, 100*time.Millisecond, func() error { return h.refilledTo(next) })
 	s.settle()
 }
