@@ -4,9 +4,12 @@ package fault
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"sync"
 	"time"
 
+	"berth/internal/enroll"
 	"berth/internal/testutil"
 )
 
@@ -27,6 +30,16 @@ func (c *Cluster) initFirst(h *host) {
 	h.set(map[string]any{"bootstrap_expect": 1, "retry_join": []string{}})
 	h.Start()
 	c.eventually(patience(20*time.Second), func() error { return h.put("/v1/kv/founded", "x") })
+}
+
+// markInit leaves the traces by which a first host knows that `berth init` set it up, and that its
+// data directory is empty on purpose. Releases leave only the first.
+func (h *host) markInit() {
+	h.t.Helper()
+	h.file = enroll.ConfigFile // JSON is YAML
+	if h.binary == "" {
+		testutil.NoError(h.t, os.WriteFile(filepath.Join(h.dataDir(), enroll.NewClusterFile), nil, 0o644))
+	}
 }
 
 // initJoin configures a server as a join token does: it founds nothing, and knows the present servers.

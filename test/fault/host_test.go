@@ -29,6 +29,7 @@ type host struct {
 	ns     string
 	dir    string // its disk: configuration, data, log
 	binary string // of the agent; "": the one under test
+	file   string // the name of its configuration file; "": berth.json
 	token  string // sent with the requests of the test
 	env    []string
 	wrap   []string       // put before the command line of berth
@@ -73,7 +74,7 @@ func (h *host) start() error {
 	if err != nil {
 		return err
 	}
-	file := filepath.Join(h.dir, "berth.json")
+	file := filepath.Join(h.dir, cmp.Or(h.file, "berth.json"))
 	if err := os.WriteFile(file, b, 0o600); err != nil {
 		return err
 	}

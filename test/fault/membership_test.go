@@ -166,7 +166,7 @@ func (s *schedule) retire(h *host) {
 	h.binary = ""
 	delete(h.config, "node_id")
 	if h == s.first {
-		s.first = nil
+		s.first, h.file = nil, ""
 	}
 	s.servers = s.serversBut(h)
 	s.spares = append(s.spares, h)

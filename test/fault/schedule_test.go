@@ -222,6 +222,9 @@ func newSchedule(t *testing.T, seed uint64) *schedule {
 		}
 	}
 	s.first, s.spares, c.servers = c.servers[0], c.servers[1:], slices.Clone(c.servers[:1])
+	if seed%3 > 0 { // the others have the same settings, written by hand
+		s.first.markInit()
+	}
 	c.initFirst(s.first)
 	for _, h := range c.clients {
 		h.Start()
