@@ -101,6 +101,7 @@ func everything(c *httpapi.Config) {
 	c.Metrics, c.Gatherer = endingMetrics{}, prometheus.NewRegistry()
 	c.Logs, c.Explainer, c.Tokens = &logTap{}, explainer{}, takesTokens{}
 	c.Reload = func(context.Context) (any, error) { return nil, nil }
+	c.AcceptDatacenter = func(context.Context, string) (string, error) { return "ID", nil }
 	c.Resolve = func(_ context.Context, name, recordType string) (berth.Resolution, error) {
 		return berth.Resolution{Name: name, Type: recordType, Status: "NOERROR"}, nil
 	}
