@@ -28,8 +28,8 @@ func (h *host) breakSync(errno string, once bool) (mend func()) {
 	testutil.NoError(h.t, err)
 	defer out.Close()
 	// In the host's namespace, the janitor finds it.
-	cmd := exec.Command("ip", "netns", "exec", h.ns,
-		"strace", "-f", "-y", "-p", fmt.Sprint(h.pid()), "-e", "trace=fsync,fdatasync", "-e", "signal=none", "-e", inject)
+	cmd := exec.Command("ip", "netns", "exec", h.ns, "strace", "-f", "-y", "-p", fmt.Sprint(h.pid()),
+		"-e", "trace=fsync,fdatasync", "-e", "signal=none", "-e", inject)
 	cmd.Stderr = out
 	testutil.NoError(h.t, cmd.Start())
 	testutil.Eventually(h.t, patience(10*time.Second), 10*time.Millisecond, func() error {

@@ -140,13 +140,17 @@ func TestRecovery_DiskCopiesOfDifferentAges(t *testing.T) {
 	c.holdsKeys(newest, "late", 0)
 
 	// The keys below late/ were acknowledged, and are now only in the files that were set aside.
-	aside := newest.setAside()
+	aside, _ := filepath.Glob(filepath.Join(newest.dataDir(), "raft", "diverged-*"))
 	if len(aside) != 1 {
 		t.Fatalf("%s has set aside %q, want one directory", newest.name, aside)
 	}
-	c.says(newest, "health", false, filepath.Base(aside[0]))
-	newest.removeSetAside()
-	c.says(newest, "health", true)
+	c.awaitProblems(newest, "history-set-aside "+newest.name)
+	if out, _ := newest.berth("health"); !strings.Contains(out, filepath.Base(aside[0])) {
+		t.Errorf("berth health does not name %s: %s", aside[0], out)
+	}
+	testutil.NoError(t, os.RemoveAll(aside[0]))
+	c.awaitProblems(newest)
+	c.awaitHealth(newest, "healthy")
 }
 
 // The two servers that were given up return with a quorum of the old configuration and a higher term.
@@ -179,7 +183,9 @@ func TestRecovery_ServersReturnAfterPeersJSON(t *testing.T) {
 	kept := func() {
 		t.Helper()
 		var keys []string
-		c.eventually(patience(10*time.Second), func() error { return survivor.getJSON("/v1/kv/?keys&consistent", &keys) })
+		c.eventually(patience(10*time.Second), func() error {
+			return survivor.getJSON("/v1/kv/?keys&consistent", &keys)
+		})
 		keys = slices.DeleteFunc(keys, func(key string) bool { return !strings.HasPrefix(key, "app/") })
 		if len(keys) != 10 {
 			t.Fatalf("%d of the 10 writes after the recovery are left", len(keys))

@@ -34,7 +34,7 @@ func (h *host) refilledTo(index uint64) error {
 	return err
 }
 
-// setAside lists the directories in which a server keeps files that it cannot use.
+// setAside lists the directories in which a server keeps corrupt files.
 func (h *host) setAside() []string {
 	dirs, _ := filepath.Glob(filepath.Join(h.dataDir(), "raft", "damaged-*"))
 	return dirs

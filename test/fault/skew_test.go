@@ -52,7 +52,7 @@ func (s *schedule) checkLockDelay(h *host) {
 	acquire(next)
 	// Slowness can only lengthen this time. A new leader measures it with another clock.
 	if took := time.Since(began); took < delay && s.leaderStats().Term == term {
-		s.t.Errorf("a lock with a delay of %v was free after %v, when its session ended through %s", delay, took, h.name)
+		s.t.Errorf("a lock with a delay of %v was free %v after its session ended through %s", delay, took, h.name)
 	}
 }
 
