@@ -470,6 +470,6 @@ func (d *daemon) apiConfig() httpapi.Config {
 	}
 	c.Reload = func(context.Context) (any, error) { return d.reload() }
 	c.Leave = d.leaveAndWait
-	c.Warnings, c.Monitor = d.dnsWarnings, d.monitor
+	c.Warnings, c.Monitor = d.warnings, d.monitor
 	return c
 }

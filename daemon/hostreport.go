@@ -80,6 +80,15 @@ func (h *hostReporter) report() *problems.Report {
 	return r
 }
 
+// warnings are what `berth health` shows on an agent that works all the same.
+func (d *daemon) warnings() []string {
+	all := d.dnsWarnings()
+	if err := d.store.HistorySetAside(); err != nil {
+		all = append(all, "committed writes were set aside, see `berth doctor`: "+err.Error())
+	}
+	return all
+}
+
 // servesHost tells the agent that `berth host install` has meant from a second one on other ports.
 func (h *hostReporter) servesHost() bool {
 	return h.port53 != nil || h.cfg.Node.DataDir == filepath.Dir(hostdns.RecordFile)
