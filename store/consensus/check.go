@@ -113,7 +113,7 @@ func (d *storage) compare(snap, end Position, conf *newestConfiguration) error {
 	if end.Index < r.last.Index {
 		return d.gap(end.Index+1, fmt.Errorf("the log ends at %d, but %d entries had been written", end.Index, r.last.Index))
 	}
-	if end == (Position{}) && f.Missing == end && f.Stable[keyVoteCandidate] == nil && !d.hasLostLog() {
+	if end == (Position{}) && f.Missing == end && f.Stable[keyVoteCandidate] == nil {
 		// The first start was cut short between term and configuration; raft would never begin again.
 		if err := d.rec.change(func(f *facts) { f.Stable = nil }); err != nil {
 			return err
@@ -146,9 +146,6 @@ func (c *newestConfiguration) record(d *storage) error {
 	d.opened = c.servers.Servers
 	return d.configured(*c.servers, c.at)
 }
-
-// hasLostLog reports whether the log is empty because it was set aside.
-func (d *storage) hasLostLog() bool { return d.unsure() && !d.isNew() }
 
 // superseded tells whether a snapshot has replaced the whole log.
 func (d *storage) superseded(snap Position, first, last uint64) bool {

@@ -110,10 +110,10 @@ type Log struct {
 	timeouts timeouts
 	tuning   tuning
 
-	rewindable  rewindableLog         // logs, as raft sees them
-	rounds      rounds                // of Verify
-	barrierTerm atomic.Uint64         // the last term in which this server led and had applied all earlier entries
-	diverged    atomic.Pointer[error] // why Stop sets the files aside
+	rewindable  rewindableLog              // logs, as raft sees them
+	rounds      rounds                     // of Verify
+	barrierTerm atomic.Uint64              // the last term in which this server led and had applied all earlier entries
+	diverged    atomic.Pointer[divergence] // why Stop sets the files aside
 
 	requests  chan raft.RPC      // to raft, after the checks
 	passing   sync.WaitGroup     // what hands requests of other servers to raft
@@ -414,8 +414,8 @@ func (l *Log) Stop() error {
 	close(l.stopped)
 	l.passing.Wait()
 	l.trans.Close()
-	if why := l.diverged.Load(); why != nil && err == nil {
-		err = l.disk.giveUpHistory(*why)
+	if found := l.diverged.Load(); found != nil && err == nil {
+		err = l.disk.giveUpHistory(found)
 	}
 	l.Close()
 	return err

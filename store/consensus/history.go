@@ -67,14 +67,31 @@ func (l *Log) checkHistory(request any, e *envelope) error {
 		if !own.contradicts(m) {
 			continue
 		}
-		why := fmt.Errorf("the leader at %s has another history at entry %d, and this server had committed up to %d",
+		d := &divergence{leader: leaderPosition(request)}
+		d.why = fmt.Errorf("the leader at %s has another history at entry %d, and this server had committed up to %d",
 			header(request).Addr, m.Index, own.committed.Index)
-		if l.diverged.CompareAndSwap(nil, &why) && l.opt.OnDiverged != nil {
+		if l.diverged.CompareAndSwap(nil, d) && l.opt.OnDiverged != nil {
 			l.opt.OnDiverged()
 		}
 		return errDiverged
 	}
 	return nil
+}
+
+// divergence is the finding of checkHistory.
+type divergence struct {
+	why    error
+	leader Position
+}
+
+// leaderPosition returns how far a log must reach to have all that the sender of a request knows to be committed.
+// With an entry of its term a log has all of earlier terms.
+func leaderPosition(request any) Position {
+	if req, ok := request.(*raft.InstallSnapshotRequest); ok {
+		return Position{req.Term, req.LastLogIndex}
+	}
+	req := request.(*raft.AppendEntriesRequest)
+	return Position{req.Term, req.LeaderCommitIndex}
 }
 
 // reliableMarks lists the entries in a request that must fit every committed entry of a server in
@@ -154,13 +171,13 @@ func (l *Log) DivergedDirs() []string {
 }
 
 // giveUpHistory sets log and snapshots aside after raft has ended. Term and vote stay.
-func (d *storage) giveUpHistory(why error) error {
+func (d *storage) giveUpHistory(found *divergence) error {
 	kept, err := d.moveInto(divergedPrefix, "wal", "snapshots")
 	if err != nil {
-		return fmt.Errorf("%w: the files could not be set aside: %w: move %s away", why, err, d.opt.Dir)
+		return fmt.Errorf("%w: the files could not be set aside: %w: move %s away", found.why, err, d.opt.Dir)
 	}
 	d.opt.Logger.Error("this server's committed writes differ from the leader's: its files were set aside, and the other "+
-		"servers send their data; was an old copy of a data directory put back?", "reason", why, "kept", kept)
-	// Positions of the lost history say nothing about the leader's.
-	return d.restart(func(f *facts) { f.New, f.Others, f.Partner = true, max(f.Others, 1), nil })
+		"servers send their data; was an old copy of a data directory put back?", "reason", found.why, "kept", kept)
+	// Positions of the lost history say nothing about the leader's. That leader may need this server's vote again.
+	return d.restart(func(f *facts) { f.Missing, f.Others, f.Partner = found.leader, max(f.Others, 1), nil })
 }

@@ -39,7 +39,8 @@ func TestHistory_AContradictedServerSetsItsFilesAside(t *testing.T) {
 
 			l, _ = started(t, dir)
 			testutil.Equal(t, l.Refilling() && !l.Empty(), true)
-			wantError(t, newPeer(t, "n3", 6, l).askVote(Position{5, 99}), errNoVote)
+			wantError(t, newPeer(t, "n3", 5, l).askVote(Position{1, 99}), errNoVote)
+			testutil.NoError(t, newPeer(t, "n2", 6, l).askVote(Position{4, 99})) // the quorum may need it
 			theirs := common.grow(7, 2)
 			testutil.NoError(t, newPeer(t, "n2", 7, l).send(nil, 7, theirs...))
 			testutil.Equal(t, l.Refilling(), false)

@@ -264,7 +264,7 @@ func (d *storage) emptied() error {
 	if r.last == snap {
 		return nil
 	}
-	if snap.Before(r.last) {
+	if snap.Before(r.last) && d.missing().Before(r.last) { // during a refill it lacks more than that
 		if err := d.rec.change(func(f *facts) { f.Missing = r.last }); err != nil {
 			return err
 		}

@@ -75,24 +75,35 @@ func (l *Log) noteBlank(id raft.ServerID, err error) {
 // checkRefill refuses candidates that may lack what this server has lost. From a leader it learns
 // how much that is, if it does not know.
 func (l *Log) checkRefill(request any) error {
-	var last Position
-	switch req := request.(type) {
-	case *raft.AppendEntriesRequest:
-		// Heartbeats have no commit index. With an entry of this term the server has all of earlier
-		// terms, and with this index all of this one.
-		if l.disk.unsure() && !isHeartbeat(req) && req.Term >= l.raft.Load().CurrentTerm() {
-			return l.disk.expect(Position{Term: req.Term, Index: req.LeaderCommitIndex})
-		}
-		return nil
-	case *raft.RequestVoteRequest:
-		last = Position{Term: req.LastLogTerm, Index: req.LastLogIndex}
-	case *raft.RequestPreVoteRequest:
-		last = Position{Term: req.LastLogTerm, Index: req.LastLogIndex}
-	default:
+	if !l.disk.lacksEntries() {
 		return nil
 	}
-	if !l.disk.mayLead(string(header(request).ID), last) {
+	switch req := request.(type) {
+	case *raft.AppendEntriesRequest:
+		// Heartbeats have no commit index.
+		if l.disk.unsure() && !isHeartbeat(req) && req.Term >= l.raft.Load().CurrentTerm() {
+			return l.disk.expect(leaderPosition(req))
+		}
+	case *raft.RequestVoteRequest:
+		return l.checkCandidate(&req.RPCHeader, Position{req.LastLogTerm, req.LastLogIndex})
+	case *raft.RequestPreVoteRequest:
+		return l.checkCandidate(&req.RPCHeader, Position{req.LastLogTerm, req.LastLogIndex})
+	case *raft.TimeoutNowRequest:
+		return errRefilling
+	}
+	return nil
+}
+
+// checkCandidate lets a candidate whose log ends at last through to raft. That would refuse one
+// which the refill has not made a voter yet, and uses the ID for nothing else. So it gets that of a voter.
+func (l *Log) checkCandidate(from *raft.RPCHeader, last Position) error {
+	if !l.disk.mayLead(string(from.ID), last) {
 		return errNoVote
+	}
+	for _, s := range l.configuration() {
+		if s.Suffrage == raft.Voter {
+			from.ID = []byte(s.ID)
+		}
 	}
 	return nil
 }

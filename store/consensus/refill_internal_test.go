@@ -67,6 +67,7 @@ func TestRefill_VotesAsTheLostLogWould(t *testing.T) {
 		"the refill is at two voters":          {three, grown, "n2", 9, false},
 		"the other of two lacks the end":       {grown, nil, "n2", 3, true},
 		"the other of two lacks the shrinking": {shrunk, nil, "n2", 9, false},
+		"the refill does not know it yet":      {three, grown, "n3", 10, true},
 		"a removed server":                     {shrunk, nil, "n3", 12, false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -82,6 +83,18 @@ func TestRefill_VotesAsTheLostLogWould(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A leader sends its snapshot again when the response to the entries after it is lost.
+func TestRefill_ASecondSnapshotDoesNotEndIt(t *testing.T) {
+	log := entries{}.configure(1, "n1", "n2", "n3").grow(2, 39)
+	l, _ := started(t, corrupted(t, log, 40))
+	leader := newPeer(t, "n2", 2, l)
+	for range 2 {
+		testutil.NoError(t, leader.install(Position{2, 10}, voters("n1", "n2", "n3")))
+		testutil.NoError(t, leader.send(log[9], 40, log[10:20]...))
+	}
+	wantError(t, newPeer(t, "n3", 3, l).askVote(Position{2, 25}), errNoVote)
 }
 
 // A deposed leader still has the wiped server as a voter, and must not get its acknowledgement.
