@@ -60,10 +60,13 @@ func (l *Log) rewind(request, response any) {
 		again.Term = req.Term
 		*last = raft.Log{Index: req.LastLogIndex, Term: req.LastLogTerm, Type: raft.LogNoop}
 	case *raft.AppendEntriesResponse:
-		if resp.Success || !l.lastEntry(last) || last.Index >= l.raft.Load().LastIndex() {
+		again.Term = request.(*raft.AppendEntriesRequest).Term
+		// A server that has refused the term may lead, and would replicate the stand-in. Its log may grow
+		// meanwhile, so the cache is read first.
+		cached := l.raft.Load().LastIndex()
+		if resp.Success || resp.Term != again.Term || !l.lastEntry(last) || last.Index >= cached {
 			return
 		}
-		again.Term = request.(*raft.AppendEntriesRequest).Term
 	default:
 		return
 	}

@@ -84,3 +84,31 @@ func TestDisk_DropsALogThatASnapshotHasReplaced(t *testing.T) {
 	testutil.NoError(t, err)
 	testutil.Equal(t, first, uint64(21))
 }
+
+// shortLog seems to end one entry early, as the log of a leader does that appends between two reads.
+type shortLog struct{ raft.LogStore }
+
+func (s shortLog) LastIndex() (uint64, error) {
+	last, err := s.LogStore.LastIndex()
+	return last - 1, err
+}
+
+// Its followers would get the stand-in in place of a write.
+func TestRewind_NotAfterARequestOfAnEarlierTerm(t *testing.T) {
+	l, stop := started(t, filled(t, entries{}.configure(1, "n1", "n2", "n3").grow(2, 4), 5))
+	stop()
+	l.disk = open(t, l.opt.Dir)
+	defer l.disk.Close()
+	l.logs, l.requests, l.stopped = shortLog{l.disk}, make(chan raft.RPC), make(chan struct{})
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		l.rewind(&raft.AppendEntriesRequest{Term: 1}, &raft.AppendEntriesResponse{Term: 2})
+	}()
+	select {
+	case rpc := <-l.requests:
+		t.Error("raft was rewound")
+		rpc.Respond(nil, nil)
+	case <-done:
+	}
+}

@@ -96,7 +96,7 @@ func (k *snapshotSink) Close() error {
 	if err := k.s.seal(k.ID()); err != nil {
 		return err
 	}
-	k.s.newest.Store(&k.upTo)
+	k.s.noteNewest(k.upTo)
 	_, r := k.s.disk.rec.now()
 	if k.upTo.Before(r.last) { // the log may have a newer configuration
 		return nil
@@ -106,6 +106,13 @@ func (k *snapshotSink) Close() error {
 	}
 	k.s.disk.reachedTo(k.upTo)
 	return nil
+}
+
+// noteNewest keeps the later position: a slow snapshot of this server may end after one of the leader.
+func (s *snapshots) noteNewest(upTo Position) {
+	for old := s.newest.Load(); old == nil || old.Before(upTo); old = s.newest.Load() {
+		s.newest.CompareAndSwap(old, &upTo)
+	}
 }
 
 func (s *snapshots) metaFile(id string) string { return filepath.Join(s.dir, id, "meta.json") }

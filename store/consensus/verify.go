@@ -121,8 +121,9 @@ func (l *Log) Barrier(limit time.Duration) error {
 	r := l.raft.Load()
 	term := r.CurrentTerm()
 	err := l.wait(r.Barrier(limit))
-	if err == nil {
-		l.barrierTerm.Store(term)
+	// The barrier of a restore may return after that of a later term.
+	for last := l.barrierTerm.Load(); err == nil && last < term; last = l.barrierTerm.Load() {
+		l.barrierTerm.CompareAndSwap(last, term)
 	}
 	return err
 }
