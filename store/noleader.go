@@ -30,7 +30,8 @@ func (s *server) whyStuck() string {
 	}
 	switch {
 	case len(recovered) > 0:
-		return lineage.LeftOut(recovered, []string{s.cfg.NodeName})
+		return lineage.LeftOut(recovered, []string{s.cfg.NodeName}) +
+			". But if that peers.json lists this server, write the same file here and restart"
 	case s.raft.Empty() && len(withData) > 0:
 		return fmt.Sprintf("this server is empty, and waits for a leader to add it. If too few servers are left for one, "+
 			"`berth health` on %s names the command that recovers the cluster with peers.json", slices.Min(withData))
@@ -70,8 +71,8 @@ func (s *server) lostQuorum(alive []member.Server) string {
 	if len(survivors) > 1 {
 		where = "on each server in this list"
 	}
-	return fmt.Sprintf("the cluster's data is gone from %s, and the other servers are no quorum. To go on with their data, "+
-		"run %s: echo %s >%s && systemctl restart berth", strings.Join(lost, ", "), where,
+	return fmt.Sprintf("the cluster's data is gone from %s, or another peers.json was used there, and the other servers "+
+		"are no quorum. To go on with their data, run %s: echo %s >%s && systemctl restart berth", strings.Join(lost, ", "), where,
 		plain.Shell(string(list)), plain.Shell(s.dir.join("raft", "peers.json")))
 }
 

@@ -61,7 +61,7 @@ func (l *Log) fork(rc *raft.Config, conf raft.Configuration) error {
 	}
 	// A recovery empties the log. If it is still empty, the operator corrects the last attempt.
 	again := lastIndex == 0
-	if kept, all := l.disk.votersIn(conf); before != "" && kept < all && (again || kept <= all/2) {
+	if before != "" && l.disk.losesVoter(conf) {
 		var ids []string
 		for _, s := range conf.Servers {
 			ids = append(ids, string(s.ID))
@@ -76,19 +76,12 @@ func (l *Log) fork(rc *raft.Config, conf raft.Configuration) error {
 	return nil
 }
 
-// votersIn counts the voters that the files had at the start, and how many of them vote in conf too.
-// While most of them do, the others cannot elect a leader of their own.
-func (d *storage) votersIn(conf raft.Configuration) (kept, all int) {
-	for _, s := range d.opened {
-		if s.Suffrage != raft.Voter {
-			continue
-		}
-		all++
-		if slices.ContainsFunc(conf.Servers, func(c raft.Server) bool { return c.ID == s.ID && c.Suffrage == raft.Voter }) {
-			kept++
-		}
-	}
-	return kept, all
+// losesVoter reports whether conf lacks a voter that the files had at the start.
+func (d *storage) losesVoter(conf raft.Configuration) bool {
+	return slices.ContainsFunc(d.opened, func(old raft.Server) bool {
+		stays := func(s raft.Server) bool { return s.ID == old.ID && s.Suffrage == raft.Voter }
+		return old.Suffrage == raft.Voter && !slices.ContainsFunc(conf.Servers, stays)
+	})
 }
 
 // readPeers reads the format of raft.ReadConfigJSON, which takes no byte order mark.

@@ -60,12 +60,14 @@ func recovered(t *testing.T, dir string, ids ...string) string {
 	return l.ClusterID()
 }
 
-func TestRecover_ChangesTheClusterIDIfTheOthersCouldGoOn(t *testing.T) {
+func TestRecover_ChangesTheClusterIDIfAVoterIsLeftOut(t *testing.T) {
 	five := func() string { return filled(t, entries{}.configure(1, "n1", "n2", "n3", "n4", "n5").grow(1, 2), 3) }
-	testutil.Equal(t, recovered(t, five(), "n1", "n2", "n3"), "CLUSTER")
+	testutil.Equal(t, recovered(t, five(), "n1", "n2", "n3", "n4", "n5"), "CLUSTER")
+	testutil.Equal(t, recovered(t, five(), "n1", "n2", "n3", "n4") != "CLUSTER", true)
 	want := recovered(t, five(), "n1", "n2")
 	testutil.Equal(t, want, "CLUSTER.1.fe05e350")
-	testutil.Equal(t, recovered(t, five(), "n2", "n1"), want)
+	lagging := filled(t, entries{}.configure(1, "n1", "n2", "n3"), 1)
+	testutil.Equal(t, recovered(t, lagging, "n2", "n1"), want)
 
 	dir := five()
 	testutil.Equal(t, recovered(t, dir, "n1", "typo") != want, true)
