@@ -24,9 +24,12 @@ func (d *storage) check() error {
 	if err != nil {
 		return err
 	}
+	if _, r := d.rec.now(); last < snap.Index && r.last.Index > snap.Index { // corruption has hidden the rest of a segment
+		return d.gap(snap.Index+1, fmt.Errorf("the log ends at %d, but %d entries had been written", last, r.last.Index))
+	}
 	if last > 0 && d.superseded(snap, first, last) {
 		// A crash came between the writing of a snapshot and the removal of the log before it.
-		if err := d.DeleteRange(first, last); err != nil {
+		if err := d.dropLog(); err != nil {
 			return fmt.Errorf("remove the log before snapshot %d: %w", snap.Index, err)
 		}
 		first, last = 0, 0
@@ -52,6 +55,17 @@ func (d *storage) check() error {
 			"file", bad.File, "damage", bad.Why, "kept", kept, "err", err)
 	}
 	return nil
+}
+
+// dropLog removes all entries. DeleteRange would keep a log that corruption has cut before its first entry.
+func (d *storage) dropLog() error {
+	if err := d.emptied(); err != nil {
+		return err
+	}
+	if err := errors.Join(d.w.Close(), d.rec.change(func(f *facts) { f.Log.Segments = nil })); err != nil {
+		return err
+	}
+	return d.openLog() // which deletes the files that are not listed
 }
 
 // readLog checks all entries. It returns the position of the last one and the newest list of servers.

@@ -323,3 +323,41 @@ func TestDisk_TheNewestConfigurationCounts(t *testing.T) {
 	f, _ := d.rec.now()
 	testutil.Equal(t, f.Others, 2)
 }
+
+// Corruption early in a segment hides all later entries, so the log seems to end before the snapshot.
+func TestDisk_CorruptionBeforeTheSnapshot(t *testing.T) {
+	for _, compacted := range []bool{false, true} {
+		for _, c := range []raft.Configuration{servers("n1"), servers("n1", "n2", "n3")} {
+			dir := t.TempDir()
+			d := open(t, dir)
+			testutil.NoError(t, d.complete())
+			put(t, d, 1, 40, "entry")
+			snapshot(t, d, 40, 1, c, "state")
+			put(t, d, 41, 50, "entry")
+			if compacted {
+				testutil.NoError(t, d.DeleteRange(1, 30))
+			}
+			testutil.NoError(t, d.Close())
+			names, _ := filepath.Glob(filepath.Join(dir, "wal", "*.wal"))
+			b, err := os.ReadFile(names[0])
+			testutil.NoError(t, err)
+			at := strings.Index(string(b), "entry 10")
+			clear(b[at : at+200])
+			testutil.NoError(t, os.WriteFile(names[0], b, 0o600))
+
+			want := Position{1, 50}
+			if len(c.Servers) == 1 {
+				refused(t, dir, "log entry 41", acceptLoss)
+				testutil.NoError(t, os.WriteFile(filepath.Join(dir, acceptLoss), nil, 0o600))
+				want = Position{}
+			}
+			d = open(t, dir)
+			testutil.Equal(t, d.missing(), want)
+			last, err := d.LastIndex()
+			testutil.NoError(t, err)
+			testutil.Equal(t, last, uint64(0))
+			put(t, d, 41, 42, "again")
+			testutil.NoError(t, d.Close())
+		}
+	}
+}
