@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"berth/internal/backoff"
+	"berth/internal/disk"
 	"berth/internal/enroll"
 
 	"golang.org/x/sys/unix"
@@ -20,10 +22,8 @@ const adminSocket = enroll.AdminSocket
 
 // serveAdmin answers at the admin socket until ctx ends. Without the socket the agent runs on.
 func (d *daemon) serveAdmin(ctx context.Context) error {
-	l, err := d.listenForOwners(adminSocket)
-	if err != nil {
-		d.log.Warn("the admin socket cannot be opened, `berth acl reset` does not work on this host", "err", err)
-		<-ctx.Done()
+	l := d.awaitSocket(ctx, adminSocket, "the admin socket cannot be opened, `berth acl reset` does not work on this host")
+	if l == nil {
 		return nil
 	}
 	s := &http.Server{Handler: d.adminHandler(), ReadHeaderTimeout: 5 * time.Second}
@@ -34,10 +34,28 @@ func (d *daemon) serveAdmin(ctx context.Context) error {
 	return nil
 }
 
+// awaitSocket opens a socket as soon as the disk can be written. It warns once, and returns nil when ctx has ended.
+func (d *daemon) awaitSocket(ctx context.Context, name, warning string) net.Listener {
+	l, err := d.listenForOwners(name)
+	if err != nil {
+		d.log.Warn(warning, "err", err)
+	}
+	for disk.Full(err) && backoff.Sleep(ctx, time.Second) == nil {
+		l, err = d.listenForOwners(name)
+	}
+	if err != nil {
+		<-ctx.Done()
+	}
+	return l
+}
+
 // listenForOwners opens a socket in the data directory for root and this process's user.
 func (d *daemon) listenForOwners(name string) (net.Listener, error) {
 	file := filepath.Join(d.cfg.Node.DataDir, name)
-	_ = os.Remove(file) // of an earlier run: the data directory is locked, so that no other agent has it
+	// It is of an earlier run: the data directory is locked, so that no other agent has it.
+	if err := os.Remove(file); disk.Full(err) {
+		return nil, err
+	}
 	l, err := net.Listen("unix", file)
 	if err != nil {
 		return nil, err

@@ -94,10 +94,8 @@ func (d *daemon) serveCLI(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	keeper.Go(func() { d.cli.keep(ctx, d.store) })
-	l, err := d.listenForOwners(enroll.CLISocket)
-	if err != nil {
-		d.log.Warn("the socket for root's commands cannot be opened, so they need a token", "err", err)
-		<-ctx.Done()
+	l := d.awaitSocket(ctx, enroll.CLISocket, "the socket for root's commands cannot be opened, so they need a token")
+	if l == nil {
 		return nil
 	}
 	api := d.api.Handler()

@@ -307,6 +307,9 @@ type Progress struct {
 // Progress returns how far this server's log reaches.
 func (l *Log) Progress() Progress {
 	p := Progress{LastContact: l.LastContact()}
+	if p.LastContact > 0 && (l.disk.failing() || l.ReadOnly()) { // heartbeats go on, but a quorum cannot count on it
+		p.LastContact = -1
+	}
 	if r := l.raft.Load(); r != nil {
 		p.LastIndex = r.LastIndex()
 		p.LastTerm, _ = strconv.ParseUint(r.Stats()["last_log_term"], 10, 64) // always a number

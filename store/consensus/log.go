@@ -101,6 +101,16 @@ func (d *storage) reopen() error {
 	return nil
 }
 
+// failing reports whether the last write to the log has failed.
+func (d *storage) failing() bool {
+	if d == nil {
+		return false
+	}
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	return d.failed
+}
+
 // appendFailed hides the entries from first on, until reopen has removed them.
 func (d *storage) appendFailed(first uint64) {
 	d.mu.Lock()

@@ -54,7 +54,7 @@ func TestStuck_ServerOnAReadOnlyDisk_AnswersFromItsFiles(t *testing.T) {
 			beside(t)
 			c := newCluster(t, options{servers: servers, stopped: true, configure: func(h *host) {
 				h.set(map[string]any{
-					"raft_snapshot_threshold": 20, "raft_snapshot_interval": "200ms",
+					"acl": map[string]any{"root_cli": true}, "raft_snapshot_threshold": 20, "raft_snapshot_interval": "200ms",
 					"raft_logstore": map[string]any{"wal": map[string]any{"segment_size_mb": 1}},
 				})
 			}})
@@ -87,12 +87,17 @@ func TestStuck_ServerOnAReadOnlyDisk_AnswersFromItsFiles(t *testing.T) {
 			}
 
 			c.Heal()
+			if servers > 1 {
+				c.eventually(patience(30*time.Second), func() error { return c.servers[1].memberIs(h.name, memberAlive) })
+				c.says(c.servers[1], "operator autopilot state", true, "Failure Tolerance: 0")
+			}
 			for _, pid := range []int{os.Getpid(), h.pid()} {
 				command(t, "nsenter", "-m", "-t", fmt.Sprint(pid), "mount", "-o", "remount,rw", h.dataDir())
 			}
 			c.eventually(patience(20*time.Second), func() error { return h.put("/v1/kv/app/30", "x") })
 			c.eventually(patience(30*time.Second), func() error { _, err := h.get("/v1/kv/app/30?stale"); return err })
 			c.isOne(31)
+			c.says(h, "members -http-addr unix://"+filepath.Join(h.dataDir(), "cli.sock"), true, h.name)
 		})
 	}
 }
