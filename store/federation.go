@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net"
 	"net/http"
 	"slices"
+	"sync"
 
 	"berth"
 	"berth/internal/backoff"
@@ -69,21 +71,21 @@ func (d datacenter) usable(pinned string) datacenter {
 }
 
 // replaced says so if only another cluster than the pinned one runs under the name; else it is "".
-func (d datacenter) replaced(pinned string) string {
+func (d datacenter) replaced(pinned, own string) string {
 	ids := d.alive().clusters()
 	if pinned == "" || len(ids) == 0 || slices.Contains(ids, pinned) {
 		return ""
 	}
-	return fmt.Sprintf("datacenter %s is another cluster than before: its ID is %.8s, not %.8s, so it gets no requests, and no "+
-		"ACLs are copied from it. If all its servers were lost, restore its backup there, then run here: "+
-		"berth operator federation accept %s", d[0].Datacenter, ids[0], pinned, plain.Shell(d[0].Datacenter))
+	return fmt.Sprintf("%s does not use datacenter %s: that is now cluster %.8s, not %.8s. If all its servers were lost, "+
+		"restore its backup there, then run in %[1]s: berth operator federation accept %[5]s",
+		own, d[0].Datacenter, ids[0], pinned, plain.Shell(d[0].Datacenter))
 }
 
 // replacedDatacenters lists a problem for each datacenter that waits for an operator.
 func (s *server) replacedDatacenters() (problems []string) {
 	all := s.federation()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if text := all[name].replaced(s.state().Read().Pinned(name)); text != "" && name != s.cfg.Datacenter {
+		if text := all[name].replaced(s.state().Read().Pinned(name), s.cfg.Datacenter); text != "" && name != s.cfg.Datacenter {
 			problems = append(problems, text)
 		}
 	}
@@ -150,9 +152,10 @@ func (s *Store) AcceptDatacenter(ctx context.Context, name string) (clusterID st
 	if !ok || !srv.leads() {
 		return "", berth.ErrNotLeader
 	}
-	switch ids := s.federation()[name].alive().clusters(); {
-	case name == s.cfg.Datacenter:
+	if name == s.cfg.Datacenter {
 		return "", berth.Invalid(name + " is this datacenter: run the command in each of the others")
+	}
+	switch ids := srv.visit(ctx, s.federation()[name]).clusters(); {
 	case len(ids) == 0:
 		return "", berth.Invalid(fmt.Sprintf("datacenter %q has no living cluster: see `berth members -wan`", name))
 	case len(ids) > 1:
@@ -165,6 +168,28 @@ func (s *Store) AcceptDatacenter(ctx context.Context, name string) (clusterID st
 	}
 	s.log.Warn("an operator has accepted the cluster of another datacenter", "datacenter", name, "cluster_id", clusterID)
 	return clusterID, nil
+}
+
+// visit asks the servers of a datacenter for their cluster. Gossip takes
+// a minute to notice a new server at an old address, so visit also joins each one.
+func (s *server) visit(ctx context.Context, dc datacenter) datacenter {
+	now := make(datacenter, len(dc))
+	var asking sync.WaitGroup
+	for i, srv := range dc {
+		asking.Go(func() {
+			theirs, err := remote{router: s.router, addr: srv.Addr}.lineage(ctx)
+			if err != nil {
+				return
+			}
+			now[i].Cluster = theirs.Cluster
+			host, _, _ := net.SplitHostPort(srv.Addr) // gossip has made it
+			for range 2 {                             // the first exchange makes it refute its former tags, and the second brings the new ones
+				_, _ = s.wan.Join(ctx, []string{joinHostPort(host, srv.WANPort)}) // else gossip does
+			}
+		})
+	}
+	asking.Wait()
+	return now
 }
 
 // addressed names the cluster that p is taken for. Gossip needs a while to notice that it is another.

@@ -20,7 +20,7 @@ func (r *router) tryDatacenter(name string, try func(to remote) error) error {
 	if len(dc) == 0 {
 		return berth.ErrNoPath
 	}
-	if text := dc.replaced(pinned); text != "" {
+	if text := dc.replaced(pinned, r.cfg.Datacenter); text != "" {
 		return fmt.Errorf("%w: %s", berth.ErrRemoteUnreachable, text)
 	}
 	var up []string

@@ -67,6 +67,11 @@ func replacePrimary(t *testing.T, release string) {
 		t.Errorf("a request has reached the empty cluster: %v", err)
 	}
 
+	// It is lost once more, and accepted before gossip can have noticed.
+	primary.Kill()
+	testutil.NoError(t, primary.WipeData())
+	primary.set(map[string]any{"retry_join_wan": []string{}})
+	primary.Start()
 	c.says(primary, "snapshot restore "+backup, true)
 	c.says(secondary, "operator federation accept dc3", false, "no living cluster")
 	c.says(secondary, "operator federation accept dc1", true, "is now cluster")
