@@ -80,23 +80,12 @@ func (h *homeChooser) awaitExpected(servers []member.Server, now time.Time) {
 	}
 }
 
-// followRecovery moves to the cluster that peers.json has made of the own one, unless most servers
-// of the own one still run.
+// followRecovery moves to the cluster that an operator has made of the own one with peers.json.
 func (h *homeChooser) followRecovery(servers []member.Server) {
-	recovered, running, all := "", 0, 0
 	for _, srv := range servers {
-		own, successor := srv.Cluster == h.own, lineage.Supersedes(srv.Cluster, h.own)
-		if srv.Status == berth.MemberLeft || !own && !successor {
-			continue
+		if srv.Status == berth.MemberAlive && lineage.Supersedes(srv.Cluster, h.own) {
+			h.own = srv.Cluster
 		}
-		if all++; srv.Status == berth.MemberAlive && own {
-			running++
-		} else if srv.Status == berth.MemberAlive {
-			recovered = srv.Cluster
-		}
-	}
-	if recovered != "" && running <= all/2 {
-		h.own = recovered
 	}
 }
 

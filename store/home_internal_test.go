@@ -16,17 +16,17 @@ func TestHomeChooser(t *testing.T) {
 	// A step is "SERVERS>CHOICE". A letter is a server of that cluster, failed if in lower case;
 	// "-" has no cluster ID, and R was recovered from A. Steps are 40 s apart.
 	for name, steps := range map[string]string{
-		"stays with its own":             "A>A ABB>A",
-		"a new one takes the largest":    "ABB>B",
-		"its server joins the other":     "A>A AB>A -B> BB>B",
-		"its cluster is rebuilt":         "A>A AB>A aB>B B>B",
-		"returns to its own":             "A>A aB>B AB>A",
-		"never takes a rival":            "A>A AB>A AB>A aB>A aB>A B>B",
-		"follows a recovery":             "AAA>A aaR>R AAR>R AAr>R",
-		"a new one takes the recovery":   "AAR>R",
-		"its quorum outlives a recovery": "AAA>A AAR>A",
-		"the recovery is given up":       "AAA>A aaR>R AA->A",
-		"a stray beside old servers":     "--B> AAB>A",
+		"stays with its own":           "A>A ABB>A",
+		"a new one takes the largest":  "ABB>B",
+		"its server joins the other":   "A>A AB>A -B> BB>B",
+		"its cluster is rebuilt":       "A>A AB>A aB>B B>B",
+		"returns to its own":           "A>A aB>B AB>A",
+		"never takes a rival":          "A>A AB>A AB>A aB>A aB>A B>B",
+		"follows a recovery":           "AAA>A aaR>R AAR>R AAr>R",
+		"a new one takes the recovery": "AAR>R",
+		"the old half is seen first":   "A>A AA>A AAR>R",
+		"the recovery is given up":     "AAA>A aaR>R AA->A",
+		"a stray beside old servers":   "--B> AAB>A",
 	} {
 		h := homeChooser{seen: map[string]time.Time{}, rivals: map[string]bool{}}
 		for i, step := range strings.Fields(steps) {

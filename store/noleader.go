@@ -36,9 +36,10 @@ func (s *server) whyStuck() string {
 		return fmt.Sprintf("this server is empty, and waits for a leader to add it. If too few servers are left for one, "+
 			"`berth health` on %s names the command that recovers the cluster with peers.json", slices.Min(withData))
 	case s.first.awaitsInit():
-		return "this server has lost its data, and waits for its cluster. If other servers are left, start them, or run " +
-			"the line of `berth join-token create` there with -server here. If it was the only one, `berth init` " +
-			"starts an empty cluster, into which you can restore a backup"
+		return "this server has lost its data, and waits for its cluster. If other servers are left, start them. If " +
+			"they run, as after a key rotation, run `berth init -join TOKEN -server` here, with a token from " +
+			"`berth join-token create` there. If it was the only one, `berth init` starts an empty cluster, into " +
+			"which you can restore a backup"
 	case s.raft.Refilling():
 		return "this server's raft files were set aside, and it waits for a leader to refill it: start the other servers. " +
 			`If they are corrupt too, see "A file is corrupt" in docs/operations.md`

@@ -54,8 +54,8 @@ func fork(self Server, others []Server) string {
 // LeftOut says what to do with servers that have returned after a recovery without them.
 func LeftOut(recovered, leftOut []string) string {
 	return fmt.Sprintf("cluster conflict: the cluster was recovered by peers.json on %s, and the old data on %s stays apart. "+
-		"On %[2]s save what you need (`berth kv export -stale`), and stop berth. When all are stopped, move the directory "+
-		"raft out of each data_dir, and start them", strings.Join(recovered, ", "), strings.Join(leftOut, ", "))
+		"On every server that was left out, save what you need (`berth kv export -stale`) and stop berth. Then move the "+
+		"directory raft out of each data_dir, and start them", strings.Join(recovered, ", "), strings.Join(leftOut, ", "))
 }
 
 func conflict(self Server, others []Server) string {
