@@ -55,7 +55,7 @@ func (b *bootstrap) patience(ctx context.Context) time.Duration {
 	switch {
 	case b.gaveWay(), len(b.cfg.Join.LAN) > 0 && !b.lan.OnlySelf(ctx, b.cfg.Join.LAN):
 		return loneBootstrapWait
-	case b.dir.path != "" && !b.isolated && !addr.IsLoopback():
+	case b.dir.path != "" && !b.isolated && (b.lan.Encrypted() || !addr.IsLoopback()): // it may have had peers
 		return callWait
 	}
 	return 0
