@@ -104,7 +104,9 @@ func (k *snapshotSink) Close() error {
 	if err := k.s.disk.configured(k.conf, k.upTo); err != nil {
 		return err
 	}
-	k.s.disk.reachedTo(k.upTo)
+	if r.last.Before(k.upTo) { // never for this server's own, while its log may grow
+		k.s.disk.reachedTo(k.upTo)
+	}
 	return nil
 }
 
