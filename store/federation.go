@@ -85,7 +85,8 @@ func (d datacenter) replaced(pinned, own string) string {
 func (s *server) replacedDatacenters() (problems []string) {
 	all := s.federation()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if text := all[name].replaced(s.state().Read().Pinned(name), s.cfg.Datacenter); text != "" && name != s.cfg.Datacenter {
+		text := all[name].replaced(s.state().Read().Pinned(name), s.cfg.Datacenter)
+		if text != "" && name != s.cfg.Datacenter {
 			problems = append(problems, text)
 		}
 	}
@@ -183,7 +184,8 @@ func (s *server) visit(ctx context.Context, dc datacenter) datacenter {
 			}
 			now[i].Cluster = theirs.Cluster
 			host, _, _ := net.SplitHostPort(srv.Addr) // gossip has made it
-			for range 2 {                             // the first exchange makes it refute its former tags, and the second brings the new ones
+			// The first exchange makes it refute its former tags, and the second brings the new ones.
+			for range 2 {
 				_, _ = s.wan.Join(ctx, []string{joinHostPort(host, srv.WANPort)}) // else gossip does
 			}
 		})
@@ -212,7 +214,8 @@ func (s *server) refusedNamesake(w http.ResponseWriter, r *http.Request) bool {
 // confirmPinned asks a server which cluster it is. Releases up to 0.2.0 ignore headerCluster.
 func (p remote) confirmPinned(ctx context.Context) error {
 	older := slices.ContainsFunc(member.Servers(p.Members(true)), func(srv member.Server) bool {
-		return srv.Addr == p.addr && understands(srv.Features, featureClusterID) && !understands(srv.Features, featureRecipient)
+		return srv.Addr == p.addr && understands(srv.Features, featureClusterID) &&
+			!understands(srv.Features, featureRecipient)
 	})
 	if p.pinned == "" || !older {
 		return nil

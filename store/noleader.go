@@ -41,8 +41,8 @@ func (s *server) whyStuck() string {
 			"`berth join-token create` there. If it was the only one, `berth init` starts an empty cluster, into " +
 			"which you can restore a backup"
 	case s.raft.Refilling():
-		return "this server's raft files were set aside, and it waits for a leader to refill it: start the other servers. " +
-			`If they are corrupt too, see "A file is corrupt" in docs/operations.md`
+		return "this server's raft files were set aside, and it waits for a leader to refill it: " +
+			`start the other servers. If they are corrupt too, see "A file is corrupt" in docs/operations.md`
 	}
 	return s.lostQuorum(others)
 }
@@ -73,8 +73,8 @@ func (s *server) lostQuorum(alive []member.Server) string {
 		where = "on each server in this list"
 	}
 	return fmt.Sprintf("the cluster's data is gone from %s, or another peers.json was used there, and the other servers "+
-		"are no quorum. To go on with their data, run %s: echo %s >%s && systemctl restart berth", strings.Join(lost, ", "), where,
-		plain.Shell(string(list)), plain.Shell(s.dir.join("raft", "peers.json")))
+		"are no quorum. To go on with their data, run %s: echo %s >%s && systemctl restart berth",
+		strings.Join(lost, ", "), where, plain.Shell(string(list)), plain.Shell(s.dir.join("raft", "peers.json")))
 }
 
 // peerEntry is an entry of peers.json.
