@@ -97,7 +97,10 @@ func (p *Pool) retireFormerNames(ctx context.Context, s *serf.Serf) {
 		if backoff.Sleep(ctx, spread) != nil {
 			return
 		}
+		// The update reads serf's tags, which have no lock of their own.
+		p.tagging.Lock()
 		_ = s.Memberlist().UpdateNode(spread) // it goes on spreading after the timeout
+		p.tagging.Unlock()
 	}
 }
 
