@@ -8,6 +8,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"os"
+	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -69,7 +71,7 @@ func (h *host) JumpClock(by time.Duration) error {
 	jump := []byte{0xe9, 0, 0, 0, 0}
 	binary.LittleEndian.PutUint32(jump[1:], uint32(int32(int64(stub)-int64(entry)-5)))
 
-	_ = syscall.Kill(pid, syscall.SIGSTOP)
+	stopOutside(pid, base+entry, base+entry+uint64(len(jump)))
 	defer syscall.Kill(pid, syscall.SIGCONT)
 	mem, err := os.OpenFile(fmt.Sprintf("/proc/%d/mem", pid), os.O_RDWR, 0)
 	if err != nil {
@@ -83,6 +85,31 @@ func (h *host) JumpClock(by time.Duration) error {
 		return fmt.Errorf("write to the vDSO: %w", err)
 	}
 	return nil
+}
+
+// stopOutside stops a process while none of its threads is between two addresses. One that went on in
+// the middle of a replaced instruction would crash.
+func stopOutside(pid int, from, to uint64) {
+	for range 500 {
+		_ = syscall.Kill(pid, syscall.SIGSTOP)
+		time.Sleep(2 * time.Millisecond)
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/syscall", pid))
+		running, inside := false, false
+		for _, file := range threads {
+			text, _ := os.ReadFile(file) // "running", or numbers that end with the program counter
+			fields := strings.Fields(string(text))
+			if len(fields) > 0 {
+				pc, err := strconv.ParseUint(fields[len(fields)-1], 0, 64)
+				running, inside = running || err != nil, inside || from < pc && pc < to
+			}
+		}
+		if inside {
+			_ = syscall.Kill(pid, syscall.SIGCONT)
+			time.Sleep(2 * time.Millisecond)
+		} else if !running {
+			return
+		}
+	}
 }
 
 // vdso gives the address and the bytes of a process's vDSO.
