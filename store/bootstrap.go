@@ -25,7 +25,7 @@ type bootstrap struct {
 	promise
 	told    sync.Once             // that there is a cluster already
 	callers *signal.Queue[string] // server ports from which raft requests came
-	heard   atomic.Bool           // a raft request came since the start
+	heard   atomic.Bool           // a raft request came since bootstrapAlone last looked
 }
 
 // run writes raft's first configuration once the expected servers have met. It ends

@@ -27,7 +27,7 @@ type Config struct {
 
 	Server   bool `key:"server" flag:"server" doc:"run as a raft server"`
 	NonVoter bool `key:"read_replica" flag:"read-replica" doc:"run as a non-voting server"`
-	// BootstrapExpect of 1 elects this server at once.
+	// BootstrapExpect of 1 lets this server start a cluster alone, unless an existing one takes it first.
 	BootstrapExpect int `key:"bootstrap_expect" flag:"bootstrap-expect" doc:"servers to wait for before the first election"`
 	// SetUpByInit keeps an empty server with BootstrapExpect 1 from starting a cluster, unless `berth init` has asked for one.
 	SetUpByInit bool

@@ -132,7 +132,7 @@ func (s *server) pinPrimary(ctx context.Context) error {
 		return nil
 	}
 	return s.tryDatacenter(name, func(to remote) error {
-		theirs, err := to.lineage(ctx)
+		theirs, err := s.lineageAt(ctx, to.addr)
 		switch {
 		case err != nil || theirs.Empty:
 			return errRetry
@@ -178,7 +178,7 @@ func (s *server) visit(ctx context.Context, dc datacenter) datacenter {
 	var asking sync.WaitGroup
 	for i, srv := range dc {
 		asking.Go(func() {
-			theirs, err := remote{router: s.router, addr: srv.Addr}.lineage(ctx)
+			theirs, err := s.lineageAt(ctx, srv.Addr)
 			if err != nil {
 				return
 			}
@@ -220,13 +220,8 @@ func (p remote) confirmPinned(ctx context.Context) error {
 	if p.pinned == "" || !older {
 		return nil
 	}
-	if theirs, err := p.lineage(ctx); err != nil || lineage.Origin(theirs.Cluster) != p.pinned {
+	if theirs, err := p.lineageAt(ctx, p.addr); err != nil || lineage.Origin(theirs.Cluster) != p.pinned {
 		return errRetry
 	}
 	return nil
-}
-
-func (p remote) lineage(ctx context.Context) (theirs lineage.Server, err error) {
-	err = p.callJSON(ctx, http.MethodGet, p.addr, pathLineage, nil, &theirs, lineageTimeout)
-	return theirs, err
 }

@@ -97,13 +97,18 @@ func (s *server) lineages(ctx context.Context, servers []member.Server) []lineag
 	return slices.DeleteFunc(out, func(l lineage.Server) bool { return l.ID == "" })
 }
 
+// lineageAt asks whichever server is at an address for its raft history.
+func (c *cluster) lineageAt(ctx context.Context, addr string) (out lineage.Server, err error) {
+	err = c.callJSON(ctx, http.MethodGet, addr, pathLineage, nil, &out, lineageTimeout)
+	return out, err
+}
+
 func (s *server) askLineage(ctx context.Context, srv member.Server) (out lineage.Server, err error) {
+	if understands(srv.Features, featureClusterID) {
+		return s.lineageAt(ctx, srv.Addr)
+	}
 	get := func(path string, into any) error {
 		return s.callJSON(ctx, http.MethodGet, srv.Addr, path, nil, into, lineageTimeout)
-	}
-	if understands(srv.Features, featureClusterID) {
-		err = get(pathLineage, &out)
-		return out, err
 	}
 	out = lineage.Server{Name: srv.Name, ID: srv.ID, Addr: srv.Addr, Legacy: true}
 	var progress serverStatus
