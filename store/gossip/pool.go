@@ -194,7 +194,9 @@ func (p *Pool) dispatch(ctx context.Context) {
 		defer t.Stop()
 		save = t.C
 	}
+	var returns returning
 	for {
+		var members []berth.Member
 		select {
 		case <-ctx.Done():
 			return
@@ -202,8 +204,9 @@ func (p *Pool) dispatch(ctx context.Context) {
 			p.saveKeyring()
 		case name := <-p.remarks.suspects:
 			go p.tellSuspect(ctx, name) // not awaited, like memberlist's own exchanges: it may hang for 10 s
+		case <-returns.due:
+			members = returns.nowAlive(p.Members())
 		case e := <-p.events:
-			var members []berth.Member
 			for more := true; more; {
 				members = p.handle(e, members)
 				select {
@@ -212,9 +215,10 @@ func (p *Pool) dispatch(ctx context.Context) {
 					more = false
 				}
 			}
-			if len(members) > 0 && p.cfg.OnMembers != nil {
-				p.cfg.OnMembers(members)
-			}
+			returns.note(members...)
+		}
+		if len(members) > 0 && p.cfg.OnMembers != nil {
+			p.cfg.OnMembers(members)
 		}
 	}
 }
