@@ -22,6 +22,7 @@ type suite struct {
 	passed  int                 // top-level tests
 	failed  []string            // top-level tests
 	skipped map[string][]string // tests, by reason
+	causes  []string            // the first lines of each failed test or subtest
 
 	progress io.Writer                   // gets a line for each package that has passed
 	log      strings.Builder             // plain lines, and the output of what has failed
@@ -109,9 +110,19 @@ func (s *suite) add(e event) {
 		if topLevel {
 			s.failed = append(s.failed, e.Test)
 		}
+		if e.Test != "" {
+			s.causes = append(s.causes, e.Test+":\n"+firstLines(output.String()))
+		}
 		s.log.WriteString(output.String())
 		delete(s.running, key)
 	}
+}
+
+// firstLines cuts a test's output before the logs of its processes, which can be long.
+func firstLines(output string) string {
+	const maxLines = 8
+	lines := slices.Collect(strings.Lines(output))
+	return strings.Join(lines[:min(len(lines), maxLines)], "")
 }
 
 // failureLog includes the output of tests without a result: a timeout or a panic has ended them.

@@ -67,6 +67,7 @@ func TestRunAll(t *testing.T) {
 		}},
 		{t.Context(), "bad dies typo", "", false, []string{
 			`got 1, want 2`, `last words`, `undefined: missing`,
+			`\nFailed:\n  TestFails/sub:\n +a_test.go:\d+: got 1, want 2\n`,
 			`FAILED +make bad .* 1 passed, failed: TestFails\n`, `FAIL: bad, dies, typo\n$`,
 		}},
 		{t.Context(), "", "script", false, []string{`the script complains`, `FAIL: script\n`}},

@@ -10,9 +10,10 @@ import (
 	"time"
 )
 
-// summarize prints the skipped tests and then a line for each suite. It reports whether all passed.
+// summarize prints the skipped tests, the failed ones, and then a line for each suite. It reports whether all passed.
 func summarize(w io.Writer, suites []*suite) bool {
 	printSkipped(w, suites)
+	printCauses(w, suites)
 	fmt.Fprintln(w, "\nSummary:")
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	var broken []string
@@ -50,6 +51,21 @@ func (s *suite) counts() string {
 		counts = append(counts, "failed: "+strings.Join(s.failed, " "))
 	}
 	return strings.Join(counts, ", ")
+}
+
+// printCauses repeats how the first tests failed, since CI may keep only the end of the output.
+func printCauses(w io.Writer, suites []*suite) {
+	const maxTests = 5
+	var causes []string
+	for _, s := range suites {
+		causes = append(causes, s.causes...)
+	}
+	if len(causes) > 0 {
+		fmt.Fprintln(w, "\nFailed:")
+	}
+	for _, cause := range causes[:min(len(causes), maxTests)] {
+		fmt.Fprint(w, "  ", cause)
+	}
 }
 
 func printSkipped(w io.Writer, suites []*suite) {
