@@ -15,6 +15,10 @@ type Asker struct {
 // container's own address.
 const PublishedTag = "published"
 
+// OverlayTag is the key in TaggedAddresses that repeats the registered address if that is in an overlay network, which
+// only the network's own containers reach.
+const OverlayTag = "overlay"
+
 const networkTag = "network-"
 
 // NetworkTag is the key in TaggedAddresses of the container's own address in a Docker network.
@@ -26,7 +30,18 @@ type Way struct {
 	Shared  bool // in a Docker network that both are in
 	Blocked bool // not at all: Docker keeps the networks of the two apart
 	NoPort  bool // the address alone is of no use, because clients cannot know the port that Docker has chosen
+
+	Withheld Withheld // why the asker must not get the address, even if there is no other; "": it may
 }
+
+// Withheld is a reason not to give an instance's address to a client. It completes "The address ...".
+type Withheld string
+
+// The reasons of Way.Withheld.
+const (
+	WithheldOverlay   Withheld = "is in an overlay network that the client is not in"
+	WithheldAmbiguous Withheld = "is in another host's Docker network, and a network of this host has the same range"
+)
 
 // Way returns how the asker reaches an instance: in a network that both are in, else at the published port, else as
 // registered. portKnown says that the asker uses Way.Port, as with SRV records. Otherwise the asker uses the port on which
@@ -51,13 +66,20 @@ func (a Asker) Way(s *ServiceInstance, portKnown bool) Way {
 		w.ServiceAddress = published
 		return w
 	}
+	if _, ok := s.TaggedAddresses[OverlayTag]; ok {
+		w.Withheld = WithheldOverlay
+	}
 	w.Blocked = internal && a.Networks != "" && a.Node == s.Node
 	w.NoPort = !portKnown && s.Port != port
 	return w
 }
 
-// Reachable leaves out what the asker cannot use, if there is something else. way gives the Way to one of the list, which stays as it is.
+// Reachable leaves out what is withheld from the asker, and what it cannot use if there is something else. way gives the
+// Way to one of the list, which stays as it is.
 func Reachable[T any](list []T, way func(T) Way) []T {
+	if withheld := func(x T) bool { return way(x).Withheld != "" }; slices.ContainsFunc(list, withheld) {
+		list = slices.DeleteFunc(slices.Clone(list), withheld)
+	}
 	shared := slices.ContainsFunc(list, func(x T) bool { return way(x).Shared })
 	useless := func(x T) bool { w := way(x); return w.Blocked || shared && w.NoPort }
 	if !slices.ContainsFunc(list, useless) {
