@@ -9,6 +9,8 @@ import (
 type Asker struct {
 	Node     string // the host on which the client runs, or that it asks
 	Networks string // IDs of the Docker networks of the client's container, separated by blanks; "": the client is in none
+
+	Bridges *Bridges // of the client's host; nil: not known
 }
 
 // PublishedTag is the key in TaggedAddresses of the host's address and port, when the instance is registered with the
@@ -54,7 +56,7 @@ func (a Asker) Way(s *ServiceInstance, portKnown bool) Way {
 		if !ok {
 			continue
 		}
-		if a.in(id) && (shared == "" || tag < shared) {
+		if a.in(id) && !a.onlySameID(s, id) && (shared == "" || tag < shared) {
 			shared = tag
 		}
 		internal, port = internal || own.Address == s.Address, own.Port
@@ -63,15 +65,29 @@ func (a Asker) Way(s *ServiceInstance, portKnown bool) Way {
 		return Way{ServiceAddress: s.TaggedAddresses[shared], Shared: true}
 	}
 	if published, ok := s.TaggedAddresses[PublishedTag]; ok && (portKnown || published.Port == port) {
-		w.ServiceAddress = published
+		w.ServiceAddress, w.Withheld = published, a.withheld(s, published.Address)
 		return w
 	}
-	if _, ok := s.TaggedAddresses[OverlayTag]; ok {
-		w.Withheld = WithheldOverlay
-	}
+	w.Withheld = a.withheld(s, s.Address)
 	w.Blocked = internal && a.Networks != "" && a.Node == s.Node
 	w.NoPort = !portKnown && s.Port != port
 	return w
+}
+
+// withheld says why the asker must not get an address of an instance with which it shares no network.
+func (a Asker) withheld(s *ServiceInstance, address string) Withheld {
+	if overlay, ok := s.TaggedAddresses[OverlayTag]; ok && overlay.Address == address {
+		return WithheldOverlay
+	}
+	if a.Bridges.Claiming(s, address) != nil && !strings.EqualFold(a.Node, s.Node) {
+		return WithheldAmbiguous
+	}
+	return ""
+}
+
+// onlySameID reports whether the instance's network is another one than the asker's bridge with that ID.
+func (a Asker) onlySameID(s *ServiceInstance, id string) bool {
+	return a.Bridges != nil && a.Bridges.otherEngine(s) && a.Bridges.has(id) && !strings.EqualFold(a.Node, s.Node)
 }
 
 // Reachable leaves out what is withheld from the asker, and what it cannot use if there is something else. way gives the

@@ -15,3 +15,7 @@ type DNSRecord struct {
 	TTL  uint32
 	Data string
 }
+
+// SearchLabel, in front of the catalog's domain, is the search domain of hosts and their containers: web.short.consul is
+// web.service.consul. It lets an agent tell a short name, which a Compose project may define itself, from a full one.
+const SearchLabel = "short"

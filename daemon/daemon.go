@@ -229,6 +229,7 @@ func (d *daemon) openDNS() (err error) {
 	d.access.now.Store(new(dnsRights)) // nothing may be read before the first look
 	d.access.policy.Store(&d.cfg.ACL.DNS)
 	dns.View, dns.Remote, dns.Networks = d.access.current, d.remote(), d.docker.Networks
+	dns.Bridges, dns.IsProjectName = d.docker.Bridges, d.docker.IsProjectName
 	if d.dns, err = d.listenDNS(dns); err != nil {
 		return dnsFailure(err)
 	}
@@ -455,7 +456,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	c.Store, c.Agent, c.Tokens, c.Logs = d.store, d.agent, d.tokens, d.out
 	if d.docker != nil {
 		c.Explainer = d.explainer()
-		c.Networks, c.Problems = d.docker.Networks, d.dockerProblems
+		c.Networks, c.Bridges, c.Problems = d.docker.Networks, d.docker.Bridges, d.dockerProblems
 	}
 	c.AcceptDatacenter = d.store.AcceptDatacenter
 	c.Resolve = func(ctx context.Context, name, recordType string) (berth.Resolution, error) {

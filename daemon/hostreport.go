@@ -46,13 +46,16 @@ func (h *hostReporter) report() *problems.Report {
 	}
 	if h.docker != nil {
 		add(problems.KindDockerUnreachable, h.docker.Trouble())
-		r.Crashes = h.docker.Crashes()
+		r.Crashes, r.Bridges = h.docker.Crashes(), h.docker.Bridges()
 		r.AddContainers(node, h.explainer().Explain(""), h.agent.Overdue)
 		h.shadows.Mark(r.Implicit)
 	}
 	if h.servesHost() {
 		host := new(hostdns.Host)
 		add(problems.KindHostDNS, host.Trouble(h.dns.Addrs()))
+		if r.Bridges != nil {
+			add(problems.KindSearchDomain, host.OutdatedSearch())
+		}
 		if host.DockerAwaitsRestart() {
 			add(problems.KindDockerRestart, errDockerRestart)
 		}

@@ -65,3 +65,19 @@ func (s *Server) admits(set *settings, ip netip.Addr) bool {
 	return set.allowed(ip) ||
 		s.networks != nil && s.config.Load().Access.Allow == nil && s.networks(ip) != ""
 }
+
+// current returns the settings, which include the bridges. When those have changed, so may any address in an answer.
+func (s *Server) current() *settings {
+	set := s.zones.set.Load()
+	if s.bridges == nil {
+		return set
+	}
+	bridges := s.bridges()
+	if bridges == set.bridges {
+		return set
+	}
+	next := *set
+	next.bridges = bridges
+	s.zones.set.CompareAndSwap(set, &next) // after a reload in between, the next query does this again
+	return &next
+}

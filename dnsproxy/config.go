@@ -57,6 +57,10 @@ type Config struct {
 
 	// Networks gives the Docker networks of the container with an address, see berth.Asker; nil: there are no containers.
 	Networks func(netip.Addr) string
+	// Bridges gives those of this host, and the same pointer until they change; nil: none are known.
+	Bridges func() *berth.Bridges
+	// IsProjectName reports whether a client means a container of its Compose project by a name; nil: none does.
+	IsProjectName func(client netip.Addr, name string) bool
 
 	// Addrs are ip:port, UDP and TCP each, bound by New. A wildcard stands for all addresses of
 	// the host, each bound on its own, those that come later too.

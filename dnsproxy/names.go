@@ -1,6 +1,10 @@
 package dnsproxy
 
-import "strings"
+import (
+	"strings"
+
+	"berth"
+)
 
 // kind is what a name under the catalog's domain asks about.
 type kind int
@@ -42,6 +46,9 @@ func parseCatalogName(labels []string) catalogName {
 	if len(labels) == 0 {
 		return catalogName{kind: kindApex}
 	}
+	if prefix, ok := searchPrefix(labels); ok {
+		return serviceName(prefix)
+	}
 	for i := len(labels) - 1; i >= 0; i-- {
 		var n catalogName
 		parts := labels[:i]
@@ -80,6 +87,9 @@ func bareName(labels []string) catalogName {
 	}
 	if len(labels) == 1 && labels[0] == "ns" {
 		return catalogName{kind: kindNS}
+	}
+	if len(labels) == 1 && labels[0] == berth.SearchLabel {
+		return catalogName{kind: kindEmpty}
 	}
 	if len(labels) == 1 && labels[0] == "dc" {
 		return catalogName{}

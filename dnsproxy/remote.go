@@ -245,6 +245,9 @@ func (z *zones) remote(b *build, n *catalogName) plan {
 	if n.dc != "" {
 		b.dc = n.dc
 	}
+	if b.dc != b.set.dc {
+		b.asker.Node = "-" // a node of that datacenter is another host, even if it has this one's name
+	}
 	if n.kind == kindQuery {
 		return plan{remote: n, build: b.clone()}
 	}

@@ -33,6 +33,9 @@ type Server struct {
 	queryLog  queryLog
 	networks  func(netip.Addr) string // see Config.Networks
 
+	bridges       func() *berth.Bridges         // see Config.Bridges
+	isProjectName func(netip.Addr, string) bool // see Config.IsProjectName
+
 	listeners listeners
 	tcpTimes  tcpTimes
 	slots     slots
@@ -56,6 +59,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{log: cfg.Logger, limiter: newLimiter(cfg.Access.RRLPerSecond), tcpTimes: defaultTCPTimes, networks: cfg.Networks}
+	s.bridges, s.isProjectName = cfg.Bridges, cfg.IsProjectName
 	s.config.Store(&cfg)
 	s.inProcess = s.stats.reader()
 	s.listeners.log, s.listeners.store = s.log, cfg.Sockets
@@ -187,7 +191,7 @@ func (s *Server) respond(q *wire.Query, raw, out []byte, c *counters) (reply []b
 		c.dropped.Add(1)
 		return nil, nil
 	}
-	set, now := s.zones.set.Load(), time.Now()
+	set, now := s.current(), time.Now()
 	q.Loopback, q.Networks = q.Src.Addr().IsLoopback(), ""
 	if s.networks != nil && !q.Loopback {
 		q.Networks = s.networks(q.Src.Addr())
@@ -207,6 +211,7 @@ func (s *Server) respond(q *wire.Query, raw, out []byte, c *counters) (reply []b
 		c.trailing.Add(1)
 	}
 	q.SetHash()
+	q.OwnProject = s.meansOwnProject(set, q)
 	reply, from, later := s.local(q, set, out, now, c)
 	if later != nil {
 		return nil, later

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"berth"
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/wire"
 )
@@ -81,6 +82,7 @@ type settings struct {
 	dnsmasqRoutes dnsmasqRoutes
 
 	publicNets []netip.Prefix // the part of the default access list that depends on the interfaces
+	bridges    *berth.Bridges // see Server.current
 }
 
 type ttlRule struct {

@@ -45,6 +45,9 @@ var seed = maphash.MakeSeed()
 
 // find is the answer kept for q, fresh or not, or nil.
 func (t *table) find(q *wire.Query) *answer {
+	if q.OwnProject { // other containers in the client's networks get another answer
+		return nil
+	}
 	h := slot(q)
 	sh := &t.shards[h%tableShards]
 	sh.mu.RLock()
@@ -58,7 +61,7 @@ func (t *table) find(q *wire.Query) *answer {
 
 // keep stores an answer for the next question of the same name and type, unless it is only true for now.
 func (t *table) keep(q *wire.Query, a *answer, now time.Time) {
-	if a.rcode == dns.RcodeServerFailure || a.tc || q.Type == dns.TypeANY {
+	if a.rcode == dns.RcodeServerFailure || a.tc || q.Type == dns.TypeANY || q.OwnProject {
 		return
 	}
 	if a.empty && a.set.zone.EmptyService == EmptyLastKnown {

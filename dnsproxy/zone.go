@@ -78,7 +78,8 @@ func (z *zones) plan(set *settings, q *wire.Query) plan {
 // firstPlan is the first answer in this order: static data, reverse names of the catalog, per-domain upstreams longer
 // than our domain, catalog names, hosts of containers, special names, short names, reverse names of private networks, upstreams.
 func (z *zones) firstPlan(set *settings, q *wire.Query) plan {
-	b := &build{set: set, qtype: q.Type, zone: set.domain, at: -1, dc: set.dc, zones: z, asker: berth.Asker{Node: set.node, Networks: q.Networks}}
+	b := &build{set: set, qtype: q.Type, zone: set.domain, at: -1, dc: set.dc, zones: z}
+	b.asker = berth.Asker{Node: set.node, Networks: q.Networks, Bridges: set.bridges}
 	rule, ruleAt := set.rules.find(q.Name())
 	if rule != nil && rule.index < 0 {
 		b.apex = ruleAt
@@ -97,9 +98,12 @@ func (z *zones) firstPlan(set *settings, q *wire.Query) plan {
 	if zone != nil && (rule == nil || ruleAt >= at) && !overridesCatalog(match, zone) {
 		b.zone, b.at = zone, at
 		_, b.apex = zoneOf(set.apexes, q.Name())
+		if q.OwnProject {
+			return plan{answer: b.nxdomain()}
+		}
 		return z.catalog(b, wire.SplitName(q.Name()[:at]))
 	}
-	if z.hosts.have(q) {
+	if z.hosts.have(q) && !q.OwnProject {
 		if p, ok := z.host(b, wire.SplitName(q.Name())); ok {
 			return p
 		}
@@ -324,7 +328,7 @@ func (z *zones) short(b *build, q *wire.Query) (plan, bool) {
 		return plan{route: &forward.Route{Rule: forward.Default}}, true
 	}
 	label := string(q.Name()[1 : len(q.Name())-1])
-	if !b.set.zone.NoShortNames && !b.set.exclude[label] {
+	if !b.set.zone.NoShortNames && !b.set.exclude[label] && !q.OwnProject {
 		p, unknown := plan{}, true
 		for _, what := range []string{"service", "node", "container"} {
 			p = z.catalog(b, []string{label, what})

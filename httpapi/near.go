@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"encoding/json"
 	"net/netip"
 	"slices"
 
@@ -23,6 +24,10 @@ func resolveNear(c *call, _ *berth.Route) error {
 			networks = c.s.cfg.Networks(source(c.r))
 		}
 		c.r.Header.Set(headerNetworks, networks)
+		if c.s.cfg.Bridges != nil {
+			bridges, _ := json.Marshal(c.s.cfg.Bridges()) // addresses and strings cannot fail
+			c.r.Header.Set(headerBridges, string(bridges))
+		}
 	case name == "_ip":
 		name = nodeWithAddress(c, source(c.r))
 	}
@@ -34,8 +39,11 @@ func resolveNear(c *call, _ *berth.Route) error {
 	return nil
 }
 
-// headerNetworks has the Docker networks of a client that asked with near=_agent.
-const headerNetworks = "X-Berth-Networks"
+// These headers describe a client that asked with near=_agent, for the server that the request may be forwarded to.
+const (
+	headerNetworks = "X-Berth-Networks" // its Docker networks
+	headerBridges  = "X-Berth-Bridges"  // the berth.Bridges of its host, as JSON
+)
 
 // reachable gives each client that asked with near=_agent the addresses that it can reach, as DNS does, and leaves out the
 // instances that it cannot reach if there are others.
@@ -45,6 +53,7 @@ func reachable(c *call, entries []*berth.HealthEntry) []*berth.HealthEntry {
 		return entries
 	}
 	asker := berth.Asker{Node: c.opts.Near, Networks: networks[0]}
+	_ = json.Unmarshal([]byte(c.r.Header.Get(headerBridges)), &asker.Bridges) // older agents send none
 	way := func(e *berth.HealthEntry) berth.Way { return asker.Way(e.Service, true) }
 	out := slices.Clone(berth.Reachable(entries, way))
 	for i, e := range out {

@@ -208,6 +208,19 @@ func TestRead_NearReachesTheStore(t *testing.T) {
 	testutil.Equal(t, h.store.lastSource, berth.QuerySource{Agent: "n1", IP: netip.MustParseAddr("10.0.0.2")})
 }
 
+func TestRead_NearLeavesOutAnAddressOfThisHostsBridges(t *testing.T) {
+	subnet := netip.MustParsePrefix("172.18.0.0/16")
+	h := newHarness(t, func(c *httpapi.Config) {
+		c.Bridges = func() *berth.Bridges {
+			return &berth.Bridges{List: []berth.Bridge{{ID: "near", Name: "blog", Subnet: subnet, Range: subnet}}}
+		}
+	})
+	h.want("PUT", "/v1/catalog/register", `{"Node":"n2","Address":"10.0.0.2","Service":{"Service":"web","Address":"172.18.0.2",
+		"Meta":{"berth-source":"docker"},"TaggedAddresses":{"network-far":{"Address":"172.18.0.2"}}}}`, 200, "true")
+	h.want("GET", "/v1/health/service/web", "", 200, "172.18.0.2")
+	testutil.Equal(t, strings.TrimSpace(h.do("GET", "/v1/health/service/web?near=_agent", "").Body.String()), "[]")
+}
+
 // With near=_agent a container gets the addresses that it can reach, and others get published ones.
 func TestRead_NearGivesReachableAddresses(t *testing.T) {
 	h := newHarness(t, func(c *httpapi.Config) {

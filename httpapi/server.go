@@ -38,6 +38,7 @@ type Config struct {
 	Store     Store
 	Agent     Agent
 	Explainer Explainer                                                                    // nil: no Docker on this agent
+	Bridges   func() *berth.Bridges                                                        // of this host; nil: no Docker on this agent
 	Resolve   func(ctx context.Context, name, recordType string) (berth.Resolution, error) // what this agent's DNS answers; nil: no DNS
 	Problems  func() []string                                                              // for /v1/status/health, beside those of Store; may be nil
 	Monitor   problemMonitor                                                               // for /v1/health/problems; may be nil

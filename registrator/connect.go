@@ -151,6 +151,7 @@ func (w *watcher) connection(ctx context.Context) (*engine, error) {
 	})
 	g.Go(func() error { return watchdog(cctx, eng) })
 	g.Go(func() error { return w.listLoop(cctx, eng, info, ready) })
+	g.Go(func() error { return w.followTopology(cctx, eng, info) })
 	if info.podman {
 		g.Go(func() error { return w.pollStops(cctx, eng) })
 	} else {

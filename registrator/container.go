@@ -20,6 +20,8 @@ type inspected struct {
 	autoRemove  bool
 	pod         string // ID of the Podman pod whose network it has
 
+	aliases, links []string // see dockerNames
+
 	hasRestartPolicy bool
 }
 

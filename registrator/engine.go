@@ -300,6 +300,7 @@ func toContainer(in *container.InspectResponse) (*inspected, error) {
 		},
 		state: toState(in.State), stopSignal: in.Config.StopSignal, java: runsJava(in.Path, in.Config.Env),
 	}
+	c.aliases, c.links = dockerNames(in)
 	if in.Config.StopTimeout != nil {
 		c.stopTimeout = *in.Config.StopTimeout
 	}

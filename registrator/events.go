@@ -19,6 +19,7 @@ func (w *watcher) observe(ev event) {
 	now := time.Now()
 	action, _, _ := strings.Cut(ev.action, ":")
 	w.stats.event(action, now, ev.at)
+	w.notice(ev)
 	switch ev.kind {
 	case "container":
 		w.observeContainer(ev, now)

@@ -182,6 +182,7 @@ func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 	c := res.c
 	rec.failures, rec.lastErr, rec.retryAt = 0, nil, time.Time{}
 	s.addresses.move(rec.last, c)
+	s.noteMember(c.ID, c)
 	c.LeftOut = s.loaded && !s.synced && rec.last == nil && len(rec.defs) == 0
 	c.keepSiblings(rec.last)
 	rec.name, rec.last = c.Name, c

@@ -42,6 +42,7 @@ type shared struct {
 
 	save       trigger // write docker.json
 	exitCauses exitCauses
+	topology
 }
 
 var _ interface {
@@ -75,6 +76,8 @@ func New(cfg Config) (*Registrator, error) {
 	}
 	sh := &shared{cfg: cfg, log: cfg.Logger.With("part", "registrator"), labels: settings,
 		dirty: newDirtySet(), relist: newTrigger(), reconnect: newTrigger(), save: newTrigger()}
+	sh.news = newTrigger()
+	sh.loadTopology()
 	return &Registrator{shared: sh, watcher: watcher{shared: sh, inbox: make(chan any)}, results: make(chan result, inspectWorkers),
 		refresh: newTrigger(), state: newState(sh)}, nil
 }

@@ -36,6 +36,10 @@ type owned struct {
 	Node       string
 	Containers map[string]ownedContainer
 	Crashes    []problems.Crash `json:",omitempty"` // 0.1.0 ignores them
+
+	// 0.2.0 ignores these.
+	Bridges  *berth.Bridges            `json:",omitempty"`
+	Projects map[string]*projectMember `json:",omitempty"` // by container ID
 }
 
 type ownedContainer struct {
@@ -117,6 +121,18 @@ func (r *Registrator) loadOwned() error {
 	return nil
 }
 
+// loadTopology restores the topology, also after a reboot. DNS needs it before Run, which reports what is wrong with the
+// file.
+func (s *shared) loadTopology() {
+	if s.cfg.DataDir == "" {
+		return
+	}
+	if f, err := readOwned(filepath.Join(s.cfg.DataDir, ownedFile), slog.New(slog.DiscardHandler)); err == nil {
+		s.bridges.Store(f.Bridges)
+		s.projects.restore(f.Projects)
+	}
+}
+
 func readOwned(path string, log *slog.Logger) (owned, error) {
 	var f owned
 	b, err := sealed.Read(path, log)
@@ -191,6 +207,7 @@ func (r *Registrator) saveLoop(ctx context.Context) error {
 
 func (r *Registrator) writeOwned() error {
 	f := owned{Version: ownedVersion, BootID: bootID(), Node: r.cfg.Node, Containers: map[string]ownedContainer{}}
+	f.Bridges, f.Projects = r.Bridges(), r.projects.all()
 	r.mu.Lock()
 	f.Engine, f.Crashes = r.state.engineID, r.state.sortedCrashes()
 	for id, rec := range r.state.records {

@@ -146,7 +146,7 @@ func (c *hostInstall) flags(f *flagSet) {
 	f.BoolVar(&c.o.NoDocker, "no-docker", false, "leave containers as they are")
 	c.address(f, &c.o.Address, "berth's DNS address, ip or ip:port; empty is 127.0.0.1")
 	f.TextVar(&c.o.Bridge, "docker-address", netip.Addr{}, "IP where containers reach berth; empty is the address of docker0")
-	f.StringVar(&c.o.Search, "search", hostdns.First, "place of service.DOMAIN in the search list: first, last, none")
+	f.StringVar(&c.o.Search, "search", hostdns.First, "place of short.DOMAIN in the search list: first, last, none")
 	f.BoolVar(&c.o.Fallback, "fallback", false, "keep the host's name servers as fallbacks; the default unless programs use musl")
 	f.BoolVar(&c.o.Alone, "no-fallback", false, "keep no fallback name servers")
 	f.BoolVar(&c.o.Link, "link", false, "mode resolved: use a network interface for berth until the next boot, not a drop-in file")

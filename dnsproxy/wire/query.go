@@ -20,6 +20,8 @@ type Query struct {
 	Limit    int      // largest reply in bytes
 	Perm     []uint16 // scratch for the order of records
 
+	OwnProject bool // the name belongs to the client's Compose project, so the catalog must not answer it
+
 	raw  []byte // the packet
 	end  int    // offset behind the question; 0: there is none that a reply can repeat
 	id   uint16

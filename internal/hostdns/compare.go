@@ -67,7 +67,7 @@ func (p *plan) takeBaseline(ctx context.Context) []resolution {
 		names = append(names, strings.TrimSpace(string(hostname)))
 	}
 	var zones []resolution
-	for _, d := range searchList(p.f.stub.domains(), p.o.Domain, None) {
+	for _, d := range withoutOwn(p.f.stub.domains(), p.o.Domain) {
 		names = append(names, absolute(d))
 		zones = append(zones, resolution{name: d, zone: true})
 	}

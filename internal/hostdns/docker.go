@@ -60,9 +60,6 @@ func (p *plan) docker() error {
 		"if a firewall drops input from bridges: ufw allow in on docker0 to any port 53; and for user networks: ufw allow in on br-+ to any port 53",
 		"containers on a macvlan or ipvlan network that you create later cannot reach berth: give them --dns",
 		"for one container only, without this: docker run --dns "+bridge.String()+" ...")
-	if _, ok := doc.get("dns-opts"); ok {
-		p.notes = append(p.notes, "daemon.json has dns-opts: with ndots:1 or more there, a catalog service shadows the compose service of the same name")
-	}
 	return nil
 }
 

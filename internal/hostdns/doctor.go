@@ -187,7 +187,14 @@ func (d *doctor) resolvConf() {
 	if _, ok := s.option("rotate"); ok && len(s.servers) > 1 {
 		d.add(bad, "take rotate out of the options", "option rotate sends questions past berth")
 	}
-	if own := "service." + d.o.Domain; i >= 0 && !slices.Contains(s.search, own) {
+	if former := formerSearchDomain(d.o.Domain); slices.Contains(s.search, former) {
+		fix := "search " + searchDomain(d.o.Domain) + " instead"
+		if d.r != nil && d.r.withSearchDomain() != nil {
+			fix = "berth host install"
+		}
+		d.add(warn, fix+", then restart the containers of Compose projects",
+			"search has %s: a Compose project's own names can lead to other applications", former)
+	} else if own := searchDomain(d.o.Domain); i >= 0 && !slices.Contains(s.search, own) {
 		d.add(warn, "install with --search first, or rely on short names of berth itself", "search has no %s: programs that use a search list find services only by berth's short names", own)
 	}
 }
@@ -287,7 +294,8 @@ func (d *doctor) docker(ctx context.Context) {
 	d.containers(ctx, slices.ContainsFunc(servers, berth))
 	for _, o := range options {
 		if strings.HasPrefix(o, "ndots:") && o != "ndots:0" {
-			d.add(warn, "take it out of dns-opts", "dns-opts %s lets a catalog service shadow the compose service of the same name", o)
+			d.add(warn, "take it out of dns-opts",
+				"dns-opts %s lets a catalog service shadow a container of the same name outside Compose projects", o)
 		}
 	}
 }

@@ -151,6 +151,7 @@ func newBench(t *testing.T) *bench {
 	b := &bench{t: t, out: new(bytes.Buffer)}
 	b.dns = newFakeDNS(t, map[string]string{
 		"consul.service.consul": "10.0.0.1", "web.service.consul": "10.0.0.2", "web": "10.0.0.2", "example.com": "192.0.2.1",
+		"consul.short.consul": "10.0.0.1", "web.short.consul": "10.0.0.2",
 	})
 	b.runner = &fakeRunner{missing: []string{"dockerd", "docker"}, reply: map[string]func([]string) (string, error){}}
 	b.runner.reply["getent ahosts"] = b.getent

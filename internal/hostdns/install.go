@@ -37,13 +37,14 @@ func (h *Host) Install(ctx context.Context, o Options) error {
 		return nil
 	}
 	if r, err := h.loadRecord(); err == nil {
-		return h.again(r, o)
+		return h.again(ctx, r, o)
 	} else if !errors.Is(err, errNotInstalled) {
 		return err
 	}
 	if !o.DryRun && h.uid() != 0 {
 		return errors.New("installing changes files of the system and needs root: sudo berth host install; --dry-run shows the plan without")
 	}
+	o.olderAgent = isOlderAgent(ctx, o)
 	p, err := h.plan(o, f)
 	if err != nil {
 		return err
@@ -69,12 +70,15 @@ func (h *Host) Install(ctx context.Context, o Options) error {
 }
 
 // again answers an installation where there is one already.
-func (h *Host) again(r *record, o Options) error {
+func (h *Host) again(ctx context.Context, r *record, o Options) error {
 	if r.Phase == phaseApplying {
 		return fmt.Errorf("an earlier installation of %s did not finish; run `berth host uninstall` first", r.Installed.Format(time.DateTime))
 	}
 	if changed := h.differences(r); len(changed) > 0 {
 		return fmt.Errorf("installed already in mode %s, but %s; run `berth host uninstall` first", r.Mode, changed[0])
+	}
+	if r.withSearchDomain() != nil {
+		return h.updateSearch(ctx, r, o)
 	}
 	if r.Mode != o.Mode {
 		return fmt.Errorf("installed already in mode %s; run `berth host uninstall` first", r.Mode)

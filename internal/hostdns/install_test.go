@@ -39,7 +39,7 @@ func TestInstall_AndBack(t *testing.T) {
 	b.Reload = func(context.Context) error { reloads++; return nil }
 	testutil.NoError(t, b.install(Options{Services: []string{"gone", "web"}}))
 	testutil.Equal(t, b.read(resolvConf), "# Written by `berth host install`. `berth host uninstall` puts the former file back.\n"+
-		"nameserver 127.0.0.1\nnameserver 10.9.9.9\nsearch service.consul corp.example\noptions timeout:2 attempts:2 edns0\n")
+		"nameserver 127.0.0.1\nnameserver 10.9.9.9\nsearch short.consul corp.example\noptions timeout:2 attempts:2 edns0\n")
 	testutil.Equal(t, upstreamsBelow(b.Root, "/etc/resolv.conf"), b.path(upstreamsFile))
 	testutil.Equal(t, upstreamsBelow(b.Root, "/other"), "/other")
 	contains(t, b.read(upstreamsFile), "nameserver 10.9.9.9\n")
@@ -218,7 +218,7 @@ func TestUninstall_Changed(t *testing.T) {
 		after  string
 		forced string
 	}{
-		{"edited, still berth", func(b *bench) { b.write(resolvConf, "nameserver 127.0.0.1\n") }, "not restored: /etc/resolv.conf", "-search service.consul", "nameserver 127.0.0.1\n", corporate},
+		{"edited, still berth", func(b *bench) { b.write(resolvConf, "nameserver 127.0.0.1\n") }, "not restored: /etc/resolv.conf", "-search short.consul", "nameserver 127.0.0.1\n", corporate},
 		{"replaced", func(b *bench) { b.write(resolvConf, foreign) }, "", "+nameserver 10.8.8.8", foreign, ""},
 		{"a link now", func(b *bench) { b.write("/run/x", foreign); b.link(resolvConf, "/run/x") }, "", "-> /run/x", "", ""},
 		{"gone", func(b *bench) { os.Remove(b.path(resolvConf)) }, "", "restored", corporate, ""},
@@ -251,7 +251,7 @@ func TestUninstall_Symlink(t *testing.T) {
 	b.write("/run/real", corporate)
 	b.link(resolvConf, "../run/real")
 	testutil.NoError(t, b.install(Options{Mode: ResolvConfFile}))
-	contains(t, b.read(resolvConf), "nameserver 127.0.0.1\nnameserver 10.9.9.9\nsearch service.consul corp.example\n")
+	contains(t, b.read(resolvConf), "nameserver 127.0.0.1\nnameserver 10.9.9.9\nsearch short.consul corp.example\n")
 	testutil.Equal(t, b.read("/run/real"), corporate)
 	testutil.NoError(t, b.Uninstall(t.Context(), false, false))
 	target, err := os.Readlink(b.path(resolvConf))

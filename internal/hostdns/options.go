@@ -28,6 +28,7 @@ type Options struct {
 	Yes      bool
 
 	dockerRequested bool // Docker was the user's choice, not the default
+	olderAgent      bool // see isOlderAgent
 }
 
 // linkAddr is the address of the link of mode resolved.

@@ -145,7 +145,7 @@ func (p *plan) systemdResolved() error {
 	}
 	domains := "~" + o.Domain
 	if o.Search != None {
-		domains = "service." + o.Domain + " " + domains
+		domains = o.searchDomain() + " " + domains
 	}
 	if o.Link {
 		p.link(strings.Fields(domains))
@@ -158,8 +158,8 @@ func (p *plan) systemdResolved() error {
 	text := "# Written by `berth host install`.\n"
 	if o.Search == Last {
 		text += searchLastComment
-		domains = strings.Join(append(searchList(present.domains(), o.Domain, Last), "~"+o.Domain), " ")
-		p.notes = append(p.notes, "search domains that a link gets later come after service."+o.Domain+
+		domains = strings.Join(append(o.searchList(present.domains()), "~"+o.Domain), " ")
+		p.notes = append(p.notes, "search domains that a link gets later come after "+o.searchDomain()+
 			"; berth host doctor reports them")
 	}
 	text += "[Resolve]\nDNS=\nDNS=" + server + "\nDomains=" + domains + "\n"

@@ -146,7 +146,7 @@ func TestResolvconf_HookFails(t *testing.T) {
 	hosts["resolvconf"](b)
 	fails := errors.New("update.d/unbound exited with return code 1")
 	b.runner.reply["resolvconf -a"] = func([]string) (string, error) {
-		b.write("/run/resolvconf/resolv.conf", "nameserver 127.0.0.1\nsearch service.consul\n")
+		b.write("/run/resolvconf/resolv.conf", "nameserver 127.0.0.1\nsearch short.consul\n")
 		return "", fails
 	}
 	testutil.NoError(t, b.install(Options{}))

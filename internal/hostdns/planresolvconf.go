@@ -29,7 +29,7 @@ func (p *plan) resolvconf() error {
 	p.keepUpstreams("", p.f.stub)
 	record := "nameserver " + o.Address.Addr().String() + "\n"
 	if o.Search != None {
-		record += "search service." + o.Domain + "\n"
+		record += "search " + o.searchDomain() + "\n"
 	}
 	if open {
 		record = ""
@@ -72,7 +72,7 @@ func (p *plan) extend(name, text string) error {
 
 // openresolv appends to the configuration of openresolv, where the last value of a variable counts.
 func (p *plan) openresolv() error {
-	text, domain := "name_servers="+p.o.Address.Addr().String()+"\n", "service."+p.o.Domain
+	text, domain := "name_servers="+p.o.Address.Addr().String()+"\n", p.o.searchDomain()
 	switch p.o.Search {
 	case First:
 		text += "search_domains=\"" + domain + " $search_domains\"\n"

@@ -12,17 +12,39 @@ import (
 )
 
 // The files in testdata are what each release's Install wrote on a bench, as root.
-func TestUninstall_WhatAReleaseInstalled(t *testing.T) {
+func installedBy(t *testing.T, commit string) *bench {
 	owner := strings.NewReplacer(
 		`"uid": 0`, fmt.Sprint(`"uid": `, os.Getuid()),
 		`"gid": 0`, fmt.Sprint(`"gid": `, os.Getgid()))
+	b := newBench(t)
+	for _, file := range []string{stateFile, resolvConf} {
+		data, err := os.ReadFile(filepath.Join("testdata", commit, filepath.Base(file)))
+		testutil.NoError(t, err)
+		b.write(file, owner.Replace(string(data)))
+	}
+	return b
+}
+
+func TestUninstall_WhatAReleaseInstalled(t *testing.T) {
 	for _, commit := range testrelease.All {
-		b := newBench(t)
-		for _, file := range []string{stateFile, resolvConf} {
-			data, err := os.ReadFile(filepath.Join("testdata", commit, filepath.Base(file)))
-			testutil.NoError(t, err)
-			b.write(file, owner.Replace(string(data)))
-		}
+		b := installedBy(t, commit)
+		testutil.NoError(t, b.Uninstall(t.Context(), false, false))
+		testutil.Equal(t, b.read(resolvConf), corporate)
+	}
+}
+
+func TestInstall_UpdatesTheSearchDomainOfARelease(t *testing.T) {
+	for _, commit := range testrelease.All {
+		b := installedBy(t, commit)
+		before := b.read(resolvConf)
+		contains(t, fmt.Sprint(b.OutdatedSearch()), "inherit the search domain service.consul")
+		testutil.NoError(t, b.install(Options{DryRun: true}))
+		contains(t, b.said(), "+search short.consul corp.example")
+		testutil.Equal(t, b.read(resolvConf), before)
+
+		testutil.NoError(t, b.install(Options{}))
+		testutil.Equal(t, b.read(resolvConf), strings.Replace(before, "service.consul", "short.consul", 1))
+		testutil.NoError(t, b.OutdatedSearch())
 		testutil.NoError(t, b.Uninstall(t.Context(), false, false))
 		testutil.Equal(t, b.read(resolvConf), corporate)
 	}

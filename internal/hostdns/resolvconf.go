@@ -72,19 +72,6 @@ func (s stub) domains() []string {
 	})
 }
 
-// searchList adds berth's domain to a search list, at the position that where names.
-func searchList(old []string, domain, where string) []string {
-	own := "service." + domain
-	list := slices.DeleteFunc(slices.Clone(old), func(s string) bool { return strings.TrimSuffix(s, ".") == own })
-	switch where {
-	case First:
-		return append([]string{own}, list...)
-	case Last:
-		return append(list, own)
-	}
-	return list
-}
-
 // maxServers is how many nameserver lines glibc reads.
 const maxServers = 3
 
@@ -102,7 +89,7 @@ func (s stub) render(o Options) string {
 			}
 		}
 	}
-	if list := searchList(s.search, o.Domain, o.Search); len(list) > 0 {
+	if list := o.searchList(s.search); len(list) > 0 {
 		fmt.Fprintf(&b, "search %s\n", strings.Join(list, " "))
 	}
 	options := []string{"timeout:2", "attempts:2"}

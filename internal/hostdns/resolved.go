@@ -99,7 +99,10 @@ func (h *Host) outdatedDropIn(r *record) string {
 		return "an earlier release set DNSSEC=no for the whole host in " + resolvedDropIn
 	}
 	data, _ := os.ReadFile(h.path(resolvedReal))
-	search, own := parseStub(data).domains(), "service."+r.Domain
+	search, own := parseStub(data).domains(), searchDomain(r.Domain)
+	if !slices.Contains(search, own) {
+		own = formerSearchDomain(r.Domain)
+	}
 	after := search[slices.Index(search, own)+1:]
 	if strings.Contains(string(dropIn), searchLastComment) && len(after) > 0 {
 		return "despite --search last, " + own + " is now searched before " + strings.Join(after, ", ")

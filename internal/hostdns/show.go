@@ -136,17 +136,17 @@ unbound, /etc/unbound/unbound.conf.d/berth.conf:
 systemd-resolved from version 246, /etc/systemd/resolved.conf.d/berth.conf:
     [Resolve]
     DNS=%[1]s
-    Domains=service.%[4]s ~%[4]s
+    Domains=%[5]s ~%[4]s
   with DNSSEC on, also /etc/dnssec-trust-anchors.d/berth.negative; it replaces the built-in
   list of private domains, so add those that you use:
     %[4]s
 
 resolv.conf, when berth answers on port 53:
     nameserver %[2]s
-    search service.%[4]s
+    search %[5]s
     options timeout:2 attempts:2
 
 docker, /etc/docker/daemon.json, with an address that containers reach, and no other server:
     { "dns": ["172.17.0.1"] }
-`, at, ip, port, domain)
+`, at, ip, port, domain, searchDomain(domain))
 }

@@ -95,5 +95,5 @@ func checkAnswer(ctx context.Context, o Options, name, addrs string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("the host says %s, berth says %s: a domain that is searched before service.%s has this name, too; --search last accepts that", addrs, a, o.Domain)
+	return fmt.Errorf("the host says %s, berth says %s: a domain that is searched before %s has this name, too; --search last accepts that", addrs, a, o.searchDomain())
 }

@@ -54,6 +54,8 @@ const (
 	KindDockerUnreachable  = "docker-unreachable"
 	KindDockerRestart      = "docker-restart"
 	KindHostDNS            = "host-dns"
+	KindSearchDomain       = "search-domain"
+	KindAddressOverlap     = "address-overlap"
 	KindUDPBlocked         = "udp-blocked"
 	KindHostSilent         = "host-silent"
 	KindHostCheck          = "host-check"

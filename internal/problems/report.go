@@ -3,6 +3,8 @@ package problems
 import (
 	"fmt"
 	"time"
+
+	"berth"
 )
 
 // Report is what only a host's own agent knows. The leader fetches it.
@@ -12,6 +14,7 @@ type Report struct {
 	Labelled []string       // services that containers have named by a label
 	Implicit []Unlabelled   // instances with a default name
 	NoUDP    map[string]int // by member: recent gossip probes that only TCP has answered
+	Bridges  *berth.Bridges `json:",omitempty"`
 	// Silence is how long the agent has not answered. The leader sets it.
 	Silence time.Duration `json:"-"`
 }
@@ -78,6 +81,9 @@ var hostTexts = map[string]struct{ severity, what, remedy string }{
 	KindDockerRestart: {Warning, "Containers on %s do not ask berth yet",
 		"Run `systemctl restart docker` on that host. That stops the running containers, " +
 			"unless live-restore is on."},
+	KindSearchDomain: {Warning, "A Compose project's names on %s can lead to another application",
+		"Run `berth host install` on that host, which corrects its own installation. Then restart the containers of " +
+			"Compose projects (`docker compose restart`): a container keeps its search list while it runs."},
 	KindHostDNS: {Critical, "Programs on %s do not reach berth's DNS",
 		"Run `berth host doctor` on that host: it names the cause and the repair."},
 	KindStaleReplica: {Warning, "%s answers from a stale copy of the catalog",

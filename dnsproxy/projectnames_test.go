@@ -1,0 +1,108 @@
+package dnsproxy
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"berth"
+	"berth/dnsproxy/dnstest"
+	"berth/internal/testutil"
+
+	"github.com/miekg/dns"
+)
+
+// addressesFor returns the A records that a client gets, or else the response code.
+func addressesFor(t *testing.T, s *Server, client, name string) string {
+	t.Helper()
+	query, _ := dnstest.Message(name, "A").Pack()
+	var m dns.Msg
+	from := netip.AddrPortFrom(netip.MustParseAddr(client), 5353)
+	testutil.NoError(t, m.Unpack(s.answerWhole(t.Context(), from, query, s.inProcess)))
+	var found []string
+	for _, rr := range m.Answer {
+		found = append(found, rr.(*dns.A).A.String())
+	}
+	if len(found) == 0 {
+		return dns.RcodeToString[m.Rcode]
+	}
+	slices.Sort(found)
+	return strings.Join(found, " ")
+}
+
+func TestSearchDomain_NamesServices(t *testing.T) {
+	c := newCatalog()
+	c.node("n1", "10.0.0.1")
+	c.add("n1", "web", "10.1.0.1", 80, tags("blue"))
+	c.add("n1", "web", "10.1.0.2", 80)
+	c.add("n1", "ingress", "10.1.0.3", 80)
+	s := start(t, c)
+	for name, want := range map[string]string{
+		"web": "10.1.0.1 10.1.0.2", "blue.web": "10.1.0.1", "_web._blue": "10.1.0.1", "ingress": "10.1.0.3",
+		"n1": "NXDOMAIN", "www.example.com": "NXDOMAIN", "web.service.consul": "NXDOMAIN",
+	} {
+		testutil.Equal(t, name+" "+addressesFor(t, s, "127.0.0.1", name+".short.consul"), name+" "+want)
+	}
+	testutil.Equal(t, addressesFor(t, s, "127.0.0.1", "short.consul"), "NOERROR")
+	testutil.Equal(t, parseCatalogName([]string{"web", "service", "short"}).dc, "short")
+}
+
+func TestProjectNames_NeverComeFromTheCatalog(t *testing.T) {
+	const blog, other = "172.18.0.2", "172.18.0.3"
+	c := newCatalog()
+	c.node("n1", "10.0.0.1")
+	c.add("n1", "db", "10.1.0.1", 80, names("db.shop.lan."))
+	c.add("n1", "pay", "10.1.0.2", 80)
+	s := start(t, c, func(cfg *Config) {
+		cfg.Zone.EmptyService = EmptyLastKnown
+		cfg.Networks = func(netip.Addr) string { return "shared" }
+		cfg.IsProjectName = func(client netip.Addr, name string) bool {
+			return client.String() == blog && (name == "db" || name == "db.shop.lan")
+		}
+	})
+	s.CatalogChanged([]berth.Change{{All: true}})
+	for range 2 { // the second time from the cache
+		for _, name := range []string{"db", "DB.short.consul", "db.shop.lan"} {
+			testutil.Equal(t, addressesFor(t, s, other, name), "10.1.0.1")
+			if got := addressesFor(t, s, blog, name); strings.Contains(got, "10.1.0.1") {
+				t.Errorf("the project gets %s for %s", got, name)
+			}
+		}
+		testutil.Equal(t, addressesFor(t, s, blog, "db.short.consul"), "NXDOMAIN")
+		testutil.Equal(t, addressesFor(t, s, blog, "db.service.consul"), "10.1.0.1")
+		testutil.Equal(t, addressesFor(t, s, blog, "pay"), "10.1.0.2")
+		testutil.Equal(t, addressesFor(t, s, blog, "pay.short.consul"), "10.1.0.2")
+	}
+}
+
+// A new network takes effect at once, for a small service and for one with pools.
+func TestBridges_AnswersFollowThem(t *testing.T) {
+	c := newCatalog()
+	c.node("n2", "10.0.0.2")
+	add := func(service, address string) {
+		c.add("n2", service, address, 80, func(e *berth.HealthEntry) {
+			e.Service.ID = address
+			e.Service.Meta = map[string]string{berth.MetaSource: berth.SourceDocker}
+			e.Service.TaggedAddresses = map[string]berth.ServiceAddress{berth.NetworkTag("far"): {Address: address, Port: 80}}
+		})
+	}
+	add("small", "172.18.0.2")
+	add("large", "172.30.0.2")
+	for i := range poolFrom {
+		add("large", fmt.Sprint("172.18.0.", i+3))
+	}
+	var bridges atomic.Pointer[berth.Bridges]
+	s := start(t, c, func(cfg *Config) { cfg.Bridges = bridges.Load })
+	subnet := netip.MustParsePrefix("172.18.0.0/16")
+	for range 2 {
+		bridges.Store(nil)
+		testutil.Equal(t, addressesFor(t, s, "127.0.0.1", "small.service.consul"), "172.18.0.2")
+		testutil.Equal(t, len(strings.Fields(addressesFor(t, s, "127.0.0.1", "large.service.consul"))), poolFrom+1)
+		bridges.Store(&berth.Bridges{List: []berth.Bridge{{ID: "near", Name: "blog", Subnet: subnet, Range: subnet}}})
+		testutil.Equal(t, addressesFor(t, s, "127.0.0.1", "small.service.consul"), "NXDOMAIN")
+		testutil.Equal(t, addressesFor(t, s, "127.0.0.1", "large.service.consul"), "172.30.0.2")
+	}
+}

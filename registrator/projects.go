@@ -1,0 +1,214 @@
+package registrator
+
+import (
+	"maps"
+	"net/netip"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/docker/docker/api/types/container"
+
+	"berth/registrator/labels"
+)
+
+// projects has the containers of Compose projects, running or not. Docker answers their names only while they run, and
+// otherwise forwards the query to berth, where another project may have registered the same name.
+type projects struct {
+	mu      sync.RWMutex                // guards what follows
+	members map[string]*projectMember   // by container ID
+	byName  map[string][]*projectMember // by each of Names
+}
+
+// projectMember is a container of a Compose project. It is stored in docker.json, and never changed.
+type projectMember struct {
+	Project  string
+	Names    []string // under which Docker answers for it, in lower case
+	Networks []string // by name: a container that has never run has no network IDs
+	// Expects are further names of its project: those it depends on, and those of containers that were removed in its
+	// lifetime. Without the Compose file, a removed service cannot be told from one that is about to be created again.
+	Expects []string `json:",omitempty"`
+
+	running bool
+}
+
+// IsProjectName reports whether a client means a container of a Compose project by this name: of its own project, or one
+// with which it shares a network. The name is in lower case, without a final dot. IsProjectName may be called from any
+// goroutine. A nil Registrator knows no projects.
+func (r *Registrator) IsProjectName(client netip.Addr, name string) bool {
+	if r == nil {
+		return false
+	}
+	found, known := r.addresses.m.Load(client.Unmap())
+	who, _ := found.(owner)
+	var networks []string
+	if bridges := r.Bridges(); bridges != nil {
+		ids := strings.Fields(who.networks)
+		for i := range bridges.List {
+			b := &bridges.List[i]
+			if b.Subnet.Contains(client.Unmap()) || slices.ContainsFunc(ids, b.Is) {
+				networks = append(networks, b.Name)
+			}
+		}
+	}
+	p := &r.projects
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	var clients []*projectMember
+	if m := p.members[who.container]; m != nil {
+		clients = append(clients, m)
+	} else if !known {
+		clients = p.mayBeStarting(networks)
+	}
+	return p.define(name, clients, networks)
+}
+
+// mayBeStarting returns the containers that a query from an unknown address may be from. A program's first query is often
+// faster than the inspect after its start, and at boot the engine starts containers before it answers.
+func (p *projects) mayBeStarting(networks []string) (out []*projectMember) {
+	if len(networks) == 0 {
+		return nil
+	}
+	for _, m := range p.members {
+		if !m.running && m.inOneOf(networks) {
+			out = append(out, m)
+		}
+	}
+	return out
+}
+
+// define reports whether name belongs to the project of one of clients, or to a project's container in one of networks.
+func (p *projects) define(name string, clients []*projectMember, networks []string) bool {
+	for _, owner := range p.byName[name] {
+		sameProject := func(c *projectMember) bool { return c.Project == owner.Project }
+		if owner.inOneOf(networks) || slices.ContainsFunc(clients, sameProject) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(clients, func(c *projectMember) bool { return slices.Contains(c.Expects, name) })
+}
+
+func (m *projectMember) inOneOf(networks []string) bool {
+	return slices.ContainsFunc(m.Networks, func(n string) bool { return slices.Contains(networks, n) })
+}
+
+// learn takes note of an inspect, and reports whether docker.json has to be written.
+func (p *projects) learn(c *inspected) (changed bool) {
+	label := func(name string) string { return strings.ToLower(c.Labels[composePrefix+name]) }
+	if label("project") == "" || label("service") == "" {
+		return false
+	}
+	m := &projectMember{Project: label("project"), Names: []string{label("service")}, running: c.state.up()}
+	if label("oneoff") != "true" { // whose name is random
+		m.Names = sortedSet(m.Names, c.aliases)
+	}
+	for _, n := range c.Networks {
+		if n.Name != "bridge" { // Docker answers no names there
+			m.Networks = append(m.Networks, n.Name)
+		}
+	}
+	for dependency := range strings.SplitSeq(label("depends_on"), ",") {
+		service, _, _ := strings.Cut(dependency, ":")
+		m.Expects = append(m.Expects, service)
+	}
+	m.Expects = sortedSet(m.Expects, c.links)
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var old projectMember
+	if known := p.members[c.ID]; known != nil {
+		old = *known
+	}
+	old.running, m.Expects = m.running, sortedSet(m.Expects, old.Expects)
+	p.put(c.ID, m)
+	return !reflect.DeepEqual(&old, m)
+}
+
+// forget takes note of a container's removal, and reports whether docker.json has to be written.
+func (p *projects) forget(id string) (changed bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	gone := p.members[id]
+	if gone == nil {
+		return false
+	}
+	p.put(id, nil)
+	for other, m := range p.members {
+		if m.Project == gone.Project {
+			next := *m
+			next.Expects = sortedSet(m.Expects, gone.Names)
+			p.put(other, &next)
+		}
+	}
+	return true
+}
+
+// put replaces a member, or removes it if m is nil. The caller holds mu.
+func (p *projects) put(id string, m *projectMember) {
+	if old := p.members[id]; old != nil {
+		for _, name := range old.Names {
+			p.byName[name] = slices.DeleteFunc(p.byName[name], func(x *projectMember) bool { return x == old })
+			if len(p.byName[name]) == 0 {
+				delete(p.byName, name)
+			}
+		}
+	}
+	if m == nil {
+		delete(p.members, id)
+		return
+	}
+	if p.members == nil {
+		p.members, p.byName = map[string]*projectMember{}, map[string][]*projectMember{}
+	}
+	p.members[id] = m
+	for _, name := range m.Names {
+		p.byName[name] = append(p.byName[name], m)
+	}
+}
+
+// all returns the members by container ID.
+func (p *projects) all() map[string]*projectMember {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	return maps.Clone(p.members)
+}
+
+// restore adds the members of an earlier run.
+func (p *projects) restore(saved map[string]*projectMember) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for id, m := range saved {
+		p.put(id, m)
+	}
+}
+
+// dockerNames returns the names that Docker answers for a container, and those that its links give to others. Names that
+// begin with its ID are left out: they cannot be a service's, and each recreation brings new ones.
+func dockerNames(in *container.InspectResponse) (aliases, links []string) {
+	aliases = []string{strings.TrimPrefix(in.Name, "/"), in.Config.Hostname}
+	if in.NetworkSettings != nil {
+		for _, endpoint := range in.NetworkSettings.Networks {
+			if endpoint == nil {
+				continue
+			}
+			aliases = append(aliases, endpoint.Aliases...)
+			for _, link := range endpoint.Links { // container:alias
+				links = append(links, link[strings.LastIndexAny(link, ":/")+1:])
+			}
+		}
+	}
+	fromID := func(name string) bool { return strings.HasPrefix(name, labels.ShortID(in.ID)) }
+	return slices.DeleteFunc(aliases, fromID), links
+}
+
+// sortedSet returns the names of both lists in lower case, each once, and without the empty one.
+func sortedSet(a, b []string) (set []string) {
+	for _, name := range slices.Concat(a, b) {
+		if name != "" {
+			set = append(set, strings.ToLower(name))
+		}
+	}
+	slices.Sort(set)
+	return slices.Compact(set)
+}

@@ -1,0 +1,94 @@
+package registrator_test
+
+import (
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"berth/internal/testutil"
+	"berth/registrator"
+	"berth/registrator/enginetest"
+)
+
+// composed is a container of a Compose project. places are network=address.
+func composed(project, service string, places ...string) enginetest.Container {
+	c := enginetest.Container{
+		Name: project + "-" + service + "-1", NetworkMode: project + "_default", Networks: map[string]enginetest.Network{},
+		Labels: map[string]string{"com.docker.compose.project": project, "com.docker.compose.service": service},
+	}
+	for _, place := range places {
+		network, ip, _ := strings.Cut(place, "=")
+		c.Networks[network] = enginetest.Network{ID: network, IP: ip}
+	}
+	return c
+}
+
+// projectNames returns those of names that are its project's for a client.
+func (h *harness) projectNames(client, names string) string {
+	var own []string
+	for _, name := range strings.Fields(names) {
+		if h.reg.IsProjectName(netip.MustParseAddr(client), name) {
+			own = append(own, name)
+		}
+	}
+	return strings.Join(own, " ")
+}
+
+func TestProjectNames_WhateverStateTheContainerIsIn(t *testing.T) {
+	const app, names = "172.18.0.2", "db blog-db-1 cache pay"
+	bubble(t, nil, nil, func(t *testing.T, h *harness) {
+		expect := func(when, want string) {
+			t.Helper()
+			h.pass(time.Second)
+			testutil.Equal(t, when+": "+h.projectNames(app, names), when+": "+want)
+		}
+		client := composed("blog", "app", "blog_default="+app)
+		client.Labels["com.docker.compose.depends_on"] = "Cache:service_started:false"
+		first := h.eng.Run(client)
+		h.eng.Run(composed("shop", "pay", "shop_default=172.19.0.2"))
+		expect("never created", "cache")
+		db := h.eng.Create(composed("blog", "DB", "blog_back=172.20.0.2"))
+		expect("created", "db blog-db-1 cache")
+		h.eng.Start(db)
+		h.eng.Stop(db)
+		expect("stopped", "db blog-db-1 cache")
+		h.eng.Remove(db)
+		expect("removed", "db blog-db-1 cache")
+		testutil.Equal(t, h.projectNames("172.19.0.2", names), "pay")
+		h.eng.Stop(first)
+		h.eng.Remove(first)
+		h.eng.Run(composed("blog", "app", "blog_default="+app))
+		expect("no longer in the project", "")
+	})
+}
+
+func TestProjectNames_StoppedBeforeTheAgentStarted(t *testing.T) {
+	bubble(t, func(e *enginetest.Engine) {
+		e.Stop(e.Run(composed("blog", "db", "blog_default=172.18.0.3")))
+		e.Run(composed("blog", "app", "blog_default=172.18.0.2"))
+	}, nil, func(t *testing.T, h *harness) {
+		h.pass(time.Minute)
+		testutil.Equal(t, h.projectNames("172.18.0.2", "db pay"), "db")
+	})
+}
+
+// At boot, containers send queries before the engine answers, so their addresses are not known.
+func TestProjectNames_AreKnownBeforeTheEngineAnswers(t *testing.T) {
+	dir := t.TempDir()
+	fixture, err := os.ReadFile("testdata/docker-topology-v1.json")
+	testutil.NoError(t, err)
+	testutil.NoError(t, os.WriteFile(filepath.Join(dir, "docker.json"), fixture, 0o600))
+	bubble(t, (*enginetest.Engine).Down, func(c *registrator.Config) { c.DataDir = dir }, func(t *testing.T, h *harness) {
+		testutil.Equal(t, h.projectNames("172.18.0.9", "app db cache pay"), "app db cache")
+		testutil.Equal(t, h.projectNames("172.17.0.2", "app db cache pay"), "")
+		testutil.Equal(t, fmt.Sprint(h.reg.Bridges().List), "[{aaaaaaaaaaaa blog_default 172.18.0.0/16 172.18.0.0/16 172.18.0.1}]")
+
+		h.eng.Up() // and has none of these containers
+		h.pass(time.Minute)
+		testutil.Equal(t, h.projectNames("172.18.0.9", "app db cache pay"), "")
+	})
+}

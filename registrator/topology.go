@@ -1,0 +1,161 @@
+package registrator
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/filters"
+	"github.com/docker/docker/api/types/network"
+
+	"berth"
+)
+
+// topology is what DNS must know about the engine besides the registered containers: its bridge networks and its Compose
+// projects. Both are kept in docker.json, because at boot containers send queries before the engine answers.
+type topology struct {
+	bridges  atomic.Pointer[berth.Bridges]
+	projects projects
+
+	news          trigger     // networksStale or members has changed
+	networksStale atomic.Bool // a network was created or removed
+	members       sync.Map    // IDs of containers with Compose's labels that were created or removed
+}
+
+// Bridges returns the engine's bridge networks: the same pointer until they change, and nil if they are not known. It may
+// be called from any goroutine and never waits. A nil Registrator knows none.
+func (r *Registrator) Bridges() *berth.Bridges {
+	if r == nil {
+		return nil
+	}
+	return r.bridges.Load()
+}
+
+// notice takes note of an event. It never waits.
+func (t *topology) notice(ev event) {
+	switch {
+	case ev.kind == "container" && ev.attrs[composePrefix+"project"] != "" &&
+		(ev.action == "create" || ev.action == "destroy" || ev.action == "remove"):
+		t.members.Store(ev.id, true)
+	case ev.kind == "network" && (ev.podman || ev.action != "connect" && ev.action != "disconnect"):
+		t.networksStale.Store(true) // Podman 4 reports only connections
+	default:
+		return
+	}
+	t.news.fire()
+}
+
+// followTopology keeps the topology current until the connection ends. The loop's inspects tell it about containers that
+// start and stop. What a socket proxy denies stays unknown.
+func (w *watcher) followTopology(ctx context.Context, eng *engine, info engineInfo) error {
+	all := time.NewTimer(0)
+	defer all.Stop()
+	for {
+		var err error
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-all.C:
+			err = errors.Join(w.listBridges(ctx, eng, info), w.listProjects(ctx, eng))
+			all.Reset(w.cfg.FullInspect)
+		case <-w.news:
+			if w.networksStale.Swap(false) {
+				err = w.listBridges(ctx, eng, info)
+			}
+			for id := range w.members.Range {
+				w.members.Delete(id)
+				err = errors.Join(err, w.inspectMember(ctx, eng, id.(string)))
+			}
+		}
+		if err != nil && ctx.Err() == nil {
+			w.log.Debug("reading docker's networks and Compose projects failed", "err", err)
+			all.Reset(w.cfg.Resync)
+		}
+	}
+}
+
+func (w *watcher) listBridges(ctx context.Context, eng *engine, info engineInfo) error {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	networks, err := eng.cli.NetworkList(ctx, network.ListOptions{})
+	if err != nil {
+		return err
+	}
+	slices.SortFunc(networks, func(a, b network.Summary) int { return strings.Compare(a.Name, b.Name) })
+	next := &berth.Bridges{Engine: info.id}
+	for _, n := range networks {
+		for _, pool := range n.IPAM.Config {
+			if b, ok := toBridge(pool); ok && n.Driver == "bridge" {
+				b.ID, b.Name = n.ID, n.Name
+				next.List = append(next.List, b)
+			}
+		}
+	}
+	if !reflect.DeepEqual(next, w.bridges.Load()) { // a new pointer empties DNS's cache
+		w.bridges.Store(next)
+		w.save.fire()
+	}
+	return nil
+}
+
+func toBridge(pool network.IPAMConfig) (b berth.Bridge, ok bool) {
+	subnet, err := netip.ParsePrefix(pool.Subnet)
+	if err != nil {
+		return b, false
+	}
+	b.Subnet, b.Range = subnet.Masked(), subnet.Masked()
+	if part, err := netip.ParsePrefix(pool.IPRange); err == nil {
+		b.Range = part.Masked()
+	}
+	// Docker leaves out a gateway that it has chosen itself, and some versions add a prefix length.
+	gateway, _, _ := strings.Cut(pool.Gateway, "/")
+	if b.Gateway, err = netip.ParseAddr(gateway); err != nil {
+		b.Gateway = b.Range.Addr().Next()
+	}
+	return b, true
+}
+
+// listProjects catches up with containers that were created or removed without an event.
+func (w *watcher) listProjects(ctx context.Context, eng *engine) error {
+	unlisted := w.projects.all() // before the list, which lacks containers that are newer
+	lctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	labelled := filters.NewArgs(filters.Arg("label", composePrefix+"project"))
+	list, err := eng.cli.ContainerList(lctx, container.ListOptions{All: true, Filters: labelled})
+	if err != nil {
+		return err
+	}
+	for _, c := range list {
+		if unlisted[c.ID] == nil && c.State != "running" && c.Labels[composePrefix+"project"] != "" {
+			err = errors.Join(err, w.inspectMember(ctx, eng, c.ID))
+		}
+		delete(unlisted, c.ID)
+	}
+	for id := range unlisted {
+		w.noteMember(id, nil)
+	}
+	return err
+}
+
+func (w *watcher) inspectMember(ctx context.Context, eng *engine, id string) error {
+	c, err := inspectWithin(ctx, eng, id)
+	if err == nil || errors.Is(err, errGone) {
+		w.noteMember(id, c)
+		return nil
+	}
+	return err
+}
+
+// noteMember tells the projects about a container; c is nil if it was removed.
+func (s *shared) noteMember(id string, c *inspected) {
+	if c == nil && s.projects.forget(id) || c != nil && s.projects.learn(c) {
+		s.save.fire()
+	}
+}
