@@ -21,7 +21,7 @@ test: ## unit and e2e-quick; skips and lists what needs root or Docker, unless C
 	@$(SUITES) unit e2e-quick
 
 test-all: test ## test, then lint and the long suites; needs root and Debian
-	@scripts/setup.sh curl iproute2 iptables chromium debootstrap gcc strace
+	@scripts/setup.sh curl iproute2 iptables chromium debootstrap gcc musl-tools strace
 	@for tag in fault releases; do $(PRECOMPILE) -tags $$tag ./test/$$tag >/dev/null; done
 	@BERTH_REQUIRE_DOCKER=1 SOAK=1m FAULT_ARGS='-skip TestSchedule' $(SUITES) -idle 'ahead lint' \
 		e2e-long docs fault engine-oldest browser releases hosts soak image-multistage compat race
@@ -70,10 +70,11 @@ soak: build ## random failures under load, for SOAK=60m
 	BERTH_REQUIRE_FAULT=1 BERTH_FAULT_DURATION=$(SOAK) $(GOTEST) -tags fault -timeout 90m -v -run TestSchedule ./test/fault
 
 hosts-image:
-	@scripts/setup.sh debootstrap
+	@scripts/setup.sh debootstrap musl-tools
 	@scripts/test/debian-image.sh host docker.io,iptables,haproxy,dnsmasq-base >/dev/null
 
-hosts: hosts-image ## docs/three-hosts.md on hosts with systemd and the package; HOSTS_ARGS=-clients joins clients
+hosts: hosts-image ## docs/three-hosts.md and requests by name, on hosts with systemd; HOSTS_ARGS=-clients joins clients
+	$(GOTEST) -tags hosts ./internal/lab
 	$(GOTEST) -tags hosts -timeout 20m -v ./test/hosts $(HOSTS_ARGS)
 
 releases: ## the data, interfaces and upgrades of earlier releases, built from the git history

@@ -52,24 +52,6 @@ func TestDNS_Glibc(t *testing.T) {
 	}
 }
 
-// muslProgram prints the addresses of a name; no output, and 1, when there are none.
-const muslProgram = `
-#include <netdb.h>
-#include <stdio.h>
-#include <arpa/inet.h>
-int main(int argc, char **argv) {
-	struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *list, *a;
-	char text[64];
-	if (argc < 2 || getaddrinfo(argv[1], 0, &hints, &list)) return 1;
-	for (a = list; a; a = a->ai_next) {
-		void *ip = a->ai_family == AF_INET ? (void *)&((struct sockaddr_in *)a->ai_addr)->sin_addr
-		                                   : (void *)&((struct sockaddr_in6 *)a->ai_addr)->sin6_addr;
-		puts(inet_ntop(a->ai_family, ip, text, sizeof text));
-	}
-	return 0;
-}
-`
-
 // TestDNS_Musl looks names up through musl 1.2.3, as Alpine did before 3.18: it has no TCP.
 func TestDNS_Musl(t *testing.T) {
 	s := startDNSSite(t)
@@ -80,7 +62,7 @@ func TestDNS_Musl(t *testing.T) {
 	if len(libs) != 1 || len(headers) != 1 {
 		t.Fatalf("no musl in %s", s.root)
 	}
-	source, bin := writeFile(t, filepath.Join(s.dir, "lookup.c"), muslProgram), filepath.Join(s.dir, "lookup")
+	source, bin := "../caller/testdata/lookup.c", filepath.Join(s.dir, "lookup")
 	out, err := exec.Command("gcc", "-static", "-nostdinc", "-isystem", headers[0], "-nostdlib", "-o", bin,
 		filepath.Join(libs[0], "crt1.o"), source, filepath.Join(libs[0], "libc.a"), "-lgcc").CombinedOutput()
 	if err != nil {

@@ -1,7 +1,7 @@
 //go:build hosts
 
-// Package hosts takes three hosts, each with systemd, the package and an engine, through the
-// commands of docs/three-hosts.md and through failures, under lookups and HAProxy requests.
+// Package hosts takes hosts, each with systemd, the package and an engine, through the commands of
+// docs/three-hosts.md and through failures, under lookups and requests.
 package hosts
 
 import (
@@ -62,9 +62,6 @@ func (r *receiver) await(t *testing.T, want ...string) {
 	})
 }
 
-// healthy succeeds when `berth doctor` lists nothing but the test machine's own full disk.
-const healthy = `out=$(berth doctor) || [ $? = 2 ]; echo "$out"; ! echo "$out" | grep -E '^(CRITICAL|WARNING)' | grep -v 'is nearly full'`
-
 func TestThreeHosts(t *testing.T) {
 	const oldVersion, newVersion = "0.2.0~a", "0.2.0~b"
 	l, doc := lab.New(t), lab.ReadPage(t, "docs/three-hosts.md")
@@ -84,7 +81,7 @@ func TestThreeHosts(t *testing.T) {
 	}
 	// whole waits until the datacenter can take the next failure.
 	whole := func() {
-		h1.Await(healthy)
+		h1.Await(lab.Healthy)
 		h1.Await("berth wait -timeout 5s -count 2 web.service.consul")
 		if !*clients {
 			h1.Await("berth operator autopilot state | grep 'Failure Tolerance: *1'")

@@ -1,0 +1,46 @@
+//go:build hosts
+
+package lab
+
+import (
+	"flag"
+	"path/filepath"
+	"regexp"
+)
+
+var otherPackage = flag.String("package", "", "for Lab.Cluster: install this .deb, such as a release's, instead of a build")
+
+// Cluster starts hosts with Compose and the images of ImportImages, and sets them up as docs/three-hosts.md says: the
+// package, then `berth init`, which makes berth the resolver. The first is the server, and the others are clients.
+func (l *Lab) Cluster(size int) (hosts []*Host) {
+	for n := range size {
+		hosts = append(hosts, l.NewHost(n+1))
+	}
+	if *otherPackage == "" {
+		Must(l.T, "make", "-s", "deb", "DIST="+l.Shared, "GZIP_LEVEL=0")
+	} else {
+		Must(l.T, "cp", *otherPackage, l.Shared)
+	}
+	l.BuildWebapp()
+	Must(l.T, "cp", filepath.Join(enginePrograms(l), "../config/cli-plugins/docker-compose"), l.Shared)
+	join := ""
+	for _, h := range hosts {
+		h.Await("docker info")
+		h.ImportImages()
+		h.Sh("install -D -t /usr/libexec/docker/cli-plugins /shared/docker-compose; apt-get install -y /shared/berth_*.deb")
+		printed := h.Sh("berth init -yes" + join)
+		if token := joinToken.FindStringSubmatch(printed); join == "" && token != nil {
+			join = " -join " + token[1]
+		} else if join == "" {
+			l.T.Fatalf("no line for other hosts in:\n%s", printed)
+		}
+	}
+	return hosts
+}
+
+var joinToken = regexp.MustCompile(`(?m)^ *berth init -join (\S+)`)
+
+// enginePrograms is the directory of Debian 13's Docker. The hosts' Debian 12 has no Compose v2.
+func enginePrograms(l *Lab) string {
+	return Must(l.T, "sh", "-c", "scripts/test/engine.sh trixie 2>/dev/null")
+}

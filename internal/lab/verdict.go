@@ -1,0 +1,146 @@
+//go:build hosts
+
+package lab
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"berth/test/caller/call"
+)
+
+// unexplainedLimit is how long requests may fail without berth naming the cause.
+const unexplainedLimit = 10 * time.Second
+
+type request = call.Request
+
+// route is a name with one resolver.
+type route struct {
+	Call
+	via string
+}
+
+// series returns what a client has sent so far, in order.
+func (j *Judge) series(c *Client) map[route][]request {
+	text, _ := os.ReadFile(filepath.Join(j.Shared, c.Name+".requests")) // it may not have started yet
+	all := map[route][]request{}
+	for line := range strings.Lines(string(text)) {
+		var r request
+		if json.Unmarshal([]byte(line), &r) == nil { // or the line is being written
+			all[route{r.Call, r.Via}] = append(all[route{r.Call, r.Via}], r)
+		}
+	}
+	return all
+}
+
+func describe(r request) string {
+	return fmt.Sprintf("at %s, %s with %s led to %q: %s",
+		r.At.Format("15:04:05.000"), r.Call, r.Via, r.Address, cmp.Or(r.Error, r.Identity+" responded"))
+}
+
+// outages returns the runs of rounds in which a request failed, each as its failed requests. A name fails also while only
+// one of its addresses does.
+func outages(sent []request) (runs [][]request) {
+	var run []request
+	for len(sent) > 0 {
+		n := 1
+		for n < len(sent) && sent[n].At.Equal(sent[0].At) {
+			n++
+		}
+		if i := slices.IndexFunc(sent[:n], request.Failed); i >= 0 {
+			run = append(run, sent[i])
+		} else if run != nil {
+			runs, run = append(runs, run), nil
+		}
+		sent = sent[n:]
+	}
+	if run != nil {
+		runs = append(runs, run)
+	}
+	return runs
+}
+
+// faults returns what is wrong with the requests of a client on one route. explained are the times at which berth named a
+// cause.
+func faults(sent []request, explained []time.Time) (found []string) {
+	if i := slices.IndexFunc(sent, request.Misdirected); i >= 0 {
+		found = append(found, "misdirected: "+describe(sent[i])+", not "+sent[i].Want)
+	}
+	for _, run := range outages(sent) {
+		first, last := run[0], run[len(run)-1]
+		// An explanation may be noted a little after the last request of the outage began.
+		during := func(t time.Time) bool { return t.After(first.At) && t.Before(last.At.Add(unexplainedLimit)) }
+		if took := last.At.Sub(first.At); took > unexplainedLimit && !slices.ContainsFunc(explained, during) {
+			found = append(found, fmt.Sprintf("failed for %v without a named cause: %s", took.Round(time.Second), describe(first)))
+		}
+	}
+	return found
+}
+
+// verdict reports the faults, and prints what was sent in each step.
+func (j *Judge) verdict() {
+	var all []request
+	for _, c := range j.all {
+		for route, sent := range j.series(c) {
+			all = append(all, sent...)
+			unexpected := func(r request) bool { return r.Failed() && !c.racesFallback(r) && j.stepOf(r).clean }
+			if i := slices.IndexFunc(sent, unexpected); i >= 0 {
+				j.T.Errorf("%s: %s: %s", c.Name, j.stepOf(sent[i]).name, describe(sent[i]))
+			}
+			var explained []time.Time
+			for _, e := range j.explained {
+				if e.client == c && e.call == route.Call {
+					explained = append(explained, e.at)
+				}
+			}
+			for _, fault := range faults(sent, explained) {
+				j.T.Errorf("%s: %s", c.Name, fault)
+			}
+		}
+	}
+	if len(all) == 0 {
+		j.T.Error("no request was sent")
+	}
+	j.T.Log("\n" + j.table(all))
+}
+
+// stepOf returns the step in which a request began.
+func (j *Judge) stepOf(r request) *step {
+	later := slices.IndexFunc(j.steps, func(s step) bool { return s.began.After(r.At) })
+	if later < 0 {
+		later = len(j.steps)
+	}
+	return &j.steps[max(later-1, 0)]
+}
+
+func (j *Judge) table(all []request) string {
+	var text strings.Builder
+	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "step\tsent\tfailed\tmisdirected\ta failure")
+	for i := range j.steps {
+		sent, failed, misdirected, example := 0, 0, 0, ""
+		for _, r := range all {
+			if j.stepOf(r) != &j.steps[i] {
+				continue
+			}
+			sent++
+			if r.Failed() {
+				failed, example = failed+1, cmp.Or(example, describe(r))
+			} else if r.Misdirected() {
+				misdirected++
+			}
+		}
+		if sent > 0 {
+			fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%s\n", j.steps[i].name, sent, failed, misdirected, example)
+		}
+	}
+	w.Flush()
+	return text.String()
+}
