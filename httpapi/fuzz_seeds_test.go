@@ -37,6 +37,7 @@ var fuzzedRequests = []struct{ method, target, body string }{
 	{"PUT", "/v1/catalog/register", `{"Node":"b","ID":"d3fa51fb-8f33-f417-dbf0-67cb061934c4","Address":"1.1.1.2","NodeMeta":{"k":"v"},"TaggedAddresses":{"lan":"1.1.1.2"},"Service":{"Service":"web","Port":80,"Tags":["a"]},
 		"Checks":[{"Name":"c","ServiceID":"web","Status":"passing","Definition":{"HTTP":"http://x","Interval":"10s"}}]}`},
 	{"PUT", "/v1/catalog/deregister", `{"Datacenter":"dc1","Node":"b","CheckID":"c"}`},
+	{"GET", "/v1/health/undrained/web", ""},
 	{"GET", "/v1/catalog/datacenters", ""}, {"GET", "/v1/catalog/instances?index=1&wait=1s", ""}, {"GET", "/v1/catalog/nodes?near=n1&node-meta=k:v", ""}, {"GET", "/v1/catalog/services?filter=ServicePort==80&cached", ""},
 	{"GET", "/v1/catalog/service/web?tag=a&near=_agent&cached&filter=ServicePort==80", ""}, {"GET", "/v1/catalog/node/n1?filter=Service==web", ""}, {"GET", "/v1/catalog/node-services/n1", ""},
 	{"GET", "/v1/health/service/web?passing&tag=a&filter=Service.Port==80", ""}, {"GET", "/v1/health/node/n1", ""}, {"GET", "/v1/health/checks/web?node-meta=k:v", ""}, {"GET", "/v1/health/state/any?near=_agent", ""},

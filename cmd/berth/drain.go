@@ -27,6 +27,8 @@ type drainCommand struct {
 	reason     string
 	node, kind string
 	end, yes   bool
+	wait       bool
+	timeout    time.Duration
 	services   map[string][]*berth.HealthEntry // all instances of the services that were read, by name in lower case
 }
 
@@ -38,6 +40,8 @@ func (c *drainCommand) flags(f *flagSet) {
 	f.StringVar(&c.node, "node", "", "only on this host")
 	f.StringVar(&c.kind, "type", "", "what NAME is, if it can be several things: service, container or instance")
 	f.BoolVar(&c.end, "end", false, "end the drain")
+	f.BoolVar(&c.wait, "wait", false, "return only when every live agent of the datacenter has dropped the instances")
+	f.DurationVar(&c.timeout, "timeout", time.Minute, "with -wait: how long; 0 is unlimited")
 	f.BoolVar(&c.yes, "yes", false, "do not prompt for confirmation")
 }
 
@@ -47,8 +51,12 @@ func (c *drainCommand) run(e *env, names []string) int {
 		return e.errorf("Error: -type %q: use service, container or instance", c.kind)
 	case c.end && (c.lasts > 0 || c.reason != ""):
 		return e.errorf("Error: -for and -reason are for a drain, not for its end")
+	case c.end && c.wait:
+		return e.errorf("Error: -wait is for a drain; after its end, `berth wait` waits for the instance")
+	case c.timeout < 0:
+		return e.errorf("Error: -timeout is %v: give a time such as 30s, or 0 for no limit", c.timeout)
 	case len(names) > 0:
-	case c.end || c.lasts > 0 || c.reason != "":
+	case c.end || c.wait || c.lasts > 0 || c.reason != "":
 		return e.errorf("Error: name a service, a container or an instance; `berth drain` shows what is drained")
 	default:
 		return c.list(e)
@@ -80,7 +88,10 @@ func (c *drainCommand) run(e *env, names []string) int {
 	if !c.confirmed(e, chosen) {
 		return e.errorf("Nothing was drained. With -yes, this command does not ask.")
 	}
-	return c.drain(e, chosen)
+	if status := c.drain(e, chosen); status != 0 || !c.wait {
+		return status
+	}
+	return c.awaitDropped(e, chosen)
 }
 
 // confirmed says what will be left of each service, and asks if that is nothing.

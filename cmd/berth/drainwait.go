@@ -1,0 +1,77 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"berth"
+	"berth/internal/backoff"
+	"berth/internal/client"
+	"berth/internal/plain"
+	"berth/internal/problems"
+)
+
+var errCannotWait = errors.New("the servers are too old for -wait: upgrade them, or wait a few seconds yourself")
+
+// awaitDropped waits until no live agent of the datacenter answers with one of the drained instances.
+func (c *drainCommand) awaitDropped(e *env, drained []*berth.HealthEntry) int {
+	for began := time.Now(); ; {
+		pending, err := stillInUse(e, drained)
+		switch {
+		case errors.Is(err, errCannotWait):
+			return e.errorf("Error: %v", err)
+		case err != nil: // a server may be restarting
+			pending = []string{err.Error()}
+		case len(pending) == 0:
+			e.printf("No agent answers with the drained instances any more")
+			return 0
+		}
+		if c.timeout > 0 && time.Since(began) >= c.timeout || backoff.Sleep(e.ctx, waitPoll) != nil {
+			e.errorf("Error: the drain stays, but after %v clients may still get these instances:",
+				time.Since(began).Round(waitPoll))
+			for _, line := range pending {
+				e.errorf("  %s", plain.Line(line))
+			}
+			e.errorf("`berth doctor` says what is wrong with these agents.")
+			return 1
+		}
+	}
+}
+
+// stillInUse says which agents may still answer with one of the instances.
+func stillInUse(e *env, instances []*berth.HealthEntry) (pending []string, err error) {
+	var services []string
+	for _, x := range instances {
+		services = append(services, strings.ToLower(x.Service.Name))
+	}
+	slices.Sort(services)
+	for _, service := range slices.Compact(services) {
+		var undrained struct {
+			Instances []struct {
+				Node, ServiceID string
+				Agents          []string
+			}
+			Silent []string
+		}
+		err := e.agent.Get(e.ctx, "/v1/health/undrained/"+client.Segment(service), nil, &undrained)
+		if client.HasStatus(err, http.StatusNotFound) {
+			return nil, errCannotWait
+		} else if err != nil {
+			return nil, err
+		}
+		for _, in := range undrained.Instances {
+			same := func(x *berth.HealthEntry) bool { return x.Node.Name == in.Node && x.Service.ID == in.ServiceID }
+			if i := slices.IndexFunc(instances, same); i >= 0 {
+				pending = append(pending, fmt.Sprintf("%s: still given out by %s", place(instances[i]), problems.Names(in.Agents)))
+			}
+		}
+		if len(undrained.Silent) > 0 {
+			pending = append(pending, fmt.Sprintf("%s: no response from %s", service, problems.Names(undrained.Silent)))
+		}
+	}
+	return pending, nil
+}

@@ -1,0 +1,90 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"berth"
+	"berth/internal/acl"
+	"berth/internal/client"
+)
+
+// replicaLimit is how long the agents of all hosts may need to show their replicas.
+const replicaLimit = 2 * time.Second
+
+// undrained is where the instances of a service are still in use.
+type undrained struct {
+	Instances []undrainedInstance
+	Silent    []string // live agents that did not respond
+}
+
+type undrainedInstance struct {
+	Node, ServiceID string
+	Agents          []string // whose replica has the instance without a drain
+}
+
+// healthUndrained answers GET /v1/health/undrained/<service>. Each agent answers DNS from a replica of its own, so a
+// drain is complete only when all of them have it.
+func healthUndrained(c *call) (any, error) {
+	var agents []string
+	for _, m := range c.s.cfg.Store.Members(false) {
+		if m.Status == berth.MemberAlive {
+			agents = append(agents, m.Name)
+		}
+	}
+	slices.Sort(agents)
+	ctx, cancel := context.WithTimeout(c.ctx, replicaLimit)
+	defer cancel()
+	replicas, errs := make([][]berth.HealthEntry, len(agents)), make([]error, len(agents))
+	var wg sync.WaitGroup
+	for i, agent := range agents {
+		wg.Go(func() { replicas[i], errs[i] = c.s.replicaOf(ctx, agent, c.tail) })
+	}
+	wg.Wait()
+
+	out := undrained{Instances: []undrainedInstance{}, Silent: []string{}}
+	places := map[[2]string]int{} // in out.Instances, by node and ID
+	for i, agent := range agents {
+		if !c.reads(acl.Node, agent) {
+			agent = "(hidden by ACLs)" // it counts all the same
+		}
+		if errs[i] != nil {
+			c.s.log.Debug("an agent does not show its replica", "node", agents[i], "err", errs[i])
+			out.Silent = append(out.Silent, agent)
+		}
+		for _, e := range replicas[i] {
+			if e.Node == nil || e.Service == nil || isDrained(&e) {
+				continue
+			}
+			key := [2]string{e.Node.Name, e.Service.ID}
+			if _, known := places[key]; !known {
+				places[key] = len(out.Instances)
+				out.Instances = append(out.Instances, undrainedInstance{Node: key[0], ServiceID: key[1]})
+			}
+			in := &out.Instances[places[key]]
+			in.Agents = append(in.Agents, agent)
+		}
+	}
+	return out, nil
+}
+
+func isDrained(e *berth.HealthEntry) bool {
+	return slices.ContainsFunc(e.Checks, func(k *berth.Check) bool {
+		return k.CheckID == berth.ServiceMaintenancePrefix+e.Service.ID
+	})
+}
+
+// replicaOf reads a service from one agent's replica, with that agent's own permissions. Older agents support this too.
+func (s *Server) replicaOf(ctx context.Context, node, service string) (entries []berth.HealthEntry, err error) {
+	agent := client.InProcess(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.Header.Set(headerAs, node)
+		if !s.cfg.Store.Forward(w, r, berth.Route{Node: node}) {
+			s.InternalHandler().ServeHTTP(w, r)
+		}
+	}))
+	err = agent.Get(ctx, "/v1/health/service/"+client.Segment(service), client.Query("stale", "true"), &entries)
+	return entries, err
+}
