@@ -1,0 +1,132 @@
+package reach
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"berth"
+)
+
+const publish = "publish the port (-p) and use SERVICE_ADDRESS_MODE=published"
+
+// withheldRemedies completes "To reach it, ...".
+var withheldRemedies = map[berth.Withheld]string{
+	berth.WithheldOverlay:   "attach the client to the overlay network, or " + publish,
+	berth.WithheldAmbiguous: publish + ", or give the hosts distinct, routed ranges (Docker's default-address-pools)",
+}
+
+// advise returns what a view means for its clients, without Who.
+func (s *service) advise(v *view) Client {
+	var c Client
+	c.A, c.MoreA = first(distinct(v.a, address), maxRecords)
+	c.SRV, c.MoreSRV = first(distinct(v.srv, target.hostPort), maxRecords)
+	withheld := s.withheld(v)
+	stray := where(v.a, func(t target) bool { return s.strayLoopback(v.networks, t) })
+	switch {
+	case len(s.healthy) == 0:
+		c.Why = "No instance is healthy. Repair the failing check, or end the drain."
+		return c
+	case s.missingInDNS():
+		c.A, c.MoreA, c.SRV, c.MoreSRV = []string{}, 0, []string{}, 0
+		c.Why = fmt.Sprintf("The checks pass, but this agent's DNS has no record for %s (%s). The name may be no "+
+			"valid DNS name, or ACLs hide the service from the agent's DNS token.", s.Name, s.SRV.Status)
+		return c
+	case len(v.a) == 0:
+		c.Why = strings.Join(withheld, " ")
+		if len(v.srv) > 0 {
+			c.Why += " SRV records have the published port, and work."
+		}
+		return c
+	case len(stray) > 0:
+		c.Why = fmt.Sprintf("DNS returns a loopback address for %s, which leads the client to itself. Register an "+
+			"address of the host that others can reach (-advertise).", s.names(entries(stray)))
+	case len(where(v.a, func(t target) bool { return !t.Blocked })) == 0:
+		c.Why = fmt.Sprintf("DNS returns the container's own address for %s, and Docker isolates its networks "+
+			"from each other. Attach the client to that network (docker network connect), or %s.",
+			s.names(entries(v.a)), publish)
+	default:
+		s.choosePort(v, &c)
+	}
+	c.Warnings = slices.Concat(c.Warnings, withheld, s.caveats(v))
+	return c
+}
+
+// missingInDNS reports whether the agent's DNS has no record, although this host should get some.
+func (s *service) missingInDNS() bool {
+	given := func(e *berth.HealthEntry) bool { return s.Way("", e.Service, true).Withheld == "" }
+	return s.SRV != nil && len(s.SRV.Answers) == 0 && slices.ContainsFunc(s.healthy, given)
+}
+
+// withheld returns the cause and the remedy for each reason for which A records omit an address.
+func (s *service) withheld(v *view) (texts []string) {
+	for _, reason := range distinct(v.healthy, func(t target) berth.Withheld { return t.Withheld }) {
+		if reason == "" {
+			continue
+		}
+		those := entries(where(v.healthy, func(t target) bool { return t.Withheld == reason }))
+		remedy, known := withheldRemedies[reason]
+		if !known {
+			remedy = publish
+		}
+		texts = append(texts, fmt.Sprintf("DNS withholds %s: the address %s. To reach it, %s.",
+			s.names(those), reason, remedy))
+	}
+	return texts
+}
+
+// caveats names the instances that A records omit because the client cannot use them, and those that it can use only
+// if the network allows it.
+func (s *service) caveats(v *view) (texts []string) {
+	given := map[*berth.HealthEntry]bool{}
+	for _, t := range v.a {
+		given[t.entry] = true
+	}
+	add := func(list []target, format string) {
+		if len(list) > 0 {
+			texts = append(texts, fmt.Sprintf(format, s.names(entries(list))))
+		}
+	}
+	omitted := where(v.healthy, func(t target) bool { return !given[t.entry] && t.Withheld == "" })
+	add(where(omitted, func(t target) bool { return t.Blocked }),
+		"No request goes to %s: Docker isolates its networks from each other.")
+	add(where(omitted, func(t target) bool { return !t.Blocked && t.NoPort }),
+		"Only SRV records lead to %s: an A record cannot tell the host port that Docker chose.")
+	add(where(v.a, func(t target) bool { return !t.Shared && t.entry.Node.Name != s.Node && t.ownAddress() }),
+		"DNS returns the container's own address for %s. That works only in a routed, macvlan or ipvlan network.")
+	return texts
+}
+
+// names lists a few instances for a sentence. Those of other hosts are given with their host.
+func (s *service) names(list []*berth.HealthEntry) string {
+	names, more := first(distinct(list, func(e *berth.HealthEntry) string {
+		if e.Node.Name == s.Node {
+			return instanceName(e.Service)
+		}
+		return instanceName(e.Service) + " on " + e.Node.Name
+	}), 3)
+	return enumerate(names, more)
+}
+
+// enumerate returns "a, b and c", or "a, b, c and 2 more".
+func enumerate(words []string, more int) string {
+	if more > 0 {
+		words = append(slices.Clone(words), fmt.Sprintf("%d more", more))
+	}
+	if n := len(words); n > 1 {
+		return strings.Join(words[:n-1], ", ") + " and " + words[n-1]
+	}
+	return strings.Join(words, "")
+}
+
+// first returns at most n elements, and how many it has left out.
+func first[T any](list []T, n int) (_ []T, more int) {
+	n = min(n, len(list))
+	return list[:n], len(list) - n
+}
+
+func address(t target) string { return t.Address }
+
+func entries(list []target) []*berth.HealthEntry {
+	return distinct(list, func(t target) *berth.HealthEntry { return t.entry })
+}

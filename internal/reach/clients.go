@@ -1,0 +1,157 @@
+package reach
+
+import (
+	"cmp"
+	"maps"
+	"net"
+	"net/netip"
+	"reflect"
+	"slices"
+	"strconv"
+
+	"berth"
+)
+
+// otherNetwork stands for a Docker network that no instance is in. No ID begins like this.
+const otherNetwork = "-"
+
+// target is an instance at the address that one client gets for it.
+type target struct {
+	berth.Way
+	entry *berth.HealthEntry
+}
+
+func (s *service) target(networks string, e *berth.HealthEntry, portKnown bool) target {
+	t := target{s.Way(networks, e.Service, portKnown), e}
+	t.Address = cmp.Or(t.Address, e.Node.Address)
+	return t
+}
+
+func (t target) hostPort() string { return hostPort(t.Address, t.Port) }
+
+func hostPort(host string, port int) string {
+	if port == 0 {
+		return host
+	}
+	return net.JoinHostPort(host, strconv.Itoa(port))
+}
+
+// ownAddress reports whether the address is the container's rather than its host's.
+func (t target) ownAddress() bool {
+	for _, own := range networks(t.entry.Service) {
+		if own.Address == t.Address {
+			return true
+		}
+	}
+	return false
+}
+
+// strayLoopback reports whether t is a loopback address that leads the client to itself instead of to the instance.
+// Nodes that have a loopback address themselves share one machine.
+func (s *service) strayLoopback(networks string, t target) bool {
+	elsewhere := t.entry.Node.Name != s.Node && !isLoopback(t.entry.Node.Address)
+	return isLoopback(t.Address) && (networks != "" || elsewhere)
+}
+
+func isLoopback(address string) bool {
+	ip, err := netip.ParseAddr(address)
+	return err == nil && ip.IsLoopback()
+}
+
+// view is what DNS gives to the clients in some Docker networks.
+type view struct {
+	networks string
+	healthy  []target // all healthy instances, at the address that an A record would have
+	a, srv   []target // those that the responses have
+}
+
+func (s *service) viewFrom(networks string) *view {
+	v := &view{networks: networks}
+	for _, e := range s.healthy {
+		v.healthy = append(v.healthy, s.target(networks, e, false))
+		v.srv = append(v.srv, s.target(networks, e, true))
+	}
+	way := func(t target) berth.Way { return t.Way }
+	v.a, v.srv = berth.Reachable(v.healthy, way), berth.Reachable(v.srv, way)
+	if weighted := where(v.a, hasWeight); len(weighted) > 0 { // A records omit weight 0 while there are others
+		v.a = weighted
+	}
+	return v
+}
+
+func hasWeight(t target) bool {
+	w := t.entry.Service.Weights
+	if w != nil && t.entry.Status() == berth.StatusWarning {
+		return w.Warning > 0
+	}
+	return w == nil || w.Passing > 0
+}
+
+// clients returns the advice for containers in the instances' networks, for other containers, and for the host. Groups
+// with the same advice are merged.
+func (s *service) clients(host *view) []Client {
+	own, others := s.advise(host), s.advise(s.viewFrom(otherNetwork))
+	var list []Client
+	var members [][]*berth.HealthEntry // of the networks of each of list
+	byNetwork := s.localNetworks()
+	ids := slices.Sorted(maps.Keys(byNetwork))
+	for _, id := range ids[:min(len(ids), maxNetworks)] {
+		c := s.advise(s.viewFrom(id))
+		i := slices.IndexFunc(list, func(x Client) bool { return reflect.DeepEqual(x, c) })
+		switch {
+		case reflect.DeepEqual(c, others):
+		case i >= 0:
+			members[i] = append(members[i], byNetwork[id]...)
+		default:
+			list, members = append(list, c), append(members, byNetwork[id])
+		}
+	}
+	for i := range list {
+		list[i].Who = "containers in a Docker network with " + s.names(members[i])
+	}
+	containers := "containers"
+	if len(list) > 0 {
+		containers = "other containers"
+	}
+	if reflect.DeepEqual(own, others) {
+		own.Who = "this host and its " + containers
+		return append(list, own)
+	}
+	others.Who, own.Who = "this host's "+containers, "this host"
+	return append(list, others, own)
+}
+
+// localNetworks returns the healthy instances by the Docker networks that a container of this host can share with
+// them: those of this host's instances, and overlays.
+func (s *service) localNetworks() map[string][]*berth.HealthEntry {
+	out := map[string][]*berth.HealthEntry{}
+	for _, e := range s.healthy {
+		overlay, inOverlay := e.Service.TaggedAddresses[berth.OverlayTag]
+		for id, own := range networks(e.Service) {
+			if e.Node.Name == s.Node || inOverlay && own.Address == overlay.Address {
+				out[id] = append(out[id], e)
+			}
+		}
+	}
+	return out
+}
+
+func where(list []target, keep func(target) bool) (out []target) {
+	for _, t := range list {
+		if keep(t) {
+			out = append(out, t)
+		}
+	}
+	return out
+}
+
+// distinct returns the different keys of list, in its order.
+func distinct[T any, K comparable](list []T, key func(T) K) []K {
+	out, seen := []K{}, map[K]bool{}
+	for _, x := range list {
+		if k := key(x); !seen[k] {
+			out, seen[k] = append(out, k), true
+		}
+	}
+	return out
+}

@@ -1,0 +1,117 @@
+// Package reach works out how the programs and containers of one host can call a service: which addresses DNS gives
+// them, which URL works, or why none can. `berth explain` and the web UI both show its Report.
+//
+// Who gets which address is decided by berth.Asker.Way and berth.Reachable, as in DNS. The package adds what DNS cannot
+// say: an A record has no port, so a name works only with a port that the service has at each of its addresses.
+package reach
+
+import (
+	"cmp"
+	"slices"
+
+	"berth"
+)
+
+// Limits of a report, which is for people.
+const (
+	maxInstances = 64
+	maxRecords   = 8 // of one type, for one client
+	maxNetworks  = 8
+)
+
+// Input is what the agent knows about a service and about its own host.
+type Input struct {
+	Name        string               // of the service in DNS, such as web.service.consul
+	Node        string               // the agent's
+	Entries     []*berth.HealthEntry // all instances, healthy or not
+	OnlyPassing bool                 // DNS omits instances in warning
+
+	// Way is berth.Asker.Way for a client on this host that is in these Docker networks.
+	Way func(networks string, s *berth.ServiceInstance, portKnown bool) berth.Way
+	// OnNode returns the instances of all services on a node. It is called only if the service lacks a port there.
+	OnNode func(node string) []*berth.ServiceInstance
+	// SRV is the response of the agent's DNS to a query for Name; nil if it is not known.
+	SRV *berth.Resolution
+	// Partial reports that ACLs have removed instances from Entries.
+	Partial bool
+}
+
+// Report says who can call a service, and how.
+type Report struct {
+	Name      string     // always the full name: in a Compose project, a short name may be the project's own service
+	Scheme    string     `json:",omitempty"` // http or https; "" if nothing suggests HTTP
+	Total     int        // instances
+	Healthy   int        // instances whose checks allow them into DNS
+	Instances []Instance // at most 64, those of this host first
+	Clients   []Client   // the last one includes this host's own programs; none if there is no instance
+	Notes     []string   `json:",omitempty"`
+}
+
+// Client is a group of clients that get the same DNS responses. Either URL or Why is set.
+type Client struct {
+	Who      string   // completes "From ..."
+	A        []string // addresses in A or AAAA records
+	MoreA    int      `json:",omitempty"` // how many are not listed
+	Port     int      `json:",omitempty"` // the port that works at all of A
+	SRV      []string // host:port
+	MoreSRV  int      `json:",omitempty"`
+	URL      string   `json:",omitempty"` // name:port for what is not HTTP
+	Why      string   `json:",omitempty"` // why no URL with the name works, and the remedy
+	Warnings []string `json:",omitempty"`
+}
+
+// Explain returns the report for a service.
+func Explain(in Input) Report {
+	s := newService(in)
+	r := Report{
+		Name: in.Name, Scheme: s.scheme, Total: len(s.all), Healthy: len(s.healthy),
+		Instances: []Instance{}, Clients: []Client{},
+	}
+	if in.Partial {
+		r.Notes = append(r.Notes, "ACLs hide some instances from this token. DNS may return them too.")
+	}
+	if len(s.all) == 0 {
+		return r
+	}
+	if len(s.healthy) == 0 && !in.Partial && in.SRV != nil && len(in.SRV.Answers) > 0 {
+		r.Notes = append(r.Notes, "DNS still returns the last healthy instances (dns_config.hold_last_healthy).")
+	}
+	host := s.viewFrom("")
+	r.Clients = s.clients(host)
+	for _, e := range s.all[:min(len(s.all), maxInstances)] {
+		r.Instances = append(r.Instances, s.instance(e, host, r.Clients[len(r.Clients)-1]))
+	}
+	return r
+}
+
+// service is an Input with what follows from it for all clients.
+type service struct {
+	Input
+	all, healthy []*berth.HealthEntry
+	scheme       string
+}
+
+func newService(in Input) *service {
+	s := &service{Input: in, all: slices.Clone(in.Entries), scheme: scheme(in.Entries)}
+	remote := func(e *berth.HealthEntry) int {
+		if e.Node.Name == in.Node {
+			return 0
+		}
+		return 1
+	}
+	slices.SortFunc(s.all, func(a, b *berth.HealthEntry) int {
+		return cmp.Or(remote(a)-remote(b), cmp.Compare(a.Node.Name, b.Node.Name),
+			cmp.Compare(a.Service.ID, b.Service.ID))
+	})
+	for _, e := range s.all {
+		if !slices.ContainsFunc(e.Checks, s.excludes) {
+			s.healthy = append(s.healthy, e)
+		}
+	}
+	return s
+}
+
+// excludes reports whether a check keeps its instance out of DNS.
+func (s *service) excludes(c *berth.Check) bool {
+	return c.Status == berth.StatusCritical || s.OnlyPassing && c.Status == berth.StatusWarning
+}
