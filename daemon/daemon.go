@@ -457,7 +457,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 		c.Explainer = d.explainer()
 		c.Networks, c.Problems = d.docker.Networks, d.dockerProblems
 	}
-	c.AcceptDatacenter = d.store.AcceptDatacenter
+	c.AcceptDatacenter, c.DNSZone = d.store.AcceptDatacenter, d.dnsZone
 	c.Resolve = func(ctx context.Context, name, recordType string) (berth.Resolution, error) {
 		return d.dns.Resolve(ctx, name, recordType) // made after the API
 	}

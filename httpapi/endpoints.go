@@ -29,6 +29,9 @@ func agentEndpoints() []endpoint {
 		{path: "/v1/agent/monitor", methods: "GET", need: need{ownNode, acl.Agent, acl.Read}, handle: agentMonitor, endless: true, tenancy: tenancyIgnored},
 		{path: "/v1/agent/explain", methods: "GET", place: onNode, need: need{ownNode, acl.Agent, acl.Read}, handle: agentExplain},
 		{path: "/v1/agent/resolve", methods: "GET", place: onNode, need: need{ownNode, acl.Agent, acl.Read}, handle: agentResolve},
+		{path: "/v1/agent/reach/", methods: "GET", need: need{inAnswer, acl.Service, acl.Read}, handle: agentReach,
+			name: "service name", also: "/v1/health/service/,/v1/health/checks/,/v1/catalog/service/," +
+				"/v1/catalog/node/,/v1/catalog/node-services/"},
 	}
 }
 

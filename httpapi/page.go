@@ -87,6 +87,9 @@ See also the [differences](../httpapi/DESIGN.md#differences-from-consul), the [l
   ` + "`registered=false`" + ` the containers with something unregistered.
 - ` + "`/v1/catalog/explain`" + ` does so for all hosts within 2 s. An unresponsive host has an ` + "`Error`" + `.
 - ` + "`/v1/agent/resolve?name=web.service.consul&type=SRV`" + ` returns a host's DNS response.
+- ` + "`/v1/agent/reach/web`" + ` returns the [advice](troubleshooting.md#a-request-does-not-arrive) on calling a
+  service from the agent's host. Each group in ` + "`Clients`" + ` has a ` + "`URL`" + `, or ` + "`Why`" + ` it has
+  none. The agent reads its own replica and connects to no instance. Without a readable instance, the object is empty.
 - Both maintenance endpoints take ` + "`for=30m`" + ` (1s to 720h). The check then has ` + "`Until`" + `, the end in Unix nanoseconds,
   and ` + "`By`" + `, the requester's AccessorID.
 - With ` + "`?writable`" + `, ` + "`/v1/catalog/services`" + `, ` + "`/v1/catalog/service/`" + ` and the instance and check lists under ` + "`/v1/health/`" + `

@@ -44,6 +44,9 @@ type Config struct {
 	Tokens    Tokens                                                                       // nil: this agent has none of its own
 	Networks  func(netip.Addr) string                                                      // Docker networks of the container with an address; nil: no Docker on this agent
 
+	// DNSZone returns the catalog's domain in DNS, and whether DNS omits instances in warning. nil: consul, and no.
+	DNSZone func() (domain string, onlyPassing bool)
+
 	Dev               bool              // indent all JSON
 	BlockEndpoints    []string          `key:"http_config.block_endpoints" doc:"path prefixes that return 403, as do endpoints with the same data (docs/http-api.md)"`
 	AllowWriteFrom    []netip.Prefix    `key:"http_config.allow_write_http_from" doc:"networks that may write; empty is all"`

@@ -1,0 +1,40 @@
+package httpapi_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"berth"
+	"berth/httpapi"
+	"berth/internal/testutil"
+)
+
+// The advice names another service on the same port only to those who may read that service.
+func TestReach_FollowsACLs(t *testing.T) {
+	g := newGuarded(t, berth.ACLDeny, func(c *httpapi.Config) {
+		c.DNSZone = func() (string, bool) { return "lan.test.", false }
+	})
+	for _, x := range []struct {
+		host, port int
+		service    string
+	}{{1, 81, "web"}, {2, 82, "web"}, {2, 81, "vault"}} {
+		body := fmt.Sprintf(`{"Node":"h%d","Address":"10.0.0.%[1]d","Service":{"Service":%q,"Port":%d}}`,
+			x.host, x.service, x.port)
+		g.want("n0", managementSecret, "PUT", "/v1/catalog/register", body, 200, "")
+	}
+	const path = "/v1/agent/reach/web"
+	g.want("n0", managementSecret, "GET", path, "", 200, "web.service.lan.test:81 reaches another service: vault")
+
+	reader, _ := g.token(`node_prefix "" { policy = "read" } service "web" { policy = "read" }`)
+	a := g.want("n0", reader, "GET", path, "", 200, "web.service.lan.test:81 is refused, unless")
+	testutil.Equal(t, strings.Contains(a.body, "vault"), false)
+	for _, service := range []string{"vault", "missing"} {
+		a = g.want("n0", reader, "GET", "/v1/agent/reach/"+service, "", 200, "")
+		testutil.Equal(t, strings.TrimSpace(a.body), "{}")
+	}
+
+	oneHost, _ := g.token(`node "h1" { policy = "read" } service "web" { policy = "read" }`)
+	a = g.want("n0", oneHost, "GET", path, "", 200, "ACLs hide some instances")
+	testutil.Equal(t, []bool{a.filtered, strings.Contains(a.body, "10.0.0.2")}, []bool{true, false})
+}
