@@ -13,9 +13,12 @@ import (
 )
 
 var explainSpecs = []spec{{
-	name: "explain", args: "[CONTAINER]", synopsis: "Show what is registered for each container, and why",
-	help: "Without an argument, shows the containers of all hosts in the datacenter: first those that are not registered, with\n" +
-		"what to do. With one, shows the details of the container with that name, ID or ID prefix.",
+	name: "explain", args: "[SERVICE|CONTAINER]", synopsis: "Show what is registered and why, and how to call it",
+	help: "Without an argument, shows the containers of all hosts in the datacenter: first those that are not\n" +
+		"registered, with what to do. For a container's name, ID or Compose service, shows its details. For a\n" +
+		"service, or a container's services, shows the instances, what DNS gives to this host and its\n" +
+		"containers, and a URL that works or why none can. It tries a TCP connection to each instance, and\n" +
+		"sends no data. NAME.service.consul means the service alone.",
 	make: func() action { return new(explainCommand) },
 }}
 
@@ -23,7 +26,7 @@ type explainCommand struct{ node string }
 
 func (c *explainCommand) flags(f *flagSet) {
 	f.http()
-	f.StringVar(&c.node, "node", "", "only containers on this host")
+	f.StringVar(&c.node, "node", "", "only containers on this host, and no services")
 }
 
 // hostReports are the containers of one host.
@@ -42,18 +45,52 @@ type located struct {
 
 func (c *explainCommand) run(e *env, args []string) int {
 	if len(args) > 1 {
-		return e.errorf("Error: name one container, after the options; got %q", args)
+		return e.errorf("Error: name one service or container, after the options; got %q", args)
 	}
 	container := strings.TrimPrefix(strings.Join(args, ""), "/")
-	hosts, err := c.ask(e, container)
-	var refused *client.StatusError
-	switch {
-	case errors.As(err, &refused) && refused.Code == http.StatusNotFound && refused.Text != "":
-		return e.errorf("%s", refused.Text)
-	case err != nil:
-		return e.errorf("Error querying agent: %v", err)
+	if container != "" && c.node == "" {
+		return c.explainName(e, container)
 	}
-	var found []located
+	found, allAnswered, err := c.containers(e, container)
+	switch {
+	case err != nil:
+		return e.explainFailed(err)
+	case len(found) == 0 && container != "":
+		e.nothing(fmt.Sprintf("No container %q: no host that answers knows this name or ID", container))
+		return 1
+	case len(found) == 0 && !allAnswered:
+		return 1
+	case len(found) == 0 && c.node != "":
+		e.nothing(fmt.Sprintf("No containers on a host %q; `berth members` lists the hosts", c.node))
+		return 1
+	case len(found) == 0:
+		return e.nothing("No containers.")
+	case container == "":
+		e.explainAll(found)
+		return 0
+	}
+	section := e.sections()
+	for _, r := range found {
+		section()
+		e.explainOne(r)
+	}
+	return 0
+}
+
+func (e *env) explainFailed(err error) int {
+	var refused *client.StatusError
+	if errors.As(err, &refused) && refused.Code == http.StatusNotFound && refused.Text != "" {
+		return e.errorf("%s", refused.Text)
+	}
+	return e.errorf("Error querying agent: %v", err)
+}
+
+// containers returns those whose name or ID begins with container, and warns of hosts that may have more.
+func (c *explainCommand) containers(e *env, container string) (found []located, allAnswered bool, err error) {
+	hosts, err := c.ask(e, container)
+	if err != nil {
+		return nil, false, err
+	}
 	silent, warnings := notes{}, notes{}
 	for _, h := range hosts {
 		if h.Error != "" {
@@ -72,28 +109,7 @@ func (c *explainCommand) run(e *env, args []string) int {
 	for _, n := range silent {
 		e.errorf("Warning: the containers of %s are not known: %s", plain.Line(strings.Join(n.who, ", ")), plain.Line(n.text))
 	}
-	switch {
-	case len(found) == 0 && container != "":
-		e.nothing(fmt.Sprintf("No container %q: no host that answers knows this name or ID", container))
-		return 1
-	case len(found) == 0 && len(silent) > 0:
-		return 1
-	case len(found) == 0 && c.node != "":
-		e.nothing(fmt.Sprintf("No containers on a host %q; `berth members` lists the hosts", c.node))
-		return 1
-	case len(found) == 0:
-		return e.nothing("No containers.")
-	case container == "":
-		e.explainAll(found)
-		return 0
-	}
-	for i, r := range found {
-		if i > 0 {
-			e.printf("")
-		}
-		e.explainOne(r)
-	}
-	return 0
+	return found, len(silent) == 0, nil
 }
 
 // ask returns the containers of all hosts, or of the one that -node names. When no server answers, or the agent is too old to ask

@@ -76,13 +76,7 @@ func (e *env) explainAll(found []located) {
 			})
 		}
 	}
-	begun := false
-	section := func() { // after an empty line
-		if begun {
-			e.printf("")
-		}
-		begun = true
-	}
+	section := e.sections()
 	for _, x := range slices.SortedFunc(maps.Values(reasons), compareReasons) {
 		section()
 		e.paragraph("", why(x.Title, x.reason))
@@ -100,6 +94,17 @@ func (e *env) explainAll(found []located) {
 		section()
 		e.printf("Hints")
 		hints.print(e)
+	}
+}
+
+// sections returns a function that begins a section: with an empty line, except for the first.
+func (e *env) sections() func() {
+	begun := false
+	return func() {
+		if begun {
+			e.printf("")
+		}
+		begun = true
 	}
 }
 

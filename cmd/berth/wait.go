@@ -33,11 +33,24 @@ type waitCommand struct {
 	count   int
 	dns     resolveCommand
 
+	subject
+	denied bool // ACLs keep the catalog from this command
+}
+
+// subject is the argument of `berth wait` and `berth explain`: a service, a Compose service or a container.
+type subject struct {
 	name        string
 	serviceOnly bool        // the argument was a service's full name
 	domain      string      // what follows .service. in its DNS name; "" until it is known
 	engine      *waitEngine // nil: Docker cannot be asked
-	denied      bool        // ACLs keep the catalog from this command
+}
+
+func parseSubject(arg string) subject {
+	name := strings.TrimPrefix(arg, "/") // only the names of containers heed case
+	if service, domain, ok := strings.Cut(strings.ToLower(name), ".service."); ok {
+		return subject{name: service, domain: strings.TrimSuffix(domain, "."), serviceOnly: true}
+	}
+	return subject{name: name}
 }
 
 func (c *waitCommand) flags(f *flagSet) {
@@ -71,10 +84,7 @@ func (c *waitCommand) run(e *env, args []string) int {
 	case e.agent.Err() != nil:
 		return e.errorf("Error: %v", e.agent.Err())
 	}
-	c.name = strings.TrimPrefix(args[0], "/") // only the names of containers heed case
-	if service, domain, ok := strings.Cut(strings.ToLower(c.name), ".service."); ok {
-		c.name, c.domain, c.serviceOnly = service, strings.TrimSuffix(domain, "."), true
-	}
+	c.subject = parseSubject(args[0])
 	e.agent.Warn = nil // it would be repeated at each look
 	if _, local := e.agent.LocalPort(); local {
 		c.engine = openWaitEngine(e)

@@ -23,34 +23,50 @@ var errOtherDomain = errors.New("not in the catalog's domain")
 
 // catalogLook is one look at the agent's own copy of the catalog, from which its DNS answers.
 type catalogLook struct {
-	*waitCommand
+	*subject
 	e           *env
+	node        string // the agent's
 	datacenter  string // "": the agent's
 	onlyPassing bool
 	services    map[string][]*berth.HealthEntry
 	answers     map[string]berth.Resolution // by service
 }
 
-func (c *waitCommand) lookInCatalog(e *env) (seen sighting, err error) {
+func newCatalogLook(e *env, s *subject) *catalogLook {
+	return &catalogLook{
+		subject: s, e: e, services: map[string][]*berth.HealthEntry{}, answers: map[string]berth.Resolution{},
+	}
+}
+
+// readAgent reads the agent's configuration, which says what the domain of the name means.
+func (l *catalogLook) readAgent() error {
 	var self struct {
+		Config      struct{ NodeName, Datacenter string }
 		DebugConfig struct {
 			DNSDomain, DNSAltDomain string
 			DNSOnlyPassing          bool
 		}
 	}
-	if err := e.agent.Get(e.ctx, "/v1/agent/self", nil, &self); err != nil {
-		return seen, err
+	if err := l.e.agent.Get(l.e.ctx, "/v1/agent/self", nil, &self); err != nil {
+		return err
 	}
 	domain := strings.ToLower(strings.TrimSuffix(cmp.Or(self.DebugConfig.DNSDomain, "consul"), "."))
-	c.domain = cmp.Or(c.domain, domain)
-	dc, ok := datacenterIn(c.domain, domain, self.DebugConfig.DNSAltDomain)
+	l.domain = cmp.Or(l.domain, domain)
+	dc, ok := datacenterIn(l.domain, domain, self.DebugConfig.DNSAltDomain)
 	if !ok {
-		return seen, fmt.Errorf("%s.service.%s is %w: write %[1]s.service.%[4]s",
-			c.name, c.domain, errOtherDomain, domain)
+		return fmt.Errorf("%s.service.%s is %w: write %[1]s.service.%[4]s", l.name, l.domain, errOtherDomain, domain)
 	}
-	l := &catalogLook{
-		waitCommand: c, e: e, datacenter: dc, onlyPassing: self.DebugConfig.DNSOnlyPassing,
-		services: map[string][]*berth.HealthEntry{}, answers: map[string]berth.Resolution{},
+	if !strings.EqualFold(dc, self.Config.Datacenter) {
+		l.datacenter = dc
+	}
+	l.node, l.onlyPassing = self.Config.NodeName, self.DebugConfig.DNSOnlyPassing
+	return nil
+}
+
+func (c *waitCommand) lookInCatalog(e *env) (seen sighting, err error) {
+	l := newCatalogLook(e, &c.subject)
+	if err := l.readAgent(); err != nil {
+		return seen, err
 	}
 	entries, err := l.instances(c.name)
 	if err != nil {
@@ -181,21 +197,29 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 	return nil, nil
 }
 
-// localContainers judges the containers of the agent's host that the name means.
-func (l *catalogLook) localContainers(isService bool) (list []candidate, err error) {
-	var reports []berth.ContainerReport
+// findLocal returns the containers of the agent's host that the name means, and the agent's reports of all.
+func (l *catalogLook) findLocal() (found []localContainer, reports []berth.ContainerReport, err error) {
 	err = l.e.agent.Get(l.e.ctx, "/v1/agent/explain", nil, &reports)
 	if client.HasStatus(err, http.StatusNotFound) { // the agent registers no containers
-		return nil, nil
+		return nil, nil, nil
 	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	found := reportedContainers(reports, l.name)
-	if l.engine != nil {
-		if found, err = l.engine.find(l.e.ctx, l.name); err != nil {
-			return nil, fmt.Errorf("asking Docker: %w", err)
-		}
+	if l.engine == nil {
+		return reportedContainers(reports, l.name), reports, nil
+	}
+	if found, err = l.engine.find(l.e.ctx, l.name); err != nil {
+		return nil, nil, fmt.Errorf("asking Docker: %w", err)
+	}
+	return found, reports, nil
+}
+
+// localContainers judges the containers of the agent's host that the name means.
+func (l *catalogLook) localContainers(isService bool) (list []candidate, err error) {
+	found, reports, err := l.findLocal()
+	if err != nil {
+		return nil, err
 	}
 	for _, c := range found {
 		i := slices.IndexFunc(reports, func(r berth.ContainerReport) bool { return r.Container == c.id })
@@ -280,20 +304,30 @@ func notRegistered(r berth.ContainerReport) string {
 	return strings.TrimSpace("not registered: " + cmp.Or(detail, advice.Title, "no instance") + ". " + advice.Remedy)
 }
 
-// unregistered explains a name that the catalog does not have, by the containers of all hosts.
-func (c *waitCommand) unregistered(outer *env) (lines []string) {
+// claimants returns the containers of all hosts that the name means, or that ask for a service of this name.
+func (s *subject) claimants(outer *env) (found []located) {
 	e := *outer
 	var cancel context.CancelFunc
 	e.ctx, cancel = context.WithTimeout(e.ctx, lookLimit)
 	defer cancel()
-	hosts, _ := new(explainCommand).ask(&e, "") // without them the last line says enough
+	hosts, _ := new(explainCommand).ask(&e, "") // without them the caller says that nothing has the name
+	isName := func(service string) bool { return strings.EqualFold(service, s.name) }
 	for _, h := range hosts {
 		for _, r := range h.Containers {
-			named := slices.ContainsFunc(r.Ports, func(p berth.PortReport) bool { return p.Service == c.name })
-			if named || len(reportedContainers([]berth.ContainerReport{r}, c.name)) > 0 {
-				lines = append(lines, located{r, h.Node}.place()+": "+notRegistered(r))
+			named := slices.ContainsFunc(r.Ports, func(p berth.PortReport) bool { return isName(p.Service) }) ||
+				slices.ContainsFunc(r.Named, isName)
+			if named || len(reportedContainers([]berth.ContainerReport{r}, s.name)) > 0 {
+				found = append(found, located{r, h.Node})
 			}
 		}
+	}
+	return found
+}
+
+// unregistered explains a name that the catalog does not have, by the containers of all hosts.
+func (c *waitCommand) unregistered(e *env) (lines []string) {
+	for _, r := range c.claimants(e) {
+		lines = append(lines, r.place()+": "+notRegistered(r.ContainerReport))
 	}
 	if len(lines) == 0 {
 		return []string{"no service or container has this name: `berth explain` lists the containers"}

@@ -1,0 +1,198 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"berth"
+	"berth/internal/client"
+	"berth/internal/plain"
+)
+
+// maxExplained bounds the services of one name: each port of a container can be one.
+const maxExplained = 8
+
+// nameMatch is what the argument of `berth explain` stands for. The rules are those of `berth wait`.
+type nameMatch struct {
+	*catalogLook
+	containers []located
+	explained  []string // the services
+	shadowing  []string // containers of a Compose service that has the name of another service
+	hidden     bool     // ACLs may hide a service of this name
+	err        error    // the first that may have left something out
+}
+
+// explainName prints the containers that a name means, then the services, so that the output ends with a URL.
+func (c *explainCommand) explainName(e *env, arg string) int {
+	s := parseSubject(arg)
+	m := &nameMatch{catalogLook: newCatalogLook(e, &s)}
+	// A container's own name may contain ".service.".
+	found, _, containersErr := c.containers(e, arg)
+	m.containers = found
+	e.agent.Warn = nil // each further request would repeat the warnings
+	// Without agent:read the domain is not checked, but a token for the service is enough for the rest.
+	if err := m.readAgent(); errors.Is(err, errOtherDomain) && len(found) == 0 {
+		return e.errorf("Error: %v", err)
+	}
+	m.resolve()
+	if len(m.containers)+len(m.explained) == 0 {
+		return m.explainNothing(containersErr)
+	}
+	for _, err := range []error{containersErr, m.err} {
+		if err != nil && !client.HasStatus(err, http.StatusNotFound) {
+			e.errorf("Warning: the name may mean more than this: %v", plain.Line(err.Error()))
+		}
+	}
+	section := e.sections()
+	for _, r := range m.containers {
+		section()
+		e.explainOne(r)
+	}
+	if len(m.explained) == 0 && m.hidden {
+		e.errorf("Warning: %s", textHidden)
+	}
+	for _, service := range m.explained[:min(len(m.explained), maxExplained)] {
+		section()
+		if err := m.explainService(service); err != nil {
+			return e.explainFailed(err)
+		}
+	}
+	if more := len(m.explained) - maxExplained; more > 0 {
+		e.errorf("Warning: %d more services are not shown; name one of them", more)
+	}
+	return 0
+}
+
+// resolve adds the services that the name means, and the containers that do not have it as their own name.
+func (m *nameMatch) resolve() {
+	isService := m.addService(m.name)
+	exact := slices.DeleteFunc(slices.Clone(m.containers), func(r located) bool {
+		return r.name() != m.name && !isIDOf(m.name, r.Container)
+	})
+	if len(exact) == 0 && !m.serviceOnly {
+		exact = m.addCompose(isService)
+	}
+	if len(exact) == 0 && len(m.containers) == 1 && !isService { // by a prefix
+		exact = m.containers
+	}
+	for _, r := range exact {
+		for _, p := range r.Ports {
+			if p.Service != "" && p.Reason == "" && len(m.explained) <= maxExplained {
+				m.addService(p.Service)
+			}
+		}
+	}
+	if len(m.explained) > 0 {
+		return
+	}
+	entries, err := m.byOtherNames()
+	m.note(err)
+	for _, x := range entries {
+		m.addService(x.Service.Name)
+	}
+	if len(m.explained) == 0 {
+		quiet := *m.e
+		quiet.stderr = io.Discard // it has warned of the same hosts before
+		m.addContainers(m.claimants(&quiet))
+	}
+}
+
+// addService reports whether the service has instances, and if so adds it.
+func (m *nameMatch) addService(name string) bool {
+	entries, err := m.instances(name)
+	m.note(err)
+	if len(entries) > 0 && !slices.Contains(m.explained, entries[0].Service.Name) {
+		m.explained = append(m.explained, entries[0].Service.Name)
+		m.services[entries[0].Service.Name] = entries
+	}
+	return len(entries) > 0
+}
+
+// addCompose adds and returns the containers of this host's Compose services of that name.
+func (m *nameMatch) addCompose(isService bool) (found []located) {
+	if _, local := m.e.agent.LocalPort(); local {
+		m.engine = surroundings.engine(m.e)
+		defer m.engine.close()
+	}
+	local, reports, err := m.findLocal()
+	if !client.HasStatus(err, http.StatusForbidden) { // the list of all containers has warned of ACLs
+		m.note(err)
+	}
+	for _, c := range local {
+		i := slices.IndexFunc(reports, func(r berth.ContainerReport) bool { return r.Container == c.id })
+		if i < 0 {
+			continue
+		}
+		found = append(found, located{reports[i], m.node})
+		same := func(p berth.PortReport) bool { return strings.EqualFold(p.Service, m.name) }
+		if isService && c.compose && !slices.ContainsFunc(reports[i].Ports, same) {
+			m.shadowing = append(m.shadowing, c.name)
+		}
+	}
+	m.addContainers(found)
+	return found
+}
+
+func (m *nameMatch) addContainers(list []located) {
+	for _, r := range list {
+		if !slices.ContainsFunc(m.containers, func(x located) bool { return x.Container == r.Container }) {
+			m.containers = append(m.containers, r)
+		}
+	}
+}
+
+// note remembers an error. What else was found is still worth showing.
+func (m *nameMatch) note(err error) {
+	switch {
+	case errors.Is(err, errHidden):
+		m.hidden = true
+	case m.err == nil:
+		m.err = err
+	}
+}
+
+const textHidden = "ACLs may hide a service of this name: that takes service:read on it, and node:read on its hosts"
+
+// explainNothing says that nothing has the name, or why that is not known.
+func (m *nameMatch) explainNothing(containersErr error) int {
+	for _, err := range []error{containersErr, m.err} {
+		if err != nil && !client.HasStatus(err, http.StatusNotFound) && !m.hidden {
+			return m.e.explainFailed(err)
+		}
+	}
+	text := fmt.Sprintf("No container %q, and no service: no host that answers knows this name or ID", m.name)
+	if m.serviceOnly {
+		text = fmt.Sprintf("No service %q: it has no instance, and no container asks for this name", m.name)
+	}
+	if meant := m.closestName(); meant != "" {
+		text += fmt.Sprintf("; did you mean %q?", meant)
+	}
+	if refused := new(client.StatusError); errors.As(containersErr, &refused) &&
+		strings.HasPrefix(refused.Text, "Docker registration") {
+		text += "\n" + refused.Text
+	}
+	if m.hidden {
+		text += "\n" + textHidden
+	}
+	m.e.nothing(text)
+	return 1
+}
+
+// closestName returns the service, or the container of the agent's host, that was probably meant.
+func (m *nameMatch) closestName() string {
+	var services map[string][]string
+	var reports []berth.ContainerReport
+	// Without these responses there is just no suggestion.
+	_ = m.e.agent.Get(m.e.ctx, "/v1/agent/explain", nil, &reports)
+	_ = m.e.agent.Get(m.e.ctx, "/v1/catalog/services", client.Query("stale", "true", "dc", m.datacenter), &services)
+	names := slices.Collect(maps.Keys(services))
+	for _, r := range reports {
+		names = append(names, r.Name)
+	}
+	return closest(m.name, slices.DeleteFunc(names, func(name string) bool { return name == m.name }))
+}

@@ -1,0 +1,172 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"berth"
+	"berth/internal/client"
+	"berth/internal/reach"
+)
+
+// explainService prints the agent's advice for a service, and what this command finds when it connects.
+func (m *nameMatch) explainService(service string) error {
+	e := m.e
+	if m.datacenter != "" {
+		m.listInstances(service, "The service is in another datacenter. For a URL, run `berth explain` on a host of "+
+			m.datacenter+".")
+		return nil
+	}
+	var r reach.Report
+	err := e.agent.Get(e.ctx, "/v1/agent/reach/"+client.Segment(service), nil, &r)
+	switch {
+	case client.HasStatus(err, http.StatusNotFound):
+		m.listInstances(service, "The agent is an older release, and cannot say which address works from here. "+
+			"Upgrade it, or see `berth resolve "+service+" SRV`.")
+		return nil
+	case client.HasStatus(err, http.StatusForbidden): // by http_config.block_endpoints
+		m.listInstances(service, "The agent refuses to say which address works from here: "+err.Error())
+		return nil
+	case err != nil:
+		return err
+	case len(r.Clients) == 0:
+		e.field("Service", service)
+		e.field("No URL", "Its last instance has just gone.")
+		return nil
+	}
+	e.field("Service", r.Name)
+	e.field("Instances", fmt.Sprintf("%d, %d healthy", r.Total, r.Healthy))
+	e.fields("Note", r.Notes)
+	if len(m.shadowing) > 0 && strings.EqualFold(service, m.name) {
+		e.field("Note", fmt.Sprintf("In the Compose project of %s, the short name %s is that project's own service. "+
+			"Use the full name there.", strings.Join(m.shadowing, ", "), m.name))
+	}
+	_, local := e.agent.LocalPort()
+	probes := probeAll(e.ctx, &r, local)
+	e.printInstances(&r, probes)
+	for i, c := range r.Clients {
+		if !local {
+			c.Who = strings.Replace(c.Who, "this host", "the agent's host", 1)
+		}
+		e.printRecords(c)
+		if i < len(r.Clients)-1 || !local {
+			e.field("URL", c.URL)
+			e.field("No URL", c.Why)
+		} else {
+			e.printVerdict(&r, c, probes)
+		}
+	}
+	return nil
+}
+
+// listInstances prints the instances as registered, when there is no advice.
+func (m *nameMatch) listInstances(service, why string) {
+	rows := [][]string{{"Instance", "Host", "Container", "Health", "Registered at"}}
+	for _, x := range m.services[service] {
+		at := net.JoinHostPort(cmp.Or(x.Service.Address, x.Node.Address), strconv.Itoa(x.Service.Port))
+		rows = append(rows, []string{
+			x.Service.ID, x.Node.Name, cmp.Or(x.Service.Meta[berth.MetaContainer], "-"), x.Status(), at,
+		})
+	}
+	m.e.field("Service", service)
+	m.e.printf("")
+	fit(rows, m.e.width())
+	m.e.table(rows)
+	m.e.printf("")
+	m.e.field("No advice", why)
+}
+
+// printInstances prints a row for each address, and below them the causes of what does not work.
+func (e *env) printInstances(r *reach.Report, probes [][]probe) {
+	rows := [][]string{{"Instance", "Host", "Health", "Address", "Connection"}}
+	var causes notes
+	for i, in := range r.Instances {
+		who := in.Name + " on " + in.Node
+		if in.Unhealthy != "" {
+			causes.add("not in DNS: "+in.Unhealthy, who)
+		}
+		for j, route := range in.Routes {
+			p := probes[i][j]
+			rows = append(rows, []string{in.Name, in.Node, in.Status, route.Address, p.result})
+			if p.cause != "" && (in.Unhealthy == "" || !p.failed) { // else the check is the better explanation
+				causes.add(p.result+": "+p.cause, who)
+			}
+		}
+	}
+	e.printf("")
+	fit(rows, e.width())
+	e.table(rows)
+	if more := r.Total - len(r.Instances); more > 0 {
+		e.printf("and %d more, not tried", more)
+	}
+	for i := range causes {
+		causes[i].who = slices.Compact(causes[i].who)
+	}
+	causes.print(e)
+}
+
+// printRecords prints what DNS gives to a group of clients.
+func (e *env) printRecords(c reach.Client) {
+	list := func(records []string, more int) string {
+		if more > 0 {
+			return fmt.Sprintf("%s and %d more", strings.Join(records, ", "), more)
+		}
+		return cmp.Or(strings.Join(records, ", "), "none")
+	}
+	addresses := list(c.A, c.MoreA)
+	if c.Port != 0 {
+		addresses += fmt.Sprintf(" (use port %d)", c.Port)
+	}
+	e.printf("")
+	e.paragraph("From ", c.Who)
+	e.field("A records", addresses)
+	e.field("SRV records", list(c.SRV, c.MoreSRV))
+	e.fields("Warning", c.Warnings)
+}
+
+// printVerdict ends the advice for this host. It prints the URL only if nothing that the command tried contradicts it.
+func (e *env) printVerdict(r *reach.Report, host reach.Client, probes [][]probe) {
+	direct, tried, failed := "", 0, 0
+	for i, in := range r.Instances {
+		for j, route := range in.Routes {
+			p := probes[i][j]
+			if p.ok && in.Unhealthy == "" && direct == "" {
+				direct = fmt.Sprintf("%s (only %s, and only while it has this address)",
+					reach.URL(r.Scheme, route.Address), in.Name)
+			}
+			if route.ByName && (p.ok || p.failed) {
+				tried++
+			}
+			if route.ByName && p.failed {
+				failed++
+			}
+		}
+	}
+	fault := ""
+	if len(host.A) > 0 {
+		fault = resolverFault(e.ctx, r.Name, host)
+	}
+	switch {
+	case host.URL == "":
+		e.field("Warning", fault)
+		e.field("No URL", host.Why)
+	case failed > 0:
+		e.field("Warning", fault)
+		e.field("No URL", fmt.Sprintf("From this host, %s fails at %d of %d instances, for the causes above.",
+			host.URL, failed, tried))
+	case fault != "":
+		e.field("No URL", fault+" Then call "+host.URL)
+	case tried == 0:
+		e.field("URL", host.URL+" (not tried)")
+		return
+	default:
+		e.field("URL", host.URL)
+		return
+	}
+	e.field("Works now", direct)
+}
