@@ -12,6 +12,7 @@ import { filterBox, select, usualWords } from './match.js';
 import { ago, answerOf, bar, clock, copyable, count, head, link, nothing, section, since, state, steady, to } from './parts.js';
 import { problemList, servicesOf } from './problemlist.js';
 import { problems } from './problems.js';
+import { howToCall } from './reach.js';
 import { button } from './rights.js';
 import { cell, table } from './table.js';
 import { uses } from './uses.js';
@@ -74,7 +75,8 @@ export function service(name, query) {
     head(name, [said, '. ', tagsOf(s).map(to.tag)], h('div', { class: 'buttons' }, link('?q=service:' + encodeURIComponent(name), 'Show in harbour', 'button'),
       button('Drain...', `service write ${name}`, () => drain(name, list)), button('Remove...', `service write ${name}`, () => remove(name, list), 'button bad'))),
     wrong,
-    h('div', { class: 'split', key: 'split' }, h('div', { 'data-steady': 'instances' }, instanceTable(list, 'service'), whatChanged(name)),
+    h('div', { class: 'split', key: 'split' }, h('div', { 'data-steady': 'instances' }, instanceTable(list, 'service'),
+      list.some((i) => i.dc === fleet.datacenters[0]) && howToCall(name), whatChanged(name)),
     h('div', {}, section('Names that lead here', names(s)), section('Use it', h('div', { class: 'tabs', role: 'tablist' }, Object.keys(use).map(tab)), h('pre', {}, use[chosen] || use.dig)))),
   ] };
 }

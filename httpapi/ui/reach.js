@@ -1,0 +1,52 @@
+// How this host and its containers can call a service.
+// The agent writes the advice, which is also that of `berth explain`.
+import { path, read } from './api.js';
+import { h } from './dom.js';
+import { answerOf, copyable, section, state } from './parts.js';
+
+/**
+ * Clients that get the same DNS responses: reach.Client in Go.
+ * @typedef {object} Client
+ * @property {string} Who
+ * @property {string[]} A
+ * @property {number} [MoreA]
+ * @property {string[]} SRV
+ * @property {number} [MoreSRV]
+ * @property {string} [URL]
+ * @property {string} [Why]
+ * @property {string[]} [Warnings]
+ */
+
+/**
+ * @param {string} type
+ * @param {string[]} list
+ * @param {number} [more]
+ */
+function records(type, list, more) {
+  const rest = more ? ` and ${more} more` : '';
+  return list.length > 0 && h('div', {}, `${type}: ${list.join(', ')}${rest}`);
+}
+
+/** @param {Client} client */
+function advice(client) {
+  return h('div', { class: 'answer reach' },
+    h('h3', {}, `From ${client.Who}`),
+    h('p', {}, client.URL ? copyable(client.URL, '') : state('degraded', `No URL. ${client.Why}`)),
+    (client.Warnings || []).map((text) => h('p', {}, state('warn', text))),
+    records('A', client.A, client.MoreA),
+    records('SRV', client.SRV, client.MoreSRV));
+}
+
+/**
+ * @param {string} service one with instances in the agent's own datacenter
+ */
+export function howToCall(service) {
+  return section('How to call it', answerOf(read(path('/v1/agent/reach/', service), {}, 10),
+    (/** @type {{Clients?: Client[], Notes?: string[]}} */ report) => [
+      [...report.Clients || []].reverse().map(advice),
+      (report.Notes || []).map((text) => h('p', { class: 'answer' }, text)),
+      h('p', { class: 'answer' },
+        h('small', {}, 'This host is the one that serves the page. To try the connections there, run '),
+        h('code', {}, `berth explain ${service}`)),
+    ]));
+}

@@ -1,0 +1,25 @@
+package browser
+
+import "testing"
+
+// The service page has the advice of `berth explain`, follows the catalog, and shows users' names as text.
+func TestReach_ServicePageSaysHowToCallIt(t *testing.T) {
+	t.Parallel()
+	a := startServer(t, "host-1", "", "-domain", "lan.test")
+	register := func(host, address, service string, port int) {
+		a.put("/v1/catalog/register", map[string]any{
+			"Node": host, "Address": address,
+			"Service": map[string]any{"Service": service, "Port": port, "Tags": []string{"http"}},
+		})
+	}
+	register("host-2", "192.0.2.2", "web", 8080)
+	p := newPage(t, a.url, "services/web")
+	p.until(`document.querySelector(".reach code")?.innerText === "http://web.service.lan.test:8080"`)
+
+	register("host-3", "192.0.2.3", "<b>admin", 8080)
+	register("host-3", "192.0.2.3", "web", 8081)
+	p.says("No URL. The instances have the ports 8080 and 8081")
+	p.says("On host-3 (192.0.2.3), web.service.lan.test:8080 reaches another service: <b>admin.")
+	p.until(`!document.querySelector(".reach code, .reach b")`)
+	p.picture("reach-no-url")
+}
