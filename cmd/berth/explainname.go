@@ -58,9 +58,7 @@ func (c *explainCommand) explainName(e *env, arg string) int {
 	}
 	for _, service := range m.explained[:min(len(m.explained), maxExplained)] {
 		section()
-		if err := m.explainService(service); err != nil {
-			return e.explainFailed(err)
-		}
+		m.explainService(service)
 	}
 	if more := len(m.explained) - maxExplained; more > 0 {
 		e.errorf("Warning: %d more services are not shown; name one of them", more)

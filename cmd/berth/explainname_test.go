@@ -163,6 +163,10 @@ func TestExplain_WithoutAdvice(t *testing.T) {
 	})
 	a.ask(t, "explain", "web").mustSay(t, 0, "web-1 h2 - passing 10.0.0.2:81", "The agent is an older release")
 	a.ask(t, "explain", "web.service.dc2.consul").mustSay(t, 0, "10.0.0.2:81", "on a host of dc2")
+	a = newFakeAgent(t, map[string]string{
+		"GET /v1/health/service/web": oneWebJSON, "GET /v1/agent/reach/web": "403|Endpoint is blocked",
+	})
+	a.ask(t, "explain", "web").mustSay(t, 0, "10.0.0.2:81", "Endpoint is blocked")
 }
 
 func TestExplain_ServiceTextsStayText(t *testing.T) {

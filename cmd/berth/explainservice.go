@@ -15,12 +15,12 @@ import (
 )
 
 // explainService prints the agent's advice for a service, and what this command finds when it connects.
-func (m *nameMatch) explainService(service string) error {
+func (m *nameMatch) explainService(service string) {
 	e := m.e
 	if m.datacenter != "" {
 		m.listInstances(service, "The service is in another datacenter. For a URL, run `berth explain` on a host of "+
 			m.datacenter+".")
-		return nil
+		return
 	}
 	var r reach.Report
 	err := e.agent.Get(e.ctx, "/v1/agent/reach/"+client.Segment(service), nil, &r)
@@ -28,16 +28,14 @@ func (m *nameMatch) explainService(service string) error {
 	case client.HasStatus(err, http.StatusNotFound):
 		m.listInstances(service, "The agent is an older release, and cannot say which address works from here. "+
 			"Upgrade it, or see `berth resolve "+service+" SRV`.")
-		return nil
-	case client.HasStatus(err, http.StatusForbidden): // by http_config.block_endpoints
-		m.listInstances(service, "The agent refuses to say which address works from here: "+err.Error())
-		return nil
+		return
 	case err != nil:
-		return err
+		m.listInstances(service, "The agent does not say which address works from here: "+err.Error())
+		return
 	case len(r.Clients) == 0:
 		e.field("Service", service)
 		e.field("No URL", "Its last instance has just gone.")
-		return nil
+		return
 	}
 	e.field("Service", r.Name)
 	e.field("Instances", fmt.Sprintf("%d, %d healthy", r.Total, r.Healthy))
@@ -61,7 +59,6 @@ func (m *nameMatch) explainService(service string) error {
 			e.printVerdict(&r, c, probes)
 		}
 	}
-	return nil
 }
 
 // listInstances prints the instances as registered, when there is no advice.
