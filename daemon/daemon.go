@@ -455,7 +455,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	c := httpConfig(d.cfg, d.part("http"), d.store.ID())
 	c.Store, c.Agent, c.Tokens, c.Logs = d.store, d.agent, d.tokens, d.out
 	if d.docker != nil {
-		c.Explainer = d.explainer()
+		c.Explainer, c.Projects = d.explainer(), d.docker.ProjectsWith
 		c.Networks, c.Bridges, c.Problems = d.docker.Networks, d.docker.Bridges, d.dockerProblems
 	}
 	c.AcceptDatacenter, c.DNSZone = d.store.AcceptDatacenter, d.dnsZone

@@ -28,6 +28,9 @@ func agentReach(c *call) (any, error) {
 	in := reach.Input{
 		Node: c.s.cfg.Self.NodeName, Entries: entries, Partial: len(entries) < len(all), Way: c.s.wayFromHere,
 	}
+	if c.s.cfg.Projects != nil && (c.rights.Off || c.rights.Allows(acl.Agent, acl.Read, in.Node)) {
+		in.Projects = c.s.cfg.Projects(strings.ToLower(c.tail))
+	}
 	domain := ""
 	if c.s.cfg.DNSZone != nil {
 		domain, in.OnlyPassing = c.s.cfg.DNSZone()
@@ -53,5 +56,9 @@ func agentReach(c *call) (any, error) {
 
 // wayFromHere returns how a client on this agent's host reaches an instance. networks is as in berth.Asker.
 func (s *Server) wayFromHere(networks string, instance *berth.ServiceInstance, portKnown bool) berth.Way {
-	return berth.Asker{Node: s.cfg.Self.NodeName, Networks: networks}.Way(instance, portKnown)
+	asker := berth.Asker{Node: s.cfg.Self.NodeName, Networks: networks}
+	if s.cfg.Bridges != nil {
+		asker.Bridges = s.cfg.Bridges()
+	}
+	return asker.Way(instance, portKnown)
 }

@@ -45,6 +45,8 @@ type Config struct {
 	Tokens    Tokens                                                                       // nil: this agent has none of its own
 	Networks  func(netip.Addr) string                                                      // Docker networks of the container with an address; nil: no Docker on this agent
 
+	// Projects returns this host's Compose projects that have a name of their own; nil: no Docker on this agent.
+	Projects func(name string) []string
 	// DNSZone returns the catalog's domain in DNS, and whether DNS omits instances in warning. nil: consul, and no.
 	DNSZone func() (domain string, onlyPassing bool)
 

@@ -64,6 +64,16 @@ func (r *Registrator) IsProjectName(client netip.Addr, name string) bool {
 	return p.define(name, clients, networks)
 }
 
+// ProjectsWith returns the Compose projects for which a name, in lower case, is one of their own.
+func (r *Registrator) ProjectsWith(name string) (found []string) {
+	for _, m := range r.projects.all() {
+		if slices.Contains(m.Names, name) || slices.Contains(m.Expects, name) {
+			found = append(found, m.Project)
+		}
+	}
+	return sortedSet(found, nil)
+}
+
 // mayBeStarting returns the containers that a query from an unknown address may be from. A program's first query is often
 // faster than the inspect after its start, and at boot the engine starts containers before it answers.
 func (p *projects) mayBeStarting(networks []string) (out []*projectMember) {

@@ -155,7 +155,7 @@ func TestLive_DrainNeedsOnlyServiceWrite(t *testing.T) {
 	a.want("acl", "policy", "create", "-name", "web", "-rules", `service "web" { policy = "write" } service "db" { policy = "read" }`)
 	a.token = strings.TrimSpace(a.want("acl", "token", "create", "-policy-name", "web", "-format=secret"))
 	for _, name := range []string{"web", "shop_web"} {
-		if r := a.run("drain", name, "-yes"); !strings.Contains(r.stdout, "Drained n1:shop_web:80 on n1") || r.stderr != "" {
+		if r := a.run("drain", name, "-yes", "-wait"); !strings.Contains(r.stdout, "Drained n1:shop_web:80 on n1") || r.stderr != "" {
 			t.Fatalf("drain %s: %+v", name, r)
 		}
 		a.awaitOutput("n1:shop_web:80", "drain")
@@ -170,4 +170,22 @@ func TestLive_DrainNeedsOnlyServiceWrite(t *testing.T) {
 	if r := a.run("drain", "db", "-yes"); r.status != 1 || !strings.Contains(r.stderr, "a drain needs service:write") {
 		t.Errorf("a service that the token may only read: %+v", r)
 	}
+}
+
+func TestDrain_Wait(t *testing.T) {
+	const path = "GET /v1/health/undrained/web"
+	a := drainAgent(t, entry("n1", "web", "web-1"), entry("n2", "web", "web-2"))
+	for response, want := range map[string]string{
+		`{"Instances": [{"Node": "n2", "ServiceID": "web-2", "Agents": ["n1", "n2"]}]}`: "",
+		`{"Instances": [{"Node": "n1", "ServiceID": "web-1", "Agents": ["n3"]}]}`:       "web-1 on n1: still given out by n3",
+		`{"Silent": ["n4"]}`: "web: no response from n4",
+	} {
+		a.answers[path] = response
+		r := a.ask(t, "drain", "-wait", "-timeout", "1ms", "web-1")
+		if (r.status == 0) != (want == "") || !strings.Contains(r.stderr, want) {
+			t.Errorf("%s: %+v", response, r)
+		}
+	}
+	delete(a.answers, path)
+	testutil.Equal(t, strings.Contains(a.ask(t, "drain", "-wait", "web-1").stderr, "too old for -wait"), true)
 }

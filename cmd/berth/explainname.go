@@ -22,7 +22,6 @@ type nameMatch struct {
 	*catalogLook
 	containers []located
 	explained  []string // the services
-	shadowing  []string // containers of a Compose service that has the name of another service
 	hidden     bool     // ACLs may hide a service of this name
 	err        error    // the first that may have left something out
 }
@@ -73,7 +72,7 @@ func (m *nameMatch) resolve() {
 		return r.name() != m.name && !isIDOf(m.name, r.Container)
 	})
 	if len(exact) == 0 && !m.serviceOnly {
-		exact = m.addCompose(isService)
+		exact = m.addCompose()
 	}
 	if len(exact) == 0 && len(m.containers) == 1 && !isService { // by a prefix
 		exact = m.containers
@@ -112,7 +111,7 @@ func (m *nameMatch) addService(name string) bool {
 }
 
 // addCompose adds and returns the containers of this host's Compose services of that name.
-func (m *nameMatch) addCompose(isService bool) (found []located) {
+func (m *nameMatch) addCompose() (found []located) {
 	if _, local := m.e.agent.LocalPort(); local {
 		m.engine = surroundings.engine(m.e)
 		defer m.engine.close()
@@ -127,10 +126,6 @@ func (m *nameMatch) addCompose(isService bool) (found []located) {
 			continue
 		}
 		found = append(found, located{reports[i], m.node})
-		same := func(p berth.PortReport) bool { return strings.EqualFold(p.Service, m.name) }
-		if isService && c.compose && !slices.ContainsFunc(reports[i].Ports, same) {
-			m.shadowing = append(m.shadowing, c.name)
-		}
 	}
 	m.addContainers(found)
 	return found

@@ -132,7 +132,7 @@ func TestExplain_TakesWhatWaitTakes(t *testing.T) {
 	}})
 	h.awaitOutput("blog-web-1", "explain")
 	explain("web").mustSay(t, 0, "Container: blog-web-1", "Service: web.service.consul",
-		"In the Compose project of blog-web-1, the short name web is that project's own")
+		"In the Compose project blog, the short name web is the project's own")
 	if r := explain("web.service.consul"); strings.Contains(r.stdout, "Container:") {
 		t.Errorf("the full name shows a container:\n%s", r.stdout)
 	}

@@ -40,10 +40,6 @@ func (m *nameMatch) explainService(service string) {
 	e.field("Service", r.Name)
 	e.field("Instances", fmt.Sprintf("%d, %d healthy", r.Total, r.Healthy))
 	e.fields("Note", r.Notes)
-	if len(m.shadowing) > 0 && strings.EqualFold(service, m.name) {
-		e.field("Note", fmt.Sprintf("In the Compose project of %s, the short name %s is that project's own service. "+
-			"Use the full name there.", strings.Join(m.shadowing, ", "), m.name))
-	}
 	_, local := e.agent.LocalPort()
 	probes := probeAll(e.ctx, &r, local)
 	e.printInstances(&r, probes)

@@ -97,6 +97,21 @@ func (s *service) caveats(v *view) (texts []string) {
 	return texts
 }
 
+// projectNote names the Compose projects in which the short name means another application.
+func (s *service) projectNote() []string {
+	short, _, _ := strings.Cut(s.Name, ".service.")
+	others := slices.DeleteFunc(slices.Clone(s.Projects), func(project string) bool {
+		own := short + "." + strings.ReplaceAll(project, "_", "-") + ".project"
+		return slices.ContainsFunc(s.all, func(e *berth.HealthEntry) bool { return e.Service.HasDNSName(own) })
+	})
+	if len(others) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("In the Compose project %s, the short name %s is the project's own, and fails while "+
+		"that container is not running. Use %s there. After removing %[2]s from the project, recreate its other "+
+		"containers.", enumerate(first(others, 3)), short, s.Name)}
+}
+
 // names lists a few instances for a sentence. Those of other hosts are given with their host.
 func (s *service) names(list []*berth.HealthEntry) string {
 	names, more := first(distinct(list, func(e *berth.HealthEntry) string {

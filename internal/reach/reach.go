@@ -32,6 +32,8 @@ type Input struct {
 	OnNode func(node string) []*berth.ServiceInstance
 	// SRV is the response of the agent's DNS to a query for Name; nil if it is not known.
 	SRV *berth.Resolution
+	// Projects are this host's Compose projects that have the service's short name as one of their own.
+	Projects []string
 	// Partial reports that ACLs have removed instances from Entries.
 	Partial bool
 }
@@ -76,6 +78,7 @@ func Explain(in Input) Report {
 	if len(s.healthy) == 0 && !in.Partial && in.SRV != nil && len(in.SRV.Answers) > 0 {
 		r.Notes = append(r.Notes, "DNS still returns the last healthy instances (dns_config.hold_last_healthy).")
 	}
+	r.Notes = append(r.Notes, s.projectNote()...)
 	host := s.viewFrom("")
 	r.Clients = s.clients(host)
 	for _, e := range s.all[:min(len(s.all), maxInstances)] {

@@ -326,3 +326,14 @@ func TestExplain_IsBounded(t *testing.T) {
 	testutil.Equal(t, []int{r.Total, len(r.Instances), len(host.A), host.MoreA, len(host.SRV), len(host.Warnings)},
 		[]int{200, maxInstances, maxRecords, 200 - maxRecords, maxRecords, maxMisses})
 }
+
+func TestExplain_NamesTheProjectsThatHaveTheShortName(t *testing.T) {
+	in := input(with(published(1, 1, 8080), func(s *berth.ServiceInstance) {
+		s.Meta[berth.MetaNames] = "web.my-shop.project"
+	}))
+	in.Projects = []string{"my_shop"}
+	testutil.Equal(t, len(Explain(in).Notes), 0)
+	in.Projects = []string{"blog", "my_shop"}
+	notes := strings.Join(Explain(in).Notes, " ")
+	testutil.Equal(t, strings.HasPrefix(notes, "In the Compose project blog, the short name web is the project's own"), true)
+}

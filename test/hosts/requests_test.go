@@ -45,7 +45,7 @@ func TestRequests(t *testing.T) {
 	random := lab.Call{Name: "api.service.consul", Port: 80, Want: "shop-api"}
 	j.Send(j.Clients)
 	j.Send(j.ClientsOn(h1), random)
-	// j.Fail(j.ClientsOn(h1), random, "SRV")
+	j.Fail(j.ClientsOn(h1), random, "an A record has no port. Use SRV records or a proxy")
 	j.Send(j.Clients)
 
 	ownNames(j, h1)
@@ -65,8 +65,8 @@ func ownNames(j *lab.Judge, h *lab.Host) {
 	others := []lab.Call{{Name: "db.service.consul", Port: 8080, Want: "shop-db"}, {Name: "pay", Port: 8081, Want: "shop-pay"}}
 	j.Send(app, append(others, own, alias)...)
 	down := func() {
-		j.Fail(app, own, "")
-		j.Fail(app, alias, "")
+		j.Fail(app, own, "In the Compose project blog, the short name db is the project's own")
+		j.Fail(app, alias, "In the Compose project blog, the short name api is the project's own")
 		j.Arrive(app, others...)
 	}
 

@@ -1,0 +1,38 @@
+package httpapi_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"berth"
+	"berth/internal/testutil"
+)
+
+func TestUndrained_AsksEachAgentsReplica(t *testing.T) {
+	g := newGuarded(t, berth.ACLDeny)
+	const path = "/v1/health/undrained/web"
+	writer, _ := g.token(`service "web" { policy = "write" } node "n1" { policy = "read" }`)
+	await := func(want string) {
+		t.Helper()
+		testutil.Eventually(t, 10*time.Second, 10*time.Millisecond, func() error {
+			if got := strings.TrimSpace(g.ask("n0", writer, "GET", path, "").body); got != want {
+				return fmt.Errorf("got %s, want %s", got, want)
+			}
+			return nil
+		})
+	}
+	register := func(more string) {
+		g.want("n0", managementSecret, "PUT", "/v1/catalog/register", `{"Node":"ext","Address":"10.0.0.1",`+more+`}`, 200, "")
+	}
+	register(`"Service":{"Service":"web"}`)
+	await(`{"Instances":[{"Node":"ext","ServiceID":"web","Agents":["(hidden by ACLs)","n1"]}],"Silent":[]}`)
+	register(`"Check":{"CheckID":"_service_maintenance:web","Name":"drain","ServiceID":"web"}`)
+	await(`{"Instances":[],"Silent":[]}`)
+	g.Kill(1)
+	await(`{"Instances":[],"Silent":["n1"]}`)
+
+	reader, _ := g.token(`service "web" { policy = "read" }`)
+	g.want("n0", reader, "GET", path, "", 403, "")
+}
