@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 
+	"berth/internal/dockerapi"
 	"berth/internal/hostclaims"
 	"berth/registrator"
 )
@@ -36,11 +37,14 @@ func (d *daemon) exitCause(owner string) string {
 	return d.docker.ExitCause(owner)
 }
 
-// dockerProblems reports a socket that the agent may not open. Unlike an engine that is down, that
-// does not pass, and containers run meanwhile without being registered.
+// dockerProblems reports a socket that the agent may not open, or whose mount is stale. Unlike an engine
+// that is down, that does not pass, and containers run meanwhile without being registered.
 func (d *daemon) dockerProblems() []string {
-	if err := d.docker.Trouble(); errors.Is(err, fs.ErrPermission) {
+	switch err := d.docker.Trouble(); {
+	case errors.Is(err, fs.ErrPermission):
 		return []string{err.Error() + "; an agent that registers no containers needs -docker off"}
+	case errors.Is(err, dockerapi.ErrStaleSocket):
+		return []string{err.Error()}
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"berth/internal/backoff"
+	"berth/internal/dockerapi"
 	"berth/internal/image"
 	"berth/registrator"
 )
@@ -38,7 +39,7 @@ func stableNodeName(ctx context.Context, cfg registrator.Config, log *slog.Logge
 			return name
 		case first && ctx.Err() == nil:
 			log.Warn("docker is not connected, trying again for ever", "err", err,
-				"remedy", "mount its socket at /tmp/docker.sock, and run as root or in the socket's group")
+				"remedy", "mount "+dockerapi.SocketMount+", and run as root or in the socket's group")
 		}
 		if pause.Wait(ctx) != nil {
 			return cfg.Node

@@ -116,9 +116,10 @@ func remedy(err error) string {
 	case errors.Is(err, fs.ErrPermission) || strings.Contains(text, "permission denied"):
 		return "run the agent in the group that owns the socket (docker) or as root"
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return "start dockerd; when the socket is mounted as a file, mount its folder /var/run instead"
+		return "start dockerd"
 	case errors.Is(err, os.ErrNotExist) || strings.Contains(text, "Cannot connect") || strings.Contains(text, "no such file"):
-		return "start dockerd, or name its endpoint by DOCKER_HOST; when the socket is mounted as a file, mount its folder /var/run instead"
+		return "start dockerd, or name its endpoint by DOCKER_HOST; in a container, mount its folder: " +
+			dockerapi.SocketMount
 	case strings.Contains(text, "403") || strings.Contains(text, "Forbidden"):
 		return "allow EVENTS, PING, VERSION, INFO, CONTAINERS and NETWORKS in the socket proxy"
 	}
@@ -192,6 +193,11 @@ func (w *watcher) dialError(ctx context.Context, ep engineEndpoint, err error) e
 
 // dialUnix returns why a Unix socket cannot be used.
 func dialUnix(path string) error {
+	// A file that has a path and no link is a bind mount whose source was deleted.
+	var file syscall.Stat_t
+	if syscall.Stat(path, &file) == nil && file.Nlink == 0 {
+		return dockerapi.ErrStaleSocket
+	}
 	fd, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return err

@@ -14,7 +14,7 @@ services:
     command: agent -config-file /etc/berth/berth.yaml
     restart: unless-stopped
     user: "0:0" # the group of Docker's socket differs from host to host
-    volumes: ["./berth.yaml:/etc/berth/berth.yaml:ro", "/var/run/docker.sock:/var/run/docker.sock"]
+    volumes: ["./berth.yaml:/etc/berth/berth.yaml:ro", "/var/run:/var/run:ro"]
     ports: ["127.0.0.1:21503:8500", "127.0.0.1:21900:8600/udp", "127.0.0.1:21900:8600/tcp"]
     networks: {stack: {ipv4_address: 10.21.4.53}}
 

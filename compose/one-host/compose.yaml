@@ -20,7 +20,7 @@ services:
     user: "0:0" # may read Docker's socket on every host
     restart: unless-stopped
     volumes:
-      - /var/run/docker.sock:/var/run/docker.sock
+      - /var/run:/var/run:ro # the directory, because a restarted dockerd creates a new docker.sock
       - /var/lib/berth:/var/lib/berth:ro # `berth host install` keeps the upstreams there
       - /run/systemd/resolve:/run/systemd/resolve:ro # or links to one of these two
       - /run/NetworkManager:/run/NetworkManager:ro

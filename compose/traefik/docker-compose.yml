@@ -13,7 +13,7 @@ x-berth: &berth
   command: agent -config-file /etc/berth/berth.yaml
   restart: unless-stopped
   user: "0:0" # the group of Docker's socket differs from host to host
-  volumes: ["./berth.yaml:/etc/berth/berth.yaml:ro", "/var/run/docker.sock:/var/run/docker.sock"]
+  volumes: ["./berth.yaml:/etc/berth/berth.yaml:ro", "/var/run:/var/run:ro"]
 
 x-web: &web
   image: berth-webapp
