@@ -29,6 +29,8 @@ const (
 // ending collects the events that say how a container's run has ended. They may come in any order.
 // Times are by the engine's clock.
 type ending struct {
+	crashedAt int64 // the last run crashed then; 0: it did not, or the next one has started
+
 	die      *event // not judged yet
 	kills    []*event
 	oom      int64
@@ -79,7 +81,9 @@ func (s *state) judgeEnd(rec *record, c *inspected, gone bool, now time.Time) {
 	if c != nil {
 		if end, ok := s.newEnd(rec, c, now); ok {
 			s.exitCauses.forget(rec.id)
+			rec.ending.crashedAt = 0
 			if rec.crashed(c, end) {
+				rec.ending.crashedAt = end.at
 				s.openCrash(rec, c, end, now)
 			}
 			rec.ending.kills = nil // they were meant for that run

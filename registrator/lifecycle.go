@@ -16,10 +16,6 @@ const (
 	dieConfirm = 2 * time.Second      // without an inspect the event counts after this
 	dieHold    = 5 * time.Millisecond // wait for the inspect, so that one write is enough
 	staleLimit = 4
-	flapWindow = time.Minute
-	flapStarts = 3
-	flapMin    = 2 * time.Second
-	flapMax    = 30 * time.Second
 )
 
 // act applies the events that take instances out of DNS before any inspect: die, destroy, pause and the stop signal. An
@@ -218,11 +214,7 @@ func (s *state) updateRunning(rec *record, res *result, now time.Time) {
 	}
 	if last == nil || last.c.Started != c.Started {
 		isRunning = false // the phase is of an earlier run
-		if _, wasDown := rec.phase.(down); last != nil || wasDown {
-			s.noteStart(rec, now)
-		} else if len(rec.starts) == 0 {
-			rec.starts = []time.Time{now}
-		}
+		s.noteStart(rec, c, now)
 	}
 	life := &lifetime{c: c, network: c, trouble: res.trouble}
 	if res.owner != nil {
@@ -288,16 +280,6 @@ func (c *inspected) lacksPorts() bool {
 		}
 	}
 	return false
-}
-
-// noteStart counts a start. After three within a minute each further one delays the registration longer.
-func (s *state) noteStart(rec *record, now time.Time) {
-	rec.starts = append(slices.DeleteFunc(rec.starts, func(t time.Time) bool { return now.Sub(t) >= flapWindow }), now)
-	rec.delayed = time.Time{}
-	if extra := len(rec.starts) - flapStarts; extra > 0 && *s.cfg.FlapDamping {
-		rec.delayed = now.Add(min(flapMin<<min(extra-1, 10), flapMax))
-		s.stats.update(func(st *Stats) { st.FlapsDamped++ })
-	}
 }
 
 // ended returns the run of a container that has ended. When that was before this agent started, the settings in rec.last
