@@ -162,6 +162,12 @@ func (c *localCheck) report(r check.Result) {
 		r.Took = 0 // it waited for a change
 	}
 	h.countRun(c.def.Kind(), r.Took)
+	if r.Skipped {
+		if !c.row.TimedOut() { // DNS depends on that mark
+			c.setResult(c.row.Status, r.Output)
+		}
+		return
+	}
 	c.noteResult(r)
 	status, ok := c.counters.Next(r)
 	if !ok && (c.worked || !c.row.TimedOut()) { // else the failure that it answers with ends the hold

@@ -5,10 +5,8 @@ import (
 
 	"berth"
 	"berth/agent/check"
+	"berth/internal/dockerapi"
 )
-
-// dockerTimeout is in the engine's output for a HEALTHCHECK that did not end in time.
-const dockerTimeout = "Health check exceeded timeout"
 
 // noteResult follows whether the instance has worked, and has failed in no other way than by
 // timeouts since. Results below a threshold count too.
@@ -28,7 +26,7 @@ func (c *localCheck) output(r check.Result) string {
 func (c *localCheck) reportPassive(status, output string) {
 	r := check.Result{Status: status, Output: output}
 	r.TimedOut = status == berth.StatusCritical && c.def.Type == berth.CheckDocker &&
-		strings.HasPrefix(output, "unhealthy: "+dockerTimeout)
+		strings.HasPrefix(output, "unhealthy: "+dockerapi.HealthTimeout)
 	c.noteResult(r)
 	c.setResult(status, c.output(r))
 }

@@ -21,6 +21,9 @@ type inspected struct {
 	pod         string // ID of the Podman pod whose network it has
 
 	hasRestartPolicy bool
+
+	startPeriod  time.Duration // of its HEALTHCHECK
+	loggedHealth string        // what the recent probes of this run show: healthy, unhealthy or ""
 }
 
 type containerState struct {

@@ -266,6 +266,9 @@ func (e *engine) inspect(ctx context.Context, ref string) (*inspected, error) {
 	if err != nil {
 		return nil, err
 	}
+	if !e.podman.Load() { // it has no daemon that could reset the status
+		c.readHealthcheck(&in, time.Now())
+	}
 	c.created, _ = time.Parse(time.RFC3339Nano, in.Created)
 	c.restarts, c.autoRemove = in.RestartCount, in.HostConfig != nil && in.HostConfig.AutoRemove
 	c.hasRestartPolicy = in.HostConfig != nil && !in.HostConfig.RestartPolicy.IsNone()

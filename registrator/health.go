@@ -13,7 +13,6 @@ import (
 )
 
 const (
-	healthOutputBytes = 4096
 	dockerCheckPrefix = "docker:"
 	outputStopping    = "stopping"
 	dockerCheckName   = "Docker"
@@ -22,35 +21,38 @@ const (
 	probeTimeout      = 2 * time.Second
 )
 
-// define returns the definition of a service with its docker check: always when the image has a HEALTHCHECK or Traefik would not
-// notice the instance, else only while the container's state makes the service critical. starting is the status while the
-// HEALTHCHECK has no result.
-func (p *running) define(service *labels.Instance, starting string) berth.ServiceDefinition {
+// defineInstance returns the definition of a running container's service. why says why the container's state makes it
+// critical, if it does. A docker check that does not pass is always included.
+func (s *state) defineInstance(service *labels.Instance, why string, h health) berth.ServiceDefinition {
 	def := service.Definition
 	if service.Heartbeat != nil {
 		c := *service.Heartbeat
 		c.Status, c.Output = berth.StatusPassing, "container is running"
 		def.Checks = append(slices.Clip(def.Checks), &c)
 	}
-	output := p.critical()
-	if output == "" {
-		if !service.UseHealth || p.health.status == "" {
-			if len(def.Checks) == 0 && labels.ForTraefik(def.Tags) {
-				def.Checks = []*berth.CheckDefinition{dockerCheck(def.ID, berth.StatusPassing, "running")}
-			}
-			return def
-		}
-		status := map[string]string{"healthy": berth.StatusPassing, "starting": starting}[p.health.status]
-		output = p.health.status
-		if p.health.output != "" && output != "starting" {
-			output += ": " + p.health.output
-		}
-		if status == berth.StatusPassing || status == berth.StatusWarning {
-			def.Checks = append(slices.Clip(def.Checks), dockerCheck(def.ID, status, output))
-			return def
-		}
+	if why != "" {
+		return critical([]berth.ServiceDefinition{def}, why)[0]
 	}
-	return critical([]berth.ServiceDefinition{def}, output)[0]
+	if !service.UseHealth || h.Status == "" {
+		if len(def.Checks) == 0 && labels.ForTraefik(def.Tags) { // Traefik would not notice the instance
+			def.Checks = []*berth.CheckDefinition{dockerCheck(def.ID, berth.StatusPassing, "running")}
+		}
+		return def
+	}
+	// Fabio by default routes to an instance while any one of its checks passes. gliderlabs/registrator registered only
+	// the labels' check, so under its profile no passing docker check may stand beside that.
+	onlyFailures := s.cfg.Profile == labels.ProfileRegistrator && len(service.Definition.Checks) > 0
+	status, output := h.result(s.cfg.HealthStarting)
+	switch {
+	case status == berth.StatusCritical:
+		if onlyFailures && h.Stalled { // the agent marks this only for a check that it has seen pass
+			output = berth.OutputTimedOut + output
+		}
+		return critical([]berth.ServiceDefinition{def}, output)[0]
+	case status != berth.StatusPassing || !onlyFailures:
+		def.Checks = append(slices.Clip(def.Checks), dockerCheck(def.ID, status, output))
+	}
+	return def
 }
 
 func dockerCheck(serviceID, status, output string) *berth.CheckDefinition {
@@ -102,7 +104,7 @@ func (r *Registrator) probeLoop(ctx context.Context) error {
 	return nil
 }
 
-// unverified returns the addresses of TCP instances without checks, when the engine has not answered for a while.
+// unverified returns the addresses of TCP instances that nothing checks, when the engine has not answered for a while.
 func (r *Registrator) unverified(now time.Time) map[string]string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -118,12 +120,19 @@ func (r *Registrator) unverified(now time.Time) map[string]string {
 		}
 		for i := range p.settings.Instances {
 			in := &p.settings.Instances[i]
-			if in.Endpoint.Port.Proto == "tcp" && in.Endpoint.Port.Number > 0 && len(in.Definition.Checks) == 0 {
+			if in.Endpoint.Port.Proto == "tcp" && in.Endpoint.Port.Number > 0 && !checkedWithoutEngine(in) {
 				out[id] = in.Endpoint.String()
 			}
 		}
 	}
 	return out
+}
+
+// checkedWithoutEngine reports whether an instance has a check that goes on while the engine is away.
+func checkedWithoutEngine(in *labels.Instance) bool {
+	return slices.ContainsFunc(in.Definition.Checks, func(c *berth.CheckDefinition) bool {
+		return c.Kind() != berth.CheckDocker
+	})
 }
 
 // refuses reports whether a connection is refused. A timeout does not count: a firewall may cause it.

@@ -236,6 +236,7 @@ func (s *state) updateRunning(rec *record, res *result, now time.Time) {
 		s.log.Info("container did not stop, back in service", "container", labels.ShortID(rec.id), "name", rec.name)
 	}
 	p.lifetime, p.death, p.paused, p.refused = life, nil, c.state.paused, false
+	rec.updateHealth(c, now)
 	s.rebuild(rec, p)
 	if !isRunning {
 		s.closeReplaced(c, serviceNames(s.define(rec)))

@@ -26,8 +26,7 @@ type (
 		refused bool      // the engine does not answer, and the port refuses connections
 		stop    *stopping // the container was asked to stop
 		death   *death    // an event says that the container has ended
-		health  health
-		exit    *os.File // readable when the process ends; nil: not watched
+		exit    *os.File  // readable when the process ends; nil: not watched
 	}
 
 	// restarting: the engine is going to start the container again.
@@ -67,10 +66,6 @@ type death struct {
 	code  int       // exit code; below 0: not known
 	stale int       // inspects that still said running
 }
-
-// health is the last status of the image's HEALTHCHECK. The output changes only with the status, so that not every
-// probe is a change of the catalog.
-type health struct{ status, output string }
 
 func (unseen) critical() string      { return "" }
 func (down) critical() string        { return "" }

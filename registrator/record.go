@@ -14,6 +14,7 @@ type record struct {
 	id, name string
 	phase    phase
 	last     *inspected // result of the last inspect; nil: none has succeeded
+	health   health
 	defs     []berth.ServiceDefinition
 	taken    map[string]string // service IDs that another container has, with its name
 	chain    []string          // IDs of the owners of its network
@@ -155,7 +156,7 @@ func (s *state) define(rec *record) []berth.ServiceDefinition {
 		}
 		out := make([]berth.ServiceDefinition, 0, len(p.settings.Instances))
 		for i := range p.settings.Instances {
-			out = append(out, p.define(&p.settings.Instances[i], s.cfg.HealthStarting))
+			out = append(out, s.defineInstance(&p.settings.Instances[i], p.critical(), rec.health))
 		}
 		return out
 	}

@@ -41,6 +41,7 @@ type owned struct {
 type ownedContainer struct {
 	Name     string
 	Services []berth.ServiceDefinition
+	Health   health `json:",omitzero"` // 0.3.0 ignores it
 }
 
 // lockDir keeps other agents from using dir.
@@ -112,7 +113,7 @@ func (r *Registrator) loadOwned() error {
 	}
 	for id, c := range f.Containers {
 		rec := s.record(id)
-		rec.name, rec.defs = c.Name, c.Services
+		rec.name, rec.defs, rec.health = c.Name, c.Services, c.Health
 	}
 	return nil
 }
@@ -195,7 +196,7 @@ func (r *Registrator) writeOwned() error {
 	f.Engine, f.Crashes = r.state.engineID, r.state.sortedCrashes()
 	for id, rec := range r.state.records {
 		if len(rec.defs) > 0 {
-			f.Containers[id] = ownedContainer{rec.name, rec.defs}
+			f.Containers[id] = ownedContainer{rec.name, rec.defs, rec.health}
 		}
 	}
 	r.mu.Unlock()

@@ -20,9 +20,6 @@ func (s *state) rebuild(rec *record, p *running) {
 	}
 	p.settings = s.read(rec, p.c, network)
 	s.logDropped(rec, p.settings.Dropped)
-	if st := &p.c.state; st.health != p.health.status {
-		p.health = health{st.health, st.healthOutput[:min(len(st.healthOutput), healthOutputBytes)]}
-	}
 }
 
 // read returns what the settings of c ask for, with the addresses and ports of network. A panic costs this container

@@ -25,6 +25,7 @@ type Result struct {
 	Output   string
 	Final    bool          // changes the status at once, whatever the thresholds: a command did not end in time
 	TimedOut bool          // critical because nothing answered in time
+	Skipped  bool          // the check could not run, which says nothing about the instance; Output has the reason
 	Took     time.Duration // set by the Scheduler
 }
 
@@ -103,7 +104,10 @@ func (r *Runners) New(def *berth.CheckDefinition, confined bool) (Runner, error)
 	case berth.CheckScript:
 		return &scriptRunner{args: def.ScriptArgs, timeout: scriptTimeout, outputMax: outputMax}, nil
 	case berth.CheckDocker:
-		return &execRunner{engine: r.dockerEngine, container: def.DockerContainerID, argv: execArgv(def), timeout: scriptTimeout, outputMax: outputMax}, nil
+		return &execRunner{
+			engine: r.dockerEngine, container: def.DockerContainerID, argv: execArgv(def),
+			timeout: scriptTimeout, outputMax: outputMax, fromLabel: confined,
+		}, nil
 	case berth.CheckAlias:
 		if def.AliasNode != "" {
 			return &aliasRunner{nodes: r.cfg.Nodes, node: def.AliasNode, service: def.AliasService}, nil

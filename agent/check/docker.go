@@ -55,6 +55,7 @@ type execRunner struct {
 	argv      []string
 	timeout   time.Duration
 	outputMax int
+	fromLabel bool   // the registrator reports the container's end, so a missing engine is no failure
 	running   string // the exec that had not ended when its time was over, or ""
 }
 
@@ -74,8 +75,8 @@ func execArgv(def *berth.CheckDefinition) []string {
 
 // Run handles exit codes as for scripts. The engine cannot stop a command. So after a timeout, no other one is started
 // until that command has ended.
-func (x *execRunner) Run(ctx context.Context) Result {
-	ctx, cancel := context.WithTimeout(ctx, x.timeout)
+func (x *execRunner) Run(parent context.Context) Result {
+	ctx, cancel := context.WithTimeout(parent, x.timeout)
 	defer cancel()
 	engine, err := x.engine(nil)
 	if err != nil {
@@ -88,8 +89,13 @@ func (x *execRunner) Run(ctx context.Context) Result {
 			code, err = x.exec(ctx, engine, out)
 		}
 	}
+	timedOut := errors.Is(ctx.Err(), context.DeadlineExceeded)
 	switch {
-	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+	case err != nil && x.fromLabel && engine != nil && x.engineAway(parent, engine, err):
+		r := critical("Docker does not answer, so the check keeps its status: %v", err)
+		r.Skipped = true
+		return r
+	case timedOut:
 		r := critical("Timed out (%s) running check in container %s", x.timeout, x.container)
 		r.Final, r.TimedOut = true, true
 		return r
@@ -102,6 +108,21 @@ func (x *execRunner) Run(ctx context.Context) Result {
 			code, x.argv[0], r.Output)
 	}
 	return r
+}
+
+// pingTimeout is how long an engine may take to show that a failed exec was not its own failure.
+const pingTimeout = 2 * time.Second
+
+// engineAway reports whether an exec failed with err because the engine is down or restarts. A starting dockerd accepts
+// connections long before it responds, so the request for the exec may also time out.
+func (x *execRunner) engineAway(ctx context.Context, c *engine, err error) bool {
+	if client.IsErrConnectionFailed(err) || x.running == "" && errors.Is(err, context.DeadlineExceeded) {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
+	defer cancel()
+	_, err = c.Ping(ctx)
+	return client.IsErrConnectionFailed(err) || ctx.Err() != nil
 }
 
 func (x *execRunner) exec(ctx context.Context, c *engine, out io.Writer) (code int, err error) {

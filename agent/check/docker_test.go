@@ -150,3 +150,24 @@ func engineAt(addr string) DockerClient {
 		return client.NewClientWithOpts(client.WithHost("tcp://"+addr), client.WithAPIVersionNegotiation())
 	}
 }
+
+// A container outlives a restart of dockerd with live-restore. Checks of the API stay as in Consul.
+func TestDockerExec_EngineAway(t *testing.T) {
+	run := func(addr, container string, fromLabel bool, timeout berth.Duration) Result {
+		t.Helper()
+		r := NewRunners(Config{Docker: engineAt(addr)})
+		defer r.Close()
+		runner, err := r.New(&berth.CheckDefinition{CheckTarget: berth.CheckTarget{
+			DockerContainerID: container, ScriptArgs: []string{"probe"}, Timeout: timeout}}, fromLabel)
+		testutil.NoError(t, err)
+		return runner.Run(t.Context())
+	}
+	srv := httptest.NewUnstartedServer(&fakeEngine{})
+	addr := srv.Listener.Addr().String()
+	testutil.Equal(t, run(addr, "c1", true, short).Skipped, true) // a starting dockerd listens, and does not respond
+	srv.Start()
+	testutil.Equal(t, run(addr, "none", true, 0).Skipped, false)
+	srv.Close()
+	testutil.Equal(t, run(addr, "c1", true, 0).Skipped, true)
+	testutil.Equal(t, run(addr, "c1", false, 0).Skipped, false)
+}

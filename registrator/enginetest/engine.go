@@ -21,6 +21,12 @@ type Network struct {
 	Priority    int
 }
 
+// Probe is one run of a HEALTHCHECK.
+type Probe struct {
+	At       time.Time
+	ExitCode int
+}
+
 // Container is a container as a test runs it and reads it back. Without further fields it is a plain container on the
 // default bridge.
 type Container struct {
@@ -35,6 +41,8 @@ type Container struct {
 	StopTimeout     *int
 	Health          string // "", starting, healthy, unhealthy
 	HealthOutput    string
+	Probes          []Probe       // the HEALTHCHECK's log
+	StartPeriod     time.Duration // of the HEALTHCHECK
 	Restart         string        // restart policy name
 	AutoRemove      bool          // --rm
 	LatePorts       time.Duration // bindings show only this long after the start

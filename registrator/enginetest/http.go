@@ -198,12 +198,25 @@ func stamp(t time.Time) string {
 	return t.UTC().Format(time.RFC3339Nano)
 }
 
+// healthLog has the container's probes, or else one entry that only carries its HealthOutput.
+func healthLog(c *Container) (log []any) {
+	probes := c.Probes
+	if len(probes) == 0 {
+		probes = []Probe{{At: c.StartedAt}}
+	}
+	for _, p := range probes {
+		log = append(log, map[string]any{
+			"Start": stamp(p.At), "End": stamp(p.At), "ExitCode": p.ExitCode, "Output": c.HealthOutput,
+		})
+	}
+	return log
+}
+
 func (e *Engine) inspectJSON(c *Container) any {
 	state := map[string]any{"Status": stateText(c), "Running": c.Running, "Paused": c.Paused, "Restarting": c.Restarting,
 		"Dead": c.Dead, "OOMKilled": c.OOMKilled, "Error": c.StartError, "ExitCode": c.ExitCode, "StartedAt": stamp(c.StartedAt), "FinishedAt": stamp(c.FinishedAt)}
 	if c.Health != "" {
-		state["Health"] = map[string]any{"Status": c.Health, "FailingStreak": 0,
-			"Log": []any{map[string]any{"Start": stamp(c.StartedAt), "End": stamp(c.StartedAt), "ExitCode": 0, "Output": c.HealthOutput}}}
+		state["Health"] = map[string]any{"Status": c.Health, "FailingStreak": 0, "Log": healthLog(c)}
 	}
 	exposed := map[string]any{}
 	for _, p := range c.Exposed {
@@ -243,6 +256,9 @@ func (e *Engine) inspectJSON(c *Container) any {
 		nets[name] = ep
 	}
 	conf := map[string]any{"Image": c.Image, "Env": c.Env, "Labels": c.Labels, "ExposedPorts": exposed, "Hostname": c.Hostname}
+	if c.StartPeriod != 0 {
+		conf["Healthcheck"] = map[string]any{"StartPeriod": c.StartPeriod}
+	}
 	if c.StopSignal != "" {
 		conf["StopSignal"] = c.StopSignal
 	}
