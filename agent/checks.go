@@ -293,10 +293,7 @@ func (c *localCheck) removeService() {
 	if svc.src.name == berth.SourceAPI {
 		h.dropService(id)
 	} else {
-		svc.hidden = true
-		h.dirty.removeService(id, svc.want.owner())
-		h.because(keyService+id, svc.src)
-		h.notifyAndSync()
+		h.hide(id, svc)
 	}
 	h.why = berth.Origin{}
 	h.mu.Unlock()

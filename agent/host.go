@@ -38,6 +38,7 @@ type desired struct {
 	sources []*source         // highest rank first
 	waitEnd time.Time         // until then, services of sources that have not called Replace stay in the catalog
 	invalid map[string]string // service ID -> why the definition that docker has for it was refused
+	parked  []string          // service IDs of the drains that wait for their containers, oldest first
 }
 
 // effective is what counts of that, after conflicts between sources are resolved.
@@ -204,7 +205,8 @@ func (h *host) putService(id string, old, svc *localService) {
 	h.refreshAliases(id)
 }
 
-// endOldMaintenance ends the maintenance of a container that svc has replaced, or whose time was over while it was stopped.
+// endOldMaintenance ends the maintenance of a container whose ID a service of another source has taken, or whose time
+// was over while it was stopped.
 func (h *host) endOldMaintenance(id string, svc *localService) {
 	s, cid := h.source(sourceMaintenance), berth.ServiceMaintenancePrefix+id
 	if w := s.checks[cid]; w != nil && w.def.Container != "" &&
@@ -246,6 +248,8 @@ func (h *host) removeService(id string, old *localService) {
 		for cid := range s.byService[id] {
 			if s.checks[cid].def.Container == "" {
 				s.deleteCheck(cid)
+			} else {
+				h.park(id)
 			}
 		}
 	}
@@ -346,6 +350,14 @@ func (h *host) removeCheck(id string, c *localCheck) {
 	delete(h.restored, id)
 	h.unhide(c.def.ServiceID)
 	h.refreshAliases(c.def.ServiceID)
+	h.notifyAndSync()
+}
+
+// hide takes a service out of the catalog. Its checks go on.
+func (h *host) hide(id string, svc *localService) {
+	svc.hidden = true
+	h.dirty.removeService(id, svc.want.owner())
+	h.because(keyService+id, svc.src)
 	h.notifyAndSync()
 }
 

@@ -28,7 +28,7 @@ type saved struct {
 	statuses      *journal.Journal       // last status of each check; not synced to disk
 	flush         chan struct{}          // has one slot; tells saveLoop that there is something to write
 	unsaved       idSet                  // IDs of checks whose status must be saved
-	restored      map[string]savedStatus // statuses of the last run, by check ID, until the check is registered again
+	restored      map[string]savedStatus // statuses from before a restart or rename, until their checks are registered
 	receipts      map[string]receipt     // of what was taken over from Consul, by key of the entry
 	loading       bool                   // registrations are being loaded; they are logged at debug level
 	cleaned       bool                   // see dropMissing
@@ -41,6 +41,14 @@ type savedStatus struct {
 	Owner    string    `json:"owner,omitempty"`   // of its service then
 	Deadline time.Time `json:"deadline,omitzero"` // of a TTL check
 	Since    time.Time `json:"since,omitzero"`    // when it became critical; for DeregisterCriticalServiceAfter
+}
+
+func (c *localCheck) savedStatus() savedStatus {
+	st := savedStatus{Status: c.row.Status, Output: c.row.Output, Owner: c.owner, Deadline: c.deadline}
+	if c.def.DeregisterCriticalServiceAfter > 0 {
+		st.Since = c.criticalSince
+	}
+	return st
 }
 
 // openJournals opens both journals and loads what they have. Only New calls it.
@@ -121,6 +129,9 @@ func (h *host) loadEntry(key string, value []byte, services, checks idSet) error
 			}
 			source = berth.SourceAPI
 		}
+		if w.def.Container != "" {
+			h.park(w.def.ServiceID)
+		}
 		h.source(source).setCheck(id, w)
 		checks.add(id)
 	}
@@ -128,7 +139,7 @@ func (h *host) loadEntry(key string, value []byte, services, checks idSet) error
 }
 
 // dropMissing deletes what was saved for services that have not come back since the start. Every compare calls it; it
-// does its work once, when all sources had their time.
+// does its work once, when all sources had their time. The drain of a container stays, since it may only be stopped.
 func (h *host) dropMissing() {
 	if h.cleaned || time.Now().Before(h.waitEnd) {
 		return
@@ -146,7 +157,7 @@ func (h *host) dropMissing() {
 	for _, name := range []string{berth.SourceAPI, sourceMaintenance} {
 		s := h.source(name)
 		for id, w := range s.checks {
-			if w.def.ServiceID != "" && h.services[w.def.ServiceID] == nil {
+			if w.def.ServiceID != "" && h.services[w.def.ServiceID] == nil && w.def.Container == "" {
 				h.log.Info("saved check is dropped, because its service has not come back", "check", id, "service_id", w.def.ServiceID)
 				s.deleteCheck(id)
 			}
@@ -172,11 +183,7 @@ func (h *host) saveStatuses() {
 			h.statuses.Remove(id)
 			continue
 		}
-		st := savedStatus{Status: c.row.Status, Output: c.row.Output, Owner: c.owner, Deadline: c.deadline}
-		if c.def.DeregisterCriticalServiceAfter > 0 {
-			st.Since = c.criticalSince
-		}
-		if err := h.statuses.Set(id, st); err != nil {
+		if err := h.statuses.Set(id, c.savedStatus()); err != nil {
 			h.log.Error("check status cannot be saved", "check", id, "err", err)
 		}
 	}

@@ -144,7 +144,7 @@ func TestAgent_Maintenance_StaysWithTheContainer(t *testing.T) {
 		testutil.Equal(t, f.ids(), "w")
 		stop(time.Minute)
 		run("c1", "friday")
-		testutil.Equal(t, f.ids(), "w")
+		testutil.Equal(t, f.ids(), "w _service_maintenance:w=critical")
 	})
 }
 

@@ -278,6 +278,10 @@ func (h *host) replaceServices(s *source, services map[string]*wantedService, ch
 		s.replaced, h.dirty.compare = true, true
 		signal(h.wake)
 	}
+	var renamed map[string]bool
+	if s.name == berth.SourceDocker {
+		renamed = h.followContainers(s, services)
+	}
 	changed := idSet{}
 	for id := range s.services {
 		if services[id] == nil {
@@ -300,8 +304,10 @@ func (h *host) replaceServices(s *source, services map[string]*wantedService, ch
 	if s.name == berth.SourceDocker {
 		h.retireInherited(s)
 	}
+	h.refreshRenamed(renamed)
 	h.refreshServices(changed)
 	h.refreshChecks(changedChecks)
+	h.trimParked()
 	if h.registrations.Pending() {
 		signal(h.flush)
 	}

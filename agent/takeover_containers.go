@@ -75,11 +75,9 @@ func (h *host) retire(id string, next *wantedService) {
 	maintenance := h.source(sourceMaintenance)
 	if w := maintenance.checks[berth.ServiceMaintenancePrefix+id]; w != nil && next != nil {
 		def := *w.def
-		def.ID, def.ServiceID = berth.ServiceMaintenancePrefix+next.def.ID, next.def.ID
-		def.Container = next.row.Meta[berth.MetaContainer]
-		_ = h.registrations.Set(keyMaintenance+def.ID, &def) // it was encoded before
-		maintenance.setCheck(def.ID, &wantedCheck{def: &def})
-		h.refreshCheck(def.ID)
+		def.Container = next.container()
+		h.setMaintenance(def, next.def.ID)
+		h.refreshCheck(berth.ServiceMaintenancePrefix + next.def.ID)
 	}
 	h.dropService(id)
 	h.disinherit(id)

@@ -187,8 +187,8 @@ func brief(err error) error {
 }
 
 const (
-	// metaOwner is the metadata by which a Sink knows its services again: the node, and a hash of the registration. Clients of
-	// the API cannot set keys that begin with berth.MetaPrefix.
+	// metaOwner is the metadata by which a Sink knows its services again: <node>/<hash of the registration>-<container>.
+	// Clients of the API cannot set keys that begin with berth.MetaPrefix.
 	metaOwner = "registrator-owner"
 	// statusTTL is how long a status that Docker gave counts when this program does not run any more.
 	statusTTL = berth.Duration(24 * time.Hour)
@@ -229,7 +229,7 @@ func (s *Sink) register(d *berth.ServiceDefinition) registration {
 	text, _ := json.Marshal(r) // plain data
 	h := fnv.New64a()
 	h.Write(text)
-	r.Meta[metaOwner] = fmt.Sprintf("%s/%x", s.cfg.Node, h.Sum64())
+	r.Meta[metaOwner] = fmt.Sprintf("%s/%x-%s", s.cfg.Node, h.Sum64(), d.Meta[berth.MetaContainer])
 	for i, c := range d.Checks { // after the hash: a new status alone needs no new registration
 		r.Checks[i].Status = c.Status
 	}
@@ -239,7 +239,10 @@ func (s *Sink) register(d *berth.ServiceDefinition) registration {
 // known is what the agent has.
 type known struct {
 	services map[string]struct{ Meta map[string]string }
-	checks   map[string]struct{ ServiceID, Status, Output string }
+	checks   map[string]struct {
+		ServiceID, Status, Output, Notes string
+		Until                            int64
+	}
 }
 
 // watches reports whether the agent watches this Docker engine itself. If the token may not read what the agent says of itself
@@ -336,7 +339,7 @@ func (s *Sink) keep(ctx context.Context, d *berth.ServiceDefinition, have *known
 		slices.ContainsFunc(d.Checks, func(c *berth.CheckDefinition) bool { _, ok := have.checks[c.ID]; return !ok })
 	if fresh {
 		s.sent[d.ID] = "no answer yet" // the agent may have it all the same
-		if err := s.cfg.Agent.Put(ctx, "/v1/agent/service/register", nil, r, nil); err != nil {
+		if err := s.put(ctx, d, r, have); err != nil {
 			return err
 		}
 	}
@@ -354,7 +357,8 @@ func (s *Sink) keep(ctx context.Context, d *berth.ServiceDefinition, have *known
 		if c.ServiceID != d.ID || !own || slices.Contains(d.CheckIDs(), id) {
 			continue
 		}
-		if err := s.cfg.Agent.Put(ctx, "/v1/agent/check/deregister/"+client.Segment(id), nil, nil, nil); err != nil {
+		err := s.cfg.Agent.Put(ctx, "/v1/agent/check/deregister/"+client.Segment(id), nil, nil, nil)
+		if err != nil && !client.HasStatus(err, http.StatusNotFound) { // it may have gone with another container
 			return err
 		}
 	}

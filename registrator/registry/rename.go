@@ -1,0 +1,82 @@
+package registry
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"berth"
+	"berth/internal/client"
+)
+
+// The agent keeps maintenance and check statuses by service ID, and the default ID contains the container's name. The
+// Sink makes both follow the container.
+
+// containerOf reads the container from a value of metaOwner; "" if it has none, as in 0.3.0.
+func containerOf(owner string) string {
+	_, container, _ := strings.Cut(owner[strings.LastIndex(owner, "/")+1:], "-")
+	return container
+}
+
+// inherits reports whether d would take over the maintenance or check statuses of another container.
+func (k *known) inherits(d *berth.ServiceDefinition) bool {
+	last := containerOf(k.services[d.ID].Meta[metaOwner])
+	if last == "" || last == d.Meta[berth.MetaContainer] {
+		return false
+	}
+	for id, c := range k.checks {
+		if c.ServiceID == d.ID && id != "docker:"+d.ID {
+			return true
+		}
+	}
+	return false
+}
+
+// formerName returns the ID under which the agent has d from before its container was renamed, or "".
+func (s *Sink) formerName(d *berth.ServiceDefinition, have *known) string {
+	port := func(id string) string {
+		named, ok := strings.CutPrefix(id, s.cfg.Node+":")
+		if _, rest, _ := strings.Cut(named, ":"); ok {
+			return rest
+		}
+		return ""
+	}
+	container := d.Meta[berth.MetaContainer]
+	if port(d.ID) == "" || container == "" || containerOf(have.services[d.ID].Meta[metaOwner]) == container {
+		return ""
+	}
+	for id, x := range have.services {
+		if containerOf(x.Meta[metaOwner]) == container && port(id) == port(d.ID) && s.own(id, x.Meta) {
+			return id
+		}
+	}
+	return ""
+}
+
+// put registers r, the registration of d, with what the agent knew of that container and of no other.
+func (s *Sink) put(ctx context.Context, d *berth.ServiceDefinition, r registration, have *known) error {
+	agent, id := s.cfg.Agent, client.Segment(d.ID)
+	if have.inherits(d) {
+		if err := agent.Put(ctx, "/v1/agent/service/deregister/"+id, nil, nil, nil); err != nil {
+			return err
+		}
+	}
+	former := s.formerName(d, have)
+	for i, c := range d.Checks {
+		if old, ok := have.checks[strings.Replace(c.ID, d.ID, former, 1)]; ok && former != "" && !c.Passive {
+			r.Checks[i].Status = old.Status
+		}
+	}
+	if err := agent.Put(ctx, "/v1/agent/service/register", nil, r, nil); err != nil {
+		return err
+	}
+	drain, ok := have.checks[berth.ServiceMaintenancePrefix+former]
+	if !ok {
+		return nil
+	}
+	query := client.Query("enable", "true", "reason", drain.Notes)
+	if drain.Until != 0 {
+		query.Set("for", max(time.Until(time.Unix(0, drain.Until)), time.Second).String())
+	}
+	return agent.Put(ctx, "/v1/agent/service/maintenance/"+id, query, nil, nil)
+}
