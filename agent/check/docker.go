@@ -90,9 +90,10 @@ func (x *execRunner) Run(parent context.Context) Result {
 		}
 	}
 	timedOut := errors.Is(ctx.Err(), context.DeadlineExceeded)
+	notRun := err != nil || code == 126 // also the code of an exec that the engine has failed to start
 	switch {
-	case err != nil && x.fromLabel && engine != nil && x.engineAway(parent, engine, err):
-		r := critical("Docker does not answer, so the check keeps its status: %v", err)
+	case notRun && x.fromLabel && engine != nil && x.engineAway(parent, engine, err):
+		r := critical("Docker does not answer, so the check keeps its status")
 		r.Skipped = true
 		return r
 	case timedOut:
@@ -121,8 +122,12 @@ func (x *execRunner) engineAway(ctx context.Context, c *engine, err error) bool 
 	}
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
-	_, err = c.Ping(ctx)
-	return client.IsErrConnectionFailed(err) || ctx.Err() != nil
+	conn, err := c.Dialer()(ctx) // a stopping dockerd closes its socket first, and still responds on open connections
+	if err == nil {
+		conn.Close()
+		_, err = c.Ping(ctx) // a socket proxy accepts connections without it
+	}
+	return err != nil
 }
 
 func (x *execRunner) exec(ctx context.Context, c *engine, out io.Writer) (code int, err error) {

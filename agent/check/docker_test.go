@@ -162,11 +162,21 @@ func TestDockerExec_EngineAway(t *testing.T) {
 		testutil.NoError(t, err)
 		return runner.Run(t.Context())
 	}
-	srv := httptest.NewUnstartedServer(&fakeEngine{})
+	srv := httptest.NewUnstartedServer(&fakeEngine{exit: 126})
 	addr := srv.Listener.Addr().String()
 	testutil.Equal(t, run(addr, "c1", true, short).Skipped, true) // a starting dockerd listens, and does not respond
 	srv.Start()
 	testutil.Equal(t, run(addr, "none", true, 0).Skipped, false)
+
+	r := NewRunners(Config{Docker: engineAt(addr)})
+	defer r.Close()
+	connected, err := r.New(&berth.CheckDefinition{CheckTarget: berth.CheckTarget{
+		DockerContainerID: "c1", ScriptArgs: []string{"probe"}}}, true)
+	testutil.NoError(t, err)
+	expect(t, connected.Run(t.Context()), "critical", "exit code 126")
+	srv.Listener.Close() // a stopping dockerd still responds on open connections
+	testutil.Equal(t, connected.Run(t.Context()).Skipped, true)
+
 	srv.Close()
 	testutil.Equal(t, run(addr, "c1", true, 0).Skipped, true)
 	testutil.Equal(t, run(addr, "c1", false, 0).Skipped, false)

@@ -108,7 +108,7 @@ func TestEngine_LiveRestoreKeepsHealth(t *testing.T) {
 	e.Down()
 	testutil.Eventually(t, soon, 10*time.Millisecond, func() error {
 		b, err := a.get("/v1/agent/checks")
-		if err == nil && !strings.Contains(string(b), "Cannot connect") {
+		if err == nil && !strings.Contains(string(b), "Docker does not answer") {
 			err = fmt.Errorf("the exec check has not missed the engine yet: %s", b)
 		}
 		return err
