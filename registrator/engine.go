@@ -3,6 +3,7 @@ package registrator
 //lint:file-ignore SA1019 engines and Podman of before API 1.22 still say it the old way
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -12,6 +13,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -375,6 +377,31 @@ func toState(s *container.State) containerState {
 		}
 	}
 	return out
+}
+
+// readHealthcheck adds what updateHealth needs besides the engine's status.
+func (c *inspected) readHealthcheck(in *container.InspectResponse, now time.Time) {
+	if in.State.Health == nil {
+		return
+	}
+	config := cmp.Or(in.Config.Healthcheck, &container.HealthConfig{})
+	c.startPeriod = config.StartPeriod
+	// The log outlives a restart of the container, and newer engines save it only when something else changes.
+	oldest := now.Add(-cmp.Or(config.Interval, healthInterval)*healthLogSize - healthLogAge)
+	failures := 0
+	for _, probe := range slices.Backward(in.State.Health.Log) {
+		if probe == nil || !probe.Start.After(c.state.started) || probe.Start.Before(oldest) {
+			return
+		}
+		if probe.ExitCode == 0 {
+			c.loggedHealth = healthy
+			return
+		}
+		if failures++; failures >= min(cmp.Or(config.Retries, healthRetries), healthLogSize) {
+			c.loggedHealth = unhealthy
+			return
+		}
+	}
 }
 
 // watchedActions are the events that the engine is asked for. The exec_* events of health probes would be far too many.

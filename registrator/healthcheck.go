@@ -2,11 +2,8 @@ package registrator
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 	"time"
-
-	"github.com/docker/docker/api/types/container"
 
 	"berth"
 	"berth/internal/dockerapi"
@@ -14,6 +11,13 @@ import (
 
 // A dockerd that restarts with live-restore reports every HEALTHCHECK as starting until its next probe, although the
 // process is the same. So within one run of a container, "starting" never replaces a result.
+
+// The statuses of a HEALTHCHECK.
+const (
+	healthStarting = "starting"
+	healthy        = "healthy"
+	unhealthy      = "unhealthy"
+)
 
 const (
 	healthOutputBytes = 4096
@@ -42,10 +46,10 @@ func (rec *record) updateHealth(c *inspected, now time.Time) {
 		rec.health = health{}
 	}
 	last, status := rec.health.Status, c.state.health
-	if status == container.Starting {
+	if status == healthStarting {
 		status = statusAfterReset(last, c.loggedHealth)
 		// In the start period Docker does not count the failures of a starting container, and so sends no event.
-		if status == container.Healthy && now.Sub(c.state.started) < c.startPeriod {
+		if status == healthy && now.Sub(c.state.started) < c.startPeriod {
 			rec.retryAt = earliest(rec.retryAt, now.Add(healthPoll))
 		}
 	}
@@ -53,7 +57,7 @@ func (rec *record) updateHealth(c *inspected, now time.Time) {
 		return
 	}
 	output := c.state.healthOutput[:min(len(c.state.healthOutput), healthOutputBytes)]
-	stalled := last == container.Healthy && strings.HasPrefix(output, dockerapi.HealthTimeout)
+	stalled := last == healthy && strings.HasPrefix(output, dockerapi.HealthTimeout)
 	rec.health = health{Started: c.Started, Status: status, Output: output, Stalled: stalled}
 }
 
@@ -61,48 +65,23 @@ func (rec *record) updateHealth(c *inspected, now time.Time) {
 // and logged is what its probes show. Failed probes alone are normal for a process that really starts.
 func statusAfterReset(last, logged string) string {
 	switch {
-	case last == container.Unhealthy:
+	case last == unhealthy:
 		return last
-	case last == container.Healthy:
+	case last == healthy:
 		return cmp.Or(logged, last)
-	case logged == container.Healthy:
+	case logged == healthy:
 		return logged
 	}
-	return container.Starting
-}
-
-// readHealthcheck adds what updateHealth needs besides the engine's status.
-func (c *inspected) readHealthcheck(in *container.InspectResponse, now time.Time) {
-	if in.State.Health == nil {
-		return
-	}
-	config := cmp.Or(in.Config.Healthcheck, &container.HealthConfig{})
-	c.startPeriod = config.StartPeriod
-	// The log outlives a restart of the container, and newer engines save it only when something else changes.
-	oldest := now.Add(-cmp.Or(config.Interval, healthInterval)*healthLogSize - healthLogAge)
-	failures := 0
-	for _, probe := range slices.Backward(in.State.Health.Log) {
-		if probe == nil || !probe.Start.After(c.state.started) || probe.Start.Before(oldest) {
-			return
-		}
-		if probe.ExitCode == 0 {
-			c.loggedHealth = container.Healthy
-			return
-		}
-		if failures++; failures >= min(cmp.Or(config.Retries, healthRetries), healthLogSize) {
-			c.loggedHealth = container.Unhealthy
-			return
-		}
-	}
+	return healthStarting
 }
 
 // result is the status and output of the docker check. starting is the status while the HEALTHCHECK has no result.
 func (h health) result(starting string) (status, output string) {
-	if h.Status == container.Starting {
+	if h.Status == healthStarting {
 		return starting, h.Status
 	}
 	status, output = berth.StatusCritical, h.Status
-	if h.Status == container.Healthy {
+	if h.Status == healthy {
 		status = berth.StatusPassing
 	}
 	if h.Output != "" {
