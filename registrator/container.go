@@ -22,8 +22,8 @@ type inspected struct {
 
 	hasRestartPolicy bool
 
-	startPeriod  time.Duration // of its HEALTHCHECK
-	loggedHealth string        // what the recent probes of this run show: healthy, unhealthy or ""
+	startPeriod time.Duration // of its HEALTHCHECK
+	probesFail  bool          // enough of its last probes have failed to make a healthy container unhealthy
 }
 
 type containerState struct {

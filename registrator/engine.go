@@ -13,7 +13,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -268,9 +267,7 @@ func (e *engine) inspect(ctx context.Context, ref string) (*inspected, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !e.podman.Load() { // it has no daemon that could reset the status
-		c.readHealthcheck(&in, time.Now())
-	}
+	c.readHealthcheck(&in)
 	c.created, _ = time.Parse(time.RFC3339Nano, in.Created)
 	c.restarts, c.autoRemove = in.RestartCount, in.HostConfig != nil && in.HostConfig.AutoRemove
 	c.hasRestartPolicy = in.HostConfig != nil && !in.HostConfig.RestartPolicy.IsNone()
@@ -380,28 +377,19 @@ func toState(s *container.State) containerState {
 }
 
 // readHealthcheck adds what updateHealth needs besides the engine's status.
-func (c *inspected) readHealthcheck(in *container.InspectResponse, now time.Time) {
+func (c *inspected) readHealthcheck(in *container.InspectResponse) {
 	if in.State.Health == nil {
 		return
 	}
 	config := cmp.Or(in.Config.Healthcheck, &container.HealthConfig{})
-	c.startPeriod = config.StartPeriod
-	// The log outlives a restart of the container, and newer engines save it only when something else changes.
-	oldest := now.Add(-cmp.Or(config.Interval, healthInterval)*healthLogSize - healthLogAge)
 	failures := 0
-	for _, probe := range slices.Backward(in.State.Health.Log) {
-		if probe == nil || !probe.Start.After(c.state.started) || probe.Start.Before(oldest) {
-			return
-		}
-		if probe.ExitCode == 0 {
-			c.loggedHealth = healthy
-			return
-		}
-		if failures++; failures >= min(cmp.Or(config.Retries, healthRetries), healthLogSize) {
-			c.loggedHealth = unhealthy
-			return
+	for _, probe := range in.State.Health.Log { // it may begin with probes of an earlier run
+		if failures++; probe == nil || probe.ExitCode == 0 || probe.Start.Before(c.state.started) {
+			failures = 0
 		}
 	}
+	c.startPeriod = config.StartPeriod
+	c.probesFail = failures >= min(cmp.Or(config.Retries, healthRetries), healthLogSize)
 }
 
 // watchedActions are the events that the engine is asked for. The exec_* events of health probes would be far too many.

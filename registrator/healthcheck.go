@@ -1,7 +1,6 @@
 package registrator
 
 import (
-	"cmp"
 	"strings"
 	"time"
 
@@ -21,14 +20,9 @@ const (
 
 const (
 	healthOutputBytes = 4096
-
-	// Docker's defaults for a HEALTHCHECK, and the length of its log.
-	healthInterval = 30 * time.Second
-	healthRetries  = 3
-	healthLogSize  = 5
-
-	healthLogAge = 2 * time.Minute // beyond the interval
-	healthPoll   = 5 * time.Second
+	healthRetries     = 3 // Docker's default
+	healthLogSize     = 5 // the probes that Docker shows
+	healthPoll        = 5 * time.Second
 )
 
 // health is the last status of a container's HEALTHCHECK, also in docker.json. The output changes only with the status,
@@ -46,10 +40,12 @@ func (rec *record) updateHealth(c *inspected, now time.Time) {
 		rec.health = health{}
 	}
 	last, status := rec.health.Status, c.state.health
-	if status == healthStarting {
-		status = statusAfterReset(last, c.loggedHealth)
+	if status == healthStarting && last != "" {
+		status = last
 		// In the start period Docker does not count the failures of a starting container, and so sends no event.
-		if status == healthy && now.Sub(c.state.started) < c.startPeriod {
+		if last == healthy && c.probesFail {
+			status = unhealthy
+		} else if last == healthy && now.Sub(c.state.started) < c.startPeriod {
 			rec.retryAt = earliest(rec.retryAt, now.Add(healthPoll))
 		}
 	}
@@ -59,20 +55,6 @@ func (rec *record) updateHealth(c *inspected, now time.Time) {
 	output := c.state.healthOutput[:min(len(c.state.healthOutput), healthOutputBytes)]
 	stalled := last == healthy && strings.HasPrefix(output, dockerapi.HealthTimeout)
 	rec.health = health{Started: c.Started, Status: status, Output: output, Stalled: stalled}
-}
-
-// statusAfterReset is the status of a run for which the engine reports "starting". last is what berth knew of that run,
-// and logged is what its probes show. Failed probes alone are normal for a process that really starts.
-func statusAfterReset(last, logged string) string {
-	switch {
-	case last == unhealthy:
-		return last
-	case last == healthy:
-		return cmp.Or(logged, last)
-	case logged == healthy:
-		return logged
-	}
-	return healthStarting
 }
 
 // result is the status and output of the docker check. starting is the status while the HEALTHCHECK has no result.

@@ -74,22 +74,6 @@ func TestLiveRestore_KeepsTheHealthOfTheSameProcess(t *testing.T) {
 	}
 }
 
-// A registrator without a data directory has only the engine's log of probes.
-func TestLiveRestore_WithoutMemoryTheProbesDecide(t *testing.T) {
-	bubble(t, nil, nil, func(t *testing.T, h *harness) {
-		h.probe(h.web("outdated", "1", withHealthcheck), 0)
-		h.pass(time.Hour)
-		h.probe(h.web("good", "2", withHealthcheck), 1, 0, 1)
-		h.probe(h.web("bad", "3", withHealthcheck), 0, 1, 1, 1)
-		h.end()
-		h = startHarness(t, h.eng, nil)
-		defer h.end()
-		h.pass(time.Second)
-		h.want("after both have restarted",
-			sid("good")+" passing/healthy", sid("bad")+" critical/starting", sid("outdated")+" critical/starting")
-	})
-}
-
 // Docker counts no failures of a "starting" container during its start period, and sends no event.
 func TestLiveRestore_FailuresCountInTheStartPeriod(t *testing.T) {
 	bubble(t, nil, nil, func(t *testing.T, h *harness) {
