@@ -162,6 +162,12 @@ func (c *localCheck) report(r check.Result) {
 		r.Took = 0 // it waited for a change
 	}
 	h.countRun(c.def.Kind(), r.Took)
+	if r.Skipped {
+		if !c.row.TimedOut() { // DNS depends on that mark
+			c.setResult(c.row.Status, r.Output)
+		}
+		return
+	}
 	c.noteResult(r)
 	status, ok := c.counters.Next(r)
 	if !ok && (c.worked || !c.row.TimedOut()) { // else the failure that it answers with ends the hold
@@ -287,10 +293,7 @@ func (c *localCheck) removeService() {
 	if svc.src.name == berth.SourceAPI {
 		h.dropService(id)
 	} else {
-		svc.hidden = true
-		h.dirty.removeService(id, svc.want.owner())
-		h.because(keyService+id, svc.src)
-		h.notifyAndSync()
+		h.hide(id, svc)
 	}
 	h.why = berth.Origin{}
 	h.mu.Unlock()

@@ -23,6 +23,9 @@ type inspected struct {
 	aliases, links []string // see dockerNames
 
 	hasRestartPolicy bool
+
+	startPeriod time.Duration // of its HEALTHCHECK
+	probesFail  bool          // enough of its last probes have failed to make a healthy container unhealthy
 }
 
 type containerState struct {

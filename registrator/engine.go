@@ -3,6 +3,7 @@ package registrator
 //lint:file-ignore SA1019 engines and Podman of before API 1.22 still say it the old way
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -266,6 +267,7 @@ func (e *engine) inspect(ctx context.Context, ref string) (*inspected, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.readHealthcheck(&in)
 	c.created, _ = time.Parse(time.RFC3339Nano, in.Created)
 	c.restarts, c.autoRemove = in.RestartCount, in.HostConfig != nil && in.HostConfig.AutoRemove
 	c.hasRestartPolicy = in.HostConfig != nil && !in.HostConfig.RestartPolicy.IsNone()
@@ -373,6 +375,22 @@ func toState(s *container.State) containerState {
 		}
 	}
 	return out
+}
+
+// readHealthcheck adds what updateHealth needs besides the engine's status.
+func (c *inspected) readHealthcheck(in *container.InspectResponse) {
+	if in.State.Health == nil {
+		return
+	}
+	config := cmp.Or(in.Config.Healthcheck, &container.HealthConfig{})
+	failures := 0
+	for _, probe := range in.State.Health.Log { // it may begin with probes of an earlier run
+		if failures++; probe == nil || probe.ExitCode == 0 || probe.Start.Before(c.state.started) {
+			failures = 0
+		}
+	}
+	c.startPeriod = config.StartPeriod
+	c.probesFail = failures >= min(cmp.Or(config.Retries, healthRetries), healthLogSize)
 }
 
 // watchedActions are the events that the engine is asked for. The exec_* events of health probes would be far too many.
