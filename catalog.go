@@ -199,6 +199,7 @@ const (
 	MetaContainer   = "berth-container" // first 12 characters of the container ID
 	MetaImage       = "berth-image"
 	MetaProto       = "berth-proto"
+	MetaPort        = "berth-port" // the container's port, if complete DNS names lead to it under another number
 	MetaEngine      = "berth-engine"
 	MetaStarted     = "berth-started"
 	MetaOrigName    = "berth-original-name"

@@ -2,6 +2,7 @@ package dnsproxy
 
 import (
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -68,16 +69,14 @@ func (h *hostZones) changed(changes []berth.Change, view func() View) {
 }
 
 // host answers a complete name that a container has asked for, as its service would be answered. The longest name wins;
-// labels left of it are tags. In _name._proto.shop.example.lan the first two labels have no effect. Names such as wpad.lan, by which
-// programs find their settings, are for no container.
+// labels left of it are tags. _name._proto.shop.example.lan has only the instances whose port serves that. Names such
+// as wpad.lan, by which programs find their settings, are for no container.
 func (z *zones) host(b *build, labels []string) (plan, bool) {
 	v := z.view()
 	if v == nil || !v.Synced() {
 		return plan{}, false
 	}
-	if len(labels) > 2 && strings.HasPrefix(labels[0], "_") && strings.HasPrefix(labels[1], "_") {
-		labels = labels[2:]
-	}
+	srv, labels := cutSRVService(labels)
 	if b.set.exclude[labels[0]] {
 		return plan{}, false
 	}
@@ -85,7 +84,7 @@ func (z *zones) host(b *build, labels []string) (plan, bool) {
 		name := strings.Join(labels[i:], ".") + "."
 		if i > 0 {
 			if services := v.Named("*." + name); len(services) > 0 {
-				return b.fromHost(v, "*."+name, services[0], ""), true
+				return b.fromHost(v, "*."+name, services[0], "", srv), true
 			}
 		}
 		services := v.Named(name)
@@ -93,7 +92,7 @@ func (z *zones) host(b *build, labels []string) (plan, bool) {
 			continue
 		}
 		tag := strings.Join(labels[:i], ".")
-		p := b.fromHost(v, name, services[0], tag)
+		p := b.fromHost(v, name, services[0], tag, srv)
 		if i > 0 && p.answer != nil && p.answer.rcode == dns.RcodeNameError && !p.answer.empty {
 			return plan{}, false // no instance has the tag: the name may exist elsewhere
 		}
@@ -121,7 +120,7 @@ func (s *Server) Hidden(name string) string {
 
 // fromHost answers with the instances of a service that have the name themselves: containers of one image are one service
 // unless their labels say otherwise. If none has it, other services' instances say that the name leads to the service.
-func (b *build) fromHost(v View, name, service, tag string) plan {
+func (b *build) fromHost(v View, name, service, tag string, srv srvService) plan {
 	service = strings.ToLower(service)
 	entries := v.Service(service)
 	var own []*berth.HealthEntry
@@ -130,8 +129,16 @@ func (b *build) fromHost(v View, name, service, tag string) plan {
 			own = append(own, e)
 		}
 	}
-	if len(own) == 0 || len(own) == len(entries) {
+	if len(own) == 0 {
+		own = entries
+	}
+	serving := srv.filter(own)
+	if len(serving) == len(entries) {
 		return b.fromRows(&catalogName{kind: kindService, name: service, tag: tag}, rows{instances: entries})
 	}
-	return b.service(own, tag, b.serviceTTL(service, entries))
+	tagged := func(e *berth.HealthEntry) bool { return hasTags(e, tag) || hasTags(e, strings.Split(tag, ".")...) }
+	if !slices.ContainsFunc(serving, tagged) && slices.ContainsFunc(own, tagged) {
+		return plan{answer: b.nodata()} // the name is the container's, so no upstream is asked
+	}
+	return b.service(serving, tag, b.serviceTTL(service, entries))
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"berth"
@@ -57,6 +58,16 @@ func (b *builder) dnsNames(p Port, own serviceName) []string {
 		add(service+"."+project+".project", "compose service")
 	}
 	return out
+}
+
+// addInnerPort tells DNS the container's port p, from which it judges the SRV names that a complete name has. Other
+// instances go without, since every agent holds the metadata of all.
+func (b *builder) addInnerPort(def *berth.ServiceDefinition, p Port) {
+	complete := strings.Contains(def.Meta[berth.MetaNames]+" ", ". ") ||
+		strings.EqualFold(def.Name, b.opts.TraefikService)
+	if complete && p.Number != def.Port && len(def.Meta) < maxMetaPairs {
+		def.Meta[berth.MetaPort] = strconv.Itoa(p.Number)
+	}
 }
 
 // composeService returns the labels that Compose sets.
