@@ -517,6 +517,6 @@ func TestFailure_PodmanRootlessNetwork(t *testing.T) {
 		})
 		h.pass(300 * time.Millisecond)
 		h.want("no address to register")
-		testutil.Equal(t, h.explain("web").Ports[0].Reason, "no-address")
+		testutil.Equal(t, h.explain("web").Ports[0].Reason, "rootless")
 	})
 }

@@ -16,6 +16,7 @@ type target struct {
 	tagged   map[string]berth.ServiceAddress // one for each family, when there are two
 	suffix   string                          // to the ID, when a port has several targets
 	endpoint Socket                          // of the container itself, for its checks; zero: not known
+	avoid    netip.Addr                      // registered address that checks cannot reach
 }
 
 func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
@@ -24,16 +25,16 @@ func hostPort(host string, port int) string { return net.JoinHostPort(host, strc
 func (l *locator) targets(p Port) ([]target, string, string) {
 	ts, reason, detail := l.detect(p)
 	for i := range ts {
-		ts[i].endpoint = ts[i].at
-		if bound := l.bindings(p); len(bound) > 0 && !l.isOwn(ts[i].at) { // the container need not be reachable at the address of -ip
-			ts[i].endpoint = l.reachable(bound[0])
-		}
+		ts[i].endpoint = l.endpoint(p, ts[i])
 	}
-	if ip, port, why := l.addressKey(p); why != "" {
-		return nil, reasonNoAddress, why
+	if ip, port, keyReason, why := l.addressKey(p); keyReason != "" {
+		return nil, keyReason, why
 	} else if ip.IsValid() {
 		if reason != "" || len(ts) == 0 {
 			ts = []target{{at: Socket{Port: l.portOf(p)}}}
+			if l.inSwarm() {
+				ts[0].endpoint = l.swarmEndpoint(p)
+			}
 		}
 		for i := range ts {
 			ts[i].at.IP, ts[i].tagged = ip, nil
@@ -48,11 +49,26 @@ func (l *locator) targets(p Port) ([]target, string, string) {
 	}
 	l.portKey(p, ts)
 	for i := range ts {
-		if l.targetForbidden(ts[i].at) == "" {
-			ts[i].endpoint = ts[i].at
+		at := ts[i].at
+		if at.IP != ts[i].avoid && l.targetForbidden(at) == "" && !l.inOverlay(at.IP) && !l.inMesh(at) {
+			ts[i].endpoint = at
 		}
 	}
 	return ts, "", ""
+}
+
+// endpoint returns where checks reach the container at t, a result of detect.
+func (l *locator) endpoint(p Port, t target) Socket {
+	bound := l.bindings(p)
+	switch {
+	case t.endpoint.IP.IsValid():
+		return t.endpoint
+	case l.inOverlay(t.at.IP), l.viaIngress(p) && l.net.networkAt(t.at.IP) == nil:
+		return l.swarmEndpoint(p)
+	case len(bound) > 0 && !l.isOwn(t.at): // the container need not be reachable at the address of -ip
+		return l.reachable(bound[0])
+	}
+	return t.at
 }
 
 // portOf is the port that belongs to an address given by a key: the published one, if there is one.
@@ -91,8 +107,6 @@ func (l *locator) detect(p Port) ([]target, string, string) {
 		return l.atHost(p)
 	case kind == "none" || kind == "container":
 		return nil, reasonNoAddress, "the container has no network of its own; give SERVICE_IP"
-	case mode == addressInternal && kind == "rootless":
-		return nil, reasonNoAddress, "containers of a rootless engine have no address that others reach"
 	case mode == addressInternal:
 		return l.internal(p)
 	}
@@ -100,9 +114,21 @@ func (l *locator) detect(p Port) ([]target, string, string) {
 		return l.direct(p, networks)
 	}
 	if len(bound) == 0 {
+		if reason, detail := l.ingressUnknown(p); reason != "" {
+			return nil, reason, detail
+		}
 		return nil, reasonNotPublished, l.notPublished()
 	}
 	ts, reason, detail := l.published(p, bound)
+	switch {
+	case reason != ReasonHostUnknown:
+	case l.opts.IPFromContainer: // needs only the port
+		ts, reason = []target{{at: bound[0]}}, ""
+	default:
+		if own := l.besideAgent(p); len(own) > 0 {
+			return own, "", ""
+		}
+	}
 	if reason == "" && l.opts.IPFromContainer {
 		return l.containerHosts(p, ts)
 	}
@@ -125,7 +151,7 @@ func (l *locator) containerHosts(p Port, ts []target) ([]target, string, string)
 func (l *locator) mode(p Port, bound bool) string {
 	mode := l.opts.AddressMode
 	if l.c.Labels[labelSwarmTask] != "" && mode == addressPublished {
-		mode = addressAuto // the engine does not show ingress ports at the task
+		mode = addressAuto // a task's unpublished ports serve its overlay networks
 	}
 	if v := l.keys.value(p, "address_mode"); v != "" {
 		switch v {
@@ -143,7 +169,9 @@ func (l *locator) mode(p Port, bound bool) string {
 	if mode != addressAuto {
 		return mode
 	}
-	if bound {
+	onlyMesh := slices.ContainsFunc(l.net.Networks, Network.RoutingMesh) &&
+		!slices.ContainsFunc(l.net.Networks, Network.addressable)
+	if bound || onlyMesh || l.cutOffByRootless() {
 		return addressPublished
 	}
 	return addressInternal
@@ -153,7 +181,10 @@ func (l *locator) mode(p Port, bound bool) string {
 func (l *locator) published(p Port, bound []Socket) ([]target, string, string) {
 	usable, loop := l.usable(bound)
 	if len(usable) == 0 {
+		reason, detail := l.noHostAddress("the host has no routable address; set the advertise address or -ip")
+		needsHost := func(s Socket) bool { return !s.IP.IsLoopback() }
 		switch {
+		case reason == ReasonHostUnknown && slices.ContainsFunc(bound, needsHost):
 		case loop:
 			return nil, reasonLoopback, "published on loopback only, which other hosts cannot reach"
 		case onlyIPv6(bound):
@@ -161,7 +192,7 @@ func (l *locator) published(p Port, bound []Socket) ([]target, string, string) {
 		case l.host.IPv6.IsValid():
 			return nil, reasonNoAddress, "published on IPv4 only, and the host has only IPv6; publish it on [::]"
 		}
-		return nil, reasonNoAddress, "the host has no routable address; set the advertise address or -ip"
+		return nil, reason, detail
 	}
 	if !l.opts.AllBindings {
 		v4, v6 := firstPerFamily(usable)
@@ -342,15 +373,16 @@ func (l *locator) atHost(p Port) ([]target, string, string) {
 	if t, ok := l.choose(p, Socket{l.host.IPv4, p}, Socket{l.host.IPv6, p}); ok {
 		return []target{t}, "", ""
 	}
-	return nil, reasonNoAddress, l.noHostAddr(p)
+	reason, detail := l.noHostAddress(l.noHostAddr(p))
+	return nil, reason, detail
 }
 
 // portlessTarget is where a container without ports is reached.
 func (l *locator) portlessTarget(p Port) ([]target, string, string) {
-	ip, _, why := l.addressKey(p)
+	ip, _, reason, detail := l.addressKey(p)
 	switch {
-	case why != "":
-		return nil, reasonNoAddress, why
+	case reason != "":
+		return nil, reason, detail
 	case ip.IsValid():
 		return []target{{at: Socket{ip, p}}}, "", ""
 	case l.mode(p, false) == addressInternal && l.net.kind() == "network":
@@ -359,5 +391,11 @@ func (l *locator) portlessTarget(p Port) ([]target, string, string) {
 	if networks := l.directNetworks(p); len(networks) > 0 {
 		return l.direct(p, networks)
 	}
-	return l.atHost(p)
+	ts, reason, detail := l.atHost(p)
+	if reason == ReasonHostUnknown {
+		if own := l.besideAgent(p); len(own) > 0 {
+			return own, "", ""
+		}
+	}
+	return ts, reason, detail
 }

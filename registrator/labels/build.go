@@ -27,7 +27,7 @@ func (b *builder) build() Result {
 	for _, p := range ports {
 		rep := berth.PortReport{Port: p.String()}
 		targets, reason, detail := b.targets(p)
-		if reason == "" || reason == reasonLoopback {
+		if reason == "" || reason == reasonLoopback || reason == ReasonHostUnknown {
 			published++
 		}
 		if r, d := b.portExcluded(p); r != "" {
@@ -60,7 +60,6 @@ func (b *builder) build() Result {
 
 // finish completes the report.
 func (b *builder) finish() Result {
-	b.out.Dropped, b.out.Hints, b.out.Network = b.keys.dropped, b.keys.hints, b.usedNetwork
 	slices.SortStableFunc(b.out.Ports, func(x, y berth.PortReport) int {
 		p, _ := ParsePort(x.Port)
 		q, _ := ParsePort(y.Port)
@@ -69,6 +68,8 @@ func (b *builder) finish() Result {
 	if len(b.out.Instances) == 0 && b.out.Reason == "" && len(b.out.Ports) > 0 {
 		b.out.Reason, b.out.Detail = mainReason(b.out.Ports)
 	}
+	b.hintSwarm()
+	b.out.Dropped, b.out.Hints, b.out.Network = b.keys.dropped, b.keys.hints, b.usedNetwork
 	return b.out
 }
 
@@ -162,7 +163,7 @@ func (b *builder) portExcluded(p Port) (reason, detail string) {
 		return reasonTooMuch, why
 	}
 	if b.opts.Explicit && b.keys.value(p, "name") == "" {
-		return reasonExplicit, "no SERVICE_NAME for this port"
+		return reasonExplicit, strings.TrimSuffix("no SERVICE_NAME for this port; "+b.serviceLabelsUnknown(), "; ")
 	}
 	return "", ""
 }
@@ -178,6 +179,9 @@ func (b *builder) portless() []accepted {
 		yes, _ = b.keys.yesNo("force_register", b.keys.general("force_register"))
 	}
 	if !yes {
+		if b.out.Reason, b.out.Detail = b.ingressUnknown(p); b.out.Reason != "" {
+			return nil
+		}
 		b.out.Reason = reasonNoPorts
 		b.out.Detail = cmp.Or(b.noPorts, "no port is exposed or published; SERVICE_PORTLESS=true registers without one")
 		return nil
@@ -227,6 +231,7 @@ func (b *builder) addInstance(a *accepted, name serviceName, nth int, group bool
 		maps.Copy(ways, def.TaggedAddresses)
 		def.TaggedAddresses = ways
 	}
+	b.markOverlay(def, a.target.at)
 	vars := b.variables(&s, a)
 	def.Tags, def.Meta, def.Weights = append(b.tags(a.port, vars), b.labels.of(a, nth, name.dns)...), b.meta(a.port, name), b.weights(a.port)
 	b.addInnerPort(def, a.port)

@@ -228,11 +228,12 @@ func (cb *checkBuilder) otherPort(proto, value string) (string, bool) {
 	if !ip.IsValid() && cb.b.opts.AllowForeignTargets {
 		return hostPort(host, port), true // the agent judges the address behind the name
 	}
-	if why := cb.b.targetForbidden(Socket{ip, Port{port, proto}}); why != "" {
+	to, why := cb.b.siblingSocket(cb.in, Socket{ip, Port{port, proto}})
+	if why != "" {
 		cb.drop(proto, value, why)
 		return "", false
 	}
-	return hostPort(host, port), true
+	return to.String(), true
 }
 
 func (cb *checkBuilder) connect(proto, value string, addr *string) (ok bool) {

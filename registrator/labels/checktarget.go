@@ -2,6 +2,7 @@ package labels
 
 import (
 	"net/netip"
+	"slices"
 )
 
 const (
@@ -21,10 +22,36 @@ func (l *locator) checkTarget(in *Instance, proto string) (to Socket, why string
 	default:
 		to = l.ownSocket(p)
 	}
-	if !to.IP.IsValid() {
+	switch {
+	case to.IP.IsValid():
+	case l.inSwarm():
+		return to, l.noSwarmEndpoint()
+	default:
 		return to, foreignTarget
 	}
 	return to, l.targetForbidden(to)
+}
+
+// siblingSocket is where checks reach the port of s, if s has the address of in, or one in an overlay, and a check
+// cannot use that address. Otherwise it is s.
+func (l *locator) siblingSocket(in *Instance, s Socket) (to Socket, why string) {
+	registered := s.IP == ParseAddr(in.Definition.Address)
+	switch {
+	case l.inOverlay(s.IP), registered && l.inMesh(s):
+		p := s.Port
+		for inner, bound := range l.ingress() {
+			if !l.inOverlay(s.IP) && slices.ContainsFunc(bound, func(b Socket) bool { return b.Port == s.Port }) {
+				p = inner
+			}
+		}
+		if to = l.swarmEndpoint(p); !to.IP.IsValid() {
+			return to, l.noSwarmEndpoint()
+		}
+		s = to
+	case registered && l.net.networkAt(s.IP) != nil && l.net.networkAt(in.Endpoint.IP) != nil:
+		s.IP = in.Endpoint.IP
+	}
+	return s, l.targetForbidden(s)
 }
 
 // ownSocket is where this host reaches the container's port p; zero: nowhere.
@@ -33,10 +60,13 @@ func (l *locator) ownSocket(p Port) Socket {
 	if len(ts) == 0 && l.net.kind() == "network" { // this host reaches the network
 		ts, _, _ = l.internal(p)
 	}
+	if len(ts) == 0 && l.inSwarm() {
+		return l.swarmEndpoint(p)
+	}
 	if len(ts) == 0 {
 		return Socket{}
 	}
-	return ts[0].at
+	return l.endpoint(p, ts[0])
 }
 
 // targetForbidden says why the checks of a container may not connect to s, or "". Without this rule labels could make this
@@ -58,13 +88,8 @@ func (l *locator) isOwn(s Socket) bool {
 	if !s.IP.IsValid() {
 		return false
 	}
-	if s.IP == l.labelAddr() {
+	if s.IP == l.labelAddr() || l.net.networkAt(s.IP) != nil || slices.Contains(l.net.GatewayBridge, s.IP) {
 		return true
-	}
-	for _, n := range l.net.Networks {
-		if s.IP == n.IPv4 || s.IP == n.IPv6 {
-			return true
-		}
 	}
 	return l.net.kind() == "host" && (s.IP == l.host.IPv4 || s.IP == l.host.IPv6) || l.hostSockets()[s]
 }
@@ -74,6 +99,9 @@ func (l *locator) hostSockets() map[Socket]bool {
 	if l.boundTo == nil {
 		l.boundTo = map[Socket]bool{}
 		for p := range l.net.Ports {
+			if l.viaIngress(p) {
+				continue
+			}
 			for _, x := range l.bindings(p) {
 				l.boundTo[l.reachable(x)] = true
 			}

@@ -63,7 +63,8 @@ func (cb *checkBuilder) urlTarget(u *url.URL) (addr, why string) {
 	case !to.IP.IsValid() && b.opts.AllowForeignTargets:
 		return u.Host, "" // the agent validates the address behind the name
 	}
-	return to.String(), b.targetForbidden(to)
+	to, why = b.siblingSocket(cb.in, to)
+	return to.String(), why
 }
 
 // meansContainer reports whether host is what the container calls itself, as in a HEALTHCHECK.

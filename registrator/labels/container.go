@@ -34,12 +34,17 @@ type Networking struct {
 	Wanted   map[Port][]Socket // host sockets that were asked for
 	Ports    map[Port][]Socket // host sockets that are bound; an empty list: exposed, not published
 	Networks []Network         // sorted by name
+
+	Task          *Task        // nil: not a Swarm task
+	GatewayBridge []netip.Addr // in docker_gwbridge, through which a container in overlays reaches its host
 }
 
 // Network is a container's place in a network.
 type Network struct {
 	Name, ID   string
 	IPv4, IPv6 netip.Addr
+	Subnet     netip.Prefix // of IPv4
+	Gateway    netip.Addr   // of IPv4
 	Priority   int
 	Routing
 }
@@ -60,9 +65,14 @@ type Host struct {
 	Node       string     // name of the node, first part of service IDs
 	Engine     string     // ID of the engine
 	Docker     int        // major version of the engine; 0: not known, or not Docker
-	Rootless   bool       // the engine is not root: host networking is not the host's network
+	Rootless   bool       // the engine is not root: its networks, host networking too, are apart from the host's
 	IPv4, IPv6 netip.Addr // of published instances; invalid: none
 
+	// Self is the networking of the engine's container in which berth runs; nil: it runs in none.
+	Self *Networking
+
+	// Bridges returns the host's addresses on the engine's bridges. It may be nil.
+	Bridges func() []netip.Addr
 	// Interface returns the addresses of one of the host's network interfaces.
 	Interface func(name string) ([]netip.Addr, error)
 }

@@ -12,6 +12,7 @@ import (
 type Routing struct {
 	Driver       string
 	Internal     bool   // cut off from other networks
+	Ingress      bool   // Swarm's routing mesh
 	Mode4, Mode6 string // of a bridge: its options gateway_mode_ipv4 and gateway_mode_ipv6
 }
 
@@ -32,11 +33,19 @@ func (r Routing) onLAN() bool {
 	return !r.Internal && (r.Driver == "macvlan" || r.Driver == "ipvlan")
 }
 
+// gatewayMode is the mode for the family of ip.
+func (r Routing) gatewayMode(ip netip.Addr) string {
+	if ip.Is6() {
+		return r.Mode6
+	}
+	return r.Mode4
+}
+
 // directNetworks returns the networks in which other hosts reach p, with only the addresses that
 // they reach. There are none if the container publishes ports on the host: then those are its
 // services, and further ones would change their names.
 func (l *locator) directNetworks(p Port) (out []Network) {
-	for _, n := range l.net.Networks {
+	for _, n := range l.ownNetworks() {
 		if !n.Direct() || l.keys.compat {
 			continue
 		}
@@ -73,6 +82,7 @@ func (l *locator) onlyOnLAN() bool {
 func (l *locator) publishesOnHost() bool {
 	if l.onHost == nil {
 		l.onHost = new(bool)
+		*l.onHost = len(l.ingress()) > 0
 		for p := range l.net.Ports {
 			if ts, _, _ := l.published(p, l.bindings(p)); len(ts) > 0 {
 				*l.onHost = true
@@ -101,7 +111,12 @@ func (l *locator) direct(p Port, networks []Network) ([]target, string, string) 
 // notPublished says why a port without a host binding is not registered.
 func (l *locator) notPublished() string {
 	detail := "the port is not published on the host (-p), and address mode is " + addressPublished
-	if l.net != &l.c.Networking {
+	switch {
+	case l.net.Task != nil:
+		return "the Swarm service does not publish the port (--publish, or ports: in a stack)"
+	case l.cutOffByRootless():
+		return "the port is not published on the host (-p), and the engine is rootless, so nothing else reaches it"
+	case l.net != &l.c.Networking:
 		return detail + "; publish it on the container or pod whose network this one shares"
 	}
 	for _, n := range l.net.Networks {
@@ -113,25 +128,20 @@ func (l *locator) notPublished() string {
 	return detail
 }
 
-// hintReach says who cannot reach an instance that is registered with the container's address.
+// hintReach says who cannot reach an instance at its registered address.
 func (l *locator) hintReach(in *Instance, at Socket) {
-	i := slices.IndexFunc(l.net.Networks, func(n Network) bool {
-		return at.IP == n.IPv4 || at.IP == n.IPv6
-	})
-	if i < 0 {
+	n := l.net.networkAt(at.IP)
+	if n == nil {
+		l.hintBridge(in.port, at)
 		return
 	}
-	n := l.net.Networks[i]
-	mode := n.Mode4
-	if at.IP.Is6() {
-		mode = n.Mode6
-	}
+	mode := n.gatewayMode(at.IP)
 	connects := func(c *berth.CheckDefinition) bool { return c.HTTP+c.TCP+c.UDP+c.GRPC != "" }
 	switch {
 	case n.onLAN():
 		text := "this host cannot reach or check " + n.Driver + " containers, " +
 			"unless it has such an interface of its own"
-		if slices.ContainsFunc(in.Definition.Checks, connects) {
+		if in.Endpoint.IP == at.IP && slices.ContainsFunc(in.Definition.Checks, connects) {
 			text += "; if the check fails, use a HEALTHCHECK or SERVICE_CHECK_DOCKER instead"
 		}
 		l.keys.hint(text)

@@ -137,7 +137,8 @@ func dnsPath(name string) string {
 func (b *builder) ways(a *accepted) (ways map[string]berth.ServiceAddress, told []string) {
 	p, at := a.port, a.target.at
 	chosen := !slices.ContainsFunc(b.net.Wanted[p], func(s Socket) bool { return s.Port.Number == at.Port.Number })
-	internal := slices.ContainsFunc(b.net.Networks, func(n Network) bool { return at.IP == n.IPv4 || at.IP == n.IPv6 })
+	own := b.net.networkAt(at.IP)
+	internal := own != nil
 	switch {
 	case b.net.kind() != "network", p.Number == 0, b.keys.firstOf(p, "ip", "address", "port") != "", b.opts.UseIPFromLabel != "", b.opts.IPFromContainer,
 		!internal && !chosen && at.Port.Number != p.Number:
@@ -149,15 +150,18 @@ func (b *builder) ways(a *accepted) (ways map[string]berth.ServiceAddress, told 
 		return berth.ServiceAddress{Address: s.IP.String(), Port: s.Port.Number}
 	}
 	for _, n := range b.net.Networks {
-		if ip := b.preferred(p, n.IPv4, n.IPv6); ip.IsValid() && n.ID != "" && n.Name != "ingress" {
+		if ip := b.preferred(p, n.IPv4, n.IPv6); ip.IsValid() && n.ID != "" && !n.RoutingMesh() {
 			ways[berth.NetworkTag(n.ID)] = tell("containers in network "+n.Name, Socket{ip, p})
 		}
 	}
-	if !internal || b.keys.compat || len(b.bindings(p)) == 0 {
-		return ways, append(told, "others: "+at.String())
+	if internal && !b.keys.compat && len(b.bindings(p)) > 0 {
+		if ts, _, _ := b.published(p, b.bindings(p)); len(ts) > 0 {
+			ways[berth.PublishedTag] = tell("others", ts[0].at)
+			return ways, told
+		}
 	}
-	if ts, _, _ := b.published(p, b.bindings(p)); len(ts) > 0 {
-		ways[berth.PublishedTag] = tell("others", ts[0].at)
+	if internal && own.Overlay() {
+		return ways, append(told, "others: none")
 	}
-	return ways, told
+	return ways, append(told, "others: "+at.String())
 }

@@ -12,7 +12,10 @@ import (
 
 // internal returns the container's own address in one of its networks.
 func (l *locator) internal(p Port) ([]target, string, string) {
-	return l.inNetwork(p, l.net.Networks)
+	if l.cutOffByRootless() || l.hiddenByRootless(l.keys.value(p, "network")) {
+		return nil, reasonRootless, rootlessDetail
+	}
+	return l.inNetwork(p, l.ownNetworks())
 }
 
 // inNetwork returns the container's own address in one of networks.
@@ -23,19 +26,40 @@ func (l *locator) inNetwork(p Port, networks []Network) ([]target, string, strin
 	}
 	l.usedNetwork = n.Name + ": " + why
 	if t, ok := l.chooseFamily(l.familyOr6(p, !n.IPv4.IsValid()), Socket{n.IPv4, p}, Socket{n.IPv6, p}); ok {
+		if why == byReach && n.onLAN() {
+			// A host does not reach its own macvlan containers.
+			if t.endpoint = l.bridgeSocket(p); t.endpoint.IP.IsValid() {
+				t.avoid = t.at.IP
+			}
+		}
 		return []target{t}, "", ""
 	}
 	return nil, reasonNoAddress, "no address of family " + l.family(p) + " in network " + n.Name + otherFamily
 }
 
+// bridgeSocket is p in a bridge network of the container that berth reaches; zero: there is none.
+func (l *locator) bridgeSocket(p Port) Socket {
+	for _, n := range l.ownNetworks() {
+		if n.Driver == "bridge" && n.addressable() && (!l.host.bridged() || l.host.inNetwork(n)) {
+			return Socket{l.preferred(p, n.IPv4, n.IPv6), p}
+		}
+	}
+	return Socket{}
+}
+
+const byReach = "most clients reach it; SERVICE_NETWORK can name another one"
+
 // network chooses one of the container's networks, and says why. The key comes first, then the option, the priority as
-// gateway, the network that the container was started with, and the alphabet.
+// gateway, who reaches the network, the network that the container was started with, and the alphabet.
 func (l *locator) network(p Port, networks []Network) (*Network, string) {
 	var usable []Network
 	for _, n := range networks {
-		if n.Name != "ingress" && (n.IPv4.IsValid() || n.IPv6.IsValid()) {
+		if n.addressable() {
 			usable = append(usable, n)
 		}
+	}
+	if len(usable) == 0 && slices.ContainsFunc(networks, Network.RoutingMesh) {
+		return nil, "its only network is Swarm's ingress, which carries only published ports"
 	}
 	if len(usable) == 0 {
 		return nil, "the container has no address in any network"
@@ -57,6 +81,16 @@ func (l *locator) network(p Port, networks []Network) (*Network, string) {
 		return &usable[0], "the highest gw-priority"
 	}
 	usable = slices.DeleteFunc(usable, func(n Network) bool { return n.Priority < top })
+	n, why := l.usualNetwork(usable)
+	if widest := l.widestNetworks(p, usable); !slices.Contains(widest, *n) {
+		n, _ = l.usualNetwork(widest)
+		why = byReach
+	}
+	return n, why
+}
+
+// usualNetwork chooses the network that the container was started with, or else the first one.
+func (l *locator) usualNetwork(usable []Network) (*Network, string) {
 	mode := l.net.Mode
 	if mode == "default" || mode == "" {
 		mode = "bridge"
@@ -96,52 +130,57 @@ func pickNetwork(list []Network, want string) (*Network, bool) {
 
 // addressKey is the address that a key or the label of -useIpFromLabel gives; port is not 0 when it goes with the
 // address.
-func (l *locator) addressKey(p Port) (ip netip.Addr, port int, problem string) {
+func (l *locator) addressKey(p Port) (ip netip.Addr, port int, reason, detail string) {
 	v := l.keys.firstOf(p, "ip", "address")
 	if v == "" && l.opts.UseIPFromLabel != "" {
 		if a := l.labelAddr(); a.IsValid() {
-			return a, 0, ""
+			return a, 0, "", ""
 		}
 		if _, ok := l.c.Labels[l.opts.UseIPFromLabel]; ok {
 			l.keys.note("label " + l.opts.UseIPFromLabel + ": not an address that others can reach")
 		} else {
 			l.keys.note("label " + l.opts.UseIPFromLabel + " is missing, the usual address is used")
 		}
-		return netip.Addr{}, 0, ""
+		return netip.Addr{}, 0, "", ""
 	}
 	v = strings.TrimSpace(v)
 	switch kind, arg, _ := strings.Cut(v, ":"); {
 	case v == "":
-		return netip.Addr{}, 0, ""
+		return netip.Addr{}, 0, "", ""
 	case v == "host":
 		ip := l.preferred(p, l.host.IPv4, l.host.IPv6)
 		if l.hostFamily(p) == familyPreferIPv6 && l.host.IPv6.IsValid() {
 			ip = l.host.IPv6
 		}
 		if !ip.IsValid() {
-			return ip, 0, "the host has no routable address"
+			reason, detail = l.noHostAddress("the host has no routable address")
 		}
-		return ip, 0, ""
+		return ip, 0, reason, detail
 	case kind == "iface":
 		a := l.interfaceAddrs(arg)
-		return l.preferred(p, a.v4, a.v6), 0, a.problem
-	case kind == "network":
-		n, ok := pickNetwork(l.net.Networks, arg)
-		if !ok || !(n.IPv4.IsValid() || n.IPv6.IsValid()) {
-			return netip.Addr{}, 0, "the container has no address in a network " + cut(arg, 80)
+		if a.problem != "" {
+			return netip.Addr{}, 0, reasonNoAddress, a.problem
 		}
-		return l.preferred(p, n.IPv4, n.IPv6), p.Number, ""
+		return l.preferred(p, a.v4, a.v6), 0, "", ""
+	case kind == "network" && l.hiddenByRootless(arg):
+		return netip.Addr{}, 0, reasonRootless, rootlessDetail
+	case kind == "network":
+		n, ok := pickNetwork(l.ownNetworks(), arg)
+		if !ok || !(n.IPv4.IsValid() || n.IPv6.IsValid()) {
+			return netip.Addr{}, 0, reasonNoAddress, "the container has no address in a network " + cut(arg, 80)
+		}
+		return l.preferred(p, n.IPv4, n.IPv6), p.Number, "", ""
 	}
 	a := ParseAddr(v)
 	switch {
 	case !a.IsValid():
 		l.keys.reject("ip", v, "want an IP address, host, iface:<name> or network:<name>")
-		return netip.Addr{}, 0, ""
+		return netip.Addr{}, 0, "", ""
 	case l.opts.Unfit(a) != "":
 		l.keys.reject("ip", v, "not an address that others can reach: "+l.opts.Unfit(a))
-		return netip.Addr{}, 0, ""
+		return netip.Addr{}, 0, "", ""
 	}
-	return a, 0, ""
+	return a, 0, "", ""
 }
 
 // labelAddr is the address in the label of -useIpFromLabel; the zero address when no service can be there.

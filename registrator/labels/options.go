@@ -49,6 +49,7 @@ type Options struct {
 // Addresses choose where a service is reached.
 type Addresses struct {
 	AllowLoopback bool // accepts loopback addresses: a developer's single host
+	RemoteAgent   bool // instances go to an agent that does not watch this engine
 
 	IP              string   `key:"ip" rflag:"ip" doc:"address for all published services"`
 	Internal        bool     `key:"internal" rflag:"internal" doc:"container address and port; same as address_mode internal"`

@@ -6,18 +6,18 @@ import (
 	"strings"
 )
 
-// bindings are the sockets of the host at which p is published.
+// bindings are the sockets of the host at which p is published, those that other hosts reach first.
 func (l *locator) bindings(p Port) []Socket {
 	if l.onlyOnLAN() { // Podman shows the bindings that were asked for, and forwards nothing
 		return nil
 	}
 	if list := l.net.Ports[p]; len(list) > 0 {
-		return list
+		return l.widestFirst(list)
 	}
 	if l.net.kind() == "rootless" { // Podman shows no bindings then
-		return l.net.Wanted[p]
+		return l.widestFirst(l.net.Wanted[p])
 	}
-	return nil
+	return l.ingress()[p]
 }
 
 // candidates are the ports that may be registered, sorted.
@@ -59,6 +59,9 @@ func (l *locator) addExposed(set map[Port]bool) {
 // networkPorts adds the ports that are published, exposed or named by a key.
 func (l *locator) networkPorts(set map[Port]bool) {
 	for p := range l.net.Ports {
+		set[p] = true
+	}
+	for p := range l.ingress() {
 		set[p] = true
 	}
 	if l.net.kind() == "rootless" {
@@ -165,5 +168,5 @@ func (l *locator) addAnyProto(set map[Port]bool, port int) {
 func (l *locator) hasPort(p Port) bool {
 	_, inPorts := l.net.Ports[p]
 	_, inWanted := l.net.Wanted[p]
-	return inPorts || inWanted || slices.Contains(l.c.Exposed, p)
+	return inPorts || inWanted || len(l.ingress()[p]) > 0 || slices.Contains(l.c.Exposed, p)
 }

@@ -74,6 +74,7 @@ type Lifecycle struct {
 
 // Read returns what c asks for on host. network is c.Networking, or that of the container whose network c shares.
 func (r *Reader) Read(c *Container, network *Networking, host Host) Result {
+	selfAddress := host.dropOwnAddresses(r.opts.RemoteAgent)
 	if ip := ParseAddr(r.opts.IP); ip.Is4() {
 		host.IPv4 = ip
 	} else if ip.IsValid() {
@@ -87,6 +88,7 @@ func (r *Reader) Read(c *Container, network *Networking, host Host) Result {
 	keys := readSettings(c, r.opts.compat(), network.Networks)
 	keys.hintSpelling(c)
 	b := builder{filter: r.filter, locator: locator{opts: &r.opts, c: c, net: network, host: host, keys: keys}}
+	b.selfAddress = selfAddress
 	out := b.build()
 	out.Misspelt, out.Unusable, out.Named = keys.misspelt, keys.ineffective, b.askedNames()
 	return out
@@ -117,4 +119,7 @@ type locator struct {
 	ifaces      map[string]ifaceAddr // answers of Host.Interface
 	onHost      *bool                // result of publishesOnHost
 	boundTo     map[Socket]bool      // result of hostSockets
+	meshPorts   map[Port][]Socket    // result of ingress
+	bridges     []netip.Addr         // result of Host.Bridges
+	selfAddress netip.Addr           // was given as the host's, and is that of berth's container
 }

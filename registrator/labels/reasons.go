@@ -18,6 +18,9 @@ const (
 	reasonConstraint   = "constraint"
 	reasonLoopback     = "loopback-only"
 	reasonNoAddress    = "no-address"
+	reasonRootless     = "rootless"
+	reasonSwarm        = "swarm"
+	reasonStarting     = "starting"
 	reasonBadID        = "bad-id"
 	reasonName         = "name-not-allowed"
 	reasonOneOff       = "oneoff"
@@ -25,6 +28,9 @@ const (
 	reasonKubernetes   = "k8s"
 	reasonNomad        = "nomad"
 	reasonTooMuch      = "too-much"
+
+	// ReasonHostUnknown is found out here, and the registrator also logs it.
+	ReasonHostUnknown = "host-unknown"
 
 	ReasonNotRunning = "not-running"
 	ReasonFlapping   = "flapping"
@@ -41,11 +47,23 @@ var advices = map[string]berth.Advice{
 	reasonNoPorts: {Title: "The container has no port", Try: "docker run -p {port} ...",
 		Remedy: "Publish the port on which the program listens. To register a container without a port, set SERVICE_PORTLESS=true."},
 	reasonNotPublished: {Title: "The port is not published", Try: "docker run -p {port} ...",
-		Remedy: "Other hosts cannot reach the port. Publish it, or register the container's own address with SERVICE_ADDRESS_MODE=internal."},
+		Remedy: "Other hosts cannot reach the port. Publish it. If all clients are on this host or in the " +
+			"container's network, SERVICE_ADDRESS_MODE=internal registers the container's own address instead."},
 	reasonLoopback: {Title: "The port is published on this host only", Try: "docker run -p {port} ...",
 		Remedy: "Other hosts cannot reach a loopback address such as 127.0.0.1. Publish the port without an address."},
 	reasonNoAddress: {Title: "No address that others can reach",
 		Remedy: "Give the service an address with SERVICE_IP, or give the host one with advertise_addr."},
+	ReasonHostUnknown: {Title: "berth does not know the host's address",
+		Remedy: "Run berth's container with host networking, or give it the host's address: " +
+			"-ip for berth registrator, -advertise or -docker-ip for berth agent."},
+	reasonRootless: {Title: "Nothing outside a rootless engine reaches the container's address",
+		Try:    "docker run -p {port} ...",
+		Remedy: "Publish the port, and register that with SERVICE_ADDRESS_MODE=published and without SERVICE_IP."},
+	reasonSwarm: {Title: "The engine does not tell the task's published port",
+		Remedy: "Publish the port with mode=host, which every node shows, or set SERVICE_IP=host, " +
+			"SERVICE_PORTS to the container's port and SERVICE_PORT to the published one."},
+	reasonStarting: {OnPurpose: true, Title: "The Swarm task is starting",
+		Remedy: "The service is registered when the task is healthy."},
 	reasonBadID: {Title: "The service ID is not allowed",
 		Remedy: "Remove SERVICE_ID, because the default ID is always valid, or choose another one."},
 	reasonName: {Title: "The service may not have this name",
