@@ -5,6 +5,7 @@ import (
 	"io/fs"
 
 	"berth/internal/hostclaims"
+	"berth/internal/image"
 	"berth/registrator"
 )
 
@@ -23,7 +24,7 @@ func (d *daemon) openRegistrator() (err error) {
 		return err
 	}
 	d.store.OnChange(d.claims.CatalogChanged)
-	rc.Logger, rc.Sink = d.log, d.claims
+	rc.Logger, rc.Sink, rc.Container = d.log, d.claims, image.ContainerID()
 	d.docker, err = registrator.New(rc)
 	return err
 }

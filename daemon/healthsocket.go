@@ -99,5 +99,8 @@ func (h *registratorHealth) check(ctx context.Context) error {
 	if docker == nil {
 		return errors.New("the registrator has not reached the agent yet")
 	}
-	return docker.Ready()
+	if err := docker.Ready(); err != nil {
+		return err
+	}
+	return docker.AddressTrouble()
 }

@@ -12,6 +12,7 @@ import (
 
 	"berth/daemon/options"
 	"berth/internal/client"
+	"berth/internal/image"
 	"berth/internal/sdnotify"
 	"berth/registrator"
 	"berth/registrator/registry"
@@ -57,6 +58,7 @@ func RunRegistrator(ctx context.Context, sources options.Sources, api *client.Cl
 	}
 	rc := o.Config
 	rc.Logger, rc.Sink, rc.NodeAddress, rc.AllowLoopback = log, sink, sink.Address, sink.Address().IsLoopback()
+	rc.Container, rc.RemoteAgent = image.ContainerID(), true
 	docker, err := registrator.New(rc)
 	if err != nil {
 		return err

@@ -5,10 +5,16 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
+
+	"berth/registrator/labels"
 )
 
 // addressBook has the networks of each container by the container's addresses, for berth.Asker.
-type addressBook struct{ m sync.Map } // netip.Addr -> owner
+type addressBook struct {
+	m   sync.Map                         // netip.Addr -> owner
+	own atomic.Pointer[[]labels.Network] // of berth's own container
+}
 
 type owner struct{ container, networks string }
 
@@ -18,10 +24,21 @@ func (r *Registrator) Networks(ip netip.Addr) string {
 	if r == nil {
 		return ""
 	}
-	found, _ := r.addresses.m.Load(ip.Unmap())
-	c, _ := found.(owner)
-	return c.networks
+	if found, ok := r.addresses.m.Load(ip.Unmap()); ok {
+		return found.(owner).networks
+	}
+	// An agent in an overlay also gets queries from other nodes' containers, and from Swarm's load balancer.
+	if own := r.addresses.own.Load(); own != nil {
+		for _, n := range *own {
+			if n.Overlay() && !n.RoutingMesh() && n.Subnet.Contains(ip.Unmap()) {
+				return n.ID
+			}
+		}
+	}
+	return ""
 }
+
+func (c *addressBook) setOwn(networks []labels.Network) { c.own.Store(&networks) }
 
 // move replaces what is known of a container; either inspect may be nil.
 func (c *addressBook) move(old, now *inspected) {
@@ -45,7 +62,13 @@ func (c *inspected) addresses() map[netip.Addr]owner {
 	slices.Sort(ids)
 	who := owner{c.ID, strings.Join(ids, " ")}
 	out := map[netip.Addr]owner{}
+	for _, ip := range c.GatewayBridge { // the source of queries to the host
+		out[ip] = who
+	}
 	for _, n := range c.Networks {
+		if n.RoutingMesh() { // no query comes from there, and its default range 10.0.0.0/24 is that of many LANs
+			continue
+		}
 		for _, ip := range []netip.Addr{n.IPv4, n.IPv6} {
 			if ip.IsValid() {
 				out[ip] = who

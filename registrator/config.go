@@ -36,6 +36,7 @@ type Config struct {
 	NodeAddress  func() netip.Addr
 	NodeAddress6 func() netip.Addr
 	DataDir      string // keeps docker.json; "": nothing is remembered over a restart
+	Container    string // ID of the container whose network this process is in; "": none
 
 	Engine    string `key:"docker" rflag:"docker" initial:"auto" same:"auto=" doc:"engine endpoint, off, or auto: DOCKER_HOST, the context, the usual sockets"`
 	EngineTLS EngineTLS

@@ -21,6 +21,7 @@ type inspected struct {
 	pod         string // ID of the Podman pod whose network it has
 
 	hasRestartPolicy bool
+	serviceLate      bool // the manager has not shown the task's service in time
 }
 
 type containerState struct {
@@ -82,6 +83,7 @@ type engineInfo struct {
 	clock    time.Time // of the engine; zero: not known
 	podman   bool
 	rootless bool
+	self     *labels.Networking // of the container in which this process runs; nil: none of this engine
 }
 
 // dockerMajor is Docker's major version; 0 for Podman, or when it is not known.

@@ -37,7 +37,7 @@ func (c *change) due() time.Time {
 type dirtySet struct {
 	mu       sync.Mutex // guards changes, networks
 	changes  map[string]*change
-	networks map[string]bool // all containers in these have changed
+	networks map[string]bool // all containers in these networks or Swarm services have changed
 	added    trigger         // something was added
 }
 

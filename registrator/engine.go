@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"sort"
@@ -281,6 +282,9 @@ func (e *engine) inspect(ctx context.Context, ref string) (*inspected, error) {
 		if err := e.addRouting(ctx, c); err != nil {
 			return nil, err
 		}
+		if err := e.addSwarm(ctx, c); err != nil {
+			return nil, err
+		}
 	}
 	if e.detail {
 		c.Inspect = &in
@@ -337,7 +341,9 @@ func toContainer(in *container.InspectResponse) (*inspected, error) {
 				continue
 			}
 			c.Networks = append(c.Networks, labels.Network{Name: name, ID: ep.NetworkID, IPv4: labels.ParseAddr(ep.IPAddress),
-				IPv6: labels.ParseAddr(ep.GlobalIPv6Address), Priority: ep.GwPriority})
+				IPv6: labels.ParseAddr(ep.GlobalIPv6Address), Priority: ep.GwPriority,
+				Gateway: labels.ParseAddr(ep.Gateway),
+				Subnet:  netip.PrefixFrom(labels.ParseAddr(ep.IPAddress), ep.IPPrefixLen).Masked()})
 		}
 		sort.Slice(c.Networks, func(i, j int) bool { return c.Networks[i].Name < c.Networks[j].Name })
 	}
@@ -383,7 +389,7 @@ func (e *engine) events(ctx context.Context, since time.Time, ready func(), put 
 	opts := events.ListOptions{Since: fmt.Sprintf("%d.%09d", since.Unix(), since.Nanosecond())}
 	if !e.podman.Load() { // Podman before 4.4 has another name for "die" in filters
 		args := filters.NewArgs()
-		for _, t := range []string{"container", "network", "daemon"} {
+		for _, t := range []string{"container", "network", "daemon", "service"} {
 			args.Add("type", t)
 		}
 		for _, a := range watchedActions {

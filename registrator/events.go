@@ -31,6 +31,10 @@ func (w *watcher) observe(ev event) {
 		case "destroy", "update", "remove":
 			w.dirty.addNetwork(ev.id)
 		}
+	case "service":
+		if ev.action == "update" { // its labels change without a new task
+			w.dirty.addNetwork(ev.id)
+		}
 	case "daemon":
 		if ev.action == "reload" {
 			w.relist.fire()

@@ -113,6 +113,7 @@ func (s *state) applyResult(res *result, now time.Time) {
 		s.inspectFailed(rec, res, now)
 	default:
 		s.updatePhase(rec, res, now)
+		s.followSelf(res.c, now)
 	}
 	if s.records[rec.id] == rec {
 		s.settle(rec, now)
@@ -276,6 +277,9 @@ var portPauses = []time.Duration{100 * time.Millisecond, 250 * time.Millisecond,
 
 // lacksPorts reports whether a port that is to be published has no binding.
 func (c *inspected) lacksPorts() bool {
+	if c.awaitsService() {
+		return true
+	}
 	if c.Mode == "host" || c.Mode == "none" || strings.HasPrefix(c.Mode, "container:") {
 		return false
 	}

@@ -51,7 +51,7 @@ func (e *engine) addRouting(ctx context.Context, c *inspected) error {
 		if err != nil {
 			continue
 		}
-		n.Routing = labels.Routing{Driver: in.Driver, Internal: in.Internal,
+		n.Routing = labels.Routing{Driver: in.Driver, Internal: in.Internal, Ingress: in.Ingress,
 			Mode4: in.Options[gatewayModeOption+"ipv4"], Mode6: in.Options[gatewayModeOption+"ipv6"]}
 		if n.ID != n.Name { // Podman 4 gives the name, which a later network may have too
 			e.routings.put(n.ID, n.Routing)

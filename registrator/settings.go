@@ -20,6 +20,9 @@ func (s *state) rebuild(rec *record, p *running) {
 	}
 	p.settings = s.read(rec, p.c, network)
 	s.logDropped(rec, p.settings.Dropped)
+	if why := hostUnknown(&p.settings); why != "" {
+		s.logOnce(rec, labels.ReasonHostUnknown, slog.LevelWarn, "a published port is not registered", "why", why)
+	}
 	if st := &p.c.state; st.health != p.health.status {
 		p.health = health{st.health, st.healthOutput[:min(len(st.healthOutput), healthOutputBytes)]}
 	}
@@ -52,7 +55,7 @@ func (s *state) logDropped(rec *record, dropped []string) {
 // host describes this host for the reader of labels, which does no I/O itself.
 func (s *state) host() labels.Host {
 	return labels.Host{Node: s.cfg.Node, Engine: s.engineID, Rootless: s.info.rootless, IPv4: s.nodeAddr, IPv6: s.nodeAddr6,
-		Docker: s.info.dockerMajor(), Interface: interfaceAddrs}
+		Docker: s.info.dockerMajor(), Self: s.info.self, Interface: interfaceAddrs, Bridges: bridgeAddrs}
 }
 
 // interfaceAddrs returns the addresses of one of the host's network interfaces.

@@ -30,6 +30,7 @@ func (c *inspected) keepSiblings(last *inspected) {
 		return
 	}
 	c.LeftOut = last.LeftOut
+	c.keepTask(last)
 	if last.Regular != nil { // a later one may be from a changed Compose file
 		c.Regular = last.Regular
 	}

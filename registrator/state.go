@@ -133,7 +133,7 @@ func (s *state) applyChanges(now time.Time) time.Time {
 	}
 	for net := range networks {
 		for id, rec := range s.records {
-			if rec.last != nil && rec.last.onNetwork(net) {
+			if rec.last != nil && (rec.last.onNetwork(net) || rec.last.Labels[swarmServiceID] == net) {
 				s.enqueue(id)
 			}
 		}

@@ -19,6 +19,7 @@ type Binding struct{ HostIP, HostPort string }
 type Network struct {
 	ID, IP, IP6 string
 	Priority    int
+	PrefixLen   int // of IP
 }
 
 // Container is a container as a test runs it and reads it back. Without further fields it is a plain container on the
@@ -87,6 +88,7 @@ type Engine struct {
 	pipes      *pipeListener
 	infoDenied bool
 	emptyList  bool
+	responses  map[string]string // by path; see SetResponse
 }
 
 // New returns an engine like Debian's dockerd 20.10: API 1.41.

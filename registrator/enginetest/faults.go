@@ -39,6 +39,16 @@ func (e *Engine) SetAPI(newest, oldest string) { e.set(func() { e.api, e.min = n
 // SetPodman makes the engine answer like Podman.
 func (e *Engine) SetPodman() { e.set(func() { e.podman = true }) }
 
+// SetResponse makes it respond with JSON at a path that it does not simulate, such as /networks/ID. "" takes that back.
+func (e *Engine) SetResponse(path, body string) {
+	e.set(func() {
+		if e.responses == nil {
+			e.responses = map[string]string{}
+		}
+		e.responses[path] = body
+	})
+}
+
 // SetRootless makes it a rootless engine.
 func (e *Engine) SetRootless() { e.set(func() { e.rootless = true }) }
 

@@ -47,8 +47,20 @@ func (e *Engine) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case strings.HasPrefix(path, "/images/"):
 		e.image(w, strings.TrimSuffix(strings.TrimPrefix(path, "/images/"), "/json"))
 	default:
-		fail(w, 404, "page not found")
+		e.other(w, path)
 	}
+}
+
+// other responds with what SetResponse has given.
+func (e *Engine) other(w http.ResponseWriter, path string) {
+	e.mu.Lock()
+	body := e.responses[path]
+	e.mu.Unlock()
+	if body == "" {
+		fail(w, 404, "page not found")
+		return
+	}
+	reply(w, json.RawMessage(body))
 }
 
 // older compares "1.9" and "1.41".
@@ -239,6 +251,7 @@ func (e *Engine) inspectJSON(c *Container) any {
 		ep := map[string]any{"NetworkID": n.ID, "IPAddress": "", "GlobalIPv6Address": "", "GwPriority": n.Priority}
 		if isUp {
 			ep["IPAddress"], ep["GlobalIPv6Address"] = n.IP, n.IP6
+			ep["IPPrefixLen"] = n.PrefixLen
 		}
 		nets[name] = ep
 	}

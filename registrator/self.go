@@ -1,0 +1,80 @@
+package registrator
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"reflect"
+	"regexp"
+	"time"
+
+	"berth/registrator/labels"
+)
+
+// inspectSelf returns the networking of the container that this process runs in, or nil if the engine does not have it.
+func (e *engine) inspectSelf(ctx context.Context, id string) (*labels.Networking, error) {
+	if id == "" {
+		return nil, nil
+	}
+	c, err := e.inspect(ctx, id)
+	if unanswered(ctx, err) {
+		return nil, err
+	}
+	if err != nil {
+		return nil, nil
+	}
+	return &c.Networking, nil
+}
+
+// followSelf reads all settings again when berth's own container has joined or left a network.
+func (s *state) followSelf(c *inspected, now time.Time) {
+	if c.ID != s.cfg.Container || !c.state.up() {
+		return
+	}
+	s.addresses.setOwn(c.Networks)
+	if s.info.self == nil || !reflect.DeepEqual(s.info.self.Networks, c.Networks) {
+		s.info.self = &c.Networking
+		s.rebuildAll(now)
+	}
+}
+
+// AddressTrouble reports that containers are not registered because the host's address is not known; nil if none is.
+func (r *Registrator) AddressTrouble() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, rec := range r.state.records {
+		if p, ok := rec.phase.(*running); ok && hostUnknown(&p.settings) != "" {
+			return errors.New("published ports are not registered: " + hostUnknown(&p.settings))
+		}
+	}
+	return nil
+}
+
+// hostUnknown returns the detail of a refusal for want of the host's address, or "".
+func hostUnknown(settings *labels.Result) string {
+	for _, p := range settings.Ports {
+		if p.Reason == labels.ReasonHostUnknown {
+			return p.Detail
+		}
+	}
+	if settings.Reason == labels.ReasonHostUnknown {
+		return settings.Detail
+	}
+	return ""
+}
+
+// bridgeName matches the names that Docker and Podman give to their bridges.
+var bridgeName = regexp.MustCompile(`^(docker0|docker_gwbridge|br-[0-9a-f]{12}|(cni-)?podman\d+)$`)
+
+// bridgeAddrs returns the host's addresses on the engine's bridges.
+func bridgeAddrs() (out []netip.Addr) {
+	all, _ := net.Interfaces() // without them, only the container's own gateways are known
+	for _, ifc := range all {
+		if bridgeName.MatchString(ifc.Name) {
+			addrs, _ := interfaceAddrs(ifc.Name) // it may have been removed meanwhile
+			out = append(out, addrs...)
+		}
+	}
+	return out
+}
