@@ -40,6 +40,13 @@ func Fetch(t testing.TB) {
 	Default().binDir(t)
 }
 
+// BinDir is the directory of the default suite's programs, for a test that starts dockerd in its own way.
+func BinDir(t testing.TB) string {
+	t.Helper()
+	Require(t)
+	return Default().binDir(t)
+}
+
 // binDirs maps a Suite to the directory of its programs.
 var binDirs sync.Map
 
