@@ -172,12 +172,10 @@ func (w *watcher) handshake(ctx context.Context, eng *engine, ep engineEndpoint)
 		return engineInfo{}, err
 	}
 	info, err := eng.info(hctx)
-	if err == nil {
-		info.self, err = eng.inspectSelf(hctx, w.cfg.Container)
-	}
 	if err != nil {
 		return info, fmt.Errorf("docker at %s (from %s): %w", ep.host, ep.from, err)
 	}
+	info.self = eng.inspectSelf(ctx, w.cfg.Container)
 	return info, nil
 }
 

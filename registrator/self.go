@@ -12,19 +12,17 @@ import (
 	"berth/registrator/labels"
 )
 
-// inspectSelf returns the networking of the container that this process runs in, or nil if the engine does not have it.
-func (e *engine) inspectSelf(ctx context.Context, id string) (*labels.Networking, error) {
+// inspectSelf returns the networking of the container that this process runs in, or nil if the engine does not show it.
+// A failure does not end the connection: followSelf gets the next inspect.
+func (e *engine) inspectSelf(ctx context.Context, id string) *labels.Networking {
 	if id == "" {
-		return nil, nil
+		return nil
 	}
-	c, err := e.inspect(ctx, id)
-	if unanswered(ctx, err) {
-		return nil, err
-	}
+	c, err := inspectWithin(ctx, e, id)
 	if err != nil {
-		return nil, nil
+		return nil
 	}
-	return &c.Networking, nil
+	return &c.Networking
 }
 
 // followSelf reads all settings again when berth's own container has joined or left a network.

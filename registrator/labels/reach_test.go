@@ -199,6 +199,7 @@ func TestSwarmTasks(t *testing.T) {
 		"unpublished": {container: "label SERVICE_PORTS=81\nnetwork mesh 10.0.0.5", task: manager,
 			want: "not-published",
 			says: "--publish"},
+		"port removed": {container: "expose 80\n" + mesh, task: &Task{Inspected: true}, want: "not-published"},
 		"only ingress": {container: internalMode + mesh, task: manager, want: "no-address", says: "only network is"},
 
 		"overlay": {container: "expose 80\n" + tcpCheck + over + gateway, task: &Task{},

@@ -48,7 +48,8 @@ func (n Network) addressable() bool {
 
 // AwaitsIngress reports whether the container is a task with ingress ports that the engine has not told yet.
 func (n *Networking) AwaitsIngress() bool {
-	return n.Task != nil && len(n.Task.Ingress) == 0 && slices.ContainsFunc(n.Networks, Network.RoutingMesh)
+	return n.Task != nil && !n.Task.Inspected && len(n.Task.Ingress) == 0 &&
+		slices.ContainsFunc(n.Networks, Network.RoutingMesh)
 }
 
 // ingress returns the ports of the routing mesh as bindings. The mesh has only IPv4.
