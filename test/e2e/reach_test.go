@@ -175,9 +175,14 @@ func (h labelEngine) bridgedAgent(t *testing.T) {
 }
 
 func (h labelEngine) bindings(t *testing.T) {
-	h.docker(t, "network create --subnet 10.70.0.0/24 low") // Docker lists bindings in the order of -p, or by address
-	h.serve(t, "two", "-p 10.70.0.1:7110:8080 -p 10.77.0.1:7110:8080")
-	h.other().wantArrival(t, h.firstAddress(t, "127.0.0.1", "two"), "two")
+	h.docker(t, "network create --subnet 10.70.0.0/24 low")
+	// The order in which Docker lists bindings depends on its version.
+	h.serve(t, "first", "-p 10.70.0.1:7110:8080 -p 10.77.0.1:7110:8080")
+	h.serve(t, "last", "-p 10.77.0.1:7112:8080 -p 10.70.0.1:7112:8080")
+	h.serve(t, "all", "-p 10.70.0.1:7113:8080 -p 7114:8080")
+	for _, name := range []string{"first", "last", "all"} {
+		t.Run(name, func(t *testing.T) { h.other().wantArrival(t, h.firstAddress(t, "127.0.0.1", name), name) })
+	}
 	h.serve(t, "only", "-p 10.70.0.1:7111:8080")
 	h.wantOutput(t, "explain only", "10.70.0.1 is the address of a Docker bridge")
 }
@@ -204,8 +209,8 @@ func (h labelEngine) srvOfHosts(t *testing.T) {
 	h.wantOutput(t, resolve+"_http._tcp.repo.lan SRV", " 80 ")
 	for _, name := range []string{"_https._tcp.repo.lan", "_ldap._tcp.repo.lan", "_http._tcp.tls.lan"} {
 		out, _ := h.exec(append([]string{berthBin(t)}, strings.Fields(resolve+name+" SRV")...)...)
-		if strings.Contains(out, ".consul") && strings.Contains(out, " 1 1 ") {
-			t.Errorf("%s has a record:\n%s", name, out)
+		if !strings.Contains(out, "has no record of type SRV") {
+			t.Errorf("%s is not NODATA:\n%s", name, out)
 		}
 	}
 	h.other().wantArrival(t, "10.77.0.1:443", "repo") // where a client without a record goes

@@ -53,6 +53,9 @@ type swarm struct{ manager, worker labelEngine }
 func TestSwarm(t *testing.T) {
 	t.Parallel()
 	host := newLabelHost(t)
+	if _, err := host.exec("ip", "link", "add", "probe", "type", "vxlan", "id", "1", "dstport", "4790"); err != nil {
+		t.Skipf("overlay networks need VXLAN: %v", err)
+	}
 	start := func(h labelHost, addr string) labelEngine {
 		e := labelEngine{h, dockertest.StartIn(t, h.netns, "--iptables=true")}
 		h.startAgent(t, e.engine.Host(), addr, append(servesDNS(addr), "BERTH_REGISTRATOR_EXPLICIT=true")...)
@@ -60,9 +63,6 @@ func TestSwarm(t *testing.T) {
 		return e
 	}
 	s := swarm{start(host, "10.77.0.1"), start(host.other(), "10.77.0.2")}
-	if _, err := host.exec("ip", "link", "add", "probe", "type", "vxlan", "id", "1", "dstport", "4790"); err != nil {
-		t.Skipf("overlay networks need VXLAN: %v", err)
-	}
 	s.manager.docker(t, "swarm init --advertise-addr 10.77.0.1")
 	s.worker.docker(t, "swarm join 10.77.0.1:2377 --token "+s.manager.docker(t, "swarm join-token -q worker"))
 	s.manager.docker(t, "stack deploy --resolve-image never -c "+
