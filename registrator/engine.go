@@ -156,7 +156,10 @@ func (e *engine) info(ctx context.Context) (engineInfo, error) {
 		out.podman = out.podman || strings.Contains(strings.ToLower(c.Name), "podman")
 	}
 	e.podman.Store(out.podman)
-	return out, nil
+	if out.podman && !out.rootless {
+		out.rootless, err = e.podmanRootless(ctx)
+	}
+	return out, err
 }
 
 // list returns the running containers, with those that are paused or restarting.

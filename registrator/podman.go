@@ -16,6 +16,7 @@ import (
 )
 
 const (
+	libpodPath     = "v4.0.0/libpod"
 	podmanStopping = "stopping" // a container's status during podman stop
 	stopPollEvery  = time.Second
 	stopPollMax    = 5 * time.Second
@@ -34,11 +35,26 @@ func libpodURL(ep engineEndpoint) string {
 	if ep.tls != nil {
 		u.Scheme = "https"
 	}
-	return u.JoinPath("v4.0.0/libpod").String()
+	return u.JoinPath(libpodPath).String()
 }
 
 func (e *engine) libpod(ctx context.Context, path string, into any) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, e.libpodURL+path, nil)
+	return e.getJSON(ctx, e.libpodURL, path, into)
+}
+
+// podmanRootless reads a field of /info that Docker's library drops. Podman 4.3 does not list name=rootless among its
+// security options.
+func (e *engine) podmanRootless(ctx context.Context) (bool, error) {
+	var info struct{ Rootless bool }
+	err := e.getJSON(ctx, strings.TrimSuffix(e.libpodURL, libpodPath), "info", &info)
+	if errors.Is(err, errNoLibpod) {
+		return false, nil
+	}
+	return info.Rootless, err
+}
+
+func (e *engine) getJSON(ctx context.Context, base, path string, into any) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, base+path, nil)
 	if err != nil {
 		return err
 	}

@@ -55,7 +55,8 @@ func (s *state) logDropped(rec *record, dropped []string) {
 // host describes this host for the reader of labels, which does no I/O itself.
 func (s *state) host() labels.Host {
 	return labels.Host{Node: s.cfg.Node, Engine: s.engineID, Rootless: s.info.rootless, IPv4: s.nodeAddr, IPv6: s.nodeAddr6,
-		Docker: s.info.dockerMajor(), Self: s.info.self, Interface: interfaceAddrs, Bridges: bridgeAddrs}
+		Docker: s.info.dockerMajor(), Podman: s.info.podman, Self: s.info.self,
+		Interface: interfaceAddrs, Bridges: bridgeAddrs}
 }
 
 // interfaceAddrs returns the addresses of one of the host's network interfaces.

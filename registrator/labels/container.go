@@ -65,7 +65,8 @@ type Host struct {
 	Node       string     // name of the node, first part of service IDs
 	Engine     string     // ID of the engine
 	Docker     int        // major version of the engine; 0: not known, or not Docker
-	Rootless   bool       // the engine is not root: its networks, host networking too, are apart from the host's
+	Rootless   bool       // the engine is not root: its networks are in a network namespace of its own
+	Podman     bool       // also when it is rootless, its host networking is the host's
 	IPv4, IPv6 netip.Addr // of published instances; invalid: none
 
 	// Self is the networking of the engine's container in which berth runs; nil: it runs in none.

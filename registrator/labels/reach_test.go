@@ -152,9 +152,10 @@ func TestRootless(t *testing.T) {
 		"agent in another one":   {container: internalMode + other, self: self, want: "rootless"},
 		"agent in the namespace": {container: internalMode + inApp, self: "net host", want: "172.18.0.2:80"},
 	})
-	slirp := func(h *Host) { h.Rootless, h.Docker, h.IPv4, h.IPv6 = true, 0, slirpAddress, netip.Addr{} }
+	slirp := func(h *Host) { h.Rootless, h.Podman, h.IPv4, h.IPv6 = true, true, slirpAddress, netip.Addr{} }
 	runReach(t, slirp, map[string]reachCase{
 		"slirp4netns's address":    {container: "publish 1000>80", self: "net slirp4netns", want: "host-unknown"},
+		"host network":             {container: "net host\nexpose 80", want: "10.0.2.100:80"},
 		"Podman's host networking": {container: internalMode + inApp, self: "net host", want: "rootless"},
 	})
 }

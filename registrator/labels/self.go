@@ -74,7 +74,7 @@ func (l *locator) sharedNetworks() []Network {
 // outsideRootless reports whether berth is outside the network namespace of a rootless engine. With rootless Docker,
 // host networking is that namespace; with Podman it is the host's.
 func (h *Host) outsideRootless() bool {
-	return h.Rootless && !(h.Self != nil && h.Self.kind() == "host" && h.Docker > 0)
+	return h.Rootless && !(h.Self != nil && h.Self.kind() == "host" && !h.Podman)
 }
 
 // ownNetworks are the networks whose addresses may be registered.

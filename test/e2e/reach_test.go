@@ -71,6 +71,8 @@ func (h labelHost) firstAddress(t *testing.T, api, name string) (addr string) {
 func (h labelHost) wantArrival(t *testing.T, addr, name string) {
 	t.Helper()
 	const sent = 5
+	// A container is registered a moment before its program listens.
+	_, _ = h.exec("curl", "-s", "-m", "5", "--noproxy", "*", "--retry", "3", "--retry-all-errors", "http://"+addr)
 	failed, misdirected := 0, 0
 	for range sent {
 		if body, err := h.get("http://" + addr); err != nil {
