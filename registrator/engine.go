@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"os"
 	"path/filepath"
 	"sort"
@@ -131,17 +132,17 @@ func (e *engine) info(ctx context.Context) (engineInfo, error) {
 	if d := e.date.Load(); d > 0 {
 		out.clock = time.Unix(d, 0)
 	}
-	inf, err := e.cli.Info(ctx)
+	inf, err := e.fullInfo(ctx)
 	switch {
 	case err == nil:
-		out.id, out.version = inf.ID, inf.ServerVersion
+		out.id, out.version, out.rootless = inf.ID, inf.ServerVersion, inf.Rootless
 		if t, perr := time.Parse(time.RFC3339Nano, inf.SystemTime); perr == nil {
 			out.clock = t
 		}
 		for _, o := range inf.SecurityOptions {
 			out.rootless = out.rootless || strings.Contains(o, "name=rootless")
 		}
-	case client.IsErrConnectionFailed(err) || ctx.Err() != nil:
+	case errors.As(err, new(*url.Error)) || ctx.Err() != nil:
 		return out, err
 	}
 	ver, err := e.cli.ServerVersion(ctx)
@@ -156,10 +157,7 @@ func (e *engine) info(ctx context.Context) (engineInfo, error) {
 		out.podman = out.podman || strings.Contains(strings.ToLower(c.Name), "podman")
 	}
 	e.podman.Store(out.podman)
-	if out.podman && !out.rootless {
-		out.rootless, err = e.podmanRootless(ctx)
-	}
-	return out, err
+	return out, nil
 }
 
 // list returns the running containers, with those that are paused or restarting.

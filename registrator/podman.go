@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/docker/docker/api/types/system"
 	"github.com/docker/docker/client"
 
 	"berth/internal/backoff"
@@ -42,15 +43,17 @@ func (e *engine) libpod(ctx context.Context, path string, into any) error {
 	return e.getJSON(ctx, e.libpodURL, path, into)
 }
 
-// podmanRootless reads a field of /info that Docker's library drops. Podman 4.3 does not list name=rootless among its
-// security options.
-func (e *engine) podmanRootless(ctx context.Context) (bool, error) {
-	var info struct{ Rootless bool }
-	err := e.getJSON(ctx, strings.TrimSuffix(e.libpodURL, libpodPath), "info", &info)
-	if errors.Is(err, errNoLibpod) {
-		return false, nil
-	}
-	return info.Rootless, err
+// fullInfo is /info with a field that Docker's library drops.
+type fullInfo struct {
+	system.Info
+	Rootless bool // Podman 4.3 does not list name=rootless among its security options
+}
+
+// fullInfo replaces the library's request, and is not a second one: Podman needs seconds for each on a busy host.
+func (e *engine) fullInfo(ctx context.Context) (info fullInfo, err error) {
+	base := strings.TrimSuffix(e.libpodURL, libpodPath)
+	err = e.getJSON(ctx, base, "v"+e.cli.ClientVersion()+"/info", &info)
+	return info, err
 }
 
 func (e *engine) getJSON(ctx context.Context, base, path string, into any) error {

@@ -126,7 +126,8 @@ func TestRootless_Podman(t *testing.T) {
 	e := newRootless(t)
 	root, env := debRoot(t, "podman", "podman", "conmon", "netavark")
 	conf := strings.NewReplacer("ROOT", root, "/run/networks", e.dir+"/networks").Replace(podmanConf)
-	e.start(t, `mkdir -p .config/containers
+	// With dpkg's database in /var/lib, Podman searches it for its helpers at each request for its version.
+	e.start(t, `mount -t tmpfs tmpfs /var/lib; mkdir -p .config/containers
 		echo '{"default": [{"type": "insecureAcceptAnything"}]}' >.config/containers/policy.json
 		LD_LIBRARY_PATH=$PODMAN_LIBS:$LD_LIBRARY_PATH unshare -U --map-user 65534 --map-group 65534 \
 			`+root+`/usr/bin/podman system service -t 0 "$1"`,
