@@ -6,6 +6,7 @@ import (
 
 	"berth/internal/dockerapi"
 	"berth/internal/hostclaims"
+	"berth/internal/image"
 	"berth/registrator"
 )
 
@@ -24,7 +25,7 @@ func (d *daemon) openRegistrator() (err error) {
 		return err
 	}
 	d.store.OnChange(d.claims.CatalogChanged)
-	rc.Logger, rc.Sink = d.log, d.claims
+	rc.Logger, rc.Sink, rc.Container = d.log, d.claims, image.ContainerID()
 	d.docker, err = registrator.New(rc)
 	return err
 }

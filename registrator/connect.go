@@ -177,6 +177,7 @@ func (w *watcher) handshake(ctx context.Context, eng *engine, ep engineEndpoint)
 	if err != nil {
 		return info, fmt.Errorf("docker at %s (from %s): %w", ep.host, ep.from, err)
 	}
+	info.self = eng.inspectSelf(ctx, w.cfg.Container)
 	return info, nil
 }
 

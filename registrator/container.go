@@ -23,6 +23,7 @@ type inspected struct {
 	aliases, links []string // see dockerNames
 
 	hasRestartPolicy bool
+	serviceLate      bool // the manager has not shown the task's service in time
 
 	startPeriod time.Duration // of its HEALTHCHECK
 	probesFail  bool          // enough of its last probes have failed to make a healthy container unhealthy
@@ -87,6 +88,7 @@ type engineInfo struct {
 	clock    time.Time // of the engine; zero: not known
 	podman   bool
 	rootless bool
+	self     *labels.Networking // of the container in which this process runs; nil: none of this engine
 }
 
 // dockerMajor is Docker's major version; 0 for Podman, or when it is not known.

@@ -11,6 +11,8 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/netip"
+	"net/url"
 	"os"
 	"path/filepath"
 	"sort"
@@ -131,17 +133,17 @@ func (e *engine) info(ctx context.Context) (engineInfo, error) {
 	if d := e.date.Load(); d > 0 {
 		out.clock = time.Unix(d, 0)
 	}
-	inf, err := e.cli.Info(ctx)
+	inf, err := e.fullInfo(ctx)
 	switch {
 	case err == nil:
-		out.id, out.version = inf.ID, inf.ServerVersion
+		out.id, out.version, out.rootless = inf.ID, inf.ServerVersion, inf.Rootless
 		if t, perr := time.Parse(time.RFC3339Nano, inf.SystemTime); perr == nil {
 			out.clock = t
 		}
 		for _, o := range inf.SecurityOptions {
 			out.rootless = out.rootless || strings.Contains(o, "name=rootless")
 		}
-	case client.IsErrConnectionFailed(err) || ctx.Err() != nil:
+	case errors.As(err, new(*url.Error)) || ctx.Err() != nil:
 		return out, err
 	}
 	ver, err := e.cli.ServerVersion(ctx)
@@ -283,6 +285,9 @@ func (e *engine) inspect(ctx context.Context, ref string) (*inspected, error) {
 		if err := e.addRouting(ctx, c); err != nil {
 			return nil, err
 		}
+		if err := e.addSwarm(ctx, c); err != nil {
+			return nil, err
+		}
 	}
 	if e.detail {
 		c.Inspect = &in
@@ -340,7 +345,9 @@ func toContainer(in *container.InspectResponse) (*inspected, error) {
 				continue
 			}
 			c.Networks = append(c.Networks, labels.Network{Name: name, ID: ep.NetworkID, IPv4: labels.ParseAddr(ep.IPAddress),
-				IPv6: labels.ParseAddr(ep.GlobalIPv6Address), Priority: ep.GwPriority})
+				IPv6: labels.ParseAddr(ep.GlobalIPv6Address), Priority: ep.GwPriority,
+				Gateway: labels.ParseAddr(ep.Gateway),
+				Subnet:  netip.PrefixFrom(labels.ParseAddr(ep.IPAddress), ep.IPPrefixLen).Masked()})
 		}
 		sort.Slice(c.Networks, func(i, j int) bool { return c.Networks[i].Name < c.Networks[j].Name })
 	}
@@ -402,7 +409,7 @@ func (e *engine) events(ctx context.Context, since time.Time, ready func(), put 
 	opts := events.ListOptions{Since: fmt.Sprintf("%d.%09d", since.Unix(), since.Nanosecond())}
 	if !e.podman.Load() { // Podman before 4.4 has another name for "die" in filters
 		args := filters.NewArgs()
-		for _, t := range []string{"container", "network", "daemon"} {
+		for _, t := range []string{"container", "network", "daemon", "service"} {
 			args.Add("type", t)
 		}
 		for _, a := range watchedActions {

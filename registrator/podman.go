@@ -10,12 +10,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/docker/docker/api/types/system"
 	"github.com/docker/docker/client"
 
 	"berth/internal/backoff"
 )
 
 const (
+	libpodPath     = "v4.0.0/libpod"
 	podmanStopping = "stopping" // a container's status during podman stop
 	stopPollEvery  = time.Second
 	stopPollMax    = 5 * time.Second
@@ -34,11 +36,28 @@ func libpodURL(ep engineEndpoint) string {
 	if ep.tls != nil {
 		u.Scheme = "https"
 	}
-	return u.JoinPath("v4.0.0/libpod").String()
+	return u.JoinPath(libpodPath).String()
 }
 
 func (e *engine) libpod(ctx context.Context, path string, into any) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, e.libpodURL+path, nil)
+	return e.getJSON(ctx, e.libpodURL, path, into)
+}
+
+// fullInfo is /info with a field that Docker's library drops.
+type fullInfo struct {
+	system.Info
+	Rootless bool // Podman 4.3 does not list name=rootless among its security options
+}
+
+// fullInfo replaces the library's request, and is not a second one: Podman needs seconds for each on a busy host.
+func (e *engine) fullInfo(ctx context.Context) (info fullInfo, err error) {
+	base := strings.TrimSuffix(e.libpodURL, libpodPath)
+	err = e.getJSON(ctx, base, "v"+e.cli.ClientVersion()+"/info", &info)
+	return info, err
+}
+
+func (e *engine) getJSON(ctx context.Context, base, path string, into any) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, base+path, nil)
 	if err != nil {
 		return err
 	}

@@ -20,6 +20,9 @@ func (s *state) rebuild(rec *record, p *running) {
 	}
 	p.settings = s.read(rec, p.c, network)
 	s.logDropped(rec, p.settings.Dropped)
+	if why := hostUnknown(&p.settings); why != "" {
+		s.logOnce(rec, labels.ReasonHostUnknown, slog.LevelWarn, "a published port is not registered", "why", why)
+	}
 }
 
 // read returns what the settings of c ask for, with the addresses and ports of network. A panic costs this container
@@ -49,7 +52,8 @@ func (s *state) logDropped(rec *record, dropped []string) {
 // host describes this host for the reader of labels, which does no I/O itself.
 func (s *state) host() labels.Host {
 	return labels.Host{Node: s.cfg.Node, Engine: s.engineID, Rootless: s.info.rootless, IPv4: s.nodeAddr, IPv6: s.nodeAddr6,
-		Docker: s.info.dockerMajor(), Interface: interfaceAddrs}
+		Docker: s.info.dockerMajor(), Podman: s.info.podman, Self: s.info.self,
+		Interface: interfaceAddrs, Bridges: bridgeAddrs}
 }
 
 // interfaceAddrs returns the addresses of one of the host's network interfaces.

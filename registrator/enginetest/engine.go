@@ -19,6 +19,7 @@ type Binding struct{ HostIP, HostPort string }
 type Network struct {
 	ID, IP, IP6 string
 	Priority    int
+	PrefixLen   int // of IP
 }
 
 // Probe is one run of a HEALTHCHECK.
@@ -95,6 +96,7 @@ type Engine struct {
 	pipes      *pipeListener
 	infoDenied bool
 	emptyList  bool
+	responses  map[string]string // by path; see SetResponse
 }
 
 // New returns an engine like Debian's dockerd 20.10: API 1.41.
