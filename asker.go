@@ -1,14 +1,17 @@
 package berth
 
 import (
+	"net/netip"
 	"slices"
 	"strings"
 )
 
 // Asker is a client that wants to reach instances.
 type Asker struct {
-	Node     string // the host on which the client runs, or that it asks
-	Networks string // IDs of the Docker networks of the client's container, separated by blanks; "": the client is in none
+	Node string // the host on which the client runs, or that it asks
+	// Networks are the IDs of the Docker networks of the client's container, separated by blanks; "": the client is in
+	// none. An agent without an engine gives the subnet of a network that it shares with the client.
+	Networks string
 
 	Bridges *Bridges // of the client's host; nil: not known
 }
@@ -76,13 +79,24 @@ func (a Asker) Way(s *ServiceInstance, portKnown bool) Way {
 
 // withheld says why the asker must not get an address of an instance with which it shares no network.
 func (a Asker) withheld(s *ServiceInstance, address string) Withheld {
-	if overlay, ok := s.TaggedAddresses[OverlayTag]; ok && overlay.Address == address {
+	if overlay, ok := s.TaggedAddresses[OverlayTag]; ok && overlay.Address == address && !a.onLink(address) {
 		return WithheldOverlay
 	}
 	if a.Bridges.Claiming(s, address) != nil && !strings.EqualFold(a.Node, s.Node) {
 		return WithheldAmbiguous
 	}
 	return ""
+}
+
+// onLink reports whether one of the asker's networks is given by a subnet that has the address.
+func (a Asker) onLink(address string) bool {
+	ip, _ := netip.ParseAddr(address)
+	for network := range strings.FieldsSeq(a.Networks) {
+		if subnet, err := netip.ParsePrefix(network); err == nil && subnet.Contains(ip) {
+			return true
+		}
+	}
+	return false
 }
 
 // onlySameID reports whether the instance's network is another one than the asker's bridge with that ID.

@@ -60,6 +60,15 @@ func (c *Check) TimedOut() bool {
 	return c.Status == StatusCritical && strings.HasPrefix(c.Output, OutputTimedOut)
 }
 
+// OutputStopping is the whole output of the checks that report a container's state, from its stop signal to its exit, if
+// nothing else is wrong with it.
+const OutputStopping = "stopping"
+
+// Stopping reports whether the check is the docker check of a container that was asked to stop, and may still serve.
+func (c *Check) Stopping() bool {
+	return c.Status == StatusCritical && c.Output == OutputStopping && strings.HasPrefix(c.CheckID, "docker:")
+}
+
 // Maintenance takes a node or an instance out of use.
 type Maintenance struct {
 	Reason string        // for people

@@ -31,8 +31,11 @@ func (c *localCheck) reportPassive(status, output string) {
 	c.setResult(status, c.output(r))
 }
 
-// keptOutput is what discard_check_output leaves of an output: the mark, which DNS needs.
+// keptOutput is what discard_check_output leaves of an output: the marks, which DNS needs.
 func keptOutput(output string) string {
+	if output == berth.OutputStopping {
+		return output
+	}
 	if strings.HasPrefix(output, berth.OutputTimedOut) {
 		return berth.OutputTimedOut
 	}

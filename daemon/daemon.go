@@ -34,6 +34,7 @@ import (
 	"berth/internal/notify"
 	"berth/internal/problems"
 	"berth/internal/sdnotify"
+	"berth/internal/sockets"
 	"berth/registrator"
 	"berth/store"
 
@@ -229,7 +230,7 @@ func (d *daemon) openDNS() (err error) {
 	d.access.now.Store(new(dnsRights)) // nothing may be read before the first look
 	d.access.policy.Store(&d.cfg.ACL.DNS)
 	dns.View, dns.Remote, dns.Networks = d.access.current, d.remote(), d.docker.Networks
-	dns.Bridges, dns.IsProjectName = d.docker.Bridges, d.docker.IsProjectName
+	dns.Bridges, dns.IsProjectName, dns.Links = d.docker.Bridges, d.docker.IsProjectName, sockets.ContainerLinks()
 	if d.dns, err = d.listenDNS(dns); err != nil {
 		return dnsFailure(err)
 	}

@@ -160,12 +160,12 @@ func (l *localInstances) show(set *instanceSet) {
 	l.dns.CatalogChanged(slices.Collect(maps.Keys(changed)))
 }
 
-// datedChecks returns this host's checks. Those that have timed out get the time that the catalog
+// datedChecks returns this host's checks. Those that have timed out or are stopping get the time that the catalog
 // has or would give them: DNS holds their instances for a while.
 func (l *localInstances) datedChecks() []*berth.Check {
 	checks, since := slices.Clone(l.agent.Checks()), map[string]int64{}
 	for i, c := range checks {
-		if c.TimedOut() {
+		if c.TimedOut() || c.Stopping() {
 			dated := *c
 			dated.CriticalSince = cmp.Or(l.timedOut[c.CheckID], l.criticalSince(c), l.store.View().Now().UnixNano())
 			checks[i], since[c.CheckID] = &dated, dated.CriticalSince

@@ -81,3 +81,14 @@ func (s *Server) current() *settings {
 	s.zones.set.CompareAndSwap(set, &next) // after a reload in between, the next query does this again
 	return &next
 }
+
+// sharedLink returns the subnet of the agent's own container that a client is in, or "". Without an engine, that is all
+// that tells a member of an overlay network.
+func (s *Server) sharedLink(client netip.Addr) string {
+	for _, link := range s.ownLinks {
+		if link.Contains(client.Unmap()) {
+			return link.String()
+		}
+	}
+	return ""
+}

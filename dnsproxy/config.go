@@ -59,6 +59,8 @@ type Config struct {
 	Networks func(netip.Addr) string
 	// Bridges gives those of this host, and the same pointer until they change; nil: none are known.
 	Bridges func() *berth.Bridges
+	// Links are the subnets of the Docker networks that this agent's own container is in.
+	Links []netip.Prefix
 	// IsProjectName reports whether a client means a container of its Compose project by a name; nil: none does.
 	IsProjectName func(client netip.Addr, name string) bool
 

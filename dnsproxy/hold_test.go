@@ -23,9 +23,10 @@ func failing(id, output string, since time.Duration) func(*berth.HealthEntry) {
 
 func holding(d time.Duration) func(*Config) { return func(c *Config) { c.Zone.HoldLastHealthy = d } }
 
-func TestHold_OnlyInstancesThatWentSilent(t *testing.T) {
+func TestHold_OnlyInstancesThatWentSilentOrStillServe(t *testing.T) {
 	silent := failing("http", berth.OutputTimedOut+"i/o timeout", 0)
 	hostFailed := failing(berth.NodeHealthCheckID, "Agent not live or unreachable", 0)
+	stopping := failing("docker:web", "stopping", 0)
 	optOut := func(e *berth.HealthEntry) { e.Service.Meta = map[string]string{berth.MetaDNSHold: "false"} }
 	c := newCatalog()
 	c.node("n1", "10.0.0.1")
@@ -41,6 +42,13 @@ func TestHold_OnlyInstancesThatWentSilent(t *testing.T) {
 		"never-passed": {failing("http", "i/o timeout", 0), 0},
 		"refused":      {options(hostFailed, failing("http", "connection refused", 0)), 0},
 		"stopping":     {options(silent, failing("docker:web", "stopping", 0)), 0},
+		"serves":       {options(stopping, failing("service:web:ttl", "stopping", 0)), 1},
+		"slow-stop":    {failing("docker:web", "stopping", 2*time.Hour), 0},
+		"closed":       {options(stopping, failing("http", "connection refused", 0)), 0},
+		"was-sick":     {failing("docker:web", "stopping, not healthy", 0), 0},
+		"own-ttl":      {failing("service:web", "stopping", 0), 0},
+		"stop-drained": {options(stopping, failing(berth.ServiceMaintenancePrefix+"web", "", 0)), 0},
+		"stop-opt-out": {options(stopping, optOut), 0},
 		"drained":      {options(hostFailed, failing(berth.NodeMaintenanceCheckID, "", 0)), 0},
 		"opted-out":    {options(silent, optOut), 0},
 	}

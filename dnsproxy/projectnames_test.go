@@ -106,3 +106,17 @@ func TestBridges_AnswersFollowThem(t *testing.T) {
 		testutil.Equal(t, addressesFor(t, s, "127.0.0.1", "large.service.consul"), "172.30.0.2")
 	}
 }
+
+func TestOverlay_AnAgentWithoutAnEngineKnowsItsOwnLink(t *testing.T) {
+	c := newCatalog()
+	c.node("n2", "10.9.0.2")
+	c.add("n2", "web", "10.0.1.5", 80, func(e *berth.HealthEntry) {
+		e.Service.TaggedAddresses = map[string]berth.ServiceAddress{berth.OverlayTag: {Address: "10.0.1.5", Port: 80}}
+	})
+	s := start(t, c, func(cfg *Config) {
+		cfg.Links = []netip.Prefix{netip.MustParsePrefix("10.0.1.0/24"), netip.MustParsePrefix("172.18.0.0/16")}
+	})
+	for client, want := range map[string]string{"10.0.1.9": "10.0.1.5", "172.18.0.1": "NXDOMAIN", "10.9.0.3": "NXDOMAIN"} {
+		testutil.Equal(t, addressesFor(t, s, client, "web.service.consul"), want)
+	}
+}

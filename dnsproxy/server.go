@@ -35,6 +35,7 @@ type Server struct {
 
 	bridges       func() *berth.Bridges         // see Config.Bridges
 	isProjectName func(netip.Addr, string) bool // see Config.IsProjectName
+	ownLinks      []netip.Prefix                // see Config.Links
 
 	listeners listeners
 	tcpTimes  tcpTimes
@@ -59,7 +60,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{log: cfg.Logger, limiter: newLimiter(cfg.Access.RRLPerSecond), tcpTimes: defaultTCPTimes, networks: cfg.Networks}
-	s.bridges, s.isProjectName = cfg.Bridges, cfg.IsProjectName
+	s.bridges, s.isProjectName, s.ownLinks = cfg.Bridges, cfg.IsProjectName, cfg.Links
 	s.config.Store(&cfg)
 	s.inProcess = s.stats.reader()
 	s.listeners.log, s.listeners.store = s.log, cfg.Sockets
@@ -195,6 +196,9 @@ func (s *Server) respond(q *wire.Query, raw, out []byte, c *counters) (reply []b
 	q.Loopback, q.Networks = q.Src.Addr().IsLoopback(), ""
 	if s.networks != nil && !q.Loopback {
 		q.Networks = s.networks(q.Src.Addr())
+	}
+	if q.Networks == "" && set.bridges == nil {
+		q.Networks = s.sharedLink(q.Src.Addr())
 	}
 	q.Limit = maxReply(q)
 	switch {

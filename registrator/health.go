@@ -14,7 +14,6 @@ import (
 
 const (
 	dockerCheckPrefix = "docker:"
-	outputStopping    = "stopping"
 	dockerCheckName   = "Docker"
 	probeAfter        = 10 * time.Second // without an answer of the engine
 	probeEvery        = 10 * time.Second
@@ -29,6 +28,10 @@ func (s *state) defineInstance(service *labels.Instance, why string, h health) b
 		c := *service.Heartbeat
 		c.Status, c.Output = berth.StatusPassing, "container is running"
 		def.Checks = append(slices.Clip(def.Checks), &c)
+	}
+	if status, _ := h.result(s.cfg.HealthStarting); why == berth.OutputStopping && service.UseHealth &&
+		h.Status != "" && status == berth.StatusCritical {
+		why = outputStoppingUnhealthy
 	}
 	if why != "" {
 		return critical([]berth.ServiceDefinition{def}, why)[0]

@@ -144,7 +144,7 @@ func (s *state) gone(rec *record, now time.Time) {
 		s.forget(rec)
 		return
 	}
-	end := &kept{lifetime: s.ended(rec), why: outputStopping, since: now}
+	end := &kept{lifetime: s.ended(rec), why: "exited and removed", since: now}
 	switch p := rec.phase.(type) {
 	case *running:
 		end.since = p.criticalSince(now)

@@ -4,6 +4,7 @@ import (
 	"os"
 	"time"
 
+	"berth"
 	"berth/registrator/labels"
 )
 
@@ -74,8 +75,10 @@ func (p *kept) critical() string     { return p.why }
 
 func (p *running) critical() string {
 	switch {
+	case p.stop != nil && (p.paused || p.trouble != "" || p.refused):
+		return outputStoppingUnhealthy
 	case p.stop != nil:
-		return outputStopping
+		return berth.OutputStopping
 	case p.death != nil:
 		return "exited"
 	case p.paused:

@@ -21,6 +21,9 @@ const (
 	stopSlack     = 5 * time.Second
 )
 
+// outputStoppingUnhealthy keeps DNS from holding a stopping container that does not serve anyway.
+const outputStoppingUnhealthy = berth.OutputStopping + ", not healthy"
+
 // holdAfter is how long signal sig keeps the instances of c critical; 0: it does not ask to stop.
 func (c *inspected) holdAfter(sig int) time.Duration {
 	switch {
@@ -75,7 +78,9 @@ func (s *state) beginStop(rec *record, p *running, now, until time.Time, logArgs
 // resumeStop catches up on a stop that began before the first inspect of this run: one that
 // docker.json shows, or whose event came too early to be applied.
 func (s *state) resumeStop(rec *record, p *running, now time.Time) {
-	stopping := func(c *berth.CheckDefinition) bool { return c.Passive && c.Output == outputStopping }
+	stopping := func(c *berth.CheckDefinition) bool {
+		return c.Passive && strings.HasPrefix(c.Output, berth.OutputStopping)
+	}
 	if len(rec.defs) > 0 && rec.defs[0].Meta[berth.MetaStarted] == p.c.Started &&
 		slices.ContainsFunc(rec.defs[0].Checks, stopping) {
 		s.beginStop(rec, p, now, now.Add(p.c.holdAfter(signals["KILL"])))

@@ -5,6 +5,8 @@ server: true
 bootstrap_expect: 1
 data_dir: /data
 client_addr: 0.0.0.0
+dns_config:
+  hold_last_healthy: 1m    # while no instance is healthy, stopping ones that still serve stay in DNS
 registrator:
   constraint: label(berth.stack)=nginx   # only this stack's containers; you do not need this line
   address_mode: internal                   # register the containers' own addresses in the shared network

@@ -24,7 +24,7 @@ type Call = call.Call
 // `berth doctor` nor `berth explain` on that host has named the cause.
 type Judge struct {
 	*Lab
-	hosts     []*Host
+	Hosts     []*Host
 	Clients   []*Client // a shell and a container for each host
 	all       []*Client // also those of NewClient
 	steps     []step
@@ -63,7 +63,7 @@ const Healthy = `out=$(berth doctor) || [ $? = 2 ]; echo "$out"; ! echo "$out" |
 
 // NewJudge starts the clients on hosts that have run ImportImages. The verdict comes at the end of the test.
 func (l *Lab) NewJudge(hosts ...*Host) *Judge {
-	j := &Judge{Lab: l, hosts: hosts, steps: []step{{name: "start", began: time.Now()}}}
+	j := &Judge{Lab: l, Hosts: hosts, steps: []step{{name: "start", began: time.Now()}}}
 	Must(l.T, "go", "build", "-o", filepath.Join(l.Shared, "caller"), "./test/caller")
 	Must(l.T, "musl-gcc", "-static", "-o", filepath.Join(l.Shared, "musl-lookup"), "test/caller/testdata/lookup.c")
 	for _, h := range hosts {
@@ -191,7 +191,7 @@ func (j *Judge) await(c *Client, calls []Call, failed bool) (ok bool) {
 // Quiet waits until `berth doctor` reports nothing on any host.
 func (j *Judge) Quiet() {
 	j.T.Helper()
-	for _, h := range j.hosts {
+	for _, h := range j.Hosts {
 		h.Await(Healthy)
 	}
 }

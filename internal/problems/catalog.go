@@ -128,8 +128,8 @@ func inTransition(in *berth.ServiceInstance, check *berth.Check) bool {
 	if !isContainerState(check) {
 		return check.Output == "" && check.Type != berth.CheckTTL // it has not run yet
 	}
-	return slices.Contains([]string{"starting", "stopping", "restarting"}, check.Output) ||
-		strings.HasPrefix(check.Output, "exited")
+	return slices.Contains([]string{"starting", "restarting"}, check.Output) ||
+		strings.HasPrefix(check.Output, berth.OutputStopping) || strings.HasPrefix(check.Output, "exited")
 }
 
 func isContainerState(c *berth.Check) bool { return strings.HasPrefix(c.CheckID, "docker:") }

@@ -142,6 +142,10 @@ func (b *builder) ways(a *accepted) (ways map[string]berth.ServiceAddress, told 
 	switch {
 	case b.net.kind() != "network", p.Number == 0, b.keys.firstOf(p, "ip", "address", "port") != "", b.opts.UseIPFromLabel != "", b.opts.IPFromContainer,
 		!internal && !chosen && at.Port.Number != p.Number:
+		if internal && own.ID != "" { // other hosts must know that it is a container's address
+			only := berth.ServiceAddress{Address: at.IP.String(), Port: at.Port.Number}
+			return map[string]berth.ServiceAddress{berth.NetworkTag(own.ID): only}, nil
+		}
 		return nil, nil
 	}
 	ways = map[string]berth.ServiceAddress{}

@@ -9,8 +9,8 @@ stack=${1:?haproxy, nginx, caddy or traefik}
 
 other=0 # instances that are not of the service `web` of Compose
 case $stack in
-haproxy) dns=21600 urls=(http://127.0.0.1:21080/) ;;
-nginx) dns=21700 urls=(http://127.0.0.1:21180/ http://127.0.0.1:21180/short/) ;;
+haproxy) dns=21600 api=21500 urls=(http://127.0.0.1:21080/) ;;
+nginx) dns=21700 api=21501 urls=(http://127.0.0.1:21180/ http://127.0.0.1:21180/short/) ;;
 caddy) dns=21900 urls=(http://127.0.0.1:21380/) ;;
 traefik) dns=22000 urls=(http://127.0.0.1:21480/) other=1 ;;
 esac
@@ -74,8 +74,8 @@ run $berth resolve -dns-addr 127.0.0.1:$dns web.service.consul SRV
 for name in "${@:2}"; do on_host "$name"; done
 on_host=("${started[@]}")
 
-step "3. 200 requests a second start, and do not stop until the end"
-"$work/loadgen" -rate 200 "${urls[@]}" >"$log" 2>&1 &
+step "3. 200 requests a second start, half of them POSTs, and do not stop until the end"
+"$work/loadgen" -rate 200 -post "${urls[@]}" >"$log" 2>&1 &
 load=$!
 started+=("$load")
 until_ok "3 instances answer" backends 3
@@ -105,7 +105,17 @@ if [ "$stack" = haproxy ]; then
 	[ "$weights" = "2 10" ] || { say "expected 2 servers of weight 10"; exit 1; }
 fi
 
-step "6. What became of the requests"
+if [ "$stack" = haproxy ] || [ "$stack" = nginx ]; then
+	step "6. Two redeploys: to a program that exits at once at SIGTERM, and from that to its next version"
+	for version in 1 2; do
+		printf 'services: {web: {command: [-abrupt, "8080"], environment: {VERSION: "%s"}}}\n' $version >"$work/next.yml"
+		COMPOSE="${compose[*]} -f $work/next.yml" CONSUL_HTTP_ADDR=127.0.0.1:$api PATH=$PWD/bin:$PATH \
+			run compose/redeploy.sh web
+		until_ok "only the 2 new instances answer" backends 2
+	done
+fi
+
+step "What became of the requests"
 kill -INT "$load"
 status=0
 wait "$load" || status=$?

@@ -29,7 +29,8 @@ var stacks = []stack{
 	}},
 	{"haproxy", "docs/recipes/haproxy.md", []string{"demo-proxy.sh", "haproxy", "nginx", "caddy"}, []string{
 		`127.0.0.1:21182/: sent \d{3,}, failed 0\n`, `127.0.0.1:21382/: sent \d{3,}, failed 0\n`,
-		`10 instances answer`, `only 2 instances answer`, `requests sent \d{4,}, failed 0,`, `Done`,
+		`10 instances answer`, `only 2 instances answer`, `only the 2 new instances answer`,
+		`requests sent \d{4,}, failed 0,`, `Done`,
 	}},
 	{"nginx", "docs/recipes/nginx.md", nil, nil}, // under load in the demonstration of HAProxy
 	{"caddy", "docs/recipes/caddy.md", nil, nil}, // as well

@@ -4,6 +4,7 @@ package hosts
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"berth/internal/lab"
@@ -16,8 +17,8 @@ func project(h *lab.Host, name, text string) (compose string) {
 }
 
 // responds are the settings of a Compose service that responds with its identity on port 8080.
-func responds(identity string) string {
-	return "image: webapp, entrypoint: [/webapp, -name, " + identity + ", '8080']"
+func responds(identity string, flags ...string) string {
+	return "image: webapp, entrypoint: [/webapp, -name, " + strings.Join(append([]string{identity}, flags...), ", ") + ", '8080']"
 }
 
 // TestRequests asks who responds, on two hosts that run different applications with the same names.
@@ -30,8 +31,8 @@ func TestRequests(t *testing.T) {
 	j.CleanStep("published ports")
 	shop := project(h2, "shop", `services:
   db: {`+responds("shop-db")+`, ports: ["8080:8080"], labels: {SERVICE_8080_NAME: db}}
-  pay: {`+responds("shop-pay")+`, ports: ["8081:8080"], labels: {SERVICE_8080_NAME: pay}}
-  api: {`+responds("shop-api")+`, ports: ["8080"], scale: 3, labels: {SERVICE_8080_NAME: api}}`)
+  pay: {`+responds("shop-pay", "-drain", "1h")+`, ports: ["8081:8080"], labels: {SERVICE_8080_NAME: pay}}
+  api: {`+responds("shop-api", "-abrupt")+`, ports: ["8080"], scale: 3, labels: {SERVICE_8080_NAME: api}}`)
 	h2.Sh(shop + "up -d; berth wait -count 3 api")
 	h1.Sh("berth wait db.service.consul; berth wait pay.service.consul; berth wait -count 3 api.service.consul")
 	j.Send(j.Clients,
@@ -48,9 +49,37 @@ func TestRequests(t *testing.T) {
 	j.Fail(j.ClientsOn(h1), random, "an A record has no port. Use SRV records or a proxy")
 	j.Send(j.Clients)
 
+	redeploys(j, h2, shop)
 	ownNames(j, h1)
 	overlappingRanges(j, h1, h2)
 	j.Quiet()
+}
+
+// redeploys replaces and stops containers of the project shop, while all hosts call them.
+func redeploys(j *lab.Judge, h *lab.Host, shop string) {
+	j.CleanStep("redeploy.sh")
+	lab.Must(j.T, "cp", "compose/redeploy.sh", j.Shared)
+	j.Send(j.Clients, lab.Call{Name: "api.service.consul", Want: "shop-api"})
+	j.Arrive(j.Clients)
+	old := h.Sh(shop + "ps -q api")
+	h.Sh("cd shop; /shared/redeploy.sh api")
+	h.Sh("[ $(" + shop + "ps -q api | grep -vcF '" + old + "') = 3 ]")
+	j.Arrive(j.Clients)
+
+	j.CleanStep("the only instance stops slowly")
+	j.Send(j.Clients, lab.Call{Name: "pay.service.consul", Port: 8081, Want: "shop-pay"})
+	j.Arrive(j.Clients)
+	h.Sh(shop + "kill -s TERM pay")
+	h.Await("berth instances pay | grep stopping")
+	j.Arrive(j.Clients)
+
+	j.Step("and is drained")
+	h.Sh("berth drain -yes -wait -type service pay")
+	for _, c := range j.Hosts {
+		c.Sh("! getent hosts pay.service.consul") // at the first try
+	}
+	j.Send(j.Clients)
+	h.Sh(shop + "up -d --no-deps --force-recreate -t 0 pay; berth wait pay")
 }
 
 // ownNames runs a project with a db of its own, beside the registered db of another application.

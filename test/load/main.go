@@ -2,7 +2,7 @@
 // demos and tests of the proxies. It prints a line per second and a summary, and exits 1 when a
 // request failed.
 //
-//	load [-rate N] [-for DURATION] [-timeout DURATION] URL...
+//	load [-rate N] [-for DURATION] [-timeout DURATION] [-post] URL...
 //
 // A request fails when it gets no answer or a status other than 200. The body is taken for the
 // name of the instance that answered.
@@ -28,9 +28,10 @@ func main() {
 	rate := flag.Int("rate", 200, "requests per second")
 	length := flag.Duration("for", 0, "stop after this long; 0 is until SIGINT or SIGTERM")
 	timeout := flag.Duration("timeout", time.Minute, "a request without an answer for this long has failed")
+	post := flag.Bool("post", false, "send every second request as a POST, which proxies do not retry")
 	flag.Parse()
 	if flag.NArg() == 0 || *rate < 1 {
-		fmt.Fprintln(os.Stderr, "usage: load [-rate N] [-for DURATION] [-timeout DURATION] URL...")
+		fmt.Fprintln(os.Stderr, "usage: load [-rate N] [-for DURATION] [-timeout DURATION] [-post] URL...")
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
@@ -40,11 +41,11 @@ func main() {
 		ctx, cancel = context.WithTimeout(ctx, *length)
 		defer cancel()
 	}
-	os.Exit(run(ctx, *rate, *timeout, flag.Args()))
+	os.Exit(run(ctx, *rate, *timeout, *post, flag.Args()))
 }
 
 // run sends requests until ctx ends, waits for the last answers and gives the exit status.
-func run(ctx context.Context, rate int, timeout time.Duration, urls []string) int {
+func run(ctx context.Context, rate int, timeout time.Duration, post bool, urls []string) int {
 	transport := &http.Transport{MaxIdleConnsPerHost: 64, IdleConnTimeout: 10 * time.Second}
 	g := &generator{client: &http.Client{Timeout: timeout, Transport: transport}, byURL: map[string]*counts{}}
 	for _, url := range urls {
@@ -56,7 +57,11 @@ func run(ctx context.Context, rate int, timeout time.Duration, urls []string) in
 	defer tick.Stop()
 	var requests sync.WaitGroup
 	for i := 0; ctx.Err() == nil; i++ {
-		requests.Go(func() { g.ask(urls[i%len(urls)]) })
+		method := http.MethodGet
+		if post && i/len(urls)%2 == 1 {
+			method = http.MethodPost
+		}
+		requests.Go(func() { g.ask(method, urls[i%len(urls)]) })
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -97,9 +102,9 @@ type generator struct {
 	errs   []string
 }
 
-func (g *generator) ask(url string) {
+func (g *generator) ask(method, url string) {
 	start := time.Now()
-	name, err := g.get(url)
+	name, err := g.send(method, url)
 	took := time.Since(start)
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -111,8 +116,12 @@ func (g *generator) ask(url string) {
 	}
 }
 
-func (g *generator) get(url string) (string, error) {
-	resp, err := g.client.Get(url)
+func (g *generator) send(method, url string) (string, error) {
+	req, err := http.NewRequest(method, url, http.NoBody)
+	if err != nil {
+		return "", err
+	}
+	resp, err := g.client.Do(req)
 	if err != nil {
 		return "", err
 	}

@@ -1,7 +1,7 @@
 // Command webapp is the small web server that the demo, the stacks and the tests run in
 // containers: it answers every request with its name, and stops gracefully.
 //
-//	webapp [-name NAME] [-drain DURATION] [-health FILE] [-away URL] [-delay DURATION] PORT...
+//	webapp [-name NAME] [-drain DURATION] [-abrupt] [-health FILE] [-away URL] [-delay DURATION] PORT...
 //	webapp -check URL      exit 0 when URL answers 200: for HEALTHCHECK
 package main
 
@@ -20,6 +20,7 @@ func main() {
 	host, _ := os.Hostname()
 	name := flag.String("name", host, "what to answer")
 	drain := flag.Duration("drain", 0, "go on serving this long after SIGTERM")
+	abrupt := flag.Bool("abrupt", false, "exit at once at SIGTERM, even during a request")
 	check := flag.String("check", "", "ask this URL and exit")
 	health := flag.String("health", "", "answer 503 on /health while this file exists")
 	away := flag.String("away", "", "where /away redirects to")
@@ -53,6 +54,9 @@ func main() {
 		}()
 	}
 	<-ctx.Done()
+	if *abrupt {
+		return
+	}
 	time.Sleep(*drain)
 	end, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
