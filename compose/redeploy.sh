@@ -22,6 +22,7 @@ if ! $compose up -d --no-deps --no-recreate --scale "$service=$(($(echo "$old" |
 fi
 
 # Take the old ones out of DNS on every host, let the proxy notice, and only then stop them.
-echo "$old" | xargs berth drain -wait -reason redeploy
+echo "$old" | xargs berth drain -wait -reason redeploy ||
+	fail "old and new containers are both running: repair what berth says, then drain and remove the old ones"
 sleep "${2:-4}"
 echo "$old" | xargs docker stop | xargs docker rm

@@ -147,7 +147,12 @@ func agentServiceMaintenance(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := c.mayLocal(acl.Write, c.tail); err != nil {
+	level := acl.Write
+	// Who may drain the whole host may drain one instance on it. That is root on a client, during a redeploy.
+	if !c.rights.Off && c.rights.Allows(acl.Node, acl.Write, c.s.cfg.Self.NodeName) {
+		level = acl.Read
+	}
+	if err := c.mayLocal(level, c.tail); err != nil {
 		return nil, err
 	}
 	return nil, agentError(c.s.cfg.Agent.ServiceMaintenance(c.ctx, c.tail, m), c.tail)

@@ -99,7 +99,7 @@ func healthEndpoints() []endpoint {
 			also: "/v1/health/node/,/v1/health/checks/,/v1/agent/checks"}),
 		{path: "/v1/health/problems", methods: "GET", place: onLeaderOrAgent, need: need{inAnswer, acl.Service, acl.Read}, handle: healthProblems,
 			also: "/v1/health/state/,/v1/health/service/,/v1/agent/explain"},
-		{path: "/v1/health/undrained/", methods: "GET", place: onServer, need: need{inPath, acl.Service, acl.Write},
+		{path: "/v1/health/undrained/", methods: "GET", place: onServer, need: need{inPath, acl.Service, acl.Read},
 			handle: healthUndrained, name: "service name", also: "/v1/health/service/"},
 		{path: "/v1/health/problem/", methods: "DELETE", place: onLeaderOrAgent, need: need{inHandler, acl.Service, acl.Write}, handle: healthDismiss, name: "problem ID"},
 	}

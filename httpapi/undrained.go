@@ -59,6 +59,9 @@ func healthUndrained(c *call) (any, error) {
 			if e.Node == nil || e.Service == nil || isDrained(&e) {
 				continue
 			}
+			if !c.writesService(e.Service.Name) && !c.reads(acl.Node, e.Node.Name) {
+				continue // the token cannot have drained it
+			}
 			key := [2]string{e.Node.Name, e.Service.ID}
 			if _, known := places[key]; !known {
 				places[key] = len(out.Instances)

@@ -34,5 +34,21 @@ func TestUndrained_AsksEachAgentsReplica(t *testing.T) {
 	await(`{"Instances":[],"Silent":["n1"]}`)
 
 	reader, _ := g.token(`service "web" { policy = "read" }`)
-	g.want("n0", reader, "GET", path, "", 403, "")
+	register(`"Service":{"Service":"web","ID":"web-2"}`)
+	g.want("n0", writer, "GET", path, "", 200, `"web-2"`)
+	g.want("n0", reader, "GET", path, "", 200, `"Instances":[]`)
+	g.want("n0", reader, "GET", "/v1/health/undrained/db", "", 403, "")
+}
+
+func TestDrain_WhoMayDrainTheHostMayDrainItsInstances(t *testing.T) {
+	g := newGuarded(t, berth.ACLDeny)
+	const path = "/v1/agent/service/maintenance/web?enable=true"
+	root, _ := g.token(`node "n1" { policy = "write" } service_prefix "" { policy = "read" }`)
+	blind, _ := g.token(`node "n1" { policy = "write" }`)
+	for _, node := range []string{"n0", "n1"} {
+		g.want(node, managementSecret, "PUT", "/v1/agent/service/register", `{"Name":"web"}`, 200, "")
+	}
+	g.want("n1", root, "PUT", path, "", 200, "")
+	g.want("n1", root, "PUT", path+"&node=n0", "", 403, "service:write")
+	g.want("n1", blind, "PUT", path, "", 403, "")
 }

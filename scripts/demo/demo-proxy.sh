@@ -107,6 +107,7 @@ fi
 
 if [ "$stack" = haproxy ] || [ "$stack" = nginx ]; then
 	step "6. Two redeploys: to a program that exits at once at SIGTERM, and from that to its next version"
+	quietly "${compose[@]}" rm -f web # the eight that were stopped
 	for version in 1 2; do
 		printf 'services: {web: {command: [-abrupt, "8080"], environment: {VERSION: "%s"}}}\n' $version >"$work/next.yml"
 		COMPOSE="${compose[*]} -f $work/next.yml" CONSUL_HTTP_ADDR=127.0.0.1:$api PATH=$PWD/bin:$PATH \
