@@ -68,17 +68,17 @@ func (a Asker) Way(s *ServiceInstance, portKnown bool) Way {
 		return Way{ServiceAddress: s.TaggedAddresses[shared], Shared: true}
 	}
 	if published, ok := s.TaggedAddresses[PublishedTag]; ok && (portKnown || published.Port == port) {
-		w.ServiceAddress, w.Withheld = published, a.withheld(s, published.Address)
+		w.ServiceAddress, w.Withheld = published, a.Withholds(s, published.Address)
 		return w
 	}
-	w.Withheld = a.withheld(s, s.Address)
+	w.Withheld = a.Withholds(s, s.Address)
 	w.Blocked = internal && a.Networks != "" && a.Node == s.Node
 	w.NoPort = !portKnown && s.Port != port
 	return w
 }
 
-// withheld says why the asker must not get an address of an instance with which it shares no network.
-func (a Asker) withheld(s *ServiceInstance, address string) Withheld {
+// Withholds says why the asker must not get an address of an instance with which it shares no network; "": it may.
+func (a Asker) Withholds(s *ServiceInstance, address string) Withheld {
 	if overlay, ok := s.TaggedAddresses[OverlayTag]; ok && overlay.Address == address && !a.onLink(address) {
 		return WithheldOverlay
 	}

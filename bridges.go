@@ -68,8 +68,12 @@ func (b *Bridges) Claiming(s *ServiceInstance, address string) *Bridge {
 // inForeignNetwork reports whether address is the instance's own in a network of another engine. Neither ID tells that
 // alone: machines from one image have the same engine ID, and Podman's default network has the same ID everywhere.
 func (b *Bridges) inForeignNetwork(s *ServiceInstance, address string) bool {
+	if published, ok := s.TaggedAddresses[PublishedTag]; ok && published.Address == address {
+		return false
+	}
 	for tag, own := range s.TaggedAddresses {
-		if id, ok := strings.CutPrefix(tag, networkTag); ok && own.Address == address {
+		// The other family of a registered address is in the same network.
+		if id, ok := strings.CutPrefix(tag, networkTag); ok && (own.Address == address || own.Address == s.Address) {
 			return b.otherEngine(s) || !b.has(id)
 		}
 	}

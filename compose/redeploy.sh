@@ -25,4 +25,5 @@ fi
 echo "$old" | xargs berth drain -wait -reason redeploy ||
 	fail "old and new containers are both running: repair what berth says, then drain and remove the old ones"
 sleep "${2:-4}"
-echo "$old" | xargs docker stop | xargs docker rm
+echo "$old" | xargs docker stop >/dev/null
+echo "$old" | xargs docker rm

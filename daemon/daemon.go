@@ -230,7 +230,7 @@ func (d *daemon) openDNS() (err error) {
 	d.access.now.Store(new(dnsRights)) // nothing may be read before the first look
 	d.access.policy.Store(&d.cfg.ACL.DNS)
 	dns.View, dns.Remote, dns.Networks = d.access.current, d.remote(), d.docker.Networks
-	dns.Bridges, dns.IsProjectName, dns.Links = d.docker.Bridges, d.docker.IsProjectName, sockets.ContainerLinks()
+	dns.Bridges, dns.ProjectOf, dns.Links = d.docker.Bridges, d.docker.ProjectOf, sockets.ContainerLinks()
 	if d.dns, err = d.listenDNS(dns); err != nil {
 		return dnsFailure(err)
 	}

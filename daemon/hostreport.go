@@ -53,7 +53,7 @@ func (h *hostReporter) report() *problems.Report {
 	if h.servesHost() {
 		host := new(hostdns.Host)
 		add(problems.KindHostDNS, host.Trouble(h.dns.Addrs()))
-		if r.Bridges != nil {
+		if h.docker != nil && h.docker.Engine() != "" {
 			add(problems.KindSearchDomain, host.OutdatedSearch())
 		}
 		if host.DockerAwaitsRestart() {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"berth"
 	"berth/internal/backoff"
 	"berth/internal/sockets"
 )
@@ -91,4 +92,15 @@ func (s *Server) sharedLink(client netip.Addr) string {
 		}
 	}
 	return ""
+}
+
+// withholdByFamily decides for each address of a dual-stack instance: IPv4 ranges often overlap where IPv6 ranges do not.
+func (b *build) withholdByFamily(in *instance, s *berth.ServiceInstance) {
+	v4, v6 := b.asker.Withholds(s, in.v4.String()), b.asker.Withholds(s, in.v6.String())
+	switch {
+	case v4 != "" && v6 == "":
+		in.v4, in.way.Withheld = netip.Addr{}, ""
+	case v4 == "" && v6 != "":
+		in.v6, in.way.Withheld = netip.Addr{}, ""
+	}
 }

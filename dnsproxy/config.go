@@ -61,8 +61,8 @@ type Config struct {
 	Bridges func() *berth.Bridges
 	// Links are the subnets of the Docker networks that this agent's own container is in.
 	Links []netip.Prefix
-	// IsProjectName reports whether a client means a container of its Compose project by a name; nil: none does.
-	IsProjectName func(client netip.Addr, name string) bool
+	// ProjectOf gives the Compose project whose container a client means by a name, or ""; nil: there are no projects.
+	ProjectOf func(client netip.Addr, name string) string
 
 	// Addrs are ip:port, UDP and TCP each, bound by New. A wildcard stands for all addresses of
 	// the host, each bound on its own, those that come later too.

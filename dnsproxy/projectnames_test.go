@@ -56,11 +56,17 @@ func TestProjectNames_NeverComeFromTheCatalog(t *testing.T) {
 	c.node("n1", "10.0.0.1")
 	c.add("n1", "db", "10.1.0.1", 80, names("db.shop.lan."))
 	c.add("n1", "pay", "10.1.0.2", 80)
+	c.add("n1", "web", "10.1.0.3", 80, names("web.blog.project"))
+	c.node("n2", "10.0.0.2")
+	c.add("n2", "cache", "10.1.0.4", 80, names("cache.blog.project"))
 	s := start(t, c, func(cfg *Config) {
 		cfg.Zone.EmptyService = EmptyLastKnown
 		cfg.Networks = func(netip.Addr) string { return "shared" }
-		cfg.IsProjectName = func(client netip.Addr, name string) bool {
-			return client.String() == blog && (name == "db" || name == "db.shop.lan")
+		cfg.ProjectOf = func(client netip.Addr, name string) string {
+			if client.String() == blog && name != "pay" {
+				return "blog"
+			}
+			return ""
 		}
 	})
 	s.CatalogChanged([]berth.Change{{All: true}})
@@ -73,6 +79,8 @@ func TestProjectNames_NeverComeFromTheCatalog(t *testing.T) {
 		}
 		testutil.Equal(t, addressesFor(t, s, blog, "db.short.consul"), "NXDOMAIN")
 		testutil.Equal(t, addressesFor(t, s, blog, "db.service.consul"), "10.1.0.1")
+		testutil.Equal(t, addressesFor(t, s, blog, "web"), "10.1.0.3")   // its own container, for a proxy that asks directly
+		testutil.Equal(t, addressesFor(t, s, blog, "cache"), "NXDOMAIN") // another host's project of the same name
 		testutil.Equal(t, addressesFor(t, s, blog, "pay"), "10.1.0.2")
 		testutil.Equal(t, addressesFor(t, s, blog, "pay.short.consul"), "10.1.0.2")
 	}
@@ -118,5 +126,42 @@ func TestOverlay_AnAgentWithoutAnEngineKnowsItsOwnLink(t *testing.T) {
 	})
 	for client, want := range map[string]string{"10.0.1.9": "10.0.1.5", "172.18.0.1": "NXDOMAIN", "10.9.0.3": "NXDOMAIN"} {
 		testutil.Equal(t, addressesFor(t, s, client, "web.service.consul"), want)
+	}
+}
+
+func TestBridges_EachFamilyOnItsOwn(t *testing.T) {
+	c := newCatalog()
+	c.node("n2", "10.0.0.2")
+	for service, registered := range map[string]string{"dual": "172.18.0.2", "six": "fd00:2::2"} {
+		c.add("n2", service, registered, 80, func(e *berth.HealthEntry) {
+			e.Service.Meta = map[string]string{berth.MetaSource: berth.SourceDocker}
+			e.Service.TaggedAddresses = map[string]berth.ServiceAddress{
+				berth.NetworkTag("far"): {Address: registered, Port: 80},
+				"lan_ipv4":              {Address: "172.18.0.2"}, "lan_ipv6": {Address: "fd00:2::2"},
+			}
+		})
+	}
+	subnet := netip.MustParsePrefix("172.18.0.0/16")
+	bridges := &berth.Bridges{List: []berth.Bridge{{ID: "near", Name: "blog", Subnet: subnet, Range: subnet}}}
+	s := start(t, c, func(cfg *Config) { cfg.Bridges = func() *berth.Bridges { return bridges } })
+	for _, name := range []string{"dual.service.consul", "six.service.consul"} {
+		testutil.Equal(t, []int{len(ask(t, s, name, "A").Answer), len(ask(t, s, name, "AAAA").Answer)}, []int{0, 1})
+	}
+}
+
+func TestBridges_ANodeOfAnotherDatacenterIsNotThisHost(t *testing.T) {
+	far := newCatalog()
+	far.node("n1", "10.2.0.1")
+	far.add("n1", "web", "172.18.0.2", 80, func(e *berth.HealthEntry) {
+		e.Service.Meta = map[string]string{berth.MetaSource: berth.SourceDocker}
+		e.Service.TaggedAddresses = map[string]berth.ServiceAddress{berth.NetworkTag("far"): {Address: "172.18.0.2"}}
+	})
+	subnet := netip.MustParsePrefix("172.18.0.0/16")
+	bridges := &berth.Bridges{List: []berth.Bridge{{ID: "near", Name: "blog", Subnet: subnet, Range: subnet}}}
+	s := start(t, newCatalog(), func(cfg *Config) {
+		cfg.Remote, cfg.Bridges = &fakeRemote{catalog: far}, func() *berth.Bridges { return bridges }
+	})
+	for _, name := range []string{"web.service.dc2.consul", "geo-web.query.consul"} {
+		testutil.Equal(t, addressesFor(t, s, "127.0.0.1", name), "NXDOMAIN")
 	}
 }

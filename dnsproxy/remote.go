@@ -3,6 +3,7 @@ package dnsproxy
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"time"
 
@@ -243,10 +244,7 @@ func (z *zones) remote(b *build, n *catalogName) plan {
 		return plan{answer: b.nxdomain()}
 	}
 	if n.dc != "" {
-		b.dc = n.dc
-	}
-	if b.dc != b.set.dc {
-		b.asker.Node = "-" // a node of that datacenter is another host, even if it has this one's name
+		b.moveTo(n.dc)
 	}
 	if n.kind == kindQuery {
 		return plan{remote: n, build: b.clone()}
@@ -270,6 +268,14 @@ func (b *build) fromRemote(n *catalogName, r *remoteRows) plan {
 		return plan{answer: b.nxdomain()}
 	}
 	return b.fromRows(n, r.rows)
+}
+
+// moveTo makes the answer one about a datacenter. A node of another one is another host, even if it has this one's name.
+func (b *build) moveTo(dc string) {
+	b.dc, b.asker.Node = dc, b.set.node
+	if !strings.EqualFold(dc, b.set.dc) {
+		b.asker.Node = "-"
+	}
 }
 
 // askRemote asks another datacenter, or has a prepared query executed. It blocks.
@@ -299,7 +305,7 @@ func (z *zones) query(ctx context.Context, q *wire.Query, b *build, n *catalogNa
 		return plan{answer: b.servfail(dns.ExtendedErrorCodeNetworkError)}
 	}
 	if res.Datacenter != "" {
-		b.dc = res.Datacenter
+		b.moveTo(res.Datacenter)
 	}
 	ttl := b.serviceTTL(res.Service, res.Nodes)
 	if d, err := time.ParseDuration(res.DNS.TTL); err == nil && d >= 0 {

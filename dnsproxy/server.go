@@ -33,9 +33,9 @@ type Server struct {
 	queryLog  queryLog
 	networks  func(netip.Addr) string // see Config.Networks
 
-	bridges       func() *berth.Bridges         // see Config.Bridges
-	isProjectName func(netip.Addr, string) bool // see Config.IsProjectName
-	ownLinks      []netip.Prefix                // see Config.Links
+	bridges   func() *berth.Bridges           // see Config.Bridges
+	projectOf func(netip.Addr, string) string // see Config.ProjectOf
+	ownLinks  []netip.Prefix                  // see Config.Links
 
 	listeners listeners
 	tcpTimes  tcpTimes
@@ -60,7 +60,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{log: cfg.Logger, limiter: newLimiter(cfg.Access.RRLPerSecond), tcpTimes: defaultTCPTimes, networks: cfg.Networks}
-	s.bridges, s.isProjectName, s.ownLinks = cfg.Bridges, cfg.IsProjectName, cfg.Links
+	s.bridges, s.projectOf, s.ownLinks = cfg.Bridges, cfg.ProjectOf, cfg.Links
 	s.config.Store(&cfg)
 	s.inProcess = s.stats.reader()
 	s.listeners.log, s.listeners.store = s.log, cfg.Sockets

@@ -103,6 +103,9 @@ func (b *build) instance(e *berth.HealthEntry, status string) (instance, bool) {
 		plain, t4, t6 = e.Node.Address, e.Node.TaggedAddresses["lan_ipv4"], e.Node.TaggedAddresses["lan_ipv6"]
 	}
 	in.v4, in.v6, in.host = addresses(plain, t4, t6)
+	if in.own && !in.way.Shared && in.v4.IsValid() && in.v6.IsValid() && in.way.Withheld != berth.WithheldOverlay {
+		b.withholdByFamily(&in, e.Service)
+	}
 	if in.way.Port > 0 && in.way.Port <= 65535 {
 		in.port = uint16(in.way.Port)
 	}

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/filters"
+
+	"berth/registrator/labels"
 )
 
 const composePrefix = "com.docker.compose."
@@ -66,4 +69,39 @@ func (e *engine) addRegular(ctx context.Context, c *inspected) error {
 		}
 	}
 	return nil
+}
+
+// dockerNames returns the names that Docker answers for a container, and those that its links give to others. Names that
+// begin with its ID are left out: they cannot be a service's, and each recreation brings new ones.
+func dockerNames(in *container.InspectResponse) (aliases, links []string) {
+	aliases = []string{strings.TrimPrefix(in.Name, "/")}
+	if in.HostConfig != nil && !in.HostConfig.NetworkMode.IsHost() { // there it is the host's
+		aliases = append(aliases, in.Config.Hostname)
+	}
+	if in.NetworkSettings != nil {
+		for _, endpoint := range in.NetworkSettings.Networks {
+			if endpoint == nil {
+				continue
+			}
+			aliases = append(aliases, endpoint.Aliases...)
+			for _, link := range endpoint.Links { // container:alias
+				links = append(links, link[strings.LastIndexAny(link, ":/")+1:])
+			}
+		}
+	}
+	fromID := func(name string) bool { return strings.HasPrefix(name, labels.ShortID(in.ID)) }
+	return slices.DeleteFunc(aliases, fromID), links
+}
+
+// listComposed returns the IDs of the containers with Compose's labels, and whether each is running.
+func (e *engine) listComposed(ctx context.Context) (running map[string]bool, err error) {
+	labelled := filters.NewArgs(filters.Arg("label", composePrefix+"project"))
+	list, err := e.cli.ContainerList(ctx, container.ListOptions{All: true, Filters: labelled})
+	running = map[string]bool{}
+	for _, c := range list {
+		if c.Labels[composePrefix+"project"] != "" {
+			running[c.ID] = c.State == "running"
+		}
+	}
+	return running, err
 }

@@ -4,13 +4,10 @@ import (
 	"maps"
 	"net/netip"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
-
-	"github.com/docker/docker/api/types/container"
-
-	"berth/registrator/labels"
 )
 
 // projects has the containers of Compose projects, running or not. Docker answers their names only while they run, and
@@ -33,12 +30,12 @@ type projectMember struct {
 	running bool
 }
 
-// IsProjectName reports whether a client means a container of a Compose project by this name: of its own project, or one
-// with which it shares a network. The name is in lower case, without a final dot. IsProjectName may be called from any
-// goroutine. A nil Registrator knows no projects.
-func (r *Registrator) IsProjectName(client netip.Addr, name string) bool {
+// ProjectOf returns the Compose project whose container a client means by this name, or "": its own project, or one with
+// which it shares a network. The name is in lower case, without a final dot. ProjectOf may be called from any goroutine.
+// A nil Registrator knows no projects.
+func (r *Registrator) ProjectOf(client netip.Addr, name string) string {
 	if r == nil {
-		return false
+		return ""
 	}
 	found, known := r.addresses.m.Load(client.Unmap())
 	who, _ := found.(owner)
@@ -47,7 +44,8 @@ func (r *Registrator) IsProjectName(client netip.Addr, name string) bool {
 		ids := strings.Fields(who.networks)
 		for i := range bridges.List {
 			b := &bridges.List[i]
-			if b.Subnet.Contains(client.Unmap()) || slices.ContainsFunc(ids, b.Is) {
+			// Queries to a published port of the agent's container come from the gateway.
+			if b.Subnet.Contains(client.Unmap()) && client.Unmap() != b.Gateway || slices.ContainsFunc(ids, b.Is) {
 				networks = append(networks, b.Name)
 			}
 		}
@@ -56,12 +54,12 @@ func (r *Registrator) IsProjectName(client netip.Addr, name string) bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	var clients []*projectMember
-	if m := p.members[who.container]; m != nil {
+	if m := p.members[who.container]; m != nil && len(m.Networks) > 0 { // or Docker has no names for it
 		clients = append(clients, m)
 	} else if !known {
 		clients = p.mayBeStarting(networks)
 	}
-	return p.define(name, clients, networks)
+	return p.defining(name, clients, networks)
 }
 
 // ProjectsWith returns the Compose projects for which a name, in lower case, is one of their own.
@@ -88,15 +86,20 @@ func (p *projects) mayBeStarting(networks []string) (out []*projectMember) {
 	return out
 }
 
-// define reports whether name belongs to the project of one of clients, or to a project's container in one of networks.
-func (p *projects) define(name string, clients []*projectMember, networks []string) bool {
+// defining returns the project that has name: that of one of clients, or of a container in one of networks.
+func (p *projects) defining(name string, clients []*projectMember, networks []string) string {
 	for _, owner := range p.byName[name] {
 		sameProject := func(c *projectMember) bool { return c.Project == owner.Project }
 		if owner.inOneOf(networks) || slices.ContainsFunc(clients, sameProject) {
-			return true
+			return owner.Project
 		}
 	}
-	return slices.ContainsFunc(clients, func(c *projectMember) bool { return slices.Contains(c.Expects, name) })
+	for _, c := range clients {
+		if slices.Contains(c.Expects, name) {
+			return c.Project
+		}
+	}
+	return ""
 }
 
 func (m *projectMember) inOneOf(networks []string) bool {
@@ -135,6 +138,9 @@ func (p *projects) learn(c *inspected) (changed bool) {
 	return !reflect.DeepEqual(&old, m)
 }
 
+// replicaNumber ends the name that Compose gives a container.
+var replicaNumber = regexp.MustCompile(`[-_]\d+$`)
+
 // forget takes note of a container's removal, and reports whether docker.json has to be written.
 func (p *projects) forget(id string) (changed bool) {
 	p.mu.Lock()
@@ -144,10 +150,15 @@ func (p *projects) forget(id string) (changed bool) {
 		return false
 	}
 	p.put(id, nil)
+	// Each redeploy brings new numbers, so keeping these would have no end.
+	names := slices.DeleteFunc(slices.Clone(gone.Names), func(name string) bool {
+		return strings.HasPrefix(name, gone.Project) && replicaNumber.MatchString(name)
+	})
 	for other, m := range p.members {
-		if m.Project == gone.Project {
+		isNew := func(name string) bool { return !slices.Contains(m.Expects, name) }
+		if m.Project == gone.Project && slices.ContainsFunc(names, isNew) {
 			next := *m
-			next.Expects = sortedSet(m.Expects, gone.Names)
+			next.Expects = sortedSet(m.Expects, names)
 			p.put(other, &next)
 		}
 	}
@@ -191,25 +202,6 @@ func (p *projects) restore(saved map[string]*projectMember) {
 	for id, m := range saved {
 		p.put(id, m)
 	}
-}
-
-// dockerNames returns the names that Docker answers for a container, and those that its links give to others. Names that
-// begin with its ID are left out: they cannot be a service's, and each recreation brings new ones.
-func dockerNames(in *container.InspectResponse) (aliases, links []string) {
-	aliases = []string{strings.TrimPrefix(in.Name, "/"), in.Config.Hostname}
-	if in.NetworkSettings != nil {
-		for _, endpoint := range in.NetworkSettings.Networks {
-			if endpoint == nil {
-				continue
-			}
-			aliases = append(aliases, endpoint.Aliases...)
-			for _, link := range endpoint.Links { // container:alias
-				links = append(links, link[strings.LastIndexAny(link, ":/")+1:])
-			}
-		}
-	}
-	fromID := func(name string) bool { return strings.HasPrefix(name, labels.ShortID(in.ID)) }
-	return slices.DeleteFunc(aliases, fromID), links
 }
 
 // sortedSet returns the names of both lists in lower case, each once, and without the empty one.

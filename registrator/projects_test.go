@@ -31,7 +31,7 @@ func composed(project, service string, places ...string) enginetest.Container {
 func (h *harness) projectNames(client, names string) string {
 	var own []string
 	for _, name := range strings.Fields(names) {
-		if h.reg.IsProjectName(netip.MustParseAddr(client), name) {
+		if h.reg.ProjectOf(netip.MustParseAddr(client), name) != "" {
 			own = append(own, name)
 		}
 	}
@@ -57,7 +57,7 @@ func TestProjectNames_WhateverStateTheContainerIsIn(t *testing.T) {
 		h.eng.Stop(db)
 		expect("stopped", "db blog-db-1 cache")
 		h.eng.Remove(db)
-		expect("removed", "db blog-db-1 cache")
+		expect("removed", "db cache")
 		testutil.Equal(t, h.projectNames("172.19.0.2", names), "pay")
 		h.eng.Stop(first)
 		h.eng.Remove(first)
@@ -70,9 +70,11 @@ func TestProjectNames_StoppedBeforeTheAgentStarted(t *testing.T) {
 	bubble(t, func(e *enginetest.Engine) {
 		e.Stop(e.Run(composed("blog", "db", "blog_default=172.18.0.3")))
 		e.Run(composed("blog", "app", "blog_default=172.18.0.2"))
+		e.Run(composed("blog", "legacy", "bridge=172.17.0.2"))
 	}, nil, func(t *testing.T, h *harness) {
 		h.pass(time.Minute)
 		testutil.Equal(t, h.projectNames("172.18.0.2", "db pay"), "db")
+		testutil.Equal(t, h.projectNames("172.17.0.2", "db pay"), "") // Docker has no names on the default bridge
 	})
 }
 
@@ -85,6 +87,7 @@ func TestProjectNames_AreKnownBeforeTheEngineAnswers(t *testing.T) {
 	bubble(t, (*enginetest.Engine).Down, func(c *registrator.Config) { c.DataDir = dir }, func(t *testing.T, h *harness) {
 		testutil.Equal(t, h.projectNames("172.18.0.9", "app db cache pay"), "app db cache")
 		testutil.Equal(t, h.projectNames("172.17.0.2", "app db cache pay"), "")
+		testutil.Equal(t, h.projectNames("172.18.0.1", "app db cache pay"), "")
 		testutil.Equal(t, fmt.Sprint(h.reg.Bridges().List), "[{aaaaaaaaaaaa blog_default 172.18.0.0/16 172.18.0.0/16 172.18.0.1}]")
 
 		h.eng.Up() // and has none of these containers

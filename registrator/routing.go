@@ -2,10 +2,14 @@ package registrator
 
 import (
 	"context"
+	"net/netip"
+	"slices"
+	"strings"
 	"sync"
 
 	"github.com/docker/docker/api/types/network"
 
+	"berth"
 	"berth/registrator/labels"
 )
 
@@ -58,4 +62,36 @@ func (e *engine) addRouting(ctx context.Context, c *inspected) error {
 		}
 	}
 	return nil
+}
+
+// listBridges returns the subnets of the engine's bridge networks, by name.
+func (e *engine) listBridges(ctx context.Context) (list []berth.Bridge, err error) {
+	networks, err := e.cli.NetworkList(ctx, network.ListOptions{})
+	slices.SortFunc(networks, func(a, b network.Summary) int { return strings.Compare(a.Name, b.Name) })
+	for _, n := range networks {
+		for _, pool := range n.IPAM.Config {
+			if b, ok := toBridge(pool); ok && n.Driver == "bridge" {
+				b.ID, b.Name = n.ID, n.Name
+				list = append(list, b)
+			}
+		}
+	}
+	return list, err
+}
+
+func toBridge(pool network.IPAMConfig) (b berth.Bridge, ok bool) {
+	subnet, err := netip.ParsePrefix(pool.Subnet)
+	if err != nil {
+		return b, false
+	}
+	b.Subnet, b.Range = subnet.Masked(), subnet.Masked()
+	if part, err := netip.ParsePrefix(pool.IPRange); err == nil {
+		b.Range = part.Masked()
+	}
+	// Docker leaves out a gateway that it has chosen itself, and some versions add a prefix length.
+	gateway, _, _ := strings.Cut(pool.Gateway, "/")
+	if b.Gateway, err = netip.ParseAddr(gateway); err != nil {
+		b.Gateway = b.Range.Addr().Next()
+	}
+	return b, true
 }

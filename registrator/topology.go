@@ -3,17 +3,10 @@ package registrator
 import (
 	"context"
 	"errors"
-	"net/netip"
 	"reflect"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/filters"
-	"github.com/docker/docker/api/types/network"
 
 	"berth"
 )
@@ -84,20 +77,11 @@ func (w *watcher) followTopology(ctx context.Context, eng *engine, info engineIn
 func (w *watcher) listBridges(ctx context.Context, eng *engine, info engineInfo) error {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	networks, err := eng.cli.NetworkList(ctx, network.ListOptions{})
+	list, err := eng.listBridges(ctx)
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(networks, func(a, b network.Summary) int { return strings.Compare(a.Name, b.Name) })
-	next := &berth.Bridges{Engine: info.id}
-	for _, n := range networks {
-		for _, pool := range n.IPAM.Config {
-			if b, ok := toBridge(pool); ok && n.Driver == "bridge" {
-				b.ID, b.Name = n.ID, n.Name
-				next.List = append(next.List, b)
-			}
-		}
-	}
+	next := &berth.Bridges{Engine: info.id, List: list}
 	if !reflect.DeepEqual(next, w.bridges.Load()) { // a new pointer empties DNS's cache
 		w.bridges.Store(next)
 		w.save.fire()
@@ -105,38 +89,20 @@ func (w *watcher) listBridges(ctx context.Context, eng *engine, info engineInfo)
 	return nil
 }
 
-func toBridge(pool network.IPAMConfig) (b berth.Bridge, ok bool) {
-	subnet, err := netip.ParsePrefix(pool.Subnet)
-	if err != nil {
-		return b, false
-	}
-	b.Subnet, b.Range = subnet.Masked(), subnet.Masked()
-	if part, err := netip.ParsePrefix(pool.IPRange); err == nil {
-		b.Range = part.Masked()
-	}
-	// Docker leaves out a gateway that it has chosen itself, and some versions add a prefix length.
-	gateway, _, _ := strings.Cut(pool.Gateway, "/")
-	if b.Gateway, err = netip.ParseAddr(gateway); err != nil {
-		b.Gateway = b.Range.Addr().Next()
-	}
-	return b, true
-}
-
 // listProjects catches up with containers that were created or removed without an event.
 func (w *watcher) listProjects(ctx context.Context, eng *engine) error {
 	unlisted := w.projects.all() // before the list, which lacks containers that are newer
 	lctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	labelled := filters.NewArgs(filters.Arg("label", composePrefix+"project"))
-	list, err := eng.cli.ContainerList(lctx, container.ListOptions{All: true, Filters: labelled})
+	list, err := eng.listComposed(lctx)
 	if err != nil {
 		return err
 	}
-	for _, c := range list {
-		if unlisted[c.ID] == nil && c.State != "running" && c.Labels[composePrefix+"project"] != "" {
-			err = errors.Join(err, w.inspectMember(ctx, eng, c.ID))
+	for id, running := range list {
+		if unlisted[id] == nil && !running {
+			err = errors.Join(err, w.inspectMember(ctx, eng, id))
 		}
-		delete(unlisted, c.ID)
+		delete(unlisted, id)
 	}
 	for id := range unlisted {
 		w.noteMember(id, nil)

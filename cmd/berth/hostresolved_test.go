@@ -50,7 +50,7 @@ func (b *hostBench) searchLast(t *testing.T) {
 		b.resolves(t, "web", "10.1.2.3")
 	}
 	b.sh("resolvectl domain ve0 corp.example new.example")
-	b.host(t, 0, "doctor", "service.consul is now searched before new.example")
+	b.host(t, 0, "doctor", "short.consul is now searched before new.example")
 	b.sh("resolvectl domain ve0 corp.example")
 	b.host(t, 0, "uninstall")
 	b.install(t, "", "[warn] www (10.7.0.4) is now 10.1.2.4")

@@ -135,3 +135,11 @@ func (h *waitHost) awaitFailure(service string) {
 		return nil
 	})
 }
+
+// The host gets no record for an overlay address, although the overlay's containers do.
+func TestWait_ForAnInstanceInAnOverlay(t *testing.T) {
+	a := startLive(t)
+	testutil.NoError(t, a.client().Put(t.Context(), "/v1/catalog/register", nil, []byte(`{"Node":"ext","Address":"127.0.0.2",
+		"Service":{"Service":"web","Address":"10.0.1.5","TaggedAddresses":{"overlay":{"Address":"10.0.1.5"}}}}`), nil))
+	a.run("wait", "-timeout", "10s", "web.service.consul").mustSay(t, 0, "healthy in DNS")
+}

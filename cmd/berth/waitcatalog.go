@@ -13,6 +13,7 @@ import (
 
 	"berth"
 	"berth/internal/client"
+	"berth/internal/plain"
 	"berth/internal/servicename"
 )
 
@@ -182,6 +183,9 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 	if l.engine.ended(l.e.ctx, x.Service) {
 		return []string{"it belongs to an earlier run of its container"}, nil
 	}
+	if _, overlay := x.Service.TaggedAddresses[berth.OverlayTag]; overlay {
+		return nil, nil // DNS gives it only to the overlay's containers, and this command asks as the host
+	}
 	service := x.Service.Name
 	r, known := l.answers[service]
 	if !known {
@@ -192,7 +196,8 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 		l.answers[service] = r
 	}
 	if len(r.Answers) == 0 {
-		return []string{fmt.Sprintf("its checks pass, but DNS has no record for %s (%s)", r.Name, r.Status)}, nil
+		return []string{fmt.Sprintf("its checks pass, but DNS has no record for %s (%s); `berth explain %s` says why",
+			r.Name, r.Status, plain.Shell(service))}, nil
 	}
 	return nil, nil
 }

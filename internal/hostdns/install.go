@@ -74,11 +74,11 @@ func (h *Host) again(ctx context.Context, r *record, o Options) error {
 	if r.Phase == phaseApplying {
 		return fmt.Errorf("an earlier installation of %s did not finish; run `berth host uninstall` first", r.Installed.Format(time.DateTime))
 	}
+	if r.withSearchDomain() != nil && len(h.differences(&record{Changes: r.resolverChanges()})) == 0 {
+		return h.updateSearch(ctx, r, o)
+	}
 	if changed := h.differences(r); len(changed) > 0 {
 		return fmt.Errorf("installed already in mode %s, but %s; run `berth host uninstall` first", r.Mode, changed[0])
-	}
-	if r.withSearchDomain() != nil {
-		return h.updateSearch(ctx, r, o)
 	}
 	if r.Mode != o.Mode {
 		return fmt.Errorf("installed already in mode %s; run `berth host uninstall` first", r.Mode)

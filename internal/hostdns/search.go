@@ -106,8 +106,8 @@ func (h *Host) updateSearch(ctx context.Context, old *record, o Options) error {
 	}
 	next := *old
 	next.Changes = old.withSearchDomain()
-	fmt.Fprintf(h.Out, "The installation searches %s, which lets a Compose project's own names lead to other applications.\n",
-		formerSearchDomain(old.Domain))
+	fmt.Fprintf(h.Out, "installed already in mode %s, but with the search domain %s, which lets a Compose project's "+
+		"own names lead to other applications\n", old.Mode, formerSearchDomain(old.Domain))
 	for i, c := range next.Changes {
 		if c.SHA256 != old.Changes[i].SHA256 {
 			fmt.Fprint(h.Out, diff(c.Path, old.Changes[i].After, c.After))
@@ -125,6 +125,9 @@ func (h *Host) updateSearch(ctx context.Context, old *record, o Options) error {
 		return errors.Join(err, h.reapply(context.WithoutCancel(ctx), old))
 	}
 	fmt.Fprintln(h.Out, "Updated. A running container keeps its search list: restart those of Compose projects.")
+	if text := h.outdatedDropIn(&next); text != "" {
+		fmt.Fprintf(h.Out, "Note: %s; to correct that: %s\n", text, reinstall)
+	}
 	return nil
 }
 
@@ -135,7 +138,13 @@ func (h *Host) reapply(ctx context.Context, r *record) error {
 	if err := h.save(&applying); err != nil {
 		return err
 	}
-	// The interface of --link exists already.
-	again := slices.DeleteFunc(slices.Clone(r.Changes), func(c change) bool { return c.Path == "" && c.Do[0] == "ip" })
-	return errors.Join((&plan{h: h, changes: again}).change(ctx), h.save(r))
+	return errors.Join((&plan{h: h, changes: r.resolverChanges()}).change(ctx), h.save(r))
+}
+
+// resolverChanges are those that an update of the search domain repeats. daemon.json may have the user's later settings,
+// and the interface of --link exists already.
+func (r *record) resolverChanges() []change {
+	return slices.DeleteFunc(slices.Clone(r.Changes), func(c change) bool {
+		return c.Path == daemonJSON || c.Path == "" && (c.Do[0] == "ip" || c.Do[0] == "dockerd")
+	})
 }

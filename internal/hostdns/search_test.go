@@ -70,3 +70,15 @@ func TestUpdateSearch_AFailureRestoresTheInstallation(t *testing.T) {
 	contains(t, b.read(resolvedDropIn), "Domains=service.consul ~consul")
 	contains(t, fmt.Sprint(b.OutdatedSearch()), "service.consul")
 }
+
+func TestUpdateSearch_KeepsALaterDaemonJSON(t *testing.T) {
+	const edited = `{"dns": ["172.17.0.1"], "live-restore": true}`
+	b := newBench(t)
+	old := &record{Phase: phaseInstalled, Mode: ResolvConfFile, Domain: "consul"}
+	old.Changes = planned(t, b, Options{olderAgent: true, Bridge: testBridge})
+	testutil.NoError(t, b.reapply(t.Context(), old))
+	b.write(daemonJSON, edited)
+	testutil.NoError(t, b.install(Options{}))
+	contains(t, b.read(resolvConf), "search short.consul")
+	testutil.Equal(t, b.read(daemonJSON), edited)
+}

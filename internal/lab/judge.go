@@ -36,6 +36,7 @@ type Client struct {
 	Name  string
 	host  *Host
 	calls []Call
+	since []time.Time // of each change of calls
 	shell bool
 }
 
@@ -117,7 +118,7 @@ func (j *Judge) Send(clients []*Client, calls ...Call) {
 	text, err := json.Marshal(calls)
 	testutil.NoError(j.T, err)
 	for _, c := range clients {
-		c.calls = calls
+		c.calls, c.since = calls, append(c.since, time.Now())
 		file := filepath.Join(j.Shared, c.Name+".calls")
 		testutil.NoError(j.T, os.WriteFile(file+".new", text, 0o644))
 		testutil.NoError(j.T, os.Rename(file+".new", file))

@@ -84,6 +84,16 @@ func faults(sent []request, explained []time.Time) (found []string) {
 	return found
 }
 
+// split cuts requests at these times, so that no outage spans a time in which a name was not called.
+func split(sent []request, times []time.Time) (parts [][]request) {
+	for _, t := range times {
+		if i := slices.IndexFunc(sent, func(r request) bool { return r.At.After(t) }); i > 0 {
+			parts, sent = append(parts, sent[:i]), sent[i:]
+		}
+	}
+	return append(parts, sent)
+}
+
 // verdict reports the faults, and prints what was sent in each step.
 func (j *Judge) verdict() {
 	var all []request
@@ -100,8 +110,11 @@ func (j *Judge) verdict() {
 					explained = append(explained, e.at)
 				}
 			}
-			for _, fault := range faults(sent, explained) {
-				j.T.Errorf("%s: %s", c.Name, fault)
+			sent = slices.DeleteFunc(slices.Clone(sent), c.racesFallback) // glibc shows a real outage too
+			for _, part := range split(sent, c.since) {
+				for _, fault := range faults(part, explained) {
+					j.T.Errorf("%s: %s", c.Name, fault)
+				}
 			}
 		}
 	}

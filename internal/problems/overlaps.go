@@ -25,7 +25,8 @@ func (f *Facts) overlaps() (list []Problem) {
 	found := map[string]*overlap{}
 	for _, n := range f.Nodes {
 		for _, in := range n.Services {
-			if in.Address == n.Node.Address || in.Meta[berth.MetaSource] != berth.SourceDocker {
+			atHost := in.TaggedAddresses[berth.PublishedTag] == berth.ServiceAddress{Address: n.Node.Address, Port: in.Port}
+			if atHost || in.Address == n.Node.Address || in.Meta[berth.MetaSource] != berth.SourceDocker {
 				continue
 			}
 			key := strings.ToLower(in.Name)
@@ -35,7 +36,7 @@ func (f *Facts) overlaps() (list []Problem) {
 					break
 				}
 				asker := berth.Asker{Node: host, Bridges: f.Reports[host].Bridges}
-				way := asker.Way(in, true)
+				way := asker.Way(in, false) // an A record has no other port than the registered one
 				if way.Withheld != berth.WithheldAmbiguous || o != nil && slices.Contains(o.hosts, host) {
 					continue
 				}

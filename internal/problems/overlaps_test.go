@@ -16,8 +16,8 @@ func TestOverlaps_OneProblemForEachService(t *testing.T) {
 		name, in := n.Node.Name, n.Services[0]
 		bridge := berth.Bridge{ID: "net-" + name, Name: "shop", Subnet: prefix, Range: prefix}
 		f.Reports[name].Bridges = &berth.Bridges{List: []berth.Bridge{bridge}}
-		in.Node, in.Address = name, prefix.Addr().Next().Next().String()
-		in.TaggedAddresses = map[string]berth.ServiceAddress{berth.NetworkTag(bridge.ID): {Address: in.Address}}
+		in.Node, in.Address, in.Port = name, prefix.Addr().Next().Next().String(), 80
+		in.TaggedAddresses = map[string]berth.ServiceAddress{berth.NetworkTag(bridge.ID): {Address: in.Address, Port: 80}}
 	}
 	list := Evaluate(f).Problems
 	testutil.Equal(t, len(list), 1) // pay on c has a range of its own
@@ -25,8 +25,10 @@ func TestOverlaps_OneProblemForEachService(t *testing.T) {
 	testutil.Equal(t, list[0].Why, "its instance on a has the address 172.18.0.2, which on b belongs to the Docker "+
 		"network shop (172.18.0.0/24). DNS leaves such instances out on a, b")
 
-	for _, n := range f.Nodes {
-		n.Services[0].TaggedAddresses[berth.PublishedTag] = berth.ServiceAddress{Address: "10.0.0.1", Port: 80}
+	for port, want := range map[int]int{80: 0, 18080: 1} {
+		for _, n := range f.Nodes {
+			n.Services[0].TaggedAddresses[berth.PublishedTag] = berth.ServiceAddress{Address: "10.0.0.1", Port: port}
+		}
+		testutil.Equal(t, len(Evaluate(f).Problems), want)
 	}
-	testutil.Equal(t, len(Evaluate(f).Problems), 0)
 }
