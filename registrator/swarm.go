@@ -64,7 +64,7 @@ func (e *engine) addService(ctx context.Context, c *inspected) {
 	if p, err := e.cli.Ping(ctx); err == nil && p.SwarmStatus != nil && !p.SwarmStatus.ControlAvailable {
 		return
 	}
-	service, _, err := e.cli.ServiceInspectWithRaw(ctx, c.Labels[swarmServiceID], types.ServiceInspectOptions{})
+	service, _, err := e.cli.ServiceInspectWithRaw(ctx, c.Labels[swarmServiceID], swarm.ServiceInspectOptions{})
 	if err != nil {
 		if !strings.Contains(err.Error(), "not a swarm manager") {
 			c.Task.Refusal, c.serviceLate = err.Error(), ctx.Err() != nil
