@@ -29,16 +29,22 @@ func (l *Lab) Cluster(size int) (hosts []*Host) {
 		h.ImportImages()
 		h.Sh("install -D -t /usr/libexec/docker/cli-plugins /shared/docker-compose; apt-get install -y /shared/berth_*.deb")
 		printed := h.Sh("berth init -yes" + join)
-		if token := joinToken.FindStringSubmatch(printed); join == "" && token != nil {
-			join = " -join " + token[1]
-		} else if join == "" {
-			l.T.Fatalf("no line for other hosts in:\n%s", printed)
+		if join == "" {
+			join = " -join " + l.JoinToken(printed)
 		}
 	}
 	return hosts
 }
 
-var joinToken = regexp.MustCompile(`(?m)^ *berth init -join (\S+)`)
+// JoinToken returns the token in what `berth init` has printed.
+func (l *Lab) JoinToken(printed string) string {
+	l.T.Helper()
+	token := regexp.MustCompile(`(?m)^ *berth init -join (\S+)`).FindStringSubmatch(printed)
+	if token == nil {
+		l.T.Fatalf("no line for other hosts in:\n%s", printed)
+	}
+	return token[1]
+}
 
 // enginePrograms is the directory of Debian 13's Docker. The hosts' Debian 12 has no Compose v2.
 func enginePrograms(l *Lab) string {

@@ -71,12 +71,8 @@ func (l *Lab) NewJudge(hosts ...*Host) *Judge {
 		shell, container := j.NewClient(h, "shell"), j.NewClient(h, "container")
 		shell.shell = true
 		j.Clients = append(j.Clients, shell, container)
-		h.Sh(fmt.Sprintf(`
-			printf '[Unit]\nAfter=nss-lookup.target\n[Service]\nExecStart=%s\n[Install]\nWantedBy=multi-user.target\n' \
-				>/etc/systemd/system/caller.service
-			systemctl -q enable --now caller
-			docker run -d --init --restart always -v /usr:/usr:ro -v /shared:/shared --name caller glibc %s`,
-			shell.command(), container.command()))
+		h.KeepRunning("caller", shell.command())
+		h.KeepRunningInContainer("caller", container.command())
 	}
 	l.T.Cleanup(j.verdict)
 	return j

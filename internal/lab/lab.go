@@ -169,3 +169,16 @@ func (h *Host) ImportImages() {
 	h.Sh(`tar -C /shared -c webapp | docker import -c 'ENTRYPOINT ["/webapp", "-delay", "1s", "-drain", "2s", "8080"]' - webapp
 		tar -C / -c lib lib64 etc/nsswitch.conf --ignore-failed-read | docker import - glibc`)
 }
+
+// KeepRunning starts a command as a systemd service, which starts again after a reboot.
+func (h *Host) KeepRunning(name, command string) {
+	h.Sh(fmt.Sprintf(`
+		printf '[Unit]\nAfter=nss-lookup.target\n[Service]\nExecStart=%s\n[Install]\nWantedBy=multi-user.target\n' \
+			>/etc/systemd/system/%s.service
+		systemctl -q enable --now %[2]s`, command, name))
+}
+
+// KeepRunningInContainer does the same in a container that has the host's /usr. It needs ImportImages.
+func (h *Host) KeepRunningInContainer(name, command string) {
+	h.Sh("docker run -d --init --restart always -v /usr:/usr:ro -v /shared:/shared --name " + name + " glibc " + command)
+}

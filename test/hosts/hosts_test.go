@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -105,10 +104,7 @@ func TestThreeHosts(t *testing.T) {
 
 	tr.begin("init")
 	printed := h1.Sh(doc.Command("berth init -yes"))
-	token := regexp.MustCompile(`(?m)^ *berth init -join (\S+)`).FindStringSubmatch(printed)
-	if token == nil {
-		t.Fatalf("no line for other hosts in:\n%s", printed)
-	}
+	token := l.JoinToken(printed)
 
 	for _, printed := range []string{printed, h1.Sh(doc.Command("berth init -yes"))} {
 		if !strings.Contains(printed, "One step is left") {
@@ -126,7 +122,7 @@ func TestThreeHosts(t *testing.T) {
 		if *clients {
 			join = strings.Replace(join, " -server", "", 1)
 		}
-		h.Sh("TOKEN=" + token[1] + "; " + join)
+		h.Sh("TOKEN=" + token + "; " + join)
 		tr.lookUpInContainer(h, "upstream", "example.com")
 	}
 	for _, h := range all {

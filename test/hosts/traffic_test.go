@@ -69,15 +69,12 @@ func lookupCommand(log string, names []string) string {
 
 // lookUpOnHost starts lookups, which start again after a reboot.
 func (tr *traffic) lookUpOnHost(h *lab.Host, id string, names ...string) {
-	h.Sh(fmt.Sprintf(`
-		printf '[Unit]\nAfter=nss-lookup.target\n[Service]\nExecStart=%s\n[Install]\nWantedBy=multi-user.target\n' >/etc/systemd/system/lookups-%s.service
-		systemctl -q enable --now lookups-%[2]s`, lookupCommand(h.Name+"-host-"+id, names), id))
+	h.KeepRunning("lookups-"+id, lookupCommand(h.Name+"-host-"+id, names))
 }
 
 // lookUpInContainer does the same in a container, whose first act at boot is a lookup.
 func (tr *traffic) lookUpInContainer(h *lab.Host, id string, names ...string) {
-	h.Sh("docker run -d --init --restart always -v /usr:/usr:ro -v /shared:/shared --name lookups-" + id +
-		" glibc " + lookupCommand(h.Name+"-container-"+id, names))
+	h.KeepRunningInContainer("lookups-"+id, lookupCommand(h.Name+"-container-"+id, names))
 }
 
 // stopLookups ends those for a name that is about to go.
