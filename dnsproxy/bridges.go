@@ -88,10 +88,16 @@ func (s *Server) current() *settings {
 func (s *Server) sharedLink(client netip.Addr) string {
 	for _, link := range s.ownLinks {
 		if link.Contains(client.Unmap()) {
-			return link.String()
+			return link.text
 		}
 	}
 	return ""
+}
+
+// ownLink is one of Config.Links. Its text is made once, because a cached response must not allocate.
+type ownLink struct {
+	netip.Prefix
+	text string
 }
 
 // withholdByFamily decides for each address of a dual-stack instance: IPv4 ranges often overlap where IPv6 ranges do not.

@@ -35,7 +35,7 @@ type Server struct {
 
 	bridges   func() *berth.Bridges           // see Config.Bridges
 	projectOf func(netip.Addr, string) string // see Config.ProjectOf
-	ownLinks  []netip.Prefix                  // see Config.Links
+	ownLinks  []ownLink                       // see Config.Links
 
 	listeners listeners
 	tcpTimes  tcpTimes
@@ -60,7 +60,10 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{log: cfg.Logger, limiter: newLimiter(cfg.Access.RRLPerSecond), tcpTimes: defaultTCPTimes, networks: cfg.Networks}
-	s.bridges, s.projectOf, s.ownLinks = cfg.Bridges, cfg.ProjectOf, cfg.Links
+	s.bridges, s.projectOf = cfg.Bridges, cfg.ProjectOf
+	for _, link := range cfg.Links {
+		s.ownLinks = append(s.ownLinks, ownLink{link, link.String()})
+	}
 	s.config.Store(&cfg)
 	s.inProcess = s.stats.reader()
 	s.listeners.log, s.listeners.store = s.log, cfg.Sockets
