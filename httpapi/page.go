@@ -91,7 +91,7 @@ See also the [differences](../httpapi/DESIGN.md#differences-from-consul), the [l
   service from the agent's host. Each group in ` + "`Clients`" + ` has a ` + "`URL`" + `, or ` + "`Why`" + ` it has
   none. The agent reads its own replica and connects to no instance. Without a readable instance, the object is empty.
 - Both maintenance endpoints take ` + "`for=30m`" + ` (1s to 720h). The check then has ` + "`Until`" + `, the end in Unix nanoseconds,
-  and ` + "`By`" + `, the requester's AccessorID.
+  and ` + "`By`" + `, the requester's AccessorID. For an instance, node:write on its host with service:read is enough.
 - With ` + "`?writable`" + `, ` + "`/v1/catalog/services`" + `, ` + "`/v1/catalog/service/`" + ` and the instance and check lists under ` + "`/v1/health/`" + `
   include services that the token may write. For a node that it may not read, they show only the name.
 
