@@ -70,6 +70,7 @@ const (
 	NodeHealthCheckName      = "Serf Health Status"
 	NodeMaintenanceCheckID   = "_node_maintenance"
 	ServiceMaintenancePrefix = "_service_maintenance:"
+	DockerCheckPrefix        = "docker:" // before a service ID: the check that reports its container's state
 	ConsulServiceID          = "consul"
 	ConsulServiceName        = "consul"
 )

@@ -66,7 +66,7 @@ const OutputStopping = "stopping"
 
 // Stopping reports whether the check is the docker check of a container that was asked to stop, and may still serve.
 func (c *Check) Stopping() bool {
-	return c.Status == StatusCritical && c.Output == OutputStopping && strings.HasPrefix(c.CheckID, "docker:")
+	return c.Status == StatusCritical && c.Output == OutputStopping && strings.HasPrefix(c.CheckID, DockerCheckPrefix)
 }
 
 // Maintenance takes a node or an instance out of use.

@@ -13,11 +13,10 @@ import (
 )
 
 const (
-	dockerCheckPrefix = "docker:"
-	dockerCheckName   = "Docker"
-	probeAfter        = 10 * time.Second // without an answer of the engine
-	probeEvery        = 10 * time.Second
-	probeTimeout      = 2 * time.Second
+	dockerCheckName = "Docker"
+	probeAfter      = 10 * time.Second // without an answer of the engine
+	probeEvery      = 10 * time.Second
+	probeTimeout    = 2 * time.Second
 )
 
 // defineInstance returns the definition of a running container's service. why says why the container's state makes it
@@ -29,14 +28,15 @@ func (s *state) defineInstance(service *labels.Instance, why string, h health) b
 		c.Status, c.Output = berth.StatusPassing, "container is running"
 		def.Checks = append(slices.Clip(def.Checks), &c)
 	}
-	if status, _ := h.result(s.cfg.HealthStarting); why == berth.OutputStopping && service.UseHealth &&
-		h.Status != "" && status == berth.StatusCritical {
+	hasHealth := service.UseHealth && h.Status != ""
+	status, output := h.result(s.cfg.HealthStarting)
+	if why == berth.OutputStopping && hasHealth && status == berth.StatusCritical {
 		why = outputStoppingUnhealthy
 	}
 	if why != "" {
 		return critical([]berth.ServiceDefinition{def}, why)[0]
 	}
-	if !service.UseHealth || h.Status == "" {
+	if !hasHealth {
 		if len(def.Checks) == 0 && labels.ForTraefik(def.Tags) { // Traefik would not notice the instance
 			def.Checks = []*berth.CheckDefinition{dockerCheck(def.ID, berth.StatusPassing, "running")}
 		}
@@ -45,7 +45,6 @@ func (s *state) defineInstance(service *labels.Instance, why string, h health) b
 	// Fabio by default routes to an instance while any one of its checks passes. gliderlabs/registrator registered only
 	// the labels' check, so under its profile no passing docker check may stand beside that.
 	onlyFailures := s.cfg.Profile == labels.ProfileRegistrator && len(service.Definition.Checks) > 0
-	status, output := h.result(s.cfg.HealthStarting)
 	switch {
 	case status == berth.StatusCritical:
 		if onlyFailures && h.Stalled { // the agent marks this only for a check that it has seen pass
@@ -59,7 +58,7 @@ func (s *state) defineInstance(service *labels.Instance, why string, h health) b
 }
 
 func dockerCheck(serviceID, status, output string) *berth.CheckDefinition {
-	return &berth.CheckDefinition{ID: dockerCheckPrefix + serviceID, Name: dockerCheckName, ServiceID: serviceID,
+	return &berth.CheckDefinition{ID: berth.DockerCheckPrefix + serviceID, Name: dockerCheckName, ServiceID: serviceID,
 		Status: status, Output: output, Passive: true, Type: berth.CheckDocker}
 }
 
@@ -69,7 +68,7 @@ func critical(defs []berth.ServiceDefinition, output string) []berth.ServiceDefi
 	for i, d := range defs {
 		checks := make([]*berth.CheckDefinition, 0, len(d.Checks)+1)
 		for _, c := range d.Checks {
-			if c.ID == dockerCheckPrefix+d.ID {
+			if c.ID == berth.DockerCheckPrefix+d.ID {
 				continue
 			}
 			if c.Passive {

@@ -45,7 +45,7 @@ type owned struct {
 type ownedContainer struct {
 	Name     string
 	Services []berth.ServiceDefinition
-	Health   health `json:",omitzero"` // 0.3.0 ignores it
+	Health   health `json:",omitzero"` // 0.2.0 ignores it
 }
 
 // lockDir keeps other agents from using dir.

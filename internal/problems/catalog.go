@@ -132,7 +132,9 @@ func inTransition(in *berth.ServiceInstance, check *berth.Check) bool {
 		strings.HasPrefix(check.Output, berth.OutputStopping) || strings.HasPrefix(check.Output, "exited")
 }
 
-func isContainerState(c *berth.Check) bool { return strings.HasPrefix(c.CheckID, "docker:") }
+func isContainerState(c *berth.Check) bool {
+	return strings.HasPrefix(c.CheckID, berth.DockerCheckPrefix)
+}
 
 func isMaintenance(c *berth.Check) bool {
 	return c.Type == berth.CheckMaintenance || c.CheckID == berth.NodeMaintenanceCheckID ||

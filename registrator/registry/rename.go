@@ -12,7 +12,7 @@ import (
 // The agent keeps maintenance and check statuses by service ID, and the default ID contains the container's name. The
 // Sink makes both follow the container.
 
-// containerOf reads the container from a value of metaOwner; "" if it has none, as in 0.3.0.
+// containerOf reads the container from a value of metaOwner; "" if it has none, as in 0.2.0.
 func containerOf(owner string) string {
 	_, container, _ := strings.Cut(owner[strings.LastIndex(owner, "/")+1:], "-")
 	return container
@@ -25,7 +25,7 @@ func (k *known) inherits(d *berth.ServiceDefinition) bool {
 		return false
 	}
 	for id, c := range k.checks {
-		if c.ServiceID == d.ID && id != "docker:"+d.ID {
+		if c.ServiceID == d.ID && id != berth.DockerCheckPrefix+d.ID {
 			return true
 		}
 	}

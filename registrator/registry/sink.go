@@ -353,7 +353,7 @@ func (s *Sink) keep(ctx context.Context, d *berth.ServiceDefinition, have *known
 		}
 	}
 	for id, c := range have.checks { // others may have added checks, such as a maintenance: these stay
-		own := strings.HasPrefix(id, "docker:"+d.ID) || strings.HasPrefix(id, "service:"+d.ID)
+		own := strings.HasPrefix(id, berth.DockerCheckPrefix+d.ID) || strings.HasPrefix(id, "service:"+d.ID)
 		if c.ServiceID != d.ID || !own || slices.Contains(d.CheckIDs(), id) {
 			continue
 		}
