@@ -66,13 +66,29 @@ func newGuarded(t *testing.T, mode string, change ...func(*httpapi.Config)) *gua
 		_, err := g.Nodes[0].Store.ACLBootstrap(t.Context(), managementSecret)
 		testutil.NoError(t, err)
 	}
-	testutil.Eventually(t, 10*time.Second, 10*time.Millisecond, func() error {
-		if got := g.ask("n1", managementSecret, "GET", "/v1/catalog/nodes?stale", ""); !strings.Contains(got.body, `"n1"`) {
-			return fmt.Errorf("the client agent does not see itself in the catalog: %v", got)
+	g.awaitFirstWrites()
+	return g
+}
+
+// awaitFirstWrites waits for what a new leader writes by itself, which would end a test's blocking queries: the ACL
+// mode, and only after that the members' checks and its own service.
+func (g *guarded) awaitFirstWrites() {
+	g.t.Helper()
+	g.awaitText("/v1/health/service/consul", berth.NodeHealthCheckID)
+	g.awaitText("/v1/health/node/n1", berth.NodeHealthCheckID)
+}
+
+// awaitText waits until the state of both agents has text in the response for path.
+func (g *guarded) awaitText(path, text string) {
+	g.t.Helper()
+	testutil.Eventually(g.t, 10*time.Second, 10*time.Millisecond, func() error {
+		for _, node := range []string{"n0", "n1"} {
+			if got := g.ask(node, managementSecret, "GET", path+"?stale", ""); !strings.Contains(got.body, text) {
+				return fmt.Errorf("%s at %s lacks %q: %v", path, node, text, got)
+			}
 		}
 		return nil
 	})
-	return g
 }
 
 // answer of the API.
@@ -234,6 +250,7 @@ func (g *guarded) furnish() (session string) {
 	for node := range g.apis {
 		g.want(node, managementSecret, "PUT", "/v1/agent/service/register", `{"Name":"local","Check":{"CheckID":"ttl","TTL":"1h","Status":"passing"}}`, 200, "")
 		g.want(node, managementSecret, "PUT", "/v1/event/fire/seen", "", 200, "")
+		g.awaitText("/v1/health/node/"+node, `"ttl"`)
 	}
 	var made struct{ ID string }
 	a := g.want("n0", managementSecret, "PUT", "/v1/session/create", `{"Node":"n0","Checks":[]}`, 200, "")
