@@ -118,10 +118,13 @@ func (s *suite) add(e event) {
 	}
 }
 
-// firstLines cuts a test's output before the logs of its processes, which can be long.
+// agentLog matches what an agent in the test's own process logs through testutil.Logger.
+var agentLog = regexp.MustCompile(`^\s+\S+\.go:\d+: time=\S+ level=`)
+
+// firstLines returns a test's first messages, without the logs of its agents, which can be long.
 func firstLines(output string) string {
 	const maxLines = 8
-	lines := slices.Collect(strings.Lines(output))
+	lines := slices.DeleteFunc(slices.Collect(strings.Lines(output)), agentLog.MatchString)
 	return strings.Join(lines[:min(len(lines), maxLines)], "")
 }
 

@@ -37,7 +37,9 @@ script: ; echo the script complains; false
 import ("os"; "testing")
 func TestPasses(t *testing.T) { t.Log("chatter"); t.Run("sub", func(*testing.T) {}) }
 func TestSkips(t *testing.T) { t.Log("chatter"); t.Skip("needs root\nand more") }
-func TestFails(t *testing.T) { t.Run("sub", func(t *testing.T) { t.Error("got 1, want 2") }) }
+func TestFails(t *testing.T) {
+	t.Run("sub", func(t *testing.T) { t.Log("time=12:00 level=INFO msg=started"); t.Error("got 1, want 2") })
+}
 func TestExits(t *testing.T) { t.Log("last words"); os.Exit(3) }
 `,
 }
