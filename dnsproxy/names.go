@@ -46,7 +46,7 @@ func parseCatalogName(labels []string) catalogName {
 	if len(labels) == 0 {
 		return catalogName{kind: kindApex}
 	}
-	if prefix, ok := searchPrefix(labels); ok {
+	if prefix, ok := searchPrefix(labels); ok && !endsInKeyword(prefix) {
 		return serviceName(prefix)
 	}
 	for i := len(labels) - 1; i >= 0; i-- {

@@ -8,16 +8,6 @@ import (
 	"berth/dnsproxy/wire"
 )
 
-// searchPrefix returns the labels that a client had before its resolver appended the search domain. labels are those left
-// of the catalog's domain. web.service.short is a service in a datacenter of that name.
-func searchPrefix(labels []string) (prefix []string, ok bool) {
-	n := len(labels)
-	if n < 2 || labels[n-1] != berth.SearchLabel || n > 2 && slices.Contains(reservedLabels, labels[n-2]) {
-		return nil, false
-	}
-	return labels[:n-1], true
-}
-
 // meansOwnProject reports whether a container asks for a name of its Compose project, bare or with the search domain.
 // Docker forwards such a query while the project's container is not running, and the catalog's service of that name is
 // then another application's.
@@ -43,25 +33,44 @@ func (s *Server) meansOwnProject(set *settings, q *wire.Query) bool {
 // servedByProject reports whether the catalog's name is the project's own as well: one of its containers on this host
 // serves it. A proxy in the project may query berth directly, and then Docker never sees the name.
 func (z *zones) servedByProject(set *settings, name, project string) bool {
+	return slices.ContainsFunc(z.byShortName(name), func(e *berth.HealthEntry) bool {
+		serves := e.Status() != berth.StatusCritical || slices.ContainsFunc(e.Checks, (*berth.Check).Stopping)
+		return serves && strings.EqualFold(e.Service.Node, set.node) && inProject(e, project)
+	})
+}
+
+// OtherService returns the service to which a short name leads, or "" if there is none or a Compose project of this
+// name has an instance of it. Both names are in lower case.
+func (s *Server) OtherService(name, project string) string {
+	entries := s.zones.byShortName(name)
+	if len(entries) == 0 || slices.ContainsFunc(entries, func(e *berth.HealthEntry) bool { return inProject(e, project) }) {
+		return ""
+	}
+	return entries[0].Service.Name
+}
+
+// byShortName returns the instances of the service with this name, or else of the container.
+func (z *zones) byShortName(name string) []*berth.HealthEntry {
 	v := z.view()
 	if v == nil || !v.Synced() {
-		return false
+		return nil
 	}
-	name, suffix := strings.ReplaceAll(name, "_", "-"), "."+strings.ReplaceAll(project, "_", "-")+".project"
-	entries := serviceOrAlias(v, name)
-	if len(entries) == 0 {
-		entries = named(v, name+".container")
+	if entries := v.Service(name); len(entries) > 0 {
+		return entries
 	}
-	return slices.ContainsFunc(entries, func(e *berth.HealthEntry) bool {
-		if !strings.EqualFold(e.Service.Node, set.node) ||
-			e.Status() == berth.StatusCritical && !slices.ContainsFunc(e.Checks, (*berth.Check).Stopping) {
-			return false
+	name = strings.ReplaceAll(name, "_", "-")
+	if entries := serviceOrAlias(v, name); len(entries) > 0 {
+		return entries
+	}
+	return named(v, name+".container")
+}
+
+func inProject(e *berth.HealthEntry, project string) bool {
+	suffix := "." + strings.ReplaceAll(project, "_", "-") + ".project"
+	for own := range e.Service.DNSNames() {
+		if strings.HasSuffix(own, suffix) {
+			return true
 		}
-		for own := range e.Service.DNSNames() {
-			if strings.HasSuffix(own, suffix) {
-				return true
-			}
-		}
-		return false
-	})
+	}
+	return false
 }

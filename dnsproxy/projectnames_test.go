@@ -50,6 +50,29 @@ func TestSearchDomain_NamesServices(t *testing.T) {
 	testutil.Equal(t, parseCatalogName([]string{"web", "service", "short"}).dc, "short")
 }
 
+func TestSearchDomain_TagOfAServiceNamedLikeAKeyword(t *testing.T) {
+	c := newCatalog()
+	c.node("n1", "10.0.0.1")
+	s := start(t, c, func(cfg *Config) { cfg.Remote = &fakeRemote{catalog: newCatalog()} })
+	for _, service := range reservedLabels {
+		name := "blue." + service + ".short.consul"
+		testutil.Equal(t, name+" "+addressesFor(t, s, "127.0.0.1", name), name+" NXDOMAIN")
+		c.add("n1", service, "10.1.0.1", 80, tags("blue"))
+		s.CatalogChanged([]berth.Change{{Service: service}})
+		testutil.Equal(t, name+" "+addressesFor(t, s, "127.0.0.1", name), name+" 10.1.0.1")
+	}
+}
+
+func TestOtherService_IsNotTheProjectsOwn(t *testing.T) {
+	c := newCatalog()
+	c.node("n2", "10.0.0.2")
+	c.add("n2", "my-db", "10.1.0.1", 80, names("db.my-shop.project"))
+	s := start(t, c)
+	testutil.Equal(t, s.OtherService("my_db", "blog"), "my-db")
+	testutil.Equal(t, s.OtherService("my-db", "my_shop"), "")
+	testutil.Equal(t, s.OtherService("cache", "blog"), "")
+}
+
 func TestProjectNames_NeverComeFromTheCatalog(t *testing.T) {
 	const blog, other = "172.18.0.2", "172.18.0.3"
 	c := newCatalog()

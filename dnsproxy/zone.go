@@ -101,7 +101,7 @@ func (z *zones) firstPlan(set *settings, q *wire.Query) plan {
 		if q.OwnProject {
 			return plan{answer: b.nxdomain()}
 		}
-		return z.catalog(b, wire.SplitName(q.Name()[:at]))
+		return z.inDomain(b, wire.SplitName(q.Name()[:at]))
 	}
 	if z.hosts.have(q) && !q.OwnProject {
 		if p, ok := z.host(b, wire.SplitName(q.Name())); ok {
