@@ -59,6 +59,9 @@ func (h *hostReporter) report() *problems.Report {
 		if host.DockerAwaitsRestart() {
 			add(problems.KindDockerRestart, errDockerRestart)
 		}
+		if h.docker != nil && !problems.HasKind(r.Problems, problems.KindSearchDomain) { // which covers all projects
+			h.addProjects(r, host)
+		}
 	}
 	if free, total, err := disk.Space(h.cfg.Node.DataDir); err == nil { // -dev has no directory
 		r.AddDisk(node, h.cfg.Node.DataDir, free, total)
@@ -81,6 +84,24 @@ func (h *hostReporter) report() *problems.Report {
 	defer h.mu.Unlock()
 	h.firstSeen = problems.Date(r.Problems, h.firstSeen, time.Now())
 	return r
+}
+
+// addProjects reports the Compose projects whose names DNS cannot keep from leading elsewhere.
+func (h *hostReporter) addProjects(r *problems.Report, host *hostdns.Host) {
+	projects := h.docker.Projects()
+	if len(projects) == 0 {
+		return
+	}
+	resolver := host.ContainerResolver(h.cfg.DNS.Zone.Domain)
+	guard := problems.NameGuard{
+		OtherService: h.dns.OtherService,
+		Unguarded: func(c problems.ComposeContainer) (why, remedy string) {
+			return resolver.Unguarded(c.DNS, c.Search, c.Started)
+		},
+	}
+	for _, p := range projects {
+		r.AddProject(h.cfg.Node.Name, p, guard)
+	}
 }
 
 // warnings are what `berth health` shows on an agent that works all the same.

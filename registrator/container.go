@@ -21,6 +21,7 @@ type inspected struct {
 	pod         string // ID of the Podman pod whose network it has
 
 	aliases, links []string // see dockerNames
+	dns, dnsSearch []string // its own, not the engine's
 
 	hasRestartPolicy bool
 	serviceLate      bool // the manager has not shown the task's service in time

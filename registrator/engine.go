@@ -318,6 +318,7 @@ func toContainer(in *container.InspectResponse) (*inspected, error) {
 	}
 	if in.HostConfig != nil {
 		c.Mode = string(in.HostConfig.NetworkMode)
+		c.dns, c.dnsSearch = in.HostConfig.DNS, in.HostConfig.DNSSearch
 		for p, bs := range in.HostConfig.PortBindings {
 			if pp, ok := labels.ParsePort(string(p)); ok {
 				c.Wanted[pp] = []labels.Socket{}

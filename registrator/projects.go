@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"berth/internal/problems"
 )
 
 // projects has the containers of Compose projects, running or not. Docker answers their names only while they run, and
@@ -27,7 +29,7 @@ type projectMember struct {
 	// lifetime. Without the Compose file, a removed service cannot be told from one that is about to be created again.
 	Expects []string `json:",omitempty"`
 
-	running bool
+	running *problems.ComposeContainer // nil while it is not known to run
 }
 
 // ProjectOf returns the Compose project whose container a client means by this name, or "": its own project, or one with
@@ -72,6 +74,26 @@ func (r *Registrator) ProjectsWith(name string) (found []string) {
 	return sortedSet(found, nil)
 }
 
+// Projects returns the Compose projects of this host, by name.
+func (r *Registrator) Projects() (list []problems.ComposeProject) {
+	byName := map[string]problems.ComposeProject{}
+	for _, m := range r.projects.all() {
+		p := byName[m.Project]
+		p.Names = append(append(p.Names, m.Names...), m.Expects...)
+		if m.running != nil && len(m.Networks) > 0 {
+			p.Running = append(p.Running, *m.running)
+		}
+		byName[m.Project] = p
+	}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		p := byName[name]
+		p.Name, p.Names = name, sortedSet(p.Names, nil)
+		slices.SortFunc(p.Running, func(a, b problems.ComposeContainer) int { return strings.Compare(a.Name, b.Name) })
+		list = append(list, p)
+	}
+	return list
+}
+
 // mayBeStarting returns the containers that a query from an unknown address may be from. A program's first query is often
 // faster than the inspect after its start, and at boot the engine starts containers before it answers.
 func (p *projects) mayBeStarting(networks []string) (out []*projectMember) {
@@ -79,7 +101,7 @@ func (p *projects) mayBeStarting(networks []string) (out []*projectMember) {
 		return nil
 	}
 	for _, m := range p.members {
-		if !m.running && m.inOneOf(networks) {
+		if m.running == nil && m.inOneOf(networks) {
 			out = append(out, m)
 		}
 	}
@@ -112,12 +134,17 @@ func (p *projects) learn(c *inspected) (changed bool) {
 	if label("project") == "" || label("service") == "" {
 		return false
 	}
-	m := &projectMember{Project: label("project"), Names: []string{label("service")}, running: c.state.up()}
+	m := &projectMember{Project: label("project"), Names: []string{label("service")}}
 	if label("oneoff") != "true" { // whose name is random
 		m.Names = sortedSet(m.Names, c.aliases)
 	}
+	if c.state.up() {
+		m.running = &problems.ComposeContainer{
+			Name: c.Name, Names: m.Names, Started: c.state.started, DNS: c.dns, Search: c.dnsSearch,
+		}
+	}
 	for _, n := range c.Networks {
-		if n.Name != "bridge" { // Docker answers no names there
+		if n.Name != "bridge" && n.Name != "host" && n.Name != "none" { // Docker answers no names there
 			m.Networks = append(m.Networks, n.Name)
 		}
 	}

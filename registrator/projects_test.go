@@ -95,3 +95,18 @@ func TestProjectNames_AreKnownBeforeTheEngineAnswers(t *testing.T) {
 		testutil.Equal(t, h.projectNames("172.18.0.9", "app db cache pay"), "")
 	})
 }
+
+func TestProjects_ListOnlyContainersThatAskDocker(t *testing.T) {
+	bubble(t, func(e *enginetest.Engine) {
+		e.Stop(e.Run(composed("blog", "db", "blog_default=172.18.0.3")))
+		e.Run(composed("blog", "app", "blog_default=172.18.0.2"))
+		e.Run(composed("blog", "legacy", "bridge=172.17.0.2"))
+		e.Run(composed("blog", "probe", "host="))
+	}, nil, func(t *testing.T, h *harness) {
+		h.pass(time.Minute)
+		blog := h.reg.Projects()[0]
+		testutil.Equal(t, strings.Join(blog.Names, " "), "app blog-app-1 blog-db-1 blog-legacy-1 blog-probe-1 db legacy probe")
+		testutil.Equal(t, len(blog.Running), 1)
+		testutil.Equal(t, blog.Running[0].Name, "blog-app-1")
+	})
+}

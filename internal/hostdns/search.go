@@ -121,6 +121,7 @@ func (h *Host) updateSearch(ctx context.Context, old *record, o Options) error {
 	case !o.Yes && (h.Ask == nil || !h.Ask("Apply?")):
 		return errors.New("you did not agree, so nothing was changed; --yes agrees beforehand")
 	}
+	next.SearchUpdated = h.now().UTC()
 	if err := h.reapply(ctx, &next); err != nil {
 		return errors.Join(err, h.reapply(context.WithoutCancel(ctx), old))
 	}

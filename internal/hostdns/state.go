@@ -37,6 +37,8 @@ type record struct {
 
 	// HandedOver are the addresses that the agent took over from a stopped program.
 	HandedOver []netip.AddrPort `json:"handed_over,omitempty"`
+	// SearchUpdated is when the former search domain was replaced. Containers that ran at that time still have it.
+	SearchUpdated time.Time `json:"search_updated,omitzero"`
 }
 
 // change is a file that install wrote, or a program that it ran.

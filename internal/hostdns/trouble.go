@@ -46,6 +46,16 @@ func (h *Host) Trouble(listening []string) error {
 	return nil
 }
 
+// Fallbacks returns the servers behind the first one in resolv.conf, if that is on this host and they are not.
+func (h *Host) Fallbacks() []netip.Addr {
+	text, _ := os.ReadFile(h.follow(resolvConf)) // a missing file names no server
+	servers := parseStub(text).servers
+	if len(servers) == 0 || !sockets.IsHost(servers[0]) {
+		return nil
+	}
+	return slices.DeleteFunc(servers, sockets.IsHost)
+}
+
 // dockerPIDFile is written when dockerd starts. Unlike its process, every user may look at it.
 const dockerPIDFile = "/run/docker.pid"
 

@@ -55,6 +55,7 @@ const (
 	KindDockerRestart      = "docker-restart"
 	KindHostDNS            = "host-dns"
 	KindSearchDomain       = "search-domain"
+	KindProjectName        = "project-name"
 	KindAddressOverlap     = "address-overlap"
 	KindUDPBlocked         = "udp-blocked"
 	KindHostSilent         = "host-silent"

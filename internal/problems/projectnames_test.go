@@ -1,0 +1,41 @@
+package problems
+
+import (
+	"testing"
+
+	"berth/internal/testutil"
+)
+
+func TestAddProject_NeedsAnUnguardedClientAndAnotherService(t *testing.T) {
+	container := func(name string, dns ...string) ComposeContainer {
+		return ComposeContainer{Name: name, Names: []string{name}, DNS: dns}
+	}
+	for name, c := range map[string]struct {
+		running    []ComposeContainer
+		registered string
+		want       []string
+	}{
+		"both":                   {[]ComposeContainer{container("db"), container("web"), container("job")}, "db", []string{"web db"}},
+		"no such service":        {[]ComposeContainer{container("db"), container("web")}, "pay", nil},
+		"only its own container": {[]ComposeContainer{container("db"), container("web", "berth")}, "db", nil},
+		"nothing runs":           {nil, "db", nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var r Report
+			r.AddProject("n1", ComposeProject{"blog", []string{"db", "job", "web"}, c.running}, NameGuard{
+				Unguarded: func(c ComposeContainer) (string, string) {
+					if c.DNS != nil {
+						return "", ""
+					}
+					return "is unguarded", "Guard it."
+				},
+				OtherService: func(name, _ string) string { return map[string]string{c.registered: name}[name] },
+			})
+			var got []string
+			for _, p := range r.Problems {
+				got = append(got, p.Container+" "+p.Service)
+			}
+			testutil.Equal(t, got, c.want)
+		})
+	}
+}
