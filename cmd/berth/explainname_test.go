@@ -42,6 +42,7 @@ func init() {
 		}
 		return []string{"127.0.0.1"}, nil
 	}
+	surroundings.fallbacks = func() []netip.Addr { return nil }
 	surroundings.engine = func(e *env) *waitEngine {
 		if e.get("DOCKER_HOST") == "" {
 			return nil

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"berth/internal/hostdns"
 	"berth/internal/netaddr"
 	"berth/internal/reach"
 	"berth/internal/sockets"
@@ -31,7 +32,9 @@ var surroundings = struct {
 	dial   func(ctx context.Context, address string) (net.Conn, error)
 	lookup func(ctx context.Context, name string) ([]string, error)
 	engine func(e *env) *waitEngine
-}{dialInstance, lookupOnHost, openWaitEngine}
+
+	fallbacks func() []netip.Addr
+}{dialInstance, lookupOnHost, openWaitEngine, new(hostdns.Host).Fallbacks}
 
 // unfitError says that no service can be at an address, such as that of a cloud's metadata.
 type unfitError struct{ what string }
@@ -156,4 +159,14 @@ func resolverFault(ctx context.Context, name string, host reach.Client) string {
 		return fmt.Sprintf("On this host %s resolves to %s, which is not berth's response. %s", name, got[0], install)
 	}
 	return ""
+}
+
+// muslNote names the one cause of failing lookups that this command's own lookup cannot show, or returns "".
+func muslNote() string {
+	fallbacks := surroundings.fallbacks()
+	if len(fallbacks) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("Outside containers, a program linked with musl loses some lookups to the fallback server %s. "+
+		"If you run one: `berth host uninstall`, then `berth host install --no-fallback`.", fallbacks[0])
 }

@@ -143,6 +143,7 @@ func (e *env) printVerdict(r *reach.Report, host reach.Client, probes [][]probe)
 	fault := ""
 	if len(host.A) > 0 {
 		fault = resolverFault(e.ctx, r.Name, host)
+		e.field("Note", muslNote())
 	}
 	switch {
 	case host.URL == "":

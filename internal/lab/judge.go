@@ -37,13 +37,14 @@ type Client struct {
 	host  *Host
 	calls []Call
 	since []time.Time // of each change of calls
-	shell bool
+
+	muslWarned bool // `berth explain` has said that musl loses lookups here
 }
 
 // racesFallback reports whether a lookup may have failed only because musl asks all servers at once, and on a host the
-// one behind berth was faster. docs/host-dns.md has this limit.
+// one behind berth was faster. Like any failure, that is excused only if berth has named the cause.
 func (c *Client) racesFallback(r request) bool {
-	return c.shell && r.Via == call.Musl && r.Address == ""
+	return c.muslWarned && r.Nameservers > 1 && r.Via == call.Musl && r.Address == ""
 }
 
 type step struct {
@@ -69,7 +70,7 @@ func (l *Lab) NewJudge(hosts ...*Host) *Judge {
 	Must(l.T, "musl-gcc", "-static", "-o", filepath.Join(l.Shared, "musl-lookup"), "test/caller/testdata/lookup.c")
 	for _, h := range hosts {
 		shell, container := j.NewClient(h, "shell"), j.NewClient(h, "container")
-		shell.shell = true
+		shell.muslWarned = strings.Contains(h.Sh("berth explain consul.service.consul"), "musl")
 		j.Clients = append(j.Clients, shell, container)
 		h.KeepRunning("caller", shell.command())
 		h.KeepRunningInContainer("caller", container.command())

@@ -69,7 +69,7 @@ func send(dir string, c call.Call, via string) (sent []call.Request) {
 	began := time.Now()
 	addresses, err := resolve(dir, c, via)
 	if err != nil {
-		return []call.Request{{Call: c, Via: via, At: began, Error: "lookup: " + err.Error()}}
+		return []call.Request{{Call: c, Via: via, At: began, Error: "lookup: " + err.Error(), Nameservers: nameservers()}}
 	}
 	for _, address := range addresses {
 		r := call.Request{Call: c, Via: via, At: began, Address: address}
@@ -79,6 +79,11 @@ func send(dir string, c call.Call, via string) (sent []call.Request) {
 		sent = append(sent, r)
 	}
 	return sent
+}
+
+func nameservers() int {
+	text, _ := os.ReadFile("/etc/resolv.conf") // a missing file names none
+	return strings.Count("\n"+string(text), "\nnameserver")
 }
 
 // resolve returns the addresses of a name, each with its port.

@@ -52,6 +52,7 @@ func TestRequests(t *testing.T) {
 	redeploys(j, h2, shop)
 	ownNames(j, h1)
 	overlappingRanges(j, h1, h2)
+	otherInstallations(j, h1)
 	j.Quiet()
 }
 

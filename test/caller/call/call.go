@@ -43,6 +43,8 @@ type Request struct {
 	Address  string
 	Identity string // of the container that responded
 	Error    string
+
+	Nameservers int // in resolv.conf, if the lookup failed
 }
 
 // Failed reports whether no container responded.

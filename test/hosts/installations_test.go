@@ -1,0 +1,70 @@
+//go:build hosts
+
+package hosts
+
+import (
+	"berth/internal/lab"
+	"berth/internal/testrelease"
+)
+
+// otherInstallations sets up the host's resolver in other ways than `berth init` does. Where berth cannot guard a
+// project's names, the doctor must say so beforehand, and its remedy must work.
+func otherInstallations(j *lab.Judge, h *lab.Host) {
+	client := j.NewClient(h, "forum")
+	app := []*lab.Client{client}
+	own := lab.Call{Name: "db", Port: 8080, Want: "forum-db"}
+	other := lab.Call{Name: "pay", Port: 8081, Want: "shop-pay"}
+	var forum string
+	up := func(settings string) {
+		forum = project(h, "forum", "services:\n  app: {"+client.ComposeService()+settings+"}\n"+
+			"  db: {"+responds("forum-db")+"}")
+		h.Sh(forum + "up -d")
+	}
+	reinstall := func(install string) {
+		h.Sh("berth host uninstall; " + install + "; systemctl reset-failed docker; systemctl restart docker")
+	}
+	doctorSays := func(text string) {
+		h.Await(`out=$(berth doctor || true); echo "$out"; echo "$out" | tr -s '\n ' ' ' | grep -F '` + text + "'")
+	}
+	guarded := func() {
+		j.Quiet()
+		j.Send(app, own, other)
+		j.Arrive(app)
+		h.Sh(forum + "stop db")
+		j.Fail(app, own, "In the Compose project forum, the short name db is the project's own")
+		j.Send(app)
+		h.Sh(forum + "down")
+	}
+	j.Send(j.Clients)
+
+	j.Step("dns_search, repaired")
+	up(", dns_search: service.consul")
+	doctorSays("Replace service.consul by short.consul in the project")
+	up(", dns_search: short.consul")
+	guarded()
+
+	j.Step("installed by 0.2.0, repaired")
+	lab.Must(j.T, "cp", testrelease.Binary(j.T, testrelease.Third), j.Shared+"/berth-0.2.0")
+	reinstall("/shared/berth-0.2.0 host install --yes")
+	up("")
+	doctorSays("containers inherit the search domain service.consul")
+	h.Sh("berth host install --yes")
+	doctorSays("forum-app-1 has service.consul in its search list")
+	h.Sh(forum + "restart")
+	guarded()
+
+	j.Step("--no-docker, repaired")
+	reinstall("berth host install --yes --no-docker")
+	up("")
+	doctorSays("`dns: 172.17.0.1`")
+	up(", dns: 172.17.0.1")
+	guarded()
+
+	reinstall("berth host install --yes --no-fallback")
+	h.Sh("! berth explain pay | grep musl")
+	j.CleanStep("--no-fallback")
+	j.Send(j.ClientsOn(h), other, lab.Call{Name: "db.service.consul", Port: 8080, Want: "shop-db"})
+	for range 5 { // enough lookups that a race with a fallback would show
+		j.Arrive(j.ClientsOn(h))
+	}
+}
