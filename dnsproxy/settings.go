@@ -83,6 +83,7 @@ type settings struct {
 
 	publicNets []netip.Prefix // the part of the default access list that depends on the interfaces
 	bridges    *berth.Bridges // see Server.current
+	loaded     *settings      // as made by newSettings; the same in the copies that follow the two fields above
 }
 
 type ttlRule struct {
@@ -104,6 +105,7 @@ func newSettings(c *Config, static *staticData) *settings {
 		nodeTTL: wire.TTL(c.Zone.NodeTTL), negTTL: wire.TTL(c.Zone.NegTTL),
 		self: c.AdvertiseAddr.Unmap(), static: static, access: c.Access,
 	}
+	s.loaded = s
 	if s.access.Allow == nil {
 		s.access.Allow = c.defaultAllow()
 		s.publicNets = c.changingNets(s.access.Allow)

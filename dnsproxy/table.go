@@ -65,11 +65,7 @@ func (t *table) keep(q *wire.Query, a *answer, now time.Time) {
 		return
 	}
 	if a.empty && a.set.zone.EmptyService == EmptyLastKnown {
-		if old := t.find(q); old != nil && old.count() > 0 && old.set == a.set {
-			version, seen := a.version, a.seen
-			*a = *old
-			a.version, a.seen = version, seen
-		}
+		a.useLastKnown(t.find(q))
 	}
 	a.born = now.UnixNano()
 	t.put(q, a)

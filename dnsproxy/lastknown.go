@@ -1,0 +1,55 @@
+package dnsproxy
+
+import (
+	"encoding/binary"
+	"net/netip"
+	"slices"
+
+	"berth"
+
+	"github.com/miekg/dns"
+)
+
+// useLastKnown gives an empty response the records of old, the previous one. It leaves out addresses in bridges that
+// were created in between: these are withheld now, or were those of a removed network, and lead to other containers.
+func (a *answer) useLastKnown(old *answer) {
+	if old == nil || old.set.loaded != a.set.loaded {
+		return
+	}
+	last := *old
+	if added := addedBridges(old.set.bridges, a.set.bridges); len(added) > 0 {
+		inAdded := func(body []byte) bool { return inBridges(body, added) }
+		last.recs, last.pooled = nil, nil
+		for i := range old.count() {
+			if r := old.record(i); !inAdded(r.body) && !slices.ContainsFunc(r.extra, inAdded) {
+				last.recs = append(last.recs, *r)
+			}
+		}
+	}
+	if last.count() > 0 {
+		last.set, last.version, last.seen = a.set, a.version, a.seen
+		*a = last
+	}
+}
+
+// addedBridges returns the bridges of now that before does not have.
+func addedBridges(before, now *berth.Bridges) []berth.Bridge {
+	if now == nil || now == before {
+		return nil
+	}
+	if before == nil || before.Engine != now.Engine {
+		return now.List
+	}
+	existed := func(b berth.Bridge) bool { return slices.Contains(before.List, b) }
+	return slices.DeleteFunc(slices.Clone(now.List), existed)
+}
+
+// inBridges reports whether a record's body is an address that one of the bridges uses.
+func inBridges(body []byte, bridges []berth.Bridge) bool {
+	const dataOffset = 10 // after type, class, TTL and length
+	if rrtype := binary.BigEndian.Uint16(body); rrtype != dns.TypeA && rrtype != dns.TypeAAAA {
+		return false
+	}
+	ip, _ := netip.AddrFromSlice(body[dataOffset:])
+	return slices.ContainsFunc(bridges, func(b berth.Bridge) bool { return b.Range.Contains(ip) || b.Gateway == ip })
+}
