@@ -4,16 +4,19 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"berth"
 	"berth/internal/acl"
 	"berth/internal/client"
 )
 
-// replicaLimit is how long the agents of all hosts may need to show their replicas.
-const replicaLimit = 2 * time.Second
+const (
+	replicaLimit    = 2 * time.Second // for each agent, so that one that waits for its turn does not count as silent
+	replicaRequests = 64              // at a time
+)
 
 // undrained is where the instances of a service are still in use.
 type undrained struct {
@@ -36,14 +39,18 @@ func healthUndrained(c *call) (any, error) {
 		}
 	}
 	slices.Sort(agents)
-	ctx, cancel := context.WithTimeout(c.ctx, replicaLimit)
-	defer cancel()
 	replicas, errs := make([][]berth.HealthEntry, len(agents)), make([]error, len(agents))
-	var wg sync.WaitGroup
+	var g errgroup.Group
+	g.SetLimit(replicaRequests)
 	for i, agent := range agents {
-		wg.Go(func() { replicas[i], errs[i] = c.s.replicaOf(ctx, agent, c.tail) })
+		g.Go(func() error {
+			ctx, cancel := context.WithTimeout(c.ctx, replicaLimit)
+			defer cancel()
+			replicas[i], errs[i] = c.s.replicaOf(ctx, agent, c.tail)
+			return nil
+		})
 	}
-	wg.Wait()
+	_ = g.Wait() // the functions return no errors
 
 	out := undrained{Instances: []undrainedInstance{}, Silent: []string{}}
 	places := map[[2]string]int{} // in out.Instances, by node and ID

@@ -1,12 +1,17 @@
 package httpapi_test
 
 import (
+	"context"
 	"fmt"
+	"net/http"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"berth"
+	"berth/httpapi"
 	"berth/internal/testutil"
 )
 
@@ -51,4 +56,50 @@ func TestDrain_WhoMayDrainTheHostMayDrainItsInstances(t *testing.T) {
 	g.want("n1", root, "PUT", path, "", 200, "")
 	g.want("n1", root, "PUT", path+"&node=n0", "", 403, "service:write")
 	g.want("n1", blind, "PUT", path, "", 403, "")
+}
+
+// hangingAgents adds 100 live members that never respond. Their names sort before those of the real ones.
+type hangingAgents struct {
+	httpapi.Store
+
+	mu   sync.Mutex // guards the rest
+	open []context.Context
+	peak int
+}
+
+func (h *hangingAgents) Members(wan bool) []berth.Member {
+	members := slices.Clone(h.Store.Members(wan))
+	for i := range 100 {
+		members = append(members, berth.Member{Name: fmt.Sprint("hanging-", i), Status: berth.MemberAlive})
+	}
+	return members
+}
+
+func (h *hangingAgents) Forward(w http.ResponseWriter, r *http.Request, to berth.Route) bool {
+	if !strings.HasPrefix(to.Node, "hanging-") {
+		return h.Store.Forward(w, r, to)
+	}
+	h.mu.Lock()
+	h.open = slices.DeleteFunc(append(h.open, r.Context()), func(c context.Context) bool { return c.Err() != nil })
+	h.peak = max(h.peak, len(h.open))
+	h.mu.Unlock()
+	<-r.Context().Done()
+	w.WriteHeader(http.StatusGatewayTimeout)
+	return true
+}
+
+func TestUndrained_LimitsConcurrentRequests(t *testing.T) {
+	agents := new(hangingAgents)
+	g := newGuarded(t, berth.ACLDeny, func(c *httpapi.Config) {
+		if c.Self.NodeName == "n0" {
+			agents.Store, c.Store = c.Store, agents
+		}
+	})
+	// n0 and n1 have waited for their turn, and must not be at the end of Silent for that.
+	g.want("n0", managementSecret, "GET", "/v1/health/undrained/web", "", 200, `"hanging-99"]`)
+	agents.mu.Lock()
+	defer agents.mu.Unlock()
+	if agents.peak > 64 {
+		t.Errorf("%d requests at once, want at most 64", agents.peak)
+	}
 }
