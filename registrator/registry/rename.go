@@ -32,28 +32,37 @@ func (k *known) inherits(d *berth.ServiceDefinition) bool {
 	return false
 }
 
+// containerPort identifies an instance whatever its container's name is.
+type containerPort struct{ container, port string }
+
+// portOf returns what follows the container's name in a default service ID; "" for another ID.
+func (s *Sink) portOf(id string) string {
+	named, ok := strings.CutPrefix(id, s.cfg.Node+":")
+	if _, port, _ := strings.Cut(named, ":"); ok {
+		return port
+	}
+	return ""
+}
+
+func (s *Sink) containerPort(d *berth.ServiceDefinition) containerPort {
+	return containerPort{d.Meta[berth.MetaContainer], s.portOf(d.ID)}
+}
+
 // formerName returns the ID under which the agent has d from before its container was renamed, or "".
 func (s *Sink) formerName(d *berth.ServiceDefinition, have *known) string {
-	port := func(id string) string {
-		named, ok := strings.CutPrefix(id, s.cfg.Node+":")
-		if _, rest, _ := strings.Cut(named, ":"); ok {
-			return rest
-		}
-		return ""
-	}
-	container := d.Meta[berth.MetaContainer]
-	if port(d.ID) == "" || container == "" || containerOf(have.services[d.ID].Meta[metaOwner]) == container {
+	container, port := d.Meta[berth.MetaContainer], s.portOf(d.ID)
+	if port == "" || container == "" || containerOf(have.services[d.ID].Meta[metaOwner]) == container {
 		return ""
 	}
 	for id, x := range have.services {
-		if containerOf(x.Meta[metaOwner]) == container && port(id) == port(d.ID) && s.own(id, x.Meta) {
+		if containerOf(x.Meta[metaOwner]) == container && s.portOf(id) == port && s.own(id, x.Meta) {
 			return id
 		}
 	}
 	return ""
 }
 
-// put registers r, the registration of d, with what the agent knew of that container and of no other.
+// put registers r, the registration of d, with the check statuses of that container and of no other.
 func (s *Sink) put(ctx context.Context, d *berth.ServiceDefinition, r registration, have *known) error {
 	agent, id := s.cfg.Agent, client.Segment(d.ID)
 	if have.inherits(d) {
@@ -67,10 +76,29 @@ func (s *Sink) put(ctx context.Context, d *berth.ServiceDefinition, r registrati
 			r.Checks[i].Status = old.Status
 		}
 	}
-	if err := agent.Put(ctx, "/v1/agent/service/register", nil, r, nil); err != nil {
-		return err
+	return agent.Put(ctx, "/v1/agent/service/register", nil, r, nil)
+}
+
+// noteDrains remembers the drains of renamed containers until moveDrain succeeds. It runs before the first write of a
+// comparison, because the former ID may be removed, or go to another container, before the new one is drained.
+func (s *Sink) noteDrains(desired []berth.ServiceDefinition, have *known) {
+	pending := map[containerPort]knownCheck{}
+	for i := range desired {
+		d := &desired[i]
+		key := s.containerPort(d)
+		if drain, ok := have.checks[berth.ServiceMaintenancePrefix+s.formerName(d, have)]; ok {
+			pending[key] = drain
+		} else if drain, ok := s.pendingDrains[key]; ok {
+			pending[key] = drain
+		}
 	}
-	drain, ok := have.checks[berth.ServiceMaintenancePrefix+former]
+	s.pendingDrains = pending
+}
+
+// moveDrain drains d if its container was drained under its former name.
+func (s *Sink) moveDrain(ctx context.Context, d *berth.ServiceDefinition) error {
+	key := s.containerPort(d)
+	drain, ok := s.pendingDrains[key]
 	if !ok {
 		return nil
 	}
@@ -78,5 +106,9 @@ func (s *Sink) put(ctx context.Context, d *berth.ServiceDefinition, r registrati
 	if drain.Until != 0 {
 		query.Set("for", max(time.Until(time.Unix(0, drain.Until)), time.Second).String())
 	}
-	return agent.Put(ctx, "/v1/agent/service/maintenance/"+id, query, nil, nil)
+	err := s.cfg.Agent.Put(ctx, "/v1/agent/service/maintenance/"+client.Segment(d.ID), query, nil, nil)
+	if err == nil {
+		delete(s.pendingDrains, key)
+	}
+	return err
 }

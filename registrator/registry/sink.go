@@ -49,6 +49,8 @@ type Sink struct {
 	rival   bool              // another program registers services for this host's name, and the log says so
 	denied  error             // a write of this comparison that the token does not allow
 
+	pendingDrains map[containerPort]knownCheck // see noteDrains
+
 	mu      sync.Mutex // guards the fields below
 	desired []berth.ServiceDefinition
 	handed  bool // Replace was called: before that nothing is removed
@@ -133,6 +135,9 @@ func (s *Sink) Run(ctx context.Context) error {
 			pause = s.cfg.Retry
 		case failing:
 			s.cfg.Logger.Info("the agent answers again")
+		}
+		if len(s.pendingDrains) > 0 { // these instances get requests meanwhile
+			pause = s.cfg.Retry
 		}
 		failing = err != nil
 		if renew && !failing {
@@ -239,10 +244,12 @@ func (s *Sink) register(d *berth.ServiceDefinition) registration {
 // known is what the agent has.
 type known struct {
 	services map[string]struct{ Meta map[string]string }
-	checks   map[string]struct {
-		ServiceID, Status, Output, Notes string
-		Until                            int64
-	}
+	checks   map[string]knownCheck
+}
+
+type knownCheck struct {
+	ServiceID, Status, Output, Notes string
+	Until                            int64
 }
 
 // watches reports whether the agent watches this Docker engine itself. If the token may not read what the agent says of itself
@@ -287,6 +294,7 @@ func (s *Sink) Compare(ctx context.Context, renew bool) error {
 		}
 	}
 	s.double = double
+	s.noteDrains(desired, &have)
 	wanted := map[string]bool{}
 	for i := range desired {
 		wanted[desired[i].ID] = true
@@ -344,6 +352,9 @@ func (s *Sink) keep(ctx context.Context, d *berth.ServiceDefinition, have *known
 		}
 	}
 	s.sent[d.ID] = owner
+	if err := s.moveDrain(ctx, d); err != nil {
+		return err
+	}
 	for _, c := range d.Checks {
 		if now := have.checks[c.ID]; !c.Passive || !fresh && !renew && now.Status == c.Status && now.Output == c.Output {
 			continue
