@@ -14,6 +14,7 @@ export const fleet = {
   services: new Map(),
   datacenters: /** @type {string[]} */ ([]), // the agent's own datacenter first
   agent: '', loaded: false,
+  domain: 'consul', // of the agent's DNS; the default stays if the token lacks agent:read
   lost: 0, // since when the agent does not answer; 0: it does
   refused: null, // the error when the agent refuses this page's token
   partial: false, // there is more than this page's token may read
@@ -35,7 +36,11 @@ export async function start(onChange) {
   document.addEventListener('visibilitychange', tryNow);
   while (!fleet.datacenters.length) fleet.datacenters = await attempt(async () => (await call('GET', '/v1/catalog/datacenters')).value) || [];
   setLocalDatacenter(fleet.datacenters[0]);
-  call('GET', '/v1/agent/self').then(({ value }) => { fleet.agent = value.Config.NodeName; changed(); }, () => {});
+  call('GET', '/v1/agent/self').then(({ value }) => {
+    fleet.agent = value.Config.NodeName;
+    fleet.domain = value.DebugConfig.DNSDomain?.replace(/\.$/, '') || fleet.domain;
+    changed();
+  }, () => {});
   fleet.datacenters.forEach(follow);
 }
 

@@ -42,7 +42,8 @@ function serviceRow({ name, list }) {
 }
 
 function names(s) {
-  const asked = unique(s.instances.map((i) => i.dc)).slice(0, 4).map((dc) => `${s.name}.service.${dc === fleet.datacenters[0] ? '' : dc + '.'}consul`);
+  const asked = unique(s.instances.map((i) => i.dc)).slice(0, 4)
+    .map((dc) => `${s.name}.service.${dc === fleet.datacenters[0] ? '' : dc + '.'}${fleet.domain}`);
   const tag = s.instances[0].tags.find((t) => !t.includes('='));
   if (tag) asked.push(`${tag}.${asked[0]}`);
   return asked.map((name) => h('div', { class: 'answer', key: name }, copyable(name), answerOf(read('/v1/agent/resolve', { name }, 10), (a) => {

@@ -1,19 +1,21 @@
 // What to write into other programs so that they find a service.
+import { fleet } from './fleet.js';
+
 export function uses({ name, instances }) {
   const port = instances[0].address.match(/:(\d+)$/)?.[1] || '8080';
   return {
-    dig: `dig +short ${name}.service.consul SRV`,
+    dig: `dig +short ${name}.service.${fleet.domain} SRV`,
     curl: `curl 'http://127.0.0.1:8500/v1/health/service/${encodeURIComponent(name)}?passing'`,
     HAProxy: `resolvers berth
   nameserver berth 127.0.0.1:53
   accepted_payload_size 8192
 
 backend ${name}
-  server-template ${name} 20 _${name}._tcp.service.consul resolvers berth init-addr none check`,
+  server-template ${name} 20 _${name}._tcp.service.${fleet.domain} resolvers berth init-addr none check`,
     nginx: `resolver 127.0.0.1 ipv6=off;
 upstream ${name} {
   zone ${name} 64k;
-  server service.consul service=${name} resolve;
+  server service.${fleet.domain} service=${name} resolve;
 }`,
     Traefik: `providers:
   consulCatalog:

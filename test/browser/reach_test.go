@@ -23,3 +23,16 @@ func TestReach_ServicePageSaysHowToCallIt(t *testing.T) {
 	p.until(`!document.querySelector(".reach code, .reach b")`)
 	p.picture("reach-no-url")
 }
+
+func TestNames_UseTheAgentsDomain(t *testing.T) {
+	t.Parallel()
+	a := startServer(t, "host-1", "", "-domain", "lan.test.")
+	a.put("/v1/catalog/register", map[string]any{
+		"Node": "host-2", "Address": "192.0.2.2",
+		"Service": map[string]any{"Service": "web", "Port": 8080, "Tags": []string{"blue"}},
+	})
+	p := newPage(t, a.url, "services/web")
+	p.says("blue.web.service.lan.test")
+	p.says("dig +short web.service.lan.test SRV")
+	p.until(`[...document.querySelectorAll(".answer code")].filter((e) => e.innerText === "192.0.2.2").length === 2`)
+}
