@@ -64,5 +64,8 @@ func (d *daemon) dnsWarnings() []string {
 	if c := d.cfg.DNS.Forward; len(c.Upstreams) == 0 {
 		warnings = append(warnings, hostdns.UpstreamsWarnings(c.ResolvConf)...)
 	}
+	if err := d.docker.BridgesError(); err != nil {
+		warnings = append(warnings, err.Error())
+	}
 	return warnings
 }

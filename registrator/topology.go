@@ -17,6 +17,8 @@ type topology struct {
 	bridges  atomic.Pointer[berth.Bridges]
 	projects projects
 
+	bridgesRefused atomic.Bool // the last response to a list of networks was an error
+
 	news          trigger     // networksStale or members has changed
 	networksStale atomic.Bool // a network was created or removed
 	members       sync.Map    // IDs of containers with Compose's labels that were created or removed
@@ -29,6 +31,19 @@ func (r *Registrator) Bridges() *berth.Bridges {
 		return nil
 	}
 	return r.bridges.Load()
+}
+
+// Containers' inspects cannot replace the list of networks. They show neither the driver nor --ip-range, so working
+// addresses in a macvlan, an overlay or a split subnet would be withheld.
+var errBridgesRefused = errors.New("docker does not list its networks, so DNS may give another host's container " +
+	"address that leads to a container of this host: allow NETWORKS in the socket proxy")
+
+// BridgesError says why Bridges is unknown or outdated although the engine responds. It is nil for a nil Registrator.
+func (r *Registrator) BridgesError() error {
+	if r == nil || !r.bridgesRefused.Load() {
+		return nil
+	}
+	return errBridgesRefused
 }
 
 // notice takes note of an event. It never waits.
@@ -79,8 +94,12 @@ func (w *watcher) listBridges(ctx context.Context, eng *engine, info engineInfo)
 	defer cancel()
 	list, err := eng.listBridges(ctx)
 	if err != nil {
+		if !unanswered(ctx, err) && !w.bridgesRefused.Swap(true) {
+			w.log.Warn("docker does not list its networks", "remedy", "allow NETWORKS in the socket proxy")
+		}
 		return err
 	}
+	w.bridgesRefused.Store(false)
 	next := &berth.Bridges{Engine: info.id, List: list}
 	if !reflect.DeepEqual(next, w.bridges.Load()) { // a new pointer empties DNS's cache
 		w.bridges.Store(next)

@@ -95,6 +95,7 @@ type Engine struct {
 	conns      map[net.Conn]bool
 	pipes      *pipeListener
 	infoDenied bool
+	netsDenied bool
 	emptyList  bool
 	responses  map[string]string // by path; see SetResponse
 }

@@ -58,6 +58,9 @@ func (e *Engine) SetClock(d time.Duration) { e.set(func() { e.clock = d }) }
 // DenyInfo answers /info and /version with 403, as a socket proxy does.
 func (e *Engine) DenyInfo() { e.set(func() { e.infoDenied = true }) }
 
+// DenyNetworks answers /networks with 403, as a socket proxy does.
+func (e *Engine) DenyNetworks(on bool) { e.set(func() { e.netsDenied = on }) }
+
 // Silence keeps event streams open but sends nothing on them. The events of that time are lost.
 func (e *Engine) Silence(on bool) { e.set(func() { e.silent = on }) }
 

@@ -54,13 +54,18 @@ func (e *Engine) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // other responds with what SetResponse has given.
 func (e *Engine) other(w http.ResponseWriter, path string) {
 	e.mu.Lock()
-	body := e.responses[path]
+	body, denied := e.responses[path], e.netsDenied
 	e.mu.Unlock()
-	if body == "" {
+	switch {
+	case denied && strings.HasPrefix(path, "/networks"):
+		fail(w, 403, "Forbidden")
+	case body != "":
+		reply(w, json.RawMessage(body))
+	case path == "/networks":
+		reply(w, []any{})
+	default:
 		fail(w, 404, "page not found")
-		return
 	}
-	reply(w, json.RawMessage(body))
 }
 
 // older compares "1.9" and "1.41".
