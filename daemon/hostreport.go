@@ -46,6 +46,7 @@ func (h *hostReporter) report() *problems.Report {
 	}
 	if h.docker != nil {
 		add(problems.KindDockerUnreachable, h.docker.Trouble())
+		add(problems.KindNetworksUnknown, h.docker.BridgesError())
 		r.Crashes, r.Bridges = h.docker.Crashes(), h.docker.Bridges()
 		r.AddContainers(node, h.explainer().Explain(""), h.agent.Overdue)
 		h.shadows.Mark(r.Implicit)

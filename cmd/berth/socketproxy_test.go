@@ -20,6 +20,9 @@ func TestLive_Health_WarnsWhileNetworksAreDenied(t *testing.T) {
 			if r.status != 0 || strings.Contains(r.stdout+r.stderr, "allow NETWORKS") != denied {
 				return fmt.Errorf("denied %v: %+v", denied, r)
 			}
+			if r := a.run("doctor"); strings.Contains(r.stdout, "NETWORKS") != denied {
+				return fmt.Errorf("denied %v: %+v", denied, r)
+			}
 			return nil
 		})
 	}

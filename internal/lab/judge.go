@@ -186,6 +186,17 @@ func (j *Judge) await(c *Client, calls []Call, failed bool) (ok bool) {
 	return ok
 }
 
+// DoctorSays waits until `berth doctor` on a host prints text, wherever it breaks the lines.
+func (j *Judge) DoctorSays(h *Host, text string) {
+	j.T.Helper()
+	testutil.Eventually(j.T, Patience, 300*time.Millisecond, func() error {
+		if out, _ := h.Try("berth doctor"); !strings.Contains(strings.Join(strings.Fields(out), " "), text) {
+			return fmt.Errorf("the doctor on %s does not say %q:\n%s", h.Name, text, out)
+		}
+		return nil
+	})
+}
+
 // Quiet waits until `berth doctor` reports nothing on any host.
 func (j *Judge) Quiet() {
 	j.T.Helper()

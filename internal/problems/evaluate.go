@@ -39,7 +39,7 @@ func Evaluate(f *Facts) Result {
 	c := newCatalog(f)
 	list := slices.Concat(
 		c.serviceProblems(), c.crashes(), c.hostProblems(), c.collisions(),
-		f.overlaps(), c.reported(), f.blockedUDP(), f.clusterProblems())
+		f.overlaps(), f.clonedNetworks(), c.reported(), f.blockedUDP(), f.clusterProblems())
 	for i := range list {
 		list[i].Datacenter = f.Datacenter
 	}

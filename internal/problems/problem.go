@@ -57,6 +57,8 @@ const (
 	KindSearchDomain       = "search-domain"
 	KindProjectName        = "project-name"
 	KindAddressOverlap     = "address-overlap"
+	KindClonedNetwork      = "cloned-network"
+	KindNetworksUnknown    = "networks-unknown"
 	KindUDPBlocked         = "udp-blocked"
 	KindHostSilent         = "host-silent"
 	KindHostCheck          = "host-check"

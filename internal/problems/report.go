@@ -84,6 +84,8 @@ var hostTexts = map[string]struct{ severity, what, remedy string }{
 	KindSearchDomain: {Warning, "A Compose project's names on %s can lead to another application",
 		"Run `berth host install` on that host, which corrects its own installation. Then restart the containers of " +
 			"Compose projects (`docker compose restart`): a container keeps its search list while it runs."},
+	KindNetworksUnknown: {Warning, "The Docker networks of %s are not known",
+		"Let berth on that host read /networks of Docker's API."},
 	KindHostDNS: {Critical, "Programs on %s do not reach berth's DNS",
 		"Run `berth host doctor` on that host: it names the cause and the repair."},
 	KindStaleReplica: {Warning, "%s answers from a stale copy of the catalog",

@@ -7,6 +7,9 @@ import (
 	"berth/internal/testrelease"
 )
 
+// startDocker also restarts it. Its unit allows only three starts in a minute.
+const startDocker = "systemctl reset-failed docker; systemctl restart docker"
+
 // otherInstallations sets up the host's resolver in other ways than `berth init` does. Where berth cannot guard a
 // project's names, the doctor must say so beforehand, and its remedy must work.
 func otherInstallations(j *lab.Judge, h *lab.Host) {
@@ -21,10 +24,7 @@ func otherInstallations(j *lab.Judge, h *lab.Host) {
 		h.Sh(forum + "up -d")
 	}
 	reinstall := func(install string) {
-		h.Sh("berth host uninstall; " + install + "; systemctl reset-failed docker; systemctl restart docker")
-	}
-	doctorSays := func(text string) {
-		h.Await(`out=$(berth doctor || true); echo "$out"; echo "$out" | tr -s '\n ' ' ' | grep -F '` + text + "'")
+		h.Sh("berth host uninstall; " + install + "; " + startDocker)
 	}
 	guarded := func() {
 		j.Quiet()
@@ -35,11 +35,10 @@ func otherInstallations(j *lab.Judge, h *lab.Host) {
 		j.Send(app)
 		h.Sh(forum + "down")
 	}
-	j.Send(j.Clients)
 
 	j.Step("dns_search, repaired")
 	up(", dns_search: service.consul")
-	doctorSays("Replace service.consul by short.consul in the project")
+	j.DoctorSays(h, "Replace service.consul by short.consul in the project")
 	up(", dns_search: short.consul")
 	guarded()
 
@@ -47,16 +46,16 @@ func otherInstallations(j *lab.Judge, h *lab.Host) {
 	lab.Must(j.T, "cp", testrelease.Binary(j.T, testrelease.Third), j.Shared+"/berth-0.2.0")
 	reinstall("/shared/berth-0.2.0 host install --yes")
 	up("")
-	doctorSays("containers inherit the search domain service.consul")
+	j.DoctorSays(h, "containers inherit the search domain service.consul")
 	h.Sh("berth host install --yes")
-	doctorSays("forum-app-1 has service.consul in its search list")
+	j.DoctorSays(h, "forum-app-1 has service.consul in its search list")
 	h.Sh(forum + "restart")
 	guarded()
 
 	j.Step("--no-docker, repaired")
 	reinstall("berth host install --yes --no-docker")
 	up("")
-	doctorSays("`dns: 172.17.0.1`")
+	j.DoctorSays(h, "`dns: 172.17.0.1`")
 	up(", dns: 172.17.0.1")
 	guarded()
 
@@ -67,4 +66,19 @@ func otherInstallations(j *lab.Judge, h *lab.Host) {
 	for range 5 { // enough lookups that a race with a fallback would show
 		j.Arrive(j.ClientsOn(h))
 	}
+}
+
+// clonedEngine gives h the engine ID and the networks of original, which runs the project shop.
+func clonedEngine(j *lab.Judge, h, original *lab.Host) {
+	j.Send(j.Clients)
+	j.Step("cloned network, repaired")
+	original.Sh("tar -C / -cf /shared/clone.tar etc/docker/key.json var/lib/docker/network")
+	h.Sh("systemctl stop docker.socket docker; tar -C / -xf /shared/clone.tar; " + startDocker)
+	client := j.NewClient(h, "shop")
+	shop := project(h, "shop", "services: {app: {"+client.ComposeService()+"}}")
+	h.Sh(shop + "up -d")
+	j.DoctorSays(h, "the IDs of its engine and of shop_default are those on")
+	h.Sh(shop + "down; " + shop + "up -d")
+	j.Send([]*lab.Client{client}, lab.Call{Name: "db.service.consul", Port: 8080, Want: "shop-db"})
+	j.Arrive([]*lab.Client{client})
 }

@@ -53,6 +53,7 @@ func TestRequests(t *testing.T) {
 	ownNames(j, h1)
 	overlappingRanges(j, h1, h2)
 	otherInstallations(j, h1)
+	clonedEngine(j, h1, h2)
 	j.Quiet()
 }
 
@@ -158,4 +159,7 @@ networks: {default: {ipam: {config: [{subnet: `+subnet+`}]}}}`)
 	h1.Sh("ip route add " + routed + " via " + h2.IP + "; berth wait web.service.consul")
 	j.Send(append(j.ClientsOn(h1), shell2...), byName, bySRV)
 	j.Arrive(append(j.ClientsOn(h1), shell2...))
+	j.Quiet()
+	j.Send(j.Clients)
+	h2.Sh(store + "down")
 }
