@@ -32,6 +32,7 @@ func (r *Report) AddContainers(
 		for _, port := range c.Ports {
 			switch {
 			case port.Reason != "" || port.Service == "":
+			case c.State == "unknown": // not inspected yet, so its labels are not known either
 			case isNamed(c, port):
 				r.Labelled = append(r.Labelled, port.Service)
 			default:
