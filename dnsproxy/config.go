@@ -62,7 +62,8 @@ type Config struct {
 	// Links are the subnets of the Docker networks that this agent's own container is in.
 	Links []netip.Prefix
 	// ProjectOf gives the Compose project whose container a client means by a name, or ""; nil: there are no projects.
-	ProjectOf func(client netip.Addr, name string) string
+	// byDocker reports whether Docker's resolver would answer that name for the client.
+	ProjectOf func(client netip.Addr, name string) (project string, byDocker bool)
 
 	// Addrs are ip:port, UDP and TCP each, bound by New. A wildcard stands for all addresses of
 	// the host, each bound on its own, those that come later too.

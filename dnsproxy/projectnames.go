@@ -26,14 +26,19 @@ func (s *Server) meansOwnProject(set *settings, q *wire.Query) bool {
 		return false
 	}
 	text := strings.TrimSuffix(wire.NameText(name), ".")
-	project := s.projectOf(q.Src.Addr(), text)
-	return project != "" && !(q.Labels == 1 && s.zones.servedByProject(set, text, project))
+	project, byDocker := s.projectOf(q.Src.Addr(), text)
+	return project != "" && !(q.Labels == 1 && s.zones.servedByProject(set, text, project, byDocker))
 }
 
 // servedByProject reports whether the catalog's name is the project's own as well: one of its containers on this host
-// serves it. A proxy in the project may query berth directly, and then Docker never sees the name.
-func (z *zones) servedByProject(set *settings, name, project string) bool {
-	return slices.ContainsFunc(z.byShortName(name), func(e *berth.HealthEntry) bool {
+// serves it. Other projects' instances are only for a client that has chosen the catalog, such as a proxy that queries
+// berth directly: byDocker proves that, since Docker would not have forwarded the query.
+func (z *zones) servedByProject(set *settings, name, project string, byDocker bool) bool {
+	entries := z.byShortName(name)
+	if !byDocker && slices.ContainsFunc(entries, func(e *berth.HealthEntry) bool { return !inProject(e, project) }) {
+		return false
+	}
+	return slices.ContainsFunc(entries, func(e *berth.HealthEntry) bool {
 		serves := e.Status() != berth.StatusCritical || slices.ContainsFunc(e.Checks, (*berth.Check).Stopping)
 		return serves && strings.EqualFold(e.Service.Node, set.node) && inProject(e, project)
 	})

@@ -82,14 +82,18 @@ func TestProjectNames_NeverComeFromTheCatalog(t *testing.T) {
 	c.add("n1", "web", "10.1.0.3", 80, names("web.blog.project"))
 	c.node("n2", "10.0.0.2")
 	c.add("n2", "cache", "10.1.0.4", 80, names("cache.blog.project"))
+	for _, shared := range []string{"near", "far"} {
+		c.add("n1", shared, "10.1.0.5", 80, names(shared+".blog.project"))
+		c.add("n2", shared, "10.1.0.6", 80, names(shared+".shop.project"))
+	}
 	s := start(t, c, func(cfg *Config) {
 		cfg.Zone.EmptyService = EmptyLastKnown
 		cfg.Networks = func(netip.Addr) string { return "shared" }
-		cfg.ProjectOf = func(client netip.Addr, name string) string {
+		cfg.ProjectOf = func(client netip.Addr, name string) (string, bool) {
 			if client.String() == blog && name != "pay" {
-				return "blog"
+				return "blog", name == "near"
 			}
-			return ""
+			return "", false
 		}
 	})
 	s.CatalogChanged([]berth.Change{{All: true}})
@@ -102,8 +106,10 @@ func TestProjectNames_NeverComeFromTheCatalog(t *testing.T) {
 		}
 		testutil.Equal(t, addressesFor(t, s, blog, "db.short.consul"), "NXDOMAIN")
 		testutil.Equal(t, addressesFor(t, s, blog, "db.service.consul"), "10.1.0.1")
-		testutil.Equal(t, addressesFor(t, s, blog, "web"), "10.1.0.3")   // its own container, for a proxy that asks directly
-		testutil.Equal(t, addressesFor(t, s, blog, "cache"), "NXDOMAIN") // another host's project of the same name
+		testutil.Equal(t, addressesFor(t, s, blog, "web"), "10.1.0.3")           // only its own container
+		testutil.Equal(t, addressesFor(t, s, blog, "near"), "10.1.0.5 10.1.0.6") // a proxy that asks directly
+		testutil.Equal(t, addressesFor(t, s, blog, "far"), "NXDOMAIN")           // forwarded from another network
+		testutil.Equal(t, addressesFor(t, s, blog, "cache"), "NXDOMAIN")         // another host's project of the same name
 		testutil.Equal(t, addressesFor(t, s, blog, "pay"), "10.1.0.2")
 		testutil.Equal(t, addressesFor(t, s, blog, "pay.short.consul"), "10.1.0.2")
 	}

@@ -33,9 +33,9 @@ type Server struct {
 	queryLog  queryLog
 	networks  func(netip.Addr) string // see Config.Networks
 
-	bridges   func() *berth.Bridges           // see Config.Bridges
-	projectOf func(netip.Addr, string) string // see Config.ProjectOf
-	ownLinks  []ownLink                       // see Config.Links
+	bridges   func() *berth.Bridges                   // see Config.Bridges
+	projectOf func(netip.Addr, string) (string, bool) // see Config.ProjectOf
+	ownLinks  []ownLink                               // see Config.Links
 
 	listeners listeners
 	tcpTimes  tcpTimes

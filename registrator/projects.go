@@ -15,29 +15,34 @@ import (
 // projects has the containers of Compose projects, running or not. Docker answers their names only while they run, and
 // otherwise forwards the query to berth, where another project may have registered the same name.
 type projects struct {
-	mu      sync.RWMutex                // guards what follows
-	members map[string]*projectMember   // by container ID
-	byName  map[string][]*projectMember // by each of Names
+	mu       sync.RWMutex                // guards what follows
+	members  map[string]*projectMember   // by container ID
+	byName   map[string][]*projectMember // by each of Names
+	expected map[projectName]int         // how many members have the name in Expects
 }
+
+type projectName struct{ project, name string }
 
 // projectMember is a container of a Compose project. It is stored in docker.json, and never changed.
 type projectMember struct {
 	Project  string
 	Names    []string // under which Docker answers for it, in lower case
 	Networks []string // by name: a container that has never run has no network IDs
-	// Expects are further names of its project: those it depends on, and those of containers that were removed in its
-	// lifetime. Without the Compose file, a removed service cannot be told from one that is about to be created again.
+	// Expects are further names of its project: those it depends on, those it has lost, and those of containers that
+	// were removed in its lifetime. Without the Compose file, a removed service cannot be told from one that is about
+	// to be created again.
 	Expects []string `json:",omitempty"`
 
 	running *problems.ComposeContainer // nil while it is not known to run
 }
 
 // ProjectOf returns the Compose project whose container a client means by this name, or "": its own project, or one with
-// which it shares a network. The name is in lower case, without a final dot. ProjectOf may be called from any goroutine.
-// A nil Registrator knows no projects.
-func (r *Registrator) ProjectOf(client netip.Addr, name string) string {
+// which it shares a network. byDocker reports whether Docker's resolver would answer the name for that client now.
+// The name is in lower case, without a final dot. ProjectOf may be called from any goroutine. A nil Registrator knows
+// no projects.
+func (r *Registrator) ProjectOf(client netip.Addr, name string) (project string, byDocker bool) {
 	if r == nil {
-		return ""
+		return "", false
 	}
 	found, known := r.addresses.m.Load(client.Unmap())
 	who, _ := found.(owner)
@@ -57,11 +62,12 @@ func (r *Registrator) ProjectOf(client netip.Addr, name string) string {
 	defer p.mu.RUnlock()
 	var clients []*projectMember
 	if m := p.members[who.container]; m != nil && len(m.Networks) > 0 { // or Docker has no names for it
-		clients = append(clients, m)
+		clients, networks = append(clients, m), append(networks, m.Networks...)
 	} else if !known {
 		clients = p.mayBeStarting(networks)
 	}
-	return p.defining(name, clients, networks)
+	isNeighbour := func(m *projectMember) bool { return m.running != nil && m.inOneOf(networks) }
+	return p.defining(name, clients, networks), slices.ContainsFunc(p.byName[name], isNeighbour)
 }
 
 // ProjectsWith returns the Compose projects for which a name, in lower case, is one of their own.
@@ -117,7 +123,7 @@ func (p *projects) defining(name string, clients []*projectMember, networks []st
 		}
 	}
 	for _, c := range clients {
-		if slices.Contains(c.Expects, name) {
+		if p.expected[projectName{c.Project, name}] > 0 {
 			return c.Project
 		}
 	}
@@ -160,7 +166,8 @@ func (p *projects) learn(c *inspected) (changed bool) {
 	if known := p.members[c.ID]; known != nil {
 		old = *known
 	}
-	old.running, m.Expects = m.running, sortedSet(m.Expects, old.Expects)
+	lost := slices.DeleteFunc(slices.Clone(old.Names), func(name string) bool { return slices.Contains(m.Names, name) })
+	old.running, m.Expects = m.running, sortedSet(m.Expects, append(lost, old.Expects...))
 	p.put(c.ID, m)
 	return !reflect.DeepEqual(&old, m)
 }
@@ -201,6 +208,7 @@ func (p *projects) put(id string, m *projectMember) {
 				delete(p.byName, name)
 			}
 		}
+		p.countExpected(old, -1)
 	}
 	if m == nil {
 		delete(p.members, id)
@@ -208,10 +216,21 @@ func (p *projects) put(id string, m *projectMember) {
 	}
 	if p.members == nil {
 		p.members, p.byName = map[string]*projectMember{}, map[string][]*projectMember{}
+		p.expected = map[projectName]int{}
 	}
 	p.members[id] = m
+	p.countExpected(m, 1)
 	for _, name := range m.Names {
 		p.byName[name] = append(p.byName[name], m)
+	}
+}
+
+func (p *projects) countExpected(m *projectMember, change int) {
+	for _, name := range m.Expects {
+		key := projectName{m.Project, name}
+		if p.expected[key] += change; p.expected[key] == 0 {
+			delete(p.expected, key)
+		}
 	}
 }
 

@@ -31,7 +31,7 @@ func composed(project, service string, places ...string) enginetest.Container {
 func (h *harness) projectNames(client, names string) string {
 	var own []string
 	for _, name := range strings.Fields(names) {
-		if h.reg.ProjectOf(netip.MustParseAddr(client), name) != "" {
+		if project, _ := h.reg.ProjectOf(netip.MustParseAddr(client), name); project != "" {
 			own = append(own, name)
 		}
 	}
@@ -59,6 +59,9 @@ func TestProjectNames_WhateverStateTheContainerIsIn(t *testing.T) {
 		h.eng.Remove(db)
 		expect("removed", "db cache")
 		testutil.Equal(t, h.projectNames("172.19.0.2", names), "pay")
+		h.eng.Run(composed("blog", "migrate", "blog_default=172.18.0.7"))
+		h.pass(time.Second)
+		testutil.Equal(t, h.projectNames("172.18.0.7", names), "db cache") // although it has never met db
 		h.eng.Stop(first)
 		h.eng.Remove(first)
 		h.eng.Run(composed("blog", "app", "blog_default="+app))
@@ -108,5 +111,31 @@ func TestProjects_ListOnlyContainersThatAskDocker(t *testing.T) {
 		testutil.Equal(t, strings.Join(blog.Names, " "), "app blog-app-1 blog-db-1 blog-legacy-1 blog-probe-1 db legacy probe")
 		testutil.Equal(t, len(blog.Running), 1)
 		testutil.Equal(t, blog.Running[0].Name, "blog-app-1")
+	})
+}
+
+func TestProjectNames_StayWhenAContainerLosesThem(t *testing.T) {
+	bubble(t, nil, nil, func(t *testing.T, h *harness) {
+		h.eng.Run(composed("blog", "app", "blog_default=172.18.0.2"))
+		db := h.eng.Run(composed("blog", "db", "blog_default=172.18.0.3"))
+		h.pass(time.Second)
+		h.eng.Rename(db, "old")
+		h.pass(time.Second)
+		testutil.Equal(t, h.projectNames("172.18.0.2", "blog-db-1 old"), "blog-db-1 old")
+	})
+}
+
+func TestProjectOf_DockerAnswersOnlyRunningNeighbours(t *testing.T) {
+	bubble(t, func(e *enginetest.Engine) {
+		e.Run(composed("blog", "app", "blog_default=172.18.0.2"))
+		e.Run(composed("blog", "near", "blog_default=172.18.0.3"))
+		e.Stop(e.Run(composed("blog", "stopped", "blog_default=172.18.0.4")))
+		e.Run(composed("blog", "far", "blog_back=172.19.0.2"))
+	}, nil, func(t *testing.T, h *harness) {
+		h.pass(time.Minute)
+		for name, want := range map[string]bool{"near": true, "stopped": false, "far": false} {
+			project, byDocker := h.reg.ProjectOf(netip.MustParseAddr("172.18.0.2"), name)
+			testutil.Equal(t, []any{name, project, byDocker}, []any{name, "blog", want})
+		}
 	})
 }
