@@ -100,9 +100,11 @@ func (j *Judge) verdict() {
 	for _, c := range j.all {
 		for route, sent := range j.series(c) {
 			all = append(all, sent...)
-			unexpected := func(r request) bool { return r.Failed() && !c.racesFallback(r) && j.stepOf(r).clean }
+			unexpected := func(r request) bool { // the next step's fault may hit a request that is under way
+				return r.Failed() && !c.racesFallback(r) && j.stepAt(r.At).clean && j.stepAt(r.Ended).clean
+			}
 			if i := slices.IndexFunc(sent, unexpected); i >= 0 {
-				j.T.Errorf("%s: %s: %s", c.Name, j.stepOf(sent[i]).name, describe(sent[i]))
+				j.T.Errorf("%s: %s: %s", c.Name, j.stepAt(sent[i].At).name, describe(sent[i]))
 			}
 			var explained []time.Time
 			for _, e := range j.explained {
@@ -124,9 +126,9 @@ func (j *Judge) verdict() {
 	j.T.Log("\n" + j.table(all))
 }
 
-// stepOf returns the step in which a request began.
-func (j *Judge) stepOf(r request) *step {
-	later := slices.IndexFunc(j.steps, func(s step) bool { return s.began.After(r.At) })
+// stepAt returns the step that was under way at a time.
+func (j *Judge) stepAt(t time.Time) *step {
+	later := slices.IndexFunc(j.steps, func(s step) bool { return s.began.After(t) })
 	if later < 0 {
 		later = len(j.steps)
 	}
@@ -140,7 +142,7 @@ func (j *Judge) table(all []request) string {
 	for i := range j.steps {
 		sent, failed, misdirected, example := 0, 0, 0, ""
 		for _, r := range all {
-			if j.stepOf(r) != &j.steps[i] {
+			if j.stepAt(r.At) != &j.steps[i] {
 				continue
 			}
 			sent++

@@ -41,6 +41,7 @@ func main() {
 		log.Fatal(err)
 	}
 	for ; ; time.Sleep(pause) {
+		began := time.Now() // before the names are read, so that no request counts for a later step than its name
 		var calls []call.Call
 		if text, err := os.ReadFile(base + ".calls"); err == nil {
 			if err := json.Unmarshal(text, &calls); err != nil {
@@ -52,6 +53,7 @@ func main() {
 			for _, via := range c.Resolvers() {
 				round.Go(func() {
 					for _, r := range send(dir, c, via) {
+						r.At, r.Ended = began, time.Now()
 						line, _ := json.Marshal(r) // strings and a time cannot fail
 						if _, err := out.Write(append(line, '\n')); err != nil {
 							log.Fatal(err)
@@ -66,13 +68,12 @@ func main() {
 
 // send makes a request to every address of a name, so that no wrong one hides behind the order of the records.
 func send(dir string, c call.Call, via string) (sent []call.Request) {
-	began := time.Now()
 	addresses, err := resolve(dir, c, via)
 	if err != nil {
-		return []call.Request{{Call: c, Via: via, At: began, Error: "lookup: " + err.Error(), Nameservers: nameservers()}}
+		return []call.Request{{Call: c, Via: via, Error: "lookup: " + err.Error(), Nameservers: nameservers()}}
 	}
 	for _, address := range addresses {
-		r := call.Request{Call: c, Via: via, At: began, Address: address}
+		r := call.Request{Call: c, Via: via, Address: address}
 		if r.Identity, err = get(address); err != nil {
 			r.Error = err.Error()
 		}

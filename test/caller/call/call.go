@@ -40,6 +40,7 @@ type Request struct {
 	Call
 	Via      string // the resolver
 	At       time.Time
+	Ended    time.Time
 	Address  string
 	Identity string // of the container that responded
 	Error    string
