@@ -4,10 +4,12 @@ package hosts
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"berth/internal/lab"
+	"berth/internal/testutil"
 )
 
 // project writes the Compose file of a project, and returns the command that manages it.
@@ -32,7 +34,9 @@ func TestRequests(t *testing.T) {
 	shop := project(h2, "shop", `services:
   db: {`+responds("shop-db")+`, ports: ["8080:8080"], labels: {SERVICE_8080_NAME: db}}
   pay: {`+responds("shop-pay", "-drain", "1h")+`, ports: ["8081:8080"], labels: {SERVICE_8080_NAME: pay}}
-  api: {`+responds("shop-api", "-abrupt")+`, ports: ["8080"], scale: 3, labels: {SERVICE_8080_NAME: api}}`)
+  api:
+    {`+responds("shop-api", "-abrupt", "-delay", "1s")+`, ports: ["8080"], scale: 3,
+    labels: {SERVICE_8080_NAME: api, SERVICE_CHECK_HTTP: /, SERVICE_CHECK_INTERVAL: 1s, SERVICE_CHECK_TIMEOUT: 10s}}`)
 	h2.Sh(shop + "up -d; berth wait -count 3 api")
 	h1.Sh("berth wait db.service.consul; berth wait pay.service.consul; berth wait -count 3 api.service.consul")
 	j.Send(j.Clients,
@@ -63,10 +67,20 @@ func redeploys(j *lab.Judge, h *lab.Host, shop string) {
 	lab.Must(j.T, "cp", "compose/redeploy.sh", j.Shared)
 	j.Send(j.Clients, lab.Call{Name: "api.service.consul", Want: "shop-api"})
 	j.Arrive(j.Clients)
-	old := h.Sh(shop + "ps -q api")
-	h.Sh("cd shop; /shared/redeploy.sh api")
-	h.Sh("[ $(" + shop + "ps -q api | grep -vcF '" + old + "') = 3 ]")
-	j.Arrive(j.Clients)
+	replaces := func(script string) {
+		old := h.Sh(shop + "ps -aq api")
+		h.Sh("cd shop; " + script)
+		now := strings.Fields(h.Sh(shop + "ps -aq api"))
+		if len(now) != 3 || slices.ContainsFunc(now, func(id string) bool { return strings.Contains(old, id) }) {
+			j.T.Fatalf("want three new containers, got %v after %s", now, old)
+		}
+		j.Arrive(j.Clients)
+	}
+	replaces("/shared/redeploy.sh api")
+
+	j.CleanStep("redeploy.sh, interrupted")
+	replaces(interrupted("api", "berth drain | grep redeploy"))
+	refusedRedeploys(j, h)
 
 	j.CleanStep("the only instance stops slowly")
 	j.Send(j.Clients, lab.Call{Name: "pay.service.consul", Port: 8081, Want: "shop-pay"})
@@ -82,6 +96,32 @@ func redeploys(j *lab.Judge, h *lab.Host, shop string) {
 	}
 	j.Send(j.Clients)
 	h.Sh(shop + "up -d --no-deps --force-recreate -t 0 pay; berth wait pay")
+}
+
+// interrupted is a script that presses Ctrl-C in redeploy.sh as soon as a condition holds. timeout passes the signal on
+// to the whole process group, as a terminal does.
+func interrupted(service, condition string) string {
+	return "timeout 120 /shared/redeploy.sh " + service + " & until " + condition + "; do kill -0 $!; sleep 0.1; done; " +
+		"kill -INT $!; wait $! || true"
+}
+
+// refusedRedeploys must leave the old containers as they were.
+func refusedRedeploys(j *lab.Judge, h *lab.Host) {
+	write := func(flags ...string) string {
+		return project(h, "jobs", `services:
+  fixed: {`+responds("fixed", "-abrupt")+`, ports: ["8080"], labels: {SERVICE_8080_NAME: fixed, SERVICE_8080_ID: one}}
+  slow:
+    {`+responds("slow", flags...)+`, ports: ["8080"],
+    labels: {SERVICE_8080_NAME: slow, SERVICE_CHECK_HTTP: /, SERVICE_CHECK_INTERVAL: 1s}}`)
+	}
+	jobs := write("-abrupt")
+	h.Sh(jobs + "up -d; berth wait fixed; berth wait slow")
+	old := h.Sh(jobs + "ps -aq")
+	h.Sh("cd jobs; /shared/redeploy.sh fixed 2>&1 | grep 'cannot share SERVICE_8080_ID=one'")
+	write("-abrupt", "-delay", "1h")
+	h.Sh("cd jobs; " + interrupted("slow 0", "berth instances slow | grep jobs-slow-2"))
+	testutil.Equal(j.T, h.Sh(jobs+"ps -aq"), old)
+	h.Sh("berth wait slow; " + jobs + "down")
 }
 
 // ownNames runs a project with a db of its own, beside the registered db of another application.
