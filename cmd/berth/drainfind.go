@@ -32,7 +32,7 @@ func (c *drainCommand) find(e *env, name string) ([]*berth.HealthEntry, error) {
 		service := strings.EqualFold(x.Service.Name, name) || servicename.Matches(x.Service, name)
 		return []bool{service, strings.HasPrefix(x.Service.ID, x.Node.Name+":"+name+":"), x.Service.ID == name}
 	})
-	if len(found) == 0 && strings.Trim(name, "0123456789abcdef") == "" {
+	if len(found) == 0 && c.meansID(e, name) {
 		id := name[:min(12, len(name))] // the catalog has no more of it
 		if all, err = c.read(e, `ServiceMeta["`+berth.MetaContainer+`"] matches `+quoted("^"+id)); err != nil {
 			return nil, err
@@ -52,6 +52,19 @@ func (c *drainCommand) find(e *env, name string) ([]*berth.HealthEntry, error) {
 		text += fmt.Sprintf("\n  -type %-9s  %s", m.kind, places(m.instances))
 	}
 	return nil, fmt.Errorf("%s", text)
+}
+
+// meansID reports whether name is to be taken as the prefix of a container's ID. A name wins even if it has nothing to
+// drain, as when its instances are on other hosts than -node, or its container is not registered.
+func (c *drainCommand) meansID(e *env, name string) bool {
+	if !mayBeID(name) {
+		return false
+	}
+	if len(name) >= unmistakableID || c.kind == "container" {
+		return true
+	}
+	s := subject{name: name}
+	return len(c.services[name]) == 0 && len(s.claimants(e)) == 0
 }
 
 func (c *drainCommand) onHost() string {

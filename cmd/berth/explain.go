@@ -100,7 +100,11 @@ func (c *explainCommand) containers(e *env, container string) (found []located, 
 			warnings.add(h.Warning, h.Node)
 		}
 		for _, r := range h.Containers {
-			found = append(found, located{r, h.Node})
+			x := located{r, h.Node}
+			onlyByID := strings.HasPrefix(r.Container, container) && !strings.HasPrefix(x.name(), container)
+			if !onlyByID || mayBeID(container) {
+				found = append(found, x)
+			}
 		}
 	}
 	for _, n := range warnings {

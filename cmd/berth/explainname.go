@@ -32,14 +32,24 @@ func (c *explainCommand) explainName(e *env, arg string) int {
 	m := &nameMatch{catalogLook: newCatalogLook(e, &s)}
 	// A container's own name may contain ".service.".
 	found, _, containersErr := c.containers(e, arg)
-	m.containers = found
+	for _, r := range found {
+		if r.name() == arg || s.claimedBy(r.ContainerReport) {
+			m.containers = append(m.containers, r)
+		}
+	}
 	e.agent.Warn = nil // each further request would repeat the warnings
 	// Without agent:read the domain is not checked, but a token for the service is enough for the rest.
 	if err := m.readAgent(); errors.Is(err, errOtherDomain) && len(found) == 0 {
 		return e.errorf("Error: %v", err)
 	}
 	m.resolve()
-	if len(m.containers)+len(m.explained) == 0 {
+	if m.empty() { // only now is it a prefix
+		m.containers = found
+		if len(found) == 1 {
+			m.addServicesOf(found[0])
+		}
+	}
+	if m.empty() {
 		return m.explainNothing(containersErr)
 	}
 	for _, err := range []error{containersErr, m.err} {
@@ -67,22 +77,15 @@ func (c *explainCommand) explainName(e *env, arg string) int {
 
 // resolve adds the services that the name means, and the containers that do not have it as their own name.
 func (m *nameMatch) resolve() {
-	isService := m.addService(m.name)
+	m.addService(m.name)
 	exact := slices.DeleteFunc(slices.Clone(m.containers), func(r located) bool {
 		return r.name() != m.name && !isIDOf(m.name, r.Container)
 	})
 	if len(exact) == 0 && !m.serviceOnly {
 		exact = m.addCompose()
 	}
-	if len(exact) == 0 && len(m.containers) == 1 && !isService { // by a prefix
-		exact = m.containers
-	}
 	for _, r := range exact {
-		for _, p := range r.Ports {
-			if p.Service != "" && p.Reason == "" && len(m.explained) <= maxExplained {
-				m.addService(p.Service)
-			}
-		}
+		m.addServicesOf(r)
 	}
 	if len(m.explained) > 0 {
 		return
@@ -96,6 +99,16 @@ func (m *nameMatch) resolve() {
 		quiet := *m.e
 		quiet.stderr = io.Discard // it has warned of the same hosts before
 		m.addContainers(m.claimants(&quiet))
+	}
+}
+
+func (m *nameMatch) empty() bool { return len(m.containers)+len(m.explained) == 0 }
+
+func (m *nameMatch) addServicesOf(r located) {
+	for _, p := range r.Ports {
+		if p.Service != "" && p.Reason == "" && len(m.explained) <= maxExplained {
+			m.addService(p.Service)
+		}
 	}
 }
 

@@ -316,17 +316,20 @@ func (s *subject) claimants(outer *env) (found []located) {
 	e.ctx, cancel = context.WithTimeout(e.ctx, lookLimit)
 	defer cancel()
 	hosts, _ := new(explainCommand).ask(&e, "") // without them the caller says that nothing has the name
-	isName := func(service string) bool { return strings.EqualFold(service, s.name) }
 	for _, h := range hosts {
 		for _, r := range h.Containers {
-			named := slices.ContainsFunc(r.Ports, func(p berth.PortReport) bool { return isName(p.Service) }) ||
-				slices.ContainsFunc(r.Named, isName)
-			if named || len(reportedContainers([]berth.ContainerReport{r}, s.name)) > 0 {
+			if s.claimedBy(r) {
 				found = append(found, located{r, h.Node})
 			}
 		}
 	}
 	return found
+}
+
+func (s *subject) claimedBy(r berth.ContainerReport) bool {
+	isName := func(service string) bool { return strings.EqualFold(service, s.name) }
+	return slices.ContainsFunc(r.Ports, func(p berth.PortReport) bool { return isName(p.Service) }) ||
+		slices.ContainsFunc(r.Named, isName) || len(reportedContainers([]berth.ContainerReport{r}, s.name)) > 0
 }
 
 // unregistered explains a name that the catalog does not have, by the containers of all hosts.

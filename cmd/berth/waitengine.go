@@ -56,9 +56,6 @@ func (w *waitEngine) close() {
 	}
 }
 
-// isIDOf reports whether name abbreviates a container's ID. A short word such as "db" does not.
-func isIDOf(name, id string) bool { return len(name) >= 8 && strings.HasPrefix(id, name) }
-
 // find returns the container with a name or ID, or else those of a Compose service, which may be
 // written SERVICE.PROJECT.
 func (w *waitEngine) find(ctx context.Context, name string) ([]localContainer, error) {
