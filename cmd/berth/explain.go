@@ -18,7 +18,8 @@ var explainSpecs = []spec{{
 		"registered, with what to do. For a container's name, ID or Compose service, shows its details. For a\n" +
 		"service, or a container's services, shows the instances, what DNS gives to this host and its\n" +
 		"containers, and a URL that works or why none can. It tries a TCP connection to each instance, and\n" +
-		"sends no data. NAME.service.consul means the service alone.",
+		"sends no data. NAME.service.consul means the service alone. It also takes the DNS names of\n" +
+		"containers, Compose projects and SERVICE_HOSTS.",
 	make: func() action { return new(explainCommand) },
 }}
 

@@ -22,6 +22,7 @@ type nameMatch struct {
 	*catalogLook
 	containers []located
 	explained  []string // the services
+	subset     bool     // the name may lead to only some of their instances
 	hidden     bool     // ACLs may hide a service of this name
 	err        error    // the first that may have left something out
 }
@@ -39,19 +40,32 @@ func (c *explainCommand) explainName(e *env, arg string) int {
 	}
 	e.agent.Warn = nil // each further request would repeat the warnings
 	// Without agent:read the domain is not checked, but a token for the service is enough for the rest.
-	if err := m.readAgent(); errors.Is(err, errOtherDomain) && len(found) == 0 {
-		return e.errorf("Error: %v", err)
+	domainErr := m.readAgent()
+	otherDomain := errors.Is(domainErr, errOtherDomain)
+	if !otherDomain {
+		m.resolve()
 	}
-	m.resolve()
+	if m.empty() && (otherDomain || strings.Contains(m.name, ".")) {
+		m.resolveDNSName(arg)
+	}
 	if m.empty() { // only now is it a prefix
 		m.containers = found
 		if len(found) == 1 {
 			m.addServicesOf(found[0])
 		}
 	}
-	if m.empty() {
-		return m.explainNothing(containersErr)
+	if m.empty() && otherDomain {
+		return e.errorf("Error: %v; if the name is right, %s", domainErr, seeResolve(arg))
 	}
+	if m.empty() {
+		return m.explainNothing(arg, containersErr)
+	}
+	m.print(arg, containersErr)
+	return 0
+}
+
+func (m *nameMatch) print(arg string, containersErr error) {
+	e := m.e
 	for _, err := range []error{containersErr, m.err} {
 		if err != nil && !client.HasStatus(err, http.StatusNotFound) {
 			e.errorf("Warning: the name may mean more than this: %v", plain.Line(err.Error()))
@@ -65,6 +79,10 @@ func (c *explainCommand) explainName(e *env, arg string) int {
 	if len(m.explained) == 0 && m.hidden {
 		e.errorf("Warning: %s", textHidden)
 	}
+	if m.subset {
+		section()
+		e.field("Note", arg+" may lead to only some of these instances: "+seeResolve(arg)+".")
+	}
 	for _, service := range m.explained[:min(len(m.explained), maxExplained)] {
 		section()
 		m.explainService(service)
@@ -72,7 +90,6 @@ func (c *explainCommand) explainName(e *env, arg string) int {
 	if more := len(m.explained) - maxExplained; more > 0 {
 		e.errorf("Warning: %d more services are not shown; name one of them", more)
 	}
-	return 0
 }
 
 // resolve adds the services that the name means, and the containers that do not have it as their own name.
@@ -165,7 +182,7 @@ func (m *nameMatch) note(err error) {
 const textHidden = "ACLs may hide a service of this name: that takes service:read on it, and node:read on its hosts"
 
 // explainNothing says that nothing has the name, or why that is not known.
-func (m *nameMatch) explainNothing(containersErr error) int {
+func (m *nameMatch) explainNothing(arg string, containersErr error) int {
 	for _, err := range []error{containersErr, m.err} {
 		if err != nil && !client.HasStatus(err, http.StatusNotFound) && !m.hidden {
 			return m.e.explainFailed(err)
@@ -174,6 +191,10 @@ func (m *nameMatch) explainNothing(containersErr error) int {
 	text := fmt.Sprintf("No container %q, and no service: no host that answers knows this name or ID", m.name)
 	if m.serviceOnly {
 		text = fmt.Sprintf("No service %q: it has no instance, and no container asks for this name", m.name)
+	}
+	if strings.Contains(m.name, ".") {
+		text = fmt.Sprintf("Cannot trace %q to a service or a container. This command does not take other forms of "+
+			"DNS names, such as those of tags, wildcards, nodes and prepared queries: %s", arg, seeResolve(arg))
 	}
 	if meant := m.closestName(); meant != "" {
 		text += fmt.Sprintf("; did you mean %q?", meant)
