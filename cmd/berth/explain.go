@@ -52,7 +52,11 @@ func (c *explainCommand) run(e *env, args []string) int {
 	if container != "" && c.node == "" {
 		return c.explainName(e, container)
 	}
+	filtered := e.holdFilterWarning()
 	found, allAnswered, err := c.containers(e, container)
+	if *filtered && !c.readsWholeNode(e) {
+		e.errorf("Warning: %s", client.WarningFiltered)
+	}
 	switch {
 	case err != nil:
 		return e.explainFailed(err)
@@ -76,6 +80,17 @@ func (c *explainCommand) run(e *env, args []string) int {
 		e.explainOne(r)
 	}
 	return 0
+}
+
+// readsWholeNode reports whether -node is the agent's own host, and ACLs hide none of its containers.
+func (c *explainCommand) readsWholeNode(e *env) bool {
+	agent := newCatalogLook(e, new(subject))
+	if c.node == "" || agent.readAgent() != nil || !strings.EqualFold(c.node, agent.node) {
+		return false
+	}
+	e.agent.Warn = nil // the request would repeat the warnings
+	filtered := e.holdFilterWarning()
+	return e.agent.Get(e.ctx, "/v1/agent/explain", nil, new([]berth.ContainerReport)) == nil && !*filtered
 }
 
 func (e *env) explainFailed(err error) int {

@@ -58,7 +58,7 @@ func (m *nameMatch) addHolders(entry string) {
 	m.note(m.e.agent.Get(m.e.ctx, "/v1/catalog/services", q, &services))
 	for _, service := range slices.Sorted(maps.Keys(services)) {
 		m.addService(service)
-		m.subset = true
+		m.subset, m.complete = true, true
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"berth"
 	"berth/internal/client"
 	"berth/internal/plain"
+	"berth/internal/servicename"
 )
 
 // maxExplained bounds the services of one name: each port of a container can be one.
@@ -23,6 +24,7 @@ type nameMatch struct {
 	containers []located
 	explained  []string // the services
 	subset     bool     // the name may lead to only some of their instances
+	complete   bool     // the name is explained without the containers of further hosts
 	hidden     bool     // ACLs may hide a service of this name
 	err        error    // the first that may have left something out
 }
@@ -31,6 +33,7 @@ type nameMatch struct {
 func (c *explainCommand) explainName(e *env, arg string) int {
 	s := parseSubject(arg)
 	m := &nameMatch{catalogLook: newCatalogLook(e, &s)}
+	filtered := e.holdFilterWarning()
 	// A container's own name may contain ".service.".
 	found, _, containersErr := c.containers(e, arg)
 	for _, r := range found {
@@ -53,6 +56,9 @@ func (c *explainCommand) explainName(e *env, arg string) int {
 		if len(found) == 1 {
 			m.addServicesOf(found[0])
 		}
+	}
+	if *filtered && !m.complete {
+		e.errorf("Warning: %s", client.WarningFiltered)
 	}
 	if m.empty() && otherDomain {
 		return e.errorf("Error: %v; if the name is right, %s", domainErr, seeResolve(arg))
@@ -94,13 +100,14 @@ func (m *nameMatch) print(arg string, containersErr error) {
 
 // resolve adds the services that the name means, and the containers that do not have it as their own name.
 func (m *nameMatch) resolve() {
-	m.addService(m.name)
+	isService := m.addService(m.name)
 	exact := slices.DeleteFunc(slices.Clone(m.containers), func(r located) bool {
 		return r.name() != m.name && !isIDOf(m.name, r.Container)
 	})
 	if len(exact) == 0 && !m.serviceOnly {
 		exact = m.addCompose()
 	}
+	m.complete = isService || len(exact) > 0
 	for _, r := range exact {
 		m.addServicesOf(r)
 	}
@@ -111,6 +118,7 @@ func (m *nameMatch) resolve() {
 	m.note(err)
 	for _, x := range entries {
 		m.addService(x.Service.Name)
+		m.complete = m.complete || servicename.Matches(x.Service, m.name)
 	}
 	if len(m.explained) == 0 {
 		quiet := *m.e
