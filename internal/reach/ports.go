@@ -22,18 +22,27 @@ func (s *service) choosePort(v *view, c *Client) {
 	for _, t := range v.a {
 		byPort[t.Port] = append(byPort[t.Port], t)
 	}
+	commonFirst := func(a, b int) int { return cmp.Or(len(byPort[b])-len(byPort[a]), a-b) }
 	fixed := distinct(where(v.a, func(t target) bool { return !t.NoPort }), port)
-	slices.SortFunc(fixed, func(a, b int) int { return cmp.Or(len(byPort[b])-len(byPort[a]), a-b) })
+	slices.SortFunc(fixed, commonFirst)
 	addresses := len(distinct(v.a, address))
-	i := slices.IndexFunc(fixed, func(p int) bool { return len(distinct(byPort[p], address)) == addresses })
+	everywhere := func(p int) bool { return len(distinct(byPort[p], address)) == addresses }
+	i := slices.IndexFunc(fixed, everywhere)
 	switch {
 	case i >= 0 && fixed[i] == 0:
 		c.URL = s.Name
 		c.Warnings = append(c.Warnings, "The service is registered without a port, so the caller must know it.")
 	case i >= 0:
 		c.Port, c.URL = fixed[i], URL(s.scheme, hostPort(s.Name, fixed[i]))
-		c.Warnings = append(c.Warnings, s.imbalance(v, byPort[c.Port])...)
+		if warning := s.imbalance(v, byPort[c.Port]); warning != "" {
+			c.Warnings = append(c.Warnings, warning+" "+useSRV)
+		}
 	case len(fixed) == 0:
+		// The catalog does not tell random ports from a range, whose first port a user is likely to call.
+		likely := slices.MinFunc(distinct(v.a, port), commonFirst)
+		if warning := s.imbalance(v, byPort[likely]); warning != "" && everywhere(likely) {
+			c.Warnings = append(c.Warnings, warning)
+		}
 		guesses := []int{listenPort(v.a[0].entry.Service)}
 		if s.scheme == "http" && guesses[0] != 80 {
 			guesses = append(guesses, 80) // a URL without a port
@@ -49,18 +58,18 @@ func (s *service) choosePort(v *view, c *Client) {
 
 // imbalance warns if the chosen port reaches only some replicas, as with -p 8080-8082:8080. The others keep their
 // host's address in DNS when the one with the port stops.
-func (s *service) imbalance(v *view, reached []target) []string {
+func (s *service) imbalance(v *view, reached []target) string {
 	some, all := len(distinct(reached, replica)), len(distinct(v.a, replica))
 	url := hostPort(s.Name, reached[0].Port)
 	switch {
 	case some == all:
-		return nil
+		return ""
 	case some == 1:
-		return []string{fmt.Sprintf("%s sends all requests to %s, one of %d instances, and its stop is an outage. %s",
-			url, s.names(entries(reached)), all, useSRV)}
+		return fmt.Sprintf("%s sends all requests to %s, one of %d instances, and its stop is an outage.",
+			url, s.names(entries(reached)), all)
 	}
-	return []string{fmt.Sprintf("%s reaches only %d of %d instances. When one of them stops, the others on its host "+
-		"keep the address in DNS, and requests to it are refused. %s", url, some, all, useSRV)}
+	return fmt.Sprintf("%s reaches only %d of %d instances. When one of them stops, the others on its host "+
+		"keep the address in DNS, and requests to it are refused.", url, some, all)
 }
 
 // replica identifies the container of an instance: its ports are no replicas of each other.

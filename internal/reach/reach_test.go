@@ -113,6 +113,7 @@ var adviceCases = map[string]struct {
 		input(published(2, 1, 32768), published(2, 2, 32769), published(2, 3, 32770)),
 		[]want{{all, "10.0.0.2", "10.0.0.2:32768 10.0.0.2:32769 10.0.0.2:32770", "", []string{
 			"host ports 32768, 32769 and 32770, and an A record has no port. Use SRV records or a proxy",
+			":32768 sends all requests to web-1 on h2",
 			"On h2 (10.0.0.2), web.service.consul:8080 is refused", "web.service.consul:80 is refused",
 		}}},
 	},
@@ -122,7 +123,8 @@ var adviceCases = map[string]struct {
 			{neighbors + "web-1 and web-2", "172.18.0.1 172.18.0.2", "172.18.0.1:8080 172.18.0.2:8080 10.0.0.2:32768",
 				url, []string{"Only SRV records lead to web-3 on h2"}},
 			{rest, "10.0.0.1 10.0.0.2", "10.0.0.1:32768 10.0.0.1:32769 10.0.0.2:32768", "",
-				[]string{"Docker chose", "h1 (10.0.0.1) and h2 (10.0.0.2), web.service.consul:8080 is", ":80 is"}},
+				[]string{"Docker chose", ":32768 reaches only 2 of 3",
+					"h1 (10.0.0.1) and h2 (10.0.0.2), web.service.consul:8080 is", ":80 is"}},
 		},
 	},
 	"a random port beside another service on 80": {
@@ -134,6 +136,13 @@ var adviceCases = map[string]struct {
 		input(published(2, 1, 8081), published(2, 2, 8080), published(2, 3, 8082)),
 		[]want{{all, "10.0.0.2", "10.0.0.2:8081 10.0.0.2:8080 10.0.0.2:8082", url,
 			[]string{"sends all requests to web-2 on h2, one of 3 instances, and its stop is an outage"}}},
+	},
+	"a range without the container's port": {
+		input(published(2, 1, 8100), published(2, 2, 8101)),
+		[]want{{all, "10.0.0.2", "10.0.0.2:8100 10.0.0.2:8101", "", []string{
+			"ports 8100 and 8101", ":8100 sends all requests to web-1 on h2, one of 2 instances, and its stop is an",
+			":8080 is refused", ":80 is refused",
+		}}},
 	},
 	"a range on two hosts": {
 		input(published(2, 1, 8080), published(2, 2, 8081), published(3, 3, 8080)),
