@@ -126,9 +126,8 @@ func (s *service) clients(host *view) []Client {
 func (s *service) localNetworks() map[string][]*berth.HealthEntry {
 	out := map[string][]*berth.HealthEntry{}
 	for _, e := range s.healthy {
-		overlay, inOverlay := e.Service.TaggedAddresses[berth.OverlayTag]
-		for id, own := range networks(e.Service) {
-			if e.Node.Name == s.Node || inOverlay && own.Address == overlay.Address {
+		for id := range networks(e.Service) {
+			if e.Node.Name == s.Node || isOverlay(e.Service, id) {
 				out[id] = append(out[id], e)
 			}
 		}

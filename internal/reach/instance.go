@@ -72,6 +72,10 @@ func (s *service) route(t target) Route {
 		r.Avoid = "a loopback address leads to this host, not to " + node
 	case t.Port == 0:
 		r.Avoid = "it is registered without a port"
+	case t.viaMesh():
+		r.Refused = "Swarm's routing mesh does not forward this port, as on a kernel without IPVS, or no task " +
+			"listens behind it; publish the port with mode=host to bypass the mesh"
+		r.Silent += ", or Swarm's routing mesh does not reach the task (it needs 4789/udp between the nodes)"
 	case t.ownAddress() && node == s.Node:
 		r.Silent = "a host cannot reach its own macvlan or ipvlan containers, nor those of a rootless engine; " +
 			"call it from another host, or publish the port on a bridge network"

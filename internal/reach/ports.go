@@ -23,7 +23,7 @@ func (s *service) choosePort(v *view, c *Client) {
 		byPort[t.Port] = append(byPort[t.Port], t)
 	}
 	commonFirst := func(a, b int) int { return cmp.Or(len(byPort[b])-len(byPort[a]), a-b) }
-	fixed := distinct(where(v.a, func(t target) bool { return !t.NoPort }), port)
+	fixed := distinct(where(v.a, func(t target) bool { return !t.NoPort || t.viaMesh() }), port)
 	slices.SortFunc(fixed, commonFirst)
 	addresses := len(distinct(v.a, address))
 	everywhere := func(p int) bool { return len(distinct(byPort[p], address)) == addresses }

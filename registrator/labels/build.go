@@ -235,6 +235,7 @@ func (b *builder) addInstance(a *accepted, name serviceName, nth int, group bool
 	vars := b.variables(&s, a)
 	def.Tags, def.Meta, def.Weights = append(b.tags(a.port, vars), b.labels.of(a, nth, name.dns)...), b.meta(a.port, name), b.weights(a.port)
 	b.addInnerPort(def, a.port)
+	b.addSwarmMeta(def, a.port)
 	if yes, ok := b.keys.yesNo("enable_tag_override", b.keys.value(a.port, "enable_tag_override")); ok {
 		def.EnableTagOverride = yes
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"berth"
+	"berth/internal/reach"
 )
 
 // Task is what a node's engine tells about the service of a Swarm task.
@@ -182,6 +183,23 @@ func (b *builder) markOverlay(def *berth.ServiceDefinition, at Socket) {
 	tagged := map[string]berth.ServiceAddress{berth.NetworkTag(n.ID): own}
 	maps.Copy(tagged, def.TaggedAddresses)
 	tagged[berth.OverlayTag], def.TaggedAddresses = own, tagged
+}
+
+// addSwarmMeta tells `berth explain` on other hosts about the routing mesh and the container's overlays.
+func (b *builder) addSwarmMeta(def *berth.ServiceDefinition, p Port) {
+	if b.viaIngress(p) && len(def.Meta) < maxMetaPairs {
+		def.Meta[reach.MetaIngress] = "true"
+	}
+	var overlays []string
+	for _, n := range b.net.Networks {
+		tag := berth.NetworkTag(n.ID)
+		if _, given := def.TaggedAddresses[tag]; given && n.Overlay() {
+			overlays = append(overlays, tag)
+		}
+	}
+	if len(overlays) > 0 && len(def.Meta) < maxMetaPairs {
+		def.Meta[reach.MetaOverlays] = cut(strings.Join(overlays, " "), maxMetaValue)
+	}
 }
 
 // swarmEndpoint returns where checks reach port p of this very container, when its registered address is in an overlay
