@@ -9,6 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/plain"
+	"berth/internal/reach"
 )
 
 // overlap is a service with instances that DNS withholds on some hosts.
@@ -16,6 +17,7 @@ type overlap struct {
 	name    string
 	example string   // about the first such instance
 	owner   string   // its host
+	remedy  string   // for that instance
 	hosts   []string // that withhold; one more than a sentence names is enough
 }
 
@@ -45,6 +47,7 @@ func (f *Facts) overlaps() (list []Problem) {
 					o = &overlap{name: in.Name, owner: n.Node.Name, example: fmt.Sprintf(
 						"its instance on %s has the address %s, which on %s belongs to the Docker network %s (%s)",
 						n.Node.Name, way.Address, host, bridge.Name, bridge.Subnet)}
+					o.remedy = reach.Remedy(in, way, asker.Way(in, true))
 					found[key] = o
 				}
 				o.hosts = append(o.hosts, host)
@@ -64,8 +67,7 @@ func (o *overlap) problem() Problem {
 		Service: o.name, Nodes: sortedSet(append(o.hosts, o.owner)),
 		What: fmt.Sprintf("%s has addresses that only their own host can reach", o.name),
 		Why:  excerpt(o.example + ". DNS leaves such instances out on " + Names(hosts)),
-		Remedy: "Publish the port on the host's address (-p), and remove SERVICE_ADDRESS_MODE=internal. " +
-			"Or give each host's networks a range of their own, and route it. " +
+		Remedy: "To reach it, " + o.remedy + ". " +
 			fmt.Sprintf("`berth explain %s` shows what a host gets.", plain.Shell(o.name)),
 	}
 }

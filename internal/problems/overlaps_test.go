@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"berth"
+	"berth/internal/reach"
 	"berth/internal/testutil"
 )
 
@@ -30,5 +31,37 @@ func TestOverlaps_OneProblemForEachService(t *testing.T) {
 			n.Services[0].TaggedAddresses[berth.PublishedTag] = berth.ServiceAddress{Address: "10.0.0.1", Port: port}
 		}
 		testutil.Equal(t, len(Evaluate(f).Problems), want)
+	}
+}
+
+func TestOverlaps_DoctorAndExplainFitTheCase(t *testing.T) {
+	const own, gateway, mode = "172.17.0.2", "172.17.0.1", "SERVICE_ADDRESS_MODE=published"
+	for name, c := range map[string]struct{ address, published, want, not string }{
+		"internal":            {own, "", "publish the port (-p) and use " + mode, "without"},
+		"internal, published": {own, "10.0.0.1", mode + ", which registers the published port 8083", "(-p)"},
+		"on a bridge":         {gateway, "", "without the address " + gateway, "SERVICE_ADDRESS_MODE"},
+		"internal, on bridge": {own, gateway, "without the address " + gateway + " and use " + mode, "8083"},
+	} {
+		f := cluster()
+		subnet := netip.MustParsePrefix("172.17.0.0/16")
+		bridge := berth.Bridge{ID: "b", Subnet: subnet, Range: subnet, Gateway: netip.MustParseAddr(gateway)}
+		f.Reports["b"].Bridges = &berth.Bridges{Engine: "b", List: []berth.Bridge{bridge}}
+		in := f.Nodes[0].Services[0]
+		in.Node, in.Address, in.Port, in.Meta[berth.MetaEngine] = "a", c.address, 8080, "a"
+		in.TaggedAddresses = map[string]berth.ServiceAddress{berth.NetworkTag("a"): {Address: own, Port: 8080}}
+		if c.published != "" {
+			in.TaggedAddresses[berth.PublishedTag] = berth.ServiceAddress{Address: c.published, Port: 8083}
+		}
+		report := reach.Explain(reach.Input{
+			Node: "b", Entries: []*berth.HealthEntry{{Node: f.Nodes[0].Node, Service: in}},
+			Way: func(_ string, s *berth.ServiceInstance, portKnown bool) berth.Way {
+				return berth.Asker{Node: "b", Bridges: f.Reports["b"].Bridges}.Way(s, portKnown)
+			},
+		})
+		for _, text := range []string{f.overlaps()[0].Remedy, report.Clients[0].Why} {
+			if !strings.Contains(text, c.want) || strings.Contains(text, c.not) {
+				t.Errorf("%s: want %q and no %q in %q", name, c.want, c.not, text)
+			}
+		}
 	}
 }

@@ -8,14 +8,6 @@ import (
 	"berth"
 )
 
-const publish = "publish the port (-p) and use SERVICE_ADDRESS_MODE=published"
-
-// withheldRemedies completes "To reach it, ...".
-var withheldRemedies = map[berth.Withheld]string{
-	berth.WithheldOverlay:   "attach the client to the overlay network, or " + publish,
-	berth.WithheldAmbiguous: publish + ", or give the hosts distinct, routed ranges (Docker's default-address-pools)",
-}
-
 // advise returns what a view means for its clients, without Who.
 func (s *service) advise(v *view) Client {
 	var c Client
@@ -44,7 +36,7 @@ func (s *service) advise(v *view) Client {
 	case len(where(v.a, func(t target) bool { return !t.Blocked })) == 0:
 		c.Why = fmt.Sprintf("DNS returns the container's own address for %s, and Docker isolates its networks "+
 			"from each other. Attach the client to that network (docker network connect), or %s.",
-			s.names(entries(v.a)), publish)
+			s.names(entries(v.a)), s.remedy(v.a[0]))
 	default:
 		s.choosePort(v, &c)
 	}
@@ -60,17 +52,12 @@ func (s *service) missingInDNS() bool {
 
 // withheld returns the cause and the remedy for each reason for which A records omit an address.
 func (s *service) withheld(v *view) (texts []string) {
-	for _, reason := range distinct(v.healthy, func(t target) berth.Withheld { return t.Withheld }) {
-		if reason == "" {
-			continue
-		}
-		those := entries(where(v.healthy, func(t target) bool { return t.Withheld == reason }))
-		remedy, known := withheldRemedies[reason]
-		if !known {
-			remedy = publish
-		}
-		texts = append(texts, fmt.Sprintf("DNS withholds %s: the address %s. To reach it, %s.",
-			s.names(those), reason, remedy))
+	withheld := where(v.healthy, func(t target) bool { return t.Withheld != "" })
+	advice := func(t target) string { return fmt.Sprintf("the address %s. To reach it, %s.", t.Withheld, s.remedy(t)) }
+	cases, _ := first(distinct(withheld, advice), maxRecords)
+	for _, text := range cases {
+		those := entries(where(withheld, func(t target) bool { return advice(t) == text }))
+		texts = append(texts, "DNS withholds "+s.names(those)+": "+text)
 	}
 	return texts
 }

@@ -37,9 +37,11 @@ func hostPort(host string, port int) string {
 }
 
 // ownAddress reports whether the address is the container's rather than its host's.
-func (t target) ownAddress() bool {
-	for _, own := range networks(t.entry.Service) {
-		if own.Address == t.Address {
+func (t target) ownAddress() bool { return isOwnAddress(t.entry.Service, t.Address) }
+
+func isOwnAddress(s *berth.ServiceInstance, address string) bool {
+	for _, own := range networks(s) {
+		if own.Address == address {
 			return true
 		}
 	}

@@ -81,7 +81,7 @@ func (s *service) route(t target) Route {
 			"call it from another host, or publish the port on a bridge network"
 	case t.ownAddress():
 		r.Silent = "this is a container's address in a Docker network of " + node + ", which is not routed to this " +
-			"host or which Docker's firewall protects; " + publish
+			"host or which Docker's firewall protects; " + s.remedy(t)
 	}
 	return r
 }
