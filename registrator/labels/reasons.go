@@ -2,6 +2,7 @@ package labels
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -129,7 +130,13 @@ func Advise(r *berth.ContainerReport) {
 	}
 }
 
+// taskSuffix follows the service in the name of a Swarm task's container: its slot or node, and its ID.
+var taskSuffix = regexp.MustCompile(`\.[0-9a-z]+\.[0-9a-z]{25}$`)
+
 func advice(reason, name, port string) berth.Advice {
+	if reason == reasonExplicit { // all tasks get the same label
+		name = taskSuffix.ReplaceAllString(name, "")
+	}
 	a := advices[reason]
 	port = strings.TrimSuffix(port, "/tcp")
 	if port == "" || port == "0" {

@@ -63,3 +63,13 @@ func TestReason_HostNetwork(t *testing.T) {
 		}
 	}
 }
+
+func TestAdvise_NamesTheServiceOfATask(t *testing.T) {
+	const id = ".u0a35w4aqnzsj7s1gzk75lc3z"
+	for name, want := range map[string]string{"st_dl.1" + id: "st_dl", "all" + id + id: "all", "a.1.b": "a.1.b"} {
+		r := berth.ContainerReport{Name: name, Reason: reasonExplicit}
+		if Advise(&r); r.Try != "SERVICE_NAME="+want {
+			t.Errorf("%s: got %q", name, r.Try)
+		}
+	}
+}
