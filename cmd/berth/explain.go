@@ -18,7 +18,8 @@ var explainSpecs = []spec{{
 		"registered, with what to do. For a container's name, ID or Compose service, shows its details. For a\n" +
 		"service, or a container's services, shows the instances, what DNS gives to this host and its\n" +
 		"containers, and a URL that works or why none can. It tries a TCP connection to each instance, and\n" +
-		"sends no data. NAME.service.consul means the service alone.",
+		"sends no data. NAME.service.consul means the service alone. It also takes the DNS names of\n" +
+		"containers, Compose projects and SERVICE_HOSTS.",
 	make: func() action { return new(explainCommand) },
 }}
 
@@ -51,7 +52,11 @@ func (c *explainCommand) run(e *env, args []string) int {
 	if container != "" && c.node == "" {
 		return c.explainName(e, container)
 	}
+	filtered := e.holdFilterWarning()
 	found, allAnswered, err := c.containers(e, container)
+	if *filtered && !c.readsWholeNode(e) {
+		e.errorf("Warning: %s", client.WarningFiltered)
+	}
 	switch {
 	case err != nil:
 		return e.explainFailed(err)
@@ -77,6 +82,17 @@ func (c *explainCommand) run(e *env, args []string) int {
 	return 0
 }
 
+// readsWholeNode reports whether -node is the agent's own host, and ACLs hide none of its containers.
+func (c *explainCommand) readsWholeNode(e *env) bool {
+	agent := newCatalogLook(e, new(subject))
+	if c.node == "" || agent.readAgent() != nil || !strings.EqualFold(c.node, agent.node) {
+		return false
+	}
+	e.agent.Warn = nil // the request would repeat the warnings
+	filtered := e.holdFilterWarning()
+	return e.agent.Get(e.ctx, "/v1/agent/explain", nil, new([]berth.ContainerReport)) == nil && !*filtered
+}
+
 func (e *env) explainFailed(err error) int {
 	var refused *client.StatusError
 	if errors.As(err, &refused) && refused.Code == http.StatusNotFound && refused.Text != "" {
@@ -100,7 +116,11 @@ func (c *explainCommand) containers(e *env, container string) (found []located, 
 			warnings.add(h.Warning, h.Node)
 		}
 		for _, r := range h.Containers {
-			found = append(found, located{r, h.Node})
+			x := located{r, h.Node}
+			onlyByID := strings.HasPrefix(r.Container, container) && !strings.HasPrefix(x.name(), container)
+			if !onlyByID || mayBeID(container) {
+				found = append(found, x)
+			}
 		}
 	}
 	for _, n := range warnings {

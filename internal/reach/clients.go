@@ -37,9 +37,11 @@ func hostPort(host string, port int) string {
 }
 
 // ownAddress reports whether the address is the container's rather than its host's.
-func (t target) ownAddress() bool {
-	for _, own := range networks(t.entry.Service) {
-		if own.Address == t.Address {
+func (t target) ownAddress() bool { return isOwnAddress(t.entry.Service, t.Address) }
+
+func isOwnAddress(s *berth.ServiceInstance, address string) bool {
+	for _, own := range networks(s) {
+		if own.Address == address {
 			return true
 		}
 	}
@@ -126,9 +128,8 @@ func (s *service) clients(host *view) []Client {
 func (s *service) localNetworks() map[string][]*berth.HealthEntry {
 	out := map[string][]*berth.HealthEntry{}
 	for _, e := range s.healthy {
-		overlay, inOverlay := e.Service.TaggedAddresses[berth.OverlayTag]
-		for id, own := range networks(e.Service) {
-			if e.Node.Name == s.Node || inOverlay && own.Address == overlay.Address {
+		for id := range networks(e.Service) {
+			if e.Node.Name == s.Node || isOverlay(e.Service, id) {
 				out[id] = append(out[id], e)
 			}
 		}
