@@ -133,6 +133,8 @@ func (s swarm) ingress(t *testing.T) {
 
 func (s swarm) deployLabels(t *testing.T) {
 	s.manager.wantInstances(t, "127.0.0.1", "deployed", "10.77.0.1:7004 passing")
+	s.manager.wantOutput(t, "explain deployed.service.consul", "(use port 7004)")
+	s.worker.wantOutput(t, "explain shop_deployed", "Try: SERVICE_NAME=shop_deployed ")
 	s.worker.wantOutput(t, "explain "+s.worker.task(t, "shop_deployed"),
 		"worker, whose engine does not show deploy.labels (--label): put SERVICE_ keys under `labels:`")
 	s.manager.docker(t, "service update -d --no-resolve-image --label-add SERVICE_NAME=renamed shop_deployed")
