@@ -283,6 +283,7 @@ func TestPages_SettingsExist(t *testing.T) {
 	known := map[string]bool{
 		"accepted_payload_size": true, "last_known": true, "group_add": true, "my_app": true, // HAProxy's, a value, Docker's, and a service
 		"net.ipv4.neigh.default.gc_thresh2": true, "gc_thresh3": true, // the kernel's
+		"network_mode": true, "depends_on": true, // Compose's
 	}
 	for _, m := range regexp.MustCompile("(?m)^\\| (`[^|]+)").FindAllSubmatch(settings, -1) {
 		for _, key := range regexp.MustCompile("`([a-z0-9_.*]+)`").FindAllSubmatch(m[1], -1) {
