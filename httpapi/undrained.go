@@ -22,6 +22,7 @@ const (
 type undrained struct {
 	Instances []undrainedInstance
 	Silent    []string // live agents that did not respond
+	Failed    []string `json:",omitempty"` // agents that gossip has marked failed, which are not asked
 }
 
 type undrainedInstance struct {
@@ -32,12 +33,16 @@ type undrainedInstance struct {
 // healthUndrained answers GET /v1/health/undrained/<service>. Each agent answers DNS from a replica of its own, so a
 // drain is complete only when all of them have it.
 func healthUndrained(c *call) (any, error) {
+	out := undrained{Instances: []undrainedInstance{}, Silent: []string{}}
 	var agents []string
 	for _, m := range c.s.cfg.Store.Members(false) {
 		if m.Status == berth.MemberAlive {
 			agents = append(agents, m.Name)
+		} else if m.Status == berth.MemberFailed && c.reads(acl.Node, m.Name) {
+			out.Failed = append(out.Failed, m.Name)
 		}
 	}
+	slices.Sort(out.Failed)
 	slices.Sort(agents)
 	replicas, errs := make([][]berth.HealthEntry, len(agents)), make([]error, len(agents))
 	var g errgroup.Group
@@ -52,7 +57,6 @@ func healthUndrained(c *call) (any, error) {
 	}
 	_ = g.Wait() // the functions return no errors
 
-	out := undrained{Instances: []undrainedInstance{}, Silent: []string{}}
 	places := map[[2]string]int{} // in out.Instances, by node and ID
 	for i, agent := range agents {
 		if !c.reads(acl.Node, agent) {

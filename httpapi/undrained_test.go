@@ -72,7 +72,7 @@ func (h *hangingAgents) Members(wan bool) []berth.Member {
 	for i := range 100 {
 		members = append(members, berth.Member{Name: fmt.Sprint("hanging-", i), Status: berth.MemberAlive})
 	}
-	return members
+	return append(members, berth.Member{Name: "dead", Status: berth.MemberFailed})
 }
 
 func (h *hangingAgents) Forward(w http.ResponseWriter, r *http.Request, to berth.Route) bool {
@@ -96,7 +96,7 @@ func TestUndrained_LimitsConcurrentRequests(t *testing.T) {
 		}
 	})
 	// n0 and n1 have waited for their turn, and must not be at the end of Silent for that.
-	g.want("n0", managementSecret, "GET", "/v1/health/undrained/web", "", 200, `"hanging-99"]`)
+	g.want("n0", managementSecret, "GET", "/v1/health/undrained/web", "", 200, `"hanging-99"],"Failed":["dead"]`)
 	agents.mu.Lock()
 	defer agents.mu.Unlock()
 	if agents.peak > 64 {

@@ -186,6 +186,8 @@ func TestDrain_Wait(t *testing.T) {
 			t.Errorf("%s: %+v", response, r)
 		}
 	}
+	a.answers[path] = `{"Failed": ["n5"]}`
+	a.ask(t, "drain", "-wait", "web-1").mustSay(t, 0, "gossip has marked n5 failed")
 	delete(a.answers, path)
 	testutil.Equal(t, strings.Contains(a.ask(t, "drain", "-wait", "web-1").stderr, "too old for -wait"), true)
 }

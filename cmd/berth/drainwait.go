@@ -20,14 +20,18 @@ var errCannotWait = errors.New("the servers are too old for -wait: upgrade them,
 // awaitDropped waits until no live agent of the datacenter answers with one of the drained instances.
 func (c *drainCommand) awaitDropped(e *env, drained []*berth.HealthEntry) int {
 	for began := time.Now(); ; {
-		pending, err := stillInUse(e, drained)
+		pending, failed, err := stillInUse(e, drained)
 		switch {
 		case errors.Is(err, errCannotWait):
 			return e.errorf("Error: %v", err)
 		case err != nil: // a server may be restarting
 			pending = []string{err.Error()}
 		case len(pending) == 0:
-			e.printf("No agent answers with the drained instances any more")
+			if len(failed) > 0 {
+				e.errorf("Warning: gossip has marked %s failed. Proxies and clients there may still use the instances.",
+					problems.Names(failed))
+			}
+			e.printf("No live agent answers with the drained instances any more")
 			return 0
 		}
 		if c.timeout > 0 && time.Since(began) >= c.timeout || backoff.Sleep(e.ctx, waitPoll) != nil {
@@ -42,8 +46,8 @@ func (c *drainCommand) awaitDropped(e *env, drained []*berth.HealthEntry) int {
 	}
 }
 
-// stillInUse says which agents may still answer with one of the instances.
-func stillInUse(e *env, instances []*berth.HealthEntry) (pending []string, err error) {
+// stillInUse says which agents may still answer with one of the instances, and which were not asked.
+func stillInUse(e *env, instances []*berth.HealthEntry) (pending, failed []string, err error) {
 	var services []string
 	for _, x := range instances {
 		services = append(services, strings.ToLower(x.Service.Name))
@@ -55,14 +59,15 @@ func stillInUse(e *env, instances []*berth.HealthEntry) (pending []string, err e
 				Node, ServiceID string
 				Agents          []string
 			}
-			Silent []string
+			Silent, Failed []string
 		}
 		err := e.agent.Get(e.ctx, "/v1/health/undrained/"+client.Segment(service), nil, &undrained)
 		if client.HasStatus(err, http.StatusNotFound) {
-			return nil, errCannotWait
+			return nil, nil, errCannotWait
 		} else if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
+		failed = undrained.Failed
 		for _, in := range undrained.Instances {
 			same := func(x *berth.HealthEntry) bool { return x.Node.Name == in.Node && x.Service.ID == in.ServiceID }
 			if i := slices.IndexFunc(instances, same); i >= 0 {
@@ -73,5 +78,5 @@ func stillInUse(e *env, instances []*berth.HealthEntry) (pending []string, err e
 			pending = append(pending, fmt.Sprintf("%s: no response from %s", service, problems.Names(undrained.Silent)))
 		}
 	}
-	return pending, nil
+	return pending, failed, nil
 }
