@@ -9,11 +9,14 @@ service=${1:?usage: redeploy.sh SERVICE [SECONDS]}
 seconds=${2:-4}
 compose=${COMPOSE:-docker compose}
 
-say() { echo "redeploy.sh: $*" >&2 || true; } # the terminal may be gone
+# After an interrupt, the terminal or the reader of a pipe may be gone.
+trap '' PIPE
+say() { echo "redeploy.sh: $*" >&2 || true; }
 fail() { say "$@"; exit 1; }
 
-new_ones() { $compose ps -aq "$service" | grep -vxF "$old" || true; }
-old_ones() { $compose ps -aq "$service" | grep -xF "$old" || true; }
+all() { $compose ps -aq "$service" 2>/dev/null; } # a warning into a closed pipe would end Compose
+new_ones() { all | grep -vxF "$old" || true; }
+old_ones() { all | grep -xF "$old" || true; }
 
 # discard removes the containers that the function $1 lists. Those that serve get time to finish their requests.
 discard() {

@@ -99,10 +99,11 @@ func redeploys(j *lab.Judge, h *lab.Host, shop string) {
 }
 
 // interrupted is a script that presses Ctrl-C in redeploy.sh as soon as a condition holds. timeout passes the signal on
-// to the whole process group, as a terminal does.
+// to the whole process group, as a terminal does. That also ends tee, so the script's output is gone.
 func interrupted(service, condition string) string {
-	return "timeout 120 /shared/redeploy.sh " + service + " & until " + condition + "; do kill -0 $!; sleep 0.1; done; " +
-		"kill -INT $!; wait $! || true"
+	return fmt.Sprintf(`timeout 120 bash -c 'exec /shared/redeploy.sh %s > >(exec tee log) 2>&1' &
+		until %s; do kill -0 $!; sleep 0.1; done
+		kill -INT $!; wait $! || true`, service, condition)
 }
 
 // refusedRedeploys must leave the old containers as they were.
