@@ -26,11 +26,10 @@ type projectName struct{ project, name string }
 // projectMember is a container of a Compose project. It is stored in docker.json, and never changed.
 type projectMember struct {
 	Project  string
-	Names    []string // under which Docker answers for it, in lower case
+	Names    []string // under which Docker answers for it or once did, in lower case
 	Networks []string // by name: a container that has never run has no network IDs
-	// Expects are further names of its project: those it depends on, those it has lost, and those of containers that
-	// were removed in its lifetime. Without the Compose file, a removed service cannot be told from one that is about
-	// to be created again.
+	// Expects are further names of its project: those it depends on, and those of containers that were removed in its
+	// lifetime. Without the Compose file, a removed service cannot be told from one that is about to be created again.
 	Expects []string `json:",omitempty"`
 
 	running *problems.ComposeContainer // nil while it is not known to run
@@ -66,7 +65,9 @@ func (r *Registrator) ProjectOf(client netip.Addr, name string) (project string,
 	} else if !known {
 		clients = p.mayBeStarting(networks)
 	}
-	isNeighbour := func(m *projectMember) bool { return m.running != nil && m.inOneOf(networks) }
+	isNeighbour := func(m *projectMember) bool {
+		return m.running != nil && m.inOneOf(networks) && slices.Contains(m.running.Names, name)
+	}
 	return p.defining(name, clients, networks), slices.ContainsFunc(p.byName[name], isNeighbour)
 }
 
@@ -166,14 +167,16 @@ func (p *projects) learn(c *inspected) (changed bool) {
 	if known := p.members[c.ID]; known != nil {
 		old = *known
 	}
-	lost := slices.DeleteFunc(slices.Clone(old.Names), func(name string) bool { return slices.Contains(m.Names, name) })
-	old.running, m.Expects = m.running, sortedSet(m.Expects, append(lost, old.Expects...))
+	old.running, m.Names, m.Expects = m.running, sortedSet(m.Names, old.Names), sortedSet(m.Expects, old.Expects)
 	p.put(c.ID, m)
 	return !reflect.DeepEqual(&old, m)
 }
 
 // replicaNumber ends the name that Compose gives a container.
 var replicaNumber = regexp.MustCompile(`[-_]\d+$`)
+
+// interimName begins the name that a container has while Compose recreates it.
+var interimName = regexp.MustCompile(`^[0-9a-f]{12}_`)
 
 // forget takes note of a container's removal, and reports whether docker.json has to be written.
 func (p *projects) forget(id string) (changed bool) {
@@ -186,7 +189,7 @@ func (p *projects) forget(id string) (changed bool) {
 	p.put(id, nil)
 	// Each redeploy brings new numbers, so keeping these would have no end.
 	names := slices.DeleteFunc(slices.Clone(gone.Names), func(name string) bool {
-		return strings.HasPrefix(name, gone.Project) && replicaNumber.MatchString(name)
+		return strings.HasPrefix(name, gone.Project) && replicaNumber.MatchString(name) || interimName.MatchString(name)
 	})
 	for other, m := range p.members {
 		isNew := func(name string) bool { return !slices.Contains(m.Expects, name) }

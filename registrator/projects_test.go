@@ -122,6 +122,12 @@ func TestProjectNames_StayWhenAContainerLosesThem(t *testing.T) {
 		h.eng.Rename(db, "old")
 		h.pass(time.Second)
 		testutil.Equal(t, h.projectNames("172.18.0.2", "blog-db-1 old"), "blog-db-1 old")
+		h.eng.Rename(db, "0123456789ab_old") // as Compose does while it recreates a container
+		h.pass(time.Second)
+		h.eng.Stop(db)
+		h.eng.Remove(db)
+		h.pass(time.Second)
+		testutil.Equal(t, h.projectNames("172.18.0.2", "0123456789ab_old old"), "old")
 	})
 }
 
