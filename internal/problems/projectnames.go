@@ -29,31 +29,28 @@ type NameGuard struct {
 	OtherService func(name, project string) string
 }
 
-// AddProject adds a problem if one of the project's names would lead to another application while its container is
-// down. It does not wait for that, because the first request can do the harm.
+// AddProject adds a problem for each of the project's names that would lead to another application while its container
+// is down. It does not wait for that, because the first request can do the harm.
 func (r *Report) AddProject(node string, p ComposeProject, guard NameGuard) {
-	unseen := slices.Clone(p.Names)
-	for _, c := range p.Running {
-		why, remedy := guard.Unguarded(c)
-		if why == "" {
+	for _, name := range p.Names {
+		service := guard.OtherService(name, p.Name)
+		if service == "" {
 			continue
 		}
-		ofOthers := func(name string) bool { return !slices.Contains(c.Names, name) }
-		for _, name := range unseen {
-			service := guard.OtherService(name, p.Name)
-			if service == "" || !ofOthers(name) {
+		for _, c := range p.Running {
+			why, remedy := guard.Unguarded(c)
+			if why == "" || slices.Contains(c.Names, name) {
 				continue
 			}
 			r.Problems = append(r.Problems, Problem{
-				ID: newID(KindProjectName, node, p.Name), Kind: KindProjectName, Severity: Warning,
+				ID: newID(KindProjectName, node, p.Name, name), Kind: KindProjectName, Severity: Warning,
 				Node: node, Service: service, Container: c.Name, Remedy: remedy,
 				What: excerpt(fmt.Sprintf("In the Compose project %s on %s, %s can lead to another application",
 					p.Name, node, name)),
-				Why: excerpt(fmt.Sprintf("%s %s. While the project's own %s is down, it gets the registered service %s",
-					c.Name, why, name, service)),
+				Why: excerpt(fmt.Sprintf("%s %s. While the project's own %s is down or in another network, "+
+					"it gets the registered service %s", c.Name, why, name, service)),
 			})
-			return
+			break
 		}
-		unseen = slices.DeleteFunc(unseen, ofOthers)
 	}
 }

@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"strings"
 	"testing"
 
 	"berth/internal/testutil"
@@ -18,6 +19,7 @@ func TestAddProject_NeedsAnUnguardedClientAndAnotherService(t *testing.T) {
 		"both":                   {[]ComposeContainer{container("db"), container("web"), container("job")}, "db", []string{"web db"}},
 		"no such service":        {[]ComposeContainer{container("db"), container("web")}, "pay", nil},
 		"only its own container": {[]ComposeContainer{container("db"), container("web", "berth")}, "db", nil},
+		"two names":              {[]ComposeContainer{container("web")}, "db job", []string{"web db", "web job"}},
 		"nothing runs":           {nil, "db", nil},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -29,7 +31,12 @@ func TestAddProject_NeedsAnUnguardedClientAndAnotherService(t *testing.T) {
 					}
 					return "is unguarded", "Guard it."
 				},
-				OtherService: func(name, _ string) string { return map[string]string{c.registered: name}[name] },
+				OtherService: func(name, _ string) string {
+					if strings.Contains(c.registered, name) {
+						return name
+					}
+					return ""
+				},
 			})
 			var got []string
 			for _, p := range r.Problems {

@@ -94,9 +94,10 @@ func (s *service) projectNote() []string {
 	if len(others) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("In the Compose project %s, the short name %s is the project's own, and fails while "+
-		"that container is not running. Use %s there. After removing %[2]s from the project, recreate its other "+
-		"containers.", enumerate(first(others, 3)), short, s.Name)}
+	return []string{fmt.Sprintf("In the Compose project %s, the short name %s is the project's own: use %s there. "+
+		"While that container is not running, %[2]s fails, unless `berth doctor` warns that it can lead to another "+
+		"application. After removing %[2]s from the project, recreate its other containers.",
+		enumerate(first(others, 3)), short, s.Name)}
 }
 
 // names lists a few instances for a sentence. Those of other hosts are given with their host.
