@@ -48,7 +48,8 @@ func (z *zones) servedByProject(set *settings, name, project string, byDocker bo
 // name has an instance of it. Both names are in lower case.
 func (s *Server) OtherService(name, project string) string {
 	entries := s.zones.byShortName(name)
-	if len(entries) == 0 || slices.ContainsFunc(entries, func(e *berth.HealthEntry) bool { return inProject(e, project) }) {
+	own := func(e *berth.HealthEntry) bool { return inProject(e, project) }
+	if len(entries) == 0 || slices.ContainsFunc(entries, own) {
 		return ""
 	}
 	return entries[0].Service.Name
