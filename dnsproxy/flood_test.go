@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -50,6 +51,26 @@ func (s *stuck) ask(srv *Server, n int, name func(int) string) {
 	})
 }
 
+// fill sends one query more than a limit of the forwarder allows, and returns when one is refused. InFlight cannot
+// tell that such a limit is reached: a query counts there before it gets to the forwarder.
+func (s *stuck) fill(srv *Server, limit int, name func(int) string) {
+	s.t.Helper()
+	var refused atomic.Int32
+	for i := range limit + 1 {
+		s.wg.Go(func() {
+			if ask(s.t, srv, name(i), "A", "tcp").Rcode == dns.RcodeServerFailure {
+				refused.Add(1)
+			}
+		})
+	}
+	testutil.Eventually(s.t, 5*time.Second, time.Millisecond, func() error {
+		if n, waiting := refused.Load(), srv.Stats().InFlight; n != 1 || waiting != limit {
+			return fmt.Errorf("%d refused, %d wait", n, waiting)
+		}
+		return nil
+	})
+}
+
 func (s *stuck) end() { close(s.release); s.wg.Wait() }
 
 // atOnce wants SERVFAIL without a wait, and catalog names answered all the same.
@@ -85,7 +106,7 @@ func TestFlood_OneDomain(t *testing.T) {
 	s := start(t, sample(), upstreams(good), func(c *Config) {
 		c.Limits.Concurrent, c.Forward.Domains = 10, []forward.DomainConfig{{Domain: "corp.test", Servers: []string{up.u.Addr}}}
 	})
-	up.ask(s, 5, func(i int) string { return fmt.Sprintf("n%d.corp.test", i) })
+	up.fill(s, 5, func(i int) string { return fmt.Sprintf("n%d.corp.test", i) })
 	atOnce(t, s, "more.corp.test")
 	Case{"www.test", "A", wwwOne}.check(t, s)
 	up.end()
@@ -94,8 +115,7 @@ func TestFlood_OneDomain(t *testing.T) {
 func TestFlood_WaitersOfOneName(t *testing.T) {
 	up := newStuck(t)
 	s := start(t, sample(), upstreams(up.u), func(c *Config) { c.Limits.Waiters = 4 })
-	up.ask(s, 4, func(int) string { return "same.test" })
-	up.ask(s, 1, func(int) string { return "same.test" }) // the first asks, the others wait
+	up.fill(s, 5, func(int) string { return "same.test" }) // the first asks, the others wait
 	atOnce(t, s, "same.test")
 	up.end()
 }
