@@ -63,5 +63,6 @@ if ! echo "$old" | xargs berth drain -wait -reason redeploy; then
 	roll_back "the drain failed"
 fi
 sleep "$seconds"
-remove old_ones
+{ echo "$old" | xargs docker stop && echo "$old" | xargs docker rm; } >/dev/null ||
+	fail "the old containers are drained but not removed: remove them before the next $compose up -d"
 echo "Replaced the containers of $service."
