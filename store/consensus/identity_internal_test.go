@@ -47,14 +47,8 @@ func TestIdentity_RefusesOtherClusters(t *testing.T) {
 		}
 	}
 	testutil.Equal(t, l.raft.Load().CurrentTerm() < term, true)
-
-	// Raft handles a heartbeat beside its main loop, where this server's first election may overwrite the term. A
-	// request with a previous entry goes through that loop.
-	own := []byte("berth-cluster-1:" + l.ClusterID())
-	probe := &raft.AppendEntriesRequest{RPCHeader: from, Term: term, Leader: own, PrevLogEntry: 1, PrevLogTerm: 1}
-	testutil.NoError(t, peer.AppendEntries("n1", to, probe, new(raft.AppendEntriesResponse)))
+	testutil.NoError(t, appendEntries([]byte("berth-cluster-1:"+l.ClusterID())))
 	testutil.Equal(t, l.raft.Load().CurrentTerm() >= term, true)
-	testutil.NoError(t, appendEntries(own))
 }
 
 // withFacts returns a raft directory whose record has the given text.

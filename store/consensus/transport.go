@@ -18,11 +18,20 @@ type raftTransport struct {
 func (t raftTransport) Consumer() <-chan raft.RPC { return t.log.requests }
 
 // SetHeartbeatHandler checks heartbeats too, which bypass Consumer.
-func (t raftTransport) SetHeartbeatHandler(handle func(raft.RPC)) {
+//
+// Raft's fast path runs beside its main loop, so it gets only heartbeats that change neither term nor role. Otherwise
+// a deposed leader would write entries in its successor's term: https://github.com/hashicorp/raft/issues/695.
+func (t raftTransport) SetHeartbeatHandler(fastPath func(raft.RPC)) {
 	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
-		if !t.log.refuse(rpc) {
-			handle(rpc)
+		if t.log.refuse(rpc) {
+			return
 		}
+		r, term := t.log.raft.Load(), rpc.Command.(*raft.AppendEntriesRequest).Term
+		if term <= r.CurrentTerm() && r.State() == raft.Follower {
+			fastPath(rpc)
+			return
+		}
+		rpc.RespChan <- t.log.handle(rpc)
 	})
 }
 
