@@ -1,0 +1,101 @@
+//go:build e2e
+
+package docs
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"berth/internal/testutil"
+)
+
+// redeployStandIn plays docker and berth, and fails the calls with numbers from FIRST to LAST. A container is a file
+// with its state. TestRequests in test/hosts runs the script with the real programs.
+const redeployStandIn = `#!/bin/sh
+echo "$*" >>calls
+n=$(wc -l <calls)
+[ "$n" -lt "$FIRST" ] || [ "$n" -gt "$LAST" ] || exit 1
+cd containers
+ids=$(printf '%s\n' "$@" | grep -E '^(old|new)')
+become() { [ -n "$ids" ] && for id in $ids; do echo "$1" >"$id"; done; }
+case "$*" in
+"compose ps "*) ls ;;
+"compose up "*) ids="new1 new2"; become starting ;;
+"inspect "*) ;;
+"wait"* | "drain -end "*) become serving ;;
+"drain "*) become drained ;;
+"stop "*) become stopped ;;
+"rm "*) rm $ids ;;
+*) exit 2 ;;
+esac
+`
+
+type redeployment struct {
+	failed bool
+	output string
+	calls  []string
+	states string // such as "old1:serving old2:drained"
+}
+
+func TestRedeploy_AnyCommandFails(t *testing.T) {
+	bin := t.TempDir()
+	for _, name := range []string{"docker", "berth"} {
+		testutil.NoError(t, os.WriteFile(filepath.Join(bin, name), []byte(redeployStandIn), 0o755))
+	}
+	const before, after = "old1:serving old2:serving", "new1:serving new2:serving"
+	whole := redeploy(t, bin, 0, 0)
+	if whole.failed || whole.states != after {
+		t.Fatalf("without a failure: %+v", whole)
+	}
+	for i, call := range whole.calls {
+		for _, failures := range []int{1, 2, 3, 1000} {
+			r := redeploy(t, bin, i+1, i+failures)
+			wrong := func(what string) { t.Errorf("%d failures from %q: %s: %+v", failures, call, what, r) }
+			switch {
+			case !r.failed:
+				wrong("the failure is ignored")
+			case !strings.Contains(r.output, "redeploy.sh: "):
+				wrong("no message")
+			case !strings.Contains(r.states, before) && !strings.Contains(r.states, after):
+				wrong("neither version serves")
+			case r.states != before && !strings.Contains(r.output, " remove the"):
+				wrong("containers stay behind without a remedy")
+			case r.states != before && failures == 1 && strings.HasPrefix(call, "drain"):
+				wrong("no rollback")
+			}
+		}
+	}
+}
+
+// redeploy runs compose/redeploy.sh on two serving containers, with the stand-ins in bin.
+func redeploy(t *testing.T, bin string, firstFailure, lastFailure int) redeployment {
+	script, err := filepath.Abs("../../compose/redeploy.sh")
+	testutil.NoError(t, err)
+	dir := t.TempDir()
+	run := func(line string) (string, error) {
+		cmd := exec.Command("sh", "-c", line, script)
+		cmd.Dir = dir
+		cmd.Env = []string{
+			"PATH=" + bin + ":" + os.Getenv("PATH"), fmt.Sprint("FIRST=", firstFailure), fmt.Sprint("LAST=", lastFailure),
+		}
+		out, err := cmd.CombinedOutput()
+		return strings.TrimSpace(string(out)), err
+	}
+	must := func(line string) string {
+		out, err := run(line)
+		testutil.NoError(t, err)
+		return out
+	}
+	must("mkdir containers && echo serving | tee containers/old1 containers/old2")
+	output, err := run(`"$0" web 0`)
+	return redeployment{
+		failed: err != nil,
+		output: output,
+		calls:  strings.Split(must("cat calls"), "\n"),
+		states: must("cd containers; grep -H . * | xargs"),
+	}
+}
