@@ -94,8 +94,10 @@ func TestProblems_Rows(t *testing.T) {
 	for range 8 {
 		list = append(list, map[string]any{"Kind": "of-a-later-version", "Severity": "warning"})
 	}
+	now := time.Now()
 	for i, problem := range list {
-		problem["ID"], problem["Datacenter"], problem["Since"] = fmt.Sprint(i), "dc1", time.Now()
+		problem["ID"], problem["Datacenter"] = fmt.Sprint(i), "dc1"
+		problem["Since"] = now.Add(-time.Duration(i) * time.Minute) // the page shows the newest first
 		problem["What"], problem["Why"], problem["Remedy"] = fmt.Sprint("what ", i, evil), evil, evil
 	}
 	p := newPage(t, a.intercepting(func(w http.ResponseWriter, r *http.Request) bool {
