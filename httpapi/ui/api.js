@@ -37,9 +37,11 @@ async function send(method, address, { query = {}, body, stop = new AbortControl
   if (method !== 'GET') headers['X-Berth-UI'] = '1';
   const wanted = Object.entries(query).filter(([, v]) => v !== undefined);
   const late = setTimeout(() => stop.abort(new Error()), 15e3); // a host without power does not even refuse
-  let response;
+  let response, text;
   try {
     response = await fetch('..' + address + (wanted.length ? '?' + new URLSearchParams(wanted) : ''), { method, headers, body, signal: stop.signal });
+    clearTimeout(late); // a large body may take longer
+    text = await response.text();
   } catch (e) {
     if (method === 'GET' && !again && e.name === 'TypeError') { // browsers drop requests when an interface comes or goes, as with each container
       await new Promise((done) => setTimeout(done, 200));
@@ -49,7 +51,6 @@ async function send(method, address, { query = {}, body, stop = new AbortControl
   } finally {
     clearTimeout(late);
   }
-  const text = await response.text().catch(() => '');
   if (!response.ok) throw Object.assign(new Error(text.trim() || `the agent answers ${response.status}`), { status: response.status });
   const filtered = response.headers.get('X-Consul-Results-Filtered-By-Acls') === 'true';
   const partial = filtered || !token.get() && response.headers.get('X-Consul-Default-Acl-Policy') === 'deny';

@@ -159,3 +159,22 @@ func TestOdd_AgentHangs(t *testing.T) {
 	testutil.NoError(t, a.cmd.Process.Signal(syscall.SIGCONT))
 	p.until(`document.getElementById("offline").hidden`)
 }
+
+// A response that breaks off after its headers is asked for again, and the page stays live.
+func TestOdd_ResponseBreaksOff(t *testing.T) {
+	t.Parallel()
+	a := startServer(t, "host-1", "")
+	a.service("shop", "shop-1", "passing", "")
+	var broken sync.Map
+	p := newPage(t, a.intercepting(func(w http.ResponseWriter, r *http.Request) bool {
+		if _, again := broken.LoadOrStore(r.URL.Path, true); again || !strings.HasPrefix(r.URL.Path, "/v1/") {
+			return false
+		}
+		w.Header().Set("Content-Length", "100")
+		fmt.Fprint(w, "[")
+		return true
+	}), "services/shop")
+	p.says("1 instance, all healthy")
+	a.service("shop", "shop-2", "passing", "")
+	p.says("2 instances, all healthy")
+}
