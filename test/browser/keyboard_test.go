@@ -29,6 +29,7 @@ func TestKeyboard(t *testing.T) {
 	p.press(kb.Enter)
 	p.says("1 of 2 drained")
 	p.says("new kernel")
+	p.until(`!document.querySelector("dialog[open]")`) // the catalog can be ahead of the response that closes it
 	p.tabTo("Put back")
 	p.press(kb.Enter)
 	p.says("2 instances, all healthy")
