@@ -7,6 +7,7 @@ import { answerOf, clock, head, nothing } from './parts.js';
 
 const kinds = { all: () => true, health: (e) => ['passing', 'warning', 'critical'].includes(e.what), deploys: (e) => ['registered', 'changed', 'deregistered'].includes(e.what), 'by people': (e) => e.person || e.what === 'drained' };
 const hour = 3600e3;
+const pageSize = 150; // entries; the user can ask for the older ones
 
 export function activity(_, query) {
   const chosen = kinds[query.get('kind')] ? query.get('kind') : 'all', q = query.get('q') || '';
@@ -17,8 +18,15 @@ export function activity(_, query) {
     h('div', { class: 'filter' }, h('input', { type: 'search', placeholder: 'Service, host or person', 'aria-label': 'Filter', value: q, oninput: (e) => change(chosen, e.target.value) }),
       h('div', { class: 'chips' }, Object.keys(kinds).map((k) => h('button', { class: 'chip', 'aria-pressed': String(k === chosen), onclick: () => change(k, q) }, k)))),
     answerOf(history({ limit: 1000 }), (all) => {
-      const found = all.filter(matches);
-      return found.length ? h('ol', { class: 'events' }, byHour(events(found))) : nothing('Nothing matches.', h('button', { class: 'go', onclick: () => change('all', '') }, 'Show all'));
+      const found = events(all.filter(matches));
+      if (!found.length) return nothing('Nothing matches.', h('button', { class: 'go', onclick: () => change('all', '') }, 'Show all'));
+      const shown = query.has('older') ? found : found.slice(0, pageSize);
+      const expand = () => keep('activity', { ...Object.fromEntries(query), older: '1' });
+      return [
+        h('ol', { class: 'events' }, byHour(shown)),
+        shown.length < found.length &&
+          h('p', { class: 'rest' }, h('button', { class: 'go', onclick: expand }, 'Show older changes')),
+      ];
     }),
   ] };
 }

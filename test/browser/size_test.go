@@ -51,12 +51,16 @@ func TestTenThousandInstances(t *testing.T) {
 	}
 
 	for _, screen := range []string{"", "services", "services?view=instances", "services/service-007", "hosts", "activity", "services?view=instances&q=" + url.QueryEscape("status:out")} {
-		p.open(screen)
-		p.until(`document.querySelector("main h1")`)
+		p.show(screen)
+		p.until(`document.querySelector("main h1") && !document.querySelector("main .slow")`)
 		if n := value[int](p, `document.querySelectorAll("*").length`); n >= 2000 {
 			t.Errorf("%q has %d elements, want fewer than 2000", screen, n)
 		}
 	}
+
+	p.show("activity")
+	p.click("Show older changes")
+	p.until(`document.querySelectorAll(".events time").length > 400`) // one for each service, at least
 
 	// Rows are higher on a phone; scrolling still fills the screen and ends at the last one.
 	p.size(360, 800)
