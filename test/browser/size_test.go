@@ -46,7 +46,8 @@ func TestTenThousandInstances(t *testing.T) {
 		a.service("late", fmt.Sprint("added-", n), "passing", "")
 		p.until(fmt.Sprintf(`document.querySelector(".harbour").dataset.instances === "%d"`, 10000+n))
 	}
-	if n := value[int](p, asked); n < 1 || n > 2 {
+	p.until(asked + " > 0") // the browser lists a request only when it has ended
+	if n := value[int](p, asked); n > 2 {
 		t.Errorf("%d requests for the containers of 500 hosts, want the first and at most one more", n)
 	}
 
