@@ -1,7 +1,7 @@
 // What this page's token may do. Actions that it may not do are shown, disabled, with the missing right.
 import { call, read } from './api.js';
 import { h } from './dom.js';
-import { fleet } from './fleet.js';
+import { fleet, pause } from './fleet.js';
 
 const answers = new Map(); // "service write web" -> allowed
 let asked = []; // questions for the next request
@@ -32,8 +32,10 @@ async function askAll() {
   try {
     const { value } = await call('POST', '/v1/internal/acl/authorize', { body: JSON.stringify(questions) });
     rights.forEach((r, n) => answers.set(r, value[n].Allow));
-  } catch {
-    return; // the action itself will say what is wrong
+  } catch (error) {
+    if (error.status !== 0) return; // the action itself will say what is wrong
+    await pause(2000);
+    rights.forEach((r) => answers.delete(r)); // there was no response: the redraw asks again
   }
   redraw();
 }

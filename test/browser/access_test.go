@@ -2,8 +2,10 @@ package browser
 
 import (
 	"encoding/json"
+	"net/http"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,7 +27,11 @@ func TestAccess(t *testing.T) {
 	a.service("shop", "shop-1", "passing", "")
 	a.put("/v1/acl/token", map[string]any{"SecretID": reader, "Description": "reader", "Policies": []any{map[string]string{"Name": "builtin/global-read-only"}}})
 
-	p := newPage(t, a.url, "")
+	// Browsers drop requests when a container brings a new network, often several in a row.
+	var asked atomic.Int64
+	p := newPage(t, a.intercepting(func(w http.ResponseWriter, r *http.Request) bool {
+		return r.URL.Path == "/v1/internal/acl/authorize" && asked.Add(1) <= 2 && breakOff(w)
+	}), "")
 	p.says("Sign in")
 	p.fill("SecretID of your token", reader)
 	p.clickAndLoad("Sign in")

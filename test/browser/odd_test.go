@@ -167,14 +167,17 @@ func TestOdd_ResponseBreaksOff(t *testing.T) {
 	a.service("shop", "shop-1", "passing", "")
 	var broken sync.Map
 	p := newPage(t, a.intercepting(func(w http.ResponseWriter, r *http.Request) bool {
-		if _, again := broken.LoadOrStore(r.URL.Path, true); again || !strings.HasPrefix(r.URL.Path, "/v1/") {
-			return false
-		}
-		w.Header().Set("Content-Length", "100")
-		fmt.Fprint(w, "[")
-		return true
+		_, again := broken.LoadOrStore(r.URL.Path, true)
+		return !again && strings.HasPrefix(r.URL.Path, "/v1/") && breakOff(w)
 	}), "services/shop")
 	p.says("1 instance, all healthy")
 	a.service("shop", "shop-2", "passing", "")
 	p.says("2 instances, all healthy")
+}
+
+// breakOff sends less of a body than it announces, and reports the request as handled.
+func breakOff(w http.ResponseWriter) bool {
+	w.Header().Set("Content-Length", "100")
+	fmt.Fprint(w, "[")
+	return true
 }
