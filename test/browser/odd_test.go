@@ -55,7 +55,7 @@ func TestOdd_Names(t *testing.T) {
 	p := newPage(t, a.url, "services")
 	p.says("exe")
 	for _, screen := range []string{"services", "services?view=instances", "services/" + strings.Repeat("long", 60)} {
-		p.open(screen)
+		p.show(screen)
 		p.says("longlong")
 		p.until(`[document.documentElement, ...document.querySelectorAll(".table")].every((e) => e.scrollWidth <= e.clientWidth)`)
 	}

@@ -23,7 +23,7 @@ func TestTextsOfOthersAreText(t *testing.T) {
 	p := newPage(t, a.url, "")
 	p.says(evil)
 	for _, screen := range []string{"services", "services?view=instances", "services/" + url.PathEscape(evil), "hosts/dc1/host-1", "activity", "keys/" + url.PathEscape(evil), "?q=" + url.QueryEscape("tag:"+evil)} {
-		p.open(screen)
+		p.show(screen)
 		p.until(`document.querySelector("main").innerText.includes("<img src=x") || document.querySelector("textarea")?.value.includes("<img src=x")`)
 	}
 	p.press("/")
