@@ -115,6 +115,14 @@ func TestOptions_AllowedNetworks(t *testing.T) {
 			}
 		}})
 		c.WaitLeader(10 * time.Second)
+		testutil.Eventually(t, 10*time.Second, 10*time.Millisecond, func() error { // a single server leads before it gossips
+			for _, n := range c.Nodes {
+				if len(n.Members(false)) == 0 {
+					return fmt.Errorf("the gossip of %s has not started", n.Name)
+				}
+			}
+			return nil
+		})
 		if _, err := c.Nodes[1].Join([]string{fmt.Sprintf("%s:%d", c.Nodes[0].IP, testcluster.LANPort)}, false); err != nil {
 			t.Logf("join: %v", err) // answered or not: the stranger must not be taken for a member
 		}
