@@ -234,14 +234,19 @@ func TestForwarder_Prefetch(t *testing.T) {
 	for range 4 {
 		ask(t, s, "www.test", "A")
 	}
+	name, _ := wire.PackName("www.test")
+	q := wire.NewQuery(name, dns.TypeA)
+	old := s.cache.find(q)
 	age(s, 280*time.Second)
 	Case{"www.test", "A", "NOERROR\nan www.test. 20 A 192.0.2.1"}.check(t, s)
 	testutil.Eventually(t, 5*time.Second, 5*time.Millisecond, func() error {
-		if ttl := ask(t, s, "www.test", "A").Answer[0].Header().Ttl; ttl != 300 {
-			return fmt.Errorf("ttl is still %d", ttl)
+		// A question could find the old entry just before it is replaced, and have it refreshed again.
+		if s.cache.find(q) == old {
+			return errors.New("not refreshed yet")
 		}
 		return nil
 	})
+	Case{"www.test", "A", wwwOne}.check(t, s)
 	testutil.Equal(t, u.Queries.Load(), int64(2))
 }
 
