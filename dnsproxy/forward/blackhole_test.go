@@ -58,6 +58,9 @@ func TestForwarder_BlackHole(t *testing.T) {
 		if n := u.Queries.Load() - sent; n < 6 { // its attempts, and probes
 			return fmt.Errorf("%d datagrams", n)
 		}
+		if !s.routes.Load().group(Default).reported.Load() { // the attempts for two names are as many
+			return fmt.Errorf("no probe yet")
+		}
 		return nil
 	})
 	u.Behave(nil)
