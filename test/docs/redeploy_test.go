@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -26,6 +27,7 @@ case "$*" in
 "compose ps "*) ls ;;
 "compose up "*) ids="new1 new2"; become starting ;;
 "inspect "*) ;;
+"logs "*) cat $ids && echo "the log of $ids" ;;
 "wait"* | "drain -end "*) become serving ;;
 "drain "*) become drained ;;
 "stop "*) become stopped ;;
@@ -62,8 +64,12 @@ func TestRedeploy_AnyCommandFails(t *testing.T) {
 				wrong("no message")
 			case !strings.Contains(r.states, before) && !strings.Contains(r.states, after):
 				wrong("neither version serves")
-			case r.states != before && !strings.Contains(r.output, " remove the"):
-				wrong("containers stay behind without a remedy")
+			case r.states != before && !strings.Contains(r.output, "(the old ones are old1 old2)"):
+				wrong("containers stay behind, and the remedy does not tell them apart")
+			case call == "wait new1" && slices.Contains(r.calls, "wait new2"):
+				wrong("it goes on waiting")
+			case call == "wait new1" && failures == 1 && !strings.Contains(r.output, "the log of new1"):
+				wrong("the log is removed unseen")
 			case r.states != before && failures == 1 && strings.HasPrefix(call, "drain"):
 				wrong("no rollback")
 			}
