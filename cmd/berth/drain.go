@@ -125,7 +125,13 @@ func (c *drainCommand) confirmed(e *env, chosen []*berth.HealthEntry) bool {
 			e.printf("%s: %d healthy instances will be left", name, left)
 		}
 	}
-	return !ask || c.yes || e.canAsk() && e.ask(e.ctx, "Drain all the same?")
+	if !ask || c.yes {
+		return true
+	}
+	for _, x := range chosen { // a name such as db may be another application's
+		e.printf("This would drain %s", place(x))
+	}
+	return e.canAsk() && e.ask(e.ctx, "Drain all the same?")
 }
 
 // canAsk tells whether somebody may answer a question. A script has a pipe or a file as its input.

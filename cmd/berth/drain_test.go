@@ -71,7 +71,7 @@ func TestDrain(t *testing.T) {
 		{"shop_web -node b -for 5m", "", 0, "Drained b:shop_web:80 on b until ", "", []string{"b:shop_web:80?enable=true&for=5m0s&node=b"}},
 		{"sick shop_db -yes", "", 0, "web: 3 healthy instances will be left\n|db: no healthy instance will be left: db will not resolve\n|Drained a:shop_db:5432", "",
 			[]string{"sick?enable=true&node=b", "a:shop_db:5432?enable=true&node=a"}},
-		{"db", "", 1, "db will not resolve\n", "Nothing was drained. With -yes", nil},
+		{"db", "", 1, "db will not resolve\nThis would drain a:shop_db:5432 on a\n", "Nothing was drained. With -yes", nil},
 		{"db", "y\n", 0, "Drained a:shop_db:5432", "", []string{"a:shop_db:5432?enable=true&node=a"}},
 		{"out -node a", "", 0, "out: no instance is healthy now\n", "", []string{"out-1?enable=true&node=a"}},
 		{"cafe01 -yes", "", 0, "Drained smtp on a", "", []string{"smtp?enable=true&node=a"}},
