@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"strconv"
@@ -16,7 +17,7 @@ import (
 // such as two hosts with one configuration, and not attacks: a program with the cluster's key can name any node. Older agents name none.
 func (p here) guard(r *http.Request, c command.Command) error {
 	from := r.Header.Get(headerNode)
-	if from == "" || slices.ContainsFunc(p.servers(), func(s member.Server) bool { return s.Name == from && s.Status != berth.MemberLeft }) {
+	if from == "" || p.isServer(from, r.Header.Get(headerNodeAddr)) {
 		return nil
 	}
 	var nodes []string
@@ -47,6 +48,27 @@ func (p here) guard(r *http.Request, c command.Command) error {
 		}
 	}
 	return nil
+}
+
+// isServer reports whether the agent with this name and gossip address is a server. A leader can be elected before its
+// gossip knows all voters, so an agent that gossip lacks counts if raft has a server on its host.
+func (p here) isServer(name, addr string) bool {
+	named := func(s member.Server) bool { return s.Name == name && s.Status != berth.MemberLeft }
+	if slices.ContainsFunc(p.servers(), named) {
+		return true
+	}
+	host, _, err := net.SplitHostPort(addr)
+	if err != nil {
+		return false
+	}
+	peers, _ := p.raft.Servers()
+	for _, peer := range peers {
+		if peerHost, _, _ := net.SplitHostPort(peer.Addr); peerHost == host {
+			// Gossip may have learned of it since the first look.
+			return p.lan.AliveAt(name) == "" || slices.ContainsFunc(p.servers(), named)
+		}
+	}
+	return false
 }
 
 // refusedTwin refuses a write of an agent whose node is alive at another address. That covers the
