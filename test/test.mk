@@ -69,9 +69,11 @@ soak: build ## random failures under load, for SOAK=60m
 	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables strace
 	BERTH_REQUIRE_FAULT=1 BERTH_FAULT_DURATION=$(SOAK) $(GOTEST) -tags fault -timeout 90m -v -run TestSchedule ./test/fault
 
+# libpam-systemd is for firewalld: debootstrap does not resolve virtual packages.
+NEIGHBOURS := iputils-ping,ufw,nftables,firewalld,libpam-systemd,systemd-resolved
 hosts-image:
 	@scripts/setup.sh debootstrap musl-tools
-	@scripts/test/debian-image.sh host docker.io,iptables,haproxy,dnsmasq-base >/dev/null
+	@scripts/test/debian-image.sh host docker.io,iptables,haproxy,dnsmasq-base,$(NEIGHBOURS) >/dev/null
 
 hosts: hosts-image ## docs/three-hosts.md and requests by name, on hosts with systemd; HOSTS_ARGS=-clients joins clients
 	$(GOTEST) -tags hosts ./internal/lab

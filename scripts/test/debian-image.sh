@@ -6,11 +6,12 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 image=berth-stack-${1:-debian}:12
-tar=build/${1:-debian}12.tar
+packages=$(cksum <<<"${2:-}" | cut -d' ' -f1) # an image with other packages is built again
+tar=build/${1:-debian}12-$packages.tar
 mkdir -p build
 exec 9>"$tar.lock" # another suite may be building it
 flock 9
-if docker image inspect "$image" >/dev/null 2>&1; then exit 0; fi
+if [ "$(docker image inspect -f '{{.Comment}}' "$image" 2>/dev/null)" = "$packages" ]; then exit 0; fi
 command -v debootstrap >/dev/null || { echo "debian-image: needs debootstrap: apt-get install debootstrap" >&2; exit 1; }
 if [ ! -f "$tar" ]; then
 	mirror=$(scripts/test/mirror.sh)
@@ -18,8 +19,11 @@ if [ ! -f "$tar" ]; then
 	trap 'rm -rf "$dir"' EXIT
 	debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,adduser,python3-minimal,python3-apt,iproute2,procps,ca-certificates,man-db"${2:+,$2}" \
 		bookworm "$dir/root" "$mirror" >"$dir/log" 2>&1 || { tail "$dir/log" >&2; exit 1; }
+	# The tests that need these services start them.
+	find "$dir/root/etc/systemd/system" -type l \( -lname '*/firewalld.service' -o -lname '*/systemd-resolved.service' \) -delete
+	find "$dir/root/etc/resolv.conf" -type l -delete
 	tar -C "$dir/root" -cf "$tar.part" .
 	mv "$tar.part" "$tar"
 fi
-docker import "$tar" "$image" >/dev/null
+docker import -m "$packages" "$tar" "$image" >/dev/null
 echo "$image"
