@@ -8,6 +8,7 @@ import (
 
 	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
+	"berth/internal/netaddr"
 
 	"github.com/miekg/dns"
 )
@@ -57,7 +58,7 @@ func (l *limiter) excess(q *wire.Query, answer uint64, now time.Time) int {
 }
 
 // isLocal tells whether ip is in a private or link-local network.
-func isLocal(ip netip.Addr) bool { return ip.IsPrivate() || ip.IsLinkLocalUnicast() }
+func isLocal(ip netip.Addr) bool { return netaddr.IsPrivate(ip) || ip.IsLinkLocalUnicast() }
 
 // onSite reports whether the client is in a private network or a container of this host.
 func onSite(q *wire.Query) bool { return q.Networks != "" || isLocal(q.Src.Addr()) }

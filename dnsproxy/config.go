@@ -16,6 +16,7 @@ import (
 	"berth/dnsproxy/socket"
 	"berth/internal/config"
 	"berth/internal/dnsmasq"
+	"berth/internal/netaddr"
 )
 
 // View is a consistent snapshot of the catalog in local memory. No method blocks.
@@ -271,5 +272,5 @@ func localNets() []netip.Prefix {
 	} {
 		nets = append(nets, netip.MustParsePrefix(s))
 	}
-	return nets
+	return append(nets, netaddr.Shared)
 }

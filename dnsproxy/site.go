@@ -12,6 +12,7 @@ import (
 	"berth/dnsproxy/wire"
 	"berth/internal/hostdns"
 	"berth/internal/logs"
+	"berth/internal/netaddr"
 	"berth/internal/resolved"
 )
 
@@ -108,7 +109,6 @@ func (s *site) privateRule(name []byte) (index int, ok bool) {
 // onLAN returns the servers that have a private address, or one in a subnet of this host.
 func onLAN(servers []string) []string {
 	nets := []netip.Prefix{
-		netip.MustParsePrefix("100.64.0.0/10"),    // RFC 6598: Tailscale, some clouds
 		netip.MustParsePrefix("168.63.129.16/32"), // the resolver of each Azure network
 	}
 	addrs, _ := net.InterfaceAddrs() // without them, private addresses still count
@@ -120,9 +120,8 @@ func onLAN(servers []string) []string {
 	return slices.DeleteFunc(slices.Clone(servers), func(text string) bool {
 		e, err := forward.ParseEndpoint(text)
 		ip := e.Addr()
-		public := ip.IsGlobalUnicast() && !ip.IsPrivate()
 		contains := func(p netip.Prefix) bool { return p.Contains(ip) }
-		return err != nil || public && !slices.ContainsFunc(nets, contains)
+		return err != nil || netaddr.IsPublic(ip) && !slices.ContainsFunc(nets, contains)
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"berth/internal/datadir"
 	"berth/internal/lastaddr"
+	"berth/internal/netaddr"
 )
 
 const advertiseRemedy = "set bind_addr or advertise_addr to the one that other hosts reach"
@@ -71,15 +72,19 @@ func keepAddress(all []HostAddr, former []netip.Addr, iface string) (netip.Addr,
 // soleAddress returns the only address of the best kind that the host has.
 func soleAddress(all []HostAddr) (netip.Addr, error) {
 	for _, kind := range []struct {
-		name        string
-		v4, private bool
+		name string
+		v4   bool
+		has  func(netip.Addr) bool
 	}{
-		{"private IPv4", true, true}, {"public IPv4", true, false},
-		{"private IPv6", false, true}, {"public IPv6", false, false},
+		{"private IPv4", true, netip.Addr.IsPrivate},
+		{"private IPv4", true, netaddr.Shared.Contains}, // a kind of its own, so that a LAN wins over Tailscale
+		{"public IPv4", true, netaddr.IsPublic},
+		{"private IPv6", false, netip.Addr.IsPrivate},
+		{"public IPv6", false, netaddr.IsPublic},
 	} {
 		var found []string
 		for _, a := range all {
-			matches := a.Addr.Is4() == kind.v4 && a.Addr.IsPrivate() == kind.private
+			matches := a.Addr.Is4() == kind.v4 && kind.has(a.Addr)
 			if matches && !slices.Contains(found, a.Addr.String()) {
 				found = append(found, a.Addr.String())
 			}

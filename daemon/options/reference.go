@@ -30,9 +30,10 @@ for all files, and reads a directory's files whatever their extension.
 ## The advertise address
 
 Without ` + "`advertise_addr`" + ` and ` + "`bind_addr`" + `, an agent keeps its previous address. If that is gone, it takes the new address
-of the same interface. Failing that, it takes the first kind that the host has: private IPv4, public IPv4, unique local
-IPv6, global IPv6. Several addresses of that kind stop the start. Container bridges and temporary IPv6 addresses do not
-count. An agent never moves by itself from IPv4 to IPv6, or to a VPN interface (wg*, tun*, tap*, tailscale*, zt*, nebula*).
+of the same interface. Failing that, it takes the first kind that the host has: private IPv4, 100.64.0.0/10 as
+Tailscale has it, public IPv4, unique local IPv6, global IPv6. Several addresses of that kind stop the start.
+Container bridges and temporary IPv6 addresses do not count. An agent never moves by itself from IPv4 to IPv6, or to a
+VPN interface (wg*, tun*, tap*, tailscale*, zt*, nebula*).
 
 ## Environment variables
 

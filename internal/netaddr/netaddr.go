@@ -1,4 +1,4 @@
-// Package netaddr knows the IP addresses at which no service of a container can be.
+// Package netaddr classifies IP addresses: private ones, and those at which no service of a container can be.
 package netaddr
 
 import "net/netip"
