@@ -71,6 +71,9 @@ func (d *daemon) saveAddress() {
 		return
 	}
 	a := d.cfg.Addrs
+	if on == "" && lastaddr.WasOnTunnel(d.cfg.Node.DataDir, a.Bind.String()) {
+		d.log.Warn("this host does not have bind_addr: no other agent reaches it until the VPN is up", "address", a.Bind)
+	}
 	if err := lastaddr.Save(d.cfg.Node.DataDir, a.Advertise, on, a.Chosen); err != nil {
 		d.log.Warn("the advertised address cannot be saved for the next start", "err", err)
 	}

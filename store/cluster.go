@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/lastaddr"
 	"berth/internal/notify"
 	"berth/internal/signal"
 	"berth/internal/sockets"
@@ -64,9 +65,11 @@ func openCluster(cfg *Config, dir dataDir, id string) (*cluster, error) {
 		tc.Dial = dropDial(drop)
 	}
 	if cfg.Server {
-		l, err := sockets.ListenTCP("the server port", cfg.Net.BindAddr, cfg.Net.ServerPort)
+		bind, port := cfg.Net.BindAddr, cfg.Net.ServerPort
+		listen := sockets.ListenConfig(lastaddr.WasOnTunnel(cfg.DataDir, bind)).Listen
+		l, err := listen(context.Background(), "tcp", net.JoinHostPort(bind, strconv.Itoa(port)))
 		if err != nil {
-			return nil, err
+			return nil, sockets.Explain(err, "the server port", "tcp", bind, port)
 		}
 		tc.Listener = l
 		c.port = l.Addr().(*net.TCPAddr).Port
@@ -102,6 +105,7 @@ func (c *cluster) openGossip() (err error) {
 		w.WAN, w.Name, w.BindPort, w.AdvertiseAddr = true, c.cfg.NodeName+"."+c.cfg.Datacenter, c.cfg.Net.WANPort, c.cfg.Net.AdvertiseAddrWAN
 		w.KeyringFile, w.Snapshot = c.keyringFile("remote.keyring"), c.dir.join("serf", "remote.snapshot")
 		w.BindAddr, w.Allowed, w.Timing = c.cfg.Net.BindWAN, c.cfg.Net.AllowedWAN, c.cfg.Gossip.WAN
+		w.Freebind = lastaddr.WasOnTunnel(c.cfg.DataDir, w.BindAddr)
 		w.ReconnectTimeout = c.cfg.Gossip.ReconnectAfterWAN
 		w.OnMembers, w.Tags = c.onWAN, c.gossipTags()
 		if c.wan, err = gossip.New(w); err != nil {
@@ -111,6 +115,7 @@ func (c *cluster) openGossip() (err error) {
 	g.BindPort, g.AdvertiseAddr = c.cfg.Net.LANPort, c.cfg.Net.AdvertiseAddr
 	g.KeyringFile, g.Snapshot = c.keyringFile("local.keyring"), c.dir.join("serf", "local.snapshot")
 	g.BindAddr, g.Allowed, g.Timing = c.cfg.Net.BindLAN, c.cfg.Net.AllowedLAN, c.cfg.Gossip.LAN
+	g.Freebind = lastaddr.WasOnTunnel(c.cfg.DataDir, g.BindAddr)
 	g.ReconnectTimeout = c.cfg.ReconnectAfter
 	g.OnMembers, g.OnEvent, g.Tags = c.onLAN, c.onEvent, c.gossipTags()
 	// A server belongs to the cluster of its log, and a command may name any member.

@@ -89,7 +89,7 @@ func readRecord(dir string) (ip netip.Addr, iface string) {
 // itself does not replace a tunnel, which may only be late at this boot.
 func Save(dir string, ip netip.Addr, iface string, chosen bool) error {
 	oldIP, oldIface := readRecord(dir)
-	if chosen && IsTunnel(oldIface) && !IsTunnel(iface) {
+	if (chosen || ip == oldIP && iface == "") && IsTunnel(oldIface) && !IsTunnel(iface) {
 		iface = oldIface
 	}
 	if ip == oldIP && iface == oldIface {
@@ -107,4 +107,14 @@ func Save(dir string, ip netip.Addr, iface string, chosen bool) error {
 func IsTunnel(name string) bool {
 	prefixes := []string{"wg", "tun", "tap", "tailscale", "zt", "nebula"}
 	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(name, p) })
+}
+
+// WasOnTunnel reports whether the agent last advertised addr, and had it from a VPN. It then listens there even while the
+// host lacks that address, since at boot a VPN may need berth's DNS to come up.
+func WasOnTunnel(dir, addr string) bool {
+	if dir == "" {
+		return false
+	}
+	ip, iface := readRecord(dir)
+	return ip.String() == addr && IsTunnel(iface)
 }

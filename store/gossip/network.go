@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"log"
@@ -132,13 +133,18 @@ const packetBacklog = 2 << 20
 // open returns the protocol whose port could not be bound.
 func (n *network) open(cfg Config) (proto string, err error) {
 	ip := net.ParseIP(cfg.BindAddr)
-	if n.tcp, err = net.ListenTCP("tcp", &net.TCPAddr{IP: ip, Port: cfg.BindPort}); err != nil {
+	lc := sockets.ListenConfig(cfg.Freebind)
+	tcp, err := lc.Listen(context.Background(), "tcp", (&net.TCPAddr{IP: ip, Port: cfg.BindPort}).String())
+	if err != nil {
 		return "tcp", err
 	}
-	if n.udp, err = net.ListenUDP("udp", &net.UDPAddr{IP: ip, Port: n.port()}); err != nil {
+	n.tcp = tcp.(*net.TCPListener)
+	udp, err := lc.ListenPacket(context.Background(), "udp", (&net.UDPAddr{IP: ip, Port: n.port()}).String())
+	if err != nil {
 		n.tcp.Close()
 		return "udp", err
 	}
+	n.udp = udp.(*net.UDPConn)
 	_ = n.udp.SetReadBuffer(packetBacklog)
 	return "", nil
 }

@@ -33,7 +33,8 @@ type Config struct {
 	NodeID        string
 	Datacenter    string
 	BindAddr      string
-	BindPort      int // 0: any
+	BindPort      int  // 0: any
+	Freebind      bool // bind BindAddr even if the host does not have it yet
 	AdvertiseAddr string
 	AdvertisePort int // 0: the bound port
 	Tags          map[string]string
