@@ -1,0 +1,78 @@
+// Package firewall finds the programs that filter this host's incoming packets, and writes rules in their syntax. It changes
+// nothing: the firewall belongs to the administrator.
+package firewall
+
+import (
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Run runs a program and returns its output. Listing rules needs root.
+type Run func(argv ...string) (string, error)
+
+// Rule admits incoming packets. A zero field matches all of them.
+type Rule struct {
+	Interface string
+	Subnet    netip.Prefix // of Interface, for firewalls whose rules cannot name an interface
+	To        netip.Addr
+	Protocol  string // tcp or udp; "" with a Port is both
+	Port      uint16
+}
+
+// dockerBridge is the name that Docker gives the bridge of a user-defined network.
+var dockerBridge = regexp.MustCompile(`^br-[0-9a-f]{12}$`)
+
+// interfacePattern covers all of Docker's bridges if the interface is one, since `docker compose up` makes new ones.
+func (r Rule) interfacePattern(wildcard string) string {
+	if dockerBridge.MatchString(r.Interface) {
+		return "br-" + wildcard
+	}
+	return r.Interface
+}
+
+// protocols returns those that need a rule each.
+func (r Rule) protocols() []string {
+	if r.Protocol == "" && r.Port != 0 {
+		return []string{"udp", "tcp"}
+	}
+	return []string{r.Protocol}
+}
+
+// firewall is one that can drop incoming packets.
+type firewall struct {
+	heading  string // above its commands
+	commands func(Rule) []string
+}
+
+// Set is the firewalls of a host. A packet has to pass each of them.
+type Set []firewall
+
+// Find returns the active firewalls. One that cannot be listed is missing.
+func Find(run Run) Set {
+	found := findUFW(run)
+	if found == nil { // otherwise the rules of iptables are ufw's
+		found = findIptables(run)
+	}
+	return slices.Concat(found, findFirewalld(run), findNftables(run))
+}
+
+// Allow returns the commands that add the rules, indented and ready for a shell. It is "" for an empty set.
+func (s Set) Allow(rules ...Rule) string {
+	var lines []string
+	for _, f := range s {
+		first := len(lines)
+		for _, r := range rules {
+			for _, command := range f.commands(r) {
+				if line := "    " + command; !slices.Contains(lines, line) {
+					lines = append(lines, line)
+				}
+			}
+		}
+		if len(lines) > first {
+			lines = slices.Insert(lines, first, "    # "+f.heading)
+		}
+	}
+	return strings.Join(lines, "\n")
+}
