@@ -67,10 +67,14 @@ func (h *host) withAddress(f confFile, routed netip.Addr) (confFile, *options.Co
 		if bind := h.cfg.Addrs.Bind; !bind.IsUnspecified() && bind != want {
 			if sockets.IsHost(want) {
 				f = f.with("bind_addr", want.String())
-			} else if bind.IsLoopback() {
+			} else if bind.IsLoopback() || h.file == h.file.with("bind_addr", bind.String()) { // init wrote it
 				f = f.with("bind_addr", "0.0.0.0")
 			}
 		}
+		cfg, err = h.load(f)
+	}
+	if err == nil && h.shouldBind(cfg) {
+		f = f.with("bind_addr", cfg.Addrs.Advertise.String())
 		cfg, err = h.load(f)
 	}
 	switch {

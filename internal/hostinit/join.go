@@ -55,6 +55,7 @@ func Join(ctx context.Context, t jointoken.Token, o Options) (Result, error) {
 		}
 		h.say("%s is a %s of the cluster, at %s, and its agent resolves the cluster's names.",
 			p.cfg.Node.Name, role, p.cfg.Addrs.Advertise)
+		h.noteExposure(p.cfg)
 	}
 	return result, err
 }

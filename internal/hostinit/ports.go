@@ -209,7 +209,13 @@ func (h *host) checkPorts(ctx context.Context, t jointoken.Token, c enroll.Clust
 	if checks.Wait(); ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return h.report(links, cfg.Addrs.Advertise)
+	err = h.report(links, cfg.Addrs.Advertise)
+	if err != nil && slices.ContainsFunc(links, func(l *link) bool { return len(l.inbound) > 0 }) {
+		if rules := firewallRules(ctx, cfg); rules != "" {
+			return fmt.Errorf("%w\nTo open them in this host's firewall, run\n%s", err, rules)
+		}
+	}
+	return err
 }
 
 func (c *portCheck) outbound(ctx context.Context, l *link) {
