@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"runtime"
 	"sync"
 	"syscall"
@@ -136,6 +137,11 @@ func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal,
 	}
 	for _, w := range cfg.Warnings {
 		d.log.Warn(w)
+	}
+	if filepath.Clean(configuredDir) == filepath.Dir(hostdns.RecordFile) {
+		if err := new(hostdns.Host).RestoreState(); err != nil {
+			d.log.Warn("the new data directory lacks this host's upstreams: see `berth host doctor`", "err", err)
+		}
 	}
 	if dirErr != nil {
 		d.openPort53("")

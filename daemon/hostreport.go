@@ -54,6 +54,7 @@ func (h *hostReporter) report() *problems.Report {
 	if h.servesHost() {
 		host := new(hostdns.Host)
 		add(problems.KindHostDNS, host.Trouble(h.dns.Addrs()))
+		add(problems.KindDNSOverTLS, host.TLSConflict())
 		if h.docker != nil && h.docker.Engine() != "" {
 			add(problems.KindSearchDomain, host.OutdatedSearch())
 		}

@@ -60,6 +60,8 @@ func (c *doctorCommand) run(e *env, args []string) int {
 	if c.dismiss != "" {
 		return c.dismissCrash(e, all.problems)
 	}
+	all.problems = append(all.problems, e.firewallProblems(c.set.Lookup("datacenter").Value.String())...)
+	problems.Sort(all.problems)
 	if c.format == "json" {
 		c.print(e, all.problems, "")
 	} else {
@@ -105,7 +107,6 @@ func (c *doctorCommand) diagnoseAll(e *env) diagnosis {
 		}
 		all.problems, all.partial = append(all.problems, d.problems...), all.partial || d.partial
 	}
-	problems.Sort(all.problems)
 	return all
 }
 
@@ -144,15 +145,22 @@ func printProblems(e *env, list []problems.Problem, now time.Time) {
 		}
 		e.printf("%s in %s: %s", strings.ToUpper(p.Severity), p.Datacenter, p.What)
 		age := max(0, now.Sub(p.Since)).Round(time.Second)
+		remedy := []string{p.Remedy}
+		if p.Kind == problems.KindFirewall { // a line for each command
+			remedy = strings.Split(p.Remedy, "\n")
+		}
 		for _, row := range [][2]string{
 			{"since", fmt.Sprintf("%s (%v ago)", shortTime(p.Since, now), age)},
 			{"why", p.Why},
 			{"down", strings.Join(p.Down, ", ")},
-			{"remedy", p.Remedy},
+			{"remedy", remedy[0]},
 		} {
 			if row[1] != "" {
 				e.printf("  %-7s %s", row[0], row[1])
 			}
+		}
+		for _, line := range remedy[1:] {
+			e.printf("        %s", line)
 		}
 	}
 }

@@ -84,6 +84,7 @@ func (e *env) host() (h *hostdns.Host, ctx context.Context, stop func()) {
 			_ = e.agent.Get(ctx, "/v1/agent/self", nil, &self) // no agent or no token: the files tell
 			return self.DebugConfig.DNSRecursors
 		}
+		h.Instances = e.localInstances
 	}
 	return h, ctx, stop
 }
@@ -149,7 +150,7 @@ func (c *hostInstall) flags(f *flagSet) {
 	f.StringVar(&c.o.Search, "search", hostdns.First, "place of short.DOMAIN in the search list: first, last, none")
 	f.BoolVar(&c.o.Fallback, "fallback", false, "keep the host's name servers as fallbacks; the default unless programs use musl")
 	f.BoolVar(&c.o.Alone, "no-fallback", false, "keep no fallback name servers")
-	f.BoolVar(&c.o.Link, "link", false, "mode resolved: use a network interface for berth until the next boot, not a drop-in file")
+	f.BoolVar(&c.o.Link, "link", false, "mode resolved: give berth a network interface of its own; the default with DNSOverTLS")
 	f.StringVar(&c.o.Domain, "domain", "", "berth's domain; empty: the agent's domain, or consul")
 	f.StringVar(&c.o.TestName, "test-name", "", "a name outside the catalog that must resolve; empty is example.com")
 	f.Func("compare", "a name or IP address that must resolve afterwards; may be repeated",

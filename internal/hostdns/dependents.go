@@ -55,17 +55,7 @@ func (h *Host) agentSockets(ctx context.Context, api uint16) (list []sockets.Soc
 	for _, s := range sockets.Listening(h.Root, api) {
 		agent = append(agent, s.Owners...)
 	}
-	domain := "consul"
-	if r, err := h.loadRecord(); err == nil {
-		domain = r.Domain
-	}
-	for _, s := range sockets.Listening(h.Root, h.port()) {
-		if agent == nil && len(s.Owners) == 0 && s.Network == "udp" && s.Addr.Addr() != stubListener {
-			// Only root sees the owner. Others go by whether the socket answers like berth.
-			if a, err := ask(ctx, "udp", s.Addr, localName(domain)); err == nil && a.found() {
-				s.Owners = []sockets.Process{{Name: "berth"}}
-			}
-		}
+	for _, s := range h.dnsSockets(ctx, h.port(), h.installedDomain()) {
 		if slices.ContainsFunc(s.Owners, func(p sockets.Process) bool {
 			return h.isBerth(p) && (agent == nil || slices.Contains(agent, p))
 		}) {
@@ -73,6 +63,18 @@ func (h *Host) agentSockets(ctx context.Context, api uint16) (list []sockets.Soc
 		}
 	}
 	return list
+}
+
+// dnsSockets lists the sockets on a port. Only root sees their owners. Others go by whether a socket responds like berth.
+func (h *Host) dnsSockets(ctx context.Context, port uint16, domain string) []sockets.Socket {
+	return inParallel(sockets.Listening(h.Root, port), func(s sockets.Socket) sockets.Socket {
+		if len(s.Owners) == 0 && s.Network == "udp" && s.Addr.Addr() != stubListener {
+			if a, err := ask(ctx, "udp", s.Addr, localName(domain)); err == nil && a.found() {
+				s.Owners = []sockets.Process{{Name: "berth"}}
+			}
+		}
+		return s
+	})
 }
 
 // isBerthFor reports whether a container's server is berth. A wildcard socket covers only this

@@ -49,17 +49,19 @@ func (p *plan) docker() error {
 	if p.hasDockerValidate() {
 		p.run([]string{"dockerd", "--validate", "--config-file", p.h.path(daemonJSON)}, nil, "")
 	}
-	stops := "that stops the running containers; with \"live-restore\": true in " + daemonJSON + ", and systemctl reload docker before, they go on"
-	if live, _ := doc.get("live-restore"); string(live) == "true" {
-		stops = "live-restore is on, so the running containers go on meanwhile"
+	restart := "restart dockerd yourself for new containers to ask berth at " + bridge.String() + " (systemctl restart docker)"
+	const recreate = "running containers keep the servers they have until they are created again"
+	switch live, _ := doc.get("live-restore"); {
+	case p.engineIdle:
+		p.notes = append(p.notes, restart)
+	case string(live) == "true":
+		p.notes = append(p.notes, restart+": live-restore is on, so the running containers go on meanwhile", recreate)
+	default:
+		p.notes = append(p.notes, restart+`: that stops the running containers; with "live-restore": true in `+
+			daemonJSON+", and systemctl reload docker before, they go on", recreate)
 	}
-	p.notes = append(p.notes,
-		"restart dockerd yourself for new containers to ask berth at "+bridge.String()+" (systemctl restart docker): "+stops,
-		"running containers keep the servers they have until they are created again",
-		"containers that ask berth resolve names only while an agent runs: run berth host uninstall before you stop it for good",
-		"if a firewall drops input from bridges: ufw allow in on docker0 to any port 53; and for user networks: ufw allow in on br-+ to any port 53",
-		"containers on a macvlan or ipvlan network that you create later cannot reach berth: give them --dns",
-		"for one container only, without this: docker run --dns "+bridge.String()+" ...")
+	p.notes = append(p.notes, "containers that ask berth resolve names only while an agent runs: "+
+		"run berth host uninstall before you stop it for good")
 	return nil
 }
 

@@ -2,10 +2,12 @@ package hostdns
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/netip"
 	"os"
 	"slices"
@@ -28,16 +30,19 @@ const (
 	bad  = "FAIL"
 )
 
+func (f finding) isBad() bool { return f.level == bad }
+
 const reinstall = "berth host uninstall, then berth host install"
 
 // doctor collects findings.
 type doctor struct {
-	h    *Host
-	o    Options
-	f    *facts
-	r    *record // nil: not installed
-	list []sockets.Socket
-	out  []finding
+	h        *Host
+	o        Options
+	f        *facts
+	r        *record
+	noRecord error // why r is nil
+	list     []sockets.Socket
+	out      []finding
 }
 
 func (d *doctor) add(level, fix, format string, args ...any) {
@@ -55,8 +60,8 @@ func (h *Host) Doctor(ctx context.Context, o Options) error {
 	if d.f, err = h.look(); err != nil {
 		return err
 	}
-	if d.r, err = h.loadRecord(); err != nil && !errors.Is(err, errNotInstalled) {
-		d.add(bad, "see the message", "%v", err)
+	if d.r, d.noRecord = h.loadRecord(); errors.Is(d.noRecord, errNotInstalled) {
+		d.noRecord = cmp.Or(h.checkUnrecorded(), errNotInstalled)
 	}
 	if d.r != nil {
 		if ap, err := netip.ParseAddrPort(d.r.Address); err == nil {
@@ -66,7 +71,7 @@ func (h *Host) Doctor(ctx context.Context, o Options) error {
 			d.o.TestName = d.r.TestName
 		}
 	}
-	d.list = sockets.Listening(h.Root, d.o.Address.Port())
+	d.list = h.dnsSockets(ctx, d.o.Address.Port(), d.o.Domain)
 	d.record()
 	d.listener(ctx)
 	d.installable(ctx)
@@ -75,6 +80,7 @@ func (h *Host) Doctor(ctx context.Context, o Options) error {
 	d.nsswitch()
 	d.plainText()
 	d.upstreams(ctx)
+	d.dnsOverTLS(ctx)
 	d.docker(ctx)
 	n := 0
 	for _, f := range d.out {
@@ -94,11 +100,16 @@ func (h *Host) Doctor(ctx context.Context, o Options) error {
 
 func (d *doctor) record() {
 	r := d.r
-	if r == nil {
-		d.add(warn, "berth host install", "berth is not installed as this host's resolver")
-		return
-	}
 	switch {
+	case errors.Is(d.noRecord, errNotInstalled):
+		d.add(warn, "berth host install", "%v", errNotInstalled)
+		return
+	case errors.Is(d.noRecord, errRecordUnreadable):
+		d.add(warn, "sudo berth host doctor", "%v", errRecordUnreadable)
+		return
+	case r == nil:
+		d.add(bad, "see the message", "%v", d.noRecord)
+		return
 	case r.Phase == phaseApplying:
 		d.add(bad, "berth host uninstall", "an installation of mode %s did not finish", r.Mode)
 	case r.Phase == phaseWaiting && d.h.now().After(r.ConfirmBy):
@@ -151,7 +162,7 @@ func (d *doctor) listener(ctx context.Context) {
 
 // installable says why Install would refuse. Both ask the same plan, so that the doctor is not content with such a host.
 func (d *doctor) installable(ctx context.Context) {
-	if d.r != nil || slices.ContainsFunc(d.out, func(f finding) bool { return f.level == bad }) {
+	if !errors.Is(d.noRecord, errNotInstalled) || slices.ContainsFunc(d.out, finding.isBad) {
 		return
 	}
 	h, o := *d.h, d.o
@@ -253,11 +264,12 @@ func (d *doctor) upstreams(ctx context.Context) {
 	}
 	file, servers, self := d.h.upstreamsNow(d.f, d.list)
 	switch {
+	case file == resolvConf && errors.Is(d.noRecord, errRecordUnreadable): // and so are the upstreams
 	case len(servers) == 0 && len(self) > 0:
 		d.add(bad, "name upstreams with recursors, or put them into "+file, "berth's upstreams in %s are only berth itself", file)
 	case len(servers) == 0:
 		d.add(warn, "name upstreams with recursors", "%s names no upstream", file)
-	case slices.Contains(servers, stubListener) && d.r != nil && d.r.Mode == Resolved:
+	case slices.Contains(servers, stubListener) && d.r != nil && d.r.changes(resolvedDropIn):
 		d.add(bad, "let berth read "+resolvedReal+" (dns_config.resolv_conf)", "berth asks 127.0.0.53, and systemd-resolved asks berth: a loop")
 	default:
 		d.add(fine, "", "upstreams from %s: %s", file, joinAddrs(servers))
@@ -266,6 +278,10 @@ func (d *doctor) upstreams(ctx context.Context) {
 
 func (d *doctor) docker(ctx context.Context) {
 	if !d.h.exists("/etc/docker") && !d.f.docker0.IsValid() {
+		return
+	}
+	if _, err := os.ReadFile(d.h.path(daemonJSON)); errors.Is(err, fs.ErrPermission) {
+		d.add(warn, "sudo berth host doctor", "no container was examined: %v", err)
 		return
 	}
 	servers, options, err := d.h.dockerServers()
@@ -290,6 +306,9 @@ func (d *doctor) docker(ctx context.Context) {
 		d.add(warn, "leave only berth's address in dns of "+daemonJSON, "containers ask %s: musl asks all at once, and a \"no such name\" may win", strings.Join(servers, ", "))
 	default:
 		d.engineRestarted(servers[0])
+	}
+	if at, ok := d.h.containerDNS(); ok && berth(servers[0]) {
+		d.out = append(d.out, d.h.examineBridges(ctx, at, d.o.Domain).all()...)
 	}
 	d.containers(ctx, slices.ContainsFunc(servers, berth))
 	for _, o := range options {

@@ -6,13 +6,9 @@ import (
 	"maps"
 	"net/netip"
 	"os"
-	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // engineRestarted reports whether dockerd can have read the daemon.json that names berth.
@@ -32,6 +28,10 @@ func (d *doctor) engineRestarted(server string) {
 		}
 		return
 	}
+	if d.h.uid() != 0 && !d.h.DockerAwaitsRestart() { // only root sees which dockerd is this host's
+		d.add(fine, "", "%s", names)
+		return
+	}
 	d.add(warn, restart, "%s, but no dockerd was seen that has read it", names)
 }
 
@@ -42,20 +42,19 @@ func (d *doctor) containers(ctx context.Context, expected bool) {
 		return
 	}
 	e, err := d.h.inspectEngine(ctx)
+	if err != nil && d.h.uid() != 0 {
+		d.add(warn, "sudo berth host doctor", "no container was examined: this user cannot reach Docker")
+		return
+	}
 	if err != nil {
-		d.add(warn, "start dockerd, and run this as root", "no container was examined: %v", err)
+		d.add(warn, "start dockerd", "no container was examined: %v", err)
 		return
 	}
 	if why := e.bypassWarning(); why != "" && expected {
 		d.add(warn, "give each of them --dns; or "+reinstall, "%s", why)
 	}
 	running := e.running()
-	findings := make([]finding, len(running))
-	var all sync.WaitGroup
-	for i, c := range running {
-		all.Go(func() { findings[i] = d.examine(ctx, e, c, expected) })
-	}
-	all.Wait()
+	findings := inParallel(running, func(c container) finding { return d.examine(ctx, e, c, expected) })
 	groups := map[finding][]container{}
 	for i, f := range findings {
 		groups[f] = append(groups[f], running[i])
@@ -101,23 +100,4 @@ func (d *doctor) examine(ctx context.Context, e engine, c container, expected bo
 		return finding{bad, failure, "they use macvlan or ipvlan: give each --dns; or " + reinstall}
 	}
 	return finding{bad, failure, "allow port 53 from their bridge in the firewall and in allow_from"}
-}
-
-// inNetns runs f on a thread in the network namespace at path.
-func inNetns(path string, f func()) error {
-	ns, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer ns.Close()
-	done := make(chan error)
-	go func() {
-		runtime.LockOSThread() // never unlocked, so that no other goroutine gets the thread
-		err := unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET)
-		if err == nil {
-			f()
-		}
-		done <- err
-	}()
-	return <-done
 }

@@ -61,8 +61,10 @@ type engine struct {
 }
 
 type network struct {
-	Name, Driver string
-	Internal     bool
+	ID, Name, Driver string
+	Internal         bool
+	Options          map[string]string
+	Containers       map[string]struct{ IPv4Address netip.Prefix }
 }
 
 type container struct {
@@ -70,7 +72,10 @@ type container struct {
 	ResolvConfPath  string
 	State           struct{ Pid int } // 0: not running
 	HostConfig      struct{ DNS []string }
-	NetworkSettings struct{ Networks map[string]struct{} }
+	NetworkSettings struct {
+		Networks map[string]struct{}
+		Ports    map[string][]struct{ HostPort string }
+	}
 }
 
 var errNoDockerCLI = errors.New("the docker command is not installed")

@@ -58,6 +58,8 @@ type Host struct {
 	Warnings func(ctx context.Context) []string
 	// Recursors asks the agent for the upstreams that its configuration names. It may be nil.
 	Recursors func(ctx context.Context) []string
+	// Instances asks the agent for its advertised address, and for the addresses of its services. It may be nil.
+	Instances func(ctx context.Context) (advertised netip.Addr, instances []netip.AddrPort)
 }
 
 // Address is an address of one of the host's interfaces.

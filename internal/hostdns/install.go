@@ -41,6 +41,9 @@ func (h *Host) Install(ctx context.Context, o Options) error {
 	} else if !errors.Is(err, errNotInstalled) {
 		return err
 	}
+	if err := h.checkUnrecorded(); err != nil { // berth's own files would be recorded as the originals
+		return err
+	}
 	if !o.DryRun && h.uid() != 0 {
 		return errors.New("installing changes files of the system and needs root: sudo berth host install; --dry-run shows the plan without")
 	}
@@ -125,6 +128,9 @@ func (p *plan) preflight(ctx context.Context) (names []string, err error) {
 			return nil, err
 		}
 	}
+	if err := p.checkBridges(ctx); err != nil {
+		return nil, err
+	}
 	if o.Mode == Docker {
 		return nil, nil // the host itself stays as it is
 	}
@@ -171,6 +177,9 @@ func (p *plan) apply(ctx context.Context, names []string) error {
 	if slices.Contains(names, absolute(o.TestName)) {
 		r.TestName = o.TestName
 	}
+	if err := os.RemoveAll(h.path(copyDir)); err != nil { // an earlier release leaves it behind when it uninstalls
+		return err
+	}
 	if err := h.save(r); err != nil {
 		return err
 	}
@@ -203,10 +212,7 @@ func (p *plan) apply(ctx context.Context, names []string) error {
 func (p *plan) change(ctx context.Context) error {
 	h := p.h
 	if p.upstreams.Kind != "" {
-		if err := h.makeDir(upstreamsFile); err != nil {
-			return err
-		}
-		if err := p.upstreams.put(h.path(upstreamsFile)); err != nil {
+		if err := h.putWithCopy(p.upstreams, upstreamsFile); err != nil {
 			return fmt.Errorf("save upstreams: %w", err)
 		}
 		// The agent must read the file before resolv.conf names only berth itself.

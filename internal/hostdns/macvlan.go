@@ -13,6 +13,7 @@ import (
 // server from the host's namespace, so that only the default bridge goes without berth.
 func (p *plan) dockerIfReachable() error {
 	e, err := p.h.inspectEngine(context.Background())
+	p.engineIdle = err == nil && len(e.containers) == 0
 	why := e.bypassWarning()
 	unknown := err != nil && !errors.Is(err, errNoDockerCLI)
 	if unknown {

@@ -99,7 +99,7 @@ func (o *Options) choose(h *Host, f *facts) {
 
 // checkPort refuses a port that the mode cannot express.
 func (o *Options) checkPort(port uint16) error {
-	if o.Address.Port() == port || o.Mode == Resolved && !o.Link || o.Mode == Print {
+	if o.Address.Port() == port || o.Mode == Resolved || o.Mode == Print {
 		return nil
 	}
 	return fmt.Errorf("%w: --address %s: mode %s has no room for a port, berth must answer on %d; modes resolved and print can name one",

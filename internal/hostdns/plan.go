@@ -5,7 +5,13 @@ import (
 	"io/fs"
 	"net/netip"
 	"os"
+	"path/filepath"
 	"strings"
+)
+
+const (
+	dhclientHookFile = "/etc/dhcp/dhclient-enter-hooks.d/zz-berth"
+	managerDropIn    = "/etc/NetworkManager/conf.d/zz-berth.conf"
 )
 
 // plan is what an installation will change.
@@ -19,12 +25,16 @@ type plan struct {
 	baseline  []resolution // what the host resolved before the changes
 
 	handedOver []netip.AddrPort // for the record
+	engineIdle bool             // Docker is known to have no container
 }
 
 // plan decides what the mode changes. It changes nothing yet.
 func (h *Host) plan(o Options, f *facts) (*plan, error) {
 	p := &plan{h: h, o: o, f: f}
-	var err error
+	err := p.keepTLS()
+	if err != nil {
+		return nil, err
+	}
 	switch o.Mode {
 	case ResolvConfFile:
 		err = p.plainFile()
@@ -112,9 +122,8 @@ func (p *plan) plainFile() error {
 	if err := p.write(resolvConf, p.f.stub.render(p.o), modeFile); err != nil {
 		return err
 	}
-	const hooks = "/etc/dhcp/dhclient-enter-hooks.d"
-	if live == "" && isDir(p.h.path(hooks)) {
-		return p.write(hooks+"/zz-berth", dhclientHook, modeFile)
+	if live == "" && isDir(p.h.path(filepath.Dir(dhclientHookFile))) {
+		return p.write(dhclientHookFile, dhclientHook, modeFile)
 	}
 	return nil
 }
@@ -130,30 +139,30 @@ make_resolv_conf() {
 			echo "nameserver $berth_server"
 		done
 	} >"$berth_tmp" && mv -f "$berth_tmp" ` + upstreamsFile + `
+	cp ` + upstreamsFile + " " + upstreamsCopy + `
 }
 `
 
 // systemdResolved makes systemd-resolved ask berth for berth's domain, and for names that no link claims.
 func (p *plan) systemdResolved() error {
 	o := p.o
+	domains := "~" + o.Domain
+	if o.Search != None {
+		domains = o.searchDomain() + " " + domains
+	}
+	server := o.Address.Addr().String()
+	if o.Address.Port() != 53 {
+		server = o.Address.String()
+	}
+	if o.Link {
+		return p.link(server, strings.Fields(domains))
+	}
 	p.upstreams = entry{Kind: symlink, Target: resolvedReal}
 	data, err := os.ReadFile(p.h.path(resolvedReal))
 	present := parseStub(data)
 	if len(p.h.resolvedSetting("DNS")) > 0 && err == nil {
 		// The drop-in below replaces global servers, so resolvedReal will not have them.
 		p.keepUpstreams("", p.h.globalUpstreams(present))
-	}
-	domains := "~" + o.Domain
-	if o.Search != None {
-		domains = o.searchDomain() + " " + domains
-	}
-	if o.Link {
-		p.link(strings.Fields(domains))
-		return nil
-	}
-	server := o.Address.Addr().String()
-	if o.Address.Port() != 53 {
-		server = o.Address.String()
 	}
 	text := "# Written by `berth host install`.\n"
 	if o.Search == Last {
@@ -174,26 +183,10 @@ func (p *plan) systemdResolved() error {
 	return nil
 }
 
-// link makes an interface for resolved, on which it asks berth for berth's domain only.
-func (p *plan) link(domains []string) {
-	const dev = "berth0"
-	del := []string{"ip", "link", "del", dev}
-	p.run([]string{"ip", "link", "add", dev, "type", "dummy"}, del, "")
-	p.run([]string{"ip", "addr", "add", linkAddr.String() + "/32", "dev", dev, "scope", "global"}, nil, "")
-	p.run([]string{"ip", "link", "set", dev, "up"}, nil, "")
-	p.run([]string{"resolvectl", "dns", dev, p.o.Address.Addr().String()}, nil, "")
-	p.run(append([]string{"resolvectl", "domain", dev}, domains...), nil, "")
-	p.run([]string{"resolvectl", "default-route", dev, "false"}, nil, "")
-	p.run([]string{"resolvectl", "dnssec", dev, "no"}, nil, "")
-	p.notes = append(p.notes, "the link "+dev+" is gone after a reboot, and name resolution is then as before; run this again at boot, or leave out --link",
-		"resolved searches domains in the order of its links: those of links made earlier come first",
-		"berth may listen on "+linkAddr.String()+" from now on (addresses.dns): it is the same address for the host and all containers")
-}
-
 // networkManager makes NetworkManager leave resolv.conf alone, and writes that file.
 func (p *plan) networkManager() error {
 	text := "# Written by `berth host install`.\n[main]\nrc-manager=unmanaged\n"
-	if err := p.write("/etc/NetworkManager/conf.d/zz-berth.conf", text, modeFile); err != nil {
+	if err := p.write(managerDropIn, text, modeFile); err != nil {
 		return err
 	}
 	reload := []string{"systemctl", "reload", "NetworkManager"}

@@ -111,6 +111,7 @@ for dir in /run/resolvconf/interface /run/resolvconf/interfaces; do
 	} >"$tmp"
 	if grep -q '^nameserver' "$tmp"; then
 		mv -f "$tmp" ` + upstreamsFile + `
+		cp ` + upstreamsFile + " " + upstreamsCopy + `
 	else
 		rm -f "$tmp"
 	fi

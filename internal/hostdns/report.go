@@ -99,9 +99,9 @@ func (s *report) listeners() {
 // that file. self are those that are berth itself.
 func (h *Host) upstreamsNow(f *facts, list []sockets.Socket) (file string, servers, self []netip.Addr) {
 	file, data := resolvConf, f.data
-	if _, err := os.Lstat(h.path(upstreamsFile)); err == nil {
+	if _, err := os.Lstat(h.path(h.upstreamsPath())); err == nil {
 		file = upstreamsFile
-		data, _ = os.ReadFile(h.follow(upstreamsFile))
+		data, _ = os.ReadFile(h.follow(h.upstreamsPath()))
 	}
 	for _, ip := range parseStub(data).servers {
 		switch {

@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"net/netip"
 	"os"
-	"path/filepath"
+	"slices"
 	"time"
 
 	"berth/internal/format"
@@ -65,8 +65,18 @@ type changedValue struct {
 	After   json.RawMessage `json:"after"`
 }
 
-// loadRecord returns errNotInstalled when there is no record.
-func (h *Host) loadRecord() (*record, error) { return readRecord(h.path(stateFile)) }
+// changes reports whether the installation has written a file.
+func (r *record) changes(path string) bool {
+	return slices.ContainsFunc(r.Changes, func(c change) bool { return c.Path == path })
+}
+
+// installedDomain is berth's domain, as far as the record tells.
+func (h *Host) installedDomain() string {
+	if r, err := h.loadRecord(); err == nil {
+		return r.Domain
+	}
+	return "consul"
+}
 
 func readRecord(path string) (*record, error) {
 	data, err := os.ReadFile(path)
@@ -96,10 +106,6 @@ func (h *Host) save(r *record) error {
 	if err != nil {
 		return err
 	}
-	path := h.path(stateFile)
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return fmt.Errorf("save record: %w", err)
-	}
 	mode := fs.FileMode(0o644)
 	for _, c := range r.Changes { // the record has copies, which must not be readable by more users than the files
 		if c.Before.Kind == plain {
@@ -108,7 +114,7 @@ func (h *Host) save(r *record) error {
 	}
 	e := entry{Kind: plain, Data: append(data, '\n'), Mode: mode}
 	e.UID, e.GID = os.Geteuid(), os.Getegid()
-	if err := e.put(path); err != nil {
+	if err := h.putWithCopy(e, stateFile); err != nil {
 		return fmt.Errorf("save record: %w", err)
 	}
 	return nil
@@ -116,6 +122,9 @@ func (h *Host) save(r *record) error {
 
 // forget removes the record and the saved upstreams.
 func (h *Host) forget() error {
+	if err := os.RemoveAll(h.path(copyDir)); err != nil {
+		return err
+	}
 	err := os.Remove(h.path(stateFile))
 	if uerr := os.Remove(h.path(upstreamsFile)); err == nil && !errors.Is(uerr, fs.ErrNotExist) {
 		err = uerr

@@ -63,7 +63,7 @@ const dockerPIDFile = "/run/docker.pid"
 // resolver of containers. It reads that setting only when it starts.
 func (h *Host) DockerAwaitsRestart() bool {
 	r, err := h.loadRecord()
-	if err != nil || !slices.ContainsFunc(r.Changes, func(c change) bool { return c.Path == daemonJSON }) {
+	if err != nil || !r.changes(daemonJSON) {
 		return false
 	}
 	pid, err := os.Stat(h.path(dockerPIDFile))

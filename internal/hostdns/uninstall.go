@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/netip"
 	"os"
 	"slices"
@@ -23,6 +24,9 @@ type removal struct {
 func (h *Host) Uninstall(ctx context.Context, dryRun, force bool) error {
 	r, err := h.loadRecord()
 	if errors.Is(err, errNotInstalled) {
+		if err := h.checkUnrecorded(); err != nil {
+			return err
+		}
 		fmt.Fprintln(h.Out, "Nothing to undo: "+errNotInstalled.Error())
 		return nil
 	}
@@ -44,6 +48,13 @@ func (h *Host) Uninstall(ctx context.Context, dryRun, force bool) error {
 		return fmt.Errorf("remove the record: %w", err)
 	}
 	h.tellAgent(ctx, h.port())
+	// An earlier release installed over its own files when the data directory had been moved.
+	if older, _ := h.findCopy(); older != nil {
+		(&removal{h, older, force}).run(ctx)
+	}
+	if err := h.checkUnrecorded(); err != nil {
+		return err
+	}
 	fmt.Fprintf(h.Out, "Uninstalled, mode %s.\n", r.Mode)
 	h.awaitRelease(ctx, r.HandedOver)
 	return nil
@@ -227,6 +238,7 @@ func (h *Host) differences(r *record) []string {
 		}
 		now, err := readEntry(h.path(c.Path))
 		switch {
+		case errors.Is(err, fs.ErrPermission): // root can compare it
 		case err != nil:
 			out = append(out, err.Error())
 		case now.Kind == absent:

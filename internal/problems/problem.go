@@ -54,6 +54,8 @@ const (
 	KindDockerUnreachable  = "docker-unreachable"
 	KindDockerRestart      = "docker-restart"
 	KindHostDNS            = "host-dns"
+	KindFirewall           = "firewall"
+	KindDNSOverTLS         = "dns-over-tls"
 	KindSearchDomain       = "search-domain"
 	KindProjectName        = "project-name"
 	KindAddressOverlap     = "address-overlap"

@@ -88,6 +88,8 @@ var hostTexts = map[string]struct{ severity, what, remedy string }{
 		"Let berth on that host read /networks of Docker's API."},
 	KindHostDNS: {Critical, "Programs on %s do not reach berth's DNS",
 		"Run `berth host doctor` on that host: it names the cause and the repair."},
+	KindDNSOverTLS: {Warning, "berth on %s bypasses DNS over TLS",
+		"Run `berth host uninstall` on that host, then `berth host install`, which keeps queries encrypted."},
 	KindStaleReplica: {Warning, "%s answers from a stale copy of the catalog",
 		"Run `berth health` on that host, and check that it reaches the servers' port " +
 			"(ports.server)."},

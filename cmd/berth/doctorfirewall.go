@@ -1,0 +1,60 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"net/netip"
+	"time"
+
+	"berth/internal/problems"
+)
+
+// firewallProblems probes this host's firewall, which its agent lacks the permissions for. datacenter may be "" for all.
+func (e *env) firewallProblems(datacenter string) []problems.Problem {
+	api, local := e.agent.LocalPort()
+	if !local {
+		return nil
+	}
+	h, ctx, stop := e.host()
+	defer stop()
+	why, remedy, noDNS := h.Blocked(ctx, api)
+	if why == "" {
+		return nil
+	}
+	self := e.agentSelf(ctx).Config
+	if datacenter != "" && datacenter != self.Datacenter {
+		return nil
+	}
+	return []problems.Problem{problems.Firewall(self.Datacenter, self.NodeName, why, remedy, noDNS, time.Now())}
+}
+
+type agentSelf struct {
+	Config struct{ Datacenter, NodeName string }
+	Member struct{ Addr netip.Addr }
+}
+
+// agentSelf is empty without an agent or a token.
+func (e *env) agentSelf(ctx context.Context) (self agentSelf) {
+	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
+	defer cancel()
+	_ = e.agent.Get(ctx, "/v1/agent/self", nil, &self)
+	return self
+}
+
+// localInstances is hostdns.Host.Instances.
+func (e *env) localInstances(ctx context.Context) (advertised netip.Addr, instances []netip.AddrPort) {
+	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
+	defer cancel()
+	advertised = e.agentSelf(ctx).Member.Addr
+	var services map[string]struct {
+		Address string
+		Port    uint16
+	}
+	_ = e.agent.Get(ctx, "/v1/agent/services", nil, &services) // then none is probed
+	for _, s := range services {
+		if ip, err := netip.ParseAddr(cmp.Or(s.Address, advertised.String())); err == nil && s.Port != 0 {
+			instances = append(instances, netip.AddrPortFrom(ip, s.Port))
+		}
+	}
+	return advertised, instances
+}

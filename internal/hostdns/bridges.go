@@ -1,0 +1,118 @@
+package hostdns
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// bridge is the host's side of a Docker network.
+type bridge struct {
+	name    string       // of the interface
+	label   string       // for the user
+	gateway netip.Prefix // the host's address
+	taken   []netip.Addr
+	// published are the host ports of its containers. berth gives their neighbours the containers' own addresses instead.
+	published []uint16
+}
+
+// probeNetwork stands in for the networks of future Compose projects. Only Docker can make one that is like them: it chooses
+// the subnet, and puts the bridge into a zone of firewalld.
+const probeNetwork = "berth-probe"
+
+// bridges returns those whose containers query the host. With future they include a user-defined network, which may be a
+// temporary one that cleanup removes.
+func (h *Host) bridges(ctx context.Context, future bool) (list []bridge, cleanup func()) {
+	networks := h.bridgeNetworks(ctx)
+	if future && len(networks) > 0 && !slices.ContainsFunc(networks, network.hasDefaultBridgeName) {
+		// Without it, the other bridges are still probed.
+		_, _ = h.runner().Run(context.WithoutCancel(ctx), "", "docker", "network", "create", probeNetwork)
+		networks = h.bridgeNetworks(context.WithoutCancel(ctx))
+	}
+	cleanup = func() {}
+	var running []container
+	_ = h.inspect(ctx, "container", "-q", &running) // no engine: no containers
+	for _, n := range networks {
+		b := bridge{name: n.bridgeName(), label: n.Name, published: n.publishedPorts(running)}
+		switch n.Name {
+		case "bridge":
+			b.label = b.name
+		case probeNetwork: // also one that a killed run has left
+			b.label = "new networks"
+			cleanup = func() { _, _ = h.runner().Run(context.Background(), "", "docker", "network", "rm", probeNetwork) }
+		}
+		for _, c := range n.Containers {
+			b.taken = append(b.taken, c.IPv4Address.Addr())
+		}
+		list = append(list, b)
+	}
+	if list == nil { // dockerd is stopped, or the docker command is missing
+		list = []bridge{{name: "docker0", label: "docker0"}}
+	}
+	for i := range list {
+		list[i].gateway = ipv4Of(list[i].name)
+	}
+	return slices.DeleteFunc(list, func(b bridge) bool { return !b.gateway.IsValid() }), cleanup
+}
+
+func (h *Host) bridgeNetworks(ctx context.Context) (networks []network) {
+	_ = h.inspect(ctx, "network", "-q", &networks) // no engine: no networks
+	slices.SortFunc(networks, func(a, b network) int { return strings.Compare(b.bridgeName(), a.bridgeName()) })
+	return slices.DeleteFunc(networks, func(n network) bool { return n.Driver != "bridge" || n.Internal })
+}
+
+func (n network) publishedPorts(running []container) (ports []uint16) {
+	for _, c := range running {
+		if _, attached := c.NetworkSettings.Networks[n.Name]; !attached {
+			continue
+		}
+		for _, bindings := range c.NetworkSettings.Ports {
+			for _, b := range bindings {
+				port, _ := strconv.ParseUint(b.HostPort, 10, 16)
+				ports = append(ports, uint16(port))
+			}
+		}
+	}
+	return ports
+}
+
+const bridgeNameOption = "com.docker.network.bridge.name"
+
+func (n network) hasDefaultBridgeName() bool { return n.Options[bridgeNameOption] == "" }
+
+func (n network) bridgeName() string {
+	return cmp.Or(n.Options[bridgeNameOption], "br-"+n.ID[:min(len(n.ID), 12)])
+}
+
+// ipv4Of returns the first IPv4 address of an interface, or the zero prefix.
+func ipv4Of(name string) netip.Prefix {
+	iface, err := net.InterfaceByName(name)
+	if err != nil {
+		return netip.Prefix{}
+	}
+	addrs, _ := iface.Addrs() // it went away
+	for _, a := range addrs {
+		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().Is4() {
+			return p
+		}
+	}
+	return netip.Prefix{}
+}
+
+// freeAddr returns the highest free address of the subnet. Docker assigns the lowest.
+func (b bridge) freeAddr() (_ netip.Addr, ok bool) {
+	base := b.gateway.Masked().Addr()
+	broadcast := base.As4()
+	binary.BigEndian.PutUint32(broadcast[:], binary.BigEndian.Uint32(broadcast[:])|^uint32(0)>>b.gateway.Bits())
+	for ip := netip.AddrFrom4(broadcast).Prev(); base.Less(ip); ip = ip.Prev() {
+		if ip != b.gateway.Addr() && !slices.Contains(b.taken, ip) {
+			return ip, true
+		}
+	}
+	return netip.Addr{}, false
+}
