@@ -11,29 +11,52 @@ import (
 var otherPackage = flag.String("package", "", "for Lab.Cluster: install this .deb, such as a release's, instead of a build")
 
 // Cluster starts hosts with Compose and the images of ImportImages, and sets them up as docs/three-hosts.md says: the
-// package, then `berth init`, which makes berth the resolver. The first is the server, and the others are clients.
-func (l *Lab) Cluster(size int) (hosts []*Host) {
+// package, then `berth init`, which makes berth the resolver. The first is the server, and the others are clients. Each
+// host first runs the scripts of prepare.
+func (l *Lab) Cluster(size int, prepare ...string) (hosts []*Host) {
 	for n := range size {
 		hosts = append(hosts, l.NewHost(n+1))
 	}
+	l.BuildPackage()
+	Must(l.T, "cp", filepath.Join(enginePrograms(l), "../config/cli-plugins/docker-compose"), l.Shared)
+	join := ""
+	for _, h := range hosts {
+		h.Await("docker info")
+		h.ImportImages()
+		for _, script := range prepare {
+			h.Sh(script)
+		}
+		h.Sh("install -D -t /usr/libexec/docker/cli-plugins /shared/docker-compose; apt-get install -y /shared/berth_*.deb")
+		printed := h.init(join)
+		if join == "" {
+			join = " -join " + l.JoinToken(printed)
+		}
+	}
+	return hosts
+}
+
+// BuildPackage puts the .deb and the web server into the shared directory.
+func (l *Lab) BuildPackage() {
 	if *otherPackage == "" {
 		Must(l.T, "make", "-s", "deb", "DIST="+l.Shared, "GZIP_LEVEL=0")
 	} else {
 		Must(l.T, "cp", *otherPackage, l.Shared)
 	}
 	l.BuildWebapp()
-	Must(l.T, "cp", filepath.Join(enginePrograms(l), "../config/cli-plugins/docker-compose"), l.Shared)
-	join := ""
-	for _, h := range hosts {
-		h.Await("docker info")
-		h.ImportImages()
-		h.Sh("install -D -t /usr/libexec/docker/cli-plugins /shared/docker-compose; apt-get install -y /shared/berth_*.deb")
-		printed := h.Sh("berth init -yes" + join)
-		if join == "" {
-			join = " -join " + l.JoinToken(printed)
+}
+
+// init runs `berth init` as a user would: where it stops with rules for the firewall, those, and then the command again.
+func (h *Host) init(args string) (printed string) {
+	for range 2 { // the agents' ports, and the containers' DNS
+		printed, err := h.Try("berth init -yes" + args)
+		if err == nil {
+			return printed
+		}
+		if !h.FollowRules(printed) {
+			h.t.Fatal(err)
 		}
 	}
-	return hosts
+	return h.Sh("berth init -yes" + args)
 }
 
 // JoinToken returns the token in what `berth init` has printed.

@@ -23,10 +23,11 @@ func responds(identity string, flags ...string) string {
 	return "image: webapp, entrypoint: [/webapp, -name, " + strings.Join(append([]string{identity}, flags...), ", ") + ", '8080']"
 }
 
-// TestRequests asks who responds, on two hosts that run different applications with the same names.
+// TestRequests asks who responds, on two hosts that run different applications with the same names. Both have ufw,
+// with no other rules than berth has printed.
 func TestRequests(t *testing.T) {
 	l := lab.New(t)
-	hosts := l.Cluster(2)
+	hosts := l.Cluster(2, lab.EnableUFW)
 	j := l.NewJudge(hosts...)
 	h1, h2 := hosts[0], hosts[1]
 
