@@ -80,6 +80,8 @@ type Notifier struct {
 	synced  time.Time
 	inTouch time.Time // when that was last so
 	misses  int       // of the list, one after the other
+
+	throttle throttle
 }
 
 // change is a difference between the list of problems and the ledger.
@@ -256,7 +258,7 @@ func (n *Notifier) compare(list []problems.Problem, delay time.Duration) {
 		c := n.pending[id]
 		if c == nil {
 			c = &change{Event: e, began: now, due: now.Add(delay)}
-			c.retry = backoff.Backoff{Min: time.Second, Max: time.Minute}
+			c.retry = newRetry()
 			if e.Problem.Kind == problems.KindNoLeader {
 				c.due = now.Add(max(delay, minNoLeaderDelay))
 			}
@@ -291,7 +293,7 @@ func (n *Notifier) deliver(ctx context.Context, config *Config, peers []string) 
 	if len(n.pending) == 0 {
 		n.failure.Store(nil)
 	}
-	if len(due) == 0 {
+	if len(due) == 0 || n.throttle.pauses(config) {
 		return
 	}
 	slices.SortFunc(due, func(a, b *change) int {
@@ -344,7 +346,9 @@ func (n *Notifier) deliverOne(ctx context.Context, config *Config, e Event) (Led
 	if !e.Time.After(last.Time) { // the last sender's clock is ahead
 		e.Time = last.Time.Add(time.Millisecond)
 	}
-	if err := n.send(ctx, config, &e); err != nil {
+	err := n.send(ctx, config, &e)
+	n.throttle.note(config, err)
+	if err != nil {
 		return nil, err
 	}
 	n.log.Info("notification sent", "event", e.Event, "problem", e.Problem.ID)

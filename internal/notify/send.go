@@ -117,7 +117,7 @@ func post(ctx context.Context, c *Config, e *Event) error {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode/100 != 2 {
-		return fmt.Errorf("the webhook responds with status %d", resp.StatusCode)
+		return newRefusal(c, resp)
 	}
 	return nil
 }

@@ -112,6 +112,10 @@ func Output(text string, argv []string) string {
 			secrets = append(secrets, word[i+1:])
 		}
 	}
+	return hideAll(text, secrets)
+}
+
+func hideAll(text string, secrets []string) string {
 	slices.SortFunc(secrets, func(a, b string) int { return cmp.Compare(len(b), len(a)) }) // one may begin another
 	var pairs []string
 	for _, secret := range secrets {
