@@ -10,71 +10,94 @@ groups:
           summary: Prometheus gets no metrics of any berth agent
           description: >-
             The other alerts cannot warn now. Look at the page Targets of Prometheus: it shows why the agents cannot be read.
+      # Only the leader exports the list of problems, and with it always berth_problems. The range covers a datacenter
+      # that has no other target.
+      - alert: BerthLeaderNotScraped
+        expr: >-
+          (group by (datacenter) (berth_agent_info) or group by (datacenter) (count_over_time(berth_problems[6h])))
+          unless on (datacenter) berth_problems
+          unless on (datacenter) berth_problem{kind="no-leader"}
+          and on () berth_agent_info
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus gets no list of problems from the leader of {{ $labels.datacenter }}
+          description: >-
+            New problems fire no alert now; `berth doctor` shows them. `berth operator raft list-peers` names the
+            leader. Make every server a target, and see on the page Targets of Prometheus why one cannot be read.
+      # While the list is missing, this rule repeats its last result, so that no alert resolves without a repair.
+      - record: datacenter:berth_problem:held
+        expr: >-
+          max by (datacenter, id, kind, severity, node, service, what, remedy) (berth_problem)
+          or (
+          datacenter:berth_problem:held{kind!="no-leader"}
+          unless on (datacenter) berth_problems
+          and on (datacenter) count_over_time(berth_problems[6h]))
       # These show the list of problems. Each takes the label severity from its problem.
       - alert: BerthNoLeader
-        expr: max by (datacenter, id, severity, node, service, what, remedy) (berth_problem{kind="no-leader"})
+        expr: max without (kind) (datacenter:berth_problem:held{kind="no-leader"})
         for: 30s
         annotations:
           summary: "{{ $labels.what }}"
           description: "{{ $labels.remedy }} `berth doctor` says why."
       - alert: BerthServiceDown
-        expr: max by (datacenter, id, severity, node, service, what, remedy) (berth_problem{kind="service-down"})
+        expr: max without (kind) (datacenter:berth_problem:held{kind="service-down"})
         for: 1m
         annotations:
           summary: "{{ $labels.what }}"
           description: "{{ $labels.remedy }} `berth doctor` says why."
       - alert: BerthChecksCritical
-        expr: max by (datacenter, id, severity, node, service, what, remedy) (berth_problem{kind=~"service-degraded|host-check"})
+        expr: max without (kind) (datacenter:berth_problem:held{kind=~"service-degraded|host-check"})
         for: 5m
         annotations:
           summary: "{{ $labels.what }}"
           description: "{{ $labels.remedy }} `berth doctor` says why."
       - alert: BerthContainerCrashed
-        expr: max by (datacenter, id, severity, node, service, what, remedy) (berth_problem{kind="crash"})
+        expr: max without (kind) (datacenter:berth_problem:held{kind="crash"})
         for: 30s
         annotations:
           summary: "{{ $labels.what }}"
           description: "{{ $labels.remedy }} `berth doctor` says why."
       - alert: BerthHostSilent
-        expr: max by (datacenter, id, severity, node, service, what, remedy) (berth_problem{kind="host-silent"})
+        expr: max without (kind) (datacenter:berth_problem:held{kind="host-silent"})
         for: 1m
         annotations:
           summary: "{{ $labels.what }}"
           description: "{{ $labels.remedy }} `berth doctor` says why."
       - alert: BerthDockerSilent
-        expr: max by (datacenter, id, severity, node, service, what, remedy) (berth_problem{kind="docker-unreachable"})
+        expr: max without (kind) (datacenter:berth_problem:held{kind="docker-unreachable"})
         for: 1m
         annotations:
           summary: "{{ $labels.what }}"
           description: "{{ $labels.remedy }} `berth doctor` says why."
       - alert: BerthDNSOldCatalog
-        expr: max by (datacenter, id, severity, node, service, what, remedy) (berth_problem{kind="stale-replica"})
+        expr: max without (kind) (datacenter:berth_problem:held{kind="stale-replica"})
         for: 1m
         annotations:
           summary: "{{ $labels.what }}"
           description: "{{ $labels.remedy }} `berth doctor` says why."
       - alert: BerthServerDiverged
-        expr: max by (datacenter, id, severity, node, service, what, remedy) (berth_problem{kind="diverged"})
+        expr: max without (kind) (datacenter:berth_problem:held{kind="diverged"})
         annotations:
           summary: "{{ $labels.what }}"
           description: "{{ $labels.remedy }} `berth doctor` says why."
       - alert: BerthClusterProblem
-        expr: max by (datacenter, id, severity, node, service, what, remedy) (berth_problem{kind="cluster"})
+        expr: max without (kind) (datacenter:berth_problem:held{kind="cluster"})
         for: 2m
         annotations:
           summary: "{{ $labels.what }}"
           description: "{{ $labels.remedy }} `berth doctor` says why."
       - alert: BerthNoSpareServer
-        expr: max by (datacenter, id, severity, node, service, what, remedy) (berth_problem{kind="no-failure-tolerance"})
+        expr: max without (kind) (datacenter:berth_problem:held{kind="no-failure-tolerance"})
         for: 5m
         annotations:
           summary: "{{ $labels.what }}"
           description: "{{ $labels.remedy }} `berth doctor` says why."
       - alert: BerthProblem
         expr: >-
-          max by (datacenter, id, kind, severity, node, service, what, remedy) (berth_problem{
+          datacenter:berth_problem:held{
           kind!~"no-leader|service-down|service-degraded|host-check|crash|host-silent",
-          kind!~"docker-unreachable|stale-replica|diverged|cluster|no-failure-tolerance"})
+          kind!~"docker-unreachable|stale-replica|diverged|cluster|no-failure-tolerance"}
         for: 5m
         annotations:
           summary: "{{ $labels.what }}"
@@ -100,12 +123,12 @@ groups:
       - alert: BerthContainerRestarts
         expr: >-
           increase(berth_docker_flaps_damped_total[10m]) * on (job, instance) group_left (node) berth_agent_info > 0
-          unless on (node) berth_problem{kind="crash"}
+          unless on (node) datacenter:berth_problem:held{kind="crash"}
         labels: {severity: warning}
         annotations:
           summary: A container on {{ $labels.node }} restarts again and again
           description: >-
-            berth registers the container when it stays up. `berth explain -node {{ $labels.node }}` names the container, and
+            berth registers the container when it stays up. `berth explain` on that host names the container, and
             `docker logs` shows why it ends.
       - alert: BerthDNSForwardFails
         expr: >-

@@ -18,6 +18,9 @@ tests:
       - {series: 'berth_agent_info{job="berth", instance="b", node="app-2", datacenter="dc1", version="1.0"}', values: '1x80'}
       - {series: 'berth_agent_info{job="berth", instance="c", node="app-3", datacenter="dc2", version="1.0"}', values: '1x80'}
       - {series: 'berth_agent_info{job="berth", instance="d", node="app-4", datacenter="dc3", version="1.0"}', values: '1x80'}
+      - {series: 'berth_problems{job="berth", instance="a", datacenter="dc1"}', values: '0x80'}
+      - {series: 'berth_problems{job="berth", instance="c", datacenter="dc2"}', values: '0x80'}
+      - {series: 'berth_problems{job="berth", instance="d", datacenter="dc3"}', values: '0x80'}
       - {series: 'berth_dns_forwarded_total{job="berth", instance="a"}', values: '0+10x80'}
       - {series: 'berth_dns_failed_total{job="berth", instance="a"}', values: '0+1x80'}
       - {series: 'berth_dns_forwarded_total{job="berth", instance="d"}', values: '7x80'}
@@ -88,3 +91,50 @@ tests:
         exp_alerts:
           - exp_labels: {id: crash, node: app-1, severity: critical, what: Container pay crashed, remedy: Start it.}
             exp_annotations: {summary: Container pay crashed, description: Start it. `berth doctor` says why.}
+
+  - name: only the leader of dc1 cannot be scraped, from minute 5 to 25; meanwhile its problem ends
+    interval: 15s
+    input_series:
+      - {series: 'berth_agent_info{instance="a", datacenter="dc1"}', values: '1x19 stale _x79 1x20'}
+      - {series: 'berth_problems{instance="a", datacenter="dc1"}', values: '1x19 stale _x79 0x20'}
+      - {series: 'berth_problem{instance="a", datacenter="dc1", kind="service-down"}', values: '1x19 stale'}
+      - {series: 'berth_agent_info{instance="b", datacenter="dc1"}', values: '1x120'}
+      - {series: 'berth_agent_info{instance="c", datacenter="dc2"}', values: '1x120'}
+      - {series: 'berth_problems{instance="c", datacenter="dc2"}', values: '1x19 0x100'}
+      - {series: 'berth_problem{instance="c", datacenter="dc2", kind="crash"}', values: '1x19 stale'}
+    promql_expr_test:
+      - expr: &firing count by (alertname, datacenter) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - &down {labels: '{alertname="BerthServiceDown", datacenter="dc1"}', value: 1}
+      - expr: *firing
+        eval_time: 24m
+        exp_samples:
+          - *down
+          - &unscraped {labels: '{alertname="BerthLeaderNotScraped", datacenter="dc1"}', value: 1}
+      - {expr: *firing, eval_time: 25m, exp_samples: []}
+
+  - name: dc1 has no leader from minute 5 to 10, and then one that is no target
+    interval: 15s
+    input_series:
+      - {series: 'berth_agent_info{instance="b", datacenter="dc1"}', values: '1x80'}
+      - {series: 'berth_problems{instance="b", datacenter="dc1"}', values: '1x19 stale'}
+      - {series: 'berth_problem{instance="b", datacenter="dc1", kind="service-down"}', values: '1x19 stale'}
+      - {series: 'berth_problem{instance="b", datacenter="dc1", kind="no-leader"}', values: '_x20 1x19 stale'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 9m
+        exp_samples: [*down, {labels: '{alertname="BerthNoLeader", datacenter="dc1"}', value: 1}]
+      - {expr: *firing, eval_time: 15m, exp_samples: [*down, *unscraped]}
+
+  - name: the only target of dc1 is gone for good
+    interval: 1m
+    input_series:
+      - {series: 'berth_agent_info{instance="a", datacenter="dc1"}', values: '1x5 stale'}
+      - {series: 'berth_problems{instance="a", datacenter="dc1"}', values: '1x5 stale'}
+      - {series: 'berth_problem{instance="a", datacenter="dc1", kind="service-down"}', values: '1x5 stale'}
+      - {series: 'berth_agent_info{instance="c", datacenter="dc2"}', values: '1x400'}
+      - {series: 'berth_problems{instance="c", datacenter="dc2"}', values: '0x400'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 6h, exp_samples: [*down, *unscraped]}
+      - {expr: *firing, eval_time: 6h10m, exp_samples: []}
