@@ -78,7 +78,7 @@ func (d datacenter) replaced(pinned, own string) string {
 	}
 	return fmt.Sprintf("%s does not use datacenter %s: that is now cluster %.8s, not %.8s. If all its servers were lost, "+
 		"restore its backup there, then run in %[1]s: berth operator federation accept %[5]s",
-		own, d[0].Datacenter, ids[0], pinned, plain.Shell(d[0].Datacenter))
+		own, d[0].Datacenter, ids[0], pinned, plain.Operand(d[0].Datacenter))
 }
 
 // replacedDatacenters lists a problem for each datacenter that waits for an operator.

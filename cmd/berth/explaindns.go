@@ -63,5 +63,5 @@ func (m *nameMatch) addHolders(entry string) {
 }
 
 func seeResolve(name string) string {
-	return "`berth resolve " + plain.Shell(name) + "` shows what DNS returns for it"
+	return "`berth resolve " + plain.Operand(name) + "` shows what DNS returns for it"
 }

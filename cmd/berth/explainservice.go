@@ -11,6 +11,7 @@ import (
 
 	"berth"
 	"berth/internal/client"
+	"berth/internal/plain"
 	"berth/internal/reach"
 )
 
@@ -27,7 +28,7 @@ func (m *nameMatch) explainService(service string) {
 	switch {
 	case client.HasStatus(err, http.StatusNotFound):
 		m.listInstances(service, "The agent is an older release, and cannot say which address works from here. "+
-			"Upgrade it, or see `berth resolve "+service+" SRV`.")
+			"Upgrade it, or see `berth resolve "+plain.Operand(service)+" SRV`.")
 		return
 	case err != nil:
 		m.listInstances(service, "The agent does not say which address works from here: "+err.Error())

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"berth/daemon/options"
+	"berth/internal/plain"
 )
 
 var validateSpecs = []spec{{
@@ -45,7 +46,7 @@ func (c *validateCommand) run(e *env, args []string) int {
 	if err != nil {
 		e.printProblems(err)
 		if i := slices.IndexFunc(args, isDnsmasqPath); i >= 0 {
-			e.errorf("If that is dnsmasq's file, run: berth validate -dnsmasq-conf %s", args[i])
+			e.errorf("If that is dnsmasq's file, run: berth validate -dnsmasq-conf %s", plain.Shell(args[i]))
 		}
 		return 1
 	}

@@ -197,7 +197,7 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 	}
 	if len(r.Answers) == 0 {
 		return []string{fmt.Sprintf("its checks pass, but DNS has no record for %s (%s); `berth explain %s` says why",
-			r.Name, r.Status, plain.Shell(service))}, nil
+			r.Name, r.Status, plain.Operand(service))}, nil
 	}
 	return nil, nil
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"math"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -54,6 +55,9 @@ func fit(rows [][]string, width int) {
 	}
 }
 
+// unbreakable matches a word, or a command in backquotes: pasted with a line break, that would be two commands.
+var unbreakable = regexp.MustCompile("(?:`[^`]*`|\\S)+")
+
 // paragraph prints label and text. On a terminal, text is wrapped, and its further lines begin below its first one.
 func (e *env) paragraph(label, text string) {
 	text = plain.Line(text)
@@ -64,7 +68,7 @@ func (e *env) paragraph(label, text string) {
 		return
 	}
 	line := ""
-	for _, word := range strings.Fields(text) {
+	for _, word := range unbreakable.FindAllString(text, -1) {
 		if line != "" && utf8.RuneCountInString(line+" "+word) > room {
 			e.printf("%s%s", label, line)
 			label, line = strings.Repeat(" ", indent), ""

@@ -6,6 +6,7 @@ import { h } from './dom.js';
 import { fleet, where } from './fleet.js';
 import { ago, bar, clock, copyable, count, head, icon, link, placeOf, section, steady, to } from './parts.js';
 import { problemList, screenOf } from './problemlist.js';
+import { operand } from './shell.js';
 import { problems } from './problems.js';
 import { button } from './rights.js';
 import { instanceTable } from './instances.js';
@@ -51,7 +52,7 @@ export function host(name) {
       : `Does not answer since ${clock(x.since)}, ${ago(x.since)}. What follows is what it said last.`),
     problemList(wrong),
     h('dl', { class: 'facts' }, facts.map(([k, v]) => h('div', {}, h('dt', {}, k), h('dd', {}, v)))),
-    !x.alive && section('What to do', h('p', {}, 'Start it, or its agent: it comes back by itself. If it is gone for good: ', copyable('berth force-leave ' + x.name), ' ',
+    !x.alive && section('What to do', h('p', {}, 'Start it, or its agent: it comes back by itself. If it is gone for good: ', copyable('berth force-leave ' + operand(x.name)), ' ',
       button('Forget it...', 'operator write', () => forget(x), 'go'))),
     blind && !wrong.some((p) => p.Kind === 'docker-unreachable') && section('Containers are not known', h('p', {}, blind.text)),
     mine.length > 0 && section('Not registered', reasons(mine)),

@@ -3,6 +3,7 @@
 import { path, read } from './api.js';
 import { h } from './dom.js';
 import { answerOf, copyable, section, state } from './parts.js';
+import { operand } from './shell.js';
 
 /**
  * Clients that get the same DNS responses: reach.Client in Go.
@@ -47,6 +48,6 @@ export function howToCall(service) {
       (report.Notes || []).map((text) => h('p', { class: 'answer' }, text)),
       h('p', { class: 'answer' },
         h('small', {}, 'This host is the one that serves the page. To try the connections there, run '),
-        h('code', {}, `berth explain ${service}`)),
+        h('code', {}, `berth explain ${operand(service)}`)),
     ]));
 }

@@ -19,6 +19,7 @@ import (
 
 	"berth/internal/backoff"
 	"berth/internal/disk"
+	"berth/internal/plain"
 	"berth/internal/signal"
 )
 
@@ -176,8 +177,8 @@ func isPrivateTmp(mountinfo, dir string) bool {
 func explain(err error, dir string) error {
 	if errors.Is(err, syscall.EROFS) {
 		// With the dash, a directory that is missing does not keep the unit from starting.
-		return fmt.Errorf("%w; under systemd, run `install -d -o berth %s`, add ReadWritePaths=-%[2]s "+
-			"with `systemctl edit berth`, and restart", err, dir)
+		return fmt.Errorf("%w; under systemd, run `install -d -o berth %s`, add ReadWritePaths=-%s "+
+			"with `systemctl edit berth`, and restart", err, plain.Operand(dir), dir)
 	}
 	return err
 }

@@ -68,7 +68,7 @@ func (o *overlap) problem() Problem {
 		What: fmt.Sprintf("%s has addresses that only their own host can reach", o.name),
 		Why:  excerpt(o.example + ". DNS leaves such instances out on " + Names(hosts)),
 		Remedy: "To reach it, " + o.remedy + ". " +
-			fmt.Sprintf("`berth explain %s` shows what a host gets.", plain.Shell(o.name)),
+			fmt.Sprintf("`berth explain %s` shows what a host gets.", plain.Operand(o.name)),
 	}
 }
 

@@ -30,7 +30,7 @@ func (c *catalog) serviceProblems() (list []Problem) {
 			Service: s.Name, Nodes: sortedSet(nodes), Since: failures[0].since(),
 			What: s.Name + " is degraded",
 			Remedy: fmt.Sprintf("Repair the instances: `berth instances %s` lists them. "+
-				"`berth drain` takes one out of use on purpose.", plain.Shell(s.Name)),
+				"`berth drain` takes one out of use on purpose.", plain.Operand(s.Name)),
 		}
 		share := "its only instance"
 		if all := s.Healthy + s.Failing + s.Drained; all > 1 {
@@ -85,7 +85,7 @@ func (c *catalog) crash(node string, crash Crash) Problem {
 	case crash.OOM:
 		p.Remedy = "Give it more memory, or find what uses so much. "
 	case !crash.AutoRemove:
-		p.Remedy = fmt.Sprintf("Read `docker logs %s` on that host. ", plain.Shell(crash.Container))
+		p.Remedy = fmt.Sprintf("Read `docker logs %s` on that host. ", plain.Operand(crash.Container))
 	}
 	p.Remedy += fmt.Sprintf("Start or replace the container, or run `berth doctor -dismiss %s`.", p.ID)
 	return p
@@ -117,7 +117,7 @@ func (c *catalog) hostProblems() (list []Problem) {
 			p.What = "Host " + h.node + " does not answer"
 			p.Why = "its agent answers no other agent" + c.effectOnQuorum(h.node)
 			p.Remedy = fmt.Sprintf("Start the host or its agent, or repair its network. "+
-				"If it is gone for good, run `berth force-leave %s`.", plain.Shell(h.node))
+				"If it is gone for good, run `berth force-leave %s`.", plain.Operand(h.node))
 			if !c.isMember(h.node) {
 				p.Why = "it is in the catalog, but not in gossip" + c.effectOnQuorum(h.node)
 				p.Remedy += " After a restore into a new cluster, its agent needs that cluster's " +
