@@ -10,8 +10,6 @@ import (
 	"strings"
 
 	"berth/internal/sockets"
-
-	"github.com/hashicorp/go-sockaddr/template"
 )
 
 // Host has what Load needs to know about the machine. Tests use their own.
@@ -58,8 +56,6 @@ func (anywhere) Interfaces() ([]HostAddr, error) {
 type machine struct{}
 
 func (machine) Hostname() (string, error) { return os.Hostname() }
-
-func (machine) Template(text string) (string, error) { return template.Parse(text) }
 
 func (machine) Interfaces() ([]HostAddr, error) {
 	ifs, err := net.Interfaces()
