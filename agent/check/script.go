@@ -3,11 +3,14 @@ package check
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os/exec"
 	"syscall"
 	"time"
 
 	"berth"
+
+	"golang.org/x/sys/unix"
 )
 
 type scriptRunner struct {
@@ -42,11 +45,27 @@ func (s *scriptRunner) Run(ctx context.Context) Result {
 	case err == nil:
 		return Result{Status: berth.StatusPassing, Output: out.String()}
 	case errors.As(err, &exit):
-		return Result{Status: exitStatus(exit.ExitCode()), Output: out.String()}
+		return Result{Status: exitStatus(exit.ExitCode()), Output: withSignal(exit, out.String())}
 	case errors.Is(err, exec.ErrWaitDelay): // it ended, but a child has the output open
 		return Result{Status: exitStatus(cmd.ProcessState.ExitCode()), Output: out.String()}
 	}
 	return critical("%v", err)
+}
+
+// withSignal adds to a command's output the signal that has ended it.
+func withSignal(exit *exec.ExitError, output string) string {
+	name := func(s syscall.Signal) string { return fmt.Sprintf("%s (%v)", unix.SignalName(s), s) }
+	status, _ := exit.Sys().(syscall.WaitStatus)
+	ofChild := syscall.Signal(exit.ExitCode() - 128)
+	switch {
+	case status.Signaled() && output == "":
+		return "Killed by signal " + name(status.Signal())
+	case status.Signaled():
+		return "Killed by signal " + name(status.Signal()) + ": " + output
+	case output == "" && unix.SignalName(ofChild) != "":
+		return fmt.Sprintf("Exit code %d, which a shell gives for signal %s", exit.ExitCode(), name(ofChild))
+	}
+	return output
 }
 
 // exitStatus is passing for exit code 0, warning for 1, and critical for all others.
