@@ -21,6 +21,13 @@ foreign_unit() {
 	booted && [ "$(property LoadState)" = loaded ] && ! property ExecStart | grep -qF "path=$berth ;"
 }
 
+# An older systemd does not know the unit's group of system calls, and would refuse nearly all of them.
+check_systemd() {
+	version=$(systemctl --version 2>/dev/null | sed -n '1s/^systemd \([0-9]*\).*/\1/p')
+	[ "${version:-239}" -ge 239 ] ||
+		fail "the service needs systemd 239, and this is $version: run '$berth agent' from a unit of your own"
+}
+
 configure() {
 	getent group berth >/dev/null || groupadd --system berth
 	getent passwd berth >/dev/null || useradd --system --gid berth --comment berth \
@@ -69,6 +76,7 @@ install | upgrade)
 		echo "$(property FragmentPath) runs another program than $berth, and was left alone."
 		exit 0
 	fi
+	check_systemd
 	configure
 	if [ "$action" = install ]; then
 		start

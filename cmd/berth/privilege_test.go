@@ -12,12 +12,14 @@ import (
 	"berth/internal/testutil"
 )
 
-// TestUnit_Privileges: the service may bind port 53 and has no other right.
+// TestUnit_Privileges: the service may bind port 53 and ping, and has no other right.
 func TestUnit_Privileges(t *testing.T) {
 	unit, err := os.ReadFile(filepath.Join("..", "..", "packaging", "berth.service"))
 	testutil.NoError(t, err)
 	for _, line := range []string{
-		"User=berth", "AmbientCapabilities=CAP_NET_BIND_SERVICE", "CapabilityBoundingSet=CAP_NET_BIND_SERVICE", "NoNewPrivileges=yes",
+		"User=berth", "NoNewPrivileges=yes",
+		"AmbientCapabilities=CAP_NET_BIND_SERVICE CAP_NET_RAW",
+		"CapabilityBoundingSet=CAP_NET_BIND_SERVICE CAP_NET_RAW",
 		"ProtectSystem=strict", "RestrictAddressFamilies=AF_UNIX AF_INET AF_INET6 AF_NETLINK",
 	} {
 		if !strings.Contains(string(unit), "\n"+line+"\n") {

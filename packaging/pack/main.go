@@ -27,6 +27,9 @@ import (
 	"github.com/goreleaser/nfpm/v2/rpm"
 )
 
+// oldestSystemd is the first version with the system call group of berth.service.
+const oldestSystemd = "239"
+
 const description = `service discovery for Docker hosts
 berth watches the Docker event stream, registers containers from their labels
 into a catalog that a gossip and raft cluster replicates, checks their health,
@@ -155,6 +158,7 @@ func (r release) deb(w io.Writer) (string, error) {
 	info.Contents = append(info.Contents, r.content(dir+"/copyright", "/usr/share/doc/berth/copyright", 0o644))
 	info.Section = "net"
 	info.Depends = []string{"adduser", "init-system-helpers (>= 1.54~)"}
+	info.Deb.Breaks = []string{"systemd (<< " + oldestSystemd + ")"}
 	info.Suggests = []string{"docker.io | docker-ce"}
 	info.Scripts = nfpm.Scripts{PostInstall: dir + "/postinst", PreRemove: dir + "/prerm", PostRemove: dir + "/postrm"}
 	info.Deb.Compression = fmt.Sprint("gzip:", r.level)
@@ -181,7 +185,7 @@ func (r release) rpm(w io.Writer) (string, error) {
 	}
 	dir := filepath.Join(r.source, "packaging/rpm")
 	info.Version = strings.ReplaceAll(r.version, "-", "~") // a hyphen would start the release
-	info.Depends = []string{"/usr/sbin/useradd", "systemd"}
+	info.Depends = []string{"/usr/sbin/useradd", "systemd >= " + oldestSystemd}
 	info.Scripts = nfpm.Scripts{PostInstall: dir + "/post.sh", PreRemove: dir + "/preun.sh", PostRemove: dir + "/postun.sh"}
 	info.RPM.BuildHost = "localhost"
 	info.RPM.Compression = fmt.Sprint("gzip:", r.level)

@@ -51,7 +51,7 @@ soon "the service runs" inside systemctl is-active berth
 soon "it has a leader and works" inside berth health
 ok "it runs as the user berth" sh '[ "$(ps -o user= -p "$(systemctl show -p MainPID --value berth)")" = berth ]'
 ok "berth is in the group docker" sh 'id -nG berth | grep -qw docker'
-ok "its one right is port 53" sh 'grep -q "^CapEff:.*0400$" "/proc/$(systemctl show -p MainPID --value berth)/status"'
+ok "it may only bind port 53 and ping" sh 'grep -q "^CapEff:.*02400$" "/proc/$(systemctl show -p MainPID --value berth)/status"'
 ok "it listens on port 53 of 127.0.0.1" sh 'ss -Hlun "sport = :53" | grep -q 127.0.0.1:53'
 ok "DNS answers there" inside berth resolve -dns-addr 127.0.0.1:53 consul.service.consul
 ok "the configuration is not for everybody" sh '[ "$(stat -c %a:%U:%G /etc/berth/berth.yaml)" = 640:root:berth ]'
