@@ -15,7 +15,8 @@ func TestScript_OutputNamesTheSignal(t *testing.T) {
 		"echo half; exit 159":     "half\n",
 		"exit 2":                  "",
 
-		`exec 2>&-; sh -c 'kill -SYS $$'; exit`: "Exit code 159, which a shell gives for signal SIGSYS (bad system call)",
+		`exec 2>&-; sh -c 'kill -SYS $$'; exit`: "Exit code 159, which a shell gives for signal " +
+			"SIGSYS (bad system call)",
 	} {
 		r := &scriptRunner{args: []string{"sh", "-c", "ulimit -c 0; " + script}, timeout: time.Minute, outputMax: 4096}
 		testutil.Equal(t, r.Run(t.Context()), Result{Status: berth.StatusCritical, Output: want})

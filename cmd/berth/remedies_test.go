@@ -18,14 +18,15 @@ func TestRemedies_TakeAnyName(t *testing.T) {
 	command := regexp.MustCompile("`(berth (?:instances|force-leave)\\s[^`]*)`")
 	for _, name := range testutil.OddNames {
 		t.Run(fmt.Sprintf("%q", name), func(t *testing.T) {
-			list := problems.Evaluate(&problems.Facts{Autopilot: new(berth.AutopilotHealth), Nodes: []*berth.NodeServices{{
+			facts := &problems.Facts{Autopilot: new(berth.AutopilotHealth), Nodes: []*berth.NodeServices{{
 				Node:   &berth.Node{Name: name},
 				Checks: []*berth.Check{{CheckID: berth.NodeHealthCheckID, Status: berth.StatusCritical}},
 			}, {
 				Node:     &berth.Node{Name: "host-2"},
 				Services: []*berth.ServiceInstance{{ID: "one", Name: name}},
 				Checks:   []*berth.Check{{CheckID: "http", ServiceID: "one", Status: berth.StatusCritical}},
-			}}}).Problems
+			}}}
+			list := problems.Evaluate(facts).Problems
 			screen, keyboard := terminal(t)
 			e := &env{stdout: screen}
 			printProblems(e, list, time.Now())
