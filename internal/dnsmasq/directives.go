@@ -66,6 +66,7 @@ func translated() map[string]directive {
 		"bogus-priv":    flag(func(p *parser) { p.BogusPriv = true }),
 
 		"domain":         valued((*parser).domain),
+		"domain-suffix":  valued((*parser).domain),
 		"expand-hosts":   flag(func(p *parser) { p.data.expandHosts = true }),
 		"host-record":    valued((*parser).hostRecord),
 		"interface-name": valued((*parser).interfaceName),

@@ -270,3 +270,7 @@ func TestParse_WarnsOfAMissingHostsFile(t *testing.T) {
 	c := mustParse(t, "hostsdir="+dir+"\naddn-hosts="+dir+"/nope\n")
 	testutil.Equal(t, c.Warnings, []string{"f:2: addn-hosts: " + dir + "/nope does not exist; it is read when it appears"})
 }
+
+func TestDomainSuffix_IsDomain(t *testing.T) {
+	testutil.Equal(t, route(mustParse(t, "domain-suffix=lan,192.168.0.0/24,local"), "a.lan"), "local")
+}
