@@ -242,3 +242,20 @@ func TestForwarder_AskedAtTwoAddresses(t *testing.T) {
 		t.Errorf("%d questions upstream for 100 names", n)
 	}
 }
+
+func TestServer_AnswersClassANY(t *testing.T) {
+	s := start(t, sample(), upstreams(dnstest.NewUpstream(t, "www.test. 300 A 192.0.2.1")))
+	for name, typ := range map[string]string{"web.service.consul": "SRV", "n2.node.consul": "ANY", "www.test": "A"} {
+		for _, network := range []string{"udp", "tcp"} {
+			for _, class := range []uint16{dns.ClassANY, dns.ClassINET} { // they share cached responses
+				query := dnstest.Message(name, typ)
+				query.Question[0].Qclass = class
+				m, _, err := (&dns.Client{Net: network, Timeout: 5 * time.Second}).Exchange(query, s.Addrs()[0])
+				testutil.NoError(t, err)
+				if len(m.Answer) == 0 || m.Answer[0].Header().Class != dns.ClassINET || m.Question[0].Qclass != class {
+					t.Fatalf("%s over %s: %v", name, network, m)
+				}
+			}
+		}
+	}
+}

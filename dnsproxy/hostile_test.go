@@ -61,7 +61,6 @@ func TestServer_Packets(t *testing.T) {
 		{"newline in label", dnstest.Packet(0x0100, [4]uint16{1}, "\x04a\nb \x06consul\x00\x00\x01\x00\x01"), "NXDOMAIN qd", 0},
 		{"all flag bits", dnstest.Packet(0x07ff, [4]uint16{1}, dnstest.WebA), "NOERROR qd", 2},
 		{"class CH", dnstest.Packet(0x0100, [4]uint16{1}, dnstest.Question("version.bind", 16, 3)), "REFUSED qd", 0},
-		{"class ANY", dnstest.Packet(0x0100, [4]uint16{1}, dnstest.Question("web.service.consul", 1, 255)), "REFUSED qd", 0},
 		{"class NONE", dnstest.Packet(0x0100, [4]uint16{1}, dnstest.Question("web.service.consul", 1, 254)), "REFUSED qd", 0},
 		{"class 0", dnstest.Packet(0x0100, [4]uint16{1}, dnstest.Question("web.service.consul", 1, 0)), "REFUSED qd", 0},
 		{"type 0", dnstest.Packet(0x0100, [4]uint16{1}, dnstest.Question("web.service.consul", 0, 1)), "NOERROR qd", 0},

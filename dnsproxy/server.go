@@ -269,7 +269,9 @@ func unsupported(q *wire.Query) uint16 {
 	switch {
 	case q.EDNS && q.Version != 0:
 		return dns.RcodeBadVers
-	case q.Class != dns.ClassINET, q.Type == dns.TypeAXFR, q.Type == dns.TypeIXFR:
+	case q.Class != dns.ClassINET && q.Class != dns.ClassANY: // Java's JNDI queries in class ANY
+		return dns.RcodeRefused
+	case q.Type == dns.TypeAXFR, q.Type == dns.TypeIXFR:
 		return dns.RcodeRefused
 	}
 	return dns.RcodeSuccess
