@@ -155,6 +155,7 @@ var debugRenamed = map[string]string{
 	"DNSOnlyPassing":                            "dns_config.only_passing",
 	"DNSRecursorStrategy":                       "dns_config.recursor_strategy",
 	"DNSRecursorTimeout":                        "dns_config.recursor_timeout",
+	"DNSUDPAnswerLimit":                         "dns_config.udp_answer_limit",
 	"EnableRemoteScriptChecks":                  "enable_script_checks",
 	"EncryptKey":                                "encrypt",
 	"HTTPBlockEndpoints":                        "http_config.block_endpoints",

@@ -31,6 +31,7 @@ type answer struct {
 	lead     int       // records that keep their place
 	heaviest uint16    // the highest weight in ANSWER; 0: all are equal
 	limit    int       // most records of ANSWER after the lead; 0: all
+	udpLimit int       // the same, only in UDP responses of 512 bytes
 	partial  bool      // a cut set is useful without TC (A, AAAA, ANY)
 	dated    bool      // the first of recs is an SOA without its serial
 
@@ -116,6 +117,10 @@ func (a *answer) answers(q *wire.Query, out []byte, room int) (_ []byte, n int, 
 	if a.limit > 0 {
 		want = min(want, a.lead+a.limit)
 	}
+	if a.udpLimit > 0 && !q.TCP && q.Limit == dns.MinMsgSize && want-a.lead > a.udpLimit {
+		// TC would send the client to TCP for all records, so Consul sets it only on request.
+		want, cut = a.lead+a.udpLimit, a.set.zone.Truncate == TruncateAlways
+	}
 	perm := order(q, a.count())
 	for i := range want {
 		if i >= a.lead {
@@ -127,7 +132,7 @@ func (a *answer) answers(q *wire.Query, out []byte, room int) (_ []byte, n int, 
 		}
 		out = r.append(out)
 	}
-	return out, want, false
+	return out, want, cut
 }
 
 func (r *record) append(out []byte) []byte {

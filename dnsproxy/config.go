@@ -131,6 +131,7 @@ type ZoneConfig struct {
 	HoldLastHealthy   time.Duration            `key:"hold_last_healthy" initial:"0s" reload:"yes" doc:"how long to serve timed-out instances, or those of timed-out hosts, when none is healthy"`
 	Truncate          string                   `key:"truncate" default:"auto" valid:"auto always never" reload:"yes" doc:"set TC on truncated responses: auto, always or never"`
 	ARecordLimit      int                      `key:"a_record_limit" initial:"0" valid:"0.." reload:"yes" doc:"maximum addresses per response; 0 is unlimited"`
+	UDPAnswerLimit    int                      `key:"udp_answer_limit" initial:"0" reload:"yes" doc:"maximum instances per 512-byte UDP response; 0 is unlimited"`
 	NodeMetaTXT       bool                     `key:"node_meta_txt" reload:"yes" doc:"add node metadata as additional TXT records"`
 	SRVWeightScale    int                      `key:"srv_weight_scale" default:"1" valid:"1..65535" reload:"yes" doc:"multiplier for SRV weights; 256 for HAProxy"`
 	NoShortNames      bool                     `key:"!short_names" reload:"yes" doc:"resolve single-label names as services"`

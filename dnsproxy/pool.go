@@ -232,7 +232,7 @@ func (p *pool) answer(b *build) *answer {
 		return b.nodata()
 	}
 	a := b.answer()
-	a.pooled = p.recs
+	a.pooled, a.udpLimit = p.recs, b.set.zone.UDPAnswerLimit
 	if b.qtype != dns.TypeSRV {
 		a.partial, a.limit = true, b.set.zone.ARecordLimit
 	}

@@ -270,7 +270,7 @@ func (b *build) pickHost(list []instance) string {
 // are no others.
 func (b *build) addressAnswer(list []instance, ttl uint32) plan {
 	a := b.answer()
-	a.partial, a.limit = true, b.set.zone.ARecordLimit
+	a.partial, a.limit, a.udpLimit = true, b.set.zone.ARecordLimit, b.set.zone.UDPAnswerLimit
 	type weighted struct {
 		ip     netip.Addr
 		weight uint16
@@ -320,6 +320,7 @@ func (b *build) alias(host string, ttl uint32) plan {
 // that cannot be packed is left out.
 func (b *build) srvAnswer(list []instance, entries []*berth.HealthEntry, ttl uint32) *answer {
 	a := b.answer()
+	a.udpLimit = b.set.zone.UDPAnswerLimit
 	seen := map[recordKey]bool{}
 	for _, in := range list {
 		key := srvKey(in)

@@ -111,3 +111,19 @@ func TestServer_CutToNothingSaysSo(t *testing.T) {
 		}
 	}
 }
+
+func TestServer_UDPAnswerLimit(t *testing.T) {
+	for _, mode := range []string{TruncateAuto, TruncateAlways} {
+		for _, instances := range []int{1, 4, 200} {
+			s := start(t, many(instances), func(c *Config) { c.Zone.UDPAnswerLimit, c.Zone.Truncate = 1, mode })
+			for flag, want := range map[string]int{"udp": 1, "edns=512": 1, "edns=16384": instances, "tcp": instances} {
+				for _, typ := range []string{"A", "SRV"} {
+					m := ask(t, s, "big.service.consul", typ, flag)
+					if len(m.Answer) != want || m.Truncated != (mode == TruncateAlways && want < instances) {
+						t.Errorf("%s %s %s: %d of %d, tc %v", mode, flag, typ, len(m.Answer), instances, m.Truncated)
+					}
+				}
+			}
+		}
+	}
+}

@@ -49,16 +49,16 @@ var aliases = []config.Alias{
 	}},
 }
 
-// unused are keys that are accepted without a warning, because berth always does what they ask for, or has no use for them.
+// unused are keys without an effect. The inert ones would change what clients or other agents see, so any value but
+// the default gives a warning. The others only tune what berth does not have.
 type unused struct {
-	_ bool          `key:"disable_host_node_id" flag:"disable-host-node-id" initial:"true" doc:"node IDs never come from the hardware"`
-	_ time.Duration `key:"server_rejoin_age_max" initial:"168h" doc:"a server may return after any time"`
-	_ bool          `key:"dns_config.allow_stale" initial:"true" doc:"every agent answers from its own replica"`
-	_ int           `key:"dns_config.udp_answer_limit" doc:"the client's buffer size limits responses"`
-	_ bool          `key:"dns_config.disable_compression" doc:"names are always compressed"`
-	_ int           `key:"dns_config.soa.refresh" initial:"3600" doc:"there are no secondaries"`
-	_ int           `key:"dns_config.soa.retry" initial:"600" doc:"there are no secondaries"`
-	_ int           `key:"dns_config.soa.expire" initial:"86400" doc:"there are no secondaries"`
+	_ bool          `key:"disable_host_node_id" flag:"disable-host-node-id" initial:"true" inert:"node IDs never come from the hardware"`
+	_ time.Duration `key:"server_rejoin_age_max" initial:"168h" inert:"a server may return after any time"`
+	_ bool          `key:"dns_config.allow_stale" initial:"true" inert:"every agent answers from its own replica"`
+	_ bool          `key:"dns_config.disable_compression" inert:"names are always compressed"`
+	_ int           `key:"dns_config.soa.refresh" initial:"3600" inert:"there are no secondaries"`
+	_ int           `key:"dns_config.soa.retry" initial:"600" inert:"there are no secondaries"`
+	_ int           `key:"dns_config.soa.expire" initial:"86400" inert:"there are no secondaries"`
 	_ bool          `key:"dns_config.use_cache" doc:"the replica needs no cache"`
 	_ time.Duration `key:"dns_config.cache_max_age" doc:"the replica needs no cache"`
 	_ bool          `key:"disable_update_check" doc:"berth never calls home"`
