@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strings"
 
 	"berth"
 )
@@ -60,7 +61,7 @@ func (l Level) String() string { return levelNames[l] }
 
 // Named finds a resource and a level by their names. A level that the resource does not have is not found.
 func Named(resource, level string) (r Resource, l Level, found bool) {
-	i, j := slices.Index(resourceNames[:], resource), slices.Index(levelNames, level)
+	i, j := slices.Index(resourceNames[:], resource), slices.Index(levelNames, strings.ToLower(level))
 	if i < 0 || j < int(Deny) || Level(j) == List && Resource(i) != Key {
 		return 0, 0, false
 	}

@@ -38,7 +38,18 @@ func (r *rule) String() string {
 
 // Parse reads rules in HCL or JSON. hints are about rules that are valid and have no effect.
 func Parse(name, text string) (p *Policy, hints []string, err error) {
-	r := reader{text: strings.ReplaceAll(text, "\r\n", "\n"), policy: &Policy{Name: name}}
+	return parse(name, text, false)
+}
+
+// ParseLastWins is Parse for rules that may set a value twice. Older versions of Consul accepted
+// that, and newer ones still read such a policy if it is stored.
+func ParseLastWins(name, text string) (*Policy, error) {
+	p, _, err := parse(name, text, true)
+	return p, err
+}
+
+func parse(name, text string, lastWins bool) (p *Policy, hints []string, err error) {
+	r := reader{text: strings.ReplaceAll(text, "\r\n", "\n"), policy: &Policy{Name: name}, lastWins: lastWins}
 	members, err := r.members()
 	if err == nil {
 		err = r.once(members)
@@ -59,6 +70,8 @@ type reader struct {
 	text   string
 	policy *Policy
 	hints  []string
+
+	lastWins bool
 }
 
 // failed is the error for text that is no rule.
@@ -70,7 +83,7 @@ func (r *reader) failed(format string, args ...any) error {
 func (r *reader) once(members []member) error {
 	seen := map[string]bool{}
 	for _, m := range members {
-		if !m.object && seen[m.word()] {
+		if !m.object && seen[m.word()] && !r.lastWins {
 			return r.failed("The argument %q at %s was already set. Each argument can only be defined once", m.name, r.place(m.at))
 		}
 		seen[m.word()] = seen[m.word()] || !m.object
@@ -93,6 +106,9 @@ func (r *reader) resource(m member) error {
 	case !what.named():
 		if m.object {
 			return r.failed(`%s at %s needs a level: %[1]s = "read"`, word, r.place(m.at))
+		}
+		if r.lastWins {
+			r.policy.rules = slices.DeleteFunc(r.policy.rules, func(earlier rule) bool { return earlier.what == what })
 		}
 		if m.value == "" {
 			return nil

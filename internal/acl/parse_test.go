@@ -131,6 +131,7 @@ func FuzzParse(f *testing.F) {
 		"service = [{ a { policy = <<E\nread\nE\n } }] /* x */ # y", `service "" { policy = "read" "intentions" = "deny" }`} {
 		f.Add(text)
 	}
+	f.Add(`{"key":[{"a\",}":{"policy":"Write",}},],}`)
 	f.Fuzz(func(t *testing.T, text string) {
 		p, _, err := Parse("", text)
 		if err != nil {

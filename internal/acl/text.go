@@ -3,6 +3,7 @@ package acl
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -138,7 +139,7 @@ func (m *member) join(e member) {
 
 // json reads the text as JSON. The library for HCL has a parser for that, too, but it skips what it does not understand.
 func (r *reader) json() ([]member, error) {
-	d := json.NewDecoder(strings.NewReader(r.text))
+	d := json.NewDecoder(strings.NewReader(blankTrailingCommas(r.text)))
 	root, err := r.jsonValue(d, 0)
 	if err != nil {
 		return nil, err
@@ -147,6 +148,18 @@ func (r *reader) json() ([]member, error) {
 		return nil, r.failed("At %s: text after the last brace", r.place(len(r.text)-len(rest)))
 	}
 	return root.members, nil
+}
+
+var stringOrTrailingComma = regexp.MustCompile(`(?s)"(?:[^"\\]|\\.)*"?|,\s*[\]}]`)
+
+// blankTrailingCommas replaces them with spaces, so that positions stay the same. Consul accepts them.
+func blankTrailingCommas(text string) string {
+	return stringOrTrailingComma.ReplaceAllStringFunc(text, func(match string) string {
+		if match[0] == ',' {
+			return " " + match[1:]
+		}
+		return match
+	})
 }
 
 // jsonToken returns a token and where it begins.

@@ -8,6 +8,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/policytext"
 )
 
 // grantee has the fields that roles and tokens share.
@@ -41,7 +42,7 @@ type token struct {
 func (r *reader) policy(p *berth.ACLPolicy) error {
 	if strings.HasPrefix(p.ID, berth.ACLReservedIDs) {
 		p.Rules, p.Datacenters = "", nil // berth supplies the rules of built-in policies
-	} else if _, _, err := acl.Parse(p.Name, p.Rules); err != nil {
+	} else if _, err := policytext.ParseStored(p.Name, p.Rules); err != nil {
 		// Leaving it out could lift a deny rule.
 		r.Warnings.add("policies whose tokens are refused until the rules are corrected",
 			fmt.Sprintf("%s: %v", p.Name, err))

@@ -10,7 +10,7 @@ import (
 	"berth/internal/textfile"
 )
 
-// Clean validates new rules and returns the text to store, which every release reads alike.
+// Clean validates new rules and returns the text to store, which every release reads alike or refuses.
 func Clean(text string) (clean string, hints []string, err error) {
 	clean = plain(text)
 	if _, hints, err = acl.Parse("", clean); err == nil {
@@ -30,7 +30,10 @@ func ParseStored(name, text string) (*acl.Policy, error) {
 		// Consul and earlier releases take a lone CR as part of a comment, with any error behind it.
 		policy, _, err = acl.Parse(name, text)
 	}
-	return policy, err
+	if err != nil { // only now, so that what earlier releases could read keeps its meaning
+		return acl.ParseLastWins(name, clean)
+	}
+	return policy, nil
 }
 
 // plain removes byte order marks, lone CRs and no-break spaces. A text with none of them keeps its

@@ -58,3 +58,35 @@ func TestParseStored_ErrorBehindCR(t *testing.T) {
 	testutil.NoError(t, err)
 	testutil.Equal(t, readable(p, "a"), true)
 }
+
+// Consul 1.8.7 reads these spellings so.
+func TestSpellingsOfConsul(t *testing.T) {
+	for _, text := range []string{
+		`key "a,}" { policy = "Write" }`,
+		`key_prefix "" { policy = "List" } key "b" { policy = "DENY" } operator = "READ"`,
+		`key "a,}" { policy = "read" } service "s" { policy = "Read" intentions = "Write" }`,
+		"{\"key\": {\"a,}\": {\"policy\": \"read\",}, \r\n},\t}",
+		`{"key": [{"\"\\": {"policy": "read"}}, {"a,}": [{"policy": "read"},]},]}`,
+	} {
+		clean, _, err := Clean(text)
+		testutil.NoError(t, err)
+		testutil.Equal(t, clean, text)
+		p, err := ParseStored("", text)
+		testutil.NoError(t, err)
+		testutil.Equal(t, []bool{readable(p, "a,}"), readable(p, "b")}, []bool{true, false})
+	}
+	if _, _, err := Clean(`{"acl": "read",,}`); err == nil {
+		t.Error("two commas are accepted")
+	}
+}
+
+func TestParseStored_LastOfRepeatedArgumentsCounts(t *testing.T) {
+	const text = `key "a" { policy = "deny" policy = "read" } operator = "write" operator = "read"`
+	p, err := ParseStored("", text)
+	testutil.NoError(t, err)
+	testutil.Equal(t, readable(p, "a"), true)
+	testutil.Equal(t, acl.Compile([]*acl.Policy{p}, acl.Deny).Allows(acl.Operator, acl.Write, ""), false)
+	if _, _, err := Clean(text); err == nil {
+		t.Error("new rules may repeat an argument")
+	}
+}
