@@ -140,8 +140,11 @@ const maxPlaceholders = 100
 func limitQuery(q *berth.PreparedQuery) error {
 	s := &q.Service
 	placeholders := 0
-	for _, text := range templateTexts(s) {
+	for _, text := range append(templateTexts(s), s.IgnoreCheckIDs...) {
 		placeholders += strings.Count(text, "${")
+	}
+	for _, target := range s.Failover.Targets {
+		placeholders += strings.Count(target.Datacenter, "${")
 	}
 	return cmp.Or(
 		limits.CheckCount("Tags", len(s.Tags), maxSelectors),

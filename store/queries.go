@@ -95,6 +95,20 @@ func renderTemplate(q *berth.PreparedQuery, re *regexp.Regexp, name string) (*be
 	sv.Tags = fillAll(sv.Tags, fill, q.Template.RemoveEmptyTags)
 	sv.Failover.Datacenters = fillAll(sv.Failover.Datacenters, fill, false)
 	sv.NodeMeta, sv.ServiceMeta = fillMap(sv.NodeMeta, fill), fillMap(sv.ServiceMeta, fill)
+	// The API has always accepted any text in these two, so one that is no template stays as it is.
+	fillIfValid := func(text string) string {
+		if out, err := berth.ExpandTemplate(text, value); err == nil {
+			return out
+		}
+		return text
+	}
+	if len(sv.IgnoreCheckIDs) > 0 {
+		sv.IgnoreCheckIDs = fillAll(sv.IgnoreCheckIDs, fillIfValid, false)
+	}
+	sv.Failover.Targets = slices.Clone(sv.Failover.Targets)
+	for i, target := range sv.Failover.Targets {
+		sv.Failover.Targets[i].Datacenter = fillIfValid(target.Datacenter)
+	}
 	return &out, bad
 }
 

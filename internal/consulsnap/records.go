@@ -43,6 +43,7 @@ func (r *reader) query(body []byte) error {
 	case err != nil:
 		r.LeftOut.add("invalid prepared queries", fmt.Sprintf("%s: %v", name, err))
 	default:
+		r.warnOfQuery(name, &q)
 		r.Queries = append(r.Queries, &q)
 	}
 	return nil
