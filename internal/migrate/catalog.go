@@ -20,6 +20,8 @@ type catalog struct {
 	nodes      map[string]*node
 	members    map[string]berth.MemberStatus
 	mesh       []string // proxies and gateways, which are not in nodes
+
+	dropsAddresses bool // see cluster
 }
 
 // nodeRow, instance and check have the fields that both products return in reads and accept in
@@ -125,6 +127,12 @@ func (s *instance) same(o *instance) bool {
 		s.Weights == o.Weights && s.EnableTagOverride == o.EnableTagOverride &&
 		slices.Equal(s.Tags, o.Tags) && maps.Equal(s.Meta, o.Meta) &&
 		maps.Equal(s.TaggedAddresses, o.TaggedAddresses)
+}
+
+// matches reports whether a stored check needs no write. Transactions of Consul up to 1.20 drop Type.
+func (c check) matches(want check) bool {
+	c.Type = cmp.Or(c.Type, want.Type)
+	return c == want
 }
 
 func (r nodeRow) same(o nodeRow) bool {

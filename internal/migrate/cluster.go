@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -36,6 +37,14 @@ const (
 type cluster struct {
 	name string
 	api  *client.Client
+
+	// dropsAddresses is set once a transaction has stored an instance without its tagged addresses,
+	// as those of Consul up to 1.20 do.
+	dropsAddresses *atomic.Bool
+}
+
+func newCluster(name string, api *client.Client) cluster {
+	return cluster{name, api, new(atomic.Bool)}
 }
 
 // title is the name of a cluster in messages.
@@ -127,6 +136,7 @@ func (c cluster) read(ctx context.Context) (_ *catalog, err error) {
 		return nil, c.errHidden()
 	}
 	cat := &catalog{name: c.name, nodes: map[string]*node{}, members: map[string]berth.MemberStatus{}}
+	cat.dropsAddresses = c.dropsAddresses.Load()
 	cat.addNodes(rows, checks)
 	cat.addInstances(entries)
 	cat.addMembers(members, leader)
@@ -250,7 +260,7 @@ func (c cluster) watch(ctx context.Context, changed func()) {
 type clusters struct{ consul, berth cluster }
 
 func newClusters(consul, berth *client.Client) clusters {
-	return clusters{cluster{consulName, consul}, cluster{berthName, berth}}
+	return clusters{newCluster(consulName, consul), newCluster(berthName, berth)}
 }
 
 // read returns both catalogs. If only Consul's is unusable, it returns berth's with the error.

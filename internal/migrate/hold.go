@@ -23,7 +23,7 @@ type Held struct {
 // Hold asks the running mirror to keep a host's healthy instances in both clusters until an agent
 // of the other cluster serves them, or until a deadline. It returns when the host may be stopped.
 func Hold(ctx context.Context, api *client.Client, host string, until time.Time) (Held, error) {
-	c := cluster{berthName, api}
+	c := newCluster(berthName, api)
 	cat, err := c.readBerth(ctx)
 	if err != nil {
 		return Held{}, err
@@ -102,7 +102,7 @@ func (c cluster) awaitHold(ctx context.Context, host string) (Held, error) {
 
 // Release ends the hold of a host. The mirror then removes the stand-in from Consul.
 func Release(ctx context.Context, api *client.Client, host string) error {
-	c := cluster{berthName, api}
+	c := newCluster(berthName, api)
 	cat, err := c.readBerth(ctx)
 	if err != nil {
 		return err

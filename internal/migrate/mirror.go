@@ -105,6 +105,10 @@ func (m *mirror) pass(ctx context.Context, now time.Time) (lines []string, errs 
 			lines = append(lines, "Warning: Consul has copies that are no longer updated: "+
 				"add -to-consul, or remove them with `berth migrate cleanup`")
 		}
+		if old.dropsAddresses {
+			lines = append(lines, "Warning: the copies in Consul have no tagged addresses, such as wan or lan_ipv6, "+
+				"because its transactions drop them: its clients get each instance's main address")
+		}
 		m.reserveNames(old, now)
 	}
 	m.reserveNames(next, now)

@@ -48,8 +48,11 @@ func (c cluster) txn(ctx context.Context, verb string, row nodeRow, ops ...op) (
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	var response struct {
-		Results []struct{ Node *nodeRow }
-		Errors  []berth.TxnError
+		Results []struct {
+			Node    *nodeRow
+			Service *instance
+		}
+		Errors []berth.TxnError
 	}
 	all := append([]op{{Node: &nodeOp{verb, row}}}, ops...)
 	err := c.api.Put(ctx, "/v1/txn", nil, all, &response)
@@ -63,6 +66,14 @@ func (c cluster) txn(ctx context.Context, verb string, row nodeRow, ops ...op) (
 	}
 	if err != nil || len(response.Results) == 0 || response.Results[0].Node == nil {
 		return row.ModifyIndex, err
+	}
+	sent := slices.ContainsFunc(ops, func(o op) bool {
+		return o.Service != nil && len(o.Service.Service.TaggedAddresses) > 0
+	})
+	for _, stored := range response.Results { // a change has at most one instance
+		if sent && stored.Service != nil && len(stored.Service.TaggedAddresses) == 0 {
+			c.dropsAddresses.Store(true)
+		}
 	}
 	return response.Results[0].Node.ModifyIndex, nil
 }
@@ -82,7 +93,7 @@ func nodeWrites(have, want *node) (ops []op, needed bool) {
 
 // instanceWrites has one change for each instance, so that it never appears without its checks,
 // and a refused one does not keep the others out.
-func instanceWrites(have, want *node) []change {
+func (c *catalog) instanceWrites(have, want *node) []change {
 	var changes []change
 	for _, s := range inOrder(want.instances) {
 		old, row := have.instances[fold(s.ID)], *s
@@ -92,7 +103,10 @@ func instanceWrites(have, want *node) []change {
 			continue
 		}
 		ops := append(checkWrites(old.checks, s.checks), checkRemovals(old.checks, s.checks)...)
-		if !old.same(s) {
+		if c.dropsAddresses {
+			row.TaggedAddresses = nil
+		}
+		if !old.same(&row) {
 			row.ModifyIndex = old.ModifyIndex
 			ops = slices.Insert(ops, 0, op{Service: &serviceOp{berth.KVCAS, want.Name, row}})
 		}
@@ -106,7 +120,7 @@ func instanceWrites(have, want *node) []change {
 
 func checkWrites(have, want map[string]check) (ops []op) {
 	for _, c := range inOrder(want) {
-		if old, ok := have[fold(c.CheckID)]; !ok || old.isCopy() && old != c {
+		if old, ok := have[fold(c.CheckID)]; !ok || old.isCopy() && !old.matches(c) {
 			ops = append(ops, op{Check: &checkOp{berth.KVSet, c}})
 		}
 	}
@@ -188,7 +202,7 @@ func (w *writer) write(ctx context.Context, want *node) {
 			return
 		}
 	}
-	for _, c := range instanceWrites(have, want) {
+	for _, c := range w.have.instanceWrites(have, want) {
 		w.run(ctx, berth.KVCAS, &row, c)
 	}
 }
@@ -254,5 +268,5 @@ func (c *catalog) contains(want *node) bool {
 		return false
 	}
 	_, needed := nodeWrites(have, want)
-	return !needed && len(instanceWrites(have, want)) == 0
+	return !needed && len(c.instanceWrites(have, want)) == 0
 }
