@@ -154,6 +154,13 @@ func (c *migrateStatus) run(e *env, args []string) int {
 	if !report.ToConsul {
 		e.printf("Consul's clients do not see berth's nodes. To mirror those too, use -to-consul.")
 	}
+	for _, warning := range report.Warnings {
+		e.printf("Warning: %s", warning)
+	}
+	if len(report.Differences) == 0 && report.Partial {
+		e.printf("The copies match what the token can read, and may be incomplete.")
+		return 0
+	}
 	if len(report.Differences) == 0 {
 		e.printf("The copies are up to date. They stay so only while `berth migrate consul` runs.")
 		return 0

@@ -20,8 +20,10 @@ type catalog struct {
 	nodes      map[string]*node
 	members    map[string]berth.MemberStatus
 	mesh       []string // proxies and gateways, which are not in nodes
+	skipped    []string // services that are not in nodes, see fitsInPath
 
-	dropsAddresses bool // see cluster
+	dropsAddresses bool   // see cluster
+	silentVersion  string // see filtersSilently
 }
 
 // nodeRow, instance and check have the fields that both products return in reads and accept in

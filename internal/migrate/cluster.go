@@ -108,7 +108,7 @@ func (c cluster) read(ctx context.Context) (_ *catalog, err error) {
 			err = fmt.Errorf("read %s's catalog: %w", title(c.name), err)
 		}
 	}()
-	entries, err := c.readInstances(ctx)
+	entries, skipped, err := c.readInstances(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -137,6 +137,7 @@ func (c cluster) read(ctx context.Context) (_ *catalog, err error) {
 	}
 	cat := &catalog{name: c.name, nodes: map[string]*node{}, members: map[string]berth.MemberStatus{}}
 	cat.dropsAddresses = c.dropsAddresses.Load()
+	cat.skipped, cat.silentVersion = skipped, filtersSilently(members)
 	cat.addNodes(rows, checks)
 	cat.addInstances(entries)
 	cat.addMembers(members, leader)
@@ -150,22 +151,26 @@ type entry struct {
 	Checks  []check
 }
 
-func (c cluster) readInstances(ctx context.Context) ([]entry, error) {
+func (c cluster) readInstances(ctx context.Context) (_ []entry, skipped []string, err error) {
 	var services map[string][]string
 	if err := c.get(ctx, "/v1/catalog/services", fromLeader(), &services); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	names := slices.Collect(maps.Keys(services))
 	entries := make([][]entry, len(names))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(parallel)
 	for i, name := range names {
+		if !fitsInPath(name) {
+			skipped = append(skipped, name)
+			continue
+		}
 		group.Go(func() error {
 			return c.get(ctx, "/v1/health/service/"+client.Segment(name), fromLeader(), &entries[i])
 		})
 	}
-	err := group.Wait()
-	return slices.Concat(entries...), err
+	err = group.Wait()
+	return slices.Concat(entries...), skipped, err
 }
 
 func (c *catalog) addNodes(rows []nodeRow, checks []check) {

@@ -118,6 +118,12 @@ func (m *mirror) pass(ctx context.Context, now time.Time) (lines []string, errs 
 	if p.consul != nil {
 		errs = append(errs, m.consul.apply(ctx, old, p.consul)...)
 	}
+	if old != nil { // after the writes, which must not wait for these requests
+		warnings, _ := m.warnings(ctx, old, next, m.ToConsul)
+		for _, warning := range warnings {
+			lines = append(lines, "Warning: "+warning)
+		}
+	}
 	return append(p.news, lines...), errs
 }
 

@@ -18,6 +18,8 @@ type Report struct {
 	ToConsul    bool     // Consul has copies of berth's nodes
 	Mesh        []string // proxies and gateways, which are not mirrored
 	Differences []string // between the healthy instances that a cluster has and should have
+	Warnings    []string // of what the copies lack
+	Partial     bool     // Consul's token may not read every name
 }
 
 // NodeStatus is a host or an external node.
@@ -87,6 +89,7 @@ func Status(ctx context.Context, consul, berth *client.Client) (Report, error) {
 			r.Differences = append(r.Differences, differences(old, p.consul)...)
 		}
 		if len(r.Differences) == 0 || time.Now().After(deadline) {
+			r.Warnings, r.Partial = c.warnings(ctx, old, next, r.ToConsul)
 			return r, nil
 		}
 		_ = backoff.Sleep(ctx, catchUp/10) // the next read notices the end of ctx
