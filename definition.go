@@ -22,6 +22,15 @@ type ServiceDefinition struct {
 	Token             string                    `key:"token" secret:"yes" doc:"ACL token for the registration" json:",omitempty"`
 	Check             *CheckDefinition          `key:"check" doc:"one check of the instance" json:",omitempty"`
 	Checks            []*CheckDefinition        `key:"checks" doc:"checks of the instance" json:",omitempty"`
+
+	Ports []ServicePort `key:"ports" doc:"named ports, of which only the default is kept" json:",omitempty"`
+}
+
+// ServicePort is a named port, as in Consul 1.22. The default one becomes the Port of the instance.
+type ServicePort struct {
+	Name    string `key:"name" doc:"name of the port"`
+	Port    int    `key:"port" doc:"port"`
+	Default bool   `key:"default" doc:"use this port; exactly one has it"`
 }
 
 // AllChecks returns Check and Checks in one list.

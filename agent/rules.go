@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/consulservice"
 )
 
 // scriptsError is what Consul answers for script checks that are not enabled.
@@ -39,6 +40,7 @@ func (r *rules) service(in *berth.ServiceDefinition, source string) (*wantedServ
 	for i, c := range all {
 		def.Checks[i] = fromSource(c, source)
 	}
+	def.Port, def.Ports = consulservice.Port(def.Port, def.Ports), nil
 	if err := def.Validate(source); err != nil {
 		return nil, nil, err
 	}

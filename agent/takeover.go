@@ -163,6 +163,10 @@ func (t *takeover) register(key string, e consuldir.Entry) error {
 			t.refused.add(e.Service.ID)
 			return serviceError(e.Service, "Consul", err)
 		}
+		if len(e.Dropped) > 0 {
+			t.log.Warn("a service of Consul is taken over without some fields",
+				"service", e.Service.ID, "fields", e.Dropped)
+		}
 		return t.registrations.Set(key, e.Service)
 	}
 	if _, refused := t.refused[e.Check.ServiceID]; refused {

@@ -214,3 +214,11 @@ func TestTakeover_AliasWithAnInterval(t *testing.T) {
 		"ChkType": {"AliasService": "web", "Interval": 5000000000}}`)
 	c.run(func(a *Agent) { testutil.Equal(t, len(a.Checks()), 1) })
 }
+
+func TestTakeover_TakesTheDefaultPort(t *testing.T) {
+	c := newConsulHost(t)
+	c.write("services/web", `{"Service": {"ID": "web", "Service": "web", "Port": 0,
+		"Ports": [{"Name": "admin", "Port": 81}, {"Name": "http", "Port": 80, "Default": true}]}}`)
+	testutil.Equal(t, c.open().Services()[0].Port, 80)
+	testutil.Equal(t, strings.Contains(c.log.String(), "Ports (admin=81)"), true)
+}

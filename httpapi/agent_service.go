@@ -92,6 +92,9 @@ func agentServiceRegister(c *call) (any, error) {
 	if err := c.decode(&body); err != nil {
 		return nil, err
 	}
+	if err := c.setDefaultPort(&body.Port, body.Ports); err != nil {
+		return nil, err
+	}
 	def, err := body.definition()
 	if err != nil {
 		return nil, err

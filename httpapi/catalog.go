@@ -18,6 +18,11 @@ func catalogRegister(c *call) (any, error) {
 	if err := c.decode(&body); err != nil {
 		return nil, err
 	}
+	if s := body.Service; s != nil {
+		if err := c.setDefaultPort(&s.Port, s.Ports); err != nil {
+			return nil, err
+		}
+	}
 	r := body.registration()
 	r.Datacenter = c.s.cfg.Self.Datacenter
 	if err := completeRegistration(r); err != nil {

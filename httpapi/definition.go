@@ -150,6 +150,7 @@ type instanceBody struct {
 	Datacenter  string
 	PeerName    string
 	ContentHash string
+	Ports       []berth.ServicePort
 	Proxy       json.RawMessage
 	Connect     json.RawMessage
 	Locality    json.RawMessage

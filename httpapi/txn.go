@@ -166,6 +166,11 @@ func prepareTxn(c *call, to *berth.Route) error {
 	}
 	t := &txn{ops: make([]berth.TxnOp, len(bodies))}
 	for i := range bodies {
+		if s := bodies[i].Service; s != nil {
+			if err := c.setDefaultPort(&s.Service.Port, s.Service.Ports); err != nil {
+				return berth.Invalid(fmt.Sprintf("Failed to parse body: operation %d: %v", i, err))
+			}
+		}
 		op, writes, err := bodies[i].op()
 		if op.Node != nil && op.Node.Node.Datacenter == "" {
 			op.Node.Node.Datacenter = c.s.cfg.Self.Datacenter

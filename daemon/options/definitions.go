@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"berth"
+	"berth/internal/consulservice"
 )
 
 func (l *loader) definitions() {
@@ -35,6 +36,11 @@ func (l *loader) serviceDefinitions() map[string]bool {
 	ids, checks := map[string]bool{}, map[string]bool{}
 	for i := range d.Services {
 		s := &d.Services[i]
+		if warning, err := consulservice.SetPort(&s.Port, s.Ports); err != nil {
+			l.fail("services[%d] %q: %v", i, s.Name, err)
+		} else if warning != "" {
+			l.warn("services[%d] %q: %s", i, s.Name, warning)
+		}
 		if err := completeService(s); err != nil {
 			l.fail("services[%d] %q: %v", i, s.Name, err)
 			continue

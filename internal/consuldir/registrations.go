@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/consulservice"
 )
 
 // File is one version of one of Consul's files.
@@ -25,6 +26,7 @@ type Entry struct {
 	File    File
 	Service *berth.ServiceDefinition
 	Check   *berth.CheckDefinition
+	Dropped []string // fields of the service that berth does not store
 }
 
 // TTLState is the last update of a TTL check.
@@ -75,18 +77,23 @@ func (r *Registrations) each(dir, sub string, parse func(File, []byte) error) {
 func (r *Registrations) service(f File, b []byte) error {
 	var in struct {
 		Token, Source string
-		Service       berth.ServiceInstance
+		Service       struct {
+			berth.ServiceInstance
+			Ports []berth.ServicePort
+		}
 	}
-	if err := json.Unmarshal(b, &in); err != nil || in.Source == fromConfig {
+	var whole struct{ Service map[string]any }
+	if err := cmp.Or(json.Unmarshal(b, &in), json.Unmarshal(b, &whole)); err != nil || in.Source == fromConfig {
 		return err
 	}
 	s := in.Service
 	if s.Name == "" {
 		return errors.New("it has no service")
 	}
-	r.Entries = append(r.Entries, Entry{File: f, Service: &berth.ServiceDefinition{
+	dropped := consulservice.Dropped(whole.Service, s.Port, s.Ports)
+	r.Entries = append(r.Entries, Entry{File: f, Dropped: dropped, Service: &berth.ServiceDefinition{
 		Kind: s.Kind, ID: cmp.Or(s.ID, s.Name), Name: s.Name, Tags: s.Tags, Meta: s.Meta,
-		Address: s.Address, TaggedAddresses: s.TaggedAddresses, Port: s.Port,
+		Address: s.Address, TaggedAddresses: s.TaggedAddresses, Port: consulservice.Port(s.Port, s.Ports),
 		SocketPath: s.SocketPath, Weights: s.Weights, EnableTagOverride: s.EnableTagOverride,
 		Token: in.Token,
 	}})

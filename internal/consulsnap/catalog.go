@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"berth"
+	"berth/internal/consulservice"
 )
 
 // registration is a node, or a service or check of the node in the records before it.
@@ -15,8 +16,13 @@ type registration struct {
 	TaggedAddresses, NodeMeta               map[string]string
 	CreateIndex, ModifyIndex                uint64
 
-	Service *berth.ServiceInstance
+	Service *instance
 	Check   *berth.Check
+}
+
+type instance struct {
+	berth.ServiceInstance
+	Ports []berth.ServicePort
 }
 
 func (r *reader) register(in *registration) error {
@@ -30,7 +36,11 @@ func (r *reader) register(in *registration) error {
 	}
 	node := r.Nodes[len(r.Nodes)-1]
 	if in.Service != nil {
-		r.service(node, in.Service)
+		var whole struct{ Service map[string]any }
+		if err := r.decode(r.body, &whole); err != nil {
+			return err
+		}
+		r.service(node, in.Service, whole.Service)
 	}
 	if in.Check != nil {
 		r.check(node, in.Check)
@@ -48,8 +58,9 @@ func (r *reader) node(in *registration) {
 	}})
 }
 
-func (r *reader) service(node *berth.NodeServices, s *berth.ServiceInstance) {
-	s.Node = node.Node.Name
+func (r *reader) service(node *berth.NodeServices, in *instance, fields map[string]any) {
+	s := &in.ServiceInstance
+	s.Node, s.Port = node.Node.Name, consulservice.Port(s.Port, in.Ports)
 	s.Weights = cmp.Or(s.Weights, &berth.Weights{Passing: 1, Warning: 1})
 	id, name := strings.ToLower(s.ID), s.Node+"/"+s.ID
 	r.instances[id] = nil
@@ -62,6 +73,9 @@ func (r *reader) service(node *berth.NodeServices, s *berth.ServiceInstance) {
 	case err != nil:
 		r.LeftOut.add("invalid service instances", fmt.Sprintf("%s: %v", name, err))
 	default:
+		if dropped := consulservice.Dropped(fields, s.Port, in.Ports); len(dropped) > 0 {
+			r.LeftOut.add("fields of service instances", name+": "+strings.Join(dropped, ", "))
+		}
 		r.instances[id] = s
 		node.Services = append(node.Services, s)
 	}

@@ -67,6 +67,7 @@ type reader struct {
 	decoder *codec.Decoder
 	visit   func(Record) // nil unless inspecting
 	current Record
+	body    []byte // of the current record
 
 	// instances are those of the last node, by lower-case ID; nil for one that is left out.
 	instances map[string]*berth.ServiceInstance
@@ -119,7 +120,7 @@ func (r *reader) record(k kind) error {
 	if err != nil {
 		return err
 	}
-	r.current = Record{Kind: k.name, Size: 1 + len(body)}
+	r.current, r.body = Record{Kind: k.name, Size: 1 + len(body)}, body
 	if k.read != nil {
 		err = k.read(r, body)
 	} else if k.omitted != "" {

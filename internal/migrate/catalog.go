@@ -21,6 +21,7 @@ type catalog struct {
 	members    map[string]berth.MemberStatus
 	mesh       []string // proxies and gateways, which are not in nodes
 	skipped    []string // services that are not in nodes, see fitsInPath
+	dropped    []string // "service: field" for each field that copies lack
 
 	dropsAddresses bool   // see cluster
 	silentVersion  string // see filtersSilently

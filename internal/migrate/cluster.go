@@ -147,7 +147,7 @@ func (c cluster) read(ctx context.Context) (_ *catalog, err error) {
 // entry is an element of /v1/health/service.
 type entry struct {
 	Node    struct{ Node string }
-	Service instance
+	Service readInstance
 	Checks  []check
 }
 
@@ -186,7 +186,7 @@ func (c *catalog) addNodes(rows []nodeRow, checks []check) {
 
 func (c *catalog) addInstances(entries []entry) {
 	for _, e := range entries {
-		n, s := c.nodes[fold(e.Node.Node)], e.Service
+		n, s := c.nodes[fold(e.Node.Node)], e.Service.instance
 		switch {
 		case n == nil:
 		case s.Kind != "":
@@ -201,6 +201,9 @@ func (c *catalog) addInstances(entries []entry) {
 				}
 			}
 			n.instances[fold(s.ID)] = &s
+			for _, field := range e.Service.dropped {
+				c.dropped = append(c.dropped, s.Name+": "+field)
+			}
 		}
 	}
 	slices.Sort(c.mesh)
