@@ -66,6 +66,8 @@ var nameLookups = map[string]func(*call) (bool, error){
 	"/v1/catalog/service/":           hasService,
 	"/v1/health/service/":            hasService,
 	"/v1/health/checks/":             hasService,
+	"/v1/health/undrained/":          hasService,
+	"/v1/agent/reach/":               hasService,
 	"/v1/catalog/node/":              hasNode,
 	"/v1/catalog/node-services/":     hasNode,
 	"/v1/health/node/":               hasNode,
@@ -82,17 +84,18 @@ func takesAnyName(e *entry, method string) bool {
 		(method == http.MethodOptions || e.endpoint(method) != nil)
 }
 
-// redirectedUnknownName runs where the data is. It reports whether it has responded.
-func (c *call) redirectedUnknownName() bool {
+// unknownName calls respond unless lookup finds the name. It runs where the data is, and reports
+// whether there was a response.
+func (c *call) unknownName(lookup func(*call) (bool, error), respond func()) bool {
 	known, err := false, c.resolve()
 	if err == nil {
-		known, err = nameLookups[c.endpoint.path](c)
+		known, err = lookup(c)
 	}
 	switch {
 	case err != nil:
 		c.fail(err)
 	case !known:
-		c.redirect()
+		respond()
 	}
 	return err != nil || !known
 }
@@ -106,6 +109,10 @@ func hasKey(c *call) (bool, error) {
 	if !reads(c.r.Method) { // DELETE /v1/kv/$unset/?recurse must not delete every key
 		return true, nil
 	}
+	return hasStoredKey(c)
+}
+
+func hasStoredKey(c *call) (bool, error) {
 	if c.form.has("keys") || c.form.has("recurse") {
 		keys, _, err := c.s.cfg.Store.KVKeys(c.ctx, c.tail, "", c.lookupOptions())
 		return slices.ContainsFunc(keys, c.readsKey) && mayList(c) == nil, err

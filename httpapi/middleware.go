@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"io"
 	"maps"
 	"net/http"
 	"strings"
@@ -55,6 +54,8 @@ type call struct {
 	forward  forwardWriter
 	worker   worker
 	decoded  int // bytes of JSON
+
+	isStored func(*call) (bool, error) // set if the name in the path is unprintable
 }
 
 // handler answers a request, on the agent where it has to run. DESIGN.md describes what it may return.
@@ -67,20 +68,20 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, local bool) {
 	if local { // the agent that forwards a request sets its own headers
 		maps.Copy(h, s.headers)
 	}
-	if !s.cfg.AllowUnprintable && !plain.Printable(r.URL.Path) {
-		h.Set("Content-Type", typeText)
-		w.WriteHeader(http.StatusBadRequest)
-		_, _ = io.WriteString(w, textUnprintable)
-		return
-	}
 	c := &call{s: s, w: clientWriter{w, r}, r: r, ctx: r.Context(), local: local}
+	found, tail := s.table.find(r.URL.Path)
+	if !s.cfg.AllowUnprintable && !plain.Printable(r.URL.Path) {
+		if c.isStored = storedNameLookup(found, r.Method, tail); c.isStored == nil {
+			c.refuseUnprintable()
+			return
+		}
+	}
 	if local {
 		if err := c.checkClient(); err != nil {
 			c.fail(err)
 			return
 		}
 	}
-	found, tail := s.table.find(r.URL.Path)
 	if c.clean = cleanPath(r.URL); c.clean != "" && !takesAnyName(found, r.Method) {
 		c.redirect()
 		return
@@ -154,7 +155,10 @@ func (c *call) run() {
 	if c.forwarded(route) {
 		return
 	}
-	if c.clean != "" && c.redirectedUnknownName() {
+	if c.isStored != nil && c.unknownName(c.isStored, c.refuseUnprintable) {
+		return
+	}
+	if c.clean != "" && c.unknownName(nameLookups[c.endpoint.path], c.redirect) {
 		return
 	}
 	if err := c.judge(); err != nil {

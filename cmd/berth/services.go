@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/url"
 	"strconv"
-	"strings"
 
 	"berth"
 	"berth/daemon/options"
@@ -109,7 +108,7 @@ func (c *deregisterCommand) run(e *env, args []string) int {
 		}
 	}
 	for _, id := range ids {
-		if strings.TrimSpace(id) == "" {
+		if id == "" {
 			return e.errorf("Error: services deregister needs a file, or -id")
 		}
 		if err := e.agent.Put(e.ctx, "/v1/agent/service/deregister/"+url.PathEscape(id), nil, nil, nil); err != nil {

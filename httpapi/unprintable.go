@@ -1,0 +1,31 @@
+package httpapi
+
+// Paths with unprintable characters, such as a no-break space.
+//
+// Consul refuses them all. But bodies, files and snapshots can store such names, so berth accepts a
+// path that names something stored: otherwise nobody could read or remove it.
+
+import (
+	"net/http"
+	"strings"
+)
+
+// storedNameLookup returns the function that reports whether a name below e is stored. It returns
+// nil for a request that could introduce the name.
+func storedNameLookup(e *entry, method, name string) func(*call) (bool, error) {
+	switch {
+	case e == nil || e.endpoint(method) == nil:
+		return nil
+	case e.path == pathKV && method != http.MethodPut:
+		return hasStoredKey
+	case e.path == pathKV, e.path == "/v1/event/fire/", e.path == "/v1/query/":
+		return nil
+	case strings.ContainsRune(name, 0): // it separates the parts of the catalog's keys
+		return nil
+	}
+	return nameLookups[e.path]
+}
+
+func (c *call) refuseUnprintable() {
+	c.w.reply(http.StatusBadRequest, typeText, []byte(textUnprintable))
+}
