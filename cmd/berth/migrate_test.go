@@ -75,9 +75,14 @@ func (a *liveAgent) entries(service string) (entries []berth.HealthEntry) {
 // awaitInstances waits for the instances of a service, each as "node/ID=status".
 func (a *liveAgent) awaitInstances(service string, want ...string) {
 	a.t.Helper()
+	api := a.client() // one connection: the agent admits only 200 from an address
 	testutil.Eventually(a.t, 30*time.Second, 10*time.Millisecond, func() error {
+		var entries []berth.HealthEntry
+		if err := api.Get(a.t.Context(), "/v1/health/service/"+service, nil, &entries); err != nil {
+			return err
+		}
 		var got []string
-		for _, e := range a.entries(service) {
+		for _, e := range entries {
 			got = append(got, fmt.Sprintf("%s/%s=%s", e.Node.Name, e.Service.ID, e.Status()))
 		}
 		if slices.Sort(got); !slices.Equal(got, want) {
