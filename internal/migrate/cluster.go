@@ -88,11 +88,15 @@ func (c cluster) explain(err error) error {
 }
 
 func (c cluster) errHidden() error {
+	return errors.New("ACLs hide a part of the catalog: " + c.tokenRemedy())
+}
+
+func (c cluster) tokenRemedy() string {
 	flag := "-token-file"
 	if c.name == consulName {
 		flag = "-consul-token-file"
 	}
-	return fmt.Errorf("ACLs hide a part of the catalog: give %s a token that may read "+
+	return fmt.Sprintf("give %s a token that may read "+
 		`node_prefix "" and service_prefix ""`, flag)
 }
 

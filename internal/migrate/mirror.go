@@ -106,7 +106,7 @@ func (m *mirror) pass(ctx context.Context, now time.Time) (lines []string, errs 
 				"add -to-consul, or remove them with `berth migrate cleanup`")
 		}
 		if old.dropsAddresses {
-			lines = append(lines, "Warning: the copies in Consul have no tagged addresses, such as wan or lan_ipv6, "+
+			lines = append(lines, "Warning: the copies in Consul have no tagged addresses, such as those for the WAN, "+
 				"because its transactions drop them: its clients get each instance's main address")
 		}
 		m.reserveNames(old, now)

@@ -37,8 +37,8 @@ func (c cluster) checkPermissions(ctx context.Context, cat *catalog) (warning st
 	}
 	warning = "Consul " + cat.silentVersion + " does not report what ACLs hide, and "
 	if resources := c.partlyReadable(ctx); len(resources) > 0 {
-		return warning + "the token may read only some " + strings.Join(resources, " and ") +
-			`: give -consul-token-file a token that may read node_prefix "" and service_prefix ""`, true
+		return warning + "the token may read only some " + strings.Join(resources, " and ") + ": " +
+			c.tokenRemedy(), true
 	}
 	return warning + "what a missing permission or a deny rule hides is not mirrored: " +
 		"review the token's policies, or give -consul-token-file a management token", false
