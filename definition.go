@@ -23,7 +23,7 @@ type ServiceDefinition struct {
 	Check             *CheckDefinition          `key:"check" doc:"one check of the instance" json:",omitempty"`
 	Checks            []*CheckDefinition        `key:"checks" doc:"checks of the instance" json:",omitempty"`
 
-	Ports []ServicePort `key:"ports" doc:"named ports, of which only the default is kept" json:",omitempty"`
+	Ports []ServicePort `key:"ports" doc:"each has name, port and default; only the default is kept" json:",omitempty"`
 }
 
 // ServicePort is a named port, as in Consul 1.22. The default one becomes the Port of the instance.
