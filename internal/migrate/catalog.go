@@ -20,6 +20,11 @@ type catalog struct {
 	nodes      map[string]*node
 	members    map[string]berth.MemberStatus
 	mesh       []string // proxies and gateways, which are not in nodes
+	skipped    []string // services that are not in nodes, see fitsInPath
+	dropped    []string // "service: field" for each field that copies lack
+
+	dropsAddresses bool   // see cluster
+	silentVersion  string // see filtersSilently
 }
 
 // nodeRow, instance and check have the fields that both products return in reads and accept in
@@ -125,6 +130,12 @@ func (s *instance) same(o *instance) bool {
 		s.Weights == o.Weights && s.EnableTagOverride == o.EnableTagOverride &&
 		slices.Equal(s.Tags, o.Tags) && maps.Equal(s.Meta, o.Meta) &&
 		maps.Equal(s.TaggedAddresses, o.TaggedAddresses)
+}
+
+// matches reports whether a stored check needs no write. Transactions of Consul up to 1.20 drop Type.
+func (c check) matches(want check) bool {
+	c.Type = cmp.Or(c.Type, want.Type)
+	return c == want
 }
 
 func (r nodeRow) same(o nodeRow) bool {

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -36,6 +37,14 @@ const (
 type cluster struct {
 	name string
 	api  *client.Client
+
+	// dropsAddresses is set once a transaction has stored an instance without its tagged addresses,
+	// as those of Consul up to 1.20 do.
+	dropsAddresses *atomic.Bool
+}
+
+func newCluster(name string, api *client.Client) cluster {
+	return cluster{name, api, new(atomic.Bool)}
 }
 
 // title is the name of a cluster in messages.
@@ -79,11 +88,15 @@ func (c cluster) explain(err error) error {
 }
 
 func (c cluster) errHidden() error {
+	return errors.New("ACLs hide a part of the catalog: " + c.tokenRemedy())
+}
+
+func (c cluster) tokenRemedy() string {
 	flag := "-token-file"
 	if c.name == consulName {
 		flag = "-consul-token-file"
 	}
-	return fmt.Errorf("ACLs hide a part of the catalog: give %s a token that may read "+
+	return fmt.Sprintf("give %s a token that may read "+
 		`node_prefix "" and service_prefix ""`, flag)
 }
 
@@ -99,7 +112,7 @@ func (c cluster) read(ctx context.Context) (_ *catalog, err error) {
 			err = fmt.Errorf("read %s's catalog: %w", title(c.name), err)
 		}
 	}()
-	entries, err := c.readInstances(ctx)
+	entries, skipped, err := c.readInstances(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -127,6 +140,8 @@ func (c cluster) read(ctx context.Context) (_ *catalog, err error) {
 		return nil, c.errHidden()
 	}
 	cat := &catalog{name: c.name, nodes: map[string]*node{}, members: map[string]berth.MemberStatus{}}
+	cat.dropsAddresses = c.dropsAddresses.Load()
+	cat.skipped, cat.silentVersion = skipped, filtersSilently(members)
 	cat.addNodes(rows, checks)
 	cat.addInstances(entries)
 	cat.addMembers(members, leader)
@@ -136,26 +151,30 @@ func (c cluster) read(ctx context.Context) (_ *catalog, err error) {
 // entry is an element of /v1/health/service.
 type entry struct {
 	Node    struct{ Node string }
-	Service instance
+	Service readInstance
 	Checks  []check
 }
 
-func (c cluster) readInstances(ctx context.Context) ([]entry, error) {
+func (c cluster) readInstances(ctx context.Context) (_ []entry, skipped []string, err error) {
 	var services map[string][]string
 	if err := c.get(ctx, "/v1/catalog/services", fromLeader(), &services); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	names := slices.Collect(maps.Keys(services))
 	entries := make([][]entry, len(names))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(parallel)
 	for i, name := range names {
+		if !fitsInPath(name) {
+			skipped = append(skipped, name)
+			continue
+		}
 		group.Go(func() error {
 			return c.get(ctx, "/v1/health/service/"+client.Segment(name), fromLeader(), &entries[i])
 		})
 	}
-	err := group.Wait()
-	return slices.Concat(entries...), err
+	err = group.Wait()
+	return slices.Concat(entries...), skipped, err
 }
 
 func (c *catalog) addNodes(rows []nodeRow, checks []check) {
@@ -171,7 +190,7 @@ func (c *catalog) addNodes(rows []nodeRow, checks []check) {
 
 func (c *catalog) addInstances(entries []entry) {
 	for _, e := range entries {
-		n, s := c.nodes[fold(e.Node.Node)], e.Service
+		n, s := c.nodes[fold(e.Node.Node)], e.Service.instance
 		switch {
 		case n == nil:
 		case s.Kind != "":
@@ -186,6 +205,9 @@ func (c *catalog) addInstances(entries []entry) {
 				}
 			}
 			n.instances[fold(s.ID)] = &s
+			for _, field := range e.Service.dropped {
+				c.dropped = append(c.dropped, s.Name+": "+field)
+			}
 		}
 	}
 	slices.Sort(c.mesh)
@@ -250,7 +272,7 @@ func (c cluster) watch(ctx context.Context, changed func()) {
 type clusters struct{ consul, berth cluster }
 
 func newClusters(consul, berth *client.Client) clusters {
-	return clusters{cluster{consulName, consul}, cluster{berthName, berth}}
+	return clusters{newCluster(consulName, consul), newCluster(berthName, berth)}
 }
 
 // read returns both catalogs. If only Consul's is unusable, it returns berth's with the error.

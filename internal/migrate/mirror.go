@@ -105,6 +105,10 @@ func (m *mirror) pass(ctx context.Context, now time.Time) (lines []string, errs 
 			lines = append(lines, "Warning: Consul has copies that are no longer updated: "+
 				"add -to-consul, or remove them with `berth migrate cleanup`")
 		}
+		if old.dropsAddresses {
+			lines = append(lines, "Warning: the copies in Consul have no tagged addresses, such as those for the WAN, "+
+				"because its transactions drop them: its clients get each instance's main address")
+		}
 		m.reserveNames(old, now)
 	}
 	m.reserveNames(next, now)
@@ -113,6 +117,12 @@ func (m *mirror) pass(ctx context.Context, now time.Time) (lines []string, errs 
 	errs = append(errs, m.berth.apply(ctx, next, p.berth)...)
 	if p.consul != nil {
 		errs = append(errs, m.consul.apply(ctx, old, p.consul)...)
+	}
+	if old != nil { // after the writes, which must not wait for these requests
+		warnings, _ := m.warnings(ctx, old, next, m.ToConsul)
+		for _, warning := range warnings {
+			lines = append(lines, "Warning: "+warning)
+		}
 	}
 	return append(p.news, lines...), errs
 }
