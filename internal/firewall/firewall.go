@@ -24,13 +24,8 @@ type Rule struct {
 // dockerBridge is the name that Docker gives the bridge of a user-defined network.
 var dockerBridge = regexp.MustCompile(`^br-[0-9a-f]{12}$`)
 
-// interfacePattern covers all of Docker's bridges if the interface is one, since `docker compose up` makes new ones.
-func (r Rule) interfacePattern(wildcard string) string {
-	if dockerBridge.MatchString(r.Interface) {
-		return "br-" + wildcard
-	}
-	return r.Interface
-}
+// onDockerBridge reports whether the rule is to cover all of those bridges, since `docker compose up` makes new ones.
+func (r Rule) onDockerBridge() bool { return dockerBridge.MatchString(r.Interface) }
 
 // protocols returns those that need a rule each.
 func (r Rule) protocols() []string {

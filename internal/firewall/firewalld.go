@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+
+	"berth/internal/plain"
 )
 
 func findFirewalld(run Run) Set {
@@ -22,7 +24,7 @@ func findFirewalld(run Run) Set {
 		zone := cmp.Or(zones[r.Interface], defaultZone, "public")
 		for _, protocol := range r.protocols() {
 			// Two commands, since a reload would also drop the administrator's runtime rules.
-			add := "--zone=" + quote(zone) + " --add-rich-rule=" + quote(richRule(r, protocol, zone))
+			add := "--zone=" + plain.Shell(zone) + " --add-rich-rule=" + plain.Shell(richRule(r, protocol, zone))
 			commands = append(commands, "firewall-cmd "+add, "firewall-cmd --permanent "+add)
 		}
 		return commands

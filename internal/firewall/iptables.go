@@ -3,6 +3,8 @@ package firewall
 import (
 	"fmt"
 	"strings"
+
+	"berth/internal/plain"
 )
 
 // findUFW reads ufw's chain, since `ufw status` is translated. That chain exists only while ufw is enabled.
@@ -18,7 +20,7 @@ func findUFW(run Run) Set {
 	return Set{{"ufw", func(r Rule) []string {
 		command := allow
 		if r.Interface != "" {
-			command += " on " + quote(r.interfacePattern("+"))
+			command += " on " + iptablesInterface(r)
 		}
 		if r.To.IsValid() {
 			command += " to " + r.To.String()
@@ -70,7 +72,7 @@ func iptablesCommands(r Rule) (commands []string) {
 		command = "ip6tables -I INPUT"
 	}
 	if r.Interface != "" {
-		command += " -i " + quote(r.interfacePattern("+"))
+		command += " -i " + iptablesInterface(r)
 	}
 	if r.To.IsValid() {
 		command += " -d " + r.To.String()
@@ -84,9 +86,10 @@ func iptablesCommands(r Rule) (commands []string) {
 	return commands
 }
 
-func quote(s string) string {
-	if strings.ContainsAny(s, " \"*") {
-		return "'" + s + "'"
+// iptablesInterface is the rule's interface as iptables and ufw spell it.
+func iptablesInterface(r Rule) string {
+	if r.onDockerBridge() {
+		return "br-+"
 	}
-	return s
+	return plain.Shell(r.Interface)
 }

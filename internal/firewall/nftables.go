@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"berth/internal/plain"
 )
 
 // These match the text of `nft list ruleset`. Not every build of nft can print JSON.
@@ -50,8 +52,10 @@ func (c nftChain) hasFrontend(run Run) bool {
 
 func (c nftChain) commands(r Rule) (commands []string) {
 	var match []string
-	if r.Interface != "" {
-		match = append(match, `iifname "`+r.interfacePattern("*")+`"`)
+	if r.onDockerBridge() {
+		match = append(match, `iifname "br-*"`)
+	} else if r.Interface != "" {
+		match = append(match, `iifname "`+r.Interface+`"`)
 	}
 	if r.To.IsValid() {
 		family := "ip"
@@ -68,7 +72,7 @@ func (c nftChain) commands(r Rule) (commands []string) {
 		if r.Port != 0 {
 			words = append(words, fmt.Sprint(protocol, " dport ", r.Port))
 		}
-		commands = append(commands, "nft "+quote(strings.Join(words, " ")+" accept"))
+		commands = append(commands, "nft "+plain.Shell(strings.Join(words, " ")+" accept"))
 	}
 	return commands
 }

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 
 	"berth/internal/backoff"
+	plaintext "berth/internal/plain"
 	"berth/internal/sockets"
 )
 
@@ -124,7 +125,7 @@ func (h *Host) checkListener(ctx context.Context, at netip.AddrPort, o Options) 
 		return fmt.Errorf("%s is held by %s, not by berth. Either stop that (for example: systemctl disable --now %s), "+
 			"or let berth listen on another address (addresses.dns, with ports.dns: 53) and name it with --address, "+
 			"or run berth behind it: leave berth on port 8600 and see `berth host install --mode print --address 127.0.0.1:8600`",
-			at, ownersOf(s), s.Owners[0].Name)
+			at, ownersOf(s), plaintext.Operand(s.Owners[0].Name))
 	}
 	_, err := ask(ctx, "udp", at, localName(o.Domain))
 	if err == nil {

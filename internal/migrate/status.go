@@ -10,6 +10,7 @@ import (
 
 	"berth/internal/backoff"
 	"berth/internal/client"
+	"berth/internal/plain"
 )
 
 // Report says what has moved and what is left.
@@ -154,8 +155,8 @@ func nodeStatus(old, next *catalog, key string, toConsul bool) (NodeStatus, bool
 	s.note(n.agentFailed(), "its agent is down")
 	s.note(!n.hasAgent(), "external")
 	s.note(!n.hasAgent() && !s.InBerth, "moves with the snapshot")
-	s.note(!s.InConsul && inOldGossip && toConsul, "run: consul force-leave -prune "+n.Name)
-	s.note(!s.InBerth && inNewGossip, "run: berth force-leave -prune "+n.Name)
+	s.note(!s.InConsul && inOldGossip && toConsul, "run: consul force-leave -prune "+plain.Operand(n.Name))
+	s.note(!s.InBerth && inNewGossip, "run: berth force-leave -prune "+plain.Operand(n.Name))
 	return s, true
 }
 
