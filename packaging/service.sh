@@ -48,6 +48,12 @@ configure() {
 		chown root:berth /etc/berth/berth.yaml
 		chmod 640 /etc/berth/berth.yaml
 	fi
+	# Earlier releases kept the host's DNS state only in the data directory.
+	if [ -f /var/lib/berth/host-dns.json ] && [ ! -L /var/lib/berth/host-dns.json ]; then
+		install -d -m 755 /var/lib/berth-host-dns
+		cp -a --remove-destination /var/lib/berth/host-dns.json /var/lib/berth/host-upstreams.conf \
+			/var/lib/berth-host-dns 2>/dev/null || true # some modes have no upstreams
+	fi
 	# The place for backup.directory that the unit may write to.
 	[ -d /var/backups ] || install -d -m 755 /var/backups
 	if [ "$action" = install ] || [ ! -e /var/backups/berth ]; then
@@ -65,7 +71,12 @@ start() {
 	# With its path, systemd also finds a unit outside its own directories.
 	systemctl --quiet --force enable "$prefix/lib/systemd/system/berth.service"
 	booted || return 0
-	systemctl restart berth.service || fail "the service did not start: see journalctl -u berth"
+	if ! systemctl restart berth.service; then
+		# The unit restarts for ever, which helps only a host that resolves through berth.
+		[ -e /var/lib/berth/host-dns.json ] || systemctl stop berth.service
+		journalctl --quiet --boot --identifier berth --lines 3 --output cat | uniq >&2
+		fail "the service did not start. Correct that, then run '$berth init', with -advertise if the host has several addresses"
+	fi
 	echo "The service is running. To start a secured cluster or join one, run as root: $berth init"
 }
 
@@ -88,9 +99,10 @@ install | upgrade)
 	;;
 remove)
 	if foreign_unit; then exit 0; fi
-	if [ -e /var/lib/berth/host-dns.json ]; then
-		"$berth" host uninstall || fail "nothing was removed, because this host still resolves through berth"
-	fi
+	for record in /var/lib/berth*/host-dns.json; do # its copy too, and one in a moved data directory
+		[ ! -e "$record" ] || "$berth" host uninstall ||
+			fail "nothing was removed, because this host still resolves through berth"
+	done
 	if booted && [ "$(property LoadState)" = loaded ]; then systemctl stop berth.service; fi
 	systemctl --quiet disable berth.service 2>/dev/null || true # there may be no systemd, or no unit
 	;;
