@@ -75,9 +75,9 @@ hosts-image:
 	@scripts/setup.sh debootstrap musl-tools
 	@scripts/test/debian-image.sh host docker.io,iptables,haproxy,dnsmasq-base,$(NEIGHBOURS) >/dev/null
 
-hosts: hosts-image ## docs/three-hosts.md and requests by name, on hosts with systemd; HOSTS_ARGS=-clients joins clients
+hosts: hosts-image ## docs/three-hosts.md, requests by name, firewalls and the unit, on hosts with systemd; HOSTS_ARGS=-clients joins clients
 	$(GOTEST) -tags hosts ./internal/lab
-	$(GOTEST) -tags hosts -timeout 20m -v ./test/hosts $(HOSTS_ARGS)
+	$(GOTEST) -tags hosts -timeout 20m -parallel 3 -v ./test/hosts $(HOSTS_ARGS)
 
 releases: ## the data, interfaces and upgrades of earlier releases, built from the git history
 	$(GOTEST) -tags releases -timeout 15m ./test/releases

@@ -143,9 +143,6 @@ func alerts(t *testing.T) (out []query) {
 	testutil.NoError(t, yaml.Unmarshal(text, &f))
 	page, err := os.ReadFile("../../docs/operations.md")
 	testutil.NoError(t, err)
-	more, err := os.ReadFile("../../docs/problems.md")
-	testutil.NoError(t, err)
-	page = append(page, more...)
 	for _, r := range f.Groups[0].Rules {
 		if r.Alert == "" {
 			out = append(out, query{"a recording rule", r.Expr, nil})
@@ -155,7 +152,7 @@ func alerts(t *testing.T) (out []query) {
 			t.Errorf("%s does not say what happened and what to do", r.Alert)
 		}
 		if !strings.Contains(string(page), "`"+r.Alert+"`") {
-			t.Errorf("neither docs/operations.md nor docs/problems.md names %s", r.Alert)
+			t.Errorf("docs/operations.md does not name %s", r.Alert)
 		}
 		out = append(out, query{r.Alert, r.Expr, []string{r.Annotations.Summary, r.Annotations.Description}})
 	}

@@ -67,11 +67,9 @@ systemctl daemon-reload`
 // TestUnit runs every kind of child process under the packaged unit, then restarts, upgrades and stops the agent.
 // BERTH_TEST_SYSTEMD may name a tar archive with another systemd, which is unpacked over the host's.
 func TestUnit(t *testing.T) {
-	t.Parallel()
 	l := lab.New(t)
 	h := l.NewHost(1)
-	lab.Must(t, "make", "-s", "deb", "DIST="+l.Shared, "GZIP_LEVEL=0")
-	l.BuildWebapp()
+	l.BuildPackage()
 	for name, text := range map[string]string{
 		"child": childScript, "berth.yaml": childrenConfig, "server.yaml": serverConfig,
 	} {
