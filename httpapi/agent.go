@@ -159,7 +159,7 @@ func maintenanceParams(c *call) (*berth.Maintenance, error) {
 		return nil, nil
 	}
 	m := &berth.Maintenance{Reason: c.form.get("reason")}
-	if err := limits.CheckText("reason", m.Reason, limits.Text); err != nil {
+	if err := limits.CheckText("reason", m.Reason, limits.LongText); err != nil {
 		return nil, overLimit(err)
 	}
 	if lasts == "" {

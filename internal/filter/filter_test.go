@@ -138,6 +138,7 @@ func TestMatch_OnlyWorkThatMultipliesIsLimited(t *testing.T) {
 		{`Text matches "b[a-z]{30}"`, large, 1, false},
 		{`Text matches "b[a-z]{600}"`, small, 20, false},
 		{`Text matches "b[a-z]{600}"`, large, 1, true},
+		{`any Tags as a { ` + strings.Repeat(`a == "name-123" or `, 500) + `a == x }`, small, 5, false},
 		{nested, small, 20, false},
 		{nested, medium, 1, false},
 		{nested, medium, 20, true},

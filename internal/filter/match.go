@@ -1,6 +1,7 @@
 package filter
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"strconv"
@@ -14,12 +15,12 @@ import (
 const (
 	maxFuel        = 25_000 // steps for one item
 	fuelPerItem    = 4000   // steps for each item, on average
+	fuelPerByte    = 2      // of the filter, if that is more: a long list of names is no small input that expands
 	freeRegexpSize = 500    // of all regular expressions of a filter
 	matchesPerStep = 200    // instructions times bytes
 )
 
-var errNoFuel = fmt.Errorf("the filter takes too many steps: the limit is %d for one item and %d on "+
-	"average; use fewer comparisons inside any and all, or smaller regular expressions", maxFuel, fuelPerItem)
+var errNoFuel = errors.New("the filter takes too many steps")
 
 // implicitList is the member of health entries for which clients write Checks.Status == "critical"
 // and mean any of the checks.
@@ -30,14 +31,17 @@ type Filter struct {
 	root       node
 	regexpSize int
 	fuel       int
+	perItem    int // fuel that each item adds
+	most       int // fuel that can be saved up
 }
 
 // Match reports whether an item satisfies the expression.
 func (f *Filter) Match(item any) (bool, error) {
-	f.fuel = min(f.fuel+fuelPerItem, maxFuel)
+	f.fuel = min(f.fuel+f.perItem, f.most)
 	ok, err := f.root.match(&scope{filter: f, item: item})
 	if f.fuel < 0 {
-		return false, errNoFuel
+		return false, fmt.Errorf("%w: the limit is %d for one item and %d on average; use fewer comparisons "+
+			"inside any and all, or smaller regular expressions", errNoFuel, f.most, f.perItem)
 	}
 	return ok, err
 }

@@ -18,8 +18,8 @@ import (
 
 // Limits of an expression.
 const (
-	MaxBytes       = 20 << 10
-	MaxComparisons = 400
+	MaxBytes       = 64 << 10
+	MaxComparisons = 2000
 	MaxDepth       = 64 // of parentheses, not, any and all
 )
 
@@ -47,7 +47,8 @@ func Parse(expr string) (*Filter, error) {
 	if err := limits.CheckText("the filter", expr, MaxBytes); err != nil {
 		return nil, err
 	}
-	p := &parser{text: expr, rest: expr, filter: &Filter{fuel: maxFuel}}
+	perItem := max(fuelPerItem, fuelPerByte*len(expr))
+	p := &parser{text: expr, rest: expr, filter: &Filter{fuel: maxFuel, perItem: perItem, most: max(maxFuel, perItem)}}
 	root, err := p.or(0)
 	if err != nil {
 		return nil, err

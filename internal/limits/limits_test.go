@@ -16,17 +16,26 @@ func TestRegexp_RefusesWhatExpands(t *testing.T) {
 		hosts[i] = fmt.Sprintf("%x-web", i*7919)
 	}
 	for expr, want := range map[string]string{
-		`^(` + strings.Join(hosts, "|") + `)$`:        "",
-		`^[0-9a-f]{64}$`:                              "",
-		`(?i)^[а-я\pL]+-東京-\d{1,3}$`:                  "",
-		`(?:` + strings.Repeat("a", 3000) + `){1000}`: "the limit is 20000",
-		`((abcdefghijklmnopqrstuvwxyz){30}){30}`:      "the limit is 20000",
-		`^\pL{990}$`:                                  "the limit is 20000",
-		strings.Repeat(`\pL`, 101):                    "the limit is 250000",
-		`(?i)` + strings.Repeat(`[B-\x{1E942}]`, 3):   "the limit is 250000",
-		`(?si:` + strings.Repeat(`[B-𞥂]`, 3) + `)`:    "the limit is 250000",
-		strings.Repeat("a", RegexpBytes+1):            "the limit is 16384",
-		`(`:                                           "missing closing )",
+		`^(` + strings.Join(hosts, "|") + `)$`:          "",
+		`^[0-9a-f]{64}$`:                                "",
+		`(?i)^[а-я\pL]+-東京-\d{1,3}$`:                    "",
+		`(?:` + strings.Repeat("a", 3000) + `){1000}`:   "the limit is 20000",
+		`((abcdefghijklmnopqrstuvwxyz){30}){30}`:        "the limit is 20000",
+		`(?i)` + strings.Repeat(`a-서울|`, 500):           "",
+		`(?i)` + strings.Repeat(`[a-z]-서\[a-서]`, 9):     "",
+		`(?i)` + strings.Repeat(`\Q[a-서]\E`, 9):         "",
+		`(?i)` + strings.Repeat(`[-서][a\-서][\w-서]`, 9):  "",
+		`(?i)` + strings.Repeat(`[가-힣]`, 20):            "",
+		`(?i)` + strings.Repeat(`[]B-𞥂]`, 3):            "the limit is 250000",
+		`(?i)` + strings.Repeat(`[[:word:]\]-𞥂]`, 3):    "the limit is 250000",
+		`(?i)` + strings.Repeat(`\\[^]\x42-𞥂]`, 3):      "the limit is 250000",
+		`(?i)` + strings.Repeat(`[A-[:word:][]B-𞥂]`, 3): "the limit is 250000",
+		`^\pL{990}$`:                                "the limit is 20000",
+		strings.Repeat(`\pL`, 101):                  "the limit is 250000",
+		`(?i)` + strings.Repeat(`[B-\x{1E942}]`, 3): "the limit is 250000",
+		`(?si:` + strings.Repeat(`[B-𞥂]`, 3) + `)`:  "the limit is 250000",
+		strings.Repeat("a", RegexpBytes+1):          "the limit is 16384",
+		`(`:                                         "missing closing )",
 	} {
 		if _, err := Regexp(expr); want == "" && err != nil || want != "" && !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%.60s: got %.200v, want %q", expr, err, want)
@@ -66,6 +75,21 @@ func countItems(v any) (n int) {
 		}
 	}
 	return n
+}
+
+// A large range is counted, whatever surrounds it.
+func FuzzParsedRunes(f *testing.F) {
+	for _, before := range []string{`[`, `[]`, `\Q[\E[`, `[[:word:]`, `[A-[:word:][]`, `\\[\]`} {
+		f.Add(before)
+	}
+	f.Fuzz(func(t *testing.T, before string) {
+		_, forwards := syntax.Parse(before+`ä-서]`, syntax.Perl)
+		_, backwards := syntax.Parse(before+`서-ä]`, syntax.Perl)
+		isRange := forwards == nil && strings.HasSuffix(fmt.Sprint(backwards), "`서-ä`")
+		if n := parsedRunes(`(?i)` + before + `ä-서]`); isRange && n < '서'-'ä' {
+			t.Errorf("after %q, the range counts %d", before, n)
+		}
+	})
 }
 
 // CheckJSON counts exactly the items that the decoder makes.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"regexp/syntax"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -52,7 +53,13 @@ func (r *Regexps) Add(expr string) (size int, err error) {
 	return size, nil
 }
 
-var ignoresCase = regexp.MustCompile(`\(\?[msU-]*i`)
+var (
+	ignoresCase = regexp.MustCompile(`\(\?[msU-]*i`)
+	// classOrEscape also matches escapes and quoted text, because a bracket in them opens no class.
+	classOrEscape = regexp.MustCompile(`(?s)\\Q.*?(?:\\E|$)|\\.|\[\^?\]?(?:\[:\^?[a-z]+:\]|\\.|[^\]])*`)
+	classMember   = regexp.MustCompile(`(?s)\\x\{[[:xdigit:]]+\}|\\.|.`)
+	perlClass     = regexp.MustCompile(`^\\[dswDSW]`)
+)
 
 // parsedRunes is an upper bound for the work that the parser does beyond the length of expr: it
 // copies the table of each Unicode class, and folds the case of each code point in a range.
@@ -61,17 +68,39 @@ func parsedRunes(expr string) int {
 	if !ignoresCase.MatchString(expr) {
 		return n
 	}
-	lastFolded := int(unicode.CaseRanges[len(unicode.CaseRanges)-1].Hi)
-	for _, rest := range strings.Split(expr, "-")[1:] {
-		end, _ := utf8.DecodeRuneInString(rest)
-		if _, err := fmt.Sscanf(rest[:min(len(rest), 64)], `\x{%x`, &end); err == nil && end == 0 {
-			end = unicode.MaxRune // the digits may come after more zeros
-		}
-		if rest != "" && end >= utf8.RuneSelf {
-			n += min(int(end), lastFolded)
+	if strings.Contains(expr, "-[:") { // this bracket may end a range or begin a name, so any hyphen counts
+		return n + foldedRunes(classMember.FindAllString(expr, -1))
+	}
+	for _, token := range classOrEscape.FindAllString(expr, -1) {
+		if token[0] == '[' {
+			n += foldedRunes(classMember.FindAllString(strings.TrimPrefix(token[1:], "^"), -1))
 		}
 	}
 	return n
+}
+
+// foldedRunes counts the code points of the ranges in a class that go beyond ASCII.
+func foldedRunes(members []string) (n int) {
+	lastFolded := int(unicode.CaseRanges[len(unicode.CaseRanges)-1].Hi)
+	for i := 1; i+1 < len(members); i++ {
+		if members[i] != "-" || perlClass.MatchString(members[i-1]) {
+			continue
+		}
+		if end := codePoint(members[i+1]); end >= utf8.RuneSelf {
+			n += max(0, min(end, lastFolded)-codePoint(members[i-1]))
+		}
+	}
+	return n
+}
+
+// codePoint takes the short escapes for a backslash: none of them is above 511.
+func codePoint(member string) int {
+	if digits, ok := strings.CutPrefix(member, `\x{`); ok {
+		n, _ := strconv.ParseInt(strings.TrimSuffix(digits, "}"), 16, 32) // the parser refuses what is too large
+		return int(n)
+	}
+	r, _ := utf8.DecodeRuneInString(member)
+	return int(r)
 }
 
 // programSize estimates the instructions of the compiled expression.

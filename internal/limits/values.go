@@ -11,12 +11,11 @@ import (
 
 // Limits of the values in a definition, such as a service, a check, a session or a token.
 const (
-	Text     = 4 << 10  // bytes of a name, an ID, a tag and any text that has no other limit
+	Text     = 4 << 10  // bytes of a name, an ID and any text that has no other limit
 	LongText = 64 << 10 // bytes of a key, a description, a URL, a header and the like
 	Items    = 1000     // of a list or a map other than tags
 
-	Tags     = 10_000    // of one instance
-	TagBytes = 128 << 10 // of all its tags
+	Tags = 10_000 // of one instance
 	// TagCopies bounds the bytes of an instance's tags times its checks: each check repeats the
 	// tags, in responses and in every replica.
 	TagCopies = 8 << 20
@@ -30,7 +29,8 @@ const SmallJSON = 2 * Items
 var textLimits = map[string]int{
 	"Key": LongText, "Description": LongText, "Notes": LongText, "HTTP": LongText,
 	"Header": LongText, "ScriptArgs": LongText, "Args": LongText, "Args2": LongText,
-	"Body": 0, "Output": 0, "Rules": 0,
+	"Body": 0, "Output": 0, "Rules": 0, "Regexp": RegexpBytes,
+	"Tags": 0, "ServiceTags": 0, "Meta": 0, "NodeMeta": 0, "ServiceMeta": 0,
 }
 
 // Check refuses a struct in which a text, a list or a map is above its limit. The limits follow
@@ -111,25 +111,17 @@ func checkList(v reflect.Value, member string) error {
 	if v.Type().Elem().Kind() == reflect.Uint8 { // a value of a key, which has its own limit
 		return nil
 	}
-	limit, isTags := Items, member == "Tags" || member == "ServiceTags"
-	if isTags {
+	limit := Items
+	if member == "Tags" || member == "ServiceTags" {
 		limit = Tags
 	}
 	if err := CheckCount(member, v.Len(), limit); err != nil {
 		return err
 	}
-	size := 0
 	for i := range v.Len() {
-		item := v.Index(i)
-		if err := check(item, member); err != nil {
+		if err := check(v.Index(i), member); err != nil {
 			return err
 		}
-		if item.Kind() == reflect.String {
-			size += item.Len()
-		}
-	}
-	if isTags && size > TagBytes {
-		return fmt.Errorf("%s are too long: they have %d bytes, and the limit is %d", member, size, TagBytes)
 	}
 	return nil
 }

@@ -54,6 +54,7 @@ const (
 	keepPortName
 	keepPortKey
 	keepMetadata
+	keepLongTags // they could displace all others
 )
 
 func (s *setting) decidesName() bool { return s.field == "name" || s.field == "ignore" }
@@ -61,6 +62,8 @@ func (s *setting) decidesName() bool { return s.field == "name" || s.field == "i
 func (s *setting) keepOrder() int {
 	_, control := controlKeys[s.field]
 	switch {
+	case s.field == "tags" && len(s.value) > maxValueBytes:
+		return keepLongTags
 	case !control && !isAnyCheckKey(s.field):
 		return keepMetadata
 	case s.scope.general():
@@ -73,7 +76,7 @@ func (s *setting) keepOrder() int {
 
 // admit takes as many settings as the limits allow.
 func (s *settings) admit(all []setting) {
-	var ordered [keepMetadata + 1][]setting
+	var ordered [keepLongTags + 1][]setting
 	for _, st := range all {
 		ordered[st.keepOrder()] = append(ordered[st.keepOrder()], st)
 	}
@@ -81,7 +84,7 @@ func (s *settings) admit(all []setting) {
 	for _, st := range slices.Concat(ordered[:]...) {
 		var why string
 		switch size := len(st.name) + len(st.value); {
-		case len(st.value) > maxValueBytes:
+		case len(st.value) > maxValueBytes && st.field != "tags":
 			why = fmt.Sprintf("value is longer than %d bytes", maxValueBytes)
 		case count >= maxKeys:
 			why = fmt.Sprintf("more than %d keys", maxKeys)

@@ -118,22 +118,20 @@ var apiLimits = []struct {
 	{"tag parameters", 100, func(n int) request { return request{"GET", "/v1/health/service/s?" + numbered("tag=#", "&", n), ""} }},
 	{"operations", 128, func(n int) request { return transaction(`"Verb":"get-tree","Key":"none"`, n) }},
 	{"service name", 4096, func(n int) request { return service(`"Name":"` + letters(n) + `"`) }},
-	{"node metadata", 4096, func(n int) request { return external(`"NodeMeta":{"k":"` + letters(n) + `"}`) }},
 	{"session name", 4096, func(n int) request { return request{"PUT", "/v1/session/create", `{"Name":"` + letters(n) + `"}`} }},
-	{"drain reason", 4096, func(n int) request {
+	{"drain reason", 65536, func(n int) request {
 		return request{"PUT", "/v1/agent/service/maintenance/s?enable=true&reason=" + letters(n), ""}
 	}},
 	{"notes", 65536, func(n int) request { return service(`"Name":"s","Check":{"TTL":"1h","Notes":"` + letters(n) + `"}`) }},
 	{"tags", 10000, func(n int) request { return service(`"Name":"s","Tags":[` + numbered(`"#"`, ",", n) + `]`) }},
-	{"bytes of tags", 131072, func(n int) request { return external(`"Service":{"Service":"e","Tags":[` + tagsOf(n) + `]}`) }},
 	{"checks", 1000, func(n int) request { return service(`"Name":"s","Checks":[` + numbered(`{"TTL":"1h"}`, ",", n) + `]`) }},
 	{"tags times checks", 8388608, func(n int) request {
 		const overhead = 65 * 16 // of the tags, beyond their bytes
 		return service(`"Name":"s","Tags":[` + tagsOf((n+127)/128-overhead) + `],"Checks":[` + numbered(`{"TTL":"1h"}`, ",", 128) + `]`)
 	}},
 	{"metadata pairs", 64, func(n int) request { return service(`"Name":"s","Meta":{` + numbered(`"k#":""`, ",", n) + `}`) }},
-	{"filter", 20480, func(n int) request { return filtered(`Node == "` + letters(n-10) + `"`) }},
-	{"comparisons", 400, func(n int) request { return filtered(numbered(`Node == "host-#"`, " or ", n)) }},
+	{"filter", 65536, func(n int) request { return filtered(`Node == "` + letters(n-10) + `"`) }},
+	{"comparisons", 2000, func(n int) request { return filtered(numbered(`Node == "host-#"`, " or ", n)) }},
 	{"parentheses", 64, func(n int) request { return filtered(strings.Repeat("(", n) + "Node == a" + strings.Repeat(")", n)) }},
 	{"regular expression", 16384, func(n int) request { return filtered(`Node matches "` + letters(n) + `"`) }},
 	{"expanded expression", 20000, func(n int) request {
