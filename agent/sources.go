@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,7 +10,6 @@ import (
 
 	"berth"
 	"berth/agent/journal"
-	"berth/internal/limits"
 )
 
 // sourceMaintenance is the source of the checks of maintenance mode.
@@ -234,15 +232,12 @@ func Validate(cfg Config, source string, services []berth.ServiceDefinition, che
 	r := rules{cfg, slog.New(slog.DiscardHandler)} // a raised interval is logged when the definition is used
 	var errs []error
 	for i := range services {
-		s := &services[i]
-		_, _, err := r.service(s, source)
-		if err = cmp.Or(limits.Check(s), limits.CheckInstance(s.Tags, len(s.AllChecks())), err); err != nil {
+		if _, _, err := r.service(&services[i], source); err != nil {
 			errs = append(errs, serviceError(&services[i], source, err))
 		}
 	}
 	for i := range checks {
-		_, err := r.check(&checks[i], source)
-		if err = cmp.Or(limits.Check(&checks[i]), err); err != nil {
+		if _, err := r.check(&checks[i], source); err != nil {
 			errs = append(errs, checkError(&checks[i], source, err))
 		}
 	}

@@ -56,6 +56,7 @@ func (l *loader) validateACL() {
 	if secret := l.ACL.Tokens.InitialManagement; secret != "" && !berth.IsUUID(secret) {
 		l.warn("acl.tokens.initial_management is no UUID: use one, because short secrets can be guessed")
 	}
+	implied := l.ACL.Enabled && !l.given.Has("acl.enabled") // by acl_datacenter
 	switch {
 	case !l.ACL.Enabled || !l.Store.Server:
 	case l.authenticatesAgents():
@@ -69,12 +70,22 @@ func (l *loader) validateACL() {
 		l.Store.Isolated = true
 		l.warn("acl.enabled without encrypt: this server is closed to other agents; to add some, " +
 			keyRemedy)
+	case implied && l.ACL.Mode() == berth.ACLAllow && l.ACL.Tokens == ACLTokens{}:
+		// 0.1.0 ran this without ACLs, and nothing in it asks to refuse a request.
+		l.ACL.Enabled = false
+		l.warn("ACLs stay off despite acl_datacenter, because they need encrypt: write primary_datacenter instead")
+	case implied:
+		l.fail(impliedACLs + "; " + openServerPort + "; " + keyRemedy)
 	default:
 		l.fail(openServerPort + "; " + keyRemedy)
+	}
+	if implied && l.ACL.Enabled {
+		l.warn(impliedACLs)
 	}
 }
 
 const (
+	impliedACLs    = "acl_datacenter turns ACLs on: write primary_datacenter and acl.enabled instead"
 	openServerPort = "acl.enabled needs encrypt, or tls.internal_rpc with verify_incoming: " +
 		"any program that reaches port 8300 could pass as an agent"
 	keyRemedy = "give all agents the same encrypt key (berth keygen)"
@@ -102,6 +113,9 @@ func (c *Config) loneServer() bool {
 // checkACLReload refuses a reload that would leave ACLs on with an open server port. Isolation, a
 // key and first certificates come into force only at the start, which was with c.
 func (c *Config) checkACLReload(next *Config) error {
+	if c.ACL.Enabled && !next.ACL.Enabled && next.given.Text("acl_datacenter") != "" && !next.given.Has("acl.enabled") {
+		return errors.New("without encrypt, this change would turn ACLs off: set acl.enabled to false, or " + keyRemedy)
+	}
 	closed := c.Store.Isolated || c.Store.EncryptKey != "" ||
 		c.TLS.RPC.CertFile != "" && next.TLS.RPC.VerifyIncoming
 	if closed || !next.ACL.Enabled || !c.Store.Server || c.Addrs.Bind.IsLoopback() {

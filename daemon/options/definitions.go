@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"berth"
+	"berth/internal/limits"
 )
 
 func (l *loader) definitions() {
@@ -43,6 +44,7 @@ func (l *loader) serviceDefinitions() map[string]bool {
 			l.warn("services[%d] %q: another service has the ID %q, and the last one counts: give each its own id", i, s.Name, s.ID)
 		}
 		ids[s.ID] = true
+		l.noteLimit("services", i, cmp.Or(limits.Check(s), limits.CheckInstance(s.Tags, len(s.Checks))))
 		for _, c := range s.Checks {
 			l.noteCheckID(checks, c.ID, fmt.Sprintf("services[%d] %q", i, s.Name))
 		}
@@ -53,6 +55,13 @@ func (l *loader) serviceDefinitions() map[string]bool {
 		}
 	}
 	return ids
+}
+
+// noteLimit warns of a definition above a limit. It is no error, because every release starts with such files.
+func (l *loader) noteLimit(list string, i int, err error) {
+	if err != nil {
+		l.warn("%s[%d] is larger than the API accepts, so make it smaller: %v", list, i, err)
+	}
 }
 
 // noteCheckID warns when two checks have the same ID. It is no error, because Consul accepts such files.
@@ -81,6 +90,7 @@ func (l *loader) checkDefinitions(services map[string]bool) {
 			l.warn("checks[%d]: another check has the ID %q, and the last one counts: give each its own id", i, id)
 		}
 		ids[id] = true
+		l.noteLimit("checks", i, limits.Check(c))
 		if c.ServiceID != "" && !services[c.ServiceID] {
 			l.warn("checks[%d] %q: no service of the configuration has the ID %q: the check waits until one is registered", i, c.Name, c.ServiceID)
 		}

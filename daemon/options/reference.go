@@ -17,7 +17,8 @@ A blank default is false or empty.
 
 ` + "`-config-file`" + ` and ` + "`-config-dir`" + ` are read in command-line order; a directory's *.yaml, *.yml, *.json and *.hcl files
 alphabetically, except hidden ones. The extension gives the format, or else the content does. ` + "`-config-format`" + ` sets it
-for all files, and reads a directory's files whatever their extension.
+for all files, and reads a directory's files whatever their extension. It skips backups, such as *.bak, *.old, *~ and
+*.dpkg-old, and files without settings, with a warning.
 
 - An unreadable file or an unknown key stops the start.
 - JSON may have comments (#, //, /* */) and trailing commas. Byte order marks, UTF-16 and CR line ends are accepted.
@@ -25,7 +26,8 @@ for all files, and reads a directory's files whatever their extension.
 - In HCL, repeated sections merge, repeated service, check or watches blocks form a list, and repeated lists are joined.
   Of other repeated keys, and of services or checks with one ID, the last wins, with a warning. YAML refuses repeated keys.
 - Consul's files work. For a limit or interval that it cannot use, such as 0 or -1, berth warns and uses another value.
-  As in Consul, ` + "`acl_datacenter`" + ` enables ACLs unless ` + "`acl.enabled`" + ` is set.
+  As in Consul, ` + "`acl_datacenter`" + ` enables ACLs unless ` + "`acl.enabled`" + ` is set. They stay off, with a warning, on a server
+  that has other servers but no encryption, no tokens and no default deny.
 
 ## The advertise address
 

@@ -46,7 +46,4 @@ func (l *loader) consulValues() {
 	if path := strings.Trim(l.UI.ContentPath, "/"); path != "" {
 		l.UI.ContentPath = "/" + path + "/"
 	}
-	if l.ACL.Enabled && !l.given.Has("acl.enabled") {
-		l.warn("acl_datacenter turns ACLs on: write primary_datacenter and acl.enabled instead")
-	}
 }

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"errors"
 	"flag"
 	"reflect"
 	"slices"
@@ -21,7 +20,8 @@ func (s *Sources) FormatFlag(fs *flag.FlagSet) {
 	const usage = "json, hcl or yaml: read all files in this format, whatever their extension"
 	fs.Func("config-format", usage, func(format string) error {
 		if !slices.Contains([]string{"", "json", "hcl", "yaml"}, format) {
-			return errors.New("use json, hcl or yaml")
+			s.Warn("-config-format " + format + " is ignored: use json, hcl or yaml")
+			return nil
 		}
 		s.format = format
 		return nil

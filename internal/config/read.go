@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -64,15 +65,33 @@ func (t *Table) Read(src Sources) (*Given, error) {
 	for _, text := range src.Inline {
 		g.text("inline configuration", "", []byte(text))
 	}
+	inFiles := maps.Clone(g.set)
 	g.environment(src.Environ)
 	g.add(src.flags)
-	for _, text := range src.overrides {
-		g.text("inline configuration", "", []byte(text))
-	}
+	g.override(src.overrides, inFiles)
 	if len(g.problems) > 0 {
 		return nil, &Error{g.problems}
 	}
 	return g, nil
+}
+
+// override applies the documents of -hcl. It warns where they replace a flag or a variable, which won in 0.1.0.
+func (g *Given) override(documents []string, inFiles values) {
+	before := maps.Clone(g.set)
+	for _, text := range documents {
+		g.text("inline configuration", "", []byte(text))
+	}
+	for _, o := range g.table.options {
+		v := before[o.key]
+		if !v.IsValid() || o.alias != nil || v.Kind() == reflect.Slice || v.Kind() == reflect.Map {
+			continue
+		}
+		differs := func(w reflect.Value) bool { return !w.IsValid() || !reflect.DeepEqual(v.Interface(), w.Interface()) }
+		if differs(inFiles[o.key]) && differs(g.set[o.key]) {
+			g.Warnings = append(g.Warnings,
+				"-hcl overrides "+o.key+" of a flag or variable: use -config instead to let those win")
+		}
+	}
 }
 
 // add merges the values of a later source: lists grow, maps are merged, and a single value
@@ -126,8 +145,10 @@ func (g *Given) dir(dir string) {
 			if ext == ".json" || ext == ".hcl" { // Consul reads it
 				g.Warnings = append(g.Warnings, name+" is skipped: remove the leading dot to have it read")
 			}
-		case g.format != "" || slices.Contains([]string{".yaml", ".yml", ".json", ".hcl"}, ext):
+		case slices.Contains([]string{".yaml", ".yml", ".json", ".hcl"}, ext):
 			g.file(name, false)
+		case g.format != "":
+			g.otherExtension(name)
 		default:
 			g.Warnings = append(g.Warnings, fmt.Sprintf("%s is skipped: only .yaml, .yml, .json and .hcl are read", name))
 		}
@@ -137,22 +158,23 @@ func (g *Given) dir(dir string) {
 // maxFileSize is larger than any useful configuration.
 const maxFileSize = 16 << 20
 
-func (g *Given) file(name string, mayBeDir bool) {
+// file returns the text that it has read.
+func (g *Given) file(name string, mayBeDir bool) (text []byte) {
 	info, err := os.Stat(name)
 	if err == nil && info.IsDir() && mayBeDir {
 		g.dir(name)
-		return
+		return nil
 	}
-	var text []byte
 	if err == nil {
 		text, err = readLimited(name)
 	}
 	if err != nil {
 		g.problems = append(g.problems, fmt.Sprintf("cannot read the configuration: %v", err))
-		return
+		return nil
 	}
 	g.Files = append(g.Files, name)
 	g.text(name, cmp.Or(g.format, strings.TrimPrefix(filepath.Ext(name), ".")), text)
+	return text
 }
 
 // readLimited reads a file of at most maxFileSize. It does not trust the file's own size, because a device has size 0.
