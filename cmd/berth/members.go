@@ -89,7 +89,7 @@ func detailedMembers(members []berth.Member) [][]string {
 	for _, m := range members {
 		var tags []string
 		for _, k := range slices.Sorted(maps.Keys(m.Tags)) {
-			tags = append(tags, k+"="+m.Tags[k])
+			tags = append(tags, k+"="+strings.ReplaceAll(m.Tags[k], ",", "+")) // commas separate the tags
 		}
 		row := []string{m.Name, memberAddr(m), m.Status.String(), strings.Join(tags, ",")}
 		if remarks {
