@@ -18,6 +18,7 @@ import (
 
 	"berth"
 	"berth/agent"
+	"berth/daemon/internal/traefikindex"
 	"berth/daemon/options"
 	"berth/dnsproxy"
 	"berth/httpapi"
@@ -64,6 +65,7 @@ type daemon struct {
 	api     *httpapi.Server
 	docker  *registrator.Registrator // nil: containers are not registered
 	claims  *hostclaims.Arbiter      // nil when docker is
+	traefik *traefikindex.Index
 	watches *watches
 	local   *localInstances
 	metrics *telemetry
@@ -348,6 +350,7 @@ func (d *daemon) run(ctx context.Context, signals <-chan os.Signal) error {
 	}
 	if d.docker != nil {
 		parts = append(parts, part{name: "host claims", run: d.claims.Run, limit: 3 * time.Second})
+		parts = append(parts, part{name: "traefik names", run: d.followTraefik, limit: 3 * time.Second})
 		parts = append(parts, part{name: "registrator", run: d.docker.Run, limit: 3 * time.Second})
 	}
 	end := make(chan bool, 1)

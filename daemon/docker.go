@@ -1,9 +1,11 @@
 package daemon
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 
+	"berth/daemon/internal/traefikindex"
 	"berth/internal/dockerapi"
 	"berth/internal/hostclaims"
 	"berth/internal/image"
@@ -25,9 +27,16 @@ func (d *daemon) openRegistrator() (err error) {
 		return err
 	}
 	d.store.OnChange(d.claims.CatalogChanged)
+	d.traefik = traefikindex.New(func() traefikindex.Catalog { return d.store.View() })
+	d.store.OnChange(d.traefik.CatalogChanged)
+	rc.TraefikDefines = d.traefik.Defines
 	rc.Logger, rc.Sink, rc.Container = d.log, d.claims, image.ContainerID()
 	d.docker, err = registrator.New(rc)
 	return err
+}
+
+func (d *daemon) followTraefik(ctx context.Context) error {
+	return d.traefik.Run(ctx, d.docker.Refresh)
 }
 
 // exitCause is for the agent, which is made before the registrator.

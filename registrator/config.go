@@ -38,6 +38,10 @@ type Config struct {
 	DataDir      string // keeps docker.json; "": nothing is remembered over a restart
 	Container    string // ID of the container whose network this process is in; "": none
 
+	// TraefikDefines is that of labels.Host, with known false while there is no catalog. It must not block,
+	// and may be nil. Call Refresh when a result changes.
+	TraefikDefines func(name string) (defined, known bool)
+
 	Engine    string `key:"docker" rflag:"docker" initial:"auto" same:"auto=" doc:"engine endpoint, off, or auto: DOCKER_HOST, the context, the usual sockets"`
 	EngineTLS EngineTLS
 	Getenv    func(string) string // nil: os.Getenv

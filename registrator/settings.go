@@ -35,7 +35,9 @@ func (s *state) read(rec *record, c, network *inspected) (out labels.Result) {
 			s.logOnce(rec, "panic "+c.Started, slog.LevelError, "reading a container's settings failed, it is skipped until it changes", "panic", p)
 		}
 	}()
-	return s.labels.Read(&c.Container, &network.Networking, s.host())
+	host := s.host()
+	host.TraefikDefines = s.traefikDefines(rec)
+	return s.labels.Read(&c.Container, &network.Networking, host)
 }
 
 // logDropped logs in one line per container which of its settings have no effect; Explain has all.

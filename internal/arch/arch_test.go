@@ -41,7 +41,8 @@ var confined = map[string][]string{
 }
 
 // pure packages compute what they return from their arguments: no clock, no chance, no files, no network.
-var pure = []string{"internal/acl", "internal/limits", "internal/netaddr", "internal/plain", "internal/reach", "internal/servicename", "internal/spelling", "registrator/labels"}
+var pure = []string{"internal/acl", "internal/limits", "internal/netaddr", "internal/plain", "internal/reach", "internal/servicename", "internal/spelling",
+	"internal/traefik", "registrator/labels"}
 
 // impure is what they may not use: packages, and names of packages that are harmless otherwise.
 var impure = []string{"context", "log/slog", "math/rand", "math/rand/v2", "net/http", "os", "os/exec", "syscall",

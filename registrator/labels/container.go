@@ -72,6 +72,9 @@ type Host struct {
 	// Self is the networking of the engine's container in which berth runs; nil: it runs in none.
 	Self *Networking
 
+	// TraefikDefines reports whether tags in the catalog define a name such as http.middlewares.login.
+	// If it is nil, all are taken as defined.
+	TraefikDefines func(name string) bool
 	// Bridges returns the host's addresses on the engine's bridges. It may be nil.
 	Bridges func() []netip.Addr
 	// Interface returns the addresses of one of the host's network interfaces.

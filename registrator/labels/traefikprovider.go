@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"berth/internal/traefik"
 )
 
 var (
@@ -15,26 +17,35 @@ var (
 	labelProvider = regexp.MustCompile(`([^\s,@]+)@(?:docker|swarm)(\s*(?:,|$))`)
 )
 
-// useCatalogProvider rewrites name@docker in Traefik's labels. What labels define reaches Traefik
-// through the catalog, also when they are another container's, and so is in that namespace.
+// useCatalogProvider rewrites name@docker in Traefik's labels where the definition reaches Traefik
+// through the catalog, and so is in that namespace. Others are left to Traefik's Docker provider.
 func (b *builder) useCatalogProvider(labels map[string]string) {
-	names := slices.Sorted(maps.Keys(labels))
-	defined := map[string]bool{}
-	for _, name := range names {
-		if parts := strings.Split(name, "."); len(parts) > 4 && parts[2] != "routers" {
-			defined[parts[3]] = true
-		}
+	own := map[string]bool{}
+	for label := range labels {
+		own[traefik.DefinedBy(label)] = true
 	}
-	for _, name := range names {
-		if !traefikReference.MatchString(name) {
+	for _, label := range slices.Sorted(maps.Keys(labels)) {
+		key := traefikReference.FindStringSubmatch(strings.ToLower(label))
+		if key == nil {
 			continue
 		}
-		for _, m := range labelProvider.FindAllStringSubmatch(labels[name], maxHints) {
-			if !defined[m[1]] {
+		kind := "middlewares"
+		if strings.HasSuffix(key[2], "service") {
+			kind = "services"
+		}
+		labels[label] = labelProvider.ReplaceAllStringFunc(labels[label], func(reference string) string {
+			m := labelProvider.FindStringSubmatch(reference)
+			switch name := traefik.Name(key[1], kind, m[1]); {
+			case own[name]:
+			case b.host.TraefikDefines == nil || b.host.TraefikDefines(name):
 				b.keys.hint("Traefik finds " + cut(m[1], 80) +
 					"@consulcatalog only while the container that defines it is registered")
+			default:
+				b.keys.hint("no registered container defines " + cut(m[1], 80) +
+					", so Traefik finds it only with its Docker provider")
+				return reference
 			}
-		}
-		labels[name] = labelProvider.ReplaceAllString(labels[name], "${1}@consulcatalog${2}")
+			return m[1] + "@consulcatalog" + m[2]
+		})
 	}
 }

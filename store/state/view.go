@@ -25,6 +25,12 @@ func (v View) Service(name string) []*berth.HealthEntry {
 	return row.health(v.r)
 }
 
+// ServiceTags returns the tags of each service's instances. The caller must not change the lists.
+func (v View) ServiceTags() map[string][]string {
+	_, tags := v.r.Services(nil)
+	return tags
+}
+
 // Instance returns an instance by its node and ID, or nil.
 func (v View) Instance(node, id string) *berth.ServiceInstance {
 	return get[berth.ServiceInstance](v.r.db, nil, tableServices, instanceKey(node, id))
