@@ -22,7 +22,7 @@ const (
 	pathSessionDestroy = "/v1/session/destroy/"
 
 	// headerBlockedKeys carries the blocked key prefixes, escaped, to the leader. Only servers know
-	// which keys the end of a session would release or delete.
+	// which keys the end of a session would release or delete. awaitEitherKey needs them too.
 	headerBlockedKeys = "X-Berth-Blocked-Keys"
 )
 
@@ -99,7 +99,7 @@ func (c *call) admitKeys() error {
 		if c.reachesKeys(prefix) {
 			return httpError(http.StatusForbidden, textReaches(pathKV+prefix))
 		}
-		if len(c.endedSessions()) > 0 {
+		if len(c.endedSessions()) > 0 || c.clean != "" && c.endpoint.path == pathKV && c.opts.MinIndex > 0 {
 			c.r.Header.Add(headerBlockedKeys, url.QueryEscape(prefix))
 		}
 	}
@@ -146,6 +146,9 @@ func (c *call) endedSessions() (ids []string) {
 
 // admitSessions refuses, on the leader, to destroy a session that holds a blocked key.
 func (c *call) admitSessions() error {
+	if reads(c.r.Method) {
+		return nil
+	}
 	for _, escaped := range c.r.Header[headerBlockedKeys] {
 		prefix, err := url.QueryUnescape(escaped)
 		if err != nil {

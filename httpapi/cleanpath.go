@@ -106,7 +106,14 @@ func hasKey(c *call) (bool, error) {
 	if !reads(c.r.Method) { // DELETE /v1/kv/$unset/?recurse must not delete every key
 		return true, nil
 	}
-	if c.form.has("keys") || c.form.has("recurse") {
+	if stored, err := storedKey(c); stored || err != nil || c.opts.MinIndex == 0 {
+		return stored, err
+	}
+	return awaitEitherKey(c)
+}
+
+func storedKey(c *call) (bool, error) {
+	if c.listsKeys() {
 		keys, _, err := c.s.cfg.Store.KVKeys(c.ctx, c.tail, "", c.lookupOptions())
 		return slices.ContainsFunc(keys, c.readsKey) && mayList(c) == nil, err
 	}

@@ -32,6 +32,7 @@ func TestUncleanPath_BlockedKeysStayBlocked(t *testing.T) {
 		clean := h.want("GET", path, "", 301, "").Header().Get("Location")
 		h.want("GET", clean, "", 403, "blocked")
 	}
+	h.want("GET", "/v1/kv//secret?index=999&wait=1ms", "", 301, "") // a 404 would tell that it is missing
 }
 
 // The client follows redirects, and asks a client agent.
@@ -61,4 +62,29 @@ func TestUncleanPath_StoredNamesAndACLs(t *testing.T) {
 	admin("GET", "/v1/health/service/s//t", "", "x//y")
 	admin("POST", "/v1/query", `{"Name":"q//r","Service":{"Service":"s//t"}}`, "ID")
 	admin("GET", "/v1/query/q//r/execute", "", "x//y")
+}
+
+func TestUncleanPath_BlockingQuerySeesEitherKey(t *testing.T) {
+	g := newGuarded(t, berth.ACLDeny)
+	ask := func(method, path string, status int) answer {
+		t.Helper()
+		return g.want("n1", managementSecret, method, "/v1/kv/"+path, "", status, "")
+	}
+	for _, c := range [][2]string{{"a//k?", "a//k"}, {"b//k?", "b/k"}, {"c//?keys", "c//k"}, {"d//?recurse", "d/k"}} {
+		query, key := c[0]+"&index=", c[1]
+		index := ask("GET", c[0], 404).index
+		woken := make(chan answer, 1)
+		go func() {
+			a, _ := g.try(t.Context(), "n1", managementSecret, "GET", "/v1/kv/"+query+index+"&wait=20s", "")
+			woken <- a
+		}()
+		testutil.Equal(t, ask("GET", query+index+"&wait=30ms", 404).index, index)
+		ask("PUT", key, 200)
+		created := <-woken
+		testutil.Equal(t, []any{key, created.status}, []any{key, 200})
+		ask("DELETE", key, 200) // between two queries
+		if ask("GET", query+created.index+"&wait=20s", 404).index == created.index {
+			t.Errorf("%s: the deletion has no index", key)
+		}
+	}
 }

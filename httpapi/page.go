@@ -103,7 +103,8 @@ services and nodes.
 
 A path that ends in a slash takes a name. GET implies HEAD, and every endpoint accepts OPTIONS. A path with an empty or
 dot segment is redirected to the clean path (301 for reads, 307 for writes). It is taken literally if something is stored
-under it, its slashes are percent-encoded, or the request writes or deletes keys.
+under it, its slashes are percent-encoded, or the request writes or deletes keys. While a key exists under neither
+path, a blocking query waits for both.
 
 - **agent** is the one that receives the request. **by read mode** is the leader, or with ` + "`?stale`" + ` any agent that has
   the data.
