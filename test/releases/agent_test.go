@@ -87,7 +87,7 @@ func (a *agent) attachEngine() *enginetest.Engine {
 }
 
 // start returns when the HTTP API responds.
-func (a *agent) start(binary string) {
+func (a *agent) start(binary string, flags ...string) {
 	a.t.Helper()
 	log, err := os.OpenFile(a.dir+"/log", os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	testutil.NoError(a.t, err)
@@ -98,6 +98,7 @@ func (a *agent) start(binary string) {
 		testutil.NoError(a.t, os.WriteFile(file, []byte(document), 0o600))
 		cmd.Args = append(cmd.Args, "-config-file", file)
 	}
+	cmd.Args, cmd.Dir = append(cmd.Args, flags...), a.dir
 	cmd.Env, cmd.Stdout, cmd.Stderr = []string{"PATH=" + os.Getenv("PATH")}, log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	testutil.NoError(a.t, cmd.Start())
