@@ -49,3 +49,15 @@ func TestInstall_UpdatesTheSearchDomainOfARelease(t *testing.T) {
 		testutil.Equal(t, b.read(resolvConf), corporate)
 	}
 }
+
+// The packages copy a release's record when they upgrade it. Without that, its moved data directory serves.
+func TestUninstall_FromACopyOfAReleasesRecord(t *testing.T) {
+	for _, commit := range testrelease.All {
+		for _, dir := range []string{"/var/lib/berth-host-dns", "/var/lib/berth.lost"} {
+			b := installedBy(t, commit)
+			testutil.NoError(t, os.Rename(b.path(dataDir), b.path(dir)))
+			testutil.NoError(t, b.Uninstall(t.Context(), false, false))
+			testutil.Equal(t, b.read(resolvConf), corporate)
+		}
+	}
+}
