@@ -207,6 +207,9 @@ func (c *migrateHold) run(e *env, args []string) int {
 	if err != nil {
 		return e.errorf("Error: %v", err)
 	}
+	if held.Skipped != "" {
+		e.printf("Warning: the hold does not cover these services, so rename any that %s has first: %s", args[0], held.Skipped)
+	}
 	e.printf("Holding %s until %s. Healthy instances: %d. Stop %s there now.",
 		args[0], until.Format(time.TimeOnly), held.Instances, held.From)
 	return 0

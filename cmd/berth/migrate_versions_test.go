@@ -172,7 +172,9 @@ func TestMigrate_SkipsAndNamesServicesThatNoPathReaches(t *testing.T) {
 		a.awaitInstances(url.PathEscape("a b/ü?%"), "x/a b/ü?%=passing", "y/a b/ü?%=passing")
 	}
 	status := m.next.run("migrate", "status", consul.addr)
+	hold := m.next.run("migrate", "hold", "old")
 	for _, name := range skipped {
+		hold.mustSay(t, 0, fmt.Sprintf("%q", name), "does not cover")
 		m.awaitLog(fmt.Sprintf("%q", name))
 		status.mustSay(t, 0, fmt.Sprintf("%q", name), "of Consul are not mirrored", "of berth are not mirrored")
 	}

@@ -18,6 +18,7 @@ const holdTimeout = 30 * time.Second
 type Held struct {
 	From      string // the cluster that the host may leave now
 	Instances int
+	Skipped   string // services of that cluster that no hold covers
 }
 
 // Hold asks the running mirror to keep a host's healthy instances in both clusters until an agent
@@ -55,6 +56,7 @@ func holdRequest(cat *catalog, host string, until time.Time) (nodeRow, error) {
 	if standIn := cat.standInOf(host); standIn != nil {
 		row = standIn.nodeRow
 		delete(row.Meta, metaHoldReady)
+		delete(row.Meta, metaHoldSkipped)
 	} else if n := cat.nodes[fold(host)]; n != nil {
 		row = n.bareCopy(copies{}.freeName(cat, n.Name+standInSuffix), berthName).nodeRow
 		row.Meta[metaHoldNode] = n.Name
@@ -92,7 +94,10 @@ func (c cluster) awaitHold(ctx context.Context, host string) (Held, error) {
 		case standIn == nil:
 			return Held{}, errors.New("the hold ended before it was in place: give -for more time")
 		case standIn.holdReady():
-			return Held{title(standIn.Meta[metaHoldFrom]), len(standIn.instances)}, nil
+			return Held{title(standIn.Meta[metaHoldFrom]), len(standIn.instances), standIn.Meta[metaHoldSkipped]}, nil
+		case time.Now().After(deadline) && standIn.Meta[metaHoldFrom] != "":
+			return Held{}, fmt.Errorf("the mirror has not copied every instance of %s in %v, and its log says why. "+
+				"If a cluster refuses one, correct or deregister it, and hold again", host, holdTimeout)
 		case time.Now().After(deadline):
 			return Held{}, fmt.Errorf("no mirror has confirmed the hold in %v: `berth migrate consul` "+
 				"must be running without errors, and so must the agent on %s", holdTimeout, host)

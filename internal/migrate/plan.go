@@ -136,6 +136,13 @@ func (p *plan) addStandIn(standIn *node, old, next *catalog) {
 	}
 	if from := standIn.Meta[metaHoldFrom]; complete && from != "" && !standIn.holdReady() {
 		standIn.Meta[metaHoldReady] = "true"
+		skipped := old.skipped
+		if from == berthName {
+			skipped = next.skipped
+		}
+		if len(skipped) > 0 {
+			standIn.Meta[metaHoldSkipped] = fmt.Sprintf("%.500s", quoteSome(skipped))
+		}
 		p.news = append(p.news, fmt.Sprintf("Holding %s, which may leave %s now", host, title(from)))
 	}
 }

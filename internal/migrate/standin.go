@@ -18,6 +18,9 @@ const (
 	metaHoldFrom   = metaHoldPrefix + "from"  // the cluster that the host is leaving
 	metaHoldReady  = metaHoldPrefix + "ready" // "true" once every cluster has the instances
 
+	// metaHoldSkipped names, for the user, the services of that cluster that the mirror cannot read.
+	metaHoldSkipped = metaHoldPrefix + "skipped"
+
 	// metaHoldStale is set if the other cluster has old instances of the host, from a snapshot or
 	// an earlier agent. It is "true" until the new agent runs, and then the time to trust them from.
 	metaHoldStale = metaHoldPrefix + "stale"

@@ -121,7 +121,7 @@ func (c *catalog) hostProblems() (list []Problem) {
 			if !c.isMember(h.node) {
 				p.Why = "it is in the catalog, but not in gossip" + c.effectOnQuorum(h.node)
 				p.Remedy += " After a restore into a new cluster, its agent needs that cluster's " +
-					"encrypt key, datacenter and retry_join."
+					"encrypt key, datacenter and retry_join. During `berth migrate`, a host that runs Consul needs nothing."
 			}
 		}
 		p.markDown(h.services)
