@@ -20,6 +20,7 @@ import (
 
 	"berth"
 	"berth/internal/config"
+	"berth/internal/logs"
 	"berth/internal/overload"
 	"berth/internal/sockets"
 )
@@ -165,6 +166,8 @@ type Server struct {
 	overload    overload.Record
 	turns       chan struct{} // has an element for each request that computes at length
 	compressing atomic.Int64  // long responses
+
+	portsLogged logs.Every
 }
 
 // New checks the configuration and binds all listeners. When an address is in use, the error names the

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"berth/internal/client"
 	"berth/internal/testutil"
@@ -22,6 +24,12 @@ func TestLive_ServiceWithPortsGetsTheDefaultOne(t *testing.T) {
 	a := startLive(t, "-config-file", file("file", http))
 	testutil.Equal(t, strings.Contains(a.log.String(), "admin=81"), true)
 	a.run("services", "register", file("command", http)).mustSay(t, 0, "admin=81")
+	testutil.Eventually(t, time.Minute, 10*time.Millisecond, func() error {
+		if !strings.Contains(a.log.String(), "a registration has several ports") {
+			return errors.New("the agent has not logged the dropped port")
+		}
+		return nil
+	})
 	a.run("services", "register", file("bad", "")).mustSay(t, 1, "exactly one")
 
 	const ports = `"Ports": [{"Name": "admin", "Port": 81}, {"Name": "http", "Port": 80, "Default": true}]`
