@@ -31,7 +31,7 @@ func TestConfigFormat_SkipsWhatIsNoConfiguration(t *testing.T) {
 		"a.json": `{"node_name": "new"}`, "b.conf": `{"pid_file": "read"}`,
 		"README": "Ask first.", "consul.env": "A=b c", "ca.pem": "-----BEGIN CERTIFICATE-----\nab==\n",
 	}
-	for _, suffix := range []string{".bak", "~", ".OLD", ".dpkg-dist", ".rpmsave", ".bak.1", ".2026-01-02"} {
+	for _, suffix := range []string{".bak", "~", ".OLD", ".dpkg-dist", ".rpmsave", ".bak.1", ".sample", ".2026-01-02"} {
 		files["a.json"+suffix] = `{"node_name": "old"}`
 	}
 	c := load(t, "-dev", "-config-dir", configDir(t, files), "-config-format", "json")

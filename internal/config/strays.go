@@ -10,7 +10,7 @@ import (
 var (
 	// backupName matches the copies that editors, package managers and people leave beside a file.
 	backupName = regexp.MustCompile(`(?i)~$|^#.*#$|\.(json|hcl|ya?ml)[._-]\d[\d._:-]*$|` +
-		`\.(bak|backup|old|orig|save|swp|disabled|dpkg-\w+|ucf-\w+|rpm(new|save|orig))[\d._:-]*$`)
+		`\.(bak|backup|old|orig|save|swp|disabled|sample|example|dpkg-\w+|ucf-\w+|rpm(new|save|orig))[\d._:-]*$`)
 	// settingText matches what may be meant as configuration, however wrong: NAME=value of a shell is not.
 	settingText = regexp.MustCompile(`(?m)\{|^\W*[\w.]*[a-z][\w.]*\W*?(:|= *[^=\s])`)
 )
