@@ -71,6 +71,9 @@ func keepAddress(all []HostAddr, former []netip.Addr, iface string) (netip.Addr,
 
 // soleAddress returns the only address of the best kind that the host has.
 func soleAddress(all []HostAddr) (netip.Addr, error) {
+	if others := where(all, func(a HostAddr) bool { return !bridgeWithoutUplink(a.Interface) }); len(others) > 0 {
+		all = others
+	}
 	for _, kind := range []struct {
 		name string
 		v4   bool

@@ -131,6 +131,13 @@ func containerBridge(name string) bool {
 	return false
 }
 
+// bridgeWithoutUplink recognizes a bridge of containers under a name of the user's choice: it has only their ports.
+func bridgeWithoutUplink(name string) bool {
+	ports, err := os.ReadDir("/sys/class/net/" + name + "/brif")
+	isUplink := func(port os.DirEntry) bool { return !strings.HasPrefix(port.Name(), "veth") }
+	return err == nil && !slices.ContainsFunc(ports, isUplink)
+}
+
 // dockerBridge returns the address of docker0, if it exists.
 func dockerBridge(h Host) netip.Addr {
 	all, err := h.Interfaces()

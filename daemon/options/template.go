@@ -83,7 +83,7 @@ func usableAddrs(list sockaddr.IfAddrs, filter addrFilter) (sockaddr.IfAddrs, er
 			return nil, err
 		}
 	}
-	bridgesLast := preferInterfaces(func(name string) bool { return !containerBridge(name) })
+	bridgesLast := preferInterfaces(func(name string) bool { return !containerBridge(name) && !bridgeWithoutUplink(name) })
 	sockaddr.OrderedIfAddrBy(byDefault, sockaddr.AscIfType, bridgesLast, sockaddr.AscIfNetworkSize).Sort(list)
 	return filter("rfc", "6890", list)
 }
