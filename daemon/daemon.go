@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -89,8 +90,8 @@ type daemon struct {
 	systemd sdnotify.Socket   // empty unless the unit has Type=notify
 	sockets *sdnotify.FDStore // nil unless the unit has a file descriptor store
 
-	reloading sync.Mutex      // held by a reload; guards applied
-	applied   *options.Config // by the last reload; before the first one cfg
+	reloading sync.Mutex                     // held by a reload
+	applied   atomic.Pointer[options.Config] // by the last reload; before the first one cfg
 
 	stop func(leave bool) // asks the daemon to end, at most once
 	left chan error       // closed when the node has left; before that an error if it could not
@@ -132,7 +133,8 @@ func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal,
 		return err
 	}
 	defer closeLog()
-	d := &daemon{cfg: cfg, applied: cfg, out: out, log: out.Logger()}
+	d := &daemon{cfg: cfg, out: out, log: out.Logger()}
+	d.applied.Store(cfg)
 	d.systemd, d.sockets = sdnotify.FromContext(ctx), sdnotify.StoreFromContext(ctx)
 	if d.metrics, err = openTelemetry(cfg.Telemetry, d.log); err != nil {
 		return err
@@ -463,6 +465,7 @@ func (d *daemon) watchHostDNS(ctx context.Context) error {
 // apiConfig joins the API with the other parts.
 func (d *daemon) apiConfig() httpapi.Config {
 	c := httpConfig(d.cfg, d.part("http"), d.store.ID())
+	c.Self.DebugConfig = liveDebugConfig{d, debugConfig(d.cfg, c.Self.NodeID)}
 	c.Store, c.Agent, c.Tokens, c.Logs = d.store, d.agent, d.tokens, d.out
 	if d.docker != nil {
 		c.Explainer, c.Projects = d.explainer(), d.docker.ProjectsWith

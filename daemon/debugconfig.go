@@ -2,7 +2,9 @@ package daemon
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
+	"maps"
 	"net"
 	"reflect"
 	"slices"
@@ -200,4 +202,17 @@ var debugRenamed = map[string]string{
 	"UnixSocketGroup":                           "unix_sockets.group",
 	"UnixSocketMode":                            "unix_sockets.mode",
 	"UnixSocketUser":                            "unix_sockets.user",
+}
+
+// liveDebugConfig is the configuration of the start with the recursors of the last reload, which `berth host doctor` reports.
+type liveDebugConfig struct {
+	d       *daemon
+	atStart map[string]any
+}
+
+// MarshalJSON implements json.Marshaler.
+func (l liveDebugConfig) MarshalJSON() ([]byte, error) {
+	fields := maps.Clone(l.atStart)
+	fields["DNSRecursors"] = recursors(l.d.applied.Load())
+	return json.Marshal(fields)
 }

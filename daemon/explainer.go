@@ -45,9 +45,7 @@ func (d *daemon) explainer() explainer {
 
 // dnsZone is httpapi.Config.DNSZone. A reload can change only_passing, but not the domain.
 func (d *daemon) dnsZone() (domain string, onlyPassing bool) {
-	d.reloading.Lock()
-	defer d.reloading.Unlock()
-	return d.cfg.DNS.Zone.Domain, d.applied.DNS.Zone.OnlyPassing
+	return d.cfg.DNS.Zone.Domain, d.applied.Load().DNS.Zone.OnlyPassing
 }
 
 func (x explainer) Trouble() error { return x.wanted.Trouble() }

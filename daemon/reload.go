@@ -41,13 +41,13 @@ func (d *daemon) reload() (*Reloaded, error) {
 	if d.docker != nil {
 		d.docker.Refresh()
 	}
-	applied, _ := d.applied.Changed(next)
+	applied, _ := d.applied.Load().Changed(next)
 	late, restart := d.cfg.Changed(next)
 	out := &Reloaded{
 		Applied:      slices.DeleteFunc(applied, d.unopened),
 		NeedsRestart: append(restart, slices.DeleteFunc(late, func(key string) bool { return !d.unopened(key) })...),
 	}
-	d.applied = next
+	d.applied.Store(next)
 	for _, w := range next.Warnings {
 		d.log.Warn(w)
 	}
@@ -168,9 +168,7 @@ func (d *daemon) autoReload(ctx context.Context) error {
 
 // configFiles are those of the last reload: a file of dnsmasq may have come to include others.
 func (d *daemon) configFiles() []string {
-	d.reloading.Lock()
-	defer d.reloading.Unlock()
-	return d.applied.Files
+	return d.applied.Load().Files
 }
 
 // stamps returns a text that changes when one of the files changes.

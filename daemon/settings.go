@@ -34,7 +34,7 @@ func httpConfig(c *options.Config, log *slog.Logger, nodeID string) httpapi.Conf
 	out.Self = httpapi.Self{
 		NodeName: c.Node.Name, NodeID: nodeID, Datacenter: c.Node.Datacenter, PrimaryDatacenter: c.Node.PrimaryDatacenter,
 		Server: c.Store.Server, Version: consulVersion, Revision: c.Version, BuildDate: "1970-01-01T00:00:01Z",
-		NodeMeta: c.Node.Meta, DebugConfig: debugConfig(c, nodeID),
+		NodeMeta: c.Node.Meta,
 	}
 	switch {
 	case c.UI.Dir != "":
