@@ -46,6 +46,13 @@ func (h *host) noteExposure(cfg *options.Config) {
 	}
 }
 
+// noteFirewall is for ports that no other host has tried.
+func (h *host) noteFirewall(ctx context.Context, cfg *options.Config) {
+	if rules := firewallRules(ctx, cfg); rules != "" {
+		h.say("This host has a firewall. Unless it admits other agents already, run\n%s", rules)
+	}
+}
+
 // firewallRules returns the commands that open the agent's ports on this host, or "" if it has no firewall.
 func firewallRules(ctx context.Context, cfg *options.Config) string {
 	var rule firewall.Rule

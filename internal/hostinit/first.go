@@ -41,9 +41,7 @@ func First(ctx context.Context, o Options) (Result, error) {
 	default:
 		h.say("%s is a server of a secured cluster, at %s. Other hosts must reach %s.",
 			p.cfg.Node.Name, p.cfg.Addrs.Advertise, describe(listeners(p.cfg)))
-		if rules := firewallRules(ctx, p.cfg); rules != "" {
-			h.say("This host has a firewall. Unless it admits other agents already, run\n%s", rules)
-		}
+		h.noteFirewall(ctx, p.cfg)
 		h.noteExposure(p.cfg)
 	}
 	return result, err

@@ -210,6 +210,9 @@ func (h *host) checkPorts(ctx context.Context, t jointoken.Token, c enroll.Clust
 		return ctx.Err()
 	}
 	err = h.report(links, cfg.Addrs.Advertise)
+	if err == nil && !slices.ContainsFunc(links, func(l *link) bool { return l.unasked == nil }) {
+		h.noteFirewall(ctx, cfg)
+	}
 	if err != nil && slices.ContainsFunc(links, func(l *link) bool { return len(l.inbound) > 0 }) {
 		if rules := firewallRules(ctx, cfg); rules != "" {
 			return fmt.Errorf("%w\nTo open them in this host's firewall, run\n%s", err, rules)
@@ -301,7 +304,7 @@ func (h *host) report(links []*link, own netip.Addr) error {
 			}
 		}
 		if l.unasked != nil {
-			h.say("Warning: %s has not checked this host's ports; it may run an older berth.", server)
+			h.say("Warning: %s has not checked this host's ports; it may run an older berth, or be restarting.", server)
 		} else {
 			checked = append(checked, l.server.Name)
 		}
