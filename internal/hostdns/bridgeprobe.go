@@ -78,7 +78,7 @@ func (h *Host) probeBridges(ctx context.Context, p bridgeProbe) (*bridgeReport, 
 			p.anyPort = netip.AddrPortFrom(advertised, l.Addr().(*net.TCPAddr).AddrPort().Port())
 		}
 	}
-	bridges, cleanup := h.bridges(ctx, p.future)
+	bridges, cleanup, createErr := h.bridges(ctx, p.future)
 	defer cleanup()
 	results := inParallel(bridges, func(b bridge) bridgeResult {
 		s, err := h.attach(ctx, b)
@@ -88,7 +88,13 @@ func (h *Host) probeBridges(ctx context.Context, p bridgeProbe) (*bridgeReport, 
 		defer s.close()
 		return p.run(ctx, s)
 	})
-	return p.report(results), ctx.Err() // before cleanup, since firewalld's rules name the zone of each bridge
+	report := p.report(results) // before cleanup, since firewalld's rules name the zone of each bridge
+	if createErr != nil {
+		f := untested("a new network", createErr)
+		f.fix = "if a firewall has removed Docker's rules: systemctl restart docker"
+		report.queries = append(report.queries, f)
+	}
+	return report, ctx.Err()
 }
 
 // isProbed reports whether a sandbox, which has only IPv4, reaches this host at ip.

@@ -25,18 +25,26 @@ type bridge struct {
 // the subnet, and puts the bridge into a zone of firewalld.
 const probeNetwork = "berth-probe"
 
+// localEngine overrides DOCKER_HOST and the context, which may name another host's engine.
+const localEngine = "--host=unix:///var/run/docker.sock"
+
+// changeProbeNetwork runs to its end also after Ctrl-C, so that the network is not left behind.
+func (h *Host) changeProbeNetwork(verb string) error {
+	_, err := h.runner().Run(context.Background(), "", "docker", localEngine, "network", verb, probeNetwork)
+	return err
+}
+
 // bridges returns those whose containers query the host. With future they include a user-defined network, which may be a
-// temporary one that cleanup removes.
-func (h *Host) bridges(ctx context.Context, future bool) (list []bridge, cleanup func()) {
+// temporary one that cleanup removes. createErr says why there is none.
+func (h *Host) bridges(ctx context.Context, future bool) (list []bridge, cleanup func(), createErr error) {
 	networks := h.bridgeNetworks(ctx)
 	if future && len(networks) > 0 && !slices.ContainsFunc(networks, network.hasDefaultBridgeName) {
-		// Without it, the other bridges are still probed.
-		_, _ = h.runner().Run(context.WithoutCancel(ctx), "", "docker", "network", "create", probeNetwork)
+		createErr = h.changeProbeNetwork("create")
 		networks = h.bridgeNetworks(context.WithoutCancel(ctx))
 	}
 	cleanup = func() {}
 	var running []container
-	_ = h.inspect(ctx, "container", "-q", &running) // no engine: no containers
+	_ = h.inspect(ctx, "container", "-q", &running, localEngine) // no engine: no containers
 	for _, n := range networks {
 		b := bridge{name: n.bridgeName(), label: n.Name, published: n.publishedPorts(running)}
 		switch n.Name {
@@ -44,7 +52,7 @@ func (h *Host) bridges(ctx context.Context, future bool) (list []bridge, cleanup
 			b.label = b.name
 		case probeNetwork: // also one that a killed run has left
 			b.label = "new networks"
-			cleanup = func() { _, _ = h.runner().Run(context.Background(), "", "docker", "network", "rm", probeNetwork) }
+			cleanup = func() { _ = h.changeProbeNetwork("rm") }
 		}
 		for _, c := range n.Containers {
 			b.taken = append(b.taken, c.IPv4Address.Addr())
@@ -57,11 +65,11 @@ func (h *Host) bridges(ctx context.Context, future bool) (list []bridge, cleanup
 	for i := range list {
 		list[i].gateway = ipv4Of(list[i].name)
 	}
-	return slices.DeleteFunc(list, func(b bridge) bool { return !b.gateway.IsValid() }), cleanup
+	return slices.DeleteFunc(list, func(b bridge) bool { return !b.gateway.IsValid() }), cleanup, createErr
 }
 
 func (h *Host) bridgeNetworks(ctx context.Context) (networks []network) {
-	_ = h.inspect(ctx, "network", "-q", &networks) // no engine: no networks
+	_ = h.inspect(ctx, "network", "-q", &networks, localEngine) // no engine: no networks
 	slices.SortFunc(networks, func(a, b network) int { return strings.Compare(b.bridgeName(), a.bridgeName()) })
 	return slices.DeleteFunc(networks, func(n network) bool { return n.Driver != "bridge" || n.Internal })
 }

@@ -76,12 +76,16 @@ func (h *Host) Doctor(ctx context.Context, o Options) error {
 	d.listener(ctx)
 	d.installable(ctx)
 	d.resolvConf()
+	d.link()
 	d.hostLookup(ctx)
 	d.nsswitch()
 	d.plainText()
 	d.upstreams(ctx)
 	d.dnsOverTLS(ctx)
 	d.docker(ctx)
+	if ctx.Err() != nil {
+		return errors.New("interrupted")
+	}
 	n := 0
 	for _, f := range d.out {
 		fmt.Fprintf(h.Out, "[%s] %s\n", f.level, f.text)

@@ -90,14 +90,15 @@ func (h *Host) inspectEngine(ctx context.Context) (e engine, err error) {
 	return e, err
 }
 
-func (h *Host) inspect(ctx context.Context, kind, listFlags string, into any) error {
-	out, err := h.runner().Run(ctx, "", "docker", kind, "ls", listFlags)
+func (h *Host) inspect(ctx context.Context, kind, listFlags string, into any, flags ...string) error {
+	docker := slices.Concat([]string{"docker"}, flags, []string{kind})
+	out, err := h.runner().Run(ctx, "", append(docker, "ls", listFlags)...)
 	ids := strings.Fields(out)
 	if err != nil || len(ids) == 0 {
 		return err
 	}
 	// If an object has gone meanwhile, docker fails but prints the others.
-	out, err = h.runner().Run(ctx, "", append([]string{"docker", kind, "inspect"}, ids...)...)
+	out, err = h.runner().Run(ctx, "", slices.Concat(docker, []string{"inspect"}, ids)...)
 	if bad := json.Unmarshal([]byte(out), into); bad != nil {
 		return errors.Join(err, bad)
 	}

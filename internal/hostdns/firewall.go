@@ -123,6 +123,9 @@ func (p *plan) checkBridges(ctx context.Context) error {
 		return nil
 	}
 	report := p.h.examineBridges(ctx, netip.AddrPortFrom(p.o.Bridge, p.h.port()), p.o.Domain)
+	if ctx.Err() != nil {
+		return errors.New("interrupted, and nothing was changed")
+	}
 	stops := report.noDNS()
 	text := "containers would have no DNS, so nothing was changed."
 	for _, f := range report.all() {
@@ -138,7 +141,7 @@ func (p *plan) checkBridges(ctx context.Context) error {
 	if stops {
 		return errors.New(text + "\nThen install again. Or leave containers as they are, with --no-docker.")
 	}
-	return ctx.Err()
+	return nil
 }
 
 // Blocked says what this host's firewall keeps the containers of its present networks from, or "". It probes only as root,

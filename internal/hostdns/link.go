@@ -106,8 +106,7 @@ func (p *plan) keepTLS() error {
 		p.notes = append(p.notes, "systemd-resolved has "+setting+", which stays: it asks berth on the link "+linkName+
 			", and only for "+p.o.Domain)
 		if servers := p.h.recursors(context.Background()); servers != "" && p.o.Docker {
-			p.notes = append(p.notes, "berth forwards the queries of containers to its recursors ("+servers+
-				") in clear text; without recursors they go through systemd-resolved")
+			p.notes = append(p.notes, clearTextRecursors(servers))
 		}
 	}
 	return nil
@@ -134,10 +133,25 @@ func (h *Host) TLSConflict() error {
 	return nil
 }
 
+func clearTextRecursors(servers string) string {
+	return "berth forwards the queries of containers to its recursors (" + servers + ") in clear text; " +
+		"without recursors they go through systemd-resolved"
+}
+
 func (d *doctor) dnsOverTLS(ctx context.Context) {
-	if d.r != nil && d.h.bypassesResolved(d.r) {
-		if setting := d.h.dnsOverTLS(ctx); setting != "" {
-			d.add(bad, reinstall, "%v", tlsConflict(setting))
-		}
+	setting := d.h.dnsOverTLS(ctx)
+	if d.r == nil || setting == "" {
+		return
+	}
+	if d.h.bypassesResolved(d.r) {
+		d.add(bad, reinstall, "%v", tlsConflict(setting))
+	} else if servers := d.h.recursors(ctx); servers != "" {
+		d.add(warn, "", "despite %s, %s", setting, clearTextRecursors(servers))
+	}
+}
+
+func (d *doctor) link() {
+	if d.r != nil && d.r.changes(linkUnit) && !slices.Contains(d.h.addrs(), Address{linkName, linkAddr}) {
+		d.add(bad, "systemctl start berth-link", "the link %s, on which resolved asks berth, is down or gone", linkName)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -53,6 +54,7 @@ func (system) Run(ctx context.Context, stdin string, argv ...string) (string, er
 		return "", fmt.Errorf("%s: not installed", argv[0])
 	}
 	cmd := exec.CommandContext(ctx, p, argv[1:]...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C must not end a cleanup; it ends the others through ctx
 	cmd.WaitDelay = time.Second
 	var out, complaint bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &out, &complaint

@@ -92,6 +92,10 @@ func firewallLater(l *lab.Lab, h *lab.Host) {
 	h.Sh("ufw allow in on docker0 to any port 53")
 	h.Refuses("berth host doctor", "containers on docker0 reach berth", "DNS queries of containers on new networks")
 	h.Await(lab.Healthy)
+	// Ctrl-C goes to the whole process group, here just before Docker gets the command to remove the network.
+	h.Refuses(`mkdir bin; printf '#!/bin/sh\ncase $* in *" rm "*) kill -INT -$PPID;; esac; exec /usr/bin/docker "$@"' >bin/docker
+		chmod +x bin/docker; PATH=/root/bin:$PATH setsid -w berth host doctor`, "interrupted")
+	lacks(l.T, h.Sh("docker network ls"), "berth")
 
 	h.Sh("ufw reject 8080; docker run -d -p 8080:8080 -l SERVICE_8080_NAME=web webapp; berth wait web")
 	h.Await(lab.Healthy) // its neighbours on docker0 get its own address
@@ -102,6 +106,9 @@ func firewallLater(l *lab.Lab, h *lab.Host) {
 	h.Sh(request)
 	h.Await(lab.Healthy)
 	lacks(l.T, h.Sh("ufw disable; berth init"), "# ufw")
+
+	h.Sh(`docker network rm other; iptables -A INPUT -p tcp --dport 9 -j DROP; iptables -t nat -F; iptables -t nat -X
+		berth host doctor | grep "a firewall has removed Docker's rules"`)
 }
 
 // tlsProxy gives the lab's resolver port 853 on this host, with a certificate that the host trusts.
@@ -130,6 +137,11 @@ func dnsOverTLS(l *lab.Lab, h *lab.Host) {
 	encrypted()
 	h.Sh("berth host doctor; systemctl restart systemd-resolved")
 	encrypted()
+	h.Refuses("ip link del berth0; berth host doctor", "systemctl start berth-link")
+	h.Sh("systemctl start berth-link")
+	encrypted()
+	h.Sh(`echo 'recursors: [127.0.8.53]' >/etc/berth/r.yaml; berth reload
+		berth host doctor | grep 'in clear text'; rm /etc/berth/r.yaml`)
 	h.Reboot()
 	encrypted()
 	h.Sh("berth host uninstall; systemctl restart systemd-resolved; getent hosts example.com")
@@ -157,7 +169,9 @@ func tailscale(l *lab.Lab, h *lab.Host) {
 	h.Sh("cat >peers.sh <<'END'" + peers + "\nEND")
 	h.KeepRunning("peers", "sh -e /root/peers.sh")
 	h.Await("ip -n tailscale0 link show up | grep eth0")
+	h.Sh("docker network create -o com.docker.network.bridge.name=app0 app")
 	lacks(l.T, h.Sh(installPackage), "Could not")
+	h.Sh("berth members | grep 100.64.0.1:")
 	h.Sh("berth init -yes -advertise tailscale0")
 	onlyInVPN := func() {
 		h.Await("ip netns exec tailscale0 berth resolve -dns-addr 100.64.0.1:53 consul.service.consul A")
