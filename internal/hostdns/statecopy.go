@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -67,6 +68,10 @@ func (h *Host) inForce(c change) bool {
 // isMarked looks for the marker without its full stop, which the hook for dhclient lacks.
 func (h *Host) isMarked(name string) bool {
 	e, _ := readEntry(h.path(name))
+	// Docker copies the host's comments into a container's resolv.conf, and users keep them when they edit one.
+	if name == resolvConf && !slices.ContainsFunc(parseStub(e.Data).servers, h.hasAddr) {
+		return false
+	}
 	return bytes.Contains(e.Data, []byte(strings.TrimSuffix(marker, ".")))
 }
 
@@ -76,18 +81,17 @@ func (h *Host) markedFiles() (names []string) {
 		resolvConf, dhclientHookFile, resolvedDropIn, trustAnchorFile, linkUnit, linkDropIn, managerDropIn,
 		updateDir + "/berth", resolvconfDefaults, openresolvHook, openresolvConf,
 	} {
-		// Docker copies the host's comments into a container's resolv.conf, and users keep them when they edit one.
-		if h.isMarked(name) && (name != resolvConf || h.asksItself()) {
+		if h.isMarked(name) {
 			names = append(names, name)
 		}
 	}
 	return names
 }
 
-func (h *Host) asksItself() bool {
-	data, _ := os.ReadFile(h.path(resolvConf))
-	servers := parseStub(data).servers
-	return len(servers) > 0 && slices.ContainsFunc(h.addrs(), func(a Address) bool { return a.Addr == servers[0] })
+// hasAddr reports whether berth could be at ip. Two loopback addresses belong to resolved and to Docker.
+func (h *Host) hasAddr(ip netip.Addr) bool {
+	return ip.IsLoopback() && ip != stubListener && ip != embeddedDNS ||
+		slices.ContainsFunc(h.addrs(), func(a Address) bool { return a.Addr == ip })
 }
 
 // checkUnrecorded returns an error if files of an installation are left without a record.

@@ -71,3 +71,12 @@ func TestRestoreState_OnlyWhileInstalled(t *testing.T) {
 	testutil.NoError(t, b.install(Options{}))
 	contains(t, b.read(resolvConf), "nameserver 127.0.0.1\n")
 }
+
+func TestInstall_AfterARepairByHand(t *testing.T) {
+	b := newBench(t)
+	testutil.NoError(t, b.install(Options{}))
+	testutil.NoError(t, os.Rename(b.path(dataDir), b.path(dataDir+".lost")))
+	b.write(resolvConf, marker+"\n"+corporate)
+	testutil.NoError(t, b.install(Options{}))
+	contains(t, b.read(resolvConf), "nameserver 127.0.0.1\n")
+}
