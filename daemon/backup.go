@@ -5,7 +5,7 @@ import (
 	"io"
 	"time"
 
-	"berth/internal/backup"
+	"berth/daemon/internal/backup"
 	"berth/store"
 	"berth/store/archive"
 	"berth/store/fsm"

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"io/fs"
 
+	"berth/daemon/internal/hostclaims"
 	"berth/daemon/internal/traefikindex"
 	"berth/internal/dockerapi"
-	"berth/internal/hostclaims"
 	"berth/internal/image"
 	"berth/registrator"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/hostclaims"
+	"berth/daemon/internal/hostclaims"
 	"berth/registrator/labels"
 )
 

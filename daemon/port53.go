@@ -4,9 +4,9 @@ import (
 	"net/netip"
 	"slices"
 
+	"berth/daemon/internal/dnsport"
 	"berth/daemon/options"
 	"berth/dnsproxy"
-	"berth/internal/dnsport"
 	"berth/internal/hostdns"
 	"berth/internal/sockets"
 )

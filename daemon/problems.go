@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 
 	"berth"
+	"berth/daemon/internal/backup"
 	"berth/daemon/options"
-	"berth/internal/backup"
 	"berth/internal/client"
 	"berth/internal/notify"
 	"berth/internal/problems"

@@ -9,9 +9,9 @@ import (
 
 	"berth"
 	"berth/agent"
+	samples "berth/daemon/internal/metrics"
 	"berth/daemon/options"
 	"berth/dnsproxy"
-	samples "berth/internal/metrics"
 	"berth/registrator"
 	"berth/store"
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	samples "berth/internal/metrics"
+	samples "berth/daemon/internal/metrics"
 
 	"github.com/hashicorp/go-metrics"
 	"github.com/prometheus/client_golang/prometheus"

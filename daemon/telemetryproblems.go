@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"berth/internal/backup"
+	"berth/daemon/internal/backup"
 	"berth/internal/problems"
 
 	"github.com/prometheus/client_golang/prometheus"

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"berth/dnsproxy/forward"
+	"berth/dnsproxy/internal/resolved"
 	"berth/internal/dnsmasq"
 	"berth/internal/filewatch"
 	"berth/internal/hostdns"
-	"berth/internal/resolved"
 	"berth/internal/textfile"
 )
 

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"berth/dnsproxy/forward"
+	"berth/dnsproxy/internal/resolved"
 	"berth/dnsproxy/wire"
 	"berth/internal/hostdns"
 	"berth/internal/logs"
 	"berth/internal/netaddr"
-	"berth/internal/resolved"
 )
 
 // site has the routes that follow from the host's own resolver settings, so that the names of its

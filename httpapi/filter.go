@@ -5,7 +5,7 @@ import (
 	"reflect"
 
 	"berth"
-	expression "berth/internal/filter"
+	expression "berth/httpapi/internal/filter"
 )
 
 // longFilter is the length from which parsing a filter needs a turn.

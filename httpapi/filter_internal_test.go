@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"berth"
-	expression "berth/internal/filter"
+	expression "berth/httpapi/internal/filter"
 )
 
 // A member of Checks is compared for each check.

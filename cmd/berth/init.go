@@ -12,11 +12,11 @@ import (
 	"strings"
 	"syscall"
 
+	"berth/cmd/berth/internal/hostinit"
 	"berth/daemon/options"
 	"berth/internal/datadir"
 	"berth/internal/enroll"
 	"berth/internal/hostdns"
-	"berth/internal/hostinit"
 	"berth/internal/jointoken"
 	"berth/internal/plain"
 	"berth/internal/textfile"

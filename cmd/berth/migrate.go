@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
+	"berth/cmd/berth/internal/migrate"
 	"berth/internal/client"
-	"berth/internal/migrate"
 )
 
 var migrateSpecs = []spec{

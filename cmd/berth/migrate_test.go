@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"berth"
+	"berth/cmd/berth/internal/migrate"
 	"berth/internal/client"
-	"berth/internal/migrate"
 	"berth/internal/testutil"
 )
 

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"berth/internal/migrate"
+	"berth/cmd/berth/internal/migrate"
 	"berth/internal/plain"
 	"berth/internal/testutil"
 )

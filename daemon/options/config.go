@@ -9,9 +9,9 @@ import (
 
 	"berth"
 	"berth/agent"
+	"berth/daemon/internal/backup"
 	"berth/dnsproxy"
 	"berth/httpapi"
-	"berth/internal/backup"
 	"berth/internal/config"
 	"berth/internal/notify"
 	"berth/registrator"

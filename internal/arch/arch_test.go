@@ -30,14 +30,14 @@ var confined = map[string][]string{
 	"github.com/hashicorp/serf":           {"store/gossip"},
 	"github.com/hashicorp/memberlist":     {"store/gossip"},
 	"github.com/hashicorp/go-msgpack/v2":  {"store", "store/command", "store/fsm", "store/state", "internal/consulsnap"},
-	"github.com/hashicorp/go-bexpr":       {"internal/filter"},
+	"github.com/hashicorp/go-bexpr":       {"httpapi/internal/filter"},
 	"github.com/hashicorp/hcl":            {"internal/acl", "internal/config/hcl.go"},
 	"github.com/hashicorp/cli":            {"cmd/berth"},
 	"github.com/miekg/dns":                {"dnsproxy", "cmd/berth/resolve.go"},
 	"gopkg.in/yaml.v3":                    {"internal/config"},
 	"github.com/hashicorp/go-sockaddr":    {"daemon"},
 	"google.golang.org/grpc":              {"agent/check"},
-	"github.com/prometheus/client_golang": {"daemon", "httpapi", "internal/metrics"},
+	"github.com/prometheus/client_golang": {"daemon", "httpapi", "daemon/internal/metrics"},
 }
 
 // pure packages compute what they return from their arguments: no clock, no chance, no files, no network.

@@ -89,7 +89,7 @@ stage() { # ARCH
 	cp -R "$stages/share" "$dir/"
 	mkdir -p "$dir/lib/systemd/system" "$dir/share/berth" "$dir/share/doc/berth"
 	install -m 644 packaging/berth.service "$dir/lib/systemd/system/"
-	install -m 644 packaging/berth.yaml internal/newinstall/defaults.yaml "$dir/share/berth/"
+	install -m 644 packaging/berth.yaml cmd/berth/internal/hostinit/newinstall/defaults.yaml "$dir/share/berth/"
 	install -m 755 packaging/service.sh "$dir/share/berth/"
 	install -m 644 LICENSE CHANGELOG.md "$dir/share/doc/berth/"
 	go_for "$1" list -deps -json=ImportPath,Dir,Module ./cmd/berth |

@@ -11,10 +11,10 @@ import (
 	"slices"
 	"time"
 
+	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
 	"berth/internal/disk"
 	"berth/internal/enroll"
-	"berth/internal/newinstall"
 )
 
 const leaveLimit = 25 * time.Second

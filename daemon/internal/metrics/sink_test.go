@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"berth/internal/metrics"
+	"berth/daemon/internal/metrics"
 	"berth/internal/testutil"
 )
 

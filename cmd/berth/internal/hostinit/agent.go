@@ -10,11 +10,11 @@ import (
 	"path/filepath"
 	"slices"
 
+	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
 	"berth/internal/datadir"
 	"berth/internal/enroll"
 	"berth/internal/jointoken"
-	"berth/internal/newinstall"
 )
 
 // enrolled reports whether an agent has enrolled itself with this data directory.
