@@ -25,7 +25,7 @@ RUN head=$(sed 's/^ref: //' .git/HEAD 2>/dev/null); \
     case $TARGETARCH/$TARGETVARIANT in arm/v*) variant=GOARM=${TARGETVARIANT#v} ;; amd64/v*) variant=GOAMD64=$TARGETVARIANT ;; esac; \
     env CGO_ENABLED=0 GOARCH=$TARGETARCH $variant go build -trimpath -buildvcs=false -o /out/bin/berth \
       -ldflags "-s -w -X main.version=${VERSION} -X berth/internal/version.commit=${COMMIT:-$head}" ./cmd/berth \
- && CGO_ENABLED=0 go run -trimpath ./internal/setcap /out/bin/berth \
+ && CGO_ENABLED=0 go run -trimpath ./internal/host/setcap /out/bin/berth \
  && sh packaging/image/layout.sh default /out/root \
  && mkdir -p /out/data \
  && mkdir -p -m 775 /out/consul/config /out/consul/data

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestAgent_TTL_ExpiresAndRecovers(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestAgent_RemoveForgotten(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"berth"
 	"berth/agent/check"
-	"berth/internal/overload"
+	"berth/internal/limits/overload"
 )
 
 // host holds the services and checks of this host: what the sources want, and what counts of that.

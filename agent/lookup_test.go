@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // After each kind of change, a lookup gives what a search of the complete lists gives.

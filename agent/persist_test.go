@@ -10,7 +10,7 @@ import (
 
 	"berth"
 	"berth/agent/journal"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func ttlCheck(ttl time.Duration) *berth.CheckDefinition {

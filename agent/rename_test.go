@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // named is the instance of a container under its default ID, with a TTL check if ttl is not nil.

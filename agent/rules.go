@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/consulservice"
+	"berth/internal/dropin/consulservice"
 )
 
 // scriptsError is what Consul answers for script checks that are not enabled.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestAgent_RegisterService_Refuses(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestAgent_RegisterService_IsInTheCatalogWhenAnswered(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/consuldir"
-	"berth/internal/format"
+	"berth/internal/datadir/format"
+	"berth/internal/dropin/consuldir"
 )
 
 // Consul's files stay, so the journal of registrations records which of them were taken over. A

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/format"
-	"berth/internal/testutil"
+	"berth/internal/datadir/format"
+	"berth/internal/testkit/testutil"
 )
 
 const takeoverJournal = "berth.data/services/journal"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestCheck_MarksOnlyTimeoutsAfterAPass(t *testing.T) {

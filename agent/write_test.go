@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // A write is limited in operations and bytes, but has at least one operation.

@@ -7,8 +7,8 @@ import (
 
 	"berth/daemon/options"
 	"berth/internal/backoff"
-	"berth/internal/lastaddr"
-	"berth/internal/sockets"
+	"berth/internal/datadir/lastaddr"
+	"berth/internal/host/sockets"
 )
 
 // errMoved ends a run of the agent because the host has another address now. Listeners, gossip, raft and every entry in

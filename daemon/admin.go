@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"berth/internal/backoff"
-	"berth/internal/disk"
-	"berth/internal/enroll"
+	"berth/internal/datadir/disk"
+	"berth/internal/join/enroll"
 
 	"golang.org/x/sys/unix"
 )

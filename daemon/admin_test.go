@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // A mistaken mode of the data directory does not open the admin socket to other users.

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// raiseBindRight activates the right to bind ports below 1024, if the program file has that right (see internal/setcap)
+// raiseBindRight activates the right to bind ports below 1024, if the program file has that right (see internal/host/setcap)
 // and the process is not root. Without the right, binding such a port fails later with a clear error.
 func raiseBindRight() {
 	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}

@@ -15,9 +15,9 @@ import (
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/client"
-	"berth/internal/disk"
-	"berth/internal/enroll"
-	"berth/internal/textfile"
+	"berth/internal/datadir/disk"
+	"berth/internal/join/enroll"
+	"berth/internal/text/textfile"
 	"berth/store"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"berth/daemon/options"
-	"berth/internal/redact"
+	"berth/internal/text/redact"
 )
 
 // debugConfig is DebugConfig of /v1/agent/self: berth's own fields, and Consul's for all that berth

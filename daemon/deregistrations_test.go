@@ -14,8 +14,8 @@ import (
 	"berth"
 	"berth/agent"
 	"berth/daemon/options"
-	"berth/internal/testcluster"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testcluster"
+	"berth/internal/testkit/testutil"
 )
 
 // hosts is a cluster whose clients have agents, as real hosts do.

@@ -8,7 +8,7 @@ import (
 	"berth/daemon/internal/hostclaims"
 	"berth/daemon/internal/traefikindex"
 	"berth/internal/dockerapi"
-	"berth/internal/image"
+	"berth/internal/dropin/image"
 	"berth/registrator"
 )
 

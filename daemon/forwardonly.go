@@ -8,8 +8,8 @@ import (
 
 	"berth/dnsproxy"
 	"berth/internal/backoff"
-	"berth/internal/disk"
-	"berth/internal/hostdns"
+	"berth/internal/datadir/disk"
+	"berth/internal/host/hostdns"
 	"berth/store/state"
 )
 

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"berth/daemon/options"
-	"berth/internal/redact"
+	"berth/internal/text/redact"
 )
 
 // RunHandler runs a watch's command, or posts to its URL.

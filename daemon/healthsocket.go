@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"berth/internal/image"
+	"berth/internal/dropin/image"
 	"berth/registrator"
 	"berth/registrator/registry"
 )

@@ -12,10 +12,10 @@ import (
 	"syscall"
 	"time"
 
-	"berth/internal/disk"
-	"berth/internal/hostdns"
+	"berth/internal/datadir/disk"
+	"berth/internal/host/hostdns"
 	"berth/internal/problems"
-	"berth/internal/redact"
+	"berth/internal/text/redact"
 )
 
 // hostReporter collects what only this agent knows.

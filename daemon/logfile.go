@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"berth/daemon/options"
-	"berth/internal/disk"
+	"berth/internal/datadir/disk"
 	"berth/internal/logs"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"berth/daemon/options"
-	"berth/internal/format"
-	"berth/internal/testutil"
+	"berth/internal/datadir/format"
+	"berth/internal/testkit/testutil"
 )
 
 func TestTokens_NewerFormatIsNotToBeRemoved(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"berth/internal/backoff"
 	"berth/internal/dockerapi"
-	"berth/internal/image"
+	"berth/internal/dropin/image"
 	"berth/registrator"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/store"
 )
 

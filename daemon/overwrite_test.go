@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"berth/daemon/options"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func namesIn(t *testing.T, dir string) (names []string) {

@@ -7,8 +7,8 @@ import (
 	"berth/daemon/internal/dnsport"
 	"berth/daemon/options"
 	"berth/dnsproxy"
-	"berth/internal/hostdns"
-	"berth/internal/sockets"
+	"berth/internal/host/hostdns"
+	"berth/internal/host/sockets"
 )
 
 const port53Denied = "berth may not bind port 53, and answers DNS only on port 8600: " +

@@ -10,8 +10,8 @@ import (
 	"berth/daemon/internal/backup"
 	"berth/daemon/options"
 	"berth/internal/client"
-	"berth/internal/notify"
 	"berth/internal/problems"
+	"berth/internal/problems/notify"
 	"berth/store"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"berth/daemon/options"
 	"berth/internal/client"
-	"berth/internal/image"
-	"berth/internal/sdnotify"
+	"berth/internal/dropin/image"
+	"berth/internal/host/sdnotify"
 	"berth/registrator"
 	"berth/registrator/registry"
 )

@@ -12,8 +12,8 @@ import (
 	"berth"
 	"berth/agent/check"
 	"berth/daemon/options"
-	"berth/internal/testcluster"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testcluster"
+	"berth/internal/testkit/testutil"
 	"berth/store"
 )
 

@@ -11,8 +11,8 @@ import (
 	"berth/daemon/options"
 	"berth/dnsproxy"
 	"berth/httpapi"
-	"berth/internal/hostdns"
-	"berth/internal/textfile"
+	"berth/internal/host/hostdns"
+	"berth/internal/text/textfile"
 	"berth/registrator"
 	"berth/store"
 )

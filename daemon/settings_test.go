@@ -11,7 +11,7 @@ import (
 
 	"berth/daemon/options"
 	"berth/internal/config"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // loaded is the configuration of an agent with a bit of text.

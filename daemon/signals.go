@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"berth/internal/backoff"
-	"berth/internal/disk"
+	"berth/internal/datadir/disk"
 )
 
 // watchSignals acts on signals until the returned function is called. HUP reloads, USR1 logs DNS statistics; both also come from

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"berth/internal/logs"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestSyslog_PriorityByLevel(t *testing.T) {

@@ -16,12 +16,12 @@ import (
 	"sync/atomic"
 
 	"berth/daemon/options"
-	"berth/internal/consuldir"
 	"berth/internal/datadir"
-	"berth/internal/format"
-	"berth/internal/sealed"
+	"berth/internal/datadir/format"
+	"berth/internal/datadir/sealed"
+	"berth/internal/dropin/consuldir"
 	"berth/internal/signal"
-	"berth/internal/textfile"
+	"berth/internal/text/textfile"
 )
 
 // Kinds of tokens that the agent uses. Clients may set others, too, which have no use here.

@@ -12,7 +12,7 @@ import (
 
 	"berth/daemon/options"
 	"berth/internal/client"
-	"berth/internal/redact"
+	"berth/internal/text/redact"
 )
 
 // watches runs the handler of each configured watch when the watched content changes. It does not run a handler for an identical

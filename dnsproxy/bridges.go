@@ -8,7 +8,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
-	"berth/internal/sockets"
+	"berth/internal/host/sockets"
 )
 
 // The pause between two listings of the interfaces is a multiple of what a listing takes. That bounds

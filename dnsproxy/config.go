@@ -15,7 +15,7 @@ import (
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/socket"
 	"berth/internal/config"
-	"berth/internal/dnsmasq"
+	"berth/internal/dropin/dnsmasq"
 	"berth/internal/netaddr"
 )
 

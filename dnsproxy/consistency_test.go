@@ -14,7 +14,7 @@ import (
 	"berth"
 	"berth/dnsproxy/dnstest"
 	"berth/dnsproxy/wire"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"berth/dnsproxy/forward"
-	"berth/internal/dnsmasq"
+	"berth/internal/dropin/dnsmasq"
 )
 
 // dnsmasqRoutes says what is left of dnsmasq's servers without this server's own addresses.

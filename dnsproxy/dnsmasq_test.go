@@ -9,8 +9,8 @@ import (
 
 	"berth/dnsproxy/dnstest"
 	"berth/dnsproxy/forward"
-	"berth/internal/dnsmasq"
-	"berth/internal/testutil"
+	"berth/internal/dropin/dnsmasq"
+	"berth/internal/testkit/testutil"
 )
 
 func withDnsmasq(t testing.TB, text string) func(*Config) {

@@ -9,7 +9,7 @@ import (
 
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/wire"
-	"berth/internal/dnsmasq"
+	"berth/internal/dropin/dnsmasq"
 
 	"github.com/miekg/dns"
 )

@@ -14,10 +14,10 @@ import (
 
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/internal/resolved"
-	"berth/internal/dnsmasq"
-	"berth/internal/filewatch"
-	"berth/internal/hostdns"
-	"berth/internal/textfile"
+	"berth/internal/dropin/dnsmasq"
+	"berth/internal/host/filewatch"
+	"berth/internal/host/hostdns"
+	"berth/internal/text/textfile"
 )
 
 // PrepareReload checks a new configuration and reads its hosts files. apply puts the configuration in force, except

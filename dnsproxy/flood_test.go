@@ -16,7 +16,7 @@ import (
 
 	"berth/dnsproxy/dnstest"
 	"berth/dnsproxy/forward"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
 )

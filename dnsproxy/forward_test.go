@@ -14,7 +14,7 @@ import (
 	"berth/dnsproxy/dnstest"
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/socket"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
 )

@@ -11,7 +11,7 @@ import (
 
 	"berth/dnsproxy/dnstest"
 	"berth/dnsproxy/wire"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
 )

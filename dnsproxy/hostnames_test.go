@@ -3,7 +3,7 @@ package dnsproxy
 import (
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
 )

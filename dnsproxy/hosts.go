@@ -12,7 +12,7 @@ import (
 	"syscall"
 
 	"berth/dnsproxy/wire"
-	"berth/internal/dnsmasq"
+	"berth/internal/dropin/dnsmasq"
 )
 
 // Limits of the hosts files that one configuration names: berth's own, or dnsmasq's.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // unprivileged runs f on a thread on which even root is held to a file's mode.

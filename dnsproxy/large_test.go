@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"berth/dnsproxy/wire"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
 )

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestLastKnown_FollowsTheBridges(t *testing.T) {

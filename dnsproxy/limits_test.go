@@ -12,8 +12,8 @@ import (
 
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/wire"
-	"berth/internal/dnsmasq"
-	"berth/internal/testutil"
+	"berth/internal/dropin/dnsmasq"
+	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
 )

@@ -13,7 +13,7 @@ import (
 
 	"berth/dnsproxy/socket"
 	"berth/internal/backoff"
-	"berth/internal/sockets"
+	"berth/internal/host/sockets"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"berth"
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/socket"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
 )

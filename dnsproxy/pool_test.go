@@ -9,7 +9,7 @@ import (
 
 	"berth"
 	"berth/dnsproxy/wire"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
 )

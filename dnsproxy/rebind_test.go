@@ -6,7 +6,7 @@ import (
 
 	"berth/dnsproxy/dnstest"
 	"berth/dnsproxy/forward"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // An answer of an upstream must not lead a public name to services on this host.

@@ -12,7 +12,7 @@ import (
 
 	"berth"
 	"berth/dnsproxy/dnstest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
 )

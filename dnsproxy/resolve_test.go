@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestServer_Resolve(t *testing.T) {

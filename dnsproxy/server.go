@@ -16,7 +16,7 @@ import (
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
-	"berth/internal/dnsmasq"
+	"berth/internal/dropin/dnsmasq"
 
 	"github.com/miekg/dns"
 	"golang.org/x/sync/errgroup"

@@ -11,7 +11,7 @@ import (
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/internal/resolved"
 	"berth/dnsproxy/wire"
-	"berth/internal/hostdns"
+	"berth/internal/host/hostdns"
 	"berth/internal/logs"
 	"berth/internal/netaddr"
 )

@@ -13,7 +13,7 @@ import (
 	"berth/dnsproxy/dnstest"
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/wire"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
 )

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"berth/dnsproxy/dnstest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestStats_WaitsForUpstreams(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"berth"
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/wire"
-	"berth/internal/dnsmasq"
-	"berth/internal/servicename"
+	"berth/internal/dropin/dnsmasq"
+	"berth/internal/text/servicename"
 
 	"github.com/miekg/dns"
 )

@@ -11,7 +11,7 @@ import (
 	"berth"
 	"berth/dnsproxy/dnstest"
 	"berth/dnsproxy/forward"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
 )

@@ -10,7 +10,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
-	"berth/internal/policytext"
+	"berth/internal/acl/policytext"
 )
 
 // hiddenSecret stands for a secret that the client may not see.

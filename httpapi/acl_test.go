@@ -15,8 +15,8 @@ import (
 	"berth"
 	"berth/agent"
 	"berth/httpapi"
-	"berth/internal/testcluster"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testcluster"
+	"berth/internal/testkit/testutil"
 	"berth/store"
 )
 

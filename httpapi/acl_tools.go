@@ -9,7 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
-	"berth/internal/policytext"
+	"berth/internal/acl/policytext"
 )
 
 // aclStatus answers GET /v1/acl/status: the mode in force, and what the servers' configurations say.

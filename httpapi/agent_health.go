@@ -8,7 +8,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
-	"berth/internal/servicename"
+	"berth/internal/text/servicename"
 )
 
 // agentHealth is an instance of this host with the worst status among its checks and those of the node.

@@ -17,7 +17,7 @@ import (
 	"berth"
 	"berth/httpapi"
 	"berth/internal/acl"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestAgentRegister_Refusals(t *testing.T) {

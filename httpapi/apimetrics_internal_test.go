@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/go-metrics"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // The label is the endpoint's path: names in paths and unknown methods create no further series.

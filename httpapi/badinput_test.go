@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // Wrong input changes nothing, and the error says what to do.

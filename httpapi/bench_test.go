@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"berth/httpapi"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // discard is a ResponseWriter that keeps nothing.

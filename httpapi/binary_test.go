@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"berth/httpapi/goldentest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // The recorded exchanges against the real binary, which BERTH_BIN names.

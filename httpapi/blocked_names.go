@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"berth"
-	"berth/internal/servicename"
+	"berth/internal/text/servicename"
 )
 
 const (

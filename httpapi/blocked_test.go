@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"berth/httpapi"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // An endpoint is blocked however its path is written, and so are others with the same data.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"berth/httpapi"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 const (

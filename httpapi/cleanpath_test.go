@@ -5,7 +5,7 @@ import (
 
 	"berth"
 	"berth/httpapi"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestUncleanPath_Redirects(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"berth"
 	"berth/httpapi"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 type authorizerFunc func(token string, a httpapi.Access) error

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // withOpenFiles runs a server that may open 16 files: 8 connections, 6 of them with blocking queries.

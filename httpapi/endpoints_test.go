@@ -18,7 +18,7 @@ import (
 	"berth"
 	"berth/httpapi"
 	"berth/internal/acl"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestServer_PathsAndMethods(t *testing.T) {

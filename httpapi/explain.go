@@ -15,7 +15,7 @@ import (
 	"berth"
 	"berth/internal/acl"
 	"berth/internal/client"
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 )
 
 // agentExplain answers GET /v1/agent/explain with what is registered of each container, and why.

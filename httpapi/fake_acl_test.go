@@ -7,7 +7,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // fakeACL knows what tokens may do, and has no objects: acl_test.go tests them with a real store. The zero value is off.

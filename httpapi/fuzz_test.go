@@ -13,7 +13,7 @@ import (
 
 	"berth/httpapi"
 	"berth/httpapi/goldentest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // fuzzed is a harness whose reads hardly wait and which logs nothing.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"berth/httpapi/goldentest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestServer_RecordedExchanges(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"berth"
 	"berth/httpapi"
 	"berth/internal/problems"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // eachRoute calls f for each method of each row of the table, with each of the names that may follow its path.

@@ -10,7 +10,7 @@ import (
 
 	"berth"
 	"berth/httpapi"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // steadyStore gives the same entries until something changes, as the store does.

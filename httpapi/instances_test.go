@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // One answer says of each instance how it is, since when, and what the checks say that do not pass.

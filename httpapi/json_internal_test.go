@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func testCall(t *testing.T, s *Server, method, query string) (*call, *httptest.ResponseRecorder) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // TestMain fails when goroutines are left after the tests, or when an endpoint has answered none of them.

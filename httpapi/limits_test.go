@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // No route that stores a body takes a text of 70 KB in a member that has no reason to be long.

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"berth/internal/sockets"
+	"berth/internal/host/sockets"
 )
 
 const unixPrefix = "unix://"

@@ -9,7 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 
 	"github.com/hashicorp/go-metrics"
 )

@@ -10,7 +10,7 @@ import (
 
 	"berth"
 	"berth/httpapi"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // The agent that node= names judges with the client's token, whatever agent was asked.

@@ -11,7 +11,7 @@ import (
 
 	"berth/httpapi"
 	"berth/internal/problems"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // fakeMonitor has a second problem from a moment on.

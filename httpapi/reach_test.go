@@ -7,7 +7,7 @@ import (
 
 	"berth"
 	"berth/httpapi"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // The advice names another service on the same port only to those who may read that service.

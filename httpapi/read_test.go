@@ -14,7 +14,7 @@ import (
 
 	"berth"
 	"berth/httpapi"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // catalogOf fills a harness with three instances of web on nodes a, b and c.

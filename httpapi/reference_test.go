@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"berth/httpapi"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 var update = flag.Bool("update", false, "write docs/http-api.md")

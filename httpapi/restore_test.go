@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // Each read has the word "later" between the snapshot and its restore, and not otherwise.

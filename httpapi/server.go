@@ -20,9 +20,9 @@ import (
 
 	"berth"
 	"berth/internal/config"
+	"berth/internal/host/sockets"
+	"berth/internal/limits/overload"
 	"berth/internal/logs"
-	"berth/internal/overload"
-	"berth/internal/sockets"
 )
 
 // Config is all that a Server needs. Addrs, Self, Store, Agent and Logger are required; the zero

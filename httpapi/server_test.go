@@ -23,7 +23,7 @@ import (
 
 	"berth"
 	"berth/httpapi"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // running starts a harness on a port of its own and gives its address.

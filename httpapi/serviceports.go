@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/consulservice"
+	"berth/internal/dropin/consulservice"
 )
 
 // setDefaultPort reduces the named ports of a registration to one, and warns the client of the loss.

@@ -18,7 +18,7 @@ import (
 
 	"berth"
 	"berth/httpapi"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // pipes is a listener in memory, so that deadlines run on a test's own clock.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"berth/httpapi"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // The pages load nothing from elsewhere and use only endpoints that the API has.

@@ -12,7 +12,7 @@ import (
 
 	"berth"
 	"berth/httpapi"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestUndrained_AsksEachAgentsReplica(t *testing.T) {

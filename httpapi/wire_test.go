@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // get fetches a URL over the network.

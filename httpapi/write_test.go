@@ -11,7 +11,7 @@ import (
 
 	"berth"
 	"berth/httpapi"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestCatalogRegister_Refusals(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/registrator"
 	"berth/registrator/enginetest"
 )

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"berth/internal/textfile"
+	"berth/internal/text/textfile"
 )
 
 // findEngine decides which engine to use: that of the configuration, DOCKER_HOST, DOCKER_CONTEXT, the current context of

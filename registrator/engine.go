@@ -26,7 +26,7 @@ import (
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/client"
 
-	"berth/internal/textfile"
+	"berth/internal/text/textfile"
 	"berth/registrator/labels"
 )
 

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/registrator/labels"
 )
 

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/sealed"
-	"berth/internal/testutil"
+	"berth/internal/datadir/sealed"
+	"berth/internal/testkit/testutil"
 	"berth/registrator"
 	"berth/registrator/enginetest"
 	"berth/registrator/labels"

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/registrator"
 	"berth/registrator/enginetest"
 )

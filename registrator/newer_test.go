@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"berth"
-	"berth/internal/format"
-	"berth/internal/testutil"
+	"berth/internal/datadir/format"
+	"berth/internal/testkit/testutil"
 	"berth/registrator/enginetest"
 )
 

@@ -14,10 +14,10 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
-	"berth/internal/disk"
-	"berth/internal/format"
+	"berth/internal/datadir/disk"
+	"berth/internal/datadir/format"
+	"berth/internal/datadir/sealed"
 	"berth/internal/problems"
-	"berth/internal/sealed"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestTraefik_ReferencesStayWhileTheCatalogIsUnknown(t *testing.T) {

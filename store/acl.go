@@ -9,8 +9,8 @@ import (
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/acl/policytext"
 	"berth/internal/backoff"
-	"berth/internal/policytext"
 	"berth/store/access"
 	"berth/store/command"
 	"berth/store/state"

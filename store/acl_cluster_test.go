@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testcluster"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testcluster"
+	"berth/internal/testkit/testutil"
 	"berth/store"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/jointoken"
+	"berth/internal/join/jointoken"
 	"berth/store/command"
 	"berth/store/state"
 )

@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/lastaddr"
-	"berth/internal/notify"
+	"berth/internal/datadir/lastaddr"
+	"berth/internal/host/sockets"
+	"berth/internal/problems/notify"
 	"berth/internal/signal"
-	"berth/internal/sockets"
 	"berth/internal/version"
 	"berth/store/gossip"
 	"berth/store/member"

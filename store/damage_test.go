@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/sealed"
-	"berth/internal/testcluster"
-	"berth/internal/testutil"
+	"berth/internal/datadir/sealed"
+	"berth/internal/testkit/testcluster"
+	"berth/internal/testkit/testutil"
 	"berth/store"
 )
 

@@ -12,11 +12,11 @@ import (
 	"syscall"
 	"time"
 
-	"berth/internal/consuldir"
 	"berth/internal/datadir"
-	"berth/internal/disk"
-	"berth/internal/sealed"
-	"berth/internal/textfile"
+	"berth/internal/datadir/disk"
+	"berth/internal/datadir/sealed"
+	"berth/internal/dropin/consuldir"
+	"berth/internal/text/textfile"
 )
 
 // dataDir is a locked data directory; the zero value is memory only.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // A start follows a leave at once: the process that leaves still has the directory.

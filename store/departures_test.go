@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testcluster"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testcluster"
+	"berth/internal/testkit/testutil"
 )
 
 // Gossip shows a server alive for a moment after it was removed from raft. If it was added

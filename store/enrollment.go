@@ -14,8 +14,8 @@ import (
 
 	"berth"
 	"berth/internal/acl"
-	"berth/internal/enroll"
-	"berth/internal/jointoken"
+	"berth/internal/join/enroll"
+	"berth/internal/join/jointoken"
 	"berth/internal/lineage"
 	"berth/store/member"
 	"berth/store/transport"

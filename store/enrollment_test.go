@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/enroll"
-	"berth/internal/jointoken"
-	"berth/internal/testcluster"
-	"berth/internal/testutil"
+	"berth/internal/join/enroll"
+	"berth/internal/join/jointoken"
+	"berth/internal/testkit/testcluster"
+	"berth/internal/testkit/testutil"
 	"berth/store"
 )
 

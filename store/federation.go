@@ -12,7 +12,7 @@ import (
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/lineage"
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 	"berth/store/command"
 	"berth/store/member"
 )

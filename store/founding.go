@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"berth/internal/backoff"
-	"berth/internal/enroll"
+	"berth/internal/join/enroll"
 	"berth/store/consensus"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"berth/internal/disk"
+	"berth/internal/datadir/disk"
 	"berth/internal/lineage"
 )
 

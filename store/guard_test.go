@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testcluster"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testcluster"
+	"berth/internal/testkit/testutil"
 )
 
 // A server can be elected before its gossip knows all the other voters.

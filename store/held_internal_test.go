@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // serverless is the role of an agent whose servers are all down.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/datadir/sealed"
 	"berth/internal/lineage"
-	"berth/internal/sealed"
 	"berth/store/member"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
-	"berth/internal/enroll"
+	"berth/internal/join/enroll"
 	"berth/internal/lineage"
 	"berth/store/gossip"
 )

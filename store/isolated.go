@@ -4,7 +4,7 @@ import (
 	"crypto/rand"
 	"fmt"
 
-	"berth/internal/lastaddr"
+	"berth/internal/datadir/lastaddr"
 	"berth/store/transport"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testcluster"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testcluster"
+	"berth/internal/testkit/testutil"
 	"berth/store"
 	"berth/store/transport"
 )

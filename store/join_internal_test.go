@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"berth/internal/signal"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // The limit of tries is a time of so many intervals. The quick tries at the start do not count.

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"berth/internal/redact"
+	"berth/internal/text/redact"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/store/consensus"
 	"berth/store/replica"
 )

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/store/command"
 	"berth/store/state"
 )

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestPacer_OnlyLongQueriesWait(t *testing.T) {

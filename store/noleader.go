@@ -8,7 +8,7 @@ import (
 
 	"berth"
 	"berth/internal/lineage"
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 	"berth/store/consensus"
 	"berth/store/member"
 )

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testcluster"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testcluster"
+	"berth/internal/testkit/testutil"
 )
 
 // A prepared query may sort by distance from the client. The client may choose another node.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testcluster"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testcluster"
+	"berth/internal/testkit/testutil"
 )
 
 // A selection by metadata of nodes or by instances changes when these change.

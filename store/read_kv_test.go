@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // A read that begins to wait after the key went, with an index from before, is answered at once.

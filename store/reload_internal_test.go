@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // A reload that comes before the store runs is not refused.

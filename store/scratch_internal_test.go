@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/store/archive"
 	"berth/store/fsm"
 	"berth/store/state"

@@ -18,8 +18,8 @@ import (
 	"strconv"
 
 	"berth"
-	"berth/internal/consulsnap"
-	"berth/internal/disk"
+	"berth/internal/datadir/disk"
+	"berth/internal/dropin/consulsnap"
 	"berth/store/archive"
 	"berth/store/fsm"
 )

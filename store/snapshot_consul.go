@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/consulsnap"
+	"berth/internal/dropin/consulsnap"
 	"berth/store/fsm"
 	"berth/store/state"
 )

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/consulsnap"
-	"berth/internal/testutil"
+	"berth/internal/dropin/consulsnap"
+	"berth/internal/testkit/testutil"
 	"berth/store/archive"
 	"berth/store/fsm"
 	"berth/store/state"
@@ -16,7 +16,7 @@ import (
 
 // What the conversion accepts must load on every server.
 func FuzzConsulSnapshot(f *testing.F) {
-	file, err := os.ReadFile("../internal/consulsnap/testdata/mesh.snap")
+	file, err := os.ReadFile("../internal/dropin/consulsnap/testdata/mesh.snap")
 	testutil.NoError(f, err)
 	var whole []byte
 	_, err = archive.Read(bytes.NewReader(file), func(r io.Reader, _ int64) (err error) {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testcluster"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testcluster"
+	"berth/internal/testkit/testutil"
 	"berth/store"
 )
 
@@ -109,7 +109,7 @@ func TestConsulSnapshot_IndexesNeverGoBack(t *testing.T) {
 	s, _ := run(t, serverConfig(t, ""))
 	waitLeader(t, s)
 	testutil.NoError(t, put(s, "first")) // waits until the leader is ready, as the API does for a restore
-	restoreFile(t, s, "../internal/consulsnap/testdata/mesh.snap")
+	restoreFile(t, s, "../internal/dropin/consulsnap/testdata/mesh.snap")
 	testutil.NoError(t, put(s, "shop/colour"))
 	before := wantKey(t, s, "shop/colour").Index
 	restoreFile(t, s, consulBackup)

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/store"
 	"berth/store/archive"
 	"berth/store/fsm"

@@ -16,7 +16,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
-	"berth/internal/disk"
+	"berth/internal/datadir/disk"
 	"berth/store/access"
 	"berth/store/gossip"
 	"berth/store/state"

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testcluster"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testcluster"
+	"berth/internal/testkit/testutil"
 )
 
 // Of writers that set one key at the same time, only the last one holds its version.

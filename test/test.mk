@@ -1,6 +1,6 @@
-# Vet is left to `make lint`. internal/suites sets JSON.
+# Vet is left to `make lint`. internal/testkit/suites sets JSON.
 GOTEST      = $(GO) test $(JSON) -vet off -count=1
-SUITES      = MAKE='$(MAKE_COMMAND)' $(GO) run ./internal/suites
+SUITES      = MAKE='$(MAKE_COMMAND)' $(GO) run ./internal/testkit/suites
 # Single-threaded compilers that collect less garbage take a tenth less CPU time.
 PRECOMPILE  = GOGC=400 GOMAXPROCS=1 $(GO) list -p $(shell nproc) -test -export
 TAGS       := e2e,fault,hosts,releases
@@ -76,14 +76,14 @@ hosts-image:
 	@scripts/test/debian-image.sh host docker.io,iptables,haproxy,dnsmasq-base,$(NEIGHBOURS) >/dev/null
 
 hosts: hosts-image ## docs/three-hosts.md, requests by name, firewalls and the unit, on hosts with systemd; HOSTS_ARGS=-clients joins clients
-	$(GOTEST) -tags hosts ./internal/lab
+	$(GOTEST) -tags hosts ./internal/testkit/lab
 	$(GOTEST) -tags hosts -timeout 20m -parallel 3 -v ./test/hosts $(HOSTS_ARGS)
 
 releases: ## the data, interfaces and upgrades of earlier releases, built from the git history
 	$(GOTEST) -tags releases -timeout 15m ./test/releases
 
 # The packages with goroutines, servers, timers or locks. The tests of fsm are slow and sequential.
-RACE = $(filter-out ./internal/dockertest ./internal/suites ./store/fsm,$(sort $(patsubst %/,./%,$(dir $(shell \
+RACE = $(filter-out ./internal/testkit/dockertest ./internal/testkit/suites ./store/fsm,$(sort $(patsubst %/,./%,$(dir $(shell \
 	grep -rlE --include='*.go' --exclude-dir=testdata '^\s*go |\.Go\b|httptest\.|testcluster\.|AfterFunc|sync\.|atomic\.' \
 	registrator store agent dnsproxy httpapi internal)))))
 # The skipped tests run in `make unit`. For the first, raft 1.8.0 reads a peer's ID without its lock (updateLastAppended)

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // statusSeries is a node whose one check has the next status at each index.

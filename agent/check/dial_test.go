@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // confined runs a check from a container's label once, on an agent that listens at own.

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestMain(m *testing.M) { os.Exit(testutil.Main(m, "berth/agent")) }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/sockets"
+	"berth/internal/host/sockets"
 )
 
 // Task is a check that runs again and again.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestScript_OutputNamesTheSignal(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"berth/internal/disk"
+	"berth/internal/datadir/disk"
 )
 
 // header is the first line of a journal; the number is the version of the format.

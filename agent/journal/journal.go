@@ -15,7 +15,7 @@ import (
 	"strings"
 	"sync"
 
-	"berth/internal/format"
+	"berth/internal/datadir/format"
 )
 
 // A journal is rewritten when it is larger than compactBytes and than four times its map.

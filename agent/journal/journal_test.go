@@ -10,8 +10,8 @@ import (
 	"sync"
 	"testing"
 
-	"berth/internal/format"
-	"berth/internal/testutil"
+	"berth/internal/datadir/format"
+	"berth/internal/testkit/testutil"
 )
 
 func openTest(t *testing.T, path string) *Journal {

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"berth/internal/format"
-	"berth/internal/testutil"
+	"berth/internal/datadir/format"
+	"berth/internal/testkit/testutil"
 )
 
 func TestOpen_NewerFormatIsRefused(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
-	"berth/internal/textfile"
+	"berth/internal/text/textfile"
 )
 
 // aclAgentSpecs are the commands about access control as a whole, and the agent's own tokens.

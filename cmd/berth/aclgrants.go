@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"berth"
-	"berth/internal/textfile"
+	"berth/internal/text/textfile"
 )
 
 // grantFlags are flags that say what a role or a token gives.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 )
 
 // aclObject is a policy, a role or a token as the API has it.

@@ -2,7 +2,7 @@ package main
 
 import (
 	"berth/internal/client"
-	"berth/internal/textfile"
+	"berth/internal/text/textfile"
 )
 
 var aclPolicySpecs = []spec{

@@ -6,7 +6,7 @@ import (
 	"berth/daemon"
 	"berth/daemon/options"
 	"berth/internal/config"
-	"berth/internal/sdnotify"
+	"berth/internal/host/sdnotify"
 )
 
 var agentSpecs = []spec{{

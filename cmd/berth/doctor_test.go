@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"berth/internal/client"
-	"berth/internal/notify"
 	"berth/internal/problems"
-	"berth/internal/testutil"
+	"berth/internal/problems/notify"
+	"berth/internal/testkit/testutil"
 	"berth/registrator/enginetest"
 )
 

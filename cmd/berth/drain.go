@@ -12,7 +12,7 @@ import (
 
 	"berth"
 	"berth/internal/client"
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 )
 
 var drainSpecs = []spec{{

@@ -9,7 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/client"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // entry is an instance with a node that has an agent, unless that is "ext". Further checks are critical.

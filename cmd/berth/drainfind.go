@@ -9,8 +9,8 @@ import (
 
 	"berth"
 	"berth/internal/client"
-	"berth/internal/plain"
-	"berth/internal/servicename"
+	"berth/internal/text/plain"
+	"berth/internal/text/servicename"
 )
 
 // drainKinds are the values of -type: the kinds of things that a name can mean.

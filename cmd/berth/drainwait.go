@@ -11,8 +11,8 @@ import (
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/client"
-	"berth/internal/plain"
 	"berth/internal/problems"
+	"berth/internal/text/plain"
 )
 
 var errCannotWait = errors.New("the servers are too old for -wait: upgrade them, or wait a few seconds yourself")

@@ -9,9 +9,9 @@ import (
 	"text/tabwriter"
 
 	"berth/internal/client"
-	"berth/internal/image"
-	"berth/internal/jointoken"
-	"berth/internal/plain"
+	"berth/internal/dropin/image"
+	"berth/internal/join/jointoken"
+	"berth/internal/text/plain"
 )
 
 // env is the environment of a command.

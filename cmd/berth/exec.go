@@ -16,7 +16,7 @@ import (
 	"berth/daemon"
 	"berth/internal/backoff"
 	"berth/internal/client"
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 )
 
 var execSpecs = []spec{{

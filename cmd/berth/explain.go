@@ -9,7 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/client"
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 )
 
 var explainSpecs = []spec{{

@@ -10,7 +10,7 @@ import (
 
 	"berth"
 	"berth/internal/client"
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 )
 
 // The forms of DNS names that explain takes besides SERVICE.service.DOMAIN. Each captures a name and its domain.

@@ -11,8 +11,8 @@ import (
 
 	"berth"
 	"berth/internal/client"
-	"berth/internal/plain"
-	"berth/internal/servicename"
+	"berth/internal/text/plain"
+	"berth/internal/text/servicename"
 )
 
 // maxExplained bounds the services of one name: each port of a container can be one.

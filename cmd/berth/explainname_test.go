@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"berth/internal/reach"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/registrator/enginetest"
 )
 

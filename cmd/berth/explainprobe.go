@@ -14,10 +14,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"berth/internal/hostdns"
+	"berth/internal/host/hostdns"
+	"berth/internal/host/sockets"
 	"berth/internal/netaddr"
 	"berth/internal/reach"
-	"berth/internal/sockets"
 )
 
 const (

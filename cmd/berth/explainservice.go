@@ -11,8 +11,8 @@ import (
 
 	"berth"
 	"berth/internal/client"
-	"berth/internal/plain"
 	"berth/internal/reach"
+	"berth/internal/text/plain"
 )
 
 // explainService prints the agent's advice for a service, and what this command finds when it connects.

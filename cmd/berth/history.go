@@ -8,7 +8,7 @@ import (
 
 	"berth"
 	"berth/internal/client"
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 )
 
 var historySpecs = []spec{{

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // A change that the API asks for is in the history, with who asked. A token sees only what it may read.

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/hostdns"
-	"berth/internal/plain"
+	"berth/internal/host/hostdns"
+	"berth/internal/text/plain"
 )
 
 var hostSpecs = []spec{{

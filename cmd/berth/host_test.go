@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // TestHost_Usage: wrong command lines have status 2.

@@ -6,8 +6,8 @@ import (
 	"syscall"
 	"testing"
 
-	"berth/internal/dockertest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 )
 
 // TestHost_Containers installs on a host whose real dockerd reads /etc/docker/daemon.json.

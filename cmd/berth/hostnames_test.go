@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 const localConf = "search corp.local\nnameserver 10.99.0.53\n"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // TestHost_Owners installs over the real owners of resolv.conf, each in namespaces of its own.

@@ -10,7 +10,7 @@ import (
 
 	"berth/daemon/options"
 	"berth/internal/config"
-	"berth/internal/image"
+	"berth/internal/dropin/image"
 	"berth/registrator"
 
 	"golang.org/x/sys/unix"

@@ -15,11 +15,11 @@ import (
 	"berth/cmd/berth/internal/hostinit"
 	"berth/daemon/options"
 	"berth/internal/datadir"
-	"berth/internal/enroll"
-	"berth/internal/hostdns"
-	"berth/internal/jointoken"
-	"berth/internal/plain"
-	"berth/internal/textfile"
+	"berth/internal/host/hostdns"
+	"berth/internal/join/enroll"
+	"berth/internal/join/jointoken"
+	"berth/internal/text/plain"
+	"berth/internal/text/textfile"
 )
 
 var initSpecs = []spec{{

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 )
 
 var instancesSpecs = []spec{{

@@ -10,7 +10,7 @@ import (
 
 	"berth"
 	"berth/internal/client"
-	"berth/internal/jointoken"
+	"berth/internal/join/jointoken"
 	"berth/internal/lineage"
 	"berth/store/member"
 )

@@ -6,7 +6,7 @@ import (
 
 	"berth"
 	"berth/internal/client"
-	"berth/internal/textfile"
+	"berth/internal/text/textfile"
 )
 
 // exported is a key in the JSON of kv export and kv import.

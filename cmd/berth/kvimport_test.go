@@ -15,7 +15,7 @@ import (
 
 	"berth"
 	"berth/internal/client"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func numberedKeys(prefix string, n int) (keys []exported) {

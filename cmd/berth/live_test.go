@@ -20,7 +20,7 @@ import (
 	"berth/daemon"
 	"berth/daemon/options"
 	"berth/internal/client"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // liveAgent is a whole agent in this process, on a loopback address of its own.

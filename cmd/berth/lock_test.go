@@ -13,7 +13,7 @@ import (
 	"berth/daemon"
 	"berth/daemon/options"
 	"berth/internal/client"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestLock_RunsTheCommandAndCleansUp(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 
 	"github.com/hashicorp/cli"
 
-	"berth/internal/image"
-	"berth/internal/sdnotify"
+	"berth/internal/dropin/image"
+	"berth/internal/host/sdnotify"
 )
 
 func main() {

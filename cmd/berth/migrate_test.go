@@ -16,7 +16,7 @@ import (
 	"berth"
 	"berth/cmd/berth/internal/migrate"
 	"berth/internal/client"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // migration has two clusters of one agent each. berth stands in for Consul.

@@ -15,8 +15,8 @@ import (
 	"testing"
 
 	"berth/cmd/berth/internal/migrate"
-	"berth/internal/plain"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
+	"berth/internal/text/plain"
 )
 
 type jsonObject = map[string]any

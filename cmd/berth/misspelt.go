@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/cli"
 
-	"berth/internal/spelling"
+	"berth/internal/text/spelling"
 )
 
 // unknownCommand returns the command that c asks for if there is no such one, and the one that was probably meant, or "".

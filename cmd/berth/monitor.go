@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"berth/internal/client"
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 )
 
 var monitorSpecs = []spec{{

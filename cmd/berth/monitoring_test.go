@@ -13,7 +13,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/registrator/enginetest"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // notifySocket listens as systemd does. expect reads the next message.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 const usersData = "the user's data\n"

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // TestUnit_Privileges: the service may bind port 53 and ping, and has no other right.

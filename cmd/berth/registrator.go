@@ -9,7 +9,7 @@ import (
 	"berth/daemon"
 	"berth/daemon/options"
 	"berth/internal/client"
-	"berth/internal/sdnotify"
+	"berth/internal/host/sdnotify"
 )
 
 var registratorSpecs = []spec{{

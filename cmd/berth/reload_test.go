@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // reloadFile is a configuration in which every reloadable value contains n, followed by extra.

@@ -10,7 +10,7 @@ import (
 
 	"berth"
 	"berth/internal/problems"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // The commands in a remedy go from a terminal through a shell, and must arrive with the name as their argument.

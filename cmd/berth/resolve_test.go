@@ -9,7 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func writeFile(t *testing.T, name string) {

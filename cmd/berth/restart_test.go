@@ -17,7 +17,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // storingUnit plays systemd for an agent whose unit has a file descriptor store.

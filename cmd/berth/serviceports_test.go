@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"berth/internal/client"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestLive_ServiceWithPortsGetsTheDefaultOne(t *testing.T) {

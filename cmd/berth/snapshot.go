@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
-	"berth/internal/consulsnap"
-	"berth/internal/disk"
-	"berth/internal/format"
+	"berth/internal/datadir/disk"
+	"berth/internal/datadir/format"
+	"berth/internal/dropin/consulsnap"
 	"berth/store/archive"
 )
 

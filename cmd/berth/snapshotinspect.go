@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"berth/internal/consulsnap"
+	"berth/internal/dropin/consulsnap"
 	"berth/store/archive"
 	"berth/store/fsm"
 )

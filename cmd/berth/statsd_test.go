@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // Without a scrape by Prometheus, a loop must set the gauges.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // Checks, DNS and requests are in both forms of the metrics, and Prometheus' own parser takes its form.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 )
 
 // Names, tags, notes and outputs may come from anywhere: control characters are escaped, also line breaks.

@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestLive_CommandsRemoveStoredNamesThatAreUnprintable(t *testing.T) {

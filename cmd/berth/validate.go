@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"berth/daemon/options"
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 )
 
 var validateSpecs = []spec{{

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"berth/internal/problems"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestValidate_DnsmasqConf(t *testing.T) {

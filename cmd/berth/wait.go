@@ -11,7 +11,7 @@ import (
 
 	"berth/internal/backoff"
 	"berth/internal/client"
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 )
 
 var waitSpecs = []spec{{

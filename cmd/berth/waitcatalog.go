@@ -13,8 +13,8 @@ import (
 
 	"berth"
 	"berth/internal/client"
-	"berth/internal/plain"
-	"berth/internal/servicename"
+	"berth/internal/text/plain"
+	"berth/internal/text/servicename"
 )
 
 // errHidden says that ACLs have filtered a response, so that it proves nothing.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"berth"
-	"berth/internal/sockets"
+	"berth/internal/host/sockets"
 )
 
 // lookInDNS is for a host on which nobody has a token. DNS has the healthy instances, and says

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"berth/daemon/options"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestLive_WatchOfAnAgentService(t *testing.T) {

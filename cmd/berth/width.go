@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 )
 
 // width returns how many characters fit on a line of the terminal; 0 when the output is no terminal.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"berth/internal/datadir"
-	"berth/internal/lastaddr"
+	"berth/internal/datadir/lastaddr"
 	"berth/internal/netaddr"
 )
 

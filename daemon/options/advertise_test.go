@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/lastaddr"
-	"berth/internal/testutil"
+	"berth/internal/datadir/lastaddr"
+	"berth/internal/testkit/testutil"
 )
 
 func TestLoad_AdvertiseOnAHostWithAPast(t *testing.T) {

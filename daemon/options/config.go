@@ -13,7 +13,7 @@ import (
 	"berth/dnsproxy"
 	"berth/httpapi"
 	"berth/internal/config"
-	"berth/internal/notify"
+	"berth/internal/problems/notify"
 	"berth/registrator"
 	"berth/store"
 )

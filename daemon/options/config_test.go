@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"berth/internal/config"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // host is a machine for tests. Nothing is read from the real one.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"berth"
-	"berth/internal/consulservice"
+	"berth/internal/dropin/consulservice"
 	"berth/internal/limits"
 )
 

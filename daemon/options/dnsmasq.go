@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"berth/dnsproxy/forward"
-	"berth/internal/dnsmasq"
+	"berth/internal/dropin/dnsmasq"
 )
 
 // dnsmasqFiles names dnsmasq's configuration.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func wantError(t *testing.T, err error, text string) {

@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"berth/internal/config"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 var update = flag.Bool("update", false, "write docs/config.md and the golden file")

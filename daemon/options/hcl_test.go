@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func configDir(t *testing.T, files map[string]string) string {

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"berth/internal/sockets"
+	"berth/internal/host/sockets"
 )
 
 // Host has what Load needs to know about the machine. Tests use their own.

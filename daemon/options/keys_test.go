@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"berth/internal/config"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // consulKeys has every key of Consul's configuration that concerns discovery, with a value of

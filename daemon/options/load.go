@@ -11,8 +11,8 @@ import (
 
 	"berth"
 	"berth/internal/config"
-	"berth/internal/enroll"
-	"berth/internal/jointoken"
+	"berth/internal/join/enroll"
+	"berth/internal/join/jointoken"
 	"berth/registrator"
 	"berth/registrator/labels"
 	"berth/store/gossip"

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"berth/internal/config"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/store"
 	"berth/store/gossip"
 )

@@ -10,8 +10,8 @@ import (
 
 	"berth"
 	"berth/agent"
-	"berth/internal/redact"
-	"berth/internal/sockets"
+	"berth/internal/host/sockets"
+	"berth/internal/text/redact"
 	"berth/registrator"
 	"berth/store"
 )

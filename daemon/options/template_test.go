@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestTemplate_FollowsTheDefaultRouteWithoutIP(t *testing.T) {

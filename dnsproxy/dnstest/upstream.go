@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"berth/dnsproxy/dnstest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"berth/dnsproxy/wire"
-	"berth/internal/dnsmasq"
+	"berth/internal/dropin/dnsmasq"
 
 	"github.com/miekg/dns"
 )

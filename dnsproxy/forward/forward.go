@@ -15,7 +15,7 @@ import (
 
 	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
-	"berth/internal/dnsmasq"
+	"berth/internal/dropin/dnsmasq"
 	"berth/internal/logs"
 
 	"github.com/miekg/dns"

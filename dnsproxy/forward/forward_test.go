@@ -17,7 +17,7 @@ import (
 	"berth/dnsproxy/dnstest"
 	"berth/dnsproxy/wire"
 	"berth/internal/config"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
 )

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // Counters grow beyond what a 32-bit int holds.

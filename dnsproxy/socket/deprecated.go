@@ -3,7 +3,7 @@ package socket
 import (
 	"net/netip"
 
-	"berth/internal/sockets"
+	"berth/internal/host/sockets"
 )
 
 // HostAddrs returns the addresses of this host.

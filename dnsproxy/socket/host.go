@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"berth/internal/sockets"
+	"berth/internal/host/sockets"
 )
 
 // HostNets are the addresses of this host as networks of one address.

@@ -10,7 +10,7 @@ import (
 	"runtime"
 	"syscall"
 
-	"berth/internal/sockets"
+	"berth/internal/host/sockets"
 
 	"golang.org/x/sys/unix"
 )

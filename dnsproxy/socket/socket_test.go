@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"berth/dnsproxy/socket"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 
 	"golang.org/x/sys/unix"
 )

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"berth/httpapi/goldentest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // A replay reports every kind of difference, and none where values may differ.

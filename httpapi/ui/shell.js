@@ -1,5 +1,5 @@
 // Quotes names for commands that an operator may paste. This is a port of
-// internal/plain/shell.go, which gives the reasons. A browser test compares the two.
+// internal/text/plain/shell.go, which gives the reasons. A browser test compares the two.
 
 /** @param {string} text */
 function octal(text) {

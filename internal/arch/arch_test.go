@@ -29,7 +29,7 @@ var confined = map[string][]string{
 	"github.com/hashicorp/go-memdb":       {"store", "store/state", "store/fsm"},
 	"github.com/hashicorp/serf":           {"store/gossip"},
 	"github.com/hashicorp/memberlist":     {"store/gossip"},
-	"github.com/hashicorp/go-msgpack/v2":  {"store", "store/command", "store/fsm", "store/state", "internal/consulsnap"},
+	"github.com/hashicorp/go-msgpack/v2":  {"store", "store/command", "store/fsm", "store/state", "internal/dropin/consulsnap"},
 	"github.com/hashicorp/go-bexpr":       {"httpapi/internal/filter"},
 	"github.com/hashicorp/hcl":            {"internal/acl", "internal/config/hcl.go"},
 	"github.com/hashicorp/cli":            {"cmd/berth"},
@@ -41,8 +41,8 @@ var confined = map[string][]string{
 }
 
 // pure packages compute what they return from their arguments: no clock, no chance, no files, no network.
-var pure = []string{"internal/acl", "internal/limits", "internal/netaddr", "internal/plain", "internal/reach", "internal/servicename", "internal/spelling",
-	"internal/traefik", "registrator/labels"}
+var pure = []string{"internal/acl", "internal/limits", "internal/netaddr", "internal/text/plain", "internal/reach", "internal/text/servicename", "internal/text/spelling",
+	"internal/dropin/traefik", "registrator/labels"}
 
 // impure is what they may not use: packages, and names of packages that are harmless otherwise.
 var impure = []string{"context", "log/slog", "math/rand", "math/rand/v2", "net/http", "os", "os/exec", "syscall",

@@ -21,7 +21,7 @@ import (
 	"syscall"
 	"time"
 
-	"berth/internal/textfile"
+	"berth/internal/text/textfile"
 )
 
 // Flags has the flags of every command that asks an agent.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"berth/internal/sockets"
+	"berth/internal/host/sockets"
 )
 
 // LocalPort reports whether the agent's address is on this host, and its port: 0 if it names none.

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"berth/internal/textfile"
+	"berth/internal/text/textfile"
 )
 
 // TLS has the files and names for a client's TLS.

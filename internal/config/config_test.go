@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"berth/internal/config"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // part is what a package that has options looks like.

@@ -10,7 +10,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"berth/internal/textfile"
+	"berth/internal/text/textfile"
 )
 
 // maxDepth limits nesting, so that no input can use up the stack.

@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/hcl/hcl/token"
 	"gopkg.in/yaml.v3"
 
-	"berth/internal/textfile"
+	"berth/internal/text/textfile"
 )
 
 // isHCL reports whether a document is HCL: by the format that it claims, or else by its first tokens.

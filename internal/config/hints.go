@@ -7,7 +7,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"berth/internal/spelling"
+	"berth/internal/text/spelling"
 )
 
 // ignoredWhy returns why the key at full path is ignored, or "" if it is not.

@@ -9,7 +9,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"berth/internal/textfile"
+	"berth/internal/text/textfile"
 )
 
 func newlines(text []byte) int { return bytes.Count(text, []byte("\n")) }

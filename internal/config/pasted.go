@@ -10,7 +10,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"berth/internal/textfile"
+	"berth/internal/text/textfile"
 )
 
 // What web pages and word processors leave in a text.

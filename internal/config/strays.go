@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"regexp"
 
-	"berth/internal/textfile"
+	"berth/internal/text/textfile"
 )
 
 var (

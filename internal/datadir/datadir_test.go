@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"berth/internal/datadir"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/store"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"berth/internal/redact"
+	"berth/internal/text/redact"
 )
 
 // withoutCredentials hides the userinfo and queries of URLs. Libraries quote whole URLs in their errors, and the log

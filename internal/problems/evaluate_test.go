@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // cluster has the servers a, b and c, with web on a and b, and pay on c.

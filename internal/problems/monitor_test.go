@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // countedCluster is led by this agent, and counts the reads of its catalog.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"berth"
-	"berth/internal/plain"
 	"berth/internal/reach"
+	"berth/internal/text/plain"
 )
 
 // overlap is a service with instances that DNS withholds on some hosts.

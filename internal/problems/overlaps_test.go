@@ -7,7 +7,7 @@ import (
 
 	"berth"
 	"berth/internal/reach"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestOverlaps_OneProblemForEachService(t *testing.T) {

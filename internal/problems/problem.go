@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 )
 
 // Problem is one cause that needs an operator. Its texts may contain users' text.

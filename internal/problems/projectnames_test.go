@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestAddProject_NeedsAnUnguardedClientAndAnotherService(t *testing.T) {

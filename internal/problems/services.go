@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"berth"
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 )
 
 // serviceProblems lists the services whose own checks fail. Degraded and down share an ID, so

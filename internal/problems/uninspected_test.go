@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // An agent that starts while dockerd is down has its containers' instances, but not their labels.

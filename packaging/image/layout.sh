@@ -1,6 +1,6 @@
 #!/bin/sh
 # Creates the links, scripts and directories of an image below ROOT. The Dockerfile and
-# scripts/packaging/image.sh run it; internal/image has the entrypoint's logic.
+# scripts/packaging/image.sh run it; internal/dropin/image has the entrypoint's logic.
 #
 #   layout.sh default|dropin ROOT
 set -eu

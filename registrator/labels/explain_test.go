@@ -6,7 +6,7 @@ import (
 
 	"berth"
 	"berth/internal/reach"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // explainElsewhere returns the advice that another host gives for the container.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"berth/internal/spelling"
+	"berth/internal/text/spelling"
 )
 
 const (

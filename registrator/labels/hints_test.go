@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestHints_MisspeltKeys(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 )
 
 // What the author of a container may write to harm others or the agent.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"berth"
-	"berth/internal/servicename"
+	"berth/internal/text/servicename"
 )
 
 // dnsNames are the further names of the instance of p in DNS, see berth.ServiceInstance.DNSNames: those of the key HOSTS, those

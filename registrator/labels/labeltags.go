@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 )
 
 // Labels whose names begin with one of Options.LabelTags become tags `name=value`, whole. Those for Traefik follow rules of their own:

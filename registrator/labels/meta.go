@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"berth"
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 )
 
 // Limits of Consul's API for service metadata.

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"berth"
-	"berth/internal/plain"
-	"berth/internal/servicename"
+	"berth/internal/text/plain"
+	"berth/internal/text/servicename"
 )
 
 // serviceName is a name as registered, and as given by the container.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // reachCase is a container whose networks get their routing from their names.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestAdvise(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"berth/internal/traefik"
+	"berth/internal/dropin/traefik"
 )
 
 var (

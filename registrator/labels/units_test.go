@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestDNSName_OneHyphenForEachCharacter(t *testing.T) {

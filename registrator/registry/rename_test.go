@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // flakyAgent keeps services and their drains, and fails one write.

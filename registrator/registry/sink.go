@@ -22,7 +22,7 @@ import (
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/client"
-	"berth/internal/sockets"
+	"berth/internal/host/sockets"
 )
 
 // answerTime is how long the agent may take to say who it is. An agent that hangs must soon be in the log.

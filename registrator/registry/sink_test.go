@@ -13,7 +13,7 @@ import (
 
 	"berth"
 	"berth/internal/client"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // sinkAt makes a Sink with one container's service, for an agent that answers by h. log has what the Sink logs.

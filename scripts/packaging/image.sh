@@ -15,7 +15,7 @@ make -s --no-print-directory build
 # classic builder drops from copied files. Equal content makes equal archives.
 mkdir "$dir/root"
 cp bin/berth "$dir/root/"
-CGO_ENABLED=0 go run -trimpath ./internal/setcap "$dir/root/berth"
+CGO_ENABLED=0 go run -trimpath ./internal/host/setcap "$dir/root/berth"
 archive() { # UID GID FILE...
 	tar --format=posix --sort=name --mtime=@0 --pax-option=delete=atime,delete=ctime \
 		--xattrs --xattrs-include=security.capability --numeric-owner --owner "$1" --group "$2" \

@@ -26,7 +26,7 @@ cp -a $link "$goroot"/pkg/{include,tool} "$root/usr/local/go/pkg/"
 
 # Some engines read every file of the image after each step of a build. So of the standard library and of the
 # modules only those folders are copied that the images need, with what the compiler has made of them.
-packages() { go list -deps -trimpath "$@" ./cmd/berth ./internal/setcap ./test/webapp ./compose/mysql-failover/failover; }
+packages() { go list -deps -trimpath "$@" ./cmd/berth ./internal/host/setcap ./test/webapp ./compose/mysql-failover/failover; }
 take() { # FROM TO: the files of the folders below FROM that the input names
 	(cd "$1" && sed -n "s|^$1/||p" | xargs -I{} find {} -maxdepth 1 -type f ! -name '*_test.go' | xargs cp -a $link --parents -t "$2")
 }

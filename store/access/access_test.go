@@ -12,7 +12,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/store/access"
 	"berth/store/state"
 )

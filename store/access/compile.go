@@ -7,7 +7,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
-	"berth/internal/policytext"
+	"berth/internal/acl/policytext"
 	"berth/store/state"
 )
 

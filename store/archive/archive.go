@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"berth/internal/format"
+	"berth/internal/datadir/format"
 )
 
 // Members of an archive.

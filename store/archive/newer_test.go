@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/format"
-	"berth/internal/testutil"
+	"berth/internal/datadir/format"
+	"berth/internal/testkit/testutil"
 )
 
 func TestRead_TellsNewerFromCorrupt(t *testing.T) {

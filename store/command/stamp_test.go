@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // A new kind of command with a time fails here until Stamp knows it.

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"berth/internal/signal"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // fakeLeader is both ends of a pipeline: it has a commit index, and keeps what is sent.

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/store/fsm"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // contents is a server's state as text: votes, log and newest snapshot.

@@ -3,7 +3,7 @@ package consensus
 import (
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // The server has a newer disk copy than the others, which have gone on from entry 5.

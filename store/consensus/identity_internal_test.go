@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestIdentity_RefusesOtherClusters(t *testing.T) {

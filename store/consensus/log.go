@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 
-	"berth/internal/disk"
+	"berth/internal/datadir/disk"
 )
 
 // openLog opens the log of entries.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft-wal/metadb"
 
-	"berth/internal/disk"
+	"berth/internal/datadir/disk"
 )
 
 // oldMeta is the file in which versions up to 0.1.0 have the list of the log's files, the term and the vote.

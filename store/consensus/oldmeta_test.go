@@ -14,7 +14,7 @@ import (
 	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/metadb"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // old makes the directory of a server of version 0.1.0: entries have no checksums, and the list of

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // caching is a disk that keeps writes in memory until a sync.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/store/fsm"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // A follower that cannot write refuses entries while more are on their way. A send that was left

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft-wal/types"
 
-	"berth/internal/disk"
+	"berth/internal/datadir/disk"
 )
 
 // A server on a read-only disk starts from its files, and behaves as one whose disk fails later: it

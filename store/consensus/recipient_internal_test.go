@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestRecipient_RefusesRequestsForAnotherServer(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/raft-wal/types"
 
-	"berth/internal/disk"
+	"berth/internal/datadir/disk"
 )
 
 // Position is a place in the log. Of two servers, the one whose last entry has the later position has all committed entries

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"berth/internal/lineage"
-	"berth/internal/textfile"
+	"berth/internal/text/textfile"
 )
 
 // recover replaces raft's configuration by the one in raft/peers.json, and removes the file. An operator writes this file

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // A peers.json that would leave the server without a leader is refused, and stays to be mended.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // corrupted returns the directory of a server that had log, and will set it aside at its start.

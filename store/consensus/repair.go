@@ -11,7 +11,7 @@ import (
 
 	wal "github.com/hashicorp/raft-wal"
 
-	"berth/internal/disk"
+	"berth/internal/datadir/disk"
 )
 
 // mend moves damaged files aside if there are other servers. If the operator accepts the loss, it goes on with the rest of the

@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // A former leader has uncommitted entries up to or beyond the end of the snapshot that it gets.

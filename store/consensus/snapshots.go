@@ -18,7 +18,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"berth/internal/disk"
+	"berth/internal/datadir/disk"
 )
 
 // snapshots are the library's, with a checksum of the metadata. The library has only a checksum of the state, and would accept

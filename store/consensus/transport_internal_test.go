@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // Otherwise two entries would have the same index and term, and raft would take one for the other.

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // The follower accepts a heartbeat, and then votes for another leader. Its response arrives after a read has.

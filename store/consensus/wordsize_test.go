@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 
 	"github.com/hashicorp/raft-wal/segment"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/store/fsm"
 	"berth/store/state"
 )

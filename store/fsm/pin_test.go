@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/store/command"
 )
 

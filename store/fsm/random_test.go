@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/store/command"
 	"berth/store/fsm"
 	"berth/store/state"

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/store/command"
 	"berth/store/state"
 )

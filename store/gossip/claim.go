@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"berth/internal/backoff"
-	"berth/internal/disk"
-	"berth/internal/lastaddr"
-	"berth/internal/sealed"
+	"berth/internal/datadir/disk"
+	"berth/internal/datadir/lastaddr"
+	"berth/internal/datadir/sealed"
 )
 
 // Files in the data directory. Each has a format version, a node ID and a gossip address.

@@ -3,7 +3,7 @@ package gossip
 import (
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestAdvertisePort_IsWhatMembersSee(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/serf/serf"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // runConsul runs a plain serf with Consul's tags, and returns it with its address.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestStdLogger_TellsWhatTheLibraryMeans(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/serf/serf"
 
 	"berth"
-	"berth/internal/sealed"
-	"berth/internal/textfile"
+	"berth/internal/datadir/sealed"
+	"berth/internal/text/textfile"
 )
 
 var errNotEncrypted = errors.New("gossip is not encrypted: set encrypt on every agent first")

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/sealed"
-	"berth/internal/testutil"
+	"berth/internal/datadir/sealed"
+	"berth/internal/testkit/testutil"
 )
 
 const (

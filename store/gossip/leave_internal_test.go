@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // runPool runs a pool that gossips fast, on a port of its own.

@@ -16,8 +16,8 @@ import (
 	"github.com/hashicorp/serf/serf"
 
 	"berth"
-	"berth/internal/lastaddr"
-	"berth/internal/testutil"
+	"berth/internal/datadir/lastaddr"
+	"berth/internal/testkit/testutil"
 )
 
 func TestLibrary_TagEncoding(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/go-metrics"
 	"github.com/hashicorp/memberlist"
 
-	"berth/internal/sockets"
+	"berth/internal/host/sockets"
 )
 
 // network is memberlist's transport, with links that tests can cut. memberlist's own one takes 64 KB for each packet.

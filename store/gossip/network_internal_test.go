@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // An agent that cannot start has to say why, also when its former neighbours still send to its port.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestCheckID_ReadsAllMembersOnlyForAContestedID(t *testing.T) {

@@ -21,7 +21,7 @@ import (
 	"github.com/hashicorp/serf/serf"
 
 	"berth"
-	"berth/internal/disk"
+	"berth/internal/datadir/disk"
 	"berth/internal/signal"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func awaitMembers(t *testing.T, p *Pool, n int) {

@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/serf/serf"
 
 	"berth/internal/backoff"
-	"berth/internal/disk"
-	"berth/internal/lastaddr"
+	"berth/internal/datadir/disk"
+	"berth/internal/datadir/lastaddr"
 	"berth/store/member"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/lastaddr"
-	"berth/internal/testutil"
+	"berth/internal/datadir/lastaddr"
+	"berth/internal/testkit/testutil"
 )
 
 // The peer never probes, so only the leave can end the former name. This fails if an upgrade of memberlist changes how

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestReturning_IsReportedAliveAfterALeaveOfItsUnknownName(t *testing.T) {

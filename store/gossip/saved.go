@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"berth/internal/lastaddr"
+	"berth/internal/datadir/lastaddr"
 )
 
 // othersIn returns the addresses in a snapshot file, without this agent's.

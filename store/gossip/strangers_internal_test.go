@@ -3,7 +3,7 @@ package gossip
 import (
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestStrangers_AreThoseWithWhomAJoinIsNotComplete(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // lineHook calls a function with each line of a log.

@@ -8,7 +8,7 @@ import (
 	autopilot "github.com/hashicorp/raft-autopilot"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/store/consensus"
 	"berth/store/member"
 )

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/store/transport"
 )
 

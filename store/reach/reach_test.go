@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // A server of an older version is asked once a minute, and the log says so once.

@@ -7,7 +7,7 @@ import (
 	"io"
 	"os"
 
-	"berth/internal/sealed"
+	"berth/internal/datadir/sealed"
 	"berth/store/command"
 	"berth/store/state"
 )

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"berth"
-	"berth/internal/sealed"
-	"berth/internal/testutil"
+	"berth/internal/datadir/sealed"
+	"berth/internal/testkit/testutil"
 	"berth/store/replica"
 )
 

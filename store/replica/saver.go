@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"berth/internal/backoff"
-	"berth/internal/disk"
-	"berth/internal/sealed"
+	"berth/internal/datadir/disk"
+	"berth/internal/datadir/sealed"
 	"berth/store/state"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/store/replica"
 	"berth/store/state"
 )

@@ -7,7 +7,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/store/state"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestTx_Catalog_WhichWatchesFire(t *testing.T) {

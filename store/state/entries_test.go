@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // crowd registers instance id of service big on one of 20 nodes.

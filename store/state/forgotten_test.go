@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // agentNode registers a node that has an agent, with an instance of a container and one without.

@@ -4,7 +4,7 @@ import (
 	"github.com/hashicorp/go-memdb"
 
 	"berth"
-	"berth/internal/servicename"
+	"berth/internal/text/servicename"
 )
 
 // LookupService is Service for a name that a client gave. If no service has that name, it returns

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/go-memdb"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // Each change of the result wakes a blocking query, with a higher index.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"berth"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // kvModel is the key/value store and its sessions as a plain map: what KV promises without how.

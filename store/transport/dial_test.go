@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/store/transport"
 )
 

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/sockets"
-	"berth/internal/testutil"
+	"berth/internal/host/sockets"
+	"berth/internal/testkit/testutil"
 	"berth/store/transport"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // In a closed cluster the page asks for a token, shows what the token may read, and says of each action that it may not do which right is missing.

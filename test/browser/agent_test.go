@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/dockertest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 )
 
 func TestMain(m *testing.M) { os.Exit(dockertest.Main(m)) }

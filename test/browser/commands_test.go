@@ -4,8 +4,8 @@ import (
 	"net/url"
 	"testing"
 
-	"berth/internal/plain"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
+	"berth/internal/text/plain"
 )
 
 // A command, copied as the page shows it, gives its program the name and does nothing else.

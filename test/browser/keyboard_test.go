@@ -3,7 +3,7 @@ package browser
 import (
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 
 	"github.com/chromedp/chromedp/kb"
 )

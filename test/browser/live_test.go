@@ -3,8 +3,8 @@ package browser
 import (
 	"testing"
 
-	"berth/internal/dockertest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 )
 
 // A container is started, fails, is well again, is drained and stops: the page shows each without being loaded again.

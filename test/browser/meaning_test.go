@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // shapeIn returns the outline of the first icon in the element that has a text.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // Two datacenters have a host and a service of the same name: the page says which is meant, and each datacenter answers with its own instances.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/dockertest"
+	"berth/internal/testkit/dockertest"
 )
 
 // Each screen, light and dark, on a desk and on a telephone: no script error, no report of the content policy, nothing clipped,

@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 
 	"gopkg.in/yaml.v3"
 )

@@ -36,8 +36,8 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/dockertest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 )
 
 // root is the repository's.

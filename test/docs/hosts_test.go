@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"testing"
 
-	"berth/internal/dockertest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 )
 
 // hostNames are the hosts that the blocks name, in the order of their first appearance.

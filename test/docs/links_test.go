@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 var (

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // redeployStandIn plays docker and berth, and fails the calls with numbers from FIRST to LAST. A container is a file

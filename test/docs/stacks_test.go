@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/dockertest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 )
 
 // stack is a page and the demonstration of the same thing. They have

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/testrelease"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testrelease"
+	"berth/internal/testkit/testutil"
 )
 
 func TestAddress_SurvivesANewInterface(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // lacks reports whether got misses anything of the decoded JSON want. Lists may have any order.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // consulDataDir unpacks what a Consul 1.21.4 server with made-up data left after a clean stop.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // patience is what a look-up may take on a busy machine; a stub resolver that has to ask a second

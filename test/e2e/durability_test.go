@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // Writers run while the server is killed with -9: whatever was acknowledged is there afterwards.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/dockertest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 )
 
 // caller is a host without containers whose programs may resolve by berth.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // The controller that leads is killed with -9: the name stays, the other one takes over and still

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/testrelease"
+	"berth/internal/testkit/testrelease"
 )
 
 // initServers makes a cluster of n servers with a key and a service. setUp runs on each host first.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/testrelease"
+	"berth/internal/testkit/testrelease"
 )
 
 func TestInit_BesideAServerOfTheLastRelease(t *testing.T) {

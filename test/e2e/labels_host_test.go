@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/dockertest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 )
 
 // labelHost is a network namespace with a link to a LAN, on which there is one other host.

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/dockertest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 )
 
 // A one-off that was left out stays out when the container that it was compared with is gone.

@@ -20,7 +20,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
 )

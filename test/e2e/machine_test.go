@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/dockertest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 )
 
 // machine is a host with a network, /etc, /run and /var/lib of its own, on which agents run with

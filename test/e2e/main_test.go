@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"berth/internal/dockertest"
+	"berth/internal/testkit/dockertest"
 )
 
 func TestMain(m *testing.M) { os.Exit(dockertest.Main(m)) }

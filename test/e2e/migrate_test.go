@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // The two clusters of a move. The old one is Consul if BERTH_TEST_CONSUL names its binary, else berth.

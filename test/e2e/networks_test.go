@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/dockertest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 )
 
 // Containers on two networks that Docker keeps apart, and this host, ask for services with instances on both. Each client gets

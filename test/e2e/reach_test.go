@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"berth"
-	"berth/internal/dockertest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 )
 
 // servesDNS makes the agent of a labelHost answer at port 53 of addr.

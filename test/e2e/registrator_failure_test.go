@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/dockertest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 	"berth/registrator/enginetest"
 
 	"github.com/miekg/dns"

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/dockertest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 	"berth/registrator/enginetest"
 
 	"github.com/miekg/dns"

@@ -18,8 +18,8 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
-	"berth/internal/dockertest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
 )

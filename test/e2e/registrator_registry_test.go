@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/dockertest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
 )

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/dockertest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 )
 
 // rootlessEngine is an engine in user and network namespaces of its own, with Docker's command line. Root starts it,

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // debRoot unpacks Debian packages below build/debroot and gives the folder, with the environment

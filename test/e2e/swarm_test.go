@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/dockertest"
+	"berth/internal/testkit/dockertest"
 )
 
 const swarmStack = `

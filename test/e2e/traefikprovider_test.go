@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/registrator/enginetest"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestPromise_ServerNewIP(t *testing.T) {

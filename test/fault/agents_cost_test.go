@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 
 	"github.com/miekg/dns"
 
-	"berth/internal/dockertest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 )
 
 // measureStarts starts real containers one after the other. It times each from the timestamp of

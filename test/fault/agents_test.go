@@ -17,8 +17,8 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"berth/internal/dockertest"
-	"berth/internal/testutil"
+	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 	"berth/registrator/enginetest"
 )
 

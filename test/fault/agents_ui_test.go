@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // page is the overview of the web UI in Chromium. It reaches its agent through a proxy that signs

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // clockStub takes the place of the kernel's clock_gettime in the vDSO of one process: it asks by

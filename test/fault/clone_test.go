@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/sealed"
-	"berth/internal/testrelease"
-	"berth/internal/testutil"
+	"berth/internal/datadir/sealed"
+	"berth/internal/testkit/testrelease"
+	"berth/internal/testkit/testutil"
 )
 
 // cloneOf makes a host with the configuration and the data directory of another, as a snapshot of

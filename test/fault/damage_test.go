@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // flipBits flips one bit in each of n places of files below a host's data directory; the places are where

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // readAtDeposedLeader pauses the leader until its successor has overwritten a key. It sends

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testrelease"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testrelease"
+	"berth/internal/testkit/testutil"
 )
 
 // The only server of the primary datacenter is wiped, and starts an empty cluster at the same address.

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // figures ends tests that only measure, unless `make bench-cluster` or `make bench-scale` runs them.

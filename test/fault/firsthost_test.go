@@ -9,7 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // The first server has bootstrap_expect 1 and no retry_join, and nothing says that `berth init` made it so.

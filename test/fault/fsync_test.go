@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // breakSync makes fsync and fdatasync of the host's process return an error such as ENOSPC, while its

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"berth/internal/enroll"
-	"berth/internal/testutil"
+	"berth/internal/join/enroll"
+	"berth/internal/testkit/testutil"
 )
 
 // likeInit gives a host the settings that `berth init` writes on all hosts, except for ACLs. Servers

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // drop makes a host lose what another sends to it, as far as the further words match.

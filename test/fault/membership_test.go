@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // The schedule keeps between minServers and maxServers servers. The other hosts are spares.

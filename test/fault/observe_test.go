@@ -16,7 +16,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // dnsStream asks one host's DNS server for one name at a fixed interval.

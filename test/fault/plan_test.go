@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // event is one kind of fault; it begins, lasts, and is undone before it returns.

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/notify"
 	"berth/internal/problems"
-	"berth/internal/testutil"
+	"berth/internal/problems/notify"
+	"berth/internal/testkit/testutil"
 )
 
 // unrelated kinds come from the machine's disk and load, and from hosts without an engine.

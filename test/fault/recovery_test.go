@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // grownToThree makes a cluster as `berth init` does. The first server takes keys below alone/ before

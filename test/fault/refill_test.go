@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // slowRefill limits what a host receives, so that a log of this many entries takes some seconds to

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testrelease"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testrelease"
+	"berth/internal/testkit/testutil"
 )
 
 // renameTo restarts a host under another node name, and returns the former one. Without a leave the agent stops as it

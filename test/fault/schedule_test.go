@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testrelease"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testrelease"
+	"berth/internal/testkit/testutil"
 )
 
 // schedule draws faults from a seed. Each step has its own source of random numbers, so that the

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestPromise_ThreeServersFormWithin2s(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // skewClock sets the clock of a server or a client off, and ends a session through that host.

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testrelease"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testrelease"
+	"berth/internal/testkit/testutil"
 )
 
 // publish registers an external service through a host, and returns its DNS name.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // A host whose disk is full when its agent crashes has DNS again as soon as the agent is started: the names

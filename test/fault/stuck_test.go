@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 func TestStuck_OneOfTwoServersWiped_HealthNamesTheCommand(t *testing.T) {

@@ -18,9 +18,9 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/lab"
-	"berth/internal/notify"
-	"berth/internal/testutil"
+	"berth/internal/problems/notify"
+	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
 )
 
 var clients = flag.Bool("clients", false, "join host-2 and host-3 as clients")

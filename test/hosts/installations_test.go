@@ -3,8 +3,8 @@
 package hosts
 
 import (
-	"berth/internal/lab"
-	"berth/internal/testrelease"
+	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testrelease"
 )
 
 // startDocker also restarts it. Its unit allows only three starts in a minute.

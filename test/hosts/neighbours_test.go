@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/lab"
-	"berth/internal/testrelease"
-	"berth/internal/testutil"
+	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testrelease"
+	"berth/internal/testkit/testutil"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/lab"
-	"berth/internal/testutil"
+	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
 )
 
 // project writes the Compose file of a project, and returns the command that manages it.

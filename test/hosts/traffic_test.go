@@ -15,8 +15,8 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"berth/internal/lab"
-	"berth/internal/testutil"
+	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
 )
 
 // lookupScript asks glibc for each name in turn, and logs when it asked, for how long, and the result.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/lab"
-	"berth/internal/testutil"
+	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
 )
 
 // childScript does what ordinary scripts do, and then notes that the child process $1 has worked.

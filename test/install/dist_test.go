@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/lab"
-	"berth/internal/testutil"
+	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
 	"berth/internal/version"
 )
 

@@ -7,8 +7,8 @@ import (
 	"runtime"
 	"testing"
 
-	"berth/internal/lab"
-	"berth/internal/testutil"
+	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/lab"
-	"berth/internal/testutil"
+	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
 )
 
 // sh runs a script in dir, without the variables of a make that runs the tests.

@@ -18,7 +18,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 	"berth/registrator/enginetest"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // configReference returns the keys that a binary declares, each with its flags and variable.

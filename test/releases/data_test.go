@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // stored returns what populate has written, with all indexes.

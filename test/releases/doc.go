@@ -4,5 +4,5 @@
 //	go test -count=1 -tags releases ./test/releases
 //
 // What a release offers is read from its binary and its generated reference pages, so a new
-// release needs only its commit in internal/testrelease.
+// release needs only its commit in internal/testkit/testrelease.
 package releases

@@ -17,8 +17,8 @@ import (
 
 	"berth/dnsproxy"
 	"berth/httpapi"
-	"berth/internal/testrelease"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testrelease"
+	"berth/internal/testkit/testutil"
 )
 
 // apidiff does not look at which type implements which interface of another package.

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"berth/internal/testrelease"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testrelease"
+	"berth/internal/testkit/testutil"
 )
 
 const root = "../.."

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"testing"
 
-	"berth/internal/testrelease"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testrelease"
+	"berth/internal/testkit/testutil"
 )
 
 // TestReplay plays the scripts in testdata/replay against each release and this build. Whatever a release

@@ -16,8 +16,8 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
-	"berth/internal/testrelease"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testrelease"
+	"berth/internal/testkit/testutil"
 )
 
 // writers write new keys through every agent, and remember which were acknowledged.

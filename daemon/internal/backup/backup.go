@@ -18,9 +18,9 @@ import (
 	"time"
 
 	"berth/internal/backoff"
-	"berth/internal/disk"
-	"berth/internal/plain"
+	"berth/internal/datadir/disk"
 	"berth/internal/signal"
+	"berth/internal/text/plain"
 )
 
 // Config is the section backup of the configuration.

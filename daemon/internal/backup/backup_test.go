@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 type source struct {

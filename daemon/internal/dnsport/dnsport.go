@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"berth/internal/backoff"
-	"berth/internal/sockets"
+	"berth/internal/host/sockets"
 )
 
 const (

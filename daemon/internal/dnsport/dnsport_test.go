@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"berth/internal/sockets"
-	"berth/internal/testutil"
+	"berth/internal/host/sockets"
+	"berth/internal/testkit/testutil"
 )
 
 const lo, docker0, lan = "127.0.0.1:53 [::1]:53 ", "172.17.0.1:53 ", "10.0.0.1:53 "

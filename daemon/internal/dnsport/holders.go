@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"berth/internal/disk"
-	"berth/internal/format"
-	"berth/internal/sockets"
+	"berth/internal/datadir/disk"
+	"berth/internal/datadir/format"
+	"berth/internal/host/sockets"
 )
 
 // scope is the role of an address. Addresses change, and the other program follows them.

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/format"
-	"berth/internal/testutil"
+	"berth/internal/datadir/format"
+	"berth/internal/testkit/testutil"
 )
 
 const name = "pay.lan."

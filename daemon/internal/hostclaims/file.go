@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"berth/internal/format"
-	"berth/internal/sealed"
+	"berth/internal/datadir/format"
+	"berth/internal/datadir/sealed"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"berth/daemon/internal/metrics"
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 var get = []gometrics.Label{{Name: "method", Value: "GET"}, {Name: "path", Value: "v1_kv_"}}

@@ -9,7 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
-	"berth/internal/traefik"
+	"berth/internal/dropin/traefik"
 )
 
 // reviewPause bounds the work for a catalog that changes all the time.

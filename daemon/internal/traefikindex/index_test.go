@@ -3,7 +3,7 @@ package traefikindex
 import (
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 type snapshot struct {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 // TestHost_Owners in cmd/berth reads from a real resolved.

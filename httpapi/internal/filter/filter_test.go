@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/go-bexpr"
 
-	"berth/internal/testutil"
+	"berth/internal/testkit/testutil"
 )
 
 type part struct {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"berth/daemon/options"
-	"berth/internal/sockets"
+	"berth/internal/host/sockets"
 )
 
 const advertiseRemedy = "name the one that other hosts reach with -advertise ADDR"

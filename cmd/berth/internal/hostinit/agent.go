@@ -13,8 +13,8 @@ import (
 	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
 	"berth/internal/datadir"
-	"berth/internal/enroll"
-	"berth/internal/jointoken"
+	"berth/internal/join/enroll"
+	"berth/internal/join/jointoken"
 )
 
 // enrolled reports whether an agent has enrolled itself with this data directory.

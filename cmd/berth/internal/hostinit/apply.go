@@ -13,8 +13,8 @@ import (
 
 	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
-	"berth/internal/disk"
-	"berth/internal/enroll"
+	"berth/internal/datadir/disk"
+	"berth/internal/join/enroll"
 )
 
 const leaveLimit = 25 * time.Second

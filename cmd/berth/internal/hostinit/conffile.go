@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"berth"
-	"berth/internal/enroll"
+	"berth/internal/join/enroll"
 )
 
 // FileName is the configuration file that init writes. It sorts last, so it overrides the

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"berth/internal/backoff"
-	"berth/internal/enroll"
+	"berth/internal/join/enroll"
 )
 
 // Patterns of files in the data directory. The services of this host are not among them.

@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"berth/daemon/options"
-	"berth/internal/firewall"
-	"berth/internal/lastaddr"
+	"berth/internal/datadir/lastaddr"
+	"berth/internal/host/firewall"
+	"berth/internal/host/sockets"
 	"berth/internal/netaddr"
-	"berth/internal/sockets"
 )
 
 // exposedOn returns a public address on which the agent would listen, although it advertises only a private one.

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"syscall"
 
-	"berth/internal/disk"
+	"berth/internal/datadir/disk"
 )
 
 // owner is the user and group of the agent.

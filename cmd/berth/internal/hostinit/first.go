@@ -11,7 +11,7 @@ import (
 
 	"berth"
 	"berth/internal/problems"
-	"berth/internal/textfile"
+	"berth/internal/text/textfile"
 	"berth/store/gossip"
 )
 

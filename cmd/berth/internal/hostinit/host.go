@@ -21,8 +21,8 @@ import (
 	"berth/internal/client"
 	"berth/internal/config"
 	"berth/internal/datadir"
-	"berth/internal/enroll"
-	"berth/internal/lastaddr"
+	"berth/internal/datadir/lastaddr"
+	"berth/internal/join/enroll"
 	"berth/store"
 )
 

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"berth/internal/enroll"
-	"berth/internal/jointoken"
+	"berth/internal/host/sockets"
+	"berth/internal/join/enroll"
+	"berth/internal/join/jointoken"
 	"berth/internal/problems"
-	"berth/internal/sockets"
 )
 
 // maxSkew is the difference between clocks that is worth a warning.

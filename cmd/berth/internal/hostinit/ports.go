@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"berth/daemon/options"
-	"berth/internal/enroll"
-	"berth/internal/jointoken"
+	"berth/internal/host/sockets"
+	"berth/internal/join/enroll"
+	"berth/internal/join/jointoken"
 	"berth/internal/problems"
-	"berth/internal/sockets"
 	"berth/store/gossip"
 )
 

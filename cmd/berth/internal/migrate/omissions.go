@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"berth"
-	"berth/internal/consulservice"
-	"berth/internal/plain"
+	"berth/internal/dropin/consulservice"
+	"berth/internal/text/plain"
 )
 
 // fitsInPath reports whether Consul returns the instances of a service. It refuses a path with

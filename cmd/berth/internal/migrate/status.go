@@ -10,7 +10,7 @@ import (
 
 	"berth/internal/backoff"
 	"berth/internal/client"
-	"berth/internal/plain"
+	"berth/internal/text/plain"
 )
 
 // Report says what has moved and what is left.

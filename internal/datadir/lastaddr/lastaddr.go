@@ -1,0 +1,120 @@
+// Package lastaddr finds in a data directory where its agent advertised itself last.
+// All of it is a hint: what is missing, corrupt or of a newer format is ignored.
+package lastaddr
+
+import (
+	"log/slog"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"berth/internal/datadir/disk"
+	"berth/internal/datadir/format"
+	"berth/internal/datadir/sealed"
+)
+
+// HomeFile has a format version, the node ID and the gossip address. store/gossip writes it.
+const HomeFile = "node-address"
+
+// The record has a header and the line "ADDRESS INTERFACE". HomeFile cannot stand in for it: that
+// keeps the former address for a while after a move.
+const (
+	recordFile   = "advertised"
+	recordMagic  = "berth-advertised"
+	recordHeader = recordMagic + " 1\n"
+)
+
+// Load returns the former addresses of a node, the latest first, and its interface if that is known.
+func Load(dir, node string) (addrs []netip.Addr, iface string) {
+	switch ip, iface := readRecord(dir); {
+	case ip.IsLoopback():
+		return nil, ""
+	case ip.IsValid():
+		return []netip.Addr{ip}, iface
+	}
+	return withoutRecord(dir, node), ""
+}
+
+// withoutRecord looks in the files that earlier versions have left.
+func withoutRecord(dir, node string) (addrs []netip.Addr) {
+	var texts []string
+	home, _ := sealed.Read(filepath.Join(dir, HomeFile), slog.New(slog.DiscardHandler))
+	if f := strings.Fields(string(home)); len(f) >= 3 && f[0] == "1" {
+		texts = append(texts, f[2])
+	}
+	if own := Members(filepath.Join(dir, "serf", "local.snapshot"))[node]; own != "" {
+		texts = append(texts, own)
+	}
+	if len(texts) == 0 {
+		texts = raftServers(dir)
+	}
+	for _, text := range texts {
+		if addr, err := netip.ParseAddrPort(text); err == nil && !addr.Addr().IsLoopback() {
+			addrs = append(addrs, addr.Addr())
+		}
+	}
+	return addrs
+}
+
+// Members returns the last address of each name in a snapshot file of serf.
+func Members(file string) map[string]string {
+	text, _ := os.ReadFile(file) // none: no members
+	return parseMembers(string(text))
+}
+
+// parseMembers reads the whole lines "alive: NAME ADDRESS". Names may have blanks.
+func parseMembers(text string) map[string]string {
+	members := map[string]string{}
+	for line := range strings.Lines(text) {
+		rest, ok := strings.CutPrefix(line, "alive: ")
+		if i := strings.LastIndex(rest, " "); ok && i > 0 && strings.HasSuffix(rest, "\n") {
+			members[rest[:i]] = strings.TrimSpace(rest[i:])
+		}
+	}
+	return members
+}
+
+func readRecord(dir string) (ip netip.Addr, iface string) {
+	data, _ := os.ReadFile(filepath.Join(dir, recordFile))
+	if line, ok := strings.CutPrefix(string(data), recordHeader); ok {
+		line, iface, _ = strings.Cut(strings.TrimSpace(line), " ")
+		ip, _ = netip.ParseAddr(line)
+	}
+	return ip, iface
+}
+
+// Save records the advertised address and its interface. An interface that the agent has chosen by
+// itself does not replace a tunnel, which may only be late at this boot.
+func Save(dir string, ip netip.Addr, iface string, chosen bool) error {
+	oldIP, oldIface := readRecord(dir)
+	if (chosen || ip == oldIP && iface == "") && IsTunnel(oldIface) && !IsTunnel(iface) {
+		iface = oldIface
+	}
+	if ip == oldIP && iface == oldIface {
+		return nil
+	}
+	path := filepath.Join(dir, recordFile)
+	data, _ := os.ReadFile(path)
+	if err := format.CheckHeader(path, data, recordMagic, 1); err != nil {
+		return err
+	}
+	return disk.Replace(path, []byte(recordHeader+ip.String()+" "+iface+"\n"), 0o644)
+}
+
+// IsTunnel reports whether an interface has the name of a VPN's.
+func IsTunnel(name string) bool {
+	prefixes := []string{"wg", "tun", "tap", "tailscale", "zt", "nebula"}
+	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(name, p) })
+}
+
+// WasOnTunnel reports whether the agent last advertised addr, and had it from a VPN. It then listens there even while the
+// host lacks that address, since at boot a VPN may need berth's DNS to come up.
+func WasOnTunnel(dir, addr string) bool {
+	if dir == "" {
+		return false
+	}
+	ip, iface := readRecord(dir)
+	return ip.String() == addr && IsTunnel(iface)
+}

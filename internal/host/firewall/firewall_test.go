@@ -1,0 +1,86 @@
+package firewall
+
+import (
+	"errors"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"berth/internal/testkit/testutil"
+)
+
+// test/hosts applies the commands to the real firewalls.
+
+func outputs(byCommand map[string]string) Run {
+	return func(argv ...string) (string, error) {
+		if out, ok := byCommand[strings.Join(argv, " ")]; ok {
+			return out, nil
+		}
+		return "", errors.New("exit status 1")
+	}
+}
+
+func table(name, chain, policy string) string {
+	return "table " + name + " {\n\tchain " + chain + " {\n\t\ttype filter hook input priority filter; policy " +
+		policy + ";\n\t}\n}\n"
+}
+
+var query = Rule{
+	Interface: "br-0123456789ab", Subnet: netip.MustParsePrefix("172.18.0.0/16"),
+	To: netip.MustParseAddr("172.17.0.1"), Protocol: "udp", Port: 53,
+}
+
+func TestFind_OnlyWhatCanDropInput(t *testing.T) {
+	const (
+		iptables, input, ufw, nft = "iptables -w -S", "iptables -w -S INPUT", "iptables -w -S ufw-user-input", "nft list ruleset"
+
+		nftRule  = ` iifname "br-*" ip daddr 172.17.0.1 udp dport 53 accept'`
+		richRule = "--zone=dmz --add-rich-rule='rule family=ipv4 source address=172.18.0.0/16 " +
+			"destination address=172.17.0.1 port port=53 protocol=udp accept'"
+	)
+	for name, c := range map[string]struct {
+		host map[string]string
+		want []string
+	}{
+		"only Docker": {map[string]string{
+			iptables: "-P INPUT ACCEPT\n-P FORWARD DROP\n-A DOCKER -j DROP\n", nft: table("inet filter", "input", "accept"),
+		}, nil},
+		"ufw, seen by three programs": {map[string]string{
+			ufw: "", input: "", iptables: "-P INPUT DROP\n", nft: table("ip filter", "INPUT", "drop"),
+		}, []string{"ufw allow in on br-+ to 172.17.0.1 port 53 proto udp"}},
+		"a drop two chains down": {map[string]string{iptables: "-A INPUT -j a\n-A a -j a\n-A a -g b\n-A b -j DROP\n"},
+			[]string{"iptables -I INPUT -i br-+ -d 172.17.0.1 -p udp --dport 53 -j ACCEPT"}},
+		"several tables": {map[string]string{
+			nft: table("ip filter", "INPUT", "drop") + table("ip6 six", "in", "drop") + table("inet site", "in", "drop"),
+		}, []string{"nft 'insert rule ip filter INPUT" + nftRule, "nft 'insert rule inet site in" + nftRule}},
+		"only IPv6 is filtered": {map[string]string{nft: table("ip6 six", "in", "drop")}, nil},
+		"a bridge outside Docker's zone": {map[string]string{
+			"systemctl --quiet is-active firewalld.service": "", nft: table("inet firewalld", "filter_INPUT", "drop"),
+			"firewall-cmd --get-active-zones": "docker\n  interfaces: docker0\n", "firewall-cmd --get-default-zone": "dmz\n",
+		}, []string{"firewall-cmd " + richRule, "firewall-cmd --permanent " + richRule}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			text := Find(outputs(c.host)).Allow(query, query)
+			_, commands, _ := strings.Cut(text, "\n    ")
+			testutil.Equal(t, commands, strings.Join(c.want, "\n    "))
+			testutil.Equal(t, text == "", c.want == nil)
+		})
+	}
+}
+
+func FuzzFind(f *testing.F) {
+	f.Add("-A INPUT -j a\n-A a -j DROP\n")
+	f.Add(table("inet site", "in", "drop"))
+	f.Add("docker (default)\n  interfaces: br-0123456789ab\n")
+	f.Fuzz(func(t *testing.T, out string) {
+		found := Find(outputs(map[string]string{
+			"iptables -w -S": out, "nft list ruleset": out, "firewall-cmd --get-active-zones": out,
+			"systemctl --quiet is-active firewalld.service": "",
+		}))
+		for line := range strings.Lines(found.Allow(query)) {
+			if !strings.HasPrefix(line, "    # ") && !strings.Contains(line, "172.17.0.1") {
+				t.Errorf("a command without the destination: %q", line)
+			}
+		}
+	})
+}

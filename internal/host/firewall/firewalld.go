@@ -1,0 +1,69 @@
+package firewall
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"sync"
+
+	"berth/internal/text/plain"
+)
+
+func findFirewalld(run Run) Set {
+	// firewall-cmd is slow to start, also when the daemon does not run.
+	if _, err := run("systemctl", "--quiet", "is-active", "firewalld.service"); err != nil {
+		return nil
+	}
+	readZones := sync.OnceValues(func() (map[string]string, string) {
+		active, _ := run("firewall-cmd", "--get-active-zones")
+		defaultZone, _ := run("firewall-cmd", "--get-default-zone")
+		return parseZones(active), strings.TrimSpace(defaultZone)
+	})
+	return Set{{"firewalld; for now and for later boots", func(r Rule) (commands []string) {
+		zones, defaultZone := readZones()
+		zone := cmp.Or(zones[r.Interface], defaultZone, "public")
+		for _, protocol := range r.protocols() {
+			// Two commands, since a reload would also drop the administrator's runtime rules.
+			add := "--zone=" + plain.Shell(zone) + " --add-rich-rule=" + plain.Shell(richRule(r, protocol, zone))
+			commands = append(commands, "firewall-cmd "+add, "firewall-cmd --permanent "+add)
+		}
+		return commands
+	}}}
+}
+
+// parseZones returns the zone of each interface in the output of --get-active-zones.
+func parseZones(text string) map[string]string {
+	zones, zone := map[string]string{}, ""
+	for line := range strings.Lines(text) {
+		switch words := strings.Fields(line); {
+		case len(words) == 0:
+		case line[0] != ' ':
+			zone = words[0]
+		case words[0] == "interfaces:":
+			for _, iface := range words[1:] {
+				zones[iface] = zone
+			}
+		}
+	}
+	return zones
+}
+
+// richRule names the source, since a rich rule cannot name an interface and the zone may also have the LAN's.
+func richRule(r Rule, protocol, zone string) string {
+	rule := "rule"
+	if r.To.Is6() {
+		rule += " family=ipv6"
+	} else if r.To.Is4() {
+		rule += " family=ipv4"
+	}
+	if r.Subnet.IsValid() && zone != "docker" { // which has only bridges, and gets the future ones too
+		rule += " source address=" + r.Subnet.String()
+	}
+	if r.To.IsValid() {
+		rule += " destination address=" + r.To.String()
+	}
+	if r.Port != 0 {
+		rule += fmt.Sprintf(" port port=%d protocol=%s", r.Port, protocol)
+	}
+	return rule + " accept"
+}

@@ -1,0 +1,214 @@
+package hostdns
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/net/dns/dnsmessage"
+
+	"berth/internal/backoff"
+	"berth/internal/host/sockets"
+)
+
+// resolution is a look-up and its result.
+type resolution struct {
+	name   string // a host name, or an address for a reverse look-up
+	zone   bool   // name is a search domain, which need not have an address
+	result string // "": it does not resolve
+}
+
+// Results for a zone.
+const (
+	zoneExists = "exists"
+	zoneHasSOA = "has an SOA"
+)
+
+// cloudNames are resolved, never contacted. A cloud's agents fail without them.
+var cloudNames = []string{"metadata.google.internal.", "instance-data"}
+
+// maxServiceNames bounds the short names in a baseline.
+const maxServiceNames = 20
+
+func isAddress(s string) bool {
+	_, err := netip.ParseAddr(s)
+	return err == nil
+}
+
+// isHostName excludes what getent would take for an option.
+func isHostName(s string) bool { return validDomain(strings.TrimSuffix(s, ".")) && s[0] != '-' }
+
+// takeBaseline samples what the host resolves now. DNS cannot list that, so it tries the names
+// that the host's configuration suggests. Those of --compare are included even without a result.
+func (p *plan) takeBaseline(ctx context.Context) []resolution {
+	if p.o.Mode == Docker || p.o.DryRun {
+		return nil
+	}
+	first := netip.AddrFrom4([4]byte{127, 0, 0, 1}) // libc's default
+	if len(p.f.stub.servers) > 0 {
+		first = p.f.stub.servers[0]
+	}
+	self := p.h.isBerthFor(sockets.Listening(p.h.Root, p.h.port()), containerServer{first, true})
+	if self || len(p.f.stub.servers) > 0 && first == p.o.Address.Addr() {
+		p.notes = append(p.notes, "what a former server at "+first.String()+" resolved cannot be "+
+			"compared: name what must resolve with --compare")
+	}
+	if self {
+		return lookups(p.o.Compare)
+	}
+	services := p.o.Services[:min(len(p.o.Services), maxServiceNames)]
+	names := slices.Concat(p.o.Compare, cloudNames, services)
+	if hostname, err := os.ReadFile(p.h.path("/proc/sys/kernel/hostname")); err == nil {
+		names = append(names, strings.TrimSpace(string(hostname)))
+	}
+	var zones []resolution
+	for _, d := range withoutOwn(p.f.stub.domains(), p.o.Domain) {
+		names = append(names, absolute(d))
+		zones = append(zones, resolution{name: d, zone: true})
+	}
+	behindStub, _ := os.ReadFile(p.h.path(resolvedReal))
+	addrs := slices.Concat(p.f.stub.servers, parseStub(behindStub).servers)
+	for _, a := range p.h.addrs() {
+		addrs = append(addrs, a.Addr)
+	}
+	for _, ip := range addrs {
+		if ip.IsGlobalUnicast() {
+			names = append(names, ip.String())
+		}
+	}
+	found := p.h.resolveAll(ctx, append(lookups(names), zones...))
+	var targets []string // reverse look-ups reveal real names of the LAN
+	for _, r := range found {
+		if isAddress(r.name) && !slices.Contains(names, r.result) {
+			targets = append(targets, r.result)
+		}
+	}
+	found = append(found, p.h.resolveAll(ctx, lookups(targets))...)
+	return slices.DeleteFunc(found, func(r resolution) bool {
+		return r.result == "" && (r.zone || !slices.Contains(p.o.Compare, r.name))
+	})
+}
+
+func lookups(names []string) (list []resolution) {
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		if isAddress(name) || isHostName(name) {
+			list = append(list, resolution{name: name})
+		}
+	}
+	return list
+}
+
+// resolveAll returns list with the present results.
+func (h *Host) resolveAll(ctx context.Context, list []resolution) []resolution {
+	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	defer cancel()
+	list = slices.Clone(list)
+	var all sync.WaitGroup
+	for i, r := range list {
+		all.Go(func() {
+			switch {
+			case r.zone:
+				list[i].result = h.lookupZone(ctx, r.name)
+			case isAddress(r.name):
+				list[i].result = h.lookupAddress(ctx, r.name)
+			default:
+				list[i].result, _ = h.lookup(ctx, r.name) // a failure is a result
+			}
+		})
+	}
+	all.Wait()
+	return list
+}
+
+// lookupZone asks the host's first server, since getaddrinfo does not tell NODATA from NXDOMAIN.
+func (h *Host) lookupZone(ctx context.Context, name string) string {
+	data, _ := os.ReadFile(h.follow(resolvConf))
+	servers := parseStub(data).servers
+	if len(servers) == 0 || h.Root != "" { // another root's servers are not on this host's network
+		return ""
+	}
+	a, err := askType(ctx, "udp", netip.AddrPortFrom(servers[0], h.port()), name, dnsmessage.TypeSOA)
+	switch {
+	case err != nil || a.rcode != dnsmessage.RCodeSuccess:
+		return ""
+	case a.records > 0:
+		return zoneHasSOA
+	}
+	return zoneExists
+}
+
+// lookupAddress is lookup for the name of an address.
+func (h *Host) lookupAddress(ctx context.Context, ip string) string {
+	argv, field := []string{"getent", "hosts", ip}, 1
+	if !h.runner().Has("getent") {
+		self, _ := os.Executable() // lookup reports that error
+		argv, field = []string{self, "host", "lookup", "-reverse", ip}, 0
+	}
+	out, err := h.runner().Run(ctx, "", argv...)
+	if f := strings.Fields(out); err == nil && len(f) > field {
+		return f[field]
+	}
+	return ""
+}
+
+// compare fails if something in the baseline still does not resolve after the settle time. Other
+// addresses are only reported: load balancers rotate theirs, and --search first shadows names.
+func (p *plan) compare(ctx context.Context) error {
+	end := time.Now().Add(p.h.settle())
+	for pending := p.baseline; ; {
+		var lost []resolution
+		for i, now := range p.h.resolveAll(ctx, pending) {
+			switch before := pending[i]; {
+			case now.result == "", before.result == zoneHasSOA && now.result != zoneHasSOA:
+				lost = append(lost, before)
+			case before.result == "":
+				fmt.Fprintf(p.h.Out, "  [ok  ] resolves: %s\n", now)
+			case now.zone || isAddress(now.name) || overlap(before.result, now.result):
+				fmt.Fprintf(p.h.Out, "  [ok  ] still resolves: %s\n", now)
+			default:
+				fmt.Fprintf(p.h.Out, "  [warn] %s is now %s%s\n", before, now.result, p.shadowHint(now.name))
+			}
+		}
+		if len(lost) == 0 {
+			return nil
+		}
+		if time.Now().After(end) {
+			if i := slices.IndexFunc(lost, func(r resolution) bool { return r.result == "" }); i >= 0 {
+				return fmt.Errorf("--compare %s does not resolve through berth: add it to the agent's "+
+					"dns_config.static, or its server to dns_config.upstreams", lost[i].name)
+			}
+			return fmt.Errorf("the host resolved %v before, but not through berth: name the server for "+
+				"that in the agent's dns_config.upstreams, or check its recursors, local_zones and "+
+				"stop_rebind", lost)
+		}
+		if err := backoff.Sleep(ctx, 200*time.Millisecond); err != nil {
+			return err
+		}
+		pending = lost
+	}
+}
+
+func (r resolution) String() string {
+	if r.zone {
+		return "search domain " + r.name
+	}
+	return r.name + " (" + r.result + ")"
+}
+
+func (p *plan) shadowHint(name string) string {
+	if p.o.Search == First && slices.Contains(p.o.Services, name) {
+		return ", the service; with --search last your own domain wins"
+	}
+	return ""
+}
+
+// overlap reports whether two lists of addresses share one.
+func overlap(a, b string) bool {
+	inB := func(addr string) bool { return slices.Contains(strings.Fields(b), addr) }
+	return slices.ContainsFunc(strings.Fields(a), inB)
+}

@@ -1,0 +1,92 @@
+package hostdns
+
+import (
+	"cmp"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"berth/internal/text/textfile"
+)
+
+// ContainerResolver is what containers in user-defined networks inherit from dockerd and from the host.
+type ContainerResolver struct {
+	domain string
+	daemon struct {
+		Servers []string `json:"dns"`
+		Search  []string `json:"dns-search"`
+	}
+	hostSearch []string
+	hostAddrs  []netip.Addr
+	bridge     string // docker0's address
+	record     record // zero without an installation
+}
+
+// ContainerResolver reads the host's files. domain is the catalog's.
+func (h *Host) ContainerResolver(domain string) *ContainerResolver {
+	c := &ContainerResolver{domain: strings.Trim(domain, ".")}
+	if r, err := h.loadRecord(); err == nil {
+		c.record = *r
+	}
+	if data, err := os.ReadFile(h.path(daemonJSON)); err != nil || textfile.DecodeJSON(data, &c.daemon) != nil {
+		c.daemon.Servers = h.installedDockerServers(&c.record) // the agent may not be allowed to read the file
+	}
+	text, _ := os.ReadFile(h.follow(resolvConf)) // a missing file has no search list
+	c.hostSearch = parseStub(text).search
+	for _, a := range h.addrs() {
+		if !a.Addr.IsLoopback() { // in a container, that is the container itself
+			c.hostAddrs = append(c.hostAddrs, a.Addr)
+		}
+		if a.Interface == "docker0" && a.Addr.Is4() {
+			c.bridge = a.Addr.String()
+		}
+	}
+	return c
+}
+
+// Unguarded says why the agent cannot recognize the short names of a Compose container, and what to do about it. It
+// returns "" if it can, or if the container does not ask berth. servers and search are the container's own settings.
+func (c *ContainerResolver) Unguarded(servers, search []string, started time.Time) (why, remedy string) {
+	if len(servers) == 0 {
+		servers = c.daemon.Servers
+	}
+	switch {
+	case len(servers) == 0 && c.record.Phase == phaseInstalled && c.record.Mode != Docker:
+		return "sends its queries through the host's resolver, so berth cannot tell it from the host",
+			"Give the project's services `dns: " + cmp.Or(c.bridge, "ADDRESS-OF-DOCKER0") + "`, and run " +
+				"`docker compose up -d`. With Podman, or only macvlan or ipvlan networks, rename one of the two services."
+	case !slices.ContainsFunc(servers, c.isHost):
+		return "", ""
+	}
+	if remedy = c.searchRemedy(search, started); remedy == "" {
+		return "", ""
+	}
+	return "has " + formerSearchDomain(c.domain) + " in its search list, which makes every short name a full one", remedy
+}
+
+func (c *ContainerResolver) isHost(server string) bool {
+	ip, err := netip.ParseAddr(server)
+	return err == nil && slices.Contains(c.hostAddrs, ip)
+}
+
+// searchRemedy says how to take the former search domain out of a container's list, or "" if that does not have it.
+func (c *ContainerResolver) searchRemedy(search []string, started time.Time) string {
+	const restart = "restart the project's containers (`docker compose restart`)."
+	where := "the project's dns_search, and run `docker compose up -d`."
+	switch {
+	case len(search) > 0:
+	case len(c.daemon.Search) > 0:
+		search, where = c.daemon.Search, "dns-search of "+daemonJSON+", restart dockerd, and "+restart
+	case started.After(c.record.Installed) && started.Before(c.record.SearchUpdated):
+		return "A container keeps the search list with which it started: " + restart
+	default:
+		search, where = c.hostSearch, "the host's search list, and "+restart
+	}
+	former := formerSearchDomain(c.domain)
+	if !slices.ContainsFunc(search, func(s string) bool { return strings.EqualFold(strings.Trim(s, "."), former) }) {
+		return ""
+	}
+	return "Replace " + former + " by " + searchDomain(c.domain) + " in " + where
+}

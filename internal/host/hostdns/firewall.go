@@ -1,0 +1,179 @@
+package hostdns
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"berth/internal/host/firewall"
+)
+
+func (h *Host) firewalls(ctx context.Context) firewall.Set {
+	if h.uid() != 0 || h.Root != "" {
+		return nil
+	}
+	return firewall.Find(func(argv ...string) (string, error) { return h.runner().Run(ctx, "", argv...) })
+}
+
+// blockage is one kind of packet that does not arrive.
+type blockage struct {
+	networks []string
+	rules    []firewall.Rule
+}
+
+func (b *blockage) add(from bridge, to netip.Addr, port uint16) {
+	if !slices.Contains(b.networks, from.label) {
+		b.networks = append(b.networks, from.label)
+	}
+	b.rules = append(b.rules, firewall.Rule{Interface: from.name, Subnet: from.gateway.Masked(), To: to, Port: port})
+}
+
+func (b *blockage) clients() string { return "containers on " + strings.Join(b.networks, " and ") }
+
+// remedy gives the rules for the firewalls that were found. what is the packets' destination in words.
+func (b *blockage) remedy(found firewall.Set, what string) string {
+	commands := found.Allow(b.rules...)
+	if commands == "" {
+		return "allow input from Docker's bridges to " + what + "; no rules of ufw, firewalld, nftables or iptables were found"
+	}
+	return "allow them to reach " + what + ":\n" + commands
+}
+
+// bridgeReport has the findings about DNS queries, and about requests to this host's services.
+type bridgeReport struct{ queries, requests []finding }
+
+func (r *bridgeReport) all() []finding { return slices.Concat(r.queries, r.requests) }
+
+func (r *bridgeReport) noDNS() bool { return slices.ContainsFunc(r.queries, finding.isBad) }
+
+func (p bridgeProbe) report(results []bridgeResult) *bridgeReport {
+	dns, found := p.dns, p.firewalls
+	var queries, requests []finding
+	var answered, dropped, refused, closed blockage
+	var unreached []string
+	for _, r := range results {
+		outcome := &answered
+		switch {
+		case r.untested != nil:
+			queries = append(queries, untested(r.label, r.untested))
+			continue
+		case r.dnsDropped:
+			outcome = &dropped
+		case r.dnsRefused:
+			outcome = &refused
+		}
+		outcome.add(r.bridge, dns.Addr(), dns.Port())
+		if r.hostClosed.IsValid() {
+			closed.add(r.bridge, r.hostClosed, 0)
+		}
+		for _, at := range r.unreached {
+			closed.add(r.bridge, at.Addr(), 0)
+			unreached = append(unreached, at.String())
+		}
+	}
+	if answered.rules != nil {
+		queries = append(queries, finding{fine, fmt.Sprintf("%s reach berth at %s", answered.clients(), dns), ""})
+	}
+	if dropped.rules != nil {
+		queries = append(queries, finding{bad, fmt.Sprintf("a firewall blocks the DNS queries of %s", dropped.clients()),
+			dropped.remedy(found, dns.String()+", by UDP and TCP")})
+	}
+	if refused.rules != nil {
+		queries = append(queries, finding{bad, "berth refuses the queries of " + refused.clients(),
+			"add their subnets, such as " + refused.rules[0].Subnet.String() + ", to dns_config.allow_from"})
+	}
+	if closed.rules != nil {
+		// Docker hands such connections to docker-proxy, so they are input too, unlike those from other hosts.
+		f := finding{warn, "a firewall may keep " + closed.clients() + " from the services of this host",
+			closed.remedy(found, closed.rules[0].To.String()+" on all ports, or at least on the published ones")}
+		if slices.Sort(unreached); unreached != nil {
+			f.level = bad
+			f.text = fmt.Sprintf("a firewall keeps %s from this host's services at %s",
+				closed.clients(), strings.Join(slices.Compact(unreached), ", "))
+		}
+		requests = append(requests, f)
+	}
+	return &bridgeReport{queries, requests}
+}
+
+func untested(where string, why error) finding {
+	return finding{warn, fmt.Sprintf("no query was sent from %s, which a firewall may block: %v", where, why), ""}
+}
+
+// examineBridges finds out whether containers, also those of future networks, reach berth at dns and this host's services.
+func (h *Host) examineBridges(ctx context.Context, dns netip.AddrPort, domain string) *bridgeReport {
+	if !isProbed(dns.Addr()) {
+		return new(bridgeReport)
+	}
+	found := h.firewalls(ctx)
+	report, err := h.probeBridges(ctx, bridgeProbe{dns: dns, domain: domain, firewalls: found, future: len(found) > 0})
+	if err != nil {
+		return &bridgeReport{queries: []finding{untested("Docker's networks", err)}}
+	}
+	return report
+}
+
+// checkBridges stops an installation that would leave containers without DNS. Closed ports of services do not stop it,
+// since it does not make them worse.
+func (p *plan) checkBridges(ctx context.Context) error {
+	if !p.o.Docker {
+		return nil
+	}
+	report := p.h.examineBridges(ctx, netip.AddrPortFrom(p.o.Bridge, p.h.port()), p.o.Domain)
+	if ctx.Err() != nil {
+		return errors.New("interrupted, and nothing was changed")
+	}
+	stops := report.noDNS()
+	text := "containers would have no DNS, so nothing was changed."
+	for _, f := range report.all() {
+		switch {
+		case f.fix == "":
+			fmt.Fprintf(p.h.Out, "  [%s] %s\n", f.level, f.text)
+		case stops:
+			text += "\n  " + f.text + "; " + f.fix
+		default:
+			p.notes = append(p.notes, f.text+"; "+f.fix)
+		}
+	}
+	if stops {
+		return errors.New(text + "\nThen install again. Or leave containers as they are, with --no-docker.")
+	}
+	return nil
+}
+
+// Blocked says what this host's firewall keeps the containers of its present networks from, or "". It probes only as root,
+// and only if they query the agent that has the HTTP port api.
+func (h *Host) Blocked(ctx context.Context, api uint16) (why, remedy string, noDNS bool) {
+	dns, ok := h.containerDNS()
+	if !ok || h.uid() != 0 || !h.berthAt(h.agentSockets(ctx, api), dns.Addr()) {
+		return "", "", false
+	}
+	found := h.firewalls(ctx)
+	if len(found) == 0 {
+		return "", "", false
+	}
+	report, err := h.probeBridges(ctx, bridgeProbe{dns: dns, domain: h.installedDomain(), firewalls: found})
+	if err != nil {
+		return "", "", false
+	}
+	var texts, fixes []string
+	for _, f := range report.all() {
+		if f.isBad() {
+			texts, fixes = append(texts, f.text), append(fixes, f.fix)
+		}
+	}
+	return strings.Join(texts, "; "), strings.Join(fixes, "\n  and "), report.noDNS()
+}
+
+// containerDNS returns the first server in daemon.json, if that is on this host.
+func (h *Host) containerDNS() (_ netip.AddrPort, ok bool) {
+	servers, _, _ := h.dockerServers() // dockerd cannot use a broken file
+	if len(servers) == 0 {
+		return netip.AddrPort{}, false
+	}
+	ip, _ := netip.ParseAddr(servers[0])
+	return netip.AddrPortFrom(ip, h.port()), isProbed(ip)
+}

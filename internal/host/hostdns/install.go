@@ -1,0 +1,332 @@
+package hostdns
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"berth/internal/host/sockets"
+)
+
+// Install makes berth the host's resolver. It changes nothing before the agent has answered and the user has agreed. When
+// the host does not resolve names afterwards, it undoes everything and returns errRolledBack.
+func (h *Host) Install(ctx context.Context, o Options) error {
+	if err := o.fill(h.port()); err != nil {
+		return err
+	}
+	f, err := h.look()
+	if err != nil {
+		return err
+	}
+	if o.Mode == Auto {
+		o.Mode = f.owner
+		fmt.Fprintf(h.Out, "%s: %s; mode %s\n", resolvConf, f.why, o.Mode)
+	}
+	o.choose(h, f)
+	if err := o.checkPort(h.port()); err != nil {
+		return err
+	}
+	if o.Mode == Print {
+		fmt.Fprint(h.Out, snippets(o.Address, o.Domain))
+		return nil
+	}
+	if r, err := h.loadRecord(); err == nil {
+		return h.again(ctx, r, o)
+	} else if !errors.Is(err, errNotInstalled) {
+		return err
+	}
+	if err := h.checkUnrecorded(); err != nil { // berth's own files would be recorded as the originals
+		return err
+	}
+	if !o.DryRun && h.uid() != 0 {
+		return errors.New("installing changes files of the system and needs root: sudo berth host install; --dry-run shows the plan without")
+	}
+	o.olderAgent = isOlderAgent(ctx, o)
+	p, err := h.plan(o, f)
+	if err != nil {
+		return err
+	}
+	p.baseline = p.takeBaseline(ctx) // before berth answers in the place of a stopped program
+	revoke, err := p.grant(ctx)
+	if err != nil {
+		return err
+	}
+	defer revoke()
+	names, failure := p.preflight(ctx)
+	if failure != nil && !o.DryRun {
+		return failure
+	}
+	p.show()
+	if o.DryRun {
+		return failure
+	}
+	if !o.Yes && (h.Ask == nil || !h.Ask("Apply?")) {
+		return errors.New("you did not agree, so nothing was changed; --yes agrees beforehand")
+	}
+	return p.apply(ctx, names)
+}
+
+// again answers an installation where there is one already.
+func (h *Host) again(ctx context.Context, r *record, o Options) error {
+	if r.Phase == phaseApplying {
+		return fmt.Errorf("an earlier installation of %s did not finish; run `berth host uninstall` first", r.Installed.Format(time.DateTime))
+	}
+	if r.withSearchDomain() != nil && len(h.differences(&record{Changes: r.resolverChanges()})) == 0 {
+		return h.updateSearch(ctx, r, o)
+	}
+	if changed := h.differences(r); len(changed) > 0 {
+		return fmt.Errorf("installed already in mode %s, but %s; run `berth host uninstall` first", r.Mode, changed[0])
+	}
+	if r.Mode != o.Mode {
+		return fmt.Errorf("installed already in mode %s; run `berth host uninstall` first", r.Mode)
+	}
+	fmt.Fprintf(h.Out, "installed already in mode %s; to change options run `berth host uninstall` first\n", r.Mode)
+	if text := h.outdatedDropIn(r); text != "" {
+		fmt.Fprintf(h.Out, "Note: %s; to correct that: %s\n", text, reinstall)
+	}
+	return nil
+}
+
+// preflight tests whether the plan can work. names must resolve after the changes.
+func (p *plan) preflight(ctx context.Context) (names []string, err error) {
+	h, o := p.h, p.o
+	for _, c := range p.changes {
+		if c.Path != "" {
+			if h.uid() != 0 { // a plan or a doctor's look: Install itself needs root
+				continue
+			}
+			if err := checkWritable(h.path(c.Path)); err != nil {
+				return nil, err
+			}
+		} else if !h.runner().Has(c.Do[0]) {
+			return nil, fmt.Errorf("mode %s needs %s, which is not installed", o.Mode, c.Do[0])
+		}
+	}
+	external := h.externalNow(ctx, o.TestName)
+	for _, at := range p.listeners() {
+		err := h.checkListener(ctx, at, o)
+		if err == nil {
+			fmt.Fprintf(h.Out, "berth at %s:\n", at)
+			probes := h.selfTestSettled(ctx, at, o, external)
+			for _, p := range probes {
+				fmt.Fprintln(h.Out, p)
+			}
+			if err = failed(probes); err != nil {
+				err = fmt.Errorf("berth at %s is not ready to be the resolver, nothing was changed: %w", at, err)
+			}
+		}
+		if err != nil && at != o.Address && o.Mode != Docker {
+			err = fmt.Errorf("%w; --no-docker leaves containers as they are", err)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if err := p.checkBridges(ctx); err != nil {
+		return nil, err
+	}
+	if o.Mode == Docker {
+		return nil, nil // the host itself stays as it is
+	}
+	return p.mustResolve(ctx, external), nil
+}
+
+// mustResolve lists the names that programs must find after the changes. external tells whether names outside the catalog
+// resolve now.
+func (p *plan) mustResolve(ctx context.Context, external bool) []string {
+	o := p.o
+	var names []string
+	if external {
+		names = append(names, absolute(o.TestName))
+	}
+	names = append(names, localName(o.Domain))
+	short := findShort(ctx, o.Address, o.Services)
+	if short == "" && o.Search != None {
+		short = label
+	}
+	if short != "" {
+		fmt.Fprintf(p.h.Out, "  [ok  ] short name for the test: %s\n", short)
+		names = append(names, short)
+	}
+	return names
+}
+
+// listeners are the addresses at which berth must answer.
+func (p *plan) listeners() []netip.AddrPort {
+	var out []netip.AddrPort
+	if p.o.Mode != Docker {
+		out = append(out, p.o.Address)
+	}
+	if p.o.Docker && p.o.Bridge.IsValid() {
+		out = append(out, netip.AddrPortFrom(p.o.Bridge, p.h.port()))
+	}
+	return out
+}
+
+// apply makes the changes and tests them. It undoes them when the test fails or the user does not confirm.
+func (p *plan) apply(ctx context.Context, names []string) error {
+	h, o := p.h, p.o
+	r := &record{Phase: phaseApplying, Mode: o.Mode, Address: o.Address.String(), Domain: o.Domain, Installed: h.now().UTC(), Changes: p.changes}
+	r.HandedOver = p.handedOver
+	if slices.Contains(names, absolute(o.TestName)) {
+		r.TestName = o.TestName
+	}
+	if err := os.RemoveAll(h.path(copyDir)); err != nil { // an earlier release leaves it behind when it uninstalls
+		return err
+	}
+	if err := h.save(r); err != nil {
+		return err
+	}
+	err := p.change(ctx)
+	if err == nil && len(names) > 0 {
+		fmt.Fprintln(h.Out, "Test of this host's resolver:")
+		err = h.verify(ctx, o, names)
+	}
+	if err == nil {
+		err = p.compare(ctx)
+	}
+	if err == nil {
+		r.Phase = phaseInstalled
+		if o.Confirm > 0 {
+			r.Phase, r.ConfirmBy = phaseWaiting, h.now().Add(o.Confirm).UTC()
+		}
+		err = h.save(r)
+	}
+	if err == nil && o.Confirm > 0 {
+		err = h.waitConfirmed(ctx, o.Confirm)
+	}
+	if err != nil {
+		return h.rollBack(r, err)
+	}
+	fmt.Fprintf(h.Out, "Installed, mode %s. `berth host uninstall` takes it back.\n", r.Mode)
+	return nil
+}
+
+// change makes the changes in order.
+func (p *plan) change(ctx context.Context) error {
+	h := p.h
+	if p.upstreams.Kind != "" {
+		if err := h.putWithCopy(p.upstreams, upstreamsFile); err != nil {
+			return fmt.Errorf("save upstreams: %w", err)
+		}
+		// The agent must read the file before resolv.conf names only berth itself.
+		h.tellAgent(ctx, h.port())
+	}
+	for _, c := range p.changes {
+		if c.Path == "" {
+			_, err := h.runner().Run(ctx, c.Stdin, c.Do...)
+			if err != nil && !c.Lenient {
+				return err
+			}
+			if err != nil {
+				fmt.Fprintf(h.Out, "  [warn] %v\n", err)
+			}
+			continue
+		}
+		if err := h.makeDir(c.Path); err != nil {
+			return err
+		}
+		if err := c.After.put(h.path(c.Path)); err != nil {
+			return fmt.Errorf("write %s: %w", c.Path, err)
+		}
+	}
+	return nil
+}
+
+func (h *Host) makeDir(name string) error { return os.MkdirAll(filepath.Dir(h.path(name)), 0o755) }
+
+// tellAgent makes the agent read its upstreams again, by its API or else by SIGHUP.
+func (h *Host) tellAgent(ctx context.Context, port uint16) {
+	err := errors.New("no API")
+	if h.Reload != nil {
+		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+		err = h.Reload(ctx)
+		cancel()
+	}
+	if err == nil || h.Root != "" {
+		return
+	}
+	for _, s := range sockets.Listening(h.Root, port) {
+		for _, owner := range s.Owners {
+			if h.isBerth(owner) {
+				_ = syscall.Kill(owner.PID, syscall.SIGHUP)
+				return
+			}
+		}
+	}
+}
+
+// rollBack undoes an installation that failed because of cause.
+func (h *Host) rollBack(r *record, cause error) error {
+	fmt.Fprintf(h.Out, "Rolling back: %v\n", cause)
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	defer cancel()
+	if left := (&removal{h: h, r: r}).run(ctx); len(left) > 0 {
+		return fmt.Errorf("%w, and rolling back is not complete, see above; `berth host uninstall` tries again", cause)
+	}
+	if err := h.forget(); err != nil {
+		return fmt.Errorf("%w, %w, but the record remains: %w", cause, errRolledBack, err)
+	}
+	h.tellAgent(ctx, h.port())
+	return fmt.Errorf("%w; %w, everything is as before", cause, errRolledBack)
+}
+
+// waitConfirmed waits until `berth host confirm` has changed the record.
+func (h *Host) waitConfirmed(ctx context.Context, limit time.Duration) error {
+	fmt.Fprintf(h.Out, "Run `berth host confirm` within %v, or this is undone.\n", limit)
+	end := time.NewTimer(limit)
+	defer end.Stop()
+	tick := time.NewTicker(100 * time.Millisecond)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+			r, err := h.loadRecord()
+			if err != nil {
+				return fmt.Errorf("waiting for confirmation: %w", err)
+			}
+			if r.Phase == phaseInstalled {
+				fmt.Fprintln(h.Out, "Confirmed.")
+				return nil
+			}
+		case <-end.C:
+			return fmt.Errorf("not confirmed within %v", limit)
+		case <-ctx.Done():
+			return fmt.Errorf("interrupted before it was confirmed: %w", context.Cause(ctx))
+		}
+	}
+}
+
+// Confirm keeps an installation that waits for confirmation.
+func (h *Host) Confirm(dryRun bool) error {
+	r, err := h.loadRecord()
+	if err != nil {
+		return err
+	}
+	switch {
+	case r.Phase == phaseInstalled:
+		fmt.Fprintln(h.Out, "Nothing waits for confirmation; installed in mode", r.Mode)
+		return nil
+	case r.Phase == phaseApplying:
+		return errors.New("the installation is not finished; wait, or run `berth host uninstall`")
+	case h.now().After(r.ConfirmBy):
+		return fmt.Errorf("too late: it had to be confirmed by %s", r.ConfirmBy.Local().Format(time.DateTime))
+	case dryRun:
+		fmt.Fprintln(h.Out, "Would confirm mode", r.Mode)
+		return nil
+	case h.uid() != 0:
+		return errors.New("confirming needs root: sudo berth host confirm")
+	}
+	r.Phase, r.ConfirmBy = phaseInstalled, time.Time{}
+	if err := h.save(r); err != nil {
+		return err
+	}
+	fmt.Fprintln(h.Out, "Confirmed, mode", r.Mode)
+	return nil
+}

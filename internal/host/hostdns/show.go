@@ -1,0 +1,152 @@
+package hostdns
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+
+	"berth/internal/text/textfile"
+)
+
+// diff shows how a file changes, line by line.
+func diff(path string, before, after entry) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "--- %s%s\n+++ %s%s\n", path, describe(before), path, describe(after))
+	for _, line := range diffLines(lines(before), lines(after)) {
+		b.WriteString(line + "\n")
+	}
+	return b.String()
+}
+
+// describe tells a missing file and a link from a plain one.
+func describe(e entry) string {
+	switch e.Kind {
+	case absent:
+		return " (absent)"
+	case symlink:
+		return " -> " + e.Target
+	}
+	return ""
+}
+
+func lines(e entry) []string {
+	text := strings.TrimSuffix(string(textfile.Clean(e.Data)), "\n")
+	if text == "" {
+		return nil
+	}
+	return strings.Split(text, "\n")
+}
+
+// diffLines puts - before the lines of a that are missing in b, and + before new ones, by the longest common subsequence. Of
+// long files it shows only the sizes, since the table has a cell for each pair of lines.
+func diffLines(a, b []string) []string {
+	if len(a)*len(b) > 1<<22 {
+		return []string{fmt.Sprintf("-(%d lines)", len(a)), fmt.Sprintf("+(%d lines)", len(b))}
+	}
+	n := make([][]int, len(a)+1)
+	for i := range n {
+		n[i] = make([]int, len(b)+1)
+	}
+	for i := len(a) - 1; i >= 0; i-- {
+		for j := len(b) - 1; j >= 0; j-- {
+			if a[i] == b[j] {
+				n[i][j] = n[i+1][j+1] + 1
+			} else {
+				n[i][j] = max(n[i+1][j], n[i][j+1])
+			}
+		}
+	}
+	var out []string
+	i, j := 0, 0
+	for i < len(a) || j < len(b) {
+		switch {
+		case i < len(a) && j < len(b) && a[i] == b[j]:
+			out = append(out, " "+a[i])
+			i, j = i+1, j+1
+		case j == len(b) || i < len(a) && n[i+1][j] >= n[i][j+1]:
+			out = append(out, "-"+a[i])
+			i++
+		default:
+			out = append(out, "+"+b[j])
+			j++
+		}
+	}
+	return out
+}
+
+// show prints the plan.
+func (p *plan) show() {
+	out := p.h.Out
+	fmt.Fprintf(out, "Plan, mode %s:\n", p.o.Mode)
+	if len(p.changes) == 0 {
+		fmt.Fprintln(out, "nothing to change")
+	}
+	for _, c := range p.changes {
+		if c.Path != "" {
+			fmt.Fprint(out, diff(c.Path, c.Before, c.After))
+		} else {
+			fmt.Fprintf(out, "$ %s\n", commandLine(c))
+		}
+	}
+	switch p.upstreams.Kind {
+	case symlink:
+		fmt.Fprintf(out, "Upstreams: those of %s\n", p.upstreams.Target)
+	case plain:
+		fmt.Fprintf(out, "Upstreams, kept in %s:\n", upstreamsFile)
+		for _, ip := range parseStub(p.upstreams.Data).servers {
+			fmt.Fprintf(out, "  %s\n", ip)
+		}
+		if len(parseStub(p.upstreams.Data).servers) == 0 {
+			fmt.Fprintln(out, "  none: the agent needs recursors, or server lines in dnsmasq_conf")
+		}
+	}
+	for _, n := range p.notes {
+		fmt.Fprintf(out, "Note: %s\n", n)
+	}
+}
+
+func commandLine(c change) string {
+	text := strings.Join(c.Do, " ")
+	if c.Stdin != "" {
+		text += " <<< " + fmt.Sprintf("%q", c.Stdin)
+	}
+	return text
+}
+
+// snippets are configurations for other resolvers that forward berth's domain to it.
+func snippets(at netip.AddrPort, domain string) string {
+	ip, port := at.Addr(), at.Port()
+	return fmt.Sprintf(`Other resolvers in front of berth at %[1]s:
+
+dnsmasq, /etc/dnsmasq.d/berth.conf:
+    server=/%[4]s/%[2]s#%[3]d
+
+BIND, named.conf (it validates: the domain is not in the signed root):
+    zone "%[4]s" IN { type forward; forward only; forwarders { %[2]s port %[3]d; }; };
+    options { validate-except { "%[4]s"; }; };
+
+unbound, /etc/unbound/unbound.conf.d/berth.conf:
+    server:
+        do-not-query-localhost: no
+        domain-insecure: "%[4]s"
+    stub-zone:
+        name: "%[4]s"
+        stub-addr: %[2]s@%[3]d
+
+systemd-resolved from version 246, /etc/systemd/resolved.conf.d/berth.conf:
+    [Resolve]
+    DNS=%[1]s
+    Domains=%[5]s ~%[4]s
+  with DNSSEC on, also /etc/dnssec-trust-anchors.d/berth.negative; it replaces the built-in
+  list of private domains, so add those that you use:
+    %[4]s
+
+resolv.conf, when berth answers on port 53:
+    nameserver %[2]s
+    search %[5]s
+    options timeout:2 attempts:2
+
+docker, /etc/docker/daemon.json, with an address that containers reach, and no other server:
+    { "dns": ["172.17.0.1"] }
+`, at, ip, port, domain, searchDomain(domain))
+}

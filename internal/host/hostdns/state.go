@@ -1,0 +1,165 @@
+package hostdns
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"os"
+	"slices"
+	"time"
+
+	"berth/internal/datadir/format"
+)
+
+// stateVersion is the format of the record.
+const stateVersion = 1
+
+// Phases of an installation.
+const (
+	phaseApplying  = "applying"  // not finished: under way, or its process was killed
+	phaseWaiting   = "waiting"   // for `berth host confirm`
+	phaseInstalled = "installed" // done
+)
+
+// record is what uninstall needs to know. It is saved in /var/lib/berth/host-dns.json.
+type record struct {
+	Format    int       `json:"format_version"`
+	Phase     string    `json:"phase"`
+	Mode      string    `json:"mode"`
+	Address   string    `json:"address"`
+	Domain    string    `json:"domain"`
+	TestName  string    `json:"test_name,omitempty"` // outside the catalog, and resolved at the installation; "": none did
+	Installed time.Time `json:"installed"`
+	ConfirmBy time.Time `json:"confirm_by,omitzero"`
+	Changes   []change  `json:"changes"`
+
+	// HandedOver are the addresses that the agent took over from a stopped program.
+	HandedOver []netip.AddrPort `json:"handed_over,omitempty"`
+	// SearchUpdated is when the former search domain was replaced. Containers that ran at that time still have it.
+	SearchUpdated time.Time `json:"search_updated,omitzero"`
+}
+
+// change is a file that install wrote, or a program that it ran.
+type change struct {
+	// Of a file: its state before and after, and the hash of the new content.
+	Path     string         `json:"path,omitempty"`
+	Before   entry          `json:"before,omitzero"`
+	After    entry          `json:"after,omitzero"`
+	SHA256   string         `json:"sha256,omitempty"`
+	Pointers []changedValue `json:"pointers,omitempty"` // the changed values of a JSON file
+
+	// Of a program: its command line and input, and the command that uninstall runs after it has restored all files.
+	Do    []string `json:"do,omitempty"`
+	Stdin string   `json:"stdin,omitempty"`
+	Undo  []string `json:"undo,omitempty"`
+
+	Lenient bool `json:"lenient,omitempty"` // a failure of Do is shown and ignored
+}
+
+// changedValue is a changed value in a JSON file.
+type changedValue struct {
+	Pointer string          `json:"pointer"`
+	Before  json.RawMessage `json:"before,omitempty"` // empty: the file did not have the value
+	After   json.RawMessage `json:"after"`
+}
+
+// changes reports whether the installation has written a file.
+func (r *record) changes(path string) bool {
+	return slices.ContainsFunc(r.Changes, func(c change) bool { return c.Path == path })
+}
+
+// installedDomain is berth's domain, as far as the record tells.
+func (h *Host) installedDomain() string {
+	if r, err := h.loadRecord(); err == nil {
+		return r.Domain
+	}
+	return "consul"
+}
+
+func readRecord(path string) (*record, error) {
+	data, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, errNotInstalled
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read record: %w", err)
+	}
+	if err := format.CheckJSON(path, data, "format_version", stateVersion); err != nil {
+		return nil, err
+	}
+	r := new(record)
+	if err := json.Unmarshal(data, r); err != nil {
+		return nil, fmt.Errorf("read record %s: %w; it holds the original files as base64 under changes[].before.data", path, err)
+	}
+	if r.Format != stateVersion {
+		return nil, fmt.Errorf("record %s has format %d, this berth knows %d: use the berth that wrote it", path, r.Format, stateVersion)
+	}
+	return r, nil
+}
+
+// save writes the record atomically.
+func (h *Host) save(r *record) error {
+	r.Format = stateVersion
+	data, err := json.MarshalIndent(r, "", "  ")
+	if err != nil {
+		return err
+	}
+	mode := fs.FileMode(0o644)
+	for _, c := range r.Changes { // the record has copies, which must not be readable by more users than the files
+		if c.Before.Kind == plain {
+			mode &= c.Before.Mode | 0o600
+		}
+	}
+	e := entry{Kind: plain, Data: append(data, '\n'), Mode: mode}
+	e.UID, e.GID = os.Geteuid(), os.Getegid()
+	if err := h.putWithCopy(e, stateFile); err != nil {
+		return fmt.Errorf("save record: %w", err)
+	}
+	return nil
+}
+
+// forget removes the record and the saved upstreams.
+func (h *Host) forget() error {
+	if err := os.RemoveAll(h.path(copyDir)); err != nil {
+		return err
+	}
+	err := os.Remove(h.path(stateFile))
+	if uerr := os.Remove(h.path(upstreamsFile)); err == nil && !errors.Is(uerr, fs.ErrNotExist) {
+		err = uerr
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// UpstreamsFile is the file from which the agent reads its upstreams: the configured one, except while berth is the host's
+// resolver. Then /etc/resolv.conf names only berth itself, and install has saved the upstreams in another file.
+func UpstreamsFile(configured string) string { return upstreamsBelow("", configured) }
+
+func upstreamsBelow(root, configured string) string {
+	if configured != resolvConf {
+		return configured
+	}
+	h := &Host{Root: root}
+	if _, err := os.Stat(h.path(upstreamsFile)); err == nil {
+		return h.path(upstreamsFile)
+	}
+	return configured
+}
+
+// SearchFile is the file with the search list that belongs to a result of UpstreamsFile.
+func SearchFile(upstreams string) string {
+	if upstreams == upstreamsFile {
+		return resolvConf
+	}
+	return upstreams
+}
+
+// BypassesResolved reports whether an agent with this result of UpstreamsFile does not go through
+// the stub of systemd-resolved, which would route the domains of links.
+func BypassesResolved(upstreams string) bool {
+	return upstreams == upstreamsFile || upstreams == resolvedReal
+}

@@ -1,0 +1,146 @@
+package hostdns
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"berth/internal/host/filewatch"
+)
+
+// watchSettle is how long there must be no further change: programs replace a file in several steps.
+const watchSettle = 500 * time.Millisecond
+
+// Files are restored at most reassertMost times within reassertSpan.
+const (
+	reassertMost = 3
+	reassertSpan = time.Hour
+)
+
+// RecordFile is the record of the installation, for Watch.
+const RecordFile = stateFile
+
+// Hijack says that another program changed a file that install had written.
+type Hijack struct {
+	Path string // the file
+	By   string // which program may have done it, as far as the file tells
+	// Reassert writes the file again as install wrote it. It may be called within onHijack. After three times within an hour
+	// it fails, so that two programs do not overwrite the file for ever.
+	Reassert func() error
+}
+
+// Watch calls onHijack each time another program changes a file that install wrote, until ctx ends. path is the record
+// (RecordFile), which may be made later. onHijack runs on the goroutine of Watch.
+func Watch(ctx context.Context, path string, onHijack func(Hijack)) {
+	w := &watcher{h: &Host{Root: rootOf(path)}, path: path, report: onHijack, seen: map[string]string{}, now: time.Now}
+	if w.h.inContainer() {
+		<-ctx.Done()
+		return
+	}
+	w.run(ctx)
+}
+
+// rootOf is Host.Root for the host whose record is at path.
+func rootOf(path string) string {
+	if root, ok := strings.CutSuffix(path, stateFile); ok {
+		return root
+	}
+	return ""
+}
+
+type watcher struct {
+	h      *Host
+	path   string
+	report func(Hijack)
+	seen   map[string]string // path -> the change that was reported last; "": as installed
+	now    func() time.Time
+
+	mu    sync.Mutex // guards times
+	times []time.Time
+}
+
+func (w *watcher) run(ctx context.Context) {
+	filewatch.Watcher{Paths: w.files, Look: w.check, Settle: watchSettle, Poll: 10 * time.Second}.Run(ctx)
+}
+
+// files are the record and the files that it names.
+func (w *watcher) files() []string {
+	files := []string{w.path}
+	for _, c := range w.record().Changes {
+		if c.Path != "" {
+			files = append(files, w.h.path(c.Path))
+		}
+	}
+	return files
+}
+
+// record is empty while there is no installation, or an unfinished one.
+func (w *watcher) record() *record {
+	r, err := readRecord(w.path)
+	if err != nil || r.Phase == phaseApplying {
+		return new(record)
+	}
+	return r
+}
+
+// check compares the files with the record once.
+func (w *watcher) check() {
+	r := w.record()
+	if len(r.Changes) == 0 {
+		clear(w.seen)
+	}
+	for _, c := range r.Changes {
+		if c.Path == "" {
+			continue
+		}
+		now, err := readEntry(w.h.path(c.Path))
+		if err != nil {
+			continue // until the next check
+		}
+		picture := ""
+		if now.Kind != plain || hash(now.Data) != c.SHA256 {
+			picture = now.Kind + now.Target + hash(now.Data)
+		}
+		if w.seen[c.Path] == picture {
+			continue
+		}
+		w.seen[c.Path] = picture
+		if picture != "" {
+			w.report(Hijack{Path: c.Path, By: w.culprit(c.Path, now), Reassert: func() error { return w.reassert(c) }})
+		}
+	}
+}
+
+// culprit guesses which program wrote the file.
+func (w *watcher) culprit(path string, now entry) string {
+	switch {
+	case now.Kind == absent:
+		return "it is gone"
+	case now.Kind == symlink:
+		return "it is a link to " + now.Target
+	}
+	if c := parseStub(now.Data).comment; c != "" && path == resolvConf {
+		return "its first comment says: " + c
+	}
+	return "unknown"
+}
+
+func (w *watcher) reassert(c change) error {
+	w.mu.Lock()
+	now := w.now()
+	w.times = slices.DeleteFunc(w.times, func(t time.Time) bool { return now.Sub(t) >= reassertSpan })
+	if len(w.times) >= reassertMost {
+		w.mu.Unlock()
+		return errReassertLimit
+	}
+	w.times = append(w.times, now)
+	w.mu.Unlock()
+	if err := os.MkdirAll(filepath.Dir(w.h.path(c.Path)), 0o755); err != nil {
+		return err
+	}
+	return c.After.put(w.h.path(c.Path))
+}

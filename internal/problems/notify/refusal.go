@@ -1,0 +1,102 @@
+package notify
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"berth/internal/backoff"
+	"berth/internal/text/plain"
+	"berth/internal/text/redact"
+)
+
+// maxRetryAfter keeps one wrong header from silencing the notifications for days.
+const maxRetryAfter = time.Hour
+
+// refusal is a response of the webhook with a status other than 2xx.
+type refusal struct {
+	status     int
+	reason     string
+	retryAfter time.Duration // 0 if the response names no time
+}
+
+func newRefusal(c *Config, resp *http.Response) *refusal {
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, 16<<10)) // the status alone is an error too
+	words := strings.Fields(redact.Response(string(body), c.Webhook, c.Headers))
+	reason := plain.Line(fmt.Sprintf("%.200s", strings.Join(words, " ")))
+	return &refusal{resp.StatusCode, reason, retryAfter(resp.Header)}
+}
+
+func (r *refusal) Error() string {
+	text := fmt.Sprintf("the webhook responds with status %d", r.status)
+	if r.retryAfter > 0 {
+		text += fmt.Sprintf(" (notifications wait for %v)", r.retryAfter.Round(time.Millisecond))
+	}
+	if r.reason != "" {
+		text += ": " + r.reason
+	}
+	return text
+}
+
+// concernsReceiver reports whether any other event would be refused too.
+func (r *refusal) concernsReceiver() bool {
+	switch r.status {
+	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		return true
+	}
+	return r.retryAfter > 0
+}
+
+// retryAfter reads seconds or a date (RFC 9110, section 10.2.3). A date counts from the receiver's own clock.
+func retryAfter(header http.Header) time.Duration {
+	value := header.Get("Retry-After")
+	seconds, _ := strconv.ParseFloat(value, 64)
+	if at, err := http.ParseTime(value); err == nil {
+		now, err := http.ParseTime(header.Get("Date"))
+		if err != nil {
+			now = time.Now()
+		}
+		seconds = at.Sub(now).Seconds()
+	}
+	if seconds > 0 {
+		return time.Duration(min(seconds, maxRetryAfter.Seconds()) * float64(time.Second))
+	}
+	return 0
+}
+
+// throttle pauses all deliveries to a receiver that is overloaded. The zero value pauses none.
+type throttle struct {
+	receiver Config
+	until    time.Time
+	retry    backoff.Backoff
+}
+
+// note takes the result of a delivery.
+func (t *throttle) note(c *Config, err error) {
+	r, refused := errors.AsType[*refusal](err)
+	if !refused || !r.concernsReceiver() {
+		*t = throttle{}
+		return
+	}
+	if !t.isFor(c) {
+		*t = throttle{receiver: *c, retry: newRetry()}
+	}
+	wait := r.retryAfter
+	if wait == 0 {
+		wait = t.retry.Next()
+	}
+	t.until = time.Now().Add(wait)
+}
+
+func (t *throttle) pauses(c *Config) bool { return t.isFor(c) && time.Now().Before(t.until) }
+
+func (t *throttle) isFor(c *Config) bool {
+	return c.Webhook == t.receiver.Webhook && maps.Equal(c.Headers, t.receiver.Headers)
+}
+
+func newRetry() backoff.Backoff { return backoff.Backoff{Min: time.Second, Max: time.Minute} }

@@ -1,0 +1,150 @@
+package notify
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"mime"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"time"
+
+	"berth/internal/problems"
+	"berth/internal/text/plain"
+	"berth/internal/text/redact"
+)
+
+const sendTimeout = 10 * time.Second
+
+// Values of Event.Event.
+const (
+	Opened = "opened" // also when an open problem changes its kind or severity
+	Closed = "closed"
+)
+
+// Event is the JSON that a receiver gets.
+type Event struct {
+	Event   string
+	Time    time.Time
+	Problem problems.Problem
+}
+
+// title is one line for people.
+func (e *Event) title() string {
+	state := e.Problem.Severity
+	if e.Event == Closed {
+		state = "resolved"
+	}
+	return plain.Line(fmt.Sprintf("[%s] %s: %s", e.Problem.Datacenter, state, e.Problem.What))
+}
+
+func (e *Event) details() string {
+	p := &e.Problem
+	lines := []string{"Since: " + p.Since.Format(time.RFC3339)}
+	if e.Event == Opened {
+		lines = append(lines, "Why: "+plain.Line(p.Why))
+		if len(p.Down) > 0 {
+			lines = append(lines, "Down: "+plain.Line(problems.Names(p.Down)))
+		}
+		lines = append(lines, "Remedy: "+plain.Line(p.Remedy))
+	}
+	return strings.Join(lines, "\n")
+}
+
+// Send delivers one event to the receiver of c.
+func Send(ctx context.Context, c *Config, e *Event) error {
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	defer cancel()
+	if len(c.Command) > 0 {
+		return run(ctx, c.Command, e)
+	}
+	return post(ctx, c, e)
+}
+
+// slackText keeps a check's output from making links or calling people. Slack needs the entities.
+// Mattermost and Discord act on a bare @name, which a zero-width space prevents.
+var slackText = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "@", "@\u200b", "](", "]\u200b(")
+
+func encode(format string, e *Event) (body []byte, header http.Header, err error) {
+	header = http.Header{"Content-Type": {"application/json"}}
+	switch format {
+	case "slack":
+		text := slackText.Replace(e.title() + "\n" + e.details())
+		body, err = json.Marshal(map[string]any{"text": text, "mrkdwn": false})
+	case "ntfy":
+		header.Set("Content-Type", "text/plain; charset=utf-8")
+		header.Set("Title", mime.BEncoding.Encode("utf-8", e.title()))
+		if e.Event == Opened && e.Problem.Severity == problems.Critical {
+			header.Set("Priority", "high")
+		}
+		body = []byte(e.details())
+	default:
+		body, err = json.Marshal(e)
+	}
+	return body, header, err
+}
+
+// webhookClient follows no redirect: the POST would become a GET, and count as delivered.
+var webhookClient = &http.Client{
+	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+}
+
+func post(ctx context.Context, c *Config, e *Event) error {
+	body, header, err := encode(c.Format, e)
+	if err != nil {
+		return err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.Webhook, bytes.NewReader(body))
+	if err != nil {
+		return errors.New("notify.webhook is no URL")
+	}
+	req.Header, req.Close = header, true
+	for name, value := range c.Headers {
+		req.Header.Set(name, value)
+	}
+	resp, err := webhookClient.Do(req)
+	if withURL := new(url.Error); errors.As(err, &withURL) {
+		err = withURL.Err // the URL is a secret
+	}
+	if err != nil {
+		return fmt.Errorf("webhook: %w", err)
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode/100 != 2 {
+		return newRefusal(c, resp)
+	}
+	return nil
+}
+
+// firstBytes keeps the beginning of a command's output, for the error.
+type firstBytes []byte
+
+func (b *firstBytes) Write(p []byte) (int, error) {
+	const kept = 512
+	*b = append(*b, p[:min(len(p), kept-len(*b))]...)
+	return len(p), nil
+}
+
+func run(ctx context.Context, argv []string, e *Event) error {
+	body, err := json.Marshal(e)
+	if err != nil {
+		return err
+	}
+	var output firstBytes
+	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(append(body, '\n')), &output, &output
+	cmd.Env = append(os.Environ(), "NOTIFICATION_TITLE="+e.title(), "NOTIFICATION_TEXT="+e.details())
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd.WaitDelay = time.Second // a child in the background may keep the pipes open
+	if err := cmd.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
+		return fmt.Errorf("notify.command: %s", redact.Output(fmt.Sprintf("%v: %s", err, bytes.TrimSpace(output)), argv))
+	}
+	return nil
+}
