@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"berth/internal/backoff"
-	"berth/internal/lineage"
 	"berth/internal/signal"
 	"berth/store/consensus"
+	"berth/store/internal/lineage"
 	"berth/store/member"
 )
 

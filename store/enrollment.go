@@ -14,9 +14,9 @@ import (
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/join/clusterid"
 	"berth/internal/join/enroll"
 	"berth/internal/join/jointoken"
-	"berth/internal/lineage"
 	"berth/store/member"
 	"berth/store/transport"
 )
@@ -144,11 +144,11 @@ func (e *Enrollment) Status() enroll.Status {
 		}
 		// Among servers of 0.1.0, which announce no ID, a client does not settle on one.
 		if !s.cfg.Server && out.Cluster == "" {
-			out.Cluster = lineage.Origin(srv.Cluster)
+			out.Cluster = clusterid.Origin(srv.Cluster)
 		}
 		if m.Name != s.cfg.NodeName {
 			out.Members = append(out.Members, m.Name)
-			out.Clusters = append(out.Clusters, lineage.Origin(srv.Cluster))
+			out.Clusters = append(out.Clusters, clusterid.Origin(srv.Cluster))
 		}
 	}
 	if srv, ok := s.role.(*server); ok {

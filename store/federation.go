@@ -11,7 +11,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
-	"berth/internal/lineage"
+	"berth/internal/join/clusterid"
 	"berth/internal/text/plain"
 	"berth/store/command"
 	"berth/store/member"
@@ -45,7 +45,7 @@ func (d datacenter) alive() datacenter {
 // clusters lists the IDs that the servers announce, as a recovery keeps them.
 func (d datacenter) clusters() (ids []string) {
 	for _, srv := range d {
-		if id := lineage.Origin(srv.Cluster); id != "" && !slices.Contains(ids, id) {
+		if id := clusterid.Origin(srv.Cluster); id != "" && !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}
 	}
@@ -65,7 +65,7 @@ func (d datacenter) settled() string {
 func (d datacenter) usable(pinned string) datacenter {
 	return slices.DeleteFunc(d.alive(), func(srv member.Server) bool {
 		// Servers of 0.1.0 announce no ID, and later ones only while they are empty.
-		other := pinned != "" && lineage.Origin(srv.Cluster) != pinned && understands(srv.Features, featureClusterID)
+		other := pinned != "" && clusterid.Origin(srv.Cluster) != pinned && understands(srv.Features, featureClusterID)
 		return other || superseded(srv.Cluster, d)
 	})
 }
@@ -137,7 +137,7 @@ func (s *server) pinPrimary(ctx context.Context) error {
 		case err != nil || theirs.Empty:
 			return errRetry
 		case theirs.Cluster != "" && theirs.Durable:
-			_, err = s.propose(ctx, &command.Pin{Datacenter: name, Cluster: lineage.Origin(theirs.Cluster)})
+			_, err = s.propose(ctx, &command.Pin{Datacenter: name, Cluster: clusterid.Origin(theirs.Cluster)})
 		}
 		return err
 	})
@@ -220,7 +220,7 @@ func (p remote) confirmPinned(ctx context.Context) error {
 	if p.pinned == "" || !older {
 		return nil
 	}
-	if theirs, err := p.lineageAt(ctx, p.addr); err != nil || lineage.Origin(theirs.Cluster) != p.pinned {
+	if theirs, err := p.lineageAt(ctx, p.addr); err != nil || clusterid.Origin(theirs.Cluster) != p.pinned {
 		return errRetry
 	}
 	return nil

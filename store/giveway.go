@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"berth/internal/datadir/disk"
-	"berth/internal/lineage"
+	"berth/store/internal/lineage"
 )
 
 // ErrRejoin ends Run on a server that has moved its raft files aside: a lone one without user data

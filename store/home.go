@@ -12,7 +12,7 @@ import (
 
 	"berth"
 	"berth/internal/datadir/sealed"
-	"berth/internal/lineage"
+	"berth/internal/join/clusterid"
 	"berth/store/member"
 )
 
@@ -42,7 +42,7 @@ func (h *home) id() string {
 }
 
 // origin is the ID that users, join tokens and backups know. A recovery by peers.json keeps it.
-func (h *home) origin() string { return lineage.Origin(h.id()) }
+func (h *home) origin() string { return clusterid.Origin(h.id()) }
 
 func (h *home) includes(srv member.Server) bool {
 	id := h.id()
@@ -83,7 +83,7 @@ func (h *homeChooser) awaitExpected(servers []member.Server, now time.Time) {
 // followRecovery moves to the cluster that an operator has made of the own one with peers.json.
 func (h *homeChooser) followRecovery(servers []member.Server) {
 	for _, srv := range servers {
-		if srv.Status == berth.MemberAlive && lineage.Supersedes(srv.Cluster, h.own) {
+		if srv.Status == berth.MemberAlive && clusterid.Supersedes(srv.Cluster, h.own) {
 			h.own = srv.Cluster
 		}
 	}
@@ -92,7 +92,7 @@ func (h *homeChooser) followRecovery(servers []member.Server) {
 // superseded reports whether a server in gossip belongs to a recovery of a cluster.
 func superseded(id string, servers []member.Server) bool {
 	return slices.ContainsFunc(servers, func(srv member.Server) bool {
-		return srv.Status != berth.MemberLeft && lineage.Supersedes(srv.Cluster, id)
+		return srv.Status != berth.MemberLeft && clusterid.Supersedes(srv.Cluster, id)
 	})
 }
 

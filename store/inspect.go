@@ -13,8 +13,8 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/join/clusterid"
 	"berth/internal/join/enroll"
-	"berth/internal/lineage"
 	"berth/store/gossip"
 )
 
@@ -27,7 +27,7 @@ func Inspect(ctx context.Context, cfg Config) (enroll.Status, error) {
 	log := slog.New(slog.DiscardHandler)
 	original := dataDir{path: cfg.DataDir}
 	if _, err := os.Stat(original.join("raft")); errors.Is(err, fs.ErrNotExist) {
-		return enroll.Status{Cluster: lineage.Origin((&cluster{dir: original, log: log}).storedHome())}, nil
+		return enroll.Status{Cluster: clusterid.Origin((&cluster{dir: original, log: log}).storedHome())}, nil
 	}
 	dir, err := os.MkdirTemp(cfg.DataDir, "scratch-")
 	if err != nil {
@@ -86,7 +86,7 @@ func (s *server) describeSettled(ctx context.Context) (enroll.Status, error) {
 	for {
 		out := enroll.Status{Server: true}
 		if s.describe(&out); !out.Starting {
-			out.Cluster = lineage.Origin(s.raft.ClusterID())
+			out.Cluster = clusterid.Origin(s.raft.ClusterID())
 			if out.Voter && out.Peers == 0 {
 				out.Members = s.agentsInCatalog()
 			}

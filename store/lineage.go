@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/lineage"
+	"berth/store/internal/lineage"
 	"berth/store/member"
 	"berth/store/state"
 )

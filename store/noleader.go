@@ -7,9 +7,10 @@ import (
 	"strings"
 
 	"berth"
-	"berth/internal/lineage"
+	"berth/internal/join/clusterid"
 	"berth/internal/text/plain"
 	"berth/store/consensus"
+	"berth/store/internal/lineage"
 	"berth/store/member"
 )
 
@@ -21,7 +22,7 @@ func (s *server) whyStuck() string {
 	others := s.otherServers()
 	var recovered, withData []string
 	for _, srv := range others {
-		if lineage.Supersedes(srv.Cluster, s.raft.ClusterID()) {
+		if clusterid.Supersedes(srv.Cluster, s.raft.ClusterID()) {
 			recovered = append(recovered, srv.Name)
 		}
 		if srv.Cluster != "" {

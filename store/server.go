@@ -11,10 +11,10 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
-	"berth/internal/lineage"
 	"berth/internal/signal"
 	"berth/store/consensus"
 	"berth/store/fsm"
+	"berth/store/internal/lineage"
 	"berth/store/leader"
 	"berth/store/reach"
 	"berth/store/replica"

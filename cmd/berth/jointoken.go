@@ -10,8 +10,8 @@ import (
 
 	"berth"
 	"berth/internal/client"
+	"berth/internal/join/clusterid"
 	"berth/internal/join/jointoken"
-	"berth/internal/lineage"
 	"berth/store/member"
 )
 
@@ -61,7 +61,7 @@ func (e *env) joinTarget() (joinTarget, error) {
 	target := joinTarget{cluster: self.Stats["consul"]["cluster_id"]}
 	for _, server := range member.Servers(members) {
 		addr, err := netip.ParseAddrPort(server.Addr)
-		if err == nil && server.Status == berth.MemberAlive && lineage.Origin(server.Cluster) == target.cluster {
+		if err == nil && server.Status == berth.MemberAlive && clusterid.Origin(server.Cluster) == target.cluster {
 			target.servers = append(target.servers, addr)
 		}
 	}

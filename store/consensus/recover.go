@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"berth/internal/lineage"
+	"berth/internal/join/clusterid"
 	"berth/internal/text/textfile"
 )
 
@@ -66,7 +66,7 @@ func (l *Log) fork(rc *raft.Config, conf raft.Configuration) error {
 		for _, s := range conf.Servers {
 			ids = append(ids, string(s.ID))
 		}
-		if err := l.storeClusterID(lineage.Recovered(before, ids, again)); err != nil {
+		if err := l.storeClusterID(clusterid.Recovered(before, ids, again)); err != nil {
 			return err
 		}
 	}

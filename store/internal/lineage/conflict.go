@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"berth/internal/join/clusterid"
 )
 
 // Problem describes why the servers are not one cluster, with the remedy. It is "" if they are,
@@ -31,7 +33,7 @@ func (p Plan) Problem(v View) string {
 }
 
 func (s Server) forkedFrom(other Server) bool {
-	return Supersedes(s.Cluster, other.Cluster) || Supersedes(other.Cluster, s.Cluster)
+	return clusterid.Supersedes(s.Cluster, other.Cluster) || clusterid.Supersedes(other.Cluster, s.Cluster)
 }
 
 // fork describes servers that were left out of a recovery, and have returned.
@@ -40,7 +42,7 @@ func fork(self Server, others []Server) string {
 	var recovered, leftOut []string
 	for _, s := range all {
 		switch {
-		case slices.ContainsFunc(all, func(o Server) bool { return Supersedes(o.Cluster, s.Cluster) }):
+		case slices.ContainsFunc(all, func(o Server) bool { return clusterid.Supersedes(o.Cluster, s.Cluster) }):
 			leftOut = append(leftOut, s.Name)
 		case slices.ContainsFunc(all, s.forkedFrom):
 			recovered = append(recovered, s.Name)

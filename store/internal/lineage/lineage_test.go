@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"berth/internal/join/clusterid"
 	"berth/internal/testkit/testutil"
 )
 
@@ -55,7 +56,7 @@ func TestDecide(t *testing.T) {
 	unasked, inviting, bound := lone("z"), lone("b", "keys"), empty("c")
 	unasked.Unasked, inviting.Invites, bound.Joins = true, true, "id-a"
 	wiped, recovered, ahead := lone("z"), lone("b"), of("c", "c", "d")
-	wiped.Unasked, wiped.Cluster, recovered.Cluster = true, "new", Recovered("id-a", []string{"b"}, false)
+	wiped.Unasked, wiped.Cluster, recovered.Cluster = true, "new", clusterid.Recovered("id-a", []string{"b"}, false)
 	ahead.Cluster, ahead.Leader, ahead.Applied = "id-a", "", 99
 	for name, tc := range map[string]struct {
 		servers       []Server // the first one decides

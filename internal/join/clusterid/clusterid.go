@@ -1,4 +1,5 @@
-package lineage
+// Package clusterid reads and makes the IDs that tell one raft history from another.
+package clusterid
 
 import (
 	"crypto/sha256"

@@ -5,6 +5,8 @@ package lineage
 import (
 	"cmp"
 	"slices"
+
+	"berth/internal/join/clusterid"
 )
 
 // Server describes a server's raft history. Servers exchange it as JSON.
@@ -122,7 +124,7 @@ func Decide(v View) Plan {
 	}
 	// Gossip pools also meet by accident, through a client that was moved.
 	wanted := !v.Self.Unasked || slices.ContainsFunc(plan.Foreign, func(s Server) bool { return s.Invites || s.misses(v.Self) })
-	recovered := slices.ContainsFunc(plan.Foreign, func(s Server) bool { return Supersedes(v.Self.Cluster, s.Cluster) })
+	recovered := slices.ContainsFunc(plan.Foreign, func(s Server) bool { return clusterid.Supersedes(v.Self.Cluster, s.Cluster) })
 	if wanted && !recovered && v.Self.Disposable() && len(plan.Admit) == 0 && v.Silent == 0 {
 		plan.Join = successor(v, plan.Foreign, complete)
 	}
