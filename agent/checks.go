@@ -7,6 +7,7 @@ import (
 
 	"berth"
 	"berth/agent/check"
+	"berth/internal/problems"
 )
 
 // localCheck is a check that counts on this host: its definition, its row for the catalog, and what runs it. The mutex of
@@ -149,6 +150,9 @@ func (h *host) noteLate() { h.overload.Note(h.log, errChecksWait) }
 
 // Overload says why checks have run late in the last minute, or is nil.
 func (a *Agent) Overload() error { return a.host.overload.Recent() }
+
+// Findings implements problems.Source.
+func (a *Agent) Findings() []problems.Finding { return problems.KindOverload.If(a.Overload()) }
 
 // report receives the result of a run. The caller does not hold the mutex.
 func (c *localCheck) report(r check.Result) {

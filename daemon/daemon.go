@@ -469,7 +469,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	c.Store, c.Agent, c.Tokens, c.Logs = d.store, d.agent, d.tokens, d.out
 	if d.docker != nil {
 		c.Explainer, c.Projects = d.explainer(), d.docker.ProjectsWith
-		c.Networks, c.Bridges, c.Problems = d.docker.Networks, d.docker.Bridges, d.dockerProblems
+		c.Networks, c.Bridges = d.docker.Networks, d.docker.Bridges
 	}
 	c.AcceptDatacenter, c.DNSZone = d.store.AcceptDatacenter, d.dnsZone
 	c.Resolve = func(ctx context.Context, name, recordType string) (berth.Resolution, error) {
@@ -484,6 +484,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	}
 	c.Reload = func(context.Context) (any, error) { return d.reload() }
 	c.Leave = d.leaveAndWait
-	c.Warnings, c.Monitor = d.warnings, d.monitor
+	c.Monitor = d.monitor
+	c.Findings = func() []problems.Finding { return append(d.reporter.Findings(), d.store.ClusterFindings()...) }
 	return c
 }

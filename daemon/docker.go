@@ -2,12 +2,9 @@ package daemon
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 
 	"berth/daemon/internal/hostclaims"
 	"berth/daemon/internal/traefikindex"
-	"berth/internal/dockerapi"
 	"berth/internal/dropin/image"
 	"berth/registrator"
 )
@@ -45,16 +42,4 @@ func (d *daemon) exitCause(owner string) string {
 		return ""
 	}
 	return d.docker.ExitCause(owner)
-}
-
-// dockerProblems reports a socket that the agent may not open, or whose mount is stale. Unlike an engine
-// that is down, that does not pass, and containers run meanwhile without being registered.
-func (d *daemon) dockerProblems() []string {
-	switch err := d.docker.Trouble(); {
-	case errors.Is(err, fs.ErrPermission):
-		return []string{err.Error() + "; an agent that registers no containers needs -docker off"}
-	case errors.Is(err, dockerapi.ErrStaleSocket):
-		return []string{err.Error()}
-	}
-	return nil
 }

@@ -1,10 +1,8 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -15,7 +13,6 @@ import (
 	"berth/internal/datadir/disk"
 	"berth/internal/host/hostdns"
 	"berth/internal/problems"
-	"berth/internal/text/redact"
 )
 
 // hostReporter collects what only this agent knows.
@@ -37,51 +34,63 @@ var errReloadFailed = errors.New("it has errors, so the next start may fail too"
 var errDockerRestart = errors.New("Docker has not restarted since `berth host install`, " +
 	"and reads its resolvers only when it starts")
 
-func (h *hostReporter) report() *problems.Report {
-	node, r := h.cfg.Node.Name, new(problems.Report)
-	add := func(kind string, cause error) {
-		if cause != nil {
-			r.AddHost(node, kind, redact.Error(cause))
-		}
-	}
+// Findings lists what is wrong with this agent. Both `berth health` and the leader's list are made from it.
+func (h *hostReporter) Findings() []problems.Finding {
+	sources := []problems.Source{h.store, h.agent, h.api, h.dns, h.notifier}
 	if h.docker != nil {
-		add(problems.KindDockerUnreachable, h.docker.Trouble())
-		add(problems.KindNetworksUnknown, h.docker.BridgesError())
+		sources = append(sources, h.docker)
+	}
+	list := slices.Concat(h.port53Findings(), h.resolverFindings(), h.diskFindings())
+	for _, s := range sources {
+		list = append(list, s.Findings()...)
+	}
+	if h.reloadFailed.Load() {
+		list = append(list, problems.KindReloadFailed.If(errReloadFailed)...)
+	}
+	return list
+}
+
+// resolverFindings compares the host's resolver settings with what this agent does.
+func (h *hostReporter) resolverFindings() (list []problems.Finding) {
+	if c := h.cfg.DNS.Forward; len(c.Upstreams) == 0 {
+		list = problems.KindUpstreamsMissing.If(hostdns.MissingUpstreams(c.ResolvConf))
+	}
+	if !h.servesHost() {
+		return list
+	}
+	host := new(hostdns.Host)
+	list = append(list, problems.KindHostDNS.If(host.Trouble(h.dns.Addrs()))...)
+	list = append(list, problems.KindDNSOverTLS.If(host.TLSConflict())...)
+	if h.docker != nil && h.docker.Engine() != "" {
+		list = append(list, problems.KindSearchDomain.If(host.OutdatedSearch())...)
+	}
+	if host.DockerAwaitsRestart() {
+		list = append(list, problems.KindDockerRestart.If(errDockerRestart)...)
+	}
+	return list
+}
+
+func (h *hostReporter) diskFindings() (list []problems.Finding) {
+	if free, total, err := disk.Space(h.cfg.Node.DataDir); err == nil { // -dev has no directory
+		list = problems.Disk(h.cfg.Node.DataDir, free, total)
+	}
+	if err := h.backups.Failure(); list == nil || !errors.Is(err, syscall.ENOSPC) { // else one cause
+		list = append(list, problems.KindBackupFailed.If(err)...)
+	}
+	return list
+}
+
+func (h *hostReporter) report() *problems.Report {
+	node, r := h.cfg.Node.Name, &problems.Report{NoUDP: h.store.FailedUDPProbes()}
+	r.Add(node, h.Findings())
+	if h.docker != nil {
 		r.Crashes, r.Bridges = h.docker.Crashes(), h.docker.Bridges()
 		r.AddContainers(node, h.explainer().Explain(""), h.agent.Overdue)
 		h.shadows.Mark(r.Implicit)
-	}
-	if h.servesHost() {
-		host := new(hostdns.Host)
-		add(problems.KindHostDNS, host.Trouble(h.dns.Addrs()))
-		add(problems.KindDNSOverTLS, host.TLSConflict())
-		if h.docker != nil && h.docker.Engine() != "" {
-			add(problems.KindSearchDomain, host.OutdatedSearch())
-		}
-		if host.DockerAwaitsRestart() {
-			add(problems.KindDockerRestart, errDockerRestart)
-		}
-		if h.docker != nil && !problems.HasKind(r.Problems, problems.KindSearchDomain) { // which covers all projects
-			h.addProjects(r, host)
+		if h.servesHost() && !problems.HasKind(r.Problems, problems.KindSearchDomain) { // which covers all projects
+			h.addProjects(r, new(hostdns.Host))
 		}
 	}
-	if free, total, err := disk.Space(h.cfg.Node.DataDir); err == nil { // -dev has no directory
-		r.AddDisk(node, h.cfg.Node.DataDir, free, total)
-	}
-	err := h.backups.Failure()
-	if !errors.Is(err, syscall.ENOSPC) || !problems.HasKind(r.Problems, problems.KindDiskFull) {
-		add(problems.KindBackupFailed, err)
-	}
-	add(problems.KindOverload, cmp.Or(h.agent.Overload(), h.api.Overload()))
-	add(problems.KindStaleReplica, h.store.Staleness())
-	add(problems.KindHistorySetAside, h.store.HistorySetAside())
-	add(problems.KindNotificationFailed, h.notifier.Failure())
-	if err := h.dns.HostsError(); err != nil {
-		add(problems.KindReloadFailed, fmt.Errorf("no change of a hosts file takes effect, and the next start would fail: %w", err))
-	} else if h.reloadFailed.Load() {
-		add(problems.KindReloadFailed, errReloadFailed)
-	}
-	r.NoUDP = h.store.FailedUDPProbes()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.firstSeen = problems.Date(r.Problems, h.firstSeen, time.Now())
@@ -104,15 +113,6 @@ func (h *hostReporter) addProjects(r *problems.Report, host *hostdns.Host) {
 	for _, p := range projects {
 		r.AddProject(h.cfg.Node.Name, p, guard)
 	}
-}
-
-// warnings are what `berth health` shows on an agent that works all the same.
-func (d *daemon) warnings() []string {
-	all := d.dnsWarnings()
-	if err := d.store.HistorySetAside(); err != nil {
-		all = append(all, "committed writes were set aside, see `berth doctor`: "+err.Error())
-	}
-	return all
 }
 
 // servesHost tells the agent that `berth host install` has meant from a second one on other ports.

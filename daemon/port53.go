@@ -9,16 +9,25 @@ import (
 	"berth/dnsproxy"
 	"berth/internal/host/hostdns"
 	"berth/internal/host/sockets"
+	"berth/internal/problems"
 )
 
-const port53Denied = "berth may not bind port 53, and answers DNS only on port 8600: " +
-	sockets.LowPortRemedy + ". If port 8600 is enough, set ports.dns: 8600"
+var (
+	port53Denied = problems.Finding{
+		Kind: problems.KindPort53, Remedy: "Grant that, or set ports.dns: 8600 if that port is enough.",
+		Why: "berth may not bind port 53, and answers DNS only on port 8600: " + sockets.LowPortRemedy,
+	}
+	port53Failed = problems.Finding{
+		Kind: problems.KindPort53, Remedy: "Its log has the cause and the remedy.",
+		Why: "berth could not bind port 53 of 127.0.0.1",
+	}
+)
 
 // openPort53 prepares the default listeners on port 53. A configured port needs no guard.
 // dir is where berth may write, if anywhere.
 func (d *daemon) openPort53(dir string) {
 	if d.cfg.Addrs.DNSDenied {
-		d.part("dns").Warn(port53Denied)
+		d.part("dns").Warn(port53Denied.String())
 	}
 	if len(d.cfg.Addrs.DNSOptional) == 0 {
 		return
@@ -44,28 +53,17 @@ func (d *daemon) listenDNS(c dnsproxy.Config) (*dnsproxy.Server, error) {
 	return dnsproxy.New(c)
 }
 
-// port53Warnings says why the agent lacks its default listeners on port 53.
-func (d *daemon) port53Warnings() []string {
+// port53Findings says why the agent lacks its default listeners on port 53.
+func (d *daemon) port53Findings() []problems.Finding {
 	if d.cfg.Addrs.DNSDenied {
-		return []string{port53Denied}
+		return []problems.Finding{port53Denied}
 	}
 	if d.port53 == nil {
 		return nil
 	}
-	warnings := d.port53.Warnings()
-	if len(warnings) == 0 && !slices.Contains(d.dns.Addrs(), "127.0.0.1:53") {
-		return []string{"berth could not bind port 53 of 127.0.0.1: its log has the cause and the remedy"}
+	left := d.port53.Findings()
+	if len(left) == 0 && !slices.Contains(d.dns.Addrs(), "127.0.0.1:53") {
+		return []problems.Finding{port53Failed}
 	}
-	return warnings
-}
-
-func (d *daemon) dnsWarnings() []string {
-	warnings := d.port53Warnings()
-	if c := d.cfg.DNS.Forward; len(c.Upstreams) == 0 {
-		warnings = append(warnings, hostdns.UpstreamsWarnings(c.ResolvConf)...)
-	}
-	if err := d.docker.BridgesError(); err != nil {
-		warnings = append(warnings, err.Error())
-	}
-	return warnings
+	return left
 }

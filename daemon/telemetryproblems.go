@@ -54,7 +54,7 @@ func (c *problemCollector) Collect(ch chan<- prometheus.Metric) {
 	counts := map[string]float64{problems.Critical: 0, problems.Warning: 0}
 	for _, p := range result.Problems {
 		if !leaderless || p.Kind == problems.KindNoLeader {
-			add(descProblem, 1, p.ID, p.Kind, p.Severity, p.Node, p.Service, p.What, p.Remedy)
+			add(descProblem, 1, p.ID, string(p.Kind), p.Severity, p.Node, p.Service, p.What, p.Remedy)
 			counts[p.Severity]++
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"berth/internal/dropin/dnsmasq"
 	"berth/internal/host/filewatch"
 	"berth/internal/host/hostdns"
+	"berth/internal/problems"
 	"berth/internal/text/textfile"
 )
 
@@ -43,6 +44,15 @@ func (s *Server) apply(cfg Config, static *staticData) {
 	s.hostsErr.Store(nil)
 	s.configure(&cfg, static)
 	s.Purge("")
+}
+
+// Findings implements problems.Source.
+func (s *Server) Findings() []problems.Finding {
+	err := s.HostsError()
+	if err != nil {
+		err = fmt.Errorf("no change of a hosts file takes effect, and the next start would fail: %w", err)
+	}
+	return problems.KindReloadFailed.If(err)
 }
 
 // HostsError says why the changed hosts files are not in force, or is nil. New would fail for the same reason.

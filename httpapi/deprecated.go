@@ -4,6 +4,8 @@ import (
 	"context"
 	"strings"
 
+	"berth/internal/problems"
+
 	"berth"
 )
 
@@ -208,4 +210,15 @@ func (c *call) authorizeTxnOp(op *berth.TxnOp, writes bool) error {
 		return c.authorize("node", verb, op.Check.Check.Node)
 	}
 	return c.authorize("session", verb, op.Session.Session.Node)
+}
+
+// inferDependencies is for programs written against 0.2.0, whose Config had no fields for these methods of Store and
+// Agent. The daemon sets the fields, so that the compiler checks them. A new dependency gets only a field.
+func (c *Config) inferDependencies() {
+	if c.Findings == nil {
+		c.Findings = func() []problems.Finding { return nil }
+		if store, ok := c.Store.(interface{ Problems() []string }); ok {
+			c.Findings = func() []problems.Finding { return problems.Unhealthy(store.Problems()) }
+		}
+	}
 }

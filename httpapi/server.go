@@ -23,6 +23,7 @@ import (
 	"berth/internal/host/sockets"
 	"berth/internal/limits/overload"
 	"berth/internal/logs"
+	"berth/internal/problems"
 )
 
 // Config is all that a Server needs. Addrs, Self, Store, Agent and Logger are required; the zero
@@ -46,6 +47,8 @@ type Config struct {
 	Tokens    Tokens                                                                       // nil: this agent has none of its own
 	Networks  func(netip.Addr) string                                                      // Docker networks of the container with an address; nil: no Docker on this agent
 
+	// Findings lists what is wrong with this agent, for /v1/status/health; nil: what Store's method Problems says, if any.
+	Findings func() []problems.Finding
 	// Projects returns this host's Compose projects that have a name of their own; nil: no Docker on this agent.
 	Projects func(name string) []string
 	// DNSZone returns the catalog's domain in DNS, and whether DNS omits instances in warning. nil: consul, and no.
@@ -184,6 +187,7 @@ func New(cfg Config) (*Server, error) {
 	if err := config.Complete(&cfg); err != nil {
 		return nil, fmt.Errorf("http: %w", err)
 	}
+	cfg.inferDependencies()
 	if cfg.TLS != nil && len(cfg.TLS.NextProtos) == 0 {
 		cfg.TLS = cfg.TLS.Clone()
 		cfg.TLS.NextProtos = []string{"h2", "http/1.1"}
@@ -220,6 +224,9 @@ func (s *Server) Handler() http.Handler {
 
 // Overload says why clients were refused at a limit of connections in the last minute, or is nil.
 func (s *Server) Overload() error { return s.overload.Recent() }
+
+// Findings implements problems.Source.
+func (s *Server) Findings() []problems.Finding { return problems.KindOverload.If(s.Overload()) }
 
 // stopping tells whether Run has begun to shut down.
 func (s *Server) stopping() bool { return s.base.Err() != nil }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -14,6 +15,8 @@ import (
 
 	"berth"
 	"berth/internal/datadir"
+	"berth/internal/dockerapi"
+	"berth/internal/problems"
 	"berth/registrator/labels"
 )
 
@@ -154,6 +157,22 @@ func (r *Registrator) Trouble() error {
 		return fmt.Errorf("Docker does not answer: %w", err)
 	}
 	return fmt.Errorf("Docker does not answer: %w; %s", err, remedy(err))
+}
+
+// Findings implements problems.Source.
+func (r *Registrator) Findings() []problems.Finding {
+	kind, err := problems.KindDockerUnreachable, r.Trouble()
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		kind, err = problems.KindDockerDenied, fmt.Errorf("%w; an agent that registers no containers needs -docker off", err)
+	case errors.Is(err, dockerapi.ErrStaleSocket):
+		kind = problems.KindDockerDenied
+	}
+	list := kind.If(err)
+	if r.bridgesRefused.Load() {
+		list = append(list, problems.KindNetworksUnknown.If(errBridgesRefused)...)
+	}
+	return list
 }
 
 // Engine returns the ID of the engine; "" when no engine has answered yet.

@@ -38,14 +38,6 @@ func (r *Registrator) Bridges() *berth.Bridges {
 var errBridgesRefused = errors.New("docker does not list its networks, so DNS may give another host's container " +
 	"address that leads to a container of this host: allow NETWORKS in the socket proxy")
 
-// BridgesError says why Bridges is unknown or outdated although the engine responds. It is nil for a nil Registrator.
-func (r *Registrator) BridgesError() error {
-	if r == nil || !r.bridgesRefused.Load() {
-		return nil
-	}
-	return errBridgesRefused
-}
-
 // notice takes note of an event. It never waits.
 func (t *topology) notice(ev event) {
 	switch {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"berth/internal/backoff"
+	"berth/internal/problems"
 	"berth/internal/signal"
 	"berth/store/consensus"
 	"berth/store/internal/lineage"
@@ -35,7 +36,7 @@ type admission struct {
 
 type verdict struct {
 	lineage.Plan
-	problem string
+	problem problems.Finding
 	since   map[string]time.Time // by ID: since when a server has looked admissible
 	chosen  time.Time            // since when Join has named this cluster
 }
@@ -151,8 +152,8 @@ func (a *admission) look(ctx context.Context) (settled bool) {
 func (a *admission) publish(v *verdict) {
 	before := a.last()
 	a.verdict.Store(v)
-	if v.problem != "" && v.problem != before.problem {
-		a.log.Warn(v.problem)
+	if v.problem.Kind != "" && v.problem != before.problem {
+		a.log.Warn(v.problem.String())
 	}
 	if slices.ContainsFunc(v.Admit, func(s lineage.Server) bool { return !listed(before.Admit, s.ID) }) {
 		a.duties.LookAgain()

@@ -12,6 +12,7 @@ import (
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/join/clusterid"
+	"berth/internal/problems"
 	"berth/internal/text/plain"
 	"berth/store/command"
 	"berth/store/member"
@@ -71,26 +72,26 @@ func (d datacenter) usable(pinned string) datacenter {
 }
 
 // replaced says so if only another cluster than the pinned one runs under the name; else it is "".
-func (d datacenter) replaced(pinned, own string) string {
+func (d datacenter) replaced(pinned, own string) problems.Finding {
 	ids := d.alive().clusters()
 	if pinned == "" || len(ids) == 0 || slices.Contains(ids, pinned) {
-		return ""
+		return problems.Finding{}
 	}
-	return fmt.Sprintf("%s does not use datacenter %s: that is now cluster %.8s, not %.8s. If all its servers were lost, "+
-		"restore its backup there, then run in %[1]s: berth operator federation accept %[5]s",
-		own, d[0].Datacenter, ids[0], pinned, plain.Operand(d[0].Datacenter))
+	why := fmt.Sprintf("that is now cluster %.8s, not %.8s. If all its servers were lost, restore its backup there, "+
+		"then run in %s: berth operator federation accept %s", ids[0], pinned, own, plain.Operand(d[0].Datacenter))
+	return problems.OfCluster(own+" does not use datacenter "+d[0].Datacenter, why)
 }
 
 // replacedDatacenters lists a problem for each datacenter that waits for an operator.
-func (s *server) replacedDatacenters() (problems []string) {
+func (s *server) replacedDatacenters() (list []problems.Finding) {
 	all := s.federation()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		text := all[name].replaced(s.state().Read().Pinned(name), s.cfg.Datacenter)
-		if text != "" && name != s.cfg.Datacenter {
-			problems = append(problems, text)
+		found := all[name].replaced(s.state().Read().Pinned(name), s.cfg.Datacenter)
+		if found.Kind != "" && name != s.cfg.Datacenter {
+			list = append(list, found)
 		}
 	}
-	return problems
+	return list
 }
 
 // pinDatacenters is the leader loop that pins each datacenter which has no pin yet.

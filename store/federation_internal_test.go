@@ -34,7 +34,7 @@ func TestDatacenter_PinsAndUsesOneCluster(t *testing.T) {
 			}
 			testutil.Equal(t, strings.Join(usable, " "), c.usable)
 			testutil.Equal(t, c.servers.settled(), c.settled)
-			testutil.Equal(t, c.servers.replaced("A", "dc2") != "", c.replaced)
+			testutil.Equal(t, c.servers.replaced("A", "dc2").Kind != "", c.replaced)
 		})
 	}
 }

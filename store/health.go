@@ -1,12 +1,10 @@
 package store
 
 import (
-	"errors"
 	"fmt"
-	"slices"
 	"strings"
-	"time"
 
+	"berth/internal/problems"
 	"berth/store/replica"
 )
 
@@ -17,53 +15,51 @@ const unhealthyLag = replica.StaleAfter + surveyTimeout
 // Problems lists why this agent does not work as it should, each with its remedy. It is empty on a
 // healthy agent. It waits up to a second for what the leader knows.
 func (s *Store) Problems() []string {
-	problems := s.clusterProblems()
-	if srv, ok := s.role.(*server); ok && srv.raft.ReadOnly() {
-		problems = slices.Insert(problems, 0, "the data directory "+s.dir.path+" is on a read-only file system, so this server "+
-			"only answers from its files: repair the disk, and mount it for writing")
+	unhealthy, _ := problems.Health(append(s.Findings(), s.ClusterFindings()...))
+	return unhealthy
+}
+
+// Findings lists what is wrong with this agent's own copy of the data.
+func (s *Store) Findings() (list []problems.Finding) {
+	check := "that it reaches the servers' port (ports.server), and run `berth health` on each server."
+	if srv, ok := s.role.(*server); ok {
+		list = srv.raftFindings()
+		check = "the free space in its data directory, its connection to the other servers, and its log."
 	}
-	if lag := s.lastContact(); s.leader() != "" && lag > unhealthyLag {
-		problems = append(problems, s.whyStale(lag))
+	if err := s.Staleness(); err != nil {
+		list = append(list, problems.Finding{Kind: problems.KindStaleReplica, Why: err.Error(), Remedy: "Check " + check})
 	}
-	return problems
+	return list
+}
+
+func (s *server) raftFindings() (list []problems.Finding) {
+	if s.raft.ReadOnly() {
+		list = append(list, problems.Finding{
+			Kind: problems.KindReadOnly, Why: "the data directory " + s.dir.path + " is on a read-only file system",
+			Remedy: "Repair the disk, and mount it for writing.",
+		})
+	}
+	if dirs := s.raft.DivergedDirs(); len(dirs) > 0 {
+		why := "the leader had another history; the server's own was set aside in " + strings.Join(dirs, ", ")
+		list = append(list, problems.Finding{Kind: problems.KindHistorySetAside, Why: why})
+	}
+	return list
 }
 
 // Staleness says why this agent's copy of the catalog may be out of date; nil if it is current.
 func (s *Store) Staleness() error {
+	role := "agent"
+	if s.cfg.Server {
+		role = "server"
+	}
 	switch lag := s.lastContact(); {
 	case lag <= unhealthyLag:
 		return nil
 	case lag >= replica.Never:
-		return errors.New("it has not caught up with the leader since its start")
+		return fmt.Errorf("this %s has not caught up with the leader since its start", role)
 	}
-	return fmt.Errorf("it is more than %v behind the leader", unhealthyLag)
-}
-
-// HistorySetAside names the directories with committed writes that this server has given up, because
-// the leader had other ones; nil if there are none.
-func (s *Store) HistorySetAside() error {
-	srv, ok := s.role.(*server)
-	if !ok {
-		return nil
-	}
-	if dirs := srv.raft.DivergedDirs(); len(dirs) > 0 {
-		return fmt.Errorf("the leader had another history; the server's own is in %s", strings.Join(dirs, ", "))
-	}
-	return nil
+	return fmt.Errorf("this %s is more than %v behind the leader", role, unhealthyLag)
 }
 
 // FailedUDPProbes counts, by member, the recent gossip probes that only TCP has answered.
 func (s *Store) FailedUDPProbes() map[string]int { return s.lan.FailedUDPProbes() }
-
-func (s *Store) whyStale(lag time.Duration) string {
-	behind := fmt.Sprintf("is %v behind the leader", lag.Round(time.Second))
-	if lag >= replica.Never {
-		behind = "has not caught up with the leader since its start"
-	}
-	if s.cfg.Server {
-		return "this server " + behind + ": check the free space in its data directory, " +
-			"its connection to the other servers, and its log"
-	}
-	return "this agent " + behind + ": check that it reaches the servers' port (ports.server), " +
-		"and run `berth health` on each server"
-}

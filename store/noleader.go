@@ -31,7 +31,7 @@ func (s *server) whyStuck() string {
 	}
 	switch {
 	case len(recovered) > 0:
-		return lineage.LeftOut(recovered, []string{s.cfg.NodeName}) +
+		return lineage.LeftOut(recovered, []string{s.cfg.NodeName}).String() +
 			". But if that peers.json lists this server, write the same file here and restart"
 	case s.raft.Empty() && len(withData) > 0:
 		return fmt.Sprintf("this server is empty, and waits for a leader to add it. If too few servers are left for one, "+

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"berth/internal/problems"
+
 	"berth"
 )
 
@@ -15,43 +17,61 @@ const (
 	problemsTimeout = time.Second
 )
 
-// clusterProblems lists what is wrong with the cluster as a whole. The leader knows; one that is
-// unreachable or runs 0.1.0 adds nothing to what this agent sees by itself.
-func (s *Store) clusterProblems() (problems []string) {
+// ClusterFindings lists what is wrong with the cluster as a whole. It waits up to a second for the leader, which
+// knows. One that is unreachable or runs 0.1.0 adds nothing to what this agent sees by itself.
+func (s *Store) ClusterFindings() []problems.Finding {
 	leader := s.leader()
 	if leader == "" {
-		return []string{s.whyNoLeader()}
+		return []problems.Finding{{Kind: problems.KindNoLeader, Why: s.whyNoLeader()}}
 	}
 	if srv, ok := s.role.(*server); ok && leader == s.addr {
-		return srv.leaderProblems()
+		return srv.findingsFor("")
 	}
-	_ = s.callJSON(context.Background(), http.MethodGet, leader, pathProblems, nil, &problems, problemsTimeout)
-	return problems
+	var lines []string
+	_ = s.callJSON(context.Background(), http.MethodGet, leader, pathProblems, nil, &lines, problemsTimeout)
+	return problems.Unhealthy(lines)
 }
 
-func (s *server) leaderProblems() []string {
-	all := []string{s.admission.last().problem, s.verifier.problem(), s.versions.problem()}
-	return slices.DeleteFunc(all, func(p string) bool { return p == "" })
+// findingsFor lists the leader's findings that concern every agent, or this node. A server that lags makes no other
+// agent unhealthy.
+func (s *server) findingsFor(node string) []problems.Finding {
+	all := []problems.Finding{
+		s.admission.last().problem, s.verifier.problem(), s.versions.problem(), s.verifier.notCompared()[node],
+	}
+	return slices.DeleteFunc(all, func(f problems.Finding) bool { return f.Kind == "" })
 }
 
-// serveProblems adds what concerns only the asking server. One that lags makes no other agent unhealthy.
+// serveProblems sends finished lines, because the client's release may not know their kinds.
 func (p here) serveProblems(w http.ResponseWriter, r *http.Request) {
-	problems := p.leaderProblems()
-	if own := p.verifier.notCompared()[r.Header.Get(headerNode)]; own != "" {
-		problems = append(problems, own)
+	unhealthy, _ := problems.Health(p.findingsFor(r.Header.Get(headerNode)))
+	answerJSON(w, unhealthy)
+}
+
+// LeaderFindings lists all that this agent has found as the leader.
+func (s *Store) LeaderFindings() []problems.Finding {
+	if srv, ok := s.role.(*server); ok {
+		return srv.leaderFindings()
 	}
-	answerJSON(w, problems)
+	return nil
+}
+
+func (s *server) leaderFindings() []problems.Finding {
+	list, notCompared := s.findingsFor(""), s.verifier.notCompared()
+	for _, node := range slices.Sorted(maps.Keys(notCompared)) {
+		list = append(list, notCompared[node])
+	}
+	return append(list, s.replacedDatacenters()...)
 }
 
 // withProblems adds what the autopilot library cannot see: it compares the lengths of logs only.
 func (s *server) withProblems(h berth.AutopilotHealth) berth.AutopilotHealth {
 	notCompared := s.verifier.notCompared()
-	h.Problems = slices.Concat(s.leaderProblems(), slices.Sorted(maps.Values(notCompared)), s.replacedDatacenters())
+	h.Problems, _ = problems.Health(s.leaderFindings())
 	foreign := s.admission.last().Foreign
 	for i := range h.Servers {
 		srv := &h.Servers[i]
 		srv.Diverged = s.verifier.hasDiverged(srv.ID)
-		if !srv.Diverged && !listed(foreign, srv.ID) && notCompared[srv.Name] == "" {
+		if !srv.Diverged && !listed(foreign, srv.ID) && notCompared[srv.Name].Kind == "" {
 			continue
 		}
 		if srv.Healthy && srv.Voter {

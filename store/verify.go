@@ -15,6 +15,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/problems"
 	"berth/store/command"
 	"berth/store/member"
 )
@@ -152,7 +153,7 @@ func (v *verifier) verify(ctx context.Context) (berth.Verification, error) {
 	v.remember(results)
 	v.countMisses(results)
 	return berth.Verification{
-		ClusterID: v.raft.ClusterID(), Index: res.Index, Servers: results, Problem: v.problem(),
+		ClusterID: v.raft.ClusterID(), Index: res.Index, Servers: results, Problem: v.problem().String(),
 	}, nil
 }
 
@@ -201,14 +202,14 @@ func compareDigests(results []berth.ServerVerification, digests []stateDigest) {
 
 // remember keeps the verdicts. A server that was not compared keeps its last one.
 func (v *verifier) remember(results []berth.ServerVerification) {
-	before, diverged := v.problem(), map[string]string{}
+	before, diverged := v.problem().String(), map[string]string{}
 	for _, r := range results {
 		if len(r.Differs) > 0 || r.Error != "" && v.hasDiverged(r.ID) {
 			diverged[r.ID] = r.Node
 		}
 	}
 	v.diverged.Store(&diverged)
-	switch now := v.problem(); now {
+	switch now := v.problem().String(); now {
 	case before:
 	case "":
 		v.log.Info("the servers have the same state again")
@@ -233,13 +234,14 @@ func (v *verifier) countMisses(results []berth.ServerVerification) {
 }
 
 // notCompared lists a problem for each server whose state stays unknown, by node name.
-func (v *verifier) notCompared() map[string]string {
-	out := map[string]string{}
+func (v *verifier) notCompared() map[string]problems.Finding {
+	out := map[string]problems.Finding{}
 	if misses := v.misses.Load(); misses != nil {
 		for _, m := range *misses {
 			if m.lasts() {
-				out[m.node] = fmt.Sprintf("the state of server %s cannot be compared with the leader's: %s; if its disk and "+
-					"network are sound, stop it, move the directory raft out of its data_dir, and start it", m.node, m.why)
+				out[m.node] = problems.OfCluster("the state of server "+m.node+" cannot be compared with the leader's",
+					m.why+"; if its disk and network are sound, stop it, "+
+						"move the directory raft out of its data_dir, and start it")
 			}
 		}
 	}
@@ -251,13 +253,15 @@ func (v *verifier) hasDiverged(id string) bool {
 	return diverged != nil && (*diverged)[id] != ""
 }
 
-func (v *verifier) problem() string {
+func (v *verifier) problem() problems.Finding {
 	diverged := v.diverged.Load()
 	if diverged == nil || len(*diverged) == 0 {
-		return ""
+		return problems.Finding{}
 	}
-	return fmt.Sprintf("the servers' data have diverged: mismatch on %s. Any server may be the one with the right data. "+
-		"Restart none yet: see `berth operator raft verify`, run `berth snapshot save -stale FILE` "+
-		"on each server, then `berth snapshot restore` the right one",
-		strings.Join(slices.Sorted(maps.Values(*diverged)), ", "))
+	return problems.Finding{
+		Kind: problems.KindDiverged, What: "the servers' data have diverged",
+		Why: "mismatch on " + strings.Join(slices.Sorted(maps.Values(*diverged)), ", "),
+		Remedy: "Any server may be the one with the right data. Restart none yet: see `berth operator raft verify`, " +
+			"run `berth snapshot save -stale FILE` on each server, then `berth snapshot restore` the right one",
+	}
 }

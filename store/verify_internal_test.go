@@ -102,7 +102,7 @@ func TestVerifier_AServerThatStaysUncomparedIsAProblem(t *testing.T) {
 			time.Sleep(verifyRetry)
 		}
 		testutil.Equal(t, len(v.notCompared()), 1)
-		testutil.Equal(t, strings.Contains(v.notCompared()["stuck"], "no response"), true)
+		testutil.Equal(t, strings.Contains(v.notCompared()["stuck"].Why, "no response"), true)
 		round[0].Error = ""
 		v.countMisses(round)
 		testutil.Equal(t, len(v.notCompared()), 0)

@@ -108,8 +108,8 @@ func (v *versions) run(ctx context.Context) error {
 		if len(v.probe(ctx, agents)) > 0 {
 			pause = versionsEvery
 		}
-		if now := v.problem(); now != "" && now != before && ctx.Err() == nil {
-			v.log.Error(now)
+		if now := v.problem(); now.Kind != "" && now != before && ctx.Err() == nil {
+			v.log.Error(now.String())
 		}
 		if backoff.SleepOr(ctx, pause, changed) != nil {
 			return nil
@@ -220,16 +220,16 @@ func (v *versions) mayRestore(ctx context.Context, snapshot io.Reader) error {
 	return nil
 }
 
-func (v *versions) problem() string {
+func (v *versions) problem() problems.Finding {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if len(v.old) == 0 || !v.aclMatters() {
-		return ""
+		return problems.Finding{}
 	}
 	if inForce, pending := v.pendingMode(); pending {
-		return "access control is configured but NOT in force, its mode stays " + inForce + ": " + tooOld(v.old)
+		return problems.OfCluster("access control is configured but NOT in force, its mode stays "+inForce, tooOld(v.old))
 	}
-	return "some agents cannot enforce ACLs, and get no updates while the servers do: " + tooOld(v.old)
+	return problems.OfCluster("some agents cannot enforce ACLs, and get no updates while the servers do", tooOld(v.old))
 }
 
 func tooOld(names []string) string {

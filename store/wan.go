@@ -20,8 +20,8 @@ func (r *router) tryDatacenter(name string, try func(to remote) error) error {
 	if len(dc) == 0 {
 		return berth.ErrNoPath
 	}
-	if text := dc.replaced(pinned, r.cfg.Datacenter); text != "" {
-		return fmt.Errorf("%w: %s", berth.ErrRemoteUnreachable, text)
+	if found := dc.replaced(pinned, r.cfg.Datacenter); found.Kind != "" {
+		return fmt.Errorf("%w: %s", berth.ErrRemoteUnreachable, found)
 	}
 	var up []string
 	for _, srv := range dc.usable(pinned) {

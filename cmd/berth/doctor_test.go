@@ -41,7 +41,7 @@ func runContainer(engine *enginetest.Engine, name, hostPort string, labels ...st
 
 // awaitProblems waits until `berth doctor` lists exactly these kinds. The machine's own disk may
 // be nearly full.
-func (a *liveAgent) awaitProblems(kinds ...string) (list []problems.Problem) {
+func (a *liveAgent) awaitProblems(kinds ...problems.Kind) (list []problems.Problem) {
 	a.t.Helper()
 	slices.Sort(kinds)
 	testutil.Eventually(a.t, 30*time.Second, 50*time.Millisecond, func() error {
@@ -54,7 +54,7 @@ func (a *liveAgent) awaitProblems(kinds ...string) (list []problems.Problem) {
 			a.t.Fatalf("status %d for %s", r.status, r.stdout)
 		}
 		list = slices.DeleteFunc(list, func(p problems.Problem) bool { return p.Kind == problems.KindDiskFull })
-		var got []string
+		var got []problems.Kind
 		for _, p := range list {
 			got = append(got, p.Kind)
 		}

@@ -25,7 +25,13 @@ func (e *env) firewallProblems(datacenter string) []problems.Problem {
 	if datacenter != "" && datacenter != self.Datacenter {
 		return nil
 	}
-	return []problems.Problem{problems.Firewall(self.Datacenter, self.NodeName, why, remedy, noDNS, time.Now())}
+	kind := problems.KindFirewall
+	if noDNS {
+		kind = problems.KindFirewallDNS
+	}
+	return []problems.Problem{kind.New(problems.Problem{
+		Datacenter: self.Datacenter, Node: self.NodeName, Why: why, Remedy: "On that host, " + remedy, Since: time.Now(),
+	}, self.NodeName)}
 }
 
 type agentSelf struct {

@@ -13,7 +13,8 @@ var healthSpecs = []spec{{
 	name: "health", synopsis: "Check whether the agent works, for example in a HEALTHCHECK",
 	help: "The exit status is 0 when the agent answers, has a leader, is current, agrees " +
 		"with its cluster, and its Docker socket is neither denied nor a stale mount. Otherwise it is 1, " +
-		"and each problem is printed with its remedy. `berth doctor` lists the problems of services and hosts.",
+		"and each problem is printed with its remedy. The agent's other problems are warnings. " +
+		"`berth doctor` lists the problems of services and hosts.",
 	make: func() action { return new(healthCommand) },
 }}
 

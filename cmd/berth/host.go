@@ -15,7 +15,9 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/client"
 	"berth/internal/host/hostdns"
+	"berth/internal/problems"
 	"berth/internal/text/plain"
 )
 
@@ -74,7 +76,8 @@ func (e *env) host() (h *hostdns.Host, ctx context.Context, stop func()) {
 		h.Reload = func(ctx context.Context) error { return e.agent.Put(ctx, "/v1/agent/reload", nil, nil, nil) }
 		h.Warnings = func(ctx context.Context) []string {
 			var health struct{ Warnings []string }
-			_ = e.agent.Get(ctx, "/v1/status/health", nil, &health) // no agent: no warnings
+			only := client.Query("kind", string(problems.KindPort53))
+			_ = e.agent.Get(ctx, "/v1/status/health", only, &health) // no agent: no warnings
 			return health.Warnings
 		}
 		h.Recursors = func(ctx context.Context) []string {

@@ -42,13 +42,8 @@ func (f *Facts) clonedNetworks() (list []Problem) {
 }
 
 func clonedNetwork(host string, networks, others []string) Problem {
-	return Problem{
-		ID: newID(KindClonedNetwork, host), Kind: KindClonedNetwork, Severity: Warning, Node: host, Nodes: others,
-		What: fmt.Sprintf("%s has a copy of another host's Docker network", host),
-		Why: excerpt(fmt.Sprintf("the IDs of its engine and of %s are those on %s, as after cloning a machine. "+
-			"Containers in that network get the other host's container addresses, which lead to their own neighbours",
-			Names(networks), Names(others))),
-		Remedy: "On one of the hosts, remove that network and create it again: " +
-			"`docker compose down`, then `docker compose up -d`.",
-	}
+	why := excerpt(fmt.Sprintf("the IDs of its engine and of %s are those on %s, as after cloning a machine. "+
+		"Containers in that network get the other host's container addresses, which lead to their own neighbours",
+		Names(networks), Names(others)))
+	return KindClonedNetwork.New(Problem{Node: host, Nodes: others, Why: why}, host)
 }

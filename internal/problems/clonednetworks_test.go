@@ -26,7 +26,7 @@ func TestClonedNetworks_AreToldFromASharedEngine(t *testing.T) {
 		f.Reports["a"].Bridges, f.Reports["b"].Bridges = bridges("e1", "d1", "s1"), c.other
 		got := ""
 		for _, p := range Evaluate(f).Problems {
-			got += p.Kind + " " + p.Node + " " + strings.Join(p.Nodes, ",")
+			got += string(p.Kind) + " " + p.Node + " " + strings.Join(p.Nodes, ",")
 		}
 		testutil.Equal(t, name+": "+got, name+": "+c.want)
 	}

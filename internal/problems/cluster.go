@@ -1,7 +1,6 @@
 package problems
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,8 +9,6 @@ import (
 
 	"berth"
 )
-
-var errNoReport = errors.New("its agent takes part in gossip, but the leader cannot reach it")
 
 // unhealthyAfter keeps a server that misses one heartbeat from being a problem.
 const unhealthyAfter = 10 * time.Second
@@ -22,7 +19,7 @@ func (f *Facts) clusterProblems() []Problem {
 	if f.Autopilot == nil {
 		return []Problem{f.noLeader()}
 	}
-	list := slices.Concat(f.divergence(), f.leaderFindings(), f.tolerance())
+	list := slices.Concat(f.leaderFindings(), f.tolerance())
 	if !HasKind(list, KindCluster) { // which names old agents already
 		list = append(list, f.mixedVersions()...)
 	}
@@ -30,13 +27,6 @@ func (f *Facts) clusterProblems() []Problem {
 }
 
 func (f *Facts) noLeader() Problem {
-	p := Problem{
-		ID: KindNoLeader, Kind: KindNoLeader, Severity: Critical,
-		What: "Datacenter " + f.Datacenter + " has no leader: nothing can be registered or written",
-		Remedy: "Start the servers that are down: more than half must run and reach each other. " +
-			"If they are gone for good or have lost their data, run `berth health` on a server, " +
-			`and see "Most servers are lost" in docs/operations.md.`,
-	}
 	var silent []string
 	alive := 0
 	for _, m := range f.Members {
@@ -46,12 +36,11 @@ func (f *Facts) noLeader() Problem {
 			alive++
 		}
 	}
+	kind := KindNoLeader
 	if alive > len(silent) { // then there may well be a leader
-		p.What = "An agent of " + f.Datacenter + " reaches no leader, although gossip shows most servers alive"
-		p.Remedy = "Check that the servers run, and that all agents reach their port " +
-			"(ports.server, 8300 by default). Run `berth health` on each server."
+		kind = kindCutOff
 	}
-	p.Nodes = sortedSet(append(silent, f.Self))
+	p := kind.New(Problem{Datacenter: f.Datacenter, Nodes: sortedSet(append(silent, f.Self))})
 	p.Why = f.Self + " reaches no leader"
 	if len(silent) > 0 {
 		p.Why += "; these servers do not answer: " + Names(sortedSet(silent))
@@ -60,15 +49,17 @@ func (f *Facts) noLeader() Problem {
 	return p
 }
 
-// Unreachable is the problem of a datacenter whose own list cannot be read.
-func Unreachable(datacenter string, cause error, now time.Time) Problem {
-	return Problem{
-		ID: KindUnreachable, Kind: KindUnreachable, Severity: Critical, Datacenter: datacenter,
-		What:   "The problems of datacenter " + datacenter + " cannot be read",
-		Why:    excerpt(cause.Error()),
-		Remedy: "Run `berth members -wan` here, and `berth doctor` on one of its servers.",
-		Since:  now.UTC().Truncate(time.Second),
+// leaderFindings lists what the leader's store has found.
+func (f *Facts) leaderFindings() (list []Problem) {
+	for _, found := range f.Findings {
+		if found.Kind == KindDiverged {
+			list = append(list, f.divergence()...)
+			continue
+		}
+		p := Problem{What: capitalize(found.What), Why: found.Why, Remedy: found.Remedy}
+		list = append(list, found.Kind.New(p, found.What))
 	}
+	return list
 }
 
 func (f *Facts) divergence() []Problem {
@@ -81,29 +72,13 @@ func (f *Facts) divergence() []Problem {
 	if len(names) == 0 {
 		return nil
 	}
-	return []Problem{{
-		ID: KindDiverged, Kind: KindDiverged, Severity: Critical, Nodes: names,
-		What: "The servers' data have diverged",
-		Why:  "the state hash differs on " + Names(names),
-		Remedy: "Restart no server yet. Run `berth operator raft verify`, " +
-			`and see "Servers have diverged" in docs/operations.md.`,
-	}}
+	return []Problem{KindDiverged.New(Problem{Nodes: names, Why: "the state hash differs on " + Names(names)})}
 }
 
-// leaderFindings are the cluster conflicts and outdated agents that `berth health` names too.
-func (f *Facts) leaderFindings() (list []Problem) {
-	for _, text := range f.Autopilot.Problems {
-		if strings.Contains(text, "have diverged") {
-			continue
-		}
-		what, why, _ := strings.Cut(text, ": ")
-		list = append(list, Problem{
-			ID: newID(KindCluster, what), Kind: KindCluster, Severity: Critical,
-			What: strings.ToUpper(what[:1]) + what[1:], Why: why,
-			Remedy: "Follow the steps above; docs/clusters.md has more.",
-		})
-	}
-	return list
+// Unreachable is the problem of a datacenter whose own list cannot be read.
+func Unreachable(datacenter string, cause error, now time.Time) Problem {
+	since := now.UTC().Truncate(time.Second)
+	return KindUnreachable.New(Problem{Datacenter: datacenter, Why: excerpt(cause.Error()), Since: since})
 }
 
 // quorum is the state of the servers.
@@ -161,12 +136,8 @@ func (f *Facts) tolerance() []Problem {
 	if q.tolerance > 0 || q.explained || q.voters < 2 {
 		return nil
 	}
-	p := Problem{
-		ID: KindNoFailureTolerance, Kind: KindNoFailureTolerance, Severity: Warning,
-		What:   "Datacenter " + f.Datacenter + " has no failure tolerance",
-		Why:    "two servers vote, and writes stop if either fails",
-		Remedy: "Add a third server. `berth operator autopilot state` shows the servers.",
-	}
+	p := KindNoFailureTolerance.New(Problem{Datacenter: f.Datacenter})
+	p.Why = "two servers vote, and writes stop if either fails"
 	if len(q.unhealthy) > 0 {
 		p.Nodes, p.Why = q.unhealthy, "these servers do not keep up: "+Names(q.unhealthy)
 		p.Remedy = "Check their disks and network. `berth operator autopilot state` shows the lag."
@@ -184,11 +155,7 @@ func (f *Facts) mixedVersions() []Problem {
 	if len(byVersion) < 2 {
 		return nil
 	}
-	p := Problem{
-		ID: KindMixedVersions, Kind: KindMixedVersions, Severity: Warning,
-		What:   "Datacenter " + f.Datacenter + " runs several versions of berth",
-		Remedy: "Finish the upgrade. `berth members` shows each agent's version.",
-	}
+	p := KindMixedVersions.New(Problem{Datacenter: f.Datacenter})
 	var groups []string
 	for _, version := range slices.Sorted(maps.Keys(byVersion)) {
 		names := sortedSet(byVersion[version])
@@ -238,14 +205,8 @@ func (f *Facts) blockedUDP() (list []Problem) {
 		for _, other := range others {
 			delete(failed[other], node)
 		}
-		list = append(list, Problem{
-			ID: newID(KindUDPBlocked, node), Kind: KindUDPBlocked, Severity: Warning,
-			Node: node, Nodes: others,
-			What: "UDP is blocked between " + node + " and other hosts",
-			Why:  "gossip with " + Names(others) + " works over TCP only",
-			Remedy: "Open the gossip port (ports.serf_lan, 8301 by default) for UDP " +
-				"in both directions.",
-		})
+		why := "gossip with " + Names(others) + " works over TCP only"
+		list = append(list, KindUDPBlocked.New(Problem{Node: node, Nodes: others, Why: why}, node))
 	}
 	return list
 }

@@ -2,7 +2,6 @@ package problems
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -19,8 +18,6 @@ const (
 
 // internalPort has the reasons that are normal for one port of a container that registers another.
 var internalPort = []string{"not-published", "loopback-only"}
-
-const recreateRemedy = "Correct the label, and create the container again."
 
 // AddContainers adds what follows from the registrator's explanations. overdue reports whether an
 // instance was deregistered because its check stayed critical.
@@ -40,9 +37,8 @@ func (r *Report) AddContainers(
 			}
 		}
 		if p := containerProblem(c, overdue); p.Kind != "" && c.State == "running" {
-			p.ID, p.Node, p.Container = newID("container", node, c.Name), node, c.Name
-			p.Severity, p.Why = cmp.Or(p.Severity, Warning), excerpt(p.Why)
-			r.Problems = append(r.Problems, p)
+			p.Node, p.Container, p.Why = node, c.Name, excerpt(p.Why)
+			r.Problems = append(r.Problems, p.Kind.New(p, node, c.Name))
 		}
 	}
 	r.Labelled = sortedSet(r.Labelled)
@@ -60,32 +56,19 @@ func isNamed(c *berth.ContainerReport, port berth.PortReport) bool {
 func containerProblem(c *berth.ContainerReport, overdue func(string) bool) Problem {
 	for _, port := range c.Ports {
 		if port.Reason == reasonDeregistered && overdue(port.ServiceID) {
-			return Problem{
-				Kind: KindOverdue, Service: port.Service,
-				What:   fmt.Sprintf("Container %s keeps failing its check", c.Name),
-				Why:    "the check was critical for so long that its service was deregistered",
-				Remedy: "Repair the container. It is registered again when the check passes.",
-			}
+			why := "the check was critical for so long that its service was deregistered"
+			return Problem{Kind: KindOverdue, Service: port.Service, Why: why}
 		}
 	}
 	if len(c.Misspelt) > 0 {
-		return Problem{
-			Kind: KindMisspeltLabel, What: fmt.Sprintf("Container %s has a misspelt label", c.Name),
-			Why: strings.Join(c.Misspelt, " "), Remedy: recreateRemedy,
-		}
+		return Problem{Kind: KindMisspeltLabel, Why: strings.Join(c.Misspelt, " ")}
 	}
 	if why, remedy := whyUnregistered(c); why != "" {
-		return Problem{
-			Kind: KindUnregistered, Service: c.Named[0], Why: why, Remedy: remedy,
-			What: fmt.Sprintf("Container %s is not registered as %s", c.Name, c.Named[0]),
-		}
+		return Problem{Kind: KindUnregistered, Service: c.Named[0], Why: why, Remedy: remedy}
 	}
 	registered := slices.ContainsFunc(c.Ports, func(p berth.PortReport) bool { return p.Reason == "" })
 	if registered && len(c.Unusable) > 0 { // an instance that has lost its check looks healthy
-		return Problem{
-			Kind: KindIgnoredLabel, What: fmt.Sprintf("A label of container %s has no effect", c.Name),
-			Why: strings.Join(c.Unusable, "; "), Remedy: recreateRemedy,
-		}
+		return Problem{Kind: KindIgnoredLabel, Why: strings.Join(c.Unusable, "; ")}
 	}
 	return Problem{}
 }

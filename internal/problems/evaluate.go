@@ -15,6 +15,7 @@ type Facts struct {
 	Nodes      []*berth.NodeServices
 	Members    []berth.Member
 	Autopilot  *berth.AutopilotHealth // nil: there is no leader
+	Findings   []Finding              // of the leader, about the cluster as a whole
 	Reports    map[string]*Report     // by node
 	Now        time.Time
 }
@@ -58,8 +59,9 @@ func (c *catalog) reported() (list []Problem) {
 	f := c.Facts
 	for node, r := range f.Reports {
 		stale := f.isStale(node)
+		cannotWrite := HasKind(r.Problems, KindDiskFull) || HasKind(r.Problems, KindReadOnly)
 		for _, p := range r.Problems {
-			if p.Kind == KindStaleReplica && (f.Autopilot == nil || HasKind(r.Problems, KindDiskFull)) {
+			if p.Kind == KindStaleReplica && (f.Autopilot == nil || cannotWrite) {
 				continue // a consequence
 			}
 			if p.Kind == KindOverdue {
@@ -68,9 +70,8 @@ func (c *catalog) reported() (list []Problem) {
 			list = append(list, p)
 		}
 		if stale && !HasKind(r.Problems, KindStaleReplica) {
-			var unreachable Report
-			unreachable.AddHost(node, KindStaleReplica, errNoReport)
-			list = append(list, unreachable.Problems...)
+			why := "its agent takes part in gossip, but the leader cannot reach it"
+			list = append(list, KindStaleReplica.New(Problem{Node: node, Why: why}, node))
 		}
 	}
 	return list

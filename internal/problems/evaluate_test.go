@@ -102,16 +102,22 @@ func TestEvaluate_OneCauseIsOneProblem(t *testing.T) {
 			"no-failure-tolerance warning  []", "do not keep up: b"},
 		"full disk stops a replica": {func(f *Facts) {
 			f.Autopilot.Servers[1].Healthy = false
-			f.Reports["b"].AddHost("b", KindStaleReplica, cause)
-			f.Reports["b"].AddDisk("b", "/data", 1<<20, 10<<30)
+			f.Reports["b"].Add("b", KindStaleReplica.If(cause))
+			f.Reports["b"].Add("b", Disk("/data", 1<<20, 10<<30))
 		}, "disk-full warning b []", "/data"},
 		"unreachable agent": {func(f *Facts) { f.Reports["b"].Silence = time.Minute },
 			"stale-replica warning b []", "cannot reach it"},
 		"restarting agent": {func(f *Facts) { f.Reports["b"].Silence = time.Second }, "", ""},
 		"divergence": {func(f *Facts) {
 			f.Autopilot.Servers[1].Diverged = true
-			f.Autopilot.Problems = []string{"the servers' data have diverged: mismatch on b"}
+			f.Findings = []Finding{{Kind: KindDiverged, What: "in any words"}}
 		}, "diverged critical  []", "differs on b"},
+		"a name that sounds like divergence": {func(f *Facts) {
+			f.Findings = []Finding{OfCluster("cluster conflict", "a: have diverged")}
+		}, "cluster critical  []", "a: have diverged"},
+		"read-only disk stops a replica": {func(f *Facts) {
+			f.Reports["b"].Add("b", append(KindStaleReplica.If(cause), Finding{Kind: KindReadOnly, Remedy: "Mount it."}))
+		}, "read-only critical b []", ""},
 		"mixed versions": {func(f *Facts) { f.Members[1].Tags["build"] = "0.1.0:" },
 			"mixed-versions warning  []", "0.1.0 on b; 0.2.0 on a, c"},
 		"one firewall": {func(f *Facts) {
@@ -121,7 +127,7 @@ func TestEvaluate_OneCauseIsOneProblem(t *testing.T) {
 		"probes during a restart": {func(f *Facts) { f.Reports["a"].NoUDP = map[string]int{"b": 2} }, "", ""},
 		"no leader": {func(f *Facts) {
 			f.Autopilot, f.Members[1].Status, f.Members[2].Status = nil, berth.MemberFailed, berth.MemberFailed
-			f.Reports["a"].AddHost("a", KindStaleReplica, cause)
+			f.Reports["a"].Add("a", KindStaleReplica.If(cause))
 		}, "no-leader critical  []", "do not answer: b, c"},
 		"deregistered by its check": {func(f *Facts) {
 			f.Nodes[2].Services = nil
@@ -153,7 +159,7 @@ func TestEvaluate_OneCauseIsOneProblem(t *testing.T) {
 	}
 }
 
-func TestAddDisk(t *testing.T) {
+func TestDisk(t *testing.T) {
 	const mib, gib = 1 << 20, 1 << 30
 	for _, c := range []struct {
 		free, total uint64
@@ -163,9 +169,7 @@ func TestAddDisk(t *testing.T) {
 		{50 * gib, 4000 * gib, false}, {4 * gib, 4000 * gib, true},
 		{60 * mib, 64 * mib, false}, {mib, 64 * mib, true}, {0, 0, false},
 	} {
-		var r Report
-		r.AddDisk("a", "/data", c.free, c.total)
-		if full := len(r.Problems) > 0; full != c.full {
+		if full := len(Disk("/data", c.free, c.total)) > 0; full != c.full {
 			t.Errorf("%d of %d bytes free: full is %v", c.free, c.total, full)
 		}
 	}

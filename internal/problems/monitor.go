@@ -38,6 +38,7 @@ type Cluster interface {
 	Leader() string
 	Members(wan bool) []berth.Member
 	AutopilotHealth() (berth.AutopilotHealth, error)
+	LeaderFindings() []Finding
 	Fleet(context.Context, berth.QueryOptions) (berth.Fleet, berth.QueryMeta, error)
 }
 
@@ -105,6 +106,7 @@ func (m *Monitor) Current(ctx context.Context) (Result, error) {
 	nodes := []string{m.node}
 	if leads {
 		facts.Autopilot, nodes = &health, reporters(facts.Members)
+		facts.Findings = m.cluster.LeaderFindings()
 	}
 	if time.Since(m.fetched) >= time.Duration(len(nodes))*reportSpacing {
 		// Others use the reports too, so one client's disconnect must not count as silence.

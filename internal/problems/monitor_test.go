@@ -18,6 +18,7 @@ type countedCluster struct {
 }
 
 func (*countedCluster) Leader() string              { return "10.0.0.1:8300" }
+func (*countedCluster) LeaderFindings() []Finding   { return nil }
 func (*countedCluster) Members(bool) []berth.Member { return nil }
 
 func (*countedCluster) AutopilotHealth() (berth.AutopilotHealth, error) {

@@ -9,7 +9,6 @@ import (
 
 	"berth"
 	"berth/internal/reach"
-	"berth/internal/text/plain"
 )
 
 // overlap is a service with instances that DNS withholds on some hosts.
@@ -61,15 +60,10 @@ func (f *Facts) overlaps() (list []Problem) {
 }
 
 func (o *overlap) problem() Problem {
-	hosts := sortedSet(o.hosts)
-	return Problem{
-		ID: newID("overlap", o.name), Kind: KindAddressOverlap, Severity: Warning,
-		Service: o.name, Nodes: sortedSet(append(o.hosts, o.owner)),
-		What: fmt.Sprintf("%s has addresses that only their own host can reach", o.name),
-		Why:  excerpt(o.example + ". DNS leaves such instances out on " + Names(hosts)),
-		Remedy: "To reach it, " + o.remedy + ". " +
-			fmt.Sprintf("`berth explain %s` shows what a host gets.", plain.Operand(o.name)),
-	}
+	p := KindAddressOverlap.New(Problem{Service: o.name, Nodes: sortedSet(append(o.hosts, o.owner))}, o.name)
+	p.Why = excerpt(o.example + ". DNS leaves such instances out on " + Names(sortedSet(o.hosts)))
+	p.Remedy = "To reach it, " + o.remedy + ". " + p.Remedy
+	return p
 }
 
 // bridgeIndex finds the hosts that have an address in a bridge's subnet, without trying each host for each instance.

@@ -22,7 +22,7 @@ func TestOverlaps_OneProblemForEachService(t *testing.T) {
 	}
 	list := Evaluate(f).Problems
 	testutil.Equal(t, len(list), 1) // pay on c has a range of its own
-	testutil.Equal(t, list[0].Kind+" "+list[0].Service+" "+strings.Join(list[0].Nodes, ","), "address-overlap web a,b")
+	testutil.Equal(t, string(list[0].Kind)+" "+list[0].Service+" "+strings.Join(list[0].Nodes, ","), "address-overlap web a,b")
 	testutil.Equal(t, list[0].Why, "its instance on a has the address 172.18.0.2, which on b belongs to the Docker "+
 		"network shop (172.18.0.0/24). DNS leaves such instances out on a, b")
 

@@ -4,8 +4,6 @@ package problems
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
 	"slices"
 	"strings"
 	"time"
@@ -16,7 +14,7 @@ import (
 // Problem is one cause that needs an operator. Its texts may contain users' text.
 type Problem struct {
 	ID         string // the same for as long as the problem is open
-	Kind       string
+	Kind       Kind
 	Severity   string
 	Datacenter string
 	Node       string `json:",omitempty"`
@@ -40,52 +38,8 @@ const (
 	Warning  = "warning"
 )
 
-// Values of Problem.Kind.
-const (
-	KindServiceDown        = "service-down"
-	KindServiceDegraded    = "service-degraded"
-	KindCrash              = "crash"
-	KindMisspeltLabel      = "misspelt-label"
-	KindIgnoredLabel       = "ignored-label"
-	KindOverdue            = "deregistered"
-	KindReloadFailed       = "reload-failed"
-	KindUnregistered       = "unregistered"
-	KindNameCollision      = "name-collision"
-	KindDockerUnreachable  = "docker-unreachable"
-	KindDockerRestart      = "docker-restart"
-	KindHostDNS            = "host-dns"
-	KindFirewall           = "firewall"
-	KindDNSOverTLS         = "dns-over-tls"
-	KindSearchDomain       = "search-domain"
-	KindProjectName        = "project-name"
-	KindAddressOverlap     = "address-overlap"
-	KindClonedNetwork      = "cloned-network"
-	KindNetworksUnknown    = "networks-unknown"
-	KindUDPBlocked         = "udp-blocked"
-	KindHostSilent         = "host-silent"
-	KindHostCheck          = "host-check"
-	KindStaleReplica       = "stale-replica"
-	KindDiverged           = "diverged"
-	KindHistorySetAside    = "history-set-aside"
-	KindNoLeader           = "no-leader"
-	KindUnreachable        = "datacenter-unreachable"
-	KindCluster            = "cluster"
-	KindNoFailureTolerance = "no-failure-tolerance"
-	KindMixedVersions      = "mixed-versions"
-	KindDiskFull           = "disk-full"
-	KindOverload           = "overload"
-	KindBackupFailed       = "backup-failed"
-	KindNotificationFailed = "notification-failed"
-)
-
-// newID derives an ID from what the problem is about, so that every agent finds the same one.
-func newID(topic string, about ...string) string {
-	sum := sha256.Sum256([]byte(strings.ToLower(strings.Join(about, "\x00"))))
-	return topic + "-" + hex.EncodeToString(sum[:5])
-}
-
 // HasKind reports whether the list has a problem of that kind.
-func HasKind(list []Problem, kind string) bool {
+func HasKind(list []Problem, kind Kind) bool {
 	return slices.ContainsFunc(list, func(p Problem) bool { return p.Kind == kind })
 }
 

@@ -42,14 +42,13 @@ func (r *Report) AddProject(node string, p ComposeProject, guard NameGuard) {
 			if why == "" || slices.Contains(c.Names, name) {
 				continue
 			}
-			r.Problems = append(r.Problems, Problem{
-				ID: newID(KindProjectName, node, p.Name, name), Kind: KindProjectName, Severity: Warning,
+			r.Problems = append(r.Problems, KindProjectName.New(Problem{
 				Node: node, Service: service, Container: c.Name, Remedy: remedy,
 				What: excerpt(fmt.Sprintf("In the Compose project %s on %s, %s can lead to another application",
 					p.Name, node, name)),
 				Why: excerpt(fmt.Sprintf("%s %s. While the project's own %s is down or in another network, "+
 					"it gets the registered service %s", c.Name, why, name, service)),
-			})
+			}, node, p.Name, name))
 			break
 		}
 	}

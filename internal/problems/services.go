@@ -25,24 +25,17 @@ func (c *catalog) serviceProblems() (list []Problem) {
 		for _, f := range failures {
 			nodes = append(nodes, f.node)
 		}
-		p := Problem{
-			ID: newID("service", s.Name), Kind: KindServiceDegraded, Severity: Warning,
-			Service: s.Name, Nodes: sortedSet(nodes), Since: failures[0].since(),
-			What: s.Name + " is degraded",
-			Remedy: fmt.Sprintf("Repair the instances: `berth instances %s` lists them. "+
-				"`berth drain` takes one out of use on purpose.", plain.Operand(s.Name)),
-		}
+		kind, p := KindServiceDegraded, Problem{Service: s.Name, Nodes: sortedSet(nodes), Since: failures[0].since()}
 		share := "its only instance"
 		if all := s.Healthy + s.Failing + s.Drained; all > 1 {
 			share = fmt.Sprintf("%d of %d instances", len(failures), all)
 		}
 		p.Why = fmt.Sprintf("checks %s for %s, on %s. %s", state, share, Names(p.Nodes), failures[0].output())
 		if s.Down {
-			p.Kind, p.Severity, p.Down = KindServiceDown, Critical, []string{s.Name}
-			p.What = s.Name + " is down: no instance is healthy"
+			kind, p.Down = KindServiceDown, []string{s.Name}
 			p.Since = failures[len(failures)-1].since()
 		}
-		list = append(list, p)
+		list = append(list, kind.New(p, s.Name))
 	}
 	return list
 }
@@ -57,13 +50,14 @@ func (c *catalog) crashes() (list []Problem) {
 }
 
 func (c *catalog) crash(node string, crash Crash) Problem {
-	p := Problem{
-		ID: crash.ID(node), Kind: KindCrash, Severity: Warning, Node: node,
-		Container: crash.Container, Since: crash.Since.UTC(),
-		ExitCode: &crash.ExitCode, Dismissible: true,
-		What: fmt.Sprintf("Container %s crashed on %s", crash.Container, node),
-		Why:  "it " + crash.Cause(),
+	kind := KindCrash
+	if crash.StartError != "" {
+		kind = kindFailedStart
 	}
+	p := kind.New(Problem{
+		Node: node, Container: crash.Container, Since: crash.Since.UTC(),
+		Why: "it " + crash.Cause(), ExitCode: &crash.ExitCode, Dismissible: true,
+	}, node, crash.ContainerID)
 	var services []*service
 	for _, name := range crash.Services {
 		services = append(services, c.service(name))
@@ -80,14 +74,11 @@ func (c *catalog) crash(node string, crash Crash) Problem {
 	}
 	switch {
 	case crash.StartError != "":
-		p.What = fmt.Sprintf("Container %s failed to start on %s", crash.Container, node)
-		p.Remedy = "Repair what Docker's error names. "
 	case crash.OOM:
-		p.Remedy = "Give it more memory, or find what uses so much. "
+		p.Remedy = "Give it more memory, or find what uses so much. " + p.Remedy
 	case !crash.AutoRemove:
-		p.Remedy = fmt.Sprintf("Read `docker logs %s` on that host. ", plain.Operand(crash.Container))
+		p.Remedy = fmt.Sprintf("Read `docker logs %s` on that host. ", plain.Operand(crash.Container)) + p.Remedy
 	}
-	p.Remedy += fmt.Sprintf("Start or replace the container, or run `berth doctor -dismiss %s`.", p.ID)
 	return p
 }
 
@@ -105,19 +96,10 @@ func (p *Problem) markDown(affected []*service) {
 // instances on it.
 func (c *catalog) hostProblems() (list []Problem) {
 	for _, h := range c.hosts {
-		p := Problem{
-			ID: newID("host", h.node), Kind: KindHostCheck, Severity: Warning,
-			Node: h.node, Since: h.since(),
-			What:   "A check of host " + h.node + " does not pass",
-			Why:    h.output(),
-			Remedy: "Repair the host. While the check is critical, DNS leaves out its instances.",
-		}
+		p := KindHostCheck.New(Problem{Node: h.node, Since: h.since(), Why: h.output()}, h.node)
 		if h.check.CheckID == berth.NodeHealthCheckID {
-			p.Kind, p.Severity = KindHostSilent, Critical
-			p.What = "Host " + h.node + " does not answer"
+			p = KindHostSilent.New(Problem{Node: h.node, Since: h.since()}, h.node)
 			p.Why = "its agent answers no other agent" + c.effectOnQuorum(h.node)
-			p.Remedy = fmt.Sprintf("Start the host or its agent, or repair its network. "+
-				"If it is gone for good, run `berth force-leave %s`.", plain.Operand(h.node))
 			if !c.isMember(h.node) {
 				p.Why = "it is in the catalog, but not in gossip" + c.effectOnQuorum(h.node)
 				p.Remedy += " After a restore into a new cluster, its agent needs that cluster's " +
@@ -129,9 +111,6 @@ func (c *catalog) hostProblems() (list []Problem) {
 	}
 	return list
 }
-
-const collisionRemedy = "Give the container a SERVICE_NAME of its own, or SERVICE_IGNORE=true. " +
-	"With registrator.explicit: true a host registers only labelled containers."
 
 // collisions lists unlabelled containers whose default name means something else already.
 func (c *catalog) collisions() (list []Problem) {
@@ -148,17 +127,12 @@ func (c *catalog) collisions() (list []Problem) {
 	seen := map[string]bool{}
 	for node, r := range c.Reports {
 		for _, u := range r.Implicit {
-			p := Problem{
-				ID: newID("collision", node, u.Container), Kind: KindNameCollision, Severity: Warning,
-				Node: node, Service: u.Service, Container: u.Container, Remedy: collisionRemedy,
-				Nodes: sortedSet(named[strings.ToLower(u.Service)]),
-			}
+			p := KindNameCollision.New(Problem{Node: node, Service: u.Service, Container: u.Container}, node, u.Container)
+			p.Nodes = sortedSet(named[strings.ToLower(u.Service)])
 			switch {
 			case seen[p.ID]:
 				continue
 			case len(p.Nodes) > 0:
-				p.What = fmt.Sprintf("The unlabelled container %s has joined the service %s",
-					u.Container, u.Service)
 				p.Why = "its default name is that of a service on " + Names(p.Nodes) +
 					", so it gets a share of that service's clients"
 			case u.Hides != "":

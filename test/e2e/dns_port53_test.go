@@ -37,6 +37,7 @@ func TestPort53_StaysWithDnsmasq(t *testing.T) {
 			m.awaitLog(agent, "left to dnsmasq")
 			m.await("berth health", "warning: .*left to dnsmasq.*host install")
 			m.await("berth host doctor || true", "left to dnsmasq")
+			m.await("berth doctor || true", "(?s)lacks port 53.*left to dnsmasq.*ports.dns: 8600")
 
 			agent.kill() // a reboot, with a new lease
 			m.sh("ip addr flush dev eth0; ip addr add 10.77.0.2/24 dev eth0")
@@ -46,7 +47,7 @@ func TestPort53_StaysWithDnsmasq(t *testing.T) {
 
 			m.sh("rm " + m.data + "/port-53-holders")
 			m.answersAt("127.0.0.1:53", "172.17.0.1:53", "10.77.0.2:53")
-			m.await("berth health", "^healthy")
+			m.await("berth health 2>&1 | grep -v 'nearly full'", "^healthy")
 		})
 	}
 }
@@ -81,7 +82,7 @@ func TestPort53_WithoutPermission(t *testing.T) {
 	m := newMachine(t, "10.77.0.1/24")
 	drop := []string{"setpriv", "--bounding-set=-net_bind_service", "--inh-caps=-net_bind_service"}
 	m.awaitLog(m.start(append(drop, m.server(berthBin(t))...)...), "may not bind port 53")
-	for _, command := range []string{"berth health", "berth host doctor || true"} {
+	for _, command := range []string{"berth health", "berth doctor || true", "berth host doctor || true"} {
 		m.await(command, "may not bind port 53.*CAP_NET_BIND_SERVICE")
 	}
 }

@@ -18,12 +18,12 @@ import (
 )
 
 // unrelated kinds come from the machine's disk and load, and from hosts without an engine.
-var unrelated = []string{
+var unrelated = []problems.Kind{
 	problems.KindDiskFull, problems.KindStaleReplica, problems.KindNoFailureTolerance, problems.KindDockerUnreachable,
 }
 
 func problemName(p problems.Problem) string {
-	return strings.TrimSpace(p.Kind + " " + p.Node + p.Service)
+	return strings.TrimSpace(string(p.Kind) + " " + p.Node + p.Service)
 }
 
 // awaitProblems waits until the host's agent lists exactly these problems.

@@ -5,6 +5,7 @@ package fault
 import (
 	"fmt"
 	"net/http"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -81,11 +82,15 @@ func (c *Cluster) currentWithin5s(through *host, service string) {
 	}
 }
 
+// machineWarnings come from small disks, and from hosts without an engine.
+var machineWarnings = regexp.MustCompile(`(?m)^warning: (The disk|Docker does not answer).*\n`)
+
 // awaitHealth waits until the output of `berth health` begins with want.
 func (c *Cluster) awaitHealth(h *host, want string) {
 	c.t.Helper()
 	c.eventually(patience(15*time.Second), func() error {
 		out, err := h.berth("health")
+		out = machineWarnings.ReplaceAllString(out, "")
 		if !strings.HasPrefix(out, want) || (err == nil) != (want == "healthy") {
 			return fmt.Errorf("berth health on %s: %q, %v; want %q", h.name, out, err, want)
 		}

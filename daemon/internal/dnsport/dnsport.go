@@ -12,11 +12,13 @@ import (
 	"net/netip"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"berth/internal/backoff"
 	"berth/internal/host/sockets"
+	"berth/internal/problems"
 )
 
 const (
@@ -142,30 +144,37 @@ func (g *Guard) decide() {
 	}
 	for s, program := range left {
 		if g.left[s] == "" {
-			g.cfg.Log.Warn(g.warning(s, program))
+			g.cfg.Log.Warn(g.finding(holders{s: program}).String())
 		}
 	}
 	g.left = left
 }
 
-func (g *Guard) warning(s scope, program string) string {
-	install := "run `berth host install`, "
-	if s == advertised {
-		install = "" // which does not need that address
+// finding says where the port is left to whom, with the remedy.
+func (g *Guard) finding(left holders) problems.Finding {
+	var causes []string
+	install := ""
+	for _, s := range slices.Sorted(maps.Keys(left)) {
+		causes = append(causes, fmt.Sprintf("port 53 of %s is left to %s, which has held it", scopeNames[s], left[s]))
+		if s != advertised { // which the installation does not need
+			install = "run `berth host install`, "
+		}
 	}
-	return fmt.Sprintf("port 53 of %s is left to %s, which has held it; berth answers on port 8600. "+
-		"To hand it over, stop that program and %sdelete %s or set ports.dns: 53",
-		scopeNames[s], program, install, g.path)
+	return problems.Finding{
+		Kind: problems.KindPort53, Why: strings.Join(causes, "; ") + "; berth answers on port 8600",
+		Remedy: fmt.Sprintf("To hand it over, stop that program and %sdelete %s or set ports.dns: 53. "+
+			"If port 8600 is enough, set ports.dns: 8600.", install, g.path),
+	}
 }
 
-// Warnings says where the port is left to whom, with the remedy.
-func (g *Guard) Warnings() (list []string) {
+// Findings implements problems.Source.
+func (g *Guard) Findings() []problems.Finding {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for _, s := range slices.Sorted(maps.Keys(g.left)) {
-		list = append(list, g.warning(s, g.left[s]))
+	if len(g.left) == 0 {
+		return nil
 	}
-	return list
+	return []problems.Finding{g.finding(g.left)}
 }
 
 // Changed gets a value when Filter would return something else.

@@ -138,6 +138,5 @@ func (h *Host) whySilent(ctx context.Context) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, h.settle())
 	defer cancel()
-	other := func(w string) bool { return !strings.Contains(w, "port 53") }
-	return strings.Join(slices.DeleteFunc(h.Warnings(ctx), other), "; ")
+	return strings.Join(h.Warnings(ctx), "; ")
 }

@@ -1,6 +1,7 @@
 package hostdns
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,12 +20,12 @@ func (h *Host) isMounted(path string) bool {
 	return strings.Contains(string(mounts), " "+path+" ")
 }
 
-// UpstreamsWarnings reports an upstreams file that links to a file which this process cannot see.
-func UpstreamsWarnings(configured string) []string {
+// MissingUpstreams reports an upstreams file that links to a file which this process cannot see.
+func MissingUpstreams(configured string) error {
 	target, err := os.Readlink(upstreamsFile)
 	if err != nil || UpstreamsFile(configured) != resolvConf {
 		return nil
 	}
-	return []string{"the host's upstreams are in " + target + ", which is missing: mount " +
-		filepath.Dir(target) + " into the agent's container, or set recursors"}
+	return errors.New("the host's upstreams are in " + target + ", which is missing: mount " +
+		filepath.Dir(target) + " into the agent's container, or set recursors")
 }

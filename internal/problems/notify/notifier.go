@@ -126,6 +126,11 @@ func (n *Notifier) Failure() error {
 	return nil
 }
 
+// Findings implements problems.Source.
+func (n *Notifier) Findings() []problems.Finding {
+	return problems.KindNotificationFailed.If(n.Failure())
+}
+
 // Run works until ctx ends.
 func (n *Notifier) Run(ctx context.Context) error {
 	for backoff.Sleep(ctx, n.pause()) == nil {

@@ -67,7 +67,7 @@ func (d *datacenter) start(names ...string) {
 			if d.agents[name] == nil || d.refuse != nil && d.refuse(e) {
 				return errors.New("refused")
 			}
-			d.sent = append(d.sent, name+" "+e.Event+" "+e.Problem.Kind)
+			d.sent = append(d.sent, name+" "+e.Event+" "+string(e.Problem.Kind))
 			if d.taken != nil {
 				d.taken()
 			}

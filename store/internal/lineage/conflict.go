@@ -7,29 +7,30 @@ import (
 	"strings"
 
 	"berth/internal/join/clusterid"
+	"berth/internal/problems"
 )
 
-// Problem describes why the servers are not one cluster, with the remedy. It is "" if they are,
+// Problem describes why the servers are not one cluster, with the remedy. It is zero if they are,
 // or are about to be.
-func (p Plan) Problem(v View) string {
+func (p Plan) Problem(v View) problems.Finding {
 	keepers := slices.DeleteFunc(slices.Clone(p.Foreign), Server.Disposable)
 	switch {
 	case p.Join != nil, len(p.Foreign)+len(p.Held) == 0:
-		return ""
+		return problems.Finding{}
 	case slices.ContainsFunc(p.Foreign, v.Self.forkedFrom):
 		return fork(v.Self, p.Foreign)
 	case v.Self.Disposable() && v.Self.Unasked && len(p.Foreign) > 0:
-		return fmt.Sprintf("this lone server has met %s, of another cluster: to join it, set retry_join "+
-			"and restart, or run `berth join` here", p.Foreign[0].Name)
+		return problems.OfCluster("this lone server has met "+p.Foreign[0].Name+", of another cluster",
+			"to join it, set retry_join and restart, or run `berth join` here")
 	case len(keepers) > 0:
 		return conflict(v.Self, keepers)
 	case v.Self.Disposable() && (v.Silent > 0 || 1+len(v.Others) < v.Expect):
-		return fmt.Sprintf("the servers are not one cluster yet: %d of %d (bootstrap_expect) respond; "+
-			"start the others, and check retry_join and the server port",
-			1+len(v.Others), max(v.Expect, 1+len(v.Others)+v.Silent))
+		return problems.OfCluster("the servers are not one cluster yet", fmt.Sprintf(
+			"%d of %d (bootstrap_expect) respond; start the others, and check retry_join and the server port",
+			1+len(v.Others), max(v.Expect, 1+len(v.Others)+v.Silent)))
 	}
-	return fmt.Sprintf("server %s has not joined this cluster yet: if this lasts, "+
-		"run `berth health` there", slices.Concat(p.Foreign, p.Held)[0].Name)
+	return problems.OfCluster("server "+slices.Concat(p.Foreign, p.Held)[0].Name+" has not joined this cluster yet",
+		"if this lasts, run `berth health` there")
 }
 
 func (s Server) forkedFrom(other Server) bool {
@@ -37,7 +38,7 @@ func (s Server) forkedFrom(other Server) bool {
 }
 
 // fork describes servers that were left out of a recovery, and have returned.
-func fork(self Server, others []Server) string {
+func fork(self Server, others []Server) problems.Finding {
 	all := append([]Server{self}, others...)
 	var recovered, leftOut []string
 	for _, s := range all {
@@ -54,13 +55,14 @@ func fork(self Server, others []Server) string {
 }
 
 // LeftOut says what to do with servers that have returned after a recovery without them.
-func LeftOut(recovered, leftOut []string) string {
-	return fmt.Sprintf("cluster conflict: the cluster was recovered by peers.json on %s, and the old data on %s stays apart. "+
+func LeftOut(recovered, leftOut []string) problems.Finding {
+	why := fmt.Sprintf("the cluster was recovered by peers.json on %s, and the old data on %s stays apart. "+
 		"On every server that was left out, save what you need (`berth kv export -stale`) and stop berth. Then move the "+
 		"directory raft out of each data_dir, and start them", strings.Join(recovered, ", "), strings.Join(leftOut, ", "))
+	return problems.OfCluster("cluster conflict", why)
 }
 
-func conflict(self Server, others []Server) string {
+func conflict(self Server, others []Server) problems.Finding {
 	var all []string
 	for _, s := range append([]Server{self}, others...) {
 		all = append(all, s.describe())
@@ -72,8 +74,8 @@ func conflict(self Server, others []Server) string {
 	if slices.ContainsFunc(others, func(s Server) bool { return s.Legacy }) {
 		remedy = "Upgrade those that run 0.1.0; a lone server without user data then joins by itself"
 	}
-	return "cluster conflict: these servers have unrelated data, and each keeps its own: " +
-		strings.Join(all, "; ") + ". " + remedy
+	return problems.OfCluster("cluster conflict",
+		"these servers have unrelated data, and each keeps its own: "+strings.Join(all, "; ")+". "+remedy)
 }
 
 func (s Server) describe() string {

@@ -95,7 +95,7 @@ func TestDecide(t *testing.T) {
 			v := View{Self: tc.servers[0], Others: tc.servers[1:], Expect: 3, NeverShared: true}
 			plan := Decide(v)
 			testutil.Equal(t, plan.String(), tc.want)
-			if got := plan.Problem(v); !strings.Contains(got, tc.problem) || tc.problem == "" && got != "" {
+			if got := plan.Problem(v).String(); !strings.Contains(got, tc.problem) || tc.problem == "" && got != "" {
 				t.Errorf("problem %q, want %q", got, tc.problem)
 			}
 		})

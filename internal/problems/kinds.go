@@ -1,0 +1,202 @@
+package problems
+
+// The kinds that a Source finds on its own agent. `berth health` shows them too.
+var (
+	KindDockerUnreachable = declare("docker-unreachable", row{severity: Critical, public: true,
+		what:      "Docker on $node is unreachable",
+		remedy:    dockerRemedy,
+		openWhile: "an agent cannot reach its engine"})
+	// Unlike an engine that is down, this lasts, and containers run meanwhile without being registered.
+	KindDockerDenied = declare("docker-unreachable/denied", row{severity: Critical, unhealthy: true, public: true,
+		what:   "Docker on $node is unreachable",
+		remedy: dockerRemedy})
+	KindNetworksUnknown = declare("networks-unknown", row{severity: Warning, public: true,
+		what:      "The Docker networks of $node are not known",
+		remedy:    "Let berth on that host read /networks of Docker's API.",
+		openWhile: "a [socket proxy](security.md#the-engines-socket) denies the list of networks"})
+	KindDockerRestart = declare("docker-restart", row{severity: Warning, public: true,
+		what: "Containers on $node do not ask berth yet",
+		remedy: "Run `systemctl restart docker` on that host. That stops the running containers, unless " +
+			"live-restore is on.",
+		openWhile: "Docker has not restarted since `berth host install`"})
+	KindPort53 = declare("port-53", row{severity: Warning, public: true,
+		what: "berth on $node lacks port 53",
+		openWhile: "berth [leaves port 53](dns.md#port-53) to another program or cannot bind it, and `ports.dns` is " +
+			"not set"})
+	KindUpstreamsMissing = declare("upstreams-missing", row{severity: Warning, public: true,
+		what:      "berth on $node cannot read the host's upstreams",
+		remedy:    "Do what the reason says, and create the agent's container again.",
+		openWhile: "an agent's container lacks the file that names the host's DNS servers"})
+	KindHostDNS = declare("host-dns", row{severity: Critical,
+		what:      "Programs on $node do not reach berth's DNS",
+		remedy:    "Run `berth host doctor` on that host: it names the cause and the repair.",
+		openWhile: "after `berth host install`, lookups no longer reach berth first"})
+	KindDNSOverTLS = declare("dns-over-tls", row{severity: Warning,
+		what:   "berth on $node bypasses DNS over TLS",
+		remedy: "Run `berth host uninstall` on that host, then `berth host install`, which keeps queries encrypted.",
+		openWhile: "systemd-resolved has [`DNSOverTLS`](host-dns.md#systemd-resolved), and berth was installed without " +
+			"it"})
+	KindSearchDomain = declare("search-domain", row{severity: Warning,
+		what: "A Compose project's names on $node can lead to another application",
+		remedy: "Run `berth host install` on that host, which corrects its own installation. Then restart the " +
+			"containers of Compose projects (`docker compose restart`): a container keeps its search list while " +
+			"it runs.",
+		openWhile: "an earlier release's install has left [`service.consul` in the search list](host-dns.md) of a host " +
+			"with Docker"})
+	KindStaleReplica = declare("stale-replica", row{severity: Warning, unhealthy: true, public: true,
+		what:      "$node answers from a stale copy of the catalog",
+		remedy:    "Run `berth health` on that host, and check that it reaches the servers' port (ports.server).",
+		openWhile: "an agent lags, or the leader has not reached it for 10 s"})
+	KindHistorySetAside = declare("history-set-aside", row{severity: Critical, public: true,
+		what: "$node has set aside writes that the other servers lack",
+		remedy: "An old copy of a data directory was probably put back. Get what is missing as \"Servers have " +
+			"diverged\" in docs/operations.md describes, then remove that directory.",
+		openWhile: "a server has [given up committed writes](operations.md#servers-have-diverged) that the leader " +
+			"lacks"})
+	KindReadOnly = declare("read-only", row{severity: Critical, unhealthy: true, public: true,
+		what:      "The server $node only answers from its files",
+		openWhile: "a server's `data_dir` is on a read-only file system"})
+	KindDiskFull = declare("disk-full", row{severity: Warning,
+		what:      "The disk of $node is nearly full",
+		remedy:    "Free some space. A server with a full disk takes no writes.",
+		openWhile: "`data_dir` has under 128 MiB free, or under both 5 % and 5 GiB"})
+	KindOverload = declare("overload", row{severity: Warning,
+		what: "$node refuses or delays work at a limit",
+		remedy: "Stop what uses up the limit, or do what the reason says and restart berth on that host. The " +
+			"problem closes after a minute without overload.",
+		openWhile: "a [limit](limits.md#overload) was hit in the last minute"})
+	KindBackupFailed = declare("backup-failed", row{severity: Warning,
+		what: "The scheduled backup on $node failed",
+		remedy: "Make backup.directory writable for berth, with enough space. The backup is tried again every " +
+			"minute.",
+		openWhile: "the scheduled backup fails"})
+	KindReloadFailed = declare("reload-failed", row{severity: Warning,
+		what:      "The configuration of $node was not reloaded",
+		remedy:    "Correct what the reason names, or what `berth validate /etc/berth` finds on that host, and reload.",
+		openWhile: "a changed configuration or hosts file is refused"})
+	KindNotificationFailed = declare("notification-failed", row{severity: Warning,
+		what:      "$node cannot deliver notifications",
+		remedy:    "Check the receiver, and the notify options on that host. Delivery is tried again.",
+		openWhile: "a [notification](#notifications) cannot be delivered"})
+)
+
+// The kinds of services and containers.
+var (
+	KindServiceDown = declare("service-down", row{severity: Critical, topic: "service",
+		what:      "$service is down: no instance is healthy",
+		remedy:    instancesRemedy,
+		openWhile: "checks fail, and no instance is healthy"})
+	KindServiceDegraded = declare("service-degraded", row{severity: Warning, topic: "service",
+		what:      "$service is degraded",
+		remedy:    instancesRemedy,
+		openWhile: "checks fail or warn, but some instance is healthy"})
+	KindCrash = declare("crash", row{severity: Warning,
+		what:      "Container $container crashed on $node",
+		remedy:    crashRemedy,
+		openWhile: "a service's container has [crashed](#crashes) or failed to start"})
+	kindFailedStart = declare("crash/start", row{severity: Warning,
+		what:   "Container $container failed to start on $node",
+		remedy: "Repair what Docker's error names. " + crashRemedy})
+	KindMisspeltLabel = declare("misspelt-label", row{severity: Warning, topic: "container",
+		what:      "Container $container has a misspelt label",
+		remedy:    labelRemedy,
+		openWhile: "a label is misspelt"})
+	KindIgnoredLabel = declare("ignored-label", row{severity: Warning, topic: "container",
+		what:      "A label of container $container has no effect",
+		remedy:    labelRemedy,
+		openWhile: "a label has no effect"})
+	KindUnregistered = declare("unregistered", row{severity: Warning, topic: "container",
+		what:      "Container $container is not registered as $service",
+		openWhile: "a container asks for a name and does not get it"})
+	KindOverdue = declare("deregistered", row{severity: Warning, topic: "container",
+		what:      "Container $container keeps failing its check",
+		remedy:    "Repair the container. It is registered again when the check passes.",
+		openWhile: "a container's check has failed beyond `SERVICE_CHECK_DEREGISTER_AFTER`"})
+	KindNameCollision = declare("name-collision", row{severity: Warning, topic: "collision",
+		what: "The unlabelled container $container has joined the service $service",
+		remedy: "Give the container a SERVICE_NAME of its own, or SERVICE_IGNORE=true. With registrator.explicit: " +
+			"true a host registers only labelled containers.",
+		openWhile: "an unlabelled container joins a named service, or hides a name in the search domains (checked " +
+			"every 10 minutes)"})
+	KindAddressOverlap = declare("address-overlap", row{severity: Warning, topic: "overlap",
+		what:   "$service has addresses that only their own host can reach",
+		remedy: "`berth explain $service` shows what a host gets.",
+		openWhile: "DNS on some host [withholds](dns.md#which-address-a-client-gets) a service's container addresses, " +
+			"because its own networks have that range"})
+	KindProjectName = declare("project-name", row{severity: Warning,
+		openWhile: "a Compose project has a name that another application has registered, and berth [cannot guard " +
+			"it](dns.md#names-in-a-compose-project) with that project's DNS settings"})
+)
+
+// The kinds of hosts, as seen from outside their agents.
+var (
+	KindHostSilent = declare("host-silent", row{severity: Critical, topic: "host",
+		what: "Host $node does not answer",
+		remedy: "Start the host or its agent, or repair its network. If it is gone for good, run `berth force-leave " +
+			"$node`.",
+		openWhile: "gossip has marked a host failed"})
+	KindHostCheck = declare("host-check", row{severity: Warning, topic: "host",
+		what:      "A check of host $node does not pass",
+		remedy:    "Repair the host. While the check is critical, DNS leaves out its instances.",
+		openWhile: "a node check does not pass"})
+	KindUDPBlocked = declare("udp-blocked", row{severity: Warning,
+		what:      "UDP is blocked between $node and other hosts",
+		remedy:    "Open the gossip port (ports.serf_lan, 8301 by default) for UDP in both directions.",
+		openWhile: "8 gossip probes within 30 s worked only over TCP"})
+	KindClonedNetwork = declare("cloned-network", row{severity: Warning,
+		what: "$node has a copy of another host's Docker network",
+		remedy: "On one of the hosts, remove that network and create it again: `docker compose down`, then `docker " +
+			"compose up -d`.",
+		openWhile: "two hosts have a Docker network with the same ID, because [a machine was " +
+			"cloned](dns.md#shared-and-cloned-engines)"})
+	KindFirewall = declare("firewall", row{severity: Warning,
+		what: "Containers on $node cannot reach services on that host",
+		openWhile: "a [firewall](host-dns.md#firewalls) keeps containers from berth or from services on their host; " +
+			"only `berth doctor` as root on that host finds it"})
+	KindFirewallDNS = declare("firewall/dns", row{severity: Critical,
+		what: "Containers on $node have no DNS"})
+)
+
+// The kinds of a whole datacenter.
+var (
+	KindNoLeader = declare("no-leader", row{severity: Critical, unhealthy: true, public: true,
+		what: "Datacenter $datacenter has no leader: nothing can be registered or written",
+		remedy: "Start the servers that are down: more than half must run and reach each other. If they are gone " +
+			"for good or have lost their data, run `berth health` on a server, and see \"Most servers are lost\" " +
+			"in docs/operations.md.",
+		openWhile: "this agent reaches no leader, and lists only what it knows"})
+	kindCutOff = declare("no-leader/cut-off", row{severity: Critical,
+		what: "An agent of $datacenter reaches no leader, although gossip shows most servers alive",
+		remedy: "Check that the servers run, and that all agents reach their port (ports.server, 8300 by default). " +
+			"Run `berth health` on each server."})
+	KindDiverged = declare("diverged", row{severity: Critical, unhealthy: true, public: true,
+		what: "The servers' data have diverged",
+		remedy: "Restart no server yet. Run `berth operator raft verify`, and see \"Servers have diverged\" in " +
+			"docs/operations.md.",
+		openWhile: "[the servers' data differ](operations.md#servers-have-diverged)"})
+	KindCluster = declare("cluster", row{severity: Critical, unhealthy: true, public: true,
+		remedy: "Follow the steps above; docs/clusters.md has more.",
+		openWhile: "another cluster's servers have joined, a server stays uncompared, a datacenter was replaced, or " +
+			"agents are too old for the ACLs"})
+	KindNoFailureTolerance = declare("no-failure-tolerance", row{severity: Warning,
+		what:      "Datacenter $datacenter has no failure tolerance",
+		remedy:    "Add a third server. `berth operator autopilot state` shows the servers.",
+		openWhile: "there are only two servers, or too many lag; a lone server is fine"})
+	KindMixedVersions = declare("mixed-versions", row{severity: Warning,
+		what:      "Datacenter $datacenter runs several versions of berth",
+		remedy:    "Finish the upgrade. `berth members` shows each agent's version.",
+		openWhile: "agents run [different versions](compatibility.md#mixed-versions)"})
+	KindUnreachable = declare("datacenter-unreachable", row{severity: Critical,
+		what:      "The problems of datacenter $datacenter cannot be read",
+		remedy:    "Run `berth members -wan` here, and `berth doctor` on one of its servers.",
+		openWhile: "another datacenter's list cannot be read"})
+)
+
+const (
+	dockerRemedy = "Repair what the reason names, or look at `systemctl status docker` on that host. " +
+		"Until Docker answers, its containers stay registered as they were."
+	instancesRemedy = "Repair the instances: `berth instances $service` lists them. " +
+		"`berth drain` takes one out of use on purpose."
+	crashRemedy = "Start or replace the container, or run `berth doctor -dismiss $id`."
+	labelRemedy = "Correct the label, and create the container again."
+)
