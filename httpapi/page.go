@@ -84,7 +84,8 @@ See also the [differences](../httpapi/DESIGN.md#differences-from-consul), the [l
 ## Additions
 
 - ` + "`/v1/agent/explain`" + ` shows what is registered for each container, and why. ` + "`container=`" + ` selects a name or ID, and
-  ` + "`registered=false`" + ` the containers with something unregistered.
+  ` + "`registered=false`" + ` the containers with something unregistered. One that the agent's constraint excludes is shown only
+  by its name or ID.
 - ` + "`/v1/catalog/explain`" + ` does so for all hosts within 2 s. An unresponsive host has an ` + "`Error`" + `.
 - ` + "`/v1/agent/resolve?name=web.service.consul&type=SRV`" + ` returns a host's DNS response.
 - ` + "`/v1/agent/reach/web`" + ` returns the [advice](troubleshooting.md#a-request-does-not-arrive) on calling a

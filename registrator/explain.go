@@ -12,7 +12,8 @@ import (
 )
 
 // Explain reports for each container what is registered and why, or why not. container is a name, an ID or the beginning
-// of one; "" means all. Explain may be called from any goroutine.
+// of one; "" means all that the constraint admits, because the others may belong to another agent on the same engine.
+// Explain may be called from any goroutine.
 func (r *Registrator) Explain(container string) []berth.ContainerReport {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -24,6 +25,7 @@ func (r *Registrator) Explain(container string) []berth.ContainerReport {
 	}
 	for id, rec := range r.state.records {
 		switch {
+		case want == "" && rec.last != nil && !r.labels.Admits(&rec.last.Container):
 		case want == "", rec.name == want, !exact && (strings.HasPrefix(id, want) || strings.HasPrefix(rec.name, want)):
 			out = append(out, r.report(rec))
 		}

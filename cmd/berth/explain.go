@@ -129,7 +129,17 @@ func (c *explainCommand) containers(e *env, container string) (found []located, 
 	for _, n := range silent {
 		e.errorf("Warning: the containers of %s are not known: %s", plain.Line(strings.Join(n.who, ", ")), plain.Line(n.text))
 	}
-	return found, len(silent) == 0, nil
+	return withoutBystanders(found), len(silent) == 0, nil
+}
+
+// withoutBystanders drops the reports of agents whose constraint leaves a container to another agent on its engine.
+func withoutBystanders(found []located) []located {
+	const excluded = "constraint"
+	admitted := map[string]bool{}
+	for _, r := range found {
+		admitted[r.Container] = admitted[r.Container] || r.Reason != excluded
+	}
+	return slices.DeleteFunc(found, func(r located) bool { return r.Reason == excluded && admitted[r.Container] })
 }
 
 // ask returns the containers of all hosts, or of the one that -node names. When no server answers, or the agent is too old to ask

@@ -212,12 +212,26 @@ func (l *catalogLook) findLocal() (found []localContainer, reports []berth.Conta
 		return nil, nil, err
 	}
 	if l.engine == nil {
+		reports = l.withExcluded(reports, l.name)
 		return reportedContainers(reports, l.name), reports, nil
 	}
 	if found, err = l.engine.find(l.e.ctx, l.name); err != nil {
 		return nil, nil, fmt.Errorf("asking Docker: %w", err)
 	}
+	for _, c := range found {
+		reports = l.withExcluded(reports, c.id)
+	}
 	return found, reports, nil
+}
+
+// withExcluded adds the report of a container that the agent's constraint keeps out of its list.
+func (l *catalogLook) withExcluded(reports []berth.ContainerReport, nameOrID string) []berth.ContainerReport {
+	if len(reportedContainers(reports, nameOrID)) > 0 {
+		return reports
+	}
+	var more []berth.ContainerReport
+	_ = l.e.agent.Get(l.e.ctx, "/v1/agent/explain", client.Query("container", nameOrID), &more) // 404: there is none
+	return append(reports, more...)
 }
 
 // localContainers judges the containers of the agent's host that the name means.

@@ -42,6 +42,9 @@ func NewReader(o Options, httpGet func(url string) []byte) (*Reader, error) {
 // the result belongs into Container.Tags.
 func (r *Reader) Tags(inspect any) (string, error) { return r.tags.run(inspect) }
 
+// Admits reports whether Options.Constraint holds for c.
+func (r *Reader) Admits(c *Container) bool { return r.filter.match(c) }
+
 // Result is what a container's settings, ports and addresses come to.
 type Result struct {
 	Instances []Instance

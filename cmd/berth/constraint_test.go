@@ -1,0 +1,34 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"berth"
+
+	"berth/internal/problems"
+	"berth/internal/testkit/testutil"
+)
+
+func TestLive_Constraint_ExcludedContainersAreShownOnlyByName(t *testing.T) {
+	engine, docker := serveEngine(t)
+	a := startLive(t, "-docker", docker, "-docker-ip", "192.0.2.10", "-docker-constraint", "label(site)=a")
+	runContainer(engine, "foreign-typo", "8081", "site=b", "SERVICE_NAEM=web")
+	runContainer(engine, "foreign-job", "8082", "site=b", "com.docker.compose.oneoff=True")
+	runContainer(engine, "own-typo", "8083", "site=a", "SERVICE_NAEM=web")
+	a.awaitOutput("constraint", "explain", "foreign-typo")
+	a.awaitOutput("oneoff", "explain", "foreign-job")
+
+	testutil.Equal(t, a.awaitProblems(problems.KindMisspeltLabel)[0].Container, "own-typo")
+	if out := a.run("explain").stdout; strings.Contains(out, "foreign") || !strings.Contains(out, "own-typo") {
+		t.Errorf("want only own-typo:\n%s", out)
+	}
+	a.run("wait", "-timeout", "2s", "foreign-typo").mustSay(t, 1, "constraint")
+}
+
+func TestExplain_SharedEngine_ShowsTheAgentThatAdmitsAContainer(t *testing.T) {
+	owner := located{berth.ContainerReport{Container: "1"}, "b"}
+	bystander := located{berth.ContainerReport{Container: "1", Reason: "constraint"}, "a"}
+	nobodys := located{berth.ContainerReport{Container: "2", Reason: "constraint"}, "a"}
+	testutil.Equal(t, withoutBystanders([]located{bystander, owner, nobodys}), []located{owner, nobodys})
+}
