@@ -467,6 +467,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	c := httpConfig(d.cfg, d.part("http"), d.store.ID())
 	c.Self.DebugConfig = liveDebugConfig{d, debugConfig(d.cfg, c.Self.NodeID)}
 	c.Store, c.Agent, c.Tokens, c.Logs = d.store, d.agent, d.tokens, d.out
+	c.AgentIndex, c.NodeParts, c.Instances, c.Verifier = d.agent, d.store, d.store, d.store
 	if d.docker != nil {
 		c.Explainer, c.Projects = d.explainer(), d.docker.ProjectsWith
 		c.Networks, c.Bridges = d.docker.Networks, d.docker.Bridges

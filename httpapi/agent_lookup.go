@@ -16,7 +16,7 @@ type agentLookup interface {
 }
 
 func (c *call) agentLookup() agentLookup {
-	if indexed, ok := c.s.cfg.Agent.(agentLookup); ok {
+	if indexed := c.s.cfg.AgentIndex; indexed != nil {
 		return indexed
 	}
 	return agentScan{c.s.cfg.Agent}

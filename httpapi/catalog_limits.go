@@ -50,7 +50,7 @@ func (t tagCopies) addChecks(node string, checks ...*berth.Check) {
 // limit refuses the write if it takes an instance above the limits, or copies too much in all. The
 // existing checks of an instance that is above them already can still be updated.
 func (t tagCopies) limit(c *call) error {
-	store, _ := c.s.cfg.Store.(instanceReader)
+	store := c.s.cfg.Instances
 	copied := 0
 	for key, w := range t {
 		s, written, added := w.service, len(w.checks), len(w.checks)

@@ -14,7 +14,7 @@ type nodePartReader interface {
 
 // nodePart returns a node with at least the instances and checks that have these IDs, or nil.
 func nodePart(c *call, nameOrIDPrefix string, serviceIDs, checkIDs []string) (*berth.NodeServices, error) {
-	if store, ok := c.s.cfg.Store.(nodePartReader); ok {
+	if store := c.s.cfg.NodeParts; store != nil {
 		return store.NodePart(c.ctx, nameOrIDPrefix, serviceIDs, checkIDs)
 	}
 	have, _, err := c.s.cfg.Store.Node(c.ctx, nameOrIDPrefix, berth.QueryOptions{})

@@ -215,6 +215,18 @@ func (c *call) authorizeTxnOp(op *berth.TxnOp, writes bool) error {
 // inferDependencies is for programs written against 0.2.0, whose Config had no fields for these methods of Store and
 // Agent. The daemon sets the fields, so that the compiler checks them. A new dependency gets only a field.
 func (c *Config) inferDependencies() {
+	if c.AgentIndex == nil {
+		c.AgentIndex, _ = c.Agent.(agentLookup)
+	}
+	if c.NodeParts == nil {
+		c.NodeParts, _ = c.Store.(nodePartReader)
+	}
+	if c.Instances == nil {
+		c.Instances, _ = c.Store.(instanceReader)
+	}
+	if c.Verifier == nil {
+		c.Verifier, _ = c.Store.(stateVerifier)
+	}
 	if c.Findings == nil {
 		c.Findings = func() []problems.Finding { return nil }
 		if store, ok := c.Store.(interface{ Problems() []string }); ok {

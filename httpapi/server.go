@@ -47,8 +47,13 @@ type Config struct {
 	Tokens    Tokens                                                                       // nil: this agent has none of its own
 	Networks  func(netip.Addr) string                                                      // Docker networks of the container with an address; nil: no Docker on this agent
 
-	// Findings lists what is wrong with this agent, for /v1/status/health; nil: what Store's method Problems says, if any.
-	Findings func() []problems.Finding
+	// If one of these is nil, New looks for the methods in Store or Agent, and otherwise does without.
+	Findings   func() []problems.Finding // what is wrong with this agent, for /v1/status/health
+	AgentIndex agentLookup
+	NodeParts  nodePartReader
+	Instances  instanceReader
+	Verifier   stateVerifier
+
 	// Projects returns this host's Compose projects that have a name of their own; nil: no Docker on this agent.
 	Projects func(name string) []string
 	// DNSZone returns the catalog's domain in DNS, and whether DNS omits instances in warning. nil: consul, and no.

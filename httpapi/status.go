@@ -12,10 +12,10 @@ func statusPeers(c *call) (any, error) { return list(c.s.cfg.Store.Peers()), nil
 func statusHealth(c *call) (any, error) {
 	cfg := &c.s.cfg
 	findings := cfg.Findings()
-	if kind := problems.Kind(c.form.get("kind")); kind != "" {
-		findings = where(findings, func(f problems.Finding) bool { return f.Kind.Listed() == kind })
-	}
 	unhealthy, warnings := problems.Health(findings)
+	if kind := problems.Kind(c.form.get("kind")); kind != "" {
+		_, warnings = problems.Health(where(findings, func(f problems.Finding) bool { return f.Kind.Listed() == kind }))
+	}
 	if cfg.Problems != nil {
 		unhealthy = append(unhealthy, cfg.Problems()...)
 	}

@@ -14,8 +14,8 @@ type stateVerifier interface {
 
 // raftVerify answers POST /v1/operator/raft/verify.
 func raftVerify(c *call) (any, error) {
-	store, ok := c.s.cfg.Store.(stateVerifier)
-	if !ok {
+	store := c.s.cfg.Verifier
+	if store == nil {
 		return nil, &berth.InvalidError{Status: http.StatusNotFound, Text: "this store has no servers to compare"}
 	}
 	return store.RaftVerify(c.ctx)
