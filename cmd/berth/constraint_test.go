@@ -23,7 +23,10 @@ func TestLive_Constraint_ExcludedContainersAreShownOnlyByName(t *testing.T) {
 	if out := a.run("explain").stdout; strings.Contains(out, "foreign") || !strings.Contains(out, "own-typo") {
 		t.Errorf("want only own-typo:\n%s", out)
 	}
-	a.run("wait", "-timeout", "2s", "foreign-typo").mustSay(t, 1, "constraint")
+	for _, host := range []string{docker, docker + ".missing"} {
+		environ := append(a.environ(), "DOCKER_HOST="+host)
+		berthCommand(t, environ, "", "wait", "-timeout", "2s", "foreign-typo").mustSay(t, 1, "constraint")
+	}
 }
 
 func TestExplain_SharedEngine_ShowsTheAgentThatAdmitsAContainer(t *testing.T) {
