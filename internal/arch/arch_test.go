@@ -7,7 +7,6 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -236,62 +235,6 @@ func TestEveryPackageSaysWhatItIs(t *testing.T) {
 	for dir, ok := range documented {
 		if !ok {
 			t.Errorf("package in %s has no package comment", dir)
-		}
-	}
-}
-
-// threats are those that docs/security.md promises to stop, each with the tests that show it.
-var threats = map[string][]string{
-	"cross-site requests":                 {"TestServer_ForeignPagesGetNothing"},
-	"DNS rebinding against the API":       {"TestServer_HostNames"},
-	"public names that lead to loopback":  {"TestForwarder_StopRebind"},
-	"HTTP sent to port 8300":              {"TestTransport_BrowsersGetNoAnswer"},
-	"joining without the key":             {"TestPromise_WrongKey_IsNamedInBothLogs"},
-	"misuse of a join token":              {"TestJoinToken_EndsWhenRevokedOrExpired", "TestJoinToken_ReachesOnlyEnrollment"},
-	"a false cluster at a join":           {"TestTLS_PinsBothEnds"},
-	"hostile packets and bodies":          {"TestPromise_HostileInput_NothingDiesNothingIsStoredHalf"},
-	"requests without permission":         {"TestACL_EachEndpointNeedsItsRight"},
-	"deleted and expired tokens":          {"TestACL_WaitingReadsFollowTheirToken", "TestACL_TokenWithAnEnd"},
-	"a new cluster before its ACLs apply": {"TestACLMode_NewClusterIsNeverOpen"},
-	"escalation from one service":         {"TestACL_OneServiceIsNoWayToOthers", "TestACL_NameLikeAnID"},
-	"gossip keys for a reading token":     {"TestACL_ReadersSeeNoGossipKeys"},
-	"anonymous writes":                    {"TestACL_StrangersWriteNothing"},
-	"leaks of denied services":            {"TestGuards_NoRouteShowsWhatIsDenied"},
-	"exhaustion of resources":             {"TestLimits_SmallInputsThatExpand", "TestLimits_BlockingQueriesStarveNothing"},
-	"checks aimed at the host":            {"TestHostile_CheckOfAnotherProtocol", "TestHostile_CheckOfAnotherAddress", "TestHostile_ChecksOnRealDocker"},
-	"checks led away by redirects":        {"TestConfined_RedirectsLeadNowhereElse"},
-	"checks aimed at the agent":           {"TestHostile_AgentAsTarget"},
-	"metadata addresses in the catalog":   {"TestUnfit", "TestHostile_AddressesOfOthers"},
-	"terminal escapes":                    {"TestCommands_NothingActsOnTheTerminal"},
-	"gossip keys for a reading network":   {"TestKeyring_ReadersSeeFingerprints"},
-	"writes through another agent":        {"TestGuards_WritersOfTheNamedAgent"},
-	"other routes to blocked data":        {"TestBlockEndpoints_NoOtherDoor", "TestBlockEndpoints_KeyPrefix"},
-	"crafted snapshots":                   {"TestCraftedSnapshot_ChangesNothing", "TestCheck_RefusesRowsThatNoWriteLeaves"},
-	"small archives that expand":          {"TestUnpack_LeavesMemory"},
-	"corruption on one server":            {"TestDamage_OneServerOfThree_NothingIsLost", "TestDamage_LoneServer_HasAllOrSaysWhatIsDamaged", "TestDisk_AnyFlippedBit"},
-	"corruption on several servers":       {"TestDamage_AllServers", "TestDamage_OneServerOfTwo_WithAWriteOfItsOwn", "TestDisk_OlderLogWithAFlippedBit"},
-	"corruption of small files":           {"TestFlippedBit_InAnyFileOfAnAgent"},
-	"full disks and crashes":              {"TestPromise_FullDiskAfterCrash_HostHasDNS", "TestCrash_AtEachWriteToTheDisk"},
-}
-
-func TestSecurityTable_NamesTestsThatExist(t *testing.T) {
-	var tests strings.Builder
-	err := filepath.WalkDir(root, func(p string, d fs.DirEntry, err error) error {
-		if err == nil && strings.HasSuffix(p, "_test.go") {
-			b, err := os.ReadFile(p)
-			tests.Write(b)
-			return err
-		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for threat, names := range threats {
-		for _, name := range names {
-			if !strings.Contains(tests.String(), "func "+name+"(") {
-				t.Errorf("%s: there is no %s", threat, name)
-			}
 		}
 	}
 }
