@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -95,6 +96,9 @@ func TestGoAPI(t *testing.T) {
 		broken, listed := facts{}, facts{}
 		first := r.commit == testrelease.First
 		for _, m := range matches(`^- (.*?): (.*)`, report) {
+			if slices.Contains(withMovedInternals, asOnPage.Replace(m[1])) {
+				continue
+			}
 			if !first || !moved.MatchString(m[2]) {
 				broken[asOnPage.Replace(m[1])] = true
 			}

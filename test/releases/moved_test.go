@@ -1,0 +1,34 @@
+//go:build releases
+
+package releases
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"berth/internal/testkit/testrelease"
+	"berth/internal/testkit/testutil"
+)
+
+// withMovedInternals mention a type whose internal package has moved, so apidiff calls them changed. No program can
+// name such a type, but it can use its members, as testdata/embedder does.
+var withMovedInternals = []string{
+	"daemon/options.Config.Backup", "daemon/options.Config.Notify", "dnsproxy.Config.Dnsmasq",
+	"dnsproxy/forward.Route.Filter", "store.Enrollment.Status", "store.Inspect",
+}
+
+func TestGoAPI_ProgramCompilesAgainstBothTrees(t *testing.T) {
+	t.Parallel()
+	now, err := filepath.Abs(root)
+	testutil.NoError(t, err)
+	for _, source := range []string{testrelease.Source(t, testrelease.Third), now} {
+		dir := t.TempDir()
+		testutil.NoError(t, os.CopyFS(dir, os.DirFS("testdata/embedder")))
+		for _, name := range []string{"go.mod", "go.sum"} {
+			testutil.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(readFile(t, source, name)), 0o600))
+		}
+		output(t, goCommand(dir, "mod", "edit", "-module=embedder", "-require=berth@v0.0.0", "-replace=berth="+source))
+		output(t, goCommand(dir, "build", "."))
+	}
+}
