@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"time"
+	"unicode"
 
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/internal/resolved"
@@ -139,12 +140,16 @@ func nameservers(data []byte) []string {
 		if len(f) < 2 || f[0] != "nameserver" || len(out) == maxNameservers {
 			continue
 		}
-		if ip, err := netip.ParseAddr(f[1]); err == nil {
+		if ip, err := netip.ParseAddr(f[1]); err == nil && !strings.ContainsFunc(ip.Zone(), invalidInZone) {
 			out = append(out, netip.AddrPortFrom(ip.Unmap(), 53).String())
 		}
 	}
 	return out
 }
+
+// invalidInZone reports whether r makes an IPv6 zone unusable. netip accepts any text as a zone, but
+// forward.ParseEndpoint reads a port after "#" and a source address after "@".
+func invalidInZone(r rune) bool { return r == '#' || r == '@' || unicode.IsControl(r) }
 
 // withoutSelf drops the addresses of this server: a question sent there would come back.
 func (s *Server) withoutSelf(upstreams []string) []string {

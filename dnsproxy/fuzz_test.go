@@ -3,7 +3,9 @@ package dnsproxy
 import (
 	"log/slog"
 	"net/netip"
+	"strings"
 	"testing"
+	"unicode"
 
 	"berth/dnsproxy/dnstest"
 	"berth/dnsproxy/forward"
@@ -63,12 +65,16 @@ func FuzzRespond(f *testing.F) {
 // FuzzFiles reads any hosts file and resolv.conf.
 func FuzzFiles(f *testing.F) {
 	f.Add([]byte("127.0.0.1 localhost # x\n::1 a b c\nnameserver 1.2.3.4\nnameserver fe80::1%eth0"))
+	for _, zone := range []string{"eth0\x00", "#\x00", "eth0#5353", "eth0@if7", "eth0@::2%eth1"} {
+		f.Add([]byte("nameserver fe80::1%" + zone))
+	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		list, _ := parseHosts(data)
 		newStatic(&StaticConfig{Expand: "lan"}, list)
 		for _, ap := range nameservers(data) {
-			if _, err := forward.ParseEndpoint(ap); err != nil {
-				t.Fatal("invalid upstream")
+			e, err := forward.ParseEndpoint(ap)
+			if err != nil || e.AddrPort.String() != ap || strings.ContainsFunc(ap, unicode.IsControl) {
+				t.Fatalf("the forwarder reads the upstream %q as %q: %v", ap, e, err)
 			}
 		}
 	})
