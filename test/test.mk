@@ -115,5 +115,6 @@ lint: ## gofmt, vet, staticcheck, shellcheck, eslint, tsc and the import rules
 	git ls-files '*.sh' | grep -vxFf .ci/shellcheck-exempt | xargs shellcheck
 	scripts/test/lint-js.sh
 
-fuzz: ## each fuzz target for 30 seconds; not in test-all
-	@scripts/test/fuzz.sh 30s
+FUZZ ?= 30s
+fuzz: ## each fuzz target for FUZZ=30s; not in test-all
+	@scripts/test/fuzz.sh $(FUZZ)

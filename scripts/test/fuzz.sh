@@ -1,12 +1,17 @@
 #!/usr/bin/env bash
-# Runs every fuzz target of the tree for the time given (default 30s each).
+# Runs every fuzz target of the tree for the time given (default 30s each), and lists those that failed.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 time=${1:-30s}
-grep -rlE '^func Fuzz' --include='*_test.go' . | xargs -rn1 dirname | sort -u | while read -r dir; do
-	for target in $(grep -hoE '^func Fuzz[A-Za-z0-9_]*' "$dir"/*_test.go | awk '{print $2}'); do
-		# Without a limit most of the time would go into making inputs shorter.
-		echo "==> $dir $target"
-		go test -run '^$' -fuzzminimizetime 1x -fuzz "^$target\$" -fuzztime "$time" "$dir"
-	done
-done
+failed=()
+while IFS=: read -r file declaration; do
+	dir=$(dirname "$file") target=${declaration#func }
+	echo "==> $dir $target"
+	# Without a limit most of the time would go into making inputs shorter.
+	go -C "$dir" test -vet off -run '^$' -fuzzminimizetime 1x -fuzz "^$target\$" -fuzztime "$time" </dev/null ||
+		failed+=("$dir $target")
+done < <(grep -roE '^func Fuzz\w*' --include='*_test.go' . | sort)
+if [ ${#failed[@]} -gt 0 ]; then
+	printf 'FAIL: %s\n' "${failed[@]}" >&2
+	exit 1
+fi
