@@ -36,10 +36,10 @@ ansible-test: build deb ## the Ansible role against four hosts; not in test-all
 	@scripts/test/ansible-test.sh
 
 install-test: hosts-image ## docs/install.md on a host with systemd: deb, rpm, tarball and source; not in test-all
-	@scripts/test/debroot.sh build/debroot/rpm rpm rpm-common
+	@scripts/test/debroot.sh --fetch build/debroot/rpm rpm rpm-common
 	$(GOTEST) -tags hosts -timeout 20m -run TestInstall ./test/install $(INSTALL_ARGS)
 
 dist-test: ## the files of `make dist`: contents, reproducibility, arm agents under qemu-user; not in test-all
-	@scripts/test/debroot.sh build/debroot/rpm rpm rpm-common
-	@scripts/test/debroot.sh build/debroot/qemu qemu-user
+	@scripts/test/debroot.sh --fetch build/debroot/rpm rpm rpm-common
+	@scripts/test/debroot.sh --fetch build/debroot/qemu qemu-user
 	$(GOTEST) -tags hosts -timeout 20m -run TestDist ./test/install $(INSTALL_ARGS)

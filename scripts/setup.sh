@@ -19,9 +19,10 @@ can_install() { [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; }
 
 # Others may ask apt at the same time, and apt refuses the second one.
 apt() { flock -o scripts apt-get "$@" >/dev/null; }
-updated=
+updated= offline=
 install() { # package...
-	if ! can_install; then
+	if can_install && [ -z "$updated$offline" ]; then scripts/apt-reachable.sh || offline=1; fi
+	if ! can_install || [ -n "$offline" ]; then
 		missing+=("$@")
 		return 0
 	fi

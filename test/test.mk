@@ -1,6 +1,8 @@
 # Vet is left to `make lint`. internal/testkit/suites sets JSON.
 GOTEST      = $(GO) test $(JSON) -vet off -count=1
 SUITES      = MAKE='$(MAKE_COMMAND)' $(GO) run ./internal/testkit/suites
+# `make test` fetches for its suites, and then turns this off so that they do not wait for the network again.
+BERTH_FETCH ?= scripts/test/fetch.sh
 # Single-threaded compilers that collect less garbage take a tenth less CPU time.
 PRECOMPILE  = GOGC=400 GOMAXPROCS=1 $(GO) list -p $(shell nproc) -test -export
 TAGS       := e2e,fault,hosts,releases
@@ -15,10 +17,11 @@ endif
 
 test: ## unit and e2e-quick; skips and lists what needs root or Docker, unless CI=true
 	@scripts/setup.sh --optional curl iproute2 iptables
+	@$(BERTH_FETCH) unit
 	@echo '==> compiling'
 	@$(PRECOMPILE) -tags e2e ./... >/dev/null # compilers would disturb clusters under test
 	@$(MAKE) -s build
-	@$(SUITES) unit e2e-quick
+	@BERTH_FETCH=true $(SUITES) unit e2e-quick
 
 test-all: test ## test, then lint and the long suites; needs root and Debian
 	@scripts/setup.sh curl iproute2 iptables chromium debootstrap gcc musl-tools strace
@@ -28,21 +31,29 @@ test-all: test ## test, then lint and the long suites; needs root and Debian
 
 check: test-all
 
+fetch: ## the Debian packages that tests run, for a plain `go test`; each target here fetches its own
+	@BERTH_REQUIRE_DOCKER=1 $(BERTH_FETCH) unit e2e docs
+
 # Most packages wait more than they compute.
 unit: ## the tests of all packages
+	@$(BERTH_FETCH) unit
 	$(GOTEST) -timeout 10m -p 4 -parallel 4 ./...
 
 e2e: build ## the binary with real Docker engines, DNS clients and databases
+	@$(BERTH_FETCH) e2e
 	$(GOTEST) -tags e2e -timeout 25m -parallel 4 ./test/e2e
 
 QUICK := TestContainer_|TestEngine_[^S]|TestServer_|TestAgent_|TestHistory_|TestLimits_At
 e2e-quick: build ## of e2e, containers' life cycle, crashes and limits; the manual's links and examples
+	@$(BERTH_FETCH) engine
 	$(GOTEST) -tags e2e -timeout 10m -parallel 2 -run '$(QUICK)|TestPages_' -skip TestPages_EveryCommand ./test/e2e ./test/docs
 
 e2e-long: build ## the rest of e2e
+	@$(BERTH_FETCH) e2e
 	$(GOTEST) -tags e2e -timeout 25m -parallel 4 -skip '$(QUICK)' ./test/e2e
 
 engine-oldest: build ## containers' life cycle on Docker 20.10
+	@BERTH_TEST_ENGINE=bookworm $(BERTH_FETCH) engine
 	BERTH_TEST_ENGINE=bookworm BERTH_REQUIRE_DOCKER=1 $(GOTEST) -tags e2e -timeout 10m \
 		-run 'TestContainer_|TestEngine_|TestNetworks_' -skip Storm ./test/e2e
 
@@ -51,15 +62,18 @@ engine-newest: build ## unit, e2e and docs on the Docker and Compose of Debian u
 
 browser: build ## the web UI in Chromium, with real agents and containers
 	@scripts/setup.sh chromium
+	@$(BERTH_FETCH) engine
 	cd test/browser && BERTH_REQUIRE_DOCKER=1 $(GOTEST) -timeout 10m .
 
 docs: build ## every command of the manual, and the demos
 	@scripts/setup.sh curl iproute2 iptables
+	@$(BERTH_FETCH) docs
 	BERTH_REQUIRE_DOCKER=1 $(GOTEST) -tags e2e -timeout 25m -parallel 2 ./test/docs
 
 FAULT_DURATION ?= 1m
 fault: build ## every promised failure on real processes, then random ones; BERTH_SEED=N repeats a schedule
 	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables strace
+	@$(BERTH_FETCH) engine
 	BERTH_FLIPS=300 $(GOTEST) -run Flip ./store/consensus
 	BERTH_REQUIRE_FAULT=1 BERTH_REQUIRE_DOCKER=1 BERTH_FAULT_DURATION=$(FAULT_DURATION) \
 		$(GOTEST) -tags fault -timeout 30m -parallel 64 $(FAULT_ARGS) ./test/fault
@@ -76,10 +90,12 @@ hosts-image:
 	@scripts/test/debian-image.sh host docker.io,iptables,haproxy,dnsmasq-base,$(NEIGHBOURS) >/dev/null
 
 hosts: hosts-image ## docs/three-hosts.md, requests by name, firewalls and the unit, on hosts with systemd; HOSTS_ARGS=-clients joins clients
+	@scripts/test/engine.sh --fetch trixie >/dev/null
 	$(GOTEST) -tags hosts ./internal/testkit/lab
 	$(GOTEST) -tags hosts -timeout 20m -parallel 3 -v ./test/hosts $(HOSTS_ARGS)
 
 releases: ## the data, interfaces and upgrades of earlier releases, built from the git history
+	@$(GO) -C test/releases/tools mod download
 	$(GOTEST) -tags releases -timeout 15m ./test/releases
 
 # The packages with goroutines, servers, timers or locks. The tests of fsm are slow and sequential.
@@ -91,6 +107,7 @@ RACE = $(filter-out ./internal/testkit/dockertest ./internal/testkit/suites ./st
 RACE_SKIP := AllServersRestartWithNewAddresses|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave
 race: ## the components under the race detector
 	@BERTH_NO_DOCKER=1 scripts/setup.sh gcc
+	@$(BERTH_FETCH) unit
 	@CGO_ENABLED=1 $(PRECOMPILE) -race $(RACE) >/dev/null
 	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -timeout 15m -parallel 4 -skip '$(RACE_SKIP)' $(RACE)
 

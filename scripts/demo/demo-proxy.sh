@@ -27,13 +27,13 @@ on_host() {
 	case $name in
 	haproxy)
 		port=21082
-		scripts/test/debroot.sh "$root" haproxy
+		scripts/test/debroot.sh --fetch "$root" haproxy
 		sed -e "s/10.21.1.53:53/127.0.0.1:$dns/" -e "s/bind :8080/bind 127.0.0.1:$port/" -e 's/bind :8404/bind 127.0.0.1:21083/' compose/haproxy/haproxy.cfg >"$conf"
 		set -- "$root/usr/sbin/haproxy" -db -f "$conf"
 		;;
 	nginx)
 		port=21182
-		scripts/test/debroot.sh "$root" nginx nginx-common
+		scripts/test/debroot.sh --fetch "$root" nginx nginx-common
 		{
 			printf 'daemon off;\npid %s/pid;\nevents {}\nhttp {\naccess_log off;\n' "$temp"
 			for kind in client_body proxy fastcgi uwsgi scgi; do echo "${kind}_temp_path $temp/$kind;"; done
@@ -44,7 +44,7 @@ on_host() {
 		;;
 	caddy)
 		port=21382
-		scripts/test/debroot.sh "$root" caddy
+		scripts/test/debroot.sh --fetch "$root" caddy
 		{
 			printf '{\n\tadmin off\n}\n'
 			sed -e "s/10.21.4.53:53/127.0.0.1:$dns/" -e "s/^:80 /http:\/\/127.0.0.1:$port /" compose/caddy/Caddyfile

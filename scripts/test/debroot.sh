@@ -1,16 +1,27 @@
 #!/usr/bin/env bash
 # Unpacks Debian packages, with the libraries that this machine lacks, into a folder: programs to
 # run from there. Nothing is installed, no service is started. The folder is kept and reused.
+# Without --fetch, as tests call it, it only checks that the packages are there.
 #
-#   scripts/test/debroot.sh FOLDER PACKAGE...
+#   scripts/test/debroot.sh [--fetch] FOLDER PACKAGE...
 #   LD_LIBRARY_PATH=$(cat FOLDER/.libs) FOLDER/usr/sbin/PROGRAM
 set -euo pipefail
+fetch=
+if [ "${1:-}" = --fetch ]; then fetch=1 && shift; fi
 dir=$1
 shift
+unpacked() { [ -f "$dir/.complete" ] && [ "$(cat "$dir/.complete")" = "$*" ]; }
+if unpacked "$@"; then exit 0; fi
+if [ -z "$fetch" ]; then
+	echo "Debian's $* must be fetched first: run \`make fetch\` with a network" >&2
+	exit 1
+fi
 exec 9<"$(dirname "$0")/.." # the lock of setup.sh: one at a time
 flock 9
-if [ -f "$dir/.complete" ] && [ "$(cat "$dir/.complete")" = "$*" ]; then exit 0; fi
+if unpacked "$@"; then exit 0; fi
 command -v apt-get >/dev/null || { echo "debroot: needs apt-get of Debian or Ubuntu to fetch $*" >&2; exit 1; }
+"$(dirname "$0")/../apt-reachable.sh"
+echo "==> unpacking $*" >&2
 
 # Debian's images turn apt's cache off, and then each call parses all package lists.
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/berth/apt

@@ -2,10 +2,13 @@
 # Unpacks the Docker engine, CLI, Compose and buildx of a Debian suite, and prints the directory to
 # put first on the PATH. Nothing is installed: apt runs with a state directory of its own, and runc
 # stays the machine's. The result is cached. That of unstable is replaced when it is a day old.
+# Without --fetch, as tests call it, it only looks into the cache.
 #
-#   PATH=$(scripts/test/engine.sh bookworm|trixie|unstable):$PATH
+#   PATH=$(scripts/test/engine.sh [--fetch] bookworm|trixie|unstable):$PATH
 set -euo pipefail
-suite=${1:?usage: scripts/test/engine.sh bookworm|trixie|unstable}
+fetch=
+if [ "${1:-}" = --fetch ]; then fetch=1 && shift; fi
+suite=${1:?usage: scripts/test/engine.sh [--fetch] bookworm|trixie|unstable}
 scripts=$(cd "$(dirname "$0")" && pwd)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/berth/engines
 dir=$cache/$suite
@@ -47,6 +50,12 @@ cached() {
 	[ "$suite" != unstable ] || [ -n "$(find "$dir/.complete" -mtime 0)" ]
 }
 
+if [ -z "$fetch" ]; then
+	if [ -f "$dir/.complete" ]; then echo "$dir/bin" && exit 0; fi
+	echo "the Docker of Debian $suite must be fetched first: run \`make fetch\` with a network" >&2
+	exit 1
+fi
+
 mkdir -p "$cache"
 exec 9>"$dir.lock"
 flock 9
@@ -56,6 +65,7 @@ if ! cached; then
 			"tests with this machine's own Docker instead" >&2
 		exit 1
 	fi
+	"$scripts/../apt-reachable.sh"
 	echo "==> unpacking the Docker of Debian $suite into $dir" >&2
 	rm -rf "$dir"
 	download

@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../.."
 image=berth-standin-golang
 case $(go env GOVERSION) in go1.26*) ;; *) echo "golang-image: the local toolchain is $(go env GOVERSION), the stand-in needs go1.26" >&2; exit 1 ;; esac
 
-scripts/test/debroot.sh build/debroot/busybox busybox-static
+scripts/test/debroot.sh --fetch build/debroot/busybox busybox-static
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 root=$dir/root

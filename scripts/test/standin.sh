@@ -25,7 +25,7 @@ add_program() {
 gcc_triplet() { echo "$(uname -m)-linux-gnu"; }
 
 build_haproxy() { # ROOT
-	scripts/test/debroot.sh build/debroot/haproxy haproxy
+	scripts/test/debroot.sh --fetch build/debroot/haproxy haproxy
 	LD_LIBRARY_PATH=$(cat build/debroot/haproxy/.libs) add_program "$1" build/debroot/haproxy/usr/sbin/haproxy /usr/local/sbin/haproxy
 	install -d "$1/usr/local/etc/haproxy" "$1/etc" "$1/var/lib/haproxy"
 	printf 'root:x:0:0::/:\nhaproxy:x:99:99::/var/lib/haproxy:\n' >"$1/etc/passwd"
@@ -39,7 +39,7 @@ build_haproxy() { # ROOT
 }
 
 build_nginx() { # ROOT
-	scripts/test/debroot.sh build/debroot/nginx nginx nginx-common
+	scripts/test/debroot.sh --fetch build/debroot/nginx nginx nginx-common
 	LD_LIBRARY_PATH=$(cat build/debroot/nginx/.libs) add_program "$1" build/debroot/nginx/usr/sbin/nginx /usr/sbin/nginx
 	install -d "$1/etc/nginx/conf.d" "$1/var/log/nginx" "$1/var/lib/nginx" "$1/run" "$1/tmp"
 	install -m 644 build/debroot/nginx/etc/nginx/mime.types "$1/etc/nginx/"
@@ -67,7 +67,7 @@ build_nginx() { # ROOT
 }
 
 build_caddy() { # ROOT
-	scripts/test/debroot.sh build/debroot/caddy caddy
+	scripts/test/debroot.sh --fetch build/debroot/caddy caddy
 	add_program "$1" build/debroot/caddy/usr/bin/caddy /usr/bin/caddy
 	install -d "$1/etc/caddy" "$1/data" "$1/config"
 	cat <<-'END'
@@ -78,8 +78,8 @@ build_caddy() { # ROOT
 
 build_mariadb() { # ROOT
 	local from=build/debroot/mariadb busybox=build/debroot/busybox program
-	scripts/test/debroot.sh $from mariadb-server-core mariadb-client-core
-	scripts/test/debroot.sh $busybox busybox-static
+	scripts/test/debroot.sh --fetch $from mariadb-server-core mariadb-client-core
+	scripts/test/debroot.sh --fetch $busybox busybox-static
 	for program in sbin/mariadbd bin/mariadb bin/my_print_defaults bin/resolveip; do
 		LD_LIBRARY_PATH=$(cat $from/.libs) add_program "$1" $from/usr/$program /usr/$program
 	done
@@ -99,8 +99,8 @@ build_mariadb() { # ROOT
 # Alpine's busybox, and the packages that the Dockerfile adds to it.
 build_alpine() { # ROOT
 	local from=build/debroot/curl busybox=build/debroot/busybox program
-	scripts/test/debroot.sh $from curl jq
-	scripts/test/debroot.sh $busybox busybox-static
+	scripts/test/debroot.sh --fetch $from curl jq
+	scripts/test/debroot.sh --fetch $busybox busybox-static
 	for program in curl jq; do
 		LD_LIBRARY_PATH=$(cat $from/.libs) add_program "$1" $from/usr/bin/$program /usr/bin/$program
 	done

@@ -1,6 +1,7 @@
 ##@ Benchmarks (docs/speed.md)
 
 bench-latency: build ## container start to name, stop to gone, on real containers
+	@$(BERTH_FETCH) engine
 	$(GO) test -vet off -tags e2e -run '^$$' -bench 'Container|RemoveAtOnce' -benchtime 1x -v ./test/e2e
 
 bench-cluster: build ## bootstrap, failover, and replicated writes
@@ -11,6 +12,7 @@ bench-cluster: build ## bootstrap, failover, and replicated writes
 AGENTS ?= 100
 bench-scale: build ## 1,000 simulated hosts, then AGENTS=100 real agents
 	@scripts/setup.sh iproute2 iptables chromium
+	@$(BERTH_FETCH) engine
 	BERTH_REQUIRE_FAULT=1 BERTH_REQUIRE_DOCKER=1 BERTH_FIGURES=1 BERTH_AGENTS=$(AGENTS) BERTH_BASELINE=$(abspath $(BASELINE)) \
 		$(GO) test -vet off -tags fault -timeout 30m -count=1 -v -run 'TestScale|TestAgents' ./test/fault
 

@@ -36,7 +36,9 @@ unoptimized=('-gcflags=all=-N -l -dwarf=false' -gcflags=std=-dwarf=false)
 )
 
 scripts/setup.sh
-export BERTH_BIN=$PWD/bin/berth
+# Images are pulled here, not by the tests, which skip what is missing.
+for program in traefik prometheus; do scripts/test/standin.sh $program >/dev/null || true; done
+export BERTH_NO_PULL=1 BERTH_BIN=$PWD/bin/berth
 say "recorded exchanges"
 go test -vet off -count=1 -run TestBinary_ ./httpapi
 say "clients"

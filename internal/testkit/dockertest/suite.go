@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// Suite is the Debian suite whose Docker an engine runs. scripts/test/engine.sh unpacks it.
+// Suite is the Debian suite whose Docker an engine runs. `make fetch` unpacks it.
 type Suite string
 
 // The suites that BERTH_TEST_ENGINE may name.
@@ -33,7 +33,7 @@ func Default() Suite {
 	return cmp.Or(Suite(os.Getenv("BERTH_TEST_ENGINE")), fallback)
 }
 
-// Fetch unpacks the default suite ahead of Start, for a test that then has no network. It skips as Start does.
+// Fetch skips as Start does, for a test that calls Start in a child process.
 func Fetch(t testing.TB) {
 	t.Helper()
 	Require(t)
@@ -50,7 +50,7 @@ func BinDir(t testing.TB) string {
 // binDirs maps a Suite to the directory of its programs.
 var binDirs sync.Map
 
-// binDir returns the directory of the suite's docker command, and unpacks the suite on first use.
+// binDir returns the directory of the suite's docker command. It downloads nothing.
 func (s Suite) binDir(t testing.TB) string {
 	t.Helper()
 	if s == System {
@@ -63,7 +63,7 @@ func (s Suite) binDir(t testing.TB) string {
 	root := output(t, "go", "list", "-m", "-f", "{{.Dir}}", "berth")
 	dir, err := tryOutput(filepath.Join(root, "scripts/test/engine.sh"), string(s))
 	if err != nil {
-		unavailable(t, fmt.Sprintf("Debian's %s engine cannot be unpacked: %v", s, err))
+		unavailable(t, err.Error())
 	}
 	binDirs.Store(s, dir)
 	return dir
@@ -84,7 +84,7 @@ func tryOutput(name string, args ...string) (string, error) {
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("%v: %w\n%s", cmd.Args, err, &stderr)
+		return "", fmt.Errorf("%v: %w: %s", cmd.Args, err, &stderr)
 	}
 	return strings.TrimSpace(string(out)), nil
 }
