@@ -7,6 +7,8 @@ BERTH_FETCH ?= scripts/test/fetch.sh
 PRECOMPILE  = GOGC=400 GOMAXPROCS=1 $(GO) list -p $(shell nproc) -test -export
 TAGS       := e2e,fault,hosts,releases
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
+ERRCHECK   := github.com/kisielk/errcheck@v1.30.0
+LINTERS    := $(CURDIR)/bin/lint
 
 # In CI, a test that lacks root or an engine fails instead of being skipped.
 ifeq ($(CI),true)
@@ -121,16 +123,20 @@ image-multistage: ## the Dockerfiles with the classic builder
 ahead: hosts-image
 	@CGO_ENABLED=1 $(PRECOMPILE) -race $(RACE) >/dev/null
 
-lint: ## gofmt, vet, staticcheck, shellcheck, eslint, tsc and the import rules
+lint: lint-new ## gofmt, vet, staticcheck, errcheck, shellcheck, eslint, tsc and the import rules
 	@bad=$$(gofmt -l .); test -z "$$bad" || { echo "not formatted: $$bad" >&2; exit 1; }
 	scripts/test/vet-module.sh . -tags $(TAGS)
 	scripts/test/vet-module.sh test/browser
 	scripts/test/vet-module.sh packaging/pack
-	GOGC=200 $(GO) run $(STATICCHECK) -tags $(TAGS) ./...
+	GOGC=200 '$(LINTERS)/staticcheck' -tags $(TAGS) ./...
 	$(GO) test -vet off ./internal/arch
-	@BERTH_NO_DOCKER=1 scripts/setup.sh shellcheck
-	git ls-files '*.sh' | grep -vxFf .ci/shellcheck-exempt | xargs shellcheck
+	git ls-files --cached --others --exclude-standard '*.sh' | grep -vxFf .ci/shellcheck-exempt | xargs shellcheck
 	scripts/test/lint-js.sh
+
+lint-new: ## of lint, the checks that cover only new files
+	@BERTH_NO_DOCKER=1 scripts/setup.sh shellcheck
+	@for linter in $(STATICCHECK) $(ERRCHECK); do GOBIN='$(LINTERS)' $(GO) install $$linter || exit; done
+	GOGC=200 scripts/test/lint-new.sh '$(LINTERS)/staticcheck' '$(LINTERS)/errcheck' $(TAGS)
 
 FUZZ ?= 30s
 fuzz: ## each fuzz target for FUZZ=30s; not in test-all
