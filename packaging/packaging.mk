@@ -35,7 +35,7 @@ ansible-test: build deb ## the Ansible role against four hosts; not in test-all
 	@scripts/setup.sh debootstrap ansible
 	@scripts/test/ansible-test.sh
 
-install-test: hosts-image ## docs/install.md on a host with systemd: deb, rpm, tarball and source; not in test-all
+install-test: hosts-image ## docs/install.md on a host with systemd: deb, rpm, tarball and source
 	@scripts/test/debroot.sh --fetch build/debroot/rpm rpm rpm-common
 	$(GOTEST) -tags hosts -timeout 20m -run TestInstall ./test/install $(INSTALL_ARGS)
 

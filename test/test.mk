@@ -25,11 +25,14 @@ test: ## unit and e2e-quick; skips and lists what needs root or Docker, unless C
 	@$(MAKE) -s build
 	@BERTH_FETCH=true $(SUITES) unit e2e-quick
 
+# The longest suites start first and the shortest last, so that both lanes end together. hosts builds the image that
+# install-test reuses. The idle lane can starve, so it gets no work that holds a lock: no image, no installation.
 test-all: test ## test, then lint and the long suites; needs root and Debian
-	@scripts/setup.sh curl iproute2 iptables chromium debootstrap gcc musl-tools strace
+	@scripts/setup.sh curl iproute2 iptables chromium debootstrap gcc musl-tools strace \
+		shellcheck eslint node-typescript
 	@for tag in fault releases; do $(PRECOMPILE) -tags $$tag ./test/$$tag >/dev/null; done
-	@BERTH_REQUIRE_DOCKER=1 SOAK=1m FAULT_ARGS='-skip TestSchedule' $(SUITES) -idle 'ahead lint' \
-		e2e-long docs fault engine-oldest browser releases hosts soak image-multistage compat race
+	@BERTH_REQUIRE_DOCKER=1 SOAK=3m FAULT_ARGS='-skip TestSchedule' $(SUITES) -idle 'ahead lint' \
+		hosts e2e-long docs fault compat releases soak race install-test browser engine-oldest image-multistage
 
 check: test-all
 
@@ -103,11 +106,11 @@ releases: ## the data, interfaces and upgrades of earlier releases, built from t
 # The packages with goroutines, servers, timers or locks. The tests of fsm are slow and sequential.
 RACE = $(filter-out ./internal/testkit/dockertest ./internal/testkit/suites ./store/fsm,$(sort $(patsubst %/,./%,$(dir $(shell \
 	grep -rlE --include='*.go' --exclude-dir=testdata '^\s*go |\.Go\b|httptest\.|testcluster\.|AfterFunc|sync\.|atomic\.' \
-	registrator store agent dnsproxy httpapi internal)))))
+	registrator store agent dnsproxy httpapi internal daemon cmd/berth)))))
 # The skipped tests run in `make unit`. For the first, raft 1.8.0 reads a peer's ID without its lock (updateLastAppended)
 # while an address change writes the same ID, and Go cannot suppress a single report. The others are slow and sequential.
 RACE_SKIP := AllServersRestartWithNewAddresses|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave
-race: ## the components under the race detector
+race: ## the components, the daemon and the CLI under the race detector
 	@BERTH_NO_DOCKER=1 scripts/setup.sh gcc
 	@$(BERTH_FETCH) unit
 	@CGO_ENABLED=1 $(PRECOMPILE) -race $(RACE) >/dev/null
@@ -119,8 +122,8 @@ compat: build ## third-party Consul clients against the binary
 image-multistage: ## the Dockerfiles with the classic builder
 	@scripts/test/image-multistage.sh
 
-# What hosts and race need.
-ahead: hosts-image
+# What race needs.
+ahead:
 	@CGO_ENABLED=1 $(PRECOMPILE) -race $(RACE) >/dev/null
 
 lint: lint-new ## gofmt, vet, staticcheck, errcheck, shellcheck, eslint, tsc and the import rules
