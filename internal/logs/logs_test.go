@@ -2,9 +2,11 @@ package logs
 
 import (
 	"bytes"
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 )
 
 func TestLog_LevelChangesWhileItRuns(t *testing.T) {
@@ -60,10 +62,27 @@ func TestLog_WatcherReadsConsulsLines(t *testing.T) {
 }
 
 func TestLog_SlowWatcherLosesLinesAndBlocksNothing(t *testing.T) {
-	l := New(&bytes.Buffer{}, slog.LevelInfo, false)
-	_, stop := l.Watch(slog.LevelInfo, false)
-	defer stop()
-	for range 10 * watchBuffer {
-		l.Logger().Info("flood")
-	}
+	synctest.Test(t, func(t *testing.T) { // which fails at once if the logger blocks
+		var b bytes.Buffer
+		l := New(&b, slog.LevelInfo, false)
+		lines, stop := l.Watch(slog.LevelInfo, false)
+		defer stop()
+		next := func(want string) {
+			t.Helper()
+			if got := string(<-lines); !strings.HasSuffix(got, want+"\n") {
+				t.Fatalf("watcher read %q, want %q", got, want)
+			}
+		}
+		for i := range 10 * watchBuffer {
+			l.Logger().Info("flood", "n", i)
+		}
+		if n := strings.Count(b.String(), "flood"); n != 10*watchBuffer {
+			t.Errorf("the log itself has %d lines, want all %d", n, 10*watchBuffer)
+		}
+		for i := range watchBuffer {
+			next(fmt.Sprint("n=", i))
+		}
+		l.Logger().Info("caught up")
+		next("caught up") // the rest of the flood is lost
+	})
 }
