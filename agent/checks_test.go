@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -330,8 +331,7 @@ func TestAgent_HTTPCheck_RunsAtOnceAndStopsWithItsService(t *testing.T) {
 	f := newFake()
 	a := newAgent(t, testConfig(f))
 	defer start(t, a)()
-	begin := time.Now()
-	def := berth.ServiceDefinition{Name: "web", Check: &berth.CheckDefinition{CheckTarget: berth.CheckTarget{HTTP: srv.URL, Interval: berth.Duration(2 * time.Second)}}}
+	def := berth.ServiceDefinition{Name: "web", Check: &berth.CheckDefinition{CheckTarget: berth.CheckTarget{HTTP: srv.URL, Interval: berth.Duration(time.Hour)}}}
 	testutil.NoError(t, a.RegisterService(t.Context(), &def, false))
 	is := func(status string) func() error {
 		return func() error {
@@ -342,10 +342,15 @@ func TestAgent_HTTPCheck_RunsAtOnceAndStopsWithItsService(t *testing.T) {
 		}
 	}
 	testutil.Eventually(t, 5*time.Second, time.Millisecond, is("passing"))
-	if d := time.Since(begin); d > 1800*time.Millisecond {
-		t.Fatalf("first result after %v", d)
-	}
 	testutil.Equal(t, f.check("service:web").Output, "HTTP GET "+srv.URL+": 200 OK Output: hello")
+	def.Check = &berth.CheckDefinition{CheckTarget: berth.CheckTarget{HTTP: srv.URL, Interval: berth.Duration(time.Second)}}
+	testutil.NoError(t, a.RegisterService(t.Context(), &def, false))
+	testutil.Eventually(t, 5*time.Second, time.Millisecond, func() error {
+		if hits.Load() < 2 {
+			return errors.New("the changed check has not run")
+		}
+		return is("passing")()
+	})
 	fail.Store(1)
 	testutil.Eventually(t, 5*time.Second, 5*time.Millisecond, is("critical"))
 	testutil.NoError(t, a.DeregisterService(t.Context(), "web"))

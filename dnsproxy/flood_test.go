@@ -73,22 +73,15 @@ func (s *stuck) fill(srv *Server, limit int, name func(int) string) {
 
 func (s *stuck) end() { close(s.release); s.wg.Wait() }
 
-// atOnce wants SERVFAIL without a wait, and catalog names answered all the same.
+// atOnce wants SERVFAIL while the other queries still wait, and catalog names answered all the same.
 func atOnce(t *testing.T, s *Server, name string) {
 	t.Helper()
-	began := time.Now()
+	waiting := s.Stats().InFlight
 	testutil.Equal(t, ask(t, s, name, "A").Rcode, dns.RcodeServerFailure)
-	soon(t, "refusing a question too many", began, time.Second)
-	testutil.Equal(t, len(ask(t, s, "web.service.consul", "A").Answer), 2)
-}
-
-// soon fails the test when a reply took longer than a person or a probe would call at once.
-// The machine may be busy.
-func soon(t *testing.T, what string, began time.Time, limit time.Duration) {
-	t.Helper()
-	if d := time.Since(began); d > limit {
-		t.Errorf("%s took %v, more than %v", what, d, limit)
+	if n := s.Stats().InFlight; n < waiting {
+		t.Errorf("the query was refused only when %d of %d others had ended", waiting-n, waiting)
 	}
+	testutil.Equal(t, len(ask(t, s, "web.service.consul", "A").Answer), 2)
 }
 
 func TestFlood_AllSlotsTaken(t *testing.T) {

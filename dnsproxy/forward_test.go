@@ -92,11 +92,10 @@ func TestForwarder_Loop(t *testing.T) {
 		}
 		return nil
 	})
-	began := time.Now()
-	testutil.Equal(t, ask(t, a, "www.test", "A").Rcode, dns.RcodeServerFailure)
-	if time.Since(began) > 3*time.Second { // the time limit of a question is 3.8 s
-		t.Fatal("the question still went round")
-	}
+	m := ask(t, a, "www.test", "A", "edns=1232")
+	testutil.Equal(t, m.Rcode, dns.RcodeServerFailure)
+	// No upstream was left to ask. A query that went round would end with a network error.
+	testutil.Equal(t, m.IsEdns0().Option[0].(*dns.EDNS0_EDE).InfoCode, dns.ExtendedErrorCodeNotReady)
 	testutil.Equal(t, len(ask(t, a, "web.service.consul", "A").Answer), 2)
 }
 

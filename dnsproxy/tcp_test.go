@@ -1,11 +1,14 @@
 package dnsproxy
 
 import (
+	"cmp"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -18,8 +21,11 @@ import (
 	"github.com/miekg/dns"
 )
 
-// quickTCP runs a server with short limits for TCP clients.
-func quickTCP(t *testing.T, c *catalog, change ...func(*Config)) *Server {
+// shortTCPLimit is the value of the one limit that a test is about.
+const shortTCPLimit = 200 * time.Millisecond
+
+// quickTCP runs a server with these limits for TCP clients. The others are an hour, so they close no connection.
+func quickTCP(t *testing.T, c *catalog, limits tcpTimes, change ...func(*Config)) *Server {
 	t.Helper()
 	cfg := Config{Logger: testutil.Logger(t), View: c.view, Addrs: []string{"127.0.0.1:0"}, Forward: forward.Config{NoLoopProbe: true}}
 	for _, f := range change {
@@ -27,7 +33,10 @@ func quickTCP(t *testing.T, c *catalog, change ...func(*Config)) *Server {
 	}
 	s, err := New(cfg)
 	testutil.NoError(t, err)
-	s.tcpTimes = tcpTimes{first: 200 * time.Millisecond, message: 200 * time.Millisecond, write: 200 * time.Millisecond, idle: 400 * time.Millisecond}
+	s.tcpTimes = tcpTimes{
+		first: cmp.Or(limits.first, time.Hour), message: cmp.Or(limits.message, time.Hour),
+		write: cmp.Or(limits.write, time.Hour), idle: cmp.Or(limits.idle, time.Hour),
+	}
 	testutil.Start(t, s.Run)
 	return s
 }
@@ -80,78 +89,58 @@ func TestTCP_MessagesAcrossReads(t *testing.T) {
 	}
 }
 
-// closedWithin reads until the server closes and fails unless that takes between lo and hi.
-func closedWithin(t *testing.T, c net.Conn, lo, hi time.Duration) {
+// awaitClose reads until the server closes.
+func awaitClose(t *testing.T, c net.Conn) {
 	t.Helper()
-	began := time.Now()
-	_, err := io.Copy(io.Discard, c)
-	if ne, ok := err.(net.Error); ok && ne.Timeout() {
+	if _, err := io.Copy(io.Discard, c); os.IsTimeout(err) {
 		t.Fatal("the server did not close")
-	}
-	if d := time.Since(began); d < lo || d > hi {
-		t.Fatalf("closed after %v, want %v to %v", d, lo, hi)
 	}
 }
 
 func TestTCP_SlowClients(t *testing.T) {
-	s := quickTCP(t, sample())
-	query := dnstest.Packet(0x0100, [4]uint16{1}, dnstest.WebA)
-	framed := append(wire.Put16(nil, uint16(len(query))), query...)
-	t.Run("length 0", func(t *testing.T) { // not by a time limit: the shortest of this server is 2 s
-		c := dialTCP(t, start(t, sample()))
-		_, _ = c.Write([]byte{0, 0})
-		closedWithin(t, c, 0, 1500*time.Millisecond)
-	})
-	t.Run("says nothing", func(t *testing.T) {
-		closedWithin(t, dialTCP(t, s), 100*time.Millisecond, 3*time.Second)
-	})
-	t.Run("length then nothing", func(t *testing.T) {
-		c := dialTCP(t, s)
-		_, _ = c.Write(framed[:2])
-		closedWithin(t, c, 100*time.Millisecond, 3*time.Second)
-	})
+	framed := appendMessage(nil, dnstest.Packet(0x0100, [4]uint16{1}, dnstest.WebA))
+	for name, x := range map[string]struct {
+		limits tcpTimes
+		sent   []byte
+	}{
+		"length 0":            {tcpTimes{}, []byte{0, 0}},
+		"says nothing":        {tcpTimes{first: shortTCPLimit}, nil},
+		"length then nothing": {tcpTimes{message: shortTCPLimit}, framed[:2]},
+		"idle after a query":  {tcpTimes{idle: shortTCPLimit}, framed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := quickTCP(t, sample(), x.limits)
+			began := time.Now()
+			c := dialTCP(t, s)
+			_, _ = c.Write(x.sent)
+			awaitClose(t, c)
+			if d := time.Since(began); x.limits != (tcpTimes{}) && d < shortTCPLimit {
+				t.Errorf("closed after %v, before the limit", d)
+			}
+		})
+	}
 	t.Run("byte by byte", func(t *testing.T) {
-		c := dialTCP(t, s)
-		began := time.Now()
-		for i := 0; ; i++ { // would take 2 s
-			if _, err := c.Write(framed[i%len(framed) : i%len(framed)+1]); err != nil {
-				break
+		c := dialTCP(t, quickTCP(t, sample(), tcpTimes{message: shortTCPLimit}))
+		testutil.Eventually(t, 10*time.Second, shortTCPLimit/5, func() error {
+			if _, err := c.Write([]byte{0x7f}); err == nil || os.IsTimeout(err) { // of a message of 32 KB
+				return errors.New("slow bytes keep the connection open")
 			}
-			if time.Since(began) > 5*time.Second {
-				t.Fatal("slow bytes keep the connection open")
-			}
-			_ = c.SetReadDeadline(time.Now().Add(40 * time.Millisecond))
-			if _, err := c.Read(make([]byte, 1)); err == io.EOF {
-				break
-			}
-		}
-		if d := time.Since(began); d > 2*time.Second {
-			t.Fatalf("open for %v", d)
-		}
-	})
-	t.Run("idle after a query", func(t *testing.T) {
-		c := dialTCP(t, s)
-		_, _ = c.Write(framed)
-		closedWithin(t, c, 300*time.Millisecond, 3*time.Second)
+			return nil
+		})
 	})
 }
 
 func TestTCP_ClientThatDoesNotRead(t *testing.T) {
-	s := quickTCP(t, many(600))
+	s := quickTCP(t, many(600), tcpTimes{write: shortTCPLimit})
 	c := dialTCP(t, s)
 	query := dnstest.Packet(0x0100, [4]uint16{1}, "\x03big\x07service\x06consul\x00\x00\x21\x00\x01")
 	framed := append(wire.Put16(nil, uint16(len(query))), query...)
-	began := time.Now()
 	for {
-		_ = c.SetWriteDeadline(time.Now().Add(3 * time.Second))
 		if _, err := c.Write(framed); err != nil {
 			if ne, ok := err.(net.Error); ok && ne.Timeout() {
 				t.Fatal("the server waits for a client that does not read")
 			}
 			break
-		}
-		if time.Since(began) > 10*time.Second {
-			t.Fatal("never closed")
 		}
 	}
 }
@@ -262,7 +251,7 @@ func TestTCP_BusyConnectionsAreKept(t *testing.T) {
 		}
 		return nil
 	})
-	closedWithin(t, dialTCP(t, s), 0, 2*time.Second)
+	awaitClose(t, dialTCP(t, s))
 	testutil.Equal(t, s.Stats().RefusedConns, uint64(1))
 	testutil.Equal(t, len(ask(t, s, "web.service.consul", "A").Answer), 2)
 }

@@ -67,11 +67,7 @@ func TestNode_ContainersOfAllHosts(t *testing.T) {
 		testutil.Equal(t, len(explain(asked, secret, "")), 0)
 	}
 	g.Kill(1)
-	began := time.Now()
 	testutil.Equal(t, explain("n0", managementSecret, ""), []host{{"n1", []berth.ContainerReport{}, "does not answer"}})
-	if took := time.Since(began); took > 5*time.Second { // 2 s, on a machine with nothing else to do
-		t.Errorf("the answer took %v", took)
-	}
 }
 
 // What the configuration of an agent blocks is blocked for other agents' clients, too.

@@ -244,3 +244,21 @@ func TestSlowClient_QuietStream(t *testing.T) {
 		synctest.Wait()
 	})
 }
+
+func TestSlowAgent_DelaysExplainByTwoSeconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHarness(t)
+		const node = `{"Node":"far","Address":"10.0.0.9","Check":{"CheckID":"serfHealth","Name":"agent"}}`
+		h.want("PUT", "/v1/catalog/register", node, 200, "true")
+		h.store.forward = func(_ http.ResponseWriter, r *http.Request, _ berth.Route) bool {
+			if r.URL.Query().Get("node") != "far" {
+				return false
+			}
+			<-r.Context().Done()
+			return true
+		}
+		began := time.Now()
+		h.want("GET", "/v1/catalog/explain", "", 200, `[{"Node":"far","Containers":[],"Error":"does not answer"}]`)
+		testutil.Equal(t, time.Since(began), 2*time.Second)
+	})
+}

@@ -100,11 +100,11 @@ func TestNode_AnyAgentAnswersForAnyOther(t *testing.T) {
 			}
 			return nil
 		})
-		began := time.Now()
 		rec := askNode(c.Nodes[0], "n5")
 		testutil.Equal(t, rec.Code, http.StatusServiceUnavailable)
-		if took := time.Since(began); took > 2*time.Second || !strings.Contains(rec.Body.String(), `the agent of "n5" does not answer`) {
-			t.Errorf("after %v: %s", took, rec.Body)
+		// This reason comes from gossip, before any attempt to reach the agent.
+		if !strings.Contains(rec.Body.String(), `the agent of "n5" does not answer: its status is`) {
+			t.Error(rec.Body)
 		}
 	})
 }

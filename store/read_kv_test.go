@@ -21,14 +21,14 @@ func TestStore_KVGet_DeletedBeforeTheWaitBegan(t *testing.T) {
 	_, err = s.KVApply(ctx, berth.KVOp{Verb: berth.KVDelete, Entry: berth.KVEntry{Key: "lock"}})
 	testutil.NoError(t, err)
 
-	began := time.Now()
-	e, after, err := s.KVGet(ctx, "lock", berth.QueryOptions{MinIndex: before.Index, MaxWait: 5 * time.Second})
+	e, after, err := s.KVGet(ctx, "lock", berth.QueryOptions{MinIndex: before.Index, MaxWait: time.Hour})
 	testutil.NoError(t, err)
-	if took := time.Since(began); e != nil || after.Index <= before.Index || took > 4*time.Second {
-		t.Fatalf("got %+v, index %d after %d, in %v", e, after.Index, before.Index, took)
+	if e != nil || after.Index <= before.Index {
+		t.Fatalf("got %+v, index %d after %d", e, after.Index, before.Index)
 	}
 
 	// A reader that knows that the key is gone goes on waiting when other keys change.
+	began := time.Now()
 	answered := make(chan uint64, 1)
 	go func() {
 		_, m, err := s.KVGet(ctx, "lock", berth.QueryOptions{MinIndex: after.Index, MaxWait: 300 * time.Millisecond})

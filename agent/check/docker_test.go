@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/docker/docker/client"
 	"github.com/docker/docker/pkg/stdcopy"
@@ -115,13 +114,9 @@ func TestDockerExec(t *testing.T) {
 
 	e.set(func() { e.hang = true })
 	target.Timeout = short
-	begin := time.Now()
 	hung := exec(target)
-	expect(t, hung, "critical", "Timed out")
+	expect(t, hung, "critical", "Timed out (200ms)")
 	testutil.Equal(t, hung.Final, true)
-	if d := time.Since(begin); d > 5*time.Second {
-		t.Errorf("timed out after %v", d)
-	}
 }
 
 // The engine cannot stop a command that hangs, so no second one is started.

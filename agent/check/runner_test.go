@@ -129,11 +129,7 @@ func TestUDP(t *testing.T) {
 	testutil.NoError(t, err)
 	defer silent.Close()
 	addr := silent.LocalAddr().String()
-	begin := time.Now()
 	expect(t, run(t, berth.CheckTarget{UDP: addr, Timeout: short}), "passing", "UDP connect "+addr+": Success")
-	if d := time.Since(begin); d > 5*time.Second {
-		t.Errorf("a silent server held the check for %v", d)
-	}
 	answering, err := net.ListenPacket("udp", "127.0.0.1:0")
 	testutil.NoError(t, err)
 	defer answering.Close()
@@ -177,12 +173,9 @@ func TestScript_Timeout_KillsItsWholeGroup(t *testing.T) {
 }
 
 func TestScript_ChildThatKeepsTheOutputOpen(t *testing.T) {
-	begin := time.Now()
-	r := run(t, berth.CheckTarget{ScriptArgs: []string{"/bin/sh", "-c", "sleep 15 & echo started"}, Timeout: berth.Duration(time.Minute)})
-	expect(t, r, "passing", "started")
-	if d := time.Since(begin); d > 10*time.Second {
-		t.Errorf("waited %v for the daemon that the script left behind", d)
-	}
+	// The child lives until the test removes its directory, so a check that waits for it never returns.
+	args := []string{"/bin/sh", "-c", `while [ -d "$0" ]; do sleep 0.1; done & echo started`, t.TempDir()}
+	expect(t, run(t, berth.CheckTarget{ScriptArgs: args, Timeout: berth.Duration(time.Hour)}), "passing", "started")
 }
 
 func TestGRPC(t *testing.T) {
@@ -241,22 +234,19 @@ func TestRunner_EndsWithItsContext(t *testing.T) {
 	testutil.NoError(t, err)
 	defer l.Close()
 	addr := l.Addr().String()
-	minute := berth.Duration(time.Minute)
 	for _, target := range []berth.CheckTarget{
 		{HTTP: "http://" + addr}, {TCP: addr, TCPUseTLS: true}, {UDP: addr}, {GRPC: addr}, {H2PING: addr},
 		{ScriptArgs: []string{"sleep", "1000"}}, {DockerContainerID: "c", ScriptArgs: []string{"x"}},
 	} {
-		target.Timeout = minute
+		target.Timeout = berth.Duration(time.Hour) // only the context can end the run
 		r := NewRunners(Config{Docker: engineAt(addr)})
 		runner, err := r.New(&berth.CheckDefinition{CheckTarget: target}, false)
 		testutil.NoError(t, err)
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		begin := time.Now()
-		runner.Run(ctx)
+		if result := runner.Run(ctx); target.UDP == "" { // silence passes a UDP check
+			expect(t, result, "critical", "")
+		}
 		cancel()
 		r.Close()
-		if d := time.Since(begin); d > 5*time.Second {
-			t.Errorf("%+v ran on for %v", target, d)
-		}
 	}
 }

@@ -1,7 +1,9 @@
 package forward
 
 import (
+	"errors"
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
@@ -11,77 +13,100 @@ import (
 	"github.com/miekg/dns"
 )
 
-// soon fails the test when a reply took so long that it must have waited for an upstream. The machine may be busy.
-func soon(t *testing.T, what string, began time.Time, limit time.Duration) {
+// removeTimeouts makes a query that waits for a silent upstream wait for an hour, so that a response proves that it did not.
+func removeTimeouts(f *Forwarder) {
+	cfg, cache := f.routes.Load().cfg, *f.cache.cfg.Load()
+	cfg.Timeout, cache.StaleAfter = time.Hour, time.Hour
+	f.Configure(cfg, cache)
+}
+
+// awaitProbes returns when the forwarder has begun to probe its silent upstreams.
+func awaitProbes(t testing.TB, f *Forwarder) {
 	t.Helper()
-	if d := time.Since(began); d > limit {
-		t.Errorf("%s took %v, more than %v", what, d, limit)
+	testutil.Eventually(t, 5*time.Second, 5*time.Millisecond, func() error {
+		if !f.routes.Load().group(Default).reported.Load() {
+			return errors.New("no probe yet")
+		}
+		return nil
+	})
+}
+
+// awaitRecovery returns when the forwarder has noticed the return of an upstream.
+func awaitRecovery(t testing.TB, f *Forwarder) {
+	t.Helper()
+	testutil.Eventually(t, 5*time.Second, 5*time.Millisecond, func() error {
+		if f.cache.recovered.Load() == 0 {
+			return errors.New("the return is not noticed")
+		}
+		return nil
+	})
+}
+
+// BenchmarkForwarder_Recovery measures how long the return of an upstream goes unnoticed: less than a second is the aim.
+func BenchmarkForwarder_Recovery(b *testing.B) {
+	for b.Loop() {
+		b.StopTimer()
+		u := dnstest.NewUpstream(b)
+		u.Behave(dnstest.Silent)
+		f := start(b, upstreams(u))
+		ask(b, f, "www.test", "A")
+		awaitProbes(b, f)
+		u.Behave(nil)
+		b.StartTimer()
+		awaitRecovery(b, f)
 	}
 }
 
-// TestForwarder_BlackHole silences the only upstream: cached names are answered at once, other names fail in time, and clients
-// notice the return of the upstream within a second.
+// TestForwarder_BlackHole silences the only upstream: cached names do not wait for it, other names fail, and a query
+// that is waiting gets its response when the upstream returns.
 func TestForwarder_BlackHole(t *testing.T) {
 	u := dnstest.NewUpstream(t, testSOA, "www.test. 300 A 192.0.2.1", "old.test. 2 A 192.0.2.2", "new.test. 300 A 192.0.2.3", "last.test. 300 A 192.0.2.4")
 	s := start(t, upstreams(u))
 	Case{"www.test", "A", wwwOne}.check(t, s)
 	Case{"old.test", "A", "NOERROR\nan old.test. 2 A 192.0.2.2"}.check(t, s)
 	u.Behave(dnstest.Silent)
-	began := time.Now()
-	failed := make(chan time.Duration, 1)
-	go func() {
+	forwarded := s.Stats().Forwarded
+	var clients sync.WaitGroup
+	clients.Go(func() {
 		m := ask(t, s, "new.test", "A", "edns=1232")
 		if m.Rcode != dns.RcodeServerFailure {
 			t.Errorf("got %v", m)
 		}
-		failed <- time.Since(began)
-	}()
+	})
 	for range 20 {
-		at := time.Now()
 		Case{"www.test", "A", wwwOne}.check(t, s)
-		soon(t, "a name in the cache", at, 1500*time.Millisecond)
 	}
-	if d := <-failed; d > 4*time.Second {
-		t.Errorf("the answer to a name not in the cache took %v, more than 3.8 s", d)
-	}
-	began = time.Now()
+	clients.Wait()
+	testutil.Equal(t, s.Stats().Forwarded, forwarded+1)
+	removeTimeouts(s)
 	Case{"old.test", "A", "NOERROR\nan old.test. 30 A 192.0.2.2"}.check(t, s)
-	soon(t, "an expired name", began, 1500*time.Millisecond)
 
-	waiting := make(chan time.Time, 1) // this question is sent while no upstream answers
-	go func() {
+	clients.Go(func() { // this query is sent while no upstream responds
 		Case{"last.test", "A", "NOERROR\nan last.test. 300 A 192.0.2.4"}.check(t, s)
-		waiting <- time.Now()
-	}()
+	})
 	sent := u.Queries.Load()
 	testutil.Eventually(t, 5*time.Second, 5*time.Millisecond, func() error {
 		if n := u.Queries.Load() - sent; n < 6 { // its attempts, and probes
 			return fmt.Errorf("%d datagrams", n)
 		}
-		if !s.routes.Load().group(Default).reported.Load() { // the attempts for two names are as many
-			return fmt.Errorf("no probe yet")
-		}
 		return nil
 	})
+	awaitProbes(t, s)
 	u.Behave(nil)
-	back := time.Now()
-	if d := (<-waiting).Sub(back); d > time.Second {
-		t.Errorf("the question that was waiting was answered %v after the return", d)
-	}
+	clients.Wait()
+	awaitRecovery(t, s)
 	Case{"new.test", "A", "NOERROR\nan new.test. 300 A 192.0.2.3"}.check(t, s)
-	soon(t, "a name that had failed", back, 1200*time.Millisecond)
 }
 
-// TestForwarder_ShortOutage: a question that was sent while the upstream was away is answered soon after the return.
+// TestForwarder_ShortOutage: a question that was sent while the upstream was away is sent again, and answered.
 func TestForwarder_ShortOutage(t *testing.T) {
 	u := dnstest.NewUpstream(t, "www.test. 300 A 192.0.2.1")
 	s := start(t, upstreams(u), func(c *setup) { c.Forward.Timeout = 30 * time.Second })
 	u.Behave(dnstest.Silent)
-	answered := make(chan time.Time, 1)
-	go func() {
+	var client sync.WaitGroup
+	client.Go(func() {
 		Case{"www.test", "A", wwwOne}.check(t, s)
-		answered <- time.Now()
-	}()
+	})
 	testutil.Eventually(t, 10*time.Second, 5*time.Millisecond, func() error {
 		if n := u.Queries.Load(); n < 4 { // all attempts, and one that was sent again
 			return fmt.Errorf("%d datagrams", n)
@@ -89,10 +114,7 @@ func TestForwarder_ShortOutage(t *testing.T) {
 		return nil
 	})
 	u.Behave(nil)
-	back := time.Now()
-	if d := (<-answered).Sub(back); d > 1200*time.Millisecond {
-		t.Errorf("answered %v after the return", d)
-	}
+	client.Wait()
 }
 
 // TestForwarder_ReturnEndsRememberedFailures: the return of an upstream ends a failure that is remembered for 4 s, and a
@@ -108,15 +130,10 @@ func TestForwarder_ReturnEndsRememberedFailures(t *testing.T) {
 	}
 	testutil.Equal(t, ask(t, s, "www.test", "A").Rcode, dns.RcodeServerFailure)
 	Case{"old.test", "A", "NOERROR\nan old.test. 30 A 192.0.2.2"}.check(t, s)
+	awaitProbes(t, s)
 	u.Behave(nil)
-	began := time.Now()
-	testutil.Eventually(t, 5*time.Second, 10*time.Millisecond, func() error {
-		if m := ask(t, s, "www.test", "A"); m.Rcode != dns.RcodeSuccess {
-			return fmt.Errorf("still %s", dns.RcodeToString[m.Rcode])
-		}
-		return nil
-	})
-	soon(t, "recovery", began, time.Second)
+	awaitRecovery(t, s)
+	Case{"www.test", "A", wwwOne}.check(t, s)
 	Case{"old.test", "A", "NOERROR\nan old.test. 2 A 192.0.2.2"}.check(t, s)
 }
 
@@ -136,10 +153,9 @@ func TestForwarder_SlowUpstreamDelaysStaleOnce(t *testing.T) {
 		}
 		return nil
 	})
+	removeTimeouts(s)
 	for range 10 {
-		began := time.Now()
 		Case{"www.test", "A", wwwStale}.check(t, s)
-		soon(t, "a stale answer", began, time.Second)
 	}
 }
 
@@ -148,7 +164,6 @@ func TestForwarder_TimeLimitBelowPatience(t *testing.T) {
 	u := dnstest.NewUpstream(t)
 	u.Behave(dnstest.Silent)
 	f := start(t, upstreams(u), func(c *setup) { c.Forward.Policy, c.Forward.Timeout = PolicySequential, 50*time.Millisecond })
-	began := time.Now()
 	testutil.Equal(t, ask(t, f, "www.test", "A").Rcode, dns.RcodeServerFailure)
-	soon(t, "a question with a limit of 50 ms", began, 900*time.Millisecond)
+	testutil.Equal(t, f.Stats().Upstreams[0].Sent, uint64(1)) // the end of its patience would start a second attempt
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -166,10 +167,11 @@ func TestForwarder_DeadUpstreamCostsLittle(t *testing.T) {
 	gone := fmt.Sprintf("127.0.0.1:%d", testutil.FreePort(t))
 	good := dnstest.NewUpstream(t, "www.test. 300 A 192.0.2.1")
 	s := start(t, func(c *setup) { c.Forward.Upstreams = []string{gone, good.Addr} })
-	began := time.Now()
 	Case{"www.test", "A", wwwOne}.check(t, s)
-	if d := time.Since(began); d > 900*time.Millisecond { // a silent one is given up after 1 s
-		t.Fatalf("took %v: a refused connection must move on at once", d)
+	testutil.Equal(t, s.Stats().Upstreams[0].Failed, uint64(1)) // the refusal was seen, not waited out
+	a := attempts{ups: s.routes.Load().group(Default).ups, next: 1, pending: 1, limit: 4}
+	if pause, more := a.failed(result{u: a.ups[0], err: syscall.ECONNREFUSED}); pause != 0 || !more {
+		t.Errorf("after a refusal: pause %v, another attempt %v", pause, more)
 	}
 }
 

@@ -2,6 +2,7 @@ package forward
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -46,9 +47,11 @@ func TestPolicy_Sequential(t *testing.T) {
 	a.Behave(dnstest.Silent)
 	began := time.Now()
 	want(t, s, 3)
-	if d := time.Since(began); d < 900*time.Millisecond || d > 3*time.Second {
+	if d := time.Since(began); d < 900*time.Millisecond {
 		t.Errorf("the second upstream was asked after %v, not 1 s", d)
 	}
+	g := s.routes.Load().group(Default)
+	testutil.Equal(t, g.patience(g.ups[0]), time.Second)
 	a.Behave(dnstest.Rcode(dns.RcodeRefused))
 	want(t, s, 4)
 	testutil.Equal(t, b.Queries.Load(), int64(2))
@@ -72,14 +75,20 @@ func TestPolicy_All(t *testing.T) {
 		}
 		return false
 	})
-	began := time.Now()
 	for i := range 4 {
 		want(t, s, i)
 	}
-	if d := time.Since(began); d > time.Second {
-		t.Errorf("four questions took %v: one waited for the dead upstream", d)
-	}
 	testutil.Equal(t, asked(a, b), []int64{4, 4})
+
+	// Any other policy would stop at the first upstream that responds.
+	s, a, b = policy(t, PolicyAll)
+	want(t, s, 0)
+	testutil.Eventually(t, 5*time.Second, time.Millisecond, func() error {
+		if got := asked(a, b); slices.Contains(got, 0) {
+			return fmt.Errorf("queries by upstream: %v", got)
+		}
+		return nil
+	})
 }
 
 func TestPolicy_AllWithMoreUpstreamsThanAttempts(t *testing.T) {

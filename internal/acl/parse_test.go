@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"berth"
 )
@@ -103,26 +102,37 @@ func TestParse_Errors(t *testing.T) {
 	}
 }
 
-// The slowest texts that we know of must not keep a server busy.
-func TestParse_BoundedTime(t *testing.T) {
+// slowestTexts returns the policies that cost the parser most, by name.
+func slowestTexts() map[string]string {
 	fill := func(part string) string { return strings.Repeat(part, maxText/len(part)) }
 	nested := "" // each name begins with all names before it
 	for i := 1; len(nested)+i+40 < maxText; i++ {
 		nested += fmt.Sprintf("key_prefix %q { policy = \"read\" }\n", strings.Repeat("a", i))
 	}
-	for name, text := range map[string]string{
+	return map[string]string{
 		"heredocs": fill("a=<<A\nA\n"), "names": fill("a "), "comments": fill("a /**/"), "escapes": fill(`"\x41" `), "rules": fill(`key a{policy="read"}`),
 		"json": `{"key":{` + fill(`"a":{"policy":"read"},`)[:60016] + `"b":{"policy":"read"}}}`, "nested": nested,
-	} {
-		start := time.Now()
-		if p, _, err := Parse("", text); err == nil {
-			Compile([]*Policy{p}, Deny)
-		} else if name == "json" || name == "nested" {
+	}
+}
+
+func TestParse_LargestTexts(t *testing.T) {
+	for _, name := range []string{"json", "nested"} {
+		if _, _, err := Parse("", slowestTexts()[name]); err != nil {
 			t.Error(name, err)
 		}
-		if d := time.Since(start); d > 2*time.Second {
-			t.Errorf("%s: %v", name, d)
-		}
+	}
+}
+
+// No text may keep a server busy.
+func BenchmarkParse_SlowestTexts(b *testing.B) {
+	for name, text := range slowestTexts() {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				if p, _, err := Parse("", text); err == nil {
+					Compile([]*Policy{p}, Deny)
+				}
+			}
+		})
 	}
 }
 

@@ -3,7 +3,6 @@ package labels
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"berth/internal/testkit/testutil"
 )
@@ -75,14 +74,25 @@ func TestHints_ChangedName(t *testing.T) {
 	}
 }
 
+// addMisspeltLabels adds thousands of keys that are close to a known one.
+func addMisspeltLabels(labels map[string]string) {
+	for i := range 50_000 {
+		labels["SERVICE_check_failures_before_warnin"+strings.Repeat("g", i%40)+strings.Repeat("x", i/40%60)+string(rune('a'+i%26))] = ""
+	}
+}
+
 func TestHints_HostileLabels(t *testing.T) {
 	c := parse(t, "")
-	for i := range 50_000 {
-		c.Labels["SERVICE_check_failures_before_warnin"+strings.Repeat("g", i%40)+strings.Repeat("x", i/40%60)+string(rune('a'+i%26))] = ""
+	addMisspeltLabels(c.Labels)
+	if r := testReader(t, nil).read(c); len(r.Hints) > maxHints {
+		t.Errorf("%d hints", len(r.Hints))
 	}
-	began := time.Now()
-	r := testReader(t, nil).read(c)
-	if took := time.Since(began); took > 2*time.Second || len(r.Hints) > maxHints {
-		t.Errorf("%d hints after %v", len(r.Hints), took)
+}
+
+func BenchmarkHints_HostileLabels(b *testing.B) {
+	c, reader := parse(b, ""), testReader(b, nil)
+	addMisspeltLabels(c.Labels)
+	for b.Loop() {
+		reader.read(c)
 	}
 }

@@ -3,6 +3,7 @@ package transport_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"berth/internal/host/sockets"
@@ -61,7 +63,8 @@ func TestTransport_Drain_LosesNoRequest(t *testing.T) {
 	for name, tls := range map[string]transport.TLS{"plain": nil, "from a key": keys(t, "a")} {
 		t.Run(name, func(t *testing.T) {
 			from, to := serve(t, tls), serve(t, tls)
-			go func() { _ = ask(from, to, "index=1&for=1m") }() // is not waited for
+			blocking := make(chan error, 1)
+			go func() { blocking <- ask(from, to, "index=1&for=1m") }()
 			var answered, refused atomic.Int64
 			stop := make(chan struct{})
 			var askers sync.WaitGroup
@@ -92,11 +95,10 @@ func TestTransport_Drain_LosesNoRequest(t *testing.T) {
 				}
 				return nil
 			})
-			began := time.Now()
-			to.Drain(10 * time.Second)
+			to.Drain(time.Hour)
 			to.Close()
-			if d := time.Since(began); d > 5*time.Second {
-				t.Errorf("draining took %v, though all short requests ended at once", d)
+			if err := <-blocking; err == nil || errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("the blocking query was waited for: %v", err)
 			}
 			testutil.Eventually(t, 10*time.Second, time.Millisecond, func() error {
 				if n := refused.Load(); n < 10 {
@@ -182,9 +184,9 @@ func TestTransport_Retire_EndsWhatARemovedKeyMade(t *testing.T) {
 		t.Error("a peer with only the removed key still gets answers")
 	}
 	testutil.NoError(t, ask(a, b, ""))
-	began := time.Now()
-	a.Retire(t.Context(), time.Minute)
-	if d := time.Since(began); d > 10*time.Second {
-		t.Errorf("with nothing to end it waits for %v", d)
-	}
+	synctest.Test(t, func(t *testing.T) { // with nothing to end, it does not wait
+		called := time.Now()
+		a.Retire(t.Context(), time.Minute)
+		testutil.Equal(t, time.Since(called), time.Duration(0))
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -167,32 +168,33 @@ func TestTransport_BrowsersGetNoAnswer(t *testing.T) {
 }
 
 func TestTransport_ConnectionsPerAddress(t *testing.T) {
-	const handshake = time.Second
-	l, err := sockets.ListenTCP("a test", "127.0.0.1", 0)
-	testutil.NoError(t, err)
-	tr := transport.New(transport.Config{Logger: testutil.Logger(t), Listener: l, ConnsPerAddr: 2, Handshake: handshake})
-	testutil.Start(t, func(ctx context.Context) error { return tr.Serve(ctx, http.NotFoundHandler()) })
-	dial := func() net.Conn {
-		t.Helper()
-		c, err := net.Dial("tcp", l.Addr().String())
+	listen := func(handshake time.Duration) (dial func() net.Conn) {
+		l, err := sockets.ListenTCP("a test", "127.0.0.1", 0)
 		testutil.NoError(t, err)
-		t.Cleanup(func() { c.Close() })
-		testutil.NoError(t, c.SetReadDeadline(time.Now().Add(5*time.Second)))
-		return c
-	}
-	first, second, third := dial(), dial(), dial()
-	began := time.Now()
-	_, err = third.Read(make([]byte, 1))
-	if err == nil || time.Since(began) > handshake*3/4 { // not by the handshake's end
-		t.Errorf("the third connection was not refused at once: %v after %v", err, time.Since(began))
-	}
-	for _, c := range []net.Conn{first, second} { // silent ones are cut after the handshake's time
-		if _, err := c.Read(make([]byte, 1)); err == nil {
-			t.Error("a silent connection was answered")
+		tr := transport.New(transport.Config{Logger: testutil.Logger(t), Listener: l, ConnsPerAddr: 2, Handshake: handshake})
+		testutil.Start(t, func(ctx context.Context) error { return tr.Serve(ctx, http.NotFoundHandler()) })
+		return func() net.Conn {
+			c, err := net.Dial("tcp", l.Addr().String())
+			testutil.NoError(t, err)
+			t.Cleanup(func() { c.Close() })
+			testutil.NoError(t, c.SetReadDeadline(time.Now().Add(5*time.Second)))
+			return c
 		}
 	}
-	if d := time.Since(began); d > 4*handshake {
-		t.Errorf("silent connections lived %v, the limit is %v", d, handshake)
+	awaitClose := func(c net.Conn) {
+		t.Helper()
+		if _, err := c.Read(make([]byte, 1)); err == nil || os.IsTimeout(err) {
+			t.Errorf("the connection was not closed: %v", err)
+		}
+	}
+	dial := listen(time.Hour) // only the limit on connections can close the third
+	dial()
+	dial()
+	awaitClose(dial())
+
+	dial = listen(time.Second)
+	for _, silent := range []net.Conn{dial(), dial()} {
+		awaitClose(silent)
 	}
 	testutil.Eventually(t, 5*time.Second, 10*time.Millisecond, func() error {
 		c := dial()
