@@ -331,7 +331,8 @@ func TestAgent_HTTPCheck_RunsAtOnceAndStopsWithItsService(t *testing.T) {
 	f := newFake()
 	a := newAgent(t, testConfig(f))
 	defer start(t, a)()
-	def := berth.ServiceDefinition{Name: "web", Check: &berth.CheckDefinition{CheckTarget: berth.CheckTarget{HTTP: srv.URL, Interval: berth.Duration(time.Hour)}}}
+	target := berth.CheckTarget{HTTP: srv.URL, Interval: berth.Duration(time.Hour)}
+	def := berth.ServiceDefinition{Name: "web", Check: &berth.CheckDefinition{CheckTarget: target}}
 	testutil.NoError(t, a.RegisterService(t.Context(), &def, false))
 	is := func(status string) func() error {
 		return func() error {
@@ -343,7 +344,8 @@ func TestAgent_HTTPCheck_RunsAtOnceAndStopsWithItsService(t *testing.T) {
 	}
 	testutil.Eventually(t, 5*time.Second, time.Millisecond, is("passing"))
 	testutil.Equal(t, f.check("service:web").Output, "HTTP GET "+srv.URL+": 200 OK Output: hello")
-	def.Check = &berth.CheckDefinition{CheckTarget: berth.CheckTarget{HTTP: srv.URL, Interval: berth.Duration(time.Second)}}
+	target.Interval = berth.Duration(time.Second)
+	def.Check = &berth.CheckDefinition{CheckTarget: target}
 	testutil.NoError(t, a.RegisterService(t.Context(), &def, false))
 	testutil.Eventually(t, 5*time.Second, time.Millisecond, func() error {
 		if hits.Load() < 2 {

@@ -13,7 +13,7 @@ import (
 	"github.com/miekg/dns"
 )
 
-// removeTimeouts makes a query that waits for a silent upstream wait for an hour, so that a response proves that it did not.
+// removeTimeouts makes any wait for a silent upstream last an hour, so a response proves that there was no wait.
 func removeTimeouts(f *Forwarder) {
 	cfg, cache := f.routes.Load().cfg, *f.cache.cfg.Load()
 	cfg.Timeout, cache.StaleAfter = time.Hour, time.Hour
@@ -42,7 +42,7 @@ func awaitRecovery(t testing.TB, f *Forwarder) {
 	})
 }
 
-// BenchmarkForwarder_Recovery measures how long the return of an upstream goes unnoticed: less than a second is the aim.
+// BenchmarkForwarder_Recovery measures how long the return of an upstream goes unnoticed: the aim is below 1 s.
 func BenchmarkForwarder_Recovery(b *testing.B) {
 	for b.Loop() {
 		b.StopTimer()

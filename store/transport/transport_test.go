@@ -171,7 +171,9 @@ func TestTransport_ConnectionsPerAddress(t *testing.T) {
 	listen := func(handshake time.Duration) (dial func() net.Conn) {
 		l, err := sockets.ListenTCP("a test", "127.0.0.1", 0)
 		testutil.NoError(t, err)
-		tr := transport.New(transport.Config{Logger: testutil.Logger(t), Listener: l, ConnsPerAddr: 2, Handshake: handshake})
+		tr := transport.New(transport.Config{
+			Logger: testutil.Logger(t), Listener: l, ConnsPerAddr: 2, Handshake: handshake,
+		})
 		testutil.Start(t, func(ctx context.Context) error { return tr.Serve(ctx, http.NotFoundHandler()) })
 		return func() net.Conn {
 			c, err := net.Dial("tcp", l.Addr().String())

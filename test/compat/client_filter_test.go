@@ -50,11 +50,12 @@ func TestFilters_OnEveryList(t *testing.T) {
 	t.Parallel()
 	a := threeRacks(t)
 	catalog, health, ext2 := a.Catalog(), a.Health(), []string{"ext2"}
+	rack2 := map[string]string{"rack": "2"}
 	filter := func(expression string) *api.QueryOptions { return &api.QueryOptions{Filter: expression} }
 	for name, options := range map[string]func(string) *api.QueryOptions{
 		"expression": filter,
 		"cached":     func(e string) *api.QueryOptions { return &api.QueryOptions{Filter: e, UseCache: true} },
-		"node meta":  func(string) *api.QueryOptions { return &api.QueryOptions{NodeMeta: map[string]string{"rack": "2"}} },
+		"node meta":  func(string) *api.QueryOptions { return &api.QueryOptions{NodeMeta: rack2} },
 	} {
 		t.Run(name, func(t *testing.T) {
 			equal(t, nodesIn(must(catalog.Nodes(options(`Meta.rack == "2"`)))(t)), ext2)
