@@ -9,9 +9,12 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
 	"berth/internal/client"
+	"berth/internal/testkit/testagent"
+	"berth/internal/testkit/testutil"
 )
 
 // TestMain runs the program itself when the test binary has the name berth. So a test that needs the program as a
@@ -20,7 +23,19 @@ func TestMain(m *testing.M) {
 	if filepath.Base(os.Args[0]) == "berth" {
 		main()
 	}
+	testagent.Isolate()
 	os.Exit(m.Run())
+}
+
+// newChild prepares `berth ARGS...` as a process. It is this binary, so it has the race detector if the tests do.
+func newChild(t *testing.T, args ...string) (*testagent.Process, testagent.Ports) {
+	self, err := os.Executable()
+	testutil.NoError(t, err)
+	program := filepath.Join(t.TempDir(), "berth")
+	testutil.NoError(t, os.Symlink(self, program))
+	p, ports := testagent.New(t, append([]string{program}, args...)...)
+	p.StopSignal = syscall.SIGKILL
+	return p, ports
 }
 
 // fakeAgent answers requests from a table and remembers them.

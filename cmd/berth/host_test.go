@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testutil"
 )
 
@@ -74,7 +75,7 @@ func prepare(t *testing.T, argv ...string) string {
 		unavailable(t, "needs root")
 	}
 	var stderr strings.Builder
-	cmd := exec.Command(argv[0], argv[1:]...)
+	cmd := testagent.Online(argv...)
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
@@ -136,8 +137,8 @@ func copyProgram(from, to string) error {
 type hostBench struct {
 	t       *testing.T
 	berth   string
-	agent   *exec.Cmd
-	dnsmasq *exec.Cmd
+	agent   *testagent.Process
+	dnsmasq *testagent.Process
 	config  string // more YAML for the agent
 }
 
@@ -245,18 +246,17 @@ func (b *hostBench) write(name, text string) {
 	testutil.NoError(b.t, os.WriteFile(name, []byte(text), 0o644))
 }
 
-func (b *hostBench) start(argv ...string) *exec.Cmd {
+func (b *hostBench) start(argv ...string) *testagent.Process {
 	b.t.Helper()
-	cmd := exec.Command(argv[0], argv[1:]...)
-	testutil.NoError(b.t, cmd.Start())
-	return cmd
+	p := testagent.NewProcess(b.t, os.Environ(), argv...) // the resolver and the engine are those of the namespace
+	p.StopSignal = syscall.SIGKILL
+	p.Start()
+	return p
 }
 
-func (b *hostBench) kill(cmd **exec.Cmd) {
-	if *cmd != nil {
-		_ = (*cmd).Process.Signal(syscall.SIGKILL)
-		_ = (*cmd).Wait()
-		*cmd = nil
+func (b *hostBench) kill(p **testagent.Process) {
+	if *p != nil {
+		(*p).Stop(syscall.SIGKILL)
 	}
 }
 
@@ -352,8 +352,8 @@ func (b *hostBench) cannotStart(t *testing.T) {
 	testutil.NoError(t, err)
 	b.write("/tmp/berth-data/node-id", "damaged")
 	b.startAgentUntil("example.com")
-	_ = b.agent.Wait()
-	testutil.Equal(t, b.agent.ProcessState.ExitCode(), 1)
+	<-b.agent.Done
+	testutil.Equal(t, b.agent.Cmd.ProcessState.ExitCode(), 1)
 	b.write("/tmp/berth-data/node-id", string(id))
 	b.startAgent()
 	b.host(t, 0, "uninstall")

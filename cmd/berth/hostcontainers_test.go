@@ -24,13 +24,10 @@ func TestHost_Containers(t *testing.T) {
 
 // startDocker returns a function that stops the engine and leaves its containers running.
 func (b *hostBench) startDocker(t *testing.T) (stop func()) {
-	cmd := b.start("dockerd", "--data-root=/run/docker-data", "--storage-driver=vfs",
+	engine := b.start("dockerd", "--data-root=/run/docker-data", "--storage-driver=vfs",
 		"--iptables=false", "--ip6tables=false", "--live-restore")
 	b.prints(t, "docker version", "Server:")
-	return func() {
-		_ = cmd.Process.Signal(syscall.SIGTERM)
-		_ = cmd.Wait()
-	}
+	return func() { engine.Stop(syscall.SIGTERM) }
 }
 
 func (b *hostBench) containers(t *testing.T) {

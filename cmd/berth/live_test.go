@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"flag"
@@ -20,6 +19,7 @@ import (
 	"berth/daemon"
 	"berth/daemon/options"
 	"berth/internal/client"
+	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testutil"
 )
 
@@ -32,22 +32,7 @@ type liveAgent struct {
 	stop  func() error
 }
 
-type lockedBuffer struct {
-	mu sync.Mutex // guards b
-	b  bytes.Buffer
-}
-
-func (l *lockedBuffer) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *lockedBuffer) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.String()
-}
+type lockedBuffer = testagent.Buffer
 
 var liveAgents atomic.Uint32
 

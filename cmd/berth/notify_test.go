@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"syscall"
 	"testing"
 	"time"
 
+	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testutil"
 )
 
@@ -32,37 +32,23 @@ func notifySocket(t *testing.T, name string) (expect func(pattern string)) {
 }
 
 // startUnit runs the program as a process that has a NOTIFY_SOCKET.
-func startUnit(t *testing.T, socket string, args ...string) *exec.Cmd {
-	self, err := os.Executable()
-	testutil.NoError(t, err)
-	log := new(lockedBuffer)
-	cmd := &exec.Cmd{Path: self, Args: append([]string{"berth"}, args...), Stdout: log, Stderr: log}
-	cmd.Env = []string{"NOTIFY_SOCKET=" + socket, "PATH=" + os.Getenv("PATH"), testutil.NoResolver}
-	testutil.NoError(t, cmd.Start())
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-		if t.Failed() {
-			t.Log(log)
-		}
-	})
-	return cmd
+func startUnit(t *testing.T, socket string, args ...string) (*testagent.Process, testagent.Ports) {
+	p, ports := newChild(t, args...)
+	p.Env = append(p.Env, "NOTIFY_SOCKET="+socket)
+	p.Start()
+	return p, ports
 }
 
 func TestNotify_ServerWithoutPeersIsReady(t *testing.T) {
 	dir := t.TempDir()
 	socket, childEnv := filepath.Join(dir, "notify"), filepath.Join(dir, "env")
 	expect := notifySocket(t, socket)
-	pid := os.Getpid()
-	ip := fmt.Sprintf("127.%d.%d.%d", 1+pid>>8%250, pid%256, liveAgents.Add(1))
 	check := fmt.Sprintf(`checks: [{name: env, interval: 1s, args: [sh, -c, "env >%s"]}]`, childEnv)
-	agent := startUnit(t, socket, "agent", "-server", "-bootstrap-expect", "3", "-data-dir", dir,
-		"-docker", "off", "-bind", ip, "-client", ip, "-http-port", "18500", "-dns-port", "-1",
-		"-server-port", "18300", "-serf-lan-port", "18301", "-serf-wan-port", "18302",
-		"-enable-local-script-checks", "-config", check)
+	agent, ports := startUnit(t, socket, "agent", "-server", "-bootstrap-expect", "3", "-data-dir", dir,
+		"-docker", "off", "-enable-local-script-checks", "-config", check)
 
 	expect("READY=1")
-	members := berthCommand(t, []string{"BERTH_HTTP_ADDR=" + ip + ":18500"}, "", "members")
+	members := berthCommand(t, []string{fmt.Sprint("BERTH_HTTP_ADDR=127.0.0.1:", ports.HTTP)}, "", "members")
 	testutil.Equal(t, members.status, 0)
 
 	var variables []byte
@@ -73,15 +59,16 @@ func TestNotify_ServerWithoutPeersIsReady(t *testing.T) {
 		return nil
 	})
 	if regexp.MustCompile("NOTIFY_SOCKET=").Match(variables) {
-		t.Errorf("a script check has inherited the socket:\n%s", variables)
+		t.Error("a script check has inherited the socket")
 	}
 
-	testutil.NoError(t, agent.Process.Signal(syscall.SIGHUP))
+	testutil.NoError(t, agent.Cmd.Process.Signal(syscall.SIGHUP))
 	expect(`RELOADING=1\nMONOTONIC_USEC=\d+`)
 	expect("READY=1")
-	testutil.NoError(t, agent.Process.Signal(syscall.SIGTERM))
+	testutil.NoError(t, agent.Cmd.Process.Signal(syscall.SIGTERM))
 	expect("STOPPING=1")
-	testutil.NoError(t, agent.Wait())
+	<-agent.Done
+	testutil.Equal(t, agent.Cmd.ProcessState.ExitCode(), 0)
 }
 
 func TestNotify_RegistratorAtAbstractSocket(t *testing.T) {

@@ -32,9 +32,9 @@ func TestUnit_Privileges(t *testing.T) {
 // low ports only, in a network namespace where port 53 is free.
 func TestAgent_Port53WithoutRoot(t *testing.T) {
 	if testing.Short() || os.Geteuid() != 0 {
-		t.Skip("needs root, and builds the program")
+		t.Skip("needs root")
 	}
-	for _, tool := range []string{"unshare", "setpriv", "ip", "go"} {
+	for _, tool := range []string{"unshare", "setpriv", "ip"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			t.Skip(err)
 		}
@@ -47,10 +47,7 @@ func TestAgent_Port53WithoutRoot(t *testing.T) {
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	testutil.NoError(t, os.Chmod(dir, 0o777))
 	program := filepath.Join(dir, "berth")
-	out, err := exec.Command("go", "build", "-o", program, ".").CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	testutil.NoError(t, copyProgram("/proc/self/exe", program))
 	script := fmt.Sprintf(`ip link set lo up
 setpriv --reuid=65534 --regid=65534 --clear-groups --no-new-privs --bounding-set=-all,+net_bind_service \
 	--inh-caps=-all,+net_bind_service --ambient-caps=-all,+net_bind_service %[1]s agent -server -bootstrap-expect=1 -bind=127.0.0.1 -data-dir=%[2]s/data -config 'registrator: {enabled: false}' >%[2]s/log 2>&1 &
@@ -63,8 +60,11 @@ grep -E '^(Uid|CapEff)' /proc/$agent/status
 kill $agent`, program, dir)
 	cmd := exec.Command("unshare", "-n", "sh", "-c", script)
 	cmd.WaitDelay = time.Minute
-	out, err = cmd.CombinedOutput()
+	out, err := cmd.CombinedOutput()
 	log, _ := os.ReadFile(filepath.Join(dir, "log"))
+	if strings.Contains(string(log), "DATA RACE") {
+		t.Errorf("%s", log)
+	}
 	for _, want := range []string{"consul.service.consul.\t0\tA\t127.0.0.1", "Uid:\t65534", "CapEff:\t0000000000000400"} {
 		if err != nil || !strings.Contains(string(out), want) {
 			t.Fatalf("no %q, %v:\n%s\n%s", want, err, out, log)

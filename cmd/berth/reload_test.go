@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -104,21 +103,17 @@ func TestLive_ReloadOfANewCertificate(t *testing.T) {
 func TestReload_SignalDuringStart(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "berth.yaml")
 	testutil.NoError(t, syscall.Mkfifo(file, 0o600))
-	self, err := os.Executable()
-	testutil.NoError(t, err)
-	cmd := exec.Command(self, "agent", "-dev", "-docker", "off", "-bind", "127.0.8.1", "-client", "127.0.8.1", "-dns-port", "-1", "-config-file", file)
-	cmd.Args[0], cmd.Env = "berth", append(os.Environ(), testutil.NoResolver)
-	testutil.NoError(t, cmd.Start())
-	defer func() { _ = cmd.Process.Kill(); _ = cmd.Wait() }()
+	child, ports := newChild(t, "agent", "-dev", "-docker", "off", "-config-file", file)
+	child.Start()
 	first, err := os.OpenFile(file, os.O_WRONLY, 0) // waits for the agent to read its configuration
 	testutil.NoError(t, err)
-	testutil.NoError(t, cmd.Process.Signal(syscall.SIGHUP))
+	testutil.NoError(t, child.Cmd.Process.Signal(syscall.SIGHUP))
 	testutil.NoError(t, os.Remove(file))
 	testutil.NoError(t, os.WriteFile(file, []byte("service: {name: web, port: 2}"), 0o600))
 	_, err = first.WriteString("service: {name: web, port: 1}")
 	testutil.NoError(t, err)
 	testutil.NoError(t, first.Close())
-	agent := (&liveAgent{t: t, addr: "127.0.8.1:8500"}).client()
+	agent := (&liveAgent{t: t, addr: fmt.Sprint("127.0.0.1:", ports.HTTP)}).client()
 	testutil.Eventually(t, 20*time.Second, 20*time.Millisecond, func() error {
 		services := map[string]berth.ServiceInstance{}
 		err := agent.Get(t.Context(), "/v1/agent/services", nil, &services)

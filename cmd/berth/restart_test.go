@@ -17,6 +17,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testutil"
 )
 
@@ -25,9 +26,7 @@ import (
 type storingUnit struct {
 	t       *testing.T
 	ip, dir string
-	args    []string
-	cmd     *exec.Cmd
-	log     lockedBuffer
+	*testagent.Process
 
 	mu    sync.Mutex // guards files
 	files map[string][]*os.File
@@ -37,25 +36,22 @@ func newStoringUnit(t *testing.T, args ...string) *storingUnit {
 	pid := os.Getpid()
 	u := &storingUnit{t: t, dir: t.TempDir(), files: map[string][]*os.File{}}
 	u.ip = fmt.Sprintf("127.%d.%d.%d", 1+pid>>8%250, pid%256, liveAgents.Add(1))
-	u.args = append([]string{
+	u.Process, _ = newChild(t, append([]string{
 		"agent", "-node", "unit", "-data-dir", filepath.Join(u.dir, "data"), "-docker", "off",
 		"-bind", u.ip, "-client", u.ip, "-http-port", "18500", "-dns-port", "18600",
 		"-server-port", "18300", "-serf-lan-port", "18301", "-serf-wan-port", "18302",
 		"-config", "performance: {leave_drain_time: 0s}",
-	}, args...)
+	}, args...)...)
 	conn, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: filepath.Join(u.dir, "notify")})
 	testutil.NoError(t, err)
 	var reader sync.WaitGroup
 	reader.Go(func() { u.receive(conn) })
 	t.Cleanup(func() {
-		_ = u.stop(syscall.SIGKILL)
+		u.Stop(syscall.SIGKILL)
 		conn.Close()
 		reader.Wait()
 		for name := range u.files {
 			u.remove(name)
-		}
-		if t.Failed() {
-			t.Log(u.log.String())
 		}
 	})
 	u.start()
@@ -109,28 +105,20 @@ func (u *storingUnit) holds(ports ...string) {
 }
 
 func (u *storingUnit) start(more ...string) {
-	self, err := os.Executable()
-	testutil.NoError(u.t, err)
-	script := []string{"-c", `LISTEN_PID=$$ exec -a berth "$0" "$@"`, self}
-	u.cmd = exec.Command("bash", slices.Concat(script, u.args, more)...)
-	u.cmd.Stdout, u.cmd.Stderr = &u.log, &u.log
+	script := []string{"-c", `LISTEN_PID=$$ exec "$0" "$@"`}
+	cmd := exec.Command("bash", slices.Concat(script, u.Args, more)...)
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	var names []string
 	for name, files := range u.files {
-		u.cmd.ExtraFiles = append(u.cmd.ExtraFiles, files...)
+		cmd.ExtraFiles = append(cmd.ExtraFiles, files...)
 		names = append(names, slices.Repeat([]string{name}, len(files))...)
 	}
-	u.cmd.Env = []string{
-		testutil.NoResolver,
-		"NOTIFY_SOCKET=" + filepath.Join(u.dir, "notify"), "FDSTORE=64",
-		fmt.Sprint("LISTEN_FDS=", len(names)), "LISTEN_FDNAMES=" + strings.Join(names, ":"),
-	}
-	testutil.NoError(u.t, u.cmd.Start())
-}
-
-func (u *storingUnit) stop(signal syscall.Signal) error {
-	return errors.Join(u.cmd.Process.Signal(signal), u.cmd.Wait())
+	cmd.Env = append(u.Env,
+		"NOTIFY_SOCKET="+filepath.Join(u.dir, "notify"), "FDSTORE=64",
+		fmt.Sprint("LISTEN_FDS=", len(names)), "LISTEN_FDNAMES="+strings.Join(names, ":"),
+	)
+	testutil.NoError(u.t, u.StartCommand(cmd))
 }
 
 func (u *storingUnit) want(args ...string) {
@@ -148,8 +136,8 @@ func (u *storingUnit) want(args ...string) {
 func (u *storingUnit) answersAcross(signal syscall.Signal, name string) {
 	u.t.Helper()
 	u.holds("18600")
-	if err := u.stop(signal); signal != syscall.SIGKILL {
-		testutil.NoError(u.t, err)
+	if code := u.Stop(signal); signal != syscall.SIGKILL {
+		testutil.Equal(u.t, code, 0)
 	}
 	var conns []*dns.Conn
 	for _, network := range []string{"udp", "tcp"} {
@@ -180,10 +168,10 @@ func TestRestart_ServerAnswersQueuedQueriesUnderACLs(t *testing.T) {
 	u.answersAcross(syscall.SIGKILL, "web.service.consul.")
 
 	// An address that is no longer configured is released, and all are when the start fails.
-	_ = u.stop(syscall.SIGKILL)
+	u.Stop(syscall.SIGKILL)
 	u.start("-dns-port", "18601")
 	u.holds("18601")
-	_ = u.stop(syscall.SIGKILL)
+	u.Stop(syscall.SIGKILL)
 	u.start("-config", "nonsense: [")
 	u.holds("starting")
 }
@@ -211,9 +199,9 @@ func TestRestart_IsNoLeaveUnlessConfigured(t *testing.T) {
 	server.want("wait", "web")
 	testutil.Equal(t, server.entries("web")[0].Service.CreateIndex, before)
 
-	testutil.NoError(t, u.stop(syscall.SIGUSR2))
+	testutil.Equal(t, u.Stop(syscall.SIGUSR2), 0)
 	u.start("-config", "leave_on_terminate: true")
 	u.want("kv", "put", "joined", "yes")
-	testutil.NoError(t, u.stop(syscall.SIGUSR2))
+	testutil.Equal(t, u.Stop(syscall.SIGUSR2), 0)
 	server.awaitInstances("web")
 }
