@@ -7,25 +7,25 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
-	"time"
 
 	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testutil"
 )
 
-func TestMain(m *testing.M) { os.Exit(dockertest.Main(m)) }
+func TestMain(m *testing.M) {
+	testagent.KeepRoutes() // agents check containers on the bridges of the engines
+	os.Exit(dockertest.Main(m))
+}
 
 // agent is a berth process, and the address of its web interface and API.
 type agent struct {
+	*testagent.Process
 	t     testing.TB
 	url   string
-	args  []string
-	env   []string
-	cmd   *exec.Cmd
 	lan   int
 	token string // for requests of the test; "" is none
 }
@@ -33,16 +33,14 @@ type agent struct {
 // startAgent runs `berth agent -node NODE ARGS...` for the containers of a Docker engine; dockerHost "" is none. It waits for a leader.
 func startAgent(t testing.TB, node, dockerHost string, args ...string) *agent {
 	t.Helper()
+	p, ports := testagent.New(t, testagent.Binary(), "agent", "-node", node, "-data-dir", t.TempDir())
 	if dockerHost == "" {
-		dockerHost = "unix://" + filepath.Join(t.TempDir(), "no-engine.sock")
-		args = append([]string{"-docker=false"}, args...) // or else the missing engine is a problem
+		p.Args = append(p.Args, "-docker=false") // or else the missing engine is a problem
+	} else {
+		p.Env = append(p.Env, "DOCKER_HOST="+dockerHost)
 	}
-	port := testutil.FreePort(t)
-	a := &agent{t: t, url: fmt.Sprint("http://127.0.0.1:", port), lan: testutil.FreePort(t)}
-	a.args = append([]string{"agent", "-node", node, "-bind", "127.0.0.1", "-data-dir", t.TempDir(), "-http-port", fmt.Sprint(port), "-dns-port", fmt.Sprint(testutil.FreePort(t)),
-		"-server-port", fmt.Sprint(testutil.FreePort(t)), "-serf-lan-port", fmt.Sprint(a.lan), "-serf-wan-port", fmt.Sprint(testutil.FreePort(t))}, args...)
-	a.env = append(os.Environ(), testutil.NoResolver, "DOCKER_HOST="+dockerHost)
-	t.Cleanup(a.kill)
+	p.Args, p.StopSignal = append(p.Args, args...), syscall.SIGKILL
+	a := &agent{Process: p, t: t, url: fmt.Sprint("http://127.0.0.1:", ports.HTTP), lan: ports.LAN}
 	a.start()
 	return a
 }
@@ -55,29 +53,16 @@ func startServer(t testing.TB, node, dockerHost string, args ...string) *agent {
 
 func (a *agent) start() {
 	a.t.Helper()
-	binary := os.Getenv("BERTH_BIN")
-	if binary == "" {
-		binary = "../../bin/berth"
-	}
-	log, err := os.CreateTemp(a.t.TempDir(), "log")
-	testutil.NoError(a.t, err)
-	defer log.Close()
-	a.cmd = exec.Command(binary, a.args...)
-	a.cmd.Env, a.cmd.Stdout, a.cmd.Stderr = a.env, log, log
-	testutil.NoError(a.t, a.cmd.Start())
-	testutil.Eventually(a.t, soon, 10*time.Millisecond, func() error {
+	a.Start()
+	a.Await(func() error {
 		if leader, err := a.try("GET", "/v1/status/leader", nil); err != nil || leader == `""` {
-			said, _ := os.ReadFile(log.Name())
-			return fmt.Errorf("no leader (%v); the agent said:\n%s", err, said)
+			return fmt.Errorf("no leader (%v)", err)
 		}
 		return nil
 	})
 }
 
-func (a *agent) kill() {
-	_ = a.cmd.Process.Kill()
-	_ = a.cmd.Wait()
-}
+func (a *agent) kill() { a.Stop(syscall.SIGKILL) }
 
 func (a *agent) try(method, path string, body any) (string, error) {
 	text, isText := body.(string)

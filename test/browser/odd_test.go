@@ -154,9 +154,9 @@ func TestOdd_AgentHangs(t *testing.T) {
 	t.Parallel()
 	a := startServer(t, "host-1", "")
 	p := newPage(t, a.url, "")
-	testutil.NoError(t, a.cmd.Process.Signal(syscall.SIGSTOP))
+	testutil.NoError(t, a.Cmd.Process.Signal(syscall.SIGSTOP))
 	p.says("No answer from this agent since")
-	testutil.NoError(t, a.cmd.Process.Signal(syscall.SIGCONT))
+	testutil.NoError(t, a.Cmd.Process.Signal(syscall.SIGCONT))
 	p.until(`document.getElementById("offline").hidden`)
 }
 

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testutil"
 )
 
@@ -139,18 +140,7 @@ func (s *shell) background(text string) {
 	t := s.t
 	t.Helper()
 	cmd := s.start("exec " + text)
-	log, err := os.Create(filepath.Join(s.dir, "agent.log"))
-	testutil.NoError(t, err)
-	cmd.Stdout, cmd.Stderr = log, log
-	testutil.NoError(t, cmd.Start())
-	t.Cleanup(func() {
-		_ = cmd.Process.Signal(syscall.SIGTERM)
-		_ = cmd.Wait()
-		log.Close()
-		if text, err := os.ReadFile(log.Name()); err == nil && t.Failed() {
-			t.Logf("the agent's log:\n%s", text[max(0, len(text)-4000):])
-		}
-	})
+	testutil.NoError(t, testagent.NewProcess(t, nil).StartCommand(cmd))
 }
 
 // host is a network namespace, where every port is free.

@@ -68,7 +68,7 @@ func TestConsulDataDir_IsNotChanged(t *testing.T) {
 			nodeID, err := os.ReadFile(filepath.Join(dir, "node-id"))
 			testutil.NoError(t, err)
 			_, a := scripted(t, append(role, "-data-dir", dir, "-hcl", config)...)
-			a.env = append(a.env, "BERTH_HTTP_TOKEN="+management)
+			a.Env = append(a.Env, "BERTH_HTTP_TOKEN="+management)
 			run := func(args ...string) {
 				t.Helper()
 				testutil.Eventually(t, soon, 50*time.Millisecond, func() error {
@@ -87,7 +87,7 @@ func TestConsulDataDir_IsNotChanged(t *testing.T) {
 			}
 			a.stop()
 			testutil.Equal(t, foreignFiles(t, dir), before)
-			if !strings.Contains(a.log.String(), "berth kv import") {
+			if !strings.Contains(a.Log.String(), "berth kv import") {
 				t.Error("the log does not say how to import")
 			}
 

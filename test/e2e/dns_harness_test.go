@@ -88,8 +88,8 @@ func (s *dnsSite) run(port int, program string, args ...string) {
 	p := startProcess(s.t, s.env, filepath.Join(s.root, program), args...)
 	testutil.Eventually(s.t, soon, 20*time.Millisecond, func() error {
 		select {
-		case <-p.stopped:
-			s.t.Fatalf("%s ended: %s", program, p.log.String())
+		case <-p.Done:
+			s.t.Fatalf("%s ended: %s", program, p.Log.String())
 		default:
 		}
 		_, err := exchange("udp", fmt.Sprintf("127.0.0.1:%d", port), "localhost", dns.TypeA)

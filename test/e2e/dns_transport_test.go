@@ -226,7 +226,7 @@ func TestDNS_UpstreamWithHashPort(t *testing.T) {
 			common := []string{"agent", "-dev", "-config", "dns_config: {resolv_conf: ''}"}
 			a := newAgent(t, "", append(common, args...)...)
 			if args == nil {
-				a.env = append(a.env, "BERTH_RECURSORS="+server)
+				a.Env = append(a.Env, "BERTH_RECURSORS="+server)
 			}
 			a.start()
 			a.waitLeader()

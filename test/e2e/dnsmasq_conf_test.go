@@ -149,7 +149,7 @@ func TestDnsmasqConf_SameResponsesAsDnsmasq(t *testing.T) {
 			s := &dnsSite{t: t, root: root.root, env: root.env, dir: t.TempDir()}
 			conf := filepath.Join(s.dir, "main.conf")
 			s.agent = newAgent(t, "", "agent", "-dev", "-dnsmasq-conf", conf)
-			s.agent.env = append(s.agent.env, "BERTH_DNS_CONFIG_RESOLV_CONF=") // the file has no-resolv
+			s.agent.Env = append(s.agent.Env, "BERTH_DNS_CONFIG_RESOLV_CONF=") // the file has no-resolv
 			fill := strings.NewReplacer("PUBLIC", numberedUpstream(t, 1), "CORP", numberedUpstream(t, 2),
 				"CONSUL", fmt.Sprint("127.0.0.1#", s.dns), "DIR", s.dir).Replace
 			testutil.NoError(t, os.Mkdir(filepath.Join(s.dir, "conf.d"), 0o700))

@@ -163,7 +163,7 @@ func TestNoDocker_AgentRunsAndWaits(t *testing.T) {
 	a := startAgent(t, e.Host(), "-dev")
 	_, err := a.put("/v1/kv/alive", "yes")
 	testutil.NoError(t, err)
-	if n := strings.Count(strings.ToLower(a.log.String()), "docker"); n == 0 {
+	if n := strings.Count(strings.ToLower(a.Log.String()), "docker"); n == 0 {
 		t.Error("the log does not say that Docker cannot be reached")
 	}
 	e.Up()

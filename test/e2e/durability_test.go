@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testutil"
 )
 
@@ -82,17 +83,17 @@ func TestServer_KillKeepsServices(t *testing.T) {
 // runToEnd starts an agent that must refuse to run and returns what it said.
 func runToEnd(t *testing.T, args ...string) string {
 	t.Helper()
-	env := append(os.Environ(), testutil.NoResolver)
+	env := testagent.Env()
 	p := startProcess(t, env, berthBin(t), append([]string{"agent"}, args...)...)
 	select {
-	case <-p.stopped:
+	case <-p.Done:
 	case <-time.After(soon):
-		t.Fatalf("the agent went on:\n%s", p.log.String())
+		t.Fatalf("the agent went on:\n%s", p.Log.String())
 	}
-	if code := p.cmd.ProcessState.ExitCode(); code == 0 {
-		t.Errorf("exit code 0, want another:\n%s", p.log.String())
+	if code := p.Cmd.ProcessState.ExitCode(); code == 0 {
+		t.Errorf("exit code 0, want another:\n%s", p.Log.String())
 	}
-	return p.log.String()
+	return p.Log.String()
 }
 
 func TestAgent_RefusesClearly(t *testing.T) {
@@ -113,7 +114,7 @@ func TestAgent_RefusesClearly(t *testing.T) {
 		{"no data directory", []string{"-server", "-bind", "127.0.0.1"}, []string{"data_dir"}},
 		{"data directory is a file", []string{"-server", "-bootstrap-expect", "1", "-bind", "127.0.0.1", "-data-dir", file,
 			"-http-port", fmt.Sprint(testutil.FreePort(t)), "-dns-port", "-1"}, []string{file}},
-		{"second agent on the directory", append(slices.Clone(a.args[2:]), "-bind", "127.0.0.1", "-http-port", fmt.Sprint(testutil.FreePort(t)),
+		{"second agent on the directory", append(slices.Clone(a.Args[2:]), "-bind", "127.0.0.1", "-http-port", fmt.Sprint(testutil.FreePort(t)),
 			"-dns-port", "-1", "-server-port", fmt.Sprint(testutil.FreePort(t)), "-serf-lan-port", fmt.Sprint(testutil.FreePort(t)),
 			"-serf-wan-port", fmt.Sprint(testutil.FreePort(t))), []string{dir}},
 		{"port in use", []string{"-dev", "-http-port", fmt.Sprint(a.http), "-dns-port", "-1", "-server-port",

@@ -54,7 +54,7 @@ func TestFailover_AnotherControllerTakesOver(t *testing.T) {
 	leads := func(p *process) {
 		t.Helper()
 		testutil.Eventually(t, soon, 50*time.Millisecond, func() error {
-			if !strings.Contains(p.log.String(), "msg=leading") {
+			if !strings.Contains(p.Log.String(), "msg=leading") {
 				return fmt.Errorf("the controller does not lead")
 			}
 			return nil

@@ -10,7 +10,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -22,21 +21,11 @@ import (
 	"berth/registrator/enginetest"
 
 	"github.com/miekg/dns"
+
+	"berth/internal/testkit/testagent"
 )
 
-// berthBin is the binary under test: BERTH_BIN, or bin/berth of this tree.
-func berthBin(t testing.TB) string {
-	t.Helper()
-	if p := os.Getenv("BERTH_BIN"); p != "" {
-		return p
-	}
-	p, err := filepath.Abs("../../bin/berth")
-	testutil.NoError(t, err)
-	if _, err := os.Stat(p); err != nil {
-		t.Fatalf("no binary: run `make build` first: %v", err)
-	}
-	return p
-}
+func berthBin(testing.TB) string { return testagent.Binary() }
 
 // soon is the limit of what promises no time: only what hangs exceeds it, however busy the machine is.
 const soon = 45 * time.Second
@@ -51,17 +40,12 @@ type agent struct {
 // dockerHost "" there is no engine.
 func newAgent(t testing.TB, dockerHost string, args ...string) *agent {
 	t.Helper()
-	a := &agent{http: testutil.FreePort(t), dns: testutil.FreePort(t), lan: testutil.FreePort(t)}
-	if dockerHost == "" {
-		dockerHost = "unix://" + filepath.Join(t.TempDir(), "no-engine.sock")
+	p, ports := testagent.New(t, append([]string{berthBin(t)}, args...)...)
+	p.Env = append(p.Env, "BERTH_NODE_NAME=e2e")
+	if dockerHost != "" {
+		p.Env = append(p.Env, "DOCKER_HOST="+dockerHost)
 	}
-	env := append(os.Environ(), "DOCKER_HOST="+dockerHost, "BERTH_NODE_NAME=e2e", "BERTH_BIND_ADDR=127.0.0.1",
-		fmt.Sprint("BERTH_PORTS_HTTP=", a.http), fmt.Sprint("BERTH_PORTS_DNS=", a.dns), fmt.Sprint("BERTH_PORTS_SERF_LAN=", a.lan),
-		fmt.Sprint("BERTH_PORTS_SERVER=", testutil.FreePort(t)), fmt.Sprint("BERTH_PORTS_SERF_WAN=", testutil.FreePort(t)))
-	// Queries of tests do not go to the resolver of the machine.
-	env = append(env, "BERTH_DNS_CONFIG_RESOLV_CONF="+filepath.Join(t.TempDir(), "no-resolv.conf"))
-	a.process = newProcess(t, env, berthBin(t), args...)
-	return a
+	return &agent{process: &process{p, t}, http: ports.HTTP, dns: ports.DNS, lan: ports.LAN}
 }
 
 // startAgent runs `berth agent ARGS...` and waits until there is a leader.
@@ -84,12 +68,7 @@ func scripted(t testing.TB, args ...string) (*enginetest.Engine, *agent) {
 
 func (a *agent) waitLeader() {
 	a.t.Helper()
-	testutil.Eventually(a.t, soon, 5*time.Millisecond, func() error {
-		select {
-		case <-a.stopped:
-			a.t.Fatalf("the agent ended: %s", tail(a.log.String(), 3000))
-		default:
-		}
+	a.Await(func() error {
 		body, err := a.get("/v1/status/leader")
 		if err == nil && string(body) == `""` {
 			err = errors.New("no leader")
@@ -129,7 +108,7 @@ func (a *agent) getJSON(path string, into any) {
 // berth runs a berth command against this agent.
 func (a *agent) berth(args ...string) (string, error) {
 	cmd := exec.Command(berthBin(a.t), args...)
-	cmd.Env = append(a.env, fmt.Sprintf("BERTH_HTTP_ADDR=127.0.0.1:%d", a.http))
+	cmd.Env = append(a.Env, fmt.Sprintf("BERTH_HTTP_ADDR=127.0.0.1:%d", a.http))
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }

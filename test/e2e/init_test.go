@@ -276,7 +276,7 @@ func TestInit_WithoutSystemd(t *testing.T) {
 	p.stop()
 	b.start(agent...)
 	b.await("berth resolve web.service.consul", `10\.9\.0\.1`)
-	if log := p.log.String(); anyJoinToken.MatchString(log) || strings.Contains(log, "JOIN_TOKEN") {
+	if log := p.Log.String(); anyJoinToken.MatchString(log) || strings.Contains(log, "JOIN_TOKEN") {
 		t.Errorf("the log is about the token:\n%s", log)
 	}
 }

@@ -59,9 +59,9 @@ func startPodman(t *testing.T, h labelHost) *podman {
 }
 
 func (p *podman) command(args string) *exec.Cmd {
-	enter := []string{"-m", "-n", "-t", fmt.Sprint(p.cmd.Process.Pid), p.program}
+	enter := []string{"-m", "-n", "-t", fmt.Sprint(p.Cmd.Process.Pid), p.program}
 	cmd := exec.Command("nsenter", append(enter, strings.Fields(args)...)...)
-	cmd.Env = p.env
+	cmd.Env = p.Env
 	return cmd
 }
 

@@ -170,7 +170,7 @@ func (a *agent) waitInstances(n int) {
 // status reads a line of /proc/<pid>/status, in KiB.
 func (a *agent) status(key string) int {
 	a.t.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", a.cmd.Process.Pid))
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", a.Cmd.Process.Pid))
 	testutil.NoError(a.t, err)
 	_, rest, _ := strings.Cut(string(text), key+":")
 	n, err := strconv.Atoi(strings.Fields(rest)[0])
@@ -223,7 +223,7 @@ func BenchmarkIdle(b *testing.B) {
 // cpu is the processor time that the agent has used.
 func (a *agent) cpu() time.Duration {
 	a.t.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", a.cmd.Process.Pid))
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", a.Cmd.Process.Pid))
 	testutil.NoError(a.t, err)
 	f := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
 	var ticks int

@@ -29,7 +29,7 @@ import (
 func startCapped(t *testing.T, args ...string) *agent {
 	t.Helper()
 	a := newAgent(t, "", append([]string{"agent", "-dev", "-log-level", "warn", "-docker", "off"}, args...)...)
-	a.args = append([]string{"prlimit", "--data=1000000000", "--nofile=1024"}, a.args...)
+	a.Args = append([]string{"prlimit", "--data=1000000000", "--nofile=1024"}, a.Args...)
 	a.start()
 	a.waitLeader()
 	return a
@@ -37,7 +37,7 @@ func startCapped(t *testing.T, args ...string) *agent {
 
 // memory returns a line of /proc/PID/status, in MB.
 func (a *agent) memory(field string) int {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", a.cmd.Process.Pid))
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", a.Cmd.Process.Pid))
 	testutil.NoError(a.t, err)
 	kb, err := strconv.Atoi(string(regexp.MustCompile(field + `:\s*(\d+)`).FindSubmatch(status)[1]))
 	testutil.NoError(a.t, err)
@@ -46,7 +46,7 @@ func (a *agent) memory(field string) int {
 
 // growth returns by how many MB the agent's memory peaks while f runs.
 func (a *agent) growth(f func()) int {
-	testutil.NoError(a.t, os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", a.cmd.Process.Pid), []byte("5"), 0))
+	testutil.NoError(a.t, os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", a.Cmd.Process.Pid), []byte("5"), 0))
 	before := a.memory("VmRSS")
 	f()
 	return a.memory("VmHWM") - before
@@ -284,7 +284,7 @@ func TestLimits_BlockingQueriesStarveNothing(t *testing.T) {
 		}
 		return a.resolves("web.service.consul", dns.TypeA)
 	})
-	if log := a.log.String(); strings.Contains(log, "too many open files") || !strings.Contains(log, "LimitNOFILE") {
+	if log := a.Log.String(); strings.Contains(log, "too many open files") || !strings.Contains(log, "LimitNOFILE") {
 		t.Errorf("the log: %s", tail(log, 1000))
 	}
 	testutil.Eventually(t, soon, 100*time.Millisecond, func() error { return a.overloaded("the API refuses") })

@@ -36,7 +36,7 @@ func newMachine(t *testing.T, prefix string) *machine {
 		mount -t tmpfs tmpfs /run; mount -t tmpfs tmpfs /var/lib; mount --bind "$0" /etc
 		echo mounts-ready; exec sleep infinity`, t.TempDir())
 	m.awaitLog(holder, "mounts-ready")
-	m.enter = []string{"-m", "-n", "-t", fmt.Sprint(holder.cmd.Process.Pid)}
+	m.enter = []string{"-m", "-n", "-t", fmt.Sprint(holder.Cmd.Process.Pid)}
 	m.link("eth0", prefix)
 	return m
 }
@@ -81,7 +81,7 @@ func (m *machine) await(script, pattern string) {
 func (m *machine) awaitLog(p *process, text string) {
 	m.t.Helper()
 	testutil.Eventually(m.t, soon, 20*time.Millisecond, func() error {
-		if !strings.Contains(p.log.String(), text) {
+		if !strings.Contains(p.Log.String(), text) {
 			return fmt.Errorf("no %q in the log", text)
 		}
 		return nil

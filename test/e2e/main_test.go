@@ -7,6 +7,10 @@ import (
 	"testing"
 
 	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testagent"
 )
 
-func TestMain(m *testing.M) { os.Exit(dockertest.Main(m)) }
+func TestMain(m *testing.M) {
+	testagent.KeepRoutes() // agents check containers on the bridges of the engines
+	os.Exit(dockertest.Main(m))
+}

@@ -141,7 +141,7 @@ func (m *move) swap(h *movingHost, to string) {
 	m.new.sh("berth migrate hold " + h.name)
 	h.sh(leaving + " leave")
 	select {
-	case <-h.agent.stopped:
+	case <-h.agent.Done:
 	case <-time.After(soon):
 		m.t.Fatalf("the agent of %s has left, but goes on running", h.name)
 	}
@@ -202,8 +202,8 @@ func TestMigrate_ThreeHostsMoveAndReturnWithoutAFailedLookup(t *testing.T) {
 
 	for i, client := range clients {
 		client.kill()
-		results := strings.Fields(client.log.String())
-		failed := len(results) - strings.Count(client.log.String(), allAddresses+"\n")
+		results := strings.Fields(client.Log.String())
+		failed := len(results) - strings.Count(client.Log.String(), allAddresses+"\n")
 		t.Logf("%s: %d lookups, %d rounds incomplete", m.hosts[i].name, len(results)*namesPerLookup, failed)
 		if failed > 0 || len(results) == 0 {
 			t.Errorf("%s: %d of %d rounds of lookups were incomplete", m.hosts[i].name, failed, len(results))

@@ -17,7 +17,7 @@ import (
 func startRegistrator(t *testing.T, e *dockertest.Engine, flags ...string) *agent {
 	t.Helper()
 	a := newAgent(t, e.Host(), append([]string{"registrator", "-dev"}, flags...)...)
-	a.env = append(a.env, "BERTH_NODE_NAME=docker1")
+	a.Env = append(a.Env, "BERTH_NODE_NAME=docker1")
 	a.start()
 	a.waitLeader()
 	return a

@@ -42,7 +42,7 @@ func twoNodes(t testing.TB, e *dockertest.Engine, server bool) (a, b *agent) {
 	a = node("a", "", servers...)
 	b = node("b", e.Host(), "-retry-join", fmt.Sprint("127.0.0.1:", a.lan), "-config", "retry_interval: 200ms")
 	if server {
-		b.args = append(b.args, servers...)
+		b.Args = append(b.Args, servers...)
 	}
 	a.start()
 	b.start()
@@ -290,14 +290,14 @@ func TestDNSPortBusy_EndsTheStart(t *testing.T) {
 	a := newAgent(t, "", "agent", "-server", "-bootstrap-expect", "1", "-data-dir", t.TempDir(), "-dns-port", fmt.Sprint(port))
 	a.start()
 	select {
-	case <-a.stopped:
+	case <-a.Done:
 	case <-time.After(soon):
 		t.Fatal("the agent runs without its DNS port")
 	}
-	testutil.Equal(t, a.cmd.ProcessState.ExitCode(), 4)
+	testutil.Equal(t, a.Cmd.ProcessState.ExitCode(), 4)
 	for _, want := range []string{fmt.Sprint(port), "in use by", filepath.Base(os.Args[0])[:8], fmt.Sprint(os.Getpid())} {
-		if !strings.Contains(a.log.String(), want) {
-			t.Errorf("the message does not name %q:\n%s", want, a.log.String())
+		if !strings.Contains(a.Log.String(), want) {
+			t.Errorf("the message does not name %q:\n%s", want, a.Log.String())
 		}
 	}
 }
@@ -387,13 +387,13 @@ func TestPausedAgent_IsRightWhenItWakes(t *testing.T) {
 	e.Docker("run", "-d", "-l", "SERVICE_NAME=stays", "-p", "8080", dockertest.Image)
 	testutil.Eventually(t, soon, 10*time.Millisecond, a.named("old"))
 	testutil.Eventually(t, soon, 10*time.Millisecond, a.named("stays"))
-	testutil.NoError(t, b.cmd.Process.Signal(syscall.SIGSTOP))
+	testutil.NoError(t, b.Cmd.Process.Signal(syscall.SIGSTOP))
 	paused := time.Now()
 	e.Docker("rm", "-f", old)
 	e.Docker("run", "-d", "-l", "SERVICE_NAME=new", "-p", "8080", dockertest.Image)
 	testutil.Eventually(t, soon, 50*time.Millisecond, a.unnamed("stays")) // given up
 	t.Logf("the others gave it up after %v", time.Since(paused).Round(time.Millisecond))
-	testutil.NoError(t, b.cmd.Process.Signal(syscall.SIGCONT))
+	testutil.NoError(t, b.Cmd.Process.Signal(syscall.SIGCONT))
 	woke := time.Now()
 	for _, x := range []*agent{a, b} {
 		testutil.Eventually(t, soon, 10*time.Millisecond, x.named("new"))

@@ -105,7 +105,7 @@ func hostileContainers(t *testing.T) {
 			}
 		}
 	}
-	if strings.Contains(a.log.String(), "panic") {
+	if strings.Contains(a.Log.String(), "panic") {
 		t.Error("something panicked")
 	}
 }

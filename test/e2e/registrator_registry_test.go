@@ -27,7 +27,7 @@ func registratorAt(t *testing.T, e *dockertest.Engine, a *agent, flags ...string
 
 func (p *process) logs(text string) func() error {
 	return func() error {
-		if !strings.Contains(p.log.String(), text) {
+		if !strings.Contains(p.Log.String(), text) {
 			return fmt.Errorf("the log lacks %q", text)
 		}
 		return nil
@@ -61,7 +61,7 @@ func TestRegistry_FollowsContainers(t *testing.T) {
 	testutil.Eventually(t, soon, 20*time.Millisecond, r.logs("the agent does not answer, trying again"))
 	a.start() // a dev agent has lost all
 	testutil.Eventually(t, soon, 20*time.Millisecond, passing)
-	if n := strings.Count(r.log.String(), "does not answer"); n != 1 {
+	if n := strings.Count(r.Log.String(), "does not answer"); n != 1 {
 		t.Errorf("%d lines about the agent that does not answer, want 1", n)
 	}
 
@@ -144,12 +144,12 @@ func TestRegistry_NoAgent(t *testing.T) {
 	r := startProcess(t, append(os.Environ(), "DOCKER_HOST="+e.Host()), berthBin(t), "registrator", "-retry-attempts", "2", "-retry-interval", "10",
 		fmt.Sprintf("consul://127.0.0.1:%d", testutil.FreePort(t)))
 	select {
-	case <-r.stopped:
+	case <-r.Done:
 	case <-time.After(soon):
 		t.Fatal("it goes on after the last attempt")
 	}
-	testutil.Equal(t, r.cmd.ProcessState.ExitCode(), 1)
-	lines := strings.Split(strings.TrimSpace(r.log.String()), "\n")
+	testutil.Equal(t, r.Cmd.ProcessState.ExitCode(), 1)
+	lines := strings.Split(strings.TrimSpace(r.Log.String()), "\n")
 	if !slices.ContainsFunc(lines, func(l string) bool { return strings.HasPrefix(l, "==> the agent does not answer: ") }) {
 		t.Errorf("got %q", lines)
 	}

@@ -3,16 +3,14 @@
 package e2e
 
 import (
-	"bytes"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
-	"time"
 
+	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testutil"
 )
 
@@ -35,79 +33,24 @@ func debRoot(t *testing.T, name string, packages ...string) (string, []string) {
 	return dir, append(os.Environ(), "LD_LIBRARY_PATH="+strings.TrimSpace(string(libs)))
 }
 
-// process is a program that ends with the test, and can be started again after an earlier end.
 type process struct {
-	t       testing.TB
-	env     []string
-	args    []string // the program first
-	log     syncBuffer
-	cmd     *exec.Cmd // nil before the first start
-	stopped chan struct{}
+	*testagent.Process
+	t testing.TB
 }
 
-func newProcess(t testing.TB, env []string, program string, args ...string) *process {
-	p := &process{t: t, env: env, args: append([]string{program}, args...)}
-	t.Cleanup(func() {
-		p.stop()
-		if t.Failed() {
-			t.Logf("log of %s:\n%s", filepath.Base(program), tail(p.log.String(), 6000))
-		}
-	})
-	return p
-}
+func (p *process) start() { p.Start() }
+
+// stop ends the program as an operator would.
+func (p *process) stop() { p.Stop(syscall.SIGTERM) }
+
+// kill ends the program as a crash would.
+func (p *process) kill() { p.Stop(syscall.SIGKILL) }
 
 func startProcess(t testing.TB, env []string, program string, args ...string) *process {
 	t.Helper()
-	p := newProcess(t, env, program, args...)
-	p.start()
-	return p
-}
-
-func (p *process) start() {
-	p.t.Helper()
-	cmd, stopped := exec.Command(p.args[0], p.args[1:]...), make(chan struct{})
-	cmd.Env, cmd.Stdout, cmd.Stderr = p.env, &p.log, &p.log
-	testutil.NoError(p.t, cmd.Start())
-	go func() { _ = cmd.Wait(); close(stopped) }()
-	p.cmd, p.stopped = cmd, stopped
-}
-
-// stop ends the program as an operator would.
-func (p *process) stop() { p.signal(syscall.SIGTERM) }
-
-// kill ends the program as a crash would.
-func (p *process) kill() { p.signal(syscall.SIGKILL) }
-
-// signal sends a signal that ends the process, and waits until the process is gone.
-func (p *process) signal(sig syscall.Signal) {
-	if p.cmd == nil {
-		return
-	}
-	_ = p.cmd.Process.Signal(sig)
-	select {
-	case <-p.stopped:
-	case <-time.After(20 * time.Second):
-		p.t.Errorf("%s did not end within 20 s of %v", p.args[0], sig)
-		_ = p.cmd.Process.Kill()
-		<-p.stopped
-	}
-}
-
-type syncBuffer struct {
-	mu sync.Mutex // guards b
-	b  bytes.Buffer
-}
-
-func (s *syncBuffer) Write(p []byte) (int, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.b.Write(p)
-}
-
-func (s *syncBuffer) String() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.b.String()
+	p := testagent.NewProcess(t, env, append([]string{program}, args...)...)
+	p.Start()
+	return &process{p, t}
 }
 
 func tail(s string, n int) string { return s[max(0, len(s)-n):] }

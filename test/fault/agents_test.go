@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testutil"
 	"berth/registrator/enginetest"
 )
@@ -58,7 +59,7 @@ func TestAgents(t *testing.T) {
 	if baseline := os.Getenv("BERTH_BASELINE"); baseline != "" {
 		run("baseline", baseline)
 	}
-	run("berth", berthBinary())
+	run("berth", testagent.Binary())
 	t.Logf("%d agents with %d containers each share the %d CPUs of this machine.\n"+
 		"Costs are of a client / a follower / the leader / the client that serves the UI.\n%s",
 		size, instancesPerHost, runtime.NumCPU(), all)

@@ -18,6 +18,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"berth/internal/testkit/testagent"
 )
 
 // host is a machine: a network namespace, a disk, and a berth process that may run.
@@ -39,8 +41,8 @@ type host struct {
 
 	mu      sync.Mutex // guards the rest
 	ip      string
-	cmd     *exec.Cmd
-	stopped chan struct{} // closed when the process has ended
+	process *testagent.Process // nil after Stop or Kill
+	stopped chan struct{}      // closed when the process has ended
 }
 
 // DNS name of the host in the hosts files of all.
@@ -84,15 +86,15 @@ func (h *host) start() error {
 	}
 	defer log.Close()
 	args := append([]string{"netns", "exec", h.ns}, h.wrap...)
-	cmd := exec.Command("ip", append(args, cmp.Or(h.binary, berthBinary()), "agent", "-config-file", file)...)
+	cmd := exec.Command("ip", append(args, cmp.Or(h.binary, testagent.Binary()), "agent", "-config-file", file)...)
 	cmd.Env, cmd.Stdout, cmd.Stderr, cmd.Dir = h.environ(), log, log, h.dir
-	if err := cmd.Start(); err != nil {
+	// Cluster.finish stops it, after whatever else the test runs on the host.
+	p := &testagent.Process{T: h.t, StopLimit: patience(25 * time.Second)}
+	if err := p.StartCommand(cmd); err != nil {
 		return fmt.Errorf("start %s: %w", h.name, err)
 	}
-	stopped := make(chan struct{})
-	go func() { _ = cmd.Wait(); close(stopped) }()
 	h.mu.Lock()
-	h.cmd, h.stopped = cmd, stopped
+	h.process, h.stopped = p, p.Done
 	h.mu.Unlock()
 	return nil
 }
@@ -105,7 +107,7 @@ func (h *host) environ() []string {
 func (h *host) running() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.cmd != nil && !closed(h.stopped)
+	return h.process != nil && !closed(h.stopped)
 }
 
 func closed(c <-chan struct{}) bool {
@@ -120,10 +122,10 @@ func closed(c <-chan struct{}) bool {
 func (h *host) pid() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.cmd == nil {
+	if h.process == nil {
 		return 0
 	}
-	return h.cmd.Process.Pid
+	return h.process.Cmd.Process.Pid
 }
 
 // Kill ends the process as a crash would.
@@ -134,20 +136,13 @@ func (h *host) Stop() { h.end(syscall.SIGTERM) }
 
 func (h *host) end(sig syscall.Signal) {
 	h.mu.Lock()
-	cmd, stopped := h.cmd, h.stopped
-	h.cmd = nil
+	p := h.process
+	h.process = nil
 	h.mu.Unlock()
-	if cmd == nil {
+	if p == nil {
 		return
 	}
-	_ = cmd.Process.Signal(sig)
-	select {
-	case <-stopped:
-	case <-time.After(patience(25 * time.Second)):
-		h.t.Errorf("%s did not end in time after %v; the end of its log:\n%s", h.name, sig, h.tail(3000))
-		_ = cmd.Process.Kill()
-		<-stopped
-	}
+	p.Stop(sig)
 	h.http.CloseIdleConnections()
 }
 
@@ -168,7 +163,7 @@ func (h *host) awaitExit(limit time.Duration) error {
 func (h *host) exitCode() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.cmd.ProcessState.ExitCode()
+	return h.process.Cmd.ProcessState.ExitCode()
 }
 
 // Pause stops the process where it is, as a stalled machine would, and lets it go on after d.
@@ -233,7 +228,7 @@ func (h *host) linesWith(words ...string) []string {
 
 // berth runs a command of the binary on the host.
 func (h *host) berth(args ...string) (string, error) {
-	cmd := exec.Command("ip", append([]string{"netns", "exec", h.ns, berthBinary()}, args...)...)
+	cmd := exec.Command("ip", append([]string{"netns", "exec", h.ns, testagent.Binary()}, args...)...)
 	cmd.Env = h.environ()
 	out, err := cmd.CombinedOutput()
 	return string(out), err

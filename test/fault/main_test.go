@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"berth/internal/testkit/testagent"
 )
 
 // janitorEnv makes this binary a janitor: it waits for the end of its input, which is the end of
@@ -119,20 +121,8 @@ func unable() string {
 			return err.Error()
 		}
 	}
-	if _, err := os.Stat(berthBinary()); err != nil {
+	if _, err := os.Stat(testagent.Binary()); err != nil {
 		return "no binary, run `make build` first: " + err.Error()
 	}
 	return ""
-}
-
-// berthBinary is the berth under test: BERTH_BIN, or bin/berth of this tree.
-func berthBinary() string {
-	if p := os.Getenv("BERTH_BIN"); p != "" {
-		return p
-	}
-	p, err := filepath.Abs("../../bin/berth")
-	if err != nil {
-		return ""
-	}
-	return p
 }

@@ -14,10 +14,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/miekg/dns"
 
+	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testutil"
 	"berth/registrator/enginetest"
 )
@@ -33,13 +33,18 @@ type agent struct {
 	name, dir       string
 	http, dns, serf int
 	documents       []string // of configuration; later ones win
-	process         *exec.Cmd
-	exited          chan struct{}
+	process         *testagent.Process
 }
 
 func newAgent(t *testing.T, name string, documents ...string) *agent {
-	port := func() int { return testutil.FreePort(t) }
-	a := &agent{t: t, name: name, dir: t.TempDir(), http: port(), dns: port(), serf: port()}
+	dir := t.TempDir()
+	p, ports := testagent.New(t)
+	// All configuration is in the documents, so that a later one can override any key.
+	p.Env = slices.DeleteFunc(p.Env, func(variable string) bool {
+		return !strings.HasPrefix(variable, "PATH=") && !strings.HasPrefix(variable, "DOCKER_HOST=")
+	})
+	p.StopSignal = syscall.SIGKILL
+	a := &agent{t: t, name: name, dir: dir, http: ports.HTTP, dns: ports.DNS, serf: ports.LAN, process: p}
 	base := fmt.Sprintf(`
 node_name: %s
 data_dir: %s/data
@@ -51,14 +56,8 @@ leave_on_terminate: false
 autopilot: {server_stabilization_time: 1s, last_contact_threshold: 5s, cleanup_dead_servers: false}
 dns_config: {resolv_conf: %[2]s/no-resolv.conf}
 registrator: {enabled: false}
-`, name, a.dir, a.http, a.dns, a.serf, port(), port(), gossipKey)
+`, name, a.dir, a.http, a.dns, a.serf, ports.WAN, ports.Server, gossipKey)
 	a.documents = append([]string{base}, documents...)
-	t.Cleanup(func() {
-		a.stop(os.Kill)
-		if log, _ := os.ReadFile(a.dir + "/log"); t.Failed() {
-			t.Logf("end of the log of %s:\n%s", name, log[max(0, len(log)-4000):])
-		}
-	})
 	return a
 }
 
@@ -89,47 +88,22 @@ func (a *agent) attachEngine() *enginetest.Engine {
 // start returns when the HTTP API responds.
 func (a *agent) start(binary string, flags ...string) {
 	a.t.Helper()
-	log, err := os.OpenFile(a.dir+"/log", os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
-	testutil.NoError(a.t, err)
-	defer log.Close()
-	cmd, exited := exec.Command(binary, "agent"), make(chan struct{})
+	cmd := exec.Command(binary, "agent")
 	for i, document := range a.documents {
 		file := fmt.Sprintf("%s/%d.yaml", a.dir, i)
 		testutil.NoError(a.t, os.WriteFile(file, []byte(document), 0o600))
 		cmd.Args = append(cmd.Args, "-config-file", file)
 	}
 	cmd.Args, cmd.Dir = append(cmd.Args, flags...), a.dir
-	cmd.Env, cmd.Stdout, cmd.Stderr = []string{"PATH=" + os.Getenv("PATH")}, log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	testutil.NoError(a.t, cmd.Start())
-	a.process, a.exited = cmd, exited
-	go func() {
-		_ = cmd.Wait() // the log tells why
-		close(exited)
-	}()
-	eventually(a.t, func() error {
-		select {
-		case <-exited:
-			a.t.Fatalf("%s does not start with %s", a.name, binary)
-		default:
-		}
+	testutil.NoError(a.t, a.process.StartCommand(cmd))
+	a.process.Await(func() error {
 		_, err := a.send("GET /")
 		return err
 	})
 }
 
-func (a *agent) stop(signal os.Signal) {
-	if a.process == nil {
-		return
-	}
-	_ = a.process.Process.Signal(signal) // it may have exited
-	select {
-	case <-a.exited:
-		a.process = nil
-	case <-time.After(patience):
-		a.t.Fatalf("%s does not stop", a.name)
-	}
-}
+func (a *agent) stop(signal os.Signal) { a.process.Stop(signal.(syscall.Signal)) }
 
 func (a *agent) restart(binary string) {
 	a.t.Helper()

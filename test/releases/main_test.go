@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testrelease"
 	"berth/internal/testkit/testutil"
 )
@@ -23,6 +24,7 @@ const root = "../.."
 var candidate string
 
 func TestMain(m *testing.M) {
+	testagent.KeepRoutes() // building the releases and comparing their Go API downloads modules
 	dir, err := os.MkdirTemp("", "berth-candidate")
 	if err != nil {
 		panic(err)
