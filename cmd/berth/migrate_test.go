@@ -167,6 +167,7 @@ func TestMigrate_StopsAndContinues(t *testing.T) {
 	m.next.run("migrate", "status", m.old.addr).mustSay(t, 2,
 		"Consul lacks web at 192.0.2.3:80", "Consul still has web at 192.0.2.2:80")
 	m.mirror(true)
+	m.next.awaitOutput("up to date", "migrate", "status", m.old.addr)
 	m.next.run("migrate", "status", m.old.addr).mustSay(t, 0, "up to date")
 	testutil.Equal(t, m.next.entries("db")[0].Service.ModifyIndex, written)
 	m.old.awaitInstances("db", "Ext/db-1=passing") // no copy of a copy
