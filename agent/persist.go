@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -53,10 +52,10 @@ func (c *localCheck) savedStatus() savedStatus {
 
 // openJournals opens both journals and loads what they have. Only New calls it.
 func (h *host) openJournals() (err error) {
-	if h.registrations, err = journal.Open(filepath.Join(h.cfg.DataDir, "services", "journal"), true, h.log); err != nil {
+	if h.registrations, err = journal.Open(datadir.ServiceJournal.In(h.cfg.DataDir).Path, true, h.log); err != nil {
 		return err
 	}
-	if h.statuses, err = journal.Open(filepath.Join(h.cfg.DataDir, "checks", "journal"), false, h.log); err != nil {
+	if h.statuses, err = journal.Open(datadir.CheckJournal.In(h.cfg.DataDir).Path, false, h.log); err != nil {
 		return errors.Join(err, h.registrations.Close())
 	}
 	if dir := datadir.Consul(h.cfg.DataDir); dir != "" {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/datadir/format"
+	"berth/internal/datadir"
 	"berth/internal/dropin/consuldir"
 )
 
@@ -20,12 +20,10 @@ import (
 const (
 	keyTakeover = "takeover" // takeoverHeader
 	keyReceipt  = "consul:"  // + key of the entry: receipt
-
-	takeoverVersion = 1
 )
 
 type takeoverHeader struct {
-	Version int
+	Version uint64
 	Run     string // consuldir.LastRun at the last start
 	// Since is when a version without takeover last wrote the journal. Its users registered again
 	// what they wanted to keep, so older files are obsolete.
@@ -89,7 +87,7 @@ func (h *host) takeOver(dir string) error {
 }
 
 func (t *takeover) loadReceipts() (err error) {
-	path := filepath.Join(t.cfg.DataDir, "services", "journal")
+	file := datadir.Takeover.In(t.cfg.DataDir)
 	t.receipts = map[string]receipt{}
 	t.registrations.Entries(func(key string, value []byte) {
 		t.own.add(key)
@@ -97,7 +95,7 @@ func (t *takeover) loadReceipts() (err error) {
 		if entry, ok := strings.CutPrefix(key, keyReceipt); ok && json.Unmarshal(value, &r) == nil {
 			t.receipts[entry] = r
 		} else if key == keyTakeover {
-			if err = format.CheckJSON(path, value, "Version", takeoverVersion); err == nil {
+			if err = file.CheckVersion(value); err == nil {
 				err = json.Unmarshal(value, &t.header)
 			}
 		}
@@ -105,8 +103,8 @@ func (t *takeover) loadReceipts() (err error) {
 	if err != nil || t.header.Version != 0 {
 		return err
 	}
-	t.header = takeoverHeader{Version: takeoverVersion, Run: t.run}
-	if info, err := os.Stat(path); err == nil {
+	t.header = takeoverHeader{Version: file.Version, Run: t.run}
+	if info, err := os.Stat(file.Path); err == nil {
 		t.header.Since = info.ModTime()
 	}
 	return t.registrations.Set(keyTakeover, t.header)

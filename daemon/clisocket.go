@@ -7,15 +7,13 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"os"
-	"path/filepath"
 	"sync"
 	"time"
 
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/client"
-	"berth/internal/datadir/disk"
+	"berth/internal/datadir"
 	"berth/internal/join/enroll"
 	"berth/internal/text/textfile"
 	"berth/store"
@@ -27,7 +25,7 @@ const cliTokenRetry = 250 * time.Millisecond
 // have it, so they cannot send it elsewhere. The file lets it work while no server is reachable.
 type cliToken struct {
 	from *store.Enrollment
-	file string
+	file datadir.File
 	log  *slog.Logger
 
 	mu     sync.Mutex // guards secret and the file
@@ -38,9 +36,12 @@ func newCLIToken(d *daemon) *cliToken {
 	if !d.cfg.ACL.RootCLI || d.cfg.Node.DataDir == "" {
 		return nil
 	}
-	file := filepath.Join(d.cfg.Node.DataDir, enroll.CLITokenFile)
-	text, _ := os.ReadFile(file) // a missing or corrupt token is replaced
-	return &cliToken{from: d.enrollment, file: file, log: d.part("cli"), secret: textfile.Token(text)}
+	t := &cliToken{from: d.enrollment, file: datadir.CLIToken.In(d.cfg.Node.DataDir), log: d.part("cli")}
+	_, _ = t.file.Load(t.log, func(text []byte) error { // a missing or corrupt token is replaced
+		t.secret = textfile.Token(text)
+		return nil
+	})
+	return t
 }
 
 func (t *cliToken) known() string {
@@ -59,7 +60,7 @@ func (t *cliToken) current(ctx context.Context) (string, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.secret = secret
-	if err := disk.Replace(t.file, []byte(secret+"\n"), 0o600); err != nil {
+	if err := t.file.Save(secret + "\n"); err != nil {
 		t.log.Warn("the token of root's commands cannot be saved for the next start", "err", err)
 	}
 	return secret, nil

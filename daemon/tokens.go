@@ -2,14 +2,10 @@ package daemon
 
 import (
 	"crypto/subtle"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -17,11 +13,8 @@ import (
 
 	"berth/daemon/options"
 	"berth/internal/datadir"
-	"berth/internal/datadir/format"
-	"berth/internal/datadir/sealed"
 	"berth/internal/dropin/consuldir"
 	"berth/internal/signal"
-	"berth/internal/text/textfile"
 )
 
 // Kinds of tokens that the agent uses. Clients may set others, too, which have no use here.
@@ -33,7 +26,7 @@ const (
 
 // tokens are this agent's own: those of the configuration, and those that clients have set by API, which come first.
 type tokens struct {
-	file    string // "": those set by API are forgotten at the end
+	file    datadir.File // without a path, those set by API are forgotten at the end
 	changed signal.Broadcast
 
 	valid atomic.Pointer[map[string]string] // both maps in one, for requests
@@ -42,8 +35,6 @@ type tokens struct {
 	configured map[string]string
 	set        map[string]string
 }
-
-const tokensFile = "acl-tokens.json"
 
 // takeOverTokens copies the tokens that Consul has persisted, before the first start only: later
 // they would change the permissions of an agent that works without them.
@@ -56,45 +47,29 @@ func takeOverTokens(c *options.Config, log *slog.Logger) error {
 	if len(set) == 0 {
 		return err
 	}
-	b, err := json.Marshal(set)
-	if err != nil {
-		return err
-	}
 	if err := os.MkdirAll(c.Node.DataDir, 0o755); err != nil {
 		return err
 	}
 	log.Info("taking over Consul's agent tokens", "kinds", slices.Sorted(maps.Keys(set)))
-	return sealed.Write(filepath.Join(c.Node.DataDir, tokensFile), b, 0o600)
+	return datadir.AgentTokens.In(c.Node.DataDir).SaveJSON(set)
 }
 
 // newTokens reads the tokens that an earlier run has kept.
 func newTokens(c *options.Config, log *slog.Logger) (*tokens, error) {
 	t := &tokens{set: map[string]string{}}
 	t.configure(c.ACL.Tokens)
-	if !c.ACL.Persist || c.Node.DataDir == "" {
+	if !c.ACL.Persist {
 		return t, nil
 	}
-	t.file = filepath.Join(c.Node.DataDir, tokensFile)
-	b, err := sealed.Read(t.file, log)
-	if errors.Is(err, fs.ErrNotExist) {
-		return t, nil
-	}
-	b = textfile.Plain(b)
-	if err == nil { // format 1 has no such member; later ones must
-		err = format.CheckJSON(t.file, b, "format_version", 1)
-	}
-	if errors.Is(err, format.ErrNewer) {
+	t.file = datadir.AgentTokens.In(c.Node.DataDir)
+	saved, _, err := datadir.LoadJSON[map[string]string](t.file, log)
+	if err != nil {
 		return nil, err
 	}
-	if err == nil {
-		err = json.Unmarshal(b, &t.set)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s cannot be read: %w: remove it, and set the tokens again with `berth acl set-agent-token`", t.file, err)
-	}
+	maps.Copy(t.set, saved)
 	for kind := range t.set {
 		if t.configured[kind] != "" {
-			log.Warn("a token that was set by API replaces the configured one", "token", kind, "file", t.file)
+			log.Warn("a token that was set by API replaces the configured one", "token", kind, "file", t.file.Path)
 		}
 	}
 	t.publish()
@@ -136,14 +111,8 @@ func (t *tokens) SetToken(kind, token string) error {
 	if next[kind] = token; token == "" {
 		delete(next, kind)
 	}
-	if t.file != "" {
-		b, err := json.Marshal(next)
-		if err == nil {
-			err = sealed.Write(t.file, b, 0o600)
-		}
-		if err != nil {
-			return fmt.Errorf("the token cannot be kept: %w", err)
-		}
+	if err := t.file.SaveJSON(next); err != nil {
+		return fmt.Errorf("the token cannot be kept: %w", err)
 	}
 	t.set = next
 	t.publish()

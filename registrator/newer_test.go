@@ -21,7 +21,7 @@ func (discardSink) Replace(string, []berth.ServiceDefinition) error { return nil
 func TestRun_NewerFormatIsRefused(t *testing.T) {
 	const newer = `{"Containers":[],"Version":2}`
 	dir := t.TempDir()
-	path := filepath.Join(dir, ownedFile)
+	path := filepath.Join(dir, "docker.json")
 	testutil.NoError(t, os.WriteFile(path, []byte(newer), 0o600))
 	r, err := New(Config{
 		Logger: testutil.Logger(t), Sink: discardSink{}, Node: "n1", DataDir: dir,

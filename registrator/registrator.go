@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -117,7 +116,7 @@ func (r *Registrator) leave() {
 	if r.cfg.DataDir == "" {
 		return
 	}
-	if err := os.Remove(filepath.Join(r.cfg.DataDir, ownedFile)); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := os.Remove(datadir.Docker.In(r.cfg.DataDir).Path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		r.log.Warn("removing docker.json failed", "err", err)
 	}
 }

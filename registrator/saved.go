@@ -2,35 +2,27 @@ package registrator
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"log/slog"
 	"os"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
-	"berth/internal/datadir/format"
-	"berth/internal/datadir/sealed"
 	"berth/internal/problems"
 )
 
 const (
-	ownedFile    = "docker.json"
-	ownedLock    = "docker.lock"
-	ownedVersion = 1
-	saveEvery    = time.Second
-	bootIDFile   = "/proc/sys/kernel/random/boot_id"
+	saveEvery  = time.Second
+	bootIDFile = "/proc/sys/kernel/random/boot_id"
 )
 
 // owned is docker.json: what this agent has registered, since which boot of the host, and from which engine.
 type owned struct {
-	Version    int
+	Version    uint64
 	BootID     string
 	Engine     string
 	Node       string
@@ -56,7 +48,7 @@ func lockDir(dir string) (unlock func(), err error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
-	f, err := os.OpenFile(filepath.Join(dir, ownedLock), os.O_CREATE|os.O_RDWR, 0o600)
+	f, err := os.OpenFile(datadir.DockerLock.In(dir).Path, os.O_CREATE|os.O_RDWR, 0o600)
 	switch {
 	case disk.Full(err): // to register containers matters more than the lock
 		return func() {}, nil
@@ -81,20 +73,11 @@ func (r *Registrator) loadOwned() error {
 			"address", r.state.nodeAddr, "remedy", "set the advertise address")
 	}
 	r.mu.Unlock()
-	if r.cfg.DataDir == "" {
-		return nil
-	}
-	path := filepath.Join(r.cfg.DataDir, ownedFile)
-	f, err := readOwned(path, r.log)
+	f, ok, err := datadir.LoadJSON[owned](datadir.Docker.In(r.cfg.DataDir), r.log)
 	var beforeBoot map[string]ownedContainer
 	switch {
-	case errors.Is(err, os.ErrNotExist):
-		return nil
-	case errors.Is(err, format.ErrNewer):
-		return fmt.Errorf("%w, or move the file away: it is rebuilt from the engine", err)
-	case err != nil:
-		r.log.Warn("docker.json cannot be read, starting without it", "file", path, "err", err)
-		return nil // what the catalog has stays until the first pass is complete
+	case !ok:
+		return err // what the catalog has stays until the first pass is complete
 	case f.BootID != bootID():
 		r.log.Info("the host was restarted, the services of its former containers are removed", "containers", len(f.Containers))
 		f.Containers, beforeBoot = nil, f.Containers
@@ -125,31 +108,10 @@ func (r *Registrator) loadOwned() error {
 // loadTopology restores the topology, also after a reboot. DNS needs it before Run, which reports what is wrong with the
 // file.
 func (s *shared) loadTopology() {
-	if s.cfg.DataDir == "" {
-		return
-	}
-	if f, err := readOwned(filepath.Join(s.cfg.DataDir, ownedFile), slog.New(slog.DiscardHandler)); err == nil {
+	if f, ok, _ := datadir.LoadJSON[owned](datadir.Docker.In(s.cfg.DataDir), nil); ok {
 		s.bridges.Store(f.Bridges)
 		s.projects.restore(f.Projects)
 	}
-}
-
-func readOwned(path string, log *slog.Logger) (owned, error) {
-	var f owned
-	b, err := sealed.Read(path, log)
-	if err != nil {
-		return f, err
-	}
-	if err := format.CheckJSON(path, b, "Version", ownedVersion); err != nil {
-		return f, err
-	}
-	if err := json.Unmarshal(b, &f); err != nil {
-		return owned{}, err
-	}
-	if f.Version != ownedVersion {
-		return owned{}, fmt.Errorf("format version %d is not known", f.Version)
-	}
-	return f, nil
 }
 
 // bootID identifies this boot of the host; "" where the kernel has no such ID.
@@ -207,7 +169,8 @@ func (r *Registrator) saveLoop(ctx context.Context) error {
 }
 
 func (r *Registrator) writeOwned() error {
-	f := owned{Version: ownedVersion, BootID: bootID(), Node: r.cfg.Node, Containers: map[string]ownedContainer{}}
+	file := datadir.Docker.In(r.cfg.DataDir)
+	f := owned{Version: file.Version, BootID: bootID(), Node: r.cfg.Node, Containers: map[string]ownedContainer{}}
 	f.Bridges, f.Projects = r.Bridges(), r.projects.all()
 	r.mu.Lock()
 	f.Engine, f.Crashes = r.state.engineID, r.state.sortedCrashes()
@@ -217,9 +180,5 @@ func (r *Registrator) writeOwned() error {
 		}
 	}
 	r.mu.Unlock()
-	b, err := json.Marshal(f)
-	if err != nil {
-		return err
-	}
-	return sealed.Write(filepath.Join(r.cfg.DataDir, ownedFile), b, 0o600)
+	return file.SaveJSON(f)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/datadir"
 	"berth/store/reach"
 	"berth/store/replica"
 	"berth/store/state"
@@ -26,7 +27,7 @@ type client struct {
 }
 
 func openClient(r *router, onChange func([]berth.Change)) *client {
-	c := &client{router: r, replica: replica.Open(r.dir.join("replica.snapshot"), onChange, r.log)}
+	c := &client{router: r, replica: replica.Open(r.dir.join(datadir.Replica.Name), onChange, r.log)}
 	c.loadHome()
 	return c
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/datadir"
 	"berth/internal/datadir/lastaddr"
 	"berth/internal/host/sockets"
 	"berth/internal/problems/notify"
@@ -103,7 +104,7 @@ func (c *cluster) openGossip() (err error) {
 	if c.cfg.Server && c.cfg.Net.WANPort >= 0 {
 		w := g
 		w.WAN, w.Name, w.BindPort, w.AdvertiseAddr = true, c.cfg.NodeName+"."+c.cfg.Datacenter, c.cfg.Net.WANPort, c.cfg.Net.AdvertiseAddrWAN
-		w.KeyringFile, w.Snapshot = c.keyringFile("remote.keyring"), c.dir.join("serf", "remote.snapshot")
+		w.KeyringFile, w.Snapshot = c.keyringFile(datadir.WANKeyring), c.dir.join(datadir.WANMembers.Name)
 		w.BindAddr, w.Allowed, w.Timing = c.cfg.Net.BindWAN, c.cfg.Net.AllowedWAN, c.cfg.Gossip.WAN
 		w.Freebind = lastaddr.WasOnTunnel(c.cfg.DataDir, w.BindAddr)
 		w.ReconnectTimeout = c.cfg.Gossip.ReconnectAfterWAN
@@ -113,7 +114,7 @@ func (c *cluster) openGossip() (err error) {
 		}
 	}
 	g.BindPort, g.AdvertiseAddr = c.cfg.Net.LANPort, c.cfg.Net.AdvertiseAddr
-	g.KeyringFile, g.Snapshot = c.keyringFile("local.keyring"), c.dir.join("serf", "local.snapshot")
+	g.KeyringFile, g.Snapshot = c.keyringFile(datadir.LANKeyring), c.dir.join(datadir.LANMembers.Name)
 	g.BindAddr, g.Allowed, g.Timing = c.cfg.Net.BindLAN, c.cfg.Net.AllowedLAN, c.cfg.Gossip.LAN
 	g.Freebind = lastaddr.WasOnTunnel(c.cfg.DataDir, g.BindAddr)
 	g.ReconnectTimeout = c.cfg.ReconnectAfter

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"berth"
 	"cmp"
 	"errors"
 	"fmt"
@@ -12,9 +11,10 @@ import (
 	"syscall"
 	"time"
 
+	"berth"
+
 	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
-	"berth/internal/datadir/sealed"
 	"berth/internal/dropin/consuldir"
 	"berth/internal/text/textfile"
 )
@@ -49,7 +49,7 @@ func openDataDir(path string) (dataDir, error) {
 	if err := os.MkdirAll(path, 0o755); err != nil {
 		return dataDir{}, fmt.Errorf("data directory %s cannot be made: %w", path, err)
 	}
-	f, err := os.OpenFile(filepath.Join(path, "lock"), os.O_RDWR|os.O_CREATE, 0o644)
+	f, err := os.OpenFile(datadir.Lock.In(path).Path, os.O_RDWR|os.O_CREATE, 0o644)
 	if disk.Full(err) {
 		f, err = os.Open(path)
 	}
@@ -95,11 +95,6 @@ func (d dataDir) close() {
 	}
 }
 
-const (
-	nodeIDFile = "node-id"
-	lostID     = "set node_id to the ID that `berth members -detailed` shows for this agent elsewhere, or remove the file to get a new one"
-)
-
 // nodeID returns the configured ID, else the one in the directory, else a new one. When the disk is full, it returns the
 // ID and the error: call keepID again later.
 func (d dataDir) nodeID(configured string, log *slog.Logger) (string, error) {
@@ -107,18 +102,18 @@ func (d dataDir) nodeID(configured string, log *slog.Logger) (string, error) {
 	if id != "" && !berth.IsUUID(id) {
 		return "", fmt.Errorf("node ID %q is not a UUID", id)
 	}
-	if d.path != "" && id == "" {
-		b, err := sealed.Read(d.join(nodeIDFile), log)
-		id = strings.ToLower(textfile.Token(b))
-		switch {
-		case errors.Is(err, sealed.ErrDamaged):
-			return "", fmt.Errorf("%w: %s", err, lostID)
-		case errors.Is(err, os.ErrNotExist):
+	if id == "" {
+		found, err := datadir.NodeID.In(d.path).Load(log, func(body []byte) error {
+			if id = strings.ToLower(textfile.Token(body)); !berth.IsUUID(id) {
+				return errors.New("it does not hold a UUID")
+			}
+			return nil
+		})
+		if err != nil {
+			return "", err
+		}
+		if !found {
 			id = d.consulNodeID(log)
-		case err != nil:
-			return "", fmt.Errorf("read node ID: %w", err)
-		case !berth.IsUUID(id):
-			return "", fmt.Errorf("%s does not hold a UUID: %s", d.join(nodeIDFile), lostID)
 		}
 	}
 	id = cmp.Or(id, berth.NewUUID())
@@ -141,10 +136,7 @@ func (d dataDir) consulNodeID(log *slog.Logger) string {
 
 // keepID writes the ID, unless the file exists.
 func (d dataDir) keepID(id string) error {
-	if d.path == "" {
-		return nil
-	}
-	if err := sealed.Write(d.join(nodeIDFile), []byte(id+"\n"), 0o644); err != nil {
+	if err := datadir.NodeID.In(d.path).Save(id + "\n"); err != nil {
 		return fmt.Errorf("keep the node ID: %w", err)
 	}
 	return nil

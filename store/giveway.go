@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
 	"berth/store/internal/lineage"
 )
@@ -66,7 +67,7 @@ func (s *server) moveRaftAside() error {
 // recallChoice reads which cluster this server has just given way to. Another leader may still have
 // it in its raft configuration, and must not claim it first.
 func (s *server) recallChoice() {
-	info, err := os.Stat(s.dir.join(homeFile))
+	info, err := os.Stat(s.dir.join(datadir.ClusterID.Name))
 	if err == nil && s.gaveWay() && time.Since(info.ModTime()) < foundClusterWait {
 		s.chosen = s.storedHome()
 	}

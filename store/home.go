@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"os"
 	"slices"
@@ -11,15 +10,12 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/datadir/sealed"
+	"berth/internal/datadir"
 	"berth/internal/join/clusterid"
 	"berth/store/member"
 )
 
 const (
-	homeFile   = "cluster-id"
-	homeFormat = "berth-cluster 1 " // the ID follows
-
 	// rivalAfter separates a cluster that runs beside a client's own from one that has replaced
 	// it: gossip needs less to notice that the old servers are gone.
 	rivalAfter = time.Minute
@@ -136,9 +132,6 @@ func (h *homeChooser) choose(servers []member.Server, now time.Time) string {
 
 // loadHome reads the cluster of the last run.
 func (c *client) loadHome() {
-	if c.dir.path == "" {
-		return
-	}
 	if _, err := os.Stat(c.dir.join("raft")); err == nil {
 		c.log.Warn("this client was a server before, and does not use that data: to export its keys, "+
 			"start it as a server again; otherwise remove the directory", "dir", c.dir.join("raft"))
@@ -147,22 +140,15 @@ func (c *client) loadHome() {
 }
 
 func (c *cluster) storeHome(id string) error {
-	return sealed.Write(c.dir.join(homeFile), []byte(homeFormat+id+"\n"), 0o644)
+	return datadir.ClusterID.In(c.dir.path).Save(id + "\n")
 }
 
-func (c *cluster) storedHome() string {
-	b, err := sealed.Read(c.dir.join(homeFile), c.log)
-	id, ok := strings.CutPrefix(strings.TrimRight(string(b), "\r\n"), homeFormat)
-	switch {
-	case errors.Is(err, os.ErrNotExist):
-	case err != nil:
-		c.log.Warn("the stored cluster ID cannot be read; the servers tell it again", "err", err)
-	case !ok:
-		c.log.Warn("the stored cluster ID is of a newer version of berth; the servers tell it again")
-	default:
-		return id
-	}
-	return ""
+func (c *cluster) storedHome() (id string) {
+	_, _ = datadir.ClusterID.In(c.dir.path).Load(c.log, func(body []byte) error { // it is never refused
+		id = strings.TrimRight(string(body), "\r\n")
+		return nil
+	})
+	return id
 }
 
 // followHome chooses this agent's cluster whenever members change, until ctx ends.
@@ -175,7 +161,7 @@ func (c *client) followHome(ctx context.Context) error {
 		if id := chooser.choose(servers, time.Now()); id != c.home.id() {
 			c.moveHome(id, servers)
 		}
-		if chooser.own != stored && c.dir.path != "" {
+		if chooser.own != stored {
 			if c.storeHome(chooser.own) == nil { // else at the next change
 				stored = chooser.own
 			}

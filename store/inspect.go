@@ -13,6 +13,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/datadir"
 	"berth/internal/join/clusterid"
 	"berth/internal/join/enroll"
 	"berth/store/gossip"
@@ -37,8 +38,8 @@ func Inspect(ctx context.Context, cfg Config) (enroll.Status, error) {
 	if err := os.CopyFS(filepath.Join(dir, "raft"), os.DirFS(original.join("raft"))); err != nil {
 		return enroll.Status{}, err
 	}
-	if id, err := os.ReadFile(original.join(nodeIDFile)); err == nil {
-		if err := os.WriteFile(filepath.Join(dir, nodeIDFile), id, 0o600); err != nil {
+	if id, err := os.ReadFile(original.join(datadir.NodeID.Name)); err == nil {
+		if err := os.WriteFile(filepath.Join(dir, datadir.NodeID.Name), id, 0o600); err != nil {
 			return enroll.Status{}, err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"fmt"
 
+	"berth/internal/datadir"
 	"berth/internal/datadir/lastaddr"
 	"berth/store/transport"
 )
@@ -34,8 +35,8 @@ func (s *server) checkAlone() error {
 		return nil
 	}
 	peers, _ := s.raft.Servers()
-	lan := lastaddr.Members(s.dir.join("serf", "local.snapshot"))
-	wan := lastaddr.Members(s.dir.join("serf", "remote.snapshot"))
+	lan := lastaddr.Members(s.dir.join(datadir.LANMembers.Name))
+	wan := lastaddr.Members(s.dir.join(datadir.WANMembers.Name))
 	if n := max(len(peers), len(lan), len(wan)); n > 1 {
 		return fmt.Errorf("acl.enabled needs encrypt, because this server has been one of %d agents: %s",
 			n, isolationRemedy)

@@ -10,6 +10,7 @@ import (
 	"net/http"
 
 	"berth"
+	"berth/internal/datadir"
 	"berth/store/transport"
 )
 
@@ -123,11 +124,11 @@ type keyringRequest struct {
 }
 
 // keyringFile is the file with a pool's keys, or "" when the pool keeps none.
-func (c *cluster) keyringFile(name string) string {
+func (c *cluster) keyringFile(file *datadir.Spec) string {
 	if c.cfg.Gossip.NoKeyringFile {
 		return ""
 	}
-	return c.dir.join("serf", name)
+	return c.dir.join(file.Name)
 }
 
 // Keyring runs list, install, use or remove on the LAN pools of all datacenters and on the WAN pool. With localOnly it lists

@@ -11,6 +11,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/datadir"
 	"berth/internal/signal"
 	"berth/store/consensus"
 	"berth/store/fsm"
@@ -68,7 +69,8 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 	s.fsm.Fatal, s.fsm.OnClusterID, s.fsm.OnVerify = s.unreadable, s.adoptClusterID, s.checkpoints.mark
 	var err error
 	s.raft, err = consensus.Open(consensus.Options{
-		Dir: s.dir.join("raft"), ID: s.id, Addr: s.addr, Settings: consensus.Settings(s.cfg.Raft), Logger: s.log, Network: s.trans, AddressOf: s.addressOf,
+		Dir: s.dir.join(datadir.Raft.Name), ID: s.id, Addr: s.addr, Settings: consensus.Settings(s.cfg.Raft),
+		Logger: s.log, Network: s.trans, AddressOf: s.addressOf,
 		Machine: s.fsm, NewMachine: func() consensus.Machine { return fsm.New(s.log, nil) }, Fatal: s.fatal,
 		OnClusterID: func() { close(s.identified) }, Joining: s.joining,
 		IsOlder: s.isOlder, OnBlank: s.admission.foundBlank, OnCalled: s.first.called, OnDiverged: func() { close(s.diverged) },

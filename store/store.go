@@ -16,6 +16,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
 	"berth/store/access"
 	"berth/store/gossip"
@@ -49,7 +50,7 @@ func New(cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = os.Stat(dir.join(nodeIDFile))
+	_, err = os.Stat(dir.join(datadir.NodeID.Name))
 	newID := err != nil && cfg.NodeID == ""
 	id, err := dir.nodeID(cfg.NodeID, cfg.Logger)
 	s := &Store{unkept: disk.Full(err), loaded: make(chan struct{})}

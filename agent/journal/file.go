@@ -9,11 +9,12 @@ import (
 	"strconv"
 	"time"
 
+	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
 )
 
 // header is the first line of a journal; the number is the version of the format.
-const header = "berth-journal 1\n"
+var header = datadir.ServiceJournal.Header()
 
 var crcTable = crc32.MakeTable(crc32.Castagnoli)
 

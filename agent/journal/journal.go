@@ -15,7 +15,7 @@ import (
 	"strings"
 	"sync"
 
-	"berth/internal/datadir/format"
+	"berth/internal/datadir"
 )
 
 // A journal is rewritten when it is larger than compactBytes and than four times its map.
@@ -58,7 +58,7 @@ func Open(path string, durable bool, log *slog.Logger) (*Journal, error) {
 	if err == nil && len(data) == 0 { // a journal has at least its header
 		log.Error("journal is empty, though berth always writes a header: a user or a failing disk has emptied the file", "file", path)
 	}
-	if err := format.CheckHeader(path, data, "berth-journal", 1); err != nil {
+	if err := datadir.ServiceJournal.At(path).CheckVersion(data); err != nil {
 		return nil, fmt.Errorf("%w, or move the file away to start without its records", err)
 	}
 	j.file.size = len(data)

@@ -1,5 +1,7 @@
 // Package datadir decides where berth may write, given a data_dir that may belong to another
-// program. It only reads. Every writer calls Resolve before its first write.
+// program. Every writer calls Resolve before its first write.
+//
+// It also lists the state files, and reads and writes them: see Spec and File.
 package datadir
 
 import (
@@ -33,7 +35,7 @@ func Consul(resolved string) string {
 }
 
 // Started reports whether an agent has got as far as having an identity in resolved.
-func Started(resolved string) bool { return directory(resolved).find("node-id", "serf") != "" }
+func Started(resolved string) bool { return directory(resolved).find(NodeID.Name, "serf") != "" }
 
 // Resolve returns the directory for berth's files: configured itself, or a subdirectory if
 // configured is Consul's. It refuses the directory of any other program that it recognizes.

@@ -15,12 +15,6 @@ const (
 	unknown = "another program"
 )
 
-// berthFiles are written by berth only.
-var berthFiles = []string{
-	"node-id.sum", "cluster-id.sum", "raft/record", "replica.snapshot",
-	"services/journal", "checks/journal", "docker.lock",
-}
-
 // hashed matches the names of the files in which Consul persists services and checks.
 var hashed = strings.Repeat("[0-9a-f]", 32) + "*"
 
@@ -83,7 +77,7 @@ func (d directory) owner(usesRaft bool) (program, evidence string) {
 // usedByBerth reports whether any version of berth has started here. Version 0.1.0 also did so
 // among Consul's files, and its data must stay in use.
 func (d directory) usedByBerth() bool {
-	if d.find(berthFiles...) != "" {
+	if slices.ContainsFunc(specs, func(s *Spec) bool { return s.signature != "" && d.find(s.signature) != "" }) {
 		return true
 	}
 	// The oldest store has no file of its own but the lock, which a backup may lack. Unlike Consul

@@ -137,7 +137,7 @@ func readMeta(r io.Reader, meta *Meta) error {
 	if err := json.NewDecoder(r).Decode(&text); err != nil {
 		return err
 	}
-	if err := format.CheckJSON("the archive", text, "Version", version); err != nil {
+	if err := format.Check("the archive", format.JSONVersion(text, "Version"), version); err != nil {
 		return err
 	}
 	return json.Unmarshal(text, meta)

@@ -4,23 +4,11 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"os"
-	"path/filepath"
-	"strings"
 	"time"
 
 	"berth/internal/backoff"
-	"berth/internal/datadir/disk"
+	"berth/internal/datadir"
 	"berth/internal/datadir/lastaddr"
-	"berth/internal/datadir/sealed"
-)
-
-// Files in the data directory. Each has a format version, a node ID and a gossip address.
-const (
-	homeFile   = lastaddr.HomeFile // where the node is established
-	clonedFile = "cloned"          // where the original ran when this copy was refused
-
-	claimFormat = "1"
 )
 
 const (
@@ -58,8 +46,8 @@ func (c *Claim) Check(ctx context.Context) error {
 		return nil
 	}
 	// A refusal lasts. Else a clone in a restart loop would get in when the original restarts.
-	marker, _ := os.ReadFile(c.path(clonedFile))
-	if original := c.parse(marker); original != "" && original != p.address() {
+	id, original, refused := lastaddr.ReadNode(datadir.Cloned.In(c.Dir), p.log)
+	if refused && id == p.cfg.NodeID && original != p.address() {
 		return c.cloneError(original)
 	}
 	home := c.home()
@@ -142,10 +130,8 @@ func (c *Claim) losesTo(ctx context.Context, addr string) bool {
 }
 
 func (c *Claim) refuse(original string) error {
-	if c.Dir != "" {
-		if err := disk.Replace(c.path(clonedFile), c.format(original), 0o644); err != nil {
-			c.Pool.log.Warn("the refusal of this clone cannot be saved", "err", err)
-		}
+	if err := c.save(datadir.Cloned, original); err != nil {
+		c.Pool.log.Warn("the refusal of this clone cannot be saved", "err", err)
 	}
 	return c.cloneError(original)
 }
@@ -155,7 +141,7 @@ func (c *Claim) cloneError(original string) error {
 	if c.Dir != "" {
 		remedy = fmt.Sprintf("empty the data directory %s, %s; "+
 			"or, if the original is gone for good and this host replaces it, delete %s",
-			c.Dir, remedy, c.path(clonedFile))
+			c.Dir, remedy, datadir.Cloned.In(c.Dir).Path)
 	}
 	return fmt.Errorf("this host is a clone: node %q was found running at %s with the same "+
 		"node ID %s: %s", c.Pool.cfg.Name, original, c.Pool.cfg.NodeID, remedy)
@@ -163,39 +149,24 @@ func (c *Claim) cloneError(original string) error {
 
 // home is the recorded address, or "". Data directories of 0.1.0 have it in serf's file only.
 func (c *Claim) home() string {
-	if content, err := sealed.Read(c.path(homeFile), c.Pool.log); err == nil {
-		return c.parse(content)
+	switch id, addr, ok := lastaddr.ReadNode(datadir.NodeAddress.In(c.Dir), c.Pool.log); {
+	case !ok:
+		return lastaddr.Members(c.Pool.snapshot)[c.Pool.cfg.Name]
+	case id == c.Pool.cfg.NodeID:
+		return addr
 	}
-	return lastaddr.Members(c.Pool.snapshot)[c.Pool.cfg.Name]
+	return ""
 }
 
 // record may fail, as on a full disk: the next start then asks the cluster.
 func (c *Claim) record(addr string) {
-	if c.Dir == "" {
-		return
-	}
-	if err := sealed.Write(c.path(homeFile), c.format(addr), 0o644); err != nil {
+	if err := c.save(datadir.NodeAddress, addr); err != nil {
 		c.Pool.log.Warn("this node's address cannot be saved for the next start", "err", err)
 	}
 }
 
-func (c *Claim) path(file string) string {
-	if c.Dir == "" {
-		return ""
-	}
-	return filepath.Join(c.Dir, file)
-}
-
-func (c *Claim) format(addr string) []byte {
-	return fmt.Appendln(nil, claimFormat, c.Pool.cfg.NodeID, addr)
-}
-
-// parse returns the address in a file; "" if the file is about another node ID or of another format.
-func (c *Claim) parse(content []byte) string {
-	if f := strings.Fields(string(content)); len(f) >= 3 && f[0] == claimFormat && f[1] == c.Pool.cfg.NodeID {
-		return f[2]
-	}
-	return ""
+func (c *Claim) save(file *datadir.Spec, addr string) error {
+	return file.In(c.Dir).Save(fmt.Sprintln(c.Pool.cfg.NodeID, addr))
 }
 
 func isLoopback(addr string) bool {

@@ -8,12 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/serf"
 
 	"berth"
+	"berth/internal/datadir"
 	"berth/internal/datadir/sealed"
 	"berth/internal/text/textfile"
 )
@@ -39,17 +39,19 @@ func DecodeKey(key string) ([]byte, error) {
 	return b, nil
 }
 
-// lostKeys is what to do about a keyring file that cannot be used.
-const lostKeys = "copy the file from another agent and remove " + sealed.Suffix + " beside it, or remove both to start again from the encrypt setting"
+func (p *Pool) keyringFile() datadir.File {
+	if p.cfg.WAN {
+		return datadir.WANKeyring.At(p.cfg.KeyringFile)
+	}
+	return datadir.LANKeyring.At(p.cfg.KeyringFile)
+}
 
 // loadKeyring reads the keyring file. Only without a file the key of the configuration counts, since a rotation changes
 // the file alone. Without any key the keyring is nil.
-func (p *Pool) loadKeyring() (err error) {
-	var keys []string
-	if p.cfg.KeyringFile != "" {
-		if keys, err = p.readKeyring(); err != nil {
-			return err
-		}
+func (p *Pool) loadKeyring() error {
+	keys, err := p.readKeyring()
+	if err != nil {
+		return fmt.Errorf("read keyring: %w", err)
 	}
 	if len(keys) == 0 {
 		if p.cfg.Key == "" {
@@ -70,30 +72,22 @@ func (p *Pool) loadKeyring() (err error) {
 }
 
 // readKeyring returns the keys of the file, none when there is no file.
-func (p *Pool) readKeyring() ([]string, error) {
+func (p *Pool) readKeyring() (keys []string, err error) {
 	if b, err := os.ReadFile(p.changedKeyring()); err == nil {
 		if keys, err := parseKeyring(b); err == nil {
 			return keys, nil // they were changed just before the agent ended
 		}
 	}
 	file := p.cfg.KeyringFile
-	b, err := sealed.Read(file, p.log)
-	switch own := encodeKeyring([]string{p.cfg.Key}); {
-	case errors.Is(err, os.ErrNotExist):
-		return nil, nil
-	case errors.Is(err, sealed.ErrDamaged) && sealed.Holds(file, own):
+	_, err = p.keyringFile().Load(p.log, func(body []byte) (err error) {
+		keys, err = parseKeyring(body)
+		return err
+	})
+	if errors.Is(err, sealed.ErrDamaged) && sealed.Holds(file, encodeKeyring([]string{p.cfg.Key})) {
 		p.log.Error("the keyring file was damaged; it was written again with the key of the option encrypt: check the disk", "file", file)
 		return []string{p.cfg.Key}, nil
-	case errors.Is(err, sealed.ErrDamaged):
-		return nil, fmt.Errorf("read keyring: %w: %s", err, lostKeys)
-	case err != nil:
-		return nil, fmt.Errorf("read keyring: %w", err)
 	}
-	keys, err := parseKeyring(b)
-	if err != nil {
-		return nil, fmt.Errorf("read keyring %s: %w: %s", file, err, lostKeys)
-	}
-	return keys, nil
+	return keys, err
 }
 
 func parseKeyring(b []byte) (keys []string, err error) {
@@ -134,11 +128,7 @@ func (p *Pool) saveKeyring() {
 	if bytes.Equal(text, p.saved) {
 		return
 	}
-	err := os.MkdirAll(filepath.Dir(p.cfg.KeyringFile), 0o700)
-	if err == nil {
-		err = sealed.Write(p.cfg.KeyringFile, text, 0o600)
-	}
-	if err != nil {
+	if err := p.keyringFile().Write(text); err != nil {
 		if !p.saveFails {
 			p.log.Error("the keyring cannot be written, trying again", "err", err)
 		}

@@ -3,17 +3,15 @@ package replica
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
-	"os"
 
-	"berth/internal/datadir/sealed"
+	"berth/internal/datadir"
 	"berth/store/command"
 	"berth/store/state"
 )
 
 // magic starts the replica's file; the digit is its format version.
-const magic = "berthrep1\n"
+var magic = datadir.Replica.Header()
 
 func (v *version) encode() ([]byte, error) {
 	out := bytes.NewBufferString(magic)
@@ -22,22 +20,8 @@ func (v *version) encode() ([]byte, error) {
 	return out.Bytes(), w.err
 }
 
-// load reads the file of the last run, if there is one.
-func (r *Replica) load() error {
-	if r.file == "" {
-		return nil
-	}
-	b, err := sealed.Read(r.file, r.log)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	frames, ok := bytes.CutPrefix(b, []byte(magic))
-	if !ok {
-		return unknownFormat(b)
-	}
+// load restores the state from the frames in the file of the last run.
+func (r *Replica) load(frames []byte) error {
 	in := bytes.NewReader(frames)
 	l := r.newLoader()
 	for {
@@ -61,24 +45,13 @@ func (r *Replica) load() error {
 			r.entryHash = e.EntryHash
 			r.store.Store(s)
 			r.filled.Store(true)
-			if err := r.replayJournal(b); err != nil {
+			if err := r.replayJournal(frames); err != nil {
 				r.log.Warn("the last changes of the replica are lost, servers will send them again",
 					"file", r.file+journalSuffix, "err", err)
 			}
 			return nil
 		}
 	}
-}
-
-// unknownFormat explains a file that does not begin with magic.
-func unknownFormat(content []byte) error {
-	var version int
-	_, err := fmt.Fscanf(bytes.NewReader(content), "berthrep%d\n", &version)
-	if err != nil || version <= 1 {
-		return errors.New("it is not a replica file")
-	}
-	return fmt.Errorf("it has format %d, of a newer version of berth: "+
-		"the servers will send a new copy", version)
 }
 
 // loader makes a state from the frames of a snapshot.

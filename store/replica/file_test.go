@@ -14,10 +14,10 @@ import (
 
 func TestOpen_NamesANewerFormat(t *testing.T) {
 	for content, want := range map[string]string{
-		"berthrep2\nrows":  "format 2, of a newer version of berth",
-		"berthrep10\nrows": "format 10, of a newer version of berth",
+		"berthrep2\nrows":  "newer version of berth (format 2,",
+		"berthrep10\nrows": "newer version of berth (format 10,",
 		"berthrep1\n":      "cut short",
-		"something else":   "not a replica file",
+		"something else":   "format is not recognized",
 	} {
 		file := filepath.Join(t.TempDir(), "replica")
 		testutil.NoError(t, sealed.Write(file, []byte(content), 0o600))

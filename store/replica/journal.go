@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 
+	"berth/internal/datadir"
 	"berth/store/command"
 )
 
@@ -20,14 +21,13 @@ import (
 // cannot be read is left out, and older versions may ignore the journal: servers send the rest.
 const (
 	journalSuffix = ".journal"
-	journalFormat = 1
 	entryHeadSize = 8
 )
 
-// journalHeader is the first line of the journal for a file with this content.
-func journalHeader(file []byte) []byte {
-	return fmt.Appendf(nil, "berth-replica-journal %d %d %08x\n",
-		journalFormat, len(file), crc32.ChecksumIEEE(file))
+// journalHeader is the first line of the journal for a file with these frames.
+func journalHeader(frames []byte) []byte {
+	sum := crc32.Update(crc32.ChecksumIEEE([]byte(magic)), crc32.IEEETable, frames)
+	return fmt.Appendf(nil, "%s%d %08x\n", datadir.ReplicaJournal.Header(), len(magic)+len(frames), sum)
 }
 
 func appendEntry(entries, payload []byte) []byte {
@@ -61,15 +61,15 @@ func appendSynced(name string, b []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// replayJournal applies the journal to the state that was loaded from a file with this content.
-func (r *Replica) replayJournal(file []byte) error {
+// replayJournal applies the journal to the state that was loaded from a file with these frames.
+func (r *Replica) replayJournal(frames []byte) error {
 	content, err := os.ReadFile(r.file + journalSuffix)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
 		return err
 	}
-	entries, ok := bytes.CutPrefix(content, journalHeader(file))
+	entries, ok := bytes.CutPrefix(content, journalHeader(frames))
 	if !ok {
 		return nil // of another file, or of a newer format
 	}

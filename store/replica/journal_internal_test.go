@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"fmt"
+	"hash/crc32"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -87,7 +88,8 @@ func TestSave_EmptiesAFullJournalIntoTheFile(t *testing.T) {
 	f.addNode("")
 	outdated := f.read(journalSuffix)
 	f.addNode(strings.Repeat("x", minJournalSize))
-	testutil.Equal(t, f.read(journalSuffix), journalHeader(f.read("")))
+	testutil.Equal(t, f.read(journalSuffix), fmt.Appendf(nil, "berth-replica-journal 1 %d %08x\n",
+		len(f.read("")), crc32.ChecksumIEEE(f.read(""))))
 	f.addNode("")
 	f.startsAt(4)
 

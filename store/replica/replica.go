@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/datadir"
 	"berth/store/state"
 )
 
@@ -43,9 +44,7 @@ func Open(file string, onChange func([]berth.Change), log *slog.Logger) *Replica
 	r := &Replica{file: file, log: log, saver: newSaver(file, log)}
 	r.onChange = func([]berth.Change) {} // what is on disk is no change
 	r.store.Store(state.New(r.committed))
-	if err := r.load(); err != nil {
-		log.Warn("replica file cannot be used, starting empty", "file", file, "err", err)
-	}
+	_, _ = datadir.Replica.At(file).Load(log, r.load) // it is never refused
 	r.onChange = onChange
 	return r
 }

@@ -8,8 +8,7 @@ import (
 	"time"
 
 	"berth/internal/backoff"
-	"berth/internal/datadir/disk"
-	"berth/internal/datadir/sealed"
+	"berth/internal/datadir"
 	"berth/store/state"
 )
 
@@ -151,8 +150,8 @@ func (s *saver) writeFile(v *version) (size int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	if err := sealed.Write(s.file, content, 0o600); err != nil {
+	if err := datadir.Replica.At(s.file).Write(content); err != nil {
 		return 0, err
 	}
-	return len(content), disk.Replace(s.file+journalSuffix, journalHeader(content), 0o600)
+	return len(content), datadir.ReplicaJournal.At(s.file + journalSuffix).Write(journalHeader(content[len(magic):]))
 }

@@ -10,13 +10,13 @@ import (
 	"log/slog"
 	"maps"
 	"net/netip"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"berth/internal/backoff"
+	"berth/internal/datadir"
 	"berth/internal/host/sockets"
 	"berth/internal/problems"
 )
@@ -43,7 +43,7 @@ type Config struct {
 // Guard decides which default addresses the agent binds. It is safe for concurrent use.
 type Guard struct {
 	cfg       Config
-	path      string
+	file      datadir.File
 	listening func() []sockets.Socket
 	changed   chan struct{}
 
@@ -61,10 +61,10 @@ type Guard struct {
 func New(cfg Config) *Guard {
 	g := &Guard{cfg: cfg, changed: make(chan struct{}, 1)}
 	if cfg.Dir != "" {
-		g.path = filepath.Join(cfg.Dir, recordFile)
+		g.file = datadir.PortHolders.In(cfg.Dir)
 	}
 	g.listening = func() []sockets.Socket { return sockets.Listening("", port) }
-	g.held = load(g.path)
+	g.held = load(g.file)
 	return g
 }
 
@@ -114,10 +114,10 @@ func (g *Guard) scopeOf(ip netip.Addr) scope {
 func (g *Guard) record(seen holders) {
 	before := len(g.held)
 	maps.Copy(g.held, seen)
-	if len(g.held) == before || g.path == "" {
+	if len(g.held) == before || g.file.Path == "" {
 		return
 	}
-	err := g.held.save(g.path)
+	err := g.file.Save(g.held.text())
 	if g.unsaved = err != nil; g.unsaved {
 		g.cfg.Log.Warn("who holds port 53 cannot be saved for the next start, trying again", "err", err)
 	}
@@ -163,7 +163,7 @@ func (g *Guard) finding(left holders) problems.Finding {
 	return problems.Finding{
 		Kind: problems.KindPort53, Why: strings.Join(causes, "; ") + "; berth answers on port 8600",
 		Remedy: fmt.Sprintf("To hand it over, stop that program and %sdelete %s or set ports.dns: 53. "+
-			"If port 8600 is enough, set ports.dns: 8600.", install, g.path),
+			"If port 8600 is enough, set ports.dns: 8600.", install, g.file.Path),
 	}
 }
 
@@ -197,12 +197,12 @@ func (g *Guard) refresh() (changed bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {
-	case len(g.held) == 0, g.path == "":
+	case len(g.held) == 0, g.file.Path == "":
 		return false
 	case g.unsaved:
-		g.unsaved = g.held.save(g.path) != nil
+		g.unsaved = g.file.Save(g.held.text()) != nil
 	default:
-		g.held = load(g.path)
+		g.held = load(g.file)
 	}
 	before := g.permitted
 	g.decide()

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"berth/internal/datadir"
 	"berth/internal/host/sockets"
 	"berth/internal/testkit/testutil"
 )
@@ -67,7 +68,7 @@ func TestGuard_RecordIsWrittenAgain(t *testing.T) {
 	testutil.Equal(t, g.refresh(), false) // unsaved is not deleted
 	testutil.NoError(t, os.Remove(dir))
 	g.refresh()
-	testutil.NoError(t, os.Remove(g.path)) // while the program still runs
+	testutil.NoError(t, os.Remove(g.file.Path)) // while the program still runs
 	testutil.Equal(t, g.refresh(), true)
 	permits(t, g, "")
 	permits(t, guard(t, dir, "", ""), "")
@@ -75,16 +76,22 @@ func TestGuard_RecordIsWrittenAgain(t *testing.T) {
 
 const formatOne = "berth-port-53 1\nadvertised another program\nloopback dnsmasq\n"
 
+func loadText(t *testing.T, text string) holders {
+	file := datadir.PortHolders.In(t.TempDir())
+	testutil.NoError(t, os.WriteFile(file.Path, []byte(text), 0o644))
+	return load(file)
+}
+
 func TestParse_Formats(t *testing.T) {
-	testutil.Equal(t, parse(formatOne), holders{advertised: unknownProgram, loopback: "dnsmasq"})
+	testutil.Equal(t, loadText(t, formatOne), holders{advertised: unknownProgram, loopback: "dnsmasq"})
 	for _, text := range []string{"", "berth-port-53 2\n", formatOne[:20]} {
-		testutil.Equal(t, parse(text), holders{everywhere: unknownProgram})
+		testutil.Equal(t, loadText(t, text), holders{everywhere: unknownProgram})
 	}
 }
 
 func FuzzParse(f *testing.F) {
 	f.Add(formatOne)
 	f.Fuzz(func(t *testing.T, text string) {
-		testutil.Equal(t, parse(parse(text).text()), parse(text))
+		testutil.Equal(t, loadText(t, datadir.PortHolders.Header()+loadText(t, text).text()), loadText(t, text))
 	})
 }

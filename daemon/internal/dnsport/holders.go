@@ -1,14 +1,14 @@
 package dnsport
 
 import (
+	"fmt"
 	"maps"
 	"net/netip"
 	"os"
 	"slices"
 	"strings"
 
-	"berth/internal/datadir/disk"
-	"berth/internal/datadir/format"
+	"berth/internal/datadir"
 	"berth/internal/host/sockets"
 )
 
@@ -69,48 +69,31 @@ func programOf(s sockets.Socket) string {
 	return name
 }
 
-// The record has a header, and a line "SCOPE PROGRAM" for each holder.
-const (
-	recordFile   = "port-53-holders"
-	recordMagic  = "berth-port-53"
-	recordHeader = recordMagic + " 1\n"
-)
-
-func load(path string) holders {
-	data, err := os.ReadFile(path)
-	if _, missing := os.Lstat(path); err != nil && missing != nil {
-		return holders{}
-	}
-	return parse(string(data))
-}
-
-// parse takes a corrupt or newer record for a holder everywhere: it exists because there was one.
-func parse(text string) holders {
-	lines, ok := strings.CutPrefix(text, recordHeader)
+// load takes a corrupt or newer record for a holder everywhere: it exists because there was one.
+func load(file datadir.File) holders {
 	h := holders{}
-	for line := range strings.Lines(lines) {
-		s, program, _ := strings.Cut(strings.TrimSpace(line), " ")
-		ok = ok && scopeNames[scope(s)] != "" && program != ""
-		h[scope(s)] = program
-	}
-	if !ok {
+	ok, _ := file.Load(nil, h.parse) // it is never refused
+	if _, err := os.Lstat(file.Path); err == nil && !ok {
 		return holders{everywhere: unknownProgram}
 	}
 	return h
 }
 
-func (h holders) text() string {
-	text := recordHeader
+// parse adds a holder for each line "SCOPE PROGRAM".
+func (h holders) parse(body []byte) error {
+	for line := range strings.Lines(string(body)) {
+		s, program, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if scopeNames[scope(s)] == "" || program == "" {
+			return fmt.Errorf("invalid line %q", line)
+		}
+		h[scope(s)] = program
+	}
+	return nil
+}
+
+func (h holders) text() (text string) {
 	for _, s := range slices.Sorted(maps.Keys(h)) {
 		text += string(s) + " " + h[s] + "\n"
 	}
 	return text
-}
-
-func (h holders) save(path string) error {
-	old, _ := os.ReadFile(path)
-	if err := format.CheckHeader(path, old, recordMagic, 1); err != nil {
-		return err
-	}
-	return disk.Replace(path, []byte(h.text()), 0o644)
 }

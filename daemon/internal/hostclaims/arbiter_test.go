@@ -167,7 +167,7 @@ func TestNew_Formats(t *testing.T) {
 	}
 	for content, want := range map[string]error{`{"Version":2}`: format.ErrNewer, "{ cut": nil} {
 		dir := t.TempDir()
-		testutil.NoError(t, os.WriteFile(filepath.Join(dir, fileName), []byte(content), 0o600))
+		testutil.NoError(t, os.WriteFile(filepath.Join(dir, "host-claims.json"), []byte(content), 0o600))
 		if _, err := New(Config{Logger: slog.Default(), DataDir: dir}); !errors.Is(err, want) {
 			t.Errorf("%s: %v, want %v", content, err, want)
 		}

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strconv"
 )
 
 // ErrNewer is wrapped by all errors of this package.
@@ -22,31 +21,20 @@ func Check(what string, version, known uint64) error {
 		what, ErrNewer, version, known)
 }
 
-// CheckHeader is Check for data whose first line is "<magic> <version>". Other data passes:
-// its parser reports what is wrong with it.
-func CheckHeader(what string, data []byte, magic string, known uint64) error {
-	line, _, _ := bytes.Cut(data, []byte("\n"))
-	number, found := bytes.CutPrefix(line, []byte(magic+" "))
-	if !found {
-		return nil
+// HeaderVersion returns the version at the start of data, or 0. header has %d in its place.
+func HeaderVersion(data []byte, header string) (version uint64) {
+	if _, err := fmt.Fscanf(bytes.NewReader(data), header, &version); err != nil {
+		return 0
 	}
-	return checkNumber(what, number, known)
+	return version
 }
 
-// CheckJSON is Check for a JSON object with its version in member. It decodes nothing else,
-// because a newer format may give the other members new types. Other data passes.
-func CheckJSON(what string, data []byte, member string, known uint64) error {
+// JSONVersion returns the version in a member of a JSON object, or 0. It decodes nothing else,
+// because a newer format may give the other members new types.
+func JSONVersion(data []byte, member string) (version uint64) {
 	var members map[string]json.RawMessage
-	if json.Unmarshal(data, &members) != nil {
-		return nil
+	if json.Unmarshal(data, &members) != nil || json.Unmarshal(members[member], &version) != nil {
+		return 0
 	}
-	return checkNumber(what, members[member], known)
-}
-
-func checkNumber(what string, number []byte, known uint64) error {
-	version, err := strconv.ParseUint(string(number), 10, 64)
-	if err != nil {
-		return nil
-	}
-	return Check(what, version, known)
+	return version
 }

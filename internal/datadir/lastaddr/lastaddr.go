@@ -3,28 +3,24 @@
 package lastaddr
 
 import (
+	"fmt"
 	"log/slog"
 	"net/netip"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
-	"berth/internal/datadir/disk"
-	"berth/internal/datadir/format"
-	"berth/internal/datadir/sealed"
+	"berth/internal/datadir"
 )
 
-// HomeFile has a format version, the node ID and the gossip address. store/gossip writes it.
-const HomeFile = "node-address"
-
-// The record has a header and the line "ADDRESS INTERFACE". HomeFile cannot stand in for it: that
-// keeps the former address for a while after a move.
-const (
-	recordFile   = "advertised"
-	recordMagic  = "berth-advertised"
-	recordHeader = recordMagic + " 1\n"
-)
+// ReadNode parses datadir.NodeAddress or datadir.Cloned, which have a node ID and a gossip address.
+func ReadNode(file datadir.File, log *slog.Logger) (id, addr string, ok bool) {
+	ok, _ = file.Load(log, func(body []byte) error { // neither file is ever refused
+		_, err := fmt.Sscan(string(body), &id, &addr)
+		return err
+	})
+	return id, addr, ok
+}
 
 // Load returns the former addresses of a node, the latest first, and its interface if that is known.
 func Load(dir, node string) (addrs []netip.Addr, iface string) {
@@ -40,11 +36,10 @@ func Load(dir, node string) (addrs []netip.Addr, iface string) {
 // withoutRecord looks in the files that earlier versions have left.
 func withoutRecord(dir, node string) (addrs []netip.Addr) {
 	var texts []string
-	home, _ := sealed.Read(filepath.Join(dir, HomeFile), slog.New(slog.DiscardHandler))
-	if f := strings.Fields(string(home)); len(f) >= 3 && f[0] == "1" {
-		texts = append(texts, f[2])
+	if _, addr, ok := ReadNode(datadir.NodeAddress.In(dir), nil); ok {
+		texts = append(texts, addr)
 	}
-	if own := Members(filepath.Join(dir, "serf", "local.snapshot"))[node]; own != "" {
+	if own := Members(datadir.LANMembers.In(dir).Path)[node]; own != "" {
 		texts = append(texts, own)
 	}
 	if len(texts) == 0 {
@@ -76,12 +71,15 @@ func parseMembers(text string) map[string]string {
 	return members
 }
 
+// readRecord parses the line "ADDRESS INTERFACE". datadir.NodeAddress cannot stand in for it: that
+// keeps the former address for a while after a move.
 func readRecord(dir string) (ip netip.Addr, iface string) {
-	data, _ := os.ReadFile(filepath.Join(dir, recordFile))
-	if line, ok := strings.CutPrefix(string(data), recordHeader); ok {
-		line, iface, _ = strings.Cut(strings.TrimSpace(line), " ")
-		ip, _ = netip.ParseAddr(line)
-	}
+	_, _ = datadir.Advertised.In(dir).Load(nil, func(body []byte) (err error) { // it is never refused
+		var addr string
+		addr, iface, _ = strings.Cut(strings.TrimSpace(string(body)), " ")
+		ip, err = netip.ParseAddr(addr)
+		return err
+	})
 	return ip, iface
 }
 
@@ -95,12 +93,7 @@ func Save(dir string, ip netip.Addr, iface string, chosen bool) error {
 	if ip == oldIP && iface == oldIface {
 		return nil
 	}
-	path := filepath.Join(dir, recordFile)
-	data, _ := os.ReadFile(path)
-	if err := format.CheckHeader(path, data, recordMagic, 1); err != nil {
-		return err
-	}
-	return disk.Replace(path, []byte(recordHeader+ip.String()+" "+iface+"\n"), 0o644)
+	return datadir.Advertised.In(dir).Save(ip.String() + " " + iface + "\n")
 }
 
 // IsTunnel reports whether an interface has the name of a VPN's.
@@ -112,9 +105,6 @@ func IsTunnel(name string) bool {
 // WasOnTunnel reports whether the agent last advertised addr, and had it from a VPN. It then listens there even while the
 // host lacks that address, since at boot a VPN may need berth's DNS to come up.
 func WasOnTunnel(dir, addr string) bool {
-	if dir == "" {
-		return false
-	}
 	ip, iface := readRecord(dir)
 	return ip.String() == addr && IsTunnel(iface)
 }

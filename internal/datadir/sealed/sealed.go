@@ -85,7 +85,7 @@ func Holds(name string, content []byte) bool {
 
 func checkFormat(name string) error {
 	b, _ := os.ReadFile(name + Suffix) // checksums are optional
-	return format.CheckHeader(name+Suffix, b, "berth-sum", 1)
+	return format.Check(name+Suffix, format.HeaderVersion(b, "berth-sum %d\n"), 1)
 }
 
 // sums are the checksums for the file name; nil when they are missing or damaged.

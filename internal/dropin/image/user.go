@@ -51,7 +51,7 @@ func (m *Image) chooseUser(dataDir string) (User, error) {
 	u := consulUser
 	if dataDir != "" {
 		// Consul has no such file.
-		if info, err := os.Lstat(filepath.Join(datadir.Current(dataDir), "lock")); err == nil {
+		if info, err := os.Lstat(filepath.Join(datadir.Current(dataDir), datadir.Lock.Name)); err == nil {
 			u = owner(info)
 		}
 	}

@@ -10,11 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"berth/internal/datadir/format"
+	"berth/internal/datadir"
 )
-
-// stateVersion is the format of the record.
-const stateVersion = 1
 
 // Phases of an installation.
 const (
@@ -25,7 +22,7 @@ const (
 
 // record is what uninstall needs to know. It is saved in /var/lib/berth/host-dns.json.
 type record struct {
-	Format    int       `json:"format_version"`
+	Format    uint64    `json:"format_version"`
 	Phase     string    `json:"phase"`
 	Mode      string    `json:"mode"`
 	Address   string    `json:"address"`
@@ -79,34 +76,21 @@ func (h *Host) installedDomain() string {
 }
 
 func readRecord(path string) (*record, error) {
-	data, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
+	r, ok, err := datadir.LoadJSON[*record](datadir.HostDNS.At(path), nil)
+	if err == nil && !ok {
 		return nil, errNotInstalled
 	}
-	if err != nil {
-		return nil, fmt.Errorf("read record: %w", err)
-	}
-	if err := format.CheckJSON(path, data, "format_version", stateVersion); err != nil {
-		return nil, err
-	}
-	r := new(record)
-	if err := json.Unmarshal(data, r); err != nil {
-		return nil, fmt.Errorf("read record %s: %w; it holds the original files as base64 under changes[].before.data", path, err)
-	}
-	if r.Format != stateVersion {
-		return nil, fmt.Errorf("record %s has format %d, this berth knows %d: use the berth that wrote it", path, r.Format, stateVersion)
-	}
-	return r, nil
+	return r, err
 }
 
 // save writes the record atomically.
 func (h *Host) save(r *record) error {
-	r.Format = stateVersion
+	r.Format = datadir.HostDNS.Version
 	data, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
 		return err
 	}
-	mode := fs.FileMode(0o644)
+	mode := datadir.HostDNS.Mode
 	for _, c := range r.Changes { // the record has copies, which must not be readable by more users than the files
 		if c.Before.Kind == plain {
 			mode &= c.Before.Mode | 0o600

@@ -5,6 +5,8 @@ package enroll
 import (
 	"net/netip"
 	"time"
+
+	"berth/internal/datadir"
 )
 
 // The requests of a new host. Both are POST.
@@ -67,18 +69,17 @@ type Status struct {
 
 // Files in the data directory.
 const (
-	AdminSocket  = "admin.sock"
-	CLISocket    = "cli.sock"
-	CLITokenFile = "cli.token"
+	AdminSocket = "admin.sock"
+	CLISocket   = "cli.sock"
 
 	// SettingsDir has the configuration files of an agent that has enrolled itself. In a
 	// container nothing but the data directory outlives the agent.
 	SettingsDir = "init"
-
-	// NewClusterFile is an empty file by which `berth init` lets an empty server start a cluster.
-	// The server removes it. Without it, such a server has lost its data.
-	NewClusterFile = "new-cluster"
 )
+
+// NewClusterFile is an empty file by which `berth init` lets an empty server start a cluster.
+// The server removes it. Without it, such a server has lost its data.
+var NewClusterFile = datadir.NewCluster.Name
 
 // ConfigFile is the name of the configuration file that `berth init` writes.
 const ConfigFile = "zz-init.yaml"

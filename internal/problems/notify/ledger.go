@@ -1,41 +1,33 @@
 package notify
 
 import (
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"sync"
 	"time"
 
-	"berth/internal/datadir/format"
-	"berth/internal/datadir/sealed"
+	"berth/internal/datadir"
 )
 
-const (
-	// FileName is the ledger's file in the data directory.
-	FileName      = "notified.json"
-	ledgerVersion = 1
+// FileName is the ledger's file in the data directory.
+var FileName = datadir.Notified.Name
 
-	// closedKept is how long a closed problem stays in the ledger, to outweigh the open entry of
-	// an agent that was away. Gossip forgets an agent after the same time.
-	closedKept = 72 * time.Hour
-)
+// closedKept is how long a closed problem stays in the ledger, to outweigh the open entry of
+// an agent that was away. Gossip forgets an agent after the same time.
+const closedKept = 72 * time.Hour
 
 // Ledger has the last delivered event of each problem, by the problem's ID. Two ledgers merge by
 // keeping the later event, which needs no leader.
 type Ledger map[string]Event
 
 type ledgerFile struct {
-	Version int
+	Version uint64
 	Sent    Ledger
 }
 
 // storedLedger is an agent's copy. It is safe for concurrent use.
 type storedLedger struct {
-	path string // "": in memory only
+	file datadir.File
 	log  *slog.Logger
 
 	mu   sync.Mutex
@@ -43,27 +35,10 @@ type storedLedger struct {
 }
 
 func openLedger(path string, log *slog.Logger) (*storedLedger, error) {
-	l := &storedLedger{path: path, log: log, sent: Ledger{}}
-	if path == "" {
-		return l, nil
-	}
-	var file ledgerFile
-	data, err := sealed.Read(path, log)
-	if err == nil {
-		err = format.CheckJSON(path, data, "Version", ledgerVersion)
-	}
-	if err == nil {
-		err = json.Unmarshal(data, &file)
-	}
-	switch {
-	case err == nil:
-		maps.Copy(l.sent, file.Sent)
-	case errors.Is(err, format.ErrNewer):
-		return nil, fmt.Errorf("%w, or move the file away: open problems are then sent again", err)
-	case !errors.Is(err, fs.ErrNotExist):
-		log.Warn("the list of sent notifications cannot be read; some may be repeated", "err", err)
-	}
-	return l, nil
+	l := &storedLedger{file: datadir.Notified.At(path), log: log, sent: Ledger{}}
+	saved, _, err := datadir.LoadJSON[ledgerFile](l.file, log)
+	maps.Copy(l.sent, saved.Sent)
+	return l, err
 }
 
 // merge adds the later events of other, and returns a copy of the result.
@@ -89,14 +64,7 @@ func (l *storedLedger) merge(other Ledger) Ledger {
 
 // save only warns: a full disk must not stop the notification about it.
 func (l *storedLedger) save() {
-	if l.path == "" {
-		return
-	}
-	data, err := json.Marshal(ledgerFile{ledgerVersion, l.sent})
-	if err == nil {
-		err = sealed.Write(l.path, data, 0o600)
-	}
-	if err != nil {
+	if err := l.file.SaveJSON(ledgerFile{l.file.Version, l.sent}); err != nil {
 		l.log.Warn("the list of sent notifications cannot be written", "err", err)
 	}
 }

@@ -13,17 +13,13 @@ import (
 	"time"
 
 	"berth/internal/backoff"
-	"berth/internal/join/enroll"
+	"berth/internal/datadir"
 )
 
 // Patterns of files in the data directory. The services of this host are not among them.
 var (
-	keyrings = []string{"serf/*.keyring*"}
-	// The node ID goes too: hosts that were cloned from one image all have the same.
-	membership = []string{
-		"raft", "serf", "node-id*", "cluster-id*", "replica.snapshot*", "acl-tokens.json*",
-		enroll.CLITokenFile,
-	}
+	keyrings   = []string{"serf/*.keyring*"}
+	membership = datadir.Membership()
 )
 
 // dataChange moves files of the data directory aside, and gives the agent the cluster's keys.
@@ -66,7 +62,7 @@ func (c *dataChange) apply(root *os.Root, o owner) error {
 	// A rotation is under way. With the primary key alone the agent would miss the next one.
 	text, _ := json.Marshal(c.keys) // strings
 	errs := []error{root.MkdirAll("serf", 0o700)}
-	for _, name := range []string{"serf/local.keyring", "serf/remote.keyring", "serf"} {
+	for _, name := range []string{datadir.LANKeyring.Name, datadir.WANKeyring.Name, "serf"} {
 		if name != "serf" {
 			errs = append(errs, root.WriteFile(name, text, 0o600))
 		}
@@ -108,7 +104,7 @@ func (c *dataChange) keep(dataDir string) (kept string) {
 }
 
 // lockFile is the file by which an agent locks its data directory.
-const lockFile = "lock"
+var lockFile = datadir.Lock.Name
 
 func tryLock(f *os.File) bool {
 	return syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil

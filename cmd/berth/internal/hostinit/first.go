@@ -6,10 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"os"
-	"path/filepath"
 
 	"berth"
+	"berth/internal/datadir"
 	"berth/internal/problems"
 	"berth/internal/text/textfile"
 	"berth/store/gossip"
@@ -86,8 +85,9 @@ func (h *host) planFirst() (p *plan, err error) {
 // keyringKey is the primary key in the data directory, which wins over the option encrypt.
 func (h *host) keyringKey() string {
 	var keys []string
-	text, _ := os.ReadFile(filepath.Join(h.dataDir, "serf", "local.keyring")) // none: no key
-	if textfile.DecodeJSON(text, &keys) != nil || len(keys) == 0 {
+	decode := func(text []byte) error { return textfile.DecodeJSON(text, &keys) }
+	ok, _ := datadir.LANKeyring.In(h.dataDir).Load(nil, decode) // the agent reports an error
+	if !ok || len(keys) == 0 {
 		return ""
 	}
 	return keys[0]

@@ -153,7 +153,7 @@ func (h *host) readState(ctx context.Context) (err error) {
 		return fmt.Errorf("what %s holds cannot be found out: %w", h.dataDir, err)
 	}
 	if h.status.Peers > 0 { // without them its catalog may be incomplete
-		for name := range lastaddr.Members(filepath.Join(h.dataDir, "serf", "local.snapshot")) {
+		for name := range lastaddr.Members(datadir.LANMembers.In(h.dataDir).Path) {
 			if name != h.cfg.Node.Name {
 				h.status.Members = append(h.status.Members, name)
 			}
