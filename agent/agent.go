@@ -182,11 +182,3 @@ func (a *Agent) await(gone <-chan struct{}, r *round) {
 	case <-a.stopped:
 	}
 }
-
-// signal puts a token into a channel with one slot.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}

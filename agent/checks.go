@@ -8,6 +8,7 @@ import (
 	"berth"
 	"berth/agent/check"
 	"berth/internal/problems"
+	"berth/internal/signal"
 )
 
 // localCheck is a check that counts on this host: its definition, its row for the catalog, and what runs it. The mutex of
@@ -232,7 +233,7 @@ func (c *localCheck) writeOutput(d *dirtySet) {
 	case every <= 0 || c.def.Passive || saysWhy:
 		c.reasons++
 		d.putCheck(c.id)
-		signal(c.host.wake)
+		signal.Wake(c.host.wake)
 	case c.laterOutput == nil:
 		c.laterOutput = time.AfterFunc(every/2+rand.N(every), func() {
 			c.host.mu.Lock()
@@ -242,7 +243,7 @@ func (c *localCheck) writeOutput(d *dirtySet) {
 			}
 			c.laterOutput = nil
 			c.host.dirty.putCheck(c.id)
-			signal(c.host.wake)
+			signal.Wake(c.host.wake)
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"berth"
 	"berth/agent/check"
 	"berth/internal/limits/overload"
+	"berth/internal/signal"
 )
 
 // host holds the services and checks of this host: what the sources want, and what counts of that.
@@ -212,7 +213,7 @@ func (h *host) endOldMaintenance(id string, svc *localService) {
 	if w := s.checks[cid]; w != nil && w.def.Container != "" &&
 		(w.def.Container != svc.row.Meta[berth.MetaContainer] || w.def.Until != 0 && w.def.Until <= time.Now().UnixNano()) {
 		s.deleteCheck(cid)
-		signal(h.flush)
+		signal.Wake(h.flush)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"berth/agent/journal"
 	"berth/internal/backoff"
 	"berth/internal/datadir"
+	"berth/internal/signal"
 )
 
 // Keys in the journal of registrations.
@@ -74,7 +75,7 @@ func (h *host) openJournals() (err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.loadRegistrations()
-	signal(h.flush) // so that a damaged journal is rewritten
+	signal.Wake(h.flush) // so that a damaged journal is rewritten
 	return nil
 }
 
@@ -162,7 +163,7 @@ func (h *host) dropMissing() {
 			}
 		}
 	}
-	signal(h.flush)
+	signal.Wake(h.flush)
 }
 
 // saveStatus has saveLoop save the status of a check.
@@ -171,7 +172,7 @@ func (h *host) saveStatus(id string) {
 		return
 	}
 	h.unsaved.add(id)
-	signal(h.flush)
+	signal.Wake(h.flush)
 }
 
 // saveStatuses puts the unsaved statuses into the buffer of the journal.
@@ -229,6 +230,6 @@ func (h *host) saveLoop(ctx context.Context) error {
 		if retry.Wait(ctx) != nil {
 			return nil
 		}
-		signal(h.flush)
+		signal.Wake(h.flush)
 	}
 }

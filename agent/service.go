@@ -10,6 +10,7 @@ import (
 	"berth"
 	"berth/agent/journal"
 	"berth/internal/limits"
+	"berth/internal/signal"
 )
 
 // RegisterService registers a service for the API. It replaces what the API registered under that ID before and survives
@@ -194,6 +195,6 @@ func (c *localCheck) endInTime() {
 	h.why = berth.Origin{Cause: berth.CauseAgent, Text: "its time is over"}
 	h.refreshCheck(c.id)
 	h.why = berth.Origin{}
-	signal(h.flush)
+	signal.Wake(h.flush)
 	h.log.Info("maintenance mode changed", "service_id", c.def.ServiceID, "enabled", false, "reason", "its time is over")
 }

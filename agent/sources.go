@@ -10,6 +10,7 @@ import (
 
 	"berth"
 	"berth/agent/journal"
+	"berth/internal/signal"
 )
 
 // sourceMaintenance is the source of the checks of maintenance mode.
@@ -271,7 +272,7 @@ func serviceLabel(d *berth.ServiceDefinition) string {
 func (h *host) replaceServices(s *source, services map[string]*wantedService, checks map[string]*wantedCheck) {
 	if !s.replaced { // now it is known which of its services from the last run must leave the catalog
 		s.replaced, h.dirty.compare = true, true
-		signal(h.wake)
+		signal.Wake(h.wake)
 	}
 	var renamed map[string]bool
 	if s.name == berth.SourceDocker {
@@ -304,7 +305,7 @@ func (h *host) replaceServices(s *source, services map[string]*wantedService, ch
 	h.refreshChecks(changedChecks)
 	h.trimParked()
 	if h.registrations.Pending() {
-		signal(h.flush)
+		signal.Wake(h.flush)
 	}
 }
 

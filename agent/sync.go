@@ -10,6 +10,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/signal"
 )
 
 const (
@@ -48,7 +49,7 @@ func (s *syncer) wake(full bool) {
 	if full {
 		s.compareSoon()
 	}
-	signal(s.retryNow)
+	signal.Wake(s.retryNow)
 }
 
 // compareSoon has the next round begin with a full compare.

@@ -6,6 +6,7 @@ import (
 
 	"berth"
 	"berth/agent/check"
+	"berth/internal/signal"
 )
 
 // startTTL starts the timer of a TTL check. A restart does not give the check more time.
@@ -51,7 +52,7 @@ func (a *Agent) UpdateTTL(id, status, output string) error {
 		return err
 	}
 	if r != nil && a.host.commitStatuses() != nil {
-		signal(a.host.flush) // saveLoop logs the error and tries again
+		signal.Wake(a.host.flush) // saveLoop logs the error and tries again
 	}
 	a.await(nil, r)
 	return nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/signal"
 )
 
 // views are what other components read.
@@ -78,7 +79,7 @@ func (v *views) notify() {
 // notifyAndSync also wakes the sync loop.
 func (h *host) notifyAndSync() {
 	h.notify()
-	signal(h.wake)
+	signal.Wake(h.wake)
 }
 
 // Stats counts services and checks, and what the checks did since the start.

@@ -8,6 +8,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/signal"
 )
 
 // deregistrations makes this host's agent drop what a user has deregistered in the catalog, on any host. The node's
@@ -37,10 +38,7 @@ func newDeregistrations(a *daemon) *deregistrations {
 func (d *deregistrations) changed(changes []berth.Change) {
 	for _, c := range changes {
 		if c.All || c.Node != "" && strings.EqualFold(c.Node, d.node) {
-			select {
-			case d.wake <- struct{}{}:
-			default:
-			}
+			signal.Wake(d.wake)
 			return
 		}
 	}

@@ -12,6 +12,8 @@ import (
 	"berth/internal/backoff"
 
 	"github.com/miekg/dns"
+
+	"berth/internal/signal"
 )
 
 // Times and limits of asking other datacenters.
@@ -70,10 +72,7 @@ func (r *remotes) name(k remoteKey, now time.Time) *remoteName {
 		}
 		n = &remoteName{used: now}
 		r.m[k] = n
-		select {
-		case r.asked <- struct{}{}:
-		default:
-		}
+		signal.Wake(r.asked)
 	}
 	return n
 }

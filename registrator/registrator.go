@@ -16,6 +16,7 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/dockerapi"
 	"berth/internal/problems"
+	"berth/internal/signal"
 	"berth/registrator/labels"
 )
 
@@ -57,10 +58,7 @@ type trigger chan struct{}
 func newTrigger() trigger { return make(trigger, 1) }
 
 func (t trigger) fire() {
-	select {
-	case t <- struct{}{}:
-	default:
-	}
+	signal.Wake(t)
 }
 
 // New checks cfg. It starts nothing and does not talk to Docker.

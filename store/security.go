@@ -10,6 +10,7 @@ import (
 	"net/http"
 
 	"berth"
+	"berth/internal/backoff"
 	"berth/internal/datadir"
 	"berth/store/transport"
 )
@@ -67,10 +68,8 @@ func dropDial(drop func(addr string) bool) func(context.Context, string) (net.Co
 	d := &net.Dialer{}
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		for drop(addr) { // packets vanish: no refusal comes back, and TCP tries again
-			select {
-			case <-ctx.Done():
+			if backoff.Sleep(ctx, 100*time.Millisecond) != nil {
 				return nil, errCut
-			case <-time.After(100 * time.Millisecond):
 			}
 		}
 		c, err := d.DialContext(ctx, "tcp", addr)

@@ -9,6 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/host/sockets"
+	"berth/internal/signal"
 )
 
 // Task is a check that runs again and again.
@@ -106,10 +107,7 @@ func (j *Job) Stop() {
 func (s *Scheduler) push(j *Job) {
 	heap.Push(&s.queue, j)
 	if j.index == 0 {
-		select {
-		case s.wake <- struct{}{}:
-		default:
-		}
+		signal.Wake(s.wake)
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"berth/dnsproxy/wire"
 
 	"github.com/miekg/dns"
+
+	"berth/internal/signal"
 )
 
 // errSlow says that there is no answer yet; the question goes on.
@@ -26,7 +28,7 @@ func (f *Forwarder) lookup(ctx context.Context, r Route, q *wire.Query, wait tim
 		own := q.Clone()
 		f.exchanges.Go(func() { f.fly(ctx, g, r, own, fl, nil) })
 	} else if g.suspicious(q) {
-		signal(f.probes.wake)
+		signal.Wake(f.probes.wake)
 	}
 	var slow <-chan time.Time
 	if wait > 0 {

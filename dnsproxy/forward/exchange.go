@@ -11,6 +11,8 @@ import (
 	"berth/dnsproxy/wire"
 
 	"github.com/miekg/dns"
+
+	"berth/internal/signal"
 )
 
 var (
@@ -64,7 +66,7 @@ func (f *Forwarder) exchange(ctx context.Context, t *try) (*entry, error) {
 	case err != nil && errors.Is(err, context.Canceled): // this host stops
 	default:
 		if u.done(took, err, time.Now()); u.silent.Load() {
-			signal(f.silent)
+			signal.Wake(f.silent)
 		}
 	}
 	return e, err

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"berth/dnsproxy/wire"
+	"berth/internal/signal"
 )
 
 // atOnce is the time in which a repeated question is no sign of a slow upstream: musl asks all name servers at once.
@@ -94,7 +95,7 @@ func (f *flights) join(q *wire.Query, g *group) (fl *flight, first, ok bool) {
 	fl.prepare()
 	fl.waiters++
 	if fl.first == q.Src {
-		signal(fl.repeated)
+		signal.Wake(fl.repeated)
 		if soon := time.Now().Add(atOnce); fl.opening != nil && soon.Before(fl.due) {
 			fl.due = soon
 			f.wakeAt(soon)
@@ -157,7 +158,7 @@ func (f *flights) resume() {
 	defer f.mu.Unlock()
 	for _, fl := range f.m {
 		fl.prepare()
-		signal(fl.resume)
+		signal.Wake(fl.resume)
 	}
 }
 
@@ -169,13 +170,5 @@ func (f *flights) land(q *wire.Query, g *group, fl *flight, e *entry, err error)
 	f.mu.Unlock()
 	if fl.done != nil {
 		close(fl.done)
-	}
-}
-
-// signal wakes the reader of a channel with one place.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }

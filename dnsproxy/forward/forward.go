@@ -19,6 +19,8 @@ import (
 	"berth/internal/logs"
 
 	"github.com/miekg/dns"
+
+	"berth/internal/signal"
 )
 
 // Times of serving stale answers (RFC 8767) and of remembering failures (RFC 9520).
@@ -103,7 +105,7 @@ func (f *Forwarder) Configure(cfg Config, cache CacheConfig) (changed bool) {
 	next := newRoutes(cfg, old)
 	f.cache.cfg.Store(&cache)
 	f.routes.Store(next)
-	signal(f.probes.wake)
+	signal.Wake(f.probes.wake)
 	return !slices.Equal(old.def.ups, next.def.ups)
 }
 

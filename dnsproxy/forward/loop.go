@@ -12,6 +12,8 @@ import (
 	"berth/dnsproxy/wire"
 
 	"github.com/miekg/dns"
+
+	"berth/internal/signal"
 )
 
 // probeAgain is how often a disabled upstream is looked at again.
@@ -100,7 +102,7 @@ func (f *Forwarder) CameBack(q *wire.Query) bool {
 	if u.loop.CompareAndSwap(false, true) {
 		f.log.Warn("upstream sends our own questions back, not using it: "+
 			"check its forwarders, and that resolv.conf does not name this host", "upstream", u.addr.String(), "back_from", q.Src)
-		signal(f.probes.wake)
+		signal.Wake(f.probes.wake)
 	}
 	return true
 }

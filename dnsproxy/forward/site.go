@@ -9,6 +9,8 @@ import (
 	"berth/dnsproxy/wire"
 
 	"github.com/miekg/dns"
+
+	"berth/internal/signal"
 )
 
 // newSiteGroup makes a group that keeps the order of its responsive servers: libc asks in order,
@@ -32,7 +34,7 @@ func (a *attempts) noteMiss(t *try, err error) {
 	if a.g.site && len(a.ups) > 1 && err != nil && !errors.Is(err, errRcode) &&
 		time.Since(t.began) >= a.g.patience(t.u) {
 		t.u.missed.Store(a.q.Clone())
-		signal(a.f.silent)
+		signal.Wake(a.f.silent)
 	}
 }
 

@@ -2,6 +2,15 @@ package signal
 
 import "sync"
 
+// Wake marks work for the goroutine that receives from c, which has a buffer of one. It never
+// blocks: calls before the next receive count as one.
+func Wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
 // Queue holds a limited number of items: when it is full the oldest ones are dropped.
 type Queue[T any] struct {
 	mu    sync.Mutex // guards items
@@ -23,10 +32,7 @@ func (q *Queue[T]) Put(items ...T) {
 		q.items = append([]T(nil), q.items[over:]...)
 	}
 	q.mu.Unlock()
-	select {
-	case q.wake <- struct{}{}:
-	default:
-	}
+	Wake(q.wake)
 }
 
 // Wake returns a channel that gets a value after items were put. It is for one goroutine, which then calls Drain.

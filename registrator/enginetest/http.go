@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"berth/internal/signal"
 )
 
 // ServeHTTP answers the Engine API.
@@ -385,19 +387,12 @@ type subscriber struct {
 
 func (s *subscriber) push(ev Event) {
 	s.queue = append(s.queue, ev)
-	s.signal()
+	signal.Wake(s.wake)
 }
 
 func (s *subscriber) end(abrupt bool) {
 	s.ended, s.abrupt = true, abrupt
-	s.signal()
-}
-
-func (s *subscriber) signal() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	signal.Wake(s.wake)
 }
 
 func (e *Engine) events(w http.ResponseWriter, r *http.Request) {

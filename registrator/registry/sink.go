@@ -23,6 +23,7 @@ import (
 	"berth/internal/backoff"
 	"berth/internal/client"
 	"berth/internal/host/sockets"
+	"berth/internal/signal"
 )
 
 // answerTime is how long the agent may take to say who it is. An agent that hangs must soon be in the log.
@@ -68,10 +69,7 @@ func (s *Sink) Replace(_ string, desired []berth.ServiceDefinition) error {
 	s.mu.Lock()
 	s.desired, s.handed = desired, true
 	s.mu.Unlock()
-	select {
-	case s.changed <- struct{}{}:
-	default:
-	}
+	signal.Wake(s.changed)
 	return nil
 }
 

@@ -53,10 +53,7 @@ func (l *Leader) LookAgain() {
 func (l *Leader) AwaitMembers() { l.members.awaited.Store(int64(time.Since(l.members.born))) }
 
 func (d *members) lookAgain() {
-	select {
-	case d.again <- struct{}{}:
-	default:
-	}
+	signal.Wake(d.again)
 }
 
 // follow checks all members at its start, at each interval and after LookAgain, and single members when they change.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"berth/internal/backoff"
+	"berth/internal/signal"
 	"berth/store/state"
 )
 
@@ -89,10 +90,7 @@ func (f *Feed) Publish(c state.Commit) {
 	busy := len(f.pending) > 0 || f.reset
 	f.mu.Unlock()
 	if busy {
-		select {
-		case f.wake <- struct{}{}:
-		default:
-		}
+		signal.Wake(f.wake)
 	}
 }
 

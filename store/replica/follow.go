@@ -49,11 +49,7 @@ func (r *Replica) Follow(ctx context.Context, s Servers) error {
 		changed := s.Changed()
 		addr := s.Pick(failed)
 		if addr == "" {
-			select {
-			case <-ctx.Done():
-			case <-changed:
-			case <-time.After(pause.Next()):
-			}
+			_ = backoff.SleepOr(ctx, pause.Next(), changed)
 			continue
 		}
 		progressed, err := r.followServer(ctx, s, addr)

@@ -9,6 +9,7 @@ import (
 
 	"berth/internal/backoff"
 	"berth/internal/datadir"
+	"berth/internal/signal"
 	"berth/store/state"
 )
 
@@ -63,18 +64,11 @@ func (s *saver) changed(v *version, payload []byte) {
 		s.entries = appendEntry(s.entries, payload)
 	}
 	s.mu.Unlock()
-	s.wakeUp()
+	signal.Wake(s.wake)
 }
 
 // replaced is changed for a version that does not follow from the one before.
 func (s *saver) replaced(v *version) { s.changed(v, nil) }
-
-func (s *saver) wakeUp() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-}
 
 // run saves changes until ctx ends. Then it writes the file, which older versions can read too.
 func (s *saver) run(ctx context.Context) {
@@ -135,7 +129,7 @@ func (s *saver) save() time.Duration {
 	if err != nil {
 		s.log.Warn("the copy of the catalog cannot be saved, trying again", "err", err)
 		s.latest, s.entries, s.whole = cmp.Or(s.latest, v), nil, true
-		s.wakeUp()
+		signal.Wake(s.wake)
 		return savePauseMax
 	}
 	if whole {

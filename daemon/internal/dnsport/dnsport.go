@@ -19,6 +19,7 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/host/sockets"
 	"berth/internal/problems"
+	"berth/internal/signal"
 )
 
 const (
@@ -184,10 +185,7 @@ func (g *Guard) Changed() <-chan struct{} { return g.changed }
 func (g *Guard) Run(ctx context.Context) error {
 	for backoff.Sleep(ctx, poll) == nil {
 		if g.refresh() {
-			select {
-			case g.changed <- struct{}{}:
-			default:
-			}
+			signal.Wake(g.changed)
 		}
 	}
 	return nil

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/signal"
 )
 
 // Grace is how long a contested name waits for its owner.
@@ -68,7 +69,7 @@ func (a *Arbiter) Replace(source string, desired []berth.ServiceDefinition) erro
 	hadConflicts := len(a.conflicts) > 0
 	a.published = a.decide(time.Now())
 	if hadConflicts || len(a.conflicts) > 0 {
-		a.notify()
+		signal.Wake(a.wake)
 	}
 	return a.cfg.Replace(source, a.published)
 }
@@ -76,14 +77,7 @@ func (a *Arbiter) Replace(source string, desired []berth.ServiceDefinition) erro
 // CatalogChanged takes the store's changes. It never blocks.
 func (a *Arbiter) CatalogChanged(changes []berth.Change) {
 	if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All || c.Host != "" }) {
-		a.notify()
-	}
-}
-
-func (a *Arbiter) notify() {
-	select {
-	case a.wake <- struct{}{}:
-	default:
+		signal.Wake(a.wake)
 	}
 }
 

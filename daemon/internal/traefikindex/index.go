@@ -10,6 +10,7 @@ import (
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/dropin/traefik"
+	"berth/internal/signal"
 )
 
 // reviewPause bounds the work for a catalog that changes all the time.
@@ -50,7 +51,7 @@ func (x *Index) Defines(name string) (defined, known bool) {
 	defer x.mu.Unlock()
 	r := x.lookUp(x.catalog(), name)
 	if x.given[r] = true; !r.known {
-		x.notify()
+		signal.Wake(x.wake)
 	}
 	return r.defined, r.known
 }
@@ -68,14 +69,7 @@ func (x *Index) lookUp(c Catalog, name string) result {
 // CatalogChanged takes the store's changes. It never blocks.
 func (x *Index) CatalogChanged(changes []berth.Change) {
 	if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All || c.Service != "" }) {
-		x.notify()
-	}
-}
-
-func (x *Index) notify() {
-	select {
-	case x.wake <- struct{}{}:
-	default:
+		signal.Wake(x.wake)
 	}
 }
 
@@ -100,7 +94,7 @@ func (x *Index) outdated() bool {
 	for r := range x.given {
 		switch now := x.lookUp(c, r.name); {
 		case !now.known:
-			x.notify() // no change announces the end of the sync
+			signal.Wake(x.wake) // no change announces the end of the sync
 		case now != r:
 			clear(x.given)
 			return true

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"os"
 	"syscall"
+
+	"berth/internal/signal"
 )
 
 // Changes returns a channel that gets a value after an interface or an address of this host has changed, until ctx ends. It is nil
@@ -28,10 +30,7 @@ func Changes(ctx context.Context) <-chan struct{} {
 			if _, err := f.Read(buf); err != nil && !errors.Is(err, syscall.ENOBUFS) { // ENOBUFS: more changes than the kernel keeps
 				return
 			}
-			select {
-			case changed <- struct{}{}:
-			default:
-			}
+			signal.Wake(changed)
 		}
 	}()
 	return changed

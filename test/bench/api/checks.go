@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"berth/internal/backoff"
 )
 
 const (
@@ -89,10 +91,8 @@ func (a *arrivals) all(ctx context.Context) error {
 		if !missing {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, 100*time.Millisecond) != nil {
 			return errors.New("not every check ran within three intervals")
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/client"
+	"berth/internal/signal"
 )
 
 const (
@@ -55,10 +56,7 @@ func Run(ctx context.Context, cfg Config) error {
 	}
 	wake := make(chan struct{}, 1)
 	changed := func() {
-		select {
-		case wake <- struct{}{}:
-		default:
-		}
+		signal.Wake(wake)
 	}
 	var watchers sync.WaitGroup
 	defer watchers.Wait()
