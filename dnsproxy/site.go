@@ -12,6 +12,7 @@ import (
 	"berth/dnsproxy/internal/resolved"
 	"berth/dnsproxy/wire"
 	"berth/internal/host/hostdns"
+	"berth/internal/host/sockets"
 	"berth/internal/logs"
 	"berth/internal/netaddr"
 )
@@ -111,12 +112,7 @@ func onLAN(servers []string) []string {
 	nets := []netip.Prefix{
 		netip.MustParsePrefix("168.63.129.16/32"), // the resolver of each Azure network
 	}
-	addrs, _ := net.InterfaceAddrs() // without them, private addresses still count
-	for _, a := range addrs {
-		if p, err := netip.ParsePrefix(a.String()); err == nil {
-			nets = append(nets, p)
-		}
-	}
+	nets = append(nets, sockets.Prefixes(net.InterfaceAddrs())...) // without them, private addresses still count
 	return slices.DeleteFunc(slices.Clone(servers), func(text string) bool {
 		e, err := forward.ParseEndpoint(text)
 		ip := e.Addr()

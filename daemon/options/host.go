@@ -75,22 +75,11 @@ func (machine) Interfaces() ([]HostAddr, error) {
 }
 
 // addrsOf returns the addresses of an interface that is up. Each call makes the kernel list the addresses of all interfaces.
-func addrsOf(i net.Interface) (list []netip.Addr) {
+func addrsOf(i net.Interface) []netip.Addr {
 	if i.Flags&net.FlagUp == 0 {
 		return nil
 	}
-	addrs, err := i.Addrs()
-	if err != nil {
-		return nil // it went away
-	}
-	for _, a := range addrs {
-		if p, ok := a.(*net.IPNet); ok {
-			if addr, ok := netip.AddrFromSlice(p.IP); ok {
-				list = append(list, addr.Unmap())
-			}
-		}
-	}
-	return list
+	return sockets.Addrs(i.Addrs())
 }
 
 // InterfaceHas tells whether this machine's interface of that name is up and has the address.

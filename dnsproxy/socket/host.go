@@ -26,11 +26,8 @@ func BridgeNets() []netip.Prefix {
 		if !strings.HasPrefix(i.Name, "docker") && !strings.HasPrefix(i.Name, "br-") {
 			continue
 		}
-		addrs, _ := i.Addrs()
-		for _, a := range addrs {
-			if p, err := netip.ParsePrefix(a.String()); err == nil {
-				nets = append(nets, p.Masked())
-			}
+		for _, p := range sockets.Prefixes(i.Addrs()) {
+			nets = append(nets, p.Masked())
 		}
 	}
 	return nets
@@ -83,13 +80,8 @@ func named(addr string) (name, port string, ok bool) {
 
 // addrsOf are the IPv4 addresses of an interface, with a port.
 func addrsOf(name, port string) (out []string) {
-	i, err := net.InterfaceByName(name)
-	if err != nil {
-		return nil
-	}
-	addrs, _ := i.Addrs()
-	for _, a := range addrs {
-		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().Is4() {
+	for _, p := range sockets.InterfacePrefixes(name) {
+		if p.Addr().Is4() {
 			out = append(out, net.JoinHostPort(p.Addr().String(), port))
 		}
 	}

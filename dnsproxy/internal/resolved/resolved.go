@@ -17,6 +17,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"berth/internal/host/sockets"
 )
 
 // Dir is resolved's runtime directory. resolved writes a temporary file there whenever a link's
@@ -87,9 +89,8 @@ func (l indexedLink) ifUp() (Link, bool) {
 		}
 		link.Servers = append(link.Servers, s.String())
 	}
-	addrs, _ := iface.Addrs() // none if the interface has just gone
-	for _, a := range addrs {
-		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().IsGlobalUnicast() {
+	for _, p := range sockets.Prefixes(iface.Addrs()) {
+		if p.Addr().IsGlobalUnicast() {
 			link.Subnets = append(link.Subnets, p.Masked())
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"berth/internal/config"
+	"berth/internal/host/sockets"
 )
 
 // Settings are the values of an agent's configuration on which the image's defaults depend.
@@ -127,24 +128,14 @@ func (m *Image) address(variable, flag string) (string, error) {
 	}
 	var others []string
 	for _, i := range interfaces {
-		switch ip := firstIPv4(i); {
-		case ip == "":
+		switch ip := sockets.FirstIPv4(i.Name).Addr(); {
+		case !ip.IsValid():
 		case i.Name == name:
-			return ip, nil
+			return ip.String(), nil
 		default:
 			others = append(others, i.Name)
 		}
 	}
 	return "", fmt.Errorf("%s: there is no interface %q with an IPv4 address: name one of %s",
 		variable, name, cmp.Or(strings.Join(others, ", "), "those that are up"))
-}
-
-func firstIPv4(i net.Interface) string {
-	addrs, _ := i.Addrs() // it went away
-	for _, a := range addrs {
-		if prefix, ok := a.(*net.IPNet); ok && prefix.IP.To4() != nil {
-			return prefix.IP.String()
-		}
-	}
-	return ""
 }

@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"net"
 	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
+
+	"berth/internal/host/sockets"
 )
 
 // bridge is the host's side of a Docker network.
@@ -63,7 +64,7 @@ func (h *Host) bridges(ctx context.Context, future bool) (list []bridge, cleanup
 		list = []bridge{{name: "docker0", label: "docker0"}}
 	}
 	for i := range list {
-		list[i].gateway = ipv4Of(list[i].name)
+		list[i].gateway = sockets.FirstIPv4(list[i].name)
 	}
 	return slices.DeleteFunc(list, func(b bridge) bool { return !b.gateway.IsValid() }), cleanup, createErr
 }
@@ -95,21 +96,6 @@ func (n network) hasDefaultBridgeName() bool { return n.Options[bridgeNameOption
 
 func (n network) bridgeName() string {
 	return cmp.Or(n.Options[bridgeNameOption], "br-"+n.ID[:min(len(n.ID), 12)])
-}
-
-// ipv4Of returns the first IPv4 address of an interface, or the zero prefix.
-func ipv4Of(name string) netip.Prefix {
-	iface, err := net.InterfaceByName(name)
-	if err != nil {
-		return netip.Prefix{}
-	}
-	addrs, _ := iface.Addrs() // it went away
-	for _, a := range addrs {
-		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().Is4() {
-			return p
-		}
-	}
-	return netip.Prefix{}
 }
 
 // freeAddr returns the highest free address of the subnet. Docker assigns the lowest.

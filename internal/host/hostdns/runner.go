@@ -6,13 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
+
+	"berth/internal/host/sockets"
 )
 
 // Runner runs other programs.
@@ -81,14 +82,8 @@ func interfaceAddrs() []Address {
 		if i.Flags&net.FlagUp == 0 {
 			continue
 		}
-		list, err := i.Addrs()
-		if err != nil {
-			continue // the interface was removed meanwhile
-		}
-		for _, a := range list {
-			if p, err := netip.ParsePrefix(a.String()); err == nil {
-				all = append(all, Address{i.Name, p.Addr().Unmap()})
-			}
+		for _, ip := range sockets.Addrs(i.Addrs()) {
+			all = append(all, Address{i.Name, ip})
 		}
 	}
 	return all

@@ -20,11 +20,8 @@ func ContainerLinks() (links []netip.Prefix) {
 		if bytes.Equal(index, peer) {
 			continue
 		}
-		addrs, _ := iface.Addrs()
-		for _, a := range addrs {
-			if p, err := netip.ParsePrefix(a.String()); err == nil {
-				links = append(links, p.Masked())
-			}
+		for _, p := range Prefixes(iface.Addrs()) {
+			links = append(links, p.Masked())
 		}
 	}
 	return links

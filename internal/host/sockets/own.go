@@ -36,22 +36,46 @@ func (o Own) Has(network string, addr netip.AddrPort) bool {
 	})
 }
 
-// HostAddrs are the addresses of this host.
-func HostAddrs() []netip.Addr {
-	list, err := net.InterfaceAddrs()
+// Prefixes converts the result of net.InterfaceAddrs or Interface.Addrs. After an error, as for an
+// interface that has just been removed, there are none.
+func Prefixes(addrs []net.Addr, _ error) (list []netip.Prefix) {
+	for _, a := range addrs {
+		if p, err := netip.ParsePrefix(a.String()); err == nil {
+			list = append(list, p)
+		}
+	}
+	return list
+}
+
+// Addrs is Prefixes without the prefix lengths.
+func Addrs(addrs []net.Addr, err error) (list []netip.Addr) {
+	for _, p := range Prefixes(addrs, err) {
+		list = append(list, p.Addr())
+	}
+	return list
+}
+
+// InterfacePrefixes returns the addresses of the named interface, or none if it does not exist.
+func InterfacePrefixes(name string) []netip.Prefix {
+	iface, err := net.InterfaceByName(name)
 	if err != nil {
 		return nil
 	}
-	var out []netip.Addr
-	for _, a := range list {
-		if n, ok := a.(*net.IPNet); ok {
-			if ip, ok := netip.AddrFromSlice(n.IP); ok {
-				out = append(out, ip.Unmap())
-			}
+	return Prefixes(iface.Addrs())
+}
+
+// FirstIPv4 returns the first IPv4 address of the named interface, or the zero prefix.
+func FirstIPv4(name string) netip.Prefix {
+	for _, p := range InterfacePrefixes(name) {
+		if p.Addr().Is4() {
+			return p
 		}
 	}
-	return out
+	return netip.Prefix{}
 }
+
+// HostAddrs are the addresses of this host.
+func HostAddrs() []netip.Addr { return Addrs(net.InterfaceAddrs()) }
 
 // IsHost tells whether ip belongs to this host.
 func IsHost(ip netip.Addr) bool {

@@ -20,6 +20,7 @@ type Socket struct {
 
 	link   string // as in /proc/<pid>/fd
 	byRoot bool   // root has created it
+	drops  uint64 // datagrams that the kernel has dropped
 }
 
 // Process is one that has a socket open.
@@ -77,8 +78,8 @@ func bound(network string, ip netip.Addr, port uint16) (list []Socket, ok bool) 
 	}), ok
 }
 
-// read lists the sockets on a port without their owners. ok is false when the system does not tell.
-func read(root, network string, port uint16) (list []Socket, ok bool) {
+// read lists the sockets on some ports without their owners. ok is false when the system does not tell.
+func read(root, network string, ports ...uint16) (list []Socket, ok bool) {
 	for _, suffix := range []string{"", "6"} {
 		b, err := os.ReadFile(filepath.Join(root, "/proc/net", network+suffix))
 		if err != nil {
@@ -86,7 +87,7 @@ func read(root, network string, port uint16) (list []Socket, ok bool) {
 		}
 		ok = true
 		for line := range strings.Lines(string(b)) {
-			if s, ok := parseSocket(line, network); ok && s.Addr.Port() == port {
+			if s, ok := parseSocket(line, network); ok && slices.Contains(ports, s.Addr.Port()) {
 				list = append(list, s)
 			}
 		}
@@ -102,7 +103,26 @@ func parseSocket(line, network string) (s Socket, ok bool) {
 		return s, false
 	}
 	addr, ok := parseAddr(f[1])
-	return Socket{Network: network, Addr: addr, link: "socket:[" + f[9] + "]", byRoot: f[7] == "0"}, ok
+	s = Socket{Network: network, Addr: addr, link: "socket:[" + f[9] + "]", byRoot: f[7] == "0"}
+	if network == "udp" && len(f) > 12 {
+		s.drops, _ = strconv.ParseUint(f[12], 10, 64)
+	}
+	return s, ok
+}
+
+// Drops is how many datagrams the kernel has dropped at the UDP sockets with these addresses.
+func Drops(addrs map[netip.AddrPort]bool) (sum uint64) {
+	var ports []uint16
+	for addr := range addrs {
+		ports = append(ports, addr.Port())
+	}
+	list, _ := read("", "udp", ports...)
+	for _, s := range list {
+		if addrs[s.Addr] {
+			sum += s.drops
+		}
+	}
+	return sum
 }
 
 // parseAddr reads an address such as 0100007F:0035. Its 32-bit words have the byte order of the machine.

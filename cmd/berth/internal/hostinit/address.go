@@ -3,7 +3,6 @@ package hostinit
 import (
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"strings"
 
@@ -34,15 +33,9 @@ func parseAdvertise(text string) (netip.Addr, error) {
 
 // interfaceAddr prefers IPv4, as the agent does.
 func interfaceAddr(name string) (found netip.Addr) {
-	iface, err := net.InterfaceByName(name)
-	if err != nil {
-		return found
-	}
-	addrs, _ := iface.Addrs() // it went away
-	for _, a := range addrs {
-		prefix, err := netip.ParsePrefix(a.String())
+	for _, prefix := range sockets.InterfacePrefixes(name) {
 		ip := prefix.Addr()
-		if err == nil && ip.IsGlobalUnicast() && (!found.IsValid() || ip.Is4() && found.Is6()) {
+		if ip.IsGlobalUnicast() && (!found.IsValid() || ip.Is4() && found.Is6()) {
 			found = ip
 		}
 	}
