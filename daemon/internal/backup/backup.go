@@ -196,20 +196,17 @@ func (s *Scheduler) save(ctx context.Context, set series, now time.Time) error {
 	if err := s.source.Save(ctx, f); err != nil {
 		return err
 	}
-	if err := f.Sync(); err != nil {
-		return err
-	}
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
 	if err := s.source.Verify(bufio.NewReader(f)); err != nil {
 		return fmt.Errorf("the new snapshot is corrupt: %w", err)
 	}
-	if err := os.Rename(partial, set.path(now)); err != nil {
+	if err := disk.Commit(f, set.path(now), nil); err != nil {
 		return err
 	}
 	s.log.Info("backup saved and verified", "file", set.path(now))
-	return disk.SyncDir(set.dir)
+	return nil
 }
 
 // series are the backups of one server and cluster. Other files in the directory are left alone.

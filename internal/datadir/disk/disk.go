@@ -2,6 +2,7 @@
 package disk
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -29,20 +30,24 @@ func Replace(name string, content []byte, mode fs.FileMode) error {
 		return err
 	}
 	_, err = f.Write(content)
+	return Commit(f, name, err)
+}
+
+// Commit closes a temporary file and durably renames it to name. After an error, also writeErr
+// from filling the file, it removes the file instead.
+func Commit(tmp *os.File, name string, writeErr error) error {
+	err := writeErr
 	if err == nil {
-		err = f.Sync()
+		err = tmp.Sync()
 	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err == nil {
-		err = os.Rename(tmp, name)
+	if err = cmp.Or(err, tmp.Close()); err == nil {
+		err = os.Rename(tmp.Name(), name)
 	}
 	if err != nil {
-		_ = os.Remove(tmp) // the disk may be full
+		_ = os.Remove(tmp.Name()) // the disk may be full
 		return err
 	}
-	return SyncDir(dir)
+	return SyncDir(filepath.Dir(name))
 }
 
 // Space is how many bytes this user can still write to the disk of dir, and the size of that disk.

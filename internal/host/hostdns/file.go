@@ -122,20 +122,7 @@ func (e entry) replace(path string) error {
 		}
 	}
 	copyLabel(path, f)
-	if serr := f.Sync(); err == nil {
-		err = serr
-	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err == nil {
-		err = os.Rename(tmp, path)
-	}
-	if err != nil {
-		os.Remove(tmp)
-		return err
-	}
-	return disk.SyncDir(filepath.Dir(path))
+	return disk.Commit(f, path, err)
 }
 
 // copyLabel gives f the SELinux label of the file that it replaces, if there is one.

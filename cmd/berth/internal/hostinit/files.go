@@ -65,18 +65,11 @@ func (o owner) writeConfig(path, text string) error {
 	if err != nil {
 		return err
 	}
-	defer os.Remove(f.Name())
 	mode := fs.FileMode(0o640)
 	uid := 0
 	if o.gid == 0 || os.Geteuid() != 0 { // no group of its own: only the agent's user reads it
 		mode, uid = 0o600, o.uid
 	}
 	_, err = f.WriteString(text)
-	if err := errors.Join(err, o.give(f, uid), f.Chmod(mode), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	return disk.SyncDir(filepath.Dir(path))
+	return disk.Commit(f, path, errors.Join(err, o.give(f, uid), f.Chmod(mode)))
 }
