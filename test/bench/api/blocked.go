@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
+
+	"berth/test/bench/internal/benchkit"
 
 	"golang.org/x/sys/unix"
 )
@@ -29,7 +29,7 @@ func blocked(out io.Writer, s server, n int) error {
 	if err != nil {
 		return err
 	}
-	before := residentBytes(s.pid)
+	before := benchkit.Memory(s.pid, "VmRSS")
 	g := &generator{server: s, clients: make(map[int32]*client), job: job{clients: n, method: http.MethodGet,
 		path: func(b []byte, _, _ int) []byte {
 			return fmt.Appendf(b, "/v1/health/service/three?passing&wait=10m&index=%d", index)
@@ -40,7 +40,7 @@ func blocked(out io.Writer, s server, n int) error {
 		return err
 	}
 	time.Sleep(5 * time.Second) // for the server to come to rest
-	waiting, used := residentBytes(s.pid), processorTime(s.pid)
+	waiting, used := benchkit.Memory(s.pid, "VmRSS"), benchkit.CPU(s.pid)
 	began := time.Now()
 	change := fmt.Sprintf(`{"Node":"three-0","Address":"10.2.0.1","Service":{"ID":"three","Service":"three","Port":%d}}`, 1+index%60000)
 	if _, err := once(s, http.MethodPut, "/v1/catalog/register", change); err != nil {
@@ -51,7 +51,7 @@ func blocked(out io.Writer, s server, n int) error {
 		return err
 	}
 	fmt.Fprintf(out, "%d queries wait: %d MiB resident, %d before; after the write half were answered in %v, all in %v, for %v of processor time\n",
-		n, waiting>>20, before>>20, took[n/2].Round(time.Millisecond), took[n-1].Round(time.Millisecond), processorTime(s.pid)-used)
+		n, waiting>>20, before>>20, took[n/2].Round(time.Millisecond), took[n-1].Round(time.Millisecond), benchkit.CPU(s.pid)-used)
 	return nil
 }
 
@@ -98,19 +98,4 @@ func indexOf(addr string) (uint64, error) {
 	}
 	defer resp.Body.Close()
 	return strconv.ParseUint(resp.Header.Get("X-Consul-Index"), 10, 64)
-}
-
-// residentBytes is a process's memory; 0 when it is not known.
-func residentBytes(pid int) int {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	if err != nil {
-		return 0
-	}
-	_, rest, _ := strings.Cut(string(status), "VmRSS:")
-	fields := strings.Fields(rest)
-	if len(fields) == 0 {
-		return 0
-	}
-	kib, _ := strconv.Atoi(fields[0])
-	return kib << 10
 }

@@ -4,14 +4,13 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"net"
 	"os"
 	"runtime"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
+
+	"berth/test/bench/internal/benchkit"
 
 	"golang.org/x/sys/unix"
 )
@@ -55,7 +54,7 @@ func measure(s server, j job, length int, o options) (figures, error) {
 		return figures{}, err
 	}
 	g.times, g.failed = g.times[:0], 0
-	server, self, begin := processorTime(s.pid), processorTime(os.Getpid()), time.Now()
+	server, self, begin := benchkit.CPU(s.pid), benchkit.CPU(os.Getpid()), time.Now()
 	for _, c := range g.clients {
 		if err := g.send(c); err != nil {
 			return figures{}, err
@@ -65,7 +64,7 @@ func measure(s server, j job, length int, o options) (figures, error) {
 		return figures{}, err
 	}
 	took := time.Since(begin)
-	server, self = processorTime(s.pid)-server, processorTime(os.Getpid())-self
+	server, self = benchkit.CPU(s.pid)-server, benchkit.CPU(os.Getpid())-self
 	n := len(g.times)
 	if n == 0 {
 		return figures{}, errors.New("no answer at all")
@@ -193,24 +192,4 @@ func (g *generator) receive(c *client) (done bool, err error) {
 		}
 	}
 	return done, err
-}
-
-// processorTime is what a process has used so far; 0 when pid is 0 or has gone.
-func processorTime(pid int) time.Duration {
-	if pid == 0 {
-		return 0
-	}
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return 0
-	}
-	// The name in parentheses may hold anything; user and system time are the 12th and 13th after it.
-	_, rest, _ := strings.Cut(string(stat), ") ")
-	fields := strings.Fields(rest)
-	if len(fields) < 13 {
-		return 0
-	}
-	user, _ := strconv.ParseInt(fields[11], 10, 64)
-	system, _ := strconv.ParseInt(fields[12], 10, 64)
-	return time.Duration(user+system) * (time.Second / 100) // the kernel's unit for user space
 }

@@ -22,10 +22,11 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"berth/test/bench/internal/benchkit"
 )
 
 func main() {
@@ -154,20 +155,12 @@ func compare(out io.Writer, j job, o options) error {
 
 // median takes the median of each figure and the sum of the failures.
 func median(all []figures) (m figures) {
-	of := func(get func(figures) float64) float64 {
-		var v []float64
-		for _, f := range all {
-			v = append(v, get(f))
-		}
-		slices.Sort(v)
-		return v[len(v)/2]
-	}
-	m.rate = of(func(f figures) float64 { return f.rate })
-	m.ratio = of(func(f figures) float64 { return f.ratio })
-	m.p50 = of(func(f figures) float64 { return f.p50 })
-	m.p99 = of(func(f figures) float64 { return f.p99 })
-	m.cpu = of(func(f figures) float64 { return f.cpu })
-	m.load = of(func(f figures) float64 { return f.load })
+	m.rate = benchkit.Median(all, func(f figures) float64 { return f.rate })
+	m.ratio = benchkit.Median(all, func(f figures) float64 { return f.ratio })
+	m.p50 = benchkit.Median(all, func(f figures) float64 { return f.p50 })
+	m.p99 = benchkit.Median(all, func(f figures) float64 { return f.p99 })
+	m.cpu = benchkit.Median(all, func(f figures) float64 { return f.cpu })
+	m.load = benchkit.Median(all, func(f figures) float64 { return f.load })
 	for _, f := range all {
 		m.failed += f.failed
 	}

@@ -3,9 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
-	"net/http"
-	"strings"
 	"time"
 )
 
@@ -13,20 +10,7 @@ const changesPerSecond = 100
 
 func (s *server) register(service, node, ip string, port int) error {
 	body := fmt.Sprintf(`{"Node":%q,"Address":%q,"Service":{"Service":%q,"Port":%d}}`, node, ip, service, port)
-	req, err := http.NewRequest(http.MethodPut, s.api+"/v1/catalog/register", strings.NewReader(body))
-	if err != nil {
-		return err
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("registering %s: %s: %s", service, resp.Status, text)
-	}
-	return err
+	return s.api.Put(context.Background(), "/v1/catalog/register", nil, []byte(body), nil)
 }
 
 // changeCatalog gives one service after the other a new port, until ctx ends. It catches up after a

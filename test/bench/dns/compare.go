@@ -12,6 +12,8 @@ import (
 	"runtime"
 	"slices"
 	"time"
+
+	"berth/test/bench/internal/benchkit"
 )
 
 // bench is one comparison.
@@ -145,7 +147,7 @@ func (b *bench) measureWithChanges(ctx context.Context, l load, s *server, queri
 		return b.measure(ctx, l, s, queries)
 	}
 	agent := s
-	if s.api == "" {
+	if s.api == nil {
 		agent = b.agent
 	}
 	var r result
@@ -189,7 +191,7 @@ func (b *bench) send(ctx context.Context, s *server, queries [][]byte, t traffic
 	n := float64(len(run.latencies))
 	return result{
 		rate: n / run.took.Seconds(), failed: float64(run.failed),
-		p50: percentile(run.latencies, 50), p99: percentile(run.latencies, 99),
+		p50: benchkit.Percentile(run.latencies, 50), p99: benchkit.Percentile(run.latencies, 99),
 		cpu:       float64((s.cpu() - cpu).Microseconds()) / n,
 		clientCPU: float64(run.cpu.Microseconds()) / n,
 		forwarded: 100 * float64(b.upstream.queries.Load()-forwarded) / n,

@@ -14,13 +14,16 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+
+	api "berth/internal/client"
+	"berth/test/bench/internal/benchkit"
 )
 
 // server is a running contestant.
 type server struct {
 	name string
 	port int
-	api  string // of a berth agent
+	api  *api.Client // of a berth agent
 	cmd  *exec.Cmd
 }
 
@@ -46,15 +49,12 @@ func (s *server) stop() {
 }
 
 func retry(ctx context.Context, what string, try func() error) error {
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-		err := try()
-		if err == nil {
-			return nil
-		}
-		if ctx.Err() != nil || time.Now().After(end) {
-			return fmt.Errorf("%s: %w", what, err)
-		}
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	if err := benchkit.Poll(ctx, 50*time.Millisecond, try); err != nil {
+		return fmt.Errorf("%s: %w", what, err)
 	}
+	return nil
 }
 
 func (b *bench) addr(port int) string { return fmt.Sprintf("%s:%d", b.serverIP, port) }
@@ -137,7 +137,7 @@ func (b *bench) startUnbound(ctx context.Context, s *server) error {
 // startAgent runs a durable single server, which uses the four ports after that for DNS too. Its
 // rate limit counts each response, but is too high to hold one back: the peers have none.
 func (b *bench) startAgent(ctx context.Context, s *server, binary string) error {
-	s.api = "http://127.0.0.1:" + strconv.Itoa(s.port+1)
+	s.api = benchkit.Client("127.0.0.1:" + strconv.Itoa(s.port+1))
 	err := b.start(ctx, s, binary, "agent", "-server", "-bootstrap-expect=1", "-node=bench",
 		"-bind=127.0.0.1", "-log-level=error", "-data-dir="+filepath.Join(b.dir, s.name),
 		fmt.Sprintf("-recursor=127.0.0.1:%d", b.port),
@@ -155,21 +155,6 @@ func (b *bench) startAgent(ctx context.Context, s *server, binary string) error 
 
 // cpu is the CPU time of the server so far, with its children that have ended: dnsmasq forks for
 // each TCP connection.
-func (s *server) cpu() (total time.Duration) {
-	proc := "/proc/" + strconv.Itoa(s.cmd.Process.Pid)
-	threads, _ := filepath.Glob(proc + "/task/*/schedstat")
-	for _, path := range threads {
-		total += time.Duration(numberInFile(path, 0))
-	}
-	const cutime, cstime, tick = 15, 16, 10 * time.Millisecond // proc(5)
-	return total + tick*time.Duration(numberInFile(proc+"/stat", cutime)+numberInFile(proc+"/stat", cstime))
-}
-
-// numberInFile is 0 if the file has no such field, as when a thread has just ended.
-func numberInFile(path string, field int) (n int64) {
-	data, _ := os.ReadFile(path)
-	if f := strings.Fields(string(data)); field < len(f) {
-		n, _ = strconv.ParseInt(f[field], 10, 64)
-	}
-	return n
+func (s *server) cpu() time.Duration {
+	return benchkit.ThreadsCPU(s.cmd.Process.Pid) + benchkit.ChildrenCPU(s.cmd.Process.Pid)
 }

@@ -2,33 +2,20 @@ package main
 
 import (
 	"fmt"
-	"slices"
-)
 
-func percentile(values []float64, p int) float64 {
-	if len(values) == 0 {
-		return 0
-	}
-	return slices.Sorted(slices.Values(values))[len(values)*p/100]
-}
+	"berth/test/bench/internal/benchkit"
+)
 
 // median has the median of each figure, and the sum of the failed queries.
 func median(rounds []result) result {
-	of := func(figure func(result) float64) float64 {
-		var values []float64
-		for _, r := range rounds {
-			values = append(values, figure(r))
-		}
-		return percentile(values, 50)
-	}
 	m := result{
-		rate:      of(func(r result) float64 { return r.rate }),
-		p50:       of(func(r result) float64 { return r.p50 }),
-		p99:       of(func(r result) float64 { return r.p99 }),
-		cpu:       of(func(r result) float64 { return r.cpu }),
-		clientCPU: of(func(r result) float64 { return r.clientCPU }),
-		forwarded: of(func(r result) float64 { return r.forwarded }),
-		changes:   of(func(r result) float64 { return r.changes }),
+		rate:      benchkit.Median(rounds, func(r result) float64 { return r.rate }),
+		p50:       benchkit.Median(rounds, func(r result) float64 { return r.p50 }),
+		p99:       benchkit.Median(rounds, func(r result) float64 { return r.p99 }),
+		cpu:       benchkit.Median(rounds, func(r result) float64 { return r.cpu }),
+		clientCPU: benchkit.Median(rounds, func(r result) float64 { return r.clientCPU }),
+		forwarded: benchkit.Median(rounds, func(r result) float64 { return r.forwarded }),
+		changes:   benchkit.Median(rounds, func(r result) float64 { return r.changes }),
 	}
 	for _, r := range rounds {
 		m.failed += r.failed

@@ -17,6 +17,7 @@ import (
 	"github.com/miekg/dns"
 
 	"berth/internal/client"
+	"berth/test/bench/internal/benchkit"
 )
 
 const (
@@ -54,7 +55,7 @@ func startAgent(ctx context.Context, binary string, port int, acls bool) (*agent
 		binary: binary, dir: dir,
 		httpAddr: fmt.Sprint("127.0.0.1:", port), dnsAddr: fmt.Sprint("127.0.0.1:", port+4),
 	}
-	a.app, a.admin = a.newClient(), a.newClient()
+	a.app, a.admin = benchkit.Client(a.httpAddr), benchkit.Client(a.httpAddr)
 	if acls {
 		a.app.Token, a.admin.Token = appToken, managementToken
 	}
@@ -66,15 +67,6 @@ func startAgent(ctx context.Context, binary string, port int, acls bool) (*agent
 		return nil, err
 	}
 	return a, nil
-}
-
-func (a *agent) newClient() *client.Client {
-	return client.New(&client.Flags{}, func(names ...string) string {
-		if names[0] == "BERTH_HTTP_ADDR" {
-			return a.httpAddr
-		}
-		return ""
-	})
 }
 
 func (a *agent) hostsFile() string { return filepath.Join(a.dir, "hosts") }
@@ -105,7 +97,7 @@ func (a *agent) start(port int, acls bool) error {
 func (a *agent) awaitReady(ctx context.Context, acls bool) error {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
-	err := poll(ctx, 10*time.Millisecond, func() error {
+	err := benchkit.Poll(ctx, 10*time.Millisecond, func() error {
 		var checks []any
 		if err := a.admin.Get(ctx, "/v1/health/node/"+nodeName, nil, &checks); err != nil || len(checks) > 0 {
 			return err
@@ -156,19 +148,4 @@ func (a *agent) resolve(ctx context.Context, name string, qtype uint16) error {
 		err = fmt.Errorf("%s has no records: %s", name, dns.RcodeToString[response.Rcode])
 	}
 	return err
-}
-
-// poll calls try until it succeeds or ctx ends, and returns its last error.
-func poll(ctx context.Context, every time.Duration, try func() error) error {
-	for {
-		err := try()
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(every):
-		}
-	}
 }

@@ -7,11 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
-	"strings"
 	"time"
 
 	"berth/internal/client"
+	"berth/test/bench/internal/benchkit"
 )
 
 // settle is the pause before a job, for the agent's delayed writes and its garbage collector.
@@ -35,15 +34,12 @@ func (a *agent) measure(ctx context.Context, timeout time.Duration, job func(con
 	if err := resetPeak(proc); err != nil {
 		return cost{}, err
 	}
-	before, err := cpuTime(proc)
-	if err != nil {
-		return cost{}, err
-	}
+	before := benchkit.ThreadsCPU(a.process.Pid)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	a.commands = cost{}
 	began := time.Now()
-	err = job(ctx)
+	err := job(ctx)
 	c := cost{wall: time.Since(began)}
 	switch {
 	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
@@ -51,48 +47,13 @@ func (a *agent) measure(ctx context.Context, timeout time.Duration, job func(con
 	case err != nil:
 		return c, err
 	}
-	after, err := cpuTime(proc)
-	if err != nil {
-		return c, err
+	after, peak := benchkit.ThreadsCPU(a.process.Pid), benchkit.Memory(a.process.Pid, "VmHWM")
+	if after == 0 || peak == 0 {
+		return c, fmt.Errorf("%s has no schedstat or VmHWM: the agent has ended, or the kernel keeps none", proc)
 	}
-	peak, err := peakMemory(proc)
 	c.cpu, c.peak = after-before+a.commands.cpu, peak+a.commands.peak
-	return c, err
-}
-
-// cpuTime adds up the threads of a process. schedstat counts nanoseconds, stat only clock ticks.
-func cpuTime(proc string) (time.Duration, error) {
-	files, err := filepath.Glob(proc + "/task/*/schedstat")
-	if err != nil || len(files) == 0 {
-		return 0, fmt.Errorf("%s has no schedstat: the agent has ended, or the kernel keeps none", proc)
-	}
-	var sum time.Duration
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			continue // the thread has ended
-		}
-		var ns int64
-		if _, err := fmt.Sscan(string(text), &ns); err != nil {
-			return 0, fmt.Errorf("%s: %w", file, err)
-		}
-		sum += time.Duration(ns)
-	}
-	return sum, nil
+	return c, nil
 }
 
 // resetPeak sets VmHWM to the present resident size, see proc_pid_clear_refs(5).
 func resetPeak(proc string) error { return os.WriteFile(proc+"/clear_refs", []byte("5"), 0) }
-
-func peakMemory(proc string) (int64, error) {
-	status, err := os.ReadFile(proc + "/status")
-	if err != nil {
-		return 0, err
-	}
-	_, rest, _ := strings.Cut(string(status), "VmHWM:")
-	var kB int64
-	if _, err := fmt.Sscan(rest, &kB); err != nil {
-		return 0, fmt.Errorf("VmHWM in %s/status: %w", proc, err)
-	}
-	return kB << 10, nil
-}

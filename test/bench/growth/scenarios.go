@@ -17,6 +17,7 @@ import (
 	"github.com/miekg/dns"
 
 	"berth/internal/client"
+	"berth/test/bench/internal/benchkit"
 )
 
 // scenario is a series of jobs on one agent.
@@ -193,7 +194,7 @@ func loadHosts(ctx context.Context, a *agent, size int) error {
 	if err := os.Rename(next, a.hostsFile()); err != nil {
 		return err
 	}
-	return poll(ctx, 100*time.Millisecond, func() error { return a.resolve(ctx, "many.lan.", dns.TypeA) })
+	return benchkit.Poll(ctx, 100*time.Millisecond, func() error { return a.resolve(ctx, "many.lan.", dns.TypeA) })
 }
 
 // registerLargeService registers 20 instances on each node, by one transaction for each node.
