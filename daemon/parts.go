@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,20 +40,13 @@ func startParts(ctx context.Context, parts []part) *running {
 		go func() {
 			err := p.run(pctx)
 			if pctx.Err() == nil {
-				s.failed <- fmt.Errorf("%s ended: %w", p.name, errOr(err, "without a reason"))
+				s.failed <- fmt.Errorf("%s ended: %w", p.name, cmp.Or(err, errors.New("without a reason")))
 			}
 			done <- err
 		}()
 		s.parts = append(s.parts, &startedPart{p, cancel, done})
 	}
 	return s
-}
-
-func errOr(err error, text string) error {
-	if err == nil {
-		return errors.New(text)
-	}
-	return err
 }
 
 // delay makes a part stop just before another one, instead of in its turn. f is called before the part stops.

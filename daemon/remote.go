@@ -2,8 +2,6 @@ package daemon
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -67,13 +65,8 @@ func (r *remote) get(ctx context.Context, path string, q url.Values, out any) er
 		user := *r.user
 		user.Token, self = own.secret, &user
 	}
-	resp, err := self.Open(ctx, http.MethodGet, path, q, nil)
-	if err != nil {
+	if err := self.Get(ctx, path, q, out); err != nil {
 		return sharedError(err)
-	}
-	defer resp.Body.Close()
-	if err := json.NewDecoder(resp.Body).Decode(out); err != nil {
-		return fmt.Errorf("answer of %s: %w", path, err)
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package dnsproxy
 
 import (
 	"encoding/hex"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -42,11 +43,7 @@ func (b *build) node(n *berth.Node) plan {
 // metaRecords is one TXT record per metadata key: key=value, quoted as in RFC 1464, or the value alone if the key begins
 // with rfc1035-.
 func metaRecords(meta map[string]string, ttl uint32) []record {
-	keys := make([]string, 0, len(meta))
-	for k := range meta {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
+	keys := slices.Sorted(maps.Keys(meta))
 	var out []record
 	for _, k := range keys {
 		text := meta[k]

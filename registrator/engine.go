@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -26,6 +25,7 @@ import (
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/client"
 
+	agentclient "berth/internal/client"
 	"berth/internal/text/textfile"
 	"berth/registrator/labels"
 )
@@ -455,23 +455,9 @@ type engineEndpoint struct {
 }
 
 func (f *EngineTLS) load() (*tls.Config, error) {
-	conf := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: f.SkipVerify} // asked for by the user
-	if f.CA != "" {
-		pem, err := textfile.ReadPEM(f.CA)
-		if err != nil {
-			return nil, fmt.Errorf("docker TLS: %w", err)
-		}
-		conf.RootCAs = x509.NewCertPool()
-		if !conf.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("docker TLS: %s holds no PEM certificate", f.CA)
-		}
-	}
-	if f.Cert != "" || f.Key != "" {
-		pair, err := textfile.KeyPair(f.Cert, f.Key)
-		if err != nil {
-			return nil, fmt.Errorf("docker TLS: %w", err)
-		}
-		conf.Certificates = []tls.Certificate{pair}
+	conf, err := agentclient.TLS{CAFile: f.CA, Cert: f.Cert, Key: f.Key, Verify: !f.SkipVerify}.Config()
+	if err != nil {
+		return nil, fmt.Errorf("docker TLS: %w", err)
 	}
 	return conf, nil
 }

@@ -3,6 +3,7 @@ package registrator
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"slices"
 	"sort"
 	"strings"
@@ -67,10 +68,7 @@ func (s *state) desired() []berth.ServiceDefinition {
 				"id", d.ID, "winner", win.rec.name)
 		}
 	}
-	claims := make([]claim, 0, len(byID))
-	for _, c := range byID {
-		claims = append(claims, c)
-	}
+	claims := slices.Collect(maps.Values(byID))
 	sort.Slice(claims, func(i, j int) bool { return claims[i].def.ID < claims[j].def.ID })
 	return uniqueChecks(claims)
 }

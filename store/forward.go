@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"net/http"
 	"strings"
 	"time"
@@ -144,9 +145,7 @@ func (e *rpcError) Unwrap() error { return e.err }
 // copy must break off too, because a normal end would make the copy look complete.
 func copyAnswer(w http.ResponseWriter, resp *http.Response) {
 	h := w.Header()
-	for k, v := range resp.Header {
-		h[k] = v
-	}
+	maps.Copy(h, resp.Header)
 	w.WriteHeader(resp.StatusCode)
 	rc := http.NewResponseController(w)
 	size := int64(32 << 10)

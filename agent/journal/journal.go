@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -251,11 +252,7 @@ func (j *Journal) flush() error {
 
 // image is the content of a file that has only the map; the caller holds mu.
 func (j *Journal) image() []byte {
-	keys := make([]string, 0, len(j.live))
-	for k := range j.live {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
+	keys := slices.Sorted(maps.Keys(j.live))
 	b := append(make([]byte, 0, len(header)+j.liveBytes), header...)
 	for _, k := range keys {
 		b = append(b, j.live[k]...)

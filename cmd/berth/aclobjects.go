@@ -167,12 +167,12 @@ func (t *aclToken) writeExpanded(b *aclText) {
 }
 
 func (g *aclGrants) write(b *aclText) {
-	b.section("Policies", texts(g.Policies, linkText))
-	b.section("Roles", texts(g.Roles, linkText))
-	b.section("Service Identities", texts(g.ServiceIdentities, func(s berth.ACLService) string {
+	b.section("Policies", plain.Each(g.Policies, linkText))
+	b.section("Roles", plain.Each(g.Roles, linkText))
+	b.section("Service Identities", plain.Each(g.ServiceIdentities, func(s berth.ACLService) string {
 		return fmt.Sprintf("%s (Datacenters: %s)", s.ServiceName, datacenterText(s.Datacenters))
 	}))
-	b.section("Node Identities", texts(g.NodeIdentities, func(n berth.ACLNode) string {
+	b.section("Node Identities", plain.Each(g.NodeIdentities, func(n berth.ACLNode) string {
 		return fmt.Sprintf("%s (Datacenter: %s)", n.NodeName, n.Datacenter)
 	}))
 	var lines []string
@@ -193,14 +193,6 @@ func datacenterText(list []string) string {
 		return "all"
 	}
 	return strings.Join(list, ", ")
-}
-
-func texts[T any](list []T, text func(T) string) []string {
-	var lines []string
-	for _, x := range list {
-		lines = append(lines, text(x))
-	}
-	return lines
 }
 
 // aclKind is a kind of object: where the API has it, and how the commands call it.

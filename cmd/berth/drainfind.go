@@ -136,14 +136,7 @@ func (m meaning) isOne(name string) error {
 // places names instances for people, a few of many.
 func places(list []*berth.HealthEntry) string {
 	const few = 5
-	var names []string
-	for _, x := range list[:min(few, len(list))] {
-		names = append(names, place(x))
-	}
-	if more := len(list) - few; more > 0 {
-		names = append(names, fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(names, ", ")
+	return plain.Some(list, few, place)
 }
 
 // place returns the ID and the host of an instance, for people.

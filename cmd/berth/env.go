@@ -70,10 +70,7 @@ func writeTable(w io.Writer, rows [][]string) {
 	var b strings.Builder
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	for _, row := range rows {
-		cells := make([]string, len(row))
-		for i, c := range row {
-			cells[i] = plain.Line(c)
-		}
+		cells := plain.Each(row, plain.Line)
 		fmt.Fprintln(t, strings.Join(cells, "\t"))
 	}
 	t.Flush()

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"path"
@@ -166,11 +167,7 @@ func (l *locker) slots(ctx context.Context, index uint64) (state holders, at, ne
 	if state.Holders == nil {
 		state.Holders = map[string]bool{}
 	}
-	for s := range state.Holders {
-		if !alive[s] {
-			delete(state.Holders, s)
-		}
-	}
+	maps.DeleteFunc(state.Holders, func(session string, _ bool) bool { return !alive[session] })
 	return state, at, next, nil
 }
 

@@ -2,9 +2,11 @@ package socket
 
 import (
 	"context"
+	"maps"
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -72,10 +74,7 @@ func (s *Lines) Run(ctx context.Context) error {
 			closeSocket(fd)
 		}
 	}
-	left := make([]*Line, 0, len(s.open))
-	for _, l := range s.open {
-		left = append(left, l)
-	}
+	left := slices.Collect(maps.Values(s.open))
 	s.mu.Unlock()
 	for _, l := range left {
 		l.Close()

@@ -11,6 +11,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -210,11 +211,8 @@ func (c *Client) Open(ctx context.Context, method, path string, q url.Values, bo
 		return nil, c.err
 	}
 	values := url.Values{}
-	for _, m := range []url.Values{c.query, q} {
-		for k, v := range m {
-			values[k] = v
-		}
-	}
+	maps.Copy(values, c.query)
+	maps.Copy(values, q)
 	target := c.base + path
 	if len(values) > 0 {
 		target += "?" + values.Encode()

@@ -15,6 +15,7 @@ import (
 	"berth"
 	"berth/internal/datadir"
 	"berth/internal/datadir/sealed"
+	"berth/internal/text/plain"
 	"berth/internal/text/textfile"
 )
 
@@ -142,10 +143,7 @@ func (p *Pool) saveKeyring() {
 }
 
 func (p *Pool) keyringText() []byte {
-	var keys []string
-	for _, k := range p.keyring.GetKeys() {
-		keys = append(keys, base64.StdEncoding.EncodeToString(k))
-	}
+	keys := plain.Each(p.keyring.GetKeys(), base64.StdEncoding.EncodeToString)
 	return encodeKeyring(keys)
 }
 

@@ -102,7 +102,7 @@ func (k *KeyTLS) current() (*bundle, error) {
 	keys := k.keys()
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if b := k.bundle; b != nil && sameKeys(b.keys, keys) {
+	if b := k.bundle; b != nil && slices.EqualFunc(b.keys, keys, bytes.Equal) {
 		return b, nil
 	}
 	b, err := newBundle(keys)
@@ -111,18 +111,6 @@ func (k *KeyTLS) current() (*bundle, error) {
 	}
 	k.bundle = b
 	return b, nil
-}
-
-func sameKeys(a, b [][]byte) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for i := range a {
-		if !bytes.Equal(a[i], b[i]) {
-			return false
-		}
-	}
-	return true
 }
 
 func newBundle(keys [][]byte) (*bundle, error) {

@@ -8,8 +8,10 @@ import (
 	"crypto/x509"
 	"errors"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -255,10 +257,7 @@ func (t *Transport) Close() {
 		return
 	}
 	t.closed = true
-	open := make([]net.Conn, 0, len(t.conns))
-	for c := range t.conns {
-		open = append(open, c)
-	}
+	open := slices.Collect(maps.Keys(t.conns))
 	t.mu.Unlock()
 	t.cfg.Listener.Close()
 	t.raft.Close()

@@ -164,10 +164,7 @@ func (g *generator) summary() int {
 	}
 	least, most := 0, 0
 	if len(g.total.backends) > 0 {
-		var n []int
-		for _, c := range g.total.backends {
-			n = append(n, c)
-		}
+		n := slices.Collect(maps.Values(g.total.backends))
 		least, most = slices.Min(n), slices.Max(n)
 	}
 	fmt.Printf("requests sent %d, failed %d, slowest %d ms, answered by %d instances (%d to %d each)\n", g.total.sent, g.total.failed,

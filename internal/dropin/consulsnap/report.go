@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"berth/internal/text/plain"
 )
 
 // Report tells an operator how the restored state differs from Consul's.
@@ -43,10 +45,7 @@ func (f Finding) String() string {
 	if len(f.Names) == 0 {
 		return line
 	}
-	var names []string
-	for _, name := range f.Names {
-		names = append(names, strconv.Quote(name))
-	}
+	names := plain.Each(f.Names, strconv.Quote)
 	if f.Count > len(names) {
 		names = append(names, "...")
 	}

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -138,25 +137,14 @@ func parseReply(packet []byte, id uint16) (a answer, ok bool, err error) {
 	if err := p.SkipAllQuestions(); err != nil {
 		return a, false, err
 	}
-	for {
-		rh, err := p.AnswerHeader()
-		if errors.Is(err, dnsmessage.ErrSectionDone) {
-			return a, true, nil
-		}
-		if err != nil {
-			return a, false, err
-		}
-		a.records++
-		if rh.Type == dnsmessage.TypeA {
-			r, err := p.AResource()
-			if err != nil {
-				return a, false, err
-			}
-			a.addrs = append(a.addrs, netip.AddrFrom4(r.A))
-		} else if err := p.SkipAnswer(); err != nil {
-			return a, false, err
+	records, err := p.AllAnswers()
+	a.records = len(records)
+	for _, r := range records {
+		if address, ok := r.Body.(*dnsmessage.AResource); ok {
+			a.addrs = append(a.addrs, netip.AddrFrom4(address.A))
 		}
 	}
+	return a, err == nil, err
 }
 
 // randomName makes a name that no cache has.

@@ -78,3 +78,21 @@ func (w *writer) Write(p []byte) (int, error) {
 	}
 	return len(p), nil
 }
+
+// Each returns the text of each item.
+func Each[T any](list []T, text func(T) string) []string {
+	var texts []string
+	for _, x := range list {
+		texts = append(texts, text(x))
+	}
+	return texts
+}
+
+// Some lists the first items and counts the others: "a, b, and 3 more".
+func Some[T any](list []T, most int, text func(T) string) string {
+	shown := Each(list[:min(most, len(list))], text)
+	if more := len(list) - most; more > 0 {
+		shown = append(shown, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(shown, ", ")
+}

@@ -78,12 +78,5 @@ func (c *catalog) omissions() (warnings []string) {
 func quoteSome(texts []string) string {
 	const maxShown = 20
 	texts = slices.Compact(slices.Sorted(slices.Values(texts)))
-	var shown []string
-	for _, text := range texts[:min(len(texts), maxShown)] {
-		shown = append(shown, strconv.Quote(text))
-	}
-	if more := len(texts) - maxShown; more > 0 {
-		shown = append(shown, fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(shown, ", ")
+	return plain.Some(texts, maxShown, strconv.Quote)
 }
