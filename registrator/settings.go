@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"time"
 
+	hostsockets "berth/internal/host/sockets"
 	"berth/registrator/labels"
 )
 
@@ -65,13 +66,7 @@ func interfaceAddrs(name string) ([]netip.Addr, error) {
 		return nil, errors.New("the host has no interface " + name[:min(len(name), 80)])
 	}
 	addrs, err := ifc.Addrs()
-	out := make([]netip.Addr, 0, len(addrs))
-	for _, a := range addrs {
-		if p, err := netip.ParsePrefix(a.String()); err == nil {
-			out = append(out, p.Addr())
-		}
-	}
-	return out, err
+	return hostsockets.Addrs(addrs, err), err
 }
 
 const (

@@ -14,6 +14,7 @@ import (
 	"berth/internal/backoff"
 	"berth/internal/signal"
 	"berth/store/gossip"
+	"berth/store/member"
 )
 
 // When an agent comes back with another address, the others use the old address until the agent has failed. So an agent
@@ -168,21 +169,15 @@ func flat(err error) string {
 
 // lanConnected tells whether a living server other than this agent is known.
 func (c *cluster) lanConnected() bool {
-	for _, srv := range c.servers() {
-		if srv.Status == berth.MemberAlive && srv.ID != c.id {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.servers(), func(srv member.Server) bool {
+		return srv.Status == berth.MemberAlive && srv.ID != c.id
+	})
 }
 
 func (c *cluster) wanConnected() bool {
-	for _, m := range c.wan.Members() {
-		if m.Status == berth.MemberAlive && m.Tags["dc"] != c.cfg.Datacenter {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.wan.Members(), func(m berth.Member) bool {
+		return m.Status == berth.MemberAlive && m.Tags["dc"] != c.cfg.Datacenter
+	})
 }
 
 // joinLAN joins one address after the other. If an address belongs to a server of another datacenter, the user meant to

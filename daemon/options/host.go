@@ -112,12 +112,8 @@ func (machine) LowPorts() bool {
 
 // containerBridge tells whether an interface belongs to containers, so that other hosts cannot use its address.
 func containerBridge(name string) bool {
-	for _, prefix := range []string{"docker", "br-", "veth", "virbr", "cni", "flannel", "cali", "podman", "lxc", "lxdbr"} {
-		if strings.HasPrefix(name, prefix) {
-			return true
-		}
-	}
-	return false
+	prefixes := []string{"docker", "br-", "veth", "virbr", "cni", "flannel", "cali", "podman", "lxc", "lxdbr"}
+	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(name, p) })
 }
 
 // bridgeWithoutUplink recognizes a bridge of containers under a name of the user's choice: it has only their ports.

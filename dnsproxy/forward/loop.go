@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -43,12 +44,7 @@ func (p *probes) take(secret string) *upstream {
 
 // looping tells whether any upstream is disabled.
 func (f *Forwarder) looping() bool {
-	for _, u := range f.routes.Load().upstreams() {
-		if u.loop.Load() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(f.routes.Load().upstreams(), func(u *upstream) bool { return u.loop.Load() })
 }
 
 // findLoops sends a probe to each upstream. A disabled upstream that answers without sending the probe back is used again.
