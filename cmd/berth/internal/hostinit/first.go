@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"os"
 
 	"berth"
 	"berth/internal/datadir"
@@ -85,9 +86,9 @@ func (h *host) planFirst() (p *plan, err error) {
 // keyringKey is the primary key in the data directory, which wins over the option encrypt.
 func (h *host) keyringKey() string {
 	var keys []string
-	decode := func(text []byte) error { return textfile.DecodeJSON(text, &keys) }
-	ok, _ := datadir.LANKeyring.In(h.dataDir).Load(nil, decode) // the agent reports an error
-	if !ok || len(keys) == 0 {
+	// Not Load: a keyring with stale checksums would count as none, and be replaced.
+	text, _ := os.ReadFile(datadir.LANKeyring.In(h.dataDir).Path) // none: no key
+	if textfile.DecodeJSON(text, &keys) != nil || len(keys) == 0 {
 		return ""
 	}
 	return keys[0]
