@@ -51,7 +51,8 @@ func blocked(out io.Writer, s server, n int) error {
 		return err
 	}
 	fmt.Fprintf(out, "%d queries wait: %d MiB resident, %d before; after the write half were answered in %v, all in %v, for %v of processor time\n",
-		n, waiting>>20, before>>20, took[n/2].Round(time.Millisecond), took[n-1].Round(time.Millisecond), benchkit.CPU(s.pid)-used)
+		n, waiting>>20, before>>20, took[n/2].Round(time.Millisecond), took[n-1].Round(time.Millisecond),
+		benchkit.CPU(s.pid)-used)
 	return nil
 }
 

@@ -55,7 +55,8 @@ func checked(out io.Writer, s server, n int) error {
 		return fmt.Errorf("%d checks ran %d times in %d intervals", n, len(late), checkRounds)
 	}
 	fmt.Fprintf(out, "%d checks every %v: %.1f %% of a processor, %d MiB; %d runs, late by %v (median), %v (p99), %v (worst)\n",
-		n, checkInterval, 100*used.Seconds()/(checkRounds*checkInterval).Seconds(), benchkit.Memory(s.pid, "VmRSS")>>20, len(late),
+		n, checkInterval, 100*used.Seconds()/(checkRounds*checkInterval).Seconds(),
+		benchkit.Memory(s.pid, "VmRSS")>>20, len(late),
 		late[len(late)/2].Round(10*time.Microsecond), late[len(late)*99/100].Round(10*time.Microsecond), late[len(late)-1].Round(10*time.Microsecond))
 	return nil
 }
