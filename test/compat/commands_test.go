@@ -102,14 +102,14 @@ func TestWatch_SameAsOfficialPlans(t *testing.T) {
 				if calls > 1 {
 					c.change(t, a, fmt.Sprint("v", calls))
 				}
-				eventually(t, 20*time.Second, func() error { return official.match(calls, command.log.String()) })
+				eventually(t, 20*time.Second, func() error { return official.match(calls, command.Log.String()) })
 				eventually(t, 20*time.Second, func() error {
 					input, _ := os.ReadFile(file)
 					return official.match(calls, string(input))
 				})
-				equal(t, strings.Count(command.log.String(), "\n"), calls)
+				equal(t, strings.Count(command.Log.String(), "\n"), calls)
 			}
-			equal(t, strings.Contains(command.log.String(), `"Session":""`), strings.HasPrefix(c.typ, "key"))
+			equal(t, strings.Contains(command.Log.String(), `"Session":""`), strings.HasPrefix(c.typ, "key"))
 		})
 	}
 }
@@ -118,7 +118,7 @@ func TestWatch_SameAsOfficialPlans(t *testing.T) {
 func holdLock(t *testing.T, a *agent, args ...string) *process {
 	p := start(t, a.cli(t, "lock", append(args, "echo held; exec sleep 600")...))
 	eventually(t, 20*time.Second, func() error {
-		if out := p.log.String(); out != "held\n" {
+		if out := p.Log.String(); out != "held\n" {
 			return fmt.Errorf("berth lock has printed %q", out)
 		}
 		return nil

@@ -1,4 +1,4 @@
-module berth.test/compat
+module berth/test/compat
 
 go 1.26.7
 
@@ -121,3 +121,7 @@ require github.com/traefik/traefik/v3 v3.4.5
 
 // This version and that of Traefik agree on Docker's client.
 require github.com/prometheus/prometheus v0.301.0
+
+require berth v0.0.0
+
+replace berth => ./testdata/berth

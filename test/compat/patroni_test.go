@@ -148,7 +148,7 @@ func TestPatroni(t *testing.T) {
 	t.Logf("patroni: %s leads, %s follows; killing %s", leader.name, other.name, leader.name)
 
 	began := time.Now()
-	noError(t, leader.cmd.Process.Signal(syscall.SIGKILL))
+	noError(t, leader.Cmd.Process.Signal(syscall.SIGKILL))
 	leader.killPostgres()
 	eventually(t, 90*time.Second, func() error {
 		_, err := other.sql("insert into kept values ('after')")
@@ -180,7 +180,7 @@ func TestPatroni_Rights(t *testing.T) {
 		i++
 		n := startPatroni(t, a, i, a.token(t, rules))
 		eventually(t, 60*time.Second, func() error {
-			switch log := n.log.String(); {
+			switch log := n.Log.String(); {
 			case strings.Contains(log, "Permission denied: token with AccessorID"):
 				return nil
 			case strings.Contains(what, "service \"compat\"") && strings.Count(log, "Register service compat") > 1:

@@ -147,7 +147,7 @@ func TestConsulTemplate(t *testing.T) {
 `)
 	target := filepath.Join(t.TempDir(), "out")
 	render := start(t, exec.Command(program(t, "consul-template"), "-consul-addr", a.addr(), "-template", source+":"+target))
-	render.end = syscall.SIGINT
+	render.StopSignal = syscall.SIGINT
 	rendered := func(want string) func() error {
 		return func() error {
 			got, err := os.ReadFile(target)
