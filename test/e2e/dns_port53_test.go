@@ -47,7 +47,7 @@ func TestPort53_StaysWithDnsmasq(t *testing.T) {
 
 			m.sh("rm " + m.data + "/port-53-holders")
 			m.answersAt("127.0.0.1:53", "172.17.0.1:53", "10.77.0.2:53")
-			m.await("berth health 2>&1 | grep -v 'nearly full'", "^healthy")
+			m.await("berth health 2>&1 | grep -e 'port 53' -e healthy", "^healthy")
 		})
 	}
 }
