@@ -15,6 +15,7 @@ if ! git cat-file -e $baseline; then
 fi
 declare -A new_go_files # absolute paths, one on each line, by the module's directory
 while IFS= read -r -d '' file; do
+	[ -f "$file" ] || continue # a link to a directory
 	case $file in
 	*.sh | */testdata/*.go) ;;
 	*.go) new_go_files[$(dirname "$(go -C "$(dirname "$file")" env GOMOD)")]+=$(realpath "$file")$'\n' ;;
