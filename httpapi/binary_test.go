@@ -5,13 +5,10 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
-	"path/filepath"
-	"syscall"
 	"testing"
-	"time"
 
 	"berth/httpapi/goldentest"
+	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testutil"
 )
 
@@ -28,27 +25,10 @@ func replayOnBinary(t *testing.T, recording string, flags ...string) {
 	if bin == "" {
 		t.Skip("BERTH_BIN is not set; `make compat` sets it")
 	}
-	port := testutil.FreePort(t)
-	args := []string{"agent", "-dev", "-node", "n1", "-http-port", fmt.Sprint(port)}
-	args = append(args, flags...)
-	for _, name := range []string{"-dns-port", "-server-port", "-serf-lan-port", "-serf-wan-port"} {
-		args = append(args, name, fmt.Sprint(testutil.FreePort(t)))
-	}
-	var log bytes.Buffer
-	cmd := exec.Command(bin, args...)
-	cmd.Env = append(os.Environ(), testutil.NoResolver,
-		"DOCKER_HOST=unix://"+filepath.Join(t.TempDir(), "no-engine.sock"))
-	cmd.Stdout, cmd.Stderr = &log, &log
-	testutil.NoError(t, cmd.Start())
-	t.Cleanup(func() {
-		_ = cmd.Process.Signal(syscall.SIGTERM)
-		_ = cmd.Wait()
-		if t.Failed() {
-			t.Logf("the agent's log:\n%s", log.String())
-		}
-	})
-	base := fmt.Sprintf("http://127.0.0.1:%d", port)
-	testutil.Eventually(t, 15*time.Second, 20*time.Millisecond, func() error {
+	agent, ports := testagent.New(t, append([]string{bin, "agent", "-dev", "-node", "n1"}, flags...)...)
+	agent.Start()
+	base := fmt.Sprintf("http://127.0.0.1:%d", ports.HTTP)
+	agent.Await(func() error {
 		resp, err := http.Get(base + "/v1/status/leader")
 		if err != nil {
 			return err

@@ -8,11 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testutil"
 )
 
 // TestMain fails when goroutines are left after the tests, or when an endpoint has answered none of them.
 func TestMain(m *testing.M) {
+	testagent.Isolate()
 	status := testutil.Main(m, "berth/")
 	if none := untested(); status == 0 && allRan() && len(none) > 0 {
 		fmt.Fprintln(os.Stderr, "endpoints that have answered no test:\n"+strings.Join(none, "\n"))

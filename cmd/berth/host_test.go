@@ -75,7 +75,7 @@ func prepare(t *testing.T, argv ...string) string {
 		unavailable(t, "needs root")
 	}
 	var stderr strings.Builder
-	cmd := testagent.Online(argv...)
+	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {

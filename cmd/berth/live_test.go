@@ -50,7 +50,8 @@ func startLiveWith(t *testing.T, token string, args ...string) *liveAgent {
 	a := &liveAgent{t: t, addr: ip + ":18500", token: token}
 	set := flag.NewFlagSet("agent", flag.ContinueOnError)
 	sources := options.Sources{Version: version}
-	sources.Environ = []string{testutil.NoResolver}
+	// Commands run in this process, so their idle connections outlive them.
+	sources.Environ = []string{testutil.NoResolver, "BERTH_LIMITS_HTTP_MAX_CONNS_PER_CLIENT=0"}
 	options.AgentFlags(set, &sources)
 	testutil.NoError(t, set.Parse(append([]string{
 		"-docker", "off", "-node", "n1", "-bind", ip, "-client", ip, "-http-port", "18500", "-dns-port", "-1",

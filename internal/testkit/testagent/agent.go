@@ -43,8 +43,8 @@ func New(t testing.TB, argv ...string) (*Process, Ports) {
 	return p, Ports{port("HTTP"), port("DNS"), port("SERVER"), port("SERF_LAN"), port("SERF_WAN")}
 }
 
-// outsideVariable has the path of the network namespace that Isolate has left.
-const outsideVariable = "BERTH_TEST_OUTSIDE"
+// isolatedVariable keeps Isolate from repeating itself, also in children of the test binary.
+const isolatedVariable = "BERTH_TEST_ISOLATED"
 
 var networkChosen bool
 
@@ -58,18 +58,9 @@ func Isolate() {
 	offline := func(argv ...string) *exec.Cmd {
 		return exec.Command("unshare", append([]string{"-n", "sh", "-ec", `ip link set lo up; exec "$@"`, "sh"}, argv...)...)
 	}
-	outside := fmt.Sprintf("/proc/%d/ns/net", os.Getppid())
-	if os.Getenv(outsideVariable) != "" || offline("nsenter", "--net="+outside, "true").Run() != nil {
+	if os.Getenv(isolatedVariable) != "" || offline("true").Run() != nil {
 		return
 	}
 	cmd := offline(os.Args...)
-	panic(syscall.Exec(cmd.Path, cmd.Args, append(os.Environ(), outsideVariable+"="+outside)))
-}
-
-// Online is a command that has the machine's network in spite of Isolate, to download packages or modules.
-func Online(argv ...string) *exec.Cmd {
-	if outside := os.Getenv(outsideVariable); outside != "" {
-		argv = append([]string{"nsenter", "--net=" + outside}, argv...)
-	}
-	return exec.Command(argv[0], argv[1:]...)
+	panic(syscall.Exec(cmd.Path, cmd.Args, append(os.Environ(), isolatedVariable+"=1")))
 }

@@ -50,9 +50,6 @@ func TestIsolate_LeavesOnlyLoopback(t *testing.T) {
 	if inside, _ := output(t, "readlink /proc/self/ns/net"); inside == outside {
 		t.Error("the agent has the network of the machine")
 	}
-	online, err := Online("readlink", "-n", "/proc/self/ns/net").Output()
-	testutil.NoError(t, err)
-	testutil.Equal(t, string(online), outside)
 }
 
 func TestProcess_RestartsAndStopsWithTheTest(t *testing.T) {
