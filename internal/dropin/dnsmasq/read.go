@@ -46,12 +46,8 @@ func CheckFile(name string, info os.FileInfo, limit int64) error {
 }
 
 func tooLarge(name string, limit int64) error {
-	return fmt.Errorf("%s is larger than the limit of %s", name, sizeText(limit))
-}
-
-func sizeText(n int64) string {
-	if n < 1<<20 {
-		return fmt.Sprintf("%d KiB", n>>10)
+	if limit < 1<<20 {
+		return fmt.Errorf("%s is larger than the limit of %d KiB", name, limit>>10)
 	}
-	return fmt.Sprintf("%d MiB", n>>20)
+	return fmt.Errorf("%s is larger than the limit of %d MiB", name, limit>>20)
 }

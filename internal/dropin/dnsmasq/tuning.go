@@ -1,6 +1,9 @@
 package dnsmasq
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 func (p *parser) logQueries(line) error {
 	p.Tuning.LogQueries = true
@@ -8,10 +11,7 @@ func (p *parser) logQueries(line) error {
 }
 
 func (p *parser) cacheSize(n int) {
-	if n == 0 {
-		n = -1
-	}
-	p.Tuning.CacheSize = n
+	p.Tuning.CacheSize = cmp.Or(n, -1)
 }
 
 // minCacheTTL has dnsmasq's limit of an hour.
@@ -33,9 +33,6 @@ func (p *parser) useStaleCache(l line) error {
 		return nil
 	}
 	seconds, err := parseNumber(l.value(), maxTTL)
-	if seconds == 0 {
-		seconds = maxTTL
-	}
-	p.Tuning.Stale = time.Duration(seconds) * time.Second
+	p.Tuning.Stale = time.Duration(cmp.Or(seconds, maxTTL)) * time.Second
 	return err
 }

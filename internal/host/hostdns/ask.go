@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/net/dns/dnsmessage"
+
+	plaintext "berth/internal/text/plain"
 )
 
 // askLimit is the timeout of one question.
@@ -39,11 +41,7 @@ func (a answer) String() string {
 }
 
 func joinAddrs(list []netip.Addr) string {
-	var out []string
-	for _, ip := range list {
-		out = append(out, ip.String())
-	}
-	return strings.Join(out, " ")
+	return strings.Join(plaintext.Each(list, netip.Addr.String), " ")
 }
 
 func rcodeName(r dnsmessage.RCode) string {

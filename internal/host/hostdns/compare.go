@@ -7,7 +7,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/net/dns/dnsmessage"
@@ -71,8 +70,7 @@ func (p *plan) takeBaseline(ctx context.Context) []resolution {
 		names = append(names, absolute(d))
 		zones = append(zones, resolution{name: d, zone: true})
 	}
-	behindStub, _ := os.ReadFile(p.h.path(resolvedReal))
-	addrs := slices.Concat(p.f.stub.servers, parseStub(behindStub).servers)
+	addrs := slices.Concat(p.f.stub.servers, readStub(p.h.path(resolvedReal)).servers)
 	for _, a := range p.h.addrs() {
 		addrs = append(addrs, a.Addr)
 	}
@@ -107,28 +105,22 @@ func lookups(names []string) (list []resolution) {
 func (h *Host) resolveAll(ctx context.Context, list []resolution) []resolution {
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()
-	list = slices.Clone(list)
-	var all sync.WaitGroup
-	for i, r := range list {
-		all.Go(func() {
-			switch {
-			case r.zone:
-				list[i].result = h.lookupZone(ctx, r.name)
-			case isAddress(r.name):
-				list[i].result = h.lookupAddress(ctx, r.name)
-			default:
-				list[i].result, _ = h.lookup(ctx, r.name) // a failure is a result
-			}
-		})
-	}
-	all.Wait()
-	return list
+	return inParallel(list, func(r resolution) resolution {
+		switch {
+		case r.zone:
+			r.result = h.lookupZone(ctx, r.name)
+		case isAddress(r.name):
+			r.result = h.lookupAddress(ctx, r.name)
+		default:
+			r.result, _ = h.lookup(ctx, r.name) // a failure is a result
+		}
+		return r
+	})
 }
 
 // lookupZone asks the host's first server, since getaddrinfo does not tell NODATA from NXDOMAIN.
 func (h *Host) lookupZone(ctx context.Context, name string) string {
-	data, _ := os.ReadFile(h.follow(resolvConf))
-	servers := parseStub(data).servers
+	servers := readStub(h.follow(resolvConf)).servers
 	if len(servers) == 0 || h.Root != "" { // another root's servers are not on this host's network
 		return ""
 	}

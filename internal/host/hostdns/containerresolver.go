@@ -33,8 +33,7 @@ func (h *Host) ContainerResolver(domain string) *ContainerResolver {
 	if data, err := os.ReadFile(h.path(daemonJSON)); err != nil || textfile.DecodeJSON(data, &c.daemon) != nil {
 		c.daemon.Servers = h.installedDockerServers(&c.record) // the agent may not be allowed to read the file
 	}
-	text, _ := os.ReadFile(h.follow(resolvConf)) // a missing file has no search list
-	c.hostSearch = parseStub(text).search
+	c.hostSearch = readStub(h.follow(resolvConf)).search
 	for _, a := range h.addrs() {
 		if !a.Addr.IsLoopback() { // in a container, that is the container itself
 			c.hostAddrs = append(c.hostAddrs, a.Addr)

@@ -10,13 +10,13 @@ import (
 	"strings"
 
 	"berth/internal/host/sockets"
+	plaintext "berth/internal/text/plain"
 )
 
 // facts are what is known of the host before an installation.
 type facts struct {
 	entry   entry  // the file or link at /etc/resolv.conf
-	data    []byte // its content; through a link, that of the target
-	stub    stub   // parsed from data
+	stub    stub   // its content; through a link, that of the target
 	owner   string // the mode for the program that writes the file
 	why     string // how that program was recognised
 	docker0 netip.Addr
@@ -29,11 +29,7 @@ func (h *Host) look() (*facts, error) {
 	if f.entry, err = readEntry(h.path(resolvConf)); err != nil {
 		return nil, fmt.Errorf("look at %s: %w", resolvConf, err)
 	}
-	f.data = f.entry.Data
-	if f.entry.Kind == symlink {
-		f.data, _ = os.ReadFile(h.follow(resolvConf)) // without a target there is no content
-	}
-	f.stub = parseStub(f.data)
+	f.stub = readStub(h.follow(resolvConf))
 	f.owner, f.why = h.owner(f)
 	for _, a := range h.addrs() {
 		if a.Addr.Is4() && a.Interface == "docker0" {
@@ -146,9 +142,5 @@ func ownersOf(s sockets.Socket) string {
 	if len(s.Owners) == 0 {
 		return "a process that is not visible from here (another container or user)"
 	}
-	var out []string
-	for _, p := range s.Owners {
-		out = append(out, p.String())
-	}
-	return strings.Join(out, ", ")
+	return strings.Join(plaintext.Each(s.Owners, sockets.Process.String), ", ")
 }

@@ -33,7 +33,7 @@ func (p *plan) docker() error {
 		return err
 	}
 	value, _ := json.Marshal([]string{bridge.String()})
-	old, _ := doc.get("dns")
+	old := doc.values["dns"]
 	if old != nil && equalJSON(old, value) {
 		return nil
 	}
@@ -51,7 +51,7 @@ func (p *plan) docker() error {
 	}
 	restart := "restart dockerd yourself for new containers to ask berth at " + bridge.String() + " (systemctl restart docker)"
 	const recreate = "running containers keep the servers they have until they are created again"
-	switch live, _ := doc.get("live-restore"); {
+	switch live := doc.values["live-restore"]; {
 	case p.engineIdle:
 		p.notes = append(p.notes, restart)
 	case string(live) == "true":
@@ -141,11 +141,6 @@ func parseObject(data []byte) (*object, error) {
 	return o, nil
 }
 
-func (o *object) get(key string) (json.RawMessage, bool) {
-	v, ok := o.values[key]
-	return v, ok
-}
-
 func (o *object) set(key string, v json.RawMessage) {
 	if _, ok := o.values[key]; !ok {
 		o.keys = append(o.keys, key)
@@ -200,7 +195,7 @@ func revert(data []byte, pointers []changedValue) (out []byte, left []string, er
 	}
 	for _, p := range pointers {
 		key := strings.TrimPrefix(p.Pointer, "/")
-		now, ok := doc.get(key)
+		now, ok := doc.values[key]
 		switch {
 		case !ok || !equalJSON(now, p.After):
 			left = append(left, p.Pointer)

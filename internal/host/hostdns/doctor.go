@@ -153,14 +153,7 @@ func (d *doctor) listener(ctx context.Context) {
 	}
 	external := d.r != nil && d.r.TestName == d.o.TestName || d.r == nil && d.h.externalNow(ctx, d.o.TestName)
 	for _, p := range selfTest(ctx, at, d.o, external) {
-		level, fix := fine, ""
-		if !p.ok {
-			level, fix = bad, "see the agent's log and `berth resolve`"
-			if !p.must {
-				level = warn
-			}
-		}
-		d.add(level, fix, "berth at %s, %s: %s", at, p.name, p.detail)
+		d.add(p.level(), "see the agent's log and `berth resolve`", "berth at %s, %s: %s", at, p.name, p.detail)
 	}
 }
 

@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	plaintext "berth/internal/text/plain"
 )
 
 // dockerd is a process of the host's engine.
@@ -163,10 +165,7 @@ func (h *Host) serversOf(c container) (list []containerServer) {
 // containerNames lists a few names for a message.
 func containerNames(list []container) string {
 	const most = 8
-	var names []string
-	for _, c := range list {
-		names = append(names, strings.TrimPrefix(c.Name, "/"))
-	}
+	names := plaintext.Each(list, func(c container) string { return strings.TrimPrefix(c.Name, "/") })
 	slices.Sort(names)
 	if len(names) > most {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)

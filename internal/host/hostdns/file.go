@@ -2,6 +2,7 @@ package hostdns
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -113,13 +114,9 @@ func (e entry) replace(path string) error {
 		return err
 	}
 	_, err = f.Write(e.Data)
-	if cerr := f.Chmod(e.Mode); err == nil {
-		err = cerr
-	}
+	err = cmp.Or(err, f.Chmod(e.Mode))
 	if os.Geteuid() == 0 {
-		if cerr := f.Chown(e.UID, e.GID); err == nil {
-			err = cerr
-		}
+		err = cmp.Or(err, f.Chown(e.UID, e.GID))
 	}
 	copyLabel(path, f)
 	return disk.Commit(f, path, err)
@@ -143,13 +140,7 @@ func (e entry) overwrite(path string) error {
 	if _, err = f.Write(e.Data); err == nil {
 		err = f.Truncate(int64(len(e.Data)))
 	}
-	if serr := f.Sync(); err == nil {
-		err = serr
-	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	return err
+	return cmp.Or(err, f.Sync(), f.Close())
 }
 
 // explain adds the remedy to an error of writing.

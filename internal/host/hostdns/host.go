@@ -77,10 +77,7 @@ func (h *Host) path(name string) string {
 }
 
 func (h *Host) runner() Runner {
-	if h.Run == nil {
-		return system{}
-	}
-	return h.Run
+	return cmp.Or[Runner](h.Run, system{})
 }
 
 func (h *Host) uid() int {

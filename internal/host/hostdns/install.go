@@ -115,7 +115,7 @@ func (p *plan) preflight(ctx context.Context) (names []string, err error) {
 			fmt.Fprintf(h.Out, "berth at %s:\n", at)
 			probes := h.selfTestSettled(ctx, at, o, external)
 			for _, p := range probes {
-				fmt.Fprintln(h.Out, p)
+				fmt.Fprintf(h.Out, "  [%s] %s: %s\n", p.level(), p.name, p.detail)
 			}
 			if err = failed(probes); err != nil {
 				err = fmt.Errorf("berth at %s is not ready to be the resolver, nothing was changed: %w", at, err)
@@ -243,13 +243,10 @@ func (h *Host) makeDir(name string) error { return os.MkdirAll(filepath.Dir(h.pa
 
 // tellAgent makes the agent read its upstreams again, by its API or else by SIGHUP.
 func (h *Host) tellAgent(ctx context.Context, port uint16) {
-	err := errors.New("no API")
-	if h.Reload != nil {
-		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-		err = h.Reload(ctx)
-		cancel()
-	}
-	if err == nil || h.Root != "" {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	reloaded := h.Reload != nil && h.Reload(ctx) == nil
+	if reloaded || h.Root != "" {
 		return
 	}
 	for _, s := range sockets.Listening(h.Root, port) {

@@ -1,6 +1,7 @@
 package hostdns
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -36,15 +37,10 @@ var linkAddr = netip.MustParseAddr("169.254.53.53")
 
 // fill sets the defaults and refuses options that contradict one another.
 func (o *Options) fill(port uint16) error {
-	set := func(p *string, v string) {
-		if *p == "" {
-			*p = v
-		}
-	}
-	set(&o.Mode, Auto)
-	set(&o.Search, First)
-	set(&o.Domain, "consul")
-	set(&o.TestName, "example.com")
+	o.Mode = cmp.Or(o.Mode, Auto)
+	o.Search = cmp.Or(o.Search, First)
+	o.Domain = cmp.Or(o.Domain, "consul")
+	o.TestName = cmp.Or(o.TestName, "example.com")
 	o.Domain = strings.Trim(strings.ToLower(o.Domain), ".")
 	if !slices.Contains(Modes[:], o.Mode) {
 		return fmt.Errorf("%w: unknown mode %q; it is one of %s", ErrUsage, o.Mode, strings.Join(Modes[:], ", "))
@@ -88,9 +84,7 @@ func (o *Options) fill(port uint16) error {
 // the time in which no agent runs, unless programs would ask them at other times too: musl asks all servers at once, and
 // resolvconf does not remove option rotate.
 func (o *Options) choose(h *Host, f *facts) {
-	if !o.Bridge.IsValid() {
-		o.Bridge = f.docker0
-	}
+	o.Bridge = cmp.Or(o.Bridge, f.docker0)
 	_, rotate := f.stub.option("rotate")
 	o.dockerRequested = o.Docker || o.Mode == Docker
 	o.Docker = o.Mode == Docker || !o.NoDocker && (o.Docker || o.Bridge.IsValid())

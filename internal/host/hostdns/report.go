@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"berth/internal/host/sockets"
+	plaintext "berth/internal/text/plain"
 	"berth/internal/text/textfile"
 )
 
@@ -75,13 +76,11 @@ func (s *report) resolvConf() {
 	for _, ip := range f.stub.servers {
 		fmt.Fprintf(h.Out, "  nameserver %s\n", ip)
 	}
-	for _, l := range []struct {
-		keyword string
-		list    []string
-	}{{"search", f.stub.search}, {"options", f.stub.options}} {
-		if len(l.list) > 0 {
-			fmt.Fprintf(h.Out, "  %s %s\n", l.keyword, strings.Join(l.list, " "))
-		}
+	if len(f.stub.search) > 0 {
+		fmt.Fprintf(h.Out, "  search %s\n", strings.Join(f.stub.search, " "))
+	}
+	if len(f.stub.options) > 0 {
+		fmt.Fprintf(h.Out, "  options %s\n", strings.Join(f.stub.options, " "))
 	}
 }
 
@@ -98,12 +97,12 @@ func (s *report) listeners() {
 // upstreamsNow returns the file from which berth reads its upstreams unless it is configured otherwise, and the servers in
 // that file. self are those that are berth itself.
 func (h *Host) upstreamsNow(f *facts, list []sockets.Socket) (file string, servers, self []netip.Addr) {
-	file, data := resolvConf, f.data
+	file, conf := resolvConf, f.stub
 	if _, err := os.Lstat(h.path(h.upstreamsPath())); err == nil {
 		file = upstreamsFile
-		data, _ = os.ReadFile(h.follow(h.upstreamsPath()))
+		conf = readStub(h.follow(h.upstreamsPath()))
 	}
-	for _, ip := range parseStub(data).servers {
+	for _, ip := range conf.servers {
 		switch {
 		case slices.Contains(servers, ip) || slices.Contains(self, ip):
 		case h.berthAt(list, ip):
@@ -143,10 +142,7 @@ func (s *report) upstreams(ctx context.Context) {
 
 // glibc lists the names and the servers that glibc asks to resolve a name without dots.
 func (s stub) glibc(name string) string {
-	names := []string{}
-	for _, d := range s.search {
-		names = append(names, name+"."+d)
-	}
+	names := plaintext.Each(s.search, func(d string) string { return name + "." + d })
 	if v, ok := s.option("ndots"); ok && v == "0" {
 		names = append([]string{name}, names...)
 	} else {
@@ -159,10 +155,7 @@ func (s stub) inTurn() string {
 	if len(s.servers) == 0 {
 		return "127.0.0.1, since no nameserver is named"
 	}
-	var list []string
-	for _, ip := range s.servers {
-		list = append(list, ip.String())
-	}
+	list := plaintext.Each(s.servers, netip.Addr.String)
 	if _, ok := s.option("rotate"); ok && len(list) > 1 {
 		return "one of " + strings.Join(list, ", ") + " in turn (rotate)"
 	}
@@ -173,9 +166,7 @@ func (s stub) inTurn() string {
 func (s stub) musl(name string) string {
 	names := []string{}
 	if v, ok := s.option("ndots"); !ok || v != "0" {
-		for _, d := range s.search {
-			names = append(names, name+"."+d)
-		}
+		names = plaintext.Each(s.search, func(d string) string { return name + "." + d })
 	}
 	names = append(names, name)
 	text := "asks for " + strings.Join(names, ", then ")
@@ -212,8 +203,7 @@ func (s *report) inDocker(name string) string {
 	var reachable []string
 	stub := s.f.stub
 	if slices.Contains(stub.servers, stubListener) { // dockerd uses the servers of resolved
-		data, _ := os.ReadFile(s.h.path(resolvedReal))
-		stub = parseStub(data)
+		stub = readStub(s.h.path(resolvedReal))
 	}
 	for _, ip := range stub.servers {
 		if !ip.IsLoopback() {

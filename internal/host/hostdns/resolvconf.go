@@ -3,8 +3,10 @@ package hostdns
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"fmt"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 
@@ -30,9 +32,7 @@ func parseStub(data []byte) stub {
 			continue
 		}
 		if line[0] == '#' || line[0] == ';' {
-			if s.comment == "" {
-				s.comment = strings.TrimSpace(line[1:])
-			}
+			s.comment = cmp.Or(s.comment, strings.TrimSpace(line[1:]))
 			continue
 		}
 		f := strings.Fields(line)
@@ -52,6 +52,12 @@ func parseStub(data []byte) stub {
 		}
 	}
 	return s
+}
+
+// readStub reads a resolv.conf. One that is missing or unreadable has no settings.
+func readStub(path string) stub {
+	data, _ := os.ReadFile(path)
+	return parseStub(data)
 }
 
 // option is the value of an option such as ndots:1. ok tells whether the option is set.

@@ -98,8 +98,7 @@ func (h *Host) outdatedDropIn(r *record) string {
 	if strings.Contains(string(dropIn), "\nDNSSEC=no\n") {
 		return "an earlier release set DNSSEC=no for the whole host in " + resolvedDropIn
 	}
-	data, _ := os.ReadFile(h.path(resolvedReal))
-	search, own := parseStub(data).domains(), searchDomain(r.Domain)
+	search, own := readStub(h.path(resolvedReal)).domains(), searchDomain(r.Domain)
 	if !slices.Contains(search, own) {
 		own = formerSearchDomain(r.Domain)
 	}

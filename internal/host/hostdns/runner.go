@@ -73,10 +73,7 @@ func (system) Run(ctx context.Context, stdin string, argv ...string) (string, er
 
 // interfaceAddrs lists the addresses of interfaces that are up.
 func interfaceAddrs() []Address {
-	ifs, err := net.Interfaces()
-	if err != nil {
-		return nil
-	}
+	ifs, _ := net.Interfaces() // without them there are no addresses
 	var all []Address
 	for _, i := range ifs {
 		if i.Flags&net.FlagUp == 0 {

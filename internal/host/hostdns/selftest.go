@@ -24,15 +24,14 @@ type probe struct {
 	detail string
 }
 
-func (p probe) String() string {
-	level := "ok  "
+func (p probe) level() string {
 	switch {
-	case !p.ok && p.must:
-		level = "FAIL"
-	case !p.ok:
-		level = "warn"
+	case p.ok:
+		return fine
+	case p.must:
+		return bad
 	}
-	return fmt.Sprintf("  [%s] %s: %s", level, p.name, p.detail)
+	return warn
 }
 
 // localName is a name that exists in every datacenter with a leader.

@@ -67,6 +67,11 @@ func (r *record) changes(path string) bool {
 	return slices.ContainsFunc(r.Changes, func(c change) bool { return c.Path == path })
 }
 
+// files returns the changes without the programs.
+func (r *record) files() []change {
+	return slices.DeleteFunc(slices.Clone(r.Changes), func(c change) bool { return c.Path == "" })
+}
+
 // installedDomain is berth's domain, as far as the record tells.
 func (h *Host) installedDomain() string {
 	if r, err := h.loadRecord(); err == nil {

@@ -21,8 +21,7 @@ func (h *Host) Trouble(listening []string) error {
 	}
 	var asked []netip.AddrPort
 	if at, err := netip.ParseAddrPort(r.Address); err == nil && r.Mode != Docker {
-		text, _ := os.ReadFile(h.follow(resolvConf)) // a missing file names no server
-		servers := parseStub(text).servers
+		servers := readStub(h.follow(resolvConf)).servers
 		if len(servers) == 0 || servers[0] != at.Addr() && servers[0] != stubListener {
 			return fmt.Errorf("%s no longer names berth (%s) first", resolvConf, at.Addr())
 		}
@@ -48,8 +47,7 @@ func (h *Host) Trouble(listening []string) error {
 
 // Fallbacks returns the servers behind the first one in resolv.conf, if that is on this host and they are not.
 func (h *Host) Fallbacks() []netip.Addr {
-	text, _ := os.ReadFile(h.follow(resolvConf)) // a missing file names no server
-	servers := parseStub(text).servers
+	servers := readStub(h.follow(resolvConf)).servers
 	if len(servers) == 0 || !sockets.IsHost(servers[0]) {
 		return nil
 	}

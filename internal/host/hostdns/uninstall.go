@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -87,29 +86,22 @@ func (u *removal) compare(c change) (fileState, entry, error) {
 		return replaced, now, nil
 	case len(c.Pointers) > 0 && now.Kind == plain:
 		return edited, now, nil
-	case c.Path == resolvConf && !u.asksBerth(now):
+	case c.Path == resolvConf && !u.asksBerth():
 		return replaced, now, nil
 	}
 	return conflict, now, nil
 }
 
-// asksBerth tells whether a resolv.conf names berth's address.
-func (u *removal) asksBerth(e entry) bool {
-	data := e.Data
-	if e.Kind == symlink {
-		data, _ = os.ReadFile(u.h.follow(resolvConf))
-	}
+// asksBerth tells whether resolv.conf names berth's address.
+func (u *removal) asksBerth() bool {
 	berth, _ := netip.ParseAddrPort(u.r.Address)
-	return slices.Contains(parseStub(data).servers, berth.Addr())
+	return slices.Contains(readStub(u.h.follow(resolvConf)).servers, berth.Addr())
 }
 
 // run undoes the changes in reverse order, files before programs. left are the files that were not restored.
 func (u *removal) run(ctx context.Context) (left []string) {
 	h := u.h
-	for _, c := range slices.Backward(u.r.Changes) {
-		if c.Path == "" {
-			continue
-		}
+	for _, c := range slices.Backward(u.r.files()) {
 		if !u.file(c) {
 			left = append(left, c.Path)
 		}
@@ -202,10 +194,7 @@ func (u *removal) show() {
 	if len(r.HandedOver) > 0 {
 		fmt.Fprintf(h.Out, "berth gives %v back: start the former program afterwards\n", r.HandedOver)
 	}
-	for _, c := range slices.Backward(r.Changes) {
-		if c.Path == "" {
-			continue
-		}
+	for _, c := range slices.Backward(r.files()) {
 		state, now, err := u.compare(c)
 		switch {
 		case err != nil:
@@ -232,10 +221,7 @@ func (u *removal) show() {
 // differences names the files that are not as install wrote them.
 func (h *Host) differences(r *record) []string {
 	var out []string
-	for _, c := range r.Changes {
-		if c.Path == "" {
-			continue
-		}
+	for _, c := range r.files() {
 		now, err := readEntry(h.path(c.Path))
 		switch {
 		case errors.Is(err, fs.ErrPermission): // root can compare it

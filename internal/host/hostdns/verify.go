@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"time"
 )
@@ -90,10 +89,8 @@ func checkAnswer(ctx context.Context, o Options, name, addrs string) error {
 	if err != nil {
 		return err
 	}
-	for _, ip := range a.addrs {
-		if slices.Contains(strings.Fields(addrs), ip.String()) {
-			return nil
-		}
+	if overlap(joinAddrs(a.addrs), addrs) {
+		return nil
 	}
 	return fmt.Errorf("the host says %s, berth says %s: a domain that is searched before %s has this name, too; --search last accepts that", addrs, a, o.searchDomain())
 }

@@ -2,8 +2,6 @@ package hostdns
 
 import (
 	"context"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -36,20 +34,13 @@ type Hijack struct {
 // Watch calls onHijack each time another program changes a file that install wrote, until ctx ends. path is the record
 // (RecordFile), which may be made later. onHijack runs on the goroutine of Watch.
 func Watch(ctx context.Context, path string, onHijack func(Hijack)) {
-	w := &watcher{h: &Host{Root: rootOf(path)}, path: path, report: onHijack, seen: map[string]string{}, now: time.Now}
+	h := &Host{Root: strings.TrimSuffix(path, stateFile)}
+	w := &watcher{h: h, path: path, report: onHijack, seen: map[string]string{}, now: time.Now}
 	if w.h.inContainer() {
 		<-ctx.Done()
 		return
 	}
-	w.run(ctx)
-}
-
-// rootOf is Host.Root for the host whose record is at path.
-func rootOf(path string) string {
-	if root, ok := strings.CutSuffix(path, stateFile); ok {
-		return root
-	}
-	return ""
+	filewatch.Watcher{Paths: w.files, Look: w.check, Settle: watchSettle, Poll: 10 * time.Second}.Run(ctx)
 }
 
 type watcher struct {
@@ -63,17 +54,11 @@ type watcher struct {
 	times []time.Time
 }
 
-func (w *watcher) run(ctx context.Context) {
-	filewatch.Watcher{Paths: w.files, Look: w.check, Settle: watchSettle, Poll: 10 * time.Second}.Run(ctx)
-}
-
 // files are the record and the files that it names.
 func (w *watcher) files() []string {
 	files := []string{w.path}
-	for _, c := range w.record().Changes {
-		if c.Path != "" {
-			files = append(files, w.h.path(c.Path))
-		}
+	for _, c := range w.record().files() {
+		files = append(files, w.h.path(c.Path))
 	}
 	return files
 }
@@ -93,10 +78,7 @@ func (w *watcher) check() {
 	if len(r.Changes) == 0 {
 		clear(w.seen)
 	}
-	for _, c := range r.Changes {
-		if c.Path == "" {
-			continue
-		}
+	for _, c := range r.files() {
 		now, err := readEntry(w.h.path(c.Path))
 		if err != nil {
 			continue // until the next check
@@ -139,7 +121,7 @@ func (w *watcher) reassert(c change) error {
 	}
 	w.times = append(w.times, now)
 	w.mu.Unlock()
-	if err := os.MkdirAll(filepath.Dir(w.h.path(c.Path)), 0o755); err != nil {
+	if err := w.h.makeDir(c.Path); err != nil {
 		return err
 	}
 	return c.After.put(w.h.path(c.Path))
