@@ -25,3 +25,8 @@ func preferSockets(sockets []string, next dialFunc) dialFunc {
 		return next(ctx, network, addr)
 	}
 }
+
+// AtSocket makes a client for a unix socket. It ignores the user's variables, whose token is for another address.
+func AtSocket(path string) *Client {
+	return New(&Flags{addr: "unix://" + path}, func(...string) string { return "" })
+}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"berth/internal/backoff"
+	"berth/internal/text/plain"
 )
 
 // Watch repeats one request to the agent, and each time waits for a change.
@@ -83,11 +84,7 @@ func list(v any) []string {
 	case []string:
 		return v
 	case []any:
-		var out []string
-		for _, x := range v {
-			out = append(out, fmt.Sprint(x))
-		}
-		return out
+		return plain.Each(v, func(x any) string { return fmt.Sprint(x) })
 	}
 	return []string{fmt.Sprint(v)}
 }

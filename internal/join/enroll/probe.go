@@ -67,17 +67,9 @@ func ServeProbe(w http.ResponseWriter, r *http.Request) {
 	for _, port := range p.UDP {
 		probes.Go(func() { p.send(r.Context(), port) })
 	}
-	open := make([]bool, len(p.TCP))
-	for i, port := range p.TCP {
-		probes.Go(func() { open[i] = Connects(r.Context(), netip.AddrPortFrom(p.Addr, port)) })
-	}
+	connects := func(port uint16) bool { return Connects(r.Context(), netip.AddrPortFrom(p.Addr, port)) }
+	result := ProbeResult{Closed: Failing(p.TCP, connects)}
 	probes.Wait()
-	var result ProbeResult
-	for i, port := range p.TCP {
-		if !open[i] {
-			result.Closed = append(result.Closed, port)
-		}
-	}
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(result) // the host sees a short body as an error
 }
@@ -108,4 +100,20 @@ func Connects(ctx context.Context, addr netip.AddrPort) bool {
 		conn.Close()
 	}
 	return err == nil
+}
+
+// Failing tries all ports at once.
+func Failing[Port any](ports []Port, works func(Port) bool) (failed []Port) {
+	ok := make([]bool, len(ports))
+	var tries sync.WaitGroup
+	for i, p := range ports {
+		tries.Go(func() { ok[i] = works(p) })
+	}
+	tries.Wait()
+	for i, p := range ports {
+		if !ok[i] {
+			failed = append(failed, p)
+		}
+	}
+	return failed
 }

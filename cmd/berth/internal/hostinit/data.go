@@ -103,16 +103,13 @@ func (c *dataChange) keep(dataDir string) (kept string) {
 	return ""
 }
 
-// lockFile is the file by which an agent locks its data directory.
-var lockFile = datadir.Lock.Name
-
 func tryLock(f *os.File) bool {
 	return syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil
 }
 
 // inUse reports whether an agent has the data directory.
 func inUse(dataDir string) bool {
-	f, err := os.Open(filepath.Join(dataDir, lockFile))
+	f, err := os.Open(filepath.Join(dataDir, datadir.Lock.Name))
 	if err != nil {
 		return false
 	}
@@ -130,7 +127,7 @@ func whenUnused(ctx context.Context, dataDir string, change func(*os.Root) error
 		return err
 	}
 	defer root.Close()
-	lock, err := root.Open(lockFile)
+	lock, err := root.Open(datadir.Lock.Name)
 	if errors.Is(err, fs.ErrNotExist) { // no agent has run here
 		return change(root)
 	}

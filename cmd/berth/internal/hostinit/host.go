@@ -172,12 +172,7 @@ func (h *host) ask(ctx context.Context) (status enroll.Status, err error) {
 
 // socket is a client for a socket in the data directory, which ignores the user's variables.
 func (h *host) socket(name string) *client.Client {
-	return client.New(new(client.Flags), func(names ...string) string {
-		if names[0] == "BERTH_HTTP_ADDR" {
-			return "unix://" + filepath.Join(h.dataDir, name)
-		}
-		return ""
-	})
+	return client.AtSocket(filepath.Join(h.dataDir, name))
 }
 
 // load returns the configuration that the agent would have with this file of init.

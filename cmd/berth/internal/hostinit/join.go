@@ -12,6 +12,7 @@ import (
 	"berth/internal/join/enroll"
 	"berth/internal/join/jointoken"
 	"berth/internal/problems"
+	"berth/internal/text/plain"
 )
 
 // maxSkew is the difference between clocks that is worth a warning.
@@ -104,10 +105,7 @@ func (h *host) planJoin(ctx context.Context, t jointoken.Token, f confFile) (*pl
 	if p.enters {
 		p.data.patterns = membership
 	}
-	var seeds []string
-	for _, server := range c.Servers {
-		seeds = append(seeds, server.Gossip().String())
-	}
+	seeds := plain.Each(c.Servers, func(s enroll.Server) string { return s.Gossip().String() })
 	slices.Sort(seeds)
 	f = h.withMember(f, c.Keys[0], c.ACLMode, p.enters).
 		with("retry_join", seeds).

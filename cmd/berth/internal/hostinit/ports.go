@@ -91,8 +91,7 @@ type inbox struct {
 	readers sync.WaitGroup
 	blind   []port // UDP ports that cannot be watched
 
-	mu       sync.Mutex // guards received
-	received [][]byte
+	received sync.Map // the keys are the datagrams, as strings
 }
 
 // openInbox listens on the agent's ports. Where the running agent does that itself, a raw socket
@@ -136,9 +135,7 @@ func (in *inbox) read(c net.PacketConn) {
 			return
 		}
 		if at := bytes.Index(buf[:n], []byte(enroll.DatagramPrefix)); at >= 0 {
-			in.mu.Lock()
-			in.received = append(in.received, bytes.Clone(buf[at:n]))
-			in.mu.Unlock()
+			in.received.Store(string(buf[at:n]), true)
 		}
 	}
 }
@@ -146,10 +143,7 @@ func (in *inbox) read(c net.PacketConn) {
 // gets waits a moment for a datagram.
 func (in *inbox) gets(datagram []byte) bool {
 	for end := time.Now().Add(datagramWait); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
-		in.mu.Lock()
-		found := slices.ContainsFunc(in.received, func(b []byte) bool { return bytes.Equal(b, datagram) })
-		in.mu.Unlock()
-		if found {
+		if _, found := in.received.Load(string(datagram)); found {
 			return true
 		}
 	}
@@ -231,7 +225,7 @@ func (c *portCheck) outbound(ctx context.Context, l *link) {
 	if c.cfg.Store.Server && c.cfg.Ports.SerfWAN > 0 && s.WANPort > 0 {
 		ports = append(ports, port{"tcp", s.WANPort, "", true}, port{"udp", s.WANPort, "", true})
 	}
-	l.outbound = failing(ports, func(p port) bool {
+	l.outbound = enroll.Failing(ports, func(p port) bool {
 		addr := netip.AddrPortFrom(s.Addr.Addr(), p.number)
 		if p.network == "udp" {
 			return gossip.Ping(ctx, addr, c.key) == nil
@@ -254,28 +248,12 @@ func (c *portCheck) inbound(ctx context.Context, l *link) {
 	if l.unasked = err; err != nil {
 		return
 	}
-	l.inbound = failing(c.own, func(p port) bool {
+	l.inbound = enroll.Failing(c.own, func(p port) bool {
 		if p.network == "tcp" {
 			return !slices.Contains(result.Closed, p.number)
 		}
 		return slices.Contains(c.inbox.blind, p) || c.inbox.gets(probe.Datagram(p.number))
 	})
-}
-
-// failing tries all ports at once.
-func failing(ports []port, works func(port) bool) (failed []port) {
-	ok := make([]bool, len(ports))
-	var tries sync.WaitGroup
-	for i, p := range ports {
-		tries.Go(func() { ok[i] = works(p) })
-	}
-	tries.Wait()
-	for i, p := range ports {
-		if !ok[i] {
-			failed = append(failed, p)
-		}
-	}
-	return failed
 }
 
 func (h *host) report(links []*link, own netip.Addr) error {

@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"maps"
+	"slices"
 	"strings"
 
 	"berth"
@@ -51,12 +52,7 @@ func (c *catalog) original(key string) *node {
 
 // hasCopies reports whether a mirror has written to the cluster.
 func (c *catalog) hasCopies() bool {
-	for _, n := range c.nodes {
-		if n.isCopy() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(inOrder(c.nodes), (*node).isCopy)
 }
 
 // bareCopy returns a copy of the node without instances and checks. It has no ID, because

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"berth/internal/text/plain"
 )
 
 // A stand-in is a node in berth's catalog that carries the healthy instances of a host while no
@@ -47,10 +49,7 @@ func (n *node) holdReady() bool { return n.Meta[metaHoldReady] != "" }
 
 // serviceNames lists the services on a node.
 func (n *node) serviceNames() string {
-	var names []string
-	for _, s := range n.instances {
-		names = append(names, s.Name)
-	}
+	names := plain.Each(inOrder(n.instances), func(s *instance) string { return s.Name })
 	slices.Sort(names)
 	return strings.Join(slices.Compact(names), ", ")
 }
