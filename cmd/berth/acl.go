@@ -23,8 +23,9 @@ func (o *aclOutput) flags(f *flagSet) {
 	f.Var(&o.format, "format", "pretty or json")
 }
 
-// metaFlags are the flags of commands that print policies, roles or tokens.
+// metaFlags are the flags of commands that get policies, roles or tokens from the servers and print them.
 func (o *aclOutput) metaFlags(f *flagSet) {
+	f.server()
 	o.flags(f)
 	o.metaFlag(f)
 }
@@ -80,8 +81,11 @@ func (o *aclOutput) done(e *env, format string, args ...any) int {
 	return o.print(e, true, fmt.Sprintf(format, args...))
 }
 
-// object prints a policy, a role or a token.
-func (o *aclOutput) object(e *env, x aclObject) int {
+// object prints a policy, a role or a token, or else the error of the step that what names.
+func (o *aclOutput) object(e *env, what string, x aclObject, err error) int {
+	if err != nil {
+		return e.aclFailed(what, err)
+	}
 	if t, ok := x.(*aclToken); ok && o.format == "secret" {
 		return o.print(e, nil, t.SecretID)
 	}

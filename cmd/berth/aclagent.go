@@ -52,17 +52,15 @@ func (c *aclBootstrap) run(e *env, args []string) int {
 		if source != "-" {
 			source = "@" + strings.TrimPrefix(source, "@")
 		}
-		secret, err := e.data([]string{source}, "")
+		secret, err := e.data(source)
 		if err != nil {
 			return e.aclFailed("reading the secret", err)
 		}
 		body = map[string]string{"BootstrapSecret": textfile.Token(secret)}
 	}
 	t := new(aclToken)
-	if err := e.agent.Put(e.ctx, "/v1/acl/bootstrap", nil, body, t); err != nil {
-		return e.aclFailed("bootstrapping", err)
-	}
-	return c.object(e, t)
+	err := e.agent.Put(e.ctx, "/v1/acl/bootstrap", nil, body, t)
+	return c.object(e, "bootstrapping", t, err)
 }
 
 // agentTokens are the kinds of tokens, as the commands and the API call them.
@@ -87,15 +85,13 @@ func (c *setAgentToken) run(e *env, args []string) int {
 		return e.errorf("Error: give KIND and TOKEN, such as `berth acl set-agent-token default @token.txt`")
 	}
 	kind := agentTokens[args[0]]
-	for _, name := range agentTokens { // the names of the API and the configuration work, too
-		if name == args[0] {
-			kind = name
-		}
+	if slices.Contains(slices.Collect(maps.Values(agentTokens)), args[0]) {
+		kind = args[0] // the names of the API and the configuration work, too
 	}
 	if kind == "" {
 		return e.errorf("Unknown token type %q: use one of %s", args[0], strings.Join(slices.Sorted(maps.Keys(agentTokens)), ", "))
 	}
-	secret, err := e.data(args[1:], "")
+	secret, err := e.data(args[1])
 	if err == nil {
 		err = e.agent.Put(e.ctx, "/v1/agent/token/"+kind, nil, map[string]string{"Token": textfile.Token(secret)}, nil)
 	}

@@ -35,7 +35,7 @@ func (p *policyFlags) define(f *flagSet) {
 
 // readRules returns what -rules names. A JSON request could not carry UTF-16 or Latin-1.
 func (c *policyFlags) readRules(e *env) (string, error) {
-	text, err := e.data([]string{c.rules}, "")
+	text, err := e.data(c.rules)
 	if err == nil {
 		text, err = textfile.Code(text)
 	}
@@ -49,7 +49,6 @@ type policyCreate struct {
 }
 
 func (c *policyCreate) flags(f *flagSet) {
-	f.server()
 	c.metaFlags(f)
 	f.StringVar(&c.name, "name", "", "name of the policy")
 	c.define(f)
@@ -64,10 +63,7 @@ func (c *policyCreate) run(e *env, _ []string) int {
 		return e.aclFailed("reading the rules", err)
 	}
 	p, err := putObject(e, policyKind.one, &aclPolicy{Name: c.name, Description: c.description, Rules: rules, Datacenters: c.datacenters})
-	if err != nil {
-		return e.aclFailed("creating policy", err)
-	}
-	return c.object(e, p)
+	return c.object(e, "creating policy", p, err)
 }
 
 type policyUpdate struct {
@@ -75,16 +71,13 @@ type policyUpdate struct {
 	aclTarget
 	policyFlags
 	noMerge bool
-	set     *flagSet
 }
 
 func (c *policyUpdate) flags(f *flagSet) {
-	f.server()
 	c.metaFlags(f)
 	c.aclTarget.flags(f)
 	c.define(f)
 	f.BoolVar(&c.noMerge, "no-merge", false, "replace all fields instead of merging")
-	c.set = f
 }
 
 func (c *policyUpdate) run(e *env, _ []string) int {
@@ -96,21 +89,19 @@ func (c *policyUpdate) run(e *env, _ []string) int {
 	if err := c.read(e, p); err != nil {
 		return e.aclFailed("reading policy", err)
 	}
-	if c.noMerge || c.set.given("name") {
+	if c.noMerge || e.flags.given("name") {
 		p.Name = c.name
 	}
-	if c.noMerge || c.set.given("description") {
+	if c.noMerge || e.flags.given("description") {
 		p.Description = c.description
 	}
-	if c.noMerge || c.set.given("rules") {
+	if c.noMerge || e.flags.given("rules") {
 		p.Rules = rules
 	}
 	if c.noMerge || len(c.datacenters) > 0 {
 		p.Datacenters = c.datacenters
 	}
 	p.aclMeta = aclMeta{}
-	if p, err = putObject(e, policyKind.one+"/"+client.Segment(p.ID), p); err != nil {
-		return e.aclFailed("updating policy", err)
-	}
-	return c.object(e, p)
+	p, err = putObject(e, policyKind.one+"/"+client.Segment(p.ID), p)
+	return c.object(e, "updating policy", p, err)
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"berth/cmd/berth/internal/hostinit"
 	"berth/internal/client"
 	"berth/internal/datadir"
 )
@@ -18,9 +19,6 @@ var aclResetSpecs = []spec{{
 	make: func() action { return new(aclReset) },
 }}
 
-// packagedDataDir is data_dir in the configuration that the package installs.
-const packagedDataDir = "/var/lib/berth"
-
 type aclReset struct {
 	aclOutput
 	revoke  bool
@@ -30,18 +28,13 @@ type aclReset struct {
 func (c *aclReset) flags(f *flagSet) {
 	c.tokenFlags(f)
 	f.BoolVar(&c.revoke, "revoke", false, "delete all other management tokens")
-	f.StringVar(&c.dataDir, "data-dir", "", "data_dir of the agent on this host; BERTH_DATA_DIR, then "+packagedDataDir)
+	f.StringVar(&c.dataDir, "data-dir", "", "data_dir of the agent on this host; BERTH_DATA_DIR, then "+hostinit.DataDir)
 }
 
 func (c *aclReset) run(e *env, _ []string) int {
-	dir := cmp.Or(c.dataDir, e.get("BERTH_DATA_DIR"), packagedDataDir)
+	dir := cmp.Or(c.dataDir, e.get("BERTH_DATA_DIR"), hostinit.DataDir)
 	socket := filepath.Join(datadir.Current(dir), "admin.sock")
-	agent := client.New(new(client.Flags), func(names ...string) string {
-		if names[0] == "BERTH_HTTP_ADDR" {
-			return "unix://" + socket
-		}
-		return "" // the variables are for another address: send no token there
-	})
+	agent := client.AtSocket(socket)
 	q := client.Query()
 	if c.revoke {
 		q.Set("revoke", "true")
@@ -60,5 +53,5 @@ func (c *aclReset) run(e *env, _ []string) int {
 	if err != nil {
 		return e.errorf("Error making a new token: %v", err)
 	}
-	return c.object(e, t)
+	return c.object(e, "", t, nil)
 }

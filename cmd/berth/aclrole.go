@@ -22,7 +22,6 @@ type roleCreate struct {
 }
 
 func (c *roleCreate) flags(f *flagSet) {
-	f.server()
 	c.metaFlags(f)
 	f.StringVar(&c.name, "name", "", "name of the role")
 	f.StringVar(&c.description, "description", "", "description of the role")
@@ -39,10 +38,7 @@ func (c *roleCreate) run(e *env, _ []string) int {
 	if err == nil {
 		r, err = putObject(e, roleKind.one, r)
 	}
-	if err != nil {
-		return e.aclFailed("creating role", err)
-	}
-	return c.object(e, r)
+	return c.object(e, "creating role", r, err)
 }
 
 type roleUpdate struct {
@@ -50,16 +46,13 @@ type roleUpdate struct {
 	aclTarget
 	grantUpdate
 	description string
-	set         *flagSet
 }
 
 func (c *roleUpdate) flags(f *flagSet) {
-	f.server()
 	c.metaFlags(f)
 	c.aclTarget.flags(f)
 	f.StringVar(&c.description, "description", "", "description of the role")
 	c.define(f, roleKind, "; keeps the existing ones")
-	c.set = f
 }
 
 func (c *roleUpdate) run(e *env, _ []string) int {
@@ -75,17 +68,15 @@ func (c *roleUpdate) run(e *env, _ []string) int {
 	if c.noMerge {
 		r.aclGrants = aclGrants{}
 	}
-	if c.noMerge || c.set.given("name") {
+	if c.noMerge || e.flags.given("name") {
 		r.Name = c.name
 	}
-	if c.noMerge || c.set.given("description") {
+	if c.noMerge || e.flags.given("description") {
 		r.Description = c.description
 	}
 	r.replace(instead)
 	r.add(given)
 	r.add(more)
-	if r, err = putObject(e, roleKind.one+"/"+client.Segment(r.ID), r); err != nil {
-		return e.aclFailed("updating role", err)
-	}
-	return c.object(e, r)
+	r, err = putObject(e, roleKind.one+"/"+client.Segment(r.ID), r)
+	return c.object(e, "updating role", r, err)
 }

@@ -114,17 +114,14 @@ type aclRead struct {
 }
 
 func (c *aclRead) flags(f *flagSet) {
-	f.server()
 	c.metaFlags(f)
 	c.aclTarget.flags(f)
 }
 
 func (c *aclRead) run(e *env, _ []string) int {
 	x := c.kind.make()
-	if err := c.read(e, x); err != nil {
-		return e.aclFailed("reading "+c.kind.word, err)
-	}
-	return c.object(e, x)
+	err := c.read(e, x)
+	return c.object(e, "reading "+c.kind.word, x, err)
 }
 
 // aclDelete is the command `delete` of all kinds.
@@ -168,7 +165,6 @@ type aclListing struct {
 }
 
 func (c *aclListing) flags(f *flagSet) {
-	f.server()
 	c.metaFlags(f)
 }
 

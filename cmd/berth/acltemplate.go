@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -34,7 +35,6 @@ type aclTemplate struct {
 type templateList struct{ aclOutput }
 
 func (c *templateList) flags(f *flagSet) {
-	f.server()
 	c.metaFlags(f)
 }
 
@@ -52,7 +52,6 @@ type templateRead struct {
 }
 
 func (c *templateRead) flags(f *flagSet) {
-	f.server()
 	c.metaFlags(f)
 	f.StringVar(&c.name, "name", "", "name of the templated policy, such as builtin/service")
 }
@@ -99,7 +98,6 @@ type templatePreview struct {
 }
 
 func (c *templatePreview) flags(f *flagSet) {
-	f.server()
 	c.metaFlags(f)
 	f.StringVar(&c.name, "name", "", "name of the templated policy, such as builtin/service")
 	f.StringVar(&c.file, "file", "", "file with the templated policy and its variables, instead of -name and -var")
@@ -114,13 +112,8 @@ func (c *templatePreview) run(e *env, _ []string) int {
 	if err != nil {
 		return e.aclFailed("showing the rules", err)
 	}
-	variables := list[0].TemplateVariables
-	if variables == nil {
-		variables = new(aclVariables)
-	}
+	variables := cmp.Or(list[0].TemplateVariables, new(aclVariables))
 	p := new(aclPolicy)
-	if err := e.agent.Call(e.ctx, "POST", templatePath("preview", list[0].TemplateName), nil, variables, p); err != nil {
-		return e.aclFailed("showing the rules", err)
-	}
-	return c.object(e, p)
+	err = e.agent.Call(e.ctx, "POST", templatePath("preview", list[0].TemplateName), nil, variables, p)
+	return c.object(e, "showing the rules", p, err)
 }

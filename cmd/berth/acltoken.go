@@ -56,10 +56,7 @@ func (c *tokenCreate) run(e *env, _ []string) int {
 	if t.aclGrants, err = c.grants(e, c.vars); err == nil {
 		t, err = putObject(e, tokenKind.one, t)
 	}
-	if err != nil {
-		return e.aclFailed("creating token", err)
-	}
-	return c.object(e, t)
+	return c.object(e, "creating token", t, err)
 }
 
 type tokenRead struct {
@@ -89,10 +86,7 @@ func (c *tokenRead) run(e *env, _ []string) int {
 	if err == nil {
 		err = e.agent.Get(e.ctx, path, q, t)
 	}
-	if err != nil {
-		return e.aclFailed("reading token", err)
-	}
-	return c.object(e, t)
+	return c.object(e, "reading token", t, err)
 }
 
 type tokenUpdate struct {
@@ -101,11 +95,9 @@ type tokenUpdate struct {
 	grantUpdate
 	description                      string
 	policies, roles, services, nodes bool // merge instead of replace, as Consul's commands had it before -append-...
-	set                              *flagSet
 }
 
 func (c *tokenUpdate) flags(f *flagSet) {
-	f.server()
 	c.metaFlags(f)
 	c.aclTarget.flags(f)
 	f.StringVar(&c.description, "description", "", "description of the token")
@@ -114,7 +106,6 @@ func (c *tokenUpdate) flags(f *flagSet) {
 	f.BoolVar(&c.roles, "merge-roles", false, "add the given roles; the same as -append-role-...")
 	f.BoolVar(&c.services, "merge-service-identities", false, "add the given ones; the same as -append-service-identity")
 	f.BoolVar(&c.nodes, "merge-node-identities", false, "add the given ones; the same as -append-node-identity")
-	c.set = f
 }
 
 func (c *tokenUpdate) run(e *env, _ []string) int {
@@ -129,7 +120,7 @@ func (c *tokenUpdate) run(e *env, _ []string) int {
 	if c.noMerge {
 		t.aclGrants = aclGrants{}
 	}
-	if c.noMerge || c.set.given("description") {
+	if c.noMerge || e.flags.given("description") {
 		t.Description = c.description
 	}
 	if c.policies {
@@ -148,10 +139,8 @@ func (c *tokenUpdate) run(e *env, _ []string) int {
 	t.replace(given)
 	t.add(more)
 	t.aclMeta = aclMeta{}
-	if t, err = putObject(e, tokenKind.one+"/"+client.Segment(t.AccessorID), t); err != nil {
-		return e.aclFailed("updating token", err)
-	}
-	return c.object(e, t)
+	t, err = putObject(e, tokenKind.one+"/"+client.Segment(t.AccessorID), t)
+	return c.object(e, "updating token", t, err)
 }
 
 type tokenClone struct {
@@ -173,8 +162,5 @@ func (c *tokenClone) run(e *env, _ []string) int {
 	if err == nil {
 		err = e.agent.Put(e.ctx, path+"/clone", nil, map[string]string{"Description": c.description}, t)
 	}
-	if err != nil {
-		return e.aclFailed("cloning token", err)
-	}
-	return c.object(e, t)
+	return c.object(e, "cloning token", t, err)
 }

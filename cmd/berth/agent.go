@@ -28,8 +28,7 @@ func (a *agentCommand) usageStatus() {}
 
 func (a *agentCommand) run(e *env, args []string) int {
 	if len(args) > 0 {
-		e.errorf("Error: unexpected argument %q: every option starts with -", args[0])
-		return exitWrongUsage
+		return e.wrongUsage("Error: unexpected argument %q: every option starts with -", args[0])
 	}
 	return startAgent(e, a.sources)
 }

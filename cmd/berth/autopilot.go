@@ -11,18 +11,14 @@ import (
 )
 
 var autopilotSpecs = []spec{
-	{name: "operator autopilot get-config", synopsis: "Show autopilot's settings", make: func() action { return new(autopilotGet) }},
+	{name: "operator autopilot get-config", synopsis: "Show autopilot's settings", make: simple((*flagSet).server, autopilotGet)},
 	{name: "operator autopilot set-config", synopsis: "Change autopilot's settings", make: func() action { return &autopilotSet{} }},
 	{name: "operator autopilot state", synopsis: "Show the health of the servers", make: func() action { return new(autopilotState) }},
 }
 
 const autopilotPath = "/v1/operator/autopilot/configuration"
 
-type autopilotGet struct{}
-
-func (c *autopilotGet) flags(f *flagSet) { f.server() }
-
-func (c *autopilotGet) run(e *env, _ []string) int {
+func autopilotGet(e *env, _ []string) int {
 	var conf berth.AutopilotConfig
 	if err := e.agent.Get(e.ctx, autopilotPath, nil, &conf); err != nil {
 		return e.errorf("Error querying Autopilot configuration: %v", err)

@@ -11,16 +11,12 @@ import (
 )
 
 var catalogSpecs = []spec{
-	{name: "catalog datacenters", synopsis: "List the known datacenters, nearest first", make: func() action { return new(datacentersCommand) }},
+	{name: "catalog datacenters", synopsis: "List the known datacenters, nearest first", make: simple((*flagSet).http, datacentersCommand)},
 	{name: "catalog nodes", synopsis: "List the nodes of a datacenter", make: func() action { return new(nodesCommand) }},
 	{name: "catalog services", synopsis: "List the services of a datacenter or node", make: func() action { return new(servicesCommand) }},
 }
 
-type datacentersCommand struct{}
-
-func (c *datacentersCommand) flags(f *flagSet) { f.http() }
-
-func (c *datacentersCommand) run(e *env, _ []string) int {
+func datacentersCommand(e *env, _ []string) int {
 	var dcs []string
 	if err := e.agent.Get(e.ctx, "/v1/catalog/datacenters", nil, &dcs); err != nil {
 		return e.errorf("Error listing datacenters: %v", err)
@@ -132,8 +128,7 @@ func (c *servicesCommand) run(e *env, _ []string) int {
 	for _, name := range slices.Sorted(maps.Keys(services)) {
 		row := []string{name}
 		if c.tags {
-			tags := slices.Clone(services[name])
-			slices.Sort(tags)
+			tags := slices.Sorted(slices.Values(services[name]))
 			row = append(row, strings.Join(slices.Compact(tags), ","))
 		}
 		rows = append(rows, row)

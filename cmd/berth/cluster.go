@@ -13,13 +13,13 @@ import (
 
 var clusterSpecs = []spec{
 	{name: "join", args: "ADDRESS...", synopsis: "Make this agent join a cluster", make: func() action { return new(joinCommand) }},
-	{name: "leave", synopsis: "Make this agent leave the cluster and stop", make: func() action { return new(leaveCommand) }},
+	{name: "leave", synopsis: "Make this agent leave the cluster and stop", make: simple((*flagSet).http, leaveCommand)},
 	{
 		name: "force-leave", args: "NODE", synopsis: "Mark a failed member as left",
 		help: "With -prune the member is also taken off the list.",
 		make: func() action { return new(forceLeaveCommand) },
 	},
-	{name: "reload", synopsis: "Reload this agent's configuration", make: func() action { return new(reloadCommand) }},
+	{name: "reload", synopsis: "Reload this agent's configuration", make: simple((*flagSet).http, reloadCommand)},
 }
 
 type joinCommand struct {
@@ -54,11 +54,7 @@ func (c *joinCommand) run(e *env, args []string) int {
 	return 0
 }
 
-type leaveCommand struct{}
-
-func (c *leaveCommand) flags(f *flagSet) { f.http() }
-
-func (c *leaveCommand) run(e *env, args []string) int {
+func leaveCommand(e *env, args []string) int {
 	if len(args) > 0 {
 		return e.errorf("Error: leave takes no argument; to make another node leave use force-leave")
 	}
@@ -97,11 +93,7 @@ func (c *forceLeaveCommand) run(e *env, args []string) int {
 	return 0
 }
 
-type reloadCommand struct{}
-
-func (c *reloadCommand) flags(f *flagSet) { f.http() }
-
-func (c *reloadCommand) run(e *env, _ []string) int {
+func reloadCommand(e *env, _ []string) int {
 	var done daemon.Reloaded
 	if err := e.agent.Put(e.ctx, "/v1/agent/reload", nil, nil, &done); err != nil && !errors.Is(err, io.EOF) { // Consul says nothing
 		return e.errorf("Error reloading: %v", err)

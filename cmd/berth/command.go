@@ -30,6 +30,21 @@ type action interface {
 	run(e *env, args []string) int // returns the exit status
 }
 
+// simpleAction is an action without flags of its own.
+type simpleAction struct {
+	shared func(*flagSet)
+	do     func(*env, []string) int
+}
+
+func (a simpleAction) flags(f *flagSet)              { a.shared(f) }
+func (a simpleAction) run(e *env, args []string) int { return a.do(e, args) }
+
+func simple(shared func(*flagSet), do func(*env, []string) int) func() action {
+	return func() action { return simpleAction{shared, do} }
+}
+
+func noFlags(*flagSet) {}
+
 // command implements cli.Command for a spec.
 type command struct {
 	spec
@@ -119,6 +134,7 @@ func (c *command) Run(args []string) int {
 		return 1
 	}
 	e := *c.env
+	e.flags = fs
 	if fs.client != nil {
 		fs.client.Sockets = e.cliSockets()
 		e.agent = client.New(fs.client, e.get)

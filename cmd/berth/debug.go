@@ -2,23 +2,23 @@ package main
 
 import (
 	"archive/tar"
-	"bytes"
 	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"net/url"
 	"os"
 	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
 	"berth/internal/backoff"
-	"berth/internal/client"
 )
 
 var debugSpecs = []spec{{
@@ -40,7 +40,6 @@ const archiveSuffix = ".tar.gz"
 
 type debugCommand struct {
 	interval, duration time.Duration
-	since              time.Duration
 	capture            words
 	output             string
 	archive            bool
@@ -50,7 +49,7 @@ func (c *debugCommand) flags(f *flagSet) {
 	f.http()
 	f.DurationVar(&c.interval, "interval", 30*time.Second, "interval between captures")
 	f.DurationVar(&c.duration, "duration", 5*time.Minute, "how long to capture")
-	f.DurationVar(&c.since, "since", 0, "accepted; the agent keeps no old log lines")
+	f.Duration("since", 0, "accepted; the agent keeps no old log lines")
 	f.Var(&c.capture, "capture", strings.Join(captures, ", ")+"; repeatable; default: all")
 	f.StringVar(&c.output, "output", "",
 		"new directory to write to, or name of the new file without .tar.gz; empty is berth-debug-<time>")
@@ -130,13 +129,11 @@ func (c *debugCommand) collect(ctx context.Context, e *env) {
 	}
 	limited, cancel := context.WithTimeout(ctx, c.duration)
 	defer cancel()
-	logged := make(chan struct{})
-	go func() {
-		defer close(logged)
-		if c.wants("logs") {
-			c.fetch(limited, e, "/v1/agent/monitor?loglevel=TRACE", "berth.log")
-		}
-	}()
+	var logging sync.WaitGroup
+	defer logging.Wait()
+	if c.wants("logs") {
+		logging.Go(func() { c.fetch(limited, e, "/v1/agent/monitor?loglevel=TRACE", "berth.log") })
+	}
 	// The number of captures is fixed, so that it does not depend on how long each takes.
 	for i := range int(c.duration / c.interval) {
 		if limited.Err() != nil {
@@ -156,18 +153,12 @@ func (c *debugCommand) collect(ctx context.Context, e *env) {
 		}
 		_ = backoff.Sleep(limited, c.interval) // the loop checks for the end of limited
 	}
-	<-logged
 }
 
 // fetch writes one answer to a file. It prints errors, and the command goes on.
 func (c *debugCommand) fetch(ctx context.Context, e *env, path, name string) {
 	path, raw, _ := strings.Cut(path, "?")
-	q := client.Query()
-	for kv := range strings.SplitSeq(raw, "&") {
-		if k, v, ok := strings.Cut(kv, "="); ok {
-			q.Set(k, v)
-		}
-	}
+	q, _ := url.ParseQuery(raw) // collect has only valid ones
 	resp, err := e.agent.Open(ctx, "GET", path, q, nil)
 	if err != nil {
 		if ctx.Err() == nil {
@@ -176,12 +167,11 @@ func (c *debugCommand) fetch(ctx context.Context, e *env, path, name string) {
 		return
 	}
 	defer resp.Body.Close()
-	var text bytes.Buffer
-	_, err = io.Copy(&text, resp.Body)
+	text, err := io.ReadAll(resp.Body)
 	if err != nil && ctx.Err() == nil {
 		e.errorf("Warning: %s is incomplete: %v", name, err)
 	}
-	if err := os.WriteFile(filepath.Join(c.output, name), text.Bytes(), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(c.output, name), text, 0o600); err != nil {
 		e.errorf("Warning: %v", err)
 	}
 }

@@ -10,19 +10,16 @@ import (
 )
 
 var docsSpecs = []spec{
-	{name: "docs config", synopsis: "Print the reference of the configuration as Markdown", make: func() action { return new(docsConfig) }},
+	{name: "docs config", synopsis: "Print the reference of the configuration as Markdown", make: simple(noFlags, docsConfig)},
 	{name: "docs man", synopsis: "Print the manual page", make: func() action { return new(docsMan) }},
 }
 
-type docsConfig struct{}
-
-func (c *docsConfig) flags(*flagSet) {}
-
-func (c *docsConfig) run(e *env, _ []string) int {
+func docsConfig(e *env, _ []string) int {
 	fmt.Fprint(e.stdout, options.Reference())
 	return 0
 }
 
+// docsMan cannot use simple: the manual lists all specs, which would be an initialization cycle.
 type docsMan struct{}
 
 func (c *docsMan) flags(*flagSet) {}
@@ -45,9 +42,12 @@ func manual() string {
 		if s.help != "" {
 			fmt.Fprintf(&b, ".PP\n%s\n", roff(s.help))
 		}
-		for _, o := range optionsOf(newFlagSet(s.name, s.make())) {
-			fmt.Fprintf(&b, ".TP\n.B \\-%s\n%s\n", roff(o.name), roff(o.usage))
-		}
+		fs := newFlagSet(s.name, s.make())
+		fs.VisitAll(func(f *flag.Flag) {
+			if !slices.Contains(fs.shared, f.Name) {
+				fmt.Fprintf(&b, ".TP\n.B \\-%s\n%s\n", roff(f.Name), roff(f.Usage))
+			}
+		})
 	}
 	b.WriteString(".SH ENVIRONMENT\nConfiguration keys have variables BERTH_<KEY>, with the exceptions in docs/config.md; the commands read variables such as BERTH_HTTP_ADDR, then the variables of Consul, such as CONSUL_HTTP_ADDR.\n")
 	b.WriteString(".SH SEE ALSO\ndocs/config.md, docs/labels.md, docs/dns.md, docs/http-api.md\n")
@@ -64,17 +64,4 @@ func roff(s string) string {
 		}
 	}
 	return strings.Join(lines, "\n")
-}
-
-type option struct{ name, usage string }
-
-// optionsOf lists the flags that only this command has.
-func optionsOf(fs *flagSet) []option {
-	var list []option
-	fs.VisitAll(func(f *flag.Flag) {
-		if !slices.Contains(fs.shared, f.Name) {
-			list = append(list, option{f.Name, f.Usage})
-		}
-	})
-	return list
 }

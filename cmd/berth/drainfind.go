@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strconv"
@@ -80,9 +81,7 @@ func (c *drainCommand) read(e *env, filter string, names ...string) (all []*bert
 	if err := e.agent.Get(e.ctx, "/v1/catalog/services", client.Query("filter", filter, "writable", "true"), &matching); err != nil {
 		return nil, err
 	}
-	for name := range matching {
-		names = append(names, name)
-	}
+	names = slices.AppendSeq(names, maps.Keys(matching))
 	slices.Sort(names)
 	for i, name := range names {
 		key := strings.ToLower(name) // the catalog finds a service in upper and lower case

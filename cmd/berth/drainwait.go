@@ -48,10 +48,7 @@ func (c *drainCommand) awaitDropped(e *env, drained []*berth.HealthEntry) int {
 
 // stillInUse says which agents may still answer with one of the instances, and which were not asked.
 func stillInUse(e *env, instances []*berth.HealthEntry) (pending, failed []string, err error) {
-	var services []string
-	for _, x := range instances {
-		services = append(services, strings.ToLower(x.Service.Name))
-	}
+	services := plain.Each(instances, func(x *berth.HealthEntry) string { return strings.ToLower(x.Service.Name) })
 	slices.Sort(services)
 	for _, service := range slices.Compact(services) {
 		var undrained struct {

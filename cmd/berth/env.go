@@ -20,6 +20,7 @@ type env struct {
 	vars           []string // KEY=value
 	stdin          io.Reader
 	stdout, stderr io.Writer
+	flags          *flagSet       // as parsed
 	agent          *client.Client // for commands whose flags have http or server
 	image          *image.Image   // nil outside berth's container images
 	container      image.Command  // the command line, in an image
@@ -61,6 +62,12 @@ func (e *env) write(data []byte) { fmt.Fprintf(e.stdout, "%s\n", data) }
 func (e *env) errorf(format string, args ...any) int {
 	fmt.Fprintln(e.stderr, plain.Text(jointoken.Redact(fmt.Sprintf(format, args...))))
 	return 1
+}
+
+// wrongUsage is errorf for the commands that have the exit status exitWrongUsage.
+func (e *env) wrongUsage(format string, args ...any) int {
+	e.errorf(format, args...)
+	return exitWrongUsage
 }
 
 // table prints rows with aligned columns.
@@ -108,4 +115,20 @@ func indented(v any) string {
 		return err.Error()
 	}
 	return string(text)
+}
+
+// selfResponse is what the commands read of /v1/agent/self.
+type selfResponse struct {
+	Config      struct{ Datacenter, NodeName, Version string }
+	DebugConfig struct {
+		DNSAddrs, DNSRecursors  []string
+		DNSDomain, DNSAltDomain string
+		DNSOnlyPassing          bool
+	}
+	Stats map[string]map[string]string
+}
+
+func (e *env) self(ctx context.Context) (self selfResponse, err error) {
+	err = e.agent.Get(ctx, "/v1/agent/self", nil, &self)
+	return self, err
 }

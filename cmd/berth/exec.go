@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"net/url"
 	"os/signal"
 	"path"
 	"slices"
@@ -89,8 +90,7 @@ func (c *execCommand) cleanUp(ctx context.Context, e *env, session string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()
 	_ = e.agent.Put(ctx, "/v1/session/destroy/"+session, nil, nil, nil)
-	q := client.Query()
-	q.Set("recurse", "")
+	q := url.Values{"recurse": {""}}
 	_ = e.agent.Call(ctx, http.MethodDelete, client.KeyPath(path.Join(c.prefix, session)+"/"), q, nil, nil)
 }
 
@@ -101,8 +101,7 @@ func (c *execCommand) collect(ctx context.Context, e *env, session string) int {
 	quiet := time.Now()
 	for time.Since(quiet) < c.wait && ctx.Err() == nil {
 		var entries []berth.KVEntry
-		q := client.Query()
-		q.Set("recurse", "")
+		q := url.Values{"recurse": {""}}
 		if err := e.agent.Get(ctx, client.KeyPath(dir), q, &entries); err != nil && !client.HasStatus(err, http.StatusNotFound) {
 			return e.errorf("Error reading answers: %v", err)
 		}
@@ -117,7 +116,9 @@ func (c *execCommand) collect(ctx context.Context, e *env, session string) int {
 			switch {
 			case what == "ack":
 				acked++
-				c.say(e, node+": acknowledged")
+				if c.verbose {
+					e.printf("%s", node+": acknowledged")
+				}
 			case what == "exit":
 				exited++
 				if code, _ := strconv.Atoi(string(kv.Value)); code != 0 {
@@ -150,10 +151,4 @@ func exitLast(key string) int {
 		return 1
 	}
 	return 0
-}
-
-func (c *execCommand) say(e *env, text string) {
-	if c.verbose {
-		e.printf("%s", text)
-	}
 }

@@ -7,14 +7,10 @@ var federationAcceptSpec = spec{
 	args: "DATACENTER",
 	help: "Makes this datacenter use the cluster that now runs under that name. Restore its backup there first:\n" +
 		"if it is the primary datacenter, its policies, roles and tokens replace the replicated ones here.",
-	make: func() action { return new(federationAccept) },
+	make: simple((*flagSet).server, federationAccept),
 }
 
-type federationAccept struct{}
-
-func (c *federationAccept) flags(f *flagSet) { f.server() }
-
-func (c *federationAccept) run(e *env, args []string) int {
+func federationAccept(e *env, args []string) int {
 	if len(args) != 1 {
 		return e.errorf("Error: name one datacenter, as `berth doctor` shows it")
 	}

@@ -33,10 +33,7 @@ func (c *historyCommand) run(e *env, args []string) int {
 	if len(args) > 1 {
 		return e.errorf("Error: give one name; got %q", args)
 	}
-	about := ""
-	if len(args) == 1 {
-		about = args[0]
-	}
+	about := cmp.Or(args...)
 	var all []berth.HistoryEntry
 	err := e.agent.Get(e.ctx, "/v1/catalog/changes", client.Query("since", c.since, "about", about), &all)
 	switch {

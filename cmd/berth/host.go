@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,12 +60,14 @@ func (hostUsage) usageStatus() {}
 
 func (c *hostUsage) dry(f *flagSet, usage string) { f.BoolVar(&c.dryRun, "dry-run", false, usage) }
 
-// noArgs refuses arguments; ok is false when there were any.
-func (hostUsage) noArgs(e *env, args []string) (ok bool) {
+// onHost runs a command that takes no further arguments, and returns the exit status.
+func (e *env) onHost(args []string, do func(context.Context, *hostdns.Host) error) int {
 	if len(args) > 0 {
-		e.errorf("Error: unexpected argument %q", args[0])
+		return e.wrongUsage("Error: unexpected argument %q", args[0])
 	}
-	return len(args) == 0
+	h, ctx, stop := e.host()
+	defer stop()
+	return e.hostExit(do(ctx, h))
 }
 
 // host returns this machine, and a context that ends when the user interrupts the command or closes the
@@ -81,10 +84,7 @@ func (e *env) host() (h *hostdns.Host, ctx context.Context, stop func()) {
 			return health.Warnings
 		}
 		h.Recursors = func(ctx context.Context) []string {
-			var self struct {
-				DebugConfig struct{ DNSRecursors []string }
-			}
-			_ = e.agent.Get(ctx, "/v1/agent/self", nil, &self) // no agent or no token: the files tell
+			self, _ := e.self(ctx) // no agent or no token: the files tell
 			return self.DebugConfig.DNSRecursors
 		}
 		h.Instances = e.localInstances
@@ -156,38 +156,29 @@ func (c *hostInstall) flags(f *flagSet) {
 	f.BoolVar(&c.o.Link, "link", false, "mode resolved: give berth a network interface of its own; the default with DNSOverTLS")
 	f.StringVar(&c.o.Domain, "domain", "", "berth's domain; empty: the agent's domain, or consul")
 	f.StringVar(&c.o.TestName, "test-name", "", "a name outside the catalog that must resolve; empty is example.com")
-	f.Func("compare", "a name or IP address that must resolve afterwards; may be repeated",
-		func(name string) error {
-			c.o.Compare = append(c.o.Compare, name)
-			return nil
-		})
+	f.Var((*words)(&c.o.Compare), "compare", "a name or IP address that must resolve afterwards; may be repeated")
 	f.IntVar(&c.confirm, "confirm", 0, "undo after this many seconds unless `berth host confirm` is run")
 	f.BoolVar(&c.o.Yes, "yes", false, "do not prompt for confirmation")
 	c.dry(f, "show the plan only")
 }
 
 func (c *hostInstall) run(e *env, args []string) int {
-	if !c.noArgs(e, args) {
-		return exitWrongUsage
+	if len(args) == 0 {
+		c.askAgent(e)
 	}
-	c.askAgent(e)
 	c.o.Confirm, c.o.DryRun = time.Duration(c.confirm)*time.Second, c.dryRun
-	h, ctx, stop := e.host()
-	defer stop()
-	return e.hostExit(h.Install(ctx, c.o))
+	return e.onHost(args, func(ctx context.Context, h *hostdns.Host) error { return h.Install(ctx, c.o) })
 }
 
 // askAgent asks the agent for its domain and for names to test. The installation also works without them.
 func (c *hostInstall) askAgent(e *env) {
 	ctx, cancel := context.WithTimeout(e.ctx, 2*time.Second)
 	defer cancel()
-	var self struct{ DebugConfig struct{ DNSDomain string } }
-	if e.agent.Get(ctx, "/v1/agent/self", nil, &self) != nil {
+	self, err := e.self(ctx)
+	if err != nil {
 		return
 	}
-	if c.o.Domain == "" {
-		c.o.Domain = self.DebugConfig.DNSDomain
-	}
+	c.o.Domain = cmp.Or(c.o.Domain, self.DebugConfig.DNSDomain)
 	var services map[string][]string
 	if e.agent.Get(ctx, "/v1/catalog/services", nil, &services) == nil {
 		for _, name := range slices.Sorted(maps.Keys(services)) {
@@ -211,12 +202,7 @@ func (c *hostUninstall) flags(f *flagSet) {
 }
 
 func (c *hostUninstall) run(e *env, args []string) int {
-	if !c.noArgs(e, args) {
-		return exitWrongUsage
-	}
-	h, ctx, stop := e.host()
-	defer stop()
-	return e.hostExit(h.Uninstall(ctx, c.dryRun, c.force))
+	return e.onHost(args, func(ctx context.Context, h *hostdns.Host) error { return h.Uninstall(ctx, c.dryRun, c.force) })
 }
 
 type hostStatus struct{ hostUsage }
@@ -231,12 +217,7 @@ func (c *hostStatus) run(e *env, args []string) int {
 	if len(args) > 0 {
 		name, args = args[0], args[1:]
 	}
-	if !c.noArgs(e, args) {
-		return exitWrongUsage
-	}
-	h, ctx, stop := e.host()
-	defer stop()
-	return e.hostExit(h.Status(ctx, name))
+	return e.onHost(args, func(ctx context.Context, h *hostdns.Host) error { return h.Status(ctx, name) })
 }
 
 type hostDoctor struct {
@@ -253,12 +234,7 @@ func (c *hostDoctor) flags(f *flagSet) {
 }
 
 func (c *hostDoctor) run(e *env, args []string) int {
-	if !c.noArgs(e, args) {
-		return exitWrongUsage
-	}
-	h, ctx, stop := e.host()
-	defer stop()
-	return e.hostExit(h.Doctor(ctx, c.o))
+	return e.onHost(args, func(ctx context.Context, h *hostdns.Host) error { return h.Doctor(ctx, c.o) })
 }
 
 type hostConfirm struct{ hostUsage }
@@ -266,12 +242,7 @@ type hostConfirm struct{ hostUsage }
 func (c *hostConfirm) flags(f *flagSet) { c.dry(f, "show what would be confirmed") }
 
 func (c *hostConfirm) run(e *env, args []string) int {
-	if !c.noArgs(e, args) {
-		return exitWrongUsage
-	}
-	h, _, stop := e.host()
-	defer stop()
-	return e.hostExit(h.Confirm(c.dryRun))
+	return e.onHost(args, func(_ context.Context, h *hostdns.Host) error { return h.Confirm(c.dryRun) })
 }
 
 // hostLookup resolves a name with Go's resolver, which reads resolv.conf when the process starts.
@@ -286,8 +257,7 @@ func (c *hostLookup) flags(f *flagSet) {
 
 func (c *hostLookup) run(e *env, args []string) int {
 	if len(args) != 1 {
-		e.errorf("Error: lookup needs one NAME")
-		return exitWrongUsage
+		return e.wrongUsage("Error: lookup needs one NAME")
 	}
 	ctx, cancel := context.WithTimeout(e.ctx, 5*time.Second)
 	defer cancel()

@@ -1,9 +1,7 @@
 package main
 
 import (
-	"flag"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strings"
@@ -71,15 +69,13 @@ func (e *env) agentDataDir() string {
 	if e.container.Name() != "agent" {
 		return ""
 	}
-	var sources options.Sources
-	flags := flag.NewFlagSet("agent", flag.ContinueOnError)
-	flags.SetOutput(io.Discard)
-	options.AgentFlags(flags, &sources)
+	var agent agentCommand
+	flags, sources := newFlagSet("agent", &agent), &agent.sources
 	sources.Environ = e.vars
-	if flags.Parse(e.container.Args[1:]) != nil || e.configureInImage(&sources) != nil {
+	if flags.Parse(e.container.Args[1:]) != nil || e.configureInImage(sources) != nil {
 		return ""
 	}
-	settings, _ := inspector(sources)(sources.Sources)
+	settings, _ := inspector(*sources)(sources.Sources)
 	return settings.DataDir
 }
 

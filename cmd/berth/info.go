@@ -5,15 +5,11 @@ import (
 	"slices"
 )
 
-var infoSpecs = []spec{{name: "info", synopsis: "Show this agent's status and statistics", make: func() action { return new(infoCommand) }}}
+var infoSpecs = []spec{{name: "info", synopsis: "Show this agent's status and statistics", make: simple((*flagSet).http, infoCommand)}}
 
-type infoCommand struct{}
-
-func (c *infoCommand) flags(f *flagSet) { f.http() }
-
-func (c *infoCommand) run(e *env, _ []string) int {
-	var self struct{ Stats map[string]map[string]string }
-	if err := e.agent.Get(e.ctx, "/v1/agent/self", nil, &self); err != nil {
+func infoCommand(e *env, _ []string) int {
+	self, err := e.self(e.ctx)
+	if err != nil {
 		return e.errorf("Error querying agent: %v", err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(self.Stats)) {

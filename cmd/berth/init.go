@@ -77,8 +77,7 @@ func (c *initCommand) run(e *env, args []string) int {
 	words := append(c.join.words, args...)
 	if len(words) > 1 || len(words) > 0 && !c.join.given {
 		// Any argument may be a token, or a piece of one.
-		e.errorf("Error: unexpected argument: write `berth init`, or `berth init -join TOKEN`")
-		return exitWrongUsage
+		return e.wrongUsage("Error: unexpected argument: write `berth init`, or `berth init -join TOKEN`")
 	}
 	if e.image != nil {
 		return e.errorf("Error: a container joins at its start: set %s; see docs/image.md", joinTokenVar)
@@ -233,7 +232,7 @@ func (e *env) enrollAgent(sources *options.Sources) error {
 
 // cliSockets are the places at which the agent of this host may serve root's commands.
 func (e *env) cliSockets() []string {
-	dirs := []string{cmp.Or(e.get("BERTH_DATA_DIR"), packagedDataDir)}
+	dirs := []string{cmp.Or(e.get("BERTH_DATA_DIR"), hostinit.DataDir)}
 	if e.image != nil {
 		dirs = append(dirs, e.image.DataDirs()...)
 	}

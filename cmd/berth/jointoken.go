@@ -22,11 +22,11 @@ var joinTokenSpecs = []spec{{
 	make: func() action { return new(joinTokenCreate) },
 }, {
 	name: "join-token list", synopsis: "List the join tokens that are valid",
-	make: func() action { return new(joinTokenList) },
+	make: simple((*flagSet).http, joinTokenList),
 }, {
 	name: "join-token revoke", args: "ID|TOKEN", mixed: true, synopsis: "Revoke a join token",
 	help: "An ID prefix is enough. Hosts that have joined stay members.",
-	make: func() action { return new(joinTokenRevoke) },
+	make: simple((*flagSet).http, joinTokenRevoke),
 }}
 
 const (
@@ -52,9 +52,8 @@ type joinTarget struct {
 }
 
 func (e *env) joinTarget() (joinTarget, error) {
-	var self struct{ Stats map[string]map[string]string }
 	var members []berth.Member
-	err := e.agent.Get(e.ctx, "/v1/agent/self", nil, &self)
+	self, err := e.self(e.ctx)
 	if err == nil {
 		err = e.agent.Get(e.ctx, "/v1/agent/members", nil, &members)
 	}
@@ -155,11 +154,7 @@ func (c *joinTokenCreate) run(e *env, args []string) int {
 	return 0
 }
 
-type joinTokenList struct{}
-
-func (*joinTokenList) flags(f *flagSet) { f.http() }
-
-func (*joinTokenList) run(e *env, _ []string) int {
+func joinTokenList(e *env, _ []string) int {
 	tokens, err := e.joinTokens()
 	if err != nil {
 		return e.aclFailed("listing join tokens", err)
@@ -179,11 +174,7 @@ func (*joinTokenList) run(e *env, _ []string) int {
 	return 0
 }
 
-type joinTokenRevoke struct{}
-
-func (*joinTokenRevoke) flags(f *flagSet) { f.http() }
-
-func (*joinTokenRevoke) run(e *env, args []string) int {
+func joinTokenRevoke(e *env, args []string) int {
 	if len(args) != 1 || args[0] == "" {
 		return e.errorf("Error: join-token revoke needs one ID, as `berth join-token list` shows it")
 	}

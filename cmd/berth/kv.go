@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"io"
@@ -20,7 +21,7 @@ var kvSpecs = []spec{
 		make: func() action { return new(kvPut) },
 	},
 	{name: "kv delete", args: "KEY_OR_PREFIX", synopsis: "Delete keys", make: func() action { return new(kvDelete) }},
-	{name: "kv export", args: "[PREFIX]", synopsis: "Export keys as JSON", make: func() action { return new(kvExport) }},
+	{name: "kv export", args: "[PREFIX]", synopsis: "Export keys as JSON", make: simple((*flagSet).server, kvExport)},
 	{
 		name: "kv import", args: "[DATA]", synopsis: "Import keys from JSON",
 		help: "DATA is the JSON itself, @FILE to read it from a file, or - (the default) for standard input.",
@@ -121,14 +122,10 @@ func (c *kvGet) print(e *env, kv berth.KVEntry, i int) {
 		if i > 0 {
 			e.printf("")
 		}
-		session := kv.Session
-		if session == "" {
-			session = "-"
-		}
 		e.table([][]string{
 			{"CreateIndex", fmt.Sprint(kv.CreateIndex)}, {"Flags", fmt.Sprint(kv.Flags)}, {"Key", kv.Key},
 			{"LockIndex", fmt.Sprint(kv.LockIndex)}, {"ModifyIndex", fmt.Sprint(kv.ModifyIndex)},
-			{"Session", session},
+			{"Session", cmp.Or(kv.Session, "-")},
 		})
 		e.text(fmt.Sprintf("%-13s%s", "Value", value))
 	case c.recurse:
@@ -172,7 +169,7 @@ func (c *kvPut) run(e *env, args []string) int {
 	if c.acquire && c.release {
 		return e.errorf("Error! -acquire and -release exclude each other")
 	}
-	data, err := e.data(args[1:], "")
+	data, err := e.data(cmp.Or(args[1:]...))
 	if err == nil && c.b64 {
 		data, err = base64.StdEncoding.DecodeString(strings.TrimSpace(string(data)))
 	}
@@ -213,12 +210,8 @@ func (c *kvPut) write(e *env, key string, data []byte) int {
 	return 0
 }
 
-// data returns the text of the first argument, the content of @FILE, or standard input for "-".
-func (e *env) data(args []string, def string) ([]byte, error) {
-	arg := def
-	if len(args) > 0 {
-		arg = args[0]
-	}
+// data returns the text of an argument, the content of @FILE, or standard input for "-".
+func (e *env) data(arg string) ([]byte, error) {
 	if arg == "-" {
 		return io.ReadAll(e.stdin)
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"net/url"
 	"strings"
 
 	"berth"
@@ -16,17 +17,12 @@ type exported struct {
 	Value []byte `json:"value"`
 }
 
-type kvExport struct{}
-
-func (c *kvExport) flags(f *flagSet) { f.server() }
-
-func (c *kvExport) run(e *env, args []string) int {
+func kvExport(e *env, args []string) int {
 	prefix, err := e.oneKey(args, true)
 	if err != nil {
 		return e.errorf("Error! %v", err)
 	}
-	q := client.Query()
-	q.Set("recurse", "")
+	q := url.Values{"recurse": {""}}
 	var entries []berth.KVEntry
 	if err := e.agent.Get(e.ctx, client.KeyPath(prefix), q, &entries); err != nil && !client.HasStatus(err, 404) {
 		return e.errorf("Error querying agent: %v", err)
@@ -60,7 +56,10 @@ func (c *kvImport) run(e *env, args []string) int {
 	if len(args) > 1 {
 		return e.errorf("Error! Too many arguments (expected 1, got %d)", len(args))
 	}
-	text, err := e.data(args, "-")
+	if len(args) == 0 {
+		args = []string{"-"}
+	}
+	text, err := e.data(args[0])
 	if err != nil {
 		return e.errorf("Error! %v", err)
 	}

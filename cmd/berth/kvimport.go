@@ -117,10 +117,7 @@ func isRefusal(err error) bool {
 
 // report prints the keys of a batch that was written.
 func (im *importer) report(batch []exported) {
-	lines := make([]string, len(batch))
-	for i, kv := range batch {
-		lines[i] = "Imported: " + plain.Line(kv.Key)
-	}
+	lines := plain.Each(batch, func(kv exported) string { return "Imported: " + plain.Line(kv.Key) })
 	im.written += len(batch)
 	im.progress.done() // standard output may be the same terminal
 	im.e.text(strings.Join(lines, "\n"))

@@ -110,7 +110,7 @@ type holders struct {
 // than limit.
 func (l *locker) acquireSlot(ctx context.Context) error {
 	if ok, err := l.write(ctx, l.key(l.session), nil, semaphoreFlag, "acquire", l.session); err != nil || !ok {
-		return errors.Join(err, errUnless(ok, "the session ended before the semaphore was entered"))
+		return errors.Join(err, errors.New("the session ended before the semaphore was entered"))
 	}
 	var index uint64
 	for {
@@ -132,13 +132,6 @@ func (l *locker) acquireSlot(ctx context.Context) error {
 		}
 		index = next
 	}
-}
-
-func errUnless(ok bool, text string) error {
-	if ok {
-		return nil
-	}
-	return errors.New(text)
 }
 
 // slots reads the semaphore, without holders whose session has ended. at is the index for writeSlots, next
@@ -263,9 +256,6 @@ func (l *locker) read(ctx context.Context, key string, recurse bool, index uint6
 func (l *locker) write(ctx context.Context, key string, value []byte, flags uint64, verb, arg string) (bool, error) {
 	var ok bool
 	q := client.Query(verb, arg, "flags", strconv.FormatUint(flags, 10))
-	if value == nil {
-		value = []byte{}
-	}
 	err := l.cl.Put(ctx, client.KeyPath(key), q, value, &ok)
 	return ok, err
 }

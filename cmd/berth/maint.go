@@ -66,8 +66,8 @@ func (c *maintCommand) run(e *env, args []string) int {
 }
 
 func (c *maintCommand) list(e *env) int {
-	var self struct{ Config struct{ NodeName string } }
-	if err := e.agent.Get(e.ctx, "/v1/agent/self", nil, &self); err != nil {
+	self, err := e.self(e.ctx)
+	if err != nil {
 		return e.errorf("Error querying agent: %v", err)
 	}
 	var checks map[string]berth.Check

@@ -24,7 +24,6 @@ type membersCommand struct {
 	detailed bool
 	wan      bool
 	status   string
-	segment  string
 	filter   string
 }
 
@@ -33,7 +32,7 @@ func (c *membersCommand) flags(f *flagSet) {
 	f.BoolVar(&c.detailed, "detailed", false, "show all tags, and what is wrong with a member if something is")
 	f.BoolVar(&c.wan, "wan", false, "list the servers of all datacenters")
 	f.StringVar(&c.status, "status", ".*", "only members whose status matches this regular expression")
-	f.StringVar(&c.segment, "segment", "", "accepted; there are no network segments")
+	f.String("segment", "", "accepted; there are no network segments")
 	f.StringVar(&c.filter, "filter", "", "only members for which this expression is true")
 }
 
@@ -70,8 +69,9 @@ func (c *membersCommand) run(e *env, _ []string) int {
 	rows := [][]string{{"Node", "Address", "Status", "Type", "Build", "Protocol", "DC", "Partition", "Segment"}}
 	for _, m := range members {
 		build := strings.TrimSuffix(m.Tags["build"], ":") // version:commit, if the commit is known
+		protocol := cmp.Or(m.Tags["vsn"], fmt.Sprint(m.ProtocolCur))
 		rows = append(rows, []string{
-			m.Name, memberAddr(m), m.Status.String(), memberType(m), build, memberProtocol(m), m.Tags["dc"],
+			m.Name, memberAddr(m), m.Status.String(), memberType(m), build, protocol, m.Tags["dc"],
 			cmp.Or(m.Tags["ap"], "default"), memberSegment(m),
 		})
 	}
@@ -117,13 +117,6 @@ func memberType(m berth.Member) string {
 // memberRank sorts servers first.
 func memberRank(m berth.Member) int {
 	return slices.Index([]string{"server", "client", "unknown"}, memberType(m))
-}
-
-func memberProtocol(m berth.Member) string {
-	if v := m.Tags["vsn"]; v != "" {
-		return v
-	}
-	return fmt.Sprint(m.ProtocolCur)
 }
 
 func memberSegment(m berth.Member) string {

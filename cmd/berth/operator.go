@@ -19,22 +19,15 @@ var operatorSpecs = []spec{
 	{name: "operator usage instances", synopsis: "Count services and instances", make: func() action { return new(usageCommand) }},
 }
 
-type raftConfiguration struct {
-	Servers []berth.Server
-	Index   uint64
-}
-
-type listPeers struct {
-	detailed bool
-}
+type listPeers struct{}
 
 func (c *listPeers) flags(f *flagSet) {
 	f.server()
-	f.BoolVar(&c.detailed, "detailed", false, "accepted; everything is shown")
+	f.Bool("detailed", false, "accepted; everything is shown")
 }
 
 func (c *listPeers) run(e *env, _ []string) int {
-	var conf raftConfiguration
+	var conf struct{ Servers []berth.Server }
 	if err := e.agent.Get(e.ctx, "/v1/operator/raft/configuration", nil, &conf); err != nil {
 		return e.errorf("Error getting peers: %v", err)
 	}
@@ -116,14 +109,14 @@ func (c *transferLeader) run(e *env, _ []string) int {
 }
 
 type usageCommand struct {
-	all, bill, connct bool
+	all bool
 }
 
 func (c *usageCommand) flags(f *flagSet) {
 	f.server()
 	f.BoolVar(&c.all, "all-datacenters", false, "count in all datacenters")
-	f.BoolVar(&c.bill, "billable", false, "accepted; every instance is an ordinary one")
-	f.BoolVar(&c.connct, "connect", false, "accepted; there is no service mesh")
+	f.Bool("billable", false, "accepted; every instance is an ordinary one")
+	f.Bool("connect", false, "accepted; there is no service mesh")
 }
 
 func (c *usageCommand) run(e *env, _ []string) int {

@@ -12,7 +12,7 @@ import (
 // progress prints on a terminal how much has been read through it.
 type progress struct {
 	io.Reader
-	w    io.Writer // nil: not a terminal
+	w    io.Writer // io.Discard without a terminal
 	what string
 	n    int64
 	last time.Time // when it was printed
@@ -20,7 +20,7 @@ type progress struct {
 
 // progress prints to standard error how much of r has been read, if that is a terminal.
 func (e *env) progress(what string, r io.Reader) *progress {
-	p := &progress{Reader: r, what: what, last: time.Now()}
+	p := &progress{Reader: r, w: io.Discard, what: what, last: time.Now()}
 	if isTerminal(e.stderr) {
 		p.w = e.stderr
 	}
@@ -31,7 +31,7 @@ func (e *env) progress(what string, r io.Reader) *progress {
 func (p *progress) Read(b []byte) (int, error) {
 	n, err := p.Reader.Read(b)
 	p.n += int64(n)
-	if p.w != nil && time.Since(p.last) > 200*time.Millisecond {
+	if time.Since(p.last) > 200*time.Millisecond {
 		p.last = time.Now()
 		fmt.Fprintf(p.w, "\r%s: %.1f MB", p.what, float64(p.n)/1e6)
 	}
@@ -40,16 +40,12 @@ func (p *progress) Read(b []byte) (int, error) {
 
 // count prints how many items are finished, for work without a reader.
 func (p *progress) count(finished, total int) {
-	if p.w != nil {
-		fmt.Fprintf(p.w, "\r%s: %d of %d", p.what, finished, total)
-	}
+	fmt.Fprintf(p.w, "\r%s: %d of %d", p.what, finished, total)
 }
 
 // done clears the line.
 func (p *progress) done() {
-	if p.w != nil {
-		fmt.Fprint(p.w, "\r\033[K")
-	}
+	fmt.Fprint(p.w, "\r\033[K")
 }
 
 func isTerminal(w io.Writer) bool {

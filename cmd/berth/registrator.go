@@ -22,13 +22,11 @@ var registratorSpecs = []spec{{
 
 type registratorCommand struct {
 	sources options.Sources
-	set     *flagSet
 	version bool
 }
 
 func (c *registratorCommand) flags(f *flagSet) {
 	options.RegistratorFlags(f.FlagSet, &c.sources)
-	c.set = f
 	f.BoolVar(&c.version, "version", false, "print the version and end")
 }
 
@@ -40,15 +38,13 @@ func (c *registratorCommand) run(e *env, args []string) int {
 	address := ""
 	for len(args) > 0 {
 		if address != "" {
-			e.errorf("Error: unexpected argument %q: there is one address already, %s", args[0], address)
-			return exitWrongUsage
+			return e.wrongUsage("Error: unexpected argument %q: there is one address already, %s", args[0], address)
 		}
 		address = args[0]
-		if err := c.set.Parse(args[1:]); err != nil {
-			e.errorf("Error: %v", err)
-			return exitWrongUsage
+		if err := e.flags.Parse(args[1:]); err != nil {
+			return e.wrongUsage("Error: %v", err)
 		}
-		args = c.set.Args()
+		args = e.flags.Args()
 	}
 	switch {
 	case c.version:
@@ -74,8 +70,7 @@ func (c *registratorCommand) run(e *env, args []string) int {
 		err = api.Err()
 	}
 	if err != nil {
-		e.errorf("Error: %v", err)
-		return exitWrongUsage
+		return e.wrongUsage("Error: %v", err)
 	}
 	c.sources.Environ, c.sources.Version = e.vars, version
 	if err := e.checkEngineAccess(c.sources); err != nil {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -12,6 +13,7 @@ import (
 
 	"berth"
 	"berth/internal/client"
+	"berth/internal/text/plain"
 )
 
 var resolveSpecs = []spec{{
@@ -79,7 +81,8 @@ func (c *resolveCommand) run(e *env, args []string) int {
 	case missing == len(types):
 		return e.errorf("%s does not exist", name)
 	case !found:
-		return e.nothing(fmt.Sprintf("%s has no record of type %s", name, typeNames(types)))
+		names := plain.Each(types, func(t uint16) string { return dns.TypeToString[t] })
+		return e.nothing(fmt.Sprintf("%s has no record of type %s", name, strings.Join(names, " or ")))
 	}
 	return 0
 }
@@ -88,25 +91,18 @@ func (c *resolveCommand) run(e *env, args []string) int {
 func question(args []string) (string, []uint16, error) {
 	name := args[0]
 	ip, ipErr := netip.ParseAddr(name)
+	types := []uint16{dns.TypeA, dns.TypeAAAA}
 	if len(args) == 2 {
 		t, ok := dns.StringToType[strings.ToUpper(args[1])]
 		if !ok {
 			return "", nil, fmt.Errorf("%q is not a DNS record type", args[1])
 		}
-		if ipErr == nil && t == dns.TypePTR {
-			name, ipErr = dns.ReverseAddr(ip.String())
-			return name, []uint16{t}, ipErr
-		}
-		return checkName(name, []uint16{t})
+		types = []uint16{t}
 	}
-	if ipErr == nil {
+	if ipErr == nil && (len(args) == 1 || types[0] == dns.TypePTR) {
 		name, err := dns.ReverseAddr(ip.String())
 		return name, []uint16{dns.TypePTR}, err
 	}
-	return checkName(name, []uint16{dns.TypeA, dns.TypeAAAA})
-}
-
-func checkName(name string, types []uint16) (string, []uint16, error) {
 	if _, ok := dns.IsDomainName(name); !ok || name == "" {
 		return "", nil, fmt.Errorf("%q is not a domain name", name)
 	}
@@ -157,15 +153,9 @@ func (c *resolveCommand) exchange(ctx context.Context, addr, name string, t uint
 
 // server returns the DNS server to ask: from the flag, the environment, the agent, or the default.
 func (c *resolveCommand) server(e *env) string {
-	addr := c.addr
+	addr := cmp.Or(c.addr, e.get(client.Both("DNS_ADDR")...))
 	if addr == "" {
-		addr = e.get(client.Both("DNS_ADDR")...)
-	}
-	if addr == "" {
-		addr = c.agentDNS(e)
-	}
-	if addr == "" {
-		addr = defaultDNSAddr
+		addr = cmp.Or(c.agentDNS(e), defaultDNSAddr)
 	}
 	if _, _, err := net.SplitHostPort(addr); err != nil {
 		addr = net.JoinHostPort(strings.Trim(addr, "[]"), "53")
@@ -177,10 +167,8 @@ func (c *resolveCommand) server(e *env) string {
 func (c *resolveCommand) agentDNS(e *env) string {
 	ctx, cancel := context.WithTimeout(e.ctx, 2*time.Second)
 	defer cancel()
-	var self struct {
-		DebugConfig struct{ DNSAddrs []string }
-	}
-	if err := e.agent.Get(ctx, "/v1/agent/self", nil, &self); err != nil {
+	self, err := e.self(ctx)
+	if err != nil {
 		return ""
 	}
 	for _, a := range self.DebugConfig.DNSAddrs {
@@ -201,12 +189,4 @@ func (c *resolveCommand) agentDNS(e *env) string {
 		return net.JoinHostPort(host, port)
 	}
 	return ""
-}
-
-func typeNames(types []uint16) string {
-	var names []string
-	for _, t := range types {
-		names = append(names, dns.TypeToString[t])
-	}
-	return strings.Join(names, " or ")
 }

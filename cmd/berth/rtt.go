@@ -28,10 +28,8 @@ func (c *rttCommand) run(e *env, args []string) int {
 		return e.errorf("Error: rtt needs one or two node names")
 	}
 	if len(args) == 1 {
-		var self struct {
-			Config struct{ NodeName, Datacenter string }
-		}
-		if err := e.agent.Get(e.ctx, "/v1/agent/self", nil, &self); err != nil {
+		self, err := e.self(e.ctx)
+		if err != nil {
 			return e.errorf("Error: unable to look up this agent's node: %v", err)
 		}
 		own := self.Config.NodeName

@@ -67,10 +67,8 @@ func (c *snapshotSave) fileName(e *env, name string) (string, error) {
 	if c.append == "" {
 		return name, nil
 	}
-	var self struct {
-		Config struct{ Datacenter, NodeName, Version string }
-	}
-	if err := e.agent.Get(e.ctx, "/v1/agent/self", nil, &self); err != nil {
+	self, err := e.self(e.ctx)
+	if err != nil {
 		return "", fmt.Errorf("query agent: %w", err)
 	}
 	parts := map[string]string{"version": self.Config.Version, "dc": self.Config.Datacenter, "node": self.Config.NodeName}
@@ -100,7 +98,7 @@ func storeSnapshot(name string, r io.Reader) (*archive.Meta, error) {
 	if err := tmp.Sync(); err != nil {
 		return nil, err
 	}
-	info, err := readSnapshot(tmp.Name())
+	info, err := readSnapshotState(tmp.Name(), func(io.Reader, int64) error { return nil })
 	if err != nil {
 		return nil, fmt.Errorf("what the agent sent: %w", err)
 	}
@@ -182,11 +180,6 @@ func (e *env) snapshotFindings(title string, all consulsnap.Findings) {
 	for _, f := range all {
 		e.printf("  %s", f.String())
 	}
-}
-
-// readSnapshot checks a snapshot file.
-func readSnapshot(name string) (*archive.Meta, error) {
-	return readSnapshotState(name, func(io.Reader, int64) error { return nil })
 }
 
 // readSnapshotState checks a snapshot file and calls rows with its state.bin.

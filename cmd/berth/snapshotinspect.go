@@ -81,7 +81,7 @@ func (c *snapshotInspect) run(e *env, args []string) int {
 // read counts the rows of a snapshot file. foreign is the error when an unknown program has
 // written them.
 func (c *snapshotInspect) read(name string) (out *snapshotStats, foreign, err error) {
-	kinds, keys := map[string]*snapshotStat{}, map[string]*snapshotStat{}
+	kinds, keys := map[string]snapshotStat{}, map[string]snapshotStat{}
 	out = new(snapshotStats)
 	out.Meta, err = readSnapshotState(name, func(r io.Reader, _ int64) (err error) {
 		count := func(row fsm.Row) {
@@ -112,22 +112,14 @@ func (c *snapshotInspect) firstParts(key string) string {
 	return strings.Join(parts[:min(len(parts), max(c.kvDepth, 1))], "/")
 }
 
-func countRow(stats map[string]*snapshotStat, name string, size int) {
+func countRow(stats map[string]snapshotStat, name string, size int) {
 	s := stats[name]
-	if s == nil {
-		s = &snapshotStat{Name: name}
-		stats[name] = s
-	}
-	s.Sum += size
-	s.Count++
+	stats[name] = snapshotStat{Name: name, Sum: s.Sum + size, Count: s.Count + 1}
 }
 
 // bySize sorts by size, the largest first.
-func bySize(stats map[string]*snapshotStat) []snapshotStat {
-	out := make([]snapshotStat, 0, len(stats))
-	for s := range maps.Values(stats) {
-		out = append(out, *s)
-	}
+func bySize(stats map[string]snapshotStat) []snapshotStat {
+	out := slices.AppendSeq([]snapshotStat{}, maps.Values(stats)) // JSON has [] for none
 	slices.SortFunc(out, func(a, b snapshotStat) int {
 		return cmp.Or(cmp.Compare(b.Sum, a.Sum), cmp.Compare(a.Name, b.Name))
 	})

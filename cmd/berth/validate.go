@@ -1,7 +1,6 @@
 package main
 
 import (
-	"flag"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -21,21 +20,16 @@ var validateSpecs = []spec{{
 type validateCommand struct {
 	quiet   bool
 	sources options.Sources
-	dnsmasq func() bool // reports whether -dnsmasq-conf was given
 }
 
 func (c *validateCommand) flags(f *flagSet) {
 	f.BoolVar(&c.quiet, "quiet", false, "print nothing if the configuration is valid")
 	c.sources.FormatFlag(f.FlagSet)
 	c.sources.DnsmasqFlag(f.FlagSet)
-	c.dnsmasq = func() (used bool) {
-		f.Visit(func(given *flag.Flag) { used = used || given.Name == "dnsmasq-conf" })
-		return used
-	}
 }
 
 func (c *validateCommand) run(e *env, args []string) int {
-	if len(args) == 0 && !c.dnsmasq() {
+	if len(args) == 0 && !e.flags.given("dnsmasq-conf") {
 		return e.errorf("Error: name at least one configuration file or folder")
 	}
 	c.sources.Files = args

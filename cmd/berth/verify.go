@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -19,17 +18,13 @@ var verifySpec = spec{
 	name: "operator raft verify", synopsis: "Check that all servers have the same data",
 	help: "Compares a hash of each server's state at one raft index, and changes no data.\n" +
 		"The exit status is 0 when all agree, 2 when they differ, and 1 when not all could be compared.",
-	make: func() action { return new(verifyCommand) },
+	make: simple((*flagSet).server, verifyCommand),
 }
 
-type verifyCommand struct{}
-
-func (c *verifyCommand) flags(f *flagSet) { f.server() }
-
-func (c *verifyCommand) run(e *env, _ []string) int {
+func verifyCommand(e *env, _ []string) int {
 	var v berth.Verification
 	if err := e.agent.Call(e.ctx, "POST", "/v1/operator/raft/verify", nil, nil, &v); err != nil {
-		if status, ok := errors.AsType[*client.StatusError](err); ok && status.Code == http.StatusNotFound {
+		if client.HasStatus(err, http.StatusNotFound) {
 			err = fmt.Errorf("this agent or the leader is too old for that; upgrade first: %s", oldAgents(e))
 		}
 		return e.errorf("Error verifying the servers: %v", err)

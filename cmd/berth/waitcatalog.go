@@ -41,14 +41,8 @@ func newCatalogLook(e *env, s *subject) *catalogLook {
 
 // readAgent reads the agent's configuration, which says what the domain of the name means.
 func (l *catalogLook) readAgent() error {
-	var self struct {
-		Config      struct{ NodeName, Datacenter string }
-		DebugConfig struct {
-			DNSDomain, DNSAltDomain string
-			DNSOnlyPassing          bool
-		}
-	}
-	if err := l.e.agent.Get(l.e.ctx, "/v1/agent/self", nil, &self); err != nil {
+	self, err := l.e.self(l.e.ctx)
+	if err != nil {
 		return err
 	}
 	domain := strings.ToLower(strings.TrimSuffix(cmp.Or(self.DebugConfig.DNSDomain, "consul"), "."))

@@ -33,21 +33,13 @@ func fit(rows [][]string, width int) {
 		return
 	}
 	const least = 8
-	widths, total := make([]int, len(rows[0])), -columnGap
-	for _, row := range rows {
-		for i := range row {
-			row[i] = plain.Line(row[i])
-			widths[i] = max(widths[i], utf8.RuneCountInString(row[i]))
-		}
-	}
-	for _, w := range widths {
-		total += w + columnGap
-	}
-	for ; total > width && slices.Max(widths) > least; total-- {
+	widths, total := measure(rows)
+	for total -= columnGap; total > width && slices.Max(widths) > least; total-- {
 		widths[slices.Index(widths, slices.Max(widths))]--
 	}
 	for _, row := range rows {
 		for i, w := range widths {
+			row[i] = plain.Line(row[i])
 			if text := []rune(row[i]); len(text) > w {
 				row[i] = string(text[:w-1]) + "…"
 			}
@@ -94,7 +86,8 @@ func withText(rows [][]string, texts []string, width int) [][]string {
 	room := math.MaxInt
 	if width > 0 {
 		fit(rows, width)
-		room = width - widthOf(rows)
+		_, used := measure(rows)
+		room = width - used
 	}
 	var out [][]string
 	if room >= least {
@@ -129,16 +122,17 @@ func withText(rows [][]string, texts []string, width int) [][]string {
 
 const columnGap = 2
 
-// widthOf is the width of a table with the gap after its last column.
-func widthOf(rows [][]string) (width int) {
+// measure returns the widths of the columns, and that of the table with the gap after its last column.
+func measure(rows [][]string) (widths []int, total int) {
 	for i := range rows[0] {
 		widest := 0
 		for _, row := range rows {
 			widest = max(widest, utf8.RuneCountInString(plain.Line(row[i])))
 		}
-		width += widest + columnGap
+		widths = append(widths, widest)
+		total += widest + columnGap
 	}
-	return width
+	return widths, total
 }
 
 // wrap breaks a text into lines of at most room characters, between words where it can.
