@@ -84,39 +84,31 @@ func (c *control) sendUses(ctx context.Context) error {
 }
 
 // ACLPolicies lists the policies by name.
-func (c *control) ACLPolicies(ctx context.Context, q berth.QueryOptions) (out []*berth.ACLPolicy, m berth.QueryMeta, err error) {
-	m, err = c.objects.read(ctx, q, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
-		idx, out = r.ACLPolicies(ws)
-		return idx
+func (c *control) ACLPolicies(ctx context.Context, q berth.QueryOptions) ([]*berth.ACLPolicy, berth.QueryMeta, error) {
+	return read(ctx, c.objects, q, func(ws memdb.WatchSet, r *state.Reader) (uint64, []*berth.ACLPolicy) {
+		return r.ACLPolicies(ws)
 	})
-	return out, m, err
 }
 
 // ACLRoles lists the roles by name.
-func (c *control) ACLRoles(ctx context.Context, q berth.QueryOptions) (out []*berth.ACLRole, m berth.QueryMeta, err error) {
-	m, err = c.objects.read(ctx, q, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
-		idx, out = r.ACLRoles(ws)
-		return idx
+func (c *control) ACLRoles(ctx context.Context, q berth.QueryOptions) ([]*berth.ACLRole, berth.QueryMeta, error) {
+	return read(ctx, c.objects, q, func(ws memdb.WatchSet, r *state.Reader) (uint64, []*berth.ACLRole) {
+		return r.ACLRoles(ws)
 	})
-	return out, m, err
 }
 
 // ACLTokens lists the tokens by accessor.
-func (c *control) ACLTokens(ctx context.Context, q berth.QueryOptions) (out []*berth.ACLToken, m berth.QueryMeta, err error) {
-	m, err = c.objects.read(ctx, q, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
-		idx, out = r.ACLTokens(ws, c.writes.clock.now())
-		return idx
+func (c *control) ACLTokens(ctx context.Context, q berth.QueryOptions) ([]*berth.ACLToken, berth.QueryMeta, error) {
+	return read(ctx, c.objects, q, func(ws memdb.WatchSet, r *state.Reader) (uint64, []*berth.ACLToken) {
+		return r.ACLTokens(ws, c.writes.clock.now())
 	})
-	return out, m, err
 }
 
 // ACLToken returns one token, nil: unknown.
-func (c *control) ACLToken(ctx context.Context, accessor string, q berth.QueryOptions) (out *berth.ACLToken, m berth.QueryMeta, err error) {
-	m, err = c.objects.read(ctx, q, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
-		idx, out = r.ACLToken(ws, accessor, c.writes.clock.now())
-		return idx
+func (c *control) ACLToken(ctx context.Context, accessor string, q berth.QueryOptions) (*berth.ACLToken, berth.QueryMeta, error) {
+	return read(ctx, c.objects, q, func(ws memdb.WatchSet, r *state.Reader) (uint64, *berth.ACLToken) {
+		return r.ACLToken(ws, accessor, c.writes.clock.now())
 	})
-	return out, m, err
 }
 
 // ACLWrite changes one object and returns it as it is stored. The delete of what is not there gives berth.ErrACLNotFound.
@@ -209,12 +201,10 @@ func (c *control) ACLStatus(context.Context) (berth.ACLStatus, error) {
 }
 
 // ACLUses lists what mode deny would have refused.
-func (c *control) ACLUses(ctx context.Context, q berth.QueryOptions) (out []*berth.ACLUse, m berth.QueryMeta, err error) {
-	m, err = c.objects.read(ctx, q, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
-		idx, out = r.ACLUses(ws)
-		return idx
+func (c *control) ACLUses(ctx context.Context, q berth.QueryOptions) ([]*berth.ACLUse, berth.QueryMeta, error) {
+	return read(ctx, c.objects, q, func(ws memdb.WatchSet, r *state.Reader) (uint64, []*berth.ACLUse) {
+		return r.ACLUses(ws)
 	})
-	return out, m, err
 }
 
 // ACLForgetUses empties that list, for one token or for all.

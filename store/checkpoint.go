@@ -45,9 +45,7 @@ func (c *checkpoints) digestAt(ctx context.Context, index uint64) (stateDigest, 
 		if last := c.last.Load(); last != nil && last.index == index {
 			return last.digest()
 		}
-		select {
-		case <-reached:
-		case <-ctx.Done():
+		if !signal.Await(ctx, reached) {
 			return nil, errors.New("it has not applied the entry in time: run `berth health` there")
 		}
 	}

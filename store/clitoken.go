@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -132,10 +133,8 @@ func (s *server) cliToken(ctx context.Context, node string, manage bool) (string
 // makeCLIPolicy leaves a policy that exists as it is: an operator may have widened it.
 func (s *server) makeCLIPolicy(ctx context.Context, id, node string) error {
 	_, policies := s.state().Read().ACLPolicies(nil)
-	for _, p := range policies {
-		if p.ID == id {
-			return nil
-		}
+	if slices.ContainsFunc(policies, func(p *berth.ACLPolicy) bool { return p.ID == id }) {
+		return nil
 	}
 	policy := &berth.ACLPolicy{
 		ID: id, Name: "root-cli-" + id[:13], Description: cliDescription + node,

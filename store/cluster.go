@@ -267,16 +267,12 @@ func (c *cluster) leaveGone(members []berth.Member) {
 
 // dropGone closes the connections to servers that have failed or left.
 func (c *cluster) dropGone(ctx context.Context) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-c.gone.Wake():
-		}
+	for signal.Await(ctx, c.gone.Wake()) {
 		for _, a := range c.gone.Drain() {
 			c.trans.Forget(a)
 		}
 	}
+	return nil
 }
 
 // Members lists the members of the LAN pool, or of the WAN pool (nil on clients).

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 
+	"berth/internal/signal"
 	"berth/store/command"
 	"berth/store/member"
 )
@@ -56,9 +57,7 @@ func (s *server) adoptClusterID(id string) {
 
 // announceCluster puts the cluster ID into this server's gossip tags as soon as there is one.
 func (s *server) announceCluster(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-	case <-s.identified:
+	if signal.Await(ctx, s.identified) {
 		s.tagCluster()
 	}
 	return nil

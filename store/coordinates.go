@@ -8,6 +8,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/signal"
 	"berth/store/command"
 )
 
@@ -44,12 +45,7 @@ func (s *writes) sendCoordinates(ctx context.Context) error {
 
 // writeCoordinates puts the positions that this server collected into the catalog.
 func (s *server) writeCoordinates(ctx context.Context) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-s.coords.Wake():
-		}
+	for signal.Await(ctx, s.coords.Wake()) {
 		if backoff.Sleep(ctx, coordinateEvery) != nil {
 			return nil
 		}
@@ -71,4 +67,5 @@ func (s *server) writeCoordinates(ctx context.Context) error {
 			s.log.Debug("write network coordinates", "err", err)
 		}
 	}
+	return nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"berth/internal/backoff"
 	"berth/internal/join/enroll"
+	"berth/internal/signal"
 	"berth/store/consensus"
 )
 
@@ -90,12 +91,7 @@ func (b *bootstrap) joinCallers(ctx context.Context) error {
 	if len(b.cfg.Join.LAN) > 0 || b.cfg.BootstrapExpect != 1 {
 		return nil
 	}
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-b.callers.Wake():
-		}
+	for signal.Await(ctx, b.callers.Wake()) {
 		for _, addr := range b.callers.Drain() {
 			if b.lanConnected() || b.leaving.Load() {
 				continue
@@ -106,6 +102,7 @@ func (b *bootstrap) joinCallers(ctx context.Context) error {
 			}
 		}
 	}
+	return nil
 }
 
 // joinServer joins the gossip of the server with a server port.

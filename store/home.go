@@ -12,6 +12,7 @@ import (
 	"berth"
 	"berth/internal/datadir"
 	"berth/internal/join/clusterid"
+	"berth/internal/signal"
 	"berth/store/member"
 )
 
@@ -166,10 +167,8 @@ func (c *client) followHome(ctx context.Context) error {
 				stored = chooser.own
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !signal.Await(ctx, changed) {
 			return nil
-		case <-changed:
 		}
 	}
 }

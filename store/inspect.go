@@ -16,6 +16,7 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/join/clusterid"
 	"berth/internal/join/enroll"
+	"berth/internal/signal"
 	"berth/store/gossip"
 )
 
@@ -56,15 +57,13 @@ func Inspect(ctx context.Context, cfg Config) (enroll.Status, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	var runErr error
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
+	stop := signal.Start(ctx, func(ctx context.Context) {
 		defer cancel()
 		runErr = s.Run(ctx)
-	}()
+	})
 	out, err := s.role.(*server).describeSettled(ctx)
-	cancel()
-	if <-ended; err != nil {
+	stop()
+	if err != nil {
 		return out, fmt.Errorf("read the raft log: %w", errors.Join(err, runErr))
 	}
 	return out, nil

@@ -14,7 +14,6 @@ import (
 	"berth/internal/backoff"
 	"berth/internal/signal"
 	"berth/store/gossip"
-	"berth/store/member"
 )
 
 // When an agent comes back with another address, the others use the old address until the agent has failed. So an agent
@@ -169,9 +168,7 @@ func flat(err error) string {
 
 // lanConnected tells whether a living server other than this agent is known.
 func (c *cluster) lanConnected() bool {
-	return slices.ContainsFunc(c.servers(), func(srv member.Server) bool {
-		return srv.Status == berth.MemberAlive && srv.ID != c.id
-	})
+	return len(c.otherServers()) > 0
 }
 
 func (c *cluster) wanConnected() bool {

@@ -121,10 +121,8 @@ func (r *router) probeLinks(ctx context.Context) error {
 				r.links.endProbe(addr, err == nil, time.Since(began))
 			})
 		}
-		select {
-		case <-ctx.Done():
+		if !signal.Await(ctx, wanted) {
 			return nil
-		case <-wanted:
 		}
 	}
 }

@@ -10,10 +10,9 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"berth"
 	"berth/store/member"
@@ -167,29 +166,27 @@ func (s *server) whereWaits(ctx context.Context, to target) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, findLimit)
 	defer cancel()
-	var g errgroup.Group
+	var g sync.WaitGroup
 	var at atomic.Pointer[string]
-	g.Go(func() error {
+	g.Go(func() {
 		if s.agents.Await(ctx, to.Node) {
 			at.Store(&s.addr)
 			cancel()
 		}
-		return nil
 	})
 	for _, addr := range s.aliveServers() {
 		if to.Last || addr == s.addr {
 			continue
 		}
-		g.Go(func() error {
+		g.Go(func() {
 			var waits bool
 			err := s.callJSON(ctx, http.MethodGet, addr, "/internal/store/waits?node="+url.QueryEscape(to.Node), nil, &waits, findLimit)
 			if err == nil && waits && at.CompareAndSwap(nil, &addr) {
 				cancel()
 			}
-			return nil
 		})
 	}
-	_ = g.Wait() // the functions return no errors
+	g.Wait()
 	if found := at.Load(); found != nil {
 		return *found
 	}

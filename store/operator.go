@@ -181,10 +181,7 @@ func (s *server) progress(ctx context.Context) map[string]consensus.Progress {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	out := map[string]consensus.Progress{s.id: s.raft.Progress()}
-	for _, srv := range s.servers() {
-		if srv.ID == s.id || srv.Status != berth.MemberAlive {
-			continue
-		}
+	for _, srv := range s.otherServers() {
 		wg.Go(func() {
 			var p consensus.Progress
 			if err := s.callJSON(ctx, http.MethodGet, srv.Addr, "/internal/store/stats", nil, &p, 2*time.Second); err != nil {

@@ -181,12 +181,7 @@ func nearFirst(r *state.Reader, out []*berth.HealthEntry, near string) []*berth.
 }
 
 func fits(q *berth.ServiceQuery, e *berth.HealthEntry) bool {
-	var checks []*berth.Check
-	for _, c := range e.Checks {
-		if !slices.Contains(q.IgnoreCheckIDs, c.CheckID) {
-			checks = append(checks, c)
-		}
-	}
+	checks := filter(e.Checks, func(c *berth.Check) bool { return !slices.Contains(q.IgnoreCheckIDs, c.CheckID) })
 	switch berth.WorstStatus(checks) {
 	case berth.StatusCritical:
 		return false

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
@@ -39,14 +40,20 @@ type query func(ws memdb.WatchSet, r *state.Reader) uint64
 // read runs a query on this agent's state. With MinIndex it waits until the result's own index
 // is larger, the wait is over (then the present result is the answer), the state is replaced
 // by a restore, o.Wake is closed (berth.ErrWoken), or ctx ends, whose error it then returns.
-func (s *reads) read(ctx context.Context, o berth.QueryOptions, q query) (berth.QueryMeta, error) {
+func read[T any](ctx context.Context, s *reads, o berth.QueryOptions,
+	get func(memdb.WatchSet, *state.Reader) (uint64, T)) (out T, m berth.QueryMeta, err error) {
 	if err := s.readable(o.Consistency == berth.ConsistencyConsistent); err != nil {
-		return berth.QueryMeta{Index: 1}, err
+		return out, berth.QueryMeta{Index: 1}, err
 	}
 	if o.MinIndex == 0 {
-		return s.meta(q(nil, s.state().Read())), nil
+		idx, out := get(nil, s.state().Read())
+		return out, s.meta(idx), nil
 	}
-	return s.await(ctx, o, new(pacer), q)
+	m, err = s.await(ctx, o, new(pacer), func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
+		idx, out = get(ws, r)
+		return idx
+	})
+	return out, m, err
 }
 
 // await is read with a MinIndex.
@@ -89,11 +96,7 @@ func (s *reads) await(request context.Context, o berth.QueryOptions, pace *pacer
 	}
 }
 
-type waitOver struct{}
-
-func (waitOver) Error() string { return "wait is over" }
-
-var errWaited error = waitOver{}
+var errWaited = errors.New("wait is over")
 
 // waitTime is how long a blocking read waits: 5 minutes unless asked, 10 at most, plus jitter.
 func waitTime(asked time.Duration) time.Duration {

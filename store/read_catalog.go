@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -13,34 +14,30 @@ import (
 )
 
 // Nodes lists the nodes.
-func (s *reads) Nodes(ctx context.Context, o berth.QueryOptions) (out []*berth.Node, m berth.QueryMeta, err error) {
-	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
+func (s *reads) Nodes(ctx context.Context, o berth.QueryOptions) ([]*berth.Node, berth.QueryMeta, error) {
+	return read(ctx, s, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64, out []*berth.Node) {
 		idx, out = r.Nodes(ws)
 		if len(o.NodeMeta) > 0 {
 			out = filter(out, func(n *berth.Node) bool { return hasMeta(n.Meta, o.NodeMeta) })
 		}
 		out = sortNear(r, o.Near, out, func(n *berth.Node) string { return n.Name })
-		return idx
+		return idx, out
 	})
-	return out, m, err
 }
 
 // Node returns a node, by its name or a prefix of its ID, with everything on it; nil if it does not exist.
-func (s *reads) Node(ctx context.Context, nameOrIDPrefix string, o berth.QueryOptions) (out *berth.NodeServices, m berth.QueryMeta, err error) {
-	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
-		idx, out = r.NodeServices(ws, nameOrIDPrefix)
-		return idx
+func (s *reads) Node(ctx context.Context, nameOrIDPrefix string, o berth.QueryOptions) (*berth.NodeServices, berth.QueryMeta, error) {
+	return read(ctx, s, o, func(ws memdb.WatchSet, r *state.Reader) (uint64, *berth.NodeServices) {
+		return r.NodeServices(ws, nameOrIDPrefix)
 	})
-	return out, m, err
 }
 
 // NodePart is Node with only the instances and checks that have these IDs. It does not block.
-func (s *reads) NodePart(ctx context.Context, nameOrIDPrefix string, serviceIDs, checkIDs []string) (out *berth.NodeServices, err error) {
-	_, err = s.read(ctx, berth.QueryOptions{}, func(_ memdb.WatchSet, r *state.Reader) uint64 {
-		out = r.NodePart(nameOrIDPrefix, serviceIDs, checkIDs)
-		return r.Index()
-	})
-	return out, err
+func (s *reads) NodePart(_ context.Context, nameOrIDPrefix string, serviceIDs, checkIDs []string) (*berth.NodeServices, error) {
+	if err := s.readable(false); err != nil {
+		return nil, err
+	}
+	return s.state().Read().NodePart(nameOrIDPrefix, serviceIDs, checkIDs), nil
 }
 
 // InstanceChecks returns an instance, or nil, with its own checks. It does not block.
@@ -49,30 +46,26 @@ func (s *reads) InstanceChecks(node, id string) (*berth.ServiceInstance, []*bert
 }
 
 // Fleet returns all nodes with what is on them. With MinIndex it waits for a change after that, and returns the nodes with changes.
-func (s *reads) Fleet(ctx context.Context, o berth.QueryOptions) (out berth.Fleet, m berth.QueryMeta, err error) {
-	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
+func (s *reads) Fleet(ctx context.Context, o berth.QueryOptions) (berth.Fleet, berth.QueryMeta, error) {
+	return read(ctx, s, o, func(ws memdb.WatchSet, r *state.Reader) (uint64, berth.Fleet) {
 		since := o.MinIndex
 		if since <= s.state().Replaced() { // a restore undoes changes, which no index shows
 			since = 0
 		}
-		idx, out = r.Fleet(ws, since)
-		return idx
+		return r.Fleet(ws, since)
 	})
-	return out, m, err
 }
 
 // History returns the changes of the catalog that f selects, newest first. Only servers have them.
-func (s *reads) History(ctx context.Context, f berth.HistoryFilter, o berth.QueryOptions) (out []*berth.HistoryEntry, m berth.QueryMeta, err error) {
-	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
-		idx, out = r.History(ws, f)
-		return idx
+func (s *reads) History(ctx context.Context, f berth.HistoryFilter, o berth.QueryOptions) ([]*berth.HistoryEntry, berth.QueryMeta, error) {
+	return read(ctx, s, o, func(ws memdb.WatchSet, r *state.Reader) (uint64, []*berth.HistoryEntry) {
+		return r.History(ws, f)
 	})
-	return out, m, err
 }
 
 // Services lists the service names, each with the union of its instances' tags.
-func (s *reads) Services(ctx context.Context, o berth.QueryOptions) (out map[string][]string, m berth.QueryMeta, err error) {
-	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
+func (s *reads) Services(ctx context.Context, o berth.QueryOptions) (map[string][]string, berth.QueryMeta, error) {
+	return read(ctx, s, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64, out map[string][]string) {
 		idx, out = r.Services(ws)
 		if o.Instances || len(o.NodeMeta) > 0 {
 			idx = max(idx, r.AnyInstance(ws))
@@ -80,9 +73,8 @@ func (s *reads) Services(ctx context.Context, o berth.QueryOptions) (out map[str
 		if len(o.NodeMeta) > 0 {
 			out = servicesOn(r, out, o.NodeMeta)
 		}
-		return idx
+		return idx, out
 	})
-	return out, m, err
 }
 
 // servicesOn returns the services with instances on nodes that have the metadata, with the tags of these instances.
@@ -112,16 +104,15 @@ func servicesOn(r *state.Reader, all map[string][]string, meta map[string]string
 }
 
 // Service returns all instances of a service, healthy or not.
-func (s *reads) Service(ctx context.Context, name string, o berth.QueryOptions) (out []*berth.HealthEntry, m berth.QueryMeta, err error) {
-	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
+func (s *reads) Service(ctx context.Context, name string, o berth.QueryOptions) ([]*berth.HealthEntry, berth.QueryMeta, error) {
+	return read(ctx, s, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64, out []*berth.HealthEntry) {
 		idx, out = r.LookupService(ws, name)
 		if len(o.NodeMeta) > 0 {
 			out = filter(out, func(e *berth.HealthEntry) bool { return hasMeta(e.Node.Meta, o.NodeMeta) })
 		}
 		out = sortNear(r, o.Near, out, func(e *berth.HealthEntry) string { return e.Node.Name })
-		return idx
+		return idx, out
 	})
-	return out, m, err
 }
 
 // NodeChecks returns the checks of a node and of all services on it.
@@ -139,8 +130,8 @@ func (s *reads) StateChecks(ctx context.Context, status string, o berth.QueryOpt
 	return s.checks(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (uint64, []*berth.Check) { return r.StateChecks(ws, status) })
 }
 
-func (s *reads) checks(ctx context.Context, o berth.QueryOptions, get func(memdb.WatchSet, *state.Reader) (uint64, []*berth.Check)) (out []*berth.Check, m berth.QueryMeta, err error) {
-	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
+func (s *reads) checks(ctx context.Context, o berth.QueryOptions, get func(memdb.WatchSet, *state.Reader) (uint64, []*berth.Check)) ([]*berth.Check, berth.QueryMeta, error) {
+	return read(ctx, s, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64, out []*berth.Check) {
 		idx, out = get(ws, r)
 		if len(o.NodeMeta) > 0 {
 			idx = max(idx, r.AnyNode(ws))
@@ -150,18 +141,15 @@ func (s *reads) checks(ctx context.Context, o berth.QueryOptions, get func(memdb
 			})
 		}
 		out = sortNear(r, o.Near, out, func(c *berth.Check) string { return c.Node })
-		return idx
+		return idx, out
 	})
-	return out, m, err
 }
 
 // Usage counts the nodes, services and instances in the catalog.
-func (s *reads) Usage(ctx context.Context, o berth.QueryOptions) (out berth.Usage, m berth.QueryMeta, err error) {
-	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
-		idx, out = r.Usage(ws)
-		return idx
+func (s *reads) Usage(ctx context.Context, o berth.QueryOptions) (berth.Usage, berth.QueryMeta, error) {
+	return read(ctx, s, o, func(ws memdb.WatchSet, r *state.Reader) (uint64, berth.Usage) {
+		return r.Usage(ws)
 	})
-	return out, m, err
 }
 
 // filter makes a new slice, since slices from the state are shared.
@@ -208,14 +196,7 @@ func sortNear[T any](r *state.Reader, near string, all []T, node func(T) string)
 	}
 	out := slices.Clone(all)
 	slices.SortStableFunc(out, func(a, b T) int {
-		da, db := distance[node(a)], distance[node(b)]
-		switch {
-		case da < db:
-			return -1
-		case da > db:
-			return 1
-		}
-		return 0
+		return cmp.Compare(distance[node(a)], distance[node(b)])
 	})
 	return out
 }

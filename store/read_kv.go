@@ -10,12 +10,11 @@ import (
 )
 
 // KVGet gives one key; nil: missing.
-func (s *reads) KVGet(ctx context.Context, key string, o berth.QueryOptions) (out *berth.KVEntry, m berth.QueryMeta, err error) {
-	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
+func (s *reads) KVGet(ctx context.Context, key string, o berth.QueryOptions) (*berth.KVEntry, berth.QueryMeta, error) {
+	return read(ctx, s, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64, out *berth.KVEntry) {
 		idx, out = r.KVGet(ws, key)
-		return s.stillNothing(r, o, out == nil, key, false, idx)
+		return s.stillNothing(r, o, out == nil, key, false, idx), out
 	})
-	return out, m, err
 }
 
 // stillNothing returns idx, the index of a read of key. If there was no key at o.MinIndex and there still is none, it returns
@@ -76,66 +75,54 @@ func (s *reads) KVKeys(ctx context.Context, prefix, separator string, o berth.Qu
 }
 
 // Session gives one session; nil: unknown.
-func (s *reads) Session(ctx context.Context, id string, o berth.QueryOptions) (out *berth.Session, m berth.QueryMeta, err error) {
-	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
-		idx, out = r.Session(ws, id)
-		return idx
+func (s *reads) Session(ctx context.Context, id string, o berth.QueryOptions) (*berth.Session, berth.QueryMeta, error) {
+	return read(ctx, s, o, func(ws memdb.WatchSet, r *state.Reader) (uint64, *berth.Session) {
+		return r.Session(ws, id)
 	})
-	return out, m, err
 }
 
 // Sessions gives the sessions of a node, or all for "".
-func (s *reads) Sessions(ctx context.Context, node string, o berth.QueryOptions) (out []*berth.Session, m berth.QueryMeta, err error) {
-	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
-		idx, out = r.Sessions(ws, node)
-		return idx
+func (s *reads) Sessions(ctx context.Context, node string, o berth.QueryOptions) ([]*berth.Session, berth.QueryMeta, error) {
+	return read(ctx, s, o, func(ws memdb.WatchSet, r *state.Reader) (uint64, []*berth.Session) {
+		return r.Sessions(ws, node)
 	})
-	return out, m, err
 }
 
 // Coordinates gives the network coordinates of a node, or of all for "".
-func (s *reads) Coordinates(ctx context.Context, node string, o berth.QueryOptions) (out []berth.NodeCoordinate, m berth.QueryMeta, err error) {
-	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
-		idx, out = r.Coordinates(ws, node)
-		return idx
+func (s *reads) Coordinates(ctx context.Context, node string, o berth.QueryOptions) ([]berth.NodeCoordinate, berth.QueryMeta, error) {
+	return read(ctx, s, o, func(ws memdb.WatchSet, r *state.Reader) (uint64, []berth.NodeCoordinate) {
+		return r.Coordinates(ws, node)
 	})
-	return out, m, err
 }
 
 // Query gives a stored prepared query by ID or name; nil: unknown.
-func (s *reads) Query(ctx context.Context, idOrName string, o berth.QueryOptions) (out *berth.PreparedQuery, m berth.QueryMeta, err error) {
-	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
+func (s *reads) Query(ctx context.Context, idOrName string, o berth.QueryOptions) (*berth.PreparedQuery, berth.QueryMeta, error) {
+	return read(ctx, s, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64, out *berth.PreparedQuery) {
 		if idx, out = r.Query(ws, idOrName); out != nil {
-			return idx
+			return idx, out
 		}
 		var all []*berth.PreparedQuery
 		idx, all = r.Queries(ws)
 		for _, q := range all {
 			if q.Name != "" && q.Name == idOrName {
-				out = q
-				return q.ModifyIndex
+				return q.ModifyIndex, q
 			}
 		}
-		return idx
+		return idx, out
 	})
-	return out, m, err
 }
 
 // Queries gives all prepared queries.
-func (s *reads) Queries(ctx context.Context, o berth.QueryOptions) (out []*berth.PreparedQuery, m berth.QueryMeta, err error) {
-	m, err = s.read(ctx, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64) {
-		idx, out = r.Queries(ws)
-		return idx
+func (s *reads) Queries(ctx context.Context, o berth.QueryOptions) ([]*berth.PreparedQuery, berth.QueryMeta, error) {
+	return read(ctx, s, o, func(ws memdb.WatchSet, r *state.Reader) (uint64, []*berth.PreparedQuery) {
+		return r.Queries(ws)
 	})
-	return out, m, err
 }
 
 // TxnRead runs a transaction that only reads.
 func (s *reads) TxnRead(ctx context.Context, ops []berth.TxnOp, o berth.QueryOptions) (out berth.TxnResponse, m berth.QueryMeta, err error) {
 	o.MinIndex = 0
-	m, err = s.read(ctx, o, func(_ memdb.WatchSet, r *state.Reader) uint64 {
-		out = r.TxnRead(ops)
-		return r.Index()
+	return read(ctx, s, o, func(_ memdb.WatchSet, r *state.Reader) (uint64, berth.TxnResponse) {
+		return r.Index(), r.TxnRead(ops)
 	})
-	return out, m, err
 }

@@ -65,22 +65,18 @@ func (r *router) withServerHolding(ctx context.Context, leader bool, size int, t
 		if last {
 			return err
 		}
-		wait := time.NewTimer(pause.Next())
 		select {
 		case <-ctx.Done():
-			wait.Stop()
 			return ctx.Err()
 		case <-deadline.C:
-			wait.Stop()
 			return err
 		case <-leaderChange:
 		case <-memberChange:
 		case <-r.stopped:
 			avoid = ""
-		case <-wait.C:
+		case <-time.After(pause.Next()):
 			avoid = ""
 		}
-		wait.Stop()
 	}
 }
 

@@ -143,15 +143,13 @@ func (s *server) stop() error {
 	defer s.trans.Drain(drainLimit)
 	done := make(chan error, 1)
 	go func() { done <- s.raft.Stop() }()
-	t := time.NewTimer(stopLimit)
-	defer t.Stop()
 	select {
 	case err := <-done:
 		if err == nil && s.givingWay.Load() != nil && !s.raft.Diverged() {
 			return s.moveRaftAside()
 		}
 		return err
-	case <-t.C:
+	case <-time.After(stopLimit):
 		return errors.New("raft did not stop in time")
 	}
 }
@@ -199,10 +197,8 @@ func (s *server) leadsSoon(ctx context.Context) bool {
 		if s.leader() != s.addr {
 			return false
 		}
-		select {
-		case <-ctx.Done():
+		if !signal.Await(ctx, changed) {
 			return false
-		case <-changed:
 		}
 	}
 }
@@ -269,25 +265,11 @@ func (s *server) monitorLeadership(ctx context.Context) error {
 			stop()
 			stop = func() {}
 			if leads {
-				stop = s.startLeading(ctx)
+				stop = signal.Start(ctx, s.lead)
 			} else {
 				s.log.Info("leadership lost")
 			}
 		}
-	}
-}
-
-// startLeading runs lead in a goroutine; the function it returns ends it and waits.
-func (s *server) startLeading(ctx context.Context) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		s.lead(ctx)
-	}()
-	return func() {
-		cancel()
-		<-done
 	}
 }
 
@@ -335,16 +317,12 @@ func (s *server) barrier(ctx context.Context) bool {
 
 // forgetFailed makes gossip forget dead servers that autopilot removes.
 func (s *server) forgetFailed(ctx context.Context) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-s.forget.Wake():
-		}
+	for signal.Await(ctx, s.forget.Wake()) {
 		for _, name := range s.forget.Drain() {
 			if err := s.lan.ForceLeave(name, false); err != nil {
 				s.log.Warn("remove dead server", "server", name, "err", err)
 			}
 		}
 	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -79,13 +80,7 @@ func (c *cluster) datacenters() []string {
 	}
 	slices.SortFunc(names, func(a, b string) int {
 		da, db := byDC[a][len(byDC[a])/2], byDC[b][len(byDC[b])/2]
-		if da != db && !(math.IsInf(da, 1) && math.IsInf(db, 1)) {
-			if da < db {
-				return -1
-			}
-			return 1
-		}
-		return strings.Compare(a, b)
+		return cmp.Or(cmp.Compare(da, db), strings.Compare(a, b))
 	})
 	return append([]string{c.cfg.Datacenter}, names...)
 }
