@@ -42,12 +42,8 @@ func toPrimary(c *call, to *berth.Route) error {
 
 // decodeObject is decode with Consul's texts for policies, roles and tokens.
 func (c *call) decodeObject(kind string, v any) error {
-	b, err := c.body()
-	if err != nil {
+	if err := c.decodeAnySize(kind+" decoding failed: ", v); err != nil {
 		return err
-	}
-	if err := c.decodeJSON(b, v, decodeStrict); err != nil {
-		return berth.Invalid(kind + " decoding failed: " + err.Error())
 	}
 	return c.limitValues(v)
 }

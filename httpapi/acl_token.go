@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -34,10 +33,7 @@ func newACLToken(t *berth.ACLToken) *aclToken {
 	out := &aclToken{AccessorID: t.AccessorID, SecretID: t.SecretID, Description: t.Description, aclGrants: newACLGrants(&t.Grants), Roles: t.Roles,
 		Local: t.Local, CreateTime: time.Unix(0, t.Created).UTC(), Hash: objectHash([]any{t.Description, t.Grants, t.Roles, t.Local}),
 		CreateIndex: t.CreateIndex, ModifyIndex: t.ModifyIndex}
-	if t.Expires != 0 {
-		end := time.Unix(0, t.Expires).UTC()
-		out.ExpirationTime = &end
-	}
+	out.ExpirationTime = moment(t.Expires)
 	return out
 }
 
@@ -115,9 +111,7 @@ func aclTokens(c *call) (any, error) {
 func errNoToken() error { return fmt.Errorf("token does not exist: %w", berth.ErrACLNotFound) }
 
 func readToken(c *call, accessor string) (*berth.ACLToken, error) {
-	t, err := read(c, func(ctx context.Context, q berth.QueryOptions) (*berth.ACLToken, berth.QueryMeta, error) {
-		return c.s.cfg.Store.ACLToken(ctx, accessor, q)
-	})
+	t, err := readBy(c, c.s.cfg.Store.ACLToken, accessor)
 	if err == nil && t == nil {
 		err = errNoToken()
 	}

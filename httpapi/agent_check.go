@@ -23,18 +23,12 @@ func agentChecks(c *call) (any, error) {
 		}
 		return c.reads(acl.Service, k.ServiceName)
 	})
+	checks, err = filter.apply(convert(checks, newCheck))
 	out := make(map[string]*berth.Check, len(checks))
 	for _, k := range checks {
-		v := newCheck(k)
-		ok, err := filter.match(v)
-		if err != nil {
-			return nil, err
-		}
-		if ok {
-			out[k.CheckID] = v
-		}
+		out[k.CheckID] = k
 	}
-	return out, nil
+	return out, err
 }
 
 // agentCheckRegister answers PUT /v1/agent/check/register.

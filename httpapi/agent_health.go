@@ -81,19 +81,6 @@ func aggregate(checks []*berth.Check) string {
 	return berth.WorstStatus(checks)
 }
 
-// badness is larger for a worse status.
-func badness(status string) int {
-	switch status {
-	case berth.StatusMaint:
-		return 3
-	case berth.StatusCritical:
-		return 2
-	case berth.StatusWarning:
-		return 1
-	}
-	return 0
-}
-
 // healthStatus returns the HTTP status for a check status.
 func healthStatus(state string) int {
 	switch state {
@@ -134,7 +121,7 @@ func agentHealthByName(c *call) (any, error) {
 	for _, s := range localServicesNamed(c, c.tail) {
 		h := localHealth(c, s)
 		found = append(found, h)
-		if badness(h.AggregatedStatus) > badness(worst) {
+		if severity[h.AggregatedStatus] > severity[worst] {
 			worst = h.AggregatedStatus
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/signal"
 )
 
 // lastReadTime limits the read that answers a waiting request when the server stops.
@@ -59,6 +60,14 @@ func read[T any](c *call, f func(context.Context, berth.QueryOptions) (T, berth.
 	return v, err
 }
 
+// readBy is read for a method of the store that selects by one argument.
+func readBy[K, T any](c *call, f func(context.Context, K, berth.QueryOptions) (T, berth.QueryMeta, error),
+	key K) (T, error) {
+	return read(c, func(ctx context.Context, q berth.QueryOptions) (T, berth.QueryMeta, error) {
+		return f(ctx, key, q)
+	})
+}
+
 // jittered adds up to a sixteenth to d, so that waiting clients do not all return at the same time.
 func jittered(d time.Duration) time.Duration {
 	if d < 16 {
@@ -68,23 +77,16 @@ func jittered(d time.Duration) time.Duration {
 }
 
 // waitFor calls ready now and after each change, until ready returns true, limit has passed or ctx ends.
-// The next change closes the channel that signal returns.
-func waitFor(ctx context.Context, limit time.Duration, signal func() <-chan struct{}, ready func() bool) {
-	changed := signal()
+// The next change closes the channel that watch returns.
+func waitFor(ctx context.Context, limit time.Duration, watch func() <-chan struct{}, ready func() bool) {
+	changed := watch()
 	if ready() {
 		return
 	}
-	timer := time.NewTimer(jittered(limit))
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-timer.C:
-			return
-		case <-changed:
-		}
-		changed = signal()
+	ctx, cancel := context.WithTimeout(ctx, jittered(limit))
+	defer cancel()
+	for signal.Await(ctx, changed) {
+		changed = watch()
 		if ready() {
 			return
 		}

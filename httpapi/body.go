@@ -156,20 +156,21 @@ const decodeFailed = "Request decode failed: "
 // decode reads a JSON body into v and refuses members that v does not have. The case of names does
 // not matter.
 func (c *call) decode(v any) error {
-	if err := c.decodeAnySize(v); err != nil {
+	if err := c.decodeAnySize(decodeFailed, v); err != nil {
 		return err
 	}
 	return c.limitValues(v)
 }
 
 // decodeAnySize is decode without the limits of single values, for bodies that are not stored.
-func (c *call) decodeAnySize(v any) error {
+// failed begins the error for a malformed body.
+func (c *call) decodeAnySize(failed string, v any) error {
 	b, err := c.body()
 	if err != nil {
 		return err
 	}
 	if err := c.decodeJSON(b, v, decodeStrict); err != nil {
-		return berth.Invalid(decodeFailed + err.Error())
+		return berth.Invalid(failed + err.Error())
 	}
 	return nil
 }

@@ -37,10 +37,7 @@ func catalogRegister(c *call) (any, error) {
 	if err := limitRegistration(c, r); err != nil {
 		return nil, err
 	}
-	if err := c.s.cfg.Store.Register(c.ctx, r); err != nil {
-		return nil, err
-	}
-	return true, nil
+	return true, c.s.cfg.Store.Register(c.ctx, r)
 }
 
 // completeRegistration fills in what clients may leave to the server, and refuses the rest.
@@ -96,15 +93,12 @@ func catalogDeregister(c *call) (any, error) {
 		return nil, err
 	}
 	d.Forget = true // otherwise the node's agent would register it again
-	if err := c.s.cfg.Store.Deregister(c.ctx, d); err != nil {
-		return nil, err
-	}
-	return true, nil
+	return true, c.s.cfg.Store.Deregister(c.ctx, d)
 }
 
 func decodeDeregistration(c *call) (*berth.Deregistration, error) {
 	var body deregistrationBody
-	if err := c.decodeAnySize(&body); err != nil { // it may name what was stored before there were limits
+	if err := c.decodeAnySize(decodeFailed, &body); err != nil { // it may name what was stored before there were limits
 		return nil, err
 	}
 	if body.Owner != nil {
@@ -180,8 +174,8 @@ func catalogNodes(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := newNodes(visible(c, nodes, func(n *berth.Node) bool { return c.reads(acl.Node, n.Name) }))
-	return filter.apply(out)
+	nodes = visible(c, nodes, func(n *berth.Node) bool { return c.reads(acl.Node, n.Name) })
+	return filter.apply(convert(nodes, newNode))
 }
 
 // catalogServices answers GET /v1/catalog/services. With a filter, it lists only services that have a
@@ -244,9 +238,7 @@ func filteredTags(c *call, name string, filter *filter[catalogInstance]) (tags [
 
 // readEntries reads the instances of the service that the path names, if they have all requested tags.
 func readEntries(c *call) ([]*berth.HealthEntry, error) {
-	entries, err := read(c, func(ctx context.Context, q berth.QueryOptions) ([]*berth.HealthEntry, berth.QueryMeta, error) {
-		return c.s.cfg.Store.Service(ctx, c.tail, q)
-	})
+	entries, err := readBy(c, c.s.cfg.Store.Service, c.tail)
 	if err != nil {
 		return nil, err
 	}
@@ -282,22 +274,12 @@ func withTags(entries []*berth.HealthEntry, tags []string) []*berth.HealthEntry 
 	if len(tags) == 0 || len(tags) == 1 && tags[0] == "" {
 		return entries
 	}
-	var kept []*berth.HealthEntry
-	for _, e := range entries {
-		if hasTags(e.Service.Tags, tags) {
-			kept = append(kept, e)
-		}
-	}
-	return kept
+	return where(entries, func(e *berth.HealthEntry) bool { return hasTags(e.Service.Tags, tags) })
 }
 
 func hasTags(have, want []string) bool {
 	for _, w := range want {
-		found := w == ""
-		for _, h := range have {
-			found = found || strings.EqualFold(h, w)
-		}
-		if !found {
+		if w != "" && !slices.ContainsFunc(have, func(h string) bool { return strings.EqualFold(h, w) }) {
 			return false
 		}
 	}
@@ -314,11 +296,7 @@ func catalogService(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := make([]*catalogInstance, len(entries))
-	for i, e := range entries {
-		out[i] = newCatalogInstance(e)
-	}
-	return filter.apply(out)
+	return filter.apply(convert(entries, newCatalogInstance))
 }
 
 // nodeServices reads the node that the path names, with the instances that match the filter; nil when
@@ -328,9 +306,7 @@ func nodeServices(c *call) (*node, []*nodeService, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	found, err := read(c, func(ctx context.Context, q berth.QueryOptions) (*berth.NodeServices, berth.QueryMeta, error) {
-		return c.s.cfg.Store.Node(ctx, c.tail, q)
-	})
+	found, err := readBy(c, c.s.cfg.Store.Node, c.tail)
 	if err != nil || found == nil || found.Node == nil {
 		return nil, nil, err
 	}
@@ -339,11 +315,7 @@ func nodeServices(c *call) (*node, []*nodeService, error) {
 		return nil, nil, nil
 	}
 	services := visible(c, found.Services, func(s *berth.ServiceInstance) bool { return c.reads(acl.Service, s.Name) })
-	instances := make([]*nodeService, len(services))
-	for i, s := range services {
-		instances[i] = newNodeService(s)
-	}
-	instances, err = filter.apply(instances)
+	instances, err := filter.apply(convert(services, newNodeService))
 	return newNode(found.Node), instances, err
 }
 

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"math"
 	"net/http"
 
@@ -40,9 +39,7 @@ func coordinatesOf(c *call, node string) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	coords, err := read(c, func(ctx context.Context, q berth.QueryOptions) ([]berth.NodeCoordinate, berth.QueryMeta, error) {
-		return c.s.cfg.Store.Coordinates(ctx, node, q)
-	})
+	coords, err := readBy(c, c.s.cfg.Store.Coordinates, node)
 	if err != nil {
 		return nil, err
 	}

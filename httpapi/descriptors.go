@@ -107,7 +107,9 @@ func (c *call) runCounted() {
 		defer done()
 	}
 	defer c.rest()
-	c.run()
+	if err := c.run(); err != nil {
+		c.fail(err)
+	}
 }
 
 // admitWaiting counts a request that waits, until done is called.

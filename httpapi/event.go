@@ -44,15 +44,7 @@ func eventFire(c *call) (any, error) {
 // eventList answers GET /v1/event/list with the events that this agent has received. The index is made
 // from the ID of the last event, so a client waits for another index, not for a larger one.
 func eventList(c *call) (any, error) {
-	var index uint64
-	if v := c.form.get("index"); v != "" {
-		n, err := strconv.ParseUint(v, 10, 64)
-		if err != nil {
-			return nil, berth.Invalid("Invalid index")
-		}
-		index = n
-	}
-	limit, err := c.wait()
+	index, limit, err := c.indexAndWait()
 	if err != nil {
 		return nil, err
 	}
@@ -62,9 +54,10 @@ func eventList(c *call) (any, error) {
 	name := c.form.get("name")
 	var events []*berth.UserEvent
 	current := uint64(1)
+	named := func(e *berth.UserEvent) bool { return name == "" || e.Name == name }
 	readable := func(e *berth.UserEvent) bool { return c.reads(acl.Event, e.Name) }
 	waitFor(c.ctx, limit, c.s.cfg.Store.EventsChanged, func() bool {
-		events = visible(c, eventsNamed(c.s.cfg.Store.Events(), name), readable)
+		events = visible(c, list(where(c.s.cfg.Store.Events(), named)), readable)
 		current = 1
 		if len(events) > 0 {
 			current = eventIndex(events[len(events)-1].ID)
@@ -79,16 +72,6 @@ func eventList(c *call) (any, error) {
 	}
 	c.w.Header().Set("X-Consul-Index", strconv.FormatUint(current, 10))
 	return events, nil
-}
-
-func eventsNamed(all []*berth.UserEvent, name string) []*berth.UserEvent {
-	out := make([]*berth.UserEvent, 0, len(all))
-	for _, e := range all {
-		if name == "" || e.Name == name {
-			out = append(out, e)
-		}
-	}
-	return out
 }
 
 // eventIndex returns the XOR of the two halves of an event's ID, which is a UUID; never 0.

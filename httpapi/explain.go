@@ -42,10 +42,7 @@ func agentExplain(c *call) (any, error) {
 	if missing {
 		reports = slices.DeleteFunc(reports, isRegistered)
 	}
-	if reports == nil {
-		reports = []berth.ContainerReport{}
-	}
-	return reports, nil
+	return list(reports), nil
 }
 
 // onlyMissing tells whether registered=false asks for the containers of which something is not registered.

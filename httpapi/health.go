@@ -97,9 +97,7 @@ func checksOf(c *call, by checksBy) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	checks, err := read(c, func(ctx context.Context, q berth.QueryOptions) ([]*berth.Check, berth.QueryMeta, error) {
-		return by(ctx, c.tail, q)
-	})
+	checks, err := readBy(c, by, c.tail)
 	if err != nil {
 		return nil, err
 	}
@@ -107,5 +105,5 @@ func checksOf(c *call, by checksBy) (any, error) {
 	checks = visible(c, checks, func(k *berth.Check) bool {
 		return writable && c.writesService(k.ServiceName) || c.readsOn(k.Node, k.ServiceName)
 	})
-	return filter.apply(newChecks(checks))
+	return filter.apply(convert(checks, newCheck))
 }

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"fmt"
 	"time"
 
@@ -19,9 +18,7 @@ func catalogChanges(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err := read(c, func(ctx context.Context, q berth.QueryOptions) ([]*berth.HistoryEntry, berth.QueryMeta, error) {
-		return c.s.cfg.Store.History(ctx, f, q)
-	})
+	all, err := readBy(c, c.s.cfg.Store.History, f)
 	if err != nil {
 		return nil, err
 	}

@@ -27,9 +27,7 @@ func kvGet(c *call) (any, error) {
 	if err := c.may(acl.Key, acl.Read, c.tail); err != nil {
 		return nil, err
 	}
-	e, err := read(c, func(ctx context.Context, q berth.QueryOptions) (*berth.KVEntry, berth.QueryMeta, error) {
-		return c.s.cfg.Store.KVGet(ctx, c.tail, q)
-	})
+	e, err := readBy(c, c.s.cfg.Store.KVGet, c.tail)
 	if err == nil && c.opts.MinIndex > 0 { // the token may allow less than when the wait began
 		err = c.may(acl.Key, acl.Read, c.tail)
 	}
@@ -51,9 +49,7 @@ func kvRecurse(c *call) (any, error) {
 	if err := mayList(c); err != nil {
 		return nil, err
 	}
-	entries, err := read(c, func(ctx context.Context, q berth.QueryOptions) ([]*berth.KVEntry, berth.QueryMeta, error) {
-		return c.s.cfg.Store.KVList(ctx, c.tail, q)
-	})
+	entries, err := readBy(c, c.s.cfg.Store.KVList, c.tail)
 	if err != nil {
 		return nil, err
 	}
@@ -173,11 +169,7 @@ func kvPut(c *call) (any, error) {
 	if op.Entry.Value, err = c.body(); err != nil {
 		return nil, err
 	}
-	done, err := c.s.cfg.Store.KVApply(c.ctx, op)
-	if err != nil {
-		return nil, err
-	}
-	return done, nil
+	return c.s.cfg.Store.KVApply(c.ctx, op)
 }
 
 // mayWriteKeys judges a write of a key or, with tree, of all keys that begin with it.
@@ -213,9 +205,5 @@ func kvDelete(c *call) (any, error) {
 		}
 		op.Entry.ModifyIndex = n
 	}
-	done, err := c.s.cfg.Store.KVApply(c.ctx, op)
-	if err != nil {
-		return nil, err
-	}
-	return done, nil
+	return c.s.cfg.Store.KVApply(c.ctx, op)
 }

@@ -46,7 +46,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		addr := clientOf(conn)
+		addr := clientOf(conn.RemoteAddr().String())
 		over, ok := l.take(addr)
 		if !ok {
 			l.refuse(conn, l.s.noteExcess(over))
@@ -75,8 +75,8 @@ func (l *limitedListener) Close() error {
 }
 
 // clientOf returns the client's address, or the zero Addr for unix sockets, which have no limit.
-func clientOf(conn net.Conn) netip.Addr {
-	ap, err := netip.ParseAddrPort(conn.RemoteAddr().String())
+func clientOf(remote string) netip.Addr {
+	ap, err := netip.ParseAddrPort(remote)
 	if err != nil {
 		return netip.Addr{}
 	}

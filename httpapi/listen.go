@@ -18,28 +18,19 @@ import (
 
 const unixPrefix = "unix://"
 
-// listenAll binds all addresses, or none.
+// listenAll binds all addresses, or closes the server.
 func (s *Server) listenAll() error {
 	for _, addr := range s.cfg.Addrs {
 		if err := s.listen(addr, false); err != nil {
-			return errors.Join(err, s.closeListeners())
+			return errors.Join(err, s.Close())
 		}
 	}
 	for _, addr := range s.cfg.TLSAddrs {
 		if err := s.listen(addr, true); err != nil {
-			return errors.Join(err, s.closeListeners())
+			return errors.Join(err, s.Close())
 		}
 	}
 	return nil
-}
-
-func (s *Server) closeListeners() error {
-	var errs []error
-	for _, l := range s.listeners {
-		errs = append(errs, l.Close())
-	}
-	s.listeners = nil
-	return errors.Join(errs...)
 }
 
 func (s *Server) listen(addr string, secure bool) error {

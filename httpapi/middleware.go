@@ -124,50 +124,43 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, local bool) {
 }
 
 // run places the request. If its place is here, run judges whether the token allows it, and answers.
-func (c *call) run() {
+// After an error nothing has been written.
+func (c *call) run() error {
 	if err := c.parseParams(); err != nil {
-		c.fail(err)
-		return
+		return err
 	}
 	if c.tail == "" && c.endpoint.name != "" {
-		c.fail(berth.Invalid("Missing " + c.endpoint.name))
-		return
+		return berth.Invalid("Missing " + c.endpoint.name)
 	}
 	if err := c.authorizeEndpoint(); err != nil {
-		c.fail(err)
-		return
+		return err
 	}
 	if err := c.limitBody(); err != nil {
-		c.fail(err)
-		return
+		return err
 	}
 	route := c.route()
 	if c.endpoint.prepare != nil {
 		if err := c.endpoint.prepare(c, &route); err != nil {
-			c.fail(err)
-			return
+			return err
 		}
 	}
 	if err := c.admitKeys(); err != nil {
-		c.fail(err)
-		return
+		return err
 	}
 	if c.forwarded(route) {
-		return
+		return nil
 	}
 	if c.isStored != nil && c.unknownName(c.isStored, c.refuseUnprintable) {
-		return
+		return nil
 	}
 	if c.clean != "" && c.unknownName(nameLookups[c.endpoint.path], c.redirect) {
-		return
+		return nil
 	}
 	if err := c.judge(); err != nil {
-		c.fail(err)
-		return
+		return err
 	}
 	if err := c.admitSessions(); err != nil {
-		c.fail(err)
-		return
+		return err
 	}
 	if c.r.Method != http.MethodGet && c.r.Method != http.MethodHead {
 		// A write is finished even if its client disconnects or the server stops.
@@ -179,6 +172,7 @@ func (c *call) run() {
 		}
 	}
 	c.respond(c.endpoint.handle(c))
+	return nil
 }
 
 // forwarded asks the store where the request must run. It returns true when another agent has

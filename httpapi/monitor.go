@@ -4,11 +4,10 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"strconv"
-	"strings"
 	"time"
 
 	"berth"
+	"berth/internal/logs"
 )
 
 // Logs is the agent's log.
@@ -21,36 +20,15 @@ type Logs interface {
 // monitorFlush is how often collected lines are sent.
 const monitorFlush = 200 * time.Millisecond
 
-// logLevel reads the names that Consul has for levels.
-func logLevel(name string) (slog.Level, bool) {
-	switch strings.ToUpper(name) {
-	case "TRACE":
-		return slog.LevelDebug - 4, true
-	case "DEBUG":
-		return slog.LevelDebug, true
-	case "", "INFO":
-		return slog.LevelInfo, true
-	case "WARN":
-		return slog.LevelWarn, true
-	case "ERR", "ERROR":
-		return slog.LevelError, true
-	}
-	return 0, false
-}
-
 // agentMonitor answers GET /v1/agent/monitor with new log lines, until the client disconnects.
 func agentMonitor(c *call) (any, error) {
-	level, ok := logLevel(c.form.get("loglevel"))
-	if !ok {
+	level, err := logs.ParseLevel(c.form.get("loglevel"))
+	if err != nil {
 		return nil, berth.Invalid("Unknown log level: " + c.form.get("loglevel"))
 	}
-	asJSON := false
-	if c.form.has("logjson") {
-		v, err := strconv.ParseBool(c.form.get("logjson"))
-		if err != nil && c.form.get("logjson") != "" {
-			return nil, berth.Invalid(fmt.Sprintf("Unable to parse logjson option: %v", err))
-		}
-		asJSON = v || err != nil
+	asJSON, err := c.form.flag("logjson")
+	if err != nil {
+		return nil, berth.Invalid(fmt.Sprintf("Unable to parse logjson option: %v", err))
 	}
 	if c.s.cfg.Logs == nil {
 		return nil, httpError(http.StatusNotFound, "This agent does not offer its log")

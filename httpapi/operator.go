@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"strconv"
 
@@ -138,11 +139,7 @@ func keyringErrors(responses []berth.KeyringResponse) error {
 
 // autopilotConfig answers GET /v1/operator/autopilot/configuration.
 func autopilotConfig(c *call) (any, error) {
-	config, err := c.s.cfg.Store.AutopilotConfig()
-	if err != nil {
-		return nil, err
-	}
-	return config, nil
+	return c.s.cfg.Store.AutopilotConfig()
 }
 
 // autopilotSet answers PUT /v1/operator/autopilot/configuration.
@@ -166,11 +163,7 @@ func autopilotSet(c *call) (any, error) {
 		}
 		config.ModifyIndex = n
 	}
-	done, err := c.s.cfg.Store.SetAutopilotConfig(c.ctx, config, cas)
-	if err != nil {
-		return nil, err
-	}
-	return done, nil
+	return c.s.cfg.Store.SetAutopilotConfig(c.ctx, config, cas)
 }
 
 // autopilotHealth answers GET /v1/operator/autopilot/health; the status is 429 when a server is unhealthy.
@@ -300,8 +293,6 @@ func remoteUsage(c *call, dc string, into map[string]usageCounts) error {
 	if err := json.Unmarshal(w.Body.Bytes(), &answer); err != nil {
 		return fmt.Errorf("usage of datacenter %s: %w", dc, err)
 	}
-	for name, counts := range answer.Usage {
-		into[name] = counts
-	}
+	maps.Copy(into, answer.Usage)
 	return nil
 }

@@ -41,7 +41,8 @@ func (c *call) parseParams() error {
 	if err := c.parseConsistency(); err != nil {
 		return err
 	}
-	if err := c.parseBlocking(); err != nil {
+	var err error
+	if c.opts.MinIndex, c.opts.MaxWait, err = c.indexAndWait(); err != nil {
 		return err
 	}
 	return c.parseNodeMeta()
@@ -167,18 +168,13 @@ func (c *call) parseCached() error {
 	return nil
 }
 
-// parseBlocking reads index and wait.
-func (c *call) parseBlocking() error {
-	if v := c.form.get("index"); v != "" {
-		n, err := strconv.ParseUint(v, 10, 64)
-		if err != nil {
-			return berth.Invalid("Invalid index")
-		}
-		c.opts.MinIndex = n
+// indexAndWait reads the parameters of a blocking query.
+func (c *call) indexAndWait() (index uint64, wait time.Duration, err error) {
+	if index, err = optionalNumber(c.form, "index"); err != nil {
+		return 0, 0, berth.Invalid("Invalid index")
 	}
-	wait, err := c.wait()
-	c.opts.MaxWait = wait
-	return err
+	wait, err = c.wait()
+	return index, wait, err
 }
 
 // wait is how long a blocking request may wait, within what is configured.
@@ -241,10 +237,4 @@ func source(r *http.Request) netip.Addr {
 }
 
 // remoteAddr returns the address of the connection's other end, or the zero Addr for unix sockets.
-func remoteAddr(r *http.Request) netip.Addr {
-	ap, err := netip.ParseAddrPort(r.RemoteAddr)
-	if err != nil {
-		return netip.Addr{}
-	}
-	return ap.Addr().Unmap().WithZone("")
-}
+func remoteAddr(r *http.Request) netip.Addr { return clientOf(r.RemoteAddr) }

@@ -28,14 +28,7 @@ const leaderChangeWait = 3 * time.Second
 // healthProblems answers GET /v1/health/problems. The index is a hash of the response, so a client
 // waits for another index, not for a larger one, and a hidden problem does not change it.
 func healthProblems(c *call) (any, error) {
-	var known uint64
-	if v := c.form.get("index"); v != "" {
-		var err error
-		if known, err = strconv.ParseUint(v, 10, 64); err != nil {
-			return nil, berth.Invalid("Invalid index")
-		}
-	}
-	limit, err := c.wait()
+	known, limit, err := c.indexAndWait()
 	if err != nil {
 		return nil, err
 	}

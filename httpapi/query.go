@@ -185,11 +185,7 @@ func queryList(c *call) (any, error) {
 		}
 		return c.reads(acl.Query, q.Name)
 	})
-	out := make([]*preparedQuery, len(queries))
-	for i, q := range queries {
-		out[i] = newPreparedQuery(c, q)
-	}
-	return out, nil
+	return convert(queries, func(q *berth.PreparedQuery) *preparedQuery { return newPreparedQuery(c, q) }), nil
 }
 
 // queryCreate answers POST /v1/query.
@@ -267,9 +263,7 @@ func queryGet(c *call) (any, error) {
 	if name, ok := strings.CutSuffix(c.tail, "/explain"); ok {
 		return queryExplain(c, name)
 	}
-	q, err := read(c, func(ctx context.Context, opts berth.QueryOptions) (*berth.PreparedQuery, berth.QueryMeta, error) {
-		return c.s.cfg.Store.Query(ctx, c.tail, opts)
-	})
+	q, err := readBy(c, c.s.cfg.Store.Query, c.tail)
 	if err != nil {
 		return nil, err
 	}

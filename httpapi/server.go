@@ -207,7 +207,6 @@ func New(cfg Config) (*Server, error) {
 	}
 	s.base, s.stop = context.WithCancel(context.Background())
 	if err := s.listenAll(); err != nil {
-		s.stop()
 		return nil, err
 	}
 	return s, nil

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -176,9 +175,7 @@ func sessionRenew(c *call) (any, error) {
 
 // sessionInfo answers GET /v1/session/info/<id>.
 func sessionInfo(c *call) (any, error) {
-	s, err := read(c, func(ctx context.Context, q berth.QueryOptions) (*berth.Session, berth.QueryMeta, error) {
-		return c.s.cfg.Store.Session(ctx, c.tail, q)
-	})
+	s, err := readBy(c, c.s.cfg.Store.Session, c.tail)
 	if err != nil {
 		return nil, err
 	}
@@ -201,9 +198,7 @@ func sessionsOf(c *call, node string) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	sessions, err := read(c, func(ctx context.Context, q berth.QueryOptions) ([]*berth.Session, berth.QueryMeta, error) {
-		return c.s.cfg.Store.Sessions(ctx, node, q)
-	})
+	sessions, err := readBy(c, c.s.cfg.Store.Sessions, node)
 	if err != nil {
 		return nil, err
 	}

@@ -288,9 +288,7 @@ func newTxnAnswer(r berth.TxnResponse) *txnAnswer {
 		if v.Service != nil {
 			out.Service = newNodeService(v.Service)
 		}
-		if v.Check != nil {
-			out.Check = v.Check // without newCheck: Consul writes null for missing ServiceTags here
-		}
+		out.Check = v.Check // without newCheck: Consul writes null for missing ServiceTags here
 		a.Results[i] = out
 	}
 	return a

@@ -26,14 +26,6 @@ func newNode(n *berth.Node) *node {
 		Meta: n.Meta, CreateIndex: n.CreateIndex, ModifyIndex: n.ModifyIndex}
 }
 
-func newNodes(list []*berth.Node) []*node {
-	out := make([]*node, len(list))
-	for i, n := range list {
-		out[i] = newNode(n)
-	}
-	return out
-}
-
 // Members for the service mesh, which are always empty.
 type (
 	serviceProxy struct {
@@ -113,15 +105,7 @@ type healthEntry struct {
 }
 
 func newHealthEntry(e *berth.HealthEntry) *healthEntry {
-	return &healthEntry{Node: newNode(e.Node), Service: newNodeService(e.Service), Checks: newChecks(e.Checks)}
-}
-
-func newChecks(checks []*berth.Check) []*berth.Check {
-	out := make([]*berth.Check, len(checks))
-	for i, c := range checks {
-		out[i] = newCheck(c)
-	}
-	return out
+	return &healthEntry{Node: newNode(e.Node), Service: newNodeService(e.Service), Checks: convert(e.Checks, newCheck)}
 }
 
 // newCheck returns a check whose ServiceTags are not null in JSON.
@@ -180,4 +164,13 @@ func dict(m map[string]string) map[string]string {
 		return map[string]string{}
 	}
 	return m
+}
+
+// convert returns the result of f for each item, in a slice that is never nil.
+func convert[From, To any](items []From, f func(From) To) []To {
+	out := make([]To, len(items))
+	for i, item := range items {
+		out[i] = f(item)
+	}
+	return out
 }
