@@ -173,11 +173,9 @@ func (a *Agent) await(gone <-chan struct{}, r *round) {
 	if r == nil {
 		return
 	}
-	t := time.NewTimer(answerAfter)
-	defer t.Stop()
 	select {
 	case <-r.done:
-	case <-t.C:
+	case <-time.After(answerAfter):
 	case <-gone:
 	case <-a.stopped:
 	}

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"log/slog"
+	"maps"
 	"reflect"
 	"slices"
 	"sync"
@@ -172,13 +173,9 @@ func (h *host) refreshService(id string) {
 	}
 	h.warnConflict(id, s)
 	checks := idSet{}
-	for cid := range h.byService[id] {
-		checks.add(cid)
-	}
+	maps.Copy(checks, h.byService[id])
 	for _, src := range h.sources {
-		for cid := range src.byService[id] {
-			checks.add(cid)
-		}
+		maps.Copy(checks, src.byService[id])
 	}
 	h.refreshChecks(checks)
 }

@@ -205,12 +205,7 @@ const saveEvery = 100 * time.Millisecond
 func (h *host) saveLoop(ctx context.Context) error {
 	retry := backoff.Backoff{Min: time.Second, Max: 30 * time.Second}
 	failing := false
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-h.flush:
-		}
+	for signal.Await(ctx, h.flush) {
 		if backoff.Sleep(ctx, saveEvery) != nil {
 			return nil
 		}
@@ -232,4 +227,5 @@ func (h *host) saveLoop(ctx context.Context) error {
 		}
 		signal.Wake(h.flush)
 	}
+	return nil
 }

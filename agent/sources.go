@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -63,10 +64,7 @@ func (h *host) source(name string) *source {
 	}
 	h.sources = append(h.sources, s)
 	slices.SortFunc(h.sources, func(x, y *source) int {
-		if x.rank() != y.rank() {
-			return x.rank() - y.rank()
-		}
-		return strings.Compare(x.name, y.name)
+		return cmp.Or(x.rank()-y.rank(), strings.Compare(x.name, y.name))
 	})
 	return s
 }
@@ -133,7 +131,7 @@ func (a *Agent) Replace(source string, defs []berth.ServiceDefinition) error {
 	for i := range defs {
 		w, cs, err := a.host.rules.service(&defs[i], source)
 		if err != nil {
-			invalid[serviceLabel(&defs[i])] = err.Error()
+			invalid[cmp.Or(defs[i].ID, defs[i].Name)] = err.Error()
 			errs = append(errs, serviceError(&defs[i], source, err))
 			continue
 		}
@@ -254,18 +252,11 @@ func checkReplaceable(source string) error {
 }
 
 func serviceError(d *berth.ServiceDefinition, source string, err error) error {
-	return fmt.Errorf("service %.200q of %s: %w", serviceLabel(d), source, err)
+	return fmt.Errorf("service %.200q of %s: %w", cmp.Or(d.ID, d.Name), source, err)
 }
 
 func checkError(d *berth.CheckDefinition, source string, err error) error {
 	return fmt.Errorf("check %.200q of %s: %w", d.Name, source, err)
-}
-
-func serviceLabel(d *berth.ServiceDefinition) string {
-	if d.ID != "" {
-		return d.ID
-	}
-	return d.Name
 }
 
 // replaceServices gives s a new set of services, with the checks in their definitions.

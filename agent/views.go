@@ -11,7 +11,7 @@ import (
 
 // views are what other components read.
 type views struct {
-	changed       chan struct{}            // nil: no caller waits for a change
+	changed       signal.Broadcast
 	serviceRows   []*berth.ServiceInstance // nil: to be made at the next call of Services
 	checkRows     []*berth.Check           // nil: to be made at the next call of Checks
 	runs          map[string]RunStats      // by type of check
@@ -61,19 +61,13 @@ func (a *Agent) Written() bool {
 func (a *Agent) Watch() <-chan struct{} {
 	a.host.mu.Lock()
 	defer a.host.mu.Unlock()
-	if a.host.changed == nil {
-		a.host.changed = make(chan struct{})
-	}
-	return a.host.changed
+	return a.host.changed.Wait()
 }
 
 // notify ends the present channel of Watch.
 func (v *views) notify() {
 	v.serviceRows, v.checkRows = nil, nil
-	if v.changed != nil {
-		close(v.changed)
-		v.changed = nil
-	}
+	v.changed.Fire()
 }
 
 // notifyAndSync also wakes the sync loop.

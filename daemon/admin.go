@@ -26,10 +26,15 @@ func (d *daemon) serveAdmin(ctx context.Context) error {
 	if l == nil {
 		return nil
 	}
-	s := &http.Server{Handler: d.adminHandler(), ReadHeaderTimeout: 5 * time.Second}
+	return serveSocket(ctx, "admin socket", l, d.adminHandler())
+}
+
+// serveSocket serves HTTP until ctx ends, and then closes all connections.
+func serveSocket(ctx context.Context, name string, l net.Listener, h http.Handler) error {
+	s := &http.Server{Handler: h, ReadHeaderTimeout: 5 * time.Second}
 	defer context.AfterFunc(ctx, func() { _ = s.Close() })()
 	if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("admin socket: %w", err)
+		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"net/netip"
@@ -42,16 +43,9 @@ func banner(cfg *options.Config) string {
 	line("Cluster Addr", "%s (LAN: %d, WAN: %d, server: %d)", cfg.Addrs.Advertise, cfg.Ports.SerfLAN, cfg.Ports.SerfWAN, cfg.Ports.Server)
 	line("Gossip Encryption", "%v", cfg.Store.EncryptKey != "")
 	line("Registrator", "%v", cfg.Registrator.Enabled)
-	line("Data", "%s", dataPlace(cfg))
+	line("Data", "%s", cmp.Or(cfg.Node.DataDir, "in memory only"))
 	b.WriteString("\n==> Log data will now stream in as it occurs:\n\n")
 	return b.String()
-}
-
-func dataPlace(cfg *options.Config) string {
-	if cfg.Node.DataDir == "" {
-		return "in memory only"
-	}
-	return cfg.Node.DataDir
 }
 
 // uiAddress is where a browser on this host finds the web interface, "" if nowhere.

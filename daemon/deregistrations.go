@@ -68,13 +68,7 @@ func (d *deregistrations) run(ctx context.Context) error {
 			pause.Reset()
 		}
 		// After a success the local copy changes within moments, which wakes this loop.
-		t := time.NewTimer(pause.Next())
-		select {
-		case <-ctx.Done():
-		case <-d.wake:
-		case <-t.C:
-		}
-		t.Stop()
+		_ = backoff.SleepOr(ctx, pause.Next(), d.wake)
 	}
 }
 

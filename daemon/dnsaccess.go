@@ -13,6 +13,7 @@ import (
 	"berth"
 	"berth/dnsproxy"
 	"berth/internal/acl"
+	"berth/internal/signal"
 	"berth/store"
 )
 
@@ -41,9 +42,7 @@ const tokenLook = 5 * time.Second
 
 // run follows changes of the token and its rights until ctx ends.
 func (a *dnsAccess) run(ctx context.Context) error {
-	select {
-	case <-a.store.Loaded():
-	case <-ctx.Done():
+	if !signal.Await(ctx, a.store.Loaded()) {
 		return nil
 	}
 	looked := sync.OnceFunc(func() { close(a.known) })

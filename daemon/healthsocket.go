@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"berth/internal/dropin/image"
+	"berth/internal/signal"
 	"berth/registrator"
 	"berth/registrator/registry"
 )
@@ -28,12 +29,7 @@ func serveHealth(ctx context.Context, socket string, h http.Handler, log *slog.L
 		<-ctx.Done()
 		return nil
 	}
-	s := &http.Server{Handler: h, ReadHeaderTimeout: 5 * time.Second}
-	defer context.AfterFunc(ctx, func() { _ = s.Close() })()
-	if err := s.Serve(ownersOnly{l}); !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("health socket: %w", err)
-	}
-	return nil
+	return serveSocket(ctx, "health socket", ownersOnly{l}, h)
 }
 
 // healthHandler serves the two routes that `berth health` reads. Neither needs a token.
@@ -60,18 +56,11 @@ func (h *registratorHealth) serve(ctx context.Context, log *slog.Logger) (stop f
 	if socket == "" {
 		return func() {}
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	return signal.Start(ctx, func(ctx context.Context) {
 		if err := serveHealth(ctx, socket, h, log); err != nil {
 			log.Error("`berth health` gets no more responses", "err", err)
 		}
-	}()
-	return func() {
-		cancel()
-		<-done
-	}
+	})
 }
 
 // ServeHTTP implements http.Handler.

@@ -66,17 +66,15 @@ func (s *running) stopAll(log *slog.Logger) error {
 			p.last()
 		}
 		p.cancel()
-		t := time.NewTimer(p.limit)
 		select {
 		case err := <-p.done:
 			if err != nil && !errors.Is(err, context.Canceled) && !errors.Is(err, http.ErrServerClosed) {
 				errs = append(errs, fmt.Errorf("stopping %s: %w", p.name, err))
 			}
-		case <-t.C:
+		case <-time.After(p.limit):
 			log.Error("a part did not stop in time", "part", p.name, "limit", p.limit)
 			errs = append(errs, fmt.Errorf("stopping %s: not done within %v", p.name, p.limit))
 		}
-		t.Stop()
 	}
 	return errors.Join(errs...)
 }

@@ -4,12 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
-	"path/filepath"
 
 	"berth"
 	"berth/daemon/internal/backup"
 	"berth/daemon/options"
 	"berth/internal/client"
+	"berth/internal/datadir"
 	"berth/internal/problems"
 	"berth/internal/problems/notify"
 	"berth/store"
@@ -30,10 +30,7 @@ func (d *daemon) openProblems() (err error) {
 	d.reporter = &hostReporter{daemon: d}
 	d.monitor = problems.NewMonitor(d.cfg.Node.Datacenter, node, d.store, peers)
 	d.backups = backup.New(node, d.cfg.Backup, backupSource{d.store}, d.part("backup"))
-	ledger := ""
-	if dir := d.cfg.Node.DataDir; dir != "" {
-		ledger = filepath.Join(dir, notify.FileName)
-	}
+	ledger := datadir.Notified.In(d.cfg.Node.DataDir).Path
 	d.notifier, err = notify.New(node, ledger, d.cfg.Notify, peers, d.part("notify"))
 	d.metrics.register(&problemCollector{d.cfg.Node.Datacenter, d.monitor, d.backups})
 	return err

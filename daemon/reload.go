@@ -153,10 +153,11 @@ func (d *daemon) prepareDefinitions(next *options.Config) (func(), error) {
 const autoReloadEvery = time.Second
 
 // autoReload reloads when a configuration file has changed and has then stayed the same for a second, until ctx ends.
+// The files are those of the last reload: a file of dnsmasq may have come to include others.
 func (d *daemon) autoReload(ctx context.Context) error {
-	last := stamps(d.configFiles())
+	last := stamps(d.applied.Load().Files)
 	for before := last; backoff.Sleep(ctx, autoReloadEvery) == nil; {
-		now := stamps(d.configFiles())
+		now := stamps(d.applied.Load().Files)
 		if now != last && now == before {
 			last = now
 			_, _ = d.reload() // which has logged the result
@@ -164,11 +165,6 @@ func (d *daemon) autoReload(ctx context.Context) error {
 		before = now
 	}
 	return nil
-}
-
-// configFiles are those of the last reload: a file of dnsmasq may have come to include others.
-func (d *daemon) configFiles() []string {
-	return d.applied.Load().Files
 }
 
 // stamps returns a text that changes when one of the files changes.

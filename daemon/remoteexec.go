@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"berth/internal/client"
 	"bytes"
 	"context"
 	"encoding/json"
@@ -17,6 +16,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/client"
 )
 
 // ExecName is the event's name and the default prefix of jobs.
@@ -67,8 +67,7 @@ func (r *remoteExec) run(ctx context.Context) error {
 			}
 			r.seen[ev.ID] = true
 			if !first { // what was fired before this agent's start is not for it
-				r.jobs.Add(1)
-				go func() { defer r.jobs.Done(); r.handle(ctx, ev) }()
+				r.jobs.Go(func() { r.handle(ctx, ev) })
 			}
 		}
 		first = false
@@ -163,27 +162,20 @@ func writeScript(text []byte) (string, error) {
 // rexecChunk is how much output goes into one key.
 const rexecChunk = 4096
 
-// rexecOutput cuts output into chunks and passes on each full chunk.
+// rexecOutput cuts output into chunks and passes on each full chunk. It needs no lock: os/exec writes
+// from one goroutine, which has ended when Run returns.
 type rexecOutput struct {
 	flush func(n int, text []byte) bool
-	mu    sync.Mutex // guards buf and n; exec writes from one goroutine, close comes from another
 	buf   bytes.Buffer
 	n     int
 }
 
 // Write never fails, so that a command goes on when no client reads its output.
 func (o *rexecOutput) Write(p []byte) (int, error) {
-	o.mu.Lock()
 	o.buf.Write(p)
-	var full [][]byte
 	for o.buf.Len() >= rexecChunk {
-		full = append(full, bytes.Clone(o.buf.Next(rexecChunk)))
-	}
-	n := o.n
-	o.n += len(full)
-	o.mu.Unlock()
-	for i, chunk := range full {
-		o.flush(n+i, chunk)
+		o.flush(o.n, bytes.Clone(o.buf.Next(rexecChunk)))
+		o.n++
 	}
 	return len(p), nil
 }

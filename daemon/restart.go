@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"berth/internal/backoff"
+	"berth/internal/signal"
 )
 
 // restartSignal stops an agent that is about to be started again: the unit's RestartKillSignal.
@@ -20,10 +21,7 @@ const catalogWait = 2 * time.Second
 func (d *daemon) runDNS(ctx context.Context) error {
 	wait, cancel := context.WithTimeout(ctx, catalogWait)
 	defer cancel()
-	select {
-	case <-d.access.known:
-	case <-wait.Done():
-	}
+	signal.Await(wait, d.access.known)
 	// The age of a stored catalog is unknown until a leader is heard of.
 	tooOld := func() bool {
 		v, limit := d.store.View(), d.cfg.DNS.Zone.MaxStale

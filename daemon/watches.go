@@ -67,8 +67,7 @@ func (w *watches) adjust() {
 		}
 		ctx, cancel := context.WithCancel(w.ctx)
 		w.running[key] = cancel
-		w.wg.Add(1)
-		go func() { defer w.wg.Done(); w.follow(ctx, one) }()
+		w.wg.Go(func() { w.follow(ctx, one) })
 	}
 }
 

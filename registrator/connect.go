@@ -251,12 +251,7 @@ func watchdog(ctx context.Context, eng *engine) error {
 
 // listLoop lists the containers as soon as the event stream is open, then periodically and when asked to.
 func (w *watcher) listLoop(ctx context.Context, eng *engine, info engineInfo, ready <-chan struct{}) error {
-	wait := time.NewTimer(headersTimeout)
-	defer wait.Stop()
-	select {
-	case <-ready:
-	case <-wait.C:
-	case <-ctx.Done():
+	if backoff.SleepOr(ctx, headersTimeout, ready) != nil {
 		return nil
 	}
 	list, err := w.list(ctx, eng)
@@ -266,17 +261,14 @@ func (w *watcher) listLoop(ctx context.Context, eng *engine, info engineInfo, re
 	w.send(ctx, connected{eng, info, list})
 	for {
 		// A little shorter than Resync, so that all hosts do not list at once.
-		t := time.NewTimer(w.cfg.Resync - rand.N(w.cfg.Resync/5+1))
+		resync := time.After(w.cfg.Resync - rand.N(w.cfg.Resync/5+1))
 		select {
 		case <-ctx.Done():
-			t.Stop()
 			return nil
 		case <-w.reconnect:
-			t.Stop()
 			return errReconnect
 		case <-w.relist:
-			t.Stop()
-		case <-t.C:
+		case <-resync:
 		}
 		list, err := w.list(ctx, eng)
 		switch {

@@ -25,11 +25,7 @@ func (c *change) due() time.Time {
 	if c.fast {
 		return c.first
 	}
-	q := c.last.Add(debounceQuiet)
-	if limit := c.first.Add(debounceMax); limit.Before(q) {
-		return limit
-	}
-	return q
+	return earliest(c.last.Add(debounceQuiet), c.first.Add(debounceMax))
 }
 
 // dirtySet holds the containers that have changed. However many events come, it has one entry per container, so that the
@@ -96,9 +92,7 @@ func (d *dirtySet) due(now time.Time) (due map[string]*change, networks map[stri
 	for id, c := range d.changes {
 		t := c.due()
 		if t.After(now) {
-			if next.IsZero() || t.Before(next) {
-				next = t
-			}
+			next = earliest(next, t)
 			continue
 		}
 		if due == nil {

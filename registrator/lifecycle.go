@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -167,11 +168,7 @@ func (s *state) forget(rec *record) {
 	s.addresses.move(rec.last, nil)
 	delete(s.records, rec.id)
 	delete(s.timers, rec.id)
-	for k := range s.warned {
-		if strings.HasPrefix(k, rec.id) {
-			delete(s.warned, k)
-		}
-	}
+	maps.DeleteFunc(s.warned, func(key string, _ bool) bool { return strings.HasPrefix(key, rec.id) })
 }
 
 // updatePhase moves rec to the phase that an inspect shows.

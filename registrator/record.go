@@ -1,6 +1,7 @@
 package registrator
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"time"
@@ -33,14 +34,7 @@ type record struct {
 
 // outranks decides which of two containers gets a service ID that both want.
 func (rec *record) outranks(o *record) bool {
-	if a, b := rec.rank(), o.rank(); a != b {
-		return a > b
-	}
-	a, b := rec.startedAt(), o.startedAt()
-	if !a.Equal(b) {
-		return a.After(b)
-	}
-	return rec.id > o.id
+	return cmp.Or(rec.rank()-o.rank(), rec.startedAt().Compare(o.startedAt()), cmp.Compare(rec.id, o.id)) > 0
 }
 
 func (rec *record) rank() int {

@@ -48,10 +48,6 @@ type shared struct {
 	topology
 }
 
-var _ interface {
-	Explain(string) []berth.ContainerReport
-} = (*Registrator)(nil)
-
 // trigger asks a goroutine to do something. fire never waits; several calls before the goroutine reacts count as one.
 type trigger chan struct{}
 

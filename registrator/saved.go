@@ -157,12 +157,7 @@ func (r *Registrator) saveLoop(ctx context.Context) error {
 			}
 		}
 	}
-	select {
-	case <-r.save:
-		behind = true
-	default:
-	}
-	if behind {
+	if behind || len(r.save) > 0 {
 		write()
 	}
 	return nil

@@ -2,6 +2,7 @@ package registrator
 
 import (
 	"net/netip"
+	"slices"
 	"time"
 
 	"berth/internal/problems"
@@ -142,12 +143,7 @@ func (s *state) applyChanges(now time.Time) time.Time {
 }
 
 func (c *inspected) onNetwork(id string) bool {
-	for _, n := range c.Networks {
-		if n.ID == id || n.Name == id {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.Networks, func(n labels.Network) bool { return n.ID == id || n.Name == id })
 }
 
 // handle handles a message of the connection.

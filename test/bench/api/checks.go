@@ -14,7 +14,6 @@ import (
 	"sync"
 	"time"
 
-	"berth/internal/backoff"
 	"berth/test/bench/internal/benchkit"
 )
 
@@ -86,17 +85,14 @@ func (a *arrivals) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // all waits until each check has come.
 func (a *arrivals) all(ctx context.Context) error {
-	for {
+	return benchkit.Poll(ctx, 100*time.Millisecond, func() error {
 		a.mu.Lock()
-		missing := slices.ContainsFunc(a.last, time.Time.IsZero)
-		a.mu.Unlock()
-		if !missing {
-			return nil
-		}
-		if backoff.Sleep(ctx, 100*time.Millisecond) != nil {
+		defer a.mu.Unlock()
+		if slices.ContainsFunc(a.last, time.Time.IsZero) {
 			return errors.New("not every check ran within three intervals")
 		}
-	}
+		return nil
+	})
 }
 
 // begin forgets what came so far.
