@@ -25,7 +25,7 @@ func (r *Registrator) Explain(container string) []berth.ContainerReport {
 	}
 	for id, rec := range r.state.records {
 		switch {
-		case want == "" && rec.last != nil && !r.labels.Admits(&rec.last.Container):
+		case want == "" && r.excludes(rec):
 		case want == "", rec.name == want, !exact && (strings.HasPrefix(id, want) || strings.HasPrefix(rec.name, want)):
 			out = append(out, r.report(rec))
 		}
@@ -34,6 +34,10 @@ func (r *Registrator) Explain(container string) []berth.ContainerReport {
 		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.Container, b.Container))
 	})
 	return out
+}
+
+func (r *Registrator) excludes(rec *record) bool {
+	return rec.last != nil && !r.labels.Admits(&rec.last.Container)
 }
 
 func (r *Registrator) report(rec *record) berth.ContainerReport {
@@ -53,6 +57,9 @@ func (r *Registrator) report(rec *record) berth.ContainerReport {
 		rep.Dropped, rep.Hints = append(rep.Dropped, s.Dropped...), append(rep.Hints, s.Hints...)
 		rep.Named, rep.Misspelt, rep.Unusable = s.Named, s.Misspelt, s.Unusable
 		r.portReports(rec, s.Ports, &rep)
+	}
+	if r.excludes(rec) && rep.Reason != ReasonConstraint { // other reasons, such as a stop, are for its own agent
+		rep.Reason, rep.Detail = ReasonConstraint, ""
 	}
 	r.reportTrouble(rec, &rep)
 	for i := range rec.defs {

@@ -132,14 +132,15 @@ func (c *explainCommand) containers(e *env, container string) (found []located, 
 	return withoutBystanders(found), len(silent) == 0, nil
 }
 
+const reasonConstraint = "constraint"
+
 // withoutBystanders drops the reports of agents whose constraint leaves a container to another agent on its engine.
 func withoutBystanders(found []located) []located {
-	const excluded = "constraint"
 	admitted := map[string]bool{}
 	for _, r := range found {
-		admitted[r.Container] = admitted[r.Container] || r.Reason != excluded
+		admitted[r.Container] = admitted[r.Container] || r.Reason != reasonConstraint
 	}
-	return slices.DeleteFunc(found, func(r located) bool { return r.Reason == excluded && admitted[r.Container] })
+	return slices.DeleteFunc(found, func(r located) bool { return r.Reason == reasonConstraint && admitted[r.Container] })
 }
 
 // ask returns the containers of all hosts, or of the one that -node names. When no server answers, or the agent is too old to ask

@@ -237,6 +237,7 @@ func (l *catalogLook) localContainers(isService bool) (list []candidate, err err
 	for _, c := range found {
 		i := slices.IndexFunc(reports, func(r berth.ContainerReport) bool { return r.Container == c.id })
 		switch {
+		case i >= 0 && reports[i].Reason == reasonConstraint && (isService || l.knownByOtherName()): // another agent's
 		case i >= 0 && c.compose && isService && c.state == "running" && reports[i].OnPurpose &&
 			reports[i].State == c.state: // an unrelated project uses the name too
 		case c.state != "running":
@@ -252,6 +253,11 @@ func (l *catalogLook) localContainers(isService bool) (list []candidate, err err
 		}
 	}
 	return list, nil
+}
+
+func (l *catalogLook) knownByOtherName() bool {
+	found, _ := l.byOtherNames() // after an error, the next poll asks again
+	return len(found) > 0
 }
 
 // reportedContainers is waitEngine.find for a user without access to Docker. Compose calls its
