@@ -29,7 +29,6 @@ const (
 
 type doctorCommand struct {
 	aclOutput
-	set     *flagSet
 	dismiss string
 }
 
@@ -38,7 +37,6 @@ func (c *doctorCommand) flags(f *flagSet) {
 	f.datacenter("only this datacenter; empty is all")
 	c.aclOutput.flags(f)
 	f.StringVar(&c.dismiss, "dismiss", "", "close a crash, by its `ID` or its container's name")
-	c.set = f
 }
 
 // diagnosis is the response of one datacenter.
@@ -60,7 +58,7 @@ func (c *doctorCommand) run(e *env, args []string) int {
 	if c.dismiss != "" {
 		return c.dismissCrash(e, all.problems)
 	}
-	all.problems = append(all.problems, e.firewallProblems(c.set.Lookup("datacenter").Value.String())...)
+	all.problems = append(all.problems, e.firewallProblems(e.flags.Lookup("datacenter").Value.String())...)
 	problems.Sort(all.problems)
 	if c.format == "json" {
 		c.print(e, all.problems, "")
@@ -87,7 +85,7 @@ func (c *doctorCommand) diagnoseAll(e *env) diagnosis {
 	defer cancel()
 	all := diagnose(ctx, e.agent, "")
 	var names []string
-	if all.err != nil || c.set.given("datacenter") {
+	if all.err != nil || e.flags.given("datacenter") {
 		return all
 	}
 	err := e.agent.Get(ctx, "/v1/catalog/datacenters", nil, &names) // the agent's own is first

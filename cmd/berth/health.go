@@ -18,15 +18,14 @@ var healthSpecs = []spec{{
 	make: func() action { return new(healthCommand) },
 }}
 
-type healthCommand struct{ set *flagSet }
+type healthCommand struct{}
 
 func (c *healthCommand) flags(f *flagSet) {
 	f.http()
-	c.set = f
 }
 
 func (c *healthCommand) run(e *env, _ []string) int {
-	if !c.set.given("http-addr") {
+	if !e.flags.given("http-addr") {
 		e.preferHealthSocket()
 	}
 	var health struct {
@@ -73,10 +72,5 @@ func (e *env) preferHealthSocket() {
 		return
 	}
 	conn.Close()
-	e.agent = client.New(new(client.Flags), func(names ...string) string {
-		if names[0] == "BERTH_HTTP_ADDR" {
-			return "unix://" + socket
-		}
-		return ""
-	})
+	e.agent = client.AtSocket(socket)
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"berth/internal/datadir"
 	"berth/internal/problems"
 	"berth/internal/problems/notify"
 	"berth/internal/testkit/testutil"
@@ -84,7 +85,7 @@ func (c *Cluster) awaitRecorded(h *host, problem string) {
 	c.t.Helper()
 	c.eventually(patience(20*time.Second), func() error {
 		var ledger struct{ Sent notify.Ledger }
-		data, err := os.ReadFile(filepath.Join(h.dataDir(), notify.FileName))
+		data, err := os.ReadFile(filepath.Join(h.dataDir(), datadir.Notified.Name))
 		if err == nil {
 			err = json.Unmarshal(data, &ledger)
 		}

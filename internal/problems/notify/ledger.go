@@ -9,9 +9,6 @@ import (
 	"berth/internal/datadir"
 )
 
-// FileName is the ledger's file in the data directory.
-var FileName = datadir.Notified.Name
-
 // closedKept is how long a closed problem stays in the ledger, to outweigh the open entry of
 // an agent that was away. Gossip forgets an agent after the same time.
 const closedKept = 72 * time.Hour

@@ -16,6 +16,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/datadir"
 	"berth/internal/datadir/format"
 	"berth/internal/problems"
 	"berth/internal/testkit/testutil"
@@ -293,7 +294,7 @@ func TestLedger_StoredFormats(t *testing.T) {
 		d.hold(100, "", payDown)
 		d.hold(100, "a closed service-down")
 	})
-	newer := filepath.Join(t.TempDir(), FileName)
+	newer := filepath.Join(t.TempDir(), datadir.Notified.Name)
 	testutil.NoError(t, os.WriteFile(newer, []byte(`{"Version":2,"Sent":[]}`), 0o600))
 	if _, err := openLedger(newer, testutil.Logger(t)); !errors.Is(err, format.ErrNewer) {
 		t.Errorf("got %v, want a newer format", err)
