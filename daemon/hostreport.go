@@ -29,7 +29,7 @@ type hostReporter struct {
 const reportInterval = 15 * time.Second
 
 // errReloadFailed leaves the details to the log: they may quote the configuration.
-var errReloadFailed = errors.New("it has errors, so the next start may fail too")
+var errReloadFailed = errors.New("it has errors, which the log names, so the next start may fail too")
 
 var errDockerRestart = errors.New("Docker has not restarted since `berth host install`, " +
 	"and reads its resolvers only when it starts")

@@ -14,8 +14,9 @@ import (
 
 var (
 	port53Denied = problems.Finding{
-		Kind: problems.KindPort53, Remedy: "Grant that, or set ports.dns: 8600 if that port is enough.",
-		Why: "berth may not bind port 53, and answers DNS only on port 8600: " + sockets.LowPortRemedy,
+		Kind:   problems.KindPort53,
+		Remedy: "Grant that, or set `ports: {dns: 8600}` if that port is enough. Then restart berth.",
+		Why:    "berth may not bind port 53, and answers DNS only on port 8600: " + sockets.LowPortRemedy,
 	}
 	port53Failed = problems.Finding{
 		Kind: problems.KindPort53, Remedy: "Its log has the cause and the remedy.",

@@ -50,7 +50,7 @@ var (
 		Name: "node-id", purpose: "the node's UUID", since: "ed0e246", membership: true, signature: "node-id.sum",
 		Mode: 0o644, Version: 1, versionOptional: true, checksummed: true, corrupt: refuse, newer: refuse,
 		recovery: "set node_id to the ID that `berth members -detailed` shows for this agent elsewhere, " +
-			"or remove the file to get a new one",
+			"or on a client remove the file to get a new one",
 	})
 	ClusterID = register(Spec{
 		Name: "cluster-id", purpose: "the agent's cluster", since: "0.2.0 (cd335b4)",

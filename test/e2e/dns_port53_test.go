@@ -37,7 +37,7 @@ func TestPort53_StaysWithDnsmasq(t *testing.T) {
 			m.awaitLog(agent, "left to dnsmasq")
 			m.await("berth health", "warning: .*left to dnsmasq.*host install")
 			m.await("berth host doctor || true", "left to dnsmasq")
-			m.await("berth doctor || true", "(?s)lacks port 53.*left to dnsmasq.*ports.dns: 8600")
+			m.await("berth doctor || true", "(?s)lacks port 53.*left to dnsmasq.*dns: 8600")
 
 			agent.kill() // a reboot, with a new lease
 			m.sh("ip addr flush dev eth0; ip addr add 10.77.0.2/24 dev eth0")

@@ -163,8 +163,8 @@ func (g *Guard) finding(left holders) problems.Finding {
 	}
 	return problems.Finding{
 		Kind: problems.KindPort53, Why: strings.Join(causes, "; ") + "; berth answers on port 8600",
-		Remedy: fmt.Sprintf("To hand it over, stop that program and %sdelete %s or set ports.dns: 53. "+
-			"If port 8600 is enough, set ports.dns: 8600.", install, g.file.Path),
+		Remedy: fmt.Sprintf("To hand it over, stop that program and %sdelete %s or set `ports: {dns: 53}`. "+
+			"If port 8600 is enough, set `ports: {dns: 8600}` and restart berth.", install, g.file.Path),
 	}
 }
 
