@@ -33,7 +33,7 @@ func TestLive_Constraint_ExcludedContainersAreShownOnlyByName(t *testing.T) {
 	a.want("services", "register", "-name", "foreign-typo", "-address", "192.0.2.10", "-port", "8081")
 	ip, _, _ := strings.Cut(a.addr, ":")
 	environ := append(a.environ(), "DOCKER_HOST="+docker, "BERTH_DNS_ADDR="+ip+":18600")
-	berthCommand(t, environ, "", "wait", "-timeout", "20s", "foreign-typo").mustSay(t, 0)
+	berthCommand(t, environ, "", "wait", "-timeout", "20s", "foreign-typo").mustSay(t, 0, "healthy")
 }
 
 func TestExplain_SharedEngine_ShowsTheAgentThatAdmitsAContainer(t *testing.T) {
