@@ -117,7 +117,7 @@ func isFile(dir, path string) bool {
 	}
 	top, _, deep := strings.Cut(path, "/")
 	_, err := os.Stat(filepath.Join(root, top))
-	return deep && err != nil
+	return deep && (err != nil || top == "build") // what build has depends on the targets that have run
 }
 
 // TestArchitecture_HopsAreShortFunctions: each step of docs/architecture.md is a link to a function that a reader takes in at once.
