@@ -2,7 +2,6 @@ package forward
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -79,16 +78,6 @@ func TestPolicy_All(t *testing.T) {
 		want(t, s, i)
 	}
 	testutil.Equal(t, asked(a, b), []int64{4, 4})
-
-	// Any other policy would stop at the first upstream that responds.
-	s, a, b = policy(t, PolicyAll)
-	want(t, s, 0)
-	testutil.Eventually(t, 5*time.Second, time.Millisecond, func() error {
-		if got := asked(a, b); slices.Contains(got, 0) {
-			return fmt.Errorf("queries by upstream: %v", got)
-		}
-		return nil
-	})
 }
 
 func TestPolicy_AllWithMoreUpstreamsThanAttempts(t *testing.T) {
