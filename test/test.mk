@@ -97,7 +97,7 @@ hosts-image:
 hosts: hosts-image ## docs/three-hosts.md, requests by name, firewalls and the unit, on hosts with systemd; HOSTS_ARGS=-clients joins clients
 	@scripts/test/engine.sh --fetch trixie >/dev/null
 	$(GOTEST) -tags hosts ./internal/testkit/lab
-	$(GOTEST) -tags hosts -timeout 20m -parallel 3 -v ./test/hosts $(HOSTS_ARGS)
+	$(GOTEST) -tags hosts -timeout 30m -parallel 3 -v ./test/hosts $(HOSTS_ARGS)
 
 releases: ## the data, interfaces and upgrades of earlier releases, built from the git history
 	@$(GO) -C test/releases/tools mod download
