@@ -127,19 +127,21 @@ func (c *catalog) collisions() (list []Problem) {
 	seen := map[string]bool{}
 	for node, r := range c.Reports {
 		for _, u := range r.Implicit {
+			nodes := named[strings.ToLower(u.Service)]
+			if len(nodes) == 0 && u.Hides == "" {
+				continue
+			}
 			p := KindNameCollision.New(Problem{Node: node, Service: u.Service, Container: u.Container}, node, u.Container)
-			p.Nodes = sortedSet(named[strings.ToLower(u.Service)])
+			p.Nodes = sortedSet(nodes)
 			switch {
 			case seen[p.ID]:
 				continue
 			case len(p.Nodes) > 0:
 				p.Why = "its default name is that of a service on " + Names(p.Nodes) +
 					", so it gets a share of that service's clients"
-			case u.Hides != "":
+			default:
 				p.What = fmt.Sprintf("The unlabelled container %s hides %s", u.Container, u.Hides)
 				p.Why = "the short name " + u.Service + " now leads to the container, on every host"
-			default:
-				continue
 			}
 			seen[p.ID] = true
 			list = append(list, p)
