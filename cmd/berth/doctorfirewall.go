@@ -34,16 +34,11 @@ func (e *env) firewallProblems(datacenter string) []problems.Problem {
 	}, self.NodeName)}
 }
 
-type agentSelf struct {
-	Config struct{ Datacenter, NodeName string }
-	Member struct{ Addr netip.Addr }
-}
-
 // agentSelf is empty without an agent or a token.
-func (e *env) agentSelf(ctx context.Context) (self agentSelf) {
+func (e *env) agentSelf(ctx context.Context) selfResponse {
 	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
 	defer cancel()
-	_ = e.agent.Get(ctx, "/v1/agent/self", nil, &self)
+	self, _ := e.self(ctx)
 	return self
 }
 
@@ -51,7 +46,7 @@ func (e *env) agentSelf(ctx context.Context) (self agentSelf) {
 func (e *env) localInstances(ctx context.Context) (advertised netip.Addr, instances []netip.AddrPort) {
 	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
 	defer cancel()
-	advertised = e.agentSelf(ctx).Member.Addr
+	advertised, _ = netip.ParseAddr(e.agentSelf(ctx).Member.Addr)
 	var services map[string]struct {
 		Address string
 		Port    uint16

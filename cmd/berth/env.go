@@ -120,6 +120,7 @@ func indented(v any) string {
 // selfResponse is what the commands read of /v1/agent/self.
 type selfResponse struct {
 	Config      struct{ Datacenter, NodeName, Version string }
+	Member      struct{ Addr string }
 	DebugConfig struct {
 		DNSAddrs, DNSRecursors  []string
 		DNSDomain, DNSAltDomain string
