@@ -38,7 +38,7 @@ func TestNew_OverridesTheMachinesSettings(t *testing.T) {
 
 func TestIsolate_LeavesOnlyLoopback(t *testing.T) {
 	parent := fmt.Sprintf("/proc/%d/ns/net", os.Getppid())
-	probe := exec.Command("unshare", "-n", "sh", "-ec", "ip link set lo up; nsenter --net="+parent+" true")
+	probe := exec.Command("unshare", "-n", "ip", "link", "set", "lo", "up")
 	if err := probe.Run(); err != nil {
 		t.Skipf("no network namespace can be made here, run as root: %v", err)
 	}
