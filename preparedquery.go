@@ -107,4 +107,5 @@ type QueryResult struct {
 	DNS        QueryDNSOptions
 	Datacenter string
 	Failovers  int
+	Sorted     bool `json:"-"` // Nodes are ordered by their distance from Near, and must not be shuffled
 }
