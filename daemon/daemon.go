@@ -245,6 +245,7 @@ func (d *daemon) openDNS() (err error) {
 		return dnsFailure(err)
 	}
 	d.local.dns, d.access.dns = d.dns, d.dns
+	d.local.recallFailedHosts(d.cfg.Node.DataDir)
 	d.store.OnChange(d.dns.CatalogChanged)
 	return nil
 }
@@ -324,6 +325,7 @@ func (d *daemon) run(ctx context.Context, signals <-chan os.Signal) error {
 		{name: "http", run: d.api.Run, limit: 6 * time.Second},
 		{name: "watches", run: d.watches.Run, limit: 3 * time.Second},
 		{name: "local instances", run: d.local.run, limit: time.Second},
+		{name: "failed hosts", run: d.local.followFailedHosts, limit: time.Second},
 		{name: "state gauges", run: d.metrics.state.Run, limit: 3 * time.Second},
 		{name: "host report", run: d.reporter.run, limit: 3 * time.Second},
 		{name: "problems", run: d.monitor.Run, limit: 3 * time.Second},

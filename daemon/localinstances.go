@@ -85,6 +85,7 @@ type localInstances struct {
 	docker *registrator.Registrator // nil: containers are not registered
 	dns    *dnsproxy.Server
 	now    atomic.Pointer[instanceSet] // nil: the catalog is up to date
+	failed atomic.Pointer[[]string]    // see failedHosts
 
 	timedOut map[string]int64 // by check ID: since when, in Unix nanoseconds; for gather alone
 }
