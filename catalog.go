@@ -213,6 +213,13 @@ const (
 // the value "false". It has no reserved prefix, so that every source can set it.
 const MetaDNSHold = "dns_hold"
 
+// The metadata keys that say which instances DNS returns. Every source can set them.
+const (
+	MetaDNSBackup = "dns_backup" // "true": only while no regular instance is healthy
+	MetaDNSPrefer = "dns_prefer" // "host": those of the client's host, while one is healthy
+	MetaDNSLimit  = "dns_limit"  // the most addresses in a response
+)
+
 // Change says what a write has changed in the catalog. Exactly one member is set.
 type Change struct {
 	Service string // the instances of this service, their checks or their nodes

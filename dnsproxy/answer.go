@@ -29,6 +29,7 @@ type answer struct {
 	recs     []record  // ANSWER
 	pooled   []*record // ANSWER instead of recs, shared with a pool
 	lead     int       // records that keep their place
+	sorted   bool      // the others keep theirs too
 	heaviest uint16    // the highest weight in ANSWER; 0: all are equal
 	limit    int       // most records of ANSWER after the lead; 0: all
 	udpLimit int       // the same, only in UDP responses of 512 bytes
@@ -48,6 +49,7 @@ type source struct {
 	seen    uint64   // version when the answer was made
 	own     bool     // version is of one service or node
 	empty   bool     // no instance of the service is healthy
+	brief   bool     // it also depends on a failover datacenter, so it expires after briefAge
 	born    int64    // unix nanoseconds
 	key     string   // name and type, if the answer is kept
 	size    int64    // in bytes, if the answer is kept
@@ -57,6 +59,9 @@ type source struct {
 
 // maxAge is when an answer is built again in any case, so that a lost notification does not last.
 const maxAge = 10 * time.Second
+
+// briefAge and standbyBusy together bound how late a change in a failover datacenter shows.
+const briefAge = 250 * time.Millisecond
 
 // count is the number of records for ANSWER.
 func (a *answer) count() int { return len(a.recs) + len(a.pooled) }
@@ -71,7 +76,11 @@ func (a *answer) record(i int) *record {
 
 // fresh tells whether the answer still agrees with catalog and settings.
 func (a *answer) fresh(set *settings, now time.Time) bool {
-	return a.set == set && (a.version == nil || a.version.Load() == a.seen) && now.UnixNano()-a.born < int64(maxAge)
+	limit := maxAge
+	if a.brief {
+		limit = briefAge
+	}
+	return a.set == set && (a.version == nil || a.version.Load() == a.seen) && now.UnixNano()-a.born < int64(limit)
 }
 
 // write makes the reply to q in out, which must be empty with room for q.Limit bytes. Records that do not fit are dropped
@@ -123,7 +132,7 @@ func (a *answer) answers(q *wire.Query, out []byte, room int) (_ []byte, n int, 
 	}
 	perm := order(q, a.count())
 	for i := range want {
-		if i >= a.lead {
+		if i >= a.lead && !a.sorted {
 			a.draw(perm, i)
 		}
 		r := a.record(int(perm[i]))

@@ -46,7 +46,7 @@ func (z *zones) follow(ctx context.Context, q *wire.Query, p plan) *answer {
 			return a
 		}
 		seen[string(sub.Name())] = true
-		owner, next = target, z.plan(p.build.set, sub)
+		owner, next = target, z.settle(ctx, sub, z.plan(p.build.set, sub))
 		if next.remote != nil {
 			next = z.askRemote(ctx, sub, next.build, next.remote)
 		}
@@ -63,7 +63,7 @@ func (z *zones) follow(ctx context.Context, q *wire.Query, p plan) *answer {
 
 // take adds the records of another local answer, which are about name.
 func (a *answer) take(other *answer, name []byte) {
-	a.udpLimit = other.udpLimit
+	a.limit, a.udpLimit, a.heaviest, a.sorted = other.limit, other.udpLimit, other.heaviest, other.sorted
 	for i := range spread(other.count(), maxRecords) {
 		r := *other.record(i)
 		if r.owner == nil {

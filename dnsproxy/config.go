@@ -56,6 +56,10 @@ type Config struct {
 	View   func() View // called once per rebuilt answer
 	Remote Remote      // nil: no other datacenters, no prepared queries
 
+	// Failovers gives, by lower-case service, the datacenters that its names lead to while this one has no healthy
+	// instance. CatalogChanged calls it, so it must not block. nil: there are none.
+	Failovers func() map[string][]string
+
 	// Networks gives the Docker networks of the container with an address, see berth.Asker; nil: there are no containers.
 	Networks func(netip.Addr) string
 	// Bridges gives those of this host, and the same pointer until they change; nil: none are known.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/choice"
 	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
@@ -95,9 +96,9 @@ func TestHold_CountsOnTheLeadersClock(t *testing.T) {
 	const by = -24 * time.Hour
 	b := &build{set: &settings{}, zones: &zones{view: func() View { return skewed{newCatalog(), by} }}}
 	b.set.zone.HoldLastHealthy = time.Hour
-	for since, want := range map[time.Duration]int{-by: 1, -by + 2*time.Hour: 0} {
+	for since, want := range map[time.Duration]choice.Health{-by: choice.Held, -by + 2*time.Hour: choice.Unhealthy} {
 		e := &berth.HealthEntry{}
 		failing("http", berth.OutputTimedOut, since)(e)
-		testutil.Equal(t, len(b.held([]*berth.HealthEntry{e})), want)
+		testutil.Equal(t, b.rules().Health(e), want)
 	}
 }

@@ -27,7 +27,7 @@ func (a *answer) useLastKnown(old *answer) {
 		}
 	}
 	if last.count() > 0 {
-		last.set, last.version, last.seen = a.set, a.version, a.seen
+		last.set, last.version, last.seen, last.brief = a.set, a.version, a.seen, a.brief
 		*a = last
 	}
 }

@@ -5,6 +5,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
+
+	"berth/internal/choice"
 
 	"berth"
 
@@ -14,10 +17,12 @@ import (
 // pool has the records of a large service for one kind of query. After a change it looks only at
 // the instances that differ, so a deploy of n instances costs n and not n².
 type pool struct {
-	entries []*berth.HealthEntry // as of the last update
-	tagged  int                  // entries that have the tag, healthy or not
-	ttls    counts[uint32]       // in the metadata of all entries
-	classes counts[class]        // of the healthy entries with the tag
+	entries  []*berth.HealthEntry  // as of the last update
+	rules    choice.Rules          // likewise
+	tagged   int                   // entries that have the tag, healthy or not
+	ttls     counts[uint32]        // in the metadata of all entries
+	policies counts[choice.Policy] // likewise
+	classes  counts[class]         // of the healthy entries with the tag
 
 	ttl     uint32
 	used    map[class]bool // whether a class is in the answer
@@ -29,9 +34,8 @@ type pool struct {
 
 // class has what decides, with the classes of all other instances, whether an instance is used.
 type class struct {
-	way      berth.Way // without its address
+	choice.Candidate
 	hostName bool
-	weighted bool // has an address of the query's type, and a weight above 0
 }
 
 // member has the instances that share a record.
@@ -53,8 +57,10 @@ func (c counts[K]) add(key K, n int) {
 // update brings the pool up to date with entries. ttl applies unless their metadata has one.
 func (p *pool) update(b *build, entries []*berth.HealthEntry, tag string, ttl uint32) {
 	gone, added := difference(p.entries, entries)
-	if p.entries == nil || len(gone) > len(entries)/2 {
-		*p = pool{ttls: counts[uint32]{}, classes: counts[class]{}}
+	rules := b.rules()
+	rules.Hold, rules.Now = 0, time.Time{} // held instances change with time, so they are left to build.service
+	if p.entries == nil || len(gone) > len(entries)/2 || rules != p.rules {
+		*p = pool{rules: rules, ttls: counts[uint32]{}, policies: counts[choice.Policy]{}, classes: counts[class]{}}
 		gone, added = nil, entries
 	}
 	p.entries = entries
@@ -111,32 +117,36 @@ func (p *pool) count(b *build, entries []*berth.HealthEntry, tag string, sign in
 		if ttl, ok := metaTTL(e); ok {
 			p.ttls.add(ttl, sign)
 		}
+		p.policies.add(choice.PolicyOf(e), sign)
 		if !hasTags(e, tag) {
 			continue
 		}
 		p.tagged += sign
-		if in, ok := b.healthyInstance(e); ok {
-			p.classes.add(b.classOf(in), sign)
+		if in, ok := b.candidate(e, p.rules); ok {
+			p.classes.add(classOf(in), sign)
 		}
 	}
 }
 
-func (b *build) classOf(in instance) class {
-	c := class{way: in.way, hostName: in.host != ""}
-	c.way.ServiceAddress = berth.ServiceAddress{}
-	var room [2]recordKey
-	c.weighted = in.weight > 0 && b.qtype != dns.TypeSRV && len(b.recordKeys(room[:0], in)) > 0
-	return c
+func classOf(in instance) class { return class{in.class, in.host != ""} }
+
+func (p *pool) policy() (merged choice.Policy) {
+	for policy := range p.policies {
+		merged = merged.Merge(policy)
+	}
+	return merged
 }
 
-// usedClasses applies the rules of healthy and addressAnswer to whole classes.
+// usedClasses chooses among whole classes.
 func (p *pool) usedClasses() map[class]bool {
 	all := slices.Collect(maps.Keys(p.classes))
-	reachable := berth.Reachable(all, func(c class) berth.Way { return c.way })
-	weighted := slices.ContainsFunc(reachable, func(c class) bool { return c.weighted })
+	candidates := make([]choice.Candidate, len(all))
+	for i, c := range all {
+		candidates[i] = c.Candidate
+	}
 	used := make(map[class]bool, len(all))
-	for _, c := range all {
-		used[c] = slices.Contains(reachable, c) && c.weighted == weighted
+	for i, verdict := range choice.Choose(candidates, p.policy()) {
+		used[all[i]] = verdict == choice.Chosen
 	}
 	return used
 }
@@ -158,8 +168,8 @@ func (p *pool) place(b *build, entries []*berth.HealthEntry, tag string, sign in
 		if !hasTags(e, tag) {
 			continue
 		}
-		in, ok := b.healthyInstance(e)
-		if !ok || in.host != "" || !p.used[b.classOf(in)] {
+		in, ok := b.candidate(e, p.rules)
+		if !ok || in.host != "" || !p.used[classOf(in)] {
 			continue
 		}
 		for _, key := range b.recordKeys(room[:0], in) {
@@ -192,7 +202,7 @@ func (m *member) change(e *berth.HealthEntry, in instance, sign int) {
 func (p *pool) addRecord(b *build, key recordKey, m *member) {
 	var r record
 	if b.qtype == dns.TypeSRV {
-		first, _ := b.healthyInstance(m.entries[0])
+		first, _ := b.instance(m.entries[0])
 		var ok bool
 		if r, ok = b.srvRecord(first, p.ttl); !ok {
 			return
@@ -234,7 +244,7 @@ func (p *pool) answer(b *build) *answer {
 	a := b.answer()
 	a.pooled, a.udpLimit = p.recs, b.set.zone.UDPAnswerLimit
 	if b.qtype != dns.TypeSRV {
-		a.partial, a.limit = true, b.set.zone.ARecordLimit
+		a.partial, a.limit = true, b.addressLimit(p.policy())
 	}
 	if len(p.weights) > 1 {
 		a.heaviest = slices.Max(slices.Collect(maps.Keys(p.weights)))

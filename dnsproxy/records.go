@@ -12,7 +12,7 @@ import (
 
 // answer is an authoritative answer without records.
 func (b *build) answer() *answer {
-	return &answer{source: source{set: b.set}, aa: true, ede: wire.NoEDE}
+	return &answer{source: source{set: b.set, brief: b.brief}, aa: true, sorted: b.sorted, ede: wire.NoEDE}
 }
 
 // nxdomain says that the name does not exist.

@@ -310,6 +310,6 @@ func (z *zones) query(ctx context.Context, q *wire.Query, b *build, n *catalogNa
 	if d, err := time.ParseDuration(res.DNS.TTL); err == nil && d >= 0 {
 		ttl = wire.TTL(d)
 	}
-	b.chosen = true
+	b.chosen, b.sorted = true, res.Sorted
 	return b.service(res.Nodes, "", ttl)
 }

@@ -90,6 +90,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	s.zones.log, s.zones.view, s.zones.forwarder = s.log, cfg.View, s.forwarder
 	s.zones.remotes = remotes{ask: cfg.Remote, asked: make(chan struct{}, 1), m: map[remoteKey]*remoteName{}}
+	s.zones.standbys = standbys{ask: cfg.Remote, wanted: cfg.Failovers, changed: make(chan struct{}, 1)}
 	if err := s.listeners.listen(cfg.Addrs, cfg.OptionalAddrs); err != nil {
 		return nil, err
 	}
@@ -122,6 +123,7 @@ func (s *Server) Run(ctx context.Context) error {
 	g.Go(func() error { return s.watchFiles(gctx) })
 	g.Go(func() error { return s.followBridges(gctx) })
 	g.Go(func() error { return s.zones.remotes.run(gctx) })
+	g.Go(func() error { return s.zones.standbys.run(gctx) })
 	g.Go(func() error { return s.queryLog.run(gctx) })
 	for _, b := range s.listeners.list() {
 		s.serve(gctx, g, b)
@@ -171,6 +173,9 @@ func (s *Server) serve(ctx context.Context, g *errgroup.Group, b *socket.Binding
 // View. It never blocks.
 func (s *Server) CatalogChanged(changes []berth.Change) {
 	s.zones.hosts.changed(changes, s.zones.view)
+	if s.zones.standbys.update() {
+		changes = []berth.Change{{All: true}}
+	}
 	s.zones.versions.changed(changes)
 }
 
@@ -293,6 +298,11 @@ func (s *Server) send(q *wire.Query, a *answer, out []byte, now time.Time, c *co
 // respondLater answers a question that needs other hosts, as planned. It blocks until there is a reply.
 func (s *Server) respondLater(ctx context.Context, q *wire.Query, p *plan, out []byte, c *counters) []byte {
 	began := time.Now()
+	if p.pending != nil {
+		if *p = s.zones.settle(ctx, q, *p); p.answer != nil && !p.once {
+			s.answers.keep(q, p.answer, time.Now())
+		}
+	}
 	if p.route != nil {
 		reply := s.orFallback(q, p, s.forwarder.Reply(ctx, *p.route, q, out), out)
 		s.fromUpstream(q, reply, began, c)

@@ -10,6 +10,7 @@ import (
 
 	"berth"
 	"berth/dnsproxy/wire"
+	"berth/internal/choice"
 
 	"github.com/miekg/dns"
 )
@@ -29,6 +30,8 @@ type build struct {
 	asker berth.Asker
 
 	chosen bool   // a prepared query has picked the instances by health
+	sorted bool   // it has also put the nearest first
+	brief  bool   // see source.brief
 	zones  *zones // for the addresses of host names in the cache; may be nil
 	once   bool   // the answer has such addresses
 }
@@ -46,25 +49,31 @@ type instance struct {
 	host   string // external host name instead of addresses
 	own    bool   // the service has an address of its own
 	way    berth.Way
+	class  choice.Candidate
 	port   uint16
 	weight uint16
 }
 
-// healthy appends the instances with all tags that clients may see to out. exists tells whether there is any instance with these tags.
-func (b *build) healthy(out []instance, entries []*berth.HealthEntry, tags ...string) (_ []instance, exists bool) {
+// choose returns the instances with all tags that this client gets. exists reports whether any instance has the tags.
+func (b *build) choose(entries []*berth.HealthEntry, policy choice.Policy, tags ...string) (_ []instance, exists bool) {
+	rules := b.rules()
+	list, classes := make([]instance, 0, min(len(entries), poolFrom)), make([]choice.Candidate, 0, 8)
 	for _, e := range entries {
 		if !hasTags(e, tags...) {
 			continue
 		}
 		exists = true
-		if in, ok := b.healthyInstance(e); ok {
-			out = append(out, in)
-		}
-		if len(out) >= maxInstances {
-			break
+		if in, ok := b.candidate(e, rules); ok {
+			list, classes = append(list, in), append(classes, in.class)
 		}
 	}
-	return berth.Reachable(out, func(in instance) berth.Way { return in.way }), exists
+	chosen := list[:0]
+	for i, verdict := range choice.Choose(classes, policy) {
+		if verdict == choice.Chosen && len(chosen) < maxInstances {
+			chosen = append(chosen, list[i])
+		}
+	}
+	return chosen, exists
 }
 
 // hasTags reports whether e is complete and has all tags.
@@ -73,13 +82,20 @@ func hasTags(e *berth.HealthEntry, tags ...string) bool {
 	return e.Node != nil && e.Service != nil && !slices.ContainsFunc(tags, lacks)
 }
 
-// healthyInstance is instance; false also if clients may not see it because of its health.
-func (b *build) healthyInstance(e *berth.HealthEntry) (instance, bool) {
-	status := e.Status()
-	if !b.chosen && (status == berth.StatusCritical || b.set.zone.OnlyPassing && status != berth.StatusPassing) {
+// candidate is instance with its class; false also if it is too unhealthy to be chosen.
+func (b *build) candidate(e *berth.HealthEntry, rules choice.Rules) (instance, bool) {
+	health := rules.Health(e)
+	if b.chosen { // by its own rules for checks
+		health = rules.Health(&berth.HealthEntry{Node: e.Node})
+	}
+	if health == choice.Unhealthy {
 		return instance{}, false
 	}
-	return b.instance(e, status)
+	in, ok := b.instance(e)
+	in.class = choice.NewCandidate(e, health, b.asker.Node, in.way)
+	var room [2]recordKey
+	in.class.Address = b.qtype != dns.TypeSRV && len(b.recordKeys(room[:0], in)) > 0
+	return in, ok
 }
 
 func hasTag(tags []string, tag string) bool {
@@ -90,7 +106,7 @@ func hasTag(tags []string, tag string) bool {
 }
 
 // instance reads addresses, port and weight; false: the instance has no valid address.
-func (b *build) instance(e *berth.HealthEntry, status string) (instance, bool) {
+func (b *build) instance(e *berth.HealthEntry) (instance, bool) {
 	in := instance{node: e.Node.Name, own: e.Service.Address != "", way: b.asker.Way(e.Service, b.qtype == dns.TypeSRV)}
 	var plain, t4, t6 string
 	switch {
@@ -109,14 +125,7 @@ func (b *build) instance(e *berth.HealthEntry, status string) (instance, bool) {
 	if in.way.Port > 0 && in.way.Port <= 65535 {
 		in.port = uint16(in.way.Port)
 	}
-	weight := 1
-	if w := e.Service.Weights; w != nil {
-		weight = w.Passing
-		if status == berth.StatusWarning {
-			weight = w.Warning
-		}
-	}
-	in.weight = uint16(min(max(weight, 0)*b.set.zone.SRVWeightScale, 65535))
+	in.weight = uint16(min(choice.Weight(e)*b.set.zone.SRVWeightScale, 65535))
 	return in, in.v4.IsValid() || in.v6.IsValid() || in.host != ""
 }
 
@@ -192,18 +201,10 @@ func metaTTL(e *berth.HealthEntry) (uint32, bool) {
 
 // service answers from a service's instances. A tag with dots may also be several tags.
 func (b *build) service(entries []*berth.HealthEntry, tag string, ttl uint32) plan {
-	tags := []string{tag}
-	list, exists := b.healthy(make([]instance, 0, 8), entries, tags...)
+	policy := choice.PolicyOf(entries...)
+	list, exists := b.choose(entries, policy, tag)
 	if !exists && strings.Contains(tag, ".") {
-		tags = strings.Split(tag, ".")
-		list, exists = b.healthy(list, entries, tags...)
-	}
-	if len(list) == 0 && exists {
-		if list, _ = b.healthy(list, b.held(entries), tags...); len(list) > 0 {
-			p := b.instances(list, entries, ttl)
-			p.once = true // the hold ends without a change in the catalog
-			return p
-		}
+		list, exists = b.choose(entries, policy, strings.Split(tag, ".")...)
 	}
 	if len(list) == 0 {
 		if !exists && tagBelow(entries, tag) {
@@ -216,18 +217,20 @@ func (b *build) service(entries []*berth.HealthEntry, tag string, ttl uint32) pl
 		a.empty = exists
 		return plan{answer: a}
 	}
-	return b.instances(list, entries, ttl)
+	p := b.instances(list, entries, policy, ttl)
+	p.once = p.once || list[0].class.Health == choice.Held // the hold ends without a change in the catalog
+	return p
 }
 
 // instances answers with list, which is not empty.
-func (b *build) instances(list []instance, entries []*berth.HealthEntry, ttl uint32) plan {
+func (b *build) instances(list []instance, entries []*berth.HealthEntry, policy choice.Policy, ttl uint32) plan {
 	hasIP := func(in instance) bool { return in.host == "" }
 	if b.qtype != dns.TypeSRV && !slices.ContainsFunc(list, hasIP) {
 		return b.alias(b.pickHost(list), ttl)
 	}
 	switch b.qtype {
 	case dns.TypeA, dns.TypeAAAA, dns.TypeANY:
-		return b.addressAnswer(list, ttl)
+		return b.addressAnswer(list, policy, ttl)
 	case dns.TypeSRV:
 		a := b.srvAnswer(list, entries, ttl)
 		return plan{answer: a, once: b.once}
@@ -266,11 +269,15 @@ func (b *build) pickHost(list []instance) string {
 	return host
 }
 
-// addressAnswer has one record per distinct address. Instances of weight 0 are used only if there
-// are no others.
-func (b *build) addressAnswer(list []instance, ttl uint32) plan {
+// addressLimit is the smaller one of the service's limit and the agent's.
+func (b *build) addressLimit(policy choice.Policy) int {
+	return policy.Merge(choice.Policy{Limit: b.set.zone.ARecordLimit}).Limit
+}
+
+// addressAnswer has one record per distinct address.
+func (b *build) addressAnswer(list []instance, policy choice.Policy, ttl uint32) plan {
 	a := b.answer()
-	a.partial, a.limit, a.udpLimit = true, b.set.zone.ARecordLimit, b.set.zone.UDPAnswerLimit
+	a.partial, a.limit, a.udpLimit = true, b.addressLimit(policy), b.set.zone.UDPAnswerLimit
 	type weighted struct {
 		ip     netip.Addr
 		weight uint16
@@ -283,24 +290,19 @@ func (b *build) addressAnswer(list []instance, ttl uint32) plan {
 		}
 		places[ip], distinct = len(distinct), append(distinct, weighted{ip, w})
 	}
-	positive := false
 	for _, in := range list {
 		if in.v4.IsValid() && b.qtype != dns.TypeAAAA {
 			add(in.v4, in.weight)
-			positive = positive || in.weight > 0
 		}
 		if in.v6.IsValid() && b.qtype != dns.TypeA {
 			add(in.v6, in.weight)
-			positive = positive || in.weight > 0
 		}
 	}
 	a.recs = make([]record, 0, len(distinct))
 	heaviest, equal := uint16(0), true
 	for _, d := range distinct {
-		if d.weight > 0 || !positive {
-			a.recs = append(a.recs, record{body: addressBody(d.ip, ttl), weight: d.weight})
-			heaviest, equal = max(heaviest, d.weight), equal && d.weight == a.recs[0].weight
-		}
+		a.recs = append(a.recs, record{body: addressBody(d.ip, ttl), weight: d.weight})
+		heaviest, equal = max(heaviest, d.weight), equal && d.weight == a.recs[0].weight
 	}
 	if !equal {
 		a.heaviest = heaviest

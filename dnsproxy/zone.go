@@ -10,6 +10,7 @@ import (
 	"berth"
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/wire"
+	"berth/internal/choice"
 	"berth/internal/dropin/dnsmasq"
 	"berth/internal/text/servicename"
 
@@ -22,21 +23,24 @@ type zones struct {
 	view      func() View
 	versions  versions
 	remotes   remotes
-	forwarder *forward.Forwarder // for the targets of aliases
+	standbys  standbys
+	failed    atomic.Pointer[choice.Hosts] // see Server.SetFailedHosts
+	forwarder *forward.Forwarder           // for the targets of aliases
 	hosts     hostZones
 	pools     pools
 	set       atomic.Pointer[settings]
 }
 
-// plan is how a question will be answered. One of answer, remote, cname and route is set.
+// plan is how a question will be answered. One of answer, remote, pending, cname and route is set.
 type plan struct {
-	answer *answer
-	once   bool           // answer is for this question only
-	remote *catalogName   // takes a question to another datacenter: see remote.go
-	cname  string         // host name to follow: see chase.go
-	ttl    uint32         // of the CNAME
-	route  *forward.Route // upstreams to ask
-	build  *build
+	answer  *answer
+	once    bool           // answer is for this question only
+	remote  *catalogName   // takes a question to another datacenter: see remote.go
+	pending *refresh       // of a failover datacenter, after which the plan is made again: see fallback.go
+	cname   string         // host name to follow: see chase.go
+	ttl     uint32         // of the CNAME
+	route   *forward.Route // upstreams to ask
+	build   *build
 
 	fallback *answer // with route: the answer unless an upstream knows the name
 }
@@ -160,6 +164,12 @@ func (z *zones) catalog(b *build, labels []string) plan {
 	r := n.exactRows(v)
 	if !r.found() { // the answer depends on other names, too
 		r, version, seen = n.otherRows(v), &z.versions.all, seenOfAll
+	}
+	if n.kind == kindService && n.dc == "" {
+		var pending *refresh
+		if r.instances, pending = b.failOver(n.name, r.instances); pending != nil {
+			return plan{pending: pending, build: b.clone()}
+		}
 	}
 	var p plan
 	if n.kind == kindApex {

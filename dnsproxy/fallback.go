@@ -1,0 +1,104 @@
+package dnsproxy
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"berth"
+	"berth/dnsproxy/wire"
+	"berth/internal/choice"
+)
+
+// SetFailedHosts names the hosts that gossip has marked failed while no leader can write that into the catalog. Their
+// instances are returned only if a name has no others.
+func (s *Server) SetFailedHosts(nodes []string) {
+	if hosts := choice.NewHosts(nodes); !hosts.Equal(s.zones.failed.Load()) {
+		s.zones.failed.Store(hosts)
+		s.zones.versions.changed([]berth.Change{{All: true}})
+	}
+}
+
+// Situation returns all that decides about the responses for a service with these local instances. If the service needs
+// its failover datacenters, it waits for them as a query would, or until ctx ends.
+func (s *Server) Situation(ctx context.Context, service string, entries []*berth.HealthEntry) choice.Situation {
+	set := s.current()
+	b := &build{set: set, dc: set.dc, zones: &s.zones}
+	for {
+		situation, pending := b.situation(s.zones.standbys.of(strings.ToLower(service)), entries)
+		if pending == nil || !pending.wait(ctx) {
+			return situation
+		}
+	}
+}
+
+// rules are those for the datacenter that the response is about. Like a View, they are read after the version.
+func (b *build) rules() choice.Rules {
+	r := choice.Rules{OnlyPassing: b.set.zone.OnlyPassing, Hold: b.set.zone.HoldLastHealthy}
+	if r.Hold > 0 {
+		r.Now = b.now()
+	}
+	if b.zones != nil && strings.EqualFold(b.dc, b.set.dc) {
+		r.Failed = b.zones.failed.Load()
+	}
+	return r
+}
+
+// now is the time on the clock that dates checks: the leader's if the view knows it, else this host's.
+func (b *build) now() time.Time {
+	if b.zones != nil {
+		if v, ok := b.zones.view().(interface{ Now() time.Time }); ok {
+			return v.Now()
+		}
+	}
+	return time.Now()
+}
+
+// situation also returns the first refresh under way that may change the choice of the site.
+func (b *build) situation(list []*standby, local []*berth.HealthEntry) (s choice.Situation, pending *refresh) {
+	s = choice.Situation{Rules: b.rules(), Entries: local}
+	needed, now := !s.Rules.AnyHealthy(local), time.Now()
+	for _, remote := range list {
+		if needed {
+			earlier := s.Site()
+			if r := remote.use(now); pending == nil && (earlier == nil || !earlier.Reachable) {
+				pending = r
+			}
+		}
+		s.Standbys = append(s.Standbys, remote.last())
+	}
+	return s, pending
+}
+
+// failOver returns the instances that a name without a datacenter leads to, and moves b to their datacenter. With
+// pending, the query has to wait for that and be planned again.
+func (b *build) failOver(name string, local []*berth.HealthEntry) (_ []*berth.HealthEntry, pending *refresh) {
+	if len(local) > 0 && local[0].Service != nil { // the name may be an alias
+		name = strings.ToLower(local[0].Service.Name)
+	}
+	list := b.zones.standbys.of(name)
+	if list == nil && len(local) == 0 {
+		list = b.zones.standbys.of(strings.ReplaceAll(name, "_", "-"))
+	}
+	if list == nil || b.rules().AnyHealthy(local) {
+		return local, nil
+	}
+	b.brief = true
+	situation, pending := b.situation(list, local)
+	if site := situation.Site(); site != nil {
+		b.moveTo(site.Datacenter)
+		return site.Entries, pending
+	}
+	return local, pending
+}
+
+// settle returns a plan for q that waits for no refresh. It blocks.
+func (z *zones) settle(ctx context.Context, q *wire.Query, p plan) plan {
+	for p.pending != nil {
+		if !p.pending.wait(ctx) {
+			return plan{answer: p.build.servfail(wire.NoEDE)}
+		}
+		p = z.plan(p.build.set, q)
+	}
+	return p
+}

@@ -1,0 +1,36 @@
+package choice
+
+import "berth"
+
+// Standby is a service in one of the datacenters that `berth failover` names for it.
+type Standby struct {
+	Datacenter string
+	Entries    []*berth.HealthEntry // as last seen
+	Reachable  bool                 // the last request succeeded
+}
+
+// Situation is what an agent knows about a service at one moment.
+type Situation struct {
+	Rules    Rules
+	Entries  []*berth.HealthEntry // in this datacenter, healthy or not
+	Standbys []Standby            // in the user's order
+}
+
+// Site returns the datacenter that the service's names lead to, or nil for this one. It depends on no client and no
+// tag: a service fails over as a whole, so that the list of problems can tell.
+//
+// The last known instances of an unreachable datacenter count if no other has any, because the way to its servers can
+// fail while its instances serve.
+func (s Situation) Site() *Standby {
+	if len(s.Standbys) == 0 || s.Rules.AnyHealthy(s.Entries) {
+		return nil
+	}
+	for _, reachable := range []bool{true, false} {
+		for i, standby := range s.Standbys {
+			if standby.Reachable == reachable && s.Rules.Remote().AnyHealthy(standby.Entries) {
+				return &s.Standbys[i]
+			}
+		}
+	}
+	return nil
+}
