@@ -28,6 +28,7 @@ var controlKeys = map[string]controlKey{
 	"internal":       {valid: isBool}, "port": {}, "ports": {}, "portless": {valid: isBool}, "force_register": {valid: isBool},
 	"weight": {valid: isWeight}, "weight_warning": {valid: isWeight}, "ttl": {valid: isDuration}, "enable_tag_override": {valid: isBool},
 	"hosts": {valid: isHosts}, "oneoff": {valid: isBool}, "dns_hold": {valid: isBool},
+	"dns_backup": {valid: isBool}, "dns_prefer": {valid: oneOf("host")}, "dns_limit": {valid: isWeight},
 	"drain": {valid: isDuration}, "deregister_on_stop": {valid: isBool},
 	"deregister": {valid: oneOf(DeregisterAlways, DeregisterOnSuccess, DeregisterNever)},
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"berth"
+	"berth/internal/choice"
 	"berth/internal/text/plain"
 )
 
@@ -37,6 +38,14 @@ func (b *builder) meta(p Port, name serviceName) map[string]string {
 	out := map[string]string{}
 	if hold, ok := b.keys.yesNo("dns_hold", b.keys.value(p, "dns_hold")); ok { // first: no limit may drop it
 		out[berth.MetaDNSHold] = strconv.FormatBool(hold)
+	}
+	for _, key := range choice.Keys {
+		value := b.keys.value(p, key.Name)
+		if parsed := key.Parse(value); parsed != "" {
+			out[key.Name] = parsed
+		} else if value != "" {
+			b.keys.reject(key.Name, value, "want "+key.Want)
+		}
 	}
 	for _, explicit := range []bool{true, false} { // SERVICE_META_X goes before SERVICE_X
 		for _, field := range b.keys.fields { // sorted: with too many of them always the same ones are left out
