@@ -75,12 +75,13 @@ func (f *Feed) Publish(c state.Commit) {
 		f.since = c.Index - 1
 	}
 	f.index = c.Index
-	if len(c.Deltas) > 0 {
-		if n := len(f.pending); n == 0 || len(f.pending[n-1].Deltas) >= frameRows {
+	if len(c.Deltas)+len(c.Queries) > 0 {
+		if n := len(f.pending); n == 0 || len(f.pending[n-1].Deltas)+len(f.pending[n-1].Queries) >= frameRows {
 			f.pending = append(f.pending, deltas{})
 		}
 		d := &f.pending[len(f.pending)-1]
 		d.Index, d.Deltas = c.Index, append(d.Deltas, c.Deltas...)
+		d.Queries = append(d.Queries, c.Queries...)
 	}
 	for _, ch := range c.Changes {
 		if ch.All {

@@ -67,6 +67,7 @@ func (l *loader) add(payload []byte) error {
 	if err := l.dec.Value(payload, &batch); err != nil {
 		return err
 	}
+	l.AddQueries(batch.Queries)
 	for _, rec := range batch.Records {
 		if rec == (state.Record{}) { // the decoder skips kinds of rows that it does not know
 			return errors.New("it has a record of a newer version of berth: upgrade this agent")
@@ -82,6 +83,9 @@ func (l *loader) done(payload []byte) (*state.Store, *endRecords, error) {
 	var e endRecords
 	if err := l.dec.Value(payload, &e); err != nil {
 		return nil, nil, err
+	}
+	if !e.HasQueries {
+		l.DropQueries()
 	}
 	return l.Done(e.Index), &e, nil
 }

@@ -78,6 +78,9 @@ func (r *Replica) followServer(ctx context.Context, s Servers, addr string) (pro
 	if s.Watched {
 		path += "&watched=1"
 	}
+	if !r.State().Read().HasQueries() {
+		path += "&lacks=queries"
+	}
 	src := &source{addr: addr, cancel: cancel}
 	r.source.Store(src)
 	defer r.source.Store(nil)
@@ -172,6 +175,10 @@ func (f *follower) hello(payload []byte) error {
 	f.feed = h.Feed
 	if h.Resumed {
 		f.r.feed, f.r.seq, f.live = h.Feed, h.Seq, true
+		if s := f.r.State(); !h.HasQueries && s.Read().HasQueries() {
+			s.DropQueries()
+			f.r.saver.replaced(f.r.version()) // this server's frames must not continue a file that has queries
+		}
 		f.r.resumed.Add(1)
 		return nil
 	}
@@ -213,7 +220,7 @@ func (f *follower) deltas(payload []byte) error {
 		return fmt.Errorf("change stream: frame %d after %d", d.Seq, r.seq)
 	}
 	if s := r.State(); d.Index > s.Index() { // else the snapshot had these changes
-		if err := s.ApplyDeltas(d.Index, d.Deltas); err != nil {
+		if err := s.ApplyChanges(d.Index, d.Deltas, d.Queries); err != nil {
 			r.feed, r.entryHash = "", 0 // the next stream begins with a snapshot
 			return fmt.Errorf("change stream: %w", err)
 		}

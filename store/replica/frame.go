@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -33,20 +34,26 @@ const (
 
 // hello starts a stream. Resumed: the follower keeps its state, and the frames after Seq follow.
 type hello struct {
-	Version int
-	Feed    string // ID of the feed
-	Resumed bool
-	Seq     uint64
+	Version    int
+	Feed       string // ID of the feed
+	Resumed    bool
+	Seq        uint64
+	HasQueries bool // false from servers before 0.3.0, which send no prepared queries
 }
 
 // records are a part of a snapshot.
-type records struct{ Records []state.Record }
+type records struct {
+	Records []state.Record
+	Queries []state.QueryDelta `codec:",omitempty"`
+}
 
 // endRecords ends a snapshot, which is the state at Index.
 type endRecords struct {
 	Index     uint64
 	Seq       uint64
 	EntryHash uint64 `codec:"Mark"` // of the log's entry at Index: servers with the same entry there have the same state
+
+	HasQueries bool `codec:",omitempty"` // the snapshot has all prepared queries
 }
 
 // deltas are the changes up to Index.
@@ -55,6 +62,7 @@ type deltas struct {
 	Seq       uint64
 	EntryHash uint64 `codec:"Mark"`
 	Deltas    []state.Delta
+	Queries   []state.QueryDelta `codec:",omitempty"`
 }
 
 // heartbeat shows that the server lives, how current it is, and who leads.
@@ -120,7 +128,7 @@ func (w *frameWriter) send(kind byte, v any) {
 	w.write(b)
 }
 
-// snapshot writes nodes, services and checks, then end with the index of the state.
+// snapshot writes a replica's rows, then end with the index of the state.
 func (w *frameWriter) snapshot(from *state.Reader, end endRecords) {
 	var batch records
 	for rec := range from.CatalogRecords() {
@@ -132,7 +140,10 @@ func (w *frameWriter) snapshot(from *state.Reader, end endRecords) {
 	if len(batch.Records) > 0 {
 		w.send(frameRecords, &batch)
 	}
-	end.Index = from.Index()
+	for queries := range slices.Chunk(slices.Collect(from.ReplicaQueries()), recordsPer) {
+		w.send(frameRecords, &records{Queries: queries})
+	}
+	end.Index, end.HasQueries = from.Index(), from.HasQueries()
 	w.send(frameEnd, &end)
 }
 

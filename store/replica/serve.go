@@ -26,6 +26,9 @@ func (f *Feed) Serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	at := parsePosition(r.URL.Query())
+	if r.URL.Query().Get("lacks") == "queries" {
+		at = position{index: at.index} // only a snapshot has them all
+	}
 	seq, resumed := f.resume(at)
 	watched := r.URL.Query().Has("watched")
 	if !resumed || !watched && f.stale() {
@@ -39,7 +42,7 @@ func (f *Feed) Serve(w http.ResponseWriter, r *http.Request) {
 	s := &stream{feed: f, rc: http.NewResponseController(w), packed: packed}
 	s.watched = watched
 	s.w = &deadlineWriter{ResponseWriter: w, rc: s.rc}
-	s.send(frameHello, &hello{Version: streamVersion, Feed: f.id, Resumed: resumed, Seq: seq})
+	s.send(frameHello, &hello{Version: streamVersion, Feed: f.id, Resumed: resumed, Seq: seq, HasQueries: true})
 	if !resumed {
 		seq = s.snapshot(at.index)
 	}

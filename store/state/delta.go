@@ -91,6 +91,11 @@ func checkRow(what, node, id string) error {
 // ApplyDeltas repeats the Commit of a server on a replica: it stores and removes just these rows. After an error
 // nothing has been written.
 func (s *Store) ApplyDeltas(index uint64, deltas []Delta) error {
+	return s.ApplyChanges(index, deltas, nil)
+}
+
+// ApplyChanges is ApplyDeltas with the commit's prepared queries.
+func (s *Store) ApplyChanges(index uint64, deltas []Delta, queries []QueryDelta) error {
 	for i := range deltas {
 		if err := deltas[i].check(); err != nil {
 			return fmt.Errorf("apply catalog deltas of index %d: %w", index, err)
@@ -100,6 +105,7 @@ func (s *Store) ApplyDeltas(index uint64, deltas []Delta) error {
 	for i := range deltas {
 		t.applyDelta(index, &deltas[i])
 	}
+	t.applyQueries(index, queries)
 	t.Commit(index)
 	return nil
 }

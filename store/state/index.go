@@ -34,6 +34,9 @@ type globals struct {
 	InstanceCount int
 
 	History *history // nil: no entry yet
+
+	Failovers    *failovers // nil: there never was one
+	LacksQueries bool       // see Reader.HasQueries
 }
 
 // member is one index of globals.

@@ -17,7 +17,8 @@ var (
 // preparedQuery is a stored query with its template's expression compiled.
 type preparedQuery struct {
 	berth.PreparedQuery
-	re *regexp.Regexp
+	re        *regexp.Regexp
+	tokenHash string // replicas have it in place of Token
 }
 
 func queryNameKey(q *preparedQuery) key {
@@ -108,6 +109,10 @@ func (t *rows) queryConflict(q *preparedQuery) error {
 }
 
 func (t *rows) putQuery(idx uint64, row *preparedQuery) {
+	if old := t.query(row.ID); old != nil {
+		t.queries = append(t.queries, old)
+	}
+	t.queries = append(t.queries, row)
 	t.insert(tableQueries, joinKey(fold(row.ID)), row)
 	t.raise(&t.g.Queries, idx)
 }
@@ -121,6 +126,7 @@ func (t *Tx) QueryDelete(idx uint64, id string) {
 }
 
 func (t *rows) dropQuery(idx uint64, q *preparedQuery) {
+	t.queries = append(t.queries, q)
 	t.remove(tableQueries, joinKey(fold(q.ID)))
 	t.raise(&t.g.Queries, idx)
 }

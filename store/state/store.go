@@ -14,11 +14,13 @@ type Commit struct {
 	// Index is the raft index up to which the state is complete.
 	Index uint64
 	// Changes are the touched service names and nodes, each once, in lower case. It is empty when the commit
-	// touched no node, service, check, nor access control.
+	// touched no node, service, check, failover, nor access control.
 	Changes []berth.Change
 	// Deltas are the new, changed and removed rows of nodes, services, checks and access control, in the order in which a
 	// replica has to apply them.
 	Deltas []Delta
+	// Queries are the changes of prepared queries. The last one of each ID counts.
+	Queries []QueryDelta
 	// Delays are the lock delays that began. Some may be of a Txn that failed, and have no row.
 	Delays []BegunDelay
 }

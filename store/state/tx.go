@@ -49,6 +49,8 @@ type rows struct {
 
 	replaced [][2]*berth.ServiceInstance // rows with further DNS names: the old one and the new one, nil for none
 
+	queries []*preparedQuery // the old and new rows of those that changed
+
 	history  []*berth.HistoryEntry // see the type history
 	recorded bool                  // history has new entries
 
@@ -144,6 +146,7 @@ func (t *Tx) complete() {
 		t.change(berth.Change{ACL: true})
 		t.insert(tableSignals, joinKey(signalACL), &signal{})
 	}
+	t.completeQueries()
 	if t.recorded {
 		t.g.History, t.gDirty = &history{t.history, make(chan struct{})}, true
 	}
