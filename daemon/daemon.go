@@ -241,6 +241,7 @@ func (d *daemon) openDNS() (err error) {
 	d.access.policy.Store(&d.cfg.ACL.DNS)
 	dns.View, dns.Remote, dns.Networks = d.access.current, d.remote(), d.docker.Networks
 	dns.Bridges, dns.ProjectOf, dns.Links = d.docker.Bridges, d.docker.ProjectOf, sockets.ContainerLinks()
+	dns.Failovers = d.failovers
 	if d.dns, err = d.listenDNS(dns); err != nil {
 		return dnsFailure(err)
 	}
@@ -474,7 +475,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 		c.Explainer, c.Projects = d.explainer(), d.docker.ProjectsWith
 		c.Networks, c.Bridges = d.docker.Networks, d.docker.Bridges
 	}
-	c.AcceptDatacenter, c.DNSZone = d.store.AcceptDatacenter, d.dnsZone
+	c.AcceptDatacenter, c.DNSDomain, c.Situation = d.store.AcceptDatacenter, d.cfg.DNS.Zone.Domain, d.situation
 	c.Resolve = func(ctx context.Context, name, recordType string) (berth.Resolution, error) {
 		return d.dns.Resolve(ctx, name, recordType) // made after the API
 	}

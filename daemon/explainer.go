@@ -43,11 +43,6 @@ func (d *daemon) explainer() explainer {
 	}
 }
 
-// dnsZone is httpapi.Config.DNSZone. A reload can change only_passing, but not the domain.
-func (d *daemon) dnsZone() (domain string, onlyPassing bool) {
-	return d.cfg.DNS.Zone.Domain, d.applied.Load().DNS.Zone.OnlyPassing
-}
-
 func (x explainer) Trouble() error { return x.wanted.Trouble() }
 func (x explainer) Engine() string { return x.wanted.Engine() }
 

@@ -28,7 +28,7 @@ const (
 func (d *daemon) openProblems() (err error) {
 	node, peers := d.cfg.Node.Name, problemPeers{d}
 	d.reporter = &hostReporter{daemon: d}
-	d.monitor = problems.NewMonitor(d.cfg.Node.Datacenter, node, d.store, peers)
+	d.monitor = problems.NewMonitor(d.cfg.Node.Datacenter, node, monitored{d.store, d}, peers)
 	d.backups = backup.New(node, d.cfg.Backup, backupSource{d.store}, d.part("backup"))
 	ledger := datadir.Notified.In(d.cfg.Node.DataDir).Path
 	d.notifier, err = notify.New(node, ledger, d.cfg.Notify, peers, d.part("notify"))

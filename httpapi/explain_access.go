@@ -54,6 +54,9 @@ func (c *call) mayResolve(name string) error {
 		if err != nil {
 			return err
 		}
+		if site := c.situation(service, entries).Site(); site != nil {
+			entries = slices.Concat(entries, site.Entries)
+		}
 		for _, e := range entries {
 			if !c.reads(acl.Service, e.Service.Name) {
 				return c.refuse(acl.Service, acl.Read, "*")

@@ -3,11 +3,14 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"net"
 	"slices"
 	"strings"
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/choice"
+	"berth/internal/host/sockets"
 	"berth/internal/reach"
 )
 
@@ -21,21 +24,15 @@ func agentReach(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	entries := visibleEntries(c, all)
-	if len(entries) == 0 { // a hidden service looks like a missing one
-		return struct{}{}, nil
-	}
-	in := reach.Input{
-		Node: c.s.cfg.Self.NodeName, Entries: entries, Partial: len(entries) < len(all), Way: c.s.wayFromHere,
+	in := reach.Input{Node: c.s.cfg.Self.NodeName, Way: c.s.wayFromHere, Interfaces: sockets.Prefixes(net.InterfaceAddrs())}
+	in.Situation, in.Partial = c.visibleSituation(c.situation(c.tail, all))
+	if len(in.Entries) == 0 && (len(in.Standbys) == 0 || !c.reads(acl.Service, c.tail)) {
+		return struct{}{}, nil // a hidden service looks like a missing one
 	}
 	if c.s.cfg.Projects != nil && (c.rights.Off || c.rights.Allows(acl.Agent, acl.Read, in.Node)) {
 		in.Projects = c.s.cfg.Projects(strings.ToLower(c.tail))
 	}
-	domain := ""
-	if c.s.cfg.DNSZone != nil {
-		domain, in.OnlyPassing = c.s.cfg.DNSZone()
-	}
-	in.Name = strings.ToLower(entries[0].Service.Name + ".service." + cmp.Or(strings.Trim(domain, "."), "consul"))
+	in.Name = strings.ToLower(c.tail + ".service." + cmp.Or(strings.Trim(c.s.cfg.DNSDomain, "."), "consul"))
 	if c.s.cfg.Resolve != nil {
 		// Unlike a query for addresses, this one never follows a CNAME to an upstream.
 		if srv, err := c.s.cfg.Resolve(c.ctx, in.Name, "SRV"); err == nil {
@@ -61,4 +58,29 @@ func (s *Server) wayFromHere(networks string, instance *berth.ServiceInstance, p
 		asker.Bridges = s.cfg.Bridges()
 	}
 	return asker.Way(instance, portKnown)
+}
+
+// situation is that of the agent's DNS, or without one just the catalog's entries.
+func (c *call) situation(service string, entries []*berth.HealthEntry) choice.Situation {
+	if c.s.cfg.Situation == nil {
+		return choice.Situation{Entries: entries}
+	}
+	return c.s.cfg.Situation(c.ctx, service)
+}
+
+// visibleSituation removes the instances that the token may not read, and those of datacenters that are not in use:
+// hiding a healthy instance must not look like a failover.
+func (c *call) visibleSituation(all choice.Situation) (s choice.Situation, partial bool) {
+	s = choice.Situation{Rules: all.Rules, Entries: visibleEntries(c, all.Entries)}
+	partial = len(s.Entries) < len(all.Entries)
+	site := all.Site()
+	for _, standby := range all.Standbys {
+		standby.Entries = nil
+		if site != nil && site.Datacenter == standby.Datacenter {
+			standby.Entries = visibleEntries(c, site.Entries)
+			partial = partial || len(standby.Entries) < len(site.Entries)
+		}
+		s.Standbys = append(s.Standbys, standby)
+	}
+	return s, partial
 }

@@ -13,7 +13,7 @@ import (
 // The advice names another service on the same port only to those who may read that service.
 func TestReach_FollowsACLs(t *testing.T) {
 	g := newGuarded(t, berth.ACLDeny, func(c *httpapi.Config) {
-		c.DNSZone = func() (string, bool) { return "lan.test.", false }
+		c.DNSDomain = "lan.test."
 	})
 	for _, x := range []struct {
 		host, port int

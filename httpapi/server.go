@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"berth"
+	"berth/internal/choice"
 	"berth/internal/config"
 	"berth/internal/host/sockets"
 	"berth/internal/limits/overload"
@@ -56,8 +57,10 @@ type Config struct {
 
 	// Projects returns this host's Compose projects that have a name of their own; nil: no Docker on this agent.
 	Projects func(name string) []string
-	// DNSZone returns the catalog's domain in DNS, and whether DNS omits instances in warning. nil: consul, and no.
-	DNSZone func() (domain string, onlyPassing bool)
+	// DNSDomain is the catalog's domain in DNS; "": consul.
+	DNSDomain string
+	// Situation returns what DNS chooses a service's instances from; nil: the catalog alone.
+	Situation func(ctx context.Context, service string) choice.Situation
 
 	Dev               bool              // indent all JSON
 	BlockEndpoints    []string          `key:"http_config.block_endpoints" doc:"path prefixes that return 403, as do endpoints with the same data (docs/http-api.md)"`

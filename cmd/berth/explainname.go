@@ -11,6 +11,7 @@ import (
 
 	"berth"
 	"berth/internal/client"
+	"berth/internal/reach"
 	"berth/internal/text/plain"
 	"berth/internal/text/servicename"
 )
@@ -137,7 +138,7 @@ func (m *nameMatch) addServicesOf(r located) {
 	}
 }
 
-// addService reports whether the service has instances, and if so adds it.
+// addService reports whether DNS knows the service, and if so adds it.
 func (m *nameMatch) addService(name string) bool {
 	entries, err := m.instances(name)
 	m.note(err)
@@ -145,7 +146,19 @@ func (m *nameMatch) addService(name string) bool {
 		m.explained = append(m.explained, entries[0].Service.Name)
 		m.services[entries[0].Service.Name] = entries
 	}
-	return len(entries) > 0
+	return len(entries) > 0 || m.addUnlisted(name)
+}
+
+// addUnlisted is addService for a service that the catalog lacks: it has failed over, or began without a leader.
+func (m *nameMatch) addUnlisted(name string) bool {
+	var r reach.Report
+	if m.datacenter != "" || m.e.agent.Get(m.e.ctx, "/v1/agent/reach/"+client.Segment(name), nil, &r) != nil {
+		return false
+	}
+	if r.Name != "" && !slices.Contains(m.explained, name) {
+		m.explained = append(m.explained, name)
+	}
+	return r.Name != ""
 }
 
 // addCompose adds and returns the containers of this host's Compose services of that name.

@@ -35,7 +35,8 @@ func (m *nameMatch) explainService(service string) {
 		return
 	case len(r.Clients) == 0:
 		e.field("Service", service)
-		e.field("No URL", "Its last instance has just gone.")
+		e.fields("Note", r.Notes)
+		e.field("No URL", "It has no instance.")
 		return
 	}
 	e.field("Service", r.Name)
@@ -120,6 +121,7 @@ func (e *env) printRecords(c reach.Client) {
 	e.paragraph("From ", c.Who)
 	e.field("A records", addresses)
 	e.field("SRV records", list(c.SRV, c.MoreSRV))
+	e.fields("Why", c.Choice)
 	e.fields("Warning", c.Warnings)
 }
 

@@ -16,6 +16,7 @@ import { operand } from './shell.js';
  * @property {string} [URL]
  * @property {string} [Why]
  * @property {string[]} [Warnings]
+ * @property {string[]} [Choice]
  */
 
 /**
@@ -35,17 +36,18 @@ function advice(client) {
     h('p', {}, client.URL ? copyable(client.URL, '') : state('degraded', `No URL. ${client.Why}`)),
     (client.Warnings || []).map((text) => h('p', {}, state('warn', text))),
     records('A', client.A, client.MoreA),
-    records('SRV', client.SRV, client.MoreSRV));
+    records('SRV', client.SRV, client.MoreSRV),
+    (client.Choice || []).map((text) => h('p', {}, text)));
 }
 
 /**
- * @param {string} service one with instances in the agent's own datacenter
+ * @param {string} service one with instances or a failover in the agent's own datacenter
  */
 export function howToCall(service) {
   return section('How to call it', answerOf(read(path('/v1/agent/reach/', service), {}, 10),
     (/** @type {{Clients?: Client[], Notes?: string[]}} */ report) => [
-      [...report.Clients || []].reverse().map(advice),
       (report.Notes || []).map((text) => h('p', { class: 'answer' }, text)),
+      [...report.Clients || []].reverse().map(advice),
       h('p', { class: 'answer' },
         h('small', {}, 'This host is the one that serves the page. To try the connections there, run '),
         h('code', {}, `berth explain ${operand(service)}`)),

@@ -61,7 +61,7 @@ const (
 // that many of the chosen addresses.
 func Choose(list []Candidate, policy Policy) []Verdict {
 	s := sieve{list, make([]Verdict, len(list))}
-	s.drop(NotHealthy, func(c Candidate) bool { return c.Health == Unhealthy || c.Health == Held && policy.NoHold })
+	s.drop(NotHealthy, func(c Candidate) bool { return !policy.Allows(c.Health) })
 	s.dropBackups() // before the client matters: one that cannot reach the primary must not write to the replica
 	s.drop(Withheld, func(c Candidate) bool { return c.Way.Withheld != "" })
 	for _, health := range []Health{Healthy, HostFailed} {

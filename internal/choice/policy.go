@@ -97,3 +97,6 @@ func (p Policy) Merge(other Policy) Policy {
 	p.PreferHost, p.NoHold = p.PreferHost || other.PreferHost, p.NoHold || other.NoHold
 	return p
 }
+
+// Allows reports whether an instance in this state can be chosen at all.
+func (p Policy) Allows(h Health) bool { return h < Held || h == Held && !p.NoHold }

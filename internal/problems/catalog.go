@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"berth/internal/choice"
+
 	"berth"
 )
 
@@ -17,6 +19,7 @@ type catalog struct {
 
 type service struct {
 	Service
+	instances []placed
 	failed    []failure // by a critical check of their own
 	warned    []failure
 	lost      bool     // a failure has removed an instance from the catalog
@@ -88,6 +91,8 @@ func (c *catalog) addNode(n *berth.NodeServices) {
 		if in.Meta[berth.MetaSource] != berth.SourceDocker {
 			s.notDocker = append(s.notDocker, node)
 		}
+		health := c.Rules.Health(&berth.HealthEntry{Node: n.Node, Checks: slices.Concat(checks[""], own)})
+		s.instances = append(s.instances, placed{in, node, health == choice.Healthy})
 		check := worst(own)
 		switch {
 		case hostDrained || slices.ContainsFunc(own, isMaintenance):

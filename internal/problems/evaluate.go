@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"berth/internal/choice"
+
 	"berth"
 )
 
@@ -14,9 +16,11 @@ type Facts struct {
 	Self       string // the node that evaluates
 	Nodes      []*berth.NodeServices
 	Members    []berth.Member
-	Autopilot  *berth.AutopilotHealth // nil: there is no leader
-	Findings   []Finding              // of the leader, about the cluster as a whole
-	Reports    map[string]*Report     // by node
+	Autopilot  *berth.AutopilotHealth      // nil: there is no leader
+	Findings   []Finding                   // of the leader, about the cluster as a whole
+	Reports    map[string]*Report          // by node
+	Rules      choice.Rules                // of the DNS of Self
+	Failovers  map[string]choice.Situation // by lower-case service, as Self sees them
 	Now        time.Time
 }
 
@@ -39,7 +43,7 @@ type Result struct {
 func Evaluate(f *Facts) Result {
 	c := newCatalog(f)
 	list := slices.Concat(
-		c.serviceProblems(), c.crashes(), c.hostProblems(), c.collisions(),
+		c.serviceProblems(), c.crashes(), c.hostProblems(), c.collisions(), c.fallbacks(),
 		f.overlaps(), f.clonedNetworks(), c.reported(), f.blockedUDP(), f.clusterProblems())
 	for i := range list {
 		list[i].Datacenter = f.Datacenter

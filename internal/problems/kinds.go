@@ -90,6 +90,27 @@ var (
 		what:      "$service is degraded",
 		remedy:    instancesRemedy,
 		openWhile: "checks fail or warn, but some instance is healthy"})
+	KindOnBackups = declare("on-backups", row{severity: Warning,
+		what:      "$service runs on its backups",
+		remedy:    "Repair or start a regular instance, and the name returns to it. `berth explain $service` has more.",
+		openWhile: "only a service's [backups](fallback.md#a-standby-instance) are healthy"})
+	KindFailedOver = declare("failed-over", row{severity: Warning,
+		remedy: "Repair or start an instance here, and the name returns to it. `berth explain $service` has more.",
+		openWhile: "a service with a [failover](fallback.md#another-datacenter) has no healthy instance here; critical " +
+			"if no other datacenter confirms one"})
+	kindNoFailover = declare("failed-over/nowhere", row{severity: Critical,
+		what: "$service cannot fail over",
+		remedy: "Repair or start an instance in one of these datacenters. If the service is gone for good, run " +
+			"`berth failover -remove $service`."})
+	KindDNSMeta = declare("dns-meta", row{severity: Warning,
+		what:   "$service has a wrong DNS setting",
+		remedy: "Correct the instance's metadata, or its SERVICE_DNS_ label or variable.",
+		openWhile: "[`dns_backup`, `dns_prefer` or `dns_limit`](fallback.md) has a wrong value, or instances disagree " +
+			"about the last two"})
+	kindDNSMetaDiffers = declare("dns-meta/differs", row{severity: Warning,
+		what: "The instances of $service disagree about a DNS setting",
+		remedy: "Give all instances the same value. Until then, one instance sets it for the whole service, and the " +
+			"smallest limit wins."})
 	KindCrash = declare("crash", row{severity: Warning,
 		what:      "Container $container crashed on $node",
 		remedy:    crashRemedy,

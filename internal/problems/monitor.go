@@ -8,6 +8,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/choice"
 
 	"golang.org/x/sync/errgroup"
 )
@@ -39,6 +40,8 @@ type Cluster interface {
 	Members(wan bool) []berth.Member
 	AutopilotHealth() (berth.AutopilotHealth, error)
 	LeaderFindings() []Finding
+	// Choices returns Facts.Rules and Facts.Failovers.
+	Choices(context.Context) (choice.Rules, map[string]choice.Situation)
 	Fleet(context.Context, berth.QueryOptions) (berth.Fleet, berth.QueryMeta, error)
 }
 
@@ -116,6 +119,7 @@ func (m *Monitor) Current(ctx context.Context) (Result, error) {
 	if err != nil && leads { // an agent that never met a server has no catalog
 		return Result{}, err
 	}
+	facts.Rules, facts.Failovers = m.cluster.Choices(context.WithoutCancel(ctx))
 	facts.Nodes, facts.Reports, facts.Now = fleet.Nodes, m.reports, time.Now()
 	m.result = Evaluate(facts)
 	m.expires = facts.Now.Add(max(Interval, time.Duration(len(fleet.Nodes))*reusePerNode))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/choice"
 	"berth/internal/testkit/testutil"
 )
 
@@ -17,7 +18,10 @@ type countedCluster struct {
 	reads int
 }
 
-func (*countedCluster) Leader() string              { return "10.0.0.1:8300" }
+func (*countedCluster) Leader() string { return "10.0.0.1:8300" }
+func (*countedCluster) Choices(context.Context) (_ choice.Rules, _ map[string]choice.Situation) {
+	return
+}
 func (*countedCluster) LeaderFindings() []Finding   { return nil }
 func (*countedCluster) Members(bool) []berth.Member { return nil }
 

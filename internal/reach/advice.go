@@ -5,18 +5,20 @@ import (
 	"slices"
 	"strings"
 
+	"berth/internal/choice"
+
 	"berth"
 )
 
 // advise returns what a view means for its clients, without Who.
 func (s *service) advise(v *view) Client {
-	var c Client
+	c := Client{Choice: s.reasons(v)}
 	c.A, c.MoreA = first(distinct(v.a, address), maxRecords)
 	c.SRV, c.MoreSRV = first(distinct(v.srv, target.hostPort), maxRecords)
 	withheld := s.withheld(v)
 	stray := where(v.a, func(t target) bool { return s.strayLoopback(v.networks, t) })
 	switch {
-	case len(s.healthy) == 0:
+	case len(s.candidates) == 0:
 		c.Why = "No instance is healthy. Repair the failing check, or end the drain."
 		return c
 	case s.missingInDNS():
@@ -46,13 +48,12 @@ func (s *service) advise(v *view) Client {
 
 // missingInDNS reports whether the agent's DNS has no record, although this host should get some.
 func (s *service) missingInDNS() bool {
-	given := func(e *berth.HealthEntry) bool { return s.Way("", e.Service, true).Withheld == "" }
-	return s.SRV != nil && len(s.SRV.Answers) == 0 && slices.ContainsFunc(s.healthy, given)
+	return s.SRV != nil && len(s.SRV.Answers) == 0 && len(judged(s.choose("", true), choice.Chosen)) > 0
 }
 
 // withheld returns the cause and the remedy for each reason for which A records omit an address.
 func (s *service) withheld(v *view) (texts []string) {
-	withheld := where(v.healthy, func(t target) bool { return t.Withheld != "" })
+	withheld := judged(v.all, choice.Withheld)
 	advice := func(t target) string { return fmt.Sprintf("the address %s. To reach it, %s.", t.Withheld, s.remedy(t)) }
 	cases, _ := first(distinct(withheld, advice), maxRecords)
 	for _, text := range cases {
@@ -65,16 +66,12 @@ func (s *service) withheld(v *view) (texts []string) {
 // caveats names the instances that A records omit because the client cannot use them, and those that it can use only
 // if the network allows it.
 func (s *service) caveats(v *view) (texts []string) {
-	given := map[*berth.HealthEntry]bool{}
-	for _, t := range v.a {
-		given[t.entry] = true
-	}
 	add := func(list []target, format string) {
 		if len(list) > 0 {
 			texts = append(texts, fmt.Sprintf(format, s.names(entries(list))))
 		}
 	}
-	omitted := where(v.healthy, func(t target) bool { return !given[t.entry] && t.Withheld == "" })
+	omitted := judged(v.all, choice.Unreachable)
 	add(where(omitted, func(t target) bool { return t.Blocked }),
 		"No request goes to %s: Docker isolates its networks from each other.")
 	add(where(omitted, func(t target) bool { return !t.Blocked && t.NoPort }),

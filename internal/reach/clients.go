@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 
+	"berth/internal/choice"
+
 	"berth"
 )
 
@@ -18,11 +20,12 @@ const otherNetwork = "-"
 // target is an instance at the address that one client gets for it.
 type target struct {
 	berth.Way
-	entry *berth.HealthEntry
+	entry   *berth.HealthEntry
+	verdict choice.Verdict
 }
 
 func (s *service) target(networks string, e *berth.HealthEntry, portKnown bool) target {
-	t := target{s.Way(networks, e.Service, portKnown), e}
+	t := target{Way: s.Way(networks, e.Service, portKnown), entry: e}
 	t.Address = cmp.Or(t.Address, e.Node.Address)
 	return t
 }
@@ -63,30 +66,14 @@ func isLoopback(address string) bool {
 // view is what DNS gives to the clients in some Docker networks.
 type view struct {
 	networks string
-	healthy  []target // all healthy instances, at the address that an A record would have
+	all      []target // the candidates, at the address that an A record would have
 	a, srv   []target // those that the responses have
 }
 
 func (s *service) viewFrom(networks string) *view {
-	v := &view{networks: networks}
-	for _, e := range s.healthy {
-		v.healthy = append(v.healthy, s.target(networks, e, false))
-		v.srv = append(v.srv, s.target(networks, e, true))
-	}
-	way := func(t target) berth.Way { return t.Way }
-	v.a, v.srv = berth.Reachable(v.healthy, way), berth.Reachable(v.srv, way)
-	if weighted := where(v.a, hasWeight); len(weighted) > 0 { // A records omit weight 0 while there are others
-		v.a = weighted
-	}
+	v := &view{networks: networks, all: s.choose(networks, false)}
+	v.a, v.srv = judged(v.all, choice.Chosen), judged(s.choose(networks, true), choice.Chosen)
 	return v
-}
-
-func hasWeight(t target) bool {
-	w := t.entry.Service.Weights
-	if w != nil && t.entry.Status() == berth.StatusWarning {
-		return w.Warning > 0
-	}
-	return w == nil || w.Passing > 0
 }
 
 // clients returns the advice for containers in the instances' networks, for other containers, and for the host. Groups
@@ -127,7 +114,7 @@ func (s *service) clients(host *view) []Client {
 // them: those of this host's instances, and overlays.
 func (s *service) localNetworks() map[string][]*berth.HealthEntry {
 	out := map[string][]*berth.HealthEntry{}
-	for _, e := range s.healthy {
+	for _, e := range s.candidates {
 		for id := range networks(e.Service) {
 			if e.Node.Name == s.Node || isOverlay(e.Service, id) {
 				out[id] = append(out[id], e)

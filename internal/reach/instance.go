@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"berth/internal/choice"
+
 	"berth"
 )
 
@@ -44,6 +46,13 @@ func (s *service) instance(e *berth.HealthEntry, host *view, advice Client) Inst
 			output, _, _ := strings.Cut(strings.TrimSpace(cmp.Or(c.Output, c.Notes, "no result yet")), "\n")
 			in.Unhealthy = fmt.Sprintf("check %q is %s: %.200s", c.Name, c.Status, output)
 		}
+	}
+	given := slices.ContainsFunc(host.srv, func(t target) bool { return t.entry == e })
+	if s.Rules.Health(e) == choice.HostFailed {
+		in.Status, in.Unhealthy = berth.StatusCritical, "gossip has marked its host failed"
+	}
+	if given { // for lack of a better one
+		in.Unhealthy = ""
 	}
 	bySRV, byA := s.target("", e, true), s.target("", e, false)
 	in.Routes = []Route{s.route(bySRV)}

@@ -1,13 +1,16 @@
 // Package reach works out how the programs and containers of one host can call a service: which addresses DNS gives
 // them, which URL works, or why none can. `berth explain` and the web UI both show its Report.
 //
-// Who gets which address is decided by berth.Asker.Way and berth.Reachable, as in DNS. The package adds what DNS cannot
+// Who gets which address is decided by berth.Asker.Way and package choice, as in DNS. The package adds what DNS cannot
 // say: an A record has no port, so a name works only with a port that the service has at each of its addresses.
 package reach
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
+
+	"berth/internal/choice"
 
 	"berth"
 )
@@ -21,10 +24,11 @@ const (
 
 // Input is what the agent knows about a service and about its own host.
 type Input struct {
-	Name        string               // of the service in DNS, such as web.service.consul
-	Node        string               // the agent's
-	Entries     []*berth.HealthEntry // all instances, healthy or not
-	OnlyPassing bool                 // DNS omits instances in warning
+	Name string // of the service in DNS, such as web.service.consul
+	Node string // the agent's
+	choice.Situation
+	// Interfaces are the addresses of the host, with the lengths of their subnets.
+	Interfaces []netip.Prefix
 
 	// Way is berth.Asker.Way for a client on this host that is in these Docker networks.
 	Way func(networks string, s *berth.ServiceInstance, portKnown bool) berth.Way
@@ -60,13 +64,14 @@ type Client struct {
 	URL      string   `json:",omitempty"` // name:port for what is not HTTP
 	Why      string   `json:",omitempty"` // why no URL with the name works, and the remedy
 	Warnings []string `json:",omitempty"`
+	Choice   []string `json:",omitempty"` // why DNS returns these instances and not others
 }
 
 // Explain returns the report for a service.
 func Explain(in Input) Report {
 	s := newService(in)
 	r := Report{
-		Name: in.Name, Scheme: s.scheme, Total: len(s.all), Healthy: len(s.healthy),
+		Name: in.Name, Scheme: s.scheme, Total: len(s.all), Notes: s.failoverNote(),
 		Instances: []Instance{}, Clients: []Client{},
 	}
 	if in.Partial {
@@ -75,11 +80,17 @@ func Explain(in Input) Report {
 	if len(s.all) == 0 {
 		return r
 	}
-	if len(s.healthy) == 0 && !in.Partial && in.SRV != nil && len(in.SRV.Answers) > 0 {
-		r.Notes = append(r.Notes, "DNS still returns the last healthy instances (dns_config.hold_last_healthy).")
+	for _, e := range s.all {
+		if s.Rules.Health(e) == choice.Healthy {
+			r.Healthy++
+		}
+	}
+	if len(s.candidates) == 0 && !in.Partial && in.SRV != nil && len(in.SRV.Answers) > 0 {
+		r.Notes = append(r.Notes, "DNS still returns the last healthy instances (dns_config.empty_service).")
 	}
 	r.Notes = append(r.Notes, s.projectNote()...)
 	host := s.viewFrom("")
+	r.Notes = append(r.Notes, s.sortingNote(host)...)
 	r.Clients = s.clients(host)
 	for _, e := range s.all[:min(len(s.all), maxInstances)] {
 		r.Instances = append(r.Instances, s.instance(e, host, r.Clients[len(r.Clients)-1]))
@@ -90,12 +101,15 @@ func Explain(in Input) Report {
 // service is an Input with what follows from it for all clients.
 type service struct {
 	Input
-	all, healthy []*berth.HealthEntry
-	scheme       string
+	site       *choice.Standby      // nil unless the service has failed over
+	all        []*berth.HealthEntry // of this datacenter and of site
+	candidates []*berth.HealthEntry // those that some client may get
+	policy     choice.Policy
+	scheme     string
 }
 
 func newService(in Input) *service {
-	s := &service{Input: in, all: slices.Clone(in.Entries), scheme: scheme(in.Entries)}
+	s := &service{Input: in, site: in.Site(), all: slices.Clone(in.Entries)}
 	remote := func(e *berth.HealthEntry) int {
 		if e.Node.Name == in.Node {
 			return 0
@@ -106,9 +120,15 @@ func newService(in Input) *service {
 		return cmp.Or(remote(a)-remote(b), cmp.Compare(a.Node.Name, b.Node.Name),
 			cmp.Compare(a.Service.ID, b.Service.ID))
 	})
-	for _, e := range s.all {
-		if !slices.ContainsFunc(e.Checks, s.excludes) {
-			s.healthy = append(s.healthy, e)
+	serving := s.all
+	if s.site != nil {
+		serving = abroad(s.site)
+		s.all = slices.Concat(serving, s.all)
+	}
+	s.scheme, s.policy = scheme(s.all), choice.PolicyOf(serving...)
+	for _, e := range serving {
+		if s.policy.Allows(s.Rules.Health(e)) {
+			s.candidates = append(s.candidates, e)
 		}
 	}
 	return s
@@ -116,5 +136,5 @@ func newService(in Input) *service {
 
 // excludes reports whether a check keeps its instance out of DNS.
 func (s *service) excludes(c *berth.Check) bool {
-	return c.Status == berth.StatusCritical || s.OnlyPassing && c.Status == berth.StatusWarning
+	return c.Status == berth.StatusCritical || s.Rules.OnlyPassing && c.Status == berth.StatusWarning
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"berth"
+	"berth/internal/choice"
 	"berth/internal/testkit/testutil"
 )
 
@@ -59,7 +60,9 @@ func named(name string) func(*berth.ServiceInstance) {
 func input(catalog ...*entry) Input {
 	return Input{
 		Name: "web.service.consul", Node: "h1",
-		Entries: slices.DeleteFunc(slices.Clone(catalog), func(e *entry) bool { return e.Service.Name != "web" }),
+		Situation: choice.Situation{
+			Entries: slices.DeleteFunc(slices.Clone(catalog), func(e *entry) bool { return e.Service.Name != "web" }),
+		},
 		Way: func(networks string, s *berth.ServiceInstance, portKnown bool) berth.Way {
 			return berth.Asker{Node: "h1", Networks: networks}.Way(s, portKnown)
 		},
@@ -222,7 +225,7 @@ var adviceCases = map[string]struct {
 		[]want{{all, "10.0.0.1", "10.0.0.1:8080", url, nil}},
 	},
 	"only_passing": {
-		input(checked(at(1, "a", 8080), "up", "warning", "")).but(func(in *Input) { in.OnlyPassing = true }),
+		input(checked(at(1, "a", 8080), "up", "warning", "")).but(func(in *Input) { in.Rules.OnlyPassing = true }),
 		[]want{{all, "", "", "", []string{"No instance is healthy"}}},
 	},
 	"weight 0": {
