@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"berth/dnsproxy/wire"
+	"berth/internal/lookups"
 
 	"github.com/miekg/dns"
 )
@@ -35,6 +36,8 @@ type answer struct {
 	udpLimit int       // the same, only in UDP responses of 512 bytes
 	partial  bool      // a cut set is useful without TC (A, AAAA, ANY)
 	dated    bool      // the first of recs is an SOA without its serial
+
+	lookup lookups.Mark // see markLookup
 
 	auth []record // AUTHORITY
 	meta []record // ADDITIONAL; dropped first

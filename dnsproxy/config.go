@@ -105,6 +105,8 @@ type Config struct {
 	QueryLog bool `key:"dns_config.log_queries" reload:"yes" doc:"log every query"`
 	// QueryLogger takes the query log at level Info; nil: Logger, at level Debug.
 	QueryLogger *slog.Logger
+
+	NoLookups bool `key:"!dns_config.record_lookups" reload:"yes" doc:"record which clients look up which services"`
 }
 
 // What to answer for a service that exists but has no healthy instance.

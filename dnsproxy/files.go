@@ -42,6 +42,7 @@ func (s *Server) apply(cfg Config, static *staticData) {
 	if s.config.Swap(&cfg).QueryLog != cfg.QueryLog {
 		s.SetQueryLog(cfg.QueryLog, 1)
 	}
+	s.lookups.Switch(!cfg.NoLookups, time.Now())
 	s.hostsErr.Store(nil)
 	s.configure(&cfg, static)
 	s.Purge("")

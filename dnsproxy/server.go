@@ -1,6 +1,7 @@
 package dnsproxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
 	"berth/internal/dropin/dnsmasq"
+	"berth/internal/lookups"
 
 	"github.com/miekg/dns"
 	"golang.org/x/sync/errgroup"
@@ -31,6 +33,8 @@ type Server struct {
 	stats     stats
 	inProcess *counters // of Resolve
 	queryLog  queryLog
+	lookups   lookups.Table
+	queries   queryServices
 	networks  func(netip.Addr) string // see Config.Networks
 
 	bridges   func() *berth.Bridges                   // see Config.Bridges
@@ -77,6 +81,8 @@ func New(cfg Config) (*Server, error) {
 	s.slots.init(cfg.Limits.Concurrent, cfg.Limits.PerClient)
 	s.conns.init(cfg.Limits)
 	s.queryLog.init(&cfg)
+	s.lookups.Switch(!cfg.NoLookups, time.Now())
+	cfg.Remote = s.queries.watch(&cfg)
 	s.filesRead = s.sourcesStamp() // before they are read
 	static, err := s.loadStatic(&cfg)
 	if err != nil {
@@ -177,6 +183,7 @@ func (s *Server) CatalogChanged(changes []berth.Change) {
 		changes = []berth.Change{{All: true}}
 	}
 	s.zones.versions.changed(changes)
+	s.lookups.CatalogChanged(changes)
 }
 
 // Purge drops the forwarded answers for a domain and all names below it, and counts them; "" is all names.
@@ -242,13 +249,16 @@ func (s *Server) local(q *wire.Query, set *settings, out []byte, now time.Time, 
 	planFirst := mayJoinCatalog(q)
 	if !planFirst && !s.zones.hosts.have(q) { // a container may have got the name since it was forwarded
 		if reply := s.forwarder.Cached(q, out, now); reply != nil {
+			s.noteForwarded(q, reply, now, c)
 			return c.cacheHit(reply), "cache", nil
 		}
 	}
 	p := s.zones.plan(set, q)
+	s.markLookup(q, cmp.Or(p.answer, p.fallback))
 	if planFirst && p.route != nil {
 		if reply := s.forwarder.Cached(q, out, now); reply != nil {
-			return c.cacheHit(s.orFallback(q, &p, reply, out)), "cache", nil
+			s.noteForwarded(q, reply, now, c)
+			return c.cacheHit(s.noteFallback(q, &p, s.orFallback(q, &p, reply, out), now, c)), "cache", nil
 		}
 	}
 	if p.answer == nil {
@@ -292,6 +302,7 @@ func (s *Server) send(q *wire.Query, a *answer, out []byte, now time.Time, c *co
 		}
 	}
 	c.rcode(a.rcode)
+	s.noteLookup(q, a, now, c)
 	return reply
 }
 
@@ -306,9 +317,11 @@ func (s *Server) respondLater(ctx context.Context, q *wire.Query, p *plan, out [
 	if p.route != nil {
 		reply := s.orFallback(q, p, s.forwarder.Reply(ctx, *p.route, q, out), out)
 		s.fromUpstream(q, reply, began, c)
-		return reply
+		return s.noteFallback(q, p, reply, began, c)
 	}
-	reply := s.send(q, s.zones.elsewhere(ctx, q, *p), out, time.Now(), c)
+	a := s.zones.elsewhere(ctx, q, *p)
+	s.markLookup(q, a)
+	reply := s.send(q, a, out, time.Now(), c)
 	s.stats.elsewhere.add(time.Since(began))
 	s.queryLog.note(q, reply, "elsewhere", began)
 	return reply
@@ -317,6 +330,7 @@ func (s *Server) respondLater(ctx context.Context, q *wire.Query, p *plan, out [
 // fromUpstream counts a reply of the forwarder.
 func (s *Server) fromUpstream(q *wire.Query, reply []byte, began time.Time, c *counters) {
 	c.reply(reply)
+	s.noteForwarded(q, reply, began, c)
 	s.stats.upstream.add(time.Since(began))
 	s.queryLog.note(q, reply, "upstream", began)
 }

@@ -4,6 +4,8 @@ import (
 	"hash/maphash"
 	"net/netip"
 
+	"berth/internal/lookups"
+
 	"github.com/miekg/dns"
 )
 
@@ -42,6 +44,7 @@ type options struct {
 	EDNS    bool // there is an OPT record
 	DO      bool
 	Echo    bool // repeat the client's subnet in the reply, as answers from our own zones do
+	Probe   bool // from one of berth's commands, see lookups.ProbeOption
 	Version uint8
 	UDPSize uint16
 
@@ -196,8 +199,8 @@ func (q *Query) readAdditional(n int) bool {
 	return true
 }
 
-// readOptions reads the options of an OPT record. All but edns-tcp-keepalive (RFC 7828) and the client's subnet (RFC 7871)
-// are ignored.
+// readOptions reads the options of an OPT record. All but berth's own, edns-tcp-keepalive (RFC 7828) and the client's
+// subnet (RFC 7871) are ignored.
 func (q *Query) readOptions(b []byte) bool {
 	for len(b) > 0 {
 		if len(b) < 4 {
@@ -210,6 +213,8 @@ func (q *Query) readOptions(b []byte) bool {
 		switch Get16(b, 0) {
 		case dns.EDNS0TCPKEEPALIVE:
 			q.keepalive = true
+		case lookups.ProbeOption:
+			q.Probe = true
 		case dns.EDNS0SUBNET:
 			if !q.readSubnet(b[4:n]) {
 				return false

@@ -1,0 +1,71 @@
+package dnsproxy
+
+import (
+	"time"
+
+	"berth/dnsproxy/wire"
+	"berth/internal/lookups"
+
+	"github.com/miekg/dns"
+)
+
+// Lookups returns the record of which clients have asked for which services.
+func (s *Server) Lookups() *lookups.Table { return &s.lookups }
+
+// markLookup works out what a new response means for the table, so that a cached one need not. a may be nil.
+func (s *Server) markLookup(q *wire.Query, a *answer) {
+	if a == nil || !s.lookups.On() {
+		return
+	}
+	subject, ok := s.subject(q, a)
+	if !ok {
+		return
+	}
+	result := lookups.NoData
+	switch {
+	case a.rcode == dns.RcodeServerFailure:
+		result = lookups.Failed
+	case a.count() > 0:
+		result = lookups.Answered
+	case !subject.Exists:
+		result = lookups.NotFound
+	case a.empty || a.rcode == dns.RcodeNameError:
+		result = lookups.Down
+	}
+	a.lookup = subject.Mark(result)
+}
+
+// records leaves out berth's own queries.
+func (s *Server) records(q *wire.Query, c *counters) bool {
+	return s.lookups.On() && c != s.inProcess && !q.Probe
+}
+
+// noteLookup counts a response of berth's own.
+func (s *Server) noteLookup(q *wire.Query, a *answer, now time.Time, c *counters) {
+	switch {
+	case !s.records(q, c):
+	case a.lookup.Result != 0:
+		s.lookups.Note(q.Src.Addr().Unmap(), q.Name(), a.lookup, now, func() lookups.Subject {
+			subject, _ := s.subject(q, a)
+			return subject
+		})
+	case a.count() > 0:
+		s.lookups.Resolved(q.Src.Addr().Unmap(), q.Name(), now)
+	}
+}
+
+// noteForwarded tells the table that a search list has led to an upstream's name.
+func (s *Server) noteForwarded(q *wire.Query, reply []byte, now time.Time, c *counters) {
+	const answerCount = 6 // offset in the header
+	if s.records(q, c) && wire.Get16(reply, answerCount) > 0 {
+		s.lookups.Resolved(q.Src.Addr().Unmap(), q.Name(), now)
+	}
+}
+
+// noteFallback counts a single label that the LAN does not know either. It returns reply.
+func (s *Server) noteFallback(q *wire.Query, p *plan, reply []byte, now time.Time, c *counters) []byte {
+	if p.fallback != nil && reply[3]&0xf == dns.RcodeNameError {
+		s.noteLookup(q, p.fallback, now, c)
+	}
+	return reply
+}
