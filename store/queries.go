@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"berth"
+	"berth/internal/failover"
 	"berth/store/state"
 )
 
@@ -36,7 +37,10 @@ func (p here) execute(ctx context.Context, idOrName string, from berth.QuerySour
 	if err != nil {
 		return nil, 0, err
 	}
-	res := &berth.QueryResult{Service: q.Service.Service, DNS: q.DNS, Datacenter: p.cfg.Datacenter, Nodes: instances(r, &q.Service, nearNode(r, &q.Service, from))}
+	near := nearNode(r, &q.Service, from)
+	res := &berth.QueryResult{Service: q.Service.Service, DNS: q.DNS, Datacenter: p.cfg.Datacenter}
+	res.Nodes = instances(r, &q.Service, near)
+	res.Sorted = near != "" && len(res.Nodes) > 0
 	if len(res.Nodes) == 0 {
 		p.failOver(ctx, q, res)
 	}
@@ -53,7 +57,7 @@ func (s *reads) QueryExplain(_ context.Context, idOrName string) (*berth.Prepare
 
 func explain(r *state.Reader, idOrName string) (*berth.PreparedQuery, error) {
 	q, re := r.QueryLookup(idOrName)
-	if q == nil {
+	if q == nil || failover.Is(q) {
 		return nil, errNoQuery
 	}
 	if q.Template.Type == "" {
@@ -163,13 +167,17 @@ func nodeWith(r *state.Reader, ip netip.Addr) string {
 // instances returns this datacenter's healthy instances that match, in random order, then sorted by distance from near.
 func instances(r *state.Reader, q *berth.ServiceQuery, near string) []*berth.HealthEntry {
 	_, all := r.LookupService(nil, q.Service)
-	out := filter(all, func(e *berth.HealthEntry) bool { return fits(q, e) })
-	rand.Shuffle(len(out), func(i, j int) { out[i], out[j] = out[j], out[i] })
-	return nearFirst(r, out, near)
+	return nearFirst(storedCoordinates(r), shuffledMatches(q, all), near)
 }
 
-func nearFirst(r *state.Reader, out []*berth.HealthEntry, near string) []*berth.HealthEntry {
-	out = sortNear(r, near, out, func(e *berth.HealthEntry) string { return e.Node.Name })
+func shuffledMatches(q *berth.ServiceQuery, all []*berth.HealthEntry) []*berth.HealthEntry {
+	out := filter(all, func(e *berth.HealthEntry) bool { return fits(q, e) })
+	rand.Shuffle(len(out), func(i, j int) { out[i], out[j] = out[j], out[i] })
+	return out
+}
+
+func nearFirst(locate locator, out []*berth.HealthEntry, near string) []*berth.HealthEntry {
+	out = sortByDistance(locate, near, out, func(e *berth.HealthEntry) string { return e.Node.Name })
 	for i := 1; i < min(len(out), nearWindow); i++ {
 		if near != "" && out[i].Node.Name == near && out[0].Node.Name != near {
 			e := out[i]
@@ -200,12 +208,11 @@ func fits(q *berth.ServiceQuery, e *berth.HealthEntry) bool {
 	return hasMeta(e.Service.Meta, q.ServiceMeta) && hasMeta(e.Node.Meta, q.NodeMeta)
 }
 
-// failOver asks the nearest datacenters and then the named ones, until one has instances.
-func (r *router) failOver(ctx context.Context, q *berth.PreparedQuery, res *berth.QueryResult) {
-	f := q.Service.Failover
+// failoverTargets returns the nearest datacenters and then the named ones. byDistance begins with this one.
+func (r *router) failoverTargets(f berth.QueryFailover, byDistance func() []string) []string {
 	var dcs []string
 	if f.NearestN > 0 {
-		others := r.datacenters()[1:]
+		others := byDistance()[1:]
 		dcs = append(dcs, others[:min(f.NearestN, len(others))]...)
 	}
 	for _, dc := range f.Datacenters {
@@ -218,7 +225,12 @@ func (r *router) failOver(ctx context.Context, q *berth.PreparedQuery, res *bert
 			dcs = append(dcs, t.Datacenter)
 		}
 	}
-	for _, dc := range dcs {
+	return dcs
+}
+
+// failOver asks the query's other datacenters until one has instances.
+func (r *router) failOver(ctx context.Context, q *berth.PreparedQuery, res *berth.QueryResult) {
+	for _, dc := range r.failoverTargets(q.Service.Failover, r.datacenters) {
 		res.Failovers++
 		nodes, err := r.queryAt(ctx, dc, &q.Service)
 		if err != nil {

@@ -176,10 +176,21 @@ func hasMeta(meta, want map[string]string) bool {
 // sortNear sorts items by their estimated round-trip time from a node. Items without an estimate come last. If the node is
 // not known, the order does not change.
 func sortNear[T any](r *state.Reader, near string, all []T, node func(T) string) []T {
+	return sortByDistance(storedCoordinates(r), near, all, node)
+}
+
+// locator returns the coordinate of a node, or nil.
+type locator func(node string) *berth.Coordinate
+
+func storedCoordinates(r *state.Reader) locator {
+	return func(node string) *berth.Coordinate { return coordinateOf(r, node) }
+}
+
+func sortByDistance[T any](locate locator, near string, all []T, node func(T) string) []T {
 	if near == "" || len(all) < 2 {
 		return all
 	}
-	from := coordinateOf(r, near)
+	from := locate(near)
 	if from == nil {
 		return all
 	}
@@ -190,7 +201,7 @@ func sortNear[T any](r *state.Reader, near string, all []T, node func(T) string)
 			continue
 		}
 		distance[n] = math.Inf(1)
-		if d, ok := gossip.Distance(from, coordinateOf(r, n)); ok {
+		if d, ok := gossip.Distance(from, locate(n)); ok {
 			distance[n] = d.Seconds()
 		}
 	}

@@ -139,6 +139,16 @@ func (r *Resolver) Rights(ctx context.Context, secret string) (*acl.Rights, erro
 	return r.lookUp(ctx, hash)
 }
 
+// RightsByHash is Rights for a token of which only acl.Hash is known. It reads only this agent's state.
+func (r *Resolver) RightsByHash(hash string) (*acl.Rights, error) {
+	sum, err := hex.DecodeString(hash)
+	if err != nil || len(sum) != sha256.Size {
+		return nil, berth.ErrACLNotFound
+	}
+	a := r.fromState([sha256.Size]byte(sum))
+	return a.rights, a.err
+}
+
 func (r *Resolver) now() int64 {
 	if r.Now == nil {
 		return time.Now().UnixNano()

@@ -1,0 +1,100 @@
+package store
+
+import (
+	"context"
+
+	"berth"
+	"berth/internal/acl"
+	"berth/internal/failover"
+	"berth/internal/text/servicename"
+	"berth/store/command"
+	"berth/store/state"
+)
+
+// Queries reads prepared queries and failovers from this agent's own state, so that they outlast the servers.
+type Queries struct{ store *Store }
+
+// NewQueries returns those of s.
+func NewQueries(s *Store) Queries { return Queries{s} }
+
+// Known reports whether this agent has them. A client of a server before 0.3.0 does not.
+func (q Queries) Known() bool { return q.store.synced() && q.store.state().Read().HasQueries() }
+
+// Failovers is View.Failovers.
+func (q Queries) Failovers() map[string][]string { return q.store.View().Failovers() }
+
+// SetFailover replaces the failover of a service, whose name is in lower case. Without datacenters it removes it.
+func (q Queries) SetFailover(ctx context.Context, service string, datacenters []string) error {
+	c := &command.Query{Verb: command.VerbCreate, Query: *failover.Query(service, datacenters)}
+	if len(datacenters) == 0 {
+		c.Verb = command.VerbDelete
+	}
+	_, err := q.store.propose(ctx, c)
+	return err
+}
+
+// LocalQuery is a prepared query for one execution on this agent. Its template is filled in.
+type LocalQuery struct {
+	*berth.PreparedQuery
+	store  *Store
+	reader *state.Reader
+}
+
+// Find returns the query that a name runs. It never blocks.
+func (q Queries) Find(idOrName string) (*LocalQuery, error) {
+	r := q.store.state().Read()
+	found, err := explain(r, idOrName)
+	if err != nil {
+		return nil, err
+	}
+	return &LocalQuery{found, q.store, r}, nil
+}
+
+// Rights returns those of the token that the query has captured; nil if it has none, or ACLs are off.
+func (q *LocalQuery) Rights() (*acl.Rights, error) {
+	hash := q.reader.QueryTokenHash(q.ID)
+	if hash == "" || q.store.ACLMode() == berth.ACLOff {
+		return nil, nil
+	}
+	return q.store.rights.RightsByHash(hash)
+}
+
+// Instances returns the healthy instances that match, of those that source has by the exact name of a service.
+// sorted reports whether they are ordered by Near.
+func (q *LocalQuery) Instances(
+	source func(service string) []*berth.HealthEntry, from berth.QuerySource,
+) (entries []*berth.HealthEntry, sorted bool) {
+	name := q.Service.Service
+	if entries = source(name); len(entries) == 0 {
+		registered := servicename.Label(name)
+		if _, found := q.reader.LookupService(nil, name); len(found) > 0 {
+			registered = found[0].Service.Name
+		}
+		entries = filter(source(registered), func(e *berth.HealthEntry) bool {
+			return servicename.Matches(e.Service, name)
+		})
+	}
+	near := nearNode(q.reader, &q.Service, from)
+	return nearFirst(q.coordinate, q.Match(entries), near), near != ""
+}
+
+// coordinate falls back on what gossip has measured, because replicas have no coordinates.
+func (q *LocalQuery) coordinate(node string) *berth.Coordinate {
+	if c := coordinateOf(q.reader, node); c != nil {
+		return c
+	}
+	if _, n := q.reader.Node(nil, node); n != nil {
+		node = n.Name // gossip does not ignore case
+	}
+	return q.store.lan.MemberCoordinate(node)
+}
+
+// Match returns the healthy instances that match, in random order.
+func (q *LocalQuery) Match(all []*berth.HealthEntry) []*berth.HealthEntry {
+	return shuffledMatches(&q.Service, all)
+}
+
+// Targets returns the datacenters to which the query fails over. For NearestN it asks a server.
+func (q *LocalQuery) Targets() []string {
+	return q.store.failoverTargets(q.Service.Failover, q.store.Datacenters)
+}
