@@ -488,6 +488,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	}
 	c.Reload = func(context.Context) (any, error) { return d.reload() }
 	c.Leave = d.leaveAndWait
+	c.Failovers = failoverSource{store.NewQueries(d.store), d}
 	c.Monitor = d.monitor
 	c.Findings = func() []problems.Finding { return append(d.reporter.Findings(), d.store.ClusterFindings()...) }
 	return c

@@ -7,7 +7,8 @@ import "berth/internal/acl"
 func endpoints() []endpoint {
 	var all []endpoint
 	for _, part := range [][]endpoint{agentEndpoints(), agentWriteEndpoints(), agentControlEndpoints(), catalogEndpoints(),
-		healthEndpoints(), kvEndpoints(), sessionEndpoints(), eventEndpoints(), txnEndpoints(), coordinateEndpoints(), queryEndpoints(), operatorEndpoints(), statusEndpoints(), aclEndpoints()} {
+		healthEndpoints(), kvEndpoints(), sessionEndpoints(), eventEndpoints(), txnEndpoints(), coordinateEndpoints(), queryEndpoints(),
+		failoverEndpoints(), operatorEndpoints(), statusEndpoints(), aclEndpoints()} {
 		all = append(all, part...)
 	}
 	return all
@@ -167,10 +168,22 @@ func queryEndpoints() []endpoint {
 	}
 }
 
+func failoverEndpoints() []endpoint {
+	write := need{inHandler, acl.Service, acl.Write}
+	return []endpoint{
+		{path: "/v1/failover", methods: "GET", place: onLeaderOrAgent, need: need{inAnswer, acl.Service, acl.Read},
+			handle: failoverList, prepare: placeFailoverList, also: "/v1/health/service/"},
+		{path: "/v1/failover/", methods: "PUT", place: onWrite, need: write, handle: failoverSet, name: "service name",
+			also: "/v1/health/service/"},
+		{path: "/v1/failover/", methods: "DELETE", place: onWrite, need: write, handle: failoverRemove,
+			name: "service name"},
+	}
+}
+
 // snapshotAlso are the endpoints whose data stands in a snapshot.
 const snapshotAlso = "/v1/kv/,/v1/txn,/v1/catalog/changes,/v1/catalog/nodes,/v1/catalog/node/,/v1/catalog/node-services/,/v1/catalog/services,/v1/catalog/service/," +
 	"/v1/health/service/,/v1/health/node/,/v1/health/checks/,/v1/health/state/,/v1/session/info/,/v1/session/node/,/v1/session/list," +
-	"/v1/query,/v1/query/,/v1/coordinate/nodes,/v1/coordinate/node/"
+	"/v1/query,/v1/query/,/v1/failover,/v1/coordinate/nodes,/v1/coordinate/node/"
 
 func operatorEndpoints() []endpoint {
 	read, write := need{noName, acl.Operator, acl.Read}, need{noName, acl.Operator, acl.Write}
@@ -190,7 +203,7 @@ func operatorEndpoints() []endpoint {
 		{path: "/v1/snapshot", methods: "GET", place: onRead, need: need{noName, acl.ACL, acl.Write}, handle: snapshotSave, tenancy: tenancyIgnored,
 			also: snapshotAlso},
 		{path: "/v1/snapshot", methods: "PUT", place: onWrite, need: need{noName, acl.ACL, acl.Write}, handle: snapshotRestore, tenancy: tenancyIgnored, limit: limitStream, binary: true,
-			also: txnAlso + ",/v1/txn,/v1/session/create,/v1/query,/v1/query/,/v1/coordinate/update"},
+			also: txnAlso + ",/v1/txn,/v1/session/create,/v1/query,/v1/query/,/v1/failover/,/v1/coordinate/update"},
 	}
 }
 

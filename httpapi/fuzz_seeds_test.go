@@ -57,6 +57,8 @@ var fuzzedRequests = []struct{ method, target, body string }{
 	{"POST", "/v1/query", `{"Name":"","Template":{"Type":"name_prefix_match","Regexp":"^(.*)$"},"Service":{"Service":"${match(1)}"}}`},
 	{"GET", "/v1/query", ""}, {"GET", "/v1/query/q", ""}, {"GET", "/v1/query/q/execute?near=_agent&limit=2", ""}, {"GET", "/v1/query/q/explain", ""},
 	{"PUT", "/v1/query/q", `{"Name":"q","Service":{"Service":"web"}}`}, {"DELETE", "/v1/query/none", ""},
+	{"GET", "/v1/failover?stale", ""}, {"PUT", "/v1/failover/web", `{"Datacenters":["dc2"]}`},
+	{"DELETE", "/v1/failover/web.service.consul", ""},
 	{"POST", "/v1/operator/raft/verify", ""},
 	{"POST", "/v1/operator/federation/accept?name=dc2", ""},
 	{"GET", "/v1/operator/raft/configuration?stale", ""}, {"POST", "/v1/operator/raft/transfer-leader?id=a", ""}, {"DELETE", "/v1/operator/raft/peer?address=10.0.0.9:8300", ""},

@@ -16,6 +16,7 @@ import (
 	"berth"
 	"berth/internal/acl"
 	"berth/internal/client"
+	"berth/internal/failover"
 	"berth/internal/limits"
 )
 
@@ -179,6 +180,7 @@ func queryList(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	queries = slices.DeleteFunc(slices.Clone(queries), failover.Is) // they have routes and permissions of their own
 	queries = visible(c, queries, func(q *berth.PreparedQuery) bool {
 		if !hasRule(q) {
 			return c.managesTokens()
@@ -241,6 +243,11 @@ func mayChangeQuery(c *call, q *berth.PreparedQuery) (known bool, err error) {
 			both = append(both, old)
 		}
 	}
+	// A user's query that has had such a name since an earlier release may keep it.
+	takesName := strings.HasPrefix(strings.ToLower(q.Name), failover.Prefix) && (!known || both[1].Name != q.Name)
+	if takesName || slices.ContainsFunc(both, failover.Is) {
+		return known, berth.Invalid("Names that begin with " + failover.Prefix + " are reserved: use `berth failover`")
+	}
 	for _, one := range both {
 		if hasRule(one) {
 			if err := c.may(acl.Query, acl.Write, one.Name); err != nil {
@@ -267,7 +274,7 @@ func queryGet(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if q == nil {
+	if q == nil || failover.Is(q) {
 		return nil, errQueryNotFound()
 	}
 	if hasRule(q) {

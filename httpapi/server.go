@@ -57,6 +57,8 @@ type Config struct {
 
 	// Projects returns this host's Compose projects that have a name of their own; nil: no Docker on this agent.
 	Projects func(name string) []string
+	// Failovers serves /v1/failover; nil: there are none.
+	Failovers failoverStore
 	// DNSDomain is the catalog's domain in DNS; "": consul.
 	DNSDomain string
 	// Situation returns what DNS chooses a service's instances from; nil: the catalog alone.

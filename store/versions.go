@@ -14,6 +14,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/failover"
 	"berth/internal/problems"
 	"berth/store/fsm"
 	"berth/store/leader"
@@ -28,7 +29,8 @@ const (
 	featureVerify    = "vfy1" // the number changes with the definition of stateDigest
 	featureRecipient = "to"   // raft's requests name their recipient
 
-	features = featureACL + "," + featureClusterID + "," + featureVerify + "," + featureRecipient + "," + problems.Feature
+	features = featureACL + "," + featureClusterID + "," + featureVerify + "," + featureRecipient + "," + problems.Feature +
+		"," + failover.Feature
 )
 
 // legacyVersion is what both releases without that tag call themselves. Only one has ACLs.
