@@ -1,12 +1,14 @@
 package httpapi_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
 
 	"berth"
 	"berth/httpapi"
+	"berth/internal/choice"
 	"berth/internal/testkit/testutil"
 )
 
@@ -37,4 +39,31 @@ func TestReach_FollowsACLs(t *testing.T) {
 	oneHost, _ := g.token(`node "h1" { policy = "read" } service "web" { policy = "read" }`)
 	a = g.want("n0", oneHost, "GET", path, "", 200, "ACLs hide some instances")
 	testutil.Equal(t, []bool{a.filtered, strings.Contains(a.body, "10.0.0.2")}, []bool{true, false})
+}
+
+// A name that has failed over shows the other datacenter's nodes only to those who may read them.
+func TestReach_FailoverFollowsACLs(t *testing.T) {
+	g := newGuarded(t, berth.ACLDeny, func(c *httpapi.Config) {
+		c.Situation = func(context.Context, string) choice.Situation {
+			return choice.Situation{Standbys: []choice.Standby{{Datacenter: "dc2", Reachable: true, Entries: []*berth.HealthEntry{
+				{Node: &berth.Node{Name: "far", Address: "10.2.0.1"}, Service: &berth.ServiceInstance{Name: "web", Port: 80}},
+			}}}}
+		}
+		c.Resolve = func(context.Context, string, string) (berth.Resolution, error) {
+			return berth.Resolution{Answers: []berth.DNSRecord{{Data: "10.2.0.1"}}}, nil
+		}
+	})
+	const path, resolve = "/v1/agent/reach/web", "/v1/agent/resolve?name=web.service.consul"
+	const rules = `agent_prefix "" { policy = "read" } service "web" { policy = "read" } `
+	reader, _ := g.token(rules + `node "far" { policy = "read" }`)
+	g.want("n0", reader, "GET", path, "", 200, "10.2.0.1:80")
+	g.want("n0", reader, "GET", resolve, "", 200, "10.2.0.1")
+
+	noNodes, _ := g.token(rules)
+	a := g.want("n0", noNodes, "GET", path, "", 200, "ACLs hide some instances")
+	testutil.Equal(t, strings.Contains(a.body, "10.2.0.1"), false)
+	g.want("n0", noNodes, "GET", resolve, "", 403, "node")
+
+	noService, _ := g.token(`node_prefix "" { policy = "read" }`)
+	testutil.Equal(t, strings.TrimSpace(g.want("n0", noService, "GET", path, "", 200, "").body), "{}")
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"berth"
+	"berth/internal/choice"
 	"berth/internal/reach"
 	"berth/internal/testkit/testutil"
 )
@@ -53,7 +54,7 @@ func TestOverlaps_DoctorAndExplainFitTheCase(t *testing.T) {
 			in.TaggedAddresses[berth.PublishedTag] = berth.ServiceAddress{Address: c.published, Port: 8083}
 		}
 		report := reach.Explain(reach.Input{
-			Node: "b", Entries: []*berth.HealthEntry{{Node: f.Nodes[0].Node, Service: in}},
+			Node: "b", Situation: choice.Situation{Entries: []*berth.HealthEntry{{Node: f.Nodes[0].Node, Service: in}}},
 			Way: func(_ string, s *berth.ServiceInstance, portKnown bool) berth.Way {
 				return berth.Asker{Node: "b", Bridges: f.Reports["b"].Bridges}.Way(s, portKnown)
 			},

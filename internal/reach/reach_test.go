@@ -303,7 +303,7 @@ func TestExplain_Instances(t *testing.T) {
 func TestExplain_Notes(t *testing.T) {
 	in := input(checked(at(1, "a", 8080), "up", "critical", ""))
 	in.SRV = &berth.Resolution{Answers: make([]berth.DNSRecord, 1)}
-	testutil.Equal(t, strings.Contains(fmt.Sprint(Explain(in).Notes), "hold_last_healthy"), true)
+	testutil.Equal(t, strings.Contains(fmt.Sprint(Explain(in).Notes), "empty_service"), true)
 	in.Partial = true // the records may be those of the hidden instances
 	testutil.Equal(t, Explain(in).Notes, []string{"ACLs hide some instances from this token. DNS may return them too."})
 }
