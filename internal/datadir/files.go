@@ -90,6 +90,11 @@ var (
 		Mode: 0o600, Version: 1, header: "berthrep%d\n", checksummed: true, corrupt: replace, newer: replace,
 		recovery: "the servers send a new copy", membership: true, signature: "replica.snapshot",
 	})
+	WANRoutes = register(Spec{
+		Name: "wan-routes.json", purpose: "a client's list of other datacenters' servers", since: "0.3.0",
+		Mode: 0o600, Version: 1, versionKey: "Version", checksummed: true, corrupt: replace, newer: replace,
+		recovery: "the servers send the list again", membership: true,
+	})
 	Docker = register(Spec{
 		Name: "docker.json", purpose: "containers' services", since: "ed0e246 (9639d37)",
 		Mode: 0o600, Version: 1, versionKey: "Version", checksummed: true, corrupt: replace, newer: refuse,
