@@ -30,6 +30,11 @@ type instanceSet struct {
 	partial bool // containers were not all looked at yet: those in the catalog count as well
 }
 
+// mayLack reports whether an instance of this host in the catalog may still run although the set does not have it.
+func (s *instanceSet) mayLack(i *berth.ServiceInstance) bool {
+	return s.partial && i.Meta[berth.MetaSource] == berth.SourceDocker
+}
+
 // Service returns all instances of a service: those of other hosts as last known, those of this host as they are now.
 func (v *localView) Service(name string) []*berth.HealthEntry {
 	own := v.local.entries[strings.ToLower(name)]
@@ -40,7 +45,7 @@ func (v *localView) Service(name string) []*berth.HealthEntry {
 	var out []*berth.HealthEntry
 	for _, e := range v.View.Service(name) {
 		mine := e.Node.Name == v.node && e.Service.ID != berth.ConsulServiceID
-		if !mine || (v.local.partial && !have[e.Service.ID]) {
+		if !mine || (v.local.mayLack(e.Service) && !have[e.Service.ID]) {
 			out = append(out, e)
 		}
 	}
@@ -105,14 +110,22 @@ func (l *localInstances) view() dnsproxy.View {
 // visiblePoll is how often the agent compares the catalog with this host's instances, until DNS answers from the catalog alone again.
 const visiblePoll = 250 * time.Millisecond
 
+// removalWait limits the wait for this host's removals to reach the replica, because an instance that someone else has
+// registered on this node looks the same.
+const removalWait = 2 * time.Second
+
 // run follows the leader and this host's changes until ctx ends. DNS answers from the catalog alone again only when the
 // catalog has all of this host's changes, so that no instance disappears for a moment.
 func (l *localInstances) run(ctx context.Context) error {
+	var unwritten time.Time // when the leader last lacked some of this host's changes
 	for {
 		leader, changed := l.store.LeaderChanged(), l.agent.Watch()
 		poll := time.After(visiblePoll)
 		switch leaderless := l.store.Leader() == ""; {
 		case leaderless || (l.now.Load() != nil && !(l.agent.Written() && l.visible())):
+			unwritten = time.Now()
+			l.show(l.gather())
+		case l.now.Load() != nil && time.Since(unwritten) < removalWait && !l.removed(ctx):
 			l.show(l.gather())
 		case l.now.Load() != nil:
 			l.show(nil)
@@ -144,9 +157,30 @@ func (l *localInstances) visible() bool {
 	})
 }
 
+// removed reports whether the local copy of the catalog has dropped the instances that DNS hides because this host no
+// longer has them.
+func (l *localInstances) removed(ctx context.Context) bool {
+	node, _, err := l.store.Node(ctx, l.node, berth.QueryOptions{Consistency: berth.ConsistencyStale})
+	if err != nil || node == nil {
+		return true
+	}
+	have := map[string]bool{berth.ConsulServiceID: true}
+	for _, s := range l.agent.Services() {
+		have[s.ID] = true
+	}
+	return !slices.ContainsFunc(node.Services, func(s *berth.ServiceInstance) bool {
+		return !have[s.ID] && !l.now.Load().mayLack(s)
+	})
+}
+
 // show replaces the instances with which DNS answers for this host. With nil, DNS uses the catalog.
 func (l *localInstances) show(set *instanceSet) {
 	before := l.now.Swap(set)
+	if (before == nil) != (set == nil) || set != nil && before.partial != set.partial {
+		// The catalog may have instances of this host that are in neither set.
+		l.dns.CatalogChanged([]berth.Change{{All: true}})
+		return
+	}
 	changed := map[berth.Change]bool{}
 	for _, x := range []*instanceSet{before, set} {
 		for s := range x.all() {
