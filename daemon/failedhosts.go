@@ -62,6 +62,7 @@ func (l *localInstances) failedHosts() []string {
 func (l *localInstances) setFailedHosts(nodes []string) {
 	if !slices.Equal(nodes, l.failedHosts()) {
 		l.failed.Store(&nodes)
+		l.dns.SetFailedHosts(nodes)
 	}
 }
 
