@@ -29,6 +29,7 @@ type client struct {
 func openClient(r *router, onChange func([]berth.Change)) *client {
 	c := &client{router: r, replica: replica.Open(r.dir.join(datadir.Replica.Name), onChange, r.log)}
 	c.loadHome()
+	c.loadRoutes()
 	return c
 }
 
@@ -45,7 +46,7 @@ func (c *client) endpoints(api http.Handler) http.Handler {
 }
 
 func (c *client) loops() []func(context.Context) error {
-	loops := []func(context.Context) error{c.followHome, c.follow, c.avoidStaleServers}
+	loops := []func(context.Context) error{c.followHome, c.follow, c.avoidStaleServers, c.followRoutes}
 	if c.api != nil {
 		a := &reach.Agent{Log: c.log, Node: c.cfg.NodeName, API: c.api, Pick: c.anyServer, Changed: c.changed.members.Wait, Send: c.trans.RoundTrip}
 		loops = append(loops, a.Run)
@@ -169,6 +170,9 @@ func (c *client) forward(w http.ResponseWriter, r *http.Request, route berth.Rou
 	}
 	if route.Node != "" {
 		c.forwardToNode(w, r, target{Datacenter: route.Datacenter, Node: route.Node})
+		return true
+	}
+	if elsewhere && route.Stale && c.readDirectly(w, r, route.Datacenter) {
 		return true
 	}
 	return c.pass(w, r, !elsewhere && route.Leader && !route.Stale)

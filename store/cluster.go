@@ -45,9 +45,10 @@ type cluster struct {
 	clock    leaderClock
 
 	changed      struct{ leader, members, wan, acl signal.Broadcast }
-	mode         atomic.Pointer[string] // of access control, in the configuration
-	notifier     atomic.Pointer[string] // value of notify.Tag
-	gone         *signal.Queue[string]  // addresses of servers that have failed or left
+	mode         atomic.Pointer[string]    // of access control, in the configuration
+	notifier     atomic.Pointer[string]    // value of notify.Tag
+	gone         *signal.Queue[string]     // addresses of servers that have failed or left
+	routes       atomic.Pointer[wanRoutes] // as a server has announced or a client has fetched them
 	home         home
 	tagging      sync.Mutex  // keeps older tags from overwriting newer ones
 	joinedByHand atomic.Bool // an operator has run a join here
@@ -151,6 +152,9 @@ func (c *cluster) gossipTags() map[string]string {
 	}
 	if c.wan != nil {
 		t["wan_join_port"] = strconv.Itoa(c.wan.Port())
+	}
+	if routes := c.routes.Load(); routes != nil {
+		t[tagWANRoutes] = routes.digest()
 	}
 	switch {
 	case c.cfg.BootstrapExpect == 1:

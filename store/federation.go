@@ -62,9 +62,12 @@ func (d datacenter) settled() string {
 	return ""
 }
 
-// usable lists the living servers of the pinned cluster, without those that a recovery has left out.
-func (d datacenter) usable(pinned string) datacenter {
-	return slices.DeleteFunc(d.alive(), func(srv member.Server) bool {
+// usable lists the living servers of the pinned cluster.
+func (d datacenter) usable(pinned string) datacenter { return d.pinnedTo(pinned).alive() }
+
+// pinnedTo lists the servers of the pinned cluster, without those that a recovery has left out.
+func (d datacenter) pinnedTo(pinned string) datacenter {
+	return slices.DeleteFunc(slices.Clone(d), func(srv member.Server) bool {
 		// Servers of 0.1.0 announce no ID, and later ones only while they are empty.
 		other := pinned != "" && clusterid.Origin(srv.Cluster) != pinned && understands(srv.Features, featureClusterID)
 		return other || superseded(srv.Cluster, d)

@@ -107,7 +107,9 @@ func (p remote) proxy(w http.ResponseWriter, r *http.Request, via string, body *
 	resp.Header.Del(headerNode)
 	if leader, ok := resp.Header[headerNotLeader]; ok && body.whole {
 		p.role.serverGone(p.addr) // a stale read that is too stale there goes to another server
-		p.role.leaderIs(strings.Join(leader, ""))
+		if via != viaWAN {
+			p.role.leaderIs(strings.Join(leader, ""))
+		}
 		return errRetry
 	}
 	copyAnswer(w, resp)

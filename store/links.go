@@ -49,6 +49,25 @@ func (l *links) reachable(addr string) bool {
 	return !l.isDown(addr)
 }
 
+// firstReachable probes the servers at once, and returns the first that responds, or "".
+func (l *links) firstReachable(addrs []string) string {
+	results := make(chan string, len(addrs))
+	for _, addr := range addrs {
+		go func() { // not awaited: it only waits, for probeWait or so
+			if !l.reachable(addr) {
+				addr = ""
+			}
+			results <- addr
+		}()
+	}
+	for range addrs {
+		if addr := <-results; addr != "" {
+			return addr
+		}
+	}
+	return ""
+}
+
 // check returns what is known about a link, and asks for a probe if that is too old.
 func (l *links) check(addr string) link {
 	l.mu.Lock()

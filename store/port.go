@@ -92,6 +92,7 @@ func (s *server) endpoints(api http.Handler) http.Handler {
 		"GET " + pathLineage:              here.serveLineage,
 		"GET " + pathDigest:               here.serveDigest,
 		"GET " + pathProblems:             here.serveProblems,
+		"GET " + pathWANRoutes:            here.serveRoutes,
 		"POST " + pathCLIToken:            here.serveCLIToken,
 	} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { handle(here{s}, w, r) })

@@ -1,0 +1,150 @@
+package store
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"time"
+
+	"berth"
+	"berth/internal/backoff"
+	"berth/internal/datadir"
+	"berth/internal/signal"
+	"berth/store/member"
+)
+
+// Clients are not in the WAN pool, yet must reach other datacenters when their own servers are down. So a federated
+// server announces a digest of its routes in a gossip tag, and clients fetch and store them when that changes.
+// Without a second datacenter there is no tag, no request and no file.
+const (
+	tagWANRoutes  = "wan_routes"
+	pathWANRoutes = "/internal/store/wan-routes"
+)
+
+// wanRoutes has the servers of the other datacenters. It is the body of pathWANRoutes and of datadir.WANRoutes.
+type wanRoutes struct {
+	Version     uint64
+	Cluster     string // whose routes they are: a client that moves to another cluster must not use them
+	Datacenters map[string]wanRoute
+}
+
+type wanRoute struct {
+	Pinned  string   // see headerCluster
+	Servers []string // sorted server ports
+}
+
+func (r *wanRoutes) digest() string {
+	text, _ := json.Marshal(r) // strings cannot fail
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:6])
+}
+
+// currentRoutes includes failed servers: they may be back when they are needed, and a flapping link changes no tag.
+func (s *server) currentRoutes() *wanRoutes {
+	routes := &wanRoutes{datadir.WANRoutes.Version, s.home.origin(), map[string]wanRoute{}}
+	for name, dc := range s.federation() {
+		if name == s.cfg.Datacenter {
+			continue
+		}
+		route := wanRoute{Pinned: s.state().Read().Pinned(name)}
+		for _, srv := range dc.pinnedTo(route.Pinned) {
+			route.Servers = append(route.Servers, srv.Addr)
+		}
+		slices.Sort(route.Servers)
+		routes.Datacenters[name] = route
+	}
+	return routes
+}
+
+// announceRoutes keeps tagWANRoutes current until ctx ends. It is silent until it has met another datacenter, so that
+// the restart of a server erases nothing on clients.
+func (s *server) announceRoutes(ctx context.Context) error {
+	for s.wan != nil {
+		changed := s.changed.wan.Wait()
+		var pins <-chan time.Time // a new pin has no event
+		if old, now := s.routes.Load(), s.currentRoutes(); old != nil || len(now.Datacenters) > 0 {
+			if old == nil || old.digest() != now.digest() {
+				s.routes.Store(now)
+				s.announceTags()
+			}
+			pins = time.After(admissionEvery)
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-changed:
+		case <-pins:
+		}
+	}
+	return nil
+}
+
+func (p here) serveRoutes(w http.ResponseWriter, _ *http.Request) { answerJSON(w, p.routes.Load()) }
+
+func (c *client) loadRoutes() {
+	if routes, ok, _ := datadir.LoadJSON[wanRoutes](datadir.WANRoutes.In(c.dir.path), c.log); ok { // never refused
+		c.routes.Store(&routes)
+	}
+}
+
+// followRoutes fetches and stores the routes whenever the servers announce other ones, until ctx ends.
+func (c *client) followRoutes(ctx context.Context) error {
+	pause := backoff.Backoff{Min: time.Second, Max: time.Minute}
+	var stored string // the digest
+	if routes := c.routes.Load(); routes != nil {
+		stored = routes.digest()
+	}
+	for ctx.Err() == nil {
+		changed := c.changed.members.Wait()
+		if addr := c.routeSource(stored); addr != "" {
+			if err := c.fetchRoutes(ctx, addr); err != nil {
+				c.log.Debug("store the servers of other datacenters, will try again", "server", addr, "err", err)
+				_ = pause.Wait(ctx)
+				continue
+			}
+			stored = c.routes.Load().digest()
+		}
+		pause.Reset()
+		signal.Await(ctx, changed)
+	}
+	return nil
+}
+
+// routeSource picks a living server that announces routes. It returns "" if none does, or one announces this digest.
+func (c *client) routeSource(digest string) string {
+	var sources []string
+	for _, m := range c.indexed().byName {
+		announced := m.Tags[tagWANRoutes]
+		if announced == "" {
+			continue
+		}
+		switch srv, ok := member.ParseServer(m); {
+		case !ok || srv.Status != berth.MemberAlive || !c.home.includes(srv):
+		case announced == digest:
+			return ""
+		default:
+			sources = append(sources, srv.Addr)
+		}
+	}
+	if len(sources) == 0 {
+		return ""
+	}
+	return sources[rand.IntN(len(sources))]
+}
+
+func (c *client) fetchRoutes(ctx context.Context, addr string) error {
+	routes := new(wanRoutes)
+	if err := c.callJSON(ctx, http.MethodGet, addr, pathWANRoutes, nil, routes, probeTimeout); err != nil {
+		return err
+	}
+	if routes.Version != datadir.WANRoutes.Version {
+		return errors.New("the server has none in this agent's format")
+	}
+	c.routes.Store(routes)
+	return datadir.WANRoutes.In(c.dir.path).SaveJSON(routes)
+}
