@@ -18,10 +18,16 @@ type remote struct {
 	agent *client.Client // asks with the rights of an agent
 	user  *client.Client // asks with those of a token
 	now   *atomic.Pointer[dnsRights]
+
+	local      *localInstances
+	datacenter string
 }
 
 func (d *daemon) remote() *remote {
-	return &remote{client.InProcess(d.api.OwnHandler()), client.InProcess(d.api.InternalHandler()), &d.access.now}
+	return &remote{
+		agent: client.InProcess(d.api.OwnHandler()), user: client.InProcess(d.api.InternalHandler()),
+		now: &d.access.now, local: d.local, datacenter: d.cfg.Node.Datacenter,
+	}
 }
 
 // Service returns all instances of a service of another datacenter.
@@ -46,8 +52,8 @@ func (r *remote) Node(ctx context.Context, dc, name string) (*berth.Node, error)
 	return out.Node, err
 }
 
-// Query executes a prepared query for the client at source.
-func (r *remote) Query(ctx context.Context, dc, name string, source netip.Addr) (*berth.QueryResult, error) {
+// queryServer has a server execute a prepared query for the client at source.
+func (r *remote) queryServer(ctx context.Context, dc, name string, source netip.Addr) (*berth.QueryResult, error) {
 	var out berth.QueryResult
 	q := url.Values{"stale": {""}}
 	if dc != "" {
