@@ -1,0 +1,94 @@
+//go:build releases
+
+package releases
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+
+	"berth/internal/testkit/testrelease"
+)
+
+// awaitCommand repeats a command of this build until its output has the text.
+func (a *agent) awaitCommand(command, text string) {
+	a.t.Helper()
+	eventually(a.t, func() error {
+		cmd := exec.Command(candidate, strings.Fields(command)...)
+		cmd.Env = []string{fmt.Sprint("BERTH_HTTP_ADDR=127.0.0.1:", a.http), fmt.Sprint("BERTH_DNS_ADDR=127.0.0.1:", a.dns)}
+		if out, err := cmd.CombinedOutput(); !strings.Contains(string(out), text) {
+			return fmt.Errorf("%s: berth %s: %v: %s, want %q", a.name, command, err, out, text)
+		}
+		return nil
+	})
+}
+
+func TestQueries_ThroughUpgradeAndRollback(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r release) {
+		server, host := newAgent(t, "s1", serverOf(1), "retry_interval_wan: 1s"), newAgent(t, "c1")
+		far := newAgent(t, "far", serverOf(1), "datacenter: dc2")
+		server.configure(`retry_join_wan: ["127.0.0.1:%s"]`, matches(`serf_wan: (\d+)`, far.documents[0])[0][1])
+		host.join(server)
+		add := func(name, address string) {
+			server.await(fmt.Sprintf(`POST /v1/query {"Name":%q,"Service":{"Service":%[1]q}}`, name))
+			server.await(fmt.Sprintf(`PUT /v1/catalog/register {"Node":%q,"Address":%q,"Service":{"Service":%[1]q}}`,
+				name, address))
+			host.awaitDNS(name, address)
+			host.awaitCommand("resolve "+name+".query.consul A", address)
+		}
+		far.start(candidate)
+		server.start(r.binary)
+		host.start(candidate)
+		add("a", "127.0.1.1")
+		host.awaitCommand("failover a dc2", "too old for failovers")
+
+		t.Log("the server is upgraded last")
+		server.restart(candidate)
+		add("b", "127.0.1.2")
+		host.awaitCommand("resolve a.query.consul A", "127.0.1.1")
+		host.awaitCommand("failover -stale", "No failovers")
+
+		t.Log("an old client follows the new server, and is upgraded")
+		host.restart(r.binary)
+		server.awaitCommand("failover a dc2", "too old to fail over: c1")
+		add("c", "127.0.1.3")
+		host.restart(candidate)
+		host.await("GET /v1/failover?stale", `"Service":"a"`)
+
+		t.Log("both versions open the file and the journal without a server")
+		onDisk := func(file, text string) {
+			eventually(t, func() error {
+				if !strings.Contains(readFile(t, host.dir, "data", file), text) {
+					return fmt.Errorf("%s lacks %s", file, text)
+				}
+				return nil
+			})
+		}
+		onDisk("replica.snapshot", "berth-failover")
+		add("d", "127.0.1.4")
+		onDisk("replica.snapshot.journal", "127.0.1.4")
+		host.stop(os.Kill)
+		server.stop(syscall.SIGTERM)
+		host.start(r.binary)
+		host.awaitDNS("c", "127.0.1.3")
+		if r.commit == testrelease.Third { // earlier ones have no journal
+			host.awaitDNS("d", "127.0.1.4")
+		}
+		host.stop(os.Kill)
+		host.start(candidate)
+		host.awaitCommand("resolve d.query.consul A", "127.0.1.4")
+		if r.commit == testrelease.First {
+			return // its servers are rolled back by a restore
+		}
+
+		t.Log("the server is rolled back, and keeps the failover")
+		server.start(r.binary)
+		add("e", "127.0.1.5")
+		server.restart(candidate)
+		host.await("GET /v1/failover?stale", `"Service":"a"`)
+		host.awaitCommand("resolve e.query.consul A", "127.0.1.5")
+	})
+}
