@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"berth"
+	"berth/internal/choice"
 	"berth/internal/reach"
 	"berth/internal/testkit/testutil"
 )
@@ -16,7 +17,7 @@ func (tc reachCase) explainElsewhere(t *testing.T) reach.Report {
 		Node: "worker", Address: def.Address, Port: def.Port, TaggedAddresses: def.TaggedAddresses, Meta: def.Meta,
 	}}
 	return reach.Explain(reach.Input{
-		Name: "web", Node: "manager", Entries: []*berth.HealthEntry{entry},
+		Name: "web", Node: "manager", Situation: choice.Situation{Entries: []*berth.HealthEntry{entry}},
 		OnNode: func(string) []*berth.ServiceInstance { return nil },
 		Way: func(networks string, s *berth.ServiceInstance, portKnown bool) berth.Way {
 			return berth.Asker{Node: "manager", Networks: networks}.Way(s, portKnown)
