@@ -490,6 +490,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	c.Leave = d.leaveAndWait
 	c.Failovers = failoverSource{store.NewQueries(d.store), d}
 	c.Monitor = d.monitor
+	c.Lookups = d.lookups
 	c.Findings = func() []problems.Finding { return append(d.reporter.Findings(), d.store.ClusterFindings()...) }
 	return c
 }

@@ -26,7 +26,7 @@ func (d *daemon) openRegistrator() (err error) {
 	d.store.OnChange(d.claims.CatalogChanged)
 	d.traefik = traefikindex.New(func() traefikindex.Catalog { return d.store.View() })
 	d.store.OnChange(d.traefik.CatalogChanged)
-	rc.TraefikDefines = d.traefik.Defines
+	rc.TraefikDefines, rc.AddressChanged = d.traefik.Defines, d.addressChanged
 	rc.Logger, rc.Sink, rc.Container = d.log, d.claims, image.ContainerID()
 	d.docker, err = registrator.New(rc)
 	return err

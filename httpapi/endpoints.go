@@ -29,6 +29,8 @@ func agentEndpoints() []endpoint {
 		{path: "/v1/agent/metrics/stream", methods: "GET", need: need{ownNode, acl.Agent, acl.Read}, handle: agentMetricsStream, endless: true, tenancy: tenancyIgnored},
 		{path: "/v1/agent/monitor", methods: "GET", need: need{ownNode, acl.Agent, acl.Read}, handle: agentMonitor, endless: true, tenancy: tenancyIgnored},
 		{path: "/v1/agent/explain", methods: "GET", place: onNode, need: need{ownNode, acl.Agent, acl.Read}, handle: agentExplain},
+		{path: "/v1/agent/lookups", methods: "GET", place: onNode, need: need{ownNode, acl.Node, acl.Read},
+			handle: agentLookups},
 		{path: "/v1/agent/resolve", methods: "GET", place: onNode, need: need{ownNode, acl.Agent, acl.Read}, handle: agentResolve},
 		{path: "/v1/agent/reach/", methods: "GET", need: need{inAnswer, acl.Service, acl.Read}, handle: agentReach,
 			name: "service name", also: "/v1/health/service/,/v1/health/checks/,/v1/catalog/service/," +
@@ -75,6 +77,8 @@ func catalogEndpoints() []endpoint {
 		{path: "/v1/catalog/deregister", methods: "PUT", place: onWrite, need: need{inHandler, acl.Node, acl.Write}, handle: catalogDeregister, prepare: placeDeregistration,
 			also: "/v1/agent/service/deregister/,/v1/agent/check/deregister/"},
 		{path: "/v1/catalog/datacenters", methods: "GET", place: onServer, need: need{scope: nothing}, handle: catalogDatacenters, tenancy: tenancyIgnored},
+		{path: "/v1/catalog/lookups", methods: "GET", place: onServer, need: need{inAnswer, acl.Service, acl.Read},
+			handle: catalogLookups, also: "/v1/agent/lookups"},
 		{path: "/v1/catalog/explain", methods: "GET", place: onServer, need: need{inAnswer, acl.Agent, acl.Read}, handle: catalogExplain, also: "/v1/agent/explain"},
 		{path: "/v1/catalog/changes", methods: "GET", place: onRead, need: need{inAnswer, acl.Node, acl.Read}, handle: catalogChanges, tenancy: tenancyPartition,
 			also: "/v1/catalog/nodes,/v1/catalog/services"},

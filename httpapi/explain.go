@@ -92,17 +92,10 @@ func catalogExplain(c *call) (any, error) {
 	if _, err := c.onlyMissing(); err != nil {
 		return nil, err
 	}
-	checks, _, err := c.s.cfg.Store.StateChecks(c.ctx, berth.StatusAny, berth.QueryOptions{Consistency: berth.ConsistencyStale})
+	nodes, err := c.agentNodes()
 	if err != nil {
 		return nil, err
 	}
-	var nodes []string // with an agent
-	for _, k := range checks {
-		if k.CheckID == berth.NodeHealthCheckID {
-			nodes = append(nodes, k.Node)
-		}
-	}
-	slices.Sort(nodes)
 	nodes = visible(c, nodes, func(node string) bool { return c.reads(acl.Agent, node) })
 	ctx, cancel := context.WithTimeout(c.ctx, explainLimit)
 	defer cancel()
@@ -122,6 +115,22 @@ func catalogExplain(c *call) (any, error) {
 		h.Containers = c.readableContainers(h.Containers)
 		return len(h.Containers) == 0 && h.Error == "" && c.form.get("container") != ""
 	}), nil
+}
+
+// agentNodes returns the nodes that have an agent, sorted.
+func (c *call) agentNodes() ([]string, error) {
+	checks, _, err := c.s.cfg.Store.StateChecks(c.ctx, berth.StatusAny, berth.QueryOptions{Consistency: berth.ConsistencyStale})
+	if err != nil {
+		return nil, err
+	}
+	var nodes []string
+	for _, k := range checks {
+		if k.CheckID == berth.NodeHealthCheckID {
+			nodes = append(nodes, k.Node)
+		}
+	}
+	slices.Sort(nodes)
+	return nodes, nil
 }
 
 // explainHost asks the agent of one node; nil: it registers no containers, or has none of that name. The client's token stays here:

@@ -87,6 +87,7 @@ See also the [differences](../httpapi/DESIGN.md#differences-from-consul), the [l
   ` + "`registered=false`" + ` the containers with something unregistered. One that the agent's constraint excludes is shown only
   by its name or ID.
 - ` + "`/v1/catalog/explain`" + ` does so for all hosts within 2 s. An unresponsive host has an ` + "`Error`" + `.
+- ` + "`/v1/agent/lookups`" + ` and ` + "`/v1/catalog/lookups`" + ` list [who looks services up](lookups.md#api).
 - ` + "`/v1/agent/resolve?name=web.service.consul&type=SRV`" + ` returns a host's DNS response.
 - ` + "`/v1/agent/reach/web`" + ` returns the [advice](troubleshooting.md#a-request-does-not-arrive) on calling a
   service from the agent's host. Each group in ` + "`Clients`" + ` has a ` + "`URL`" + `, or ` + "`Why`" + ` it has

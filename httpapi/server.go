@@ -24,6 +24,7 @@ import (
 	"berth/internal/host/sockets"
 	"berth/internal/limits/overload"
 	"berth/internal/logs"
+	"berth/internal/lookups"
 	"berth/internal/problems"
 )
 
@@ -55,6 +56,8 @@ type Config struct {
 	Instances  instanceReader
 	Verifier   stateVerifier
 
+	// Lookups returns who has asked this agent's DNS for a service, or with "" for any; nil: nothing is recorded.
+	Lookups func(service string) lookups.Host
 	// Projects returns this host's Compose projects that have a name of their own; nil: no Docker on this agent.
 	Projects func(name string) []string
 	// Failovers serves /v1/failover; nil: there are none.

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"berth/internal/lookups"
 	"berth/registrator/labels"
 )
 
@@ -14,6 +15,8 @@ import (
 type addressBook struct {
 	m   sync.Map                         // netip.Addr -> owner
 	own atomic.Pointer[[]labels.Network] // of berth's own container
+
+	changed func(netip.Addr, lookups.Container) // see Config.AddressChanged
 }
 
 type owner struct{ container, networks string }
@@ -42,11 +45,18 @@ func (c *addressBook) setOwn(networks []labels.Network) { c.own.Store(&networks)
 
 // move replaces what is known of a container; either inspect may be nil.
 func (c *addressBook) move(old, now *inspected) {
+	current := now.addresses()
 	for ip, who := range old.addresses() {
-		c.m.CompareAndDelete(ip, who) // another container may have the address now
+		// Another container may have the address now.
+		if _, kept := current[ip]; !kept && c.m.CompareAndDelete(ip, who) && c.changed != nil {
+			c.changed(ip, lookups.Container{})
+		}
 	}
-	for ip, who := range now.addresses() {
+	for ip, who := range current {
 		c.m.Store(ip, who)
+		if c.changed != nil {
+			c.changed(ip, lookups.Container{ID: now.ID, Name: now.Name, Aliases: now.aliases, Started: now.state.started})
+		}
 	}
 }
 

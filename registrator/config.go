@@ -15,6 +15,7 @@ import (
 
 	"berth"
 	"berth/internal/config"
+	"berth/internal/lookups"
 	"berth/registrator/labels"
 )
 
@@ -41,6 +42,8 @@ type Config struct {
 	// TraefikDefines is that of labels.Host, with known false while there is no catalog. It must not block,
 	// and may be nil. Call Refresh when a result changes.
 	TraefikDefines func(name string) (defined, known bool)
+	// AddressChanged is told which container has an address now, if any. It must not block, and may be nil.
+	AddressChanged func(netip.Addr, lookups.Container)
 
 	Engine    string `key:"docker" rflag:"docker" initial:"auto" same:"auto=" doc:"engine endpoint, off, or auto: DOCKER_HOST, the context, the usual sockets"`
 	EngineTLS EngineTLS

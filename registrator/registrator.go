@@ -73,6 +73,7 @@ func New(cfg Config) (*Registrator, error) {
 	sh := &shared{cfg: cfg, log: cfg.Logger.With("part", "registrator"), labels: settings,
 		dirty: newDirtySet(), relist: newTrigger(), reconnect: newTrigger(), save: newTrigger()}
 	sh.news = newTrigger()
+	sh.addresses.changed = cfg.AddressChanged
 	sh.loadTopology()
 	return &Registrator{shared: sh, watcher: watcher{shared: sh, inbox: make(chan any)}, results: make(chan result, inspectWorkers),
 		refresh: newTrigger(), state: newState(sh)}, nil

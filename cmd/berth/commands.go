@@ -11,7 +11,7 @@ var hiddenCommands = []string{"docs", "docs config", "docs man", "host lookup"}
 // specs lists all commands. Each file declares its own.
 func specs() []spec {
 	all := slices.Concat(aclSpecs, agentSpecs, autopilotSpecs, catalogSpecs, clusterSpecs, debugSpecs, docsSpecs, doctorSpecs, drainSpecs, eventSpecs, execSpecs, explainSpecs,
-		healthSpecs, historySpecs, hostSpecs, infoSpecs, instancesSpecs, keygenSpecs, keyringSpecs, kvSpecs, lockSpecs, maintSpecs, memberSpecs, migrateSpecs, monitorSpecs, operatorSpecs,
+		healthSpecs, historySpecs, hostSpecs, infoSpecs, instancesSpecs, keygenSpecs, keyringSpecs, kvSpecs, lockSpecs, lookupsSpecs, maintSpecs, memberSpecs, migrateSpecs, monitorSpecs, operatorSpecs,
 		failoverSpecs, initSpecs, joinTokenSpecs,
 		registratorSpecs, resolveSpecs, rttSpecs, serviceSpecs, snapshotSpecs, validateSpecs, versionSpecs, waitSpecs, watchSpecs)
 	slices.SortFunc(all, func(a, b spec) int { return strings.Compare(a.name, b.name) })

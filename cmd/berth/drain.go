@@ -18,7 +18,8 @@ import (
 var drainSpecs = []spec{{
 	name: "drain", args: "[NAME...]", synopsis: "Remove services or containers from DNS on any host, or restore them", mixed: true,
 	help: "NAME is a service, a container (its name or ID) or an instance ID. Shows how many healthy instances will be\n" +
-		"left, and prompts if there will be none. Without a NAME, shows what is drained in the datacenter.",
+		"left and which clients have looked the service up, and prompts if no instance will be left.\n" +
+		"Without a NAME, shows what is drained in the datacenter.",
 	make: func() action { return new(drainCommand) },
 }}
 
@@ -125,6 +126,7 @@ func (c *drainCommand) confirmed(e *env, chosen []*berth.HealthEntry) bool {
 			e.printf("%s: %d healthy instances will be left", name, left)
 		}
 	}
+	nameClients(e, seen)
 	if !ask || c.yes {
 		return true
 	}

@@ -13,6 +13,7 @@ import (
 
 	"berth"
 	"berth/internal/client"
+	"berth/internal/lookups"
 	"berth/internal/text/plain"
 )
 
@@ -134,6 +135,7 @@ func (c *resolveCommand) exchange(ctx context.Context, addr, name string, t uint
 	m := new(dns.Msg)
 	m.SetQuestion(name, t)
 	m.SetEdns0(1232, false)
+	lookups.MarkProbe(m)
 	network := "udp"
 	if c.tcp {
 		network = "tcp"

@@ -8,6 +8,7 @@ import { compare, fleet, tagsOf, unique } from './fleet.js';
 import { own, summary } from './health.js';
 import { history } from './history.js';
 import { instanceTable } from './instances.js';
+import { whoLooksItUp } from './lookups.js';
 import { filterBox, select, usualWords } from './match.js';
 import { ago, answerOf, bar, clock, copyable, count, head, link, nothing, section, since, state, steady, to } from './parts.js';
 import { problemList, servicesOf } from './problemlist.js';
@@ -64,7 +65,7 @@ export function service(name, query) {
   const crumb = h('p', { class: 'crumb' }, link('services', 'Services'));
   const wrong = problemList(problems().filter((p) => servicesOf(p).includes(name)));
   if (!s) { // a service whose last container has crashed is not in the catalog
-    return wrong && { title: name, body: [crumb, head(name, 'No instance is registered.'), wrong, whatChanged(name)] };
+    return wrong && { title: name, body: [crumb, head(name, 'No instance is registered.'), wrong, whoLooksItUp(name), whatChanged(name)] };
   }
   const list = worstFirst(s.instances), t = first(list), { status, text } = summary(list);
   const said = status === 'ok' && text === 'all healthy' ? `${count(list.length, 'instance')}, all healthy`
@@ -77,7 +78,7 @@ export function service(name, query) {
       button('Drain...', `service write ${name}`, () => drain(name, list)), button('Remove...', `service write ${name}`, () => remove(name, list), 'button bad'))),
     wrong,
     h('div', { class: 'split', key: 'split' }, h('div', { 'data-steady': 'instances' }, instanceTable(list, 'service'),
-      list.some((i) => i.dc === fleet.datacenters[0]) && howToCall(name), whatChanged(name)),
+      list.some((i) => i.dc === fleet.datacenters[0]) && howToCall(name), whoLooksItUp(name), whatChanged(name)),
     h('div', {}, section('Names that lead here', names(s)), section('Use it', h('div', { class: 'tabs', role: 'tablist' }, Object.keys(use).map(tab)), h('pre', {}, use[chosen] || use.dig)))),
   ] };
 }

@@ -17,7 +17,7 @@ type Host struct {
 	Status  string
 	Since   time.Time `json:",omitzero"`  // when recording began
 	Dropped uint64    `json:",omitempty"` // rows that were evicted, and queries that got none
-	Warning string    `json:",omitempty"` // why lookups are missing; it continues a sentence after Node
+	Warning string    `json:",omitempty"` // why lookups are missing
 	Lookups []Lookup
 }
 
@@ -32,9 +32,9 @@ const (
 // Without returns a host whose status is the reason that it has no lookups.
 func Without(node, status string) Host {
 	return Host{Node: node, Status: status, Lookups: []Lookup{}, Warning: map[string]string{
-		StatusOff:         "records no lookups: dns_config.record_lookups is false",
-		StatusUnsupported: "records no lookups: it needs a newer version of berth",
-		StatusUnreachable: "did not respond, so its clients are missing",
+		StatusOff:         "lookups are not recorded, because dns_config.record_lookups is false",
+		StatusUnsupported: "lookups are not recorded, because berth is too old there",
+		StatusUnreachable: "no response, so the clients there are missing",
 	}[status]}
 }
 
@@ -156,7 +156,7 @@ func (t *Table) Report(node, service string, catalog Catalog, now time.Time) Hos
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if h.Since, h.Dropped = t.since.UTC().Truncate(time.Second), t.dropped; h.Dropped > 0 {
-		h.Warning = "has dropped rows at a limit of its table, so clients or names may be missing"
+		h.Warning = "rows were dropped at a limit of the table, so clients or names may be missing"
 	}
 	return h
 }

@@ -11,6 +11,7 @@ import (
 	"berth"
 	"berth/daemon/options"
 	"berth/internal/backoff"
+	"berth/internal/lookups"
 )
 
 const (
@@ -77,7 +78,7 @@ func resolves(ctx context.Context, cfg *options.Config) error {
 	}
 	resolver := net.Resolver{PreferGo: true}
 	resolver.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, network, addr.String())
+		return lookups.ProbeConn(new(net.Dialer).DialContext(ctx, network, addr.String()))
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"berth/internal/client"
+	"berth/internal/lookups"
+	"berth/internal/text/plain"
+)
+
+// drainLookupsWait is how long a drain waits for the hosts' lookups. Drains are often urgent, and a host is often down.
+const drainLookupsWait = 500 * time.Millisecond
+
+// nameClients says who has looked the services up. It writes to stderr, because scripts read stdout. The drain does
+// not depend on it, so errors are dropped; and it says nothing without a client, which would read as "unused".
+func nameClients(e *env, services []string) {
+	ctx, cancel := context.WithTimeout(e.ctx, 2*drainLookupsWait)
+	defer cancel()
+	quiet := *e.agent
+	quiet.Warn = nil
+	hosts := make([][]lookups.Host, len(services))
+	var g errgroup.Group
+	g.SetLimit(8)
+	for i, service := range services {
+		q := client.Query("service", service, "stale", "true", "timeout", drainLookupsWait.String())
+		g.Go(func() error { return quiet.Get(ctx, "/v1/catalog/lookups", q, &hosts[i]) })
+	}
+	_ = g.Wait()
+	for i, service := range services {
+		if clients := affectedClients(hosts[i]); len(clients) > 0 {
+			e.errorf("%s: looked up by %s; see `berth lookups %s`",
+				plain.Line(service), plain.Some(clients, 10, plain.Line), plain.Operand(service))
+		}
+	}
+}
+
+// affectedClients leaves out stopped containers, misspellings and the names of other datacenters.
+func affectedClients(hosts []lookups.Host) (clients []string) {
+	for _, h := range hosts {
+		for _, l := range h.Lookups {
+			if !l.Stopped && l.Suggestion == "" && l.Datacenter == "" {
+				clients = append(clients, l.Client()+" on "+h.Node)
+			}
+		}
+	}
+	slices.Sort(clients)
+	return slices.Compact(clients)
+}

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"berth/internal/client"
+	"berth/internal/lookups"
+	"berth/internal/text/plain"
+)
+
+const lookupsCaveat = "Other clients may exist: berth sees neither open connections nor names that Docker resolves."
+
+var lookupsSpecs = []spec{{
+	name: "lookups", args: "[SERVICE]", mixed: true, synopsis: "Show which clients have looked up a service in DNS",
+	help: "Asks every host of the datacenter. Each agent has the lookups since its start.\n" + lookupsCaveat,
+	make: func() action { return new(lookupsCommand) },
+}}
+
+type lookupsCommand struct{ aclOutput }
+
+func (c *lookupsCommand) flags(f *flagSet) {
+	f.http()
+	f.datacenter("datacenter to query; empty is the agent's own")
+	c.aclOutput.flags(f)
+}
+
+func (c *lookupsCommand) run(e *env, args []string) int {
+	if len(args) > 1 {
+		return e.errorf("Error: give one service; got %q", args)
+	}
+	service := cmp.Or(args...)
+	var hosts []lookups.Host
+	err := e.agent.Get(e.ctx, "/v1/catalog/lookups", client.Query("service", service, "stale", "true"), &hosts)
+	switch {
+	case client.HasStatus(err, http.StatusNotFound):
+		return e.errorf("Error: this agent or the servers cannot collect lookups; they need a newer version of berth")
+	case err != nil:
+		return e.errorf("Error reading the lookups: %v", err)
+	}
+	for _, warning := range lookupWarnings(hosts) {
+		e.errorf("Warning: %s", warning)
+	}
+	if c.format == "json" {
+		return c.print(e, hosts, "")
+	}
+	rows := lookupRows(hosts, time.Now())
+	if len(rows) == 1 && strings.Contains(service, ".") {
+		return e.nothing("No lookups were recorded. Give the name of a service, such as web, not a DNS name.")
+	}
+	if len(rows) == 1 {
+		return e.nothing("No lookups were recorded. " + lookupsCaveat)
+	}
+	e.table(rows)
+	e.errorf("%s", lookupsCaveat)
+	return 0
+}
+
+// lookupWarnings has one line for each reason, however many hosts have it.
+func lookupWarnings(hosts []lookups.Host) (lines []string) {
+	nodes := map[string][]string{}
+	for _, h := range hosts {
+		if h.Warning != "" {
+			nodes[h.Warning] = append(nodes[h.Warning], h.Node)
+		}
+	}
+	for _, warning := range slices.Sorted(maps.Keys(nodes)) {
+		lines = append(lines, plain.Some(nodes[warning], 10, plain.Line)+": "+plain.Line(warning))
+	}
+	return lines
+}
+
+func lookupRows(hosts []lookups.Host, now time.Time) [][]string {
+	rows := [][]string{{"Service", "Client", "Node", "Name", "Queries", "Last", "Result"}}
+	for _, h := range hosts {
+		for _, l := range h.Lookups {
+			who, result := l.Client(), strings.ReplaceAll(l.Result, "-", " ")
+			if l.Stopped {
+				who += " (stopped)"
+			}
+			if l.Suggestion != "" {
+				result += "; did you mean " + l.Suggestion + "?"
+			}
+			count := strconv.FormatUint(l.Count, 10)
+			rows = append(rows, []string{l.Service, who, h.Node, l.Name, count, shortTime(l.Last, now), result})
+		}
+	}
+	slices.SortFunc(rows[1:], slices.Compare)
+	return rows
+}
