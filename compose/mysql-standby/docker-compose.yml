@@ -1,0 +1,47 @@
+# mysql.service.consul is the primary, or a read-only replica while the primary is down.
+# docs/recipes/mysql.md has the steps. The passwords are for this demonstration only.
+
+x-database: &database
+  image: ${MARIADB_IMAGE:-mariadb:10.11}
+  user: mysql
+  entrypoint: [sh, /demo/start.sh]
+  volumes: ["../mysql-failover/mariadb:/demo:ro"]
+
+x-labels: &labels
+  SERVICE_3306_NAME: mysql
+  SERVICE_3306_CHECK_TCP: "true"
+  SERVICE_3306_CHECK_INTERVAL: 1s
+  berth.stack: mysql-standby
+
+services:
+  berth:
+    image: berth
+    pull_policy: never
+    build: ../..
+    command: agent -server -bootstrap-expect 1 -node mysql-standby -data-dir /data
+    environment:
+      BERTH_REGISTRATOR_CONSTRAINT: label(berth.stack)=mysql-standby # only this stack; you do not need this line
+      BERTH_REGISTRATOR_ADDRESS_MODE: internal
+    user: "0:0" # the group of Docker's socket differs from host to host
+    volumes: ["/var/run:/var/run:ro"]
+    networks: {default: {ipv4_address: 10.21.6.53}}
+
+  primary:
+    <<: *database
+    command: [--server-id=1, --read-only=0]
+    labels: *labels
+  replica:
+    <<: *database
+    command: [--server-id=2, --read-only=1]
+    labels: {<<: *labels, SERVICE_DNS_BACKUP: "true"}
+
+  # The application: docker compose run --rm sql 'SELECT 1'
+  sql:
+    image: ${MARIADB_IMAGE:-mariadb:10.11}
+    entrypoint: [mariadb, --no-defaults, -N, -B, -h, mysql.service.consul, -u, app, -papp, -D, shop, -e]
+    dns: 10.21.6.53
+    profiles: [client]
+
+networks:
+  default:
+    ipam: {config: [{subnet: 10.21.6.0/24}]}
