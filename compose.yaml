@@ -4,6 +4,8 @@
 #   docker compose up
 #   dig -p 9600 @127.0.0.1 web.service.consul           web in dc1
 #   dig -p 9600 @127.0.0.1 web.service.dc2.consul       web in dc2, queried in dc1
+#   docker compose stop dc1-web                         web.service.consul fails over to dc2
+#   docker compose start dc1-web                        and returns
 #
 # The web interface of each agent is at its HTTP port: http://127.0.0.1:8501/ui/. Some services are broken, so that there
 # is something to see. `make demo-dc` drives all of it and explains what happens.
@@ -84,6 +86,14 @@ services:
     <<: *app
     command: ["-name", "web of dc2", "8080"]
     labels: {SERVICE_8080_NAME: web, SERVICE_TAGS: "dc2,green", berth.host: dc2-client-1}
+  failover: # runs `berth failover web dc2`, and again until the datacenters have met
+    image: berth
+    pull_policy: never
+    networks: [wan]
+    command: failover -http-addr dc1-client-1:8500 web dc2
+    restart: on-failure
+    healthcheck: {disable: true}
+    depends_on: [dc1-client-1, dc2-client-1, dc1-web, dc2-web]
 
   shop-1:
     <<: *app

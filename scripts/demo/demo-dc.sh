@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Drives compose.yaml: two datacenters on this machine, a name asked across them, the
-# leader stopped, a server's data wiped. Explains each step and removes everything it made.
+# Drives compose.yaml: two datacenters on this machine, a name asked across them, a failover,
+# the leader stopped, a server's data wiped. Explains each step and removes everything it made.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -37,6 +37,10 @@ votes_anew() { # node former-id
 	"${dc1[@]}" $berth operator raft list-peers | awk -v node="$1" -v former="$2" \
 		'$2 == former { old = 1 } $1 == node && $5 == "true" { votes = 1 } END { exit !votes || old }'
 }
+has_failover() { "${dc1[@]}" $berth failover | grep '^web '; }
+answered_by() {
+	[ "$(curl -sf -m 1 --noproxy '*' "http://$($berth resolve $dns1 web.service.consul | awk '{ print $NF }'):8080/")" = "web of $1" ]
+}
 has_leader() { [ "$("${dc1[@]}" curl -sf -m 1 127.0.0.1:8501/v1/status/leader)" != '""' ]; }
 
 step "1. Images: berth and a small web server, both on scratch"
@@ -65,7 +69,17 @@ step "4. What is broken, and why"
 run "${dc1[@]}" $berth explain
 look 127.0.0.1:8501
 
-step "5. The leader of dc1 is killed: another one takes over, names go on"
+step "5. The only web of dc1 stops: the same name leads to dc2, and returns"
+until_ok "compose.yaml has run berth failover web dc2" has_failover
+run "${dc1[@]}" $berth failover
+quietly "${compose[@]}" stop dc1-web
+until_ok "a request for web.service.consul is answered by dc2" answered_by dc2
+run $berth resolve $dns1 web.service.consul SRV
+run "${dc1[@]}" $berth failover
+quietly "${compose[@]}" start dc1-web
+until_ok "a request for web.service.consul is answered by dc1" answered_by dc1
+
+step "6. The leader of dc1 is killed: another one takes over, names go on"
 leader=$(leader_service)
 say "  the leader is $leader"
 docker kill "$(container "$leader")" >/dev/null
@@ -75,7 +89,7 @@ say "  the leader is now $(leader_service)"
 docker start "$(container "$leader")" >/dev/null
 until_ok "$leader is back, three voters" voters 3
 
-step "6. A server's volume is wiped: it comes back empty and is filled by the leader"
+step "7. A server's volume is wiped: it comes back empty and is filled by the leader"
 victim=$(for s in dc1-server-1 dc1-server-2 dc1-server-3; do [ "$s" = "$(leader_service)" ] || { echo $s; break; }; done)
 former=$(raft_id "$victim")
 say "  wiping $victim, whose identity is $former"

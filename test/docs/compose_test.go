@@ -41,6 +41,11 @@ func TestCompose_UpIsTheDemo(t *testing.T) {
 				sh.look(start, `curl -sf -m 2 "http://$(`+lookup+`):8080/"`, "...web of "+dc+"...")
 			}
 		}
+		const ordinary = "berth resolve -dns-addr 127.0.0.1:9600 web.service.consul | awk '{print $NF}'"
+		for _, step := range [][2]string{{"stop", "dc2"}, {"start", "dc1"}} {
+			run("docker compose " + step[0] + " dc1-web")
+			sh.look(start, `curl -sf -m 2 "http://$(`+ordinary+`):8080/"`, "...web of "+step[1]+"...")
+		}
 		run("docker compose down")
 	}
 

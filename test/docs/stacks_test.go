@@ -25,7 +25,7 @@ type stack struct {
 var stacks = []stack{
 	{"two-datacenters", "", []string{"demo-dc.sh"}, []string{
 		`cold start, from docker compose up: \d+ ms`, `web\.service\.dc2\.consul\.\s+\d+\s+A`, `a write is accepted again: after \d+ ms`,
-		`votes again`, `Done`,
+		`answered by dc2: after`, `answered by dc1: after`, `votes again`, `Done`,
 	}},
 	{"haproxy", "docs/recipes/haproxy.md", []string{"demo-proxy.sh", "haproxy", "nginx", "caddy"}, []string{
 		`127.0.0.1:21182/: sent \d{3,}, failed 0\n`, `127.0.0.1:21382/: sent \d{3,}, failed 0\n`,
