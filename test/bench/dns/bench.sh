@@ -2,7 +2,7 @@
 # Compares berth's DNS with dnsmasq, unbound and a responder that does nothing. Needs
 # dnsmasq, unbound and bin/berth. As root it runs in a network namespace of its own, where clients
 # have the address of a container; otherwise on loopback, with the ports BENCH_PORT to +29.
-# usage: [BASELINE=/path/to/older/berth] bench.sh [-rounds N] [-for TIME] [-only REGEXP]
+# usage: [BASELINE=/path/to/older/berth] bench.sh [-rounds N] [-for TIME] [-only REGEXP] [-lookups]
 set -euo pipefail
 cd "$(dirname "$0")"
 PATH=$PATH:/usr/sbin

@@ -24,6 +24,7 @@ type bench struct {
 	rounds               int
 	length               time.Duration
 	only                 *regexp.Regexp
+	lookups              bool // compare berth only with itself, without the table of lookups
 
 	upstream *upstream
 	agent    *server // berth
@@ -53,6 +54,7 @@ func compare(ctx context.Context, args []string) error {
 	flags.IntVar(&b.rounds, "rounds", 5, "rounds, of which the median counts")
 	flags.DurationVar(&b.length, "for", 400*time.Millisecond, "length of a measurement")
 	flags.TextVar(b.only, "only", b.only, "regular expression for the rows")
+	flags.BoolVar(&b.lookups, "lookups", false, "measure only what dns_config.record_lookups costs")
 	_ = flags.Parse(args) // exits
 
 	defer func() {
@@ -75,7 +77,11 @@ func compare(ctx context.Context, args []string) error {
 		if err != nil {
 			return err
 		}
-		printRow(l, servers, results)
+		if b.lookups {
+			printLookupsCost(l.name, results)
+		} else {
+			printRow(l, servers, results)
+		}
 	}
 	if b.only.MatchString(largeTitle) {
 		return b.largeCatalog(ctx)
@@ -90,6 +96,12 @@ func (b *bench) startAll(ctx context.Context) (servers []*server, err error) {
 	add := func(name string) *server {
 		servers = append(servers, &server{name: name, port: b.port + 1 + 5*len(servers)})
 		return servers[len(servers)-1]
+	}
+	if b.lookups {
+		b.agent = add(lookupsOn)
+		off := add(lookupsOff)
+		return servers, errors.Join(b.startAgent(ctx, b.agent, b.berth),
+			b.startAgent(ctx, off, b.berth, "-config=dns_config: {record_lookups: false}"))
 	}
 	err = errors.Join(b.startDnsmasq(ctx, add("dnsmasq")), b.startUnbound(ctx, add("unbound")))
 	noop := add("no-op")
@@ -170,7 +182,7 @@ func (b *bench) measure(ctx context.Context, l load, s *server, queries [][]byte
 	t := l.traffic
 	t.length = b.length
 	r, err := b.send(ctx, s, queries, t)
-	if err != nil {
+	if err != nil || b.lookups {
 		return r, err
 	}
 	t.rate = l.paced

@@ -1,6 +1,6 @@
 // Command dns is the benchmark that bench.sh starts. "compare" runs it. It starts this program again
 // as "noop", which sends each query back, and as "berth", which is dnsproxy with a catalog of so many
-// instances.
+// instances, and the table of lookups on or off.
 package main
 
 import (
@@ -22,12 +22,12 @@ func main() {
 	switch args := os.Args[1:]; {
 	case len(args) == 2 && args[0] == "noop":
 		err = noop(ctx, args[1])
-	case len(args) == 3 && args[0] == "berth":
-		err = serve(ctx, args[1], args[2])
+	case len(args) == 4 && args[0] == "berth":
+		err = serve(ctx, args[1], args[2], args[3])
 	case len(args) > 0 && args[0] == "compare":
 		err = compare(ctx, args[1:])
 	default:
-		fmt.Fprintln(os.Stderr, "usage: dns compare [options], dns noop ip:port, or dns berth ip:port instances")
+		fmt.Fprintln(os.Stderr, "usage: dns compare [options], dns noop ip:port, or dns berth ip:port instances on|off")
 		os.Exit(2)
 	}
 	if err != nil {
@@ -36,7 +36,7 @@ func main() {
 	}
 }
 
-func serve(ctx context.Context, addr, instances string) error {
+func serve(ctx context.Context, addr, instances, lookups string) error {
 	n, err := strconv.Atoi(instances)
 	if err != nil {
 		return err
@@ -47,7 +47,7 @@ func serve(ctx context.Context, addr, instances string) error {
 	}
 	s, err := dnsproxy.New(dnsproxy.Config{
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)), Addrs: []string{addr},
-		View: view, Access: dnsproxy.AccessConfig{RRLPerSecond: -1},
+		View: view, Access: dnsproxy.AccessConfig{RRLPerSecond: -1}, NoLookups: lookups == lookupsOff,
 	})
 	if err != nil {
 		return err

@@ -136,15 +136,16 @@ func (b *bench) startUnbound(ctx context.Context, s *server) error {
 
 // startAgent runs a durable single server, which uses the four ports after that for DNS too. Its
 // rate limit counts each response, but is too high to hold one back: the peers have none.
-func (b *bench) startAgent(ctx context.Context, s *server, binary string) error {
+func (b *bench) startAgent(ctx context.Context, s *server, binary string, more ...string) error {
 	s.api = benchkit.Client("127.0.0.1:" + strconv.Itoa(s.port+1))
-	err := b.start(ctx, s, binary, "agent", "-server", "-bootstrap-expect=1", "-node=bench",
-		"-bind=127.0.0.1", "-log-level=error", "-data-dir="+filepath.Join(b.dir, s.name),
+	args := []string{"agent", "-server", "-bootstrap-expect=1", "-node=bench",
+		"-bind=127.0.0.1", "-log-level=error", "-data-dir=" + filepath.Join(b.dir, s.name),
 		fmt.Sprintf("-recursor=127.0.0.1:%d", b.port),
 		fmt.Sprintf("-config=ports: {dns: %d, http: %d, server: %d, serf_lan: %d, serf_wan: %d}",
 			s.port, s.port+1, s.port+2, s.port+3, s.port+4),
 		fmt.Sprintf("-config=addresses: {dns: %s}", b.serverIP),
-		"-config=dns_config: {rate_limit: 10000000}", "-config=registrator: {enabled: false}")
+		"-config=dns_config: {rate_limit: 10000000}", "-config=registrator: {enabled: false}"}
+	err := b.start(ctx, s, binary, append(args, more...)...)
 	eachInstance(func(service, node, ip string) {
 		if err == nil {
 			err = retry(ctx, s.name, func() error { return s.register(service, node, ip, 8000) })
