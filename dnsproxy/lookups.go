@@ -17,8 +17,12 @@ func (s *Server) markLookup(q *wire.Query, a *answer) {
 	if a == nil || !s.lookups.On() {
 		return
 	}
-	subject, ok := s.subject(q, a)
-	if !ok {
+	var subject lookups.Subject
+	if label := s.plainService(q, a); label != nil {
+		subject = lookups.Subject{Services: []string{string(label)}, Exists: true}
+	} else if other, ok := s.subject(q, a); ok {
+		subject = other
+	} else {
 		return
 	}
 	result := lookups.NoData

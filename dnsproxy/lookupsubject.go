@@ -43,11 +43,31 @@ func (s *Server) subject(q *wire.Query, a *answer) (_ lookups.Subject, ok bool) 
 	}
 	switch {
 	case zone != nil:
-		return s.subjectInDomain(set, wire.SplitName(q.Name()[:at]), a.count() > 0 || a.empty)
+		return s.subjectInDomain(set, wire.SplitName(q.Name()[:at]), found)
 	case q.Labels == 1:
 		return s.subjectOfLabel(set, wire.SplitName(q.Name())[0], found)
 	}
 	return s.subjectOfHost(wire.SplitName(q.Name()), found)
+}
+
+// plainService is a shortcut for subject that spares the most common names a second parse and catalog read. It returns
+// web if a has records of web.service or web.short from that very service, and otherwise nil.
+func (s *Server) plainService(q *wire.Query, a *answer) []byte {
+	name := q.Name()
+	zone, at := zoneOf(s.zones.set.Load().suffixes, name)
+	if !a.own || a.count() == 0 || zone == nil || at == 0 {
+		return nil
+	}
+	label, rest := name[1:1+name[0]], name[1+name[0]:at]
+	if len(rest) == 0 || !isSearchLabel(rest[1:]) || string(label) == berth.ConsulServiceName {
+		return nil
+	}
+	return label
+}
+
+// isSearchLabel includes service.consul, the search domain of Consul's users and of berth 0.2.0.
+func isSearchLabel(label []byte) bool {
+	return string(label) == berth.SearchLabel || string(label) == "service"
 }
 
 // isDottedSearch reports whether the wire labels left of the domain are a dotted name and a search domain. Such names
@@ -59,7 +79,7 @@ func isDottedSearch(prefix []byte) bool {
 		last = rest[1 : 1+rest[0]]
 		n++
 	}
-	return (n > 3 || n == 3 && prefix[1] != '_') && (string(last) == berth.SearchLabel || string(last) == "service")
+	return (n > 3 || n == 3 && prefix[1] != '_') && isSearchLabel(last)
 }
 
 // aliasTarget returns the wire name to which a response's first record leads, if that is a CNAME.
@@ -88,6 +108,11 @@ func (s *Server) subjectInDomain(set *settings, labels []string, proven bool) (s
 	default:
 		return subject, false
 	}
+	if n.kind == kindService && n.name == berth.ConsulServiceName { // the name with which berth tests resolvers
+		return subject, false
+	}
+	proven = proven && !n.open // such a name is NODATA in any case
+	clean := strings.ReplaceAll(n.name, "_", "-")
 	var entries []*berth.HealthEntry
 	if v := s.zones.view(); v != nil && subject.Datacenter == "" && n.name != "" {
 		if entries = n.exactRows(v).instances; len(entries) == 0 {
@@ -102,6 +127,8 @@ func (s *Server) subjectInDomain(set *settings, labels []string, proven bool) (s
 		}
 		subject.Services, subject.Exists = serviceNames(entries), true
 	case n.kind != kindService || n.name == "":
+	case subject.Datacenter == "" && (proven || n.tag == "") && s.zones.standbys.of(clean) != nil:
+		subject.Services, subject.Exists = []string{clean}, true
 	case proven || n.tag == "" && !n.open && !set.exclude[n.name]:
 		subject.Services, subject.Exists, subject.Short = []string{strings.ToLower(n.name)}, proven, short
 	}
@@ -124,12 +151,8 @@ func (s *Server) subjectOfLabel(set *settings, label string, found bool) (lookup
 	if container, _ := s.subjectInDomain(set, []string{label, "container"}, false); container.Exists {
 		return container, true
 	}
-	subject.Exists = found && s.failsOver(label)
-	return subject, subject.Exists || !found
+	return subject, !found
 }
-
-// failsOver reports whether a service can have addresses without an instance in this datacenter.
-func (s *Server) failsOver(string) bool { return false }
 
 // subjectOfHost follows the order of zones.host: the longest name wins.
 func (s *Server) subjectOfHost(labels []string, found bool) (lookups.Subject, bool) {

@@ -31,6 +31,7 @@ func (t *Table) SetOwner(addr netip.Addr, c Container, now time.Time) {
 	if old.ID == c.ID && old.Name == c.Name {
 		return
 	}
+	t.refused.Store(0)
 	started := c.Started.UnixNano()
 	if old.ID == "" {
 		started -= int64(startSlack)

@@ -16,7 +16,7 @@ const (
 	poolOthersUnknown
 )
 
-var poolSizes = [...]int{poolLocal: 2048, poolOthers: 768, poolLocalUnknown: 192, poolOthersUnknown: 64}
+var poolSizes = [...]int{poolLocal: 2048, poolOthers: 512, poolLocalUnknown: 192, poolOthersUnknown: 64}
 
 const (
 	// maxNames limits one client's names for one service, which a wildcard makes endless, and its unknown names.
@@ -32,12 +32,14 @@ type pool struct {
 	swept int64
 }
 
-func (r *row) pool() int {
+func (r *row) pool() int { return poolOf(r.addr, r.container, r.Exists) }
+
+func poolOf(addr netip.Addr, container string, exists bool) int {
 	p := poolOthers
-	if r.container != "" || r.addr == netip.AddrFrom4([4]byte{127, 0, 0, 1}) || r.addr == netip.IPv6Loopback() {
+	if container != "" || addr == netip.AddrFrom4([4]byte{127, 0, 0, 1}) || addr == netip.IPv6Loopback() {
 		p = poolLocal
 	}
-	if !r.Exists {
+	if !exists {
 		p += poolLocalUnknown
 	}
 	return p
@@ -54,15 +56,26 @@ func (r *row) group() uint64 {
 
 func (r *row) expired(now int64) bool { return !r.Exists && now-r.last.Load() > int64(keepUnknown) }
 
+func (p *pool) sweepDue(now int64) bool { return time.Duration(now-p.swept).Abs() >= sweepEvery }
+
+func (t *Table) staysFull(pool int, now int64) bool {
+	return len(t.pools[pool].rows) >= poolSizes[pool] && !t.pools[pool].sweepDue(now)
+}
+
+// refusal identifies a client that has just found its pool full. For 17 ms its further names need no lock.
+func refusal(client netip.Addr, m Mark, now int64) uint64 {
+	return hashAddr(client, uint64(now>>24)<<1|uint64(min(m.services, 1)))
+}
+
 // insert reports whether there was room for r.
 func (t *Table) insert(r *row, now int64) bool {
 	p, size, group := &t.pools[r.pool()], poolSizes[r.pool()], r.group()
 	full := func() bool { return len(p.rows) >= size || !r.closed && t.names[group] >= maxNames }
-	if full() && time.Duration(now-p.swept).Abs() >= sweepEvery {
+	if full() && p.sweepDue(now) {
 		t.sweep(p, size, now)
 	}
 	if full() {
-		t.countDropped(r)
+		t.noteDropped(r.Exists)
 		return false
 	}
 	p.rows = append(p.rows, r)
@@ -73,10 +86,10 @@ func (t *Table) insert(r *row, now int64) bool {
 	return true
 }
 
-// countDropped leaves out unknown names: no service's list is incomplete without them.
-func (t *Table) countDropped(r *row) {
-	if r.Exists {
-		t.dropped++
+// noteDropped leaves out unknown names: no service's list is incomplete without them.
+func (t *Table) noteDropped(exists bool) {
+	if exists {
+		t.dropped.Store(true)
 	}
 }
 
@@ -126,7 +139,7 @@ func (t *Table) sweep(p *pool, size int, now int64) {
 			break
 		}
 		t.remove(r.row)
-		t.countDropped(r.row)
+		t.noteDropped(r.Exists)
 	}
 }
 

@@ -16,7 +16,7 @@ type Host struct {
 	Node    string
 	Status  string
 	Since   time.Time `json:",omitzero"`  // when recording began
-	Dropped uint64    `json:",omitempty"` // rows that were evicted, and queries that got none
+	Dropped bool      `json:",omitempty"` // a row was evicted, or a query got none
 	Warning string    `json:",omitempty"` // why lookups are missing
 	Lookups []Lookup
 }
@@ -155,7 +155,7 @@ func (t *Table) Report(node, service string, catalog Catalog, now time.Time) Hos
 	slices.SortFunc(h.Lookups, Compare)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if h.Since, h.Dropped = t.since.UTC().Truncate(time.Second), t.dropped; h.Dropped > 0 {
+	if h.Since, h.Dropped = t.since.UTC().Truncate(time.Second), t.dropped.Load(); h.Dropped {
 		h.Warning = "rows were dropped at a limit of the table, so clients or names may be missing"
 	}
 	return h

@@ -81,6 +81,8 @@ type Table struct {
 	on      atomic.Bool
 	buckets [4096]atomic.Pointer[row] // read without mu
 	misses  [1024]atomic.Bool         // by a hash of the first label: a name was just not found
+	refused atomic.Uint64             // see refusal
+	dropped atomic.Bool               // a service's row is missing
 
 	mu      sync.Mutex
 	pools   [len(poolSizes)]pool
@@ -88,7 +90,6 @@ type Table struct {
 	owners  map[netip.Addr]Container
 	changed map[uint64]int64 // when a service last changed, by the hash of its name
 	since   time.Time
-	dropped uint64
 }
 
 // On reports whether queries are recorded.
@@ -105,7 +106,9 @@ func (t *Table) Switch(on bool, now time.Time) {
 		t.buckets[i].Store(nil)
 	}
 	clear(t.pools[:])
-	t.names, t.since, t.dropped = map[uint64]int{}, now, 0
+	t.names, t.since = map[uint64]int{}, now
+	t.refused.Store(0)
+	t.dropped.Store(false)
 }
 
 func hashAddr(addr netip.Addr, hash uint64) uint64 {
@@ -129,7 +132,7 @@ func (t *Table) find(addr netip.Addr, name []byte) *row {
 // Note counts a query for a name in wire format. It calls subject only if the row is new, or its service has changed.
 func (t *Table) Note(client netip.Addr, name []byte, m Mark, at time.Time, subject func() Subject) {
 	now, r := at.UnixNano(), t.find(client, name)
-	if r == nil && m.UpdateOnly {
+	if r == nil && (m.UpdateOnly || t.refused.Load() == refusal(client, m, now)) {
 		return
 	}
 	if r != nil && m.services != 0 && r.shows(m) {
@@ -167,7 +170,13 @@ func (t *Table) rowFor(client netip.Addr, name []byte, m Mark, now int64, subjec
 	if !t.On() || old != nil && (m.services == 0 || old.mark.Load()>>8 == uint32(m.services)) {
 		return old
 	}
-	r := &row{addr: client, name: string(name), Subject: subject(), container: t.owners[client].Name, first: now}
+	container := t.owners[client].Name
+	if p := poolOf(client, container, m.services != 0); old == nil && t.staysFull(p, now) {
+		t.noteDropped(m.services != 0)
+		t.refused.Store(refusal(client, m, now))
+		return nil
+	}
+	r := &row{addr: client, name: string(name), Subject: subject(), container: container, first: now}
 	if len(r.Services) == 0 { // the catalog has changed since the response was built
 		return nil
 	}

@@ -27,6 +27,7 @@ type agent struct {
 	t     testing.TB
 	url   string
 	lan   int
+	dns   int
 	token string // for requests of the test; "" is none
 }
 
@@ -40,7 +41,7 @@ func startAgent(t testing.TB, node, dockerHost string, args ...string) *agent {
 		p.Env = append(p.Env, "DOCKER_HOST="+dockerHost)
 	}
 	p.Args, p.StopSignal = append(p.Args, args...), syscall.SIGKILL
-	a := &agent{Process: p, t: t, url: fmt.Sprint("http://127.0.0.1:", ports.HTTP), lan: ports.LAN}
+	a := &agent{Process: p, t: t, url: fmt.Sprint("http://127.0.0.1:", ports.HTTP), lan: ports.LAN, dns: ports.DNS}
 	a.start()
 	return a
 }

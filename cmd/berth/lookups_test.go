@@ -1,0 +1,53 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"berth/internal/testkit/testutil"
+)
+
+const lookupsJSON = `[{"Node":"a","Lookups":[
+	{"Service":"web","Name":"web","Container":"shop\u001b[2J","Result":"ok","Count":4},
+	{"Service":"web","Name":"web.short.consul","Container":"shop\u001b[2J"},
+	{"Service":"web","Container":"job","Stopped":true},
+	{"Service":"web","Address":"10.0.0.8","Datacenter":"dc2"},
+	{"Service":"webb","Address":"10.0.0.9","Result":"not-found","Suggestion":"web"}]},
+	{"Node":"b","Warning":"no response"},{"Node":"c","Warning":"no response"}]`
+
+func TestLookups(t *testing.T) {
+	for _, x := range []struct {
+		args, response string
+		status         int
+		out, err       string
+	}{
+		{"", lookupsJSON, 0, `shop\x1b[2J`, "Warning: b, c: no response\n"},
+		{"web", lookupsJSON, 0, "not found; did you mean web?", lookupsCaveat},
+		{"web -format json", lookupsJSON, 0, `"Stopped": true`, "no response"},
+		{"web", "[]", 0, "", lookupsCaveat},
+		{"web.service.consul", "[]", 0, "", "not a DNS name"},
+		{"web", "404|", 1, "", "newer version"},
+		{"web db", "[]", 1, "", "give one service"},
+	} {
+		a := newFakeAgent(t, map[string]string{"GET /v1/catalog/lookups": x.response})
+		r := a.ask(t, strings.Fields("lookups "+x.args)...)
+		if r.status != x.status || !strings.Contains(r.stdout, x.out) || !strings.Contains(r.stderr, x.err) {
+			t.Errorf("lookups %s: %+v", x.args, r)
+		}
+	}
+}
+
+func TestDrain_NamesClientsOnStderr(t *testing.T) {
+	for response, want := range map[string]string{
+		lookupsJSON: "web: looked up by shop\\x1b[2J on a; see `berth lookups web`\n",
+		"[]":        "", "404|": "", "403|Permission denied": "", "{": "",
+	} {
+		a := drainAgent(t, entry("a", "web", "w1"), entry("b", "web", "w2"))
+		a.answers["GET /v1/catalog/lookups"] = response
+		r := a.ask(t, "drain", "w1")
+		testutil.Equal(t, r.status, 0)
+		testutil.Equal(t, r.stderr, want)
+		testutil.Equal(t, r.stdout,
+			"web: 1 healthy instance will be left\nDrained w1 on a until `berth drain -end` puts it back\n")
+	}
+}
