@@ -22,6 +22,9 @@ func (f failoverSource) Instances(ctx context.Context, dc, service string) ([]*b
 	return withoutHosts(f.d.access.current().Service(service), f.d.local.failedHosts()), nil
 }
 
+// Datacenters lists the known ones.
+func (f failoverSource) Datacenters() []string { return f.d.store.Datacenters() }
+
 // OnlyPassing reports whether DNS omits instances in warning.
 func (f failoverSource) OnlyPassing() bool { return f.d.applied.Load().DNS.Zone.OnlyPassing }
 

@@ -24,11 +24,16 @@ const (
 
 type failoverStore interface {
 	Known() bool // false: this agent's replica lacks the failovers
+	Datacenters() []string
 	Failovers() map[string][]string
 	SetFailover(ctx context.Context, service string, datacenters []string) error // none: remove it
 	OnlyPassing() bool                                                           // DNS omits instances in warning
 	// Instances returns what this agent's DNS sees of a service, healthy or not.
 	Instances(ctx context.Context, dc, service string) ([]*berth.HealthEntry, error)
+}
+
+func errNoFailovers() error {
+	return httpError(http.StatusNotFound, "This agent does not support failovers")
 }
 
 // placeFailoverList lets ?stale read this agent's replica, although there is a leader.
@@ -59,11 +64,14 @@ func failoverList(c *call) (any, error) {
 
 // failoverSet answers PUT /v1/failover/<service>.
 func failoverSet(c *call) (any, error) {
+	if c.s.cfg.Failovers == nil {
+		return nil, errNoFailovers()
+	}
 	var body struct{ Datacenters []string }
 	if err := c.decode(&body); err != nil {
 		return nil, err
 	}
-	targets, err := failoverTargets(body.Datacenters, c.s.cfg.Self.Datacenter, c.s.cfg.Store.Datacenters())
+	targets, err := failoverTargets(body.Datacenters, c.s.cfg.Self.Datacenter, c.s.cfg.Failovers.Datacenters())
 	if err != nil {
 		return nil, err
 	}
@@ -89,6 +97,9 @@ func failoverSet(c *call) (any, error) {
 
 // failoverRemove answers DELETE /v1/failover/<service> with whether there was a failover.
 func failoverRemove(c *call) (any, error) {
+	if c.s.cfg.Failovers == nil {
+		return nil, errNoFailovers()
+	}
 	service, err := c.writableFailover(nil)
 	if err != nil {
 		return nil, err

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,10 +21,6 @@ func (c *call) writableFailover(targets []string) (string, error) {
 	name, err := failoverService(c.tail, cmp.Or(strings.ToLower(strings.Trim(c.s.cfg.DNSDomain, ".")), "consul"))
 	if err != nil {
 		return "", err
-	}
-	if c.s.cfg.Failovers == nil {
-		return "", cmp.Or(c.may(acl.Service, acl.Write, name),
-			httpError(http.StatusNotFound, "This agent does not support failovers"))
 	}
 	// A container's my_app is registered as my-app, but the API and files may register my_app itself.
 	if label := servicename.Label(name); label != name {

@@ -105,11 +105,25 @@ func (h *harness) populate(t testing.TB) {
 func everything(c *httpapi.Config) {
 	c.Metrics, c.Gatherer = endingMetrics{}, prometheus.NewRegistry()
 	c.Logs, c.Explainer, c.Tokens = &logTap{}, explainer{}, takesTokens{}
+	c.Failovers = oneFailover{}
 	c.Reload = func(context.Context) (any, error) { return nil, nil }
 	c.AcceptDatacenter = func(context.Context, string) (string, error) { return "ID", nil }
 	c.Resolve = func(_ context.Context, name, recordType string) (berth.Resolution, error) {
 		return berth.Resolution{Name: name, Type: recordType, Status: "NOERROR"}, nil
 	}
+}
+
+type oneFailover struct{}
+
+func (oneFailover) Datacenters() []string          { return []string{"dc1", "dc2"} }
+func (oneFailover) Known() bool                    { return true }
+func (oneFailover) OnlyPassing() bool              { return false }
+func (oneFailover) Failovers() map[string][]string { return map[string][]string{"web": {"dc2"}} }
+
+func (oneFailover) SetFailover(context.Context, string, []string) error { return nil }
+
+func (oneFailover) Instances(context.Context, string, string) ([]*berth.HealthEntry, error) {
+	return nil, nil
 }
 
 type takesTokens struct{}
