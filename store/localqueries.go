@@ -2,6 +2,8 @@ package store
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"berth"
 	"berth/internal/acl"
@@ -94,7 +96,14 @@ func (q *LocalQuery) Match(all []*berth.HealthEntry) []*berth.HealthEntry {
 	return shuffledMatches(&q.Service, all)
 }
 
-// Targets returns the datacenters to which the query fails over. For NearestN it asks a server.
+// Targets returns the datacenters to which the query fails over. For NearestN it asks a server; without one, a client
+// knows no distances, and takes the datacenters by name.
 func (q *LocalQuery) Targets() []string {
-	return q.store.failoverTargets(q.Service.Failover, q.store.Datacenters)
+	return q.store.failoverTargets(q.Service.Failover, func() []string {
+		all := q.store.Datacenters()
+		if routes := q.store.routes.Load(); routes != nil && len(all) == 1 {
+			all = append(all, slices.Sorted(maps.Keys(routes.Datacenters))...)
+		}
+		return all
+	})
 }

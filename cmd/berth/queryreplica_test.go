@@ -1,10 +1,13 @@
 package main
 
 import (
+	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"berth"
+	"berth/internal/datadir"
 	"berth/internal/testkit/testutil"
 )
 
@@ -13,8 +16,8 @@ func (a *liveAgent) addQuery(q berth.PreparedQuery) {
 	testutil.NoError(a.t, a.client().Call(a.t.Context(), "POST", "/v1/query", nil, q, nil))
 }
 
-func startDNSClient(server *liveAgent, args ...string) *liveAgent {
-	return startLiveWith(server.t, server.token, append(args, "-node", "c1", "-data-dir", server.t.TempDir(),
+func startDNSClient(server *liveAgent, dir string, args ...string) *liveAgent {
+	return startLiveWith(server.t, server.token, append(args, "-node", "c1", "-data-dir", dir,
 		"-retry-join", server.ip()+":18301", "-dns-port", "18600")...)
 }
 
@@ -25,9 +28,13 @@ func (a *liveAgent) resolveQuery(name string) string {
 func TestQueryDNS_WithoutServers(t *testing.T) {
 	server := startLive(t)
 	federateWith(server).addExternal("db", "127.0.2.1")
-	a := startDNSClient(server)
+	dir := t.TempDir()
+	a := startDNSClient(server, dir)
 	server.addExternal("web", "127.0.1.1")
 	a.want("services", "register", "-name", "web", "-address", "127.0.1.2")
+	server.addQuery(berth.PreparedQuery{
+		Name: "nearest", Service: berth.ServiceQuery{Service: "db", Failover: berth.QueryFailover{NearestN: 1}},
+	})
 	server.addQuery(berth.PreparedQuery{Name: "near", Service: berth.ServiceQuery{Service: "web", Near: "_agent"}})
 	server.addQuery(berth.PreparedQuery{
 		Name: "any-", Template: berth.QueryTemplate{Type: "name_prefix_match"},
@@ -37,6 +44,10 @@ func TestQueryDNS_WithoutServers(t *testing.T) {
 	})
 	a.soonSays(a.resolveQuery("any-db"), 0, "127.0.2.1")
 	a.soonSays(a.resolveQuery("near"), 0, "127.0.1.2")
+	testutil.Eventually(t, time.Minute, 20*time.Millisecond, func() error {
+		_, err := os.Stat(datadir.WANRoutes.In(dir).Path)
+		return err
+	})
 
 	testutil.NoError(t, server.stop())
 	testutil.NoError(t, a.says(a.resolveQuery("ANY-web"), 0, "127.0.1.1"))
@@ -48,6 +59,8 @@ func TestQueryDNS_WithoutServers(t *testing.T) {
 	}
 	a.want("services", "register", "-name", "late", "-address", "127.0.1.3")
 	a.soonSays(a.resolveQuery("any-late"), 0, "127.0.1.3")
+	a.soonSays(a.resolveQuery("any-db"), 0, "127.0.2.1")
+	a.soonSays(a.resolveQuery("nearest"), 0, "127.0.2.1")
 }
 
 // A captured token replaces that of DNS, whether it allows more or less.
@@ -66,7 +79,7 @@ func TestQueryDNS_Tokens(t *testing.T) {
 			Service: berth.ServiceQuery{Service: "${name.suffix}"},
 		})
 	}
-	a := startDNSClient(server, append(failoverACL, "-config", "acl: {tokens: {dns: "+web+"}}")...)
+	a := startDNSClient(server, t.TempDir(), append(failoverACL, "-config", "acl: {tokens: {dns: "+web+"}}")...)
 	a.soonSays("resolve -dns-addr "+a.ip()+":18600 web.service.consul A", 0, "127.0.1.1")
 	testutil.NoError(t, a.says(a.resolveQuery("unknown-web"), 1, "SERVFAIL"))
 	for _, phase := range []string{"with the server", "without it"} {

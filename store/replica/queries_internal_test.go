@@ -27,7 +27,8 @@ func newQueryPair(t *testing.T) *queryPair {
 	p := &queryPair{t: t}
 	p.server = state.New(func(c state.Commit) { p.pending = append(p.pending, c.Queries...) })
 	file := filepath.Join(t.TempDir(), "replica.snapshot")
-	p.follower = &follower{r: Open(file, func(c []berth.Change) { p.changes = c }, testutil.Logger(t)), source: &source{}}
+	r := Open(file, func(c []berth.Change) { p.changes = c }, testutil.Logger(t))
+	p.follower = &follower{r: r, source: &source{}}
 	return p
 }
 

@@ -18,7 +18,9 @@ func (a *agent) awaitCommand(command, text string) {
 	a.t.Helper()
 	eventually(a.t, func() error {
 		cmd := exec.Command(candidate, strings.Fields(command)...)
-		cmd.Env = []string{fmt.Sprint("BERTH_HTTP_ADDR=127.0.0.1:", a.http), fmt.Sprint("BERTH_DNS_ADDR=127.0.0.1:", a.dns)}
+		cmd.Env = []string{
+			fmt.Sprint("BERTH_HTTP_ADDR=127.0.0.1:", a.http), fmt.Sprint("BERTH_DNS_ADDR=127.0.0.1:", a.dns),
+		}
 		if out, err := cmd.CombinedOutput(); !strings.Contains(string(out), text) {
 			return fmt.Errorf("%s: berth %s: %v: %s, want %q", a.name, command, err, out, text)
 		}
