@@ -2,9 +2,9 @@ package daemon
 
 import (
 	"context"
-	"slices"
 
 	"berth"
+	"berth/internal/choice"
 	"berth/store"
 )
 
@@ -14,22 +14,27 @@ type failoverSource struct {
 	d *daemon // its DNS is made after the API
 }
 
-// Instances returns all instances of a service in a datacenter, except those on this one's failed hosts.
+// Instances returns all instances of a service in a datacenter.
 func (f failoverSource) Instances(ctx context.Context, dc, service string) ([]*berth.HealthEntry, error) {
 	if dc != f.d.cfg.Node.Datacenter {
 		return f.d.remote().Service(ctx, dc, service)
 	}
-	return withoutHosts(f.d.access.current().Service(service), f.d.local.failedHosts()), nil
+	return f.d.access.current().Service(service), nil
 }
 
-// Datacenters lists the known ones.
+func (f failoverSource) LastKnown(service string, datacenters []string) choice.Situation {
+	noWait, cancel := context.WithCancel(context.Background())
+	cancel()
+	s := f.d.dns.Situation(noWait, service, f.d.access.current().Service(service))
+	known := map[string][]*berth.HealthEntry{}
+	for _, standby := range s.Standbys {
+		known[standby.Datacenter] = standby.Entries
+	}
+	s.Standbys = nil
+	for _, dc := range datacenters {
+		s.Standbys = append(s.Standbys, choice.Standby{Datacenter: dc, Entries: known[dc]})
+	}
+	return s
+}
+
 func (f failoverSource) Datacenters() []string { return f.d.store.Datacenters() }
-
-// OnlyPassing reports whether DNS omits instances in warning.
-func (f failoverSource) OnlyPassing() bool { return f.d.applied.Load().DNS.Zone.OnlyPassing }
-
-func withoutHosts(entries []*berth.HealthEntry, nodes []string) []*berth.HealthEntry {
-	return slices.DeleteFunc(slices.Clone(entries), func(e *berth.HealthEntry) bool {
-		return slices.Contains(nodes, e.Node.Name)
-	})
-}

@@ -9,6 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/choice"
 	"berth/store"
 )
 
@@ -96,4 +97,9 @@ func (r *remote) reads(rights *acl.Rights, what acl.Resource, name string) bool 
 		})
 	}
 	return rights.DryRun
+}
+
+func withoutHosts(entries []*berth.HealthEntry, nodes []string) []*berth.HealthEntry {
+	failed := choice.NewHosts(nodes)
+	return slices.DeleteFunc(slices.Clone(entries), func(e *berth.HealthEntry) bool { return failed.Has(e.Node.Name) })
 }

@@ -7,12 +7,12 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/choice"
 	"berth/internal/failover"
 	"berth/internal/text/plain"
 )
@@ -27,7 +27,8 @@ type failoverStore interface {
 	Datacenters() []string
 	Failovers() map[string][]string
 	SetFailover(ctx context.Context, service string, datacenters []string) error // none: remove it
-	OnlyPassing() bool                                                           // DNS omits instances in warning
+	// LastKnown returns what DNS knows of a service without a request, with a Standby for each of the datacenters.
+	LastKnown(service string, datacenters []string) choice.Situation
 	// Instances returns what this agent's DNS sees of a service, healthy or not.
 	Instances(ctx context.Context, dc, service string) ([]*berth.HealthEntry, error)
 }
@@ -54,12 +55,7 @@ func failoverList(c *call) (any, error) {
 	}
 	all := source.Failovers()
 	services := visible(c, slices.Sorted(maps.Keys(all)), func(name string) bool { return c.reads(acl.Service, name) })
-	out := make([]failover.Status, len(services))
-	for i, service := range services {
-		out[i] = c.newFailoverStatus(service, all[service])
-	}
-	c.countHealthy(out)
-	return out, nil
+	return c.failoverStatuses(services, all), nil
 }
 
 // failoverSet answers PUT /v1/failover/<service>.
@@ -82,8 +78,7 @@ func failoverSet(c *call) (any, error) {
 	if err := c.s.cfg.Failovers.SetFailover(c.ctx, service, targets); err != nil {
 		return nil, err
 	}
-	out := []failover.Status{c.newFailoverStatus(service, targets)}
-	c.countHealthy(out)
+	out := c.failoverStatuses([]string{service}, map[string][]string{service: targets})
 	for _, site := range out[0].Targets {
 		if site.Error != "" {
 			c.w.Header().Add(headerWarning, plain.Line(site.Datacenter+" cannot be asked now: "+site.Error))
@@ -108,67 +103,55 @@ func failoverRemove(c *call) (any, error) {
 	return existed, c.s.cfg.Failovers.SetFailover(c.ctx, service, nil)
 }
 
-func (c *call) newFailoverStatus(service string, targets []string) failover.Status {
-	s := failover.Status{Service: service, Local: failover.Site{Datacenter: c.s.cfg.Self.Datacenter}}
-	for _, dc := range targets {
-		s.Targets = append(s.Targets, failover.Site{Datacenter: dc})
-	}
-	return s
-}
-
-// countHealthy fills in the health of each site, and where the name leads.
-func (c *call) countHealthy(all []failover.Status) {
+// failoverStatuses asks each target now, and decides as DNS does. targets has the datacenters of each of services.
+func (c *call) failoverStatuses(services []string, targets map[string][]string) []failover.Status {
 	ctx, cancel := context.WithTimeout(c.ctx, siteLimit)
 	defer cancel()
-	byDatacenter := map[string]map[string]*failover.Site{} // so that a silent one does not hold up the others
-	for i := range all {
-		s := &all[i]
-		c.s.countSite(ctx, s.Service, &s.Local)
-		for k, site := range s.Targets {
-			if byDatacenter[site.Datacenter] == nil {
-				byDatacenter[site.Datacenter] = map[string]*failover.Site{}
+	out, situations := make([]failover.Status, len(services)), make([]choice.Situation, len(services))
+	var requests sync.WaitGroup
+	slots := map[string]chan struct{}{} // by datacenter, so that a silent one does not hold up the others
+	for i, service := range services {
+		situations[i] = c.s.cfg.Failovers.LastKnown(service, targets[service])
+		out[i] = failover.Status{Service: service, Targets: make([]failover.Site, len(targets[service]))}
+		for k, dc := range targets[service] {
+			if slots[dc] == nil {
+				slots[dc] = make(chan struct{}, siteRequests)
 			}
-			byDatacenter[site.Datacenter][s.Service] = &s.Targets[k]
+			slot := slots[dc]
+			requests.Go(func() {
+				slot <- struct{}{}
+				defer func() { <-slot }()
+				out[i].Targets[k] = c.s.askSite(ctx, service, situations[i].Rules, &situations[i].Standbys[k])
+			})
 		}
 	}
-	var datacenters errgroup.Group
-	for _, sites := range byDatacenter {
-		datacenters.Go(func() error {
-			var requests errgroup.Group
-			requests.SetLimit(siteRequests)
-			for service, site := range sites {
-				requests.Go(func() error {
-					c.s.countSite(ctx, service, site)
-					return nil
-				})
-			}
-			return requests.Wait()
-		})
-	}
-	_ = datacenters.Wait() // the errors are in the sites
-	for i, s := range all {
-		sites := append([]failover.Site{s.Local}, s.Targets...)
-		if k := slices.IndexFunc(sites, func(site failover.Site) bool { return site.Healthy > 0 }); k >= 0 {
-			all[i].LeadsTo = sites[k].Datacenter
+	requests.Wait()
+	for i, s := range situations {
+		out[i].Local = failover.Site{Datacenter: c.s.cfg.Self.Datacenter, Healthy: s.Rules.CountHealthy(s.Entries)}
+		policy := choice.PolicyOf(s.Entries...)
+		inDNS := func(e *berth.HealthEntry) bool { return policy.Allows(s.Rules.Health(e)) }
+		if site := s.Site(); site != nil {
+			out[i].LeadsTo = site.Datacenter
+		} else if slices.ContainsFunc(s.Entries, inDNS) {
+			out[i].LeadsTo = out[i].Local.Datacenter
 		}
 	}
+	return out
 }
 
-func (s *Server) countSite(ctx context.Context, service string, site *failover.Site) {
+// askSite brings standby up to date, and returns its health.
+func (s *Server) askSite(ctx context.Context, service string, rules choice.Rules, standby *choice.Standby) failover.Site {
+	site := failover.Site{Datacenter: standby.Datacenter}
 	entries, err := s.cfg.Failovers.Instances(ctx, site.Datacenter, service)
-	if err != nil {
-		if site.Error = err.Error(); ctx.Err() != nil {
-			site.Error = fmt.Sprintf("no response within %v", siteLimit)
-		}
-		return
+	switch standby.Reachable = err == nil; {
+	case err == nil:
+		standby.Entries, site.Healthy = entries, rules.Remote().CountHealthy(entries)
+	case ctx.Err() != nil:
+		site.Error = fmt.Sprintf("no response within %v", siteLimit)
+	default:
+		site.Error = err.Error()
 	}
-	onlyPassing := s.cfg.Failovers.OnlyPassing()
-	for _, e := range entries {
-		status := berth.WorstStatus(e.Checks)
-		if status == berth.StatusPassing || status == berth.StatusWarning && !onlyPassing {
-			site.Healthy++
-		}
-	}
+	return site
 }
 
 func (c *call) warnOfAgentsWithoutFailover() {

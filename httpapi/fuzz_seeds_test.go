@@ -13,6 +13,7 @@ import (
 
 	"berth"
 	"berth/httpapi"
+	"berth/internal/choice"
 )
 
 const fuzzedSession = "00000000-0000-4000-8000-00000000abcd"
@@ -117,8 +118,11 @@ type oneFailover struct{}
 
 func (oneFailover) Datacenters() []string          { return []string{"dc1", "dc2"} }
 func (oneFailover) Known() bool                    { return true }
-func (oneFailover) OnlyPassing() bool              { return false }
 func (oneFailover) Failovers() map[string][]string { return map[string][]string{"web": {"dc2"}} }
+
+func (oneFailover) LastKnown(_ string, datacenters []string) choice.Situation {
+	return choice.Situation{Standbys: make([]choice.Standby, len(datacenters))}
+}
 
 func (oneFailover) SetFailover(context.Context, string, []string) error { return nil }
 

@@ -107,15 +107,13 @@ func (c *failoverCommand) list(e *env) int {
 	rows := [][]string{{"Service", "Here", "Fails over to", "Leads to"}}
 	var failures []string
 	for _, s := range all {
-		nowhere := "no healthy instance"
 		for _, site := range s.Targets {
 			if site.Error != "" {
-				nowhere = "unknown" // DNS may still have that datacenter's last response
 				failures = append(failures, site.Datacenter+" cannot be asked now: "+site.Error)
 			}
 		}
 		targets := strings.Join(plain.Each(s.Targets, siteHealth), ", ")
-		rows = append(rows, []string{s.Service, siteHealth(s.Local), targets, cmp.Or(s.LeadsTo, nowhere)})
+		rows = append(rows, []string{s.Service, siteHealth(s.Local), targets, cmp.Or(s.LeadsTo, "nothing")})
 	}
 	e.table(rows)
 	slices.Sort(failures)

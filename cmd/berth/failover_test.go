@@ -76,10 +76,15 @@ func TestFailover_Command(t *testing.T) {
 	} {
 		testutil.NoError(t, a.says("failover "+step.args, step.status, step.text))
 	}
+	a.soonSays("doctor", 2, "web has failed over to dc2")
+	a.soonSays("explain web", 0, "Failed over to dc2")
+	a.soonSays("explain raw_name", 0, "Failed over to dc2")
 	server.addExternal("web", "127.0.1.1")
 	a.soonSays("failover -stale -format=json", 0, `"LeadsTo": "dc1"`)
 	testutil.NoError(t, server.stop())
 	testutil.NoError(t, a.says("failover", 0, "web dc1 (1 healthy)"))
+	testutil.NoError(t, far.stop())
+	a.soonSays("failover", 0, "raw_name dc1 (0 healthy) dc2 (unknown) dc2") // DNS has its last instances
 }
 
 const failoverRoot = "10000000-0000-4000-8000-000000000001"

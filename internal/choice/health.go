@@ -78,6 +78,16 @@ func (r Rules) AnyHealthy(entries []*berth.HealthEntry) bool {
 	})
 }
 
+// CountHealthy returns how many of the instances are Healthy.
+func (r Rules) CountHealthy(entries []*berth.HealthEntry) (n int) {
+	for _, e := range entries {
+		if r.Health(e) == Healthy {
+			n++
+		}
+	}
+	return n
+}
+
 // Remote returns the rules for another datacenter, whose nodes are other hosts even if they have the same names.
 func (r Rules) Remote() Rules {
 	r.Failed = nil

@@ -43,7 +43,7 @@ type Status struct {
 	Service string
 	Local   Site
 	Targets []Site // in the order in which DNS tries them
-	LeadsTo string // the first of these datacenters with a healthy instance; "" if none is known to have one
+	LeadsTo string // the datacenter whose instances DNS returns; "" if it returns none
 }
 
 // Site is the health of a service in one datacenter.

@@ -71,19 +71,14 @@ type Client struct {
 func Explain(in Input) Report {
 	s := newService(in)
 	r := Report{
-		Name: in.Name, Scheme: s.scheme, Total: len(s.all), Notes: s.failoverNote(),
-		Instances: []Instance{}, Clients: []Client{},
+		Name: in.Name, Scheme: s.scheme, Total: len(s.all), Healthy: s.Rules.CountHealthy(s.all),
+		Instances: []Instance{}, Clients: []Client{}, Notes: s.failoverNote(),
 	}
 	if in.Partial {
 		r.Notes = append(r.Notes, "ACLs hide some instances from this token. DNS may return them too.")
 	}
 	if len(s.all) == 0 {
 		return r
-	}
-	for _, e := range s.all {
-		if s.Rules.Health(e) == choice.Healthy {
-			r.Healthy++
-		}
 	}
 	if len(s.candidates) == 0 && !in.Partial && in.SRV != nil && len(in.SRV.Answers) > 0 {
 		r.Notes = append(r.Notes, "DNS still returns the last healthy instances (dns_config.empty_service).")
