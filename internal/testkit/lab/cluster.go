@@ -21,18 +21,23 @@ func (l *Lab) Cluster(size int, prepare ...string) (hosts []*Host) {
 	Must(l.T, "cp", filepath.Join(enginePrograms(l), "../config/cli-plugins/docker-compose"), l.Shared)
 	join := ""
 	for _, h := range hosts {
-		h.Await("docker info")
-		h.ImportImages()
-		for _, script := range prepare {
-			h.Sh(script)
-		}
-		h.Sh("install -D -t /usr/libexec/docker/cli-plugins /shared/docker-compose; apt-get install -y /shared/berth_*.deb")
+		h.Install(prepare...)
 		printed := h.init(join)
 		if join == "" {
 			join = " -join " + l.JoinToken(printed)
 		}
 	}
 	return hosts
+}
+
+// Install imports the images, runs the scripts, and installs Compose and the package, which Lab.Cluster provides.
+func (h *Host) Install(prepare ...string) {
+	h.Await("docker info")
+	h.ImportImages()
+	for _, script := range prepare {
+		h.Sh(script)
+	}
+	h.Sh("install -D -t /usr/libexec/docker/cli-plugins /shared/docker-compose; apt-get install -y /shared/berth_*.deb")
 }
 
 // BuildPackage puts the .deb and the web server into the shared directory.

@@ -154,11 +154,13 @@ func (j *Judge) Fail(clients []*Client, failing Call, cause string) {
 	}
 }
 
+// inARow is how many requests must agree before a wait ends.
+const inARow = 4
+
 // await waits until the latest requests of a client have all failed, or all not. It gives up with false when one was
 // misdirected, which is for the verdict to report.
 func (j *Judge) await(c *Client, calls []Call, failed bool) (ok bool) {
 	j.T.Helper()
-	const inARow = 4
 	since := time.Now()
 	testutil.Eventually(j.T, Patience, 100*time.Millisecond, func() error {
 		series := j.series(c)

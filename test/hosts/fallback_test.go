@@ -1,0 +1,89 @@
+//go:build hosts
+
+package hosts
+
+import (
+	"fmt"
+	"testing"
+
+	"berth/internal/testkit/lab"
+)
+
+// federate makes a new host the server of dc2, with the key and the ACLs that `berth init` has given dc1.
+func federate(far, server *lab.Host) {
+	far.Install()
+	far.Sh(fmt.Sprintf(`cat >/etc/berth/cluster.yaml <<'END'
+%s
+datacenter: dc2
+primary_datacenter: dc1
+retry_join_wan: [%s]
+advertise_addr: %s
+acl: {enabled: true, default_policy: deny}
+END
+systemctl restart berth`, server.Sh("grep ^encrypt: /etc/berth/zz-init.yaml"), server.IP, far.IP))
+	server.Await("berth catalog datacenters | grep dc2")
+}
+
+// runWeb is the command that starts an instance of web on an address.
+func runWeb(container, ip, flags string) string {
+	return fmt.Sprintf("docker run -d --name %s -p %s:8080:8080 -l SERVICE_8080_NAME=web %s "+
+		"--entrypoint /webapp webapp -name web 8080", container, ip, flags)
+}
+
+// TestFallback calls one name from a client of dc1, which loses everything else in that datacenter.
+func TestFallback(t *testing.T) {
+	l := lab.New(t)
+	far := l.NewHost(4)
+	hosts := l.Cluster(3)
+	server, worker, survivor := hosts[0], hosts[1], hosts[2]
+	federate(far, server)
+	worker.Sh(runWeb("web", worker.IP, ""))
+	server.Sh(runWeb("backup", server.IP, "-l SERVICE_DNS_BACKUP=true"))
+	far.Sh(runWeb("web", far.IP, ""))
+	server.Sh("berth failover web dc2; berth wait backup")
+	survivor.Await("getent hosts web.service.dc2.consul; getent hosts web.service.consul | grep -w " + worker.IP)
+	j := l.NewJudge(survivor)
+
+	j.CleanStep("all is well")
+	j.Send(j.Clients,
+		lab.Call{Name: "web.service.consul", Port: 8080, Want: "web"}, lab.Call{Name: "web.service.consul", Want: "web"})
+	j.ArriveAt(j.Clients, worker.IP)
+
+	j.Step("the instance is killed")
+	worker.Sh("docker kill web")
+	j.ArriveAt(j.Clients, server.IP)
+
+	j.Step("and starts again")
+	worker.Sh("docker start web")
+	j.ArriveAt(j.Clients, worker.IP)
+
+	j.Step("its host loses power")
+	worker.PowerOff()
+	j.Excuse(survivor, worker.Name)
+	j.ArriveAt(j.Clients, server.IP)
+
+	j.Step("the backup is killed")
+	server.Sh("docker kill backup")
+	j.ArriveAt(j.Clients, far.IP)
+
+	j.CleanStep("dc1 loses its server")
+	server.PowerOff()
+	survivor.Await("berth members -status failed | grep " + server.Name)
+	j.ArriveAt(j.Clients, far.IP)
+
+	second := l.Address(24)
+	far.Sh("ip address add " + second + "/24 dev eth0")
+	j.Step("dc2 replaces its instance")
+	far.Sh(runWeb("next", second, "") + "; docker kill web")
+	j.ArriveAt(j.Clients, second)
+
+	j.CleanStep("the client's agent restarts")
+	survivor.Sh("systemctl restart berth")
+	j.ArriveAt(j.Clients, second)
+
+	j.Step("dc1 has an instance again")
+	survivor.Sh(runWeb("web", survivor.IP, ""))
+	// A container in the instance's network gets its address there.
+	j.ArriveAt(j.Clients[1:], survivor.Sh("docker inspect -f '{{.NetworkSettings.Networks.bridge.IPAddress}}' web"))
+	j.ArriveAt(j.Clients[:1], survivor.IP)
+}
