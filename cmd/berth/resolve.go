@@ -135,7 +135,7 @@ func (c *resolveCommand) exchange(ctx context.Context, addr, name string, t uint
 	m := new(dns.Msg)
 	m.SetQuestion(name, t)
 	m.SetEdns0(1232, false)
-	lookups.MarkProbe(m)
+	m.IsEdns0().Option = []dns.EDNS0{&dns.EDNS0_LOCAL{Code: lookups.ProbeOption}}
 	network := "udp"
 	if c.tcp {
 		network = "tcp"

@@ -2,22 +2,12 @@ package lookups
 
 import (
 	"net"
-
-	"github.com/miekg/dns"
+	"strings"
 )
 
 // ProbeOption is the EDNS option, from the range for local use, by which berth's commands keep their queries out of the
 // table. Other servers ignore it (RFC 6891, 6.1.2).
 const ProbeOption = 65302
-
-// MarkProbe adds ProbeOption to a query.
-func MarkProbe(m *dns.Msg) {
-	if m.IsEdns0() == nil {
-		m.SetEdns0(dns.MinMsgSize, false)
-	}
-	opt := m.IsEdns0()
-	opt.Option = append(opt.Option, &dns.EDNS0_LOCAL{Code: ProbeOption})
-}
 
 // ProbeConn wraps the results of a net.Resolver's Dial, so that its UDP queries have ProbeOption.
 func ProbeConn(conn net.Conn, err error) (net.Conn, error) {
@@ -29,18 +19,13 @@ func ProbeConn(conn net.Conn, err error) (net.Conn, error) {
 
 type probeConn struct{ *net.UDPConn }
 
+// Write adds the option to the empty OPT record with which Go's resolver ends a query.
 func (c probeConn) Write(query []byte) (int, error) {
-	var m dns.Msg
-	if err := m.Unpack(query); err != nil {
-		return 0, err
+	const optLen, optStart, noData = 11, "\x00\x00\x29", "\x00\x00"
+	n := len(query)
+	if opt := string(query[max(0, n-optLen):]); strings.HasPrefix(opt, optStart) && strings.HasSuffix(opt, noData) {
+		query = append(query[:n-2:n-2], 0, 4, ProbeOption>>8, ProbeOption&0xff, 0, 0)
 	}
-	MarkProbe(&m)
-	marked, err := m.Pack()
-	if err == nil {
-		_, err = c.UDPConn.Write(marked)
-	}
-	if err != nil {
-		return 0, err
-	}
-	return len(query), nil
+	written, err := c.UDPConn.Write(query)
+	return min(written, n), err
 }

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/miekg/dns"
 )
 
 // Host is what the API has about one agent.
@@ -121,12 +119,16 @@ func (t *Table) copyRows(now int64, match func(*row) bool) (list []entry) {
 var queryID = regexp.MustCompile(`([0-9a-f]{4})[0-9a-f]{4}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
 
 func (e entry) lookup(service string) Lookup {
-	name, _, _ := dns.UnpackDomainName([]byte(e.name), 0) // the server has parsed it
+	var labels []string
+	for rest := e.name; rest[0] != 0; rest = rest[1+rest[0]:] {
+		labels = append(labels, firstLabel(rest))
+	}
+	name := strings.Join(labels, ".")
 	if e.Query {
 		name = queryID.ReplaceAllString(name, "$1*")
 	}
 	return Lookup{
-		Service: service, Datacenter: e.Datacenter, Name: strings.TrimSuffix(name, "."),
+		Service: service, Datacenter: e.Datacenter, Name: name,
 		Container: e.container, Stopped: e.stopped, Address: e.addr.String(), Suggestion: e.suggestion,
 		Result: resultNames[e.result()], Count: e.count.Load(),
 		Last: time.Unix(0, e.last.Load()).UTC().Truncate(time.Second),
