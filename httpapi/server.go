@@ -74,7 +74,7 @@ type Config struct {
 	AllowedOrigins    []string          `key:"http_config.allowed_origins" doc:"browser origins that may use the API: scheme://host[:port], without a default port"`
 	ResponseHeaders   map[string]string `key:"http_config.response_headers" doc:"headers added to every response"`
 	NoCache           bool              `key:"!http_config.use_cache" doc:"serve ?cached from the replica"`
-	TranslateWANAddrs bool              `key:"translate_wan_addrs" doc:"return WAN addresses to other datacenters"`
+	TranslateWANAddrs bool              `key:"translate_wan_addrs" doc:"only sets X-Consul-Translate-Addresses; addresses are returned as registered"`
 	KeyListPolicy     bool              `key:"acl.enable_key_list_policy" doc:"listing keys needs the list permission"`
 	AllowUnprintable  bool              `key:"disable_http_unprintable_char_filter" doc:"accept unprintable characters in URL paths"`
 
