@@ -29,7 +29,8 @@ func recorded(s *Server) string {
 	}
 	var rows []string
 	for _, l := range s.Lookups().Report("n1", "", catalog, time.Now()).Lookups {
-		rows = append(rows, fmt.Sprint(strings.TrimSuffix(l.Service+"@"+l.Datacenter, "@"), " ", l.Result, " ", l.Count))
+		service := strings.TrimSuffix(l.Service+"@"+l.Datacenter, "@")
+		rows = append(rows, fmt.Sprint(service, " ", l.Result, " ", l.Count))
 	}
 	return strings.Join(rows, ", ")
 }
@@ -82,7 +83,8 @@ func TestLookups_EveryNameCountsForItsService(t *testing.T) {
 	s, _ := startWithNames(t)
 	for want, names := range map[string]string{
 		"web ok 4": "web WEB.service.consul web.short.consul blue.web.service.consul blue.web.short.consul www.lan " +
-			"v1.2.web.service.consul _web._tcp.service.consul _web._blue.consul web.service.dc1.consul geo-web.query.consul",
+			"v1.2.web.service.consul _web._tcp.service.consul _web._blue.consul web.service.dc1.consul " +
+			"geo-web.query.consul",
 		"my-shop ok 4": "my_shop my_shop.service.consul store store.service.consul ui.shop.project.consul " +
 			"shop.example.lan any.shop.lan _http._tcp.shop.example.lan",
 		"metrics ok 4, my-shop ok 4": "shop-1 shop-1.container.consul",
@@ -188,7 +190,8 @@ func BenchmarkLookups(b *testing.B) {
 			b.ReportAllocs()
 			b.ResetTimer()
 			b.RunParallel(func(pb *testing.PB) {
-				h := &handler{s: first.s, q: first.q, raw: first.raw, out: make([]byte, 0, 4096), c: first.s.stats.reader()}
+				h := &handler{s: first.s, q: first.q, raw: first.raw, out: make([]byte, 0, 4096)}
+				h.c = h.s.stats.reader()
 				if mode == "a client each" {
 					h.from(fmt.Sprintf("127.0.1.%d:4000", clients.Add(1)%256))
 				}

@@ -34,7 +34,8 @@ func TestLookups_TokenMustReadBothEnds(t *testing.T) {
 		}
 		return nil
 	})
-	reader, _ := g.token(`node "n1" { policy = "read" } service "web" { policy = "read" } service "shop" { policy = "read" }`)
+	reader, _ := g.token(`node "n1" { policy = "read" }
+		service "web" { policy = "read" } service "shop" { policy = "read" }`)
 	for _, path := range []string{"/v1/catalog/lookups", "/v1/agent/lookups?node=n1"} {
 		a := g.want("n0", reader, "GET", path, "", 200, "shop-1")
 		if !a.filtered || strings.Count(a.body, "10.0.0.7") != 1 || strings.Contains(a.body, "secret") {

@@ -55,7 +55,9 @@ func (c *addressBook) move(old, now *inspected) {
 	for ip, who := range current {
 		c.m.Store(ip, who)
 		if c.changed != nil {
-			c.changed(ip, lookups.Container{ID: now.ID, Name: now.Name, Aliases: now.aliases, Started: now.state.started})
+			c.changed(ip, lookups.Container{
+				ID: now.ID, Name: now.Name, Aliases: now.aliases, Started: now.state.started,
+			})
 		}
 	}
 }

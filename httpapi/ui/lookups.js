@@ -25,7 +25,9 @@ const refreshSeconds = 15;
 
 /** @param {Lookup} lookup */
 function result({ Result, Suggestion }) {
-  if (Suggestion) return state('warn', 'misspelled?');
+  if (Suggestion) {
+    return state('warn', 'misspelled?');
+  }
   return state({ ok: 'ok', 'no-data': 'warn' }[Result] || 'down', Result.replaceAll('-', ' '));
 }
 
@@ -41,15 +43,20 @@ function row(l) {
 /** @param {Host[]} hosts */
 function clients(hosts) {
   const rows = hosts
-    .flatMap((host) => host.Lookups.map((l) => ({ ...l, host: host.Node, client: l.Container || l.Address })))
+    .flatMap((host) => host.Lookups.map((l) => ({ ...l, host: host.Node })))
+    .map((l) => ({ ...l, client: l.Container || l.Address }))
     .sort((a, b) => Number(!!a.Stopped) - Number(!!b.Stopped) || compare(a.client, b.client));
   const warnings = unique(hosts.map((host) => host.Warning).filter(Boolean))
-    .map((text) => `${names(hosts.filter((host) => host.Warning === text).map((host) => host.Node), 10)}: ${text}`);
+    .map((text) => {
+      const nodes = hosts.filter((host) => host.Warning === text).map((host) => host.Node);
+      return `${names(nodes, 10)}: ${text}`;
+    });
   return [
     rows.length ? table(['Client', 'Name', 'Result', '>-Queries', '>-Last'], rows, row, 'lookups')
       : nothing('No lookups to show.'),
     warnings.map((text) => h('p', { class: 'answer reach' }, state('warn', text))),
-    h('p', { class: 'answer' }, h('small', {}, `These are the DNS lookups in ${fleet.datacenters[0]} that you may read. `,
+    h('p', { class: 'answer' }, h('small', {},
+      `These are the DNS lookups in ${fleet.datacenters[0]} that you may read. `,
       'Other clients may exist: berth sees neither open connections nor names that Docker resolves.')),
   ];
 }

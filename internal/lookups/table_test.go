@@ -194,9 +194,11 @@ func TestMisspelled_OpensAndCloses(t *testing.T) {
 	for range 20 {
 		h.ask(1, "paymnt")
 	}
-	testutil.Equal(t, h.problems(), 0)
-	h.keepAsking(1, "paymnt")
-	testutil.Equal(t, h.problems(), 1)
+	for _, want := range []int{0, 1} {
+		h.pass(attemptLength)
+		h.ask(1, "paymnt")
+		testutil.Equal(t, h.problems(), want)
+	}
 	h.pass(maxPause + time.Second)
 	testutil.Equal(t, h.problems(), 0)
 	for i := range 3 { // a crash loop, with a new address each time

@@ -28,7 +28,8 @@ func (a *agent) lookUp(name string) {
 func TestLookups_ServicePageShowsTheClients(t *testing.T) {
 	t.Parallel()
 	a := startServer(t, "host-1", "")
-	startAgent(t, "host-2", "", fmt.Sprint("-retry-join=127.0.0.1:", a.lan), "-config=dns_config: {record_lookups: false}")
+	startAgent(t, "host-2", "", fmt.Sprint("-retry-join=127.0.0.1:", a.lan),
+		"-config=dns_config: {record_lookups: false}")
 	a.put("/v1/catalog/register", map[string]any{
 		"Node": "host-3", "Address": "192.0.2.3",
 		"Service": map[string]any{"Service": "payment", "Port": 8080, "Tags": []string{"<b>blue"}},

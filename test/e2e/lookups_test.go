@@ -59,7 +59,8 @@ func TestLookups_NameTheContainers(t *testing.T) {
 	// The jobs ask at once and end, and the next container gets their address.
 	for _, network := range []string{"bridge", "front"} {
 		for _, job := range []string{"a", "b"} {
-			run("--rm --name " + network + "-" + job + " --network " + network + " berth-webapp -check http://payment:1/")
+			run("--rm --name " + network + "-" + job + " --network " + network +
+				" berth-webapp -check http://payment:1/")
 		}
 		run("-d --name shop-" + network + " --network " + network + " berth-webapp")
 	}
@@ -103,7 +104,8 @@ func TestLookups_NameTheHostsThatAreMissing(t *testing.T) {
 		out, _ := client.berth("lookups", "web")
 		return out
 	}
-	awaitOutput(t, lookups, `web +127.0.0.1 +client +web.service.consul .* ok`, "off: .*record_lookups", "old: .*too old")
+	awaitOutput(t, lookups, `web +127.0.0.1 +client +web.service.consul .* ok`,
+		"off: .*record_lookups", "old: .*too old")
 	awaitOutput(t, func() string { out, _ := server.berth("catalog", "nodes"); return out }, "gone")
 	gone.Stop(syscall.SIGKILL)
 	awaitOutput(t, lookups, "gone: no response")
