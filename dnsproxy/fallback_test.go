@@ -276,3 +276,20 @@ func TestFailover_ComesBeforeLastKnown(t *testing.T) {
 		s.want("10.2.0.1", webName)
 	})
 }
+
+// The queries that have waited store their response while others read it, so the race detector must see this.
+func TestFailover_ManyQueriesWaitTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSites(t, func(c *Config) { c.Zone.EmptyService = EmptyLastKnown })
+		s.run("dc1", isUp)
+		s.want("10.1.0.1", webName)
+		s.silence("dc2")
+		s.failOver(map[string][]string{"web": {"dc2"}})
+		s.run("dc1", isDown)
+		var clients sync.WaitGroup
+		for range 64 {
+			clients.Go(func() { s.want("10.1.0.1", webName, webName) })
+		}
+		clients.Wait()
+	})
+}

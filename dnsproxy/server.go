@@ -310,9 +310,8 @@ func (s *Server) send(q *wire.Query, a *answer, out []byte, now time.Time, c *co
 func (s *Server) respondLater(ctx context.Context, q *wire.Query, p *plan, out []byte, c *counters) []byte {
 	began := time.Now()
 	if p.pending != nil {
-		if *p = s.zones.settle(ctx, q, *p); p.answer != nil && !p.once {
-			s.answers.keep(q, p.answer, time.Now())
-		}
+		*p = s.zones.settle(ctx, q, *p)
+		s.markLookup(q, p.fallback)
 	}
 	if p.route != nil {
 		reply := s.orFallback(q, p, s.forwarder.Reply(ctx, *p.route, q, out), out)
@@ -321,6 +320,9 @@ func (s *Server) respondLater(ctx context.Context, q *wire.Query, p *plan, out [
 	}
 	a := s.zones.elsewhere(ctx, q, *p)
 	s.markLookup(q, a)
+	if a == p.answer && !p.once { // a settled plan; last_known needs the table
+		s.answers.keep(q, a, time.Now())
+	}
 	reply := s.send(q, a, out, time.Now(), c)
 	s.stats.elsewhere.add(time.Since(began))
 	s.queryLog.note(q, reply, "elsewhere", began)
