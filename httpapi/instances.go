@@ -10,6 +10,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/choice"
 )
 
 // fleet is the answer of /v1/catalog/instances.
@@ -40,6 +41,7 @@ type fleetInstance struct {
 	Container string     `json:",omitempty"` // first 12 characters of its ID
 	Image     string     `json:",omitempty"`
 	Version   string     `json:",omitempty"` // metadata "version", or the tag of the image
+	Backup    bool       `json:",omitempty"` // DNS returns it only while no regular instance is healthy
 	Started   string     `json:",omitempty"`
 	Status    string     // passing, warning, critical or maintenance
 	Since     *time.Time `json:",omitempty"`
@@ -102,7 +104,7 @@ func newFleetInstance(n *berth.Node, s *berth.ServiceInstance, checks []*berth.C
 	out := fleetInstance{
 		ID: s.ID, Service: s.Name, Address: cmp.Or(s.Address, n.Address), Tags: list(s.Tags), Source: cmp.Or(s.Meta[berth.MetaSource], berth.SourceAPI),
 		Container: s.Meta[berth.MetaContainer], Image: s.Meta[berth.MetaImage], Started: s.Meta[berth.MetaStarted], Status: berth.StatusPassing,
-		Version: cmp.Or(s.Meta["version"], imageTag(s.Meta[berth.MetaImage])),
+		Version: cmp.Or(s.Meta["version"], imageTag(s.Meta[berth.MetaImage])), Backup: choice.IsBackup(s),
 	}
 	if s.Port > 0 {
 		out.Address = net.JoinHostPort(out.Address, strconv.Itoa(s.Port))

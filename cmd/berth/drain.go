@@ -105,26 +105,9 @@ func (c *drainCommand) confirmed(e *env, chosen []*berth.HealthEntry) bool {
 			continue
 		}
 		seen = append(seen, name)
-		healthy, left := 0, 0
-		for _, y := range c.services[strings.ToLower(name)] {
-			if y.Status() != berth.StatusCritical {
-				healthy++
-				if !slices.Contains(chosen, y) {
-					left++
-				}
-			}
-		}
-		switch {
-		case healthy == 0:
-			e.printf("%s: no instance is healthy now", name)
-		case left == 0:
-			ask = true
-			e.printf("%s: no healthy instance will be left: %s will not resolve", name, name)
-		case left == 1:
-			e.printf("%s: 1 healthy instance will be left", name)
-		default:
-			e.printf("%s: %d healthy instances will be left", name, left)
-		}
+		text, none := drainOutlook(e, name, c.services[strings.ToLower(name)], chosen)
+		e.printf("%s: %s", name, text)
+		ask = ask || none
 	}
 	nameClients(e, seen)
 	if !ask || c.yes {

@@ -131,3 +131,16 @@ func TestFailover_Permissions(t *testing.T) {
 	testutil.Equal(t, len(listed), 0)
 	testutil.NoError(t, reader.says("failover", 0, "web dc1"))
 }
+
+func TestFailover_DrainSaysWhereTheNameGoes(t *testing.T) {
+	a := startLiveWith(t, "", "-dev", "-dns-port", "18600")
+	federateWith(a).addExternal("web", "127.0.2.1")
+	a.want("services", "register", "-name", "web", "-id", "main", "-address", "127.0.1.1")
+	a.want("services", "register", "-name", "web", "-id", "spare", "-address", "127.0.1.2", "-meta", "dns_backup=true")
+	a.want("failover", "web", "dc2")
+	a.soonSays("instances spare", 0, "backup")
+	testutil.NoError(t, a.says("drain -wait main", 0, "web will lead to its backups"))
+	a.soonSays("resolve -dns-addr "+a.ip()+":18600 web.service.consul", 0, "127.0.1.2")
+	testutil.NoError(t, a.says("drain -wait -yes spare", 0, "web will fail over to dc2"))
+	a.soonSays("resolve -dns-addr "+a.ip()+":18600 web.service.consul", 0, "127.0.2.1")
+}

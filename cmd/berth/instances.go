@@ -34,6 +34,7 @@ type instance struct {
 	Tags                                        []string
 	Since                                       time.Time      `json:",omitzero"`
 	Checks                                      []failingCheck `json:",omitempty"`
+	Backup                                      bool           `json:",omitempty"`
 }
 
 type failingCheck struct {
@@ -127,6 +128,8 @@ func instanceRows(all []instance, now time.Time, width int) [][]string {
 		}
 		if len(x.Checks) > 0 {
 			why = x.Checks[0].why(now)
+		} else if x.Backup {
+			why = "backup"
 		}
 		rows = append(rows, []string{x.Service, where, x.Address, x.Status, since})
 		whys = append(whys, plain.Line(why))

@@ -39,8 +39,8 @@ export function drain(name, list) {
   const why = h('input', { placeholder: 'Why (others see it)', 'aria-label': 'Why' });
   const title = `Drain ${list.length > 1 ? `${list.length} instances of ${name}` : list.length ? `${name} on ${called(list[0])}` : name}`;
   if (!list.length) return ask(title, 'There is nothing to drain: its instances are drained already, or no agent answers on their hosts.');
-  const note = !down.length ? `${list.length > 1 ? 'They leave DNS now and come' : 'It leaves DNS now and comes'} back by itself. ${count(left.length, 'healthy instance')} will be left.`
-    : state('down', `No healthy instance will be left${left.length ? ` in ${names(down)}` : ''}: the name will not resolve${left.length ? ' there' : ''}.`);
+  const note = !down.length ? `${list.length > 1 ? 'They leave DNS now and come' : 'It leaves DNS now and comes'} back by itself. ${count(left.length, 'healthy instance')} will be left${left.every((i) => i.backup) ? ', only backups' : ''}.`
+    : state('down', `No healthy instance will be left${left.length ? ` in ${names(down)}` : ''}: the name will not resolve${left.length ? ' there, unless it has a failover' : ''}.`);
   return ask(title, note, h('div', { class: 'fields' }, time, why), 'Drain', () => maintain(list, { enable: true, for: time.value || undefined, reason: why.value }));
 }
 

@@ -4,7 +4,7 @@ import { call, setLocalDatacenter } from './api.js';
 /**
  * @typedef {{Name: string, Output?: string, Notes?: string, status: string, since: number | null}} Check
  * @typedef {Record<'key' | 'id' | 'service' | 'host' | 'dc' | 'address' | 'version' | 'container' | 'by' | 'status', string>
- *   & {agent: boolean, started: number | null, since: number | null, checks: Check[]}} Instance
+ *   & {agent: boolean, backup: boolean, started: number | null, since: number | null, checks: Check[]}} Instance
  * @typedef {{name: string, dc: string, server: boolean, alive: boolean, instances: Instance[]}} Host
  */
 
@@ -125,6 +125,7 @@ function instance(i, x) {
   const worst = i.Checks?.[0];
   return {
     key: `${x.dc}/${x.name}/${i.ID}`, id: i.ID, service: i.Service, host: x.name, dc: x.dc, agent: x.agent, address: i.Address, tags: i.Tags,
+    backup: Boolean(i.Backup),
     version: i.Version || '', image: i.Image || '', container: i.Container ? containerName(i) : '', by: { docker: 'label', config: 'file' }[i.Source] || 'API',
     started: time(i.Started), status: x.alive ? states[i.Status] : 'lost', since: time(i.Since), until: time(worst?.Until),
     checks: (i.Checks || []).map((c) => ({ ...c, status: states[c.Status], since: time(c.Since) })),

@@ -42,8 +42,14 @@ function serviceRow({ name, list }) {
     cell('>-', since(first(own(list)))));
 }
 
+/** @param {string} name */
+function failedOver(name) {
+  return problems().some((p) => p.Kind === 'failed-over' && p.Datacenter === fleet.datacenters[0]
+    && p.Service.toLowerCase() === name.toLowerCase());
+}
+
 function names(s) {
-  const asked = unique(s.instances.map((i) => i.dc)).slice(0, 4)
+  const asked = unique([...failedOver(s.name) ? [fleet.datacenters[0]] : [], ...s.instances.map((i) => i.dc)]).slice(0, 4)
     .map((dc) => `${s.name}.service.${dc === fleet.datacenters[0] ? '' : dc + '.'}${fleet.domain}`);
   const tag = s.instances[0].tags.find((t) => !t.includes('='));
   if (tag) asked.push(`${tag}.${asked[0]}`);
@@ -65,7 +71,8 @@ export function service(name, query) {
   const crumb = h('p', { class: 'crumb' }, link('services', 'Services'));
   const wrong = problemList(problems().filter((p) => servicesOf(p).includes(name)));
   if (!s) { // a service whose last container has crashed is not in the catalog
-    return wrong && { title: name, body: [crumb, head(name, 'No instance is registered.'), wrong, whoLooksItUp(name), whatChanged(name)] };
+    return wrong && { title: name, body: [crumb, head(name, 'No instance is registered.'), wrong,
+      failedOver(name) && howToCall(name), whoLooksItUp(name), whatChanged(name)] };
   }
   const list = worstFirst(s.instances), t = first(list), { status, text } = summary(list);
   const said = status === 'ok' && text === 'all healthy' ? `${count(list.length, 'instance')}, all healthy`
@@ -78,7 +85,8 @@ export function service(name, query) {
       button('Drain...', `service write ${name}`, () => drain(name, list)), button('Remove...', `service write ${name}`, () => remove(name, list), 'button bad'))),
     wrong,
     h('div', { class: 'split', key: 'split' }, h('div', { 'data-steady': 'instances' }, instanceTable(list, 'service'),
-      list.some((i) => i.dc === fleet.datacenters[0]) && howToCall(name), whoLooksItUp(name), whatChanged(name)),
+      (failedOver(name) || list.some((i) => i.dc === fleet.datacenters[0])) && howToCall(name),
+      whoLooksItUp(name), whatChanged(name)),
     h('div', {}, section('Names that lead here', names(s)), section('Use it', h('div', { class: 'tabs', role: 'tablist' }, Object.keys(use).map(tab)), h('pre', {}, use[chosen] || use.dig)))),
   ] };
 }

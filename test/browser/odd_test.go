@@ -34,7 +34,7 @@ func TestOdd_SameNamesInTwoDatacenters(t *testing.T) {
 	p.says("2 instances, all healthy")
 	p.click("Drain")
 	p.says("Drain shop on host-1 in east")
-	p.says("No healthy instance will be left in east: the name will not resolve there.")
+	p.says("No healthy instance will be left in east: the name will not resolve there, unless it has a failover.")
 	p.click("Cancel")
 	west.check("shop", "critical", "boom")
 	p.open("")

@@ -1,6 +1,12 @@
 package browser
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"berth/internal/testkit/testutil"
+)
 
 // The service page has the advice of `berth explain`, follows the catalog, and shows users' names as text.
 func TestReach_ServicePageSaysHowToCallIt(t *testing.T) {
@@ -35,4 +41,33 @@ func TestNames_UseTheAgentsDomain(t *testing.T) {
 	p.says("blue.web.service.lan.test")
 	p.says("dig +short web.service.lan.test SRV")
 	p.until(`[...document.querySelectorAll(".answer code")].filter((e) => e.innerText === "192.0.2.2").length === 2`)
+}
+
+func TestReach_ServicePageShowsBackupsAndFailover(t *testing.T) {
+	t.Parallel()
+	wan := fmt.Sprint(testutil.FreePort(t))
+	east := startServer(t, "host-1", "", "-datacenter", "east", "-serf-wan-port", wan)
+	west := startServer(t, "host-1", "", "-datacenter", "west", "-retry-join-wan", "127.0.0.1:"+wan)
+	register := func(a *agent, id, address, backup string) {
+		a.put("/v1/agent/service/register", map[string]any{
+			"Name": "web", "ID": id, "Address": address, "Port": 8080, "Meta": map[string]string{"dns_backup": backup},
+		})
+	}
+	register(east, "main", "192.0.2.1", "false")
+	register(east, "<b>spare", "192.0.2.2", "true")
+	register(west, "far", "192.0.2.3", "false")
+	testutil.Eventually(t, soon, 10*time.Millisecond, func() error {
+		_, err := east.try("PUT", "/v1/failover/web", map[string]any{"Datacenters": []string{"west"}})
+		return err
+	})
+	p := newPage(t, east.url, "services/web")
+	p.says("DNS omits <b>spare: backups wait")
+	p.until(`document.querySelector(".instances").innerText.includes("backup")`)
+	p.picture("reach-backup")
+
+	east.put("/v1/agent/service/deregister/main", nil)
+	east.put("/v1/agent/service/deregister/%3Cb%3Espare", nil)
+	p.says("web has failed over to west")
+	p.says("A: 192.0.2.3")
+	p.picture("reach-failover")
 }

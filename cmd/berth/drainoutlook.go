@@ -1,0 +1,65 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"berth"
+	"berth/internal/choice"
+	"berth/internal/client"
+	"berth/internal/failover"
+)
+
+// drainOutlook says what a drain of chosen leaves of a service's instances. none reports that it takes the last ones.
+func drainOutlook(e *env, service string, all, chosen []*berth.HealthEntry) (text string, none bool) {
+	var healthy, left, backups int
+	for _, x := range all {
+		if x.Status() == berth.StatusCritical {
+			continue
+		}
+		if healthy++; slices.Contains(chosen, x) {
+			continue
+		}
+		if choice.IsBackup(x.Service) {
+			backups++
+		} else {
+			left++
+		}
+	}
+	switch {
+	case healthy == 0:
+		return "no instance is healthy now", false
+	case left == 0 && backups > 0:
+		return "no regular instance will be left: " + service + " will lead to its backups", false
+	case left == 0:
+		if dc := failoverTarget(e, service); dc != "" {
+			return "no healthy instance will be left: " + service + " will fail over to " + dc, true
+		}
+		return "no healthy instance will be left: " + service + " will not resolve", true
+	case left == 1:
+		text = "1 healthy instance will be left"
+	default:
+		text = fmt.Sprintf("%d healthy instances will be left", left)
+	}
+	if backups > 0 {
+		text += ", besides the backups"
+	}
+	return text, false
+}
+
+// failoverTarget returns the first of a service's failover datacenters that has a healthy instance, or "".
+func failoverTarget(e *env, service string) string {
+	var all []failover.Status
+	quiet := *e.agent
+	quiet.Warn = nil
+	_ = quiet.Get(e.ctx, "/v1/failover", client.Query("stale", "true"), &all) // an older agent has none
+	for _, s := range all {
+		for _, site := range s.Targets {
+			if strings.EqualFold(s.Service, service) && site.Healthy > 0 {
+				return site.Datacenter
+			}
+		}
+	}
+	return ""
+}
