@@ -87,7 +87,7 @@ func (h *hostReporter) report() *problems.Report {
 		r.Crashes, r.Bridges = h.docker.Crashes(), h.docker.Bridges()
 		r.AddContainers(node, h.explainer().Explain(""), h.agent.Overdue)
 		h.shadows.Mark(r.Implicit)
-		h.addMisspelled(r)
+		h.addMisspelt(r)
 		if h.servesHost() && !problems.HasKind(r.Problems, problems.KindSearchDomain) { // which covers all projects
 			h.addProjects(r, new(hostdns.Host))
 		}

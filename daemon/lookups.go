@@ -58,8 +58,8 @@ func (d *daemon) lookups(service string) lookups.Host {
 	return host
 }
 
-func (d *daemon) addMisspelled(r *problems.Report) {
-	for _, l := range d.dns.Lookups().Misspelled(d.lookupCatalog(), time.Now()) {
-		r.AddMisspelled(d.cfg.Node.Name, l.Container, l.Service, l.Suggestion)
+func (d *daemon) addMisspelt(r *problems.Report) {
+	for _, l := range d.dns.Lookups().Misspelt(d.lookupCatalog(), time.Now()) {
+		r.AddMisspelt(d.cfg.Node.Name, l.Container, l.Service, l.Suggestion)
 	}
 }

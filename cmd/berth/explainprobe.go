@@ -16,6 +16,7 @@ import (
 
 	"berth/internal/host/hostdns"
 	"berth/internal/host/sockets"
+	"berth/internal/lookups"
 	"berth/internal/netaddr"
 	"berth/internal/reach"
 )
@@ -131,7 +132,7 @@ func lookupOnHost(ctx context.Context, name string) ([]string, error) {
 			foreign.CompareAndSwap(nil, &foreignResolver{at.Addr().String()})
 			return nil, foreign.Load()
 		}
-		return new(net.Dialer).DialContext(ctx, network, server)
+		return lookups.ProbeConn(new(net.Dialer).DialContext(ctx, network, server))
 	}
 	addrs, err := (&net.Resolver{PreferGo: true, Dial: dial}).LookupHost(ctx, name+".")
 	if first := foreign.Load(); first != nil { // other programs would have taken its response

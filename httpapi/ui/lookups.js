@@ -26,7 +26,7 @@ const refreshSeconds = 15;
 /** @param {Lookup} lookup */
 function result({ Result, Suggestion }) {
   if (Suggestion) {
-    return state('warn', 'misspelled?');
+    return state('warn', 'misspelt?');
   }
   return state({ ok: 'ok', 'no-data': 'warn' }[Result] || 'down', Result.replaceAll('-', ' '));
 }

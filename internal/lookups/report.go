@@ -163,8 +163,8 @@ func (t *Table) Report(node, service string, catalog Catalog, now time.Time) Hos
 	return h
 }
 
-// Misspelled returns the lookups of containers that keep asking for an unknown name that is close to a service's.
-func (t *Table) Misspelled(catalog Catalog, now time.Time) (list []Lookup) {
+// Misspelt returns the lookups of containers that keep asking for an unknown name that is close to a service's.
+func (t *Table) Misspelt(catalog Catalog, now time.Time) (list []Lookup) {
 	for _, e := range t.entries(catalog, now.UnixNano(), func(r *row) bool { return !r.Exists && r.container != "" }) {
 		if e.suggestion != "" && e.attempts.ongoing(now.UnixNano()) {
 			list = append(list, e.lookup(e.Services[0]))

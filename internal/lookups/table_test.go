@@ -77,7 +77,7 @@ func (h *host) clients(service string) (list []string) {
 	return list
 }
 
-func (h *host) problems() int { return len(h.Misspelled(h.catalog(), h.now)) }
+func (h *host) problems() int { return len(h.Misspelt(h.catalog(), h.now)) }
 
 func TestTable_ClientIsTheContainerOfThatTime(t *testing.T) {
 	h := newHost("web", "db")
@@ -188,7 +188,7 @@ func TestReport_HidesTheIDOfAQuery(t *testing.T) {
 	testutil.Equal(t, h.report("WEB").Lookups[0].Name, "8f24*.query.consul")
 }
 
-func TestMisspelled_OpensAndCloses(t *testing.T) {
+func TestMisspelt_OpensAndCloses(t *testing.T) {
 	h := newHost("payment")
 	h.start(1, "shop")
 	for range 20 {
@@ -212,7 +212,7 @@ func TestMisspelled_OpensAndCloses(t *testing.T) {
 	testutil.Equal(t, h.problems(), 0)
 }
 
-func TestMisspelled_Exceptions(t *testing.T) {
+func TestMisspelt_Exceptions(t *testing.T) {
 	for name, prepare := range map[string]func(*host){
 		"no container":   func(h *host) { h.stop(1) },
 		"Docker's alias": func(h *host) { h.start(2, "other", "Payments") },

@@ -144,9 +144,9 @@ var (
 		remedy: "`berth explain $service` shows what a host gets.",
 		openWhile: "DNS on some host [withholds](dns.md#which-address-a-client-gets) a service's container addresses, " +
 			"because its own networks have that range"})
-	KindMisspelled = declare("misspelled-name", row{severity: Warning,
+	KindMisspelt = declare("misspelt-name", row{severity: Warning,
 		remedy:    "Correct the name in the container's configuration, or register a service with it.",
-		openWhile: "a container [keeps asking](lookups.md#misspelled-names) for a name that is close to a service's"})
+		openWhile: "a container [keeps asking](lookups.md#misspelt-names) for a name that is close to a service's"})
 	KindProjectName = declare("project-name", row{severity: Warning,
 		openWhile: "a Compose project has a name that another application has registered, and berth [cannot guard " +
 			"it](dns.md#names-in-a-compose-project) with that project's DNS settings"})

@@ -46,7 +46,7 @@ func TestLookups_ServicePageShowsTheClients(t *testing.T) {
 	p := newPage(t, a.url, "services/payment")
 	p.until(`document.querySelectorAll(".lookups tbody tr").length === 3`) // not the page's own lookups
 	p.until(`document.querySelector(".lookups").innerText.includes("<b>blue.payment")`)
-	p.says("misspelled?")
+	p.says("misspelt?")
 	p.says("host-2: lookups are not recorded")
 	p.says("Other clients may exist")
 	p.size(1280, 1200)

@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// AddMisspelled adds the problem of a container that keeps asking DNS for name, which is close to a service's. It has
+// AddMisspelt adds the problem of a container that keeps asking DNS for name, which is close to a service's. It has
 // no Service: the one that is meant works, and a token that reads only that one may not learn of the container.
-func (r *Report) AddMisspelled(node, container, name, meant string) {
-	p := KindMisspelled.New(Problem{
+func (r *Report) AddMisspelt(node, container, name, meant string) {
+	p := KindMisspelt.New(Problem{
 		Node: node, Container: container,
 		What: excerpt(fmt.Sprintf("%s asks for `%s`; did you mean `%s`?", container, name, meant)),
 		Why:  excerpt(fmt.Sprintf("no service has that name, and the container on %s keeps looking it up", node)),
