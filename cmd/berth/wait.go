@@ -35,6 +35,8 @@ type waitCommand struct {
 
 	subject
 	denied bool // ACLs keep the catalog from this command
+
+	localDomain string // domain with its datacenter, so that DNS does not fail over
 }
 
 // subject is the argument of `berth wait` and `berth explain`: a service, a Compose service or a container.

@@ -15,8 +15,8 @@ import (
 // nothing of the others.
 func (c *waitCommand) lookInDNS(e *env) (seen sighting, err error) {
 	c.dns.addr, c.dns.timeout = c.dns.server(e), lookLimit
-	if c.domain == "" {
-		if c.domain, err = c.findDomain(e); err != nil {
+	if c.localDomain == "" {
+		if err = c.findDomain(e); err != nil {
 			return seen, err
 		}
 	}
@@ -34,7 +34,7 @@ func (c *waitCommand) lookInDNS(e *env) (seen sighting, err error) {
 		}
 	}
 	for _, kind := range []string{"service", "container", "project"} {
-		targets, err := c.targets(e, c.name+"."+kind+"."+c.domain)
+		targets, err := c.targets(e, c.name+"."+kind+"."+c.localDomain)
 		for _, t := range targets {
 			seen.service = append(seen.service, candidate{name: t.host + ":" + t.port})
 		}
@@ -74,17 +74,24 @@ func (c *waitCommand) dnsFaults(e *env, container localContainer) ([]string, err
 
 // findDomain reads the catalog's domain off the servers' records, which have a short name:
 // NODE.node.DATACENTER.DOMAIN.
-func (c *waitCommand) findDomain(e *env) (string, error) {
+func (c *waitCommand) findDomain(e *env) error {
 	targets, err := c.targets(e, berth.ConsulServiceName)
+	if err == nil && len(targets) == 0 { // that name is also the default domain
+		targets, err = c.targets(e, berth.ConsulServiceName+".service."+cmp.Or(c.domain, "consul"))
+	}
 	if err != nil {
-		return "", err
+		return err
 	}
-	domain := ""
+	var local, domain string
 	if len(targets) > 0 {
-		_, rest, _ := strings.Cut(targets[0].host, ".node.")
-		_, domain, _ = strings.Cut(rest, ".")
+		_, local, _ = strings.Cut(targets[0].host, ".node.")
+		_, domain, _ = strings.Cut(local, ".")
 	}
-	return cmp.Or(domain, "consul"), nil
+	c.domain = cmp.Or(c.domain, domain, "consul")
+	if c.localDomain = c.domain; c.domain == domain {
+		c.localDomain = local
+	}
+	return nil
 }
 
 // srvTarget is where an SRV record points.
