@@ -79,7 +79,9 @@ func (r *remote) get(ctx context.Context, path string, q url.Values, out any) er
 
 // sharedError turns error texts from HTTP into the shared errors.
 func sharedError(err error) error {
-	for _, known := range []error{berth.ErrNoPath, berth.ErrRemoteUnreachable, berth.ErrNoLeader, berth.ErrNoServers} {
+	for _, known := range []error{
+		berth.ErrNoPath, berth.ErrRemoteUnreachable, berth.ErrNoLeader, berth.ErrNoServers, berth.ErrACLNotFound,
+	} {
 		if strings.Contains(err.Error(), known.Error()) {
 			return known
 		}

@@ -54,7 +54,7 @@ func (s *Server) Findings() []problems.Finding {
 	if err != nil {
 		err = fmt.Errorf("no change of a hosts file takes effect, and the next start would fail: %w", err)
 	}
-	return problems.KindReloadFailed.If(err)
+	return append(problems.KindReloadFailed.If(err), problems.KindFailoverDenied.If(s.zones.standbys.refusal())...)
 }
 
 // HostsError says why the changed hosts files are not in force, or is nil. New would fail for the same reason.

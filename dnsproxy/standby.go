@@ -3,8 +3,10 @@ package dnsproxy
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -71,6 +73,22 @@ func (ss *standbys) update() bool {
 	return true
 }
 
+// refusal names the datacenters that do not know the token for DNS. Nothing else would show that before an outage.
+func (ss *standbys) refusal() error {
+	refusing := map[string]bool{}
+	for _, list := range ss.all() {
+		for _, s := range list {
+			if s.last().Refused {
+				refusing[s.dc] = true
+			}
+		}
+	}
+	if len(refusing) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s does not know this agent's token for DNS", strings.Join(slices.Sorted(maps.Keys(refusing)), ", "))
+}
+
 // run keeps one goroutine for each standby until ctx ends, so that a silent datacenter delays no other.
 func (ss *standbys) run(ctx context.Context) error {
 	var jobs sync.WaitGroup
@@ -104,6 +122,7 @@ type standby struct {
 	mu        sync.Mutex // guards what follows
 	entries   []*berth.HealthEntry
 	reachable bool
+	refused   bool      // the datacenter does not know the token
 	used      time.Time // by a query
 	awaited   *refresh  // nil: none
 }
@@ -125,7 +144,7 @@ func (r *refresh) wait(ctx context.Context) bool {
 func (s *standby) last() choice.Standby {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return choice.Standby{Datacenter: s.dc, Entries: s.entries, Reachable: s.reachable}
+	return choice.Standby{Datacenter: s.dc, Entries: s.entries, Reachable: s.reachable, Refused: s.refused}
 }
 
 // use notes that a query needs the instances. After an idle time they may be old, so it returns a refresh to wait for.
@@ -173,6 +192,7 @@ func (s *standby) store(entries []*berth.HealthEntry, err error) (inUse bool) {
 	if s.reachable = err == nil; s.reachable || errors.Is(err, berth.ErrNoPath) {
 		s.entries = entries
 	}
+	s.refused = errors.Is(err, berth.ErrACLNotFound)
 	if s.awaited != nil {
 		close(s.awaited.done)
 		s.awaited = nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -68,8 +69,25 @@ func (c *failoverCommand) set(e *env, service string, datacenters []string) int 
 		s.Service, strings.Join(plain.Each(s.Targets, siteHealth), ", then "), s.Local.Datacenter)
 	if s.LeadsTo != "" {
 		e.printf("The name leads to %s now.", s.LeadsTo)
+	} else if meant := similarService(e, s.Service); meant != "" {
+		e.errorf("Warning: there is no service %s; did you mean %s? `berth failover -remove %s` undoes this",
+			s.Service, plain.Line(meant), plain.Operand(s.Service))
 	}
 	return 0
+}
+
+// similarService returns what an unknown name may mean, such as shop-8080 for a container with several ports.
+func similarService(e *env, name string) string {
+	var services map[string][]string
+	_ = e.agent.Get(e.ctx, "/v1/catalog/services", nil, &services) // without them there is no suggestion
+	names := slices.Sorted(maps.Keys(services))
+	if slices.ContainsFunc(names, func(s string) bool { return strings.EqualFold(s, name) }) {
+		return ""
+	}
+	if i := slices.IndexFunc(names, func(s string) bool { return strings.HasPrefix(s, name+"-") }); i >= 0 {
+		return names[i]
+	}
+	return closest(name, names)
 }
 
 func (c *failoverCommand) end(e *env, service string) int {

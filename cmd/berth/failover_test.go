@@ -47,6 +47,7 @@ func TestFailover_Command(t *testing.T) {
 	far := federateWith(server)
 	far.addExternal("web", "127.0.2.1")
 	far.addExternal("raw_name", "127.0.2.1")
+	server.addExternal("shop-8080", "127.0.1.1")
 	a := startLiveWith(t, "", "-node", "c1", "-data-dir", t.TempDir(), "-retry-join", server.ip()+":18301")
 	a.soonSays("failover -stale", 0, "No failovers")
 	for _, step := range []struct {
@@ -71,6 +72,8 @@ func TestFailover_Command(t *testing.T) {
 		{"my_app dc2", 0, "Warning: dc2 has no healthy instance of my-app"},
 		{"raw_name dc2", 0, "raw_name fails over to dc2 (1 healthy)"},
 		{"", 0, "web dc1 (0 healthy) dc2 (1 healthy) dc2"},
+		{"shop dc2", 0, "did you mean shop-8080?"},
+		{"shop -remove", 0, "no longer"},
 		{"my_app -remove", 0, "no longer"},
 		{"-remove my-app", 0, "has no failover"},
 	} {
@@ -143,4 +146,24 @@ func TestFailover_DrainSaysWhereTheNameGoes(t *testing.T) {
 	a.soonSays("resolve -dns-addr "+a.ip()+":18600 web.service.consul", 0, "127.0.1.2")
 	testutil.NoError(t, a.says("drain -wait -yes spare", 0, "web will fail over to dc2"))
 	a.soonSays("resolve -dns-addr "+a.ip()+":18600 web.service.consul", 0, "127.0.2.1")
+}
+
+func TestFailover_WithoutAValidToken(t *testing.T) {
+	a := startLiveWith(t, failoverRoot, append(failoverACL, "-dev", "-dns-port", "18600")...)
+	federateWith(a, failoverACL...).addExternal("web", "127.0.2.1")
+	a.want("failover", "web", "dc2")
+	dns := "-dns-addr " + a.ip() + ":18600 "
+	a.soonSays("resolve "+dns+"web.service.consul", 0, "127.0.2.1")
+
+	// wait is about this datacenter, also when it has only DNS to go by.
+	anonymous := &liveAgent{t: t, addr: a.addr}
+	for _, name := range []string{"web", "web.service.consul"} {
+		testutil.NoError(t, anonymous.says("wait -timeout 300ms "+dns+name, 1, ""))
+	}
+	testutil.NoError(t, anonymous.says("wait "+dns+"web.service.dc2.consul", 0, "127.0.2.1"))
+
+	// The datacenters share no tokens.
+	reader := a.withRules("dns", `node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }`)
+	a.want("acl", "set-agent-token", "dns", reader.token)
+	a.soonSays("doctor", 2, "dc2 does not know this agent's token for DNS")
 }

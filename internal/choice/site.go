@@ -7,6 +7,7 @@ type Standby struct {
 	Datacenter string
 	Entries    []*berth.HealthEntry // as last seen
 	Reachable  bool                 // the last request succeeded
+	Refused    bool                 // it failed because the datacenter does not know the agent's token for DNS
 }
 
 // Situation is what an agent knows about a service at one moment.

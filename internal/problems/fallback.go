@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"berth"
 	"berth/internal/choice"
+	"berth/internal/text/spelling"
 )
 
 // placed is an instance with its node.
@@ -27,6 +29,7 @@ func nodesOf(list []placed) (nodes []string) {
 func (c *catalog) fallbacks() (list []Problem) {
 	for _, s := range c.services {
 		list = append(list, s.onBackups()...)
+		list = append(list, s.misspeltMeta()...)
 		for _, key := range choice.Keys {
 			list = append(list, s.wrongMeta(key)...)
 		}
@@ -56,6 +59,32 @@ func (s *service) onBackups() []Problem {
 	p := Problem{Service: s.Name, Nodes: nodesOf(serving)}
 	p.Why = why + ", so DNS returns the backups on " + Names(p.Nodes)
 	return []Problem{KindOnBackups.New(p, s.Name)}
+}
+
+// misspeltMeta reports a key that is nearly one of choice.Keys. A container's host reports its labels itself.
+func (s *service) misspeltMeta() []Problem {
+	for _, in := range s.instances {
+		if in.Meta[berth.MetaSource] == berth.SourceDocker {
+			continue
+		}
+		for _, given := range slices.Sorted(maps.Keys(in.Meta)) {
+			if meant := meantKey(given); meant != "" && in.Meta[meant] == "" {
+				why := fmt.Sprintf("%s on %s has the key %q; did you mean %s?", excerpt(in.ID), in.node, given, meant)
+				return []Problem{KindDNSMeta.New(Problem{Service: s.Name, Nodes: []string{in.node}, Why: why}, s.Name)}
+			}
+		}
+	}
+	return nil
+}
+
+func meantKey(given string) string {
+	clean := strings.ReplaceAll(strings.ToLower(given), "-", "_")
+	for _, key := range choice.Keys {
+		if strings.HasPrefix(clean, "dns") && given != key.Name && spelling.Distance(clean, key.Name) <= 1 {
+			return key.Name
+		}
+	}
+	return ""
 }
 
 // wrongMeta reports a wrong value of the key, or else instances that disagree about it.
@@ -110,7 +139,7 @@ func (c *catalog) failedOver(name string, s choice.Situation) []Problem {
 		if standby.Reachable {
 			p.Why += ", " + standby.Datacenter + " has none"
 		} else {
-			p.Why += ", " + standby.Datacenter + " does not respond"
+			p.Why += ", " + standby.Datacenter + " cannot be read"
 		}
 	}
 	if site != nil {

@@ -34,6 +34,8 @@ func TestEvaluate_Fallbacks(t *testing.T) {
 		{[]change{meta(0, "dns_limit", "1"), meta(1, "dns_limit", "01")}, ""},
 		{[]change{meta(0, "dns_limit", "1"), meta(1, "dns_limit", "2")}, "dns_limit is 1 for one on a, 2 for one on b"},
 		{[]change{meta(0, "dns_prefer", "host")}, "dns_prefer is not set for one on b, host for one on a"},
+		{[]change{meta(0, berth.MetaSource, "api"), meta(0, "DNS-Bakup", "true")}, "did you mean dns_backup?"},
+		{[]change{meta(0, berth.MetaSource, "api"), meta(0, "dns_prefix", "x")}, ""},
 		{[]change{failover(up, up, true)}, ""},
 		{[]change{failover(nil, up, true)}, "failed-over warning api has failed over to dc2"},
 		{[]change{failover(nil, up, false)}, "critical api has failed over to the last known instances of dc2"},

@@ -43,6 +43,10 @@ var (
 			"it runs.",
 		openWhile: "an earlier release's install has left [`service.consul` in the search list](host-dns.md) of a host " +
 			"with Docker"})
+	KindFailoverDenied = declare("failover-denied", row{severity: Warning,
+		what:      "DNS on $node cannot read a failover datacenter",
+		remedy:    "Create a token without -local, and run `berth acl set-agent-token dns` with it on that host.",
+		openWhile: "a [failover](fallback.md#another-datacenter) datacenter refuses an agent's token for DNS"})
 	KindStaleReplica = declare("stale-replica", row{severity: Warning, unhealthy: true, public: true,
 		what:      "$node answers from a stale copy of the catalog",
 		remedy:    "Run `berth health` on that host, and check that it reaches the servers' port (ports.server).",
@@ -105,8 +109,8 @@ var (
 	KindDNSMeta = declare("dns-meta", row{severity: Warning,
 		what:   "$service has a wrong DNS setting",
 		remedy: "Correct the instance's metadata, or its SERVICE_DNS_ label or variable.",
-		openWhile: "[`dns_backup`, `dns_prefer` or `dns_limit`](fallback.md) has a wrong value, or instances disagree " +
-			"about the last two"})
+		openWhile: "[`dns_backup`, `dns_prefer` or `dns_limit`](fallback.md) is misspelt or has a wrong value, or " +
+			"instances disagree about the last two"})
 	kindDNSMetaDiffers = declare("dns-meta/differs", row{severity: Warning,
 		what: "The instances of $service disagree about a DNS setting",
 		remedy: "Give all instances the same value. Until then, one instance sets it for the whole service, and the " +

@@ -77,13 +77,13 @@ func (s *service) failoverNote() []string {
 	case s.site != nil && s.site.Reachable:
 		return []string{"Failed over to " + s.site.Datacenter + ": this datacenter has no healthy instance."}
 	case s.site != nil:
-		return []string{"Failed over to the last known instances of " + s.site.Datacenter + ", whose servers this " +
-			"agent cannot reach: this datacenter has no healthy instance."}
+		return []string{"Failed over to the last known instances of " + s.site.Datacenter + ", whose catalog this " +
+			"agent cannot read: this datacenter has no healthy instance."}
 	case s.Partial || s.Rules.AnyHealthy(s.Entries):
 		return []string{"Without a healthy instance here, the name fails over to " + all + "."}
 	case silent:
 		return []string{"The name cannot fail over: this agent reaches no healthy instance in " + all +
-			". See `berth failover`."}
+			". See `berth doctor` and `berth failover`."}
 	}
 	return []string{"The name cannot fail over: there is no healthy instance in " + all + " either."}
 }
