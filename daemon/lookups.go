@@ -23,7 +23,11 @@ func (d *daemon) lookupCatalog() lookups.Catalog {
 	v := d.store.View()
 	failovers := sync.OnceValue(v.Failovers)
 	return lookups.Catalog{
-		Services: func() []string { return slices.Sorted(maps.Keys(v.ServiceTags())) },
+		Services: func() []string {
+			names := slices.AppendSeq(slices.Collect(maps.Keys(v.ServiceTags())), maps.Keys(failovers()))
+			slices.Sort(names)
+			return names
+		},
 		Has: func(name string) bool {
 			_, isNode := v.Node(name)
 			clean := strings.ReplaceAll(name, "_", "-")

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -21,7 +23,8 @@ func nameClients(e *env, services []string) {
 	ctx, cancel := context.WithTimeout(e.ctx, 2*drainLookupsWait)
 	defer cancel()
 	quiet := *e.agent
-	quiet.Warn = nil
+	var filtered atomic.Bool
+	quiet.Warn = func(text string) { filtered.CompareAndSwap(false, text == client.WarningFiltered) }
 	hosts := make([][]lookups.Host, len(services))
 	var g errgroup.Group
 	g.SetLimit(8)
@@ -31,9 +34,17 @@ func nameClients(e *env, services []string) {
 	}
 	_ = g.Wait()
 	for i, service := range services {
-		if clients := affectedClients(hosts[i]); len(clients) > 0 {
+		clients := affectedClients(hosts[i])
+		if len(clients) > 0 {
 			e.errorf("%s: looked up by %s; see `berth lookups %s`",
 				plain.Line(service), plain.Some(clients, 10, plain.Line), plain.Operand(service))
+		}
+		gaps := lookupWarnings(hosts[i])
+		if filtered.Load() && len(clients) > 0 { // a token that may only drain needs no warning at each deploy
+			gaps = append(gaps, "ACLs may hide some")
+		}
+		if len(gaps) > 0 {
+			e.errorf("%s: the list of its clients is incomplete: %s", plain.Line(service), strings.Join(gaps, "; "))
 		}
 	}
 }

@@ -79,12 +79,12 @@ func (c *failoverCommand) set(e *env, service string, datacenters []string) int 
 // similarService returns what an unknown name may mean, such as shop-8080 for a container with several ports.
 func similarService(e *env, name string) string {
 	var services map[string][]string
-	_ = e.agent.Get(e.ctx, "/v1/catalog/services", nil, &services) // without them there is no suggestion
+	_ = e.agent.Get(e.ctx, "/v1/catalog/services", client.Query("stale", "true"), &services) // or no suggestion
 	names := slices.Sorted(maps.Keys(services))
 	if slices.ContainsFunc(names, func(s string) bool { return strings.EqualFold(s, name) }) {
 		return ""
 	}
-	if i := slices.IndexFunc(names, func(s string) bool { return strings.HasPrefix(s, name+"-") }); i >= 0 {
+	if i := slices.IndexFunc(names, func(s string) bool { return strings.HasPrefix(s, name) }); i >= 0 {
 		return names[i]
 	}
 	return closest(name, names)

@@ -34,9 +34,8 @@ func (c *lookupsCommand) run(e *env, args []string) int {
 	if len(args) > 1 {
 		return e.errorf("Error: give one service; got %q", args)
 	}
-	service := cmp.Or(args...)
-	var hosts []lookups.Host
-	err := e.agent.Get(e.ctx, "/v1/catalog/lookups", client.Query("service", service, "stale", "true"), &hosts)
+	service := parseSubject(cmp.Or(args...)).name
+	hosts, err := collectLookups(e, service)
 	switch {
 	case client.HasStatus(err, http.StatusNotFound):
 		return e.errorf("Error: this agent or the servers cannot collect lookups; they need a newer version of berth")
@@ -53,12 +52,44 @@ func (c *lookupsCommand) run(e *env, args []string) int {
 	if len(rows) == 1 && strings.Contains(service, ".") {
 		return e.nothing("No lookups were recorded. Give the name of a service, such as web, not a DNS name.")
 	}
-	if len(rows) == 1 {
-		return e.nothing("No lookups were recorded. " + lookupsCaveat)
+	caveat := recordedSince(hosts) + lookupsCaveat
+	if len(rows) > 1 {
+		e.table(rows)
+		e.errorf("%s", caveat)
+		return 0
 	}
-	e.table(rows)
-	e.errorf("%s", lookupsCaveat)
-	return 0
+	if meant := similarService(e, service); meant != "" && service != "" {
+		return e.nothing("There is no service " + plain.Line(service) + "; did you mean " + plain.Line(meant) + "?")
+	}
+	return e.nothing("No lookups were recorded. " + caveat)
+}
+
+// collectLookups falls back on this host's own if no server can ask the others.
+func collectLookups(e *env, service string) (hosts []lookups.Host, err error) {
+	err = e.agent.Get(e.ctx, "/v1/catalog/lookups", client.Query("service", service, "stale", "true"), &hosts)
+	if !client.HasStatus(err, http.StatusInternalServerError) || e.flags.client.Datacenter != "" {
+		return hosts, err
+	}
+	var own lookups.Host
+	if e.agent.Get(e.ctx, "/v1/agent/lookups", client.Query("service", service), &own) != nil {
+		return nil, err
+	}
+	e.errorf("Warning: these are only this host's lookups: %v", err)
+	return []lookups.Host{own}, nil
+}
+
+// recordedSince names the host with the shortest record.
+func recordedSince(hosts []lookups.Host) string {
+	var last lookups.Host
+	for _, h := range hosts {
+		if h.Since.After(last.Since) {
+			last = h
+		}
+	}
+	if last.Since.IsZero() {
+		return ""
+	}
+	return "Recording began last on " + plain.Line(last.Node) + ", at " + shortTime(last.Since, time.Now()) + ". "
 }
 
 // lookupWarnings has one line for each reason, however many hosts have it.

@@ -25,11 +25,18 @@ func TestLookups(t *testing.T) {
 		{"web", lookupsJSON, 0, "not found; did you mean web?", lookupsCaveat},
 		{"web -format json", lookupsJSON, 0, `"Stopped": true`, "no response"},
 		{"web", "[]", 0, "", lookupsCaveat},
-		{"web.service.consul", "[]", 0, "", "not a DNS name"},
+		{"web", `[{"Since":"2020-01-02T12:00:00Z"}]`, 0, "", "Recording began"},
+		{"blue.web", "[]", 0, "", "not a DNS name"},
+		{"wbe.service.consul", "[]", 0, "", "There is no service wbe; did you mean web?"},
+		{"web", "500|No known Consul servers", 0, "own-client", "only this host's"},
+		{"web -datacenter dc2", "500|No path", 1, "", "No path"},
 		{"web", "404|", 1, "", "newer version"},
 		{"web db", "[]", 1, "", "give one service"},
 	} {
-		a := newFakeAgent(t, map[string]string{"GET /v1/catalog/lookups": x.response})
+		a := newFakeAgent(t, map[string]string{
+			"GET /v1/catalog/lookups": x.response, "GET /v1/catalog/services": `{"web":[]}`,
+			"GET /v1/agent/lookups": `{"Lookups":[{"Container":"own-client"}]}`,
+		})
 		r := a.ask(t, strings.Fields("lookups "+x.args)...)
 		if r.status != x.status || !strings.Contains(r.stdout, x.out) || !strings.Contains(r.stderr, x.err) {
 			t.Errorf("lookups %s: %+v", x.args, r)
@@ -39,8 +46,9 @@ func TestLookups(t *testing.T) {
 
 func TestDrain_NamesClientsOnStderr(t *testing.T) {
 	for response, want := range map[string]string{
-		lookupsJSON: "web: looked up by shop\\x1b[2J on a; see `berth lookups web`\n",
-		"[]":        "", "404|": "", "403|Permission denied": "", "{": "",
+		lookupsJSON: "web: looked up by shop\\x1b[2J on a; see `berth lookups web`\n" +
+			"web: the list of its clients is incomplete: b, c: no response\n",
+		"[]": "", "404|": "", "403|Permission denied": "", "{": "",
 	} {
 		a := drainAgent(t, entry("a", "web", "w1"), entry("b", "web", "w2"))
 		a.answers["GET /v1/catalog/lookups"] = response
