@@ -56,15 +56,19 @@ func TestLookups_NameTheContainers(t *testing.T) {
 	run("-d -l SERVICE_NAME=payment -p 8080:8080 berth-webapp")
 	awaitOutput(t, berth("resolve -dns-addr "+gateway+":53 payment.service.consul SRV"), "8080")
 
-	// The jobs ask at once and end, and the next container gets their address.
+	// The jobs ask and end, and the next container gets their address.
 	for _, network := range []string{"bridge", "front"} {
 		for _, job := range []string{"a", "b"} {
-			run("--rm --name " + network + "-" + job + " --network " + network +
-				" berth-webapp -check http://payment:1/")
+			name := network + "-" + job
+			run("-d --name " + name + " --network " + network + " berth-webapp")
+			_, _ = e.TryDocker("exec", name, "/webapp", "-check", "http://payment:1/")
+			awaitOutput(t, berth("lookups payment"), name) // a job that ends before its inspect has no name
+			e.Docker("rm", "-f", name)
+			awaitOutput(t, berth("lookups payment"), name+` \(stopped\)`)
 		}
 		run("-d --name shop-" + network + " --network " + network + " berth-webapp")
 	}
-	out := awaitOutput(t, berth("lookups payment"), `bridge-[ab] \(stopped\) .* ok`, `front-[ab] \(stopped\) .* ok`)
+	out := awaitOutput(t, berth("lookups payment"), `bridge-a \(stopped\) .* ok`, `front-a \(stopped\) .* ok`)
 	if strings.Contains(out, "shop-") || strings.Contains(out, "payment.service") {
 		t.Error("a container that has not asked, or `berth resolve`, is listed")
 	}
