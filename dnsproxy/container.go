@@ -2,7 +2,6 @@ package dnsproxy
 
 import (
 	"maps"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -139,8 +138,7 @@ func (b *build) fromHost(v View, name, service, tag string, srv srvService) plan
 	if len(serving) == len(entries) {
 		return b.fromRows(&catalogName{kind: kindService, name: service, tag: tag}, rows{instances: entries})
 	}
-	tagged := func(e *berth.HealthEntry) bool { return hasTags(e, tag) || hasTags(e, strings.Split(tag, ".")...) }
-	if !slices.ContainsFunc(serving, tagged) && slices.ContainsFunc(own, tagged) {
+	if !anyTagged(serving, tag) && anyTagged(own, tag) {
 		return plan{answer: b.nodata()} // the name is the container's, so no upstream is asked
 	}
 	return b.service(serving, tag, b.serviceTTL(service, entries))

@@ -119,9 +119,8 @@ func (s *Server) subjectInDomain(set *settings, labels []string, proven bool) (s
 			entries = n.otherRows(v).instances
 		}
 	}
-	tagged := func(e *berth.HealthEntry) bool { return hasTags(e, n.tag) || hasTags(e, strings.Split(n.tag, ".")...) }
 	switch {
-	case len(entries) > 0 && (proven || slices.ContainsFunc(entries, tagged)):
+	case len(entries) > 0 && (proven || anyTagged(entries, n.tag)):
 		if n.kind == kindService {
 			entries = entries[:1]
 		}

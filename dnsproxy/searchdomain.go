@@ -2,7 +2,6 @@ package dnsproxy
 
 import (
 	"slices"
-	"strings"
 
 	"berth"
 )
@@ -30,8 +29,7 @@ func (z *zones) inDomain(b *build, labels []string) plan {
 		return z.catalog(b, labels)
 	}
 	n := serviceName(prefix)
-	tagged := func(e *berth.HealthEntry) bool { return hasTags(e, n.tag) || hasTags(e, strings.Split(n.tag, ".")...) }
-	if slices.ContainsFunc(z.byShortName(n.name), tagged) {
+	if anyTagged(z.byShortName(n.name), n.tag) {
 		labels = append(slices.Clone(prefix), "service")
 	}
 	p := z.catalog(b, labels)

@@ -82,6 +82,13 @@ func hasTags(e *berth.HealthEntry, tags ...string) bool {
 	return e.Node != nil && e.Service != nil && !slices.ContainsFunc(tags, lacks)
 }
 
+// anyTagged reports whether an instance has the tag. A tag with dots may also be several tags.
+func anyTagged(entries []*berth.HealthEntry, tag string) bool {
+	return slices.ContainsFunc(entries, func(e *berth.HealthEntry) bool {
+		return hasTags(e, tag) || hasTags(e, strings.Split(tag, ".")...)
+	})
+}
+
 // candidate is instance with its class; false also if it is too unhealthy to be chosen.
 func (b *build) candidate(e *berth.HealthEntry, rules choice.Rules) (instance, bool) {
 	health := rules.Health(e)

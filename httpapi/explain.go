@@ -133,17 +133,21 @@ func (c *call) agentNodes() ([]string, error) {
 	return nodes, nil
 }
 
-// explainHost asks the agent of one node; nil: it registers no containers, or has none of that name. The client's token stays here:
-// it allows the answer, and other hosts need not know it.
-func (c *call) explainHost(ctx context.Context, node string, q url.Values) *hostContainers {
-	out := &hostContainers{Node: node, Containers: []json.RawMessage{}}
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "/v1/agent/explain?node="+url.QueryEscape(node)+"&"+q.Encode(), http.NoBody)
+// askAgent sends a GET to the agent of one node, with that agent's own permissions. The client's token stays here: it
+// allows the answer, and other hosts need not know it.
+func (c *call) askAgent(ctx context.Context, node, path string, q url.Values) (*http.Response, error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, path+"?node="+url.QueryEscape(node)+"&"+q.Encode(), http.NoBody)
 	if err != nil {
-		out.Error = err.Error()
-		return out
+		return nil, err
 	}
 	r.Header.Set(headerAs, node)
-	resp, err := client.Answer(c.s.InternalHandler(), r)
+	return client.Answer(c.s.InternalHandler(), r)
+}
+
+// explainHost asks the agent of one node; nil: it registers no containers, or has none of that name.
+func (c *call) explainHost(ctx context.Context, node string, q url.Values) *hostContainers {
+	out := &hostContainers{Node: node, Containers: []json.RawMessage{}}
+	resp, err := c.askAgent(ctx, node, "/v1/agent/explain", q)
 	if err == nil && resp.StatusCode == http.StatusOK {
 		out.Warning = resp.Header.Get(headerWarning)
 		err = json.NewDecoder(resp.Body).Decode(&out.Containers)

@@ -51,16 +51,10 @@ func catalogLookups(c *call) (any, error) {
 	return hosts, nil
 }
 
-// hostLookups asks the agent of one node with that agent's own permissions, so that the client's token stays here.
+// hostLookups asks the agent of one node.
 func (c *call) hostLookups(ctx context.Context, node, service string) lookups.Host {
 	unreachable := lookups.Without(node, lookups.StatusUnreachable)
-	target := "/v1/agent/lookups?" + client.Query("node", node, "service", service).Encode()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, target, http.NoBody)
-	if err != nil {
-		return unreachable
-	}
-	r.Header.Set(headerAs, node)
-	resp, err := client.Answer(c.s.InternalHandler(), r)
+	resp, err := c.askAgent(ctx, node, "/v1/agent/lookups", client.Query("service", service))
 	if err != nil {
 		return unreachable
 	}

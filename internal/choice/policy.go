@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 
+	"berth/internal/text/spelling"
+
 	"berth"
 )
 
@@ -28,11 +30,8 @@ const preferHost = "host"
 
 // parseBool takes what a label takes, because the registrator of an earlier release passes the value on as it is.
 func parseBool(value string) string {
-	switch strings.ToLower(strings.TrimSpace(value)) {
-	case "1", "true", "yes", "on", "y", "t":
-		return "true"
-	case "0", "false", "no", "off", "n", "f":
-		return "false"
+	if yes, ok := spelling.YesNo(value); ok {
+		return strconv.FormatBool(yes)
 	}
 	return ""
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"berth/internal/text/spelling"
+
 	"berth"
 )
 
@@ -150,7 +152,7 @@ func (b *builder) excluded() (reason, detail string) {
 // portExcluded says which setting or option keeps p from being registered.
 func (b *builder) portExcluded(p Port) (reason, detail string) {
 	if st := b.keys.find(p, "ignore"); st != nil && st.value != "" {
-		yes, known := parseBool(st.value)
+		yes, known := spelling.YesNo(st.value)
 		if b.keys.compat || !known || yes {
 			return reasonIgnored, st.from()
 		}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"berth/internal/text/spelling"
+
 	"berth"
 )
 
@@ -69,7 +71,7 @@ func (cb *checkBuilder) drop(field, value, why string) { cb.b.keys.reject(cb.pre
 // isSet reports whether a flag is on: any text but "no" and the like; in the profile registrator any text.
 func (cb *checkBuilder) isSet(field string) bool {
 	v := cb.get(field)
-	yes, known := parseBool(v)
+	yes, known := spelling.YesNo(v)
 	return v != "" && (cb.b.keys.compat || !known || yes)
 }
 
@@ -127,7 +129,7 @@ func (cb *checkBuilder) kind() bool {
 		{"udp", func(v string) bool { return cb.connect("udp", v, &cb.c.UDP) }}, {"docker", cb.exec}, {"docker_script", cb.exec},
 	} {
 		if v := cb.get(k.field); v != "" {
-			if no, known := parseBool(v); known && !no && !cb.b.keys.compat {
+			if no, known := spelling.YesNo(v); known && !no && !cb.b.keys.compat {
 				continue // switched off
 			}
 			return k.make(v)
@@ -211,7 +213,7 @@ func (cb *checkBuilder) header(text string) map[string][]string {
 // otherPort is where a TCP or UDP check connects to: the service itself, unless the value names another port of the
 // container, or another host where that is allowed.
 func (cb *checkBuilder) otherPort(proto, value string) (string, bool) {
-	if _, known := parseBool(value); known || cb.b.keys.compat {
+	if _, known := spelling.YesNo(value); known || cb.b.keys.compat {
 		return cb.addr(proto, value, proto)
 	}
 	value = cb.vars.expand(value)
@@ -248,7 +250,7 @@ func (cb *checkBuilder) grpc(value string) bool {
 		return false
 	}
 	c.GRPC = addr
-	if _, known := parseBool(value); !known && !cb.b.keys.compat {
+	if _, known := spelling.YesNo(value); !known && !cb.b.keys.compat {
 		c.GRPC += "/" + strings.TrimPrefix(value, "/")
 	}
 	if cb.isSet("grpc_use_tls") {

@@ -153,14 +153,3 @@ func parsePortList(s string) ([]Port, error) {
 	}
 	return sortedPorts(set), nil
 }
-
-// parseBool reads the usual words for yes and no.
-func parseBool(s string) (value, ok bool) {
-	switch strings.ToLower(strings.TrimSpace(s)) {
-	case "1", "true", "yes", "on", "y", "t":
-		return true, true
-	case "0", "false", "no", "off", "n", "f":
-		return false, true
-	}
-	return false, false
-}

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"berth/internal/text/spelling"
 )
 
 // controlKey is a key that steers the registration. All other keys are metadata, except those that
@@ -37,7 +39,7 @@ func oneOf(words ...string) func(string, []Network) bool {
 	return func(v string, _ []Network) bool { return slices.Contains(words, v) }
 }
 
-func isBool(v string, _ []Network) bool { _, ok := parseBool(v); return ok }
+func isBool(v string, _ []Network) bool { _, ok := spelling.YesNo(v); return ok }
 
 func isDuration(v string, _ []Network) bool { _, err := parseDuration(v); return err == nil }
 
@@ -171,7 +173,7 @@ func (s *settings) drop(st *setting, why string) {
 
 // yesNo reads a value that is true or false; ok is false for any other.
 func (s *settings) yesNo(field, value string) (yes, ok bool) {
-	yes, ok = parseBool(value)
+	yes, ok = spelling.YesNo(value)
 	if !ok && value != "" {
 		s.reject(field, value, "want true or false")
 	}

@@ -9,6 +9,7 @@ import (
 	"berth"
 	"berth/internal/text/plain"
 	"berth/internal/text/servicename"
+	"berth/internal/text/spelling"
 )
 
 // serviceName is a name as registered, and as given by the container.
@@ -77,7 +78,7 @@ func (b *builder) askedNames() (names []string) {
 	if reason, _ := b.excluded(); reason != "" {
 		return nil
 	}
-	if yes, known := parseBool(b.keys.general("ignore")); yes || !known && b.keys.general("ignore") != "" {
+	if yes, known := spelling.YesNo(b.keys.general("ignore")); yes || !known && b.keys.general("ignore") != "" {
 		return nil
 	}
 	for _, st := range b.keys.byField["name"] {

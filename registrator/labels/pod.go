@@ -1,6 +1,10 @@
 package labels
 
-import "slices"
+import (
+	"slices"
+
+	"berth/internal/text/spelling"
+)
 
 // podExcluded says why a container of a Podman pod is left out, or "". All of them show the pod's
 // ports, so only labels tell which one listens there.
@@ -36,7 +40,7 @@ func (b *builder) podClaim(c *Container) int {
 		}
 		return claimNone
 	}
-	if ignore, _ := parseBool(keys.general("ignore")); ignore {
+	if ignore, _ := spelling.YesNo(keys.general("ignore")); ignore {
 		return claimUnlabelled
 	}
 	steers := func(st setting) bool { return st.field != "ignore" && keys.isControl(&st) }
