@@ -11,12 +11,10 @@ import (
 )
 
 // SetFailedHosts names the hosts that gossip has marked failed while no leader can write that into the catalog. Their
-// instances are returned only if a name has no others.
+// instances are returned only if a name has no others. Each call makes all stored responses stale.
 func (s *Server) SetFailedHosts(nodes []string) {
-	if hosts := choice.NewHosts(nodes); !hosts.Equal(s.zones.failed.Load()) {
-		s.zones.failed.Store(hosts)
-		s.zones.versions.changed([]berth.Change{{All: true}})
-	}
+	s.zones.failed.Store(choice.NewHosts(nodes))
+	s.zones.versions.changed([]berth.Change{{All: true}})
 }
 
 // Situation returns all that decides about the responses for a service with these local instances. If the service needs

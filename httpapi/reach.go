@@ -24,11 +24,12 @@ func agentReach(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	in := reach.Input{Node: c.s.cfg.Self.NodeName, Way: c.s.wayFromHere, Interfaces: sockets.Prefixes(net.InterfaceAddrs())}
+	in := reach.Input{Node: c.s.cfg.Self.NodeName, Way: c.s.wayFromHere}
 	in.Situation, in.Partial = c.visibleSituation(c.situation(c.tail, all))
 	if len(in.Entries) == 0 && (len(in.Standbys) == 0 || !c.reads(acl.Service, c.tail)) {
 		return struct{}{}, nil // a hidden service looks like a missing one
 	}
+	in.Interfaces = sockets.Prefixes(net.InterfaceAddrs())
 	if c.s.cfg.Projects != nil && (c.rights.Off || c.rights.Allows(acl.Agent, acl.Read, in.Node)) {
 		in.Projects = c.s.cfg.Projects(strings.ToLower(c.tail))
 	}

@@ -8,10 +8,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"berth"
 	"berth/internal/client"
+	"berth/internal/failover"
 	"berth/internal/text/plain"
 )
 
@@ -98,6 +100,7 @@ func (c *drainCommand) run(e *env, names []string) int {
 // confirmed says what will be left of each service, and asks if that is nothing.
 func (c *drainCommand) confirmed(e *env, chosen []*berth.HealthEntry) bool {
 	ask := false
+	failovers := sync.OnceValue(func() []failover.Status { return readFailovers(e) })
 	var seen []string
 	for _, x := range chosen {
 		name := x.Service.Name
@@ -105,7 +108,7 @@ func (c *drainCommand) confirmed(e *env, chosen []*berth.HealthEntry) bool {
 			continue
 		}
 		seen = append(seen, name)
-		text, none := drainOutlook(e, name, c.services[strings.ToLower(name)], chosen)
+		text, none := drainOutlook(name, c.services[strings.ToLower(name)], chosen, failovers)
 		e.printf("%s: %s", name, text)
 		ask = ask || none
 	}

@@ -12,7 +12,9 @@ import (
 )
 
 // drainOutlook says what a drain of chosen leaves of a service's instances. none reports that it takes the last ones.
-func drainOutlook(e *env, service string, all, chosen []*berth.HealthEntry) (text string, none bool) {
+func drainOutlook(
+	service string, all, chosen []*berth.HealthEntry, failovers func() []failover.Status,
+) (text string, none bool) {
 	var healthy, left, backups int
 	for _, x := range all {
 		if x.Status() == berth.StatusCritical {
@@ -33,7 +35,7 @@ func drainOutlook(e *env, service string, all, chosen []*berth.HealthEntry) (tex
 	case left == 0 && backups > 0:
 		return "no regular instance will be left: " + service + " will lead to its backups", false
 	case left == 0:
-		if dc := failoverTarget(e, service); dc != "" {
+		if dc := failoverTarget(failovers(), service); dc != "" {
 			return "no healthy instance will be left: " + service + " will fail over to " + dc, true
 		}
 		return "no healthy instance will be left: " + service + " will not resolve", true
@@ -48,12 +50,16 @@ func drainOutlook(e *env, service string, all, chosen []*berth.HealthEntry) (tex
 	return text, false
 }
 
-// failoverTarget returns the first of a service's failover datacenters that has a healthy instance, or "".
-func failoverTarget(e *env, service string) string {
-	var all []failover.Status
+// readFailovers takes up to 2 s, because the agent asks the other datacenters.
+func readFailovers(e *env) (all []failover.Status) {
 	quiet := *e.agent
 	quiet.Warn = nil
 	_ = quiet.Get(e.ctx, "/v1/failover", client.Query("stale", "true"), &all) // an older agent has none
+	return all
+}
+
+// failoverTarget returns the first of a service's failover datacenters that has a healthy instance, or "".
+func failoverTarget(all []failover.Status, service string) string {
 	for _, s := range all {
 		for _, site := range s.Targets {
 			if strings.EqualFold(s.Service, service) && site.Healthy > 0 {

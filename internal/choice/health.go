@@ -22,7 +22,7 @@ const (
 // Rules are what an agent adds to the catalog's checks.
 type Rules struct {
 	OnlyPassing bool
-	Failed      *Hosts        // nil while there is a leader
+	Failed      *Hosts        // nil once a leader has recorded them in the catalog
 	Hold        time.Duration // dns_config.hold_last_healthy
 	Now         time.Time     // on the leader's clock, which dates checks; only Hold needs it
 }
@@ -49,11 +49,6 @@ func (h *Hosts) Has(node string) (found bool) {
 		_, found = slices.BinarySearch(*h, strings.ToLower(node))
 	}
 	return found
-}
-
-// Equal reports whether both lists have the same nodes.
-func (h *Hosts) Equal(other *Hosts) bool {
-	return h == other || h != nil && other != nil && slices.Equal(*h, *other)
 }
 
 // Health rates an instance.
