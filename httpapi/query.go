@@ -243,10 +243,8 @@ func mayChangeQuery(c *call, q *berth.PreparedQuery) (known bool, err error) {
 			both = append(both, old)
 		}
 	}
-	// A user's query that has had such a name since an earlier release may keep it.
-	takesName := strings.HasPrefix(strings.ToLower(q.Name), failover.Prefix) && (!known || both[1].Name != q.Name)
-	if takesName || slices.ContainsFunc(both, failover.Is) {
-		return known, berth.Invalid("Names that begin with " + failover.Prefix + " are reserved: use `berth failover`")
+	if slices.ContainsFunc(both, failover.Is) {
+		return known, berth.Invalid("This ID is reserved for a failover: use `berth failover`")
 	}
 	for _, one := range both {
 		if hasRule(one) {

@@ -117,11 +117,10 @@ func TestFailover_Permissions(t *testing.T) {
 
 	stored := failover.Query("web", nil)
 	for _, r := range [][4]string{
-		{"POST", "", strings.ToUpper(failover.Prefix) + "db", "reserved"},
 		{"PUT", "/" + stored.ID, "mine", "reserved"},
 		{"DELETE", "/" + stored.ID, "", "reserved"},
 		{"GET", "/" + stored.ID, "", "not found"},
-		{"GET", "/" + stored.Name + "/explain", "", "not found"},
+		{"GET", "/" + stored.ID + "/explain", "", "not found"},
 	} {
 		body := berth.PreparedQuery{Name: r[2], Service: stored.Service}
 		err := queries.client().Call(t.Context(), r[0], "/v1/query"+r[1], nil, body, nil)
@@ -129,9 +128,11 @@ func TestFailover_Permissions(t *testing.T) {
 			t.Errorf("%q: %v", r, err)
 		}
 	}
+	own := berth.PreparedQuery{Name: failover.Prefix + "web", Service: stored.Service}
+	testutil.NoError(t, queries.client().Call(t.Context(), "POST", "/v1/query", nil, own, nil))
 	var listed []berth.PreparedQuery
 	testutil.NoError(t, queries.client().Get(t.Context(), "/v1/query", nil, &listed))
-	testutil.Equal(t, len(listed), 0)
+	testutil.Equal(t, len(listed), 1)
 	testutil.NoError(t, reader.says("failover", 0, "web dc1"))
 }
 

@@ -69,7 +69,9 @@ func TestQueries_InFileAndJournal(t *testing.T) {
 	p.set(namedQuery("1", "a"))
 	p.pending = nil
 	p.sendSnapshot()
-	p.set(failover.Query("web", []string{"dc2", "dc3"}))
+	stored := failover.Query("web", []string{"dc2", "dc3"})
+	stored.Name = failover.Prefix + "web:5d0c7a1e-93b4-4f62-8a17-c2e6b0d94f38" // as in the fixture
+	p.set(stored)
 	p.sendDeltas()
 	testutil.Equal(t, p.changes, []berth.Change{{Service: "web"}})
 
@@ -119,6 +121,10 @@ func TestQueries_OfUsersAreNoFailovers(t *testing.T) {
 	catchAll := namedQuery("1", "")
 	catchAll.Template.Type, catchAll.Service = "name_prefix_match", sameName.Service
 	p.set(catchAll)
+	overwritten := failover.Query("web", []string{"dc2"}) // through the API of an older leader
+	overwritten.DNS.TTL = ""
+	p.set(overwritten)
+	p.set(namedQuery("2", failover.Prefix+"db"))
 	p.set(failover.Query("db", []string{"dc3"}))
 	testutil.Equal(t, p.server.View().Failovers(), map[string][]string{"db": {"dc3"}})
 }

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"berth/internal/failover"
 	"berth/internal/testkit/testrelease"
 )
 
@@ -41,11 +42,16 @@ func TestQueries_ThroughUpgradeAndRollback(t *testing.T) {
 			host.awaitDNS(name, address)
 			host.awaitCommand("resolve "+name+".query.consul A", address)
 		}
+		lookalike := func(service string) string { // as much of a failover as the API accepts
+			return fmt.Sprintf(`{"Name":%q,"Service":{"Service":%q,"Failover":{"Datacenters":["dc2"]}}}`,
+				failover.Prefix+service, service)
+		}
 		far.start(candidate)
 		server.start(r.binary)
 		host.start(candidate)
 		add("a", "127.0.1.1")
 		host.awaitCommand("failover a dc2", "too old for failovers")
+		server.await("POST /v1/query " + lookalike("a"))
 
 		t.Log("the server is upgraded last")
 		server.restart(candidate)
@@ -60,6 +66,12 @@ func TestQueries_ThroughUpgradeAndRollback(t *testing.T) {
 		host.restart(candidate)
 		host.await("GET /v1/failover?stale", `"Service":"a"`)
 
+		t.Log("failovers take no name from users' queries")
+		server.awaitCommand("failover b dc2", "b fails over")
+		server.await("POST /v1/query " + lookalike("b"))
+		server.await("GET /v1/query", failover.Prefix+`a"`, failover.Prefix+`b"`)
+		server.await("GET /v1/query/"+failover.Prefix+"a/execute", "127.0.1.1")
+
 		t.Log("both versions open the file and the journal without a server")
 		onDisk := func(file, text string) {
 			eventually(t, func() error {
@@ -69,7 +81,7 @@ func TestQueries_ThroughUpgradeAndRollback(t *testing.T) {
 				return nil
 			})
 		}
-		onDisk("replica.snapshot", "berth-failover")
+		onDisk("replica.snapshot", failover.Query("a", nil).ID)
 		add("d", "127.0.1.4")
 		onDisk("replica.snapshot.journal", "127.0.1.4")
 		host.stop(os.Kill)
@@ -86,10 +98,20 @@ func TestQueries_ThroughUpgradeAndRollback(t *testing.T) {
 			return // its servers are rolled back by a restore
 		}
 
-		t.Log("the server is rolled back, and keeps the failover")
+		t.Log("the server is rolled back, and keeps the failovers; one that its API overwrites is an ordinary query")
 		server.start(r.binary)
 		add("e", "127.0.1.5")
+		stored := failover.Query("b", nil)
+		overwrite := func(ttl string) string {
+			return fmt.Sprintf(`PUT /v1/query/%s {"Name":%q,"Service":{"Service":"b"},"DNS":{"TTL":%q}}`,
+				stored.ID, stored.Name, ttl)
+		}
+		if got, err := server.send(overwrite(stored.DNS.TTL)); !strings.Contains(got.body, "Bad DNS TTL") {
+			t.Errorf("the release can write a failover: %d %s, %v", got.status, got.body, err)
+		}
+		server.await(overwrite(""))
 		server.restart(candidate)
+		server.await("GET /v1/query", stored.ID)
 		host.await("GET /v1/failover?stale", `"Service":"a"`)
 		host.awaitCommand("resolve e.query.consul A", "127.0.1.5")
 	})
