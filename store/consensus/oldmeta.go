@@ -1,12 +1,12 @@
 package consensus
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 
 	"github.com/hashicorp/raft-wal/metadb"
 
@@ -16,36 +16,40 @@ import (
 // oldMeta is the file in which versions up to 0.1.0 have the list of the log's files, the term and the vote.
 const oldMeta = metadb.FileName
 
-// maxStable is larger than a term or the name of a server.
-const maxStable = 1 << 10
-
 // readOldMeta reads the facts of an older version, nil if there are none.
-func readOldMeta(dir string) (f *facts, err error) {
-	if _, err := os.Stat(filepath.Join(dir, oldMeta)); errors.Is(err, fs.ErrNotExist) {
+func readOldMeta(dir string) (*facts, error) {
+	data, err := os.ReadFile(filepath.Join(dir, oldMeta))
+	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	// The library reads the file as memory, and panics or reads beyond the end when the file is damaged.
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if p := recover(); p != nil {
-			f, err = nil, fmt.Errorf("it cannot be read: %v", p)
-		}
-	}()
-	db := new(metadb.BoltMetaDB)
-	defer db.Close()
-	f = &facts{Stable: map[string][]byte{}}
-	if f.Log, err = db.Load(dir); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	for _, key := range []string{"CurrentTerm", "LastVoteTerm", "LastVoteCand"} {
-		v, err := db.GetStable([]byte(key))
-		if err != nil {
-			return nil, err
+	return decodeOldMeta(data)
+}
+
+func decodeOldMeta(data []byte) (*facts, error) {
+	file, err := openBolt(data)
+	if err != nil {
+		return nil, err
+	}
+	buckets, _, err := readBoltLeaf(file.page(file.root), metadb.MetaBucket, metadb.StableBucket)
+	if err != nil {
+		return nil, err
+	}
+	stable, err := file.bucket(buckets[metadb.StableBucket], "CurrentTerm", "LastVoteTerm", "LastVoteCand")
+	if err != nil {
+		return nil, err
+	}
+	log, err := file.bucket(buckets[metadb.MetaBucket], metadb.MetaKey)
+	if err != nil {
+		return nil, err
+	}
+	f := &facts{Stable: stable}
+	if list, ok := log[metadb.MetaKey]; ok {
+		if err := json.Unmarshal(list, &f.Log); err != nil {
+			return nil, fmt.Errorf("its list of the log's files: %w", err)
 		}
-		if len(v) > maxStable {
-			return nil, fmt.Errorf("%s has %d bytes", key, len(v))
-		}
-		f.Stable[key] = v
 	}
 	return f, nil
 }

@@ -61,7 +61,7 @@ func TestDisk_TakesOverAnOlderVersion(t *testing.T) {
 	testutil.Equal(t, d.getLog(105, &l), errSum)
 }
 
-// The database panics or hangs on some damage. Each start works or says what is damaged.
+// Each start works or says what is damaged.
 func TestDisk_OlderVersionWithAFlippedBit(t *testing.T) {
 	whole := old(t)
 	seed := rand.Uint64()
