@@ -115,9 +115,7 @@ func flips() int {
 // A server repairs one flipped bit anywhere in its files, or it refuses to start and names
 // the damaged file. With other servers it always starts, and knows when it needs their data.
 func TestDisk_AnyFlippedBit(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	rnd := rand.New(rand.NewPCG(seed, 0))
+	rnd := testutil.Rand(t)
 	for _, c := range []raft.Configuration{servers("n1"), servers("n1", "n2", "n3")} {
 		alone := len(c.Servers) == 1
 		whole, want := lived(t, c)

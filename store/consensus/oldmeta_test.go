@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -64,9 +63,7 @@ func TestDisk_TakesOverAnOlderVersion(t *testing.T) {
 // Each start works or says what is damaged.
 func TestDisk_OlderVersionWithAFlippedBit(t *testing.T) {
 	whole := old(t)
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	rnd := rand.New(rand.NewPCG(seed, 0))
+	rnd := testutil.Rand(t)
 	for range flips() {
 		dir := t.TempDir()
 		testutil.NoError(t, os.CopyFS(dir, os.DirFS(whole)))
@@ -90,9 +87,7 @@ func TestDisk_OlderVersionWithAFlippedBit(t *testing.T) {
 // last write looks like one that a crash cut short.
 func TestDisk_OlderLogWithAFlippedBit(t *testing.T) {
 	whole := old(t)
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	rnd := rand.New(rand.NewPCG(seed, 0))
+	rnd := testutil.Rand(t)
 	files, err := filepath.Glob(filepath.Join(whole, "wal", "*.wal"))
 	testutil.NoError(t, err)
 	copied := func() string {

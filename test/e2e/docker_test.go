@@ -5,7 +5,6 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -102,9 +101,7 @@ func TestChurn_CatalogEqualsDockerPs(t *testing.T) {
 	t.Parallel()
 	e := dockertest.Start(t)
 	a := startAgent(t, e.Host(), "-dev")
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	rnd := rand.New(rand.NewPCG(seed, 1))
+	rnd := testutil.Rand(t)
 
 	var mu sync.Mutex // guards alive
 	var alive []string

@@ -64,9 +64,7 @@ func (h *host) flipText(pattern, text string) {
 // send it everything again. The same with two servers.
 func TestDamage_OneServerOfThree_NothingIsLost(t *testing.T) {
 	beside(t)
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	rnd := rand.New(rand.NewPCG(seed, 0))
+	rnd := testutil.Rand(t)
 	for _, servers := range []int{3, 2} {
 		c := newCluster(t, options{servers: servers})
 		c.waitVoters(servers, patience(20*time.Second))
@@ -184,9 +182,7 @@ func TestDamage_AllServers(t *testing.T) {
 // A server that is alone starts with all it had, or not at all; then it names the file and what to do.
 func TestDamage_LoneServer_HasAllOrSaysWhatIsDamaged(t *testing.T) {
 	beside(t)
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	rnd := rand.New(rand.NewPCG(seed, 0))
+	rnd := testutil.Rand(t)
 	c := newCluster(t, options{servers: 1})
 	h := c.servers[0]
 	const keys = 60
