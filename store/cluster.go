@@ -42,6 +42,7 @@ type cluster struct {
 
 	isolated bool // see isolate
 	lanIndex memberIndex
+	rollCall *gossip.RollCall
 	clock    leaderClock
 
 	changed      struct{ leader, members, wan, acl signal.Broadcast }
@@ -124,7 +125,9 @@ func (c *cluster) openGossip() (err error) {
 	if !c.cfg.Server && !slices.ContainsFunc(c.cfg.Join.LAN, isJoinCommand) {
 		g.Seeds = c.cfg.Join.LAN
 	}
-	c.lan, err = gossip.New(g)
+	if c.lan, err = gossip.New(g); err == nil {
+		c.rollCall = gossip.NewRollCall(c.lan)
+	}
 	return err
 }
 

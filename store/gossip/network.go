@@ -180,10 +180,14 @@ func (n *network) WriteToAddress(b []byte, a memberlist.Address) (time.Time, err
 
 // DialTimeout opens a stream.
 func (n *network) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
+	return n.dial(context.Background(), addr, timeout)
+}
+
+func (n *network) dial(ctx context.Context, addr string, timeout time.Duration) (net.Conn, error) {
 	if n.drop != nil && n.drop(addr) {
 		return nil, errDropped
 	}
-	return net.DialTimeout("tcp", addr, timeout)
+	return (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", addr)
 }
 
 // DialAddressTimeout opens a stream.
