@@ -9,6 +9,7 @@ import (
 	"berth"
 	"berth/internal/datadir"
 	"berth/internal/datadir/lastaddr"
+	"berth/store"
 )
 
 const (
@@ -25,12 +26,14 @@ const (
 type hostEvidence struct {
 	members    []berth.Member
 	before     []string // the last result, sorted
+	silent     []string // see store.SilentMembers
 	uptime     time.Duration
 	leaderless bool
 	ledFor     time.Duration // since the agent last had no leader
 }
 
-// failed returns those of the nodes that count as failed, sorted. With a leader it adds none.
+// failed returns those of the nodes that count as failed, sorted. With a leader it adds only silent ones that gossip
+// does not have as alive: a leader that has just started waits a minute for the hosts that it has not met.
 func (e hostEvidence) failed(nodes []string) (failed []string) {
 	status := make(map[string]berth.MemberStatus, len(e.members))
 	for _, m := range e.members {
@@ -41,8 +44,10 @@ func (e hostEvidence) failed(nodes []string) (failed []string) {
 	for _, node := range nodes {
 		_, already := slices.BinarySearch(e.before, node)
 		s, met := status[strings.ToLower(node)]
-		down := s == berth.MemberFailed || s == berth.MemberLeft || !met && (already || e.uptime >= meetWithin)
-		if down && (e.leaderless || already && e.ledFor < markedWithin) {
+		silent := slices.ContainsFunc(e.silent, func(name string) bool { return strings.EqualFold(name, node) })
+		down := silent || s == berth.MemberFailed || s == berth.MemberLeft || !met && (already || e.uptime >= meetWithin)
+		unmarked := already || silent && s != berth.MemberAlive
+		if down && (e.leaderless || unmarked && e.ledFor < markedWithin) {
 			failed = append(failed, node)
 		}
 	}
@@ -50,7 +55,7 @@ func (e hostEvidence) failed(nodes []string) (failed []string) {
 	return failed
 }
 
-// failedHosts returns the nodes that gossip has lost while no leader could mark them in the catalog, sorted. It is nil
+// failedHosts returns the nodes that this agent has lost while no leader could mark them in the catalog, sorted. It is nil
 // once a leader has caught up. It never blocks, and the caller must not change the list.
 func (l *localInstances) failedHosts() []string {
 	if nodes := l.failed.Load(); nodes != nil {
@@ -82,9 +87,10 @@ func (l *localInstances) followFailedHosts(ctx context.Context) error {
 		if e.leaderless {
 			lastLeaderless = time.Now()
 		}
+		silent, silentChanged := store.SilentMembers(l.store)
 		var poll <-chan time.Time
-		if e.leaderless || len(e.before) > 0 {
-			e.members, e.ledFor = l.store.Members(false), time.Since(lastLeaderless)
+		if e.leaderless || len(e.before) > 0 || len(silent) > 0 {
+			e.members, e.silent, e.ledFor = l.store.Members(false), silent, time.Since(lastLeaderless)
 			if nodes, ok := l.livingAgents(ctx); ok {
 				l.setFailedHosts(e.failed(nodes))
 			}
@@ -94,6 +100,7 @@ func (l *localInstances) followFailedHosts(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-leader:
+		case <-silentChanged:
 		case <-poll:
 		}
 	}

@@ -20,6 +20,9 @@ func TestHostEvidence(t *testing.T) {
 		"with a leader":           {hostEvidence{uptime: meetWithin}, nil},
 		"a leader is just back":   {hostEvidence{before: []string{"Failed", "alive", "marked"}}, all[:1]},
 		"the leader does not see": {hostEvidence{before: all, ledFor: markedWithin}, nil},
+		"silent":                  {hostEvidence{leaderless: true, silent: []string{"Alive"}}, []string{"Failed", "alive", "left"}},
+		"silent with a leader":    {hostEvidence{silent: []string{"Alive", "unknown"}}, all[2:]},
+		"silent since before it":  {hostEvidence{silent: []string{"Alive"}, before: nodes[4:]}, nodes[4:]},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.members = []berth.Member{
