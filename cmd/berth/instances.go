@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/client"
 	"berth/internal/text/plain"
 )
 
@@ -20,10 +21,12 @@ var instancesSpecs = []spec{{
 type instancesCommand struct {
 	aclOutput
 	broken bool
+	read   *client.Flags
 }
 
 func (c *instancesCommand) flags(f *flagSet) {
 	f.server()
+	c.read = f.client
 	c.aclOutput.flags(f)
 	f.BoolVar(&c.broken, "broken", false, "only instances that are not healthy")
 }
@@ -46,7 +49,7 @@ type failingCheck struct {
 func (c *failingCheck) why(now time.Time) string {
 	switch {
 	case c.ID == berth.NodeHealthCheckID:
-		return "its host does not answer"
+		return textHostFailed
 	case c.Status != berth.StatusMaint:
 		return c.Name + ": " + strings.TrimSpace(cmp.Or(c.Output, c.Notes, "no output"))
 	}
@@ -95,10 +98,19 @@ func (c *instancesCommand) run(e *env, args []string) int {
 	for _, n := range fleet.Nodes {
 		for _, x := range n.Instances {
 			x.Node = n.Node
-			if (len(args) == 0 || x.is(args[0])) && !(c.broken && x.Status == berth.StatusPassing) {
+			if len(args) == 0 || x.is(args[0]) {
 				found = append(found, x)
 			}
 		}
+	}
+	if c.read.Stale {
+		c.markFailedHosts(e, found)
+	}
+	if c.broken {
+		found = slices.DeleteFunc(found, func(x instance) bool { return x.Status == berth.StatusPassing })
+	}
+	if len(found) == 0 {
+		found = nil // null in JSON
 	}
 	slices.SortStableFunc(found, func(a, b instance) int {
 		return cmp.Or(a.severity()-b.severity(), cmp.Compare(a.Service, b.Service), cmp.Compare(a.Node, b.Node))
@@ -113,6 +125,29 @@ func (c *instancesCommand) run(e *env, args []string) int {
 	}
 	e.table(instanceRows(found, time.Now(), e.width()))
 	return 0
+}
+
+// markFailedHosts shows the instances of failed hosts as a leader would have recorded them. Where the agent does not
+// say which those are, the catalog's word stands.
+func (c *instancesCommand) markFailedHosts(e *env, all []instance) {
+	self, err := e.self(e.ctx)
+	if dc := c.read.Datacenter; err != nil || dc != "" && !strings.EqualFold(dc, self.Config.Datacenter) {
+		return
+	}
+	e.agent.Warn = nil // it would be repeated for each service
+	hosts := newFailedHosts(e, self.Config.NodeName)
+	check := failingCheck{ID: berth.NodeHealthCheckID, Name: berth.NodeHealthCheckName, Status: berth.StatusCritical}
+	for i := range all {
+		x := &all[i]
+		if x.Status != berth.StatusPassing && x.Status != berth.StatusWarning {
+			continue
+		}
+		if failed, err := hosts.has(x.Node, x.Service, x.ID); err != nil {
+			return
+		} else if failed {
+			x.Status, x.Since, x.Checks = berth.StatusCritical, time.Time{}, slices.Insert(x.Checks, 0, check)
+		}
+	}
 }
 
 func instanceRows(all []instance, now time.Time, width int) [][]string {

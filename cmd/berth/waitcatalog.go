@@ -29,6 +29,7 @@ type catalogLook struct {
 	node        string // the agent's
 	datacenter  string // "": the agent's
 	onlyPassing bool
+	failed      *failedHosts // nil: the name is of another datacenter
 	services    map[string][]*berth.HealthEntry
 	answers     map[string]berth.Resolution // by service
 }
@@ -55,6 +56,9 @@ func (l *catalogLook) readAgent() error {
 		l.datacenter = dc
 	}
 	l.node, l.onlyPassing = self.Config.NodeName, self.DebugConfig.DNSOnlyPassing
+	if l.datacenter == "" {
+		l.failed = newFailedHosts(l.e, l.node)
+	}
 	return nil
 }
 
@@ -173,6 +177,11 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 	}
 	if len(faults) > 0 {
 		return faults, nil
+	}
+	if failed, err := l.failed.has(x.Node.Name, x.Service.Name, x.Service.ID); err != nil {
+		return nil, err
+	} else if failed {
+		return []string{textHostFailed}, nil
 	}
 	if l.engine.ended(l.e.ctx, x.Service) {
 		return []string{"it belongs to an earlier run of its container"}, nil
