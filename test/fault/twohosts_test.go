@@ -5,6 +5,7 @@ package fault
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -128,6 +129,8 @@ func TestTwoHosts_SurviveTheLossOfEither(t *testing.T) {
 				c.takesOver(standby)
 				if role != "client" {
 					testutil.NoError(t, standby.resolvesTo(onlyName, primary.addr()))
+					// A restart recalls only what gossip has marked, and the roll call may be ahead of it.
+					c.eventually(patience(20*time.Second), func() error { return standby.memberIs(primary.name, 4) })
 				}
 				standby.end(syscall.SIGUSR2)
 				standby.Start()
@@ -151,6 +154,16 @@ func TestTwoHosts_Partition(t *testing.T) {
 	testutil.NoError(t, client.put("/v1/agent/service/deregister/old", ""))
 	t.Log("a removed instance is gone after", c.answers(client, "old.service.consul"))
 	c.takesOver(client)
+	c.eventually(patience(5*time.Second), func() error {
+		const why = "its host does not answer"
+		if out, _ := client.berth("wait", "-count=2", "-timeout=1ms", standbyName); !containsAll(out, "1 healthy", why) {
+			return fmt.Errorf("wait counts the failed host: %s", out)
+		}
+		if out, _ := client.berth("instances", "-stale", "-broken"); strings.Count(out, why) != 3 {
+			return fmt.Errorf("want the three instances of the failed host: %s", out)
+		}
+		return nil
+	})
 	c.answers(server, bothName, server.addr(), externalAddr)
 	c.answers(server, standbyName, server.addr())
 	c.Heal()
@@ -201,19 +214,70 @@ func TestFailedHost_StaysOutWhenALeaderReturns(t *testing.T) {
 	testutil.NoError(t, standby.resolvesTo(standbyName, standby.addr()))
 }
 
-// Gossip is slower when no other member confirms a suspicion.
+// Gossip alone is slow when fewer than two other members confirm a suspicion.
 func TestFailedHost_FiguresOfThreeServers(t *testing.T) {
 	figures(t)
 	t.Parallel()
-	for _, clients := range []int{1, 3} {
+	for _, clients := range []int{1, 2, 3} {
 		t.Run(fmt.Sprint(clients, " clients"), func(t *testing.T) {
 			beside(t)
 			c := newCluster(t, options{servers: 3, clients: clients})
+			for _, h := range append(slices.Clone(c.servers), c.clients[0]) {
+				c.deploy(h, "all", `"Port":80`)
+			}
 			c.deployPair(c.servers[0], c.clients[0])
+			began := time.Now()
 			for _, h := range c.servers {
 				c.powerOff(h)
 			}
 			c.takesOver(c.clients[0])
+			c.answers(c.clients[0], "all.service.consul", c.clients[0].addr())
+			t.Log("all three are out after", time.Since(began).Round(10*time.Millisecond))
 		})
 	}
+}
+
+// The server and the host may find each other and not the third, or the third may take the host's news for old.
+func TestFailedHost_FiguresOfAReturnWithTheServer(t *testing.T) {
+	figures(t)
+	t.Parallel()
+	for _, outage := range []time.Duration{5 * time.Second, 45 * time.Second} {
+		for _, order := range []string{"server first", "host first"} {
+			t.Run(fmt.Sprint(outage, " ", order), func(t *testing.T) {
+				beside(t)
+				c := newCluster(t, options{servers: 1, clients: 2})
+				server, primary, standby := c.hosts[0], c.hosts[1], c.hosts[2]
+				c.deployPair(primary, standby)
+				server.Kill()
+				primary.Kill()
+				c.takesOver(standby)
+				c.eventually(patience(20*time.Second), func() error { return standby.memberIs(primary.name, 4) })
+				time.Sleep(outage) // the standby stops gossiping the failure, and joins less often
+				if order == "server first" {
+					server.Start()
+					c.write(standby, "led")
+					primary.Start()
+				} else {
+					primary.Start()
+					server.Start()
+				}
+				t.Log("and gives it back after", c.answers(standby, standbyName, primary.addr()))
+			})
+		}
+	}
+}
+
+// The server leads at once, and gossip never meets the client, so the catalog has it as alive for a minute.
+func TestFailedHost_DiesWhileTheOnlyServerIsDown(t *testing.T) {
+	beside(t)
+	c, client, server := newPair(t, "client")
+	server.end(syscall.SIGUSR2)
+	c.powerOff(client)
+	server.Start()
+	c.takesOver(server)
+	// No hold is configured, so this shows that the catalog has not marked the host yet.
+	testutil.NoError(t, server.resolvesTo(onlyName, client.addr()))
+	c.Heal()
+	client.Start()
+	c.pairIsWhole(client, server)
 }
