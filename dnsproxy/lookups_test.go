@@ -136,6 +136,20 @@ func TestLookups_ServiceAppears(t *testing.T) {
 	testutil.Equal(t, recorded(s), "paymnt ok 2")
 }
 
+func TestLookups_ServiceRemovedWhileAFailoverChanges(t *testing.T) {
+	var failovers atomic.Value
+	failovers.Store(map[string][]string{})
+	s := start(t, sample(), func(cfg *Config) {
+		cfg.Remote = dc2()
+		cfg.Failovers = func() map[string][]string { return failovers.Load().(map[string][]string) }
+	})
+	ask(t, s, "removed.short.consul", "A")
+	testutil.Equal(t, recorded(s), "") // it is taken for a search list's noise
+	failovers.Store(map[string][]string{"web": {"dc2"}})
+	s.CatalogChanged([]berth.Change{{Service: "web"}, {Service: "removed"}})
+	testutil.Equal(t, recorded(s), "removed not-found 1")
+}
+
 func TestLookups_ProjectsOwnNameIsNotRecorded(t *testing.T) {
 	h := newHandler(t, sample(), "paymnt.short.consul.", dns.TypeA, false).from("172.17.0.9:4000")
 	h.s.projectOf = func(netip.Addr, string) (string, bool) { return "shop", false }

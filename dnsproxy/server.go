@@ -180,7 +180,7 @@ func (s *Server) serve(ctx context.Context, g *errgroup.Group, b *socket.Binding
 func (s *Server) CatalogChanged(changes []berth.Change) {
 	s.zones.hosts.changed(changes, s.zones.view)
 	if s.zones.standbys.update() {
-		changes = []berth.Change{{All: true}}
+		s.zones.versions.changed([]berth.Change{{All: true}})
 	}
 	s.zones.versions.changed(changes)
 	s.lookups.CatalogChanged(changes)
