@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/backoff"
 	"berth/internal/choice"
 	"berth/internal/signal"
 )
@@ -23,7 +24,8 @@ const (
 	standbyDelay = time.Second      // the longest that a query waits before it takes the last known instances
 )
 
-// standbys follows the services of Config.Failovers in their other datacenters.
+// standbys follows the services of Config.Failovers in their other datacenters. Unlike remotes, whose names clients
+// choose, it reads a service before any query needs it, and never evicts one.
 type standbys struct {
 	ask     Remote
 	wanted  func() map[string][]string
@@ -163,24 +165,22 @@ func (s *standby) use(now time.Time) *refresh {
 }
 
 func (s *standby) follow(ctx context.Context, ask Remote) {
-	for retry := standbyBusy; ; {
+	retry := backoff.Backoff{Min: standbyBusy, Max: standbyIdle}
+	for {
 		request, cancel := context.WithTimeout(ctx, remoteWait)
 		entries, err := ask.Service(request, s.dc, s.service)
 		cancel()
 		pause := standbyIdle
 		if err != nil { // as when the agent has only just started
-			pause, retry = retry, min(2*retry, standbyIdle)
+			pause = retry.Next()
 		} else {
-			retry = standbyBusy
+			retry.Reset()
 		}
 		if inUse := s.store(entries, err); inUse {
 			pause = standbyBusy
 		}
-		select {
-		case <-ctx.Done():
+		if backoff.SleepOr(ctx, pause, s.needed) != nil {
 			return
-		case <-s.needed:
-		case <-time.After(pause):
 		}
 	}
 }
