@@ -40,7 +40,11 @@ func (m *nameMatch) explainService(service string) {
 		return
 	}
 	e.field("Service", r.Name)
-	e.field("Instances", fmt.Sprintf("%d, %d healthy", r.Total, r.Healthy))
+	count := fmt.Sprintf("%d, %d healthy", r.Total, r.Healthy)
+	if r.Unknown > 0 {
+		count += fmt.Sprintf(", %d unknown", r.Unknown)
+	}
+	e.field("Instances", count)
 	e.fields("Note", r.Notes)
 	_, local := e.agent.LocalPort()
 	probes := probeAll(e.ctx, &r, local)

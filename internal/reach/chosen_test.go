@@ -58,3 +58,15 @@ func TestExplain_SaysWhatDNSChoseAndWhy(t *testing.T) {
 		}
 	}
 }
+
+func TestExplain_LastKnownInstancesAreNotHealthy(t *testing.T) {
+	for reachable, want := range map[bool]string{true: "1 0 passing critical", false: "0 1 unknown critical"} {
+		in := input(checked(at(1, "w1", 8080), "up", "critical", ""))
+		in.Standbys = []choice.Standby{{Datacenter: "dc2", Entries: []*entry{at(9, "w9", 8080)}, Reachable: reachable}}
+		r := Explain(in)
+		got := fmt.Sprintf("%d %d %s %s", r.Healthy, r.Unknown, r.Instances[0].Status, r.Instances[1].Status)
+		if got != want {
+			t.Errorf("reachable %v: got %s, want %s", reachable, got, want)
+		}
+	}
+}

@@ -17,7 +17,7 @@ type Instance struct {
 	Name      string // of its container; the ID if it has none
 	Node      string
 	Container string `json:",omitempty"` // first 12 characters of its ID
-	Status    string // passing, warning, critical or maintenance
+	Status    string // passing, warning, critical, maintenance or unknown
 	Unhealthy string `json:",omitempty"` // why its checks keep it out of DNS
 	Protocol  string // tcp, udp or sctp
 	Routes    []Route
@@ -50,6 +50,9 @@ func (s *service) instance(e *berth.HealthEntry, host *view, advice Client) Inst
 	given := slices.ContainsFunc(host.srv, func(t target) bool { return t.entry == e })
 	if s.Rules.Health(e) == choice.HostFailed {
 		in.Status, in.Unhealthy = berth.StatusCritical, "gossip has marked its host failed"
+	}
+	if s.lastKnown() && s.Rules.Health(e) == choice.Healthy {
+		in.Status = "unknown"
 	}
 	if given { // for lack of a better one
 		in.Unhealthy = ""

@@ -48,6 +48,7 @@ type Report struct {
 	Scheme    string     `json:",omitempty"` // http or https; "" if nothing suggests HTTP
 	Total     int        // instances
 	Healthy   int        // instances whose checks allow them into DNS
+	Unknown   int        `json:",omitempty"` // instances that were healthy when their datacenter could last be read
 	Instances []Instance // at most 64, those of this host first
 	Clients   []Client   // the last one includes this host's own programs; none if there is no instance
 	Notes     []string   `json:",omitempty"`
@@ -73,6 +74,9 @@ func Explain(in Input) Report {
 	r := Report{
 		Name: in.Name, Scheme: s.scheme, Total: len(s.all), Healthy: s.Rules.CountHealthy(s.all),
 		Instances: []Instance{}, Clients: []Client{}, Notes: s.failoverNote(),
+	}
+	if s.lastKnown() {
+		r.Healthy, r.Unknown = 0, r.Healthy
 	}
 	if in.Partial {
 		r.Notes = append(r.Notes, "ACLs hide some instances from this token. DNS may return them too.")
@@ -128,6 +132,10 @@ func newService(in Input) *service {
 	}
 	return s
 }
+
+// lastKnown reports whether the service has failed over to a datacenter that cannot be read. All instances that look
+// healthy are then that datacenter's, as last seen.
+func (s *service) lastKnown() bool { return s.site != nil && !s.site.Reachable }
 
 // excludes reports whether a check keeps its instance out of DNS.
 func (s *service) excludes(c *berth.Check) bool {
