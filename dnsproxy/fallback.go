@@ -30,6 +30,11 @@ func (s *Server) Situation(ctx context.Context, service string, entries []*berth
 	}
 }
 
+// healthyElsewhere reports whether any of another datacenter's instances is healthy.
+func (s *Server) healthyElsewhere(entries []*berth.HealthEntry) bool {
+	return (&build{set: s.current()}).rules().AnyHealthy(entries)
+}
+
 // rules are those for the datacenter that the response is about. Like a View, they are read after the version.
 func (b *build) rules() choice.Rules {
 	r := choice.Rules{OnlyPassing: b.set.zone.OnlyPassing, Hold: b.set.zone.HoldLastHealthy}

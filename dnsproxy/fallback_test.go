@@ -293,3 +293,23 @@ func TestFailover_ManyQueriesWaitTogether(t *testing.T) {
 		clients.Wait()
 	})
 }
+
+func TestFailover_MeasuresHowLongADatacenterIsUnusable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSites(t, func(c *Config) { c.Zone.OnlyPassing = true })
+		minutesAfter := func(pause time.Duration) int {
+			time.Sleep(pause)
+			synctest.Wait()
+			return int(s.Situation(t.Context(), "web", s.catalogs["dc1"].Service("web")).Standbys[0].Unusable.Minutes())
+		}
+		s.run("dc1", isUp)
+		s.failOver(map[string][]string{"web": {"dc2"}})
+		testutil.Equal(t, minutesAfter(0), 0)
+		s.run("dc2", status(berth.StatusWarning))
+		testutil.Equal(t, minutesAfter(5*time.Minute), 5)
+		s.run("dc2", isUp)
+		testutil.Equal(t, minutesAfter(standbyIdle), 0)
+		s.silence("dc2")
+		testutil.Equal(t, minutesAfter(standbyIdle+remoteWait+5*time.Minute), 5)
+	})
+}

@@ -96,7 +96,9 @@ func New(cfg Config) (*Server, error) {
 	}
 	s.zones.log, s.zones.view, s.zones.forwarder = s.log, cfg.View, s.forwarder
 	s.zones.remotes = remotes{ask: cfg.Remote, asked: make(chan struct{}, 1), m: map[remoteKey]*remoteName{}}
-	s.zones.standbys = standbys{ask: cfg.Remote, wanted: cfg.Failovers, changed: make(chan struct{}, 1)}
+	s.zones.standbys = standbys{
+		ask: cfg.Remote, wanted: cfg.Failovers, healthy: s.healthyElsewhere, changed: make(chan struct{}, 1),
+	}
 	if err := s.listeners.listen(cfg.Addrs, cfg.OptionalAddrs); err != nil {
 		return nil, err
 	}

@@ -29,6 +29,7 @@ const (
 type standbys struct {
 	ask     Remote
 	wanted  func() map[string][]string
+	healthy func([]*berth.HealthEntry) bool // reports whether any of them is
 	changed chan struct{}
 
 	mu sync.Mutex                            // held while m is replaced
@@ -108,7 +109,7 @@ func (ss *standbys) run(ctx context.Context) error {
 				if running[s] == nil {
 					own, stop := context.WithCancel(ctx)
 					running[s] = stop
-					jobs.Go(func() { s.follow(own, ss.ask) })
+					jobs.Go(func() { ss.follow(own, s) })
 				}
 			}
 		}
@@ -125,6 +126,7 @@ type standby struct {
 	entries   []*berth.HealthEntry
 	reachable bool
 	refused   bool      // the datacenter does not know the token
+	unusable  time.Time // since when no request has found a healthy instance; zero: the last one has
 	used      time.Time // by a query
 	awaited   *refresh  // nil: none
 }
@@ -146,7 +148,11 @@ func (r *refresh) wait(ctx context.Context) bool {
 func (s *standby) last() choice.Standby {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return choice.Standby{Datacenter: s.dc, Entries: s.entries, Reachable: s.reachable, Refused: s.refused}
+	last := choice.Standby{Datacenter: s.dc, Entries: s.entries, Reachable: s.reachable, Refused: s.refused}
+	if !s.unusable.IsZero() {
+		last.Unusable = time.Since(s.unusable)
+	}
+	return last
 }
 
 // use notes that a query needs the instances. After an idle time they may be old, so it returns a refresh to wait for.
@@ -164,11 +170,11 @@ func (s *standby) use(now time.Time) *refresh {
 	return nil
 }
 
-func (s *standby) follow(ctx context.Context, ask Remote) {
+func (ss *standbys) follow(ctx context.Context, s *standby) {
 	retry := backoff.Backoff{Min: standbyBusy, Max: standbyIdle}
 	for {
 		request, cancel := context.WithTimeout(ctx, remoteWait)
-		entries, err := ask.Service(request, s.dc, s.service)
+		entries, err := ss.ask.Service(request, s.dc, s.service)
 		cancel()
 		pause := standbyIdle
 		if err != nil { // as when the agent has only just started
@@ -176,7 +182,7 @@ func (s *standby) follow(ctx context.Context, ask Remote) {
 		} else {
 			retry.Reset()
 		}
-		if inUse := s.store(entries, err); inUse {
+		if inUse := s.store(entries, ss.healthy(entries), err); inUse {
 			pause = standbyBusy
 		}
 		if backoff.SleepOr(ctx, pause, s.needed) != nil {
@@ -186,13 +192,18 @@ func (s *standby) follow(ctx context.Context, ask Remote) {
 }
 
 // store takes the result of a request. A datacenter that has left the federation has no last known instances.
-func (s *standby) store(entries []*berth.HealthEntry, err error) (inUse bool) {
+func (s *standby) store(entries []*berth.HealthEntry, healthy bool, err error) (inUse bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.reachable = err == nil; s.reachable || errors.Is(err, berth.ErrNoPath) {
 		s.entries = entries
 	}
 	s.refused = errors.Is(err, berth.ErrACLNotFound)
+	if s.reachable && healthy {
+		s.unusable = time.Time{}
+	} else if s.unusable.IsZero() {
+		s.unusable = time.Now()
+	}
 	if s.awaited != nil {
 		close(s.awaited.done)
 		s.awaited = nil

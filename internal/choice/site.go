@@ -1,6 +1,10 @@
 package choice
 
-import "berth"
+import (
+	"time"
+
+	"berth"
+)
 
 // Standby is a service in one of the datacenters that `berth failover` names for it.
 type Standby struct {
@@ -8,6 +12,7 @@ type Standby struct {
 	Entries    []*berth.HealthEntry // as last seen
 	Reachable  bool                 // the last request succeeded
 	Refused    bool                 // it failed because the datacenter does not know the agent's token for DNS
+	Unusable   time.Duration        // for how long all requests have failed or found no healthy instance
 }
 
 // Situation is what an agent knows about a service at one moment.

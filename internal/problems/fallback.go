@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"berth"
 	"berth/internal/choice"
@@ -35,7 +36,7 @@ func (c *catalog) fallbacks() (list []Problem) {
 		}
 	}
 	for name, situation := range c.Failovers {
-		list = append(list, c.failedOver(name, situation)...)
+		list = append(list, c.failover(name, situation)...)
 	}
 	return list
 }
@@ -122,28 +123,48 @@ func (s *service) wrongMeta(key choice.Key) []Problem {
 	return []Problem{kindDNSMetaDiffers.New(p, s.Name, key.Name)}
 }
 
-func (c *catalog) failedOver(name string, s choice.Situation) []Problem {
-	if len(s.Standbys) == 0 || s.Rules.AnyHealthy(s.Entries) {
+// unusableLimit is how long a failover that is not in use may lead nowhere, as during a redeploy or an agent's start.
+const unusableLimit = 2 * time.Minute
+
+// failover reports a failover that is in use, or that would not work.
+func (c *catalog) failover(name string, s choice.Situation) []Problem {
+	if len(s.Standbys) == 0 {
 		return nil
 	}
-	p := Problem{Service: name, Why: c.Datacenter + " has no healthy instance"}
+	p := Problem{Service: name}
 	if known := c.services[name]; known != nil {
 		p.Service = known.Name
 	}
+	if s.Rules.AnyHealthy(s.Entries) {
+		for _, standby := range s.Standbys {
+			if standby.Unusable < unusableLimit || standby.Refused { // a refusal is KindFailoverDenied
+				return nil
+			}
+		}
+		p.Why = c.Datacenter + " has a healthy instance, but " + whyUnusable(s.Standbys)
+		return []Problem{KindFailoverUnavailable.New(p, name)}
+	}
+	p.Why = c.Datacenter + " has no healthy instance"
 	site := s.Site()
 	if site != nil && site.Reachable {
 		p.What = p.Service + " has failed over to " + site.Datacenter
 		return []Problem{KindFailedOver.New(p, name)}
 	}
-	for _, standby := range s.Standbys {
-		if standby.Reachable {
-			p.Why += ", " + standby.Datacenter + " has none"
-		} else {
-			p.Why += ", " + standby.Datacenter + " cannot be read"
-		}
-	}
+	p.Why += ", " + whyUnusable(s.Standbys)
 	if site != nil {
 		p.What = p.Service + " has failed over to the last known instances of " + site.Datacenter
 	}
 	return []Problem{kindNoFailover.New(p, name)}
+}
+
+func whyUnusable(standbys []choice.Standby) string {
+	var causes []string
+	for _, standby := range standbys {
+		if standby.Reachable {
+			causes = append(causes, standby.Datacenter+" has none")
+		} else {
+			causes = append(causes, standby.Datacenter+" cannot be read")
+		}
+	}
+	return strings.Join(causes, ", ")
 }

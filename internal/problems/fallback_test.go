@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"berth"
 	"berth/internal/choice"
@@ -22,6 +23,11 @@ func TestEvaluate_Fallbacks(t *testing.T) {
 		standbys := []choice.Standby{{Datacenter: "dc2", Entries: there, Reachable: reachable}}
 		return func(f *Facts) { f.Failovers = map[string]choice.Situation{"api": {Entries: here, Standbys: standbys}} }
 	}
+	idle := func(standbys ...choice.Standby) change {
+		return func(f *Facts) { f.Failovers = map[string]choice.Situation{"api": {Entries: up, Standbys: standbys}} }
+	}
+	empty := choice.Standby{Datacenter: "dc2", Reachable: true, Unusable: time.Hour}
+	silent := choice.Standby{Datacenter: "dc3", Entries: up, Unusable: time.Hour}
 	for _, c := range []struct {
 		changes []change
 		want    string
@@ -40,6 +46,11 @@ func TestEvaluate_Fallbacks(t *testing.T) {
 		{[]change{failover(nil, up, true)}, "failed-over warning api has failed over to dc2"},
 		{[]change{failover(nil, up, false)}, "critical api has failed over to the last known instances of dc2"},
 		{[]change{failover(nil, nil, true)}, "critical api cannot fail over: dc1 has no healthy instance, dc2 has none"},
+		{[]change{idle(empty, silent)}, "warning api has nowhere to fail over to: dc1 has a healthy instance, " +
+			"but dc2 has none, dc3 cannot be read"},
+		{[]change{idle(empty, choice.Standby{Entries: up, Reachable: true})}, ""},
+		{[]change{idle(choice.Standby{Reachable: true, Unusable: time.Minute})}, ""},
+		{[]change{idle(choice.Standby{Refused: true, Unusable: time.Hour})}, ""},
 	} {
 		f := cluster()
 		for _, change := range c.changes {

@@ -106,6 +106,12 @@ var (
 		what: "$service cannot fail over",
 		remedy: "Repair or start an instance in one of these datacenters. If the service is gone for good, run " +
 			"`berth failover -remove $service`."})
+	KindFailoverUnavailable = declare("failover-unavailable", row{severity: Warning,
+		what: "$service has nowhere to fail over to",
+		remedy: "Repair or start an instance there, or the connection: `berth failover` shows each datacenter. The " +
+			"problem closes within a minute. To end the failover, run `berth failover -remove $service`.",
+		openWhile: "a service is healthy here, but none of its [failover](fallback.md#another-datacenter) " +
+			"datacenters has confirmed a healthy instance for 2 minutes"})
 	KindDNSMeta = declare("dns-meta", row{severity: Warning,
 		what:   "$service has a wrong DNS setting",
 		remedy: "Correct the instance's metadata, or its SERVICE_DNS_ label or variable.",
