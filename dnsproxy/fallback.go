@@ -10,7 +10,7 @@ import (
 	"berth/internal/choice"
 )
 
-// SetFailedHosts names the hosts that gossip has marked failed while no leader can write that into the catalog. Their
+// SetFailedHosts names the hosts that have failed while no leader can write that into the catalog. Their
 // instances are returned only if a name has no others. Each call makes all stored responses stale.
 func (s *Server) SetFailedHosts(nodes []string) {
 	s.zones.failed.Store(choice.NewHosts(nodes))

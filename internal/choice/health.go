@@ -14,7 +14,7 @@ type Health uint8
 // The values of Health.
 const (
 	Healthy    Health = iota
-	HostFailed        // its checks passed, but gossip has marked its host failed, and no leader can record that
+	HostFailed        // its checks passed, but its host has failed, and no leader can record that
 	Held              // it went silent or was asked to stop a short while ago, and may still serve
 	Unhealthy
 )

@@ -50,10 +50,10 @@ func (s *service) reasons(v *view) (texts []string) {
 	add(where(v.a, func(t target) bool { return choice.IsBackup(t.entry.Service) }),
 		"No regular instance is healthy, so DNS returns the backups: %s.")
 	add(having(v.a, choice.Held), "Nothing is healthy, so DNS holds %s for a while (dns_config.hold_last_healthy).")
-	add(having(v.a, choice.HostFailed), "Nothing else is left, so DNS returns %s, although gossip reports a failed host.")
+	add(having(v.a, choice.HostFailed), "Nothing else is left, so DNS returns %s, although the host does not answer.")
 	add(judged(v.all, choice.StandsBy), "DNS omits %s: backups wait until no regular instance is healthy (dns_backup).")
 	add(having(judged(v.all, choice.LessHealthy), choice.HostFailed),
-		"DNS omits %s: gossip reports a failed host, and there is no leader to record that.")
+		"DNS omits %s: the host does not answer, and there is no leader to record that.")
 	add(judged(v.all, choice.OtherHost), "DNS omits %s: this host has a healthy instance of its own (dns_prefer).")
 	add(judged(v.all, choice.NoWeight), "A records omit %s: the weight is 0.")
 	if s.policy.PreferHost {

@@ -36,7 +36,7 @@ func TestExplain_SaysWhatDNSChoseAndWhy(t *testing.T) {
 	}{
 		{input(on(1), backup), "1", []string{"omits w3 on h3: backups wait"}},
 		{input(down, backup), "3", []string{"returns the backups: w3 on h3"}},
-		{input(on(2), backup).but(failed), "3", []string{"the backups", "omits w2 on h2: gossip"}},
+		{input(on(2), backup).but(failed), "3", []string{"the backups", "omits w2 on h2: the host does not"}},
 		{input(on(2)).but(failed), "2", []string{"Nothing else is left"}},
 		{input(checked(on(2), "up", "critical", berth.OutputTimedOut)).but(holds), "2", []string{"holds w2 on h2"}},
 		{input(on(1), on(2, "dns_prefer", "host")), "1", []string{"omits w2 on h2: this host has"}},

@@ -49,7 +49,7 @@ func (s *service) instance(e *berth.HealthEntry, host *view, advice Client) Inst
 	}
 	given := slices.ContainsFunc(host.srv, func(t target) bool { return t.entry == e })
 	if s.Rules.Health(e) == choice.HostFailed {
-		in.Status, in.Unhealthy = berth.StatusCritical, "gossip has marked its host failed"
+		in.Status, in.Unhealthy = berth.StatusCritical, "its host does not answer"
 	}
 	if s.lastKnown() && s.Rules.Health(e) == choice.Healthy {
 		in.Status = "unknown"

@@ -155,7 +155,7 @@ func (r *RollCall) responds(ctx context.Context, c callee, lastChance bool) bool
 	if err != nil {
 		return lastChance && r.acknowledges(c) // a firewall may block only TCP
 	}
-	conn.Close()
+	_ = conn.Close()
 	return !c.failed || r.acknowledges(c) // another agent may have the address by now
 }
 
