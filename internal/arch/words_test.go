@@ -23,6 +23,9 @@ var (
 // forUsers are pages about keys, labels and metrics, whose names are often put together when the program runs.
 var forUsers = regexp.MustCompile(`^(README\.md|compose/.*|docs/(access-control|clusters|dns|host-dns|http-api|labels|migration-.*|operations|quickstart|security|troubleshooting)\.md|docs/recipes/.*)$`)
 
+// madeByTargets are the directories whose contents depend on the make targets that have run.
+var madeByTargets = map[string]bool{"bin": true, "build": true, "dist": true}
+
 // eachFile calls f for every text file of the tree that is not generated or kept for tests.
 func eachFile(t *testing.T, f func(name, text string)) {
 	t.Helper()
@@ -32,7 +35,7 @@ func eachFile(t *testing.T, f func(name, text string)) {
 		}
 		name, _ := filepath.Rel(root, p)
 		if d.IsDir() {
-			if d.Name() == ".git" || d.Name() == "testdata" || name == "bin" || name == "build" || name == "dist" {
+			if d.Name() == ".git" || d.Name() == "testdata" || madeByTargets[name] {
 				return filepath.SkipDir
 			}
 			return nil
@@ -117,7 +120,7 @@ func isFile(dir, path string) bool {
 	}
 	top, _, deep := strings.Cut(path, "/")
 	_, err := os.Stat(filepath.Join(root, top))
-	return deep && (err != nil || top == "build") // what build has depends on the targets that have run
+	return deep && (err != nil || madeByTargets[top])
 }
 
 // TestArchitecture_HopsAreShortFunctions: each step of docs/architecture.md is a link to a function that a reader takes in at once.
