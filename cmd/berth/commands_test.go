@@ -120,6 +120,8 @@ func TestCommands(t *testing.T) {
 		{"explain with an older agent", "explain", map[string]string{"GET /v1/agent/explain": explainJSON}, 0, ownText, "", "GET /v1/agent/explain"},
 		{"explain without servers", "explain", map[string]string{"GET /v1/catalog/explain": "500|No cluster leader", "GET /v1/agent/explain": explainJSON}, 0, ownText,
 			"containers of one host only, because no server answers: No cluster leader", ""},
+		{"instances without servers", "instances", map[string]string{"GET /v1/catalog/instances": "500|No known Consul servers"}, 1, "", "Add -stale", ""},
+		{"instances without a leader", "instances", map[string]string{"GET /v1/catalog/instances": "500|No cluster leader"}, 1, "", "Add -stale", ""},
 		{"explain without the right", "explain", map[string]string{"GET /v1/catalog/explain": "403|Permission denied", "GET /v1/agent/explain": explainJSON}, 1, "", "Permission denied", ""},
 		{"explain no container", "explain nope", map[string]string{"GET /v1/catalog/explain?container=nope": "[]"}, 1, "", `No container "nope"`, ""},
 		{"explain without docker", "explain", map[string]string{"GET /v1/agent/explain": "404|Docker registration is not enabled on this agent"}, 1, "", "Docker registration is not enabled on this agent", ""},

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -92,7 +93,11 @@ func (c *instancesCommand) run(e *env, args []string) int {
 		}
 	}
 	if err := e.agent.Get(e.ctx, "/v1/catalog/instances", nil, &fleet); err != nil {
-		return e.errorf("Error reading the instances: %v", err)
+		e.errorf("Error reading the instances: %v", err)
+		if !c.read.Stale && lacksLeader(err) {
+			e.errorf("Add -stale for the last known ones.")
+		}
+		return 1
 	}
 	var found []instance
 	for _, n := range fleet.Nodes {
@@ -125,6 +130,11 @@ func (c *instancesCommand) run(e *env, args []string) int {
 	}
 	e.table(instanceRows(found, time.Now(), e.width()))
 	return 0
+}
+
+func lacksLeader(err error) bool {
+	var refused *client.StatusError
+	return errors.As(err, &refused) && (refused.Text == berth.ErrNoLeader.Error() || refused.Text == berth.ErrNoServers.Error())
 }
 
 // markFailedHosts shows the instances of failed hosts as a leader would have recorded them. Where the agent does not
