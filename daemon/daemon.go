@@ -382,6 +382,8 @@ func (d *daemon) run(ctx context.Context, signals <-chan os.Signal) error {
 	case leave := <-end:
 		logNotify(d.log, d.systemd.Stopping())
 		if leave {
+			// systemd would take an agent that it had to kill for a failed one, and start it again.
+			logNotify(d.log, d.systemd.Extend(d.cfg.Leave.DrainTime+leaveLimit+stopAllowance))
 			d.drain(ctx)
 			s.delay("http", "store", d.leave)
 			s.delay("cli socket", "store", nil)
@@ -420,6 +422,9 @@ func (d *daemon) drain(ctx context.Context) {
 
 // leaveLimit limits a graceful leave, without the drain time.
 const leaveLimit = 15 * time.Second
+
+// stopAllowance is for the rest of the shutdown, as TimeoutStopSec in the unit.
+const stopAllowance = 20 * time.Second
 
 // leave takes this node out of the cluster. The agent part must have stopped, because nothing may be written for the node
 // afterwards.

@@ -101,6 +101,16 @@ func TestUnit(t *testing.T) {
 		childrenWork(h)
 		onlyAStopLeaves(t, h)
 	}
+	slowLeaveStaysDown(t, h)
+}
+
+// slowLeaveStaysDown leaves for longer than the unit allows for a stop, as a server without a leader does.
+func slowLeaveStaysDown(t *testing.T, h *lab.Host) {
+	h.Sh(`echo TimeoutStopSec=1 >>/etc/systemd/system/berth.service; systemctl daemon-reload
+		sed -i 's/leave_drain_time: 1ms/leave_drain_time: 2s/' /etc/berth/berth.yaml; systemctl start berth
+		berth services register -name web -port 80; berth leave`)
+	h.Await("systemctl is-active berth | grep -x inactive")
+	testutil.Equal(t, h.Sh("systemctl show --value -p Result berth"), "success")
 }
 
 func childrenWork(h *lab.Host) {

@@ -51,6 +51,11 @@ func (s Socket) Status(text string) error { return s.send("STATUS=" + text) }
 // Stopping reports that the shutdown has begun.
 func (s Socket) Stopping() error { return s.send("STOPPING=1") }
 
+// Extend asks systemd to wait at least this long before it ends the start or the shutdown by force.
+func (s Socket) Extend(d time.Duration) error {
+	return s.send(fmt.Sprint("EXTEND_TIMEOUT_USEC=", d.Microseconds()))
+}
+
 // Reloading reports that a reload has begun. Ready must follow, also if the reload fails.
 func (s Socket) Reloading() error {
 	var now unix.Timespec
