@@ -169,7 +169,7 @@ func TestACL_TokenWithAnEnd(t *testing.T) {
 }
 
 func TestACL_SnapshotRestore(t *testing.T) {
-	c := testcluster.New(t, testcluster.Options{Servers: 3, Clients: 1, Configure: denying})
+	c := testcluster.New(t, testcluster.Options{Servers: 3, Clients: 1, Configure: steadyAndDenying})
 	lead := c.Nodes[c.WaitLeader(10*time.Second)]
 	_, err := lead.ACLBootstrap(t.Context(), secretA)
 	testutil.NoError(t, err)
@@ -191,7 +191,7 @@ func TestACL_SnapshotRestore(t *testing.T) {
 // A snapshot may come from a time with another mode. That mode must not come back, also while the servers differ about a new one.
 func TestACLMode_StaysWhenASnapshotIsRestored(t *testing.T) {
 	t.Parallel()
-	c := testcluster.New(t, testcluster.Options{Servers: 3, Configure: denying})
+	c := testcluster.New(t, testcluster.Options{Servers: 3, Configure: steadyAndDenying})
 	var archive bytes.Buffer
 	testutil.NoError(t, c.Nodes[c.WaitLeader(10*time.Second)].SnapshotSave(t.Context(), &archive))
 	for _, n := range c.Nodes {

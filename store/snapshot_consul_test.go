@@ -35,10 +35,18 @@ func restoreFile(t *testing.T, s *store.Store, name string) {
 	testutil.NoError(t, err)
 }
 
+// steadyLeader lets the leader's lease outlast a stall of the test machine. A server that loses it during a restore ends.
+func steadyLeader(_ int, cfg *store.Config) { cfg.Raft.Multiplier = 3 }
+
+func steadyAndDenying(i int, cfg *store.Config) {
+	steadyLeader(i, cfg)
+	denying(i, cfg)
+}
+
 func TestConsulSnapshot_Cluster(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, testcluster.Options{
-		Servers: 3, Clients: 1, Disk: true, Datacenter: "new", Configure: denying,
+		Servers: 3, Clients: 1, Disk: true, Datacenter: "new", Configure: steadyAndDenying,
 	})
 	c.WaitVoters(3, 20*time.Second)
 	lead := c.Nodes[c.WaitLeader(10*time.Second)]
@@ -74,6 +82,7 @@ func TestConsulSnapshot_Cluster(t *testing.T) {
 	}
 	verify()
 	for i := range c.Nodes {
+		c.Config(i).Raft.Multiplier = 1 // for a quick election
 		c.Restart(i)
 	}
 	verify()

@@ -94,7 +94,7 @@ func TestStore_Session_Expires(t *testing.T) {
 
 func TestStore_Snapshot_SaveAndRestore(t *testing.T) {
 	t.Parallel()
-	c := testcluster.New(t, testcluster.Options{Servers: 3, Clients: 1})
+	c := testcluster.New(t, testcluster.Options{Servers: 3, Clients: 1, Configure: steadyLeader})
 	lead := c.WaitLeader(10 * time.Second)
 	c.WaitVoters(3, 10*time.Second)
 	ctx, s := context.Background(), c.Nodes[lead]
