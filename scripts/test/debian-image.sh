@@ -22,6 +22,8 @@ if [ ! -f "$tar" ]; then
 	# The tests that need these services start them.
 	find "$dir/root/etc/systemd/system" -type l \( -lname '*/firewalld.service' -o -lname '*/systemd-resolved.service' \) -delete
 	find "$dir/root/etc/resolv.conf" -type l -delete
+	# Tests install only files. With the archive's index, each host's first apt-get would write 70 MB of caches.
+	find "$dir/root/var/lib/apt/lists" "$dir/root/var/cache/apt" -type f -delete
 	tar -C "$dir/root" -cf "$tar.part" .
 	mv "$tar.part" "$tar"
 fi
