@@ -19,11 +19,17 @@ endif
 
 test: ## unit and e2e-quick; skips and lists what needs root or Docker, unless CI=true
 	@scripts/setup.sh --optional curl iproute2 iptables
+	@$(MAKE) -s -j2 test-packages test-compiled
+	@BERTH_FETCH=true $(SUITES) unit e2e-quick
+
+# The first of these two waits for the network, the second for the CPUs.
+test-packages:
 	@$(BERTH_FETCH) unit
+
+test-compiled:
 	@echo '==> compiling'
 	@$(PRECOMPILE) -tags e2e ./... >/dev/null # compilers would disturb clusters under test
 	@$(MAKE) -s build
-	@BERTH_FETCH=true $(SUITES) unit e2e-quick
 
 # The longest suites start first and the shortest last, so that both lanes end together. hosts builds the image that
 # install-test reuses. The idle lane can starve, so it gets no work that holds a lock: no image, no installation.
@@ -31,8 +37,8 @@ test-all: test ## test, then lint and the long suites; needs root and Debian
 	@scripts/setup.sh curl iproute2 iptables chromium debootstrap gcc musl-tools strace \
 		shellcheck eslint node-typescript
 	@for tag in fault releases; do $(PRECOMPILE) -tags $$tag ./test/$$tag >/dev/null; done
-	@BERTH_REQUIRE_DOCKER=1 SOAK=3m FAULT_ARGS='-skip TestSchedule' $(SUITES) -idle 'ahead lint' \
-		hosts e2e-long docs fault compat releases soak race install-test browser engine-oldest image-multistage
+	@BERTH_REQUIRE_DOCKER=1 SOAK=3m FAULT_ARGS='-skip TestSchedule' $(SUITES) -idle 'ahead lint ahead-compat' \
+		hosts e2e-long docs fault releases soak race install-test browser compat engine-oldest image-multistage
 
 check: test-all
 
@@ -125,6 +131,9 @@ image-multistage: ## the Dockerfiles with the classic builder
 # What race needs.
 ahead:
 	@CGO_ENABLED=1 $(PRECOMPILE) -race $(RACE) >/dev/null
+
+ahead-compat:
+	@test/compat/run.sh --ahead
 
 lint: lint-new ## gofmt, vet, staticcheck, errcheck, shellcheck, eslint, tsc and the import rules
 	@bad=$$(gofmt -l .); test -z "$$bad" || { echo "not formatted: $$bad" >&2; exit 1; }

@@ -2,6 +2,7 @@
 # Other people's Consul clients against bin/berth: installs what is missing and runs test/compat and the recorded exchanges.
 #
 #   test/compat/run.sh [FLAG OF go test...]
+#   test/compat/run.sh --ahead     only fills the build cache
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -19,21 +20,29 @@ unpack() {
 	rm -rf "$tmp"
 }
 
-BERTH_NO_DOCKER=1 scripts/setup.sh patroni postgresql postgresql-client python3-psycopg2 python3-consul ansible-core
-unpack python3-consul2 usr python-consul2/usr
-unpack victoria-metrics usr victoria-metrics/usr
-unpack prometheus usr/bin/promtool promtool
-collection=ansible_collections/community/general
-unpack ansible "usr/lib/python3/dist-packages/$collection" "$collection"
 # The clients take far longer to compile than to run, so they are not optimized.
 unoptimized=('-gcflags=all=-N -l -dwarf=false' -gcflags=std=-dwarf=false)
-(
+compile() (
 	GOFLAGS="$(go env GOFLAGS) -p=$(nproc)"
 	export GOFLAGS GOGC=400 GOMAXPROCS=1
 	[ -x "$tools/consul-template" ] || GOBIN=$tools go install "${unoptimized[@]}" github.com/hashicorp/consul-template@v0.41.1
 	go -C test/compat/modules test "${unoptimized[@]}" -vet off -c -o "$tools/modules.test" .
 	scripts/test/vet-module.sh test/compat "${unoptimized[@]}" -tags programs # which also compiles the dependencies
 )
+if [ "${1:-}" = --ahead ]; then
+	tools=$(mktemp -d) # the tests may be using theirs
+	trap 'rm -rf "$tools"' EXIT
+	compile
+	exit
+fi
+
+BERTH_NO_DOCKER=1 scripts/setup.sh patroni postgresql postgresql-client python3-psycopg2 python3-consul ansible-core
+unpack python3-consul2 usr python-consul2/usr
+unpack victoria-metrics usr victoria-metrics/usr
+unpack prometheus usr/bin/promtool promtool
+collection=ansible_collections/community/general
+unpack ansible "usr/lib/python3/dist-packages/$collection" "$collection"
+compile
 
 scripts/setup.sh
 # Images are pulled here, not by the tests, which skip what is missing.
