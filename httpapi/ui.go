@@ -3,7 +3,9 @@ package httpapi
 import (
 	"bytes"
 	"compress/gzip"
+	"crypto/sha256"
 	"embed"
+	"encoding/base64"
 	"io/fs"
 	"mime"
 	"net/http"
@@ -41,6 +43,16 @@ type gzippedFile struct {
 	body        []byte
 }
 
+// uiPolicy allows this server's files, and the page's one inline script by its hash.
+var uiPolicy = sync.OnceValue(func() string {
+	page, _ := uiFiles.ReadFile("ui/index.html") // embedded
+	_, rest, _ := bytes.Cut(page, []byte("<script>"))
+	script, _, _ := bytes.Cut(rest, []byte("</script>"))
+	sum := sha256.Sum256(script)
+	return "default-src 'self'; script-src 'self' 'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'; " +
+		"frame-ancestors 'none'; base-uri 'none'; form-action 'none'"
+})
+
 // ownPages is the web interface that berth has built in.
 type ownPages struct{ files http.Handler }
 
@@ -52,7 +64,7 @@ func UI() http.Handler {
 // ServeHTTP sends a file. The page may load nothing from elsewhere, and no other page may show it.
 func (p ownPages) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
-	h.Set("Content-Security-Policy", "default-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'")
+	h.Set("Content-Security-Policy", uiPolicy())
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cache-Control", "no-cache")

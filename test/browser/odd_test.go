@@ -9,6 +9,7 @@ import (
 	"path"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -118,16 +119,18 @@ func TestOdd_BelowAPath(t *testing.T) {
 	p.says("Put back")
 }
 
-// Browsers drop requests when a container brings a new network. Files that were lost, again.js too, do not leave the page empty or without colours.
+// Browsers drop requests when a container brings a new network. Files that were lost, even all, do not leave the page empty or without colours.
 func TestOdd_LostFiles(t *testing.T) {
 	t.Parallel()
 	a := startServer(t, "host-1", "")
-	for _, file := range []string{"find.js", "style.css"} {
-		var lost sync.Map
+	for _, file := range []string{"find.js", "style.css", "*.*"} {
+		var loads atomic.Int32
 		p := newPage(t, a.behind(func(proxy http.Handler) http.Handler {
 			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				name := path.Base(r.URL.Path)
-				if _, again := lost.LoadOrStore(name, true); !again && (name == file || name == "again.js") {
+				if r.URL.Path == "/ui/" {
+					loads.Add(1)
+				}
+				if lost, _ := path.Match("/ui/"+file, r.URL.Path); lost && loads.Load() == 1 {
 					http.Error(w, "lost", http.StatusBadGateway)
 					return
 				}
