@@ -71,7 +71,7 @@ func (l *localInstances) setFailedHosts(nodes []string) {
 	}
 }
 
-// recallFailedHosts starts with those of the last run, so that a restart brings no dead host back into DNS.
+// recallFailedHosts starts with those that gossip lost in the last run, so that a restart does not bring them back.
 func (l *localInstances) recallFailedHosts(dataDir string) {
 	gone := lastaddr.Gone(datadir.LANMembers.In(dataDir).Path)
 	l.setFailedHosts(slices.DeleteFunc(gone, func(node string) bool { return node == l.node }))
