@@ -167,9 +167,9 @@ func (s *Store) Run(ctx context.Context) error {
 		}
 		work.Go(func() error { return s.claim.Watch(workCtx) })
 		work.Go(func() error { return s.probeLinks(workCtx) })
-		work.Go(func() error { return s.callRoll(workCtx) })
-		work.Go(func() error { return s.forgetSilentLeader(workCtx) })
-		for _, loop := range append(s.loops(), s.joinLoop, s.joinWANLoop, s.dropGone, s.sendCoordinates, s.retireKeys, s.keepID, s.sendUses) {
+		loops := append(s.loops(), s.callRoll, s.forgetSilentLeader, s.joinLoop, s.joinWANLoop, s.dropGone,
+			s.sendCoordinates, s.retireKeys, s.keepID, s.sendUses)
+		for _, loop := range loops {
 			work.Go(func() error { return loop(workCtx) })
 		}
 		select {

@@ -22,12 +22,10 @@ var instancesSpecs = []spec{{
 type instancesCommand struct {
 	aclOutput
 	broken bool
-	read   *client.Flags
 }
 
 func (c *instancesCommand) flags(f *flagSet) {
 	f.server()
-	c.read = f.client
 	c.aclOutput.flags(f)
 	f.BoolVar(&c.broken, "broken", false, "only instances that are not healthy")
 }
@@ -94,7 +92,7 @@ func (c *instancesCommand) run(e *env, args []string) int {
 	}
 	if err := e.agent.Get(e.ctx, "/v1/catalog/instances", nil, &fleet); err != nil {
 		e.errorf("Error reading the instances: %v", err)
-		if !c.read.Stale && lacksLeader(err) {
+		if !e.flags.client.Stale && lacksLeader(err) {
 			e.errorf("Add -stale for the last known ones.")
 		}
 		return 1
@@ -108,8 +106,8 @@ func (c *instancesCommand) run(e *env, args []string) int {
 			}
 		}
 	}
-	if c.read.Stale {
-		c.markFailedHosts(e, found)
+	if e.flags.client.Stale {
+		markFailedHosts(e, found)
 	}
 	if c.broken {
 		found = slices.DeleteFunc(found, func(x instance) bool { return x.Status == berth.StatusPassing })
@@ -139,9 +137,9 @@ func lacksLeader(err error) bool {
 
 // markFailedHosts shows the instances of failed hosts as a leader would have recorded them. Where the agent does not
 // say which those are, the catalog's word stands.
-func (c *instancesCommand) markFailedHosts(e *env, all []instance) {
+func markFailedHosts(e *env, all []instance) {
 	self, err := e.self(e.ctx)
-	if dc := c.read.Datacenter; err != nil || dc != "" && !strings.EqualFold(dc, self.Config.Datacenter) {
+	if dc := e.flags.client.Datacenter; err != nil || dc != "" && !strings.EqualFold(dc, self.Config.Datacenter) {
 		return
 	}
 	e.agent.Warn = nil // it would be repeated for each service

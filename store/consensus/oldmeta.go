@@ -37,7 +37,7 @@ func decodeOldMeta(data []byte) (*facts, error) {
 	if err != nil {
 		return nil, err
 	}
-	stable, err := file.bucket(buckets[metadb.StableBucket], "CurrentTerm", "LastVoteTerm", "LastVoteCand")
+	stable, err := file.bucket(buckets[metadb.StableBucket], keyTerm, keyVoteTerm, keyVoteCandidate)
 	if err != nil {
 		return nil, err
 	}

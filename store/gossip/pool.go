@@ -303,7 +303,7 @@ func (p *Pool) AliveAt(name string) string {
 	if s := p.serf.Load(); s != nil {
 		for _, m := range s.Members() {
 			if m.Name == name && m.Status == serf.StatusAlive {
-				return net.JoinHostPort(m.Addr.String(), strconv.Itoa(int(m.Port)))
+				return memberAddr(m)
 			}
 		}
 	}
@@ -374,4 +374,9 @@ func (p *Pool) Stats() map[string]string {
 		return map[string]string{}
 	}
 	return s.Stats()
+}
+
+// memberAddr is the address of a member's gossip port.
+func memberAddr(m serf.Member) string {
+	return net.JoinHostPort(m.Addr.String(), strconv.Itoa(int(m.Port)))
 }

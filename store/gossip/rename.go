@@ -3,10 +3,8 @@ package gossip
 import (
 	"context"
 	"errors"
-	"net"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -108,7 +106,7 @@ func (p *Pool) retireFormerNames(ctx context.Context, s *serf.Serf) {
 func (p *Pool) firstPeers(s *serf.Serf) []string {
 	var servers, clients []string
 	for _, m := range s.Members() {
-		switch addr := net.JoinHostPort(m.Addr.String(), strconv.Itoa(int(m.Port))); {
+		switch addr := memberAddr(m); {
 		case m.Status != serf.StatusAlive || p.own(addr):
 		case m.Tags["role"] == member.RoleServer && m.Tags["dc"] == p.cfg.Datacenter:
 			servers = append(servers, addr)

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -96,7 +95,7 @@ type callee struct {
 func (r *RollCall) roll(s *serf.Serf) (roll []callee) {
 	for _, m := range s.Members() {
 		delete(r.unmet, m.Name)
-		addr := net.JoinHostPort(m.Addr.String(), strconv.Itoa(int(m.Port)))
+		addr := memberAddr(m)
 		if m.Name != r.pool.cfg.Name && (m.Status == serf.StatusAlive || m.Status == serf.StatusFailed) {
 			roll = append(roll, callee{name: m.Name, addr: addr, failed: m.Status == serf.StatusFailed})
 		}

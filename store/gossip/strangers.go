@@ -2,9 +2,7 @@ package gossip
 
 import (
 	"context"
-	"net"
 	"slices"
-	"strconv"
 	"sync"
 
 	"github.com/hashicorp/memberlist"
@@ -41,7 +39,7 @@ func (p *Pool) aliveAddresses() map[string]bool {
 	if s := p.serf.Load(); s != nil {
 		for _, m := range s.Members() {
 			if m.Status == serf.StatusAlive {
-				alive[net.JoinHostPort(m.Addr.String(), strconv.Itoa(int(m.Port)))] = true
+				alive[memberAddr(m)] = true
 			}
 		}
 	}
