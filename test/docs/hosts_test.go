@@ -98,7 +98,7 @@ func (h *host) boot(t *testing.T, name, hostsFile string) *shell {
 	t.Cleanup(func() {
 		if t.Failed() {
 			log, _ := sh.run("tail -n 25 /run/berth.log") // an agent that never started has none
-			t.Logf("the log of %s:\n%s", name, log)
+			testutil.AttachLog(t, name, log)
 		}
 		if h.engine == nil { // an agent that is asked to stop takes seconds to leave its cluster
 			endAll(t, h.netns, syscall.SIGKILL)

@@ -42,7 +42,7 @@ func startImageProject(t *testing.T, h *host) imageProject {
 	p.must("cd " + p.dir + " && chmod 700 private unreadable && export COMPOSE_PROJECT_NAME=images")
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Log(p.must("docker compose logs --tail 15"))
+			testutil.AttachLog(t, "the project", p.must("docker compose logs --tail 15"))
 		}
 		p.must("docker compose down -v -t 0")
 	})

@@ -138,7 +138,7 @@ func (c *Cluster) writeHosts() {
 func (c *Cluster) finish(p string) {
 	if c.t.Failed() {
 		for _, h := range c.hosts[:min(len(c.hosts), 12)] { // servers come first
-			c.t.Logf("the end of the log of %s (%s, %s):\n%s", h.name, h.dc, h.addr(), h.tail(6000))
+			testutil.AttachLog(c.t, fmt.Sprintf("%s (%s, %s)", h.name, h.dc, h.addr()), h.log())
 		}
 	}
 	for _, h := range c.hosts {

@@ -183,7 +183,7 @@ func (tr *traffic) judge(t *testing.T) {
 					continue
 				}
 				if failed++; failed <= 5 {
-					t.Errorf("%s: %s at %s: %s", st.name, s.source, s.at.Format("15:04:05.000"), s.failed)
+					t.Errorf("%s: %s at %s, after %v: %s", st.name, s.source, s.at.Format("15:04:05.000"), s.took, s.failed)
 				}
 			}
 			fmt.Fprintf(w, "\t%d\t%d\t%v", sent, failed, slowest.Round(time.Millisecond))

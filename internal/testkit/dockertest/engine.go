@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"berth/internal/testkit/testutil"
 )
 
 // Image is the name of the image that every engine holds: test/webapp on scratch.
@@ -251,8 +253,8 @@ func (e *Engine) ip(args ...string) *exec.Cmd {
 
 func (e *Engine) remove() {
 	if t, ok := e.t.(*testing.T); ok && t.Failed() {
-		tail, _ := os.ReadFile(filepath.Join(e.dir, "log"))
-		t.Logf("the engine's log:\n%s", tail[max(0, len(tail)-6000):])
+		log, _ := os.ReadFile(filepath.Join(e.dir, "log"))
+		testutil.AttachLog(t, "the engine", string(log))
 	}
 	e.removeContainers()
 	e.Down()

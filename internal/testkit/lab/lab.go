@@ -120,8 +120,8 @@ func (l *Lab) NewHost(n int) *Host {
 		hostImage, "/bin/sh", "-c", bootScript)
 	l.T.Cleanup(func() {
 		if l.T.Failed() {
-			out, _ := h.Try("journalctl --no-pager -o short-precise -n 70 -u berth -u haproxy")
-			l.T.Logf("%s:\n%s", h.Name, out)
+			out, _ := h.Try("journalctl --no-pager -o cat -n 70 -u berth -u haproxy")
+			testutil.AttachLog(l.T, h.Name, out)
 		}
 	})
 	return h

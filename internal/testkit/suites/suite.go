@@ -22,7 +22,7 @@ type suite struct {
 	passed  int                 // top-level tests
 	failed  []string            // top-level tests
 	skipped map[string][]string // tests, by reason
-	causes  []string            // the first lines of each failed test or subtest
+	causes  []string            // of each failed test or subtest
 
 	progress io.Writer                   // gets a line for each package that has passed
 	log      strings.Builder             // plain lines, and the output of what has failed
@@ -111,21 +111,11 @@ func (s *suite) add(e event) {
 			s.failed = append(s.failed, e.Test)
 		}
 		if e.Test != "" {
-			s.causes = append(s.causes, e.Test+":\n"+firstLines(output.String()))
+			s.causes = append(s.causes, e.Test+":\n"+cause(output.String()))
 		}
 		s.log.WriteString(output.String())
 		delete(s.running, key)
 	}
-}
-
-// agentLog matches what an agent in the test's own process logs through testutil.Logger.
-var agentLog = regexp.MustCompile(`^\s+\S+\.go:\d+: time=\S+ level=`)
-
-// firstLines returns a test's first messages, without the logs of its agents, which can be long.
-func firstLines(output string) string {
-	const maxLines = 8
-	lines := slices.DeleteFunc(slices.Collect(strings.Lines(output)), agentLog.MatchString)
-	return strings.Join(lines[:min(len(lines), maxLines)], "")
 }
 
 // failureLog includes the output of tests without a result: a timeout or a panic has ended them.

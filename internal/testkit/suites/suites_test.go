@@ -28,17 +28,22 @@ var project = map[string]string{
 	"Makefile": `good: ; go test -vet off $(JSON) -run 'Passes|Skips' .
 nothing: ; go test -vet off $(JSON) -run Skips .
 bad: ; go test -vet off $(JSON) -run 'Passes|Fails' .
+late: ; go test -vet off $(JSON) -run EndsBadly .
 dies: ; go test -vet off $(JSON) -run Exits .
 typo: ; go test -vet off $(JSON) ./broken
 script: ; echo the script complains; false
 `,
 	"broken/b_test.go": "package broken\nvar _ = missing\n",
 	"a_test.go": `package sample
-import ("os"; "testing")
+import ("os"; "strings"; "testing")
 func TestPasses(t *testing.T) { t.Log("chatter"); t.Run("sub", func(*testing.T) {}) }
 func TestSkips(t *testing.T) { t.Log("chatter"); t.Skip("needs root\nand more") }
 func TestFails(t *testing.T) {
 	t.Run("sub", func(t *testing.T) { t.Log("time=12:00 level=INFO msg=started"); t.Error("got 1, want 2") })
+}
+func TestEndsBadly(t *testing.T) {
+	for i := range 30 { t.Log("step", i); defer t.Log("the end of the log of host-1:\nstarted") }
+	t.Fatal("a script" + strings.Repeat("\noutput", 30) + "\nno such name")
 }
 func TestExits(t *testing.T) { t.Log("last words"); os.Exit(3) }
 `,
@@ -71,6 +76,9 @@ func TestRunAll(t *testing.T) {
 			`got 1, want 2`, `last words`, `undefined: missing`,
 			`\nFailed:\n  TestFails/sub:\n +a_test.go:\d+: got 1, want 2\n`,
 			`FAILED +make bad .* 1 passed, failed: TestFails\n`, `FAIL: bad, dies, typo\n$`,
+		}},
+		{t.Context(), "late", "", false, []string{
+			`(?s)\nFailed:.*step 0\n.*step 29\n.*a script\n.{0,200}no such name\n\nSummary`,
 		}},
 		{t.Context(), "", "script", false, []string{`the script complains`, `FAIL: script\n`}},
 		{interrupted, "good", "", false, []string{`FAIL: good\n`}},

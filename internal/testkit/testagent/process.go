@@ -32,7 +32,7 @@ func NewProcess(t testing.TB, env []string, argv ...string) *Process {
 		if _, report, found := strings.Cut(log, "WARNING: DATA RACE"); found {
 			t.Errorf("data race in %s:%s", p.Cmd, report)
 		} else if t.Failed() && log != "" {
-			t.Logf("end of the log of %s:\n%s", p.Cmd, log[max(0, len(log)-6000):])
+			testutil.AttachLog(t, p.Cmd.String(), log)
 		}
 	})
 	return p

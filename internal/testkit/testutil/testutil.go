@@ -53,6 +53,13 @@ func Logger(t testing.TB) *slog.Logger {
 	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelDebug}))
 }
 
+// AttachLog adds the end of a program's log to the test's. The summary of `make test` leaves it out.
+func AttachLog(t testing.TB, program, log string) {
+	t.Helper()
+	const maxBytes = 6000
+	t.Logf("the end of the log of %s:\n%s", program, log[max(0, len(log)-maxBytes):])
+}
+
 type logWriter struct {
 	t    testing.TB
 	mu   sync.Mutex // guards done
