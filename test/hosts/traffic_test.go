@@ -45,8 +45,10 @@ type sample struct {
 // traffic runs lookups and requests, and counts them by step.
 type traffic struct {
 	*lab.Lab
-	steps   []step
-	stopped []string // how the names of finished logs end
+	steps    []step
+	stopped  []string // how the names of finished logs end
+	tail     lab.Tail
+	lookedUp []sample
 
 	mu       sync.Mutex
 	requests []sample
@@ -60,7 +62,7 @@ type step struct {
 
 func newTraffic(l *lab.Lab) *traffic {
 	testutil.NoError(l.T, os.WriteFile(filepath.Join(l.Shared, "lookups.py"), []byte(lookupScript), 0o644))
-	return &traffic{Lab: l, stop: func() {}}
+	return &traffic{Lab: l, tail: lab.Tail{}, stop: func() {}}
 }
 
 func lookupCommand(log string, names []string) string {
@@ -124,22 +126,20 @@ func (tr *traffic) begin(name string) {
 	tr.steps = append(tr.steps, step{name, time.Now()})
 }
 
-func (tr *traffic) lookups() (all []sample) {
+func (tr *traffic) lookups() []sample {
 	files, _ := filepath.Glob(filepath.Join(tr.Shared, "*.log"))
 	for _, file := range files {
-		data, err := os.ReadFile(file)
-		testutil.NoError(tr.T, err)
-		for line := range strings.Lines(string(data)) {
+		for _, line := range tr.tail.NewLines(file) {
 			s := sample{source: filepath.Base(file)}
 			var at int64
-			if _, err := fmt.Sscan(line, &at, &s.took, &s.failed); err != nil || !strings.HasSuffix(line, "\n") {
-				continue // it is being written
+			if _, err := fmt.Sscan(line, &at, &s.took, &s.failed); err != nil {
+				continue // the script was killed while it wrote
 			}
 			s.at, s.failed = time.Unix(0, at), strings.TrimPrefix(s.failed, "ok")
-			all = append(all, s)
+			tr.lookedUp = append(tr.lookedUp, s)
 		}
 	}
-	return all
+	return tr.lookedUp
 }
 
 // settle waits until all sources of lookups have worked since now, so that each step is seen by all.

@@ -29,6 +29,7 @@ type Judge struct {
 	all       []*Client // also those of NewClient
 	steps     []step
 	explained []explanation
+	tail      Tail
 }
 
 // Client is a place from which requests are sent.
@@ -37,6 +38,7 @@ type Client struct {
 	host  *Host
 	calls []Call
 	since []time.Time // of each change of calls
+	sent  map[route][]request
 
 	muslWarned bool // `berth explain` has said that musl loses lookups here
 }
@@ -65,7 +67,7 @@ const Healthy = `out=$(berth doctor) || [ $? = 2 ]; echo "$out"; ! echo "$out" |
 
 // NewJudge starts the clients on hosts that have run ImportImages. The verdict comes at the end of the test.
 func (l *Lab) NewJudge(hosts ...*Host) *Judge {
-	j := &Judge{Lab: l, Hosts: hosts, steps: []step{{name: "start", began: time.Now()}}}
+	j := &Judge{Lab: l, Hosts: hosts, tail: Tail{}, steps: []step{{name: "start", began: time.Now()}}}
 	Must(l.T, "go", "build", "-o", filepath.Join(l.Shared, "caller"), "./test/caller")
 	Must(l.T, "musl-gcc", "-static", "-o", filepath.Join(l.Shared, "musl-lookup"), "test/caller/testdata/lookup.c")
 	for _, h := range hosts {
@@ -81,7 +83,7 @@ func (l *Lab) NewJudge(hosts ...*Host) *Judge {
 
 // NewClient adds a client that the test starts itself, with ComposeService.
 func (j *Judge) NewClient(h *Host, name string) *Client {
-	c := &Client{Name: h.Name + "-" + name, host: h}
+	c := &Client{Name: h.Name + "-" + name, host: h, sent: map[route][]request{}}
 	j.all = append(j.all, c)
 	return c
 }
@@ -166,7 +168,7 @@ func (j *Judge) await(c *Client, calls []Call, failed bool) (ok bool) {
 		series := j.series(c)
 		for _, call := range calls {
 			for _, via := range call.Resolvers() {
-				sent := slices.DeleteFunc(series[route{call, via}], func(r request) bool {
+				sent := slices.DeleteFunc(slices.Clone(series[route{call, via}]), func(r request) bool {
 					return r.At.Before(since) || !failed && c.racesFallback(r)
 				})
 				if len(sent) < inARow {

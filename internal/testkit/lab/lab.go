@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -128,12 +129,14 @@ func (l *Lab) NewHost(n int) *Host {
 }
 
 // Try runs a script as root, in /root.
-func (h *Host) Try(script string) (string, error) {
+func (h *Host) Try(script string) (string, error) { return h.exec("sh", "-ec", script) }
+
+func (h *Host) exec(command ...string) (string, error) {
 	args := []string{"exec", "-w", "/root"}
 	for _, v := range h.Env {
 		args = append(args, "-e", v)
 	}
-	return Run(nil, "docker", append(args, h.Container, "sh", "-ec", script)...)
+	return Run(nil, "docker", slices.Concat(args, []string{h.Container}, command)...)
 }
 
 // Sh is Try for a script that has to succeed.
@@ -144,12 +147,17 @@ func (h *Host) Sh(script string) string {
 	return out
 }
 
+// retryScript repeats the script $0 for 20 s, and prints its last output. A `docker exec` costs more than most scripts.
+const retryScript = `until out=$(sh -ec "$0" 2>&1); do ((SECONDS < 20)) || { echo "$out"; exit 1; }; sleep 0.3; done`
+
 // Await repeats a script until it succeeds.
 func (h *Host) Await(script string) {
 	h.t.Helper()
 	testutil.Eventually(h.t, Patience, 300*time.Millisecond, func() error {
-		_, err := h.Try(script)
-		return err
+		if out, err := h.exec("bash", "-c", retryScript, script); err != nil {
+			return fmt.Errorf("on %s: %s\n%s", h.Name, script, out)
+		}
+		return nil
 	})
 }
 

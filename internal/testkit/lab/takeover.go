@@ -23,7 +23,7 @@ func (j *Judge) ArriveAt(clients []*Client, ip string) {
 			series := j.series(c)
 			for _, call := range c.calls {
 				for _, via := range call.Resolvers() {
-					sent := slices.DeleteFunc(series[route{call, via}], c.racesFallback)
+					sent := slices.DeleteFunc(slices.Clone(series[route{call, via}]), c.racesFallback)
 					run := lastRunAt(sent, ip)
 					if len(run) < inARow || run[len(run)-inARow].At.Before(called) {
 						last := plain.Each(sent[max(0, len(sent)-inARow):], describe)

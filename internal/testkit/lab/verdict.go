@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -27,17 +26,15 @@ type route struct {
 	via string
 }
 
-// series returns what a client has sent so far, in order.
+// series returns what a client has sent so far, in order. The caller must not change it.
 func (j *Judge) series(c *Client) map[route][]request {
-	text, _ := os.ReadFile(filepath.Join(j.Shared, c.Name+".requests")) // it may not have started yet
-	all := map[route][]request{}
-	for line := range strings.Lines(string(text)) {
+	for _, line := range j.tail.NewLines(filepath.Join(j.Shared, c.Name+".requests")) {
 		var r request
-		if json.Unmarshal([]byte(line), &r) == nil { // or the line is being written
-			all[route{r.Call, r.Via}] = append(all[route{r.Call, r.Via}], r)
+		if json.Unmarshal([]byte(line), &r) == nil { // or the caller was killed while it wrote
+			c.sent[route{r.Call, r.Via}] = append(c.sent[route{r.Call, r.Via}], r)
 		}
 	}
-	return all
+	return c.sent
 }
 
 func describe(r request) string {
