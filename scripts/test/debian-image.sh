@@ -27,5 +27,6 @@ if [ ! -f "$tar" ]; then
 	tar -C "$dir/root" -cf "$tar.part" .
 	mv "$tar.part" "$tar"
 fi
+docker volume rm -f "${image%:*}-usr" >/dev/null # a copy from the old image: see internal/testkit/lab
 docker import -m "$packages" "$tar" "$image" >/dev/null
 echo "$image"

@@ -22,13 +22,18 @@ const (
 	// Root is the repository, seen from a package in test.
 	Root      = "../.."
 	hostImage = "berth-stack-host:12"
+	// usrVolume is the image's /usr, which Docker copies at the first use. scripts/test/debian-image.sh removes an old one.
+	usrVolume = "berth-stack-host-usr:/usr:ro"
 	// Patience bounds each wait.
 	Patience = 3 * time.Minute
 )
 
 // bootScript makes a container a host of its own: a new boot ID at each start, a resolv.conf that
 // is a file, and control groups for an engine. Units that would change the kernel are masked.
+// /usr is an overlay of the kernel's: through a storage driver such as fuse-overlayfs, programs start slowly.
 const bootScript = `
+mkdir -p /overlay/upper /overlay/work
+mount -t overlay -o lowerdir=/usr,upperdir=/overlay/upper,workdir=/overlay/work overlay /usr
 cat /proc/sys/kernel/random/uuid >/run/boot_id
 mount --bind /run/boot_id /proc/sys/kernel/random/boot_id
 mount -o remount,rw /sys/fs/cgroup
@@ -97,7 +102,7 @@ func (l *Lab) start(name, ip string, args ...string) (container string) {
 	container = l.name + "-" + name
 	l.T.Cleanup(func() { _, _ = Run(nil, "docker", "rm", "-f", "-v", container) })
 	Must(l.T, "docker", append([]string{
-		"run", "-d", "--name", container, "--hostname", name, "--network", l.name, "--ip", ip,
+		"run", "-d", "--name", container, "--hostname", name, "--network", l.name, "--ip", ip, "-v", usrVolume,
 	}, args...)...)
 	return container
 }
@@ -117,7 +122,8 @@ func (l *Lab) NewHost(n int) *Host {
 		"--security-opt", "seccomp=unconfined", "--security-opt", "apparmor=unconfined",
 		"--security-opt", "systempaths=unconfined", "--cgroupns", "private",
 		"--stop-signal", "SIGRTMIN+3", "--tmpfs", "/run", "--tmpfs", "/run/lock", "--tmpfs", "/tmp",
-		"-v", "/var/lib/docker", "-v", l.Shared+":/shared", "-e", "container=docker", "-e", "UPSTREAM="+l.Address(53),
+		"-v", "/var/lib/docker", "-v", "/overlay", "-v", l.Shared+":/shared",
+		"-e", "container=docker", "-e", "UPSTREAM="+l.Address(53),
 		hostImage, "/bin/sh", "-c", bootScript)
 	l.T.Cleanup(func() {
 		if l.T.Failed() {
