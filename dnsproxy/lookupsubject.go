@@ -43,7 +43,7 @@ func (s *Server) subject(q *wire.Query, a *answer) (_ lookups.Subject, ok bool) 
 	}
 	switch {
 	case zone != nil:
-		return s.subjectInDomain(set, wire.SplitName(q.Name()[:at]), found)
+		return s.subjectInDomain(set, set.catalogLabels(q, at), found)
 	case q.Labels == 1:
 		return s.subjectOfLabel(set, wire.SplitName(q.Name())[0], found)
 	}

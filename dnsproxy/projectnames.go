@@ -17,11 +17,10 @@ func (s *Server) meansOwnProject(set *settings, q *wire.Query) bool {
 	}
 	name := q.Name()
 	if zone, at := zoneOf(set.suffixes, name); zone != nil {
-		const search = string(rune(len(berth.SearchLabel))) + berth.SearchLabel
-		if at <= len(search) || string(name[at-len(search):at]) != search {
+		var short bool
+		if name, short = cutSearchLabel(name[:at]); !short {
 			return false
 		}
-		name = name[:at-len(search)]
 	} else if q.Labels != 1 && !s.zones.hosts.have(q) {
 		return false
 	}

@@ -42,7 +42,7 @@ func TestSearchDomain_NamesServices(t *testing.T) {
 	s := start(t, c)
 	for name, want := range map[string]string{
 		"web": "10.1.0.1 10.1.0.2", "blue.web": "10.1.0.1", "_web._blue": "10.1.0.1", "ingress": "10.1.0.3",
-		"n1": "NXDOMAIN", "www.example.com": "NXDOMAIN", "web.service.consul": "NXDOMAIN",
+		"n1": "NXDOMAIN", "www.example.com": "NXDOMAIN",
 	} {
 		testutil.Equal(t, name+" "+addressesFor(t, s, "127.0.0.1", name+".short.consul"), name+" "+want)
 	}

@@ -4,7 +4,49 @@ import (
 	"slices"
 
 	"berth"
+	"berth/dnsproxy/wire"
 )
+
+// cutSearchLabel is searchPrefix for labels in wire format.
+func cutSearchLabel(labels []byte) (prefix []byte, ok bool) {
+	const search = string(rune(len(berth.SearchLabel))) + berth.SearchLabel
+	at, ok := wire.Suffix(labels, []byte(search))
+	if !ok || at == 0 {
+		return nil, false
+	}
+	return labels[:at], true
+}
+
+// catalogLabels returns the labels left of the catalog's domain, which begins at the offset at. It reads
+// web.service.consul.short.consul as web.service.consul. When a crash or a slow start has cost a query, a host's resolver
+// gets NXDOMAIN from the next server in resolv.conf, and comes back to berth only with its search domain.
+func (set *settings) catalogLabels(q *wire.Query, at int) []string {
+	if prefix, ok := cutSearchLabel(q.Name()[:at]); ok {
+		var room [256]byte
+		full := append(append(room[:0], prefix...), 0)
+		if zone, end := zoneOf(set.suffixes, full); zone != nil {
+			first := q.About(full, q.Type)
+			if labels := wire.SplitName(first.Name()[:end]); isFullName(labels) && !set.overrides(first, zone, end) {
+				return labels
+			}
+		}
+	}
+	return wire.SplitName(q.Name()[:at])
+}
+
+// isFullName reports whether the labels left of the domain name something without the search domain.
+func isFullName(labels []string) bool {
+	_, short := searchPrefix(labels)
+	return !short && parseCatalogName(labels).name != ""
+}
+
+// overrides reports whether static data or a rule decides about a name in the catalog's domain.
+func (set *settings) overrides(q *wire.Query, zone *domain, at int) bool {
+	rule, ruleAt := set.rules.find(q.Name())
+	tree, _ := set.static.trees.find(q.Name())
+	return rule != nil && ruleAt < at || tree != nil || set.static.exists(q.Name()) ||
+		overridesCatalog(set.static.dnsmasq.match(set, q), zone)
+}
 
 // searchPrefix returns the labels that a client had before its resolver appended the search domain. labels are those
 // left of the catalog's domain.

@@ -105,7 +105,7 @@ func (z *zones) firstPlan(set *settings, q *wire.Query) plan {
 		if q.OwnProject {
 			return plan{answer: b.nxdomain()}
 		}
-		return z.inDomain(b, wire.SplitName(q.Name()[:at]))
+		return z.inDomain(b, set.catalogLabels(q, at))
 	}
 	if z.hosts.have(q) && !q.OwnProject {
 		if p, ok := z.host(b, wire.SplitName(q.Name())); ok {

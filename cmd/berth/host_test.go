@@ -162,7 +162,7 @@ func TestHost_InNamespace(t *testing.T) {
 	b.write("/etc/resolv.conf", corporateConf)
 	b.write("/etc/nsswitch.conf", "hosts: files dns\n")
 	b.dnsmasq = b.start("dnsmasq", "--no-daemon", "--no-resolv", "--no-hosts", "--listen-address=10.99.0.53", "--bind-interfaces",
-		"--address=/example.com/192.0.2.7", "--local=/corp.example/", "--local=/local/",
+		"--address=/example.com/192.0.2.7", "--local=/corp.example/", "--local=/local/", "--local=/consul/",
 		"--host-record=wiki.corp.local,10.7.0.1", "--host-record=nas,10.7.0.3",
 		"--host-record=ns.corp.example,10.99.0.53", "--host-record=www.corp.example,10.7.0.4",
 		"--host-record=metadata.google.internal,169.254.7.7")
@@ -184,6 +184,7 @@ func TestHost_InNamespace(t *testing.T) {
 	}{
 		{"works and goes back with the agent dead", b.andBack},
 		{"an agent that cannot start forwards names", b.cannotStart},
+		{"a lost query goes to berth again", b.lostQuery},
 		{"bind mount is written in place", b.bindMount},
 		{"not confirmed", b.notConfirmed},
 		{"rolled back", b.rolledBack},
@@ -357,6 +358,19 @@ func (b *hostBench) cannotStart(t *testing.T) {
 	b.write("/tmp/berth-data/node-id", string(id))
 	b.startAgent()
 	b.host(t, 0, "uninstall")
+}
+
+// lostQuery loses one, as a crash of the agent does. The former server then denies the name.
+func (b *hostBench) lostQuery(t *testing.T) {
+	b.host(t, 0, "install --yes")
+	defer b.host(t, 0, "uninstall")
+	for _, name := range []string{"web.service.consul", "web"} {
+		b.sh("iptables -A INPUT -d 127.0.0.1 -p udp --dport 53 -m limit --limit 1/day --limit-burst 1 -j DROP")
+		if out, _ := exec.Command("getent", "ahostsv4", name).Output(); !strings.HasPrefix(string(out), "10.1.2.3 ") {
+			t.Errorf("%s leads to %q", name, out)
+		}
+		b.sh("iptables -vS INPUT | grep -e '-c 1 .*DROP' && iptables -F INPUT")
+	}
 }
 
 func (b *hostBench) bindMount(t *testing.T) {
