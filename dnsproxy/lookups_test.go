@@ -84,7 +84,8 @@ func TestLookups_EveryNameCountsForItsService(t *testing.T) {
 	for want, names := range map[string]string{
 		"web ok 4": "web WEB.service.consul web.short.consul blue.web.service.consul blue.web.short.consul www.lan " +
 			"v1.2.web.service.consul _web._tcp.service.consul _web._blue.consul web.service.dc1.consul " +
-			"geo-web.query.consul web.service.consul.short.consul",
+			"geo-web.query.consul",
+		"web ok 2": "web.service.consul.short.consul",
 		"my-shop ok 4": "my_shop my_shop.service.consul store store.service.consul ui.shop.project.consul " +
 			"shop.example.lan any.shop.lan _http._tcp.shop.example.lan",
 		"metrics ok 4, my-shop ok 4": "shop-1 shop-1.container.consul",
@@ -97,7 +98,7 @@ func TestLookups_EveryNameCountsForItsService(t *testing.T) {
 		"": "api.github.com.short.consul github.com.service.consul private.web.short.consul web.service.short.consul " +
 			"paymnt.service.consul.short.consul _ldap._tcp.corp.example.short.consul db.example printer wpad localhost " +
 			"wpad.short.consul gateway n1.node.consul consul consul.service.consul none.query.consul qzjxkvbw . " +
-			"other.example.lan",
+			"other.example.lan sick.service.consul.short.consul",
 	} {
 		for name := range strings.FieldsSeq(names) {
 			forgetLookups(s)

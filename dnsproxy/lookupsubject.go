@@ -43,7 +43,11 @@ func (s *Server) subject(q *wire.Query, a *answer) (_ lookups.Subject, ok bool) 
 	}
 	switch {
 	case zone != nil:
-		return s.subjectInDomain(set, set.catalogLabels(q, at), found)
+		labels, secondTry := set.catalogLabels(q, at)
+		if secondTry && a.count() == 0 { // the full name has had the same response, or is asked next
+			return lookups.Subject{}, false
+		}
+		return s.subjectInDomain(set, labels, found)
 	case q.Labels == 1:
 		return s.subjectOfLabel(set, wire.SplitName(q.Name())[0], found)
 	}

@@ -20,18 +20,18 @@ func cutSearchLabel(labels []byte) (prefix []byte, ok bool) {
 // catalogLabels returns the labels left of the catalog's domain, which begins at the offset at. It reads
 // web.service.consul.short.consul as web.service.consul. When a crash or a slow start has cost a query, a host's resolver
 // gets NXDOMAIN from the next server in resolv.conf, and comes back to berth only with its search domain.
-func (set *settings) catalogLabels(q *wire.Query, at int) []string {
+func (set *settings) catalogLabels(q *wire.Query, at int) (labels []string, secondTry bool) {
 	if prefix, ok := cutSearchLabel(q.Name()[:at]); ok {
 		var room [256]byte
 		full := append(append(room[:0], prefix...), 0)
 		if zone, end := zoneOf(set.suffixes, full); zone != nil {
 			first := q.About(full, q.Type)
 			if labels := wire.SplitName(first.Name()[:end]); isFullName(labels) && !set.overrides(first, zone, end) {
-				return labels
+				return labels, true
 			}
 		}
 	}
-	return wire.SplitName(q.Name()[:at])
+	return wire.SplitName(q.Name()[:at]), false
 }
 
 // isFullName reports whether the labels left of the domain name something without the search domain.

@@ -105,7 +105,8 @@ func (z *zones) firstPlan(set *settings, q *wire.Query) plan {
 		if q.OwnProject {
 			return plan{answer: b.nxdomain()}
 		}
-		return z.inDomain(b, set.catalogLabels(q, at))
+		labels, _ := set.catalogLabels(q, at)
+		return z.inDomain(b, labels)
 	}
 	if z.hosts.have(q) && !q.OwnProject {
 		if p, ok := z.host(b, wire.SplitName(q.Name())); ok {
