@@ -66,14 +66,18 @@ func outages(sent []request) (runs [][]request) {
 
 // faults returns what is wrong with the requests of a client on one route. explained are the times at which berth named a
 // cause.
-func faults(sent []request, explained []time.Time) (found []string) {
+func (c *Client) faults(sent []request, explained []time.Time) (found []string) {
 	if i := slices.IndexFunc(sent, request.Misdirected); i >= 0 {
 		found = append(found, "misdirected: "+describe(sent[i])+", not "+sent[i].Want)
 	}
 	for _, run := range outages(sent) {
-		first, last := run[0], run[len(run)-1]
+		began, ended := run[0].At, run[len(run)-1].At
 		// An explanation may be noted a little after the last request of the outage began.
-		during := func(t time.Time) bool { return t.After(first.At) && t.Before(last.At.Add(unexplainedLimit)) }
+		during := func(t time.Time) bool { return t.After(began) && t.Before(ended.Add(unexplainedLimit)) }
+		if run = slices.DeleteFunc(run, c.racesFallback); len(run) == 0 { // glibc shows a real outage too
+			continue
+		}
+		first, last := run[0], run[len(run)-1]
 		if took := last.At.Sub(first.At); took > unexplainedLimit && !slices.ContainsFunc(explained, during) {
 			found = append(found, fmt.Sprintf("failed for %v without a named cause: %s", took.Round(time.Second), describe(first)))
 		}
@@ -109,9 +113,8 @@ func (j *Judge) verdict() {
 					explained = append(explained, e.at)
 				}
 			}
-			sent = slices.DeleteFunc(slices.Clone(sent), c.racesFallback) // glibc shows a real outage too
 			for _, part := range split(sent, c.since) {
-				for _, fault := range faults(part, explained) {
+				for _, fault := range c.faults(part, explained) {
 					j.T.Errorf("%s: %s", c.Name, fault)
 				}
 			}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"berth/internal/testkit/testutil"
+	"berth/test/caller/call"
 )
 
 func TestFaults(t *testing.T) {
@@ -39,9 +40,25 @@ func TestFaults(t *testing.T) {
 		{"r " + long + "r " + long, 5 * time.Second, "failed"},
 	} {
 		var kinds []string
-		for _, fault := range faults(rounds(c.rounds), []time.Time{start.Add(c.explained)}) {
+		for _, fault := range new(Client).faults(rounds(c.rounds), []time.Time{start.Add(c.explained)}) {
 			kinds = append(kinds, strings.TrimSuffix(strings.Fields(fault)[0], ":"))
 		}
 		testutil.Equal(t, c.rounds+strings.Join(kinds, " "), c.rounds+c.want)
 	}
+}
+
+func TestFaults_LookupsThatMuslLosesToTheFallback(t *testing.T) {
+	c, began := &Client{muslWarned: true}, time.Now()
+	sent := make([]request, 40) // one a second; the first 20 find no address
+	for i := range sent {
+		sent[i] = request{At: began.Add(time.Duration(i) * time.Second), Via: call.Musl, Nameservers: 2, Error: "failed"}
+		if i >= 20 {
+			sent[i].Address = "10.0.0.1:80"
+		}
+	}
+	testutil.Equal(t, len(c.faults(sent[:20], nil)), 0)
+	testutil.Equal(t, len(c.faults(sent[:25], nil)), 0)
+	testutil.Equal(t, len(c.faults(sent, nil)), 1)
+	testutil.Equal(t, len(c.faults(sent, []time.Time{began.Add(-time.Second)})), 1)
+	testutil.Equal(t, c.faults(sent, []time.Time{sent[15].At}), []string(nil))
 }
