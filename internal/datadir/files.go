@@ -72,6 +72,12 @@ var (
 		Mode: 0o644, Version: 1, header: "berth-advertised %d\n", corrupt: replace, newer: preserve,
 		recovery: "the address is taken from node-address, serf or raft",
 	})
+	// Left counts by its existence: a corrupt file must not bring a host back into its cluster.
+	Left = register(Spec{
+		Name: "left", purpose: "keeps a host out after `berth leave`", since: "0.3.0",
+		Mode: 0o644, Version: 1, header: "berth-left %d\n", corrupt: replace, newer: replace,
+		recovery: "the host stays out until it is told to join", membership: true,
+	})
 	LANKeyring  = keyring("serf/local.keyring", "LAN gossip keys")
 	WANKeyring  = keyring("serf/remote.keyring", "WAN gossip keys")
 	AgentTokens = register(Spec{

@@ -163,7 +163,7 @@ func TestLoadJSON(t *testing.T) {
 
 func TestMembership(t *testing.T) {
 	for name, want := range map[string]int{
-		"raft": 1, "serf": 1, "node-id.sum": 1, "cluster-id": 1, "replica.snapshot.journal": 1,
+		"raft": 1, "serf": 1, "left": 1, "node-id.sum": 1, "cluster-id": 1, "replica.snapshot.journal": 1,
 		"acl-tokens.json": 1, "cli.token": 1, "raft.before-join-1": 0, "services": 0, "docker.json": 0,
 	} {
 		matches := 0
