@@ -86,6 +86,11 @@ var (
 		corrupt: refuse, newer: refuse,
 		recovery: "remove it, and set the tokens again with `berth acl set-agent-token`",
 	})
+	Credentials = register(Spec{
+		Name: "credentials.json", purpose: "the host's key and certificate, and the roster", since: "0.3.0",
+		Mode: 0o600, Version: 1, versionKey: "Version", checksummed: true, corrupt: refuse, newer: refuse,
+		recovery: "remove it, and join again with `berth init -join TOKEN`", membership: true,
+	})
 	CLIToken = register(Spec{
 		Name: "cli.token", purpose: "root's CLI token", since: "0.2.0 (a46962c)", membership: true,
 		Mode: 0o600, Version: 1, versionOptional: true, corrupt: replace, newer: replace,

@@ -1,0 +1,238 @@
+package hostcert
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+
+	"berth"
+	"berth/internal/text/plain"
+)
+
+// Roster says who belongs to a cluster and to the datacenters federated with it. One that is in use
+// never changes: see Edit.
+type Roster struct {
+	ID           string
+	Serial       int64            // rises with each change
+	ClientSerial int64            // Serial at the last change of what ForClient returns
+	Absorbed     map[string]int64 `json:",omitempty"` // ID and Serial of rosters that restores have brought
+	Converting   bool             `json:",omitempty"` // the gossip key still opens the server port
+
+	Authorities  [][]byte // root certificates: the one that issues, then those of absorbed rosters
+	Endorsements [][]byte `json:",omitempty"` // certificates by which former authorities vouch for later ones
+	AuthorityKey Key      `json:",omitempty"`
+	Exposed      bool     `json:",omitempty"` // Rotate must replace the authority
+
+	GossipKeys []string // in base64, the primary one first
+	Hosts      []Host
+	Revoked    []Host `json:",omitempty"`
+}
+
+// Host is an entry of the roster.
+type Host struct {
+	Identity
+	Key       PublicKey
+	WasServer bool `json:",omitempty"` // it has had the authority's key
+
+	// Servers add these themselves. A host that has missed a gossip key finds them by their server ports.
+	NodeID  string `json:",omitempty"`
+	Addr    string `json:",omitempty"`
+	WANAddr string `json:",omitempty"`
+}
+
+// maxEndorsements keeps a handshake small, and below the 100 signatures that crypto/x509 checks.
+const maxEndorsements = 32
+
+// ErrRevoked refuses the key of a host that was removed, or replaced by a namesake.
+var ErrRevoked = errors.New("this host's certificate was revoked")
+
+// NewRoster returns a roster with a new authority and no hosts.
+func NewRoster(gossipKeys []string) (*Roster, error) {
+	r := &Roster{ID: berth.NewUUID(), Serial: 1, ClientSerial: 1, GossipKeys: gossipKeys}
+	return r, r.setAuthority(NewKey())
+}
+
+func (r *Roster) setAuthority(key Key) error {
+	root, err := key.endorse(key.Public())
+	r.AuthorityKey, r.Authorities, r.Exposed = key, [][]byte{root}, false
+	return err
+}
+
+// Enforced reports whether only host certificates open the server port. r may be nil.
+func (r *Roster) Enforced() bool { return r != nil && !r.Converting }
+
+// Supersedes reports whether a host that has the roster with this ID and Serial must take r.
+func (r *Roster) Supersedes(id string, serial int64) bool {
+	if id == r.ID {
+		return r.Serial > serial
+	}
+	return r.Absorbed[id] != 0
+}
+
+// Named returns the entry of a node.
+func (r *Roster) Named(datacenter, node string) (Host, bool) {
+	return find(r.Hosts, func(h Host) bool { return h.Is(datacenter, node) })
+}
+
+// WithKey returns the entry that has a key.
+func (r *Roster) WithKey(key PublicKey) (Host, bool) {
+	return find(r.Hosts, func(h Host) bool { return h.Key == key })
+}
+
+func (r *Roster) isRevoked(key PublicKey) bool {
+	return slices.ContainsFunc(r.Revoked, func(h Host) bool { return h.Key == key })
+}
+
+func find(hosts []Host, is func(Host) bool) (Host, bool) {
+	if i := slices.IndexFunc(hosts, is); i >= 0 {
+		return hosts[i], true
+	}
+	return Host{}, false
+}
+
+// ForClient returns what a client needs to verify servers and to gossip.
+func (r *Roster) ForClient() *Roster {
+	ofServers := func(all []Host) (some []Host) {
+		for _, h := range all {
+			if h.WasServer {
+				some = append(some, h)
+			}
+		}
+		return some
+	}
+	return &Roster{
+		ID: r.ID, Serial: r.ClientSerial, ClientSerial: r.ClientSerial, Absorbed: r.Absorbed,
+		Converting: r.Converting, Authorities: r.Authorities, Endorsements: r.Endorsements,
+		GossipKeys: r.GossipKeys, Hosts: ofServers(r.Hosts), Revoked: ofServers(r.Revoked),
+	}
+}
+
+// For returns as much of the roster as a host may have.
+func (r *Roster) For(id Identity) *Roster {
+	if id.Server {
+		return r
+	}
+	return r.ForClient()
+}
+
+// Issue signs a certificate for a host. It does not list the host.
+func (r *Roster) Issue(id Identity, key PublicKey) (Grant, error) {
+	der, err := r.AuthorityKey.sign(hostTemplate(id), key)
+	return Grant{Certificate: der, Roster: r.For(id)}, err
+}
+
+// Edit returns the roster that change makes of a copy, or r itself if nothing has changed.
+func (r *Roster) Edit(change func(*Roster) error) (*Roster, error) {
+	next := *r
+	next.Absorbed, next.GossipKeys = maps.Clone(r.Absorbed), slices.Clone(r.GossipKeys)
+	next.Authorities, next.Endorsements = slices.Clone(r.Authorities), slices.Clone(r.Endorsements)
+	next.Hosts, next.Revoked = slices.Clone(r.Hosts), slices.Clone(r.Revoked)
+	if err := change(&next); err != nil || reflect.DeepEqual(r, &next) {
+		return r, err
+	}
+	// With the time, the next change also reaches hosts that are ahead of a server whose disk was rolled back.
+	next.Serial = max(r.Serial+1, time.Now().UnixMilli())
+	if !reflect.DeepEqual(r.ForClient(), next.ForClient()) {
+		next.ClientSerial = next.Serial
+	}
+	return &next, nil
+}
+
+// List adds a host, or updates the entry with its key. With replace it revokes the key of a namesake,
+// as for a host that was installed again.
+func (r *Roster) List(h Host, replace bool) error {
+	switch {
+	case h.Node == "" || h.Datacenter == "" || h.Key == "":
+		return errors.New("a host needs a node name, a datacenter and a key")
+	case r.isRevoked(h.Key):
+		return ErrRevoked
+	}
+	h.WasServer = h.WasServer || h.Server
+	if other, ok := r.Named(h.Datacenter, h.Node); ok && other.Key != h.Key {
+		if !replace || other.Server && !h.Server {
+			return fmt.Errorf("the name %q belongs to another %s: set node_name, or if that host is gone, "+
+				"run on a server: berth remove %s", h.Node, other.Role(), plain.Operand(other.Node))
+		}
+		r.revoke(other)
+		h.WasServer = h.WasServer || other.WasServer
+	}
+	if i := slices.IndexFunc(r.Hosts, func(old Host) bool { return old.Key == h.Key }); i >= 0 {
+		h.WasServer = h.WasServer || r.Hosts[i].WasServer
+		r.Hosts[i] = h
+	} else {
+		r.Hosts = append(r.Hosts, h)
+	}
+	return nil
+}
+
+// Revoke removes a node. It brings no new secret, because a server that is being removed may still
+// receive the log: Rotate does that.
+func (r *Roster) Revoke(datacenter, node string) {
+	if h, ok := r.Named(datacenter, node); ok {
+		r.revoke(h)
+		r.Exposed = r.Exposed || h.WasServer
+	} else if _, again := find(r.Revoked, func(h Host) bool { return h.Is(datacenter, node) }); !again {
+		// It may have joined while the primary datacenter was down. Only a new authority ends a
+		// certificate whose key is unknown.
+		r.Exposed = true
+	}
+}
+
+func (r *Roster) revoke(h Host) {
+	r.Hosts = slices.DeleteFunc(r.Hosts, func(other Host) bool { return other.Key == h.Key })
+	r.Revoked = append(r.Revoked, Host{Identity: h.Identity, Key: h.Key, WasServer: h.WasServer})
+}
+
+// Rotate replaces the secrets that revoked hosts have.
+func (r *Roster) Rotate(gossipKey string) error {
+	r.GossipKeys = []string{gossipKey}
+	if !r.Exposed {
+		return nil
+	}
+	former := r.AuthorityKey
+	if err := r.setAuthority(NewKey()); err != nil {
+		return err
+	}
+	return r.endorseBy(former)
+}
+
+// endorseBy lets hosts that trust a former authority verify the present one.
+func (r *Roster) endorseBy(former Key) error {
+	der, err := former.endorse(r.AuthorityKey.Public())
+	r.Endorsements = append(r.Endorsements, der)
+	r.Endorsements = r.Endorsements[max(0, len(r.Endorsements)-maxEndorsements):]
+	return err
+}
+
+// Absorb takes over the hosts of another cluster's roster, from a restored snapshot. Where names
+// collide, the present host stays.
+func (r *Roster) Absorb(old *Roster) error {
+	if old.ID == r.ID || r.Absorbed[old.ID] >= old.Serial {
+		return nil
+	}
+	absorbed := map[string]int64{}
+	maps.Copy(absorbed, old.Absorbed)
+	maps.Copy(absorbed, r.Absorbed)
+	absorbed[old.ID] = old.Serial
+	r.Absorbed = absorbed
+	for _, h := range old.Revoked {
+		if !r.isRevoked(h.Key) {
+			r.revoke(h)
+		}
+	}
+	for _, h := range old.Hosts {
+		// The other cluster may still run, as when a backup is tried out: it must get no calls from here.
+		h.Addr, h.WANAddr = "", ""
+		if _, listed := r.WithKey(h.Key); !listed && !r.isRevoked(h.Key) && r.List(h, false) != nil {
+			r.revoke(h)
+		}
+	}
+	if !old.Exposed { // for hosts that joined after the snapshot
+		r.Authorities = append(r.Authorities, old.Authorities...)
+	}
+	r.Endorsements = slices.Concat(old.Endorsements, r.Endorsements)
+	return r.endorseBy(old.AuthorityKey)
+}
