@@ -1,13 +1,16 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"berth"
@@ -28,6 +31,10 @@ type cliToken struct {
 	file datadir.File
 	log  *slog.Logger
 
+	server     bool
+	datacenter string
+	leaving    atomic.Bool // for good, not for a shutdown
+
 	mu     sync.Mutex // guards secret and the file
 	secret string
 }
@@ -37,6 +44,7 @@ func newCLIToken(d *daemon) *cliToken {
 		return nil
 	}
 	t := &cliToken{from: d.enrollment, file: datadir.CLIToken.In(d.cfg.Node.DataDir), log: d.part("cli")}
+	t.server, t.datacenter = d.cfg.Store.Server, d.cfg.Node.Datacenter
 	_, _ = t.file.Load(t.log, func(text []byte) error { // a missing or corrupt token is replaced
 		t.secret = textfile.Token(text)
 		return nil
@@ -53,6 +61,9 @@ func (t *cliToken) known() string {
 // current replaces a token that was deleted, or that a restored snapshot does not have.
 func (t *cliToken) current(ctx context.Context) (string, error) {
 	known := t.known()
+	if t.leaving.Load() {
+		return known, nil
+	}
 	secret, err := t.from.CLIToken(ctx, known)
 	if err != nil || secret == known {
 		return t.known(), err
@@ -64,6 +75,38 @@ func (t *cliToken) current(ctx context.Context) (string, error) {
 		t.log.Warn("the token of root's commands cannot be saved for the next start", "err", err)
 	}
 	return secret, nil
+}
+
+// forRequest returns the token that is valid where r will run, or "".
+func (t *cliToken) forRequest(r *http.Request) string {
+	secret, _ := t.current(r.Context()) // without one, the API says what is missing
+	query := r.URL.Query()
+	elsewhere := cmp.Or(query.Get("datacenter"), query.Get("dc"), t.datacenter) != t.datacenter
+	if secret == "" || !elsewhere && !t.server {
+		return secret
+	}
+	toPrimary := r.Method != http.MethodGet && strings.HasPrefix(r.URL.Path, "/v1/acl/")
+	return t.from.WANToken(r.Context(), secret, elsewhere || toPrimary)
+}
+
+// markLeaving says that the coming leave ends this host's membership. t may be nil.
+func (t *cliToken) markLeaving() {
+	if t != nil {
+		t.leaving.Store(true)
+	}
+}
+
+// endIfLeaving revokes the token after markLeaving. t may be nil.
+func (t *cliToken) endIfLeaving(ctx context.Context) {
+	if t == nil || !t.leaving.Load() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	if err := t.from.EndCLIToken(ctx); err != nil {
+		t.log.Warn("root's token stays valid until the servers forget this host; `berth remove` there ends it now",
+			"err", err)
+	}
 }
 
 // keep has the token ready before it is needed. On a first server that also bootstraps the ACLs.
@@ -101,7 +144,7 @@ func (d *daemon) serveCLI(ctx context.Context) error {
 	}
 	api := d.api.Handler()
 	withToken := func(w http.ResponseWriter, r *http.Request) {
-		if secret, _ := d.cli.current(r.Context()); secret != "" { // else the API says what is missing
+		if secret := d.cli.forRequest(r); secret != "" {
 			r.Header.Set("X-Consul-Token", secret)
 			w.Header().Set(client.HeaderHostToken, "true")
 		}
@@ -135,6 +178,7 @@ func (d *daemon) adminHandler() http.Handler {
 	mux.HandleFunc("POST "+enroll.PathLeave, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Length", "0")
 		_ = http.NewResponseController(w).Flush() // the socket closes before the leave ends
+		d.cli.markLeaving()
 		d.stop(true)
 	})
 	return mux

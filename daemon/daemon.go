@@ -431,6 +431,7 @@ const stopAllowance = 20 * time.Second
 func (d *daemon) leave() {
 	ctx, cancel := context.WithTimeout(context.Background(), leaveLimit)
 	defer cancel()
+	d.cli.endIfLeaving(ctx)
 	if err := d.store.Leave(ctx); err != nil {
 		d.log.Error("leave failed; the others will see this node as failed", "err", err)
 		d.left <- fmt.Errorf("leave failed; the others will see this node as failed: %w", err)
@@ -440,6 +441,7 @@ func (d *daemon) leave() {
 
 // leaveAndWait makes the daemon leave the cluster and end. It returns when the node has left.
 func (d *daemon) leaveAndWait(ctx context.Context) error {
+	d.cli.markLeaving()
 	d.stop(true)
 	select {
 	case err := <-d.left:

@@ -45,7 +45,41 @@ func madeByInit(rec state.Record) bool {
 // installed again leaves nothing behind.
 func cliID(node string, server bool) string {
 	b := sha256.Sum256(fmt.Appendf(nil, "berth cli %t %s", server, node))
+	return formatID(b[:])
+}
+
+func formatID(b []byte) string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:16])
+}
+
+func (c *cluster) inPrimary() bool { return c.cfg.ACL.Primary == c.cfg.Datacenter }
+
+// hostTokenID is the ID of the token of a node in this datacenter. Those of the primary's servers are global, so a
+// server of the same name elsewhere needs another ID.
+func (c *cluster) hostTokenID(node string, server bool) string {
+	if server && !c.inPrimary() {
+		node = c.cfg.Datacenter + "/" + node
+	}
+	return cliID(node, server)
+}
+
+// templateGrants read the catalog without a policy, which only the primary datacenter could write.
+func templateGrants() berth.ACLGrants {
+	return berth.ACLGrants{Templates: []berth.ACLTemplate{{TemplateName: "builtin/dns"}}}
+}
+
+// impliedCLIRules completes the clients' tokens that have templateGrants. A new template would do the same, but older
+// agents would refuse the token.
+func (c *cluster) impliedCLIRules(t *berth.ACLToken) string {
+	node, ok := strings.CutPrefix(t.Description, cliDescription)
+	switch {
+	case !ok || len(t.Grants.Templates) == 0 && c.inPrimary():
+	case t.Local && t.AccessorID == cliID(node, false):
+		return fmt.Sprintf(clientCLIRules, node)
+	case wanDatacenter(t) != "":
+		return `operator = "read"`
+	}
+	return ""
 }
 
 // CLIToken returns the secret of the token for root's commands on this host. That is known,
@@ -59,23 +93,27 @@ func (e *Enrollment) CLIToken(ctx context.Context, known string) (secret string,
 	defer cancel()
 	if known != "" {
 		rights, err := s.Rights(ctx, known)
-		valid := err == nil && rights.Accessor == cliID(s.cfg.NodeName, s.cfg.Server)
+		valid := err == nil && rights.Accessor == s.hostTokenID(s.cfg.NodeName, s.cfg.Server)
 		if valid || err != nil && !errors.Is(err, berth.ErrACLNotFound) {
 			return known, nil
 		}
 	}
-	if s.leader() == "" {
+	if s.leader() == "" || s.leaving.Load() {
 		return "", berth.ErrNoLeader
 	}
 	if srv, ok := s.role.(*server); ok {
 		return srv.cliToken(ctx, s.cfg.NodeName, true)
 	}
-	err = berth.ErrNoLeader
+	return e.askForCLIToken(ctx, pathCLIToken)
+}
+
+func (e *Enrollment) askForCLIToken(ctx context.Context, path string) (secret string, err error) {
+	s, err := e.store, berth.ErrNoLeader
 	for _, srv := range s.otherServers() { // older ones lack the route
 		if !s.home.includes(srv) {
 			continue
 		}
-		err = s.callJSON(ctx, http.MethodPost, srv.Addr, pathCLIToken, nil, &secret, cliTokenTimeout)
+		err = s.callJSON(ctx, http.MethodPost, srv.Addr, path, nil, &secret, cliTokenTimeout)
 		if err == nil {
 			break
 		}
@@ -83,14 +121,20 @@ func (e *Enrollment) CLIToken(ctx context.Context, known string) (secret string,
 	return secret, err
 }
 
-// serveCLIToken gives a client its token. Servers make their own, so no request yields more.
+// serveCLIToken gives a client its token, or revokes it. Servers make their own, so no request yields more.
 func (p here) serveCLIToken(w http.ResponseWriter, r *http.Request) {
 	node := r.Header.Get(headerNode)
 	if node == "" {
 		http.Error(w, "the request names no node", http.StatusBadRequest)
 		return
 	}
-	secret, err := p.cliToken(r.Context(), node, false)
+	var secret string
+	var err error
+	if r.URL.Query().Has("end") {
+		err = p.revokeCLITokens(r.Context(), node)
+	} else {
+		secret, err = p.cliToken(r.Context(), node, false)
+	}
 	if err != nil {
 		answerError(w, err)
 		return
@@ -100,7 +144,14 @@ func (p here) serveCLIToken(w http.ResponseWriter, r *http.Request) {
 
 // cliToken returns the secret of a node's token, and makes the token if there is none.
 func (s *server) cliToken(ctx context.Context, node string, manage bool) (string, error) {
-	id, current := cliID(node, manage), s.state().Read()
+	id, current := s.hostTokenID(node, manage), s.state().Read()
+	// The local token of 0.2.0 would keep out the global one of a namesake in the primary datacenter.
+	if _, old := current.ACLToken(nil, cliID(node, true), 0); manage && old != nil && old.Local {
+		if err := s.deleteToken(ctx, old.AccessorID); err != nil {
+			return "", err
+		}
+		current = s.state().Read()
+	}
 	if _, t := current.ACLToken(nil, id, s.clock.now()); t != nil {
 		return t.SecretID, nil
 	}
@@ -108,7 +159,7 @@ func (s *server) cliToken(ctx context.Context, node string, manage bool) (string
 		AccessorID: id, SecretID: berth.NewUUID(), Description: cliDescription + node, Local: true,
 	}
 	write := &command.ACL{Op: &berth.ACLOp{Verb: berth.ACLCreate, Token: t}}
-	primary := s.cfg.ACL.Primary == s.cfg.Datacenter
+	primary := s.inPrimary()
 	switch {
 	case manage:
 		t.Grants.Policies = []berth.ACLLink{{ID: berth.ACLManagementID}}
@@ -121,10 +172,20 @@ func (s *server) cliToken(ctx context.Context, node string, manage bool) (string
 		if err := s.makeCLIPolicy(ctx, id, node); err != nil {
 			return "", err
 		}
-	default: // policies are written in the primary datacenter only
-		t.Grants.Templates = []berth.ACLTemplate{{TemplateName: "builtin/dns"}}
+	default:
+		t.Grants = templateGrants()
 	}
 	if _, err := s.router.propose(ctx, write); err != nil {
+		// After a deletion, the agent and a command of root may both ask for the new token.
+		made := func() bool {
+			_, t = s.state().Read().ACLToken(nil, id, 0)
+			return t != nil
+		}
+		if errors.As(err, new(*berth.InvalidError)) {
+			if s.awaitACL(ctx, made); t != nil {
+				return t.SecretID, nil
+			}
+		}
 		return "", err
 	}
 	return t.SecretID, nil

@@ -94,6 +94,8 @@ func (s *server) endpoints(api http.Handler) http.Handler {
 		"GET " + pathProblems:             here.serveProblems,
 		"GET " + pathWANRoutes:            here.serveRoutes,
 		"POST " + pathCLIToken:            here.serveCLIToken,
+		"PUT " + pathCLITokens:            here.serveWANTokens,
+		"DELETE " + pathCLITokens:         here.serveDeleteCLITokens,
 	} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { handle(here{s}, w, r) })
 	}

@@ -288,7 +288,7 @@ func (s *server) lead(ctx context.Context) {
 	s.changed.leader.Fire()
 	var loops sync.WaitGroup
 	defer loops.Wait()
-	for _, loop := range []func(context.Context){s.admission.run, s.verifier.run, s.pinDatacenters} {
+	for _, loop := range []func(context.Context){s.admission.run, s.verifier.run, s.pinDatacenters, s.keepCLITokens} {
 		loops.Go(func() { loop(ctx) })
 	}
 	s.duties.Run(ctx)

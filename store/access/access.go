@@ -31,6 +31,9 @@ type Config struct {
 	Down string // answer when Ask has failed: acl.down_policy
 
 	Now func() int64 // the leader's wall clock in Unix nanoseconds, by which tokens expire; nil: this host's
+
+	// Implied returns rules that a token has besides its grants, or ""; nil: no token has any.
+	Implied func(*berth.ACLToken) string
 }
 
 // Resolver turns tokens into rights. All methods may be called from any goroutine.

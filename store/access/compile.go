@@ -25,6 +25,11 @@ func (r *Resolver) rulesOf(now *state.Reader, t *berth.ACLToken, mode string) (*
 			parts = r.parts(now, parts, &role.Grants)
 		}
 	}
+	if r.Implied != nil {
+		if rules := r.Implied(t); rules != "" {
+			parts = append(parts, part{rules, "builtin/root-cli", func() (string, error) { return rules, nil }})
+		}
+	}
 	if mode == berth.ACLAllow {
 		return r.compile(acl.Write, parts)
 	}
