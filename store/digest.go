@@ -29,7 +29,8 @@ func digestOf(r *state.Reader) (stateDigest, error) {
 	enc := codec.NewEncoderBytes(&row, handle)
 	hashes, rows := map[string]hash.Hash{}, map[string]int{}
 	for rec := range r.Records() {
-		if rec.History != nil || rec.Pin != nil { // they begin at each server's upgrade from a version without them
+		// These begin at each server's upgrade from a version without them.
+		if rec.History != nil || rec.Pin != nil || rec.Roster != nil {
 			continue
 		}
 		if rec.Check != nil { // the first release drops these, so they differ after a rolling upgrade

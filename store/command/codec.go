@@ -152,6 +152,8 @@ func newCommand(t Type) Command {
 		return new(ClusterID)
 	case TypeVerify:
 		return new(Verify)
+	case TypeRoster:
+		return new(Roster)
 	case TypePin:
 		return new(Pin)
 	}

@@ -20,6 +20,7 @@ const (
 	TypeClusterID   Type = 11 | Ignorable
 	TypeVerify      Type = 12 | Ignorable
 	TypePin         Type = 13 | Ignorable
+	TypeRoster      Type = 14 | Ignorable
 
 	// Ignorable is the bit of types that servers may skip when they do not know them.
 	Ignorable Type = 0x80
@@ -125,6 +126,13 @@ type Verify struct{}
 // Pin sets the cluster that another datacenter's name stands for.
 type Pin struct{ Datacenter, Cluster string }
 
+// Roster replaces the list of hosts with certificates.
+type Roster struct {
+	Version uint64
+	JSON    []byte
+}
+
+func (*Roster) Type() Type      { return TypeRoster }
 func (*Pin) Type() Type         { return TypePin }
 func (*ClusterID) Type() Type   { return TypeClusterID }
 func (*Verify) Type() Type      { return TypeVerify }

@@ -50,6 +50,7 @@ func samples() []command.Command {
 		&command.ACL{Bootstrap: &berth.ACLToken{}, Initial: "i", Mode: "deny", Source: "dc1", Expired: []string{"a"}, Uses: []berth.ACLUse{{Accessor: "a", Count: 1}}, Forget: "*"},
 		&command.ClusterID{ID: "A"},
 		&command.Verify{},
+		&command.Roster{Version: 1, JSON: []byte("{}")},
 		&command.Pin{Datacenter: "dc1", Cluster: "A"},
 		&command.Batch{Members: [][]byte{{6, 0x80}, {}}},
 	}
@@ -85,6 +86,7 @@ func TestDecode_OldEntries(t *testing.T) {
 		"06" + "82a34e6f7705a5496e64657806":                      &command.Reap{Now: 5, Index: 6},
 		"8b" + "81a24944a141":                                    &command.ClusterID{ID: "A"},
 		"8d82a7436c7573746572a141aa4461746163656e746572a3646331": &command.Pin{Datacenter: "dc1", Cluster: "A"},
+		"8e82a44a534f4ec4027b7da756657273696f6e01":               &command.Roster{Version: 1, JSON: []byte("{}")},
 		"8c" + "80":                         &command.Verify{},
 		"01" + "81a74d656d6265727391c40106": &command.Batch{Members: [][]byte{{6}}},
 		// A member of a later version is skipped.

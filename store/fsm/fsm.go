@@ -135,6 +135,8 @@ func (f *FSM) apply(tx *state.Tx, idx uint64, entry []byte, member bool) command
 		res.OK = tx.Autopilot(idx, c.Config, c.CAS)
 	case *command.ACL:
 		applyACL(tx, idx, c, &res)
+	case *command.Roster:
+		tx.SetRoster(idx, state.Roster(*c))
 	case *command.Pin:
 		tx.Pin(idx, state.Pin(*c))
 	case *command.ClusterID:

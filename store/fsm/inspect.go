@@ -18,7 +18,7 @@ var kinds = map[byte]string{
 	recNode: "Node", recService: "Service", recCheck: "Check", recSession: "Session", recKV: "KVS", recTombstone: "Tombstone",
 	recLockDelay: "LockDelay", recCoordinate: "Coordinate", recQuery: "PreparedQuery", recAutopilot: "Autopilot", recIndex: "Index",
 	recPolicy: "ACLPolicy", recRole: "ACLRole", recToken: "ACLToken", recACL: "ACLSettings", recACLUse: "ACLUse", recHistory: "History",
-	recPin: "FederationPin",
+	recPin: "FederationPin", recRoster: "Roster",
 }
 
 // Inspect calls f for each row of a snapshot. It has the errors of Read, but does not check whether the rows make a

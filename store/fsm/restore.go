@@ -221,6 +221,8 @@ func newRecord(t byte) (rec *state.Record, row any) {
 		rec.Autopilot = new(berth.AutopilotConfig)
 	case recHistory:
 		rec.History = new(berth.HistoryEntry)
+	case recRoster:
+		rec.Roster = new(state.Roster)
 	case recPin:
 		rec.Pin = new(state.Pin)
 	case recPolicy:

@@ -52,6 +52,7 @@ const (
 	recACLUse     = 17
 	recHistory    = 18 | byte(command.Ignorable)
 	recPin        = 19 | byte(command.Ignorable)
+	recRoster     = 20 | byte(command.Ignorable)
 	recTrailer    = 127
 )
 
@@ -164,6 +165,8 @@ func split(rec *state.Record) (byte, any) {
 		return recAutopilot, rec.Autopilot
 	case rec.History != nil:
 		return recHistory, rec.History
+	case rec.Roster != nil:
+		return recRoster, rec.Roster
 	case rec.Pin != nil:
 		return recPin, rec.Pin
 	case rec.Policy != nil:

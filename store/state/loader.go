@@ -198,6 +198,11 @@ func (l *Loader) addOther(rec *Record) error {
 			return err
 		}
 		t.putAutopilot(rec.Autopilot.ModifyIndex, rec.Autopilot)
+	case rec.Roster != nil:
+		if err := once[Roster](t, tableRoster, globalsKey(), "the roster of", "hosts"); err != nil {
+			return err
+		}
+		t.insert(tableRoster, globalsKey(), rec.Roster)
 	case rec.Pin != nil:
 		if err := once[Pin](t, tablePins, joinKey(rec.Pin.Datacenter), "pin of datacenter", rec.Pin.Datacenter); err != nil {
 			return err

@@ -24,6 +24,7 @@ type Record struct {
 	Query      *berth.PreparedQuery   `codec:",omitempty"`
 	Autopilot  *berth.AutopilotConfig `codec:",omitempty"`
 	History    *berth.HistoryEntry    `codec:",omitempty"`
+	Roster     *Roster                `codec:",omitempty"`
 	Pin        *Pin                   `codec:",omitempty"`
 
 	Policy      *berth.ACLPolicy `codec:",omitempty"`
@@ -92,6 +93,7 @@ func otherRecords(r *Reader, yield func(Record) bool) bool {
 		records(r, tableCoordinates, yield, func(c *berth.NodeCoordinate) Record { return Record{Coordinate: c} }) &&
 		records(r, tableQueries, yield, func(q *preparedQuery) Record { return Record{Query: &q.PreparedQuery} }) &&
 		records(r, tableAutopilot, yield, func(c *berth.AutopilotConfig) Record { return Record{Autopilot: c} }) &&
+		records(r, tableRoster, yield, func(x *Roster) Record { return Record{Roster: x} }) &&
 		records(r, tablePins, yield, func(p *Pin) Record { return Record{Pin: p} }) &&
 		historyRecords(r, yield)
 }

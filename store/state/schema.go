@@ -23,6 +23,7 @@ const (
 	tableQueries
 	tableAutopilot
 	tablePins
+	tableRoster
 
 	tableACLPolicies
 	tableACLRoles
