@@ -442,6 +442,10 @@ func (d *daemon) leave() {
 // leaveAndWait makes the daemon leave the cluster and end. It returns when the node has left.
 func (d *daemon) leaveAndWait(ctx context.Context) error {
 	d.cli.markLeaving()
+	// First, so that the host also stays out if it loses power during the drain.
+	if err := store.MarkLeft(d.store); err != nil {
+		d.log.Error("the leave cannot be recorded, so this host joins again at its next start", "err", err)
+	}
 	d.stop(true)
 	select {
 	case err := <-d.left:

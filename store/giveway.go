@@ -16,7 +16,7 @@ import (
 
 // ErrRejoin ends Run on a server that has moved its raft files aside: a lone one without user data
 // that has met another cluster, or one whose committed entries the leader has contradicted. Call New
-// and Run again, and it joins that cluster.
+// and Run again, and it joins that cluster. It also ends Run on a host that had left, and is told to join.
 var ErrRejoin = errors.New("this server starts again to join another cluster")
 
 // formerRaft begins the names of raft directories that were moved aside.

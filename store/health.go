@@ -21,9 +21,12 @@ func (s *Store) Problems() []string {
 
 // Findings lists what is wrong with this agent's own copy of the data.
 func (s *Store) Findings() (list []problems.Finding) {
+	if s.absence != "" {
+		return []problems.Finding{s.absence.finding()}
+	}
 	check := "that it reaches the servers' port (ports.server), and run `berth health` on each server."
 	if srv, ok := s.role.(*server); ok {
-		list = srv.raftFindings()
+		list = append(srv.raftFindings(), s.wanJoinFindings()...)
 		check = "the free space in its data directory, its connection to the other servers, and its log."
 	}
 	if err := s.Staleness(); err != nil {

@@ -29,7 +29,14 @@ var errOtherDatacenter = errors.New("only servers of other datacenters answered"
 func joinHostPort(host, port string) string { return net.JoinHostPort(strings.Trim(host, "[]"), port) }
 
 // Join contacts the addresses and merges with their pools; it returns how many answered.
-func (c *cluster) Join(addrs []string, wan bool) (int, error) {
+func (s *Store) Join(addrs []string, wan bool) (int, error) {
+	if s.absence != "" {
+		return 0, s.comeBack(addrs, wan)
+	}
+	return s.joinByHand(addrs, wan)
+}
+
+func (c *cluster) joinByHand(addrs []string, wan bool) (int, error) {
 	if c.isolated {
 		return 0, berth.Invalid(isolatedText)
 	}
@@ -52,22 +59,22 @@ func (c *cluster) Join(addrs []string, wan bool) (int, error) {
 
 // joinLoop keeps this agent in its LAN pool. When it knows no living server except itself, it looks up the configured
 // addresses and joins them. After JoinConfig.Max failed tries the agent ends.
-func (c *cluster) joinLoop(ctx context.Context) error {
-	return c.keepJoined(ctx, &joining{
-		pool: "LAN", addrs: c.cfg.Join.LAN, limit: c.cfg.Join.Max, interval: c.cfg.Join.Interval,
-		changed: &c.changed.members, connected: c.lanConnected, join: c.joinLAN,
-		strangers: c.lan.Strangers,
+func (s *Store) joinLoop(ctx context.Context) error {
+	return s.keepJoined(ctx, &joining{
+		pool: "LAN", addrs: s.cfg.Join.LAN, limit: s.cfg.Join.Max, interval: s.cfg.Join.Interval,
+		changed: &s.changed.members, connected: s.lanConnected, join: s.joinLAN,
+		strangers: s.lan.Strangers, former: s.formerLANServers,
 	})
 }
 
-func (c *cluster) joinWANLoop(ctx context.Context) error {
-	if c.wan == nil {
+func (s *Store) joinWANLoop(ctx context.Context) error {
+	if s.wan == nil {
 		return nil
 	}
-	return c.keepJoined(ctx, &joining{
-		pool: "WAN", addrs: c.cfg.Join.WAN, limit: c.cfg.Join.MaxWAN, interval: c.cfg.Join.IntervalWAN,
-		changed: &c.changed.wan, connected: c.wanConnected, strangers: c.wan.Strangers,
-		join: func(ctx context.Context, addrs []string) (int, error) { return c.wan.Join(ctx, addrs) },
+	return s.keepJoined(ctx, &joining{
+		pool: "WAN", addrs: s.cfg.Join.WAN, limit: s.cfg.Join.MaxWAN, interval: s.cfg.Join.IntervalWAN,
+		changed: &s.changed.wan, connected: s.wanConnected, strangers: s.wan.Strangers,
+		join: s.wan.Join, former: s.formerWANServers, tried: s.noteWANJoin,
 	})
 }
 
@@ -83,6 +90,9 @@ type joining struct {
 	join      func(context.Context, []string) (int, error)
 	strangers func(context.Context, []string) []string
 	joined    bool // a join of the addresses has succeeded
+
+	former func() []string                        // servers to try when addrs lead to none; may be nil
+	tried  func(context.Context, []string, error) // gets the result of each attempt; may be nil
 }
 
 // announce joins those who may have this agent under an old address. A join makes both sides send
@@ -124,6 +134,12 @@ func (c *cluster) keepJoined(ctx context.Context, j *joining) error {
 			continue
 		}
 		n, err := c.tryJoin(ctx, j)
+		if reached := j.joinFormer(ctx); reached > 0 {
+			n, err = reached, nil
+		}
+		if j.tried != nil {
+			j.tried(ctx, j.found, err)
+		}
 		if err == nil && n > 0 {
 			c.log.Info("joined", "pool", j.pool, "contacted", n)
 			j.joined, failing = true, time.Time{}
@@ -147,6 +163,17 @@ func (c *cluster) tryJoin(ctx context.Context, j *joining) (n int, err error) {
 		c.log.Warn("a command for join addresses failed", "pool", j.pool, "err", flat(err))
 	}
 	return j.join(ctx, j.found)
+}
+
+// joinFormer returns how many servers of the last run it has reached, if that was still necessary.
+func (j *joining) joinFormer(ctx context.Context) (n int) {
+	if j.former == nil || j.connected() {
+		return 0
+	}
+	if addrs := j.former(); len(addrs) > 0 {
+		n, _ = j.join(ctx, addrs) // the error about the configured addresses is the one to report
+	}
+	return n
 }
 
 // spent tells whether the try that has just failed was the last one. The limit is a time, limit times the interval, so that

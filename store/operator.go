@@ -54,7 +54,9 @@ func (s operations) Peers() []string {
 // blocks until the news has spread; Run goes on.
 func (s operations) Leave(ctx context.Context) error {
 	s.log.Info("leaving the cluster")
-	s.leaving.Store(true)
+	if s.leaving.Swap(true) && !s.lanConnected() { // it is out already, and would wait for a leader in vain
+		return s.leave()
+	}
 	removed := s.leaveRaft(ctx)
 	if err := s.leave(); err != nil {
 		return err

@@ -20,6 +20,9 @@ const (
 // ClusterFindings lists what is wrong with the cluster as a whole. It waits up to a second for the leader, which
 // knows. One that is unreachable or runs 0.1.0 adds nothing to what this agent sees by itself.
 func (s *Store) ClusterFindings() []problems.Finding {
+	if s.absence != "" { // Findings has the cause
+		return nil
+	}
 	leader := s.leader()
 	if leader == "" {
 		return []problems.Finding{{Kind: problems.KindNoLeader, Why: s.whyNoLeader()}}
@@ -60,7 +63,7 @@ func (s *server) leaderFindings() []problems.Finding {
 	for _, node := range slices.Sorted(maps.Keys(notCompared)) {
 		list = append(list, notCompared[node])
 	}
-	return append(list, s.replacedDatacenters()...)
+	return slices.Concat(list, s.replacedDatacenters(), weakerACLs(s.federation(), s.cfg.Datacenter))
 }
 
 // withProblems adds what the autopilot library cannot see: it compares the lengths of logs only.

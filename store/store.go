@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -38,6 +39,12 @@ type Store struct {
 	api       http.Handler
 	changeFns []func([]berth.Change)
 	loaded    chan struct{}
+
+	absence    absence
+	formerRoot string        // root's last token, during an absence
+	returning  chan struct{} // 1 slot: the absence is over
+	lastRun    lastRun
+	wanFailure atomic.Pointer[wanFailure] // nil: none
 }
 
 // New checks the configuration, locks and opens the data directory, and binds the ports. It starts nothing. If you do not
@@ -60,6 +67,7 @@ func New(cfg Config) (*Store, error) {
 		dir.close()
 		return nil, err
 	}
+	s.absence, s.returning = loadAbsence(&cfg), make(chan struct{}, 1)
 	c, err := openCluster(&cfg, dir, id)
 	if err != nil {
 		dir.close()
@@ -99,6 +107,10 @@ func New(cfg Config) (*Store, error) {
 	s.control = control{&s.reads, &s.writes, rights, new(access.Notes)}
 	s.reads.clock = &c.clock
 	s.router.role, s.reads.role, s.writes.router = s.role, s.role, s.router
+	s.lastRun = c.loadLastRun()
+	if s.absence != "" {
+		s.stayOut()
+	}
 	return s, nil
 }
 
@@ -136,7 +148,12 @@ func (s *Store) ID() string { return s.id }
 func (s *Store) Addr() string { return s.addr }
 
 // Leader is the server port of the leader, "ip:port", or "" while there is none.
-func (s *Store) Leader() string { return s.leader() }
+func (s *Store) Leader() string {
+	if s.absence != "" {
+		return ""
+	}
+	return s.leader()
+}
 
 // LeaderChanged returns a channel that is closed when Leader may have changed.
 func (s *Store) LeaderChanged() <-chan struct{} { return s.changed.leader.Wait() }
@@ -166,6 +183,7 @@ func (s *Store) Run(ctx context.Context) error {
 			pools.Go(func() error { return s.wan.Run(poolCtx) })
 		}
 		work.Go(func() error { return s.claim.Watch(workCtx) })
+		work.Go(func() error { return s.awaitReturn(workCtx) })
 		work.Go(func() error { return s.probeLinks(workCtx) })
 		loops := append(s.loops(), s.callRoll, s.forgetSilentLeader, s.joinLoop, s.joinWANLoop, s.dropGone,
 			s.sendCoordinates, s.retireKeys, s.keepID, s.sendUses)

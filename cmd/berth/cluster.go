@@ -1,19 +1,28 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"berth/daemon"
+	"berth/internal/backoff"
 	"berth/internal/client"
+	"berth/internal/join/removal"
 )
 
 var clusterSpecs = []spec{
 	{name: "join", args: "ADDRESS...", synopsis: "Make this agent join a cluster", make: func() action { return new(joinCommand) }},
-	{name: "leave", synopsis: "Make this agent leave the cluster and stop", make: simple((*flagSet).http, leaveCommand)},
+	{
+		name: "leave", synopsis: "Make this agent leave the cluster and stop",
+		help: "A host of `berth init` then stays out, also after a reboot, until `berth join` or `berth init -join`\n" +
+			"runs on it. A datacenter's only server continues its cluster at its next start.",
+		make: simple((*flagSet).http, leaveCommand),
+	},
 	{
 		name: "force-leave", args: "NODE", synopsis: "Mark a failed member as left",
 		help: "With -prune the member is also taken off the list.",
@@ -41,7 +50,7 @@ func (c *joinCommand) run(e *env, args []string) int {
 	}
 	joins := 0
 	for _, addr := range args {
-		if err := e.agent.Put(e.ctx, "/v1/agent/join/"+client.Segment(addr), q, nil, nil); err != nil {
+		if err := e.join(addr, q); err != nil {
 			e.errorf("Error joining address '%s': %v", addr, err)
 			continue
 		}
@@ -52,6 +61,24 @@ func (c *joinCommand) run(e *env, args []string) int {
 	}
 	e.printf("Successfully joined cluster by contacting %d nodes.", joins)
 	return 0
+}
+
+// returnWait is how long a host that had left gets to start again, and to fetch a gossip key that it has missed.
+const returnWait = 30 * time.Second
+
+func (e *env) join(addr string, q url.Values) error {
+	try := func() error { return e.agent.Put(e.ctx, "/v1/agent/join/"+client.Segment(addr), q, nil, nil) }
+	err := try()
+	if err == nil || !strings.Contains(err.Error(), removal.Returning) {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(e.ctx, returnWait)
+	defer cancel()
+	pause := backoff.Backoff{Min: 100 * time.Millisecond, Max: time.Second}
+	for err != nil && pause.Wait(ctx) == nil {
+		err = try()
+	}
+	return err
 }
 
 func leaveCommand(e *env, args []string) int {

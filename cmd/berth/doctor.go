@@ -84,6 +84,9 @@ func (c *doctorCommand) diagnoseAll(e *env) diagnosis {
 	ctx, cancel := context.WithTimeout(e.ctx, doctorTimeout)
 	defer cancel()
 	all := diagnose(ctx, e.agent, "")
+	if problems.HasKind(all.problems, problems.KindLeft) { // it has no cluster to read
+		return diagnosis{problems: all.problems}
+	}
 	var names []string
 	if all.err != nil || e.flags.given("datacenter") {
 		return all

@@ -16,6 +16,9 @@ const unhealthyAfter = 10 * time.Second
 func isServer(m berth.Member) bool { return m.Tags["role"] == "consul" }
 
 func (f *Facts) clusterProblems() []Problem {
+	if own := f.Reports[f.Self]; own != nil && HasKind(own.Problems, KindLeft) {
+		return nil // it has no cluster
+	}
 	if f.Autopilot == nil {
 		return []Problem{f.noLeader()}
 	}

@@ -51,6 +51,18 @@ var (
 		what:      "$node answers from a stale copy of the catalog",
 		remedy:    "Run `berth health` on that host, and check that it reaches the servers' port (ports.server).",
 		openWhile: "an agent lags, or the leader has not reached it for 10 s"})
+	KindLeft = declare("left", row{severity: Critical, unhealthy: true, public: true,
+		what:      "$node is out of its cluster",
+		openWhile: "this host [has left](clusters.md#stop-leave-and-return) or was removed, and its agent runs"})
+	KindWANJoin = declare("wan-join", row{severity: Warning,
+		what: "The WAN join of $node fails",
+		remedy: "Start those servers, and open their WAN port (ports.serf_wan, 8302 by default) for TCP and UDP in " +
+			"both directions. If the addresses are wrong, correct retry_join_wan on that host and restart berth.",
+		openWhile: "`retry_join_wan` has led to no other datacenter for 30 s"})
+	KindWANKey = declare("wan-join/key", row{severity: Warning,
+		what: "The WAN join of $node fails",
+		remedy: "Each `berth init` makes a cluster with a key of its own: set up the new datacenter with `berth init " +
+			"-join TOKEN -datacenter NAME` instead. Datacenters that are configured by hand need the same encrypt key."})
 	KindHistorySetAside = declare("history-set-aside", row{severity: Critical, public: true,
 		what: "$node has set aside writes that the other servers lack",
 		remedy: "An old copy of a data directory was probably put back. Get what is missing as \"Servers have " +
@@ -220,6 +232,10 @@ var (
 		what:      "Datacenter $datacenter runs several versions of berth",
 		remedy:    "Finish the upgrade. `berth members` shows each agent's version.",
 		openWhile: "agents run [different versions](compatibility.md#mixed-versions)"})
+	KindWeakerACLs = declare("weaker-acls", row{severity: Critical,
+		remedy: "Give all servers of the weaker datacenter the other's acl.enabled, acl.default_policy, acl.dry_run " +
+			"and primary_datacenter, and restart them. Then rotate the gossip key, as docs/security.md describes.",
+		openWhile: "one of two federated datacenters has ACLs off, or lacks the other's default deny"})
 	KindUnreachable = declare("datacenter-unreachable", row{severity: Critical,
 		what:      "The problems of datacenter $datacenter cannot be read",
 		remedy:    "Run `berth members -wan` here, and `berth doctor` on one of its servers.",

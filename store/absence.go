@@ -1,0 +1,171 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"berth"
+	"berth/internal/acl"
+	"berth/internal/datadir"
+	"berth/internal/datadir/disk"
+	"berth/internal/join/removal"
+	"berth/internal/problems"
+	"berth/internal/signal"
+	"berth/internal/text/textfile"
+	"berth/store/consensus"
+)
+
+// absence is why an agent stays out of its cluster, as datadir.Left has it; "" for a member. It does not change
+// while a Store runs: the agent starts again to go out or to come back.
+type absence string
+
+const (
+	absenceLeft    absence = "left"
+	absenceRemoved absence = "removed"
+)
+
+// loadAbsence reads the mark, and takes the join addresses from an agent that has it.
+func loadAbsence(cfg *Config) absence {
+	file := datadir.Left.In(cfg.DataDir)
+	if _, err := os.Stat(file.Path); err != nil {
+		return ""
+	}
+	why := absenceLeft
+	_, _ = file.Load(cfg.Logger, func(body []byte) error { // it is never refused
+		if absence(strings.TrimSpace(string(body))) == absenceRemoved {
+			why = absenceRemoved
+		}
+		return nil
+	})
+	if why == absenceLeft && !cfg.SetUpByInit { // it has been configured by hand since
+		return ""
+	}
+	cfg.Join.LAN, cfg.Join.WAN = nil, nil
+	return why
+}
+
+func (a absence) finding() problems.Finding {
+	if a == absenceRemoved {
+		return problems.Finding{
+			Kind: problems.KindLeft, Why: "this host was removed from its cluster, and only forwards DNS queries",
+			Remedy: "To return, run `berth init -join TOKEN` here, with a token from `berth join-token create` on a server.",
+		}
+	}
+	return problems.Finding{
+		Kind: problems.KindLeft, Why: "this host has left its cluster with `berth leave`, and only forwards DNS queries",
+		Remedy: "To return, run `berth join ADDRESS` here, with the address of a server, or `berth init -join TOKEN`.",
+	}
+}
+
+// stayOut closes gossip in both directions, since other agents' retry_join may name this host.
+func (s *Store) stayOut() {
+	why := s.absence.finding().String()
+	s.log.Warn(why)
+	s.leaving.Store(true)
+	s.lan.Isolate(why)
+	if s.wan != nil {
+		s.wan.Isolate(why)
+	}
+	_, _ = datadir.CLIToken.In(s.dir.path).Load(nil, func(text []byte) error { // it is never refused
+		s.formerRoot = textfile.Token(text)
+		return nil
+	})
+	out := absentRole{s.role, &berth.InvalidError{Status: http.StatusServiceUnavailable, Text: why}}
+	s.router.role, s.reads.role = out, out
+}
+
+// Rights returns what a token may do. Root's token ends with the membership, but while this host is out it still
+// controls the own agent, so that root can tell it to join.
+func (s *Store) Rights(ctx context.Context, secret string) (*acl.Rights, error) {
+	if s.formerRoot != "" && acl.Hash(secret) == acl.Hash(s.formerRoot) {
+		return acl.ForRecovery(s.cfg.NodeName), nil
+	}
+	return s.control.Rights(ctx, secret)
+}
+
+// absentRole withholds the catalog, which no longer follows the cluster. Its tokens still guard the API.
+type absentRole struct {
+	role
+	refusal error
+}
+
+func (absentRole) synced() bool          { return false }
+func (a absentRole) readable(bool) error { return a.refusal }
+
+func (a absentRole) forward(w http.ResponseWriter, _ *http.Request, _ berth.Route) (answered bool) {
+	http.Error(w, a.refusal.Error(), http.StatusServiceUnavailable)
+	return true
+}
+
+// MarkLeft makes a host of `berth init` stay out of its cluster from its next start on. The only voter is exempt:
+// it has the datacenter's data, and there would be nothing left to join.
+func MarkLeft(s *Store) error {
+	if !s.cfg.SetUpByInit || s.absence != "" {
+		return nil
+	}
+	if srv, ok := s.role.(*server); ok {
+		peers, _ := srv.raft.Servers()
+		otherVoter := func(p consensus.Server) bool { return p.Voter && p.ID != s.id }
+		if len(peers) > 0 && !slices.ContainsFunc(peers, otherVoter) {
+			s.log.Info("this is the only server, so its next start continues the cluster")
+			return nil
+		}
+	}
+	return s.markAbsence(absenceLeft)
+}
+
+func (s *Store) markAbsence(why absence) error {
+	return datadir.Left.In(s.dir.path).Save(string(why) + "\n")
+}
+
+// comeBack ends the absence, unless the addresses are mistyped. The caller repeats its join after the restart.
+func (s *Store) comeBack(addrs []string, wan bool) error {
+	if wan {
+		return berth.Invalid(s.absence.finding().String())
+	}
+	if err := s.anyListens(addrs); err != nil {
+		return fmt.Errorf("this host stays out of its cluster: %w", err)
+	}
+	if err := os.Remove(s.dir.join(datadir.Left.Name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := disk.SyncDir(s.dir.path); err != nil {
+		return err
+	}
+	signal.Wake(s.returning)
+	return &berth.InvalidError{Status: http.StatusServiceUnavailable, Text: removal.Returning}
+}
+
+const listensTimeout = 3 * time.Second
+
+func (s *Store) anyListens(addrs []string) error {
+	err := errors.New("no address was given")
+	for _, addr := range addrs {
+		if _, _, noPort := net.SplitHostPort(addr); noPort != nil {
+			addr = joinHostPort(addr, strconv.Itoa(s.lan.Port()))
+		}
+		var conn net.Conn
+		if conn, err = net.DialTimeout("tcp", addr, listensTimeout); err == nil {
+			return conn.Close()
+		}
+	}
+	return err
+}
+
+// awaitReturn ends Run with ErrRejoin after comeBack.
+func (s *Store) awaitReturn(ctx context.Context) error {
+	if !signal.Await(ctx, s.returning) {
+		return nil
+	}
+	s.log.Info("this host was told to join, and starts again as a member")
+	return ErrRejoin
+}
