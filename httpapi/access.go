@@ -79,7 +79,12 @@ func (c *call) resolve() (err error) {
 		c.rights = acl.ForRecovery(c.s.cfg.Self.NodeName)
 		return nil
 	}
-	if c.rights, err = who.Rights(c.ctx, c.secret); err == nil && !reads(c.r.Method) && c.rights.Accessor != berth.ACLAnonymousID {
+	if hash := c.header(headerTokenHash); hash != "" && c.arrived() && c.s.cfg.Certificates != nil {
+		c.rights, err = c.s.cfg.Certificates.RightsOfHash(c.ctx, hash)
+	} else {
+		c.rights, err = who.Rights(c.ctx, c.secret)
+	}
+	if err == nil && !reads(c.r.Method) && c.rights.Accessor != berth.ACLAnonymousID {
 		c.ctx = berth.WithAsker(c.ctx, c.rights.Accessor)
 	}
 	return err

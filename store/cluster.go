@@ -41,6 +41,7 @@ type cluster struct {
 	wan   *gossip.Pool // nil: this agent is not in the WAN pool; clients never are
 
 	isolated bool // see isolate
+	certs    certs
 	lanIndex memberIndex
 	rollCall *gossip.RollCall
 	clock    leaderClock
@@ -63,6 +64,9 @@ func openCluster(cfg *Config, dir dataDir, id string) (*cluster, error) {
 	c := &cluster{cfg: cfg, log: cfg.Logger, dir: dir, id: id, gone: signal.NewQueue[string](256), onMembers: func([]berth.Member) {}}
 	c.eventLog.log = c.log
 	c.mode.Store(&cfg.ACL.Mode)
+	if err := c.certs.load(cfg, dir.path); err != nil {
+		return nil, err
+	}
 	tc := transport.Config{Logger: c.log, Handshake: cfg.Limits.Handshake, ConnsPerAddr: cfg.Limits.ConnsPerAddr, Long: lasting}
 	if drop := cfg.Net.Drop; drop != nil {
 		tc.Dial = dropDial(drop)
@@ -102,6 +106,7 @@ func (c *cluster) openGossip() (err error) {
 		Logger: c.log, Name: c.cfg.NodeName, NodeID: c.id, Datacenter: c.cfg.Datacenter,
 		Key: c.cfg.EncryptKey, Rejoin: c.cfg.RejoinAfter, TombstoneTimeout: c.cfg.TombstoneAfter, LeaveDelay: c.cfg.LeaveDelay,
 		NoCoordinates: c.cfg.NoCoordinates, Drop: c.cfg.Net.Drop, TakeClear: c.cfg.Gossip.TakeClear, SendClear: c.cfg.Gossip.SendClear,
+		IsServer: c.certs.isServer,
 	}
 	if c.cfg.Server && c.cfg.Net.WANPort >= 0 {
 		w := g
@@ -127,6 +132,7 @@ func (c *cluster) openGossip() (err error) {
 	}
 	if c.lan, err = gossip.New(g); err == nil {
 		c.rollCall = gossip.NewRollCall(c.lan)
+		c.mendCredentials()
 	}
 	return err
 }
@@ -136,6 +142,9 @@ func (c *cluster) gossipTags() map[string]string {
 	t := map[string]string{
 		"role": member.RoleClient, "dc": c.cfg.Datacenter, "id": c.id, "segment": "", "build": c.cfg.Version + ":" + version.Commit(),
 		"vsn": "2", "vsn_min": "2", "vsn_max": "3", "berth": "1", "features": features,
+	}
+	if c.certs.possible {
+		t["features"] += "," + featureCerts
 	}
 	if r := c.cfg.Gossip.ReconnectIn; r > 0 {
 		t[gossip.ReconnectTag] = strconv.FormatInt(int64(r/time.Second), 10)
@@ -155,6 +164,9 @@ func (c *cluster) gossipTags() map[string]string {
 	}
 	if c.wan != nil {
 		t["wan_join_port"] = strconv.Itoa(c.wan.Port())
+	}
+	if stage := c.certs.stage(); stage != "" {
+		t[tagCerts] = stage
 	}
 	if routes := c.routes.Load(); routes != nil {
 		t[tagWANRoutes] = routes.digest()

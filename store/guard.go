@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,11 +14,11 @@ import (
 	"berth/store/member"
 )
 
-// guard refuses what an agent cannot mean: one that is no server writes only what its own node is and has. That prevents mix-ups,
-// such as two hosts with one configuration, and not attacks: a program with the cluster's key can name any node. Older agents name none.
+// guard refuses what an agent cannot mean: one that is no server writes only what its own node is and has. Without host
+// certificates that only prevents mix-ups, since a program with the cluster's key can name any node. Older agents name none.
 func (p here) guard(r *http.Request, c command.Command) error {
-	from := r.Header.Get(headerNode)
-	if from == "" || p.isServer(from, r.Header.Get(headerNodeAddr)) {
+	from, certified := r.Header.Get(headerNode), r.Header.Get(headerCertified) != ""
+	if !certified && (from == "" || p.isServer(from, r.Header.Get(headerNodeAddr))) {
 		return nil
 	}
 	var nodes []string
@@ -26,6 +27,10 @@ func (p here) guard(r *http.Request, c command.Command) error {
 		for _, op := range c.Ops {
 			if op.Register != nil {
 				nodes = append(nodes, op.Register.Node)
+				// With another node's ID it would replace that node. After a real rename the leader does so.
+				if other := p.state().Read().NodeWithID(op.Register.ID); certified && other != nil {
+					nodes = append(nodes, other.Name)
+				}
 			}
 			if op.Deregister != nil {
 				nodes = append(nodes, op.Deregister.Node)
@@ -36,7 +41,7 @@ func (p here) guard(r *http.Request, c command.Command) error {
 			nodes = append(nodes, u.Node)
 		}
 	case *command.ACL:
-		if len(c.Uses) == 0 {
+		if len(c.Uses) == 0 || !reflect.DeepEqual(c, &command.ACL{Now: c.Now, Uses: c.Uses}) {
 			return refusal(from, p.cfg.NodeName, "this is for servers")
 		}
 	default:

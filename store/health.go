@@ -29,6 +29,7 @@ func (s *Store) Findings() (list []problems.Finding) {
 		list = append(srv.raftFindings(), s.wanJoinFindings()...)
 		check = "the free space in its data directory, its connection to the other servers, and its log."
 	}
+	list = append(list, s.certFindings()...)
 	if err := s.Staleness(); err != nil {
 		list = append(list, problems.Finding{Kind: problems.KindStaleReplica, Why: err.Error(), Remedy: "Check " + check})
 	}

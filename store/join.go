@@ -50,7 +50,10 @@ func (c *cluster) joinByHand(addrs []string, wan bool) (int, error) {
 		c.joinedByHand.Store(true)
 	}
 	n, err := pool.Join(context.Background(), addrs) // the method has no context
-	c.lanIndex.changed()                             // the events may come after the caller's next request
+	if n == 0 && c.catchUp(context.Background(), addrs) {
+		n, err = pool.Join(context.Background(), addrs)
+	}
+	c.lanIndex.changed() // the events may come after the caller's next request
 	if errors.Is(err, gossip.ErrOnlySelf) {
 		return 1, nil // as it was asked for
 	}
@@ -162,7 +165,10 @@ func (c *cluster) tryJoin(ctx context.Context, j *joining) (n int, err error) {
 	} else if err != nil {
 		c.log.Warn("a command for join addresses failed", "pool", j.pool, "err", flat(err))
 	}
-	return j.join(ctx, j.found)
+	if n, err = j.join(ctx, j.found); n == 0 && c.catchUp(ctx, j.found) {
+		return j.join(ctx, j.found)
+	}
+	return n, err
 }
 
 // joinFormer returns how many servers of the last run it has reached, if that was still necessary.

@@ -199,6 +199,9 @@ func (s *server) askHere(w http.ResponseWriter, r *http.Request, to target, body
 	defer stopTimer()
 	r = r.Clone(ctx)
 	r.Header.Set(headerTarget, to.Node)
+	if s.certs.roster().Enforced() {
+		withholdToken(r)
+	}
 	resp, err := s.agents.Ask(to.Node, r, body.kept)
 	if errors.Is(err, reach.ErrNotTaken) || errors.Is(err, reach.ErrGone) {
 		return &silentError{to.Node, err.Error()}

@@ -7,12 +7,10 @@ import (
 	"io"
 	"net/http"
 	"net/netip"
-	"strings"
 	"time"
 
 	"berth"
 	"berth/store/command"
-	"berth/store/reach"
 )
 
 // maxCommand bounds what another agent may propose in one piece.
@@ -70,52 +68,6 @@ func (p here) datacenters(context.Context) ([]string, error) { return p.cluster.
 func (p here) updateCoordinate(_ context.Context, c berth.NodeCoordinate) error {
 	p.coords.Put(c)
 	return nil
-}
-
-// endpoints answers what arrives on the server port: calls of `remote`, and requests of the API.
-func (s *server) endpoints(api http.Handler) http.Handler {
-	mux := http.NewServeMux()
-	for pattern, handle := range map[string]func(here, http.ResponseWriter, *http.Request){
-		"POST /internal/store/propose":    orRelay(here.servePropose),
-		"POST /internal/store/renew":      orRelay(here.serveRenew),
-		"POST /internal/store/leave":      here.serveLeave,
-		"GET /internal/store/node":        orRelay(here.serveNodeState),
-		"GET /internal/store/token":       orRelay(here.serveToken),
-		"GET /internal/store/acl":         here.serveShared,
-		"POST /internal/store/query":      here.serveQuery,
-		"GET /internal/store/datacenters": here.serveDatacenters,
-		"POST /internal/store/coordinate": here.serveCoordinate,
-		"POST /internal/store/keyring":    here.serveKeyring,
-		"GET /internal/store/stats":       here.serveProgress,
-		"GET /internal/store/who":         here.serveWho,
-		"GET /internal/store/waits":       here.serveWaits,
-		"GET " + pathLineage:              here.serveLineage,
-		"GET " + pathDigest:               here.serveDigest,
-		"GET " + pathProblems:             here.serveProblems,
-		"GET " + pathWANRoutes:            here.serveRoutes,
-		"POST " + pathCLIToken:            here.serveCLIToken,
-		"PUT " + pathCLITokens:            here.serveWANTokens,
-		"DELETE " + pathCLITokens:         here.serveDeleteCLITokens,
-	} {
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { handle(here{s}, w, r) })
-	}
-	mux.HandleFunc("POST /internal/store/bootstrap", s.first.serve)
-	mux.HandleFunc("GET /internal/store/replica", s.feed.Serve)
-	mux.HandleFunc("GET "+reach.PathRequests, s.agents.ServeRequests)
-	mux.HandleFunc("POST "+reach.PathAnswer, s.agents.ServeAnswer)
-	toAgent := http.StripPrefix(pathTarget, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { here{s}.serveTarget(w, r, api) }))
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r = r.WithContext(context.WithValue(r.Context(), onPort{}, true))
-		switch { // the mux would redirect keys such as a//b or a/../b
-		case s.refusedNamesake(w, r):
-		case api != nil && strings.HasPrefix(r.URL.Path, pathTarget+"/"):
-			toAgent.ServeHTTP(w, r)
-		case api != nil && !strings.HasPrefix(r.URL.Path, "/internal/store/"):
-			api.ServeHTTP(w, r)
-		default:
-			mux.ServeHTTP(w, r)
-		}
-	})
 }
 
 // refused answers "not the leader" to a request for the leader, unless this server leads or is about to. The other agent then

@@ -60,6 +60,9 @@ func (s *Store) LeaderFindings() []problems.Finding {
 
 func (s *server) leaderFindings() []problems.Finding {
 	list, notCompared := s.findingsFor(""), s.verifier.notCompared()
+	if s.certs.stage() == certsConverting && s.cfg.ACL.Primary == s.cfg.Datacenter {
+		list = append(list, problems.Finding{Kind: problems.KindConverting, Why: "the gossip key still opens the server port"})
+	}
 	for _, node := range slices.Sorted(maps.Keys(notCompared)) {
 		list = append(list, notCompared[node])
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/join/hostcert"
 	"berth/store/command"
 	"berth/store/transport"
 )
@@ -187,6 +188,9 @@ func (c *cluster) callJSON(ctx context.Context, method, addr, path string, in, o
 	b, err := io.ReadAll(io.LimitReader(resp.Body, maxCommand))
 	if err != nil {
 		return err
+	}
+	if resp.StatusCode == http.StatusGone {
+		return hostcert.ErrRevoked
 	}
 	if resp.StatusCode != http.StatusOK {
 		return fmt.Errorf("server %s answered %s: %s", addr, resp.Status, bytes.TrimSpace(b))

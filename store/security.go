@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,9 +16,10 @@ import (
 	"berth/store/transport"
 )
 
-// openTLS chooses the security of the server port: TLS as configured, else mutual TLS with certificates made from the
-// gossip key, else clear text, with a warning if other hosts can reach the ports.
+// openTLS chooses the security of the server port: TLS as configured, else mutual TLS with host certificates or with
+// those made from the gossip key, else clear text, with a warning if other hosts can reach the ports.
 func (c *cluster) openTLS() error {
+	c.certs.possible = c.certs.possible && c.lan.Encrypted()
 	switch {
 	case c.cfg.Isolated && (c.cfg.TLS != nil || !c.lan.Encrypted() || c.cfg.Gossip.TakeClear):
 		return c.isolate()
@@ -28,7 +30,7 @@ func (c *cluster) openTLS() error {
 		if err != nil {
 			return err
 		}
-		c.tls = k
+		c.tls = hostTLS{&c.certs, k}
 	case c.cfg.DataDir != "" && !c.cfg.Net.local():
 		c.log.Warn("no encrypt key is set: gossip and the server port are in clear text, and anybody who reaches them can change the catalog")
 	}
@@ -43,7 +45,7 @@ const (
 
 // retireKeys closes connections that were made with a key that is no longer in the keyring.
 func (c *cluster) retireKeys(ctx context.Context) error {
-	k, ok := c.tls.(*transport.KeyTLS)
+	k, ok := c.tls.(hostTLS)
 	if !ok {
 		return nil
 	}
@@ -55,7 +57,9 @@ func (c *cluster) retireKeys(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 		}
-		if k.Shrunk() {
+		if c.certs.roster() != nil {
+			c.mendCredentials()
+		} else if k.derived.Shrunk() {
 			c.trans.Retire(ctx, retireGrace)
 		}
 	}
@@ -137,6 +141,13 @@ func (r *router) Keyring(ctx context.Context, op, key string, relay int, localOn
 	if localOnly && op != "list" {
 		return nil, berth.Invalid("local-only can only be used with keyring list")
 	}
+	if srv, ok := r.role.(*server); ok && op != "list" && r.certs.roster() != nil {
+		if err := srv.editRoster(ctx, rosterEdit{Keyring: &req}); err != nil {
+			return nil, err
+		}
+		srv.awaitKeys(ctx)
+		return nil, nil
+	}
 	out := r.keyringHere(req)
 	if localOnly || r.wan == nil {
 		return out, nil
@@ -159,6 +170,31 @@ func (r *router) Keyring(ctx context.Context, op, key string, relay int, localOn
 	}
 	wg.Wait()
 	return out, nil
+}
+
+// keySettle is the time that living members usually need to fetch new keys. A query that is sent earlier may be lost
+// on them, and then waits for its timeout.
+const keySettle = 300 * time.Millisecond
+
+const keyWait = 3 * time.Second
+
+// awaitKeys waits a little for all living members to have the roster's keys. The others catch up by themselves.
+func (s *server) awaitKeys(ctx context.Context) {
+	want := s.certs.roster().GossipKeys
+	lags := func(pool berth.KeyringResponse) bool {
+		missing := func(key string) bool { return pool.Keys[key] != pool.NumNodes }
+		return pool.PrimaryKeys[want[0]] != pool.NumNodes || len(pool.Keys) != len(want) || slices.ContainsFunc(want, missing)
+	}
+	ctx, done := context.WithTimeout(ctx, keyWait)
+	go func() { // serf's query cannot be cancelled, and waits 15 s and more for a member that has just died
+		defer done()
+		for backoff.Sleep(ctx, keySettle) == nil {
+			if pools, _ := s.Keyring(ctx, "list", "", 0, false); !slices.ContainsFunc(pools, lags) {
+				return
+			}
+		}
+	}()
+	<-ctx.Done()
 }
 
 // keyringHere runs the operation on the pools that this agent is in.

@@ -52,6 +52,7 @@ type server struct {
 	coords    *signal.Queue[berth.NodeCoordinate] // positions that agents sent, to be written together
 	forget    *signal.Queue[string]               // failed members that gossip must forget
 	restoring sync.Mutex                          // held while an operator's snapshot is restored
+	editing   sync.Mutex                          // held while the leader changes the roster
 
 	onChange func([]berth.Change)
 }
@@ -125,7 +126,7 @@ func (s *server) start() error {
 
 func (s *server) loops() []func(context.Context) error {
 	return []func(context.Context) error{
-		s.measureLag,
+		s.measureLag, s.keepListed,
 		s.raft.Run, s.feed.Run, s.monitorLeadership, s.watchLeader, s.first.run, s.floodWAN, s.writeCoordinates, s.forgetFailed,
 		s.announceCluster, s.awaitRestart, s.first.joinCallers, s.versions.run, s.announceRoutes,
 	}

@@ -87,7 +87,11 @@ func (s operations) SnapshotRestore(ctx context.Context, r io.Reader) error {
 	}
 	s.duties.SetMode(ctx, mode) // the snapshot may have another one
 	s.duties.LookAgain()        // the restored catalog has other nodes
-	return nil
+	if s.certs.roster() == nil && s.state().Read().Roster() != nil {
+		s.log.Warn("the snapshot is of a cluster with host certificates: to let its hosts in, " +
+			"run `berth operator certificates enable`")
+	}
+	return s.keepRoster(ctx)
 }
 
 // unpacked is the checked state of an archive.

@@ -186,7 +186,7 @@ func (s *Store) Run(ctx context.Context) error {
 		work.Go(func() error { return s.awaitReturn(workCtx) })
 		work.Go(func() error { return s.probeLinks(workCtx) })
 		loops := append(s.loops(), s.callRoll, s.forgetSilentLeader, s.joinLoop, s.joinWANLoop, s.dropGone,
-			s.sendCoordinates, s.retireKeys, s.keepID, s.sendUses)
+			s.sendCoordinates, s.retireKeys, s.followRoster, s.applyRoster, s.keepID, s.sendUses)
 		for _, loop := range loops {
 			work.Go(func() error { return loop(workCtx) })
 		}

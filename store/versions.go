@@ -28,6 +28,7 @@ const (
 	featureClusterID = "cid"
 	featureVerify    = "vfy1" // the number changes with the definition of stateDigest
 	featureRecipient = "to"   // raft's requests name their recipient
+	featureCerts     = "crt"  // host certificates; only an agent whose configuration allows them says so
 
 	features = featureACL + "," + featureClusterID + "," + featureVerify + "," + featureRecipient + "," + problems.Feature +
 		"," + failover.Feature

@@ -13,18 +13,21 @@ import (
 
 var keyringSpecs = []spec{{
 	name: "keyring", synopsis: "Show and change the gossip keys of the cluster",
-	help: "Give exactly one of -install, -use, -remove, -list and -list-primary. To change the key, install the\nnew one, use it, and remove the old one.",
+	help: "Give exactly one of -rotate, -install, -use, -remove, -list and -list-primary. -rotate changes the key.\n" +
+		"In a cluster without host certificates, install the new one, use it, and remove the old one.",
 	make: func() action { return new(keyringCommand) },
 }}
 
 type keyringCommand struct {
 	install, use, remove string
 	list, primary, local bool
+	rotate               bool
 	relay                int
 }
 
 func (c *keyringCommand) flags(f *flagSet) {
 	f.http()
+	f.BoolVar(&c.rotate, "rotate", false, "replace all keys with a new one, in all datacenters")
 	f.StringVar(&c.install, "install", "", "key to add to the members' keyrings")
 	f.StringVar(&c.use, "use", "", "installed key to encrypt with from now on")
 	f.StringVar(&c.remove, "remove", "", "key to remove; not the one in use")
@@ -47,6 +50,13 @@ func (c *keyringCommand) run(e *env, _ []string) int {
 		q.Set("local-only", "true")
 	}
 	e.printf("==> %s...", verb)
+	if c.rotate {
+		if err := e.agent.Call(e.ctx, method, "/v1/operator/keyring/rotate", nil, nil, nil); err != nil {
+			return e.errorf("error: %v", err)
+		}
+		e.printf("The cluster has a new key. Hosts that are off fetch it when they return.")
+		return 0
+	}
 	if method != "GET" {
 		if err := e.agent.Call(e.ctx, method, "/v1/operator/keyring", q, map[string]string{"Key": key}, nil); err != nil {
 			return e.errorf("error: %v", err)
@@ -68,6 +78,7 @@ func (c *keyringCommand) operation() (method, key, verb string, err error) {
 		on                bool
 		method, key, verb string
 	}{
+		{c.rotate, "POST", "", "Rotating the gossip encryption key"},
 		{c.install != "", "POST", c.install, "Installing new gossip encryption key"},
 		{c.use != "", "PUT", c.use, "Changing primary gossip encryption key"},
 		{c.remove != "", "DELETE", c.remove, "Removing gossip encryption key"},
@@ -81,7 +92,7 @@ func (c *keyringCommand) operation() (method, key, verb string, err error) {
 	}
 	switch {
 	case chosen != 1:
-		err = fmt.Errorf("give exactly one of -install, -use, -remove, -list and -list-primary")
+		err = fmt.Errorf("give exactly one of -rotate, -install, -use, -remove, -list and -list-primary")
 	case c.relay < 0 || c.relay > 5:
 		err = fmt.Errorf("-relay-factor %d is not within 0 to 5", c.relay)
 	case c.local && method != "GET":

@@ -16,6 +16,7 @@ var operatorSpecs = []spec{
 	{name: "operator raft transfer-leader", synopsis: "Make another server the leader", make: func() action { return new(transferLeader) }},
 	verifySpec,
 	federationAcceptSpec,
+	certificatesListSpec, certificatesEnableSpec,
 	{name: "operator usage instances", synopsis: "Count services and instances", make: func() action { return new(usageCommand) }},
 }
 

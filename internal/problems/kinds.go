@@ -63,6 +63,11 @@ var (
 		what: "The WAN join of $node fails",
 		remedy: "Each `berth init` makes a cluster with a key of its own: set up the new datacenter with `berth init " +
 			"-join TOKEN -datacenter NAME` instead. Datacenters that are configured by hand need the same encrypt key."})
+	KindCertificate = declare("certificate", row{severity: Critical, unhealthy: true, public: true,
+		what: "$node has no valid host certificate",
+		remedy: "To make it a member, run `berth init -join TOKEN` on that host. `berth join-token create` on a " +
+			"server prints the line.",
+		openWhile: "an agent's [certificate](security.md#host-certificates) is missing, revoked, or for another name"})
 	KindHistorySetAside = declare("history-set-aside", row{severity: Critical, public: true,
 		what: "$node has set aside writes that the other servers lack",
 		remedy: "An old copy of a data directory was probably put back. Get what is missing as \"Servers have " +
@@ -205,6 +210,10 @@ var (
 
 // The kinds of a whole datacenter.
 var (
+	KindConverting = declare("converting", row{severity: Warning,
+		what:      "The conversion to host certificates is not finished",
+		remedy:    "Run `berth operator certificates enable` again: it names the hosts that it waits for.",
+		openWhile: "a [conversion](security.md#convert-a-cluster) has begun, and has not ended"})
 	KindNoLeader = declare("no-leader", row{severity: Critical, unhealthy: true, public: true,
 		what: "Datacenter $datacenter has no leader: nothing can be registered or written",
 		remedy: "Start the servers that are down: more than half must run and reach each other. If they are gone " +

@@ -152,6 +152,18 @@ func (r *Resolver) RightsByHash(hash string) (*acl.Rights, error) {
 	return a.rights, a.err
 }
 
+// AwaitHash is RightsByHash that, like Rights, asks the leader about a token which the state lacks.
+func (r *Resolver) AwaitHash(ctx context.Context, hash string) (*acl.Rights, error) {
+	sum, err := hex.DecodeString(hash)
+	switch {
+	case r.Mode() == berth.ACLOff:
+		return acl.Off, nil
+	case err != nil || len(sum) != sha256.Size:
+		return nil, berth.ErrACLNotFound
+	}
+	return r.lookUp(ctx, [sha256.Size]byte(sum))
+}
+
 func (r *Resolver) now() int64 {
 	if r.Now == nil {
 		return time.Now().UnixNano()

@@ -59,6 +59,9 @@ type Config struct {
 	// Drop is whether packets and connections to addr are lost, for tests; nil: none are.
 	Drop func(addr string) bool
 
+	// IsServer reports whether a node that announces itself as a server is one; nil: all are.
+	IsServer func(node string, tags map[string]string) bool
+
 	// OnMembers is called with members that joined, left, failed, changed or were removed. Members may have changed
 	// again since.
 	OnMembers func([]berth.Member)
@@ -321,7 +324,7 @@ func (p *Pool) Local() berth.Member {
 
 func (p *Pool) member(m serf.Member) berth.Member {
 	return berth.Member{
-		Name: m.Name, Addr: m.Addr.String(), Port: m.Port, Tags: m.Tags, Status: berth.MemberStatus(m.Status),
+		Name: m.Name, Addr: m.Addr.String(), Port: m.Port, Tags: p.tagsOf(m), Status: berth.MemberStatus(m.Status),
 		ProtocolMin: m.ProtocolMin, ProtocolMax: m.ProtocolMax, ProtocolCur: m.ProtocolCur,
 		DelegateMin: m.DelegateMin, DelegateMax: m.DelegateMax, DelegateCur: m.DelegateCur,
 		Remark: p.remarks.of(m.Name),

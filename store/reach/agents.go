@@ -7,6 +7,8 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"crypto/rand"
+	"encoding/binary"
 	"errors"
 	"io"
 	"net/http"
@@ -52,7 +54,6 @@ type Agents struct {
 	mu      sync.Mutex // guards all below
 	streams map[string]*stream
 	answers map[uint64]chan *http.Response // by ID of the request
-	lastID  uint64
 	closed  bool
 }
 
@@ -198,9 +199,11 @@ func (a *Agents) expect() (id uint64, answer chan *http.Response) {
 	if a.answers == nil {
 		a.answers = map[uint64]chan *http.Response{}
 	}
-	a.lastID++
-	a.answers[a.lastID] = answer
-	return a.lastID, answer
+	var random [8]byte // so that no agent can answer for another
+	_, _ = rand.Read(random[:])
+	id = binary.BigEndian.Uint64(random[:])
+	a.answers[id] = answer
+	return id, answer
 }
 
 func (a *Agents) forget(id uint64) {

@@ -20,6 +20,14 @@ func (t *rows) nodeByID(uuid string) *berth.Node {
 	return first[berth.Node](t.db, nodesByUUID, uuidKey(uuid))
 }
 
+// NodeWithID returns the node with exactly this ID, or nil.
+func (r *Reader) NodeWithID(uuid string) *berth.Node {
+	if uuid == "" {
+		return nil
+	}
+	return first[berth.Node](r.db, nodesByUUID, uuidKey(uuid))
+}
+
 // prepareNode completes n for applyNode: without an ID it gets the one of the stored node. An error means that n's
 // name belongs to another node.
 func (t command) prepareNode(n *berth.Node) (*berth.Node, error) {

@@ -63,6 +63,10 @@ func (t *Transport) secure(c net.Conn, first byte) (string, net.Conn, error) {
 		}
 		return protoGuest, tc, err
 	}
+	if why := t.mismatch(err); why != "" {
+		t.hints.warn(c.RemoteAddr(), why, "err", err)
+		return "", nil, err
+	}
 	if err != nil {
 		t.hints.server(c.RemoteAddr(), t.derived(), err)
 		return "", nil, err
@@ -119,10 +123,13 @@ func keyMismatch(err error) bool {
 	return errors.As(err, &unknown) || (errors.As(err, &op) && op.Op == "remote error")
 }
 
-// derived is whether certificates are made from the gossip key.
+// derived is whether berth makes the certificates itself.
 func (t *Transport) derived() bool {
-	_, ok := t.cfg.TLS.(*KeyTLS)
-	return ok
+	switch t.cfg.TLS.(type) {
+	case *KeyTLS, hostTLS:
+		return true
+	}
+	return false
 }
 
 func (h *hints) server(peer net.Addr, derived bool, err error) {

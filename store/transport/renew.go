@@ -35,7 +35,7 @@ func (t *Transport) goAway() {
 // truster is a TLS under which a trusted peer can lose that trust.
 type truster interface{ Trusts(*x509.Certificate) bool }
 
-// Retire replaces the connections to peers whose certificates are no longer trusted, because their key was removed from
+// Retire replaces the connections to peers whose certificates are no longer trusted, because they were revoked or their key has left
 // the keyring. New requests use new connections at once. The old ones are closed after grace, for which Retire blocks; peers
 // then repeat their blocking queries.
 func (t *Transport) Retire(ctx context.Context, grace time.Duration) {
@@ -64,14 +64,19 @@ func (t *Transport) Retire(ctx context.Context, grace time.Duration) {
 
 // stale are the connections with an untrusted peer.
 func (t *Transport) stale() (out []*trackedConn) {
-	k, ok := t.cfg.TLS.(truster)
-	if !ok {
+	var trusts func([]*x509.Certificate) bool
+	switch k := t.cfg.TLS.(type) {
+	case hostTLS:
+		trusts = k.Trusts
+	case truster:
+		trusts = func(chain []*x509.Certificate) bool { return k.Trusts(chain[0]) }
+	default:
 		return nil
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for c := range t.conns {
-		if c.peer != nil && !k.Trusts(c.peer) {
+		if c.peer != nil && !trusts(c.peer) {
 			out = append(out, c)
 		}
 	}
@@ -92,7 +97,7 @@ func (t *Transport) remember(c *trackedConn, conn net.Conn) {
 	}
 	if certs := tc.ConnectionState().PeerCertificates; len(certs) > 0 {
 		t.mu.Lock()
-		c.peer = certs[0]
+		c.peer = certs
 		t.mu.Unlock()
 	}
 }

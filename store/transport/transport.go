@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"net"
@@ -175,6 +176,7 @@ func (t *Transport) serveConn(ctx context.Context, raw net.Conn, h http.Handler)
 			c.Close()
 		}
 	default:
+		ctx = context.WithValue(ctx, peerKey{}, c.peer) // only this goroutine writes it
 		t.h2.ServeConn(conn, &http2.ServeConnOpts{Context: ctx, BaseConfig: t.base, Handler: h})
 		c.Close()
 	}
@@ -217,6 +219,10 @@ func (t *Transport) dial(ctx context.Context, addr, proto string) (conn net.Conn
 	tc := tls.Client(c, cfg)
 	if err := tc.HandshakeContext(ctx); err != nil {
 		c.Close()
+		if why := t.mismatch(err); why != "" {
+			t.hints.warn(hostAddr(addr), why, "err", err)
+			return nil, nil, fmt.Errorf("connect to %s: %s: %w", addr, why, err)
+		}
 		return nil, nil, t.hints.client(addr, t.derived(), err)
 	}
 	t.remember(c, tc)
@@ -297,7 +303,7 @@ type trackedConn struct {
 	net.Conn
 	t    *Transport
 	raft bool
-	peer *x509.Certificate // nil: clear text
+	peer []*x509.Certificate // nil: clear text
 	once sync.Once
 }
 

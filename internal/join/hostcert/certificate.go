@@ -31,9 +31,10 @@ func (id Identity) Role() string {
 	return "client"
 }
 
-// Is reports whether id names this node. Node names ignore case, as in the catalog.
+// Is reports whether id names this node. Node names ignore case, as in the catalog, whose
+// keys are in lower case: that also joins İ and i, which strings.EqualFold keeps apart.
 func (id Identity) Is(datacenter, node string) bool {
-	return id.Datacenter == datacenter && strings.EqualFold(id.Node, node)
+	return id.Datacenter == datacenter && strings.EqualFold(strings.ToLower(id.Node), strings.ToLower(node))
 }
 
 // Key is the seed of an Ed25519 private key.

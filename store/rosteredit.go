@@ -1,0 +1,317 @@
+package store
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"berth"
+	"berth/internal/backoff"
+	"berth/internal/datadir"
+	"berth/internal/datadir/format"
+	"berth/internal/join/hostcert"
+	"berth/store/command"
+	"berth/store/gossip"
+)
+
+const (
+	pathRosterEdit    = "/internal/store/roster/edit"
+	rosterEditTimeout = 10 * time.Second
+
+	// clientListTimeout is short, because a client can be listed later.
+	clientListTimeout = 3 * time.Second
+)
+
+// rosterEdit is one change of the roster. Each may be repeated.
+type rosterEdit struct {
+	List    *hostcert.Host     `json:",omitempty"`
+	Replace bool               `json:",omitempty"` // with List: a namesake is revoked
+	Revoke  *hostcert.Identity `json:",omitempty"`
+	Rotate  bool               `json:",omitempty"`
+	Keyring *keyringRequest    `json:",omitempty"`
+	Enforce bool               `json:",omitempty"`
+}
+
+var (
+	errNoCertificates = berth.Invalid("this needs host certificates: run `berth operator certificates enable`")
+	errNoPrimary      = errors.New("this needs the leader of the primary datacenter")
+)
+
+func (e rosterEdit) apply(r *hostcert.Roster) error {
+	switch {
+	case e.List != nil:
+		return r.List(*e.List, e.Replace)
+	case e.Revoke != nil:
+		r.Revoke(e.Revoke.Datacenter, e.Revoke.Node)
+	case e.Enforce:
+		r.Converting = false
+	case r.Converting: // agents without a certificate would miss a new key
+		return errors.New("the conversion to host certificates is not finished: run `berth operator certificates enable`")
+	case e.Rotate:
+		return r.Rotate(gossip.NewKey())
+	case e.Keyring != nil:
+		return editKeyring(r, e.Keyring.Op, e.Keyring.Key)
+	}
+	return nil
+}
+
+// editKeyring has the rules and the texts of serf's keyring.
+func editKeyring(r *hostcert.Roster, op, key string) error {
+	raw, err := gossip.DecodeKey(key)
+	if err != nil {
+		return err
+	}
+	key = base64.StdEncoding.EncodeToString(raw)
+	switch i := slices.Index(r.GossipKeys, key); {
+	case op == "install" && i < 0:
+		r.GossipKeys = append(r.GossipKeys, key)
+	case op == "use" && i < 0:
+		return errors.New("requested key is not in the keyring")
+	case op == "use":
+		r.GossipKeys[0], r.GossipKeys[i] = key, r.GossipKeys[0]
+	case op == "remove" && i == 0:
+		return errors.New("removing the primary key is not allowed")
+	case op == "remove" && i > 0:
+		r.GossipKeys = slices.Delete(r.GossipKeys, i, i+1)
+	}
+	return nil
+}
+
+// certify lists a host that has shown a join token, and issues its certificate.
+func (s *server) certify(ctx context.Context, id hostcert.Identity, request []byte) (hostcert.Grant, error) {
+	key, err := hostcert.RequestedKey(request)
+	if err != nil {
+		return hostcert.Grant{}, err
+	}
+	// These two get themselves listed later: a client must be able to join while the primary datacenter is
+	// down, and a server that founds it anew has nobody to ask.
+	later := !id.Server || id.Datacenter == s.cfg.ACL.Primary && id.Datacenter != s.cfg.Datacenter
+	if later {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, clientListTimeout)
+		defer cancel()
+	}
+	edit := rosterEdit{List: &hostcert.Host{Identity: id, Key: key}, Replace: true}
+	if err = s.editRoster(ctx, edit); later && errors.Is(err, errNoPrimary) {
+		_, err = s.certs.roster().Edit(edit.apply)
+	}
+	if err != nil {
+		return hostcert.Grant{}, err
+	}
+	return s.certs.roster().Issue(id, key)
+}
+
+// revokeHostOf cuts a host off the server port. It keeps the gossip key until rotateKeys.
+func (s *server) revokeHostOf(ctx context.Context, datacenter, node string) error {
+	return s.editRoster(ctx, rosterEdit{Revoke: &hostcert.Identity{Node: node, Datacenter: datacenter}})
+}
+
+func (s *server) revokeHost(ctx context.Context, node string) error {
+	return s.revokeHostOf(ctx, s.cfg.Datacenter, node)
+}
+
+// rotateKeys replaces the gossip key, and the authority if a revoked host has its key.
+func (s *server) rotateKeys(ctx context.Context) error {
+	return s.editRoster(ctx, rosterEdit{Rotate: true})
+}
+
+// rosterEdited is the response of pathRosterEdit.
+type rosterEdited struct {
+	Roster  *hostcert.Roster `json:",omitempty"`
+	Refusal string           `json:",omitempty"`
+}
+
+// editRoster has the leader of the primary datacenter make a change. This server has it on return.
+func (s *server) editRoster(ctx context.Context, e rosterEdit) (err error) {
+	if s.certs.roster() == nil {
+		return errNoCertificates
+	}
+	ctx, cancel := context.WithTimeout(ctx, rosterEditTimeout)
+	defer cancel()
+	var out rosterEdited
+	ask := func(to remote) error {
+		body, _ := json.Marshal(e) // strings
+		body, err := to.call(ctx, http.MethodPost, pathRosterEdit, body)
+		if err != nil {
+			return err
+		}
+		return json.Unmarshal(body, &out)
+	}
+	if s.cfg.ACL.Primary != s.cfg.Datacenter {
+		err = s.tryDatacenter(s.cfg.ACL.Primary, ask)
+	} else {
+		err = s.withServer(ctx, true, func(ctx context.Context, to peer) (err error) {
+			if other, ok := to.(remote); ok {
+				return ask(other)
+			}
+			out, err = s.commitEdit(ctx, e)
+			return err
+		})
+	}
+	switch {
+	case err != nil:
+		return fmt.Errorf("%w, %s: %w", errNoPrimary, s.cfg.ACL.Primary, err)
+	case out.Refusal == hostcert.ErrRevoked.Error():
+		return hostcert.ErrRevoked
+	case out.Refusal != "":
+		return berth.Rejected(out.Refusal)
+	}
+	_, err = s.take(hostcert.Grant{Roster: out.Roster})
+	return err
+}
+
+func (p here) serveRosterEdit(w http.ResponseWriter, r *http.Request) {
+	var e rosterEdit
+	if json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRosterRequest)).Decode(&e) != nil {
+		http.Error(w, "the change cannot be read", http.StatusBadRequest)
+		return
+	}
+	if p.cfg.ACL.Primary != p.cfg.Datacenter {
+		http.Error(w, "set the same primary_datacenter on all servers", http.StatusConflict)
+		return
+	}
+	if p.refused(w, r) {
+		return
+	}
+	// The caller chooses when its body ends, so it may have been revoked since its headers came.
+	if _, ok := p.caller(w, r); !ok {
+		return
+	}
+	switch out, err := p.commitEdit(r.Context(), e); {
+	case errors.Is(err, errRetry):
+		p.answerNotLeader(w)
+	case err != nil:
+		answerError(w, err)
+	default:
+		answerJSON(w, out)
+	}
+}
+
+// commitEdit runs on the leader of the primary datacenter.
+func (s *server) commitEdit(ctx context.Context, e rosterEdit) (rosterEdited, error) {
+	s.editing.Lock()
+	defer s.editing.Unlock()
+	old, err := s.settleRoster(ctx)
+	if old == nil || err != nil {
+		return rosterEdited{Refusal: errNoCertificates.Error()}, err
+	}
+	next, err := old.Edit(e.apply)
+	if err != nil {
+		return rosterEdited{Refusal: err.Error()}, nil
+	}
+	if next != old {
+		err = s.commitRoster(ctx, next)
+	}
+	return rosterEdited{Roster: next}, err
+}
+
+// commitRoster writes the log, and then this server's file, from which the other agents get it.
+func (s *server) commitRoster(ctx context.Context, r *hostcert.Roster) error {
+	// If a caller could give up the wait, the next edit might overwrite this one.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
+	defer cancel()
+	text, _ := json.Marshal(r) // strings, numbers and bytes
+	if _, err := (here{s}).propose(ctx, &command.Roster{Version: datadir.Credentials.Version, JSON: text}); err != nil {
+		return err
+	}
+	return s.takeRoster(r)
+}
+
+// takeRoster is take for a server, which signs its own certificate.
+func (s *server) takeRoster(r *hostcert.Roster) error {
+	self := s.self()
+	grant, err := r.Issue(self.Identity, self.Key)
+	if err == nil {
+		_, err = s.take(grant)
+	}
+	return err
+}
+
+// loggedRoster returns the roster in the state, or nil.
+func (s *server) loggedRoster() (*hostcert.Roster, error) {
+	row := s.state().Read().Roster()
+	if row == nil {
+		return nil, nil
+	}
+	if err := format.Check("the roster", row.Version, datadir.Credentials.Version); err != nil {
+		return nil, err
+	}
+	r := new(hostcert.Roster)
+	return r, json.Unmarshal(row.JSON, r)
+}
+
+// settleRoster makes the leader's log and file agree, and returns their roster. They differ in a new
+// cluster, after a restore, and when an earlier leader has not lived to pass an edit on. It needs s.editing.
+func (s *server) settleRoster(ctx context.Context) (*hostcert.Roster, error) {
+	own := s.certs.roster()
+	if own == nil {
+		return nil, nil
+	}
+	logged, err := s.loggedRoster()
+	switch {
+	case errors.Is(err, format.ErrNewer):
+		return nil, err
+	case err != nil:
+		s.log.Warn("the roster of the restored snapshot cannot be read, so its hosts must join again", "err", err)
+	case logged == nil:
+	case logged.ID == own.ID && logged.Serial >= own.Serial:
+		return logged, s.takeRoster(logged)
+	default:
+		if own, err = own.Edit(func(r *hostcert.Roster) error { return r.Absorb(logged) }); err != nil {
+			s.log.Warn("the roster of the restored snapshot cannot be used, so its hosts must join again", "err", err)
+		}
+	}
+	return own, s.commitRoster(ctx, own)
+}
+
+// keepRoster settles the roster if this server leads the primary datacenter.
+func (s *server) keepRoster(ctx context.Context) error {
+	if s.cfg.ACL.Primary != s.cfg.Datacenter || !s.leads() {
+		return nil
+	}
+	s.editing.Lock()
+	defer s.editing.Unlock()
+	_, err := s.settleRoster(ctx)
+	return err
+}
+
+// keepListed renews this server's certificate and its entry in the roster, until ctx ends.
+func (s *server) keepListed(ctx context.Context) error {
+	pause := backoff.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
+	for s.certs.possible && ctx.Err() == nil {
+		changed, leader := s.certs.changed.Wait(), s.changed.leader.Wait()
+		var retry <-chan time.Time
+		if err := errors.Join(s.keepRoster(ctx), s.listSelf(ctx)); err != nil {
+			s.log.Debug("list this server in the roster, will try again", "err", err)
+			retry = time.After(pause.Next())
+		} else {
+			pause.Reset()
+		}
+		select {
+		case <-ctx.Done():
+		case <-changed:
+		case <-leader:
+		case <-retry:
+		}
+	}
+	return nil
+}
+
+func (s *server) listSelf(ctx context.Context) error {
+	r, self := s.certs.roster(), s.self()
+	if r == nil || s.certs.removed() {
+		return nil
+	}
+	if entry, listed := r.WithKey(self.Key); entry != self {
+		if err := s.editRoster(ctx, rosterEdit{List: &self, Replace: !listed}); err != nil {
+			s.certs.refusal.Store(new(err.Error()))
+			return err
+		}
+	}
+	return s.takeRoster(s.certs.roster())
+}

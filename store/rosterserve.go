@@ -1,0 +1,134 @@
+package store
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"berth"
+	"berth/internal/join/hostcert"
+	"berth/internal/signal"
+	"berth/store/member"
+)
+
+const (
+	pathRoster       = "/internal/store/roster"
+	rosterWait       = 5 * time.Minute
+	maxRosterRequest = 16 << 10
+)
+
+// rosterRequest asks for a later roster than the agent has, and blocks until there is one.
+type rosterRequest struct {
+	hostcert.Identity // as configured
+	ID                string
+	Serial            int64
+	Request           []byte `json:",omitempty"` // PKCS #10, if the agent needs a certificate
+	NoWait            bool   `json:",omitempty"`
+}
+
+type rosterResponse struct {
+	hostcert.Grant
+	Refusal string `json:",omitempty"` // why the agent is not listed as configured
+	Redial  bool   `json:",omitempty"` // the connection is from before one side had its certificate
+}
+
+func (p here) serveRoster(w http.ResponseWriter, r *http.Request) {
+	var q rosterRequest
+	if json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRosterRequest)).Decode(&q) != nil {
+		http.Error(w, "the request cannot be read", http.StatusBadRequest)
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), rosterWait)
+	defer cancel()
+	for {
+		// The roster is read first: a caller that is valid afterwards was not revoked in it.
+		changed, roster := p.certs.changed.Wait(), p.certs.roster()
+		caller, ok := p.caller(w, r)
+		if !ok {
+			return
+		}
+		out, err := p.rosterFor(ctx, roster, caller, q)
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusConflict)
+			return
+		}
+		if out.Roster != nil || out.Refusal != "" || out.Redial || q.NoWait || !signal.Await(ctx, changed) {
+			answerJSON(w, out)
+			return
+		}
+	}
+}
+
+// rosterFor returns what is new for an agent. caller is nil if that has shown no host certificate.
+func (s *server) rosterFor(ctx context.Context, r *hostcert.Roster, caller *hostcert.Host, q rosterRequest) (
+	out rosterResponse, err error) {
+	switch {
+	case r == nil:
+		return out, errNoCertificates
+	case caller == nil:
+		return s.firstCertificate(r, q)
+	case q.ID != r.ID && !r.Supersedes(q.ID, q.Serial):
+		return out, errors.New("this server has the roster of another cluster")
+	}
+	id := caller.Identity
+	if !q.Server { // servers list themselves
+		if err := s.listClient(ctx, r, *caller, q.Node); err != nil {
+			out.Refusal = err.Error()
+		} else {
+			id.Node = q.Node
+		}
+	}
+	view := r.For(id)
+	behind := q.ID == view.ID && q.Serial > view.Serial
+	if q.Request != nil && !q.Server && out.Refusal == "" && !behind {
+		out.Grant, err = r.Issue(id, caller.Key)
+	} else if view.Supersedes(q.ID, q.Serial) {
+		out.Roster = view
+	}
+	return out, err
+}
+
+// listClient adds a client whose certificate was issued without an entry, or renames one.
+func (s *server) listClient(ctx context.Context, r *hostcert.Roster, h hostcert.Host, node string) error {
+	_, listed := r.WithKey(h.Key)
+	if listed && h.Node == node {
+		return nil
+	}
+	renamed := !h.Is(h.Datacenter, node)
+	if renamed {
+		catalog := s.state().Read()
+		if _, n := catalog.Node(nil, node); n != nil && catalog.Check(node, berth.NodeHealthCheckID) == nil {
+			return fmt.Errorf("the catalog has a node %q without an agent: deregister it", node)
+		}
+		if at := s.lan.AliveAt(h.Node); at != "" {
+			return fmt.Errorf("%s is alive at %s: a cloned host needs an empty data directory", h.Node, at)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, clientListTimeout)
+	defer cancel()
+	h.Node = node
+	return s.editRoster(ctx, rosterEdit{List: &h, Replace: !listed && !renamed})
+}
+
+// firstCertificate is the conversion of an agent: it gets the role that it has in gossip. It is listed only
+// when it connects with the certificate, which shows that it has saved it.
+func (s *server) firstCertificate(r *hostcert.Roster, q rosterRequest) (out rosterResponse, err error) {
+	if out.Redial = true; q.ID != "" {
+		return out, nil
+	}
+	key, err := hostcert.RequestedKey(q.Request)
+	if err != nil {
+		return out, err
+	}
+	for _, m := range s.Members(q.Datacenter != s.cfg.Datacenter) {
+		named := m.Name == q.Node || m.Name == q.Node+"."+q.Datacenter
+		if _, isServer := member.ParseServer(m); named && isServer == q.Server && m.Tags["dc"] == q.Datacenter {
+			out.Grant, err = r.Issue(q.Identity, key)
+			return out, err
+		}
+	}
+	return out, fmt.Errorf("gossip has no %s %q in %s", q.Role(), q.Node, q.Datacenter)
+}
