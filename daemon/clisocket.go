@@ -15,7 +15,6 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
-	"berth/internal/client"
 	"berth/internal/datadir"
 	"berth/internal/join/enroll"
 	"berth/internal/text/textfile"
@@ -138,19 +137,12 @@ func (d *daemon) serveCLI(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	keeper.Go(func() { d.cli.keep(ctx, d.store) })
+	keeper.Go(func() { d.serveReaders(ctx) })
 	l := d.awaitSocket(ctx, enroll.CLISocket, "the socket for root's commands cannot be opened, so they need a token")
 	if l == nil {
 		return nil
 	}
-	api := d.api.Handler()
-	withToken := func(w http.ResponseWriter, r *http.Request) {
-		if secret := d.cli.forRequest(r); secret != "" {
-			r.Header.Set("X-Consul-Token", secret)
-			w.Header().Set(client.HeaderHostToken, "true")
-		}
-		api.ServeHTTP(w, r)
-	}
-	s := &http.Server{Handler: http.HandlerFunc(withToken), ReadHeaderTimeout: 5 * time.Second}
+	s := &http.Server{Handler: d.api.HostHandler(d.cli.forRequest, false), ReadHeaderTimeout: 5 * time.Second}
 	keeper.Go(func() {
 		<-ctx.Done()
 		// The API has stopped, and responses such as that to `berth leave` are on their way.

@@ -42,7 +42,10 @@ func httpConfig(c *options.Config, log *slog.Logger, nodeID string) httpapi.Conf
 	case c.UI.Enabled == nil || *c.UI.Enabled:
 		out.UI = httpapi.UI()
 	}
-	out.UIForAll = c.UI.Dir != "" || c.UI.Enabled != nil
+	out.UIForAll = c.UI.Dir != "" || c.UI.Enabled != nil || out.Open.ToLAN()
+	if len(out.Open.To) > 0 {
+		out.Open.LANAddr, out.Open.Port, out.Open.TLSPort = c.Addrs.Advertise, max(0, c.Ports.HTTP), max(0, c.Ports.HTTPS)
+	}
 	return out
 }
 

@@ -158,6 +158,9 @@ func visible[T any](c *call, items []T, reads func(T) bool) []T {
 				out = append(out, x)
 			}
 		}
+		if len(out) == 0 {
+			c.logEmptied()
+		}
 		return out
 	}
 	return items

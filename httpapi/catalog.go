@@ -208,6 +208,9 @@ func catalogServices(c *call) (any, error) {
 			out[name] = list(tags)
 		}
 	}
+	if c.partial && len(out) == 0 && filter == nil {
+		c.logEmptied()
+	}
 	return out, nil
 }
 

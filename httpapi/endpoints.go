@@ -60,6 +60,9 @@ func agentControlEndpoints() []endpoint {
 		{path: "/v1/agent/force-leave/", methods: "PUT", need: need{noName, acl.Operator, acl.Write}, handle: agentForceLeave, name: "node name", tenancy: tenancyPartition},
 		{path: "/v1/agent/reload", methods: "PUT", need: need{ownNode, acl.Agent, acl.Write}, handle: agentReload, tenancy: tenancyIgnored},
 		{path: "/v1/agent/token/", methods: "PUT", need: need{ownNode, acl.Agent, acl.Write}, handle: agentToken, tenancy: tenancyIgnored},
+		{path: pathLogin, methods: "POST", need: need{scope: nothing}, handle: loginCreate, tenancy: tenancyIgnored},
+		{path: pathLogin, methods: "PUT", need: need{scope: nothing}, handle: loginRedeem, tenancy: tenancyIgnored},
+		{path: pathLogin, methods: "DELETE", need: need{scope: nothing}, handle: loginEnd, tenancy: tenancyIgnored},
 	}
 }
 

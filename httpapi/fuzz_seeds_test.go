@@ -29,6 +29,7 @@ var fuzzedRequests = []struct{ method, target, body string }{
 	{"PUT", "/v1/agent/check/pass/own?note=a", ""}, {"PUT", "/v1/agent/check/warn/own", ""}, {"PUT", "/v1/agent/check/fail/own", ""},
 	{"PUT", "/v1/agent/service/maintenance/w1?enable=true&reason=x&for=30m", ""}, {"PUT", "/v1/agent/maintenance?enable=false", ""},
 	{"PUT", "/v1/agent/join/127.0.0.1?wan=1", ""}, {"PUT", "/v1/agent/leave", ""}, {"PUT", "/v1/agent/force-leave/dead?prune", ""}, {"PUT", "/v1/agent/reload", ""},
+	{"DELETE", "/v1/internal/ui/login", ""},
 	{"PUT", "/v1/agent/token/default", `{"Token":"t"}`},
 	{"GET", "/v1/agent/self", ""}, {"GET", "/v1/agent/version", ""}, {"GET", "/v1/agent/host", ""}, {"GET", "/v1/agent/members?wan=1&filter=Name==n1", ""},
 	{"GET", "/v1/agent/services?filter=Service==web", ""}, {"GET", "/v1/agent/service/w1?hash=a", ""}, {"GET", "/v1/agent/checks?filter=Status==passing", ""},
@@ -168,6 +169,7 @@ func TestFuzz_SeedsReachEveryHandler(t *testing.T) {
 		missing = slices.DeleteFunc(missing, func(m string) bool { return m == route })
 	}
 	left := []string{"PUT /v1/agent/service/deregister/", "PUT /v1/agent/check/deregister/", // would take away what others ask for
+		"POST /v1/internal/ui/login", "PUT /v1/internal/ui/login", // need the web UI, and a code
 		"GET /v1/acl/token/self", "POST /v1/acl/login", "POST /v1/acl/logout"} // are refused
 	if !slices.Equal(missing, left) {
 		t.Errorf("fuzzedRequests reach all endpoints but %q, want all but %q: add a request for each new endpoint", missing, left)

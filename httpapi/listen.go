@@ -44,12 +44,17 @@ func (s *Server) listen(addr string, secure bool) error {
 	if err != nil {
 		return err
 	}
+	s.listeners = append(s.listeners, s.wrap(l, secure))
+	return nil
+}
+
+// wrap adds the limits, and TLS if secure.
+func (s *Server) wrap(l net.Listener, secure bool) net.Listener {
 	l = s.limitConns(l, secure)
 	if secure {
 		l = tls.NewListener(l, s.cfg.TLS)
 	}
-	s.listeners = append(s.listeners, l)
-	return nil
+	return l
 }
 
 func listenTCP(addr string) (net.Listener, error) {

@@ -126,6 +126,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, local bool) {
 // run places the request. If its place is here, run judges whether the token allows it, and answers.
 // After an error nothing has been written.
 func (c *call) run() error {
+	if err := c.useSession(); err != nil {
+		return err
+	}
 	if err := c.parseParams(); err != nil {
 		return err
 	}
@@ -210,6 +213,9 @@ func (c *call) forwarded(route berth.Route) bool {
 		return false
 	}
 	c.countForward()
+	if c.forward.empty {
+		c.logForwardedEmpty()
+	}
 	c.w.writeDeadline(writeTimeout) // for what net/http has buffered
 	if !c.forward.written {
 		c.fail(berth.ErrClosed) // the store gave up, because this server stops or the client has disconnected
@@ -223,6 +229,8 @@ type forwardWriter struct {
 	*clientWriter
 	written bool
 	status  int
+	size    int
+	empty   bool // the body is an empty list
 }
 
 // WriteHeader implements http.ResponseWriter.
@@ -233,7 +241,8 @@ func (w *forwardWriter) WriteHeader(status int) {
 
 // Write implements http.ResponseWriter.
 func (w *forwardWriter) Write(p []byte) (int, error) {
-	w.written = true
+	w.written, w.empty = true, w.size == 0 && isEmptyList(p)
+	w.size += len(p)
 	defer w.writeDeadline(0)
 	return w.clientWriter.Write(p)
 }

@@ -37,6 +37,7 @@ type Config struct {
 	TLSAddrs   []string // the same, served with TLS
 	TLS        *tls.Config
 	UnixSocket UnixSocket `key:"unix_sockets"`
+	Open       Open       `key:"http_config"`
 
 	Self      Self
 	Store     Store
@@ -139,7 +140,7 @@ const (
 
 // Validate says what is wrong with options that the tags cannot judge.
 func (c *Config) Validate() error {
-	errs := []error{CheckBlocked(c.BlockEndpoints)}
+	errs := []error{CheckBlocked(c.BlockEndpoints), c.Open.validate()}
 	for _, host := range c.AllowedHosts {
 		if err := config.CheckName(host); err != nil {
 			errs = append(errs, fmt.Errorf("http_config.allowed_hosts: %w", err))
@@ -184,7 +185,10 @@ type Server struct {
 	turns       chan struct{} // has an element for each request that computes at length
 	compressing atomic.Int64  // long responses
 
-	portsLogged logs.Every
+	logins logins
+
+	portsLogged   logs.Every
+	emptiedLogged [256]logs.Every // by a hash of the client
 }
 
 // New checks the configuration and binds all listeners. When an address is in use, the error names the
@@ -195,7 +199,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, errors.New("http: Config.Logger is missing")
 	case cfg.Store == nil || cfg.Agent == nil:
 		return nil, errors.New("http: Config.Store or Config.Agent is missing")
-	case len(cfg.TLSAddrs) > 0 && cfg.TLS == nil:
+	case (len(cfg.TLSAddrs) > 0 || cfg.Open.TLSPort > 0) && cfg.TLS == nil:
 		return nil, fmt.Errorf("http: cannot serve HTTPS on %v without a certificate: set tls.https.cert_file and key_file", cfg.TLSAddrs)
 	}
 	if err := config.Complete(&cfg); err != nil {
@@ -256,6 +260,12 @@ func (s *Server) Run(ctx context.Context) error {
 			if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 				return fmt.Errorf("http: serve on %s: %w", l.Addr(), err)
 			}
+			return nil
+		})
+	}
+	if len(s.cfg.Open.To) > 0 {
+		g.Go(func() error {
+			s.followOpen(gctx, server.Serve)
 			return nil
 		})
 	}

@@ -25,7 +25,7 @@ func (c *call) mayOnlyRead() bool { return c.r.Header[headerReader] != nil }
 // admitWriter applies allow_write_http_from, at the agent that was asked and at the one that node= names.
 func (c *call) admitWriter() error {
 	switch {
-	case reads(c.r.Method):
+	case reads(c.r.Method), c.endpoint.path == pathLogin: // a client that may only read must sign in, too
 	case c.local && c.mayOnlyRead():
 		return httpError(http.StatusForbidden, textRestricted+"this agent does not have the address of this client")
 	case c.arrived():

@@ -70,9 +70,15 @@ func TestCLIToken_InAFederation(t *testing.T) {
 	}
 	ofClient, clientWAN = rootTokens(t, client, ofClient, true)
 
-	// A host is forced out while the primary is down.
+	// A client leaves gossip at each shutdown. The other server's WAN token shows that the leader has looked since.
+	testutil.NoError(t, client.Leave(t.Context()))
+	dc2.Stop(2)
+	rootTokens(t, dc2.Nodes[1], "", true)
+	knows(t, clientWAN, true, primary, server)
+	knows(t, ofClient, true, server)
+
+	// It is forced out while the primary is down.
 	dc1.Stop(0)
-	dc2.Kill(2)
 	testutil.Eventually(t, enrollWait, 100*time.Millisecond, func() error {
 		if _, err := server.Rights(t.Context(), ofClient); err != nil {
 			return nil

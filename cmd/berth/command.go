@@ -137,9 +137,13 @@ func (c *command) Run(args []string) int {
 	e.flags = fs
 	if fs.client != nil {
 		fs.client.Sockets = e.cliSockets()
+		if slices.Contains(readerCommands, strings.Fields(c.name)[0]) {
+			fs.client.Sockets = append(fs.client.Sockets, client.ReaderSocket)
+		}
 		e.agent = client.New(fs.client, e.get)
 		e.agent.Hidden = new(atomic.Bool)
 		e.agent.Warn = func(text string) { e.errorf("Warning: %s", text) }
+		return e.explainingRefusal(func() int { return a.run(&e, words) })
 	}
 	return a.run(&e, words)
 }

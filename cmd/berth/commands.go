@@ -13,7 +13,7 @@ func specs() []spec {
 	all := slices.Concat(aclSpecs, agentSpecs, autopilotSpecs, catalogSpecs, clusterSpecs, debugSpecs, docsSpecs, doctorSpecs, drainSpecs, eventSpecs, execSpecs, explainSpecs,
 		healthSpecs, historySpecs, hostSpecs, infoSpecs, instancesSpecs, keygenSpecs, keyringSpecs, kvSpecs, lockSpecs, lookupsSpecs, maintSpecs, memberSpecs, migrateSpecs, monitorSpecs, operatorSpecs,
 		failoverSpecs, initSpecs, joinTokenSpecs,
-		registratorSpecs, resolveSpecs, rttSpecs, serviceSpecs, snapshotSpecs, validateSpecs, versionSpecs, waitSpecs, watchSpecs)
+		registratorSpecs, resolveSpecs, rttSpecs, serviceSpecs, snapshotSpecs, uiSpecs, validateSpecs, versionSpecs, waitSpecs, watchSpecs)
 	slices.SortFunc(all, func(a, b spec) int { return strings.Compare(a.name, b.name) })
 	return all
 }

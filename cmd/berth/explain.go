@@ -55,7 +55,7 @@ func (c *explainCommand) run(e *env, args []string) int {
 	filtered := e.holdFilterWarning()
 	found, allAnswered, err := c.containers(e, container)
 	if *filtered && !c.readsWholeNode(e) {
-		e.errorf("Warning: %s", client.WarningFiltered)
+		e.warnOfHiddenContainers()
 	}
 	switch {
 	case err != nil:

@@ -59,7 +59,7 @@ func (c *explainCommand) explainName(e *env, arg string) int {
 		}
 	}
 	if *filtered && !m.complete {
-		e.errorf("Warning: %s", client.WarningFiltered)
+		e.warnOfHiddenContainers()
 	}
 	if m.empty() && otherDomain {
 		return e.errorf("Error: %v; if the name is right, %s", domainErr, seeResolve(arg))

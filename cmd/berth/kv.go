@@ -86,6 +86,7 @@ func (c *kvGet) run(e *env, args []string) int {
 	err = e.agent.Get(e.ctx, client.KeyPath(key), q, &entries)
 	switch {
 	case client.HasStatus(err, 404) && c.recurse:
+		e.explainNoKeys(0)
 		return 0
 	case client.HasStatus(err, 404):
 		return e.errorf("Error! No key exists at: %s", key)
@@ -106,6 +107,7 @@ func (c *kvGet) names(e *env, prefix string) int {
 	if err != nil && !client.HasStatus(err, 404) {
 		return e.errorf("Error querying agent: %v", err)
 	}
+	e.explainNoKeys(len(names))
 	for _, n := range names {
 		e.printf("%s", n)
 	}

@@ -27,6 +27,7 @@ func kvExport(e *env, args []string) int {
 	if err := e.agent.Get(e.ctx, client.KeyPath(prefix), q, &entries); err != nil && !client.HasStatus(err, 404) {
 		return e.errorf("Error querying agent: %v", err)
 	}
+	e.explainNoKeys(len(entries))
 	out := make([]exported, 0, len(entries))
 	for _, kv := range entries {
 		if kv.Value == nil {

@@ -2,11 +2,13 @@ package main
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"berth/internal/client"
 	"berth/internal/testkit/testutil"
 )
 
@@ -71,6 +73,11 @@ func TestRoot_OnEveryHostOfAFederation(t *testing.T) {
 	}
 	c2.root("drain -yes -datacenter dc1 -node c web", 1, "lacks permission")
 
+	c2.root("explain", 0, "only its own containers")
+	checkLogins(t, s2, c2)
+	checkWithoutToken(t, s1)
+	checkWithoutToken(t, c1)
+
 	c1.root("leave", 0, "")
 	testutil.Eventually(t, 20*time.Second, 50*time.Millisecond, func() error {
 		all := s1.want("acl", "token", "list") + s1.want("acl", "policy", "list")
@@ -79,4 +86,61 @@ func TestRoot_OnEveryHostOfAFederation(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+// signIn does what the page does with the URL of a command, and returns the agent as that browser sees it.
+func (h rootHost) signIn(command string) *liveAgent {
+	h.t.Helper()
+	_, rest, _ := strings.Cut(h.root(command, 0, "ssh -N -L "), "http://"+h.addr+"/ui/#login=")
+	code := map[string]string{"Code": strings.Fields(rest)[0]}
+	browser := &liveAgent{t: h.t, addr: h.addr}
+	var got struct{ Session string }
+	testutil.NoError(h.t, browser.client().Put(h.t.Context(), client.PathLogin, nil, code, &got))
+	again := browser.client().Put(h.t.Context(), client.PathLogin, nil, code, nil)
+	testutil.Equal(h.t, client.HasStatus(again, http.StatusBadRequest), true)
+	log := h.log.String()
+	testutil.Equal(h.t, strings.Contains(log, code["Code"]) || strings.Contains(log, got.Session), false)
+	browser.token = got.Session
+	return browser
+}
+
+func checkLogins(t *testing.T, server, onClient rootHost) {
+	reader := server.signIn("ui")
+	server.signIn("ui -write").want("kv", "put", "color", "blue")
+	testutil.NoError(t, reader.says("kv get color", 0, "blue"))
+	for _, command := range []string{
+		"kv put color red", "acl token list", "acl token read -self", "keyring -list", "snapshot save " + server.dir + "/s",
+	} {
+		testutil.NoError(t, reader.says(command, 1, "read-only"))
+	}
+	testutil.NoError(t, reader.says("ui -write", 1, "ACL not found"))
+	testutil.NoError(t, reader.client().Call(t.Context(), http.MethodDelete, client.PathLogin, nil, nil, nil))
+	testutil.NoError(t, reader.says("kv get color", 1, "has expired"))
+	server.signIn("ui -for 1ms").soonSays("kv get color", 1, "has expired")
+	server.root("ui -for 25h", 1, "at most 24h")
+
+	limited := onClient.signIn("ui -write")
+	testutil.NoError(t, limited.says("catalog services -datacenter dc1", 0, "web"))
+	testutil.NoError(t, limited.says("acl token read -self", 0, "<hidden>"))
+	testutil.NoError(t, limited.says("kv get color", 1, "lacks permission"))
+}
+
+func checkWithoutToken(t *testing.T, h rootHost) {
+	nobody := &liveAgent{t: t, addr: h.addr}
+	for command, status := range map[string]int{
+		"catalog services": 0, "instances": 0, "kv export": 0, "kv put a b": 1, "ui": 1, "doctor": 1,
+	} {
+		testutil.NoError(t, nobody.says(command, status, "sudo berth acl token create"))
+	}
+	if log := h.log.String(); strings.Count(log, "accessor=none") != 1 {
+		t.Errorf("want one line about empty lists in %s", log)
+	}
+}
+
+func TestUI_WithoutACLs(t *testing.T) {
+	t.Parallel()
+	a := startLive(t)
+	r := berthCommand(t, append(a.environ(), "SSH_CONNECTION=192.0.2.1 4000 192.0.2.2 2222", "SUDO_USER=ann"), "", "ui")
+	testutil.Equal(t, r.stdout, "http://"+a.addr+"/ui/\n")
+	testutil.Equal(t, strings.HasSuffix(r.stderr, ":"+a.addr+" -p 2222 ann@192.0.2.2\n"), true)
 }

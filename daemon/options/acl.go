@@ -17,7 +17,7 @@ type ACL struct {
 	DryRun        bool      `key:"dry_run" reload:"yes" doc:"only record what deny would refuse (berth acl report)"`
 	DNS           string    `key:"dns" valid:"token all" reload:"yes" doc:"what DNS may read: all, or token (tokens.dns, tokens.default or anonymous); unset: tokens.dns if set, else all"`
 	Persist       bool      `key:"enable_token_persistence" doc:"persist tokens set by API; they override the configuration"`
-	RootCLI       bool      `key:"root_cli" doc:"root's commands need no token: full access on servers; catalog reads and local agent control on clients"`
+	RootCLI       bool      `key:"root_cli" doc:"root's commands need no token: full access on servers; catalog reads and local agent control on clients; the group docker reads"`
 	Tokens        ACLTokens `key:"tokens"`
 
 	_ string `key:"token_ttl" initial:"30s" doc:"ACL changes replicate to agents at once"`

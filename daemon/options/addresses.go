@@ -90,6 +90,9 @@ func (l *loader) addresses() {
 	l.advertise()
 	a.HTTP = l.listeners("http", a.HTTPText, l.Ports.HTTP)
 	a.HTTPS = l.listeners("https", a.HTTPSText, l.Ports.HTTPS)
+	if len(l.HTTP.Open.To) > 0 && l.Ports.HTTP <= 0 && l.Ports.HTTPS <= 0 {
+		l.fail("http_config.open_to needs ports.http or ports.https")
+	}
 	l.dnsListeners()
 }
 

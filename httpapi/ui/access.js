@@ -3,11 +3,13 @@ import { call, path, read, refresh, token } from './api.js';
 import { ask } from './actions.js';
 import { h } from './dom.js';
 import { fleet } from './fleet.js';
+import { login } from './login.js';
 import { answerOf, clock, copyable, head, nothing, section } from './parts.js';
 import { button } from './rights.js';
 import { cell, table } from './table.js';
 
-function use(secret) {
+async function use(secret) {
+  await login.end();
   token.set(secret);
   location.reload(); // what the former token may read is forgotten
 }
@@ -16,13 +18,15 @@ function use(secret) {
 function signIn(why) {
   const field = h('input', { type: 'password', autocomplete: 'off', placeholder: 'SecretID', 'aria-label': 'SecretID of your token', required: true });
   return h('form', { class: 'sign', onsubmit: (e) => { e.preventDefault(); use(e.target.querySelector('input').value.trim()); } },
-    h('p', {}, why || 'This page may see what clients without a token see. Sign in with your token to see and do more. It is forgotten when you close this tab.'), h('div', { class: 'fields' }, field, h('button', { type: 'submit', class: 'button main' }, 'Sign in')));
+    h('p', {}, why || 'This page may see what clients without a token see. Sign in with your token to see and do more. It is forgotten when you close this tab.'),
+    h('p', {}, 'Without a token, run ', copyable('sudo berth ui'), ' on this agent\'s host, and open its URL.'),
+    h('div', { class: 'fields' }, field, h('button', { type: 'submit', class: 'button main' }, 'Sign in')));
 }
 
 const links = (t) => [...(t.Policies || []).map((p) => p.Name), ...(t.Roles || []).map((r) => `role ${r.Name}`), ...(t.ServiceIdentities || []).map((s) => `service ${s.ServiceName}`),
   ...(t.NodeIdentities || []).map((n) => `node ${n.NodeName}`)].join(', ');
 
-const unknown = 'Your token is not known here, or it has expired.';
+const unknown = () => login.get() ? 'Your login has ended.' : 'Your token is not known here, or it has expired.';
 
 export function access() {
   const status = read('/v1/acl/status', {}, 30), mode = status.value?.Mode;
@@ -30,19 +34,27 @@ export function access() {
     return { title: 'Access', body: [head('Access', ''), answerOf(status, () => h('p', {}, 'Access control is off: every program that reaches this port may read and change everything. ',
       'Close the port with http_config.allow_write_http_from or addresses.http, or turn access control on: docs/access-control.md has the steps, among them ', copyable('berth acl bootstrap'), '.'))] };
   }
-  const me = read('/v1/acl/token/self', {}, 30), signedIn = token.get() && me.value;
+  const session = login.get(), me = session ? { error: fleet.refused } : read('/v1/acl/token/self', {}, 30);
+  const signedIn = token.get() && me.value;
+  const otherwise = session && !me.error
+    ? `Signed in by berth ui until ${clock(Date.parse(session.Expires))}${session.ReadOnly ? ', read-only' : ''}.`
+    : 'Not signed in.';
   const note = mode === 'deny' ? '' : 'Access control is in a dry run: nothing is refused yet. ';
   return { title: 'Access', body: [
-    head('Access', note + (signedIn ? `Signed in with token ${me.value.Description || me.value.AccessorID}: ${links(me.value) || 'no policy'}.` : 'Not signed in.'),
+    head('Access', note + (signedIn ? `Signed in with token ${me.value.Description || me.value.AccessorID}: ${links(me.value) || 'no policy'}.` : otherwise),
       h('div', { class: 'buttons' }, button('New token...', 'acl write', create), token.get() && h('button', { class: 'button', onclick: () => use('') }, 'Sign out'))),
-    (!token.get() || me.error) && signIn(token.get() && unknown),
+    (!token.get() || me.error) && signIn(token.get() && unknown()),
     section('Tokens', listOf(read('/v1/acl/tokens', {}, 15), (all) => table(['Token', '-AccessorID', 'Gives', '>-Created', '>'], all, (t) => h('tr', { key: t.AccessorID }, cell('', t.Description || t.AccessorID.slice(0, 8)),
       cell('-', copyable(t.AccessorID)), cell('', links(t) || 'nothing'), cell('>-', clock(Date.parse(t.CreateTime))), cell('>', button('Delete...', 'acl write', () => remove(t), 'act')))))),
     section('Policies', listOf(read('/v1/acl/policies', {}, 15), (all) => table(['Policy', 'For'], all, (p) => h('tr', { key: p.ID }, cell('', p.Name), cell('', p.Description))))),
   ] };
 }
 
-const listOf = (answer, draw) => answer.error?.status === 403 ? nothing('Your token may not see them: it lacks acl:read.') : answerOf(answer, draw);
+function listOf(answer, draw) {
+  if (answer.error?.status !== 403) return answerOf(answer, draw);
+  if (login.get()?.ReadOnly) return nothing('A read-only login does not see them.');
+  return nothing('Your token may not see them: it lacks acl:read.');
+}
 
 const remove = (t) => ask(`Delete token ${t.Description || t.AccessorID}`, 'Programs that use it are refused at once.', null, 'Delete', async () => {
   await call('DELETE', path('/v1/acl/token/', t.AccessorID));
@@ -60,8 +72,9 @@ function create() {
 }
 
 function whyRefused() {
+  if (login.failure) return login.failure;
   if (!fleet.refused) return token.get() ? 'Your token may see no host: it lacks node:read.' : 'This cluster shows nothing to clients without a token.';
-  return fleet.refused.message === 'ACL not found' ? unknown : `The agent says: ${fleet.refused.message}`;
+  return fleet.refused.message === 'ACL not found' ? unknown() : `The agent says: ${fleet.refused.message}`;
 }
 
 export const refused = () => ({ title: 'Sign in', body: [head('Sign in', ''), signIn(whyRefused())] });

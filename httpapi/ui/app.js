@@ -11,6 +11,7 @@ import { openSearch } from './find.js';
 import { fleet, start, tryNow } from './fleet.js';
 import { host, hosts } from './hosts.js';
 import { keys } from './keys.js';
+import { login } from './login.js';
 import { overview } from './overview.js';
 import { clock, head, link, names } from './parts.js';
 import { countFor } from './problemlist.js';
@@ -79,6 +80,7 @@ function connection() {
 }
 
 addEventListener('hashchange', () => {
+  login.redeem().then((signedIn) => signedIn ? location.reload() : login.failure && draw());
   $('tip').hidden = true;
   draw();
   scrollTo(0, 0);
@@ -116,9 +118,9 @@ onAnswer(() => drawSoon(30)); // somebody waits for the first of them
 onRights(() => drawSoon(30));
 setInterval(() => { if (!document.hidden) drawSoon(); }, 20e3); // "5 min" grows
 setTimeout(() => { if (!fleet.loaded && !fleet.refused) show(main, h('p', { class: 'well' }, `Asking ${fleet.agent || location.host}`)); }, 400);
-start(() => {
+login.redeem().then(() => start(() => {
   followProblems(() => drawSoon());
   waiting(); // the first picture has the containers
   drawSoon();
   refreshSoon();
-});
+}));

@@ -2,6 +2,7 @@
 import { call, read } from './api.js';
 import { h } from './dom.js';
 import { fleet, pause } from './fleet.js';
+import { login } from './login.js';
 
 const answers = new Map(); // "service write web" -> allowed
 let asked = []; // questions for the next request
@@ -42,6 +43,9 @@ async function askAll() {
 
 // button does something that needs a right, such as "service write web". While the agent does not answer, nothing can be done.
 export function button(text, right, onclick, look = 'button') {
+  if (login.get()?.ReadOnly) {
+    return h('button', { class: look, disabled: true, title: 'This login is read-only: run berth ui -write' }, text);
+  }
   const allowed = may(right), [resource, access, ...name] = right.split(' ');
   const why = fleet.lost ? 'The agent does not answer' : leaderless() ? 'The servers have no leader: nothing can be changed now' : allowed === false ? `Your token lacks ${resource}:${access}${name.length ? ` for ${name.join(' ')}` : ''}` : null;
   return h('button', { class: look, disabled: Boolean(why), title: why, onclick }, text);

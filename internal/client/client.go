@@ -57,6 +57,7 @@ type Client struct {
 	base    string            // scheme://host
 	Token   string            // of every request
 	Warn    func(text string) // gets the warnings of answers; may be nil
+	Refused func(text string) // gets the text of each 403, unless the token was the host's; may be nil
 	Hidden  *atomic.Bool      // the last answer may lack entries, because the request had no token; may be nil
 	auth    string            // user:password
 	query   url.Values
@@ -254,6 +255,9 @@ func (c *Client) Open(ctx context.Context, method, path string, q url.Values, bo
 		failure := &StatusError{resp.StatusCode, strings.TrimSpace(string(text))}
 		if resp.Header.Get(HeaderHostToken) != "" && strings.Contains(failure.Text, "lacks permission") {
 			failure.Text += HostTokenRemedy
+		}
+		if c.Refused != nil && resp.StatusCode == http.StatusForbidden && resp.Header.Get(HeaderHostToken) == "" {
+			c.Refused(failure.Text)
 		}
 		return resp, failure
 	}

@@ -11,6 +11,13 @@ const HeaderHostToken = "X-Berth-Host-Token"
 // HostTokenRemedy ends the refusal of such a request. Only a client's token lacks permissions.
 const HostTokenRemedy = "; root on a client may not do this: run it on a server, or give a token"
 
+// TokenRemedy says how to get a token.
+const TokenRemedy = "Give one by -token, -token-file or BERTH_HTTP_TOKEN. `sudo berth acl token create` on a server " +
+	"makes one.\nOn a host of `berth init`, root needs none: try sudo."
+
+// ReaderSocket is where the agent adds its host's token to the reads of the group docker.
+const ReaderSocket = "/run/berth/read.sock"
+
 type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
 
 // preferSockets connects to the first unix socket that this user can open, else as next does. It

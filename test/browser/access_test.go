@@ -4,11 +4,16 @@ import (
 	"encoding/json"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/chromedp/chromedp"
+
+	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testutil"
 )
 
@@ -63,4 +68,32 @@ func TestAccess(t *testing.T) {
 	_, err := a.try("DELETE", "/v1/acl/token/"+made.AccessorID, nil)
 	testutil.NoError(t, err)
 	p.says("Your token is not known here, or it has expired.")
+
+	checkLogin(t, a, p)
+}
+
+// checkLogin opens the URLs of `berth ui`, in a tab that shows the UI already and in a new one.
+func checkLogin(t *testing.T, a *agent, p *page) {
+	url := func(args ...string) string {
+		args = append([]string{"ui", "-http-addr", a.url, "-token", a.token}, args...)
+		out, err := exec.Command(testagent.Binary(), args...).Output()
+		testutil.NoError(t, err)
+		return strings.TrimSpace(string(out))
+	}
+	const drain = `[...document.querySelectorAll("main button")].find((b) => b.innerText === "Drain...")`
+	readOnly := url()
+	p.do(chromedp.Navigate(readOnly))
+	p.says("1 of 1 instance on 1 host are healthy")
+	testutil.Equal(t, value[bool](p, `navigation.entries().some((e) => e.url.includes("login"))`), false)
+	p.open("services/shop")
+	p.until(drain + `?.title.includes("read-only")`)
+	p.open("access")
+	p.says("Signed in by berth ui until")
+	p.clickAndLoad("Sign out")
+	value[string](p, "location.href = "+quote(readOnly))
+	p.says("This login has expired or was used before")
+	value[string](p, "location.href = "+quote(url("-write")))
+	p.says("1 of 1 instance on 1 host are healthy")
+	p.open("services/shop")
+	p.until(drain + `?.disabled === false`)
 }

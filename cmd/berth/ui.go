@@ -1,0 +1,103 @@
+package main
+
+import (
+	"cmp"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"berth/internal/client"
+	"berth/internal/text/plain"
+)
+
+var uiSpecs = []spec{{
+	name: "ui", synopsis: "Print a URL that opens the web UI, signed in",
+	help: "The URL works once, within 5 minutes. The login has your permissions, but only reads unless you give\n" +
+		"-write. It ends when the agent restarts. Only the URL goes to stdout.",
+	make: func() action { return new(uiCommand) },
+}}
+
+type uiCommand struct {
+	write bool
+	lasts time.Duration
+}
+
+func (c *uiCommand) flags(f *flagSet) {
+	f.http()
+	f.BoolVar(&c.write, "write", false, "allow changes, too")
+	f.DurationVar(&c.lasts, "for", client.LoginDefaultTTL, "how long the login lasts, at most 24h")
+}
+
+func (c *uiCommand) run(e *env, args []string) int {
+	switch {
+	case len(args) > 0:
+		return e.errorf("Error: ui takes no arguments; got %q", args)
+	case c.lasts <= 0 || c.lasts > client.LoginMaxTTL:
+		return e.errorf("Error: -for is %v: give a time such as 30m, at most 24h", c.lasts)
+	}
+	var login client.Login
+	q := client.Query("ttl", c.lasts.String(), "write", strconv.FormatBool(c.write))
+	switch err := e.agent.Call(e.ctx, http.MethodPost, client.PathLogin, q, nil, &login); {
+	case client.HasStatus(err, http.StatusNotFound):
+		return e.errorf("Error: the agent runs a version without `berth ui`: upgrade and restart it")
+	case err != nil:
+		return e.errorf("Error: %v", err)
+	case login.Local == "" && login.Remote == "":
+		return e.errorf("Error: the agent serves the web UI on no address: " +
+			"add 127.0.0.1 to addresses.http, or set http_config.open_to: [lan]")
+	}
+	page := "/ui/"
+	if login.Code != "" {
+		page += "#login=" + login.Code // browsers do not send a fragment, so no proxy logs it
+	}
+	e.printf("%s", cmp.Or(login.Remote, login.Local)+page)
+	e.errorf("\n%s", c.describe(login, e.agent.Token == ""))
+	local, err := url.Parse(login.Local)
+	switch {
+	case err != nil || login.Local == "":
+	case login.Remote == "":
+		e.errorf("If your browser is on another machine, run there first:\n  %s", e.tunnel(local, login.Host))
+	default:
+		e.errorf("If your browser does not reach that address, use %s in its place, after:\n  %s",
+			login.Local, e.tunnel(local, login.Host))
+	}
+	return 0
+}
+
+func (c *uiCommand) describe(login client.Login, hostToken bool) string {
+	if login.Code == "" {
+		return "There is no login: the page may do whatever a request without a token may."
+	}
+	text := "The URL works once, within 5 minutes. The login lasts " + c.lasts.String()
+	if c.write {
+		text += " and may make changes."
+	} else {
+		text += " and is read-only; -write allows changes."
+	}
+	if hostToken && !login.Server {
+		text += "\nThis host is a client: for keys, and for other hosts' containers and drains, run this on a server."
+	}
+	return text
+}
+
+// tunnel returns the ssh command that brings the agent's local address to another machine.
+func (e *env) tunnel(local *url.URL, host string) string {
+	from, options := local.Port(), ""
+	if local.Hostname() != "127.0.0.1" {
+		from = local.Host
+	}
+	if _, here := e.agent.LocalPort(); here {
+		// The user reaches this host as they did for this session, and perhaps not at its address in the cluster.
+		if session := strings.Fields(e.get("SSH_CONNECTION")); len(session) == 4 {
+			if host = session[2]; session[3] != "22" {
+				options = "-p " + session[3] + " "
+			}
+		}
+		if user := e.get("SUDO_USER", "USER"); user != "" {
+			host = user + "@" + host
+		}
+	}
+	return plain.Line("ssh -N -L " + from + ":" + local.Host + " " + options + host)
+}

@@ -1,0 +1,53 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"net"
+	"os"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"berth/internal/client"
+)
+
+// readerGroup may read with root's token. Its members can become root through the engine anyway.
+const readerGroup = "docker"
+
+// serveReaders serves the members of readerGroup until ctx ends. They cannot enter the data directory, so the socket
+// is in the unit's RuntimeDirectory.
+func (d *daemon) serveReaders(ctx context.Context) {
+	dir, _, _ := strings.Cut(os.Getenv("RUNTIME_DIRECTORY"), ":")
+	if dir == "" {
+		return
+	}
+	l, err := listenForGroup(filepath.Join(dir, filepath.Base(client.ReaderSocket)), readerGroup)
+	if err == nil {
+		err = serveSocket(ctx, "socket for readers", l, d.api.HostHandler(d.cli.forRequest, true))
+	}
+	if err != nil {
+		d.log.Info("commands of the group docker need a token; is the agent's user in that group?", "err", err)
+	}
+}
+
+func listenForGroup(file, name string) (net.Listener, error) {
+	group, err := user.LookupGroup(name)
+	if err != nil {
+		return nil, err
+	}
+	gid, err := strconv.Atoi(group.Gid)
+	if err != nil {
+		return nil, err
+	}
+	_ = os.Remove(file) // of an earlier run; if it stays, Listen says so
+	l, err := net.Listen("unix", file)
+	if err != nil {
+		return nil, err
+	}
+	if err := errors.Join(os.Chown(file, -1, gid), os.Chmod(file, 0o660)); err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
+	return l, nil
+}

@@ -1,0 +1,56 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"berth/internal/acl"
+	"berth/internal/client"
+)
+
+// loan is a token that this agent adds to the requests of a client, which does not get the secret.
+type loan struct {
+	token    func(*http.Request) string // "": there is none now
+	readOnly bool
+}
+
+type loanKey struct{}
+
+// HostHandler is Handler for a socket of this host's administrators: it adds a token to their requests. With readOnly
+// it does so only for reads that show no secret, and the others are anonymous.
+func (s *Server) HostHandler(token func(*http.Request) string, readOnly bool) http.Handler {
+	l := &loan{token, readOnly}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !readOnly || s.allowsReader(r) {
+			if secret := token(r); secret != "" { // else the API says what is missing
+				r = r.WithContext(context.WithValue(r.Context(), loanKey{}, l))
+				r.Header.Set("X-Consul-Token", secret)
+				w.Header().Set(client.HeaderHostToken, "true")
+			}
+		}
+		s.serve(w, r, true)
+	})
+}
+
+// allowsReader reports whether a read-only loan covers a request. The token behind it may be a management token, so
+// this excludes all that shows tokens or gossip keys, such as snapshots and prepared queries.
+func (s *Server) allowsReader(r *http.Request) bool {
+	found, _ := s.table.find(r.URL.Path)
+	if found == nil {
+		return false
+	}
+	switch p := found.endpoint(r.Method); {
+	case p == nil:
+		return false
+	case p.path == pathLogin:
+		return true
+	case !reads(r.Method):
+		return false
+	case p.need.scope == nothing:
+		return !strings.HasPrefix(p.path, "/v1/acl/token")
+	default:
+		return p.need.what != acl.ACL && p.need.what != acl.Keyring && p.need.what != acl.Query &&
+			p.need.level == acl.Read
+	}
+}
