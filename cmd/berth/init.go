@@ -169,7 +169,7 @@ func (e *env) invite() int {
 			"Run `berth join-token create`.", err)
 	}
 	e.printf("\nRoot's commands on this host need no token. " +
-		"For the web UI, `berth acl token read -self` shows theirs.")
+		"`berth ui` prints a login for the web UI.")
 	e.printJoinLine(token)
 	return 0
 }

@@ -1,7 +1,9 @@
-// The login of `berth ui`: the address brings a code that works once, and the agent exchanges it for a session.
+// The login of `berth ui`: the address brings a code that works once, in exchange for a session.
 import { call, token } from './api.js';
 
-const address = '/v1/internal/ui/login', key = 'berth-login', prefix = '#login=';
+const address = '/v1/internal/ui/login';
+const key = 'berth-login';
+const prefix = '#login=';
 
 export const login = {
   failure: '', // why the code in the address did not work
@@ -14,7 +16,9 @@ export const login = {
 
   // redeem takes a code out of the address, and reports whether it has signed in with it.
   async redeem() {
-    if (!location.hash.startsWith(prefix)) return false;
+    if (!location.hash.startsWith(prefix)) {
+      return false;
+    }
     const body = JSON.stringify({ Code: location.hash.slice(prefix.length) });
     history.replaceState(null, '', '#/');
     try {
@@ -29,7 +33,9 @@ export const login = {
   },
 
   async end() {
-    if (login.get()) await call('DELETE', address).catch(() => {}); // else it ends with its time
+    if (login.get()) {
+      await call('DELETE', address).catch(() => {}); // else it ends with its time
+    }
     sessionStorage.removeItem(key);
   },
 };
