@@ -115,7 +115,7 @@ func (s *server) census() census {
 	for _, m := range s.lan.Members() {
 		met[strings.ToLower(m.Name)] = true
 		switch _, isServer := member.ParseServer(m); {
-		case m.Status == berth.MemberLeft:
+		case m.Status == berth.MemberLeft && isServer: // a client also leaves when it is shut down
 		case m.Status != berth.MemberAlive:
 			out.Down = append(out.Down, m.Name)
 		case !understands(m.Tags["features"], featureCerts):
@@ -160,7 +160,12 @@ func (s *server) allAgents(ctx context.Context) (all []hostcert.Identity, err er
 	}
 	for _, dc := range s.cluster.datacenters() {
 		c, err := s.censusOf(ctx, dc)
-		if logged != nil { // they have a certificate, and catch up when they return
+		if logged != nil { // listed hosts have a certificate, and catch up when they return
+			inDatacenter := func(h hostcert.Host) bool { return h.Datacenter == dc }
+			restored := logged.Enforced() || len(logged.Absorbed) > 0
+			if err != nil && restored && slices.ContainsFunc(logged.Hosts, inDatacenter) {
+				continue // it refuses this server until that has a certificate
+			}
 			c.Down = slices.DeleteFunc(c.Down, func(node string) bool {
 				_, listed := logged.Named(dc, node)
 				return listed

@@ -150,7 +150,7 @@ func TestCertificates_ConversionAndRotationFailNoWrite(t *testing.T) {
 func TestCertificates_ConversionLocksNobodyOut(t *testing.T) {
 	t.Parallel()
 	c := keyed(t, testcluster.Options{Servers: 1, Clients: 1, Configure: func(i int, c *store.Config) {
-		if c.Gossip.LAN.SuspicionMult = 2; i == 1 {
+		if i == 1 {
 			c.DataDir = ""
 		}
 	}})[0]
@@ -163,7 +163,8 @@ func TestCertificates_ConversionLocksNobodyOut(t *testing.T) {
 		testutil.Equal(t, c.Nodes[0].HostTrust() == nil, true)
 	}
 	refuses("no tls.internal_rpc: n1")
-	c.Kill(1)
+	testutil.NoError(t, c.Nodes[1].Leave(t.Context())) // as at a shutdown
+	c.Stop(1)
 	refuses("would be locked out: n1")
 }
 
@@ -222,7 +223,9 @@ func TestCertificates_FollowTheNameButNotTheRole(t *testing.T) {
 
 func TestCertificates_Restore(t *testing.T) {
 	t.Parallel()
-	c := certified(t, testcluster.Options{Servers: 1, Clients: 2})[0]
+	c := certified(t, testcluster.Options{Servers: 1, Clients: 2, Configure: func(_ int, c *store.Config) {
+		c.Gossip.LAN.SuspicionMult = 2 // the client stays with the lost server until that has failed
+	}})[0]
 	server, client := c.Nodes[0], c.Nodes[1]
 	var old, backup bytes.Buffer
 	testutil.NoError(t, server.SnapshotSave(t.Context(), &old))

@@ -70,7 +70,7 @@ type unused struct {
 }
 
 // noIssuer has the remedy for clients that a server with verify_incoming would refuse.
-const noIssuer = "berth issues no certificates: give each client its own, " +
+const noIssuer = "only `berth init` issues certificates: give each client its own, " +
 	"or keep TLS files under tls.https only and let encrypt secure the cluster"
 
 // ignored are keys without an effect. Each gives one warning. Patterns are those of path.Match for the whole key.

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -27,6 +28,13 @@ func (w *lineWriter) Write(b []byte) (int, error) {
 	w.remarks.readSuspicion(msg)
 	if strings.Contains(msg, "Shutdown without a Leave") {
 		level = slog.LevelDebug // this is how servers stop
+	}
+	if keyHint(msg) != "" && w.remarks.keysSet.Load() {
+		if w.remarks.due("key") {
+			w.log.Info("a gossip peer has another key: a member fetches the present one by itself, "+
+				"and any other host needs `berth init -join TOKEN`", "detail", msg)
+		}
+		return len(b), nil
 	}
 	if h := keyHint(msg); h != "" {
 		if w.remarks.due("key") {
@@ -117,6 +125,7 @@ const remarkAge = 2 * time.Minute
 // remarks has problems of members that were found in the libraries' logs, and what was logged recently.
 type remarks struct {
 	suspects chan string // see readSuspicion
+	keysSet  atomic.Bool // by Pool.SetKeys, so an operator cannot correct them
 
 	mu     sync.Mutex // guards the rest
 	by     map[string]remark

@@ -14,6 +14,7 @@ import (
 // SetKeys makes these the pool's only keys, the first one its primary key. They must be valid, and the pool
 // encrypted.
 func (p *Pool) SetKeys(keys [][]byte) {
+	p.remarks.keysSet.Store(true)
 	if slices.EqualFunc(p.keyring.GetKeys(), keys, bytes.Equal) {
 		return
 	}

@@ -170,9 +170,13 @@ func upgradeAndRollBack(t *testing.T, r release) {
 	client.awaitDNS("web", "192.0.2.3")
 
 	t.Log("upgrading again, over what the first attempt has left")
-	for _, a := range all {
-		awaitHealthy()
-		a.restart(candidate)
+	if r.commit == testrelease.Third {
+		upgradeAndConvert(t, servers, client, awaitHealthy)
+	} else {
+		for _, a := range all {
+			awaitHealthy()
+			a.restart(candidate)
+		}
 	}
 	wantStored(client, acls, want)
 }
