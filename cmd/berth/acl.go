@@ -106,7 +106,7 @@ func (e *env) aclFailed(what string, err error) int {
 			"there the local tokens of other datacenters are unknown."
 	case strings.Contains(err.Error(), client.HostTokenRemedy):
 	case client.HasStatus(err, 403) && e.agent.Token == "" && !strings.Contains(err.Error(), "ACL bootstrap"): // which needs no token
-		help = "\nThe request had no token; in a cluster that has none yet, `berth acl bootstrap` makes the first one."
+		help = "\nIn a cluster without tokens, `berth acl bootstrap` makes the first one."
 	}
 	return e.errorf("Error %s: %v%s", what, err, help)
 }

@@ -123,6 +123,10 @@ func checkLogins(t *testing.T, server, onClient rootHost) {
 	testutil.NoError(t, limited.says("catalog services -datacenter dc1", 0, "web"))
 	testutil.NoError(t, limited.says("acl token read -self", 0, "<hidden>"))
 	testutil.NoError(t, limited.says("kv get color", 1, "lacks permission"))
+	foreign := []byte(`{"Node":"c","SkipNodeUpdate":true,"Check":{"Node":"n1","Name":"x","Status":"critical"}}`)
+	if limited.client().Put(t.Context(), "/v1/catalog/register", nil, foreign, nil) == nil {
+		t.Error("a client's token has registered a check of another node")
+	}
 }
 
 func checkWithoutToken(t *testing.T, h rootHost) {

@@ -70,7 +70,8 @@ func (c *uiCommand) describe(login client.Login, hostToken bool) string {
 	if login.Code == "" {
 		return "There is no login: the page may do whatever a request without a token may."
 	}
-	text := "The URL works once, within 5 minutes. The login lasts " + c.lasts.String()
+	lasts := strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(c.lasts.String())
+	text := "The URL works once, within 5 minutes. The login lasts " + lasts
 	if c.write {
 		text += " and may make changes."
 	} else {

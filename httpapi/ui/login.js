@@ -27,7 +27,7 @@ export const login = {
       token.set(value.Session);
       return true;
     } catch (e) {
-      login.failure = e.message;
+      login.failure = /** @type {Error} */ (e).message;
       return false;
     }
   },
