@@ -82,6 +82,7 @@ type daemon struct {
 	notifier *notify.Notifier
 	backups  *backup.Scheduler
 
+	dismissal  *store.Dismissal
 	enrollment *store.Enrollment
 	cli        *cliToken // nil without acl.root_cli
 
@@ -209,6 +210,7 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	d.store.Handle(problemPeers{d}.handler(d.api.InternalHandler()))
 
 	d.enrollment = store.NewEnrollment(d.store, d.cfg.DNS.Zone.Domain)
+	d.dismissal = store.NewDismissal(d.store, d.cfg.Leave.DrainTime)
 	d.cli = newCLIToken(d)
 	d.store.FilterEvents(func(e *berth.UserEvent) bool { return eventMeans(e, d.cfg.Node.Name, d.agent.Services()) })
 	if err = d.openDNS(); err != nil {
@@ -379,14 +381,14 @@ func (d *daemon) run(ctx context.Context, signals <-chan os.Signal) error {
 	select {
 	case <-ctx.Done():
 	case failed = <-s.failed:
+	case mayLeave := <-d.dismissal.Watch(ctx):
+		failed = d.goOut(ctx, s, mayLeave)
 	case leave := <-end:
 		logNotify(d.log, d.systemd.Stopping())
 		if leave {
 			// systemd would take an agent that it had to kill for a failed one, and start it again.
 			logNotify(d.log, d.systemd.Extend(d.cfg.Leave.DrainTime+leaveLimit+stopAllowance))
-			d.drain(ctx)
-			s.delay("http", "store", d.leave)
-			s.delay("cli socket", "store", nil)
+			d.drainAndLeave(ctx, s)
 		}
 	}
 	err := s.stopAll(d.log)
@@ -499,7 +501,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 		c.TLS = d.https.config()
 	}
 	c.Reload = func(context.Context) (any, error) { return d.reload() }
-	c.Leave = d.leaveAndWait
+	c.Leave, c.Remover = d.leaveAndWait, store.NewRemover(d.store)
 	c.Failovers = failoverSource{store.NewQueries(d.store), d}
 	c.Monitor = d.monitor
 	c.Lookups = d.lookups

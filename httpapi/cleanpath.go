@@ -74,6 +74,7 @@ var nameLookups = map[string]func(*call) (bool, error){
 	"/v1/session/node/":              hasNode,
 	"/v1/coordinate/node/":           hasNode,
 	"/v1/agent/force-leave/":         hasMember,
+	"/v1/operator/remove/":           hasMember,
 	"/v1/query/":                     hasQuery,
 	"/v1/event/fire/":                func(c *call) (bool, error) { return !strings.HasPrefix(c.tail, "/"), nil },
 }

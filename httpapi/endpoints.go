@@ -199,6 +199,8 @@ func operatorEndpoints() []endpoint {
 		{path: "/v1/operator/raft/transfer-leader", methods: "POST", place: onWrite, need: write, handle: raftTransferLeader, tenancy: tenancyIgnored},
 		{path: "/v1/operator/raft/verify", methods: "POST", place: onWrite, need: write, handle: raftVerify, tenancy: tenancyIgnored},
 		{path: "/v1/operator/federation/accept", methods: "POST", place: onWrite, need: write, handle: federationAccept, tenancy: tenancyIgnored},
+		{path: "/v1/operator/remove/", methods: "GET,PUT", need: write, handle: operatorRemove, name: "node name",
+			tenancy: tenancyIgnored, also: "/v1/agent/force-leave/,/v1/operator/raft/peer,/v1/operator/keyring"},
 		{path: "/v1/operator/raft/peer", methods: "DELETE", place: onWrite, need: write, handle: raftRemovePeer, tenancy: tenancyIgnored},
 		{path: "/v1/operator/certificates", methods: "GET", place: onServer, need: read, handle: certificatesList, tenancy: tenancyIgnored},
 		{path: "/v1/operator/certificates", methods: "POST", place: onWrite, need: write, handle: certificatesEnable, tenancy: tenancyIgnored},

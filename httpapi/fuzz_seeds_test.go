@@ -62,6 +62,7 @@ var fuzzedRequests = []struct{ method, target, body string }{
 	{"PUT", "/v1/query/q", `{"Name":"q","Service":{"Service":"web"}}`}, {"DELETE", "/v1/query/none", ""},
 	{"GET", "/v1/failover?stale", ""}, {"PUT", "/v1/failover/web", `{"Datacenters":["dc2"]}`},
 	{"DELETE", "/v1/failover/web.service.consul", ""},
+	{"GET", "/v1/operator/remove/n2?dc=dc2", ""}, {"PUT", "/v1/operator/remove/n2", ""},
 	{"POST", "/v1/operator/raft/verify", ""},
 	{"POST", "/v1/operator/federation/accept?name=dc2", ""},
 	{"GET", "/v1/operator/certificates", ""}, {"POST", "/v1/operator/certificates", ""}, {"POST", "/v1/operator/keyring/rotate", ""},
@@ -108,7 +109,7 @@ func (h *harness) populate(t testing.TB) {
 func everything(c *httpapi.Config) {
 	c.Metrics, c.Gatherer = endingMetrics{}, prometheus.NewRegistry()
 	c.Logs, c.Explainer, c.Tokens = &logTap{}, explainer{}, takesTokens{}
-	c.Failovers = oneFailover{}
+	c.Failovers, c.Remover = oneFailover{}, removesAny{}
 	c.Reload = func(context.Context) (any, error) { return nil, nil }
 	c.AcceptDatacenter = func(context.Context, string) (string, error) { return "ID", nil }
 	c.Resolve = func(_ context.Context, name, recordType string) (berth.Resolution, error) {

@@ -83,6 +83,8 @@ type Config struct {
 	UIForAll           bool         // false: only clients on this host get it
 	DisableCoordinates bool
 
+	Remover hostRemover // nil: hosts cannot be removed
+
 	// AcceptDatacenter pins the cluster that runs under a name, and returns its ID; nil: there is no federation.
 	AcceptDatacenter func(ctx context.Context, name string) (string, error)
 	Certificates     Certificates // nil: the store has none

@@ -17,6 +17,7 @@ import (
 	"berth/internal/acl"
 	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
+	"berth/internal/join/hostcert"
 	"berth/internal/join/removal"
 	"berth/internal/problems"
 	"berth/internal/signal"
@@ -30,7 +31,8 @@ type absence string
 
 const (
 	absenceLeft    absence = "left"
-	absenceRemoved absence = "removed"
+	absenceRemoved absence = "removed" // from a cluster without host certificates
+	absenceRevoked absence = "revoked" // followed by the public key that it applies to
 )
 
 // loadAbsence reads the mark, and takes the join addresses from an agent that has it.
@@ -39,31 +41,39 @@ func loadAbsence(cfg *Config) absence {
 	if _, err := os.Stat(file.Path); err != nil {
 		return ""
 	}
-	why := absenceLeft
+	why, key := absenceLeft, ""
 	_, _ = file.Load(cfg.Logger, func(body []byte) error { // it is never refused
-		if absence(strings.TrimSpace(string(body))) == absenceRemoved {
-			why = absenceRemoved
+		word, rest, _ := strings.Cut(strings.TrimSpace(string(body)), " ")
+		if a := absence(word); a == absenceRemoved || a == absenceRevoked {
+			why, key = a, rest
 		}
 		return nil
 	})
 	if why == absenceLeft && !cfg.SetUpByInit { // it has been configured by hand since
 		return ""
 	}
+	// When `berth init -join` gives this host a new key, the agent that still runs learns that its old one is revoked.
+	if why == absenceRevoked {
+		if c, _ := hostcert.Load(cfg.DataDir, cfg.Logger); c == nil || string(c.Key.Public()) != key {
+			return ""
+		}
+	}
 	cfg.Join.LAN, cfg.Join.WAN = nil, nil
 	return why
 }
 
 func (a absence) finding() problems.Finding {
-	if a == absenceRemoved {
-		return problems.Finding{
-			Kind: problems.KindLeft, Why: "this host was removed from its cluster, and only forwards DNS queries",
-			Remedy: "To return, run `berth init -join TOKEN` here, with a token from `berth join-token create` on a server.",
-		}
+	why := "this host has left its cluster with `berth leave`"
+	remedy := "To return, run `berth join ADDRESS` here, with the address of a server, or `berth init -join TOKEN`."
+	switch a {
+	case absenceRemoved:
+		why = "this host was removed from its cluster"
+	case absenceRevoked:
+		why = "this host was removed from its cluster, or replaced by a namesake: its certificate was revoked"
+		remedy = "To return, run `berth init -join TOKEN` here, " +
+			"with a token from a server's `berth join-token create`."
 	}
-	return problems.Finding{
-		Kind: problems.KindLeft, Why: "this host has left its cluster with `berth leave`, and only forwards DNS queries",
-		Remedy: "To return, run `berth join ADDRESS` here, with the address of a server, or `berth init -join TOKEN`.",
-	}
+	return problems.Finding{Kind: problems.KindLeft, Why: why + ", so it only forwards DNS queries", Remedy: remedy}
 }
 
 // stayOut closes gossip in both directions, since other agents' retry_join may name this host.
@@ -90,6 +100,15 @@ func (s *Store) Rights(ctx context.Context, secret string) (*acl.Rights, error) 
 		return acl.ForRecovery(s.cfg.NodeName), nil
 	}
 	return s.control.Rights(ctx, secret)
+}
+
+// AutopilotHealth is what the leader thinks of the servers. A retired datacenter's last server still leads its raft,
+// but must not pass for a working cluster.
+func (s *Store) AutopilotHealth() (berth.AutopilotHealth, error) {
+	if s.absence != "" {
+		return berth.AutopilotHealth{}, berth.ErrNotLeader
+	}
+	return s.operator.AutopilotHealth()
 }
 
 // absentRole withholds the catalog, which no longer follows the cluster. Its tokens still guard the API.
@@ -120,16 +139,16 @@ func MarkLeft(s *Store) error {
 			return nil
 		}
 	}
-	return s.markAbsence(absenceLeft)
+	return s.markAbsence(string(absenceLeft))
 }
 
-func (s *Store) markAbsence(why absence) error {
-	return datadir.Left.In(s.dir.path).Save(string(why) + "\n")
+func (s *Store) markAbsence(why string) error {
+	return datadir.Left.In(s.dir.path).Save(why + "\n")
 }
 
 // comeBack ends the absence, unless the addresses are mistyped. The caller repeats its join after the restart.
 func (s *Store) comeBack(addrs []string, wan bool) error {
-	if wan {
+	if wan || s.absence == absenceRevoked {
 		return berth.Invalid(s.absence.finding().String())
 	}
 	if err := s.anyListens(addrs); err != nil {

@@ -63,6 +63,9 @@ func (s *Store) wanJoinFindings() []problems.Finding {
 	if len(s.datacenters()) > 1 { // joined after all, or reported as unreachable
 		return nil
 	}
+	if s.state().Read().HasRetiredDatacenter() { // a removal needs no edit on other hosts
+		return nil
+	}
 	addrs := slices.Clone(s.cfg.Join.WAN)
 	for i, addr := range addrs {
 		if isJoinCommand(addr) {
@@ -71,9 +74,9 @@ func (s *Store) wanJoinFindings() []problems.Finding {
 	}
 	option := "retry_join_wan (" + problems.Names(addrs) + ")"
 	if failure.otherKey {
-		return []problems.Finding{{Kind: problems.KindWANKey, Why: option + " leads to a server with another gossip key"}}
+		return problems.KindWANKey.If(errors.New(option + " leads to a server with another gossip key"))
 	}
-	return []problems.Finding{{Kind: problems.KindWANJoin, Why: option + " reaches no server of another datacenter"}}
+	return problems.KindWANJoin.If(errors.New(option + " reaches no server of another datacenter"))
 }
 
 // aclModes ranks and describes the modes. A dry run refuses as little as default allow.

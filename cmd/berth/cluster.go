@@ -25,9 +25,10 @@ var clusterSpecs = []spec{
 	},
 	{
 		name: "force-leave", args: "NODE", synopsis: "Mark a failed member as left",
-		help: "With -prune the member is also taken off the list.",
+		help: "With -prune the member is also taken off the list. It may return: `berth remove` retires a host.",
 		make: func() action { return new(forceLeaveCommand) },
 	},
+	removeSpec,
 	{name: "reload", synopsis: "Reload this agent's configuration", make: simple((*flagSet).http, reloadCommand)},
 }
 
@@ -83,7 +84,7 @@ func (e *env) join(addr string, q url.Values) error {
 
 func leaveCommand(e *env, args []string) int {
 	if len(args) > 0 {
-		return e.errorf("Error: leave takes no argument; to make another node leave use force-leave")
+		return e.errorf("Error: leave takes no argument; to retire another host use `berth remove`")
 	}
 	e.warnDependents()
 	if err := e.agent.Put(e.ctx, "/v1/agent/leave", nil, nil, nil); err != nil {

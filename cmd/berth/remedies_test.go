@@ -15,7 +15,7 @@ import (
 
 // The commands in a remedy go from a terminal through a shell, and must arrive with the name as their argument.
 func TestRemedies_TakeAnyName(t *testing.T) {
-	command := regexp.MustCompile("`(berth (?:instances|force-leave)\\s[^`]*)`")
+	command := regexp.MustCompile("`(berth (?:instances|remove)\\s[^`]*)`")
 	for _, name := range testutil.OddNames {
 		t.Run(fmt.Sprintf("%q", name), func(t *testing.T) {
 			facts := &problems.Facts{Autopilot: new(berth.AutopilotHealth), Nodes: []*berth.NodeServices{{

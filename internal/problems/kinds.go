@@ -183,8 +183,8 @@ var (
 var (
 	KindHostSilent = declare("host-silent", row{severity: Critical, topic: "host",
 		what: "Host $node does not answer",
-		remedy: "Start the host or its agent, or repair its network. If it is gone for good, run `berth force-leave " +
-			"$node`.",
+		remedy: "Start the host or its agent, or repair its network. If it is gone for good, run `berth remove " +
+			"$node` on a server of its datacenter.",
 		openWhile: "gossip has marked a host failed"})
 	KindHostCheck = declare("host-check", row{severity: Warning, topic: "host",
 		what:      "A check of host $node does not pass",

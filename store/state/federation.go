@@ -19,3 +19,13 @@ func (r *Reader) Pinned(datacenter string) string {
 	}
 	return ""
 }
+
+// HasRetiredDatacenter reports whether a pin was emptied, because its datacenter's last server was removed.
+func (r *Reader) HasRetiredDatacenter() bool {
+	for p := range each[Pin](r.db, nil, tablePins, nil) {
+		if p.Cluster == "" {
+			return true
+		}
+	}
+	return false
+}

@@ -36,7 +36,7 @@ func TestCommands_TakeAnyName(t *testing.T) {
 	testutil.Equal(t, target.Path, "/v1/health/service/"+name)
 
 	p.show("hosts/dc1/" + url.PathEscape(name))
-	testutil.Equal(t, shown(".copyable code", "berth force-leave"), []string{"berth", "force-leave", "--", name})
+	testutil.Equal(t, shown(".copyable code", "berth remove"), []string{"berth", "remove", "--", name})
 
 	for _, name := range append([]string{"web", "", "a\n\n", "a\x00"}, testutil.OddNames...) {
 		quoted := value[string](p, `import("/ui/shell.js").then((m) => m.operand(`+quote(name)+`))`)

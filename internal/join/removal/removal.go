@@ -3,3 +3,17 @@ package removal
 
 // Returning is the text of the 503 with which a host that had left responds to its first join.
 const Returning = "this agent had left its cluster, and starts again as a member: repeat the request"
+
+// Path is followed by a node's name. GET returns the Plan, and PUT carries it out.
+const Path = "/v1/operator/remove/"
+
+// Plan describes the removal of a host.
+type Plan struct {
+	Node, Datacenter string
+	Server           bool
+	Status           string // in gossip, or "gone"
+
+	Steps         []string // in their order
+	LastInstances []string // services that have no instance on another host
+	Notes         []string // sentences about what the removal leaves to the operator
+}

@@ -1,0 +1,194 @@
+package main
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"berth/internal/datadir"
+	"berth/internal/join/hostcert"
+	"berth/internal/testkit/testutil"
+)
+
+// certifyHosts gives the hosts the credentials that `berth init` would, and starts them.
+func certifyHosts(t *testing.T, hosts ...*memberHost) {
+	t.Helper()
+	roster, err := hostcert.NewRoster([]string{memberKey})
+	testutil.NoError(t, err)
+	keys := make([]hostcert.Key, len(hosts))
+	for i, h := range hosts {
+		id := hostcert.Identity{Node: h.name, Datacenter: "dc1", Server: slices.Contains(h.args, "-server")}
+		if slices.Contains(h.args, "dc2") {
+			id.Datacenter = "dc2"
+		}
+		keys[i] = hostcert.NewKey()
+		testutil.NoError(t, roster.List(hostcert.Host{Identity: id, Key: keys[i].Public()}, false))
+	}
+	for i, h := range hosts {
+		grant, err := roster.Issue(roster.Hosts[i].Identity, keys[i].Public())
+		testutil.NoError(t, err)
+		testutil.NoError(t, (&hostcert.Credentials{Key: keys[i], Grant: grant}).Save(h.dir))
+		h.start()
+	}
+	for _, h := range hosts {
+		h.soon("catalog nodes", 0, h.ip)
+	}
+}
+
+func (h *memberHost) roster() *hostcert.Roster {
+	c, err := hostcert.Load(h.dir, slog.New(slog.DiscardHandler))
+	testutil.NoError(h.t, err)
+	return c.Roster
+}
+
+func (h *memberHost) rootToken() string {
+	text, err := os.ReadFile(datadir.CLIToken.In(h.dir).Path)
+	testutil.NoError(h.t, err)
+	return strings.TrimSpace(string(text))
+}
+
+// refusesToken runs a command over the HTTP port, where the agent adds no token.
+func (h *memberHost) refusesToken(token, command, why string) {
+	h.t.Helper()
+	(&liveAgent{t: h.t, addr: h.ip + ":18500", token: token}).soonSays(command, 1, why)
+}
+
+func TestRemove_Clients(t *testing.T) {
+	t.Parallel()
+	s := newMemberHost(t, "server", "-server", "-bootstrap")
+	live, dead := newMemberHost(t, "live", "-retry-join", s.ip), newMemberHost(t, "dead", "-retry-join", s.ip)
+	away := newMemberHost(t, "away", "-retry-join", s.ip)
+	certifyHosts(t, s, live, dead, away)
+	away.now("leave", 0)
+	<-away.ended
+	onLive := &liveAgent{t: t, addr: live.ip + ":18500", token: s.rootToken()}
+	onLive.want("services", "register", "-name", "web")
+	onLive.want("services", "register", "-name", "db")
+	s.now("services register -name web", 0)
+	s.soon("catalog nodes -service web", 0, s.ip, live.ip)
+	s.soon("catalog services", 0, "db")
+	s.now("join-token create", 0)
+	token := live.rootToken()
+
+	s.now("remove", 1, "one node")
+	s.now("remove life", 1, "did you mean live?")
+	s.now("remove -datacenter dc9 live", 1, "did you mean -datacenter dc1 live?")
+	s.now("remove -yes server", 1, "only voting server")
+	live.refusesToken(s.rootToken(), "remove -yes dead", "on a server that stays: server")
+	s.refusesToken(token, "remove -yes dead", "operator:write")
+	s.now(`acl policy create -name operator -rules operator="write"`, 0)
+	s.now("acl token create -policy-name operator -secret "+rootSecret, 0)
+	s.refusesToken(rootSecret, "remove -yes dead", "acl:write")
+	plan := s.now("remove LIVE", 1, "client live (alive)", "last instance: db A valid", "add -yes", "!vote")
+	s.now(regexp.MustCompile(`join-token revoke \S+`).FindString(plan), 0)
+
+	screen, keyboard := terminal(t)
+	_, err := keyboard.WriteString("n\n")
+	testutil.NoError(t, err)
+	var out strings.Builder
+	onServer := &liveAgent{addr: s.ip + ":18500", token: s.rootToken()}
+	testutil.Equal(t, run([]string{"berth", "remove", "live"}, onServer.environ(), screen, &out, &out), 1)
+	testutil.Equal(t, strings.HasSuffix(out.String(), "Remove live? [y/N] Nothing was changed.\n"), true)
+
+	dead.powerOff()
+	s.now("remove live -yes", 0, "Removed live.", "!join token")
+	s.now("catalog services", 0, "!db")
+	s.refusesToken(token, "catalog nodes", "ACL not found")
+	live.soon("health", 1, "was removed", "berth init -join")
+	live.now("join "+s.ip, 1, "berth init -join")
+	testutil.Equal(t, slices.Contains(s.roster().GossipKeys, live.roster().GossipKeys[0]), false)
+
+	s.soon("doctor", exitProblems, "berth remove dead")
+	s.now("remove -yes dead", 0, "(failed)", "!leave")
+	s.now("doctor", 0)
+	s.now("remove -yes dead", 0, "(gone)")
+	dead.start().soon("doctor", exitProblems, "dead is out of its cluster")
+	s.now("members", 0, "!"+live.ip+":", "!"+dead.ip+":")
+
+	away.start().soon("health", 1, "has left") // and has missed three keys
+	away.now("join "+s.ip, 0)
+	away.soon("doctor", 0)
+}
+
+func TestRemove_Servers(t *testing.T) {
+	t.Parallel()
+	a := newMemberHost(t, "a", "-server", "-bootstrap")
+	joining := []string{"-server", "-bootstrap-expect", "0", "-retry-join", a.ip}
+	b, c := newMemberHost(t, "b", joining...), newMemberHost(t, "c", joining...)
+	client := newMemberHost(t, "client", "-retry-join", a.ip)
+	certifyHosts(t, a, b, c, client)
+	b.soon("operator autopilot state", 0, "Failure Tolerance: 1")
+	tokens := []string{a.rootToken(), b.rootToken(), c.rootToken(), client.rootToken()}
+	a.now("remove -yes a", 1, "a is this host", "b, c")
+
+	c.powerOff()
+	b.now("remove -yes a", 1, "break the quorum", "start or remove c")
+	b.now("remove -yes c", 0, "remove its vote", "knew all other ACL tokens", "Two servers remain")
+	b.now("remove -yes a", 0, "Removed a.") // the leader
+	b.now("doctor", 0)
+	client.now("doctor", 0)
+	for _, list := range []string{"members", "members -wan", "operator raft list-peers"} {
+		b.now(list, 0, "!"+a.ip+":", "!"+c.ip+":")
+	}
+	for _, token := range tokens {
+		b.refusesToken(token, "catalog nodes", "ACL not found")
+	}
+	a.soon("doctor", exitProblems, "was removed")
+	testutil.Equal(t, slices.Equal(a.roster().AuthorityKey, b.roster().AuthorityKey), false)
+
+	// The client's retry_join names only a. It boots first, and the server does not remember it.
+	client.powerOff()
+	b.powerOff()
+	testutil.NoError(t, os.Remove(filepath.Join(b.dir, datadir.LANMembers.Name)))
+	client.start().soon("health", 1, "check retry_join")
+	b.start()
+	client.soon("health", 0)
+}
+
+func TestRemove_AnotherDatacenter(t *testing.T) {
+	t.Parallel()
+	far := newMemberHost(t, "far", "-server", "-bootstrap", "-datacenter", "dc2")
+	near := newMemberHost(t, "near", "-server", "-bootstrap", "-retry-join-wan", far.ip)
+	c1 := newMemberHost(t, "c1", "-datacenter", "dc2", "-retry-join", far.ip)
+	c2 := newMemberHost(t, "c2", "-datacenter", "dc2", "-retry-join", far.ip)
+	certifyHosts(t, near, far, c1, c2)
+	near.soon("remove -yes -datacenter dc2 c1", 1, "in dc2, on a server that stays: far")
+	far.soon("remove -yes -datacenter dc1 near", 1, "primary datacenter")
+	far.now("remove -yes far", 1, "run in dc1: berth remove -datacenter dc2 far")
+
+	near.powerOff()
+	far.now("remove -yes c1", 1, "nothing was changed")
+	near.start()
+	far.soon("remove c1", 1, "(alive)")
+	far.now("remove -yes c1", 0)
+	near.now("doctor", 0)
+
+	near.now("remove -yes -datacenter dc2 far", 0, "retires that datacenter", "berth remove -datacenter dc2 c2")
+	near.now("remove -yes -datacenter dc2 c2", 0)
+	near.now("catalog datacenters", 0, "!dc2")
+	near.now("acl token list", 0, "!dc2")
+	far.soon("doctor", exitProblems, "was removed")
+	near.now("doctor", 0)
+	near.now("health", 0, "!WAN join")
+}
+
+func TestRemove_WithoutCertificates(t *testing.T) {
+	t.Parallel()
+	s := newMemberHost(t, "s", "-server", "-bootstrap").start()
+	var clients []*memberHost
+	for _, name := range []string{"live", "dead", "stays"} {
+		clients = append(clients, newMemberHost(t, name, "-retry-join", s.ip).start())
+	}
+	s.soon("catalog nodes", 0, "live", "dead", "stays")
+	clients[1].powerOff()
+	s.soon("members -status failed", 0, "dead")
+	s.now("remove -yes live", 0, "keeps a valid gossip key", "(dead)", "berth operator certificates enable", "!rotate")
+	clients[0].soon("health", 1, "was removed")
+	s.now("remove -yes dead", 0, "rotate the gossip key", "berth operator certificates enable")
+	s.now("keyring -list", 0, "!"+memberKey, "[2/2]")
+	clients[2].now("doctor", 0)
+}

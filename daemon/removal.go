@@ -1,0 +1,30 @@
+package daemon
+
+import (
+	"context"
+
+	"berth/store"
+)
+
+// goOut ends the run of a host that `berth remove` takes out of its cluster. The agent then starts again outside the
+// cluster, because nobody on this host has asked for a stop, and its containers may have no other resolver.
+func (d *daemon) goOut(ctx context.Context, parts *running, mayLeave bool) (restart error) {
+	d.log.Warn("this host is removed from its cluster")
+	if err := d.dismissal.Mark(); err != nil {
+		d.log.Error("the removal cannot be recorded, so the agent stops", "err", err)
+	} else {
+		restart = store.ErrRejoin
+	}
+	d.cli.markLeaving()
+	if mayLeave {
+		d.drainAndLeave(ctx, parts)
+	}
+	return restart
+}
+
+// drainAndLeave drains now, and makes the leave a step of stopping the parts.
+func (d *daemon) drainAndLeave(ctx context.Context, parts *running) {
+	d.drain(ctx)
+	parts.delay("http", "store", d.leave)
+	parts.delay("cli socket", "store", nil)
+}
