@@ -35,7 +35,7 @@ type bootstrap struct {
 // promises, it writes the configuration, and raft sends the configuration to the others. A server that has been in a
 // cluster never promises.
 func (b *bootstrap) run(ctx context.Context) error {
-	defer b.dropPermission()
+	defer b.dropPermission(ctx)
 	if b.cfg.BootstrapExpect == 0 || !b.raft.Empty() {
 		return nil
 	}

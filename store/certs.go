@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"berth"
 	"berth/internal/join/hostcert"
 	"berth/internal/problems"
 	"berth/internal/signal"
@@ -196,14 +195,13 @@ func (c *cluster) setGossipKeys() {
 // certFindings lists what is wrong with this agent's own certificate.
 func (c *cluster) certFindings() []problems.Finding {
 	t, refusal := c.certs.trust.Load(), c.certs.refusal.Load()
-	enforces := func(m berth.Member) bool {
-		return m.Status == berth.MemberAlive && m.Tags["role"] == member.RoleServer && m.Tags[tagCerts] == certsEnforced
-	}
 	found := problems.Finding{Kind: problems.KindCertificate}
 	switch {
+	case c.lostCredentials():
+		found.Why, found.Remedy = lostText, c.lostRemedy()
 	case c.certs.removed():
 		found.Why = "it was revoked, by `berth remove` or because another host has joined under this name"
-	case t == nil && slices.ContainsFunc(c.lan.Members(), enforces):
+	case t == nil && slices.ContainsFunc(c.lan.Members(), member.EnforcesCertificates):
 		found.Why = "it has none, and the gossip key alone does not open the servers' port"
 	case t != nil && refusal != nil && !strings.EqualFold(t.Self.Node, c.cfg.NodeName):
 		found.Why = "it is for the node " + t.Self.Node + ", and cannot be renamed: " + *refusal

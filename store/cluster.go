@@ -180,6 +180,9 @@ func (c *cluster) gossipTags() map[string]string {
 	if c.dir.path == "" {
 		t["memory"] = "1"
 	}
+	if c.provisional() {
+		t["provisional"] = "1"
+	}
 	if c.cfg.NonVoter {
 		t["nonvoter"] = "1"
 	}

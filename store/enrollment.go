@@ -4,12 +4,10 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"net/netip"
 	"strconv"
-	"strings"
 	"time"
 
 	"berth"
@@ -17,6 +15,7 @@ import (
 	"berth/internal/join/clusterid"
 	"berth/internal/join/enroll"
 	"berth/internal/join/jointoken"
+	"berth/internal/text/plain"
 	"berth/store/member"
 	"berth/store/transport"
 )
@@ -25,6 +24,7 @@ import (
 // this agent, and gets the token of root's commands.
 type Enrollment struct {
 	store  *Store
+	server *server // nil on a client
 	domain string
 }
 
@@ -32,9 +32,11 @@ type Enrollment struct {
 // domain is the DNS domain that they are told.
 func NewEnrollment(s *Store, domain string) *Enrollment {
 	e := &Enrollment{store: s, domain: domain}
-	if s.cfg.Server && s.lan.Encrypted() && !s.isolated {
+	if e.server, _ = s.role.(*server); e.server != nil && s.lan.Encrypted() && !s.isolated {
 		mux := http.NewServeMux()
-		mux.HandleFunc("POST "+enroll.PathEnroll, e.serveEnroll)
+		mux.HandleFunc("POST "+enroll.PathEnroll, e.authorized(e.serveEnroll))
+		mux.HandleFunc("POST "+enroll.PathCertify, e.authorized(e.serveCertify))
+		mux.HandleFunc("POST "+enroll.PathResolve, e.authorized(e.serveResolve))
 		mux.HandleFunc("POST "+enroll.PathProbe, enroll.ServeProbe)
 		s.trans.Admit(transport.Guests{TLS: e.guestTLS, Handler: e.confirmed(mux)})
 	}
@@ -90,39 +92,46 @@ func (e *Enrollment) confirmed(next http.Handler) http.Handler {
 	})
 }
 
-func (e *Enrollment) serveEnroll(w http.ResponseWriter, r *http.Request) {
-	var host enroll.Request
-	if json.NewDecoder(http.MaxBytesReader(w, r.Body, enroll.MaxRequest)).Decode(&host) != nil {
-		http.Error(w, "the request cannot be read", http.StatusBadRequest)
-		return
-	}
-	s := e.store
+func (e *Enrollment) serveEnroll(w http.ResponseWriter, r *http.Request, host enroll.Request) {
+	s := e.server
 	out := enroll.Cluster{
 		ID: s.home.origin(), Datacenter: s.cfg.Datacenter, PrimaryDatacenter: s.cfg.ACL.Primary,
-		Domain: e.domain, ACLMode: s.ACLMode(), OwnCertificates: s.cfg.TLS != nil, Now: time.Now(),
+		Domain: e.domain, ACLMode: e.store.ACLMode(), OwnCertificates: s.cfg.TLS != nil, Now: time.Now(),
+		Servers: s.lanServers(), Namesake: e.namesake(host), WANSeeds: s.wanSeeds(host.Datacenter),
 	}
-	for _, key := range s.lan.Keys() {
-		out.Keys = append(out.Keys, base64.StdEncoding.EncodeToString(key))
-	}
-	for _, m := range s.lan.Members() {
-		if m.Status == berth.MemberAlive && strings.EqualFold(m.Name, host.Node) {
-			out.Namesake = m.Addr
+	var err error
+	if host.Datacenter != s.cfg.Datacenter {
+		if out.Founding, err = s.mayFound(r.Context(), host); err != nil {
+			http.Error(w, err.Error(), enroll.StatusDenied)
+			return
 		}
+	}
+	if roster := s.certs.roster(); roster != nil {
+		out.HostCertificates, out.OwnCertificates = true, false
+		out.KeyListed, out.KeyRevoked = keyStatus(roster, host)
+		out.Ping, _ = enroll.NewPing(s.lan.Keys()[0]) // gossip has validated the key
+	} else {
+		out.Keys = plain.Each(s.lan.Keys(), base64.StdEncoding.EncodeToString)
+		e.logGuest(r, host, "a host with a join token has received the gossip key")
+	}
+	answerJSON(w, out)
+}
+
+// lanServers lists this cluster's servers that have not left.
+func (s *server) lanServers() (list []enroll.Server) {
+	for _, m := range s.lan.Members() {
 		srv, ok := member.ParseServer(m)
 		addr, err := netip.ParseAddrPort(srv.Addr)
 		if !ok || err != nil || m.Status == berth.MemberLeft || !s.home.includes(srv) {
 			continue
 		}
 		wan, _ := strconv.ParseUint(srv.WANPort, 10, 16) // none: 0
-		out.Servers = append(out.Servers, enroll.Server{
+		list = append(list, enroll.Server{
 			Name: m.Name, Alive: m.Status == berth.MemberAlive,
 			Addr: addr, LANPort: m.Port, WANPort: uint16(wan),
 		})
 	}
-	accessor, _ := jointoken.AccessorOf(r.TLS.ServerName)
-	s.log.Info("a host with a join token has received the gossip key",
-		"node", host.Node, "from", r.RemoteAddr, "token_id", accessor)
-	answerJSON(w, out)
+	return list
 }
 
 // Status describes this agent. The caller fills in RootCLI.
@@ -131,6 +140,7 @@ func (e *Enrollment) Status() enroll.Status {
 	out := enroll.Status{
 		Cluster: s.home.origin(), Server: s.cfg.Server, Addr: s.cfg.Net.AdvertiseAddr,
 		HasLeader: s.leader() != "", Encrypted: s.lan.Encrypted(), ACLMode: s.ACLMode(),
+		Orphaned: !s.cfg.Server && len(s.aliveServers()) == 0, Removed: s.certs.removed(),
 	}
 	_, node := s.state().Read().Node(nil, s.cfg.NodeName)
 	out.Registered = node != nil && node.ID == s.id
@@ -151,8 +161,9 @@ func (e *Enrollment) Status() enroll.Status {
 			out.Clusters = append(out.Clusters, clusterid.Origin(srv.Cluster))
 		}
 	}
-	if srv, ok := s.role.(*server); ok {
-		srv.describe(&out)
+	if e.server != nil {
+		e.server.describe(&out)
+		e.server.describeFederation(&out)
 	}
 	return out
 }

@@ -13,6 +13,7 @@ import (
 
 	"berth"
 	"berth/internal/join/enroll"
+	"berth/internal/join/hostcert"
 	"berth/internal/join/jointoken"
 	"berth/internal/testkit/testcluster"
 	"berth/internal/testkit/testutil"
@@ -27,15 +28,12 @@ const (
 
 // enrolling is a cluster whose servers let hosts in. Its API responds with 418 to everything.
 func enrolling(t *testing.T, servers int) *testcluster.Cluster {
-	return testcluster.New(t, testcluster.Options{
-		Servers: servers, Key: enrollKey,
-		Handler: func(n *testcluster.Node) http.Handler {
-			store.NewEnrollment(n.Store, "consul")
-			return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-				w.WriteHeader(http.StatusTeapot)
-			})
-		},
-	})
+	return testcluster.New(t, testcluster.Options{Servers: servers, Key: enrollKey, Handler: letHostsIn})
+}
+
+func letHostsIn(n *testcluster.Node) http.Handler {
+	store.NewEnrollment(n.Store, "consul")
+	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) })
 }
 
 // issue stores an ACL token that lives for this long, and returns the join token from it.
@@ -58,7 +56,9 @@ func issue(t *testing.T, c *testcluster.Cluster, description string, life time.D
 	})
 	var servers []netip.AddrPort
 	for _, n := range c.Nodes {
-		servers = append(servers, netip.MustParseAddrPort(n.Addr()))
+		if n.Addr() != "" {
+			servers = append(servers, netip.MustParseAddrPort(n.Addr()))
+		}
 	}
 	issuer := jointoken.Issuer{Cluster: cluster, Accessor: made.Token.AccessorID, SecretID: made.Token.SecretID}
 	token, err := issuer.Token(servers, time.Unix(0, made.Token.Expires))
@@ -70,7 +70,7 @@ func TestJoinToken_EndsWhenRevokedOrExpired(t *testing.T) {
 	c := enrolling(t, 1)
 	refused := func(token jointoken.Token, text string) {
 		t.Helper()
-		_, _, err := enroll.Enroll(t.Context(), token, "new")
+		_, _, err := enroll.Enroll(t.Context(), token, enroll.Request{Node: "new"})
 		if !errors.Is(err, enroll.ErrRefused) || !strings.Contains(err.Error(), text) {
 			t.Errorf("want a refusal with %q, got %v", text, err)
 		}
@@ -79,7 +79,7 @@ func TestJoinToken_EndsWhenRevokedOrExpired(t *testing.T) {
 	refused(issue(t, c, "some program", time.Hour), "revoked")
 
 	token := issue(t, c, jointoken.Description, time.Hour)
-	got, _, err := enroll.Enroll(t.Context(), token, "n0")
+	got, _, err := enroll.Enroll(t.Context(), token, enroll.Request{Node: "n0"})
 	testutil.NoError(t, err)
 	if !slices.Equal(got.Keys, []string{enrollKey}) || got.Namesake != c.Nodes[0].IP {
 		t.Errorf("%+v", got)
@@ -105,7 +105,7 @@ func TestJoinToken_OutlivesKeyAndFirstServer(t *testing.T) {
 	c.Stop(0)
 	var got enroll.Cluster
 	testutil.Eventually(t, enrollWait, 50*time.Millisecond, func() (err error) {
-		got, _, err = enroll.Enroll(t.Context(), token, "new")
+		got, _, err = enroll.Enroll(t.Context(), token, enroll.Request{Node: "new"})
 		return err
 	})
 	if !slices.Equal(got.Keys, []string{enrollNewKey}) || len(got.Servers) != 3 {
@@ -159,5 +159,44 @@ func TestJoinToken_ReachesOnlyEnrollment(t *testing.T) {
 	if conn, err := tls.DialWithDialer(new(net.Dialer), "tcp", c.Nodes[0].Addr(), raft); err == nil {
 		conn.Close()
 		t.Error("a guest may speak raft")
+	}
+}
+
+func TestJoinToken_ForClientsOnly(t *testing.T) {
+	t.Parallel()
+	c := keyed(t, testcluster.Options{Servers: 1, Clients: 1, Handler: letHostsIn})[0]
+	token := issue(t, c, jointoken.ClientDescription, time.Hour)
+	host := enroll.Request{Node: "new", CSR: hostcert.NewKey().Request()}
+	_, _, err := enroll.Enroll(t.Context(), token, host)
+	refusedWith(t, err, "berth operator certificates enable")
+
+	convert(t, c)
+	got, _, err := enroll.Enroll(t.Context(), token, host)
+	testutil.NoError(t, err)
+	_, listed := c.Nodes[0].HostTrust().Roster.Named("dc1", "new")
+	if listed || len(got.Keys) > 0 || !got.Ping.Reaches(t.Context(), got.Servers[0].Gossip()) {
+		t.Errorf("listed: %v, %+v", listed, got)
+	}
+	testutil.NoError(t, c.Nodes[0].Register(t.Context(), &berth.Registration{Node: "db", Address: "192.0.2.1"}))
+	for _, r := range []struct {
+		enroll.Request
+		want string
+	}{
+		{enroll.Request{Node: "new", Server: true}, "admits only clients"},
+		{enroll.Request{Node: "new", Datacenter: "dc2"}, "admits only clients"},
+		{enroll.Request{Node: "n0"}, "name of a server"},
+		{enroll.Request{Node: "N1", Addr: netip.MustParseAddr(c.Nodes[1].IP)}, "already has a member"},
+		{enroll.Request{Node: "DB"}, "external services"},
+		{enroll.Request{}, "needs a node name"},
+	} {
+		r.CSR = host.CSR
+		_, err := enroll.Certify(t.Context(), token, r.Request)
+		refusedWith(t, err, r.want)
+	}
+	grant, err := enroll.Certify(t.Context(), token, host)
+	testutil.NoError(t, err)
+	got, _, err = enroll.Enroll(t.Context(), token, host)
+	if err != nil || !got.KeyListed || grant.Roster.AuthorityKey != nil {
+		t.Errorf("%+v, %v", got, err)
 	}
 }

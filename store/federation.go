@@ -55,7 +55,9 @@ func (d datacenter) clusters() (ids []string) {
 
 // settled returns the ID to pin; "" while the servers may still become another cluster.
 func (d datacenter) settled() string {
-	unsettled := func(srv member.Server) bool { return srv.InMemory || len(d) == 1 && srv.Expect > 1 }
+	unsettled := func(srv member.Server) bool {
+		return srv.InMemory || srv.Provisional || len(d) == 1 && srv.Expect > 1
+	}
 	if ids := d.clusters(); len(ids) == 1 && !slices.ContainsFunc(d, unsettled) {
 		return ids[0]
 	}

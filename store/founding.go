@@ -29,6 +29,9 @@ const (
 	// foundClusterWait is how long it waits for a cluster that it has seen, and that is gone again.
 	foundClusterWait = time.Minute
 
+	// provisionalLimit ends the wait for a `berth init` that was killed, or that does not start the agent itself.
+	provisionalLimit = 2 * time.Minute
+
 	foundingPoll = 200 * time.Millisecond
 )
 
@@ -69,13 +72,32 @@ func (b *bootstrap) awaitsInit() bool {
 		return false
 	}
 	_, err := os.Stat(b.dir.join(enroll.NewClusterFile))
-	return errors.Is(err, fs.ErrNotExist)
+	return b.lostCredentials() || errors.Is(err, fs.ErrNotExist)
 }
 
-// dropPermission removes the file of `berth init` once this server is in a cluster.
-func (b *bootstrap) dropPermission() {
-	if b.dir.path != "" && !b.raft.Empty() {
-		_ = os.Remove(b.dir.join(enroll.NewClusterFile)) // else at the next start
+// provisional reports whether `berth init` is founding a further datacenter here, and may still undo that. The others do
+// not pin such a cluster, or they would refuse the next attempt.
+func (c *cluster) provisional() bool {
+	if !c.cfg.SetUpByInit || len(c.cfg.Join.WAN) == 0 || c.dir.path == "" {
+		return false
+	}
+	_, err := os.Stat(c.dir.join(enroll.NewClusterFile))
+	return err == nil
+}
+
+// dropPermission removes the file of `berth init` once this server is in a cluster for good.
+func (b *bootstrap) dropPermission(ctx context.Context) {
+	if b.dir.path == "" || b.raft.Empty() {
+		return
+	}
+	for end := time.Now().Add(provisionalLimit); b.provisional() && time.Now().Before(end); {
+		if backoff.Sleep(ctx, foundingPoll) != nil {
+			return
+		}
+	}
+	_ = os.Remove(b.dir.join(enroll.NewClusterFile)) // else at the next start
+	if b.cfg.SetUpByInit && len(b.cfg.Join.WAN) > 0 {
+		b.announceTags()
 	}
 }
 

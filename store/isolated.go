@@ -14,14 +14,37 @@ const isolationRemedy = "give all agents the same encrypt key (berth keygen) and
 const isolatedText = "this server has ACLs and no encrypt key, so it is closed to other agents: " +
 	isolationRemedy
 
+// lostCredentials reports whether `berth init` has set this agent up, and it has neither a certificate nor a key.
+func (c *cluster) lostCredentials() bool { return c.cfg.SetUpByInit && !c.lan.Encrypted() }
+
+const lostText = "this host has lost its certificate, and is closed to other agents"
+
+func (c *cluster) lostRemedy() string {
+	if !c.cfg.Server {
+		return "Run `berth init -join TOKEN` here, with a token from `berth join-token create` on a server."
+	}
+	return "Run `berth init -join TOKEN -server` here, with a token from `berth join-token create` on another " +
+		"server. If only other datacenters have servers left, take the token there, and add -datacenter " +
+		c.cfg.Datacenter + ". If no server is left, `berth init` starts an empty cluster, and " +
+		"`berth snapshot restore FILE` brings the data and the other hosts back."
+}
+
+// whyIsolated includes the remedy.
+func (c *cluster) whyIsolated() string {
+	if c.lostCredentials() {
+		return lostText + ". " + c.lostRemedy()
+	}
+	return isolatedText
+}
+
 // isolate closes a lone server to other agents. Gossip is closed too: a member that claims to be a
 // server would be sent the raft log, with all tokens. The server port gets a key that only this
 // process has, so that it refuses other programs on this host as well, in both directions.
 func (c *cluster) isolate() (err error) {
 	c.isolated = true
-	c.lan.Isolate(isolatedText)
+	c.lan.Isolate(c.whyIsolated())
 	if c.wan != nil {
-		c.wan.Isolate(isolatedText)
+		c.wan.Isolate(c.whyIsolated())
 	}
 	key := make([]byte, 32)
 	_, _ = rand.Read(key) // never fails
@@ -31,7 +54,7 @@ func (c *cluster) isolate() (err error) {
 
 // checkAlone refuses to cut an isolated server off from agents that it knew before its start.
 func (s *server) checkAlone() error {
-	if !s.isolated {
+	if !s.isolated || s.lostCredentials() { // that one must go on forwarding DNS
 		return nil
 	}
 	peers, _ := s.raft.Servers()

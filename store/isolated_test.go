@@ -55,3 +55,22 @@ func TestIsolated_RefusedForAServerWithClients(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestIsolated_WithoutItsCertificateAHostOfInitMeetsNobody(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t, testcluster.Options{Servers: 2, Clients: 1, Disk: true, Configure: func(i int, cfg *store.Config) {
+		if cfg.SetUpByInit = i > 0; cfg.Server {
+			cfg.BootstrapExpect, cfg.Join.LAN = 1, nil
+		}
+	}})
+	settles(t, func() error { return put(c.Nodes[0], "k") })
+	for _, n := range c.Nodes[1:] {
+		_, err := n.Join([]string{c.Nodes[0].IP}, false)
+		refusedWith(t, err, "berth init -join TOKEN")
+		joined, _ := c.Nodes[0].Join([]string{n.IP}, false)
+		testutil.Equal(t, joined, 0)
+		testutil.Equal(t, n.Stats()["consul"]["cluster_id"], "")
+	}
+	c.Stop(1)
+	c.Stop(2)
+}

@@ -38,7 +38,7 @@ func (s *Store) Join(addrs []string, wan bool) (int, error) {
 
 func (c *cluster) joinByHand(addrs []string, wan bool) (int, error) {
 	if c.isolated {
-		return 0, berth.Invalid(isolatedText)
+		return 0, berth.Invalid(c.whyIsolated())
 	}
 	pool := c.lan
 	if wan {

@@ -20,7 +20,7 @@ const (
 // ClusterFindings lists what is wrong with the cluster as a whole. It waits up to a second for the leader, which
 // knows. One that is unreachable or runs 0.1.0 adds nothing to what this agent sees by itself.
 func (s *Store) ClusterFindings() []problems.Finding {
-	if s.absence != "" { // Findings has the cause
+	if s.absence != "" || s.lostCredentials() { // Findings has the cause
 		return nil
 	}
 	leader := s.leader()

@@ -21,7 +21,7 @@ import (
 func (c *cluster) openTLS() error {
 	c.certs.possible = c.certs.possible && c.lan.Encrypted()
 	switch {
-	case c.cfg.Isolated && (c.cfg.TLS != nil || !c.lan.Encrypted() || c.cfg.Gossip.TakeClear):
+	case c.lostCredentials(), c.cfg.Isolated && (c.cfg.TLS != nil || !c.lan.Encrypted() || c.cfg.Gossip.TakeClear):
 		return c.isolate()
 	case c.cfg.TLS != nil:
 		c.tls = c.cfg.TLS

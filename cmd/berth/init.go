@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 
@@ -25,10 +26,11 @@ import (
 var initSpecs = []spec{{
 	name: "init", args: "[-join TOKEN]", mixed: true,
 	synopsis: "Start a secured cluster on this host, or join one",
-	help: "Without -join this host becomes the first server, with a gossip key and ACLs with " +
-		"default deny, and the command prints the line for other hosts. A lone server keeps its " +
+	help: "Without -join this host becomes the first server, with host certificates and ACLs with " +
+		"default deny, and the command prints the lines for other hosts. A lone server keeps its " +
 		"data. With -join it checks the ports, and returns when this host resolves the cluster's " +
-		"names. Both need root, may be run again, and undo their changes after a failure.",
+		"names. With -join and a new -datacenter it becomes the first server of that one. " +
+		"All need root, may be run again, and undo their changes after a failure.",
 	make: func() action { return new(initCommand) },
 }}
 
@@ -67,10 +69,22 @@ func (c *initCommand) flags(f *flagSet) {
 	f.Var(&c.join, "join", "join the cluster of the token that follows: the token itself, @FILE, "+
 		"or - for standard input; without one, "+joinTokenVar+" or "+joinTokenFileVar)
 	f.BoolVar(&c.o.Server, "server", false, "join as a server; a cluster should have three or five")
+	f.Func("datacenter", "`name` of this host's datacenter; with -join, a new name adds a datacenter to the cluster",
+		c.setDatacenter)
 	f.StringVar(&c.o.Advertise, "advertise", "",
 		"IP address or interface at which other hosts reach this one; empty chooses")
 	f.BoolVar(&c.yes, "yes", false, "also run `berth host install`, without prompting, and restart Docker if it has no containers")
 	f.BoolVar(&c.o.DryRun, "dry-run", false, "check everything and show the plan, but change nothing")
+}
+
+// A datacenter's name is a label in DNS names.
+var datacenterName = regexp.MustCompile(`^[a-z0-9_][a-z0-9_-]{0,62}$`)
+
+func (c *initCommand) setDatacenter(name string) error {
+	if c.o.Datacenter = strings.ToLower(name); !datacenterName.MatchString(c.o.Datacenter) {
+		return errors.New("use 1 to 63 letters, digits, - and _, such as dc2")
+	}
+	return nil
 }
 
 func (c *initCommand) run(e *env, args []string) int {
@@ -117,7 +131,7 @@ func (c *initCommand) run(e *env, args []string) int {
 	local := *e
 	local.ctx, local.agent = ctx, result.Agent
 	status := c.offerInstall(&local)
-	if !joins {
+	if result.Invites {
 		local.ctx = e.ctx // Ctrl-C at the question declines only that
 		status = max(status, local.invite())
 	}
@@ -161,16 +175,27 @@ func (e *env) finishDocker(mayRestart bool) {
 	}
 }
 
-// invite prints the line for other hosts. It makes a token unless one has hours left.
+// invite prints the lines for other hosts. It makes tokens unless those of an earlier run have hours left.
 func (e *env) invite() int {
-	token, err := e.lastingJoinToken()
-	if err != nil {
+	var clients jointoken.Token
+	token, err := e.lastingJoinToken(jointoken.Description)
+	if err == nil {
+		clients, err = e.lastingJoinToken(jointoken.ClientDescription)
+	}
+	oneKind := errors.Is(err, jointoken.ErrNeedsCertificates)
+	if err != nil && !oneKind {
 		return e.errorf("Error: the cluster runs, but no join token could be made: %v\n"+
 			"Run `berth join-token create`.", err)
 	}
 	e.printf("\nRoot's commands on this host need no token. " +
 		"`berth ui` prints a login for the web UI.")
-	e.printJoinLine(token)
+	if oneKind {
+		e.printJoinLine(token)
+		return 0
+	}
+	e.printClientLine(clients)
+	e.printf("To add a server, run this before %s. For a new datacenter, append -datacenter NAME.\n\n"+
+		"  berth init -join %s -server\n", token.Expires.Format(joinTimeShown), token.Encode())
 	return 0
 }
 

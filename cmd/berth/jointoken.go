@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -17,8 +18,8 @@ import (
 
 var joinTokenSpecs = []spec{{
 	name: "join-token create", synopsis: "Create a token for joining the cluster",
-	help: "Any number of hosts can join with it, as clients or servers, until it expires or is " +
-		"revoked. Each gets the gossip key, so keep the token as safe as that. Needs acl:write.",
+	help: "Any number of hosts can join with it until it expires or is revoked. Without -client it also " +
+		"admits servers and datacenters, so keep it as safe as a management token. Needs acl:write.",
 	make: func() action { return new(joinTokenCreate) },
 }, {
 	name: "join-token list", synopsis: "List the join tokens that are valid",
@@ -33,6 +34,9 @@ const (
 	joinTokenTTL  = 24 * time.Hour
 	joinTokenNote = "made by berth init"
 	joinTimeShown = "2006-01-02 15:04 MST"
+
+	// maxLANServers leaves room for WAN addresses among the five of a token.
+	maxLANServers = 3
 )
 
 // joinTokens lists the ACL tokens that stand for join tokens, the oldest first.
@@ -47,24 +51,21 @@ func (e *env) joinTokens() (tokens []aclToken, err error) {
 
 // joinTarget is the cluster of the agent, as a token names it.
 type joinTarget struct {
-	cluster string
-	servers []netip.AddrPort
+	cluster   string
+	servers   []netip.AddrPort
+	certified bool // it enforces host certificates
 }
 
 func (e *env) joinTarget() (joinTarget, error) {
-	var members []berth.Member
 	self, err := e.self(e.ctx)
+	stats := self.Stats["consul"]
+	target := joinTarget{cluster: stats["cluster_id"]}
 	if err == nil {
-		err = e.agent.Get(e.ctx, "/v1/agent/members", nil, &members)
+		err = e.addServers(&target, nil)
 	}
-	target := joinTarget{cluster: self.Stats["consul"]["cluster_id"]}
-	for _, server := range member.Servers(members) {
-		addr, err := netip.ParseAddrPort(server.Addr)
-		if err == nil && server.Status == berth.MemberAlive && clusterid.Origin(server.Cluster) == target.cluster {
-			target.servers = append(target.servers, addr)
-		}
+	if err == nil && stats["server"] == "true" { // a new datacenter may reach only the WAN addresses
+		_ = e.addServers(&target, url.Values{"wan": {"1"}}) // there may be no WAN pool
 	}
-	slices.SortFunc(target.servers, netip.AddrPort.Compare)
 	switch {
 	case err != nil:
 	case self.Stats["serf_lan"]["encrypted"] != "true":
@@ -77,17 +78,43 @@ func (e *env) joinTarget() (joinTarget, error) {
 	return target, err
 }
 
+// addServers appends the addresses of the cluster's living servers in one gossip pool.
+func (e *env) addServers(target *joinTarget, pool url.Values) error {
+	var members []berth.Member
+	err := e.agent.Get(e.ctx, "/v1/agent/members", pool, &members)
+	if pool == nil {
+		target.certified = slices.ContainsFunc(members, member.EnforcesCertificates)
+	}
+	known := len(target.servers)
+	for _, server := range member.Servers(members) {
+		addr, err := netip.ParseAddrPort(server.Addr)
+		if err == nil && server.Status == berth.MemberAlive && clusterid.Origin(server.Cluster) == target.cluster &&
+			!slices.Contains(target.servers, addr) {
+			target.servers = append(target.servers, addr)
+		}
+	}
+	slices.SortFunc(target.servers[known:], netip.AddrPort.Compare)
+	if known > maxLANServers && len(target.servers) > known {
+		target.servers = slices.Delete(target.servers, maxLANServers, known)
+	}
+	return err
+}
+
 func (j joinTarget) token(t aclToken) (jointoken.Token, error) {
 	issuer := jointoken.Issuer{Cluster: j.cluster, Accessor: t.AccessorID, SecretID: t.SecretID}
 	return issuer.Token(j.servers, t.ExpirationTime)
 }
 
-func (e *env) createJoinToken(ttl time.Duration, note string) (jointoken.Token, error) {
+// createJoinToken makes a token of a kind: jointoken.Description or ClientDescription.
+func (e *env) createJoinToken(kind string, ttl time.Duration, note string) (jointoken.Token, error) {
 	target, err := e.joinTarget()
 	if err != nil {
 		return jointoken.Token{}, err
 	}
-	t := aclToken{Description: jointoken.Description, Local: true, ExpirationTTL: ttl.String()}
+	if jointoken.ClientsOnly(kind) && !target.certified {
+		return jointoken.Token{}, jointoken.ErrNeedsCertificates
+	}
+	t := aclToken{Description: kind, Local: true, ExpirationTTL: ttl.String()}
 	if note != "" {
 		t.Description += ": " + note
 	}
@@ -98,14 +125,13 @@ func (e *env) createJoinToken(ttl time.Duration, note string) (jointoken.Token, 
 }
 
 // lastingJoinToken returns the token of an earlier init while half of its time is left.
-func (e *env) lastingJoinToken() (jointoken.Token, error) {
+func (e *env) lastingJoinToken(kind string) (jointoken.Token, error) {
 	tokens, err := e.joinTokens()
 	if err != nil {
 		return jointoken.Token{}, err
 	}
 	for _, t := range tokens {
-		if strings.HasSuffix(t.Description, joinTokenNote) &&
-			time.Until(t.ExpirationTime) > joinTokenTTL/2 {
+		if t.Description == kind+": "+joinTokenNote && time.Until(t.ExpirationTime) > joinTokenTTL/2 {
 			target, err := e.joinTarget()
 			if err != nil {
 				return jointoken.Token{}, err
@@ -113,24 +139,32 @@ func (e *env) lastingJoinToken() (jointoken.Token, error) {
 			return target.token(t)
 		}
 	}
-	return e.createJoinToken(joinTokenTTL, joinTokenNote)
+	return e.createJoinToken(kind, joinTokenTTL, joinTokenNote)
 }
 
 func (e *env) printJoinLine(t jointoken.Token) {
-	e.printf("\nTo add a host, run this on it as root before %s. Append -server for a server.\n\n"+
+	e.printf("\nTo add a host, run this on it as root before %s. Append -server for a server,\n"+
+		"or -datacenter NAME for the first server of a new datacenter.\n\n"+
 		"  berth init -join %s\n", t.Expires.Format(joinTimeShown), t.Encode())
 }
 
+func (e *env) printClientLine(t jointoken.Token) {
+	e.printf("\nTo add a client, run this on it as root before %s.\n\n  berth init -join %s\n",
+		t.Expires.Format(joinTimeShown), t.Encode())
+}
+
 type joinTokenCreate struct {
-	ttl   time.Duration
-	note  string
-	quiet bool
+	ttl    time.Duration
+	note   string
+	quiet  bool
+	client bool
 }
 
 func (c *joinTokenCreate) flags(f *flagSet) {
 	f.http()
 	f.DurationVar(&c.ttl, "ttl", joinTokenTTL, "how long the token is valid, at least 1m")
 	f.StringVar(&c.note, "description", "", "what the token is for, shown in the list")
+	f.BoolVar(&c.client, "client", false, "admit only clients; needs host certificates")
 	f.BoolVar(&c.quiet, "quiet", false, "print only the token")
 }
 
@@ -141,7 +175,11 @@ func (c *joinTokenCreate) run(e *env, args []string) int {
 	if c.ttl < time.Minute {
 		return e.errorf("Error: -ttl %v: a join token expires, after 1m or more", c.ttl)
 	}
-	t, err := e.createJoinToken(c.ttl, c.note)
+	kind, printLine := jointoken.Description, e.printJoinLine
+	if c.client {
+		kind, printLine = jointoken.ClientDescription, e.printClientLine
+	}
+	t, err := e.createJoinToken(kind, c.ttl, c.note)
 	if err != nil {
 		return e.aclFailed("creating a join token", err)
 	}
@@ -150,7 +188,7 @@ func (c *joinTokenCreate) run(e *env, args []string) int {
 		return 0
 	}
 	e.printf("Created join token %s.", t.ID())
-	e.printJoinLine(t)
+	printLine(t)
 	return 0
 }
 
@@ -162,12 +200,16 @@ func joinTokenList(e *env, _ []string) int {
 	if len(tokens) == 0 {
 		return e.nothing("There is no join token. `berth join-token create` makes one.")
 	}
-	rows := [][]string{{"ID", "Created", "Expires", "Description"}}
+	rows := [][]string{{"ID", "Created", "Expires", "Admits", "Description"}}
 	for _, t := range tokens {
 		_, note, _ := strings.Cut(t.Description, ": ")
+		admits := "all"
+		if jointoken.ClientsOnly(t.Description) {
+			admits = "clients"
+		}
 		rows = append(rows, []string{
 			t.AccessorID, t.CreateTime.Local().Format(joinTimeShown),
-			t.ExpirationTime.Local().Format(joinTimeShown), note,
+			t.ExpirationTime.Local().Format(joinTimeShown), admits, note,
 		})
 	}
 	e.table(rows)

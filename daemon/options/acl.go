@@ -3,8 +3,11 @@ package options
 import (
 	"errors"
 	"net"
+	"os"
 	"slices"
 	"strconv"
+
+	"berth/internal/datadir"
 
 	"berth"
 )
@@ -92,7 +95,14 @@ const (
 )
 
 func (c *Config) authenticatesAgents() bool {
-	return c.Store.EncryptKey != "" || c.TLS.RPC.VerifyIncoming
+	return c.Store.EncryptKey != "" || c.TLS.RPC.VerifyIncoming || c.hasHostCertificate()
+}
+
+// hasHostCertificate also holds for a host of `berth init` that has lost its certificate, because the store then
+// refuses all other agents.
+func (c *Config) hasHostCertificate() bool {
+	_, err := os.Stat(datadir.Credentials.In(c.Node.DataDir).Path)
+	return c.Store.SetUpByInit || c.Node.DataDir != "" && err == nil
 }
 
 // loneServer reports whether this server elects itself and names no other agent.
@@ -116,7 +126,7 @@ func (c *Config) checkACLReload(next *Config) error {
 	if c.ACL.Enabled && !next.ACL.Enabled && next.given.Text("acl_datacenter") != "" && !next.given.Has("acl.enabled") {
 		return errors.New("without encrypt, this change would turn ACLs off: set acl.enabled to false, or " + keyRemedy)
 	}
-	closed := c.Store.Isolated || c.Store.EncryptKey != "" ||
+	closed := c.Store.Isolated || c.Store.EncryptKey != "" || c.hasHostCertificate() ||
 		c.TLS.RPC.CertFile != "" && next.TLS.RPC.VerifyIncoming
 	if closed || !next.ACL.Enabled || !c.Store.Server || c.Addrs.Bind.IsLoopback() {
 		return nil

@@ -3,7 +3,6 @@ package options
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,7 +10,6 @@ import (
 
 	"berth"
 	"berth/internal/config"
-	"berth/internal/join/enroll"
 	"berth/internal/join/jointoken"
 	"berth/registrator"
 	"berth/registrator/labels"
@@ -27,6 +25,7 @@ type Sources struct {
 	Version     string
 
 	lenient bool // data_dir may be missing
+	byInit  bool // the last of Inline stands for the file of `berth init`
 }
 
 // devLayer is what -dev changes: one server on the loopback address that keeps nothing.
@@ -69,7 +68,7 @@ func Load(src Sources) (*Config, error) {
 	l.consulValues()
 	l.node()
 	l.cluster()
-	c.Store.SetUpByInit = slices.ContainsFunc(c.Files, func(file string) bool { return filepath.Base(file) == enroll.ConfigFile })
+	c.Store.SetUpByInit = src.byInit || slices.ContainsFunc(c.Files, isInitFile)
 	l.addresses()
 	l.parts()
 	l.dnsmasq()

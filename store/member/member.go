@@ -31,6 +31,8 @@ type Server struct {
 	WANPort    string // "": it is not in the WAN pool
 	Cluster    string // ID of its cluster; "": it has none yet
 	Features   string // what it understands, separated by commas
+
+	Provisional bool // `berth init` may still undo its cluster
 }
 
 // ParseServer reads a member's tags; false for clients and for tags that make no sense.
@@ -45,7 +47,13 @@ func ParseServer(m berth.Member) (Server, bool) {
 		Addr: net.JoinHostPort(m.Addr, m.Tags["port"]), Build: Build(m), Expect: expect, Bootstrap: m.Tags["bootstrap"] == "1",
 		NonVoter: m.Tags["nonvoter"] == "1", Status: m.Status, WANPort: m.Tags["wan_join_port"], ACL: m.Tags["acl"],
 		Cluster: m.Tags["cluster"], Features: m.Tags["features"], InMemory: m.Tags["memory"] == "1",
+		Provisional: m.Tags["provisional"] == "1",
 	}, true
+}
+
+// EnforcesCertificates reports whether a member is a living server whose port only host certificates open.
+func EnforcesCertificates(m berth.Member) bool {
+	return m.Status == berth.MemberAlive && m.Tags["role"] == RoleServer && m.Tags["certs"] == "2"
 }
 
 // Build is the version that a member runs.

@@ -16,6 +16,7 @@ func TestInit_BesideAServerOfTheLastRelease(t *testing.T) {
 	old, first, added := hosts[0], hosts[1], hosts[2]
 	first.installPackage("first")
 	added.installPackage("added")
+	first.giveKey()
 	join := first.initCluster("")
 	key := first.sh(`sed -n 's/^encrypt: "\(.*\)"/\1/p' /etc/berth/zz-init.yaml`)
 	old.start(release, "agent", "-server", "-node", "old", "-data-dir", old.data,

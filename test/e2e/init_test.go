@@ -59,7 +59,11 @@ func (m *machine) installPackage(name string) {
 		cp ` + conf + ` /etc/berth
 		echo '{node_name: ` + name + `, autopilot: {server_stabilization_time: 1ms}}' >/etc/berth/node.yaml
 		systemctl restart berth.service`)
-	m.t.Cleanup(func() { _, _ = m.try("systemctl stop berth.service") })
+	m.t.Cleanup(func() {
+		if log, _ := m.try("tail -n 20 /run/berth.log; systemctl stop berth.service"); m.t.Failed() {
+			m.t.Logf("the end of the log of %s:\n%s", name, log)
+		}
+	})
 	m.await("berth health", "healthy")
 }
 
@@ -83,14 +87,26 @@ func (m *machine) refuses(script, pattern string) {
 
 var anyJoinToken = regexp.MustCompile(`berthjoin_[\w-]+`)
 
-// initCluster returns the line for other hosts.
+// initCluster returns the line for other hosts, to which -server may be appended.
 func (m *machine) initCluster(flags string) string {
 	m.t.Helper()
-	line := regexp.MustCompile(`(?m)^ *berth init -join .*$`).FindAllString(m.sh("berth init "+flags), -1)
-	if len(line) != 1 {
-		m.t.Fatalf("lines to paste: %q", line)
+	_, all := m.joinLines("berth init " + flags)
+	return all
+}
+
+// joinLines runs a command that founds a datacenter. Without host certificates both lines are the same.
+func (m *machine) joinLines(command string) (clients, all string) {
+	m.t.Helper()
+	lines := regexp.MustCompile(`(?m)^ *berth init -join \S+`).FindAllString(m.sh(command), -1)
+	if len(lines) == 0 {
+		m.t.Fatalf("%s prints no line to paste", command)
 	}
-	return line[0]
+	return lines[0], lines[len(lines)-1]
+}
+
+// giveKey makes `berth init` start a cluster without host certificates.
+func (m *machine) giveKey() {
+	m.sh(`mkdir -p /etc/berth; echo "encrypt: $(berth keygen)" >/etc/berth/key.yaml`)
 }
 
 // installed is what a dry run, a second run and a failed run must leave as it is.
@@ -118,7 +134,7 @@ func TestInit_ThreeHosts(t *testing.T) {
 	snapshot := filepath.Join(t.TempDir(), "before.snap")
 	a.sh("berth kv put old kept; berth snapshot save " + snapshot)
 	before := a.installed()
-	a.says("berth init -dry-run", `encrypt: \(hidden\)`)
+	a.says("berth init -dry-run", "give this host a certificate")
 	a.unchanged(before)
 	join := a.initCluster("")
 	a.says("berth kv get old; stat -c %a:%u:%g /etc/berth/zz-init.yaml", "^kept\n640:0:7\n$")
@@ -162,7 +178,7 @@ func TestInit_ThreeHosts(t *testing.T) {
 	b.says("berth init -join "+a.sh("berth join-token create -quiet"), "b is a client")
 }
 
-// The steps of "All servers are lost" in docs/operations.md.
+// The steps of "All servers are lost" in docs/operations.md, for a cluster without host certificates.
 func TestInit_AllServersAreLost(t *testing.T) {
 	t.Parallel()
 	t.Run("init first", func(t *testing.T) { replaceAllServers(t, false) })
@@ -175,11 +191,12 @@ func replaceAllServers(t *testing.T, clientsFirst bool) {
 	server, client := hosts[0], hosts[1]
 	server.installPackage("a")
 	client.installPackage("b")
+	server.giveKey()
 	client.sh(server.initCluster(""))
 	snapshot := filepath.Join(t.TempDir(), "last.snap")
 	server.sh("berth kv put old kept; berth snapshot save " + snapshot)
 
-	server.sh("systemctl stop berth.service; rm -r /var/lib/berth/* /etc/berth/zz-init.yaml; systemctl restart berth.service")
+	server.sh("systemctl stop berth.service; rm -r /var/lib/berth/* /etc/berth/[kz]*.yaml; systemctl restart berth.service")
 	server.await("berth health", "healthy")
 	lines := client.sh("grep -E '^(encrypt|acl|datacenter|primary_datacenter|domain):' /etc/berth/zz-init.yaml")
 	server.sh("cat >/etc/berth/old.yaml <<'END'\n" + lines + "\nEND")

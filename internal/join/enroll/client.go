@@ -11,16 +11,19 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"berth/internal/join/hostcert"
 	"berth/internal/join/jointoken"
 )
 
 const (
 	dialTimeout = 3 * time.Second
 	callTimeout = 15 * time.Second
-	maxResponse = 1 << 20
+	maxResponse = 32 << 20 // a roster lists all hosts
 )
 
 // ErrRefused says that a server was reached, and that TLS with the token's keys failed.
@@ -28,27 +31,82 @@ var ErrRefused = errors.New("does not accept this join token")
 
 // Enroll asks the token's servers in turn, until one responds. It changes nothing in the cluster.
 // local is this host's address on the way to that server.
-func Enroll(ctx context.Context, t jointoken.Token, node string) (
-	c Cluster, local netip.Addr, err error) {
+func Enroll(ctx context.Context, t jointoken.Token, host Request) (c Cluster, local netip.Addr, err error) {
+	err = askInTurn(ctx, t, func(server netip.AddrPort) (err error) {
+		c = Cluster{}
+		switch local, err = call(ctx, t, server, PathEnroll, host, &c); {
+		case err != nil:
+			return err
+		case c.ID != t.Cluster || len(c.Keys) == 0 && !c.HostCertificates || len(c.Servers) == 0:
+			return errors.New("its response is incomplete")
+		case host.Datacenter != "" && host.Datacenter != c.Datacenter && c.Founding == nil:
+			return errors.New("it cannot add a datacenter: upgrade it to berth 0.3.0 or later")
+		}
+		return nil
+	})
+	return c, local, explain(ctx, t, err)
+}
+
+// Certify has the cluster list the host, and returns its certificate.
+func Certify(ctx context.Context, t jointoken.Token, host Request) (grant hostcert.Grant, err error) {
+	err = askInTurn(ctx, t, func(server netip.AddrPort) error {
+		_, err := call(ctx, t, server, PathCertify, host, &grant)
+		return err
+	})
+	return grant, explain(ctx, t, err)
+}
+
+// Resolve returns nil if the token's datacenter resolves the names of the host's. Each server that responds must: they
+// learn of a new datacenter at different times.
+func Resolve(ctx context.Context, t jointoken.Token, host Request) error {
+	errs := make([]error, len(t.Servers))
+	var asking sync.WaitGroup
+	for i, server := range t.Servers {
+		asking.Go(func() { _, errs[i] = call(ctx, t, server, PathResolve, host, new(struct{})) })
+	}
+	asking.Wait()
+	failed := func(err error) bool { return hasStatus(err, http.StatusBadGateway) }
+	if slices.Contains(errs, nil) && !slices.ContainsFunc(errs, failed) {
+		return nil
+	}
+	return errors.Join(errs...)
+}
+
+// statusError is a server's response other than 200.
+type statusError struct {
+	status int
+	text   string
+}
+
+func (e *statusError) Error() string { return e.text }
+
+func hasStatus(err error, status int) bool {
+	var response *statusError
+	return errors.As(err, &response) && response.status == status
+}
+
+// Denied reports whether a server has accepted the token, and refused the request.
+func Denied(err error) bool { return hasStatus(err, StatusDenied) }
+
+func askInTurn(ctx context.Context, t jointoken.Token, ask func(netip.AddrPort) error) error {
 	var failures []error
 	for _, server := range t.Servers {
-		local, err = call(ctx, t, server, PathEnroll, Request{Node: node}, &c)
-		switch {
-		case ctx.Err() != nil:
-			return c, local, ctx.Err()
-		case err == nil && (c.ID != t.Cluster || len(c.Keys) == 0 || len(c.Servers) == 0):
-			err = errors.New("its response is incomplete")
-		case err == nil:
-			return c, local, nil
+		err := ask(server)
+		if err == nil || ctx.Err() != nil || Denied(err) {
+			return err
 		}
 		failures = append(failures, fmt.Errorf("%s: %w", server, err))
 	}
-	return c, local, explain(t, errors.Join(failures...))
+	return errors.Join(failures...)
 }
 
-func explain(t jointoken.Token, err error) error {
+func explain(ctx context.Context, t jointoken.Token, err error) error {
 	const renew = "run `berth join-token create` on a server for a new one"
 	switch refused := errors.Is(err, ErrRefused); {
+	case err == nil, Denied(err):
+		return err
+	case ctx.Err() != nil:
+		return ctx.Err()
 	case refused && time.Now().After(t.Expires):
 		return fmt.Errorf("the join token expired at %s: %s\n%w",
 			t.Expires.UTC().Format("2006-01-02 15:04 MST"), renew, err)
@@ -99,7 +157,7 @@ func call(ctx context.Context, t jointoken.Token, server netip.AddrPort, path st
 	case resp.StatusCode == http.StatusForbidden:
 		return local, ErrRefused
 	case resp.StatusCode != http.StatusOK:
-		return local, errors.New(strings.TrimSpace(string(body)))
+		return local, &statusError{resp.StatusCode, strings.TrimSpace(string(body))}
 	}
 	return local, json.Unmarshal(body, out)
 }

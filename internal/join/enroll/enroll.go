@@ -3,21 +3,41 @@
 package enroll
 
 import (
+	"fmt"
+	"net/http"
 	"net/netip"
 	"time"
 
 	"berth/internal/datadir"
 )
 
-// The requests of a new host. Both are POST.
+// The requests of a new host. All are POST, and only PathCertify changes the cluster.
 const (
-	PathEnroll = "/v1/enroll"
-	PathProbe  = "/v1/enroll/probe"
+	PathEnroll  = "/v1/enroll"
+	PathProbe   = "/v1/enroll/probe"
+	PathCertify = "/v1/enroll/certify"
+	PathResolve = "/v1/enroll/resolve"
 )
 
-// Request introduces a new host.
+// StatusDenied refuses what a host with a valid token asks for. The body says why, and other servers would agree.
+const StatusDenied = http.StatusConflict
+
+// RenameRemedy is for a host whose name is in use.
+const RenameRemedy = "give this host another host name, or set node_name"
+
+// NameTaken is the error for a host that has the name of the living member at addr.
+func NameTaken(node string, addr netip.Addr) error {
+	return fmt.Errorf("the cluster already has a member named %q, at %s: %s", node, addr, RenameRemedy)
+}
+
+// Request introduces a new host. berth 0.2.0 sends and reads only Node.
 type Request struct {
-	Node string
+	Node       string
+	Server     bool
+	Datacenter string     // "": that of the token
+	Cluster    string     // ID of the cluster whose raft log the host has
+	Addr       netip.Addr // advertised; for PathCertify
+	CSR        []byte     // PKCS #10 request with the host's key
 }
 
 // Cluster is what a host needs to become a member.
@@ -32,6 +52,22 @@ type Cluster struct {
 	Servers           []Server // that have not left
 	Namesake          string   // address of a living member with the new host's name
 	Now               time.Time
+
+	WANSeeds []string  // retry_join_wan, if the host becomes a server
+	Founding *Founding // if the host has asked for another datacenter
+
+	// With host certificates Keys is empty: the gossip key comes with the certificate.
+	HostCertificates bool
+	Ping             Ping
+	KeyListed        bool // the key of the request is that of this node
+	KeyRevoked       bool
+}
+
+// Founding is what the first server of another datacenter needs.
+type Founding struct {
+	Servers  []Server // of the token's datacenter, with their WAN addresses
+	Member   bool     // the host is a server of the datacenter already
+	Accepted string   // ID of the cluster that is pinned for the datacenter's name; "": none
 }
 
 // Server is a server of the cluster.
@@ -65,6 +101,12 @@ type Status struct {
 	Encrypted  bool
 	ACLMode    string
 	RootCLI    bool // root's commands have a token
+	Orphaned   bool // a client that knows no living server
+	Removed    bool // its certificate is revoked
+
+	Datacenters []string // others in WAN gossip
+	Federated   []string // IDs of their living clusters
+	Replicated  bool     // it has the ACLs of the primary datacenter
 }
 
 // Files in the data directory.
@@ -78,7 +120,8 @@ const (
 )
 
 // NewClusterFile is an empty file by which `berth init` lets an empty server start a cluster.
-// The server removes it. Without it, such a server has lost its data.
+// Without it, such a server has lost its data. The server removes it, but in a further datacenter
+// it first waits for init to do so: until then the others do not pin that cluster.
 var NewClusterFile = datadir.NewCluster.Name
 
 // ConfigFile is the name of the configuration file that `berth init` writes.

@@ -21,11 +21,22 @@ import (
 // permissions, and its SecretID never leaves the cluster: both ends' keys are derived from it.
 const Description = "Join token"
 
-// Is reports whether an ACL token with these properties stands for a join token.
+// ClientDescription does the same for a token that admits only clients. Servers of 0.2.0 cannot enforce that, and
+// take it for no join token at all.
+const ClientDescription = "Client join token"
+
+// ErrNeedsCertificates refuses such a token where the gossip key would let its holder act as a server.
+var ErrNeedsCertificates = errors.New("a join token for clients only needs host certificates, which this cluster " +
+	"does not enforce: run `berth operator certificates enable` on a server")
+
+// Is reports whether an ACL token with these properties stands for a join token of either kind.
 func Is(description string, local, expires bool) bool {
-	rest, ok := strings.CutPrefix(description, Description)
-	return ok && (rest == "" || strings.HasPrefix(rest, ": ")) && local && expires
+	kind, _, _ := strings.Cut(description, ": ")
+	return (kind == Description || kind == ClientDescription) && local && expires
 }
+
+// ClientsOnly reports whether the join token with this description admits only clients.
+func ClientsOnly(description string) bool { return strings.HasPrefix(description, ClientDescription) }
 
 // Issuer is what the servers of one cluster know about one join token.
 type Issuer struct {

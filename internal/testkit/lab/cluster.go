@@ -64,10 +64,10 @@ func (h *Host) init(args string) (printed string) {
 	return h.Sh("berth init -yes" + args)
 }
 
-// JoinToken returns the token in what `berth init` has printed.
+// JoinToken returns the last token that `berth init` has printed, which admits servers too.
 func (l *Lab) JoinToken(printed string) string {
 	l.T.Helper()
-	token := regexp.MustCompile(`(?m)^ *berth init -join (\S+)`).FindStringSubmatch(printed)
+	token := regexp.MustCompile(`(?ms).*^ *berth init -join (\S+)`).FindStringSubmatch(printed)
 	if token == nil {
 		l.T.Fatalf("no line for other hosts in:\n%s", printed)
 	}

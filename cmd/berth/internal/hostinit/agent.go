@@ -1,7 +1,6 @@
 package hostinit
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
@@ -44,10 +44,13 @@ func Agent(ctx context.Context, src *options.Sources, token func() (jointoken.To
 		return errors.New("a join token needs a data directory: set data_dir")
 	}
 	h.confDir = filepath.Join(h.dataDir, enroll.SettingsDir)
-	if !enrolled(h.dataDir) {
+	if err := h.readFile(); err != nil {
+		return err
+	}
+	if h.file == "" && token != nil {
 		err = h.enrollAgent(ctx, token)
 	} else if token != nil {
-		h.compareCluster(token)
+		h.enrollAgain(ctx, token)
 	}
 	if err != nil {
 		return fmt.Errorf("join the cluster: %w", err)
@@ -76,21 +79,42 @@ func (h *host) enrollAgent(ctx context.Context, token func() (jointoken.Token, e
 	if err := h.readState(ctx); err != nil {
 		return err
 	}
+	if h.Server && h.cfg.Store.BootstrapExpect == 1 {
+		h.Datacenter, _ = h.cfg.UserSetting("datacenter")
+	}
+	c, routed, err := enroll.Enroll(ctx, t, h.request())
+	if err != nil {
+		return err
+	}
+	p, err := h.planMembership(t, c)
+	if err != nil {
+		return err
+	}
 	// The role stays with the command line, so that the next start may change it.
-	file := confFile(fileHeader+clusterComment(t)).with("bootstrap_expect", 0)
-	p, err := h.planJoin(ctx, t, file)
-	if err == nil {
+	if p.file = confFile(fileHeader + clusterComment(t)); p.federation == nil {
+		p.file = p.file.with("bootstrap_expect", 0)
+	}
+	if err = h.planSettings(ctx, p, t, c, routed); err == nil {
 		_, err = h.carryOut(ctx, p)
 	}
 	return err
+}
+
+// enrollAgain replaces a certificate that is lost, or that is a client's although the agent is now a server. The agent
+// starts in any case, because it also forwards DNS.
+func (h *host) enrollAgain(ctx context.Context, token func() (jointoken.Token, error)) {
+	if !h.lostCredentials() && !(h.Server && h.certifiedAsClient()) {
+		h.compareCluster(token)
+	} else if err := h.enrollAgent(ctx, token); err != nil {
+		h.say("Warning: this agent needs a new certificate, and has got none: %v", err)
+	}
 }
 
 func clusterComment(t jointoken.Token) string { return fmt.Sprintf("# Cluster %q\n", t.Cluster) }
 
 // compareCluster warns about a token that has no effect, because the agent has joined before.
 func (h *host) compareCluster(token func() (jointoken.Token, error)) {
-	text, _ := os.ReadFile(filepath.Join(h.confDir, FileName)) // the agent reports it
-	if t, err := token(); err == nil && !bytes.Contains(text, []byte(clusterComment(t))) {
+	if t, err := token(); err == nil && !strings.Contains(string(h.file), clusterComment(t)) {
 		h.say("Warning: the join token is of another cluster than the one that this agent has "+
 			"joined, and is ignored. To move the agent, run `berth leave` and remove %s.", h.confDir)
 	}

@@ -13,8 +13,10 @@ import (
 
 	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
+	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
 	"berth/internal/join/enroll"
+	"berth/internal/join/hostcert"
 )
 
 const leaveLimit = 25 * time.Second
@@ -27,6 +29,12 @@ type plan struct {
 	cluster string          // ID that the agent must have; "": any
 	enters  bool            // the host is new to that cluster, and leaves it after a failure
 	founds  bool            // the host's server starts a new cluster
+
+	federation *federation // nil: the host has not asked for a further datacenter
+
+	// certify is nil without host certificates. It changes the cluster, so it runs after all checks.
+	certify   func(context.Context) (*hostcert.Credentials, error)
+	uncertify func(context.Context) error // gives a member its former role back; may be nil
 }
 
 // inForce reports whether the agent already runs as planned.
@@ -46,7 +54,7 @@ func (h *host) carryOut(ctx context.Context, p *plan) (Result, error) {
 	case h.inForce(p):
 		h.say("There is nothing to change.")
 		return running, h.await(ctx, p)
-	case h.service == nil && h.running && p.data != nil && p.data.acts():
+	case h.service == nil && h.running && p.data != nil && !p.data.harmless:
 		return Result{}, errors.New("the agent is running, and no systemd unit berth.service " +
 			"can restart it: stop it, and run this command again")
 	case h.DryRun:
@@ -78,6 +86,9 @@ func (h *host) show(p *plan) {
 	if p.file != h.file {
 		h.say("  write %s:\n%s", filepath.Join(h.confDir, FileName), p.file.shown(h.file))
 	}
+	if p.certify != nil {
+		h.say("  give this host a certificate, in %s", datadir.Credentials.In(h.dataDir).Path)
+	}
 	if p.enters && h.status.Server {
 		h.say("  move this server's raft log aside, in %s", h.dataDir)
 	}
@@ -100,13 +111,20 @@ func (t *transaction) run(ctx context.Context) error {
 	if err := t.writeFiles(); err != nil {
 		return err
 	}
+	if err := t.fetchCredentials(ctx); err != nil {
+		return err
+	}
 	change := func(*os.Root) error { return nil }
 	if t.data != nil {
 		change = func(root *os.Root) error { return t.data.apply(root, t.owner) }
 	}
 	switch {
 	case t.service == nil && t.running:
-		return nil // the data stays as it is
+		root, err := os.OpenRoot(t.dataDir)
+		if err != nil {
+			return err
+		}
+		return errors.Join(change(root), root.Close()) // it is harmless
 	case t.service == nil:
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
@@ -189,7 +207,7 @@ func (t *transaction) checkOverrides() error {
 }
 
 var decisive = []string{
-	"server", "bootstrap", "bootstrap_expect", "encrypt", "datacenter", "advertise_addr",
+	"server", "bootstrap", "bootstrap_expect", "encrypt", "datacenter", "primary_datacenter", "advertise_addr",
 	"acl.enabled", "acl.default_policy", "acl.dry_run", "acl.root_cli",
 }
 

@@ -48,7 +48,7 @@ func (h *host) missing(ctx context.Context, p *plan) string {
 			": see `systemctl cat berth` for flags and variables that override them"
 	case !s.HasLeader || s.Cluster == "" || p.cluster != "" && s.Cluster != p.cluster:
 		return "the agent has found no leader of the cluster: start its servers. " +
-			"If they were replaced, run `berth leave`, and join with a token of the new ones"
+			"If they were replaced, join with a token of the new ones"
 	case !s.Registered:
 		return "this host is not in the catalog"
 	case p.cluster == "" && s.ACLMode != p.cfg.ACL.Mode():
@@ -56,8 +56,11 @@ func (h *host) missing(ctx context.Context, p *plan) string {
 	case !s.RootCLI:
 		return "root's commands have no token"
 	}
-	if err := resolves(ctx, p.cfg); err != nil {
+	if err := resolves(ctx, p.cfg, p.cfg.Node.Datacenter); err != nil {
 		return "the agent's DNS does not answer: " + err.Error()
+	}
+	if p.federation != nil {
+		return h.unfederated(ctx, p, s)
 	}
 	return ""
 }
@@ -67,8 +70,8 @@ func restrictsDNS(cfg *options.Config) bool {
 	return cfg.ACL.DNS == "token" || cfg.ACL.DNS == "" && cfg.ACL.Tokens.DNS != ""
 }
 
-// resolves asks the agent's DNS for the servers.
-func resolves(ctx context.Context, cfg *options.Config) error {
+// resolves asks the agent's DNS for the servers of a datacenter.
+func resolves(ctx context.Context, cfg *options.Config, datacenter string) error {
 	if len(cfg.Addrs.DNS) == 0 || restrictsDNS(cfg) {
 		return nil
 	}
@@ -82,7 +85,7 @@ func resolves(ctx context.Context, cfg *options.Config) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	name := berth.ConsulServiceName + ".service." + strings.Trim(cfg.DNS.Zone.Domain, ".") + "."
+	name := berth.ConsulServiceName + ".service." + datacenter + "." + strings.Trim(cfg.DNS.Zone.Domain, ".") + "."
 	if _, err := resolver.LookupHost(ctx, name); err != nil {
 		return fmt.Errorf("no address for %s at %s", name, addr)
 	}

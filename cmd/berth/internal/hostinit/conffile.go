@@ -15,7 +15,7 @@ import (
 const FileName = enroll.ConfigFile
 
 const fileHeader = "# Written by `berth init`. It overrides the other files, and may be edited.\n" +
-	"# It has the key of the cluster: keep it from other users.\n"
+	"# It may have the key of the cluster: keep it from other users.\n"
 
 // confFile is the text of that file. Changes keep the lines that an operator has added.
 type confFile string
@@ -23,7 +23,14 @@ type confFile string
 // with sets a key at the top level.
 func (f confFile) with(key string, value any) confFile {
 	text, _ := json.Marshal(value) // strings, numbers, and lists and maps of them; JSON is YAML
-	entry := fmt.Sprintf("%s: %s\n", key, text)
+	return f.replace(key, fmt.Sprintf("%s: %s\n", key, text))
+}
+
+func (f confFile) without(key string) confFile { return f.replace(key, "") }
+
+func (f confFile) has(key string) bool { return strings.Contains("\n"+string(f), "\n"+key+":") }
+
+func (f confFile) replace(key, entry string) confFile {
 	if f == "" {
 		f = fileHeader
 	}
@@ -61,7 +68,7 @@ func (f confFile) shown(before confFile) string {
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
-// withMember sets what every host of a cluster has.
+// withMember sets what every host of a cluster has. key is "" with host certificates.
 func (h *host) withMember(f confFile, key, aclMode string, openDNS bool) confFile {
 	if !slices.Contains(h.set, "data_dir") {
 		f = f.with("data_dir", DataDir)
@@ -76,8 +83,13 @@ func (h *host) withMember(f confFile, key, aclMode string, openDNS bool) confFil
 	if openDNS && restrictsDNS(h.cfg) {
 		acl["dns"] = "all"
 	}
+	if key == "" {
+		f = f.without("encrypt")
+	} else {
+		f = f.with("encrypt", key)
+	}
 	// The members of the last run also name the servers that came after retry_join was written.
-	return f.with("encrypt", key).with("acl", acl).with("rejoin_after_leave", true)
+	return f.with("acl", acl).with("rejoin_after_leave", true)
 }
 
 // withRole makes the agent a server or a client. A server that expects one starts a cluster.

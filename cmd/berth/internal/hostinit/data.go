@@ -8,7 +8,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"syscall"
 	"time"
 
@@ -18,7 +17,7 @@ import (
 
 // Patterns of files in the data directory. The services of this host are not among them.
 var (
-	keyrings   = []string{"serf/*.keyring*"}
+	admission  = []string{"serf/*.keyring*", datadir.Credentials.Name + "*", datadir.Left.Name}
 	membership = datadir.Membership()
 )
 
@@ -27,14 +26,13 @@ var (
 type dataChange struct {
 	patterns []string
 	keys     []string
+	files    map[string][]byte // the credentials, by name
+	harmless bool              // a running agent is not disturbed by it
 
 	aside string   // directory of the former files
 	moved []string // their names
 	clean bool     // all are aside, so whatever matches the patterns is new
 }
-
-// acts reports whether the change does more than to prepare its own undo.
-func (c *dataChange) acts() bool { return len(c.keys) > 0 || !slices.Equal(c.patterns, keyrings) }
 
 func (c *dataChange) matches(root *os.Root) (names []string) {
 	for _, pattern := range c.patterns {
@@ -56,6 +54,11 @@ func (c *dataChange) apply(root *os.Root, o owner) error {
 		c.moved = append(c.moved, name)
 	}
 	c.clean = true
+	for name, content := range c.files {
+		if err := o.create(root, name, content); err != nil {
+			return err
+		}
+	}
 	if len(c.keys) < 2 { // the option encrypt gives a single key
 		return nil
 	}

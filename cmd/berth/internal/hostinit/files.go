@@ -73,3 +73,13 @@ func (o owner) writeConfig(path, text string) error {
 	_, err = f.WriteString(text)
 	return disk.Commit(f, path, errors.Join(err, o.give(f, uid), f.Chmod(mode)))
 }
+
+// create writes a new file that only the agent reads.
+func (o owner) create(root *os.Root, name string, content []byte) error {
+	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(content)
+	return errors.Join(err, o.give(f, o.uid), f.Sync(), f.Close(), disk.SyncDir(root.Name()))
+}

@@ -10,13 +10,14 @@ import (
 
 	"berth"
 	"berth/internal/datadir"
+	"berth/internal/join/hostcert"
 	"berth/internal/problems"
 	"berth/internal/text/textfile"
 	"berth/store/gossip"
 )
 
-// First makes this host the first server of a cluster with a gossip key and ACLs with default
-// deny. A lone server keeps its data. On a server of such a cluster it changes nothing that
+// First makes this host the first server of a cluster with host certificates and ACLs with
+// default deny. A lone server keeps its data. On a server of such a cluster it changes nothing that
 // matters to the others.
 func First(ctx context.Context, o Options) (Result, error) {
 	h, release, err := open(ctx, o)
@@ -44,43 +45,111 @@ func First(ctx context.Context, o Options) (Result, error) {
 		h.noteFirewall(ctx, p.cfg)
 		h.noteExposure(p.cfg)
 	}
+	result.Invites = true
 	return result, err
 }
 
 func (h *host) planFirst() (p *plan, err error) {
 	s, cfg := h.status, h.cfg
 	p = &plan{file: h.file}
-	keyring := h.keyringKey()
-	secured := cmp.Or(keyring, cfg.Store.EncryptKey) != "" && cfg.ACL.Mode() == berth.ACLDeny
+	key := cmp.Or(h.keyringKey(), cfg.Store.EncryptKey)
+	if h.credentials != nil {
+		key = ""
+	}
+	secured := (key != "" || h.credentials != nil) && cfg.ACL.Mode() == berth.ACLDeny
+	former := s.Cluster != "" && !s.Voter && s.Peers == 0
 	switch shared := s.Peers > 0 || len(s.Members) > 0; {
 	case !cfg.Store.Server && (shared || len(cfg.Store.Join.LAN) > 0):
 		return nil, errors.New("this host is a client of a cluster. For a join token run " +
 			"`berth join-token create` on a server. To start a new cluster here, run `berth leave` " +
 			"and remove " + FileName + " and any other retry_join from " + h.confDir + " first")
+	case s.Removed, h.lostCredentials() && s.Peers > 0, h.file != "" && h.hasLeft() && (former || s.Peers > 0):
+		return nil, errors.New("this server is out of its cluster: run `berth init -join TOKEN -server`, with a " +
+			"token from `berth join-token create` on another server. To start a new cluster here, stop the agent " +
+			"and empty " + h.dataDir + " first")
+	case h.lostCredentials():
+		err = h.planNew(p, "", former, false)
 	case h.file != "" && cfg.Store.Server && cfg.ACL.RootCLI && cfg.ACL.Enabled:
 		// An earlier run has done it, and later edits stay.
+		err = h.checkExisting(key)
 	case shared && !secured:
 		return nil, fmt.Errorf("this server has other agents (%s), which a new key or default deny "+
 			"would cut off: secure the cluster as docs/security.md and docs/access-control.md "+
 			"describe, then run this command again", problems.Names(s.Members))
 	case shared:
 		p.file = p.file.with("acl", map[string]any{"root_cli": true})
+		err = h.checkExisting(key)
 	default:
-		key := cmp.Or(keyring, cfg.Store.EncryptKey, gossip.NewKey())
-		if s.Cluster != "" && !s.Voter { // a former member must not meet its old cluster again
-			key, p.data = gossip.NewKey(), &dataChange{patterns: membership}
-		} else if keyring == "" { // after a failure the new key must not stay
-			p.data = &dataChange{patterns: keyrings}
-		}
-		p.file = h.withMember(h.withRole(p.file, true, 1), key, berth.ACLDeny, !secured)
-		if len(s.UserData) > 0 && !secured {
+		if err = h.planNew(p, key, former, !secured); err == nil && len(s.UserData) > 0 && !secured {
 			h.say("This server keeps its %s. Programs that use the HTTP API need a token from now "+
 				"on: see docs/access-control.md.", problems.Names(s.UserData))
 		}
 	}
+	if err != nil {
+		return nil, err
+	}
+	if p.data == nil && h.hasLeft() {
+		p.data = &dataChange{patterns: []string{datadir.Left.Name}}
+	}
 	p.file, p.cfg, err = h.withAddress(p.file, netip.Addr{})
 	p.founds = err == nil && p.cfg.Store.BootstrapExpect == 1 && !s.Voter && s.Peers == 0
 	return p, err
+}
+
+// checkExisting is for a server whose cluster stays as it is.
+func (h *host) checkExisting(key string) error {
+	if err := h.keepsDatacenter(); err != nil || h.status.Peers > 0 || len(h.status.Members) > 0 {
+		return err
+	}
+	return h.checkStandalone(key, false)
+}
+
+func (h *host) keepsDatacenter() error {
+	if name := h.cfg.Node.Datacenter; h.Datacenter != "" && h.Datacenter != name {
+		return fmt.Errorf("this host is a server of datacenter %s, which cannot be renamed. To add a datacenter to "+
+			"a cluster, run `berth init -join TOKEN -datacenter %s` on its first host", name, h.Datacenter)
+	}
+	return nil
+}
+
+// planNew secures a lone server. It gets host certificates, unless it has a key or certificates of the user.
+func (h *host) planNew(p *plan, key string, former, openDNS bool) error {
+	byKey := key != "" || hasOwnCertificates(h.cfg)
+	certified := h.credentials != nil && !former
+	switch {
+	case former: // it must not meet its old cluster again
+		given, _ := h.cfg.UserSetting("encrypt")
+		key, byKey = "", given != "" || hasOwnCertificates(h.cfg)
+		p.data = &dataChange{patterns: membership}
+	case certified:
+		if err := h.keepsDatacenter(); err != nil {
+			return err
+		}
+	case h.keyringKey() == "": // after a failure the new key must not stay
+		p.data = &dataChange{patterns: admission, harmless: true}
+	}
+	if err := h.checkStandalone(key, !certified); err != nil {
+		return err
+	}
+	if h.Datacenter != "" {
+		if err := h.checkDatacenter(""); err != nil {
+			return err
+		}
+		p.file = p.file.with("datacenter", h.Datacenter)
+	}
+	switch {
+	case certified:
+	case byKey:
+		key = cmp.Or(key, gossip.NewKey())
+	default:
+		p.file = p.file.without("retry_join") // those servers have other keys
+		p.certify = func(context.Context) (*hostcert.Credentials, error) {
+			id := hostcert.Identity{Node: p.cfg.Node.Name, Datacenter: p.cfg.Node.Datacenter, Server: true}
+			return hostcert.Found(id, gossip.NewKey())
+		}
+	}
+	p.file = h.withMember(h.withRole(p.file, true, 1), key, berth.ACLDeny, openDNS)
+	return nil
 }
 
 // keyringKey is the primary key in the data directory, which wins over the option encrypt.

@@ -23,6 +23,7 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/datadir/lastaddr"
 	"berth/internal/join/enroll"
+	"berth/internal/join/hostcert"
 	"berth/store"
 )
 
@@ -42,16 +43,18 @@ const (
 
 // Options are the choices of the user.
 type Options struct {
-	Out       io.Writer
-	Advertise string // IP address or interface; "": chosen
-	Server    bool   // join as a server
-	DryRun    bool
+	Out        io.Writer
+	Advertise  string // IP address or interface; "": chosen
+	Server     bool   // join as a server
+	Datacenter string // "": that of the token, or of the configuration
+	DryRun     bool
 }
 
 // Result says where a run without an error has ended.
 type Result struct {
 	Running bool           // false after a dry run, and while the user has to start the agent
 	Agent   *client.Client // with the token of root's commands, if Running
+	Invites bool           // the host is the first of its datacenter, so the others need a join token
 }
 
 // host is this machine as it was found.
@@ -68,6 +71,8 @@ type host struct {
 	file    confFile        // that init has written before; "": none
 	running bool
 	status  enroll.Status
+
+	credentials *hostcert.Credentials // nil: none
 }
 
 func (h *host) say(format string, args ...any) { fmt.Fprintf(h.Out, format+"\n", args...) }
@@ -116,9 +121,14 @@ func (h *host) readConfig() (err error) {
 		return err
 	}
 	h.owner = findOwner(h.dataDir, h.confDir)
+	h.credentials = h.readCredentials()
 	if h.confDir == "" {
 		return nil
 	}
+	return h.readFile()
+}
+
+func (h *host) readFile() error {
 	text, err := os.ReadFile(filepath.Join(h.confDir, FileName))
 	if h.file = confFile(text); errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -177,9 +187,7 @@ func (h *host) socket(name string) *client.Client {
 
 // load returns the configuration that the agent would have with this file of init.
 func (h *host) load(file confFile) (*options.Config, error) {
-	src := h.sources
-	src.Inline = append(slices.Clone(src.Inline), string(file))
-	cfg, err := options.Load(src)
+	cfg, err := h.cfg.WithInitFile(string(file))
 	if problems := new(config.Error); errors.As(err, &problems) {
 		return nil, fmt.Errorf("the agent could not start with this configuration: %w", err)
 	}
@@ -192,3 +200,6 @@ func (h *host) isNew() bool {
 	configured := h.confDir == ConfigDir && len(h.cfg.Files) > 0
 	return !configured && !datadir.Started(h.dataDir)
 }
+
+// hasLeft reports whether `berth leave` or `berth remove` keeps this host out of its cluster.
+func (h *host) hasLeft() bool { return exists(datadir.Left.In(h.dataDir).Path) }

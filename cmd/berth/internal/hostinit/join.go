@@ -1,6 +1,7 @@
 package hostinit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"berth/internal/host/sockets"
 	"berth/internal/join/enroll"
+	"berth/internal/join/hostcert"
 	"berth/internal/join/jointoken"
 	"berth/internal/problems"
 	"berth/internal/text/plain"
@@ -18,34 +20,29 @@ import (
 // maxSkew is the difference between clocks that is worth a warning.
 const maxSkew = time.Minute
 
-// Join makes this host a client or a server of the token's cluster.
+// Join makes this host a client or a server of the token's cluster, or the first server of a further datacenter.
 func Join(ctx context.Context, t jointoken.Token, o Options) (Result, error) {
 	h, release, err := open(ctx, o)
 	if err != nil {
 		return Result{}, err
 	}
 	defer release()
-	switch s := &h.status; {
-	case s.Cluster != t.Cluster || !h.cfg.Store.Server || h.Server:
-	case s.Voter || s.Peers > 0:
-		h.say("This host is a server of that cluster, and stays one. " +
-			"To make it a client, run `berth leave` first.")
-		h.Server = true
-	default: // a server that has left enters anew, without its log
-		s.Cluster = ""
-	}
-	p, err := h.planAgain(ctx, t)
-	if p == nil && err == nil {
-		p, err = h.planJoin(ctx, t, h.withRole(h.file, h.Server, 0))
-	}
+	p, err := h.planJoin(ctx, t)
 	if err != nil {
 		return Result{}, err
 	}
 	result, err := h.carryOut(ctx, p)
+	result.Invites = p.cluster == ""
 	switch {
 	case err != nil || h.DryRun:
+	case !result.Running && result.Invites:
+		h.sayHowToStart("Then run this command again: it prints the lines for other hosts.")
 	case !result.Running:
 		h.sayHowToStart("`berth health` then tells whether it has joined.")
+	case p.federation != nil:
+		h.finishDatacenter(p)
+		h.noteFirewall(ctx, p.cfg)
+		h.noteExposure(p.cfg)
 	default:
 		role := "client"
 		if h.Server {
@@ -61,72 +58,177 @@ func Join(ctx context.Context, t jointoken.Token, o Options) (Result, error) {
 	return result, err
 }
 
-// planAgain is the plan for a host that has joined this cluster before; nil for others. It works
-// with a token that has expired since.
-func (h *host) planAgain(ctx context.Context, t jointoken.Token) (*plan, error) {
-	if h.status.Cluster != t.Cluster || h.file == "" || h.cfg.Store.Server != h.Server {
-		return nil, nil
-	}
-	file, cfg, err := h.withAddress(h.file, netip.Addr{})
-	if err != nil {
-		return nil, err
-	}
-	p := &plan{file: file, cfg: cfg, cluster: t.Cluster}
-	if h.inForce(p) && h.status.HasLeader {
-		return p, nil
-	}
-	// A valid token also repairs a member that has missed a new key or new servers.
-	if _, _, err := enroll.Enroll(ctx, t, cfg.Node.Name); err == nil {
-		return nil, nil
-	}
-	return p, ctx.Err()
+// inRaft reports whether this host is a server that has not left its cluster, as far as it knows.
+func (h *host) inRaft() bool {
+	return h.cfg.Store.Server && (h.status.Voter || h.status.Peers > 0) && !h.status.Removed
 }
 
-// planJoin enrols the host and checks its ports. It changes nothing, here or in the cluster.
-func (h *host) planJoin(ctx context.Context, t jointoken.Token, f confFile) (*plan, error) {
-	p := &plan{cluster: t.Cluster, enters: h.status.Cluster != t.Cluster}
+// request introduces this host to the servers.
+func (h *host) request() enroll.Request {
+	r := enroll.Request{Node: h.cfg.Node.Name, Server: h.Server, Datacenter: h.Datacenter}
+	if h.inRaft() {
+		r.Cluster = h.status.Cluster
+	}
+	key := hostcert.NewKey()
+	if h.credentials != nil {
+		key = h.credentials.Key
+	}
+	r.CSR = key.Request()
+	return r
+}
+
+// planJoin decides between a first join, a repair and nothing. It changes nothing, here or in the cluster.
+func (h *host) planJoin(ctx context.Context, t jointoken.Token) (*plan, error) {
 	if _, err := parseAdvertise(h.Advertise); err != nil {
 		return nil, err
 	}
-	if p.enters {
-		if err := h.mayLeaveBehind(t.Cluster); err != nil {
-			return nil, err
-		}
-	}
-	c, routed, err := enroll.Enroll(ctx, t, h.cfg.Node.Name)
+	again, err := h.planAgain(t)
 	if err != nil {
 		return nil, err
+	}
+	works := again != nil && h.inForce(again) && h.status.HasLeader
+	if works && again.cluster != "" {
+		h.keepRole()
+		return again, nil
+	}
+	// A valid token also repairs a member that has missed a new key or new servers.
+	c, routed, err := enroll.Enroll(ctx, t, h.request())
+	switch {
+	case err != nil && again != nil && ctx.Err() == nil && !enroll.Denied(err):
+		h.keepRole()
+		return again, nil
+	case err != nil && h.status.Cluster != t.Cluster && h.Datacenter == "" && ctx.Err() == nil:
+		return nil, cmp.Or(h.mayLeaveBehind(t.Cluster), err) // a new token would not help
+	case err != nil:
+		return nil, err
+	case works && c.Founding != nil && c.Founding.Member:
+		return again, h.planDatacenter(again, t, c)
+	}
+	p, err := h.planMembership(t, c)
+	if err != nil {
+		return nil, err
+	}
+	switch {
+	case p.founds:
+		p.file = h.withRole(h.file, true, 1)
+	case p.federation != nil:
+		p.file = h.file
+	default:
+		p.file = h.withRole(h.file, h.Server, 0)
+	}
+	return p, h.planSettings(ctx, p, t, c, routed)
+}
+
+// keepRole keeps a server from becoming a client because -server was left out.
+func (h *host) keepRole() {
+	if h.cfg.Store.Server && !h.Server {
+		h.say("This host is a server of that cluster, and stays one. To make it a client, run `berth leave` first.")
+		h.Server = true
+	}
+}
+
+// planAgain is the plan for a host that has joined this cluster before; nil for others. It works
+// with a token that has expired since.
+func (h *host) planAgain(t jointoken.Token) (p *plan, err error) {
+	switch s := h.status; {
+	case h.file == "", h.hasLeft(), s.Removed, h.lostCredentials():
+		return nil, nil
+	case h.Datacenter != "" && h.Datacenter != h.cfg.Node.Datacenter, h.cfg.Store.Server != h.Server && !h.inRaft():
+		return nil, nil
+	case s.Cluster == t.Cluster:
+		p = &plan{cluster: t.Cluster}
+	case h.Datacenter != "" && h.inRaft() && slices.Contains(s.Federated, t.Cluster):
+		p, h.Server = new(plan), true
+	default:
+		return nil, nil
+	}
+	p.file, p.cfg, err = h.withAddress(h.file, netip.Addr{})
+	return p, err
+}
+
+// planMembership decides whether the host keeps its data, or enters the cluster anew.
+func (h *host) planMembership(t jointoken.Token, c enroll.Cluster) (*plan, error) {
+	p := &plan{cluster: t.Cluster, enters: h.status.Cluster != t.Cluster}
+	switch {
+	case c.Founding != nil:
+		if err := h.planDatacenter(p, t, c); err != nil {
+			return nil, err
+		}
+	case p.enters:
+	case c.KeyRevoked, h.status.Removed, h.status.Server && (h.hasLeft() || !h.inRaft() && !h.Server):
+		p.enters = true // without its raft log, which the other servers have too
+		return p, nil
+	case h.inRaft():
+		h.keepRole()
+	}
+	if p.enters {
+		return p, h.mayLeaveBehind(p.cluster)
+	}
+	return p, nil
+}
+
+// planSettings completes a plan with the cluster's settings, and checks the ports. routed is as for withAddress.
+func (h *host) planSettings(ctx context.Context, p *plan, t jointoken.Token, c enroll.Cluster,
+	routed netip.Addr) (err error) {
+	if err := h.checkSettings(c, p.enters); err != nil {
+		return err
 	}
 	if skew := time.Since(c.Now).Abs(); skew > maxSkew {
 		h.say("Warning: the clocks of this host and of the cluster differ by %v, so tokens expire "+
 			"at different times: set up NTP.", skew.Round(time.Second))
 	}
-	p.data = &dataChange{patterns: keyrings, keys: c.Keys}
+	p.data = &dataChange{patterns: admission, keys: c.Keys}
 	if p.enters {
 		p.data.patterns = membership
 	}
-	seeds := plain.Each(c.Servers, func(s enroll.Server) string { return s.Gossip().String() })
-	slices.Sort(seeds)
-	f = h.withMember(f, c.Keys[0], c.ACLMode, p.enters).
-		with("retry_join", seeds).
-		with("datacenter", c.Datacenter).
-		with("primary_datacenter", c.PrimaryDatacenter).
-		with("domain", c.Domain)
-	if p.file, p.cfg, err = h.withAddress(f, routed); err != nil {
-		return nil, err
+	if p.file, p.cfg, err = h.withAddress(h.withCluster(p, c), routed); err != nil {
+		return err
 	}
 	if err := p.fits(c); err != nil {
-		return nil, err
+		return err
 	}
-	return p, h.checkPorts(ctx, t, c, p.cfg)
+	if c.HostCertificates {
+		h.planCertificate(p, t, c)
+	}
+	return h.checkPorts(ctx, t, c, p.cfg)
+}
+
+func (h *host) withCluster(p *plan, c enroll.Cluster) confFile {
+	key := ""
+	if !c.HostCertificates {
+		key = c.Keys[0]
+	}
+	f := h.withMember(p.file, key, c.ACLMode, p.enters)
+	if c.Founding == nil {
+		seeds := plain.Each(c.Servers, func(s enroll.Server) string { return s.Gossip().String() })
+		slices.Sort(seeds)
+		f = f.with("retry_join", seeds)
+	} else if p.founds {
+		f = f.without("retry_join")
+	}
+	// Every server has its own list, so that the datacenter stays federated without its first one.
+	if h.Server && len(c.WANSeeds) > 0 && h.cfg.Ports.SerfWAN > 0 {
+		f = f.with("retry_join_wan", c.WANSeeds)
+	} else if p.enters {
+		f = f.without("retry_join_wan")
+	}
+	return f.with("datacenter", cmp.Or(h.Datacenter, c.Datacenter)).
+		with("primary_datacenter", c.PrimaryDatacenter).
+		with("domain", c.Domain)
 }
 
 // mayLeaveBehind refuses to take the host out of another cluster, or to drop what only it has.
 func (h *host) mayLeaveBehind(cluster string) error {
 	s := h.status
 	// A server that has lost its disk starts a cluster of its own, amid its former one.
-	amid := s.Peers == 0 && slices.Contains(s.Clusters, cluster)
+	amid := s.Peers == 0 && cluster != "" && slices.Contains(s.Clusters, cluster)
+	empty := s.Server && s.Cluster == "" && !s.Voter && s.Peers == 0 // it has lost its data, and waits
 	switch {
+	case s.Orphaned, empty, (s.Removed || h.hasLeft()) && len(s.UserData) == 0:
+	case s.Voter && s.Peers == 0 && len(s.Datacenters) > 0 && !amid && h.file != "":
+		return fmt.Errorf("this host is the only server of datacenter %s, which is federated with %s: "+
+			"to give that datacenter up, run `berth leave`, then this command again",
+			h.cfg.Node.Datacenter, problems.Names(s.Datacenters))
 	case s.Peers > 0 && !h.running:
 		return fmt.Errorf("this host is a server of another cluster: start the agent and run "+
 			"`berth leave`, or move %s/raft away if that cluster is gone", h.dataDir)
@@ -149,18 +251,16 @@ func (h *host) mayLeaveBehind(cluster string) error {
 
 // fits finds what the cluster would refuse after the restart.
 func (p *plan) fits(c enroll.Cluster) error {
-	rpc := p.cfg.TLS.RPC
 	other, err := netip.ParseAddr(c.Namesake)
-	switch own := rpc.CertFile != "" || rpc.VerifyOutgoing; {
+	switch own := hasOwnCertificates(p.cfg); {
 	case err == nil && p.enters && other != p.cfg.Addrs.Advertise && !sockets.IsHost(other):
-		return fmt.Errorf("the cluster already has a member named %q, at %s: give this host "+
-			"another host name, or set node_name", p.cfg.Node.Name, other)
+		return enroll.NameTaken(p.cfg.Node.Name, other)
 	case c.OwnCertificates && !own:
 		return errors.New("the cluster uses certificates of its own on the server port: " +
 			"set tls.internal_rpc on this host first")
 	case own && !c.OwnCertificates:
-		return errors.New("this host has certificates for the server port, and the cluster has " +
-			"none: move them from tls.defaults or tls.internal_rpc to tls.https")
+		return errors.New("this host has certificates for the server port, and the cluster makes " +
+			"its own: move them from tls.defaults or tls.internal_rpc to tls.https")
 	}
 	return nil
 }

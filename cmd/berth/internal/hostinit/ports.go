@@ -20,6 +20,7 @@ import (
 	"berth/internal/join/enroll"
 	"berth/internal/join/jointoken"
 	"berth/internal/problems"
+	"berth/store"
 	"berth/store/gossip"
 )
 
@@ -58,6 +59,11 @@ func listeners(cfg *options.Config) (ports []port) {
 		}
 	}
 	return ports
+}
+
+// betweenDatacenters are the ports that a server needs open to those of other datacenters.
+func betweenDatacenters(server, wan uint16, n store.NetConfig) []port {
+	return []port{{"tcp", server, n.BindAddr, false}, {"tcp", wan, n.BindWAN, false}, {"udp", wan, n.BindWAN, false}}
 }
 
 func (p port) listen() (c io.Closer, err error) {
@@ -168,18 +174,24 @@ type link struct {
 
 // portCheck has what is the same for all servers.
 type portCheck struct {
-	token jointoken.Token
-	key   string
-	cfg   *options.Config
-	own   []port
-	inbox *inbox
+	token   jointoken.Token
+	cluster enroll.Cluster
+	addr    netip.Addr // at which the servers reach this host
+	cfg     *options.Config
+	own     []port
+	inbox   *inbox
 }
 
 // checkPorts tries TCP and UDP, in both directions, with every living server.
 func (h *host) checkPorts(ctx context.Context, t jointoken.Token, c enroll.Cluster,
 	cfg *options.Config) (err error) {
-	check := portCheck{token: t, key: c.Keys[0], cfg: cfg, own: listeners(cfg)}
-	if check.inbox, err = h.openInbox(check.own, cfg.Addrs.Advertise); err != nil {
+	check := portCheck{token: t, cluster: c, addr: cfg.Addrs.Advertise, cfg: cfg, own: listeners(cfg)}
+	servers := slices.DeleteFunc(slices.Clone(c.Servers), func(s enroll.Server) bool { return s.Name == cfg.Node.Name })
+	if c.Founding != nil {
+		servers, check.addr = c.Founding.Servers, cfg.Addrs.AdvertiseWAN
+		check.own = betweenDatacenters(uint16(cfg.Ports.Server), uint16(cfg.Ports.SerfWAN), cfg.Store.Net)
+	}
+	if check.inbox, err = h.openInbox(listeners(cfg), check.addr); err != nil {
 		return err
 	}
 	defer check.inbox.close()
@@ -192,8 +204,8 @@ func (h *host) checkPorts(ctx context.Context, t jointoken.Token, c enroll.Clust
 	}
 	var links []*link
 	var checks sync.WaitGroup
-	for _, server := range c.Servers {
-		if server.Alive && server.Name != cfg.Node.Name {
+	for _, server := range servers {
+		if server.Alive {
 			l := &link{server: server}
 			links = append(links, l)
 			checks.Go(func() { check.outbound(ctx, l) })
@@ -203,7 +215,7 @@ func (h *host) checkPorts(ctx context.Context, t jointoken.Token, c enroll.Clust
 	if checks.Wait(); ctx.Err() != nil {
 		return ctx.Err()
 	}
-	err = h.report(links, cfg.Addrs.Advertise)
+	err = h.report(links, check.addr)
 	if err == nil && !slices.ContainsFunc(links, func(l *link) bool { return l.unasked == nil }) {
 		h.noteFirewall(ctx, cfg)
 	}
@@ -222,21 +234,26 @@ func (c *portCheck) outbound(ctx context.Context, l *link) {
 		{network: "tcp", number: s.LANPort},
 		{network: "udp", number: s.LANPort},
 	}
-	if c.cfg.Store.Server && c.cfg.Ports.SerfWAN > 0 && s.WANPort > 0 {
+	if c.cluster.Founding != nil {
+		ports = betweenDatacenters(s.Addr.Port(), s.WANPort, store.NetConfig{})
+	} else if c.cfg.Store.Server && c.cfg.Ports.SerfWAN > 0 && s.WANPort > 0 {
 		ports = append(ports, port{"tcp", s.WANPort, "", true}, port{"udp", s.WANPort, "", true})
 	}
 	l.outbound = enroll.Failing(ports, func(p port) bool {
 		addr := netip.AddrPortFrom(s.Addr.Addr(), p.number)
-		if p.network == "udp" {
-			return gossip.Ping(ctx, addr, c.key) == nil
+		switch {
+		case p.network == "tcp":
+			return enroll.Connects(ctx, addr)
+		case c.cluster.HostCertificates:
+			return c.cluster.Ping.Reaches(ctx, addr)
 		}
-		return enroll.Connects(ctx, addr)
+		return gossip.Ping(ctx, addr, c.cluster.Keys[0]) == nil
 	})
 	l.down = len(l.outbound) == len(ports)
 }
 
 func (c *portCheck) inbound(ctx context.Context, l *link) {
-	probe := enroll.Probe{Addr: c.cfg.Addrs.Advertise, Nonce: rand.Text()}
+	probe := enroll.Probe{Addr: c.addr, Nonce: rand.Text()}
 	for _, p := range c.own {
 		if p.network == "tcp" {
 			probe.TCP = append(probe.TCP, p.number)
@@ -252,7 +269,7 @@ func (c *portCheck) inbound(ctx context.Context, l *link) {
 		if p.network == "tcp" {
 			return !slices.Contains(result.Closed, p.number)
 		}
-		return slices.Contains(c.inbox.blind, p) || c.inbox.gets(probe.Datagram(p.number))
+		return slices.ContainsFunc(c.inbox.blind, p.same) || c.inbox.gets(probe.Datagram(p.number))
 	})
 }
 

@@ -1,0 +1,93 @@
+package hostinit
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"berth"
+	"berth/internal/join/enroll"
+)
+
+// contradiction returns an error if the user has set a key to another value than init is about to write.
+func (h *host) contradiction(key, want, because string) error {
+	value, source := h.cfg.UserSetting(key)
+	if value == "" || strings.EqualFold(strings.Trim(value, "."), strings.Trim(want, ".")) {
+		return nil
+	}
+	return fmt.Errorf("%s sets %s to %s, but %s %s: remove that setting", source, key, value, because, want)
+}
+
+// checkSettings refuses a configuration that contradicts the cluster, since the file of init would override it silently.
+func (h *host) checkSettings(c enroll.Cluster, enters bool) error {
+	const has = "the cluster has"
+	errs := []error{
+		h.checkDatacenter(c.Datacenter),
+		h.contradiction("primary_datacenter", c.PrimaryDatacenter, has),
+		h.contradiction("domain", c.Domain, has),
+	}
+	if !enters { // a member may still have its first key or mode in a file
+		return errors.Join(errs...)
+	}
+	switch key, source := h.cfg.UserSetting("encrypt"); {
+	case key == "":
+	case c.HostCertificates:
+		errs = append(errs, fmt.Errorf("%s sets encrypt, but the cluster has host certificates, "+
+			"and distributes its gossip key itself: remove that setting", source))
+	case !slices.Contains(c.Keys, key):
+		errs = append(errs, fmt.Errorf("%s sets encrypt to another key than the cluster's: remove that setting", source))
+	}
+	if h.Server { // clients follow their servers' mode
+		errs = append(errs, h.contradiction("acl.enabled", strconv.FormatBool(c.ACLMode != berth.ACLOff), has),
+			h.contradiction("acl.dry_run", strconv.FormatBool(c.ACLMode == berth.ACLDryRun), has))
+		if c.ACLMode == berth.ACLAllow || c.ACLMode == berth.ACLDeny {
+			errs = append(errs, h.contradiction("acl.default_policy", c.ACLMode, has))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (h *host) checkDatacenter(ofToken string) error {
+	if h.Datacenter != "" {
+		return h.contradiction("datacenter", h.Datacenter, "-datacenter is")
+	}
+	err := h.contradiction("datacenter", ofToken, "the join token is of")
+	if err == nil {
+		return nil
+	}
+	name, _ := h.cfg.UserSetting("datacenter")
+	flags := "-datacenter " + name
+	if h.confDir != ConfigDir {
+		flags = "-server -bootstrap-expect 1"
+	}
+	return fmt.Errorf("%w, or use a token from a server of %s. If this host is to be the first one there, add %s",
+		err, name, flags)
+}
+
+// checkStandalone keeps `berth init` from making a separate cluster of a host that is configured as a further datacenter.
+// key is the gossip key that the host would have; "" for a new one, or with host certificates.
+func (h *host) checkStandalone(key string, isNew bool) error {
+	cfg, name := h.cfg, cmp.Or(h.Datacenter, h.cfg.Node.Datacenter)
+	primary, _ := cfg.UserSetting("primary_datacenter")
+	var setting string
+	switch {
+	case len(cfg.Store.Join.WAN) > 0:
+		setting = "retry_join_wan"
+	case cfg.Node.PrimaryDatacenter != name && (primary != "" || h.file.has("primary_datacenter")):
+		setting = "primary_datacenter"
+	default:
+		return nil
+	}
+	_, source := cfg.UserSetting(setting)
+	given, _ := cfg.UserSetting("encrypt")
+	federated := source == "" || len(h.status.Datacenters) > 0 // by init, or in fact
+	if federated && (key != "" || !isNew) || key != "" && (key == given || given == "" && h.file == "") {
+		return nil
+	}
+	return fmt.Errorf("%s sets %s, but this would be a separate cluster, whose keys no other datacenter has. "+
+		"To federate, run `berth init -join TOKEN -datacenter %s` with a token from `berth join-token create` on a "+
+		"server of another datacenter. For a separate cluster, remove that setting", cmp.Or(source, FileName), setting, name)
+}

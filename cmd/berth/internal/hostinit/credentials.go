@@ -1,0 +1,94 @@
+package hostinit
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"berth/daemon/options"
+	"berth/internal/join/enroll"
+	"berth/internal/join/hostcert"
+	"berth/internal/join/jointoken"
+)
+
+// readCredentials returns nil for a host that has none. Corrupt ones count as lost, since a join replaces them.
+func (h *host) readCredentials() *hostcert.Credentials {
+	credentials, _ := hostcert.Load(h.dataDir, slog.New(slog.DiscardHandler))
+	return credentials
+}
+
+// lostCredentials reports whether init has set this host up with a certificate that is gone.
+func (h *host) lostCredentials() bool {
+	return h.file != "" && h.credentials == nil && !h.file.has("encrypt") && h.cfg.Store.EncryptKey == "" &&
+		h.keyringKey() == ""
+}
+
+func (h *host) certifiedAsClient() bool {
+	if h.credentials == nil {
+		return false
+	}
+	trust, err := hostcert.NewTrust(*h.credentials)
+	return err == nil && !trust.Self.Server
+}
+
+func hasOwnCertificates(cfg *options.Config) bool {
+	return cfg.TLS.RPC.CertFile != "" || cfg.TLS.RPC.VerifyOutgoing
+}
+
+// planCertificate has the plan fetch a certificate. A key is used again only if the cluster lists it for this very node:
+// any other is revoked, of another cluster, or of the host from which this one was cloned.
+func (h *host) planCertificate(p *plan, t jointoken.Token, c enroll.Cluster) {
+	key := hostcert.NewKey()
+	if c.KeyListed {
+		key = h.credentials.Key
+	}
+	request := h.request()
+	request.CSR, request.Addr = key.Request(), p.cfg.Addrs.Advertise
+	p.certify = func(ctx context.Context) (*hostcert.Credentials, error) {
+		grant, err := enroll.Certify(ctx, t, request)
+		return &hostcert.Credentials{Key: key, Grant: grant}, err
+	}
+	if c.KeyListed && h.Server && h.certifiedAsClient() {
+		p.uncertify = func(ctx context.Context) error {
+			request.Server = false
+			_, err := enroll.Certify(ctx, t, request)
+			return err
+		}
+	}
+}
+
+// fetchCredentials gets the host's certificate, and adds its files to the change of the data directory. They are first
+// saved elsewhere, because root follows no path that the agent's user controls.
+func (t *transaction) fetchCredentials(ctx context.Context) error {
+	if t.certify == nil {
+		return nil
+	}
+	dir, err := os.MkdirTemp(t.confDir, ".init-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(dir) }() // only its owner can read it
+	credentials, err := t.certify(ctx)
+	if err != nil {
+		return fmt.Errorf("get a certificate: %w", err)
+	}
+	if t.uncertify != nil {
+		t.undo = append(t.undo, func() error { return t.uncertify(context.WithoutCancel(ctx)) })
+	}
+	if err := credentials.Save(dir); err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	t.data.files = map[string][]byte{}
+	for _, entry := range entries {
+		if t.data.files[entry.Name()], err = os.ReadFile(filepath.Join(dir, entry.Name())); err != nil {
+			return err
+		}
+	}
+	return nil
+}

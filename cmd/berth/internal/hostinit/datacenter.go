@@ -1,0 +1,71 @@
+package hostinit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"berth/internal/join/enroll"
+	"berth/internal/join/jointoken"
+)
+
+// federation is the part of a plan that links this host's datacenter with that of the token.
+type federation struct {
+	token    jointoken.Token
+	other    string // the token's datacenter
+	replaces bool   // that one has accepted another cluster under this one's name
+}
+
+// planDatacenter makes p the plan for the first server of another datacenter than the token's.
+func (h *host) planDatacenter(p *plan, t jointoken.Token, c enroll.Cluster) error {
+	if h.cfg.Ports.SerfWAN < 0 || h.cfg.Store.NonVoter {
+		return errors.New("the first server of a datacenter needs WAN gossip and a vote: " +
+			"remove ports.serf_wan and read_replica from the configuration")
+	}
+	if h.status.Cluster == t.Cluster && h.status.Voter {
+		return fmt.Errorf("this host is a server of %s: run this command on a host of the new datacenter", c.Datacenter)
+	}
+	accepted := c.Founding.Accepted
+	h.Server, p.cluster, p.enters, p.founds = true, "", !c.Founding.Member, !c.Founding.Member
+	p.federation = &federation{token: t, other: c.Datacenter, replaces: accepted != "" && accepted != h.request().Cluster}
+	return nil
+}
+
+// unfederated names the first thing that the link to the token's datacenter lacks; "" when it works.
+func (h *host) unfederated(ctx context.Context, p *plan, s enroll.Status) string {
+	f, node := p.federation, p.cfg.Node
+	if err := resolves(ctx, p.cfg, f.other); err != nil {
+		return fmt.Sprintf("this host does not resolve the names of %s: %v", f.other, err)
+	}
+	if !s.Replicated {
+		return "the ACLs of " + node.PrimaryDatacenter + " are not replicated: this host must reach its servers"
+	}
+	if f.replaces {
+		return ""
+	}
+	// A token that has expired meanwhile is no reason to undo a datacenter that works.
+	if err := enroll.Resolve(ctx, f.token, h.request()); err != nil && !errors.Is(err, enroll.ErrRefused) {
+		return fmt.Sprintf("%s does not resolve the names of %s: %v", f.other, node.Datacenter, err)
+	}
+	return ""
+}
+
+// finishDatacenter lets the other datacenters pin this one, which can no longer be undone, and says what is left to do.
+func (h *host) finishDatacenter(p *plan) {
+	_ = os.Remove(filepath.Join(h.dataDir, enroll.NewClusterFile)) // else the agent does, minutes later
+	f, node := p.federation, p.cfg.Node
+	if !f.replaces {
+		h.say("%s is a server of datacenter %s, at %s. %[2]s and %[4]s share their ACLs, and resolve each other's names.",
+			node.Name, node.Datacenter, p.cfg.Addrs.Advertise, f.other)
+		return
+	}
+	h.say("%s is a server of datacenter %s, at %s, and resolves the names of %s. The other datacenters remember the "+
+		"former %[2]s, and do not use this one yet. If you have a backup, run `berth snapshot restore FILE` here. "+
+		"Then run on a server of each other datacenter\n\n  berth operator federation accept %[2]s",
+		node.Name, node.Datacenter, p.cfg.Addrs.Advertise, f.other)
+	if node.Datacenter == node.PrimaryDatacenter {
+		h.say("\nThat replaces their policies, roles and global tokens by those of this datacenter.")
+	}
+}
