@@ -36,6 +36,7 @@ func NewEnrollment(s *Store, domain string) *Enrollment {
 		mux := http.NewServeMux()
 		mux.HandleFunc("POST "+enroll.PathEnroll, e.authorized(e.serveEnroll))
 		mux.HandleFunc("POST "+enroll.PathCertify, e.authorized(e.serveCertify))
+		mux.HandleFunc("POST "+enroll.PathWithdraw, e.authorized(e.serveWithdraw))
 		mux.HandleFunc("POST "+enroll.PathResolve, e.authorized(e.serveResolve))
 		mux.HandleFunc("POST "+enroll.PathProbe, enroll.ServeProbe)
 		s.trans.Admit(transport.Guests{TLS: e.guestTLS, Handler: e.confirmed(mux)})

@@ -125,6 +125,18 @@ func (e *Enrollment) serveCertify(w http.ResponseWriter, r *http.Request, host e
 	answerJSON(w, grant)
 }
 
+// serveWithdraw revokes the certificate of a host whose join has failed. Only the holder of its key can ask for that.
+func (e *Enrollment) serveWithdraw(w http.ResponseWriter, r *http.Request, host enroll.Request) {
+	if listed, _ := keyStatus(e.server.certs.roster(), host); listed {
+		if err := e.server.revokeHostOf(r.Context(), host.Datacenter, host.Node); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		e.logGuest(r, host, "a host has failed to join, and has given its certificate back")
+	}
+	answerJSON(w, struct{}{})
+}
+
 func (e *Enrollment) logGuest(r *http.Request, host enroll.Request, message string) {
 	accessor, _ := jointoken.AccessorOf(r.TLS.ServerName)
 	e.store.log.Info(message, "node", host.Node, "datacenter", host.Datacenter, "server", host.Server,
@@ -134,7 +146,7 @@ func (e *Enrollment) logGuest(r *http.Request, host enroll.Request, message stri
 // keyStatus reports whether the key of a request is that of the node which it names, or a revoked one.
 func keyStatus(roster *hostcert.Roster, host enroll.Request) (listed, revoked bool) {
 	key, err := hostcert.RequestedKey(host.CSR)
-	if err != nil {
+	if err != nil || roster == nil {
 		return false, false
 	}
 	entry, _ := roster.Named(host.Datacenter, host.Node)

@@ -195,6 +195,8 @@ func TestJoinToken_ForClientsOnly(t *testing.T) {
 	}
 	grant, err := enroll.Certify(t.Context(), token, host)
 	testutil.NoError(t, err)
+	stranger := enroll.Request{Node: "new", CSR: hostcert.NewKey().Request()}
+	testutil.NoError(t, enroll.Withdraw(t.Context(), token, stranger)) // has no effect
 	got, _, err = enroll.Enroll(t.Context(), token, host)
 	if err != nil || !got.KeyListed || grant.Roster.AuthorityKey != nil {
 		t.Errorf("%+v, %v", got, err)

@@ -95,7 +95,7 @@ func TestInit_ADatacenterFailsAndIsTriedAgain(t *testing.T) {
 		{"datacenter: dc3", "berth init -datacenter dc2", "own.yaml sets datacenter to dc3"},
 		{"primary_datacenter: dc2", found, "own.yaml sets primary_datacenter"},
 		{"domain: lan", join, "own.yaml sets domain"},
-		{"encrypt: $(berth keygen)", join, "own.yaml sets encrypt, but"},
+		{"encrypt: $(berth keygen)", join, "own.yaml sets encrypt to another key"},
 		{"acl: {enabled: false}", found, "own.yaml sets acl.enabled"},
 		{"retry_join_wan: [10.9.0.1]", "berth init", "own.yaml sets retry_join_wan.*separate cluster"},
 		{"primary_datacenter: dc1", "berth init -datacenter dc2", "separate cluster.*-datacenter dc2"},
@@ -120,6 +120,7 @@ func TestInit_ADatacenterFailsAndIsTriedAgain(t *testing.T) {
 	b.await("cat /run/out", "All changes were undone")
 	b.sh("ip rule del pref 1; ip rule del pref 1")
 	b.unchanged(before)
+	a.says("berth operator certificates list", "b +dc2 +server +revoked")
 	b.says(found, "resolve each other's names")
 	a.await("berth members -wan -detailed | grep -v provisional", "b.dc2 .*alive")
 }

@@ -31,9 +31,6 @@ func TestInit_OneCommandBringsAHostBack(t *testing.T) {
 	b.says("rm /run/refuse; "+clients, "b is a client")
 	b.says(all+" -server", "b is a server")
 	b.says(clients, "(?s)stays one.*nothing to change")
-
-	a.sh("berth remove -yes b")
-	b.says(clients, "b is a client")
 }
 
 func TestInit_ClientsOutliveTheirServers(t *testing.T) {

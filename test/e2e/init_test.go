@@ -291,8 +291,14 @@ func TestInit_WithoutSystemd(t *testing.T) {
 	b.says("cat "+b.data+"/init/00-defaults.yaml", "explicit: true")
 	a.sh("berth join-token revoke " + token + "; berth services register -name web -port 80")
 	p.stop()
-	b.start(agent...)
+	second := b.start(agent...)
 	b.await("berth resolve web.service.consul", `10\.9\.0\.1`)
+
+	// To become a server it needs a valid token again.
+	second.stop()
+	agent[1] = "BERTH_JOIN_TOKEN=" + strings.TrimSpace(a.sh("berth join-token create -quiet"))
+	b.start(append(agent, "-server")...)
+	a.await("berth operator raft list-peers", "b .*10.9.0.2")
 	if log := p.Log.String(); anyJoinToken.MatchString(log) || strings.Contains(log, "JOIN_TOKEN") {
 		t.Errorf("the log is about the token:\n%s", log)
 	}

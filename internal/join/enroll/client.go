@@ -56,6 +56,14 @@ func Certify(ctx context.Context, t jointoken.Token, host Request) (grant hostce
 	return grant, explain(ctx, t, err)
 }
 
+// Withdraw revokes what Certify has issued for the same request.
+func Withdraw(ctx context.Context, t jointoken.Token, host Request) error {
+	return askInTurn(ctx, t, func(server netip.AddrPort) error {
+		_, err := call(ctx, t, server, PathWithdraw, host, new(struct{}))
+		return err
+	})
+}
+
 // Resolve returns nil if the token's datacenter resolves the names of the host's. Each server that responds must: they
 // learn of a new datacenter at different times.
 func Resolve(ctx context.Context, t jointoken.Token, host Request) error {

@@ -25,15 +25,29 @@ func NewPing(gossipKey []byte) (Ping, error) {
 		// The message type 0, and {"SeqNo": 1} in MessagePack. Without an address in it, the source gets the response.
 		message = "\x00\x81\xa5SeqNo\x01"
 	)
-	block, err := aes.NewCipher(gossipKey)
-	if err != nil {
-		return nil, err
-	}
-	gcm, err := cipher.NewGCMWithRandomNonce(block)
+	gcm, err := newGCM(gossipKey)
 	if err != nil {
 		return nil, err
 	}
 	return gcm.Seal([]byte{encryptionVersion}, nil, []byte(message), nil), nil
+}
+
+func newGCM(key []byte) (cipher.AEAD, error) {
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		return nil, err
+	}
+	return cipher.NewGCMWithRandomNonce(block)
+}
+
+// EncryptedWith reports whether a key that the host has already is the cluster's.
+func (p Ping) EncryptedWith(gossipKey []byte) bool {
+	gcm, err := newGCM(gossipKey)
+	if err != nil || len(p) == 0 {
+		return false
+	}
+	_, err = gcm.Open(nil, nil, p[1:], nil)
+	return err == nil
 }
 
 // Reaches reports whether the agent at addr responds.

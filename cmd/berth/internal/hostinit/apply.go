@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -14,7 +13,6 @@ import (
 	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
 	"berth/internal/datadir"
-	"berth/internal/datadir/disk"
 	"berth/internal/join/enroll"
 	"berth/internal/join/hostcert"
 )
@@ -34,7 +32,7 @@ type plan struct {
 
 	// certify is nil without host certificates. It changes the cluster, so it runs after all checks.
 	certify   func(context.Context) (*hostcert.Credentials, error)
-	uncertify func(context.Context) error // gives a member its former role back; may be nil
+	uncertify func(context.Context) error // takes that change back; may be nil
 }
 
 // inForce reports whether the agent already runs as planned.
@@ -105,6 +103,7 @@ type transaction struct {
 	*plan
 	undo      []func() error // of the configuration
 	restarted bool
+	certified bool
 }
 
 func (t *transaction) run(ctx context.Context) error {
@@ -113,6 +112,9 @@ func (t *transaction) run(ctx context.Context) error {
 	}
 	if err := t.fetchCredentials(ctx); err != nil {
 		return err
+	}
+	if t.founds {
+		t.allowNewCluster()
 	}
 	change := func(*os.Root) error { return nil }
 	if t.data != nil {
@@ -154,9 +156,6 @@ func (t *transaction) writeFiles() error {
 	if err := t.write(FileName, string(t.plan.file), string(t.host.file)); err != nil {
 		return err
 	}
-	if err := t.allowNewCluster(); err != nil {
-		return err
-	}
 	if t.confDir != ConfigDir {
 		return nil
 	}
@@ -168,23 +167,14 @@ func (t *transaction) writeFiles() error {
 	return t.checkOverrides()
 }
 
-// allowNewCluster tells the agent that its data directory is empty on purpose.
-func (t *transaction) allowNewCluster() error {
-	if !t.founds {
-		return nil
+// allowNewCluster tells the agent that its data directory is empty on purpose. The file comes and goes between two
+// agents: the former one would use it up, and the new one would take its removal for the success of this command.
+func (p *plan) allowNewCluster() {
+	if p.data == nil {
+		p.data = new(dataChange)
 	}
-	path := filepath.Join(t.dataDir, enroll.NewClusterFile)
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644) // follows no link of the agent's user
-	if errors.Is(err, fs.ErrExist) {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	t.undo = append(t.undo, func() error {
-		_ = os.Remove(path) // unless the agent has
-		return nil
-	})
-	return errors.Join(f.Close(), disk.SyncDir(t.dataDir))
+	p.data.patterns = append(slices.Clone(p.data.patterns), enroll.NewClusterFile)
+	p.data.add(enroll.NewClusterFile, nil)
 }
 
 // checkOverrides finds files that sort after that of init and take its settings back.
@@ -254,7 +244,13 @@ func (t *transaction) rollBack(ctx context.Context, cause error) error {
 	for _, undo := range slices.Backward(t.undo) {
 		errs = append(errs, undo())
 	}
-	if err := errors.Join(append(errs, t.restoreAgent(ctx))...); err != nil {
+	errs = append(errs, t.restoreAgent(ctx))
+	if t.certified && t.uncertify != nil { // last, because the agent needs its certificate to leave
+		if err := t.uncertify(ctx); err != nil {
+			t.say("Warning: the cluster still lists this host's unused certificate. The next join replaces it.")
+		}
+	}
+	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("%w\nNot all changes could be undone: %w", cause, err)
 	}
 	return fmt.Errorf("%w\nAll changes were undone", cause)

@@ -10,6 +10,7 @@ import (
 
 	"berth"
 	"berth/internal/join/enroll"
+	"berth/store/gossip"
 )
 
 // contradiction returns an error if the user has set a key to another value than init is about to write.
@@ -32,12 +33,8 @@ func (h *host) checkSettings(c enroll.Cluster, enters bool) error {
 	if !enters { // a member may still have its first key or mode in a file
 		return errors.Join(errs...)
 	}
-	switch key, source := h.cfg.UserSetting("encrypt"); {
-	case key == "":
-	case c.HostCertificates:
-		errs = append(errs, fmt.Errorf("%s sets encrypt, but the cluster has host certificates, "+
-			"and distributes its gossip key itself: remove that setting", source))
-	case !slices.Contains(c.Keys, key):
+	key, source := h.cfg.UserSetting("encrypt")
+	if raw, err := gossip.DecodeKey(key); err == nil && !slices.Contains(c.Keys, key) && !c.Ping.EncryptedWith(raw) {
 		errs = append(errs, fmt.Errorf("%s sets encrypt to another key than the cluster's: remove that setting", source))
 	}
 	if h.Server { // clients follow their servers' mode

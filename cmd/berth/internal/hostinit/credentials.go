@@ -50,7 +50,9 @@ func (h *host) planCertificate(p *plan, t jointoken.Token, c enroll.Cluster) {
 		grant, err := enroll.Certify(ctx, t, request)
 		return &hostcert.Credentials{Key: key, Grant: grant}, err
 	}
-	if c.KeyListed && h.Server && h.certifiedAsClient() {
+	if !c.KeyListed {
+		p.uncertify = func(ctx context.Context) error { return enroll.Withdraw(ctx, t, request) }
+	} else if h.Server && h.certifiedAsClient() {
 		p.uncertify = func(ctx context.Context) error {
 			request.Server = false
 			_, err := enroll.Certify(ctx, t, request)
@@ -74,9 +76,7 @@ func (t *transaction) fetchCredentials(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("get a certificate: %w", err)
 	}
-	if t.uncertify != nil {
-		t.undo = append(t.undo, func() error { return t.uncertify(context.WithoutCancel(ctx)) })
-	}
+	t.certified = true
 	if err := credentials.Save(dir); err != nil {
 		return err
 	}
@@ -84,11 +84,12 @@ func (t *transaction) fetchCredentials(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.data.files = map[string][]byte{}
 	for _, entry := range entries {
-		if t.data.files[entry.Name()], err = os.ReadFile(filepath.Join(dir, entry.Name())); err != nil {
+		content, err := os.ReadFile(filepath.Join(dir, entry.Name()))
+		if err != nil {
 			return err
 		}
+		t.data.add(entry.Name(), content)
 	}
 	return nil
 }

@@ -26,12 +26,19 @@ var (
 type dataChange struct {
 	patterns []string
 	keys     []string
-	files    map[string][]byte // the credentials, by name
+	files    map[string][]byte // to create; patterns cover their names
 	harmless bool              // a running agent is not disturbed by it
 
 	aside string   // directory of the former files
 	moved []string // their names
 	clean bool     // all are aside, so whatever matches the patterns is new
+}
+
+func (c *dataChange) add(name string, content []byte) {
+	if c.files == nil {
+		c.files = map[string][]byte{}
+	}
+	c.files[name] = content
 }
 
 func (c *dataChange) matches(root *os.Root) (names []string) {
