@@ -175,7 +175,8 @@ func (s *server) storeWANTokens(ctx context.Context, want wanHosts) error {
 		if h.Server {
 			t.Grants = berth.ACLGrants{Policies: []berth.ACLLink{{ID: berth.ACLManagementID}}}
 		}
-		if _, err := s.router.propose(ctx, &command.ACL{Op: &berth.ACLOp{Verb: berth.ACLCreate, Token: t}}); err != nil {
+		op := &berth.ACLOp{Verb: berth.ACLCreate, Token: t}
+		if _, err := s.router.propose(ctx, &command.ACL{Op: op}); err != nil {
 			return err
 		}
 	}

@@ -39,7 +39,8 @@ func TestOpenTo(t *testing.T) {
 			t.Helper()
 			testutil.Eventually(t, 10*time.Second, 10*time.Millisecond, func() error { return get(from, to, path) })
 		}
-		const api, host, neighbour, public, container = "/v1/status/leader", "10.9.0.1", "10.9.0.2", "192.0.2.2", "172.17.0.2"
+		const api = "/v1/status/leader"
+		const host, neighbour, public, container = "10.9.0.1", "10.9.0.2", "192.0.2.2", "172.17.0.2"
 		ip("link add br-lan up type bridge", "addr add "+host+"/24 dev br-lan", "addr add "+neighbour+" dev lo",
 			"addr add "+public+" dev lo", "addr add "+container+" dev lo")
 

@@ -109,7 +109,8 @@ func checkLogins(t *testing.T, server, onClient rootHost) {
 	server.signIn("ui -write").want("kv", "put", "color", "blue")
 	testutil.NoError(t, reader.says("kv get color", 0, "blue"))
 	for _, command := range []string{
-		"kv put color red", "acl token list", "acl token read -self", "keyring -list", "snapshot save " + server.dir + "/s",
+		"kv put color red", "acl token list", "acl token read -self", "keyring -list",
+		"snapshot save " + server.dir + "/s",
 	} {
 		testutil.NoError(t, reader.says(command, 1, "read-only"))
 	}
