@@ -41,7 +41,7 @@ func banner(cfg *options.Config) string {
 	}
 	line("DNS Addr", "%s", dns)
 	line("Cluster Addr", "%s (LAN: %d, WAN: %d, server: %d)", cfg.Addrs.Advertise, cfg.Ports.SerfLAN, cfg.Ports.SerfWAN, cfg.Ports.Server)
-	line("Gossip Encryption", "%v", cfg.Store.EncryptKey != "")
+	line("Gossip Encryption", "%v", cfg.Store.EncryptKey != "" || cfg.Store.SetUpByInit)
 	line("Registrator", "%v", cfg.Registrator.Enabled)
 	line("Data", "%s", cmp.Or(cfg.Node.DataDir, "in memory only"))
 	b.WriteString("\n==> Log data will now stream in as it occurs:\n\n")

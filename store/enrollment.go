@@ -157,7 +157,10 @@ func (e *Enrollment) Status() enroll.Status {
 		if !s.cfg.Server && out.Cluster == "" {
 			out.Cluster = clusterid.Origin(srv.Cluster)
 		}
-		if m.Name != s.cfg.NodeName {
+		if m.Name == s.cfg.NodeName {
+			// A join token names the servers that announce the cluster's ID.
+			out.Registered = out.Registered && (!isServer || srv.Cluster == s.home.id())
+		} else {
 			out.Members = append(out.Members, m.Name)
 			out.Clusters = append(out.Clusters, clusterid.Origin(srv.Cluster))
 		}

@@ -75,7 +75,7 @@ func (b *bootstrap) awaitsInit() bool {
 	return b.lostCredentials() || errors.Is(err, fs.ErrNotExist)
 }
 
-// provisional reports whether `berth init` is founding a further datacenter here, and may still undo that. The others do
+// provisional reports whether `berth init` is founding a further datacenter here, and may still undo that. Others do
 // not pin such a cluster, or they would refuse the next attempt.
 func (c *cluster) provisional() bool {
 	if !c.cfg.SetUpByInit || len(c.cfg.Join.WAN) == 0 || c.dir.path == "" {

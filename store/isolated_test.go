@@ -58,11 +58,12 @@ func TestIsolated_RefusedForAServerWithClients(t *testing.T) {
 
 func TestIsolated_WithoutItsCertificateAHostOfInitMeetsNobody(t *testing.T) {
 	t.Parallel()
-	c := testcluster.New(t, testcluster.Options{Servers: 2, Clients: 1, Disk: true, Configure: func(i int, cfg *store.Config) {
+	configure := func(i int, cfg *store.Config) {
 		if cfg.SetUpByInit = i > 0; cfg.Server {
 			cfg.BootstrapExpect, cfg.Join.LAN = 1, nil
 		}
-	}})
+	}
+	c := testcluster.New(t, testcluster.Options{Servers: 2, Clients: 1, Disk: true, Configure: configure})
 	settles(t, func() error { return put(c.Nodes[0], "k") })
 	for _, n := range c.Nodes[1:] {
 		_, err := n.Join([]string{c.Nodes[0].IP}, false)

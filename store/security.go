@@ -128,7 +128,8 @@ type keyringRequest struct {
 
 // keyringFile is the file with a pool's keys, or "" when the pool keeps none.
 func (c *cluster) keyringFile(file *datadir.Spec) string {
-	if c.cfg.Gossip.NoKeyringFile {
+	// The credentials have the keys. With a second copy, a host that loses them would pass for one without certificates.
+	if c.cfg.Gossip.NoKeyringFile || c.certs.roster().Enforced() {
 		return ""
 	}
 	return c.dir.join(file.Name)

@@ -24,7 +24,7 @@ func (c *Config) WithInitFile(text string) (*Config, error) {
 	return Load(src)
 }
 
-// UserSetting returns the value of a key without the file of `berth init`, and where it is set. Both are "" if it is not.
+// UserSetting returns the value of a key without the file of `berth init`, and where it is set; "" if nowhere.
 func (c *Config) UserSetting(key string) (value, source string) {
 	src := c.userSources()
 	read := func(files ...string) string {

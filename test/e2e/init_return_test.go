@@ -19,7 +19,7 @@ func TestInit_OneCommandBringsAHostBack(t *testing.T) {
 	b.says(clients, "b is a client")
 	b.says("grep -c encrypt /etc/berth/zz-init.yaml || true", "^0")
 
-	b.sh(wipe)
+	b.sh("systemctl stop berth.service; rm /var/lib/berth/credentials.json*; systemctl restart berth.service")
 	b.await("berth health || true", "lost its certificate.*berth init -join TOKEN")
 	b.says(clients, "b is a client")
 
@@ -31,6 +31,9 @@ func TestInit_OneCommandBringsAHostBack(t *testing.T) {
 	b.says("rm /run/refuse; "+clients, "b is a client")
 	b.says(all+" -server", "b is a server")
 	b.says(clients, "(?s)stays one.*nothing to change")
+
+	a.sh("berth remove -yes b")
+	b.says(clients, "b is a client")
 }
 
 func TestInit_ClientsOutliveTheirServers(t *testing.T) {

@@ -22,7 +22,7 @@ func (h *host) contradiction(key, want, because string) error {
 	return fmt.Errorf("%s sets %s to %s, but %s %s: remove that setting", source, key, value, because, want)
 }
 
-// checkSettings refuses a configuration that contradicts the cluster, since the file of init would override it silently.
+// checkSettings refuses a configuration that contradicts the cluster, which init would override silently.
 func (h *host) checkSettings(c enroll.Cluster, enters bool) error {
 	const has = "the cluster has"
 	errs := []error{
@@ -64,7 +64,7 @@ func (h *host) checkDatacenter(ofToken string) error {
 		err, name, flags)
 }
 
-// checkStandalone keeps `berth init` from making a separate cluster of a host that is configured as a further datacenter.
+// checkStandalone keeps `berth init` from making a separate cluster of a host that is configured to federate.
 // key is the gossip key that the host would have; "" for a new one, or with host certificates.
 func (h *host) checkStandalone(key string, isNew bool) error {
 	cfg, name := h.cfg, cmp.Or(h.Datacenter, h.cfg.Node.Datacenter)

@@ -37,7 +37,7 @@ func hasOwnCertificates(cfg *options.Config) bool {
 	return cfg.TLS.RPC.CertFile != "" || cfg.TLS.RPC.VerifyOutgoing
 }
 
-// planCertificate has the plan fetch a certificate. A key is used again only if the cluster lists it for this very node:
+// planCertificate has the plan fetch a certificate. A key is used again only if the cluster lists it for this node:
 // any other is revoked, of another cluster, or of the host from which this one was cloned.
 func (h *host) planCertificate(p *plan, t jointoken.Token, c enroll.Cluster) {
 	key := hostcert.NewKey()
