@@ -112,6 +112,7 @@ func everything(c *httpapi.Config) {
 	c.Failovers, c.Remover = oneFailover{}, removesAny{}
 	c.Reload = func(context.Context) (any, error) { return nil, nil }
 	c.AcceptDatacenter = func(context.Context, string) (string, error) { return "ID", nil }
+	c.Certificates = fakeCertificates{}
 	c.Resolve = func(_ context.Context, name, recordType string) (berth.Resolution, error) {
 		return berth.Resolution{Name: name, Type: recordType, Status: "NOERROR"}, nil
 	}

@@ -17,7 +17,7 @@ import (
 	"berth/store/transport"
 )
 
-// remote is another server, reached at its server port. The handlers are in port.go.
+// remote is another server, reached at its server port. portEndpoints lists the handlers.
 type remote struct {
 	*router
 	addr   string
