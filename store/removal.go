@@ -128,7 +128,11 @@ func (h *removedHost) dismiss(ctx context.Context) error {
 	if err != nil && !h.certified { // gossip may be about to notice that it is dead
 		wait = removalStepLimit / 2
 	}
-	if pollWhile(ctx, wait, h.alive) && !h.certified {
+	pollWhile(ctx, wait, func() bool { // the WAN pool is slower, and a new key would cut the leave off there
+		wan, _ := memberNamed(h.srv.Members(true), h.wanName())
+		return h.alive() || takesPart(wan.Status)
+	})
+	if h.alive() && !h.certified {
 		return errors.New("it stays, and only host certificates could shut it out: " +
 			"run `berth leave` there, or turn it off")
 	}
@@ -194,8 +198,7 @@ func prune(ctx context.Context, pool *gossip.Pool, name string) error {
 	if status() == berth.MemberAlive {
 		_ = pool.ForceLeave(name, false) // so that it is never reported as failed
 	}
-	undetected := func() bool { return status() == berth.MemberAlive || status() == berth.MemberLeaving }
-	pollWhile(ctx, detectionLimit, undetected)
+	pollWhile(ctx, detectionLimit, func() bool { return takesPart(status()) })
 	// An agent that is just changing its key misses one message, and serf does not repair that later.
 	for range 2 {
 		_ = pool.ForceLeave(name, true) // a broadcast that times out goes on

@@ -85,8 +85,10 @@ func (h *removedHost) member() (berth.Member, bool) {
 
 func (h *removedHost) alive() bool {
 	m, _ := h.member()
-	return m.Status == berth.MemberAlive || m.Status == berth.MemberLeaving
+	return takesPart(m.Status)
 }
+
+func takesPart(s berth.MemberStatus) bool { return s == berth.MemberAlive || s == berth.MemberLeaving }
 
 // peers returns the host's entries in raft.
 func (h *removedHost) peers() []consensus.Server {
