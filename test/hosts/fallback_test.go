@@ -9,20 +9,7 @@ import (
 	"berth/internal/testkit/lab"
 )
 
-// federate makes a new host the server of dc2, with the key and the ACLs that `berth init` has given dc1.
-func federate(far, server *lab.Host) {
-	far.Install()
-	far.Sh(fmt.Sprintf(`cat >/etc/berth/cluster.yaml <<'END'
-%s
-datacenter: dc2
-primary_datacenter: dc1
-retry_join_wan: [%s]
-advertise_addr: %s
-acl: {enabled: true, default_policy: deny}
-END
-systemctl restart berth`, server.Sh("grep ^encrypt: /etc/berth/zz-init.yaml"), server.IP, far.IP))
-	server.Await("berth catalog datacenters | grep dc2")
-}
+var webCalls = []lab.Call{{Name: "web.service.consul", Port: 8080, Want: "web"}, {Name: "web.service.consul", Want: "web"}}
 
 // runWeb is the command that starts an instance of web on an address.
 func runWeb(container, ip, flags string) string {
@@ -30,24 +17,24 @@ func runWeb(container, ip, flags string) string {
 		"--entrypoint /webapp webapp -name web 8080", container, ip, flags)
 }
 
-// TestFallback calls one name from a client of dc1, which loses everything else in that datacenter.
-func TestFallback(t *testing.T) {
+// TestTwoDatacenters calls one name from a client of dc1, while the cluster grows and shrinks, and then while that
+// client loses everything else in its datacenter.
+func TestTwoDatacenters(t *testing.T) {
 	l := lab.New(t)
-	far := l.NewHost(4)
+	far, spare := l.NewHost(4), l.NewHost(5)
 	hosts := l.Cluster(3)
 	server, worker, survivor := hosts[0], hosts[1], hosts[2]
-	federate(far, server)
 	worker.Sh(runWeb("web", worker.IP, ""))
-	server.Sh(runWeb("backup", server.IP, "-l SERVICE_DNS_BACKUP=true"))
-	far.Sh(runWeb("web", far.IP, ""))
-	server.Sh("berth failover web dc2; berth wait backup")
-	survivor.Await("getent hosts web.service.dc2.consul; getent hosts web.service.consul | grep -w " + worker.IP)
+	server.Sh(runWeb("backup", server.IP, "-l SERVICE_DNS_BACKUP=true") + "; berth wait backup")
+	survivor.Await("getent hosts web.service.consul | grep -w " + worker.IP)
 	j := l.NewJudge(survivor)
 
 	j.CleanStep("all is well")
-	j.Send(j.Clients,
-		lab.Call{Name: "web.service.consul", Port: 8080, Want: "web"}, lab.Call{Name: "web.service.consul", Want: "web"})
+	j.Send(j.Clients, webCalls...)
 	j.ArriveAt(j.Clients, worker.IP)
+
+	changeMembership(l, j, hosts, far, spare)
+	server.Sh("berth failover web dc2")
 
 	j.Step("the instance is killed")
 	worker.Sh("docker kill web")

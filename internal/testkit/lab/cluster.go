@@ -24,7 +24,7 @@ func (l *Lab) Cluster(size int, prepare ...string) (hosts []*Host) {
 		h.Install(prepare...)
 		printed := h.init(join)
 		if join == "" {
-			join = " -join " + l.JoinToken(printed)
+			join = " -join " + l.ClientToken(printed)
 		}
 	}
 	return hosts
@@ -65,9 +65,14 @@ func (h *Host) init(args string) (printed string) {
 }
 
 // JoinToken returns the last token that `berth init` has printed, which admits servers too.
-func (l *Lab) JoinToken(printed string) string {
+func (l *Lab) JoinToken(printed string) string { return l.tokenAfter(".*", printed) }
+
+// ClientToken returns the first one, which admits only clients.
+func (l *Lab) ClientToken(printed string) string { return l.tokenAfter("", printed) }
+
+func (l *Lab) tokenAfter(skipped, printed string) string {
 	l.T.Helper()
-	token := regexp.MustCompile(`(?ms).*^ *berth init -join (\S+)`).FindStringSubmatch(printed)
+	token := regexp.MustCompile(`(?ms)` + skipped + `^ *berth init -join (\S+)`).FindStringSubmatch(printed)
 	if token == nil {
 		l.T.Fatalf("no line for other hosts in:\n%s", printed)
 	}
