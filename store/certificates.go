@@ -181,7 +181,7 @@ func (s *server) allAgents(ctx context.Context) (all []hostcert.Identity, err er
 			why = "these agents need " + conversionNeeds + ": " + problems.Names(c.Old)
 		case len(c.Down) > 0:
 			why = "these hosts are down, and would be locked out: " + problems.Names(c.Down) +
-				"; start them, or run `berth remove NODE`"
+				"; start them, or if they are gone for good, run `berth force-leave -prune NODE`"
 		}
 		if why != "" {
 			return nil, berth.Invalid("datacenter " + dc + " is not ready: " + why)

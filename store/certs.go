@@ -195,17 +195,18 @@ func (c *cluster) setGossipKeys() {
 // certFindings lists what is wrong with this agent's own certificate.
 func (c *cluster) certFindings() []problems.Finding {
 	t, refusal := c.certs.trust.Load(), c.certs.refusal.Load()
-	found := problems.Finding{Kind: problems.KindCertificate}
+	found := problems.Finding{Kind: problems.KindCertificate,
+		Remedy: "Run `berth init -join TOKEN` on that host. `berth join-token create` on a server prints the line."}
 	switch {
 	case c.lostCredentials():
 		found.Why, found.Remedy = lostText, c.lostRemedy()
 	case c.certs.removed():
-		found.Why = "it was revoked, by `berth remove` or because another host has joined under this name"
+		found.Why = "the host's certificate was revoked, by `berth remove` or because a namesake has joined"
 	case t == nil && slices.ContainsFunc(c.lan.Members(), member.EnforcesCertificates):
-		found.Why = "it has none, and the gossip key alone does not open the servers' port"
+		found.Why = "the host has no certificate, and the gossip key alone does not open the servers' port"
 	case t != nil && refusal != nil && !strings.EqualFold(t.Self.Node, c.cfg.NodeName):
-		found.Why = "it is for the node " + t.Self.Node + ", and cannot be renamed: " + *refusal
-		found.Remedy = "Do what the reason says, or set node_name to the former name."
+		found.Why = "the host's certificate is for " + t.Self.Node + ", and cannot be renamed: " + *refusal
+		found.Remedy = "Otherwise set node_name to the former name."
 	default:
 		return nil
 	}

@@ -15,7 +15,9 @@ const isolatedText = "this server has ACLs and no encrypt key, so it is closed t
 	isolationRemedy
 
 // lostCredentials reports whether `berth init` has set this agent up, and it has neither a certificate nor a key.
-func (c *cluster) lostCredentials() bool { return c.cfg.SetUpByInit && !c.lan.Encrypted() }
+func (c *cluster) lostCredentials() bool {
+	return c.cfg.SetUpByInit && !c.lan.Encrypted() && c.cfg.TLS == nil
+}
 
 const lostText = "this host has lost its certificate, and is closed to other agents"
 

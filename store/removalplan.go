@@ -240,7 +240,7 @@ func (h *removedHost) checkPrimary(ctx context.Context) (err error) {
 	switch s := h.srv; {
 	case h.certified && s.certs.roster().Converting:
 		return berth.Invalid("the conversion to host certificates is not finished: run `berth operator certificates " +
-			"enable` first, after `berth force-leave " + plain.Operand(h.Node) + "` if that host is dead")
+			"enable` first, after `berth force-leave -prune " + plain.Operand(h.Node) + "` if that host is dead")
 	case h.certified:
 		err = s.editRoster(ctx, rosterEdit{})
 	case !s.inPrimary() && s.state().Read().ACLSettings().Mode != "":

@@ -101,6 +101,9 @@ func (c *Config) authenticatesAgents() bool {
 // hasHostCertificate also holds for a host of `berth init` that has lost its certificate, because the store then
 // refuses all other agents.
 func (c *Config) hasHostCertificate() bool {
+	if rpc := c.TLS.RPC; rpc.CertFile != "" || rpc.CAFile != "" || rpc.CAPath != "" { // they exclude each other
+		return false
+	}
 	_, err := os.Stat(datadir.Credentials.In(c.Node.DataDir).Path)
 	return c.Store.SetUpByInit || c.Node.DataDir != "" && err == nil
 }

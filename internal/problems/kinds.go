@@ -64,9 +64,7 @@ var (
 		remedy: "Each `berth init` makes a cluster with a key of its own: set up the new datacenter with `berth init " +
 			"-join TOKEN -datacenter NAME` instead. Datacenters that are configured by hand need the same encrypt key."})
 	KindCertificate = declare("certificate", row{severity: Critical, unhealthy: true, public: true,
-		what: "$node has no valid host certificate",
-		remedy: "To make it a member, run `berth init -join TOKEN` on that host. `berth join-token create` on a " +
-			"server prints the line.",
+		what:      "$node has no valid host certificate",
 		openWhile: "an agent's [certificate](security.md#host-certificates) is missing, revoked, or for another name"})
 	KindHistorySetAside = declare("history-set-aside", row{severity: Critical, public: true,
 		what: "$node has set aside writes that the other servers lack",
