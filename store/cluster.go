@@ -52,8 +52,8 @@ type cluster struct {
 	gone         *signal.Queue[string]     // addresses of servers that have failed or left
 	routes       atomic.Pointer[wanRoutes] // as a server has announced or a client has fetched them
 	home         home
-	tagging      sync.Mutex  // keeps older tags from overwriting newer ones
-	joinedByHand atomic.Bool // an operator has run a join here
+	tagging      [2]sync.Mutex // for each pool: keeps older tags from overwriting newer ones
+	joinedByHand atomic.Bool   // an operator has run a join here
 	leaving      atomic.Bool
 	onMembers    func([]berth.Member) // runs on the gossip goroutine: copies and signals only
 	eventLog
@@ -126,8 +126,9 @@ func (c *cluster) openGossip() (err error) {
 	g.Freebind = lastaddr.WasOnTunnel(c.cfg.DataDir, g.BindAddr)
 	g.ReconnectTimeout = c.cfg.ReconnectAfter
 	g.OnMembers, g.OnEvent, g.Tags = c.onLAN, c.onEvent, c.gossipTags()
-	// A server belongs to the cluster of its log, and a command may name any member.
-	if !c.cfg.Server && !slices.ContainsFunc(c.cfg.Join.LAN, isJoinCommand) {
+	// A server belongs to the cluster of its log, a client with a certificate to that one's, and a command may name
+	// any member.
+	if !c.cfg.Server && c.certs.roster() == nil && !slices.ContainsFunc(c.cfg.Join.LAN, isJoinCommand) {
 		g.Seeds = c.cfg.Join.LAN
 	}
 	if c.lan, err = gossip.New(g); err == nil {
@@ -209,13 +210,14 @@ func (c *cluster) AnnounceNotifier(value string) {
 
 // announceTags tells the other agents that this one's tags have changed.
 func (c *cluster) announceTags() {
-	c.tagging.Lock()
-	defer c.tagging.Unlock()
-	for _, pool := range []*gossip.Pool{c.lan, c.wan} {
+	for i, pool := range []*gossip.Pool{c.lan, c.wan} {
 		if pool == nil {
 			continue
 		}
-		if err := pool.SetTags(c.gossipTags()); err != nil {
+		c.tagging[i].Lock() // the WAN pool takes seconds, for which the next news for the LAN must not wait
+		err := pool.SetTags(c.gossipTags())
+		c.tagging[i].Unlock()
+		if err != nil {
 			c.log.Warn("announce this server's cluster and its wanted mode of access control", "err", err)
 		}
 	}

@@ -47,7 +47,8 @@ func changeMembership(l *lab.Lab, j *lab.Judge, dc1 []*lab.Host, far, spare *lab
 	far.Sh("berth operator autopilot set-config -server-stabilization-time 1s") // to save the test 10 s
 	spare.Sh("berth init -yes -server -join " + l.JoinToken(printed))
 	spare.Sh(runWeb("web", spare.IP, "") + "; berth wait web")
-	quiet(far, spare)
+	far.Await("[ $(berth operator raft list-peers | grep -cw true) = 2 ]")
+	j.Arrive(j.Clients)
 
 	j.CleanStep("and is removed")
 	const key = `grep -o '"GossipKeys":[^]]*' /var/lib/berth/credentials.json`
