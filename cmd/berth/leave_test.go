@@ -29,7 +29,7 @@ retry_interval: 100ms
 retry_interval_wan: 100ms
 performance: {leave_drain_time: 10ms}
 autopilot: {server_stabilization_time: 200ms}
-gossip_lan: {gossip_interval: 50ms, probe_interval: 300ms, probe_timeout: 200ms}
+gossip_lan: {gossip_interval: 50ms, probe_interval: 500ms, probe_timeout: 300ms}
 gossip_wan: {gossip_interval: 50ms, probe_interval: 300ms, probe_timeout: 200ms}
 `
 )

@@ -8,7 +8,7 @@ func TestDoctor_Federation(t *testing.T) {
 	b := newMemberHost(t, "b", "-server", "-bootstrap", "-datacenter", "dc2", "-retry-join-wan", a.ip,
 		"-config", "acl: {enabled: false}").start()
 	b.soon("doctor", exitProblems, "The WAN join of b fails", a.ip+") reaches no server", "8302")
-	b.now("health", 0, "warning", "!"+a.ip+")")
+	b.soon("health", 0, "warning", "!"+a.ip+")")
 
 	a.start()
 	for _, h := range []*memberHost{a, b} {

@@ -98,9 +98,11 @@ func split(sent []request, times []time.Time) (parts [][]request) {
 // verdict reports the faults, and prints what was sent in each step.
 func (j *Judge) verdict() {
 	var all []request
+	raced := 0
 	for _, c := range j.all {
 		for route, sent := range j.series(c) {
-			all = append(all, sent...)
+			judged := slices.DeleteFunc(slices.Clone(sent), c.racesFallback)
+			all, raced = append(all, judged...), raced+len(sent)-len(judged)
 			unexpected := func(r request) bool { // the next step's fault may hit a request that is under way
 				return r.Failed() && !c.racesFallback(r) && j.stepAt(r.At).clean && j.stepAt(r.Ended).clean
 			}
@@ -123,7 +125,8 @@ func (j *Judge) verdict() {
 	if len(all) == 0 {
 		j.T.Error("no request was sent")
 	}
-	j.T.Log("\n" + j.table(all))
+	j.T.Logf("\n%sNot counted: %d failed lookups of musl on a host, where it races the fallback resolver.",
+		j.table(all), raced)
 }
 
 // stepAt returns the step that was under way at a time.
