@@ -89,7 +89,7 @@ var (
 	Credentials = register(Spec{
 		Name: "credentials.json", purpose: "the host's key and certificate, and the roster", since: "0.3.0",
 		Mode: 0o600, Version: 1, versionKey: "Version", checksummed: true, corrupt: refuse, newer: refuse,
-		recovery: "remove it, and join again with `berth init -join TOKEN`", membership: true,
+		recovery: "remove it and start the agent; `berth health` then says whether it needs `berth init -join TOKEN`", membership: true,
 	})
 	CLIToken = register(Spec{
 		Name: "cli.token", purpose: "root's CLI token", since: "0.2.0 (a46962c)", membership: true,
@@ -156,8 +156,12 @@ var (
 	WANMembers    = register(Spec{Name: "serf/remote.snapshot", purpose: "serf's WAN members", since: "ed0e246"})
 	HostUpstreams = register(Spec{Name: "host-upstreams.conf", purpose: "the host's upstreams", since: "ed0e246"})
 	NewCluster    = register(Spec{Name: "new-cluster", purpose: "permits a new cluster", since: "0.3.0 (1a370c0)"})
-	Lock          = register(Spec{Name: "lock", purpose: "the agent's lock and process ID", since: "ed0e246"})
-	DockerLock    = register(Spec{
+	// Certified is empty. Without it, a converted host that loses its credentials would return to a former gossip key.
+	Certified = register(Spec{
+		Name: "certified", purpose: "empty; the host has had a certificate", since: "0.3.0", membership: true,
+	})
+	Lock       = register(Spec{Name: "lock", purpose: "the agent's lock and process ID", since: "ed0e246"})
+	DockerLock = register(Spec{
 		Name: "docker.lock", purpose: "the registrator's lock", since: "ed0e246", signature: "docker.lock",
 	})
 )
