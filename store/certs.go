@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 
+	"berth/internal/datadir"
 	"berth/internal/join/hostcert"
 	"berth/internal/problems"
 	"berth/internal/signal"
@@ -29,9 +31,11 @@ type certs struct {
 	key      hostcert.Key
 	possible bool // the agent has a certificate, or could get one in a conversion
 	atStart  *hostcert.Roster
+	lost     bool // it had a certificate in an earlier run
 
 	trust   atomic.Pointer[hostcert.Trust] // nil: no certificate
 	revoked atomic.Bool                    // a server has said so
+	needed  atomic.Bool                    // it has none, and a server has shown one
 	refusal atomic.Pointer[string]         // why the roster lacks this agent's present name
 	changed signal.Broadcast
 
@@ -44,6 +48,9 @@ func (k *certs) load(cfg *Config, dir string) error {
 	k.dir, k.log, k.key = dir, cfg.Logger, hostcert.NewKey()
 	c, err := hostcert.Load(dir, k.log)
 	if c == nil {
+		if _, err := os.Stat(datadir.Certified.In(dir).Path); err == nil && cfg.TLS == nil {
+			k.lost, cfg.EncryptKey = true, ""
+		}
 		k.possible = dir != "" && cfg.TLS == nil && !cfg.Gossip.TakeClear && !cfg.Gossip.SendClear
 		return err
 	}
@@ -65,7 +72,14 @@ func (k *certs) load(cfg *Config, dir string) error {
 	cfg.EncryptKey, cfg.Isolated = c.Roster.GossipKeys[0], false
 	cfg.Gossip.TakeClear, cfg.Gossip.SendClear = false, false
 	k.trust.Store(t)
+	k.mark()
 	return nil
+}
+
+func (k *certs) mark() {
+	if f, err := os.OpenFile(datadir.Certified.In(k.dir).Path, os.O_CREATE, 0o644); err == nil { // else at the next start
+		_ = f.Close()
+	}
 }
 
 // roster is nil in a cluster without host certificates.
@@ -169,6 +183,7 @@ func (c *cluster) replaceTrust(g hostcert.Grant) (news bool, err error) {
 		return false, err
 	}
 	k.unsaved = old != nil
+	k.mark()
 	k.trust.Store(t)
 	c.setGossipKeys()
 	return true, nil
@@ -202,7 +217,8 @@ func (c *cluster) certFindings() []problems.Finding {
 		found.Why, found.Remedy = lostText, c.lostRemedy()
 	case c.certs.removed():
 		found.Why = "the host's certificate was revoked, by `berth remove` or because a namesake has joined"
-	case t == nil && slices.ContainsFunc(c.lan.Members(), member.EnforcesCertificates):
+	case t == nil && (c.certs.needed.Load() && !c.lanConnected() ||
+		slices.ContainsFunc(c.lan.Members(), member.EnforcesCertificates)):
 		found.Why = "the host has no certificate, and the gossip key alone does not open the servers' port"
 	case t != nil && refusal != nil && !strings.EqualFold(t.Self.Node, c.cfg.NodeName):
 		found.Why = "the host's certificate is for " + t.Self.Node + ", and cannot be renamed: " + *refusal

@@ -2,13 +2,19 @@ package store_test
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"berth"
+	"berth/internal/datadir"
 	"berth/internal/join/hostcert"
 	"berth/internal/problems"
 	"berth/internal/testkit/testcluster"
@@ -200,7 +206,7 @@ func TestCertificates_AHostThatWasOffCatchesUp(t *testing.T) {
 
 func TestCertificates_FollowTheNameButNotTheRole(t *testing.T) {
 	t.Parallel()
-	c := certified(t, testcluster.Options{Servers: 1, Clients: 1})[0]
+	c := certified(t, testcluster.Options{Servers: 1, Clients: 1, Handler: showRequest})[0]
 	c.Stop(1)
 	asServer, elsewhere := *c.Config(1), *c.Config(1)
 	asServer.Server, elsewhere.Datacenter = true, "dc2"
@@ -219,6 +225,11 @@ func TestCertificates_FollowTheNameButNotTheRole(t *testing.T) {
 		settles(t, func() error { return n.RegisterOwn("web") })
 	}
 	testutil.Equal(t, len(c.Nodes[0].HostTrust().Roster.Hosts), 2)
+	settles(t, func() error {
+		w := httptest.NewRecorder()
+		c.Nodes[0].Forward(w, httptest.NewRequest("GET", "/v1/agent/self", nil), berth.Route{Node: "renamed-client"})
+		return holds(w.Code == http.StatusOK, "the renamed client to take requests")
+	})
 }
 
 func TestCertificates_Restore(t *testing.T) {
@@ -252,4 +263,40 @@ func TestCertificates_Restore(t *testing.T) {
 	if _, listed := server.HostTrust().Roster.Named("dc1", "n2"); listed {
 		t.Error("the restore of an older snapshot has undone a revocation")
 	}
+}
+
+// Both hosts still have the key of before the conversion in their configuration.
+func TestCertificates_LostCredentialsNeverBringBackTheKey(t *testing.T) {
+	t.Parallel()
+	c := certified(t, testcluster.Options{Servers: 2, Clients: 1})[0]
+	testutil.NoError(t, store.NewCertificates(c.Nodes[0].Store).Rotate(t.Context()))
+	for _, i := range []int{2, 1} {
+		c.Stop(i)
+		testutil.NoError(t, os.Remove(datadir.Credentials.In(c.Config(i).DataDir).Path))
+	}
+	wantFinding := func(text string) {
+		t.Helper()
+		settles(t, func() error { return holds(strings.Contains(fmt.Sprint(c.Nodes[2].Findings()), text), text) })
+	}
+	c.Start(2)
+	wantFinding("has lost its certificate")
+
+	// Without this server there is no leader to enrol it.
+	s, err := store.New(*c.Config(1))
+	testutil.NoError(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	if err := s.Run(ctx); !errors.Is(err, store.ErrRejoin) {
+		t.Fatalf("the server has not made itself a certificate: %v", err)
+	}
+	c.Start(1)
+	settles(t, func() error { return c.Nodes[1].RegisterOwn("web") })
+	settles(t, func() error {
+		return holds(len(c.Nodes[0].HostTrust().Roster.Revoked) == 1, "the old key's revocation")
+	})
+
+	c.Stop(2)
+	c.Config(2).DataDir, c.Config(2).SetUpByInit = t.TempDir(), true
+	c.Start(2)
+	wantFinding("has no certificate")
 }

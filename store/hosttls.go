@@ -112,6 +112,7 @@ func (h hostTLS) Mismatch(err error) string {
 	}
 	if refused, ok := errors.AsType[*tls.CertificateVerificationError](err); ok && len(refused.UnverifiedCertificates) > 0 {
 		if _, ok := hostcert.Subject(refused.UnverifiedCertificates[0]); ok {
+			h.certs.needed.Store(true)
 			return "the peer's cluster uses host certificates, and this agent has none" + remedy
 		}
 	}

@@ -14,9 +14,9 @@ const isolationRemedy = "give all agents the same encrypt key (berth keygen) and
 const isolatedText = "this server has ACLs and no encrypt key, so it is closed to other agents: " +
 	isolationRemedy
 
-// lostCredentials reports whether `berth init` has set this agent up, and it has neither a certificate nor a key.
+// lostCredentials reports whether this agent had a certificate, or is one of `berth init` without a key.
 func (c *cluster) lostCredentials() bool {
-	return c.cfg.SetUpByInit && !c.lan.Encrypted() && c.cfg.TLS == nil
+	return c.certs.lost || c.cfg.SetUpByInit && !c.lan.Encrypted() && c.cfg.TLS == nil
 }
 
 const lostText = "this host has lost its certificate, and is closed to other agents"
@@ -26,7 +26,7 @@ func (c *cluster) lostRemedy() string {
 		return "Run `berth init -join TOKEN` here, with a token from `berth join-token create` on a server."
 	}
 	return "Run `berth init -join TOKEN -server` here, with a token from `berth join-token create` on another " +
-		"server. If only other datacenters have servers left, take the token there, and add -datacenter " +
+		"server. If only other datacenters have a leader, take the token there, and add -datacenter " +
 		c.cfg.Datacenter + ". If no server is left, `berth init` starts an empty cluster, and " +
 		"`berth snapshot restore FILE` brings the data and the other hosts back."
 }

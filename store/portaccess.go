@@ -9,6 +9,7 @@ import (
 
 	"berth/internal/acl"
 	"berth/internal/join/hostcert"
+	"berth/store/reach"
 	"berth/store/transport"
 )
 
@@ -67,6 +68,11 @@ func (s *server) authorize(w http.ResponseWriter, r *http.Request, open map[stri
 	if audienceOf(r, open) < need {
 		http.Error(w, fmt.Sprintf("the certificate of the client %q of %s does not allow this", h.Node, h.Datacenter),
 			http.StatusForbidden)
+		return false
+	}
+	// A renamed client must try again, or it would wait under its former name for good.
+	if r.URL.Path == reach.PathRequests && !h.Is(h.Datacenter, r.Header.Get(headerNode)) {
+		http.Error(w, "the certificate is for the node "+h.Node, http.StatusConflict)
 		return false
 	}
 	r.Header.Set(headerNode, h.Node)

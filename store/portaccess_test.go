@@ -137,6 +137,9 @@ func TestPort_AuthorizesByCertificate(t *testing.T) {
 			return holds(strings.Contains(text, acl.Hash("hush")) && !strings.Contains(text, "hush"), "a hash in "+text)
 		})
 	})
+	t.Run("a client waits for requests only under its certificate's name", func(t *testing.T) {
+		testutil.Equal(t, portCall(t, client, server, "GET /internal/store/requests", nil).StatusCode, http.StatusConflict)
+	})
 	t.Run("gossip", func(t *testing.T) {
 		testutil.NoError(t, client.AnnounceAsServer())
 		settles(t, func() error { return holds(server.Members(false)[2].Tags["port"] != "", "the new tags") })

@@ -153,18 +153,22 @@ func (c *cluster) fetchRoster(ctx context.Context, addr string, noWait bool) (ne
 
 // catchUp fetches the roster from the hosts of gossip addresses that could not be joined, and reports whether it
 // has got a new one. They may be servers that came, with a new gossip key, while this host was off.
+// A converted host that has lost its data directory learns from the handshake that it needs a certificate.
 func (c *cluster) catchUp(ctx context.Context, addrs []string) bool {
 	t := c.certs.trust.Load()
-	if t == nil {
+	ports := map[string]bool{}
+	if t != nil {
+		for _, h := range t.Servers() {
+			if _, port, err := net.SplitHostPort(h.Addr); err == nil {
+				ports[port] = true
+			}
+		}
+	} else if !c.cfg.SetUpByInit || !c.certs.possible {
 		return false
 	}
-	ports := map[string]bool{}
-	for _, h := range t.Servers() {
-		if _, port, err := net.SplitHostPort(h.Addr); err == nil {
-			ports[port] = true
-		}
-	}
-	if len(ports) == 0 {
+	if len(ports) == 0 && c.cfg.Net.ServerPort > 0 {
+		ports[strconv.Itoa(c.cfg.Net.ServerPort)] = true
+	} else if len(ports) == 0 {
 		ports[strconv.Itoa(defaultServerPort)] = true
 	}
 	var asking sync.WaitGroup

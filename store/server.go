@@ -126,7 +126,7 @@ func (s *server) start() error {
 
 func (s *server) loops() []func(context.Context) error {
 	return []func(context.Context) error{
-		s.measureLag, s.keepListed,
+		s.measureLag, s.recertify, s.keepListed,
 		s.raft.Run, s.feed.Run, s.monitorLeadership, s.watchLeader, s.first.run, s.floodWAN, s.writeCoordinates, s.forgetFailed,
 		s.announceCluster, s.awaitRestart, s.first.joinCallers, s.versions.run, s.announceRoutes,
 	}

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"net/http"
 	"time"
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/client"
 	"berth/internal/join/hostcert"
 	"berth/internal/problems"
 )
@@ -55,8 +57,12 @@ func certificatesList(e *env, _ []string) int {
 func certificatesEnable(e *env, _ []string) int {
 	for end := time.Now().Add(conversionLimit); ; {
 		var status hostcert.Status
-		if err := e.agent.Call(e.ctx, "POST", pathCertificates, nil, nil, &status); err != nil {
-			return e.errorf("Error converting the cluster: %v", err)
+		switch err := e.agent.Call(e.ctx, "POST", pathCertificates, nil, nil, &status); {
+		case client.HasStatus(err, http.StatusNotFound):
+			return e.errorf("Error: this agent or the leader is older than berth 0.3.0: upgrade all agents first. " +
+				"`berth members` shows their versions.")
+		case err != nil:
+			return e.errorf("Error converting the cluster: %v\nIt is safe to run this command again.", err)
 		}
 		if status.Stage == hostcert.StageEnforced {
 			break
@@ -68,7 +74,7 @@ func certificatesEnable(e *env, _ []string) int {
 		}
 	}
 	e.printf("Each host has its own certificate. The gossip key alone no longer admits a host:\n" +
-		"add new ones with `berth join-token create`. Take a new backup now.")
+		"add new ones with `berth join-token create`. Take a new backup now, and do not go back to berth 0.2.0.")
 	var acls berth.ACLStatus
 	if e.agent.Get(e.ctx, "/v1/acl/status", nil, &acls) == nil && acls.Mode != berth.ACLDeny {
 		e.printf("\nWarning: without ACLs with default deny, any member can still do everything through the HTTP API.")

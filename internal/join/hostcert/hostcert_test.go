@@ -191,3 +191,25 @@ func FuzzLoad(f *testing.F) {
 		}
 	})
 }
+
+func TestRevoke_CoversANamesakeThatWasNeverListed(t *testing.T) {
+	c := newCluster(t)
+	c.join(client("c1"))
+	reinstalled := c.issue(client("c1")) // while the primary datacenter was down
+	sees(t, c.Credentials, reinstalled, client("c1"))
+	c.remove("c1")
+	sees(t, c.Credentials, reinstalled, ErrUnknown)
+	sees(t, c.Credentials, c.join(client("c1")), client("c1"))
+}
+
+func TestRotate_EndsTheAuthorityOfAFormerServer(t *testing.T) {
+	for _, demoted := range []bool{true, false} {
+		c := newCluster(t)
+		former, next := cluster{c.join(server("s2")), t}, Host{Identity: server("s2"), Key: NewKey().Public()}
+		if demoted {
+			next = Host{Identity: client("s2"), Key: former.Key.Public()}
+		}
+		c.edit(func(r *Roster) error { return errors.Join(r.List(next, true), r.Rotate(nextGossipKey)) })
+		sees(t, c.Credentials, former.issue(server("s9")), ErrUnknown)
+	}
+}

@@ -82,6 +82,12 @@ func (r *Roster) WithKey(key PublicKey) (Host, bool) {
 	return find(r.Hosts, func(h Host) bool { return h.Key == key })
 }
 
+// Removed reports whether a node's last certificate was revoked.
+func (r *Roster) Removed(datacenter, node string) bool {
+	named := func(h Host) bool { return h.Is(datacenter, node) }
+	return slices.ContainsFunc(r.Revoked, named) && !slices.ContainsFunc(r.Hosts, named)
+}
+
 func (r *Roster) isRevoked(key PublicKey) bool {
 	return slices.ContainsFunc(r.Revoked, func(h Host) bool { return h.Key == key })
 }
@@ -157,10 +163,11 @@ func (r *Roster) List(h Host, replace bool) error {
 				"run on a server: berth remove %s", h.Node, other.Role(), plain.Operand(other.Node))
 		}
 		r.revoke(other)
-		h.WasServer = h.WasServer || other.WasServer
+		h.WasServer, r.Exposed = h.WasServer || other.WasServer, r.Exposed || other.WasServer
 	}
 	if i := slices.IndexFunc(r.Hosts, func(old Host) bool { return old.Key == h.Key }); i >= 0 {
 		h.WasServer = h.WasServer || r.Hosts[i].WasServer
+		r.Exposed = r.Exposed || r.Hosts[i].Server && !h.Server
 		r.Hosts[i] = h
 	} else {
 		r.Hosts = append(r.Hosts, h)
@@ -174,7 +181,7 @@ func (r *Roster) Revoke(datacenter, node string) {
 	if h, ok := r.Named(datacenter, node); ok {
 		r.revoke(h)
 		r.Exposed = r.Exposed || h.WasServer
-	} else if _, again := find(r.Revoked, func(h Host) bool { return h.Is(datacenter, node) }); !again {
+	} else if !r.Removed(datacenter, node) {
 		// It may have joined while the primary datacenter was down. Only a new authority ends a
 		// certificate whose key is unknown.
 		r.Exposed = true
@@ -230,9 +237,8 @@ func (r *Roster) Absorb(old *Roster) error {
 			r.revoke(h)
 		}
 	}
-	if !old.Exposed { // for hosts that joined after the snapshot
-		r.Authorities = append(r.Authorities, old.Authorities...)
-	}
+	// Hosts that joined after the snapshot need the old authority, until the next rotation.
+	r.Authorities, r.Exposed = append(r.Authorities, old.Authorities...), true
 	r.Endorsements = slices.Concat(old.Endorsements, r.Endorsements)
 	return r.endorseBy(old.AuthorityKey)
 }

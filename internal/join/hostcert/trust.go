@@ -87,7 +87,8 @@ func (t *Trust) Identify(chain []*x509.Certificate) (Host, error) {
 		return Host{}, ErrRevoked
 	}
 	id, ok := Subject(chain[0])
-	if !ok || key == "" {
+	// A removed client may have a second certificate that was never listed. A server's ends with the authority.
+	if !ok || key == "" || !id.Server && t.Roster.Removed(id.Datacenter, id.Node) {
 		return Host{}, ErrUnknown
 	}
 	options := x509.VerifyOptions{Roots: t.roots, Intermediates: x509.NewCertPool(), CurrentTime: notBefore}

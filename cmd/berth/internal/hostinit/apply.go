@@ -67,7 +67,8 @@ func (h *host) carryOut(ctx context.Context, p *plan) (Result, error) {
 	}
 	if p.data != nil && p.data.clean {
 		if kept := p.data.keep(h.dataDir); kept != "" {
-			h.say("The files of the former server are in %s, and are no longer needed.", kept)
+			h.say("The files of the former server are in %s, and are no longer needed. "+
+				"They have its cluster's secrets, so delete them.", kept)
 		}
 	}
 	if h.service == nil {

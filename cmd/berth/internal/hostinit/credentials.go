@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"berth/daemon/options"
+	"berth/internal/datadir"
 	"berth/internal/join/enroll"
 	"berth/internal/join/hostcert"
 	"berth/internal/join/jointoken"
@@ -19,10 +20,10 @@ func (h *host) readCredentials() *hostcert.Credentials {
 	return credentials
 }
 
-// lostCredentials reports whether init has set this host up with a certificate that is gone.
+// lostCredentials reports whether this host had a certificate that is gone.
 func (h *host) lostCredentials() bool {
-	return h.file != "" && h.credentials == nil && !h.file.has("encrypt") && h.cfg.Store.EncryptKey == "" &&
-		h.keyringKey() == ""
+	keyless := h.file != "" && !h.file.has("encrypt") && h.cfg.Store.EncryptKey == "" && h.keyringKey() == ""
+	return h.credentials == nil && (keyless || exists(datadir.Certified.In(h.dataDir).Path))
 }
 
 func (h *host) certifiedAsClient() bool {

@@ -17,7 +17,7 @@ import (
 
 // Patterns of files in the data directory. The services of this host are not among them.
 var (
-	admission  = []string{"serf/*.keyring*", datadir.Credentials.Name + "*", datadir.Left.Name}
+	admission  = []string{"serf/*.keyring*", datadir.Credentials.Name + "*", datadir.Certified.Name, datadir.Left.Name}
 	membership = datadir.Membership()
 )
 

@@ -60,7 +60,7 @@ func (h *host) planFirst() (p *plan, err error) {
 	former := s.Cluster != "" && !s.Voter && s.Peers == 0
 	switch shared := s.Peers > 0 || len(s.Members) > 0; {
 	case !cfg.Store.Server && (shared || len(cfg.Store.Join.LAN) > 0):
-		return nil, errors.New("this host is a client of a cluster. For a join token run " +
+		return nil, errors.New("this host is a client of a cluster, or was one. For a join token run " +
 			"`berth join-token create` on a server. To start a new cluster here, run `berth leave` " +
 			"and remove " + FileName + " and any other retry_join from " + h.confDir + " first")
 	case s.Removed, h.lostCredentials() && s.Peers > 0, h.file != "" && h.hasLeft() && (former || s.Peers > 0):
@@ -125,7 +125,7 @@ func (h *host) planNew(p *plan, key string, former, openDNS bool) error {
 		if err := h.keepsDatacenter(); err != nil {
 			return err
 		}
-	case h.keyringKey() == "": // after a failure the new key must not stay
+	case h.keyringKey() == "", h.lostCredentials(): // after a failure the new key must not stay
 		p.data = &dataChange{patterns: admission, harmless: true}
 	}
 	if err := h.checkStandalone(key, !certified); err != nil {
