@@ -85,7 +85,13 @@ func (c *call) readableProblems(all []problems.Problem) []problems.Problem {
 	hiddenService := func(name string) bool { return !c.reads(acl.Service, name) }
 	out := []problems.Problem{}
 	for _, p := range all {
-		if !c.readsProblem(p) {
+		switch {
+		case c.readsProblem(p):
+		case p.Kind == problems.KindCertificate && c.s.cfg.Store.Leader() == "":
+			// It is this agent's own, which can verify no token. `berth health` tells anybody as much.
+			p = p.Kind.New(problems.Problem{What: "This host has no valid host certificate",
+				Datacenter: p.Datacenter, Since: p.Since, Why: p.Why, Remedy: p.Remedy})
+		default:
 			continue
 		}
 		p.Down = slices.DeleteFunc(slices.Clone(p.Down), hiddenService)

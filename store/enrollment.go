@@ -73,6 +73,11 @@ func (e *Enrollment) guestTLS(serverName string) (*tls.Config, error) {
 // revocation.
 func (e *Enrollment) confirmed(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if e.store.absence != "" || e.store.certs.removed() {
+			http.Error(w, "that server is out of its cluster; make a new token with `berth join-token create` on another",
+				http.StatusServiceUnavailable)
+			return
+		}
 		var index uint64
 		var err error
 		if t := e.joinToken(r.TLS.ServerName); t != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -54,6 +55,10 @@ func (s *Store) planRemoval(ctx context.Context, datacenter, node string) (*remo
 	h.chooseSteps()
 	h.findLastInstances()
 	h.noteSecrets()
+	if h.certified && h.Server {
+		h.note("Afterwards take a new backup in each datacenter, with `berth snapshot save FILE`: the certificate " +
+			"authority changes, so older ones cannot bring hosts back to new servers.")
+	}
 	return h, nil
 }
 
@@ -164,6 +169,9 @@ func (h *removedHost) hint(known []hostcert.Host) string {
 			meant = "-datacenter " + plain.Operand(host.Datacenter) + " " + meant
 		}
 		typed := strings.TrimSuffix(strings.ToLower(h.Node), "."+host.Datacenter)
+		if host.Datacenter != h.Datacenter && strings.EqualFold(typed, host.Node) {
+			return h.whereToRemove(host)
+		}
 		if spelling.Distance(typed, strings.ToLower(host.Node)) <= max(1, len(typed)/3) {
 			near = append(near, meant)
 		}
@@ -173,6 +181,16 @@ func (h *removedHost) hint(known []hostcert.Host) string {
 	}
 	slices.Sort(near)
 	return "did you mean " + problems.Names(slices.Compact(near)) + "?"
+}
+
+// whereToRemove is the hint for a host of another datacenter than the given one.
+func (h *removedHost) whereToRemove(host hostcert.Host) string {
+	dc, node := plain.Operand(host.Datacenter), plain.Operand(host.Node)
+	servers := h.srv.federation()[host.Datacenter]
+	if host.Datacenter == h.srv.cfg.Datacenter || len(servers.aliveExcept(host.Node)) == 0 {
+		return fmt.Sprintf("did you mean -datacenter %s %s?", dc, node)
+	}
+	return fmt.Sprintf("it is in %s, so run `berth remove %s` there, on %s", dc, node, livingServers(servers, host.Node))
 }
 
 // checkRemote leaves a host to its own datacenter's servers while there are any: only they know its raft and catalog.
@@ -196,6 +214,13 @@ func (h *removedHost) checkRemote(context.Context) error {
 	h.note("No other server of %s responds, so this retires that datacenter, with its services and keys.", h.Datacenter)
 	if len(rest) > 0 {
 		h.note("Remove its other hosts too (%s), starting with: %s", problems.Names(rest), h.command(rest[0]))
+	}
+	failovers := h.srv.state().View().Failovers()
+	for _, service := range slices.Sorted(maps.Keys(failovers)) {
+		if slices.Contains(failovers[service], h.Datacenter) {
+			h.note("%s fails over to %s. Set its list again with `berth failover`, or run: berth failover -remove %s",
+				service, h.Datacenter, plain.Operand(service))
+		}
 	}
 	return nil
 }

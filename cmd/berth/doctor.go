@@ -13,6 +13,7 @@ import (
 
 	"berth/internal/client"
 	"berth/internal/problems"
+	"berth/internal/text/plain"
 )
 
 var doctorSpecs = []spec{{
@@ -92,10 +93,14 @@ func (c *doctorCommand) diagnoseAll(e *env) diagnosis {
 		return all
 	}
 	err := e.agent.Get(ctx, "/v1/catalog/datacenters", nil, &names) // the agent's own is first
-	if err != nil && !problems.HasKind(all.problems, problems.KindNoLeader) {
+	if err != nil && !problems.HasKind(all.problems, problems.KindNoLeader) &&
+		!problems.HasKind(all.problems, problems.KindCertificate) {
 		return diagnosis{err: fmt.Errorf("list the datacenters: %w", err)}
 	}
-	names = names[min(1, len(names)):]
+	if len(names) == 0 {
+		return all
+	}
+	own, names := names[0], names[1:]
 	others := make([]diagnosis, len(names))
 	var wg sync.WaitGroup
 	for i, name := range names {
@@ -105,6 +110,10 @@ func (c *doctorCommand) diagnoseAll(e *env) diagnosis {
 	for i, d := range others {
 		if d.err != nil {
 			d.problems = []problems.Problem{problems.Unreachable(names[i], d.err, time.Now())}
+		}
+		if client.HasStatus(d.err, http.StatusForbidden) {
+			d.problems[0].Remedy += fmt.Sprintf(" It takes only global tokens. If %s was founded again, "+
+				"run there: berth operator federation accept %s", own, plain.Operand(own))
 		}
 		all.problems, all.partial = append(all.problems, d.problems...), all.partial || d.partial
 	}

@@ -74,6 +74,10 @@ func TestRemove_Clients(t *testing.T) {
 	s.now("join-token create", 0)
 	token := live.rootToken()
 
+	promoted := filepath.Join(t.TempDir(), "server.yaml")
+	testutil.NoError(t, os.WriteFile(promoted, []byte("server: true\ndata_dir: "+live.dir), 0o600))
+	testutil.Equal(t, strings.Contains(berthCommand(t, nil, "", "validate", promoted).stderr, "client's certif"), true)
+
 	s.now("remove", 1, "one node")
 	s.now("remove life", 1, "did you mean live?")
 	s.now("remove -datacenter dc9 live", 1, "did you mean -datacenter dc1 live?")
@@ -127,7 +131,7 @@ func TestRemove_Servers(t *testing.T) {
 
 	c.powerOff()
 	b.now("remove -yes a", 1, "break the quorum", "start or remove c")
-	b.now("remove -yes c", 0, "remove its vote", "knew all other ACL tokens", "Two servers remain")
+	b.now("remove -yes c", 0, "remove its vote", "knew all other ACL tokens", "Two servers remain", "new backup")
 	b.now("remove -yes a", 0, "Removed a.") // the leader
 	b.now("doctor", 0)
 	client.now("doctor", 0)
@@ -157,6 +161,10 @@ func TestRemove_AnotherDatacenter(t *testing.T) {
 	c2 := newMemberHost(t, "c2", "-datacenter", "dc2", "-retry-join", far.ip)
 	certifyHosts(t, near, far, c1, c2)
 	near.soon("remove -yes -datacenter dc2 c1", 1, "in dc2, on a server that stays: far")
+	near.now("remove c2", 1, "run `berth remove c2` there, on a server that stays: far", "!did you mean")
+	near.now("failover web dc2", 0)
+	near.now("remove -datacenter dc2 far", 1, "berth failover -remove web")
+	near.now("failover -remove web", 0)
 	far.soon("remove -yes -datacenter dc1 near", 1, "primary datacenter")
 	far.now("remove -yes far", 1, "run in dc1: berth remove -datacenter dc2 far")
 

@@ -1,11 +1,16 @@
 package main
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 
 	"berth/daemon/options"
+	"berth/internal/datadir"
+	"berth/internal/join/hostcert"
 	"berth/internal/text/plain"
 )
 
@@ -37,6 +42,9 @@ func (c *validateCommand) run(e *env, args []string) int {
 	if err == nil {
 		err = cfg.CheckDefinitions(true)
 	}
+	if err == nil {
+		err = checkCertifiedRole(cfg)
+	}
 	if err != nil {
 		e.printProblems(err)
 		if i := slices.IndexFunc(args, isDnsmasqPath); i >= 0 {
@@ -54,6 +62,21 @@ func (c *validateCommand) run(e *env, args []string) int {
 		e.printf("Configuration is valid!")
 	}
 	return 0
+}
+
+// checkCertifiedRole refuses, as the agent does, a server with a client's certificate, if this user can read that.
+func checkCertifiedRole(cfg *options.Config) error {
+	// Not hostcert.Load: a check must not repair the agent's files.
+	text, _ := os.ReadFile(datadir.Credentials.In(cfg.Node.DataDir).Path)
+	var c hostcert.Credentials
+	if !cfg.Store.Server || json.Unmarshal(text, &c) != nil {
+		return nil
+	}
+	if t, err := hostcert.NewTrust(c); err == nil && !t.Self.Server {
+		return errors.New("this host has a client's certificate, so it cannot be a server: remove `server: true`, " +
+			"or run `berth init -join TOKEN -server` with a token of `berth join-token create`")
+	}
+	return nil
 }
 
 func isDnsmasqPath(path string) bool { return filepath.Base(path) == "dnsmasq.conf" }

@@ -16,10 +16,12 @@ const unhealthyAfter = 10 * time.Second
 func isServer(m berth.Member) bool { return m.Tags["role"] == "consul" }
 
 func (f *Facts) clusterProblems() []Problem {
-	if own := f.Reports[f.Self]; own != nil && HasKind(own.Problems, KindLeft) {
+	switch own := f.Reports[f.Self]; {
+	case own != nil && HasKind(own.Problems, KindLeft):
 		return nil // it has no cluster
-	}
-	if f.Autopilot == nil {
+	case own != nil && HasKind(own.Problems, KindCertificate) && f.Autopilot == nil:
+		return nil // it cannot know whether there is a leader
+	case f.Autopilot == nil:
 		return []Problem{f.noLeader()}
 	}
 	list := slices.Concat(f.leaderFindings(), f.tolerance())

@@ -74,7 +74,8 @@ func TestInit_ADatacenterIsFoundedAgain(t *testing.T) {
 
 		_, join := b.joinLines(found)
 		a.sh(wipe)
-		a.says(join+" -datacenter dc1", "(?s)snapshot restore.*berth operator federation accept dc1")
+		a.says(join+" -datacenter dc1", "(?s)snapshot restore.*berth operator federation accept dc1.*Afterwards")
+		a.await("berth doctor || true", "berth operator federation accept dc1")
 		a.sh("berth snapshot restore /run/last.snap")
 		b.await("berth operator federation accept dc1", "")
 		b.await("berth resolve consul.service.dc1.consul", `10\.9\.0\.1`)

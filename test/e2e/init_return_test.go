@@ -21,6 +21,7 @@ func TestInit_OneCommandBringsAHostBack(t *testing.T) {
 
 	b.sh("systemctl stop berth.service; rm /var/lib/berth/credentials.json*; systemctl restart berth.service")
 	b.await("berth health || true", "lost its certificate.*berth init -join TOKEN")
+	b.says("berth doctor || true", "(?s)no valid host certificate.*berth init -join TOKEN")
 	b.says(clients, "b is a client")
 
 	b.sh("berth leave")
@@ -45,6 +46,8 @@ func TestInit_ClientsOutliveTheirServers(t *testing.T) {
 	c.sh(join)
 	a.sh("berth snapshot save /run/last.snap; " + wipe)
 	a.await("berth health || true", "lost its certificate.*berth snapshot restore")
+	a.says("berth doctor || true", "(?s)no valid host certificate.*berth snapshot restore")
+	a.says("berth doctor | grep -c 'no leader' || true", "(?m)^0")
 	join = a.initCluster("")
 	b.await("berth members", "a .* failed")
 	b.says(join, "b is a client")

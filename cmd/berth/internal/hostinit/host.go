@@ -73,6 +73,8 @@ type host struct {
 	status  enroll.Status
 
 	credentials *hostcert.Credentials // nil: none
+
+	enrollErr error // why a join goes on without the servers' response
 }
 
 func (h *host) say(format string, args ...any) { fmt.Fprintf(h.Out, format+"\n", args...) }

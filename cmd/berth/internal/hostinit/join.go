@@ -34,12 +34,15 @@ func Join(ctx context.Context, t jointoken.Token, o Options) (Result, error) {
 	result, err := h.carryOut(ctx, p)
 	result.Invites = p.cluster == ""
 	switch {
+	case err != nil && h.enrollErr != nil && ctx.Err() == nil:
+		err = fmt.Errorf("%w\nThe join token could not be used for a repair: %w", err, h.enrollErr)
 	case err != nil || h.DryRun:
 	case !result.Running && result.Invites:
 		h.sayHowToStart("Then run this command again: it prints the lines for other hosts.")
 	case !result.Running:
 		h.sayHowToStart("`berth health` then tells whether it has joined.")
 	case p.federation != nil:
+		result.Invites = !p.federation.replaces // the restore would invalidate the tokens
 		h.finishDatacenter(p)
 		h.noteFirewall(ctx, p.cfg)
 		h.noteExposure(p.cfg)
@@ -95,6 +98,7 @@ func (h *host) planJoin(ctx context.Context, t jointoken.Token) (*plan, error) {
 	c, routed, err := enroll.Enroll(ctx, t, h.request())
 	switch {
 	case err != nil && again != nil && ctx.Err() == nil && !enroll.Denied(err):
+		h.enrollErr = err
 		h.keepRole()
 		return again, nil
 	case err != nil && h.status.Cluster != t.Cluster && h.Datacenter == "" && ctx.Err() == nil:
