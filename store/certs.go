@@ -59,8 +59,7 @@ func (k *certs) load(cfg *Config, dir string) error {
 	case err != nil:
 		return err
 	case cfg.Server && !t.Self.Server:
-		return errors.New("this host has a client's certificate, so it cannot be a server: remove `server: true`, " +
-			"or run `berth init -join TOKEN -server` with a token of `berth join-token create`")
+		return hostcert.ErrNotAServer
 	case cfg.Datacenter != t.Self.Datacenter:
 		return fmt.Errorf("this host's certificate is for datacenter %s, not %s: set datacenter back, or run "+
 			"`berth init -join TOKEN` with a token of %[2]s", t.Self.Datacenter, cfg.Datacenter)

@@ -56,8 +56,8 @@ func (s *Store) planRemoval(ctx context.Context, datacenter, node string) (*remo
 	h.findLastInstances()
 	h.noteSecrets()
 	if h.certified && h.Server {
-		h.note("Afterwards take a new backup in each datacenter, with `berth snapshot save FILE`: the certificate " +
-			"authority changes, so older ones cannot bring hosts back to new servers.")
+		h.note("Afterwards take a new backup in the primary datacenter, with `berth snapshot save FILE`: the " +
+			"certificate authority changes, so older ones cannot bring hosts back to new servers.")
 	}
 	return h, nil
 }

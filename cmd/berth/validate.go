@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -73,8 +72,7 @@ func checkCertifiedRole(cfg *options.Config) error {
 		return nil
 	}
 	if t, err := hostcert.NewTrust(c); err == nil && !t.Self.Server {
-		return errors.New("this host has a client's certificate, so it cannot be a server: remove `server: true`, " +
-			"or run `berth init -join TOKEN -server` with a token of `berth join-token create`")
+		return hostcert.ErrNotAServer
 	}
 	return nil
 }

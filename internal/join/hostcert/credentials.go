@@ -2,6 +2,7 @@ package hostcert
 
 import (
 	"encoding/json"
+	"errors"
 	"log/slog"
 
 	"berth/internal/datadir"
@@ -19,6 +20,10 @@ type Credentials struct {
 	Key Key // never leaves the host
 	Grant
 }
+
+// ErrNotAServer refuses a server's configuration on a host with a client's credentials.
+var ErrNotAServer = errors.New("this host has a client's certificate, so it cannot be a server: remove `server: true`, " +
+	"or run `berth init -join TOKEN -server` with a token of `berth join-token create`")
 
 // Found returns the credentials of the first server of a new cluster.
 func Found(id Identity, gossipKey string) (*Credentials, error) {

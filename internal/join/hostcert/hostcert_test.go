@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"berth/internal/testkit/testutil"
 )
@@ -212,4 +214,18 @@ func TestRotate_EndsTheAuthorityOfAFormerServer(t *testing.T) {
 		c.edit(func(r *Roster) error { return errors.Join(r.List(next, true), r.Rotate(nextGossipKey)) })
 		sees(t, c.Credentials, former.issue(server("s9")), ErrUnknown)
 	}
+}
+
+func TestClock_DoesNotMatter(t *testing.T) {
+	c := newCluster(t)
+	unlisted := c.issue(client("c1"))
+	c.join(client("c2"))
+	before := c.Roster
+	synctest.Test(t, func(t *testing.T) { // its clock begins in the year 2000
+		sees(t, c.Credentials, unlisted, client("c1"))
+		c.remove("c2")
+		testutil.Equal(t, c.Roster.Supersedes(before.ID, before.Serial), true)
+		time.Sleep(100 * 365 * 24 * time.Hour)
+		sees(t, c.Credentials, unlisted, client("c1"))
+	})
 }
