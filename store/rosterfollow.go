@@ -163,7 +163,7 @@ func (c *cluster) catchUp(ctx context.Context, addrs []string) bool {
 				ports[port] = true
 			}
 		}
-	} else if !c.cfg.SetUpByInit || !c.certs.possible {
+	} else if !c.certs.possible || !c.cfg.SetUpByInit {
 		return false
 	}
 	if len(ports) == 0 && c.cfg.Net.ServerPort > 0 {
