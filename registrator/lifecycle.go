@@ -140,6 +140,7 @@ func (s *state) gone(rec *record, now time.Time) {
 		return
 	}
 	rec.retryAt = time.Time{}
+	s.noteMember(rec.id, nil) // a slow inspect may have brought it back after followTopology saw the removal
 	s.judgeEnd(rec, rec.last, true, now)
 	if len(rec.defs) == 0 {
 		s.forget(rec)

@@ -145,3 +145,19 @@ func TestProjectOf_DockerAnswersOnlyRunningNeighbours(t *testing.T) {
 		}
 	})
 }
+
+// The inspect after a stop may deliver its result later than the one after the removal, and bring the container back.
+// So the loop's own finding that it is gone must count too. Here that is the only one.
+func TestProjectNames_EndWhenTheLoopFindsTheContainerGone(t *testing.T) {
+	bubble(t, nil, nil, func(t *testing.T, h *harness) {
+		db := h.eng.Run(composed("blog", "db", "blog_default=172.18.0.3"))
+		h.pass(time.Second)
+		testutil.Equal(t, h.reg.ProjectsWith("db"), []string{"blog"})
+		release := h.eng.HangInspect(db)
+		h.eng.Stop(db)
+		h.eng.Vanish(db)
+		release()
+		h.pass(time.Minute)
+		testutil.Equal(t, len(h.reg.ProjectsWith("db")), 0)
+	})
+}
