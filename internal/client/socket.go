@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"net"
+	"sync/atomic"
 )
 
 // HeaderHostToken marks the response to a request to which the agent has added its host's token.
@@ -21,11 +22,17 @@ const ReaderSocket = "/run/berth/read.sock"
 type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
 
 // preferSockets connects to the first unix socket that this user can open, else as next does. It
-// decides for each connection, because the agent may restart while a command runs.
+// decides for each connection, because the agent may restart while a command runs. Once a socket has
+// worked it is the only choice: a starting agent opens its port first, and adds no token there.
 func preferSockets(sockets []string, next dialFunc) dialFunc {
+	var chosen atomic.Pointer[string]
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if socket := chosen.Load(); socket != nil {
+			return next(ctx, "unix", *socket)
+		}
 		for _, socket := range sockets {
 			if conn, err := next(ctx, "unix", socket); err == nil {
+				chosen.Store(&socket)
 				return conn, nil
 			}
 		}
