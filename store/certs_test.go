@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -256,7 +257,17 @@ func TestCertificates_Restore(t *testing.T) {
 	if _, err := client.Join([]string{server.IP}, false); err == nil {
 		t.Error("the client has joined a foreign cluster")
 	}
+	// An edit must not overwrite the snapshot's roster before the server has read it.
+	enrolling, stop := context.WithCancel(t.Context())
+	var edits sync.WaitGroup
+	edits.Go(func() {
+		for enrolling.Err() == nil {
+			_, _ = server.CertifyHost(enrolling, hostcert.Identity{Node: "other", Datacenter: "dc1"}, hostcert.NewKey())
+		}
+	})
 	settles(t, func() error { return server.SnapshotRestore(t.Context(), bytes.NewReader(backup.Bytes())) })
+	stop()
+	edits.Wait()
 	_, err = client.Join([]string{server.IP}, false)
 	testutil.NoError(t, err)
 	settles(t, func() error { return client.RegisterOwn("web") })

@@ -99,7 +99,8 @@ func (r *router) forwardLimit(req *http.Request, whole bool) (ctx context.Contex
 
 // lasting tells whether a request has no time limit.
 func lasting(r *http.Request) bool {
-	return r.URL.Query().Has("index") || r.URL.Path == "/internal/store/replica" || r.URL.Path == reach.PathRequests
+	return r.URL.Query().Has("index") || r.URL.Path == "/internal/store/replica" || r.URL.Path == reach.PathRequests ||
+		r.URL.Path == pathRoster
 }
 
 // PrepareReload checks new limits of requests (all but Handshake and ConnsPerAddr) and new options for raft's snapshots and

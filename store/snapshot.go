@@ -78,6 +78,8 @@ func (s operations) SnapshotRestore(ctx context.Context, r io.Reader) error {
 	if u.consul != nil {
 		s.duties.AwaitMembers()
 	}
+	s.editing.Lock() // an edit would overwrite the snapshot's roster before it is absorbed
+	defer s.editing.Unlock()
 	if err := s.raft.Restore(u.newest, u.size, io.NewSectionReader(f, 0, u.size)); err != nil {
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
@@ -91,7 +93,10 @@ func (s operations) SnapshotRestore(ctx context.Context, r io.Reader) error {
 		s.log.Warn("the snapshot is of a cluster with host certificates: to let its hosts in, " +
 			"run `berth operator certificates enable`")
 	}
-	return s.keepRoster(ctx)
+	if s.inPrimary() {
+		_, err = s.settleRoster(ctx)
+	}
+	return err
 }
 
 // unpacked is the checked state of an archive.

@@ -57,6 +57,10 @@ func (p *Pool) Join(ctx context.Context, addrs []string) (int, error) {
 		return 0, ErrNotRunning
 	}
 	n, err := s.Join(up, true)
+	if err != nil && keyHint(err.Error()) != "" && p.remarks.keysSet.Load() {
+		return n, fmt.Errorf("a gossip peer has another encrypt key: unless both hosts are of one cluster, "+
+			"run `berth init -join TOKEN` on the one that is to join (%w)", err)
+	}
 	return n, explain(err)
 }
 
