@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
@@ -27,6 +28,8 @@ type snapshots struct {
 	disk *storage
 	dir  string
 	made atomic.Uint64 // since the start
+
+	opening sync.Mutex // the library tests the directory with a file of a fixed name
 
 	newest atomic.Pointer[Position] // nil if there is none
 
@@ -64,7 +67,9 @@ func openSnapshots(d *storage) (*snapshots, error) {
 
 // Create begins a snapshot.
 func (s *snapshots) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, confIndex uint64, t raft.Transport) (raft.SnapshotSink, error) {
+	s.opening.Lock()
 	files, err := raft.NewFileSnapshotStoreWithLogger(s.disk.opt.Dir, keptSnapshots, s.disk.lib)
+	s.opening.Unlock()
 	if err != nil {
 		return nil, err
 	}
