@@ -54,7 +54,7 @@ func (c Certificates) Enable(ctx context.Context) (out hostcert.Status, err erro
 		return out, berth.ErrNotLeader
 	case s.certs.roster().Enforced():
 		return c.Status(), nil
-	case s.cfg.ACL.Primary != s.cfg.Datacenter:
+	case !s.inPrimary():
 		return out, berth.Invalid("run this in the primary datacenter, " + s.cfg.ACL.Primary + ": it converts all")
 	case !s.certs.possible:
 		return out, berth.Invalid("host certificates need " + conversionNeeds)

@@ -111,7 +111,7 @@ func (s *server) describeFederation(out *enroll.Status) {
 	}
 	slices.Sort(out.Datacenters)
 	switch {
-	case s.cfg.ACL.Primary == s.cfg.Datacenter, out.ACLMode == berth.ACLOff:
+	case s.inPrimary(), out.ACLMode == berth.ACLOff:
 		out.Replicated = true
 	case s.leads():
 		out.Replicated = !s.duties.Replication().LastSuccess.IsZero()

@@ -142,7 +142,7 @@ func (s *server) editRoster(ctx context.Context, e rosterEdit) (err error) {
 		}
 		return json.Unmarshal(body, &out)
 	}
-	if s.cfg.ACL.Primary != s.cfg.Datacenter {
+	if !s.inPrimary() {
 		err = s.tryDatacenter(s.cfg.ACL.Primary, ask)
 	} else {
 		err = s.withServer(ctx, true, func(ctx context.Context, to peer) (err error) {
@@ -171,7 +171,7 @@ func (p here) serveRosterEdit(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the change cannot be read", http.StatusBadRequest)
 		return
 	}
-	if p.cfg.ACL.Primary != p.cfg.Datacenter {
+	if !p.inPrimary() {
 		http.Error(w, "set the same primary_datacenter on all servers", http.StatusConflict)
 		return
 	}

@@ -91,7 +91,7 @@ func (c *cluster) rosterServers() (addrs []string) {
 	for _, m := range c.indexed().byName {
 		announced(m, c.cfg.Datacenter)
 	}
-	if c.cfg.ACL.Primary != c.cfg.Datacenter {
+	if !c.inPrimary() {
 		for _, m := range c.Members(true) {
 			announced(m, c.cfg.ACL.Primary)
 		}

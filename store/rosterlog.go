@@ -92,7 +92,7 @@ func (s *server) settleRoster(ctx context.Context) (*hostcert.Roster, error) {
 
 // keepRoster settles the roster if this server leads the primary datacenter.
 func (s *server) keepRoster(ctx context.Context) error {
-	if s.cfg.ACL.Primary != s.cfg.Datacenter || !s.leads() {
+	if !s.inPrimary() || !s.leads() {
 		return nil
 	}
 	s.editing.Lock()

@@ -4,12 +4,10 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
 	"time"
 
 	"berth"
-	"berth/store/member"
 	"berth/store/state"
 )
 
@@ -41,12 +39,10 @@ func (s *server) sharedACL(ctx context.Context, index uint64) (out state.ACLShar
 // serveShared answers a server of another datacenter with the shared objects, secrets included, as soon as their index is another one
 // than the caller's: after a restore it can be lower. Other agents get nothing.
 func (p here) serveShared(w http.ResponseWriter, r *http.Request) {
-	from := r.Header.Get(headerNode)
-	if !slices.ContainsFunc(member.Servers(p.Members(true)), func(s member.Server) bool { return s.Name == from }) {
-		answerError(w, refusal(from, "other datacenters", "this is for servers"))
+	if p.refusedNonServer(w, r) {
 		return
 	}
-	if p.cfg.ACL.Primary != p.cfg.Datacenter {
+	if !p.inPrimary() {
 		answerError(w, berth.Rejected(fmt.Sprintf("datacenter %s copies from %s itself: set the same primary_datacenter on all servers", p.cfg.Datacenter, p.cfg.ACL.Primary)))
 		return
 	}
