@@ -29,6 +29,9 @@ type Roster struct {
 	GossipKeys []string // in base64, the primary one first
 	Hosts      []Host
 	Revoked    []Host `json:",omitempty"`
+
+	// Removing has the hosts that `berth remove` has revoked since the last Rotate. Their secrets are still in force.
+	Removing []Identity `json:",omitempty"`
 }
 
 // Host is an entry of the roster.
@@ -135,7 +138,7 @@ func (r *Roster) Edit(change func(*Roster) error) (*Roster, error) {
 	next := *r
 	next.Absorbed, next.GossipKeys = maps.Clone(r.Absorbed), slices.Clone(r.GossipKeys)
 	next.Authorities, next.Endorsements = slices.Clone(r.Authorities), slices.Clone(r.Endorsements)
-	next.Hosts, next.Revoked = slices.Clone(r.Hosts), slices.Clone(r.Revoked)
+	next.Hosts, next.Revoked, next.Removing = slices.Clone(r.Hosts), slices.Clone(r.Revoked), slices.Clone(r.Removing)
 	if err := change(&next); err != nil || reflect.DeepEqual(r, &next) {
 		return r, err
 	}
@@ -193,9 +196,16 @@ func (r *Roster) revoke(h Host) {
 	r.Revoked = append(r.Revoked, Host{Identity: h.Identity, Key: h.Key, WasServer: h.WasServer})
 }
 
+// MarkRemoving records that the removal of a host needs a Rotate.
+func (r *Roster) MarkRemoving(id Identity) {
+	if !slices.Contains(r.Removing, id) {
+		r.Removing = append(r.Removing, id)
+	}
+}
+
 // Rotate replaces the secrets that revoked hosts have.
 func (r *Roster) Rotate(gossipKey string) error {
-	r.GossipKeys = []string{gossipKey}
+	r.GossipKeys, r.Removing = []string{gossipKey}, nil
 	if !r.Exposed {
 		return nil
 	}
@@ -236,6 +246,9 @@ func (r *Roster) Absorb(old *Roster) error {
 		if _, listed := r.WithKey(h.Key); !listed && !r.isRevoked(h.Key) && r.List(h, false) != nil {
 			r.revoke(h)
 		}
+	}
+	for _, id := range old.Removing {
+		r.MarkRemoving(id)
 	}
 	// Hosts that joined after the snapshot need the old authority, until the next rotation.
 	r.Authorities, r.Exposed = append(r.Authorities, old.Authorities...), true
