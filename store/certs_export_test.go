@@ -36,4 +36,13 @@ func (s *Store) RevokeHost(ctx context.Context, node string) error {
 	return s.role.(*server).revokeHost(ctx, node)
 }
 
+// RemoveUntil is a removal whose server dies before a step.
+func (s *Store) RemoveUntil(ctx context.Context, node, step string) error {
+	h, err := s.planRemoval(ctx, "", node)
+	for i := 0; err == nil && h.steps[i].what != step; i++ {
+		err = h.steps[i].run(ctx)
+	}
+	return err
+}
+
 func (s *Store) Redial() { s.trans.Redial() }

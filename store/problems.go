@@ -66,7 +66,8 @@ func (s *server) leaderFindings() []problems.Finding {
 	for _, node := range slices.Sorted(maps.Keys(notCompared)) {
 		list = append(list, notCompared[node])
 	}
-	return slices.Concat(list, s.replacedDatacenters(), weakerACLs(s.federation(), s.cfg.Datacenter))
+	return slices.Concat(list, s.unfinishedRemovals(), s.replacedDatacenters(),
+		weakerACLs(s.federation(), s.cfg.Datacenter))
 }
 
 // withProblems adds what the autopilot library cannot see: it compares the lengths of logs only.

@@ -12,6 +12,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/join/hostcert"
 	"berth/internal/join/removal"
 	"berth/internal/problems"
 	"berth/internal/text/plain"
@@ -155,11 +156,34 @@ func (h *removedHost) removeVote(ctx context.Context) error {
 }
 
 func (h *removedHost) revoke(ctx context.Context) error {
-	err := persistently(func(ctx context.Context) error { return h.srv.revokeHostOf(ctx, h.Datacenter, h.Node) })(ctx)
+	edit := rosterEdit{Revoke: &hostcert.Identity{Node: h.Node, Datacenter: h.Datacenter}, Removal: true}
+	err := persistently(func(ctx context.Context) error { return h.srv.editRoster(ctx, edit) })(ctx)
 	if err != nil || !h.Server {
 		return err
 	}
 	return h.removeVote(ctx) // a new leader may have added it again, and the log is about to get new secrets
+}
+
+// unfinishedRemovals reports those that have stopped before the rotation. The leader does not rotate by itself,
+// because the host may still receive the raft log of its datacenter, and the later steps would remain undone.
+func (s *server) unfinishedRemovals() (list []problems.Finding) {
+	r := s.certs.roster()
+	if r == nil || !s.inPrimary() {
+		return nil
+	}
+	for _, id := range r.Removing {
+		remedy := fmt.Sprintf("Run `berth remove -datacenter %s %s` on a server.",
+			plain.Operand(id.Datacenter), plain.Operand(id.Node))
+		if !r.Removed(id.Datacenter, id.Node) { // it has joined again, or was never listed
+			remedy = "Run `berth keyring -rotate` on a server."
+		}
+		list = append(list, problems.Finding{
+			Kind: problems.KindRemoving, Remedy: remedy,
+			What: fmt.Sprintf("the removal of %s from %s is not finished", id.Node, id.Datacenter),
+			Why:  "the cluster still uses keys that the host had",
+		})
+	}
+	return list
 }
 
 // forget prunes gossip first, because the leader registers every living member.

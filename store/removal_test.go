@@ -1,7 +1,9 @@
 package store_test
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -27,8 +29,16 @@ func TestRemover_LeaderThatDoesNotLeave(t *testing.T) {
 	testutil.NoError(t, removed.RegisterOwn("web"))
 	oldKey := gossipKeyOf(removed)
 
-	_, err := store.NewRemover(stays.Store).Remove(t.Context(), "", removed.Name)
+	testutil.NoError(t, stays.RemoveUntil(t.Context(), removed.Name, "rotate the gossip key"))
+	unfinished := func(n *testcluster.Node) bool {
+		return strings.Contains(fmt.Sprint(n.LeaderFindings()), "`berth remove -datacenter dc1 "+removed.Name+"`")
+	}
+	testutil.Equal(t, unfinished(stays), true)
+	settles(t, func() error { return holds(unfinished(c.Nodes[(i+2)%3]), "the other server to know") })
+
+	_, err := store.NewRemover(stays.Store).Remove(t.Context(), "dc1", removed.Name)
 	testutil.NoError(t, err)
+	testutil.Equal(t, unfinished(stays), false)
 	testutil.Equal(t, gossipKeyOf(removed), oldKey)
 	testutil.Equal(t, gossipKeyOf(stays) != oldKey, true)
 	isRemoved := func(m berth.Member) bool { return m.Addr == removed.IP }

@@ -28,6 +28,7 @@ type rosterEdit struct {
 	List    *hostcert.Host     `json:",omitempty"`
 	Replace bool               `json:",omitempty"` // with List: a namesake is revoked
 	Revoke  *hostcert.Identity `json:",omitempty"`
+	Removal bool               `json:",omitempty"` // with Revoke: a Rotate must follow
 	Rotate  bool               `json:",omitempty"`
 	Keyring *keyringRequest    `json:",omitempty"`
 	Enforce bool               `json:",omitempty"`
@@ -44,6 +45,9 @@ func (e rosterEdit) apply(r *hostcert.Roster) error {
 		return r.List(*e.List, e.Replace)
 	case e.Revoke != nil:
 		r.Revoke(e.Revoke.Datacenter, e.Revoke.Node)
+		if e.Removal {
+			r.MarkRemoving(*e.Revoke)
+		}
 	case e.Enforce:
 		r.Converting = false
 	case r.Converting: // agents without a certificate would miss a new key

@@ -212,6 +212,8 @@ var (
 		what:      "The conversion to host certificates is not finished",
 		remedy:    "Run `berth operator certificates enable` again: it names the hosts that it waits for.",
 		openWhile: "a [conversion](security.md#convert-a-cluster) has begun, and has not ended"})
+	KindRemoving = declare("removing", row{severity: Warning,
+		openWhile: "a [removal](operations.md#a-host-goes-for-good) has revoked a certificate, and not rotated the keys"})
 	KindNoLeader = declare("no-leader", row{severity: Critical, unhealthy: true, public: true,
 		what: "Datacenter $datacenter has no leader: nothing can be registered or written",
 		remedy: "Start the servers that are down: more than half must run and reach each other. If they are gone " +
