@@ -251,7 +251,8 @@ func TestInit_FailuresChangeNothing(t *testing.T) {
 
 	b.sh("echo 'server: true' >/etc/berth/zzz.yaml")
 	b.refuses(join, `zzz.yaml is read after`)
-	b.sh("rm /etc/berth/zzz.yaml; echo root_cli >/run/refuse")
+	b.says("mv /etc/berth/zzz.yaml /etc/berth/role.yaml; "+join+" -dry-run", "role.yaml sets server to true.*-server")
+	b.sh("rm /etc/berth/role.yaml; echo root_cli >/run/refuse")
 	b.refuses(join, "(?s)the job failed.*All changes were undone")
 	b.unchanged(before)
 	b.refuses("berth init", "All changes were undone")
@@ -261,7 +262,9 @@ func TestInit_FailuresChangeNothing(t *testing.T) {
 
 	// A cluster that was started by mistake holds nothing, and gives way.
 	other := b.initCluster("")
-	b.sh(join)
+	if out := b.sh(join); strings.Contains(out, "sets server") {
+		t.Errorf("a warning about the package's own configuration:\n%s", out)
+	}
 	a.refuses(other, "only server of other agents")
 	b.refuses(other, "member of another cluster")
 	b.sh("berth leave")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -45,6 +46,18 @@ func (h *host) checkSettings(c enroll.Cluster, enters bool) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// noteRole warns if a join makes a client of a host that the user has configured as a server. It is no refusal,
+// because the package's file, which users edit, sets server on every host. Its lone server needs no warning.
+func (h *host) noteRole() {
+	value, source := h.cfg.UserSetting("server")
+	expect, _ := h.cfg.UserSetting("bootstrap_expect")
+	packaged := filepath.Base(source) == "berth.yaml" && expect == "1"
+	if server, _ := strconv.ParseBool(value); server && !h.Server && !packaged {
+		h.say("Warning: %s sets server to true, but without -server this host joins as a client. "+
+			"For a server, repeat the command with -server and a token that admits servers.", source)
+	}
 }
 
 func (h *host) checkDatacenter(ofToken string) error {

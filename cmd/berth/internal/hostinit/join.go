@@ -118,6 +118,7 @@ func (h *host) planJoin(ctx context.Context, t jointoken.Token) (*plan, error) {
 	case p.federation != nil:
 		p.file = h.file
 	default:
+		h.noteRole()
 		p.file = h.withRole(h.file, h.Server, 0)
 	}
 	return p, h.planSettings(ctx, p, t, c, routed)
