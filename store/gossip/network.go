@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"berth/internal/host/sockets"
+	"berth/internal/join/enroll"
 )
 
 // network is memberlist's transport, with links that tests can cut. memberlist's own one takes 64 KB for each packet.
@@ -54,6 +55,10 @@ func (n *network) readPackets() {
 			continue
 		}
 		if size == 0 || n.shun != nil && n.shun(from) {
+			continue
+		}
+		// The port check of `berth init -join` reads a copy of these. memberlist would log them as faults.
+		if bytes.HasPrefix(buf[:size], []byte(enroll.DatagramPrefix)) {
 			continue
 		}
 		metrics.IncrCounter([]string{"memberlist", "udp", "received"}, float32(size))

@@ -168,7 +168,7 @@ func TestInit_ThreeHosts(t *testing.T) {
 	a.refuses("berth acl bootstrap -http-addr 127.0.0.1:8500", "no longer allowed")
 	for _, m := range hosts {
 		if log := m.sh("cat /run/berth.log"); anyJoinToken.MatchString(log) ||
-			strings.Contains(log, "gossip peer refused") {
+			strings.Contains(log, "gossip peer refused") || strings.Contains(log, "msg type") {
 			t.Errorf("a token, or the port check, is in the log:\n%s", log)
 		}
 	}
