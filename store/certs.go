@@ -17,13 +17,6 @@ import (
 	"berth/store/member"
 )
 
-// tagCerts is the gossip tag of servers that have a roster. Agents without one learn of a conversion by it.
-const (
-	tagCerts        = "certs"
-	certsConverting = "1"
-	certsEnforced   = "2"
-)
-
 // certs holds this agent's host certificate and roster.
 type certs struct {
 	dir      string
@@ -97,9 +90,9 @@ func (k *certs) stage() string {
 	case r == nil:
 		return ""
 	case r.Converting:
-		return certsConverting
+		return member.CertsConverting
 	}
-	return certsEnforced
+	return member.CertsEnforced
 }
 
 // isServer reports whether a member that announces itself as a server is one. The node ID covers a server

@@ -167,7 +167,7 @@ func (c *cluster) gossipTags() map[string]string {
 		t["wan_join_port"] = strconv.Itoa(c.wan.Port())
 	}
 	if stage := c.certs.stage(); stage != "" {
-		t[tagCerts] = stage
+		t[member.TagCerts] = stage
 	}
 	if routes := c.routes.Load(); routes != nil {
 		t[tagWANRoutes] = routes.digest()

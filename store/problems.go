@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"berth/internal/problems"
+	"berth/store/member"
 
 	"berth"
 )
@@ -60,7 +61,7 @@ func (s *Store) LeaderFindings() []problems.Finding {
 
 func (s *server) leaderFindings() []problems.Finding {
 	list, notCompared := s.findingsFor(""), s.verifier.notCompared()
-	if s.certs.stage() == certsConverting && s.inPrimary() {
+	if s.certs.stage() == member.CertsConverting && s.inPrimary() {
 		list = append(list, problems.Finding{Kind: problems.KindConverting, Why: "the gossip key still opens the server port"})
 	}
 	for _, node := range slices.Sorted(maps.Keys(notCompared)) {

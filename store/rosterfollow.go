@@ -84,7 +84,7 @@ func (c *cluster) rosterServers() (addrs []string) {
 		}
 	}
 	announced := func(m berth.Member, dc string) {
-		if m.Tags[tagCerts] != "" && m.Tags["dc"] == dc && m.Status == berth.MemberAlive {
+		if m.Tags[member.TagCerts] != "" && m.Tags["dc"] == dc && m.Status == berth.MemberAlive {
 			addrs = append(addrs, joinHostPort(m.Addr, m.Tags["port"]))
 		}
 	}

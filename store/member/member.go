@@ -15,6 +15,14 @@ const (
 	RoleClient = "node"
 )
 
+// TagCerts is the tag of servers that have a roster, followed by its values. Agents without a roster learn of a
+// conversion by it.
+const (
+	TagCerts        = "certs"
+	CertsConverting = "1"
+	CertsEnforced   = "2"
+)
+
 // Server is a member that runs raft.
 type Server struct {
 	Name       string // node name, without datacenter
@@ -53,7 +61,7 @@ func ParseServer(m berth.Member) (Server, bool) {
 
 // EnforcesCertificates reports whether a member is a living server whose port only host certificates open.
 func EnforcesCertificates(m berth.Member) bool {
-	return m.Status == berth.MemberAlive && m.Tags["role"] == RoleServer && m.Tags["certs"] == "2"
+	return m.Status == berth.MemberAlive && m.Tags["role"] == RoleServer && m.Tags[TagCerts] == CertsEnforced
 }
 
 // Build is the version that a member runs.
