@@ -7,7 +7,6 @@ import (
 	"errors"
 	"net/http"
 	"net/netip"
-	"slices"
 	"strconv"
 	"time"
 
@@ -55,31 +54,6 @@ func (e *Enrollment) joinToken(serverName string) *berth.ACLToken {
 		return nil
 	}
 	return t
-}
-
-// joinTokenIDs lists the accessors of the unexpired join tokens.
-func (s *server) joinTokenIDs() (ids []string) {
-	_, tokens := s.state().Read().ACLTokens(nil, s.clock.now())
-	for _, t := range tokens {
-		if jointoken.Is(t.Description, t.Local, t.Expires != 0) {
-			ids = append(ids, t.AccessorID)
-		}
-	}
-	return ids
-}
-
-// dropRestoredJoinTokens deletes those that the cluster did not have before a restore. They were revoked, or are of
-// another cluster and cannot work here.
-func (s *server) dropRestoredJoinTokens(ctx context.Context, before []string) {
-	for _, id := range s.joinTokenIDs() {
-		if slices.Contains(before, id) {
-			continue
-		}
-		if err := s.deleteToken(ctx, id); err != nil {
-			s.log.Warn("the restore has brought back a join token: run `berth join-token revoke ID`",
-				"id", id, "err", err)
-		}
-	}
 }
 
 // guestTLS runs for peers that have proved nothing yet, so it reads memory only.

@@ -1,7 +1,6 @@
 package store_test
 
 import (
-	"bytes"
 	"crypto/tls"
 	"errors"
 	"net"
@@ -85,18 +84,10 @@ func TestJoinToken_EndsWhenRevokedOrExpired(t *testing.T) {
 	if !slices.Equal(got.Keys, []string{enrollKey}) || got.Namesake != c.Nodes[0].IP {
 		t.Errorf("%+v", got)
 	}
-	kept := issue(t, c, jointoken.Description, time.Hour)
-	var snapshot bytes.Buffer
-	testutil.NoError(t, c.Nodes[0].SnapshotSave(t.Context(), &snapshot))
 	revoke := berth.ACLOp{Verb: berth.ACLDelete, Token: &berth.ACLToken{AccessorID: token.ID()}}
 	_, err = c.Nodes[0].ACLWrite(t.Context(), revoke)
 	testutil.NoError(t, err)
 	refused(token, "revoked")
-
-	testutil.NoError(t, c.Nodes[0].SnapshotRestore(t.Context(), &snapshot))
-	refused(token, "revoked")
-	_, _, err = enroll.Enroll(t.Context(), kept, enroll.Request{Node: "new"})
-	testutil.NoError(t, err)
 }
 
 func TestJoinToken_OutlivesKeyAndFirstServer(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 
 	"berth"
 	"berth/internal/join/hostcert"
+	"berth/internal/join/jointoken"
 	"berth/internal/join/removal"
 	"berth/internal/problems"
 	"berth/internal/text/plain"
@@ -333,11 +334,16 @@ func (h *removedHost) mayRotateKeyring() bool {
 
 // noteSecrets names what the host may know, and what only the operator can decide to revoke.
 func (h *removedHost) noteSecrets() {
-	if h.Server && h.srv.state().Read().ACLSettings().Mode != "" {
+	now := h.srv.state().Read()
+	if h.Server && now.ACLSettings().Mode != "" {
 		h.note("As a server, %s knew all other ACL tokens. If you do not trust it or its disk, replace them: "+
 			"see `berth acl token list`.", h.Node)
 	}
-	for _, id := range h.srv.joinTokenIDs() {
-		h.note("A valid join token could let %s back in. To revoke it: berth join-token revoke %s", h.Node, id)
+	_, tokens := now.ACLTokens(nil, h.srv.clock.now())
+	for _, t := range tokens {
+		if jointoken.Is(t.Description, t.Local, t.Expires != 0) {
+			h.note("A valid join token could let %s back in. To revoke it: berth join-token revoke %s",
+				h.Node, t.AccessorID)
+		}
 	}
 }

@@ -80,7 +80,6 @@ func (s operations) SnapshotRestore(ctx context.Context, r io.Reader) error {
 	}
 	s.editing.Lock() // an edit would overwrite the snapshot's roster before it is absorbed
 	defer s.editing.Unlock()
-	joinTokens := s.joinTokenIDs()
 	if err := s.raft.Restore(u.newest, u.size, io.NewSectionReader(f, 0, u.size)); err != nil {
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
@@ -90,7 +89,6 @@ func (s operations) SnapshotRestore(ctx context.Context, r io.Reader) error {
 	}
 	s.duties.SetMode(ctx, mode) // the snapshot may have another one
 	s.duties.LookAgain()        // the restored catalog has other nodes
-	s.dropRestoredJoinTokens(ctx, joinTokens)
 	if s.certs.roster() == nil && s.state().Read().Roster() != nil {
 		s.log.Warn("the snapshot is of a cluster with host certificates: to let its hosts in, " +
 			"run `berth operator certificates enable`")

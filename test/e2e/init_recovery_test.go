@@ -57,7 +57,6 @@ func TestInit_TheOnlyServerIsWiped(t *testing.T) {
 	only.initCluster("")
 	only.sh("berth snapshot restore /run/last.snap; test ! -e /var/lib/berth/new-cluster")
 	only.await("berth kv get old", "kept")
-	only.says("berth join-token list", "There is no join token")
 }
 
 // Join tokens from before and after the recovery work, and so does the remedy for a server that returns.
