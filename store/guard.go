@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 
 	"berth"
@@ -92,14 +91,6 @@ func (p here) refusedTwin(w http.ResponseWriter, r *http.Request) bool {
 		"after a change of address this ends by itself; a cloned host needs a node_name of its own "+
 		"and an empty data directory", name, known, addr), http.StatusConflict)
 	return true
-}
-
-// gossipAddr is "" for the zero Member, which a pool gives while it does not run.
-func gossipAddr(m berth.Member) string {
-	if m.Addr == "" {
-		return ""
-	}
-	return joinHostPort(m.Addr, strconv.Itoa(int(m.Port)))
 }
 
 func refusal(from, about, why string) error {

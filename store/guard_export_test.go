@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"net/http"
 
 	"berth/store/command"
@@ -10,4 +11,10 @@ import (
 func (s *Store) GuardServerWrite(node, addr string) error {
 	r := &http.Request{Header: http.Header{headerNode: {node}, headerNodeAddr: {addr}}}
 	return here{s.role.(*server)}.guard(r, &command.ACL{})
+}
+
+// ProposeAt sends a write to a server port, whatever gossip knows.
+func (s *Store) ProposeAt(ctx context.Context, addr string, c command.Command) error {
+	_, err := remote{router: s.router, addr: addr}.propose(ctx, c)
+	return err
 }

@@ -1,12 +1,14 @@
 package store_test
 
 import (
-	"errors"
+	"strings"
 	"testing"
 	"time"
 
 	"berth/internal/testkit/testcluster"
 	"berth/internal/testkit/testutil"
+	"berth/store"
+	"berth/store/command"
 )
 
 // A server can be elected before its gossip knows all the other voters.
@@ -14,12 +16,7 @@ func TestGuard_ServerThatOnlyRaftKnows(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, testcluster.Options{Servers: 1, Clients: 1})
 	server, client := c.Nodes[c.WaitLeader(10*time.Second)], c.Nodes[1]
-	testutil.Eventually(t, 10*time.Second, 5*time.Millisecond, func() error {
-		if len(server.Members(false)) < 2 {
-			return errors.New("the client has not joined")
-		}
-		return nil
-	})
+	seesAlive(t, server, 2)
 	for _, x := range []struct {
 		node, addr string
 		allowed    bool
@@ -32,5 +29,23 @@ func TestGuard_ServerThatOnlyRaftKnows(t *testing.T) {
 		if err := server.GuardServerWrite(x.node, x.addr); (err == nil) != x.allowed {
 			t.Errorf("%+v: got %v", x, err)
 		}
+	}
+}
+
+// A clone that has found its original stops its gossip, and may still have a write to repeat.
+func TestGuard_TwinWhoseGossipDoesNotRun(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t, testcluster.Options{Servers: 1, Clients: 1})
+	server, cfg := c.Nodes[c.WaitLeader(10*time.Second)], *c.Config(1)
+	seesAlive(t, server, 2)
+	testutil.NoError(t, server.RegisterOwn("web")) // now it takes writes
+	cfg.Net.LANPort, cfg.Net.ServerPort = cfg.Net.LANPort+10, cfg.Net.ServerPort+10
+	twin, err := store.New(cfg)
+	testutil.NoError(t, err)
+	defer twin.Close()
+
+	err = twin.ProposeAt(t.Context(), server.Addr(), &command.Catalog{})
+	if err == nil || !strings.Contains(err.Error(), "may not write for it") {
+		t.Errorf("the twin's write: got %v, want a refusal", err)
 	}
 }

@@ -128,7 +128,7 @@ func (p remote) call(ctx context.Context, method, path string, body []byte) ([]b
 	p.addressed(req)
 	req.Header.Set(headerVia, p.via())
 	req.Header.Set(headerNode, p.cfg.NodeName)
-	req.Header.Set(headerNodeAddr, gossipAddr(p.lan.Local()))
+	req.Header.Set(headerNodeAddr, p.lan.Address())
 	resp, err := p.trans.RoundTrip(req)
 	if err != nil {
 		if ctx.Err() != nil {

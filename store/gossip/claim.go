@@ -42,30 +42,30 @@ type Claim struct {
 func (c *Claim) Check(ctx context.Context) error {
 	p := c.Pool
 	if c.NewID {
-		c.record(p.address())
+		c.record(p.Address())
 		return nil
 	}
 	// A refusal lasts. Else a clone in a restart loop would get in when the original restarts.
 	id, original, refused := lastaddr.ReadNode(datadir.Cloned.In(c.Dir), p.log)
-	if refused && id == p.cfg.NodeID && original != p.address() {
+	if refused && id == p.cfg.NodeID && original != p.Address() {
 		return c.cloneError(original)
 	}
 	home := c.home()
-	if home == p.address() {
+	if home == p.Address() {
 		c.record(home)
 		return nil
 	}
-	if !isLoopback(home) || isLoopback(p.address()) { // else it names no host
+	if !isLoopback(home) || isLoopback(p.Address()) { // else it names no host
 		c.former = home
 	}
 	if err := c.findOriginal(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
 	if c.former == "" {
-		c.record(p.address())
+		c.record(p.Address())
 		return nil
 	}
-	p.log.Info("this node has a new address", "from", c.former, "to", p.address())
+	p.log.Info("this node has a new address", "from", c.former, "to", p.Address())
 	c.record(c.former) // serf is about to overwrite its own record
 	return nil
 }
@@ -103,7 +103,7 @@ func (c *Claim) Watch(ctx context.Context) error {
 			poll = time.After(twinPoll)
 		} else if c.former != "" {
 			c.former = ""
-			c.record(p.address())
+			c.record(p.Address())
 		}
 		sighted := ""
 		select {

@@ -37,7 +37,7 @@ func TestJoin_LeavesNoTraceInConsulsPool(t *testing.T) {
 
 	// A list of servers of which only some have moved.
 	moved := runPool(t, "moved", berthTags)
-	n, err := agent.Join(t.Context(), []string{consulAddr, moved.address()})
+	n, err := agent.Join(t.Context(), []string{consulAddr, moved.Address()})
 	testutil.NoError(t, err)
 	testutil.Equal(t, n, 1)
 	testutil.Equal(t, len(agent.Members()), 2)
@@ -47,7 +47,7 @@ func TestJoin_LeavesNoTraceInConsulsPool(t *testing.T) {
 func TestMerge_LeavesOutAConsulAgentThatJoins(t *testing.T) {
 	consul, _ := runConsul(t)
 	agent := runPool(t, "agent", berthTags)
-	_, err := consul.Join([]string{agent.address()}, true)
+	_, err := consul.Join([]string{agent.Address()}, true)
 	testutil.NoError(t, err)
 	testutil.Eventually(t, 5*time.Second, time.Millisecond, func() error {
 		agent.remarks.mu.Lock()

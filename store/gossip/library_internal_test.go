@@ -39,7 +39,7 @@ func TestLibrary_StatusNumbers(t *testing.T) {
 
 func TestLibrary_SnapshotFormat(t *testing.T) {
 	file, other := filepath.Join(t.TempDir(), "snapshot"), runPool(t, "host 2")
-	want := map[string]string{"host 2": other.address()}
+	want := map[string]string{"host 2": other.Address()}
 	t.Run("runs", func(t *testing.T) {
 		met := make(chan string, 64) // serf has passed the news to its file by then
 		p := runPool(t, "host", func(c *Config) {
@@ -49,7 +49,7 @@ func TestLibrary_SnapshotFormat(t *testing.T) {
 				}
 			}
 		})
-		want["host"] = p.address()
+		want["host"] = p.Address()
 		testutil.NoError(t, joinPool(t, p, other))
 		for name := ""; name != "host 2"; {
 			name = <-met
@@ -108,7 +108,7 @@ func TestLibrary_PeekSeesStatesAndLeavesNoTrace(t *testing.T) {
 	for range 2 { // the second look would show a trace of the first
 		testutil.Eventually(t, 10*time.Second, 10*time.Millisecond, func() error {
 			states := map[string]memberlist.NodeStateType{}
-			for _, n := range observer.peek(stays.address()) {
+			for _, n := range observer.peek(stays.Address()) {
 				states[n.Name] = n.State
 			}
 			if len(states) != 2 || states["stays"] != memberlist.StateAlive || states["goes"] != memberlist.StateLeft {
@@ -124,7 +124,7 @@ func TestLibrary_PeekSeesStatesAndLeavesNoTrace(t *testing.T) {
 func TestLibrary_PingIsAnsweredAndLeavesNoTrace(t *testing.T) {
 	key := NewKey()
 	p := runPool(t, "a", func(c *Config) { c.Key = key })
-	testutil.NoError(t, Ping(t.Context(), netip.MustParseAddrPort(p.address()), key))
+	testutil.NoError(t, Ping(t.Context(), netip.MustParseAddrPort(p.Address()), key))
 	// Alive messages are queued, so a member that joins later shows that earlier ones have been handled.
 	testutil.NoError(t, joinPool(t, runPool(t, "b", func(c *Config) { c.Key = key }), p))
 	awaitMembers(t, p, 2)

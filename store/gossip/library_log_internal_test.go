@@ -50,7 +50,7 @@ func (l *poolLog) await(t *testing.T, pattern string) {
 }
 
 func joinPool(t *testing.T, p, other *Pool) error {
-	_, err := p.Join(t.Context(), []string{other.address()})
+	_, err := p.Join(t.Context(), []string{other.Address()})
 	return err
 }
 
@@ -108,14 +108,14 @@ func TestLibraryLog_RepeatedRefusals(t *testing.T) {
 	_ = joinPool(t, runPool(t, "b", func(c *Config) { c.Tags = map[string]string{"dc": "other"} }), p)
 	log.await(t, "level=DEBUG .*Failed push/pull merge: member ")
 	consul, _ := runConsul(t)
-	_, err := consul.Join([]string{p.address()}, true)
+	_, err := consul.Join([]string{p.Address()}, true)
 	testutil.NoError(t, err)
 	log.await(t, `level=DEBUG msg="memberlist: .*is a Consul agent`)
 }
 
 func TestLibraryLog_BadPackets(t *testing.T) {
 	var log poolLog
-	conn, err := net.Dial("udp", runPool(t, "a", log.attach).address())
+	conn, err := net.Dial("udp", runPool(t, "a", log.attach).Address())
 	testutil.NoError(t, err)
 	defer conn.Close()
 	const ping, unknown = 0, 200 // message types

@@ -13,7 +13,7 @@ import (
 func TestCheckID_ReadsAllMembersOnlyForAContestedID(t *testing.T) {
 	p := runPool(t, "agent")
 	other := runPool(t, "other", func(c *Config) { c.Tags = map[string]string{"id": "1"} })
-	_, err := p.Join(t.Context(), []string{other.address()})
+	_, err := p.Join(t.Context(), []string{other.Address()})
 	testutil.NoError(t, err)
 	check := func(name, id string) error {
 		return merge{p}.checkID(&memberlist.Node{Name: name, Addr: net.IPv4(10, 0, 0, 1)}, id)

@@ -63,15 +63,15 @@ func (o *observer) NotifyMerge(peers []*memberlist.Node) error {
 	return errObserver
 }
 
-// address is this agent's gossip address, spelled as memberlist does.
-func (p *Pool) address() string {
+// Address is this agent's gossip address, spelled as memberlist does, whether or not the pool runs.
+func (p *Pool) Address() string {
 	return net.JoinHostPort(net.ParseIP(p.cfg.AdvertiseAddr).String(), strconv.Itoa(p.Port()))
 }
 
 // isTwin reports whether n is alive with this agent's node ID at another address.
 func (p *Pool) isTwin(n *memberlist.Node) bool {
 	tags, _ := decodeTags(n.Meta) // none: no ID
-	return n.State == memberlist.StateAlive && tags["id"] == p.cfg.NodeID && n.Address() != p.address()
+	return n.State == memberlist.StateAlive && tags["id"] == p.cfg.NodeID && n.Address() != p.Address()
 }
 
 // twinRunsAt reports whether the agent at addr itself says that it has this agent's node ID.

@@ -30,7 +30,7 @@ func TestRename_LeavesUnderTheFormerName(t *testing.T) {
 		go func() { over <- p.Run(ctx) }()
 		testutil.Eventually(t, 10*time.Second, 10*time.Millisecond, func() error {
 			if i == 0 { // later runs find the peer in the snapshot
-				_, _ = p.Join(ctx, []string{peer.address()})
+				_, _ = p.Join(ctx, []string{peer.Address()})
 			}
 			for _, pool := range []*Pool{peer, p} {
 				all := pool.Members()
@@ -43,6 +43,6 @@ func TestRename_LeavesUnderTheFormerName(t *testing.T) {
 		testutil.NoError(t, p.SetTags(map[string]string{"id": "2", "new": "incarnation"}))
 		stop()
 		testutil.NoError(t, <-over)
-		testutil.Equal(t, lastaddr.Members(snapshot), map[string]string{"peer": peer.address(), name: p.address()})
+		testutil.Equal(t, lastaddr.Members(snapshot), map[string]string{"peer": peer.Address(), name: p.Address()})
 	}
 }

@@ -24,7 +24,7 @@ func calledPair(t *testing.T, timing Timing) (r *RollCall, other *Pool, cut *ato
 	configure := func(c *Config) { c.Timing, c.Drop = timing, func(string) bool { return cut.Load() } }
 	r = NewRollCall(newPool(t, "caller", configure))
 	other = running(t, newPool(t, "other", configure))
-	_, err := running(t, r.pool).Join(t.Context(), []string{other.address()})
+	_, err := running(t, r.pool).Join(t.Context(), []string{other.Address()})
 	testutil.NoError(t, err)
 	return r, other, cut
 }
@@ -38,7 +38,7 @@ func TestRollCall_SilenceNeedsTheGraceAndIsNotGossiped(t *testing.T) {
 	}
 	r.grace = 0
 	testutil.Equal(t, silentAfterRound(t, r), []string{"other"})
-	testutil.Equal(t, r.pool.AliveAt("other"), other.address())
+	testutil.Equal(t, r.pool.AliveAt("other"), other.Address())
 	cut.Store(false)
 	testutil.Equal(t, silentAfterRound(t, r), []string(nil))
 }
@@ -82,11 +82,11 @@ func TestRollCall_ReconnectsAFailedMember(t *testing.T) {
 	cut.Store(true)
 	testutil.Eventually(t, 20*time.Second, 10*time.Millisecond, func() error { return listed("") })
 	for range 10 { // uses up the broadcasts of the failure, which the member would refute
-		r.acknowledges(callee{name: "other", addr: other.address()})
+		r.acknowledges(callee{name: "other", addr: other.Address()})
 	}
 	cut.Store(false)
 	testutil.Eventually(t, 20*time.Second, 10*time.Millisecond, func() error {
 		silentAfterRound(t, r)
-		return listed(other.address())
+		return listed(other.Address())
 	})
 }
