@@ -87,12 +87,14 @@ var errNewerFormat = errors.New("it was written by a newer version of berth, and
 type record struct {
 	f *lateFile
 
-	mu      sync.Mutex // guards all below
-	facts   facts
-	reached reached
+	writing sync.Mutex // held during a change, and guards the next three
 	factsAt pair
 	reachAt pair
 	scratch [24]byte
+
+	mu      sync.Mutex // for readers, who must not wait for the disk; a change of the next two needs both locks
+	facts   facts
+	reached reached
 }
 
 // openRecord reads the record in dir. It returns nil without an error if there is none.
@@ -184,8 +186,8 @@ func createRecord(dir string, fa facts) (*record, error) {
 
 // change changes the facts. They are on the disk when it returns. After an error they are as before.
 func (r *record) change(f func(*facts)) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.writing.Lock()
+	defer r.writing.Unlock()
 	next := r.facts
 	f(&next)
 	text, err := json.Marshal(next)
@@ -195,6 +197,8 @@ func (r *record) change(f func(*facts)) error {
 	if err != nil {
 		return fmt.Errorf("write %s: %w", r.f.Name(), err)
 	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	r.facts = next
 	return nil
 }
@@ -213,28 +217,30 @@ func (r *record) reachLocked(to reached, sync bool) error {
 	if err := r.reachAt.store(b, sync); err != nil {
 		return fmt.Errorf("write %s: %w", r.f.Name(), err)
 	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	r.reached = to
 	return nil
 }
 
 // extend records that the log has been written up to last. The record may be behind the log, so an error does no harm.
 func (r *record) extend(last Position) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.writing.Lock()
+	defer r.writing.Unlock()
 	_ = r.reachLocked(reached{last, r.reached.committed}, false)
 }
 
 // cut records that the log now ends at last, before the entries after it are removed.
 func (r *record) cut(last Position) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.writing.Lock()
+	defer r.writing.Unlock()
 	return r.reachLocked(reached{last, min(r.reached.committed, last.Index)}, true)
 }
 
 // commit records that the entries up to index are committed.
 func (r *record) commit(index uint64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.writing.Lock()
+	defer r.writing.Unlock()
 	if index > r.reached.committed {
 		_ = r.reachLocked(reached{r.reached.last, index}, false)
 	}

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"syscall"
+	"testing"
 	"time"
 
 	"berth/internal/testkit/testutil"
@@ -59,4 +60,24 @@ func (s *schedule) failSync() {
 	next := s.leaderStats().Commit + 10
 	s.await(5*time.Second, 100*time.Millisecond, func() error { return h.refilledTo(next) })
 	s.settle()
+}
+
+// startWithoutSync starts an agent whose fsync and fdatasync do not return.
+func (h *host) startWithoutSync() {
+	h.wrap = []string{"strace", "-f", "--seccomp-bpf", "-o", os.DevNull,
+		"-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:delay_enter=600s",
+		"setpriv", "--pdeathsig", "KILL"} // the agent ends with strace
+	h.Start()
+}
+
+// A lone server elects itself at its start, which takes several fsyncs. DNS needs none of them.
+func TestPromise_BusyDisk_RestartedAgentAnswers(t *testing.T) {
+	beside(t)
+	c := newCluster(t, options{servers: 1})
+	h := c.servers[0]
+	name := c.serve(h, "web")
+	h.Stop()
+	h.startWithoutSync()
+	defer h.Kill()
+	c.awaitAddress(name, h)
 }
