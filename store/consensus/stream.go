@@ -2,7 +2,9 @@ package consensus
 
 import (
 	"errors"
+	"io"
 	"net"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -47,6 +49,24 @@ func (s *stream) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn,
 
 // Addr is the address at which others reach this server.
 func (s *stream) Addr() net.Addr { return s.addr }
+
+// redialing repeats a request that has met an ended connection, until raft's pool has none left. Raft would pause
+// after each one, which takes from a leader's lease or costs a round of an election.
+func redialing(send func() error) error {
+	err := send()
+	for tries := 0; tries < raftPool && connectionEnded(err); tries++ {
+		err = send()
+	}
+	return err
+}
+
+func connectionEnded(err error) bool {
+	if decoding, ok := err.(interface{ Cause() error }); ok { // msgpack's errors have no Unwrap
+		err = decoding.Cause()
+	}
+	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) ||
+		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+}
 
 type advertised string
 

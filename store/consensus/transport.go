@@ -128,7 +128,7 @@ func (t raftTransport) AppendEntries(id raft.ServerID, addr raft.ServerAddress,
 	}
 	round := t.log.rounds.current()
 	*resp = raft.AppendEntriesResponse{} // raft uses one for all heartbeats
-	err := t.NetworkTransport.AppendEntries(id, addr, seal(t.log, id, req), resp)
+	err := redialing(func() error { return t.NetworkTransport.AppendEntries(id, addr, seal(t.log, id, req), resp) })
 	t.log.noteBlank(id, err)
 	if err = checkResponder(id, resp, err); err == nil && resp.Success {
 		t.log.rounds.confirm(id, req.Term, round)
@@ -155,7 +155,8 @@ func (t raftTransport) RequestVote(id raft.ServerID, addr raft.ServerAddress,
 	if t.log.disk.lacksEntries() {
 		return errRefilling
 	}
-	return checkResponder(id, resp, t.NetworkTransport.RequestVote(id, addr, seal(t.log, id, req), resp))
+	err := redialing(func() error { return t.NetworkTransport.RequestVote(id, addr, seal(t.log, id, req), resp) })
+	return checkResponder(id, resp, err)
 }
 
 // RequestPreVote asks whether a vote would be given.
@@ -165,7 +166,8 @@ func (t raftTransport) RequestPreVote(id raft.ServerID, addr raft.ServerAddress,
 	if t.log.disk.lacksEntries() {
 		return errRefilling
 	}
-	return checkResponder(id, resp, t.NetworkTransport.RequestPreVote(id, addr, seal(t.log, id, req), resp))
+	err := redialing(func() error { return t.NetworkTransport.RequestPreVote(id, addr, seal(t.log, id, req), resp) })
+	return checkResponder(id, resp, err)
 }
 
 // TimeoutNow tells a server to start an election.

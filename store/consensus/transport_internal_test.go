@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"net"
 	"testing"
 	"time"
 
@@ -47,4 +48,36 @@ func TestHeartbeat_BusyFollowerResponds(t *testing.T) {
 	<-busy
 
 	testutil.NoError(t, leader.heartbeat(mark{}))
+}
+
+// cuttable is a Network whose connections a test can end.
+type cuttable struct {
+	Network
+	dialed []*net.TCPConn
+}
+
+func (n *cuttable) DialRaft(addr string, timeout time.Duration) (net.Conn, error) {
+	c, err := n.Network.DialRaft(addr, timeout)
+	if err == nil {
+		n.dialed = append(n.dialed, c.(*net.TCPConn))
+	}
+	return c, err
+}
+
+func TestAppendEntries_AfterItsConnectionHasEnded(t *testing.T) {
+	network := new(cuttable)
+	l, _ := started(t, "", func(o *Options) { network.Network, o.Network = o.Network, network })
+	follower := newPeer(t, "n2", 1, l)
+	follower.SetHeartbeatHandler(func(rpc raft.RPC) {
+		rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: follower.header(), Success: true}, nil)
+	})
+	heartbeat := func() error {
+		req := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{Addr: []byte(l.opt.Addr)}, Term: 1}
+		return raftTransport{l.trans, l}.AppendEntries("n2", follower.LocalAddr(), req, new(raft.AppendEntriesResponse))
+	}
+	testutil.NoError(t, heartbeat())
+	for i, end := range []func(*net.TCPConn) error{(*net.TCPConn).Close, (*net.TCPConn).CloseWrite} {
+		testutil.NoError(t, end(network.dialed[i]))
+		testutil.NoError(t, heartbeat())
+	}
 }
