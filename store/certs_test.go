@@ -37,6 +37,7 @@ func keyed(t *testing.T, datacenters ...testcluster.Options) (all []*testcluster
 		configure := o.Configure
 		o.Disk, o.Key, o.Datacenter = true, key, fmt.Sprintf("dc%d", i+1)
 		o.Configure = func(n int, c *store.Config) {
+			steadyLeader(n, c)
 			if c.ACL.Primary = "dc1"; i > 0 && c.Server {
 				c.Join.WAN = []string{all[0].Nodes[0].IP}
 			}
