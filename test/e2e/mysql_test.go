@@ -35,9 +35,10 @@ var databaseAddrs = map[string]string{"mysql-1": "127.0.21.1", "mysql-2": "127.0
 func newDatabases(t *testing.T) *databases {
 	root, env := debRoot(t, "mariadb", "mariadb-server-core", "mariadb-client-core")
 	d := &databases{t: t, root: root, env: env, dir: t.TempDir(), port: testutil.FreePort(t), run: map[string]*process{}}
+	// A server that starts deletes all temporary tables in its tmpdir, so each has its own.
 	install := exec.Command(filepath.Join(root, "usr/bin/mariadb-install-db"), "--no-defaults", "--basedir="+filepath.Join(root, "usr"),
 		"--datadir="+filepath.Join(d.dir, "mysql-1"), "--user=root", "--auth-root-authentication-method=normal", "--skip-test-db")
-	install.Env = env
+	install.Env = append(slices.Clone(env), "TMPDIR="+t.TempDir())
 	if out, err := install.CombinedOutput(); err != nil {
 		t.Fatalf("install the database: %v\n%s", err, out)
 	}
@@ -58,6 +59,7 @@ func (d *databases) start(id string) {
 		"--datadir="+data, "--plugin-dir="+filepath.Join(d.root, "usr/lib/mysql/plugin"), "--bind-address="+databaseAddrs[id],
 		fmt.Sprintf("--port=%d", d.port), "--socket="+filepath.Join(d.dir, id+".sock"), "--pid-file="+filepath.Join(data, "pid"),
 		"--server-id="+id[len(id)-1:], "--log-bin=binlog", "--log-slave-updates", "--gtid-strict-mode=1", "--read-only=1",
+		"--tmpdir="+d.t.TempDir(),
 		"--init-file="+filepath.Join(d.dir, "init.sql"), "--innodb-buffer-pool-size=16M", "--performance-schema=0", "--skip-name-resolve")
 	d.run[id] = p
 }
