@@ -35,6 +35,7 @@ import (
 	"berth/internal/host/hostdns"
 	"berth/internal/host/sdnotify"
 	"berth/internal/host/sockets"
+	"berth/internal/join/removal"
 	"berth/internal/logs"
 	"berth/internal/problems"
 	"berth/internal/problems/notify"
@@ -434,7 +435,9 @@ func (d *daemon) leave() {
 	ctx, cancel := context.WithTimeout(context.Background(), leaveLimit)
 	defer cancel()
 	d.cli.endIfLeaving(ctx)
-	if err := d.store.Leave(ctx); err != nil {
+	if err := d.store.Leave(ctx); errors.Is(err, removal.ErrVoteRemains) {
+		d.left <- err
+	} else if err != nil {
 		d.log.Error("leave failed; the others will see this node as failed", "err", err)
 		d.left <- fmt.Errorf("leave failed; the others will see this node as failed: %w", err)
 	}

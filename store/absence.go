@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
@@ -15,6 +16,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/backoff"
 	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
 	"berth/internal/join/hostcert"
@@ -89,8 +91,35 @@ func (s *Store) stayOut() {
 		s.formerRoot = textfile.Token(text)
 		return nil
 	})
-	out := absentRole{s.role, &berth.InvalidError{Status: http.StatusServiceUnavailable, Text: why}}
+	out := absentRole{
+		role: s.role, refusal: &berth.InvalidError{Status: http.StatusServiceUnavailable, Text: why},
+		handOvers: &backoff.Backoff{Min: 10 * time.Millisecond, Max: 2 * time.Second},
+	}
 	s.router.role, s.reads.role = out, out
+}
+
+// declineLeadership reports whether this server is out of its cluster but has won an election, and then returns once
+// another voter leads. It does not remove its own vote, which the quorum may need.
+func (s *server) declineLeadership(ctx context.Context) bool {
+	out, absent := s.router.role.(absentRole)
+	others := s.otherVoters()
+	if !absent || len(others) == 0 {
+		return false
+	}
+	s.log.Warn("this server is out of its cluster but still has a vote, so it hands leadership over; " +
+		"on another server run: " + removeCommand("", s.cfg.NodeName))
+	for out.handOvers.Wait(ctx) == nil {
+		// Raft's own choice could always be the same server, which may be down or out too.
+		if err := s.raft.HandOver(others[rand.IntN(len(others))]); err != nil {
+			s.log.Debug("hand over leadership, will try again", "err", err)
+		}
+	}
+	return true
+}
+
+func (s *server) otherVoters() []consensus.Server {
+	peers, _ := s.raft.Servers()
+	return slices.DeleteFunc(peers, func(p consensus.Server) bool { return !p.Voter || p.ID == s.id })
 }
 
 // Rights returns what a token may do. Root's token ends with the membership, but while this host is out it still
@@ -114,7 +143,8 @@ func (s *Store) AutopilotHealth() (berth.AutopilotHealth, error) {
 // absentRole withholds the catalog, which no longer follows the cluster. Its tokens still guard the API.
 type absentRole struct {
 	role
-	refusal error
+	refusal   error
+	handOvers *backoff.Backoff // spans terms, since servers that are all out pass leadership around
 }
 
 func (absentRole) synced() bool          { return false }
@@ -132,9 +162,7 @@ func MarkLeft(s *Store) error {
 		return nil
 	}
 	if srv, ok := s.role.(*server); ok {
-		peers, _ := srv.raft.Servers()
-		otherVoter := func(p consensus.Server) bool { return p.Voter && p.ID != s.id }
-		if len(peers) > 0 && !slices.ContainsFunc(peers, otherVoter) {
+		if peers, _ := srv.raft.Servers(); len(peers) > 0 && len(srv.otherVoters()) == 0 {
 			s.log.Info("this is the only server, so its next start continues the cluster")
 			return nil
 		}

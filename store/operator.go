@@ -12,6 +12,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/join/removal"
 	"berth/store/consensus"
 	"berth/store/leader"
 )
@@ -61,8 +62,14 @@ func (s operations) Leave(ctx context.Context) error {
 	if err := s.leave(); err != nil {
 		return err
 	}
-	if !removed {
-		s.awaitRemoval(ctx) // the leader also removes it when gossip reports the leave
+	if removed {
+		return nil
+	}
+	s.awaitRemoval(ctx) // the leader also removes it when gossip reports the leave
+	votes := slices.ContainsFunc(s.members(), func(x consensus.Server) bool { return x.ID == s.id && x.Voter })
+	if votes && s.cfg.SetUpByInit { // other hosts do not stay out, and their scripts expect success
+		return fmt.Errorf("%w, because no leader responded: start its agent again if the quorum needs it, "+
+			"and then run on another server: %s", removal.ErrVoteRemains, removeCommand("", s.cfg.NodeName))
 	}
 	return nil
 }

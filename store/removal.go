@@ -80,7 +80,15 @@ func (r *Remover) Remove(ctx context.Context, datacenter, node string) (removal.
 
 func (h *removedHost) command(node string) string {
 	if h.remote {
-		return "berth remove -datacenter " + plain.Operand(h.Datacenter) + " " + plain.Operand(node)
+		return removeCommand(h.Datacenter, node)
+	}
+	return removeCommand("", node)
+}
+
+// removeCommand takes "" for the datacenter in which the command runs.
+func removeCommand(datacenter, node string) string {
+	if datacenter != "" {
+		return "berth remove -datacenter " + plain.Operand(datacenter) + " " + plain.Operand(node)
 	}
 	return "berth remove " + plain.Operand(node)
 }
@@ -172,8 +180,7 @@ func (s *server) unfinishedRemovals() (list []problems.Finding) {
 		return nil
 	}
 	for _, id := range r.Removing {
-		remedy := fmt.Sprintf("Run `berth remove -datacenter %s %s` on a server.",
-			plain.Operand(id.Datacenter), plain.Operand(id.Node))
+		remedy := "Run `" + removeCommand(id.Datacenter, id.Node) + "` on a server."
 		if !r.Removed(id.Datacenter, id.Node) { // it has joined again, or was never listed
 			remedy = "Run `berth keyring -rotate` on a server."
 		}

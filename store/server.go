@@ -282,7 +282,7 @@ func (s *server) lead(ctx context.Context) {
 		s.ready.Store(false)
 		s.changed.leader.Fire()
 	}()
-	if !s.barrier(ctx) {
+	if !s.barrier(ctx) || s.declineLeadership(ctx) {
 		return
 	}
 	s.ready.Store(true)

@@ -20,7 +20,7 @@ var clusterSpecs = []spec{
 	{
 		name: "leave", synopsis: "Make this agent leave the cluster and stop",
 		help: "A host of `berth init` then stays out, also after a reboot, until `berth join` or `berth init -join`\n" +
-			"runs on it. A datacenter's only server continues its cluster at its next start.",
+			"runs on it. A datacenter's only voting server continues its cluster at its next start.",
 		make: simple((*flagSet).http, leaveCommand),
 	},
 	{

@@ -40,6 +40,7 @@ type memberHost struct {
 	name, ip, dir string
 	file          string // its configuration
 	args          []string
+	exposed       bool // a former server has the key of its authority
 	log           lockedBuffer
 	cancel        func()
 	ended         chan struct{}
@@ -161,8 +162,25 @@ func TestLeave_StaysOutUntilToldToJoin(t *testing.T) {
 			b.now("join "+a.ip, 0, "Successfully joined")
 			b.soon("catalog nodes", 0, b.ip)
 			b.soon("health", 0)
+			if role == "server" {
+				leaveWithoutQuorum(a, b)
+			}
 		})
 	}
+}
+
+// leaveWithoutQuorum wants the server that stays to lead, with the vote of the one that is out.
+func leaveWithoutQuorum(stays, goes *memberHost) {
+	goes.soon("operator raft list-peers -stale", 0, goes.ip+":", "!false")
+	stays.powerOff()
+	goes.now("leave", 1, "still has its vote", "berth remove "+goes.name)
+	<-goes.ended
+	goes.start()
+	stays.start().soon("operator raft transfer-leader", 0)
+	stays.soon("kv put a b", 0)
+	stays.soon("remove -yes "+goes.name, 0)
+	goes.powerOff()
+	stays.soon("kv put a c", 0)
 }
 
 func TestLeave_WithoutAMark(t *testing.T) {
