@@ -63,17 +63,30 @@ func (e *Enrollment) EndCLIToken(ctx context.Context) error {
 // revokeCLITokens deletes what berth has made for root on a node of this datacenter. It works on any server, and
 // without the primary datacenter. An agent that can still reach the servers fetches a new token.
 func (s *server) revokeCLITokens(ctx context.Context, node string) error {
-	if err := s.deleteCLIPolicies(ctx, func(of string) bool { return strings.EqualFold(of, node) }); err != nil {
-		return err
-	}
-	for _, t := range s.hostTokens() {
-		if strings.EqualFold(t.node, node) {
-			if err := s.deleteToken(ctx, t.AccessorID); err != nil {
-				return err
+	return s.endCLITokens(ctx, func(of string, _ bool) bool { return strings.EqualFold(of, node) })
+}
+
+// endCLITokens deletes tokens before their policies, because an agent keeps a valid token even if it grants nothing.
+// No raft command deletes both at once, so a second pass takes a token that an agent has fetched in between.
+func (s *server) endCLITokens(ctx context.Context, ended func(node string, server bool) bool) error {
+	deleteTokens := func() error {
+		for _, t := range s.hostTokens() {
+			if ended(t.node, t.server) {
+				if err := s.deleteToken(ctx, t.AccessorID); err != nil {
+					return err
+				}
+				s.log.Info("root's token has ended with its host's membership", "node", t.node)
 			}
 		}
+		return nil
 	}
-	return nil
+	if err := deleteTokens(); err != nil {
+		return err
+	}
+	if err := s.deleteCLIPolicies(ctx, func(node string) bool { return ended(node, false) }); err != nil {
+		return err
+	}
+	return deleteTokens()
 }
 
 // deleteCLIPolicies spares a policy whose rules an operator has changed. Without its token it grants nothing.
@@ -200,17 +213,8 @@ func (s *server) sweepCLITokens(ctx context.Context, before, now map[string]bert
 		_, isServer := member.ParseServer(m)
 		return m.Status == berth.MemberAlive && isServer != server && node != s.cfg.NodeName
 	}
-	// Policies go first: a token that is made meanwhile must not be left without its policy.
-	if err := s.deleteCLIPolicies(ctx, func(node string) bool { return ended(node, false) }); err != nil {
+	if err := s.endCLITokens(ctx, ended); err != nil {
 		return err
-	}
-	for _, t := range s.hostTokens() {
-		if ended(t.node, t.server) {
-			if err := s.deleteToken(ctx, t.AccessorID); err != nil {
-				return err
-			}
-			s.log.Info("root's token has ended with its host's membership", "node", t.node)
-		}
 	}
 	present := map[string]bool{}
 	for _, srv := range member.Servers(s.Members(true)) {
