@@ -16,7 +16,11 @@ func referencePage() string {
 	for _, r := range endpoints() {
 		resource := strings.Split(r.path, "/")[2]
 		methods := strings.ReplaceAll(r.methods, ",", ", ")
-		routes.add(resource, r.path, fmt.Sprintf("%s | %s | %s", methods, r.place, r.need))
+		permission := r.need.String()
+		if r.alsoNeeds != "" {
+			permission += " and " + r.alsoNeeds
+		}
+		routes.add(resource, r.path, fmt.Sprintf("%s | %s | %s", methods, r.place, permission))
 		if others := sameData(r.path); len(others) > 0 {
 			blocked.add("", r.path, strings.Join(others, ", "))
 		}

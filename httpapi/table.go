@@ -34,6 +34,8 @@ type endpoint struct {
 	// It is blocked when one of them is.
 	also string
 
+	alsoNeeds string // for the reference: a further permission that the handler checks
+
 	prepare   func(c *call, to *berth.Route) error // runs on the agent that was asked, before the request is placed
 	limit     bodyLimit
 	tenancy   tenancy
