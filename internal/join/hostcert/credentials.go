@@ -55,8 +55,7 @@ func Load(dataDir string, log *slog.Logger) (*Credentials, error) {
 	return c, nil
 }
 
-// Encode returns the content of the file, for a caller that must write it itself.
-func (c *Credentials) Encode() []byte {
+func (c *Credentials) encode() []byte {
 	text, _ := json.Marshal(struct { // strings, numbers and bytes cannot fail
 		Version uint64
 		*Credentials
@@ -66,5 +65,5 @@ func (c *Credentials) Encode() []byte {
 
 // Save replaces the credentials of a data directory.
 func (c *Credentials) Save(dataDir string) error {
-	return datadir.Credentials.In(dataDir).Write(c.Encode())
+	return datadir.Credentials.In(dataDir).Write(c.encode())
 }

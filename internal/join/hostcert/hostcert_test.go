@@ -175,7 +175,7 @@ func TestLoad_Version1(t *testing.T) {
 	sees(t, c, cluster{c, t}.issue(client("new")), client("new"))
 	text, err := os.ReadFile("testdata/credentials.json")
 	testutil.NoError(t, err)
-	testutil.Equal(t, string(c.Encode()), string(text))
+	testutil.Equal(t, string(c.encode()), string(text))
 }
 
 func FuzzLoad(f *testing.F) {
