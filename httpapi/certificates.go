@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"berth"
 	"berth/internal/acl"
 	"berth/internal/join/hostcert"
 )
@@ -37,6 +38,10 @@ func certificatesEnable(c *call) (any, error) {
 	if c.s.cfg.Certificates == nil {
 		return nil, errNoCertificates
 	}
+	if c.s.cfg.Store.ACLMode() == berth.ACLOff && c.s.cfg.Certificates.Status().Stage == hostcert.StageOff {
+		return nil, berth.Invalid("no host could be added afterwards, because join tokens need ACLs: " +
+			"first set acl.enabled on the servers, as in docs/access-control.md")
+	}
 	return c.s.cfg.Certificates.Enable(c.ctx)
 }
 
@@ -45,5 +50,10 @@ func keyringRotate(c *call) (any, error) {
 	if c.s.cfg.Certificates == nil {
 		return nil, errNoCertificates
 	}
-	return nil, c.s.cfg.Certificates.Rotate(c.ctx)
+	certs := c.s.cfg.Certificates
+	before := certs.Status().Authority
+	if err := certs.Rotate(c.ctx); err != nil {
+		return nil, err
+	}
+	return hostcert.Rotation{NewAuthority: certs.Status().Authority != before}, nil
 }

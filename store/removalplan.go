@@ -55,11 +55,17 @@ func (s *Store) planRemoval(ctx context.Context, datacenter, node string) (*remo
 	h.chooseSteps()
 	h.findLastInstances()
 	h.noteSecrets()
-	if h.certified && h.Server {
-		h.note("Afterwards take a new backup in the primary datacenter, with `berth snapshot save FILE`: the " +
-			"certificate authority changes, so older ones cannot bring hosts back to new servers.")
+	if h.certified && h.replacesAuthority() {
+		h.note("Afterwards take %s.", hostcert.NewBackup)
 	}
 	return h, nil
+}
+
+// replacesAuthority tries the revocation on a copy of the roster.
+func (h *removedHost) replacesAuthority() bool {
+	edit := rosterEdit{Revoke: &hostcert.Identity{Node: h.Node, Datacenter: h.Datacenter}}
+	after, _ := h.srv.certs.roster().Edit(edit.apply) // a revocation does not fail
+	return after.Exposed
 }
 
 // livingServers completes "run the command on".
@@ -245,8 +251,8 @@ func (h *removedHost) checkQuorum(ctx context.Context) error {
 		": first add another with `berth init -join TOKEN -server`"
 	switch {
 	case len(voters) == 0 && h.Datacenter != s.cfg.ACL.Primary:
-		return berth.Invalid(fmt.Sprintf("%s. To retire the datacenter, run in %s: berth remove -datacenter %s %s",
-			only, s.cfg.ACL.Primary, plain.Operand(h.Datacenter), plain.Operand(h.Node)))
+		return berth.Invalid(fmt.Sprintf("%s. To retire the datacenter, run in %s: %s",
+			only, s.cfg.ACL.Primary, removeCommand(h.Datacenter, h.Node)))
 	case len(voters) == 0:
 		return berth.Invalid(only)
 	case len(voters)-len(silent) <= len(voters)/2:
@@ -305,7 +311,7 @@ func (h *removedHost) mayRotateKeyring() bool {
 		h.note("This cluster has no gossip key, so any host can join it. Set encrypt. %s", remedy)
 		return false
 	}
-	var off []string
+	off := slices.DeleteFunc(s.census().Down, func(n string) bool { return !h.remote && strings.EqualFold(n, h.Node) })
 	for _, m := range slices.Concat(s.Members(false), s.Members(true)) {
 		name := strings.TrimSuffix(m.Name, "."+s.cfg.Datacenter)
 		removed := m.Name == h.wanName() || !h.remote && m.Name == h.Node

@@ -24,7 +24,8 @@ var (
 	}
 	certificatesEnableSpec = spec{
 		name: "operator certificates enable", synopsis: "Give each host a certificate of its own",
-		help: "Converts all datacenters, without a restart. Every agent must run, with berth 0.3.0 or later.\n" +
+		help: "Converts all datacenters, without a restart. Every agent must run, with berth 0.3.0 or later,\n" +
+			"and ACLs must be enabled.\n" +
 			"Afterwards the gossip key no longer admits a host: new ones need `berth init -join`.\n" +
 			"There is no way back to an earlier release.",
 		make: simple((*flagSet).server, certificatesEnable),

@@ -8,6 +8,7 @@ import (
 
 	"berth"
 	"berth/internal/client"
+	"berth/internal/join/hostcert"
 	"berth/store/gossip"
 )
 
@@ -51,10 +52,14 @@ func (c *keyringCommand) run(e *env, _ []string) int {
 	}
 	e.printf("==> %s...", verb)
 	if c.rotate {
-		if err := e.agent.Call(e.ctx, method, "/v1/operator/keyring/rotate", nil, nil, nil); err != nil {
+		var done hostcert.Rotation
+		if err := e.agent.Call(e.ctx, method, "/v1/operator/keyring/rotate", nil, nil, &done); err != nil {
 			return e.errorf("error: %v", err)
 		}
 		e.printf("The cluster has a new key. Hosts that are off fetch it when they return.")
+		if done.NewAuthority {
+			e.printf("Take %s.", hostcert.NewBackup)
+		}
 		return 0
 	}
 	if method != "GET" {

@@ -28,6 +28,7 @@ func certifyHosts(t *testing.T, hosts ...*memberHost) {
 		keys[i] = hostcert.NewKey()
 		testutil.NoError(t, roster.List(hostcert.Host{Identity: id, Key: keys[i].Public()}, false))
 	}
+	roster.Exposed = hosts[0].exposed
 	for i, h := range hosts {
 		grant, err := roster.Issue(roster.Hosts[i].Identity, keys[i].Public())
 		testutil.NoError(t, err)
@@ -62,7 +63,11 @@ func TestRemove_Clients(t *testing.T) {
 	s := newMemberHost(t, "server", "-server", "-bootstrap")
 	live, dead := newMemberHost(t, "live", "-retry-join", s.ip), newMemberHost(t, "dead", "-retry-join", s.ip)
 	away := newMemberHost(t, "away", "-retry-join", s.ip)
+	s.exposed = true
 	certifyHosts(t, s, live, dead, away)
+	s.now("remove live", 1, "new backup")
+	s.now("keyring -rotate", 0, "new backup")
+	s.now("keyring -rotate", 0, "!backup")
 	away.now("leave", 0)
 	<-away.ended
 	onLive := &liveAgent{t: t, addr: live.ip + ":18500", token: s.rootToken()}
@@ -99,7 +104,7 @@ func TestRemove_Clients(t *testing.T) {
 	testutil.Equal(t, strings.HasSuffix(out.String(), "Remove live? [y/N] Nothing was changed.\n"), true)
 
 	dead.powerOff()
-	s.now("remove live -yes", 0, "Removed live.", "!join token")
+	s.now("remove live -yes", 0, "Removed live.", "!join token", "!backup")
 	s.now("catalog services", 0, "!db")
 	s.refusesToken(token, "catalog nodes", "ACL not found")
 	live.soon("health", 1, "was removed", "berth init -join")
@@ -134,7 +139,7 @@ func TestRemove_Servers(t *testing.T) {
 	b.now("remove -yes c", 0, "remove its vote", "knew all other ACL tokens", "Two servers remain", "new backup")
 	b.now("remove -yes a", 0, "Removed a.") // the leader
 	b.now("doctor", 0)
-	client.now("doctor", 0)
+	client.soon("doctor", 0)
 	for _, list := range []string{"members", "members -wan", "operator raft list-peers"} {
 		b.now(list, 0, "!"+a.ip+":", "!"+c.ip+":")
 	}
@@ -194,6 +199,17 @@ func TestRemove_WithoutCertificates(t *testing.T) {
 	s.soon("catalog nodes", 0, "live", "dead", "stays")
 	clients[1].powerOff()
 	s.soon("members -status failed", 0, "dead")
+	s.soon("watch -type checks -state critical", 0, "dead")
+	s.now("remove live", 1, "(dead)", "!rotate")
+	for _, h := range []*memberHost{s, clients[0], clients[2]} {
+		h.powerOff()
+	}
+	for _, h := range []*memberHost{s, clients[0], clients[2]} {
+		h.start()
+	}
+	s.soon("members", 0, clients[0].ip+":", clients[2].ip+":", "!dead") // only the catalog remembers it
+	s.soon("remove live", 1, "(alive)")
+	clients[0].soon("health", 0)
 	s.now("remove -yes live", 0, "keeps a valid gossip key", "(dead)", "berth operator certificates enable", "!rotate")
 	clients[0].soon("health", 1, "was removed")
 	s.now("remove -yes dead", 0, "rotate the gossip key", "berth operator certificates enable")

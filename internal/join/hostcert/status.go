@@ -17,7 +17,16 @@ type Status struct {
 	Stage   string
 	Hosts   []Listed
 	Waiting []string `json:",omitempty"` // as node.datacenter, the agents that a conversion still waits for
+
+	Authority PublicKey `json:"-"` // only servers know it
 }
+
+// Rotation is the result of `berth keyring -rotate`.
+type Rotation struct{ NewAuthority bool }
+
+// NewBackup completes "take", for a command that replaces the authority.
+const NewBackup = "a new backup in the primary datacenter, with `berth snapshot save FILE`: older ones lack " +
+	"the new certificate authority, so they cannot bring hosts back to new servers"
 
 // Listed is a host that has, or had, a certificate.
 type Listed struct {
@@ -31,6 +40,9 @@ func (r *Roster) Status() Status {
 	out := Status{Stage: StageOff, Hosts: []Listed{}}
 	if r == nil {
 		return out
+	}
+	if len(r.AuthorityKey) > 0 {
+		out.Authority = r.AuthorityKey.Public()
 	}
 	if out.Stage = StageEnforced; r.Converting {
 		out.Stage = StageConverting
