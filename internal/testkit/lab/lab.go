@@ -114,15 +114,16 @@ type Host struct {
 	Env                 []string // NAME=value, for each command
 }
 
-// NewHost starts host-n.
+// NewHost starts host-n. Its /var is a volume, because on fuse-overlayfs one fsync stops the whole file system.
+// The hosts have their own control group, so that the containers of other suites do not starve them.
 func (l *Lab) NewHost(n int) *Host {
 	h := &Host{t: l.T, Name: fmt.Sprint("host-", n), IP: l.Address(10 + n)}
 	h.Container = l.start(h.Name, h.IP,
 		"--cap-add", "SYS_ADMIN", "--cap-add", "NET_ADMIN", "--cap-add", "SYS_PTRACE",
 		"--security-opt", "seccomp=unconfined", "--security-opt", "apparmor=unconfined",
-		"--security-opt", "systempaths=unconfined", "--cgroupns", "private",
+		"--security-opt", "systempaths=unconfined", "--cgroupns", "private", "--cgroup-parent", "berthlab.slice",
 		"--stop-signal", "SIGRTMIN+3", "--tmpfs", "/run", "--tmpfs", "/run/lock", "--tmpfs", "/tmp",
-		"-v", "/var/lib/docker", "-v", "/overlay", "-v", l.Shared+":/shared",
+		"-v", "/var", "-v", "/overlay", "-v", l.Shared+":/shared",
 		"-e", "container=docker", "-e", "UPSTREAM="+l.Address(53),
 		hostImage, "/bin/sh", "-c", bootScript)
 	l.T.Cleanup(func() {
