@@ -93,7 +93,7 @@ func (s *Store) stayOut() {
 	})
 	out := absentRole{
 		role: s.role, refusal: &berth.InvalidError{Status: http.StatusServiceUnavailable, Text: why},
-		handOvers: &backoff.Backoff{Min: 10 * time.Millisecond, Max: 2 * time.Second},
+		handOvers: &backoff.Backoff{Min: 10 * time.Millisecond, Max: 2 * time.Second}, isExport: s.isExport,
 	}
 	s.router.role, s.reads.role = out, out
 }
@@ -125,10 +125,13 @@ func (s *server) otherVoters() []consensus.Server {
 // Rights returns what a token may do. Root's token ends with the membership, but while this host is out it still
 // controls the own agent, so that root can tell it to join.
 func (s *Store) Rights(ctx context.Context, secret string) (*acl.Rights, error) {
-	if s.formerRoot != "" && acl.Hash(secret) == acl.Hash(s.formerRoot) {
-		return acl.ForRecovery(s.cfg.NodeName), nil
+	switch {
+	case !s.isFormerRoot(secret):
+		return s.control.Rights(ctx, secret)
+	case s.retired():
+		return acl.ForExport(s.cfg.NodeName), nil
 	}
-	return s.control.Rights(ctx, secret)
+	return acl.ForRecovery(s.cfg.NodeName), nil
 }
 
 // AutopilotHealth is what the leader thinks of the servers. A retired datacenter's last server still leads its raft,
@@ -144,13 +147,17 @@ func (s *Store) AutopilotHealth() (berth.AutopilotHealth, error) {
 type absentRole struct {
 	role
 	refusal   error
+	isExport  func(*http.Request, berth.Route) bool
 	handOvers *backoff.Backoff // spans terms, since servers that are all out pass leadership around
 }
 
 func (absentRole) synced() bool          { return false }
 func (a absentRole) readable(bool) error { return a.refusal }
 
-func (a absentRole) forward(w http.ResponseWriter, _ *http.Request, _ berth.Route) (answered bool) {
+func (a absentRole) forward(w http.ResponseWriter, r *http.Request, route berth.Route) (answered bool) {
+	if a.isExport(r, route) {
+		return false
+	}
 	http.Error(w, a.refusal.Error(), http.StatusServiceUnavailable)
 	return true
 }

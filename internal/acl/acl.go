@@ -132,3 +132,15 @@ func ForRecovery(node string) *Rights {
 	p.rules = []rule{{p, Agent, false, node, Write}, {p, Node, true, "", Read}}
 	return &Rights{Rules: Compile([]*Policy{p}, Deny), Accessor: p.Name}
 }
+
+// ForExport adds to ForRecovery what an export of the keys and a snapshot need.
+func ForExport(node string) *Rights {
+	p := &Policy{Name: "export from " + node}
+	p.rules = []rule{
+		{p, ACL, false, "", Write},
+		{p, Agent, false, node, Write},
+		{p, Key, true, "", List},
+		{p, Node, true, "", Read},
+	}
+	return &Rights{Rules: Compile([]*Policy{p}, Deny), Accessor: p.Name}
+}
