@@ -49,6 +49,7 @@ func TestInit_SecondDatacenter(t *testing.T) {
 		b.says(found, "(?s)nothing to change.*"+clients)
 		b.says("berth init", "(?s)nothing to change.*"+clients)
 		b.refuses(join, "only server of datacenter west")
+		b.refuses(join+" -datacenter east", "only server of datacenter west.*berth leave")
 
 		c.refuses(found, `west already has servers \(b\).*join-token create`)
 		c.says(servers+" -server -datacenter west", "c is a server")
@@ -56,6 +57,18 @@ func TestInit_SecondDatacenter(t *testing.T) {
 		c.sh("systemctl stop berth.service; rm /var/lib/berth/serf/remote.snapshot; systemctl restart berth.service")
 		c.says("cat /etc/berth/zz-init.yaml", `retry_join_wan: \["10.9.0.1:8302"\]`)
 		c.await("berth resolve consul.service.east.consul", `10\.9\.0\.1`)
+
+		// The last server of a retired datacenter has the only copy of its keys.
+		c.await("berth kv put only here", "Success")
+		a.await("berth remove -yes -datacenter west c", "")
+		c.await("berth health || true", "was removed")
+		c.refuses(join, "keys that would be lost.*berth kv export")
+		c.sh("berth kv export >/run/keys.json && berth snapshot save /run/old.snap")
+		for _, command := range []string{"kv put x y", "catalog nodes", "kv export -http-addr 127.0.0.1:8500"} {
+			c.refuses("berth "+command, "was removed")
+		}
+		c.says("systemctl stop berth.service; mv /var/lib/berth/raft /run; "+join+" -server", "c is a server")
+		c.says("berth kv import @/run/keys.json; berth kv get only", "here")
 	})
 }
 
@@ -74,6 +87,7 @@ func TestInit_ADatacenterIsFoundedAgain(t *testing.T) {
 
 		_, join := b.joinLines(found)
 		a.sh(wipe)
+		a.refuses(join+" -server", "server of datacenter dc1.*add -datacenter dc1")
 		a.says(join+" -datacenter dc1", "(?s)snapshot restore.*berth operator federation accept dc1.*Afterwards")
 		a.await("berth doctor || true", "berth operator federation accept dc1")
 		a.sh("berth snapshot restore /run/last.snap")
@@ -124,4 +138,13 @@ func TestInit_ADatacenterFailsAndIsTriedAgain(t *testing.T) {
 	a.says("berth operator certificates list", "b +dc2 +server +revoked")
 	b.says(found, "resolve each other's names")
 	a.await("berth members -wan -detailed | grep -v provisional", "b.dc2 .*alive")
+
+	// A host that cannot see its federation is still a member.
+	b.sh("systemctl stop berth.service")
+	b.refuses(join+" -server", "only server of datacenter dc2.*add -datacenter dc2")
+	b.says(join+" -datacenter dc1 -dry-run", "raft log aside")
+	b.sh("rm /var/lib/berth/credentials.json*; systemctl restart berth.service")
+	b.await("berth kv put only here", "Success")
+	b.refuses(join+" -server", "only server of datacenter dc2.*add -datacenter dc2")
+	b.says(found+" -server; berth kv get only", "(?s)resolve each other's names.*here")
 }

@@ -33,6 +33,37 @@ func (h *host) planDatacenter(p *plan, t jointoken.Token, c enroll.Cluster) erro
 	return nil
 }
 
+// checkMove refuses to move a member to the token's datacenter unless the user has named that one. It goes by the
+// configuration, because a host that is stopped, wiped or without its certificate sees nobody in gossip.
+func (h *host) checkMove(c enroll.Cluster) error {
+	s, cfg := h.status, h.cfg
+	joined := h.file != "" || s.Cluster != "" && len(cfg.Store.Join.LAN)+len(cfg.Store.Join.WAN) > 0
+	named, _ := cfg.UserSetting("datacenter")
+	if !joined || s.Removed || c.KeyRevoked || h.hasLeft() || h.Datacenter != "" || named == c.Datacenter {
+		return nil
+	}
+	if h.confDir != ConfigDir && h.file != "" { // an agent that enrols itself has not read that file yet
+		var err error
+		if cfg, err = h.load(h.file); err != nil {
+			return err
+		}
+	}
+	own, only := cfg.Node.Datacenter, s.Voter && s.Peers == 0
+	separate := only && own == cfg.Node.PrimaryDatacenter && own != c.PrimaryDatacenter // as after a mistaken `berth init`
+	if own == c.Datacenter || separate {
+		return nil
+	}
+	role, stay, move := "a client", "use a token from a server of "+own, "To move it"
+	switch {
+	case only:
+		role, stay, move = "the only server", "add -datacenter "+own, "To give "+own+" up and move it"
+	case cfg.Store.Server:
+		role, stay = "a server", stay+", or add -datacenter "+own+" if none of them leads"
+	}
+	return fmt.Errorf("this host is %s of datacenter %s, but the join token is of %s. To keep it in %[2]s, %[4]s. "+
+		"%[5]s, add -datacenter %[3]s", role, own, c.Datacenter, stay, move)
+}
+
 // unfederated names the first thing that the link to the token's datacenter lacks; "" when it works.
 func (h *host) unfederated(ctx context.Context, p *plan, s enroll.Status) string {
 	f, node := p.federation, p.cfg.Node

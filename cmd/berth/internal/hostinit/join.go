@@ -101,7 +101,7 @@ func (h *host) planJoin(ctx context.Context, t jointoken.Token) (*plan, error) {
 		h.enrollErr = err
 		h.keepRole()
 		return again, nil
-	case err != nil && h.status.Cluster != t.Cluster && h.Datacenter == "" && ctx.Err() == nil:
+	case err != nil && h.status.Cluster != t.Cluster && h.Datacenter == "" && !h.lostCredentials() && ctx.Err() == nil:
 		return nil, cmp.Or(h.mayLeaveBehind(t.Cluster), err) // a new token would not help
 	case err != nil:
 		return nil, err
@@ -160,6 +160,9 @@ func (h *host) planMembership(t jointoken.Token, c enroll.Cluster) (*plan, error
 			return nil, err
 		}
 	case p.enters:
+		if err := h.checkMove(c); err != nil {
+			return nil, err
+		}
 	case c.KeyRevoked, h.status.Removed, h.status.Server && (h.hasLeft() || !h.inRaft() && !h.Server):
 		p.enters = true // without its raft log, which the other servers have too
 		return p, nil
@@ -228,8 +231,10 @@ func (h *host) mayLeaveBehind(cluster string) error {
 	// A server that has lost its disk starts a cluster of its own, amid its former one.
 	amid := s.Peers == 0 && cluster != "" && slices.Contains(s.Clusters, cluster)
 	empty := s.Server && s.Cluster == "" && !s.Voter && s.Peers == 0 // it has lost its data, and waits
-	switch {
-	case s.Orphaned, empty, (s.Removed || h.hasLeft()) && len(s.UserData) == 0:
+	switch out := s.Removed || h.hasLeft(); {
+	case s.Orphaned, empty, out && len(s.UserData) == 0:
+	case out:
+		return h.wouldLoseData("Save them")
 	case s.Voter && s.Peers == 0 && len(s.Datacenters) > 0 && !amid && h.file != "":
 		return fmt.Errorf("this host is the only server of datacenter %s, which is federated with %s: "+
 			"to give that datacenter up, run `berth leave`, then this command again",
@@ -245,13 +250,20 @@ func (h *host) mayLeaveBehind(cluster string) error {
 		return fmt.Errorf("this host is a member of another cluster, with %s: run `berth leave`, "+
 			"then this command again", problems.Names(s.Members))
 	case len(s.UserData) > 0:
-		return fmt.Errorf("this host's server has %s that would be lost. Either run `berth init` "+
-			"here and join the other hosts to it. Or save them with `berth kv export >keys.json` and "+
-			"`berth snapshot save old.snap`, stop the agent, move %s/raft away and run this command "+
-			"again; then `berth kv import @keys.json` on a server brings the keys back",
-			problems.Names(s.UserData), h.dataDir)
+		return h.wouldLoseData("Either run `berth init` here and join the other hosts to it. Or save them")
 	}
 	return nil
+}
+
+// wouldLoseData completes advice, which ends with "save them".
+func (h *host) wouldLoseData(advice string) error {
+	if !h.running {
+		advice += ", after starting the agent,"
+	}
+	return fmt.Errorf("this host's server has %s that would be lost. %s with `berth kv export >keys.json` and "+
+		"`berth snapshot save old.snap`, stop the agent, move %s/raft away and run this command "+
+		"again; then `berth kv import @keys.json` on a server brings the keys back",
+		problems.Names(h.status.UserData), advice, h.dataDir)
 }
 
 // fits finds what the cluster would refuse after the restart.
