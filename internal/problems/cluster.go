@@ -41,6 +41,12 @@ func (f *Facts) noLeader() Problem {
 			alive++
 		}
 	}
+	for _, n := range f.Nodes { // after a restart, gossip lacks the servers that have not responded since
+		ofServer := func(s *berth.ServiceInstance) bool { return s.ID == berth.ConsulServiceID }
+		if slices.ContainsFunc(n.Services, ofServer) && !f.isMember(n.Node.Name) {
+			silent = append(silent, n.Node.Name)
+		}
+	}
 	kind := KindNoLeader
 	if alive > len(silent) { // then there may well be a leader
 		kind = kindCutOff

@@ -129,6 +129,10 @@ func TestEvaluate_OneCauseIsOneProblem(t *testing.T) {
 			f.Autopilot, f.Members[1].Status, f.Members[2].Status = nil, berth.MemberFailed, berth.MemberFailed
 			f.Reports["a"].Add("a", KindStaleReplica.If(cause))
 		}, "no-leader critical  []", "do not answer: b, c"},
+		"no leader after a restart": {func(f *Facts) {
+			f.Autopilot, f.Members = nil, f.Members[:1]
+			f.Nodes[1].Services = append(f.Nodes[1].Services, &berth.ServiceInstance{ID: berth.ConsulServiceID})
+		}, "no-leader critical  []", "do not answer: b."},
 		"deregistered by its check": {func(f *Facts) {
 			f.Nodes[2].Services = nil
 			port := berth.PortReport{Service: "pay", Reason: reasonDeregistered}
