@@ -32,6 +32,9 @@ type certs struct {
 	refusal atomic.Pointer[string]         // why the roster lacks this agent's present name
 	changed signal.Broadcast
 
+	// mismatches has a mismatch for each server address at which the last request for the roster has met one.
+	mismatches sync.Map
+
 	mu      sync.Mutex // held while trust is replaced or saved
 	unsaved bool
 }
@@ -199,12 +202,25 @@ func (c *cluster) setGossipKeys() {
 	}
 }
 
+// refusingServer is the address at which a client without servers meets another authority, or "". A server gets
+// other advice, since it may have the only copy of the data.
+func (c *cluster) refusingServer() string {
+	if !c.cfg.Server && !c.lanConnected() {
+		for _, addr := range c.rosterServers() {
+			if m, _ := c.certs.mismatches.Load(addr); m == otherAuthority {
+				return addr
+			}
+		}
+	}
+	return ""
+}
+
 // certFindings lists what is wrong with this agent's own certificate.
 func (c *cluster) certFindings() []problems.Finding {
 	t, refusal := c.certs.trust.Load(), c.certs.refusal.Load()
 	found := problems.Finding{Kind: problems.KindCertificate,
 		Remedy: "Run `berth init -join TOKEN` on that host. `berth join-token create` on a server prints the line."}
-	switch {
+	switch refusing := c.refusingServer(); {
 	case c.lostCredentials():
 		found.Why, found.Remedy = lostText, c.lostRemedy()
 	case c.certs.removed():
@@ -212,6 +228,12 @@ func (c *cluster) certFindings() []problems.Finding {
 	case t == nil && (c.certs.needed.Load() && !c.lanConnected() ||
 		slices.ContainsFunc(c.lan.Members(), member.EnforcesCertificates)):
 		found.Why = "the host has no certificate, and the gossip key alone does not open the servers' port"
+	case refusing != "":
+		found.Why = "the server at " + refusing + " does not take the host's certificate: it has started a new " +
+			"cluster, or restored a backup with an outdated authority"
+		found.Remedy = "If other servers are only off, start them. If a restore is still to come, wait for it. " +
+			"Otherwise run `berth init -join TOKEN` on the refused host, with a token from " +
+			"`berth join-token create` on that server."
 	case t != nil && refusal != nil && !strings.EqualFold(t.Self.Node, c.cfg.NodeName):
 		found.Why = "the host's certificate is for " + t.Self.Node + ", and cannot be renamed: " + *refusal
 		found.Remedy = "Otherwise set node_name to the former name."

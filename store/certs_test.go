@@ -246,13 +246,20 @@ func TestCertificates_Restore(t *testing.T) {
 	testutil.NoError(t, server.SnapshotRestore(t.Context(), &old))
 	testutil.NoError(t, server.SnapshotSave(t.Context(), &backup))
 
-	// The only server is lost. `berth init` makes a new cluster at another address.
+	// The only server is lost. `berth init` makes a new cluster at its address, and then one at another.
 	c.Stop(0)
-	c.Readdress(0)
 	cfg := c.Config(0)
 	cfg.DataDir, cfg.EncryptKey, cfg.Join.LAN, cfg.NodeName = t.TempDir(), "", nil, "new"
 	fresh, err := hostcert.Found(hostcert.Identity{Node: "new", Datacenter: "dc1", Server: true}, gossip.NewKey())
 	testutil.NoError(t, err)
+	testutil.NoError(t, fresh.Save(cfg.DataDir))
+	c.Start(0)
+	refused := func() bool { return strings.Contains(fmt.Sprint(client.Problems()), "does not take the host's") }
+	settles(t, func() error { return holds(refused(), "the finding") })
+	c.Stop(0)
+	settles(t, func() error { return holds(!refused(), "the end of the finding") })
+	c.Readdress(0)
+	cfg.DataDir, cfg.Join.LAN = t.TempDir(), nil
 	testutil.NoError(t, fresh.Save(cfg.DataDir))
 	c.Start(0)
 	if _, err := client.Join([]string{server.IP}, false); err == nil {

@@ -110,11 +110,29 @@ func (h hostTLS) Mismatch(err error) string {
 	if h.certs.roster().Enforced() {
 		return "this agent and the peer do not have valid host certificates of the same cluster" + remedy
 	}
-	if refused, ok := errors.AsType[*tls.CertificateVerificationError](err); ok && len(refused.UnverifiedCertificates) > 0 {
-		if _, ok := hostcert.Subject(refused.UnverifiedCertificates[0]); ok {
-			h.certs.needed.Store(true)
-			return "the peer's cluster uses host certificates, and this agent has none" + remedy
-		}
+	if mismatchOf(err) == otherAuthority {
+		h.certs.needed.Store(true)
+		return "the peer's cluster uses host certificates, and this agent has none" + remedy
 	}
 	return ""
+}
+
+// mismatch is why this agent has refused a peer's certificate.
+type mismatch int
+
+const (
+	noMismatch mismatch = iota
+	noHostCertificate
+	otherAuthority
+)
+
+func mismatchOf(err error) mismatch {
+	refused, ok := errors.AsType[*tls.CertificateVerificationError](err)
+	if !ok || len(refused.UnverifiedCertificates) == 0 {
+		return noMismatch
+	}
+	if _, ok := hostcert.Subject(refused.UnverifiedCertificates[0]); ok {
+		return otherAuthority
+	}
+	return noHostCertificate
 }

@@ -63,6 +63,8 @@ func (s *server) lostQuorum(alive []member.Server) string {
 			lost = append(lost, srv.Name)
 		}
 	}
+	uncertified := s.uncertifiedVoters(alive)
+	lost = append(lost, uncertified...)
 	if own == "" || s.dir.path == "" || len(lost) == 0 || len(voters)-len(lost) > len(voters)/2 {
 		return ""
 	}
@@ -73,9 +75,35 @@ func (s *server) lostQuorum(alive []member.Server) string {
 	if len(survivors) > 1 {
 		where = "on each server in this list"
 	}
-	return fmt.Sprintf("the cluster's data is gone from %s, or another peers.json was used there, and the other servers "+
-		"are no quorum. To go on with their data, run %s: echo %s >%s && systemctl restart berth",
-		strings.Join(lost, ", "), where, plain.Shell(string(list)), plain.Shell(s.dir.join("raft", "peers.json")))
+	why := "the cluster's data is gone from " + strings.Join(lost, ", ") + ", or another peers.json was used there, " +
+		"and the other servers are no quorum. To go on with their data"
+	if len(uncertified) > 0 { // the handshake does not show what has become of the data
+		why = fmt.Sprintf("an agent responds without this cluster's certificate at the address of %s, as after a "+
+			"wipe, and the other servers are no quorum. `berth init -join TOKEN -server` there needs a leader first. "+
+			"Only if the data of %s is gone for good, and the cluster was not recovered or restored elsewhere",
+			strings.Join(uncertified, ", "), strings.Join(lost, ", "))
+	}
+	return fmt.Sprintf("%s, run %s: echo %s >%s && systemctl restart berth",
+		why, where, plain.Shell(string(list)), plain.Shell(s.dir.join("raft", "peers.json")))
+}
+
+// uncertifiedVoters names the voters at whose address an agent responds without a certificate of this cluster.
+// That is all that shows of a wiped server, which cannot enter gossip.
+func (s *server) uncertifiedVoters(alive []member.Server) (names []string) {
+	t := s.certs.trust.Load()
+	if t == nil {
+		return nil
+	}
+	for _, h := range t.Servers() {
+		inGossip := slices.ContainsFunc(alive, func(srv member.Server) bool {
+			return srv.ID == h.NodeID || srv.Addr == h.Addr || srv.Name == h.Node
+		})
+		if _, refused := s.certs.mismatches.Load(h.Addr); refused && !inGossip && s.votes(h.NodeID) {
+			names = append(names, h.Node)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // peerEntry is an entry of peers.json.
@@ -96,9 +124,12 @@ func (s *Store) whyNoLeader() string {
 	why := "check with `berth members` that most servers run, " +
 		"and that this agent and all servers reach each server's port (ports.server)"
 	if srv, ok := s.role.(*server); ok {
+		why += `. Only if their data is gone for good, see "Most servers are lost" in docs/operations.md`
 		if stuck := srv.whyStuck(); stuck != "" {
 			why = stuck
 		}
+	} else if s.refusingServer() != "" { // certFindings has the remedy
+		return berth.ErrNoServers.Error()
 	} else if len(s.aliveServers()) == 0 {
 		return berth.ErrNoServers.Error() + ": check retry_join, and that the servers run"
 	}

@@ -102,10 +102,16 @@ func (c *cluster) rosterServers() (addrs []string) {
 
 func (c *cluster) followServer(ctx context.Context, addr string, s *rosterSource) {
 	pause := backoff.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
+	defer c.certs.mismatches.Delete(addr)
 	for ctx.Err() == nil {
 		// After a failure, a request that blocked would not show that the server is back.
 		began, failed := time.Now(), s.failing.Load()
 		news, err := c.fetchRoster(ctx, addr, failed)
+		if m := mismatchOf(err); m != noMismatch {
+			c.certs.mismatches.Store(addr, m)
+		} else {
+			c.certs.mismatches.Delete(addr)
+		}
 		if s.failing.Swap(err != nil) != (err != nil) && ctx.Err() == nil {
 			c.log.Debug("follow the roster", "server", addr, "err", err)
 			signal.Wake(s.flipped)

@@ -65,7 +65,7 @@ var (
 			"-join TOKEN -datacenter NAME` instead. Datacenters that are configured by hand need the same encrypt key."})
 	KindCertificate = declare("certificate", row{severity: Critical, unhealthy: true, public: true,
 		what:      "$node has no valid host certificate",
-		openWhile: "an agent's [certificate](security.md#host-certificates) is missing, revoked, or for another name"})
+		openWhile: "an agent's [certificate](security.md#host-certificates) is missing, revoked, refused, or for another name"})
 	KindHistorySetAside = declare("history-set-aside", row{severity: Critical, public: true,
 		what: "$node has set aside writes that the other servers lack",
 		remedy: "An old copy of a data directory was probably put back. Get what is missing as \"Servers have " +

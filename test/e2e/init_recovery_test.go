@@ -79,6 +79,20 @@ func TestInit_AfterPeersJSON(t *testing.T) {
 	b.sh("systemctl stop berth.service; mv /var/lib/berth/raft /run; systemctl restart berth.service")
 	b.await("berth kv get new", "written")
 
+	// A wiped server cannot enter gossip, and cannot get a certificate without a leader.
+	a.await("berth operator raft list-peers | grep -c true", "^2")
+	b.sh("systemctl stop berth.service")
+	a.sh("systemctl restart berth.service")
+	a.await("berth doctor || true", "(?s)has no leader.*do not answer: b")
+	a.says("berth health 2>&1 | grep -c peers.json || true", "^0")
+	b.sh(wipe)
+	a.await("berth health || true", "certificate at the address of b.*Only if")
+	b.says("grep -c 'encrypt key with' /run/berth.log || true", "^0")
+	a.sh(`berth health 2>&1 | sed -n 's/.*run here: //p' | sed 's/berth$/berth.service/' | sh -e`)
+	a.await("berth kv put new again", "Success")
+	b.sh(join + " -server")
+	b.await("berth kv get new", "again")
+
 	for _, line := range []string{join, "berth init -join " + a.sh("berth join-token create -quiet")} {
 		b.sh("berth leave")
 		b.await("systemctl show --value --property ActiveState berth.service", "inactive")
