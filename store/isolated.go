@@ -2,6 +2,7 @@ package store
 
 import (
 	"crypto/rand"
+	"crypto/x509"
 	"fmt"
 
 	"berth/internal/datadir"
@@ -26,8 +27,9 @@ func (c *cluster) lostRemedy() string {
 		return "Run `berth init -join TOKEN` here, with a token from `berth join-token create` on a server."
 	}
 	return "Run `berth init -join TOKEN -server` here, with a token from `berth join-token create` on another " +
-		"server. If only other datacenters have a leader, take the token there, and add -datacenter " +
-		c.cfg.Datacenter + ". If no server is left, `berth init` starts an empty cluster, and " +
+		"server. If that has no leader, follow `berth health` there first. If only other datacenters have servers " +
+		"left, take the token there, and add -datacenter " + c.cfg.Datacenter +
+		". If no server is left, `berth init` starts an empty cluster, and " +
 		"`berth snapshot restore FILE` brings the data and the other hosts back."
 }
 
@@ -42,7 +44,7 @@ func (c *cluster) whyIsolated() string {
 // isolate closes a lone server to other agents. Gossip is closed too: a member that claims to be a
 // server would be sent the raft log, with all tokens. The server port gets a key that only this
 // process has, so that it refuses other programs on this host as well, in both directions.
-func (c *cluster) isolate() (err error) {
+func (c *cluster) isolate() error {
 	c.isolated = true
 	c.lan.Isolate(c.whyIsolated())
 	if c.wan != nil {
@@ -50,9 +52,22 @@ func (c *cluster) isolate() (err error) {
 	}
 	key := make([]byte, 32)
 	_, _ = rand.Read(key) // never fails
-	c.tls, err = transport.NewKeyTLS(func() [][]byte { return [][]byte{key} })
+	own, err := transport.NewKeyTLS(func() [][]byte { return [][]byte{key} })
+	c.tls = isolatedTLS{own, c.whyIsolated()}
 	return err
 }
+
+// isolatedTLS makes the log give the isolation as the reason for refusing a peer.
+type isolatedTLS struct {
+	*transport.KeyTLS
+	why string
+}
+
+// Trusts reports whether the peer is this process.
+func (i isolatedTLS) Trusts(chain []*x509.Certificate) bool { return i.KeyTLS.Trusts(chain[0]) }
+
+// Mismatch explains every failed handshake.
+func (i isolatedTLS) Mismatch(error) string { return i.why }
 
 // checkAlone refuses to cut an isolated server off from agents that it knew before its start.
 func (s *server) checkAlone() error {

@@ -102,8 +102,9 @@ func (c *catalog) hostProblems() (list []Problem) {
 			p.Why = "its agent answers no other agent" + c.effectOnQuorum(h.node)
 			if !c.isMember(h.node) {
 				p.Why = "it is in the catalog, but not in gossip" + c.effectOnQuorum(h.node)
-				p.Remedy += " After a restore into a new cluster, its agent needs that cluster's " +
-					"encrypt key, datacenter and retry_join. During `berth migrate`, a host that runs Consul needs nothing."
+				p.Remedy += " After a restore into a new cluster, run `berth health` there: it may need " +
+					"`berth init -join TOKEN` or, if configured by hand, that cluster's gossip key, datacenter and " +
+					"retry_join. During `berth migrate`, a host that runs Consul needs nothing."
 			}
 		}
 		p.markDown(h.services)

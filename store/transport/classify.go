@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -49,7 +50,8 @@ func (t *Transport) plain(c net.Conn, first byte) (string, net.Conn, error) {
 
 func (t *Transport) secure(c net.Conn, first byte) (string, net.Conn, error) {
 	if first != tlsRecord {
-		t.hints.warn(c.RemoteAddr(), "a peer speaks plain text to this agent's server port, which requires TLS: set the encrypt key there")
+		t.hints.warn(c.RemoteAddr(), "a peer speaks plain text to this agent's server port, which requires TLS: "+
+			cmp.Or(t.plainPeer(), "set the encrypt key there"))
 		return "", nil, errForeign
 	}
 	cfg := t.cfg.TLS.Server()

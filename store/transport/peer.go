@@ -35,6 +35,14 @@ func (t *Transport) mismatch(err error) string {
 	return ""
 }
 
+// plainPeer explains why a peer without TLS is refused; "" if a gossip key is all that it lacks.
+func (t *Transport) plainPeer() string {
+	if h, ok := t.cfg.TLS.(hostTLS); ok {
+		return h.Mismatch(errForeign)
+	}
+	return ""
+}
+
 // Redial makes later requests use new connections. Those that run are not disturbed.
 func (t *Transport) Redial() {
 	t.mu.Lock()

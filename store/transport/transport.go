@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"maps"
 	"net"
@@ -222,6 +223,10 @@ func (t *Transport) dial(ctx context.Context, addr, proto string) (conn net.Conn
 		if why := t.mismatch(err); why != "" {
 			t.hints.warn(hostAddr(addr), why, "err", err)
 			return nil, nil, fmt.Errorf("connect to %s: %s: %w", addr, why, err)
+		}
+		if errors.Is(err, io.EOF) && t.plainPeer() != "" {
+			t.hints.warn(hostAddr(addr), "a server closed the TLS handshake: run `berth health` there")
+			return nil, nil, fmt.Errorf("connect to %s: tls: %w", addr, err)
 		}
 		return nil, nil, t.hints.client(addr, t.derived(), err)
 	}
