@@ -24,7 +24,7 @@ func (e *env) explainingRefusal(run func() int) int {
 	switch {
 	case status == 0 || !lacks.Load() && !unknown.Load():
 	case e.agent.Token == "":
-		e.errorf("The request had no token.\n%s", client.TokenRemedy)
+		e.errorf("The request had no token.\n%s", client.TokenRemedy())
 	case lacks.Load():
 		e.errorf("On a server, `sudo berth acl token create` makes a token with other policies.")
 	case !strings.HasPrefix(e.flags.Name(), "acl "): // there, the token that is not found may be an argument

@@ -73,7 +73,7 @@ func (c *doctorCommand) run(e *env, args []string) int {
 	case len(all.problems) > 0:
 		return exitProblems
 	case all.partial && readsNoNode(e):
-		return e.errorf("Error: the token may read no host, so this needs another.\n%s", client.TokenRemedy)
+		return e.errorf("Error: the token may read no host, so this needs another.\n%s", client.TokenRemedy())
 	case c.format != "json":
 		e.printf("No problems.")
 	}

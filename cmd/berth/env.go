@@ -89,7 +89,7 @@ func writeTable(w io.Writer, rows [][]string) {
 // nothing prints that there is nothing to show, and returns the exit status 0.
 func (e *env) nothing(text string) int {
 	if e.agent != nil && e.agent.Hidden.Load() {
-		text += "\nThe request had no token, and access control hides what it may not read.\n" + client.TokenRemedy
+		text += "\nThe request had no token, and access control hides what it may not read.\n" + client.TokenRemedy()
 	}
 	e.errorf("%s", text)
 	return 0

@@ -110,6 +110,11 @@ func (c *failoverCommand) list(e *env) int {
 	var all []failover.Status
 	ctx, cancel := context.WithTimeout(e.ctx, failoverLeaderWait)
 	defer cancel()
+	filtered, warn := false, e.agent.Warn
+	e.agent.Warn = func(text string) {
+		filtered = filtered || text == client.WarningFiltered
+		warn(text)
+	}
 	err := e.agent.Get(ctx, "/v1/failover", nil, &all)
 	if err != nil { // the agent may not have noticed yet that its leader is gone
 		err = e.agent.Get(e.ctx, "/v1/failover", client.Query("stale", "true"), &all)
@@ -119,6 +124,8 @@ func (c *failoverCommand) list(e *env) int {
 		return failoverError(e, "listing the failovers", err)
 	case c.format == "json":
 		return c.print(e, all, "")
+	case len(all) == 0 && (filtered || e.agent.Hidden.Load()):
+		return e.nothing("No failovers are visible: each needs service:read on its service.")
 	case len(all) == 0:
 		return e.nothing("No failovers. Set one with `berth failover SERVICE DATACENTER`.")
 	}

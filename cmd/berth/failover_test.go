@@ -114,6 +114,9 @@ func TestFailover_Permissions(t *testing.T) {
 	testutil.NoError(t, writer.says("failover db dc2", 1, "service:write"))
 	testutil.NoError(t, reader.says("failover -remove web", 1, "service:write"))
 	testutil.NoError(t, queries.says("failover -format=json", 0, "[]"))
+	for _, blind := range []*liveAgent{queries, {t: t, addr: a.addr}} {
+		testutil.NoError(t, blind.says("failover", 0, "No failovers are visible"))
+	}
 
 	stored := failover.Query("web", nil)
 	for _, r := range [][4]string{

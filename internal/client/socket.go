@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"net"
+	"os"
 	"sync/atomic"
 )
 
@@ -13,8 +14,14 @@ const HeaderHostToken = "X-Berth-Host-Token"
 const HostTokenRemedy = "; root on a client may not do this: run it on a server, or give a token"
 
 // TokenRemedy says how to get a token.
-const TokenRemedy = "Give one by -token, -token-file or BERTH_HTTP_TOKEN. `sudo berth acl token create` on a server " +
-	"makes one.\nOn a host of `berth init`, root needs none: try sudo."
+func TokenRemedy() string {
+	const text = "Give one by -token, -token-file or BERTH_HTTP_TOKEN. `sudo berth acl token create` on a server " +
+		"makes one.\nOn a host of `berth init`, root needs none"
+	if os.Geteuid() == 0 {
+		return text + " while the host is in its cluster: check with `berth health`."
+	}
+	return text + ": try sudo."
+}
 
 // ReaderSocket is where the agent adds its host's token to the reads of the group docker.
 const ReaderSocket = "/run/berth/read.sock"
