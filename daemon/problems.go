@@ -32,7 +32,7 @@ func (d *daemon) openProblems() (err error) {
 	d.backups = backup.New(node, d.cfg.Backup, backupSource{d.store}, d.part("backup"))
 	ledger := datadir.Notified.In(d.cfg.Node.DataDir).Path
 	d.notifier, err = notify.New(node, ledger, d.cfg.Notify, peers, d.part("notify"))
-	d.metrics.register(&problemCollector{d.cfg.Node.Datacenter, d.monitor, d.backups})
+	d.metrics.register(&problemCollector{d.cfg.Node.Datacenter, d.cfg.Node.Name, d.store, d.monitor, d.backups})
 	return err
 }
 

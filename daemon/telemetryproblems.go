@@ -7,6 +7,7 @@ import (
 
 	"berth/daemon/internal/backup"
 	"berth/internal/problems"
+	"berth/store"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -14,9 +15,10 @@ import (
 // problemCollector shows the list of problems and the health of each service. Only the leader has
 // them; without one, each agent shows that problem alone.
 type problemCollector struct {
-	datacenter string
-	monitor    *problems.Monitor
-	backups    *backup.Scheduler
+	datacenter, node string
+	store            *store.Store
+	monitor          *problems.Monitor
+	backups          *backup.Scheduler
 }
 
 var (
@@ -50,15 +52,13 @@ func (c *problemCollector) Collect(ch chan<- prometheus.Metric) {
 		}
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, values...)
 	}
-	leaderless := problems.HasKind(result.Problems, problems.KindNoLeader)
+	alarms, complete := problems.Alarms(result.Problems, c.node, c.store.Leader() != "")
 	counts := map[string]float64{problems.Critical: 0, problems.Warning: 0}
-	for _, p := range result.Problems {
-		if !leaderless || p.Kind == problems.KindNoLeader {
-			add(descProblem, 1, p.ID, string(p.Kind), p.Severity, p.Node, p.Service, p.What, p.Remedy)
-			counts[p.Severity]++
-		}
+	for _, p := range alarms {
+		add(descProblem, 1, p.ID, string(p.Kind), p.Severity, p.Node, p.Service, p.What, p.Remedy)
+		counts[p.Severity]++
 	}
-	if leaderless {
+	if !complete {
 		return
 	}
 	for severity, n := range counts {

@@ -109,6 +109,9 @@ func TestRemove_Clients(t *testing.T) {
 	s.refusesToken(token, "catalog nodes", "ACL not found")
 	live.soon("health", 1, "was removed", "berth init -join")
 	live.now("join "+s.ip, 1, "berth init -join")
+	metrics := onLive.get("/v1/agent/metrics?format=prometheus&token=" + live.rootToken())
+	testutil.Equal(t, strings.Contains(metrics, "go_goroutines"), true)
+	testutil.Equal(t, strings.Contains(metrics, "berth_problem"), false)
 	testutil.Equal(t, slices.Contains(s.roster().GossipKeys, live.roster().GossipKeys[0]), false)
 
 	s.soon("doctor", exitProblems, "berth remove dead")

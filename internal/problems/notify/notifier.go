@@ -224,17 +224,15 @@ func says(last, e Event) bool {
 }
 
 // differences are the events that would bring the receiver up to date.
-func differences(list []problems.Problem, sent Ledger) map[string]Event {
-	// Without a leader the list is incomplete: nothing else opens or closes on its word.
-	leaderless := problems.HasKind(list, problems.KindNoLeader)
+func differences(list []problems.Problem, complete bool, sent Ledger) map[string]Event {
 	events := map[string]Event{}
 	for id, e := range sent {
-		if !leaderless && !isMasked(e.Problem, list) {
+		if complete && !isMasked(e.Problem, list) {
 			events[id] = Event{Event: Closed, Problem: e.Problem}
 		}
 	}
 	for _, p := range list {
-		if p.Kind != problems.KindNotificationFailed && (!leaderless || p.Kind == problems.KindNoLeader) {
+		if p.Kind != problems.KindNotificationFailed {
 			events[p.ID] = Event{Event: Opened, Problem: p}
 		}
 	}
@@ -255,7 +253,8 @@ func isMasked(p problems.Problem, list []problems.Problem) bool {
 
 // compare starts the delay of each new difference, and drops those that ended within theirs.
 func (n *Notifier) compare(list []problems.Problem, delay time.Duration) {
-	now, events := time.Now(), differences(list, n.Merge(nil))
+	list, complete := problems.Alarms(list, n.node, n.cluster.InTouch())
+	now, events := time.Now(), differences(list, complete, n.Merge(nil))
 	maps.DeleteFunc(n.pending, func(id string, c *change) bool {
 		return c.next.IsZero() && events[id].Event != c.Event.Event || now.Sub(c.due) > giveUpAfter
 	})

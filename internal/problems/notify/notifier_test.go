@@ -96,7 +96,8 @@ func (a agent) Members() (members []berth.Member) {
 func (a agent) Announce(value string) { a.tags[a.name] = value }
 
 func (a agent) InTouch() bool {
-	return a.name != a.cutOff && !problems.HasKind(a.list, problems.KindNoLeader)
+	return a.name != a.cutOff && !problems.HasKind(a.list, problems.KindNoLeader) &&
+		!problems.HasKind(a.list, problems.KindCertificate)
 }
 
 func (a agent) Problems(context.Context) ([]problems.Problem, error) {
@@ -248,6 +249,18 @@ func TestNotifier_WithoutALeader(t *testing.T) {
 		d.start("a", "b")
 		d.hold(100, "a closed no-leader", payDown)
 	})
+}
+
+// Alone in its gossip, such a host is the sender, and has none of the cluster's problems in its list.
+func TestNotifier_AHostThatIsOutResolvesNothing(t *testing.T) {
+	for kind, want := range map[problems.Kind]string{problems.KindLeft: "", problems.KindCertificate: "a opened certificate"} {
+		simulate(t, func(d *datacenter) {
+			d.hold(100, "a opened service-down", payDown)
+			delete(d.agents, "b")
+			delete(d.agents, "c")
+			d.hold(100, want, problems.Problem{ID: "out", Kind: kind, Node: "a"}, dbDown)
+		})
+	}
 }
 
 func TestNotifier_ALargerProblemResolvesNothing(t *testing.T) {
