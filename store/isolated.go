@@ -27,7 +27,7 @@ func (c *cluster) lostRemedy() string {
 		return "Run `berth init -join TOKEN` here, with a token from `berth join-token create` on a server."
 	}
 	return "Run `berth init -join TOKEN -server` here, with a token from `berth join-token create` on another " +
-		"server. If that has no leader, follow `berth health` there first. If only other datacenters have servers " +
+		"server. If that lacks a quorum, follow `berth health` there first. If only other datacenters have servers " +
 		"left, take the token there, and add -datacenter " + c.cfg.Datacenter +
 		". If no server is left, `berth init` starts an empty cluster, and " +
 		"`berth snapshot restore FILE` brings the data and the other hosts back."
