@@ -10,7 +10,10 @@ import (
 	"github.com/hashicorp/raft-wal/segment"
 )
 
-var errCutShort = errors.New("the restore of a snapshot was cut short")
+var (
+	errCutShort = errors.New("the restore of a snapshot was cut short")
+	errGoesOn   = errors.New("the log goes on after a write that is damaged")
+)
 
 // check reads all files once. It checks that snapshots and log are undamaged, that nothing is missing between them, and that
 // they reach as far as they once did.
@@ -26,6 +29,9 @@ func (d *storage) check() error {
 	}
 	if _, r := d.rec.now(); last < snap.Index && r.last.Index > snap.Index { // corruption has hidden the rest of a segment
 		return d.gap(snap.Index+1, fmt.Errorf("the log ends at %d, but %d entries had been written", last, r.last.Index))
+	}
+	if last < max(snap.Index, 1) && d.hidesOlderWrites(last) { // readLog would not look at this log
+		return errors.Join(d.gap(snap.Index+1, errGoesOn), conf.record(d))
 	}
 	if last > 0 && d.superseded(snap, first, last) {
 		// A crash came between the writing of a snapshot and the removal of the log before it.
@@ -55,6 +61,18 @@ func (d *storage) check() error {
 			"file", bad.File, "damage", bad.Why, "kept", kept, "err", err)
 	}
 	return nil
+}
+
+// hidesOlderWrites reports whether corruption has cut the newest file of a version without a record. last is the
+// last entry that can be read.
+func (d *storage) hidesOlderWrites(last uint64) bool {
+	f, _ := d.rec.now()
+	if f.SumsFrom != 0 || f.New {
+		return false
+	}
+	tail := f.Log.Segments[len(f.Log.Segments)-1]
+	found, err := scanFile(d.path("wal"), tail, tail.BaseIndex, last, true)
+	return err != nil || found.bad > 0
 }
 
 // dropLog removes all entries. DeleteRange would keep a log that corruption has cut before its first entry.
@@ -107,7 +125,7 @@ func (d *storage) readLog(first, last uint64, conf *newestConfiguration) (end Po
 			}
 		}
 		if found.bad > last {
-			return end, d.gap(found.bad, errors.New("the log goes on after a write that is damaged"))
+			return end, d.gap(found.bad, errGoesOn)
 		}
 	}
 	return end, nil

@@ -22,7 +22,8 @@ func (d *storage) openLog() (err error) {
 	if err != nil {
 		return err
 	}
-	if files.full {
+	// rotate would delete a file that seems empty, before check has seen it.
+	if files.full && (files.last > 0 || !d.hidesOlderWrites(0)) {
 		if err := errors.Join(w.Close(), d.rotate(files)); err != nil {
 			return err
 		}

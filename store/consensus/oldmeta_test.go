@@ -18,11 +18,13 @@ import (
 
 // old makes the directory of a server of version 0.1.0: entries have no checksums, and the list of
 // files, term and vote are in a database.
-func old(t testing.TB) (dir string) {
+func old(t testing.TB) (dir string) { return oldWithFilesOf(t, 16<<10) }
+
+func oldWithFilesOf(t testing.TB, size int) (dir string) {
 	dir = t.TempDir()
 	testutil.NoError(t, os.Mkdir(filepath.Join(dir, "wal"), 0o700))
 	meta := new(metadb.BoltMetaDB)
-	w, err := wal.Open(filepath.Join(dir, "wal"), wal.WithMetaStore(meta), wal.WithSegmentSize(16<<10), wal.WithLogger(hclog.NewNullLogger()))
+	w, err := wal.Open(filepath.Join(dir, "wal"), wal.WithMetaStore(meta), wal.WithSegmentSize(size), wal.WithLogger(hclog.NewNullLogger()))
 	testutil.NoError(t, err)
 	testutil.NoError(t, w.SetUint64([]byte("CurrentTerm"), 3))
 	testutil.NoError(t, w.Set([]byte("LastVoteCand"), []byte("n2")))
@@ -142,20 +144,43 @@ func newestFile(t testing.TB, dir string) (name string, b []byte) {
 
 // A damaged entry at which the older version would have ended the log is reported too, and the loss can be accepted.
 func TestDisk_OlderLogThatSeemsToEnd(t *testing.T) {
+	t.Run("the kind of an entry", func(t *testing.T) {
+		olderLogEndsAt95(t, func(b []byte) { b[scanFrom] ^= 1 << 6 })
+	})
+	t.Run("a mark that reads as the index of a full file", func(t *testing.T) {
+		olderLogEndsAt95(t, func(b []byte) {
+			end, _ := (&scan{file: b}).write(0)
+			b[end-8] ^= 1
+		})
+	})
+}
+
+// olderLogEndsAt95 damages the first write of the newest file, which is entry 96.
+func olderLogEndsAt95(t *testing.T, damage func(file []byte)) {
 	dir := old(t)
 	testutil.NoError(t, os.WriteFile(filepath.Join(dir, peersFile), nil, 0o600)) // it is alone now
 	name, b := newestFile(t, dir)
-	b[scanFrom] ^= 1 << 6 // the kind of its first entry, 96
+	damage(b)
 	testutil.NoError(t, os.WriteFile(name, b, 0o600))
 	refused(t, dir, "log entry 96", acceptLoss)
 	testutil.NoError(t, os.WriteFile(filepath.Join(dir, acceptLoss), nil, 0o600))
-	for range 2 {
+	for i := range uint64(2) {
 		d := open(t, dir)
 		last, err := d.LastIndex()
 		testutil.NoError(t, err)
-		testutil.Equal(t, last, uint64(95))
+		testutil.Equal(t, last, 95+i)
+		put(t, d, last+1, last+1, "entry")
 		testutil.NoError(t, d.Close())
 	}
+}
+
+// Most logs have one file. Damage at its start leaves no entry.
+func TestDisk_OlderLogThatSeemsEmpty(t *testing.T) {
+	dir := oldWithFilesOf(t, 64<<10)
+	name, b := newestFile(t, dir)
+	b[scanFrom] ^= 1 << 6
+	testutil.NoError(t, os.WriteFile(name, b, 0o600))
+	refused(t, dir, errGoesOn.Error())
 }
 
 // Damage of the mark that ends the last write but one hides two entries.

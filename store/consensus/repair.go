@@ -146,6 +146,7 @@ func (d *storage) goOnWithout(damage *damageError) error {
 		if err := d.rec.change(func(f *facts) { f.SumsFrom = damage.Entry }); err != nil {
 			return err
 		}
+		d.failed = true // the next write opens the log again, since the newest file may seem full
 	}
 	d.opt.Logger.Error("the end of the raft log was lost, as an operator accepted", "damage", damage, "last_entry", end.Index)
 	if err := d.check(); err != nil {
