@@ -65,9 +65,8 @@ func (s operations) Leave(ctx context.Context) error {
 	if removed {
 		return nil
 	}
-	s.awaitRemoval(ctx) // the leader also removes it when gossip reports the leave
-	votes := slices.ContainsFunc(s.members(), func(x consensus.Server) bool { return x.ID == s.id && x.Voter })
-	if votes && s.cfg.SetUpByInit { // other hosts do not stay out, and their scripts expect success
+	s.awaitRemoval(ctx)                     // the leader also removes it when gossip reports the leave
+	if s.votes(s.id) && s.cfg.SetUpByInit { // other hosts do not stay out, and their scripts expect success
 		return fmt.Errorf("%w, because no leader responded: start its agent again if the quorum needs it, "+
 			"and then run on another server: %s", removal.ErrVoteRemains, removeCommand("", s.cfg.NodeName))
 	}
