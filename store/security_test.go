@@ -69,6 +69,9 @@ func TestCluster_Encrypted(t *testing.T) {
 		}
 	})
 	t.Run("keys are rotated", func(t *testing.T) {
+		for _, n := range c.Nodes { // a member that gossip does not know yet would miss the key
+			seesAlive(t, n, len(c.Nodes))
+		}
 		for _, op := range [][2]string{{"install", key2}, {"use", key2}, {"remove", key1}} {
 			resp, err := c.Nodes[lead].Keyring(ctx, op[0], op[1], 0, false)
 			testutil.NoError(t, err)
