@@ -24,8 +24,10 @@ bench-ui: build ## the web UI with 10,000 instances
 	@BERTH_NO_DOCKER=1 scripts/setup.sh chromium
 	cd test/browser && $(GO) test -run '^$$' -bench . -benchtime 3x
 
-bench-api: build ## the HTTP API beside a no-op server; tokens, blocking queries, checks
+bench-api: build ## the HTTP API in a cluster (CONSUL=/path compares), then of one server
 	@BERTH_NO_DOCKER=1 scripts/setup.sh curl
+	@test/bench/api/bench.sh cluster
+	@test/bench/api/bench.sh cluster -blocked 5000
 	@test/bench/api/bench.sh
 	@test/bench/api/bench.sh tokens
 	@test/bench/api/bench.sh -blocked 10000 | tail -n 1

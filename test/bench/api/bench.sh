@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Requests per second of a durable berth server next to a server on net/http that does nothing but
-# wait for the disk before it answers a write, in turns on one machine and over loopback. Needs the ports BENCH_PORT to +8.
+# wait for the disk before it answers a write, in turns on one machine and over loopback. Needs the ports BENCH_PORT to +47.
 # usage: bench.sh [options of the generator]; BENCH_CONFIG is further configuration of berth, BASELINE the full path of an older binary to compare
 #        bench.sh tokens [options]: reads with a token, next to a berth without access control
+#        bench.sh cluster [options]: at a client agent of three secured servers; CONSUL is the full path of a Consul to compare
 set -euo pipefail
 cd "$(dirname "$0")"
 base=${BENCH_PORT:-24600}
@@ -29,6 +30,11 @@ berth() { # port, configuration, binary
 }
 
 go build -o "$dir/api" .
+if [ "${1:-}" = cluster ]; then
+	shift
+	"$dir/api" -cluster "$base" "$@" ${CONSUL:+"consul=$CONSUL"} ${BASELINE:+"before=$BASELINE"} berth=../../../bin/berth
+	exit
+fi
 berth $((base + 1)) "${BENCH_CONFIG:-}"
 if [ "${1:-}" = tokens ]; then
 	shift

@@ -25,10 +25,11 @@ func blocked(out io.Writer, s server, n int) error {
 	if err := prepare([]server{s}); err != nil {
 		return err
 	}
-	index, err := indexOf(s.addr)
+	index, err := indexOf(s)
 	if err != nil {
 		return err
 	}
+	leaderBefore, _ := s.cpuBehind()
 	before := benchkit.Memory(s.pid, "VmRSS")
 	g := &generator{server: s, clients: make(map[int32]*client), job: job{clients: n, method: http.MethodGet,
 		path: func(b []byte, _, _ int) []byte {
@@ -53,6 +54,10 @@ func blocked(out io.Writer, s server, n int) error {
 	fmt.Fprintf(out, "%d queries wait: %d MiB resident, %d before; after the write half were answered in %v, all in %v, for %v of processor time\n",
 		n, waiting>>20, before>>20, took[n/2].Round(time.Millisecond), took[n-1].Round(time.Millisecond),
 		benchkit.CPU(s.pid)-used)
+	if leader, _ := s.cpuBehind(); leader > 0 {
+		fmt.Fprintf(out, "\tthe leader used %v from first to last, and had at most %d MiB resident\n",
+			leader-leaderBefore, benchkit.Memory(s.behind[0].pid, "VmHWM")>>20)
+	}
 	return nil
 }
 
@@ -92,8 +97,8 @@ func allowFiles(n int) error {
 	return nil
 }
 
-func indexOf(addr string) (uint64, error) {
-	resp, err := http.Get("http://" + addr + "/v1/health/service/three?passing")
+func indexOf(s server) (uint64, error) {
+	resp, err := http.Get("http://" + s.addr + "/v1/health/service/three?passing&token=" + s.token)
 	if err != nil {
 		return 0, err
 	}

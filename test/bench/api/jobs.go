@@ -3,6 +3,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -20,31 +21,39 @@ type job struct {
 	body    func(b []byte, client, i int) []byte
 }
 
-var jobs = []job{
-	{"kv put", 64, http.MethodPut,
+var (
+	kvPut = job{"kv put", 64, http.MethodPut,
 		func(b []byte, c, i int) []byte { return fmt.Appendf(b, "/v1/kv/bench/%d/%d", c, i%1000) },
-		func(b []byte, _, i int) []byte { return fmt.Appendf(b, "value %d", i) }},
-	{"catalog register", 64, http.MethodPut,
+		func(b []byte, _, i int) []byte { return fmt.Appendf(b, "value %d", i) }}
+	catalogRegister = job{"catalog register", 64, http.MethodPut,
 		func(b []byte, _, _ int) []byte { return append(b, "/v1/catalog/register"...) },
 		func(b []byte, c, i int) []byte {
 			n := i % 200
 			return fmt.Appendf(b, `{"Node":"bench-%d-%d","Address":"10.1.%d.%d","Service":{"ID":"s%d","Service":"bench","Port":%d}}`,
 				c, n, c, n%250, n, 1000+i%60000)
-		}},
-	{"agent register", 16, http.MethodPut,
+		}}
+	agentRegister = job{"agent register", 16, http.MethodPut,
 		func(b []byte, _, _ int) []byte { return append(b, "/v1/agent/service/register"...) },
 		func(b []byte, c, i int) []byte {
 			return fmt.Appendf(b, `{"ID":"a-%d-%d","Name":"agent-bench","Port":%d}`, c, i%50, 1000+i%60000)
-		}},
-	{"kv get", 64, http.MethodGet,
-		func(b []byte, _, _ int) []byte { return append(b, "/v1/kv/bench/read"...) },
-		func(b []byte, _, _ int) []byte { return b }},
-	{"health passing", 64, http.MethodGet,
-		func(b []byte, _, _ int) []byte { return append(b, "/v1/health/service/three?passing"...) },
-		func(b []byte, _, _ int) []byte { return b }},
-	{"health by tag", 64, http.MethodGet, // such responses are not cached
-		func(b []byte, _, _ int) []byte { return append(b, "/v1/health/service/three?tag=v1"...) },
-		func(b []byte, _, _ int) []byte { return b }},
+		}}
+	healthPassing = get("health passing", "/v1/health/service/three?passing")
+)
+
+var jobs = []job{
+	kvPut, catalogRegister, agentRegister, get("kv get", "/v1/kv/bench/read"), healthPassing,
+	get("health by tag", "/v1/health/service/three?tag=v1"), // such responses are not cached
+}
+
+var clusterJobs = []job{
+	kvPut, {"one writer", 1, kvPut.method, kvPut.path, kvPut.body},
+	get("kv get consistent", "/v1/kv/bench/read?consistent"), healthPassing, agentRegister,
+}
+
+func get(name, path string) job {
+	return job{name, 64, http.MethodGet,
+		func(b []byte, _, _ int) []byte { return append(b, path...) },
+		func(b []byte, _, _ int) []byte { return b }}
 }
 
 // headerLength tells the no-op server how long an answer must be; others do not know it.
@@ -86,25 +95,31 @@ func prepare(servers []server) error {
 
 // answerLength is how long a server's answer to a job's request is.
 func answerLength(s server, j job) (int, error) {
-	return once(s, j.method, string(j.path(nil, 0, 0)), string(j.body(nil, 0, 0)))
+	answer, err := once(s, j.method, string(j.path(nil, 0, 0)), string(j.body(nil, 0, 0)))
+	return len(answer), err
 }
 
-func once(s server, method, path, body string) (length int, err error) {
+var errNotFound = errors.New("not found")
+
+func once(s server, method, path, body string) ([]byte, error) {
 	req, err := http.NewRequest(method, "http://"+s.addr+path, strings.NewReader(body))
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	if s.token != "" {
 		req.Header.Set("X-Consul-Token", s.token)
 	}
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	defer resp.Body.Close()
+	if resp.StatusCode == http.StatusNotFound {
+		return nil, fmt.Errorf("%s %s at %s: %w", method, path, s.addr, errNotFound)
+	}
 	answer, err := io.ReadAll(resp.Body)
 	if err == nil && resp.StatusCode != http.StatusOK {
 		err = fmt.Errorf("%s %s at %s: %s: %s", method, path, s.addr, resp.Status, answer)
 	}
-	return len(answer), err
+	return answer, err
 }

@@ -54,6 +54,7 @@ func measure(s server, j job, length int, o options) (figures, error) {
 		return figures{}, err
 	}
 	g.times, g.failed = g.times[:0], 0
+	leaderBefore, followerBefore := s.cpuBehind()
 	server, self, begin := benchkit.CPU(s.pid), benchkit.CPU(os.Getpid()), time.Now()
 	for _, c := range g.clients {
 		if err := g.send(c); err != nil {
@@ -65,6 +66,7 @@ func measure(s server, j job, length int, o options) (figures, error) {
 	}
 	took := time.Since(begin)
 	server, self = benchkit.CPU(s.pid)-server, benchkit.CPU(os.Getpid())-self
+	leader, follower := s.cpuBehind()
 	n := len(g.times)
 	if n == 0 {
 		return figures{}, errors.New("no answer at all")
@@ -73,7 +75,20 @@ func measure(s server, j job, length int, o options) (figures, error) {
 	ms := func(d time.Duration) float64 { return float64(d) / 1e6 }
 	each := func(d time.Duration) float64 { return float64(d) / 1e3 / float64(n) }
 	return figures{rate: float64(n) / took.Seconds(), p50: ms(g.times[n/2]), p99: ms(g.times[n*99/100]),
-		cpu: each(server), load: each(self), failed: g.failed}, nil
+		cpu: each(server), load: each(self), failed: g.failed,
+		leader: each(leader - leaderBefore), follower: each(follower - followerBefore)}, nil
+}
+
+// cpuBehind is the time that a client agent's leader has used so far, and the mean of the followers.
+func (s server) cpuBehind() (leader, follower time.Duration) {
+	if len(s.behind) == 0 {
+		return 0, 0
+	}
+	followers := s.behind[1:]
+	for _, f := range followers {
+		follower += benchkit.CPU(f.pid)
+	}
+	return benchkit.CPU(s.behind[0].pid), follower / time.Duration(len(followers))
 }
 
 // start connects all clients and has each send its first request.

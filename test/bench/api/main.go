@@ -13,6 +13,10 @@
 // each server's rate to the first one's in the same round. "api noop ADDR FILE" is a server to stand
 // first: net/http without any work, whose answers are as long as those of the last server. It only
 // writes what it gets to FILE and waits for the disk.
+//
+// With -cluster the arguments name binaries, of which it starts clusters:
+//
+//	go run ./test/bench/api -cluster 24600 consul=/path/to/consul berth=bin/berth
 package main
 
 import (
@@ -39,8 +43,9 @@ func main() {
 // server is one that is measured.
 type server struct {
 	name, addr string
-	pid        int    // 0: not known
-	token      string // "": none
+	pid        int      // 0: not known
+	token      string   // "": none
+	behind     []server // of a client agent: the leader, then the followers
 }
 
 type options struct {
@@ -50,7 +55,13 @@ type options struct {
 	reads          bool
 	blocked        int
 	checks         int
+	clusterPort    int
+	profiles       string
 	servers        []server
+}
+
+func (o options) selects(j job) bool {
+	return strings.Contains(j.name, o.only) && (!o.reads || j.method == http.MethodGet)
 }
 
 func run(args []string, out io.Writer) error {
@@ -60,6 +71,9 @@ func run(args []string, out io.Writer) error {
 	o, err := parse(args)
 	if err != nil {
 		return err
+	}
+	if o.clusterPort > 0 {
+		return compareClusters(out, o)
 	}
 	if o.blocked > 0 {
 		return blocked(out, o.servers[len(o.servers)-1], o.blocked)
@@ -75,7 +89,7 @@ func run(args []string, out io.Writer) error {
 	fmt.Fprintf(out, "%-18s %-8s %7s %10s %7s %9s %9s %12s %12s %7s\n",
 		"job", "server", "clients", "per second", "ratio", "p50 ms", "p99 ms", "us cpu/req", "us cpu/load", "failed")
 	for _, j := range jobs {
-		if !strings.Contains(j.name, o.only) || o.reads && j.method != http.MethodGet {
+		if !o.selects(j) {
 			continue
 		}
 		if err := compare(out, j, o); err != nil {
@@ -94,6 +108,8 @@ func parse(args []string) (o options, err error) {
 	flags.BoolVar(&o.reads, "reads", false, "only the jobs that read")
 	flags.IntVar(&o.blocked, "blocked", 0, "instead, have so many queries wait at the last server for one change")
 	flags.IntVar(&o.checks, "checks", 0, "instead, have the last server run so many HTTP checks, each every 10 s")
+	flags.IntVar(&o.clusterPort, "cluster", 0, "start a cluster for each NAME=BINARY, with 16 ports each from this one on")
+	flags.StringVar(&o.profiles, "profiles", "", "with -cluster: a directory for CPU profiles of the last cluster")
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
@@ -122,21 +138,22 @@ func parse(args []string) (o options, err error) {
 type figures struct {
 	rate, ratio, p50, p99 float64
 	cpu, load             float64 // microseconds a request: the server's, the generator's
+	leader, follower      float64 // the same, behind a client agent
 	failed                int
 }
 
-// compare measures all servers in turns and prints a line for each.
-func compare(out io.Writer, j job, o options) error {
+// inTurns measures all servers in turns, and returns the medians of each.
+func inTurns(j job, o options) (medians []figures, err error) {
 	length, err := answerLength(o.servers[len(o.servers)-1], j)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	all := make([][]figures, len(o.servers))
 	for range o.rounds {
 		for i, s := range o.servers {
 			f, err := measure(s, j, length, o)
 			if err != nil {
-				return fmt.Errorf("%s at %s: %w", j.name, s.addr, err)
+				return nil, fmt.Errorf("%s at %s: %w", j.name, s.addr, err)
 			}
 			f.ratio = 1
 			if i > 0 {
@@ -145,8 +162,20 @@ func compare(out io.Writer, j job, o options) error {
 			all[i] = append(all[i], f)
 		}
 	}
+	for _, rounds := range all {
+		medians = append(medians, median(rounds))
+	}
+	return medians, nil
+}
+
+// compare prints a line for each server.
+func compare(out io.Writer, j job, o options) error {
+	all, err := inTurns(j, o)
+	if err != nil {
+		return err
+	}
 	for i, s := range o.servers {
-		f := median(all[i])
+		f := all[i]
 		fmt.Fprintf(out, "%-18s %-8s %7d %10.0f %7.2f %9.3f %9.3f %12.1f %12.1f %7d\n",
 			j.name, s.name, j.clients, f.rate, f.ratio, f.p50, f.p99, f.cpu, f.load, f.failed)
 	}
@@ -161,6 +190,8 @@ func median(all []figures) (m figures) {
 	m.p99 = benchkit.Median(all, func(f figures) float64 { return f.p99 })
 	m.cpu = benchkit.Median(all, func(f figures) float64 { return f.cpu })
 	m.load = benchkit.Median(all, func(f figures) float64 { return f.load })
+	m.leader = benchkit.Median(all, func(f figures) float64 { return f.leader })
+	m.follower = benchkit.Median(all, func(f figures) float64 { return f.follower })
 	for _, f := range all {
 		m.failed += f.failed
 	}
