@@ -78,7 +78,8 @@ func (r *router) pass(w http.ResponseWriter, req *http.Request, leader bool) (an
 
 // proxy passes the request on verbatim and copies the answer. errRetry: nothing happened.
 func (p remote) proxy(w http.ResponseWriter, r *http.Request, via string, body *replay) error {
-	ctx, stopTimer := p.forwardLimit(r, body.whole)
+	short := body.whole && !lasting(r)
+	ctx, stopTimer := p.forwardLimit(r.Context(), short)
 	defer stopTimer()
 	req, err := http.NewRequestWithContext(ctx, r.Method, "http://"+p.addr+r.URL.RequestURI(), body.reader())
 	if err != nil {
@@ -91,7 +92,8 @@ func (p remote) proxy(w http.ResponseWriter, r *http.Request, via string, body *
 	p.addressed(req)
 	req.Header.Set(headerVia, via)
 	req.ContentLength, req.Host = r.ContentLength, r.Host
-	resp, err := p.trans.RoundTrip(req)
+	// Over a long distance, large responses need the larger window of HTTP/2.
+	resp, err := p.send(req, body.kept, short && via != viaWAN)
 	if err != nil {
 		if context.Cause(ctx) == errForwardTimeout { // the very value
 			return errForwardTimeout

@@ -87,12 +87,12 @@ var errForwardTimeout = errors.New("rpc error making call: i/o deadline reached:
 
 // forwardLimit bounds the wait for the answer to a forwarded request that does not block. Call stop when
 // the answer begins.
-func (r *router) forwardLimit(req *http.Request, whole bool) (ctx context.Context, stop func() bool) {
+func (r *router) forwardLimit(ctx context.Context, short bool) (_ context.Context, stop func() bool) {
 	limit := r.limits.Load().limits.ForwardTimeout
-	if limit <= 0 || !whole || lasting(req) {
-		return req.Context(), func() bool { return true }
+	if limit <= 0 || !short {
+		return ctx, func() bool { return true }
 	}
-	ctx, cancel := context.WithCancelCause(req.Context())
+	ctx, cancel := context.WithCancelCause(ctx)
 	t := time.AfterFunc(limit, func() { cancel(errForwardTimeout) })
 	return ctx, t.Stop
 }

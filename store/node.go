@@ -195,7 +195,7 @@ func (s *server) whereWaits(ctx context.Context, to target) string {
 
 // askHere has a client agent that waits at this server answer.
 func (s *server) askHere(w http.ResponseWriter, r *http.Request, to target, body *replay) error {
-	ctx, stopTimer := s.forwardLimit(r, true)
+	ctx, stopTimer := s.forwardLimit(r.Context(), !lasting(r))
 	defer stopTimer()
 	r = r.Clone(ctx)
 	r.Header.Set(headerTarget, to.Node)

@@ -119,6 +119,14 @@ func (p remote) answer(w http.ResponseWriter, r *http.Request, body *replay) (an
 	return true, p.proxy(w, r, p.via(), body)
 }
 
+// send lets a short request, whose whole body is given, use an express connection.
+func (p remote) send(req *http.Request, body []byte, short bool) (*http.Response, error) {
+	if short {
+		return p.trans.Call(req, body)
+	}
+	return p.trans.RoundTrip(req)
+}
+
 // call sends one internal request and returns the answer's body. errRetry: the other server has changed nothing.
 func (p remote) call(ctx context.Context, method, path string, body []byte) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+p.addr+path, bytes.NewReader(body))
@@ -129,7 +137,7 @@ func (p remote) call(ctx context.Context, method, path string, body []byte) ([]b
 	req.Header.Set(headerVia, p.via())
 	req.Header.Set(headerNode, p.cfg.NodeName)
 	req.Header.Set(headerNodeAddr, p.lan.Address())
-	resp, err := p.trans.RoundTrip(req)
+	resp, err := p.send(req, body, !lasting(req))
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil, ctx.Err()

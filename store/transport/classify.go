@@ -40,6 +40,8 @@ func (t *Transport) plain(c net.Conn, first byte) (string, net.Conn, error) {
 	switch first {
 	case raftByte:
 		return protoRaft, c, nil
+	case expressByte:
+		return protoExpress, c, nil
 	case 'P':
 		return protoHTTP, &prefixConn{Conn: c, prefix: []byte{first}}, nil
 	case tlsRecord:
@@ -55,7 +57,7 @@ func (t *Transport) secure(c net.Conn, first byte) (string, net.Conn, error) {
 		return "", nil, errForeign
 	}
 	cfg := t.cfg.TLS.Server()
-	cfg.NextProtos = []string{protoRaft, protoHTTP}
+	cfg.NextProtos = []string{protoRaft, protoExpress, protoHTTP}
 	isGuest := t.offerGuests(cfg)
 	tc := tls.Server(&prefixConn{Conn: c, prefix: []byte{first}}, cfg)
 	err := tc.Handshake()
@@ -74,7 +76,7 @@ func (t *Transport) secure(c net.Conn, first byte) (string, net.Conn, error) {
 		return "", nil, err
 	}
 	switch p := tc.ConnectionState().NegotiatedProtocol; p {
-	case protoRaft, protoHTTP:
+	case protoRaft, protoExpress, protoHTTP:
 		return p, tc, nil
 	}
 	return "", nil, errForeign

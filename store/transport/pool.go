@@ -36,14 +36,20 @@ type pool struct {
 	t  *Transport
 	h2 *http2.Transport
 
+	lanes    sync.WaitGroup // the goroutines of express connections
+	renewals atomic.Uint64
+
 	mu     sync.Mutex // guards peers, closed
 	peers  map[string]*peer
 	closed bool
 }
 
 type peer struct {
-	next  atomic.Uint32
-	slots [connsPerPeer]slot
+	next   atomic.Uint32
+	slots  [connsPerPeer]slot
+	lane   lane
+	ctx    context.Context // of the lane
+	cancel context.CancelFunc
 }
 
 func (pr *peer) nextSlot() *slot { return &pr.slots[pr.next.Add(1)%connsPerPeer] }
@@ -98,7 +104,7 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return nil, err
 }
 
-// Forget closes the HTTP/2 connections to addr. It is for peers that have failed: requests to them end with an error at
+// Forget closes the HTTP/2 and express connections to addr. It is for peers that have failed: requests to them end with an error at
 // once.
 func (t *Transport) Forget(addr string) {
 	p := t.pool
@@ -112,6 +118,7 @@ func (t *Transport) Forget(addr string) {
 }
 
 func (p *peer) close() {
+	p.cancel()
 	for i := range p.slots {
 		if cc := p.slots[i].cc.Swap(nil); cc != nil {
 			cc.Close()
@@ -123,7 +130,11 @@ func (p *peer) close() {
 func (p *pool) renew(stale []*trackedConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.renewals.Add(1)
 	for _, pr := range p.peers {
+		if conn := pr.lane.conn.Load(); conn != nil && slices.Contains(stale, conn.over) {
+			conn.Retire()
+		}
 		for i := range pr.slots {
 			s := &pr.slots[i]
 			if cc := s.cc.Load(); cc != nil && slices.Contains(stale, cc.over) && s.cc.CompareAndSwap(cc, nil) {
@@ -143,6 +154,7 @@ func (p *pool) conn(ctx context.Context, addr string) (*clientConn, error) {
 	pr := p.peers[addr]
 	if pr == nil {
 		pr = &peer{}
+		pr.ctx, pr.cancel = context.WithCancel(context.Background())
 		for i := range pr.slots {
 			pr.slots[i].dial = make(chan struct{}, 1)
 		}

@@ -29,6 +29,7 @@ func (t *Transport) Drain(limit time.Duration) {
 
 // goAway tells all peers to use a new connection for their next request. Requests on the old one continue.
 func (t *Transport) goAway() {
+	t.goingAway.Fire()
 	_ = t.goAwayServer.Shutdown(context.Background()) // this server has no connections: Shutdown only makes t.h2 send GOAWAY
 }
 

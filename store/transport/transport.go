@@ -19,15 +19,24 @@ import (
 	"time"
 
 	"golang.org/x/net/http2"
+
+	"berth/internal/signal"
+	"berth/store/internal/express"
 )
 
-// raftByte is the first byte of a raft connection in clear text.
-const raftByte = 0x01
+// The first bytes of connections in clear text.
+const (
+	raftByte    = 0x01
+	expressByte = 0x02
+)
+
+var firstBytes = map[string]byte{protoRaft: raftByte, protoExpress: expressByte}
 
 // ALPN protocol names.
 const (
-	protoRaft = "berth-raft"
-	protoHTTP = "h2"
+	protoRaft    = "berth-raft"
+	protoHTTP    = "h2"
+	protoExpress = "berth-express"
 )
 
 const (
@@ -70,8 +79,9 @@ type Transport struct {
 
 	guests Guests
 
-	goAwayServer *http.Server // its Shutdown makes h2 send GOAWAY
-	busy         atomic.Int64 // requests that Drain waits for
+	goAwayServer *http.Server     // its Shutdown makes h2 send GOAWAY
+	goingAway    signal.Broadcast // the same for express connections
+	busy         atomic.Int64     // requests that Drain waits for
 
 	wg      sync.WaitGroup // connections' and handlers' goroutines
 	perHost perHost
@@ -161,6 +171,7 @@ func (t *Transport) serveConn(ctx context.Context, raw net.Conn, h http.Handler)
 	if c == nil {
 		return
 	}
+	goAway := t.goingAway.Wait()
 	proto, conn, err := t.classify(c)
 	if err == nil && proto != protoGuest {
 		t.remember(c, conn)
@@ -176,6 +187,11 @@ func (t *Transport) serveConn(ctx context.Context, raw net.Conn, h http.Handler)
 		if !t.raft.offer(conn) {
 			c.Close()
 		}
+	case proto == protoExpress:
+		if !t.isDraining() {
+			express.Serve(context.WithValue(ctx, peerKey{}, c.peer), conn, h, goAway, t.cfg.Logger)
+		}
+		c.Close()
 	default:
 		ctx = context.WithValue(ctx, peerKey{}, c.peer) // only this goroutine writes it
 		t.h2.ServeConn(conn, &http2.ServeConnOpts{Context: ctx, BaseConfig: t.base, Handler: h})
@@ -207,8 +223,8 @@ func (t *Transport) dial(ctx context.Context, addr, proto string) (conn net.Conn
 		t.markRaft(c)
 	}
 	if t.cfg.TLS == nil || t.cfg.SendClear {
-		if proto == protoRaft {
-			if _, err := c.Write([]byte{raftByte}); err != nil {
+		if first, ok := firstBytes[proto]; ok {
+			if _, err := c.Write([]byte{first}); err != nil {
 				c.Close()
 				return nil, nil, err
 			}
@@ -217,6 +233,9 @@ func (t *Transport) dial(ctx context.Context, addr, proto string) (conn net.Conn
 	}
 	cfg := t.cfg.TLS.Client()
 	cfg.NextProtos = []string{proto}
+	if proto == protoExpress { // an older peer would log a failed handshake
+		cfg.NextProtos = append(cfg.NextProtos, protoHTTP)
+	}
 	tc := tls.Client(c, cfg)
 	if err := tc.HandshakeContext(ctx); err != nil {
 		c.Close()
@@ -276,6 +295,7 @@ func (t *Transport) Close() {
 	for _, c := range open {
 		c.Close()
 	}
+	t.pool.lanes.Wait()
 }
 
 func (t *Transport) isDraining() bool {
