@@ -41,6 +41,7 @@ const (
 type cluster struct {
 	name, binary, dir string
 	firstPort         int
+	connections       int         // Consul refuses more than the open file limit allows
 	agents            []*exec.Cmd // the client is the last
 }
 
@@ -62,7 +63,7 @@ func (c *cluster) config(agent int, key string) ([]byte, error) {
 		"node_name": name, "data_dir": filepath.Join(c.dir, name), "ports": ports, "encrypt": key,
 		"bind_addr": "127.0.0.1", "client_addr": "127.0.0.1", "enable_debug": true,
 		"retry_join": []string{fmt.Sprintf("127.0.0.1:%d", c.port(0)+2)}, "retry_interval": "200ms",
-		"limits": object{"http_max_conns_per_client": 100_000},
+		"limits": object{"http_max_conns_per_client": c.connections},
 		"acl": object{"enabled": true, "default_policy": "deny",
 			"tokens": object{"initial_management": managementToken, "agent": managementToken}},
 	}

@@ -18,7 +18,7 @@ import (
 func compareClusters(out io.Writer, o options) error {
 	var clusters []*cluster
 	for i, s := range o.servers {
-		c := &cluster{name: s.name, binary: s.addr, firstPort: o.clusterPort + i*clusterPorts}
+		c := &cluster{name: s.name, binary: s.addr, firstPort: o.clusterPort + i*clusterPorts, connections: 200 + o.blocked}
 		defer c.stop()
 		if err := c.start(); err != nil {
 			return err
