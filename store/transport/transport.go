@@ -36,7 +36,7 @@ var firstBytes = map[string]byte{protoRaft: raftByte, protoExpress: expressByte}
 const (
 	protoRaft    = "berth-raft"
 	protoHTTP    = "h2"
-	protoExpress = "berth-express"
+	protoExpress = express.Proto
 )
 
 const (

@@ -22,6 +22,9 @@ const (
 	maxIdleWorkers = 128
 )
 
+// Proto is the name of the protocol in TLS, and in the requests that handlers get.
+const Proto = "berth-express"
+
 // server is the end of a connection that runs requests.
 type server struct {
 	*link
@@ -145,7 +148,7 @@ func parseRequest(ctx context.Context, message []byte, peer string) (*http.Reque
 	r := http.Request{
 		Method: first[0], RequestURI: first[1], Host: first[2], Header: header,
 		Body: http.NoBody, ContentLength: int64(len(body)),
-		RemoteAddr: peer, Proto: "HTTP/2.0", ProtoMajor: 2,
+		RemoteAddr: peer, Proto: Proto, ProtoMajor: 2,
 	}
 	if r.URL, err = url.ParseRequestURI(r.RequestURI); err != nil {
 		return nil, err
