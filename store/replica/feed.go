@@ -77,11 +77,14 @@ func (f *Feed) Publish(c state.Commit) {
 	f.index = c.Index
 	if len(c.Deltas)+len(c.Queries) > 0 {
 		if n := len(f.pending); n == 0 || len(f.pending[n-1].Deltas)+len(f.pending[n-1].Queries) >= frameRows {
-			f.pending = append(f.pending, deltas{})
+			f.pending = append(f.pending, deltas{Indexes: new(state.CatalogIndexes)})
 		}
 		d := &f.pending[len(f.pending)-1]
 		d.Index, d.Deltas = c.Index, append(d.Deltas, c.Deltas...)
 		d.Queries = append(d.Queries, c.Queries...)
+		if f.server.State != nil {
+			d.Indexes.Add(c, f.server.State().Read())
+		}
 	}
 	for _, ch := range c.Changes {
 		if ch.All {

@@ -87,5 +87,8 @@ func (l *loader) done(payload []byte) (*state.Store, *endRecords, error) {
 	if !e.HasQueries {
 		l.DropQueries()
 	}
+	if !e.ExactIndexes {
+		l.MarkIndexesRough()
+	}
 	return l.Done(e.Index), &e, nil
 }

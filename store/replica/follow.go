@@ -78,12 +78,15 @@ func (r *Replica) followServer(ctx context.Context, s Servers, addr string) (pro
 	if s.Watched {
 		path += "&watched=1"
 	}
-	if !r.State().Read().HasQueries() {
+	if now := r.State().Read(); !now.HasQueries() {
 		path += "&lacks=queries"
+	} else if !now.HasExactIndexes() {
+		path += "&lacks=indexes"
 	}
 	src := &source{addr: addr, cancel: cancel}
 	r.source.Store(src)
 	defer r.source.Store(nil)
+	defer r.standing.set(0)
 	resp, err := s.Get(ctx, addr, path)
 	if err != nil {
 		return false, cmp.Or(context.Cause(ctx), err)
@@ -109,6 +112,7 @@ func (r *Replica) followServer(ctx context.Context, s Servers, addr string) (pro
 			}
 			return f.live, err
 		}
+		f.updateStanding()
 	}
 }
 
@@ -122,6 +126,7 @@ type follower struct {
 	feed   string
 	loader *loader // of the snapshot that is being received
 	live   bool    // the snapshot is complete, changes follow
+	stale  bool    // the server is behind the leader, or has none
 }
 
 func (f *follower) take(kind byte, payload []byte) error {
@@ -220,7 +225,7 @@ func (f *follower) deltas(payload []byte) error {
 		return fmt.Errorf("change stream: frame %d after %d", d.Seq, r.seq)
 	}
 	if s := r.State(); d.Index > s.Index() { // else the snapshot had these changes
-		if err := s.ApplyChanges(d.Index, d.Deltas, d.Queries); err != nil {
+		if err := s.ApplyChanges(d.Index, d.Deltas, d.Queries, d.Indexes); err != nil {
 			r.feed, r.entryHash = "", 0 // the next stream begins with a snapshot
 			return fmt.Errorf("change stream: %w", err)
 		}
@@ -243,6 +248,7 @@ func (f *follower) heartbeat(payload []byte) error {
 	}
 	f.r.mu.Unlock()
 	f.source.exact.Store(h.Exact)
+	f.stale = h.Lag > StaleAfter
 	f.leader(h.Leader)
 	if f.clock != nil {
 		f.clock(h.Now)

@@ -53,7 +53,8 @@ type endRecords struct {
 	Seq       uint64
 	EntryHash uint64 `codec:"Mark"` // of the log's entry at Index: servers with the same entry there have the same state
 
-	HasQueries bool `codec:",omitempty"` // the snapshot has all prepared queries
+	HasQueries   bool `codec:",omitempty"` // the snapshot has all prepared queries
+	ExactIndexes bool `codec:",omitempty"` // see state.Reader.HasExactIndexes
 }
 
 // deltas are the changes up to Index.
@@ -62,7 +63,8 @@ type deltas struct {
 	Seq       uint64
 	EntryHash uint64 `codec:"Mark"`
 	Deltas    []state.Delta
-	Queries   []state.QueryDelta `codec:",omitempty"`
+	Queries   []state.QueryDelta    `codec:",omitempty"`
+	Indexes   *state.CatalogIndexes `codec:",omitempty"` // nil from servers before 0.3.0
 }
 
 // heartbeat shows that the server lives, how current it is, and who leads.
@@ -143,7 +145,7 @@ func (w *frameWriter) snapshot(from *state.Reader, end endRecords) {
 	for queries := range slices.Chunk(slices.Collect(from.ReplicaQueries()), recordsPer) {
 		w.send(frameRecords, &records{Queries: queries})
 	}
-	end.Index, end.HasQueries = from.Index(), from.HasQueries()
+	end.Index, end.HasQueries, end.ExactIndexes = from.Index(), from.HasQueries(), from.HasExactIndexes()
 	w.send(frameEnd, &end)
 }
 

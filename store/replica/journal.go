@@ -83,7 +83,7 @@ func (r *Replica) replayJournal(frames []byte) error {
 		if err := dec.Value(payload, &d); err != nil {
 			return err
 		}
-		if err := r.State().ApplyChanges(d.Index, d.Deltas, d.Queries); err != nil {
+		if err := r.State().ApplyChanges(d.Index, d.Deltas, d.Queries, d.Indexes); err != nil {
 			return err
 		}
 		r.entryHash = d.EntryHash

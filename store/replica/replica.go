@@ -5,6 +5,7 @@ package replica
 
 import (
 	"log/slog"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -24,6 +25,7 @@ type Replica struct {
 	store    atomic.Pointer[state.Store]
 	filled   atomic.Bool
 	source   atomic.Pointer[source]
+	standing standing
 
 	snapshots, resumed atomic.Uint64 // streams that began with a snapshot, and those that did not need one
 
@@ -49,7 +51,12 @@ func Open(file string, onChange func([]berth.Change), log *slog.Logger) *Replica
 	return r
 }
 
-func (r *Replica) committed(c state.Commit) { r.onChange(c.Changes) }
+func (r *Replica) committed(c state.Commit) {
+	r.onChange(c.Changes)
+	if slices.Contains(c.Changes, berth.Change{ACL: true}) {
+		r.standing.disturbed.Fire()
+	}
+}
 
 func (r *Replica) version() *version { return &version{r.State().Read(), r.entryHash} }
 

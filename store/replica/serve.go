@@ -26,7 +26,7 @@ func (f *Feed) Serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	at := parsePosition(r.URL.Query())
-	if r.URL.Query().Get("lacks") == "queries" {
+	if r.URL.Query().Has("lacks") {
 		at = position{index: at.index} // only a snapshot has them all
 	}
 	seq, resumed := f.resume(at)

@@ -91,11 +91,11 @@ func checkRow(what, node, id string) error {
 // ApplyDeltas repeats the Commit of a server on a replica: it stores and removes just these rows. After an error
 // nothing has been written.
 func (s *Store) ApplyDeltas(index uint64, deltas []Delta) error {
-	return s.ApplyChanges(index, deltas, nil)
+	return s.ApplyChanges(index, deltas, nil, nil)
 }
 
-// ApplyChanges is ApplyDeltas with the commit's prepared queries.
-func (s *Store) ApplyChanges(index uint64, deltas []Delta, queries []QueryDelta) error {
+// ApplyChanges is ApplyDeltas with the commit's prepared queries, and with the server's indexes if it has sent them.
+func (s *Store) ApplyChanges(index uint64, deltas []Delta, queries []QueryDelta, exact *CatalogIndexes) error {
 	for i := range deltas {
 		if err := deltas[i].check(); err != nil {
 			return fmt.Errorf("apply catalog deltas of index %d: %w", index, err)
@@ -106,6 +106,7 @@ func (s *Store) ApplyChanges(index uint64, deltas []Delta, queries []QueryDelta)
 		t.applyDelta(index, &deltas[i])
 	}
 	t.applyQueries(index, queries)
+	t.setIndexes(exact)
 	t.Commit(index)
 	return nil
 }

@@ -37,6 +37,7 @@ type globals struct {
 
 	Failovers    *failovers // nil: there never was one
 	LacksQueries bool       // see Reader.HasQueries
+	RoughIndexes bool       // see Reader.HasExactIndexes
 }
 
 // member is one index of globals.

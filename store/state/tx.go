@@ -130,11 +130,7 @@ func (t *Tx) discard() {
 
 // complete writes the indexes that follow from the changed rows, and lists what changed.
 func (t *Tx) complete() {
-	for node, idx := range t.nodeTouched {
-		for s := range each[berth.ServiceInstance](t.db, nil, tableServices, nodeKey(node)) {
-			t.touchInstance(idx, s, 0)
-		}
-	}
+	t.touchServicesOfNodes()
 	for _, name := range slices.Sorted(maps.Keys(t.services)) {
 		t.writeServiceRow(name, t.services[name])
 		t.change(berth.Change{Service: name})
@@ -172,6 +168,16 @@ func (t *Tx) complete() {
 		t.change(berth.Change{Host: host})
 	}
 	t.flushed = len(t.pending.Deltas)
+}
+
+// touchServicesOfNodes does what touchServicesOf has put off.
+func (t *rows) touchServicesOfNodes() {
+	for node, idx := range t.nodeTouched {
+		for s := range each[berth.ServiceInstance](t.db, nil, tableServices, nodeKey(node)) {
+			t.touchInstance(idx, s, 0)
+		}
+	}
+	clear(t.nodeTouched)
 }
 
 func (t *Tx) change(c berth.Change) {
