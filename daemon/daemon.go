@@ -506,6 +506,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	c.Reload = func(context.Context) (any, error) { return d.reload() }
 	c.Leave, c.Remover = d.leaveAndWait, store.NewRemover(d.store)
 	c.Failovers = failoverSource{store.NewQueries(d.store), d}
+	c.ReadIndex = d.store.ReadIndex
 	c.Monitor = d.monitor
 	c.Lookups = d.lookups
 	c.Findings = func() []problems.Finding { return append(d.reporter.Findings(), d.store.ClusterFindings()...) }

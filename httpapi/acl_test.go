@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -27,6 +28,8 @@ type guarded struct {
 	t *testing.T
 	*testcluster.Cluster
 	apis map[string]*httptest.Server // by node
+
+	forwarded atomic.Int64 // requests of the API that have come in on a server port
 }
 
 // newGuarded starts a cluster in a mode and makes the first management token.
@@ -36,12 +39,13 @@ func newGuarded(t *testing.T, mode string, change ...func(*httpapi.Config)) *gua
 	var mu sync.Mutex // guards g.apis
 	g.Cluster = testcluster.New(t, testcluster.Options{
 		Servers: 1, Clients: 1, Key: "MDEyMzQ1Njc4OTAxMjM0NQ==",
-		Configure: func(_ int, c *store.Config) { c.ACL.Mode = mode },
+		Configure: func(_ int, c *store.Config) { c.ACL.Mode, c.HoldTimeout = mode, time.Second },
 		Handler: func(n *testcluster.Node) http.Handler {
 			local, err := agent.New(agent.Config{Logger: testutil.Logger(t), Node: n.Name, NodeID: n.ID(), Datacenter: "dc1", Address: n.IP, Catalog: n.Store})
 			testutil.NoError(t, err)
 			cfg := httpapi.Config{Logger: testutil.Logger(t), Store: n.Store, Agent: local, AllowedHosts: []string{"example.com"},
 				Self: httpapi.Self{NodeName: n.Name, NodeID: n.ID(), Datacenter: "dc1", PrimaryDatacenter: "dc1", Server: n.Name == "n0"}}
+			cfg.ReadIndex = n.ReadIndex
 			if n.Name != "n0" { // which has no Docker
 				cfg.Explainer = explainer{}
 			}
@@ -56,7 +60,10 @@ func newGuarded(t *testing.T, mode string, change ...func(*httpapi.Config)) *gua
 			mu.Lock()
 			defer mu.Unlock()
 			g.apis[n.Name] = web
-			return api.InternalHandler()
+			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				g.forwarded.Add(1)
+				api.InternalHandler().ServeHTTP(w, r)
+			})
 		},
 	})
 	g.WaitLeader(10 * time.Second)

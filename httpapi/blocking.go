@@ -13,24 +13,34 @@ import (
 // lastReadTime limits the read that answers a waiting request when the server stops.
 const lastReadTime = 2 * time.Second
 
+// reader is a read of the store.
+type reader[T any] func(context.Context, berth.QueryOptions) (T, berth.QueryMeta, error)
+
+// since reads for a token that has had its permissions since an index.
+func (f reader[T]) since(ctx context.Context, q berth.QueryOptions, since uint64) (T, berth.QueryMeta, error) {
+	if since > q.MinIndex { // the client's last answer was for other rights
+		q.MinIndex = 0
+	}
+	q.IndexFloor = since
+	v, meta, err := f(ctx, q)
+	meta.Index = max(meta.Index, since) // so that the client takes the answer for a new one
+	return v, meta, err
+}
+
 // read calls f with the request's options and sets the headers of a read. When the server stops while f
 // waits for a change, the client gets the present result. It also gets that when its token's rights have
 // changed, because it may see more or less now.
-func read[T any](c *call, f func(context.Context, berth.QueryOptions) (T, berth.QueryMeta, error)) (T, error) {
-	ask := func(ctx context.Context, q berth.QueryOptions) (T, berth.QueryMeta, error) {
-		since := uint64(0)
-		if c.rights != nil {
-			since = c.rights.Since
-		}
-		if since > q.MinIndex { // the client's last answer was for other rights
-			q.MinIndex = 0
-		}
-		q.IndexFloor = since
-		v, meta, err := f(ctx, q)
-		meta.Index = max(meta.Index, since) // so that the client takes the answer for a new one
-		return v, meta, err
-	}
+func read[T any](c *call, f reader[T]) (T, error) {
 	c.rest()
+	if c.lease != nil {
+		return readLeased(c, f)
+	}
+	ask := func(ctx context.Context, q berth.QueryOptions) (T, berth.QueryMeta, error) {
+		if c.rights == nil {
+			return f.since(ctx, q, 0)
+		}
+		return f.since(ctx, q, c.rights.Since)
+	}
 	v, meta, err := ask(c.ctx, c.opts)
 	for errors.Is(err, berth.ErrWoken) {
 		replaced := errors.Is(err, berth.ErrReplaced)

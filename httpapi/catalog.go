@@ -217,7 +217,7 @@ func catalogServices(c *call) (any, error) {
 // filteredTags returns the tags of the instances of a service that match; found tells whether any does.
 func filteredTags(c *call, name string, filter *filter[catalogInstance]) (tags []string, found bool, err error) {
 	q := c.opts
-	q.MinIndex, q.Near = 0, ""
+	q.MinIndex, q.Near, q.Consistency = 0, "", berth.ConsistencyDefault // the read of the list has confirmed the leader
 	entries, _, err := c.s.cfg.Store.Service(c.ctx, name, q)
 	if err != nil {
 		return nil, false, err

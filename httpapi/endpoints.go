@@ -86,7 +86,7 @@ func catalogEndpoints() []endpoint {
 		{path: "/v1/catalog/changes", methods: "GET", place: onRead, need: need{inAnswer, acl.Node, acl.Read}, handle: catalogChanges, tenancy: tenancyPartition,
 			also: "/v1/catalog/nodes,/v1/catalog/services"},
 		discoveryRead(endpoint{path: "/v1/catalog/nodes", need: need{inAnswer, acl.Node, acl.Read}, handle: catalogNodes, tenancy: tenancyPartition}),
-		discoveryRead(endpoint{path: "/v1/catalog/instances", need: need{inAnswer, acl.Node, acl.Read}, handle: catalogInstances,
+		discoveryRead(endpoint{path: "/v1/catalog/instances", need: need{inAnswer, acl.Node, acl.Read}, handle: catalogInstances, incremental: true,
 			also: "/v1/catalog/nodes,/v1/catalog/services,/v1/catalog/service/,/v1/health/service/,/v1/health/state/"}),
 		discoveryRead(endpoint{path: "/v1/catalog/services", need: need{inAnswer, acl.Service, acl.Read}, handle: catalogServices, cacheable: true}),
 		discoveryRead(endpoint{path: "/v1/catalog/service/", need: need{inAnswer, acl.Service, acl.Read}, handle: catalogService, name: "service name", cacheable: true}),

@@ -9,6 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/readindex"
 	"berth/internal/text/plain"
 
 	"github.com/hashicorp/go-metrics"
@@ -56,6 +57,7 @@ type call struct {
 	decoded  int // bytes of JSON
 
 	isStored func(*call) (bool, error) // set if the name in the path is unprintable
+	lease    *readindex.Lease          // set while the replica stands in for the leader
 }
 
 // handler answers a request, on the agent where it has to run. DESIGN.md describes what it may return.
@@ -150,7 +152,7 @@ func (c *call) run() error {
 	if err := c.admitKeys(); err != nil {
 		return err
 	}
-	if c.forwarded(route) {
+	if c.mayStandIn(route) && c.stoodIn() || c.forwarded(route) {
 		return nil
 	}
 	if c.isStored != nil && c.unknownName(c.isStored, c.refuseUnprintable) {

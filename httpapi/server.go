@@ -26,6 +26,7 @@ import (
 	"berth/internal/logs"
 	"berth/internal/lookups"
 	"berth/internal/problems"
+	"berth/internal/readindex"
 )
 
 // Config is all that a Server needs. Addrs, Self, Store, Agent and Logger are required; the zero
@@ -61,6 +62,8 @@ type Config struct {
 	Lookups func(service string) lookups.Host
 	// Projects returns this host's Compose projects that have a name of their own; nil: no Docker on this agent.
 	Projects func(name string) []string
+	// ReadIndex lets a client agent serve catalog reads in the leader's place; nil: they are forwarded.
+	ReadIndex func(settings string) *readindex.Client
 	// Failovers serves /v1/failover; nil: there are none.
 	Failovers failoverStore
 	// DNSDomain is the catalog's domain in DNS; "": consul.
@@ -187,7 +190,8 @@ type Server struct {
 	turns       chan struct{} // has an element for each request that computes at length
 	compressing atomic.Int64  // long responses
 
-	logins logins
+	logins    logins
+	readIndex *readindex.Client // nil: this agent never stands in for the leader
 
 	portsLogged   logs.Every
 	emptiedLogged [256]logs.Every // by a hash of the client
@@ -214,6 +218,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	s := &Server{cfg: cfg, log: cfg.Logger, table: newTable(endpoints()), headers: make(http.Header), common: commonHeaders(&cfg), hosts: newHostNames(cfg.AllowedHosts)}
 	s.descriptors, s.turns = newDescriptors(sockets.OpenFileLimit()), newTurns()
+	s.readIndex = newReadIndex(&cfg)
 	for k, v := range cfg.ResponseHeaders {
 		s.headers.Set(k, v)
 	}

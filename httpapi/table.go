@@ -46,6 +46,8 @@ type endpoint struct {
 	ttlUpdate bool // it may use a spare connection, see maxSpare
 	binary    bool // an empty answer to PUT has the type application/octet-stream
 
+	incremental bool // what a blocking query returns depends on when the agent loaded its state
+
 	blocked      string   // error text when the configuration blocks the endpoint
 	blockedNames []string // prefixes of the name in the path that the configuration blocks
 }

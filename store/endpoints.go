@@ -30,6 +30,7 @@ func portEndpoints() map[string]portEndpoint {
 		"GET " + reach.PathRequests:       {forAgents, here.serveRequests},
 		"POST " + reach.PathAnswer:        {forAgents, here.serveAnswer},
 		"GET " + pathProblems:             {forAgents, here.serveProblems},
+		"GET " + pathPosition:             {forAgents, orRelay(here.servePosition)},
 		"GET " + pathWANRoutes:            {forAgents, here.serveRoutes},
 		"POST " + pathCLIToken:            {forAgents, here.serveCLIToken},
 		"POST " + pathRoster:              {forAgents, here.serveRoster},

@@ -9,6 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/store/access"
 	"berth/store/command"
 )
 
@@ -20,6 +21,9 @@ type router struct {
 	held    heldBodies
 	limits  atomic.Pointer[limiter]
 	stopped <-chan struct{} // closed when this server's part in raft has ended; never on clients
+
+	resolver    *access.Resolver
+	apiSettings string // see Store.ReadIndex
 }
 
 // errRetry says that an attempt surely changed nothing and may be made again, at another server.

@@ -80,6 +80,7 @@ func New(cfg Config) (*Store, error) {
 		State: func() *state.Store { return s.role.state() }, Datacenter: cfg.Datacenter, Mode: func() string { return s.role.firstMode() }, Down: cfg.ACL.Down, Ask: s.findToken,
 		Now: c.clock.now, Implied: c.impliedCLIRules,
 	})
+	s.resolver = rights
 	s.OnChange(func(changes []berth.Change) {
 		if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.ACL || c.All }) {
 			rights.Change()

@@ -34,6 +34,22 @@ func TestHistory_OneContendedKey(t *testing.T) {
 	rec.check(t, patience(20*time.Second))
 }
 
+// While the leader stays, reads of default consistency are linearizable too, whichever server a replica follows.
+func TestHistory_CatalogReadsAtClients(t *testing.T) {
+	beside(t)
+	c := newCluster(t, options{servers: 3, clients: 2})
+	rec := newRecorder(c)
+	rec.keys, rec.keyLife, rec.maxPause = 1, 200*time.Millisecond, 2*time.Millisecond
+	rec.catalogShare, rec.catalogWrites = 100, 4
+	rec.readModes = append(rec.readModes, "", "?index=1")
+	var clients sync.WaitGroup
+	for seed := range uint64(5) {
+		clients.Go(func() { rec.runN(t.Context(), c.hosts[2:], seed, 400) })
+	}
+	clients.Wait()
+	rec.check(t, patience(20*time.Second))
+}
+
 // recorder runs operations on a few keys at a time and writes their history.
 type recorder struct {
 	began    time.Time
@@ -41,6 +57,10 @@ type recorder struct {
 	keys     int           // at a time
 	keyLife  time.Duration // keys change, so that the history of one is short enough to check
 	maxPause time.Duration
+
+	catalogShare  int      // percent of operations that use the catalog instead of a key
+	catalogWrites int      // percent of those
+	readModes     []string // their query strings
 
 	mu      sync.Mutex // guards the rest
 	ops     []porcupine.Operation
@@ -52,6 +72,7 @@ type recorder struct {
 func newRecorder(c *Cluster) *recorder {
 	c.t.Helper()
 	r := &recorder{began: time.Now(), keys: 4, keyLife: 8 * time.Second, maxPause: 40 * time.Millisecond}
+	r.readModes = []string{"?consistent", "?consistent&index=1"}
 	h := c.servers[0]
 	for range 2 {
 		var session struct{ ID string }
@@ -95,6 +116,9 @@ func (r *recorder) runN(ctx context.Context, hosts []*host, seed uint64, n int) 
 
 // draw picks the next operation of a client that last saw the key as seen.
 func (r *recorder) draw(rnd *rand.Rand, key string, seen kvSeen) kvInput {
+	if rnd.IntN(100) < r.catalogShare {
+		return r.drawCatalog(rnd, key)
+	}
 	in := kvInput{key: key, to: r.value(), txn: rnd.IntN(3) > 0}
 	session := r.sessions[rnd.IntN(len(r.sessions))]
 	switch p := rnd.IntN(100); {
@@ -117,6 +141,8 @@ func (r *recorder) draw(rnd *rand.Rand, key string, seen kvSeen) kvInput {
 func (in kvInput) request() (method, path, body string) {
 	path = "/v1/kv/" + in.key
 	switch {
+	case in.catalog:
+		return in.catalogRequest()
 	case in.txn:
 		b, _ := json.Marshal([]map[string]any{{"KV": map[string]any{
 			"Verb": in.op, "Key": in.key, "Value": []byte(in.to), "Index": in.index, "Session": in.session,
@@ -192,6 +218,8 @@ func kvAnswer(in kvInput, b []byte, err error) (out kvOutput, sent bool) {
 		return kvOutput{}, false
 	case err != nil:
 		return kvOutput{lost: true}, true
+	case in.catalog && in.op == "get":
+		return catalogAnswer(b), true
 	}
 	type entry struct {
 		Value       []byte

@@ -20,6 +20,9 @@ type kvInput struct {
 	index   uint64 // cas: the index that came with from
 	to      string // set, cas, lock, unlock
 	session string // lock, unlock
+
+	catalog bool   // key is the name of a service
+	query   string // of its read
 }
 
 // kvState is a key; the zero value is a missing one.

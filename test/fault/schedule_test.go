@@ -237,6 +237,7 @@ func newSchedule(t *testing.T, seed uint64) *schedule {
 	s.note("%s has %d keys; logs are compacted early: %v", s.first.name, keys, compacts)
 	s.history = newRecorder(c)
 	s.history.maxPause = 120 * time.Millisecond
+	s.history.catalogShare, s.history.catalogWrites = 35, 30
 	return s
 }
 
