@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"berth/daemon/internal/backup"
+	"berth/daemon/internal/gcpace"
 	"berth/store"
 	"berth/store/archive"
 	"berth/store/fsm"
@@ -30,9 +31,9 @@ func (b backupSource) Save(ctx context.Context, w io.Writer) error {
 }
 
 func (backupSource) Verify(r io.Reader) error {
+	defer gcpace.Tighten()() // each row that is read becomes garbage
 	_, err := archive.Read(r, func(state io.Reader, _ int64) error {
-		_, _, err := fsm.Check(state, time.Now())
-		return err
+		return fsm.Verify(state, time.Now())
 	})
 	return err
 }

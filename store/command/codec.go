@@ -49,6 +49,15 @@ func (e *Encoder) encode(t Type, v any) ([]byte, error) {
 	if cap(e.buf) > maxScratch {
 		e.buf = nil
 	}
+	b, err := e.Borrow(v)
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat([]byte{byte(t)}, b), nil
+}
+
+// Borrow is Value without the first byte and without a copy: the next call overwrites the result.
+func (e *Encoder) Borrow(v any) ([]byte, error) {
 	if e.enc == nil {
 		e.enc = codec.NewEncoderBytes(&e.buf, handle)
 	} else {
@@ -57,7 +66,7 @@ func (e *Encoder) encode(t Type, v any) ([]byte, error) {
 	if err := e.enc.Encode(v); err != nil {
 		return nil, fmt.Errorf("encode %T: %w", v, err)
 	}
-	return slices.Concat([]byte{byte(t)}, e.buf), nil
+	return e.buf, nil
 }
 
 // encoders are reused because a new one costs as much as encoding ten commands.

@@ -48,7 +48,7 @@ func FuzzCheck(f *testing.F) {
 	now := time.Now()
 	f.Fuzz(func(t *testing.T, b []byte, seed uint64) {
 		b = fsm.Reseal(b)
-		_, newest, err := fsm.Check(bytes.NewReader(b), now)
+		_, newest, err := checkAndVerify(t, b, now)
 		if err != nil {
 			return
 		}
@@ -61,7 +61,7 @@ func FuzzCheck(f *testing.F) {
 			f.apply(f.encode(g.next()))
 		}
 		sound(t, f.f.State().Read())
-		if _, _, err := fsm.Check(bytes.NewReader(snapshotOf(t, f.f)), now.Add(time.Minute)); err != nil {
+		if _, _, err := checkAndVerify(t, snapshotOf(t, f.f), now.Add(time.Minute)); err != nil {
 			t.Fatalf("what became of the state cannot be restored: %v", err)
 		}
 	})

@@ -3,8 +3,6 @@ package fsm
 import (
 	"fmt"
 	"io"
-
-	"berth"
 )
 
 // Row is one row of a snapshot.
@@ -34,8 +32,8 @@ func Inspect(r io.Reader, f func(Row)) error {
 			row.Kind = fmt.Sprintf("Type%d", t)
 		}
 		if t == recKV {
-			var e berth.KVEntry
-			if err := rr.dec.Value(body, &e); err != nil {
+			e, err := rr.borrowKV(body)
+			if err != nil {
 				return err
 			}
 			row.Key = e.Key

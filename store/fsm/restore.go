@@ -64,13 +64,11 @@ func Read(r io.Reader, onCommit func(state.Commit)) (*state.Store, error) {
 
 // Check reads a snapshot from outside and refuses also those that no cluster can have written. newest is its highest
 // index, after which a cluster with this state must continue; in snapshots of older versions it can be above index.
+// It builds the whole state, so that a caller can see whether that fits into memory.
 func Check(r io.Reader, now time.Time) (index, newest uint64, err error) {
 	rr := newRecordReader(r, maxKeyBytes, maxRowBytes)
-	if index, err = rr.start(); err != nil {
+	if index, err = rr.startStrict(); err != nil {
 		return 0, 0, err
-	}
-	if index >= state.MaxIndex {
-		return 0, 0, fmt.Errorf("%w: its index is %d, no cluster gets that far", ErrBadSnapshot, index)
 	}
 	l := state.NewLoader(nil)
 	l.Strict(index, now)
@@ -80,12 +78,33 @@ func Check(r io.Reader, now time.Time) (index, newest uint64, err error) {
 	return index, l.Newest(), nil
 }
 
+// Verify refuses the same snapshots as Check, but holds only one row at a time.
+func Verify(r io.Reader, now time.Time) error {
+	rr := newRecordReader(r, maxKeyBytes, maxRowBytes)
+	index, err := rr.startStrict()
+	if err != nil {
+		return err
+	}
+	v := state.NewVerifier(index, now)
+	return rr.each(func(t byte, body []byte) error {
+		if t != recKV {
+			return rr.add(v.Add, t, body)
+		}
+		e, err := rr.borrowKV(body)
+		if err != nil {
+			return err
+		}
+		return v.Add(state.Record{KV: e})
+	})
+}
+
 type recordReader struct {
 	r       *bufio.Reader
 	sum     hash.Hash32
 	dec     command.Decoder
 	records uint64
 	body    bytes.Buffer
+	kv      berth.KVEntry
 	maxKey  uint64 // limit for rows of the key/value store, in bytes
 	maxRow  uint64 // for other rows
 }
@@ -96,7 +115,7 @@ func newRecordReader(r io.Reader, maxKey, maxRow uint64) *recordReader {
 
 // load adds all rows to l.
 func (rr *recordReader) load(l *state.Loader) error {
-	return rr.each(func(t byte, body []byte) error { return rr.add(l, t, body) })
+	return rr.each(func(t byte, body []byte) error { return rr.add(l.Add, t, body) })
 }
 
 // each calls f with all records between header and trailer, and checks the trailer.
@@ -153,6 +172,15 @@ func (rr *recordReader) start() (uint64, error) {
 	return h.Index, nil
 }
 
+// startStrict is start for a snapshot from outside.
+func (rr *recordReader) startStrict() (uint64, error) {
+	index, err := rr.start()
+	if index >= state.MaxIndex {
+		return 0, fmt.Errorf("%w: its index is %d, no cluster gets that far", ErrBadSnapshot, index)
+	}
+	return index, err
+}
+
 // next returns the next record; body is valid until the following call.
 func (rr *recordReader) next() (t byte, body []byte, err error) {
 	if t, err = rr.r.ReadByte(); err != nil {
@@ -181,7 +209,7 @@ func cut(err error) error {
 	return fmt.Errorf("read snapshot: %w", err)
 }
 
-func (rr *recordReader) add(l *state.Loader, t byte, body []byte) error {
+func (rr *recordReader) add(to func(state.Record) error, t byte, body []byte) error {
 	rec, row := newRecord(t)
 	if row == nil {
 		if t&byte(command.Ignorable) != 0 {
@@ -192,7 +220,14 @@ func (rr *recordReader) add(l *state.Loader, t byte, body []byte) error {
 	if err := rr.dec.Value(body, row); err != nil {
 		return err
 	}
-	return l.Add(*rec)
+	return to(*rec)
+}
+
+// borrowKV decodes a key into a row that the next call overwrites. Values are most of a large
+// snapshot, and would otherwise become as much garbage.
+func (rr *recordReader) borrowKV(body []byte) (*berth.KVEntry, error) {
+	rr.kv = berth.KVEntry{Value: rr.kv.Value[:0]}
+	return &rr.kv, rr.dec.Value(body, &rr.kv)
 }
 
 // newRecord returns a record with an empty row of type t, and that row; nil for unknown types.

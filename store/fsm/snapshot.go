@@ -122,17 +122,18 @@ func Write(w io.Writer, r *state.Reader) error {
 }
 
 type recordWriter struct {
-	w   io.Writer
-	enc command.Encoder
+	w    io.Writer
+	enc  command.Encoder
+	head []byte
 }
 
 func (w *recordWriter) write(t byte, row any) error {
-	b, err := w.enc.Value(t, row)
+	b, err := w.enc.Borrow(row)
 	if err != nil {
 		return fmt.Errorf("write snapshot: %w", err)
 	}
-	head := binary.AppendUvarint([]byte{t}, uint64(len(b)-1))
-	for _, part := range [][]byte{head, b[1:]} {
+	w.head = binary.AppendUvarint(append(w.head[:0], t), uint64(len(b)))
+	for _, part := range [][]byte{w.head, b} {
 		if _, err := w.w.Write(part); err != nil {
 			return fmt.Errorf("write snapshot: %w", err)
 		}

@@ -36,6 +36,14 @@ type Record struct {
 	Index *IndexRow `codec:",omitempty"`
 }
 
+// delta returns the row as replicas get it. It is empty for other rows.
+func (r *Record) delta() Delta {
+	return Delta{
+		Node: r.Node, Service: r.Service, Check: r.Check,
+		Policy: r.Policy, Role: r.Role, Token: r.Token, ACLSettings: r.ACLSettings,
+	}
+}
+
 // Tombstone has the index at which a key, or all keys with a prefix, were deleted. Without it the index of a list
 // of keys would fall when its newest key is deleted.
 type Tombstone struct {

@@ -2,10 +2,10 @@ package state
 
 import (
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -31,31 +31,40 @@ type rules struct {
 	now    time.Time
 	newest uint64            // highest index of a row
 	ids    map[string]string // node IDs -> names
+	names  map[string]string // of nodes, by their folded form
+	seen   *fingerprints     // of instances, the statuses of checks, and the secrets of tokens
+}
+
+func newRules(index uint64, now time.Time) *rules {
+	return &rules{
+		index: index, now: now, newest: index,
+		ids: map[string]string{}, names: map[string]string{}, seen: newFingerprints(),
+	}
 }
 
 // Strict makes the loader refuse rows that no cluster can have written. It is for snapshots that may have been
 // made by hand; index is that of their state. Snapshots of this cluster are loaded without, since a rule that was
 // added later must not keep a server from starting.
 func (l *Loader) Strict(index uint64, now time.Time) {
-	l.rules = &rules{index: index, now: now, newest: index, ids: make(map[string]string)}
+	l.rules = newRules(index, now)
 }
 
 // Newest is the highest index of a strict loader: that of the state or, from older versions, of a row.
 func (l *Loader) Newest() uint64 { return l.rules.newest }
 
-// check says why no write can have left the row; t has the row already.
-func (r *rules) check(t *Tx, rec *Record) error {
+// check says why no write can have left a row that has been admitted.
+func (r *rules) check(rec *Record) error {
 	var what string
 	var err error
 	switch {
 	case rec.Node != nil:
 		what, err = fmt.Sprintf("node %q", rec.Node.Name), r.node(rec.Node)
 	case rec.Service != nil:
-		what, err = fmt.Sprintf("service %q on node %q", rec.Service.ID, rec.Service.Node), r.service(t, rec.Service)
+		what, err = fmt.Sprintf("service %q on node %q", rec.Service.ID, rec.Service.Node), r.service(rec.Service)
 	case rec.Check != nil:
-		what, err = fmt.Sprintf("check %q on node %q", rec.Check.CheckID, rec.Check.Node), r.healthCheck(t, rec.Check)
+		what, err = fmt.Sprintf("check %q on node %q", rec.Check.CheckID, rec.Check.Node), r.healthCheck(rec.Check)
 	case rec.Session != nil:
-		what, err = fmt.Sprintf("session %q", rec.Session.ID), r.session(t, rec.Session)
+		what, err = fmt.Sprintf("session %q", rec.Session.ID), r.session(rec.Session)
 	case rec.KV != nil:
 		what, err = fmt.Sprintf("key %q", rec.KV.Key), r.kv(rec.KV)
 	case rec.Tombstone != nil:
@@ -81,7 +90,7 @@ func (r *rules) check(t *Tx, rec *Record) error {
 	case rec.Token != nil:
 		x := rec.Token
 		what, err = fmt.Sprintf("token %q", x.AccessorID), cmp.Or(r.written(x.CreateIndex, x.ModifyIndex), r.moment(x.Created), text(x.SecretID), x.Validate())
-		if err == nil && t.read().TokenByHash(hashOf(x)) != x {
+		if err == nil && !r.claimSecret(x) {
 			err = errors.New("another token has its secret")
 		}
 	case rec.ACLSettings != nil:
@@ -133,6 +142,7 @@ func (r *rules) node(n *berth.Node) error {
 		return fmt.Errorf("it has the ID of node %q", other)
 	}
 	r.ids[fold(n.ID)] = n.Name
+	r.names[fold(n.Name)] = n.Name
 	if len(n.Forgotten) > maxForgotten {
 		return fmt.Errorf("%d services and checks are marked as deregistered, at most %d can be", len(n.Forgotten), maxForgotten)
 	}
@@ -140,33 +150,44 @@ func (r *rules) node(n *berth.Node) error {
 		(&berth.Registration{ID: n.ID, Node: n.Name, Address: n.Address, SkipNodeUpdate: true}).Validate())
 }
 
-func (r *rules) service(t *Tx, s *berth.ServiceInstance) error {
-	if name := t.node(s.Node).Name; name != s.Node {
+func (r *rules) service(s *berth.ServiceInstance) error {
+	if name := r.names[fold(s.Node)]; name != s.Node {
 		return fmt.Errorf("the node is called %q", name)
 	}
+	r.seen.add(tableServices, copiedToChecks(s.Node, s.ID, s.Name, s.Tags))
 	return cmp.Or(r.written(s.CreateIndex, s.ModifyIndex), text(s.ID, s.Name), s.Validate(),
 		(&berth.Registration{Node: s.Node, SkipNodeUpdate: true, Service: s}).Validate())
 }
 
-func (r *rules) healthCheck(t *Tx, c *berth.Check) error {
-	if name := t.node(c.Node).Name; name != c.Node {
+// copiedToChecks is a key of the fields that checks repeat from their instance.
+func copiedToChecks(node, id, name string, tags []string) key {
+	k := joinKey(node, id)
+	for _, s := range append([]string{name}, tags...) {
+		k = append(binary.AppendUvarint(k, uint64(len(s))), s...) // a tag may have zero bytes
+	}
+	return k
+}
+
+func (r *rules) healthCheck(c *berth.Check) error {
+	if name := r.names[fold(c.Node)]; name != c.Node {
 		return fmt.Errorf("the node is called %q", name)
 	}
-	var s berth.ServiceInstance
-	if c.ServiceID != "" {
-		s = *t.instance(c.Node, c.ServiceID)
-	}
-	if c.ServiceID != s.ID || c.ServiceName != s.Name || !slices.Equal(c.ServiceTags, s.Tags) {
+	ofNode := c.ServiceID == "" && c.ServiceName == "" && len(c.ServiceTags) == 0
+	if !ofNode && !r.seen.has(tableServices, copiedToChecks(c.Node, c.ServiceID, c.ServiceName, c.ServiceTags)) {
 		return fmt.Errorf("its service ID, name or tags are not those of service %q", c.ServiceID)
 	}
 	if c.Status == "" || c.DeregisterAfter < 0 {
 		return fmt.Errorf("status %q, deregistration after %v", c.Status, c.DeregisterAfter)
 	}
+	r.seen.add(tableChecks, instanceKey(c.Node, c.CheckID))
+	if c.Status == berth.StatusCritical {
+		r.seen.add(checksByStatus, instanceKey(c.Node, c.CheckID))
+	}
 	return cmp.Or(r.written(c.CreateIndex, c.ModifyIndex), r.moment(c.CriticalSince), r.moment(c.StatusSince), text(c.CheckID, c.Name),
 		(&berth.Registration{Node: c.Node, SkipNodeUpdate: true, Check: c}).Validate())
 }
 
-func (r *rules) session(t *Tx, s *berth.Session) error {
+func (r *rules) session(s *berth.Session) error {
 	if s.LockDelay < 0 {
 		return fmt.Errorf("lock-delay %v is negative", time.Duration(s.LockDelay))
 	}
@@ -176,7 +197,22 @@ func (r *rules) session(t *Tx, s *berth.Session) error {
 	if ttl, err := time.ParseDuration(s.TTL); s.TTL != "" && (err != nil || ttl < 0 || ttl > maxTTL) {
 		return fmt.Errorf("TTL %q is not between 0s and %v", s.TTL, maxTTL)
 	}
-	return cmp.Or(r.written(s.CreateIndex, s.ModifyIndex), text(s.ID, s.Name), berth.ValidateNames("session ID", s.ID), t.sessionChecks(s))
+	return cmp.Or(r.written(s.CreateIndex, s.ModifyIndex), text(s.ID, s.Name), berth.ValidateNames("session ID", s.ID),
+		sessionChecks(s, r.checkState))
+}
+
+func (r *rules) checkState(node, id string) (exists, critical bool) {
+	k := instanceKey(node, id)
+	return r.seen.has(tableChecks, k), r.seen.has(checksByStatus, k)
+}
+
+// claimSecret reports whether a token's secret is its own.
+func (r *rules) claimSecret(t *berth.ACLToken) bool {
+	hash := hashOf(t)
+	if hash == anonymousHash {
+		return t.AccessorID == berth.ACLAnonymousID
+	}
+	return r.seen.add(tableACLSecrets, key(hash))
 }
 
 // kv refuses no key: any bytes can be one. LockIndex counts locks, and one log entry can have many.

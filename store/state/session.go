@@ -50,7 +50,7 @@ func (t *Tx) SessionCreate(idx uint64, now int64, s *berth.Session) error {
 		return errNoNode
 	}
 	row.Node = node.Name
-	if err := t.sessionChecks(&row); err != nil {
+	if err := sessionChecks(&row, t.checkState); err != nil {
 		return err
 	}
 	row.CreateIndex, row.ModifyIndex = idx, idx
@@ -63,21 +63,26 @@ func (t *Tx) SessionCreate(idx uint64, now int64, s *berth.Session) error {
 }
 
 // sessionChecks refuses sessions that are bound to missing or critical checks.
-func (t *rows) sessionChecks(s *berth.Session) error {
+func sessionChecks(s *berth.Session, state func(node, id string) (exists, critical bool)) error {
 	ids := s.NodeChecks
 	for _, c := range s.ServiceChecks {
 		ids = append(ids[:len(ids):len(ids)], c.ID)
 	}
 	for _, id := range ids {
-		c := t.check(s.Node, id)
-		if c == nil {
+		exists, critical := state(s.Node, id)
+		if !exists {
 			return fmt.Errorf("Missing check '%s' registration", id)
 		}
-		if c.Status == berth.StatusCritical {
-			return fmt.Errorf("Check '%s' is in %s state", id, c.Status)
+		if critical {
+			return fmt.Errorf("Check '%s' is in %s state", id, berth.StatusCritical)
 		}
 	}
 	return nil
+}
+
+func (t *rows) checkState(node, id string) (exists, critical bool) {
+	c := t.check(node, id)
+	return c != nil, c != nil && c.Status == berth.StatusCritical
 }
 
 // SessionDestroy ends a session, if there is one with that ID. now is the leader's wall clock in Unix

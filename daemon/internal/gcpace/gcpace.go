@@ -1,6 +1,6 @@
 // Package gcpace makes the garbage collector run less often under load. By default a small heap may only double between two
 // collections. That costs a tenth of the processor and saves only some megabytes. Without load, and with a large heap, the
-// collector has Go's default setting.
+// collector has Go's default setting. Background work can ask for the opposite, see Tighten.
 package gcpace
 
 import (
@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
 	"time"
 
 	"berth/internal/backoff"
@@ -19,17 +20,18 @@ const (
 	busy   = 16 << 20  // bytes allocated in a period under load, at least
 	idle   = 5         // periods without load until GOGC is normal again
 	normal = 100       // Go's default GOGC
+	tight  = 5         // GOGC during background work
 	most   = 300       // highest GOGC under load
 	budget = 128 << 20 // bytes of garbage that may collect under load
 )
 
 // Run adjusts GOGC of this process until ctx ends. It does nothing when the environment sets GOGC or GOMEMLIMIT.
 func Run(ctx context.Context) error {
-	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
+	if setByOperator() {
 		<-ctx.Done()
 		return nil
 	}
-	defer debug.SetGCPercent(normal)
+	defer setPaced(normal)
 	p := pacer{percent: normal}
 	for {
 		if p.percent == normal { // without collections there is nothing to measure
@@ -45,8 +47,42 @@ func Run(ctx context.Context) error {
 		now, live := read()
 		if percent := p.next(now-before, live); percent != p.percent {
 			p.percent = percent
-			debug.SetGCPercent(percent)
+			setPaced(percent)
 		}
+	}
+}
+
+func setByOperator() bool { return os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" }
+
+// Tighten keeps the heap close to its live size until release is called. It is for short background
+// work, whose garbage would otherwise double the memory of an idle agent. Like Run, it yields to
+// GOGC and GOMEMLIMIT.
+func Tighten() (release func()) {
+	if setByOperator() {
+		return func() {}
+	}
+	process.change(func() { process.tightened++ })
+	return func() { process.change(func() { process.tightened-- }) }
+}
+
+func setPaced(percent int) { process.change(func() { process.paced = percent }) }
+
+// setting combines what Run and Tighten want GOGC to be.
+type setting struct {
+	mu        sync.Mutex
+	paced     int // Run's choice
+	tightened int // calls of Tighten that are not released
+}
+
+var process = setting{paced: normal}
+
+func (s *setting) change(edit func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if edit(); s.tightened > 0 {
+		debug.SetGCPercent(tight)
+	} else {
+		debug.SetGCPercent(s.paced)
 	}
 }
 

@@ -1,6 +1,9 @@
 package gcpace
 
-import "testing"
+import (
+	"runtime/debug"
+	"testing"
+)
 
 func TestPacer(t *testing.T) {
 	const mb = 1 << 20
@@ -22,4 +25,26 @@ func TestPacer(t *testing.T) {
 		step("a pause", 0, 10*mb, 256)
 	}
 	step("a longer pause", 0, 10*mb, 100)
+}
+
+func TestTighten_HoldsUntilTheLastRelease(t *testing.T) {
+	t.Setenv("GOGC", "")
+	t.Setenv("GOMEMLIMIT", "")
+	defer setPaced(normal)
+	want := func(percent int) {
+		t.Helper()
+		if got := debug.SetGCPercent(percent); got != percent {
+			t.Errorf("GOGC is %d, want %d", got, percent)
+		}
+	}
+	first, second := Tighten(), Tighten()
+	setPaced(most)
+	first()
+	want(tight)
+	second()
+	want(most)
+
+	t.Setenv("GOGC", "300")
+	defer Tighten()()
+	want(most)
 }
