@@ -31,7 +31,7 @@ func (b backupSource) Save(ctx context.Context, w io.Writer) error {
 }
 
 func (backupSource) Verify(r io.Reader) error {
-	defer gcpace.Tighten()() // each row that is read becomes garbage
+	defer gcpace.Tighten()() // decoding leaves garbage for each row
 	_, err := archive.Read(r, func(state io.Reader, _ int64) error {
 		return fsm.Verify(state, time.Now())
 	})

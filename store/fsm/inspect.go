@@ -26,17 +26,18 @@ func Inspect(r io.Reader, f func(Row)) error {
 	if _, err := rr.start(); err != nil {
 		return err
 	}
+	rows := reusedRows{}
 	return rr.each(func(t byte, body []byte) error {
 		row := Row{Kind: kinds[t], Size: len(body)}
 		if row.Kind == "" {
 			row.Kind = fmt.Sprintf("Type%d", t)
 		}
 		if t == recKV {
-			e, err := rr.borrowKV(body)
-			if err != nil {
+			rec, e := rows.record(t)
+			if err := rr.dec.Value(body, e); err != nil {
 				return err
 			}
-			row.Key = e.Key
+			row.Key = rec.KV.Key
 		}
 		f(row)
 		return nil

@@ -10,6 +10,7 @@ import (
 	"hash"
 	"hash/crc32"
 	"io"
+	"reflect"
 	"time"
 
 	"berth"
@@ -56,7 +57,7 @@ func Read(r io.Reader, onCommit func(state.Commit)) (*state.Store, error) {
 		return nil, err
 	}
 	l := state.NewLoader(onCommit)
-	if err := rr.load(l); err != nil {
+	if err := rr.load(newRecord, l.Add); err != nil {
 		return nil, err
 	}
 	return l.Done(index), nil
@@ -72,7 +73,7 @@ func Check(r io.Reader, now time.Time) (index, newest uint64, err error) {
 	}
 	l := state.NewLoader(nil)
 	l.Strict(index, now)
-	if err := rr.load(l); err != nil {
+	if err := rr.load(newRecord, l.Add); err != nil {
 		return 0, 0, err
 	}
 	return index, l.Newest(), nil
@@ -85,17 +86,8 @@ func Verify(r io.Reader, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	v := state.NewVerifier(index, now)
-	return rr.each(func(t byte, body []byte) error {
-		if t != recKV {
-			return rr.add(v.Add, t, body)
-		}
-		e, err := rr.borrowKV(body)
-		if err != nil {
-			return err
-		}
-		return v.Add(state.Record{KV: e})
-	})
+	v, rows := state.NewVerifier(index, now), reusedRows{}
+	return rr.load(rows.record, v.Add)
 }
 
 type recordReader struct {
@@ -104,7 +96,6 @@ type recordReader struct {
 	dec     command.Decoder
 	records uint64
 	body    bytes.Buffer
-	kv      berth.KVEntry
 	maxKey  uint64 // limit for rows of the key/value store, in bytes
 	maxRow  uint64 // for other rows
 }
@@ -113,9 +104,21 @@ func newRecordReader(r io.Reader, maxKey, maxRow uint64) *recordReader {
 	return &recordReader{r: bufio.NewReaderSize(r, 256<<10), sum: crc32.New(castagnoli), maxKey: maxKey, maxRow: maxRow}
 }
 
-// load adds all rows to l.
-func (rr *recordReader) load(l *state.Loader) error {
-	return rr.each(func(t byte, body []byte) error { return rr.add(l.Add, t, body) })
+// load decodes each row into a record from empty, see newRecord, and passes that to add.
+func (rr *recordReader) load(empty func(t byte) (*state.Record, any), add func(state.Record) error) error {
+	return rr.each(func(t byte, body []byte) error {
+		rec, row := empty(t)
+		if row == nil {
+			if t&byte(command.Ignorable) != 0 {
+				return nil
+			}
+			return newerError(fmt.Sprintf("record type %d is not known", t))
+		}
+		if err := rr.dec.Value(body, row); err != nil {
+			return err
+		}
+		return add(*rec)
+	})
 }
 
 // each calls f with all records between header and trailer, and checks the trailer.
@@ -209,25 +212,22 @@ func cut(err error) error {
 	return fmt.Errorf("read snapshot: %w", err)
 }
 
-func (rr *recordReader) add(to func(state.Record) error, t byte, body []byte) error {
-	rec, row := newRecord(t)
-	if row == nil {
-		if t&byte(command.Ignorable) != 0 {
-			return nil
-		}
-		return newerError(fmt.Sprintf("record type %d is not known", t))
-	}
-	if err := rr.dec.Value(body, row); err != nil {
-		return err
-	}
-	return to(*rec)
-}
+// reusedRows has one record of each type, for readers that keep no row. With new ones, they would
+// leave as much garbage as the state is large.
+type reusedRows map[byte]*state.Record
 
-// borrowKV decodes a key into a row that the next call overwrites. Values are most of a large
-// snapshot, and would otherwise become as much garbage.
-func (rr *recordReader) borrowKV(body []byte) (*berth.KVEntry, error) {
-	rr.kv = berth.KVEntry{Value: rr.kv.Value[:0]}
-	return &rr.kv, rr.dec.Value(body, &rr.kv)
+// record is newRecord, but overwrites its last result for that type.
+func (r reusedRows) record(t byte) (rec *state.Record, row any) {
+	if rec = r[t]; rec == nil {
+		r[t], row = newRecord(t)
+		return r[t], row
+	}
+	if _, row = split(rec); t == recKV {
+		*rec.KV = berth.KVEntry{Value: rec.KV.Value[:0]}
+	} else {
+		reflect.ValueOf(row).Elem().SetZero()
+	}
+	return rec, row
 }
 
 // newRecord returns a record with an empty row of type t, and that row; nil for unknown types.
