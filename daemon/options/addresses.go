@@ -67,10 +67,12 @@ func (l *loader) addrList(key, text string) []netip.Addr {
 
 // expandList splits lists in texts, which may be templates, and removes duplicates.
 func (l *loader) expandList(key string, texts []string) []string {
+	seen := map[string]bool{}
 	var list []string
 	for _, text := range texts {
 		for s := range strings.FieldsSeq(l.expand(key, text)) {
-			if !slices.Contains(list, s) {
+			if !seen[s] {
+				seen[s] = true
 				list = append(list, s)
 			}
 		}

@@ -2,7 +2,6 @@ package options
 
 import (
 	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -124,11 +123,11 @@ type loader struct {
 }
 
 func (l *loader) fail(format string, args ...any) {
-	l.problems = append(l.problems, fmt.Sprintf(format, args...))
+	l.problems = config.AppendProblem(l.problems, format, args...)
 }
 
 func (l *loader) warn(format string, args ...any) {
-	l.warnings = append(l.warnings, fmt.Sprintf(format, args...))
+	l.warnings = config.AppendWarning(l.warnings, format, args...)
 }
 
 // check adds the problems that a part has found, one per line.

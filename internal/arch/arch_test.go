@@ -30,7 +30,7 @@ var confined = map[string][]string{
 	"github.com/hashicorp/memberlist":     {"store/gossip"},
 	"github.com/hashicorp/go-msgpack/v2":  {"store", "store/command", "store/fsm", "store/state", "internal/dropin/consulsnap"},
 	"github.com/hashicorp/go-bexpr":       {"httpapi/internal/filter"},
-	"github.com/hashicorp/hcl":            {"internal/acl", "internal/config/hcl.go"},
+	"github.com/hashicorp/hcl":            {"internal/acl", "internal/config"},
 	"github.com/hashicorp/cli":            {"cmd/berth"},
 	"github.com/miekg/dns":                {"dnsproxy", "cmd/berth/resolve.go"},
 	"gopkg.in/yaml.v3":                    {"internal/config"},

@@ -15,22 +15,27 @@ type extent struct{ values, bytes int }
 type aliasMeter struct {
 	anchors  map[*yaml.Node]extent // those whose end has been read
 	repeated extent
+	cut      pieces
 }
 
 // checkAliases refuses a document whose aliases expand too much, or without end.
-func (d *decoder) checkAliases(root *yaml.Node) bool {
-	m := aliasMeter{anchors: map[*yaml.Node]extent{}}
+func (d *decoder) checkAliases(root *yaml.Node, cut pieces) bool {
+	m := aliasMeter{anchors: map[*yaml.Node]extent{}, cut: cut}
 	_, at := m.measure(root)
 	if at == nil {
 		return true
 	}
 	if _, complete := m.anchors[at.Alias]; !complete {
-		d.fail(at, "the alias *%s is inside its own anchor", at.Value)
+		d.fail(at.Line, "the alias *%s is inside its own anchor", at.Value)
 		return false
 	}
-	d.fail(at, "aliases repeat too much: the limit is %d values and %d MiB in a file; use fewer aliases inside anchors, or several files",
-		maxAliasValues, maxAliasBytes>>20)
+	d.tooManyAliases(at.Line)
 	return false
+}
+
+func (d *decoder) tooManyAliases(line int) {
+	d.fail(line, "aliases repeat too much: the limit is %d values and %d MiB in a file; use fewer aliases inside anchors, or several files",
+		maxAliasValues, maxAliasBytes>>20)
 }
 
 // measure returns the extent of n, or the alias at which a limit is exceeded.
@@ -42,6 +47,9 @@ func (m *aliasMeter) measure(n *yaml.Node) (size extent, exceeded *yaml.Node) {
 			return size, n
 		}
 		return size, nil
+	}
+	if p, ok := m.cut[n.Value]; ok {
+		return p.extent, nil
 	}
 	size = extent{1, len(n.Value)}
 	for _, child := range n.Content {

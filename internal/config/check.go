@@ -118,7 +118,7 @@ func checkNames(v reflect.Value) (errs []error) {
 		slices.Sort(names)
 	}
 	for _, name := range names {
-		if err := CheckName(name); err != nil {
+		if err := CheckName(name); err != nil && len(errs) <= maxProblems {
 			errs = append(errs, err)
 		}
 	}

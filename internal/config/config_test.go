@@ -4,6 +4,7 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -58,4 +59,12 @@ func TestTable_Layers(t *testing.T) {
 	testutil.Equal(t, given.Fill(&w, "part: {mode: slow, pause: 9s}"), []string(nil))
 	testutil.Equal(t, w, whole{Part: part{Name: "abc", Pause: 3 * time.Second, NoCache: true, Mode: "slow"}, List: []item{{1}, {80}}})
 	testutil.Equal(t, []bool{given.Has("part.pause"), given.Has("part.mode")}, []bool{true, false})
+}
+
+func TestRead_RefusesAFloodOfEmptyStanzas(t *testing.T) {
+	text := "items: [" + strings.Repeat("{},", 500) + "]"
+	_, err := config.NewTable(whole{}, nil, nil).Read(config.Sources{Inline: []string{text}})
+	if err == nil || !strings.Contains(err.Error(), "500 of its items have no keys") {
+		t.Error(err)
+	}
 }

@@ -1,12 +1,11 @@
 package config
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
-	"io"
+	"iter"
 	"reflect"
-	"strings"
+	"slices"
+	"strconv"
 
 	"gopkg.in/yaml.v3"
 
@@ -45,87 +44,6 @@ func (d *decoder) document(text []byte, into values) {
 	}
 }
 
-func (d *decoder) yamlDocument(text []byte, into values) {
-	doc, ok := d.onlyDocument(text)
-	if !ok {
-		return
-	}
-	if doc.Kind == 0 || len(doc.Content) == 0 {
-		return // empty
-	}
-	n := doc.Content[0]
-	if n.Kind == yaml.ScalarNode && n.Tag == "!!null" {
-		return
-	}
-	if n.Kind != yaml.MappingNode {
-		d.fail(n, "a configuration file is a mapping of keys to values, this is %s%s", kindName(n), hclHint(text))
-		return
-	}
-	if d.checkUnquoted(n, false); len(d.problems) == 0 && d.checkAliases(n) {
-		d.section(n, place{table: d.table, values: into}, 0)
-	}
-}
-
-// onlyDocument parses text. A second document in text is an error: the text is two files in one, or has a brace too many.
-func (d *decoder) onlyDocument(text []byte) (doc yaml.Node, ok bool) {
-	dec := yaml.NewDecoder(bytes.NewReader(text))
-	switch err := dec.Decode(&doc); {
-	case errors.Is(err, io.EOF):
-		return doc, true
-	case err != nil:
-		d.syntax(text, err)
-		return doc, false
-	}
-	for {
-		var more yaml.Node
-		switch err := dec.Decode(&more); {
-		case errors.Is(err, io.EOF):
-			return doc, true
-		case err != nil:
-			d.syntax(text, err)
-			return doc, false
-		case len(more.Content) > 0 && more.Content[0].Tag != "!!null":
-			d.fail(more.Content[0], "a second document starts here; a configuration file is one")
-			return doc, false
-		}
-	}
-}
-
-func (d *decoder) syntax(text []byte, err error) {
-	msg := strings.TrimPrefix(err.Error(), "yaml: ")
-	var te *yaml.TypeError
-	if errors.As(err, &te) {
-		msg = strings.Join(te.Errors, "; ")
-	}
-	if strings.HasSuffix(msg, "cannot start any token") {
-		msg += ": indent with spaces and not tabs, remove Markdown's ```, and quote @ and %"
-	}
-	if rest, ok := strings.CutPrefix(msg, "line "); ok {
-		if line, what, ok := strings.Cut(rest, ": "); ok {
-			d.problems = append(d.problems, fmt.Sprintf("%s:%s: %s%s", d.name, line, what, hclHint(text)))
-			return
-		}
-	}
-	d.problems = append(d.problems, fmt.Sprintf("%s: %s%s", d.name, msg, hclHint(text)))
-}
-
-// hclHint returns what to do if text looks like HCL.
-func hclHint(text []byte) string {
-	if startsLikeHCL(text) {
-		return " (this looks like HCL: give the file the extension .hcl)"
-	}
-	return ""
-}
-
-func (d *decoder) fail(n *yaml.Node, format string, args ...any) {
-	d.problems = append(d.problems, fmt.Sprintf("%s:%d: %s", d.name, n.Line, fmt.Sprintf(format, args...)))
-}
-
-func (d *decoder) warn(n *yaml.Node, format string, args ...any) {
-	text := fmt.Sprintf(format, args...)
-	d.warnings = append(d.warnings, fmt.Sprintf("%s:%d: %s", d.name, n.Line, text))
-}
-
 // place is a section of a configuration, or of a stanza in it such as a service.
 type place struct {
 	table   *Table
@@ -140,31 +58,28 @@ func (p place) in(name string) place {
 }
 
 // section reads a mapping of keys that p's table knows.
-func (d *decoder) section(n *yaml.Node, p place, depth int) {
+func (d *decoder) section(n node, p place, depth int) {
 	n = d.mergeBlocks(n)
-	if n.Kind == yaml.SequenceNode && len(n.Content) == 1 {
-		n = n.Content[0] // HCL's JSON writes a section as a list of one
+	if n.isListOfOne() {
+		n = n.content() // HCL's JSON writes a section as a list of one
 	}
-	if n.Kind != yaml.MappingNode {
-		d.fail(n, "%s is a section with keys of its own, this is %s", p.path, kindName(n))
+	if n.kind() != yaml.MappingNode {
+		d.fail(n.line(), "%s is a section with keys of its own, this is %s", p.path, kindName(n))
 		return
 	}
-	d.pairs(n, p.path, depth, func(key, value *yaml.Node) {
-		name, ok := find(p.table.inside[p.section], key.Value)
-		if !ok && Plain(key.Value) == "scriptargs" { // the API's name, which Consul takes in files too
-			name, ok = find(p.table.inside[p.section], "args")
+	d.pairs(n, p.path, depth, func(key, value node) {
+		name, ok := p.table.find(p.section, key.text())
+		if !ok && Plain(key.text()) == "scriptargs" { // the API's name, which Consul takes in files too
+			name, ok = p.table.find(p.section, "args")
 		}
 		if !ok {
 			d.unknown(key, p)
 			return
 		}
-		if value.Kind == yaml.AliasNode {
-			value = value.Alias
-		}
-		if value.Kind == yaml.ScalarNode && value.Tag == "!!null" {
+		if value = value.resolved(); value.isNull() {
 			return
 		}
-		if d.hcl && value.Kind == yaml.SequenceNode {
+		if d.hcl && value.kind() == yaml.SequenceNode {
 			name = p.listFor(name)
 		}
 		in := p.in(name)
@@ -189,7 +104,7 @@ func (d *decoder) section(n *yaml.Node, p place, depth int) {
 }
 
 // stanza reads a mapping into struct v, whose fields have their own keys.
-func (d *decoder) stanza(n *yaml.Node, v reflect.Value, path string, depth int) {
+func (d *decoder) stanza(n node, v reflect.Value, path string, depth int) {
 	if d.stanzas[v.Type()] == nil {
 		d.stanzas[v.Type()] = NewTable(v.Interface(), nil, nil)
 	}
@@ -207,44 +122,47 @@ func (d *decoder) stanza(n *yaml.Node, v reflect.Value, path string, depth int) 
 }
 
 // pairs goes through a mapping. It resolves merge keys, and reports a key that is there twice.
-func (d *decoder) pairs(n *yaml.Node, path string, depth int, f func(key, value *yaml.Node)) {
+func (d *decoder) pairs(n node, path string, depth int, f func(key, value node)) {
 	if depth > maxDepth {
-		d.fail(n, "%s is nested too deeply: the limit is %d levels", path, maxDepth)
+		d.fail(n.line(), "%s is nested too deeply: the limit is %d levels", path, maxDepth)
 		return
 	}
-	if d.hcl || d.json {
-		n = d.withoutRepeats(n, path)
+	all, mayRepeat := n.pairs(), d.hcl || d.json
+	if mayRepeat {
+		all = d.withoutRepeats(n, path)
 	}
 	seen := map[string]int{}
-	for i := 0; i+1 < len(n.Content); i += 2 {
-		key, value := n.Content[i], n.Content[i+1]
-		if key.Tag == "!!merge" {
-			d.fail(key, "merge keys (<<) are not read: repeat the values")
+	for key, value := range all {
+		if d.full() {
+			return
+		}
+		if key.tag() == "!!merge" {
+			d.fail(key.line(), "merge keys (<<) are not read: repeat the values")
 			continue
 		}
-		if key.Kind != yaml.ScalarNode {
-			d.fail(key, "a key must be a plain word")
+		if key.kind() != yaml.ScalarNode {
+			d.fail(key.line(), "a key must be a plain word")
 			continue
 		}
-		if line, dup := seen[key.Value]; dup {
-			d.fail(key, "%s is given twice, first in line %d", join(path, key.Value), line)
+		if line, dup := seen[key.text()]; dup {
+			d.fail(key.line(), "%s is given twice, first in line %d", join(path, key.text()), line)
 			continue
 		}
-		seen[key.Value] = key.Line
+		if !mayRepeat {
+			seen[key.text()] = key.line()
+		}
 		f(key, value)
 	}
 }
 
 // value reads n into v, whatever its kind. o is the option that has the value.
-func (d *decoder) value(n *yaml.Node, v reflect.Value, o *option, path string, depth int) {
-	if n.Kind == yaml.AliasNode {
-		n = n.Alias
-	}
+func (d *decoder) value(n node, v reflect.Value, o *option, path string, depth int) {
+	n = n.resolved()
 	if depth > maxDepth {
-		d.fail(n, "%s is nested too deeply: the limit is %d levels", path, maxDepth)
+		d.fail(n.line(), "%s is nested too deeply: the limit is %d levels", path, maxDepth)
 		return
 	}
-	if n.Kind == yaml.ScalarNode && n.Tag == "!!null" {
+	if n.isNull() {
 		return
 	}
 	switch t := v.Type(); {
@@ -261,95 +179,117 @@ func (d *decoder) value(n *yaml.Node, v reflect.Value, o *option, path string, d
 		if x := d.any(n, path, depth); x != nil {
 			v.Set(reflect.ValueOf(x))
 		}
-	case n.Kind == yaml.SequenceNode && len(n.Content) == 1 && (d.hcl || d.json):
-		d.value(n.Content[0], v, o, path, depth+1) // Consul takes a list of one for its item
-	case n.Kind != yaml.ScalarNode:
-		d.fail(n, "%s is a single value, this is %s", path, kindName(n))
+	case n.isListOfOne() && (d.hcl || d.json):
+		d.value(n.content(), v, o, path, depth+1) // Consul takes a list of one for its item
+	case n.kind() != yaml.ScalarNode:
+		d.fail(n.line(), "%s is a single value, this is %s", path, kindName(n))
 	default:
 		d.checkPasted(n, path)
-		if err := o.scalar(v, o.translate(n.Value)); err != nil {
-			d.fail(n, "%s: %v", path, err)
+		if err := o.scalar(v, o.translate(n.text())); err != nil {
+			d.fail(n.line(), "%s: %v", path, err)
 		}
 	}
 }
 
-func (d *decoder) list(n *yaml.Node, v reflect.Value, o *option, path string, depth int) {
-	elem := v.Type().Elem()
-	items := []*yaml.Node{n}
-	switch {
-	case n.Kind == yaml.SequenceNode:
-		items = n.Content
-	case n.Kind == yaml.MappingNode && elem.Kind() == reflect.String:
-		d.fail(n, "%s is a list, this is %s", path, kindName(n))
+func (d *decoder) list(n node, v reflect.Value, o *option, path string, depth int) {
+	if n.kind() == yaml.MappingNode && v.Type().Elem().Kind() == reflect.String {
+		d.fail(n.line(), "%s is a list, this is %s", path, kindName(n))
 		return
 	}
-	list := reflect.MakeSlice(v.Type(), 0, len(items))
-	for i, item := range items {
-		e := reflect.New(elem).Elem()
-		d.value(item, e, o, fmt.Sprintf("%s[%d]", path, i), depth+1)
-		list = reflect.Append(list, e)
+	items, count := slices.All([]node{n}), 1
+	if n.kind() == yaml.SequenceNode {
+		items, count = n.items(), n.count()
 	}
-	v.Set(list)
+	if bad := withoutKeys(items, v.Type().Elem()); bad > maxProblems {
+		d.fail(n.line(), "%s is a list of sections, but %d of its items have no keys: remove them", path, bad)
+		return
+	}
+	v.Set(reflect.MakeSlice(v.Type(), count, count))
+	for i, item := range items {
+		if d.full() {
+			return
+		}
+		d.value(item, v.Index(i), o, itemPath(path, i), depth+1)
+	}
 }
 
-func (d *decoder) mapping(n *yaml.Node, v reflect.Value, o *option, path string, depth int) {
-	n = d.mergeBlocks(n)
-	if n.Kind == yaml.SequenceNode && len(n.Content) == 1 {
-		n = n.Content[0]
+// withoutKeys counts the items that are empty or scalars, if t is a stanza. Each would take hundreds
+// of bytes for two or three in the file, only to be refused later.
+func withoutKeys(items iter.Seq2[int, node], t reflect.Type) (count int) {
+	if !isSection(t) && t.Kind() != reflect.Pointer {
+		return 0
 	}
-	if n.Kind != yaml.MappingNode {
-		d.fail(n, "%s is a mapping of keys to values, this is %s", path, kindName(n))
+	for _, item := range items {
+		if item.kind() == yaml.ScalarNode || len(item.content()) == 0 {
+			count++
+		}
+	}
+	return count
+}
+
+func itemPath(list string, i int) string { return list + "[" + strconv.Itoa(i) + "]" }
+
+func (d *decoder) mapping(n node, v reflect.Value, o *option, path string, depth int) {
+	n = d.mergeBlocks(n)
+	if n.isListOfOne() {
+		n = n.content()
+	}
+	if n.kind() != yaml.MappingNode {
+		d.fail(n.line(), "%s is a mapping of keys to values, this is %s", path, kindName(n))
 		return
 	}
 	m := reflect.MakeMap(v.Type())
-	d.pairs(n, path, depth, func(key, value *yaml.Node) {
+	d.pairs(n, path, depth, func(key, value node) {
 		e := reflect.New(v.Type().Elem()).Elem()
-		d.value(value, e, o, join(path, key.Value), depth+1)
-		m.SetMapIndex(reflect.ValueOf(key.Value), e)
+		d.value(value, e, o, join(path, key.text()), depth+1)
+		m.SetMapIndex(reflect.ValueOf(key.text()), e)
 	})
 	v.Set(m)
 }
 
 // any reads n as plain Go values, for watches.
-func (d *decoder) any(n *yaml.Node, path string, depth int) any {
-	if n.Kind == yaml.AliasNode {
-		d.fail(n, "%s: aliases are not read here", path)
+func (d *decoder) any(n node, path string, depth int) any {
+	if n.kind() == yaml.AliasNode {
+		d.fail(n.line(), "%s: aliases are not read here", path)
 		return nil
 	}
 	if depth > maxDepth {
-		d.fail(n, "%s is nested too deeply: the limit is %d levels", path, maxDepth)
+		d.fail(n.line(), "%s is nested too deeply: the limit is %d levels", path, maxDepth)
 		return nil
 	}
-	switch n = d.mergeBlocks(n); n.Kind {
+	switch n = d.mergeBlocks(n); n.kind() {
 	case yaml.MappingNode:
 		m := map[string]any{}
-		d.pairs(n, path, depth, func(key, value *yaml.Node) {
-			m[key.Value] = d.any(value, join(path, key.Value), depth+1)
+		d.pairs(n, path, depth, func(key, value node) {
+			m[key.text()] = d.any(value, join(path, key.text()), depth+1)
 		})
 		return m
 	case yaml.SequenceNode:
-		list := make([]any, 0, len(n.Content))
-		for i, item := range n.Content {
-			list = append(list, d.any(item, fmt.Sprintf("%s[%d]", path, i), depth+1))
+		list := make([]any, 0, n.count())
+		for i, item := range n.items() {
+			list = append(list, d.any(item, itemPath(path, i), depth+1))
 		}
 		return list
 	}
+	if n.tag() == "!!str" {
+		return n.text()
+	}
 	var x any
-	if err := n.Decode(&x); err != nil {
-		d.fail(n, "%s: %v", path, err)
+	if err := (&yaml.Node{Kind: yaml.ScalarNode, Tag: n.tag(), Value: n.text()}).Decode(&x); err != nil {
+		d.fail(n.line(), "%s: %v", path, err)
 	}
 	return x
 }
 
-func kindName(n *yaml.Node) string {
-	switch n.Kind {
+func kindName(n node) string {
+	switch n.kind() {
 	case yaml.MappingNode:
 		return "a mapping"
 	case yaml.SequenceNode:
 		return "a list"
 	}
-	if n.Tag == "!!int" || n.Tag == "!!bool" {
-		return fmt.Sprintf("the value %q", n.Value)
+	if n.tag() == "!!int" || n.tag() == "!!bool" {
+		return fmt.Sprintf("the value %q", n.text())
 	}
 	return "a single value" // text in the wrong place may be a secret
 }

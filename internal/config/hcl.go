@@ -2,18 +2,9 @@ package config
 
 import (
 	"bytes"
-	"errors"
-	"fmt"
-	"slices"
-	"strconv"
-	"strings"
 
-	"github.com/hashicorp/hcl/hcl/ast"
-	"github.com/hashicorp/hcl/hcl/parser"
 	"github.com/hashicorp/hcl/hcl/scanner"
-	hclstrconv "github.com/hashicorp/hcl/hcl/strconv"
 	"github.com/hashicorp/hcl/hcl/token"
-	"gopkg.in/yaml.v3"
 
 	"berth/internal/text/textfile"
 )
@@ -54,137 +45,20 @@ func hclTokens(text []byte) func() token.Token {
 	}
 }
 
-// hclDocument translates HCL into the nodes that YAML gives, and reads those.
 func (d *decoder) hclDocument(text []byte, into values) {
 	d.hcl = true
-	file, err := parseHCL(text)
-	if err != nil {
-		at := &parser.PosError{Pos: token.Pos{Line: 1}, Err: err}
-		errors.As(err, &at)
-		d.fail(&yaml.Node{Line: at.Pos.Line}, "%v%s", at.Err, quoteHint(text, at.Pos.Line))
-		return
+	if root := d.parseHCL(text); root != nil {
+		d.section(root, place{table: d.table, values: into}, 0)
 	}
-	root := d.hclObject(file.Node.(*ast.ObjectList), 1)
-	d.section(root, place{table: d.table, values: into}, 0)
-}
-
-func parseHCL(text []byte) (*ast.File, error) {
-	if bytes.IndexByte(text, 0) >= 0 {
-		return nil, errors.New("the file has NUL bytes, as UTF-16 has: save it as UTF-8")
-	}
-	if line := lineNotUTF8(text); line > 0 {
-		return nil, &parser.PosError{Pos: token.Pos{Line: line}, Err: errors.New(notUTF8)}
-	}
-	if err := checkHCLTokens(text); err != nil {
-		return nil, err
-	}
-	return parser.Parse(text)
-}
-
-// checkHCLTokens finds what the parser mishandles. It recurses without a limit, and it drops a
-// key without an error if the value is missing or is a list that a brace closes.
-func checkHCLTokens(text []byte) error {
-	closers := map[token.Type]token.Type{token.LBRACE: token.RBRACE, token.LBRACK: token.RBRACK}
-	fail := func(t token.Token, format string, args ...any) error {
-		return &parser.PosError{Pos: t.Pos, Err: fmt.Errorf(format, args...)}
-	}
-	var open []token.Token
-	var last token.Token
-	for next := hclTokens(text); last.Type != token.EOF; {
-		t := next()
-		if t.Type == token.ILLEGAL && strings.ContainsAny(t.Text, curlyQuotes) {
-			return fail(t, "unexpected %s", t.Text)
-		}
-		if last.Type == token.ASSIGN {
-			switch t.Type {
-			case token.EOF, token.RBRACE, token.IDENT:
-				return fail(last, "a value must follow =; write text in double quotes")
-			}
-		}
-		switch t.Type {
-		case token.LBRACE, token.LBRACK:
-			if open = append(open, t); len(open) > maxDepth {
-				return fail(t, "this is nested too deeply: the limit is %d levels", maxDepth)
-			}
-		case token.RBRACE, token.RBRACK:
-			if len(open) == 0 {
-				return fail(t, "this %s closes nothing", t.Text)
-			}
-			opener := open[len(open)-1]
-			if closers[opener.Type] != t.Type {
-				return fail(opener, "this %s is not closed before the %s in line %d",
-					opener.Text, t.Text, t.Pos.Line)
-			}
-			open = open[:len(open)-1]
-		}
-		last = t
-	}
-	return nil
-}
-
-// hclObject keeps repeated keys: only the option's type says whether blocks merge or form a list.
-func (d *decoder) hclObject(list *ast.ObjectList, line int) *yaml.Node {
-	object := &yaml.Node{Kind: yaml.MappingNode, Line: line}
-	for _, item := range list.Items {
-		value := d.hclValue(item.Val)
-		for _, label := range slices.Backward(item.Keys[1:]) { // a "b" {} means a { b {} }
-			pair := []*yaml.Node{d.hclScalar(label.Token), value}
-			value = &yaml.Node{Kind: yaml.MappingNode, Line: label.Pos().Line, Content: pair}
-		}
-		object.Content = append(object.Content, d.hclScalar(item.Keys[0].Token), value)
-	}
-	return object
-}
-
-func (d *decoder) hclValue(n ast.Node) *yaml.Node {
-	switch n := n.(type) {
-	case *ast.ObjectType:
-		return d.hclObject(n.List, n.Pos().Line)
-	case *ast.ListType:
-		list := &yaml.Node{Kind: yaml.SequenceNode, Line: n.Pos().Line}
-		for _, item := range n.List {
-			list.Content = append(list.Content, d.hclValue(item))
-		}
-		return list
-	}
-	return d.hclScalar(n.(*ast.LiteralType).Token)
-}
-
-// hclScalar converts strings and numbers itself, because Token.Value panics on bad ones.
-func (d *decoder) hclScalar(t token.Token) *yaml.Node {
-	n := &yaml.Node{Kind: yaml.ScalarNode, Line: t.Pos.Line, Tag: "!!str", Value: t.Text}
-	switch t.Type {
-	case token.BOOL:
-		n.Tag = "!!bool"
-	case token.FLOAT:
-		n.Tag = "!!float"
-	case token.HEREDOC:
-		n.Value = t.Value().(string)
-	case token.STRING:
-		var err error
-		if n.Value, err = hclstrconv.Unquote(t.Text); err != nil {
-			d.fail(n, `this string is not valid: write a backslash as \\, and close each ${`)
-		}
-	case token.NUMBER:
-		number, err := strconv.ParseInt(t.Text, 0, 64)
-		n.Tag, n.Value = "!!int", strconv.FormatInt(number, 10)
-		switch {
-		case err != nil:
-			d.fail(n, "%s is not a 64-bit integer: write it in double quotes", t.Text)
-		case n.Value != t.Text && !strings.ContainsAny(t.Text, "xX"):
-			// The file mode 0660 would silently become the mode 432.
-			d.fail(n, "%s is octal in HCL: remove the 0, or write it in double quotes", t.Text)
-		}
-	}
-	return n
 }
 
 // plainHCL makes the spaces between tokens plain, and ends the last line, which a heredoc needs.
 // It asks the scanner, because heredocs must stay as they are.
 func plainHCL(text []byte) []byte {
 	var out []byte
+	ascii := isASCII(text) // and so without odd spaces
 	done, next := 0, hclTokens(text)
-	for t := next(); t.Type != token.EOF; t = next() {
+	for t := next(); !ascii && t.Type != token.EOF; t = next() {
 		at := t.Pos.Offset
 		if t.Type == token.ILLEGAL && at >= done && bytes.HasPrefix(text[at:], []byte(t.Text)) {
 			out = append(append(out, text[done:at]...), textfile.PlainSpaces([]byte(t.Text))...)

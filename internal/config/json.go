@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"unicode/utf8"
 
+	"github.com/hashicorp/hcl/hcl/token"
 	"gopkg.in/yaml.v3"
 
 	"berth/internal/text/textfile"
@@ -17,31 +18,37 @@ func newlines(text []byte) int { return bytes.Count(text, []byte("\n")) }
 // jsonDocument reads text if it is a JSON object, or is meant to be one. It returns false for
 // YAML, which files of any name may hold.
 func (d *decoder) jsonDocument(text []byte, into values) bool {
+	if first := hclTokens(text)().Type; first == token.IDENT || first == token.SUB {
+		return false // StrictJSON is slow on a long text that is not JSON
+	}
 	strict := textfile.StrictJSON(text)
 	if content := bytes.TrimSpace(strict); !bytes.HasPrefix(content, []byte("{")) {
 		return len(content) == 0
 	}
 	var syntax *json.SyntaxError
 	if errors.As(json.Unmarshal(strict, new(json.RawMessage)), &syntax) {
-		if _, isYAML := new(decoder).onlyDocument(text); isYAML || d.format != "json" {
+		if d.format != "json" || new(decoder).parseYAML(text, pieceSize) != nil {
 			return false
 		}
 		line := 1 + newlines(strict[:max(syntax.Offset-1, 0)])
-		d.fail(&yaml.Node{Line: line}, "%v%s", syntax, quoteHint(text, line))
+		d.fail(line, "%v%s", syntax, quoteHint(text, line))
 		return true
 	}
 	if !utf8.Valid(strict) { // Consul starts with it
-		d.warn(&yaml.Node{Line: lineNotUTF8(strict)}, "%s; characters were replaced", notUTF8)
+		d.warn(lineNotUTF8(strict), "%s; characters were replaced", notUTF8)
 	}
 	r := &jsonReader{tokens: json.NewDecoder(bytes.NewReader(strict)), text: strict, line: 1}
+	r.builder = builderFor(strict)
 	r.tokens.UseNumber()
 	d.json = true
-	d.section(r.node(), place{table: d.table, values: into}, 0)
+	r.value()
+	d.section(r.nodes, place{table: d.table, values: into}, 0)
 	return true
 }
 
-// jsonReader translates valid JSON into the nodes that YAML gives.
+// jsonReader translates valid JSON into nodes.
 type jsonReader struct {
+	builder
 	tokens *json.Decoder
 	text   []byte
 	line   int
@@ -55,24 +62,24 @@ func (r *jsonReader) next() json.Token {
 	return token
 }
 
-func (r *jsonReader) node() *yaml.Node {
-	token := r.next()
-	n := &yaml.Node{Kind: yaml.ScalarNode, Line: r.line}
-	switch token := token.(type) {
+func (r *jsonReader) value() {
+	switch token := r.next().(type) {
 	case nil:
-		n.Tag = "!!null"
+		r.scalar("!!null", "", r.line)
 	case string:
-		n.Tag, n.Value = "!!str", token
+		r.scalar("!!str", token, r.line)
 	case json.Delim:
-		if n.Kind = yaml.SequenceNode; token == '{' {
-			n.Kind = yaml.MappingNode
+		kind := yaml.SequenceNode
+		if token == '{' {
+			kind = yaml.MappingNode
 		}
+		start := r.open(kind, "", r.line)
 		for r.tokens.More() {
-			n.Content = append(n.Content, r.node())
+			r.value()
 		}
 		r.next()
+		r.close(start)
 	default:
-		n.Value = fmt.Sprint(token)
+		r.scalar("", fmt.Sprint(token), r.line)
 	}
-	return n
 }

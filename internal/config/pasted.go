@@ -34,28 +34,34 @@ var (
 )
 
 // checkUnquoted reports unquoted YAML values that have swallowed what was meant as syntax.
-func (d *decoder) checkUnquoted(n *yaml.Node, inFlow bool) {
-	for _, child := range n.Content {
-		d.checkUnquoted(child, n.Style&yaml.FlowStyle != 0)
+func (d *decoder) checkUnquoted(n node, inFlow bool) {
+	if n.kind() == yaml.SequenceNode || n.kind() == yaml.MappingNode {
+		for _, child := range n.items() {
+			d.checkUnquoted(child, n.has(flowStyle))
+		}
 	}
-	switch text := n.Value; {
-	case n.Kind != yaml.ScalarNode || n.Style != 0:
+	if n.kind() != yaml.ScalarNode || !n.has(unquotedStyle) {
+		return
+	}
+	switch text := n.text(); {
+	case isASCII(n.content()) && !strings.Contains(text, "/"): // spares the regular expressions
 	case spaceAsSyntax.MatchString(text) || inFlow && spaceInPair.MatchString(text):
-		d.fail(n, "this line has %s", oddSpaceFound)
+		d.fail(n.line(), "this line has %s", oddSpaceFound)
 	case curlyQuoted.MatchString(text) || inFlow && curlyOpened.MatchString(text):
-		d.fail(n, "this line has %s", curlyQuoteFound)
+		d.fail(n.line(), "this line has %s", curlyQuoteFound)
 	case inFlow && slashComment.MatchString(text):
-		d.fail(n, "this is YAML and not valid JSON, so a comment must start with #")
+		d.fail(n.line(), "this is YAML and not valid JSON, so a comment must start with #")
 	}
 }
 
 // checkPasted warns of a valid string that is unlikely to be meant so. It stays as it is.
-func (d *decoder) checkPasted(n *yaml.Node, path string) {
+func (d *decoder) checkPasted(n node, path string) {
 	switch {
-	case curlyJoint.MatchString(n.Value):
-		d.warn(n, `%s is one string with curly quotes in it: write " if it is meant to be several`, path)
-	case spaceAtEnd.MatchString(n.Value):
-		d.warn(n, "%s begins or ends with a no-break or zero-width space", path)
+	case isASCII(n.content()):
+	case curlyJoint.MatchString(n.text()):
+		d.warn(n.line(), `%s is one string with curly quotes in it: write " if it is meant to be several`, path)
+	case spaceAtEnd.MatchString(n.text()):
+		d.warn(n.line(), "%s begins or ends with a no-break or zero-width space", path)
 	}
 }
 
@@ -66,21 +72,26 @@ func (d *decoder) explainYAML(text []byte) {
 		return
 	}
 	if line := lineNotUTF8(text); line > 0 {
-		d.fail(&yaml.Node{Line: line}, notUTF8)
+		d.fail(line, notUTF8)
 	}
 	odd := func(line []byte) bool { return !bytes.Equal(line, textfile.PlainSpaces(line)) }
 	if line := firstLine(text, odd); line > 0 {
-		d.fail(&yaml.Node{Line: line}, "this line has %s", oddSpaceFound)
+		d.fail(line, "this line has %s", oddSpaceFound)
 	}
 }
 
 // quoteHint names a curly quote in the line of a syntax error.
 func quoteHint(text []byte, line int) string {
-	lines := bytes.Split(text, []byte("\n"))
-	if line < 1 || line > len(lines) || !bytes.ContainsAny(lines[line-1], curlyQuotes) {
-		return ""
+	for content := range bytes.Lines(text) {
+		if line--; line == 0 && bytes.ContainsAny(content, curlyQuotes) {
+			return fmt.Sprintf(" (this line has %s)", curlyQuoteFound)
+		}
 	}
-	return fmt.Sprintf(" (this line has %s)", curlyQuoteFound)
+	return ""
+}
+
+func isASCII(text []byte) bool {
+	return !slices.ContainsFunc(text, func(b byte) bool { return b >= utf8.RuneSelf })
 }
 
 func lineNotUTF8(text []byte) int {
@@ -89,5 +100,11 @@ func lineNotUTF8(text []byte) int {
 
 // firstLine returns the number of the first line that matches, or 0.
 func firstLine(text []byte, matches func([]byte) bool) int {
-	return 1 + slices.IndexFunc(bytes.Split(text, []byte("\n")), matches)
+	number := 0
+	for line := range bytes.Lines(text) {
+		if number++; matches(line) {
+			return number
+		}
+	}
+	return 0
 }

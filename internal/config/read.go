@@ -102,11 +102,32 @@ func (g *Given) add(later values) {
 		if !ok {
 			continue
 		}
-		g.set[o.key] = over(g.set[o.key], now, true)
+		g.set[o.key] = extend(g.set[o.key], now)
 		if o.alias != nil && now.Kind() != reflect.Slice {
-			g.set[o.alias.Of] = now
+			g.set[o.alias.Of] = extend(reflect.Value{}, now)
 		}
 	}
+}
+
+// extend merges a later value into one that extend has returned. It copies only what is added, so
+// that many files take linear time. It never changes later: a reload uses those of flags again.
+func extend(own, later reflect.Value) reflect.Value {
+	switch later.Kind() {
+	case reflect.Slice:
+		if !own.IsValid() {
+			return later.Slice3(0, later.Len(), later.Len())
+		}
+		return reflect.AppendSlice(own, later)
+	case reflect.Map:
+		if !own.IsValid() {
+			own = reflect.MakeMapWithSize(later.Type(), later.Len())
+		}
+		for it := later.MapRange(); it.Next(); {
+			own.SetMapIndex(it.Key(), it.Value())
+		}
+		return own
+	}
+	return later
 }
 
 // over merges the value of a key with the value from a lower layer, which may be invalid.
@@ -116,13 +137,7 @@ func over(lower, own reflect.Value, grow bool) reflect.Value {
 	case own.Kind() == reflect.Slice && grow:
 		return reflect.AppendSlice(lower.Slice3(0, lower.Len(), lower.Len()), own)
 	case own.Kind() == reflect.Map:
-		merged := reflect.MakeMap(own.Type())
-		for _, m := range []reflect.Value{lower, own} {
-			for it := m.MapRange(); it.Next(); {
-				merged.SetMapIndex(it.Key(), it.Value())
-			}
-		}
-		return merged
+		return extend(extend(reflect.Value{}, lower), own)
 	}
 	return own
 }

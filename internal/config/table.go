@@ -16,9 +16,12 @@ type Table struct {
 	keyless []*option // fields that have a default and no key
 	byKey   map[string]*option
 	inside  map[string][]string // section -> keys and sections directly in it; "" is the whole
+	byPlain map[spelled]string  // the same names, by section and Plain
 	ignored []Ignored
 	titles  map[string]string // key of a group's first option -> title of the group in the reference
 }
+
+type spelled struct{ section, plain string }
 
 // Alias is another name for a key in files. If both are set, the key itself wins; lists are joined.
 type Alias struct {
@@ -58,6 +61,7 @@ var (
 // NewTable lists the keys in the tags of a struct, their other names, and keys that are accepted with a warning.
 func NewTable(options any, aliases []Alias, ignored []Ignored) *Table {
 	t := &Table{byKey: map[string]*option{}, inside: map[string][]string{}, ignored: ignored, titles: map[string]string{}}
+	t.byPlain = map[spelled]string{}
 	typ := reflect.Indirect(reflect.ValueOf(options)).Type()
 	for i := range typ.NumField() {
 		before := len(t.options)
@@ -148,6 +152,9 @@ func (t *Table) add(o *option) {
 		if !slices.Contains(t.inside[section], name) {
 			t.inside[section] = append(t.inside[section], name)
 		}
+		if k := (spelled{section, Plain(name)}); t.byPlain[k] == "" {
+			t.byPlain[k] = name
+		}
 		child = section
 	}
 }
@@ -164,19 +171,18 @@ func isDuration(t reflect.Type) bool {
 
 // Plain returns the same text for all spellings of a key: BindAddr, bind-addr and bind_addr.
 func Plain(key string) string {
-	return strings.ToLower(strings.NewReplacer("_", "", "-", "").Replace(key))
+	return strings.ToLower(withoutSeparators.Replace(key))
 }
 
-// find returns the one of keys that is a spelling of key.
-func find(keys []string, key string) (string, bool) {
-	if slices.Contains(keys, key) {
+var withoutSeparators = strings.NewReplacer("_", "", "-", "")
+
+// find returns the name in a section of which key is a spelling.
+func (t *Table) find(section, key string) (string, bool) {
+	if slices.Contains(t.inside[section], key) {
 		return key, true
 	}
-	i := slices.IndexFunc(keys, func(k string) bool { return Plain(k) == Plain(key) })
-	if i < 0 {
-		return "", false
-	}
-	return keys[i], true
+	name, ok := t.byPlain[spelled{section, Plain(key)}]
+	return name, ok
 }
 
 func join(section, key string) string {

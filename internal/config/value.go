@@ -199,7 +199,7 @@ func (o *option) start() reflect.Value {
 // set puts a stored value into its field of a struct. It returns what is wrong with the value.
 func (o *option) set(options, v reflect.Value) (problems []string) {
 	for _, err := range o.check(v) {
-		problems = append(problems, fmt.Sprintf("%s: %v", o.key, err))
+		problems = AppendProblem(problems, "%s: %v", o.key, err)
 	}
 	if o.index == nil {
 		return problems
@@ -246,12 +246,12 @@ func (o *option) convert(dst, src reflect.Value, of string) (problems []string) 
 		return o.convert(dst.Elem(), src, of)
 	case t.Kind() == reflect.Slice:
 		dst.Set(reflect.MakeSlice(t, src.Len(), src.Len()))
-		for i := range src.Len() {
+		for i := 0; i < src.Len() && len(problems) <= maxProblems; i++ {
 			problems = append(problems, o.convert(dst.Index(i), src.Index(i), of)...)
 		}
 	case t.Kind() == reflect.Map:
 		dst.Set(reflect.MakeMap(t))
-		for it := src.MapRange(); it.Next(); {
+		for it := src.MapRange(); it.Next() && len(problems) <= maxProblems; {
 			e := reflect.New(t.Elem()).Elem()
 			problems = append(problems, o.convert(e, it.Value(), " of "+it.Key().String())...)
 			dst.SetMapIndex(it.Key(), e)
