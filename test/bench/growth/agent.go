@@ -38,6 +38,7 @@ key_prefix "app/"     { policy = "write" }`
 type agent struct {
 	binary, dir       string
 	httpAddr, dnsAddr string
+	port              int // the first of five
 	process           *os.Process
 	app, admin        *client.Client // with appToken and managementToken, if ACLs are on
 
@@ -52,44 +53,61 @@ func startAgent(ctx context.Context, binary string, port int, acls bool) (*agent
 		return nil, err
 	}
 	a := &agent{
-		binary: binary, dir: dir,
+		binary: binary, dir: dir, port: port,
 		httpAddr: fmt.Sprint("127.0.0.1:", port), dnsAddr: fmt.Sprint("127.0.0.1:", port+4),
 	}
 	a.app, a.admin = benchkit.Client(a.httpAddr), benchkit.Client(a.httpAddr)
 	if acls {
 		a.app.Token, a.admin.Token = appToken, managementToken
 	}
-	if err = a.start(port, acls); err == nil {
+	if err = a.start(acls); err == nil {
 		err = a.awaitReady(ctx, acls)
 	}
 	if err != nil {
-		a.stop()
-		return nil, err
+		defer a.stop()
+		return nil, fmt.Errorf("%w\n%s", err, a.log())
 	}
 	return a, nil
 }
 
 func (a *agent) hostsFile() string { return filepath.Join(a.dir, "hosts") }
 
-func (a *agent) start(port int, acls bool) error {
+func (a *agent) configDir() string { return filepath.Join(a.dir, "config") }
+func (a *agent) logFile() string   { return filepath.Join(a.dir, "log") }
+
+// log returns the agent's errors. Some scenarios cause them on purpose, so only a failure prints them.
+func (a *agent) log() []byte {
+	text, _ := os.ReadFile(a.logFile()) // there is none before the start
+	return text
+}
+
+func (a *agent) start(acls bool) error {
+	log, err := os.Create(a.logFile())
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	if err := os.MkdirAll(a.configDir(), 0o700); err != nil {
+		return err
+	}
 	if err := os.WriteFile(a.hostsFile(), nil, 0o600); err != nil {
 		return err
 	}
 	cmd := exec.Command(a.binary, "agent", "-server", "-bootstrap-expect=1", "-node="+nodeName,
 		"-bind=127.0.0.1", "-data-dir="+filepath.Join(a.dir, "data"), "-log-level=error",
 		fmt.Sprintf("-config=ports: {http: %d, server: %d, serf_lan: %d, serf_wan: %d, dns: %d}",
-			port, port+1, port+2, port+3, port+4),
+			a.port, a.port+1, a.port+2, a.port+3, a.port+4),
 		fmt.Sprintf(`-config=dns_config: {resolv_conf: "", local_zones: [lan], static: {hosts_files: [%q]}}`,
 			a.hostsFile()),
-		"-config=registrator: {enabled: false}", "-config=enable_debug: true")
+		"-config=registrator: {enabled: false}", "-config=enable_debug: true", "-config-dir="+a.configDir())
 	if acls {
 		cmd.Args = append(cmd.Args, fmt.Sprintf(
 			"-config=acl: {enabled: true, default_policy: deny, tokens: {initial_management: %s, dns: %s}}",
 			managementToken, appToken))
 	}
-	cmd.Env, cmd.Stderr = []string{}, os.Stderr
+	cmd.Env, cmd.Stderr = []string{}, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	err := cmd.Start()
+	err = cmd.Start()
 	a.process = cmd.Process
 	return err
 }
@@ -115,11 +133,24 @@ func (a *agent) awaitReady(ctx context.Context, acls bool) error {
 
 // stop kills the agent: after a timeout it may be too busy to end by itself.
 func (a *agent) stop() {
+	a.kill()
+	_ = os.RemoveAll(a.dir)
+}
+
+// restart is for an agent without ACLs.
+func (a *agent) restart(ctx context.Context) error {
+	a.kill()
+	if err := a.start(false); err != nil {
+		return err
+	}
+	return a.awaitReady(ctx, false)
+}
+
+func (a *agent) kill() {
 	if a.process != nil {
 		_ = a.process.Kill()
 		_, _ = a.process.Wait()
 	}
-	_ = os.RemoveAll(a.dir)
 }
 
 // command runs a berth command with the application's token, and counts its cost.

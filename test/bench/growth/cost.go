@@ -20,6 +20,8 @@ const settle = 150 * time.Millisecond
 type cost struct {
 	cpu, wall time.Duration
 	peak      int64  // resident bytes
+	resident  int64  // bytes of the agent before the job
+	written   int64  // by the agent, to files and sockets
 	failure   string // printed in place of the CPU time
 }
 
@@ -35,12 +37,13 @@ func (a *agent) measure(ctx context.Context, timeout time.Duration, job func(con
 		return cost{}, err
 	}
 	before := benchkit.ThreadsCPU(a.process.Pid)
+	resident, written := benchkit.Memory(a.process.Pid, "VmRSS"), benchkit.Written(a.process.Pid)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	a.commands = cost{}
 	began := time.Now()
 	err := job(ctx)
-	c := cost{wall: time.Since(began)}
+	c := cost{wall: time.Since(began), resident: resident, written: benchkit.Written(a.process.Pid) - written}
 	switch {
 	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
 		c.failure = "timeout " + timeout.String()

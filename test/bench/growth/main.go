@@ -66,13 +66,17 @@ func parse() (o options, err error) {
 }
 
 func run(ctx context.Context, o options) error {
-	chosen := slices.DeleteFunc(scenarios(), func(s scenario) bool { return !o.only.MatchString(s.name) })
+	all := slices.Concat(scenarios(), backgroundScenarios(), configScenarios())
+	chosen := slices.DeleteFunc(all, func(s scenario) bool { return !o.only.MatchString(s.name) })
 	if len(chosen) == 0 {
 		return fmt.Errorf("no scenario matches %q", o.only)
 	}
 	printHeader(os.Stdout, len(o.binaries) > 1)
 	for _, s := range chosen {
 		for _, acls := range []bool{false, true} {
+			if acls && s.noACLs {
+				continue
+			}
 			rows, err := measure(ctx, o, s, acls)
 			if err != nil {
 				return fmt.Errorf("%s: %w", s.name, err)
@@ -117,7 +121,7 @@ func runScenario(ctx context.Context, o options, s scenario, binary string, size
 	defer a.stop()
 	if s.prepare != nil {
 		if err := s.prepare(ctx, a, size); err != nil {
-			return nil, fmt.Errorf("prepare: %w", err)
+			return nil, fmt.Errorf("prepare: %w\n%s", err, a.log())
 		}
 	}
 	costs := make([]cost, len(s.jobs))
@@ -128,7 +132,7 @@ func runScenario(ctx context.Context, o options, s scenario, binary string, size
 		}
 		costs[i], err = a.measure(ctx, o.timeout, func(ctx context.Context) error { return j.run(ctx, a, size) })
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", fmt.Sprintf(j.what, strconv.Itoa(size)), err)
+			return nil, fmt.Errorf("%s: %w\n%s", fmt.Sprintf(j.what, strconv.Itoa(size)), err, a.log())
 		}
 	}
 	return costs, nil

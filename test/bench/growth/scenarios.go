@@ -26,13 +26,14 @@ type scenario struct {
 	size    int    // the usual one
 	prepare work   // is not measured; may be nil
 	jobs    []job
+	noACLs  bool // they make no difference to this work
 }
 
 // job is the work of one row.
 type job struct {
-	what     string // with %s for the sizes
-	run      work
-	showWall bool
+	what string // with %s for the sizes
+	run  work
+	also *figure // for a second row; may be nil
 }
 
 type work func(ctx context.Context, a *agent, size int) error
@@ -67,7 +68,7 @@ func scenarios() []scenario {
 			{what: "100 changes among %s instances, read by the web UI's request", run: changeAndFollow},
 		}},
 		{name: "kv", size: 2000, prepare: writeKeyFile, jobs: []job{
-			{what: "kv import of %s keys, command and agent", run: importKeys, showWall: true},
+			{what: "kv import of %s keys, command and agent", run: importKeys, also: &wallTime},
 			{what: "kv export of %s keys, command and agent", run: exportKeys},
 		}},
 	}

@@ -42,7 +42,6 @@ func (r row) print(w io.Writer) {
 		acls = "on"
 	}
 	cpu := fmt.Sprintf(workFormat, fmt.Sprintf(r.job.what, fmt.Sprintf("%d / %d", r.size, r.size*factor)), acls)
-	wall := fmt.Sprintf(workFormat, "the same, in seconds of wall time", acls)
 	for _, b := range r.builds {
 		usual, large := median(b[0]), median(b[1])
 		ratio := ""
@@ -51,13 +50,30 @@ func (r row) print(w io.Writer) {
 		}
 		cpu += fmt.Sprintf(buildFormat, usual.cpuText()+" / "+large.cpuText(), ratio,
 			fmt.Sprintf("%d / %d", usual.peak>>20, large.peak>>20))
-		wall += fmt.Sprintf(buildFormat, fmt.Sprintf("%.2f / %.2f", usual.wall.Seconds(), large.wall.Seconds()), "", "")
 	}
 	fmt.Fprintln(w, cpu)
-	if r.job.showWall {
-		fmt.Fprintln(w, wall)
+	if f := r.job.also; f != nil {
+		fmt.Fprintf(w, workFormat, "the same, "+f.what, acls)
+		for _, b := range r.builds {
+			fmt.Fprintf(w, buildFormat, fmt.Sprintf("%.2f / %.2f", f.of(median(b[0])), f.of(median(b[1]))), "", "")
+		}
+		fmt.Fprintln(w)
 	}
 }
+
+// figure is another measure of a job than CPU time.
+type figure struct {
+	what string
+	of   func(cost) float64
+}
+
+var (
+	wallTime     = figure{"in seconds of wall time", func(c cost) float64 { return c.wall.Seconds() }}
+	bytesWritten = figure{"in MB written", func(c cost) float64 { return float64(c.written) / (1 << 20) }}
+	memoryRise   = figure{"peak memory divided by the memory before", func(c cost) float64 {
+		return float64(c.peak) / float64(max(c.resident, 1))
+	}}
+)
 
 // median returns the run with the median CPU time, or a run that has failed.
 func median(runs []cost) cost {

@@ -48,6 +48,9 @@ func Memory(pid int, name string) int64 {
 	return number(fmt.Sprintf("/proc/%d/status", pid), name+":", 0) << 10
 }
 
+// Written returns the bytes that a process has written to files and sockets, or 0.
+func Written(pid int) int64 { return number(fmt.Sprintf("/proc/%d/io", pid), "wchar:", 0) }
+
 // ThreadsCPU adds up the living threads of a process. schedstat counts nanoseconds, stat only clock ticks.
 func ThreadsCPU(pid int) (total time.Duration) {
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
