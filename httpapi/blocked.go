@@ -25,6 +25,9 @@ func coveredBy(prefixes []string, path string) bool {
 	return false
 }
 
+// maxUnknownEndpoints bounds how many wrong entries are reported: each costs a search of all routes.
+const maxUnknownEndpoints = 100
+
 // block blocks the endpoints that http_config.block_endpoints names, and all others with the same data.
 func (t *table) block(prefixes []string) error {
 	var blocked []string
@@ -71,6 +74,9 @@ func CheckBlocked(prefixes []string) error {
 		}
 		if !found {
 			errs = append(errs, fmt.Errorf("http_config.block_endpoints: %q is no endpoint and would block nothing, the nearest is %s", p, near))
+		}
+		if len(errs) == maxUnknownEndpoints {
+			break
 		}
 	}
 	return errors.Join(errs...)
