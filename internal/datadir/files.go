@@ -121,6 +121,11 @@ var (
 		Mode: 0o600, Version: 1, versionKey: "Version", checksummed: true, corrupt: replace, newer: refuse,
 		recovery: "open problems may be sent again",
 	})
+	NotifiedJournal = register(Spec{
+		Name: "notified.json.log", purpose: "sent notifications that notified.json lacks", since: "0.3.0",
+		Mode: 0o600, Version: 1, header: "berth-notified %d\n", corrupt: replace, newer: refuse,
+		recovery: "open problems may be sent again",
+	})
 	PortHolders = register(Spec{
 		Name: "port-53-holders", purpose: "programs that have held port 53", since: "0.2.0 (9288f8c)",
 		Mode: 0o644, Version: 1, header: "berth-port-53 %d\n", corrupt: replace, newer: preserve,
