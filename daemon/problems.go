@@ -68,8 +68,10 @@ func (p problemPeers) handler(api http.Handler) http.Handler {
 		case pathLedger, pathSent:
 			var theirs notify.Ledger
 			err = json.NewDecoder(r.Body).Decode(&theirs)
-			if merged := p.notifier.Merge(theirs); r.URL.Path == pathLedger {
-				out = merged
+			if p.notifier.Merge(theirs); r.URL.Path == pathLedger {
+				out = p.notifier.Ledger()
+			} else if r.URL.Query().Has("digest") {
+				out = p.notifier.Ledger().Digest()
 			}
 		default:
 			api.ServeHTTP(w, r)
@@ -115,6 +117,12 @@ func (p problemPeers) Problems(ctx context.Context) (list []problems.Problem, er
 	defer cancel()
 	err = p.agentOf(p.cfg.Node.Name).Get(ctx, pathList, nil, &list)
 	return list, err
+}
+
+// Digest uses a path that older agents have too. They respond with null.
+func (p problemPeers) Digest(ctx context.Context, node string) (digest string, err error) {
+	err = p.agentOf(node).Put(ctx, pathSent, client.Query("digest", "1"), notify.Ledger{}, &digest)
+	return digest, err
 }
 
 func (p problemPeers) Exchange(ctx context.Context, node string, own notify.Ledger) (theirs notify.Ledger, err error) {

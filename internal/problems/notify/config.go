@@ -25,6 +25,11 @@ type Config struct {
 // Enabled reports whether there is a receiver.
 func (c *Config) Enabled() bool { return c.Webhook != "" || len(c.Command) > 0 }
 
+// isChat reports whether people read the messages.
+func (c *Config) isChat() bool {
+	return len(c.Command) == 0 && (c.Format == "slack" || c.Format == "ntfy")
+}
+
 // Validate never quotes the URL or a header's value: they are secrets.
 func (c *Config) Validate() error {
 	var errs []error

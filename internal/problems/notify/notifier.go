@@ -58,7 +58,9 @@ type Cluster interface {
 	// Announce sets this agent's Tag; "" removes it.
 	Announce(value string)
 	Problems(context.Context) ([]problems.Problem, error)
-	// Exchange calls Notifier.Merge on another agent.
+	// Digest returns that of another agent's ledger, or "" if its release has none.
+	Digest(ctx context.Context, node string) (string, error)
+	// Exchange calls Notifier.Merge on another agent, and returns its ledger.
 	Exchange(ctx context.Context, node string, own Ledger) (Ledger, error)
 	// Tell does the same without fetching the result.
 	Tell(ctx context.Context, node string, news Ledger) error
@@ -110,8 +112,11 @@ func New(node, path string, c Config, cluster Cluster, log *slog.Logger) (*Notif
 // Configure replaces the configuration.
 func (n *Notifier) Configure(c Config) { n.config.Store(&c) }
 
-// Merge adds another agent's ledger to this one's, and returns the result.
-func (n *Notifier) Merge(other Ledger) Ledger { return n.ledger.merge(other) }
+// Merge adds another agent's ledger to this one's.
+func (n *Notifier) Merge(other Ledger) { n.ledger.merge(other) }
+
+// Ledger returns a copy of this agent's ledger.
+func (n *Notifier) Ledger() Ledger { return n.ledger.all() }
 
 // Failure says why a notification is waiting for another attempt, or why the next one will.
 func (n *Notifier) Failure() error {
@@ -136,10 +141,11 @@ func (n *Notifier) Run(ctx context.Context) error {
 	for backoff.Sleep(ctx, n.pause()) == nil {
 		n.step(ctx)
 	}
+	n.ledger.dropJournal()
 	return nil
 }
 
-// pause grows with the delay, because each look makes the leader ask all hosts.
+// pause grows with the delay, because each look makes the leader evaluate and send the whole list.
 func (n *Notifier) pause() time.Duration {
 	return min(max(n.config.Load().Delay/6, pollInterval), maxPollInterval)
 }
@@ -225,9 +231,9 @@ func says(last, e Event) bool {
 
 // differences are the events that would bring the receiver up to date.
 func differences(list []problems.Problem, complete bool, sent Ledger) map[string]Event {
-	events := map[string]Event{}
+	events, larger := map[string]Event{}, newMasks(list)
 	for id, e := range sent {
-		if complete && !isMasked(e.Problem, list) {
+		if complete && e.Event == Opened && !larger.hide(e.Problem) {
 			events[id] = Event{Event: Closed, Problem: e.Problem}
 		}
 	}
@@ -240,21 +246,34 @@ func differences(list []problems.Problem, complete bool, sent Ledger) map[string
 	return events
 }
 
-// isMasked reports whether a problem may be missing from the list only because a larger one has
+// masks are the hosts that are out, and the services that a problem leaves down.
+type masks struct{ hosts, services map[string]bool }
+
+func newMasks(list []problems.Problem) masks {
+	m := masks{map[string]bool{}, map[string]bool{}}
+	for _, p := range list {
+		if p.Kind == problems.KindHostSilent || p.Kind == problems.KindStaleReplica {
+			m.hosts[p.Node] = true
+		}
+		for _, service := range p.Down {
+			m.services[service] = true
+		}
+	}
+	return m
+}
+
+// hide reports whether a problem may be missing from the list only because a larger one has
 // taken its place. It is not resolved until that one is.
-func isMasked(p problems.Problem, list []problems.Problem) bool {
-	return slices.ContainsFunc(list, func(other problems.Problem) bool {
-		hostIsOut := other.Kind == problems.KindHostSilent || other.Kind == problems.KindStaleReplica
-		onHost := other.Node == p.Node || slices.Contains(p.Nodes, other.Node)
-		stillDown := p.Kind == problems.KindServiceDown && slices.Contains(other.Down, p.Service)
-		return hostIsOut && onHost || stillDown
-	})
+func (m masks) hide(p problems.Problem) bool {
+	return m.hosts[p.Node] || slices.ContainsFunc(p.Nodes, func(node string) bool { return m.hosts[node] }) ||
+		p.Kind == problems.KindServiceDown && m.services[p.Service]
 }
 
 // compare starts the delay of each new difference, and drops those that ended within theirs.
 func (n *Notifier) compare(list []problems.Problem, delay time.Duration) {
 	list, complete := problems.Alarms(list, n.node, n.cluster.InTouch())
-	now, events := time.Now(), differences(list, complete, n.Merge(nil))
+	now, events := time.Now(), differences(list, complete, n.Ledger())
+	left := leftHosts(n.cluster.Members())
 	maps.DeleteFunc(n.pending, func(id string, c *change) bool {
 		return c.next.IsZero() && events[id].Event != c.Event.Event || now.Sub(c.due) > giveUpAfter
 	})
@@ -271,7 +290,7 @@ func (n *Notifier) compare(list []problems.Problem, delay time.Duration) {
 		if c.Event.Event == e.Event {
 			c.Problem = e.Problem
 		}
-		if c.next.IsZero() && e.Event == Closed && now.Sub(c.began) < rebootTime && n.leftWithHost(e.Problem) {
+		if c.next.IsZero() && e.Event == Closed && now.Sub(c.began) < rebootTime && leftWithHost(e.Problem, left) {
 			c.due = now.Add(max(delay, returnTime))
 		}
 		if c.next.IsZero() && !now.Before(c.due) {
@@ -282,10 +301,18 @@ func (n *Notifier) compare(list []problems.Problem, delay time.Duration) {
 
 // leftWithHost reports whether a problem is missing because its host has left, as a client does
 // when it shuts down. For a silent host that is the repair.
-func (n *Notifier) leftWithHost(p problems.Problem) bool {
-	return p.Kind != problems.KindHostSilent && slices.ContainsFunc(n.cluster.Members(), func(m berth.Member) bool {
-		return m.Name == p.Node && (m.Status == berth.MemberLeft || m.Status == berth.MemberLeaving)
-	})
+func leftWithHost(p problems.Problem, left map[string]bool) bool {
+	return p.Kind != problems.KindHostSilent && left[p.Node]
+}
+
+func leftHosts(members []berth.Member) map[string]bool {
+	left := map[string]bool{}
+	for _, m := range members {
+		if m.Status == berth.MemberLeft || m.Status == berth.MemberLeaving {
+			left[m.Name] = true
+		}
+	}
+	return left
 }
 
 // deliver sends what is due, the oldest first. After a failure the rest waits for the next step,
@@ -306,20 +333,25 @@ func (n *Notifier) deliver(ctx context.Context, config *Config, peers []string) 
 	reached := n.sync(ctx, peers) // another agent may have sent them during a partition
 	sending, cancel := outlast(ctx, stopGrace)
 	defer cancel()
-	for _, c := range due {
+	for _, batch := range batches(config, due) {
 		if ctx.Err() != nil {
 			return
 		}
-		news, err := n.deliverOne(sending, config, c.Event)
+		news, err := n.deliverOne(sending, config, batch)
 		if err != nil {
 			if n.failure.Load() == nil && ctx.Err() == nil {
 				n.log.Warn("a notification was not delivered, trying again", "err", err)
 			}
 			n.failure.Store(&err)
-			c.next = time.Now().Add(c.retry.Next())
+			next := time.Now().Add(batch[0].retry.Next())
+			for _, c := range batch {
+				c.next = next
+			}
 			return
 		}
-		delete(n.pending, c.Problem.ID)
+		for _, c := range batch {
+			delete(n.pending, c.Problem.ID)
+		}
 		if news != nil {
 			reached = n.record(sending, reached, news)
 		}
@@ -340,21 +372,36 @@ func outlast(ctx context.Context, by time.Duration) (context.Context, context.Ca
 	}
 }
 
-// deliverOne returns what the ledgers have to learn: nothing if the receiver knew it already.
-func (n *Notifier) deliverOne(ctx context.Context, config *Config, e Event) (Ledger, error) {
-	last := n.Merge(nil)[e.Problem.ID]
-	if says(last, e) {
+// deliverOne sends one message, and returns what the ledgers have to learn: nothing if the receiver knew it already.
+func (n *Notifier) deliverOne(ctx context.Context, config *Config, batch []*change) (_ Ledger, err error) {
+	var events []Event
+	for _, c := range batch {
+		e, last := c.Event, n.ledger.last(c.Problem.ID)
+		if says(last, e) {
+			continue
+		}
+		e.Time = time.Now().UTC()
+		if !e.Time.After(last.Time) { // the last sender's clock is ahead
+			e.Time = last.Time.Add(time.Millisecond)
+		}
+		events = append(events, e)
+	}
+	switch len(events) {
+	case 0:
 		return nil, nil
+	case 1:
+		err = n.send(ctx, config, &events[0])
+	default:
+		err = sendSummary(ctx, config, events)
 	}
-	e.Time = time.Now().UTC()
-	if !e.Time.After(last.Time) { // the last sender's clock is ahead
-		e.Time = last.Time.Add(time.Millisecond)
-	}
-	err := n.send(ctx, config, &e)
 	n.throttle.note(config, err)
 	if err != nil {
 		return nil, err
 	}
-	n.log.Info("notification sent", "event", e.Event, "problem", e.Problem.ID)
-	return Ledger{e.Problem.ID: e}, nil
+	news := Ledger{}
+	for _, e := range events {
+		n.log.Info("notification sent", "event", e.Event, "problem", e.Problem.ID)
+		news[e.Problem.ID] = e
+	}
+	return news, nil
 }

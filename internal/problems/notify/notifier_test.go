@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -45,6 +46,8 @@ type datacenter struct {
 	silent  string // an agent that responds to no other
 	waited  int    // requests to it
 	taken   func() // runs when the receiver has an event, before the sender knows that
+
+	exchanges atomic.Int64 // of whole ledgers
 
 	mu   sync.Mutex
 	sent []string
@@ -107,7 +110,17 @@ func (a agent) Problems(context.Context) ([]problems.Problem, error) {
 	return a.list, a.listErr
 }
 
+func (a agent) Digest(_ context.Context, node string) (string, error) {
+	theirs, err := a.call(node, nil)
+	return theirs.Digest(), err
+}
+
 func (a agent) Exchange(_ context.Context, node string, own Ledger) (Ledger, error) {
+	a.exchanges.Add(1)
+	return a.call(node, own)
+}
+
+func (a agent) call(node string, own Ledger) (Ledger, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if node == a.silent {
@@ -116,11 +129,12 @@ func (a agent) Exchange(_ context.Context, node string, own Ledger) (Ledger, err
 	if node == a.silent || a.agents[a.name] == nil {
 		return nil, context.DeadlineExceeded
 	}
-	return a.agents[node].Merge(own), nil
+	a.agents[node].Merge(own)
+	return a.agents[node].Ledger(), nil
 }
 
-func (a agent) Tell(ctx context.Context, node string, news Ledger) error {
-	_, err := a.Exchange(ctx, node, news)
+func (a agent) Tell(_ context.Context, node string, news Ledger) error {
+	_, err := a.call(node, news)
 	return err
 }
 

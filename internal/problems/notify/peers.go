@@ -9,8 +9,12 @@ import (
 
 // sync exchanges ledgers with the agents that would take over, and returns those that it reached.
 func (n *Notifier) sync(ctx context.Context, peers []string) []string {
-	own := n.Merge(nil)
+	own := n.Ledger()
+	digest := own.Digest()
 	reached := callAll(ctx, peers, func(ctx context.Context, peer string) error {
+		if theirs, err := n.cluster.Digest(ctx, peer); err != nil || theirs == digest {
+			return err
+		}
 		theirs, err := n.cluster.Exchange(ctx, peer, own)
 		if err == nil {
 			n.Merge(theirs)
@@ -21,7 +25,7 @@ func (n *Notifier) sync(ctx context.Context, peers []string) []string {
 	return reached
 }
 
-// record notes a delivered event, first at the peers: they need it if this agent dies now.
+// record notes a delivered message, first at the peers: they need it if this agent dies now.
 // It returns those that have it.
 func (n *Notifier) record(ctx context.Context, peers []string, news Ledger) []string {
 	defer n.Merge(news)

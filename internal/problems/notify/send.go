@@ -35,13 +35,24 @@ type Event struct {
 	Problem problems.Problem
 }
 
-// title is one line for people.
-func (e *Event) title() string {
-	state := e.Problem.Severity
+// message is an Event or a summary.
+type message interface {
+	title() string // one line for people
+	details() string
+	urgent() bool
+}
+
+func (e *Event) state() string {
 	if e.Event == Closed {
-		state = "resolved"
+		return "resolved"
 	}
-	return plain.Line(fmt.Sprintf("[%s] %s: %s", e.Problem.Datacenter, state, e.Problem.What))
+	return e.Problem.Severity
+}
+
+func (e *Event) urgent() bool { return e.state() == problems.Critical }
+
+func (e *Event) title() string {
+	return plain.Line(fmt.Sprintf("[%s] %s: %s", e.Problem.Datacenter, e.state(), e.Problem.What))
 }
 
 func (e *Event) details() string {
@@ -67,11 +78,17 @@ func Send(ctx context.Context, c *Config, e *Event) error {
 	return post(ctx, c, e)
 }
 
+func sendSummary(ctx context.Context, c *Config, s summary) error {
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	defer cancel()
+	return post(ctx, c, s)
+}
+
 // slackText keeps a check's output from making links or calling people. Slack needs the entities.
 // Mattermost and Discord act on a bare @name, which a zero-width space prevents.
 var slackText = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "@", "@\u200b", "](", "]\u200b(")
 
-func encode(format string, e *Event) (body []byte, header http.Header, err error) {
+func encode(format string, e message) (body []byte, header http.Header, err error) {
 	header = http.Header{"Content-Type": {"application/json"}}
 	switch format {
 	case "slack":
@@ -80,7 +97,7 @@ func encode(format string, e *Event) (body []byte, header http.Header, err error
 	case "ntfy":
 		header.Set("Content-Type", "text/plain; charset=utf-8")
 		header.Set("Title", mime.BEncoding.Encode("utf-8", e.title()))
-		if e.Event == Opened && e.Problem.Severity == problems.Critical {
+		if e.urgent() {
 			header.Set("Priority", "high")
 		}
 		body = []byte(e.details())
@@ -95,7 +112,7 @@ var webhookClient = &http.Client{
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
-func post(ctx context.Context, c *Config, e *Event) error {
+func post(ctx context.Context, c *Config, e message) error {
 	body, header, err := encode(c.Format, e)
 	if err != nil {
 		return err
