@@ -86,7 +86,7 @@ func (a *agent) start(acls bool) error {
 	if err != nil {
 		return err
 	}
-	defer log.Close()
+	defer func() { _ = log.Close() }()
 	if err := os.MkdirAll(a.configDir(), 0o700); err != nil {
 		return err
 	}

@@ -41,24 +41,23 @@ func (r row) print(w io.Writer) {
 	if r.acls {
 		acls = "on"
 	}
-	cpu := fmt.Sprintf(workFormat, fmt.Sprintf(r.job.what, fmt.Sprintf("%d / %d", r.size, r.size*factor)), acls)
+	text := fmt.Sprintf(workFormat, fmt.Sprintf(r.job.what, fmt.Sprintf("%d / %d", r.size, r.size*factor)), acls)
 	for _, b := range r.builds {
 		usual, large := median(b[0]), median(b[1])
 		ratio := ""
 		if usual.failure == "" && large.failure == "" {
 			ratio = fmt.Sprintf("%.1f", float64(large.cpu)/float64(usual.cpu))
 		}
-		cpu += fmt.Sprintf(buildFormat, usual.cpuText()+" / "+large.cpuText(), ratio,
+		text += fmt.Sprintf(buildFormat, usual.cpuText()+" / "+large.cpuText(), ratio,
 			fmt.Sprintf("%d / %d", usual.peak>>20, large.peak>>20))
 	}
-	fmt.Fprintln(w, cpu)
 	if f := r.job.also; f != nil {
-		fmt.Fprintf(w, workFormat, "the same, "+f.what, acls)
+		text += "\n" + fmt.Sprintf(workFormat, "the same, "+f.what, acls)
 		for _, b := range r.builds {
-			fmt.Fprintf(w, buildFormat, fmt.Sprintf("%.2f / %.2f", f.of(median(b[0])), f.of(median(b[1]))), "", "")
+			text += fmt.Sprintf(buildFormat, fmt.Sprintf("%.2f / %.2f", f.of(median(b[0])), f.of(median(b[1]))), "", "")
 		}
-		fmt.Fprintln(w)
 	}
+	fmt.Fprintln(w, text)
 }
 
 // figure is another measure of a job than CPU time.
