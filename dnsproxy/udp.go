@@ -61,7 +61,7 @@ func (s *Server) askOthers(ctx context.Context, q *wire.Query, p *plan, back soc
 	send := func(reply []byte) {
 		defer s.slots.free(own.Src.Addr())
 		if reply = s.limited(own, reply, nil, time.Now(), c); len(reply) > 0 {
-			back.Send(reply)
+			s.forwarder.Send(back, reply)
 		}
 	}
 	if p.route != nil && p.fallback == nil && s.forwarder.Ask(ctx, *p.route, own, func(reply []byte) {

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
 
 	"github.com/miekg/dns"
@@ -53,6 +54,10 @@ func (f *Forwarder) Ask(ctx context.Context, r Route, q *wire.Query, reply func(
 	f.flights.await(o, now.Add(min(g.patience(u), f.routes.Load().cfg.Timeout))) // only now, because goOn uses the socket that send opens
 	return true
 }
+
+// Send sends a reply over UDP without blocking. Replies that Ask has ready at the same time share a
+// system call, so the caller must not change reply afterwards.
+func (f *Forwarder) Send(to socket.Return, reply []byte) { f.lines.Reply(to, reply) }
 
 // late ends the wait for the first upstream alone.
 func (o *opening) late() {

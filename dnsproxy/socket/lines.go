@@ -25,11 +25,15 @@ type Lines struct {
 	epoll  int
 	events [64]unix.EpollEvent
 	buf    [4096]byte
+	sender sender
 
 	mu     sync.Mutex // guards what follows
 	open   map[int]*Line
 	spare  map[int][]int // by family: sockets without a port, which epoll has already
 	closed bool
+
+	reading bool  // Run reads lines now
+	round   round // while reading is false, only Run uses it
 }
 
 // Line is a socket that is connected to one server.
@@ -37,6 +41,7 @@ type Line struct {
 	all     *Lines
 	got     func([]byte, error)
 	family  int
+	reused  bool       // the socket was a spare one
 	bound   bool       // to an address or port, which the socket would keep
 	mu      sync.Mutex // guards what follows; taken before Lines.mu
 	fd      int        // -1: closed
@@ -90,6 +95,8 @@ func (s *Lines) readReady(fd uintptr) (more bool) {
 	if e != 0 {
 		return e == unix.EINTR
 	}
+	s.beginRound()
+	defer s.endRound()
 	for _, event := range s.events[:n] {
 		s.mu.Lock()
 		l := s.open[int(event.Fd)] // the line may have been closed, and its socket may belong to a new one
@@ -133,11 +140,12 @@ func (s *Lines) Open(from, to netip.AddrPort, got func(datagram []byte, err erro
 	if to.Addr().Is6() {
 		family = unix.AF_INET6
 	}
-	fd, err := s.socket(family)
+	fd, reused, err := s.socket(family)
 	if err != nil {
 		return nil, err
 	}
-	l := &Line{all: s, fd: int(fd), got: got, family: family, bound: from.Addr().IsValid() || from.Port() != 0}
+	l := &Line{all: s, fd: int(fd), got: got, family: family, reused: reused}
+	l.bound = from.Addr().IsValid() || from.Port() != 0
 	if l.bound {
 		addr, size := sockaddr(l.fd, from, family)
 		if _, _, e := unix.RawSyscall(unix.SYS_BIND, fd, uintptr(unsafe.Pointer(&addr)), size); e != 0 {
@@ -154,26 +162,26 @@ func (s *Lines) Open(from, to netip.AddrPort, got func(datagram []byte, err erro
 }
 
 // socket returns a spare socket, or a new one.
-func (s *Lines) socket(family int) (uintptr, error) {
+func (s *Lines) socket(family int) (fd uintptr, reused bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
-		return 0, net.ErrClosed
+		return 0, false, net.ErrClosed
 	}
 	if spare := s.spare[family]; len(spare) > 0 {
 		s.spare[family] = spare[:len(spare)-1]
-		return uintptr(spare[len(spare)-1]), nil
+		return uintptr(spare[len(spare)-1]), true, nil
 	}
 	fd, _, e := unix.RawSyscall(unix.SYS_SOCKET, uintptr(family), unix.SOCK_DGRAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
 	if e != 0 {
-		return 0, os.NewSyscallError("socket", e)
+		return 0, false, os.NewSyscallError("socket", e)
 	}
 	event := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLET, Fd: int32(fd)}
 	if err := unix.EpollCtl(s.epoll, unix.EPOLL_CTL_ADD, int(fd), &event); err != nil {
 		closeSocket(int(fd))
-		return 0, os.NewSyscallError("epoll_ctl", err)
+		return 0, false, os.NewSyscallError("epoll_ctl", err)
 	}
-	return fd, nil
+	return fd, false, nil
 }
 
 // watch has the line read. The caller holds l.mu.
@@ -213,32 +221,20 @@ func (l *Line) Close() {
 	if l.fd < 0 {
 		return
 	}
-	s, keep := l.all, !l.bound && disconnect(l.fd)
+	s, used := l.all, usedSocket{l.fd, l.family, l.reused}
+	l.fd = -1
 	s.mu.Lock()
-	delete(s.open, l.fd)
-	if keep = keep && !s.closed && len(s.spare[l.family]) < maxSpare; keep {
-		s.spare[l.family] = append(s.spare[l.family], l.fd)
+	delete(s.open, used.fd)
+	queued := s.reading && !l.bound
+	if queued {
+		s.round.sockets = append(s.round.sockets, used)
 	}
 	s.mu.Unlock()
-	if !keep {
-		closeSocket(l.fd)
+	if l.bound {
+		closeSocket(used.fd)
+	} else if !queued {
+		s.recycle([]usedSocket{used})
 	}
-	l.fd = -1
-}
-
-// disconnect makes a socket as good as a new one, which costs several times more: the system takes its port back, and chooses a
-// random one at the next connect. It returns false when the socket still has a port, a datagram or an error.
-func disconnect(fd int) bool {
-	addr, size := unix.RawSockaddrInet6{Family: unix.AF_UNSPEC}, uint32(unix.SizeofSockaddrInet6)
-	if _, _, e := unix.RawSyscall(unix.SYS_CONNECT, uintptr(fd), uintptr(unsafe.Pointer(&addr)), uintptr(size)); e != 0 {
-		return false
-	}
-	_, _, e := unix.RawSyscall(unix.SYS_GETSOCKNAME, uintptr(fd), uintptr(unsafe.Pointer(&addr)), uintptr(unsafe.Pointer(&size)))
-	if e != 0 || addr.Port != 0 {
-		return false
-	}
-	_, e = receive(fd, []byte{0})
-	return e == unix.EAGAIN
 }
 
 func closeSocket(fd int) { _, _, _ = unix.RawSyscall(unix.SYS_CLOSE, uintptr(fd), 0, 0) }
