@@ -58,15 +58,21 @@ func newEntry(q *wire.Query, m *dns.Msg, cfg *CacheConfig) (*entry, error) {
 	if err != nil || !parses(msg) { // the library reads some records that it cannot write
 		return nil, errMalformed
 	}
-	e := &entry{key: string(q.Key()), ede: wire.NoEDE, do: q.DO, cd: q.CD(), rcode: uint16(m.Rcode), ad: m.AuthenticatedData}
+	e := emptyEntry(q, uint16(m.Rcode), m.AuthenticatedData)
 	positive := len(m.Answer) > 0 && complete && m.Rcode == dns.RcodeSuccess
 	if err := e.cut(msg, q.End(), q.DO || !positive); err != nil {
 		return nil, err
 	}
 	e.proof = e.ns > 0 && (!positive || slices.ContainsFunc(m.Ns, isDenial))
-	e.life = e.lifetime(m, positive, cfg)
+	if e.life = e.lifetime(positive, negativeTTL(m), cfg); m.Truncated {
+		e.life = 0
+	}
 	e.findTurns()
 	return e, nil
+}
+
+func emptyEntry(q *wire.Query, rcode uint16, ad bool) *entry {
+	return &entry{key: string(q.Key()), ede: wire.NoEDE, do: q.DO, cd: q.CD(), rcode: rcode, ad: ad}
 }
 
 // isDenial reports whether rr proves that a name does not exist. A positive answer from a wildcard
@@ -128,7 +134,7 @@ func (e *entry) cut(msg []byte, off int, authority bool) error {
 }
 
 // lifetime limits all TTLs and returns when the answer expires (RFC 2308, RFC 2181).
-func (e *entry) lifetime(m *dns.Msg, positive bool, cfg *CacheConfig) uint32 {
+func (e *entry) lifetime(positive bool, negativeTTL uint32, cfg *CacheConfig) uint32 {
 	top, low := wire.TTL(cfg.MaxTTL), wire.TTL(cfg.MinTTL)
 	life := top
 	for i, at := range e.ttls {
@@ -142,15 +148,20 @@ func (e *entry) lifetime(m *dns.Msg, positive bool, cfg *CacheConfig) uint32 {
 			life = min(life, ttl)
 		}
 	}
-	if len(e.body) > 16<<10 || e.rcode != dns.RcodeSuccess && e.rcode != dns.RcodeNameError || m.Truncated {
+	if len(e.body) > 16<<10 || e.rcode != dns.RcodeSuccess && e.rcode != dns.RcodeNameError {
 		return 0
 	}
 	if positive {
 		return life
 	}
+	return min(life, negativeTTL, wire.TTL(cfg.MaxNeg))
+}
+
+// negativeTTL is how long m may be cached if it is negative: without an SOA record, not at all.
+func negativeTTL(m *dns.Msg) uint32 {
 	for _, rr := range m.Ns {
 		if soa, ok := rr.(*dns.SOA); ok && soa.Hdr.Ttl < 1<<31 {
-			return min(life, soa.Hdr.Ttl, soa.Minttl, wire.TTL(cfg.MaxNeg))
+			return min(soa.Hdr.Ttl, soa.Minttl)
 		}
 	}
 	return 0

@@ -74,24 +74,34 @@ func (f *Forwarder) exchange(ctx context.Context, t *try) (*entry, error) {
 
 // settle makes an entry of the answer to a try.
 func (f *Forwarder) settle(ctx context.Context, t *try) (*entry, error) {
-	m, err := t.wait(ctx)
-	if err != nil {
-		return nil, err
+	out := t.wait(ctx)
+	if out.err != nil {
+		return nil, out.err
 	}
-	if m == nil || m.Truncated {
-		full, err := f.overTCP(ctx, t)
-		switch {
-		case err == nil:
-			m = full
-		case m == nil:
+	if !out.whole() {
+		switch full := f.overTCP(ctx, t); {
+		case full.err == nil:
+			out = full
+		case !out.responded():
+			return nil, full.err
+		}
+	}
+	return t.entry(out)
+}
+
+// entry is the entry for the response that out has.
+func (t *try) entry(out outcome) (e *entry, err error) {
+	if e = out.e; e == nil {
+		if e, err = t.convert(out.m); err != nil {
 			return nil, err
 		}
 	}
-	return t.entry(m)
+	e.ad = e.ad && t.u.trusted()
+	return e, nil
 }
 
-// entry makes the entry for the question from an answer.
-func (t *try) entry(m *dns.Msg) (e *entry, err error) {
+// convert makes an entry of a response that the library has unpacked.
+func (t *try) convert(m *dns.Msg) (e *entry, err error) {
 	defer t.guard(&err)
 	if m.Rcode != dns.RcodeSuccess && m.Rcode != dns.RcodeNameError {
 		// An OPT record in FORMERR proves nothing: old servers send the query's bytes back.
@@ -109,33 +119,32 @@ func (t *try) entry(m *dns.Msg) (e *entry, err error) {
 	if e, err = newEntry(t.q, m, t.f.cache.cfg.Load()); err != nil {
 		return nil, err
 	}
-	e.ad = e.ad && t.u.trusted()
 	e.cutOff = cut
 	return e, nil
 }
 
 // overTCP asks again over TCP with the time that is left.
-func (f *Forwarder) overTCP(ctx context.Context, t *try) (*dns.Msg, error) {
+func (f *Forwarder) overTCP(ctx context.Context, t *try) outcome {
 	conn, stop, err := dialTCP(ctx, t.u.addr)
 	if err != nil {
-		return nil, err
+		return outcome{err: err}
 	}
 	defer stop()
 	framed := &dns.Conn{Conn: conn}
 	if _, err := framed.Write(t.packet); err != nil {
-		return nil, err
+		return outcome{err: err}
 	}
 	msg, err := framed.ReadMsgHeader(nil)
 	if err != nil {
-		return nil, err
+		return outcome{err: err}
 	}
 	if acceptsFold(t.packet, msg, t.q.End()) {
-		if m := t.parse(msg); m != nil {
-			return m, nil
+		if out := t.parse(msg); out.responded() {
+			return out
 		}
 	}
 	if m := retryHeader(t.packet, msg, t.q.End()); m != nil {
-		return m, nil
+		return outcome{m: m}
 	}
-	return nil, errMalformed
+	return outcome{err: errMalformed}
 }

@@ -81,8 +81,7 @@ func (f *Forwarder) findLoops(ctx context.Context) {
 func (f *Forwarder) probe(ctx context.Context, u *upstream, q *wire.Query) error {
 	t := f.plainTry(u, q, pack(q, q.Name(), false))
 	t.send()
-	_, err := t.wait(ctx)
-	return err
+	return t.wait(ctx).err
 }
 
 // CameBack tells whether a question is one of our own probes, and disables the upstream that sent it back.

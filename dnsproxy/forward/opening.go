@@ -7,8 +7,6 @@ import (
 
 	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
-
-	"github.com/miekg/dns"
 )
 
 // opening is the first try for a question. If the upstream answers at once, as most do, the client has its reply from the
@@ -72,7 +70,7 @@ func (o *opening) answered(out outcome) {
 		o.try.came <- out
 		return
 	}
-	e, reply, err := o.finish(out.m)
+	e, reply, err := o.finish(out)
 	if err != nil {
 		o.try.came <- out
 		o.goOn()
@@ -86,12 +84,12 @@ func (o *opening) answered(out outcome) {
 }
 
 // finish makes the reply from an answer that needs nothing else. A panic is an error: it must not end the reader of all lines.
-func (o *opening) finish(m *dns.Msg) (e *entry, reply []byte, err error) {
+func (o *opening) finish(out outcome) (e *entry, reply []byte, err error) {
 	defer o.try.guard(&err)
-	if m == nil || m.Truncated || m.Rcode != dns.RcodeSuccess && m.Rcode != dns.RcodeNameError {
+	if !out.whole() {
 		return nil, nil, errUpstreams
 	}
-	if e, err = o.try.entry(m); err != nil {
+	if e, err = o.try.entry(out); err != nil {
 		return nil, nil, err
 	}
 	now := time.Now()

@@ -63,7 +63,7 @@ func FuzzRetryHeader(f *testing.F) {
 	f.Fuzz(func(t *testing.T, msg []byte) {
 		if m := retryHeader(sent, msg, q.End()); m != nil {
 			testutil.Equal(t, string(msg[:2]), "id")
-			if _, err := (&try{q: q}).entry(m); err == nil {
+			if _, err := (&try{q: q}).entry(outcome{m: m}); err == nil {
 				t.Fatalf("%x became an answer", msg)
 			}
 		}

@@ -36,11 +36,17 @@ type try struct {
 	came   chan outcome
 }
 
-// outcome is how a try ended. If it has neither message nor error, an attacker seems to guess answers: ask over TCP.
+// outcome is how a try ended. If it has neither response nor error, an attacker seems to guess answers: ask over TCP.
 type outcome struct {
-	m   *dns.Msg
+	e   *entry   // of a simple response
+	m   *dns.Msg // any other response
 	err error
 }
+
+func (o outcome) responded() bool { return o.e != nil || o.m != nil }
+
+// whole reports whether there is a response that is not truncated.
+func (o outcome) whole() bool { return o.e != nil || o.m != nil && !o.m.Truncated }
 
 // firstTry prepares the question q for u, with EDNS unless u does not know it. DO needs
 // EDNS, so it is always tried: one stray FORMERR must not strip signatures for an hour.
@@ -90,23 +96,23 @@ func (t *try) read(msg []byte, err error) {
 		t.end(outcome{err: err})
 		return
 	}
-	var m *dns.Msg
+	var out outcome
 	same := accepts(t.packet, msg, t.q.End())
 	if same || acceptsFold(t.packet, msg, t.q.End()) {
-		m = t.parse(msg)
+		out = t.parse(msg)
 	}
 	switch {
-	case m != nil && (same || !t.mixed):
+	case out.responded() && (same || !t.mixed):
 		t.u.sawCase(t.mixed, true)
-		t.end(outcome{m: m})
-	case m != nil && t.u.caseMode.Load() == caseUnknown: // the first question in random case: u does not keep the case
+		t.end(out)
+	case out.responded() && t.u.caseMode.Load() == caseUnknown: // the first question in random case: u does not keep the case
 		t.u.sawCase(true, false)
-		t.end(outcome{m: m})
-	case m != nil:
+		t.end(out)
+	case out.responded():
 		t.u.sawCase(true, false)
 		t.end(outcome{})
 	default:
-		if m = retryHeader(t.packet, msg, t.q.End()); m != nil {
+		if m := retryHeader(t.packet, msg, t.q.End()); m != nil {
 			t.end(outcome{m: m})
 			return
 		}
@@ -151,19 +157,24 @@ func (t *try) close() {
 	}
 }
 
-// parse reads an answer whose question matches, or returns nil. Names in it that point to the question get its lower case.
-func (t *try) parse(msg []byte) *dns.Msg {
+// parse reads a response whose question matches; the outcome of a malformed one is empty. Names in it
+// that point to the question get its lower case.
+func (t *try) parse(msg []byte) (out outcome) {
+	defer t.guard(new(error))
 	copy(msg[wire.HeaderLen:], t.q.Name())
-	m := new(dns.Msg)
-	err := errMalformed
-	func() {
-		defer t.guard(&err)
-		err = m.Unpack(msg)
-	}()
-	if err != nil {
-		return nil
+	if e := t.simpleEntry(msg); e != nil {
+		return outcome{e: e}
 	}
-	return m
+	if m := new(dns.Msg); m.Unpack(msg) == nil {
+		out.m = m
+	}
+	return out
+}
+
+// simpleEntry returns nil after a panic too, which leaves the response to the library.
+func (t *try) simpleEntry(msg []byte) *entry {
+	defer t.guard(new(error))
+	return simpleEntry(t.q, msg, t.f.cache.cfg.Load())
 }
 
 // guard turns a panic about an answer into an error.
@@ -176,23 +187,23 @@ func (t *try) guard(err *error) {
 
 // wait returns the answer. Until it comes, the question is sent again: it may have been lost, or the upstream restarted.
 // revive does that for an upstream known to be silent.
-func (t *try) wait(ctx context.Context) (*dns.Msg, error) {
+func (t *try) wait(ctx context.Context) outcome {
 	again := time.NewTicker(resendEvery)
 	defer again.Stop()
 	for {
 		select {
 		case o := <-t.came:
-			return o.m, o.err
+			return o
 		case <-ctx.Done():
 			t.close()
-			return nil, ctx.Err()
+			return outcome{err: ctx.Err()}
 		case <-again.C:
 			if t.u.silent.Load() {
 				continue
 			}
 			if err := t.line.Send(t.packet); err != nil && !errors.Is(err, net.ErrClosed) { // closed: the outcome is there
 				t.close()
-				return nil, err
+				return outcome{err: err}
 			}
 		}
 	}
