@@ -43,6 +43,7 @@ func (s *Server) serveUDP(ctx context.Context, conn *net.UDPConn) error {
 			b.Reply(i, reply)
 		}
 		b.Flush()
+		s.forwarder.Poll()
 	}
 }
 

@@ -57,6 +57,9 @@ func (f *Forwarder) Ask(ctx context.Context, r Route, q *wire.Query, reply func(
 // system call, so the caller must not change reply afterwards.
 func (f *Forwarder) Send(to socket.Return, reply []byte) { f.lines.Reply(to, reply) }
 
+// Poll handles the responses that have arrived, without blocking; see socket.Lines.Poll.
+func (f *Forwarder) Poll() { f.lines.Poll() }
+
 // late ends the wait for the first upstream alone.
 func (o *opening) late() {
 	if o.taken.CompareAndSwap(false, true) {

@@ -21,8 +21,10 @@ const maxSpare = 128
 // Lines are UDP sockets for questions to other servers, with a new port for each question. One goroutine reads them all, with
 // an epoll descriptor of its own: registered with Go's poller one by one, sockets cost twice as much.
 type Lines struct {
-	file   *os.File // of the epoll descriptor
-	epoll  int
+	file  *os.File // of the epoll descriptor
+	epoll int
+
+	reader sync.Mutex // held during a round, and guards what follows; taken before the other locks
 	events [64]unix.EpollEvent
 	buf    [4096]byte
 	sender sender
@@ -32,8 +34,8 @@ type Lines struct {
 	spare  map[int][]int // by family: sockets without a port, which epoll has already
 	closed bool
 
-	reading bool  // Run reads lines now
-	round   round // while reading is false, only Run uses it
+	reading bool  // a round is under way
+	round   round // while reading is false, reader guards it
 }
 
 // Line is a socket that is connected to one server.
@@ -70,8 +72,15 @@ func (s *Lines) Run(ctx context.Context) error {
 	}
 	stop := context.AfterFunc(ctx, func() { _ = s.file.SetReadDeadline(time.Unix(1, 0)) })
 	defer stop()
-	for raw.Read(s.readReady) == nil {
+	read := func(uintptr) bool {
+		s.reader.Lock()
+		defer s.reader.Unlock()
+		return s.readReady()
 	}
+	for raw.Read(read) == nil {
+	}
+	s.reader.Lock()
+	defer s.reader.Unlock()
 	s.mu.Lock()
 	s.closed = true
 	for _, spare := range s.spare {
@@ -88,10 +97,27 @@ func (s *Lines) Run(ctx context.Context) error {
 	return nil
 }
 
+// Poll reads the lines that have a datagram now, unless another goroutine does. A goroutine that stays
+// busy must call it between its tasks. It may occupy the thread that waited in Go's poller, and the
+// runtime then takes up to 10 ms to notice that Run has work.
+func (s *Lines) Poll() {
+	if !s.reader.TryLock() {
+		return
+	}
+	defer s.reader.Unlock()
+	s.mu.Lock()
+	waiting := len(s.open) > 0 && !s.closed
+	s.mu.Unlock()
+	if waiting {
+		s.readReady()
+	}
+}
+
 // readReady reads the lines that have a datagram, and tells whether there may be more. It does not tell the Go scheduler about
 // the call, which never blocks.
-func (s *Lines) readReady(fd uintptr) (more bool) {
-	n, _, e := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, fd, uintptr(unsafe.Pointer(&s.events[0])), uintptr(len(s.events)), 0, 0, 0)
+func (s *Lines) readReady() (more bool) {
+	n, _, e := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(s.epoll),
+		uintptr(unsafe.Pointer(&s.events[0])), uintptr(len(s.events)), 0, 0, 0)
 	if e != 0 {
 		return e == unix.EINTR
 	}
