@@ -68,8 +68,8 @@ func (l *listeners) stopReading() {
 	defer l.mu.Unlock()
 	l.closed = true
 	for _, b := range l.bound {
-		if b.TCP != nil {
-			_ = b.TCP.Close()
+		if b.Acceptor != nil {
+			_ = b.Acceptor.Close()
 		}
 		for _, u := range b.UDP {
 			_ = u.SetReadDeadline(time.Unix(1, 0))

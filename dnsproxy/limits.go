@@ -95,7 +95,7 @@ func (t *connTable) evict(match func(*tcpConn) bool) bool {
 		return false
 	}
 	t.drop(oldest)
-	oldest.conn.Close()
+	oldest.stream.abort()
 	return true
 }
 

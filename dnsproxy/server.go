@@ -167,14 +167,17 @@ func (s *Server) Run(ctx context.Context) error {
 
 // serve starts the readers of one bound address in g.
 func (s *Server) serve(ctx context.Context, g *errgroup.Group, b *socket.Binding) {
-	s.readers.Add(int64(len(b.UDP)) + 1)
+	s.readers.Add(int64(len(b.UDP)))
 	for _, c := range b.UDP {
 		g.Go(func() error {
 			defer s.readers.Add(-1)
 			return s.serveUDP(ctx, c)
 		})
 	}
-	g.Go(func() error { return s.serveTCP(ctx, b.TCP) })
+	if b.Acceptor != nil {
+		s.readers.Add(1)
+		g.Go(func() error { return s.serveTCP(ctx, b.Acceptor) })
+	}
 }
 
 // CatalogChanged makes answers from the changed services and nodes stale; the next question builds them again from a

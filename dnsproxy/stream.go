@@ -2,8 +2,9 @@ package dnsproxy
 
 import (
 	"io"
-	"net"
+	"os"
 	"slices"
+	"sync"
 	"syscall"
 	"time"
 	"unsafe"
@@ -19,17 +20,70 @@ const streamBuffer = 2048
 // stream reads and writes the messages of a TCP connection, each after its length (RFC 7766, 8).
 // As with socket.Batch, the Go scheduler is not told about system calls, which never block.
 // One goroutine may read while another one writes.
+//
+// A stream begins as a bare descriptor, for readNow and writeNow. After detach, it has read and write.
 type stream struct {
-	conn *net.TCPConn
-	raw  syscall.RawConn
-	buf  []byte
-	in   []byte // the part of buf that was read and not yet taken
+	fd  int
+	raw syscall.RawConn
+	buf []byte
+	in  []byte // what was read and not yet taken
+
+	mu     sync.Mutex // held to change what follows, and by abort
+	file   *os.File   // owns fd after detach
+	closed bool
 }
 
-func newStream(conn *net.TCPConn) (*stream, error) {
-	raw, err := conn.SyscallConn()
-	return &stream{conn: conn, raw: raw}, err
+// readNow reads into buf, which the stream uses until detach. Without data, the error is EAGAIN.
+func (s *stream) readNow(buf []byte) error {
+	n, err := transfer(unix.SYS_READ, uintptr(s.fd), buf)
+	if s.in = buf[:n]; n == 0 && err == nil {
+		return io.EOF
+	}
+	return err
 }
+
+// writeNow returns how many bytes the socket has taken.
+func (s *stream) writeNow(framed []byte) (n int) {
+	if len(framed) > 0 {
+		n, _ = transfer(unix.SYS_WRITE, uintptr(s.fd), framed)
+	}
+	return n
+}
+
+// detach hands the descriptor to Go's poller.
+func (s *stream) detach() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.in = slices.Clone(s.in)
+	s.file = os.NewFile(uintptr(s.fd), "tcp")
+	s.raw, _ = s.file.SyscallConn() // fails only for nil
+}
+
+// abort ends the connection from any goroutine. A bare descriptor is only shut down: the accept loop
+// may be about to use its number, which another file would get after a close.
+func (s *stream) abort() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.file != nil {
+		s.file.Close()
+	} else if !s.closed {
+		_ = unix.Shutdown(s.fd, unix.SHUT_RDWR)
+	}
+}
+
+// close releases the descriptor. The goroutine that reads calls it once.
+func (s *stream) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed = true; s.file != nil {
+		s.file.Close()
+	} else {
+		_, _, _ = unix.RawSyscall(unix.SYS_CLOSE, uintptr(s.fd), 0, 0)
+	}
+}
+
+// single reports whether exactly one message has arrived, and is long enough for a query.
+func (s *stream) single() bool { return len(s.in) == s.needed() && len(s.in) >= 2+wire.HeaderLen }
 
 // begun reports whether a part of the next message has arrived.
 func (s *stream) begun() bool { return len(s.in) > 0 }
@@ -59,7 +113,7 @@ func (s *stream) read(deadline time.Time) error {
 		s.buf = make([]byte, size)
 	}
 	have := copy(s.buf, s.in)
-	_ = s.conn.SetReadDeadline(deadline)
+	_ = s.file.SetReadDeadline(deadline)
 	var n int
 	var errno error
 	err := s.raw.Read(func(fd uintptr) bool {
@@ -85,8 +139,8 @@ func (s *stream) write(framed []byte, limit time.Duration) error {
 	if n == len(framed) {
 		return nil
 	}
-	_ = s.conn.SetWriteDeadline(time.Now().Add(limit))
-	_, err := s.conn.Write(framed[n:])
+	_ = s.file.SetWriteDeadline(time.Now().Add(limit))
+	_, err := s.file.Write(framed[n:])
 	return err
 }
 

@@ -2,8 +2,8 @@ package dnsproxy
 
 import (
 	"context"
-	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -30,47 +30,17 @@ type tcpTimes struct {
 
 var defaultTCPTimes = tcpTimes{first: 3 * time.Second, message: 2 * time.Second, write: 2 * time.Second, idle: wire.TCPIdle}
 
-// serveTCP accepts until the listener is closed, then waits for its connections.
-func (s *Server) serveTCP(ctx context.Context, l *net.TCPListener) error {
-	var conns sync.WaitGroup
-	defer conns.Wait()
-	defer s.readers.Add(-1)
-	c := s.stats.reader()
-	for {
-		conn, err := l.AcceptTCP()
-		if err != nil {
-			if ctx.Err() != nil || closedErr(err) {
-				return nil
-			}
-			select { // out of file descriptors
-			case <-ctx.Done():
-				return nil
-			case <-time.After(50 * time.Millisecond):
-			}
-			continue
-		}
-		tc := newTCPConn(s, conn, c)
-		if !s.conns.add(tc) {
-			c.refusedConns.Add(1)
-			conn.Close()
-			continue
-		}
-		conns.Go(func() {
-			defer s.conns.remove(tc)
-			tc.serve(ctx)
-		})
-	}
-}
-
 // tcpConn is one client connection.
 type tcpConn struct {
 	s     *Server
-	conn  *net.TCPConn
 	src   netip.AddrPort
 	c     *counters
 	slots chan struct{} // held by queries that wait for other hosts
 
-	stream *stream
+	deadline time.Time // for the first byte of the next query
+	served   bool      // a query has been handled
+
+	stream stream
 	write  sync.Mutex // one write at a time
 	later  sync.WaitGroup
 
@@ -78,31 +48,25 @@ type tcpConn struct {
 	pending int   // questions without an answer; guarded by the connTable
 }
 
-func newTCPConn(s *Server, conn *net.TCPConn, c *counters) *tcpConn {
-	src := conn.RemoteAddr().(*net.TCPAddr).AddrPort()
-	return &tcpConn{
-		s: s, conn: conn, c: c, src: netip.AddrPortFrom(src.Addr().Unmap(), src.Port()),
-		slots: make(chan struct{}, tcpParallel),
-	}
+func (t *tcpConn) close() {
+	t.stream.close()
+	t.s.conns.remove(t)
 }
 
 // serve answers the queries of the connection, not always in order. It returns when the client leaves, is too slow or is
-// idle.
-func (t *tcpConn) serve(ctx context.Context) {
-	stop := context.AfterFunc(ctx, func() { t.conn.Close() })
+// idle. rest is from answerNow, or nil.
+func (t *tcpConn) serve(ctx context.Context, rest func()) {
+	stop := context.AfterFunc(ctx, t.stream.abort)
 	defer stop()
-	defer t.conn.Close()
+	defer t.close()
 	defer t.later.Wait()
-	if !t.s.admits(t.s.zones.set.Load(), t.src.Addr()) {
-		t.c.refused.Add(1)
-		return
+	t.slots = make(chan struct{}, tcpParallel)
+	if rest != nil {
+		rest()
+		t.finishBatch()
 	}
-	var err error
-	if t.stream, err = newStream(t.conn); err != nil {
-		return
-	}
-	for wait := t.s.tcpTimes.first; ; wait = t.s.tcpTimes.idle {
-		if !t.stream.begun() && t.stream.read(time.Now().Add(wait)) != nil {
+	for {
+		if !t.stream.begun() && t.stream.read(t.deadline) != nil {
 			return
 		}
 		t.s.conns.busy(t)
@@ -114,8 +78,14 @@ func (t *tcpConn) serve(ctx context.Context) {
 		if !t.answerArrived(ctx) {
 			return
 		}
-		t.s.conns.answered(t)
+		t.finishBatch()
 	}
+}
+
+// finishBatch records that the queries read so far are answered, or wait for other hosts.
+func (t *tcpConn) finishBatch() {
+	t.s.conns.answered(t)
+	t.served, t.deadline = true, time.Now().Add(t.s.tcpTimes.idle)
 }
 
 // tcpScratch is the memory for answering. Idle connections hold none.
@@ -126,6 +96,27 @@ type tcpScratch struct {
 }
 
 var tcpScratches = sync.Pool{New: func() any { return new(tcpScratch) }}
+
+// answerNow answers a single query without blocking. If that takes other hosts or a second write, it
+// returns the rest of the work.
+func (t *tcpConn) answerNow(ctx context.Context) (rest func()) {
+	scratch := tcpScratches.Get().(*tcpScratch)
+	defer tcpScratches.Put(scratch)
+	q := &scratch.q
+	q.Src, q.TCP = t.src, true
+	reply, later := t.s.respondGuarded(q, t.stream.next(), scratch.out[:0], t.c)
+	if later != nil {
+		own := q.Clone()
+		return func() { t.askOthers(ctx, own, later) }
+	}
+	framed := appendMessage(scratch.framed, reply)
+	scratch.framed = framed[:0]
+	if n := t.stream.writeNow(framed); n < len(framed) {
+		unsent := slices.Clone(framed[n:])
+		return func() { t.send(unsent) }
+	}
+	return nil
+}
 
 // answerArrived answers the queries that have been read. Responses from memory share one write; only a query for other
 // hosts gets a goroutine. false: the connection has to be closed.
@@ -176,7 +167,7 @@ func (t *tcpConn) send(framed []byte) bool {
 	t.write.Lock()
 	defer t.write.Unlock()
 	if t.stream.write(framed, t.s.tcpTimes.write) != nil {
-		t.conn.Close()
+		t.stream.abort()
 		return false
 	}
 	return true

@@ -219,7 +219,7 @@ func TestTCP_PlacesOfThisHost(t *testing.T) {
 	var table connTable
 	table.init(Limits{TCPConns: 100, TCPConnsPerAddr: 5, TCPConnsPerLoopback: 50})
 	conn := func(src string) *tcpConn {
-		return &tcpConn{conn: &net.TCPConn{}, src: netip.AddrPortFrom(netip.MustParseAddr(src), 9)}
+		return &tcpConn{stream: stream{closed: true}, src: netip.AddrPortFrom(netip.MustParseAddr(src), 9)}
 	}
 	own := conn("127.0.0.1")
 	testutil.Equal(t, table.add(own), true)

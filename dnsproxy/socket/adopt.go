@@ -22,6 +22,10 @@ func Adopt(addr string, files []*os.File) (*Binding, error) {
 		b.Close()
 		return nil, fmt.Errorf("the sockets of %s are not one for TCP and some for UDP", addr)
 	}
+	if b.Acceptor, err = newAcceptor(b.TCP); err != nil {
+		b.Close()
+		return nil, fmt.Errorf("the sockets of %s: %w", addr, err)
+	}
 	return b, nil
 }
 

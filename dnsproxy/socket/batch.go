@@ -96,17 +96,21 @@ func (b *Batch) Packet(i int) ([]byte, netip.AddrPort) {
 	if b.in[i].hdr.Flags&unix.MSG_TRUNC != 0 || n > batchIn {
 		n = 0
 	}
-	p := &b.peers[i]
+	return b.bufs[i][:n], addrPort(&b.peers[i])
+}
+
+// addrPort reads a socket address of either family.
+func addrPort(p *unix.RawSockaddrInet6) netip.AddrPort {
 	port := p.Port<<8 | p.Port>>8
 	if p.Family == unix.AF_INET {
 		p4 := (*unix.RawSockaddrInet4)(unsafe.Pointer(p))
-		return b.bufs[i][:n], netip.AddrPortFrom(netip.AddrFrom4(p4.Addr), port)
+		return netip.AddrPortFrom(netip.AddrFrom4(p4.Addr), port)
 	}
 	ip := netip.AddrFrom16(p.Addr).Unmap()
 	if ip.Is6() && ip.IsLinkLocalUnicast() {
 		ip = ip.WithZone(strconv.Itoa(int(p.Scope_id)))
 	}
-	return b.bufs[i][:n], netip.AddrPortFrom(ip, port)
+	return netip.AddrPortFrom(ip, port)
 }
 
 // Room is an empty slice for the next reply.

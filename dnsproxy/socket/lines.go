@@ -52,15 +52,11 @@ type Line struct {
 
 // NewLines makes an empty set of lines.
 func NewLines() (*Lines, error) {
-	fd, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
+	file, fd, err := newEpoll()
 	if err != nil {
-		return nil, os.NewSyscallError("epoll_create1", err)
+		return nil, err
 	}
-	if err := unix.SetNonblock(fd, true); err != nil { // so that Go's poller watches it
-		unix.Close(fd)
-		return nil, os.NewSyscallError("fcntl", err)
-	}
-	return &Lines{file: os.NewFile(uintptr(fd), "epoll"), epoll: fd, open: map[int]*Line{}, spare: map[int][]int{}}, nil
+	return &Lines{file: file, epoll: fd, open: map[int]*Line{}, spare: map[int][]int{}}, nil
 }
 
 // Run reads all lines until ctx ends. Then it closes those that are still open and gives them an error.
@@ -113,24 +109,20 @@ func (s *Lines) Poll() {
 	}
 }
 
-// readReady reads the lines that have a datagram, and tells whether there may be more. It does not tell the Go scheduler about
-// the call, which never blocks.
+// readReady reads the lines that have a datagram, and reports whether there may be more. The caller
+// holds s.reader.
 func (s *Lines) readReady() (more bool) {
-	n, _, e := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(s.epoll),
-		uintptr(unsafe.Pointer(&s.events[0])), uintptr(len(s.events)), 0, 0, 0)
-	if e != 0 {
-		return e == unix.EINTR
-	}
+	events := readyEvents(uintptr(s.epoll), s.events[:])
 	s.beginRound()
 	defer s.endRound()
-	for _, event := range s.events[:n] {
+	for _, event := range events {
 		s.mu.Lock()
 		l := s.open[int(event.Fd)] // the line may have been closed, and its socket may belong to a new one
 		s.mu.Unlock()
 		for l != nil && l.read(s.buf[:]) {
 		}
 	}
-	return int(n) == len(s.events)
+	return len(events) == len(s.events)
 }
 
 // read hands over the next datagram, or the error that a datagram of ours has caused; false: there is none.

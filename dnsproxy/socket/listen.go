@@ -21,6 +21,8 @@ type Binding struct {
 	Addr  netip.AddrPort
 	UDP   []*net.UDPConn
 	TCP   *net.TCPListener
+
+	Acceptor *Acceptor // of TCP
 }
 
 // MaxReply is the largest reply over UDP that a Batch has room for.
@@ -57,6 +59,10 @@ func tryListen(addr string) (b *Binding, again bool, err error) {
 	}
 	b = &Binding{Asked: addr, TCP: l.(*net.TCPListener)}
 	b.Addr = netip.AddrPortFrom(want.Addr(), uint16(l.Addr().(*net.TCPAddr).Port))
+	if b.Acceptor, err = newAcceptor(b.TCP); err != nil {
+		b.Close()
+		return nil, false, bindError{"tcp", addr, err}
+	}
 	for range readers() {
 		c, err := lc.ListenPacket(context.Background(), network("udp", want), b.Addr.String())
 		if err != nil {
@@ -87,7 +93,9 @@ func network(proto string, ap netip.AddrPort) string {
 // Close closes all sockets. Closing twice is no error.
 func (b *Binding) Close() error {
 	var first error
-	if b.TCP != nil {
+	if b.Acceptor != nil {
+		first = b.Acceptor.Close()
+	} else if b.TCP != nil {
 		first = b.TCP.Close()
 	}
 	for _, u := range b.UDP {
