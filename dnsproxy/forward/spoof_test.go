@@ -1,0 +1,66 @@
+package forward
+
+import (
+	"fmt"
+	"net"
+	"testing"
+
+	"berth/dnsproxy/dnstest"
+	"berth/internal/testkit/testutil"
+
+	"github.com/miekg/dns"
+)
+
+// A counter has many values too, so the test counts the distinct steps from one query to the next.
+func TestForwarder_PortIDAndCaseAreUnpredictable(t *testing.T) {
+	const queries = 200
+	type sent struct {
+		port, id int
+		name     string
+	}
+	seen := make(chan sent, 10*queries)
+	u := dnstest.NewUpstream(t)
+	u.Behave(func(w dns.ResponseWriter, r *dns.Msg) bool {
+		seen <- sent{w.RemoteAddr().(*net.UDPAddr).Port, int(r.Id), r.Question[0].Name}
+		return false
+	})
+	f := start(t, upstreams(u))
+	ports, ids, names := map[int]bool{}, map[int]bool{}, map[string]bool{}
+	var last sent
+	for range queries {
+		ask(t, f, "never-cached-without-soa.test", "A")
+		s := <-seen
+		ports[s.port-last.port], ids[s.id-last.id], names[s.name] = true, true, true
+		last = s
+	}
+	if min(len(ports), len(ids), len(names)) < queries*9/10 {
+		t.Errorf("%d steps between ports, %d between IDs, %d spellings", len(ports), len(ids), len(names))
+	}
+}
+
+func TestForwarder_IgnoresOtherSenders(t *testing.T) {
+	u := dnstest.NewUpstream(t, "www.test. 300 A 192.0.2.1")
+	_, port, _ := net.SplitHostPort(u.Addr)
+	var others []net.PacketConn
+	for _, addr := range []string{"127.0.0.1:0", "127.0.0.2:" + port} {
+		c, err := net.ListenPacket("udp", addr)
+		testutil.NoError(t, err)
+		defer c.Close()
+		others = append(others, c)
+	}
+	u.Behave(func(w dns.ResponseWriter, r *dns.Msg) bool {
+		m := new(dns.Msg).SetReply(r)
+		rr, _ := dns.NewRR(fmt.Sprint(r.Question[0].Name, " 300 A 203.0.113.66"))
+		m.Answer = []dns.RR{rr}
+		forged, _ := m.Pack()
+		for _, c := range others {
+			_, _ = c.WriteTo(forged, w.RemoteAddr())
+		}
+		return false // the true response comes last
+	})
+	f := start(t, upstreams(u))
+	for range 3 { // with new and with reused sockets
+		Case{"www.test", "A", wwwOne}.check(t, f)
+		purge(f, "test")
+	}
+}
