@@ -31,6 +31,9 @@ func (l *listeners) adopt(wanted []string) {
 			continue
 		}
 		b, err := socket.Adopt(addr, l.store.Open(addr))
+		if err == nil {
+			err = b.OpenReaders()
+		}
 		if err != nil {
 			l.log.Warn("stored dns sockets cannot be used, binding new ones", "err", err)
 			l.unstore(addr)
@@ -43,14 +46,25 @@ func (l *listeners) adopt(wanted []string) {
 // bind binds addr and stores its sockets.
 func (l *listeners) bind(addr string) (*socket.Binding, error) {
 	b, err := socket.Listen(addr)
-	if err != nil || l.store == nil || strings.HasSuffix(addr, ":0") {
-		return b, err
+	if err != nil {
+		return nil, err
+	}
+	l.storeSockets(addr, b)
+	if err := b.OpenReaders(); err != nil {
+		l.unstore(addr)
+		return nil, err
+	}
+	return b, nil
+}
+
+func (l *listeners) storeSockets(addr string, b *socket.Binding) {
+	if l.store == nil || strings.HasSuffix(addr, ":0") {
+		return
 	}
 	if err := l.store.Add(addr, b.Conns()); err != nil {
 		l.log.Warn("dns sockets cannot be stored, so a restart will refuse queries for a moment",
 			"addr", addr, "err", err)
 	}
-	return b, nil
 }
 
 func (l *listeners) unstore(addr string) {
@@ -71,8 +85,8 @@ func (l *listeners) stopReading() {
 		if b.Acceptor != nil {
 			_ = b.Acceptor.Close()
 		}
-		for _, u := range b.UDP {
-			_ = u.SetReadDeadline(time.Unix(1, 0))
+		for _, r := range b.Readers {
+			r.Stop()
 		}
 	}
 }

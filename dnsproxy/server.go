@@ -167,11 +167,12 @@ func (s *Server) Run(ctx context.Context) error {
 
 // serve starts the readers of one bound address in g.
 func (s *Server) serve(ctx context.Context, g *errgroup.Group, b *socket.Binding) {
-	s.readers.Add(int64(len(b.UDP)))
-	for _, c := range b.UDP {
+	s.readers.Add(int64(len(b.Readers)))
+	for _, r := range b.Readers {
 		g.Go(func() error {
 			defer s.readers.Add(-1)
-			return s.serveUDP(ctx, c)
+			s.serveUDP(ctx, r)
+			return nil
 		})
 	}
 	if b.Acceptor != nil {

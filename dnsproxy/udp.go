@@ -2,9 +2,6 @@ package dnsproxy
 
 import (
 	"context"
-	"errors"
-	"net"
-	"os"
 	"time"
 
 	"berth/dnsproxy/socket"
@@ -13,23 +10,11 @@ import (
 	"github.com/miekg/dns"
 )
 
-// serveUDP reads one socket until it is closed or its deadline has passed. It answers from local data and from the cache; askOthers takes the other
-// questions.
-func (s *Server) serveUDP(ctx context.Context, conn *net.UDPConn) error {
-	c := s.stats.reader()
-	b, err := socket.NewBatch(conn)
-	if err != nil {
-		return err
-	}
-	q := &wire.Query{}
-	for {
-		n, err := b.Read()
-		if err != nil {
-			if ctx.Err() != nil || closedErr(err) || errors.Is(err, os.ErrDeadlineExceeded) {
-				return nil
-			}
-			continue
-		}
+// serveUDP reads one socket until it is closed or stopped. It answers from local data and from the
+// cache; askOthers takes the other queries.
+func (s *Server) serveUDP(ctx context.Context, r *socket.Reader) {
+	c, q := s.stats.reader(), &wire.Query{}
+	r.Serve(s.forwarder.Lines(), func(b *socket.Batch, n int) {
 		for i := range n {
 			raw, src := b.Packet(i)
 			q.Src = src
@@ -42,9 +27,7 @@ func (s *Server) serveUDP(ctx context.Context, conn *net.UDPConn) error {
 			}
 			b.Reply(i, reply)
 		}
-		b.Flush()
-		s.forwarder.Poll()
-	}
+	})
 }
 
 // respondGuarded is respond, with SERVFAIL after a panic.
@@ -62,7 +45,7 @@ func (s *Server) askOthers(ctx context.Context, q *wire.Query, p *plan, back soc
 	send := func(reply []byte) {
 		defer s.slots.free(own.Src.Addr())
 		if reply = s.limited(own, reply, nil, time.Now(), c); len(reply) > 0 {
-			s.forwarder.Send(back, reply)
+			s.forwarder.Lines().Reply(back, reply)
 		}
 	}
 	if p.route != nil && p.fallback == nil && s.forwarder.Ask(ctx, *p.route, own, func(reply []byte) {

@@ -53,12 +53,8 @@ func (f *Forwarder) Ask(ctx context.Context, r Route, q *wire.Query, reply func(
 	return true
 }
 
-// Send sends a reply over UDP without blocking. Replies that Ask has ready at the same time share a
-// system call, so the caller must not change reply afterwards.
-func (f *Forwarder) Send(to socket.Return, reply []byte) { f.lines.Reply(to, reply) }
-
-// Poll handles the responses that have arrived, without blocking; see socket.Lines.Poll.
-func (f *Forwarder) Poll() { f.lines.Poll() }
+// Lines are the sockets to the upstreams. Replies from Ask that are sent through them leave in batches.
+func (f *Forwarder) Lines() *socket.Lines { return f.lines }
 
 // late ends the wait for the first upstream alone.
 func (o *opening) late() {

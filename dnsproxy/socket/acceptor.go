@@ -2,7 +2,6 @@ package socket
 
 import (
 	"cmp"
-	"errors"
 	"net"
 	"net/netip"
 	"os"
@@ -58,10 +57,7 @@ func (a *Acceptor) Wait() ([]int, error) {
 		a.listening = true
 	}
 	a.ready = a.ready[:0]
-	err := a.epoll.Read(a.poll)
-	if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
-		err = net.ErrClosed // the error of a closed file is not exported
-	}
+	err := closedOrLate(a.epoll.Read(a.poll))
 	return a.ready, err
 }
 

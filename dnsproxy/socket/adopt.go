@@ -50,7 +50,7 @@ func (b *Binding) adopt(f *os.File) bool {
 	return true
 }
 
-// Conns are all sockets of the binding.
+// Conns are all sockets of the binding, before OpenReaders.
 func (b *Binding) Conns() []syscall.Conn {
 	conns := []syscall.Conn{b.TCP}
 	for _, u := range b.UDP {

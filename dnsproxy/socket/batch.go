@@ -4,7 +4,6 @@ import (
 	"net"
 	"net/netip"
 	"strconv"
-	"syscall"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -21,11 +20,18 @@ type mmsghdr struct {
 	n   uint32
 }
 
+// controller lends a descriptor, as syscall.RawConn does.
+type controller interface {
+	Control(func(fd uintptr)) error
+}
+
 // Batch reads and writes many datagrams of one socket per system call (recvmmsg, sendmmsg). It is for one goroutine.
 // The Go scheduler is not told about these calls, which never block: otherwise each question that comes alone wakes two
 // more threads.
 type Batch struct {
-	raw    syscall.RawConn
+	raw    controller
+	read   func(func(fd uintptr) bool) error // nil in the batch of a Reader
+	write  func(func(fd uintptr) bool) error
 	in     [batchSize]mmsghdr
 	out    [batchSize]mmsghdr
 	iovIn  [batchSize]unix.Iovec
@@ -47,7 +53,13 @@ func NewBatch(conn *net.UDPConn) (*Batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &Batch{raw: raw, arena: make([]byte, batchArena)}
+	b := newBatch(raw, raw.Write)
+	b.read = raw.Read
+	return b, nil
+}
+
+func newBatch(raw controller, write func(func(fd uintptr) bool) error) *Batch {
+	b := &Batch{raw: raw, write: write, arena: make([]byte, batchArena)}
 	for i := range b.in {
 		b.iovIn[i].Base = &b.bufs[i][0]
 		b.iovIn[i].SetLen(batchIn)
@@ -59,16 +71,20 @@ func NewBatch(conn *net.UDPConn) (*Batch, error) {
 		o.SetIovlen(1)
 	}
 	b.recv, b.send = b.recvmmsg, b.sendmmsg
-	return b, nil
+	return b
 }
 
-// Read waits for datagrams and returns their number. After an error the socket is closed.
-func (b *Batch) Read() (int, error) {
+func (b *Batch) reset() {
 	for i := range b.in {
 		b.in[i].hdr.Namelen = unix.SizeofSockaddrInet6
 	}
 	b.got = 0
-	if err := b.raw.Read(b.recv); err != nil {
+}
+
+// Read waits for datagrams and returns their number. After an error the socket is closed.
+func (b *Batch) Read() (int, error) {
+	b.reset()
+	if err := b.read(b.recv); err != nil {
 		return 0, err
 	}
 	return b.got, nil
@@ -137,7 +153,7 @@ func (b *Batch) Reply(i int, msg []byte) {
 
 // Return is the way back to the source of a datagram, for a reply that is not ready yet.
 type Return struct {
-	raw  syscall.RawConn
+	raw  controller
 	peer unix.RawSockaddrInet6
 	size uint32
 }
@@ -158,7 +174,7 @@ func (r *Return) Send(msg []byte) {
 func (b *Batch) Flush() {
 	if b.sends > 0 {
 		b.done = 0
-		_ = b.raw.Write(b.send)
+		_ = b.write(b.send)
 	}
 	b.sends, b.used = 0, 0
 }

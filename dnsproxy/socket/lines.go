@@ -6,10 +6,11 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"runtime"
 	"slices"
 	"strconv"
 	"sync"
-	"time"
+	"sync/atomic"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -21,8 +22,8 @@ const maxSpare = 128
 // Lines are UDP sockets for questions to other servers, with a new port for each question. One goroutine reads them all, with
 // an epoll descriptor of its own: registered with Go's poller one by one, sockets cost twice as much.
 type Lines struct {
-	file  *os.File // of the epoll descriptor
-	epoll int
+	epoll   *gated
+	claimed atomic.Bool // by a Reader, which reads the lines in place of Run
 
 	reader sync.Mutex // held during a round, and guards what follows; taken before the other locks
 	events [64]unix.EpollEvent
@@ -52,28 +53,24 @@ type Line struct {
 
 // NewLines makes an empty set of lines.
 func NewLines() (*Lines, error) {
-	file, fd, err := newEpoll()
+	fd, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
+	if err != nil {
+		return nil, os.NewSyscallError("epoll_create1", err)
+	}
+	epoll, err := newGated(fd)
 	if err != nil {
 		return nil, err
 	}
-	return &Lines{file: file, epoll: fd, open: map[int]*Line{}, spare: map[int][]int{}}, nil
+	return &Lines{epoll: epoll, open: map[int]*Line{}, spare: map[int][]int{}}, nil
 }
 
 // Run reads all lines until ctx ends. Then it closes those that are still open and gives them an error.
 func (s *Lines) Run(ctx context.Context) error {
-	defer s.file.Close()
-	raw, err := s.file.SyscallConn()
-	if err != nil {
-		return err
-	}
-	stop := context.AfterFunc(ctx, func() { _ = s.file.SetReadDeadline(time.Unix(1, 0)) })
+	defer s.epoll.close()
+	stop := context.AfterFunc(ctx, s.epoll.interrupt)
 	defer stop()
-	read := func(uintptr) bool {
-		s.reader.Lock()
-		defer s.reader.Unlock()
-		return s.readReady()
-	}
-	for raw.Read(read) == nil {
+	read := func(uintptr) bool { return s.readReady() }
+	for s.epoll.await(read) == nil {
 	}
 	s.reader.Lock()
 	defer s.reader.Unlock()
@@ -93,26 +90,26 @@ func (s *Lines) Run(ctx context.Context) error {
 	return nil
 }
 
-// Poll reads the lines that have a datagram now, unless another goroutine does. A goroutine that stays
-// busy must call it between its tasks. It may occupy the thread that waited in Go's poller, and the
-// runtime then takes up to 10 ms to notice that Run has work.
-func (s *Lines) Poll() {
-	if !s.reader.TryLock() {
-		return
+// claim reports whether the caller now has to call readReady in place of Run, until release.
+func (s *Lines) claim() bool {
+	if s.claimed.Load() || runtime.GOMAXPROCS(0) == 1 || s.claimed.Swap(true) {
+		return false
 	}
-	defer s.reader.Unlock()
-	s.mu.Lock()
-	waiting := len(s.open) > 0 && !s.closed
-	s.mu.Unlock()
-	if waiting {
-		s.readReady()
-	}
+	s.epoll.mute(true)
+	return true
 }
 
-// readReady reads the lines that have a datagram, and reports whether there may be more. The caller
-// holds s.reader.
+func (s *Lines) release() {
+	s.epoll.mute(false)
+	s.claimed.Store(false)
+}
+
+// readReady reads the lines that have a datagram, and reports whether there may be more.
 func (s *Lines) readReady() (more bool) {
-	events := readyEvents(uintptr(s.epoll), s.events[:])
+	s.reader.Lock()
+	defer s.reader.Unlock()
+	var events []unix.EpollEvent
+	_ = s.epoll.Control(func(fd uintptr) { events = readyEvents(fd, s.events[:]) })
 	s.beginRound()
 	defer s.endRound()
 	for _, event := range events {
@@ -195,7 +192,8 @@ func (s *Lines) socket(family int) (fd uintptr, reused bool, err error) {
 		return 0, false, os.NewSyscallError("socket", e)
 	}
 	event := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLET, Fd: int32(fd)}
-	if err := unix.EpollCtl(s.epoll, unix.EPOLL_CTL_ADD, int(fd), &event); err != nil {
+	_ = s.epoll.Control(func(epoll uintptr) { err = unix.EpollCtl(int(epoll), unix.EPOLL_CTL_ADD, int(fd), &event) })
+	if err != nil {
 		closeSocket(int(fd))
 		return 0, false, os.NewSyscallError("epoll_ctl", err)
 	}

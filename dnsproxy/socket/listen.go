@@ -23,6 +23,7 @@ type Binding struct {
 	TCP   *net.TCPListener
 
 	Acceptor *Acceptor // of TCP
+	Readers  []*Reader // in place of UDP, after OpenReaders
 }
 
 // MaxReply is the largest reply over UDP that a Batch has room for.
@@ -102,6 +103,9 @@ func (b *Binding) Close() error {
 		if err := u.Close(); first == nil {
 			first = err
 		}
+	}
+	for _, r := range b.Readers {
+		r.socket.close()
 	}
 	if errors.Is(first, net.ErrClosed) {
 		return nil
