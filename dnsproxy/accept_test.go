@@ -50,7 +50,7 @@ func TestTCP_FirstResponseAboveTheSendBuffer(t *testing.T) {
 	d := net.Dialer{Control: func(_, _ string, raw syscall.RawConn) error { return shrink(raw, unix.SO_RCVBUF) }}
 	c, err := d.Dial("tcp", s.Addrs()[0])
 	testutil.NoError(t, err)
-	defer c.Close()
+	defer func() { _ = c.Close() }()
 	query := dnstest.Packet(0x0100, [4]uint16{1}, dnstest.Question("big.service.consul", dns.TypeSRV, 1))
 	testutil.NoError(t, writeMessage(c, query))
 	ask(t, s, "big.service.consul", "A", "tcp") // others are served meanwhile

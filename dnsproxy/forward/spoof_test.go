@@ -45,7 +45,7 @@ func TestForwarder_IgnoresOtherSenders(t *testing.T) {
 	for _, addr := range []string{"127.0.0.1:0", "127.0.0.2:" + port} {
 		c, err := net.ListenPacket("udp", addr)
 		testutil.NoError(t, err)
-		defer c.Close()
+		defer func() { _ = c.Close() }()
 		others = append(others, c)
 	}
 	u.Behave(func(w dns.ResponseWriter, r *dns.Msg) bool {

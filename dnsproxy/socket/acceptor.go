@@ -104,6 +104,6 @@ func (a *Acceptor) control(op, fd, reportAs int) (err error) {
 
 // Close closes the listener and ends Wait. Accepted connections stay open.
 func (a *Acceptor) Close() error {
-	defer a.file.Close()
+	defer func() { _ = a.file.Close() }()
 	return a.tcp.Close()
 }

@@ -13,7 +13,7 @@ func newEpoll() (file *os.File, fd int, err error) {
 		return nil, 0, os.NewSyscallError("epoll_create1", err)
 	}
 	if err := unix.SetNonblock(fd, true); err != nil {
-		unix.Close(fd)
+		_ = unix.Close(fd)
 		return nil, 0, os.NewSyscallError("fcntl", err)
 	}
 	return os.NewFile(uintptr(fd), "epoll"), fd, nil

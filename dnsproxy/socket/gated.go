@@ -25,7 +25,7 @@ type gated struct {
 func newGated(fd int) (*gated, error) {
 	gate, epoll, err := newEpoll()
 	if err != nil {
-		unix.Close(fd)
+		_ = unix.Close(fd)
 		return nil, err
 	}
 	g := &gated{gate: gate, fd: fd}
@@ -67,7 +67,7 @@ func (g *gated) mute(muted bool) {
 }
 
 func (g *gated) close() {
-	g.gate.Close()
+	_ = g.gate.Close()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.fd >= 0 {

@@ -44,7 +44,7 @@ func (b *Binding) OpenReaders() error {
 	for _, conn := range b.UDP {
 		socket, err := takeSocket(conn)
 		if err != nil {
-			b.Close()
+			_ = b.Close()
 			return bindError{"udp", b.Addr.String(), err}
 		}
 		b.Readers = append(b.Readers, &Reader{socket: socket})
@@ -55,13 +55,14 @@ func (b *Binding) OpenReaders() error {
 
 // takeSocket closes conn, which is the only way to get its socket out of Go's poller.
 func takeSocket(conn *net.UDPConn) (*gated, error) {
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	raw, err := conn.SyscallConn()
 	if err != nil {
 		return nil, err
 	}
 	var dup int
-	if closed := raw.Control(func(fd uintptr) { dup, err = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0) }); closed != nil {
+	closed := raw.Control(func(fd uintptr) { dup, err = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0) })
+	if closed != nil {
 		return nil, closed
 	}
 	if err != nil {

@@ -40,7 +40,7 @@ func startRelay(t *testing.T, lines *Lines) *relay {
 	testutil.NoError(t, err)
 	r.client, err = net.Dial("udp", b.Addr.String())
 	testutil.NoError(t, err)
-	t.Cleanup(func() { b.Close(); r.serving.Wait(); r.client.Close(); r.upstream.Close() })
+	t.Cleanup(func() { _ = b.Close(); r.serving.Wait(); _ = r.client.Close(); _ = r.upstream.Close() })
 	_ = r.client.SetDeadline(time.Now().Add(10 * time.Second))
 	_ = r.upstream.SetDeadline(time.Now().Add(10 * time.Second))
 	to := r.upstream.LocalAddr().(*net.UDPAddr).AddrPort()
@@ -95,7 +95,7 @@ func TestReader_GivesTheLinesBack(t *testing.T) {
 	for name, end := range map[string]func(*relay){
 		"idle":    func(*relay) {},
 		"stopped": func(r *relay) { r.Readers[0].Stop(); r.serving.Wait() },
-		"closed":  func(r *relay) { r.Close(); r.serving.Wait() },
+		"closed":  func(r *relay) { _ = r.Close(); r.serving.Wait() },
 	} {
 		t.Run(name, func(t *testing.T) {
 			lines := startLines(t)
