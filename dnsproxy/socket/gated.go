@@ -71,7 +71,7 @@ func (g *gated) close() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.fd >= 0 {
-		unix.Close(g.fd)
+		_ = unix.Close(g.fd)
 		g.fd = -1
 	}
 }
