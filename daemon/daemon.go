@@ -332,6 +332,7 @@ func (d *daemon) run(ctx context.Context, signals <-chan os.Signal) error {
 		{name: "failed hosts", run: d.local.followFailedHosts, limit: time.Second},
 		{name: "state gauges", run: d.metrics.state.Run, limit: 3 * time.Second},
 		{name: "host report", run: d.reporter.run, limit: 3 * time.Second},
+		{name: "report pushes", run: store.ReportPusher(d.store, d.reporter.report, d.agent.Watch).Run, limit: time.Second},
 		{name: "problems", run: d.monitor.Run, limit: 3 * time.Second},
 		{name: "notifications", run: d.notifier.Run, limit: 5 * time.Second},
 		{name: "backups", run: d.backups.Run, limit: 5 * time.Second},

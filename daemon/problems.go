@@ -29,6 +29,7 @@ func (d *daemon) openProblems() (err error) {
 	node, peers := d.cfg.Node.Name, problemPeers{d}
 	d.reporter = &hostReporter{daemon: d}
 	d.monitor = problems.NewMonitor(d.cfg.Node.Datacenter, node, monitored{d.store, d}, peers)
+	d.store.OnChange(d.monitor.CatalogChanged)
 	d.backups = backup.New(node, d.cfg.Backup, backupSource{d.store}, d.part("backup"))
 	ledger := datadir.Notified.In(d.cfg.Node.DataDir).Path
 	d.notifier, err = notify.New(node, ledger, d.cfg.Notify, peers, d.part("notify"))
@@ -63,6 +64,11 @@ func (p problemPeers) handler(api http.Handler) http.Handler {
 			out = result.Problems
 		case pathReport:
 			out = p.reporter.report()
+		case problems.PushPath:
+			var push problems.Push
+			if err = json.NewDecoder(r.Body).Decode(&push); err == nil {
+				out = p.monitor.Receive(r.URL.Query().Get("node"), push)
+			}
 		case pathDismiss:
 			p.reporter.dismiss(r.URL.Query().Get("id"))
 		case pathLedger, pathSent:

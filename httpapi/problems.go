@@ -38,10 +38,10 @@ func healthProblems(c *call) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		list := c.readableProblems(all)
+		list := c.readableProblems(all.Problems)
 		index := problemsIndex(list)
-		pause := min(problems.Interval, time.Until(deadline))
-		if index != known || pause <= 0 || backoff.Sleep(c.ctx, pause) != nil || c.leaderMoved() {
+		pause := time.Until(deadline)
+		if index != known || pause <= 0 || all.Wait(c.ctx, pause) != nil || c.leaderMoved() {
 			c.w.Header().Set("X-Consul-Index", strconv.FormatUint(index, 10))
 			return list, nil
 		}
@@ -57,17 +57,17 @@ func (c *call) leaderMoved() bool {
 	return errors.Is(err, berth.ErrNotLeader)
 }
 
-func (c *call) problems() ([]problems.Problem, error) {
+func (c *call) problems() (problems.Result, error) {
 	if c.s.cfg.Monitor == nil {
-		return nil, httpError(http.StatusNotFound, "This agent keeps no list of problems")
+		return problems.Result{}, httpError(http.StatusNotFound, "This agent keeps no list of problems")
 	}
 	for deadline := time.Now().Add(leaderChangeWait); ; {
 		result, err := c.s.cfg.Monitor.Current(c.ctx)
 		if !errors.Is(err, berth.ErrNotLeader) {
-			return result.Problems, err
+			return result, err
 		}
 		if time.Now().After(deadline) || backoff.Sleep(c.ctx, problems.Interval/5) != nil {
-			return nil, httpError(http.StatusServiceUnavailable, "The leader has changed: ask again")
+			return result, httpError(http.StatusServiceUnavailable, "The leader has changed: ask again")
 		}
 	}
 }
@@ -128,7 +128,7 @@ func healthDismiss(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(all, func(p problems.Problem) bool {
+	i := slices.IndexFunc(all.Problems, func(p problems.Problem) bool {
 		return p.ID == c.tail && c.readsProblem(p)
 	})
 	if i < 0 {
@@ -137,11 +137,11 @@ func healthDismiss(c *call) (any, error) {
 		}
 		return nil, httpError(http.StatusNotFound, "No open problem has this ID: `berth doctor` lists them")
 	}
-	if !all[i].Dismissible {
+	if !all.Problems[i].Dismissible {
 		return nil, berth.Invalid("Only a crash can be dismissed: this problem closes when it is repaired")
 	}
-	if err := c.may(acl.Service, acl.Write, all[i].Service); err != nil {
+	if err := c.may(acl.Service, acl.Write, all.Problems[i].Service); err != nil {
 		return nil, err
 	}
-	return true, c.s.cfg.Monitor.Dismiss(c.ctx, all[i])
+	return true, c.s.cfg.Monitor.Dismiss(c.ctx, all.Problems[i])
 }

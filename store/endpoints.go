@@ -29,6 +29,7 @@ func portEndpoints() map[string]portEndpoint {
 		"GET /internal/store/replica":     {forAgents, here.serveReplica},
 		"GET " + reach.PathRequests:       {forAgents, here.serveRequests},
 		"POST " + reach.PathAnswer:        {forAgents, here.serveAnswer},
+		"POST " + pathReport:              {open: forAgents},
 		"GET " + pathProblems:             {forAgents, here.serveProblems},
 		"GET " + pathPosition:             {forAgents, orRelay(here.servePosition)},
 		"GET " + pathWANRoutes:            {forAgents, here.serveRoutes},
@@ -78,6 +79,8 @@ func (s *server) endpoints(api http.Handler) http.Handler {
 		case !s.authorize(w, r, open), s.refusedNamesake(w, r):
 		case api != nil && strings.HasPrefix(r.URL.Path, pathTarget+"/"):
 			toAgent.ServeHTTP(w, r)
+		case api != nil && r.URL.Path == pathReport:
+			serveReport(w, r, api)
 		case api != nil && !strings.HasPrefix(r.URL.Path, "/internal/store/"):
 			api.ServeHTTP(w, r)
 		default:

@@ -28,7 +28,7 @@ import (
 var clientEndpoints = strings.Fields(`store/who store/query store/propose store/coordinate store/node store/token
 	store/position
 	store/datacenters store/replica store/requests store/answer store/problems store/wan-routes store/cli-token
-	store/roster problems/list problems/notified problems/sent`)
+	store/roster store/report problems/list problems/notified problems/sent`)
 
 // showRequest stands for the HTTP API.
 func showRequest(*testcluster.Node) http.Handler {
@@ -88,6 +88,7 @@ func TestPort_AuthorizesByCertificate(t *testing.T) {
 
 	t.Run("every endpoint", func(t *testing.T) {
 		others := []string{"GET /internal/problems/report", "PUT /internal/problems/dismiss", "GET /debug/pprof/heap",
+			"POST /internal/problems/push",
 			"PUT /internal/store/agent/internal/problems/dismiss"}
 		for _, pattern := range append(store.PortPatterns(), others...) {
 			_, name, _ := strings.Cut(pattern, "/internal/")
@@ -115,6 +116,10 @@ func TestPort_AuthorizesByCertificate(t *testing.T) {
 		claim := fmt.Appendf(nil, `{"Node":"n0","Datacenter":"dc1","Server":true,"ID":%q}`, client.HostTrust().Roster.ID)
 		text := portText(t, client, server, "POST /internal/store/roster", claim)
 		testutil.Equal(t, []bool{strings.Contains(text, "GossipKeys"), strings.Contains(text, "AuthorityKey")}, []bool{true, false})
+	})
+	t.Run("a report", func(t *testing.T) {
+		url, _, _ := strings.Cut(portText(t, client, server, "POST /internal/store/report?node=n0", nil), "\n")
+		testutil.Equal(t, url, "/internal/problems/push?node=n2")
 	})
 	t.Run("the API", func(t *testing.T) {
 		for pattern, asAgent := range map[string]bool{

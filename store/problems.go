@@ -1,9 +1,11 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"time"
 
@@ -16,6 +18,10 @@ import (
 const (
 	pathProblems    = "/internal/store/problems"
 	problemsTimeout = time.Second
+
+	pathReport    = "/internal/store/report"
+	reportTimeout = 5 * time.Second
+	maxReport     = 8 << 20 // a larger one is polled
 )
 
 // ClusterFindings lists what is wrong with the cluster as a whole. It waits up to a second for the leader, which
@@ -49,6 +55,34 @@ func (s *server) findingsFor(node string) []problems.Finding {
 func (p here) serveProblems(w http.ResponseWriter, r *http.Request) {
 	unhealthy, _ := problems.Health(p.findingsFor(r.Header.Get(headerNode)))
 	answerJSON(w, unhealthy)
+}
+
+// ReportPusher returns a pusher that reaches the leader of s. Its requests count against no rate limit.
+func ReportPusher(s *Store, report func() *problems.Report, changed func() <-chan struct{}) *problems.Pusher {
+	path := pathReport + "?node=" + url.QueryEscape(s.cfg.NodeName)
+	return &problems.Pusher{
+		Report: report, Changed: changed,
+		Leader: func() string {
+			if leader := s.leader(); leader != s.addr && s.absence == "" {
+				return leader
+			}
+			return ""
+		},
+		Send: func(ctx context.Context, leader string, p problems.Push) (receipt problems.Receipt, err error) {
+			err = s.callJSON(ctx, http.MethodPost, leader, path, p, &receipt, reportTimeout)
+			return receipt, err
+		},
+	}
+}
+
+// serveReport passes a push on under the name in the client's certificate. problems.PushPath itself is closed to
+// clients, who could otherwise have it forwarded to another datacenter.
+func serveReport(w http.ResponseWriter, r *http.Request, api http.Handler) {
+	node := cmp.Or(r.Header.Get(headerCertified), r.URL.Query().Get("node"))
+	r = r.Clone(r.Context())
+	r.URL = &url.URL{Path: problems.PushPath, RawQuery: "node=" + url.QueryEscape(node)}
+	r.Body = http.MaxBytesReader(w, r.Body, maxReport)
+	api.ServeHTTP(w, r)
 }
 
 // LeaderFindings lists all that this agent has found as the leader.

@@ -37,6 +37,9 @@ type Service struct {
 type Result struct {
 	Problems []Problem
 	Services []Service
+
+	changed <-chan struct{} // closed when a report or the catalog has changed since
+	kept    time.Time       // until then a Monitor reuses the result even so
 }
 
 // Evaluate lists the problems, one for each cause. Since is zero where the facts have no time.

@@ -9,8 +9,7 @@ import (
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/choice"
-
-	"golang.org/x/sync/errgroup"
+	"berth/internal/signal"
 )
 
 // Feature is the name in the gossip tag "features" of agents that answer with a Report.
@@ -24,10 +23,13 @@ const (
 	// catalog: an open web UI then costs the leader no more than with 500 hosts.
 	reusePerNode = time.Millisecond
 
-	// reportSpacing limits the leader to 50 requests a second, however many hosts there are.
-	reportSpacing  = 20 * time.Millisecond
-	reportTimeout  = 2 * time.Second
-	reportRequests = 64 // at a time
+	// changeSpeedup divides the time of reuse once a report or the catalog has changed.
+	changeSpeedup = 3
+
+	// pollSpacing limits the leader to 50 polls a second, however many hosts do not push.
+	pollSpacing = 20 * time.Millisecond
+	// pollWait is how long a host that hangs may delay the list.
+	pollWait = 200 * time.Millisecond
 
 	// idleInterval is the time between evaluations while nobody asks. It gives a Since to the
 	// problems that have no time of their own.
@@ -57,22 +59,51 @@ type Monitor struct {
 	datacenter, node string
 	cluster          Cluster
 	agents           Agents
+	reports          hostReports
+	changed          signal.Broadcast
 
 	turn      chan struct{} // has one slot, and guards the rest; unlike a mutex it can be given up
 	result    Result
 	leads     bool      // when result was made
 	expires   time.Time // of result
-	fetched   time.Time
-	reports   map[string]*Report
-	failing   map[string]time.Time // since when a node has sent no report
+	looked    time.Time // at this agent's own report
+	polled    time.Time
+	polling   <-chan struct{}      // closed when the last round of polls has ended
 	firstSeen map[string]time.Time // by ID
 }
 
 // NewMonitor starts nothing.
 func NewMonitor(datacenter, node string, cluster Cluster, agents Agents) *Monitor {
-	return &Monitor{
+	m := &Monitor{
 		datacenter: datacenter, node: node, cluster: cluster, agents: agents,
 		turn: make(chan struct{}, 1),
+	}
+	m.reports = hostReports{agents: agents, changed: m.changed.Fire, hosts: map[string]hostReport{}}
+	return m
+}
+
+// Receive takes the push of a node, whose identity the caller has checked.
+func (m *Monitor) Receive(node string, p Push) Receipt { return m.reports.receive(node, p) }
+
+// CatalogChanged takes the store's changes. It never blocks.
+func (m *Monitor) CatalogChanged([]berth.Change) { m.changed.Fire() }
+
+// Wait returns when it is worth asking for the next result, or after limit.
+func (r Result) Wait(ctx context.Context, limit time.Duration) error {
+	limit = min(limit, Interval)
+	reused := min(max(time.Until(r.kept), 0), limit)
+	if err := backoff.Sleep(ctx, reused); err != nil {
+		return err
+	}
+	return backoff.SleepOr(ctx, limit-reused, r.changed)
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
 	}
 }
 
@@ -96,36 +127,50 @@ func (m *Monitor) Current(ctx context.Context) (Result, error) {
 	health, err := m.cluster.AutopilotHealth()
 	leads := err == nil
 	if leads != m.leads || !leads && m.cluster.Leader() != "" {
-		m.expires, m.fetched = time.Time{}, time.Time{}
-		m.reports, m.failing, m.firstSeen = nil, nil, nil
+		m.expires, m.looked, m.polled = time.Time{}, time.Time{}, time.Time{}
+		m.firstSeen, m.polling = nil, nil
+		m.reports.retain(nil)
 	}
 	if m.leads = leads; !leads && m.cluster.Leader() != "" {
 		return Result{}, berth.ErrNotLeader
 	}
-	if time.Now().Before(m.expires) {
+	if time.Since(m.looked) >= Interval || m.outdated() {
+		m.reports.poll(ctx, m.node)
+		m.looked = time.Now()
+	}
+	if !m.outdated() {
 		return m.result, nil
 	}
 	facts := &Facts{Datacenter: m.datacenter, Self: m.node, Members: m.cluster.Members(false)}
-	nodes := []string{m.node}
+	var others []string
 	if leads {
-		facts.Autopilot, nodes = &health, reporters(facts.Members)
+		facts.Autopilot, others = &health, m.reporters(facts.Members)
 		facts.Findings = m.cluster.LeaderFindings()
 	}
-	if time.Since(m.fetched) >= time.Duration(len(nodes))*reportSpacing {
-		// Others use the reports too, so one client's disconnect must not count as silence.
-		m.fetch(context.WithoutCancel(ctx), nodes)
-	}
+	nodes := append([]string{m.node}, others...)
+	m.reports.retain(nodes)
+	m.poll(ctx, others)
+	changed := m.changed.Wait()
 	fleet, _, err := m.cluster.Fleet(ctx, berth.QueryOptions{Consistency: berth.ConsistencyStale})
 	if err != nil && leads { // an agent that never met a server has no catalog
 		return Result{}, err
 	}
 	facts.Rules, facts.Failovers = m.cluster.Choices(context.WithoutCancel(ctx))
-	facts.Nodes, facts.Reports, facts.Now = fleet.Nodes, m.reports, time.Now()
+	if leads {
+		nodes = append(nodes, outsideGossip(fleet.Nodes, facts.Members)...)
+	}
+	facts.Nodes, facts.Reports, facts.Now = fleet.Nodes, m.reports.of(nodes), time.Now()
 	m.result = Evaluate(facts)
-	m.expires = facts.Now.Add(max(Interval, time.Duration(len(fleet.Nodes))*reusePerNode))
+	reuse := max(Interval, time.Duration(len(fleet.Nodes))*reusePerNode)
+	m.expires, m.result.kept, m.result.changed = facts.Now.Add(reuse), facts.Now.Add(reuse/changeSpeedup), changed
 	m.firstSeen = Date(m.result.Problems, m.firstSeen, facts.Now)
 	Sort(m.result.Problems)
 	return m.result, nil
+}
+
+func (m *Monitor) outdated() bool {
+	now := time.Now()
+	return !now.Before(m.expires) || !now.Before(m.result.kept) && isClosed(m.result.changed)
 }
 
 // Date gives each problem without a Since the time at which it was first seen. It returns those
@@ -146,50 +191,43 @@ func Date(list []Problem, firstSeen map[string]time.Time, now time.Time) map[str
 	return next
 }
 
-func reporters(members []berth.Member) (nodes []string) {
-	for _, m := range members {
-		features := strings.Split(m.Tags["features"], ",")
-		if m.Status == berth.MemberAlive && slices.Contains(features, Feature) {
-			nodes = append(nodes, m.Name)
+// reporters are the other living agents that have a report.
+func (m *Monitor) reporters(members []berth.Member) (nodes []string) {
+	for _, other := range members {
+		features := strings.Split(other.Tags["features"], ",")
+		if other.Name != m.node && other.Status == berth.MemberAlive && slices.Contains(features, Feature) {
+			nodes = append(nodes, other.Name)
 		}
 	}
 	return nodes
 }
 
-// fetch replaces the reports. A host that does not answer keeps its last one, so that its problems
-// stay open while its agent restarts.
-func (m *Monitor) fetch(ctx context.Context, nodes []string) {
-	answers := make([]*Report, len(nodes))
-	var g errgroup.Group
-	g.SetLimit(reportRequests)
-	for i, node := range nodes {
-		g.Go(func() error {
-			ctx, cancel := context.WithTimeout(ctx, reportTimeout)
-			defer cancel()
-			if r, err := m.agents.Report(ctx, node); err == nil {
-				answers[i] = r
-			}
-			return nil
-		})
+// outsideGossip returns the catalog's nodes of which gossip has not told this agent. They count while they push.
+func outsideGossip(catalog []*berth.NodeServices, members []berth.Member) (nodes []string) {
+	known := map[string]bool{}
+	for _, m := range members {
+		known[strings.ToLower(m.Name)] = true
 	}
-	_ = g.Wait() // the functions return no errors
-	now := time.Now()
-	reports, failing := map[string]*Report{}, map[string]time.Time{}
-	for i, node := range nodes {
-		if reports[node] = answers[i]; answers[i] != nil {
-			continue
+	for _, n := range catalog {
+		if !known[strings.ToLower(n.Node.Name)] {
+			nodes = append(nodes, n.Node.Name)
 		}
-		var last Report
-		if r := m.reports[node]; r != nil {
-			last = *r
-		}
-		if failing[node] = m.failing[node]; failing[node].IsZero() {
-			failing[node] = now
-		}
-		last.Silence = now.Sub(failing[node])
-		reports[node] = &last
 	}
-	m.reports, m.failing, m.fetched = reports, failing, now
+	return nodes
+}
+
+// poll asks those of the nodes that do not push: older agents, and those that have not reached this leader in time.
+func (m *Monitor) poll(ctx context.Context, nodes []string) {
+	nodes, unknown := m.reports.notPushing(nodes)
+	busy := m.polling != nil && !isClosed(m.polling)
+	if len(nodes) == 0 || busy || time.Since(m.polled) < time.Duration(len(nodes))*pollSpacing {
+		return
+	}
+	m.polled, m.polling = time.Now(), m.reports.pollAll(ctx, nodes)
+	if unknown { // without its report, a host's problems would look resolved
+		<-m.polling
+	}
+	_ = backoff.SleepOr(ctx, pollWait, m.polling)
 }
 
 // Dismiss closes a problem that is Dismissible. The next list does not have it.
@@ -197,8 +235,9 @@ func (m *Monitor) Dismiss(ctx context.Context, p Problem) error {
 	if err := m.agents.Dismiss(ctx, p.Node, p.ID); err != nil {
 		return err
 	}
+	m.reports.poll(ctx, p.Node)
 	m.turn <- struct{}{}
-	m.expires, m.fetched = time.Time{}, time.Time{}
+	m.expires = time.Time{}
 	<-m.turn
 	return nil
 }

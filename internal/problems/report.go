@@ -7,7 +7,7 @@ import (
 	"berth"
 )
 
-// Report is what only a host's own agent knows. The leader fetches it.
+// Report is what only a host's own agent knows. The leader gets a copy.
 type Report struct {
 	Problems []Problem // complete but for Datacenter, and Since where it is not known
 	Crashes  []Crash

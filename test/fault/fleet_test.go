@@ -37,6 +37,8 @@ type fleet struct {
 	known sync.Map      // steps of packed frames, by checksum
 	dials chan struct{} // bounds the threads that wait in another namespace
 
+	leader atomic.Pointer[host] // gets the reports
+
 	ctx     context.Context // of the hosts that run
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -167,6 +169,8 @@ type simulated struct {
 	fleet *fleet
 	name  string
 
+	diskFull atomic.Bool
+
 	mu                 sync.Mutex // guards the rest
 	now, saved         place      // in memory, and on the disk
 	feed               string     // of the present stream
@@ -187,6 +191,7 @@ func (h *simulated) run(ctx context.Context) {
 	defer trans.Close()
 	var requests sync.WaitGroup
 	defer requests.Wait()
+	requests.Go(func() { h.pushReports(ctx, trans) })
 	requests.Go(func() {
 		a := &reach.Agent{Log: slog.New(slog.DiscardHandler), Node: h.name, API: http.NotFoundHandler(), Pick: h.fleet.pick,
 			Changed: func() <-chan struct{} { return nil }, Send: trans.RoundTrip}

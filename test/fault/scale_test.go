@@ -73,6 +73,7 @@ func TestScale(t *testing.T) {
 		s.change(row)
 	}
 	s.table()
+	s.listProblems()
 	s.loseLeader()
 	s.coldStart(true)
 	copied := s.coldStart(false)
@@ -255,6 +256,7 @@ func (s *scale) write(all ...*berth.Registration) (index uint64) {
 		}
 		return err
 	})
+	s.fleet.leader.Store(s.lead)
 	return index
 }
 
