@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"berth/internal/host/sockets"
 )
 
 const refusalFormat = "HTTP/1.1 429 Too Many Requests\r\n" +
@@ -52,7 +54,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 			l.refuse(conn, l.s.noteExcess(over))
 			continue
 		}
-		d, c := l.s.descriptors, &limitedConn{Conn: newQuickConn(conn), over: over}
+		d, c := l.s.descriptors, &limitedConn{Conn: sockets.Quick(conn), over: over}
 		c.changed.Store(time.Now().UnixNano())
 		c.release = sync.OnceFunc(func() {
 			l.release(addr, over != nil)

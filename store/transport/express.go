@@ -1,7 +1,9 @@
 package transport
 
 import (
+	"context"
 	"errors"
+	"net"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -99,4 +101,14 @@ func (p *pool) runLane(pr *peer, addr string) {
 		client.Retire()
 	}
 	client.Run()
+}
+
+func (t *Transport) serveExpress(ctx context.Context, conn net.Conn, h http.Handler, goAway <-chan struct{}) {
+	if t.isDraining() {
+		return
+	}
+	if leave, ok := t.expressPerHost.enter(conn.RemoteAddr()); ok {
+		defer leave()
+		express.Serve(ctx, conn, h, goAway, t.cfg.Logger)
+	}
 }

@@ -52,7 +52,9 @@ type countedConn struct {
 	leave func()
 }
 
+func (c *countedConn) uncount() { c.once.Do(c.leave) }
+
 func (c *countedConn) Close() error {
-	c.once.Do(c.leave)
+	c.uncount()
 	return c.Conn.Close()
 }

@@ -20,6 +20,7 @@ import (
 
 	"golang.org/x/net/http2"
 
+	"berth/internal/host/sockets"
 	"berth/internal/signal"
 	"berth/store/internal/express"
 )
@@ -83,8 +84,9 @@ type Transport struct {
 	goingAway    signal.Broadcast // the same for express connections
 	busy         atomic.Int64     // requests that Drain waits for
 
-	wg      sync.WaitGroup // connections' and handlers' goroutines
-	perHost perHost
+	wg             sync.WaitGroup // connections' and handlers' goroutines
+	perHost        perHost
+	expressPerHost perHost // counted apart, so that they never keep out a connection that an agent needs
 
 	mu       sync.Mutex // guards the rest, and raft and peer of each connection
 	conns    map[*trackedConn]struct{}
@@ -112,6 +114,7 @@ func New(cfg Config) *Transport {
 	}
 	t.goAwayServer = &http.Server{ReadHeaderTimeout: cfg.Handshake}
 	_ = http2.ConfigureServer(t.goAwayServer, t.h2) // fails only for a TLS configuration, and there is none
+	t.expressPerHost.limit = cfg.ConnsPerAddr
 	t.pool = newPool(t)
 	return t
 }
@@ -142,7 +145,7 @@ func (t *Transport) Serve(ctx context.Context, h http.Handler) error {
 			c.Close()
 			continue
 		}
-		t.wg.Go(func() { t.serveConn(ctx, &countedConn{Conn: c, leave: leave}, h) })
+		t.wg.Go(func() { t.serveConn(ctx, &countedConn{Conn: sockets.Quick(c), leave: leave}, h) })
 	}
 	if t.isDraining() {
 		<-ctx.Done()
@@ -166,7 +169,7 @@ func (t *Transport) counted(h http.Handler) http.Handler {
 	})
 }
 
-func (t *Transport) serveConn(ctx context.Context, raw net.Conn, h http.Handler) {
+func (t *Transport) serveConn(ctx context.Context, raw *countedConn, h http.Handler) {
 	c := t.track(raw)
 	if c == nil {
 		return
@@ -188,9 +191,8 @@ func (t *Transport) serveConn(ctx context.Context, raw net.Conn, h http.Handler)
 			c.Close()
 		}
 	case proto == protoExpress:
-		if !t.isDraining() {
-			express.Serve(context.WithValue(ctx, peerKey{}, c.peer), conn, h, goAway, t.cfg.Logger)
-		}
+		raw.uncount()
+		t.serveExpress(context.WithValue(ctx, peerKey{}, c.peer), conn, h, goAway)
 		c.Close()
 	default:
 		ctx = context.WithValue(ctx, peerKey{}, c.peer) // only this goroutine writes it
@@ -215,7 +217,7 @@ func (t *Transport) dial(ctx context.Context, addr, proto string) (conn net.Conn
 	if err != nil {
 		return nil, nil, err
 	}
-	c := t.track(raw)
+	c := t.track(sockets.Quick(raw))
 	if c == nil {
 		return nil, nil, net.ErrClosed
 	}

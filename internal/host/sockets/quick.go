@@ -1,4 +1,4 @@
-package httpapi
+package sockets
 
 import (
 	"errors"
@@ -40,7 +40,8 @@ type direction struct {
 	waiting  bool // the socket has the deadline
 }
 
-func newQuickConn(conn net.Conn) net.Conn {
+// Quick makes the reads and writes of a socket cheaper. It returns other connections as they are.
+func Quick(conn net.Conn) net.Conn {
 	socket, ok := conn.(syscall.Conn)
 	if !ok {
 		return conn

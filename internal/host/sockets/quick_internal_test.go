@@ -1,4 +1,4 @@
-package httpapi
+package sockets
 
 import (
 	"net"
@@ -19,6 +19,6 @@ func TestQuickConn_IsANetConn(t *testing.T) {
 			return nil, nil, nil, err
 		}
 		server, err := l.Accept()
-		return newQuickConn(client), newQuickConn(server), func() { client.Close(); server.Close() }, err
+		return Quick(client), newQuickConn(server), func() { client.Close(); server.Close() }, err
 	})
 }
