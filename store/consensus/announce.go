@@ -13,6 +13,9 @@ import (
 // announcePause spaces these requests. Under load the next entries carry the news anyway.
 const announcePause = 5 * time.Millisecond
 
+// idleAppend is the CommitTimeout. At twice the library's default, it halves an idle leader's empty requests.
+const idleAppend = 100 * time.Millisecond
+
 // commitSource tells a leader's pipelines what is committed.
 type commitSource interface {
 	// nextCommit is closed when more entries have been committed.

@@ -150,6 +150,7 @@ func (l *Log) config() *raft.Config {
 	k := time.Duration(c.Multiplier)
 	rc.HeartbeatTimeout, rc.ElectionTimeout, rc.LeaderLeaseTimeout = k*baseHeartbeat, k*baseElection, k*baseLease
 	rc.MaxAppendEntries = maxBatchEntries
+	rc.CommitTimeout = idleAppend
 	rc.SnapshotThreshold, rc.SnapshotInterval, rc.TrailingLogs = c.SnapshotThreshold, c.SnapshotInterval, c.TrailingLogs
 	rc.BatchApplyCh, rc.ShutdownOnRemove, rc.PreVoteDisabled = true, false, c.NoPreVote
 	rc.NoSnapshotRestoreOnStart = true // replay has done that, and more

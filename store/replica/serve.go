@@ -124,7 +124,7 @@ func (s *stream) flush() {
 
 // follow sends each new frame, and a heartbeat every second and when the leader changes.
 func (s *stream) follow(ctx context.Context, seq uint64) {
-	beat := time.NewTicker(heartbeatTime)
+	beat := time.NewTimer(untilHeartbeat())
 	defer beat.Stop()
 	s.heartbeat()
 	for s.err == nil {
@@ -148,12 +148,19 @@ func (s *stream) follow(ctx context.Context, seq uint64) {
 		case <-leader:
 			s.heartbeat()
 		case <-beat.C:
+			beat.Reset(untilHeartbeat())
 			s.heartbeat()
 			if !s.watched && s.feed.stale() {
 				return
 			}
 		}
 	}
+}
+
+// untilHeartbeat makes all streams share four instants in each second. Waking an idle server costs more than a
+// heartbeat does, and a single instant would hold up the requests of a server with many streams.
+func untilHeartbeat() time.Duration {
+	return time.Until(time.Now().Add(heartbeatTime).Truncate(heartbeatTime / 4))
 }
 
 func (s *stream) heartbeat() {

@@ -43,6 +43,7 @@ const (
 const (
 	handshakeTimeout = 10 * time.Second // unless Config.Handshake says otherwise
 	idlePing         = 3 * time.Second  // an HTTP/2 connection without traffic is checked after this
+	serverIdlePing   = 5 * time.Second  // longer, so that the client's ping serves both ends
 	pingTimeout      = 3 * time.Second
 	maxStreams       = 16384 // blocking queries on one connection
 )
@@ -109,7 +110,7 @@ func New(cfg Config) *Transport {
 	t := &Transport{
 		cfg: cfg, hints: hints{log: cfg.Logger}, conns: map[*trackedConn]struct{}{}, perHost: perHost{limit: cfg.ConnsPerAddr},
 		raft: newChanListener(cfg.Listener.Addr()),
-		h2:   &http2.Server{MaxConcurrentStreams: maxStreams, ReadIdleTimeout: idlePing, PingTimeout: pingTimeout},
+		h2:   &http2.Server{MaxConcurrentStreams: maxStreams, ReadIdleTimeout: serverIdlePing, PingTimeout: pingTimeout},
 		base: &http.Server{ReadHeaderTimeout: cfg.Handshake, ErrorLog: slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelDebug)},
 	}
 	t.goAwayServer = &http.Server{ReadHeaderTimeout: cfg.Handshake}
