@@ -45,22 +45,21 @@ func (h hostReport) pushes() bool { return h.digest != "" && time.Since(h.due) <
 func (t *hostReports) receive(node string, p Push) Receipt {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	last := t.hosts[strings.ToLower(node)]
+	last, heard := t.hosts[strings.ToLower(node)], time.Now()
 	if p.Report == nil {
 		if p.Digest == "" || p.Digest != last.digest {
 			return Receipt{}
 		}
-		p.Report = &last.report
+		p.Report, heard = &last.report, last.heard
 	}
 	renewal := min(max(time.Duration(len(t.hosts))*renewalPerHost, minRenewal), maxRenewal)
-	t.put(node, hostReport{report: *p.Report, digest: p.Digest, due: time.Now().Add(renewal)})
+	t.put(node, hostReport{report: *p.Report, digest: p.Digest, heard: heard, due: time.Now().Add(renewal)})
 	return Receipt{renewal}
 }
 
 // put stores what a host has said. The caller holds the lock.
 func (t *hostReports) put(node string, h hostReport) {
 	key := strings.ToLower(node)
-	h.heard = time.Now()
 	h.report.Problems = slices.DeleteFunc(slices.Clone(h.report.Problems), func(p Problem) bool {
 		return !strings.EqualFold(p.Node, node) // a host speaks only for itself
 	})
@@ -81,10 +80,10 @@ func (t *hostReports) poll(ctx context.Context, node string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch h := t.hosts[key]; {
-	case h.heard.After(began): // a push has overtaken the response
+	case h.heard.After(began): // a newer report has overtaken the response
 	case err == nil:
-		t.put(node, hostReport{report: *report})
-	default:
+		t.put(node, hostReport{report: *report, heard: began})
+	case !h.pushes():
 		if h.due.IsZero() {
 			h.due = time.Now()
 		}
@@ -111,13 +110,14 @@ func (t *hostReports) pollAll(ctx context.Context, nodes []string) <-chan struct
 	return done
 }
 
-// notPushing returns the nodes that have to be polled, and whether nothing is known of one of them.
+// notPushing returns the nodes that have to be polled, and whether nothing recent is known of one of them.
 func (t *hostReports) notPushing(nodes []string) (list []string, unknown bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, node := range nodes {
 		if h, known := t.hosts[strings.ToLower(node)]; !h.pushes() {
-			list, unknown = append(list, node), unknown || !known
+			old := h.due.IsZero() && time.Since(h.heard) > minRenewal // of a host that responds, but only to polls
+			list, unknown = append(list, node), unknown || !known || old
 		}
 	}
 	return list, unknown

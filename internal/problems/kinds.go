@@ -50,7 +50,7 @@ var (
 	KindStaleReplica = declare("stale-replica", row{severity: Warning, unhealthy: true, public: true,
 		what:      "$node answers from a stale copy of the catalog",
 		remedy:    "Run `berth health` on that host, and check that it reaches the servers' port (ports.server).",
-		openWhile: "an agent lags, or the leader has not reached it for 10 s"})
+		openWhile: "an agent lags, or its report to the leader is 10 s overdue"})
 	KindLeft = declare("left", row{severity: Critical, unhealthy: true, public: true,
 		what:      "$node is out of its cluster",
 		openWhile: "this host [has left](clusters.md#stop-leave-and-return) or was removed, and its agent runs"})

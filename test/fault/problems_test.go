@@ -63,7 +63,7 @@ func (in inbox) configure(h *host) {
 // await waits until the events about a problem are exactly these.
 func (in inbox) await(problem, want string) {
 	in.t.Helper()
-	testutil.Eventually(in.t, patience(20*time.Second), 100*time.Millisecond, func() error {
+	testutil.Eventually(in.t, patience(25*time.Second), 100*time.Millisecond, func() error {
 		data, _ := os.ReadFile(in.file)
 		var got []string
 		for line := range strings.Lines(string(data)) {
