@@ -46,7 +46,7 @@ func TestCall_GoesExpressUnderLoad(t *testing.T) {
 			}
 			testutil.NoError(t, call("/", "HTTP/2.0"))
 			warmUp()
-			if err := call("/forget", "berth-express"); err == nil || transport.NotSent(err) {
+			if err := call("/forget", "berth-express"); err == nil || transport.NotSent(err) || errors.Is(err, context.Canceled) {
 				t.Errorf("a request that ran at a forgotten peer: %v", err)
 			}
 			warmUp()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -54,7 +55,8 @@ func NewClient(ctx context.Context, conn net.Conn, limit time.Duration) (*Client
 // Run returns when the connection has broken, or was closed for lack of use.
 func (c *Client) Run() {
 	c.run(maxPayload, c.take, c.closeIfIdle)
-	c.endCallsAfter(0, context.Cause(c.ctx))
+	// Not wrapped: io.EOF would make a response look complete, and context.Canceled as if its caller had gone.
+	c.endCallsAfter(0, fmt.Errorf("connection lost: %v", context.Cause(c.ctx)))
 }
 
 // Retire refuses later requests. The connection closes after those that run.

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"runtime"
 	"sync"
@@ -70,7 +69,7 @@ func (l *link) run(limit uint32, take func(frame) error, onTick func()) {
 			err = take(f)
 		}
 		if err != nil {
-			l.fail(fmt.Errorf("connection lost: %v", err)) // io.EOF would make a response look complete
+			l.fail(err)
 			return
 		}
 	}
