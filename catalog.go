@@ -262,6 +262,9 @@ type QueryOptions struct {
 	// IndexFloor is what the caller raises lower indexes to, so a MinIndex up to it need not come from the result.
 	IndexFloor uint64
 
+	// Replaced is the highest index that a restore has undone at the leader; nil: this agent's own state says.
+	Replaced *uint64
+
 	// Instances makes a waiting list of services end at every change of an instance or node, not only at
 	// changes of names and tags. Set it when the caller selects services by their instances. NodeMeta
 	// has the same effect.

@@ -70,7 +70,7 @@ func (c *call) shortenWait(rest time.Duration, restored bool) {
 // readLeased is read under a lease. The response has the headers that the leader would set.
 func readLeased[T any](c *call, f reader[T]) (T, error) {
 	q := c.opts
-	q.Consistency, q.Wake = berth.ConsistencyDefault, c.lease.Disturbed
+	q.Consistency, q.Wake, q.Replaced = berth.ConsistencyDefault, c.lease.Disturbed, &c.lease.Replaced
 	v, meta, err := f.since(c.ctx, q, c.lease.Since)
 	if err != nil || !c.lease.Covers(c.ctx, meta.Index) {
 		return v, errUnconfirmed

@@ -54,14 +54,19 @@ func (g *guarded) registerAtLeader(node, service string, port int) {
 		node, service, port), 200, "")
 }
 
-// watchAtClient returns when a blocking query waits at the client's replica.
-func (g *guarded) watchAtClient(secret string) <-chan answer {
-	g.awaitStandIn(secret, webHealth)
-	index, done := g.ask("n1", secret, "GET", webHealth, "").index, make(chan answer, 1)
+func (g *guarded) beginWatch(secret, index string) <-chan answer {
+	done := make(chan answer, 1)
 	go func() {
 		a, _ := g.try(g.t.Context(), "n1", secret, "GET", webHealth+"&index="+index, "")
 		done <- a
 	}()
+	return done
+}
+
+// watchAtClient returns when a blocking query waits at the client's replica.
+func (g *guarded) watchAtClient(secret string) <-chan answer {
+	g.awaitStandIn(secret, webHealth)
+	done := g.beginWatch(secret, g.ask("n1", secret, "GET", webHealth, "").index)
 	stacks := make([]byte, 4<<20)
 	testutil.Eventually(g.t, 10*time.Second, 5*time.Millisecond, func() error {
 		if !bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte("httpapi.readLeased")) {
@@ -128,11 +133,16 @@ func TestStandIn(t *testing.T) {
 
 	g.registerAtLeader("a", "web", 83)
 	watcher = g.watchAtClient(managementSecret)
+	undone := g.ask("n0", managementSecret, "GET", webHealth, "").index
 	admin("PUT", "/v1/snapshot", snapshot.String())
 	g.want("n1", managementSecret, "GET", webHealth, "", 200, `"Port":81`)
 	wantAnswer(t, watcher, 200, `"Port":81`)
 
-	g.registerAtLeader("a", "web", 84)
+	g.registerAtLeader("a", "db", 84)
+	g.Restart(1) // its new replica knows of no restore
+	g.awaitStandIn(managementSecret, webHealth)
+	wantAnswer(t, g.beginWatch(managementSecret, undone), 200, `"Port":81`)
+
 	watcher = g.watchAtClient(managementSecret)
 	g.Kill(0)
 	wantAnswer(t, watcher, 500, "")

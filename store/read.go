@@ -64,6 +64,10 @@ func (s *reads) await(request context.Context, o berth.QueryOptions, pace *pacer
 	timer := time.AfterFunc(limit, func() { cancel(errWaited) })
 	defer timer.Stop()
 	first := s.state()
+	replaced := first.Replaced()
+	if o.Replaced != nil {
+		replaced = *o.Replaced
+	}
 	for {
 		var st *state.Store
 		var idx uint64
@@ -82,7 +86,7 @@ func (s *reads) await(request context.Context, o berth.QueryOptions, pace *pacer
 			return s.meta(idx), berth.ErrWoken
 		case idx > o.MinIndex || st != first: // after a restore the old indexes mean nothing
 			return s.meta(idx), nil
-		case limit > undoneWait && o.MinIndex <= st.Replaced() && o.MinIndex > max(idx, o.IndexFloor, 1):
+		case limit > undoneWait && o.MinIndex <= replaced && o.MinIndex > max(idx, o.IndexFloor, 1):
 			// The client got its index before a restore, and was not waiting at that moment.
 			limit = undoneWait
 			timer.Reset(limit)

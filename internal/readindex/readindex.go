@@ -103,8 +103,8 @@ func (c *Client) catchUp(ctx context.Context, index uint64) bool {
 	defer cancel()
 	for {
 		advanced := c.replica.Advanced()
-		if c.replica.CatalogIndex() >= index {
-			return true
+		if now := c.replica.CatalogIndex(); now == 0 || now >= index {
+			return now != 0
 		}
 		if !signal.Await(ctx, advanced) {
 			return false

@@ -56,8 +56,12 @@ func TestAcquire(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(c.replica, c.leader)
 				w.replaced.Store(c.replaced)
+				began := time.Now()
 				if got := w.Acquire(t.Context(), Question{Token: c.token}, blocking) != nil; got != c.want {
 					t.Errorf("%s, blocking %v: lease %v", name, blocking, got)
+				}
+				if waited := time.Since(began) > roundTrip; waited != (blocking && name == "behind") {
+					t.Errorf("%s, blocking %v: waited %v", name, blocking, waited)
 				}
 			})
 		}
