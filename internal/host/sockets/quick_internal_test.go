@@ -13,12 +13,12 @@ func TestQuickConn_IsANetConn(t *testing.T) {
 		if err != nil {
 			return nil, nil, nil, err
 		}
-		defer l.Close()
+		defer func() { _ = l.Close() }()
 		client, err := net.Dial("tcp", l.Addr().String())
 		if err != nil {
 			return nil, nil, nil, err
 		}
 		server, err := l.Accept()
-		return Quick(client), newQuickConn(server), func() { client.Close(); server.Close() }, err
+		return Quick(client), Quick(server), func() { _, _ = client.Close(), server.Close() }, err
 	})
 }
