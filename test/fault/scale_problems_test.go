@@ -42,7 +42,7 @@ func (h *simulated) pushReports(ctx context.Context, trans *transport.Transport)
 			if err != nil {
 				return receipt, err
 			}
-			defer resp.Body.Close()
+			defer func() { _ = resp.Body.Close() }()
 			err = json.NewDecoder(resp.Body).Decode(&receipt)
 			return receipt, err
 		},
