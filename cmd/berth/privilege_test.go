@@ -53,7 +53,7 @@ setpriv --reuid=65534 --regid=65534 --clear-groups --no-new-privs --bounding-set
 	--inh-caps=-all,+net_bind_service --ambient-caps=-all,+net_bind_service %[1]s agent -server -bootstrap-expect=1 -bind=127.0.0.1 -data-dir=%[2]s/data -config 'registrator: {enabled: false}' >%[2]s/log 2>&1 &
 agent=$!
 for i in $(seq 300); do
-	%[1]s resolve -dns-addr=127.0.0.1:53 consul.service.consul && break
+	%[1]s resolve -dns-addr=127.0.0.1:53 consul.service.consul | grep -F 127.0.0.1 | grep ^consul && break
 	sleep 0.1
 done
 grep -E '^(Uid|CapEff)' /proc/$agent/status
