@@ -83,7 +83,7 @@ const referenceHead = `# HTTP API
 
 Point a Consul client at port 8500: berth serves the HTTP API of Consul 1.21, which Consul's documentation describes.
 See also the [differences](../httpapi/DESIGN.md#differences-from-consul), the [limits](limits.md) and the
-[tested clients](migration-consul.md).
+[tested clients](migration-consul.md). A client agent [serves most catalog reads itself](clusters.md#reads-at-a-client-agent).
 
 ## Additions
 
