@@ -35,7 +35,11 @@ func (e *Error) Error() string {
 	if len(e.Problems) == 1 {
 		return e.Problems[0]
 	}
-	return fmt.Sprintf("%d problems:\n  %s", len(e.Problems), strings.Join(e.Problems, "\n  "))
+	count := fmt.Sprint(len(e.Problems))
+	if len(e.Problems) > maxProblems { // the list may have been cut
+		count = "at least " + count
+	}
+	return fmt.Sprintf("%s problems:\n  %s", count, strings.Join(e.Problems, "\n  "))
 }
 
 // Given is what a user has set.

@@ -49,7 +49,7 @@ type peer struct {
 	slots  [connsPerPeer]slot
 	lane   lane
 	ctx    context.Context // of the lane
-	cancel context.CancelFunc
+	cancel context.CancelCauseFunc
 }
 
 func (pr *peer) nextSlot() *slot { return &pr.slots[pr.next.Add(1)%connsPerPeer] }
@@ -118,7 +118,7 @@ func (t *Transport) Forget(addr string) {
 }
 
 func (p *peer) close() {
-	p.cancel()
+	p.cancel(errors.New("the peer has failed or left, or this agent stops"))
 	for i := range p.slots {
 		if cc := p.slots[i].cc.Swap(nil); cc != nil {
 			cc.Close()
@@ -154,7 +154,7 @@ func (p *pool) conn(ctx context.Context, addr string) (*clientConn, error) {
 	pr := p.peers[addr]
 	if pr == nil {
 		pr = &peer{}
-		pr.ctx, pr.cancel = context.WithCancel(context.Background())
+		pr.ctx, pr.cancel = context.WithCancelCause(context.Background())
 		for i := range pr.slots {
 			pr.slots[i].dial = make(chan struct{}, 1)
 		}
