@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -160,9 +161,12 @@ func TestNoDocker_AgentRunsAndWaits(t *testing.T) {
 	a := startAgent(t, e.Host(), "-dev")
 	_, err := a.put("/v1/kv/alive", "yes")
 	testutil.NoError(t, err)
-	if n := strings.Count(strings.ToLower(a.Log.String()), "docker"); n == 0 {
-		t.Error("the log does not say that Docker cannot be reached")
-	}
+	testutil.Eventually(t, soon, 10*time.Millisecond, func() error {
+		if !strings.Contains(a.Log.String(), "docker is not connected") {
+			return errors.New("the log does not say that Docker cannot be reached")
+		}
+		return nil
+	})
 	e.Up()
 	e.Docker("start", id) // the engine does it by itself, unless the ports that it tries are in use
 	testutil.Eventually(t, soon, 50*time.Millisecond, func() error { return a.resolves("late.service.consul", dns.TypeA) })
