@@ -63,7 +63,7 @@ func ReportPusher(s *Store, report func() *problems.Report, changed func() <-cha
 	return &problems.Pusher{
 		Report: report, Changed: changed,
 		Leader: func() string {
-			if leader := s.leader(); leader != s.addr && s.absence == "" {
+			if leader := s.Leader(); leader != s.addr {
 				return leader
 			}
 			return ""

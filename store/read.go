@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-memdb"
 
 	"berth"
+	"berth/internal/signal"
 	"berth/store/state"
 )
 
@@ -79,7 +80,7 @@ func (s *reads) await(request context.Context, o berth.QueryOptions, pace *pacer
 		if o.Wake != nil {
 			ws.Add(o.Wake)
 		}
-		switch woken := isClosed(o.Wake); {
+		switch woken := signal.Closed(o.Wake); {
 		case woken && s.state() != first:
 			return s.meta(idx), berth.ErrReplaced
 		case woken:

@@ -9,6 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/signal"
 	"berth/store/access"
 	"berth/store/command"
 )
@@ -58,7 +59,7 @@ func (r *router) withServerHolding(ctx context.Context, leader bool, size int, t
 	defer deadline.Stop()
 	pause := backoff.Backoff{Min: 5 * time.Millisecond, Max: 250 * time.Millisecond}
 	for {
-		last := isClosed(r.stopped)
+		last := signal.Closed(r.stopped)
 		leaderChange, memberChange := r.changed.leader.Wait(), r.changed.members.Wait()
 		if to, err = r.role.pick(leader, avoid); err == nil {
 			if err = try(ctx, to); !errors.Is(err, errRetry) {
@@ -81,15 +82,6 @@ func (r *router) withServerHolding(ctx context.Context, leader bool, size int, t
 		case <-time.After(pause.Next()):
 			avoid = ""
 		}
-	}
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
 	}
 }
 

@@ -98,15 +98,6 @@ func (r Result) Wait(ctx context.Context, limit time.Duration) error {
 	return backoff.SleepOr(ctx, limit-reused, r.changed)
 }
 
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
-}
-
 // Run keeps the list up to date while nobody asks for it, until ctx ends.
 func (m *Monitor) Run(ctx context.Context) error {
 	for backoff.Sleep(ctx, idleInterval) == nil {
@@ -170,7 +161,7 @@ func (m *Monitor) Current(ctx context.Context) (Result, error) {
 
 func (m *Monitor) outdated() bool {
 	now := time.Now()
-	return !now.Before(m.expires) || !now.Before(m.result.kept) && isClosed(m.result.changed)
+	return !now.Before(m.expires) || !now.Before(m.result.kept) && signal.Closed(m.result.changed)
 }
 
 // Date gives each problem without a Since the time at which it was first seen. It returns those
@@ -219,7 +210,7 @@ func outsideGossip(catalog []*berth.NodeServices, members []berth.Member) (nodes
 // poll asks those of the nodes that do not push: older agents, and those that have not reached this leader in time.
 func (m *Monitor) poll(ctx context.Context, nodes []string) {
 	nodes, unknown := m.reports.notPushing(nodes)
-	busy := m.polling != nil && !isClosed(m.polling)
+	busy := m.polling != nil && !signal.Closed(m.polling)
 	if len(nodes) == 0 || busy || time.Since(m.polled) < time.Duration(len(nodes))*pollSpacing {
 		return
 	}

@@ -155,14 +155,7 @@ func (c *Client) takeRound(q Question) *round {
 }
 
 // Ended reports whether Disturbed is closed.
-func (l *Lease) Ended() bool {
-	select {
-	case <-l.Disturbed:
-		return true
-	default:
-		return false
-	}
-}
+func (l *Lease) Ended() bool { return signal.Closed(l.Disturbed) }
 
 // Covers reports whether a result with this index may be returned. A follower can pass a change on before the leader
 // has applied it, and a later read at the leader must not go back in time.

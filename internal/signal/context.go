@@ -15,6 +15,16 @@ func Await(ctx context.Context, c <-chan struct{}) bool {
 	}
 }
 
+// Closed reports whether c, on which nothing is sent, has been closed. It does not wait.
+func Closed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
 // Start runs f in a goroutine. stop ends its context and waits for it to return.
 func Start(ctx context.Context, f func(context.Context)) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
