@@ -11,7 +11,9 @@ import (
 
 // readerCommands need no token from a member of the group docker. The others keep to the HTTP port, where the agent's
 // default token may allow more than the host's.
-var readerCommands = []string{"catalog", "doctor", "explain", "history", "instances", "lookups", "members", "ui"}
+var readerCommands = []string{
+	"catalog", "doctor", "explain", "history", "instances", "lookups", "members", "status", "ui",
+}
 
 // explainingRefusal runs a command. If that fails after ACLs have refused a request, it says how to get a token.
 func (e *env) explainingRefusal(run func() int) int {

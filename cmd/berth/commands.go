@@ -12,7 +12,7 @@ var hiddenCommands = []string{"docs", "docs config", "docs man", "host lookup"}
 func specs() []spec {
 	all := slices.Concat(aclSpecs, agentSpecs, autopilotSpecs, catalogSpecs, clusterSpecs, debugSpecs, docsSpecs, doctorSpecs, drainSpecs, eventSpecs, execSpecs, explainSpecs,
 		healthSpecs, historySpecs, hostSpecs, infoSpecs, instancesSpecs, keygenSpecs, keyringSpecs, kvSpecs, lockSpecs, lookupsSpecs, maintSpecs, memberSpecs, migrateSpecs, monitorSpecs, operatorSpecs,
-		failoverSpecs, initSpecs, joinTokenSpecs,
+		failoverSpecs, initSpecs, joinTokenSpecs, statusSpecs,
 		registratorSpecs, resolveSpecs, rttSpecs, serviceSpecs, snapshotSpecs, uiSpecs, validateSpecs, versionSpecs, waitSpecs, watchSpecs)
 	slices.SortFunc(all, func(a, b spec) int { return strings.Compare(a.name, b.name) })
 	return all

@@ -52,7 +52,7 @@ func (c *doctorCommand) run(e *env, args []string) int {
 		return e.errorf("Error: doctor takes no arguments; got %q", args)
 	}
 	e.agent.Warn = nil // this command says what is missing, once
-	all := c.diagnoseAll(e)
+	all := diagnoseAll(e)
 	if all.err != nil {
 		return e.errorf("Error: %v", all.err)
 	}
@@ -81,7 +81,7 @@ func (c *doctorCommand) run(e *env, args []string) int {
 }
 
 // diagnoseAll fails only for the first datacenter. Another one's silence is a problem to report.
-func (c *doctorCommand) diagnoseAll(e *env) diagnosis {
+func diagnoseAll(e *env) diagnosis {
 	ctx, cancel := context.WithTimeout(e.ctx, doctorTimeout)
 	defer cancel()
 	all := diagnose(ctx, e.agent, "")

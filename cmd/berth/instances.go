@@ -30,6 +30,24 @@ func (c *instancesCommand) flags(f *flagSet) {
 	f.BoolVar(&c.broken, "broken", false, "only instances that are not healthy")
 }
 
+// fleet is the response of /v1/catalog/instances.
+type fleet struct {
+	Nodes []struct {
+		Node      string
+		Instances []instance
+	}
+}
+
+func (f fleet) instances() (all []instance) {
+	for _, n := range f.Nodes {
+		for _, x := range n.Instances {
+			x.Node = n.Node
+			all = append(all, x)
+		}
+	}
+	return all
+}
+
 // instance is an instance in the answer of /v1/catalog/instances.
 type instance struct {
 	Node, ID, Service, Address, Version, Status string
@@ -84,28 +102,15 @@ func (c *instancesCommand) run(e *env, args []string) int {
 	if len(args) > 1 {
 		return e.errorf("Error: give one name; got %q", args)
 	}
-	var fleet struct {
-		Nodes []struct {
-			Node      string
-			Instances []instance
-		}
-	}
-	if err := e.agent.Get(e.ctx, "/v1/catalog/instances", nil, &fleet); err != nil {
+	var all fleet
+	if err := e.agent.Get(e.ctx, "/v1/catalog/instances", nil, &all); err != nil {
 		e.errorf("Error reading the instances: %v", err)
 		if !e.flags.client.Stale && lacksLeader(err) {
 			e.errorf("Add -stale for the last known ones.")
 		}
 		return 1
 	}
-	var found []instance
-	for _, n := range fleet.Nodes {
-		for _, x := range n.Instances {
-			x.Node = n.Node
-			if len(args) == 0 || x.is(args[0]) {
-				found = append(found, x)
-			}
-		}
-	}
+	found := slices.DeleteFunc(all.instances(), func(x instance) bool { return len(args) > 0 && !x.is(args[0]) })
 	if e.flags.client.Stale {
 		markFailedHosts(e, found)
 	}

@@ -34,8 +34,8 @@ func (h *Host) Status(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	r, err := h.loadRecord()
-	if err != nil && !errors.Is(err, errNotInstalled) {
+	r, err := h.Installation()
+	if err != nil {
 		return err
 	}
 	s := &report{h: h, f: f, sockets: sockets.Listening(h.Root, h.port())}
@@ -50,23 +50,46 @@ func (h *Host) Status(ctx context.Context, name string) error {
 	return nil
 }
 
-func (s *report) record(r *record) {
-	h := s.h
-	if r == nil {
-		fmt.Fprintln(h.Out, "Installed: no")
-		return
+// Installation is what `berth host install` has done on this host.
+type Installation struct {
+	Installed     bool
+	Mode, Address string    `json:",omitempty"`
+	Since         time.Time `json:",omitzero"`
+	Notes         []string  `json:",omitempty"` // what is unfinished, or has changed since
+}
+
+// Installation reads the record, and compares it with the host's files.
+func (h *Host) Installation() (*Installation, error) {
+	r, err := h.loadRecord()
+	if errors.Is(err, errNotInstalled) {
+		return new(Installation), nil
 	}
-	fmt.Fprintf(h.Out, "Installed: mode %s, berth at %s, since %s\n", r.Mode, r.Address, r.Installed.Local().Format(time.DateTime))
+	if err != nil {
+		return nil, err
+	}
+	in := &Installation{Installed: true, Mode: r.Mode, Address: r.Address, Since: r.Installed}
 	switch {
 	case r.Phase == phaseApplying:
-		fmt.Fprintln(h.Out, "  the installation did not finish: run `berth host uninstall`")
+		in.Notes = []string{"the installation did not finish: run `berth host uninstall`"}
 	case r.Phase == phaseWaiting && h.now().After(r.ConfirmBy):
-		fmt.Fprintln(h.Out, "  it was not confirmed in time and not undone: run `berth host uninstall`")
+		in.Notes = []string{"it was not confirmed in time and not undone: run `berth host uninstall`"}
 	case r.Phase == phaseWaiting:
-		fmt.Fprintf(h.Out, "  waits for `berth host confirm` until %s\n", r.ConfirmBy.Local().Format(time.DateTime))
+		in.Notes = []string{"waits for `berth host confirm` until " + r.ConfirmBy.Local().Format(time.DateTime)}
 	}
-	for _, d := range h.differences(r) {
-		fmt.Fprintf(h.Out, "  %s\n", d)
+	in.Notes = append(in.Notes, h.differences(r)...)
+	return in, nil
+}
+
+func (s *report) record(in *Installation) {
+	out := s.h.Out
+	if !in.Installed {
+		fmt.Fprintln(out, "Installed: no")
+		return
+	}
+	since := in.Since.Local().Format(time.DateTime)
+	fmt.Fprintf(out, "Installed: mode %s, berth at %s, since %s\n", in.Mode, in.Address, since)
+	for _, note := range in.Notes {
+		fmt.Fprintf(out, "  %s\n", note)
 	}
 }
 

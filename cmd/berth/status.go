@@ -1,0 +1,301 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"berth"
+	"berth/internal/client"
+	"berth/internal/host/hostdns"
+	"berth/internal/problems"
+)
+
+var statusSpecs = []spec{{
+	name: "status", synopsis: "Show this host, the cluster and the open problems",
+	help: "What cannot be read is shown as unknown. The exit status is 0 if the agent responds, and 1 if not.\n" +
+		"`berth doctor` has the remedies, and an exit status for problems.",
+	make: func() action { return new(statusCommand) },
+}}
+
+// statusTimeout is short, because people ask for the status when something hangs.
+const statusTimeout = 4 * time.Second
+
+// overview is what `berth status` shows. What could not be read is nil or empty, and has an entry in Unknown.
+type overview struct {
+	Host     hostOverview
+	Cluster  clusterOverview
+	Problems []problems.Problem
+	Health   []string          `json:",omitempty"` // the agent's own complaints, if Problems may lack them
+	Partial  bool              // ACLs may hide members, instances or problems
+	Unknown  map[string]string // the reasons, by field
+
+	mu sync.Mutex // guards Partial and Unknown
+}
+
+type hostOverview struct {
+	Name, Role, Version, Address string
+
+	Docker    string // "connected", "off", or what is wrong
+	DNS       []string
+	Domain    string
+	Resolver  *hostdns.Installation
+	Instances tally
+}
+
+type clusterOverview struct {
+	Datacenter       string
+	Leader           *string // its address; "" if there is none
+	LeaderName       string
+	Servers, Members tally
+	FailureTolerance *int
+	OtherDatacenters []string
+	Services         *int
+	Instances        tally
+}
+
+// tally counts members or instances by status.
+type tally map[string]int
+
+type statusCommand struct{ aclOutput }
+
+func (c *statusCommand) flags(f *flagSet) {
+	f.http()
+	c.aclOutput.flags(f)
+}
+
+func (c *statusCommand) run(e *env, args []string) int {
+	if len(args) > 0 {
+		return e.errorf("Error: status takes no arguments; `berth explain NAME` shows one service or container")
+	}
+	e.agent.Warn = nil // each line says what it lacks
+	o := &overview{Unknown: map[string]string{}}
+	err := o.read(*e)
+	if c.format == "json" {
+		c.print(e, o, "")
+	} else {
+		o.print(e)
+	}
+	if err != nil {
+		return e.errorf("Error: %v", err)
+	}
+	return 0
+}
+
+// read fails only if no agent responds.
+func (o *overview) read(e env) error {
+	var cancel context.CancelFunc
+	e.ctx, cancel = context.WithTimeout(e.ctx, statusTimeout)
+	defer cancel()
+	o.readResolver(&e)
+	var build struct{ SHA string }
+	if err := e.agent.Get(e.ctx, "/v1/agent/version", nil, &build); err != nil {
+		if !errors.As(err, new(*client.StatusError)) {
+			o.fail("Agent", err)
+			return err
+		}
+	}
+	o.Host.Version = build.SHA
+	var members []berth.Member
+	var health struct{ Problems, Warnings []string }
+	var datacenters []string
+	var wg sync.WaitGroup
+	wg.Go(func() { o.readSelf(&e); o.readInstances(&e) })
+	wg.Go(func() { members = o.readMembers(&e) })
+	wg.Go(func() { o.readLeader(&e) })
+	wg.Go(func() { o.readProblems(&e) })
+	wg.Go(func() { o.get(&e, "Health", "/v1/status/health", &health) })
+	wg.Go(func() { o.get(&e, "OtherDatacenters", "/v1/catalog/datacenters", &datacenters) })
+	wg.Wait()
+	if len(datacenters) > 0 { // the agent's own is first
+		o.Cluster.Datacenter, o.Cluster.OtherDatacenters = cmp.Or(o.Cluster.Datacenter, datacenters[0]), datacenters[1:]
+	}
+	for _, m := range members {
+		if leader := o.Cluster.Leader; leader != nil && *leader == net.JoinHostPort(m.Addr, m.Tags["port"]) {
+			o.Cluster.LeaderName = m.Name
+		}
+	}
+	if o.Problems == nil {
+		o.Health = append(health.Problems, health.Warnings...)
+	}
+	return nil
+}
+
+// get reads one field. hidden reports that ACLs may have left entries out.
+func (o *overview) get(e *env, field, path string, out any) (ok, hidden bool) {
+	agent := *e.agent // the requests run in parallel, and each needs its own verdict
+	agent.Hidden = new(atomic.Bool)
+	agent.Warn = func(text string) { hidden = hidden || text == client.WarningFiltered }
+	err := agent.Get(e.ctx, path, client.Query("stale", "true"), out)
+	if err != nil {
+		o.fail(field, err)
+	}
+	return err == nil, hidden || agent.Hidden.Load()
+}
+
+// fail records in a few words why a field is unknown.
+func (o *overview) fail(field string, err error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	var refused *client.StatusError
+	switch {
+	case errors.Is(err, errHidden), client.HasStatus(err, http.StatusForbidden):
+		o.Unknown[field], o.Partial = "hidden by ACLs", true
+		if strings.Contains(err.Error(), "ACL not found") {
+			o.Unknown[field] = "the token is unknown or has expired"
+		}
+	case errors.Is(err, context.DeadlineExceeded):
+		o.Unknown[field] = "no response in " + statusTimeout.String()
+	case errors.As(err, &refused) && refused.Text != "":
+		o.Unknown[field] = refused.Text
+	default:
+		o.Unknown[field] = err.Error()
+	}
+}
+
+// credible reports whether a list of n entries says anything. One that ACLs may have emptied does not.
+func (o *overview) credible(field string, n int, hidden bool) bool {
+	if hidden && n == 0 {
+		o.fail(field, errHidden)
+		return false
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.Partial = o.Partial || hidden
+	return true
+}
+
+func (o *overview) readResolver(e *env) {
+	var err error
+	if _, local := e.agent.LocalPort(); !local {
+		err = errors.New("the agent is on another host")
+	} else if e.image != nil {
+		err = errors.New("this command runs in a container")
+	} else {
+		o.Host.Resolver, err = new(hostdns.Host).Installation()
+	}
+	if err != nil {
+		o.fail("Resolver", err)
+	}
+}
+
+func (o *overview) readSelf(e *env) {
+	var self selfResponse
+	if ok, _ := o.get(e, "Host", "/v1/agent/self", &self); !ok {
+		return
+	}
+	o.Cluster.Datacenter = self.Config.Datacenter
+	h := &o.Host
+	h.Name, h.Address, h.Role = self.Config.NodeName, self.Member.Addr, "client"
+	if self.Stats["consul"]["server"] == "true" {
+		h.Role = "server"
+	}
+	h.Docker = "off"
+	if _, on := self.Stats["docker"]; on {
+		h.Docker = o.dockerState(e)
+	}
+	h.DNS, h.Domain = []string{}, strings.TrimSuffix(self.DebugConfig.DNSDomain, ".")
+	for _, addr := range self.DebugConfig.DNSAddrs {
+		addr = strings.TrimPrefix(strings.TrimPrefix(addr, "tcp://"), "udp://")
+		if !slices.Contains(h.DNS, addr) {
+			h.DNS = append(h.DNS, addr)
+		}
+	}
+}
+
+// dockerState relies on the warning that the agent adds to its containers while it cannot read the engine.
+func (o *overview) dockerState(e *env) string {
+	state, agent := "connected", *e.agent
+	agent.Warn = func(text string) {
+		if text != client.WarningFiltered {
+			state = text
+		}
+	}
+	if err := agent.Get(e.ctx, "/v1/agent/explain", nil, nil); err != nil {
+		o.fail("Docker", err)
+		return ""
+	}
+	return state
+}
+
+func (o *overview) readInstances(e *env) {
+	var all fleet
+	ok, hidden := o.get(e, "Instances", "/v1/catalog/instances", &all)
+	if ok && !hidden && len(all.Nodes) == 0 { // any leader registers itself
+		o.fail("Instances", errors.New("the agent has no catalog yet"))
+		return
+	}
+	here, everywhere, services := tally{}, tally{}, map[string]bool{}
+	for _, x := range all.instances() {
+		if x.Service == berth.ConsulServiceName { // the servers have a line of their own
+			continue
+		}
+		services[strings.ToLower(x.Service)] = true
+		everywhere[x.Status]++
+		if x.Node == o.Host.Name {
+			here[x.Status]++
+		}
+	}
+	if !ok || !o.credible("Instances", len(services), hidden) {
+		return
+	}
+	o.Cluster.Services, o.Cluster.Instances = new(len(services)), everywhere
+	if o.Host.Name != "" && o.credible("Instances", len(here), hidden) {
+		o.Host.Instances = here
+	}
+}
+
+func (o *overview) readMembers(e *env) (members []berth.Member) {
+	ok, hidden := o.get(e, "Members", "/v1/agent/members", &members)
+	if !ok || !o.credible("Members", len(members), hidden) {
+		return nil
+	}
+	servers := tally{}
+	o.Cluster.Members = tally{}
+	for _, m := range members {
+		o.Cluster.Members[m.Status.String()]++
+		if memberType(m) == "server" {
+			servers[m.Status.String()]++
+		}
+	}
+	if o.credible("Members", len(servers), hidden) {
+		o.Cluster.Servers = servers
+	}
+	return members
+}
+
+func (o *overview) readLeader(e *env) {
+	var leader string
+	if ok, _ := o.get(e, "Leader", "/v1/status/leader", &leader); ok {
+		o.Cluster.Leader = &leader
+	}
+	if leader == "" { // the next request would wait for an election
+		o.fail("FailureTolerance", berth.ErrNoLeader)
+		return
+	}
+	var state struct{ FailureTolerance *int }
+	o.get(e, "FailureTolerance", "/v1/operator/autopilot/state", &state)
+	o.Cluster.FailureTolerance = state.FailureTolerance
+}
+
+func (o *overview) readProblems(e *env) {
+	d := diagnoseAll(e)
+	if d.err != nil {
+		o.fail("Problems", d.err)
+		return
+	}
+	d.problems = append(d.problems, e.firewallProblems("")...)
+	if len(d.problems) == 0 && e.ctx.Err() != nil { // the firewall's probe was cut short
+		o.fail("Problems", errors.New("the checks did not finish; run `berth doctor`"))
+	} else if o.credible("Problems", len(d.problems), d.partial) {
+		problems.Sort(d.problems)
+		o.Problems = d.problems
+	}
+}

@@ -1,0 +1,40 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"berth/internal/testkit/testutil"
+)
+
+func TestStatus_FitsOneScreen(t *testing.T) {
+	problem := `{"Severity":"critical","Datacenter":"dc1","What":"` + strings.Repeat("long ", 40) + `"}`
+	r := newFakeAgent(t, map[string]string{
+		"GET /v1/agent/self":          `{"Config":{"NodeName":"n1","Datacenter":"dc1"}}`,
+		"GET /v1/agent/members":       membersJSON,
+		"GET /v1/status/leader":       `""`,
+		"GET /v1/catalog/datacenters": `["dc1","dc2"]`,
+		"GET /v1/catalog/instances":   "403|Permission denied",
+		"GET /v1/health/problems":     "[" + strings.Repeat(problem+",", 19) + problem + "]",
+	}).ask(t, "status")
+	r.mustSay(t, 0, "Leader none", "others: dc2", "tolerance unknown", "Services unknown", "Problems: 40", "35 more")
+	for i, line := range strings.Split(r.stdout, "\n") {
+		if i >= 24 || utf8.RuneCountInString(line) > 80 {
+			t.Fatalf("line %d is off the screen:\n%s", i+1, r.stdout)
+		}
+	}
+}
+
+func TestStatus_SaysWhatItCannotRead(t *testing.T) {
+	const token = "5d3c1a52-7f0e-4b7a-9c55-0e6f3b1d2a44"
+	a := startLiveWith(t, token, "-dev", "-hcl",
+		`acl { enabled = true, default_policy = "deny", tokens { initial_management = "`+token+`" } }`)
+	a.want("services", "register", "-name", "web", "-port", "80")
+	a.awaitOutput("1; instances: 1 passing", "status")
+	a.run("status").mustSay(t, 0, "Name n1 Agent server at", "Docker off", "Leader n1", "1 alive; failure tolerance 0")
+	a.token = ""
+	a.run("status").mustSay(t, 0, "Members unknown (hidden by ACLs)", "Services unknown", "Cluster unknown", "sudo")
+	testutil.NoError(t, a.stop())
+	a.run("status").mustSay(t, 1, "Agent not responding", "problems are unknown", "no agent answers")
+}

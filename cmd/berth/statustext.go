@@ -1,0 +1,143 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"berth/internal/text/plain"
+)
+
+// With these limits, the status and the next prompt fit a screen of 80 by 24.
+const (
+	statusColumns  = 80
+	statusProblems = 5
+	statusNames    = 3
+)
+
+func (o *overview) print(e *env) {
+	e.printf("This host")
+	if o.Unknown["Agent"] != "" {
+		e.statusLine("Agent", "not responding")
+		e.statusLine("Resolver", o.resolverText())
+		e.printf("\nThe cluster and its problems are unknown.")
+		return
+	}
+	o.printHost(e)
+	e.printf("\nCluster")
+	o.printCluster(e)
+	o.printProblems(e)
+	if o.Partial {
+		e.printf("ACLs may hide more: use sudo, or give a token with -token.")
+	}
+}
+
+// statusLine prints exactly one line. Other commands have the whole of a text that it cuts.
+func (e *env) statusLine(label, value string) {
+	line := []rune(fmt.Sprintf("  %-12s%s", label, plain.Line(value)))
+	if width := cmp.Or(e.width(), statusColumns); len(line) > width {
+		line = append(line[:width-1], '…')
+	}
+	e.text(string(line))
+}
+
+func (o *overview) unknown(field string) string {
+	return "unknown (" + cmp.Or(o.Unknown[field], "not reported") + ")"
+}
+
+// counts lists a tally, as in "2 alive, 1 failed".
+func (o *overview) counts(t tally, field string) string {
+	if t == nil {
+		return o.unknown(field)
+	}
+	count := func(status string) string { return fmt.Sprint(t[status], " ", status) }
+	return cmp.Or(strings.Join(plain.Each(slices.Sorted(maps.Keys(t)), count), ", "), "none")
+}
+
+func (o *overview) printHost(e *env) {
+	h := o.Host
+	if h.Name == "" {
+		e.statusLine("Name", o.unknown("Host"))
+		e.statusLine("Agent", "berth "+h.Version)
+		e.statusLine("Resolver", o.resolverText())
+		return
+	}
+	e.statusLine("Name", h.Name)
+	e.statusLine("Agent", fmt.Sprintf("%s at %s, berth %s", h.Role, h.Address, h.Version))
+	e.statusLine("Docker", cmp.Or(h.Docker, o.unknown("Docker")))
+	dns := "off"
+	if len(h.DNS) > 0 {
+		dns = "." + h.Domain + " at " + plain.Some(h.DNS, statusNames, plain.Line)
+	}
+	e.statusLine("DNS", dns)
+	e.statusLine("Resolver", o.resolverText())
+	e.statusLine("Instances", o.counts(h.Instances, "Instances"))
+}
+
+func (o *overview) resolverText() string {
+	switch r := o.Host.Resolver; {
+	case r == nil:
+		return o.unknown("Resolver")
+	case !r.Installed:
+		return "not set up; `berth host install` makes berth the resolver"
+	case len(r.Notes) > 0:
+		return "installed, but needs attention: see `berth host status`"
+	default:
+		return fmt.Sprintf("berth at %s (mode %s)", r.Address, r.Mode)
+	}
+}
+
+func (o *overview) printCluster(e *env) {
+	c := o.Cluster
+	datacenter := cmp.Or(c.Datacenter, o.unknown("OtherDatacenters"))
+	if len(c.OtherDatacenters) > 0 {
+		datacenter += "; others: " + plain.Some(c.OtherDatacenters, statusNames, plain.Line)
+	} else if c.OtherDatacenters == nil && c.Datacenter != "" {
+		datacenter += "; others: unknown"
+	}
+	e.statusLine("Datacenter", datacenter)
+	leader, tolerance, services := o.unknown("Leader"), "unknown", o.unknown("Instances")
+	if c.Leader != nil {
+		leader = cmp.Or(c.LeaderName, *c.Leader, "none")
+	}
+	if c.FailureTolerance != nil {
+		tolerance = fmt.Sprint(*c.FailureTolerance)
+	}
+	if c.Services != nil {
+		services = fmt.Sprintf("%d; instances: %s", *c.Services, o.counts(c.Instances, "Instances"))
+		if c.Leader == nil || *c.Leader == "" {
+			services += " (last known)"
+		}
+	}
+	e.statusLine("Leader", leader)
+	e.statusLine("Servers", o.counts(c.Servers, "Members")+"; failure tolerance "+tolerance)
+	e.statusLine("Members", o.counts(c.Members, "Members"))
+	e.statusLine("Services", services)
+}
+
+func (o *overview) printProblems(e *env) {
+	switch {
+	case o.Problems == nil:
+		e.printf("\nProblems")
+		e.statusLine("Cluster", o.unknown("Problems"))
+		for _, text := range o.Health[:min(len(o.Health), statusProblems)] {
+			e.statusLine("Agent", text)
+		}
+		return
+	case len(o.Problems) == 0:
+		e.printf("\nNo problems.")
+		return
+	}
+	e.printf("\nProblems: %d (`berth doctor` has the causes and remedies)", len(o.Problems))
+	for _, p := range o.Problems[:min(len(o.Problems), statusProblems)] {
+		if p.Datacenter != o.Cluster.Datacenter {
+			p.What = p.Datacenter + ": " + p.What
+		}
+		e.statusLine(strings.ToUpper(p.Severity), p.What)
+	}
+	if more := len(o.Problems) - statusProblems; more > 0 {
+		e.printf("  and %d more", more)
+	}
+}
