@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"berth/daemon/options"
+	"berth/internal/host/sockets"
 )
 
 // banner is what the agent prints before its log.
@@ -31,7 +32,7 @@ func banner(cfg *options.Config) string {
 	line("Datacenter", "'%s'", cfg.Node.Datacenter)
 	line("Server", "%v (Bootstrap expect: %d)", cfg.Store.Server, cfg.Store.BootstrapExpect)
 	line("HTTP Addr", "%s", list(cfg.Addrs.HTTP))
-	if ui := uiAddress(cfg); ui != "" {
+	if ui := uiAddress(cfg, len(sockets.ContainerLinks()) > 0); ui != "" {
 		line("Web interface", "%s", ui)
 	}
 	line("HTTPS Addr", "%s", list(cfg.Addrs.HTTPS))
@@ -48,8 +49,9 @@ func banner(cfg *options.Config) string {
 	return b.String()
 }
 
-// uiAddress is where a browser on this host finds the web interface, "" if nowhere.
-func uiAddress(cfg *options.Config) string {
+// uiAddress is where a browser on this host finds the web interface, "" if nowhere. An agent in a Docker network
+// cannot know where its port is published, so it names no URL.
+func uiAddress(cfg *options.Config, inDockerNetwork bool) string {
 	if cfg.UI.Enabled != nil && !*cfg.UI.Enabled && cfg.UI.Dir == "" {
 		return ""
 	}
@@ -59,6 +61,9 @@ func uiAddress(cfg *options.Config) string {
 			continue
 		}
 		if ip, err := netip.ParseAddr(host); err == nil && ip.IsUnspecified() {
+			if inDockerNetwork {
+				return "/ui/, where this container's port " + port + " is published"
+			}
 			host = "127.0.0.1"
 		}
 		return "http://" + net.JoinHostPort(host, port) + "/ui/"
