@@ -98,7 +98,7 @@ soak: build ## random failures under load, for SOAK=60m
 NEIGHBOURS := iputils-ping,ufw,nftables,firewalld,libpam-systemd,systemd-resolved
 hosts-image:
 	@scripts/setup.sh debootstrap musl-tools
-	@scripts/test/debian-image.sh host docker.io,iptables,haproxy,dnsmasq-base,$(NEIGHBOURS) >/dev/null
+	@scripts/test/debian-image.sh host docker.io,iptables,haproxy,dnsmasq-base,curl,$(NEIGHBOURS) >/dev/null
 
 hosts: hosts-image ## docs/three-hosts.md, requests by name, firewalls and the unit, on hosts with systemd; HOSTS_ARGS=-clients joins clients
 	@scripts/test/engine.sh --fetch trixie >/dev/null

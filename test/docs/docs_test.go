@@ -100,34 +100,6 @@ func (b block) commands() int {
 	return n
 }
 
-// pattern is what output must match: `...` is anything within a line, with the blanks around it, a line of
-// only `...` is any number of lines, and blanks are all alike.
-func pattern(want string) *regexp.Regexp {
-	var b strings.Builder
-	for line := range strings.Lines(strings.TrimSpace(want)) {
-		line = strings.Join(strings.Fields(line), " ")
-		if line == "..." {
-			b.WriteString(`(.*\n)*`)
-			continue
-		}
-		parts := strings.Split(line, "...")
-		for i, p := range parts {
-			parts[i] = regexp.QuoteMeta(strings.TrimSpace(p))
-		}
-		b.WriteString(strings.Join(parts, ".*") + `\n`)
-	}
-	return regexp.MustCompile("^" + b.String() + "$")
-}
-
-// squeezed is text with single blanks, and each line ended.
-func squeezed(s string) string {
-	var b strings.Builder
-	for line := range strings.Lines(strings.TrimSpace(s)) {
-		b.WriteString(strings.Join(strings.Fields(line), " ") + "\n")
-	}
-	return b.String()
-}
-
 // ran counts the commands of all pages.
 var ran atomic.Int32
 

@@ -106,13 +106,12 @@ func (s *shell) must(at, text string) {
 // look runs a block again and again until its output is as the page says.
 func (s *shell) look(at, text, want string) {
 	s.t.Helper()
-	match := pattern(want)
 	testutil.Eventually(s.t, 30*time.Second, 300*time.Millisecond, func() error {
 		out, err := s.run(text)
 		if err != nil {
 			return fmt.Errorf("%s: %w\n%s", at, err, out)
 		}
-		if !match.MatchString(squeezed(out)) {
+		if !testutil.MatchesPage(out, want) {
 			err = fmt.Errorf("%s gives\n%s\nwant\n%s", at, out, want)
 		}
 		return err
@@ -122,13 +121,12 @@ func (s *shell) look(at, text, want string) {
 // lookAtFailure runs a block again and again until it fails with the message that the page shows.
 func (s *shell) lookAtFailure(at, text, want string) {
 	s.t.Helper()
-	match := pattern(want)
 	testutil.Eventually(s.t, 30*time.Second, 300*time.Millisecond, func() error {
 		out, err := s.run("{\n" + text + "} 2>&1")
 		if err == nil {
 			return fmt.Errorf("%s does not fail:\n%s", at, out)
 		}
-		if !match.MatchString(squeezed(out)) {
+		if !testutil.MatchesPage(out, want) {
 			return fmt.Errorf("%s gives\n%s\nwant\n%s", at, out, want)
 		}
 		return nil

@@ -3,12 +3,14 @@
 //
 //	webapp [-name NAME] [-drain DURATION] [-abrupt] [-health FILE] [-away URL] [-delay DURATION] PORT...
 //	webapp -check URL      exit 0 when URL answers 200: for HEALTHCHECK
+//	webapp -get URL        the same, and print the response
 package main
 
 import (
 	"context"
 	"flag"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/signal"
@@ -22,12 +24,16 @@ func main() {
 	drain := flag.Duration("drain", 0, "go on serving this long after SIGTERM")
 	abrupt := flag.Bool("abrupt", false, "exit at once at SIGTERM, even during a request")
 	check := flag.String("check", "", "ask this URL and exit")
+	get := flag.String("get", "", "print the response of this URL and exit")
 	health := flag.String("health", "", "answer 503 on /health while this file exists")
 	away := flag.String("away", "", "where /away redirects to")
 	delay := flag.Duration("delay", 0, "listen only after this long")
 	flag.Parse()
 	if *check != "" {
-		os.Exit(ask(*check))
+		os.Exit(ask(*check, io.Discard))
+	}
+	if *get != "" {
+		os.Exit(ask(*get, os.Stdout))
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT)
 	defer stop()
@@ -65,7 +71,7 @@ func main() {
 	}
 }
 
-func ask(url string) int {
+func ask(url string, body io.Writer) int {
 	client := http.Client{Timeout: 2 * time.Second}
 	r, err := client.Get(url)
 	if err != nil {
@@ -75,6 +81,10 @@ func ask(url string) int {
 	defer r.Body.Close()
 	if r.StatusCode != http.StatusOK {
 		fmt.Println(r.Status)
+		return 1
+	}
+	if _, err := io.Copy(body, r.Body); err != nil {
+		fmt.Println(err)
 		return 1
 	}
 	return 0
