@@ -2,13 +2,14 @@
 # gossip and server traffic encrypted. The clients register the services that run in each.
 #
 #   docker compose up
-#   dig -p 9600 @127.0.0.1 web.service.consul           web in dc1
-#   dig -p 9600 @127.0.0.1 web.service.dc2.consul       web in dc2, queried in dc1
-#   docker compose stop dc1-web                         web.service.consul fails over to dc2
-#   docker compose start dc1-web                        and returns
 #
-# The web interface of each agent is at its HTTP port: http://127.0.0.1:8501/ui/. Some services are broken, so that there
-# is something to see. `make demo-dc` drives all of it and explains what happens.
+# When all is ready, the container `shell` prints the URL of the web UI and commands to try. After `up -d`, read them
+# with `docker compose logs shell`. `make demo-dc` also kills a leader and wipes a server, and explains what happens.
+#
+# On this host, dc1 answers DNS on port 9600 and dc2 on 9601: dig -p 9600 @127.0.0.1 web.service.consul
+#
+# Three clients share one engine here, so the label berth.host says which of them registers a container. Real hosts do
+# not need it, nor do your own containers: dc1-client-1 takes those.
 #
 # One service builds each image: parallel builds of one tag fail with the containerd image store.
 
@@ -21,41 +22,39 @@ x-agent: &agent
   pull_policy: never
   restart: unless-stopped
   stop_grace_period: 20s
-
-x-server: &server
-  <<: *agent
-  networks: [wan]
+  attach: false # `docker compose logs NAME` has the output
 
 x-client: &client
   <<: *agent
-  networks: [wan]
   user: "0:0" # the group of Docker's socket differs from host to host
 
 x-app: &app
   image: berth-webapp
   pull_policy: never
-  networks: [wan]
+  attach: false
   command: ["8080"]
 
 services:
   dc1-server-1:
-    <<: *server
+    <<: *agent
     build: .
     command: agent -config-file /demo/dc1.yaml -server -bootstrap-expect 3 -node dc1-server-1 -data-dir /data
     volumes: ["dc1-server-1:/data", *settings]
     ports: ["127.0.0.1:8500:8500"]
   dc1-server-2:
-    <<: *server
+    <<: *agent
     command: agent -config-file /demo/dc1.yaml -server -bootstrap-expect 3 -node dc1-server-2 -data-dir /data
     volumes: ["dc1-server-2:/data", *settings]
   dc1-server-3:
-    <<: *server
+    <<: *agent
     command: agent -config-file /demo/dc1.yaml -server -bootstrap-expect 3 -node dc1-server-3 -data-dir /data
     volumes: ["dc1-server-3:/data", *settings]
   dc1-client-1:
     <<: *client
     command: agent -config-file /demo/dc1.yaml -config-file /demo/client.yaml -node dc1-client-1 -data-dir /data
-    environment: {BERTH_REGISTRATOR_CONSTRAINT: label(berth.host)=dc1-client-1}
+    environment: # berth.stack marks the containers of berth's other demos
+      BERTH_REGISTRATOR_CONSTRAINT: "label(berth.host)=dc1-client-1 || !label(berth.host) && !label(berth.stack)"
+    networks: {default: {ipv4_address: 10.21.7.53}}
     volumes: ["dc1-client-1:/data", *settings, *socket]
     ports: ["127.0.0.1:8501:8500", "127.0.0.1:9600:8600/udp", "127.0.0.1:9600:8600/tcp"]
 
@@ -66,7 +65,7 @@ services:
     volumes: ["dc1-client-2:/data", *settings, *socket]
 
   dc2-server-1:
-    <<: *server
+    <<: *agent
     command: agent -config-file /demo/dc2.yaml -server -bootstrap-expect 1 -node dc2-server-1 -data-dir /data
     volumes: ["dc2-server-1:/data", *settings]
     ports: ["127.0.0.1:8502:8500"]
@@ -81,23 +80,15 @@ services:
     <<: *app
     build: test/webapp
     command: ["-name", "web of dc1", "8080"]
-    labels: {SERVICE_8080_NAME: web, SERVICE_TAGS: "dc1,blue", berth.host: dc1-client-1}
+    labels: {SERVICE_8080_NAME: web, SERVICE_TAGS: "dc1,blue"}
   dc2-web:
     <<: *app
     command: ["-name", "web of dc2", "8080"]
     labels: {SERVICE_8080_NAME: web, SERVICE_TAGS: "dc2,green", berth.host: dc2-client-1}
-  failover: # runs `berth failover web dc2`, and again until the datacenters have met
-    image: berth
-    pull_policy: never
-    networks: [wan]
-    command: failover -http-addr dc1-client-1:8500 web dc2
-    restart: on-failure
-    healthcheck: {disable: true}
-    depends_on: [dc1-client-1, dc2-client-1, dc1-web, dc2-web]
 
   shop-1:
     <<: *app
-    labels: {SERVICE_8080_NAME: shop, SERVICE_8080_CHECK_HTTP: /health, SERVICE_TAGS: blue, berth.host: dc1-client-1}
+    labels: {SERVICE_8080_NAME: shop, SERVICE_8080_CHECK_HTTP: /health, SERVICE_TAGS: blue}
   shop-2: # fails its health check while this file exists
     <<: *app
     command: ["-health", "/webapp", "8080"]
@@ -107,7 +98,7 @@ services:
     labels: {SERVICE_8080_NAME: shop, SERVICE_8080_CHECK_HTTP: /health, SERVICE_TAGS: green, berth.host: dc2-client-1}
   orders-1:
     <<: *app
-    labels: {SERVICE_8080_NAME: orders, SERVICE_8080_CHECK_TCP: "true", berth.host: dc1-client-1}
+    labels: {SERVICE_8080_NAME: orders, SERVICE_8080_CHECK_TCP: "true"}
   orders-2:
     <<: *app
     labels: {SERVICE_8080_NAME: orders, SERVICE_8080_CHECK_TCP: "true", berth.host: dc1-client-2}
@@ -120,8 +111,20 @@ services:
     <<: *app
     labels: {SERVICE_8O80_NAME: news, berth.host: dc1-client-2}
 
+  shell: # has curl and berth's commands, and resolves names as a container on the host dc1-client-1 would
+    image: berth-dropin
+    pull_policy: never
+    build: {context: ., target: dropin}
+    entrypoint: [sh, /demo/welcome.sh]
+    dns: 10.21.7.53
+    environment: {BERTH_HTTP_ADDR: "10.21.7.53:8500", no_proxy: "*"}
+    volumes: [*settings]
+    depends_on: [dc1-client-1, dc2-client-1, dc1-web, dc2-web]
+
 networks:
-  wan: {}
+  default:
+    name: berth-demo
+    ipam: {config: [{subnet: 10.21.7.0/24, ip_range: 10.21.7.128/25}]} # `dns` needs a fixed address
 
 volumes:
   dc1-server-1: {}

@@ -5,7 +5,11 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 
 . scripts/demo/demolib.sh
-use_compose berth-demo compose.yaml
+# Debian 12 has Compose v1, which refuses the key `attach`.
+file=$(mktemp)
+sed '/^ *attach: /d' compose.yaml >"$file"
+use_compose berth-demo "$file"
+compose+=(--project-directory .)
 berth=bin/berth
 dc1=(env BERTH_HTTP_ADDR=127.0.0.1:8501) dc2=(env BERTH_HTTP_ADDR=127.0.0.1:8503)
 dns1="-dns-addr 127.0.0.1:9600" dns2="-dns-addr 127.0.0.1:9601"
@@ -17,6 +21,7 @@ cleanup() {
 		"${compose[@]}" logs --tail 15 2>&1 | tail -n 120
 	fi
 	"${compose[@]}" down -v --remove-orphans >/dev/null 2>&1 || true
+	rm -f "$file"
 	exit "$status"
 }
 trap cleanup EXIT
@@ -38,13 +43,11 @@ votes_anew() { # node former-id
 		'$2 == former { old = 1 } $1 == node && $5 == "true" { votes = 1 } END { exit !votes || old }'
 }
 has_failover() { "${dc1[@]}" $berth failover | grep '^web '; }
-answered_by() {
-	[ "$(curl -sf -m 1 --noproxy '*' "http://$($berth resolve $dns1 web.service.consul | awk '{ print $NF }'):8080/")" = "web of $1" ]
-}
+answered_by() { [ "$("${compose[@]}" exec -T shell curl -sf -m 1 web.service.consul:8080)" = "web of $1" ]; }
 has_leader() { [ "$("${dc1[@]}" curl -sf -m 1 127.0.0.1:8501/v1/status/leader)" != '""' ]; }
 
-step "1. Images: berth and a small web server, both on scratch"
-scripts/packaging/image.sh berth | tail -n 1
+step "1. Images: berth, the same with a shell, and a small web server"
+quietly make -s image
 scripts/demo/webapp.sh berth-webapp 2>/dev/null
 
 step "2. Two datacenters: three servers and two clients in dc1, one server and a client in dc2"

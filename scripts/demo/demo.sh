@@ -42,14 +42,14 @@ step "2. One agent: server, registrator, DNS and HTTP API in one process"
 run $berth version
 printf '%s$ %s agent -dev ...%s\n' "$dim" "$berth" "$off"
 $berth agent -dev -node demo -http-port $port -dns-port $((port + 1)) -server-port $((port + 2)) \
-	-serf-lan-port $((port + 3)) -serf-wan-port $((port + 4)) -docker-constraint "label(demo)=$$" >"$log" 2>&1 &
+	-serf-lan-port $((port + 3)) -serf-wan-port $((port + 4)) -docker-constraint "label(berth.stack)=$$" >"$log" 2>&1 &
 agent=$!
 until_ok "the agent is ready" $berth health
 run $berth members
 
 step "3. Two containers, labelled with the name that they shall have"
-run docker run -d --name $one -l demo=$$ -l SERVICE_8080_NAME=web -l SERVICE_TAGS=blue -p 8080 $image
-run docker run -d --name $two -l demo=$$ -l SERVICE_8080_NAME=web -l SERVICE_TAGS=green -p 8080 $image
+run docker run -d --name $one -l berth.stack=$$ -l SERVICE_8080_NAME=web -l SERVICE_TAGS=blue -p 8080 $image
+run docker run -d --name $two -l berth.stack=$$ -l SERVICE_8080_NAME=web -l SERVICE_TAGS=green -p 8080 $image
 
 step "4. They are registered; explain says what and why"
 until_ok "blue.web.service.consul resolves" $berth resolve blue.web.service.consul
@@ -62,6 +62,7 @@ run $berth resolve web.service.consul
 run $berth resolve blue.web.service.consul
 run $berth resolve web.service.consul SRV
 run $berth resolve web.
+run $berth explain web.service.consul
 look $BERTH_HTTP_ADDR
 
 step "6. One container stops: its instance is gone, the other one stays"

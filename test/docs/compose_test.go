@@ -3,9 +3,11 @@
 package docs
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"berth/internal/testkit/testutil"
@@ -13,7 +15,7 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// `docker compose up` at the root, on an engine that has only a golang image.
+// `docker compose up` at the root, on an engine that has only the base images.
 func TestCompose_UpIsTheDemo(t *testing.T) {
 	requireBinary(t)
 	config := filepath.Join(t.TempDir(), "daemon.json")
@@ -21,8 +23,9 @@ func TestCompose_UpIsTheDemo(t *testing.T) {
 	testutil.NoError(t, os.WriteFile(config, containerdStore, 0o600))
 	h := newDockerHost(t, "--config-file", config)
 	h.engine.Docker("rmi", "berth-webapp")
-	// The official name does no harm here: the engine ends with the test.
+	// The official names do no harm here: the engine ends with the test.
 	h.prepare(t, `docker tag "$(scripts/test/standin.sh golang)" golang:1.26`)
+	h.prepare(t, `docker tag "$(scripts/test/standin.sh alpine)" alpine:3.22`)
 	sh := newShell(t, h.command)
 	run := func(line string) {
 		t.Helper()
@@ -33,7 +36,8 @@ func TestCompose_UpIsTheDemo(t *testing.T) {
 
 	// The second start has the volumes of the first, and other addresses.
 	for _, start := range []string{"first start", "second start"} {
-		run("docker compose up -d")
+		welcome := composeUp(t, sh)
+		tryPrintedCommands(t, sh, welcome)
 		for _, dc := range []string{"dc1", "dc2"} {
 			name := "web.service." + dc + ".consul."
 			for _, agent := range []string{"127.0.0.1:9600", "127.0.0.1:9601"} {
@@ -41,12 +45,10 @@ func TestCompose_UpIsTheDemo(t *testing.T) {
 				sh.look(start, `curl -sf -m 2 "http://$(`+lookup+`):8080/"`, "...web of "+dc+"...")
 			}
 		}
-		const ordinary = "berth resolve -dns-addr 127.0.0.1:9600 web.service.consul | awk '{print $NF}'"
-		for _, step := range [][2]string{{"stop", "dc2"}, {"start", "dc1"}} {
-			run("docker compose " + step[0] + " dc1-web")
-			sh.look(start, `curl -sf -m 2 "http://$(`+ordinary+`):8080/"`, "...web of "+step[1]+"...")
-		}
-		run("docker compose down")
+		sh.look(start, "docker compose exec shell curl -sS web:8080", "web of dc1")
+		sh.look(start, "curl -sI "+regexp.MustCompile(`http://\S+`).FindString(welcome), "HTTP/1.1 200 OK\n...")
+		sh.look(start, "docker compose logs dc1-client-1 | grep 'Web interface'", "... container's port 8500 is published")
+		run("docker rm -f hello; docker compose down; wait")
 	}
 
 	run("docker run -d --name agent --network host -v /var/run/docker.sock:/var/run/docker.sock " +
@@ -55,6 +57,46 @@ func TestCompose_UpIsTheDemo(t *testing.T) {
 		"berth resolve -dns-addr 127.0.0.1:53 consul.service.consul", "... A 127.0.0.1")
 	sh.look("the image's user without the socket's group",
 		"berth health 2>&1 || true", "unhealthy: ...permission denied...group...")
+}
+
+// composeUp leaves `docker compose up` running, and returns what the containers have printed when the demo is ready.
+func composeUp(t *testing.T, sh *shell) string {
+	t.Helper()
+	log := filepath.Join(t.TempDir(), "up.log")
+	out, err := sh.run(fmt.Sprintf(`docker compose --ansi never up >%[1]q 2>&1 &
+		while kill -0 $! && ! grep -qs 'down -v\|Still waiting' %[1]q; do sleep 0.2; done; cat %[1]q`, log))
+	testutil.NoError(t, err)
+	_, attached, _ := strings.Cut(out, "Attaching to shell-1\n")
+	if !strings.Contains(attached, "berth is ready") {
+		t.Fatalf("want only the shell's output, saying that berth is ready:\n%s", out)
+	}
+	return attached
+}
+
+// tryPrintedCommands runs the commands of the welcome text but the last, which removes the demo. Each must work at the
+// first try, as if a user had pasted them all.
+func tryPrintedCommands(t *testing.T, sh *shell, welcome string) {
+	t.Helper()
+	var responses []string
+	commands := regexp.MustCompile(`(?m)\| +(docker .*)$`).FindAllStringSubmatch(welcome, -1)
+	for _, match := range commands[:len(commands)-1] {
+		command := match[1]
+		if strings.HasSuffix(command, "berth doctor") {
+			sh.look("what is broken on purpose", command+" | grep '^[A-Z]* in dc' | sort",
+				"CRITICAL ... mailer-1 crashed ...\nWARNING ... news-1 has a misspelt label\nWARNING ... shop is degraded")
+			continue
+		}
+		out, err := sh.run(command)
+		if err != nil {
+			t.Fatalf("%s: %v\n%s", command, err, out)
+		}
+		if strings.Contains(command, "curl") {
+			responses = append(responses, strings.TrimSpace(out))
+		}
+	}
+	hello, err := sh.run("docker inspect -f '{{.Config.Hostname}}' hello")
+	testutil.NoError(t, err)
+	testutil.Equal(t, responses, []string{"web of dc1", strings.TrimSpace(hello), "web of dc2"})
 }
 
 // What breaks or warns with Compose v2 is in no stack.
