@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,19 +13,13 @@ var aclSpecs = slices.Concat(aclAgentSpecs, aclExplainSpecs, aclPolicySpecs, acl
 
 // aclOutput has the flags that say how a command prints what it got.
 type aclOutput struct {
-	format outputFormat
-	meta   bool
-}
-
-func (o *aclOutput) flags(f *flagSet) {
-	o.format = "pretty"
-	f.Var(&o.format, "format", "pretty or json")
+	meta bool
 }
 
 // metaFlags are the flags of commands that get policies, roles or tokens from the servers and print them.
 func (o *aclOutput) metaFlags(f *flagSet) {
 	f.server()
-	o.flags(f)
+	f.formats()
 	o.metaFlag(f)
 }
 
@@ -36,49 +29,15 @@ func (o *aclOutput) metaFlag(f *flagSet) {
 
 // tokenFlags are the flags of commands that print one token.
 func (o *aclOutput) tokenFlags(f *flagSet) {
-	o.format = "pretty"
-	f.Var((*tokenFormat)(&o.format), "format", "pretty, json, or secret for the SecretID alone")
+	f.formats()
+	f.format.allowed = append(f.format.allowed, formatSecret)
+	f.Lookup("format").Usage = "pretty, json, or secret for the SecretID alone"
 	o.metaFlag(f)
-}
-
-// outputFormat is a flag that refuses other formats before anything is asked or changed.
-type outputFormat string
-
-func (o *outputFormat) String() string { return string(*o) }
-
-func (o *outputFormat) Set(text string) error {
-	if text != "pretty" && text != "json" {
-		return errors.New("use pretty or json")
-	}
-	*o = outputFormat(text)
-	return nil
-}
-
-// tokenFormat is an outputFormat that may also be secret.
-type tokenFormat outputFormat
-
-func (o *tokenFormat) String() string { return string(*o) }
-
-func (o *tokenFormat) Set(text string) error {
-	if text != "secret" && (*outputFormat)(o).Set(text) != nil {
-		return errors.New("use pretty, json or secret")
-	}
-	*o = tokenFormat(text)
-	return nil
-}
-
-// print prints v as JSON, or the text for people, and returns the exit status 0.
-func (o *aclOutput) print(e *env, v any, pretty string) int {
-	if o.format == "json" {
-		pretty = indented(v)
-	}
-	e.text(strings.TrimSuffix(pretty, "\n"))
-	return 0
 }
 
 // done prints that a change succeeded. JSON is what the API answers: true.
 func (o *aclOutput) done(e *env, format string, args ...any) int {
-	return o.print(e, true, fmt.Sprintf(format, args...))
+	return e.show(true, fmt.Sprintf(format, args...))
 }
 
 // object prints a policy, a role or a token, or else the error of the step that what names.
@@ -86,12 +45,12 @@ func (o *aclOutput) object(e *env, what string, x aclObject, err error) int {
 	if err != nil {
 		return e.aclFailed(what, err)
 	}
-	if t, ok := x.(*aclToken); ok && o.format == "secret" {
-		return o.print(e, nil, t.SecretID)
+	if t, ok := x.(*aclToken); ok && e.flags.format.name == formatSecret {
+		return e.show(nil, t.SecretID)
 	}
 	b := &aclText{meta: o.meta}
 	x.write(b)
-	return o.print(e, x, b.String())
+	return e.show(x, b.String())
 }
 
 // aclFailed prints what failed, why, and what helps. It returns the exit status 1.

@@ -77,7 +77,7 @@ type setAgentToken struct{ aclOutput }
 
 func (c *setAgentToken) flags(f *flagSet) {
 	f.http()
-	c.aclOutput.flags(f)
+	f.formats()
 }
 
 func (c *setAgentToken) run(e *env, args []string) int {
@@ -101,11 +101,11 @@ func (c *setAgentToken) run(e *env, args []string) int {
 	return c.done(e, "ACL token %q set successfully", args[0])
 }
 
-type aclStatus struct{ aclOutput }
+type aclStatus struct{}
 
 func (c *aclStatus) flags(f *flagSet) {
 	f.server()
-	c.aclOutput.flags(f)
+	f.formats()
 }
 
 func (c *aclStatus) run(e *env, _ []string) int {
@@ -115,10 +115,10 @@ func (c *aclStatus) run(e *env, _ []string) int {
 	if err := e.agent.Get(e.ctx, "/v1/acl/status", nil, &s); err != nil {
 		return e.aclFailed("reading the status", err)
 	}
-	if copied.Enabled && !copied.Running && c.format != "json" {
+	if copied.Enabled && !copied.Running && !e.wantsJSON() {
 		s.Primary += "; nothing is copied from there now, `berth acl adopt` says why"
 	}
-	return c.print(e, s, statusText(s))
+	return e.show(s, statusText(s))
 }
 
 var aclModes = map[string]string{
@@ -193,7 +193,7 @@ type aclAdopt struct {
 
 func (c *aclAdopt) flags(f *flagSet) {
 	f.server()
-	c.aclOutput.flags(f)
+	f.formats()
 	f.BoolVar(&c.replace, "replace", false, "delete the objects that the primary datacenter lacks")
 }
 
@@ -217,14 +217,14 @@ func (c *aclAdopt) run(e *env, _ []string) int {
 	}
 	switch {
 	case !r.Enabled:
-		return c.print(e, r, "This datacenter copies nothing: it is the primary one, or access control is off.")
+		return e.show(r, "This datacenter copies nothing: it is the primary one, or access control is off.")
 	case r.Running: // LastErrorMessage may be an old one
-		return c.print(e, r, fmt.Sprintf("Nothing to do: this datacenter copies the policies, roles and tokens of %s.", r.SourceDatacenter))
+		return e.show(r, fmt.Sprintf("Nothing to do: this datacenter copies the policies, roles and tokens of %s.", r.SourceDatacenter))
 	}
 	text := fmt.Sprintf("The last try to copy from %s failed: %s", r.SourceDatacenter, r.LastErrorMessage)
 	if strings.Contains(text, "berth acl adopt -replace") { // it does not help against other errors
 		text += fmt.Sprintf("\n\n`berth acl adopt -replace` replaces the shared policies, roles and tokens of this datacenter by those of %s.\n"+
 			"What only this datacenter has is lost, and clients with such a token are refused. Local tokens stay, without lost policies.", r.SourceDatacenter)
 	}
-	return c.print(e, r, text)
+	return e.show(r, text)
 }

@@ -18,13 +18,12 @@ var aclExplainSpecs = []spec{{
 const exitRefused = 2
 
 type aclExplain struct {
-	aclOutput
 	accessor string
 }
 
 func (c *aclExplain) flags(f *flagSet) {
 	f.server()
-	c.aclOutput.flags(f)
+	f.formats()
 	accessorFlag(f, &c.accessor)
 }
 
@@ -54,7 +53,7 @@ func (c *aclExplain) run(e *env, args []string) int {
 	if err != nil {
 		return e.aclFailed("asking for the right", err)
 	}
-	c.print(e, answers[0], answers[0].text())
+	e.show(answers[0], answers[0].text())
 	if !answers[0].Allow {
 		return exitRefused
 	}

@@ -35,7 +35,7 @@ type aclReport struct {
 
 func (c *aclReport) flags(f *flagSet) {
 	f.server()
-	c.aclOutput.flags(f)
+	f.formats()
 	accessorFlag(f, &c.accessor)
 	f.DurationVar(&c.since, "since", 0, "only requests within this duration, such as 24h; 0 shows all")
 	f.BoolVar(&c.forget, "forget", false, "delete the recorded requests instead")
@@ -60,8 +60,8 @@ func (c *aclReport) run(e *env, _ []string) int {
 		begin := time.Now().Add(-c.since).Unix()
 		uses = slices.DeleteFunc(uses, func(u berth.ACLUse) bool { return u.Last < begin })
 	}
-	if c.format == "json" {
-		return c.print(e, uses, "")
+	if e.wantsJSON() {
+		return e.show(uses, "")
 	}
 	if len(uses) == 0 {
 		return e.nothing(c.nothingNoted(e))
@@ -123,14 +123,13 @@ func shortAccessor(accessor string) string {
 }
 
 type aclPropose struct {
-	aclOutput
 	accessor, name string
 	apply          bool
 }
 
 func (c *aclPropose) flags(f *flagSet) {
 	f.server()
-	c.aclOutput.flags(f)
+	f.formats()
 	accessorFlag(f, &c.accessor)
 	f.StringVar(&c.name, "name", "", "with -apply: name of the policy; the default is seen- and a prefix of the token's ID")
 	f.BoolVar(&c.apply, "apply", false, "write the rules into a policy, and give it to the token")
@@ -156,6 +155,7 @@ func (c *aclPropose) run(e *env, _ []string) int {
 	if err != nil {
 		return e.aclFailed("asking for rules", err)
 	}
+	e.result(proposal)
 	if strings.TrimSpace(proposal.Rules) == "" {
 		e.nothing("Nothing noted about this token, so there are no rules to propose.")
 		if c.apply {
@@ -163,7 +163,7 @@ func (c *aclPropose) run(e *env, _ []string) int {
 		}
 		return 0
 	}
-	c.print(e, proposal, proposal.Rules)
+	e.show(proposal, proposal.Rules)
 	if !c.apply {
 		return 0
 	}

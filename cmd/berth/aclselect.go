@@ -132,7 +132,7 @@ type aclDelete struct {
 
 func (c *aclDelete) flags(f *flagSet) {
 	f.server()
-	c.aclOutput.flags(f)
+	f.formats()
 	c.aclTarget.flags(f)
 }
 
@@ -187,5 +187,5 @@ func (c *aclListing) run(e *env, _ []string) int {
 			text.WriteString(b.String())
 		}
 	}
-	return c.print(e, list, text.String())
+	return e.show(list, text.String())
 }

@@ -43,7 +43,7 @@ func (c *templateList) run(e *env, _ []string) int {
 	if err := e.agent.Get(e.ctx, "/v1/acl/templated-policies", nil, &all); err != nil {
 		return e.aclFailed("listing templated policies", err)
 	}
-	return c.print(e, all, strings.Join(slices.Sorted(maps.Keys(all)), "\n"))
+	return e.show(all, strings.Join(slices.Sorted(maps.Keys(all)), "\n"))
 }
 
 type templateRead struct {
@@ -64,7 +64,7 @@ func (c *templateRead) run(e *env, _ []string) int {
 	if err := e.agent.Get(e.ctx, templatePath("name", c.name), nil, &t); err != nil {
 		return e.aclFailed("reading templated policy", err)
 	}
-	return c.print(e, t, t.text(c.meta))
+	return e.show(t, t.text(c.meta))
 }
 
 func (t *aclTemplate) text(meta bool) string {

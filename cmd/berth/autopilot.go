@@ -11,7 +11,7 @@ import (
 )
 
 var autopilotSpecs = []spec{
-	{name: "operator autopilot get-config", synopsis: "Show autopilot's settings", make: simple((*flagSet).server, autopilotGet)},
+	{name: "operator autopilot get-config", synopsis: "Show autopilot's settings", make: showing((*flagSet).server, autopilotGet)},
 	{name: "operator autopilot set-config", synopsis: "Change autopilot's settings", make: func() action { return &autopilotSet{} }},
 	{name: "operator autopilot state", synopsis: "Show the health of the servers", make: func() action { return new(autopilotState) }},
 }
@@ -23,6 +23,7 @@ func autopilotGet(e *env, _ []string) int {
 	if err := e.agent.Get(e.ctx, autopilotPath, nil, &conf); err != nil {
 		return e.errorf("Error querying Autopilot configuration: %v", err)
 	}
+	e.result(conf)
 	e.printf("CleanupDeadServers = %v", conf.CleanupDeadServers)
 	e.printf("LastContactThreshold = %v", conf.LastContactThreshold)
 	e.printf("MaxTrailingLogs = %v", conf.MaxTrailingLogs)
@@ -92,22 +93,21 @@ func (c *autopilotSet) run(e *env, _ []string) int {
 	return 0
 }
 
-type autopilotState struct {
-	format string
-}
+type autopilotState struct{}
 
 func (c *autopilotState) flags(f *flagSet) {
 	f.server()
-	f.StringVar(&c.format, "format", "pretty", "pretty or json")
+	f.formats()
+	f.format.allowed = nil // releases take any other value as pretty
 }
 
 func (c *autopilotState) run(e *env, _ []string) int {
-	if c.format == "json" {
+	if e.wantsJSON() {
 		var state any
 		if err := e.agent.Get(e.ctx, "/v1/operator/autopilot/state", nil, &state); err != nil {
 			return e.errorf("Error querying Autopilot state: %v", err)
 		}
-		e.text(indented(state))
+		e.result(state)
 		return 0
 	}
 	var state struct {

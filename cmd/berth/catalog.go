@@ -11,7 +11,7 @@ import (
 )
 
 var catalogSpecs = []spec{
-	{name: "catalog datacenters", synopsis: "List the known datacenters, nearest first", make: simple((*flagSet).http, datacentersCommand)},
+	{name: "catalog datacenters", synopsis: "List the known datacenters, nearest first", make: showing((*flagSet).http, datacentersCommand)},
 	{name: "catalog nodes", synopsis: "List the nodes of a datacenter", make: func() action { return new(nodesCommand) }},
 	{name: "catalog services", synopsis: "List the services of a datacenter or node", make: func() action { return new(servicesCommand) }},
 }
@@ -21,6 +21,7 @@ func datacentersCommand(e *env, _ []string) int {
 	if err := e.agent.Get(e.ctx, "/v1/catalog/datacenters", nil, &dcs); err != nil {
 		return e.errorf("Error listing datacenters: %v", err)
 	}
+	e.result(dcs)
 	for _, dc := range dcs {
 		e.printf("%s", dc)
 	}
@@ -37,6 +38,7 @@ type nodesCommand struct {
 
 func (c *nodesCommand) flags(f *flagSet) {
 	f.server()
+	f.formats()
 	f.BoolVar(&c.detailed, "detailed", false, "show the whole ID, tagged addresses and metadata")
 	f.StringVar(&c.near, "near", "", "order by distance from this node; _agent is the agent's")
 	f.Var(&c.meta, "node-meta", "only nodes with this metadata, key=value; repeatable")
@@ -51,6 +53,7 @@ func (c *nodesCommand) run(e *env, _ []string) int {
 	if err != nil {
 		return e.errorf("Error listing nodes: %v", err)
 	}
+	e.result(nodes)
 	if len(nodes) == 0 {
 		return e.nothing("No nodes match the given query - try expanding your search.")
 	}
@@ -111,6 +114,7 @@ type servicesCommand struct {
 
 func (c *servicesCommand) flags(f *flagSet) {
 	f.server()
+	f.formats()
 	f.StringVar(&c.node, "node", "", "only services of this node, by name or ID")
 	f.Var(&c.meta, "node-meta", "only services on nodes with this metadata, key=value; repeatable")
 	f.BoolVar(&c.tags, "tags", false, "show the tags")
@@ -121,6 +125,7 @@ func (c *servicesCommand) run(e *env, _ []string) int {
 	if err != nil {
 		return e.errorf("Error listing services: %v", err)
 	}
+	e.result(services)
 	if len(services) == 0 {
 		return e.nothing("No services match the given query - try expanding your search.")
 	}
@@ -153,7 +158,7 @@ func (c *servicesCommand) services(e *env) (map[string][]string, error) {
 	}
 	if node != nil {
 		for _, s := range node.Services {
-			all[s.Name] = append(all[s.Name], s.Tags...)
+			all[s.Name] = append(orEmpty(all[s.Name]), s.Tags...)
 		}
 	}
 	return all, nil

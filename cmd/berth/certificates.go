@@ -20,7 +20,7 @@ const (
 var (
 	certificatesListSpec = spec{
 		name: "operator certificates list", synopsis: "List the hosts that have a certificate",
-		make: simple((*flagSet).server, certificatesList),
+		make: showing((*flagSet).server, certificatesList),
 	}
 	certificatesEnableSpec = spec{
 		name: "operator certificates enable", synopsis: "Give each host a certificate of its own",
@@ -37,6 +37,8 @@ func certificatesList(e *env, _ []string) int {
 	if err := e.agent.Get(e.ctx, pathCertificates, nil, &status); err != nil {
 		return e.errorf("Error listing the certificates: %v", err)
 	}
+	status.Hosts = orEmpty(status.Hosts)
+	e.result(status)
 	if status.Stage == hostcert.StageOff {
 		return e.nothing("This cluster has no host certificates. `berth operator certificates enable` converts it.")
 	}

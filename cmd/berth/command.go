@@ -135,17 +135,26 @@ func (c *command) Run(args []string) int {
 	}
 	e := *c.env
 	e.flags = fs
+	if fs.format.name == formatJSON {
+		return e.runAsJSON(func() int { return e.runAction(a, words) })
+	}
+	return e.runAction(a, words)
+}
+
+// runAction runs a command whose flags are parsed, with a client if it asks an agent.
+func (e *env) runAction(a action, words []string) int {
+	fs := e.flags
 	if fs.client != nil {
 		fs.client.Sockets = e.cliSockets()
-		if slices.Contains(readerCommands, strings.Fields(c.name)[0]) {
+		if slices.Contains(readerCommands, strings.Fields(fs.Name())[0]) {
 			fs.client.Sockets = append(fs.client.Sockets, client.ReaderSocket)
 		}
 		e.agent = client.New(fs.client, e.get)
 		e.agent.Hidden = new(atomic.Bool)
 		e.agent.Warn = func(text string) { e.errorf("Warning: %s", text) }
-		return e.explainingRefusal(func() int { return a.run(&e, words) })
+		return e.explainingRefusal(func() int { return a.run(e, words) })
 	}
-	return a.run(&e, words)
+	return a.run(e, words)
 }
 
 // group implements cli.Command for a word that needs a further one, such as "kv".

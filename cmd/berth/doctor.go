@@ -29,14 +29,13 @@ const (
 )
 
 type doctorCommand struct {
-	aclOutput
 	dismiss string
 }
 
 func (c *doctorCommand) flags(f *flagSet) {
 	f.http()
 	f.datacenter("only this datacenter; empty is all")
-	c.aclOutput.flags(f)
+	f.formats()
 	f.StringVar(&c.dismiss, "dismiss", "", "close a crash, by its `ID` or its container's name")
 }
 
@@ -61,11 +60,8 @@ func (c *doctorCommand) run(e *env, args []string) int {
 	}
 	all.problems = append(all.problems, e.firewallProblems(e.flags.Lookup("datacenter").Value.String())...)
 	problems.Sort(all.problems)
-	if c.format == "json" {
-		c.print(e, all.problems, "")
-	} else {
-		printProblems(e, all.problems, time.Now())
-	}
+	e.result(all.problems)
+	printProblems(e, all.problems, time.Now())
 	if all.partial {
 		e.errorf("The list may be incomplete: the token lacks node:read or service:read for some names.")
 	}
@@ -74,9 +70,8 @@ func (c *doctorCommand) run(e *env, args []string) int {
 		return exitProblems
 	case all.partial && readsNoNode(e):
 		return e.errorf("Error: the token may read no host, so this needs another.\n%s", client.TokenRemedy())
-	case c.format != "json":
-		e.printf("No problems.")
 	}
+	e.printf("No problems.")
 	return 0
 }
 

@@ -37,6 +37,7 @@ type drainCommand struct {
 
 func (c *drainCommand) flags(f *flagSet) {
 	f.http()
+	f.formats()
 	f.datacenter("datacenter to query; empty is the agent's own")
 	f.lasting(&c.lasts)
 	f.StringVar(&c.reason, "reason", "", "reason, shown to operators")
@@ -119,7 +120,7 @@ func (c *drainCommand) confirmed(e *env, chosen []*berth.HealthEntry) bool {
 	for _, x := range chosen { // a name such as db may be another application's
 		e.printf("This would drain %s", place(x))
 	}
-	return e.canAsk() && e.ask(e.ctx, "Drain all the same?")
+	return !e.wantsJSON() && e.canAsk() && e.ask(e.ctx, "Drain all the same?")
 }
 
 // canAsk tells whether somebody may answer a question. A script has a pipe or a file as its input.
@@ -209,6 +210,7 @@ func (c *drainCommand) list(e *env) int {
 	checks = slices.DeleteFunc(checks, func(k berth.Check) bool {
 		return k.CheckID != berth.NodeMaintenanceCheckID && !strings.HasPrefix(k.CheckID, berth.ServiceMaintenancePrefix) || c.node != "" && k.Node != c.node
 	})
+	e.result(checks)
 	if len(checks) == 0 {
 		return e.nothing("Nothing is drained.")
 	}

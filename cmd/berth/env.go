@@ -24,6 +24,7 @@ type env struct {
 	agent          *client.Client // for commands whose flags have http or server
 	image          *image.Image   // nil outside berth's container images
 	container      image.Command  // the command line, in an image
+	jsonResult     *any           // nil unless the format is JSON
 }
 
 // get returns the value of the first variable among names that is set.

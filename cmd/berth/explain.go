@@ -27,6 +27,7 @@ type explainCommand struct{ node string }
 
 func (c *explainCommand) flags(f *flagSet) {
 	f.http()
+	f.formats()
 	f.StringVar(&c.node, "node", "", "only containers on this host, and no services")
 }
 
@@ -46,7 +47,7 @@ type located struct {
 
 func (c *explainCommand) run(e *env, args []string) int {
 	if len(args) > 1 {
-		return e.errorf("Error: name one service or container, after the options; got %q", args)
+		return e.errorf("Error: name one service or container; got %q", args)
 	}
 	container := strings.TrimPrefix(strings.Join(args, ""), "/")
 	if container != "" && c.node == "" {
@@ -57,9 +58,11 @@ func (c *explainCommand) run(e *env, args []string) int {
 	if *filtered && !c.readsWholeNode(e) {
 		e.warnOfHiddenContainers()
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return e.explainFailed(err)
+	}
+	e.result(newExplanation(found, nil))
+	switch {
 	case len(found) == 0 && container != "":
 		e.nothing(fmt.Sprintf("No container %q: no host that answers knows this name or ID", container))
 		return 1

@@ -90,10 +90,12 @@ func (m *nameMatch) print(arg string, containersErr error) {
 		section()
 		e.field("Note", arg+" may lead to only some of these instances: "+seeResolve(arg)+".")
 	}
+	var services []explainedService
 	for _, service := range m.explained[:min(len(m.explained), maxExplained)] {
 		section()
-		m.explainService(service)
+		services = append(services, m.explainService(service))
 	}
+	e.result(newExplanation(m.containers, services))
 	if more := len(m.explained) - maxExplained; more > 0 {
 		e.errorf("Warning: %d more services are not shown; name one of them", more)
 	}
@@ -227,6 +229,7 @@ func (m *nameMatch) explainNothing(arg string, containersErr error) int {
 	if m.hidden {
 		text += "\n" + textHidden
 	}
+	m.e.result(newExplanation(nil, nil))
 	m.e.nothing(text)
 	return 1
 }

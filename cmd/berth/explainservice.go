@@ -16,28 +16,25 @@ import (
 )
 
 // explainService prints the agent's advice for a service, and what this command finds when it connects.
-func (m *nameMatch) explainService(service string) {
+func (m *nameMatch) explainService(service string) explainedService {
 	e := m.e
 	if m.datacenter != "" {
-		m.listInstances(service, "The service is in another datacenter. For a URL, run `berth explain` on a host of "+
+		return m.listInstances(service, "The service is in another datacenter. For a URL, run `berth explain` on a host of "+
 			m.datacenter+".")
-		return
 	}
 	var r reach.Report
 	err := e.agent.Get(e.ctx, "/v1/agent/reach/"+client.Segment(service), nil, &r)
 	switch {
 	case client.HasStatus(err, http.StatusNotFound):
-		m.listInstances(service, "The agent is an older release, and cannot say which address works from here. "+
+		return m.listInstances(service, "The agent is an older release, and cannot say which address works from here. "+
 			"Upgrade it, or see `berth resolve "+plain.Operand(service)+" SRV`.")
-		return
 	case err != nil:
-		m.listInstances(service, "The agent does not say which address works from here: "+err.Error())
-		return
+		return m.listInstances(service, "The agent does not say which address works from here: "+err.Error())
 	case len(r.Clients) == 0:
 		e.field("Service", service)
 		e.fields("Note", r.Notes)
 		e.field("No URL", "It has no instance.")
-		return
+		return explainedService{Service: service, Report: &r, urlVerdict: urlVerdict{NoURL: "It has no instance."}}
 	}
 	e.field("Service", r.Name)
 	count := fmt.Sprintf("%d, %d healthy", r.Total, r.Healthy)
@@ -49,6 +46,7 @@ func (m *nameMatch) explainService(service string) {
 	_, local := e.agent.LocalPort()
 	probes := probeAll(e.ctx, &r, local)
 	e.printInstances(&r, probes)
+	x := explainedService{Service: service, Report: &r, Connections: connections(&r, probes)}
 	for i, c := range r.Clients {
 		if !local {
 			c.Who = strings.Replace(c.Who, "this host", "the agent's host", 1)
@@ -58,13 +56,14 @@ func (m *nameMatch) explainService(service string) {
 			e.field("URL", c.URL)
 			e.field("No URL", c.Why)
 		} else {
-			e.printVerdict(&r, c, probes)
+			x.urlVerdict = e.printVerdict(&r, c, probes)
 		}
 	}
+	return x
 }
 
 // listInstances prints the instances as registered, when there is no advice.
-func (m *nameMatch) listInstances(service, why string) {
+func (m *nameMatch) listInstances(service, why string) explainedService {
 	rows := [][]string{{"Instance", "Host", "Container", "Health", "Registered at"}}
 	for _, x := range m.services[service] {
 		at := net.JoinHostPort(cmp.Or(x.Service.Address, x.Node.Address), strconv.Itoa(x.Service.Port))
@@ -78,6 +77,7 @@ func (m *nameMatch) listInstances(service, why string) {
 	m.e.table(rows)
 	m.e.printf("")
 	m.e.field("No advice", why)
+	return explainedService{Service: service, NoAdvice: why, Registered: m.services[service]}
 }
 
 // printInstances prints a row for each address, and below them the causes of what does not work.
@@ -130,7 +130,7 @@ func (e *env) printRecords(c reach.Client) {
 }
 
 // printVerdict ends the advice for this host. It prints the URL only if nothing that the command tried contradicts it.
-func (e *env) printVerdict(r *reach.Report, host reach.Client, probes [][]probe) {
+func (e *env) printVerdict(r *reach.Report, host reach.Client, probes [][]probe) (v urlVerdict) {
 	direct, tried, failed := "", 0, 0
 	for i, in := range r.Instances {
 		for j, route := range in.Routes {
@@ -155,19 +155,21 @@ func (e *env) printVerdict(r *reach.Report, host reach.Client, probes [][]probe)
 	switch {
 	case host.URL == "":
 		e.field("Warning", fault)
-		e.field("No URL", host.Why)
+		v.NoURL = host.Why
 	case failed > 0:
 		e.field("Warning", fault)
-		e.field("No URL", fmt.Sprintf("From this host, %s fails at %d of %d instances, for the causes above.",
-			host.URL, failed, tried))
+		v.NoURL = fmt.Sprintf("From this host, %s fails at %d of %d instances, for the causes above.",
+			host.URL, failed, tried)
 	case fault != "":
-		e.field("No URL", fault+" Then call "+host.URL)
+		v.NoURL = fault + " Then call " + host.URL
 	case tried == 0:
 		e.field("URL", host.URL+" (not tried)")
-		return
+		return urlVerdict{URL: host.URL}
 	default:
 		e.field("URL", host.URL)
-		return
+		return urlVerdict{URL: host.URL}
 	}
+	e.field("No URL", v.NoURL)
 	e.field("Works now", direct)
+	return v
 }

@@ -28,13 +28,12 @@ var failoverSpecs = []spec{{
 const failoverLeaderWait = 3 * time.Second
 
 type failoverCommand struct {
-	aclOutput
 	remove bool
 }
 
 func (c *failoverCommand) flags(f *flagSet) {
 	f.server()
-	c.aclOutput.flags(f)
+	f.formats()
 	f.BoolVar(&c.remove, "remove", false, "end the failover of SERVICE")
 }
 
@@ -62,9 +61,7 @@ func (c *failoverCommand) set(e *env, service string, datacenters []string) int 
 	if err := e.agent.Put(e.ctx, "/v1/failover/"+client.Segment(service), nil, body, &s); err != nil {
 		return failoverError(e, "setting the failover", err)
 	}
-	if c.format == "json" {
-		return c.print(e, s, "")
-	}
+	e.result(s)
 	e.printf("%s fails over to %s while %s has no healthy instance.",
 		s.Service, strings.Join(plain.Each(s.Targets, siteHealth), ", then "), s.Local.Datacenter)
 	if s.LeadsTo != "" {
@@ -96,13 +93,12 @@ func (c *failoverCommand) end(e *env, service string) int {
 	switch {
 	case err != nil:
 		return failoverError(e, "removing the failover", err)
-	case c.format == "json":
-		return c.print(e, existed, "")
 	case existed:
 		e.printf("%s no longer fails over.", service)
 	default:
 		e.printf("%s has no failover; `berth failover` lists them.", service)
 	}
+	e.result(existed)
 	return 0
 }
 
@@ -122,8 +118,8 @@ func (c *failoverCommand) list(e *env) int {
 	switch {
 	case err != nil:
 		return failoverError(e, "listing the failovers", err)
-	case c.format == "json":
-		return c.print(e, all, "")
+	case e.wantsJSON():
+		return e.show(all, "")
 	case len(all) == 0 && (filtered || e.agent.Hidden.Load()):
 		return e.nothing("No failovers are visible: each needs service:read on its service.")
 	case len(all) == 0:

@@ -17,6 +17,7 @@ type flagSet struct {
 	*flag.FlagSet
 	client *client.Flags // nil for commands that do not ask an agent
 	shared []string      // names of the flags that http, datacenter and server add
+	format outputFormat
 }
 
 // http adds the flags for commands that ask an agent. Call it before you add others.

@@ -22,42 +22,57 @@ type healthCommand struct{}
 
 func (c *healthCommand) flags(f *flagSet) {
 	f.http()
+	f.formats()
 }
 
 func (c *healthCommand) run(e *env, _ []string) int {
 	if !e.flags.given("http-addr") {
 		e.preferHealthSocket()
 	}
-	var health struct {
-		Problems, Warnings []string
-		Registrator        bool // no agent has answered, and there is no leader to ask for
+	var health agentHealth
+	if err := health.read(e); err != nil {
+		health.Problems = append(health.Problems, err.Error())
 	}
-	err := e.agent.Get(e.ctx, "/v1/status/health", nil, &health)
-	if err != nil && !client.HasStatus(err, http.StatusNotFound) { // 0.1.0 lacks the route
-		return e.errorf("unhealthy: %v", err)
-	}
+	health.Healthy = len(health.Problems) == 0
+	health.Problems, health.Warnings = orEmpty(health.Problems), orEmpty(health.Warnings)
+	e.result(health)
 	for _, warning := range health.Warnings {
 		e.errorf("warning: %s", warning)
 	}
 	for _, problem := range health.Problems {
 		e.errorf("unhealthy: %s", problem)
 	}
-	if len(health.Problems) > 0 {
+	switch {
+	case !health.Healthy:
 		return 1
-	}
-	if health.Registrator {
+	case health.Registrator:
 		e.printf("healthy: Docker and the agent answer")
-		return 0
+	default:
+		e.printf("healthy: leader is %s", health.Leader)
 	}
-	var leader string
-	if err := e.agent.Get(e.ctx, "/v1/status/leader", nil, &leader); err != nil {
-		return e.errorf("unhealthy: %v", err)
-	}
-	if strings.TrimSpace(leader) == "" {
-		return e.errorf("unhealthy: %v", berth.ErrNoLeader)
-	}
-	e.printf("healthy: leader is %s", leader)
 	return 0
+}
+
+type agentHealth struct {
+	Healthy            bool
+	Leader             string `json:",omitempty"`
+	Problems, Warnings []string
+	Registrator        bool `json:",omitempty"` // no agent has answered, and there is no leader to ask for
+}
+
+func (h *agentHealth) read(e *env) error {
+	err := e.agent.Get(e.ctx, "/v1/status/health", nil, h)
+	if err != nil && !client.HasStatus(err, http.StatusNotFound) { // 0.1.0 lacks the route
+		return err
+	}
+	if len(h.Problems) > 0 || h.Registrator {
+		return nil
+	}
+	err = e.agent.Get(e.ctx, "/v1/status/leader", nil, &h.Leader)
+	if err == nil && strings.TrimSpace(h.Leader) == "" {
+		return berth.ErrNoLeader
+	}
+	return err
 }
 
 // preferHealthSocket directs requests to the agent or registrator of this container, if one runs.

@@ -19,13 +19,12 @@ var historySpecs = []spec{{
 }}
 
 type historyCommand struct {
-	aclOutput
 	since string
 }
 
 func (c *historyCommand) flags(f *flagSet) {
 	f.server()
-	c.aclOutput.flags(f)
+	f.formats()
 	f.StringVar(&c.since, "since", "24h", "how far back: a duration, or a time such as 2026-12-20T07:00:00Z")
 }
 
@@ -43,8 +42,8 @@ func (c *historyCommand) run(e *env, args []string) int {
 		return e.errorf("Error reading the history: %v", err)
 	}
 	slices.Reverse(all) // as a log is read
-	if c.format == "json" {
-		return c.print(e, all, "")
+	if e.wantsJSON() {
+		return e.show(all, "")
 	}
 	if len(all) == 0 {
 		return e.nothing("No changes. An earlier -since shows older ones.")

@@ -209,6 +209,7 @@ type hostStatus struct{ hostUsage }
 
 func (c *hostStatus) flags(f *flagSet) {
 	f.http()
+	f.formats()
 	c.dry(f, "accepted; status changes nothing")
 }
 
@@ -217,7 +218,13 @@ func (c *hostStatus) run(e *env, args []string) int {
 	if len(args) > 0 {
 		name, args = args[0], args[1:]
 	}
-	return e.onHost(args, func(ctx context.Context, h *hostdns.Host) error { return h.Status(ctx, name) })
+	return e.onHost(args, func(ctx context.Context, h *hostdns.Host) error {
+		state, err := h.Status(ctx, name)
+		if err == nil {
+			e.result(state)
+		}
+		return err
+	})
 }
 
 type hostDoctor struct {
@@ -227,6 +234,7 @@ type hostDoctor struct {
 
 func (c *hostDoctor) flags(f *flagSet) {
 	f.http()
+	f.formats()
 	c.address(f, &c.o.Address, "berth's DNS address; empty is the installed address, else 127.0.0.1")
 	f.StringVar(&c.o.Domain, "domain", "", "berth's domain; empty: the installed domain, or consul")
 	f.StringVar(&c.o.TestName, "test-name", "", "a name outside the catalog that must resolve; empty is example.com")
@@ -234,7 +242,13 @@ func (c *hostDoctor) flags(f *flagSet) {
 }
 
 func (c *hostDoctor) run(e *env, args []string) int {
-	return e.onHost(args, func(ctx context.Context, h *hostdns.Host) error { return h.Doctor(ctx, c.o) })
+	return e.onHost(args, func(ctx context.Context, h *hostdns.Host) error {
+		findings, err := h.Doctor(ctx, c.o)
+		if findings != nil {
+			e.result(findings)
+		}
+		return err
+	})
 }
 
 type hostConfirm struct{ hostUsage }
@@ -252,6 +266,7 @@ type hostLookup struct {
 }
 
 func (c *hostLookup) flags(f *flagSet) {
+	f.formats()
 	f.BoolVar(&c.reverse, "reverse", false, "NAME is an IP address: print its names")
 }
 
@@ -270,6 +285,7 @@ func (c *hostLookup) run(e *env, args []string) int {
 	if err != nil {
 		return e.hostExit(err)
 	}
+	e.result(list)
 	for _, a := range list {
 		fmt.Fprintln(e.stdout, a)
 	}

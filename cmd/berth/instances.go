@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
@@ -20,13 +21,12 @@ var instancesSpecs = []spec{{
 }}
 
 type instancesCommand struct {
-	aclOutput
 	broken bool
 }
 
 func (c *instancesCommand) flags(f *flagSet) {
 	f.server()
-	c.aclOutput.flags(f)
+	f.formats()
 	f.BoolVar(&c.broken, "broken", false, "only instances that are not healthy")
 }
 
@@ -117,15 +117,14 @@ func (c *instancesCommand) run(e *env, args []string) int {
 	if c.broken {
 		found = slices.DeleteFunc(found, func(x instance) bool { return x.Status == berth.StatusPassing })
 	}
-	if len(found) == 0 {
-		found = nil // null in JSON
-	}
 	slices.SortStableFunc(found, func(a, b instance) int {
 		return cmp.Or(a.severity()-b.severity(), cmp.Compare(a.Service, b.Service), cmp.Compare(a.Node, b.Node))
 	})
 	switch {
-	case c.format == "json":
-		return c.print(e, found, "")
+	case e.wantsJSON() && len(found) == 0:
+		return e.show(json.RawMessage("null"), "") // as in 0.2.0
+	case e.wantsJSON():
+		return e.show(found, "")
 	case len(found) == 0 && c.broken:
 		return e.nothing("All instances are healthy.")
 	case len(found) == 0:

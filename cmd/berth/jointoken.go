@@ -23,7 +23,7 @@ var joinTokenSpecs = []spec{{
 	make: func() action { return new(joinTokenCreate) },
 }, {
 	name: "join-token list", synopsis: "List the join tokens that are valid",
-	make: simple((*flagSet).http, joinTokenList),
+	make: showing((*flagSet).http, joinTokenList),
 }, {
 	name: "join-token revoke", args: "ID|TOKEN", mixed: true, synopsis: "Revoke a join token",
 	help: "An ID prefix is enough. Hosts that have joined stay members.",
@@ -162,6 +162,7 @@ type joinTokenCreate struct {
 
 func (c *joinTokenCreate) flags(f *flagSet) {
 	f.http()
+	f.formats()
 	f.DurationVar(&c.ttl, "ttl", joinTokenTTL, "how long the token is valid, at least 1m")
 	f.StringVar(&c.note, "description", "", "what the token is for, shown in the list")
 	f.BoolVar(&c.client, "client", false, "admit only clients; needs host certificates")
@@ -183,6 +184,7 @@ func (c *joinTokenCreate) run(e *env, args []string) int {
 	if err != nil {
 		return e.aclFailed("creating a join token", err)
 	}
+	e.result(map[string]any{"ID": t.ID(), "Token": t.Encode(), "Expires": t.Expires})
 	if c.quiet {
 		e.printf("%s", t.Encode())
 		return 0
@@ -192,14 +194,19 @@ func (c *joinTokenCreate) run(e *env, args []string) int {
 	return 0
 }
 
+// listedJoinToken is a join token without its secret.
+type listedJoinToken struct {
+	ID                  string
+	Created, Expires    time.Time
+	Admits, Description string
+}
+
 func joinTokenList(e *env, _ []string) int {
 	tokens, err := e.joinTokens()
 	if err != nil {
 		return e.aclFailed("listing join tokens", err)
 	}
-	if len(tokens) == 0 {
-		return e.nothing("There is no join token. `berth join-token create` makes one.")
-	}
+	var list []listedJoinToken
 	rows := [][]string{{"ID", "Created", "Expires", "Admits", "Description"}}
 	for _, t := range tokens {
 		_, note, _ := strings.Cut(t.Description, ": ")
@@ -207,10 +214,15 @@ func joinTokenList(e *env, _ []string) int {
 		if jointoken.ClientsOnly(t.Description) {
 			admits = "clients"
 		}
+		list = append(list, listedJoinToken{t.AccessorID, t.CreateTime, t.ExpirationTime, admits, note})
 		rows = append(rows, []string{
 			t.AccessorID, t.CreateTime.Local().Format(joinTimeShown),
 			t.ExpirationTime.Local().Format(joinTimeShown), admits, note,
 		})
+	}
+	e.result(list)
+	if len(tokens) == 0 {
+		return e.nothing("There is no join token. `berth join-token create` makes one.")
 	}
 	e.table(rows)
 	return 0

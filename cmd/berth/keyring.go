@@ -28,6 +28,7 @@ type keyringCommand struct {
 
 func (c *keyringCommand) flags(f *flagSet) {
 	f.http()
+	f.formats()
 	f.BoolVar(&c.rotate, "rotate", false, "replace all keys with a new one, in all datacenters")
 	f.StringVar(&c.install, "install", "", "key to add to the members' keyrings")
 	f.StringVar(&c.use, "use", "", "installed key to encrypt with from now on")
@@ -56,6 +57,7 @@ func (c *keyringCommand) run(e *env, _ []string) int {
 		if err := e.agent.Call(e.ctx, method, "/v1/operator/keyring/rotate", nil, nil, &done); err != nil {
 			return e.errorf("error: %v", err)
 		}
+		e.result(done)
 		e.printf("The cluster has a new key. Hosts that are off fetch it when they return.")
 		if done.NewAuthority {
 			e.printf("Take %s.", hostcert.NewBackup)
@@ -72,6 +74,7 @@ func (c *keyringCommand) run(e *env, _ []string) int {
 	if err := e.agent.Get(e.ctx, "/v1/operator/keyring", q, &responses); err != nil {
 		return e.errorf("error: %v", err)
 	}
+	e.result(responses)
 	e.keyrings(responses, c.primary)
 	return 0
 }

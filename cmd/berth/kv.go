@@ -21,7 +21,7 @@ var kvSpecs = []spec{
 		make: func() action { return new(kvPut) },
 	},
 	{name: "kv delete", args: "KEY_OR_PREFIX", synopsis: "Delete keys", make: func() action { return new(kvDelete) }},
-	{name: "kv export", args: "[PREFIX]", synopsis: "Export keys as JSON", make: simple((*flagSet).server, kvExport)},
+	{name: "kv export", args: "[PREFIX]", synopsis: "Export keys as JSON", make: showing((*flagSet).server, kvExport)},
 	{
 		name: "kv import", args: "[DATA]", synopsis: "Import keys from JSON",
 		help: "DATA is the JSON itself, @FILE to read it from a file, or - (the default) for standard input.",
@@ -60,6 +60,7 @@ type kvGet struct {
 
 func (c *kvGet) flags(f *flagSet) {
 	f.server()
+	f.formats()
 	f.BoolVar(&c.base64, "base64", false, "print values as base64")
 	f.BoolVar(&c.detailed, "detailed", false, "print all details of the key")
 	f.BoolVar(&c.keys, "keys", false, "print the names of keys with this prefix")
@@ -86,12 +87,17 @@ func (c *kvGet) run(e *env, args []string) int {
 	err = e.agent.Get(e.ctx, client.KeyPath(key), q, &entries)
 	switch {
 	case client.HasStatus(err, 404) && c.recurse:
+		e.result(entries)
 		e.explainNoKeys(0)
 		return 0
 	case client.HasStatus(err, 404):
 		return e.errorf("Error! No key exists at: %s", key)
 	case err != nil:
 		return e.errorf("Error querying agent: %v", err)
+	}
+	e.result(entries)
+	if !c.recurse && len(entries) == 1 {
+		e.result(entries[0])
 	}
 	for i, kv := range entries {
 		c.print(e, kv, i)
@@ -107,6 +113,7 @@ func (c *kvGet) names(e *env, prefix string) int {
 	if err != nil && !client.HasStatus(err, 404) {
 		return e.errorf("Error querying agent: %v", err)
 	}
+	e.result(names)
 	e.explainNoKeys(len(names))
 	for _, n := range names {
 		e.printf("%s", n)

@@ -39,8 +39,7 @@ func kvExport(e *env, args []string) int {
 	if err != nil {
 		return e.errorf("Error exporting keys: %v", err)
 	}
-	e.text(string(text))
-	return 0
+	return e.show(json.RawMessage(text), string(text))
 }
 
 type kvImport struct {

@@ -22,12 +22,12 @@ var lookupsSpecs = []spec{{
 	make: func() action { return new(lookupsCommand) },
 }}
 
-type lookupsCommand struct{ aclOutput }
+type lookupsCommand struct{}
 
 func (c *lookupsCommand) flags(f *flagSet) {
 	f.http()
 	f.datacenter("datacenter to query; empty is the agent's own")
-	c.aclOutput.flags(f)
+	f.formats()
 }
 
 func (c *lookupsCommand) run(e *env, args []string) int {
@@ -45,9 +45,7 @@ func (c *lookupsCommand) run(e *env, args []string) int {
 	for _, warning := range lookupWarnings(hosts) {
 		e.errorf("Warning: %s", warning)
 	}
-	if c.format == "json" {
-		return c.print(e, hosts, "")
-	}
+	e.result(hosts)
 	rows := lookupRows(hosts, time.Now())
 	if len(rows) == 1 && strings.Contains(service, ".") {
 		return e.nothing("No lookups were recorded. Give the name of a service, such as web, not a DNS name.")

@@ -25,6 +25,7 @@ type maintCommand struct {
 
 func (c *maintCommand) flags(f *flagSet) {
 	f.http()
+	f.formats()
 	f.BoolVar(&c.enable, "enable", false, "enable maintenance mode")
 	f.BoolVar(&c.disable, "disable", false, "disable maintenance mode")
 	f.StringVar(&c.reason, "reason", "", "reason, shown to operators")
@@ -74,7 +75,7 @@ func (c *maintCommand) list(e *env) int {
 	if err := e.agent.Get(e.ctx, "/v1/agent/checks", nil, &checks); err != nil {
 		return e.errorf("Error querying checks: %v", err)
 	}
-	found := false
+	var found []berth.Check
 	for _, id := range slices.Sorted(maps.Keys(checks)) {
 		ch := checks[id]
 		switch {
@@ -85,13 +86,14 @@ func (c *maintCommand) list(e *env) int {
 		default:
 			continue
 		}
-		found = true
+		found = append(found, ch)
 		if ch.Until != 0 {
 			e.printf("  Until:  %s", untilText(ch.Until))
 		}
 		e.printf("")
 	}
-	if !found {
+	e.result(found)
+	if len(found) == 0 {
 		return e.nothing("Nothing is in maintenance on this host. `berth drain` shows all hosts.")
 	}
 	return 0

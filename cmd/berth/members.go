@@ -29,6 +29,7 @@ type membersCommand struct {
 
 func (c *membersCommand) flags(f *flagSet) {
 	f.http()
+	f.formats()
 	f.BoolVar(&c.detailed, "detailed", false, "show all tags, and what is wrong with a member if something is")
 	f.BoolVar(&c.wan, "wan", false, "list the servers of all datacenters")
 	f.StringVar(&c.status, "status", ".*", "only members whose status matches this regular expression")
@@ -53,15 +54,16 @@ func (c *membersCommand) run(e *env, _ []string) int {
 		return e.errorf("Error retrieving members: %v", err)
 	}
 	members = slices.DeleteFunc(members, func(m berth.Member) bool { return !status.MatchString(m.Status.String()) })
+	slices.SortFunc(members, func(a, b berth.Member) int {
+		return cmp.Or(cmp.Compare(memberRank(a), memberRank(b)), cmp.Compare(a.Name, b.Name))
+	})
+	e.result(listedMembers(members))
 	if len(members) == 0 {
 		if e.agent.Hidden.Load() {
 			e.nothing("No members match.")
 		}
 		return exitNoMembers
 	}
-	slices.SortFunc(members, func(a, b berth.Member) int {
-		return cmp.Or(cmp.Compare(memberRank(a), memberRank(b)), cmp.Compare(a.Name, b.Name))
-	})
 	if c.detailed {
 		e.table(detailedMembers(members))
 		return 0
@@ -77,6 +79,19 @@ func (c *membersCommand) run(e *env, _ []string) int {
 	}
 	e.table(rows)
 	return 0
+}
+
+// listedMember is a member as the API has it, but with the words of the table in place of numbers.
+type listedMember struct {
+	berth.Member
+	Status, Type string
+}
+
+func listedMembers(members []berth.Member) (list []listedMember) {
+	for _, m := range members {
+		list = append(list, listedMember{m, m.Status.String(), memberType(m)})
+	}
+	return list
 }
 
 // detailedMembers adds a column for remarks if a member has one.

@@ -125,7 +125,10 @@ func (c *migrateConsul) run(e *env, args []string) int {
 
 type migrateStatus struct{ consul consulFlags }
 
-func (c *migrateStatus) flags(f *flagSet) { c.consul.define(f) }
+func (c *migrateStatus) flags(f *flagSet) {
+	c.consul.define(f)
+	f.formats()
+}
 
 func (c *migrateStatus) run(e *env, args []string) int {
 	consul, err := c.consul.openIfGiven(e, args)
@@ -136,6 +139,12 @@ func (c *migrateStatus) run(e *env, args []string) int {
 	if err != nil {
 		return e.errorf("Error: %v", err)
 	}
+	report.Nodes, report.Mesh = orEmpty(report.Nodes), orEmpty(report.Mesh)
+	report.Differences, report.Warnings = orEmpty(report.Differences), orEmpty(report.Warnings)
+	e.result(struct {
+		migrate.Report
+		Compared bool
+	}{report, consul != nil})
 	rows := [][]string{{"Node", "Cluster", "Instances", "Healthy", "Notes"}}
 	for _, n := range report.Nodes {
 		rows = append(rows, []string{

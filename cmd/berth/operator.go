@@ -24,6 +24,7 @@ type listPeers struct{}
 
 func (c *listPeers) flags(f *flagSet) {
 	f.server()
+	f.formats()
 	f.Bool("detailed", false, "accepted; everything is shown")
 }
 
@@ -32,6 +33,7 @@ func (c *listPeers) run(e *env, _ []string) int {
 	if err := e.agent.Get(e.ctx, "/v1/operator/raft/configuration", nil, &conf); err != nil {
 		return e.errorf("Error getting peers: %v", err)
 	}
+	e.result(conf.Servers)
 	e.table(peerRows(conf.Servers))
 	return 0
 }
@@ -115,6 +117,7 @@ type usageCommand struct {
 
 func (c *usageCommand) flags(f *flagSet) {
 	f.server()
+	f.formats()
 	f.BoolVar(&c.all, "all-datacenters", false, "count in all datacenters")
 	f.Bool("billable", false, "accepted; every instance is an ordinary one")
 	f.Bool("connect", false, "accepted; there is no service mesh")
@@ -129,6 +132,7 @@ func (c *usageCommand) run(e *env, _ []string) int {
 	if err := e.agent.Get(e.ctx, "/v1/operator/usage", q, &out); err != nil {
 		return e.errorf("Error fetching usage: %v", err)
 	}
+	e.result(out.Usage)
 	rows := [][]string{{"Datacenter", "Nodes", "Services", "Service instances"}}
 	var sum berth.Usage
 	for _, dc := range slices.Sorted(maps.Keys(out.Usage)) {

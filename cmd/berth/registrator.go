@@ -48,7 +48,7 @@ func (c *registratorCommand) run(e *env, args []string) int {
 	}
 	switch {
 	case c.version:
-		return (&versionCommand{format: "pretty"}).run(e, nil)
+		return versionCommand(e, nil)
 	case address == "":
 		status := startAgent(e, c.sources)
 		if status == exitInvalid && !c.sources.Dev {

@@ -33,6 +33,7 @@ type resolveCommand struct {
 
 func (c *resolveCommand) flags(f *flagSet) {
 	f.http()
+	f.formats()
 	f.StringVar(&c.addr, "dns-addr", "", "DNS server to query, host:port; BERTH_DNS_ADDR, then the agent's own, then 127.0.0.1:8600")
 	f.StringVar(&c.node, "node", "", "node whose agent to query")
 	f.BoolVar(&c.tcp, "tcp", false, "query over TCP")
@@ -57,7 +58,8 @@ func (c *resolveCommand) run(e *env, args []string) int {
 	if c.node == "" {
 		addr, ask = c.server(e), c.askServer
 	}
-	missing, found := 0, false
+	var records []berth.DNSRecord
+	missing := false
 	for _, t := range types {
 		ctx, cancel := context.WithTimeout(e.ctx, c.timeout)
 		r, err := ask(ctx, e, addr, name, t)
@@ -68,20 +70,21 @@ func (c *resolveCommand) run(e *env, args []string) int {
 		switch r.Status {
 		case "NOERROR":
 		case "NXDOMAIN":
-			missing++
+			missing = true
 			continue
 		default:
 			return e.errorf("Error: DNS at %s answers %s for %s", addr, r.Status, name)
 		}
 		for _, a := range r.Answers {
-			found = true
+			records = append(records, a)
 			e.text(fmt.Sprintf("%s\t%d\t%s\t%s", a.Name, a.TTL, a.Type, a.Data)) // as dig prints records
 		}
 	}
+	e.result(records)
 	switch {
-	case missing == len(types):
+	case len(records) == 0 && missing: // a resolver that filters AAAA gives NODATA for any name
 		return e.errorf("%s does not exist", name)
-	case !found:
+	case len(records) == 0:
 		names := plain.Each(types, func(t uint16) string { return dns.TypeToString[t] })
 		return e.nothing(fmt.Sprintf("%s has no record of type %s", name, strings.Join(names, " or ")))
 	}

@@ -34,7 +34,7 @@ func fakeDNS(t *testing.T) string {
 		switch {
 		case q.Name == "broken.consul.":
 			m.Rcode = dns.RcodeServerFailure
-		case !known && strings.HasPrefix(q.Name, "none"):
+		case !known && strings.HasPrefix(q.Name, "none"), q.Name == "filtered.test." && q.Qtype == dns.TypeA:
 			m.Rcode = dns.RcodeNameError
 		case udp && strings.HasPrefix(q.Name, "long"):
 			m.Truncated = true
@@ -69,6 +69,7 @@ func TestResolve(t *testing.T) {
 		out    string
 		err    string
 	}{
+		{"filtered.test", 1, "", "does not exist"},
 		{"web.service.consul", 0, "web.service.consul.\t0\tA\t10.0.0.1\nweb.service.consul.\t0\tA\t10.0.0.2\n", ""},
 		{"web.service.consul srv", 0, "web.service.consul.\t0\tSRV\t1 1 32768 n1.node.dc1.consul.\n", ""},
 		{"10.0.0.1", 0, "1.0.0.10.in-addr.arpa.\t0\tPTR\tn1.node.dc1.consul.\n", ""},

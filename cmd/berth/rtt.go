@@ -20,6 +20,7 @@ type rttCommand struct {
 
 func (c *rttCommand) flags(f *flagSet) {
 	f.http()
+	f.formats()
 	f.BoolVar(&c.wan, "wan", false, "between servers of datacenters")
 }
 
@@ -52,6 +53,7 @@ func (c *rttCommand) run(e *env, args []string) int {
 		}
 	}
 	d := distance(known[args[0]], known[args[1]])
+	e.result(map[string]any{"From": args[0], "To": args[1], "Milliseconds": d.Seconds() * 1000, "Pool": pool})
 	e.printf("Estimated %s <-> %s rtt: %.3f ms (using %s coordinates)", args[0], args[1], float64(d)/float64(time.Millisecond), pool)
 	return 0
 }

@@ -16,14 +16,13 @@ import (
 )
 
 type snapshotInspect struct {
-	format    string
 	kvDetails bool
 	kvDepth   int
 	kvFilter  string
 }
 
 func (c *snapshotInspect) flags(f *flagSet) {
-	f.StringVar(&c.format, "format", "pretty", "pretty or json")
+	f.formats()
 	f.BoolVar(&c.kvDetails, "kvdetails", false, "also count the keys by prefix")
 	f.IntVar(&c.kvDepth, "kvdepth", 2, "with -kvdetails: path segments per prefix")
 	f.StringVar(&c.kvFilter, "kvfilter", "", "with -kvdetails: only keys with this prefix")
@@ -50,9 +49,6 @@ func (c *snapshotInspect) run(e *env, args []string) int {
 	if len(args) != 1 {
 		return e.errorf("Error: snapshot inspect needs one FILE")
 	}
-	if c.format != "pretty" && c.format != "json" {
-		return e.errorf("Error: -format %q: use pretty or json", c.format)
-	}
 	out, foreign, err := c.read(args[0])
 	if err != nil {
 		return e.errorf("Error: %v", err)
@@ -60,10 +56,7 @@ func (c *snapshotInspect) run(e *env, args []string) int {
 	if foreign != nil {
 		e.errorf("Warning: the content cannot be listed: %v", foreign)
 	}
-	if c.format == "json" {
-		e.text(indented(out))
-		return 0
-	}
+	e.result(out)
 	e.table([][]string{
 		{"ID", out.Meta.ID}, {"Size", fmt.Sprint(out.Meta.Size)}, {"Index", fmt.Sprint(out.Meta.Index)},
 		{"Term", fmt.Sprint(out.Meta.Term)}, {"Version", fmt.Sprint(out.Meta.Version)}, {"Checksum", "verified"},

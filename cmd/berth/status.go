@@ -22,7 +22,7 @@ var statusSpecs = []spec{{
 	name: "status", synopsis: "Show this host, the cluster and the open problems",
 	help: "What cannot be read is shown as unknown. The exit status is 0 if the agent responds, and 1 if not.\n" +
 		"`berth doctor` has the remedies, and an exit status for problems.",
-	make: func() action { return new(statusCommand) },
+	make: showing((*flagSet).http, statusCommand),
 }}
 
 // statusTimeout is short, because people ask for the status when something hangs.
@@ -64,25 +64,15 @@ type clusterOverview struct {
 // tally counts members or instances by status.
 type tally map[string]int
 
-type statusCommand struct{ aclOutput }
-
-func (c *statusCommand) flags(f *flagSet) {
-	f.http()
-	c.aclOutput.flags(f)
-}
-
-func (c *statusCommand) run(e *env, args []string) int {
+func statusCommand(e *env, args []string) int {
 	if len(args) > 0 {
 		return e.errorf("Error: status takes no arguments; `berth explain NAME` shows one service or container")
 	}
 	e.agent.Warn = nil // each line says what it lacks
 	o := &overview{Unknown: map[string]string{}}
 	err := o.read(*e)
-	if c.format == "json" {
-		c.print(e, o, "")
-	} else {
-		o.print(e)
-	}
+	e.result(o)
+	o.print(e)
 	if err != nil {
 		return e.errorf("Error: %v", err)
 	}

@@ -18,7 +18,7 @@ var verifySpec = spec{
 	name: "operator raft verify", synopsis: "Check that all servers have the same data",
 	help: "Compares a hash of each server's state at one raft index, and changes no data.\n" +
 		"The exit status is 0 when all agree, 2 when they differ, and 1 when not all could be compared.",
-	make: simple((*flagSet).server, verifyCommand),
+	make: showing((*flagSet).server, verifyCommand),
 }
 
 func verifyCommand(e *env, _ []string) int {
@@ -29,6 +29,7 @@ func verifyCommand(e *env, _ []string) int {
 		}
 		return e.errorf("Error verifying the servers: %v", err)
 	}
+	e.result(v)
 	rows := [][]string{{"Node", "State", "Hash", "Keys", "Instances", "Result"}}
 	var missed []string
 	for _, s := range v.Servers {

@@ -12,35 +12,23 @@ var version string
 
 func init() { version = cmp.Or(version, build.Number()) }
 
-var versionSpecs = []spec{{name: "version", synopsis: "Show the version", make: func() action { return new(versionCommand) }}}
-
-type versionCommand struct{ format string }
-
-func (c *versionCommand) flags(f *flagSet) {
-	f.StringVar(&c.format, "format", "pretty", "pretty or json")
-}
+var versionSpecs = []spec{{name: "version", synopsis: "Show the version", make: showing(noFlags, versionCommand)}}
 
 // apiVersion is the version of Consul with the same API and command line.
 const apiVersion = "1.21"
 
-func (c *versionCommand) run(e *env, _ []string) int {
-	switch c.format {
-	case "json":
-		text, err := json.MarshalIndent(map[string]any{
-			"Version": version, "HumanVersion": version, "Revision": build.Commit(), "Consul": apiVersion,
-			"RPC": map[string]int{"Default": 2, "Min": 2, "Max": 3},
-		}, "", "  ")
-		if err != nil {
-			return e.errorf("Error: %v", err)
-		}
-		e.text(string(text))
-	case "pretty":
-		e.printf("berth v%s\nSpeaks the HTTP API of Consul %s", version, apiVersion)
-		if commit := build.Commit(); commit != "" {
-			e.printf("Revision %s", commit)
-		}
-	default:
-		return e.errorf("Error: -format %q: use pretty or json", c.format)
+func versionCommand(e *env, _ []string) int {
+	text, err := json.MarshalIndent(map[string]any{
+		"Version": version, "HumanVersion": version, "Revision": build.Commit(), "Consul": apiVersion,
+		"RPC": map[string]int{"Default": 2, "Min": 2, "Max": 3},
+	}, "", "  ")
+	if err != nil {
+		return e.errorf("Error: %v", err)
+	}
+	e.result(json.RawMessage(text))
+	e.printf("berth v%s\nSpeaks the HTTP API of Consul %s", version, apiVersion)
+	if commit := build.Commit(); commit != "" {
+		e.printf("Revision %s", commit)
 	}
 	return 0
 }

@@ -26,6 +26,7 @@ type watchCommand struct {
 
 func (c *watchCommand) flags(f *flagSet) {
 	f.server()
+	f.formats()
 	f.StringVar(&c.typ, "type", "", "key, keyprefix, services, nodes, service, checks or event")
 	f.StringVar(&c.key, "key", "", "key to watch")
 	f.StringVar(&c.prefix, "prefix", "", "prefix of keys to watch")
@@ -80,8 +81,12 @@ func (c *watchCommand) run(e *env, args []string) int {
 		if err := json.Indent(&out, result, "", "    "); err != nil {
 			return e.errorf("Error: %v", err)
 		}
+		e.result(json.RawMessage(out.Bytes()))
 		e.text(out.String())
 		return 0
+	}
+	if e.wantsJSON() {
+		return e.errorf("Error: leave out -format and -json: COMMAND always gets JSON on its standard input")
 	}
 	p.Follow(e.ctx, func(index uint64, result json.RawMessage) {
 		if err := daemon.RunHandler(e.ctx, w, index, result, e.vars, e.stdout); err != nil {

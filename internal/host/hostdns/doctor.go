@@ -24,6 +24,13 @@ type finding struct {
 	fix   string
 }
 
+// Finding is an entry of what Doctor prints.
+type Finding struct {
+	Level string // ok, warn or fail
+	Text  string
+	Fix   string `json:",omitempty"`
+}
+
 const (
 	fine = "ok  "
 	warn = "warn"
@@ -50,15 +57,14 @@ func (d *doctor) add(level, fix, format string, args ...any) {
 }
 
 // Doctor looks for what keeps names from resolving, and says how to repair it. Its error says how many findings are bad.
-func (h *Host) Doctor(ctx context.Context, o Options) error {
+func (h *Host) Doctor(ctx context.Context, o Options) (findings []Finding, err error) {
 	named := o.TestName != ""
 	if err := o.fill(h.port()); err != nil {
-		return err
+		return nil, err
 	}
 	d := &doctor{h: h, o: o}
-	var err error
 	if d.f, err = h.look(); err != nil {
-		return err
+		return nil, err
 	}
 	if d.r, d.noRecord = h.loadRecord(); errors.Is(d.noRecord, errNotInstalled) {
 		d.noRecord = cmp.Or(h.checkUnrecorded(), errNotInstalled)
@@ -84,12 +90,16 @@ func (h *Host) Doctor(ctx context.Context, o Options) error {
 	d.dnsOverTLS(ctx)
 	d.docker(ctx)
 	if ctx.Err() != nil {
-		return errors.New("interrupted")
+		return nil, errors.New("interrupted")
 	}
 	n := 0
 	for _, f := range d.out {
 		fmt.Fprintf(h.Out, "[%s] %s\n", f.level, f.text)
-		if f.fix != "" && f.level != fine {
+		if f.level == fine {
+			f.fix = ""
+		}
+		findings = append(findings, Finding{strings.ToLower(strings.TrimSpace(f.level)), f.text, f.fix})
+		if f.fix != "" {
 			fmt.Fprintf(h.Out, "       fix: %s\n", f.fix)
 		}
 		if f.level == bad {
@@ -97,9 +107,9 @@ func (h *Host) Doctor(ctx context.Context, o Options) error {
 		}
 	}
 	if n > 0 {
-		return fmt.Errorf("%d of %d findings are bad", n, len(d.out))
+		return findings, fmt.Errorf("%d of %d findings are bad", n, len(d.out))
 	}
-	return nil
+	return findings, nil
 }
 
 func (d *doctor) record() {

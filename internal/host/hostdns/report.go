@@ -21,33 +21,58 @@ type report struct {
 	h       *Host
 	f       *facts
 	sockets []sockets.Socket // on the port of berth
+	state   State
+}
+
+// State is what Status prints, as data.
+type State struct {
+	*Installation
+	Owner           string // the mode for the program that writes resolv.conf
+	Nameservers     []netip.Addr
+	Search, Options []string
+	Listeners       []Listener
+	Upstreams       []string
+	Lookups         map[string]string // how glibc, musl and docker resolve the name
+}
+
+// Listener is a socket on the DNS port.
+type Listener struct {
+	Network string
+	Address netip.AddrPort
+	Owners  []sockets.Process `json:",omitempty"` // those that this user can see
 }
 
 // Status prints the installation, resolv.conf, who listens on port 53, berth's upstreams, and who is asked for name, which
 // has no dot.
-func (h *Host) Status(ctx context.Context, name string) error {
+func (h *Host) Status(ctx context.Context, name string) (*State, error) {
 	name = cmp.Or(name, "web")
 	if !validDomain(name) {
-		return fmt.Errorf("%w: %q is not a name", ErrUsage, name)
+		return nil, fmt.Errorf("%w: %q is not a name", ErrUsage, name)
 	}
 	f, err := h.look()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	r, err := h.Installation()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	s := &report{h: h, f: f, sockets: sockets.Listening(h.Root, h.port())}
+	s.state = State{
+		Installation: r, Owner: f.owner, Nameservers: append([]netip.Addr{}, f.stub.servers...),
+		Search: append([]string{}, f.stub.search...), Options: append([]string{}, f.stub.options...),
+		Listeners: []Listener{}, Upstreams: []string{},
+		Lookups: map[string]string{"glibc": f.stub.glibc(name), "musl": f.stub.musl(name), "docker": s.inDocker(name)},
+	}
 	s.record(r)
 	s.resolvConf()
 	s.listeners()
 	s.upstreams(ctx)
 	fmt.Fprintf(h.Out, "A question for %s:\n", name)
-	fmt.Fprintf(h.Out, "  glibc:  %s\n", f.stub.glibc(name))
-	fmt.Fprintf(h.Out, "  musl:   %s\n", f.stub.musl(name))
-	fmt.Fprintf(h.Out, "  docker: %s\n", s.inDocker(name))
-	return nil
+	for _, client := range []string{"glibc", "musl", "docker"} {
+		fmt.Fprintf(h.Out, "  %-7s %s\n", client+":", s.state.Lookups[client])
+	}
+	return &s.state, nil
 }
 
 // Installation is what `berth host install` has done on this host.
@@ -113,6 +138,7 @@ func (s *report) listeners() {
 		fmt.Fprintln(s.h.Out, "  no program listens")
 	}
 	for _, l := range s.sockets {
+		s.state.Listeners = append(s.state.Listeners, Listener{l.Network, l.Addr, l.Owners})
 		fmt.Fprintf(s.h.Out, "  %s %-21s %s\n", l.Network, l.Addr, ownersOf(l))
 	}
 }
@@ -147,12 +173,14 @@ func (h *Host) recursors(ctx context.Context) string {
 func (s *report) upstreams(ctx context.Context) {
 	h := s.h
 	if configured := h.recursors(ctx); configured != "" {
+		s.state.Upstreams = strings.Split(configured, ", ")
 		fmt.Fprintf(h.Out, "Upstreams of berth, from its configuration:\n  %s\n", configured)
 		return
 	}
 	file, servers, self := h.upstreamsNow(s.f, s.sockets)
 	fmt.Fprintf(h.Out, "Upstreams of berth, from %s unless recursors are configured:\n", file)
 	for _, ip := range servers {
+		s.state.Upstreams = append(s.state.Upstreams, ip.String())
 		fmt.Fprintf(h.Out, "  %s\n", ip)
 	}
 	for _, ip := range self {

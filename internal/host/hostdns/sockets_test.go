@@ -87,7 +87,7 @@ func TestStatus(t *testing.T) {
 	b := newBench(t)
 	b.onPort53()
 	b.write(resolvConf, "nameserver 127.0.0.1\nnameserver 10.9.9.9\nsearch short.consul corp.example\noptions rotate\n")
-	testutil.NoError(t, b.Status(t.Context(), ""))
+	testutil.NoError(t, errorOf(b.Status(t.Context(), "")))
 	contains(t, b.said(), "Installed: no", "udp 127.0.0.1:53          berth (pid 42)",
 		"  10.9.9.9\n  127.0.0.1 left out: it is berth",
 		"glibc:  asks for web.short.consul, then web.corp.example, then web, at one of 127.0.0.1, 10.9.9.9 in turn (rotate)",
@@ -95,14 +95,14 @@ func TestStatus(t *testing.T) {
 		"default bridge: at 10.9.9.9, which is not berth")
 	b.write(resolvConf, "nameserver 127.0.0.1\noptions ndots:0\nsearch a\n")
 	b.write(daemonJSON, `{"dns":["172.17.0.1"]}`)
-	testutil.NoError(t, b.Status(t.Context(), "db"))
+	testutil.NoError(t, errorOf(b.Status(t.Context(), "db")))
 	contains(t, b.said(), "glibc:  asks for db, then db.a, at 127.0.0.1", "musl:   asks for db, at 127.0.0.1",
 		"none: names outside the catalog get SERVFAIL", "a container called db, then db alone, at 172.17.0.1")
 	hostResolved(b)
 	b.write(daemonJSON, `{}`)
-	testutil.NoError(t, b.Status(t.Context(), ""))
+	testutil.NoError(t, errorOf(b.Status(t.Context(), "")))
 	contains(t, b.said(), "default bridge: at 10.9.9.9, which is not berth")
-	testutil.Equal(t, errors.Is(b.Status(t.Context(), "a b"), ErrUsage), true)
+	testutil.Equal(t, errors.Is(errorOf(b.Status(t.Context(), "a b")), ErrUsage), true)
 }
 
 // TestDoctor: each fault is named with its remedy.
@@ -157,7 +157,7 @@ func TestDoctor(t *testing.T) {
 			b := newBench(t)
 			x.setup(b)
 			b.said()
-			err := b.Doctor(t.Context(), Options{})
+			err := errorOf(b.Doctor(t.Context(), Options{}))
 			text := b.said()
 			contains(t, text, x.says...)
 			if x.name == "no way out" && err != nil {
@@ -169,3 +169,5 @@ func TestDoctor(t *testing.T) {
 		})
 	}
 }
+
+func errorOf[T any](_ T, err error) error { return err }

@@ -53,7 +53,7 @@ func TestRecord_LostWithoutACopy(t *testing.T) {
 	for _, err := range []error{b.Uninstall(t.Context(), false, false), b.install(Options{})} {
 		contains(t, fmt.Sprint(err), "still resolves through berth", resolvConf)
 	}
-	testutil.Equal(t, b.Doctor(t.Context(), Options{}) != nil, true)
+	testutil.Equal(t, errorOf(b.Doctor(t.Context(), Options{})) != nil, true)
 	contains(t, b.said(), "[FAIL] this host still resolves through berth")
 }
 

@@ -28,7 +28,7 @@ type NodeStatus struct {
 	Name               string
 	InConsul, InBerth  bool
 	Instances, Healthy int
-	Notes              []string
+	Notes              []string `json:",omitempty"`
 }
 
 // Cluster names the cluster that has the node.
