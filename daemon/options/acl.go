@@ -18,7 +18,7 @@ type ACL struct {
 	Enabled       bool      `key:"enabled" reload:"yes" doc:"enable ACLs; only servers need this"`
 	DefaultPolicy string    `key:"default_policy" initial:"allow" valid:"allow deny" reload:"yes" doc:"allow or deny when no rule matches"`
 	DryRun        bool      `key:"dry_run" reload:"yes" doc:"only record what deny would refuse (berth acl report)"`
-	DNS           string    `key:"dns" valid:"token all" reload:"yes" doc:"what DNS may read: all, or token (tokens.dns, tokens.default or anonymous); unset: tokens.dns if set, else all"`
+	DNS           string    `key:"dns" valid:"token all" reload:"yes" unset:"tokens.dns if set, else all" doc:"what DNS may read: all, or token (tokens.dns, tokens.default or anonymous)"`
 	Persist       bool      `key:"enable_token_persistence" doc:"persist tokens set by API; they override the configuration"`
 	RootCLI       bool      `key:"root_cli" doc:"root's commands need no token: full access on servers; catalog reads and local agent control on clients; the group docker reads"`
 	Tokens        ACLTokens `key:"tokens"`

@@ -67,7 +67,7 @@ type Node struct {
 
 // Ports are the port numbers; -1 turns a listener off. DNS is 0 when it is not set.
 type Ports struct {
-	DNS     int `key:"dns" flag:"dns-port" doc:"DNS port on client_addr; unset: 8600, and without -dev also 53 on local addresses (docs/dns.md); 0 or -1 is off"`
+	DNS     int `key:"dns" flag:"dns-port" unset:"8600, and without -dev also 53 on local addresses (docs/dns.md)" doc:"DNS port on client_addr; 0 or -1 is off"`
 	HTTP    int `key:"http" flag:"http-port" initial:"8500" doc:"HTTP port; 0 or -1 is off"`
 	HTTPS   int `key:"https" flag:"https-port" initial:"-1" doc:"HTTPS port; 0 or -1 is off"`
 	SerfLAN int `key:"serf_lan" flag:"serf-lan-port" initial:"8301" doc:"LAN gossip port, TCP and UDP"`
@@ -126,7 +126,7 @@ type HostDNS struct {
 
 // UI is about the web UI.
 type UI struct {
-	Enabled     *bool  `key:"enabled" doc:"serve the web UI; unset: only to this host"`
+	Enabled     *bool  `key:"enabled" unset:"only to this host" doc:"serve the web UI"`
 	Dir         string `key:"dir" doc:"directory that replaces the built-in web UI"`
 	ContentPath string `key:"content_path" initial:"/ui/" inert:"the web UI is at /ui/" doc:"accepted and ignored: the web UI is at /ui/"`
 }
@@ -235,9 +235,9 @@ func (t *Telemetry) Blocked() []string {
 
 // Leave says what ends with leaving the cluster.
 type Leave struct {
-	OnTerminate     bool          `key:"leave_on_terminate" doc:"leave the cluster on SIGTERM; unset: true for clients, false for servers"`
+	OnTerminate     bool          `key:"leave_on_terminate" unset:"true for clients, false for servers" doc:"leave the cluster on SIGTERM"`
 	OnRestart       bool          // leave_on_terminate is set to true, not only by default
-	SkipOnInterrupt bool          `key:"skip_leave_on_interrupt" doc:"stop without leaving on SIGINT; unset: false for clients, true for servers"`
+	SkipOnInterrupt bool          `key:"skip_leave_on_interrupt" unset:"false for clients, true for servers" doc:"stop without leaving on SIGINT"`
 	DrainTime       time.Duration `key:"performance.leave_drain_time" initial:"5s" doc:"how long a leaving agent waits after taking its services out of DNS"`
 	AutoReload      bool          `key:"auto_reload_config" flag:"auto-reload-config" doc:"reload when a configuration file changes"`
 }

@@ -34,8 +34,8 @@ type Config struct {
 	// Domains have upstreams of their own; the longest match wins.
 	Domains        []DomainConfig `key:"upstreams" reload:"yes" doc:"upstreams per domain"`
 	LocalZones     []string       `key:"local_zones" valid:"domain" reload:"yes" doc:"domains that are never forwarded"`
-	NoBogusPriv    bool           `key:"!bogus_priv" reload:"yes" doc:"do not forward private reverse lookups; if unset, LAN upstreams get them"`
-	NoDomainNeeded bool           `key:"!domain_needed" reload:"yes" doc:"do not forward single-label names; if unset, LAN upstreams get them"`
+	NoBogusPriv    bool           `key:"!bogus_priv" reload:"yes" unset:"only to LAN upstreams" doc:"true never forwards reverse lookups of private addresses, false forwards them to any upstream"`
+	NoDomainNeeded bool           `key:"!domain_needed" reload:"yes" unset:"only to LAN upstreams" doc:"true never forwards single-label names, false forwards them to any upstream"`
 	// StrictBogusPriv and StrictDomainNeeded keep those names from upstreams on the LAN too.
 	StrictBogusPriv, StrictDomainNeeded bool
 	// SiteGroups are the upstreams for names of the host's own networks; `dnsproxy` sets them. Their

@@ -56,7 +56,7 @@ func (t *Table) Flags(fs *flag.FlagSet, s *Sources, tag string) {
 			if o.typ.Kind() == reflect.Bool || o.typ == reflect.TypeFor[*bool]() {
 				define = fs.BoolFunc
 			}
-			define(name, o.tag.Get("doc"), func(text string) error { return s.flags.use(o, text) })
+			define(name, o.usage(), func(text string) error { return s.flags.use(o, text) })
 		}
 	}
 }

@@ -280,7 +280,9 @@ func (g *Given) Fill(options any, layers ...string) (problems []string) {
 		if own.IsValid() {
 			v = over(v, own, false)
 		}
-		g.all[o.key] = v
+		if own.IsValid() || ok || o.tag.Get("unset") == "" { // so that Changed tells such a key's absence from any value
+			g.all[o.key] = v
+		}
 		if other := g.table.byKey[o.instead]; other != nil && !own.IsValid() && g.value(other).IsValid() {
 			v = g.value(other)
 		}

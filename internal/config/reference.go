@@ -129,7 +129,7 @@ func (o *option) doc() string {
 	if o.index == nil {
 		return "ignored: " + o.tag.Get("doc")
 	}
-	doc := o.tag.Get("doc")
+	doc := o.usage()
 	if i := strings.LastIndex(o.instead, "."); i > 0 {
 		doc = "overrides the same key of `" + o.instead[:i] + "`"
 	}
@@ -139,17 +139,34 @@ func (o *option) doc() string {
 	return doc
 }
 
+// usage is the description that the reference and the key's flag share.
+func (o *option) usage() string {
+	if effect := o.tag.Get("unset"); effect != "" {
+		return o.tag.Get("doc") + "; unset: " + effect
+	}
+	return o.tag.Get("doc")
+}
+
 func cell(s string) string { return strings.ReplaceAll(s, "|", `\|`) }
 
-// startText is the default in the form that the table has.
+// startText is the default as a YAML file would have it, or "unset" if no value has the effect of omitting the key.
 func (o *option) startText() string {
-	if o.instead != "" {
+	switch {
+	case o.instead != "" || o.tag.Get("unset") != "":
+		return "unset"
+	case o.initial == "":
 		return ""
+	case o.typ.Kind() == reflect.Slice:
+		return "[" + strings.ReplaceAll(o.initial, ",", ", ") + "]"
+	case o.typ.Kind() == reflect.Map:
+		var entries []string
+		for pair := range strings.SplitSeq(o.initial, ",") {
+			key, value, _ := strings.Cut(pair, "=")
+			entries = append(entries, fmt.Sprintf("%q: %s", key, value))
+		}
+		return "{" + strings.Join(entries, ", ") + "}"
 	}
-	if v := o.start(); v.IsValid() && v.Kind() == reflect.Slice {
-		return strings.ReplaceAll(o.initial, ",", ", ")
-	}
-	return strings.ReplaceAll(o.initial, "=", ": ")
+	return o.initial
 }
 
 func typeName(t reflect.Type) string {
