@@ -43,7 +43,7 @@ func (s *server) whyStuck() string {
 			"which you can restore a backup"
 	case s.raft.Refilling():
 		return "this server's raft files were set aside, and it waits for a leader to refill it: " +
-			`start the other servers. If they are corrupt too, see "A file is corrupt" in docs/operations.md`
+			`start the other servers. If they are corrupt too, see "A file is corrupt" in docs/recovery.md`
 	}
 	return s.lostQuorum(others)
 }
@@ -124,7 +124,7 @@ func (s *Store) whyNoLeader() string {
 	why := "check with `berth members` that most servers run, " +
 		"and that this agent and all servers reach each server's port (ports.server)"
 	if srv, ok := s.role.(*server); ok {
-		why += `. Only if their data is gone for good, see "Most servers are lost" in docs/operations.md`
+		why += `. Only if their data is gone for good, see "Most servers are lost" in docs/recovery.md`
 		if stuck := srv.whyStuck(); stuck != "" {
 			why = stuck
 		}

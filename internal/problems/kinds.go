@@ -69,8 +69,8 @@ var (
 	KindHistorySetAside = declare("history-set-aside", row{severity: Critical, public: true,
 		what: "$node has set aside writes that the other servers lack",
 		remedy: "An old copy of a data directory was probably put back. Get what is missing as \"Servers have " +
-			"diverged\" in docs/operations.md describes, then remove that directory.",
-		openWhile: "a server has [given up committed writes](operations.md#servers-have-diverged) that the leader " +
+			"diverged\" in docs/recovery.md describes, then remove that directory.",
+		openWhile: "a server has [given up committed writes](recovery.md#servers-have-diverged) that the leader " +
 			"lacks"})
 	KindReadOnly = declare("read-only", row{severity: Critical, unhealthy: true, public: true,
 		what:      "The server $node only answers from its files",
@@ -213,12 +213,12 @@ var (
 		remedy:    "Run `berth operator certificates enable` again: it names the hosts that it waits for.",
 		openWhile: "a [conversion](security.md#convert-a-cluster) has begun, and has not ended"})
 	KindRemoving = declare("removing", row{severity: Warning,
-		openWhile: "a [removal](operations.md#a-host-goes-for-good) has revoked a certificate, and not rotated the keys"})
+		openWhile: "a [removal](operations.md#retire-a-host) has revoked a certificate, and not rotated the keys"})
 	KindNoLeader = declare("no-leader", row{severity: Critical, unhealthy: true, public: true,
 		what: "Datacenter $datacenter has no leader: nothing can be registered or written",
 		remedy: "Start the servers that are down: more than half must run and reach each other. If they are gone " +
 			"for good or have lost their data, run `berth health` on a server, and see \"Most servers are lost\" " +
-			"in docs/operations.md.",
+			"in docs/recovery.md.",
 		openWhile: "this agent reaches no leader, and lists only what it knows"})
 	kindCutOff = declare("no-leader/cut-off", row{severity: Critical,
 		what: "An agent of $datacenter reaches no leader, although gossip shows most servers alive",
@@ -227,8 +227,8 @@ var (
 	KindDiverged = declare("diverged", row{severity: Critical, unhealthy: true, public: true,
 		what: "The servers' data have diverged",
 		remedy: "Restart no server yet. Run `berth operator raft verify`, and see \"Servers have diverged\" in " +
-			"docs/operations.md.",
-		openWhile: "[the servers' data differ](operations.md#servers-have-diverged)"})
+			"docs/recovery.md.",
+		openWhile: "[the servers' data differ](recovery.md#servers-have-diverged)"})
 	KindCluster = declare("cluster", row{severity: Critical, unhealthy: true, public: true,
 		remedy: "Follow the steps above; docs/clusters.md has more.",
 		openWhile: "another cluster's servers have joined, a server stays uncompared, a datacenter was replaced, or " +

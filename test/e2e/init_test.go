@@ -178,7 +178,7 @@ func TestInit_ThreeHosts(t *testing.T) {
 	b.says("berth init -join "+a.sh("berth join-token create -quiet"), "b is a client")
 }
 
-// The steps of "All servers are lost" in docs/operations.md, for a cluster without host certificates.
+// The steps of "All servers are lost" in docs/recovery.md, for a cluster without host certificates.
 func TestInit_AllServersAreLost(t *testing.T) {
 	t.Parallel()
 	t.Run("init first", func(t *testing.T) { replaceAllServers(t, false) })

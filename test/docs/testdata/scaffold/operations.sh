@@ -11,3 +11,7 @@ if [ "$(hostname)" = server-1 ]; then
 	echo 'services: [{name: shop, id: shop-1, port: 8001}, {name: shop, id: shop-2, port: 8002}]' \
 		>/etc/berth/shop.yaml
 fi
+# The client that the page retires.
+if [ "$(hostname)" = app-1 ]; then
+	sed -i 's/^bootstrap_expect: 3/bootstrap_expect: 0\nserver: false/' /etc/berth/zz-init.yaml
+fi
