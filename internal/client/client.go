@@ -233,7 +233,8 @@ func (c *Client) Open(ctx context.Context, method, path string, q url.Values, bo
 	if err != nil {
 		err = inner(err)
 		if errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, os.ErrNotExist) {
-			return nil, fmt.Errorf("no agent answers at %s: %w; start one with `berth agent`, or name another by -http-addr or BERTH_HTTP_ADDR", c.address, err)
+			return nil, fmt.Errorf("no agent answers at %s: %w; %s, or name another by -http-addr or BERTH_HTTP_ADDR",
+				c.address, err, startAdvice(os.DirFS("/")))
 		}
 		return nil, fmt.Errorf("agent at %s: %w", c.address, err)
 	}

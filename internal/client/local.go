@@ -1,6 +1,7 @@
 package client
 
 import (
+	"io/fs"
 	"net/netip"
 	"net/url"
 	"os"
@@ -25,4 +26,16 @@ func (c *Client) LocalPort() (port uint16, local bool) {
 	}
 	self, _ := os.Hostname()
 	return uint16(n), u.Hostname() == "localhost" || u.Hostname() == self
+}
+
+// startAdvice says how to start this host's agent. Beside a unit, `berth agent` would lack its user and configuration.
+func startAdvice(root fs.FS) string {
+	if _, err := fs.Stat(root, "run/systemd/system"); err == nil {
+		for _, dir := range []string{"etc", "lib", "usr/lib", "usr/local/lib"} {
+			if _, err := fs.Stat(root, dir+"/systemd/system/berth.service"); err == nil {
+				return "start it with `sudo systemctl start berth`"
+			}
+		}
+	}
+	return "start one with `berth agent`"
 }

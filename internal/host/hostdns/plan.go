@@ -65,14 +65,14 @@ func (p *plan) noteContainers() {
 	if servers, _, err := p.h.dockerServers(); err == nil && len(servers) > 0 {
 		return
 	}
-	text := "containers do not ask berth"
+	text := "containers do not ask berth on the default bridge"
 	if p.o.Mode != Resolved && p.o.Address.Addr().IsLoopback() && !p.o.Fallback {
-		text += "; those on the default bridge, and docker build, ask 8.8.8.8"
+		text += "; those, and docker build, ask 8.8.8.8"
 	}
 	if !p.o.NoDocker {
 		text += ": there is no docker0; start the engine before you install, or name the address at which containers reach berth with --docker-address"
 	}
-	p.notes = append(p.notes, text)
+	p.notes = append(p.notes, text, "containers on other networks, such as Compose's, use this host's resolver")
 }
 
 // write plans a new content of a file, unless the file has it already. mode is for a new file.
