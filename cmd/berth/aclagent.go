@@ -28,6 +28,7 @@ var aclAgentSpecs = []spec{
 	},
 	{
 		name: "acl set-agent-token", args: "KIND TOKEN", synopsis: "Set a token that the agent itself uses",
+		literal: nameAndValue,
 		help: "KIND is one of " + strings.Join(slices.Sorted(maps.Keys(agentTokens)), ", ") + ".\n" +
 			"TOKEN is the SecretID, @FILE to read it from a file, - for standard input, or \"\" to have none.",
 		make: func() action { return new(setAgentToken) },

@@ -9,6 +9,7 @@ import (
 
 var aclExplainSpecs = []spec{{
 	name: "acl explain", args: "RESOURCE:LEVEL [NAME]", synopsis: "Show whether a token has a permission, and which rule decides",
+	literal: permissionAndName,
 	help: "For example `berth acl explain -accessor-id 8aca service:write web`. acl, keyring and operator have no NAME.\n" +
 		"The exit status is 0 when the token may, 2 when not, and 1 after an error.",
 	make: func() action { return new(aclExplain) },

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"berth"
 	"berth/internal/client"
+	"berth/internal/text/duration"
 )
 
 var autopilotSpecs = []spec{
@@ -65,11 +65,11 @@ func (c *autopilotSet) flags(f *flagSet) {
 		return func(a *berth.AutopilotConfig) { a.MinQuorum = n }, err
 	})
 	change("last-contact-threshold", "maximum time without contact for a healthy server", func(s string) (func(*berth.AutopilotConfig), error) {
-		d, err := time.ParseDuration(s)
+		d, err := duration.Parse(s)
 		return func(a *berth.AutopilotConfig) { a.LastContactThreshold = berth.Duration(d) }, err
 	})
 	change("server-stabilization-time", "how long a new server must be healthy before it votes", func(s string) (func(*berth.AutopilotConfig), error) {
-		d, err := time.ParseDuration(s)
+		d, err := duration.Parse(s)
 		return func(a *berth.AutopilotConfig) { a.ServerStabilizationTime = berth.Duration(d) }, err
 	})
 }

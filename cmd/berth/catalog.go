@@ -55,6 +55,7 @@ func (c *nodesCommand) run(e *env, _ []string) int {
 	}
 	e.result(nodes)
 	if len(nodes) == 0 {
+		defer e.suggestService(c.service)
 		return e.nothing("No nodes match the given query - try expanding your search.")
 	}
 	rows := [][]string{{"Node", "ID", "Address", "DC"}}

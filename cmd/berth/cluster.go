@@ -16,7 +16,11 @@ import (
 )
 
 var clusterSpecs = []spec{
-	{name: "join", args: "ADDRESS...", synopsis: "Make this agent join a cluster", make: func() action { return new(joinCommand) }},
+	{
+		name: "join", args: "ADDRESS...", synopsis: "Make this agent join a cluster",
+		literal: always, // it succeeds if any word is an address that works
+		make:    func() action { return new(joinCommand) },
+	},
 	{
 		name: "leave", synopsis: "Make this agent leave the cluster and stop",
 		help: "A host of `berth init` then stays out, also after a reboot, until `berth join` or `berth init -join`\n" +

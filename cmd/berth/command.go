@@ -20,8 +20,11 @@ type spec struct {
 	args     string // arguments in the usage line
 	synopsis string
 	help     string // more help, after the synopsis
-	mixed    bool   // options may also follow the arguments
 	make     func() action
+
+	// Flags may follow the arguments. These two keep the meaning that command lines have in the releases.
+	literal          func(f *flagSet, words []string) bool // the words from the first argument on are no flags
+	flagsAfterDashes bool                                  // "--" covers only the next word
 }
 
 // action runs a command. Its fields are the values of the command's flags.
@@ -114,14 +117,7 @@ func newFlagSet(name string, a action) *flagSet {
 func (c *command) Run(args []string) int {
 	a := c.make()
 	fs := newFlagSet(c.name, a)
-	err := fs.Parse(args)
-	if err == nil && fs.NArg() > 0 && c.args == "" && strings.HasPrefix(c.name, "acl ") {
-		err = fmt.Errorf("unexpected argument %q", fs.Arg(0)) // the flags after an argument are not read: without them a token may have other rights
-	}
-	words := fs.Args()
-	if c.mixed && err == nil {
-		words, err = fs.mixed()
-	}
+	words, err := c.parse(fs, args)
 	if errors.Is(err, flag.ErrHelp) {
 		c.env.text(c.Help())
 		return 0
@@ -135,10 +131,17 @@ func (c *command) Run(args []string) int {
 	}
 	e := *c.env
 	e.flags = fs
-	if fs.format.name == formatJSON {
-		return e.runAsJSON(func() int { return e.runAction(a, words) })
+	run := func() int {
+		status := e.runAction(a, words)
+		if status == 0 || c.args != "" { // else it may have refused the words itself
+			c.warnOfMisplaced(&e, args, words)
+		}
+		return status
 	}
-	return e.runAction(a, words)
+	if fs.format.name == formatJSON {
+		return e.runAsJSON(run)
+	}
+	return run()
 }
 
 // runAction runs a command whose flags are parsed, with a client if it asks an agent.

@@ -240,7 +240,7 @@ func TestProgram(t *testing.T) {
 		"agnet -dev":         "127 Error: there is no command \"agnet\", did you mean `berth agent`?",
 		"kv gte":             "127 Error: there is no command \"kv gte\", did you mean `berth kv get`?",
 		"acl token lits":     "127 Error: there is no command \"acl token lits\", did you mean `berth acl token list`?",
-		"ps":                 "127 Error: there is no command \"ps\"; `berth -help` lists them",
+		"ps":                 "127 Error: there is no command \"ps\", did you mean `berth instances`?",
 		"something else":     "127 Error: there is no command \"something\"; `berth -help` lists them",
 		"kv get -keyss shop": "1 Error: flag provided but not defined: -keyss, did you mean -keys?",
 	} {

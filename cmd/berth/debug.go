@@ -49,7 +49,7 @@ func (c *debugCommand) flags(f *flagSet) {
 	f.http()
 	f.DurationVar(&c.interval, "interval", 30*time.Second, "interval between captures")
 	f.DurationVar(&c.duration, "duration", 5*time.Minute, "how long to capture")
-	f.Duration("since", 0, "accepted; the agent keeps no old log lines")
+	f.DurationVar(new(time.Duration), "since", 0, "accepted; the agent keeps no old log lines")
 	f.Var(&c.capture, "capture", strings.Join(captures, ", ")+"; repeatable; default: all")
 	f.StringVar(&c.output, "output", "",
 		"new directory to write to, or name of the new file without .tar.gz; empty is berth-debug-<time>")

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -18,7 +19,8 @@ import (
 )
 
 var drainSpecs = []spec{{
-	name: "drain", args: "[NAME...]", synopsis: "Remove services or containers from DNS on any host, or restore them", mixed: true,
+	name: "drain", args: "[NAME...]", synopsis: "Remove services or containers from DNS on any host, or restore them",
+	flagsAfterDashes: true,
 	help: "NAME is a service, a container (its name or ID) or an instance ID. Shows how many healthy instances will be\n" +
 		"left and which clients have looked the service up, and prompts if no instance will be left.\n" +
 		"Without a NAME, shows what is drained in the datacenter.",
@@ -72,6 +74,9 @@ func (c *drainCommand) run(e *env, names []string) int {
 		found, err := c.find(e, name)
 		if err != nil {
 			e.nothing("Error: " + err.Error())
+			if errors.Is(err, errNoSuchName) {
+				e.suggestService(name)
+			}
 			if *hidden {
 				e.errorf("The token may not read everything, and a drain needs service:write.")
 			}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net/url"
@@ -16,6 +17,8 @@ import (
 
 // drainKinds are the values of -type: the kinds of things that a name can mean.
 var drainKinds = []string{"service", "container", "instance"}
+
+var errNoSuchName = errors.New("no service, container or instance is called")
 
 // meaning is one of the things that a name can mean.
 type meaning struct {
@@ -44,7 +47,7 @@ func (c *drainCommand) find(e *env, name string) ([]*berth.HealthEntry, error) {
 	}
 	switch len(found) {
 	case 0:
-		return nil, fmt.Errorf("no service, container or instance is called %q%s; `berth catalog services` lists the services", name, c.onHost())
+		return nil, fmt.Errorf("%w %q%s; `berth catalog services` lists the services", errNoSuchName, name, c.onHost())
 	case 1:
 		return found[0].instances, found[0].isOne(name)
 	}

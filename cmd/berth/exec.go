@@ -22,8 +22,9 @@ import (
 
 var execSpecs = []spec{{
 	name: "exec", args: "COMMAND...", synopsis: "Run a command on many nodes",
-	help: "Only agents with disable_remote_exec = false take part. The command is sent through the key/value\nstore and a user event; the filters are regular expressions. - reads a script from stdin.",
-	make: func() action { return new(execCommand) },
+	literal: always,
+	help:    "Only agents with disable_remote_exec = false take part. The command is sent through the key/value\nstore and a user event; the filters are regular expressions. - reads a script from stdin.",
+	make:    func() action { return new(execCommand) },
 }}
 
 type execCommand struct {

@@ -245,5 +245,5 @@ func (m *nameMatch) closestName() string {
 	for _, r := range reports {
 		names = append(names, r.Name)
 	}
-	return closest(m.name, slices.DeleteFunc(names, func(name string) bool { return name == m.name }))
+	return closestOrLonger(m.name, slices.DeleteFunc(names, func(name string) bool { return name == m.name }))
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -16,8 +15,9 @@ import (
 )
 
 var failoverSpecs = []spec{{
-	name: "failover", args: "[SERVICE [DATACENTER...]]", mixed: true,
-	synopsis: "Let a service's name fail over to other datacenters",
+	name: "failover", args: "[SERVICE [DATACENTER...]]",
+	flagsAfterDashes: true,
+	synopsis:         "Let a service's name fail over to other datacenters",
 	help: "`berth failover web dc2 dc3` makes web.service.consul lead to dc2, or else to dc3, while this datacenter\n" +
 		"has no healthy instance. It replaces an earlier list, and applies to all hosts of this datacenter.\n" +
 		"Without arguments, lists the failovers and where each name leads now.",
@@ -73,20 +73,6 @@ func (c *failoverCommand) set(e *env, service string, datacenters []string) int 
 	return 0
 }
 
-// similarService returns what an unknown name may mean, such as shop-8080 for a container with several ports.
-func similarService(e *env, name string) string {
-	var services map[string][]string
-	_ = e.agent.Get(e.ctx, "/v1/catalog/services", client.Query("stale", "true"), &services) // or no suggestion
-	names := slices.Sorted(maps.Keys(services))
-	if slices.ContainsFunc(names, func(s string) bool { return strings.EqualFold(s, name) }) {
-		return ""
-	}
-	if i := slices.IndexFunc(names, func(s string) bool { return strings.HasPrefix(s, name) }); i >= 0 {
-		return names[i]
-	}
-	return closest(name, names)
-}
-
 func (c *failoverCommand) end(e *env, service string) int {
 	var existed bool
 	err := e.agent.Call(e.ctx, http.MethodDelete, "/v1/failover/"+client.Segment(service), nil, nil, &existed)
@@ -97,6 +83,7 @@ func (c *failoverCommand) end(e *env, service string) int {
 		e.printf("%s no longer fails over.", service)
 	default:
 		e.printf("%s has no failover; `berth failover` lists them.", service)
+		e.suggestService(service)
 	}
 	e.result(existed)
 	return 0

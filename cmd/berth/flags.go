@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"berth/internal/client"
+	"berth/internal/text/duration"
 )
 
 // flagSet has the flags of a command.
@@ -47,19 +48,26 @@ func (f *flagSet) given(name string) bool {
 	return found
 }
 
-// mixed returns the arguments, and parses the flags after them, where package flag stops.
-func (f *flagSet) mixed() (words []string, err error) {
-	for err == nil && f.NArg() > 0 {
-		words = append(words, f.Arg(0))
-		err = f.Parse(f.Args()[1:])
-	}
-	return words, err
+// DurationVar replaces that of package flag, which knows neither days nor weeks.
+func (f *flagSet) DurationVar(to *time.Duration, name string, value time.Duration, usage string) {
+	*to = value
+	f.Var((*durationFlag)(to), name, usage)
+}
+
+type durationFlag time.Duration
+
+func (d *durationFlag) String() string { return time.Duration(*d).String() }
+
+func (d *durationFlag) Set(text string) error {
+	value, err := duration.Parse(text)
+	*d = durationFlag(value)
+	return err
 }
 
 // lasting adds the flag for the duration of a maintenance.
 func (f *flagSet) lasting(to *time.Duration) {
 	f.Func("for", "duration, such as 30m; the default is until -end", func(text string) (err error) {
-		if *to, err = time.ParseDuration(text); err != nil || *to <= 0 {
+		if *to, err = duration.Parse(text); err != nil || *to <= 0 {
 			return errors.New("use a duration such as 30m")
 		}
 		return nil

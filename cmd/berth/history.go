@@ -8,11 +8,13 @@ import (
 
 	"berth"
 	"berth/internal/client"
+	"berth/internal/text/duration"
 	"berth/internal/text/plain"
 )
 
 var historySpecs = []spec{{
-	name: "history", args: "[NAME]", mixed: true, synopsis: "Show what changed in the catalog, and why",
+	name: "history", args: "[NAME]", synopsis: "Show what changed in the catalog, and why",
+	flagsAfterDashes: true,
 	help: "With NAME, shows only what is about that service, node or container. NAME can also be the ID of an instance, or the\n" +
 		"prefix of a container ID. The servers keep the last 10,000 changes.",
 	make: func() action { return new(historyCommand) },
@@ -33,6 +35,9 @@ func (c *historyCommand) run(e *env, args []string) int {
 		return e.errorf("Error: give one name; got %q", args)
 	}
 	about := cmp.Or(args...)
+	if d, err := duration.Parse(c.since); err == nil && strings.ContainsAny(c.since, "dw") {
+		c.since = d.String() // the API has neither unit
+	}
 	var all []berth.HistoryEntry
 	err := e.agent.Get(e.ctx, "/v1/catalog/changes", client.Query("since", c.since, "about", about), &all)
 	switch {
@@ -42,10 +47,9 @@ func (c *historyCommand) run(e *env, args []string) int {
 		return e.errorf("Error reading the history: %v", err)
 	}
 	slices.Reverse(all) // as a log is read
-	if e.wantsJSON() {
-		return e.show(all, "")
-	}
+	e.result(all)
 	if len(all) == 0 {
+		defer e.suggestService(about)
 		return e.nothing("No changes. An earlier -since shows older ones.")
 	}
 	e.table(historyRows(all, time.Now(), e.width()))

@@ -24,8 +24,9 @@ import (
 )
 
 var initSpecs = []spec{{
-	name: "init", args: "[-join TOKEN]", mixed: true,
-	synopsis: "Start a secured cluster on this host, or join one",
+	name: "init", args: "[-join TOKEN]",
+	flagsAfterDashes: true,
+	synopsis:         "Start a secured cluster on this host, or join one",
 	help: "Without -join this host becomes the first server, with host certificates and ACLs with " +
 		"default deny, and the command prints the lines for other hosts. A lone server keeps its " +
 		"data. With -join it checks the ports, and returns when this host resolves the cluster's " +

@@ -14,7 +14,8 @@ import (
 )
 
 var instancesSpecs = []spec{{
-	name: "instances", args: "[NAME]", mixed: true, synopsis: "List service instances with their hosts and health",
+	name: "instances", args: "[NAME]", synopsis: "List service instances with their hosts and health",
+	flagsAfterDashes: true,
 	help: "Those that are not healthy come first. With NAME, shows only the instances of that service, host or container, or with that\n" +
 		"tag or version.",
 	make: func() action { return new(instancesCommand) },
@@ -111,6 +112,9 @@ func (c *instancesCommand) run(e *env, args []string) int {
 		return 1
 	}
 	found := slices.DeleteFunc(all.instances(), func(x instance) bool { return len(args) > 0 && !x.is(args[0]) })
+	if len(found) == 0 {
+		defer e.suggestService(cmp.Or(args...))
+	}
 	if e.flags.client.Stale {
 		markFailedHosts(e, found)
 	}

@@ -25,9 +25,10 @@ var joinTokenSpecs = []spec{{
 	name: "join-token list", synopsis: "List the join tokens that are valid",
 	make: showing((*flagSet).http, joinTokenList),
 }, {
-	name: "join-token revoke", args: "ID|TOKEN", mixed: true, synopsis: "Revoke a join token",
-	help: "An ID prefix is enough. Hosts that have joined stay members.",
-	make: simple((*flagSet).http, joinTokenRevoke),
+	name: "join-token revoke", args: "ID|TOKEN", synopsis: "Revoke a join token",
+	flagsAfterDashes: true,
+	help:             "An ID prefix is enough. Hosts that have joined stay members.",
+	make:             simple((*flagSet).http, joinTokenRevoke),
 }}
 
 const (

@@ -17,8 +17,9 @@ var kvSpecs = []spec{
 	{name: "kv get", args: "[KEY_OR_PREFIX]", synopsis: "Read keys", make: func() action { return new(kvGet) }},
 	{
 		name: "kv put", args: "KEY [DATA]", synopsis: "Write a key",
-		help: "DATA is the value itself, @FILE to read it from a file, or - to read it from standard input.",
-		make: func() action { return new(kvPut) },
+		literal: nameAndValue,
+		help:    "DATA is the value itself, @FILE to read it from a file, or - to read it from standard input.",
+		make:    func() action { return new(kvPut) },
 	},
 	{name: "kv delete", args: "KEY_OR_PREFIX", synopsis: "Delete keys", make: func() action { return new(kvDelete) }},
 	{name: "kv export", args: "[PREFIX]", synopsis: "Export keys as JSON", make: showing((*flagSet).server, kvExport)},

@@ -13,6 +13,7 @@ import (
 
 var lockSpecs = []spec{{
 	name: "lock", args: "PREFIX COMMAND...", synopsis: "Run a command while holding a lock",
+	literal: always,
 	help: "The lock is below PREFIX in the key/value store. When it is lost, the command gets\n" +
 		"SIGTERM, and SIGKILL 5 s later.",
 	make: func() action { return new(lockCommand) },

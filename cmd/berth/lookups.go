@@ -17,9 +17,10 @@ import (
 const lookupsCaveat = "Other clients may exist: berth sees neither open connections nor names that Docker resolves."
 
 var lookupsSpecs = []spec{{
-	name: "lookups", args: "[SERVICE]", mixed: true, synopsis: "Show which clients have looked up a service in DNS",
-	help: "Asks every host of the datacenter. Each agent has the lookups since its start.\n" + lookupsCaveat,
-	make: func() action { return new(lookupsCommand) },
+	name: "lookups", args: "[SERVICE]", synopsis: "Show which clients have looked up a service in DNS",
+	flagsAfterDashes: true,
+	help:             "Asks every host of the datacenter. Each agent has the lookups since its start.\n" + lookupsCaveat,
+	make:             func() action { return new(lookupsCommand) },
 }}
 
 type lookupsCommand struct{}
@@ -56,7 +57,7 @@ func (c *lookupsCommand) run(e *env, args []string) int {
 		e.errorf("%s", caveat)
 		return 0
 	}
-	if meant := similarService(e, service); meant != "" && service != "" {
+	if meant := similarService(e, service); meant != "" {
 		return e.nothing("There is no service " + plain.Line(service) + "; did you mean " + plain.Line(meant) + "?")
 	}
 	return e.nothing("No lookups were recorded. " + caveat)

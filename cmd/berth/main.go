@@ -50,21 +50,15 @@ func runCommand(e *env, words []string) int {
 		return autocomplete(e, words[0] == "-autocomplete-install")
 	}
 	c := newCLI(e, words)
-	unknown, meant := unknownCommand(c)
-	if e.get("COMP_LINE") != "" { // a shell asks how its line can go on
-		unknown, meant = "", ""
-	}
-	if meant != "" {
-		e.errorf("Error: there is no command %q, did you mean `berth %s`?", unknown, meant)
-		return noCommand
+	if e.get("COMP_LINE") == "" { // else a shell asks how its line can go on
+		if status := refuseUnknown(e, c); status != 0 {
+			return status
+		}
 	}
 	status, err := c.Run()
 	if err != nil {
 		e.errorf("%v", err)
 		return 1
-	}
-	if unknown != "" {
-		e.errorf("Error: there is no command %q; `berth -help` lists them", unknown)
 	}
 	return status
 }

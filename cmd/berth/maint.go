@@ -2,6 +2,7 @@ package main
 
 import (
 	"maps"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -53,6 +54,9 @@ func (c *maintCommand) run(e *env, args []string) int {
 	}
 	q := client.Query("enable", strconv.FormatBool(c.enable), "reason", c.reason, "for", lastsText(c.lasts))
 	if err := e.agent.Put(e.ctx, path, q, nil, nil); err != nil {
+		if client.HasStatus(err, http.StatusNotFound) {
+			defer e.suggestInstance(c.service)
+		}
 		return e.errorf("Error changing maintenance: %v", err)
 	}
 	state, suffix := "disabled", ""

@@ -17,32 +17,36 @@ import (
 
 var migrateSpecs = []spec{
 	{
-		name: "migrate consul", args: "ADDRESS", mixed: true,
-		synopsis: "Mirror Consul's nodes, services and health into berth",
+		name: "migrate consul", args: "ADDRESS",
+		flagsAfterDashes: true,
+		synopsis:         "Mirror Consul's nodes, services and health into berth",
 		help: "ADDRESS is the HTTP API of a Consul agent, preferably of the server that moves last. " +
 			"The mirror runs until it is stopped. Its copies then stay, and a new start continues. " +
 			"It does not mirror keys, sessions or ACLs: `berth snapshot restore` moves those.",
 		make: func() action { return new(migrateConsul) },
 	},
 	{
-		name: "migrate status", args: "[ADDRESS]", mixed: true,
-		synopsis: "Show which nodes have moved, and which are left in Consul",
+		name: "migrate status", args: "[ADDRESS]",
+		flagsAfterDashes: true,
+		synopsis:         "Show which nodes have moved, and which are left in Consul",
 		help: "With ADDRESS it compares the clusters, and exits with 2 if their healthy instances differ. " +
 			"Without, it shows what berth has.",
 		make: func() action { return new(migrateStatus) },
 	},
 	{
-		name: "migrate hold", args: "NODE", mixed: true,
-		synopsis: "Keep a host's instances in DNS while its agent is replaced",
+		name: "migrate hold", args: "NODE",
+		flagsAfterDashes: true,
+		synopsis:         "Keep a host's instances in DNS while its agent is replaced",
 		help: "Returns when the agent may be stopped. The running mirror keeps each healthy instance " +
 			"until it is healthy at the host's agent of the other cluster. It works in both directions.",
 		make: func() action { return new(migrateHold) },
 	},
 	{
-		name: "migrate cleanup", args: "[ADDRESS]", mixed: true,
-		synopsis: "Remove what the mirror wrote",
-		help:     "Stop the mirror first. With ADDRESS the copies in Consul are removed too.",
-		make:     func() action { return new(migrateCleanup) },
+		name: "migrate cleanup", args: "[ADDRESS]",
+		flagsAfterDashes: true,
+		synopsis:         "Remove what the mirror wrote",
+		help:             "Stop the mirror first. With ADDRESS the copies in Consul are removed too.",
+		make:             func() action { return new(migrateCleanup) },
 	},
 }
 

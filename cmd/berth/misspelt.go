@@ -1,38 +1,17 @@
 package main
 
 import (
+	"context"
 	"flag"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
-	"github.com/hashicorp/cli"
-
+	"berth/internal/client"
 	"berth/internal/text/spelling"
 )
-
-// unknownCommand returns the command that c asks for if there is no such one, and the one that was probably meant, or "".
-func unknownCommand(c *cli.CLI) (name, meant string) {
-	name = c.Subcommand()
-	args := c.SubcommandArgs()
-	if _, group := groups[name]; group && len(args) > 0 && !strings.HasPrefix(args[0], "-") {
-		name += " " + args[0]
-	}
-	if _, known := c.Commands[name]; known || name == "" {
-		return "", ""
-	}
-	parent := name[:strings.LastIndex(name, " ")+1]
-	var beside []string
-	for other := range c.Commands {
-		if last, ok := strings.CutPrefix(other, parent); ok && !strings.Contains(last, " ") && !slices.Contains(hiddenCommands, other) {
-			beside = append(beside, last)
-		}
-	}
-	if meant = closest(name[len(parent):], beside); meant != "" {
-		meant = parent + meant
-	}
-	return name, meant
-}
 
 // meantFlag adds to the error for an unknown flag the one that was probably meant.
 func meantFlag(f *flagSet, err error) error {
@@ -40,9 +19,7 @@ func meantFlag(f *flagSet, err error) error {
 	if !ok {
 		return err
 	}
-	var known []string
-	f.VisitAll(func(x *flag.Flag) { known = append(known, x.Name) })
-	if meant := closest(name, known); meant != "" {
+	if meant := f.closest(name); meant != "" {
 		return fmt.Errorf("%w, did you mean -%s?", err, meant)
 	}
 	return err
@@ -58,4 +35,78 @@ func closest(word string, words []string) string {
 		}
 	}
 	return best
+}
+
+// closestOrLonger is closest, or else a word that begins with word, or has it after a hyphen.
+func closestOrLonger(word string, words []string) string {
+	if meant := closest(word, words); meant != "" || word == "" {
+		return meant
+	}
+	i := slices.IndexFunc(words, func(w string) bool { return strings.HasPrefix(w, word) })
+	if i < 0 && len(word) > 2 {
+		i = slices.IndexFunc(words, func(w string) bool { return strings.Contains(w, "-"+word) })
+	}
+	if i < 0 {
+		return ""
+	}
+	return words[i]
+}
+
+// flagGuesses are the names that other programs have for berth's flags.
+var flagGuesses = map[string]string{
+	"dc": "datacenter", "o": "format", "output": "format", "host": "node", "recursive": "recurse",
+	"force": "yes", "v": "detailed", "verbose": "detailed", "address": "http-addr",
+}
+
+// closest returns the name of the flag that was probably meant, or "".
+func (f *flagSet) closest(word string) string {
+	name := strings.ToLower(flagName(word))
+	if f.Lookup(flagGuesses[name]) != nil {
+		return flagGuesses[name]
+	}
+	var known []string
+	f.VisitAll(func(x *flag.Flag) { known = append(known, x.Name) })
+	return closestOrLonger(name, known)
+}
+
+// suggestionTimeout keeps a suggestion from delaying a command that has its result.
+const suggestionTimeout = time.Second
+
+// similarService returns what an unknown name may mean, such as shop-8080 for a container with several ports.
+func similarService(e *env, name string) string {
+	if name == "" {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(e.ctx, suggestionTimeout)
+	defer cancel()
+	agent := *e.agent
+	agent.Warn, agent.Refused, agent.Hidden = nil, nil, nil // those are about the requests that the user has asked for
+	var services map[string][]string
+	_ = agent.Get(ctx, "/v1/catalog/services", client.Query("stale", "true"), &services) // or no suggestion
+	names := slices.Sorted(maps.Keys(services))
+	if slices.ContainsFunc(names, func(s string) bool { return strings.EqualFold(s, name) }) {
+		return ""
+	}
+	return closestOrLonger(strings.ToLower(name), names)
+}
+
+// suggestService follows the message that nothing was found for a name.
+func (e *env) suggestService(name string) {
+	if meant := similarService(e, name); meant != "" {
+		e.errorf("There is no service %q; did you mean %q?", name, meant)
+	}
+}
+
+// suggestInstance is suggestService for the commands that take the ID of one of the agent's instances.
+func (e *env) suggestInstance(id string) {
+	var instances map[string]struct{ Service string }
+	_ = e.agent.Get(e.ctx, "/v1/agent/services", nil, &instances) // or no suggestion
+	ids := slices.Sorted(maps.Keys(instances))
+	meant := closest(id, ids)
+	if i := slices.IndexFunc(ids, func(other string) bool { return instances[other].Service == id }); i >= 0 {
+		meant = ids[i]
+	}
+	if meant != "" && meant != id {
+		e.errorf("This host has no instance with the ID %q; did you mean %q?", id, meant)
+	}
 }

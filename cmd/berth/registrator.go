@@ -14,6 +14,7 @@ import (
 
 var registratorSpecs = []spec{{
 	name: "registrator", args: "[consul://HOST:PORT]", synopsis: "Register this host's containers at an agent, as registrator does",
+	flagsAfterDashes: true,
 	help: "Accepts registrator's command line, with options before or after the address, and has its defaults. The\n" +
 		"address names a berth or a Consul agent: consul://, consul-tls:// or consul-unix://. The token is that of\n" +
 		"CONSUL_HTTP_TOKEN. Without an address, this command runs a whole agent with a catalog of its own.",
@@ -33,18 +34,13 @@ func (c *registratorCommand) flags(f *flagSet) {
 // usageStatus tells command.Run to return exitWrongUsage after wrong flags.
 func (c *registratorCommand) usageStatus() {}
 
-// run also parses flags after the address, because package flag stops there.
 func (c *registratorCommand) run(e *env, args []string) int {
 	address := ""
-	for len(args) > 0 {
+	for _, arg := range args {
 		if address != "" {
-			return e.wrongUsage("Error: unexpected argument %q: there is one address already, %s", args[0], address)
+			return e.wrongUsage("Error: unexpected argument %q: there is one address already, %s", arg, address)
 		}
-		address = args[0]
-		if err := e.flags.Parse(args[1:]); err != nil {
-			return e.wrongUsage("Error: %v", err)
-		}
-		args = e.flags.Args()
+		address = arg
 	}
 	switch {
 	case c.version:

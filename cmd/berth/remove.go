@@ -14,7 +14,8 @@ import (
 )
 
 var removeSpec = spec{
-	name: "remove", args: "NODE", mixed: true, synopsis: "Remove a live or dead host from the cluster for good",
+	name: "remove", args: "NODE", synopsis: "Remove a live or dead host from the cluster for good",
+	flagsAfterDashes: true,
 	help: "Run it on another host that is a server. It takes the host's services out of DNS, removes its vote,\n" +
 		"revokes its certificate and root token, and rotates the gossip key. It shows these steps and asks\n" +
 		"first. If it is interrupted, run it again. Needs operator:write and acl:write.",

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"regexp"
 	"strings"
 	"time"
 
@@ -83,12 +84,24 @@ func (c *resolveCommand) run(e *env, args []string) int {
 	e.result(records)
 	switch {
 	case len(records) == 0 && missing: // a resolver that filters AAAA gives NODATA for any name
+		defer e.suggestService(serviceIn(name))
 		return e.errorf("%s does not exist", name)
 	case len(records) == 0:
 		names := plain.Each(types, func(t uint16) string { return dns.TypeToString[t] })
 		return e.nothing(fmt.Sprintf("%s has no record of type %s", name, strings.Join(names, " or ")))
 	}
 	return 0
+}
+
+// serviceLabel finds the service in web., _web._tcp.DOMAIN, [TAG.]web.service.DOMAIN and web.short.DOMAIN.
+var serviceLabel = regexp.MustCompile(`^([^.]+)\.$|^_([^.]+)\._|([^.]+)\.(?:service|` + berth.SearchLabel + `)\.`)
+
+// serviceIn returns the service that a DNS name asks for, or "".
+func serviceIn(name string) string {
+	if parts := serviceLabel.FindStringSubmatch(strings.ToLower(name)); parts != nil {
+		return cmp.Or(parts[1:]...)
+	}
+	return ""
 }
 
 // question returns the name and the record types to ask for.

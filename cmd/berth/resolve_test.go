@@ -82,7 +82,7 @@ func TestResolve(t *testing.T) {
 		{"", 1, "", "resolve needs a NAME"},
 	} {
 		args := append([]string{"resolve", "-dns-addr", addr}, strings.Fields(x.args)...)
-		r := berthCommand(t, nil, "", args...)
+		r := newFakeAgent(t, nil).ask(t, args...)
 		if r.status != x.status || r.stdout != x.out || !strings.Contains(r.stderr, x.err) {
 			t.Errorf("%s: %+v\nwant %d %q %q", x.args, r, x.status, x.out, x.err)
 		}

@@ -10,8 +10,9 @@ import (
 
 var rttSpecs = []spec{{
 	name: "rtt", args: "NODE1 [NODE2]", synopsis: "Estimate the round-trip time between two nodes",
-	help: "NODE2 is by default this agent's node. With -wan the nodes are servers, written as name.datacenter.",
-	make: func() action { return new(rttCommand) },
+	literal: twoNodes,
+	help:    "NODE2 is by default this agent's node. With -wan the nodes are servers, written as name.datacenter.",
+	make:    func() action { return new(rttCommand) },
 }}
 
 type rttCommand struct {

@@ -4,23 +4,27 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"net/http"
 	"net/url"
 	"strconv"
 
 	"berth"
 	"berth/daemon/options"
+	"berth/internal/client"
 )
 
 var serviceSpecs = []spec{
 	{
 		name: "services register", args: "[FILE...]", synopsis: "Register services with this agent",
-		help: "Registers the services in the files (YAML, JSON or HCL, as in the agent's configuration), or the one that\nthe options describe.",
-		make: func() action { return new(registerCommand) },
+		literal: existingFiles,
+		help:    "Registers the services in the files (YAML, JSON or HCL, as in the agent's configuration), or the one that\nthe options describe.",
+		make:    func() action { return new(registerCommand) },
 	},
 	{
 		name: "services deregister", args: "[FILE...]", synopsis: "Deregister services from this agent",
-		help: "Deregisters the services in the files, or the one with the given ID.",
-		make: func() action { return new(deregisterCommand) },
+		literal: existingFiles,
+		help:    "Deregisters the services in the files, or the one with the given ID.",
+		make:    func() action { return new(deregisterCommand) },
 	},
 }
 
@@ -112,6 +116,9 @@ func (c *deregisterCommand) run(e *env, args []string) int {
 			return e.errorf("Error: services deregister needs a file, or -id")
 		}
 		if err := e.agent.Put(e.ctx, "/v1/agent/service/deregister/"+url.PathEscape(id), nil, nil, nil); err != nil {
+			if client.HasStatus(err, http.StatusNotFound) {
+				defer e.suggestInstance(id)
+			}
 			return e.errorf("Error deregistering service %q: %v", id, err)
 		}
 		e.printf("Deregistered service: %s", id)

@@ -17,8 +17,8 @@ var validateSpecs = []spec{{
 	name: "validate", args: "FILE_OR_FOLDER...", synopsis: "Check configuration files",
 	help: "Reads the files as the agent does and reports all errors in them. Required options may be missing when\n" +
 		"they are usually flags. -dnsmasq-conf checks dnsmasq's files, alone or with the others.",
-	mixed: true,
-	make:  func() action { return new(validateCommand) },
+	flagsAfterDashes: true,
+	make:             func() action { return new(validateCommand) },
 }}
 
 type validateCommand struct {

@@ -15,8 +15,9 @@ import (
 )
 
 var waitSpecs = []spec{{
-	name: "wait", args: "SERVICE|CONTAINER", mixed: true,
-	synopsis: "Wait until a service or container is healthy in DNS",
+	name: "wait", args: "SERVICE|CONTAINER",
+	flagsAfterDashes: true,
+	synopsis:         "Wait until a service or container is healthy in DNS",
 	help: "A container is given by its name, its ID or its Compose service. If this host has such a\n" +
 		"container, its current run must be healthy, also when a service has the same name;\n" +
 		"NAME.service.consul means the service alone. After the timeout the command says what is\n" +
@@ -106,6 +107,9 @@ func (c *waitCommand) run(e *env, args []string) int {
 				plain.Line(c.name), time.Since(began).Round(waitPoll))
 			for _, line := range c.whyNot(e, seen, err) {
 				e.errorf("  %s", plain.Line(line))
+			}
+			if err == nil && len(seen.local)+len(seen.service) == 0 {
+				e.suggestService(c.name)
 			}
 			return 1
 		}

@@ -12,6 +12,7 @@ import (
 
 var watchSpecs = []spec{{
 	name: "watch", args: "[COMMAND...]", synopsis: "Watch for changes and run a command on each",
+	literal: always,
 	help: "Without a command, prints the current state as JSON. With one, runs the command at once\n" +
 		"and at every change, with the JSON on standard input and CONSUL_INDEX in its environment.",
 	make: func() action { return new(watchCommand) },
@@ -76,6 +77,9 @@ func (c *watchCommand) run(e *env, args []string) int {
 		result, _, err := p.Ask(e.ctx, 0)
 		if err != nil {
 			return e.errorf("Error querying agent: %v", err)
+		}
+		if string(bytes.TrimSpace(result)) == "[]" {
+			e.suggestService(c.service)
 		}
 		var out bytes.Buffer
 		if err := json.Indent(&out, result, "", "    "); err != nil {

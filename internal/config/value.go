@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"berth/internal/text/duration"
 )
 
 // stored is the type in which a value for a field of type t is kept until it is put into the field.
@@ -110,10 +112,10 @@ func ParseBool(text string) (bool, error) {
 	return false, fmt.Errorf("%q is not true or false", text)
 }
 
-// setDuration reads a Go duration. A number without a unit counts in the unit of the tag, such as "s". Without that tag only 0 is
+// setDuration reads a duration. A number without a unit counts in the unit of the tag, such as "s". Without that tag only 0 is
 // valid.
 func setDuration(v reflect.Value, text, unit string) error {
-	d, err := time.ParseDuration(text)
+	d, err := duration.Parse(text)
 	if n, bare := strconv.Atoi(text); bare == nil {
 		if unit == "" && n != 0 {
 			return fmt.Errorf("%q has no unit: write for example \"%ss\"", text, text)

@@ -1,0 +1,100 @@
+package main
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/cli"
+)
+
+// guesses has, for a command, what people type who know Docker, Kubernetes, etcd or Redis.
+var guesses = map[string][]string{
+	"instances": {
+		"ls", "ps", "list", "get", "service", "svc", "services list", "services ls", "services ps", "services status",
+		"catalog instances",
+	},
+	"catalog datacenters": {"datacenters", "dcs"},
+	"catalog services":    {"catalog list", "catalog ls"},
+	"doctor":              {"problems", "check", "checks", "diagnose"},
+	"drain -end":          {"undrain", "uncordon"},
+	"explain":             {"inspect", "describe", "show", "containers", "services show", "services inspect"},
+	"history":             {"events", "changes"},
+	"kv get -keys":        {"kv ls", "kv list", "kv keys"},
+	"members":             {"nodes", "node", "hosts", "servers", "host list", "host ls"},
+	"monitor":             {"logs", "log", "tail"},
+	"resolve":             {"dig", "dns", "nslookup"},
+	"snapshot save":       {"backup"},
+	"status":              {"cluster", "leader"},
+}
+
+// synonyms are the verbs that stand for each other among the subcommands of a group.
+var synonyms = [][]string{
+	{"list", "ls", "list-peers", "peers"},
+	{"delete", "rm", "del", "remove", "revoke", "deregister", "remove-peer"},
+	{"get", "read", "show", "cat", "inspect", "get-config"},
+	{"put", "set", "write", "update", "edit", "set-config"},
+	{"create", "add", "new", "register", "put", "save"},
+}
+
+// refuseUnknown reports a command that does not exist, and returns the exit status. That is 0 if there is no such fault.
+func refuseUnknown(e *env, c *cli.CLI) int {
+	name := c.Subcommand()
+	for _, word := range c.SubcommandArgs() {
+		if _, group := groups[name]; !group || strings.HasPrefix(word, "-") {
+			break
+		}
+		name += " " + word
+	}
+	if _, known := c.Commands[name]; known || name == "" {
+		return 0
+	}
+	parent := name[:strings.LastIndex(name, " ")+1]
+	visible := slices.DeleteFunc(slices.Sorted(maps.Keys(c.Commands)), func(other string) bool {
+		return slices.Contains(hiddenCommands, other)
+	})
+	var siblings []string
+	for _, other := range visible {
+		if last, ok := strings.CutPrefix(other, parent); ok && !strings.Contains(last, " ") {
+			siblings = append(siblings, last)
+		}
+	}
+	word, status := name[len(parent):], noCommand
+	if parent != "" && closest(word, siblings) == "" {
+		if c.IsHelp() {
+			return 0 // the group's help follows
+		}
+		status = 1 // as for a group without its subcommand
+	}
+	if meant := meantCommand(parent, word, siblings, visible); meant != "" {
+		e.errorf("Error: there is no command %q, did you mean `berth %s`?", name, meant)
+	} else {
+		e.errorf("Error: there is no command %q; `berth %s-help` lists them", name, parent)
+	}
+	return status
+}
+
+// meantCommand puts meaning before spelling: `kv set` is one letter from `kv get`.
+func meantCommand(parent, word string, siblings, all []string) string {
+	for command, typed := range guesses {
+		if slices.Contains(typed, parent+word) {
+			return command
+		}
+	}
+	for _, verbs := range synonyms {
+		for _, sibling := range siblings {
+			if parent != "" && slices.Contains(verbs, word) && slices.Contains(verbs, sibling) {
+				return parent + sibling
+			}
+		}
+	}
+	for _, command := range all { // its group was left out, as in `berth restore`
+		if strings.HasPrefix(command, parent) && strings.HasSuffix(command, " "+word) {
+			return command
+		}
+	}
+	if meant := closestOrLonger(word, siblings); meant != "" {
+		return parent + meant
+	}
+	return ""
+}
