@@ -47,28 +47,28 @@ func register(s Spec) *Spec {
 var (
 	// NodeID is part of the membership because hosts that were cloned from one image all have the same.
 	NodeID = register(Spec{
-		Name: "node-id", purpose: "the node's UUID", since: "ed0e246", membership: true, signature: "node-id.sum",
+		Name: "node-id", purpose: "the node's UUID", since: "0.1.0", membership: true, signature: "node-id.sum",
 		Mode: 0o644, Version: 1, versionOptional: true, checksummed: true, corrupt: refuse, newer: refuse,
 		recovery: "set node_id to the ID that `berth members -detailed` shows for this agent elsewhere, " +
 			"or on a client remove the file to get a new one",
 	})
 	ClusterID = register(Spec{
-		Name: "cluster-id", purpose: "the agent's cluster", since: "0.2.0 (cd335b4)",
+		Name: "cluster-id", purpose: "the agent's cluster", since: "0.2.0",
 		Mode: 0o644, Version: 1, header: "berth-cluster %d ", checksummed: true, corrupt: replace, newer: replace,
 		recovery: "the servers send the ID again", membership: true, signature: "cluster-id.sum",
 	})
 	NodeAddress = register(Spec{
-		Name: "node-address", purpose: "where the node is established", since: "0.2.0 (8e3007b)",
+		Name: "node-address", purpose: "where the node is established", since: "0.2.0",
 		Mode: 0o644, Version: 1, header: "%d ", checksummed: true, corrupt: replace, newer: replace,
 		recovery: "the address is taken from serf's snapshot",
 	})
 	Cloned = register(Spec{
-		Name: "cloned", purpose: "where the original of a refused clone ran", since: "0.2.0 (8e3007b)",
+		Name: "cloned", purpose: "where the original of a refused clone ran", since: "0.2.0",
 		Mode: 0o644, Version: 1, header: "%d ", corrupt: replace, newer: replace,
 		recovery: "the agent looks for the original again",
 	})
 	Advertised = register(Spec{
-		Name: "advertised", purpose: "the advertise address and its interface", since: "0.2.0 (b41bef0)",
+		Name: "advertised", purpose: "the advertise address and its interface", since: "0.2.0",
 		Mode: 0o644, Version: 1, header: "berth-advertised %d\n", corrupt: replace, newer: preserve,
 		recovery: "the address is taken from node-address, serf or raft",
 	})
@@ -81,7 +81,7 @@ var (
 	LANKeyring  = keyring("serf/local.keyring", "LAN gossip keys")
 	WANKeyring  = keyring("serf/remote.keyring", "WAN gossip keys")
 	AgentTokens = register(Spec{
-		Name: "acl-tokens.json", purpose: "agent tokens set by API", since: "fca5729 (7983311)", membership: true,
+		Name: "acl-tokens.json", purpose: "agent tokens set by API", since: "late 0.1.0", membership: true,
 		Mode: 0o600, Version: 1, versionKey: "format_version", versionOptional: true, checksummed: true,
 		corrupt: refuse, newer: refuse,
 		recovery: "remove it, and set the tokens again with `berth acl set-agent-token`",
@@ -92,12 +92,12 @@ var (
 		recovery: "remove it and start the agent; `berth health` then says whether it needs `berth init -join TOKEN`", membership: true,
 	})
 	CLIToken = register(Spec{
-		Name: "cli.token", purpose: "root's CLI token", since: "0.2.0 (a46962c)", membership: true,
+		Name: "cli.token", purpose: "root's CLI token", since: "0.2.0", membership: true,
 		Mode: 0o600, Version: 1, versionOptional: true, corrupt: replace, newer: replace,
 		recovery: "the servers issue a token",
 	})
 	Replica = register(Spec{
-		Name: "replica.snapshot", purpose: "a client's replica", since: "ed0e246 (9639d37)",
+		Name: "replica.snapshot", purpose: "a client's replica", since: "0.1.0",
 		Mode: 0o600, Version: 1, header: "berthrep%d\n", checksummed: true, corrupt: replace, newer: replace,
 		recovery: "the servers send a new copy", membership: true, signature: "replica.snapshot",
 	})
@@ -107,17 +107,17 @@ var (
 		recovery: "the servers send the list again", membership: true,
 	})
 	Docker = register(Spec{
-		Name: "docker.json", purpose: "containers' services", since: "ed0e246 (9639d37)",
+		Name: "docker.json", purpose: "containers' services", since: "0.1.0",
 		Mode: 0o600, Version: 1, versionKey: "Version", checksummed: true, corrupt: replace, newer: refuse,
 		recovery: "it is rebuilt from the engine",
 	})
 	HostClaims = register(Spec{
-		Name: "host-claims.json", purpose: "owners of contested host names", since: "0.2.0 (63fb7d4)",
+		Name: "host-claims.json", purpose: "owners of contested host names", since: "0.2.0",
 		Mode: 0o600, Version: 1, versionKey: "Version", checksummed: true, corrupt: replace, newer: refuse,
 		recovery: "the catalog decides who owns a host name",
 	})
 	Notified = register(Spec{
-		Name: "notified.json", purpose: "sent notifications", since: "0.2.0 (10e11aa)",
+		Name: "notified.json", purpose: "sent notifications", since: "0.2.0",
 		Mode: 0o600, Version: 1, versionKey: "Version", checksummed: true, corrupt: replace, newer: refuse,
 		recovery: "open problems may be sent again",
 	})
@@ -127,13 +127,13 @@ var (
 		recovery: "open problems may be sent again",
 	})
 	PortHolders = register(Spec{
-		Name: "port-53-holders", purpose: "programs that have held port 53", since: "0.2.0 (9288f8c)",
+		Name: "port-53-holders", purpose: "programs that have held port 53", since: "0.2.0",
 		Mode: 0o644, Version: 1, header: "berth-port-53 %d\n", corrupt: replace, newer: preserve,
 		recovery: "the port counts as held",
 	})
 	// HostDNS has its own writer, because root writes it into a directory of the agent's user.
 	HostDNS = register(Spec{
-		Name: "host-dns.json", purpose: "host DNS state, always in /var/lib/berth", since: "ed0e246 (9639d37)",
+		Name: "host-dns.json", purpose: "host DNS state, always in /var/lib/berth", since: "0.1.0",
 		Mode: 0o644, Version: 1, versionKey: "format_version", corrupt: refuse, newer: refuse,
 		recovery: "it holds the original files as base64 under `changes[].before.data`",
 	})
@@ -142,38 +142,38 @@ var (
 // The files with their own readers. Their recovery describes what those do.
 var (
 	Raft = register(Spec{
-		Name: "raft/", purpose: "a server's log and snapshots", since: "ed0e246 (9639d37)", Version: 1,
+		Name: "raft/", purpose: "a server's log and snapshots", since: "0.1.0", Version: 1,
 		recovery:   "corrupt data is fetched from the other servers, or stops the agent; newer data stops it",
 		membership: true, signature: "raft/record",
 	})
 	ServiceJournal = journal("services/journal", "API registrations")
 	CheckJournal   = journal("checks/journal", "check statuses")
 	Takeover       = register(Spec{
-		Name: ServiceJournal.Name, purpose: "receipts of imports from a Consul agent", since: "0.2.0 (d258e74)",
+		Name: ServiceJournal.Name, purpose: "receipts of imports from a Consul agent", since: "0.2.0",
 		Version: 1, versionKey: "Version", recovery: "as for the journal; 0.1.0 keeps and ignores them",
 	})
 	ReplicaJournal = register(Spec{
-		Name: "replica.snapshot.journal", purpose: "changes to the replica", since: "0.2.0 (9373366)",
+		Name: "replica.snapshot.journal", purpose: "changes to the replica", since: "0.2.0",
 		Mode: 0o600, Version: 1, header: "berth-replica-journal %d ",
 		recovery: "the servers send what cannot be read; 0.1.0 ignores the file",
 	})
-	LANMembers    = register(Spec{Name: "serf/local.snapshot", purpose: "serf's LAN members", since: "ed0e246"})
-	WANMembers    = register(Spec{Name: "serf/remote.snapshot", purpose: "serf's WAN members", since: "ed0e246"})
-	HostUpstreams = register(Spec{Name: "host-upstreams.conf", purpose: "the host's upstreams", since: "ed0e246"})
-	NewCluster    = register(Spec{Name: "new-cluster", purpose: "permits a new cluster", since: "0.3.0 (1a370c0)"})
+	LANMembers    = register(Spec{Name: "serf/local.snapshot", purpose: "serf's LAN members", since: "0.1.0"})
+	WANMembers    = register(Spec{Name: "serf/remote.snapshot", purpose: "serf's WAN members", since: "0.1.0"})
+	HostUpstreams = register(Spec{Name: "host-upstreams.conf", purpose: "the host's upstreams", since: "0.1.0"})
+	NewCluster    = register(Spec{Name: "new-cluster", purpose: "permits a new cluster", since: "0.3.0"})
 	// Certified is empty. Without it, a converted host that loses its credentials would return to a former gossip key.
 	Certified = register(Spec{
 		Name: "certified", purpose: "empty; the host has had a certificate", since: "0.3.0", membership: true,
 	})
-	Lock       = register(Spec{Name: "lock", purpose: "the agent's lock and process ID", since: "ed0e246"})
+	Lock       = register(Spec{Name: "lock", purpose: "the agent's lock and process ID", since: "0.1.0"})
 	DockerLock = register(Spec{
-		Name: "docker.lock", purpose: "the registrator's lock", since: "ed0e246", signature: "docker.lock",
+		Name: "docker.lock", purpose: "the registrator's lock", since: "0.1.0", signature: "docker.lock",
 	})
 )
 
 func keyring(name, purpose string) *Spec {
 	return register(Spec{
-		Name: name, purpose: purpose, since: "ed0e246", membership: true,
+		Name: name, purpose: purpose, since: "0.1.0", membership: true,
 		Mode: 0o600, Version: 1, versionOptional: true, checksummed: true, corrupt: refuse, newer: refuse,
 		recovery: "copy the file from another agent and remove .sum beside it, " +
 			"or remove both to start again from the encrypt setting",
@@ -182,7 +182,7 @@ func keyring(name, purpose string) *Spec {
 
 func journal(name, purpose string) *Spec {
 	return register(Spec{
-		Name: name, purpose: purpose, since: "ed0e246 (9639d37)", Version: 1, header: "berth-journal %d\n",
+		Name: name, purpose: purpose, since: "0.1.0", Version: 1, header: "berth-journal %d\n",
 		recovery: "corrupt records are skipped; a newer journal stops the agent", signature: name,
 	})
 }
