@@ -37,7 +37,7 @@ func (o *aclOutput) tokenFlags(f *flagSet) {
 
 // done prints that a change succeeded. JSON is what the API answers: true.
 func (o *aclOutput) done(e *env, format string, args ...any) int {
-	return e.show(true, fmt.Sprintf(format, args...))
+	return e.show(true, fitText(fmt.Sprintf(format, args...), e.width()))
 }
 
 // object prints a policy, a role or a token, or else the error of the step that what names.

@@ -119,7 +119,7 @@ func (c *aclStatus) run(e *env, _ []string) int {
 	if copied.Enabled && !copied.Running && !e.wantsJSON() {
 		s.Primary += "; nothing is copied from there now, `berth acl adopt` says why"
 	}
-	return e.show(s, statusText(s))
+	return e.show(s, fitText(statusText(s), e.width()))
 }
 
 var aclModes = map[string]string{
@@ -227,5 +227,5 @@ func (c *aclAdopt) run(e *env, _ []string) int {
 		text += fmt.Sprintf("\n\n`berth acl adopt -replace` replaces the shared policies, roles and tokens of this datacenter by those of %s.\n"+
 			"What only this datacenter has is lost, and clients with such a token are refused. Local tokens stay, without lost policies.", r.SourceDatacenter)
 	}
-	return e.show(r, text)
+	return e.show(r, fitText(text, e.width()))
 }

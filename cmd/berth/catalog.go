@@ -130,16 +130,22 @@ func (c *servicesCommand) run(e *env, _ []string) int {
 	if len(services) == 0 {
 		return e.nothing("No services match the given query - try expanding your search.")
 	}
+	separator := ","
+	if e.width() > 0 {
+		separator = ", " // so that a long list wraps
+	}
 	var rows [][]string
 	for _, name := range slices.Sorted(maps.Keys(services)) {
 		row := []string{name}
 		if c.tags {
 			tags := slices.Sorted(slices.Values(services[name]))
-			row = append(row, strings.Join(slices.Compact(tags), ","))
+			row = append(row, strings.Join(slices.Compact(tags), separator))
 		}
 		rows = append(rows, row)
 	}
-	e.table(rows)
+	var text strings.Builder
+	writeTable(&text, rows)
+	e.text(fitText(strings.TrimSuffix(text.String(), "\n"), e.width()))
 	return 0
 }
 

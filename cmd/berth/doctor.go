@@ -148,7 +148,8 @@ func printProblems(e *env, list []problems.Problem, now time.Time) {
 		if i > 0 {
 			e.printf("")
 		}
-		e.printf("%s in %s: %s", strings.ToUpper(p.Severity), p.Datacenter, p.What)
+		severity := strings.ToUpper(p.Severity)
+		e.say(e.stdout, plain.Line(fmt.Sprintf("%s in %s: %s", severity, p.Datacenter, p.What)), severity)
 		age := max(0, now.Sub(p.Since)).Round(time.Second)
 		remedy := []string{p.Remedy}
 		if p.Kind == problems.KindFirewall { // a line for each command
@@ -161,11 +162,11 @@ func printProblems(e *env, list []problems.Problem, now time.Time) {
 			{"remedy", remedy[0]},
 		} {
 			if row[1] != "" {
-				e.printf("  %-7s %s", row[0], row[1])
+				e.paragraph(fmt.Sprintf("  %-7s ", row[0]), row[1])
 			}
 		}
 		for _, line := range remedy[1:] {
-			e.printf("        %s", line)
+			e.text("        " + plain.Line(line))
 		}
 	}
 }

@@ -226,7 +226,7 @@ func (c *drainCommand) list(e *env) int {
 	if slices.ContainsFunc(checks, func(k berth.Check) bool { return k.By != "" }) {
 		who = e.descriptions()
 	}
-	rows, reasons := [][]string{{"Service", "Instance", "Node", "Until", "By"}}, []string{"Reason"}
+	rows := [][]string{{"Service", "Instance", "Node", "Until", "By", "Reason"}}
 	for _, k := range checks {
 		until := "-"
 		if k.Until != 0 {
@@ -234,11 +234,10 @@ func (c *drainCommand) list(e *env) int {
 		}
 		rows = append(rows, []string{
 			cmp.Or(k.ServiceName, "(all)"), cmp.Or(k.ServiceID, "(all)"), k.Node, until,
-			cmp.Or(who[k.By], shortAccessor(k.By), "-"),
+			cmp.Or(who[k.By], shortAccessor(k.By), "-"), k.Reason(),
 		})
-		reasons = append(reasons, plain.Line(k.Reason()))
 	}
-	e.table(withText(rows, reasons, e.width()))
+	e.table(rows)
 	return 0
 }
 

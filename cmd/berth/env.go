@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"text/tabwriter"
 
 	"berth/internal/client"
 	"berth/internal/dropin/image"
@@ -50,10 +49,10 @@ func (e *env) printf(format string, args ...any) {
 			args[i] = plain.Line(string(a))
 		}
 	}
-	e.text(fmt.Sprintf(format, args...))
+	e.say(e.stdout, fmt.Sprintf(format, args...), severityPrefix.FindString(format))
 }
 
-// text prints text of several lines, such as JSON.
+// text prints text of several lines, such as JSON, and never wraps it.
 func (e *env) text(s string) { fmt.Fprintln(e.stdout, plain.Text(s)) }
 
 // write prints data unchanged.
@@ -61,7 +60,8 @@ func (e *env) write(data []byte) { fmt.Fprintf(e.stdout, "%s\n", data) }
 
 // errorf prints an error and returns the exit status 1.
 func (e *env) errorf(format string, args ...any) int {
-	fmt.Fprintln(e.stderr, plain.Text(jointoken.Redact(fmt.Sprintf(format, args...))))
+	text := jointoken.Redact(fmt.Sprintf(format, args...))
+	e.say(e.stderr, text, severityPrefix.FindString(text))
 	return 1
 }
 
@@ -69,22 +69,6 @@ func (e *env) errorf(format string, args ...any) int {
 func (e *env) wrongUsage(format string, args ...any) int {
 	e.errorf(format, args...)
 	return exitWrongUsage
-}
-
-// table prints rows with aligned columns.
-func (e *env) table(rows [][]string) { writeTable(e.stdout, rows) }
-
-func writeTable(w io.Writer, rows [][]string) {
-	var b strings.Builder
-	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	for _, row := range rows {
-		cells := plain.Each(row, plain.Line)
-		fmt.Fprintln(t, strings.Join(cells, "\t"))
-	}
-	t.Flush()
-	for line := range strings.Lines(b.String()) {
-		fmt.Fprintln(w, strings.TrimRight(line, " \n"))
-	}
 }
 
 // nothing prints that there is nothing to show, and returns the exit status 0.

@@ -89,7 +89,7 @@ func TestExplain_FitsATerminal(t *testing.T) {
 			t.Errorf("%d characters: %s", n, line)
 		}
 	}
-	for _, want := range []string{"SERVICE_ADDRESS_MODE=internal.", "10.0.0.1:32768", "passing", "…"} {
+	for _, want := range []string{"SERVICE_ADDRESS_MODE=internal.", "10.0.0.1:32768", "passing", "Service: shop_"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q is missing in\n%s", want, out)
 		}

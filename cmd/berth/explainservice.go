@@ -73,7 +73,6 @@ func (m *nameMatch) listInstances(service, why string) explainedService {
 	}
 	m.e.field("Service", service)
 	m.e.printf("")
-	fit(rows, m.e.width())
 	m.e.table(rows)
 	m.e.printf("")
 	m.e.field("No advice", why)
@@ -98,7 +97,6 @@ func (e *env) printInstances(r *reach.Report, probes [][]probe) {
 		}
 	}
 	e.printf("")
-	fit(rows, e.width())
 	e.table(rows)
 	if more := r.Total - len(r.Instances); more > 0 {
 		e.printf("and %d more, not tried", more)

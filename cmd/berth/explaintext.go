@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"berth/internal/text/plain"
+
 	"berth"
 )
 
@@ -87,7 +89,6 @@ func (e *env) explainAll(found []located) {
 	}
 	if len(rows) > 1 {
 		section()
-		fit(rows, e.width())
 		e.table(rows)
 	}
 	if len(hints) > 0 {
@@ -147,7 +148,9 @@ func (e *env) explainOne(r located) {
 		long := func(tag string) bool { return strings.ContainsAny(tag, "=,") } // such as those from labels
 		e.field("Tags", strings.Join(slices.DeleteFunc(slices.Clone(p.Tags), long), ","))
 		e.fields("Tag", slices.DeleteFunc(slices.Clone(p.Tags), func(tag string) bool { return !long(tag) }))
-		e.field("Status", p.Status)
+		if p.Status != "" {
+			e.say(e.stdout, fieldLabel("Status")+plain.Line(p.Status), p.Status)
+		}
 		e.fields("Check", p.Checks)
 		for _, k := range slices.Sorted(maps.Keys(p.From)) {
 			e.field("Taken", k+" from "+p.From[k])
@@ -176,9 +179,11 @@ func (e *env) unregistered(reason, detail string, a berth.Advice) {
 // field prints a line of details, unless value is empty.
 func (e *env) field(name, value string) {
 	if value != "" {
-		e.paragraph(fmt.Sprintf("%-16s", name+":"), value)
+		e.paragraph(fieldLabel(name), value)
 	}
 }
+
+func fieldLabel(name string) string { return fmt.Sprintf("%-16s", name+":") }
 
 // fields prints one line for each value.
 func (e *env) fields(name string, values []string) {

@@ -9,7 +9,6 @@ import (
 	"berth"
 	"berth/internal/client"
 	"berth/internal/text/duration"
-	"berth/internal/text/plain"
 )
 
 var historySpecs = []spec{{
@@ -52,13 +51,12 @@ func (c *historyCommand) run(e *env, args []string) int {
 		defer e.suggestService(about)
 		return e.nothing("No changes. An earlier -since shows older ones.")
 	}
-	e.table(historyRows(all, time.Now(), e.width()))
+	e.table(historyRows(all, time.Now()))
 	return 0
 }
 
-// historyRows wraps the reasons, so that the table has width columns; 0 is no limit.
-func historyRows(all []berth.HistoryEntry, now time.Time, width int) [][]string {
-	rows, whys := [][]string{{"Time", "Service", "Where", "Change"}}, []string{"Why"}
+func historyRows(all []berth.HistoryEntry, now time.Time) [][]string {
+	rows := [][]string{{"Time", "Service", "Where", "Change", "Why"}}
 	for i := range all {
 		x := &all[i]
 		where, change := x.Node, x.Kind
@@ -68,10 +66,9 @@ func historyRows(all []berth.HistoryEntry, now time.Time, width int) [][]string 
 		if change == berth.KindHealth {
 			change = x.Status
 		}
-		rows = append(rows, []string{shortTime(x.Time, now), cmp.Or(x.Service, "-"), where, change})
-		whys = append(whys, plain.Line(historyWhy(x)))
+		rows = append(rows, []string{shortTime(x.Time, now), cmp.Or(x.Service, "-"), where, change, historyWhy(x)})
 	}
-	return withText(rows, whys, width)
+	return rows
 }
 
 func historyWhy(x *berth.HistoryEntry) string {

@@ -40,17 +40,14 @@ func TestHistoryRows(t *testing.T) {
 		{Time: now, Kind: berth.KindHealth, Status: berth.StatusCritical, Node: "app-1", Service: "web", ServiceID: "app-1:shop:80", Container: "shop",
 			Text: "503 Service Unavailable Output: \x1b[1mno database", By: "0123456789", ByName: "Ann"},
 	}
-	var b strings.Builder
-	writeTable(&b, historyRows(all, now, 70))
-	testutil.Equal(t, b.String(), `Time          Service  Where       Change      Why
+	testutil.Equal(t, fitTable(historyRows(all, now), 70, false)+"\n", `Time          Service  Where       Change      Why
 Dec 20 08:00  -        app-1       registered  10.0.0.1
 08:00:00      web      app-1/shop  critical    503 Service Unavailable
                                                Output: \x1b[1mno
                                                database, by Ann
 `)
-	b.Reset()
-	writeTable(&b, historyRows(all, now, 60)) // too narrow for a column with the reasons
-	testutil.Equal(t, b.String(), `Time          Service  Where       Change      Why
+	// This is too narrow for a column with the reasons.
+	testutil.Equal(t, fitTable(historyRows(all, now), 60, false)+"\n", `Time          Service  Where       Change      Why
 Dec 20 08:00  -        app-1       registered  10.0.0.1
 08:00:00      web      app-1/shop  critical
     503 Service Unavailable Output: \x1b[1mno database, by

@@ -70,6 +70,16 @@ func (e *env) onHost(args []string, do func(context.Context, *hostdns.Host) erro
 	return e.hostExit(do(ctx, h))
 }
 
+// reportOnHost is onHost for a command whose output may be wrapped, since it has no diff and no prompt.
+func (e *env) reportOnHost(args []string, do func(context.Context, *hostdns.Host) error) int {
+	return e.onHost(args, func(ctx context.Context, h *hostdns.Host) error {
+		var report strings.Builder
+		h.Out = &report
+		defer e.sayLines(e.stdout, &report)
+		return do(ctx, h)
+	})
+}
+
 // host returns this machine, and a context that ends when the user interrupts the command or closes the
 // terminal.
 func (e *env) host() (h *hostdns.Host, ctx context.Context, stop func()) {
@@ -218,7 +228,7 @@ func (c *hostStatus) run(e *env, args []string) int {
 	if len(args) > 0 {
 		name, args = args[0], args[1:]
 	}
-	return e.onHost(args, func(ctx context.Context, h *hostdns.Host) error {
+	return e.reportOnHost(args, func(ctx context.Context, h *hostdns.Host) error {
 		state, err := h.Status(ctx, name)
 		if err == nil {
 			e.result(state)
@@ -242,7 +252,7 @@ func (c *hostDoctor) flags(f *flagSet) {
 }
 
 func (c *hostDoctor) run(e *env, args []string) int {
-	return e.onHost(args, func(ctx context.Context, h *hostdns.Host) error {
+	return e.reportOnHost(args, func(ctx context.Context, h *hostdns.Host) error {
 		findings, err := h.Doctor(ctx, c.o)
 		if findings != nil {
 			e.result(findings)

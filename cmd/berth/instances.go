@@ -10,7 +10,6 @@ import (
 
 	"berth"
 	"berth/internal/client"
-	"berth/internal/text/plain"
 )
 
 var instancesSpecs = []spec{{
@@ -134,7 +133,7 @@ func (c *instancesCommand) run(e *env, args []string) int {
 	case len(found) == 0:
 		return e.nothing("No instances.")
 	}
-	e.table(instanceRows(found, time.Now(), e.width()))
+	e.table(instanceRows(found, time.Now()))
 	return 0
 }
 
@@ -166,8 +165,8 @@ func markFailedHosts(e *env, all []instance) {
 	}
 }
 
-func instanceRows(all []instance, now time.Time, width int) [][]string {
-	rows, whys := [][]string{{"Service", "Where", "Address", "Status", "Since"}}, []string{"Why"}
+func instanceRows(all []instance, now time.Time) [][]string {
+	rows := [][]string{{"Service", "Where", "Address", "Status", "Since", "Why"}}
 	for i := range all {
 		x := &all[i]
 		where, since, why := x.Node, "", ""
@@ -182,8 +181,7 @@ func instanceRows(all []instance, now time.Time, width int) [][]string {
 		} else if x.Backup {
 			why = "backup"
 		}
-		rows = append(rows, []string{x.Service, where, x.Address, x.Status, since})
-		whys = append(whys, plain.Line(why))
+		rows = append(rows, []string{x.Service, where, x.Address, x.Status, since, why})
 	}
-	return withText(rows, whys, width)
+	return rows
 }

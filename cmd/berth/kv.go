@@ -117,7 +117,7 @@ func (c *kvGet) names(e *env, prefix string) int {
 	e.result(names)
 	e.explainNoKeys(len(names))
 	for _, n := range names {
-		e.printf("%s", n)
+		e.text(plain.Line(n))
 	}
 	return 0
 }
@@ -132,7 +132,7 @@ func (c *kvGet) print(e *env, kv berth.KVEntry, i int) {
 		if i > 0 {
 			e.printf("")
 		}
-		e.table([][]string{
+		writeTable(e.stdout, [][]string{
 			{"CreateIndex", fmt.Sprint(kv.CreateIndex)}, {"Flags", fmt.Sprint(kv.Flags)}, {"Key", kv.Key},
 			{"LockIndex", fmt.Sprint(kv.LockIndex)}, {"ModifyIndex", fmt.Sprint(kv.ModifyIndex)},
 			{"Session", cmp.Or(kv.Session, "-")},

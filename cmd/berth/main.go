@@ -55,7 +55,11 @@ func runCommand(e *env, words []string) int {
 			return status
 		}
 	}
+	var help, usage strings.Builder
+	c.HelpWriter, c.ErrorWriter = &help, &usage
 	status, err := c.Run()
+	e.sayLines(e.stdout, &help)
+	e.sayLines(e.stderr, &usage)
 	if err != nil {
 		e.errorf("%v", err)
 		return 1
@@ -71,7 +75,6 @@ func newCLI(e *env, args []string) *cli.CLI {
 	c.Args = args
 	c.Commands = commands(e)
 	c.HiddenCommands = hiddenCommands
-	c.HelpWriter, c.ErrorWriter = e.stdout, e.stderr
 	c.HelpFunc = helpFunc
 	return c
 }

@@ -57,7 +57,7 @@ func (c *snapshotInspect) run(e *env, args []string) int {
 		e.errorf("Warning: the content cannot be listed: %v", foreign)
 	}
 	e.result(out)
-	e.table([][]string{
+	writeTable(e.stdout, [][]string{
 		{"ID", out.Meta.ID}, {"Size", fmt.Sprint(out.Meta.Size)}, {"Index", fmt.Sprint(out.Meta.Index)},
 		{"Term", fmt.Sprint(out.Meta.Term)}, {"Version", fmt.Sprint(out.Meta.Version)}, {"Checksum", "verified"},
 	})

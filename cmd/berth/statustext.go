@@ -12,7 +12,6 @@ import (
 
 // With these limits, the status and the next prompt fit a screen of 80 by 24.
 const (
-	statusColumns  = 80
 	statusProblems = 5
 	statusNames    = 3
 )
@@ -20,7 +19,7 @@ const (
 func (o *overview) print(e *env) {
 	e.printf("This host")
 	if o.Unknown["Agent"] != "" {
-		e.statusLine("Agent", "not responding")
+		e.statusLine("Agent", "not responding", "not responding")
 		e.statusLine("Resolver", o.resolverText())
 		e.printf("\nThe cluster and its problems are unknown.")
 		return
@@ -35,17 +34,19 @@ func (o *overview) print(e *env) {
 }
 
 // statusLine prints exactly one line. Other commands have the whole of a text that it cuts.
-func (e *env) statusLine(label, value string) {
+func (e *env) statusLine(label, value string, states ...string) {
 	line := []rune(fmt.Sprintf("  %-12s%s", label, plain.Line(value)))
-	if width := cmp.Or(e.width(), statusColumns); len(line) > width {
+	if width := cmp.Or(e.width(), defaultColumns); len(line) > width {
 		line = append(line[:width-1], '…')
 	}
-	e.text(string(line))
+	e.say(e.stdout, string(line), states...)
 }
 
 func (o *overview) unknown(field string) string {
 	return "unknown (" + cmp.Or(o.Unknown[field], "not reported") + ")"
 }
+
+func (t tally) states() []string { return slices.Sorted(maps.Keys(t)) }
 
 // counts lists a tally, as in "2 alive, 1 failed".
 func (o *overview) counts(t tally, field string) string {
@@ -53,7 +54,7 @@ func (o *overview) counts(t tally, field string) string {
 		return o.unknown(field)
 	}
 	count := func(status string) string { return fmt.Sprint(t[status], " ", status) }
-	return cmp.Or(strings.Join(plain.Each(slices.Sorted(maps.Keys(t)), count), ", "), "none")
+	return cmp.Or(strings.Join(plain.Each(t.states(), count), ", "), "none")
 }
 
 func (o *overview) printHost(e *env) {
@@ -73,7 +74,7 @@ func (o *overview) printHost(e *env) {
 	}
 	e.statusLine("DNS", dns)
 	e.statusLine("Resolver", o.resolverText())
-	e.statusLine("Instances", o.counts(h.Instances, "Instances"))
+	e.statusLine("Instances", o.counts(h.Instances, "Instances"), h.Instances.states()...)
 }
 
 func (o *overview) resolverText() string {
@@ -100,7 +101,7 @@ func (o *overview) printCluster(e *env) {
 	e.statusLine("Datacenter", datacenter)
 	leader, tolerance, services := o.unknown("Leader"), "unknown", o.unknown("Instances")
 	if c.Leader != nil {
-		leader = cmp.Or(c.LeaderName, *c.Leader, "none")
+		leader = cmp.Or(c.LeaderName, *c.Leader)
 	}
 	if c.FailureTolerance != nil {
 		tolerance = fmt.Sprint(*c.FailureTolerance)
@@ -111,10 +112,14 @@ func (o *overview) printCluster(e *env) {
 			services += " (last known)"
 		}
 	}
-	e.statusLine("Leader", leader)
-	e.statusLine("Servers", o.counts(c.Servers, "Members")+"; failure tolerance "+tolerance)
-	e.statusLine("Members", o.counts(c.Members, "Members"))
-	e.statusLine("Services", services)
+	if leader == "" {
+		e.statusLine("Leader", "none", "none")
+	} else {
+		e.statusLine("Leader", leader)
+	}
+	e.statusLine("Servers", o.counts(c.Servers, "Members")+"; failure tolerance "+tolerance, c.Servers.states()...)
+	e.statusLine("Members", o.counts(c.Members, "Members"), c.Members.states()...)
+	e.statusLine("Services", services, c.Instances.states()...)
 }
 
 func (o *overview) printProblems(e *env) {
@@ -127,7 +132,8 @@ func (o *overview) printProblems(e *env) {
 		}
 		return
 	case len(o.Problems) == 0:
-		e.printf("\nNo problems.")
+		e.printf("")
+		e.printf("No problems.")
 		return
 	}
 	e.printf("\nProblems: %d (`berth doctor` has the causes and remedies)", len(o.Problems))
@@ -135,7 +141,8 @@ func (o *overview) printProblems(e *env) {
 		if p.Datacenter != o.Cluster.Datacenter {
 			p.What = p.Datacenter + ": " + p.What
 		}
-		e.statusLine(strings.ToUpper(p.Severity), p.What)
+		severity := strings.ToUpper(p.Severity)
+		e.statusLine(severity, p.What, severity)
 	}
 	if more := len(o.Problems) - statusProblems; more > 0 {
 		e.printf("  and %d more", more)

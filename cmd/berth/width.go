@@ -1,10 +1,10 @@
 package main
 
 import (
-	"math"
+	"cmp"
+	"io"
 	"os"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -14,9 +14,12 @@ import (
 	"berth/internal/text/plain"
 )
 
-// width returns how many characters fit on a line of the terminal; 0 when the output is no terminal.
-func (e *env) width() int {
-	f, ok := e.stdout.(*os.File)
+// defaultColumns is for a terminal that reports no size, as that of `docker exec` does at first.
+const defaultColumns = 80
+
+// terminalWidth returns how many characters fit on a line, or 0 if w is no terminal.
+func terminalWidth(w io.Writer) int {
+	f, ok := w.(*os.File)
 	if !ok {
 		return 0
 	}
@@ -24,51 +27,77 @@ func (e *env) width() int {
 	if err != nil {
 		return 0
 	}
-	return int(size.Col)
+	return cmp.Or(int(size.Col), defaultColumns)
 }
 
-// fit cuts the cells of a table so that its lines have at most width characters, those of the widest columns first. 0 is no limit.
-func fit(rows [][]string, width int) {
-	if width == 0 || len(rows) == 0 {
-		return
+func (e *env) width() int { return terminalWidth(e.stdout) }
+
+// leastRoom is the narrowest column in which text is still readable.
+const leastRoom = 20
+
+// shellCommand begins the commands that messages give without backquotes.
+const shellCommand = `(?:sudo|systemctl|curl|ssh|ufw|nft|ip6?tables\S*|firewall-cmd|` +
+	`docker (?:run|logs|inspect|start|restart|compose|network|exec)|` +
+	`berth (?:acl|host|init|join-token|operator|remove|validate)) `
+
+var (
+	// Pasted with a line break, a command would be two. So it is one word: in backquotes, after a colon, or alone.
+	unbreakable = regexp.MustCompile(
+		`^((?:# |` + shellCommand + `).*)|(\S*:) (` + shellCommand + "[^;]*;?)|((?:`[^`]*`|\\S)+)")
+
+	// lineLabel is what precedes the text of a line: a level in brackets, a name, a first column, or the indent.
+	lineLabel = regexp.MustCompile(`^(?:\[.{4}\] | +\w+: +|.{0,28}  +|)`)
+)
+
+// breakLines breaks a text between words. A word that is longer than room stays whole, as it may have to be copied.
+func breakLines(text string, room int) []string {
+	if utf8.RuneCountInString(text) <= room {
+		return []string{text}
 	}
-	const least = 8
-	widths, total := measure(rows)
-	for total -= columnGap; total > width && slices.Max(widths) > least; total-- {
-		widths[slices.Index(widths, slices.Max(widths))]--
-	}
-	for _, row := range rows {
-		for i, w := range widths {
-			row[i] = plain.Line(row[i])
-			if text := []rune(row[i]); len(text) > w {
-				row[i] = string(text[:w-1]) + "…"
+	var lines []string
+	for _, match := range unbreakable.FindAllStringSubmatch(text, -1) {
+		for _, word := range match[1:] {
+			switch last := len(lines) - 1; {
+			case word == "":
+			case last >= 0 && utf8.RuneCountInString(lines[last]+" "+word) <= room:
+				lines[last] += " " + word
+			default:
+				lines = append(lines, word)
 			}
 		}
 	}
+	return lines
 }
 
-// unbreakable matches a word, or a command in backquotes: pasted with a line break, that would be two commands.
-var unbreakable = regexp.MustCompile("(?:`[^`]*`|\\S)+")
-
-// paragraph prints label and text. On a terminal, text is wrapped, and its further lines begin below its first one.
-func (e *env) paragraph(label, text string) {
-	text = plain.Line(text)
+// hanging puts text behind label, and its further lines below its first one. A width of 0 is no limit.
+func hanging(label, text string, width int) string {
 	indent := utf8.RuneCountInString(label)
-	room := e.width() - indent
-	if room < 20 {
-		e.printf("%s%s", label, text)
-		return
+	if width-indent < leastRoom {
+		return label + text
 	}
-	line := ""
-	for _, word := range unbreakable.FindAllString(text, -1) {
-		if line != "" && utf8.RuneCountInString(line+" "+word) > room {
-			e.printf("%s%s", label, line)
-			label, line = strings.Repeat(" ", indent), ""
-		}
-		line = strings.TrimSpace(line + " " + word)
+	lines := breakLines(text, width-indent)
+	for i := 1; i < len(lines); i++ {
+		spare := max(0, width-utf8.RuneCountInString(lines[i])) // a long command moves left
+		lines[i] = strings.Repeat(" ", min(indent, spare)) + lines[i]
 	}
-	e.printf("%s%s", label, line)
+	return label + strings.Join(lines, "\n")
 }
+
+// fitText wraps the lines that are wider than the terminal.
+func fitText(text string, width int) string {
+	if width == 0 {
+		return text
+	}
+	lines := strings.Split(text, "\n")
+	for i, line := range lines {
+		label := lineLabel.FindString(line)
+		lines[i] = hanging(label, line[len(label):], width)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// paragraph prints label and text, wrapped on a terminal.
+func (e *env) paragraph(label, text string) { e.text(hanging(label, plain.Line(text), e.width())) }
 
 // shortTime is the time of day, or the date for another day than now.
 func shortTime(t, now time.Time) string {
@@ -77,62 +106,6 @@ func shortTime(t, now time.Time) string {
 		return t.Format("Jan _2 15:04")
 	}
 	return t.Format(time.TimeOnly)
-}
-
-// withText adds a column with texts to a table. If a terminal has too little room for the column, long texts are below their
-// rows. width is that of the terminal; 0 is no limit.
-func withText(rows [][]string, texts []string, width int) [][]string {
-	const least, indent = 20, "    "
-	room := math.MaxInt
-	if width > 0 {
-		fit(rows, width)
-		_, used := measure(rows)
-		room = width - used
-	}
-	var out [][]string
-	if room >= least {
-		for i, row := range rows {
-			for _, line := range wrap(texts[i], room) {
-				out = append(out, append(row, line))
-				row = make([]string, len(row))
-			}
-		}
-		return out
-	}
-	below := make([]string, len(rows))
-	for i, text := range texts {
-		if utf8.RuneCountInString(text) > room {
-			below[i], text = text, ""
-		}
-		rows[i] = append(rows[i], text)
-	}
-	var table strings.Builder
-	writeTable(&table, rows)
-	for i, line := range strings.Split(strings.TrimSuffix(table.String(), "\n"), "\n") {
-		out = append(out, []string{line})
-		if i == 0 || below[i] == "" { // the title is not needed
-			continue
-		}
-		for _, line := range wrap(below[i], width-len(indent)) {
-			out = append(out, []string{indent + line})
-		}
-	}
-	return out
-}
-
-const columnGap = 2
-
-// measure returns the widths of the columns, and that of the table with the gap after its last column.
-func measure(rows [][]string) (widths []int, total int) {
-	for i := range rows[0] {
-		widest := 0
-		for _, row := range rows {
-			widest = max(widest, utf8.RuneCountInString(plain.Line(row[i])))
-		}
-		widths = append(widths, widest)
-		total += widest + columnGap
-	}
-	return widths, total
 }
 
 // wrap breaks a text into lines of at most room characters, between words where it can.
