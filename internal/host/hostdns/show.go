@@ -120,6 +120,7 @@ func snippets(at netip.AddrPort, domain string) string {
 
 dnsmasq, /etc/dnsmasq.d/berth.conf:
     server=/%[4]s/%[2]s#%[3]d
+  use-stale-cache gives old addresses: remove it, or in Pi-hole set dns.cache.optimizer to -1
 
 BIND, named.conf (it validates: the domain is not in the signed root):
     zone "%[4]s" IN { type forward; forward only; forwarders { %[2]s port %[3]d; }; };
