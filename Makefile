@@ -37,6 +37,11 @@ setup:
 demo: setup build ## a labelled container becomes a name, step by step
 	@scripts/demo/demo.sh
 
+example-image: ## the tutorials' web server, as the image berth-webapp and as dist/berth-webapp.tar
+	@mkdir -p '$(or $(DIST),dist)'
+	scripts/demo/webapp.sh
+	docker save berth-webapp >'$(or $(DIST),dist)/berth-webapp.tar'
+
 demo-dc: ## two datacenters in containers, with failures, explained
 	@scripts/setup.sh docker-compose curl
 	@$(MAKE) -s build

@@ -100,7 +100,7 @@ hosts-image:
 	@scripts/setup.sh debootstrap musl-tools
 	@scripts/test/debian-image.sh host docker.io,iptables,haproxy,dnsmasq-base,curl,$(NEIGHBOURS) >/dev/null
 
-hosts: hosts-image ## docs/three-hosts.md, requests by name, firewalls and the unit, on hosts with systemd; HOSTS_ARGS=-clients joins clients
+hosts: hosts-image ## the tutorials, requests by name, firewalls and the unit, on hosts with systemd; HOSTS_ARGS=-clients joins clients
 	@scripts/test/engine.sh --fetch trixie >/dev/null
 	$(GOTEST) -tags hosts ./internal/testkit/lab
 	$(GOTEST) -tags hosts -timeout 30m -parallel 3 -v ./test/hosts $(HOSTS_ARGS)

@@ -32,7 +32,8 @@ services:
     image: berth-webapp
     pull_policy: never
     build: ../../test/webapp
-    ports: ["8080"]
+    command: -name "hello from web" 8080
+    ports: ["8080:8080"]
     labels: {SERVICE_8080_NAME: web}
 
 volumes:

@@ -200,7 +200,7 @@ var (
 			"cloned](dns.md#shared-and-cloned-engines)"})
 	KindFirewall = declare("firewall", row{severity: Warning,
 		what: "Containers on $node cannot reach services on that host",
-		openWhile: "a [firewall](host-dns.md#firewalls) keeps containers from berth or from services on their host; " +
+		openWhile: "a [firewall](firewalls.md) keeps containers from berth or from services on their host; " +
 			"only `berth doctor` as root on that host finds it"})
 	KindFirewallDNS = declare("firewall/dns", row{severity: Critical,
 		what: "Containers on $node have no DNS"})

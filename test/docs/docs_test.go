@@ -266,7 +266,7 @@ func TestPages_SettingsExist(t *testing.T) {
 			}
 		}
 	}
-	for _, page := range []string{"docs/dns.md", "docs/security.md", "docs/clusters.md", "docs/migration-dnsmasq.md", "docs/limits.md"} {
+	for _, page := range []string{"docs/dns.md", "docs/security.md", "docs/clusters.md", "docs/two-datacenters.md", "docs/migration-dnsmasq.md", "docs/limits.md"} {
 		text, err := os.ReadFile(filepath.Join(root, page))
 		testutil.NoError(t, err)
 		for _, m := range regexp.MustCompile("`([a-z]+(?:[_.][a-z0-9]+)*_[a-z0-9_.]*[a-z0-9])[:`]").FindAllSubmatch(text, -1) {

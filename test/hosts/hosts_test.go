@@ -1,7 +1,7 @@
 //go:build hosts
 
 // Package hosts takes hosts, each with systemd, the package and an engine, through the commands of
-// docs/three-hosts.md and through failures, under lookups and requests.
+// the tutorials and through failures, under lookups and requests.
 package hosts
 
 import (
@@ -63,20 +63,20 @@ func (r *receiver) await(t *testing.T, want ...string) {
 
 func TestThreeHosts(t *testing.T) {
 	const oldVersion, newVersion = "0.2.0~a", "0.2.0~b"
-	l, doc := lab.New(t), lab.ReadPage(t, "docs/three-hosts.md")
-	h1, h2, h3 := l.NewHost(1), l.NewHost(2), l.NewHost(3)
+	l := lab.New(t)
+	doc := l.ReadTutorial("docs/three-hosts.md")
+	doc.Dir = "/root/shop"
+	h1, h2, h3, h4 := l.NewHost(1), l.NewHost(2), l.NewHost(3), l.NewHost(4)
 	all, backends := []*lab.Host{h1, h2, h3}, []*lab.Host{h2, h3}
-	for _, version := range []string{oldVersion, newVersion} {
-		lab.Must(t, "make", "-s", "deb", "VERSION="+version, "DIST="+l.Shared, "GZIP_LEVEL=0")
+	for version, command := range map[string]string{oldVersion: doc.Script("make deb"), newVersion: "make deb"} {
+		lab.Must(t, "sh", "-c", command+" VERSION="+version+" DIST="+l.Shared+" GZIP_LEVEL=0")
 	}
 	l.BuildWebapp()
+	l.ShareCompose()
 	tr, hooks := newTraffic(l), newReceiver(t, l.Address(1))
 	install := func(h *lab.Host, version string) {
-		h.Sh("rm -f berth_*.deb; cp /shared/berth_" + version + "_*.deb .; " + doc.Command("apt-get install"))
-	}
-	deploy := func(h *lab.Host) {
-		h.Sh(doc.Command("docker run"))
-		h.Sh(doc.Command("berth wait"))
+		h.Sh(lab.InstallCompose + "; cp /shared/berth_" + version + "_*.deb /shared/berth-webapp.tar .")
+		doc.Run("apt-get install", h)
 	}
 	// whole waits until the datacenter can take the next failure.
 	whole := func() {
@@ -88,7 +88,6 @@ func TestThreeHosts(t *testing.T) {
 		tr.settle()
 	}
 	for _, h := range all {
-		h.Env = []string{"IMAGE=webapp", "WEBHOOK=" + hooks.url, "INTERVAL=2s"}
 		h.Await("docker info")
 		h.ImportImages()
 		tr.lookUpOnHost(h, "upstream", "example.com")
@@ -103,40 +102,48 @@ func TestThreeHosts(t *testing.T) {
 	}
 
 	tr.begin("init")
-	printed := h1.Sh(doc.Command("berth init -yes"))
-	token := l.JoinToken(printed)
+	printed := doc.Run("berth init -yes", h1)
+	doc.Token = l.JoinToken(printed)
 
-	for _, printed := range []string{printed, h1.Sh(doc.Command("berth init -yes"))} {
+	for _, printed := range []string{printed, h1.Sh("berth init -yes")} {
 		if !strings.Contains(printed, "One step is left") {
 			t.Fatalf("Docker has a container, and init does not ask for its restart:\n%s", printed)
 		}
 	}
 	h1.Await("berth doctor | grep 'Containers on host-1 do not ask berth yet'")
-	h1.Sh(doc.Command("systemctl restart docker"))
+	doc.Run("systemctl restart docker", h1)
 
 	h1.Sh("berth operator autopilot set-config -server-stabilization-time 1s") // to save the test 20 s
 
 	tr.begin("two joins")
 	for _, h := range backends {
-		join := doc.Command("berth init -join")
 		if *clients {
-			join = strings.Replace(join, " -server", "", 1)
+			h.Sh(strings.Replace(doc.Script("berth init -join"), " -server", "", 1))
+		} else {
+			doc.Run("berth init -join", h)
 		}
-		h.Sh("TOKEN=" + token + "; " + join)
 		tr.lookUpInContainer(h, "upstream", "example.com")
 	}
 	for _, h := range all {
-		h.Sh(doc.Command(`echo "notify`) + "\n" + doc.Command(`echo "backup`))
-		h.Sh("echo 'notify: {delay: 1s}' >/etc/berth/sooner.yaml; " + doc.Command("berth reload"))
+		h.Sh("echo 'notify: {webhook: " + hooks.url + ", delay: 1s}' >/etc/berth/notify.yaml")
+		h.Sh("echo 'backup: {directory: /var/backups/berth, interval: 2s}' >/etc/berth/backup.yaml; berth reload")
 	}
 
 	tr.begin("deploy")
-	for _, h := range backends {
-		deploy(h)
+	doc.Run("compose.yaml", backends...)
+	doc.Run("compose up", backends...)
+	for _, block := range []string{"berth members", "berth instances", "berth status"} {
+		if *clients { // the page shows three servers
+			h1.Await(doc.Script(block))
+		} else {
+			doc.Look(block, h1)
+		}
 	}
+	doc.Run("curl", h1)
+	doc.Run("docker run", h1)
 	h3.Sh("docker run -d --name pay -p 8082:8080 -l SERVICE_8080_NAME=pay -l SERVICE_8080_CHECK_HTTP=/health webapp; berth wait pay")
 	for _, h := range all {
-		h.Sh("berth wait pay.service.consul; " + doc.Command("getent"))
+		h.Sh("berth wait pay.service.consul")
 		for _, lookUp := range []func(*lab.Host, string, ...string){tr.lookUpOnHost, tr.lookUpInContainer} {
 			lookUp(h, "web", "web.service.consul", "web")
 			lookUp(h, "pay", "pay.service.consul") // which has one instance
@@ -147,18 +154,20 @@ func TestThreeHosts(t *testing.T) {
 	whole()
 
 	tr.begin("redeploy")
+	redeployWhileCalling(l, doc, h1, backends)
+
+	tr.begin("without a drain")
 	for _, h := range backends {
-		h.Sh(doc.Command("docker stop"))
-		deploy(h)
+		h.Sh("cd shop; docker compose up -d --force-recreate; berth wait web")
 	}
 	whole()
 
 	tr.begin("upgrade")
 	for _, h := range all {
-		install(h, newVersion)
+		h.Sh("apt-get install -y /shared/berth_" + newVersion + "_*.deb")
 		h.Await("berth health")
 		if h == h1 {
-			h2.Await(doc.Command("berth doctor") + " | grep 'several versions'")
+			h2.Await("berth doctor | grep 'several versions'")
 		}
 	}
 	h1.Await(fmt.Sprintf("[ $(berth members | grep -c %s) = 3 ]", newVersion))
@@ -192,11 +201,16 @@ func TestThreeHosts(t *testing.T) {
 	h1.Sh("berth kv put colour blue; sleep 1; touch written")
 	h1.Await("find /var/backups/berth -name '*.snap' -newer written | grep .")
 	h1.Sh("rm /etc/berth/backup.yaml; berth reload; berth kv put colour red")
-	h1.Sh(doc.Command("berth snapshot restore"))
+	h1.Sh(`berth snapshot restore "$(ls -t /var/backups/berth/*.snap | head -n 1)"`)
 	testutil.Equal(t, h1.Sh("berth kv get colour"), "blue")
 	whole()
 
-	doc.RequireAllUsed()
+	tr.begin("API")
+	useAPIFromContainer(l, h1)
+
+	tr.begin("second datacenter")
+	install(h4, newVersion)
+	addDatacenter(l, doc, h1, h4, backends)
 }
 
 // startHAProxy runs Debian's service with the recipe's configuration.

@@ -18,7 +18,7 @@ func (l *Lab) Cluster(size int, prepare ...string) (hosts []*Host) {
 		hosts = append(hosts, l.NewHost(n+1))
 	}
 	l.BuildPackage()
-	Must(l.T, "cp", filepath.Join(enginePrograms(l), "../config/cli-plugins/docker-compose"), l.Shared)
+	l.ShareCompose()
 	join := ""
 	for _, h := range hosts {
 		h.Install(prepare...)
@@ -37,7 +37,15 @@ func (h *Host) Install(prepare ...string) {
 	for _, script := range prepare {
 		h.Sh(script)
 	}
-	h.Sh("install -D -t /usr/libexec/docker/cli-plugins /shared/docker-compose; apt-get install -y /shared/berth_*.deb")
+	h.Sh(InstallCompose + "; apt-get install -y /shared/berth_*.deb")
+}
+
+// InstallCompose is the command that gives a host Compose v2, after Lab.ShareCompose.
+const InstallCompose = "install -D -t /usr/libexec/docker/cli-plugins /shared/docker-compose"
+
+// ShareCompose puts Compose v2 into the shared directory.
+func (l *Lab) ShareCompose() {
+	Must(l.T, "cp", filepath.Join(enginePrograms(l), "../config/cli-plugins/docker-compose"), l.Shared)
 }
 
 // BuildPackage puts the .deb and the web server into the shared directory.

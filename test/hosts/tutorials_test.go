@@ -1,0 +1,48 @@
+//go:build hosts
+
+package hosts
+
+import (
+	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
+)
+
+// redeployWhileCalling follows the redeploy of docs/three-hosts.md, while a caller without a proxy or retries sends
+// requests.
+func redeployWhileCalling(l *lab.Lab, page *lab.Tutorial, caller *lab.Host, backends []*lab.Host) {
+	caller.Sh(`systemd-run -u calls sh -c 'until [ -e /run/enough ]; do ` + page.Script("curl") +
+		`; sleep 0.1; done >/root/calls 2>&1'`)
+	for _, h := range backends {
+		page.Run("berth drain", h)
+		page.Run("--force-recreate", h)
+	}
+	caller.Await("touch /run/enough; ! systemctl is-active calls")
+	testutil.Equal(l.T, caller.Sh("sort -u calls"), "web on host-2\nweb on host-3")
+}
+
+// useAPIFromContainer follows docs/api-from-containers.md on a server. Debian's curl stands in for the official image.
+func useAPIFromContainer(l *lab.Lab, h *lab.Host) {
+	page := l.ReadTutorial("docs/api-from-containers.md")
+	h.Sh(`tar -ch /usr/bin/curl $(ldd /usr/bin/curl | grep -o '/[^ ]*') |
+		docker import -c 'ENTRYPOINT ["/usr/bin/curl"]' - curlimages/curl`)
+	for _, block := range []string{"open_to", "berth acl", "docker run"} {
+		page.Run(block, h)
+	}
+}
+
+// addDatacenter follows docs/two-datacenters.md, on the hosts of the page that it continues.
+func addDatacenter(l *lab.Lab, threeHosts *lab.Tutorial, caller, far *lab.Host, backends []*lab.Host) {
+	page := l.ReadTutorial("docs/two-datacenters.md")
+	page.Dir = threeHosts.Dir
+	page.Token = l.JoinToken(page.Run("join-token", caller))
+	page.Run("berth init", far)
+	threeHosts.Run("compose.yaml", far)
+	threeHosts.Run("compose up", far)
+	page.Run("web.service.dc2.consul", caller)
+	page.Run("berth failover", caller)
+	page.Run("compose stop", backends...)
+	page.Run("web.service.consul", caller)
+	page.Look("berth doctor", caller)
+	page.Run("compose start", backends...)
+	caller.Sh(page.Script("web.service.consul") + " | grep 'host-[23]'")
+}
