@@ -105,7 +105,7 @@ func (e *env) host() (h *hostdns.Host, ctx context.Context, stop func()) {
 // ask asks a question at the terminal. It returns false when the user interrupts the command or there is no
 // input.
 func (e *env) ask(ctx context.Context, question string) bool {
-	fmt.Fprintf(e.stdout, "%s [y/N] ", question)
+	fmt.Fprintf(e.stdout, "%s ", fitText(question+" [y/N]", e.width()))
 	answer := make(chan string, 1)
 	go func() { // without an answer, it ends with the process
 		line, _ := bufio.NewReader(e.stdin).ReadString('\n')

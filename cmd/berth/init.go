@@ -110,7 +110,7 @@ func (c *initCommand) run(e *env, args []string) int {
 	ctx, stop := signal.NotifyContext(e.ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
-	c.o.Out = plain.NewWriter(e.stdout)
+	c.o.Out = plain.NewWriter(fittingWriter{e.stdout})
 	var result hostinit.Result
 	var err error
 	if joins {

@@ -267,7 +267,7 @@ func (o *overview) readLeader(e *env) {
 		o.Cluster.Leader = &leader
 	}
 	if leader == "" { // the next request would wait for an election
-		o.fail("FailureTolerance", berth.ErrNoLeader)
+		o.fail("FailureTolerance", errors.New("no leader is known"))
 		return
 	}
 	var state struct{ FailureTolerance *int }

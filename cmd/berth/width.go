@@ -96,6 +96,16 @@ func fitText(text string, width int) string {
 	return strings.Join(lines, "\n")
 }
 
+// fittingWriter wraps the progress that another package reports. It gets whole lines.
+type fittingWriter struct{ to io.Writer }
+
+func (w fittingWriter) Write(p []byte) (int, error) {
+	if _, err := io.WriteString(w.to, fitText(string(p), terminalWidth(w.to))); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
 // paragraph prints label and text, wrapped on a terminal.
 func (e *env) paragraph(label, text string) { e.text(hanging(label, plain.Line(text), e.width())) }
 
