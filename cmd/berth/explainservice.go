@@ -19,8 +19,8 @@ import (
 func (m *nameMatch) explainService(service string) explainedService {
 	e := m.e
 	if m.datacenter != "" {
-		return m.listInstances(service, "The service is in another datacenter. For a URL, run `berth explain` on a host of "+
-			m.datacenter+".")
+		return m.listInstances(service, "The service is in another datacenter. "+
+			"For a URL, run `berth explain` on a host of "+m.datacenter+".")
 	}
 	var r reach.Report
 	err := e.agent.Get(e.ctx, "/v1/agent/reach/"+client.Segment(service), nil, &r)

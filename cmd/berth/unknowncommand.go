@@ -37,7 +37,7 @@ var synonyms = [][]string{
 	{"create", "add", "new", "register", "put", "save"},
 }
 
-// refuseUnknown reports a command that does not exist, and returns the exit status. That is 0 if there is no such fault.
+// refuseUnknown reports a command that does not exist, and returns the exit status, or else 0.
 func refuseUnknown(e *env, c *cli.CLI) int {
 	name := c.Subcommand()
 	for _, word := range c.SubcommandArgs() {

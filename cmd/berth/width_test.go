@@ -29,10 +29,11 @@ func TestTerminal_FitsAndColours(t *testing.T) {
 	)
 	long := strings.Repeat("critical ", 12)
 	agent := "BERTH_HTTP_ADDR=" + newFakeAgent(t, map[string]string{
-		"GET /v1/agent/members":               membersJSON,
-		"GET /v1/catalog/datacenters":         `["dc1"]`,
-		"GET /v1/kv/":                         `["` + long + `"]`,
-		"GET /v1/operator/raft/configuration": `{"Servers":[{"Node":"n1","ID":"` + id + `","Address":"` + address + `"}]}`,
+		"GET /v1/agent/members":       membersJSON,
+		"GET /v1/catalog/datacenters": `["dc1"]`,
+		"GET /v1/kv/":                 `["` + long + `"]`,
+		"GET /v1/operator/raft/configuration": `{"Servers":[{"Node":"n1","ID":"` + id +
+			`","Address":"` + address + `"}]}`,
 		"GET /v1/catalog/instances": `{"Nodes":[{"Node":"n1","Instances":[{"Service":"critical","ID":"` + id +
 			`","Address":"` + address + `","Status":"warning","Checks":[{"Output":"` + long + `"}]}]}]}`,
 		"GET /v1/health/problems": `[{"Severity":"warning","What":"` + long + `","Remedy":"` + long +
@@ -65,13 +66,15 @@ func TestTerminal_FitsAndColours(t *testing.T) {
 		}
 	}
 	for _, data := range []string{"doctor -json", "kv get -keys"} {
-		testutil.Equal(t, onTerminal(t, data, agent), berthCommand(t, []string{agent}, "", strings.Fields(data)...).stdout)
+		piped := berthCommand(t, []string{agent}, "", strings.Fields(data)...)
+		testutil.Equal(t, onTerminal(t, data, agent), piped.stdout)
 	}
 }
 
 func FuzzFitText_ChangesOnlySpace(f *testing.F) {
 	f.Add("  remedy  Run `berth host doctor` there, or as root: sudo berth host install; then wait", uint8(40))
 	f.Fuzz(func(t *testing.T, text string, width uint8) {
-		testutil.Equal(t, strings.Join(strings.Fields(fitText(text, int(width))), ""), strings.Join(strings.Fields(text), ""))
+		fitted := fitText(text, int(width))
+		testutil.Equal(t, strings.Join(strings.Fields(fitted), ""), strings.Join(strings.Fields(text), ""))
 	})
 }

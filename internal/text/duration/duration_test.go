@@ -6,7 +6,9 @@ import (
 )
 
 func TestParse(t *testing.T) {
-	for text, hours := range map[string]time.Duration{"0": 0, "1d": 24, "2w": 336, "1d12h": 36, "1.5d": 36, "-1w1d": -192} {
+	for text, hours := range map[string]time.Duration{
+		"0": 0, "1d": 24, "2w": 336, "1d12h": 36, "1.5d": 36, "-1w1d": -192,
+	} {
 		if got, err := Parse(text); err != nil || got != hours*time.Hour {
 			t.Errorf("%s: got %v, %v", text, got, err)
 		}
