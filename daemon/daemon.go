@@ -497,6 +497,10 @@ func (d *daemon) apiConfig() httpapi.Config {
 	c.Resolve = func(ctx context.Context, name, recordType string) (berth.Resolution, error) {
 		return d.dns.Resolve(ctx, name, recordType) // made after the API
 	}
+	c.DNSListeners = func() ([]string, bool) {
+		addrs := d.dns.Addrs()
+		return addrs, d.reporter.servesHost() && new(hostdns.Host).UsesAgent(addrs)
+	}
 	c.Metrics, c.Measure = d.metrics.json(), d.metrics.request
 	if d.metrics.registry != nil {
 		c.Gatherer = d.metrics.registry

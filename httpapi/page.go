@@ -96,6 +96,7 @@ See also the [differences](../httpapi/DESIGN.md#differences-from-consul), the [l
 - ` + "`/v1/agent/reach/web`" + ` returns the [advice](troubleshooting.md#a-request-does-not-arrive) on calling a
   service from the agent's host. Each group in ` + "`Clients`" + ` has a ` + "`URL`" + `, or ` + "`Why`" + ` it has
   none. The agent reads its own replica and connects to no instance. Without a readable instance, the object is empty.
+  ` + "`dc=`" + ` asks that datacenter for the instances, and ` + "`?snippets`" + ` adds those of the [web UI](web.md).
 - Both maintenance endpoints take ` + "`for=30m`" + ` (1s to 720h). The check then has ` + "`Until`" + `, the end in Unix nanoseconds,
   and ` + "`By`" + `, the requester's AccessorID. For an instance, node:write on its host with service:read is enough.
 - With ` + "`?writable`" + `, ` + "`/v1/catalog/services`" + `, ` + "`/v1/catalog/service/`" + ` and the instance and check lists under ` + "`/v1/health/`" + `

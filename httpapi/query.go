@@ -373,8 +373,8 @@ func useQueryToken(c *call, name string) error {
 	return c.resolve()
 }
 
-// visibleThere returns the instances that the token may also read in their own datacenter: some tokens and policies do not hold there.
-func visibleThere(c *call, dc, service string, entries []*berth.HealthEntry) ([]*berth.HealthEntry, error) {
+// healthThere asks another datacenter for the instances of a service, with the request's token.
+func healthThere(c *call, dc, service string) (*client.Recorder, error) {
 	r := c.r.Clone(c.ctx)
 	r.Method, r.URL = http.MethodGet, &url.URL{Path: "/v1/health/service/" + service, RawQuery: "stale&dc=" + url.QueryEscape(dc)}
 	r.Header.Set("X-Consul-Token", c.secret)
@@ -383,6 +383,15 @@ func visibleThere(c *call, dc, service string, entries []*berth.HealthEntry) ([]
 	var w client.Recorder
 	if !c.s.cfg.Store.Forward(&w, r, berth.Route{Datacenter: dc}) {
 		return nil, berth.ErrNoPath
+	}
+	return &w, nil
+}
+
+// visibleThere returns the instances that the token may also read in their own datacenter: some tokens and policies do not hold there.
+func visibleThere(c *call, dc, service string, entries []*berth.HealthEntry) ([]*berth.HealthEntry, error) {
+	w, err := healthThere(c, dc, service)
+	if err != nil {
+		return nil, err
 	}
 	var there []healthEntry
 	if w.Status == http.StatusOK {

@@ -3,7 +3,11 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
 	"net"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -15,7 +19,8 @@ import (
 )
 
 // agentReach answers GET /v1/agent/reach/<service> with how this host and its containers can call the service. Like
-// DNS, it reads the agent's own replica. It connects to no instance.
+// DNS, it reads the agent's own replica. It connects to no instance. With dc=, the service is another datacenter's,
+// and the clients are still this host's.
 func agentReach(c *call) (any, error) {
 	stale := berth.QueryOptions{Consistency: berth.ConsistencyStale}
 	all, err := read(c, func(ctx context.Context, _ berth.QueryOptions) ([]*berth.HealthEntry, berth.QueryMeta, error) {
@@ -26,6 +31,17 @@ func agentReach(c *call) (any, error) {
 	}
 	in := reach.Input{Node: c.s.cfg.Self.NodeName, Way: c.s.wayFromHere}
 	in.Situation, in.Partial = c.visibleSituation(c.situation(c.tail, all))
+	zone := ".service."
+	if c.dc != "" {
+		in.Datacenter, zone = c.dc, zone+c.dc+"."
+		in.Situation = choice.Situation{Rules: in.Rules.Remote()}
+		if in.Entries, in.Partial, err = c.remoteEntries(c.dc, c.tail); err != nil {
+			return nil, err
+		}
+	}
+	if c.form.has("snippets") {
+		in.Agent = c.agentAddresses()
+	}
 	if len(in.Entries) == 0 && (len(in.Standbys) == 0 || !c.reads(acl.Service, c.tail)) {
 		return struct{}{}, nil // a hidden service looks like a missing one
 	}
@@ -33,7 +49,7 @@ func agentReach(c *call) (any, error) {
 	if c.s.cfg.Projects != nil && (c.rights.Off || c.rights.Allows(acl.Agent, acl.Read, in.Node)) {
 		in.Projects = c.s.cfg.Projects(strings.ToLower(c.tail))
 	}
-	in.Name = strings.ToLower(c.tail + ".service." + cmp.Or(strings.Trim(c.s.cfg.DNSDomain, "."), "consul"))
+	in.Name = strings.ToLower(c.tail + zone + cmp.Or(strings.Trim(c.s.cfg.DNSDomain, "."), "consul"))
 	if c.s.cfg.Resolve != nil {
 		// Unlike a query for addresses, this one never follows a CNAME to an upstream.
 		if srv, err := c.s.cfg.Resolve(c.ctx, in.Name, "SRV"); err == nil {
@@ -50,6 +66,21 @@ func agentReach(c *call) (any, error) {
 	}
 	report := reach.Explain(in)
 	return report, err
+}
+
+// remoteEntries returns the instances that the request's token may read in another datacenter.
+func (c *call) remoteEntries(dc, service string) (entries []*berth.HealthEntry, partial bool, err error) {
+	w, err := healthThere(c, dc, service)
+	if err == nil && w.Status != http.StatusOK {
+		err = errors.New(strings.TrimSpace(w.Body.String()))
+	}
+	if err == nil {
+		err = json.Unmarshal(w.Body.Bytes(), &entries)
+	}
+	if err != nil {
+		return nil, false, fmt.Errorf("instances in datacenter %s: %w", dc, err)
+	}
+	return entries, w.Header().Get("X-Consul-Results-Filtered-By-ACLs") == "true", nil
 }
 
 // wayFromHere returns how a client on this agent's host reaches an instance. networks is as in berth.Asker.

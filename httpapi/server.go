@@ -68,6 +68,8 @@ type Config struct {
 	Failovers failoverStore
 	// DNSDomain is the catalog's domain in DNS; "": consul.
 	DNSDomain string
+	// DNSListeners returns the addresses of the agent's DNS, and whether the host's resolver uses it; nil: no DNS.
+	DNSListeners func() (addrs []string, hostResolver bool)
 	// Situation returns what DNS chooses a service's instances from; nil: the catalog alone.
 	Situation func(ctx context.Context, service string) choice.Situation
 

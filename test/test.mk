@@ -72,8 +72,8 @@ engine-newest: build ## unit, e2e and docs on the Docker and Compose of Debian u
 	BERTH_TEST_ENGINE=unstable BERTH_REQUIRE_DOCKER=1 $(SUITES) docs e2e unit
 
 browser: build ## the web UI in Chromium, with real agents and containers
-	@scripts/setup.sh chromium
-	@$(BERTH_FETCH) engine
+	@scripts/setup.sh chromium curl
+	@$(BERTH_FETCH) browser
 	cd test/browser && BERTH_REQUIRE_DOCKER=1 $(GOTEST) -timeout 10m .
 
 docs: build ## every command of the manual, and the demos

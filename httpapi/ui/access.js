@@ -16,10 +16,15 @@ async function use(secret) {
 
 // signIn is the whole screen while the agent refuses this page's token.
 function signIn(why) {
-  const field = h('input', { type: 'password', autocomplete: 'off', placeholder: 'SecretID', 'aria-label': 'SecretID of your token', required: true });
+  const field = h('input', { type: 'password', autocomplete: 'off', placeholder: 'ACL token', 'aria-label': 'ACL token', required: true });
   return h('form', { class: 'sign', onsubmit: (e) => { e.preventDefault(); use(e.target.querySelector('input').value.trim()); } },
-    h('p', {}, why || 'This page may see what clients without a token see. Sign in with your token to see and do more. It is forgotten when you close this tab.'),
-    h('p', {}, 'Without a token, run ', copyable('sudo berth ui'), ' on this agent\'s host, and open its URL.'),
+    h('p', {}, why || 'You see what clients without a token see. Sign in to see and do more.'),
+    h('h2', {}, 'Get a sign-in link'),
+    h('p', {}, 'Run ', copyable('sudo berth ui'), ' on the host that serves this page, and open the link that it ',
+      'prints. To make changes too, add ', h('code', {}, '-write'), '.'),
+    h('h2', {}, 'Or paste a token'),
+    h('p', {}, 'An administrator makes one on a server with ', h('code', {}, 'sudo berth acl token create'),
+      ', which prints it as "SecretID". The page forgets it when you close this tab.'),
     h('div', { class: 'fields' }, field, h('button', { type: 'submit', class: 'button main' }, 'Sign in')));
 }
 
@@ -67,7 +72,7 @@ function create() {
   ask('New token', 'It may do what its policy allows.', h('div', { class: 'fields' }, name, policy), 'Create', async () => {
     const { value } = await call('PUT', '/v1/acl/token', { body: JSON.stringify({ Description: name.value, Policies: [{ ID: policy.value }] }) });
     refresh();
-    setTimeout(() => ask(`Token for ${name.value}`, 'This is its SecretID. Give it only to the program that uses it.', copyable(value.SecretID)));
+    setTimeout(() => ask(`Token for ${name.value}`, 'This is the token (its SecretID). Give it only to the program that uses it.', copyable(value.SecretID)));
   });
 }
 

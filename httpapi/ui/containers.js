@@ -77,10 +77,22 @@ export function containers() {
   ] };
 }
 
-// explain says which label, variable or setting decided what of an instance.
+/**
+ * @param {string} title
+ * @param {string[][]} rows each a term and its value
+ */
+function definitions(title, rows) {
+  const items = rows.map(([term, value]) => [h('dt', {}, term), h('dd', {}, value)]);
+  return rows.length > 0 && [h('h3', {}, title), h('dl', { class: 'remedy' }, items)];
+}
+
+// explain says who gets which address of an instance, and which label, variable or setting decided what.
 async function explain(i) {
   const { value } = await call('GET', '/v1/agent/explain', { query: { container: i.container, node: i.host, dc: i.dc } }).catch((e) => ({ value: [{ Detail: e.message }] }));
   const port = value.flatMap((c) => c.Ports || []).find((p) => p.ServiceID === i.id), hints = value.flatMap((c) => c.Hints || []), rows = port ? Object.entries(port.From || {}) : [];
-  ask(`${i.container} on ${i.host}`, port ? `Port ${port.Port} is ${port.Service}, at ${port.Address}.` : value[0]?.Detail || 'The container is gone.',
-    [hints.map((line) => h('p', {}, line)), h('dl', { class: 'remedy' }, rows.map(([what, from]) => [h('dt', {}, what), h('dd', {}, from === 'default' ? 'the usual one' : from)]))]);
+  ask(`${i.container} on ${i.host}`, port ? `Port ${port.Port} is registered as ${port.Service}, at ${port.Address}.` : value[0]?.Detail || 'The container is gone.',
+    [hints.map((line) => h('p', {}, line)),
+      port && definitions('Who gets which address from DNS',
+        port.Ways?.map((way) => way.split(': ')) || [['all clients', port.Address]]),
+      definitions('Where its settings come from', rows)]);
 }

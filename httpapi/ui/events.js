@@ -86,12 +86,15 @@ export function event(group) {
   let text = kind.ofHost || kind.ofInstance;
   if (newest.service) {
     const instances = unique(group.map((change) => change.name).reverse());
-    const repeated = group.length > 1 && instances.length === 1 && hosts.length === 1;
     subject = to.service(newest.service);
     text = `${names(instances.filter((name) => name !== newest.service))} ${kind.ofInstance}`;
-    text += repeated ? ` ${group.length} times since ${clock(oldest.at, { seconds: true })}` : '';
-    text += newest.cause ? `: ${newest.cause}` : '';
   }
+  if (group.length > 1) { // the entry stands at the time of its newest change
+    const since = `since ${clock(oldest.at, { seconds: true })}`;
+    const one = unique(group.map((change) => `${called(change)} ${change.name}`)).length === 1;
+    text += one ? ` ${group.length} times ${since}` : ` (${group.length} changes ${since})`;
+  }
+  text += newest.service && newest.cause ? `: ${newest.cause}` : '';
   const origin = [newest.service && names(hosts, 2), newest.by && `by ${newest.by}`];
   return h('li', { key: oldest.key },
     h('time', {}, clock(newest.at, { seconds: true })),

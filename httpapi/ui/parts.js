@@ -46,7 +46,12 @@ export function ago(t) {
 export const since = (t) => t ? h('span', { class: 'since' }, clock(t), h('small', {}, ago(t))) : '';
 
 export function copyable(text, shown) {
-  return h('span', { class: 'copyable' }, h('code', {}, shown || text), h('button', { class: 'copy', 'aria-label': 'Copy ' + text, onclick: async (e) => {
+  return h('span', { class: 'copyable' }, h('code', {}, shown || text), copyButton(text));
+}
+
+/** @param {string} text that of the element before the button */
+export function copyButton(text) {
+  return h('button', { class: 'copy', 'aria-label': 'Copy ' + text, onclick: async (e) => {
     const button = e.currentTarget;
     try {
       await navigator.clipboard.writeText(text);
@@ -56,7 +61,7 @@ export function copyable(text, shown) {
     }
     button.classList.add('done');
     setTimeout(() => button.classList.remove('done'), 1200);
-  } }, icon('copy')));
+  } }, icon('copy'));
 }
 
 // bar has one mark for each instance, or shares when there are too many to count.

@@ -2,6 +2,7 @@
 // The agent writes the advice, which is also that of `berth explain`.
 import { path, read } from './api.js';
 import { h } from './dom.js';
+import { fleet } from './fleet.js';
 import { answerOf, copyable, section, state } from './parts.js';
 import { operand } from './shell.js';
 
@@ -41,15 +42,27 @@ function advice(client) {
 }
 
 /**
- * @param {string} service one with instances or a failover in the agent's own datacenter
+ * @param {string} service
+ * @param {string} dc where its instances or its failover are
  */
-export function howToCall(service) {
-  return section('How to call it', answerOf(read(path('/v1/agent/reach/', service), {}, 10),
+export function reachOf(service, dc) {
+  return read(path('/v1/agent/reach/', service), { dc, snippets: '' }, 10);
+}
+
+/**
+ * @param {string} service
+ * @param {string} dc
+ */
+export function howToCall(service, dc) {
+  return section('How to call it', answerOf(reachOf(service, dc),
     (/** @type {{Clients?: Client[], Notes?: string[]}} */ report) => [
       (report.Notes || []).map((text) => h('p', { class: 'answer' }, text)),
       [...report.Clients || []].reverse().map(advice),
       h('p', { class: 'answer' },
-        h('small', {}, 'This host is the one that serves the page. To try the connections there, run '),
-        h('code', {}, `berth explain ${operand(service)}`)),
+        h('small', {}, `"This host" is ${fleet.agent}, which serves the page. `),
+        dc === fleet.datacenters[0] && [
+          h('small', {}, 'To try the connections there, run '),
+          h('code', {}, `berth explain ${operand(service)}`),
+        ]),
     ]));
 }

@@ -16,7 +16,7 @@ import { problems } from './problems.js';
 import { howToCall } from './reach.js';
 import { button } from './rights.js';
 import { cell, table } from './table.js';
-import { uses } from './uses.js';
+import { useIt } from './uses.js';
 
 const worst = { out: 4, warn: 3, drained: 2, lost: 1, ok: 0 };
 const rank = (list) => summary(list).status === 'down' ? 5 : Math.max(...list.map((i) => worst[i.status]));
@@ -72,21 +72,20 @@ export function service(name, query) {
   const wrong = problemList(problems().filter((p) => servicesOf(p).includes(name)));
   if (!s) { // a service whose last container has crashed is not in the catalog
     return wrong && { title: name, body: [crumb, head(name, 'No instance is registered.'), wrong,
-      failedOver(name) && howToCall(name), whoLooksItUp(name), whatChanged(name)] };
+      failedOver(name) && howToCall(name, fleet.datacenters[0]), whoLooksItUp(name), whatChanged(name)] };
   }
   const list = worstFirst(s.instances), t = first(list), { status, text } = summary(list);
   const said = status === 'ok' && text === 'all healthy' ? `${count(list.length, 'instance')}, all healthy`
     : `${text === 'down' ? 'Down: no healthy instance' : text}${t ? ` since ${clock(t)}, ${ago(t)}` : ''}`;
-  const use = uses(s), chosen = query.get('use') || 'dig';
-  const tab = (k) => h('button', { role: 'tab', 'aria-selected': String(k === chosen), onclick: () => keep('services/' + encodeURIComponent(name), { use: k }) }, k);
+  const local = failedOver(name) || list.some((i) => i.dc === fleet.datacenters[0]);
+  const dc = local ? fleet.datacenters[0] : (s.instances.find((i) => i.status === 'ok') || s.instances[0]).dc;
   return { title: name, body: [
     crumb,
     head(name, [said, '. ', tagsOf(s).map(to.tag)], h('div', { class: 'buttons' }, link('?q=service:' + encodeURIComponent(name), 'Show in harbour', 'button'),
       button('Drain...', `service write ${name}`, () => drain(name, list)), button('Remove...', `service write ${name}`, () => remove(name, list), 'button bad'))),
     wrong,
     h('div', { class: 'split', key: 'split' }, h('div', { 'data-steady': 'instances' }, instanceTable(list, 'service'),
-      (failedOver(name) || list.some((i) => i.dc === fleet.datacenters[0])) && howToCall(name),
-      whoLooksItUp(name), whatChanged(name)),
-    h('div', {}, section('Names that lead here', names(s)), section('Use it', h('div', { class: 'tabs', role: 'tablist' }, Object.keys(use).map(tab)), h('pre', {}, use[chosen] || use.dig)))),
+      howToCall(name, dc), useIt(name, dc, query.get('use')), whoLooksItUp(name), whatChanged(name)),
+    h('div', {}, section('DNS names', names(s)))),
   ] };
 }

@@ -29,13 +29,17 @@ function voters(dc) {
 }
 
 /**
+ * Without a leader nobody writes into the catalog that servers have failed.
+ * @param {string} dc
+ */
+const leaderless = (dc) => problems().some((p) => p.Datacenter === dc && p.Kind === 'no-leader');
+
+/**
  * @param {string} dc
  * @param {boolean[]} alive
  */
 function verdict(dc, alive) {
-  // Without a leader nobody writes into the catalog that servers have failed.
-  const leaderless = problems().some((p) => p.Datacenter === dc && p.Kind === 'no-leader');
-  if (leaderless) {
+  if (leaderless(dc)) {
     return state('down', 'no leader');
   }
   if (!alive.length || fleet.silent.has(dc)) {
@@ -46,21 +50,22 @@ function verdict(dc, alive) {
     return state('down', 'no quorum');
   }
   if (tolerance === 0) {
-    return state('degraded', '0: one failure stops writes');
+    return state('degraded', 'one failure stops writes');
   }
-  return h('b', {}, count(tolerance, 'server'));
+  return h('b', {}, `tolerates ${count(tolerance, 'failure')}`);
 }
 
 export function failureTolerance() {
   const rows = fleet.datacenters.map((dc) => {
     const alive = voters(dc);
-    const label = `${alive.filter(Boolean).length} of ${alive.length} servers are up`;
+    const counted = alive.length > 0 && !fleet.silent.has(dc) && !leaderless(dc);
     const pips = alive.map((up) => icon(up ? 'ok' : 'out'));
     return [
       h('span', {}, dc),
-      h('span', { class: 'pips', role: 'img', 'aria-label': label }, pips),
+      h('span', { class: 'pips' }, pips),
+      h('span', {}, counted && `${alive.filter(Boolean).length} of ${alive.length} up`),
       verdict(dc, alive),
     ];
   });
-  return h('div', { class: 'servers' }, h('h2', {}, 'Failure tolerance'), rows);
+  return h('div', { class: 'servers' }, h('h2', {}, 'Servers'), rows);
 }

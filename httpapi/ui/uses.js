@@ -1,35 +1,35 @@
-// What to write into other programs so that they find a service.
+// What to paste into other programs so that they use a service. The agent writes the snippets.
+import { keep } from './address.js';
+import { h } from './dom.js';
 import { fleet } from './fleet.js';
-import { shell } from './shell.js';
+import { answerOf, copyButton, nothing, section } from './parts.js';
+import { reachOf } from './reach.js';
 
-export function uses({ name, instances }) {
-  const port = instances[0].address.match(/:(\d+)$/)?.[1] || '8080';
-  const ordinary = /^\w[\w.-]*$/.test(name);
-  const commands = { // without -q, dig takes a name that begins with -, + or @ for an option or a server
-    dig: `dig +short ${ordinary ? '' : '-q '}${shell(`${name}.service.${fleet.domain}`)} SRV`,
-    curl: `curl ${shell(`http://127.0.0.1:8500/v1/health/service/${encodeURIComponent(name)}?passing`)}`,
-  };
-  if (!ordinary) return commands; // in a configuration file, the name could add directives
-  return {
-    ...commands,
-    HAProxy: `resolvers berth
-  nameserver berth 127.0.0.1:53
-  accepted_payload_size 8192
+/** @typedef {{Program: string, Text?: string, Note: string}} Snippet reach.Snippet in Go */
 
-backend ${name}
-  server-template ${name} 20 _${name}._tcp.service.${fleet.domain} resolvers berth init-addr none check`,
-    nginx: `resolver 127.0.0.1 ipv6=off;
-upstream ${name} {
-  zone ${name} 64k;
-  server service.${fleet.domain} service=${name} resolve;
-}`,
-    Traefik: `providers:
-  consulCatalog:
-    endpoint:
-      address: 127.0.0.1:8500`,
-    Compose: `ports: ["${port}"]
-labels:
-  SERVICE_${port}_NAME: ${name}
-  SERVICE_${port}_CHECK_HTTP: /health`,
-  };
+/**
+ * @param {string} service
+ * @param {string} dc
+ * @param {string | null} program the tab that the user has chosen
+ */
+export function useIt(service, dc, program) {
+  return section('Use it', answerOf(reachOf(service, dc), (/** @type {{Snippets?: Snippet[]}} */ report) => {
+    const all = report.Snippets || [];
+    const chosen = all.find((snippet) => snippet.Program === program) || all[0];
+    if (!chosen) {
+      return nothing('There is nothing to call.');
+    }
+    const tabs = all.map((snippet) => h('button', {
+      role: 'tab',
+      'aria-selected': String(snippet === chosen),
+      onclick: () => keep(`services/${encodeURIComponent(service)}`, { use: snippet.Program }),
+    }, snippet.Program));
+    const place = chosen.Text && chosen.Program !== 'Compose'
+      && ` The addresses work on ${fleet.agent}, or in its Docker network if that is a container.`;
+    return [
+      h('div', { class: 'tabs', role: 'tablist' }, tabs),
+      chosen.Text && h('div', { class: 'snippet' }, h('pre', {}, chosen.Text), copyButton(chosen.Text)),
+      h('p', { class: 'snippet-note' }, chosen.Note, place),
+    ];
+  }));
 }

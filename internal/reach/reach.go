@@ -40,6 +40,10 @@ type Input struct {
 	Projects []string
 	// Partial reports that ACLs have removed instances from Entries.
 	Partial bool
+	// Datacenter is that of Entries, if it is not the agent's.
+	Datacenter string
+	// Agent is set if the report shall have snippets.
+	Agent *Agent
 }
 
 // Report says who can call a service, and how.
@@ -52,6 +56,7 @@ type Report struct {
 	Instances []Instance // at most 64, those of this host first
 	Clients   []Client   // the last one includes this host's own programs; none if there is no instance
 	Notes     []string   `json:",omitempty"`
+	Snippets  []Snippet  `json:",omitempty"`
 }
 
 // Client is a group of clients that get the same DNS responses. Either URL or Why is set.
@@ -91,6 +96,9 @@ func Explain(in Input) Report {
 	host := s.viewFrom("")
 	r.Notes = append(r.Notes, s.sortingNote(host)...)
 	r.Clients = s.clients(host)
+	if in.Agent != nil {
+		r.Snippets = s.snippets(host, r.Clients[len(r.Clients)-1])
+	}
 	for _, e := range s.all[:min(len(s.all), maxInstances)] {
 		r.Instances = append(r.Instances, s.instance(e, host, r.Clients[len(r.Clients)-1]))
 	}
@@ -109,6 +117,9 @@ type service struct {
 
 func newService(in Input) *service {
 	s := &service{Input: in, site: in.Site(), all: slices.Clone(in.Entries)}
+	if in.Datacenter != "" {
+		s.all = abroad(&choice.Standby{Datacenter: in.Datacenter, Entries: in.Entries})
+	}
 	remote := func(e *berth.HealthEntry) int {
 		if e.Node.Name == in.Node {
 			return 0

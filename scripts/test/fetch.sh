@@ -2,7 +2,7 @@
 # Downloads and unpacks the Debian packages of test suites, because tests only look them up. A failure
 # is an error only with BERTH_REQUIRE_DOCKER=1, as in CI. Otherwise the tests skip, with the reason.
 #
-#   scripts/test/fetch.sh engine|unit|e2e|docs...
+#   scripts/test/fetch.sh engine|unit|e2e|browser|docs...
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -46,6 +46,11 @@ for suite in "$@"; do
 		packages podman podman conmon netavark
 		packages rootless rootlesskit slirp4netns uidmap
 		;;
+	browser)
+		packages dns unbound bind9 bind9-libs bind9-dnsutils dnsmasq-base knot-dnsutils musl-dev
+		packages haproxy haproxy
+		packages nginx nginx nginx-common
+		;;
 	docs) # what standin.sh and the demos would fetch
 		packages busybox busybox-static
 		packages caddy caddy
@@ -55,7 +60,7 @@ for suite in "$@"; do
 		packages nginx nginx nginx-common
 		;;
 	*)
-		echo "fetch: $suite is unknown: say engine, unit, e2e or docs" >&2
+		echo "fetch: $suite is unknown: say engine, unit, e2e, browser or docs" >&2
 		exit 2
 		;;
 	esac

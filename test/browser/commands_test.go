@@ -28,12 +28,9 @@ func TestCommands_TakeAnyName(t *testing.T) {
 	}
 	testutil.Equal(t, shown(".todo code", "berth instances"), []string{"berth", "instances", "--", name})
 	testutil.Equal(t, shown(".answer code", "berth explain"), []string{"berth", "explain", "--", name})
-	testutil.Equal(t, shown("pre", "dig"), []string{"dig", "+short", "-q", name + ".service.consul", "SRV"})
-
-	p.show(service + "?use=curl")
-	target, err := url.Parse(shown("pre", "curl")[1])
-	testutil.NoError(t, err)
-	testutil.Equal(t, target.Path, "/v1/health/service/"+name)
+	p.click("dig")
+	testutil.Equal(t, shown("pre", "dig")[5:], []string{"-q", name + ".service.consul", "SRV"})
+	testutil.Equal(t, value[string](p, `document.querySelector("[role=tablist]").innerText`), "curl\ndig")
 
 	p.show("hosts/dc1/" + url.PathEscape(name))
 	testutil.Equal(t, shown(".copyable code", "berth remove"), []string{"berth", "remove", "--", name})

@@ -25,7 +25,7 @@ func TestCrash_ShownUntilDismissed(t *testing.T) {
 	})
 	signIn := func(token string) *page {
 		p := newPage(t, a.url, "")
-		p.fill("SecretID of your token", token)
+		p.fill("ACL token", token)
 		p.clickAndLoad("Sign in")
 		p.until(`document.querySelector("main h1")`)
 		return p

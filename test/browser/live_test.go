@@ -86,4 +86,10 @@ func TestActivity_OneEntryForRepeatedFailures(t *testing.T) {
 	p := newPage(t, a.url, "activity")
 	p.says("shop-1 out 3 times since")
 	p.says("shop-1 healthy 2 times since") // before and after
+
+	for _, id := range []string{"cart-1", "cart-2", "cart-1", "cart-2"} { // two replicas, deployed twice
+		a.service("cart", id, "passing", "")
+		a.put("/v1/agent/service/deregister/"+id, nil)
+	}
+	p.says("cart-1 and cart-2 registered (4 changes since")
 }

@@ -48,12 +48,13 @@ func TestMeaning_FailureTolerance(t *testing.T) {
 		http.Error(w, "Permission denied", http.StatusForbidden)
 		return true
 	}), "cluster")
-	p.says("Failure tolerance")
-	p.until(`document.querySelector(".servers .state:has(.icon.degraded)")?.innerText === "0: one failure stops writes"`)
+	p.says("1 of 1 up")
+	p.until(`document.querySelector(".servers .state:has(.icon.degraded)")?.innerText === "one failure stops writes"`)
 	for _, node := range []string{"host-2", "host-3"} {
 		startAgent(t, node, "", "-server", "-retry-join", fmt.Sprint("127.0.0.1:", a.lan))
 	}
-	p.until(`document.querySelector(".servers b")?.innerText === "1 server"`)
+	p.until(`document.querySelector(".servers b")?.innerText === "tolerates 1 failure"`)
+	p.says("3 of 3 up")
 	p.picture("tolerance")
 }
 

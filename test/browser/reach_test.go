@@ -39,7 +39,6 @@ func TestNames_UseTheAgentsDomain(t *testing.T) {
 	})
 	p := newPage(t, a.url, "services/web")
 	p.says("blue.web.service.lan.test")
-	p.says("dig +short web.service.lan.test SRV")
 	p.until(`[...document.querySelectorAll(".answer code")].filter((e) => e.innerText === "192.0.2.2").length === 2`)
 }
 

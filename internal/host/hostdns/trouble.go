@@ -11,6 +11,12 @@ import (
 
 // What the agent can find out about the installation, often and without root.
 
+// UsesAgent reports whether the host's own programs resolve names through the agent with these DNS addresses.
+func (h *Host) UsesAgent(listening []string) bool {
+	r, err := h.loadRecord()
+	return err == nil && r.Phase == phaseInstalled && r.Mode != Docker && h.Trouble(listening) == nil
+}
+
 // Trouble says why programs or containers do not reach the agent, although the installation has
 // sent them there. listening are the agent's DNS addresses.
 func (h *Host) Trouble(listening []string) error {

@@ -1,0 +1,74 @@
+package reach
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"berth"
+)
+
+var (
+	// defaultID matches the ID that the registrator gives an instance: node:container:port.
+	defaultID = regexp.MustCompile(`^[^:]+:[^:]+:(\d{1,5})(:|$)`)
+	imageName = regexp.MustCompile(`^\w[\w./:@-]*$`)
+)
+
+// compose returns a Compose file that registers one more instance like those of a service, if labels can do that.
+func compose(entries []*berth.HealthEntry) []Snippet {
+	isContainer := func(e *berth.HealthEntry) bool { return e.Service.Meta[berth.MetaContainer] != "" }
+	model := entries[max(0, slices.IndexFunc(entries, isContainer))].Service
+	if model.Port == 0 || model.Name == berth.ConsulServiceName || !ordinaryName.MatchString(model.Name) {
+		return nil
+	}
+	note := "Save this as compose.yaml on a host with berth, and docker compose up adds an instance."
+	image := model.Meta[berth.MetaImage]
+	if !imageName.MatchString(image) {
+		image, note = "your-image", note+" Put in your image."
+	}
+	port, known := containerPort(model)
+	if !known {
+		note += fmt.Sprintf(" It assumes that the program in the container listens on port %d.", port)
+	}
+	inside, key := strconv.Itoa(port), fmt.Sprintf("SERVICE_%d_", port)
+	labels := []string{fmt.Sprintf("%sNAME: %q", key, model.Name)}
+	if proto := protocol(model); proto == "udp" || proto == "sctp" {
+		inside += "/" + proto
+	} else {
+		labels = append(labels, key+`CHECK_TCP: "true"`)
+	}
+	var ports string
+	switch {
+	case isOwnAddress(model, model.Address):
+		ports = fmt.Sprintf(`expose: ["%s"]`, inside)
+		labels = append(labels, "SERVICE_ADDRESS_MODE: internal")
+		note += " It registers the container's own address, so add the network that its clients and berth reach."
+	case model.Port != listenPort(model): // as in berth.Way.NoPort: Docker has chosen the host's port
+		ports = fmt.Sprintf(`ports: ["%s"]`, inside)
+	default:
+		ports = fmt.Sprintf(`ports: ["%d:%s"]`, model.Port, inside)
+		note += fmt.Sprintf(" Port %d must be free on that host.", model.Port)
+	}
+	text := fmt.Sprintf("services:\n  %q:\n    image: %q\n    %s\n    labels:\n      %s",
+		strings.ToLower(model.Name), image, ports, strings.Join(labels, "\n      "))
+	return []Snippet{{Program: "Compose", Text: text, Note: note}}
+}
+
+// containerPort returns the port that labels name. An instance that is published under another fixed number has no
+// address in its networks, but usually has the port in its ID.
+func containerPort(s *berth.ServiceInstance) (port int, known bool) {
+	if len(networks(s)) > 0 {
+		return listenPort(s), true
+	}
+	text := s.Meta[berth.MetaPort]
+	if m := defaultID.FindStringSubmatch(s.ID); m != nil {
+		text = cmp.Or(text, m[1])
+	}
+	if port, err := strconv.Atoi(text); err == nil && port > 0 {
+		return port, true
+	}
+	return s.Port, false
+}
