@@ -9,10 +9,11 @@ umask 022
 here=$(dirname "$0")
 prefix=${PREFIX:-/usr/local} destdir=${DESTDIR:-}
 unit=lib/systemd/system/berth.service
+manual=share/berth/manual.list # names the files of the manual, which differ between versions
 files="bin/berth $unit share/man/man1/berth.1
 	share/bash-completion/completions/berth share/zsh/site-functions/_berth share/fish/vendor_completions.d/berth.fish
 	share/berth/berth.yaml share/berth/defaults.yaml share/berth/service.sh
-	share/doc/berth/LICENSE share/doc/berth/THIRD-PARTY-LICENSES share/doc/berth/CHANGELOG.md"
+	share/doc/berth/LICENSE share/doc/berth/THIRD-PARTY-LICENSES $manual"
 
 fail() {
 	echo "berth: $*" >&2
@@ -45,11 +46,20 @@ need_write_access() {
 }
 
 contents() { # FILE
-	case $1:$prefix in
-	"$unit":*' '*) sed "s|^ExecStart=/usr/bin/berth|ExecStart=\"$prefix/bin/berth\"|; s|=/usr/bin/berth|=$prefix/bin/berth|" "$here/$1" ;;
-	"$unit":*) sed "s|=/usr/bin/berth|=$prefix/bin/berth|" "$here/$1" ;;
-	*) cat "$here/$1" ;;
-	esac
+	if [ "$1" != "$unit" ]; then
+		cat "$here/$1"
+		return
+	fi
+	case $prefix in *' '*) quote='"' ;; *) quote= ;; esac
+	sed "s|^ExecStart=/usr/bin/berth|ExecStart=$quote$prefix/bin/berth$quote|; s|=/usr/bin/berth|=$prefix/bin/berth|
+		s|file:/usr/|file:$(echo "$prefix" | sed 's/ /%%20/g')/|" "$here/$1"
+}
+
+# Files that the user has put beside the examples stay.
+remove_manual() {
+	[ -f "$root/$manual" ] || return 0
+	while read -r file; do rm -f -- "$root/$file"; done <"$root/$manual"
+	find "$root/share/doc/berth" -depth -type d -exec rmdir {} + 2>/dev/null || true
 }
 
 # A rename replaces a file, so that an agent that restarts meanwhile finds a whole program.
@@ -65,6 +75,7 @@ copy_files() {
 }
 
 install_berth() {
+	if [ -f "$here/$manual" ]; then files="$files $(cat "$here/$manual")"; fi
 	for file in $files; do
 		[ -f "$here/$file" ] || fail "$here/$file is missing: unpack the whole tarball, or use 'make install'"
 	done
@@ -77,8 +88,10 @@ install_berth() {
 	fi
 	action=install
 	if [ -e "$root/$unit" ] && getent passwd berth >/dev/null; then action=upgrade; fi
+	# A tarball that was unpacked into the prefix is its own source.
+	if [ "$(realpath -- "$here")" != "$(realpath -- "$root/" 2>/dev/null)" ]; then remove_manual; fi
 	copy_files
-	echo "Installed $root/bin/berth."
+	echo "Installed $root/bin/berth. The manual starts at $root/share/doc/berth/README.md."
 
 	if [ -n "$destdir" ]; then
 		if [ -z "$(ls -- "$destdir/etc/berth" 2>/dev/null)" ]; then
@@ -110,7 +123,9 @@ uninstall_berth() {
 		readlink /proc/[0-9]*/exe 2>/dev/null | grep -qFx "$root/bin/berth"; then
 		fail "this program is the host's resolver: run 'berth host uninstall' as root first"
 	fi
-	for file in $files; do rm -f -- "$root/$file"; done
+	remove_manual
+	# Versions without the list of the manual have the changelog too.
+	for file in $files share/doc/berth/CHANGELOG.md; do rm -f -- "$root/$file"; done
 	rmdir -- "$root/share/berth" "$root/share/doc/berth" 2>/dev/null || true
 	if system_wide && [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
 	echo "Removed berth from $root. Configuration and data were kept."

@@ -15,9 +15,11 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -41,6 +43,7 @@ Built from commit %s.`
 // A package has each staged file below /usr, except these. An empty name leaves the file out.
 var (
 	debPaths = map[string]string{
+		"share/berth/manual.list":          "",
 		"install.sh":                       "",
 		"lib/systemd/system/berth.service": "/lib/systemd/system/berth.service",
 		"share/berth/berth.yaml":           "/etc/berth/berth.yaml",
@@ -51,11 +54,14 @@ var (
 	}
 	// The rpm does not own /etc/berth/berth.yaml: rpm would remove or rename it with the package.
 	rpmPaths = map[string]string{
+		"share/berth/manual.list":              "",
 		"install.sh":                           "",
 		"share/doc/berth/LICENSE":              "/usr/share/licenses/berth/LICENSE",
 		"share/doc/berth/THIRD-PARTY-LICENSES": "/usr/share/licenses/berth/THIRD-PARTY-LICENSES",
 		"share/man/man1/berth.1":               "/usr/share/man/man1/berth.1.gz",
 	}
+	// The manual links to these, so they also stay in their place.
+	linked = []string{"share/doc/berth/CHANGELOG.md", "share/doc/berth/LICENSE"}
 )
 
 type release struct {
@@ -170,15 +176,19 @@ func (r release) rpm(w io.Writer) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	owned := map[string]bool{} // rpm removes only the directories that a package lists
 	for _, c := range info.Contents {
-		switch path.Dir(c.Destination) {
-		case "/usr/share/licenses/berth":
+		switch to := c.Destination; {
+		case strings.HasPrefix(to, "/usr/share/licenses/"):
 			c.Type = files.TypeRPMLicense
-		case "/usr/share/doc/berth", "/usr/share/man/man1":
+		case strings.HasPrefix(to, "/usr/share/doc/"), strings.HasPrefix(to, "/usr/share/man/"):
 			c.Type = files.TypeRPMDoc
 		}
+		for dir := path.Dir(c.Destination); strings.Contains(dir, "/berth"); dir = path.Dir(dir) {
+			owned[dir] = true
+		}
 	}
-	for _, dir := range []string{"/usr/share/berth", "/usr/share/doc/berth", "/usr/share/licenses/berth"} {
+	for _, dir := range slices.Sorted(maps.Keys(owned)) {
 		c := r.content("", dir, 0o755)
 		c.Type = files.TypeDir
 		info.Contents = append(info.Contents, c)
@@ -213,6 +223,9 @@ func (r release) info(paths map[string]string) (*nfpm.Info, error) {
 		}
 		from := filepath.Join(r.stage, name)
 		to, moved := paths[name]
+		if moved && slices.Contains(linked, name) {
+			info.Contents = append(info.Contents, r.content(from, "/usr/"+name, modeOf(name)))
+		}
 		switch {
 		case !moved:
 			to = "/usr/" + name

@@ -82,6 +82,16 @@ describe() {
 	echo "$inputs" >"$stages/described"
 }
 
+# The manual, and what it links to. Git's list keeps a user's own files, such as an inventory, out of a package.
+manual_files() {
+	local pages='[^/]*\.md|.*/DESIGN\.md|docs/.*'
+	local examples='compose\.yaml|compose/.*|packaging/(ansible/|grafana/|prometheus/|berth\.).*'
+	if ! { [ -e .git ] && git ls-files 2>/dev/null; }; then
+		find . \( -path ./build -o -name '.?*' \) -prune -o -type f -print | cut -c 3-
+	fi | grep -Ex "$pages|$examples" | grep -v '\.go$' | sort -u |
+		while read -r file; do if [ -f "$file" ]; then echo "$file"; fi; done
+}
+
 stage() { # ARCH
 	local dir=$stages/$1
 	if [ "$1" != "$native" ]; then compile "$1"; fi
@@ -91,7 +101,12 @@ stage() { # ARCH
 	install -m 644 packaging/berth.service "$dir/lib/systemd/system/"
 	install -m 644 packaging/berth.yaml cmd/berth/internal/hostinit/newinstall/defaults.yaml "$dir/share/berth/"
 	install -m 755 packaging/service.sh "$dir/share/berth/"
-	install -m 644 LICENSE CHANGELOG.md "$dir/share/doc/berth/"
+	install -m 644 LICENSE "$dir/share/doc/berth/"
+	# The manual keeps the layout of the repository, so that its relative links work.
+	manual_files | while read -r file; do
+		install -D -m 644 "$file" "$dir/share/doc/berth/$file"
+		echo "share/doc/berth/$file"
+	done >"$dir/share/berth/manual.list"
 	go_for "$1" list -deps -json=ImportPath,Dir,Module ./cmd/berth |
 		"$go" run ./packaging/licenses "$("$go" env GOROOT)" >"$dir/share/doc/berth/THIRD-PARTY-LICENSES"
 	install -m 755 packaging/install.sh "$dir/"

@@ -5,6 +5,7 @@ package install
 import (
 	"path/filepath"
 	"runtime"
+	"strings"
 	"testing"
 
 	"berth/internal/testkit/lab"
@@ -32,6 +33,7 @@ func lend(l *lab.Lab, name, program, libraries, arguments string) {
 type machine struct {
 	*lab.Host
 	files, resolver string // before any installation
+	shared          string // this machine's path of /shared
 }
 
 func newMachine(l *lab.Lab, h *lab.Host) *machine {
@@ -49,7 +51,7 @@ func newMachine(l *lab.Lab, h *lab.Host) *machine {
 		useradd -m dev
 		chown -R dev: /shared/berth
 		cp /shared/berth/dist/berth* .`)
-	return &machine{h, h.Sh(listFiles), h.Sh("cat /etc/resolv.conf")}
+	return &machine{h, h.Sh(listFiles), h.Sh("cat /etc/resolv.conf"), l.Shared}
 }
 
 // works takes a new installation through `berth init` to the name of a labelled container.
@@ -62,6 +64,7 @@ func (m *machine) works(t *testing.T, berth string) {
 		readlink /proc/$pid/exe
 		stat -c '%a %U:%G' /etc/berth /etc/berth/berth.yaml /etc/berth/00-defaults.yaml /var/backups/berth`),
 		"enabled\nberth\n"+berth+"\n750 root:berth\n640 root:berth\n640 root:berth\n700 berth:berth")
+	m.hasManual(t, strings.TrimSuffix(berth, "/bin/berth"))
 	m.Sh("systemctl reset-failed docker; '" + berth + "' init -yes") // which restarts Docker
 	m.Sh("docker run -d --name web -p 8081:8080 -l SERVICE_8080_NAME=web webapp; '" + berth + "' wait -timeout 1m web")
 	contains(t, m.Sh("getent hosts web.service.consul"), m.IP+" ")
@@ -174,6 +177,8 @@ func installBelowDestdir(t *testing.T, checkout string) {
 	testutil.Equal(t, sh(t, dir, "cd opt/berth; find . -type f | sort"),
 		sh(t, checkout, "cd build/stage/current; find . -type f ! -name install.sh | sort"))
 	sh(t, dir, "echo mine >etc/berth/berth.yaml")
+	// A page that only the previous version had.
+	sh(t, dir, "cd opt/berth; echo share/doc/berth/old.md | tee share/doc/berth/old.md >>share/berth/manual.list")
 	sh(t, checkout, "make install"+vars+"; make uninstall"+vars)
 	testutil.Equal(t, sh(t, dir, "find . ! -type d; cat etc/berth/berth.yaml"), "./etc/berth/berth.yaml\nmine")
 	refused(t, "not an absolute path")(try(checkout, "make install"+vars+" PREFIX=local"))
