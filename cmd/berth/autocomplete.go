@@ -9,16 +9,26 @@ import (
 	"strings"
 )
 
-// completions are the files that shells read at their start, below the user's home, and the line that makes each shell complete
-// berth's command lines. BIN is this program. Bash and zsh evaluate the text after -C again, so its path needs quotes of its own.
+// The code with which each shell asks completeLine; packaging/completion has the same. BIN is this program. Bash gets
+// a function, because after sudo, bash-completion gives the program of `complete -C` no line.
+const (
+	bashCompletion = `complete -F _berth berth; ` +
+		`_berth() { mapfile -t COMPREPLY < <(COMP_LINE=${COMP_LINE:0:COMP_POINT} "BIN" bash); }`
+	zshCompletion  = `compadd -Q -- ${(f)"$(COMP_LINE="${words[1,CURRENT-1]} $QIPREFIX$PREFIX" "BIN")"}`
+	fishCompletion = `complete -f -c berth -a '(COMP_LINE=(commandline -cp | string collect) "BIN" | string unescape)'`
+)
+
+// completions are the files that shells read at their start, below the user's home, and the line that each gets.
 var completions = [][2]string{
-	{".bashrc", `complete -C '"BIN"' berth`},
-	{".zshrc", `autoload -U +X bashcompinit && bashcompinit && complete -o nospace -C '"BIN"' berth`},
-	{".config/fish/config.fish", `complete -f -c berth -a '(COMP_LINE=(commandline -cp | string collect -N) "BIN")' # berth`},
+	{".bashrc", bashCompletion + " # berth"},
+	{".zshrc", "_berth() { " + zshCompletion + " }; " +
+		"(( $+functions[compdef] )) || { autoload -U compinit && compinit }; compdef _berth berth"},
+	{".config/fish/config.fish", fishCompletion + " # berth"},
 }
 
 // completionLine matches the lines of completions, also those of another release or another path of the program.
-var completionLine = regexp.MustCompile(`^(autoload -U \+X bashcompinit && bashcompinit && )?complete .* berth$`)
+var completionLine = regexp.MustCompile(
+	`^((autoload -U \+X bashcompinit && bashcompinit && )?complete|_berth\(\) \{ compadd) .* berth$`)
 
 // autocomplete adds the line to the files that exist, or removes it, and says what it changed.
 func autocomplete(e *env, install bool) int {

@@ -329,7 +329,7 @@ func TestAutocomplete(t *testing.T) {
 	text, err := os.ReadFile(rc)
 	testutil.NoError(t, err)
 	line := strings.TrimPrefix(string(text), "alias a=b\n")
-	if r.status != 0 || !strings.HasPrefix(line, "complete -C ") || !strings.HasPrefix(r.stdout, "Added to "+rc+": "+line) {
+	if r.status != 0 || !strings.HasPrefix(line, "complete -F ") || !strings.HasPrefix(r.stdout, "Added to "+rc+": "+line) {
 		t.Errorf("installed: %+v, and the file is %q", r, text)
 	}
 	r = berthCommand(t, []string{"HOME=" + home}, "", "-autocomplete-uninstall")
@@ -350,8 +350,9 @@ func TestAutocomplete_BlankInPath(t *testing.T) {
 	testutil.NoError(t, os.Mkdir(home, 0o755))
 	testutil.NoError(t, copyProgram(os.Args[0], bin))
 	testutil.NoError(t, os.WriteFile(rc, nil, 0o600))
-	// Bash evaluates the text after -C when somebody presses the tab key.
-	cmd := exec.Command("bash", "-c", `"$HOME/berth" -autocomplete-install >&2 && complete() { COMP_LINE="berth agen" eval "$2"; } && . "$HOME/.bashrc"`)
+	// Bash calls the function when somebody presses the tab key.
+	cmd := exec.Command("bash", "-c", `"$HOME/berth" -autocomplete-install >&2 && . "$HOME/.bashrc" &&
+		COMP_LINE="berth agen" COMP_POINT=10 _berth && echo "${COMPREPLY[@]}"`)
 	cmd.Env = append(os.Environ(), "HOME="+home)
 	out, err := cmd.Output()
 	testutil.NoError(t, err)

@@ -24,7 +24,11 @@ func main() {
 // run runs a command line and returns the exit status.
 func run(args, environ []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	e := &env{ctx: context.Background(), vars: environ, stdin: stdin, stdout: stdout, stderr: stderr}
-	if e.image = image.Detect(environ); e.image != nil && len(args) > 0 {
+	e.image = image.Detect(environ)
+	if e.get("COMP_LINE") != "" {
+		return completeLine(e, len(args) > 1)
+	}
+	if e.image != nil && len(args) > 0 {
 		return runInImage(e, args)
 	}
 	words := invocation(args)
@@ -50,10 +54,8 @@ func runCommand(e *env, words []string) int {
 		return autocomplete(e, words[0] == "-autocomplete-install")
 	}
 	c := newCLI(e, words)
-	if e.get("COMP_LINE") == "" { // else a shell asks how its line can go on
-		if status := refuseUnknown(e, c); status != 0 {
-			return status
-		}
+	if status := refuseUnknown(e, c); status != 0 {
+		return status
 	}
 	var help, usage strings.Builder
 	c.HelpWriter, c.ErrorWriter = &help, &usage

@@ -69,19 +69,6 @@ compile() { # ARCH
 	chmod 755 "$binary"
 }
 
-# The manual page and the completions come from the binary that runs here.
-describe() {
-	local berth=$stages/$native/bin/berth inputs
-	# Asking each command for its options takes seconds.
-	inputs=$(cksum "$berth" packaging/completion/*.go "scripts/packaging/${0##*/}")
-	if [ "$inputs" = "$(cat "$stages/described" 2>/dev/null)" ]; then return; fi
-	rm -rf "$stages/share" "$stages/described"
-	mkdir -p "$stages/share/man/man1"
-	env -i "$berth" docs man >"$stages/share/man/man1/berth.1"
-	"$go" run -exec 'env -i' ./packaging/completion -berth "$berth" "$stages/share"
-	echo "$inputs" >"$stages/described"
-}
-
 # The manual, and what it links to. Git's list keeps a user's own files, such as an inventory, out of a package.
 manual_files() {
 	local pages='[^/]*\.md|.*/DESIGN\.md|docs/.*'
@@ -96,8 +83,11 @@ stage() { # ARCH
 	local dir=$stages/$1
 	if [ "$1" != "$native" ]; then compile "$1"; fi
 	rm -rf "${dir:?}/lib" "$dir/share"
-	cp -R "$stages/share" "$dir/"
-	mkdir -p "$dir/lib/systemd/system" "$dir/share/berth" "$dir/share/doc/berth"
+	mkdir -p "$dir/lib/systemd/system" "$dir/share/berth" "$dir/share/doc/berth" "$dir/share/man/man1"
+	env -i "$stages/$native/bin/berth" docs man >"$dir/share/man/man1/berth.1"
+	install -D -m 644 packaging/completion/berth.bash "$dir/share/bash-completion/completions/berth"
+	install -D -m 644 packaging/completion/berth.zsh "$dir/share/zsh/site-functions/_berth"
+	install -D -m 644 packaging/completion/berth.fish "$dir/share/fish/vendor_completions.d/berth.fish"
 	install -m 644 packaging/berth.service "$dir/lib/systemd/system/"
 	install -m 644 packaging/berth.yaml cmd/berth/internal/hostinit/newinstall/defaults.yaml "$dir/share/berth/"
 	install -m 755 packaging/service.sh "$dir/share/berth/"
@@ -132,7 +122,6 @@ exec 9<build/stage
 flock 9
 if [ "$1" = stage ]; then rm -f build/stage/current; else mkdir -p "$out" && out=$(realpath "$out"); fi
 compile "$native"
-describe
 for arch in "${arches[@]}"; do stage "$arch"; done
 
 case $1 in

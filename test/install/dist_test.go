@@ -89,7 +89,7 @@ func checkContents(t *testing.T, dist string, a target) string {
 	sh(t, dir, `cd tar/share
 		grep -q 'berth agent' man/man1/berth.1
 		for f in bash-completion/completions/berth zsh/site-functions/_berth fish/vendor_completions.d/berth.fish; do
-			grep -q join-token $f
+			grep -q COMP_LINE $f
 		done`)
 
 	sh(t, dir, `dpkg-deb -R '`+deb+`' deb

@@ -1,0 +1,1 @@
+complete -f -c berth -a '(COMP_LINE=(commandline -cp | string collect) "berth" | string unescape)'
