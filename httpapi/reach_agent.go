@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/netip"
 
+	"berth/internal/acl"
 	"berth/internal/reach"
 )
 
@@ -20,6 +21,9 @@ func (c *call) agentAddresses() *reach.Agent {
 	if c.s.cfg.DNSListeners != nil {
 		listeners, resolver := c.s.cfg.DNSListeners()
 		agent.DNS, agent.Resolver = listenerAt(listeners, arrived), resolver
+	}
+	if c.s.cfg.Bridges != nil && (c.rights.Off || c.rights.Allows(acl.Agent, acl.Read, c.s.cfg.Self.NodeName)) {
+		agent.Bridges = c.s.cfg.Bridges()
 	}
 	return agent
 }

@@ -82,6 +82,7 @@ func TestComplete_InBash(t *testing.T) {
 	var keys, want strings.Builder
 	for typed, words := range map[string]string{
 		"doct\t-format=j\t":         "doctor|-format=json",
+		"explain web-\t":            "explain|web-1",
 		"lookups o\t":               "lookups|odd $(echo x);'",
 		"lookups 'w\t":              "lookups|web",
 		"maint -service host-1:\t":  "maint|-service|host-1:db:5432",

@@ -23,8 +23,9 @@ function signIn(why) {
     h('p', {}, 'Run ', copyable('sudo berth ui'), ' on the host that serves this page, and open the link that it ',
       'prints. To make changes too, add ', h('code', {}, '-write'), '.'),
     h('h2', {}, 'Or paste a token'),
-    h('p', {}, 'An administrator makes one on a server with ', h('code', {}, 'sudo berth acl token create'),
-      ', which prints it as "SecretID". The page forgets it when you close this tab.'),
+    h('p', {}, 'To make one that may read everything, run this on a server, and paste the "SecretID" that it prints. ',
+      'The page forgets the token when you close this tab.'),
+    h('p', {}, copyable('sudo berth acl token create -policy-name builtin/global-read-only')),
     h('div', { class: 'fields' }, field, h('button', { type: 'submit', class: 'button main' }, 'Sign in')));
 }
 

@@ -37,7 +37,7 @@ function between() {
 export function cluster() {
   const rows = fleet.datacenters.flatMap((dc) => fleet.hosts.filter((x) => x.dc === dc && x.server).map((x) => ({ x, server: raftServers(dc).find((s) => s.Node === x.name) })));
   return { title: 'Cluster', body: [
-    head('Cluster', 'Servers agree on the catalog. While most of them are up, it can be changed; names are answered in any case.', failureTolerance()),
+    head('Cluster', 'The servers hold the catalog. Changes need a majority of them; DNS keeps answering without one.', failureTolerance()),
     problemList(problems().filter((p) => screenOf(p) === 'cluster')),
     table(['Server', 'Datacenter', 'State', '-Role', '-Address', '-Last log entry'], rows, ({ x, server }) => h('tr', { key: where(x) }, cell('', to.host(x)), cell('', x.dc),
       cell('', x.alive ? state('ok', 'alive') : state('out', `silent since ${clock(x.since)}`)), cell('-', !x.alive || !server ? '' : server.Leader ? 'leads' : server.Voter ? 'follows' : 'follows, does not vote'),

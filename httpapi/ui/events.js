@@ -50,8 +50,8 @@ export function events(list, most = Infinity) {
 }
 
 /**
- * Leaves out what happens to an instance between two failures, except for exits and what people
- * did. Otherwise a container that crashes all the time fills the page.
+ * Leaves out an instance's recoveries between two failures, except for exits and what people did.
+ * Registrations stay, so that each redeploy is counted.
  * @param {Change[]} list the newest first
  */
 function withoutRecoveries(list) {
@@ -66,7 +66,7 @@ function withoutRecoveries(list) {
         failure.before.forEach((between) => hidden.add(between));
       }
       failures.set(instance, { at: change.at, before: [] });
-    } else if (!change.person && !change.exit) {
+    } else if (!change.person && !change.exit && ['passing', 'warning'].includes(change.what)) {
       failure?.before.push(change);
     }
   }

@@ -57,7 +57,7 @@ export function howToCall(service, dc) {
   return section('How to call it', answerOf(reachOf(service, dc),
     (/** @type {{Clients?: Client[], Notes?: string[]}} */ report) => [
       (report.Notes || []).map((text) => h('p', { class: 'answer' }, text)),
-      [...report.Clients || []].reverse().map(advice),
+      (report.Clients || []).map(advice),
       h('p', { class: 'answer' },
         h('small', {}, `"This host" is ${fleet.agent}, which serves the page. `),
         dc === fleet.datacenters[0] && [

@@ -76,16 +76,16 @@ export function service(name, query) {
   }
   const list = worstFirst(s.instances), t = first(list), { status, text } = summary(list);
   const said = status === 'ok' && text === 'all healthy' ? `${count(list.length, 'instance')}, all healthy`
-    : `${text === 'down' ? 'Down: no healthy instance' : text}${t ? ` since ${clock(t)}, ${ago(t)}` : ''}`;
+    : `${text === 'down' ? 'Down: no healthy instance' : text}${t ? ` since ${clock(t)} (${ago(t)})` : ''}`;
   const local = failedOver(name) || list.some((i) => i.dc === fleet.datacenters[0]);
   const dc = local ? fleet.datacenters[0] : (s.instances.find((i) => i.status === 'ok') || s.instances[0]).dc;
   return { title: name, body: [
     crumb,
-    head(name, [said, '. ', tagsOf(s).map(to.tag)], h('div', { class: 'buttons' }, link('?q=service:' + encodeURIComponent(name), 'Show in harbour', 'button'),
+    head(name, [said, '. ', tagsOf(s).map(to.tag)], h('div', { class: 'buttons' }, link('?q=service:' + encodeURIComponent(name), 'Show in overview', 'button'),
       button('Drain...', `service write ${name}`, () => drain(name, list)), button('Remove...', `service write ${name}`, () => remove(name, list), 'button bad'))),
     wrong,
     h('div', { class: 'split', key: 'split' }, h('div', { 'data-steady': 'instances' }, instanceTable(list, 'service'),
-      howToCall(name, dc), useIt(name, dc, query.get('use')), whoLooksItUp(name), whatChanged(name)),
+      useIt(name, dc, query.get('use')), howToCall(name, dc), whoLooksItUp(name), whatChanged(name)),
     h('div', {}, section('DNS names', names(s)))),
   ] };
 }

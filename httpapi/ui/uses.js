@@ -13,7 +13,8 @@ import { reachOf } from './reach.js';
  * @param {string | null} program the tab that the user has chosen
  */
 export function useIt(service, dc, program) {
-  return section('Use it', answerOf(reachOf(service, dc), (/** @type {{Snippets?: Snippet[]}} */ report) => {
+  const answer = reachOf(service, dc);
+  return section('Use it', answerOf(answer, (/** @type {{Snippets?: Snippet[]}} */ report) => {
     const all = report.Snippets || [];
     const chosen = all.find((snippet) => snippet.Program === program) || all[0];
     if (!chosen) {

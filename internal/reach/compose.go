@@ -18,13 +18,14 @@ var (
 )
 
 // compose returns a Compose file that registers one more instance like those of a service, if labels can do that.
-func compose(entries []*berth.HealthEntry) []Snippet {
+func compose(entries []*berth.HealthEntry, bridges *berth.Bridges) []Snippet {
 	isContainer := func(e *berth.HealthEntry) bool { return e.Service.Meta[berth.MetaContainer] != "" }
 	model := entries[max(0, slices.IndexFunc(entries, isContainer))].Service
 	if model.Port == 0 || model.Name == berth.ConsulServiceName || !ordinaryName.MatchString(model.Name) {
 		return nil
 	}
-	note := "Save this as compose.yaml on a host with berth, and docker compose up adds an instance."
+	note := "Save this as compose.yaml on a host with berth, and docker compose up adds an instance. " +
+		"Add the command, variables and volumes that the image needs."
 	image := model.Meta[berth.MetaImage]
 	if !imageName.MatchString(image) {
 		image, note = "your-image", note+" Put in your image."
@@ -40,12 +41,14 @@ func compose(entries []*berth.HealthEntry) []Snippet {
 	} else {
 		labels = append(labels, key+`CHECK_TCP: "true"`)
 	}
-	var ports string
+	var ports, network string
 	switch {
 	case isOwnAddress(model, model.Address):
 		ports = fmt.Sprintf(`expose: ["%s"]`, inside)
 		labels = append(labels, "SERVICE_ADDRESS_MODE: internal")
-		note += " It registers the container's own address, so add the network that its clients and berth reach."
+		if network = composeNetwork(model, bridges); network == "" {
+			note += " It registers the container's own address, so add the network that its clients and berth reach."
+		}
 	case model.Port != listenPort(model): // as in berth.Way.NoPort: Docker has chosen the host's port
 		ports = fmt.Sprintf(`ports: ["%s"]`, inside)
 	default:
@@ -54,7 +57,24 @@ func compose(entries []*berth.HealthEntry) []Snippet {
 	}
 	text := fmt.Sprintf("services:\n  %q:\n    image: %q\n    %s\n    labels:\n      %s",
 		strings.ToLower(model.Name), image, ports, strings.Join(labels, "\n      "))
-	return []Snippet{{Program: "Compose", Text: text, Note: note}}
+	return []Snippet{{Program: "Compose", Text: text + network, Note: note}}
+}
+
+// composeNetwork returns the lines that join the network of an instance's address, if this host has that network.
+func composeNetwork(s *berth.ServiceInstance, bridges *berth.Bridges) string {
+	if bridges == nil {
+		return ""
+	}
+	for _, bridge := range bridges.List {
+		switch {
+		case s.TaggedAddresses[berth.NetworkTag(bridge.ID)].Address != s.Address:
+		case bridge.Name == "bridge": // Compose cannot use Docker's default network as an external one
+			return "\n    network_mode: bridge"
+		default:
+			return fmt.Sprintf("\nnetworks:\n  default: {name: %q, external: true}", bridge.Name)
+		}
+	}
+	return ""
 }
 
 // containerPort returns the port that labels name. An instance that is published under another fixed number has no

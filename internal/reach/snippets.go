@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"berth"
 	"berth/internal/text/plain"
 )
 
@@ -17,6 +18,7 @@ type Agent struct {
 	HTTP     netip.AddrPort // not valid if the API has only a Unix socket
 	HTTPS    bool           // HTTP is served with TLS
 	Resolver bool           // the host's resolver sends its queries to the agent
+	Bridges  *berth.Bridges // of its engine; nil if it has none
 }
 
 // Snippet is a command or a piece of configuration with which a program uses a service.
@@ -59,7 +61,7 @@ func (s *service) snippets(host *view, advice Client) []Snippet {
 	if tcp && s.Agent.HTTP.IsValid() {
 		list = append(list, w.traefik())
 	}
-	return append(list, compose(s.all)...)
+	return append(list, compose(s.all, s.Agent.Bridges)...)
 }
 
 // httpCaveat is for the snippets that work only with HTTP.

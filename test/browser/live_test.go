@@ -89,6 +89,7 @@ func TestActivity_OneEntryForRepeatedFailures(t *testing.T) {
 
 	for _, id := range []string{"cart-1", "cart-2", "cart-1", "cart-2"} { // two replicas, deployed twice
 		a.service("cart", id, "passing", "")
+		a.check(id, "critical", "") // as a container does when it stops
 		a.put("/v1/agent/service/deregister/"+id, nil)
 	}
 	p.says("cart-1 and cart-2 registered (4 changes since")

@@ -19,7 +19,7 @@ import (
 )
 
 // Each snippet is taken from the page and run. As in the Compose demo, the browser uses a forwarded port, and the agent
-// has neither 127.0.0.1 nor the usual ports.
+// is reached neither at 127.0.0.1 nor on the usual ports.
 func TestSnippets_Work(t *testing.T) {
 	t.Parallel()
 	engine := dockertest.Start(t)
@@ -74,14 +74,17 @@ func TestSnippets_Work(t *testing.T) {
 	p.click("Close")
 
 	// The containers of the Compose snippets take the others' place, on the engine's own bridge.
-	dir, up := t.TempDir(), "docker compose -p snippets"
+	dir, compose := t.TempDir(), []string{"compose", "-p", "snippets"}
 	for name := range containers {
-		text := p.snippet(name, "Compose") + "\n    network_mode: bridge\n    command: ['8080']\n    hostname: new-" + name
-		testutil.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
-		up += " -f " + filepath.Join(dir, name)
+		more := fmt.Sprintf("services: {%s: {network_mode: bridge, command: ['8080'], hostname: new-%[1]s}}", name)
+		for i, text := range []string{p.snippet(name, "Compose"), more} {
+			file := filepath.Join(dir, fmt.Sprint(name, i, ".yaml"))
+			testutil.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+			compose = append(compose, "-f", file)
+		}
 	}
 	engine.Docker("rm", "-f", "random", "fixed", "internal")
-	engine.Docker(strings.Fields(up + " up -d")[1:]...)
+	engine.Docker(append(compose, "up", "-d")...)
 	for name := range containers {
 		address := east.healthyAddress(name, "snippets")
 		prints(t, nil, "curl http://"+address, "new-"+name)
@@ -100,8 +103,7 @@ http {
 // snippet returns the text of a tab on a service's page.
 func (p *page) snippet(service, program string) string {
 	p.t.Helper()
-	p.show("services/" + service)
-	p.click(program)
+	p.show("services/" + service + "?use=" + program)
 	p.until(`document.querySelector("[aria-selected=true]")?.innerText === ` + quote(program) +
 		` && document.querySelector(".snippet pre")`)
 	p.picture("snippet-" + service + "-" + program)

@@ -68,6 +68,11 @@ func (m *machine) works(t *testing.T, berth string) {
 	m.Sh("systemctl reset-failed docker; '" + berth + "' init -yes") // which restarts Docker
 	m.Sh("docker run -d --name web -p 8081:8080 -l SERVICE_8080_NAME=web webapp; '" + berth + "' wait -timeout 1m web")
 	contains(t, m.Sh("getent hosts web.service.consul"), m.IP+" ")
+	for _, user := range []string{"root", "dev"} { // neither has a token, and ACLs deny by default
+		testutil.Equal(t, m.Sh("COMP_LINE='berth drain w' runuser -u "+user+" '"+berth+"'"), "web")
+	}
+	contains(t, m.Sh("curl -s --unix-socket /var/lib/berth/cli.sock 'http://localhost/v1/agent/reach/web?snippets'"),
+		`"curl http://web.service.consul:8081"`)
 	m.Sh("docker rm -f web; echo '# mine' >>/etc/berth/berth.yaml; '" + berth + "' kv put kept yes")
 }
 
