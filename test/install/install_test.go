@@ -69,7 +69,7 @@ func (m *machine) works(t *testing.T, berth string) {
 	m.Sh("docker run -d --name web -p 8081:8080 -l SERVICE_8080_NAME=web webapp; '" + berth + "' wait -timeout 1m web")
 	contains(t, m.Sh("getent hosts web.service.consul"), m.IP+" ")
 	for _, user := range []string{"root", "dev"} { // neither has a token, and ACLs deny by default
-		testutil.Equal(t, m.Sh("COMP_LINE='berth drain w' runuser -u "+user+" '"+berth+"'"), "web")
+		testutil.Equal(t, m.Sh("COMP_LINE='berth drain w' runuser -G docker -u "+user+" '"+berth+"'"), "web")
 	}
 	contains(t, m.Sh("curl -s --unix-socket /var/lib/berth/cli.sock 'http://localhost/v1/agent/reach/web?snippets'"),
 		`"curl http://web.service.consul:8081"`)
