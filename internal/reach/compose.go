@@ -24,7 +24,7 @@ func compose(entries []*berth.HealthEntry, bridges *berth.Bridges) []Snippet {
 	if model.Port == 0 || model.Name == berth.ConsulServiceName || !ordinaryName.MatchString(model.Name) {
 		return nil
 	}
-	note := "Save this as compose.yaml on a host with berth, and docker compose up adds an instance. " +
+	note := "To add an instance, save this as compose.yaml in a new directory, and run docker compose up. " +
 		"Add the command, variables and volumes that the image needs."
 	image := model.Meta[berth.MetaImage]
 	if !imageName.MatchString(image) {
