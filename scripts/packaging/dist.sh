@@ -69,16 +69,6 @@ compile() { # ARCH
 	chmod 755 "$binary"
 }
 
-# The manual, and what it links to. Git's list keeps a user's own files, such as an inventory, out of a package.
-manual_files() {
-	local pages='[^/]*\.md|.*/DESIGN\.md|docs/.*'
-	local examples='compose\.yaml|compose/.*|packaging/(ansible/|grafana/|prometheus/|berth\.).*'
-	if ! { [ -e .git ] && git ls-files 2>/dev/null; }; then
-		find . \( -path ./build -o -name '.?*' \) -prune -o -type f -print | cut -c 3-
-	fi | grep -Ex "$pages|$examples" | grep -v '\.go$' | sort -u |
-		while read -r file; do if [ -f "$file" ]; then echo "$file"; fi; done
-}
-
 stage() { # ARCH
 	local dir=$stages/$1
 	if [ "$1" != "$native" ]; then compile "$1"; fi
@@ -93,7 +83,7 @@ stage() { # ARCH
 	install -m 755 packaging/service.sh "$dir/share/berth/"
 	install -m 644 LICENSE "$dir/share/doc/berth/"
 	# The manual keeps the layout of the repository, so that its relative links work.
-	manual_files | while read -r file; do
+	scripts/packaging/manual.sh | while read -r file; do
 		install -D -m 644 "$file" "$dir/share/doc/berth/$file"
 		echo "share/doc/berth/$file"
 	done >"$dir/share/berth/manual.list"

@@ -37,6 +37,8 @@ func TestDist(t *testing.T) {
 	dist := filepath.Join(checkout, "dist")
 	clone(t, checkout)
 
+	listsManualWithoutGit(t, checkout)
+
 	// First, while the clone is fresh.
 	_, deb, _ := targets[1].files()
 	sh(t, checkout, "ARCH=arm64 make deb HOMEPAGE=https://example.com/ GZIP_LEVEL=0")

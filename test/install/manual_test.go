@@ -42,3 +42,15 @@ func (m *machine) hasManual(t *testing.T, prefix string) {
 		return err
 	}))
 }
+
+// listsManualWithoutGit checks that a source archive gives the same manual, without the files that its user has added.
+func listsManualWithoutGit(t *testing.T, checkout string) {
+	t.Helper()
+	const list = "scripts/packaging/manual.sh"
+	want := sh(t, checkout, list)
+	testutil.Equal(t, sh(t, t.TempDir(), "git -C '"+checkout+`' archive HEAD | tar -x
+		touch packaging/ansible/inventory.yml compose/nginx/key.pem notes.md 'docs/a copy.md'
+		`+list), want)
+	examples := sh(t, checkout, "git ls-files docs compose packaging/{ansible,grafana,prometheus} ':!*.go'")
+	contains(t, want, strings.Fields(examples)...)
+}
