@@ -35,11 +35,8 @@ func (o *overview) print(e *env) {
 
 // statusLine prints exactly one line. Other commands have the whole of a text that it cuts.
 func (e *env) statusLine(label, value string, states ...string) {
-	line := []rune(fmt.Sprintf("  %-12s%s", label, plain.Line(value)))
-	if width := cmp.Or(e.width(), defaultColumns); len(line) > width {
-		line = append(line[:width-1], '…')
-	}
-	e.say(e.stdout, string(line), states...)
+	line := fmt.Sprintf("  %-12s%s", label, plain.Line(value))
+	e.say(e.stdout, cutToWidth(line, cmp.Or(e.width(), defaultColumns)), states...)
 }
 
 func (o *overview) unknown(field string) string {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
-	"unicode/utf8"
 
 	"berth/internal/text/plain"
 )
@@ -69,7 +68,7 @@ func fitTable(rows [][]string, width int, colour bool) string {
 	for i := range rows[0] {
 		c := &column{cells: plain.Each(rows, func(row []string) string { return plain.Line(row[i]) })}
 		for _, cell := range c.cells {
-			c.width = max(c.width, utf8.RuneCountInString(cell)+columnGap)
+			c.width = max(c.width, displayWidth(cell)+columnGap)
 		}
 		if i == len(rows[0])-1 && c.in(proseColumns) {
 			t.prose = c
@@ -118,7 +117,7 @@ func (t *tableLayout) row(i int) []string {
 	for _, c := range t.columns {
 		cell := c.cells[i]
 		if !c.below {
-			line += t.painted(c, cell, i) + strings.Repeat(" ", c.width-utf8.RuneCountInString(cell))
+			line += t.painted(c, cell, i) + strings.Repeat(" ", c.width-displayWidth(cell))
 		} else if i > 0 && cell != "" {
 			if c.in(listColumns) {
 				cell = strings.ReplaceAll(cell, ",", ", ")
@@ -129,7 +128,7 @@ func (t *tableLayout) row(i int) []string {
 	if t.prose != nil && t.prose.cells[i] != "" {
 		text, room := t.prose.cells[i], t.width-t.used()
 		lines := breakLines(text, room)
-		overflows := slices.ContainsFunc(lines, func(s string) bool { return utf8.RuneCountInString(s) > room })
+		overflows := slices.ContainsFunc(lines, func(s string) bool { return displayWidth(s) > room })
 		if !overflows && (len(lines) == 1 || room >= leastRoom) {
 			line += t.painted(t.prose, strings.Join(lines, "\n"+strings.Repeat(" ", t.used())), i)
 		} else if i > 0 {

@@ -7,9 +7,10 @@ import (
 	"regexp"
 	"strings"
 	"time"
-	"unicode/utf8"
+	"unicode"
 
 	"golang.org/x/sys/unix"
+	eastasian "golang.org/x/text/width"
 
 	"berth/internal/text/plain"
 )
@@ -32,6 +33,33 @@ func terminalWidth(w io.Writer) int {
 
 func (e *env) width() int { return terminalWidth(e.stdout) }
 
+// displayWidth returns the columns that text takes on a terminal. CJK characters and most emoji take two (UAX #11).
+func displayWidth(text string) (columns int) {
+	for _, r := range text {
+		switch kind := eastasian.LookupRune(r).Kind(); {
+		case unicode.In(r, unicode.Mn, unicode.Me, unicode.Cf): // combining or invisible
+		case kind == eastasian.EastAsianWide, kind == eastasian.EastAsianFullwidth:
+			columns += 2
+		default:
+			columns++
+		}
+	}
+	return columns
+}
+
+// cutToWidth ends a line that is too wide with an ellipsis.
+func cutToWidth(line string, width int) string {
+	if displayWidth(line) <= width {
+		return line
+	}
+	for i, r := range line {
+		if width -= displayWidth(string(r)); width < 1 {
+			return line[:i] + "…"
+		}
+	}
+	return line
+}
+
 // leastRoom is the narrowest column in which text is still readable.
 const leastRoom = 20
 
@@ -51,7 +79,7 @@ var (
 
 // breakLines breaks a text between words. A word that is longer than room stays whole, as it may have to be copied.
 func breakLines(text string, room int) []string {
-	if utf8.RuneCountInString(text) <= room {
+	if displayWidth(text) <= room {
 		return []string{text}
 	}
 	var lines []string
@@ -59,7 +87,7 @@ func breakLines(text string, room int) []string {
 		for _, word := range match[1:] {
 			switch last := len(lines) - 1; {
 			case word == "":
-			case last >= 0 && utf8.RuneCountInString(lines[last]+" "+word) <= room:
+			case last >= 0 && displayWidth(lines[last]+" "+word) <= room:
 				lines[last] += " " + word
 			default:
 				lines = append(lines, word)
@@ -71,13 +99,13 @@ func breakLines(text string, room int) []string {
 
 // hanging puts text behind label, and its further lines below its first one. A width of 0 is no limit.
 func hanging(label, text string, width int) string {
-	indent := utf8.RuneCountInString(label)
+	indent := displayWidth(label)
 	if width-indent < leastRoom {
 		return label + text
 	}
 	lines := breakLines(text, width-indent)
 	for i := 1; i < len(lines); i++ {
-		spare := max(0, width-utf8.RuneCountInString(lines[i])) // a long command moves left
+		spare := max(0, width-displayWidth(lines[i])) // a long command moves left
 		lines[i] = strings.Repeat(" ", min(indent, spare)) + lines[i]
 	}
 	return label + strings.Join(lines, "\n")

@@ -71,6 +71,16 @@ func TestTerminal_FitsAndColours(t *testing.T) {
 	}
 }
 
+func TestTerminal_CountsColumnsNotCharacters(t *testing.T) {
+	rows := [][]string{{"Node", "DC"}, {"東京都", "a"}, {"cafe\u0301", "b"}}
+	testutil.Equal(t, fitTable(rows, 80, false), "Node    DC\n東京都  a\ncafe\u0301    b")
+	word := strings.Repeat("東", 30)
+	testutil.Equal(t, fitText(word+" "+word, 80), word+"\n"+word)
+	var out strings.Builder
+	(&env{stdout: &out}).statusLine("Name", word+word)
+	testutil.Equal(t, out.String(), "  Name        "+word+"東東…\n")
+}
+
 func FuzzFitText_ChangesOnlySpace(f *testing.F) {
 	f.Add("  remedy  Run `berth host doctor` there, or as root: sudo berth host install; then wait", uint8(40))
 	f.Fuzz(func(t *testing.T, text string, width uint8) {
