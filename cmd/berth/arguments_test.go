@@ -114,3 +114,18 @@ func TestSuggestions(t *testing.T) {
 		}
 	}
 }
+
+func TestSuggestions_NoneForAHostOrContainer(t *testing.T) {
+	a := newFakeAgent(t, map[string]string{
+		"GET /v1/catalog/changes":   `[]`,
+		"GET /v1/catalog/services":  `{"web": []}`,
+		"GET /v1/catalog/instances": `{"Nodes": [{"Node": "web1"}, {"Node": "h", "Instances": [{"ID": "h:web2:80"}]}]}`,
+	})
+	for line, want := range map[string]bool{
+		"history web1": false, "history web2": false, "history web3": true, "instances WEB1": false,
+	} {
+		if r := a.ask(t, strings.Fields(line)...); strings.Contains(r.stderr, "did you mean") != want {
+			t.Errorf("%s: got %+v", line, r)
+		}
+	}
+}

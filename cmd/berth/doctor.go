@@ -179,6 +179,7 @@ func (c *doctorCommand) dismissCrash(e *env, list []problems.Problem) int {
 		return e.errorf("Error: no open crash has the ID or container %q; `berth doctor` lists them", c.dismiss)
 	}
 	if len(list) > 1 {
+		e.result(list)
 		printProblems(e, list, time.Now())
 		return e.errorf("Error: several containers are called %q: give the ID of one crash", c.dismiss)
 	}

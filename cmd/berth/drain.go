@@ -75,7 +75,7 @@ func (c *drainCommand) run(e *env, names []string) int {
 		if err != nil {
 			e.nothing("Error: " + err.Error())
 			if errors.Is(err, errNoSuchName) {
-				e.suggestService(name)
+				e.suggestIfUnknown(name)
 			}
 			if *hidden {
 				e.errorf("The token may not read everything, and a drain needs service:write.")
@@ -105,6 +105,10 @@ func (c *drainCommand) run(e *env, names []string) int {
 
 // confirmed says what will be left of each service, and asks if that is nothing.
 func (c *drainCommand) confirmed(e *env, chosen []*berth.HealthEntry) bool {
+	if e.wantsJSON() { // or else a refusal would come without its reason
+		e = new(*e)
+		e.stdout = e.stderr
+	}
 	ask := false
 	failovers := sync.OnceValue(func() []failover.Status { return readFailovers(e) })
 	var seen []string

@@ -87,4 +87,13 @@ func TestJSON_IsOneValueWithTheStatusOfText(t *testing.T) {
 		}
 		testutil.Equal(t, got.status, a.run(strings.Fields(x[0]+" "+x[1])...).status)
 	}
+	a.run("drain", "web", "--json").mustSay(t, 1, "This would drain web", "Nothing was drained")
+}
+
+func TestJSON_AmbiguousDismissalListsTheCrashes(t *testing.T) {
+	newFakeAgent(t, map[string]string{
+		"GET /v1/catalog/datacenters": `["dc1"]`,
+		"GET /v1/health/problems": `[{"ID": "first", "Container": "pay", "Dismissible": true},
+			{"ID": "second", "Container": "pay", "Dismissible": true}]`,
+	}).ask(t, "doctor", "-dismiss", "pay", "--json").mustSay(t, 1, `"ID": "first"`, `"ID": "second"`)
 }

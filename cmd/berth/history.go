@@ -48,7 +48,7 @@ func (c *historyCommand) run(e *env, args []string) int {
 	slices.Reverse(all) // as a log is read
 	e.result(all)
 	if len(all) == 0 {
-		defer e.suggestService(about)
+		defer e.suggestIfUnknown(about)
 		return e.nothing("No changes. An earlier -since shows older ones.")
 	}
 	e.table(historyRows(all, time.Now()))

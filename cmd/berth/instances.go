@@ -112,7 +112,7 @@ func (c *instancesCommand) run(e *env, args []string) int {
 	}
 	found := slices.DeleteFunc(all.instances(), func(x instance) bool { return len(args) > 0 && !x.is(args[0]) })
 	if len(found) == 0 {
-		defer e.suggestService(cmp.Or(args...))
+		defer e.suggestIfUnknown(cmp.Or(args...))
 	}
 	if e.flags.client.Stale {
 		markFailedHosts(e, found)

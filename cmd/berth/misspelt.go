@@ -72,17 +72,22 @@ func (f *flagSet) closest(word string) string {
 // suggestionTimeout keeps a suggestion from delaying a command that has its result.
 const suggestionTimeout = time.Second
 
+// getForSuggestion leaves out empty if the request fails.
+func (e *env) getForSuggestion(path string, out any) {
+	ctx, cancel := context.WithTimeout(e.ctx, suggestionTimeout)
+	defer cancel()
+	agent := *e.agent
+	agent.Warn, agent.Refused, agent.Hidden = nil, nil, nil // those are about the requests that the user has asked for
+	_ = agent.Get(ctx, path, client.Query("stale", "true"), out)
+}
+
 // similarService returns what an unknown name may mean, such as shop-8080 for a container with several ports.
 func similarService(e *env, name string) string {
 	if name == "" {
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(e.ctx, suggestionTimeout)
-	defer cancel()
-	agent := *e.agent
-	agent.Warn, agent.Refused, agent.Hidden = nil, nil, nil // those are about the requests that the user has asked for
 	var services map[string][]string
-	_ = agent.Get(ctx, "/v1/catalog/services", client.Query("stale", "true"), &services) // or no suggestion
+	e.getForSuggestion("/v1/catalog/services", &services)
 	names := slices.Sorted(maps.Keys(services))
 	if slices.ContainsFunc(names, func(s string) bool { return strings.EqualFold(s, name) }) {
 		return ""
@@ -94,6 +99,23 @@ func similarService(e *env, name string) string {
 func (e *env) suggestService(name string) {
 	if meant := similarService(e, name); meant != "" {
 		e.errorf("There is no service %q; did you mean %q?", name, meant)
+	}
+}
+
+// suggestIfUnknown is suggestService for the commands whose argument may also be a host or a container.
+func (e *env) suggestIfUnknown(name string) {
+	if name == "" {
+		return
+	}
+	var all fleet
+	e.getForSuggestion("/v1/catalog/instances", &all)
+	for _, n := range all.Nodes {
+		if strings.EqualFold(n.Node, name) {
+			return
+		}
+	}
+	if !slices.ContainsFunc(all.instances(), func(x instance) bool { return x.is(name) }) {
+		e.suggestService(name)
 	}
 }
 
