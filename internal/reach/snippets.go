@@ -192,9 +192,10 @@ func (w snippetWriter) traefik() Snippet {
 	if w.Datacenter != "" {
 		text += fmt.Sprintf("\n      datacenter: %q", w.Datacenter)
 	}
-	return Snippet{
-		Program: "Traefik", Text: text,
-		Note: "Add this to traefik.yml, and give the containers the label traefik.enable=true. Traefik then serves " +
-			"them under the host name " + w.short + ". With ACLs, the endpoint also needs a token.",
+	note := "Add this to traefik.yml, and give the containers the label traefik.enable=true. Traefik then serves " +
+		"them under the host name " + w.short + ". With ACLs, the endpoint also needs a token."
+	if len(w.Standbys) > 0 {
+		note += " Traefik reads this datacenter's catalog instead of DNS, so it does not fail over."
 	}
+	return Snippet{Program: "Traefik", Text: text, Note: note}
 }

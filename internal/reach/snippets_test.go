@@ -2,8 +2,11 @@ package reach
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
+
+	"berth/internal/choice"
 
 	"berth"
 )
@@ -39,5 +42,16 @@ func TestExplain_Snippets(t *testing.T) {
 		if !strings.Contains(all, c.want) || strings.Contains(all, c.absent) {
 			t.Errorf("want %q and no %q in:\n%s", c.want, c.absent, all)
 		}
+	}
+}
+
+func TestExplain_TraefikDoesNotFailOver(t *testing.T) {
+	in := input()
+	in.Standbys = []choice.Standby{{Datacenter: "dc2", Reachable: true, Entries: []*entry{published(2, 1, 8080)}}}
+	in.Agent = &Agent{HTTP: netip.MustParseAddrPort("127.0.0.1:8500")}
+	snippets := Explain(in).Snippets
+	warns := func(s Snippet) bool { return s.Program == "Traefik" && strings.Contains(s.Note, "not fail over") }
+	if !slices.ContainsFunc(snippets, warns) {
+		t.Errorf("no warning in %+v", snippets)
 	}
 }
