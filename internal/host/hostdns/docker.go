@@ -52,8 +52,9 @@ func (p *plan) docker() error {
 	restart := "restart dockerd yourself for new containers to ask berth at " + bridge.String() + " (systemctl restart docker)"
 	const recreate = "running containers keep the servers they have until they are created again"
 	switch live := doc.values["live-restore"]; {
-	case p.engineIdle:
-		p.notes = append(p.notes, restart)
+	case p.engineIdle: // `berth init` restarts such an engine itself
+		p.notes = append(p.notes, "new containers ask berth at "+bridge.String()+
+			" after a restart of dockerd (systemctl restart docker)")
 	case string(live) == "true":
 		p.notes = append(p.notes, restart+": live-restore is on, so the running containers go on meanwhile", recreate)
 	default:
