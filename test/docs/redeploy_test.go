@@ -18,15 +18,20 @@ import (
 // with its state. TestRequests in test/hosts runs the script with the real programs.
 const redeployStandIn = `#!/bin/sh
 echo "$*" >>calls
-n=$(wc -l <calls)
-[ "$n" -lt "$FIRST" ] || [ "$n" -gt "$LAST" ] || exit 1
+n=0; while read -r _; do n=$((n + 1)); done <calls
 cd containers
-ids=$(printf '%s\n' "$@" | grep -E '^(old|new)')
+for word; do case $word in old* | new*) ids="${ids:+$ids }$word" ;; esac; done
 become() { [ -n "$ids" ] && for id in $ids; do echo "$1" >"$id"; done; }
+if [ "$n" -ge "$FIRST" ] && [ "$n" -le "$LAST" ]; then
+	[ "$1" != wait ] || become exited
+	exit 1
+fi
 case "$*" in
-"compose ps "*) ls ;;
+"compose ps "*) printf '%s\n' * ;;
 "compose up "*) ids="new1 new2"; become starting ;;
-"inspect "*) ;;
+"inspect "*.Name*) printf '/web-%s\n' $ids ;;
+"inspect "*.State*) cat $ids ;;
+"inspect "*) printf 'host port %s\n' "" 0 8000-8009 "$PORT" ;;
 "logs "*) cat $ids && echo "the log of $ids" ;;
 "wait"* | "drain -end "*) become serving ;;
 "drain "*) become drained ;;
@@ -53,8 +58,20 @@ func TestRedeploy_AnyCommandFails(t *testing.T) {
 	if whole.failed || whole.states != after {
 		t.Fatalf("without a failure: %+v", whole)
 	}
+	fixed := redeploy(t, bin, 0, 0, "PORT=80")
+	if !fixed.failed || fixed.states != before || !strings.Contains(fixed.output, "One host at a time") {
+		t.Errorf("with a fixed host port: %+v", fixed)
+	}
+	const wait = "wait -timeout 1s "
+	drained := slices.Index(whole.calls, "drain -wait -reason redeploy old1 old2")
+	if !slices.Contains(whole.calls[drained:], wait+"new2") {
+		t.Errorf("the new containers are not checked after the drain: %+v", whole)
+	}
 	for i, call := range whole.calls {
 		for _, failures := range []int{1, 2, 3, 1000} {
+			if failures > 1 && (strings.HasPrefix(call, "inspect") || call == wait+"new2") {
+				break // a neighbouring call takes the same path
+			}
 			r := redeploy(t, bin, i+1, i+failures)
 			wrong := func(what string) { t.Errorf("%d failures from %q: %s: %+v", failures, call, what, r) }
 			switch {
@@ -62,15 +79,18 @@ func TestRedeploy_AnyCommandFails(t *testing.T) {
 				wrong("the failure is ignored")
 			case !strings.Contains(r.output, "redeploy.sh: "):
 				wrong("no message")
-			case !strings.Contains(r.states, before) && !strings.Contains(r.states, after):
-				wrong("neither version serves")
-			case r.states != before && !strings.Contains(r.output, "(the old ones are old1 old2)"):
+			case !strings.Contains(r.states, before) && !strings.Contains(r.states, after) &&
+				!strings.Contains(r.output, "berth drain -end web-old1 web-old2"):
+				wrong("neither version serves, and there is no remedy")
+			case r.states != before && !strings.Contains(r.output, "(the old ones are web-old1 web-old2)"):
 				wrong("containers stay behind, and the remedy does not tell them apart")
-			case call == "wait new1" && slices.Contains(r.calls, "wait new2"):
+			case call == wait+"new1" && slices.Contains(r.calls[i:], wait+"new2"):
 				wrong("it goes on waiting")
-			case call == "wait new1" && failures == 1 && !strings.Contains(r.output, "the log of new1"):
+			case call == wait+"new1" && failures == 1 && !strings.Contains(r.output, "the log of new1"):
 				wrong("the log is removed unseen")
-			case r.states != before && failures == 1 && strings.HasPrefix(call, "drain"):
+			case call == wait+"new1" && failures == 1 && !strings.Contains(r.output, "web-new1 has exited"):
+				wrong("the exit is not reported")
+			case r.states != before && failures == 1 && (i == drained || strings.HasPrefix(call, wait)):
 				wrong("no rollback")
 			}
 		}
@@ -78,7 +98,7 @@ func TestRedeploy_AnyCommandFails(t *testing.T) {
 }
 
 // redeploy runs compose/redeploy.sh on two serving containers, with the stand-ins in bin.
-func redeploy(t *testing.T, bin string, firstFailure, lastFailure int) redeployment {
+func redeploy(t *testing.T, bin string, firstFailure, lastFailure int, environ ...string) redeployment {
 	script, err := filepath.Abs("../../compose/redeploy.sh")
 	testutil.NoError(t, err)
 	dir := t.TempDir()
@@ -88,6 +108,7 @@ func redeploy(t *testing.T, bin string, firstFailure, lastFailure int) redeploym
 		cmd.Env = []string{
 			"PATH=" + bin + ":" + os.Getenv("PATH"), fmt.Sprint("FIRST=", firstFailure), fmt.Sprint("LAST=", lastFailure),
 		}
+		cmd.Env = append(cmd.Env, environ...)
 		out, err := cmd.CombinedOutput()
 		return strings.TrimSpace(string(out)), err
 	}
