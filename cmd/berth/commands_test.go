@@ -241,6 +241,9 @@ func TestProgram(t *testing.T) {
 		"kv gte":             "127 Error: there is no command \"kv gte\", did you mean `berth kv get`?",
 		"acl token lits":     "127 Error: there is no command \"acl token lits\", did you mean `berth acl token list`?",
 		"ps":                 "127 Error: there is no command \"ps\", did you mean `berth instances`?",
+		"retire host-1":      "127 did you mean `berth remove`?",
+		"redeploy web":       "127 did you mean `berth drain`?",
+		"services":           "1 `berth instances` lists the services",
 		"something else":     "127 Error: there is no command \"something\"; `berth -help` lists them",
 		"kv get -keyss shop": "1 Error: flag provided but not defined: -keyss, did you mean -keys?",
 	} {
@@ -271,6 +274,8 @@ func TestEveryCommandHasHelp(t *testing.T) {
 			t.Errorf("%s: synopsis %q, help %q", s.name, c.Synopsis(), c.Help())
 		}
 	}
+	introduction, _, _ := strings.Cut(manual(), ".SH COMMANDS")
+	testutil.Equal(t, strings.Contains(introduction, "berth status"), true)
 	if m := manual(); !strings.Contains(m, `.SS "berth resolve [options] NAME [TYPE]"`) {
 		t.Error("the manual page does not show resolve")
 	}

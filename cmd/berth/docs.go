@@ -29,11 +29,34 @@ func (c *docsMan) run(e *env, _ []string) int {
 	return 0
 }
 
+const manualDescription = `.SH DESCRIPTION
+berth gives Docker containers DNS names, such as web.service.consul, that lead to their healthy instances on any host.
+An agent on each host registers the containers, checks their health and serves DNS.
+Start with these commands:
+.TP
+.B berth init
+Start a cluster on this host, or join one.
+.TP
+.B berth status
+Show this host, the cluster and the open problems.
+.TP
+.B berth instances
+List what runs where, and its health.
+.TP
+.B berth explain NAME
+Show how to call a service, or why a container is not registered.
+.TP
+.B berth doctor
+Show what is wrong, with causes and remedies.
+`
+
 // manual returns the manual page berth(1).
 func manual() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, ".TH BERTH 1 \"\" \"berth %s\"\n", version)
-	b.WriteString(".SH NAME\nberth \\- service discovery for Docker hosts\n.SH SYNOPSIS\n.B berth\ncommand [options] [arguments]\n.SH COMMANDS\n")
+	b.WriteString(".SH NAME\nberth \\- service discovery for Docker hosts\n")
+	b.WriteString(".SH SYNOPSIS\n.B berth\ncommand [options] [arguments]\n")
+	b.WriteString(manualDescription + ".SH COMMANDS\n")
 	for _, s := range specs() {
 		if strings.HasPrefix(s.name, "docs") {
 			continue

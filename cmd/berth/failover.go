@@ -69,6 +69,9 @@ func (c *failoverCommand) set(e *env, service string, datacenters []string) int 
 	} else if meant := similarService(e, s.Service); meant != "" {
 		e.errorf("Warning: there is no service %s; did you mean %s? `berth failover -remove %s` undoes this",
 			s.Service, plain.Line(meant), plain.Operand(s.Service))
+	} else {
+		e.errorf("Warning: %s leads nowhere now. If the name is wrong, `berth failover -remove %s` undoes this",
+			s.Service, plain.Operand(s.Service))
 	}
 	return 0
 }

@@ -70,6 +70,7 @@ func TestFailover_Command(t *testing.T) {
 		{"WEB.service.consul. DC2", 0, "web fails over to dc2 (1 healthy)"},
 		{"web dc2", 0, "leads to dc2 now"},
 		{"my_app dc2", 0, "Warning: dc2 has no healthy instance of my-app"},
+		{"my_app dc2", 0, "`berth failover -remove my-app` undoes this"},
 		{"raw_name dc2", 0, "raw_name fails over to dc2 (1 healthy)"},
 		{"", 0, "web dc1 (0 healthy) dc2 (1 healthy) dc2"},
 		{"shop dc2", 0, "did you mean shop-8080?"},

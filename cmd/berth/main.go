@@ -62,6 +62,9 @@ func runCommand(e *env, words []string) int {
 	status, err := c.Run()
 	e.sayLines(e.stdout, &help)
 	e.sayLines(e.stderr, &usage)
+	if c.Subcommand() == "services" {
+		e.errorf("\n`berth instances` lists the services and their health.")
+	}
 	if err != nil {
 		e.errorf("%v", err)
 		return 1

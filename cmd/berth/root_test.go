@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"berth/internal/client"
+	"berth/internal/dropin/image"
 	"berth/internal/testkit/testutil"
 )
 
@@ -148,4 +149,11 @@ func TestUI_WithoutACLs(t *testing.T) {
 	r := berthCommand(t, append(a.environ(), "SSH_CONNECTION=192.0.2.1 4000 192.0.2.2 2222", "SUDO_USER=ann"), "", "ui")
 	testutil.Equal(t, r.stdout, "http://"+a.addr+"/ui/\n")
 	testutil.Equal(t, strings.HasSuffix(r.stderr, ":"+a.addr+" -p 2222 ann@192.0.2.2\n"), true)
+
+	var out strings.Builder
+	inImage := &env{ctx: t.Context(), vars: a.environ(), stdout: &out, stderr: &out, image: new(image.Image)}
+	testutil.Equal(t, runCommand(inImage, []string{"ui"}), 0)
+	if got := out.String(); !strings.Contains(got, "HTTP port is published") || strings.Contains(got, "ssh -N") {
+		t.Errorf("in an image: %s", got)
+	}
 }

@@ -37,7 +37,8 @@ type overview struct {
 	Partial  bool              // ACLs may hide members, instances or problems
 	Unknown  map[string]string // the reasons, by field
 
-	mu sync.Mutex // guards Partial and Unknown
+	left *problems.Problem // why this host is in no cluster; nil for a member
+	mu   sync.Mutex        // guards Partial and Unknown
 }
 
 type hostOverview struct {
@@ -110,6 +111,12 @@ func (o *overview) read(e env) error {
 	for _, m := range members {
 		if leader := o.Cluster.Leader; leader != nil && *leader == net.JoinHostPort(m.Addr, m.Tags["port"]) {
 			o.Cluster.LeaderName = m.Name
+		}
+	}
+	for _, p := range o.Problems {
+		if p.Kind == problems.KindLeft { // its gossip has only itself, which is no cluster
+			o.left, o.Cluster = &p, clusterOverview{}
+			o.Unknown["Members"] = p.Why
 		}
 	}
 	if o.Problems == nil {

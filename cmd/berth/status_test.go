@@ -10,18 +10,21 @@ import (
 
 func TestStatus_FitsOneScreen(t *testing.T) {
 	problem := `{"Severity":"critical","Datacenter":"dc1","What":"` + strings.Repeat("long ", 40) + `"}`
-	r := newFakeAgent(t, map[string]string{
+	a := newFakeAgent(t, map[string]string{
 		"GET /v1/agent/self":          `{"Config":{"NodeName":"n1","Datacenter":"dc1"}}`,
 		"GET /v1/agent/members":       membersJSON,
 		"GET /v1/status/leader":       `""`,
 		"GET /v1/catalog/datacenters": `["dc1","dc2"]`,
 		"GET /v1/catalog/instances":   "403|Permission denied",
 		"GET /v1/health/problems":     "[" + strings.Repeat(problem+",", 19) + problem + "]",
-	}).ask(t, "status")
+	})
+	r := a.ask(t, "status")
 	r.mustSay(t, 0, "Leader none", "others: dc2", "tolerance unknown", "Services unknown", "Problems: 40", "35 more")
-	for i, line := range strings.Split(r.stdout, "\n") {
+	r.mustSay(t, 0, strings.Repeat("long ", 39))
+	screen := onTerminal(t, "status", "BERTH_HTTP_ADDR="+a.URL, "NO_COLOR=1")
+	for i, line := range strings.Split(screen, "\n") {
 		if i >= 24 || utf8.RuneCountInString(line) > 80 {
-			t.Fatalf("line %d is off the screen:\n%s", i+1, r.stdout)
+			t.Fatalf("line %d is off the screen:\n%s", i+1, screen)
 		}
 	}
 }

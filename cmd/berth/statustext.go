@@ -16,7 +16,21 @@ const (
 	statusNames    = 3
 )
 
+// statusScreen counts the rows that are left for wrapping.
+type statusScreen struct {
+	*env
+	spareRows int
+}
+
 func (o *overview) print(e *env) {
+	var unwrapped strings.Builder
+	o.printSections(&statusScreen{env: &env{stdout: &unwrapped}})
+	_, rows := terminalSize(e.stdout)
+	used := strings.Count(unwrapped.String(), "\n") + 1 // with the next prompt
+	o.printSections(&statusScreen{env: e, spareRows: max(0, rows-used)})
+}
+
+func (o *overview) printSections(e *statusScreen) {
 	e.printf("This host")
 	if o.Unknown["Agent"] != "" {
 		e.statusLine("Agent", "not responding", "not responding")
@@ -25,6 +39,12 @@ func (o *overview) print(e *env) {
 		return
 	}
 	o.printHost(e)
+	if o.left != nil {
+		e.printf("\nIn no cluster")
+		e.paragraph("  Why         ", o.left.Why)
+		e.paragraph("  Remedy      ", o.left.Remedy)
+		return
+	}
 	e.printf("\nCluster")
 	o.printCluster(e)
 	o.printProblems(e)
@@ -33,10 +53,16 @@ func (o *overview) print(e *env) {
 	}
 }
 
-// statusLine prints exactly one line. Other commands have the whole of a text that it cuts.
-func (e *env) statusLine(label, value string, states ...string) {
-	line := fmt.Sprintf("  %-12s%s", label, plain.Line(value))
-	e.say(e.stdout, cutToWidth(line, cmp.Or(e.width(), defaultColumns)), states...)
+// statusLine wraps a long line while the screen has room, and cuts it after that. A pipe gets it whole.
+func (e *statusScreen) statusLine(label, value string, states ...string) {
+	label, value = fmt.Sprintf("  %-12s", label), plain.Line(value)
+	text := hanging(label, value, e.width())
+	if more := strings.Count(text, "\n"); more <= e.spareRows {
+		e.spareRows -= more
+	} else {
+		text = cutToWidth(label+value, e.width())
+	}
+	e.say(e.stdout, text, states...)
 }
 
 func (o *overview) unknown(field string) string {
@@ -54,7 +80,7 @@ func (o *overview) counts(t tally, field string) string {
 	return cmp.Or(strings.Join(plain.Each(t.states(), count), ", "), "none")
 }
 
-func (o *overview) printHost(e *env) {
+func (o *overview) printHost(e *statusScreen) {
 	h := o.Host
 	if h.Name == "" {
 		e.statusLine("Name", o.unknown("Host"))
@@ -71,13 +97,17 @@ func (o *overview) printHost(e *env) {
 	}
 	e.statusLine("DNS", dns)
 	e.statusLine("Resolver", o.resolverText())
-	e.statusLine("Instances", o.counts(h.Instances, "Instances"), h.Instances.states()...)
+	if o.left == nil {
+		e.statusLine("Instances", o.counts(h.Instances, "Instances"), h.Instances.states()...)
+	}
 }
 
 func (o *overview) resolverText() string {
 	switch r := o.Host.Resolver; {
 	case r == nil:
 		return o.unknown("Resolver")
+	case !r.Installed && o.left != nil:
+		return "not set up"
 	case !r.Installed:
 		return "not set up; `berth host install` makes berth the resolver"
 	case len(r.Notes) > 0:
@@ -87,7 +117,7 @@ func (o *overview) resolverText() string {
 	}
 }
 
-func (o *overview) printCluster(e *env) {
+func (o *overview) printCluster(e *statusScreen) {
 	c := o.Cluster
 	datacenter := cmp.Or(c.Datacenter, o.unknown("OtherDatacenters"))
 	if len(c.OtherDatacenters) > 0 {
@@ -119,7 +149,7 @@ func (o *overview) printCluster(e *env) {
 	e.statusLine("Services", services, c.Instances.states()...)
 }
 
-func (o *overview) printProblems(e *env) {
+func (o *overview) printProblems(e *statusScreen) {
 	switch {
 	case o.Problems == nil:
 		e.printf("\nProblems")

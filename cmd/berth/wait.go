@@ -20,7 +20,7 @@ var waitSpecs = []spec{{
 	synopsis:         "Wait until a service or container is healthy in DNS",
 	help: "A container is given by its name, its ID or its Compose service. If this host has such a\n" +
 		"container, its current run must be healthy, also when a service has the same name;\n" +
-		"NAME.service.consul means the service alone. After the timeout the command says what is\n" +
+		"to accept any instance, give NAME.service.consul. After the timeout the command says what is\n" +
 		"missing, and the exit status is 1. Where ACLs refuse the request, it queries DNS instead.",
 	make: func() action { return new(waitCommand) },
 }}
@@ -74,6 +74,8 @@ type candidate struct {
 type sighting struct {
 	local   []candidate // containers of this host
 	service []candidate // instances of the service, or else of containers on other hosts
+
+	repeated []string // the names in service that are instances of the containers in local
 }
 
 func (c *waitCommand) run(e *env, args []string) int {
@@ -160,7 +162,9 @@ func (c *waitCommand) whyNot(e *env, seen sighting, err error) (lines []string) 
 	if err != nil {
 		return []string{err.Error()}
 	}
-	all := slices.Concat(seen.local, seen.service)
+	all := slices.DeleteFunc(slices.Concat(seen.local, seen.service), func(x candidate) bool {
+		return slices.Contains(seen.repeated, x.name)
+	})
 	healthy, _ := c.verdict(seen)
 	switch {
 	case len(all) == 0 && c.denied:
@@ -169,7 +173,7 @@ func (c *waitCommand) whyNot(e *env, seen sighting, err error) (lines []string) 
 		lines = c.unregistered(e)
 	case len(healthy) >= c.count:
 		lines = append(lines, fmt.Sprintf("the service is healthy, but not this host's container; "+
-			"%s.service.%s means the service alone", c.name, c.domain))
+			"to accept any instance, run `berth wait %s.service.%s`", c.name, c.domain))
 	default:
 		lines = append(lines, fmt.Sprintf("%d healthy, %d wanted", len(healthy), c.count))
 	}

@@ -104,8 +104,12 @@ func TestWait_ServicesAndContainers(t *testing.T) {
 	h.engine.Silence(false)
 
 	// The service does not stand in for this host's container of the same name.
-	h.compose("web", "starting")
-	h.wait("-timeout", "1ms", "web").mustSay(t, 1, "not this host's container", "web.service.consul")
+	h.compose("web", "unhealthy")
+	h.awaitFailure("web")
+	if r := h.wait("-timeout", "1ms", "web"); strings.Contains(r.stderr, ":web:80") {
+		t.Errorf("the container's fault is repeated for its instance: %s", r.stderr)
+	}
+	h.wait("-timeout", "1ms", "web").mustSay(t, 1, "not this host's container", "berth wait web.service.consul")
 	h.wait("web.service.consul").mustSay(t, 0, "shop-app-2")
 
 	h.socket += "-none"

@@ -32,6 +32,7 @@ type catalogLook struct {
 	failed      *failedHosts // nil: the name is of another datacenter
 	services    map[string][]*berth.HealthEntry
 	answers     map[string]berth.Resolution // by service
+	judged      []string                    // the instances whose faults a local container reports
 }
 
 func newCatalogLook(e *env, s *subject) *catalogLook {
@@ -81,6 +82,7 @@ func (c *waitCommand) lookInCatalog(e *env) (seen sighting, err error) {
 			return seen, err
 		}
 	}
+	seen.repeated = l.judged
 	seen.service, err = l.candidates(entries)
 	return seen, err
 }
@@ -316,6 +318,7 @@ func (l *catalogLook) containerFaults(c localContainer, r berth.ContainerReport)
 			return nil, err
 		}
 		faults = append(faults, more...)
+		l.judged = append(l.judged, place(entries[i]))
 	}
 	if !registered {
 		return []string{notRegistered(r)}, nil

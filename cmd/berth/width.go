@@ -15,20 +15,25 @@ import (
 	"berth/internal/text/plain"
 )
 
-// defaultColumns is for a terminal that reports no size, as that of `docker exec` does at first.
-const defaultColumns = 80
+// These are for a terminal that reports no size, as that of `docker exec` does at first.
+const defaultColumns, defaultRows = 80, 24
 
 // terminalWidth returns how many characters fit on a line, or 0 if w is no terminal.
 func terminalWidth(w io.Writer) int {
+	columns, _ := terminalSize(w)
+	return columns
+}
+
+func terminalSize(w io.Writer) (columns, rows int) {
 	f, ok := w.(*os.File)
 	if !ok {
-		return 0
+		return 0, 0
 	}
 	size, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
 	if err != nil {
-		return 0
+		return 0, 0
 	}
-	return cmp.Or(int(size.Col), defaultColumns)
+	return cmp.Or(int(size.Col), defaultColumns), cmp.Or(int(size.Row), defaultRows)
 }
 
 func (e *env) width() int { return terminalWidth(e.stdout) }

@@ -46,7 +46,7 @@ func TestTerminal_FitsAndColours(t *testing.T) {
 		"operator raft list-peers": {id, address},
 		"instances":                {yellow + "warning", id, address},
 		"doctor":                   {yellow + "WARNING", command},
-		"status":                   {yellow + "WARNING"},
+		"status":                   {yellow + "WARNING", "\n              critical"},
 		"ps":                       {red + "Error"},
 		"help":                     {"instances"},
 	} {
@@ -76,9 +76,7 @@ func TestTerminal_CountsColumnsNotCharacters(t *testing.T) {
 	testutil.Equal(t, fitTable(rows, 80, false), "Node    DC\n東京都  a\ncafe\u0301    b")
 	word := strings.Repeat("東", 30)
 	testutil.Equal(t, fitText(word+" "+word, 80), word+"\n"+word)
-	var out strings.Builder
-	(&env{stdout: &out}).statusLine("Name", word+word)
-	testutil.Equal(t, out.String(), "  Name        "+word+"東東…\n")
+	testutil.Equal(t, cutToWidth(word+word, 66), word+"東東…")
 }
 
 func FuzzFitText_ChangesOnlySpace(f *testing.F) {
