@@ -29,6 +29,8 @@ const (
 	longStream      = time.Minute // a stream cut after this long is a proxy's habit
 	stableStream    = 30 * time.Second
 	permissionPause = 10 * time.Second
+	restartLasts    = time.Minute // an engine that was lost this recently is probably restarting
+	restartPause    = 200 * time.Millisecond
 )
 
 // errReconnect ends a connection whose event stream is not complete, or which was made to another version of the engine.
@@ -39,7 +41,9 @@ type watcher struct {
 	*shared
 	inbox chan any // connected, disconnected, listResult or stillRunning
 
-	sawStopped bool // findFailedStarts is done; one connection at a time uses it
+	// One connection at a time uses these.
+	sawStopped  bool      // findFailedStarts is done
+	workedUntil time.Time // the end of the last connection that listed the containers and did not fail at once
 }
 
 // Messages from the watcher to the loop.
@@ -79,6 +83,8 @@ func (w *watcher) connectLoop(ctx context.Context) error {
 		lastText = w.logLost(err, lived, lastText)
 		if errors.Is(err, fs.ErrPermission) {
 			wait = permissionPause
+		} else if time.Since(w.workedUntil) < restartLasts {
+			wait = min(wait, restartPause)
 		}
 		if backoff.Sleep(ctx, wait) != nil {
 			return nil
@@ -259,6 +265,11 @@ func (w *watcher) listLoop(ctx context.Context, eng *engine, info engineInfo, re
 		return fmt.Errorf("first list: %w", err)
 	}
 	w.send(ctx, connected{eng, info, list})
+	defer func(began time.Time) {
+		if time.Since(began) > time.Second {
+			w.workedUntil = time.Now()
+		}
+	}(time.Now())
 	for {
 		// A little shorter than Resync, so that all hosts do not list at once.
 		resync := time.After(w.cfg.Resync - rand.N(w.cfg.Resync/5+1))

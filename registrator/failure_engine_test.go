@@ -91,6 +91,14 @@ func TestFailure_DockerRestarts(t *testing.T) {
 		gone, back := h.web("gone", "1000"), h.web("back", "1001")
 		h.pass(10 * time.Millisecond)
 		h.want("before", sid("back"), sid("gone"))
+		for range 5 { // neither a slow restart nor a series of them delays the reconnect
+			h.pass(2 * time.Second)
+			h.eng.Down()
+			h.pass(8 * time.Second)
+			h.eng.Up()
+			h.pass(250 * time.Millisecond)
+			testutil.NoError(t, h.reg.Trouble())
+		}
 		h.eng.Down() // some of the events of the shutdown never arrive
 		h.eng.Die(gone, 0, false)
 		h.eng.Die(back, 0, false)
