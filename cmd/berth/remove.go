@@ -55,6 +55,9 @@ func (c *removeCommand) run(e *env, args []string) int {
 		}
 	}
 	e.printf("Removed %s.", done.Node)
+	if plan.Status == "alive" {
+		e.printf("If you keep that machine, run `berth host uninstall` there, and restart Docker.")
+	}
 	return 0
 }
 

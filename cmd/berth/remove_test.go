@@ -104,10 +104,10 @@ func TestRemove_Clients(t *testing.T) {
 	testutil.Equal(t, strings.HasSuffix(out.String(), "Remove live? [y/N] Nothing was changed.\n"), true)
 
 	dead.powerOff()
-	s.now("remove live -yes", 0, "Removed live.", "!join token", "!backup")
+	s.now("remove live -yes", 0, "Removed live.", "berth host uninstall", "!join token", "!backup")
 	s.now("catalog services", 0, "!db")
 	s.refusesToken(token, "catalog nodes", "ACL not found")
-	live.soon("health", 1, "was removed", "berth init -join")
+	live.soon("health", 1, "was removed", "berth init -join", "berth host uninstall")
 	live.now("join "+s.ip, 1, "berth init -join")
 	metrics := onLive.get("/v1/agent/metrics?format=prometheus&token=" + live.rootToken())
 	testutil.Equal(t, strings.Contains(metrics, "go_goroutines"), true)
@@ -115,7 +115,7 @@ func TestRemove_Clients(t *testing.T) {
 	testutil.Equal(t, slices.Contains(s.roster().GossipKeys, live.roster().GossipKeys[0]), false)
 
 	s.soon("doctor", exitProblems, "berth remove dead")
-	s.now("remove -yes dead", 0, "(failed)", "!leave")
+	s.now("remove -yes dead", 0, "(failed)", "!leave", "!uninstall")
 	s.now("doctor", 0)
 	s.now("remove -yes dead", 0, "(gone)")
 	dead.start().soon("doctor", exitProblems, "dead is out of its cluster")
