@@ -173,6 +173,15 @@ func (c *hostInstall) flags(f *flagSet) {
 }
 
 func (c *hostInstall) run(e *env, args []string) int {
+	status := c.install(e, args)
+	if status == 0 && !c.dryRun && c.o.Mode != hostdns.Print {
+		e.finishDocker(false)
+	}
+	return status
+}
+
+// install leaves Docker's restart to the caller.
+func (c *hostInstall) install(e *env, args []string) int {
 	if len(args) == 0 {
 		c.askAgent(e)
 	}

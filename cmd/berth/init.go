@@ -10,15 +10,20 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"berth/cmd/berth/internal/hostinit"
 	"berth/daemon/options"
+	"berth/internal/backoff"
+	"berth/internal/client"
 	"berth/internal/datadir"
 	"berth/internal/host/hostdns"
 	"berth/internal/join/enroll"
 	"berth/internal/join/jointoken"
+	"berth/internal/problems"
 	"berth/internal/text/plain"
 	"berth/internal/text/textfile"
 )
@@ -156,8 +161,8 @@ func (c *initCommand) offerInstall(e *env) int {
 	install := new(hostInstall)
 	newFlagSet("host install", install) // sets the defaults
 	install.o.Yes = true
-	if install.run(e, nil) != 0 {
-		return e.errorf("This host is in the cluster, but keeps its former resolver. "+
+	if install.install(e, nil) != 0 {
+		return e.errorf("This host is in the cluster, and only its resolver is left to set up. "+
 			"When the error above is resolved, run `%s`.", command)
 	}
 	e.finishDocker(true)
@@ -169,10 +174,34 @@ func (e *env) finishDocker(mayRestart bool) {
 	switch {
 	case !new(hostdns.Host).DockerAwaitsRestart():
 	case mayRestart && hostinit.RestartUnusedDocker(e.ctx) == nil:
+		e.awaitDocker()
 		e.printf("\nDocker had no containers and was restarted: new ones resolve the cluster's names.")
 	default:
 		e.printf("\nOne step is left. Containers do not resolve the cluster's names until you run" +
 			"\n\n  systemctl restart docker\n\nThat stops the running containers, unless live-restore is on.")
+	}
+}
+
+// reconnectLimit bounds awaitDocker. What lasts longer is a real problem, which `berth status` then shows.
+const reconnectLimit = 15 * time.Second
+
+// awaitDocker waits until the agent has the restarted engine, and the leader, which `berth status` asks, knows that.
+func (e *env) awaitDocker() {
+	ctx, cancel := context.WithTimeout(e.ctx, reconnectLimit)
+	defer cancel()
+	node := e.agentSelf(ctx).Config.NodeName
+	pending := func(p problems.Problem) bool {
+		return p.Node == node && (p.Kind == problems.KindDockerUnreachable || p.Kind == problems.KindDockerRestart)
+	}
+	only := client.Query("kind", string(problems.KindDockerUnreachable))
+	for backoff.Sleep(ctx, 200*time.Millisecond) == nil {
+		var own struct{ Warnings []string }
+		var listed []problems.Problem
+		err := errors.Join(e.agent.Get(ctx, "/v1/status/health", only, &own),
+			e.agent.Get(ctx, "/v1/health/problems", nil, &listed))
+		if err != nil || len(own.Warnings) == 0 && !slices.ContainsFunc(listed, pending) {
+			return
+		}
 	}
 }
 

@@ -34,7 +34,7 @@ func TestInit_OneCommandBringsAHostBack(t *testing.T) {
 	b.says(clients, "(?s)stays one.*nothing to change")
 
 	a.sh("berth remove -yes b")
-	b.says(clients, "b is a client")
+	b.says(clients, "(?s)was a berth server before.*b is a client")
 }
 
 func TestInit_ClientsOutliveTheirServers(t *testing.T) {

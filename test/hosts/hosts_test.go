@@ -105,9 +105,9 @@ func TestThreeHosts(t *testing.T) {
 	printed := doc.Run("berth init -yes", h1)
 	doc.Token = l.JoinToken(printed)
 
-	for _, printed := range []string{printed, h1.Sh("berth init -yes")} {
-		if !strings.Contains(printed, "One step is left") {
-			t.Fatalf("Docker has a container, and init does not ask for its restart:\n%s", printed)
+	for _, printed := range []string{printed, h1.Sh("berth init -yes"), h1.Sh("berth host install -yes")} {
+		if strings.Count(printed, "One step is left") != 1 {
+			t.Fatalf("Docker has a container, so want one request for its restart:\n%s", printed)
 		}
 	}
 	h1.Await("berth doctor | grep 'Containers on host-1 do not ask berth yet'")
@@ -120,8 +120,9 @@ func TestThreeHosts(t *testing.T) {
 		if *clients {
 			h.Sh(strings.Replace(doc.Script("berth init -join"), " -server", "", 1))
 		} else {
-			doc.Run("berth init -join", h)
+			lacks(t, doc.Run("berth init -join", h), "before-init")
 		}
+		lacks(t, h.Sh("berth status || true"), "Docker on "+h.Name, "Containers on "+h.Name)
 		tr.lookUpInContainer(h, "upstream", "example.com")
 	}
 	for _, h := range all {

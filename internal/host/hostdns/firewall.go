@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"berth/internal/host/firewall"
+	"berth/internal/host/sockets"
 )
 
 func (h *Host) firewalls(ctx context.Context) firewall.Set {
@@ -127,7 +128,7 @@ func (p *plan) checkBridges(ctx context.Context) error {
 		return errors.New("interrupted, and nothing was changed")
 	}
 	stops := report.noDNS()
-	text := "containers would have no DNS, so nothing was changed."
+	text := "containers would have no DNS, so the resolver was not changed."
 	for _, f := range report.all() {
 		switch {
 		case f.fix == "":
@@ -142,6 +143,22 @@ func (p *plan) checkBridges(ctx context.Context) error {
 		return errors.New(text + "\nThen install again. Or leave containers as they are, with --no-docker.")
 	}
 	return nil
+}
+
+// ContainerRules returns the firewall rules that an installation would ask for, each group with its reason, or "".
+func ContainerRules(ctx context.Context, advertised netip.Addr) (text string) {
+	h := &Host{Instances: func(context.Context) (netip.Addr, []netip.AddrPort) { return advertised, nil }}
+	dns := netip.AddrPortFrom(sockets.FirstIPv4("docker0").Addr(), h.port())
+	report := h.examineBridges(ctx, dns, h.installedDomain())
+	if report.requests == nil { // a failed query alone proves no firewall: the agent may not have port 53 yet
+		return ""
+	}
+	for _, f := range report.all() {
+		if f.fix != "" {
+			text += "\n  " + f.text + "; " + f.fix
+		}
+	}
+	return text
 }
 
 // Blocked says what this host's firewall keeps the containers of its present networks from, or "". It probes only as root,

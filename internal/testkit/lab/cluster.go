@@ -60,14 +60,12 @@ func (l *Lab) BuildPackage() {
 
 // init runs `berth init` as a user would: where it stops with rules for the firewall, those, and then the command again.
 func (h *Host) init(args string) (printed string) {
-	for range 2 { // the agents' ports, and the containers' DNS
-		printed, err := h.Try("berth init -yes" + args)
-		if err == nil {
-			return printed
-		}
-		if !h.FollowRules(printed) {
-			h.t.Fatal(err)
-		}
+	printed, err := h.Try("berth init -yes" + args)
+	if err == nil {
+		return printed
+	}
+	if !h.FollowRules(printed) { // one refusal has to name all rules
+		h.t.Fatal(err)
 	}
 	return h.Sh("berth init -yes" + args)
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"berth"
 	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
 	"berth/internal/datadir"
@@ -66,15 +67,21 @@ func (h *host) carryOut(ctx context.Context, p *plan) (Result, error) {
 		return Result{}, t.rollBack(ctx, err)
 	}
 	if p.data != nil && p.data.clean {
-		if kept := p.data.keep(h.dataDir); kept != "" {
-			h.say("The files of the former server are in %s, and are no longer needed. "+
-				"They have its cluster's secrets, so delete them.", kept)
+		if kept := p.data.keep(h.dataDir); kept != "" && h.hadSecrets() {
+			h.say("This host was a berth server before, and its old data is now in %s. "+
+				"Delete that directory: it is no longer needed, and may contain keys and tokens.", kept)
 		}
 	}
 	if h.service == nil {
 		return Result{}, nil
 	}
 	return running, nil
+}
+
+// hadSecrets is false for the unused lone server that the package starts, of which a new user does not know.
+func (h *host) hadSecrets() bool {
+	return h.file != "" || h.credentials != nil || h.status.Encrypted || h.cfg.Store.EncryptKey != "" ||
+		h.cfg.ACL.Mode() != berth.ACLOff || len(h.status.UserData) > 0
 }
 
 func (h *host) show(p *plan) {
