@@ -17,21 +17,25 @@ x-settings: &settings ./compose/two-datacenters:/demo:ro
 # The file, for Docker Desktop. With live-restore, restart the demo after dockerd (docs/image.md, "Docker's socket").
 x-socket: &socket /var/run/docker.sock:/var/run/docker.sock
 
+x-quiet: &quiet
+  attach: false # `docker compose logs NAME` has the output
+  depends_on: [shell] # Compose 2.26 panics at Ctrl-C unless an attached container is the last to stop
+
 x-agent: &agent
+  <<: *quiet
   image: berth
   pull_policy: never
   restart: unless-stopped
   stop_grace_period: 20s
-  attach: false # `docker compose logs NAME` has the output
 
 x-client: &client
   <<: *agent
   user: "0:0" # the group of Docker's socket differs from host to host
 
 x-app: &app
+  <<: *quiet
   image: berth-webapp
   pull_policy: never
-  attach: false
   command: ["8080"]
 
 services:
@@ -119,7 +123,6 @@ services:
     dns: 10.21.7.53
     environment: {BERTH_HTTP_ADDR: "10.21.7.53:8500", no_proxy: "*"}
     volumes: [*settings]
-    depends_on: [dc1-client-1, dc2-client-1, dc1-web, dc2-web]
 
 networks:
   default:

@@ -1,5 +1,5 @@
 #!/bin/sh
-# The last container of the demo. It waits until requests by name arrive, says what to try, and stays for
+# The only container of the demo that prints. It waits until requests by name arrive, says what to try, and stays for
 # `docker compose exec shell`.
 set -u
 trap exit TERM INT

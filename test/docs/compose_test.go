@@ -63,8 +63,8 @@ func TestCompose_UpIsTheDemo(t *testing.T) {
 func composeUp(t *testing.T, sh *shell) string {
 	t.Helper()
 	log := filepath.Join(t.TempDir(), "up.log")
-	out, err := sh.run(fmt.Sprintf(`docker compose --ansi never up >%[1]q 2>&1 &
-		while kill -0 $! && ! grep -qs 'down -v\|Still waiting' %[1]q; do sleep 0.2; done; cat %[1]q`, log))
+	out, err := sh.run(fmt.Sprintf(`SECONDS=0; docker compose --ansi never up >%[1]q 2>&1 &
+		while kill -0 $! && ((SECONDS < 290)) && ! grep -qs 'down -v' %[1]q; do sleep 0.2; done; cat %[1]q`, log))
 	testutil.NoError(t, err)
 	_, attached, _ := strings.Cut(out, "Attaching to shell-1\n")
 	if !strings.Contains(attached, "berth is ready") {
@@ -110,8 +110,10 @@ func TestCompose_FilesSuitComposeV2(t *testing.T) {
 		var project struct {
 			Version  string
 			Services map[string]struct {
-				Image string
-				Build any
+				Image     string
+				Build     any
+				Attach    *bool
+				DependsOn any `yaml:"depends_on"`
 			}
 		}
 		testutil.NoError(t, yaml.Unmarshal(text, &project))
@@ -123,6 +125,9 @@ func TestCompose_FilesSuitComposeV2(t *testing.T) {
 		}
 		builders := map[string]string{}
 		for name, s := range project.Services {
+			if s.Attach != nil && s.DependsOn == nil {
+				t.Errorf("%s: %s may stop after the attached containers, and Compose 2.26 then panics", file, name)
+			}
 			if s.Build == nil {
 				continue
 			}
