@@ -36,10 +36,12 @@ left_behind() {
 # await gives the container $1 up to $2 seconds to be healthy in DNS. It gives up as soon as the container has exited.
 await() {
 	name=$(names "$1") || return 1
-	for _ in $(seq "$2"); do
+	deadline=$(($(date +%s) + $2))
+	while :; do
 		why=$(berth wait -timeout 1s "$1" 2>&1) && return
 		state=$(docker inspect -f '{{.State.Status}}' "$1") || break
-		[ "$state" != exited ] || { say "$name has exited"; return 1; }
+		case $state in exited | restarting) say "$name has exited" && return 1 ;; esac
+		[ "$(date +%s)" -lt "$deadline" ] || break
 	done
 	say "$(printf '%s\n' "$why" | sed "s/^Error: $1 .*/$name is not healthy in DNS:/")"
 	return 1
@@ -88,7 +90,7 @@ ports='{{range .HostConfig.PortBindings}}{{range .}}host port {{println .HostPor
 	fail "cannot inspect the containers of $service"
 if port=$(printf '%s\n' "$settings" | grep -m 1 -xE 'host port [1-9][0-9]*'); then
 	say "old and new containers cannot share $port"
-	fail "follow \"One host at a time\" in docs/restarts.md, or remove the fixed port and run $compose up -d once"
+	fail "follow \"One host at a time\" in the manual's restarts.md, or remove the fixed port and run $compose up -d once"
 fi
 if id=$(printf '%s\n' "$settings" | grep -m 1 -E '^SERVICE_([0-9]+_((TCP|UDP)_)?)?ID=[^{]+$'); then
 	fail "old and new containers cannot share $id: remove that setting, and run $compose up -d once"

@@ -23,7 +23,7 @@ cd containers
 for word; do case $word in old* | new*) ids="${ids:+$ids }$word" ;; esac; done
 become() { [ -n "$ids" ] && for id in $ids; do echo "$1" >"$id"; done; }
 if [ "$n" -ge "$FIRST" ] && [ "$n" -le "$LAST" ]; then
-	[ "$1" != wait ] || become exited
+	[ "$1" != wait ] || become "${DEAD:-exited}"
 	exit 1
 fi
 case "$*" in
@@ -63,6 +63,10 @@ func TestRedeploy_AnyCommandFails(t *testing.T) {
 		t.Errorf("with a fixed host port: %+v", fixed)
 	}
 	const wait = "wait -timeout 1s "
+	firstWait := slices.Index(whole.calls, wait+"new1") + 1
+	if r := redeploy(t, bin, firstWait, firstWait, "DEAD=restarting"); !r.failed || r.states != before {
+		t.Errorf("with a crash under a restart policy: %+v", r)
+	}
 	drained := slices.Index(whole.calls, "drain -wait -reason redeploy old1 old2")
 	if !slices.Contains(whole.calls[drained:], wait+"new2") {
 		t.Errorf("the new containers are not checked after the drain: %+v", whole)
