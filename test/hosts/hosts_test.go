@@ -122,7 +122,7 @@ func TestThreeHosts(t *testing.T) {
 		} else {
 			lacks(t, doc.Run("berth init -join", h), "before-init")
 		}
-		lacks(t, h.Sh("berth status || true"), "Docker on "+h.Name, "Containers on "+h.Name)
+		h.Sh("berth status | grep 'Docker *connected'")
 		tr.lookUpInContainer(h, "upstream", "example.com")
 	}
 	for _, h := range all {
