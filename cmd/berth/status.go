@@ -56,6 +56,7 @@ type clusterOverview struct {
 	Leader           *string // its address; "" if there is none
 	LeaderName       string
 	Servers, Members tally
+	Encrypted        *bool // gossip
 	FailureTolerance *int
 	OtherDatacenters []string
 	Services         *int
@@ -189,6 +190,7 @@ func (o *overview) readSelf(e *env) {
 		return
 	}
 	o.Cluster.Datacenter = self.Config.Datacenter
+	o.Cluster.Encrypted = new(self.Stats["serf_lan"]["encrypted"] == "true")
 	h := &o.Host
 	h.Name, h.Address, h.Role = self.Config.NodeName, self.Member.Addr, "client"
 	if self.Stats["consul"]["server"] == "true" {

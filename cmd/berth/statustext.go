@@ -145,7 +145,11 @@ func (o *overview) printCluster(e *statusScreen) {
 		e.statusLine("Leader", leader)
 	}
 	e.statusLine("Servers", o.counts(c.Servers, "Members")+"; failure tolerance "+tolerance, c.Servers.states()...)
-	e.statusLine("Members", o.counts(c.Members, "Members"), c.Members.states()...)
+	members := o.counts(c.Members, "Members")
+	if c.Encrypted != nil && !*c.Encrypted && maps.Equal(c.Members, tally{"alive": 1}) { // as the package starts it
+		members += ", unencrypted; `berth init` starts or joins a cluster"
+	}
+	e.statusLine("Members", members, c.Members.states()...)
 	e.statusLine("Services", services, c.Instances.states()...)
 }
 

@@ -57,8 +57,8 @@ func (c *uiCommand) run(e *env, args []string) int {
 	local, err := url.Parse(login.Local)
 	switch {
 	case e.image != nil: // the agent's address may be a container's, where no sshd runs
-		e.errorf("If your browser does not reach that address, use in its place the Docker host and the host port\n" +
-			"where the agent's HTTP port is published; `docker ps` shows it.")
+		e.errorf("If your browser does not reach that address, use the host port where the agent's HTTP port " +
+			"is published; `docker ps` shows it.")
 	case err != nil || login.Local == "":
 	case login.Remote == "":
 		e.errorf("If your browser is on another machine, run there first:\n  %s", e.tunnel(local, login.Host))
