@@ -50,7 +50,7 @@ await() {
 # await_new fails at the first new container that is not in DNS in time. It shows its log, which a rollback removes.
 await_new() {
 	for id in $new; do
-		await "$id" "$1" || { docker logs --tail 20 "$id" >&2; return 1; }
+		await "$id" "$1" || { say "its log ends with:"; docker logs --tail 20 "$id" >&2; return 1; }
 	done
 }
 
