@@ -12,6 +12,7 @@ await() {
 		if [ -n "$deadline" ] && [ "$(date +%s)" -ge "$deadline" ]; then
 			printf 'Still waiting for %s:\n%s\n' "$what" "$output"
 			echo 'See "docker compose ps -a", and an agent with "docker compose logs dc1-client-1".'
+			echo 'If the images are from an earlier version, run "docker compose up --build".'
 			deadline=
 		fi
 		sleep 0.5
