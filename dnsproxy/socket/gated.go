@@ -62,6 +62,11 @@ func (g *gated) mute(muted bool) {
 		event.Events = unix.EPOLLIN
 	}
 	_ = g.raw.Control(func(gate uintptr) {
+		if !muted {
+			// Earlier data has left the descriptor on the gate's ready list, and Linux's ep_modify wakes the poller
+			// only for one that is not on it. Reading the gate while it is still muted clears that list.
+			readyEvents(gate, make([]unix.EpollEvent, 1))
+		}
 		_ = g.Control(func(fd uintptr) { _ = unix.EpollCtl(int(gate), unix.EPOLL_CTL_MOD, int(fd), &event) })
 	})
 }

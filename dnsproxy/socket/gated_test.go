@@ -1,0 +1,38 @@
+package socket
+
+import (
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"berth/internal/testkit/testutil"
+)
+
+func TestGated_UnmutingReportsWhatArrivedMeanwhile(t *testing.T) {
+	fd, err := unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK)
+	testutil.NoError(t, err)
+	g, err := newGated(fd)
+	testutil.NoError(t, err)
+	defer g.close()
+
+	// An edge-triggered poller like Go's, which the test can ask.
+	poller, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
+	testutil.NoError(t, err)
+	defer closeSocket(poller)
+	edge := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLET}
+	testutil.NoError(t, g.raw.Control(func(gate uintptr) {
+		testutil.NoError(t, unix.EpollCtl(poller, unix.EPOLL_CTL_ADD, int(gate), &edge))
+	}))
+	woken := func() bool { return len(readyEvents(uintptr(poller), make([]unix.EpollEvent, 1))) == 1 }
+
+	for range 100 { // Go's own poller sometimes clears the gate, which would hide the fault
+		g.mute(true)
+		_, err = unix.Write(fd, []byte("12345678"))
+		testutil.NoError(t, err)
+		testutil.Equal(t, woken(), false)
+		g.mute(false)
+		testutil.Equal(t, woken(), true)
+		_, err = unix.Read(fd, make([]byte, 8))
+		testutil.NoError(t, err)
+	}
+}
