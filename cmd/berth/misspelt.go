@@ -122,7 +122,7 @@ func (e *env) suggestIfUnknown(name string) {
 // suggestInstance is suggestService for the commands that take the ID of one of the agent's instances.
 func (e *env) suggestInstance(id string) {
 	var instances map[string]struct{ Service string }
-	_ = e.agent.Get(e.ctx, "/v1/agent/services", nil, &instances) // or no suggestion
+	e.getForSuggestion("/v1/agent/services", &instances)
 	ids := slices.Sorted(maps.Keys(instances))
 	meant := closest(id, ids)
 	if i := slices.IndexFunc(ids, func(other string) bool { return instances[other].Service == id }); i >= 0 {
