@@ -19,6 +19,7 @@ import (
 	"berth/internal/backoff"
 	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
+	"berth/internal/host/hostnet"
 	"berth/internal/join/hostcert"
 	"berth/internal/join/removal"
 	"berth/internal/problems"
@@ -209,7 +210,7 @@ func (s *Store) anyListens(addrs []string) error {
 			addr = joinHostPort(addr, strconv.Itoa(s.lan.Port()))
 		}
 		var conn net.Conn
-		if conn, err = net.DialTimeout("tcp", addr, listensTimeout); err == nil {
+		if conn, err = hostnet.DialTimeout(context.Background(), s.network, addr, listensTimeout); err == nil {
 			return conn.Close()
 		}
 	}

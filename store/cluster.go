@@ -17,6 +17,7 @@ import (
 	"berth"
 	"berth/internal/datadir"
 	"berth/internal/datadir/lastaddr"
+	"berth/internal/host/hostnet"
 	"berth/internal/host/sockets"
 	"berth/internal/problems/notify"
 	"berth/internal/signal"
@@ -35,10 +36,11 @@ type cluster struct {
 	port int    // server port; 0 on clients
 	addr string // ip:port that others reach this server at; "" on clients
 
-	trans *transport.Transport
-	tls   transport.TLS // nil: the server port is in clear text
-	lan   *gossip.Pool
-	wan   *gossip.Pool // nil: this agent is not in the WAN pool; clients never are
+	network hostnet.Network
+	trans   *transport.Transport
+	tls     transport.TLS // nil: the server port is in clear text
+	lan     *gossip.Pool
+	wan     *gossip.Pool // nil: this agent is not in the WAN pool; clients never are
 
 	isolated bool // see isolate
 	certs    certs
@@ -52,8 +54,8 @@ type cluster struct {
 	gone         *signal.Queue[string]     // addresses of servers that have failed or left
 	routes       atomic.Pointer[wanRoutes] // as a server has announced or a client has fetched them
 	home         home
-	tagging      [2]sync.Mutex // for each pool: keeps older tags from overwriting newer ones
-	joinedByHand atomic.Bool   // an operator has run a join here
+	tagging      [2]signal.Mutex // for each pool: keeps older tags from overwriting newer ones
+	joinedByHand atomic.Bool     // an operator has run a join here
 	leaving      atomic.Bool
 	onMembers    func([]berth.Member) // runs on the gossip goroutine: copies and signals only
 	eventLog
@@ -68,13 +70,16 @@ func openCluster(cfg *Config, dir dataDir, id string) (*cluster, error) {
 		return nil, err
 	}
 	tc := transport.Config{Logger: c.log, Handshake: cfg.Limits.Handshake, ConnsPerAddr: cfg.Limits.ConnsPerAddr, Long: lasting}
+	c.network = hostnet.At(cfg.Net.BindAddr, lastaddr.WasOnTunnel(cfg.DataDir, cfg.Net.BindAddr))
+	tc.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		return c.network.DialContext(ctx, "tcp", addr)
+	}
 	if drop := cfg.Net.Drop; drop != nil {
-		tc.Dial = dropDial(drop)
+		tc.Dial = dropDial(c.network, drop)
 	}
 	if cfg.Server {
 		bind, port := cfg.Net.BindAddr, cfg.Net.ServerPort
-		listen := sockets.ListenConfig(lastaddr.WasOnTunnel(cfg.DataDir, bind)).Listen
-		l, err := listen(context.Background(), "tcp", net.JoinHostPort(bind, strconv.Itoa(port)))
+		l, err := c.network.Listen(context.Background(), "tcp", net.JoinHostPort(bind, strconv.Itoa(port)))
 		if err != nil {
 			return nil, sockets.Explain(err, "the server port", "tcp", bind, port)
 		}

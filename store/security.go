@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"berth/internal/backoff"
+	"berth/internal/host/hostnet"
 	"berth/store/transport"
 )
 
@@ -63,8 +64,7 @@ func (c *cluster) retireKeys(ctx context.Context) error {
 var errCut = errors.New("link is cut")
 
 // dropDial dials unless drop says that the link is cut; connections die when it is cut later.
-func dropDial(drop func(addr string) bool) func(context.Context, string) (net.Conn, error) {
-	d := &net.Dialer{}
+func dropDial(d hostnet.Network, drop func(addr string) bool) func(context.Context, string) (net.Conn, error) {
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		for drop(addr) { // packets vanish: no refusal comes back, and TCP tries again
 			if backoff.Sleep(ctx, 100*time.Millisecond) != nil {

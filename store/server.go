@@ -51,8 +51,8 @@ type server struct {
 	caughtUp  atomic.Bool                         // has had, at some time, all that the cluster had committed
 	coords    *signal.Queue[berth.NodeCoordinate] // positions that agents sent, to be written together
 	forget    *signal.Queue[string]               // failed members that gossip must forget
-	restoring sync.Mutex                          // held while an operator's snapshot is restored
-	editing   sync.Mutex                          // held while the leader changes the roster
+	restoring signal.Mutex                        // held while an operator's snapshot is restored
+	editing   signal.Mutex                        // held while the leader changes the roster
 
 	onChange func([]berth.Change)
 }

@@ -16,6 +16,7 @@ import (
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/problems"
+	"berth/internal/signal"
 	"berth/store/command"
 	"berth/store/member"
 )
@@ -40,7 +41,7 @@ var errServerDown = errors.New("it is not alive in gossip")
 // verifier is the leader loop that compares the servers' states. It only reports.
 type verifier struct {
 	*server
-	running  sync.Mutex                        // servers keep one checkpoint only
+	running  signal.Mutex                      // servers keep one checkpoint only
 	diverged atomic.Pointer[map[string]string] // names by ID
 	misses   atomic.Pointer[map[string]miss]   // by ID
 	hashTime atomic.Int64                      // of this server's last digest

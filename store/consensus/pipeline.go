@@ -4,6 +4,8 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
+
+	"berth/internal/signal"
 )
 
 // pipeline passes answers on. After a refusal it closes itself, which ends a send that waits.
@@ -18,7 +20,7 @@ type pipeline struct {
 	closed  chan struct{}
 	running sync.WaitGroup
 
-	sending sync.Mutex                // held during a send, and guards sequel
+	sending signal.Mutex              // held during a send, and guards sequel
 	sequel  raft.AppendEntriesRequest // without entries, and follows the last request (announce.go)
 	sent    chan struct{}             // has one slot: entries have been sent
 }

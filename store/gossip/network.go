@@ -14,14 +14,16 @@ import (
 	"github.com/hashicorp/go-metrics"
 	"github.com/hashicorp/memberlist"
 
+	"berth/internal/host/hostnet"
 	"berth/internal/host/sockets"
 	"berth/internal/join/enroll"
 )
 
 // network is memberlist's transport, with links that tests can cut. memberlist's own one takes 64 KB for each packet.
 type network struct {
-	tcp     *net.TCPListener
-	udp     *net.UDPConn
+	host    hostnet.Network
+	tcp     net.Listener
+	udp     net.PacketConn
 	log     *log.Logger
 	drop    func(addr string) bool
 	shun    func(from net.Addr) bool // nil: nobody; set before receive
@@ -138,19 +140,19 @@ const packetBacklog = 2 << 20
 // open returns the protocol whose port could not be bound.
 func (n *network) open(cfg Config) (proto string, err error) {
 	ip := net.ParseIP(cfg.BindAddr)
-	lc := sockets.ListenConfig(cfg.Freebind)
-	tcp, err := lc.Listen(context.Background(), "tcp", (&net.TCPAddr{IP: ip, Port: cfg.BindPort}).String())
+	n.host = hostnet.At(cfg.BindAddr, cfg.Freebind)
+	n.tcp, err = n.host.Listen(context.Background(), "tcp", (&net.TCPAddr{IP: ip, Port: cfg.BindPort}).String())
 	if err != nil {
 		return "tcp", err
 	}
-	n.tcp = tcp.(*net.TCPListener)
-	udp, err := lc.ListenPacket(context.Background(), "udp", (&net.UDPAddr{IP: ip, Port: n.port()}).String())
+	n.udp, err = n.host.ListenPacket(context.Background(), "udp", (&net.UDPAddr{IP: ip, Port: n.port()}).String())
 	if err != nil {
 		n.tcp.Close()
 		return "udp", err
 	}
-	n.udp = udp.(*net.UDPConn)
-	_ = n.udp.SetReadBuffer(packetBacklog)
+	if udp, ok := n.udp.(*net.UDPConn); ok {
+		_ = udp.SetReadBuffer(packetBacklog)
+	}
 	return "", nil
 }
 
@@ -192,7 +194,7 @@ func (n *network) dial(ctx context.Context, addr string, timeout time.Duration) 
 	if n.drop != nil && n.drop(addr) {
 		return nil, errDropped
 	}
-	return (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", addr)
+	return hostnet.DialTimeout(ctx, n.host, addr, timeout)
 }
 
 // DialAddressTimeout opens a stream.

@@ -81,7 +81,7 @@ type Pool struct {
 	remarks *remarks
 	ids     nodeIDs
 	serf    atomic.Pointer[serf.Serf]
-	tagging sync.Mutex // held while tags change, and while gossip starts with them
+	tagging signal.Mutex // held while tags change, and while gossip starts with them
 	tags    map[string]string
 	events  chan serf.Event
 	turn    chan struct{} // 1 slot: held while a join or the leave runs

@@ -55,6 +55,8 @@ func (t *Transport) serveGuest(ctx context.Context, conn net.Conn) {
 	defer cancel()
 	context.AfterFunc(ctx, func() { conn.Close() })
 	server := &http2.Server{MaxConcurrentStreams: guestStreams}
+	// Otherwise it shares channels with the whole process, which a simulation forbids. Without TLS this cannot fail.
+	_ = http2.ConfigureServer(new(http.Server), server)
 	server.ServeConn(conn, &http2.ServeConnOpts{
 		Context: ctx, BaseConfig: t.base, Handler: t.counted(t.guests.Handler),
 	})

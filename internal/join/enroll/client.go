@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"berth/internal/host/hostnet"
 	"berth/internal/join/hostcert"
 	"berth/internal/join/jointoken"
 )
@@ -175,7 +176,7 @@ func connect(ctx context.Context, t jointoken.Token, server netip.AddrPort) (*tl
 	if err != nil {
 		return nil, err
 	}
-	raw, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", server.String())
+	raw, err := hostnet.DialTimeout(ctx, hostnet.Toward(server.Addr()), server.String(), dialTimeout)
 	if err != nil {
 		return nil, err
 	}

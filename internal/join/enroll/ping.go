@@ -7,6 +7,8 @@ import (
 	"net"
 	"net/netip"
 	"time"
+
+	"berth/internal/host/hostnet"
 )
 
 const (
@@ -53,17 +55,17 @@ func (p Ping) EncryptedWith(gossipKey []byte) bool {
 // Reaches reports whether the agent at addr responds.
 func (p Ping) Reaches(ctx context.Context, addr netip.AddrPort) bool {
 	// The socket is not connected, because a server with several addresses may respond from another one.
-	conn, err := net.ListenUDP("udp", nil)
+	conn, err := hostnet.Toward(addr.Addr()).ListenPacket(ctx, "udp", ":0")
 	if err != nil {
 		return false
 	}
 	defer func() { _ = conn.Close() }()
 	for try := 0; try < pingTries && ctx.Err() == nil; try++ {
-		if _, err := conn.WriteToUDPAddrPort(p, addr); err != nil {
+		if _, err := conn.WriteTo(p, net.UDPAddrFromAddrPort(addr)); err != nil {
 			return false
 		}
 		_ = conn.SetReadDeadline(time.Now().Add(pingTimeout)) // it is open
-		if _, err := conn.Read(make([]byte, 1)); err == nil {
+		if _, _, err := conn.ReadFrom(make([]byte, 1)); err == nil {
 			return true
 		}
 	}
