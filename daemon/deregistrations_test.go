@@ -150,56 +150,62 @@ func container(id, owner string) berth.ServiceDefinition {
 }
 
 func TestForgotten_WhatIsDeregisteredElsewhereStaysAway(t *testing.T) {
-	h := newHosts(t)
-	h.up(1, container("w1", "e/c/1"), container("w2", "e/c/1"))
-	testutil.NoError(t, h.agents[1].RegisterService(context.Background(), &berth.ServiceDefinition{Name: "api"}, false))
-	h.want(1, "api w1 w2")
-	h.deregister(0, berth.Deregistration{Node: h.Nodes[1].Name, ServiceID: "w1"})
-	h.deregister(0, berth.Deregistration{Node: h.Nodes[1].Name, ServiceID: "api"})
-	h.handled(1)
-	h.compared(1)
-	h.want(1, "w2")
-	testutil.NoError(t, h.agents[1].Replace(berth.SourceDocker, []berth.ServiceDefinition{container("w1", "e/c/2"), container("w2", "e/c/1")}))
-	h.want(1, "w1 w2") // its container was started again
+	testcluster.Simulate(t, func(t *testing.T) {
+		h := newHosts(t)
+		h.up(1, container("w1", "e/c/1"), container("w2", "e/c/1"))
+		testutil.NoError(t, h.agents[1].RegisterService(context.Background(), &berth.ServiceDefinition{Name: "api"}, false))
+		h.want(1, "api w1 w2")
+		h.deregister(0, berth.Deregistration{Node: h.Nodes[1].Name, ServiceID: "w1"})
+		h.deregister(0, berth.Deregistration{Node: h.Nodes[1].Name, ServiceID: "api"})
+		h.handled(1)
+		h.compared(1)
+		h.want(1, "w2")
+		testutil.NoError(t, h.agents[1].Replace(berth.SourceDocker, []berth.ServiceDefinition{container("w1", "e/c/2"), container("w2", "e/c/1")}))
+		h.want(1, "w1 w2") // its container was started again
+	})
 }
 
 func TestForgotten_TheOwnerWasAway(t *testing.T) {
-	h := newHosts(t)
-	h.up(1, container("w1", "e/c/1"), container("w2", "e/c/1"))
-	h.want(1, "w1 w2")
-	h.stops[1]()
-	h.Stop(1)
-	h.deregister(0, berth.Deregistration{Node: h.Nodes[1].Name, ServiceID: "w1"})
-	h.want(1, "w2")
-	h.Start(1)
-	h.up(1, container("w1", "e/c/1"), container("w2", "e/c/1"))
-	h.handled(1)
-	h.compared(1)
-	h.want(1, "w2")
+	testcluster.Simulate(t, func(t *testing.T) {
+		h := newHosts(t)
+		h.up(1, container("w1", "e/c/1"), container("w2", "e/c/1"))
+		h.want(1, "w1 w2")
+		h.stops[1]()
+		h.Stop(1)
+		h.deregister(0, berth.Deregistration{Node: h.Nodes[1].Name, ServiceID: "w1"})
+		h.want(1, "w2")
+		h.Start(1)
+		h.up(1, container("w1", "e/c/1"), container("w2", "e/c/1"))
+		h.handled(1)
+		h.compared(1)
+		h.want(1, "w2")
+	})
 }
 
 // TestForgotten_OnlyWhatAUserTookOut: services that vanish for another reason are registered again.
 func TestForgotten_OnlyWhatAUserTookOut(t *testing.T) {
-	h := newHosts(t)
-	h.up(1, container("w1", "e/c/1"))
-	h.want(1, "w1")
-	ctx := context.Background()
-	node := h.Nodes[1].Name
-	for name, lose := range map[string]func() error{
-		"the node is taken out": func() error { return h.Nodes[0].Deregister(ctx, &berth.Deregistration{Node: node}) },
-		"the entry is lost": func() error {
-			return h.Nodes[0].Deregister(ctx, &berth.Deregistration{Node: node, ServiceID: "w1"})
-		},
-		"the node is taken out after a user's deregistration": func() error {
-			_, err := h.Nodes[0].Write(ctx, []berth.CatalogOp{
-				{Deregister: &berth.Deregistration{Node: node, ServiceID: "w1", Forget: true}}, {Deregister: &berth.Deregistration{Node: node}},
-			})
-			return err
-		},
-	} {
-		testutil.NoError(t, lose())
-		h.agents[1].Sync(true)
-		t.Log(name)
+	testcluster.Simulate(t, func(t *testing.T) {
+		h := newHosts(t)
+		h.up(1, container("w1", "e/c/1"))
 		h.want(1, "w1")
-	}
+		ctx := context.Background()
+		node := h.Nodes[1].Name
+		for name, lose := range map[string]func() error{
+			"the node is taken out": func() error { return h.Nodes[0].Deregister(ctx, &berth.Deregistration{Node: node}) },
+			"the entry is lost": func() error {
+				return h.Nodes[0].Deregister(ctx, &berth.Deregistration{Node: node, ServiceID: "w1"})
+			},
+			"the node is taken out after a user's deregistration": func() error {
+				_, err := h.Nodes[0].Write(ctx, []berth.CatalogOp{
+					{Deregister: &berth.Deregistration{Node: node, ServiceID: "w1", Forget: true}}, {Deregister: &berth.Deregistration{Node: node}},
+				})
+				return err
+			},
+		} {
+			testutil.NoError(t, lose())
+			h.agents[1].Sync(true)
+			t.Log(name)
+			h.want(1, "w1")
+		}
+	})
 }

@@ -125,31 +125,33 @@ func TestRPCTLS_Errors(t *testing.T) {
 // TestRPCTLS_Cluster: servers and clients with certificates of an authority work together, and
 // go on when the certificates are replaced.
 func TestRPCTLS_Cluster(t *testing.T) {
-	a := testutil.NewAuthority(t)
-	server, client := rpcOf(t, a, true, "server.dc1.consul", nil), rpcOf(t, a, false, "client.dc1.consul", nil)
-	c := testcluster.New(t, testcluster.Options{Servers: 3, Clients: 1, Disk: true, Configure: func(i int, cfg *store.Config) {
-		if cfg.TLS = server; i == 3 {
-			cfg.TLS = client
+	testcluster.Simulate(t, func(t *testing.T) {
+		a := testutil.NewAuthority(t)
+		server, client := rpcOf(t, a, true, "server.dc1.consul", nil), rpcOf(t, a, false, "client.dc1.consul", nil)
+		c := testcluster.New(t, testcluster.Options{Servers: 3, Clients: 1, Disk: true, Configure: func(i int, cfg *store.Config) {
+			if cfg.TLS = server; i == 3 {
+				cfg.TLS = client
+			}
+		}})
+		c.WaitLeader(15 * time.Second)
+		c.WaitVoters(3, 15*time.Second)
+		write := func() error { return c.Nodes[3].RegisterOwn("web") }
+		testutil.NoError(t, write())
+		for _, x := range []*rpcTLS{server, client} { // as a reload does
+			name := "server.dc1.consul"
+			if x == client {
+				name = "client.dc1.consul"
+			}
+			b := options.TLSConfig{CAFile: a.CA(), MinVersion: "TLSv1_3", VerifyIncoming: true, VerifyOutgoing: true, VerifyServerHostname: true}
+			b.CertFile, b.KeyFile = a.Issue(t, name)
+			apply, err := x.prepare(b)
+			testutil.NoError(t, err)
+			apply()
 		}
-	}})
-	c.WaitLeader(15 * time.Second)
-	c.WaitVoters(3, 15*time.Second)
-	write := func() error { return c.Nodes[3].RegisterOwn("web") }
-	testutil.NoError(t, write())
-	for _, x := range []*rpcTLS{server, client} { // as a reload does
-		name := "server.dc1.consul"
-		if x == client {
-			name = "client.dc1.consul"
-		}
-		b := options.TLSConfig{CAFile: a.CA(), MinVersion: "TLSv1_3", VerifyIncoming: true, VerifyOutgoing: true, VerifyServerHostname: true}
-		b.CertFile, b.KeyFile = a.Issue(t, name)
-		apply, err := x.prepare(b)
-		testutil.NoError(t, err)
-		apply()
-	}
-	c.Restart(3)
-	testutil.Eventually(t, 10*time.Second, 20*time.Millisecond, write)
-	testutil.Equal(t, c.Nodes[0].LocalMember().Tags["use_tls"], "1")
+		c.Restart(3)
+		testutil.Eventually(t, 10*time.Second, 20*time.Millisecond, write)
+		testutil.Equal(t, c.Nodes[0].LocalMember().Tags["use_tls"], "1")
+	})
 }
 
 // TestCheckTLS: with enable_agent_tls_for_checks a check shows the agent's certificate.

@@ -38,7 +38,7 @@ func newGuarded(t *testing.T, mode string, change ...func(*httpapi.Config)) *gua
 	g := &guarded{t: t, apis: map[string]*httptest.Server{}}
 	var mu sync.Mutex // guards g.apis
 	g.Cluster = testcluster.New(t, testcluster.Options{
-		Servers: 1, Clients: 1, Key: "MDEyMzQ1Njc4OTAxMjM0NQ==",
+		RealTime: true, Servers: 1, Clients: 1, Key: "MDEyMzQ1Njc4OTAxMjM0NQ==",
 		Configure: func(_ int, c *store.Config) { c.ACL.Mode, c.HoldTimeout = mode, time.Second },
 		Handler: func(n *testcluster.Node) http.Handler {
 			local, err := agent.New(agent.Config{Logger: testutil.Logger(t), Node: n.Name, NodeID: n.ID(), Datacenter: "dc1", Address: n.IP, Catalog: n.Store})

@@ -47,7 +47,7 @@ func (s countingStore) Node(ctx context.Context, name string, o berth.QueryOptio
 func newCounting(t *testing.T, lists *atomic.Int32) *guarded {
 	g := &guarded{t: t, apis: map[string]*httptest.Server{}}
 	g.Cluster = testcluster.New(t, testcluster.Options{
-		Servers:   1,
+		RealTime: true, Servers: 1,
 		Configure: func(_ int, c *store.Config) { c.ACL.Mode = berth.ACLDeny },
 		Handler: func(n *testcluster.Node) http.Handler {
 			local, err := agent.New(agent.Config{

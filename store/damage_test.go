@@ -60,39 +60,42 @@ func TestDamage_NodeID(t *testing.T) {
 
 // A host that starts from its copy of the catalog answers with what was in it, or not at all.
 func TestDamage_Replica(t *testing.T) {
-	c := testcluster.New(t, testcluster.Options{Servers: 1, Clients: 1, Disk: true})
-	c.WaitLeader(10 * time.Second)
-	for i := range 20 {
-		testutil.NoError(t, c.Nodes[0].Register(context.Background(), &berth.Registration{Node: fmt.Sprint("host", i), Address: fmt.Sprint("10.0.0.", i),
-			Service: &berth.ServiceInstance{ID: "web", Name: "web", Port: 8000 + i}}))
-	}
-	testutil.Eventually(t, 10*time.Second, 10*time.Millisecond, func() error {
-		if n := len(c.Nodes[1].View().Service("web")); n != 20 {
-			return fmt.Errorf("%d instances", n)
+	t.Parallel()
+	testcluster.Simulate(t, func(t *testing.T) {
+		c := testcluster.New(t, testcluster.Options{Servers: 1, Clients: 1, Disk: true})
+		c.WaitLeader(10 * time.Second)
+		for i := range 20 {
+			testutil.NoError(t, c.Nodes[0].Register(context.Background(), &berth.Registration{Node: fmt.Sprint("host", i), Address: fmt.Sprint("10.0.0.", i),
+				Service: &berth.ServiceInstance{ID: "web", Name: "web", Port: 8000 + i}}))
 		}
-		return nil
-	})
-	c.Stop(1)
-	cfg := *c.Config(1)
-	cfg.Logger, cfg.Join.LAN, cfg.Join.WAN = testutil.Logger(t), nil, nil
-	seen, empty := 0, 0
-	flips(t, filepath.Join(cfg.DataDir, "replica.snapshot"), 331, func(what string) {
-		s, err := store.New(cfg)
-		testutil.NoError(t, err)
-		defer s.Close()
-		seen++
-		got := s.View().Service("web")
-		if len(got) == 0 && !s.View().Synced() {
-			empty++
-			return
-		}
-		for i, e := range got {
-			if len(got) != 20 || e.Node.Address != fmt.Sprint("10.0.0.", strings.TrimPrefix(e.Node.Name, "host")) || e.Service.Port < 8000 || e.Service.Port > 8019 {
-				t.Fatalf("%s: %d instances, number %d is %+v at %s", what, len(got), i, *e.Service, e.Node.Address)
+		testutil.Eventually(t, 10*time.Second, 10*time.Millisecond, func() error {
+			if n := len(c.Nodes[1].View().Service("web")); n != 20 {
+				return fmt.Errorf("%d instances", n)
 			}
-		}
+			return nil
+		})
+		c.Stop(1)
+		cfg := *c.Config(1)
+		cfg.Logger, cfg.Join.LAN, cfg.Join.WAN = testutil.Logger(t), nil, nil
+		seen, empty := 0, 0
+		flips(t, filepath.Join(cfg.DataDir, "replica.snapshot"), 331, func(what string) {
+			s, err := store.New(cfg)
+			testutil.NoError(t, err)
+			defer s.Close()
+			seen++
+			got := s.View().Service("web")
+			if len(got) == 0 && !s.View().Synced() {
+				empty++
+				return
+			}
+			for i, e := range got {
+				if len(got) != 20 || e.Node.Address != fmt.Sprint("10.0.0.", strings.TrimPrefix(e.Node.Name, "host")) || e.Service.Port < 8000 || e.Service.Port > 8019 {
+					t.Fatalf("%s: %d instances, number %d is %+v at %s", what, len(got), i, *e.Service, e.Node.Address)
+				}
+			}
+		})
+		t.Logf("%d damaged copies, %d not used", seen, empty)
 	})
-	t.Logf("%d damaged copies, %d not used", seen, empty)
 }
 
 // Gossip's file of members has no checksums: a wrong line only means one member less to try.

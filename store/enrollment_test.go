@@ -3,7 +3,6 @@ package store_test
 import (
 	"crypto/tls"
 	"errors"
-	"net"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -67,138 +66,148 @@ func issue(t *testing.T, c *testcluster.Cluster, description string, life time.D
 }
 
 func TestJoinToken_EndsWhenRevokedOrExpired(t *testing.T) {
-	c := enrolling(t, 1)
-	refused := func(token jointoken.Token, text string) {
-		t.Helper()
-		_, _, err := enroll.Enroll(t.Context(), token, enroll.Request{Node: "new"})
-		if !errors.Is(err, enroll.ErrRefused) || !strings.Contains(err.Error(), text) {
-			t.Errorf("want a refusal with %q, got %v", text, err)
+	t.Parallel()
+	testcluster.Simulate(t, func(t *testing.T) {
+		c := enrolling(t, 1)
+		refused := func(token jointoken.Token, text string) {
+			t.Helper()
+			_, _, err := enroll.Enroll(t.Context(), token, enroll.Request{Node: "new"})
+			if !errors.Is(err, enroll.ErrRefused) || !strings.Contains(err.Error(), text) {
+				t.Errorf("want a refusal with %q, got %v", text, err)
+			}
 		}
-	}
-	refused(issue(t, c, jointoken.Description, -time.Second), "expired at")
-	refused(issue(t, c, "some program", time.Hour), "revoked")
+		refused(issue(t, c, jointoken.Description, -time.Second), "expired at")
+		refused(issue(t, c, "some program", time.Hour), "revoked")
 
-	token := issue(t, c, jointoken.Description, time.Hour)
-	got, _, err := enroll.Enroll(t.Context(), token, enroll.Request{Node: "n0"})
-	testutil.NoError(t, err)
-	if !slices.Equal(got.Keys, []string{enrollKey}) || got.Namesake != c.Nodes[0].IP {
-		t.Errorf("%+v", got)
-	}
-	revoke := berth.ACLOp{Verb: berth.ACLDelete, Token: &berth.ACLToken{AccessorID: token.ID()}}
-	_, err = c.Nodes[0].ACLWrite(t.Context(), revoke)
-	testutil.NoError(t, err)
-	refused(token, "revoked")
+		token := issue(t, c, jointoken.Description, time.Hour)
+		got, _, err := enroll.Enroll(t.Context(), token, enroll.Request{Node: "n0"})
+		testutil.NoError(t, err)
+		if !slices.Equal(got.Keys, []string{enrollKey}) || got.Namesake != c.Nodes[0].IP {
+			t.Errorf("%+v", got)
+		}
+		revoke := berth.ACLOp{Verb: berth.ACLDelete, Token: &berth.ACLToken{AccessorID: token.ID()}}
+		_, err = c.Nodes[0].ACLWrite(t.Context(), revoke)
+		testutil.NoError(t, err)
+		refused(token, "revoked")
+	})
 }
 
 func TestJoinToken_OutlivesKeyAndFirstServer(t *testing.T) {
-	c := enrolling(t, 3)
-	token := issue(t, c, jointoken.Description, time.Hour)
-	for _, step := range [][2]string{{"install", enrollNewKey}, {"use", enrollNewKey}, {"remove", enrollKey}} {
-		testutil.Eventually(t, enrollWait, 50*time.Millisecond, func() error {
-			pools, err := c.Nodes[0].Keyring(t.Context(), step[0], step[1], 0, false)
-			if lan := pools[len(pools)-1]; lan.Error != "" || lan.NumNodes != 3 {
-				return errors.New("not all servers have done it: " + lan.Error)
-			}
+	t.Parallel()
+	testcluster.Simulate(t, func(t *testing.T) {
+		c := enrolling(t, 3)
+		token := issue(t, c, jointoken.Description, time.Hour)
+		for _, step := range [][2]string{{"install", enrollNewKey}, {"use", enrollNewKey}, {"remove", enrollKey}} {
+			testutil.Eventually(t, enrollWait, 50*time.Millisecond, func() error {
+				pools, err := c.Nodes[0].Keyring(t.Context(), step[0], step[1], 0, false)
+				if lan := pools[len(pools)-1]; lan.Error != "" || lan.NumNodes != 3 {
+					return errors.New("not all servers have done it: " + lan.Error)
+				}
+				return err
+			})
+		}
+		c.Stop(0)
+		var got enroll.Cluster
+		testutil.Eventually(t, enrollWait, 50*time.Millisecond, func() (err error) {
+			got, _, err = enroll.Enroll(t.Context(), token, enroll.Request{Node: "new"})
 			return err
 		})
-	}
-	c.Stop(0)
-	var got enroll.Cluster
-	testutil.Eventually(t, enrollWait, 50*time.Millisecond, func() (err error) {
-		got, _, err = enroll.Enroll(t.Context(), token, enroll.Request{Node: "new"})
-		return err
+		if !slices.Equal(got.Keys, []string{enrollNewKey}) || len(got.Servers) != 3 {
+			t.Errorf("%+v", got)
+		}
 	})
-	if !slices.Equal(got.Keys, []string{enrollNewKey}) || len(got.Servers) != 3 {
-		t.Errorf("%+v", got)
-	}
 }
 
 func TestJoinToken_ReachesOnlyEnrollment(t *testing.T) {
-	c := enrolling(t, 1)
-	token := issue(t, c, jointoken.Description, time.Hour)
-	config, err := token.ClientTLS()
-	testutil.NoError(t, err)
-	post := func(config *tls.Config, path, body string) (int, error) {
-		transport := &http.Transport{TLSClientConfig: config, ForceAttemptHTTP2: true}
-		defer transport.CloseIdleConnections()
-		url := "https://" + c.Nodes[0].Addr() + path
-		resp, err := (&http.Client{Transport: transport}).Post(url, "", strings.NewReader(body))
-		if err != nil {
-			return 0, err
+	t.Parallel()
+	testcluster.Simulate(t, func(t *testing.T) {
+		c := enrolling(t, 1)
+		token := issue(t, c, jointoken.Description, time.Hour)
+		config, err := token.ClientTLS()
+		testutil.NoError(t, err)
+		post := func(config *tls.Config, path, body string) (int, error) {
+			transport := &http.Transport{TLSClientConfig: config, ForceAttemptHTTP2: true, DialContext: testcluster.Dial}
+			defer transport.CloseIdleConnections()
+			url := "https://" + c.Nodes[0].Addr() + path
+			resp, err := (&http.Client{Transport: transport}).Post(url, "", strings.NewReader(body))
+			if err != nil {
+				return 0, err
+			}
+			return resp.StatusCode, resp.Body.Close()
 		}
-		return resp.StatusCode, resp.Body.Close()
-	}
-	for _, r := range []struct {
-		path, body string
-		want       int
-	}{
-		{enroll.PathEnroll, "{}", 200},
-		{"/v1/kv/x", "", 404},
-		{"/internal/store/propose", "", 404},
-		{"/internal/store/cli-token", "", 404},
-		{enroll.PathEnroll, `{"Node":"` + strings.Repeat("x", enroll.MaxRequest) + `"}`, 400},
-		{enroll.PathProbe, `{"Addr":"` + c.Nodes[0].IP + `","TCP":[18300,18300,18300,18300]}`, 400},
-	} {
-		if status, err := post(config.Clone(), r.path, r.body); status != r.want {
-			t.Errorf("%s: %d, want %d: %v", r.path, status, r.want, err)
+		for _, r := range []struct {
+			path, body string
+			want       int
+		}{
+			{enroll.PathEnroll, "{}", 200},
+			{"/v1/kv/x", "", 404},
+			{"/internal/store/propose", "", 404},
+			{"/internal/store/cli-token", "", 404},
+			{enroll.PathEnroll, `{"Node":"` + strings.Repeat("x", enroll.MaxRequest) + `"}`, 400},
+			{enroll.PathProbe, `{"Addr":"` + c.Nodes[0].IP + `","TCP":[18300,18300,18300,18300]}`, 400},
+		} {
+			if status, err := post(config.Clone(), r.path, r.body); status != r.want {
+				t.Errorf("%s: %d, want %d: %v", r.path, status, r.want, err)
+			}
 		}
-	}
 
-	onlyID := config.Clone()
-	onlyID.Certificates = nil
-	if status, err := post(onlyID, enroll.PathEnroll, "{}"); err == nil {
-		t.Errorf("without the secret: %d", status)
-	}
-	asMember := config.Clone()
-	asMember.ServerName, asMember.VerifyConnection = "agent.berth.internal", nil
-	if status, err := post(asMember, "/v1/kv/x", ""); err == nil {
-		t.Errorf("as a member: %d", status)
-	}
-	raft := config.Clone()
-	raft.NextProtos = []string{"berth-raft"}
-	if conn, err := tls.DialWithDialer(new(net.Dialer), "tcp", c.Nodes[0].Addr(), raft); err == nil {
-		conn.Close()
-		t.Error("a guest may speak raft")
-	}
+		onlyID := config.Clone()
+		onlyID.Certificates = nil
+		if status, err := post(onlyID, enroll.PathEnroll, "{}"); err == nil {
+			t.Errorf("without the secret: %d", status)
+		}
+		asMember := config.Clone()
+		asMember.ServerName, asMember.VerifyConnection = "agent.berth.internal", nil
+		if status, err := post(asMember, "/v1/kv/x", ""); err == nil {
+			t.Errorf("as a member: %d", status)
+		}
+		raft := config.Clone()
+		raft.NextProtos = []string{"berth-raft"}
+		if _, err := dialTLS(t, c.Nodes[0], raft); err == nil {
+			t.Error("a guest may speak raft")
+		}
+	})
 }
 
 func TestJoinToken_ForClientsOnly(t *testing.T) {
 	t.Parallel()
-	c := keyed(t, testcluster.Options{Servers: 1, Clients: 1, Handler: letHostsIn})[0]
-	token := issue(t, c, jointoken.ClientDescription, time.Hour)
-	host := enroll.Request{Node: "new", CSR: hostcert.NewKey().Request()}
-	_, _, err := enroll.Enroll(t.Context(), token, host)
-	refusedWith(t, err, "berth operator certificates enable")
+	testcluster.Simulate(t, func(t *testing.T) {
+		c := keyed(t, testcluster.Options{Servers: 1, Clients: 1, Handler: letHostsIn})[0]
+		token := issue(t, c, jointoken.ClientDescription, time.Hour)
+		host := enroll.Request{Node: "new", CSR: hostcert.NewKey().Request()}
+		_, _, err := enroll.Enroll(t.Context(), token, host)
+		refusedWith(t, err, "berth operator certificates enable")
 
-	convert(t, c)
-	got, _, err := enroll.Enroll(t.Context(), token, host)
-	testutil.NoError(t, err)
-	_, listed := c.Nodes[0].HostTrust().Roster.Named("dc1", "new")
-	if listed || len(got.Keys) > 0 || !got.Ping.Reaches(t.Context(), got.Servers[0].Gossip()) {
-		t.Errorf("listed: %v, %+v", listed, got)
-	}
-	testutil.NoError(t, c.Nodes[0].Register(t.Context(), &berth.Registration{Node: "db", Address: "192.0.2.1"}))
-	for _, r := range []struct {
-		enroll.Request
-		want string
-	}{
-		{enroll.Request{Node: "new", Server: true}, "admits only clients"},
-		{enroll.Request{Node: "new", Datacenter: "dc2"}, "admits only clients"},
-		{enroll.Request{Node: "n0"}, "name of a server"},
-		{enroll.Request{Node: "N1", Addr: netip.MustParseAddr(c.Nodes[1].IP)}, "already has a member"},
-		{enroll.Request{Node: "DB"}, "external services"},
-		{enroll.Request{}, "needs a node name"},
-	} {
-		r.CSR = host.CSR
-		_, err := enroll.Certify(t.Context(), token, r.Request)
-		refusedWith(t, err, r.want)
-	}
-	grant, err := enroll.Certify(t.Context(), token, host)
-	testutil.NoError(t, err)
-	stranger := enroll.Request{Node: "new", CSR: hostcert.NewKey().Request()}
-	testutil.NoError(t, enroll.Withdraw(t.Context(), token, stranger)) // has no effect
-	got, _, err = enroll.Enroll(t.Context(), token, host)
-	if err != nil || !got.KeyListed || grant.Roster.AuthorityKey != nil {
-		t.Errorf("%+v, %v", got, err)
-	}
+		convert(t, c)
+		got, _, err := enroll.Enroll(t.Context(), token, host)
+		testutil.NoError(t, err)
+		_, listed := c.Nodes[0].HostTrust().Roster.Named("dc1", "new")
+		if listed || len(got.Keys) > 0 || !got.Ping.Reaches(t.Context(), got.Servers[0].Gossip()) {
+			t.Errorf("listed: %v, %+v", listed, got)
+		}
+		testutil.NoError(t, c.Nodes[0].Register(t.Context(), &berth.Registration{Node: "db", Address: "192.0.2.1"}))
+		for _, r := range []struct {
+			enroll.Request
+			want string
+		}{
+			{enroll.Request{Node: "new", Server: true}, "admits only clients"},
+			{enroll.Request{Node: "new", Datacenter: "dc2"}, "admits only clients"},
+			{enroll.Request{Node: "n0"}, "name of a server"},
+			{enroll.Request{Node: "N1", Addr: netip.MustParseAddr(c.Nodes[1].IP)}, "already has a member"},
+			{enroll.Request{Node: "DB"}, "external services"},
+			{enroll.Request{}, "needs a node name"},
+		} {
+			r.CSR = host.CSR
+			_, err := enroll.Certify(t.Context(), token, r.Request)
+			refusedWith(t, err, r.want)
+		}
+		grant, err := enroll.Certify(t.Context(), token, host)
+		testutil.NoError(t, err)
+		stranger := enroll.Request{Node: "new", CSR: hostcert.NewKey().Request()}
+		testutil.NoError(t, enroll.Withdraw(t.Context(), token, stranger)) // has no effect
+		got, _, err = enroll.Enroll(t.Context(), token, host)
+		if err != nil || !got.KeyListed || grant.Roster.AuthorityKey != nil {
+			t.Errorf("%+v, %v", got, err)
+		}
+	})
 }

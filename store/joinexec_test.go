@@ -15,7 +15,7 @@ func TestJoin_CommandsOnlyFromTheConfiguration(t *testing.T) {
 		echo := "exec=echo " + cfg.Join.LAN[0]
 		cfg.Join.LAN = [][]string{nil, {"exec=false", "exec=yes", echo}, {echo + " | cat"}}[i]
 	}
-	c := testcluster.New(t, testcluster.Options{Servers: 1, Clients: 2, Configure: configure})
+	c := testcluster.New(t, testcluster.Options{Servers: 1, Clients: 2, Configure: configure, RealTime: true})
 	c.WaitLeader(10 * time.Second)
 	for _, client := range c.Nodes[1:] {
 		testutil.NoError(t, client.RegisterOwn("web"))

@@ -50,17 +50,19 @@ func answers(t *testing.T, from, to *testcluster.Node) {
 
 func TestNode_AnyAgentAnswersForAnyOther(t *testing.T) {
 	t.Parallel()
-	c := testcluster.New(t, testcluster.Options{Servers: 3, Clients: 3, Key: key1, Disk: true, Handler: forNode})
-	c.WaitLeader(10 * time.Second)
-	for _, from := range c.Nodes {
-		for _, to := range c.Nodes {
-			answers(t, from, to)
-			rec := askNode(from, strings.ToUpper(to.Name))
-			testutil.Equal(t, rec.Header()["X-Berth-Node"], []string(nil)) // is for agents
-			testutil.Equal(t, rec.Body.String(), "PUT /v1/x/a%2Fb//c?node="+strings.ToUpper(to.Name)+" secret the body")
+	testcluster.Simulate(t, func(t *testing.T) {
+		c := testcluster.New(t, testcluster.Options{Servers: 3, Clients: 3, Key: key1, Disk: true, Handler: forNode})
+		c.WaitLeader(10 * time.Second)
+		for _, from := range c.Nodes {
+			for _, to := range c.Nodes {
+				answers(t, from, to)
+				rec := askNode(from, strings.ToUpper(to.Name))
+				testutil.Equal(t, rec.Header()["X-Berth-Node"], []string(nil)) // is for agents
+				testutil.Equal(t, rec.Body.String(), "PUT /v1/x/a%2Fb//c?node="+strings.ToUpper(to.Name)+" secret the body")
+			}
 		}
-	}
-	t.Run("a name that no agent has", func(t *testing.T) {
+
+		t.Log("a name that no agent has")
 		for _, from := range c.Nodes {
 			rec := askNode(from, "moon")
 			testutil.Equal(t, rec.Code, http.StatusNotFound)
@@ -68,8 +70,8 @@ func TestNode_AnyAgentAnswersForAnyOther(t *testing.T) {
 				t.Errorf("%s: %s", from.Name, rec.Body)
 			}
 		}
-	})
-	t.Run("a server restarts", func(t *testing.T) {
+
+		t.Log("a server restarts")
 		for i := range 3 {
 			c.Stop(i)
 			answers(t, c.Nodes[3], c.Nodes[4])
@@ -78,8 +80,8 @@ func TestNode_AnyAgentAnswersForAnyOther(t *testing.T) {
 			answers(t, c.Nodes[i], c.Nodes[3])
 			c.WaitVoters(3, 20*time.Second)
 		}
-	})
-	t.Run("agents are killed and come back with new addresses", func(t *testing.T) {
+
+		t.Log("agents are killed and come back with new addresses")
 		for _, i := range []int{4, 0} {
 			c.Kill(i)
 			c.Readdress(i)
@@ -89,8 +91,8 @@ func TestNode_AnyAgentAnswersForAnyOther(t *testing.T) {
 			answers(t, c.Nodes[3], c.Nodes[i])
 		}
 		c.WaitVoters(3, 20*time.Second)
-	})
-	t.Run("a dead agent", func(t *testing.T) {
+
+		t.Log("a dead agent")
 		c.Kill(5)
 		testutil.Eventually(t, 20*time.Second, 20*time.Millisecond, func() error {
 			for _, m := range c.Nodes[0].Members(false) {

@@ -24,25 +24,27 @@ func externalCheck(status string, after time.Duration) *berth.Registration {
 // The next leader removes the service. TestRemoveOverdue_NewLeaderKeepsTheDeadline checks the exact time.
 func TestStore_OverdueService_GoesAfterLeaderChange(t *testing.T) {
 	t.Parallel()
-	c := testcluster.New(t, testcluster.Options{Servers: 3})
-	lead := c.WaitLeader(15 * time.Second)
-	c.WaitVoters(3, 20*time.Second)
-	const after = 6 * time.Second
-	ctx := context.Background()
-	testutil.NoError(t, c.Nodes[lead].Register(ctx, externalCheck("passing", after)))
-	began := time.Now()
-	testutil.NoError(t, c.Nodes[lead].Register(ctx, externalCheck("critical", after)))
-	time.Sleep(after / 2) // counted by the first leader
-	c.Kill(lead)
-	other := (lead + 1) % 3
-	testutil.Eventually(t, 20*time.Second, 5*time.Millisecond, func() error {
-		ns, err := c.Nodes[other].NodeState(ctx, "outside")
-		if err != nil || len(ns.Services) > 0 {
-			return fmt.Errorf("still there: %w", err)
+	testcluster.Simulate(t, func(t *testing.T) {
+		c := testcluster.New(t, testcluster.Options{Servers: 3})
+		lead := c.WaitLeader(15 * time.Second)
+		c.WaitVoters(3, 20*time.Second)
+		const after = 6 * time.Second
+		ctx := context.Background()
+		testutil.NoError(t, c.Nodes[lead].Register(ctx, externalCheck("passing", after)))
+		began := time.Now()
+		testutil.NoError(t, c.Nodes[lead].Register(ctx, externalCheck("critical", after)))
+		time.Sleep(after / 2) // counted by the first leader
+		c.Kill(lead)
+		other := (lead + 1) % 3
+		testutil.Eventually(t, 20*time.Second, 5*time.Millisecond, func() error {
+			ns, err := c.Nodes[other].NodeState(ctx, "outside")
+			if err != nil || len(ns.Services) > 0 {
+				return fmt.Errorf("still there: %w", err)
+			}
+			return nil
+		})
+		if took := time.Since(began); took < after {
+			t.Errorf("the service went after %v, want %v", took, after)
 		}
-		return nil
 	})
-	if took := time.Since(began); took < after {
-		t.Errorf("the service went after %v, want %v", took, after)
-	}
 }

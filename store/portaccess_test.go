@@ -60,13 +60,22 @@ func portText(t *testing.T, from, to *testcluster.Node, pattern string, body []b
 	return string(text)
 }
 
+// dialTLS returns the error of a handshake with a node's server port.
+func dialTLS(t *testing.T, to *testcluster.Node, cfg *tls.Config) (*tls.Conn, error) {
+	t.Helper()
+	raw, err := testcluster.Dial(t.Context(), "tcp", to.Addr())
+	testutil.NoError(t, err)
+	t.Cleanup(func() { _ = raw.Close() })
+	conn := tls.Client(raw, cfg)
+	return conn, conn.Handshake()
+}
+
 // handshakeRefused reads, because in TLS 1.3 a client learns of its refusal only then.
 func handshakeRefused(t *testing.T, to *testcluster.Node, cfg *tls.Config, protocol string) {
 	t.Helper()
 	cfg.NextProtos, cfg.InsecureSkipVerify, cfg.VerifyConnection = []string{protocol}, true, nil
-	conn, err := tls.Dial("tcp", to.Addr(), cfg)
+	conn, err := dialTLS(t, to, cfg)
 	if err == nil {
-		defer func() { _ = conn.Close() }()
 		_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
 		_, err = conn.Read(make([]byte, 1))
 	}
@@ -77,16 +86,17 @@ func handshakeRefused(t *testing.T, to *testcluster.Node, cfg *tls.Config, proto
 
 func TestPort_AuthorizesByCertificate(t *testing.T) {
 	t.Parallel()
-	all := certified(t, testcluster.Options{Servers: 2, Clients: 2, Handler: showRequest},
-		testcluster.Options{Servers: 1, Clients: 1})
-	nodes, farServer, farClient := all[0].Nodes, all[1].Nodes[0], all[1].Nodes[1]
-	server, client, revoked := nodes[0], nodes[2], nodes[3]
-	settles(t, func() error { return server.RevokeHost(t.Context(), revoked.Name) })
-	for _, n := range []*testcluster.Node{client, farClient, revoked} {
-		n.Redial() // a connection from before the conversion gets "try again"
-	}
+	testcluster.Simulate(t, func(t *testing.T) {
+		all := certified(t, testcluster.Options{Servers: 2, Clients: 2, Handler: showRequest},
+			testcluster.Options{Servers: 1, Clients: 1})
+		nodes, farServer, farClient := all[0].Nodes, all[1].Nodes[0], all[1].Nodes[1]
+		server, client, revoked := nodes[0], nodes[2], nodes[3]
+		settles(t, func() error { return server.RevokeHost(t.Context(), revoked.Name) })
+		for _, n := range []*testcluster.Node{client, farClient, revoked} {
+			n.Redial() // a connection from before the conversion gets "try again"
+		}
 
-	t.Run("every endpoint", func(t *testing.T) {
+		t.Log("every endpoint")
 		others := []string{"GET /internal/problems/report", "PUT /internal/problems/dismiss", "GET /debug/pprof/heap",
 			"POST /internal/problems/push",
 			"PUT /internal/store/agent/internal/problems/dismiss"}
@@ -101,8 +111,8 @@ func TestPort_AuthorizesByCertificate(t *testing.T) {
 			}
 			testutil.Equal(t, portCall(t, revoked, server, pattern, nil).StatusCode, http.StatusGone)
 		}
-	})
-	t.Run("raft and the gossip key", func(t *testing.T) {
+
+		t.Log("raft and the gossip key")
 		for _, from := range []*testcluster.Node{client, revoked, farServer} {
 			handshakeRefused(t, server, from.PortTLS(), "berth-raft")
 		}
@@ -110,18 +120,20 @@ func TestPort_AuthorizesByCertificate(t *testing.T) {
 		testutil.NoError(t, err)
 		handshakeRefused(t, server, derived.Client(), "berth-raft")
 		handshakeRefused(t, server, derived.Client(), "h2")
-	})
-	t.Run("writes, at the leader and relayed", func(t *testing.T) { onlyOwnWrites(t, client, nodes[:2]) })
-	t.Run("the roster", func(t *testing.T) {
+
+		t.Log("writes, at the leader and relayed")
+		onlyOwnWrites(t, client, nodes[:2])
+
+		t.Log("the roster")
 		claim := fmt.Appendf(nil, `{"Node":"n0","Datacenter":"dc1","Server":true,"ID":%q}`, client.HostTrust().Roster.ID)
 		text := portText(t, client, server, "POST /internal/store/roster", claim)
 		testutil.Equal(t, []bool{strings.Contains(text, "GossipKeys"), strings.Contains(text, "AuthorityKey")}, []bool{true, false})
-	})
-	t.Run("a report", func(t *testing.T) {
+
+		t.Log("a report")
 		url, _, _ := strings.Cut(portText(t, client, server, "POST /internal/store/report?node=n0", nil), "\n")
 		testutil.Equal(t, url, "/internal/problems/push?node=n2")
-	})
-	t.Run("the API", func(t *testing.T) {
+
+		t.Log("the API")
 		for pattern, asAgent := range map[string]bool{
 			"GET /v1/catalog/nodes": true, "PUT /v1/kv/_rexec/session/n2/exit": true, "PUT /v1/catalog/register": false,
 			"PUT /v1/kv/_rexec/session/job": false, "PUT /v1/kv/_rexec/session/n2/job": false,
@@ -133,8 +145,8 @@ func TestPort_AuthorizesByCertificate(t *testing.T) {
 		}
 		testutil.Equal(t, strings.Contains(portText(t, farClient, server, "GET /v1/kv/a", nil), "Via: wan"), true)
 		testutil.Equal(t, portCall(t, farClient, server, "PUT /v1/kv/a", nil).StatusCode, http.StatusForbidden)
-	})
-	t.Run("a client gets no token of others", func(t *testing.T) {
+
+		t.Log("a client gets no token of others")
 		settles(t, func() error {
 			r, w := httptest.NewRequest("GET", "/v1/agent/self?token=hush", nil), httptest.NewRecorder()
 			r.Header = http.Header{"X-Consul-Token": {"hush"}, "Authorization": {"Bearer hush"}}
@@ -142,11 +154,11 @@ func TestPort_AuthorizesByCertificate(t *testing.T) {
 			text := w.Body.String()
 			return holds(strings.Contains(text, acl.Hash("hush")) && !strings.Contains(text, "hush"), "a hash in "+text)
 		})
-	})
-	t.Run("a client waits for requests only under its certificate's name", func(t *testing.T) {
+
+		t.Log("a client waits for requests only under its certificate's name")
 		testutil.Equal(t, portCall(t, client, server, "GET /internal/store/requests", nil).StatusCode, http.StatusConflict)
-	})
-	t.Run("gossip", func(t *testing.T) {
+
+		t.Log("gossip")
 		testutil.NoError(t, client.AnnounceAsServer())
 		settles(t, func() error { return holds(server.Members(false)[2].Tags["port"] != "", "the new tags") })
 		testutil.Equal(t, server.Members(false)[2].Tags["role"], "node")

@@ -57,18 +57,21 @@ func (l *logs) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, ni
 
 func TestCluster_Encrypted(t *testing.T) {
 	t.Parallel()
-	c := testcluster.New(t, testcluster.Options{Servers: 3, Clients: 1, Key: key1})
-	lead := c.WaitLeader(10 * time.Second)
-	c.WaitVoters(3, 10*time.Second)
-	testutil.NoError(t, c.Nodes[3].RegisterOwn("web"))
-	ctx := context.Background()
-	t.Run("a plain client is refused", func(t *testing.T) {
-		if resp, err := http.Get("http://" + c.Nodes[lead].Addr() + "/internal/store/who"); err == nil {
+	testcluster.Simulate(t, func(t *testing.T) {
+		c := testcluster.New(t, testcluster.Options{Servers: 3, Clients: 1, Key: key1})
+		lead := c.WaitLeader(10 * time.Second)
+		c.WaitVoters(3, 10*time.Second)
+		testutil.NoError(t, c.Nodes[3].RegisterOwn("web"))
+		ctx := context.Background()
+
+		t.Log("a plain client is refused")
+		plain := http.Client{Transport: &http.Transport{DialContext: testcluster.Dial}}
+		if resp, err := plain.Get("http://" + c.Nodes[lead].Addr() + "/internal/store/who"); err == nil {
 			resp.Body.Close()
 			t.Error("answered")
 		}
-	})
-	t.Run("keys are rotated", func(t *testing.T) {
+
+		t.Log("keys are rotated")
 		for _, n := range c.Nodes { // a member that gossip does not know yet would miss the key
 			seesAlive(t, n, len(c.Nodes))
 		}
@@ -106,20 +109,25 @@ func TestCluster_WarningWithoutKey(t *testing.T) {
 }
 
 func TestCluster_WrongKeyIsNamedInBothLogs(t *testing.T) {
-	var inside, outside logs
-	c := testcluster.New(t, testcluster.Options{Servers: 1, Key: key1, Configure: func(_ int, cfg *store.Config) { cfg.Logger = inside.logger() }})
-	c.WaitLeader(10 * time.Second)
-	cfg := serverConfig(t, "")
-	cfg.NodeName, cfg.Server, cfg.BootstrapExpect = "stranger", false, 0
-	cfg.EncryptKey, cfg.Logger = key2, outside.logger()
-	cfg.Join = store.JoinConfig{LAN: []string{fmt.Sprintf("%s:%d", c.Nodes[0].IP, testcluster.LANPort)}, Interval: 200 * time.Millisecond}
-	run(t, cfg)
-	testutil.Eventually(t, 5*time.Second, 10*time.Millisecond, func() error { return outside.has("encrypt key differs") })
-	testutil.Eventually(t, 5*time.Second, 10*time.Millisecond, func() error { return inside.has("encrypt key differs") })
-	testutil.Equal(t, len(c.Nodes[0].Members(false)), 1)
+	t.Parallel()
+	testcluster.Simulate(t, func(t *testing.T) {
+		var inside, outside logs
+		c := testcluster.New(t, testcluster.Options{Servers: 1, Key: key1, Configure: func(_ int, cfg *store.Config) { cfg.Logger = inside.logger() }})
+		c.WaitLeader(10 * time.Second)
+		cfg := serverConfig(t, "")
+		cfg.Net.BindAddr = testcluster.Of(t).NewAddress()
+		cfg.NodeName, cfg.Server, cfg.BootstrapExpect = "stranger", false, 0
+		cfg.EncryptKey, cfg.Logger = key2, outside.logger()
+		cfg.Join = store.JoinConfig{LAN: []string{fmt.Sprintf("%s:%d", c.Nodes[0].IP, testcluster.LANPort)}}
+		run(t, cfg)
+		testutil.Eventually(t, 5*time.Second, 10*time.Millisecond, func() error { return outside.has("encrypt key differs") })
+		testutil.Eventually(t, 5*time.Second, 10*time.Millisecond, func() error { return inside.has("encrypt key differs") })
+		testutil.Equal(t, len(c.Nodes[0].Members(false)), 1)
+	})
 }
 
 func TestCluster_MergeIsRefused(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct {
 		change func(cfg *store.Config, id string)
 		want   string
@@ -129,16 +137,19 @@ func TestCluster_MergeIsRefused(t *testing.T) {
 		"a taken name":       {func(cfg *store.Config, _ string) { cfg.NodeName = "n0" }, "set a different node_name"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var log logs
-			c := testcluster.New(t, testcluster.Options{Servers: 1})
-			c.WaitLeader(10 * time.Second)
-			cfg := serverConfig(t, "")
-			cfg.NodeName, cfg.Server, cfg.BootstrapExpect, cfg.Logger = "x", false, 0, log.logger()
-			cfg.Join = store.JoinConfig{LAN: []string{fmt.Sprintf("%s:%d", c.Nodes[0].IP, testcluster.LANPort)}, Interval: 200 * time.Millisecond}
-			tc.change(&cfg, c.Nodes[0].ID())
-			run(t, cfg)
-			testutil.Eventually(t, 5*time.Second, 10*time.Millisecond, func() error { return log.has(tc.want) })
-			testutil.Equal(t, len(c.Nodes[0].Members(false)), 1)
+			testcluster.Simulate(t, func(t *testing.T) {
+				var log logs
+				c := testcluster.New(t, testcluster.Options{Servers: 1})
+				c.WaitLeader(10 * time.Second)
+				cfg := serverConfig(t, "")
+				cfg.Net.BindAddr = testcluster.Of(t).NewAddress()
+				cfg.NodeName, cfg.Server, cfg.BootstrapExpect, cfg.Logger = "x", false, 0, log.logger()
+				cfg.Join = store.JoinConfig{LAN: []string{fmt.Sprintf("%s:%d", c.Nodes[0].IP, testcluster.LANPort)}}
+				tc.change(&cfg, c.Nodes[0].ID())
+				run(t, cfg)
+				testutil.Eventually(t, 5*time.Second, 10*time.Millisecond, func() error { return log.has(tc.want) })
+				testutil.Equal(t, len(c.Nodes[0].Members(false)), 1)
+			})
 		})
 	}
 }
@@ -169,7 +180,7 @@ func TestStore_ForwardBrokenAnswer(t *testing.T) {
 				_ = http.NewResponseController(w).Flush()
 				panic(http.ErrAbortHandler)
 			})
-			c := testcluster.New(t, testcluster.Options{Servers: 1, Clients: 1, Handler: func(*testcluster.Node) http.Handler { return broken }})
+			c := testcluster.New(t, testcluster.Options{Servers: 1, Clients: 1, RealTime: true, Handler: func(*testcluster.Node) http.Handler { return broken }})
 			c.WaitLeader(10 * time.Second)
 			agent := httptest.NewServer(answer(c.Nodes[1], berth.Route{Leader: true}))
 			defer agent.Close()
@@ -186,21 +197,23 @@ func TestStore_ForwardBrokenAnswer(t *testing.T) {
 
 func TestStore_Forward(t *testing.T) {
 	t.Parallel()
-	var c *testcluster.Cluster
-	leader := berth.Route{Leader: true}
-	c = testcluster.New(t, testcluster.Options{Servers: 3, Clients: 1, Handler: func(n *testcluster.Node) http.Handler { return answer(n, leader) }})
-	lead := c.WaitLeader(10 * time.Second)
-	c.WaitVoters(3, 10*time.Second)
-	for _, n := range c.Nodes {
-		req := httptest.NewRequest(http.MethodPut, "/v1/kv/a%2Fb?x=1&y=%20", strings.NewReader("the body"))
-		req.Header.Set("X-Consul-Token", "secret")
-		rec := httptest.NewRecorder()
-		answer(n, leader).ServeHTTP(rec, req)
-		testutil.Equal(t, rec.Code, http.StatusTeapot)
-		testutil.Equal(t, rec.Body.String(), "PUT /v1/kv/a%2Fb?x=1&y=%20 secret the body")
-		testutil.Equal(t, rec.Header().Get("X-Ran-At"), c.Nodes[lead].Name)
-	}
-	t.Run("keys that a file system would tidy up", func(t *testing.T) {
+	testcluster.Simulate(t, func(t *testing.T) {
+		var c *testcluster.Cluster
+		leader := berth.Route{Leader: true}
+		c = testcluster.New(t, testcluster.Options{Servers: 3, Clients: 1, Handler: func(n *testcluster.Node) http.Handler { return answer(n, leader) }})
+		lead := c.WaitLeader(10 * time.Second)
+		c.WaitVoters(3, 10*time.Second)
+		for _, n := range c.Nodes {
+			req := httptest.NewRequest(http.MethodPut, "/v1/kv/a%2Fb?x=1&y=%20", strings.NewReader("the body"))
+			req.Header.Set("X-Consul-Token", "secret")
+			rec := httptest.NewRecorder()
+			answer(n, leader).ServeHTTP(rec, req)
+			testutil.Equal(t, rec.Code, http.StatusTeapot)
+			testutil.Equal(t, rec.Body.String(), "PUT /v1/kv/a%2Fb?x=1&y=%20 secret the body")
+			testutil.Equal(t, rec.Header().Get("X-Ran-At"), c.Nodes[lead].Name)
+		}
+
+		t.Log("keys that a file system would tidy up")
 		for _, path := range []string{"/v1/kv/a//b", "/v1/kv//a", "/v1/kv/a/../b/./c", "/v1/kv/..", "/v1/kv/a/%2e%2e/b"} {
 			for _, n := range c.Nodes {
 				rec := ask(n, leader, http.MethodPut, path)
@@ -208,8 +221,8 @@ func TestStore_Forward(t *testing.T) {
 				testutil.Equal(t, rec.Body.String(), "PUT "+path+"  ")
 			}
 		}
-	})
-	t.Run("stale reads of what only servers have", func(t *testing.T) {
+
+		t.Log("stale reads of what only servers have")
 		client := c.Nodes[3]
 		testutil.Eventually(t, 10*time.Second, 10*time.Millisecond, func() error {
 			if !client.View().Synced() {
@@ -222,22 +235,22 @@ func TestStore_Forward(t *testing.T) {
 			testutil.Equal(t, rec.Code, http.StatusTeapot)
 			testutil.Equal(t, rec.Header().Get("X-Ran-At") != client.Name, servers)
 		}
-	})
-	t.Run("a body that cannot be read", func(t *testing.T) {
+
+		t.Log("a body that cannot be read")
 		for err, want := range map[error]int{&berth.InvalidError{Status: 413, Text: "too large"}: 413, io.ErrUnexpectedEOF: 400} {
 			rec := httptest.NewRecorder()
 			answer(c.Nodes[3], leader).ServeHTTP(rec, httptest.NewRequest(http.MethodPut, "/v1/kv/a", iotest.ErrReader(err)))
 			testutil.Equal(t, [2]string{fmt.Sprint(rec.Code), rec.Body.String()}, [2]string{fmt.Sprint(want), err.Error()})
 		}
-	})
-	t.Run("unknown datacenter", func(t *testing.T) {
+
+		t.Log("unknown datacenter")
 		for _, n := range c.Nodes[:3] {
 			rec := httptest.NewRecorder()
 			answer(n, berth.Route{Datacenter: "nowhere"}).ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/v1/catalog/nodes?dc=nowhere", nil))
 			testutil.Equal(t, [2]string{fmt.Sprint(rec.Code), rec.Body.String()}, [2]string{"500", "No path to datacenter"})
 		}
-	})
-	t.Run("held while there is no leader", func(t *testing.T) {
+
+		t.Log("held while there is no leader")
 		c.Kill(lead)
 		rec := httptest.NewRecorder()
 		other := c.Nodes[(lead+1)%3]

@@ -35,83 +35,79 @@ func restoreFile(t *testing.T, s *store.Store, name string) {
 	testutil.NoError(t, err)
 }
 
-// steadyLeader lets the leader's lease outlast a stall of the test machine. A server that loses it during a restore ends.
-func steadyLeader(_ int, cfg *store.Config) { cfg.Raft.Multiplier = 3 }
-
-func steadyAndDenying(i int, cfg *store.Config) {
-	steadyLeader(i, cfg)
-	denying(i, cfg)
-}
-
 func TestConsulSnapshot_Cluster(t *testing.T) {
 	t.Parallel()
-	c := testcluster.New(t, testcluster.Options{
-		Servers: 3, Clients: 1, Disk: true, Datacenter: "new", Configure: steadyAndDenying,
-	})
-	c.WaitVoters(3, 20*time.Second)
-	lead := c.Nodes[c.WaitLeader(10*time.Second)]
-	hasMode(t, berth.ACLDeny, c.Nodes...)
-	// The snapshot has a node n1 too, with another ID and a session.
-	testutil.Eventually(t, 10*time.Second, time.Millisecond, func() error {
-		if _, ok := lead.View().Node("n1"); !ok {
-			return errors.New("the leader has not registered n1")
-		}
-		return nil
-	})
-	testutil.NoError(t, lead.Register(t.Context(), &berth.Registration{
-		Node: "n1", SkipNodeUpdate: true, Service: &berth.ServiceInstance{Name: "live"},
-	}))
-	restoreFile(t, lead.Store, consulBackup)
-
-	verify := func() {
-		t.Helper()
-		knows(t, "22222222-2222-3333-4444-555555555555", true, c.Nodes...)
+	testcluster.Simulate(t, func(t *testing.T) {
+		c := testcluster.New(t, testcluster.Options{
+			Servers: 3, Clients: 1, Disk: true, Datacenter: "new", Configure: denying,
+		})
+		c.WaitVoters(3, 20*time.Second)
+		lead := c.Nodes[c.WaitLeader(10*time.Second)]
 		hasMode(t, berth.ACLDeny, c.Nodes...)
-		for _, n := range c.Nodes {
-			testutil.Equal(t, len(n.View().Service("live")), 1)
-			testutil.Equal(t, n.View().Service("db")[0].Node.Datacenter, "new")
+		// The snapshot has a node n1 too, with another ID and a session.
+		testutil.Eventually(t, 10*time.Second, time.Millisecond, func() error {
+			if _, ok := lead.View().Node("n1"); !ok {
+				return errors.New("the leader has not registered n1")
+			}
+			return nil
+		})
+		testutil.NoError(t, lead.Register(t.Context(), &berth.Registration{
+			Node: "n1", SkipNodeUpdate: true, Service: &berth.ServiceInstance{Name: "live"},
+		}))
+		restoreFile(t, lead.Store, consulBackup)
+
+		verify := func() {
+			t.Helper()
+			knows(t, "22222222-2222-3333-4444-555555555555", true, c.Nodes...)
+			hasMode(t, berth.ACLDeny, c.Nodes...)
+			for _, n := range c.Nodes {
+				testutil.Equal(t, len(n.View().Service("live")), 1)
+				testutil.Equal(t, n.View().Service("db")[0].Node.Datacenter, "new")
+			}
+			lead := c.Nodes[c.WaitLeader(20*time.Second)]
+			wantKey(t, lead.Store, "shop/lock")
+			lock, _, err := lead.KVGet(t.Context(), "shop/lock", berth.QueryOptions{})
+			testutil.NoError(t, err)
+			testutil.Equal(t, lock.Session, "b48406f5-74e3-f38e-e7b8-76b7276b6632")
+			status, err := lead.ACLStatus(t.Context())
+			testutil.NoError(t, err)
+			testutil.Equal(t, status.Bootstrapped, uint64(6))
 		}
-		lead := c.Nodes[c.WaitLeader(20*time.Second)]
-		wantKey(t, lead.Store, "shop/lock")
-		lock, _, err := lead.KVGet(t.Context(), "shop/lock", berth.QueryOptions{})
-		testutil.NoError(t, err)
-		testutil.Equal(t, lock.Session, "b48406f5-74e3-f38e-e7b8-76b7276b6632")
-		status, err := lead.ACLStatus(t.Context())
-		testutil.NoError(t, err)
-		testutil.Equal(t, status.Bootstrapped, uint64(6))
-	}
-	verify()
-	for i := range c.Nodes {
-		c.Config(i).Raft.Multiplier = 1 // for a quick election
-		c.Restart(i)
-	}
-	verify()
+		verify()
+		for i := range c.Nodes {
+			c.Config(i).Raft.Multiplier = 1 // for a quick election
+			c.Restart(i)
+		}
+		verify()
+	})
 }
 
 func TestConsulSnapshot_AgentJoinsLater(t *testing.T) {
 	t.Parallel()
-	for id, keepsLock := range map[string]bool{
-		"15880524-5126-14b6-2a55-366212e76532": true, "aaaaaaaa-5126-14b6-2a55-366212e76532": false,
-	} {
-		c := testcluster.New(t, testcluster.Options{
-			Servers: 1, Clients: 1,
-			Configure: func(i int, c *store.Config) { c.NodeName = fmt.Sprint("other", i) },
-		})
-		lead := c.Nodes[c.WaitLeader(10*time.Second)]
-		c.Stop(1)
-		restoreFile(t, lead.Store, consulBackup)
-		c.Config(1).NodeName, c.Config(1).NodeID = "n1", id
-		c.Start(1)
-		testutil.Eventually(t, 15*time.Second, 10*time.Millisecond, func() error {
-			if n, ok := lead.View().Node("n1"); !ok || n.ID != id || n.Address != c.Nodes[1].IP {
-				return fmt.Errorf("n1 is %+v", n)
-			}
-			return nil
-		})
-		lock, _, err := lead.KVGet(t.Context(), "shop/lock", berth.QueryOptions{})
-		testutil.NoError(t, err)
-		testutil.Equal(t, lock.Session != "", keepsLock)
-	}
+	testcluster.Simulate(t, func(t *testing.T) {
+		for id, keepsLock := range map[string]bool{
+			"15880524-5126-14b6-2a55-366212e76532": true, "aaaaaaaa-5126-14b6-2a55-366212e76532": false,
+		} {
+			c := testcluster.New(t, testcluster.Options{
+				Servers: 1, Clients: 1,
+				Configure: func(i int, c *store.Config) { c.NodeName = fmt.Sprint("other", i) },
+			})
+			lead := c.Nodes[c.WaitLeader(10*time.Second)]
+			c.Stop(1)
+			restoreFile(t, lead.Store, consulBackup)
+			c.Config(1).NodeName, c.Config(1).NodeID = "n1", id
+			c.Start(1)
+			testutil.Eventually(t, 15*time.Second, 10*time.Millisecond, func() error {
+				if n, ok := lead.View().Node("n1"); !ok || n.ID != id || n.Address != c.Nodes[1].IP {
+					return fmt.Errorf("n1 is %+v", n)
+				}
+				return nil
+			})
+			lock, _, err := lead.KVGet(t.Context(), "shop/lock", berth.QueryOptions{})
+			testutil.NoError(t, err)
+			testutil.Equal(t, lock.Session != "", keepsLock)
+		}
+	})
 }
 
 func TestConsulSnapshot_IndexesNeverGoBack(t *testing.T) {
@@ -154,12 +150,15 @@ func TestConsulSnapshot_Refusals(t *testing.T) {
 }
 
 func TestConsulSnapshot_WithoutACLsKeepsTokens(t *testing.T) {
-	c := testcluster.New(t, testcluster.Options{Servers: 1, Configure: denying})
-	lead := c.Nodes[c.WaitLeader(10*time.Second)]
-	_, err := lead.ACLBootstrap(t.Context(), secretA)
-	testutil.NoError(t, err)
-	snapshot := archiveOf(t, 9, []byte(consulHeader+consulKey+"\x01"))
-	testutil.NoError(t, lead.SnapshotRestore(t.Context(), bytes.NewReader(snapshot)))
-	wantKey(t, lead.Store, "k")
-	knows(t, secretA, true, lead)
+	t.Parallel()
+	testcluster.Simulate(t, func(t *testing.T) {
+		c := testcluster.New(t, testcluster.Options{Servers: 1, Configure: denying})
+		lead := c.Nodes[c.WaitLeader(10*time.Second)]
+		_, err := lead.ACLBootstrap(t.Context(), secretA)
+		testutil.NoError(t, err)
+		snapshot := archiveOf(t, 9, []byte(consulHeader+consulKey+"\x01"))
+		testutil.NoError(t, lead.SnapshotRestore(t.Context(), bytes.NewReader(snapshot)))
+		wantKey(t, lead.Store, "k")
+		knows(t, secretA, true, lead)
+	})
 }

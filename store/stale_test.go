@@ -5,92 +5,93 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"berth"
+	"berth/internal/signal"
 	"berth/internal/testkit/testcluster"
 	"berth/internal/testkit/testutil"
-	"berth/store"
 )
 
 // raft goes on storing entries and answering heartbeats while the state machine is stuck.
 func TestStuckApply_CountsAsLag(t *testing.T) {
 	t.Parallel()
-	var blocked atomic.Int32
-	gates := map[string]*sync.Mutex{}
-	c := testcluster.New(t, testcluster.Options{Servers: 3, Clients: 1,
-		// No elections on a busy machine: a stuck server would win them.
-		Configure: func(_ int, cfg *store.Config) { cfg.Raft.Multiplier = 10 },
-		Handler: func(n *testcluster.Node) http.Handler {
-			gate := new(sync.Mutex)
-			gates[n.Name] = gate
-			n.OnChange(func([]berth.Change) {
-				if !gate.TryLock() {
-					blocked.Add(1)
-					gate.Lock()
-				}
-				defer gate.Unlock()
-			})
-			return nil
-		},
-	})
-	c.WaitVoters(3, 30*time.Second)
-	lead := c.WaitLeader(30 * time.Second)
-	client, stuck := c.Nodes[3], []*testcluster.Node{c.Nodes[(lead+1)%3], c.Nodes[(lead+2)%3]}
-	eventually := func(f func() error) {
-		t.Helper()
-		testutil.Eventually(t, 30*time.Second, 20*time.Millisecond, f)
-	}
-	for _, n := range stuck {
-		gates[n.Name].Lock()
-		defer gates[n.Name].Unlock()
-	}
-	// The batch in which a server gets stuck is still published, so it takes a second write.
-	// Many more would fill raft's queue for the state machine, and cost the quorum.
-	eventually(func() error { return client.RegisterOwn("first") })
-	eventually(func() error {
-		if n := blocked.Load(); int(n) < len(stuck) {
-			return fmt.Errorf("%d servers are stuck", n)
+	testcluster.Simulate(t, func(t *testing.T) {
+		var blocked atomic.Int32
+		gates := map[string]*signal.Mutex{}
+		c := testcluster.New(t, testcluster.Options{Servers: 3, Clients: 1,
+			Handler: func(n *testcluster.Node) http.Handler {
+				gate := new(signal.Mutex)
+				gates[n.Name] = gate
+				n.OnChange(func([]berth.Change) {
+					if !gate.TryLock() {
+						blocked.Add(1)
+						gate.Lock()
+					}
+					defer gate.Unlock()
+				})
+				return nil
+			},
+		})
+		c.WaitVoters(3, 30*time.Second)
+		lead := c.WaitLeader(30 * time.Second)
+		client, stuck := c.Nodes[3], []*testcluster.Node{c.Nodes[(lead+1)%3], c.Nodes[(lead+2)%3]}
+		eventually := func(f func() error) {
+			t.Helper()
+			testutil.Eventually(t, 30*time.Second, 20*time.Millisecond, f)
 		}
-		return nil
-	})
-	eventually(func() error { return client.RegisterOwn("second") })
-	for _, n := range stuck {
+		for _, n := range stuck {
+			gates[n.Name].Lock()
+			defer gates[n.Name].Unlock()
+		}
+		// The batch in which a server gets stuck is still published, so it takes a second write.
+		// Many more would fill raft's queue for the state machine, and cost the quorum.
+		eventually(func() error { return client.RegisterOwn("first") })
 		eventually(func() error {
-			if got := fmt.Sprint(n.Problems()); !strings.Contains(got, "this server ") {
-				return fmt.Errorf("%s reports %s", n.Name, got)
+			if n := blocked.Load(); int(n) < len(stuck) {
+				return fmt.Errorf("%d servers are stuck", n)
 			}
 			return nil
 		})
-	}
-	eventually(func() error {
-		if len(client.View().Service("second")) == 0 {
-			return errors.New("the client is not current")
+		eventually(func() error { return client.RegisterOwn("second") })
+		for _, n := range stuck {
+			eventually(func() error {
+				if got := fmt.Sprint(n.Problems()); !strings.Contains(got, "this server ") {
+					return fmt.Errorf("%s reports %s", n.Name, got)
+				}
+				return nil
+			})
 		}
-		return nil
+		eventually(func() error {
+			if len(client.View().Service("second")) == 0 {
+				return errors.New("the client is not current")
+			}
+			return nil
+		})
 	})
 }
 
 func TestRelay_KeepsTheGuard(t *testing.T) {
 	t.Parallel()
-	c := testcluster.New(t, testcluster.Options{Servers: 3, Clients: 1})
-	c.WaitVoters(3, 30*time.Second)
-	client := c.Nodes[3]
-	c.Partition(3, c.WaitLeader(30*time.Second))
-	testutil.Eventually(t, 30*time.Second, 20*time.Millisecond, func() error {
-		if err := client.RegisterOwn("web"); err != nil {
-			return err
-		}
-		err := client.Register(t.Context(), &berth.Registration{Node: "other", Address: "10.0.0.1"})
-		if err == nil {
-			t.Fatal("a client agent wrote about another node")
-		}
-		if !strings.Contains(err.Error(), `agent "n3" may not write for "other"`) {
-			return err
-		}
-		return nil
+	testcluster.Simulate(t, func(t *testing.T) {
+		c := testcluster.New(t, testcluster.Options{Servers: 3, Clients: 1})
+		c.WaitVoters(3, 30*time.Second)
+		client := c.Nodes[3]
+		c.Partition(3, c.WaitLeader(30*time.Second))
+		testutil.Eventually(t, 30*time.Second, 20*time.Millisecond, func() error {
+			if err := client.RegisterOwn("web"); err != nil {
+				return err
+			}
+			err := client.Register(t.Context(), &berth.Registration{Node: "other", Address: "10.0.0.1"})
+			if err == nil {
+				t.Fatal("a client agent wrote about another node")
+			}
+			if !strings.Contains(err.Error(), `agent "n3" may not write for "other"`) {
+				return err
+			}
+			return nil
+		})
 	})
 }
