@@ -185,7 +185,7 @@ func TestServer_ErrorsKeepTheirStatus(t *testing.T) {
 		{fmt.Errorf("write: %w", &berth.InvalidError{Status: 404, Text: "x"}), 404}, {&berth.InvalidError{Text: "x"}, 400},
 		{&berth.InvalidError{Status: 7, Text: "x"}, 400}, {berth.ErrPermissionDenied, 403}, {fmt.Errorf("rpc error making call: ACL not found"), 403},
 		{fmt.Errorf("rpc error making call: RPC rate limit exceeded"), 429}, {fmt.Errorf("Rate limit reached, try again later"), 429},
-		{berth.ErrUnsynced, 503}, {berth.ErrClosed, 503}, {io.ErrUnexpectedEOF, 500},
+		{berth.ErrUnsynced, 500}, {berth.ErrClosed, 500}, {&berth.InvalidError{Status: 503, Text: "x"}, 500}, {io.ErrUnexpectedEOF, 500},
 	} {
 		h := newHarness(t)
 		h.store.err = c.err
@@ -292,5 +292,5 @@ func TestServer_ForwardedBodyErrors(t *testing.T) {
 func TestServer_UnansweredForwardIsAnError(t *testing.T) {
 	h := newHarness(t)
 	h.store.forward = func(http.ResponseWriter, *http.Request, berth.Route) bool { return true }
-	h.want("GET", "/v1/kv/a", "", 503, "shutting down")
+	h.want("GET", "/v1/kv/a", "", 500, "shutting down")
 }

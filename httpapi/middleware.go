@@ -207,7 +207,7 @@ func (c *call) forwarded(route berth.Route) bool {
 		c.r.Header.Set("X-Consul-Token", c.secret)
 	}
 	c.rest()
-	c.forward.clientWriter = &c.w
+	c.forward.clientWriter, c.forward.call = &c.w, c
 	if c.r.Body != nil && c.r.Body != http.NoBody {
 		c.r.Body = forwardBody{c.r.Body, c}
 	}
@@ -229,6 +229,7 @@ func (c *call) forwarded(route berth.Route) bool {
 // pieces of its answer.
 type forwardWriter struct {
 	*clientWriter
+	call    *call
 	written bool
 	status  int
 	size    int
@@ -237,8 +238,8 @@ type forwardWriter struct {
 
 // WriteHeader implements http.ResponseWriter.
 func (w *forwardWriter) WriteHeader(status int) {
-	w.written, w.status = true, status
-	w.clientWriter.WriteHeader(status)
+	w.written, w.status = true, w.call.errorStatus(status)
+	w.clientWriter.WriteHeader(w.status)
 }
 
 // Write implements http.ResponseWriter.

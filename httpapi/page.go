@@ -116,6 +116,8 @@ path, a blocking query waits for both.
 - **agent** is the one that receives the request. **by read mode** is the leader, or with ` + "`?stale`" + ` any agent that has
   the data.
 - **dc=** selects a datacenter. **node=** selects that node's agent: 404 if there is none, 503 if it does not respond.
+- On Consul's endpoints, a temporary failure is 500, which Consul's clients retry: there is no leader, or an agent is
+  starting or stopping. A request over a [limit](limits.md) of rate or connections gets 429.
 - Permissions apply with [ACLs](access-control.md): on the **named** object, or on the **local** node of the serving
   agent. A **filtered** list omits what the token may not read. Without ACLs, ` + "`/v1/acl/`" + ` endpoints return 401, except the status.
 

@@ -50,7 +50,7 @@ func httpError(status int, text string) error {
 	return &berth.InvalidError{Status: status, Text: text}
 }
 
-// statusOf returns the HTTP status for an error. No other function decides that.
+// statusOf returns the HTTP status for an error. Only errorStatus changes it.
 func statusOf(err error) int {
 	text := err.Error()
 	var invalid *berth.InvalidError
@@ -115,7 +115,7 @@ func (c *call) respond(v any, err error) {
 
 // fail answers with the error as plain text, as Consul does.
 func (c *call) fail(err error) {
-	status := statusOf(err)
+	status := c.errorStatus(statusOf(err))
 	if status >= 500 && c.ctx.Err() == nil {
 		c.s.log.Debug("request failed", "method", c.r.Method, "path", c.r.URL.Path, "status", status, "err", err)
 	}

@@ -34,9 +34,12 @@ func (c *control) Rights(ctx context.Context, secret string) (*acl.Rights, error
 func (c *control) RightsChanged() <-chan struct{} { return c.rights.Changed() }
 
 // findToken asks the leader for a token that this agent does not have, see `access.Config`. A server without a leader
-// judges by its own state.
+// judges by its own state, unless it is still loading that.
 func (r *router) findToken(ctx context.Context, hash string) (index uint64, err error) {
 	if _, err := r.role.pick(true, ""); err != nil {
+		if srv, ok := r.role.(*server); ok && srv.starting() {
+			return 0, berth.ErrUnsynced
+		}
 		if r.cfg.Server {
 			return 0, nil
 		}

@@ -22,8 +22,11 @@ func (s *server) newFeed() *replica.Feed {
 const staleGrace = 30 * time.Second
 
 func (s *server) synced() bool {
-	return s.state().Index() > 0 && (s.current() || time.Since(s.born) > staleGrace)
+	return s.state().Index() > 0 && !s.starting()
 }
+
+// starting reports whether this server's state may still lack what it had before a restart.
+func (s *server) starting() bool { return !s.current() && time.Since(s.born) <= staleGrace }
 
 // current tells whether this server has, at some time since its start, had everything that the cluster had committed. A
 // new server, or one that lost its data, learns from a leader how much that is.

@@ -180,7 +180,7 @@ func (r *Resolver) lookUp(ctx context.Context, hash [sha256.Size]byte) (*acl.Rig
 	a := r.fromState(hash)
 	if a.err == berth.ErrACLNotFound { // the very value: not one that the state has and that is over
 		if err := r.await(ctx, hex.EncodeToString(hash[:])); err != nil {
-			return r.unreachable(ctx, hash)
+			return r.unreachable(ctx, hash, err)
 		}
 		a = r.fromState(hash)
 	}
@@ -263,13 +263,15 @@ func (r *Resolver) await(ctx context.Context, hash string) error {
 }
 
 // unreachable is the answer for a token that this agent does not know while it cannot ask a server.
-func (r *Resolver) unreachable(ctx context.Context, hash [sha256.Size]byte) (*acl.Rights, error) {
+func (r *Resolver) unreachable(ctx context.Context, hash [sha256.Size]byte, cause error) (*acl.Rights, error) {
 	level := acl.Deny
 	switch {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case r.Mode() == berth.ACLDryRun:
 		return r.unknown(hash)
+	case errors.Is(cause, berth.ErrUnsynced): // no outage, so the down policy does not apply
+		return nil, fmt.Errorf("cannot check this token while the server starts, try again: %w", cause)
 	case r.Down == "allow":
 		level = acl.Write
 	case r.Down != "deny":

@@ -46,7 +46,7 @@ func TestACL_ContainersNeedNoToken(t *testing.T) {
 	if _, err := host.get("/v1/agent/self?token=" + secret); err != nil {
 		t.Errorf("without a server, the host does not know its token any more: %v", err)
 	}
-	if _, err := host.get("/v1/agent/self?token=b0000000-0000-4000-8000-000000000001"); err == nil || !strings.Contains(err.Error(), "503") {
+	if _, err := host.get("/v1/agent/self?token=b0000000-0000-4000-8000-000000000001"); err == nil || !strings.Contains(err.Error(), "cannot check this token") {
 		t.Errorf("a token that nobody can check: %v", err)
 	}
 	e.Docker("stop", id)

@@ -6,7 +6,7 @@ import "errors"
 // ErrVoteRemains is the result of a leave that has reached gossip, but not raft.
 var ErrVoteRemains = errors.New("this server has left but still has its vote")
 
-// Returning is the text of the 503 with which a host that had left responds to its first join.
+// Returning is the text of the error with which a host that had left responds to its first join.
 const Returning = "this agent had left its cluster, and starts again as a member: repeat the request"
 
 // Path is followed by a node's name. GET returns the Plan, and PUT carries it out.
