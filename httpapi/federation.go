@@ -1,9 +1,12 @@
 package httpapi
 
 import (
+	"fmt"
 	"net/http"
+	"strings"
 
 	"berth"
+	"berth/internal/acl"
 )
 
 // federationAccept answers POST /v1/operator/federation/accept?name=DATACENTER.
@@ -15,6 +18,37 @@ func federationAccept(c *call) (any, error) {
 	case name == "":
 		return nil, berth.Invalid("name the datacenter to accept: ?name=DATACENTER")
 	}
+	if err := c.refuseACLLoss(name); err != nil {
+		return nil, err
+	}
 	id, err := accept(c.ctx, name)
 	return struct{ Datacenter, ClusterID string }{name, id}, err
+}
+
+// maxLossesListed bounds the refusal of an accept.
+const maxLossesListed = 20
+
+// refuseACLLoss returns an error if accepting a datacenter would delete ACL objects, unless the request has ?force.
+func (c *call) refuseACLLoss(datacenter string) error {
+	force, err := c.form.flag("force")
+	if err != nil {
+		return berth.Invalid("force must be true or false")
+	}
+	if force || c.s.cfg.LostByAccepting == nil {
+		return nil
+	}
+	lost, err := c.s.cfg.LostByAccepting(c.ctx, datacenter)
+	if err != nil || len(lost) == 0 {
+		return err
+	}
+	list := strings.Join(lost[:min(len(lost), maxLossesListed)], "\n  ")
+	if more := len(lost) - maxLossesListed; more > 0 {
+		list += fmt.Sprintf("\n  and %d more", more)
+	}
+	if c.may(acl.ACL, acl.Read, "") != nil {
+		list = "(the list needs acl:read)"
+	}
+	return httpError(http.StatusConflict, fmt.Sprintf("%s lacks %d of the policies, roles and tokens here, "+
+		"and accepting it would delete what may be their last copy:\n  %s\n"+
+		"Restore a backup in %[1]s first, or add -force (?force in the API) to delete them", datacenter, len(lost), list))
 }

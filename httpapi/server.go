@@ -93,6 +93,8 @@ type Config struct {
 	// AcceptDatacenter pins the cluster that runs under a name, and returns its ID; nil: there is no federation.
 	AcceptDatacenter func(ctx context.Context, name string) (string, error)
 	Certificates     Certificates // nil: the store has none
+	// LostByAccepting lists the ACL objects that AcceptDatacenter would have deleted; nil: an accept needs no ?force.
+	LostByAccepting func(ctx context.Context, name string) ([]string, error)
 
 	Leave    func(context.Context) error                   // leaves the cluster and ends the process; nil: only leaves
 	Warnings func() []string                               // shown by `berth health`, though the agent is healthy; may be nil

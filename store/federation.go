@@ -154,6 +154,7 @@ func errSeveralClusters(datacenter string) error {
 }
 
 // AcceptDatacenter pins the cluster that now runs under a datacenter's name, and returns its ID. It runs on the leader.
+// Call LostByAccepting first.
 func (s *Store) AcceptDatacenter(ctx context.Context, name string) (clusterID string, err error) {
 	srv, ok := s.role.(*server)
 	if !ok || !srv.leads() {
@@ -162,19 +163,26 @@ func (s *Store) AcceptDatacenter(ctx context.Context, name string) (clusterID st
 	if name == s.cfg.Datacenter {
 		return "", berth.Invalid(name + " is this datacenter: run the command in each of the others")
 	}
-	switch ids := srv.visit(ctx, s.federation()[name]).clusters(); {
-	case len(ids) == 0:
-		return "", berth.Invalid(fmt.Sprintf("datacenter %q has no living cluster: see `berth members -wan`", name))
-	case len(ids) > 1:
-		return "", errSeveralClusters(name)
-	default:
-		clusterID = ids[0]
+	if clusterID, _, err = srv.runningAs(ctx, name); err != nil {
+		return "", err
 	}
 	if _, err := srv.propose(ctx, &command.Pin{Datacenter: name, Cluster: clusterID}); err != nil {
 		return "", err
 	}
 	s.log.Warn("an operator has accepted the cluster of another datacenter", "datacenter", name, "cluster_id", clusterID)
 	return clusterID, nil
+}
+
+// runningAs returns the one cluster that now runs under a datacenter's name.
+func (s *server) runningAs(ctx context.Context, name string) (clusterID string, servers datacenter, err error) {
+	servers = s.visit(ctx, s.federation()[name])
+	switch ids := servers.clusters(); len(ids) {
+	case 0:
+		return "", nil, berth.Invalid(fmt.Sprintf("datacenter %q has no living cluster: see `berth members -wan`", name))
+	case 1:
+		return ids[0], servers, nil
+	}
+	return "", nil, errSeveralClusters(name)
 }
 
 // visit asks the servers of a datacenter for their cluster. Gossip takes
@@ -188,7 +196,7 @@ func (s *server) visit(ctx context.Context, dc datacenter) datacenter {
 			if err != nil {
 				return
 			}
-			now[i].Cluster = theirs.Cluster
+			now[i].Cluster, now[i].Addr = theirs.Cluster, srv.Addr
 			host, _, _ := net.SplitHostPort(srv.Addr) // gossip has made it
 			// The first exchange makes it refute its former tags, and the second brings the new ones.
 			for range 2 {
