@@ -1,79 +1,76 @@
 #!/usr/bin/env bash
-# Shows the main job on this machine: an agent, two labelled containers, their names in DNS,
-# one stopped and gone. Looks at no other containers, uses free ports, and removes everything it made.
+# Shows berth's main job: a labelled container gets a name, and another container calls it by that name.
+# The agent runs in a Docker network of its own, where port 53 is free and needs no root on this machine. It registers
+# no other containers, and the demo removes its containers and its network.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
+# shellcheck source=/dev/null
 . scripts/demo/demolib.sh
 
-berth=bin/berth
-log=$(mktemp)
-agent=
-one=demo-web-1-$$ two=demo-web-2-$$ # other demos may run here
-taken() { (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
-port=$((18000 + $$ % 100 * 10)) # demos that start together also begin at different ones
-while taken $port || taken $((port + 1)) || taken $((port + 2)) || taken $((port + 3)) || taken $((port + 4)); do port=$((port + 10)); done
-export BERTH_HTTP_ADDR=127.0.0.1:$port
+net=demo-$$ agent=berth-$$ one=web-1-$$ two=web-2-$$ # other demos may run here
 
 cleanup() {
 	status=$?
-	docker rm -f $one $two >/dev/null 2>&1 || true
-	if [ -n "$agent" ]; then
-		kill "$agent" 2>/dev/null || true
-		wait "$agent" 2>/dev/null || true
-	fi
 	if [ "$status" != 0 ]; then
 		printf '\nThe demo failed. The agent said:\n'
-		tail -n 40 "$log"
+		docker logs --tail 40 "$agent" || true
 	fi
-	rm -f "$log"
+	docker rm -f "$one" "$two" "$agent" >/dev/null 2>&1 || true
+	docker network rm "$net" >/dev/null 2>&1 || true
 	exit "$status"
 }
 trap cleanup EXIT
 
-# until_gone NAME: until the name does not exist any more.
-until_gone() { until_ok "$1 is gone" bash -c "! $berth resolve $1"; }
+berth() { docker exec "$agent" /berth "$@"; }
 
-step "1. An image to run: a small web server on scratch"
+# start_agent mounts bin/berth into the web server's image, which saves building a second one.
+start_agent() {
+	local socket
+	socket=$(docker context inspect -f '{{.Endpoints.docker.Host}}')
+	quietly docker network create "$net"
+	quietly docker run -d --name "$agent" --network "$net" -p 127.0.0.1::8500 --security-opt label=disable \
+		-v "$PWD/bin/berth:/berth:ro" -v "${socket#unix://}:/var/run/docker.sock" --entrypoint /berth "$image" \
+		agent -dev -ui -node demo -client 0.0.0.0 -dns-port 53 -docker-internal -docker-constraint "label(berth.stack)=$$"
+	until_ok "the agent is ready" berth health
+	dns=$(docker inspect -f '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' "$agent")
+}
+
+# start_web CONTAINER RESPONSE
+start_web() {
+	run docker run -d --name "$1" --network "$net" -l berth.stack=$$ -l SERVICE_8080_NAME=web --expose 8080 \
+		"$image" -name "$2" 8080
+}
+
+has_addresses() { [ "$(berth resolve web.service.consul A | grep -cE '^web\.service\.consul\..*\sA\s')" = "$1" ]; }
+
+# Docker passes its client's proxy settings on to containers, and a proxy does not know the name.
+request() {
+	run docker run --rm --network "$net" --dns "$dns" -e NO_PROXY=consul "$image" -get http://web.service.consul:8080
+}
+
+step "1. Start berth in a container. This machine's DNS settings stay as they are."
 image=$(scripts/demo/webapp.sh berth-webapp)
-echo "built $image"
+start_agent
+look "$(docker port "$agent" 8500)"
 
-step "2. One agent: server, registrator, DNS and HTTP API in one process"
-run $berth version
-printf '%s$ %s agent -dev ...%s\n' "$dim" "$berth" "$off"
-$berth agent -dev -node demo -http-port $port -dns-port $((port + 1)) -server-port $((port + 2)) \
-	-serf-lan-port $((port + 3)) -serf-wan-port $((port + 4)) -docker-constraint "label(berth.stack)=$$" >"$log" 2>&1 &
-agent=$!
-until_ok "the agent is ready" $berth health
-run $berth members
+step "2. Start a web server. The label SERVICE_8080_NAME=web gives it a name."
+start_web "$one" hello-from-web-1
+until_ok "web.service.consul resolves" has_addresses 1
 
-step "3. Two containers, labelled with the name that they shall have"
-run docker run -d --name $one -l berth.stack=$$ -l SERVICE_8080_NAME=web -l SERVICE_TAGS=blue -p 8080 $image
-run docker run -d --name $two -l berth.stack=$$ -l SERVICE_8080_NAME=web -l SERVICE_TAGS=green -p 8080 $image
+step "3. Call it by that name from another container, whose DNS server is berth."
+request
 
-step "4. They are registered; explain says what and why"
-until_ok "blue.web.service.consul resolves" $berth resolve blue.web.service.consul
-until_ok "green.web.service.consul resolves" $berth resolve green.web.service.consul
-run $berth catalog services -tags
-run $berth explain $one
+step "4. Start a second instance with the same label. The name leads to both."
+start_web "$two" hello-from-web-2
+until_ok "the name has two addresses" has_addresses 2
+run berth resolve web.service.consul
 
-step "5. Names: full, by tag, SRV with the published ports, and short"
-run $berth resolve web.service.consul
-run $berth resolve blue.web.service.consul
-run $berth resolve web.service.consul SRV
-run $berth resolve web.
-run $berth explain web.service.consul
-look $BERTH_HTTP_ADDR
+step "5. Stop the first instance. Its address leaves DNS."
+run docker stop "$one"
+until_ok "the name has one address" has_addresses 1
 
-step "6. One container stops: its instance is gone, the other one stays"
-run docker stop $one
-until_gone blue.web.service.consul
-run $berth resolve web.service.consul SRV
+step "6. Send the same request again. The second instance responds."
+request
 
-step "7. The other one stops too: the name does not exist any more"
-run docker stop $two
-until_gone web.service.consul
-run $berth resolve web.service.consul || echo "(exit status $?: the name is gone, as it should be)"
-run $berth explain $two || true
-
-step "Done. Cleaning up."
+step "Done. To use names on your own host, without --dns, see docs/quickstart.md."

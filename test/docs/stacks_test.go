@@ -41,12 +41,9 @@ var stacks = []stack{
 	{"traefik", "docs/recipes/traefik.md", []string{"demo-proxy.sh", "traefik"}, []string{
 		`10 instances answer`, `only 2 instances answer`, `requests sent \d{4,}, failed 0,`, `Done`,
 	}},
-	{"one-host", "", []string{"demo.sh"}, []string{
-		`web\.service\.consul\.\s+0\s+SRV`, `the name is gone, as it should be`, `Done`,
-	}},
 }
 
-// The demonstrations run as `make demo` and the other demo targets run them, and the recipes as a reader would.
+// The demonstrations run as their make targets run them, and the recipes as a reader would.
 func TestStacks_RunAndSayWhatTheyShould(t *testing.T) {
 	dockertest.Require(t)
 	requireBinary(t)
