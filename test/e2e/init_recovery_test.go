@@ -28,10 +28,10 @@ func initServers(t *testing.T, n int, setUp func(*machine)) (hosts []*machine, j
 
 const wipe = "systemctl stop berth.service; rm -r /var/lib/berth/*; systemctl restart berth.service"
 
-// The cluster was set up by the last release, which left no trace outside the data directory but its configuration.
+// The cluster was set up by 0.2.0, which left no trace outside the data directory but its configuration.
 func TestInit_TheFirstHostIsWiped(t *testing.T) {
 	t.Parallel()
-	release := testrelease.Binary(t, testrelease.Last)
+	release := testrelease.Binary(t, testrelease.Third)
 	hosts, _ := initServers(t, 3, func(m *machine) { m.env = append(m.env, "BERTH="+release) })
 	for _, m := range hosts {
 		m.env = append(m.env, "BERTH="+berthBin(t))

@@ -14,7 +14,7 @@ func TestInit_OneCommandBringsAHostBack(t *testing.T) {
 	a, b := hosts[0], hosts[1]
 	clients, all := a.joinLines("berth init")
 	a.says("berth join-token list", `(?s) all +made by.* clients +made by`)
-	b.refuses(testrelease.Binary(t, testrelease.Last)+" init -join "+anyJoinToken.FindString(all), "upgrade")
+	b.refuses(testrelease.Binary(t, testrelease.Third)+" init -join "+anyJoinToken.FindString(all), "upgrade")
 	b.refuses(clients+" -server", "admits only clients")
 	b.says(clients, "b is a client")
 	b.says("grep -c encrypt /etc/berth/zz-init.yaml || true", "^0")

@@ -16,7 +16,8 @@ import (
 // The only server of the primary datacenter is wiped, and starts an empty cluster at the same address.
 func TestFederation_AnEmptyNamesakeIsNotThePrimary(t *testing.T) {
 	t.Parallel()
-	for name, release := range map[string]string{"this version": "", "the last release": testrelease.Last} {
+	// 0.2.0 does not check for which cluster a request is meant.
+	for name, release := range map[string]string{"this version": "", "0.2.0": testrelease.Third} {
 		t.Run("dc1 runs "+name, func(t *testing.T) {
 			beside(t)
 			replacePrimary(t, release)

@@ -58,15 +58,7 @@ func upgradeAndConvert(t *testing.T, servers []*agent, client *agent, awaitHealt
 	w.awaitProgress(client)
 	servers[0].manage("operator certificates enable", "is not ready")
 	client.restart(candidate)
-	for _, s := range servers {
-		eventually(t, func() error {
-			if members := s.await("GET /v1/agent/members").body; strings.Count(members, ",crt") != len(all) ||
-				strings.Count(members, `"Status":1`) != len(all) {
-				return fmt.Errorf("%s has not met all upgraded agents: %s", s.name, members)
-			}
-			return nil
-		})
-	}
+	awaitConvertible(t, servers, all)
 
 	stop := wantEveryLookup(t, all)
 	defer stop()
@@ -83,4 +75,17 @@ func upgradeAndConvert(t *testing.T, servers []*agent, client *agent, awaitHealt
 	servers[0].await("GET /v1/agent/self?node=client", `"NodeName":"client"`)
 	wantStatus(servers[0], "10000000-0000-4000-8000-00000000dead", "GET /v1/agent/self?node=client", 403)
 	w.wantAll(t, servers)
+}
+
+// awaitConvertible waits until each server knows that all agents can have a certificate.
+func awaitConvertible(t *testing.T, servers, all []*agent) {
+	for _, s := range servers {
+		eventually(t, func() error {
+			if members := s.await("GET /v1/agent/members").body; strings.Count(members, ",crt") != len(all) ||
+				strings.Count(members, `"Status":1`) != len(all) {
+				return fmt.Errorf("%s has not met all upgraded agents: %s", s.name, members)
+			}
+			return nil
+		})
+	}
 }

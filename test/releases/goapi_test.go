@@ -96,7 +96,8 @@ func TestGoAPI(t *testing.T) {
 		broken, listed := facts{}, facts{}
 		first := r.commit == testrelease.First
 		for _, m := range matches(`^- (.*?): (.*)`, report) {
-			if slices.Contains(withMovedInternals, asOnPage.Replace(m[1])) {
+			if testrelease.Before(r.commit, testrelease.Fourth) &&
+				slices.Contains(withMovedInternals, asOnPage.Replace(m[1])) {
 				continue
 			}
 			if !first || !moved.MatchString(m[2]) {

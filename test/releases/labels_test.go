@@ -45,6 +45,9 @@ var labelCasesSince020 = []string{
 	"CHECK_DOCKER_SCRIPT=true CHECK_DOCKER_SHELL=/bin/bash",
 }
 
+// labelCasesSince030 have the keys that 0.3.0 added to those tables.
+var labelCasesSince030 = []string{"PROTOCOL=https DNS_BACKUP=true DNS_PREFER=host DNS_LIMIT=2"}
+
 // The same containers give the same definitions. docker.json has all their fields, which no
 // endpoint shows.
 func TestLabels(t *testing.T) {
@@ -54,6 +57,9 @@ func TestLabels(t *testing.T) {
 		if strings.Contains(page, "`ONEOFF`") {
 			all = slices.Concat(labelCases, labelCasesSince020)
 			options = "registrator: {allow_script_checks: true, allow_check_methods: true}"
+		}
+		if strings.Contains(page, "`DNS_BACKUP") {
+			all = slices.Concat(all, labelCasesSince030)
 		}
 		cases := " " + strings.Join(all, " ")
 		for _, row := range matches("^\\| (`[^|]*)\\|", page) {

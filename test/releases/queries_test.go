@@ -50,7 +50,10 @@ func TestQueries_ThroughUpgradeAndRollback(t *testing.T) {
 		server.start(r.binary)
 		host.start(candidate)
 		add("a", "127.0.1.1")
-		host.awaitCommand("failover a dc2", "too old for failovers")
+		hasFailovers := !testrelease.Before(r.commit, testrelease.Fourth)
+		if !hasFailovers {
+			host.awaitCommand("failover a dc2", "too old for failovers")
+		}
 		server.await("POST /v1/query " + lookalike("a"))
 
 		t.Log("the server is upgraded last")
@@ -61,7 +64,12 @@ func TestQueries_ThroughUpgradeAndRollback(t *testing.T) {
 
 		t.Log("an old client follows the new server, and is upgraded")
 		host.restart(r.binary)
-		server.awaitCommand("failover a dc2", "too old to fail over: c1")
+		if hasFailovers {
+			server.awaitCommand("failover a dc2", "a fails over")
+			host.await("GET /v1/failover?stale", `"Service":"a"`)
+		} else {
+			server.awaitCommand("failover a dc2", "too old to fail over: c1")
+		}
 		add("c", "127.0.1.3")
 		host.restart(candidate)
 		host.await("GET /v1/failover?stale", `"Service":"a"`)
@@ -88,7 +96,7 @@ func TestQueries_ThroughUpgradeAndRollback(t *testing.T) {
 		server.stop(syscall.SIGTERM)
 		host.start(r.binary)
 		host.awaitDNS("c", "127.0.1.3")
-		if r.commit == testrelease.Third { // earlier ones have no journal
+		if !testrelease.Before(r.commit, testrelease.Third) { // earlier ones have no journal
 			host.awaitDNS("d", "127.0.1.4")
 		}
 		host.stop(os.Kill)
@@ -101,6 +109,13 @@ func TestQueries_ThroughUpgradeAndRollback(t *testing.T) {
 		t.Log("the server is rolled back, and keeps the failovers; one that its API overwrites is an ordinary query")
 		server.start(r.binary)
 		add("e", "127.0.1.5")
+		if hasFailovers { // its API cannot overwrite them
+			server.await("GET /v1/failover", `"Service":"a"`, `"Service":"b"`)
+			server.awaitCommand("failover e dc2", "e fails over")
+			server.restart(candidate)
+			server.await("GET /v1/failover", `"Service":"a"`, `"Service":"e"`)
+			return
+		}
 		stored := failover.Query("b", nil)
 		overwrite := func(ttl string) string {
 			return fmt.Sprintf(`PUT /v1/query/%s {"Name":%q,"Service":{"Service":"b"},"DNS":{"TTL":%q}}`,

@@ -178,6 +178,12 @@ func upgradeAndRollBack(t *testing.T, r release) {
 			a.restart(candidate)
 		}
 	}
+	if !testrelease.Before(r.commit, testrelease.Fourth) {
+		awaitHealthy()
+		awaitConvertible(t, servers, all)
+		client.manage("operator certificates enable", "Each host has its own certificate")
+		rollWithCertificates(t, old, servers, client, awaitHealthy)
+	}
 	wantStored(client, acls, want)
 }
 
@@ -190,4 +196,23 @@ func makeLeader(a *agent) {
 		r, err := a.send("POST /v1/operator/raft/transfer-leader?id=" + id)
 		return fmt.Errorf("%s does not lead: %s %v", a.name, r.body, err)
 	})
+}
+
+// rollWithCertificates takes a converted cluster to a release and back. Each version follows a roster, and starts
+// from credentials, that the other has written.
+func rollWithCertificates(t *testing.T, old string, servers []*agent, client *agent, awaitHealthy func()) {
+	all := append([]*agent{client}, servers...)
+	for _, binary := range []string{old, candidate} {
+		t.Logf("restarting the converted cluster with %s", binary)
+		for _, a := range servers {
+			a.restart(binary)
+			a.await("PUT /v1/kv/load/restarted " + a.name)
+			awaitHealthy()
+		}
+		client.await("POST /v1/operator/keyring/rotate")
+		client.restart(binary)
+		for _, a := range all {
+			a.await("PUT /v1/kv/load/rotated " + a.name)
+		}
+	}
 }

@@ -36,6 +36,10 @@ func TestUninstall_WhatAReleaseInstalled(t *testing.T) {
 func TestInstall_UpdatesTheSearchDomainOfARelease(t *testing.T) {
 	for _, commit := range testrelease.All {
 		b := installedBy(t, commit)
+		if !testrelease.Before(commit, testrelease.Fourth) {
+			testutil.NoError(t, b.OutdatedSearch())
+			continue
+		}
 		before := b.read(resolvConf)
 		contains(t, fmt.Sprint(b.OutdatedSearch()), "inherit the search domain service.consul")
 		testutil.NoError(t, b.install(Options{DryRun: true}))

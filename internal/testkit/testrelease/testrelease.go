@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -21,13 +22,17 @@ const (
 	First  = "ed0e246" // 0.1.0, which has neither ACLs nor history
 	Second = "fca5729" // also calls itself 0.1.0
 	Third  = "2220a5c" // 0.2.0
+	Fourth = "4f92454" // 0.3.0, the first with host certificates
 
 	// Last is the release from which most users upgrade to this build.
-	Last = Third
+	Last = Fourth
 )
 
 // All lists the releases, oldest first.
-var All = []string{First, Second, Third}
+var All = []string{First, Second, Third, Fourth}
+
+// Before reports whether one release is older than another.
+func Before(commit, other string) bool { return slices.Index(All, commit) < slices.Index(All, other) }
 
 // GoFlags is the environment variable for builds of releases. It has the Makefile's flags, so that
 // the dependencies are compiled once.
