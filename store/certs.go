@@ -31,6 +31,7 @@ type certs struct {
 	needed  atomic.Bool                    // it has none, and a server has shown one
 	refusal atomic.Pointer[string]         // why the roster lacks this agent's present name
 	changed signal.Broadcast
+	offers  foreignOffers
 
 	// mismatches has a mismatch for each server address at which the last request for the roster has met one.
 	mismatches sync.Map

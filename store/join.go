@@ -50,7 +50,7 @@ func (c *cluster) joinByHand(addrs []string, wan bool) (int, error) {
 		c.joinedByHand.Store(true)
 	}
 	n, err := pool.Join(context.Background(), addrs) // the method has no context
-	if n == 0 && c.catchUp(context.Background(), addrs) {
+	if n == 0 && c.catchUp(context.Background(), addrs, true) {
 		n, err = pool.Join(context.Background(), addrs)
 	}
 	c.lanIndex.changed() // the events may come after the caller's next request
@@ -165,7 +165,7 @@ func (c *cluster) tryJoin(ctx context.Context, j *joining) (n int, err error) {
 	} else if err != nil {
 		c.log.Warn("a command for join addresses failed", "pool", j.pool, "err", flat(err))
 	}
-	if n, err = j.join(ctx, j.found); n == 0 && c.catchUp(ctx, j.found) {
+	if n, err = j.join(ctx, j.found); n == 0 && c.catchUp(ctx, j.found, false) {
 		return j.join(ctx, j.found)
 	}
 	return n, err

@@ -42,6 +42,7 @@ func (s *server) caller(w http.ResponseWriter, r *http.Request) (_ *hostcert.Hos
 	case err == nil:
 		return &h, true
 	case errors.Is(err, hostcert.ErrRevoked):
+		w.Header().Set(headerRoster, t.Roster.ID)
 		http.Error(w, err.Error(), http.StatusGone)
 	case t.Roster.Converting:
 		return nil, true

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/join/hostcert"
 	"berth/store/command"
 	"berth/store/transport"
 )
@@ -198,7 +197,7 @@ func (c *cluster) callJSON(ctx context.Context, method, addr, path string, in, o
 		return err
 	}
 	if resp.StatusCode == http.StatusGone {
-		return hostcert.ErrRevoked
+		return revokedError{resp.Header.Get(headerRoster)}
 	}
 	if resp.StatusCode != http.StatusOK {
 		return fmt.Errorf("server %s answered %s: %s", addr, resp.Status, bytes.TrimSpace(b))

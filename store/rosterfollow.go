@@ -106,7 +106,7 @@ func (c *cluster) followServer(ctx context.Context, addr string, s *rosterSource
 	for ctx.Err() == nil {
 		// After a failure, a request that blocked would not show that the server is back.
 		began, failed := time.Now(), s.failing.Load()
-		news, err := c.fetchRoster(ctx, addr, failed)
+		news, err := c.fetchRoster(ctx, rosterFetch{addr: addr, noWait: failed})
 		if m := mismatchOf(err); m != noMismatch {
 			c.certs.mismatches.Store(addr, m)
 		} else {
@@ -125,10 +125,19 @@ func (c *cluster) followServer(ctx context.Context, addr string, s *rosterSource
 	}
 }
 
+// rosterFetch says where and how to ask for the roster.
+type rosterFetch struct {
+	addr   string
+	noWait bool
+	byHand bool // an operator has just named the address
+}
+
+const rosterNoWaitTimeout = clientListTimeout + time.Second
+
 // fetchRoster asks one server once, and takes what it sends.
-func (c *cluster) fetchRoster(ctx context.Context, addr string, noWait bool) (news bool, err error) {
+func (c *cluster) fetchRoster(ctx context.Context, f rosterFetch) (news bool, err error) {
 	t := c.certs.trust.Load()
-	q := rosterRequest{Identity: c.self().Identity, NoWait: noWait}
+	q := rosterRequest{Identity: c.self().Identity, NoWait: f.noWait}
 	if t != nil {
 		q.ID, q.Serial = t.Roster.ID, t.Roster.Serial
 	}
@@ -136,13 +145,17 @@ func (c *cluster) fetchRoster(ctx context.Context, addr string, noWait bool) (ne
 		q.Request = c.certs.key.Request()
 	}
 	limit := rosterWait + rosterEditTimeout
-	if noWait {
-		limit = clientListTimeout + time.Second
+	if f.noWait {
+		limit = rosterNoWaitTimeout
 	}
 	var out rosterResponse
-	if err = c.callJSON(ctx, http.MethodPost, addr, pathRoster, q, &out, limit); err != nil {
+	err = c.callJSON(ctx, http.MethodPost, f.addr, pathRoster, q, &out, limit)
+	if err := c.vetRoster(ctx, t, f, out, err); err != nil {
+		return false, err
+	}
+	if err != nil {
 		if errors.Is(err, hostcert.ErrRevoked) && !c.certs.revoked.Swap(true) {
-			c.log.Error("this host's certificate was revoked: to bring it back, run `berth init -join TOKEN`", "server", addr)
+			c.log.Error("this host's certificate was revoked: to bring it back, run `berth init -join TOKEN`", "server", f.addr)
 			c.certs.changed.Fire()
 		}
 		return false, err
@@ -160,7 +173,7 @@ func (c *cluster) fetchRoster(ctx context.Context, addr string, noWait bool) (ne
 // catchUp fetches the roster from the hosts of gossip addresses that could not be joined, and reports whether it
 // has got a new one. They may be servers that came, with a new gossip key, while this host was off.
 // A converted host that has lost its data directory learns from the handshake that it needs a certificate.
-func (c *cluster) catchUp(ctx context.Context, addrs []string) bool {
+func (c *cluster) catchUp(ctx context.Context, addrs []string, byHand bool) bool {
 	t := c.certs.trust.Load()
 	ports := map[string]bool{}
 	if t != nil {
@@ -183,7 +196,8 @@ func (c *cluster) catchUp(ctx context.Context, addrs []string) bool {
 			addr = host
 		}
 		for port := range ports {
-			asking.Go(func() { _, _ = c.fetchRoster(ctx, joinHostPort(addr, port), true) }) // the join has the error
+			f := rosterFetch{addr: joinHostPort(addr, port), noWait: true, byHand: byHand}
+			asking.Go(func() { _, _ = c.fetchRoster(ctx, f) }) // the join has the error
 		}
 	}
 	asking.Wait()

@@ -33,6 +33,9 @@ type rosterResponse struct {
 	hostcert.Grant
 	Refusal string `json:",omitempty"` // why the agent is not listed as configured
 	Redial  bool   `json:",omitempty"` // the connection is from before one side had its certificate
+
+	// Inactive is set by a server that has left or has no data. It is no sign that its cluster lives.
+	Inactive bool `json:",omitempty"`
 }
 
 func (p here) serveRoster(w http.ResponseWriter, r *http.Request) {
@@ -56,6 +59,8 @@ func (p here) serveRoster(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		if out.Roster != nil || out.Refusal != "" || out.Redial || q.NoWait || !signal.Await(ctx, changed) {
+			_, absent := p.router.role.(absentRole)
+			out.Inactive = absent || p.raft.Empty()
 			answerJSON(w, out)
 			return
 		}
