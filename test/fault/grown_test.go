@@ -33,13 +33,11 @@ func (c *Cluster) initFirst(h *host) {
 }
 
 // markInit leaves the traces by which a first host knows that `berth init` set it up, and that its
-// data directory is empty on purpose. Releases leave only the first.
+// data directory is empty on purpose.
 func (h *host) markInit() {
 	h.t.Helper()
 	h.file = enroll.ConfigFile // JSON is YAML
-	if h.binary == "" {
-		testutil.NoError(h.t, os.WriteFile(filepath.Join(h.dataDir(), enroll.NewClusterFile), nil, 0o644))
-	}
+	testutil.NoError(h.t, os.WriteFile(filepath.Join(h.dataDir(), enroll.NewClusterFile), nil, 0o644))
 }
 
 // initJoin configures a server as a join token does: it founds nothing, and knows the present servers.
