@@ -85,6 +85,7 @@ type Pool struct {
 	tags    map[string]string
 	events  chan serf.Event
 	turn    chan struct{} // 1 slot: held while a join or the leave runs
+	leaving signal.Mutex  // held during the leave and the shutdown: memberlist panics if they overlap
 
 	former   *signal.Queue[string] // earlier names of this node that peers still list
 	twins    chan string           // 1 slot: another address at which a peer lists this node
@@ -147,6 +148,8 @@ func (p *Pool) Run(ctx context.Context) error {
 	p.net.receive()                // serf must get nothing before it is complete
 	go p.retireFormerNames(ctx, s) // not awaited, like tellSuspect
 	p.dispatch(ctx)
+	p.leaving.Lock()
+	defer p.leaving.Unlock()
 	p.serf.Store(nil)
 	defer p.saveKeyring()
 	if err := s.Shutdown(); err != nil {
@@ -337,14 +340,16 @@ const leaveLimit = 5 * time.Second
 // Leave tells the others that this agent leaves, and waits until the news has spread. It lets a running join end first:
 // news of a join after that of the leave would cancel the leave, and the others would see this agent fail.
 func (p *Pool) Leave() error {
-	s := p.serf.Load()
-	if s == nil {
-		return ErrNotRunning
-	}
 	select {
 	case p.turn <- struct{}{}:
 		defer func() { <-p.turn }()
 	case <-time.After(leaveLimit):
+	}
+	p.leaving.Lock()
+	defer p.leaving.Unlock()
+	s := p.serf.Load()
+	if s == nil {
+		return ErrNotRunning
 	}
 	return s.Leave()
 }
