@@ -119,6 +119,9 @@ type Log struct {
 	passing   sync.WaitGroup     // what hands requests of other servers to raft
 	stopped   chan struct{}      // closed when raft has ended
 	successor raft.ServerAddress // the leader at that time, when it is another server; set before
+
+	// restoring makes Stop wait for a restore. A handover would cut that short, and a shutdown makes raft panic.
+	restoring signal.Mutex
 }
 
 // Open opens the log and the snapshots. It does not yet take part in the cluster.
@@ -368,6 +371,8 @@ const restoreTimeout = time.Minute
 // Restore replaces the machine's state on all servers. The new state has size bytes and was checked; index is the newest
 // index in it.
 func (l *Log) Restore(index uint64, size int64, state io.Reader) error {
+	l.restoring.Lock()
+	defer l.restoring.Unlock()
 	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: index, Size: size}
 	if err := l.disk.restore(func() error { return l.raft.Load().Restore(meta, state, restoreTimeout) }); err != nil {
 		return err
@@ -402,6 +407,8 @@ func (l *Log) Stop() error {
 		l.Close()
 		return nil
 	}
+	l.restoring.Lock()
+	defer l.restoring.Unlock()
 	if r.State() == raft.Leader && !l.Alone() && !l.Diverged() {
 		if err := r.LeadershipTransfer().Error(); err != nil {
 			l.log.Warn("leadership could not be handed over", "err", err)
