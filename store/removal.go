@@ -18,6 +18,7 @@ import (
 	"berth/internal/text/plain"
 	"berth/store/command"
 	"berth/store/gossip"
+	"berth/store/member"
 )
 
 const (
@@ -238,6 +239,25 @@ func prune(ctx context.Context, pool *gossip.Pool, name string) error {
 		return errors.New("gossip still lists it")
 	}
 	return nil
+}
+
+// Members lists the members of the LAN pool, or of the WAN pool (nil on clients). It omits removed hosts that gossip
+// still has as failed: serf announces a prune only once, and this agent may have been cut off then.
+func (s *Store) Members(wan bool) []berth.Member {
+	all, roster := s.cluster.Members(wan), s.certs.roster()
+	return slices.DeleteFunc(all, func(m berth.Member) bool {
+		switch dc := m.Tags["dc"]; {
+		case roster == nil, m.Status != berth.MemberFailed:
+			return false
+		case wan:
+			return roster.Removed(dc, strings.TrimSuffix(m.Name, "."+dc))
+		case s.cfg.Server, m.Tags["role"] == member.RoleServer:
+			return roster.Removed(dc, m.Name)
+		}
+		catalog := s.View() // a client's roster has only the servers
+		_, listed := catalog.Node(m.Name)
+		return catalog.Synced() && !listed
+	})
 }
 
 // pollWhile reports whether the condition still holds when the time is over.
