@@ -38,7 +38,7 @@ func TestCluster_DepartingServerIsNotAddedAgain(t *testing.T) {
 				t.Fatalf("raft has %d servers while one is leaving", n)
 			}
 		}
-		c.WaitVoters(2, 75*time.Second) // it stayed after all: the next full pass adds it, and 10 s later it votes
+		c.WaitVoters(2, 35*time.Second) // it stayed after all: 10 s each to go, to prove stable, and for autopilot's turn
 	})
 }
 

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -122,17 +121,4 @@ func (s *Simulation) CopyDir(dir string) string {
 	image := s.NewDir()
 	testutil.NoError(s.t, os.CopyFS(image, os.DirFS(dir)))
 	return image
-}
-
-// scratchDir prefers a file system in memory, where the thousands of syncs of a simulation cost nothing.
-func scratchDir(t *testing.T) string {
-	const memory, needed = "/dev/shm", 1 << 30
-	var fs syscall.Statfs_t
-	if syscall.Statfs(memory, &fs) == nil && fs.Bavail*uint64(fs.Bsize) >= needed {
-		if dir, err := os.MkdirTemp(memory, "berth-simulation-"); err == nil {
-			t.Cleanup(func() { testutil.NoError(t, os.RemoveAll(dir)) })
-			return dir
-		}
-	}
-	return t.TempDir()
 }
