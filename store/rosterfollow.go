@@ -32,6 +32,8 @@ func (r *router) followRoster(ctx context.Context) error {
 	var following sync.WaitGroup
 	defer following.Wait()
 	sources, flipped := map[string]*rosterSource{}, make(chan struct{}, 1)
+	meet := time.NewTicker(r.cfg.Join.Interval)
+	defer meet.Stop()
 	for r.certs.possible && ctx.Err() == nil {
 		lan, wan, elected := r.changed.members.Wait(), r.changed.wan.Wait(), r.changed.leader.Wait()
 		roster, leader := r.certs.changed.Wait(), r.role.leader()
@@ -64,6 +66,12 @@ func (r *router) followRoster(ctx context.Context) error {
 		case <-elected:
 		case <-roster:
 		case <-flipped:
+		case <-meet.C:
+			for addr, s := range sources {
+				if !s.failing.Load() { // so it runs, and is of this cluster
+					following.Go(func() { r.rejoin(ctx, addr) })
+				}
+			}
 		}
 	}
 	return nil
@@ -233,11 +241,12 @@ func (r *router) applyRoster(ctx context.Context) error {
 	return nil
 }
 
-// rejoin joins the gossip of a server that this agent has lost while it lacked the key. Its join addresses may all
-// be gone.
+// rejoin joins the gossip of a server that this agent has lost: while it lacked the key, or because both restarted
+// while they could not reach each other. Join addresses may all be gone, and are tried only until any server is met.
 func (c *cluster) rejoin(ctx context.Context, addr string) {
-	for _, srv := range append(c.servers(), member.Servers(c.Members(true))...) {
-		if srv.Addr == addr && srv.Status == berth.MemberAlive {
+	isLocal := func(srv member.Server) bool { return srv.Datacenter == c.cfg.Datacenter }
+	for _, srv := range append(slices.DeleteFunc(member.Servers(c.Members(true)), isLocal), c.indexed().servers...) {
+		if srv.Addr == addr && srv.Status != berth.MemberFailed {
 			return
 		}
 	}
