@@ -165,7 +165,7 @@ func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal,
 		d.forwardBeforeEnd(ctx, err)
 		return err
 	}
-	return d.run(ctx, signals)
+	return d.run(ctx, d.parts(), func(ctx context.Context) func() { return d.watchSignals(ctx, signals) })
 }
 
 // useProcessors lets a server with a data directory run one thread more than the machine has processors. While a write waits for
@@ -314,11 +314,8 @@ func (d *daemon) closeAll() {
 	}
 }
 
-// run starts the parts in order and stops them in the opposite order: first the registrator, then the API, the agent's last writes
-// to the catalog, the cluster, and DNS last.
-func (d *daemon) run(ctx context.Context, signals <-chan os.Signal) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+// parts lists what runs, in the order of its start.
+func (d *daemon) parts() []part {
 	parts := []part{
 		{name: "dns", run: d.runDNS, limit: 5 * time.Second},
 		{name: "dns rights", run: d.access.run, limit: time.Second},
@@ -368,6 +365,14 @@ func (d *daemon) run(ctx context.Context, signals <-chan os.Signal) error {
 		parts = append(parts, part{name: "traefik names", run: d.followTraefik, limit: 3 * time.Second})
 		parts = append(parts, part{name: "registrator", run: d.docker.Run, limit: 3 * time.Second})
 	}
+	return parts
+}
+
+// run starts the parts in order and stops them in the opposite order: first the registrator, then the API, the agent's last writes
+// to the catalog, the cluster, and DNS last.
+func (d *daemon) run(ctx context.Context, parts []part, watchSignals func(context.Context) (stop func())) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	end := make(chan bool, 1)
 	d.stop = func(leave bool) {
 		select {
@@ -376,7 +381,7 @@ func (d *daemon) run(ctx context.Context, signals <-chan os.Signal) error {
 		}
 	}
 	d.left = make(chan error, 1)
-	stopSignals := d.watchSignals(ctx, signals)
+	stopSignals := watchSignals(ctx)
 	s := startParts(ctx, parts)
 	d.notifyReady(ctx, func() bool { return len(s.failed) > 0 || len(end) > 0 })
 	var failed error
