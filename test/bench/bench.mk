@@ -6,7 +6,7 @@ bench-latency: build ## container start to name, stop to gone, on real container
 
 bench-cluster: build ## bootstrap, failover, and replicated writes
 	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables
-	BERTH_REQUIRE_FAULT=1 BERTH_FIGURES=1 $(GO) test -vet off -tags fault -timeout 15m -count=1 -v -run 'TestFigure|ThreeServersForm|LeaderKilled|AllServersGone' ./test/fault
+	BERTH_REQUIRE_FAULT=1 BERTH_FIGURES=1 $(GO) test -vet off -tags fault -timeout 15m -count=1 -v -run TestFigure ./test/fault
 
 # More agents, and an older binary beside this one: make bench-scale AGENTS=200 BASELINE=/path/to/berth
 AGENTS ?= 100

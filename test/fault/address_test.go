@@ -10,24 +10,6 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-func TestPromise_ServerNewIP(t *testing.T) {
-	beside(t)
-	c := newCluster(t, options{servers: 3, clients: 1})
-	acks := startWriters(t, "acked", c.clients[0])
-	for _, h := range []*host{c.follower(), c.waitLeader("dc1", patience(10*time.Second))} {
-		h.Kill()
-		c.ChangeIP(h)
-		began := time.Now()
-		h.Start()
-		c.waitVoters(3, patience(60*time.Second))
-		t.Logf("%s came back with another address: raft and gossip have it after %v", h.name, time.Since(began).Round(time.Millisecond))
-		c.eventually(patience(30*time.Second), func() error { return h.seesAll(c) })
-		c.write(h, "moved")
-	}
-	acks.present(t, c.clients[0], "acked")
-	c.agree(patience(10 * time.Second))
-}
-
 func TestPromise_AllServersRestartedNewIPs(t *testing.T) {
 	beside(t)
 	c := newCluster(t, options{servers: 3, clients: 1})

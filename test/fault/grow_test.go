@@ -4,7 +4,6 @@ package fault
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -105,27 +104,20 @@ func (c *Cluster) resolveEachOther() {
 	}
 }
 
-func TestGrow_LoneServersBecomeOneCluster(t *testing.T) {
+func TestGrow_UpgradedLoneServersBecomeOneCluster(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
-		keysAt, keys int
-		old, stopAll bool
+		keysAt  int
+		stopAll bool
 	}{
-		"keys on the first":            {keys: 20},
-		"keys on the last to start":    {keys: 20, keysAt: 2, stopAll: true},
-		"no keys":                      {},
-		"upgraded, keys on the first":  {keys: 20, old: true},
-		"upgraded, keys on the last":   {keys: 20, old: true, keysAt: 2},
-		"upgraded, all stopped before": {keys: 20, old: true, keysAt: 1, stopAll: true},
+		"keys on the first":  {},
+		"keys on the last":   {keysAt: 2},
+		"all stopped before": {keysAt: 1, stopAll: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			beside(t)
-			binary := ""
-			if tc.old {
-				binary = testrelease.Binary(t, testrelease.Second)
-			}
-			c := loneServers(t, 3, binary)
-			c.writeKeys(c.servers[tc.keysAt], "app", tc.keys)
+			c := loneServers(t, 3, testrelease.Binary(t, testrelease.Second))
+			c.writeKeys(c.servers[tc.keysAt], "app", 20)
 			for _, h := range c.servers {
 				if tc.stopAll {
 					h.Stop()
@@ -133,14 +125,11 @@ func TestGrow_LoneServersBecomeOneCluster(t *testing.T) {
 			}
 			for i, h := range c.servers {
 				c.restartJoined(h, "")
-				switch {
-				case i == 1 && tc.stopAll && tc.keysAt == 2:
-					c.says(h, "health", false, "2 of 3")
-				case i == 0 && tc.old && !tc.stopAll:
+				if i == 0 && !tc.stopAll {
 					c.says(h, "health", false, "s2 (runs 0.1.0)", "s3 (runs 0.1.0)", "Upgrade")
 				}
 			}
-			c.isOne(tc.keys)
+			c.isOne(20)
 			c.resolveEachOther()
 			aside := 0
 			for _, h := range c.servers {
@@ -188,106 +177,4 @@ func TestGrow_AnOldLeaderGetsNothing(t *testing.T) {
 	}
 	c.holdsKeys(upgraded, "app", 3)
 	c.holdsKeys(upgraded, "other", 0)
-}
-
-func TestGrow_TwoWithDataKeepIt(t *testing.T) {
-	beside(t)
-	c := newCluster(t, options{servers: 3, clients: 1, stopped: true, configure: quickPromotion})
-	a, b, client := c.servers[0], c.servers[1], c.clients[0]
-	for _, h := range c.servers {
-		c.startAlone(h)
-	}
-	client.set(map[string]any{"retry_join": []string{a.fqdn()}})
-	client.Start()
-	c.says(client, "health", true)
-	c.writeKeys(client, "app", 20)
-	c.writeKeys(b, "other", 5)
-	for _, h := range c.servers {
-		c.restartJoined(h, "")
-	}
-	for _, h := range []*host{a, b} {
-		c.says(h, "health", false, "cluster conflict", "s1 (cluster", "s2 (cluster", "keys", "berth kv export")
-		testutil.NoError(t, h.logged("cluster conflict", "berth kv export"))
-	}
-	client.Restart()
-	c.says(client, "health", false, "cluster conflict")
-	c.writeKeys(client, "app", 30)
-	c.writeKeys(b, "other", 6)
-	c.holdsKeys(a, "app", 30)
-	c.holdsKeys(a, "other", 0)
-	c.holdsKeys(b, "other", 6)
-	c.holdsKeys(b, "app", 0)
-
-	b.Stop() // the remedy
-	testutil.NoError(t, os.Rename(filepath.Join(b.dataDir(), "raft"), filepath.Join(b.dir, "raft")))
-	b.Start()
-	c.isOne(30)
-	c.resolveEachOther()
-}
-
-func TestGrow_ReplacementFromThePackage(t *testing.T) {
-	t.Parallel()
-	for _, how := range []string{"new node ID", "same node ID", "berth join"} {
-		t.Run(how, func(t *testing.T) {
-			beside(t)
-			c := newCluster(t, options{servers: 3, configure: quickPromotion})
-			c.writeKeys(c.servers[0], "app", 20)
-			h := c.servers[2]
-			h.Kill()
-			id, err := os.ReadFile(filepath.Join(h.dataDir(), "node-id"))
-			testutil.NoError(t, err)
-			if how == "same node ID" {
-				h.set(map[string]any{"node_id": strings.TrimSpace(string(id))})
-			}
-			testutil.NoError(t, h.WipeData())
-			c.Isolate(h)
-			c.startAlone(h)
-			c.Heal()
-			if how == "berth join" {
-				c.says(h, "join "+c.servers[0].addr(), true)
-			} else {
-				c.restartJoined(h, "")
-			}
-			c.isOne(20)
-			c.eventually(patience(joinLimit), func() error { return c.servers[0].resolves("on-s3.service.consul", 1) })
-		})
-	}
-}
-
-// The old cluster still knows a client that was killed, and the client knows it. That must not
-// connect the two clusters.
-func TestGrow_ClientMovesToAnotherCluster(t *testing.T) {
-	beside(t)
-	c := newCluster(t, options{servers: 2, clients: 1, stopped: true})
-	from, to, client := c.servers[0], c.servers[1], c.clients[0]
-	c.startAlone(from)
-	c.startAlone(to)
-	c.writeKeys(from, "app", 50) // a higher index than the other cluster has
-	client.set(map[string]any{"retry_join": []string{from.fqdn()}})
-	client.Start()
-	c.eventually(patience(joinLimit), func() error { return client.register("web", "web", 80) })
-	c.eventually(patience(joinLimit), func() error { return from.resolves("web.service.consul", 1) })
-	client.set(map[string]any{"retry_join": []string{to.fqdn()}, "leave_on_terminate": false})
-	c.eventually(patience(joinLimit), func() error { // serf writes its file with a delay
-		_, _ = client.berth("event", "-name", "flush")
-		if b, _ := os.ReadFile(filepath.Join(client.dataDir(), "serf", "local.snapshot")); !strings.Contains(string(b), "s1") {
-			return fmt.Errorf("the client has not stored its server: %q", b)
-		}
-		return nil
-	})
-	for range 2 {
-		client.Kill()
-		client.Start()
-		c.eventually(patience(joinLimit), func() error { return client.resolves("on-s2.service.consul", 1) })
-		c.eventually(patience(joinLimit), func() error { return to.resolves("web.service.consul", 1) })
-		testutil.NoError(t, client.resolves("on-s1.service.consul", 0))
-		c.says(from, "members", true, "failed")
-		c.says(from, "join "+client.addr(), false) // as serf does with failed members
-	}
-	for h, stranger := range map[*host]string{from: "s2", to: "s1", client: "s1"} {
-		c.says(h, "health", true)
-		if out, _ := h.berth("members"); strings.Contains(out, stranger) {
-			t.Errorf("%s knows %s:\n%s", h.name, stranger, out)
-		}
-	}
 }

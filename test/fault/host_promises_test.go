@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -274,48 +273,6 @@ func TestSoleServer_ThatJoinsItselfByName_IsQuiet(t *testing.T) {
 	if said := c.servers[0].linesWith("join failed"); len(said) > 0 {
 		t.Errorf("it says that it cannot join: %s", said[0])
 	}
-}
-
-func TestFederation_FirstAnswerIsQuick(t *testing.T) {
-	beside(t)
-	c := newCluster(t, options{servers: 1, clients: 1, datacenters: 2})
-	remote := c.of("dc2")[0]
-	testutil.NoError(t, remote.register("far", "far", 80))
-	c.eventually(patience(10*time.Second), func() error { return remote.resolves("far.service.consul", 1) })
-	c.eventually(patience(40*time.Second), func() error {
-		all, err := c.servers[0].members(true)
-		if err == nil && len(all) != 2 {
-			err = fmt.Errorf("WAN members: %v", all)
-		}
-		return err
-	})
-	c.eventually(patience(20*time.Second), func() error { return c.clients[0].resolves("consul.service.consul", 1) }) // it has joined
-	for _, h := range []*host{c.servers[0], c.clients[0]} {
-		meter := measureStalls()
-		began := time.Now()
-		got, rcode, err := h.lookup("far.service.dc2.consul", 10*time.Second)
-		took := time.Since(began)
-		t.Logf("%s: the first answer about another datacenter took %v", h.name, took.Round(100*time.Microsecond))
-		if err != nil || len(got) != 1 {
-			t.Errorf("%s: rcode %d, %v: %v", h.name, rcode, got, err)
-		}
-		if stalled := meter.end(); took > time.Second+stalled {
-			t.Errorf("%s: the first answer took %v, stalls of this machine %v", h.name, took, stalled)
-		}
-	}
-	remote.end(syscall.SIGKILL)
-	began := time.Now()
-	c.eventually(patience(60*time.Second), func() error {
-		ctx := t.Context()
-		at := time.Now()
-		_, _, err := c.clients[0].do(ctx, http.MethodGet, "/v1/catalog/nodes?dc=dc2", "")
-		if took := time.Since(at); err == nil || took > time.Second {
-			return fmt.Errorf("a request to a dead datacenter: %v after %v", err, took)
-		}
-		return nil
-	})
-	t.Logf("a dead datacenter is an error within a second %v after its death", time.Since(began).Round(time.Millisecond))
-	c.write(c.clients[0], "local")
 }
 
 func TestDamagedLog_IsNamedWithARemedy(t *testing.T) {

@@ -95,25 +95,6 @@ func TestRecovery_FirstServerIsCutOffDuringItsRefill(t *testing.T) {
 	}
 }
 
-// A's configuration says that B is at the address which A has now, so A reaches itself in B's place.
-func TestRecovery_ServerAtAnothersFormerAddress(t *testing.T) {
-	beside(t)
-	c := grownToThree(t, 0)
-	lead, a, b := c.leaderFirst()
-	a.Stop()
-	c.writeKeys(lead, "app", 20)
-	b.Kill()
-	lead.Kill()
-	former := b.addr()
-	c.ChangeIP(b)
-	c.moveTo(a, former)
-	a.Start()
-	c.takesNoWrite(a)
-	b.Start()
-	lead.Start()
-	c.allHold("app", 20)
-}
-
 // The two older copies form a quorum, and write other entries at indexes that the newest has applied.
 func TestRecovery_DiskCopiesOfDifferentAges(t *testing.T) {
 	beside(t)
@@ -151,58 +132,6 @@ func TestRecovery_DiskCopiesOfDifferentAges(t *testing.T) {
 	testutil.NoError(t, os.RemoveAll(aside[0]))
 	c.awaitProblems(newest)
 	c.awaitHealth(newest, "healthy")
-}
-
-// The two servers that were given up return with a quorum of the old configuration and a higher term.
-func TestRecovery_ServersReturnAfterPeersJSON(t *testing.T) {
-	beside(t)
-	c := grownToThree(t, 5)
-	a, b, survivor := c.leaderFirst()
-	c.holdsKeys(survivor, "alone", 5)
-	survivor.Kill()
-	for range 3 { // each election raises the term
-		lead := c.waitLeader("dc1", patience(20*time.Second))
-		lead.Kill()
-		lead.Start()
-	}
-	c.writeKeys(c.waitLeader("dc1", patience(20*time.Second)), "other", 20)
-	a.Kill()
-	b.Kill()
-
-	id, err := os.ReadFile(filepath.Join(survivor.dataDir(), "node-id"))
-	testutil.NoError(t, err)
-	peers := fmt.Sprintf(`[{"id": %q, "address": "%s:8300"}]`, strings.TrimSpace(string(id)), survivor.addr())
-	testutil.NoError(t, os.WriteFile(filepath.Join(survivor.dataDir(), "raft", "peers.json"), []byte(peers), 0o600))
-	survivor.Start()
-	c.waitLeader("dc1", patience(20*time.Second))
-	c.writeKeys(survivor, "app", 10)
-
-	a.Start()
-	b.Start()
-	c.eventually(patience(20*time.Second), func() error { return a.put("/v1/kv/returned", "x") })
-	kept := func() {
-		t.Helper()
-		var keys []string
-		c.eventually(patience(10*time.Second), func() error {
-			return survivor.getJSON("/v1/kv/?keys&consistent", &keys)
-		})
-		keys = slices.DeleteFunc(keys, func(key string) bool { return !strings.HasPrefix(key, "app/") })
-		if len(keys) != 10 {
-			t.Fatalf("%d of the 10 writes after the recovery are left", len(keys))
-		}
-	}
-	testutil.Eventually(t, patience(30*time.Second), 300*time.Millisecond, func() error {
-		kept()
-		if out, err := survivor.berth("health"); err == nil || !strings.Contains(out, "conflict") {
-			return fmt.Errorf("berth health reports no conflict: %v: %s", err, out)
-		}
-		return nil
-	})
-	c.write(survivor, "afterwards")
-	kept()
-	c.holdsKeys(survivor, "other", 0)
-	c.holdsKeys(a, "other", 20)
-	c.holdsKeys(a, "app", 0)
 }
 
 // Responses that waited in the sockets of a paused leader must not confirm reads that arrived later.

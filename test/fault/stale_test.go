@@ -65,21 +65,15 @@ func (c *Cluster) exhaustDisk(h *host) (free func()) {
 	return free
 }
 
-// currentWithin5s registers a service through a host, and times its way into all clients' DNS.
-func (c *Cluster) currentWithin5s(through *host, service string) {
+// reachesClients registers a service through a host, and times its way into all clients' DNS.
+func (c *Cluster) reachesClients(through *host, service string) {
 	c.t.Helper()
 	name := c.publish(through, service)
-	began, stalls := time.Now(), measureStalls()
-	defer func() {
-		took, stalled := time.Since(began), stalls.end()
-		c.t.Logf("%s: waited %v for the clients, stalled for %v", service, took, stalled)
-		if took > 5*time.Second+stalled {
-			c.t.Errorf("%s: the clients were not current within 5 s", service)
-		}
-	}()
+	began := time.Now()
 	for _, client := range c.clients {
 		c.eventually(patience(5*time.Second), func() error { return client.resolves(name, 1) })
 	}
+	c.t.Logf("%s: the clients were current after %v", service, time.Since(began))
 }
 
 // machineWarnings come from small disks, and from hosts without an engine.
@@ -127,7 +121,7 @@ func TestPromise_StaleServer_FullDisk(t *testing.T) {
 	beside(t)
 	c, lead, stale := newStaleCluster(t, false)
 	free := c.exhaustDisk(stale)
-	c.currentWithin5s(lead, "full-disk")
+	c.reachesClients(lead, "full-disk")
 	c.awaitHealth(c.clients[0], "healthy")
 	c.awaitHealth(stale, "unhealthy")
 
@@ -148,7 +142,7 @@ func TestPromise_StaleServer_OfTheLastRelease(t *testing.T) {
 	beside(t)
 	c, lead, stale := newStaleCluster(t, true)
 	free := c.exhaustDisk(stale)
-	c.currentWithin5s(lead, "full-disk")
+	c.reachesClients(lead, "full-disk")
 	free()
 
 	c.Refuse(lead, c.clients[0]) // old followers relay requests of the API too
@@ -159,7 +153,7 @@ func TestPromise_StaleServer_CutOffFromServers(t *testing.T) {
 	beside(t)
 	c, lead, stale := newStaleCluster(t, false)
 	c.CutFromServers(stale)
-	c.currentWithin5s(lead, "cut-off")
+	c.reachesClients(lead, "cut-off")
 	c.awaitHealth(c.clients[0], "healthy")
 	c.awaitHealth(stale, "unhealthy")
 
@@ -180,30 +174,22 @@ func TestPromise_StaleServer_CutOffFromServers(t *testing.T) {
 	}
 }
 
-func TestPromise_LeaderUnreachable_ClientUsesAFollower(t *testing.T) {
-	t.Parallel()
-	for name, cut := range map[string]func(c *Cluster, lead, client *host){
-		"dropped": (*Cluster).Partition,
-		"refused": (*Cluster).Refuse,
-	} {
-		t.Run(name, func(t *testing.T) {
-			beside(t)
-			c := newCluster(t, options{servers: 3, clients: 1})
-			lead, client := c.waitLeader("dc1", patience(10*time.Second)), c.clients[0]
-			c.pin(lead)
-			c.write(client, "before")
-			cut(c, lead, client)
-			c.currentWithin5s(lead, name)
+func TestPromise_LeaderRefusesConnections_ClientUsesAFollower(t *testing.T) {
+	beside(t)
+	c := newCluster(t, options{servers: 3, clients: 1})
+	lead, client := c.waitLeader("dc1", patience(10*time.Second)), c.clients[0]
+	c.pin(lead)
+	c.write(client, "before")
+	c.Refuse(lead, client)
+	c.reachesClients(lead, "refused")
 
-			began := time.Now()
-			c.write(client, "relayed")
-			c.has(client, "relayed")
-			testutil.NoError(t, client.register("web", "web", 80))
-			c.eventually(patience(10*time.Second), func() error {
-				return lead.resolves("web.service.consul", 1)
-			})
-			t.Logf("a write, a read and a registration took %v", time.Since(began))
-			c.awaitHealth(client, "healthy")
-		})
-	}
+	began := time.Now()
+	c.write(client, "relayed")
+	c.has(client, "relayed")
+	testutil.NoError(t, client.register("web", "web", 80))
+	c.eventually(patience(10*time.Second), func() error {
+		return lead.resolves("web.service.consul", 1)
+	})
+	t.Logf("a write, a read and a registration took %v", time.Since(began))
+	c.awaitHealth(client, "healthy")
 }

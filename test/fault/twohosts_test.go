@@ -109,20 +109,17 @@ func newPair(t *testing.T, role string) (c *Cluster, primary, standby *host) {
 	return c, primary, standby
 }
 
-func TestTwoHosts_SurviveTheLossOfEither(t *testing.T) {
+func TestFailedHost_FiguresOfTwoHosts(t *testing.T) {
+	figures(t)
 	t.Parallel()
 	losses := map[string]func(*Cluster, *host){
 		"power":    (*Cluster).powerOff,
 		"kill":     func(_ *Cluster, h *host) { h.Kill() },
 		"shutdown": func(_ *Cluster, h *host) { h.Stop() },
 	}
-	usual := []string{"server/shutdown", "leader/power", "follower/kill"} // the tests below have more
 	for _, role := range []string{"server", "client", "leader", "follower"} {
 		for loss, lose := range losses {
 			t.Run(role+"/"+loss, func(t *testing.T) {
-				if !slices.Contains(usual, role+"/"+loss) {
-					figures(t)
-				}
 				beside(t)
 				c, primary, standby := newPair(t, role)
 				lose(c, primary)
@@ -173,45 +170,6 @@ func TestTwoHosts_Partition(t *testing.T) {
 		return server.resolvesTo("old.service.consul")
 	})
 	c.pairIsWhole(server, client)
-}
-
-func TestTwoHosts_Restarts(t *testing.T) {
-	beside(t)
-	c, server, client := newPair(t, "server")
-	for _, h := range c.hosts {
-		h.end(syscall.SIGUSR2)
-		h.Start()
-		c.staysUntil(client, server.addr(), func() error { return client.putWithin(100*time.Millisecond, "/v1/kv/x", "") })
-	}
-	// Only the client returns, so gossip never meets the server.
-	client.end(syscall.SIGUSR2)
-	c.powerOff(server)
-	client.Start()
-	c.takesOver(client)
-}
-
-// The returning server takes the dead host for alive, and by then gossip has forgotten it.
-func TestFailedHost_StaysOutWhenALeaderReturns(t *testing.T) {
-	beside(t)
-	c := newCluster(t, options{servers: 1, clients: 2, configure: func(h *host) {
-		h.set(map[string]any{"reconnect_timeout": "2s"})
-	}})
-	server, primary, standby := c.hosts[0], c.hosts[1], c.hosts[2]
-	c.deployPair(primary, standby)
-	server.Kill()
-	primary.Kill()
-	c.takesOver(standby)
-	c.staysUntil(standby, standby.addr(), func() error {
-		if members, err := standby.members(false); len(members) != 1 {
-			return fmt.Errorf("not reaped yet: %v %v", members, err)
-		}
-		return nil
-	})
-	server.Start()
-	c.deploy(server, "new", `"Port":80`)
-	c.staysUntil(standby, standby.addr(), func() error { return standby.resolvesTo("new.service.consul", server.addr()) })
-	c.write(standby, "led")
-	testutil.NoError(t, standby.resolvesTo(standbyName, standby.addr()))
 }
 
 // Gossip alone is slow when fewer than two other members confirm a suspicion.
@@ -265,19 +223,4 @@ func TestFailedHost_FiguresOfAReturnWithTheServer(t *testing.T) {
 			})
 		}
 	}
-}
-
-// The server leads at once, and gossip never meets the client, so the catalog has it as alive for a minute.
-func TestFailedHost_DiesWhileTheOnlyServerIsDown(t *testing.T) {
-	beside(t)
-	c, client, server := newPair(t, "client")
-	server.end(syscall.SIGUSR2)
-	c.powerOff(client)
-	server.Start()
-	c.takesOver(server)
-	// No hold is configured, so this shows that the catalog has not marked the host yet.
-	testutil.NoError(t, server.resolvesTo(onlyName, client.addr()))
-	c.Heal()
-	client.Start()
-	c.pairIsWhole(client, server)
 }

@@ -32,7 +32,7 @@ func (c *Cluster) Start(i int) {
 	c.t.Helper()
 	n, r := c.Nodes[i], &run{ended: make(chan struct{})}
 	cfg := n.cfg
-	cfg.Logger = slog.New(untilKilled{cfg.Logger.Handler(), &r.killed})
+	cfg.Logger = UntilKilled(cfg.Logger, &r.killed)
 	s, err := store.New(cfg)
 	testutil.NoError(c.t, err)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
@@ -91,7 +91,11 @@ func (c *Cluster) Exited(i int) error {
 	}
 }
 
-// untilKilled drops what a killed node logs while its goroutines end.
+// UntilKilled drops what a killed node logs while its goroutines end.
+func UntilKilled(log *slog.Logger, killed *atomic.Bool) *slog.Logger {
+	return slog.New(untilKilled{log.Handler(), killed})
+}
+
 type untilKilled struct {
 	slog.Handler
 	killed *atomic.Bool

@@ -108,6 +108,9 @@ func (s *Simulation) NewAddress() string {
 // Logger writes to the log that is printed at a failure.
 func (s *Simulation) Logger() *slog.Logger { return s.log.logger() }
 
+// Logged returns the lines of that log which have all of the words.
+func (s *Simulation) Logged(words ...string) []string { return s.log.linesWith(words) }
+
 // NewDir returns an empty directory. Unlike t.TempDir, it outlasts the goroutines of killed nodes.
 func (s *Simulation) NewDir() string {
 	dir, err := os.MkdirTemp(s.dir, "")
