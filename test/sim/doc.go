@@ -1,0 +1,19 @@
+// Package sim runs seeded random schedules on simulated clusters. It needs no root, and a seed takes seconds.
+//
+// A host is a store, an agent with one service, and the HTTP API, with host certificates and ACLs. The cluster grows
+// from one server by join tokens, as with `berth init`. Each step of the plan is an operation (a join, a removal, a key
+// rotation, a restore, a second datacenter, a loss of data) with faults that overlap it and each other. Clients work
+// all the while, in each datacenter. A schedule passes if:
+//
+//   - keys and consistent catalog reads are linearizable;
+//   - no acknowledged write is lost, and a restore brings back exactly its snapshot;
+//   - every operation succeeds once the faults are over;
+//   - every member is then back and healthy, every removed one is gone, and every replica equals the leader's state.
+//
+// BERTH_SEED chooses the schedules, such as 7 or 1-20 or 3,8. Without it a fixed few run, which have every kind of step.
+//
+// A seed fixes the plan, but not Go's scheduler or the libraries' random timeouts. So a failure prints the steps, the
+// history of the key at fault and the logs of all hosts, and may take several runs to come again:
+//
+//	BERTH_SEED=7 go test -count 20 -failfast ./test/sim
+package sim

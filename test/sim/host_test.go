@@ -1,0 +1,150 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"berth"
+	"berth/agent"
+	"berth/httpapi"
+	"berth/internal/client"
+	"berth/internal/testkit/history"
+	"berth/internal/testkit/testcluster"
+	"berth/internal/testkit/testutil"
+	"berth/store"
+)
+
+const managementToken = "5b2f0c1e-7a44-4d0b-9c53-0e6f3a1d8b27"
+
+// host does for a node what the daemon and systemd do. Other goroutines than the schedule's may use only call.
+type host struct {
+	*testcluster.Node
+	dc      *datacenter
+	index   int
+	outages int // faults that keep it down
+	process atomic.Pointer[process]
+}
+
+// process is a host's agent from one start to its end.
+type process struct {
+	ctx   context.Context
+	api   http.Handler
+	fatal atomic.Bool // it has called Config.Fatal
+	out   atomic.Bool // it has left after a removal
+}
+
+func (h *host) String() string        { return h.Name + "." + h.dc.name }
+func (h *host) config() *store.Config { return h.dc.Config(h.index) }
+func (h *host) server() bool          { return h.config().Server }
+func (h *host) leads() bool           { return h.Running() && h.server() && h.Leader() == h.Addr() }
+
+func (h *host) start() {
+	p := new(process)
+	h.config().Fatal = func(error) {
+		p.fatal.Store(true)
+		<-p.ctx.Done()
+		runtime.Goexit()
+	}
+	h.dc.starting = func() { h.wire(p) }
+	h.dc.Start(h.index)
+	h.process.Store(p)
+}
+
+// wire adds the other components to a store that is about to run.
+func (h *host) wire(p *process) {
+	t, s, log := h.dc.t, h.Store, h.config().Logger
+	local, err := agent.New(agent.Config{
+		Logger: log, Node: h.Name, NodeID: s.ID(), Datacenter: h.dc.name, Address: h.IP, Catalog: s,
+	})
+	testutil.NoError(t, err)
+	testutil.NoError(t, local.Replace(berth.SourceConfig, []berth.ServiceDefinition{{Name: "web", Port: 80}}))
+	api, err := httpapi.New(httpapi.Config{
+		Logger: log, Store: s, Agent: local, ReadIndex: s.ReadIndex,
+		Self: httpapi.Self{NodeName: h.Name, NodeID: s.ID(), Datacenter: h.dc.name, PrimaryDatacenter: "dc1", Server: h.server()},
+	})
+	testutil.NoError(t, err)
+	s.Handle(api.InternalHandler())
+	store.NewEnrollment(s, "consul")
+	p.ctx, p.api = h.Context(), api.Handler()
+	go p.run(s, local, store.NewDismissal(s, 0))
+}
+
+// run keeps the host's service registered until the process ends, or the host is removed.
+func (p *process) run(s *store.Store, local *agent.Agent, dismissal *store.Dismissal) {
+	ctx, stop := context.WithCancel(p.ctx)
+	defer stop()
+	stopped := make(chan error, 1)
+	go func() { stopped <- local.Run(ctx) }()
+	select {
+	case <-ctx.Done():
+	case mayLeave := <-dismissal.Watch(ctx):
+		marked := dismissal.Mark() == nil
+		stop()
+		if <-stopped; mayLeave {
+			ctx, cancel := context.WithTimeout(p.ctx, 15*time.Second)
+			defer cancel()
+			_ = s.Leave(ctx) // else the removal goes on without its help
+		}
+		p.out.Store(marked)
+	}
+}
+
+// supervise starts the agent again where it would do so itself, or systemd would.
+func (h *host) supervise() {
+	if !h.Running() {
+		return
+	}
+	p := h.process.Load()
+	switch err := h.dc.Exited(h.index); {
+	case errors.Is(err, store.ErrRejoin):
+	case err != nil:
+		h.dc.t.Fatalf("%s has ended: %v", h, err)
+	case p.fatal.Load():
+		h.dc.Kill(h.index)
+	case p.out.Load():
+		h.dc.Stop(h.index)
+	default:
+		return
+	}
+	h.config().Logger.Info("the agent starts again")
+	h.start()
+}
+
+// down ends the agent in one of the ways of testcluster.Cluster. It starts when all who took it down have called up.
+func (h *host) down(end func(*testcluster.Cluster, int)) (up func()) {
+	h.outages++
+	end(h.dc.Cluster, h.index)
+	return func() {
+		if h.outages--; h.outages == 0 {
+			h.start()
+		}
+	}
+}
+
+// call is a history.Agent.
+func (h *host) call(ctx context.Context, method, path, body string) ([]byte, error) {
+	p := h.process.Load()
+	if p == nil || p.ctx.Err() != nil {
+		return nil, history.ErrNotSent
+	}
+	ctx, cancel := context.WithTimeout(ctx, history.CallLimit)
+	defer cancel()
+	req := httptest.NewRequestWithContext(ctx, method, "http://localhost"+path, strings.NewReader(body))
+	req.Header.Set("X-Consul-Token", managementToken)
+	resp, err := client.Answer(p.api, req)
+	if err = errors.Join(err, ctx.Err(), p.ctx.Err()); err != nil { // a killed process sends no response
+		return nil, err
+	}
+	text, err := io.ReadAll(resp.Body)
+	if resp.StatusCode != http.StatusOK {
+		err = &client.StatusError{Code: resp.StatusCode, Text: string(text)}
+	}
+	return text, err
+}

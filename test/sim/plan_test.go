@@ -1,0 +1,85 @@
+package sim
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+)
+
+// fixedSeeds run without BERTH_SEED.
+var fixedSeeds = []uint64{1, 2, 3, 4}
+
+// plan depends only on its seed. Which host a step meets also depends on the run, such as on who leads.
+type plan struct {
+	seed     uint64
+	compacts bool // raft's logs are short, so that servers catch up by snapshots
+	steps    []step
+}
+
+type step struct {
+	operation
+	seed   uint64
+	faults []timedFault
+	pause  time.Duration // until the next step; faults may last longer
+}
+
+type timedFault struct {
+	fault
+	after time.Duration // the operation's start
+}
+
+// randomSteps is small: many short schedules find more than a long one, since each begins with a young cluster.
+const randomSteps = 6
+
+func newPlan(seed uint64) plan {
+	rnd := rand.New(rand.NewPCG(seed, 0))
+	p := plan{seed: seed, compacts: rnd.IntN(3) == 0}
+	chosen := []operation{addServer, addClient, addServer}
+	for range randomSteps {
+		chosen = append(chosen, pick(rnd, operations))
+	}
+	if rnd.IntN(3) == 0 {
+		chosen = slices.Insert(chosen, rnd.IntN(5), addDatacenter)
+	}
+	for _, op := range chosen {
+		s := step{operation: op, seed: rnd.Uint64(), pause: between(rnd, time.Second, 8*time.Second)}
+		for range rnd.IntN(4) {
+			// From 1 ms to 10 s, evenly by magnitude: some operations take three packets, and others many seconds.
+			after := time.Duration(math.Pow(10, 4*rnd.Float64()) * float64(time.Millisecond))
+			s.faults = append(s.faults, timedFault{pick(rnd, faults), after})
+		}
+		p.steps = append(p.steps, s)
+	}
+	return p
+}
+
+func TestPlan_FixedSeedsHaveEveryKindOfStep(t *testing.T) {
+	if names := missingFrom(fixedSeeds); len(names) > 0 {
+		t.Errorf("choose other fixedSeeds: these have no %q", names)
+	}
+}
+
+func missingFrom(seeds []uint64) []string {
+	const compaction = "compaction"
+	names := []string{compaction, addDatacenter.name}
+	for _, op := range operations {
+		names = append(names, op.name)
+	}
+	for _, f := range faults {
+		names = append(names, f.name)
+	}
+	planned := map[string]bool{}
+	for _, seed := range seeds {
+		p := newPlan(seed)
+		planned[compaction] = planned[compaction] || p.compacts
+		for _, s := range p.steps {
+			planned[s.name] = true
+			for _, f := range s.faults {
+				planned[f.name] = true
+			}
+		}
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return planned[name] })
+}

@@ -1,0 +1,74 @@
+package sim
+
+import (
+	"bytes"
+	"testing"
+	"time"
+
+	"berth/internal/testkit/memnet"
+	"berth/internal/testkit/testutil"
+)
+
+// scenario runs one interleaving that random plans meet too rarely, on three servers and a client. It has the load and
+// the checks of a schedule.
+func scenario(t *testing.T, run func(s scene, servers []*host, client *host)) {
+	grow := func(s scene) {
+		s.join(s.dc, false)
+		voters(3)(s)
+	}
+	op := operation{t.Name(), grow, func(s scene) { run(s, s.dc.servers(), s.dc.members[1]) }}
+	simulate(t, plan{steps: []step{{operation: op, pause: time.Second}}})
+}
+
+func (s scene) isolate(hosts ...*host) {
+	for _, h := range hosts {
+		s.dc.Isolate(h.index)
+	}
+}
+
+func TestRemoval_ReachesHostsThatWereCutOff(t *testing.T) {
+	scenario(t, func(s scene, servers []*host, client *host) {
+		s.join(s.dc, false)
+		s.sleep(5 * time.Second)
+		s.isolate(client, servers[2])
+		s.sleep(15 * time.Second)
+		s.remove(s.dc.members[4])
+		s.sleep(time.Minute)
+		s.dc.Heal()
+	})
+}
+
+func TestStop_DuringALeave(t *testing.T) {
+	scenario(t, func(s scene, _ []*host, client *host) {
+		left, leaving := make(chan error, 1), client.Store
+		go func() { left <- leaving.Leave(s.t.Context()) }()
+		s.sleep(10 * time.Millisecond)
+		s.outage(stop, client)
+		testutil.NoError(s.t, <-left)
+	})
+}
+
+func TestStop_DuringARestore(t *testing.T) {
+	scenario(t, func(s scene, servers []*host, _ *host) {
+		s.endHistory()
+		leader := s.dc.leader()
+		s.impair(leader, servers, memnet.Link{Delay: 20 * time.Millisecond}, memnet.Link{})
+		server := leader.Store
+		go func() { _ = server.SnapshotRestore(s.t.Context(), bytes.NewReader(s.dc.backup.archive)) }() // the audit tells
+		s.sleep(10 * time.Millisecond)
+		s.outage(stop, leader)
+		testutil.Equal(s.t, leader.process.Load().fatal.Load(), false)
+		s.dc.load.ledger.rewind(s.dc.backup)
+		s.startLoad(s.dc)
+	})
+}
+
+// The first server has no join addresses, and the others have found each other.
+func TestGossip_FirstServerStartsWhileItIsCutOff(t *testing.T) {
+	scenario(t, func(s scene, servers []*host, _ *host) {
+		s.outage(stop, s.dc.members...)
+		s.isolate(servers[0])
+		s.sleep(2 * time.Minute)
+		s.dc.Heal()
+	})
+}
