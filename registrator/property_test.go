@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/testkit/testutil"
 	"berth/registrator"
 	"berth/registrator/enginetest"
 )
@@ -19,11 +20,7 @@ import (
 // TestRandomHistories runs random histories of containers with random faults of the engine.
 // At the end the set handed over must be what the engine's state says. A failure prints its seed: BERTH_SEED=<n> runs that one alone, BERTH_HISTORIES=<n> more of them.
 func TestRandomHistories(t *testing.T) {
-	if s := os.Getenv("BERTH_SEED"); s != "" {
-		seed, err := strconv.ParseUint(s, 10, 64)
-		if err != nil {
-			t.Fatal(err)
-		}
+	if seed, err := strconv.ParseUint(os.Getenv("BERTH_SEED"), 10, 64); err == nil {
 		history(t, seed, true)
 		return
 	}
@@ -36,7 +33,7 @@ func TestRandomHistories(t *testing.T) {
 	if s := os.Getenv("BERTH_HISTORIES"); s != "" {
 		n, _ = strconv.Atoi(s)
 	}
-	base := uint64(time.Now().UnixNano()) % 1e9
+	base := testutil.Rand(t).Uint64N(1e9)
 	t.Logf("seeds %d to %d", base, base+uint64(n)-1)
 	for i := range n {
 		seed := base + uint64(i)

@@ -9,7 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
+
+	"berth/internal/testkit/testutil"
 )
 
 // oracle returns what gliderlabs/registrator registers for a container, by its documentation. Three differences are on
@@ -123,7 +124,7 @@ func oracle(c *Container, internal, explicit bool) []string {
 
 // TestCompatOracle compares the registrator profile with the oracle on random containers.
 func TestCompatOracle(t *testing.T) {
-	seed := uint64(time.Now().UnixNano()) % 1e9
+	seed := testutil.Rand(t).Uint64N(1e9)
 	n := 3000
 	if s := os.Getenv("BERTH_ORACLE_SEED"); s != "" {
 		seed, _ = strconv.ParseUint(s, 10, 64)
