@@ -12,9 +12,10 @@
 // an odd seed the servers are first upgraded from the last release. At the end it compares the servers'
 // state hashes, and each client's DNS with the leader's. Keys must be linearizable, no acknowledged write
 // or registration may be lost, every DNS query (one each 20 ms) must be answered, and no process may grow.
+// Seeds 2 and 3 divide every kind of step between them: `make schedule`. `make soak` takes a fresh seed.
 //
-//	BERTH_SEED            the schedules to run, such as 7 or 1-20 or 3,8; default: a random one
-//	BERTH_FAULT_PARALLEL  how many run at once; default 2
+//	BERTH_SEED            the schedules to run, such as 7 or 1-20 or 3,8; default 2,3
+//	BERTH_FAULT_PARALLEL  how many run at once; default: one for each CPU
 //	BERTH_FAULT_DURATION  the least duration of each; default 1m
 //	BERTH_FAULT_EVENTS    a regular expression: only faults with such a name, each at least once
 //	BERTH_BIN             the binary under test; default bin/berth

@@ -62,17 +62,9 @@ func run(m *testing.M) int {
 	return m.Run()
 }
 
-// places are for the tests that run beside one another and beside TestSchedule. They mostly wait,
-// so there may be more of them than processors.
-var places = make(chan struct{}, 4)
-
-// beside lets a test run beside others. Tests that measure a promised time do not call it: they
-// have the machine to themselves.
-func beside(t *testing.T) {
-	t.Parallel()
-	places <- struct{}{}
-	t.Cleanup(func() { <-places })
-}
+// beside lets a test run beside others, as many as -parallel allows. Tests that measure a promised
+// time do not call it: they have the machine to themselves.
+func beside(t *testing.T) { t.Parallel() }
 
 // startJanitor starts the process that cleans up after this one, however it ends.
 func startJanitor() (stop func(), err error) {

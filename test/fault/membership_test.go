@@ -4,9 +4,12 @@ package fault
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
+	"berth/internal/datadir"
 	"berth/internal/testkit/testutil"
 )
 
@@ -21,6 +24,7 @@ const (
 // have all earlier ones.
 func (s *schedule) settle() {
 	s.t.Helper()
+	s.rejoin()
 	var mark *ledgerMark
 	audited := map[*host]bool{}
 	s.await(30*time.Second, 200*time.Millisecond, func() error {
@@ -166,7 +170,7 @@ func (s *schedule) retire(h *host) {
 	h.binary = ""
 	delete(h.config, "node_id")
 	if h == s.first {
-		s.first, h.file = nil, ""
+		s.first, s.absent, h.file = nil, nil, ""
 	}
 	s.servers = s.serversBut(h)
 	s.spares = append(s.spares, h)
@@ -194,4 +198,23 @@ func (s *schedule) leaveCluster(h *host) {
 		s.t.Errorf("leave: %v", err)
 	}
 	h.Kill()
+	// Whether the first host stays out depends on its version, and on how it was set up.
+	if _, err := os.Stat(filepath.Join(h.dataDir(), datadir.Left.Name)); err == nil && h == s.first {
+		s.absent = h
+	}
+}
+
+// rejoin runs `berth join` on a host of `berth init` that has left and was started again.
+func (s *schedule) rejoin() {
+	s.t.Helper()
+	h := s.absent
+	if h == nil {
+		return
+	}
+	s.absent = nil
+	s.awaitAPI(h)
+	s.note("%s is told to join", h.name)
+	if out, err := h.berth("join", s.serversBut(h)[0].addr()); err != nil {
+		s.t.Fatalf("join on %s: %v: %s", h.name, err, out)
+	}
 }

@@ -75,6 +75,26 @@ var (
 	}
 )
 
+var upgradeEvent = event{name: "server upgraded", run: (*schedule).upgrade}
+
+func allEvents() []event {
+	return slices.Concat(crashEvents, linkEvents, membershipEvents, dataLossEvents, addressEvents, hostEvents)
+}
+
+// coveringSeeds run without BERTH_SEED. All events are dealt out among them, since it would take dozens
+// of seeds to draw each. One begins with the last release, and the other with a host of `berth init`.
+var coveringSeeds = []uint64{2, 3}
+
+// dealtTo returns the events of a covering seed, and none for another.
+func dealtTo(seed uint64) (events []event) {
+	for i, e := range allEvents() {
+		if coveringSeeds[i%len(coveringSeeds)] == seed {
+			events = append(events, e)
+		}
+	}
+	return events
+}
+
 func cutFor(low, high int, cut func(*schedule)) func(*schedule) {
 	return func(s *schedule) {
 		cut(s)
@@ -94,13 +114,16 @@ type plan struct {
 func newPlan(t testing.TB, seed uint64, oldServers int) *plan {
 	p := &plan{
 		rnd:  rand.New(rand.NewPCG(seed, 6)),
-		pool: slices.Concat(crashEvents, linkEvents, membershipEvents, dataLossEvents, addressEvents, hostEvents),
+		pool: allEvents(),
 	}
 	p.due = slices.Clone(dataLossEvents)
 	for _, group := range [][]event{
 		addressEvents, hostEvents, hostEvents, membershipEvents, slices.Concat(crashEvents, linkEvents),
 	} {
 		p.due = append(p.due, p.draw(group))
+	}
+	if dealt := dealtTo(seed); dealt != nil {
+		p.due = dealt
 	}
 	if pattern := os.Getenv("BERTH_FAULT_EVENTS"); pattern != "" {
 		wanted, err := regexp.Compile(pattern)
@@ -120,7 +143,7 @@ func (p *plan) upgrade(oldServers int) []event {
 	if oldServers == 0 {
 		return nil
 	}
-	steps := slices.Repeat([]event{{name: "server upgraded", run: (*schedule).upgrade}}, oldServers)
+	steps := slices.Repeat([]event{upgradeEvent}, oldServers)
 	fault := p.draw(slices.Concat(crashEvents, linkEvents, membershipEvents))
 	return slices.Insert(steps, 1+p.rnd.IntN(oldServers-1), fault)
 }
@@ -146,4 +169,25 @@ func (p *plan) draw(from []event) event {
 		}
 	}
 	return from[0]
+}
+
+// Only steps that are due count: how many others follow depends on the machine's speed.
+func TestPlan_DefaultSeedsCoverEveryStep(t *testing.T) {
+	t.Setenv("BERTH_SEED", "")
+	t.Setenv("BERTH_FAULT_EVENTS", "")
+	covered := map[string]bool{}
+	for _, seed := range scheduleSeeds(t) {
+		oldServers := 0
+		if beginsWithRelease(seed) {
+			oldServers = minServers
+		}
+		for _, e := range newPlan(t, seed, oldServers).due {
+			covered[e.name] = true
+		}
+	}
+	for _, e := range append(allEvents(), upgradeEvent) {
+		if !covered[e.name] {
+			t.Errorf("no default seed has the step %q", e.name)
+		}
+	}
 }

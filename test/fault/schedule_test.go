@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,6 +28,7 @@ type schedule struct {
 	step    int
 	rnd     *rand.Rand
 	first   *host   // founded the cluster; nil once it is retired
+	absent  *host   // has left, and stays out until it is told to join
 	spares  []*host // may become servers
 	history *recorder
 	ledger  *ledger
@@ -160,6 +162,9 @@ func (s *schedule) move() {
 func (s *schedule) leave() {
 	s.settle()
 	h := s.follow()
+	if s.rnd.IntN(2) == 0 && s.first != nil { // only the first host may be one of `berth init`, which stays out
+		h = s.first
+	}
 	s.leaveCluster(h)
 	h.Start()
 	s.settle()
@@ -168,7 +173,10 @@ func (s *schedule) leave() {
 // scheduleSeeds reads BERTH_SEED: numbers and ranges with commas between, such as 7,20-29.
 func scheduleSeeds(t *testing.T) (seeds []uint64) {
 	t.Helper()
-	text := cmp.Or(os.Getenv("BERTH_SEED"), fmt.Sprint(rand.IntN(1_000_000)))
+	text := os.Getenv("BERTH_SEED")
+	if text == "" {
+		return coveringSeeds
+	}
 	for part := range strings.SplitSeq(text, ",") {
 		from, to, _ := strings.Cut(part, "-")
 		first, err1 := strconv.ParseUint(from, 10, 63)
@@ -184,10 +192,9 @@ func scheduleSeeds(t *testing.T) (seeds []uint64) {
 }
 
 func TestSchedule(t *testing.T) {
-	t.Parallel() // without beside: this test is the longest, and must not wait for a place
 	d, err := time.ParseDuration(cmp.Or(os.Getenv("BERTH_FAULT_DURATION"), "1m"))
 	testutil.NoError(t, err)
-	atOnce, err := strconv.Atoi(cmp.Or(os.Getenv("BERTH_FAULT_PARALLEL"), "2"))
+	atOnce, err := strconv.Atoi(cmp.Or(os.Getenv("BERTH_FAULT_PARALLEL"), strconv.Itoa(runtime.GOMAXPROCS(0))))
 	testutil.NoError(t, err)
 	running := make(chan struct{}, max(1, atOnce))
 	var all sync.WaitGroup
@@ -200,6 +207,8 @@ func TestSchedule(t *testing.T) {
 	}
 	all.Wait()
 }
+
+func beginsWithRelease(seed uint64) bool { return seed%2 == 1 }
 
 // newSchedule starts one server with some keys, and three clients. With an odd seed the first three
 // servers begin with the last release, and one client stays there.
@@ -216,7 +225,7 @@ func newSchedule(t *testing.T, seed uint64) *schedule {
 			})
 		}
 	}
-	if seed%2 == 1 {
+	if beginsWithRelease(seed) {
 		for _, h := range append(slices.Clone(c.servers[:minServers]), c.clients[2]) {
 			h.binary = testrelease.Binary(t, testrelease.Last)
 		}
