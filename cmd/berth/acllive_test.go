@@ -188,6 +188,7 @@ func TestLive_ACL_SecretsStayOnServers(t *testing.T) {
 
 // A prepared query that goes on to another datacenter gives only what the token may read there.
 func TestLive_ACL_RightsOfAnotherDatacenter(t *testing.T) {
+	t.Parallel()
 	a := startClosed(t, t.TempDir(), managementSecret, "")
 	file := filepath.Join(t.TempDir(), "berth.yaml")
 	testutil.NoError(t, os.WriteFile(file, []byte(`

@@ -11,6 +11,7 @@ import (
 )
 
 func TestLive_Constraint_ExcludedContainersAreShownOnlyByName(t *testing.T) {
+	t.Parallel()
 	engine, docker := serveEngine(t)
 	a := startLive(t, "-docker", docker, "-docker-ip", "192.0.2.10", "-docker-constraint", "label(site)=a",
 		"-dns-port", "18600")

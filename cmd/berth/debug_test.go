@@ -15,6 +15,7 @@ import (
 )
 
 func TestDebug(t *testing.T) {
+	t.Parallel()
 	a := newFakeAgent(t, map[string]string{
 		"GET /v1/agent/self": `{"Config":{}}`, "GET /v1/agent/members": "[]", "GET /v1/agent/metrics": "{}",
 		"GET /v1/agent/monitor": "a line of the log\n", "GET /debug/pprof/heap": "heap",

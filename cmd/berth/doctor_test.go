@@ -77,6 +77,7 @@ func (a *liveAgent) awaitOutput(text string, args ...string) {
 }
 
 func TestLive_Doctor_CrashIsShownEverywhere(t *testing.T) {
+	t.Parallel()
 	events := make(chan notify.Event, 16)
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var e notify.Event
@@ -141,6 +142,7 @@ func TestLive_History_ExitCodeUnderARestartPolicy(t *testing.T) {
 }
 
 func TestLive_Doctor_Labels(t *testing.T) {
+	t.Parallel()
 	engine, docker := serveEngine(t)
 	a := startLive(t, "-docker", docker, "-docker-ip", "192.0.2.10")
 	runContainer(engine, "worker", "") // asks for nothing
@@ -159,6 +161,7 @@ func TestLive_Doctor_Labels(t *testing.T) {
 }
 
 func TestLive_Doctor_TokenSeesItsPart(t *testing.T) {
+	t.Parallel()
 	engine, docker := serveEngine(t)
 	a := startLiveWith(t, managementSecret, "-dev", "-docker", docker, "-docker-ip", "192.0.2.10", "-config",
 		"{acl: {enabled: true, default_policy: deny, tokens: {initial_management: "+managementSecret+"}}}")
@@ -187,6 +190,7 @@ func TestLive_Doctor_TokenSeesItsPart(t *testing.T) {
 }
 
 func TestLive_Doctor_FailedReload(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "notify.yaml")
 	testutil.NoError(t, os.WriteFile(file, nil, 0o600))
 	a := startLive(t, "-config-file", file)
@@ -199,6 +203,7 @@ func TestLive_Doctor_FailedReload(t *testing.T) {
 }
 
 func TestLive_Backup_FailsVisiblyAndRestores(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "backups")
 	testutil.NoError(t, os.WriteFile(dir, nil, 0o600)) // in the way
 	a := startLive(t, "-config", fmt.Sprintf("{backup: {directory: %q, interval: 1s, keep: 2}}", dir))

@@ -132,6 +132,7 @@ func TestDrain_List(t *testing.T) {
 
 // What is drained for a time is back after it. The agent's filters find containers.
 func TestLive_Drain(t *testing.T) {
+	t.Parallel()
 	a := startLive(t)
 	a.want("services", "register", "-name", "web", "-id", "n1:shop_web:80", "-port", "80")
 	a.want("drain", "shop_web", "-yes", "-for", "1s", "-reason", "disk")

@@ -42,6 +42,7 @@ func federateWith(a *liveAgent, args ...string) *liveAgent {
 }
 
 func TestFailover_Command(t *testing.T) {
+	t.Parallel()
 	server := startLive(t)
 	testutil.NoError(t, server.says("failover web dc2", 1, "berth join -wan"))
 	far := federateWith(server)
@@ -154,6 +155,7 @@ func TestFailover_DrainSaysWhereTheNameGoes(t *testing.T) {
 }
 
 func TestFailover_WithoutAValidToken(t *testing.T) {
+	t.Parallel()
 	a := startLiveWith(t, failoverRoot, append(failoverACL, "-dev", "-dns-port", "18600")...)
 	federateWith(a, failoverACL...).addExternal("web", "127.0.2.1")
 	a.want("failover", "web", "dc2")

@@ -12,6 +12,7 @@ import (
 )
 
 func TestLive_Health_WarnsOfWhatDoctorLists(t *testing.T) {
+	t.Parallel()
 	deadSocket := filepath.Join(t.TempDir(), "docker.sock")
 	testutil.NoError(t, os.WriteFile(deadSocket, nil, 0o600))
 	program := filepath.Join(t.TempDir(), "private-pager")

@@ -53,8 +53,16 @@ func TestHost_Print(t *testing.T) {
 // copy of this machine's root: TestHost_InNamespace has what happens there.
 func TestHost_Namespace(t *testing.T) {
 	t.Parallel()
-	runInNamespace(t, nil)
+	for part := range hostParts {
+		t.Run(fmt.Sprint(part), func(t *testing.T) {
+			t.Parallel()
+			runInNamespace(t, nil, fmt.Sprint("BERTH_TEST_PART=", part))
+		})
+	}
 }
+
+// hostParts is how many machines share the cases of TestHost_InNamespace, which mostly wait for timeouts.
+const hostParts = 3
 
 // unavailable skips the test, unless BERTH_REQUIRE_DOCKER=1 says that everything must run.
 func unavailable(t *testing.T, why ...any) {
@@ -105,7 +113,7 @@ func runInNamespace(t *testing.T, packages []string, environ ...string) {
 	dir := t.TempDir()
 	self, err := os.Executable()
 	testutil.NoError(t, err)
-	testutil.NoError(t, copyProgram(self, filepath.Join(dir, "berth")))
+	testutil.NoError(t, os.Symlink(self, filepath.Join(dir, "berth")))
 	cmd := exec.Command(unshare[0], append(unshare[1:],
 		self, "-test.run=^TestHost_InNamespace$", "-test.v", "-test.timeout=5m")...)
 	cmd.Env = append(append(os.Environ(), "BERTH_TEST_NAMESPACE="+dir), environ...)
@@ -178,7 +186,7 @@ func TestHost_InNamespace(t *testing.T) {
 		b.owner(t, owner, string(script))
 		return
 	}
-	for _, x := range []struct {
+	for i, x := range []struct {
 		name string
 		run  func(*testing.T)
 	}{
@@ -199,7 +207,9 @@ func TestHost_InNamespace(t *testing.T) {
 		{"in the place of dnsmasq", b.replacesDnsmasq},
 		{"port held", b.portHeld},
 	} {
-		t.Run(x.name, x.run)
+		if fmt.Sprint(i%hostParts) == os.Getenv("BERTH_TEST_PART") {
+			t.Run(x.name, x.run)
+		}
 	}
 }
 

@@ -15,7 +15,7 @@ const localConf = "search corp.local\nnameserver 10.99.0.53\n"
 // prints waits until the output of a shell command contains want.
 func (b *hostBench) prints(t *testing.T, line, want string) {
 	t.Helper()
-	testutil.Eventually(t, 30*time.Second, 100*time.Millisecond, func() error {
+	testutil.Eventually(t, 30*time.Second, 250*time.Millisecond, func() error { // each try starts programs
 		if out, _ := exec.Command("sh", "-c", line).CombinedOutput(); !strings.Contains(string(out), want) {
 			return fmt.Errorf("%s: %q, want %q", line, out, want)
 		}

@@ -68,6 +68,9 @@ func startLiveWith(t *testing.T, token string, args ...string) *liveAgent {
 		if err := a.stop(); err != nil {
 			t.Errorf("agent: %v", err)
 		}
+		if t.Failed() {
+			testutil.AttachLog(t, "the agent at "+ip, a.log.String())
+		}
 	})
 	cl := a.client()
 	testutil.Eventually(t, 20*time.Second, 10*time.Millisecond, func() error {
@@ -173,6 +176,7 @@ func TestLive_Monitor(t *testing.T) {
 
 // A script on stdin, and the message when no agent takes part.
 func TestLive_Exec(t *testing.T) {
+	t.Parallel()
 	a := startLive(t, "-config", "disable_remote_exec: false")
 	// It needs a session, and that the node, which the leader adds a moment after it takes writes.
 	testutil.Eventually(t, 10*time.Second, 20*time.Millisecond, func() error {
@@ -181,7 +185,8 @@ func TestLive_Exec(t *testing.T) {
 		}
 		return nil
 	})
-	r := berthCommand(t, []string{"BERTH_HTTP_ADDR=" + a.addr}, "#!/bin/sh\necho one\necho two\n", "exec", "-wait", "500ms", "-")
+	// The command cannot know how many agents will respond, so only -wait ends it.
+	r := berthCommand(t, []string{"BERTH_HTTP_ADDR=" + a.addr}, "#!/bin/sh\necho one\necho two\n", "exec", "-wait", "3s", "-")
 	if r.status != 0 || !strings.Contains(r.stdout, "    n1: one\n    n1: two\n") || !strings.HasSuffix(r.stdout, "1 / 1 node(s) completed / acknowledged\n") {
 		t.Errorf("a script: %+v", r)
 	}

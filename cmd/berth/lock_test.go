@@ -96,6 +96,7 @@ func TestLock_RefusesForeignKeys(t *testing.T) {
 
 // TestExec: the command and the agent's side together.
 func TestExec(t *testing.T) {
+	t.Parallel()
 	s := newFakeStore(t)
 	e := &env{ctx: context.Background(), vars: []string{"BERTH_HTTP_ADDR=" + s.URL}}
 	cl := e.client()

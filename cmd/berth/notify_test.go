@@ -40,6 +40,7 @@ func startUnit(t *testing.T, socket string, args ...string) (*testagent.Process,
 }
 
 func TestNotify_ServerWithoutPeersIsReady(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	socket, childEnv := filepath.Join(dir, "notify"), filepath.Join(dir, "env")
 	expect := notifySocket(t, socket)

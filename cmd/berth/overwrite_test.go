@@ -56,6 +56,7 @@ func TestDebug_RefusesWhatExists(t *testing.T) {
 }
 
 func TestDebug_NewDirectoryWithSlash(t *testing.T) {
+	t.Parallel()
 	parent := filepath.Join(t.TempDir(), "parent")
 	testutil.Equal(t, debugInto(t, parent+"/new/").status, 0)
 	left, _ := filepath.Glob(parent + "/*")
@@ -63,6 +64,7 @@ func TestDebug_NewDirectoryWithSlash(t *testing.T) {
 }
 
 func TestDebug_WithoutArchiveAddsToADirectory(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	putUsersFile(t, dir+"/notes")
 	testutil.Equal(t, debugInto(t, dir, "-archive=false").status, 0)

@@ -26,6 +26,7 @@ func (a *liveAgent) resolveQuery(name string) string {
 }
 
 func TestQueryDNS_WithoutServers(t *testing.T) {
+	t.Parallel()
 	server := startLive(t)
 	federateWith(server).addExternal("db", "127.0.2.1")
 	dir := t.TempDir()

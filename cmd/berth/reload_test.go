@@ -125,6 +125,7 @@ func TestReload_SignalDuringStart(t *testing.T) {
 }
 
 func TestLive_AutoReloadAppliesAChangedFile(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "berth.yaml")
 	write := func(text string) { testutil.NoError(t, os.WriteFile(file, []byte(text), 0o600)) }
 	write("service: {name: web, port: 1}")

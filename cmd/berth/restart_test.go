@@ -159,6 +159,7 @@ func (u *storingUnit) answersAcross(signal syscall.Signal, name string) {
 }
 
 func TestRestart_ServerAnswersQueuedQueriesUnderACLs(t *testing.T) {
+	t.Parallel()
 	tokens := fmt.Sprintf("{initial_management: %s, dns: %[1]s}", managementSecret)
 	u := newStoringUnit(t, "-server", "-bootstrap-expect", "1",
 		"-config", "acl: {enabled: true, default_policy: deny, tokens: "+tokens+"}")
@@ -177,6 +178,7 @@ func TestRestart_ServerAnswersQueuedQueriesUnderACLs(t *testing.T) {
 }
 
 func TestRestart_IsNoLeaveUnlessConfigured(t *testing.T) {
+	t.Parallel()
 	server := startLiveWith(t, "", "-server", "-bootstrap-expect", "1", "-data-dir", t.TempDir())
 	ip, _, _ := net.SplitHostPort(server.addr)
 	u := newStoringUnit(t, "-retry-join", ip+":18301")

@@ -10,6 +10,7 @@ import (
 )
 
 func TestLive_Health_WarnsWhileNetworksAreDenied(t *testing.T) {
+	t.Parallel()
 	engine, docker := serveEngine(t)
 	engine.DenyNetworks(true)
 	a := startLive(t, "-docker", docker, "-docker-ip", "192.0.2.10", "-config", "{registrator: {resync: 1s}}")

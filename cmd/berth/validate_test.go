@@ -49,6 +49,7 @@ func TestValidate_HostsFileOverTheLimit(t *testing.T) {
 }
 
 func TestLive_Doctor_HostsFileOutgrowsTheLimit(t *testing.T) {
+	t.Parallel()
 	hosts := filepath.Join(t.TempDir(), "hosts")
 	testutil.NoError(t, os.WriteFile(hosts, nil, 0o600))
 	a := startLive(t, "-config", "{dns_config: {static: {hosts_files: ["+hosts+"]}}}")

@@ -11,6 +11,7 @@ import (
 )
 
 func TestLive_WatchOfAnAgentService(t *testing.T) {
+	t.Parallel()
 	a := startLive(t, "-dev")
 	a.want("services", "register", "-name", "web", "-port", "1")
 	w, err := options.ParseWatch(map[string]any{
