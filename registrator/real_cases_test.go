@@ -33,6 +33,7 @@ func gone(id string) func(defs) bool {
 const realLimit = 30 * time.Second
 
 func TestRealPublishAll(t *testing.T) {
+	t.Parallel()
 	_, rec := startReal(t, nil)
 	name := uniq(t, "pall")
 	runContainer(t, name, "-P", "-l", "SERVICE_NAME=pall")
@@ -50,6 +51,7 @@ func TestRealPublishAll(t *testing.T) {
 }
 
 func TestRealHostMode(t *testing.T) {
+	t.Parallel()
 	_, rec := startReal(t, nil)
 	name := uniq(t, "host")
 	port := fmt.Sprint(testutil.FreePort(t))
@@ -61,6 +63,7 @@ func TestRealHostMode(t *testing.T) {
 }
 
 func TestRealContainerMode(t *testing.T) {
+	t.Parallel()
 	_, rec := startReal(t, nil)
 	owner, guest := uniq(t, "owner"), uniq(t, "guest")
 	runContainer(t, owner, "-p", "80")
@@ -76,10 +79,11 @@ func TestRealContainerMode(t *testing.T) {
 }
 
 func TestRealUserNetworks(t *testing.T) {
+	t.Parallel()
 	_, rec := startReal(t, func(c *registrator.Config) { c.Internal = true })
 	name, front, back := uniq(t, "net"), uniq(t, "front"), uniq(t, "back")
 	for _, n := range []string{front, back} {
-		docker(t, "network", "create", "--label", realLabel, n)
+		docker(t, "network", "create", "--label", realLabel(t), n)
 		t.Cleanup(func() { dockerTry("network", "rm", n) }) // may be gone
 	}
 	id := runContainer(t, name, "--network", front)
@@ -96,6 +100,7 @@ func TestRealUserNetworks(t *testing.T) {
 }
 
 func TestRealPauseRename(t *testing.T) {
+	t.Parallel()
 	_, rec := startReal(t, nil)
 	name := uniq(t, "pause")
 	id := runContainer(t, name, "-p", "80")
@@ -110,9 +115,10 @@ func TestRealPauseRename(t *testing.T) {
 }
 
 func TestRealSignals(t *testing.T) {
+	t.Parallel()
 	_, rec := startReal(t, nil)
 	name := uniq(t, "sig")
-	id := runContainer(t, name, "-p", "80", "--stop-signal", "SIGQUIT", "--stop-timeout", "20", "--", "-slow", "1s")
+	id := runContainer(t, name, "-p", "80", "--stop-signal", "SIGQUIT", "--stop-timeout", "50", "--", "-ignore")
 	rec.await(t, realLimit, "registered", is(sid(name), ""))
 	awaitReady(t, id)
 	sets := rec.count()
@@ -124,11 +130,13 @@ func TestRealSignals(t *testing.T) {
 	at := rec.await(t, realLimit, "draining", is(sid(name), "critical/stopping"))
 	t.Logf("docker stop to draining: %v, with the start of the command", at.Sub(began))
 	testutil.Equal(t, rec.count(), sets+1) // HUP and USR1 did nothing
+	docker(t, "kill", id)
 	testutil.NoError(t, <-stopped)
 	rec.await(t, realLimit, "gone", gone(sid(name)))
 }
 
 func TestRealStopLongerThanStopTimeout(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("waits for the stop timeout")
 	}
@@ -150,6 +158,7 @@ func TestRealStopLongerThanStopTimeout(t *testing.T) {
 }
 
 func TestRealHealth(t *testing.T) {
+	t.Parallel()
 	_, rec := startReal(t, nil)
 	name := uniq(t, "health")
 	id := runContainer(t, name, "-p", "80", "--health-cmd", "/app", "--health-interval", "1s", "--health-retries", "1",
@@ -163,13 +172,14 @@ func TestRealHealth(t *testing.T) {
 
 // An image with a HEALTHCHECK of its own, in exec form.
 func TestRealHealthTransitions(t *testing.T) {
+	t.Parallel()
 	_, rec := startReal(t, nil)
 	dir := t.TempDir()
 	testutil.NoError(t, os.WriteFile(dir+"/Dockerfile", []byte("FROM "+realImage+"\nHEALTHCHECK --interval=1s --timeout=5s --retries=1 CMD [\"/app\", \"-probe\", \"/ok\"]\n"), 0o644))
 	docker(t, "build", "-q", "-t", realImage+":health", dir)
 	name := uniq(t, "health")
 	t.Cleanup(func() { dockerTry("rm", "-f", name) }) // may be gone
-	id := docker(t, "run", "-d", "--name", name, "--label", realLabel, "-p", "80", realImage+":health")
+	id := docker(t, "run", "-d", "--name", name, "--label", realLabel(t), "-p", "80", realImage+":health")
 	rec.await(t, realLimit, "critical until healthy", is(sid(name), "critical/"))
 	docker(t, "exec", id, "/app", "-touch", "/ok")
 	rec.await(t, 20*time.Second, "healthy", is(sid(name), "passing/healthy: file is there"))
@@ -180,11 +190,16 @@ func TestRealHealthTransitions(t *testing.T) {
 }
 
 func TestRealAutoRemoveAndModes(t *testing.T) {
+	t.Parallel()
 	_, rec := startReal(t, func(c *registrator.Config) { c.Deregister = labels.DeregisterOnSuccess })
 	ok, bad, rm := uniq(t, "ok"), uniq(t, "bad"), uniq(t, "rm")
-	runContainer(t, ok, "-p", "80", "--", "-after", "1s")
-	runContainer(t, bad, "-p", "80", "--", "-after", "1s", "-exit", "3")
-	runContainer(t, rm, "--rm", "-p", "80", "--", "-after", "1s")
+	runContainer(t, ok, "-p", "80")
+	runContainer(t, bad, "-p", "80", "--", "-exit", "3")
+	runContainer(t, rm, "--rm", "-p", "80")
+	for _, name := range []string{ok, bad, rm} {
+		rec.await(t, realLimit, "registered", is(sid(name), ""))
+		endProcess(t, name)
+	}
 	rec.await(t, realLimit, "failed one is kept, the others go", func(m defs) bool {
 		return gone(sid(ok))(m) && gone(sid(rm))(m) && is(sid(bad), "critical/exited with code 3")(m)
 	})
@@ -193,6 +208,7 @@ func TestRealAutoRemoveAndModes(t *testing.T) {
 }
 
 func TestRealRestartPolicy(t *testing.T) {
+	t.Parallel()
 	reg, rec := startReal(t, nil)
 	name := uniq(t, "loop")
 	runContainer(t, name, "-p", "80", "--restart", "always", "--", "-after", "300ms", "-exit", "1")
@@ -216,7 +232,7 @@ func TestRealStorm(t *testing.T) {
 		names[i] = uniq(t, fmt.Sprint("storm", i))
 		t.Cleanup(func() { dockerTry("rm", "-f", names[i]) }) // may be gone
 		wg.Go(func() {
-			dockerTry("run", "-d", "--name", names[i], "--label", realLabel, "-p", "80", realImage) // seen below
+			dockerTry("run", "-d", "--name", names[i], "--label", realLabel(t), "-p", "80", realImage) // seen below
 		})
 	}
 	wg.Wait()
@@ -228,13 +244,16 @@ func TestRealStorm(t *testing.T) {
 
 // Containers that were killed or have crashed are taken out.
 func TestRealEnds(t *testing.T) {
+	t.Parallel()
 	_, rec := startReal(t, nil)
 	name := uniq(t, "end")
-	for _, crash := range [][]string{nil, {"--", "-after", "1s", "-exit", "1"}} {
+	for _, crash := range [][]string{nil, {"--", "-exit", "1"}} {
 		id := runContainer(t, name, append([]string{"-p", "80"}, crash...)...)
 		rec.await(t, realLimit, "registered", is(sid(name), ""))
 		if crash == nil {
 			docker(t, "kill", id)
+		} else {
+			endProcess(t, id)
 		}
 		rec.await(t, realLimit, "gone", gone(sid(name)))
 		docker(t, "rm", "-f", id)
@@ -242,6 +261,7 @@ func TestRealEnds(t *testing.T) {
 }
 
 // TestRealEngineFacts records what this engine does, for DESIGN.md.
+// It runs alone, since the engine keeps only its latest events.
 func TestRealEngineFacts(t *testing.T) {
 	needDocker(t)
 	name := uniq(t, "facts")

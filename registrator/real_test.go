@@ -9,8 +9,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -22,9 +24,11 @@ import (
 
 const (
 	realImage = "berth-regtest"
-	realLabel = "berth.test=reg"
 	realNode  = "n1"
 )
+
+// realLabel marks the containers of one test. Its registrator ignores all others, so that tests can share the engine.
+func realLabel(t testing.TB) string { return "berth.test=" + t.Name() }
 
 // recorder is a Sink that remembers the last set and when each arrived.
 type recorder struct {
@@ -106,6 +110,7 @@ func dockerTry(args ...string) (string, error) {
 	defer cancel()
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, "docker", args...)
+	cmd.Env = append(os.Environ(), "DOCKER_HOST="+realEngine)
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	err := cmd.Run()
 	if err != nil {
@@ -119,11 +124,20 @@ func TestMain(m *testing.M) { os.Exit(dockertest.Main(m)) }
 // needDocker gives the test an engine that no other test process uses.
 func needDocker(t testing.TB) {
 	t.Helper()
-	t.Setenv("DOCKER_HOST", dockertest.Shared(t).Host())
+	host := dockertest.Shared(withoutCleanup{t}).Host()
+	engineOnce.Do(func() { realEngine = host })
 	buildImage(t)
 }
 
-var imageOnce sync.Once
+// withoutCleanup keeps the end of one test from removing the containers of all. Each test removes its own.
+type withoutCleanup struct{ testing.TB }
+
+func (withoutCleanup) Cleanup(func()) {}
+
+var (
+	realEngine            string // its endpoint
+	engineOnce, imageOnce sync.Once
+)
 
 // buildImage makes a tiny image around a static program, since none can be pulled.
 func buildImage(t testing.TB) {
@@ -145,7 +159,7 @@ func buildImage(t testing.TB) {
 // its ID. args stand before the image, unless they hold "--".
 func runContainer(t testing.TB, name string, args ...string) string {
 	t.Helper()
-	full := []string{"run", "-d", "--name", name, "--label", realLabel}
+	full := []string{"run", "-d", "--name", name, "--label", realLabel(t)}
 	var after []string
 	for i, a := range args {
 		if a == "--" {
@@ -171,6 +185,17 @@ func awaitReady(t testing.TB, id string) {
 	})
 }
 
+// endProcess makes a container's program exit without the engine's doing, as if by itself.
+func endProcess(t testing.TB, id string) {
+	t.Helper()
+	awaitReady(t, id)
+	pid, err := strconv.Atoi(docker(t, "inspect", "-f", "{{.State.Pid}}", id))
+	if err != nil || pid <= 0 {
+		t.Fatalf("container %s has no process: %d, %v", id, pid, err)
+	}
+	testutil.NoError(t, syscall.Kill(pid, syscall.SIGTERM))
+}
+
 func startReal(t testing.TB, change func(*registrator.Config)) (*registrator.Registrator, *recorder) {
 	t.Helper()
 	needDocker(t)
@@ -179,7 +204,8 @@ func startReal(t testing.TB, change func(*registrator.Config)) (*registrator.Reg
 		Logger: testutil.Logger(t), Sink: rec, Node: realNode,
 		NodeAddress: func() netip.Addr { return netip.MustParseAddr("192.0.2.10") },
 	}
-	cfg.Constraint = "label(berth.test)=reg"
+	cfg.Constraint = "label(berth.test)=" + t.Name()
+	cfg.Engine = realEngine
 	if change != nil {
 		change(&cfg)
 	}
@@ -195,15 +221,16 @@ func uniq(t testing.TB, s string) string {
 }
 
 func TestRealStartStop(t *testing.T) {
+	t.Parallel()
 	_, rec := startReal(t, nil)
 	name := uniq(t, "web")
 	id := runContainer(t, name, "-p", "80", "-l", "SERVICE_80_NAME=web", "-l", "SERVICE_80_TAGS=a,b")
 	sid := realNode + ":" + name + ":80"
-	rec.await(t, 5*time.Second, "registered", func(m map[string]berth.ServiceDefinition) bool { return m[sid].Name == "web" })
+	rec.await(t, realLimit, "registered", func(m map[string]berth.ServiceDefinition) bool { return m[sid].Name == "web" })
 	d, _ := rec.get(sid)
 	testutil.Equal(t, d.Address, "192.0.2.10")
 	testutil.Equal(t, d.Tags, []string{"a", "b"})
 	testutil.Equal(t, d.Meta[berth.MetaContainer], id[:12])
 	docker(t, "rm", "-f", name)
-	rec.await(t, 5*time.Second, "removed", func(m map[string]berth.ServiceDefinition) bool { _, ok := m[sid]; return !ok })
+	rec.await(t, realLimit, "removed", func(m map[string]berth.ServiceDefinition) bool { _, ok := m[sid]; return !ok })
 }

@@ -19,6 +19,7 @@ import (
 
 // Writers run while the server is killed with -9: whatever was acknowledged is there afterwards.
 func TestServer_KillLosesNothingAcknowledged(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	a := startAgent(t, "", "-server", "-bootstrap-expect", "1", "-data-dir", dir)
 	for round := range 3 {
@@ -65,6 +66,7 @@ func TestServer_KillLosesNothingAcknowledged(t *testing.T) {
 
 // A service registered through the API is still there after kill -9 and restart.
 func TestServer_KillKeepsServices(t *testing.T) {
+	t.Parallel()
 	a := startAgent(t, "", "-server", "-bootstrap-expect", "1", "-data-dir", t.TempDir())
 	_, err := a.put("/v1/agent/service/register", `{"Name":"kept","ID":"kept-1","Port":8080,"Check":{"TTL":"1h","Status":"passing"}}`)
 	testutil.NoError(t, err)
@@ -97,6 +99,7 @@ func runToEnd(t *testing.T, args ...string) string {
 }
 
 func TestAgent_RefusesClearly(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	a := startAgent(t, "", "-server", "-bootstrap-expect", "1", "-data-dir", dir)
 	file := filepath.Join(t.TempDir(), "file")

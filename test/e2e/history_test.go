@@ -18,6 +18,7 @@ import (
 // What happens to containers, through the API, to checks and to hosts is in the history, the same on each server. A host that
 // falls silent is one entry. Servers that were killed have the history again.
 func TestHistory_Cluster(t *testing.T) {
+	t.Parallel()
 	eng := enginetest.New()
 	sock := filepath.Join(t.TempDir(), "docker.sock")
 	eng.Serve(t, sock)

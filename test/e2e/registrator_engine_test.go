@@ -212,9 +212,9 @@ func TestEngine_DrainOnStop(t *testing.T) {
 	e := dockertest.Shared(t)
 	a := startAgent(t, e.Host(), "-dev")
 	port := testutil.FreePort(t)
-	id := e.Docker("run", "-d", "-l", "SERVICE_NAME=drained", "-p", fmt.Sprintf("%d:8080", port), dockertest.Image, "-drain", "8s", "8080")
+	id := e.Docker("run", "-d", "-l", "SERVICE_NAME=drained", "-p", fmt.Sprintf("%d:8080", port), dockertest.Image, "-drain", "1h", "8080")
 	testutil.Eventually(t, soon, 10*time.Millisecond, a.named("drained"))
-	client := http.Client{Timeout: 3 * time.Second}
+	client := http.Client{Timeout: soon}
 	serves := func() error {
 		resp, err := client.Get(fmt.Sprintf("http://127.0.0.1:%d/", port))
 		if err == nil {
@@ -225,12 +225,13 @@ func TestEngine_DrainOnStop(t *testing.T) {
 	testutil.Eventually(t, soon, 10*time.Millisecond, serves) // before that the signal ends it at once
 	began := time.Now()
 	stopped := make(chan error, 1)
-	go func() { _, err := e.TryDocker("stop", "-t", "20", id); stopped <- err }()
+	go func() { _, err := e.TryDocker("stop", "-t", "80", id); stopped <- err }()
 	testutil.Eventually(t, soon, time.Millisecond, a.unnamed("drained"))
 	out := time.Since(began)
 	if err := serves(); err != nil {
 		t.Fatalf("it left DNS after %v, when it did not serve any more: %v", out, err)
 	}
+	e.Docker("kill", id) // it drains for as long as the test needs
 	testutil.NoError(t, <-stopped)
 	t.Logf("out of DNS %v after docker stop was called, ended after %v", out.Round(time.Millisecond), time.Since(began).Round(time.Millisecond))
 	e.Docker("start", id)
