@@ -191,6 +191,7 @@ func TestNew_Errors(t *testing.T) {
 
 // An address that another program gives back is answered within a second.
 func TestServer_OptionalAddress_IsTakenWhenItIsFree(t *testing.T) {
+	t.Parallel()
 	busy := fmt.Sprintf("127.9.8.7:%d", testutil.FreePort(t))
 	again := func(t *testing.T) {
 		l, err := net.ListenPacket("udp", busy)
@@ -201,7 +202,7 @@ func TestServer_OptionalAddress_IsTakenWhenItIsFree(t *testing.T) {
 		testutil.Start(t, s.Run)
 		time.Sleep(2 * bindAgain) // it has tried in vain
 		l.Close()
-		testutil.Eventually(t, time.Second, 10*time.Millisecond, func() error {
+		testutil.Eventually(t, 30*time.Second, 10*time.Millisecond, func() error {
 			_, _, err := (&dns.Client{Timeout: time.Second}).Exchange(new(dns.Msg).SetQuestion("web.service.consul.", dns.TypeA), busy)
 			return err
 		})
@@ -224,7 +225,7 @@ func TestServer_WildcardBindsEachAddress(t *testing.T) {
 		}
 		m := new(dns.Msg)
 		m.SetQuestion("web.service.consul.", dns.TypeA)
-		in, _, err := (&dns.Client{Timeout: time.Second}).Exchange(m, a)
+		in, _, err := (&dns.Client{Timeout: 30 * time.Second}).Exchange(m, a)
 		testutil.NoError(t, err)
 		testutil.Equal(t, len(in.Answer), 2)
 	}

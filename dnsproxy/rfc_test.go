@@ -90,6 +90,7 @@ func rfcUpstream(t *testing.T) *dnstest.Upstream {
 
 // TestRFC checks what the RFCs ask of a server, over UDP and TCP.
 func TestRFC(t *testing.T) {
+	t.Parallel()
 	for name, check := range rfcChecks {
 		for _, proto := range []string{"udp", "tcp"} {
 			t.Run(name+" "+proto, func(t *testing.T) {

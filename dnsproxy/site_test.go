@@ -117,6 +117,7 @@ func TestSite_SingleLabelTargets(t *testing.T) {
 }
 
 func TestSite_UpstreamFails(t *testing.T) {
+	t.Parallel()
 	lan := dnstest.NewUpstream(t)
 	s := start(t, sample(), upstreams(lan))
 	lan.Behave(dnstest.Rcode(dns.RcodeRefused))
@@ -127,6 +128,7 @@ func TestSite_UpstreamFails(t *testing.T) {
 }
 
 func TestSite_SilentServersAreSkippedUntilRevived(t *testing.T) {
+	t.Parallel()
 	first := dnstest.NewUpstream(t, "nas. 0 A 10.7.0.1")
 	second, third := dnstest.NewUpstream(t), dnstest.NewUpstream(t, "nas. 0 A 10.7.0.3")
 	var asked sync.Map

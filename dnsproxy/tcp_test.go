@@ -98,6 +98,7 @@ func awaitClose(t *testing.T, c net.Conn) {
 }
 
 func TestTCP_SlowClients(t *testing.T) {
+	t.Parallel()
 	framed := appendMessage(nil, dnstest.Packet(0x0100, [4]uint16{1}, dnstest.WebA))
 	for name, x := range map[string]struct {
 		limits tcpTimes
@@ -237,6 +238,7 @@ func TestTCP_PlacesOfThisHost(t *testing.T) {
 }
 
 func TestTCP_BusyConnectionsAreKept(t *testing.T) {
+	t.Parallel()
 	u := dnstest.NewUpstream(t)
 	release := make(chan struct{})
 	defer close(release)

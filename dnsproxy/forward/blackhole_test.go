@@ -60,6 +60,7 @@ func BenchmarkForwarder_Recovery(b *testing.B) {
 // TestForwarder_BlackHole silences the only upstream: cached names do not wait for it, other names fail, and a query
 // that is waiting gets its response when the upstream returns.
 func TestForwarder_BlackHole(t *testing.T) {
+	t.Parallel()
 	u := dnstest.NewUpstream(t, testSOA, "www.test. 300 A 192.0.2.1", "old.test. 2 A 192.0.2.2", "new.test. 300 A 192.0.2.3", "last.test. 300 A 192.0.2.4")
 	s := start(t, upstreams(u))
 	Case{"www.test", "A", wwwOne}.check(t, s)
@@ -100,6 +101,7 @@ func TestForwarder_BlackHole(t *testing.T) {
 
 // TestForwarder_ShortOutage: a question that was sent while the upstream was away is sent again, and answered.
 func TestForwarder_ShortOutage(t *testing.T) {
+	t.Parallel()
 	u := dnstest.NewUpstream(t, "www.test. 300 A 192.0.2.1")
 	s := start(t, upstreams(u), func(c *setup) { c.Forward.Timeout = 30 * time.Second })
 	u.Behave(dnstest.Silent)
@@ -120,6 +122,7 @@ func TestForwarder_ShortOutage(t *testing.T) {
 // TestForwarder_ReturnEndsRememberedFailures: the return of an upstream ends a failure that is remembered for 4 s, and a
 // refresh that has to wait for 30 s.
 func TestForwarder_ReturnEndsRememberedFailures(t *testing.T) {
+	t.Parallel()
 	u := dnstest.NewUpstream(t, testSOA, "www.test. 300 A 192.0.2.1", "old.test. 2 A 192.0.2.2")
 	s := start(t, upstreams(u), func(c *setup) { c.Forward.Timeout = 300 * time.Millisecond })
 	Case{"old.test", "A", "NOERROR\nan old.test. 2 A 192.0.2.2"}.check(t, s)
@@ -139,6 +142,7 @@ func TestForwarder_ReturnEndsRememberedFailures(t *testing.T) {
 
 // TestForwarder_SlowUpstreamDelaysStaleOnce: only the first client waits for a dead upstream.
 func TestForwarder_SlowUpstreamDelaysStaleOnce(t *testing.T) {
+	t.Parallel()
 	u := dnstest.NewUpstream(t, "www.test. 2 A 192.0.2.1")
 	s := start(t, upstreams(u), func(c *setup) {
 		c.Forward.Timeout, c.Cache.StaleAfter = 2*time.Second, 1500*time.Millisecond

@@ -151,6 +151,7 @@ func TestForwarder_CachedAddressesTakeTurns(t *testing.T) {
 }
 
 func TestForwarder_Failover(t *testing.T) {
+	t.Parallel()
 	for _, code := range []int{dns.RcodeServerFailure, dns.RcodeRefused, dns.RcodeNotImplemented, dns.RcodeFormatError} {
 		bad := dnstest.NewUpstream(t)
 		bad.Behave(dnstest.Rcode(code))

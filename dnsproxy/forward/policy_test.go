@@ -37,6 +37,7 @@ func want(t *testing.T, s *Forwarder, n int) {
 
 // TestPolicy_Sequential asks the first upstream as long as it answers, even slowly: it may be the resolver of a VPN.
 func TestPolicy_Sequential(t *testing.T) {
+	t.Parallel()
 	s, a, b := policy(t, PolicySequential)
 	a.Behave(func(dns.ResponseWriter, *dns.Msg) bool { time.Sleep(300 * time.Millisecond); return false })
 	for i := range 3 {

@@ -6,6 +6,7 @@ import (
 )
 
 func TestEngine_RunsContainersAndRestarts(t *testing.T) {
+	t.Parallel()
 	e := Start(t)
 	id := e.Docker("run", "-d", "--restart", "always", Image)
 	e.Restart()

@@ -14,6 +14,7 @@ import (
 )
 
 func TestKilledTest_LeavesNothing(t *testing.T) {
+	t.Parallel()
 	Require(t)
 	Default().binDir(t)
 	if os.Getenv("BERTH_TEST_VICTIM") != "" {
