@@ -27,11 +27,11 @@ image: ## the images `berth` and `berth-dropin` from the local toolchain
 	@VERSION=$(VERSION) scripts/packaging/image.sh berth
 	@VERSION=$(VERSION) scripts/packaging/image.sh berth-dropin dropin
 
-deb-test: deb ## install, service, upgrade, remove and purge under systemd; not in test-all
+deb-test: deb ## install, service, upgrade, remove and purge under systemd
 	@scripts/setup.sh debootstrap
 	@scripts/test/deb-test.sh
 
-ansible-test: build deb ## the Ansible role against four hosts; not in test-all
+ansible-test: build deb ## the Ansible role against four hosts
 	@scripts/setup.sh debootstrap ansible
 	@scripts/test/ansible-test.sh
 
@@ -39,7 +39,7 @@ install-test: hosts-image ## docs/install.md on a host with systemd: deb, rpm, t
 	@scripts/test/debroot.sh --fetch build/debroot/rpm rpm rpm-common
 	$(GOTEST) -tags hosts -timeout 20m -run TestInstall ./test/install $(INSTALL_ARGS)
 
-dist-test: ## the files of `make dist`: contents, reproducibility, arm agents under qemu-user; not in test-all
+dist-test: ## the files of `make dist`: contents, reproducibility, arm agents under qemu-user
 	@scripts/test/debroot.sh --fetch build/debroot/rpm rpm rpm-common
 	@scripts/test/debroot.sh --fetch build/debroot/qemu qemu-user
 	$(GOTEST) -tags hosts -timeout 20m -run TestDist ./test/install $(INSTALL_ARGS)

@@ -1,10 +1,13 @@
+CPUS       := $(shell nproc)
+# How many tests run at once where they wait more than they compute.
+WAITERS    := $(shell echo $$((2 * $(CPUS))))
 # Vet is left to `make lint`. internal/testkit/suites sets JSON.
 GOTEST      = $(GO) test $(JSON) -vet off -count=1
 SUITES      = MAKE='$(MAKE_COMMAND)' $(GO) run ./internal/testkit/suites
 # `make test` fetches for its suites, and then turns this off so that they do not wait for the network again.
 BERTH_FETCH ?= scripts/test/fetch.sh
 # Single-threaded compilers that collect less garbage take a tenth less CPU time.
-PRECOMPILE  = GOGC=400 GOMAXPROCS=1 $(GO) list -p $(shell nproc) -test -export
+PRECOMPILE  = GOGC=400 GOMAXPROCS=1 $(GO) list -p $(CPUS) -test -export
 TAGS       := e2e,fault,hosts,releases
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 ERRCHECK   := github.com/kisielk/errcheck@v1.30.0
@@ -31,44 +34,59 @@ test-compiled:
 	@$(PRECOMPILE) -tags e2e ./... >/dev/null # compilers would disturb clusters under test
 	@$(MAKE) -s build
 
-# The longest suites start first and the shortest last, so that both lanes end together. hosts builds the image that
-# install-test reuses. The idle lane can starve, so it gets no work that holds a lock: no image, no installation.
-test-all: test ## test, then lint and the long suites; needs root and Debian
-	@scripts/setup.sh curl iproute2 iptables chromium debootstrap gcc musl-tools strace \
-		shellcheck eslint node-typescript
-	@for tag in fault releases; do $(PRECOMPILE) -tags $$tag ./test/$$tag >/dev/null; done
-	@BERTH_REQUIRE_DOCKER=1 SOAK=3m FAULT_ARGS='-skip TestSchedule' $(SUITES) -idle 'ahead lint ahead-compat' \
-		hosts e2e-long docs fault releases soak race install-test browser compat engine-oldest image-multistage
+# .ci/run is these three in order: test-static, test, test-system.
+test-static: ## lint and go-api
+	@$(MAKE) -s -j2 test-packages test-compiled
+	@$(SUITES) lint go-api
+
+# race keeps all CPUs busy, so it runs alone. Of the others the longest start first, so that all lanes end together.
+test-system: test-tools ## the suites that CI runs after test; needs root and Debian
+	@BERTH_REQUIRE_DOCKER=1 RELEASES_ARGS='-skip TestGoAPI' $(SUITES) race \
+		then journey docs releases browser schedule install-test compat-locks
+
+# The packages' tests share dist and build/stage. Those after them keep all CPUs busy.
+test-long: test-tools ## the suites that CI leaves out; needs root and Debian
+	@BERTH_REQUIRE_DOCKER=1 SOAK=3m $(SUITES) -keep-going \
+		hosts-long e2e-long fault-long journey-clients compat engine-oldest image-multistage \
+		then dist-test then deb-test then ansible-test then engine-newest then fuzz then soak
+
+test-tools: build
+	@scripts/setup.sh curl iproute2 iptables chromium debootstrap gcc musl-tools strace
+	@for tag in fault hosts releases; do $(PRECOMPILE) -tags $$tag ./test/$$tag >/dev/null || exit; done
+
+test-all: ## every test: test-static, test, test-system and test-long
+	@for stage in test-static test test-system test-long; do $(MAKE) --no-print-directory $$stage || exit; done
 
 check: test-all
 
 fetch: ## the Debian packages that tests run, for a plain `go test`; each target here fetches its own
 	@BERTH_REQUIRE_DOCKER=1 $(BERTH_FETCH) unit e2e docs
 
-# Most packages wait more than they compute.
+# Most tests wait more than they compute. The longest packages start first, so that none is left to wait alone.
+LONGEST := ./cmd/berth ./registrator ./httpapi ./store
 unit: ## the tests of all packages
 	@$(BERTH_FETCH) unit
-	$(GOTEST) -timeout 10m -p 4 -parallel 4 ./...
+	$(GOTEST) -timeout 10m -p $(WAITERS) -parallel 8 $(LONGEST) ./...
 
 e2e: build ## the binary with real Docker engines, DNS clients and databases
 	@$(BERTH_FETCH) e2e
-	$(GOTEST) -tags e2e -timeout 25m -parallel 4 ./test/e2e
+	$(GOTEST) -tags e2e -timeout 25m -parallel $(WAITERS) ./test/e2e
 
 QUICK := TestContainer_|TestEngine_[^S]|TestServer_|TestAgent_|TestHistory_|TestLimits_At
 e2e-quick: build ## of e2e, containers' life cycle, crashes and limits; the manual's links and examples
 	@$(BERTH_FETCH) engine
-	$(GOTEST) -tags e2e -timeout 10m -parallel 2 -run '$(QUICK)|TestPages_' -skip TestPages_EveryCommand ./test/e2e ./test/docs
+	$(GOTEST) -tags e2e -timeout 10m -parallel $(WAITERS) -run '$(QUICK)|TestPages_' -skip TestPages_EveryCommand ./test/e2e ./test/docs
 
 e2e-long: build ## the rest of e2e
 	@$(BERTH_FETCH) e2e
-	$(GOTEST) -tags e2e -timeout 25m -parallel 4 -skip '$(QUICK)' ./test/e2e
+	$(GOTEST) -tags e2e -timeout 25m -parallel $(WAITERS) -skip '$(QUICK)' ./test/e2e
 
 engine-oldest: build ## containers' life cycle on Docker 20.10
 	@BERTH_TEST_ENGINE=bookworm $(BERTH_FETCH) engine
 	BERTH_TEST_ENGINE=bookworm BERTH_REQUIRE_DOCKER=1 $(GOTEST) -tags e2e -timeout 10m \
 		-run 'TestContainer_|TestEngine_|TestNetworks_' -skip Storm ./test/e2e
 
-engine-newest: build ## unit, e2e and docs on the Docker and Compose of Debian unstable; not in test-all
+engine-newest: build ## unit, e2e and docs on the Docker and Compose of Debian unstable
 	BERTH_TEST_ENGINE=unstable BERTH_REQUIRE_DOCKER=1 $(SUITES) docs e2e unit
 
 browser: build ## the web UI in Chromium, with real agents and containers
@@ -82,17 +100,38 @@ docs: build ## every command of the manual, and the demos
 	BERTH_REQUIRE_DOCKER=1 $(GOTEST) -tags e2e -timeout 25m -parallel 2 ./test/docs
 
 FAULT_DURATION ?= 1m
-fault: build ## every promised failure on real processes, then random ones; BERTH_SEED=N repeats a schedule
+fault: build ## every promised failure on real processes, and schedule; BERTH_SEED=N repeats a schedule
 	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables strace
 	@$(BERTH_FETCH) engine
 	BERTH_FLIPS=300 $(GOTEST) -run Flip ./store/consensus
 	BERTH_REQUIRE_FAULT=1 BERTH_REQUIRE_DOCKER=1 BERTH_FAULT_DURATION=$(FAULT_DURATION) \
-		$(GOTEST) -tags fault -timeout 30m -parallel 64 $(FAULT_ARGS) ./test/fault
+		$(GOTEST) -tags fault -timeout 30m -parallel $(WAITERS) $(FAULT_ARGS) ./test/fault
+
+fault-long: FAULT_ARGS = -skip TestSchedule
+fault-long: fault
+
+schedule: build ## of fault, the fixed seeds that cover every kind of step
+	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables strace
+	BERTH_REQUIRE_FAULT=1 $(GOTEST) -tags fault -timeout 15m -run 'TestPlan_|TestSchedule' ./test/fault
+
+soak: ## fresh seeds: soak-sim, soak-properties, then soak-processes
+	@for part in sim properties processes; do $(MAKE) --no-print-directory soak-$$part || exit; done
+
+FRESH_SEED = $$(shuf -i 1000-999999999 -n 1)
+SEEDS ?= 500
+soak-sim: ## SEEDS=500 random schedules on simulated clusters; BERTH_SEED=N repeats one
+	@first=$(FRESH_SEED); export BERTH_SEED=$${BERTH_SEED:-$$first-$$((first + $(SEEDS) - 1))}; \
+		echo "BERTH_SEED=$$BERTH_SEED"; $(GOTEST) -timeout 3h -run TestSchedule ./test/sim
+
+PROPERTIES = $(sort $(dir $(shell grep -rlF --include='*_test.go' --exclude-dir=test --exclude-dir=build testutil.Rand .)))
+soak-properties: ## the packages whose tests have random input, with fresh seeds
+	BERTH_SEED=$${BERTH_SEED:-fresh} $(GOTEST) -timeout 15m $(PROPERTIES)
 
 SOAK ?= 60m
-soak: build ## random failures under load, for SOAK=60m
+soak-processes: build ## random failures of real processes under load, for SOAK=60m
 	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables strace
-	BERTH_REQUIRE_FAULT=1 BERTH_FAULT_DURATION=$(SOAK) $(GOTEST) -tags fault -timeout 90m -v -run TestSchedule ./test/fault
+	BERTH_SEED=$${BERTH_SEED:-$(FRESH_SEED)} BERTH_REQUIRE_FAULT=1 BERTH_FAULT_DURATION=$(SOAK) \
+		$(GOTEST) -tags fault -timeout 90m -v -run TestSchedule ./test/fault
 
 # libpam-systemd is for firewalld: debootstrap does not resolve virtual packages.
 NEIGHBOURS := iputils-ping,ufw,nftables,firewalld,libpam-systemd,systemd-resolved
@@ -105,14 +144,27 @@ hosts: hosts-image ## the tutorials, requests by name, firewalls and the unit, o
 	$(GOTEST) -tags hosts ./internal/testkit/lab
 	$(GOTEST) -tags hosts -timeout 30m -parallel 3 -v ./test/hosts $(HOSTS_ARGS)
 
+JOURNEY := TestThreeHosts
+journey: HOSTS_ARGS = -run $(JOURNEY)
+journey: hosts ## of hosts, the tutorials with an upgrade, crashes, a reboot and a restore
+
+journey-clients: HOSTS_ARGS = -run $(JOURNEY) -clients
+journey-clients: hosts
+
+hosts-long: HOSTS_ARGS = -skip $(JOURNEY)
+hosts-long: hosts
+
+go-api: RELEASES_ARGS = -run TestGoAPI
+go-api: releases ## of releases, the exported Go names
+
 releases: ## the data, interfaces and upgrades of earlier releases, built from the git history
 	@$(GO) -C test/releases/tools mod download
-	$(GOTEST) -tags releases -timeout 15m ./test/releases
+	$(GOTEST) -tags releases -timeout 15m $(RELEASES_ARGS) ./test/releases
 
 # The packages with goroutines, servers, timers or locks. The tests of fsm are slow and sequential.
 RACE = $(filter-out ./internal/testkit/dockertest ./internal/testkit/suites ./store/fsm,$(sort $(patsubst %/,./%,$(dir $(shell \
 	grep -rlE --include='*.go' --exclude-dir=testdata '^\s*go |\.Go\b|httptest\.|testcluster\.|AfterFunc|sync\.|atomic\.' \
-	registrator store agent dnsproxy httpapi internal daemon cmd/berth)))))
+	registrator store agent dnsproxy httpapi internal daemon cmd/berth))))) $(wildcard ./test/sim)
 # The skipped tests run in `make unit`. For the first, raft 1.8.0 reads a peer's ID without its lock (updateLastAppended)
 # while an address change writes the same ID, and Go cannot suppress a single report. The others are slow and sequential.
 RACE_SKIP := AllServersRestartWithNewAddresses|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave
@@ -125,10 +177,13 @@ race: ## the components, the daemon and the CLI under the race detector
 compat: build ## third-party Consul clients against the binary
 	test/compat/run.sh $(or $(JSON),-v)
 
+compat-locks: build ## of compat, the official Go client's locks, semaphores and sessions
+	cd test/compat && $(GOTEST) -timeout 8m -parallel $(WAITERS) -run 'Lock|Semaphore|Session' .
+
 image-multistage: ## the Dockerfiles with the classic builder
 	@scripts/test/image-multistage.sh
 
-# What race needs.
+# These two only fill the build cache, for race and for compat.
 ahead:
 	@CGO_ENABLED=1 $(PRECOMPILE) -race $(RACE) >/dev/null
 
@@ -151,5 +206,5 @@ lint-new: ## of lint, the checks that cover only new files
 	GOGC=200 scripts/test/lint-new.sh '$(LINTERS)/staticcheck' '$(LINTERS)/errcheck' $(TAGS)
 
 FUZZ ?= 30s
-fuzz: ## each fuzz target for FUZZ=30s; not in test-all
+fuzz: ## each fuzz target for FUZZ=30s
 	@scripts/test/fuzz.sh $(FUZZ)

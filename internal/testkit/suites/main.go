@@ -1,7 +1,8 @@
-// Command suites runs targets of the Makefile, two at a time, and ends with one summary: what
-// passed, what failed, and what was skipped and why.
+// Command suites runs targets of the Makefile, one for each CPU at a time, and ends with one summary: what
+// passed, what failed, what was skipped and why, and how long each took. No target starts after a failure.
+// Targets after the word "then" wait until all earlier ones have ended.
 //
-//	go run ./internal/testkit/suites [-idle 'TARGET...'] TARGET...
+//	go run ./internal/testkit/suites [-keep-going] TARGET... [then TARGET...]...
 package main
 
 import (
@@ -13,21 +14,22 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"strings"
+	"runtime"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
 
-// slots is how many suites run at once. With more, clusters under test lose their leaders.
-const slots = 2
+// barrier separates targets that must not run at the same time.
+const barrier = "then"
 
 func main() {
-	idle := flag.String("idle", "", "targets to run one after the other, on CPU time that the others leave")
+	keepGoing := flag.Bool("keep-going", false, "start the remaining targets after a failure too")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	r := runner{make: cmp.Or(os.Getenv("MAKE"), "make"), out: os.Stdout}
-	passed := r.runAll(ctx, flag.Args(), strings.Fields(*idle))
+	r := runner{make: cmp.Or(os.Getenv("MAKE"), "make"), out: os.Stdout, slots: runtime.GOMAXPROCS(0), keepGoing: *keepGoing}
+	passed := r.runAll(ctx, flag.Args())
 	stop()
 	if !passed {
 		os.Exit(1)
@@ -35,24 +37,33 @@ func main() {
 }
 
 type runner struct {
-	make string
-	out  io.Writer // takes concurrent writes
+	make      string
+	out       io.Writer // takes concurrent writes
+	slots     int       // suites at once; with more than there are CPUs, clusters under test lose their leaders
+	keepGoing bool
 }
 
-// runAll runs every target, prints the summary, and reports whether all passed.
-func (r runner) runAll(ctx context.Context, targets, idle []string) bool {
-	suites := make([]*suite, len(targets)+len(idle))
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for i, target := range idle {
-			suites[len(targets)+i] = r.run(ctx, target, "chrt", "--idle", "0")
+// runAll starts the targets in order, prints the summary, and reports whether all passed.
+func (r runner) runAll(ctx context.Context, targets []string) bool {
+	var (
+		suites []*suite
+		wg     sync.WaitGroup
+		failed atomic.Bool
+	)
+	taken := make(chan struct{}, r.slots)
+	for _, target := range targets {
+		if target == barrier {
+			wg.Wait()
+			continue
 		}
-	})
-	taken := make(chan struct{}, slots)
-	for i, target := range targets {
+		s := newSuite(target, r.out)
+		suites = append(suites, s)
 		taken <- struct{}{}
+		s.notRun = failed.Load() && !r.keepGoing
 		wg.Go(func() {
-			suites[i] = r.run(ctx, target)
+			if !s.notRun && !r.run(ctx, s) {
+				failed.Store(true)
+			}
 			<-taken
 		})
 	}
@@ -60,21 +71,19 @@ func (r runner) runAll(ctx context.Context, targets, idle []string) bool {
 	return summarize(r.out, suites)
 }
 
-// run runs one target. The binary is built already, and must not change under other suites.
-func (r runner) run(ctx context.Context, target string, wrapper ...string) *suite {
-	s := newSuite(target, r.out)
+// run runs one target, and reports whether it passed. The binary is built already, and must not change under other suites.
+func (r runner) run(ctx context.Context, s *suite) bool {
 	if s.err = ctx.Err(); s.err != nil {
-		return s
+		return false
 	}
-	fmt.Fprintf(r.out, "==> make %s\n", target)
-	argv := append(wrapper, r.make, "-s", "--no-print-directory", "-o", "build", "JSON=-json", target)
-	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
+	fmt.Fprintf(r.out, "==> make %s\n", s.target)
+	cmd := exec.CommandContext(ctx, r.make, "-s", "--no-print-directory", "-o", "build", "JSON=-json", s.target)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	began := time.Now()
 	s.err = s.follow(cmd)
 	s.took = time.Since(began)
 	if s.err != nil {
-		fmt.Fprintf(r.out, "\n==> make %s failed: %v\n%s\n", target, s.err, s.failureLog())
+		fmt.Fprintf(r.out, "\n==> make %s failed: %v\n%s\n", s.target, s.err, s.failureLog())
 	}
-	return s
+	return s.err == nil
 }

@@ -19,6 +19,7 @@ type suite struct {
 	target  string
 	took    time.Duration
 	err     error
+	notRun  bool                // an earlier suite has failed
 	passed  int                 // top-level tests
 	failed  []string            // top-level tests
 	skipped map[string][]string // tests, by reason

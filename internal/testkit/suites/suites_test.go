@@ -63,38 +63,54 @@ func TestRunAll(t *testing.T) {
 	interrupted, cancel := context.WithCancel(t.Context())
 	cancel()
 	for _, c := range []struct {
-		ctx           context.Context
-		targets, idle string
-		pass          bool
-		want          []string
+		ctx     context.Context
+		targets string
+		pass    bool
+		want    []string
 	}{
-		{t.Context(), "good nothing", "", true, []string{
+		{t.Context(), "good nothing", true, []string{
 			`ok  \tsample`, `Skipped:\n  needs root\n      TestSkips\n`,
 			`passed +make good .* 1 passed, 1 skipped`, `skipped +make nothing`, `\nPASS\n$`,
 		}},
-		{t.Context(), "bad dies typo", "", false, []string{
+		{t.Context(), "bad dies typo", false, []string{
 			`got 1, want 2`, `last words`, `undefined: missing`,
 			`\nFailed:\n  TestFails/sub:\n +a_test.go:\d+: got 1, want 2\n`,
 			`FAILED +make bad .* 1 passed, failed: TestFails\n`, `FAIL: bad, dies, typo\n$`,
 		}},
-		{t.Context(), "late", "", false, []string{
+		{t.Context(), "late", false, []string{
 			`(?s)\nFailed:.*step 0\n.*step 29\n.*a script\n.{0,200}no such name\n\nSummary`,
 		}},
-		{t.Context(), "", "script", false, []string{`the script complains`, `FAIL: script\n`}},
-		{interrupted, "good", "", false, []string{`FAIL: good\n`}},
+		{t.Context(), "script", false, []string{`the script complains`, `FAIL: script\n`}},
+		{interrupted, "good", false, []string{`FAIL: good\n`}},
 	} {
 		var out syncBuffer
-		r := runner{make: "make", out: &out}
-		if got := r.runAll(c.ctx, strings.Fields(c.targets), strings.Fields(c.idle)); got != c.pass {
-			t.Errorf("%s %s: passed is %v:\n%s", c.targets, c.idle, got, out.String())
+		r := runner{make: "make", out: &out, slots: 2, keepGoing: true}
+		if got := r.runAll(c.ctx, strings.Fields(c.targets)); got != c.pass {
+			t.Errorf("%s: passed is %v:\n%s", c.targets, got, out.String())
 		}
 		for _, want := range c.want {
 			if !regexp.MustCompile(want).MatchString(out.String()) {
-				t.Errorf("%s %s: the output lacks %q:\n%s", c.targets, c.idle, want, out.String())
+				t.Errorf("%s: the output lacks %q:\n%s", c.targets, want, out.String())
 			}
 		}
 		if strings.Contains(out.String(), "chatter") {
 			t.Errorf("%s: the output has that of tests that did not fail:\n%s", c.targets, out.String())
+		}
+	}
+}
+
+func TestRunAll_StartsNothingAfterAFailure(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("MAKEFLAGS", "")
+	if err := os.WriteFile("Makefile", []byte("good: ; true\nbad: ; false\nlater: ; touch ran\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	want := regexp.MustCompile(`passed +make good +\d+s *\n +FAILED +make bad .*\n +not run +make later .*\nFAIL: bad\n$`)
+	for targets, slots := range map[string]int{"good bad later": 1, "good bad then later": 3} {
+		var out syncBuffer
+		passed := runner{make: "make", out: &out, slots: slots}.runAll(t.Context(), strings.Fields(targets))
+		if _, err := os.Stat("ran"); passed || err == nil || !want.MatchString(out.String()) {
+			t.Errorf("%s: passed is %v, the last target ran: %v\n%s", targets, passed, err == nil, out.String())
 		}
 	}
 }

@@ -21,6 +21,8 @@ func summarize(w io.Writer, suites []*suite) bool {
 		status := "passed"
 		if s.err != nil {
 			status, broken = "FAILED", append(broken, s.target)
+		} else if s.notRun {
+			status = "not run"
 		} else if s.passed == 0 && len(s.skipped) > 0 {
 			status = "skipped"
 		}
