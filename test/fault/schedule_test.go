@@ -162,7 +162,7 @@ func (s *schedule) move() {
 func (s *schedule) leave() {
 	s.settle()
 	h := s.follow()
-	if s.rnd.IntN(2) == 0 && s.first != nil { // only the first host may be one of `berth init`, which stays out
+	if s.rnd.IntN(2) == 1 && s.first != nil { // only the first host may be one of `berth init`, which stays out
 		h = s.first
 	}
 	s.leaveCluster(h)
