@@ -189,8 +189,8 @@ func TestRealHealthTransitions(t *testing.T) {
 	rec.await(t, 20*time.Second, "healthy again", is(sid(name), "passing/healthy"))
 }
 
+// It runs alone: a busy engine reports an exit late.
 func TestRealAutoRemoveAndModes(t *testing.T) {
-	t.Parallel()
 	_, rec := startReal(t, func(c *registrator.Config) { c.Deregister = labels.DeregisterOnSuccess })
 	ok, bad, rm := uniq(t, "ok"), uniq(t, "bad"), uniq(t, "rm")
 	runContainer(t, ok, "-p", "80")
@@ -207,8 +207,8 @@ func TestRealAutoRemoveAndModes(t *testing.T) {
 	rec.await(t, realLimit, "destroy removes it", gone(sid(bad)))
 }
 
+// It runs alone: a busy engine reports an exit late.
 func TestRealRestartPolicy(t *testing.T) {
-	t.Parallel()
 	reg, rec := startReal(t, nil)
 	name := uniq(t, "loop")
 	runContainer(t, name, "-p", "80", "--restart", "always", "--", "-after", "300ms", "-exit", "1")

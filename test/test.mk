@@ -66,7 +66,7 @@ fetch: ## the Debian packages that tests run, for a plain `go test`; each target
 LONGEST := ./cmd/berth ./registrator ./httpapi ./store
 unit: ## the tests of all packages
 	@$(BERTH_FETCH) unit
-	$(GOTEST) -timeout 10m -p $(WAITERS) -parallel 8 $(LONGEST) ./...
+	$(GOTEST) -timeout 10m -p $(WAITERS) -parallel 4 $(LONGEST) ./...
 
 e2e: build ## the binary with real Docker engines, DNS clients and databases
 	@$(BERTH_FETCH) e2e
@@ -75,7 +75,7 @@ e2e: build ## the binary with real Docker engines, DNS clients and databases
 QUICK := TestContainer_|TestEngine_[^S]|TestServer_|TestAgent_|TestHistory_|TestLimits_At
 e2e-quick: build ## of e2e, containers' life cycle, crashes and limits; the manual's links and examples
 	@$(BERTH_FETCH) engine
-	$(GOTEST) -tags e2e -timeout 10m -parallel $(WAITERS) -run '$(QUICK)|TestPages_' -skip TestPages_EveryCommand ./test/e2e ./test/docs
+	$(GOTEST) -tags e2e -timeout 10m -parallel $(CPUS) -run '$(QUICK)|TestPages_' -skip TestPages_EveryCommand ./test/e2e ./test/docs
 
 e2e-long: build ## the rest of e2e
 	@$(BERTH_FETCH) e2e

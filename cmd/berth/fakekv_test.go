@@ -24,6 +24,7 @@ type fakeStore struct {
 	index    uint64
 	keys     map[string]*berth.KVEntry
 	sessions map[string]string // ID to behaviour
+	ended    []string          // sessions, which can acquire nothing any more
 	events   []berth.UserEvent
 	changed  chan struct{} // closed at the next change
 }
@@ -89,6 +90,7 @@ func (s *fakeStore) createSession(w http.ResponseWriter, r *http.Request) {
 func (s *fakeStore) endSession(id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.ended = append(s.ended, id)
 	for k, kv := range s.keys {
 		if kv.Session == id {
 			kv.Session = ""
@@ -148,7 +150,7 @@ func (s *fakeStore) put(w http.ResponseWriter, r *http.Request) {
 		ok = old == nil && cas == 0 || old != nil && old.ModifyIndex == cas
 	}
 	if id := q.Get("acquire"); id != "" {
-		ok = kv.Session == "" || kv.Session == id
+		ok = (kv.Session == "" || kv.Session == id) && !slices.Contains(s.ended, id)
 		kv.Session = id
 	}
 	if id := q.Get("release"); id != "" {
