@@ -30,6 +30,7 @@ const (
 
 // bootScript makes a container a host of its own: a new boot ID at each start, a resolv.conf that
 // is a file, and control groups for an engine. Units that would change the kernel are masked.
+// berth's unit has a /proc of its own, so a drop-in mounts the boot ID there too.
 // /usr is an overlay of the kernel's: through a storage driver such as fuse-overlayfs, programs start slowly.
 const bootScript = `
 mkdir -p /overlay/upper /overlay/work
@@ -46,6 +47,10 @@ if [ ! -e /etc/.booted ]; then
 	systemctl -q disable haproxy
 	touch /etc/.booted
 fi
+# Not earlier: with this directory, systemctl takes systemd to be running.
+mkdir -p /run/systemd/system/berth.service.d
+printf '[Service]\nBindReadOnlyPaths=/run/boot_id:/proc/sys/kernel/random/boot_id\n' \
+	>/run/systemd/system/berth.service.d/boot-id.conf
 mount --make-rshared /
 exec /sbin/init`
 
@@ -168,10 +173,23 @@ func (h *Host) Await(script string) {
 	})
 }
 
-// Reboot has systemd shut the host down, and starts it again.
+// Reboot has systemd shut the host down, and starts it again. An agent that starts with the host must see a new boot ID,
+// or it would take the reboot for a restart of its own.
 func (h *Host) Reboot() {
+	h.t.Helper()
+	const bootID = "cat /proc/sys/kernel/random/boot_id"
+	before := h.Sh(bootID)
 	Must(h.t, "docker", "restart", "-t", "120", h.Container)
-	h.Await("docker info")
+	h.Await("docker info") // the agent starts before Docker
+	now := h.Sh(bootID)
+	if now == before {
+		h.t.Fatalf("%s has the boot ID %s again", h.Name, now)
+	}
+	if pid := h.Sh("systemctl show -p MainPID --value berth"); pid != "0" {
+		if seen := h.Sh("nsenter -m -t " + pid + " " + bootID); seen != now {
+			h.t.Fatalf("the agent of %s sees the boot ID %s, want its host's %s", h.Name, seen, now)
+		}
+	}
 }
 
 // BuildWebapp puts the web server of ImportImages into the shared directory.
