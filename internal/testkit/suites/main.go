@@ -76,14 +76,14 @@ func (r runner) run(ctx context.Context, s *suite) bool {
 	if s.err = ctx.Err(); s.err != nil {
 		return false
 	}
-	fmt.Fprintf(r.out, "==> make %s\n", s.target)
+	_, _ = fmt.Fprintf(r.out, "==> make %s\n", s.target)
 	cmd := exec.CommandContext(ctx, r.make, "-s", "--no-print-directory", "-o", "build", "JSON=-json", s.target)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	began := time.Now()
 	s.err = s.follow(cmd)
 	s.took = time.Since(began)
 	if s.err != nil {
-		fmt.Fprintf(r.out, "\n==> make %s failed: %v\n%s\n", s.target, s.err, s.failureLog())
+		_, _ = fmt.Fprintf(r.out, "\n==> make %s failed: %v\n%s\n", s.target, s.err, s.failureLog())
 	}
 	return s.err == nil
 }
