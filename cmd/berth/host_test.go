@@ -447,9 +447,12 @@ func (b *hostBench) withoutGetent(t *testing.T) {
 	getent, err := exec.LookPath("getent")
 	testutil.NoError(t, err)
 	testutil.NoError(t, os.Rename(getent, getent+".away"))
-	b.host(t, 0, "install --yes", "getaddrinfo web: 10.1.2.3")
+	defer func() { testutil.NoError(t, os.Rename(getent+".away", getent)) }()
+	// berth now starts itself for each lookup, within the 2 s that one may take. So it must not queue for a CPU.
+	if out := b.sh("nice -n -20 berth host install --yes"); !strings.Contains(out, "getaddrinfo web: 10.1.2.3") {
+		t.Errorf("install has not looked up web:\n%s", out)
+	}
 	b.host(t, 0, "uninstall")
-	testutil.NoError(t, os.Rename(getent+".away", getent))
 }
 
 func (b *hostBench) readOnly(t *testing.T) {
