@@ -36,6 +36,7 @@ test-compiled:
 
 # .ci/run is these three in order: test-static, test, test-system.
 test-static: ## lint and go-api
+	@scripts/setup.sh --optional curl iproute2 iptables
 	@$(MAKE) -s -j2 test-packages test-compiled
 	@$(SUITES) lint go-api
 
