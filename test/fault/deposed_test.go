@@ -10,20 +10,18 @@ import (
 	"syscall"
 	"time"
 
+	"berth/internal/testkit/history"
 	"berth/internal/testkit/testutil"
 )
 
 // readAtDeposedLeader pauses the leader until its successor has overwritten a key. It sends
 // consistent reads of that key to the paused process, which finds them when it continues.
 // All operations go into the history.
-func (c *Cluster) readAtDeposedLeader(rec *recorder, key string) {
+func (c *Cluster) readAtDeposedLeader(rec *history.Recorder, key string) {
 	c.t.Helper()
 	ctx := c.t.Context()
-	set := func(h *host) {
-		rec.one(ctx, h, rec.client(), kvInput{op: "set", key: key, to: rec.value()}, map[string]kvSeen{})
-	}
 	lead := c.waitLeader("dc1", patience(30*time.Second))
-	set(lead)
+	rec.Set(ctx, lead.call, key)
 	c.freezeWithResponsesPending(ctx, lead)
 	var next *host
 	testutil.Eventually(c.t, patience(20*time.Second), 50*time.Millisecond, func() error {
@@ -38,10 +36,10 @@ func (c *Cluster) readAtDeposedLeader(rec *recorder, key string) {
 		}
 		return errors.New("the paused leader has no successor")
 	})
-	set(next)
+	rec.Set(ctx, next.call, key)
 	var reads sync.WaitGroup
 	for range 16 {
-		reads.Go(func() { rec.one(ctx, lead, rec.client(), kvInput{op: "get", key: key}, map[string]kvSeen{}) })
+		reads.Go(func() { rec.Get(ctx, lead.call, key) })
 	}
 	time.Sleep(50 * time.Millisecond) // nothing shows that a paused process has received a request
 	lead.signal(syscall.SIGCONT)

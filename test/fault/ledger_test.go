@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"berth/internal/backoff"
+	"berth/internal/testkit/history"
 )
 
 // ledger writes each key only once, so that no later write can hide the loss of an earlier one.
@@ -44,7 +45,7 @@ func (l *ledger) write(ctx context.Context, hosts []*host, seed uint64) {
 	for backoff.Sleep(ctx, 50*time.Millisecond) == nil {
 		h, page := anyActive(rnd, hosts), l.page()
 		key := fmt.Sprintf("ledger/%d/%.3fs-%s-%d", page, time.Since(l.began).Seconds(), h.name, seed)
-		call, cancel := context.WithTimeout(ctx, callLimit)
+		call, cancel := context.WithTimeout(ctx, history.CallLimit)
 		b, _, err := h.do(call, http.MethodPut, "/v1/kv/"+key, "x")
 		cancel()
 		if err == nil && string(b) == "true" {
@@ -155,7 +156,7 @@ func (l *ledger) prune(h *host) {
 	l.mu.Lock()
 	delete(l.pages, old)
 	l.mu.Unlock()
-	ctx, cancel := context.WithTimeout(context.Background(), callLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), history.CallLimit)
 	defer cancel()
 	_, _, _ = h.do(ctx, http.MethodDelete, fmt.Sprintf("/v1/kv/ledger/%d/?recurse", old), "") // or after the next audit
 }

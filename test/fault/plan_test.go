@@ -176,7 +176,7 @@ func TestPlan_DefaultSeedsCoverEveryStep(t *testing.T) {
 	t.Setenv("BERTH_SEED", "")
 	t.Setenv("BERTH_FAULT_EVENTS", "")
 	covered := map[string]bool{}
-	for _, seed := range scheduleSeeds(t) {
+	for _, seed := range testutil.Seeds(t, coveringSeeds...) {
 		oldServers := 0
 		if beginsWithRelease(seed) {
 			oldServers = minServers

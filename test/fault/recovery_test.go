@@ -142,5 +142,5 @@ func TestRecovery_ConsistentReadsAtADeposedLeader(t *testing.T) {
 	for round := range 12 {
 		c.readAtDeposedLeader(rec, fmt.Sprint("round/", round))
 	}
-	rec.check(t, patience(20*time.Second))
+	checkHistory(t, rec, patience(20*time.Second))
 }

@@ -3,7 +3,6 @@
 package fault
 
 import (
-	"fmt"
 	"syscall"
 	"testing"
 	"time"
@@ -25,60 +24,6 @@ func (h *host) renameTo(name string, leave bool) (former string) {
 	h.set(map[string]any{"node_name": name})
 	h.Start()
 	return former
-}
-
-// knowsOnly is an error until the catalog and the gossip pools of h have a node under its name, and not under its
-// former one.
-func (h *host) knowsOnly(name, former string, server bool) error {
-	var nodes []struct{ Node string }
-	if err := h.getJSON("/v1/catalog/nodes?stale", &nodes); err != nil {
-		return err
-	}
-	listed := map[string]bool{}
-	for _, n := range nodes {
-		listed[n.Node] = true
-	}
-	if !listed[name] || listed[former] {
-		return fmt.Errorf("the catalog of %s has %v, want %s and not %s", h.name, nodes, name, former)
-	}
-	pools := map[string]bool{"": false}
-	if server && h.server {
-		pools[".dc1"] = true
-	}
-	for suffix, wan := range pools {
-		all, err := h.members(wan)
-		if err != nil {
-			return err
-		}
-		if old, ok := all[former+suffix]; ok || all[name+suffix].Status != memberAlive {
-			return fmt.Errorf("%s lists %s with status %d and %s with status %d",
-				h.name, name+suffix, all[name+suffix].Status, former+suffix, old.Status)
-		}
-	}
-	return nil
-}
-
-func (c *Cluster) awaitRenamed(h *host, former string) {
-	c.t.Helper()
-	for _, at := range c.hosts {
-		c.eventually(patience(10*time.Second), func() error {
-			return at.knowsOnly(h.config["node_name"].(string), former, h.server)
-		})
-	}
-}
-
-// awaitVoter waits until all servers vote, one of them under this name.
-func (c *Cluster) awaitVoter(name string) {
-	c.t.Helper()
-	c.waitVoters(len(c.servers), patience(30*time.Second))
-	all, err := c.servers[0].raft()
-	testutil.NoError(c.t, err)
-	for _, s := range all {
-		if s.Node == name {
-			return
-		}
-	}
-	c.t.Fatalf("raft has no voter %s: %+v", name, all)
 }
 
 // A new name does not make a copy of a host a node of its own.

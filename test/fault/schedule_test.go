@@ -6,16 +6,17 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
 	"runtime"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"berth/internal/testkit/history"
 	"berth/internal/testkit/testrelease"
 	"berth/internal/testkit/testutil"
 )
@@ -30,7 +31,7 @@ type schedule struct {
 	first   *host   // founded the cluster; nil once it is retired
 	absent  *host   // has left, and stays out until it is told to join
 	spares  []*host // may become servers
-	history *recorder
+	history *history.Recorder
 	ledger  *ledger
 }
 
@@ -170,27 +171,6 @@ func (s *schedule) leave() {
 	s.settle()
 }
 
-// scheduleSeeds reads BERTH_SEED: numbers and ranges with commas between, such as 7,20-29.
-func scheduleSeeds(t *testing.T) (seeds []uint64) {
-	t.Helper()
-	text := os.Getenv("BERTH_SEED")
-	if text == "" {
-		return coveringSeeds
-	}
-	for part := range strings.SplitSeq(text, ",") {
-		from, to, _ := strings.Cut(part, "-")
-		first, err1 := strconv.ParseUint(from, 10, 63)
-		last, err2 := strconv.ParseUint(cmp.Or(to, from), 10, 63)
-		if err1 != nil || err2 != nil || last < first {
-			t.Fatalf("BERTH_SEED=%s: write numbers and ranges, such as 7,20-29", text)
-		}
-		for seed := first; seed <= last; seed++ {
-			seeds = append(seeds, seed)
-		}
-	}
-	return seeds
-}
-
 func TestSchedule(t *testing.T) {
 	d, err := time.ParseDuration(cmp.Or(os.Getenv("BERTH_FAULT_DURATION"), "1m"))
 	testutil.NoError(t, err)
@@ -198,7 +178,7 @@ func TestSchedule(t *testing.T) {
 	testutil.NoError(t, err)
 	running := make(chan struct{}, max(1, atOnce))
 	var all sync.WaitGroup
-	for _, seed := range scheduleSeeds(t) {
+	for _, seed := range testutil.Seeds(t, coveringSeeds...) {
 		running <- struct{}{}
 		all.Go(func() {
 			defer func() { <-running }()
@@ -245,8 +225,8 @@ func newSchedule(t *testing.T, seed uint64) *schedule {
 	}
 	s.note("%s has %d keys; logs are compacted early: %v", s.first.name, keys, compacts)
 	s.history = newRecorder(c)
-	s.history.maxPause = 120 * time.Millisecond
-	s.history.catalogShare, s.history.catalogWrites = 35, 30
+	s.history.MaxPause = 120 * time.Millisecond
+	s.history.CatalogShare, s.history.CatalogWrites = 35, 30
 	return s
 }
 
@@ -255,7 +235,7 @@ func (s *schedule) startLoad(regs *registrations, smp *sampler) (stop func()) {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var load sync.WaitGroup
 	for i := range uint64(4) {
-		load.Go(func() { s.history.run(ctx, s.hosts, s.seed+i) })
+		load.Go(func() { s.history.Run(ctx, anyOf(s.hosts), s.seed+i, math.MaxInt) })
 	}
 	for i, h := range s.clients {
 		load.Go(func() { regs.agent(ctx, h, s.seed+uint64(i)) })
@@ -297,7 +277,7 @@ func runSchedule(t *testing.T, seed uint64, d time.Duration) {
 	s.note("healed and agreed %v after the last fault; %d new keys and %d registrations acknowledged",
 		time.Since(settled).Round(time.Millisecond), s.ledger.n, regs.n)
 	dns.withoutGap(t)
-	s.history.check(t, patience(max(10*time.Second, d/5)))
+	checkHistory(t, s.history, patience(max(10*time.Second, d/5)))
 	smp.noGrowth(t, s.active())
 	for _, h := range c.hosts {
 		if bad := h.linesWith("panic:"); len(bad) > 0 {

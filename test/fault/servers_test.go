@@ -4,7 +4,6 @@ package fault
 
 import (
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -120,24 +119,6 @@ func (c *Cluster) follower() *host {
 	c.t.Helper()
 	lead := c.waitLeader("dc1", patience(10*time.Second))
 	return c.servers[(slices.Index(c.servers, lead)+1)%len(c.servers)]
-}
-
-// catalogNode is what the catalog has of a node.
-type catalogNode struct {
-	ID       string
-	services []string
-}
-
-// node reads a node from this host's copy of the catalog.
-func (h *host) node(name string) (catalogNode, error) {
-	var n *struct {
-		Node     *struct{ ID string }
-		Services map[string]any
-	}
-	if err := h.getJSON("/v1/catalog/node/"+name+"?stale", &n); err != nil || n == nil || n.Node == nil {
-		return catalogNode{}, err
-	}
-	return catalogNode{n.Node.ID, slices.Sorted(maps.Keys(n.Services))}, nil
 }
 
 // seesAll is an error until both pools of a server have all running hosts alive at their
