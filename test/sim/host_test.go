@@ -138,7 +138,18 @@ func (h *host) call(ctx context.Context, method, path, body string) ([]byte, err
 	defer cancel()
 	req := httptest.NewRequestWithContext(ctx, method, "http://localhost"+path, strings.NewReader(body))
 	req.Header.Set("X-Consul-Token", managementToken)
-	resp, err := client.Answer(p.api, req)
+	var resp *http.Response
+	var err error
+	answered := make(chan struct{})
+	go func() {
+		defer close(answered)
+		resp, err = client.Answer(p.api, req)
+	}()
+	select {
+	case <-answered:
+	case <-ctx.Done(): // as over a socket, the client gives up even if the handler never returns
+		return nil, ctx.Err()
+	}
 	if err = errors.Join(err, ctx.Err(), p.ctx.Err()); err != nil { // a killed process sends no response
 		return nil, err
 	}

@@ -8,19 +8,23 @@ import (
 	"time"
 )
 
-// stallLimit is the real time in which a simulated second must pass.
-const stallLimit = time.Minute
+const (
+	stallLimit = time.Minute   // real time in which a simulated second must pass
+	runLimit   = 2 * time.Hour // simulated time
+)
 
-// watchdog ends the process with an explanation when a simulation's clock stands still. Such a test cannot be failed
-// in any other way, and would hang until the timeout of `go test`.
+// watchdog ends the process with an explanation when a simulation's clock stands still, or runs on without end. Such a
+// test cannot be failed in any other way, and would hang or fill the memory with its log.
 type watchdog struct {
+	test     string
+	log      *sharedLog
 	advanced atomic.Bool
 	stopped  chan struct{}
 }
 
 // watchClock must be called outside the simulation.
-func watchClock(test string, log fmt.Stringer) *watchdog {
-	w := &watchdog{stopped: make(chan struct{})}
+func watchClock(test string, log *sharedLog) *watchdog {
+	w := &watchdog{test: test, log: log, stopped: make(chan struct{})}
 	go func() {
 		for {
 			select {
@@ -29,9 +33,7 @@ func watchClock(test string, log fmt.Stringer) *watchdog {
 			case <-time.After(stallLimit):
 			}
 			if !w.advanced.Swap(false) {
-				fmt.Fprintln(os.Stderr, log)
-				debug.SetTraceback("all")
-				panic(test + ": the simulated clock stands still. Look below for a goroutine of its bubble that is " +
+				w.abort("the simulated clock stands still. Look below for a goroutine of its bubble that is " +
 					"not marked durable: it spins, or waits for a sync.Mutex or a real socket")
 			}
 		}
@@ -41,8 +43,17 @@ func watchClock(test string, log fmt.Stringer) *watchdog {
 
 // tick must be called once inside the simulation.
 func (w *watchdog) tick() {
+	if time.Since(w.log.began) > runLimit {
+		w.abort(fmt.Sprintf("no end after %v of simulated time. Look below for what the test waits for", runLimit))
+	}
 	w.advanced.Store(true)
 	time.AfterFunc(time.Second, w.tick)
+}
+
+func (w *watchdog) abort(why string) {
+	fmt.Fprintln(os.Stderr, w.log)
+	debug.SetTraceback("all")
+	panic(w.test + ": " + why)
 }
 
 func (w *watchdog) stop() { close(w.stopped) }
