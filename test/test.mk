@@ -64,7 +64,7 @@ fetch: ## the Debian packages that tests run, for a plain `go test`; each target
 	@BERTH_REQUIRE_DOCKER=1 $(BERTH_FETCH) unit e2e docs
 
 # Most tests wait more than they compute. The longest packages start first, so that none is left to wait alone.
-LONGEST := ./cmd/berth ./registrator ./httpapi ./store
+LONGEST := ./cmd/berth ./registrator ./httpapi ./store ./test/sim ./daemon
 unit: ## the tests of all packages
 	@$(BERTH_FETCH) unit
 	$(GOTEST) -timeout 10m -p $(WAITERS) -parallel 4 $(LONGEST) ./...
@@ -165,10 +165,11 @@ releases: ## the data, interfaces and upgrades of earlier releases, built from t
 # The packages with goroutines, servers, timers or locks. The tests of fsm are slow and sequential.
 RACE = $(filter-out ./internal/testkit/dockertest ./internal/testkit/suites ./store/fsm,$(sort $(patsubst %/,./%,$(dir $(shell \
 	grep -rlE --include='*.go' --exclude-dir=testdata '^\s*go |\.Go\b|httptest\.|testcluster\.|AfterFunc|sync\.|atomic\.' \
-	registrator store agent dnsproxy httpapi internal daemon cmd/berth))))) $(wildcard ./test/sim)
-# The skipped tests run in `make unit`. For the first, raft 1.8.0 reads a peer's ID without its lock (updateLastAppended)
-# while an address change writes the same ID, and Go cannot suppress a single report. The others are slow and sequential.
-RACE_SKIP := AllServersRestartWithNewAddresses|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave
+	registrator store agent dnsproxy httpapi internal daemon cmd/berth))))) ./test/sim
+# The skipped tests run in `make unit`. In RACE_MOVES a server changes its address: raft 1.8.0 then writes a peer's ID that
+# it reads without its lock (updateLastAppended), and Go cannot suppress a single report. The others are slow and sequential.
+RACE_MOVES := AllServersRestartWithNewAddresses|ServerNewIP|AtAnothersFormerAddress|^TestSchedule$$
+RACE_SKIP := $(RACE_MOVES)|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave
 race: ## the components, the daemon and the CLI under the race detector
 	@BERTH_NO_DOCKER=1 scripts/setup.sh gcc
 	@$(BERTH_FETCH) unit
