@@ -93,7 +93,7 @@ type ACLConfig struct {
 	// InitialToken is the secret of a management token that the leader makes, once for each value.
 	InitialToken string
 
-	Down string `key:"acl.down_policy" default:"extend-cache" valid:"allow deny extend-cache async-cache" doc:"for unknown tokens while no server is reachable: allow, deny, or 503 with extend-cache and async-cache"`
+	Down string `key:"acl.down_policy" default:"extend-cache" valid:"allow deny extend-cache async-cache" doc:"for unknown tokens while no server is reachable: allow, deny, or 500 with extend-cache and async-cache"`
 }
 
 // GossipConfig tunes the gossip pools.
