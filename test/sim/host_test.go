@@ -87,7 +87,7 @@ func (p *process) run(s *store.Store, local *agent.Agent, dismissal *store.Dismi
 	case mayLeave := <-dismissal.Watch(ctx):
 		marked := dismissal.Mark() == nil
 		stop()
-		if <-stopped; mayLeave {
+		if err := <-stopped; err == nil && mayLeave {
 			ctx, cancel := context.WithTimeout(p.ctx, 15*time.Second)
 			defer cancel()
 			_ = s.Leave(ctx) // else the removal goes on without its help
