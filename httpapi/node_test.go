@@ -66,7 +66,7 @@ func TestNode_ContainersOfAllHosts(t *testing.T) {
 		secret, _ := g.token(`agent "n0" { policy = "read" }`)
 		testutil.Equal(t, len(explain(asked, secret, "")), 0)
 	}
-	g.Kill(1)
+	g.Stop(1)
 	testutil.Equal(t, explain("n0", managementSecret, ""), []host{{"n1", []berth.ContainerReport{}, "does not answer"}})
 }
 

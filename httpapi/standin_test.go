@@ -144,7 +144,7 @@ func TestStandIn(t *testing.T) {
 	wantAnswer(t, g.beginWatch(managementSecret, undone), 200, `"Port":81`)
 
 	watcher = g.watchAtClient(managementSecret)
-	g.Kill(0)
+	g.Stop(0)
 	wantAnswer(t, watcher, 500, "")
 }
 

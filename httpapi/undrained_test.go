@@ -35,7 +35,7 @@ func TestUndrained_AsksEachAgentsReplica(t *testing.T) {
 	await(`{"Instances":[{"Node":"ext","ServiceID":"web","Agents":["(hidden by ACLs)","n1"]}],"Silent":[]}`)
 	register(`"Check":{"CheckID":"_service_maintenance:web","Name":"drain","ServiceID":"web"}`)
 	await(`{"Instances":[],"Silent":[]}`)
-	g.Kill(1)
+	g.Stop(1)
 	await(`{"Instances":[],"Silent":["n1"]}`)
 
 	reader, _ := g.token(`service "web" { policy = "read" }`)
