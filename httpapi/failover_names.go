@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"berth"
 	"berth/internal/acl"
@@ -14,7 +15,10 @@ import (
 	"berth/internal/text/spelling"
 )
 
-var failoverLabel = regexp.MustCompile(`^[\pL\pN][\pL\pM\pN_-]{0,62}$`)
+// failoverLabel leaves the length to maxFailoverLabel: a counted repetition of these classes compiles to 2.5 MB.
+var failoverLabel = regexp.MustCompile(`^[\pL\pN][\pL\pM\pN_-]*$`)
+
+const maxFailoverLabel = 63
 
 // writableFailover returns the service that the path means, if the token may write it.
 func (c *call) writableFailover(targets []string) (string, error) {
@@ -65,7 +69,7 @@ func failoverService(given, domain string) (string, error) {
 		return "", berth.Invalid(fmt.Sprintf("Invalid service name %.100q: write it as web or web.service.%s, "+
 			"without a tag or a datacenter", given, domain))
 	}
-	if !failoverLabel.MatchString(name) {
+	if utf8.RuneCountInString(name) > maxFailoverLabel || !failoverLabel.MatchString(name) {
 		return "", berth.Invalid(fmt.Sprintf("Invalid service name %.100q: use up to 63 letters, digits, - and _, "+
 			"as `berth catalog services` lists it", given))
 	}

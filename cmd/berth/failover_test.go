@@ -64,6 +64,8 @@ func TestFailover_Command(t *testing.T) {
 		{"web dc2 DC2", 1, "twice"},
 		{"Consul dc2", 1, "cannot fail over"},
 		{"a/b dc2", 1, "Invalid service name"},
+		{strings.Repeat("a", 64) + " dc2", 1, "use up to 63 letters"},
+		{"-remove " + strings.Repeat("ü", 63), 0, "has no failover"},
 		{".. dc2", 1, "no service name"},
 		{"web.service.dc1.consul dc2", 1, "without a tag or a datacenter"},
 		{"-remove web dc2", 1, "takes one service"},
