@@ -14,6 +14,7 @@ type caching struct {
 	disk    []byte
 	pending []pendingWrite
 	off     bool // there is no power
+	rnd     *rand.Rand
 }
 
 type pendingWrite struct {
@@ -36,7 +37,7 @@ func (c *caching) Sync() error {
 		switch {
 		case c.off && i == len(c.pending)-1:
 			copy(c.disk[w.at:], w.b[:len(w.b)/2])
-		case !c.off || rand.IntN(2) == 0:
+		case !c.off || c.rnd.IntN(2) == 0:
 			copy(c.disk[w.at:], w.b)
 		}
 	}
@@ -49,11 +50,12 @@ func (c *caching) Sync() error {
 
 // A vote that was kept is still there when the power fails while the next one is written.
 func TestPair_PowerCut(t *testing.T) {
+	rnd := testutil.Rand(t)
 	for range 50 {
-		c := &caching{disk: make([]byte, 256)}
+		c := &caching{disk: make([]byte, 256), rnd: rnd}
 		p := pair{f: c, room: 128}
 		value := func(n int) []byte { return bytes.Repeat([]byte{byte(n)}, 64) }
-		last := rand.IntN(5)
+		last := rnd.IntN(5)
 		for n := range last + 1 {
 			testutil.NoError(t, p.store(value(n), true))
 		}
