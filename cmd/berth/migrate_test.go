@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -225,6 +226,25 @@ func TestMigrate_KnowsTheMarksOfFormat1(t *testing.T) {
 	m.mirror(false)
 	m.next.awaitInstances("web", "h1-moving/web=passing")
 	m.next.run("migrate", "status", m.old.addr).mustSay(t, 0, "h1 Consul 0 0 in neither cluster yet; held until", "for web")
+}
+
+// The test stands in for a mirror of 0.3.0, which confirms a hold with these marks.
+func TestMigrate_KnowsTheSkipMarkOfFormat1(t *testing.T) {
+	t.Parallel()
+	a := startLive(t, "-node", "h1")
+	a.awaitInstances("consul", "h1/consul=passing")
+	hold := make(chan result, 1)
+	go func() { hold <- a.run("migrate", "hold", "h1") }()
+	testutil.Eventually(t, 30*time.Second, 10*time.Millisecond, func() error {
+		if !slices.Contains(a.nodeNames(), "h1-moving") {
+			return errors.New("the command has not asked for a hold")
+		}
+		return nil
+	})
+	a.catalogPut("register", `{"Node": "h1-moving", "Address": "192.0.2.2", "NodeMeta": {"migrate-origin": "berth",
+		"migrate-hold-node": "h1", "migrate-hold-until": "2999-01-01T00:00:00Z", "migrate-hold-from": "consul",
+		"migrate-hold-ready": "true", "migrate-hold-skipped": "\"a//b\", \"..\""}}`)
+	(<-hold).mustSay(t, 0, "does not cover", `first: "a//b", ".."`, "Stop Consul there now")
 }
 
 // proxyTo serves an agent's API, and lets intercept answer first.
