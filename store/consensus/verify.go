@@ -100,10 +100,11 @@ func (l *Log) Verify() error { return l.rounds.share(l.confirmLeadership) }
 func (l *Log) confirmLeadership(number uint64) error {
 	r, term := l.raft.Load(), l.barrierTerm.Load()
 	leads := func() bool { return l.Leads() && r.CurrentTerm() == term }
-	// This makes raft send heartbeats at once.
-	if !leads() || l.wait(r.VerifyLeader()) != nil {
+	if !leads() {
 		return berth.ErrNotLeader
 	}
+	// This only makes raft send heartbeats at once. Its result never comes if a voter that it needs is removed meanwhile.
+	r.VerifyLeader()
 	for news := l.rounds.news.Wait(); leads(); news = l.rounds.news.Wait() {
 		if l.rounds.hasQuorum(l.configuration(), raft.ServerID(l.opt.ID), confirmation{term, number}) {
 			return nil

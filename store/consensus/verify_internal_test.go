@@ -13,12 +13,11 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-// The follower accepts a heartbeat, and then votes for another leader. Its response arrives after a read has.
-func TestVerify_IgnoresResponsesToEarlierRequests(t *testing.T) {
-	l, _ := started(t, t.TempDir(), func(o *Options) { o.Multiplier = 10 })
-	follower := newPeer(t, "n2", 0, l)
-	var delay atomic.Bool
-	delayed := make(chan func(), 16)
+// leaderOfTwo returns a leader that can serve reads. After delay is set, its follower leaves the responses to
+// heartbeats to the test.
+func leaderOfTwo(t *testing.T) (l *Log, follower *peer, delay *atomic.Bool, delayed chan func()) {
+	l, _ = started(t, t.TempDir(), func(o *Options) { o.Multiplier = 10 })
+	follower, delay, delayed = newPeer(t, "n2", 0, l), new(atomic.Bool), make(chan func(), 16)
 	go func() {
 		for {
 			select {
@@ -50,7 +49,12 @@ func TestVerify_IgnoresResponsesToEarlierRequests(t *testing.T) {
 	wantError(t, l.Verify(), berth.ErrNotLeader) // earlier entries may not be applied yet
 	testutil.NoError(t, l.Barrier(time.Minute))
 	testutil.NoError(t, l.Verify())
+	return l, follower, delay, delayed
+}
 
+// The follower accepts a heartbeat, and then votes for another leader. Its response arrives after a read has.
+func TestVerify_IgnoresResponsesToEarlierRequests(t *testing.T) {
+	l, follower, delay, delayed := leaderOfTwo(t)
 	delay.Store(true)
 	respond, round := <-delayed, l.rounds.current()
 	verified := make(chan error)
@@ -62,6 +66,21 @@ func TestVerify_IgnoresResponsesToEarlierRequests(t *testing.T) {
 	testutil.NoError(t, follower.request(&raft.AppendEntriesRequest{RPCHeader: follower.header(), Term: 9}))
 	wantError(t, <-verified, berth.ErrNotLeader)
 	follower.Close()
+}
+
+// Raft's own check would wait for the removed server for ever, and all later reads behind it.
+func TestVerify_OutlastsTheRemovalOfTheOtherVoter(t *testing.T) {
+	l, follower, delay, delayed := leaderOfTwo(t)
+	defer follower.Close()
+	delay.Store(true)
+	<-delayed
+	round, verified := l.rounds.current(), make(chan error, 1)
+	go func() { verified <- l.Verify() }()
+	eventually(t, "the round begins", func() bool { return l.rounds.current() > round })
+	testutil.NoError(t, l.RemoveServer("n2"))
+	eventually(t, "the read returns", func() bool { return len(verified) > 0 })
+	testutil.NoError(t, <-verified)
+	testutil.NoError(t, l.Verify())
 }
 
 func TestRounds_WaitingReadsShareTheNextOne(t *testing.T) {
