@@ -42,6 +42,32 @@ func TestCluster_DepartingServerIsNotAddedAgain(t *testing.T) {
 	})
 }
 
+// The host is cut off too briefly to fail, but for as long as the news of its leave is repeated.
+func TestForceLeave_HostThatMissedItStaysAMember(t *testing.T) {
+	t.Parallel()
+	testcluster.Simulate(t, func(t *testing.T) {
+		c := testcluster.New(t, testcluster.Options{Servers: 1, Clients: 1})
+		server, host := c.Nodes[0], c.Nodes[1]
+		await := func(limit time.Duration, want berth.MemberStatus) {
+			t.Helper()
+			testutil.Eventually(t, limit, 100*time.Millisecond, func() error {
+				all := server.Members(false)
+				if !slices.ContainsFunc(all, func(m berth.Member) bool { return m.Name == host.Name && m.Status == want }) {
+					return fmt.Errorf("%s is not %v in %v", host.Name, want, all)
+				}
+				return nil
+			})
+		}
+		await(10*time.Second, berth.MemberAlive)
+		time.Sleep(2 * time.Minute) // an agent repeats its joins after its start
+		c.Partition(0, 1)
+		testutil.NoError(t, server.ForceLeave(host.Name, false, false))
+		c.Heal()
+		await(0, berth.MemberLeaving)
+		await(31*time.Second, berth.MemberAlive)
+	})
+}
+
 // A restored catalog has hosts that the gossip of the new cluster has never seen.
 func TestForceLeave_HostThatOnlyTheCatalogKnows(t *testing.T) {
 	t.Parallel()

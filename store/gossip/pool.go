@@ -202,6 +202,9 @@ func (p *Pool) dispatch(ctx context.Context) {
 		save = t.C
 	}
 	var returns returning
+	var leaving leavers
+	checkLeavers := time.NewTicker(staleLeaveCheck)
+	defer checkLeavers.Stop()
 	for {
 		var members []berth.Member
 		select {
@@ -211,11 +214,13 @@ func (p *Pool) dispatch(ctx context.Context) {
 			p.saveKeyring()
 		case name := <-p.remarks.suspects:
 			go p.tellSuspect(ctx, name) // not awaited, like memberlist's own exchanges: it may hang for 10 s
+		case <-checkLeavers.C:
+			leaving = p.checkLeavers(leaving, &returns)
 		case <-returns.due:
 			members = returns.nowAlive(p.Members())
 		case e := <-p.events:
 			for more := true; more; {
-				members = p.handle(e, members)
+				members = p.handle(ctx, e, members)
 				select {
 				case e = <-p.events:
 				default:
@@ -230,7 +235,7 @@ func (p *Pool) dispatch(ctx context.Context) {
 	}
 }
 
-func (p *Pool) handle(e serf.Event, members []berth.Member) []berth.Member {
+func (p *Pool) handle(ctx context.Context, e serf.Event, members []berth.Member) []berth.Member {
 	switch e := e.(type) {
 	case serf.MemberEvent:
 		for _, m := range e.Members {
@@ -243,6 +248,10 @@ func (p *Pool) handle(e serf.Event, members []berth.Member) []berth.Member {
 				p.ids.release(m.Tags["id"], m.Name)
 			}
 			members = append(members, bm)
+		}
+	case *serf.Query:
+		if e.Name == rejoinQuery {
+			go p.rejoin(ctx, e.SourceNode()) // not awaited, like tellSuspect
 		}
 	case serf.UserEvent:
 		if p.cfg.OnEvent != nil {
