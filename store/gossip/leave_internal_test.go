@@ -2,8 +2,10 @@ package gossip
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -83,4 +85,30 @@ func TestLeave_WhileJoining(t *testing.T) {
 			return nil
 		})
 	}
+}
+
+// The exchange comes before the news of the leave, and so has its Lamport time first.
+func TestLeave_DuringAnExchangeOfState(t *testing.T) {
+	t.Parallel()
+	stays := runPool(t, "stays")
+	goes := runPool(t, "goes", func(c *Config) { c.Timing.GossipInterval = 100 * time.Millisecond })
+	addr := []string{fmt.Sprintf("127.0.0.1:%d", goes.Port())}
+	_, err := stays.Join(t.Context(), addr)
+	testutil.NoError(t, err)
+	await := func(at *Pool, want ...berth.MemberStatus) {
+		t.Helper()
+		testutil.Eventually(t, 10*time.Second, time.Millisecond, func() error {
+			if m := at.Members()[0]; m.Name != "goes" || !slices.Contains(want, m.Status) {
+				return fmt.Errorf("%s is %v, want %v", m.Name, m.Status, want)
+			}
+			return nil
+		})
+	}
+	await(goes, berth.MemberAlive)
+	left := make(chan error, 1)
+	go func() { left <- goes.Leave() }()
+	await(goes, berth.MemberLeaving, berth.MemberLeft)
+	_, err = stays.serf.Load().Memberlist().Join(addr)
+	testutil.NoError(t, errors.Join(err, <-left))
+	await(stays, berth.MemberLeft)
 }

@@ -242,6 +242,9 @@ func (p *Pool) handle(ctx context.Context, e serf.Event, members []berth.Member)
 			if p.renamed(m) {
 				continue
 			}
+			if m.Name == p.cfg.Name && e.Type == serf.EventMemberLeave {
+				go p.repeatLeave()
+			}
 			bm := p.member(m)
 			if e.Type == serf.EventMemberReap {
 				bm.Status = berth.MemberLeft
@@ -361,6 +364,12 @@ func (p *Pool) Leave() error {
 		return ErrNotRunning
 	}
 	return s.Leave()
+}
+
+// repeatLeave announces this agent's leave again, with a later Lamport time. An exchange of state that overtakes the
+// first announcement has its time as that of a join, so the peer ignores it and sees this agent fail.
+func (p *Pool) repeatLeave() {
+	_ = p.ForceLeave(p.cfg.Name, false) // the pool may end first
 }
 
 // ForceLeave gives a failed member the status of one that left; with prune it is removed.
