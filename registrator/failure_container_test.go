@@ -411,6 +411,28 @@ func TestDieWithoutInspect(t *testing.T) {
 	})
 }
 
+// The label hides the event's exit code. The end of the process, which a busy engine reports late, has none either.
+func TestDieWithoutInspect_WaitsForAnExitCodeThatMatters(t *testing.T) {
+	for mode, want := range map[string][]string{
+		"always":     nil,
+		"on-success": {sid("web") + " critical/exited with code 3"},
+		"never":      {sid("web") + " critical/exited with code 3"},
+	} {
+		bubble(t, nil, func(c *registrator.Config) { c.Deregister = mode }, func(t *testing.T, h *harness) {
+			c := webContainer("web", "1000")
+			c.Labels["exitCode"] = "0"
+			id := h.eng.Run(c)
+			h.pass(time.Second)
+			release := h.eng.HangInspect(id)
+			h.eng.Die(id, 3, false)
+			h.pass(3 * time.Second)
+			release()
+			h.pass(time.Second)
+			h.want(mode, want...)
+		})
+	}
+}
+
 // One write when the inspect answers at once.
 func TestDieIsOneSet(t *testing.T) {
 	bubble(t, nil, nil, func(t *testing.T, h *harness) {

@@ -45,6 +45,10 @@ func (s *state) act(rec *record, m *change, now time.Time) {
 			if code, ok := ev.exitCode(); ok && !p.c.shadows("exitCode", "containerExitCode") {
 				p.death.code = code
 			}
+			// In the other modes, an unknown exit code would pass for a success.
+			if p.death.code >= 0 || cmp.Or(p.settings.Deregister, s.cfg.Deregister) == labels.DeregisterAlways {
+				p.death.final = now.Add(dieConfirm)
+			}
 			if p.stop == nil && ev.action != "exit" { // at an exit the engine knows nothing yet
 				p.death.hold = now.Add(dieHold)
 			}
@@ -188,6 +192,7 @@ func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 	case c.state.up() && isRunning && p.death != nil && c.Started == p.c.Started && p.death.stale < staleLimit:
 		// The event is later than the start of this run, so this answer is out of date.
 		p.death.stale++
+		p.death.final = time.Time{}
 		rec.retryAt = now.Add(retryPause(p.death.stale))
 	case c.state.up():
 		s.updateRunning(rec, res, now)

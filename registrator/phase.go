@@ -64,6 +64,7 @@ type stopping struct{ since, until time.Time }
 type death struct {
 	seen  time.Time
 	hold  time.Time // until then the instances stay as they are: the inspect may answer
+	final time.Time // from then on it counts without an inspect; zero: never
 	code  int       // exit code; below 0: not known
 	stale int       // inspects that still said running
 }
@@ -105,8 +106,8 @@ func (p *running) deadline() time.Time {
 	case d == nil:
 	case !d.hold.IsZero():
 		t = earliest(t, d.hold)
-	case d.stale == 0:
-		t = earliest(t, d.seen.Add(dieConfirm))
+	default:
+		t = earliest(t, d.final)
 	}
 	return t
 }

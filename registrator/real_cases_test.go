@@ -189,8 +189,8 @@ func TestRealHealthTransitions(t *testing.T) {
 	rec.await(t, 20*time.Second, "healthy again", is(sid(name), "passing/healthy"))
 }
 
-// It runs alone: a busy engine reports an exit late.
 func TestRealAutoRemoveAndModes(t *testing.T) {
+	t.Parallel()
 	_, rec := startReal(t, func(c *registrator.Config) { c.Deregister = labels.DeregisterOnSuccess })
 	ok, bad, rm := uniq(t, "ok"), uniq(t, "bad"), uniq(t, "rm")
 	runContainer(t, ok, "-p", "80")

@@ -79,7 +79,7 @@ func (s *state) settle(rec *record, now time.Time) {
 				d.hold = time.Time{}
 			}
 			onHold = !d.hold.IsZero()
-			if d.stale == 0 && due(d.seen.Add(dieConfirm)) {
+			if due(d.final) {
 				s.exited(rec, now)
 			}
 		}
