@@ -7,7 +7,7 @@
 //
 //   - keys and consistent catalog reads are linearizable;
 //   - no acknowledged write is lost, and a restore brings back exactly its snapshot;
-//   - every operation succeeds once the faults are over;
+//   - every operation succeeds once the faults are over, and no handler hangs;
 //   - every member is then back and healthy, every removed one is gone, and every replica equals the leader's state.
 //
 // BERTH_SEED chooses the schedules, such as 7 or 1-20 or 3,8. Without it a fixed few run, which have every kind of step.

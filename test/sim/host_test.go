@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"runtime"
+	"runtime/pprof"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -143,11 +145,12 @@ func (h *host) call(ctx context.Context, method, path, body string) ([]byte, err
 	answered := make(chan struct{})
 	go func() {
 		defer close(answered)
+		defer time.AfterFunc(patience, func() { h.reportStuck(req) }).Stop()
 		resp, err = client.Answer(p.api, req)
 	}()
 	select {
 	case <-answered:
-	case <-ctx.Done(): // as over a socket, the client gives up even if the handler never returns
+	case <-ctx.Done(): // as over a socket, the client does not wait for the handler
 		return nil, ctx.Err()
 	}
 	if err = errors.Join(err, ctx.Err(), p.ctx.Err()); err != nil { // a killed process sends no response
@@ -158,4 +161,15 @@ func (h *host) call(ctx context.Context, method, path, body string) ([]byte, err
 		err = &client.StatusError{Code: resp.StatusCode, Text: string(text)}
 	}
 	return text, err
+}
+
+// reportStuck fails the test for a handler that has long outlasted its request. Its client has only seen a timeout.
+func (h *host) reportStuck(req *http.Request) {
+	var profile strings.Builder
+	_ = pprof.Lookup("goroutine").WriteTo(&profile, 1) // a Builder does not fail
+	stacks := slices.DeleteFunc(strings.Split(profile.String(), "\n\n"), func(stack string) bool {
+		return !strings.Contains(stack, "client.Answer")
+	})
+	h.dc.t.Errorf("%s %s at %s has not returned within %v. The handlers of all simulations:\n%s",
+		req.Method, req.URL, h, patience, strings.Join(stacks, "\n\n"))
 }
