@@ -185,13 +185,6 @@ compat-locks: build ## of compat, the official Go client's locks, semaphores and
 image-multistage: ## the Dockerfiles with the classic builder
 	@scripts/test/image-multistage.sh
 
-# These two only fill the build cache, for race and for compat.
-ahead:
-	@CGO_ENABLED=1 $(PRECOMPILE) -race $(RACE) >/dev/null
-
-ahead-compat:
-	@test/compat/run.sh --ahead
-
 lint: lint-new ## gofmt, vet, staticcheck, errcheck, shellcheck, eslint, tsc and the import rules
 	@bad=$$(gofmt -l .); test -z "$$bad" || { echo "not formatted: $$bad" >&2; exit 1; }
 	scripts/test/vet-module.sh . -tags $(TAGS)

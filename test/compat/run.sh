@@ -2,7 +2,6 @@
 # Other people's Consul clients against bin/berth: installs what is missing and runs test/compat and the recorded exchanges.
 #
 #   test/compat/run.sh [FLAG OF go test...]
-#   test/compat/run.sh --ahead     only fills the build cache
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -29,12 +28,6 @@ compile() (
 	go -C test/compat/modules test "${unoptimized[@]}" -vet off -c -o "$tools/modules.test" .
 	scripts/test/vet-module.sh test/compat "${unoptimized[@]}" -tags programs # which also compiles the dependencies
 )
-if [ "${1:-}" = --ahead ]; then
-	tools=$(mktemp -d) # the tests may be using theirs
-	trap 'rm -rf "$tools"' EXIT
-	compile
-	exit
-fi
 
 BERTH_NO_DOCKER=1 scripts/setup.sh patroni postgresql postgresql-client python3-psycopg2 python3-consul ansible-core
 unpack python3-consul2 usr python-consul2/usr
