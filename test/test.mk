@@ -27,7 +27,7 @@ test: ## unit and e2e-quick; skips and lists what needs root or Docker, unless C
 
 # The first of these two waits for the network, the second for the CPUs.
 test-packages:
-	@$(BERTH_FETCH) unit
+	@$(BERTH_FETCH) engine
 
 test-compiled:
 	@echo '==> compiling'
@@ -43,7 +43,7 @@ test-static: ## lint and go-api
 # race keeps all CPUs busy, so it runs alone. Of the others the longest start first, so that all lanes end together.
 test-system: test-tools ## the suites that CI runs after test; needs root and Debian
 	@BERTH_REQUIRE_DOCKER=1 RELEASES_ARGS='-skip TestGoAPI' $(SUITES) race \
-		then journey docs releases browser schedule install-test compat-locks
+		then journey docs releases browser schedule e2e-engine host-dns install-test compat-locks
 
 # The packages' tests share dist and build/stage. Those after them keep all CPUs busy.
 test-long: test-tools ## the suites that CI leaves out; needs root and Debian
@@ -61,34 +61,44 @@ test-all: ## every test: test-static, test, test-system and test-long
 check: test-all
 
 fetch: ## the Debian packages that tests run, for a plain `go test`; each target here fetches its own
-	@BERTH_REQUIRE_DOCKER=1 $(BERTH_FETCH) unit e2e docs
+	@BERTH_REQUIRE_DOCKER=1 $(BERTH_FETCH) host-dns e2e docs
 
 # Most tests wait more than they compute. The longest packages start first, so that none is left to wait alone.
-LONGEST := ./cmd/berth ./registrator ./httpapi ./store ./test/sim ./daemon
-unit: ## the tests of all packages
-	@$(BERTH_FETCH) unit
-	$(GOTEST) -timeout 10m -p $(WAITERS) -parallel 4 $(LONGEST) ./...
+LONGEST := ./cmd/berth ./registrator ./httpapi ./store/consensus ./store/gossip ./dnsproxy ./daemon ./store ./test/sim
+HOST_DNS := ^TestHost_(Namespace|Owners|Containers)$$
+unit: ## the tests of all packages, except those of host-dns
+	@$(BERTH_FETCH) engine
+	$(GOTEST) -timeout 10m -p $(WAITERS) -parallel 4 -skip '$(HOST_DNS)' $(LONGEST) ./...
+
+host-dns: ## `berth host install` with real resolvers, network managers and dockerd, each in namespaces
+	@$(BERTH_FETCH) host-dns
+	$(GOTEST) -timeout 10m -parallel $(WAITERS) -run '$(HOST_DNS)' ./cmd/berth
 
 e2e: build ## the binary with real Docker engines, DNS clients and databases
 	@$(BERTH_FETCH) e2e
 	$(GOTEST) -tags e2e -timeout 25m -parallel $(WAITERS) ./test/e2e
 
-QUICK := TestContainer_|TestEngine_[^S]|TestServer_|TestAgent_|TestHistory_|TestLimits_At
+QUICK := TestContainer_|TestServer_|TestAgent_|TestHistory_|TestLimits_At
 e2e-quick: build ## of e2e, containers' life cycle, crashes and limits; the manual's links and examples
 	@$(BERTH_FETCH) engine
 	$(GOTEST) -tags e2e -timeout 10m -parallel $(CPUS) -run '$(QUICK)|TestPages_' -skip TestPages_EveryCommand ./test/e2e ./test/docs
 
+ENGINE := TestEngine_[^S]
+e2e-engine: build ## of e2e, restarts of dockerd, network modes, health checks and restart policies
+	@$(BERTH_FETCH) engine
+	$(GOTEST) -tags e2e -timeout 10m -parallel $(CPUS) -run '$(ENGINE)' ./test/e2e
+
 e2e-long: build ## the rest of e2e
 	@$(BERTH_FETCH) e2e
-	$(GOTEST) -tags e2e -timeout 25m -parallel $(WAITERS) -skip '$(QUICK)' ./test/e2e
+	$(GOTEST) -tags e2e -timeout 25m -parallel $(WAITERS) -skip '$(QUICK)|$(ENGINE)' ./test/e2e
 
 engine-oldest: build ## containers' life cycle on Docker 20.10
 	@BERTH_TEST_ENGINE=bookworm $(BERTH_FETCH) engine
 	BERTH_TEST_ENGINE=bookworm BERTH_REQUIRE_DOCKER=1 $(GOTEST) -tags e2e -timeout 10m \
 		-run 'TestContainer_|TestEngine_|TestNetworks_' -skip Storm ./test/e2e
 
-engine-newest: build ## unit, e2e and docs on the Docker and Compose of Debian unstable
-	BERTH_TEST_ENGINE=unstable BERTH_REQUIRE_DOCKER=1 $(SUITES) docs e2e unit
+engine-newest: build ## unit, host-dns, e2e and docs on the Docker and Compose of Debian unstable
+	BERTH_TEST_ENGINE=unstable BERTH_REQUIRE_DOCKER=1 $(SUITES) docs e2e unit host-dns
 
 browser: build ## the web UI in Chromium, with real agents and containers
 	@scripts/setup.sh chromium curl
@@ -172,7 +182,7 @@ RACE_MOVES := AllServersRestartWithNewAddresses|ServerNewIP|AtAnothersFormerAddr
 RACE_SKIP := $(RACE_MOVES)|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave
 race: ## the components, the daemon and the CLI under the race detector
 	@BERTH_NO_DOCKER=1 scripts/setup.sh gcc
-	@$(BERTH_FETCH) unit
+	@$(BERTH_FETCH) host-dns
 	@CGO_ENABLED=1 $(PRECOMPILE) -race $(RACE) >/dev/null
 	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -timeout 15m -parallel 4 -skip '$(RACE_SKIP)' $(RACE)
 
