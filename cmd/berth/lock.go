@@ -9,13 +9,15 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"berth/cmd/berth/internal/proctree"
 )
 
 var lockSpecs = []spec{{
 	name: "lock", args: "PREFIX COMMAND...", synopsis: "Run a command while holding a lock",
 	literal: always,
-	help: "The lock is below PREFIX in the key/value store. When it is lost, the command gets\n" +
-		"SIGTERM, and SIGKILL 5 s later.",
+	help: "The lock is below PREFIX in the key/value store. When it is lost, the command and its\n" +
+		"children get SIGTERM, and SIGKILL 5 s later.",
 	make: func() action { return new(lockCommand) },
 }}
 
@@ -42,6 +44,9 @@ func (c *lockCommand) flags(f *flagSet) {
 
 // exitChild is the exit status when the command has failed and -child-exit-code is set.
 const exitChild = 2
+
+// lockGrace is how long the command has between SIGTERM and SIGKILL.
+const lockGrace = 5 * time.Second
 
 func (c *lockCommand) run(e *env, args []string) int {
 	if len(args) < 2 {
@@ -121,8 +126,11 @@ func (c *lockCommand) child(ctx context.Context, e *env, l *locker, argv []strin
 	} else {
 		cmd.Stdin = strings.NewReader("")
 	}
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-	cmd.WaitDelay = 5 * time.Second
+	cmd.Cancel = func() error {
+		proctree.Terminate(cmd.Process, lockGrace)
+		return nil
+	}
+	cmd.WaitDelay = lockGrace
 	c.say(e, "Starting handler '"+strings.Join(argv, " ")+"'")
 	err := cmd.Run()
 	cause := context.Cause(holding)

@@ -1,11 +1,15 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
+	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -82,6 +86,36 @@ func TestLock_Lost(t *testing.T) {
 		}
 	case <-time.After(20 * time.Second):
 		t.Fatal("the command still runs 20 s after the lock was lost")
+	}
+}
+
+// The job is a child of the wrapping shell. It holds the pipe open for as long as any part of it runs.
+func TestLock_LostEndsTheWholeJob(t *testing.T) {
+	t.Parallel()
+	for name, job := range map[string]string{
+		"obeys":           `trap "echo stopped; exit" TERM; sleep 60 & echo started; wait`,
+		"ignores SIGTERM": `trap "" TERM; echo started; sleep 1; echo stopped; sleep 60`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s, fifo := newFakeStore(t), filepath.Join(t.TempDir(), "fifo")
+			testutil.NoError(t, syscall.Mkfifo(fifo, 0o600))
+			done := make(chan result, 1)
+			go func() { done <- s.run(t, "", "lock", "app", "sh -c '"+job+"' >"+fifo+"; true") }()
+			pipe, err := os.Open(fifo)
+			testutil.NoError(t, err)
+			defer func() { testutil.NoError(t, pipe.Close()) }()
+			output := bufio.NewReader(pipe)
+			_, err = output.ReadString('\n')
+			testutil.NoError(t, err)
+
+			s.endSession("session-1")
+			(<-done).mustSay(t, 1, "the command was ended")
+			testutil.NoError(t, pipe.SetReadDeadline(time.Now().Add(20*time.Second)))
+			rest, err := io.ReadAll(output)
+			testutil.NoError(t, err)
+			testutil.Equal(t, string(rest), "stopped\n")
+		})
 	}
 }
 
