@@ -64,7 +64,8 @@ fetch: ## the Debian packages that tests run, for a plain `go test`; each target
 	@BERTH_REQUIRE_DOCKER=1 $(BERTH_FETCH) host-dns e2e docs
 
 # Most tests wait more than they compute. The longest packages start first, so that none is left to wait alone.
-LONGEST := ./cmd/berth ./registrator ./httpapi ./store/consensus ./store/gossip ./dnsproxy ./daemon ./store ./test/sim
+LONGEST := ./cmd/berth ./registrator ./httpapi ./store/consensus ./store/gossip ./store ./internal/testkit/dockertest \
+	./dnsproxy ./registrator/registry ./store/fsm ./daemon ./test/sim
 HOST_DNS := ^TestHost_(Namespace|Owners|Containers)$$
 unit: ## the tests of all packages, except those of host-dns
 	@$(BERTH_FETCH) engine
@@ -119,7 +120,7 @@ fault: build ## every promised failure on real processes, and schedule; BERTH_SE
 		$(GOTEST) -tags fault -timeout 30m -parallel $(WAITERS) $(FAULT_ARGS) ./test/fault
 
 fault-long: FAULT_ARGS = -skip TestSchedule
-fault-long: fault
+fault-long: fault ## fault without schedule
 
 schedule: build ## of fault, the fixed seeds that cover every kind of step
 	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables strace
@@ -160,10 +161,10 @@ journey: HOSTS_ARGS = -run $(JOURNEY)
 journey: hosts ## of hosts, the tutorials with an upgrade, crashes, a reboot and a restore
 
 journey-clients: HOSTS_ARGS = -run $(JOURNEY) -clients
-journey-clients: hosts
+journey-clients: hosts ## journey with clients instead of further servers
 
 hosts-long: HOSTS_ARGS = -skip $(JOURNEY)
-hosts-long: hosts
+hosts-long: hosts ## hosts without journey
 
 go-api: RELEASES_ARGS = -run TestGoAPI
 go-api: releases ## of releases, the exported Go names
