@@ -64,12 +64,13 @@ fetch: ## the Debian packages that tests run, for a plain `go test`; each target
 	@BERTH_REQUIRE_DOCKER=1 $(BERTH_FETCH) host-dns e2e docs
 
 # Most tests wait more than they compute. The longest packages start first, so that none is left to wait alone.
+# They hardly use a CPU, so one more runs beside them.
 LONGEST := ./cmd/berth ./registrator ./httpapi ./store/consensus ./store/gossip ./store ./internal/testkit/dockertest \
 	./dnsproxy ./registrator/registry ./store/fsm ./daemon ./test/sim
 HOST_DNS := ^TestHost_(Namespace|Owners|Containers)$$
 unit: ## the tests of all packages, except those of host-dns
 	@$(BERTH_FETCH) engine
-	$(GOTEST) -timeout 10m -p $(WAITERS) -parallel 4 -skip '$(HOST_DNS)' $(LONGEST) ./...
+	$(GOTEST) -timeout 10m -p $$(($(WAITERS) + 1)) -parallel 4 -skip '$(HOST_DNS)' $(LONGEST) ./...
 
 host-dns: ## `berth host install` with real resolvers, network managers and dockerd, each in namespaces
 	@$(BERTH_FETCH) host-dns
