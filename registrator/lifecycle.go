@@ -46,7 +46,7 @@ func (s *state) act(rec *record, m *change, now time.Time) {
 				p.death.code = code
 			}
 			// In the other modes, an unknown exit code would pass for a success.
-			if p.death.code >= 0 || cmp.Or(p.settings.Deregister, s.cfg.Deregister) == labels.DeregisterAlways {
+			if p.death.code >= 0 || s.deregisterMode(p.lifetime) == labels.DeregisterAlways {
 				p.death.final = now.Add(dieConfirm)
 			}
 			if p.stop == nil && ev.action != "exit" { // at an exit the engine knows nothing yet
@@ -324,7 +324,7 @@ func (s *state) exited(rec *record, now time.Time) {
 		code = rec.last.state.exitCode
 	}
 	end := &kept{lifetime: s.ended(rec), why: fmt.Sprintf("exited with code %d", max(code, 0)), since: since}
-	switch mode := cmp.Or(end.settings.Deregister, s.cfg.Deregister); {
+	switch mode := s.deregisterMode(end.lifetime); {
 	case mode == labels.DeregisterNever:
 	case mode == labels.DeregisterOnSuccess && code > 0 && code < 128:
 		end.until = now.Add(s.cfg.DeadTTL)
@@ -335,6 +335,11 @@ func (s *state) exited(rec *record, now time.Time) {
 		}
 	}
 	rec.enter(end)
+}
+
+// deregisterMode is the container's DEREGISTER, or else the configured one.
+func (s *state) deregisterMode(l *lifetime) string {
+	return cmp.Or(l.settings.Deregister, s.cfg.Deregister)
 }
 
 // drainTime is how long the instances of a container stay registered as critical at least.
