@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"berth"
+	"berth/daemon/internal/agenttoken"
 	"berth/internal/acl"
 	"berth/store"
 )
@@ -16,7 +17,7 @@ type certificates struct {
 
 func (c certificates) RightsOfHash(ctx context.Context, hash string) (*acl.Rights, error) {
 	d := c.agent
-	if own := d.tokens.get(tokenRecovery); own != "" && acl.Hash(own) == hash && d.store.ACLMode() != berth.ACLOff {
+	if own := d.tokens.Get(agenttoken.Recovery); own != "" && acl.Hash(own) == hash && d.store.ACLMode() != berth.ACLOff {
 		return acl.ForRecovery(d.cfg.Node.Name), nil
 	}
 	return c.Certificates.RightsOfHash(ctx, hash)

@@ -161,11 +161,11 @@ func (d *daemon) serveCLI(ctx context.Context) error {
 func (d *daemon) adminHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", d.api.AdminHandler())
+	handleRecovery(mux, store.NewRecovery(d.store))
 	mux.HandleFunc("GET "+enroll.PathStatus, func(w http.ResponseWriter, _ *http.Request) {
 		status := d.enrollment.Status()
 		status.RootCLI = d.cli != nil && (d.cli.known() != "" || status.ACLMode == berth.ACLOff)
-		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(status) // the client sees a short body as an error
+		writeJSON(w, status)
 	})
 	mux.HandleFunc("POST "+enroll.PathLeave, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Length", "0")
@@ -174,4 +174,9 @@ func (d *daemon) adminHandler() http.Handler {
 		d.stop(true)
 	})
 	return mux
+}
+
+func writeJSON(w http.ResponseWriter, result any) {
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(result) // the client sees a short body as an error
 }

@@ -20,11 +20,21 @@ import (
 
 	"berth"
 	"berth/agent"
+	"berth/daemon/internal/agenttoken"
 	"berth/daemon/internal/backup"
+	"berth/daemon/internal/deregistration"
 	"berth/daemon/internal/dnsport"
+	"berth/daemon/internal/dnsview"
+	"berth/daemon/internal/explainer"
 	"berth/daemon/internal/gcpace"
 	"berth/daemon/internal/hostclaims"
+	"berth/daemon/internal/lifecycle"
+	"berth/daemon/internal/logoutput"
+	"berth/daemon/internal/standby"
+	"berth/daemon/internal/telemetry"
+	"berth/daemon/internal/tlsconfig"
 	"berth/daemon/internal/traefikindex"
+	"berth/daemon/internal/watch"
 	"berth/daemon/options"
 	"berth/dnsproxy"
 	"berth/httpapi"
@@ -51,7 +61,7 @@ var (
 	_ agent.Catalog     = (*store.Store)(nil)
 	_ httpapi.Store     = (*store.Store)(nil)
 	_ httpapi.Agent     = (*agent.Agent)(nil)
-	_ httpapi.Explainer = explainer{}
+	_ httpapi.Explainer = explainer.Explainer{}
 	_ httpapi.Logs      = (*logs.Log)(nil)
 	_ dnsproxy.View     = (*store.View)(nil)
 )
@@ -69,14 +79,13 @@ type daemon struct {
 	docker  *registrator.Registrator // nil: containers are not registered
 	claims  *hostclaims.Arbiter      // nil when docker is
 	traefik *traefikindex.Index
-	watches *watches
-	local   *localInstances
-	metrics *telemetry
-	gone    *deregistrations
-	tokens  *tokens
-	access  *dnsAccess // what DNS may read
-	https   *serverTLS // nil: no certificate
-	rpc     *rpcTLS    // nil: follows from the gossip key
+	watches *watch.Set
+	view    *dnsview.Source
+	metrics *telemetry.Metrics
+	gone    *deregistration.Follower
+	tokens  *agenttoken.Tokens
+	https   *tlsconfig.HTTPS // nil: no certificate
+	rpc     *tlsconfig.RPC   // nil: follows from the gossip key
 
 	monitor  *problems.Monitor
 	reporter *hostReporter
@@ -91,6 +100,10 @@ type daemon struct {
 
 	systemd sdnotify.Socket   // empty unless the unit has Type=notify
 	sockets *sdnotify.FDStore // nil unless the unit has a file descriptor store
+	standby *standby.Link     // nil unless this agent has taken the host's DNS sockets
+
+	restarting atomic.Bool   // restartSignal has come
+	reloaded   chan struct{} // gets a value after a reload
 
 	reloading sync.Mutex                     // held by a reload
 	applied   atomic.Pointer[options.Config] // by the last reload; before the first one cfg
@@ -111,6 +124,9 @@ func Run(ctx context.Context, sources options.Sources, ui io.Writer) error {
 	for {
 		cfg, err := options.Load(sources)
 		if err != nil {
+			if sdnotify.FromContext(ctx) != "" {
+				standby.Yield(hostdns.StandbySocket)
+			}
 			return err
 		}
 		if err = runOnce(ctx, cfg, signals, ui); !startsAgain(err) {
@@ -123,22 +139,23 @@ func Run(ctx context.Context, sources options.Sources, ui io.Writer) error {
 func startsAgain(err error) bool { return errors.Is(err, errMoved) || errors.Is(err, store.ErrRejoin) }
 
 // runOnce runs the agent as configured. signals brings those that outlast a run.
-func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal, ui io.Writer) error {
+func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal, ui io.Writer) (err error) {
 	configuredDir := cfg.Node.DataDir
 	dirErr := resolveDataDir(cfg)
 	useProcessors(cfg)
 	if !cfg.Log.JSON { // then the output is JSON only
 		fmt.Fprint(ui, banner(cfg))
 	}
-	out, closeLog, err := openLog(cfg.Log, ui)
+	out, closeLog, err := logoutput.Open(cfg.Log, ui)
 	if err != nil {
 		return err
 	}
 	defer closeLog()
-	d := &daemon{cfg: cfg, out: out, log: out.Logger()}
+	d := &daemon{cfg: cfg, out: out, log: out.Logger(), reloaded: make(chan struct{}, 1)}
+	defer func() { d.leaveToStandby(startsAgain(err) || err == nil && d.restarting.Load()) }()
 	d.applied.Store(cfg)
 	d.systemd, d.sockets = sdnotify.FromContext(ctx), sdnotify.StoreFromContext(ctx)
-	if d.metrics, err = openTelemetry(cfg.Telemetry, d.log); err != nil {
+	if d.metrics, err = telemetry.Open(cfg.Telemetry, d.log); err != nil {
 		return err
 	}
 	for _, w := range cfg.Warnings {
@@ -155,7 +172,7 @@ func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal,
 		return dirErr
 	}
 	datadir.Explain(d.log, configuredDir, cfg.Node.DataDir)
-	if err := takeOverTokens(d.cfg, d.log); err != nil {
+	if err := agenttoken.TakeOver(d.cfg, d.log); err != nil {
 		d.log.Error("Consul's agent tokens are not taken over: "+
 			"set them with `berth acl set-agent-token`", "err", err)
 	}
@@ -196,10 +213,10 @@ func (d *daemon) open(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if d.https, err = newServerTLS(d.cfg.TLS.HTTPS); err != nil {
+	if d.https, err = tlsconfig.NewHTTPS(d.cfg.TLS.HTTPS); err != nil {
 		return err
 	}
-	if d.tokens, err = newTokens(d.cfg, d.log); err != nil {
+	if d.tokens, err = agenttoken.Load(d.cfg, d.log); err != nil {
 		return err
 	}
 	if err = d.openProblems(); err != nil {
@@ -217,39 +234,41 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	if err = d.openDNS(); err != nil {
 		return err
 	}
-	d.gone = newDeregistrations(d)
-	d.store.OnChange(d.gone.changed)
-	d.metrics.watch(&clusterCollector{d.store, d.cfg.Node.Datacenter, d.cfg.Node.Name, d.cfg.Version}, d.agent, d.dns, d.docker)
+	d.gone = deregistration.New(d.cfg.Node.Name, d.store, d.agent, d.part("agent"))
+	d.store.OnChange(d.gone.Changed)
+	d.metrics.Watch(telemetry.Parts{
+		Datacenter: d.cfg.Node.Datacenter, Node: d.cfg.Node.Name, Version: d.cfg.Version,
+		Store: d.store, Agent: d.agent, DNS: d.dns, Docker: d.docker, Monitor: d.monitor, Backups: d.backups,
+	})
 	if err := d.agent.Replace(berth.SourceConfig, d.cfg.Definitions.Services); err != nil {
 		return err
 	}
 	if err := d.agent.ReplaceChecks(berth.SourceConfig, d.cfg.Definitions.Checks); err != nil {
 		return err
 	}
-	d.watches = newWatches(d.api.OwnHandler(), d.part("watch"))
-	watch, err := d.watches.prepare(d.cfg.Definitions.Watches)
+	d.watches = watch.New(d.api.OwnHandler(), d.part("watch"))
+	startWatches, err := d.watches.Prepare(d.cfg.Definitions.Watches)
 	if err != nil {
 		return err
 	}
-	watch()
+	startWatches()
 	return nil
 }
 
 func (d *daemon) openDNS() (err error) {
 	dns := dnsConfig(d.cfg, d.part("dns"))
-	d.local = &localInstances{node: d.cfg.Node.Name, store: d.store, agent: d.agent, docker: d.docker}
-	d.access = &dnsAccess{log: d.part("dns"), store: d.store, tokens: d.tokens, view: d.local.view}
-	d.access.known = make(chan struct{})
-	d.access.now.Store(new(dnsRights)) // nothing may be read before the first look
-	d.access.policy.Store(&d.cfg.ACL.DNS)
-	dns.View, dns.Remote, dns.Networks = d.access.current, d.remote(), d.docker.Networks
+	d.view = dnsview.New(dnsview.Config{
+		Logger: d.part("dns"), Node: d.cfg.Node.Name, Datacenter: d.cfg.Node.Datacenter, Policy: d.cfg.ACL.DNS,
+		Store: d.store, Agent: d.agent, Docker: d.docker, Tokens: d.tokens,
+		AsAgent: d.api.OwnHandler(), AsUser: d.api.InternalHandler(),
+	})
+	dns.View, dns.Remote, dns.Networks = d.view.Readable, d.view.Remote(), d.docker.Networks
 	dns.Bridges, dns.ProjectOf, dns.Links = d.docker.Bridges, d.docker.ProjectOf, sockets.ContainerLinks()
 	dns.Failovers = d.failovers
 	if d.dns, err = d.listenDNS(dns); err != nil {
 		return dnsFailure(err)
 	}
-	d.local.dns, d.access.dns = d.dns, d.dns
-	d.local.recallFailedHosts(d.cfg.Node.DataDir)
+	d.view.Attach(d.dns, d.cfg.Node.DataDir)
 	d.store.OnChange(d.dns.CatalogChanged)
 	return nil
 }
@@ -257,7 +276,7 @@ func (d *daemon) openDNS() (err error) {
 func (d *daemon) openAgent() (err error) {
 	c := agentConfig(d.cfg, d.part("agent"), d.store)
 	c.ExitCause = d.exitCause
-	if c.CheckTLS, err = checkTLS(d.cfg); err != nil {
+	if c.CheckTLS, err = tlsconfig.ForChecks(d.cfg); err != nil {
 		return err
 	}
 	d.agent, err = agent.New(c)
@@ -272,7 +291,7 @@ func (d *daemon) openStore() (err error) {
 		d.sockets.Fail()
 		os.Exit(1)
 	}
-	if d.rpc, err = newRPCTLS(d.cfg); err != nil {
+	if d.rpc, err = tlsconfig.NewRPC(d.cfg); err != nil {
 		return err
 	}
 	if d.rpc != nil {
@@ -315,62 +334,68 @@ func (d *daemon) closeAll() {
 }
 
 // parts lists what runs, in the order of its start.
-func (d *daemon) parts() []part {
-	parts := []part{
-		{name: "dns", run: d.runDNS, limit: 5 * time.Second},
-		{name: "dns rights", run: d.access.run, limit: time.Second},
-		{name: "store", run: d.store.Run, limit: 12 * time.Second},
-		{name: "agent", run: d.agent.Run, limit: 5 * time.Second},
-		{name: "deregistrations", run: d.gone.run, limit: 3 * time.Second},
-		{name: "cli socket", run: d.serveCLI, limit: 2 * time.Second},
-		{name: "http", run: d.api.Run, limit: 6 * time.Second},
-		{name: "watches", run: d.watches.Run, limit: 3 * time.Second},
-		{name: "local instances", run: d.local.run, limit: time.Second},
-		{name: "failed hosts", run: d.local.followFailedHosts, limit: time.Second},
-		{name: "state gauges", run: d.metrics.state.Run, limit: 3 * time.Second},
-		{name: "host report", run: d.reporter.run, limit: 3 * time.Second},
-		{name: "report pushes", run: store.ReportPusher(d.store, d.reporter.report, d.agent.Watch).Run, limit: time.Second},
-		{name: "problems", run: d.monitor.Run, limit: 3 * time.Second},
-		{name: "notifications", run: d.notifier.Run, limit: 5 * time.Second},
-		{name: "backups", run: d.backups.Run, limit: 5 * time.Second},
+func (d *daemon) parts() []lifecycle.Part {
+	parts := []lifecycle.Part{
+		{Name: "dns", Run: d.runDNS, Limit: 5 * time.Second},
+		{Name: "dns rights", Run: d.view.FollowToken, Limit: time.Second},
+		{Name: "store", Run: d.store.Run, Limit: 12 * time.Second},
+		{Name: "agent", Run: d.agent.Run, Limit: 5 * time.Second},
+		{Name: "deregistrations", Run: d.gone.Run, Limit: 3 * time.Second},
+		{Name: "cli socket", Run: d.serveCLI, Limit: 2 * time.Second},
+		{Name: "http", Run: d.api.Run, Limit: 6 * time.Second},
+		{Name: "watches", Run: d.watches.Run, Limit: 3 * time.Second},
+		{Name: "local instances", Run: d.view.FollowInstances, Limit: time.Second},
+		{Name: "failed hosts", Run: d.view.FollowFailedHosts, Limit: time.Second},
+		{Name: "state gauges", Run: d.metrics.Run, Limit: 3 * time.Second},
+		{Name: "host report", Run: d.reporter.run, Limit: 3 * time.Second},
+		{Name: "report pushes", Run: store.ReportPusher(d.store, d.reporter.report, d.agent.Watch).Run, Limit: time.Second},
+		{Name: "problems", Run: d.monitor.Run, Limit: 3 * time.Second},
+		{Name: "notifications", Run: d.notifier.Run, Limit: 5 * time.Second},
+		{Name: "backups", Run: d.backups.Run, Limit: 5 * time.Second},
 	}
 	if d.cfg.Node.DataDir != "" {
-		parts = append(parts, part{name: "admin socket", run: d.serveAdmin, limit: time.Second})
+		parts = append(parts, lifecycle.Part{Name: "admin socket", Run: d.serveAdmin, Limit: time.Second})
 	}
 	if socket := healthSocket(); socket != "" {
 		serve := func(ctx context.Context) error { return serveHealth(ctx, socket, d.healthHandler(), d.log) }
-		parts = append(parts, part{name: "health socket", run: serve, limit: time.Second})
+		parts = append(parts, lifecycle.Part{Name: "health socket", Run: serve, Limit: time.Second})
+	}
+	if d.systemd != "" && sdnotify.ReloadSocket() != "" {
+		parts = append(parts, lifecycle.Part{Name: "unit socket", Run: d.serveUnit, Limit: time.Second})
+	}
+	if d.standby != nil {
+		parts = append(parts, lifecycle.Part{Name: "standby's rules", Run: d.recordRules, Limit: 5 * time.Second})
 	}
 	if d.port53 != nil {
-		parts = append(parts, part{name: "port 53", run: d.port53.Run, limit: 3 * time.Second})
+		parts = append(parts, lifecycle.Part{Name: "port 53", Run: d.port53.Run, Limit: 3 * time.Second})
 	}
 	if d.cfg.Node.PIDFile != "" {
-		parts = append(parts, part{name: "pid file", run: d.keepPIDFile, limit: time.Second})
+		parts = append(parts, lifecycle.Part{Name: "pid file", Run: d.keepPIDFile, Limit: time.Second})
 	}
 	if !d.cfg.Checks.NoRemoteExec {
 		exec := func(ctx context.Context) error {
 			return RemoteExec(ctx, client.InProcess(d.api.OwnHandler()), d.cfg.Node.Name, d.part("exec"))
 		}
-		parts = append(parts, part{name: "remote exec", run: exec, limit: 3 * time.Second})
+		parts = append(parts, lifecycle.Part{Name: "remote exec", Run: exec, Limit: 3 * time.Second})
 	}
-	parts = append(parts, part{name: "address", run: d.watchAddress, limit: time.Second})
-	parts = append(parts, part{name: "host dns", run: d.watchHostDNS, limit: time.Second})
-	parts = append(parts, part{name: "gc pace", run: gcpace.Run, limit: time.Second})
-	parts = append(parts, part{name: "memory", run: returnMemory, limit: time.Second})
+	parts = append(parts, lifecycle.Part{Name: "address", Run: d.watchAddress, Limit: time.Second})
+	parts = append(parts, lifecycle.Part{Name: "host dns", Run: d.watchHostDNS, Limit: time.Second})
+	parts = append(parts, lifecycle.Part{Name: "gc pace", Run: gcpace.Run, Limit: time.Second})
+	parts = append(parts, lifecycle.Part{Name: "memory", Run: returnMemory, Limit: time.Second})
 	if d.cfg.Leave.AutoReload {
-		parts = append(parts, part{name: "auto reload", run: d.autoReload, limit: time.Second})
+		parts = append(parts, lifecycle.Part{Name: "auto reload", Run: d.autoReload, Limit: time.Second})
 	}
 	if d.docker != nil {
-		parts = append(parts, part{name: "host claims", run: d.claims.Run, limit: 3 * time.Second})
-		parts = append(parts, part{name: "traefik names", run: d.followTraefik, limit: 3 * time.Second})
-		parts = append(parts, part{name: "registrator", run: d.docker.Run, limit: 3 * time.Second})
+		parts = append(parts, lifecycle.Part{Name: "host claims", Run: d.claims.Run, Limit: 3 * time.Second})
+		parts = append(parts, lifecycle.Part{Name: "traefik names", Run: d.followTraefik, Limit: 3 * time.Second})
+		parts = append(parts, lifecycle.Part{Name: "registrator", Run: d.docker.Run, Limit: 3 * time.Second})
 	}
 	return parts
 }
 
 // run starts the parts in order and stops them in the opposite order: first the registrator, then the API, the agent's last writes
 // to the catalog, the cluster, and DNS last.
-func (d *daemon) run(ctx context.Context, parts []part, watchSignals func(context.Context) (stop func())) error {
+func (d *daemon) run(ctx context.Context, parts []lifecycle.Part, watchSignals func(context.Context) (stop func())) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	end := make(chan bool, 1)
@@ -382,12 +407,12 @@ func (d *daemon) run(ctx context.Context, parts []part, watchSignals func(contex
 	}
 	d.left = make(chan error, 1)
 	stopSignals := watchSignals(ctx)
-	s := startParts(ctx, parts)
-	d.notifyReady(ctx, func() bool { return len(s.failed) > 0 || len(end) > 0 })
+	s := lifecycle.Start(ctx, parts)
+	d.notifyReady(ctx, func() bool { return len(s.Failed) > 0 || len(end) > 0 })
 	var failed error
 	select {
 	case <-ctx.Done():
-	case failed = <-s.failed:
+	case failed = <-s.Failed:
 	case mayLeave := <-d.dismissal.Watch(ctx):
 		failed = d.goOut(ctx, s, mayLeave)
 	case leave := <-end:
@@ -398,7 +423,7 @@ func (d *daemon) run(ctx context.Context, parts []part, watchSignals func(contex
 			d.drainAndLeave(ctx, s)
 		}
 	}
-	err := s.stopAll(d.log)
+	err := s.StopAll(d.log)
 	stopSignals()
 	return outcome(failed, err, failed == nil || len(end) > 0)
 }
@@ -490,6 +515,7 @@ func (d *daemon) watchHostDNS(ctx context.Context) error {
 // apiConfig joins the API with the other parts.
 func (d *daemon) apiConfig() httpapi.Config {
 	c := httpConfig(d.cfg, d.part("http"), d.store.ID())
+	c.Self.PrimaryDatacenter = d.store.PrimaryDatacenter()
 	c.Self.DebugConfig = liveDebugConfig{d, debugConfig(d.cfg, c.Self.NodeID)}
 	c.Store, c.Agent, c.Tokens, c.Logs = d.store, d.agent, d.tokens, d.out
 	c.AgentIndex, c.NodeParts, c.Instances, c.Verifier = d.agent, d.store, d.store, d.store
@@ -507,17 +533,17 @@ func (d *daemon) apiConfig() httpapi.Config {
 		addrs := d.dns.Addrs()
 		return addrs, d.reporter.servesHost() && new(hostdns.Host).UsesAgent(addrs)
 	}
-	c.Metrics, c.Measure = d.metrics.json(), d.metrics.request
-	if d.metrics.registry != nil {
-		c.Gatherer = d.metrics.registry
+	c.Metrics, c.Measure = d.metrics.JSON(), d.metrics.Request
+	if d.metrics.Registry != nil {
+		c.Gatherer = d.metrics.Registry
 	}
 	if d.https != nil {
-		c.TLS = d.https.config()
+		c.TLS = d.https.Config()
 	}
 	c.Reload = func(context.Context) (any, error) { return d.reload() }
 	c.Leave, c.Remover = d.leaveAndWait, store.NewRemover(d.store)
 	c.Failovers = failoverSource{store.NewQueries(d.store), d}
-	c.ReadIndex = d.store.ReadIndex
+	c.ReadIndex, c.Backup = d.store.ReadIndex, d.backupStatus
 	c.Monitor = d.monitor
 	c.Lookups = d.lookups
 	c.Findings = func() []problems.Finding { return append(d.reporter.Findings(), d.store.ClusterFindings()...) }

@@ -13,6 +13,7 @@ import (
 
 	"berth/daemon/options"
 	"berth/internal/text/redact"
+	"berth/internal/version"
 )
 
 // debugConfig is DebugConfig of /v1/agent/self: berth's own fields, and Consul's for all that berth
@@ -98,7 +99,7 @@ func debugDerived(c *options.Config, nodeID string) map[string]any {
 		"Telemetry.AllowedPrefixes":          c.Telemetry.Allowed(),
 		"Telemetry.BlockedPrefixes":          c.Telemetry.Blocked(),
 		"UIConfig.Enabled":                   c.UI.Enabled == nil || *c.UI.Enabled,
-		"Version":                            consulVersion,
+		"Version":                            version.Consul,
 	}
 }
 

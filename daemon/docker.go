@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 
+	"berth/daemon/internal/explainer"
 	"berth/daemon/internal/hostclaims"
 	"berth/daemon/internal/traefikindex"
 	"berth/internal/dropin/image"
@@ -42,4 +43,15 @@ func (d *daemon) exitCause(owner string) string {
 		return ""
 	}
 	return d.docker.ExitCause(owner)
+}
+
+// explainer needs the registrator.
+func (d *daemon) explainer() explainer.Explainer {
+	return explainer.Explainer{
+		Wanted: d.docker, Local: d.agent, Domain: d.cfg.DNS.Zone.Domain,
+		Named: func(name string) []string { return d.store.View().Named(name) },
+		Owner: d.claims.Owner,
+		Known: func(service string) bool { return len(d.store.View().Service(service)) > 0 },
+		Hides: func(name string) string { return d.dns.Hidden(name) }, // made after the API
+	}
 }

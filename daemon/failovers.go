@@ -17,15 +17,15 @@ type failoverSource struct {
 // Instances returns all instances of a service in a datacenter.
 func (f failoverSource) Instances(ctx context.Context, dc, service string) ([]*berth.HealthEntry, error) {
 	if dc != f.d.cfg.Node.Datacenter {
-		return f.d.remote().Service(ctx, dc, service)
+		return f.d.view.Remote().Service(ctx, dc, service)
 	}
-	return f.d.access.current().Service(service), nil
+	return f.d.view.Readable().Service(service), nil
 }
 
 func (f failoverSource) LastKnown(service string, datacenters []string) choice.Situation {
 	noWait, cancel := context.WithCancel(context.Background())
 	cancel()
-	s := f.d.dns.Situation(noWait, service, f.d.access.current().Service(service))
+	s := f.d.dns.Situation(noWait, service, f.d.view.Readable().Service(service))
 	known := map[string][]*berth.HealthEntry{}
 	for _, standby := range s.Standbys {
 		known[standby.Datacenter] = standby.Entries

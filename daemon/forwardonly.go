@@ -6,32 +6,25 @@ import (
 	"os"
 	"time"
 
-	"berth/dnsproxy"
+	"berth/daemon/internal/standby"
 	"berth/internal/backoff"
 	"berth/internal/datadir/disk"
 	"berth/internal/host/hostdns"
-	"berth/store/state"
 )
 
 // forward runs DNS without the catalog until stop is called: names are forwarded and hosts files answered.
 func (d *daemon) forward(ctx context.Context) (stop func() error, err error) {
 	c := dnsConfig(d.cfg, d.part("dns"))
-	c.View = func() dnsproxy.View { return noCatalog{state.New(nil).View()} }
+	standby.WithoutCatalog(&c, standbyRules)
 	dns, err := d.listenDNS(c)
 	if err != nil {
 		return nil, dnsFailure(err)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan error, 1)
-	go func() { ended <- dns.Run(ctx) }()
+	go func() { ended <- d.serveDNS(ctx, dns) }()
 	return func() error { cancel(); return <-ended }, nil
 }
-
-// noCatalog is an empty catalog.
-type noCatalog struct{ state.View }
-
-func (noCatalog) Synced() bool       { return false }
-func (noCatalog) Lag() time.Duration { return 0 }
 
 // awaitRoom answers DNS without a catalog until the data directory has space for the files of a first start. Then it opens the
 // store.
@@ -55,8 +48,14 @@ func (d *daemon) awaitRoom(ctx context.Context, why error) error {
 const failedHold = 5 * time.Second
 
 // forwardBeforeEnd forwards names for a moment after a failed start, if this host and its containers ask only berth:
-// systemd starts the agent again and again, and most names resolve meanwhile.
+// systemd starts the agent again and again, and most names resolve meanwhile. A standby does that without gaps.
 func (d *daemon) forwardBeforeEnd(ctx context.Context, why error) {
+	d.leaveToStandby(false)
+	if d.hasStandby() && standby.Yield(hostdns.StandbySocket) {
+		d.log.Error("the agent cannot start: the standby forwards outside names", "err", why)
+		_ = backoff.Sleep(ctx, failedHold)
+		return
+	}
 	if _, err := os.Stat(hostdns.RecordFile); err != nil || errors.As(why, new(DNSError)) {
 		return
 	}

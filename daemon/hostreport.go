@@ -31,9 +31,6 @@ const reportInterval = 15 * time.Second
 // errReloadFailed leaves the details to the log: they may quote the configuration.
 var errReloadFailed = errors.New("it has errors, which the log names, so the next start may fail too")
 
-var errDockerRestart = errors.New("Docker has not restarted since `berth host install`, " +
-	"and reads its resolvers only when it starts")
-
 // Findings lists what is wrong with this agent. Both `berth health` and the leader's list are made from it.
 func (h *hostReporter) Findings() []problems.Finding {
 	sources := []problems.Source{h.store, h.agent, h.api, h.dns, h.notifier}
@@ -58,16 +55,11 @@ func (h *hostReporter) resolverFindings() (list []problems.Finding) {
 	if !h.servesHost() {
 		return list
 	}
-	host := new(hostdns.Host)
-	list = append(list, problems.KindHostDNS.If(host.Trouble(h.dns.Addrs()))...)
-	list = append(list, problems.KindDNSOverTLS.If(host.TLSConflict())...)
-	if h.docker != nil && h.docker.Engine() != "" {
-		list = append(list, problems.KindSearchDomain.If(host.OutdatedSearch())...)
-	}
-	if host.DockerAwaitsRestart() {
-		list = append(list, problems.KindDockerRestart.If(errDockerRestart)...)
-	}
-	return list
+	host := &hostdns.Host{Recursors: func(context.Context) []string { return recursors(h.applied.Load()) }}
+	noEngine := h.docker == nil || h.docker.Engine() == ""
+	return append(list, slices.DeleteFunc(host.Findings(h.dns.Addrs()), func(f problems.Finding) bool {
+		return noEngine && f.Kind == problems.KindSearchDomain // which harms only Compose projects
+	})...)
 }
 
 func (h *hostReporter) diskFindings() (list []problems.Finding) {

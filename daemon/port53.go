@@ -43,8 +43,9 @@ func (d *daemon) openPort53(dir string) {
 
 // listenDNS makes a DNS server that leaves port 53 to the program that has held it.
 func (d *daemon) listenDNS(c dnsproxy.Config) (*dnsproxy.Server, error) {
-	if d.sockets != nil {
-		c.Sockets = d.sockets
+	c.Sockets = d.socketStore()
+	if hasPort53(d.cfg) { // the address exists only if `berth host install` has added it
+		c.OptionalAddrs = append(slices.Clone(c.OptionalAddrs), hostdns.OwnAddr.String()+"/32:53")
 	}
 	if d.port53 != nil {
 		c.Guard = d.port53

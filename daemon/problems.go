@@ -30,10 +30,9 @@ func (d *daemon) openProblems() (err error) {
 	d.reporter = &hostReporter{daemon: d}
 	d.monitor = problems.NewMonitor(d.cfg.Node.Datacenter, node, monitored{d.store, d}, peers)
 	d.store.OnChange(d.monitor.CatalogChanged)
-	d.backups = backup.New(node, d.cfg.Backup, backupSource{d.store}, d.part("backup"))
+	d.backups = backup.New(node, d.cfg.Backup, newBackupSource(d.store, d.cfg.Node.Datacenter), d.part("backup"))
 	ledger := datadir.Notified.In(d.cfg.Node.DataDir).Path
 	d.notifier, err = notify.New(node, ledger, d.cfg.Notify, peers, d.part("notify"))
-	d.metrics.register(&problemCollector{d.cfg.Node.Datacenter, d.cfg.Node.Name, d.store, d.monitor, d.backups})
 	return err
 }
 

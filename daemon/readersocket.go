@@ -8,9 +8,9 @@ import (
 	"os/user"
 	"path/filepath"
 	"strconv"
-	"strings"
 
 	"berth/internal/client"
+	"berth/internal/host/sdnotify"
 )
 
 // readerGroup may read with root's token. Its members can become root through the engine anyway.
@@ -19,11 +19,11 @@ const readerGroup = "docker"
 // serveReaders serves the members of readerGroup until ctx ends. They cannot enter the data directory, so the socket
 // is in the unit's RuntimeDirectory.
 func (d *daemon) serveReaders(ctx context.Context) {
-	dir, _, _ := strings.Cut(os.Getenv("RUNTIME_DIRECTORY"), ":")
-	if dir == "" {
+	path := sdnotify.RuntimeFile(filepath.Base(client.ReaderSocket))
+	if path == "" {
 		return
 	}
-	l, err := listenForGroup(filepath.Join(dir, filepath.Base(client.ReaderSocket)), readerGroup)
+	l, err := listenForGroup(path, readerGroup)
 	if err == nil {
 		err = serveSocket(ctx, "socket for readers", l, d.api.HostHandler(d.cli.forRequest, true))
 	}

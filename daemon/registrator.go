@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"berth/daemon/internal/logoutput"
 	"berth/daemon/options"
 	"berth/internal/client"
 	"berth/internal/dropin/image"
@@ -28,7 +29,7 @@ func RunRegistrator(ctx context.Context, sources options.Sources, api *client.Cl
 	if err != nil {
 		return err
 	}
-	out, closeLog, err := openLog(cfg.Log, ui)
+	out, closeLog, err := logoutput.Open(cfg.Log, ui)
 	if err != nil {
 		return err
 	}

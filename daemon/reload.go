@@ -13,6 +13,8 @@ import (
 	"berth/daemon/options"
 	"berth/internal/backoff"
 	"berth/internal/logs"
+	"berth/internal/signal"
+	"berth/internal/wire"
 
 	"github.com/hashicorp/go-metrics"
 )
@@ -22,6 +24,8 @@ type Reloaded struct {
 	Applied      []string // keys that have changed and are in force now
 	NeedsRestart []string // keys that have changed and are not
 }
+
+var _ = wire.Reloaded(Reloaded{}) // as clients decode it
 
 // reload reads the configuration again and applies what can change at run time: services, checks, watches, log level, DNS, limits,
 // certificates. It prepares everything before it applies anything, and applying cannot fail. So a configuration with an error
@@ -48,6 +52,7 @@ func (d *daemon) reload() (*Reloaded, error) {
 		NeedsRestart: append(restart, slices.DeleteFunc(late, func(key string) bool { return !d.unopened(key) })...),
 	}
 	d.applied.Store(next)
+	signal.Wake(d.reloaded)
 	for _, w := range next.Warnings {
 		d.log.Warn(w)
 	}
@@ -85,12 +90,12 @@ func (d *daemon) prepareTLS(next *options.Config) (func(), error) {
 	https, rpc := func() {}, func() {}
 	var err error
 	if d.https != nil {
-		if https, err = d.https.prepare(next.TLS.HTTPS); err != nil {
+		if https, err = d.https.Prepare(next.TLS.HTTPS); err != nil {
 			return nil, err
 		}
 	}
 	if d.rpc != nil {
-		if rpc, err = d.rpc.prepare(next.TLS.RPC); err != nil {
+		if rpc, err = d.rpc.Prepare(next.TLS.RPC); err != nil {
 			return nil, err
 		}
 	}
@@ -114,7 +119,7 @@ func (d *daemon) prepareMetrics(next *options.Config) (func(), error) {
 
 func (d *daemon) prepareDNS(next *options.Config) (func(), error) {
 	c := dnsConfig(next, d.part("dns"))
-	c.View, c.Remote = d.access.current, d.remote()
+	c.View, c.Remote = d.view.Readable, d.view.Remote()
 	apply, err := d.dns.PrepareReload(c)
 	if err != nil {
 		return nil, fmt.Errorf("dns: %w", err)
@@ -125,8 +130,8 @@ func (d *daemon) prepareDNS(next *options.Config) (func(), error) {
 func (d *daemon) prepareACL(next *options.Config) (func(), error) {
 	return func() {
 		d.store.WantACLMode(next.ACL.Mode())
-		d.access.policy.Store(&next.ACL.DNS)
-		d.tokens.configure(next.ACL.Tokens) // also wakes what follows the policy
+		d.view.SetPolicy(next.ACL.DNS)
+		d.tokens.Configure(next.ACL.Tokens) // also wakes what follows the policy
 	}, nil
 }
 
@@ -136,7 +141,7 @@ func (d *daemon) prepareDefinitions(next *options.Config) (func(), error) {
 	if err := d.agent.Validate(berth.SourceConfig, defs.Services, defs.Checks); err != nil {
 		return nil, err
 	}
-	watches, err := d.watches.prepare(defs.Watches)
+	watches, err := d.watches.Prepare(defs.Watches)
 	if err != nil {
 		return nil, err
 	}

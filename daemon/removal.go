@@ -3,12 +3,13 @@ package daemon
 import (
 	"context"
 
+	"berth/daemon/internal/lifecycle"
 	"berth/store"
 )
 
 // goOut ends the run of a host that `berth remove` takes out of its cluster. The agent then starts again outside the
 // cluster, because nobody on this host has asked for a stop, and its containers may have no other resolver.
-func (d *daemon) goOut(ctx context.Context, parts *running, mayLeave bool) (restart error) {
+func (d *daemon) goOut(ctx context.Context, parts *lifecycle.Running, mayLeave bool) (restart error) {
 	d.log.Warn("this host is removed from its cluster")
 	if err := d.dismissal.Mark(); err != nil {
 		d.log.Error("the removal cannot be recorded, so the agent stops", "err", err)
@@ -23,8 +24,8 @@ func (d *daemon) goOut(ctx context.Context, parts *running, mayLeave bool) (rest
 }
 
 // drainAndLeave drains now, and makes the leave a step of stopping the parts.
-func (d *daemon) drainAndLeave(ctx context.Context, parts *running) {
+func (d *daemon) drainAndLeave(ctx context.Context, parts *lifecycle.Running) {
 	d.drain(ctx)
-	parts.delay("http", "store", d.leave)
-	parts.delay("cli socket", "store", nil)
+	parts.Delay("http", "store", d.leave)
+	parts.Delay("cli socket", "store", nil)
 }

@@ -21,7 +21,7 @@ const catalogWait = 2 * time.Second
 func (d *daemon) runDNS(ctx context.Context) error {
 	wait, cancel := context.WithTimeout(ctx, catalogWait)
 	defer cancel()
-	signal.Await(wait, d.access.known)
+	signal.Await(wait, d.view.Known())
 	// The age of a stored catalog is unknown until a leader is heard of.
 	tooOld := func() bool {
 		v, limit := d.store.View(), d.cfg.DNS.Zone.MaxStale
@@ -29,5 +29,5 @@ func (d *daemon) runDNS(ctx context.Context) error {
 	}
 	for tooOld() && backoff.Sleep(wait, 5*time.Millisecond) == nil {
 	}
-	return d.dns.Run(ctx)
+	return d.serveDNS(ctx, d.dns)
 }

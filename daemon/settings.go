@@ -3,6 +3,7 @@ package daemon
 import (
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"os"
 	"slices"
 	"strings"
@@ -13,12 +14,10 @@ import (
 	"berth/httpapi"
 	"berth/internal/host/hostdns"
 	"berth/internal/text/textfile"
+	"berth/internal/version"
 	"berth/registrator"
 	"berth/store"
 )
-
-// consulVersion is the version of Consul whose API this agent has. Clients ask for it.
-const consulVersion = "1.21.4"
 
 func agentConfig(c *options.Config, log *slog.Logger, st *store.Store) agent.Config {
 	out := c.Checks.Config
@@ -33,7 +32,7 @@ func httpConfig(c *options.Config, log *slog.Logger, nodeID string) httpapi.Conf
 	out.Logger, out.AllowedHosts = log, slices.Concat(out.AllowedHosts, ownNames(c))
 	out.Self = httpapi.Self{
 		NodeName: c.Node.Name, NodeID: nodeID, Datacenter: c.Node.Datacenter, PrimaryDatacenter: c.Node.PrimaryDatacenter,
-		Server: c.Store.Server, Version: consulVersion, Revision: c.Version, BuildDate: "1970-01-01T00:00:01Z",
+		Server: c.Store.Server, Version: version.Consul, Revision: c.Version, BuildDate: "1970-01-01T00:00:01Z",
 		NodeMeta: c.Node.Meta,
 	}
 	switch {
@@ -77,5 +76,8 @@ func ownNames(c *options.Config) []string {
 func dnsConfig(c *options.Config, log *slog.Logger) dnsproxy.Config {
 	out := c.DNS
 	out.Logger, out.Forward.ResolvConf = log, hostdns.UpstreamsFile(out.Forward.ResolvConf)
+	if out.Access.Allow != nil { // the source of the host's own queries to that address
+		out.Access.Allow = append(slices.Clone(out.Access.Allow), netip.PrefixFrom(hostdns.OwnAddr, 32))
+	}
 	return out
 }

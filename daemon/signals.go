@@ -76,6 +76,7 @@ func (d *daemon) onSignal(s os.Signal, ending time.Time) time.Time {
 			leave = !d.cfg.Leave.SkipOnInterrupt
 		case restartSignal:
 			leave = d.cfg.Leave.OnRestart
+			d.restarting.Store(true)
 		}
 		d.log.Info("signal received, stopping", "signal", s.String(), "leave", leave)
 		d.stop(leave)

@@ -9,9 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"berth"
+	"berth/daemon/internal/telemetry"
 	"berth/daemon/options"
 	"berth/internal/logs"
 	"berth/store"
@@ -31,7 +30,7 @@ type Simulated struct {
 // OpenSimulated needs a configuration without listeners for HTTP and DNS.
 func OpenSimulated(ctx context.Context, cfg *options.Config, log *slog.Logger) (*Simulated, error) {
 	d := &daemon{cfg: cfg, log: log, out: logs.New(io.Discard, slog.LevelError, false)}
-	d.metrics = &telemetry{components: prometheus.NewRegistry()}
+	d.metrics = telemetry.Discard()
 	d.applied.Store(cfg)
 	if err := d.open(ctx); err != nil {
 		return nil, err
@@ -44,8 +43,8 @@ func OpenSimulated(ctx context.Context, cfg *options.Config, log *slog.Logger) (
 func (s *Simulated) Run(ctx context.Context) error {
 	parts := s.d.parts()
 	for i, p := range parts {
-		if slices.Contains(machineParts, p.name) {
-			parts[i].run = func(ctx context.Context) error { <-ctx.Done(); return nil }
+		if slices.Contains(machineParts, p.Name) {
+			parts[i].Run = func(ctx context.Context) error { <-ctx.Done(); return nil }
 		}
 	}
 	return s.d.run(ctx, parts, func(ctx context.Context) func() {
@@ -63,7 +62,7 @@ func (s *Simulated) Run(ctx context.Context) error {
 // Resolve waits for the stored catalog, as a query in the socket does.
 func (s *Simulated) Resolve(ctx context.Context, name string) (berth.Resolution, error) {
 	select {
-	case <-s.d.access.known:
+	case <-s.d.view.Known():
 	case <-time.After(catalogWait):
 	}
 	return s.d.dns.Resolve(ctx, name, "A")

@@ -10,7 +10,7 @@ import (
 
 // situation returns what this agent's DNS chooses a service's instances from.
 func (d *daemon) situation(ctx context.Context, service string) choice.Situation {
-	return d.dns.Situation(ctx, service, d.local.view().Service(service))
+	return d.dns.Situation(ctx, service, d.view.Whole().Service(service))
 }
 
 func (d *daemon) failovers() map[string][]string { return d.store.View().Failovers() }

@@ -123,6 +123,12 @@ const (
 	TruncateNever  = "never"
 )
 
+// Whether the catalog's reverse name of an address comes before the site's.
+const (
+	ReverseFirst    = "first"
+	ReverseFallback = "fallback"
+)
+
 // ZoneConfig is how catalog names are answered.
 type ZoneConfig struct {
 	Domain    string `key:"/domain" flag:"domain" default:"consul" valid:"domain" doc:"suffix of catalog names"`
@@ -144,6 +150,10 @@ type ZoneConfig struct {
 	NoShortNames      bool                     `key:"!short_names" reload:"yes" doc:"resolve single-label names as services"`
 	ShortNamesExclude []string                 `key:"short_names_exclude" default:"wpad,isatap,localhost" reload:"yes" doc:"single-label names that are never services"`
 	Zones             []string                 `key:"zones" valid:"domain" reload:"yes" doc:"subzones of domain, for resolvers that forward only those"`
+
+	// ReverseNames is not in dns_config because 0.3.0 refuses unknown keys there, but ignores the section consul. So it
+	// still starts with the defaults of a later installation.
+	ReverseNames string `key:"/consul.reverse_names" default:"first" valid:"first fallback" reload:"yes" doc:"reverse names of the catalog's addresses: first, or as the fallback when the upstreams have none"`
 }
 
 // StaticConfig is data of the administrator; it is answered before anything else.
@@ -182,7 +192,7 @@ type AccessConfig struct {
 // Limits against floods.
 type Limits struct {
 	Concurrent int `key:"max_concurrent" default:"1000" doc:"maximum concurrent forwarded queries"`
-	PerClient  int `key:"max_concurrent_per_client" default:"200" doc:"the same per client"`
+	PerClient  int `key:"max_concurrent_per_client" default:"200" doc:"the same per client and set of upstreams"`
 	TCPConns   int `key:"max_tcp_connections" default:"512" doc:"maximum TCP connections"`
 
 	Waiters             int `default:"256"` // per identical question
@@ -202,6 +212,7 @@ func (c *Config) fill() error {
 	if c.View == nil {
 		errs = append(errs, errors.New("View is missing"))
 	}
+	c.Forward.DefaultPolicy = c.Forward.DefaultPolicy || c.Forward.Policy == ""
 	if err := errors.Join(append(errs, config.Complete(c), c.Validate())...); err != nil {
 		return fmt.Errorf("dns configuration: %w", err)
 	}

@@ -150,6 +150,11 @@ func (d *dnsmasqZone) match(set *settings, q *wire.Query) dnsmasq.Match {
 	return dnsmasq.Match{}
 }
 
+// claims is settings.claims for dnsmasq's records and rules.
+func (d *dnsmasqZone) claims(set *settings, q *wire.Query, suffix []byte) bool {
+	return d != nil && (d.records[dotted(q.Name())] != nil || d.match(set, q).Length > len(dotted(suffix))+1)
+}
+
 // overridesCatalog reports whether a rule is meant for a part of the catalog's domain.
 func overridesCatalog(m dnsmasq.Match, zone *domain) bool {
 	return m.Action != dnsmasq.Catalog && m.Length >= len(zone.text)

@@ -18,7 +18,6 @@ import (
 	"berth/internal/dropin/dnsmasq"
 	"berth/internal/host/filewatch"
 	"berth/internal/host/hostdns"
-	"berth/internal/problems"
 	"berth/internal/text/textfile"
 )
 
@@ -48,15 +47,6 @@ func (s *Server) apply(cfg Config, static *staticData) {
 	s.Purge("")
 }
 
-// Findings implements problems.Source.
-func (s *Server) Findings() []problems.Finding {
-	err := s.HostsError()
-	if err != nil {
-		err = fmt.Errorf("no change of a hosts file takes effect, and the next start would fail: %w", err)
-	}
-	return append(problems.KindReloadFailed.If(err), problems.KindFailoverDenied.If(s.zones.standbys.refusal())...)
-}
-
 // HostsError says why the changed hosts files are not in force, or is nil. New would fail for the same reason.
 func (s *Server) HostsError() error {
 	if err := s.hostsErr.Load(); err != nil {
@@ -81,6 +71,8 @@ func (s *Server) configure(c *Config, static *staticData) bool {
 	} else if cfg.Upstreams = serversFor(s.links.inUse, "."); cfg.Upstreams == nil {
 		cfg.Upstreams = s.readResolvConf(cfg.ResolvConf)
 	}
+	// Recursors stand in for one another, and so do dnsmasq's servers. libc's do not.
+	cfg.KeepOrder = cfg.DefaultPolicy && cfg.Policy == forward.PolicyFastest && !explicit && c.Dnsmasq == nil
 	cfg.Domains = slices.Concat(cfg.Domains, dnsmasqGroups(c.Dnsmasq))
 	for i := range cfg.Domains {
 		cfg.Domains[i].Servers = s.withoutSelf(cfg.Domains[i].Servers)
@@ -93,6 +85,7 @@ func (s *Server) configure(c *Config, static *staticData) bool {
 	}
 	set.site = newSite(&cfg, explicit, searchDomains(cfg.ResolvConf), s.links.inUse)
 	cfg.SiteGroups, cfg.SiteLinks = set.site.groups, set.site.links
+	set.manyRoutes = len(cfg.Domains) > 0 || set.site.hasOwnServers()
 	changed := s.forwarder.Configure(cfg, c.Cache)
 	s.zones.set.Store(set)
 	return changed
@@ -100,7 +93,7 @@ func (s *Server) configure(c *Config, static *staticData) bool {
 
 // readResolvConf reads the upstreams in a resolv.conf. If the file cannot be read, the upstreams stay as they are.
 func (s *Server) readResolvConf(name string) []string {
-	data, err := readFile(name, dnsmasq.MaxResolvConf)
+	data, err := readFile(hostdns.UpstreamsOrCopy(name), dnsmasq.MaxResolvConf)
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
 			s.log.Warn("reading upstreams failed, keeping those known", "file", name, "err", err)

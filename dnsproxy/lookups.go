@@ -58,9 +58,11 @@ func (s *Server) noteLookup(q *wire.Query, a *answer, now time.Time, c *counters
 	}
 }
 
+// answerCount is the offset of ANCOUNT in the header.
+const answerCount = 6
+
 // noteForwarded tells the table that a search list has led to an upstream's name.
 func (s *Server) noteForwarded(q *wire.Query, reply []byte, now time.Time, c *counters) {
-	const answerCount = 6 // offset in the header
 	if s.records(q, c) && wire.Get16(reply, answerCount) > 0 {
 		s.lookups.Resolved(q.Src.Addr().Unmap(), q.Name(), now)
 	}

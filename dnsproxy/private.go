@@ -27,11 +27,24 @@ func (b *build) askLAN(q *wire.Query, strict bool, local *answer) plan {
 	return p
 }
 
+// orElse plans the site's answer, or else that of the catalog.
+func (p plan) orElse(catalog plan) plan {
+	switch {
+	case p.route != nil:
+		p.fallback, p.route.Wait = catalog.answer, lanTimeout
+	case p.answer != nil && p.answer.count() == 0:
+		return catalog
+	}
+	return p
+}
+
 // orFallback replaces an upstream's failure by the local answer, if the plan has one. It replaces
-// NXDOMAIN too, which clients would cache for long although a service may get the name at any time.
+// NXDOMAIN too, which clients would cache for long although a service may get the name at any time,
+// and NODATA if the local answer has records.
 func (s *Server) orFallback(q *wire.Query, p *plan, reply, out []byte) []byte {
 	rcode := reply[3] & 0xf
-	if p.fallback == nil || rcode == dns.RcodeSuccess {
+	hasData := wire.Get16(reply, answerCount) > 0 || wire.Get16(reply, 2)&wire.FlagTC != 0
+	if p.fallback == nil || rcode == dns.RcodeSuccess && (hasData || p.fallback.count() == 0) {
 		return reply
 	}
 	now := time.Now()

@@ -18,6 +18,7 @@ import (
 	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
 	"berth/internal/dropin/dnsmasq"
+	"berth/internal/host/hostdns"
 	"berth/internal/lookups"
 
 	"github.com/miekg/dns"
@@ -214,7 +215,7 @@ func (s *Server) respond(q *wire.Query, raw, out []byte, c *counters) (reply []b
 		return nil, nil
 	}
 	set, now := s.current(), time.Now()
-	q.Loopback, q.Networks = q.Src.Addr().IsLoopback(), ""
+	q.Loopback, q.Networks = q.Src.Addr().IsLoopback() || q.Src.Addr() == hostdns.OwnAddr, ""
 	if s.networks != nil && !q.Loopback {
 		q.Networks = s.networks(q.Src.Addr())
 	}
@@ -250,6 +251,10 @@ func (s *Server) respond(q *wire.Query, raw, out []byte, c *counters) (reply []b
 func (s *Server) local(q *wire.Query, set *settings, out []byte, now time.Time, c *counters) (reply []byte, from string, later *plan) {
 	if a := s.answers.find(q); a != nil && a.fresh(set, now) {
 		c.zoneHits.Add(1)
+		return s.send(q, a, out, now, c), "zone", nil
+	}
+	if a := s.zones.denySearchSuffix(set, q); a != nil { // before the cache, which other clients may have filled
+		c.zoneMisses.Add(1)
 		return s.send(q, a, out, now, c), "zone", nil
 	}
 	planFirst := mayJoinCatalog(q)

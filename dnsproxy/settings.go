@@ -80,6 +80,7 @@ type settings struct {
 	site     site
 
 	dnsmasqRoutes dnsmasqRoutes
+	manyRoutes    bool // some domain or link has upstreams of its own
 
 	publicNets []netip.Prefix // the part of the default access list that depends on the interfaces
 	bridges    *berth.Bridges // see Server.current

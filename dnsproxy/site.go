@@ -3,6 +3,7 @@ package dnsproxy
 import (
 	"net"
 	"net/netip"
+	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -24,7 +25,8 @@ type site struct {
 	groups  [][]string // for forward.Config.SiteGroups; groups[0] are the upstreams on the LAN
 	rules   []rule     // longest first; at equal length a link's comes first
 	subnets []subnetRule
-	links   map[string]int // for forward.Config.SiteLinks
+	links   map[string]int  // for forward.Config.SiteLinks
+	search  map[string]bool // the wire names that programs on this host may append
 }
 
 // subnetRule routes the reverse names of a link's subnet.
@@ -43,7 +45,11 @@ var siteDomains = []string{
 // newSite makes the routes for cfg, whose Upstreams are complete. explicit reports whether the
 // operator named them.
 func newSite(cfg *forward.Config, explicit bool, search []string, links []resolved.Link) site {
-	s := site{first: len(cfg.Domains), links: map[string]int{}}
+	s := site{first: len(cfg.Domains), links: map[string]int{}, search: map[string]bool{}}
+	hostname, _ := os.Hostname() // its domain is libc's default
+	_, hostDomain, _ := strings.Cut(hostname, ".")
+	s.addSearch(hostDomain)
+	s.addSearch(search...)
 	lan, all := s.addGroup(onLAN(cfg.Upstreams)), s.addGroup(cfg.Upstreams)
 	for _, l := range links {
 		index := s.addGroup(l.Servers)
@@ -58,6 +64,7 @@ func newSite(cfg *forward.Config, explicit bool, search []string, links []resolv
 		for _, d := range l.Domains {
 			s.addRules(s.addGroup(serversFor(links, d)), d)
 		}
+		s.addSearch(l.Domains...)
 		for _, p := range l.Subnets {
 			s.subnets = append(s.subnets, subnetRule{p, index})
 		}
@@ -90,7 +97,18 @@ func (s *site) addRules(index int, domains ...string) {
 	}
 }
 
+func (s *site) addSearch(domains ...string) {
+	for _, text := range domains {
+		if name, ok := wire.PackName(text); ok {
+			s.search[string(name)] = true
+		}
+	}
+}
+
 func (s *site) hasLAN() bool { return len(s.groups) > 0 && len(s.groups[0]) > 0 }
+
+// hasOwnServers reports whether a link has other servers than the LAN's and the default ones.
+func (s *site) hasOwnServers() bool { return len(s.groups) > 2 }
 
 // privateRule finds the upstreams that may see a single label or a private reverse name.
 func (s *site) privateRule(name []byte) (index int, ok bool) {

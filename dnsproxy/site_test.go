@@ -1,13 +1,10 @@
 package dnsproxy
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"berth"
 	"berth/dnsproxy/dnstest"
@@ -127,37 +124,16 @@ func TestSite_UpstreamFails(t *testing.T) {
 	testutil.Equal(t, result(t, s, "3.0.7.10.in-addr.arpa", "PTR"), "NXDOMAIN")
 }
 
-func TestSite_SilentServersAreSkippedUntilRevived(t *testing.T) {
+func TestSite_SilentServersArePassedOverUntilTheyReturn(t *testing.T) {
 	t.Parallel()
 	first := dnstest.NewUpstream(t, "nas. 0 A 10.7.0.1")
 	second, third := dnstest.NewUpstream(t), dnstest.NewUpstream(t, "nas. 0 A 10.7.0.3")
-	var asked sync.Map
-	silent := func(_ dns.ResponseWriter, r *dns.Msg) bool {
-		asked.Store(strings.ToLower(r.Question[0].Name), true)
-		return true
-	}
-	first.Behave(silent)
-	second.Behave(silent)
-	s := start(t, sample(), upstreams(first, second, third), searching(t, "corp.example"))
-	result(t, s, "nas", "A")
-	n := 0
-	testutil.Eventually(t, 15*time.Second, 50*time.Millisecond, func() error {
-		n++
-		name := fmt.Sprintf("n%d.corp.example.", n)
-		result(t, s, name, "A")
-		if _, ok := asked.Load(name); ok {
-			return fmt.Errorf("a silent server was asked for %s", name)
-		}
-		return nil
-	})
-	testutil.Equal(t, result(t, s, "nas", "A"), "10.7.0.3")
+	first.Behave(dnstest.Silent)
+	second.Behave(dnstest.Silent)
+	s := start(t, sample(), upstreams(first, second, third))
+	eventuallyResolves(t, s, "nas", "A", "10.7.0.3")
 
 	// It is back, but cannot reach the root.
 	first.Behave(func(_ dns.ResponseWriter, r *dns.Msg) bool { return r.Question[0].Name == "." })
-	testutil.Eventually(t, 30*time.Second, 50*time.Millisecond, func() error {
-		if got := result(t, s, "nas", "A"); got != "10.7.0.1" {
-			return fmt.Errorf("nas is %s", got)
-		}
-		return nil
-	})
+	eventuallyResolves(t, s, "nas", "A", "10.7.0.1")
 }

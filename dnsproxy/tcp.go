@@ -9,8 +9,6 @@ import (
 
 	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
-
-	"github.com/miekg/dns"
 )
 
 const (
@@ -183,12 +181,12 @@ func (s *Server) answerWhole(ctx context.Context, src netip.AddrPort, msg []byte
 	return s.awaitOthers(ctx, q, later, c)
 }
 
-// awaitOthers makes the reply to a query that needs other hosts, or SERVFAIL if too many wait already.
+// awaitOthers makes the reply to a query that needs other hosts.
 func (s *Server) awaitOthers(ctx context.Context, q *wire.Query, p *plan, c *counters) []byte {
-	if !s.slots.take(q.Src.Addr()) {
-		c.shed.Add(1)
-		return q.Fail(nil, dns.RcodeServerFailure, wire.NoEDE)
+	held := s.admit(q, p, time.Now(), c)
+	if held == nil {
+		return s.withoutSlot(q, p, nil, c)
 	}
-	defer s.slots.free(q.Src.Addr())
+	defer s.slots.free(held)
 	return s.laterGuarded(ctx, q, p, c)
 }

@@ -6,8 +6,6 @@ import (
 
 	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
-
-	"github.com/miekg/dns"
 )
 
 // serveUDP reads one socket until it is closed or stopped. It answers from local data and from the
@@ -21,9 +19,7 @@ func (s *Server) serveUDP(ctx context.Context, r *socket.Reader) {
 			out := b.Room()
 			reply, later := s.respondGuarded(q, raw, out, c)
 			if later != nil && !s.askOthers(ctx, q, later, b.Return(i), c) {
-				c.shed.Add(1)
-				c.rcode(dns.RcodeServerFailure)
-				reply = q.Fail(out, dns.RcodeServerFailure, wire.NoEDE)
+				reply = s.withoutSlot(q, later, out, c)
 			}
 			b.Reply(i, reply)
 		}
@@ -38,12 +34,13 @@ func (s *Server) respondGuarded(q *wire.Query, raw, out []byte, c *counters) (re
 
 // askOthers starts to answer a question that needs other hosts, and does not wait; false: too many questions wait already.
 func (s *Server) askOthers(ctx context.Context, q *wire.Query, p *plan, back socket.Return, c *counters) bool {
-	if !s.slots.take(q.Src.Addr()) {
+	own, began := q.Clone(), time.Now()
+	held := s.admit(own, p, began, c)
+	if held == nil {
 		return false
 	}
-	own, began := q.Clone(), time.Now()
 	send := func(reply []byte) {
-		defer s.slots.free(own.Src.Addr())
+		defer s.slots.free(held)
 		if reply = s.limited(own, reply, nil, time.Now(), c); len(reply) > 0 {
 			s.forwarder.Lines().Reply(back, reply)
 		}

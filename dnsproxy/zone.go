@@ -94,9 +94,19 @@ func (z *zones) firstPlan(set *settings, q *wire.Query) plan {
 	if z.forwarder.CameBack(q) {
 		return plan{answer: b.nxdomain(), once: true}
 	}
-	if p, ok := z.reverseOfCatalog(b, q); ok {
-		return p
+	own, ok := z.reverseOfCatalog(b, q)
+	switch {
+	case !ok:
+		return z.byName(b, q, rule, ruleAt)
+	case set.zone.ReverseNames == ReverseFallback:
+		return z.byName(b, q, rule, ruleAt).orElse(own)
 	}
+	return own
+}
+
+// byName is the part of firstPlan that follows from the name's domain. rule is the longest that it has, at ruleAt.
+func (z *zones) byName(b *build, q *wire.Query, rule *rule, ruleAt int) plan {
+	set := b.set
 	match := set.static.dnsmasq.match(set, q)
 	zone, at := zoneOf(set.suffixes, q.Name())
 	if zone != nil && (rule == nil || ruleAt >= at) && !overridesCatalog(match, zone) {
@@ -106,6 +116,9 @@ func (z *zones) firstPlan(set *settings, q *wire.Query) plan {
 			return plan{answer: b.nxdomain()}
 		}
 		labels, _ := set.catalogLabels(q, at)
+		if prefix, short := searchPrefix(labels); short && z.leftToSite(serviceName(prefix).name, true) {
+			return plan{answer: b.nxdomain(), once: true}
+		}
 		return z.inDomain(b, labels)
 	}
 	if z.hosts.have(q) && !q.OwnProject {
@@ -339,7 +352,7 @@ func (z *zones) short(b *build, q *wire.Query) (plan, bool) {
 		return plan{route: &forward.Route{Rule: forward.Default}}, true
 	}
 	label := string(q.Name()[1 : len(q.Name())-1])
-	if !b.set.zone.NoShortNames && !b.set.exclude[label] && !q.OwnProject {
+	if !b.set.zone.NoShortNames && !b.set.exclude[label] && !q.OwnProject && !z.leftToSite(label, false) {
 		p, unknown := plan{}, true
 		for _, what := range []string{"service", "node", "container"} {
 			p = z.catalog(b, []string{label, what})

@@ -205,6 +205,7 @@ var refusals = []struct{ method, path, body, rules string }{
 	{"GET", "/v1/operator/raft/configuration", "", `operator = "read"`},
 	{"GET", "/v1/operator/autopilot/configuration", "", `operator = "read"`},
 	{"GET", "/v1/operator/autopilot/state", "", `operator = "read"`},
+	{"GET", "/v1/operator/backup", "", `operator = "read"`},
 	{"GET", "/v1/operator/usage", "", `operator = "read"`},
 	{"PUT", "/v1/operator/autopilot/configuration", `{"CleanupDeadServers":true}`, `operator = "write"`},
 	{"GET", "/v1/operator/keyring", "", `keyring = "read"`},

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-metrics"
+
+	"berth/httpapi/internal/kvapi"
 )
 
 // apiSamples has the metric labels of one endpoint by method. They are made once, with the table.
@@ -38,7 +40,7 @@ func (s *Server) measure(e *entry, method string, began time.Time) {
 
 // writeTimers has Consul's names for the time that the leader takes for a write, by endpoint.
 var writeTimers = map[string][]string{
-	pathKV:                   {"kvs", "apply"},
+	kvapi.Path:               {"kvs", "apply"},
 	pathTxn:                  {"txn", "apply"},
 	"/v1/catalog/register":   {"catalog", "register"},
 	"/v1/catalog/deregister": {"catalog", "deregister"},
@@ -48,12 +50,12 @@ var writeTimers = map[string][]string{
 }
 
 // countForward counts a request that went to another agent, which in Consul is an RPC.
-func (c *call) countForward() {
+func (c *request) countForward() {
 	metrics.IncrCounter([]string{"client", "rpc"}, 1)
 	switch status := c.forward.status; {
 	case status == http.StatusTooManyRequests:
 		metrics.IncrCounter([]string{"client", "rpc", "exceeded"}, 1)
-	case status >= http.StatusInternalServerError && c.ctx.Err() == nil:
+	case status >= http.StatusInternalServerError && c.Ctx.Err() == nil:
 		metrics.IncrCounter([]string{"client", "rpc", "failed"}, 1)
 	}
 }

@@ -13,17 +13,17 @@ import (
 	"strings"
 
 	"berth"
+	"berth/httpapi/internal/kvapi"
+	"berth/httpapi/internal/txnapi"
+	"berth/httpapi/internal/web"
+	"berth/internal/client"
 	"berth/internal/text/servicename"
 )
 
 const (
-	pathKV             = "/v1/kv/"
+	pathLogin          = client.PathLogin
 	pathTxn            = "/v1/txn"
 	pathSessionDestroy = "/v1/session/destroy/"
-
-	// headerBlockedKeys carries the blocked key prefixes, escaped, to the leader. Only servers know
-	// which keys the end of a session would release or delete. awaitEitherKey needs them too.
-	headerBlockedKeys = "X-Berth-Blocked-Keys"
 )
 
 // belowEndpoint reports whether prefix continues an endpoint that takes a name.
@@ -45,13 +45,13 @@ func (t *table) blockNames(prefix string) {
 	if name == "" || slices.ContainsFunc(t.rows, covered) {
 		return
 	}
-	keys := found.path == pathKV
+	keys := found.path == kvapi.Path
 	if keys {
 		t.blockedKeys = append(t.blockedKeys, name)
 	}
 	for i := range t.rows {
 		switch e := &t.rows[i]; {
-		case keys && (e.path == pathKV || e.path == pathTxn || e.path == pathSessionDestroy):
+		case keys && (e.path == kvapi.Path || e.path == pathTxn || e.path == pathSessionDestroy):
 		// These check each request against blockedKeys.
 		case e.path == found.path,
 			e.reaches(found.path) && e.name != "" && e.name == found.endpoints[0].name:
@@ -69,16 +69,16 @@ func textReaches(blocked string) string {
 }
 
 // nameBlocked reports whether the name in the path has a blocked prefix.
-func (c *call) nameBlocked() bool {
-	names, name := c.s.table.blockedKeys, c.tail
-	if c.endpoint.path != pathKV {
-		if names = c.endpoint.blockedNames; names != nil {
+func (c *request) nameBlocked() bool {
+	names, name := c.s.table.blockedKeys, c.Tail
+	if c.row.path != kvapi.Path {
+		if names = c.row.blockedNames; names != nil {
 			name = strings.ToLower(name)
 		}
 	}
 	return slices.ContainsFunc(names, func(p string) bool {
 		return strings.HasPrefix(name, p) ||
-			strings.EqualFold(c.endpoint.name, "service name") && spellingBlocked(name, p)
+			strings.EqualFold(c.row.name, "service name") && spellingBlocked(name, p)
 	})
 }
 
@@ -91,24 +91,24 @@ func spellingBlocked(name, prefix string) bool {
 }
 
 // admitKeys refuses a client's request that reaches blocked keys from a parent or by its body.
-func (c *call) admitKeys() error {
-	if !c.local {
+func (c *request) admitKeys() error {
+	if !c.Local {
 		return nil
 	}
 	for _, prefix := range c.s.table.blockedKeys {
 		if c.reachesKeys(prefix) {
-			return httpError(http.StatusForbidden, textReaches(pathKV+prefix))
+			return web.StatusError(http.StatusForbidden, textReaches(kvapi.Path+prefix))
 		}
-		if len(c.endedSessions()) > 0 || c.clean != "" && c.endpoint.path == pathKV && c.opts.MinIndex > 0 {
-			c.r.Header.Add(headerBlockedKeys, url.QueryEscape(prefix))
+		if len(c.endedSessions()) > 0 || c.Clean != "" && c.row.path == kvapi.Path && c.Opts.MinIndex > 0 {
+			c.Request.Header.Add(kvapi.HeaderBlockedKeys, url.QueryEscape(prefix))
 		}
 	}
 	return nil
 }
 
-func (c *call) reachesKeys(prefix string) bool {
-	if c.txn != nil {
-		return slices.ContainsFunc(c.txn.ops, func(op berth.TxnOp) bool {
+func (c *request) reachesKeys(prefix string) bool {
+	if ops := txnapi.Ops(&c.Call); ops != nil {
+		return slices.ContainsFunc(ops, func(op berth.TxnOp) bool {
 			if op.KV == nil {
 				return false
 			}
@@ -117,51 +117,49 @@ func (c *call) reachesKeys(prefix string) bool {
 			return strings.HasPrefix(key, prefix) || tree && strings.HasPrefix(prefix, key)
 		})
 	}
-	rest, parent := strings.CutPrefix(prefix, c.tail)
+	rest, parent := strings.CutPrefix(prefix, c.Tail)
 	switch {
-	case c.endpoint.path != pathKV || !parent || c.r.Method == http.MethodPut:
+	case c.row.path != kvapi.Path || !parent || c.Request.Method == http.MethodPut:
 		return false
-	case reads(c.r.Method) && c.form.has("keys"):
+	case web.IsRead(c.Request.Method) && c.Form.Has("keys"):
 		// A listing that cuts names within the prefix shows no more than the configuration does.
-		separator := keySeparator(c)
+		separator := kvapi.Separator(&c.Call)
 		return separator == "" || !strings.Contains(rest, separator)
 	}
-	return c.form.has("recurse")
+	return c.Form.Has("recurse")
 }
 
 // endedSessions returns the IDs of the sessions that the request destroys.
-func (c *call) endedSessions() (ids []string) {
-	if c.endpoint.path == pathSessionDestroy {
-		return []string{c.tail}
+func (c *request) endedSessions() (ids []string) {
+	if c.row.path == pathSessionDestroy {
+		return []string{c.Tail}
 	}
-	if c.txn != nil {
-		for _, op := range c.txn.ops {
-			if op.Session != nil {
-				ids = append(ids, op.Session.Session.ID)
-			}
+	for _, op := range txnapi.Ops(&c.Call) {
+		if op.Session != nil {
+			ids = append(ids, op.Session.Session.ID)
 		}
 	}
 	return ids
 }
 
 // admitSessions refuses, on the leader, to destroy a session that holds a blocked key.
-func (c *call) admitSessions() error {
-	if reads(c.r.Method) {
+func (c *request) admitSessions() error {
+	if web.IsRead(c.Request.Method) {
 		return nil
 	}
-	for _, escaped := range c.r.Header[headerBlockedKeys] {
+	for _, escaped := range c.Request.Header[kvapi.HeaderBlockedKeys] {
 		prefix, err := url.QueryUnescape(escaped)
 		if err != nil {
-			return berth.Invalid(fmt.Sprintf("Invalid header %s: %v", headerBlockedKeys, err))
+			return berth.Invalid(fmt.Sprintf("Invalid header %s: %v", kvapi.HeaderBlockedKeys, err))
 		}
-		entries, _, err := c.s.cfg.Store.KVList(c.ctx, prefix, berth.QueryOptions{})
+		entries, _, err := c.s.cfg.Store.KVList(c.Ctx, prefix, berth.QueryOptions{})
 		if err != nil {
 			return err
 		}
 		for _, id := range c.endedSessions() {
 			held := func(e *berth.KVEntry) bool { return strings.EqualFold(e.Session, id) }
 			if id != "" && slices.ContainsFunc(entries, held) {
-				return httpError(http.StatusForbidden, textReaches(pathKV+prefix))
+				return web.StatusError(http.StatusForbidden, textReaches(kvapi.Path+prefix))
 			}
 		}
 	}

@@ -6,11 +6,9 @@ import (
 	"net"
 	"net/http"
 	"strings"
-)
 
-// headerReader is set on requests of clients that may only read. It is forwarded with the request,
-// because only the agent that the client has asked can decide this.
-const headerReader = "X-Berth-Reader"
+	"berth/httpapi/internal/web"
+)
 
 const (
 	textForeignHost = "This agent does not answer to the host name %q, because a web page could make its own name lead here (DNS rebinding). " +
@@ -41,8 +39,8 @@ func (s *Server) trustOrigins(origins []string) error {
 
 // checkClient refuses requests that a web page of another site makes a browser send, except when the
 // user follows a link. It also refuses foreign host names, and finds out whether the client may write.
-func (c *call) checkClient() error {
-	s, r, h := c.s, c.r, c.w.Header()
+func (c *request) checkClient() error {
+	s, r, h := c.s, c.Request, c.Writer.Header()
 	unmarked := s.unmarked(r)
 	for name := range r.Header {
 		if strings.HasPrefix(name, "X-Berth-") {
@@ -50,25 +48,25 @@ func (c *call) checkClient() error {
 		}
 	}
 	if checksHost(r) && !s.hosts.has(r.Host) {
-		return httpError(http.StatusForbidden, fmt.Sprintf(textForeignHost, hostOf(r.Host)))
+		return web.StatusError(http.StatusForbidden, fmt.Sprintf(textForeignHost, hostOf(r.Host)))
 	}
-	origin := c.header("Origin")
+	origin := c.RequestHeader("Origin")
 	foreign := s.foreign(r)
-	if foreign && !isLink(r) && (!reads(r.Method) || h.Get("Access-Control-Allow-Origin") == "") {
+	if foreign && !isLink(r) && (!web.IsRead(r.Method) || h.Get("Access-Control-Allow-Origin") == "") {
 		if origin == "" || origin == "null" {
 			origin = "another site"
 		}
-		return httpError(http.StatusForbidden, fmt.Sprintf(textForeignPage, origin))
+		return web.StatusError(http.StatusForbidden, fmt.Sprintf(textForeignPage, origin))
 	}
 	if unmarked {
-		return httpError(http.StatusForbidden, textUnmarkedPage)
+		return web.StatusError(http.StatusForbidden, textUnmarkedPage)
 	}
 	if s.origins[origin] {
 		h.Set("Access-Control-Allow-Origin", origin)
 		h.Set("Access-Control-Expose-Headers", "*")
 	}
-	if foreign || !s.mayWrite(remoteAddr(r)) {
-		r.Header.Set(headerReader, "true")
+	if foreign || !s.mayWrite(web.RemoteAddr(r)) {
+		r.Header.Set(web.HeaderReader, "true")
 	}
 	return nil
 }
@@ -110,9 +108,4 @@ func (s *Server) foreign(r *http.Request) bool {
 // isLink tells whether the user followed a link. The page with the link cannot read the answer.
 func isLink(r *http.Request) bool {
 	return r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Mode") == "navigate" && r.Header.Get("Sec-Fetch-Dest") == "document"
-}
-
-// reads tells whether a method only reads.
-func reads(method string) bool {
-	return method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions
 }

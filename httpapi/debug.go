@@ -5,39 +5,41 @@ import (
 	"os"
 	"strings"
 
+	"berth/httpapi/internal/web"
 	"berth/internal/acl"
 )
 
 const pprofPrefix = "/debug/pprof/"
 
 // serveProfile answers the paths below /debug/pprof/.
-func serveProfile(c *call) {
+func serveProfile(c *request) {
 	var err error
-	if c.form, err = parseForm(c.r.URL.RawQuery); err != nil {
-		c.fail(httpError(400, err.Error()))
+	if c.Form, err = web.ParseForm(c.Request.URL.RawQuery); err != nil {
+		c.Fail(web.StatusError(400, err.Error()))
 		return
 	}
-	c.secret = c.token()
-	c.endpoint.need = need{noName, acl.Operator, acl.Read}
+	c.Secret = c.Token()
+	c.row.need = needs(web.NoName, acl.Operator, acl.Read)
+	c.Endpoint.Need = c.row.need
 	if err := c.authorizeEndpoint(); err != nil {
-		c.fail(err)
+		c.Fail(err)
 		return
 	}
-	if err := c.judge(); err != nil {
-		c.fail(err)
+	if err := c.Authorize(); err != nil {
+		c.Fail(err)
 		return
 	}
-	c.w.writeDeadline(0) // the client chooses how long a profile takes
-	switch strings.TrimPrefix(c.r.URL.Path, pprofPrefix) {
+	c.Writer.WriteDeadline(0) // the client chooses how long a profile takes
+	switch strings.TrimPrefix(c.Request.URL.Path, pprofPrefix) {
 	case "cmdline":
-		c.w.reply(200, typeText, []byte(os.Args[0])) // without the arguments: they may contain the cluster's key
+		c.Writer.Reply(200, web.TypeText, []byte(os.Args[0])) // without the arguments: they may contain the cluster's key
 	case "profile":
-		pprof.Profile(c.w.ResponseWriter, c.r)
+		pprof.Profile(c.Writer.ResponseWriter, c.Request)
 	case "symbol":
-		pprof.Symbol(c.w.ResponseWriter, c.r)
+		pprof.Symbol(c.Writer.ResponseWriter, c.Request)
 	case "trace":
-		pprof.Trace(c.w.ResponseWriter, c.r)
+		pprof.Trace(c.Writer.ResponseWriter, c.Request)
 	default:
-		pprof.Index(c.w.ResponseWriter, c.r)
+		pprof.Index(c.Writer.ResponseWriter, c.Request)
 	}
 }

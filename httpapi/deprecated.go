@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"berth/httpapi/internal/web"
 	"berth/internal/problems"
 
 	"berth"
@@ -137,20 +138,22 @@ var legacyAccess = map[string]Access{
 	"PUT /v1/snapshot":               {Resource: "operator", Verb: Write},
 }
 
-// authorize asks Config.Authorizer, if there is one.
-func (c *call) authorize(resource, verb, name string) error {
-	if c.s.cfg.Authorizer == nil {
+// authorizerFunc adapts an Authorizer to the calls. It returns nil for nil.
+func authorizerFunc(a Authorizer) func(ctx context.Context, token, resource, verb, name string) error {
+	if a == nil {
 		return nil
 	}
-	return c.s.cfg.Authorizer.Authorize(c.ctx, c.secret, Access{resource, verb, name})
+	return func(ctx context.Context, token, resource, verb, name string) error {
+		return a.Authorize(ctx, token, Access{resource, verb, name})
+	}
 }
 
 // authorizeEndpoint asks Config.Authorizer about the endpoint and the name in the path.
-func (c *call) authorizeEndpoint() error {
+func (c *request) authorizeEndpoint() error {
 	if c.s.cfg.Authorizer == nil {
 		return nil
 	}
-	e := c.endpoint
+	e := c.row
 	route := e.methods + " " + e.path
 	switch route {
 	case "PUT /v1/agent/service/register", "PUT /v1/agent/check/register", "PUT /v1/txn",
@@ -161,55 +164,16 @@ func (c *call) authorizeEndpoint() error {
 	a, listed := legacyAccess[route]
 	switch {
 	case listed:
-	case strings.HasPrefix(e.path, "/v1/acl/") && reads(c.r.Method):
+	case strings.HasPrefix(e.path, "/v1/acl/") && web.IsRead(c.Request.Method):
 		a = Access{Resource: "acl", Verb: Read}
 	case strings.HasPrefix(e.path, "/v1/acl/"):
 		a = Access{Resource: "acl", Verb: Write}
-	case e.need.scope == nothing:
+	case e.need.Scope == web.Nothing:
 		a = Access{Resource: "operator", Verb: Read}
 	default:
-		a = Access{Resource: e.need.what.String(), Verb: e.need.level.String()}
+		a = Access{Resource: e.need.What.String(), Verb: e.need.Level.String()}
 	}
-	return c.authorize(a.Resource, a.Verb, c.tail)
-}
-
-// authorizeCheck asks about the service of a check, or about the node for a check without one.
-func (c *call) authorizeCheck(serviceID string) error {
-	if c.s.cfg.Authorizer == nil {
-		return nil
-	}
-	if serviceID == "" {
-		return c.authorize("node", Write, c.s.cfg.Self.NodeName)
-	}
-	if s := localService(c, serviceID); s != nil {
-		return c.authorize("service", Write, s.Name)
-	}
-	return c.authorize("service", Write, serviceID)
-}
-
-func (c *call) authorizeRegistration(r *berth.Registration) error {
-	if err := c.authorize("node", Write, r.Node); err != nil || r.Service == nil {
-		return err
-	}
-	return c.authorize("service", Write, r.Service.Name)
-}
-
-func (c *call) authorizeTxnOp(op *berth.TxnOp, writes bool) error {
-	verb := Read
-	if writes {
-		verb = Write
-	}
-	switch {
-	case op.KV != nil:
-		return c.authorize("key", verb, op.KV.Entry.Key)
-	case op.Node != nil:
-		return c.authorize("node", verb, op.Node.Node.Name)
-	case op.Service != nil:
-		return c.authorize("service", verb, op.Service.Service.Name)
-	case op.Check != nil:
-		return c.authorize("node", verb, op.Check.Check.Node)
-	}
-	return c.authorize("session", verb, op.Session.Session.Node)
+	return c.AskAuthorizer(a.Resource, a.Verb, c.Tail)
 }
 
 // inferDependencies is for programs written against 0.2.0, whose Config had no fields for these methods of Store and

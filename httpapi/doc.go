@@ -3,8 +3,8 @@
 // One table (endpoints.go) says for every path which methods it accepts, where a request must
 // run, which parameters it has and which handler answers. One middleware (middleware.go) checks
 // every request in a fixed order: path, limits, method, parameters, authorization, placement.
-// The store forwards a request to another agent if its data is there. A handler uses only its interface in
-// resources.go.
+// The store forwards a request to another agent if its data is there.
 //
-// Only respond.go chooses statuses.
+// The handlers are in a package for each feature below internal, and handlers.go gives each its part of the
+// configuration. Only internal/web turns errors into statuses.
 package httpapi

@@ -1,149 +1,155 @@
 package httpapi
 
-import "berth/internal/acl"
+import (
+	"berth/httpapi/internal/web"
+	"berth/internal/acl"
+)
 
 // endpoints is the table of all endpoints; other paths are answered with 404. Its columns are the
 // fields of endpoint in table.go.
-func endpoints() []endpoint {
+func (h *handlers) endpoints() []endpoint {
 	var all []endpoint
-	for _, part := range [][]endpoint{agentEndpoints(), agentWriteEndpoints(), agentControlEndpoints(), catalogEndpoints(),
-		healthEndpoints(), kvEndpoints(), sessionEndpoints(), eventEndpoints(), txnEndpoints(), coordinateEndpoints(), queryEndpoints(),
-		failoverEndpoints(), operatorEndpoints(), statusEndpoints(), aclEndpoints()} {
+	for _, part := range [][]endpoint{h.agentEndpoints(), h.agentWriteEndpoints(), h.agentControlEndpoints(), h.catalogEndpoints(),
+		h.healthEndpoints(), h.kvEndpoints(), h.sessionEndpoints(), h.eventEndpoints(), h.txnEndpoints(), h.coordinateEndpoints(), h.queryEndpoints(),
+		h.failoverEndpoints(), h.operatorEndpoints(), h.statusEndpoints(), h.aclEndpoints()} {
 		all = append(all, part...)
 	}
 	return all
 }
 
-func agentEndpoints() []endpoint {
+// endpoints returns the table for reading: its handlers cannot be called.
+func endpoints() []endpoint { return new(handlers).endpoints() }
+
+func (h *handlers) agentEndpoints() []endpoint {
 	return []endpoint{
-		{path: "/v1/agent/self", methods: "GET", place: onNode, need: need{ownNode, acl.Agent, acl.Read}, handle: agentSelf, tenancy: tenancyIgnored},
-		{path: "/v1/agent/version", methods: "GET", need: need{scope: nothing}, handle: agentVersion, tenancy: tenancyIgnored},
-		{path: "/v1/agent/members", methods: "GET", need: need{inAnswer, acl.Node, acl.Read}, handle: agentMembers, tenancy: tenancyPartition},
-		{path: "/v1/agent/services", methods: "GET", need: need{inAnswer, acl.Service, acl.Read}, handle: agentServices, also: "/v1/agent/service/"},
-		{path: "/v1/agent/service/", methods: "GET", need: need{inHandler, acl.Service, acl.Read}, handle: agentServiceByID, name: "service ID"},
-		{path: "/v1/agent/checks", methods: "GET", need: need{inAnswer, acl.Service, acl.Read}, handle: agentChecks},
-		{path: "/v1/agent/health/service/id/", methods: "GET", need: need{inHandler, acl.Service, acl.Read}, handle: agentHealthByID, name: "serviceID", also: "/v1/agent/service/,/v1/agent/checks"},
-		{path: "/v1/agent/health/service/name/", methods: "GET", need: need{inPath, acl.Service, acl.Read}, handle: agentHealthByName, name: "service Name", also: "/v1/agent/service/,/v1/agent/checks"},
-		{path: "/v1/agent/host", methods: "GET", need: need{noName, acl.Operator, acl.Read}, handle: agentHost, tenancy: tenancyIgnored},
-		{path: "/v1/agent/metrics", methods: "GET", need: need{ownNode, acl.Agent, acl.Read}, handle: agentMetrics, tenancy: tenancyIgnored},
-		{path: "/v1/agent/metrics/stream", methods: "GET", need: need{ownNode, acl.Agent, acl.Read}, handle: agentMetricsStream, endless: true, tenancy: tenancyIgnored},
-		{path: "/v1/agent/monitor", methods: "GET", need: need{ownNode, acl.Agent, acl.Read}, handle: agentMonitor, endless: true, tenancy: tenancyIgnored},
-		{path: "/v1/agent/explain", methods: "GET", place: onNode, need: need{ownNode, acl.Agent, acl.Read}, handle: agentExplain},
-		{path: "/v1/agent/lookups", methods: "GET", place: onNode, need: need{ownNode, acl.Node, acl.Read},
-			handle: agentLookups},
-		{path: "/v1/agent/resolve", methods: "GET", place: onNode, need: need{ownNode, acl.Agent, acl.Read}, handle: agentResolve},
-		{path: "/v1/agent/reach/", methods: "GET", need: need{inAnswer, acl.Service, acl.Read}, handle: agentReach,
+		{path: "/v1/agent/self", methods: "GET", place: web.OnNode, need: needs(web.OwnNode, acl.Agent, acl.Read), handle: h.agent.Self, tenancy: web.TenancyIgnored},
+		{path: "/v1/agent/version", methods: "GET", need: noNeed, handle: h.agent.Version, tenancy: web.TenancyIgnored},
+		{path: "/v1/agent/members", methods: "GET", need: needs(web.InAnswer, acl.Node, acl.Read), handle: h.agent.Members, tenancy: web.TenancyPartition},
+		{path: "/v1/agent/services", methods: "GET", need: needs(web.InAnswer, acl.Service, acl.Read), handle: h.agent.Services, also: "/v1/agent/service/"},
+		{path: "/v1/agent/service/", methods: "GET", need: needs(web.InHandler, acl.Service, acl.Read), handle: h.agent.ServiceByID, name: "service ID"},
+		{path: "/v1/agent/checks", methods: "GET", need: needs(web.InAnswer, acl.Service, acl.Read), handle: h.agent.Checks},
+		{path: "/v1/agent/health/service/id/", methods: "GET", need: needs(web.InHandler, acl.Service, acl.Read), handle: h.agent.HealthByID, name: "serviceID", also: "/v1/agent/service/,/v1/agent/checks"},
+		{path: "/v1/agent/health/service/name/", methods: "GET", need: needs(web.InPath, acl.Service, acl.Read), handle: h.agent.HealthByName, name: "service Name", also: "/v1/agent/service/,/v1/agent/checks"},
+		{path: "/v1/agent/host", methods: "GET", need: needs(web.NoName, acl.Operator, acl.Read), handle: h.telemetry.Host, tenancy: web.TenancyIgnored},
+		{path: "/v1/agent/metrics", methods: "GET", need: needs(web.OwnNode, acl.Agent, acl.Read), handle: h.telemetry.Metrics, tenancy: web.TenancyIgnored},
+		{path: "/v1/agent/metrics/stream", methods: "GET", need: needs(web.OwnNode, acl.Agent, acl.Read), handle: h.telemetry.MetricsStream, endless: true, tenancy: web.TenancyIgnored},
+		{path: "/v1/agent/monitor", methods: "GET", need: needs(web.OwnNode, acl.Agent, acl.Read), handle: h.telemetry.Monitor, endless: true, tenancy: web.TenancyIgnored},
+		{path: "/v1/agent/explain", methods: "GET", place: web.OnNode, need: needs(web.OwnNode, acl.Agent, acl.Read), handle: h.diag.AgentExplain},
+		{path: "/v1/agent/lookups", methods: "GET", place: web.OnNode, need: needs(web.OwnNode, acl.Node, acl.Read),
+			handle: h.diag.AgentLookups},
+		{path: "/v1/agent/resolve", methods: "GET", place: web.OnNode, need: needs(web.OwnNode, acl.Agent, acl.Read), handle: h.diag.AgentResolve},
+		{path: "/v1/agent/reach/", methods: "GET", need: needs(web.InAnswer, acl.Service, acl.Read), handle: h.diag.AgentReach,
 			name: "service name", also: "/v1/health/service/,/v1/health/checks/,/v1/catalog/service/," +
 				"/v1/catalog/node/,/v1/catalog/node-services/"},
 	}
 }
 
-func agentWriteEndpoints() []endpoint {
+func (h *handlers) agentWriteEndpoints() []endpoint {
 	return []endpoint{
-		{path: "/v1/agent/service/register", methods: "PUT", need: need{inHandler, acl.Service, acl.Write}, handle: agentServiceRegister, also: "/v1/agent/check/register"},
-		{path: "/v1/agent/service/deregister/", methods: "PUT", need: need{inHandler, acl.Service, acl.Write}, handle: agentServiceDeregister, name: "service ID", also: "/v1/agent/check/deregister/"},
-		{path: "/v1/agent/service/maintenance/", methods: "PUT", place: onNode, need: need{inHandler, acl.Service, acl.Write}, handle: agentServiceMaintenance, name: "service ID"},
-		{path: "/v1/agent/maintenance", methods: "PUT", place: onNode, need: need{ownNode, acl.Node, acl.Write}, handle: agentMaintenance},
-		{path: "/v1/agent/check/register", methods: "PUT", need: need{inHandler, acl.Service, acl.Write}, handle: agentCheckRegister},
-		{path: "/v1/agent/check/deregister/", methods: "PUT", need: need{inHandler, acl.Service, acl.Write}, handle: agentCheckDeregister, name: "check ID"},
-		{path: "/v1/agent/check/pass/", methods: "PUT", need: need{inHandler, acl.Service, acl.Write}, handle: agentCheckPass, ttlUpdate: true, name: "check ID", also: "/v1/agent/check/update/"},
-		{path: "/v1/agent/check/warn/", methods: "PUT", need: need{inHandler, acl.Service, acl.Write}, handle: agentCheckWarn, ttlUpdate: true, name: "check ID", also: "/v1/agent/check/update/"},
-		{path: "/v1/agent/check/fail/", methods: "PUT", need: need{inHandler, acl.Service, acl.Write}, handle: agentCheckFail, ttlUpdate: true, name: "check ID", also: "/v1/agent/check/update/"},
-		{path: "/v1/agent/check/update/", methods: "PUT", need: need{inHandler, acl.Service, acl.Write}, handle: agentCheckUpdate, ttlUpdate: true, name: "check ID", also: "/v1/agent/check/pass/,/v1/agent/check/warn/,/v1/agent/check/fail/"},
+		{path: "/v1/agent/service/register", methods: "PUT", need: needs(web.InHandler, acl.Service, acl.Write), handle: h.agent.ServiceRegister, also: "/v1/agent/check/register"},
+		{path: "/v1/agent/service/deregister/", methods: "PUT", need: needs(web.InHandler, acl.Service, acl.Write), handle: h.agent.ServiceDeregister, name: "service ID", also: "/v1/agent/check/deregister/"},
+		{path: "/v1/agent/service/maintenance/", methods: "PUT", place: web.OnNode, need: needs(web.InHandler, acl.Service, acl.Write), handle: h.agent.ServiceMaintenance, name: "service ID"},
+		{path: "/v1/agent/maintenance", methods: "PUT", place: web.OnNode, need: needs(web.OwnNode, acl.Node, acl.Write), handle: h.agent.Maintenance},
+		{path: "/v1/agent/check/register", methods: "PUT", need: needs(web.InHandler, acl.Service, acl.Write), handle: h.agent.CheckRegister},
+		{path: "/v1/agent/check/deregister/", methods: "PUT", need: needs(web.InHandler, acl.Service, acl.Write), handle: h.agent.CheckDeregister, name: "check ID"},
+		{path: "/v1/agent/check/pass/", methods: "PUT", need: needs(web.InHandler, acl.Service, acl.Write), handle: h.agent.CheckPass, ttlUpdate: true, name: "check ID", also: "/v1/agent/check/update/"},
+		{path: "/v1/agent/check/warn/", methods: "PUT", need: needs(web.InHandler, acl.Service, acl.Write), handle: h.agent.CheckWarn, ttlUpdate: true, name: "check ID", also: "/v1/agent/check/update/"},
+		{path: "/v1/agent/check/fail/", methods: "PUT", need: needs(web.InHandler, acl.Service, acl.Write), handle: h.agent.CheckFail, ttlUpdate: true, name: "check ID", also: "/v1/agent/check/update/"},
+		{path: "/v1/agent/check/update/", methods: "PUT", need: needs(web.InHandler, acl.Service, acl.Write), handle: h.agent.CheckUpdate, ttlUpdate: true, name: "check ID", also: "/v1/agent/check/pass/,/v1/agent/check/warn/,/v1/agent/check/fail/"},
 	}
 }
 
-func agentControlEndpoints() []endpoint {
+func (h *handlers) agentControlEndpoints() []endpoint {
 	return []endpoint{
-		{path: "/v1/agent/join/", methods: "PUT", need: need{ownNode, acl.Agent, acl.Write}, handle: agentJoin, name: "address to join", tenancy: tenancyPartition},
-		{path: "/v1/agent/leave", methods: "PUT", need: need{ownNode, acl.Agent, acl.Write}, handle: agentLeave, tenancy: tenancyIgnored},
-		{path: "/v1/agent/force-leave/", methods: "PUT", need: need{noName, acl.Operator, acl.Write}, handle: agentForceLeave, name: "node name", tenancy: tenancyPartition},
-		{path: "/v1/agent/reload", methods: "PUT", need: need{ownNode, acl.Agent, acl.Write}, handle: agentReload, tenancy: tenancyIgnored},
-		{path: "/v1/agent/token/", methods: "PUT", need: need{ownNode, acl.Agent, acl.Write}, handle: agentToken, tenancy: tenancyIgnored},
-		{path: pathLogin, methods: "POST", need: need{scope: nothing}, handle: loginCreate, tenancy: tenancyIgnored},
-		{path: pathLogin, methods: "PUT", need: need{scope: nothing}, handle: loginRedeem, tenancy: tenancyIgnored},
-		{path: pathLogin, methods: "DELETE", need: need{scope: nothing}, handle: loginEnd, tenancy: tenancyIgnored},
+		{path: "/v1/agent/join/", methods: "PUT", need: needs(web.OwnNode, acl.Agent, acl.Write), handle: h.agent.Join, name: "address to join", tenancy: web.TenancyPartition},
+		{path: "/v1/agent/leave", methods: "PUT", need: needs(web.OwnNode, acl.Agent, acl.Write), handle: h.agent.Leave, tenancy: web.TenancyIgnored},
+		{path: "/v1/agent/force-leave/", methods: "PUT", need: needs(web.NoName, acl.Operator, acl.Write), handle: h.agent.ForceLeave, name: "node name", tenancy: web.TenancyPartition},
+		{path: "/v1/agent/reload", methods: "PUT", need: needs(web.OwnNode, acl.Agent, acl.Write), handle: h.agent.Reload, tenancy: web.TenancyIgnored},
+		{path: "/v1/agent/token/", methods: "PUT", need: needs(web.OwnNode, acl.Agent, acl.Write), handle: h.agent.Token, tenancy: web.TenancyIgnored},
+		{path: pathLogin, methods: "POST", need: noNeed, handle: h.login.Create, tenancy: web.TenancyIgnored},
+		{path: pathLogin, methods: "PUT", need: noNeed, handle: h.login.Redeem, tenancy: web.TenancyIgnored},
+		{path: pathLogin, methods: "DELETE", need: noNeed, handle: h.login.End, tenancy: web.TenancyIgnored},
 	}
 }
 
 // discoveryRead completes an endpoint that reads services, nodes or checks.
-func discoveryRead(p endpoint) endpoint {
-	p.methods, p.place, p.prepare = "GET", onRead, resolveNear
+func (h *handlers) discoveryRead(p endpoint) endpoint {
+	p.methods, p.place, p.prepare = "GET", web.OnRead, h.locator.ResolveNear
 	p.effective, p.discovery = true, true
 	return p
 }
 
-func catalogEndpoints() []endpoint {
+func (h *handlers) catalogEndpoints() []endpoint {
 	return []endpoint{
-		{path: "/v1/catalog/register", methods: "PUT", place: onWrite, need: need{inHandler, acl.Node, acl.Write}, handle: catalogRegister, prepare: placeRegistration,
+		{path: "/v1/catalog/register", methods: "PUT", place: web.OnWrite, need: needs(web.InHandler, acl.Node, acl.Write), handle: h.catalog.Register, prepare: h.catalog.PlaceRegistration,
 			also: "/v1/agent/service/register,/v1/agent/check/register"},
-		{path: "/v1/catalog/deregister", methods: "PUT", place: onWrite, need: need{inHandler, acl.Node, acl.Write}, handle: catalogDeregister, prepare: placeDeregistration,
+		{path: "/v1/catalog/deregister", methods: "PUT", place: web.OnWrite, need: needs(web.InHandler, acl.Node, acl.Write), handle: h.catalog.Deregister, prepare: h.catalog.PlaceDeregistration,
 			also: "/v1/agent/service/deregister/,/v1/agent/check/deregister/"},
-		{path: "/v1/catalog/datacenters", methods: "GET", place: onServer, need: need{scope: nothing}, handle: catalogDatacenters, tenancy: tenancyIgnored},
-		{path: "/v1/catalog/lookups", methods: "GET", place: onServer, need: need{inAnswer, acl.Service, acl.Read},
-			handle: catalogLookups, also: "/v1/agent/lookups"},
-		{path: "/v1/catalog/explain", methods: "GET", place: onServer, need: need{inAnswer, acl.Agent, acl.Read}, handle: catalogExplain, also: "/v1/agent/explain"},
-		{path: "/v1/catalog/changes", methods: "GET", place: onRead, need: need{inAnswer, acl.Node, acl.Read}, handle: catalogChanges, tenancy: tenancyPartition,
+		{path: "/v1/catalog/datacenters", methods: "GET", place: web.OnServer, need: noNeed, handle: h.catalog.Datacenters, tenancy: web.TenancyIgnored},
+		{path: "/v1/catalog/lookups", methods: "GET", place: web.OnServer, need: needs(web.InAnswer, acl.Service, acl.Read),
+			handle: h.diag.CatalogLookups, also: "/v1/agent/lookups"},
+		{path: "/v1/catalog/explain", methods: "GET", place: web.OnServer, need: needs(web.InAnswer, acl.Agent, acl.Read), handle: h.diag.CatalogExplain, also: "/v1/agent/explain"},
+		{path: "/v1/catalog/changes", methods: "GET", place: web.OnRead, need: needs(web.InAnswer, acl.Node, acl.Read), handle: h.catalog.Changes, tenancy: web.TenancyPartition,
 			also: "/v1/catalog/nodes,/v1/catalog/services"},
-		discoveryRead(endpoint{path: "/v1/catalog/nodes", need: need{inAnswer, acl.Node, acl.Read}, handle: catalogNodes, tenancy: tenancyPartition}),
-		discoveryRead(endpoint{path: "/v1/catalog/instances", need: need{inAnswer, acl.Node, acl.Read}, handle: catalogInstances, incremental: true,
+		h.discoveryRead(endpoint{path: "/v1/catalog/nodes", need: needs(web.InAnswer, acl.Node, acl.Read), handle: h.catalog.Nodes, tenancy: web.TenancyPartition}),
+		h.discoveryRead(endpoint{path: "/v1/catalog/instances", need: needs(web.InAnswer, acl.Node, acl.Read), handle: h.catalog.Instances, incremental: true,
 			also: "/v1/catalog/nodes,/v1/catalog/services,/v1/catalog/service/,/v1/health/service/,/v1/health/state/"}),
-		discoveryRead(endpoint{path: "/v1/catalog/services", need: need{inAnswer, acl.Service, acl.Read}, handle: catalogServices, cacheable: true}),
-		discoveryRead(endpoint{path: "/v1/catalog/service/", need: need{inAnswer, acl.Service, acl.Read}, handle: catalogService, name: "service name", cacheable: true}),
-		discoveryRead(endpoint{path: "/v1/catalog/node/", need: need{inAnswer, acl.Node, acl.Read}, handle: catalogNode, name: "node name",
+		h.discoveryRead(endpoint{path: "/v1/catalog/services", need: needs(web.InAnswer, acl.Service, acl.Read), handle: h.catalog.Services, cacheable: true}),
+		h.discoveryRead(endpoint{path: "/v1/catalog/service/", need: needs(web.InAnswer, acl.Service, acl.Read), handle: h.catalog.Service, name: "service name", cacheable: true}),
+		h.discoveryRead(endpoint{path: "/v1/catalog/node/", need: needs(web.InAnswer, acl.Node, acl.Read), handle: h.catalog.Node, name: "node name",
 			also: "/v1/catalog/node-services/,/v1/agent/services,/v1/agent/service/"}),
-		discoveryRead(endpoint{path: "/v1/catalog/node-services/", need: need{inAnswer, acl.Node, acl.Read}, handle: catalogNodeServices, name: "node name",
+		h.discoveryRead(endpoint{path: "/v1/catalog/node-services/", need: needs(web.InAnswer, acl.Node, acl.Read), handle: h.catalog.NodeServices, name: "node name",
 			also: "/v1/catalog/node/,/v1/agent/services,/v1/agent/service/"}),
 	}
 }
 
-func healthEndpoints() []endpoint {
+func (h *handlers) healthEndpoints() []endpoint {
 	return []endpoint{
-		discoveryRead(endpoint{path: "/v1/health/service/", need: need{inAnswer, acl.Service, acl.Read}, handle: healthService, name: "service name", cacheable: true,
+		h.discoveryRead(endpoint{path: "/v1/health/service/", need: needs(web.InAnswer, acl.Service, acl.Read), handle: h.catalog.HealthService, name: "service name", cacheable: true,
 			also: "/v1/catalog/service/,/v1/health/checks/"}),
-		discoveryRead(endpoint{path: "/v1/health/node/", need: need{inAnswer, acl.Node, acl.Read}, handle: healthNode, name: "node name", also: "/v1/agent/checks"}),
-		discoveryRead(endpoint{path: "/v1/health/checks/", need: need{inAnswer, acl.Service, acl.Read}, handle: healthChecks, name: "service name"}),
-		discoveryRead(endpoint{path: "/v1/health/state/", need: need{inAnswer, acl.Node, acl.Read}, handle: healthState, name: "check state",
+		h.discoveryRead(endpoint{path: "/v1/health/node/", need: needs(web.InAnswer, acl.Node, acl.Read), handle: h.catalog.HealthNode, name: "node name", also: "/v1/agent/checks"}),
+		h.discoveryRead(endpoint{path: "/v1/health/checks/", need: needs(web.InAnswer, acl.Service, acl.Read), handle: h.catalog.HealthChecks, name: "service name"}),
+		h.discoveryRead(endpoint{path: "/v1/health/state/", need: needs(web.InAnswer, acl.Node, acl.Read), handle: h.catalog.HealthState, name: "check state",
 			also: "/v1/health/node/,/v1/health/checks/,/v1/agent/checks"}),
-		{path: "/v1/health/problems", methods: "GET", place: onLeaderOrAgent, need: need{inAnswer, acl.Service, acl.Read}, handle: healthProblems,
+		{path: "/v1/health/problems", methods: "GET", place: web.OnLeaderOrAgent, need: needs(web.InAnswer, acl.Service, acl.Read), handle: h.status.Problems,
 			also: "/v1/health/state/,/v1/health/service/,/v1/agent/explain"},
-		{path: "/v1/health/undrained/", methods: "GET", place: onServer, need: need{inPath, acl.Service, acl.Read},
-			handle: healthUndrained, name: "service name", also: "/v1/health/service/"},
-		{path: "/v1/health/problem/", methods: "DELETE", place: onLeaderOrAgent, need: need{inHandler, acl.Service, acl.Write}, handle: healthDismiss, name: "problem ID"},
+		{path: "/v1/health/undrained/", methods: "GET", place: web.OnServer, need: needs(web.InPath, acl.Service, acl.Read),
+			handle: h.diag.Undrained, name: "service name", also: "/v1/health/service/"},
+		{path: "/v1/health/problem/", methods: "DELETE", place: web.OnLeaderOrAgent, need: needs(web.InHandler, acl.Service, acl.Write), handle: h.status.DismissProblem, name: "problem ID"},
 	}
 }
 
-func kvEndpoints() []endpoint {
+func (h *handlers) kvEndpoints() []endpoint {
 	return []endpoint{
-		{path: "/v1/kv/", methods: "GET", place: onRead, need: need{inHandler, acl.Key, acl.Read}, handle: kvGet},
-		{path: "/v1/kv/", methods: "PUT", place: onWrite, need: need{inPath, acl.Key, acl.Write}, handle: kvPut, name: "key name", limit: limitKV, binary: true},
-		{path: "/v1/kv/", methods: "DELETE", place: onWrite, need: need{inHandler, acl.Key, acl.Write}, handle: kvDelete},
+		{path: "/v1/kv/", methods: "GET", place: web.OnRead, need: needs(web.InHandler, acl.Key, acl.Read), handle: h.kv.Get},
+		{path: "/v1/kv/", methods: "PUT", place: web.OnWrite, need: needs(web.InPath, acl.Key, acl.Write), handle: h.kv.Put, name: "key name", limit: web.LimitKV, binary: true},
+		{path: "/v1/kv/", methods: "DELETE", place: web.OnWrite, need: needs(web.InHandler, acl.Key, acl.Write), handle: h.kv.Delete},
 	}
 }
 
-func sessionEndpoints() []endpoint {
+func (h *handlers) sessionEndpoints() []endpoint {
 	return []endpoint{
-		{path: "/v1/session/create", methods: "PUT", place: onWrite, need: need{inHandler, acl.Session, acl.Write}, handle: sessionCreate, prepare: prepareSession},
-		{path: "/v1/session/destroy/", methods: "PUT", place: onWrite, need: need{inHandler, acl.Session, acl.Write}, handle: sessionDestroy, name: "session", also: "/v1/kv/"},
-		{path: "/v1/session/renew/", methods: "PUT", place: onWrite, need: need{inHandler, acl.Session, acl.Write}, handle: sessionRenew, name: "session"},
-		{path: "/v1/session/info/", methods: "GET", place: onRead, need: need{inAnswer, acl.Session, acl.Read}, handle: sessionInfo, name: "session"},
-		{path: "/v1/session/node/", methods: "GET", place: onRead, need: need{inAnswer, acl.Session, acl.Read}, handle: sessionNode, name: "node name", also: "/v1/session/info/"},
-		{path: "/v1/session/list", methods: "GET", place: onRead, need: need{inAnswer, acl.Session, acl.Read}, handle: sessionList, also: "/v1/session/node/,/v1/session/info/"},
+		{path: "/v1/session/create", methods: "PUT", place: web.OnWrite, need: needs(web.InHandler, acl.Session, acl.Write), handle: h.session.Create, prepare: h.session.Prepare},
+		{path: "/v1/session/destroy/", methods: "PUT", place: web.OnWrite, need: needs(web.InHandler, acl.Session, acl.Write), handle: h.session.Destroy, name: "session", also: "/v1/kv/"},
+		{path: "/v1/session/renew/", methods: "PUT", place: web.OnWrite, need: needs(web.InHandler, acl.Session, acl.Write), handle: h.session.Renew, name: "session"},
+		{path: "/v1/session/info/", methods: "GET", place: web.OnRead, need: needs(web.InAnswer, acl.Session, acl.Read), handle: h.session.Info, name: "session"},
+		{path: "/v1/session/node/", methods: "GET", place: web.OnRead, need: needs(web.InAnswer, acl.Session, acl.Read), handle: h.session.Node, name: "node name", also: "/v1/session/info/"},
+		{path: "/v1/session/list", methods: "GET", place: web.OnRead, need: needs(web.InAnswer, acl.Session, acl.Read), handle: h.session.List, also: "/v1/session/node/,/v1/session/info/"},
 	}
 }
 
-func statusEndpoints() []endpoint {
+func (h *handlers) statusEndpoints() []endpoint {
 	return []endpoint{
-		{path: "/v1/status/health", methods: "GET", place: onAgentOrDC, need: need{scope: nothing}, handle: statusHealth, tenancy: tenancyIgnored},
-		{path: "/v1/status/leader", methods: "GET", place: onServer, need: need{scope: nothing}, handle: statusLeader, tenancy: tenancyIgnored},
-		{path: "/v1/status/peers", methods: "GET", place: onServer, need: need{scope: nothing}, handle: statusPeers, tenancy: tenancyIgnored},
+		{path: "/v1/status/health", methods: "GET", place: web.OnAgentOrDC, need: noNeed, handle: h.status.Health, tenancy: web.TenancyIgnored},
+		{path: "/v1/status/leader", methods: "GET", place: web.OnServer, need: noNeed, handle: h.status.Leader, tenancy: web.TenancyIgnored},
+		{path: "/v1/status/peers", methods: "GET", place: web.OnServer, need: noNeed, handle: h.status.Peers, tenancy: web.TenancyIgnored},
 	}
 }
 
-func eventEndpoints() []endpoint {
+func (h *handlers) eventEndpoints() []endpoint {
 	return []endpoint{
-		{path: "/v1/event/fire/", methods: "PUT,POST", place: onAgentOrDC, need: need{inPath, acl.Event, acl.Write}, handle: eventFire, name: "name", tenancy: tenancyIgnored, binary: true},
-		{path: "/v1/event/list", methods: "GET", need: need{inAnswer, acl.Event, acl.Read}, handle: eventList, tenancy: tenancyIgnored},
+		{path: "/v1/event/fire/", methods: "PUT,POST", place: web.OnAgentOrDC, need: needs(web.InPath, acl.Event, acl.Write), handle: h.event.Fire, name: "name", tenancy: web.TenancyIgnored, binary: true},
+		{path: "/v1/event/list", methods: "GET", need: needs(web.InAnswer, acl.Event, acl.Read), handle: h.event.List, tenancy: web.TenancyIgnored},
 	}
 }
 
@@ -151,38 +157,38 @@ func eventEndpoints() []endpoint {
 const txnAlso = "/v1/kv/,/v1/session/destroy/,/v1/catalog/register,/v1/catalog/deregister,/v1/catalog/node/,/v1/catalog/node-services/," +
 	"/v1/agent/service/register,/v1/agent/service/deregister/,/v1/agent/check/register,/v1/agent/check/deregister/"
 
-func txnEndpoints() []endpoint {
+func (h *handlers) txnEndpoints() []endpoint {
 	return []endpoint{
-		{path: "/v1/txn", methods: "PUT", place: onWrite, need: need{inHandler, acl.Key, acl.Write}, handle: txnApply, prepare: prepareTxn, limit: limitTxn, also: txnAlso},
+		{path: "/v1/txn", methods: "PUT", place: web.OnWrite, need: needs(web.InHandler, acl.Key, acl.Write), handle: h.txn.Apply, prepare: h.txn.Prepare, limit: web.LimitTxn, also: txnAlso},
 	}
 }
 
-func coordinateEndpoints() []endpoint {
+func (h *handlers) coordinateEndpoints() []endpoint {
 	return []endpoint{
-		{path: "/v1/coordinate/datacenters", methods: "GET", place: onServer, need: need{scope: nothing}, handle: coordinateDatacenters, tenancy: tenancyIgnored},
-		{path: "/v1/coordinate/nodes", methods: "GET", place: onRead, need: need{inAnswer, acl.Node, acl.Read}, handle: coordinateNodes, tenancy: tenancyPartition, also: "/v1/coordinate/node/"},
-		{path: "/v1/coordinate/node/", methods: "GET", place: onRead, need: need{inPath, acl.Node, acl.Read}, handle: coordinateNode, name: "node name", tenancy: tenancyPartition},
-		{path: "/v1/coordinate/update", methods: "PUT", place: onWrite, need: need{inHandler, acl.Node, acl.Write}, handle: coordinateUpdate, tenancy: tenancyPartition},
+		{path: "/v1/coordinate/datacenters", methods: "GET", place: web.OnServer, need: noNeed, handle: h.coordinate.Datacenters, tenancy: web.TenancyIgnored},
+		{path: "/v1/coordinate/nodes", methods: "GET", place: web.OnRead, need: needs(web.InAnswer, acl.Node, acl.Read), handle: h.coordinate.Nodes, tenancy: web.TenancyPartition, also: "/v1/coordinate/node/"},
+		{path: "/v1/coordinate/node/", methods: "GET", place: web.OnRead, need: needs(web.InPath, acl.Node, acl.Read), handle: h.coordinate.Node, name: "node name", tenancy: web.TenancyPartition},
+		{path: "/v1/coordinate/update", methods: "PUT", place: web.OnWrite, need: needs(web.InHandler, acl.Node, acl.Write), handle: h.coordinate.Update, tenancy: web.TenancyPartition},
 	}
 }
 
-func queryEndpoints() []endpoint {
+func (h *handlers) queryEndpoints() []endpoint {
 	return []endpoint{
-		{path: "/v1/query", methods: "GET", place: onRead, need: need{inAnswer, acl.Query, acl.Read}, handle: queryList, tenancy: tenancyIgnored, effective: true},
-		{path: "/v1/query", methods: "POST", place: onWrite, need: need{inHandler, acl.Query, acl.Write}, handle: queryCreate, tenancy: tenancyIgnored},
-		{path: "/v1/query/", methods: "GET", place: onRead, need: need{inHandler, acl.Query, acl.Read}, handle: queryGet, tenancy: tenancyIgnored, effective: true, cacheable: true, prepare: addSource, also: "/v1/health/service/,/v1/health/checks/,/v1/catalog/service/"},
-		{path: "/v1/query/", methods: "PUT,DELETE", place: onWrite, need: need{inHandler, acl.Query, acl.Write}, handle: queryChange, name: "query ID", tenancy: tenancyIgnored},
+		{path: "/v1/query", methods: "GET", place: web.OnRead, need: needs(web.InAnswer, acl.Query, acl.Read), handle: h.query.List, tenancy: web.TenancyIgnored, effective: true},
+		{path: "/v1/query", methods: "POST", place: web.OnWrite, need: needs(web.InHandler, acl.Query, acl.Write), handle: h.query.Create, tenancy: web.TenancyIgnored},
+		{path: "/v1/query/", methods: "GET", place: web.OnRead, need: needs(web.InHandler, acl.Query, acl.Read), handle: h.query.Get, tenancy: web.TenancyIgnored, effective: true, cacheable: true, prepare: h.locator.AddSource, also: "/v1/health/service/,/v1/health/checks/,/v1/catalog/service/"},
+		{path: "/v1/query/", methods: "PUT,DELETE", place: web.OnWrite, need: needs(web.InHandler, acl.Query, acl.Write), handle: h.query.Change, name: "query ID", tenancy: web.TenancyIgnored},
 	}
 }
 
-func failoverEndpoints() []endpoint {
-	write := need{inHandler, acl.Service, acl.Write}
+func (h *handlers) failoverEndpoints() []endpoint {
+	write := needs(web.InHandler, acl.Service, acl.Write)
 	return []endpoint{
-		{path: "/v1/failover", methods: "GET", place: onLeaderOrAgent, need: need{inAnswer, acl.Service, acl.Read},
-			handle: failoverList, prepare: placeFailoverList, also: "/v1/health/service/"},
-		{path: "/v1/failover/", methods: "PUT", place: onWrite, need: write, handle: failoverSet, name: "service name",
+		{path: "/v1/failover", methods: "GET", place: web.OnLeaderOrAgent, need: needs(web.InAnswer, acl.Service, acl.Read),
+			handle: h.failover.List, prepare: h.failover.PlaceList, also: "/v1/health/service/"},
+		{path: "/v1/failover/", methods: "PUT", place: web.OnWrite, need: write, handle: h.failover.Set, name: "service name",
 			also: "/v1/health/service/"},
-		{path: "/v1/failover/", methods: "DELETE", place: onWrite, need: write, handle: failoverRemove,
+		{path: "/v1/failover/", methods: "DELETE", place: web.OnWrite, need: write, handle: h.failover.Remove,
 			name: "service name"},
 	}
 }
@@ -192,79 +198,80 @@ const snapshotAlso = "/v1/kv/,/v1/txn,/v1/catalog/changes,/v1/catalog/nodes,/v1/
 	"/v1/health/service/,/v1/health/node/,/v1/health/checks/,/v1/health/state/,/v1/session/info/,/v1/session/node/,/v1/session/list," +
 	"/v1/query,/v1/query/,/v1/failover,/v1/coordinate/nodes,/v1/coordinate/node/"
 
-func operatorEndpoints() []endpoint {
-	read, write := need{noName, acl.Operator, acl.Read}, need{noName, acl.Operator, acl.Write}
+func (h *handlers) operatorEndpoints() []endpoint {
+	read, write := needs(web.NoName, acl.Operator, acl.Read), needs(web.NoName, acl.Operator, acl.Write)
 	return []endpoint{
-		{path: "/v1/operator/raft/configuration", methods: "GET", place: onRead, need: read, handle: raftConfiguration, tenancy: tenancyIgnored},
-		{path: "/v1/operator/raft/transfer-leader", methods: "POST", place: onWrite, need: write, handle: raftTransferLeader, tenancy: tenancyIgnored},
-		{path: "/v1/operator/raft/verify", methods: "POST", place: onWrite, need: write, handle: raftVerify, tenancy: tenancyIgnored},
-		{path: "/v1/operator/federation/accept", methods: "POST", place: onWrite, need: write, handle: federationAccept, tenancy: tenancyIgnored},
-		{path: "/v1/operator/remove/", methods: "GET,PUT", need: write, handle: operatorRemove, name: "node name",
-			alsoNeeds: "acl:write", tenancy: tenancyIgnored,
+		{path: "/v1/operator/raft/configuration", methods: "GET", place: web.OnRead, need: read, handle: h.operator.RaftConfiguration, tenancy: web.TenancyIgnored},
+		{path: "/v1/operator/raft/transfer-leader", methods: "POST", place: web.OnWrite, need: write, handle: h.operator.RaftTransferLeader, tenancy: web.TenancyIgnored},
+		{path: "/v1/operator/raft/verify", methods: "POST", place: web.OnWrite, need: write, handle: h.operator.RaftVerify, tenancy: web.TenancyIgnored},
+		{path: "/v1/operator/federation/accept", methods: "POST", place: web.OnWrite, need: write, handle: h.operator.FederationAccept, tenancy: web.TenancyIgnored},
+		{path: "/v1/operator/remove/", methods: "GET,PUT", need: write, handle: h.operator.RemoveHost, name: "node name",
+			alsoNeeds: "acl:write", tenancy: web.TenancyIgnored,
 			also: "/v1/agent/force-leave/,/v1/operator/raft/peer,/v1/operator/keyring"},
-		{path: "/v1/operator/raft/peer", methods: "DELETE", place: onWrite, need: write, handle: raftRemovePeer, tenancy: tenancyIgnored},
-		{path: "/v1/operator/certificates", methods: "GET", place: onServer, need: read, handle: certificatesList, tenancy: tenancyIgnored},
-		{path: "/v1/operator/certificates", methods: "POST", place: onWrite, need: write, handle: certificatesEnable, tenancy: tenancyIgnored},
-		{path: "/v1/operator/keyring/rotate", methods: "POST", place: onServer, need: need{noName, acl.Keyring, acl.Write}, handle: keyringRotate, tenancy: tenancyIgnored},
-		{path: "/v1/operator/keyring", methods: "GET", place: onServer, need: need{noName, acl.Keyring, acl.Read}, handle: keyring, tenancy: tenancyIgnored},
-		{path: "/v1/operator/keyring", methods: "POST,PUT,DELETE", place: onServer, need: need{noName, acl.Keyring, acl.Write}, handle: keyring, tenancy: tenancyIgnored},
-		{path: "/v1/operator/autopilot/configuration", methods: "GET", place: onRead, need: read, handle: autopilotConfig, tenancy: tenancyIgnored},
-		{path: "/v1/operator/autopilot/configuration", methods: "PUT", place: onWrite, need: write, handle: autopilotSet, tenancy: tenancyIgnored},
-		{path: "/v1/operator/autopilot/health", methods: "GET", place: onWrite, need: read, handle: autopilotHealth, tenancy: tenancyIgnored},
-		{path: "/v1/operator/autopilot/state", methods: "GET", place: onWrite, need: read, handle: autopilotState, tenancy: tenancyIgnored, also: "/v1/operator/autopilot/health"},
-		{path: "/v1/operator/usage", methods: "GET", place: onRead, need: read, handle: operatorUsage, tenancy: tenancyPartition, effective: true},
-		{path: "/v1/snapshot", methods: "GET", place: onRead, need: need{noName, acl.ACL, acl.Write}, handle: snapshotSave, tenancy: tenancyIgnored,
+		{path: "/v1/operator/raft/peer", methods: "DELETE", place: web.OnWrite, need: write, handle: h.operator.RaftRemovePeer, tenancy: web.TenancyIgnored},
+		{path: "/v1/operator/backup", methods: "GET", place: web.OnServer, need: read, handle: h.operator.Backup, tenancy: web.TenancyIgnored},
+		{path: "/v1/operator/certificates", methods: "GET", place: web.OnServer, need: read, handle: h.operator.CertificatesList, tenancy: web.TenancyIgnored},
+		{path: "/v1/operator/certificates", methods: "POST", place: web.OnWrite, need: write, handle: h.operator.CertificatesEnable, tenancy: web.TenancyIgnored},
+		{path: "/v1/operator/keyring/rotate", methods: "POST", place: web.OnServer, need: needs(web.NoName, acl.Keyring, acl.Write), handle: h.operator.KeyringRotate, tenancy: web.TenancyIgnored},
+		{path: "/v1/operator/keyring", methods: "GET", place: web.OnServer, need: needs(web.NoName, acl.Keyring, acl.Read), handle: h.operator.Keyring, tenancy: web.TenancyIgnored},
+		{path: "/v1/operator/keyring", methods: "POST,PUT,DELETE", place: web.OnServer, need: needs(web.NoName, acl.Keyring, acl.Write), handle: h.operator.Keyring, tenancy: web.TenancyIgnored},
+		{path: "/v1/operator/autopilot/configuration", methods: "GET", place: web.OnRead, need: read, handle: h.operator.AutopilotConfig, tenancy: web.TenancyIgnored},
+		{path: "/v1/operator/autopilot/configuration", methods: "PUT", place: web.OnWrite, need: write, handle: h.operator.AutopilotSet, tenancy: web.TenancyIgnored},
+		{path: "/v1/operator/autopilot/health", methods: "GET", place: web.OnWrite, need: read, handle: h.operator.AutopilotHealth, tenancy: web.TenancyIgnored},
+		{path: "/v1/operator/autopilot/state", methods: "GET", place: web.OnWrite, need: read, handle: h.operator.AutopilotState, tenancy: web.TenancyIgnored, also: "/v1/operator/autopilot/health"},
+		{path: "/v1/operator/usage", methods: "GET", place: web.OnRead, need: read, handle: h.operator.Usage, tenancy: web.TenancyPartition, effective: true},
+		{path: "/v1/snapshot", methods: "GET", place: web.OnRead, need: needs(web.NoName, acl.ACL, acl.Write), handle: h.operator.SnapshotSave, tenancy: web.TenancyIgnored,
 			also: snapshotAlso},
-		{path: "/v1/snapshot", methods: "PUT", place: onWrite, need: need{noName, acl.ACL, acl.Write}, handle: snapshotRestore, tenancy: tenancyIgnored, limit: limitStream, binary: true,
+		{path: "/v1/snapshot", methods: "PUT", place: web.OnWrite, need: needs(web.NoName, acl.ACL, acl.Write), handle: h.operator.SnapshotRestore, tenancy: web.TenancyIgnored, limit: web.LimitStream, binary: true,
 			also: txnAlso + ",/v1/txn,/v1/session/create,/v1/query,/v1/query/,/v1/failover/,/v1/coordinate/update"},
 	}
 }
 
-func aclEndpoints() []endpoint {
-	read, write := need{noName, acl.ACL, acl.Read}, need{noName, acl.ACL, acl.Write}
+func (h *handlers) aclEndpoints() []endpoint {
+	read, write := needs(web.NoName, acl.ACL, acl.Read), needs(web.NoName, acl.ACL, acl.Write)
 	out := []endpoint{
-		{path: "/v1/acl/bootstrap", methods: "PUT", place: onWrite, need: need{scope: nothing}, prepare: toPrimary, handle: aclBootstrap},
-		{path: "/v1/acl/replication", methods: "GET", place: onWrite, need: need{scope: nothing}, handle: aclReplication},
-		{path: "/v1/acl/adopt", methods: "POST", place: onWrite, need: write, handle: aclAdopt},
-		{path: "/v1/acl/seen", methods: "GET", place: onRead, need: read, handle: aclSeen},
-		{path: "/v1/acl/seen", methods: "DELETE", place: onWrite, need: write, handle: aclForget},
-		{path: "/v1/acl/propose", methods: "GET", place: onRead, need: read, handle: aclPropose},
-		{path: "/v1/internal/acl/authorize", methods: "POST", place: onServer, need: need{inHandler, acl.ACL, acl.Read}, handle: aclAuthorize},
+		{path: "/v1/acl/bootstrap", methods: "PUT", place: web.OnWrite, need: noNeed, prepare: h.acl.ToPrimary, handle: h.acl.Bootstrap},
+		{path: "/v1/acl/replication", methods: "GET", place: web.OnWrite, need: noNeed, handle: h.acl.Replication},
+		{path: "/v1/acl/adopt", methods: "POST", place: web.OnWrite, need: write, handle: h.acl.Adopt},
+		{path: "/v1/acl/seen", methods: "GET", place: web.OnRead, need: read, handle: h.acl.Seen},
+		{path: "/v1/acl/seen", methods: "DELETE", place: web.OnWrite, need: write, handle: h.acl.ForgetSeen},
+		{path: "/v1/acl/propose", methods: "GET", place: web.OnRead, need: read, handle: h.acl.Propose},
+		{path: "/v1/internal/acl/authorize", methods: "POST", place: web.OnServer, need: needs(web.InHandler, acl.ACL, acl.Read), handle: h.acl.Authorize},
 
-		{path: "/v1/acl/policies", methods: "GET", place: onRead, need: read, handle: aclPolicies},
-		{path: "/v1/acl/policy", methods: "PUT", place: onWrite, need: write, prepare: toPrimary, handle: aclPolicyCreate},
-		{path: "/v1/acl/policy/name/", methods: "GET", place: onRead, need: read, handle: aclPolicyNamed, name: "policy Name"},
-		{path: "/v1/acl/policy/", methods: "GET", place: onRead, need: read, handle: aclPolicyRead, name: "policy ID"},
-		{path: "/v1/acl/policy/", methods: "PUT", place: onWrite, need: write, prepare: toPrimary, handle: aclPolicyUpdate, name: "policy ID"},
-		{path: "/v1/acl/policy/", methods: "DELETE", place: onWrite, need: write, prepare: toPrimary, handle: aclPolicyDelete, name: "policy ID"},
+		{path: "/v1/acl/policies", methods: "GET", place: web.OnRead, need: read, handle: h.acl.Policies},
+		{path: "/v1/acl/policy", methods: "PUT", place: web.OnWrite, need: write, prepare: h.acl.ToPrimary, handle: h.acl.PolicyCreate},
+		{path: "/v1/acl/policy/name/", methods: "GET", place: web.OnRead, need: read, handle: h.acl.PolicyNamed, name: "policy Name"},
+		{path: "/v1/acl/policy/", methods: "GET", place: web.OnRead, need: read, handle: h.acl.PolicyRead, name: "policy ID"},
+		{path: "/v1/acl/policy/", methods: "PUT", place: web.OnWrite, need: write, prepare: h.acl.ToPrimary, handle: h.acl.PolicyUpdate, name: "policy ID"},
+		{path: "/v1/acl/policy/", methods: "DELETE", place: web.OnWrite, need: write, prepare: h.acl.ToPrimary, handle: h.acl.PolicyDelete, name: "policy ID"},
 
-		{path: "/v1/acl/roles", methods: "GET", place: onRead, need: read, handle: aclRoles},
-		{path: "/v1/acl/role", methods: "PUT", place: onWrite, need: write, prepare: toPrimary, handle: aclRoleCreate},
-		{path: "/v1/acl/role/name/", methods: "GET", place: onRead, need: read, handle: aclRoleNamed, name: "role Name"},
-		{path: "/v1/acl/role/", methods: "GET", place: onRead, need: read, handle: aclRoleRead, name: "role ID"},
-		{path: "/v1/acl/role/", methods: "PUT", place: onWrite, need: write, prepare: toPrimary, handle: aclRoleUpdate, name: "role ID"},
-		{path: "/v1/acl/role/", methods: "DELETE", place: onWrite, need: write, prepare: toPrimary, handle: aclRoleDelete, name: "role ID"},
+		{path: "/v1/acl/roles", methods: "GET", place: web.OnRead, need: read, handle: h.acl.Roles},
+		{path: "/v1/acl/role", methods: "PUT", place: web.OnWrite, need: write, prepare: h.acl.ToPrimary, handle: h.acl.RoleCreate},
+		{path: "/v1/acl/role/name/", methods: "GET", place: web.OnRead, need: read, handle: h.acl.RoleNamed, name: "role Name"},
+		{path: "/v1/acl/role/", methods: "GET", place: web.OnRead, need: read, handle: h.acl.RoleRead, name: "role ID"},
+		{path: "/v1/acl/role/", methods: "PUT", place: web.OnWrite, need: write, prepare: h.acl.ToPrimary, handle: h.acl.RoleUpdate, name: "role ID"},
+		{path: "/v1/acl/role/", methods: "DELETE", place: web.OnWrite, need: write, prepare: h.acl.ToPrimary, handle: h.acl.RoleDelete, name: "role ID"},
 
-		{path: "/v1/acl/tokens", methods: "GET", place: onRead, need: read, handle: aclTokens},
-		{path: "/v1/acl/token", methods: "PUT", place: onWrite, need: write, prepare: placeToken, handle: aclTokenCreate},
-		{path: "/v1/acl/token/self", methods: "GET", place: onRead, need: need{scope: nothing}, handle: aclTokenSelf},
-		{path: "/v1/acl/token/", methods: "GET", place: onRead, need: read, handle: aclTokenRead, name: "token AccessorID"},
-		{path: "/v1/acl/token/", methods: "PUT", place: onWrite, need: write, prepare: placeToken, handle: aclTokenUpdate, name: "token AccessorID"},
-		{path: "/v1/acl/token/", methods: "DELETE", place: onWrite, need: write, prepare: placeToken, handle: aclTokenDelete, name: "token AccessorID"},
+		{path: "/v1/acl/tokens", methods: "GET", place: web.OnRead, need: read, handle: h.acl.Tokens},
+		{path: "/v1/acl/token", methods: "PUT", place: web.OnWrite, need: write, prepare: h.acl.PlaceToken, handle: h.acl.TokenCreate},
+		{path: "/v1/acl/token/self", methods: "GET", place: web.OnRead, need: noNeed, handle: h.acl.TokenSelf},
+		{path: "/v1/acl/token/", methods: "GET", place: web.OnRead, need: read, handle: h.acl.TokenRead, name: "token AccessorID"},
+		{path: "/v1/acl/token/", methods: "PUT", place: web.OnWrite, need: write, prepare: h.acl.PlaceToken, handle: h.acl.TokenUpdate, name: "token AccessorID"},
+		{path: "/v1/acl/token/", methods: "DELETE", place: web.OnWrite, need: write, prepare: h.acl.PlaceToken, handle: h.acl.TokenDelete, name: "token AccessorID"},
 
-		{path: "/v1/acl/templated-policies", methods: "GET", place: onServer, need: read, handle: aclTemplates},
-		{path: "/v1/acl/templated-policy/name/", methods: "GET", place: onServer, need: read, handle: aclTemplateNamed, name: "templated policy Name"},
-		{path: "/v1/acl/templated-policy/preview/", methods: "POST", place: onServer, need: read, handle: aclTemplatePreview, name: "templated policy Name"},
+		{path: "/v1/acl/templated-policies", methods: "GET", place: web.OnServer, need: read, handle: h.acl.Templates},
+		{path: "/v1/acl/templated-policy/name/", methods: "GET", place: web.OnServer, need: read, handle: h.acl.TemplateNamed, name: "templated policy Name"},
+		{path: "/v1/acl/templated-policy/preview/", methods: "POST", place: web.OnServer, need: read, handle: h.acl.TemplatePreview, name: "templated policy Name"},
 
 		// Auth methods and binding rules do not exist in berth: there are none of them, and none can be made.
-		{path: "/v1/acl/auth-methods", methods: "GET", place: onRead, need: read, handle: aclNone},
-		{path: "/v1/acl/binding-rules", methods: "GET", place: onRead, need: read, handle: aclNone},
-		{path: "/v1/acl/login", methods: "POST", place: onServer, need: need{scope: nothing}, handle: aclLogin},
-		{path: "/v1/acl/logout", methods: "POST", place: onServer, need: need{inHandler, acl.ACL, acl.Write}, handle: aclLogout},
+		{path: "/v1/acl/auth-methods", methods: "GET", place: web.OnRead, need: read, handle: h.acl.EmptyList},
+		{path: "/v1/acl/binding-rules", methods: "GET", place: web.OnRead, need: read, handle: h.acl.EmptyList},
+		{path: "/v1/acl/login", methods: "POST", place: web.OnServer, need: noNeed, handle: h.acl.Login},
+		{path: "/v1/acl/logout", methods: "POST", place: web.OnServer, need: needs(web.InHandler, acl.ACL, acl.Write), handle: h.acl.Logout},
 	}
 	for i := range out {
-		out[i].tenancy, out[i].handle = tenancyIgnored, whenOn(out[i].handle)
+		out[i].tenancy, out[i].handle = web.TenancyIgnored, h.acl.WhenEnabled(out[i].handle)
 	}
 	// The status needs neither a token nor access control: it says why that is not on yet.
-	return append(out, endpoint{path: "/v1/acl/status", methods: "GET", place: onServer, need: need{scope: nothing}, handle: aclStatus, tenancy: tenancyIgnored})
+	return append(out, endpoint{path: "/v1/acl/status", methods: "GET", place: web.OnServer, need: noNeed, handle: h.acl.Status, tenancy: web.TenancyIgnored})
 }

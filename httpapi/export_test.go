@@ -3,6 +3,8 @@ package httpapi
 import (
 	"net"
 	"net/http"
+
+	"berth/httpapi/internal/web"
 )
 
 // Endpoint is a row of the table as tests see it.
@@ -15,7 +17,7 @@ type Endpoint struct {
 // Endpoints lists the table's rows.
 func Endpoints() (rows []Endpoint) {
 	for _, p := range endpoints() {
-		rows = append(rows, Endpoint{p.path, p.methods, p.also, p.need.scope != undeclared, p.need.scope == nothing, p.place == onNode})
+		rows = append(rows, Endpoint{p.path, p.methods, p.also, p.need.Scope != web.Undeclared, p.need.Scope == web.Nothing, p.place == web.OnNode})
 	}
 	return rows
 }
@@ -33,21 +35,9 @@ func EndpointOf(r *http.Request) Endpoint {
 }
 
 // ServeOn makes a server serve on a listener of a test's own.
-func (s *Server) ServeOn(l net.Listener) { s.listeners = append(s.listeners, s.limitConns(l, false)) }
+func (s *Server) ServeOn(l net.Listener) {
+	s.listeners = append(s.listeners, s.limiter.Listener(l, false))
+}
 
 // LimitOpenFiles makes a server that does not run yet assume an RLIMIT_NOFILE.
-func (s *Server) LimitOpenFiles(n int) { s.descriptors = newDescriptors(n) }
-
-// CachedBytes is the memory that cached answers take.
-func (s *Server) CachedBytes() int {
-	s.health.mu.RLock()
-	defer s.health.mu.RUnlock()
-	n := 0
-	for k, a := range s.health.answers {
-		n += a.size(k)
-	}
-	if n != s.health.bytes {
-		panic("the sum of the sizes is wrong")
-	}
-	return n
-}
+func (s *Server) LimitOpenFiles(n int) { s.limiter = s.newLimiter(n) }

@@ -65,6 +65,7 @@ var fuzzedRequests = []struct{ method, target, body string }{
 	{"GET", "/v1/operator/remove/n2?dc=dc2", ""}, {"PUT", "/v1/operator/remove/n2", ""},
 	{"POST", "/v1/operator/raft/verify", ""},
 	{"POST", "/v1/operator/federation/accept?name=dc2", ""},
+	{"GET", "/v1/operator/backup", ""},
 	{"GET", "/v1/operator/certificates", ""}, {"POST", "/v1/operator/certificates", ""}, {"POST", "/v1/operator/keyring/rotate", ""},
 	{"GET", "/v1/operator/raft/configuration?stale", ""}, {"POST", "/v1/operator/raft/transfer-leader?id=a", ""}, {"DELETE", "/v1/operator/raft/peer?address=10.0.0.9:8300", ""},
 	{"GET", "/v1/operator/keyring?local-only=true&relay-factor=2", ""}, {"POST", "/v1/operator/keyring", `{"Key":"pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s="}`},

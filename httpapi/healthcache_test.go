@@ -75,21 +75,3 @@ func TestHealthService_AlwaysTheStateOfTheMoment(t *testing.T) {
 		same(fmt.Sprint("without ", i))
 	}
 }
-
-// A client that asks for ever new spellings does not make answers pile up.
-func TestHealthService_KeptAnswersAreBounded(t *testing.T) {
-	h := newHarness(t, func(c *httpapi.Config) {
-		c.Store = &steadyStore{c.Store.(*fakeStore), map[string][]*berth.HealthEntry{}, map[string]uint64{}}
-	})
-	output := strings.Repeat("x", 200<<10)
-	for i := range 50 {
-		h.want("PUT", "/v1/catalog/register", fmt.Sprintf(
-			`{"Node":"n","Address":"10.0.0.1","Service":{"Service":"web%d"},"Check":{"Name":"up%d","Output":%q,"ServiceID":"web%d"}}`, i, i, output, i), 200, "true")
-	}
-	for i := range 50 {
-		h.want("GET", fmt.Sprintf("/v1/health/service/web%d", i), "", 200, output)
-		if n := h.srv.CachedBytes(); n > 8<<20 {
-			t.Fatalf("%d bytes are kept", n)
-		}
-	}
-}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"strings"
+
+	"berth/httpapi/internal/web"
 )
 
 // InternalHandler answers requests that other agents forward over port 8300. The endpoints are the same, but the checks of
@@ -14,8 +16,8 @@ func (s *Server) InternalHandler() http.Handler {
 			http.Error(w, textUnknownV1, http.StatusNotFound) // the store answers these
 			return
 		}
-		if r.Header.Get(headerVia) == "wan" && r.Header.Get(headerAs) != "" {
-			r.Header.Set(headerAs, "another datacenter") // which may have a node with the same name
+		if r.Header.Get(web.HeaderVia) == "wan" && r.Header.Get(web.HeaderAs) != "" {
+			r.Header.Set(web.HeaderAs, "another datacenter") // which may have a node with the same name
 		}
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
@@ -28,7 +30,11 @@ func (s *Server) InternalHandler() http.Handler {
 func (s *Server) OwnHandler() http.Handler {
 	inner := s.InternalHandler()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r.Header.Set(headerAs, s.cfg.Self.NodeName)
+		r.Header.Set(web.HeaderAs, s.cfg.Self.NodeName)
 		inner.ServeHTTP(w, r)
 	})
 }
+
+// AdminHandler is for the owner of this host: POST /reset makes a management token without asking for one. The caller makes sure that only
+// root and the agent's user reach it.
+func (s *Server) AdminHandler() http.Handler { return s.handlers.acl.ResetHandler() }

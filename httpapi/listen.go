@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"berth/httpapi/internal/connlimit"
 	"berth/internal/host/sockets"
 )
 
@@ -48,9 +49,15 @@ func (s *Server) listen(addr string, secure bool) error {
 	return nil
 }
 
+// newLimiter returns the limits of connections for a process that may open so many files.
+func (s *Server) newLimiter(openFiles int) *connlimit.Limiter {
+	return connlimit.New(connlimit.Config{Logger: s.log, PerClient: s.cfg.Limits.MaxConnsPerClient,
+		PerListener: s.cfg.Limits.MaxConns, OpenFiles: openFiles})
+}
+
 // wrap adds the limits, and TLS if secure.
 func (s *Server) wrap(l net.Listener, secure bool) net.Listener {
-	l = s.limitConns(l, secure)
+	l = s.limiter.Listener(l, secure)
 	if secure {
 		l = tls.NewListener(l, s.cfg.TLS)
 	}

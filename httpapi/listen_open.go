@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/httpapi/internal/web"
 	"berth/internal/backoff"
 	"berth/internal/host/sockets"
 	"berth/internal/logs"
@@ -188,8 +189,8 @@ func (l admittingListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		client := clientOf(conn.RemoteAddr().String())
-		if l.open.admits(clientOf(l.Addr().String()), client) {
+		client := web.ClientOf(conn.RemoteAddr().String())
+		if l.open.admits(web.ClientOf(l.Addr().String()), client) {
 			return conn, nil
 		}
 		_ = conn.Close()

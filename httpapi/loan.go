@@ -1,30 +1,22 @@
 package httpapi
 
 import (
-	"context"
 	"net/http"
 	"strings"
 
+	"berth/httpapi/internal/web"
 	"berth/internal/acl"
 	"berth/internal/client"
 )
 
-// loan is a token that this agent adds to the requests of a client, which does not get the secret.
-type loan struct {
-	token    func(*http.Request) string // "": there is none now
-	readOnly bool
-}
-
-type loanKey struct{}
-
 // HostHandler is Handler for a socket of this host's administrators: it adds a token to their requests. With readOnly
 // it does so only for reads that show no secret, and the others are anonymous.
 func (s *Server) HostHandler(token func(*http.Request) string, readOnly bool) http.Handler {
-	l := &loan{token, readOnly}
+	l := &web.Loan{Token: token, ReadOnly: readOnly}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !readOnly || s.allowsReader(r) {
 			if secret := token(r); secret != "" { // else the API says what is missing
-				r = r.WithContext(context.WithValue(r.Context(), loanKey{}, l))
+				r = r.WithContext(web.WithLoan(r.Context(), l))
 				r.Header.Set("X-Consul-Token", secret)
 				w.Header().Set(client.HeaderHostToken, "true")
 			}
@@ -45,12 +37,12 @@ func (s *Server) allowsReader(r *http.Request) bool {
 		return false
 	case p.path == pathLogin:
 		return true
-	case !reads(r.Method):
+	case !web.IsRead(r.Method):
 		return false
-	case p.need.scope == nothing:
+	case p.need.Scope == web.Nothing:
 		return !strings.HasPrefix(p.path, "/v1/acl/token")
 	default:
-		return p.need.what != acl.ACL && p.need.what != acl.Keyring && p.need.what != acl.Query &&
-			p.need.level == acl.Read
+		return p.need.What != acl.ACL && p.need.What != acl.Keyring && p.need.What != acl.Query &&
+			p.need.Level == acl.Read
 	}
 }

@@ -6,10 +6,6 @@ import (
 	"strings"
 )
 
-func (p placement) String() string {
-	return [...]string{"agent", "agent, or dc=", "agent, or node=", "any server", "by read mode", "leader", "leader; without one, agent"}[p]
-}
-
 // referencePage returns docs/http-api.md.
 func referencePage() string {
 	var routes, blocked, missing pathRows
@@ -141,18 +137,3 @@ These return 404, as unknown endpoints do in Consul.
 | endpoints | belong to |
 |---|---|
 `
-
-func (n need) String() string {
-	right := fmt.Sprintf("%s:%s", n.what, n.level)
-	switch n.scope {
-	case nothing:
-		return "nothing"
-	case ownNode:
-		return right + " (local)"
-	case inAnswer:
-		return right + " (filtered)"
-	case noName:
-		return right
-	}
-	return right + " (named)"
-}

@@ -3,10 +3,18 @@ package httpapi
 import (
 	"context"
 	"io"
+	"log/slog"
 	"net/http"
 
+	"github.com/hashicorp/go-metrics"
+
 	"berth"
+	"berth/httpapi/internal/failoverapi"
+	"berth/httpapi/internal/model"
+	"berth/httpapi/internal/operatorapi"
+	"berth/httpapi/internal/statusapi"
 	"berth/internal/acl"
+	"berth/internal/join/hostcert"
 )
 
 // Store has everything that all agents of a datacenter share. Handlers never change the values that a
@@ -188,3 +196,37 @@ type Tokens interface {
 	// config_file_service_registration or dns.
 	SetToken(kind, token string) error
 }
+
+// Certificates manages the host certificates of a cluster.
+type Certificates interface {
+	Status() hostcert.Status
+	Enable(context.Context) (hostcert.Status, error) // takes the next step of a conversion
+	Rotate(context.Context) error                    // replaces the gossip key
+	RightsOfHash(ctx context.Context, hash string) (*acl.Rights, error)
+}
+
+// Metrics has the agent's metrics of the last minutes; *metrics.InmemSink implements it.
+type Metrics interface {
+	// DisplayMetrics returns the last complete interval; it does not write to w.
+	DisplayMetrics(w http.ResponseWriter, r *http.Request) (any, error)
+	// Stream encodes each interval when it is complete, until ctx ends.
+	Stream(ctx context.Context, encoder metrics.Encoder)
+}
+
+// Logs is the agent's log.
+type Logs interface {
+	// Watch returns new lines at and above a level, as text or JSON, each with its line break. The log
+	// does not wait for readers: a slow one loses lines. stop closes lines.
+	Watch(level slog.Level, asJSON bool) (lines <-chan []byte, stop func())
+}
+
+// The types of optional fields of Config. They are no aliases, because the exported API has had them here.
+type (
+	agentLookup    interface{ model.AgentIndex }
+	nodePartReader interface{ model.NodeParts }
+	instanceReader interface{ model.InstanceIndex }
+	failoverStore  interface{ failoverapi.Failovers }
+	problemMonitor interface{ statusapi.Monitor }
+	hostRemover    interface{ operatorapi.Remover }
+	stateVerifier  interface{ operatorapi.Verifier }
+)

@@ -11,7 +11,6 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-metrics"
@@ -19,14 +18,15 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"berth"
+	"berth/httpapi/internal/connlimit"
+	"berth/httpapi/internal/web"
 	"berth/internal/choice"
 	"berth/internal/config"
 	"berth/internal/host/sockets"
-	"berth/internal/limits/overload"
-	"berth/internal/logs"
 	"berth/internal/lookups"
 	"berth/internal/problems"
 	"berth/internal/readindex"
+	"berth/internal/wire"
 )
 
 // Config is all that a Server needs. Addrs, Self, Store, Agent and Logger are required; the zero
@@ -64,6 +64,8 @@ type Config struct {
 	Projects func(name string) []string
 	// ReadIndex lets a client agent serve catalog reads in the leader's place; nil: they are forwarded.
 	ReadIndex func(settings string) *readindex.Client
+	// Backup describes this server's scheduled backups; nil: there are none.
+	Backup func() wire.Backup
 	// Failovers serves /v1/failover; nil: there are none.
 	Failovers failoverStore
 	// DNSDomain is the catalog's domain in DNS; "": consul.
@@ -176,29 +178,24 @@ func (c *Config) Validate() error {
 
 // Server serves the API on its listeners.
 type Server struct {
-	cfg       Config
-	log       *slog.Logger
-	table     *table
-	headers   http.Header // for every answer
-	common    []header    // for the answers of endpoints
-	health    healthCache
-	hosts     hostNames
-	pages     http.CrossOriginProtection
-	origins   map[string]bool // of Config.AllowedOrigins
-	listeners []net.Listener
-	base      context.Context // parent of all requests; ends when the server stops
-	stop      context.CancelFunc
+	cfg         Config
+	log         *slog.Logger
+	table       *table
+	handlers    *handlers
+	nameLookups map[string]func(*web.Call) (bool, error) // by the path of an endpoint
+	headers     http.Header                              // for every answer
+	common      []header                                 // for the answers of endpoints
+	hosts       hostNames
+	pages       http.CrossOriginProtection
+	origins     map[string]bool // of Config.AllowedOrigins
+	listeners   []net.Listener
+	base        context.Context // parent of all requests; ends when the server stops
+	stop        context.CancelFunc
 
-	descriptors *descriptors
-	overload    overload.Record
-	turns       chan struct{} // has an element for each request that computes at length
-	compressing atomic.Int64  // long responses
+	shared  *web.Shared
+	limiter *connlimit.Limiter
 
-	logins    logins
 	readIndex *readindex.Client // nil: this agent never stands in for the leader
-
-	portsLogged   logs.Every
-	emptiedLogged [256]logs.Every // by a hash of the client
 }
 
 // New checks the configuration and binds all listeners. When an address is in use, the error names the
@@ -220,8 +217,10 @@ func New(cfg Config) (*Server, error) {
 		cfg.TLS = cfg.TLS.Clone()
 		cfg.TLS.NextProtos = []string{"h2", "http/1.1"}
 	}
-	s := &Server{cfg: cfg, log: cfg.Logger, table: newTable(endpoints()), headers: make(http.Header), common: commonHeaders(&cfg), hosts: newHostNames(cfg.AllowedHosts)}
-	s.descriptors, s.turns = newDescriptors(sockets.OpenFileLimit()), newTurns()
+	s := &Server{cfg: cfg, log: cfg.Logger, headers: make(http.Header), common: commonHeaders(&cfg), hosts: newHostNames(cfg.AllowedHosts)}
+	s.handlers = s.newHandlers()
+	s.table, s.nameLookups = newTable(s.handlers.endpoints()), s.handlers.nameLookups()
+	s.shared, s.limiter = s.newShared(), s.newLimiter(sockets.OpenFileLimit())
 	s.readIndex = newReadIndex(&cfg)
 	for k, v := range cfg.ResponseHeaders {
 		s.headers.Set(k, v)
@@ -251,7 +250,7 @@ func (s *Server) Handler() http.Handler {
 }
 
 // Overload says why clients were refused at a limit of connections in the last minute, or is nil.
-func (s *Server) Overload() error { return s.overload.Recent() }
+func (s *Server) Overload() error { return s.limiter.Overload() }
 
 // Findings implements problems.Source.
 func (s *Server) Findings() []problems.Finding { return problems.KindOverload.If(s.Overload()) }
@@ -296,14 +295,14 @@ func (s *Server) Run(ctx context.Context) error {
 
 func (s *Server) newServer() *http.Server {
 	return &http.Server{
-		Handler:           s.guardSpare(s.Handler()),
+		Handler:           s.limiter.GuardSpare(s.Handler(), s.updatesTTL),
 		ReadHeaderTimeout: s.cfg.Limits.HandshakeTimeout, // bounds the TLS handshake, too
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    s.cfg.Limits.MaxHeaderBytes,
 		ErrorLog:          slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
 		BaseContext:       s.listenerContext,
-		ConnContext:       connContext,
-		ConnState:         connState,
+		ConnContext:       connlimit.ConnContext,
+		ConnState:         connlimit.ConnState,
 	}
 }
 
@@ -315,4 +314,18 @@ func (s *Server) Close() error {
 		errs = append(errs, l.Close())
 	}
 	return errors.Join(errs...)
+}
+
+// Self describes this agent.
+type Self struct {
+	NodeName          string
+	NodeID            string
+	Datacenter        string
+	PrimaryDatacenter string
+	Server            bool
+	Version           string // "1.21.4"
+	Revision          string
+	BuildDate         string // RFC 3339
+	NodeMeta          map[string]string
+	DebugConfig       any // the running configuration without secrets
 }

@@ -6,12 +6,10 @@ import (
 	"time"
 
 	"berth"
+	"berth/httpapi/internal/web"
 	"berth/internal/readindex"
 	"berth/internal/version"
 )
-
-// errUnconfirmed means that the replica's result may differ from the leader's. No header has been set.
-var errUnconfirmed = errors.New("the leader has not confirmed this read")
 
 // newReadIndex returns nil unless this agent may stand in for the leader. The leader's version and options shape a
 // forwarded read, so both must have the same.
@@ -24,30 +22,30 @@ func newReadIndex(c *Config) *readindex.Client {
 }
 
 // mayStandIn reports whether a request is for the leader, and the replica has all that it needs.
-func (c *call) mayStandIn(route berth.Route) bool {
-	return c.s.readIndex != nil && c.local && route.Leader && route.Datacenter == "" &&
-		c.endpoint.discovery && !c.endpoint.incremental && !c.form.has("near") && c.clean == "" && c.isStored == nil
+func (c *request) mayStandIn(route berth.Route) bool {
+	return c.s.readIndex != nil && c.Local && route.Leader && route.Datacenter == "" &&
+		c.row.discovery && !c.row.incremental && !c.Form.Has("near") && c.Clean == "" && c.isStored == nil
 }
 
 // stoodIn serves a read from the replica in the leader's place. If it returns false, the request must be forwarded.
-func (c *call) stoodIn() bool {
-	question := readindex.Question{Token: c.secret, Consistent: c.opts.Consistency == berth.ConsistencyConsistent}
-	deadline := time.Now().Add(c.opts.MaxWait)
+func (c *request) stoodIn() bool {
+	question := readindex.Question{Token: c.Secret, Consistent: c.Opts.Consistency == berth.ConsistencyConsistent}
+	deadline := time.Now().Add(c.Opts.MaxWait)
 	for {
-		former := c.lease
-		c.lease = c.s.readIndex.Acquire(c.ctx, question, c.opts.MinIndex > 0)
+		former := c.Lease
+		c.Lease = c.s.readIndex.Acquire(c.Ctx, question, c.Opts.MinIndex > 0)
 		if former != nil {
 			c.shortenWait(time.Until(deadline), former.Undone())
 		}
-		if c.lease == nil || c.lease.Mode != c.s.cfg.Store.ACLMode() || c.judge() != nil {
+		if c.Lease == nil || c.Lease.Mode != c.s.cfg.Store.ACLMode() || c.Authorize() != nil {
 			return false
 		}
-		if v, err := c.endpoint.handle(c); !errors.Is(err, errUnconfirmed) {
-			c.respond(v, err)
+		if v, err := c.row.handle(&c.Call); !errors.Is(err, web.ErrUnconfirmed) {
+			c.Respond(v, err)
 			return true
 		}
-		if c.opts.MinIndex == 0 || !c.lease.Ended() {
-			c.shortenWait(time.Until(deadline), c.lease.Undone())
+		if c.Opts.MinIndex == 0 || !c.Lease.Ended() {
+			c.shortenWait(time.Until(deadline), c.Lease.Undone())
 			return false
 		}
 	}
@@ -55,27 +53,14 @@ func (c *call) stoodIn() bool {
 
 // shortenWait leaves a blocking query the rest of its time, here or at the leader. After a restore the data is news,
 // whatever its index.
-func (c *call) shortenWait(rest time.Duration, restored bool) {
-	if c.opts.MinIndex == 0 {
+func (c *request) shortenWait(rest time.Duration, restored bool) {
+	if c.Opts.MinIndex == 0 {
 		return
 	}
 	if rest <= 0 || restored {
-		c.opts.MinIndex, c.form = 0, c.form.with("index", "0")
+		c.Opts.MinIndex, c.Form = 0, c.Form.With("index", "0")
 	} else {
-		c.opts.MaxWait, c.form = rest, c.form.with("wait", rest.String())
+		c.Opts.MaxWait, c.Form = rest, c.Form.With("wait", rest.String())
 	}
-	c.r.URL.RawQuery = c.form.encode()
-}
-
-// readLeased is read under a lease. The response has the headers that the leader would set.
-func readLeased[T any](c *call, f reader[T]) (T, error) {
-	q := c.opts
-	q.Consistency, q.Wake, q.Replaced = berth.ConsistencyDefault, c.lease.Disturbed, &c.lease.Replaced
-	v, meta, err := f.since(c.ctx, q, c.lease.Since)
-	if err != nil || !c.lease.Covers(c.ctx, meta.Index) {
-		return v, errUnconfirmed
-	}
-	c.setMeta(berth.QueryMeta{Index: meta.Index, KnownLeader: true})
-	c.setEffective()
-	return v, nil
+	c.Request.URL.RawQuery = c.Form.Encode()
 }

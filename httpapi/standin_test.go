@@ -69,7 +69,7 @@ func (g *guarded) watchAtClient(secret string) <-chan answer {
 	done := g.beginWatch(secret, g.ask("n1", secret, "GET", webHealth, "").index)
 	stacks := make([]byte, 4<<20)
 	testutil.Eventually(g.t, 10*time.Second, 5*time.Millisecond, func() error {
-		if !bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte("httpapi.readLeased")) {
+		if !bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte("web.readLeased")) {
 			return errors.New("no query waits at the replica")
 		}
 		return nil

@@ -1,6 +1,9 @@
 package httpapi
 
 import (
+	"berth/httpapi/internal/web"
+	"berth/internal/acl"
+
 	"net/http"
 	"slices"
 	"strings"
@@ -8,26 +11,13 @@ import (
 	"berth"
 )
 
-// placement says where requests for an endpoint run.
-type placement int
-
-const (
-	onAgent         placement = iota // on the agent that was asked
-	onAgentOrDC                      // there, unless dc= names another datacenter
-	onNode                           // there, unless node= names the agent of another node, in the datacenter of dc=
-	onServer                         // on any server of the datacenter
-	onRead                           // by the read mode: on the leader or on any replica
-	onWrite                          // on the leader
-	onLeaderOrAgent                  // on the leader; without one, on the agent that was asked
-)
-
 // endpoint is one row of the table.
 type endpoint struct {
 	path    string // exact; one that ends in a slash also stands for all paths below it, and for itself without the slash
 	methods string // separated by commas, in the order of the Allow header
-	place   placement
-	need    need // what the client's token must allow
-	handle  handler
+	place   web.Placement
+	need    web.Need // what the client's token must allow
+	handle  web.Handler
 	name    string // what must follow the path, for the error when nothing does; "" when nothing has to
 
 	// also names further paths, separated by commas, whose data this endpoint returns or changes.
@@ -36,21 +26,31 @@ type endpoint struct {
 
 	alsoNeeds string // for the reference: a further permission that the handler checks
 
-	prepare   func(c *call, to *berth.Route) error // runs on the agent that was asked, before the request is placed
-	limit     bodyLimit
-	tenancy   tenancy
+	prepare   func(c *web.Call, to *berth.Route) error // runs on the agent that was asked, before the request is placed
+	limit     web.BodyLimit
+	tenancy   web.Tenancy
 	effective bool // the answer has the header X-Consul-Effective-Consistency
 	discovery bool // discovery_max_stale applies
 	cacheable bool // ?cached applies
 	endless   bool // the response goes on until the client disconnects
-	ttlUpdate bool // it may use a spare connection, see maxSpare
+	ttlUpdate bool // it may use a spare connection, see package connlimit
 	binary    bool // an empty answer to PUT has the type application/octet-stream
 
 	incremental bool // what a blocking query returns depends on when the agent loaded its state
 
+	rules web.Endpoint // the columns that a call needs; set by newTable
+
 	blocked      string   // error text when the configuration blocks the endpoint
 	blockedNames []string // prefixes of the name in the path that the configuration blocks
 }
+
+// needs returns the need for a permission.
+func needs(s web.Scope, what acl.Resource, level acl.Level) web.Need {
+	return web.Need{Scope: s, What: what, Level: level}
+}
+
+// noNeed is for endpoints that every client may use.
+var noNeed = web.Need{Scope: web.Nothing}
 
 // reaches tells whether path is one of those in also.
 func (p *endpoint) reaches(path string) bool {
@@ -95,6 +95,8 @@ func newTable(rows []endpoint) *table {
 	t := &table{rows: rows, exact: make(map[string]*entry), prefixes: make(map[string]*entry)}
 	for i := range rows {
 		p := &rows[i]
+		p.rules = web.Endpoint{Path: p.path, Place: p.place, Need: p.need, Limit: p.limit, Tenancy: p.tenancy,
+			Effective: p.effective, Discovery: p.discovery, Cacheable: p.cacheable, Binary: p.binary}
 		m := t.exact
 		if strings.HasSuffix(p.path, "/") {
 			m = t.prefixes
@@ -131,4 +133,13 @@ func (t *table) find(path string) (e *entry, tail string) {
 		e = t.prefixes[path+"/"]
 	}
 	return e, tail
+}
+
+func (s *Server) updatesTTL(r *http.Request) bool {
+	found, _ := s.table.find(r.URL.Path)
+	if found == nil {
+		return false
+	}
+	p := found.endpoint(r.Method)
+	return p != nil && p.ttlUpdate
 }

@@ -12,6 +12,8 @@ import (
 	"path"
 	"strconv"
 	"sync"
+
+	"berth/httpapi/internal/web"
 )
 
 //go:embed ui
@@ -70,7 +72,7 @@ func (p ownPages) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Cache-Control", "no-cache")
 	h.Set("Vary", "Accept-Encoding")
 	file, found := gzippedUI()[r.URL.Path]
-	if !found || !acceptsGzip(r) {
+	if !found || !web.AcceptsGzip(r) {
 		p.files.ServeHTTP(w, r)
 		return
 	}
@@ -89,7 +91,7 @@ const textUnmarkedPage = "This write comes from a web page of this agent, but no
 
 // unmarked tells whether a page that this server has sent writes without headerUI. Pages of ui_config.dir do not know the header.
 func (s *Server) unmarked(r *http.Request) bool {
-	if reads(r.Method) {
+	if web.IsRead(r.Method) {
 		return false
 	}
 	_, own := s.cfg.UI.(ownPages)

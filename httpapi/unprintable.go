@@ -8,24 +8,27 @@ package httpapi
 import (
 	"net/http"
 	"strings"
+
+	"berth/httpapi/internal/kvapi"
+	"berth/httpapi/internal/web"
 )
 
 // storedNameLookup returns the function that reports whether a name below e is stored. It returns
 // nil for a request that could introduce the name.
-func storedNameLookup(e *entry, method, name string) func(*call) (bool, error) {
+func (s *Server) storedNameLookup(e *entry, method, name string) func(*web.Call) (bool, error) {
 	switch {
 	case e == nil || e.endpoint(method) == nil:
 		return nil
-	case e.path == pathKV && method != http.MethodPut:
-		return hasStoredKey
-	case e.path == pathKV, e.path == "/v1/event/fire/", e.path == "/v1/query/":
+	case e.path == kvapi.Path && method != http.MethodPut:
+		return s.handlers.kv.HasStoredKey
+	case e.path == kvapi.Path, e.path == "/v1/event/fire/", e.path == "/v1/query/":
 		return nil
 	case strings.ContainsRune(name, 0): // it separates the parts of the catalog's keys
 		return nil
 	}
-	return nameLookups[e.path]
+	return s.nameLookups[e.path]
 }
 
-func (c *call) refuseUnprintable() {
-	c.w.reply(http.StatusBadRequest, typeText, []byte(textUnprintable))
+func (c *request) refuseUnprintable() {
+	c.Writer.Reply(http.StatusBadRequest, web.TypeText, []byte(textUnprintable))
 }

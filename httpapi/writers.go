@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
+
+	"berth/httpapi/internal/web"
 )
 
 // headerClient has the address of a client whose write is for the agent of another node.
@@ -19,17 +21,14 @@ func (s *Server) mayWrite(addr netip.Addr) bool {
 		slices.ContainsFunc(s.cfg.AllowWriteFrom, func(p netip.Prefix) bool { return p.Contains(addr) })
 }
 
-// mayOnlyRead reports whether the agent that the client has asked lets it only read.
-func (c *call) mayOnlyRead() bool { return c.r.Header[headerReader] != nil }
-
 // admitWriter applies allow_write_http_from, at the agent that was asked and at the one that node= names.
-func (c *call) admitWriter() error {
+func (c *request) admitWriter() error {
 	switch {
-	case reads(c.r.Method), c.endpoint.path == pathLogin: // a client that may only read must sign in, too
-	case c.local && c.mayOnlyRead():
-		return httpError(http.StatusForbidden, textRestricted+"this agent does not have the address of this client")
-	case c.arrived():
-		addr, err := netip.ParseAddr(c.header(headerClient))
+	case web.IsRead(c.Request.Method), c.row.path == pathLogin: // a client that may only read must sign in, too
+	case c.Local && c.MayOnlyRead():
+		return web.StatusError(http.StatusForbidden, textRestricted+"this agent does not have the address of this client")
+	case c.Arrived():
+		addr, err := netip.ParseAddr(c.RequestHeader(headerClient))
 		if c.s.mayWrite(addr) {
 			return nil
 		}
@@ -37,7 +36,7 @@ func (c *call) admitWriter() error {
 		if err != nil {
 			what = "needs the client's address, which the agent that was asked does not send"
 		}
-		return httpError(http.StatusForbidden,
+		return web.StatusError(http.StatusForbidden,
 			fmt.Sprintf("%s%q %s; send the request to that agent", textRestricted, c.s.cfg.Self.NodeName, what))
 	}
 	return nil
@@ -45,13 +44,13 @@ func (c *call) admitWriter() error {
 
 // clientAsSeenElsewhere returns the address from which the client would reach another host. This
 // host's loopback addresses and Docker networks are not those of the other one.
-func (c *call) clientAsSeenElsewhere() netip.Addr {
-	client := remoteAddr(c.r)
+func (c *request) clientAsSeenElsewhere() netip.Addr {
+	client := web.RemoteAddr(c.Request)
 	host, _ := netip.ParseAddr(c.s.cfg.Store.LocalMember().Addr) // without one, the write is refused there
 	if host.IsLoopback() && client.IsValid() {                   // all agents are on this machine
 		return client
 	}
-	listener, _ := c.ctx.Value(http.LocalAddrContextKey).(*net.TCPAddr)
+	listener, _ := c.Ctx.Value(http.LocalAddrContextKey).(*net.TCPAddr)
 	switch {
 	case !client.IsValid(), client.IsLoopback(),
 		listener != nil && listener.AddrPort().Addr().Unmap().WithZone("") == client,

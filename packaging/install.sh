@@ -51,7 +51,7 @@ contents() { # FILE
 		return
 	fi
 	case $prefix in *' '*) quote='"' ;; *) quote= ;; esac
-	sed "s|^ExecStart=/usr/bin/berth|ExecStart=$quote$prefix/bin/berth$quote|; s|=/usr/bin/berth|=$prefix/bin/berth|
+	sed "s|^\(Exec[A-Za-z]*\)=/usr/bin/berth|\1=$quote$prefix/bin/berth$quote|; s|=/usr/bin/berth|=$prefix/bin/berth|
 		s|file:/usr/|file:$(echo "$prefix" | sed 's/ /%%20/g')/|" "$here/$1"
 }
 

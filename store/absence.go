@@ -16,7 +16,6 @@ import (
 
 	"berth"
 	"berth/internal/acl"
-	"berth/internal/backoff"
 	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
 	"berth/internal/host/hostnet"
@@ -26,6 +25,9 @@ import (
 	"berth/internal/signal"
 	"berth/internal/text/textfile"
 	"berth/store/consensus"
+	"berth/store/internal/decommission"
+	"berth/store/internal/membership"
+	"berth/store/internal/rpc"
 )
 
 // absence is why an agent stays out of its cluster, as datadir.Left has it; "" for a member. It does not change
@@ -84,33 +86,29 @@ func (a absence) finding() problems.Finding {
 func (s *Store) stayOut() {
 	why := s.absence.finding().String()
 	s.log.Warn(why)
-	s.leaving.Store(true)
-	s.lan.Isolate(why)
-	if s.wan != nil {
-		s.wan.Isolate(why)
+	s.cluster.Leaving.Store(true)
+	s.cluster.LAN.Isolate(why)
+	if s.cluster.WAN != nil {
+		s.cluster.WAN.Isolate(why)
 	}
-	_, _ = datadir.CLIToken.In(s.dir.path).Load(nil, func(text []byte) error { // it is never refused
+	_, _ = datadir.CLIToken.In(s.cluster.Dir.Path).Load(nil, func(text []byte) error { // it is never refused
 		s.formerRoot = textfile.Token(text)
 		return nil
 	})
-	out := absentRole{
-		role: s.role, refusal: &berth.InvalidError{Status: http.StatusServiceUnavailable, Text: why},
-		handOvers: &backoff.Backoff{Min: 10 * time.Millisecond, Max: 2 * time.Second}, isExport: s.isExport,
-	}
-	s.router.role, s.reads.role = out, out
+	refusal := &berth.InvalidError{Status: http.StatusServiceUnavailable, Text: why}
+	s.absent, s.router.role = true, absentRole{role: s.role, server: s.cfg.Server, refusal: refusal, isExport: s.isExport}
 }
 
 // declineLeadership reports whether this server is out of its cluster but has won an election, and then returns once
 // another voter leads. It does not remove its own vote, which the quorum may need.
 func (s *server) declineLeadership(ctx context.Context) bool {
-	out, absent := s.router.role.(absentRole)
 	others := s.otherVoters()
-	if !absent || len(others) == 0 {
+	if !s.absent || len(others) == 0 {
 		return false
 	}
 	s.log.Warn("this server is out of its cluster but still has a vote, so it hands leadership over; " +
-		"on another server run: " + removeCommand("", s.cfg.NodeName))
-	for out.handOvers.Wait(ctx) == nil {
+		"on another server run: " + decommission.Command("", s.cfg.NodeName))
+	for s.handOvers.Wait(ctx) == nil {
 		// Raft's own choice could always be the same server, which may be down or out too.
 		if err := s.raft.HandOver(others[rand.IntN(len(others))]); err != nil {
 			s.log.Debug("hand over leadership, will try again", "err", err)
@@ -121,8 +119,15 @@ func (s *server) declineLeadership(ctx context.Context) bool {
 
 func (s *server) otherVoters() []consensus.Server {
 	peers, _ := s.raft.Servers()
-	return slices.DeleteFunc(peers, func(p consensus.Server) bool { return !p.Voter || p.ID == s.id })
+	return slices.DeleteFunc(peers, func(p consensus.Server) bool { return !p.Voter || p.ID == s.cluster.ID })
 }
+
+func (s *server) onlyVoter() bool {
+	peers, _ := s.raft.Servers()
+	return len(peers) > 0 && len(s.otherVoters()) == 0
+}
+
+func (s *server) leadsAlone() bool { return s.started.Load() && s.leads() && len(s.otherVoters()) == 0 }
 
 // Rights returns what a token may do. Root's token ends with the membership, but while this host is out it still
 // controls the own agent, so that root can tell it to join.
@@ -148,13 +153,26 @@ func (s *Store) AutopilotHealth() (berth.AutopilotHealth, error) {
 // absentRole withholds the catalog, which no longer follows the cluster. Its tokens still guard the API.
 type absentRole struct {
 	role
-	refusal   error
-	isExport  func(*http.Request, berth.Route) bool
-	handOvers *backoff.Backoff // spans terms, since servers that are all out pass leadership around
+	server   bool
+	refusal  error
+	isExport func(*http.Request, berth.Route) bool
 }
 
 func (absentRole) synced() bool          { return false }
 func (a absentRole) readable(bool) error { return a.refusal }
+func (absentRole) holdsACL() []string    { return nil }
+
+func (absentRole) editKeys(context.Context, rpc.KeyringRequest) (done bool, err error) {
+	return false, nil
+}
+
+// deniesAlone does not wait for a server to catch up: it never will.
+func (a absentRole) deniesAlone(noLeader error) error {
+	if a.server {
+		return nil
+	}
+	return noLeader
+}
 
 func (a absentRole) forward(w http.ResponseWriter, r *http.Request, route berth.Route) (answered bool) {
 	if a.isExport(r, route) {
@@ -167,20 +185,22 @@ func (a absentRole) forward(w http.ResponseWriter, r *http.Request, route berth.
 // MarkLeft makes a host of `berth init` stay out of its cluster from its next start on. The only voter is exempt:
 // it has the datacenter's data, and there would be nothing left to join.
 func MarkLeft(s *Store) error {
-	if !s.cfg.SetUpByInit || s.absence != "" {
+	if s.absence != "" {
 		return nil
 	}
-	if srv, ok := s.role.(*server); ok {
-		if peers, _ := srv.raft.Servers(); len(peers) > 0 && len(srv.otherVoters()) == 0 {
-			s.log.Info("this is the only server, so its next start continues the cluster")
-			return nil
-		}
+	if s.onlyVoter() {
+		s.log.Info("this is the only server, so its next start continues the cluster")
+		return nil
+	}
+	defer s.cluster.AnnounceLeave()
+	if !s.cfg.SetUpByInit {
+		return nil
 	}
 	return s.markAbsence(string(absenceLeft))
 }
 
 func (s *Store) markAbsence(why string) error {
-	return datadir.Left.In(s.dir.path).Save(why + "\n")
+	return datadir.Left.In(s.cluster.Dir.Path).Save(why + "\n")
 }
 
 // comeBack ends the absence, unless the addresses are mistyped. The caller repeats its join after the restart.
@@ -191,10 +211,10 @@ func (s *Store) comeBack(addrs []string, wan bool) error {
 	if err := s.anyListens(addrs); err != nil {
 		return fmt.Errorf("this host stays out of its cluster: %w", err)
 	}
-	if err := os.Remove(s.dir.join(datadir.Left.Name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(s.cluster.Dir.Join(datadir.Left.Name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := disk.SyncDir(s.dir.path); err != nil {
+	if err := disk.SyncDir(s.cluster.Dir.Path); err != nil {
 		return err
 	}
 	signal.Wake(s.returning)
@@ -207,10 +227,10 @@ func (s *Store) anyListens(addrs []string) error {
 	err := errors.New("no address was given")
 	for _, addr := range addrs {
 		if _, _, noPort := net.SplitHostPort(addr); noPort != nil {
-			addr = joinHostPort(addr, strconv.Itoa(s.lan.Port()))
+			addr = membership.JoinHostPort(addr, strconv.Itoa(s.cluster.LAN.Port()))
 		}
 		var conn net.Conn
-		if conn, err = hostnet.DialTimeout(context.Background(), s.network, addr, listensTimeout); err == nil {
+		if conn, err = hostnet.DialTimeout(context.Background(), s.cluster.Network, addr, listensTimeout); err == nil {
 			return conn.Close()
 		}
 	}

@@ -7,14 +7,12 @@ import (
 
 	"berth"
 	"berth/internal/acl"
+	"berth/store/internal/reads"
 )
 
 // retired reports whether this was the last server of its datacenter, and is out. It has the only copy of the data,
 // which `berth kv export` and `berth snapshot save` must still reach.
-func (s *Store) retired() bool {
-	srv, ok := s.role.(*server)
-	return ok && s.absence != "" && srv.started.Load() && srv.leads() && len(srv.otherVoters()) == 0
-}
+func (s *Store) retired() bool { return s.absence != "" && s.leadsAlone() }
 
 // isExport reports whether a retired server serves r. If root has a token, no other counts: the primary datacenter
 // may have revoked them since.
@@ -29,11 +27,11 @@ func (s *Store) isFormerRoot(secret string) bool {
 }
 
 // exportReads is for the reads behind isExport, which absentRole would refuse.
-func (s *Store) exportReads() *reads {
+func (s *Store) exportReads() *reads.Reader {
 	if s.retired() {
-		return &reads{role: s.role, clock: s.reads.clock}
+		return s.newReader(s.role)
 	}
-	return &s.reads
+	return s.reader
 }
 
 // KVList gives all keys below a prefix.

@@ -5,23 +5,19 @@ import (
 	"context"
 	"time"
 
-	"github.com/hashicorp/go-memdb"
-
 	"berth"
 	"berth/internal/acl"
 	"berth/internal/acl/policytext"
 	"berth/internal/backoff"
 	"berth/store/access"
 	"berth/store/command"
-	"berth/store/state"
 )
 
 // control is access control: its objects, and what tokens may do.
 type control struct {
-	objects *reads
-	writes  *writes
-	rights  *access.Resolver
-	notes   *access.Notes
+	writes *writes
+	rights *access.Resolver
+	notes  *access.Notes
 }
 
 // Rights returns what a token may do; "" is a client without one. The error is berth.ErrACLNotFound for an unknown or expired
@@ -37,14 +33,20 @@ func (c *control) RightsChanged() <-chan struct{} { return c.rights.Changed() }
 // judges by its own state, unless it is still loading that.
 func (r *router) findToken(ctx context.Context, hash string) (index uint64, err error) {
 	if _, err := r.role.pick(true, ""); err != nil {
-		if srv, ok := r.role.(*server); ok && srv.starting() {
-			return 0, berth.ErrUnsynced
-		}
-		if r.cfg.Server {
-			return 0, nil
-		}
-		return 0, err
+		return 0, r.role.deniesAlone(err)
 	}
+	return r.tokenIndex(ctx, hash)
+}
+
+func (s *server) deniesAlone(error) error {
+	if s.starting() {
+		return berth.ErrUnsynced
+	}
+	return nil
+}
+
+// tokenIndex asks the leader from which index on all states have a token; 0: there is none.
+func (r *router) tokenIndex(ctx context.Context, hash string) (index uint64, err error) {
 	err = r.withServer(ctx, true, func(ctx context.Context, to peer) (err error) {
 		index, err = to.token(ctx, hash)
 		return err
@@ -84,34 +86,6 @@ func (c *control) sendUses(ctx context.Context) error {
 			}
 		}
 	}
-}
-
-// ACLPolicies lists the policies by name.
-func (c *control) ACLPolicies(ctx context.Context, q berth.QueryOptions) ([]*berth.ACLPolicy, berth.QueryMeta, error) {
-	return read(ctx, c.objects, q, func(ws memdb.WatchSet, r *state.Reader) (uint64, []*berth.ACLPolicy) {
-		return r.ACLPolicies(ws)
-	})
-}
-
-// ACLRoles lists the roles by name.
-func (c *control) ACLRoles(ctx context.Context, q berth.QueryOptions) ([]*berth.ACLRole, berth.QueryMeta, error) {
-	return read(ctx, c.objects, q, func(ws memdb.WatchSet, r *state.Reader) (uint64, []*berth.ACLRole) {
-		return r.ACLRoles(ws)
-	})
-}
-
-// ACLTokens lists the tokens by accessor.
-func (c *control) ACLTokens(ctx context.Context, q berth.QueryOptions) ([]*berth.ACLToken, berth.QueryMeta, error) {
-	return read(ctx, c.objects, q, func(ws memdb.WatchSet, r *state.Reader) (uint64, []*berth.ACLToken) {
-		return r.ACLTokens(ws, c.writes.clock.now())
-	})
-}
-
-// ACLToken returns one token, nil: unknown.
-func (c *control) ACLToken(ctx context.Context, accessor string, q berth.QueryOptions) (*berth.ACLToken, berth.QueryMeta, error) {
-	return read(ctx, c.objects, q, func(ws memdb.WatchSet, r *state.Reader) (uint64, *berth.ACLToken) {
-		return r.ACLToken(ws, accessor, c.writes.clock.now())
-	})
 }
 
 // ACLWrite changes one object and returns it as it is stored. The delete of what is not there gives berth.ErrACLNotFound.
@@ -180,7 +154,7 @@ func checkTemplates(g *berth.ACLGrants) error {
 
 // ACLBootstrap makes the first management token. With secret "" it gets one.
 func (c *control) ACLBootstrap(ctx context.Context, secret string) (*berth.ACLToken, error) {
-	settings := c.objects.state().Read().ACLSettings()
+	settings := c.writes.role.state().Read().ACLSettings()
 	if err := settings.MayBootstrap(); err != nil { // everybody may ask: the log has to stay out of it
 		return nil, err
 	}
@@ -190,24 +164,15 @@ func (c *control) ACLBootstrap(ctx context.Context, secret string) (*berth.ACLTo
 
 // ACLStatus says which mode is in force, and what the servers want.
 func (c *control) ACLStatus(context.Context) (berth.ACLStatus, error) {
-	s := c.objects.state().Read().ACLSettings()
+	s := c.writes.role.state().Read().ACLSettings()
 	out := berth.ACLStatus{Mode: c.rights.Mode(), Wanted: map[string]string{}, Bootstrapped: s.Bootstrapped, Primary: c.writes.cfg.ACL.Primary}
-	if srv, ok := c.writes.role.(*server); ok {
-		out.OldAgents = srv.versions.holdsACL()
-	}
-	for _, srv := range c.writes.servers() {
+	out.OldAgents = c.writes.role.holdsACL()
+	for _, srv := range c.writes.cluster.Servers() {
 		if srv.Status == berth.MemberAlive {
 			out.Wanted[srv.Name] = cmp.Or(srv.ACL, berth.ACLOff)
 		}
 	}
 	return out, nil
-}
-
-// ACLUses lists what mode deny would have refused.
-func (c *control) ACLUses(ctx context.Context, q berth.QueryOptions) ([]*berth.ACLUse, berth.QueryMeta, error) {
-	return read(ctx, c.objects, q, func(ws memdb.WatchSet, r *state.Reader) (uint64, []*berth.ACLUse) {
-		return r.ACLUses(ws)
-	})
 }
 
 // ACLForgetUses empties that list, for one token or for all.

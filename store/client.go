@@ -2,15 +2,16 @@ package store
 
 import (
 	"context"
-	"io"
 	"math/rand/v2"
 	"net/http"
+	"os"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"berth"
 	"berth/internal/datadir"
+	"berth/store/internal/rpc"
 	"berth/store/reach"
 	"berth/store/replica"
 	"berth/store/state"
@@ -27,7 +28,7 @@ type client struct {
 }
 
 func openClient(r *router, onChange func([]berth.Change)) *client {
-	c := &client{router: r, replica: replica.Open(r.dir.join(datadir.Replica.Name), onChange, r.log)}
+	c := &client{router: r, replica: replica.Open(r.cluster.Dir.Join(datadir.Replica.Name), onChange, r.log)}
 	c.loadHome()
 	c.loadRoutes()
 	return c
@@ -48,24 +49,37 @@ func (c *client) endpoints(api http.Handler) http.Handler {
 func (c *client) loops() []func(context.Context) error {
 	loops := []func(context.Context) error{c.followHome, c.follow, c.avoidStaleServers, c.followRoutes}
 	if c.api != nil {
-		a := &reach.Agent{Log: c.log, Node: c.cfg.NodeName, API: c.api, Pick: c.anyServer, Changed: c.changed.members.Wait, Send: c.trans.RoundTrip}
+		a := &reach.Agent{Log: c.log, Node: c.cfg.NodeName, API: c.api, Pick: c.anyServer, Changed: c.cluster.Changed.Members.Wait, Send: c.cluster.Transport.RoundTrip}
 		loops = append(loops, a.Run)
 	}
 	return loops
 }
 
+// loadHome reads the cluster of the last run.
+func (c *client) loadHome() {
+	if _, err := os.Stat(c.cluster.Dir.Join("raft")); err == nil {
+		c.log.Warn("this client was a server before, and does not use that data: to export its keys, "+
+			"start it as a server again; otherwise remove the directory", "dir", c.cluster.Dir.Join("raft"))
+	}
+	c.cluster.LoadHome()
+}
+
+func (c *client) followHome(ctx context.Context) error {
+	return c.cluster.FollowHome(ctx, c.serverGone)
+}
+
 // follow keeps the replica filled until ctx ends.
 func (c *client) follow(ctx context.Context) error {
 	return c.replica.Follow(ctx, replica.Servers{
-		Pick: c.anyServer, Changed: c.changed.members.Wait, Failed: c.serverGone, Leader: c.leaderIs,
-		Watched: true, Clock: c.clock.observe,
+		Pick: c.anyServer, Changed: c.cluster.Changed.Members.Wait, Failed: c.serverGone, Leader: c.leaderIs,
+		Watched: true, Clock: c.cluster.Clock.Observe,
 		Get: func(ctx context.Context, addr, path string) (*http.Response, error) {
 			req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+path, nil)
 			if err != nil {
 				return nil, err
 			}
-			req.Header.Set(headerVia, viaLAN)
-			return c.trans.RoundTrip(req)
+			req.Header.Set(rpc.HeaderVia, rpc.ViaLAN)
+			return c.cluster.Transport.RoundTrip(req)
 		},
 	})
 }
@@ -96,7 +110,7 @@ func (c *client) leaderIs(addr string) {
 		return
 	}
 	c.known.Store(&addr)
-	c.changed.leader.Fire()
+	c.cluster.Changed.Leader.Fire()
 }
 
 func (c *client) serverGone(addr string) {
@@ -106,14 +120,14 @@ func (c *client) serverGone(addr string) {
 	}
 	forget(&c.preferred)
 	if forget(&c.known) { // else requests that wait for a leader would retry without a pause
-		c.changed.leader.Fire()
+		c.cluster.Changed.Leader.Fire()
 	}
 }
 
 // pick returns the first server that responds: the leader if it is wanted, then the preferred
 // server, then any.
 func (c *client) pick(leader bool, avoid string) (peer, error) {
-	alive := c.aliveServers()
+	alive := c.cluster.AliveServers()
 	if len(alive) == 0 {
 		return nil, berth.ErrNoServers
 	}
@@ -121,7 +135,7 @@ func (c *client) pick(leader bool, avoid string) (peer, error) {
 	if len(alive) == 1 && (known == "" || known == alive[0]) { // no choice, so no probe
 		return remote{router: c.router, addr: alive[0]}, nil
 	}
-	usable := func(addr string) bool { return addr != "" && c.links.reachable(addr) && addr != avoid }
+	usable := func(addr string) bool { return addr != "" && c.links.Reachable(addr) && addr != avoid }
 	// A retry goes to the leader too: all followers may be too stale for a read.
 	if (leader || avoid != "") && usable(known) {
 		return remote{router: c.router, addr: known}, nil
@@ -134,7 +148,7 @@ func (c *client) pick(leader bool, avoid string) (peer, error) {
 	if i := slices.IndexFunc(alive, usable); i >= 0 {
 		return remote{router: c.router, addr: alive[i]}, nil
 	}
-	if slices.Contains(alive, avoid) && !c.links.isDown(avoid) {
+	if slices.Contains(alive, avoid) && !c.links.IsDown(avoid) {
 		return remote{router: c.router, addr: avoid}, nil
 	}
 	return remote{router: c.router, addr: alive[0]}, nil // all may just be slow
@@ -143,7 +157,7 @@ func (c *client) pick(leader bool, avoid string) (peer, error) {
 // anyServer picks a server for requests that every server can answer: the one that answered last while it is alive, else
 // a random one. It picks avoid only when there is no other.
 func (c *client) anyServer(avoid string) string {
-	alive := c.aliveServers()
+	alive := c.cluster.AliveServers()
 	if p := c.preferred.Load(); p != nil && *p != avoid && slices.Contains(alive, *p) {
 		return *p
 	}
@@ -184,12 +198,19 @@ func (c *client) firstMode() string {
 	if c.state().Index() > 0 {
 		return berth.ACLOff
 	}
-	for _, srv := range c.servers() {
+	for _, srv := range c.cluster.Servers() {
 		if srv.Status == berth.MemberAlive && srv.ACL != "" && srv.ACL != berth.ACLOff {
 			return srv.ACL
 		}
 	}
-	return *c.mode.Load()
+	return c.cluster.WantedACLMode()
+}
+
+func (c *client) holdsACL() []string               { return nil }
+func (c *client) deniesAlone(noLeader error) error { return noLeader }
+
+func (c *client) editKeys(context.Context, rpc.KeyringRequest) (done bool, err error) {
+	return false, nil
 }
 
 func (c *client) stats(all map[string]map[string]string) {
@@ -200,41 +221,9 @@ func (c *client) stats(all map[string]map[string]string) {
 // Leave takes this agent out of the cluster. It waits until the news has spread; Run goes on.
 func (c *client) Leave(context.Context) error {
 	c.log.Info("leaving the cluster")
-	c.leaving.Store(true)
-	return c.leave()
+	c.cluster.Leaving.Store(true)
+	return c.cluster.Leave()
 }
 
 // Peers lists the server ports of the servers that gossip says are up.
-func (c *client) Peers() []string { return c.aliveServers() }
-
-// What follows is done at servers only.
-
-// RaftConfiguration is refused.
-func (c *client) RaftConfiguration(context.Context) ([]berth.Server, uint64, error) {
-	return nil, 0, berth.ErrNotLeader
-}
-
-// RaftRemovePeer is refused.
-func (c *client) RaftRemovePeer(context.Context, string, string) error { return berth.ErrNotLeader }
-
-// TransferLeader is refused.
-func (c *client) TransferLeader(context.Context, string) error { return berth.ErrNotLeader }
-
-// AutopilotConfig is refused.
-func (c *client) AutopilotConfig() (berth.AutopilotConfig, error) {
-	return berth.AutopilotConfig{}, berth.ErrNotLeader
-}
-
-// AutopilotHealth is refused.
-func (c *client) AutopilotHealth() (berth.AutopilotHealth, error) {
-	return berth.AutopilotHealth{}, berth.ErrNotLeader
-}
-
-// ACLReplication is known to the leader only.
-func (c *client) ACLReplication() berth.ACLReplication { return berth.ACLReplication{} }
-
-// SnapshotSave is refused.
-func (c *client) SnapshotSave(context.Context, io.Writer) error { return berth.ErrNotLeader }
-
-// SnapshotRestore is refused.
-func (c *client) SnapshotRestore(context.Context, io.Reader) error { return berth.ErrNotLeader }
+func (c *client) Peers() []string { return c.cluster.AliveServers() }

@@ -143,7 +143,8 @@ func TestCluster_ServerReturnsWithNewAddress(t *testing.T) {
 		c.Stop(moved)
 		c.Readdress(moved)
 		c.Start(moved)
-		testutil.Eventually(t, 20*time.Second, 20*time.Millisecond, func() error {
+		// Gossip may need 20 s to accept the address, and the leader's last dial to the former one then takes up to 10 s.
+		testutil.Eventually(t, 30*time.Second, 20*time.Millisecond, func() error {
 			l := c.Leader()
 			if l < 0 {
 				return fmt.Errorf("no leader")

@@ -132,9 +132,6 @@ type RaftConfig struct {
 	SegmentBytes      int           `default:"67108864"` // size of a file of the log
 }
 
-// defaultServerPort is that of agents whose configuration does not say another.
-const defaultServerPort = 8300
-
 // complete fills in defaults and says what is wrong with the configuration.
 func (c *Config) complete() error {
 	switch {

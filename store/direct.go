@@ -8,13 +8,14 @@ import (
 	"strings"
 
 	"berth"
+	"berth/store/internal/rpc"
 )
 
 // readDirectly sends a stale read to another datacenter's servers while none of this one's responds. It is the very
 // request that a server would have forwarded. false: the request takes the usual way.
 func (c *client) readDirectly(w http.ResponseWriter, r *http.Request, dc string) (answered bool) {
 	routes := c.routes.Load()
-	if routes == nil || routes.Cluster != c.home.origin() || r.Method != http.MethodGet || r.ContentLength != 0 {
+	if routes == nil || routes.Cluster != c.cluster.Home.Origin() || r.Method != http.MethodGet || r.ContentLength != 0 {
 		return false
 	}
 	route := routes.Datacenters[dc]
@@ -23,22 +24,22 @@ func (c *client) readDirectly(w http.ResponseWriter, r *http.Request, dc string)
 	}
 	untried := slices.Clone(route.Servers)
 	rand.Shuffle(len(untried), func(i, j int) { untried[i], untried[j] = untried[j], untried[i] })
-	for addr := c.links.firstReachable(untried); addr != ""; addr = c.links.firstReachable(untried) {
+	for addr := c.links.FirstReachable(untried); addr != ""; addr = c.links.FirstReachable(untried) {
 		to := remote{router: c.router, addr: addr, pinned: route.Pinned}
-		switch err := to.proxy(w, r, viaWAN, &replay{whole: true}); err { // never wrapped
-		case errRetry:
+		switch err := to.proxy(w, r, rpc.ViaWAN, &replay{whole: true}); err { // never wrapped
+		case rpc.ErrRetry:
 			untried = slices.DeleteFunc(untried, func(a string) bool { return a == addr })
 		case nil:
 			return true
 		default:
-			answerError(w, err)
+			rpc.WriteError(w, err)
 			return true
 		}
 	}
-	if len(c.aliveServers()) > 0 { // they may only be slow, or restarting
+	if len(c.cluster.AliveServers()) > 0 { // they may only be slow, or restarting
 		return false
 	}
-	answerError(w, fmt.Errorf("%w, and those of %s do not serve this host: check that they run, and that it can reach %s",
+	rpc.WriteError(w, fmt.Errorf("%w, and those of %s do not serve this host: check that they run, and that it can reach %s",
 		berth.ErrNoServers, dc, strings.Join(route.Servers, ", ")))
 	return true
 }
@@ -46,5 +47,5 @@ func (c *client) readDirectly(w http.ResponseWriter, r *http.Request, dc string)
 // serverResponds reports whether a server of this datacenter does. Usually it probes only the preferred one.
 func (c *client) serverResponds() bool {
 	preferred := c.anyServer("")
-	return preferred != "" && (c.links.reachable(preferred) || c.links.firstReachable(c.aliveServers()) != "")
+	return preferred != "" && (c.links.Reachable(preferred) || c.links.FirstReachable(c.cluster.AliveServers()) != "")
 }

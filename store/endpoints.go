@@ -5,69 +5,73 @@ import (
 	"net/http"
 	"strings"
 
+	"berth/store/internal/formation"
+	"berth/store/internal/hosttoken"
+	"berth/store/internal/roster"
+	"berth/store/internal/verify"
 	"berth/store/reach"
 )
 
 // portEndpoint is a row of the server port's table.
 type portEndpoint struct {
 	open   audience
-	handle portHandler // nil: the handler of Store.Handle serves it
+	handle http.HandlerFunc // nil: the handler of Store.Handle serves it
 }
 
 // portEndpoints lists what the server port has besides raft and the HTTP API. A path that is not here is closed to
 // clients with a host certificate.
-func portEndpoints() map[string]portEndpoint {
+func (s *server) portEndpoints() map[string]portEndpoint {
+	p := here{s}
 	return map[string]portEndpoint{
-		"GET /internal/store/who":    {forAll, here.serveWho},
-		"POST /internal/store/query": {forAgents, here.serveQuery},
+		"GET /internal/store/who":    {forAll, p.serveWho},
+		"POST /internal/store/query": {forAgents, p.serveQuery},
 
-		"POST /internal/store/propose":    {forAgents, orRelay(here.servePropose)},
-		"POST /internal/store/coordinate": {forAgents, here.serveCoordinate},
-		"GET /internal/store/node":        {forAgents, orRelay(here.serveNodeState)},
-		"GET /internal/store/token":       {forAgents, orRelay(here.serveToken)},
-		"GET /internal/store/datacenters": {forAgents, here.serveDatacenters},
-		"GET /internal/store/replica":     {forAgents, here.serveReplica},
-		"GET " + reach.PathRequests:       {forAgents, here.serveRequests},
-		"POST " + reach.PathAnswer:        {forAgents, here.serveAnswer},
+		"POST /internal/store/propose":    {forAgents, s.orRelay(p.servePropose)},
+		"POST /internal/store/coordinate": {forAgents, p.serveCoordinate},
+		"GET /internal/store/node":        {forAgents, s.orRelay(p.serveNodeState)},
+		"GET /internal/store/token":       {forAgents, s.orRelay(p.serveToken)},
+		"GET /internal/store/datacenters": {forAgents, p.serveDatacenters},
+		"GET /internal/store/replica":     {forAgents, p.serveReplica},
+		"GET " + reach.PathRequests:       {forAgents, p.serveRequests},
+		"POST " + reach.PathAnswer:        {forAgents, p.serveAnswer},
 		"POST " + pathReport:              {open: forAgents},
-		"GET " + pathProblems:             {forAgents, here.serveProblems},
-		"GET " + pathPosition:             {forAgents, orRelay(here.servePosition)},
-		"GET " + pathWANRoutes:            {forAgents, here.serveRoutes},
-		"POST " + pathCLIToken:            {forAgents, here.serveCLIToken},
-		"POST " + pathRoster:              {forAgents, here.serveRoster},
+		"GET " + pathProblems:             {forAgents, p.serveProblems},
+		"GET " + pathPosition:             {forAgents, s.orRelay(p.servePosition)},
+		"GET " + pathWANRoutes:            {forAgents, p.serveRoutes},
+		"POST " + hosttoken.PathToken:     {forAgents, s.hostTokens.ServeToken},
+		"POST " + roster.Path:             {forAgents, s.rosterServer.ServeRoster},
 
 		// Any agent may be the one that sends notifications.
 		"GET /internal/problems/list":     {open: forAgents},
 		"PUT /internal/problems/notified": {open: forAgents},
 		"PUT /internal/problems/sent":     {open: forAgents},
 
-		"POST /internal/store/renew":     {forServers, orRelay(here.serveRenew)},
-		"POST /internal/store/leave":     {forServers, here.serveLeave},
-		"GET /internal/store/acl":        {forServers, here.serveShared},
-		"POST /internal/store/keyring":   {forServers, here.serveKeyring},
-		"GET /internal/store/stats":      {forServers, here.serveProgress},
-		"GET /internal/store/waits":      {forServers, here.serveWaits},
-		"POST /internal/store/bootstrap": {forServers, here.serveBootstrap},
-		"GET " + pathLineage:             {forServers, here.serveLineage},
-		"GET " + pathDigest:              {forServers, here.serveDigest},
-		"PUT " + pathCLITokens:           {forServers, here.serveWANTokens},
-		"DELETE " + pathCLITokens:        {forServers, here.serveDeleteCLITokens},
-		"POST " + pathRosterEdit:         {forServers, here.serveRosterEdit},
-		"GET " + pathCensus:              {forServers, here.serveCensus},
+		"POST /internal/store/renew":     {forServers, s.orRelay(p.serveRenew)},
+		"POST /internal/store/leave":     {forServers, p.serveLeave},
+		"GET /internal/store/acl":        {forServers, p.serveShared},
+		"POST /internal/store/keyring":   {forServers, p.serveKeyring},
+		"GET /internal/store/stats":      {forServers, p.serveProgress},
+		"GET /internal/store/waits":      {forServers, p.serveWaits},
+		"POST /internal/store/bootstrap": {forServers, s.formation.ServeBootstrap},
+		"GET " + formation.PathLineage:   {forServers, s.formation.ServeLineage},
+		"GET " + verify.PathDigest:       {forServers, s.checkpoints.ServeDigest},
+		"PUT " + hosttoken.PathTokens:    {forServers, p.fromServerToLeader(s.hostTokens.ServeWANTokens)},
+		"DELETE " + hosttoken.PathTokens: {forServers, p.fromServerToLeader(s.hostTokens.ServeDelete)},
+		"POST " + roster.PathEdit:        {forServers, s.rosterServer.ServeEdit},
+		"GET " + roster.PathCensus:       {forServers, s.rosterServer.ServeCensus},
 	}
 }
 
-func (p here) serveReplica(w http.ResponseWriter, r *http.Request)   { p.feed.Serve(w, r) }
-func (p here) serveRequests(w http.ResponseWriter, r *http.Request)  { p.agents.ServeRequests(w, r) }
-func (p here) serveAnswer(w http.ResponseWriter, r *http.Request)    { p.agents.ServeAnswer(w, r) }
-func (p here) serveBootstrap(w http.ResponseWriter, r *http.Request) { p.first.serve(w, r) }
+func (p here) serveReplica(w http.ResponseWriter, r *http.Request)  { p.feed.Serve(w, r) }
+func (p here) serveRequests(w http.ResponseWriter, r *http.Request) { p.agents.ServeRequests(w, r) }
+func (p here) serveAnswer(w http.ResponseWriter, r *http.Request)   { p.agents.ServeAnswer(w, r) }
 
 // endpoints answers what arrives on the server port: calls of `remote`, and requests of the API.
 func (s *server) endpoints(api http.Handler) http.Handler {
 	mux, open := http.NewServeMux(), map[string]audience{}
-	for pattern, e := range portEndpoints() {
+	for pattern, e := range s.portEndpoints() {
 		if open[pattern] = e.open; e.handle != nil {
-			mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { e.handle(here{s}, w, r) })
+			mux.HandleFunc(pattern, e.handle)
 		}
 	}
 	toAgent := http.StripPrefix(pathTarget, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

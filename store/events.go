@@ -19,17 +19,17 @@ const maxEvent = 512
 
 // eventLog keeps the last user events that came by gossip.
 type eventLog struct {
-	log    *slog.Logger
+	logger *slog.Logger
 	wanted func(*berth.UserEvent) bool // nil: all are
 
-	mu      sync.Mutex // guards events
-	events  []*berth.UserEvent
-	changed signal.Broadcast
+	mu     sync.Mutex // guards events
+	events []*berth.UserEvent
+	fired  signal.Broadcast
 }
 
 // FireEvent sends a user event to all agents of this datacenter and sets its ID. Each agent decides by the
 // event's filters whether the event is for it.
-func (c *cluster) FireEvent(_ context.Context, e *berth.UserEvent) error {
+func (s *Store) FireEvent(_ context.Context, e *berth.UserEvent) error {
 	if e.ID == "" {
 		e.ID = berth.NewUUID()
 	}
@@ -45,7 +45,7 @@ func (c *cluster) FireEvent(_ context.Context, e *berth.UserEvent) error {
 	if n := len(name) + len(b); n > maxEvent-64 {
 		return berth.Rejected(fmt.Sprintf("user event exceeds sane limit of %d bytes before encoding", maxEvent))
 	}
-	return c.lan.UserEvent(name, b)
+	return s.cluster.LAN.UserEvent(name, b)
 }
 
 // onEvent decodes an event and keeps it, on the gossip goroutine.
@@ -56,7 +56,7 @@ func (l *eventLog) onEvent(_ string, payload []byte, ltime uint64) {
 	var e berth.UserEvent
 	var dec command.Decoder
 	if err := dec.Value(payload[1:], &e); err != nil {
-		l.log.Debug("user event that cannot be read", "err", err)
+		l.logger.Debug("user event that cannot be read", "err", err)
 		return
 	}
 	e.LTime = ltime
@@ -69,7 +69,7 @@ func (l *eventLog) onEvent(_ string, payload []byte, ltime uint64) {
 		l.events = append([]*berth.UserEvent(nil), l.events[over:]...)
 	}
 	l.mu.Unlock()
-	l.changed.Fire()
+	l.fired.Fire()
 }
 
 // FilterEvents sets a function that decides whether an event is for this agent. The function runs on the gossip goroutine,
@@ -84,4 +84,4 @@ func (l *eventLog) Events() []*berth.UserEvent {
 }
 
 // EventsChanged returns a channel that is closed at the next event.
-func (l *eventLog) EventsChanged() <-chan struct{} { return l.changed.Wait() }
+func (l *eventLog) EventsChanged() <-chan struct{} { return l.fired.Wait() }

@@ -9,33 +9,35 @@ import (
 
 	"berth"
 	"berth/internal/join/clusterid"
+	"berth/store/internal/hosttoken"
+	"berth/store/internal/membership"
+	"berth/store/internal/rpc"
 	"berth/store/state"
 )
 
 // LostByAccepting describes each policy, role and token that replication would delete here after AcceptDatacenter,
 // because the primary datacenter's new cluster lacks it. It runs on the leader.
-func (s *Store) LostByAccepting(ctx context.Context, datacenter string) ([]string, error) {
-	srv, ok := s.role.(*server)
-	if !ok || !srv.leads() {
+func (s operations) LostByAccepting(ctx context.Context, datacenter string) ([]string, error) {
+	if !s.leads() {
 		return nil, berth.ErrNotLeader
 	}
 	own := s.state().Read()
-	if s.inPrimary() || datacenter != s.cfg.ACL.Primary || datacenter != own.ACLSettings().Source {
+	if s.cluster.InPrimary() || datacenter != s.cfg.ACL.Primary || datacenter != own.ACLSettings().Source {
 		return nil, nil
 	}
-	id, servers, err := srv.runningAs(ctx, datacenter)
+	id, servers, err := s.runningAs(ctx, datacenter)
 	if err != nil || id == own.Pinned(datacenter) {
 		return nil, err
 	}
-	theirs, err := srv.sharedACLOf(ctx, id, servers)
+	theirs, err := s.sharedACLOf(ctx, id, servers)
 	if err != nil {
 		return nil, fmt.Errorf("cannot compare the ACLs with those of %s, try again: %w", datacenter, err)
 	}
-	return missingACLs(own.ACLShared().Objects, theirs.Objects, s.cluster.clock.now()), nil
+	return missingACLs(own.ACLShared().Objects, theirs.Objects, s.cluster.Clock.Now()), nil
 }
 
 // sharedACLOf is sharedACL for a cluster that is not pinned.
-func (s *server) sharedACLOf(ctx context.Context, id string, servers datacenter) (out state.ACLShared, err error) {
+func (s *server) sharedACLOf(ctx context.Context, id string, servers membership.Datacenter) (out state.ACLShared, err error) {
 	ctx, cancel := context.WithTimeout(ctx, sharedLimit)
 	defer cancel()
 	var addrs []string
@@ -50,7 +52,7 @@ func (s *server) sharedACLOf(ctx context.Context, id string, servers datacenter)
 		if err != nil {
 			return err
 		}
-		return decodeValue(b, &out)
+		return rpc.DecodeValue(b, &out)
 	})
 	return out, err
 }
@@ -66,7 +68,7 @@ func missingACLs(own, theirs []berth.ACLOp, now int64) (missing []string) {
 		key, id, description := identifyACL(op)
 		expired := op.Token != nil && op.Token.Expires > 0 && op.Token.Expires <= now
 		recreated := strings.HasPrefix(id, berth.ACLReservedIDs) ||
-			madeByInit(state.Record{Token: op.Token, Policy: op.Policy})
+			hosttoken.MadeByInit(state.Record{Token: op.Token, Policy: op.Policy})
 		if !kept[key] && !expired && !recreated {
 			missing = append(missing, description)
 		}

@@ -13,7 +13,7 @@ func TestMissingACLs_ListsOnlyWhatCannotComeBack(t *testing.T) {
 		{Policy: &berth.ACLPolicy{ID: "restored"}},
 		{Token: &berth.ACLToken{AccessorID: "old", SecretID: "configured"}},
 		{Token: &berth.ACLToken{SecretID: "expired", Expires: 10}},
-		{Token: &berth.ACLToken{SecretID: "host", Description: cliDescription + "a"}},
+		{Token: &berth.ACLToken{SecretID: "host", Description: "Commands of root on a"}},
 		{Token: &berth.ACLToken{AccessorID: "ID", SecretID: "secret", Description: "deploy\n", Expires: 11}},
 	}
 	theirs := []berth.ACLOp{own[1], {Token: &berth.ACLToken{AccessorID: "new", SecretID: "configured"}}}

@@ -11,26 +11,14 @@ import (
 	"time"
 
 	"berth"
+	"berth/store/internal/rpc"
 	"berth/store/transport"
-)
-
-// Headers between agents. headerVia says where a request was forwarded from, so that it cannot go in a circle. A request
-// from an agent of this datacenter is never forwarded inside the datacenter, except once when it asks for a relay.
-// A request from another datacenter is never forwarded to a third one.
-const (
-	headerVia       = "X-Berth-Via"
-	headerNode      = "X-Berth-Node"       // of the agent that asks for itself
-	headerNodeAddr  = "X-Berth-Node-Addr"  // its gossip address
-	headerNotLeader = "X-Berth-Not-Leader" // on an answer: the request was surely not run; with the leader's address if known
-	viaLAN          = "lan"
-	viaRelay        = "relay" // from a client agent that cannot reach the leader
-	viaWAN          = "wan"
 )
 
 // maxReplay is how much of a request's body is kept to send it again.
 const maxReplay = 1 << 20
 
-// onPort is in the context of requests that came in on the server port: headerVia counts only there,
+// onPort is in the context of requests that came in on the server port: rpc.HeaderVia counts only there,
 // so that a user's header changes nothing.
 type onPort struct{}
 
@@ -38,7 +26,7 @@ func forwardedBy(r *http.Request) string {
 	if r.Context().Value(onPort{}) == nil {
 		return ""
 	}
-	return r.Header.Get(headerVia)
+	return r.Header.Get(rpc.HeaderVia)
 }
 
 // Forward has a request run where route says. It returns false when that is in this process (nothing has
@@ -55,8 +43,8 @@ func (r *router) fresh(limit time.Duration) bool {
 }
 
 // elsewhere tells whether a request is for another datacenter.
-func (c *cluster) elsewhere(route berth.Route) bool {
-	return route.Datacenter != "" && route.Datacenter != c.cfg.Datacenter
+func (r *router) elsewhere(route berth.Route) bool {
+	return route.Datacenter != "" && route.Datacenter != r.cfg.Datacenter
 }
 
 // pass has the leader, or any server, of this datacenter answer a request; false: this server has become the leader
@@ -70,13 +58,13 @@ func (r *router) pass(w http.ResponseWriter, req *http.Request, leader bool) (an
 		})
 	}
 	if err != nil {
-		answerError(w, err)
+		rpc.WriteError(w, err)
 		return true
 	}
 	return answered
 }
 
-// proxy passes the request on verbatim and copies the answer. errRetry: nothing happened.
+// proxy passes the request on verbatim and copies the answer. rpc.ErrRetry: nothing happened.
 func (p remote) proxy(w http.ResponseWriter, r *http.Request, via string, body *replay) error {
 	short := body.whole && !lasting(r)
 	ctx, stopTimer := p.forwardLimit(r.Context(), short)
@@ -90,10 +78,10 @@ func (p remote) proxy(w http.ResponseWriter, r *http.Request, via string, body *
 		req.Header.Del(h)
 	}
 	p.addressed(req)
-	req.Header.Set(headerVia, via)
+	req.Header.Set(rpc.HeaderVia, via)
 	req.ContentLength, req.Host = r.ContentLength, r.Host
 	// Over a long distance, large responses need the larger window of HTTP/2.
-	resp, err := p.send(req, body.kept, short && via != viaWAN)
+	resp, err := p.send(req, body.kept, short && via != rpc.ViaWAN)
 	if err != nil {
 		if context.Cause(ctx) == errForwardTimeout { // the very value
 			return errForwardTimeout
@@ -101,18 +89,18 @@ func (p remote) proxy(w http.ResponseWriter, r *http.Request, via string, body *
 		return p.proxyError(r, body, err)
 	}
 	stopTimer() // the answer has begun
-	p.links.record(p.addr, true)
+	p.links.Record(p.addr, true)
 	defer resp.Body.Close()
 	if older(r, resp) {
 		return errOlder
 	}
-	resp.Header.Del(headerNode)
-	if leader, ok := resp.Header[headerNotLeader]; ok && body.whole {
+	resp.Header.Del(rpc.HeaderNode)
+	if leader, ok := resp.Header[rpc.HeaderNotLeader]; ok && body.whole {
 		p.role.serverGone(p.addr) // a stale read that is too stale there goes to another server
-		if via != viaWAN {
+		if via != rpc.ViaWAN {
 			p.role.leaderIs(strings.Join(leader, ""))
 		}
-		return errRetry
+		return rpc.ErrRetry
 	}
 	copyAnswer(w, resp)
 	return nil
@@ -127,7 +115,7 @@ func (p remote) proxyError(r *http.Request, body *replay, err error) error {
 	reads := r.Method == http.MethodGet || r.Method == http.MethodHead
 	if body.whole && (transport.NotSent(err) || reads) {
 		p.role.serverGone(p.addr)
-		return errRetry
+		return rpc.ErrRetry
 	}
 	return &rpcError{p.addr, err}
 }
@@ -176,31 +164,13 @@ func copyAnswer(w http.ResponseWriter, resp *http.Response) {
 	}
 }
 
-// answerError answers as Consul does when a request found no server.
-func answerError(w http.ResponseWriter, err error) {
-	if errors.Is(err, context.Canceled) {
-		return // the client has gone
-	}
-	status := http.StatusInternalServerError
-	var known interface {
-		error
-		status() int
-	}
-	if errors.As(err, &known) {
-		status = known.status()
-	}
-	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	w.WriteHeader(status)
-	_, _ = io.WriteString(w, err.Error())
-}
-
 // bodyError says that a request's body could not be read. It has the status of its cause, if any.
 type bodyError struct{ error }
 
 // Unwrap is the cause.
 func (e *bodyError) Unwrap() error { return e.error }
 
-func (e *bodyError) status() int {
+func (e *bodyError) HTTPStatus() int {
 	var cause *berth.InvalidError
 	if errors.As(e.error, &cause) {
 		return cause.Status

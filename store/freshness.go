@@ -1,8 +1,11 @@
 package store
 
 import (
+	"context"
 	"time"
 
+	"berth/internal/backoff"
+	"berth/store/internal/lag"
 	"berth/store/leader"
 	"berth/store/replica"
 )
@@ -14,7 +17,7 @@ func (s *server) newFeed() *replica.Feed {
 		InTouch: func() bool { // a client agent of a new cluster waits until that has its mode of access control
 			return s.current() && s.inTouch() && !leader.Undecided(s.state().Read())
 		},
-		Leader: s.leader, LeaderChanged: s.changed.leader.Wait, LastContact: s.lastContact, Now: s.clock.now,
+		Leader: s.leader, LeaderChanged: s.cluster.Changed.Leader.Wait, LastContact: s.lastContact, Now: s.cluster.Clock.Now,
 	})
 }
 
@@ -41,16 +44,28 @@ func (s *server) current() bool {
 	return true
 }
 
-// contactLimit is the lag up to which a server counts as current.
-const contactLimit = time.Second
+// currentPoll is shorter than the pause between two samples of the lag.
+const currentPoll = 25 * time.Millisecond
+
+// noticeCurrent looks while it matters. The first stale read may come only when the leader is gone, and nothing shows any
+// longer that this server had caught up.
+func (s *server) noticeCurrent(ctx context.Context) error {
+	for s.starting() && backoff.Sleep(ctx, currentPoll) == nil {
+	}
+	return nil
+}
 
 // inTouch reports whether this server has a leader and keeps up with it.
-func (s *server) inTouch() bool { return s.leader() != "" && s.lastContact() < contactLimit }
+func (s *server) inTouch() bool { return s.leader() != "" && s.lastContact() < lag.Limit }
 
 // lastContact is this server's lag: how long ago it had all that the leader had committed.
 func (s *server) lastContact() time.Duration {
 	if d := s.raft.LastContact(); d >= 0 {
-		return max(d, s.meter.lag(d == 0))
+		return max(d, s.meter.Lag(d == 0))
 	}
 	return replica.Never
+}
+
+func (s *server) measureLag(ctx context.Context) error {
+	return s.meter.Run(ctx, s.cluster, s.raft, s.state)
 }

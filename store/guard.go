@@ -10,14 +10,15 @@ import (
 
 	"berth"
 	"berth/store/command"
+	"berth/store/internal/rpc"
 	"berth/store/member"
 )
 
 // guard refuses what an agent cannot mean: one that is no server writes only what its own node is and has. Without host
 // certificates that only prevents mix-ups, since a program with the cluster's key can name any node. Older agents name none.
 func (p here) guard(r *http.Request, c command.Command) error {
-	from, certified := r.Header.Get(headerNode), r.Header.Get(headerCertified) != ""
-	if !certified && (from == "" || p.isServer(from, r.Header.Get(headerNodeAddr))) {
+	from, certified := r.Header.Get(rpc.HeaderNode), r.Header.Get(headerCertified) != ""
+	if !certified && (from == "" || p.isServer(from, r.Header.Get(rpc.HeaderNodeAddr))) {
 		return nil
 	}
 	var nodes []string
@@ -41,14 +42,14 @@ func (p here) guard(r *http.Request, c command.Command) error {
 		}
 	case *command.ACL:
 		if len(c.Uses) == 0 || !reflect.DeepEqual(c, &command.ACL{Now: c.Now, Uses: c.Uses}) {
-			return refusal(from, p.cfg.NodeName, "this is for servers")
+			return rpc.Forbidden(from, p.cfg.NodeName, "this is for servers")
 		}
 	default:
-		return refusal(from, p.cfg.NodeName, "this is for servers")
+		return rpc.Forbidden(from, p.cfg.NodeName, "this is for servers")
 	}
 	for _, n := range nodes {
 		if !strings.EqualFold(n, from) {
-			return refusal(from, n, "an agent that is no server writes about its own node only")
+			return rpc.Forbidden(from, n, "an agent that is no server writes about its own node only")
 		}
 	}
 	return nil
@@ -58,7 +59,7 @@ func (p here) guard(r *http.Request, c command.Command) error {
 // gossip knows all voters, so an agent that gossip lacks counts if raft has a server on its host.
 func (p here) isServer(name, addr string) bool {
 	named := func(s member.Server) bool { return s.Name == name && s.Status != berth.MemberLeft }
-	if slices.ContainsFunc(p.servers(), named) {
+	if slices.ContainsFunc(p.cluster.Servers(), named) {
 		return true
 	}
 	host, _, err := net.SplitHostPort(addr)
@@ -69,7 +70,7 @@ func (p here) isServer(name, addr string) bool {
 	for _, peer := range peers {
 		if peerHost, _, _ := net.SplitHostPort(peer.Addr); peerHost == host {
 			// Gossip may have learned of it since the first look.
-			return p.lan.AliveAt(name) == "" || slices.ContainsFunc(p.servers(), named)
+			return p.cluster.LAN.AliveAt(name) == "" || slices.ContainsFunc(p.cluster.Servers(), named)
 		}
 	}
 	return false
@@ -79,11 +80,11 @@ func (p here) isServer(name, addr string) bool {
 // time until a clone has found its original. An agent that has moved tries again, and succeeds once
 // gossip has given up its former address. Older agents name no address.
 func (p here) refusedTwin(w http.ResponseWriter, r *http.Request) bool {
-	name, addr := r.Header.Get(headerNode), r.Header.Get(headerNodeAddr)
+	name, addr := r.Header.Get(rpc.HeaderNode), r.Header.Get(rpc.HeaderNodeAddr)
 	if addr == "" {
 		return false
 	}
-	known := p.lan.AliveAt(name)
+	known := p.cluster.LAN.AliveAt(name)
 	if known == "" || known == addr {
 		return false
 	}
@@ -91,8 +92,4 @@ func (p here) refusedTwin(w http.ResponseWriter, r *http.Request) bool {
 		"after a change of address this ends by itself; a cloned host needs a node_name of its own "+
 		"and an empty data directory", name, known, addr), http.StatusConflict)
 	return true
-}
-
-func refusal(from, about, why string) error {
-	return &berth.InvalidError{Status: http.StatusForbidden, Text: fmt.Sprintf("agent %q may not write for %q: %s", from, about, why)}
 }

@@ -5,11 +5,12 @@ import (
 	"net/http"
 
 	"berth/store/command"
+	"berth/store/internal/rpc"
 )
 
 // GuardServerWrite returns what a server says to a write that is only for servers, from a node at a gossip address.
 func (s *Store) GuardServerWrite(node, addr string) error {
-	r := &http.Request{Header: http.Header{headerNode: {node}, headerNodeAddr: {addr}}}
+	r := &http.Request{Header: http.Header{rpc.HeaderNode: {node}, rpc.HeaderNodeAddr: {addr}}}
 	return here{s.role.(*server)}.guard(r, &command.ACL{})
 }
 

@@ -1,8 +1,13 @@
 package store
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
+
+	"berth"
+	"berth/store/internal/lag"
 
 	"berth/internal/problems"
 	"berth/store/replica"
@@ -10,7 +15,7 @@ import (
 
 // unhealthyLag is the lag from which on an agent reports a problem. By then a client agent has
 // changed servers, if it can.
-const unhealthyLag = replica.StaleAfter + surveyTimeout
+const unhealthyLag = replica.StaleAfter + lag.SurveyTimeout
 
 // Problems lists why this agent does not work as it should, each with its remedy. It is empty on a
 // healthy agent. It waits up to a second for what the leader knows.
@@ -20,26 +25,34 @@ func (s *Store) Problems() []string {
 }
 
 // Findings lists what is wrong with this agent's own copy of the data.
-func (s *Store) Findings() (list []problems.Finding) {
+func (s *Store) Findings() []problems.Finding {
 	if s.absence != "" {
 		return []problems.Finding{s.absence.finding()}
 	}
-	check := "that it reaches the servers' port (ports.server), and run `berth health` on each server."
-	if srv, ok := s.role.(*server); ok {
-		list = append(srv.raftFindings(), s.wanJoinFindings()...)
-		check = "the free space in its data directory, its connection to the other servers, and its log."
-	}
-	list = append(list, s.certFindings()...)
+	list, check := s.findings()
+	list = append(list, s.roster.Findings()...)
 	if err := s.Staleness(); err != nil {
 		list = append(list, problems.Finding{Kind: problems.KindStaleReplica, Why: err.Error(), Remedy: "Check " + check})
 	}
 	return list
 }
 
+func (c *client) findings() (list []problems.Finding, ifStale string) {
+	return nil, "that it reaches the servers' port (ports.server), and run `berth health` on each server."
+}
+
+func (s *server) findings() (list []problems.Finding, ifStale string) {
+	return slices.Concat(s.raftFindings(), s.joiner.Findings(), s.attendance.Findings(), s.rosterServer.Findings()),
+		"the free space in its data directory, its connection to the other servers, and its log."
+}
+
+// inQuorum reports whether this server's raft has a leader, which needs other servers.
+func (s *server) inQuorum() bool { return s.leader() != "" && len(s.otherVoters()) > 0 }
+
 func (s *server) raftFindings() (list []problems.Finding) {
 	if s.raft.ReadOnly() {
 		list = append(list, problems.Finding{
-			Kind: problems.KindReadOnly, Why: "the data directory " + s.dir.path + " is on a read-only file system",
+			Kind: problems.KindReadOnly, Why: "the data directory " + s.cluster.Dir.Path + " is on a read-only file system",
 			Remedy: "Repair the disk, and mount it for writing.",
 		})
 	}
@@ -56,14 +69,34 @@ func (s *Store) Staleness() error {
 	if s.cfg.Server {
 		role = "server"
 	}
-	switch lag := s.lastContact(); {
-	case lag <= unhealthyLag:
+	switch behind := s.lastContact(); {
+	case behind <= unhealthyLag:
 		return nil
-	case lag >= replica.Never:
+	case behind >= replica.Never:
 		return fmt.Errorf("this %s has not caught up with the leader since its start", role)
 	}
 	return fmt.Errorf("this %s is more than %v behind the leader", role, unhealthyLag)
 }
 
 // FailedUDPProbes counts, by member, the recent gossip probes that only TCP has answered.
-func (s *Store) FailedUDPProbes() map[string]int { return s.lan.FailedUDPProbes() }
+func (s *Store) FailedUDPProbes() map[string]int { return s.cluster.LAN.FailedUDPProbes() }
+
+const checkServers = "check with `berth members` that most servers run, " +
+	"and that this agent and all servers reach each server's port (ports.server)"
+
+func (s *server) whyNoLeader() string {
+	return berth.ErrNoLeader.Error() + ": " + cmp.Or(s.formation.WhyStuck(),
+		checkServers+". If they are lost for good, run `berth recover` here. But if the cluster was already recovered on "+
+			"another host, run `berth init -join TOKEN -server` with a token from there")
+}
+
+func (c *client) whyNoLeader() string {
+	switch {
+	case c.roster.RefusingServer() != "": // the roster's findings have the remedy
+		return berth.ErrNoServers.Error()
+	case len(c.cluster.AliveServers()) == 0:
+		return berth.ErrNoServers.Error() + ": check retry_join, and that the servers run. If they are lost for good, " +
+			"run `berth recover` on one host, and on the others the line that it prints, `berth init -join TOKEN`"
+	}
+	return berth.ErrNoLeader.Error() + ": " + checkServers + ". If they are lost for good, run `berth recover`"
+}

@@ -18,6 +18,7 @@ import (
 	"berth/internal/join/enroll"
 	"berth/internal/signal"
 	"berth/store/gossip"
+	"berth/store/internal/storedir"
 )
 
 const inspectTimeout = time.Minute
@@ -27,24 +28,24 @@ const inspectTimeout = time.Minute
 // Of cfg it uses DataDir, NodeName, NodeID, Datacenter and ACL.
 func Inspect(ctx context.Context, cfg Config) (enroll.Status, error) {
 	log := slog.New(slog.DiscardHandler)
-	original := dataDir{path: cfg.DataDir}
-	if _, err := os.Stat(original.join("raft")); errors.Is(err, fs.ErrNotExist) {
-		return enroll.Status{Cluster: clusterid.Origin((&cluster{dir: original, log: log}).storedHome())}, nil
+	original := storedir.Dir{Path: cfg.DataDir}
+	if _, err := os.Stat(original.Join("raft")); errors.Is(err, fs.ErrNotExist) {
+		return enroll.Status{Cluster: clusterid.Origin(original.ClusterID(log))}, nil
 	}
 	dir, err := os.MkdirTemp(cfg.DataDir, "scratch-")
 	if err != nil {
 		return enroll.Status{}, err
 	}
 	defer os.RemoveAll(dir)
-	if err := os.CopyFS(filepath.Join(dir, "raft"), os.DirFS(original.join("raft"))); err != nil {
+	if err := os.CopyFS(filepath.Join(dir, "raft"), os.DirFS(original.Join("raft"))); err != nil {
 		return enroll.Status{}, err
 	}
-	if id, err := os.ReadFile(original.join(datadir.NodeID.Name)); err == nil {
+	if id, err := os.ReadFile(original.Join(datadir.NodeID.Name)); err == nil {
 		if err := os.WriteFile(filepath.Join(dir, datadir.NodeID.Name), id, 0o600); err != nil {
 			return enroll.Status{}, err
 		}
 	}
-	s, err := New(Config{
+	s, srv, err := open(Config{
 		Logger: log, DataDir: dir, Server: true,
 		NodeName: cfg.NodeName, NodeID: cfg.NodeID, Datacenter: cfg.Datacenter, ACL: cfg.ACL,
 		Net:    NetConfig{BindAddr: "127.0.0.1", WANPort: -1, Drop: func(string) bool { return true }},
@@ -61,7 +62,7 @@ func Inspect(ctx context.Context, cfg Config) (enroll.Status, error) {
 		defer cancel()
 		runErr = s.Run(ctx)
 	})
-	out, err := s.role.(*server).describeSettled(ctx)
+	out, err := srv.describeSettled(ctx)
 	stop()
 	if err != nil {
 		return out, fmt.Errorf("read the raft log: %w", errors.Join(err, runErr))
@@ -85,8 +86,9 @@ func (s *server) agentsInCatalog() (names []string) {
 func (s *server) describeSettled(ctx context.Context) (enroll.Status, error) {
 	for {
 		out := enroll.Status{Server: true}
-		if s.describe(&out); !out.Starting {
-			out.Cluster = clusterid.Origin(s.raft.ClusterID())
+		if s.describeRaft(&out); !out.Starting {
+			out.History = s.raft.ClusterID()
+			out.Cluster = clusterid.Origin(out.History)
 			if out.Voter && out.Peers == 0 {
 				out.Members = s.agentsInCatalog()
 			}

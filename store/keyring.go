@@ -9,49 +9,31 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
-	"berth/internal/datadir"
+	"berth/store/internal/roster"
+	"berth/store/internal/rpc"
 )
-
-// keyringRequest is a keyring operation between servers.
-type keyringRequest struct {
-	Op, Key   string
-	Relay     int
-	LocalOnly bool
-}
-
-// keyringFile is the file with a pool's keys, or "" when the pool keeps none.
-func (c *cluster) keyringFile(file *datadir.Spec) string {
-	if c.cfg.Gossip.NoKeyringFile || c.certs.roster().Enforced() || c.certs.lost { // the credentials have the keys
-		return ""
-	}
-	return c.dir.join(file.Name)
-}
 
 // Keyring runs list, install, use or remove on the LAN pools of all datacenters and on the WAN pool. With localOnly it lists
 // only this agent's keys. The response of a pool has the pool's errors.
 func (r *router) Keyring(ctx context.Context, op, key string, relay int, localOnly bool) ([]berth.KeyringResponse, error) {
-	req := keyringRequest{op, key, relay, localOnly}
+	req := rpc.KeyringRequest{Op: op, Key: key, Relay: relay, LocalOnly: localOnly}
 	if localOnly && op != "list" {
 		return nil, berth.Invalid("local-only can only be used with keyring list")
 	}
-	if srv, ok := r.role.(*server); ok && op != "list" && r.certs.roster() != nil {
-		if err := srv.editRoster(ctx, rosterEdit{Keyring: &req}); err != nil {
-			return nil, err
-		}
-		srv.awaitKeys(ctx)
-		return nil, nil
+	if done, err := r.role.editKeys(ctx, req); done {
+		return nil, err
 	}
 	out := r.keyringHere(req)
-	if localOnly || r.wan == nil {
+	if localOnly || r.cluster.WAN == nil {
 		return out, nil
 	}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	for _, dc := range r.datacenters()[1:] {
+	for _, dc := range r.cluster.Datacenters()[1:] {
 		wg.Go(func() {
 			var resp berth.KeyringResponse
 			err := r.tryDatacenter(dc, func(to remote) error {
-				return r.callJSON(ctx, http.MethodPost, to.addr, "/internal/store/keyring", req, &resp, time.Minute)
+				return r.cluster.CallJSON(ctx, http.MethodPost, to.addr, "/internal/store/keyring", req, &resp, time.Minute)
 			})
 			if err != nil {
 				resp = berth.KeyringResponse{Datacenter: dc, Error: err.Error()}
@@ -65,6 +47,16 @@ func (r *router) Keyring(ctx context.Context, op, key string, relay int, localOn
 	return out, nil
 }
 
+func (s *server) editKeys(ctx context.Context, q rpc.KeyringRequest) (done bool, err error) {
+	if q.Op == "list" || s.cluster.Credentials.Roster() == nil {
+		return false, nil
+	}
+	if err = s.rosterServer.Edit(ctx, roster.Edit{Keyring: &q}); err == nil {
+		s.awaitKeys(ctx)
+	}
+	return true, err
+}
+
 // keySettle is the time that living members usually need to fetch new keys. A query that is sent earlier may be lost
 // on them, and then waits for its timeout.
 const keySettle = 300 * time.Millisecond
@@ -73,7 +65,7 @@ const keyWait = 3 * time.Second
 
 // awaitKeys waits a little for all living members to have the roster's keys. The others catch up by themselves.
 func (s *server) awaitKeys(ctx context.Context) {
-	want := s.certs.roster().GossipKeys
+	want := s.cluster.Credentials.Roster().GossipKeys
 	lags := func(pool berth.KeyringResponse) bool {
 		missing := func(key string) bool { return pool.Keys[key] != pool.NumNodes }
 		return pool.PrimaryKeys[want[0]] != pool.NumNodes || len(pool.Keys) != len(want) || slices.ContainsFunc(want, missing)
@@ -91,10 +83,10 @@ func (s *server) awaitKeys(ctx context.Context) {
 }
 
 // keyringHere runs the operation on the pools that this agent is in.
-func (c *cluster) keyringHere(q keyringRequest) []berth.KeyringResponse {
+func (r *router) keyringHere(q rpc.KeyringRequest) []berth.KeyringResponse {
 	var out []berth.KeyringResponse
-	if c.wan != nil {
-		out = append(out, c.wan.Keyring(q.Op, q.Key, q.Relay, q.LocalOnly))
+	if r.cluster.WAN != nil {
+		out = append(out, r.cluster.WAN.Keyring(q.Op, q.Key, q.Relay, q.LocalOnly))
 	}
-	return append(out, c.lan.Keyring(q.Op, q.Key, q.Relay, q.LocalOnly))
+	return append(out, r.cluster.LAN.Keyring(q.Op, q.Key, q.Relay, q.LocalOnly))
 }

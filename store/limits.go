@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"berth/store/internal/roster"
 	"berth/store/reach"
 )
 
@@ -100,7 +101,7 @@ func (r *router) forwardLimit(ctx context.Context, short bool) (_ context.Contex
 // lasting tells whether a request has no time limit.
 func lasting(r *http.Request) bool {
 	return r.URL.Query().Has("index") || r.URL.Path == "/internal/store/replica" || r.URL.Path == reach.PathRequests ||
-		r.URL.Path == pathRoster
+		r.URL.Path == roster.Path
 }
 
 // PrepareReload checks new limits of requests (all but Handshake and ConnsPerAddr) and new options for raft's snapshots and

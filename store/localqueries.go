@@ -10,6 +10,8 @@ import (
 	"berth/internal/failover"
 	"berth/internal/text/servicename"
 	"berth/store/command"
+	"berth/store/internal/prepared"
+	"berth/store/internal/reads"
 	"berth/store/state"
 )
 
@@ -45,7 +47,7 @@ type LocalQuery struct {
 // Find returns the query that a name runs. It never blocks.
 func (q Queries) Find(idOrName string) (*LocalQuery, error) {
 	r := q.store.state().Read()
-	found, err := explain(r, idOrName)
+	found, err := prepared.Explain(r, idOrName)
 	if err != nil {
 		return nil, err
 	}
@@ -72,34 +74,34 @@ func (q *LocalQuery) Instances(
 		if _, found := q.reader.LookupService(nil, name); len(found) > 0 {
 			registered = found[0].Service.Name
 		}
-		entries = filter(source(registered), func(e *berth.HealthEntry) bool {
+		entries = reads.Filter(source(registered), func(e *berth.HealthEntry) bool {
 			return servicename.Matches(e.Service, name)
 		})
 	}
-	near := nearNode(q.reader, &q.Service, from)
-	return nearFirst(q.coordinate, q.Match(entries), near), near != ""
+	near := prepared.NearNode(q.reader, &q.Service, from)
+	return prepared.NearFirst(q.coordinate, q.Match(entries), near), near != ""
 }
 
 // coordinate falls back on what gossip has measured, because replicas have no coordinates.
 func (q *LocalQuery) coordinate(node string) *berth.Coordinate {
-	if c := coordinateOf(q.reader, node); c != nil {
+	if c := reads.CoordinateOf(q.reader, node); c != nil {
 		return c
 	}
 	if _, n := q.reader.Node(nil, node); n != nil {
 		node = n.Name // gossip does not ignore case
 	}
-	return q.store.lan.MemberCoordinate(node)
+	return q.store.cluster.LAN.MemberCoordinate(node)
 }
 
 // Match returns the healthy instances that match, in random order.
 func (q *LocalQuery) Match(all []*berth.HealthEntry) []*berth.HealthEntry {
-	return shuffledMatches(&q.Service, all)
+	return prepared.ShuffledMatches(&q.Service, all)
 }
 
 // Targets returns the datacenters to which the query fails over. For NearestN it asks a server; without one, a client
 // knows no distances, and takes the datacenters by name.
 func (q *LocalQuery) Targets() []string {
-	return q.store.failoverTargets(q.Service.Failover, func() []string {
+	return prepared.FailoverTargets(q.Service.Failover, q.store.cfg.Datacenter, func() []string {
 		all := q.store.Datacenters()
 		if routes := q.store.routes.Load(); routes != nil && len(all) == 1 {
 			all = append(all, slices.Sorted(maps.Keys(routes.Datacenters))...)

@@ -34,9 +34,9 @@ func TestFixtures_LeftKeepsItsReason(t *testing.T) {
 func TestFixtures_CertifiedDisablesTheFormerGossipKey(t *testing.T) {
 	cfg := withFixture(t, "certified", "certified")
 	cfg.EncryptKey = "former"
-	var k certs
-	testutil.NoError(t, k.load(cfg, cfg.DataDir))
-	testutil.Equal(t, k.lost, true)
+	k, err := loadCredentials(cfg)
+	testutil.NoError(t, err)
+	testutil.Equal(t, k.Lost(), true)
 	testutil.Equal(t, cfg.EncryptKey, "")
 }
 

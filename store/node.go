@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/store/internal/rpc"
 	"berth/store/member"
 	"berth/store/reach"
 )
@@ -45,7 +46,7 @@ func (e *silentError) Error() string {
 	return fmt.Sprintf("the agent of %q does not answer: %s", e.node, e.why)
 }
 
-func (e *silentError) status() int { return http.StatusServiceUnavailable }
+func (e *silentError) HTTPStatus() int { return http.StatusServiceUnavailable }
 
 // unknownNodeError says that gossip has no agent of that name.
 type unknownNodeError string
@@ -54,7 +55,9 @@ func (e unknownNodeError) Error() string {
 	return fmt.Sprintf("no agent has the name %q: `berth members` lists them; a node that is only registered has none", string(e))
 }
 
-func (e unknownNodeError) status() int { return http.StatusNotFound }
+func (e unknownNodeError) HTTPStatus() int { return http.StatusNotFound }
+
+var _, _, _ rpc.StatusError = (*silentError)(nil), unknownNodeError(""), (*bodyError)(nil)
 
 // errOlder is the answer of servers that know no requests for other agents.
 var errOlder = errors.New("the server that would pass the request on has an older version of berth: upgrade the servers first")
@@ -76,21 +79,21 @@ func (p remote) askTarget(w http.ResponseWriter, r *http.Request, to target, via
 
 // older tells whether an answer comes from a server that knows no requests for other agents. The others name themselves.
 func older(r *http.Request, resp *http.Response) bool {
-	return resp.StatusCode == http.StatusNotFound && resp.Header[headerNode] == nil && strings.HasPrefix(r.URL.Path, pathTarget+"/")
+	return resp.StatusCode == http.StatusNotFound && resp.Header[rpc.HeaderNode] == nil && strings.HasPrefix(r.URL.Path, pathTarget+"/")
 }
 
 // forwardToNode has a server pass on a request for the agent of a node.
 func (c *client) forwardToNode(w http.ResponseWriter, r *http.Request, to target) {
 	body, err := wholeBody(r)
 	if err == nil {
-		addrs := c.aliveServers()
+		addrs := c.cluster.AliveServers()
 		if i := slices.Index(addrs, c.anyServer("")); i > 0 {
 			addrs[0], addrs[i] = addrs[i], addrs[0]
 		}
-		err = c.tryEach(addrs, berth.ErrNoServers, func(p remote) error { return p.askTarget(w, r, to, viaLAN, body) })
+		err = c.tryEach(addrs, berth.ErrNoServers, func(p remote) error { return p.askTarget(w, r, to, rpc.ViaLAN, body) })
 	}
 	if err != nil {
-		answerError(w, err)
+		rpc.WriteError(w, err)
 	}
 }
 
@@ -105,13 +108,13 @@ func (s *server) forwardToNode(w http.ResponseWriter, r *http.Request, to target
 	case err != nil:
 	case !elsewhere:
 		err = s.askNode(w, r, to, body)
-	case forwardedBy(r) == viaWAN:
+	case forwardedBy(r) == rpc.ViaWAN:
 		err = berth.ErrNoPath
 	default:
-		err = s.tryDatacenter(to.Datacenter, func(p remote) error { return p.askTarget(w, r, to, viaWAN, body) })
+		err = s.tryDatacenter(to.Datacenter, func(p remote) error { return p.askTarget(w, r, to, rpc.ViaWAN, body) })
 	}
 	if err != nil {
-		answerError(w, err)
+		rpc.WriteError(w, err)
 	}
 	return true
 }
@@ -134,14 +137,14 @@ func (s *server) askNode(w http.ResponseWriter, r *http.Request, to target, body
 	addr := ""
 	if srv, ok := member.ParseServer(m); ok {
 		addr = srv.Addr
-	} else if addr = s.whereWaits(r.Context(), to); addr == s.addr {
+	} else if addr = s.whereWaits(r.Context(), to); addr == s.cluster.Addr {
 		return s.askHere(w, r, to, body)
 	}
 	if addr == "" || to.Last {
 		return &silentError{to.Node, "it waits for requests at no server, as agents of older versions do"}
 	}
 	to.Last = true
-	if err = (remote{router: s.router, addr: addr}).askTarget(w, r, to, cmp.Or(forwardedBy(r), viaLAN), body); errors.Is(err, errRetry) {
+	if err = (remote{router: s.router, addr: addr}).askTarget(w, r, to, cmp.Or(forwardedBy(r), rpc.ViaLAN), body); errors.Is(err, rpc.ErrRetry) {
 		err = &silentError{to.Node, "the server at " + addr + " cannot be reached"}
 	}
 	return err
@@ -149,7 +152,7 @@ func (s *server) askNode(w http.ResponseWriter, r *http.Request, to target, body
 
 // agentOf finds the living agent of a node.
 func (s *server) agentOf(node string) (berth.Member, error) {
-	m, known := s.indexed().byName[strings.ToLower(node)]
+	m, known := s.cluster.Indexed().ByName[strings.ToLower(node)]
 	switch {
 	case !known:
 		return m, unknownNodeError(node)
@@ -162,7 +165,7 @@ func (s *server) agentOf(node string) (berth.Member, error) {
 // whereWaits returns the address of the server at which a client agent waits for requests, "" if there is none.
 func (s *server) whereWaits(ctx context.Context, to target) string {
 	if s.agents.Has(to.Node) {
-		return s.addr
+		return s.cluster.Addr
 	}
 	ctx, cancel := context.WithTimeout(ctx, findLimit)
 	defer cancel()
@@ -170,17 +173,17 @@ func (s *server) whereWaits(ctx context.Context, to target) string {
 	var at atomic.Pointer[string]
 	g.Go(func() {
 		if s.agents.Await(ctx, to.Node) {
-			at.Store(&s.addr)
+			at.Store(&s.cluster.Addr)
 			cancel()
 		}
 	})
-	for _, addr := range s.aliveServers() {
-		if to.Last || addr == s.addr {
+	for _, addr := range s.cluster.AliveServers() {
+		if to.Last || addr == s.cluster.Addr {
 			continue
 		}
 		g.Go(func() {
 			var waits bool
-			err := s.callJSON(ctx, http.MethodGet, addr, "/internal/store/waits?node="+url.QueryEscape(to.Node), nil, &waits, findLimit)
+			err := s.cluster.CallJSON(ctx, http.MethodGet, addr, "/internal/store/waits?node="+url.QueryEscape(to.Node), nil, &waits, findLimit)
 			if err == nil && waits && at.CompareAndSwap(nil, &addr) {
 				cancel()
 			}
@@ -199,7 +202,7 @@ func (s *server) askHere(w http.ResponseWriter, r *http.Request, to target, body
 	defer stopTimer()
 	r = r.Clone(ctx)
 	r.Header.Set(headerTarget, to.Node)
-	if s.certs.roster().Enforced() {
+	if s.cluster.Credentials.Roster().Enforced() {
 		withholdToken(r)
 	}
 	resp, err := s.agents.Ask(to.Node, r, body.kept)
@@ -220,7 +223,7 @@ func (p here) serveTarget(w http.ResponseWriter, r *http.Request, api http.Handl
 		http.Error(w, "the request does not say which agent must answer", http.StatusBadRequest)
 		return
 	}
-	w.Header().Set(headerNode, p.cfg.NodeName)
+	w.Header().Set(rpc.HeaderNode, p.cfg.NodeName)
 	if !p.forwardToNode(w, r, to) {
 		api.ServeHTTP(w, r)
 	}
@@ -230,5 +233,5 @@ func (p here) serveTarget(w http.ResponseWriter, r *http.Request, api http.Handl
 func (p here) serveWaits(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), findLimit)
 	defer cancel()
-	answerJSON(w, p.agents.Await(ctx, r.URL.Query().Get("node")))
+	rpc.WriteJSON(w, p.agents.Await(ctx, r.URL.Query().Get("node")))
 }

@@ -12,8 +12,12 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/join/enroll"
+	"berth/internal/join/hostcert"
 	"berth/internal/join/removal"
+	"berth/internal/problems"
 	"berth/store/consensus"
+	"berth/store/internal/decommission"
 	"berth/store/leader"
 )
 
@@ -29,8 +33,21 @@ type operator interface {
 	AutopilotConfig() (berth.AutopilotConfig, error)
 	AutopilotHealth() (berth.AutopilotHealth, error)
 	ACLReplication() berth.ACLReplication
+	AcceptDatacenter(ctx context.Context, name string) (clusterID string, err error)
+	LostByAccepting(ctx context.Context, datacenter string) ([]string, error)
+	LeaderFindings() []problems.Finding
+	RaftVerify(ctx context.Context) (berth.Verification, error)
 	SnapshotSave(ctx context.Context, w io.Writer) error
 	SnapshotRestore(ctx context.Context, r io.Reader) error
+
+	findingsFor(node string) []problems.Finding
+	onlyVoter() bool // raft has members, and no other one votes
+	leadsAlone() bool
+	admitGuests(domain string)
+	describe(*enroll.Status) // adds what only a server knows
+	planRemoval(ctx context.Context, datacenter, node string) (*decommission.Removal, error)
+	rotateKeys(ctx context.Context) error
+	enableCertificates(ctx context.Context) (hostcert.Status, error)
 }
 
 // operations are those of a server.
@@ -55,20 +72,20 @@ func (s operations) Peers() []string {
 // blocks until the news has spread; Run goes on.
 func (s operations) Leave(ctx context.Context) error {
 	s.log.Info("leaving the cluster")
-	if s.leaving.Swap(true) && !s.lanConnected() { // it is out already, and would wait for a leader in vain
-		return s.leave()
+	if s.cluster.Leaving.Swap(true) && !s.cluster.KnowsOtherServer() { // it is out already, and would wait for a leader in vain
+		return s.cluster.Leave()
 	}
 	removed := s.leaveRaft(ctx)
-	if err := s.leave(); err != nil {
+	if err := s.cluster.Leave(); err != nil {
 		return err
 	}
 	if removed {
 		return nil
 	}
-	s.awaitRemoval(ctx)                     // the leader also removes it when gossip reports the leave
-	if s.votes(s.id) && s.cfg.SetUpByInit { // other hosts do not stay out, and their scripts expect success
+	s.awaitRemoval(ctx)                                       // the leader also removes it when gossip reports the leave
+	if s.formation.Votes(s.cluster.ID) && s.cfg.SetUpByInit { // other hosts do not stay out, and their scripts expect success
 		return fmt.Errorf("%w, because no leader responded: start its agent again if the quorum needs it, "+
-			"and then run on another server: %s", removal.ErrVoteRemains, removeCommand("", s.cfg.NodeName))
+			"and then run on another server: %s", removal.ErrVoteRemains, decommission.Command("", s.cfg.NodeName))
 	}
 	return nil
 }
@@ -79,16 +96,16 @@ func (s operations) leaveRaft(ctx context.Context) (removed bool) {
 	if s.raft.Alone() || len(s.members()) < 2 {
 		return true
 	}
-	if s.raft.Leads() {
-		if err := s.raft.HandOver(consensus.Server{}); err != nil {
-			s.log.Warn("leadership could not be handed over before leaving", "err", err)
-		}
-	}
-	err := s.withServer(ctx, true, func(ctx context.Context, to peer) error { return to.removeServer(ctx, s.id) })
+	err := s.removeFromRaft(ctx, s.cluster.ID)
 	if err != nil {
 		s.log.Warn("this server could not be removed from raft before leaving", "err", err)
 	}
 	return err == nil
+}
+
+// removeFromRaft has the leader remove a server.
+func (s operations) removeFromRaft(ctx context.Context, id string) error {
+	return s.withServer(ctx, true, func(ctx context.Context, to peer) error { return to.removeServer(ctx, id) })
 }
 
 // awaitRemoval waits until the leader has removed this server from raft, so that the remaining
@@ -98,7 +115,7 @@ func (s operations) awaitRemoval(ctx context.Context) {
 		return
 	}
 	for deadline := time.Now().Add(5 * time.Second); time.Now().Before(deadline); {
-		if !slices.ContainsFunc(s.members(), func(x consensus.Server) bool { return x.ID == s.id }) {
+		if !slices.ContainsFunc(s.members(), func(x consensus.Server) bool { return x.ID == s.cluster.ID }) {
 			return
 		}
 		if backoff.Sleep(ctx, 50*time.Millisecond) != nil {
@@ -128,7 +145,7 @@ func (s operations) ACLReplication() berth.ACLReplication { return s.duties.Repl
 // RaftConfiguration lists raft's members and the index of the configuration.
 func (s operations) RaftConfiguration(ctx context.Context) ([]berth.Server, uint64, error) {
 	names := map[string]string{}
-	for _, srv := range s.servers() {
+	for _, srv := range s.cluster.Servers() {
 		names[srv.ID] = srv.Name
 	}
 	all, index := s.raft.Servers()
@@ -188,11 +205,11 @@ func (s operations) TransferLeader(_ context.Context, id string) error {
 func (s *server) progress(ctx context.Context) map[string]consensus.Progress {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	out := map[string]consensus.Progress{s.id: s.raft.Progress()}
-	for _, srv := range s.otherServers() {
+	out := map[string]consensus.Progress{s.cluster.ID: s.raft.Progress()}
+	for _, srv := range s.cluster.OtherServers() {
 		wg.Go(func() {
 			var p consensus.Progress
-			if err := s.callJSON(ctx, http.MethodGet, srv.Addr, "/internal/store/stats", nil, &p, 2*time.Second); err != nil {
+			if err := s.cluster.CallJSON(ctx, http.MethodGet, srv.Addr, "/internal/store/stats", nil, &p, 2*time.Second); err != nil {
 				return
 			}
 			mu.Lock()
@@ -202,4 +219,12 @@ func (s *server) progress(ctx context.Context) map[string]consensus.Progress {
 	}
 	wg.Wait()
 	return out
+}
+
+// RaftVerify compares the states of all servers at one index. It runs on the leader.
+func (s operations) RaftVerify(ctx context.Context) (berth.Verification, error) {
+	if !s.leads() {
+		return berth.Verification{}, berth.ErrNotLeader
+	}
+	return s.verifier.Verify(ctx)
 }

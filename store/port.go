@@ -11,15 +11,16 @@ import (
 
 	"berth"
 	"berth/store/command"
+	"berth/store/consensus"
+	"berth/store/internal/lag"
+	"berth/store/internal/prepared"
+	"berth/store/internal/rpc"
 )
-
-// maxCommand bounds what another agent may propose in one piece.
-const maxCommand = 64 << 20
 
 // here is this server as a peer.
 type here struct{ *server }
 
-func (p here) address() string { return p.addr }
+func (p here) address() string { return p.cluster.Addr }
 
 // answer gives the body back to a request that runs here after all.
 func (p here) answer(_ http.ResponseWriter, r *http.Request, body *replay) (answered bool, err error) {
@@ -29,14 +30,14 @@ func (p here) answer(_ http.ResponseWriter, r *http.Request, body *replay) (answ
 
 // propose is the only way into the log, so every command has the leader's time, whichever agent made it.
 func (p here) propose(ctx context.Context, c command.Command) (command.Result, error) {
-	now := p.lockDelays.timeFor(p.state().Read(), c, time.Now().UnixNano())
+	now := p.lockDelays.TimeFor(p.state().Read(), c, time.Now().UnixNano())
 	data, err := command.Encode(command.Stamp(c, now))
 	if err != nil {
 		return command.Result{}, err
 	}
 	res, err := p.raft.Propose(ctx, data)
 	if errors.Is(err, berth.ErrNotLeader) {
-		err = errRetry
+		err = rpc.ErrRetry
 	}
 	return res, err
 }
@@ -50,7 +51,17 @@ func (p here) renewSession(_ context.Context, id string) (*berth.Session, error)
 	return x, nil
 }
 
-func (p here) removeServer(_ context.Context, id string) error { return p.duties.Remove(id) }
+// removeServer leaves the leader's own removal to its successor. A leader that lost its term over that entry could neither
+// be elected nor vote for a shorter log, so that the other one of two servers would never lead.
+func (p here) removeServer(_ context.Context, id string) error {
+	if id != p.cluster.ID || p.raft.Alone() {
+		return p.duties.Remove(id)
+	}
+	if err := p.raft.HandOver(consensus.Server{}); err != nil {
+		p.log.Warn("leadership could not be handed over before leaving", "err", err)
+	}
+	return rpc.ErrRetry
+}
 
 func (p here) nodeState(_ context.Context, name string) (*berth.NodeServices, error) {
 	return p.state().Read().NodeNamed(name), nil
@@ -63,7 +74,7 @@ func (p here) token(_ context.Context, hash string) (index uint64, err error) {
 	return 0, nil
 }
 
-func (p here) datacenters(context.Context) ([]string, error) { return p.cluster.datacenters(), nil }
+func (p here) datacenters(context.Context) ([]string, error) { return p.cluster.Datacenters(), nil }
 
 func (p here) updateCoordinate(_ context.Context, c berth.NodeCoordinate) error {
 	p.coords.Put(c)
@@ -80,13 +91,10 @@ func (s *server) refused(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-func (s *server) answerNotLeader(w http.ResponseWriter) {
-	w.Header().Set(headerNotLeader, s.leader())
-	http.Error(w, berth.ErrNotLeader.Error(), http.StatusServiceUnavailable)
-}
+func (s *server) answerNotLeader(w http.ResponseWriter) { rpc.WriteNotLeader(w, s.leader()) }
 
 func (p here) servePropose(w http.ResponseWriter, r *http.Request) {
-	data, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxCommand))
+	data, err := io.ReadAll(http.MaxBytesReader(w, r.Body, rpc.MaxBody))
 	var c command.Command
 	if err == nil {
 		c, err = readCommand(data)
@@ -96,7 +104,7 @@ func (p here) servePropose(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if err := p.guard(r, c); err != nil {
-		answerValue(w, toWireResult(command.Result{Err: err}), nil)
+		rpc.WriteValue(w, rpc.ToResult(command.Result{Err: err}), nil)
 		return
 	}
 	if p.refused(w, r) || p.refusedTwin(w, r) {
@@ -105,11 +113,11 @@ func (p here) servePropose(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), time.Minute)
 	defer cancel()
 	res, err := p.propose(ctx, c)
-	if errors.Is(err, errRetry) {
+	if errors.Is(err, rpc.ErrRetry) {
 		p.answerNotLeader(w)
 		return
 	}
-	answerValue(w, toWireResult(res), err)
+	rpc.WriteValue(w, rpc.ToResult(res), err)
 }
 
 // readCommand refuses commands that cannot be applied: in the log they would stop every server.
@@ -131,15 +139,17 @@ func (p here) serveRenew(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, err.Error())
 		return
 	}
-	answerJSON(w, x)
+	rpc.WriteJSON(w, x)
 }
 
 func (p here) serveLeave(w http.ResponseWriter, r *http.Request) {
 	if p.refused(w, r) || p.refusedTwin(w, r) {
 		return
 	}
-	if err := p.removeServer(r.Context(), r.URL.Query().Get("id")); err != nil {
-		answerError(w, err)
+	if err := p.removeServer(r.Context(), r.URL.Query().Get("id")); errors.Is(err, rpc.ErrRetry) {
+		rpc.WriteNotLeader(w, p.leader())
+	} else if err != nil {
+		rpc.WriteError(w, err)
 	}
 }
 
@@ -148,7 +158,7 @@ func (p here) serveNodeState(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	n, err := p.nodeState(r.Context(), r.URL.Query().Get("name"))
-	answerValue(w, &wireNode{n}, err)
+	rpc.WriteValue(w, &wireNode{n}, err)
 }
 
 func (p here) serveToken(w http.ResponseWriter, r *http.Request) {
@@ -156,14 +166,14 @@ func (p here) serveToken(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	index, _ := p.token(r.Context(), r.URL.Query().Get("hash"))
-	answerJSON(w, index)
+	rpc.WriteJSON(w, index)
 }
 
 func (p here) serveQuery(w http.ResponseWriter, r *http.Request) {
 	var q wireQuery
-	b, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxCommand))
+	b, err := io.ReadAll(http.MaxBytesReader(w, r.Body, rpc.MaxBody))
 	if err == nil {
-		err = decodeValue(b, &q)
+		err = rpc.DecodeValue(b, &q)
 	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
@@ -171,19 +181,19 @@ func (p here) serveQuery(w http.ResponseWriter, r *http.Request) {
 	}
 	var out wireQueryResult
 	if q.Service != nil {
-		out.Result = &berth.QueryResult{Service: q.Service.Service, Datacenter: p.cfg.Datacenter, Nodes: instances(p.state().Read(), q.Service, "")}
+		out.Result = &berth.QueryResult{Service: q.Service.Service, Datacenter: p.cfg.Datacenter, Nodes: prepared.Instances(p.state().Read(), q.Service, "")}
 	} else {
 		ip, _ := netip.ParseAddr(q.IP) // none: the client had no address
 		out.Result, out.Index, err = p.execute(r.Context(), q.Name, berth.QuerySource{Near: q.Near, Agent: q.Agent, IP: ip}, q.Limit)
-		if errors.Is(err, error(errNoQuery)) {
+		if errors.Is(err, error(prepared.ErrNotFound)) {
 			err = nil // an answer without a result
 		}
 	}
-	answerValue(w, &out, err)
+	rpc.WriteValue(w, &out, err)
 }
 
 func (p here) serveDatacenters(w http.ResponseWriter, _ *http.Request) {
-	answerJSON(w, p.cluster.datacenters())
+	rpc.WriteJSON(w, p.cluster.Datacenters())
 }
 
 func (p here) serveCoordinate(w http.ResponseWriter, r *http.Request) {
@@ -201,37 +211,26 @@ func (p here) serveCoordinate(w http.ResponseWriter, r *http.Request) {
 
 // serveKeyring runs an operation of a server of another datacenter on this one's LAN pool.
 func (p here) serveKeyring(w http.ResponseWriter, r *http.Request) {
-	var q keyringRequest
+	var q rpc.KeyringRequest
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 4096)).Decode(&q); err != nil {
 		http.Error(w, "keyring request cannot be read", http.StatusBadRequest)
 		return
 	}
-	answerJSON(w, p.lan.Keyring(q.Op, q.Key, q.Relay, false))
+	rpc.WriteJSON(w, p.cluster.LAN.Keyring(q.Op, q.Key, q.Relay, false))
 }
 
 func (p here) serveWho(w http.ResponseWriter, _ *http.Request) {
-	who := identity{Node: p.cfg.NodeName, ID: p.id, Datacenter: p.cfg.Datacenter, LANPort: p.lan.Port()}
-	if p.wan != nil {
-		who.WANPort = p.wan.Port()
+	who := rpc.Identity{Node: p.cfg.NodeName, ID: p.cluster.ID, Datacenter: p.cfg.Datacenter, LANPort: p.cluster.LAN.Port()}
+	if p.cluster.WAN != nil {
+		who.WANPort = p.cluster.WAN.Port()
 	}
-	answerJSON(w, who)
+	rpc.WriteJSON(w, who)
 }
 
-func answerJSON(w http.ResponseWriter, v any) {
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(v) // the caller sees a short body as an error
-}
-
-// answerValue answers with v in msgpack, or with err.
-func answerValue(w http.ResponseWriter, v any, err error) {
-	var enc command.Encoder
-	var b []byte
-	if err == nil {
-		b, err = enc.Value(0, v)
+func (p here) serveProgress(w http.ResponseWriter, r *http.Request) {
+	progress, behind := p.raft.Progress(), p.lastContact()
+	if p.formation.AskedByForeignLeader(r) {
+		progress.LastContact = -1
 	}
-	if err != nil {
-		answerError(w, err)
-		return
-	}
-	_, _ = w.Write(b) // the caller sees a short body as an error
+	rpc.WriteJSON(w, lag.Status{Progress: progress, CommitIndex: p.raft.CommitIndex(), Lag: &behind, Now: time.Now().UnixNano()})
 }

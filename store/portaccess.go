@@ -2,15 +2,15 @@ package store
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"berth/internal/acl"
-	"berth/internal/join/hostcert"
+	"berth/store/internal/rpc"
+	"berth/store/member"
 	"berth/store/reach"
-	"berth/store/transport"
 )
 
 // audience says whose host certificate opens an endpoint of the server port.
@@ -31,40 +31,18 @@ const (
 	headerTokenHash = "X-Berth-Token-Hash"
 )
 
-// caller returns the host at the other end of a request. It is nil for a peer without a host certificate, as long as
-// those are not enforced. If not ok, the request has been refused.
-func (s *server) caller(w http.ResponseWriter, r *http.Request) (_ *hostcert.Host, ok bool) {
-	t := s.certs.trust.Load()
-	if t == nil {
-		return nil, true
-	}
-	switch h, err := t.Identify(transport.PeerCertificates(r.Context())); {
-	case err == nil:
-		return &h, true
-	case errors.Is(err, hostcert.ErrRevoked):
-		w.Header().Set(headerRoster, t.Roster.ID)
-		http.Error(w, err.Error(), http.StatusGone)
-	case t.Roster.Converting:
-		return nil, true
-	default: // the connection is older than the roster, so the sender tries again on a new one
-		w.Header().Set("Connection", "close")
-		s.answerNotLeader(w)
-	}
-	return nil, false
-}
-
 // authorize refuses a request that the caller's certificate does not allow. It replaces what a client says about
 // itself, so that handlers can trust those headers.
 func (s *server) authorize(w http.ResponseWriter, r *http.Request, open map[string]audience) (ok bool) {
 	r.Header.Del(headerTokenHash) // every replica has all hashes
-	h, ok := s.caller(w, r)
+	h, ok := s.rosterServer.Caller(w, r)
 	if !ok || h == nil || h.Server {
 		return ok
 	}
 	need := forAgents
 	if h.Datacenter != s.cfg.Datacenter {
 		need = forAll
-		r.Header.Set(headerVia, viaWAN)
+		r.Header.Set(rpc.HeaderVia, rpc.ViaWAN)
 	}
 	if audienceOf(r, open) < need {
 		http.Error(w, fmt.Sprintf("the certificate of the client %q of %s does not allow this", h.Node, h.Datacenter),
@@ -72,11 +50,11 @@ func (s *server) authorize(w http.ResponseWriter, r *http.Request, open map[stri
 		return false
 	}
 	// A renamed client must try again, or it would wait under its former name for good.
-	if r.URL.Path == reach.PathRequests && !h.Is(h.Datacenter, r.Header.Get(headerNode)) {
+	if r.URL.Path == reach.PathRequests && !h.Is(h.Datacenter, r.Header.Get(rpc.HeaderNode)) {
 		http.Error(w, "the certificate is for the node "+h.Node, http.StatusConflict)
 		return false
 	}
-	r.Header.Set(headerNode, h.Node)
+	r.Header.Set(rpc.HeaderNode, h.Node)
 	r.Header.Set(headerCertified, h.Node)
 	if r.Header[headerAs] != nil {
 		if r.Header.Del(headerAs); r.Method == http.MethodGet || isExecResult(r.URL.Path, h.Node) {
@@ -117,5 +95,24 @@ func withholdToken(r *http.Request) {
 	r.URL.RawQuery = query.Encode()
 	for _, name := range []string{"X-Consul-Token", "Authorization", "Cookie"} {
 		r.Header.Del(name)
+	}
+}
+
+// refusedNonServer refuses a caller that is no server of any datacenter.
+func (p here) refusedNonServer(w http.ResponseWriter, r *http.Request) bool {
+	from := r.Header.Get(rpc.HeaderNode)
+	if slices.ContainsFunc(member.Servers(p.cluster.Members(true)), func(s member.Server) bool { return s.Name == from }) {
+		return false
+	}
+	rpc.WriteError(w, rpc.Forbidden(from, "other datacenters", "this is for servers"))
+	return true
+}
+
+// fromServerToLeader passes on only the requests of servers, and only at the leader.
+func (p here) fromServerToLeader(handle http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if !p.refusedNonServer(w, r) && !p.refused(w, r) {
+			handle(w, r)
+		}
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"berth/internal/problems"
+	"berth/store/internal/decommission"
+	"berth/store/internal/rpc"
 	"berth/store/member"
 
 	"berth"
@@ -27,18 +29,18 @@ const (
 // ClusterFindings lists what is wrong with the cluster as a whole. It waits up to a second for the leader, which
 // knows. One that is unreachable or runs 0.1.0 adds nothing to what this agent sees by itself.
 func (s *Store) ClusterFindings() []problems.Finding {
-	if s.absence != "" || s.lostCredentials() { // Findings has the cause
+	if s.absence != "" || s.cluster.LostCredentials() { // Findings has the cause
 		return nil
 	}
 	leader := s.leader()
 	if leader == "" {
 		return []problems.Finding{{Kind: problems.KindNoLeader, Why: s.whyNoLeader()}}
 	}
-	if srv, ok := s.role.(*server); ok && leader == s.addr {
-		return srv.findingsFor("")
+	if leader == s.cluster.Addr {
+		return s.findingsFor("")
 	}
 	var lines []string
-	_ = s.callJSON(context.Background(), http.MethodGet, leader, pathProblems, nil, &lines, problemsTimeout)
+	_ = s.cluster.CallJSON(context.Background(), http.MethodGet, leader, pathProblems, nil, &lines, problemsTimeout)
 	return problems.Unhealthy(lines)
 }
 
@@ -46,15 +48,15 @@ func (s *Store) ClusterFindings() []problems.Finding {
 // agent unhealthy.
 func (s *server) findingsFor(node string) []problems.Finding {
 	all := []problems.Finding{
-		s.admission.last().problem, s.verifier.problem(), s.versions.problem(), s.verifier.notCompared()[node],
+		s.formation.Problem(), s.verifier.Problem(), s.versions.Problem(), s.verifier.NotCompared()[node],
 	}
 	return slices.DeleteFunc(all, func(f problems.Finding) bool { return f.Kind == "" })
 }
 
 // serveProblems sends finished lines, because the client's release may not know their kinds.
 func (p here) serveProblems(w http.ResponseWriter, r *http.Request) {
-	unhealthy, _ := problems.Health(p.findingsFor(r.Header.Get(headerNode)))
-	answerJSON(w, unhealthy)
+	unhealthy, _ := problems.Health(p.findingsFor(r.Header.Get(rpc.HeaderNode)))
+	rpc.WriteJSON(w, unhealthy)
 }
 
 // ReportPusher returns a pusher that reaches the leader of s. Its requests count against no rate limit.
@@ -63,13 +65,13 @@ func ReportPusher(s *Store, report func() *problems.Report, changed func() <-cha
 	return &problems.Pusher{
 		Report: report, Changed: changed,
 		Leader: func() string {
-			if leader := s.Leader(); leader != s.addr {
+			if leader := s.Leader(); leader != s.cluster.Addr {
 				return leader
 			}
 			return ""
 		},
 		Send: func(ctx context.Context, leader string, p problems.Push) (receipt problems.Receipt, err error) {
-			err = s.callJSON(ctx, http.MethodPost, leader, path, p, &receipt, reportTimeout)
+			err = s.cluster.CallJSON(ctx, http.MethodPost, leader, path, p, &receipt, reportTimeout)
 			return receipt, err
 		},
 	}
@@ -86,34 +88,27 @@ func serveReport(w http.ResponseWriter, r *http.Request, api http.Handler) {
 }
 
 // LeaderFindings lists all that this agent has found as the leader.
-func (s *Store) LeaderFindings() []problems.Finding {
-	if srv, ok := s.role.(*server); ok {
-		return srv.leaderFindings()
-	}
-	return nil
-}
-
-func (s *server) leaderFindings() []problems.Finding {
-	list, notCompared := s.findingsFor(""), s.verifier.notCompared()
-	if s.certs.stage() == member.CertsConverting && s.inPrimary() {
+func (s *server) LeaderFindings() []problems.Finding {
+	list, notCompared := s.findingsFor(""), s.verifier.NotCompared()
+	if s.cluster.Credentials.Stage() == member.CertsConverting && s.cluster.InPrimary() {
 		list = append(list, problems.Finding{Kind: problems.KindConverting, Why: "the gossip key still opens the server port"})
 	}
 	for _, node := range slices.Sorted(maps.Keys(notCompared)) {
 		list = append(list, notCompared[node])
 	}
-	return slices.Concat(list, s.unfinishedRemovals(), s.replacedDatacenters(),
-		weakerACLs(s.federation(), s.cfg.Datacenter))
+	return slices.Concat(list, s.attendance.Missing(), decommission.Unfinished(s.cluster), s.replacedDatacenters(),
+		weakerACLs(s.cluster.Federation(), s.cfg.Datacenter))
 }
 
 // withProblems adds what the autopilot library cannot see: it compares the lengths of logs only.
 func (s *server) withProblems(h berth.AutopilotHealth) berth.AutopilotHealth {
-	notCompared := s.verifier.notCompared()
-	h.Problems, _ = problems.Health(s.leaderFindings())
-	foreign := s.admission.last().Foreign
+	notCompared := s.verifier.NotCompared()
+	h.Problems, _ = problems.Health(s.LeaderFindings())
+	foreign := s.formation.Foreign()
 	for i := range h.Servers {
 		srv := &h.Servers[i]
-		srv.Diverged = s.verifier.hasDiverged(srv.ID)
-		if !srv.Diverged && !listed(foreign, srv.ID) && notCompared[srv.Name].Kind == "" {
+		srv.Diverged = s.verifier.HasDiverged(srv.ID)
+		if !srv.Diverged && !slices.Contains(foreign, srv.ID) && notCompared[srv.Name].Kind == "" {
 			continue
 		}
 		if srv.Healthy && srv.Voter {

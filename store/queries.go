@@ -2,23 +2,10 @@ package store
 
 import (
 	"context"
-	"math/rand/v2"
-	"net/http"
-	"net/netip"
-	"regexp"
-	"slices"
-	"strings"
 
 	"berth"
-	"berth/internal/failover"
-	"berth/store/state"
+	"berth/store/internal/prepared"
 )
-
-// errNoQuery is the answer for a name that no prepared query has.
-var errNoQuery = &berth.InvalidError{Status: http.StatusNotFound, Text: "Query not found"}
-
-// nearWindow is how many instances are searched for one on the client's own node, which is then the first.
-const nearWindow = 10
 
 // QueryExecute runs a prepared query. It returns instances of this datacenter or, if there are none, of the datacenters
 // that the query names for failover.
@@ -28,18 +15,18 @@ func (s *Store) QueryExecute(ctx context.Context, idOrName string, from berth.Qu
 		out, index, err = to.execute(ctx, idOrName, from, limit)
 		return err
 	})
-	return out, s.meta(index), err
+	return out, metaOf(s.router.role, index), err
 }
 
 func (p here) execute(ctx context.Context, idOrName string, from berth.QuerySource, limit int) (*berth.QueryResult, uint64, error) {
 	r := p.state().Read()
-	q, err := explain(r, idOrName)
+	q, err := prepared.Explain(r, idOrName)
 	if err != nil {
 		return nil, 0, err
 	}
-	near := nearNode(r, &q.Service, from)
+	near := prepared.NearNode(r, &q.Service, from)
 	res := &berth.QueryResult{Service: q.Service.Service, DNS: q.DNS, Datacenter: p.cfg.Datacenter}
-	res.Nodes = instances(r, &q.Service, near)
+	res.Nodes = prepared.Instances(r, &q.Service, near)
 	res.Sorted = near != "" && len(res.Nodes) > 0
 	if len(res.Nodes) == 0 {
 		p.failOver(ctx, q, res)
@@ -51,186 +38,13 @@ func (p here) execute(ctx context.Context, idOrName string, from berth.QuerySour
 }
 
 // QueryExplain gives the query that a name runs, its template filled in.
-func (s *reads) QueryExplain(_ context.Context, idOrName string) (*berth.PreparedQuery, error) {
-	return explain(s.state().Read(), idOrName)
-}
-
-func explain(r *state.Reader, idOrName string) (*berth.PreparedQuery, error) {
-	q, re := r.QueryLookup(idOrName)
-	if q == nil || failover.Is(q) {
-		return nil, errNoQuery
-	}
-	if q.Template.Type == "" {
-		return q, nil
-	}
-	return renderTemplate(q, re, idOrName)
-}
-
-// renderTemplate fills a template in for a name.
-func renderTemplate(q *berth.PreparedQuery, re *regexp.Regexp, name string) (*berth.PreparedQuery, error) {
-	var match []string
-	if re != nil {
-		match = re.FindStringSubmatch(name)
-	}
-	value := func(place string, n int) string {
-		switch {
-		case place == "name.full":
-			return name
-		case place == "name.prefix":
-			return q.Name
-		case place == "name.suffix":
-			return name[min(len(q.Name), len(name)):]
-		case place == "match" && n < len(match):
-			return match[n]
-		}
-		return ""
-	}
-	var bad error
-	fill := func(text string) string {
-		out, err := berth.ExpandTemplate(text, value)
-		if err != nil {
-			bad = berth.Rejected("prepared query template: " + err.Error())
-		}
-		return out
-	}
-	out := *q
-	sv := &out.Service
-	sv.Service, sv.Near = fill(sv.Service), fill(sv.Near)
-	sv.Tags = fillAll(sv.Tags, fill, q.Template.RemoveEmptyTags)
-	sv.Failover.Datacenters = fillAll(sv.Failover.Datacenters, fill, false)
-	sv.NodeMeta, sv.ServiceMeta = fillMap(sv.NodeMeta, fill), fillMap(sv.ServiceMeta, fill)
-	// The API has always accepted any text in these two, so one that is no template stays as it is.
-	fillIfValid := func(text string) string {
-		if out, err := berth.ExpandTemplate(text, value); err == nil {
-			return out
-		}
-		return text
-	}
-	if len(sv.IgnoreCheckIDs) > 0 {
-		sv.IgnoreCheckIDs = fillAll(sv.IgnoreCheckIDs, fillIfValid, false)
-	}
-	sv.Failover.Targets = slices.Clone(sv.Failover.Targets)
-	for i, target := range sv.Failover.Targets {
-		sv.Failover.Targets[i].Datacenter = fillIfValid(target.Datacenter)
-	}
-	return &out, bad
-}
-
-func fillAll(in []string, fill func(string) string, dropEmpty bool) []string {
-	var out []string
-	for _, t := range in {
-		if t = fill(t); t != "" && t != "!" || !dropEmpty {
-			out = append(out, t)
-		}
-	}
-	return out
-}
-
-func fillMap(in map[string]string, fill func(string) string) map[string]string {
-	if in == nil {
-		return nil
-	}
-	out := make(map[string]string, len(in))
-	for k, v := range in {
-		out[k] = fill(v)
-	}
-	return out
-}
-
-// nearNode is the node by whose distance the answer is sorted; "": none.
-func nearNode(r *state.Reader, q *berth.ServiceQuery, from berth.QuerySource) string {
-	switch {
-	case from.Near != "":
-		return from.Near
-	case q.Near == "_agent":
-		return from.Agent
-	case q.Near == "_ip":
-		return nodeWith(r, from.IP)
-	}
-	return q.Near
-}
-
-// nodeWith is the name of the node with an address; "": none.
-func nodeWith(r *state.Reader, ip netip.Addr) string {
-	if !ip.IsValid() {
-		return ""
-	}
-	_, nodes := r.Nodes(nil)
-	for _, n := range nodes {
-		if a, err := netip.ParseAddr(n.Address); err == nil && a.Unmap() == ip {
-			return n.Name
-		}
-	}
-	return ""
-}
-
-// instances returns this datacenter's healthy instances that match, in random order, then sorted by distance from near.
-func instances(r *state.Reader, q *berth.ServiceQuery, near string) []*berth.HealthEntry {
-	_, all := r.LookupService(nil, q.Service)
-	return nearFirst(storedCoordinates(r), shuffledMatches(q, all), near)
-}
-
-func shuffledMatches(q *berth.ServiceQuery, all []*berth.HealthEntry) []*berth.HealthEntry {
-	out := filter(all, func(e *berth.HealthEntry) bool { return fits(q, e) })
-	rand.Shuffle(len(out), func(i, j int) { out[i], out[j] = out[j], out[i] })
-	return out
-}
-
-func nearFirst(locate locator, out []*berth.HealthEntry, near string) []*berth.HealthEntry {
-	out = sortByDistance(locate, near, out, func(e *berth.HealthEntry) string { return e.Node.Name })
-	for i := 1; i < min(len(out), nearWindow); i++ {
-		if near != "" && out[i].Node.Name == near && out[0].Node.Name != near {
-			e := out[i]
-			out = slices.Insert(slices.Delete(out, i, i+1), 0, e)
-			break
-		}
-	}
-	return out
-}
-
-func fits(q *berth.ServiceQuery, e *berth.HealthEntry) bool {
-	checks := filter(e.Checks, func(c *berth.Check) bool { return !slices.Contains(q.IgnoreCheckIDs, c.CheckID) })
-	switch berth.WorstStatus(checks) {
-	case berth.StatusCritical:
-		return false
-	case berth.StatusWarning:
-		if q.OnlyPassing {
-			return false
-		}
-	}
-	for _, t := range q.Tags {
-		name, not := strings.CutPrefix(t, "!")
-		has := slices.ContainsFunc(e.Service.Tags, func(x string) bool { return strings.EqualFold(x, name) })
-		if has == not {
-			return false
-		}
-	}
-	return hasMeta(e.Service.Meta, q.ServiceMeta) && hasMeta(e.Node.Meta, q.NodeMeta)
-}
-
-// failoverTargets returns the nearest datacenters and then the named ones. byDistance begins with this one.
-func (r *router) failoverTargets(f berth.QueryFailover, byDistance func() []string) []string {
-	var dcs []string
-	if f.NearestN > 0 {
-		others := byDistance()[1:]
-		dcs = append(dcs, others[:min(f.NearestN, len(others))]...)
-	}
-	for _, dc := range f.Datacenters {
-		if !slices.Contains(dcs, dc) && dc != r.cfg.Datacenter {
-			dcs = append(dcs, dc)
-		}
-	}
-	for _, t := range f.Targets {
-		if t.Peer == "" && t.Datacenter != "" && !slices.Contains(dcs, t.Datacenter) {
-			dcs = append(dcs, t.Datacenter)
-		}
-	}
-	return dcs
+func (s *Store) QueryExplain(_ context.Context, idOrName string) (*berth.PreparedQuery, error) {
+	return prepared.Explain(s.state().Read(), idOrName)
 }
 
 // failOver asks the query's other datacenters until one has instances.
 func (r *router) failOver(ctx context.Context, q *berth.PreparedQuery, res *berth.QueryResult) {
-	for _, dc := range r.failoverTargets(q.Service.Failover, r.datacenters) {
+	for _, dc := range prepared.FailoverTargets(q.Service.Failover, r.cfg.Datacenter, r.cluster.Datacenters) {
 		res.Failovers++
 		nodes, err := r.queryAt(ctx, dc, &q.Service)
 		if err != nil {

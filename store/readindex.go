@@ -12,6 +12,7 @@ import (
 	"berth"
 	"berth/internal/acl"
 	"berth/internal/readindex"
+	"berth/store/internal/rpc"
 )
 
 const pathPosition = "/internal/store/position"
@@ -20,11 +21,11 @@ const pathPosition = "/internal/store/position"
 // stands for all that shapes the API's responses, and must equal the leader's. Call it before Run.
 func (s *Store) ReadIndex(settings string) *readindex.Client {
 	s.apiSettings = acl.Hash(settings)[:16]
-	if c, ok := s.role.(*client); ok {
-		return readindex.New(c.replica, c.askPosition)
-	}
-	return nil
+	return s.readIndex()
 }
+
+func (c *client) readIndex() *readindex.Client { return readindex.New(c.replica, c.askPosition) }
+func (s *server) readIndex() *readindex.Client { return nil }
 
 // askPosition makes one attempt: a read that is forwarded instead waits for a leader.
 func (c *client) askPosition(ctx context.Context, q readindex.Question) (p readindex.Position, err error) {
@@ -56,11 +57,11 @@ func (p here) servePosition(w http.ResponseWriter, r *http.Request) {
 	limits := p.limits.Load()
 	counts := limits.read != nil && limits.limits.ReadRate > 0 || p.resolver.Mode() == berth.ACLDryRun
 	if counts || query.Get("settings") != p.apiSettings {
-		answerJSON(w, readindex.Position{})
+		rpc.WriteJSON(w, readindex.Position{})
 		return
 	}
 	if err := p.readable(query.Has("consistent")); err != nil {
-		answerError(w, err)
+		rpc.WriteError(w, err)
 		return
 	}
 	at := readindex.Position{Mode: p.resolver.Mode()}
@@ -69,5 +70,5 @@ func (p here) servePosition(w http.ResponseWriter, r *http.Request) {
 	}
 	state := p.state() // last, so that the index covers those permissions
 	at.Index, at.Replaced = state.Read().CatalogIndex(), state.Replaced()
-	answerJSON(w, at)
+	rpc.WriteJSON(w, at)
 }

@@ -6,7 +6,10 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/problems"
+	"berth/internal/readindex"
 	"berth/store/command"
+	"berth/store/internal/rpc"
 	"berth/store/state"
 )
 
@@ -29,14 +32,24 @@ type role interface {
 	leaderIs(addr string)   // another server named the leader
 	serverGone(addr string) // it did not answer
 
-	firstMode() string // of access control, while the state has none
+	whyNoLeader() string // with the remedy
+	// findings lists what is wrong with this role's own parts. ifStale says what to check if its state is out of date.
+	findings() (list []problems.Finding, ifStale string)
+
+	firstMode() string  // of access control, while the state has none
+	holdsACL() []string // the agents for whose sake the mode stays as it is
+	// deniesAlone returns nil if the state may deny an unknown token although no leader can be asked, and else why not.
+	deniesAlone(noLeader error) error
+	// editKeys changes the gossip keys in the roster; false: serf's keyring has to do it.
+	editKeys(ctx context.Context, q rpc.KeyringRequest) (done bool, err error)
+	readIndex() *readindex.Client // nil on a server
 
 	lookAgain()                                  // a node was removed: the leader adds it again if its agent lives
 	tune(c RaftConfig) (apply func(), err error) // for a reload
 	stats(all map[string]map[string]string)      // adds its own
 }
 
-// peer is a server that does something for a request: this one (`here`), or another one (`remote`). The error errRetry says
+// peer is a server that does something for a request: this one (`here`), or another one (`remote`). The error rpc.ErrRetry says
 // that surely nothing was done, and that another server may be tried.
 type peer interface {
 	address() string

@@ -18,7 +18,7 @@ func (s *Store) outOfContact() bool {
 }
 
 func (s *Store) callRoll(ctx context.Context) error {
-	if !s.isolated {
+	if !s.cluster.Isolated {
 		s.rollCall.Run(ctx, s.outOfContact)
 	}
 	return nil
@@ -28,7 +28,7 @@ func (s *Store) callRoll(ctx context.Context) error {
 func (s *Store) forgetSilentLeader(ctx context.Context) error {
 	for {
 		silent, changed := s.rollCall.Silent()
-		for _, srv := range s.servers() {
+		for _, srv := range s.cluster.Servers() {
 			if slices.Contains(silent, srv.Name) && s.outOfContact() {
 				s.serverGone(srv.Addr)
 			}

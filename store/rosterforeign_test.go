@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"berth/internal/join/hostcert"
+	"berth/internal/testkit/memnet"
 	"berth/internal/testkit/testcluster"
 	"berth/internal/testkit/testutil"
 	"berth/store"
@@ -75,7 +76,7 @@ func TestTrial_AtAJoinAddressCapturesNoHost(t *testing.T) {
 	}{
 		{"a client restarts", "trial", client, 0},
 		{"the server restarts", "trial", server, 0},
-		{"the only server is off", "trial", client, 6 * time.Minute},
+		{"the only server is off", "trial", client, 15 * time.Minute},
 		{"the trial revokes its namesake", "n0", server, 0},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -141,16 +142,37 @@ func TestRestoredCopy_AtALostServersAddressGetsAllHosts(t *testing.T) {
 	})
 }
 
-func TestRestoredCopy_AtANewAddressGetsAClientAfterTenMinutes(t *testing.T) {
+func TestRestoredCopy_AtANewAddressGetsAClientByAJoin(t *testing.T) {
 	t.Parallel()
 	testcluster.Simulate(t, func(t *testing.T) {
 		c := certified(t, testcluster.Options{Servers: 1, Clients: 1})[0]
-		client := c.Nodes[1]
-		own, recovered := rosterID(client), restoredCopy(t, backupOf(t, c), "new", "")
+		client, backup := c.Nodes[1], backupOf(t, c)
 		c.PowerOff(0)
-		restartJoining(c, 1, recovered.IP)
-		time.Sleep(10*time.Minute - time.Second)
-		wantRoster(t, own, client)
-		writesTo(t, client, recovered)
+		for _, name := range []string{"first", "second"} { // from the same file
+			own, recovered := rosterID(client), restoredCopy(t, backup, name, "")
+			restartJoining(c, 1, recovered.IP)
+			time.Sleep(time.Minute)
+			wantRoster(t, own, client)
+			_, err := client.Join([]string{recovered.IP}, false)
+			testutil.NoError(t, err)
+			writesTo(t, client, recovered)
+			c.Impair(recovered, client, memnet.Cut)
+			c.Impair(client, recovered, memnet.Cut)
+			time.Sleep(time.Minute)
+		}
+	})
+}
+
+func TestRestore_IntoAClusterInUseLeavesItsRoster(t *testing.T) {
+	t.Parallel()
+	testcluster.Simulate(t, func(t *testing.T) {
+		backup := backupOf(t, certified(t, testcluster.Options{Servers: 1, Clients: 1})[0])
+		staging := certified(t, testcluster.Options{Servers: 1, Clients: 1})[0].Nodes[0]
+		time.Sleep(time.Minute)
+		testutil.NoError(t, put(staging, "own"))
+		before := staging.HostTrust().Roster
+		testutil.NoError(t, staging.SnapshotRestore(t.Context(), bytes.NewReader(backup)))
+		time.Sleep(time.Minute)
+		testutil.Equal(t, staging.HostTrust().Roster, before)
 	})
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
@@ -12,13 +14,24 @@ import (
 	"berth/internal/signal"
 	"berth/store/access"
 	"berth/store/command"
+	"berth/store/internal/joiner"
+	"berth/store/internal/linkprobe"
+	"berth/store/internal/membership"
+	"berth/store/internal/roster"
+	"berth/store/internal/rpc"
 )
 
 // router finds a server for what this agent cannot do by itself.
 type router struct {
-	*cluster
+	cluster *membership.Cluster
+	cfg     *Config
+	log     *slog.Logger
+	routes  atomic.Pointer[wanRoutes] // as a server has announced or a client has fetched them
+	absent  bool                      // see absence
 	role    role
-	links   links
+	roster  *roster.Follower
+	joiner  *joiner.Joiner
+	links   linkprobe.Links
 	held    heldBodies
 	limits  atomic.Pointer[limiter]
 	stopped <-chan struct{} // closed when this server's part in raft has ended; never on clients
@@ -27,13 +40,10 @@ type router struct {
 	apiSettings string // see Store.ReadIndex
 }
 
-// errRetry says that an attempt surely changed nothing and may be made again, at another server.
-var errRetry = errors.New("try again")
-
 // attempt has a server do something once.
 type attempt func(ctx context.Context, to peer) error
 
-// withServer has the leader, or any server, do something. It waits for one, and tries again after errRetry, for up to
+// withServer has the leader, or any server, do something. It waits for one, and tries again after rpc.ErrRetry, for up to
 // Config.HoldTimeout. When this server's raft has ended, the last attempt goes to the server that took over.
 func (r *router) withServer(ctx context.Context, leader bool, try attempt) error {
 	return r.withServerHolding(ctx, leader, 0, try)
@@ -45,7 +55,7 @@ func (r *router) withServerHolding(ctx context.Context, leader bool, size int, t
 	avoid := ""
 	to, err := r.role.pick(leader, avoid)
 	if err == nil { // the usual case: nothing has to be waited for
-		if err := try(ctx, to); !errors.Is(err, errRetry) {
+		if err := try(ctx, to); !errors.Is(err, rpc.ErrRetry) {
 			return err
 		}
 		avoid, err = to.address(), berth.ErrNoLeader
@@ -60,9 +70,9 @@ func (r *router) withServerHolding(ctx context.Context, leader bool, size int, t
 	pause := backoff.Backoff{Min: 5 * time.Millisecond, Max: 250 * time.Millisecond}
 	for {
 		last := signal.Closed(r.stopped)
-		leaderChange, memberChange := r.changed.leader.Wait(), r.changed.members.Wait()
+		leaderChange, memberChange := r.cluster.Changed.Leader.Wait(), r.cluster.Changed.Members.Wait()
 		if to, err = r.role.pick(leader, avoid); err == nil {
-			if err = try(ctx, to); !errors.Is(err, errRetry) {
+			if err = try(ctx, to); !errors.Is(err, rpc.ErrRetry) {
 				return err
 			}
 			avoid, err = to.address(), berth.ErrNoLeader
@@ -97,4 +107,65 @@ func (r *router) propose(ctx context.Context, c command.Command) (command.Result
 		err = res.Err
 	}
 	return res, err
+}
+
+// probeLinks runs the probes that requests ask for, until ctx ends.
+func (r *router) probeLinks(ctx context.Context) error {
+	r.links.Run(ctx, func(ctx context.Context, addr string) error {
+		_, err := r.cluster.Identify(ctx, addr, rpc.ProbeTimeout)
+		return err
+	})
+	return nil
+}
+
+// tryDatacenter tries another datacenter's living servers in random order. It works on servers only, which are in the WAN pool.
+func (r *router) tryDatacenter(name string, try func(to remote) error) error {
+	dc, pinned := r.cluster.Federation()[name], r.role.state().Read().Pinned(name)
+	if len(dc) == 0 {
+		return berth.ErrNoPath
+	}
+	if found := dc.Replaced(pinned, r.cfg.Datacenter); found.Kind != "" {
+		return fmt.Errorf("%w: %s", berth.ErrRemoteUnreachable, found)
+	}
+	var up []string
+	for _, srv := range dc.Usable(pinned) {
+		up = append(up, srv.Addr)
+	}
+	rand.Shuffle(len(up), func(i, j int) { up[i], up[j] = up[j], up[i] })
+	return r.tryEach(up, berth.ErrRemoteUnreachable, func(to remote) error {
+		to.pinned = pinned
+		return try(to)
+	})
+}
+
+// tryEach tries one server after the other, as long as surely nothing was done. none is the error when there is no further one.
+func (r *router) tryEach(addrs []string, none error, try func(to remote) error) error {
+	for _, addr := range addrs {
+		switch err := try(remote{router: r, addr: addr}); err { // never wrapped
+		case rpc.ErrRetry:
+		case errOlder:
+			none = err
+		default:
+			return err
+		}
+	}
+	return none
+}
+
+// Datacenters lists the known datacenters: first this one, then the others by distance and name. An agent that reaches no
+// server knows only its own.
+func (r *router) Datacenters() []string {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second) // the method has no context
+	defer cancel()
+	if to, err := r.role.pick(false, ""); err == nil {
+		if all, err := to.datacenters(ctx); err == nil && len(all) > 0 {
+			return all
+		}
+	}
+	return []string{r.cfg.Datacenter}
+}
+
+// inDatacenter is tryDatacenter for the features, which know no peers.
+func (r *router) inDatacenter(name string, try func(rpc.Call) error) error {
+	return r.tryDatacenter(name, func(to remote) error { return try(to.call) })
 }

@@ -15,7 +15,15 @@ import (
 	"berth/internal/signal"
 	"berth/store/consensus"
 	"berth/store/fsm"
-	"berth/store/internal/lineage"
+	"berth/store/internal/aclcompat"
+	"berth/store/internal/attendance"
+	"berth/store/internal/formation"
+	"berth/store/internal/hosttoken"
+	"berth/store/internal/lag"
+	"berth/store/internal/lockdelay"
+	"berth/store/internal/recovery"
+	"berth/store/internal/roster"
+	"berth/store/internal/verify"
 	"berth/store/leader"
 	"berth/store/reach"
 	"berth/store/replica"
@@ -30,29 +38,26 @@ type server struct {
 	feed   *replica.Feed // the change streams of other agents
 	duties *leader.Leader
 	agents reach.Agents // client agents that wait for requests here
-	first  bootstrap
-	meter  lagMeter
+	meter  lag.Meter
 
-	admission   admission
-	verifier    verifier
-	versions    versions
-	checkpoints checkpoints
-	lockDelays  lockDelays
+	hostTokens   *hosttoken.Issuer
+	rosterServer *roster.Server
+	attendance   *attendance.Register
+	formation    *formation.Formation
+	verifier     *verify.Verifier
+	versions     *aclcompat.Checker
+	checkpoints  verify.Checkpoints
+	lockDelays   lockdelay.Timers
 
-	identified chan struct{}       // closed when raft gets a cluster ID after Open
-	successor  chan lineage.Server // 1 slot: the server whose cluster this one joins
-	diverged   chan struct{}       // closed when a leader has contradicted committed entries
-	givingWay  atomic.Pointer[lineage.Server]
-	chosen     string      // the cluster to which it gave way just before this start
-	started    atomic.Bool // raft runs
+	started atomic.Bool // raft runs
 
+	handOvers backoff.Backoff // of an absent server; spans terms, since servers that are all out pass leadership around
 	born      time.Time
 	ready     atomic.Bool                         // leads, and has applied all that was committed before
 	caughtUp  atomic.Bool                         // has had, at some time, all that the cluster had committed
 	coords    *signal.Queue[berth.NodeCoordinate] // positions that agents sent, to be written together
 	forget    *signal.Queue[string]               // failed members that gossip must forget
 	restoring signal.Mutex                        // held while an operator's snapshot is restored
-	editing   signal.Mutex                        // held while the leader changes the roster
 
 	onChange func([]berth.Change)
 }
@@ -60,45 +65,59 @@ type server struct {
 func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 	s := &server{
 		router: r, born: time.Now(), onChange: onChange,
-		coords: signal.NewQueue[berth.NodeCoordinate](coordinateBatch), forget: signal.NewQueue[string](64),
-		identified: make(chan struct{}), successor: make(chan lineage.Server, 1), diverged: make(chan struct{}),
+		handOvers: backoff.Backoff{Min: 10 * time.Millisecond, Max: 2 * time.Second},
+		coords:    signal.NewQueue[berth.NodeCoordinate](coordinateBatch), forget: signal.NewQueue[string](64),
 	}
-	s.admission.blank, s.first.callers = signal.NewQueue[string](16), signal.NewQueue[string](1)
-	s.first.server, s.admission.server, s.verifier.server, s.versions.server = s, s, s, s
-	s.recallChoice()
+	s.versions = aclcompat.New(s.cluster, aclcompat.Config{
+		State: s.state, WaitsLimit: findLimit,
+		Waits: func(ctx context.Context, node string) bool { return s.whereWaits(ctx, target{Node: node}) != "" },
+	})
+	s.formation = formation.New(s.cluster, formation.Config{
+		State: s.state, Propose: s.propose, Started: s.started.Load,
+		JoinLAN: s.cfg.Join.LAN, InitialToken: s.cfg.ACL.InitialToken,
+		Invited: s.joiner.Invited, TooOld: s.versions.CannotReadState, OnAdmitted: s.lookAgain,
+	})
 	s.fsm = fsm.New(s.log, s.onCommit)
-	s.fsm.Fatal, s.fsm.OnClusterID, s.fsm.OnVerify = s.unreadable, s.adoptClusterID, s.checkpoints.mark
+	s.fsm.Fatal, s.fsm.OnClusterID, s.fsm.OnVerify = s.unreadable, s.formation.AdoptClusterID, s.checkpoints.Mark
 	var err error
-	s.raft, err = consensus.Open(consensus.Options{
-		Dir: s.dir.join(datadir.Raft.Name), ID: s.id, Addr: s.addr, Settings: consensus.Settings(s.cfg.Raft),
-		Logger: s.log, Network: s.trans, AddressOf: s.addressOf,
+	s.raft, err = s.formation.OpenRaft(consensus.Options{
+		Dir: s.cluster.Dir.Join(datadir.Raft.Name), ID: s.cluster.ID, Addr: s.cluster.Addr, Settings: consensus.Settings(s.cfg.Raft),
+		Logger: s.log, Network: s.cluster.Transport, AddressOf: s.cluster.AddressOf,
 		Machine: s.fsm, NewMachine: func() consensus.Machine { return fsm.New(s.log, nil) }, Fatal: s.fatal,
-		OnClusterID: func() { close(s.identified) }, Joining: s.joining,
-		IsOlder: s.isOlder, OnBlank: s.admission.foundBlank, OnCalled: s.first.called, OnDiverged: func() { close(s.diverged) },
+		IsOlder: s.cluster.IsOlder,
 	})
 	if err != nil {
 		return nil, err
 	}
 	r.stopped = s.raft.Stopped()
 	s.feed = s.newFeed()
+	s.rosterServer = roster.NewServer(s.roster, roster.ServerConfig{
+		State: s.state, Inactive: func() bool { return s.absent || s.raft.Empty() },
+		HasUserData: func() bool { return len(s.formation.UserData(s.state().Whole())) > 0 },
+		Leader:      s.leader, Leads: s.leads, LeadsSoon: s.leadsSoon, ProposeHere: here{s}.propose,
+		AtLeader: s.atLeader, InDatacenter: s.inDatacenter,
+	})
+	s.attendance = attendance.New(s.cluster, attendance.Config{InQuorum: s.inQuorum, OtherCluster: s.roster.OtherCluster})
+	s.hostTokens = hosttoken.NewIssuer(s.cluster, hosttoken.IssuerConfig{State: s.state, Propose: s.propose, InDatacenter: s.inDatacenter})
+	s.verifier = verify.New(s.cluster, verify.Config{Raft: s.raft, Propose: s.propose, Checkpoints: &s.checkpoints})
 	s.duties = leader.New(leader.Config{
-		Log: s.log, Members: s.lan.Members, Raft: s.raft, State: s.state, Propose: s.propose, Progress: s.progress, Forget: func(name string) { s.forget.Put(name) },
+		Log: s.log, Members: s.cluster.LAN.Members, Raft: s.raft, State: s.state, Propose: s.propose, Progress: s.progress, Forget: func(name string) { s.forget.Put(name) },
 		Self: leader.Self{
-			Node: s.cfg.NodeName, ID: s.id, Datacenter: s.cfg.Datacenter, WANAddr: s.cfg.Net.AdvertiseAddrWAN,
+			Node: s.cfg.NodeName, ID: s.cluster.ID, Datacenter: s.cfg.Datacenter, WANAddr: s.cfg.Net.AdvertiseAddrWAN,
 			TaggedAddresses: s.cfg.TaggedAddresses, NodeMeta: s.cfg.NodeMeta,
 		},
 		Interval: s.cfg.ReconcileInterval, ReconnectAfter: s.cfg.ReconnectAfter, TombstoneTTL: s.cfg.TombstoneTTL, Autopilot: s.cfg.Autopilot,
 		Primary: s.cfg.ACL.Primary, InitialToken: s.cfg.ACL.InitialToken, Shared: s.sharedACL,
-		Admitted: s.admission.admitted, HoldsACL: s.versions.holdsACL,
+		Admitted: s.formation.Admitted, HoldsACL: s.versions.HoldsACL, Expects: s.attendance.Expects,
 	})
-	s.onMembers = func(all []berth.Member) { s.duties.MembersChanged(all...) }
+	s.cluster.OnMembers = func(all []berth.Member) { s.duties.MembersChanged(all...) }
 	return s, nil
 }
 
 // unreadable ends the agent, because its log has an entry that this version does not know.
 func (s *server) unreadable(err error) {
 	s.fatal(fmt.Errorf("the raft log in %s has an entry of a newer version of berth: %w: start that version, "+
-		"or move %s away, and this server joins again without data and receives it from the other servers", s.dir.join("raft"), err, s.cfg.DataDir))
+		"or move %s away, and this server joins again without data and receives it from the other servers", s.cluster.Dir.Join("raft"), err, s.cfg.DataDir))
 }
 
 // fatal ends the agent, because it would do damage if it went on.
@@ -113,10 +132,11 @@ func (s *server) start() error {
 	if err := s.raft.Start(); err != nil {
 		return err
 	}
-	if err := s.checkAlone(); err != nil {
+	peers, _ := s.raft.Servers()
+	if err := s.cluster.CheckAlone(len(peers)); err != nil {
 		return errors.Join(err, s.raft.Stop())
 	}
-	s.tagCluster()
+	s.formation.TagCluster()
 	s.started.Store(true)
 	if s.raft.Recalled() {
 		s.caughtUp.Store(true) // a client starts with its copy in the same way
@@ -125,11 +145,10 @@ func (s *server) start() error {
 }
 
 func (s *server) loops() []func(context.Context) error {
-	return []func(context.Context) error{
-		s.measureLag, s.recertify, s.keepListed,
-		s.raft.Run, s.feed.Run, s.monitorLeadership, s.watchLeader, s.first.run, s.floodWAN, s.writeCoordinates, s.forgetFailed,
-		s.announceCluster, s.awaitRestart, s.first.joinCallers, s.versions.run, s.announceRoutes,
-	}
+	return append(s.formation.Loops(),
+		s.measureLag, s.noticeCurrent, s.rosterServer.Recertify, s.rosterServer.KeepListed, s.raft.Run, s.feed.Run, s.monitorLeadership, s.watchLeader,
+		s.joiner.FloodWAN, s.joiner.FindHosts, s.writeCoordinates, s.forgetFailed, s.versions.Run, s.announceRoutes, s.attendance.Run,
+	)
 }
 
 // stopLimit is the limit for an orderly stop of raft; drainLimit is the limit for requests that have already arrived.
@@ -141,15 +160,15 @@ const (
 // stop sends client agents elsewhere, hands leadership to another server and ends raft, within stopLimit.
 func (s *server) stop() error {
 	s.agents.Close()
-	defer s.trans.Drain(drainLimit)
+	defer s.cluster.Transport.Drain(drainLimit)
 	done := make(chan error, 1)
 	go func() { done <- s.raft.Stop() }()
 	select {
 	case err := <-done:
-		if err == nil && s.givingWay.Load() != nil && !s.raft.Diverged() {
-			return s.moveRaftAside()
+		if err != nil {
+			return err
 		}
-		return err
+		return s.formation.Stopped()
 	case <-time.After(stopLimit):
 		return errors.New("raft did not stop in time")
 	}
@@ -162,7 +181,7 @@ func (s *server) close() { s.raft.Close() }
 func (s *server) onCommit(c state.Commit) {
 	s.raft.Committed(c.Index)
 	if len(c.Delays) > 0 && s.started.Load() { // those in the log of an earlier run began long ago
-		s.lockDelays.begin(s.state().Read(), c.Delays)
+		s.lockDelays.Begin(s.state().Read(), c.Delays)
 	}
 	s.feed.Publish(c)
 	s.onChange(c.Changes)
@@ -191,11 +210,11 @@ func (s *server) leadsSoon(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.HoldTimeout)
 	defer cancel()
 	for {
-		changed := s.changed.leader.Wait()
+		changed := s.cluster.Changed.Leader.Wait()
 		if s.leads() {
 			return true
 		}
-		if s.leader() != s.addr {
+		if s.leader() != s.cluster.Addr {
 			return false
 		}
 		if !signal.Await(ctx, changed) {
@@ -207,15 +226,17 @@ func (s *server) leadsSoon(ctx context.Context) bool {
 // firstMode is the mode that this server's configuration asks for, while its files are read, in a new cluster, and when all living
 // servers want the same. So a new cluster is never open, and one server with another configuration does not close an open one.
 func (s *server) firstMode() string {
-	want := *s.mode.Load()
+	want := s.cluster.WantedACLMode()
 	if known, _ := s.raft.Servers(); want == berth.ACLOff || len(known) == 0 || leader.Undecided(s.state().Read()) {
 		return want
 	}
-	if agreed, _ := s.duties.AgreedMode(); agreed == want && len(s.unannounced()) == 0 {
+	if agreed, _ := s.duties.AgreedMode(); agreed == want && len(s.versions.Unannounced()) == 0 {
 		return want
 	}
 	return berth.ACLOff
 }
+
+func (s *server) holdsACL() []string { return s.versions.HoldsACL() }
 
 func (s *server) lookAgain() { s.duties.LookAgain() }
 
@@ -245,10 +266,10 @@ func (s *server) watchLeader(ctx context.Context) error {
 			return
 		}
 		last = now
-		if now != "" && now != s.addr {
+		if now != "" && now != s.cluster.Addr {
 			s.log.Info("new leader", "leader", now)
 		}
-		s.changed.leader.Fire()
+		s.cluster.Changed.Leader.Fire()
 	})
 	return nil
 }
@@ -280,18 +301,19 @@ func (s *server) lead(ctx context.Context) {
 	s.log.Info("leadership gained")
 	defer func() {
 		s.ready.Store(false)
-		s.changed.leader.Fire()
+		s.cluster.Changed.Leader.Fire()
 	}()
 	if !s.barrier(ctx) || s.declineLeadership(ctx) {
 		return
 	}
 	s.ready.Store(true)
-	s.changed.leader.Fire()
+	s.cluster.Changed.Leader.Fire()
 	var loops sync.WaitGroup
 	defer loops.Wait()
-	for _, loop := range []func(context.Context){s.admission.run, s.verifier.run, s.pinDatacenters, s.keepCLITokens} {
+	for _, loop := range []func(context.Context){s.formation.Lead, s.verifier.Run, s.pinDatacenters, s.hostTokens.Run, s.rosterServer.KeepAddresses} {
 		loops.Go(func() { loop(ctx) })
 	}
+	recovery.FollowPrimary(ctx, s.cluster, s.state, s.propose)
 	s.duties.Run(ctx)
 }
 
@@ -320,7 +342,7 @@ func (s *server) barrier(ctx context.Context) bool {
 func (s *server) forgetFailed(ctx context.Context) error {
 	for signal.Await(ctx, s.forget.Wake()) {
 		for _, name := range s.forget.Drain() {
-			if err := s.lan.ForceLeave(name, false); err != nil {
+			if err := s.cluster.LAN.ForceLeave(name, false); err != nil {
 				s.log.Warn("remove dead server", "server", name, "err", err)
 			}
 		}

@@ -1,16 +1,18 @@
 package store
 
 import (
+	"context"
 	"net/http"
 
 	"berth"
+	"berth/store/internal/rpc"
 )
 
 func (s *server) pick(leader bool, avoid string) (peer, error) {
 	if !leader || s.leads() {
 		return here{s}, nil
 	}
-	if a := s.leader(); a != "" && a != s.addr && a != avoid {
+	if a := s.leader(); a != "" && a != s.cluster.Addr && a != avoid {
 		return remote{router: s.router, addr: a}, nil
 	}
 	return nil, berth.ErrNoLeader
@@ -34,7 +36,7 @@ func (s *server) forward(w http.ResponseWriter, r *http.Request, route berth.Rou
 	case runsHere || s.leads():
 	case s.relayed(w, r):
 		return true
-	case via == viaLAN: // never passed on again: when this server does not lead soon, the other agent asks elsewhere
+	case via == rpc.ViaLAN: // never passed on again: when this server does not lead soon, the other agent asks elsewhere
 		if s.refused(w, r) {
 			return true
 		}
@@ -47,16 +49,26 @@ func (s *server) forward(w http.ResponseWriter, r *http.Request, route berth.Rou
 // forwardDatacenter passes a request to a server of another datacenter.
 func (s *server) forwardDatacenter(w http.ResponseWriter, r *http.Request, dc, via string) {
 	err := berth.ErrNoPath // for a request that came from another datacenter
-	if via != viaWAN {
+	if via != rpc.ViaWAN {
 		var body *replay
 		if body, err = newReplay(r); err == nil {
-			err = s.tryDatacenter(dc, func(to remote) error { return to.proxy(w, r, viaWAN, body) })
+			err = s.tryDatacenter(dc, func(to remote) error { return to.proxy(w, r, rpc.ViaWAN, body) })
 		}
 	}
 	if err != nil {
-		answerError(w, err)
+		rpc.WriteError(w, err)
 	}
 }
 
 func (s *server) leaderIs(string)   {} // raft knows
 func (s *server) serverGone(string) {}
+
+// atLeader is withServer for the features, which know no peers.
+func (s *server) atLeader(ctx context.Context, elsewhere func(rpc.Call) error, local func() error) error {
+	return s.withServer(ctx, true, func(_ context.Context, to peer) error {
+		if other, ok := to.(remote); ok {
+			return elsewhere(other.call)
+		}
+		return local()
+	})
+}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/store/internal/rpc"
 	"berth/store/state"
 )
 
@@ -31,7 +32,7 @@ func (s *server) sharedACL(ctx context.Context, index uint64) (out state.ACLShar
 		if err := to.confirmPinned(ctx); err != nil {
 			return err
 		}
-		return decodeValue(b, &out)
+		return rpc.DecodeValue(b, &out)
 	})
 	return out, err
 }
@@ -42,28 +43,28 @@ func (p here) serveShared(w http.ResponseWriter, r *http.Request) {
 	if p.refusedNonServer(w, r) {
 		return
 	}
-	if !p.inPrimary() {
-		answerError(w, berth.Rejected(fmt.Sprintf("datacenter %s copies from %s itself: set the same primary_datacenter on all servers", p.cfg.Datacenter, p.cfg.ACL.Primary)))
+	if !p.cluster.InPrimary() {
+		rpc.WriteError(w, berth.Rejected(fmt.Sprintf("datacenter %s copies from %s itself: set the same primary_datacenter on all servers", p.cfg.Datacenter, p.cfg.ACL.Primary)))
 		return
 	}
 	known, _ := strconv.ParseUint(r.URL.Query().Get("index"), 10, 64)
 	wait := time.NewTimer(sharedWait)
 	defer wait.Stop()
 	for {
-		leader, changed := p.changed.leader.Wait(), p.changed.acl.Wait()
+		leader, changed := p.cluster.Changed.Leader.Wait(), p.cluster.Changed.ACL.Wait()
 		if p.refused(w, r) {
 			return
 		}
 		if now := p.state().Whole(); now.ACLIndex() != known {
 			shared := now.ACLShared()
-			answerValue(w, &shared, nil)
+			rpc.WriteValue(w, &shared, nil)
 			return
 		}
 		select {
 		case <-r.Context().Done():
 			return
 		case <-wait.C:
-			answerValue(w, &state.ACLShared{Index: known}, nil)
+			rpc.WriteValue(w, &state.ACLShared{Index: known}, nil)
 			return
 		case <-leader:
 		case <-changed:

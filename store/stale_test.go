@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -94,4 +95,41 @@ func TestRelay_KeepsTheGuard(t *testing.T) {
 			return nil
 		})
 	})
+}
+
+func TestStale_WorksAtTheSurvivorOfTwoServers(t *testing.T) {
+	for _, leads := range []bool{false, true} {
+		for name, fault := range map[string]func(*testcluster.Cluster, int){
+			"keeps running": func(*testcluster.Cluster, int) {},
+			"restarts":      (*testcluster.Cluster).Restart,
+			"crashes":       func(c *testcluster.Cluster, i int) { c.Kill(i); c.Start(i) },
+		} {
+			t.Run(fmt.Sprint(name, ", led: ", leads), func(t *testing.T) {
+				t.Parallel()
+				testcluster.Simulate(t, func(t *testing.T) {
+					c := testcluster.New(t, testcluster.Options{Servers: 2, Disk: true})
+					survivor := c.WaitLeader(30 * time.Second)
+					settles(t, func() error { return put(c.Nodes[survivor], "kept") })
+					if !leads {
+						survivor = 1 - survivor
+					}
+					time.Sleep(time.Second)
+					wiped := 1 - survivor
+					c.Kill(wiped)
+					c.Config(wiped).DataDir = t.TempDir()
+					c.Start(wiped)
+					defer c.Stop(wiped)
+					fault(c, survivor)
+					<-c.Nodes[survivor].Loaded()
+					for range 20 {
+						time.Sleep(2 * time.Second)
+						w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/v1/kv/kept?stale", nil)
+						if c.Nodes[survivor].Forward(w, r, berth.Route{Stale: true, Servers: true}) {
+							t.Fatalf("the survivor has not served the read: %s", w.Body)
+						}
+					}
+				})
+			})
+		}
+	}
 }

@@ -20,7 +20,12 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
 	"berth/store/access"
+	"berth/store/consensus"
 	"berth/store/gossip"
+	"berth/store/internal/hosttoken"
+	"berth/store/internal/membership"
+	"berth/store/internal/reads"
+	"berth/store/internal/recovery"
 	"berth/store/state"
 )
 
@@ -28,98 +33,116 @@ import (
 // be called from any goroutine. Before Run they answer that there is no leader.
 type Store struct {
 	*router // finds the others, and a server for what this agent cannot do
-	reads
+	*reader
 	writes
 	control
 	role     // server or client
 	operator // what an operator does at a server
+	eventLog
 
 	unkept    bool // the node ID could not be written yet
 	claim     gossip.Claim
+	hostToken *hosttoken.Holder
+	recovery  *recovery.Agent
+	rollCall  *gossip.RollCall
 	api       http.Handler
 	changeFns []func([]berth.Change)
 	loaded    chan struct{}
+	view      atomic.Pointer[View]
 
 	absence    absence
 	formerRoot string        // root's last token, during an absence
 	returning  chan struct{} // 1 slot: the absence is over
-	lastRun    lastRun
-	wanFailure atomic.Pointer[wanFailure] // nil: none
 }
+
+// reader gives Store the methods for reads, and no exported field.
+type reader = reads.Reader
 
 // New checks the configuration, locks and opens the data directory, and binds the ports. It starts nothing. If you do not
 // call Run, call Close.
 func New(cfg Config) (*Store, error) {
+	s, _, err := open(cfg)
+	return s, err
+}
+
+// open is New, and also returns the role of a server.
+func open(cfg Config) (_ *Store, srv *server, _ error) {
 	if err := cfg.complete(); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	dir, err := openOwnDataDir(&cfg)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	_, err = os.Stat(dir.join(datadir.NodeID.Name))
+	_, err = os.Stat(dir.Join(datadir.NodeID.Name))
 	newID := err != nil && cfg.NodeID == ""
-	id, err := dir.nodeID(cfg.NodeID, cfg.Logger)
-	s := &Store{unkept: disk.Full(err), loaded: make(chan struct{})}
+	id, err := dir.NodeID(cfg.NodeID, cfg.Logger)
+	s := &Store{unkept: disk.Full(err), loaded: make(chan struct{}), eventLog: eventLog{logger: cfg.Logger}}
 	if s.unkept {
 		cfg.Logger.Warn("the data directory cannot be written, going on without it; trying again", "dir", cfg.DataDir, "err", err)
 	} else if err != nil {
-		dir.close()
-		return nil, err
+		dir.Close()
+		return nil, nil, err
 	}
 	s.absence, s.returning = loadAbsence(&cfg), make(chan struct{}, 1)
-	c, err := openCluster(&cfg, dir, id)
+	c, err := openMembership(&cfg, dir, id, s.onEvent)
 	if err != nil {
-		dir.close()
-		return nil, err
+		dir.Close()
+		return nil, nil, err
 	}
-	s.claim = gossip.Claim{Pool: c.lan, Dir: dir.join(), Join: cfg.Join.LAN, NewID: newID}
-	s.router = &router{cluster: c}
-	s.limits.Store(newLimiter(cfg.Limits))
+	s.claim = gossip.Claim{Pool: c.LAN, Dir: dir.Join(), Join: cfg.Join.LAN, NewID: newID}
+	s.router = newRouter(&cfg, c)
+	s.rollCall = gossip.NewRollCall(c.LAN)
 	rights := access.New(access.Config{
 		State: func() *state.Store { return s.role.state() }, Datacenter: cfg.Datacenter, Mode: func() string { return s.role.firstMode() }, Down: cfg.ACL.Down, Ask: s.findToken,
-		Now: c.clock.now, Implied: c.impliedCLIRules,
+		Now: c.Clock.Now, Implied: func(t *berth.ACLToken) string { return hosttoken.ImpliedRules(c, t) },
 	})
 	s.resolver = rights
 	s.OnChange(func(changes []berth.Change) {
 		if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.ACL || c.All }) {
 			rights.Change()
-			s.changed.acl.Fire()
+			s.cluster.Changed.ACL.Fire()
 		}
 	})
+	var tokens *hosttoken.Issuer
+	var raft *consensus.Log
 	if cfg.Server {
-		srv, err := openServer(s.router, s.tellChanges)
+		srv, err = openServer(s.router, s.tellChanges)
 		if err != nil {
-			c.close()
-			dir.close()
-			return nil, err
+			c.Close()
+			dir.Close()
+			return nil, nil, err
 		}
-		s.role, s.operator = srv, operations{srv}
+		s.role, s.operator, tokens, raft = srv, operations{srv}, srv.hostTokens, srv.raft
 	} else {
 		agent := openClient(s.router, s.tellChanges)
 		s.role, s.operator = agent, agent
 		close(s.loaded)
-		s.onMembers = func([]berth.Member) {
+		s.cluster.OnMembers = func([]berth.Member) {
 			if agent.state().Index() == 0 { // then the mode comes from gossip
 				rights.Change()
 			}
 		}
 	}
-	s.control = control{&s.reads, &s.writes, rights, new(access.Notes)}
-	s.reads.clock = &c.clock
-	s.router.role, s.reads.role, s.writes.router = s.role, s.role, s.router
-	s.lastRun = c.loadLastRun()
+	s.control = control{&s.writes, rights, new(access.Notes)}
+	s.router.role, s.writes.router = s.role, s.router
 	if s.absence != "" {
 		s.stayOut()
 	}
-	return s, nil
+	s.hostToken = hosttoken.NewHolder(c, hosttoken.HolderConfig{State: s.state, Leader: s.leader, Mode: s.ACLMode, Rights: s.Rights, Issuer: tokens})
+	s.reader = s.newReader(s.router.role)
+	if s.recovery, err = recovery.New(c, recovery.Config{State: s.state, Raft: raft}); err != nil {
+		s.Close()
+		return nil, nil, err
+	}
+	return s, srv, nil
 }
 
 // Close frees everything that New has opened, if Run was not called.
 func (s *Store) Close() {
-	s.cluster.close()
+	s.cluster.Close()
 	s.role.close()
-	s.dir.close()
+	s.cluster.Dir.Close()
 }
 
 // Handle sets what runs requests that arrive on the server port. Call it before Run.
@@ -143,10 +166,16 @@ func (s *Store) tellChanges(changes []berth.Change) {
 func (s *Store) Loaded() <-chan struct{} { return s.loaded }
 
 // ID is this agent's node ID.
-func (s *Store) ID() string { return s.id }
+func (s *Store) ID() string { return s.cluster.ID }
+
+// ClusterID is the ID by which users, join tokens and backups know this cluster; "" while it has none.
+func (s *Store) ClusterID() string { return s.cluster.Home.Origin() }
+
+// PrimaryDatacenter is that of the configuration, unless a recovery has made another one the primary.
+func (s *Store) PrimaryDatacenter() string { return s.cluster.Primary }
 
 // Addr is the address at which others reach the server port, "" on clients.
-func (s *Store) Addr() string { return s.addr }
+func (s *Store) Addr() string { return s.cluster.Addr }
 
 // Leader is the server port of the leader, "ip:port", or "" while there is none.
 func (s *Store) Leader() string {
@@ -157,7 +186,7 @@ func (s *Store) Leader() string {
 }
 
 // LeaderChanged returns a channel that is closed when Leader may have changed.
-func (s *Store) LeaderChanged() <-chan struct{} { return s.changed.leader.Wait() }
+func (s *Store) LeaderChanged() <-chan struct{} { return s.cluster.Changed.Leader.Wait() }
 
 // Run takes part in the cluster until ctx ends, then stops in order: duties, leadership
 // handed over, raft, gossip, the port. It returns when everything has ended. An error means
@@ -167,27 +196,28 @@ func (s *Store) Run(ctx context.Context) error {
 		s.Close()
 		return err
 	}
-	defer s.dir.close()
+	defer s.cluster.Dir.Close()
 	port, portCtx, stopPort := detachedGroup(ctx)
 	pools, poolCtx, stopPools := detachedGroup(ctx)
 	work, workCtx, stopWork := detachedGroup(ctx)
 	endpoints := s.endpoints(s.api)
-	port.Go(func() error { return s.trans.Serve(portCtx, endpoints) })
+	port.Go(func() error { return s.cluster.Transport.Serve(portCtx, endpoints) })
 
 	err := s.start()
 	if err == nil {
 		if s.cfg.Server {
 			close(s.loaded)
 		}
-		pools.Go(func() error { return s.lan.Run(poolCtx) })
-		if s.wan != nil {
-			pools.Go(func() error { return s.wan.Run(poolCtx) })
+		pools.Go(func() error { return s.cluster.LAN.Run(poolCtx) })
+		if s.cluster.WAN != nil {
+			pools.Go(func() error { return s.cluster.WAN.Run(poolCtx) })
 		}
 		work.Go(func() error { return s.claim.Watch(workCtx) })
 		work.Go(func() error { return s.awaitReturn(workCtx) })
+		work.Go(func() error { return s.recovery.Run(workCtx) })
 		work.Go(func() error { return s.probeLinks(workCtx) })
-		loops := append(s.loops(), s.callRoll, s.forgetSilentLeader, s.joinLoop, s.joinWANLoop, s.dropGone,
-			s.sendCoordinates, s.retireKeys, s.followRoster, s.applyRoster, s.keepID, s.sendUses)
+		loops := append(s.loops(), s.callRoll, s.forgetSilentLeader, s.joiner.RunLAN, s.joiner.RunWAN, s.cluster.DropGone,
+			s.sendCoordinates, s.cluster.RetireKeys, s.roster.Follow, s.roster.Apply, s.keepID, s.sendUses)
 		for _, loop := range loops {
 			work.Go(func() error { return loop(workCtx) })
 		}
@@ -220,7 +250,7 @@ func detachedGroup(ctx context.Context) (g *errgroup.Group, gctx context.Context
 func (s *Store) keepID(ctx context.Context) error {
 	pause := backoff.Backoff{Min: time.Second, Max: 30 * time.Second}
 	for s.unkept && pause.Wait(ctx) == nil {
-		s.unkept = s.dir.keepID(s.id) != nil
+		s.unkept = s.cluster.Dir.KeepID(s.cluster.ID) != nil
 	}
 	return nil
 }
@@ -229,15 +259,21 @@ func (s *Store) keepID(ctx context.Context) error {
 func (s *Store) Stats() map[string]map[string]string {
 	out := map[string]map[string]string{
 		"consul": {
-			"cluster_id":  s.home.origin(),
-			"leader_addr": s.leader(), "known_servers": strconv.Itoa(len(s.aliveServers())), "known_datacenters": strconv.Itoa(len(s.datacenters())),
+			"cluster_id":  s.ClusterID(),
+			"leader_addr": s.leader(), "known_servers": strconv.Itoa(len(s.cluster.AliveServers())), "known_datacenters": strconv.Itoa(len(s.cluster.Datacenters())),
 		},
-		"serf_lan": s.lan.Stats(),
+		"serf_lan": s.cluster.LAN.Stats(),
 		"runtime":  {"goroutines": strconv.Itoa(runtime.NumGoroutine()), "version": runtime.Version(), "arch": runtime.GOARCH, "os": runtime.GOOS, "cpu_count": strconv.Itoa(runtime.NumCPU())},
 	}
-	if s.wan != nil {
-		out["serf_wan"] = s.wan.Stats()
+	if s.cluster.WAN != nil {
+		out["serf_wan"] = s.cluster.WAN.Stats()
 	}
 	s.stats(out)
 	return out
 }
+
+// ErrRejoin ends Run on a server that has moved its raft files aside: a lone one without user data
+// that has met another cluster, or one whose committed entries the leader has contradicted. Call New
+// and Run again, and it joins that cluster. It also ends Run on a host that had left, and is told to join,
+// and for a recovery.
+var ErrRejoin = membership.ErrRejoin

@@ -15,6 +15,8 @@ import (
 	"berth/internal/backoff"
 	"berth/internal/datadir"
 	"berth/internal/signal"
+	"berth/store/internal/membership"
+	"berth/store/internal/rpc"
 	"berth/store/member"
 )
 
@@ -22,7 +24,6 @@ import (
 // server announces a digest of its routes in a gossip tag, and clients fetch and store them when that changes.
 // Without a second datacenter there is no tag, no request and no file.
 const (
-	tagWANRoutes  = "wan_routes"
 	pathWANRoutes = "/internal/store/wan-routes"
 )
 
@@ -46,14 +47,16 @@ func (r *wanRoutes) digest() string {
 
 // currentRoutes includes failed servers: they may be back when they are needed, and a flapping link changes no tag.
 func (s *server) currentRoutes() *wanRoutes {
-	routes := &wanRoutes{datadir.WANRoutes.Version, s.home.origin(), map[string]wanRoute{}}
-	for name, dc := range s.federation() {
+	routes := &wanRoutes{datadir.WANRoutes.Version, s.cluster.Home.Origin(), map[string]wanRoute{}}
+	for name, dc := range s.cluster.Federation() {
 		if name == s.cfg.Datacenter {
 			continue
 		}
 		route := wanRoute{Pinned: s.state().Read().Pinned(name)}
-		for _, srv := range dc.pinnedTo(route.Pinned) {
-			route.Servers = append(route.Servers, srv.Addr)
+		for _, srv := range dc.PinnedTo(route.Pinned) {
+			if srv.Addr != "" {
+				route.Servers = append(route.Servers, srv.Addr)
+			}
 		}
 		slices.Sort(route.Servers)
 		routes.Datacenters[name] = route
@@ -61,18 +64,18 @@ func (s *server) currentRoutes() *wanRoutes {
 	return routes
 }
 
-// announceRoutes keeps tagWANRoutes current until ctx ends. It is silent until it has met another datacenter, so that
+// announceRoutes keeps membership.TagWANRoutes current until ctx ends. It is silent until it has met another datacenter, so that
 // the restart of a server erases nothing on clients.
 func (s *server) announceRoutes(ctx context.Context) error {
-	for s.wan != nil {
-		changed := s.changed.wan.Wait()
+	for s.cluster.WAN != nil {
+		changed := s.cluster.Changed.WAN.Wait()
 		var pins <-chan time.Time // a new pin has no event
 		if old, now := s.routes.Load(), s.currentRoutes(); old != nil || len(now.Datacenters) > 0 {
 			if old == nil || old.digest() != now.digest() {
 				s.routes.Store(now)
-				s.announceTags()
+				s.cluster.AnnounceRoutes(now.digest())
 			}
-			pins = time.After(admissionEvery)
+			pins = time.After(pinEvery)
 		}
 		select {
 		case <-ctx.Done():
@@ -84,10 +87,10 @@ func (s *server) announceRoutes(ctx context.Context) error {
 	return nil
 }
 
-func (p here) serveRoutes(w http.ResponseWriter, _ *http.Request) { answerJSON(w, p.routes.Load()) }
+func (p here) serveRoutes(w http.ResponseWriter, _ *http.Request) { rpc.WriteJSON(w, p.routes.Load()) }
 
 func (c *client) loadRoutes() {
-	if routes, ok, _ := datadir.LoadJSON[wanRoutes](datadir.WANRoutes.In(c.dir.path), c.log); ok { // never refused
+	if routes, ok, _ := datadir.LoadJSON[wanRoutes](datadir.WANRoutes.In(c.cluster.Dir.Path), c.log); ok { // never refused
 		c.routes.Store(&routes)
 	}
 }
@@ -100,7 +103,7 @@ func (c *client) followRoutes(ctx context.Context) error {
 		stored = routes.digest()
 	}
 	for ctx.Err() == nil {
-		changed := c.changed.members.Wait()
+		changed := c.cluster.Changed.Members.Wait()
 		if addr := c.routeSource(stored); addr != "" {
 			if err := c.fetchRoutes(ctx, addr); err != nil {
 				c.log.Debug("store the servers of other datacenters, will try again", "server", addr, "err", err)
@@ -118,13 +121,13 @@ func (c *client) followRoutes(ctx context.Context) error {
 // routeSource picks a living server that announces routes. It returns "" if none does, or one announces this digest.
 func (c *client) routeSource(digest string) string {
 	var sources []string
-	for _, m := range c.indexed().byName {
-		announced := m.Tags[tagWANRoutes]
+	for _, m := range c.cluster.Indexed().ByName {
+		announced := m.Tags[membership.TagWANRoutes]
 		if announced == "" {
 			continue
 		}
 		switch srv, ok := member.ParseServer(m); {
-		case !ok || srv.Status != berth.MemberAlive || !c.home.includes(srv):
+		case !ok || srv.Status != berth.MemberAlive || !c.cluster.Home.Includes(srv):
 		case announced == digest:
 			return ""
 		default:
@@ -139,12 +142,12 @@ func (c *client) routeSource(digest string) string {
 
 func (c *client) fetchRoutes(ctx context.Context, addr string) error {
 	routes := new(wanRoutes)
-	if err := c.callJSON(ctx, http.MethodGet, addr, pathWANRoutes, nil, routes, probeTimeout); err != nil {
+	if err := c.cluster.CallJSON(ctx, http.MethodGet, addr, pathWANRoutes, nil, routes, rpc.ProbeTimeout); err != nil {
 		return err
 	}
 	if routes.Version != datadir.WANRoutes.Version {
 		return errors.New("the server has none in this agent's format")
 	}
 	c.routes.Store(routes)
-	return datadir.WANRoutes.In(c.dir.path).SaveJSON(routes)
+	return datadir.WANRoutes.In(c.cluster.Dir.Path).SaveJSON(routes)
 }

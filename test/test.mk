@@ -27,7 +27,7 @@ test: ## unit and e2e-quick; skips and lists what needs root or Docker, unless C
 
 # The first of these two waits for the network, the second for the CPUs.
 test-packages:
-	@$(BERTH_FETCH) engine
+	@$(BERTH_FETCH) engine dnsmasq
 
 test-compiled:
 	@echo '==> compiling'
@@ -40,10 +40,11 @@ test-static: ## lint and go-api
 	@$(MAKE) -s -j2 test-packages test-compiled
 	@$(SUITES) lint go-api
 
-# race keeps all CPUs busy, so it runs alone. Of the others the longest start first, so that all lanes end together.
+# race keeps all CPUs busy, and demos counts requests that are late, so each runs alone. Of the others the longest start
+# first, so that all lanes end together.
 test-system: test-tools ## the suites that CI runs after test; needs root and Debian
-	@BERTH_REQUIRE_DOCKER=1 RELEASES_ARGS='-skip TestGoAPI' $(SUITES) race \
-		then journey docs releases browser schedule e2e-engine host-dns install-test compat-locks
+	@BERTH_REQUIRE_DOCKER=1 RELEASES_ARGS='-skip TestGoAPI' $(SUITES) race then demos \
+		then journey docs releases browser schedule e2e-engine host-dns install-test resolver-plain compat-locks
 
 # The packages' tests share dist and build/stage. Those after them keep all CPUs busy.
 test-long: test-tools ## the suites that CI leaves out; needs root and Debian
@@ -69,7 +70,7 @@ LONGEST := ./cmd/berth ./registrator ./httpapi ./store/consensus ./store/gossip 
 	./dnsproxy ./registrator/registry ./store/fsm ./daemon ./test/sim
 HOST_DNS := ^TestHost_(Namespace|Owners|Containers)$$
 unit: ## the tests of all packages, except those of host-dns
-	@$(BERTH_FETCH) engine
+	@$(BERTH_FETCH) engine dnsmasq
 	$(GOTEST) -timeout 10m -p $$(($(WAITERS) + 1)) -parallel 4 -skip '$(HOST_DNS)' $(LONGEST) ./...
 
 host-dns: ## `berth host install` with real resolvers, network managers and dockerd, each in namespaces
@@ -100,17 +101,22 @@ engine-oldest: build ## containers' life cycle on Docker 20.10
 		-run 'TestContainer_|TestEngine_|TestNetworks_' -skip Storm ./test/e2e
 
 engine-newest: build ## unit, host-dns, e2e and docs on the Docker and Compose of Debian unstable
-	BERTH_TEST_ENGINE=unstable BERTH_REQUIRE_DOCKER=1 $(SUITES) docs e2e unit host-dns
+	BERTH_TEST_ENGINE=unstable BERTH_REQUIRE_DOCKER=1 $(SUITES) demos then docs e2e unit host-dns
 
 browser: build ## the web UI in Chromium, with real agents and containers
 	@scripts/setup.sh chromium curl
 	@$(BERTH_FETCH) browser
 	cd test/browser && BERTH_REQUIRE_DOCKER=1 $(GOTEST) -timeout 10m .
 
-docs: build ## every command of the manual, and the demos
+DEMOS := TestStacks_|TestCompose_Up
+docs: DOCS_ARGS = -skip '$(DEMOS)'
+docs: ## every command of the manual, except the recipes
+demos: DOCS_ARGS = -run '$(DEMOS)'
+demos: ## the demos and the recipes, under load
+docs demos: build
 	@scripts/setup.sh curl iproute2 iptables
 	@$(BERTH_FETCH) docs
-	BERTH_REQUIRE_DOCKER=1 $(GOTEST) -tags e2e -timeout 25m -parallel 2 ./test/docs
+	BERTH_REQUIRE_DOCKER=1 $(GOTEST) -tags e2e -timeout 25m -parallel 2 $(DOCS_ARGS) ./test/docs
 
 FAULT_DURATION ?= 1m
 fault: build ## every promised failure on real processes, and schedule; BERTH_SEED=N repeats a schedule
@@ -149,11 +155,11 @@ soak-processes: build ## random failures of real processes under load, for SOAK=
 # libpam-systemd is for firewalld: debootstrap does not resolve virtual packages.
 NEIGHBOURS := iputils-ping,ufw,nftables,firewalld,libpam-systemd,systemd-resolved
 hosts-image:
-	@scripts/setup.sh debootstrap musl-tools
+	@scripts/setup.sh debootstrap gcc libc6-dev musl-tools
 	@scripts/test/debian-image.sh host docker.io,iptables,haproxy,dnsmasq-base,curl,$(NEIGHBOURS) >/dev/null
 
 hosts: hosts-image ## the tutorials, requests by name, firewalls and the unit, on hosts with systemd; HOSTS_ARGS=-clients joins clients
-	@scripts/test/engine.sh --fetch trixie >/dev/null
+	@BERTH_REQUIRE_DOCKER=1 scripts/test/fetch.sh hosts
 	$(GOTEST) -tags hosts ./internal/testkit/lab
 	$(GOTEST) -tags hosts -timeout 30m -parallel 3 -v ./test/hosts $(HOSTS_ARGS)
 
@@ -163,6 +169,12 @@ journey: hosts ## of hosts, the tutorials with an upgrade, crashes, a reboot and
 
 journey-clients: HOSTS_ARGS = -run $(JOURNEY) -clients
 journey-clients: hosts ## journey with clients instead of further servers
+
+resolver-test: HOSTS_ARGS = -run TestResolver_
+resolver-test: hosts ## of hosts, what a host and its containers resolve before and after `berth init`
+
+resolver-plain: HOSTS_ARGS = -run TestResolver_/plain
+resolver-plain: hosts ## of resolver-test, the host with a plain resolv.conf
 
 hosts-long: HOSTS_ARGS = -skip $(JOURNEY)
 hosts-long: hosts ## hosts without journey

@@ -3,83 +3,67 @@ package main
 import (
 	"errors"
 
+	"berth/cmd/berth/internal/cli"
+	"berth/cmd/berth/internal/hostcmd"
 	"berth/daemon"
 	"berth/daemon/options"
 	"berth/internal/config"
 	"berth/internal/host/sdnotify"
 )
 
-var agentSpecs = []spec{{
-	name: "agent", synopsis: "Run the agent",
-	help: "Registers this host's containers, checks their health, answers DNS and the HTTP API,\n" +
+var agentSpecs = []cli.Spec{{
+	Name: "agent", Synopsis: "Run the agent",
+	Help: "Registers this host's containers, checks their health, answers DNS and the HTTP API,\n" +
 		"and is a member of the cluster. Most options are also keys of the configuration files and\n" +
 		"environment variables; docs/config.md lists them.",
-	make: func() action { return new(agentCommand) },
+	New: func() cli.Action { return new(agentCommand) },
+
+	UsageStatus: cli.ExitWrongUsage,
 }}
 
 type agentCommand struct {
 	sources options.Sources
 }
 
-func (a *agentCommand) flags(f *flagSet) { options.AgentFlags(f.FlagSet, &a.sources) }
+func (a *agentCommand) Flags(f *cli.FlagSet) { options.AgentFlags(f.FlagSet, &a.sources) }
 
-// usageStatus tells command.Run to return exitWrongUsage after wrong flags.
-func (a *agentCommand) usageStatus() {}
-
-func (a *agentCommand) run(e *env, args []string) int {
+func (a *agentCommand) Run(e *cli.Env, args []string) int {
 	if len(args) > 0 {
-		return e.wrongUsage("Error: unexpected argument %q: every option starts with -", args[0])
+		return e.WrongUsage("Error: unexpected argument %q: every option starts with -", args[0])
 	}
 	return startAgent(e, a.sources)
 }
 
-// Exit statuses of the agent.
-const (
-	exitFailed     = 1
-	exitWrongUsage = 2
-	exitInvalid    = 3
-	exitNoDNS      = 4 // a configured DNS address cannot be bound
-)
+// exitInvalid is the exit status of an agent whose configuration has errors.
+const exitInvalid = 3
 
 // startAgent runs the agent until it gets a signal to stop, and returns the exit status.
-func startAgent(e *env, sources options.Sources) int {
-	sources.Environ, sources.Version = e.vars, version
-	if err := e.configureInImage(&sources); err != nil {
-		e.errorf("Error: %v", err)
+func startAgent(e *cli.Env, sources options.Sources) int {
+	sources.Environ, sources.Version = e.Vars, version
+	if err := configureInImage(e, &sources); err != nil {
+		e.Errorf("Error: %v", err)
 		return exitInvalid
 	}
-	if err := e.enrollAgent(&sources); err != nil {
-		return e.errorf("Error: %v", err)
+	if err := hostcmd.EnrollAgent(e, &sources); err != nil {
+		return e.Errorf("Error: %v", err)
 	}
-	return e.ended(daemon.Run(sdnotify.Claim(e.ctx), sources, e.stdout))
+	return ended(e, daemon.Run(sdnotify.Claim(e.Ctx), sources, e.Stdout))
 }
 
 // ended prints the error that has ended an agent, and returns the exit status.
-func (e *env) ended(err error) int {
+func ended(e *cli.Env, err error) int {
 	if err == nil {
 		return 0
 	}
 	if errors.As(err, new(*config.Error)) {
-		e.printProblems(err)
-		e.adviseOnPermissions(err)
+		cli.PrintConfigErrors(e, err)
+		adviseOnPermissions(e, err)
 		return exitInvalid
 	}
-	e.errorf("==> %v", err)
+	e.Errorf("==> %v", err)
 	if errors.As(err, new(daemon.DNSError)) {
-		return exitNoDNS
+		return cli.ExitNoDNS
 	}
-	e.adviseOnPermissions(err)
-	return exitFailed
-}
-
-// printProblems prints all errors in a configuration.
-func (e *env) printProblems(err error) {
-	var all *config.Error
-	if !errors.As(err, &all) {
-		e.errorf("Error: %v", err)
-		return
-	}
-	for _, p := range all.Problems {
-		e.errorf("Error: %s", p)
-	}
+	adviseOnPermissions(e, err)
+	return cli.ExitFailed
 }

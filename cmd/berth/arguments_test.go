@@ -8,14 +8,15 @@ import (
 	"testing"
 	"time"
 
+	"berth/cmd/berth/internal/cli"
 	"berth/internal/testkit/testutil"
 )
 
 func parseLine(name string, line []string) (args, flags []string, err error) {
 	all := specs()
-	s := all[slices.IndexFunc(all, func(s spec) bool { return s.name == name })]
-	f := newFlagSet(name, s.make())
-	args, err = s.parse(f, line)
+	s := all[slices.IndexFunc(all, func(s cli.Spec) bool { return s.Name == name })]
+	f := cli.NewFlagSet(name, s.New())
+	args, err = s.Parse(f, line)
 	f.Visit(func(x *flag.Flag) { flags = append(flags, x.Name) })
 	return args, flags, err
 }
@@ -56,7 +57,8 @@ func FuzzArguments(f *testing.F) {
 	f.Add("-cas k -flags")
 	f.Add("k -5 -- -cas")
 	f.Fuzz(func(t *testing.T, text string) {
-		line, before := strings.Split(text, " "), newFlagSet("kv put", new(kvPut))
+		put, _ := findSpec("kv put")
+		line, before := strings.Split(text, " "), cli.NewFlagSet(put.Name, put.New())
 		args, _, err := parseLine("kv put", line)
 		if before.Parse(line) == nil && before.NArg() <= 2 && (err != nil || !slices.Equal(args, before.Args())) {
 			t.Errorf("got %q, %v; want %q", args, err, before.Args())
@@ -66,9 +68,9 @@ func FuzzArguments(f *testing.F) {
 
 func TestDurationFlags_TakeDays(t *testing.T) {
 	for _, s := range specs() {
-		newFlagSet(s.name, s.make()).VisitAll(func(f *flag.Flag) {
+		cli.NewFlagSet(s.Name, s.New()).VisitAll(func(f *flag.Flag) {
 			if f.Value.Set(time.Hour.String()) == nil && f.Value.Set("1d") != nil {
-				t.Errorf("%s -%s takes hours, but no days", s.name, f.Name)
+				t.Errorf("%s -%s takes hours, but no days", s.Name, f.Name)
 			}
 		})
 	}

@@ -39,7 +39,7 @@ func TestClient_Environment(t *testing.T) {
 		"variables, not in URL": {[]string{"CONSUL_HTTP_ADDR=http://me:pw@" + host, "BERTH_HTTP_AUTH=you:x"}, "/v1/status/leader", basic("you", "x")},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := (&env{vars: x.vars}).client()
+			c := clientFor(x.vars...)
 			var leader string
 			testutil.NoError(t, c.Get(t.Context(), "/v1/status/leader", nil, &leader))
 			testutil.Equal(t, path, x.path)

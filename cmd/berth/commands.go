@@ -3,40 +3,62 @@ package main
 import (
 	"slices"
 	"strings"
+
+	"berth/cmd/berth/internal/aclcmd"
+	"berth/cmd/berth/internal/cli"
+	"berth/cmd/berth/internal/clustercmd"
+	"berth/cmd/berth/internal/diagcmd"
+	"berth/cmd/berth/internal/explaincmd"
+	"berth/cmd/berth/internal/hostcmd"
+	"berth/cmd/berth/internal/kvcmd"
+	"berth/cmd/berth/internal/servicecmd"
 )
 
 // hiddenCommands do not appear in the list of commands.
-var hiddenCommands = []string{"docs", "docs config", "docs man", "host lookup"}
+var hiddenCommands = []string{"docs", "docs config", "docs man", "host lookup", "host reload", "host standby"}
 
-// specs lists all commands. Each file declares its own.
-func specs() []spec {
-	all := slices.Concat(aclSpecs, agentSpecs, autopilotSpecs, catalogSpecs, clusterSpecs, debugSpecs, docsSpecs, doctorSpecs, drainSpecs, eventSpecs, execSpecs, explainSpecs,
-		healthSpecs, historySpecs, hostSpecs, infoSpecs, instancesSpecs, keygenSpecs, keyringSpecs, kvSpecs, lockSpecs, lookupsSpecs, maintSpecs, memberSpecs, migrateSpecs, monitorSpecs, operatorSpecs,
-		failoverSpecs, initSpecs, joinTokenSpecs, statusSpecs,
-		registratorSpecs, resolveSpecs, rttSpecs, serviceSpecs, snapshotSpecs, uiSpecs, validateSpecs, versionSpecs, waitSpecs, watchSpecs)
-	slices.SortFunc(all, func(a, b spec) int { return strings.Compare(a.name, b.name) })
+// specs lists all commands. The root has those that run an agent, or are about the program itself.
+func specs() []cli.Spec {
+	all := slices.Concat(agentSpecs, docsSpecs, registratorSpecs, validateSpecs, versionSpecs,
+		aclcmd.Commands(), clustercmd.Commands(), diagcmd.Commands(), explaincmd.Commands(),
+		hostcmd.Commands(), kvcmd.Commands(), servicecmd.Commands())
+	slices.SortFunc(all, func(a, b cli.Spec) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
 
-// groups are the first words of commands with several.
-var groups = map[string]group{
-	"acl":                   {"Manage ACL tokens, policies and roles"},
-	"acl policy":            {"Manage policies: named sets of rules"},
-	"acl role":              {"Manage roles: named sets of policies"},
-	"acl templated-policy":  {"Show the built-in policy templates"},
-	"acl token":             {"Manage tokens"},
-	"catalog":               {"Query the catalog"},
-	"docs":                  {"Print the references"},
-	"host":                  {"Manage berth as this host's resolver"},
-	"join-token":            {"Create, list and revoke join tokens"},
-	"kv":                    {"Read and write the key/value store"},
-	"migrate":               {"Move hosts from Consul without an outage"},
-	"operator":              {"Manage raft and autopilot"},
-	"operator autopilot":    {"Show server health and configure autopilot"},
-	"operator certificates": {"List host certificates, or convert a cluster to them"},
-	"operator federation":   {"Manage the trust in other datacenters"},
-	"operator raft":         {"Show and change the raft peers"},
-	"operator usage":        {"Show catalog usage"},
-	"services":              {"Register services with this agent"},
-	"snapshot":              {"Save and restore the servers' state"},
+// visibleSpecs are the commands that are not hidden.
+func visibleSpecs() []cli.Spec {
+	return slices.DeleteFunc(specs(), func(s cli.Spec) bool { return slices.Contains(hiddenCommands, s.Name) })
+}
+
+func findSpec(name string) (cli.Spec, bool) {
+	for _, s := range specs() {
+		if s.Name == name {
+			return s, true
+		}
+	}
+	return cli.Spec{}, false
+}
+
+// groups are the first words of commands with several, and their synopses.
+var groups = map[string]string{
+	"acl":                   "Manage ACL tokens, policies and roles",
+	"acl policy":            "Manage policies: named sets of rules",
+	"acl role":              "Manage roles: named sets of policies",
+	"acl templated-policy":  "Show the built-in policy templates",
+	"acl token":             "Manage tokens",
+	"catalog":               "Query the catalog",
+	"docs":                  "Print the references",
+	"host":                  "Manage berth as this host's resolver",
+	"join-token":            "Create, list and revoke join tokens",
+	"kv":                    "Read and write the key/value store",
+	"migrate":               "Move hosts from Consul without an outage",
+	"operator":              "Manage raft and autopilot",
+	"operator autopilot":    "Show server health and configure autopilot",
+	"operator certificates": "List host certificates, or convert a cluster to them",
+	"operator federation":   "Manage the trust in other datacenters",
+	"operator raft":         "Show and change the raft peers",
+	"operator usage":        "Show catalog usage",
+	"services":              "Register services with this agent",
+	"snapshot":              "Save and restore the servers' state",
 }

@@ -266,12 +266,9 @@ func TestProgram(t *testing.T) {
 }
 
 func TestEveryCommandHasHelp(t *testing.T) {
-	e := &env{}
 	for _, s := range specs() {
-		c, err := commands(e)[s.name]()
-		testutil.NoError(t, err)
-		if c.Synopsis() == "" || !strings.Contains(c.Help(), "Usage: berth "+s.name) {
-			t.Errorf("%s: synopsis %q, help %q", s.name, c.Synopsis(), c.Help())
+		if s.Synopsis == "" || !strings.Contains(s.HelpText(), "Usage: berth "+s.Name) {
+			t.Errorf("%s: synopsis %q, help %q", s.Name, s.Synopsis, s.HelpText())
 		}
 	}
 	introduction, _, _ := strings.Cut(manual(), ".SH COMMANDS")

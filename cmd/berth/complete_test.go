@@ -99,31 +99,3 @@ func TestComplete_InBash(t *testing.T) {
 		t.Errorf("the completed lines are\n%s\nwant\n%s", out, &want)
 	}
 }
-
-func TestComplete_PackagesHaveTheInstalledLines(t *testing.T) {
-	for shell, line := range map[string]string{"bash": bashCompletion, "zsh": zshCompletion, "fish": fishCompletion} {
-		text, err := os.ReadFile("../../packaging/completion/berth." + shell)
-		testutil.NoError(t, err)
-		want := strings.ReplaceAll(line, "BIN", "berth") + "\n"
-		testutil.Equal(t, strings.TrimPrefix(string(text), "#compdef berth\n"), want)
-	}
-}
-
-// Whatever is typed, an insertion stands for exactly its candidate.
-func FuzzParseTypedLine(f *testing.F) {
-	f.Add(`berth a\ b -c="d:`, "e f")
-	f.Add(`berth x=y`, `$(z) '"\`)
-	f.Fuzz(func(t *testing.T, text, rest string) {
-		line := parseTypedLine(text)
-		word, ok := line.insertion(line.current+rest, true)
-		if !ok {
-			return
-		}
-		if line.quote != 0 {
-			word = string(line.quote) + word
-		}
-		again := parseTypedLine(word)
-		testutil.Equal(t, len(again.words), 0)
-		testutil.Equal(t, line.current[:line.kept]+again.current, line.current+rest)
-	})
-}

@@ -4,8 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"berth"
-
 	"berth/internal/problems"
 	"berth/internal/testkit/testutil"
 )
@@ -35,11 +33,4 @@ func TestLive_Constraint_ExcludedContainersAreShownOnlyByName(t *testing.T) {
 	ip, _, _ := strings.Cut(a.addr, ":")
 	environ := append(a.environ(), "DOCKER_HOST="+docker, "BERTH_DNS_ADDR="+ip+":18600")
 	berthCommand(t, environ, "", "wait", "-timeout", "20s", "foreign-typo").mustSay(t, 0, "healthy")
-}
-
-func TestExplain_SharedEngine_ShowsTheAgentThatAdmitsAContainer(t *testing.T) {
-	owner := located{berth.ContainerReport{Container: "1"}, "b"}
-	bystander := located{berth.ContainerReport{Container: "1", Reason: "constraint"}, "a"}
-	nobodys := located{berth.ContainerReport{Container: "2", Reason: "constraint"}, "a"}
-	testutil.Equal(t, withoutBystanders([]located{bystander, owner, nobodys}), []located{owner, nobodys})
 }

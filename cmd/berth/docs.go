@@ -6,26 +6,27 @@ import (
 	"slices"
 	"strings"
 
+	"berth/cmd/berth/internal/cli"
 	"berth/daemon/options"
 )
 
-var docsSpecs = []spec{
-	{name: "docs config", synopsis: "Print the reference of the configuration as Markdown", make: simple(noFlags, docsConfig)},
-	{name: "docs man", synopsis: "Print the manual page", make: func() action { return new(docsMan) }},
+var docsSpecs = []cli.Spec{
+	{Name: "docs config", Synopsis: "Print the reference of the configuration as Markdown", New: cli.Simple(cli.NoFlags, docsConfig)},
+	{Name: "docs man", Synopsis: "Print the manual page", New: func() cli.Action { return new(docsMan) }},
 }
 
-func docsConfig(e *env, _ []string) int {
-	fmt.Fprint(e.stdout, options.Reference())
+func docsConfig(e *cli.Env, _ []string) int {
+	fmt.Fprint(e.Stdout, options.Reference())
 	return 0
 }
 
-// docsMan cannot use simple: the manual lists all specs, which would be an initialization cycle.
+// docsMan cannot use cli.Simple: the manual lists all specs, which would be an initialization cycle.
 type docsMan struct{}
 
-func (c *docsMan) flags(*flagSet) {}
+func (c *docsMan) Flags(*cli.FlagSet) {}
 
-func (c *docsMan) run(e *env, _ []string) int {
-	fmt.Fprint(e.stdout, manual())
+func (c *docsMan) Run(e *cli.Env, _ []string) int {
+	fmt.Fprint(e.Stdout, manual())
 	return 0
 }
 
@@ -58,16 +59,16 @@ func manual() string {
 	b.WriteString(".SH SYNOPSIS\n.B berth\ncommand [options] [arguments]\n")
 	b.WriteString(manualDescription + ".SH COMMANDS\n")
 	for _, s := range specs() {
-		if strings.HasPrefix(s.name, "docs") {
+		if strings.HasPrefix(s.Name, "docs") {
 			continue
 		}
-		fmt.Fprintf(&b, ".SS \"berth %s\"\n%s.\n", roff(usageLine(s)), roff(s.synopsis))
-		if s.help != "" {
-			fmt.Fprintf(&b, ".PP\n%s\n", roff(s.help))
+		fmt.Fprintf(&b, ".SS \"berth %s\"\n%s.\n", roff(cli.UsageLine(s)), roff(s.Synopsis))
+		if s.Help != "" {
+			fmt.Fprintf(&b, ".PP\n%s\n", roff(s.Help))
 		}
-		fs := newFlagSet(s.name, s.make())
+		fs := cli.NewFlagSet(s.Name, s.New())
 		fs.VisitAll(func(f *flag.Flag) {
-			if !slices.Contains(fs.shared, f.Name) {
+			if !slices.Contains(fs.Shared, f.Name) {
 				fmt.Fprintf(&b, ".TP\n.B \\-%s\n%s\n", roff(f.Name), roff(f.Usage))
 			}
 		})

@@ -50,7 +50,7 @@ func (a *liveAgent) awaitProblems(kinds ...problems.Kind) (list []problems.Probl
 		if err := json.Unmarshal([]byte(r.stdout), &list); err != nil {
 			return fmt.Errorf("%w: %+v", err, r)
 		}
-		if (r.status == exitProblems) != (len(list) > 0) {
+		if (r.status == hasProblems) != (len(list) > 0) {
 			a.t.Fatalf("status %d for %s", r.status, r.stdout)
 		}
 		list = slices.DeleteFunc(list, func(p problems.Problem) bool { return p.Kind == problems.KindDiskFull })
@@ -113,7 +113,7 @@ func TestLive_Doctor_CrashIsShownEverywhere(t *testing.T) {
 	p := a.awaitProblems(problems.KindCrash)[0]
 	testutil.Equal(t, *p.ExitCode, 1)
 	a.awaitOutput("CRITICAL in dc1: Container pay-1 crashed on n1", "doctor")
-	a.run("doctor").mustSay(t, exitProblems, "exited with code 1", "down pay", "docker logs pay-1")
+	a.run("doctor").mustSay(t, hasProblems, "exited with code 1", "down pay", "docker logs pay-1")
 	a.awaitOutput("exited with code 1", "history", "pay")
 	metrics := a.get("/v1/agent/metrics?format=prometheus")
 	if !strings.Contains(metrics, `berth_service_down{datacenter="dc1",service="pay"} 1`) {
@@ -155,7 +155,7 @@ func TestLive_Doctor_Labels(t *testing.T) {
 	engine.Run(enginetest.Container{Name: "traced", Env: []string{"SERVICE_NAME=for-its-own-traces"}})
 	a.awaitProblems(problems.KindNameCollision, problems.KindMisspeltLabel, problems.KindIgnoredLabel,
 		problems.KindUnregistered, problems.KindUnregistered)
-	a.run("doctor").mustSay(t, exitProblems,
+	a.run("doctor").mustSay(t, hasProblems,
 		"The unlabelled container db has joined the service db", "did you mean SERVICE_8080_NAME?")
 	a.awaitOutput("A label is misspelt", "explain", "shop")
 }
@@ -179,7 +179,7 @@ func TestLive_Doctor_TokenSeesItsPart(t *testing.T) {
 	}
 	reader := as("reader", `node_prefix "" {policy = "read"} service "pay" {policy = "read"}`)
 	r := reader.run("doctor")
-	r.mustSay(t, exitProblems, "pay-1", "may be incomplete")
+	r.mustSay(t, hasProblems, "pay-1", "may be incomplete")
 	if strings.Contains(r.stdout, "secret") {
 		t.Errorf("a hidden service shows:\n%s", r.stdout)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/cmd/berth/internal/cli"
 	"berth/internal/client"
 	"berth/internal/testkit/testutil"
 )
@@ -124,7 +125,7 @@ func TestDrain_List(t *testing.T) {
 		rows = append(rows, strings.Join(strings.Fields(line), " "))
 	}
 	testutil.Equal(t, rows, []string{
-		"Service Instance Node Until By Reason", "(all) (all) c - - reboot", "web w a its agent is back 11246b77", "web w b " + shortTime(at, time.Now()) + " ops disk",
+		"Service Instance Node Until By Reason", "(all) (all) c - - reboot", "web w a its agent is back 11246b77", "web w b " + cli.ShortTime(at, time.Now()) + " ops disk",
 	})
 	a.answers["GET /v1/health/state/critical"] = "[]"
 	testutil.Equal(t, a.ask(t, "drain"), result{0, "", "Nothing is drained.\n"})

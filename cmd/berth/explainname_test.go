@@ -14,7 +14,8 @@ import (
 	"syscall"
 	"testing"
 
-	"berth/internal/reach"
+	"berth/cmd/berth/internal/cli"
+	"berth/cmd/berth/internal/explaincmd"
 	"berth/internal/testkit/testutil"
 	"berth/registrator/enginetest"
 )
@@ -22,33 +23,29 @@ import (
 // The tests of this package invent addresses and names. So `berth explain` connects only to loopback, resolves nothing,
 // and asks only an engine that the test names. The service "unresolved" is one for which berth is not the resolver.
 func init() {
-	surroundings.dial = func(ctx context.Context, address string) (net.Conn, error) {
+	dial := explaincmd.Surroundings.Dial
+	explaincmd.Surroundings.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 		switch at, _ := netip.ParseAddrPort(address); {
 		case at.Addr().IsLoopback():
-			return dialInstance(ctx, address)
+			return dial(ctx, address)
 		case at.Port() == 9:
 			return nil, os.ErrDeadlineExceeded
 		}
 		return nil, syscall.ENETUNREACH
 	}
-	surroundings.lookup = func(_ context.Context, name string) ([]string, error) {
+	explaincmd.Surroundings.Lookup = func(_ context.Context, name string) ([]string, error) {
 		switch service, _, _ := strings.Cut(name, "."); service {
 		case "unresolved":
 			return nil, errors.New("no such host")
 		case "foreign":
-			return nil, foreignResolver{"192.0.2.53"}
+			return nil, explaincmd.ForeignResolverError{Server: "192.0.2.53"}
 		case "other":
 			return []string{"192.0.2.80"}, nil
 		}
 		return []string{"127.0.0.1"}, nil
 	}
-	surroundings.fallbacks = func() []netip.Addr { return nil }
-	surroundings.engine = func(e *env) *waitEngine {
-		if e.get("DOCKER_HOST") == "" {
-			return nil
-		}
-		return openWaitEngine(e)
-	}
+	explaincmd.Surroundings.Fallbacks = func() []netip.Addr { return nil }
+	explaincmd.Surroundings.UseDocker = func(e *cli.Env) bool { return e.Getenv("DOCKER_HOST") != "" }
 }
 
 // listening returns the port of a web server on 127.0.0.1.
@@ -181,29 +178,4 @@ func TestExplain_ServiceTextsStayText(t *testing.T) {
 	if strings.Contains(r.stdout, "\x1b") || strings.Contains(r.stdout, "\nforged") {
 		t.Errorf("prints %q", r.stdout)
 	}
-}
-
-// What an agent elsewhere gives to its clients may be another container here.
-func TestProbeAll_NotForAnotherHostsAgent(t *testing.T) {
-	route := reach.Route{Address: fmt.Sprint("127.0.0.1:", listening(t))}
-	r := &reach.Report{Instances: []reach.Instance{{Protocol: "tcp", Routes: []reach.Route{route}}}}
-	testutil.Equal(t, probeAll(t.Context(), r, true)[0][0].result, "ok")
-	testutil.Equal(t, probeAll(t.Context(), r, false)[0][0].result, "not tried")
-}
-
-func TestProbe_RealNetwork(t *testing.T) {
-	testutil.Offline(t, func(t *testing.T) {
-		surroundings.dial = dialInstance // this process runs no other test
-		for _, address := range []string{"169.254.7.7:80", "[fe80::7%lo]:80", "[::ffff:169.254.7.7]:80", "0.0.0.0:80"} {
-			testutil.Equal(t, probeRoute(t.Context(), reach.Route{Address: address}).result, "not tried")
-		}
-		testutil.Equal(t, probeRoute(t.Context(), reach.Route{Address: "192.0.2.1:80"}).result, "no route")
-
-		// docker-proxy accepts a connection, and closes it when nothing listens in the container.
-		surroundings.dial = func(context.Context, string) (net.Conn, error) {
-			ours, theirs := net.Pipe()
-			return ours, theirs.Close()
-		}
-		testutil.Equal(t, probeRoute(t.Context(), reach.Route{}).result, "closed at once")
-	})
 }

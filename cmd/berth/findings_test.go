@@ -18,7 +18,7 @@ func TestLive_Health_WarnsOfWhatDoctorLists(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "private-pager")
 	a := startLive(t, "-docker", "unix://"+deadSocket, "-config", fmt.Sprintf("{notify: {command: [%q]}}", program))
 	a.awaitProblems(problems.KindDockerUnreachable, problems.KindNotificationFailed)
-	a.run("doctor").mustSay(t, exitProblems, "private-pager")
+	a.run("doctor").mustSay(t, hasProblems, "private-pager")
 	r := a.run("health")
 	r.mustSay(t, 0, "warning: Docker does not answer", "warning: this host cannot deliver notifications")
 	if strings.Contains(r.stderr, "private-pager") {

@@ -8,24 +8,25 @@ import (
 	"strings"
 	"testing"
 
+	"berth/cmd/berth/internal/cli"
 	"berth/internal/testkit/testutil"
 )
 
 // showNothing are the commands that change something, run a program, or print one word or a document.
 var showNothing = []string{
 	"agent", "debug", "docs config", "docs man", "event", "exec", "force-leave", "host confirm", "host install",
-	"host uninstall", "init", "join", "join-token revoke", "keygen", "kv delete", "kv import", "kv put", "leave",
+	"host reload", "host standby", "host uninstall", "init", "join", "join-token revoke", "keygen", "kv delete", "kv import", "kv put", "leave",
 	"lock", "migrate cleanup", "migrate consul", "migrate hold", "monitor", "operator autopilot set-config",
 	"operator certificates enable", "operator federation accept", "operator raft remove-peer",
-	"operator raft transfer-leader", "registrator", "reload", "remove", "services deregister", "services register",
+	"operator raft transfer-leader", "recover", "registrator", "reload", "remove", "services deregister", "services register",
 	"snapshot restore", "snapshot save", "ui", "validate", "wait",
 }
 
 func TestJSON_EveryCommandThatShows(t *testing.T) {
 	for _, s := range specs() {
-		fs := newFlagSet(s.name, s.make())
-		if takes := fs.Parse([]string{"-format=json", "--json"}) == nil; takes == slices.Contains(showNothing, s.name) {
-			t.Errorf("%s must either call flagSet.formats or be in showNothing", s.name)
+		fs := cli.NewFlagSet(s.Name, s.New())
+		if takes := fs.Parse([]string{"-format=json", "--json"}) == nil; takes == slices.Contains(showNothing, s.Name) {
+			t.Errorf("%s must either call FlagSet.Formats or be in showNothing", s.Name)
 		}
 	}
 }

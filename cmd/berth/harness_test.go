@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"berth/cmd/berth/internal/cli"
 	"berth/internal/client"
 	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testutil"
@@ -92,6 +93,9 @@ type result struct {
 	stdout, stderr string
 }
 
+// hasProblems is the exit status of `berth doctor` when it lists any.
+const hasProblems = 2
+
 // berthCommand runs the program in this process.
 func berthCommand(t *testing.T, environ []string, stdin string, args ...string) result {
 	t.Helper()
@@ -100,8 +104,10 @@ func berthCommand(t *testing.T, environ []string, stdin string, args ...string) 
 	return result{status, out.String(), errs.String()}
 }
 
-// client asks the agent in the environment.
-func (e *env) client() *client.Client { return client.New(new(client.Flags), e.get) }
+// clientFor returns a client for the agent that the variables name.
+func clientFor(environ ...string) *client.Client {
+	return client.New(new(client.Flags), (&cli.Env{Vars: environ}).Getenv)
+}
 
 // ask runs a command against a fake agent.
 func (a *fakeAgent) ask(t *testing.T, args ...string) result {

@@ -48,6 +48,9 @@ func (b *hostBench) owner(t *testing.T, owner, script string) {
 	b.host(t, 0, "install --yes", "mode "+mode, "getaddrinfo web: 10.1.2.3", "getaddrinfo example.com.: 192.0.2.7")
 	b.resolves(t, "web", "10.1.2.3")
 	b.host(t, 0, "doctor", "[ok  ] upstreams from /var/lib/berth/host-upstreams.conf: 10.99.0.53\n")
+	if mode == "resolvconf" {
+		b.listsOnlyBerth(t)
+	}
 	b.kill(&b.agent)
 	b.host(t, 0, "uninstall", "Uninstalled, mode "+mode)
 	testutil.Eventually(t, 5*time.Second, 50*time.Millisecond, func() error {
@@ -68,6 +71,22 @@ func (b *hostBench) owner(t *testing.T, owner, script string) {
 		t.Run("DNSSEC", b.dnssec)
 		t.Run("installed by a release", b.installedByRelease)
 	}
+}
+
+// listsOnlyBerth upgrades the installation as under systemd, to see what resolvconf makes of it. test/hosts has the real unit.
+func (b *hostBench) listsOnlyBerth(t *testing.T) {
+	const servers = "grep ^nameserver /etc/resolv.conf"
+	testutil.Equal(t, b.sh(servers), "nameserver 127.0.0.1\nnameserver 10.99.0.53\n")
+	b.write("/usr/local/bin/systemctl", `#!/bin/sh
+		case $1 in
+		show) printf 'ActiveState=active\nExecStart={ path=%s ; }\n' `+b.berth+` ;;
+		restart) touch /var/lib/berth/standby.json; mkdir -p /run/berth-standby ;;
+		esac`)
+	b.sh("chmod +x /usr/local/bin/systemctl; mkdir -p /run/systemd/system")
+	b.host(t, 0, "install --yes", "Installed")
+	testutil.Equal(t, b.sh(servers), "nameserver 127.0.0.1\nnameserver 169.254.53.1\n")
+	b.host(t, 0, "install --yes", "nothing needs repair")
+	b.sh("berth resolve -dns-addr=169.254.53.1:53 example.com A")
 }
 
 // picture is resolv.conf: a link's target and what it says.

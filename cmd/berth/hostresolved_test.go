@@ -89,9 +89,7 @@ func (b *hostBench) installedByRelease(t *testing.T) {
 	testutil.NoError(t, os.Symlink("/run/systemd/resolve/resolv.conf", "/var/lib/berth/host-upstreams.conf"))
 	b.sh("berth reload && systemctl restart systemd-resolved")
 	b.host(t, 0, "doctor", "[warn] an earlier release set DNSSEC=no")
-	b.host(t, 0, "install --yes", "installed already", "DNSSEC=no")
-	b.host(t, 0, "uninstall", "removed "+dropIn)
-	b.install(t, "", "Installed")
+	b.install(t, "", "-DNSSEC=no", "Installed")
 	testutil.Equal(t, strings.Contains(b.sh("berth host doctor"), "DNSSEC"), false)
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"berth/cmd/berth/internal/cli"
 	"berth/daemon/options"
 	"berth/internal/config"
 	"berth/internal/dropin/image"
@@ -15,19 +16,19 @@ import (
 )
 
 // runInImage runs the command of a container of berth's images.
-func runInImage(e *env, argv []string) int {
-	c := e.image.Parse(argv, isCommand)
-	e.container = c
-	if c.Foreign && !e.image.DropIn {
-		e.errorf("Error: this image has only berth, and no %s: %s", c.Args[0], image.UseDropIn)
+func runInImage(e *cli.Env, argv []string) int {
+	c := e.Image.Parse(argv, isCommand)
+	e.Container = c
+	if c.Foreign && !e.Image.DropIn {
+		e.Errorf("Error: this image has only berth, and no %s: %s", c.Args[0], image.UseDropIn)
 		return noCommand
 	}
-	newUser, err := e.image.Prepare(c, e.agentDataDir)
+	newUser, err := e.Image.Prepare(c, func() string { return agentDataDir(e) })
 	if err != nil {
-		return e.errorf("Error: %v", err)
+		return e.Errorf("Error: %v", err)
 	}
 	var status int
-	switch needsInit := e.image.DropIn && os.Getpid() == 1 && c.Name() == "agent"; {
+	switch needsInit := e.Image.DropIn && os.Getpid() == 1 && c.Name() == "agent"; {
 	case c.Foreign:
 		status, err = image.Exec(c.Args[0], c.Args)
 	case newUser, needsInit:
@@ -41,7 +42,7 @@ func runInImage(e *env, argv []string) int {
 		return runCommand(e, invocation(append([]string{"berth"}, c.Args...)))
 	}
 	if err != nil {
-		e.errorf("Error: %v", err)
+		e.Errorf("Error: %v", err)
 		return noCommand
 	}
 	return status
@@ -49,30 +50,30 @@ func runInImage(e *env, argv []string) int {
 
 // isCommand reports whether word is the first word of a command.
 func isCommand(word string) bool {
-	return word == "help" || slices.ContainsFunc(specs(), func(s spec) bool {
-		first, _, _ := strings.Cut(s.name, " ")
+	return word == "help" || slices.ContainsFunc(specs(), func(s cli.Spec) bool {
+		first, _, _ := strings.Cut(s.Name, " ")
 		return first == word
 	})
 }
 
 // configureInImage adds the directories and variables of the image, if any, to an agent's sources.
-func (e *env) configureInImage(sources *options.Sources) error {
-	if e.image == nil {
+func configureInImage(e *cli.Env, sources *options.Sources) error {
+	if e.Image == nil {
 		return nil
 	}
-	return e.image.Configure(e.container, &sources.Sources, inspector(*sources))
+	return e.Image.Configure(e.Container, &sources.Sources, inspector(*sources))
 }
 
 // agentDataDir returns the data directory of the agent that the container's command starts. It is
 // "" for other commands, and for a configuration with errors, which the agent reports itself.
-func (e *env) agentDataDir() string {
-	if e.container.Name() != "agent" {
+func agentDataDir(e *cli.Env) string {
+	if e.Container.Name() != "agent" {
 		return ""
 	}
 	var agent agentCommand
-	flags, sources := newFlagSet("agent", &agent), &agent.sources
-	sources.Environ = e.vars
-	if flags.Parse(e.container.Args[1:]) != nil || e.configureInImage(sources) != nil {
+	flags, sources := cli.NewFlagSet("agent", &agent), &agent.sources
+	sources.Environ = e.Vars
+	if flags.Parse(e.Container.Args[1:]) != nil || configureInImage(e, sources) != nil {
 		return ""
 	}
 	settings, _ := inspector(*sources)(sources.Sources)
@@ -114,24 +115,24 @@ func inspector(base options.Sources) image.Inspect {
 }
 
 // adviseOnPermissions follows an error with the remedy, if the image's user is its cause.
-func (e *env) adviseOnPermissions(err error) {
+func adviseOnPermissions(e *cli.Env, err error) {
 	// Configuration errors are text.
-	if e.image == nil || os.Getuid() == 0 || !strings.Contains(err.Error(), "permission denied") {
+	if e.Image == nil || os.Getuid() == 0 || !strings.Contains(err.Error(), "permission denied") {
 		return
 	}
 	remedy := ", or " + image.UseDropIn + ", which has the user of Consul's image and " +
 		"takes over root-owned directories"
-	if e.image.DropIn {
+	if e.Image.DropIn {
 		remedy = ", or set CONSUL_UID and CONSUL_GID to their owner and leave out `user:`"
 	}
-	e.errorf("The agent runs as user %d in this container: give that user access to the files%s",
+	e.Errorf("The agent runs as user %d in this container: give that user access to the files%s",
 		os.Getuid(), remedy)
 }
 
 // checkEngineAccess refuses to replace registrator's image as a user who may not open the
 // engine's socket. Waiting would not help, and the container would look as if it worked.
-func (e *env) checkEngineAccess(sources options.Sources) error {
-	if e.image == nil || !e.container.Consul || os.Getuid() == 0 {
+func checkEngineAccess(e *cli.Env, sources options.Sources) error {
+	if e.Image == nil || !e.Container.Consul || os.Getuid() == 0 {
 		return nil
 	}
 	cfg, err := options.LoadRegistrator(sources)
@@ -148,7 +149,7 @@ func (e *env) checkEngineAccess(sources options.Sources) error {
 		return nil
 	}
 	remedy := "add the socket's group with `group_add`, or set `user: root`"
-	if !e.image.DropIn {
+	if !e.Image.DropIn {
 		remedy += ", or " + image.UseDropIn
 	}
 	return fmt.Errorf("user %d may not open %s: %s", os.Getuid(), socket, remedy)

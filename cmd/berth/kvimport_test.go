@@ -18,20 +18,27 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-func numberedKeys(prefix string, n int) (keys []exported) {
+// exportedKey is a key in the JSON of kv export and kv import.
+type exportedKey struct {
+	Key   string `json:"key"`
+	Flags uint64 `json:"flags"`
+	Value []byte `json:"value"`
+}
+
+func numberedKeys(prefix string, n int) (keys []exportedKey) {
 	for i := range n {
-		keys = append(keys, exported{Key: fmt.Sprintf("%s%03d", prefix, i), Flags: uint64(i), Value: fmt.Append(nil, i)})
+		keys = append(keys, exportedKey{Key: fmt.Sprintf("%s%03d", prefix, i), Flags: uint64(i), Value: fmt.Append(nil, i)})
 	}
 	return keys
 }
 
-func keysJSON(t *testing.T, keys []exported) string {
+func keysJSON(t *testing.T, keys []exportedKey) string {
 	text, err := json.Marshal(keys)
 	testutil.NoError(t, err)
 	return string(text)
 }
 
-func importedLines(prefix string, keys []exported) string {
+func importedLines(prefix string, keys []exportedKey) string {
 	var lines strings.Builder
 	for _, kv := range keys {
 		fmt.Fprintf(&lines, "Imported: %s%s\n", prefix, kv.Key)
@@ -40,11 +47,11 @@ func importedLines(prefix string, keys []exported) string {
 }
 
 // wantKeys compares what the agent has below prefix with keys, of which the last with a name counts.
-func (a *liveAgent) wantKeys(prefix string, keys []exported) {
+func (a *liveAgent) wantKeys(prefix string, keys []exportedKey) {
 	a.t.Helper()
 	var entries []berth.KVEntry
 	testutil.NoError(a.t, a.client().Get(a.t.Context(), client.KeyPath(prefix), client.Query("recurse", "1"), &entries))
-	want := map[string]exported{}
+	want := map[string]exportedKey{}
 	for _, kv := range keys {
 		want[prefix+kv.Key] = kv
 	}
@@ -86,12 +93,12 @@ func TestKVImport(t *testing.T) {
 	const management, limited = "a0000000-0000-4000-8000-000000000001", "a0000000-0000-4000-8000-000000000002"
 	a := startLiveWith(t, management, "-dev",
 		"-config", "acl: {enabled: true, default_policy: deny, tokens: {initial_management: "+management+"}}")
-	keys := append([]exported{{Key: "first", Value: bytes.Repeat([]byte("x"), 4000)}}, numberedKeys("k", 300)...)
+	keys := append([]exportedKey{{Key: "first", Value: bytes.Repeat([]byte("x"), 4000)}}, numberedKeys("k", 300)...)
 	keys = append(keys,
-		exported{Key: "k299", Value: []byte("the later one wins")},
-		exported{Key: "k000", Value: bytes.Repeat([]byte{0xff}, 512<<10)},
-		exported{Key: "empty", Value: []byte{}},
-		exported{Key: "a//b?c ü", Flags: 1<<64 - 1, Value: []byte("odd")})
+		exportedKey{Key: "k299", Value: []byte("the later one wins")},
+		exportedKey{Key: "k000", Value: bytes.Repeat([]byte{0xff}, 512<<10)},
+		exportedKey{Key: "empty", Value: []byte{}},
+		exportedKey{Key: "a//b?c ü", Flags: 1<<64 - 1, Value: []byte("odd")})
 	text := keysJSON(t, keys)
 
 	refuseTxn := func(status int, above int64) func(*http.Request) int {

@@ -149,7 +149,7 @@ func TestLeave_StaysOutUntilToldToJoin(t *testing.T) {
 			b.soon("catalog nodes", 0, b.ip)
 			b.leaveAndStart()
 			b.soon("health", 1, "has left its cluster", "berth join ADDRESS", "!leader")
-			b.now("doctor", exitProblems, "b is out of its cluster", "berth join ADDRESS", "!leader", "!token lacks")
+			b.now("doctor", hasProblems, "b is out of its cluster", "berth join ADDRESS", "!leader", "!token lacks")
 			b.now("status", 0, "In no cluster", "has left", "berth join ADDRESS", "!(this host", "!alive", "!host install")
 			b.now("catalog nodes -stale", 1, "has left its cluster")
 			testutil.NoError(t, b.lookup("web.service.example.net."))

@@ -102,7 +102,7 @@ func (a *liveAgent) want(args ...string) string {
 
 func (a *liveAgent) client() *client.Client {
 	a.t.Helper()
-	return (&env{vars: a.environ()}).client()
+	return clientFor(a.environ()...)
 }
 
 func (a *liveAgent) environ() []string {
@@ -135,7 +135,12 @@ func TestLive_SnapshotInspect(t *testing.T) {
 			t.Errorf("%q is not in %s", want, out)
 		}
 	}
-	stats, err := client.Decode[snapshotStats]([]byte(a.want("snapshot", "inspect", "-format", "json", file)))
+	type inspected struct {
+		Meta      struct{ Size int64 }
+		Stats     []struct{ Sum int }
+		TotalSize int
+	}
+	stats, err := client.Decode[inspected]([]byte(a.want("snapshot", "inspect", "-format", "json", file)))
 	testutil.NoError(t, err)
 	sum := 0
 	for _, s := range stats.Stats {

@@ -132,8 +132,7 @@ func TestLock_RefusesForeignKeys(t *testing.T) {
 func TestExec(t *testing.T) {
 	t.Parallel()
 	s := newFakeStore(t)
-	e := &env{ctx: context.Background(), vars: []string{"BERTH_HTTP_ADDR=" + s.URL}}
-	cl := e.client()
+	cl := clientFor("BERTH_HTTP_ADDR=" + s.URL)
 	testutil.Start(t, func(ctx context.Context) error { return daemon.RemoteExec(ctx, cl, "n1", testutil.Logger(t)) })
 	var r result
 	testutil.Eventually(t, 20*time.Second, 10*time.Millisecond, func() error {
@@ -154,8 +153,7 @@ func TestWatch_RunsOnChangeOnly(t *testing.T) {
 	put := func(key, value string) { testutil.Equal(t, s.run(t, "", "kv", "put", key, value).status, 0) }
 	put("a", "1")
 	ctx, cancel := context.WithCancel(context.Background())
-	e := &env{ctx: ctx, vars: []string{"BERTH_HTTP_ADDR=" + s.URL}}
-	cl := e.client()
+	cl := clientFor("BERTH_HTTP_ADDR=" + s.URL)
 	w, err := options.ParseWatch(map[string]any{"type": "key", "key": "a", "args": []any{"x"}})
 	testutil.NoError(t, err)
 	values, done := make(chan string, 10), make(chan struct{})

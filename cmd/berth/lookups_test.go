@@ -7,6 +7,8 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
+const mayBeIncomplete = "Other clients may exist: berth sees neither open connections nor names that Docker resolves."
+
 const lookupsJSON = `[{"Node":"a","Lookups":[
 	{"Service":"web","Name":"web","Container":"shop\u001b[2J","Result":"ok","Count":4},
 	{"Service":"web","Name":"web.short.consul","Container":"shop\u001b[2J"},
@@ -22,9 +24,9 @@ func TestLookups(t *testing.T) {
 		out, err       string
 	}{
 		{"", lookupsJSON, 0, `shop\x1b[2J`, "Warning: b, c: no response\n"},
-		{"web", lookupsJSON, 0, "not found; did you mean web?", lookupsCaveat},
+		{"web", lookupsJSON, 0, "not found; did you mean web?", mayBeIncomplete},
 		{"web -format json", lookupsJSON, 0, `"Stopped": true`, "no response"},
-		{"web", "[]", 0, "", lookupsCaveat},
+		{"web", "[]", 0, "", mayBeIncomplete},
 		{"web", `[{"Since":"2020-01-02T12:00:00Z"}]`, 0, "", "Recording began"},
 		{"blue.web", "[]", 0, "", "not a DNS name"},
 		{"wbe.service.consul", "[]", 0, "", "There is no service wbe; did you mean web?"},

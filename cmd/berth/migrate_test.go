@@ -257,7 +257,7 @@ func proxyTo(t *testing.T, a *liveAgent, intercept func(http.ResponseWriter, *ht
 		}
 	}))
 	t.Cleanup(server.Close)
-	return (&env{vars: []string{"BERTH_HTTP_ADDR=" + server.URL}}).client()
+	return clientFor("BERTH_HTTP_ADDR=" + server.URL)
 }
 
 func TestMigrate_LeavesANodeThatIsTakenBetweenReadAndWrite(t *testing.T) {

@@ -87,16 +87,16 @@ func TestSnapshot_SaveReplacesOnlyRegularFiles(t *testing.T) {
 
 func TestAutocomplete_KeepsLinesThatOnlyMentionIt(t *testing.T) {
 	const own = "# autocomplete for berth\nalias check='./complete setup' # berth\n"
-	home := t.TempDir()
-	for _, c := range completions {
-		putUsersFile(t, filepath.Join(home, c[0]))
-		testutil.NoError(t, os.WriteFile(filepath.Join(home, c[0]), []byte(own), 0o600))
+	home, files := t.TempDir(), []string{".bashrc", ".zshrc", ".config/fish/config.fish"}
+	for _, file := range files {
+		putUsersFile(t, filepath.Join(home, file))
+		testutil.NoError(t, os.WriteFile(filepath.Join(home, file), []byte(own), 0o600))
 	}
 	for _, flag := range []string{"-autocomplete-install", "-autocomplete-uninstall"} {
 		testutil.Equal(t, berthCommand(t, []string{"HOME=" + home}, "", flag).status, 0)
 	}
-	for _, c := range completions {
-		text, _ := os.ReadFile(filepath.Join(home, c[0]))
+	for _, file := range files {
+		text, _ := os.ReadFile(filepath.Join(home, file))
 		testutil.Equal(t, string(text), own)
 	}
 }

@@ -6,19 +6,22 @@ import (
 	"slices"
 	"strings"
 
+	"berth/cmd/berth/internal/cli"
 	"berth/daemon"
 	"berth/daemon/options"
 	"berth/internal/client"
 	"berth/internal/host/sdnotify"
 )
 
-var registratorSpecs = []spec{{
-	name: "registrator", args: "[consul://HOST:PORT]", synopsis: "Register this host's containers at an agent, as registrator does",
-	flagsAfterDashes: true,
-	help: "Accepts registrator's command line, with options before or after the address, and has its defaults. The\n" +
+var registratorSpecs = []cli.Spec{{
+	Name: "registrator", Args: "[consul://HOST:PORT]", Synopsis: "Register this host's containers at an agent, as registrator does",
+	FlagsAfterDashes: true,
+	Help: "Accepts registrator's command line, with options before or after the address, and has its defaults. The\n" +
 		"address names a berth or a Consul agent: consul://, consul-tls:// or consul-unix://. The token is that of\n" +
 		"CONSUL_HTTP_TOKEN. Without an address, this command runs a whole agent with a catalog of its own.",
-	make: func() action { return new(registratorCommand) },
+	New: func() cli.Action { return new(registratorCommand) },
+
+	UsageStatus: cli.ExitWrongUsage,
 }}
 
 type registratorCommand struct {
@@ -26,19 +29,16 @@ type registratorCommand struct {
 	version bool
 }
 
-func (c *registratorCommand) flags(f *flagSet) {
+func (c *registratorCommand) Flags(f *cli.FlagSet) {
 	options.RegistratorFlags(f.FlagSet, &c.sources)
 	f.BoolVar(&c.version, "version", false, "print the version and end")
 }
 
-// usageStatus tells command.Run to return exitWrongUsage after wrong flags.
-func (c *registratorCommand) usageStatus() {}
-
-func (c *registratorCommand) run(e *env, args []string) int {
+func (c *registratorCommand) Run(e *cli.Env, args []string) int {
 	address := ""
 	for _, arg := range args {
 		if address != "" {
-			return e.wrongUsage("Error: unexpected argument %q: there is one address already, %s", arg, address)
+			return e.WrongUsage("Error: unexpected argument %q: there is one address already, %s", arg, address)
 		}
 		address = arg
 	}
@@ -48,7 +48,7 @@ func (c *registratorCommand) run(e *env, args []string) int {
 	case address == "":
 		status := startAgent(e, c.sources)
 		if status == exitInvalid && !c.sources.Dev {
-			e.errorf("To register containers at an agent that runs already, name its address, such as consul://localhost:8500")
+			e.Errorf("To register containers at an agent that runs already, name its address, such as consul://localhost:8500")
 		}
 		return status
 	}
@@ -60,19 +60,19 @@ func (c *registratorCommand) run(e *env, args []string) int {
 		if target != "" && slices.Contains(names, "CONSUL_HTTP_ADDR") {
 			return target
 		}
-		return e.get(names...)
+		return e.Getenv(names...)
 	})
 	if err == nil {
 		err = api.Err()
 	}
 	if err != nil {
-		return e.wrongUsage("Error: %v", err)
+		return e.WrongUsage("Error: %v", err)
 	}
-	c.sources.Environ, c.sources.Version = e.vars, version
-	if err := e.checkEngineAccess(c.sources); err != nil {
-		return e.errorf("Error: %v", err)
+	c.sources.Environ, c.sources.Version = e.Vars, version
+	if err := checkEngineAccess(e, c.sources); err != nil {
+		return e.Errorf("Error: %v", err)
 	}
-	return e.ended(daemon.RunRegistrator(sdnotify.Claim(e.ctx), c.sources, api, e.stdout))
+	return ended(e, daemon.RunRegistrator(sdnotify.Claim(e.Ctx), c.sources, api, e.Stdout))
 }
 
 // registryAddress turns the address of registrator's command line into one for package client; "" is the usual one.

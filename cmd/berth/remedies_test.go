@@ -1,14 +1,15 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"berth"
+	"berth/cmd/berth/internal/cli"
 	"berth/internal/problems"
 	"berth/internal/testkit/testutil"
 )
@@ -28,20 +29,25 @@ func TestRemedies_TakeAnyName(t *testing.T) {
 			}}}
 			list := problems.Evaluate(facts).Problems
 			screen, keyboard := terminal(t)
-			e := &env{stdout: screen}
-			printProblems(e, list, time.Now())
+			listed, err := json.Marshal(list)
+			testutil.NoError(t, err)
+			a := newFakeAgent(t, map[string]string{"GET /v1/health/problems": string(listed)})
+			doctor := []string{"berth", "doctor", "-datacenter", "other", "-http-addr", a.URL}
+			testutil.Equal(t, run(doctor, nil, nil, screen, screen), hasProblems)
+			e := &cli.Env{Stdout: screen}
 			for _, p := range list {
-				e.paragraph(strings.Repeat(" ", 40), p.Remedy)
+				e.Paragraph(strings.Repeat(" ", 40), p.Remedy)
 			}
 			screen.Close()
 			out, _ := io.ReadAll(keyboard) // ends with an error, because the screen is closed
 			found := command.FindAllStringSubmatch(string(out), -1)
 			testutil.Equal(t, len(found), 4)
 			for _, match := range found {
-				c := newCLI(e, testutil.ShellWords(t, "sh", match[1])[1:])
-				testutil.Equal(t, c.IsHelp(), false)
-				flags := newFlagSet(c.Subcommand(), new(instancesCommand))
-				testutil.NoError(t, flags.Parse(c.SubcommandArgs()))
+				c := parseCommandLine(testutil.ShellWords(t, "sh", match[1])[1:], synopses())
+				testutil.Equal(t, c.help, false)
+				s, _ := findSpec(c.name)
+				flags := cli.NewFlagSet(s.Name, s.New())
+				testutil.NoError(t, flags.Parse(c.args))
 				testutil.Equal(t, flags.Args(), []string{name})
 			}
 		})

@@ -114,11 +114,11 @@ func TestRemove_Clients(t *testing.T) {
 	testutil.Equal(t, strings.Contains(metrics, "berth_problem"), false)
 	testutil.Equal(t, slices.Contains(s.roster().GossipKeys, live.roster().GossipKeys[0]), false)
 
-	s.soon("doctor", exitProblems, "berth remove dead")
+	s.soon("doctor", hasProblems, "berth remove dead")
 	s.now("remove -yes dead", 0, "(failed)", "!leave", "!uninstall")
 	s.now("doctor", 0)
 	s.now("remove -yes dead", 0, "(gone)")
-	dead.start().soon("doctor", exitProblems, "dead is out of its cluster")
+	dead.start().soon("doctor", hasProblems, "dead is out of its cluster")
 	s.now("members", 0, "!"+live.ip+":", "!"+dead.ip+":")
 
 	away.start().soon("health", 1, "has left") // and has missed three keys
@@ -149,7 +149,7 @@ func TestRemove_Servers(t *testing.T) {
 	for _, token := range tokens {
 		b.refusesToken(token, "catalog nodes", "ACL not found")
 	}
-	a.soon("doctor", exitProblems, "was removed")
+	a.soon("doctor", hasProblems, "was removed")
 	testutil.Equal(t, slices.Equal(a.roster().AuthorityKey, b.roster().AuthorityKey), false)
 
 	// The client's retry_join names only a. It boots first, and the server does not remember it.
@@ -183,11 +183,12 @@ func TestRemove_AnotherDatacenter(t *testing.T) {
 	far.now("remove -yes c1", 0)
 	near.now("doctor", 0)
 
-	near.now("remove -yes -datacenter dc2 far", 0, "retires that datacenter", "berth remove -datacenter dc2 c2")
-	near.now("remove -yes -datacenter dc2 c2", 0)
+	near.now("remove -yes -datacenter dc2 far", 0, "retires that datacenter", "(c2), with: berth remove -datacenter dc2")
+	near.now("remove -datacenter dc2 c2", 1, "To remove the client c2")
+	near.now("remove -yes -datacenter dc2", 0, "its hosts (c2)", "Removed datacenter dc2.")
 	near.now("catalog datacenters", 0, "!dc2")
 	near.now("acl token list", 0, "!dc2")
-	far.soon("doctor", exitProblems, "was removed")
+	far.soon("doctor", hasProblems, "was removed")
 	near.now("doctor", 0)
 	near.now("health", 0, "!WAN join")
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"berth/cmd/berth/internal/cli"
 	"berth/internal/client"
 	"berth/internal/dropin/image"
 	"berth/internal/testkit/testutil"
@@ -151,7 +152,7 @@ func TestUI_WithoutACLs(t *testing.T) {
 	testutil.Equal(t, strings.HasSuffix(r.stderr, ":"+a.addr+" -p 2222 ann@192.0.2.2\n"), true)
 
 	var out strings.Builder
-	inImage := &env{ctx: t.Context(), vars: a.environ(), stdout: &out, stderr: &out, image: new(image.Image)}
+	inImage := &cli.Env{Ctx: t.Context(), Vars: a.environ(), Stdout: &out, Stderr: &out, Image: new(image.Image)}
 	testutil.Equal(t, runCommand(inImage, []string{"ui"}), 0)
 	if got := out.String(); !strings.Contains(got, "HTTP port is published") || strings.Contains(got, "ssh -N") {
 		t.Errorf("in an image: %s", got)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"berth/internal/testkit/testutil"
+	"berth/internal/wire"
 )
 
 func savedFile(t *testing.T, name, text string) string {
@@ -49,7 +50,7 @@ func TestLive_FilesAsSaved(t *testing.T) {
 			t.Errorf("got %q", got)
 		}
 	})
-	policy := &aclPolicy{Name: "api", Rules: "\ufeff" + strings.ReplaceAll(rules, "\n", "\r")}
+	policy := &wire.ACLPolicy{Name: "api", Rules: "\ufeff" + strings.ReplaceAll(rules, "\n", "\r")}
 	testutil.NoError(t, a.client().Put(t.Context(), "/v1/acl/policy", nil, policy, policy))
 	testutil.Equal(t, policy.Rules, rules)
 
@@ -58,13 +59,6 @@ func TestLive_FilesAsSaved(t *testing.T) {
 		if !strings.Contains(got, managementSecret) {
 			t.Errorf("got %q", got)
 		}
-	})
-
-	const template = "# ours\nTemplatedPolicy \"builtin/service\" { Name = \"api\" }\n"
-	testutil.AsSaved(t, template, func(t *testing.T, saved string) {
-		got, err := templated("", savedFile(t, "t.hcl", saved), nil)
-		testutil.NoError(t, err)
-		testutil.Equal(t, got[0].TemplateVariables.Name, "api")
 	})
 
 	const service = "# ours\nservice {\n  name = \"web\"\n}\n"

@@ -63,7 +63,8 @@ func TestSnapshot(t *testing.T) {
 	})
 	testutil.Equal(t, a.ask(t, "snapshot", "save", file), result{0, "Saved and verified snapshot to index 17\n", ""})
 	r := a.ask(t, "snapshot", "inspect", file)
-	testutil.Equal(t, r.stdout, "ID        2-17-1\nSize      20\nIndex     17\nTerm      2\nVersion   1\nChecksum  verified\n")
+	testutil.Equal(t, r.stdout, "ID        2-17-1\nSize      20\nIndex     17\nTerm      2\nVersion   1\nChecksum  verified\n"+
+		"\nDatacenter  unknown\nCluster     unknown\nTime        1970-01-01T00:00:00Z\n")
 	testutil.Equal(t, a.ask(t, "snapshot", "restore", file), result{0, "Restored snapshot\n", ""})
 	testutil.Equal(t, a.ask(t, "snapshot", "save", "-append-filename", "dc,version", file).status, 0)
 	_, err := os.Stat(filepath.Join(dir, "backup-dc1-0.1.0.snap"))

@@ -36,7 +36,7 @@ func TestStatus_SaysWhatItCannotRead(t *testing.T) {
 	a.want("services", "register", "-name", "web", "-port", "80")
 	a.awaitOutput("1; instances: 1 passing", "status")
 	a.run("status").mustSay(t, 0, "Name n1 Agent server at", "Docker off", "Leader n1", "1 alive; failure tolerance 0")
-	a.run("status").mustSay(t, 0, "1 alive, unencrypted; `berth init`")
+	a.run("status").mustSay(t, 0, "1 alive, unencrypted; `berth init`", "Backup none: backup.directory is not set on n1")
 	a.token = ""
 	a.run("status").mustSay(t, 0, "Members unknown (hidden by ACLs)", "Services unknown", "Cluster unknown", "sudo")
 	testutil.NoError(t, a.stop())

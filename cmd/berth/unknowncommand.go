@@ -1,11 +1,10 @@
 package main
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/cli"
+	"berth/cmd/berth/internal/cli"
 )
 
 // guesses has, for a command, what people type who know Docker, Kubernetes, etcd or Redis.
@@ -40,38 +39,31 @@ var synonyms = [][]string{
 }
 
 // refuseUnknown reports a command that does not exist, and returns the exit status, or else 0.
-func refuseUnknown(e *env, c *cli.CLI) int {
-	name := c.Subcommand()
-	for _, word := range c.SubcommandArgs() {
+func refuseUnknown(e *cli.Env, line commandLine, known map[string]string) int {
+	name := line.name
+	for _, word := range line.args {
 		if _, group := groups[name]; !group || strings.HasPrefix(word, "-") {
 			break
 		}
 		name += " " + word
 	}
-	if _, known := c.Commands[name]; known || name == "" {
+	if _, ok := known[name]; ok || name == "" {
 		return 0
 	}
 	parent := name[:strings.LastIndex(name, " ")+1]
-	visible := slices.DeleteFunc(slices.Sorted(maps.Keys(c.Commands)), func(other string) bool {
-		return slices.Contains(hiddenCommands, other)
-	})
-	var siblings []string
-	for _, other := range visible {
-		if last, ok := strings.CutPrefix(other, parent); ok && !strings.Contains(last, " ") {
-			siblings = append(siblings, last)
-		}
-	}
+	visible := visibleCommands(known)
+	siblings := wordsAfter(parent, visible)
 	word, status := name[len(parent):], noCommand
-	if parent != "" && closest(word, siblings) == "" {
-		if c.IsHelp() {
+	if parent != "" && cli.Closest(word, siblings) == "" {
+		if line.help {
 			return 0 // the group's help follows
 		}
 		status = 1 // as for a group without its subcommand
 	}
 	if meant := meantCommand(parent, word, siblings, visible); meant != "" {
-		e.errorf("Error: there is no command %q, did you mean `berth %s`?", name, meant)
+		e.Errorf("Error: there is no command %q, did you mean `berth %s`?", name, meant)
 	} else {
-		e.errorf("Error: there is no command %q; `berth %s-help` lists them", name, parent)
+		e.Errorf("Error: there is no command %q; `berth %s-help` lists them", name, parent)
 	}
 	return status
 }
@@ -95,7 +87,7 @@ func meantCommand(parent, word string, siblings, all []string) string {
 			return command
 		}
 	}
-	if meant := closestOrLonger(word, siblings); meant != "" {
+	if meant := cli.ClosestOrLonger(word, siblings); meant != "" {
 		return parent + meant
 	}
 	return ""

@@ -7,18 +7,19 @@ import (
 	"path/filepath"
 	"slices"
 
+	"berth/cmd/berth/internal/cli"
 	"berth/daemon/options"
 	"berth/internal/datadir"
 	"berth/internal/join/hostcert"
 	"berth/internal/text/plain"
 )
 
-var validateSpecs = []spec{{
-	name: "validate", args: "FILE_OR_FOLDER...", synopsis: "Check configuration files",
-	help: "Reads the files as the agent does and reports all errors in them. Required options may be missing when\n" +
+var validateSpecs = []cli.Spec{{
+	Name: "validate", Args: "FILE_OR_FOLDER...", Synopsis: "Check configuration files",
+	Help: "Reads the files as the agent does and reports all errors in them. Required options may be missing when\n" +
 		"they are usually flags. -dnsmasq-conf checks dnsmasq's files, alone or with the others.",
-	flagsAfterDashes: true,
-	make:             func() action { return new(validateCommand) },
+	FlagsAfterDashes: true,
+	New:              func() cli.Action { return new(validateCommand) },
 }}
 
 type validateCommand struct {
@@ -26,15 +27,15 @@ type validateCommand struct {
 	sources options.Sources
 }
 
-func (c *validateCommand) flags(f *flagSet) {
+func (c *validateCommand) Flags(f *cli.FlagSet) {
 	f.BoolVar(&c.quiet, "quiet", false, "print nothing if the configuration is valid")
 	c.sources.FormatFlag(f.FlagSet)
 	c.sources.DnsmasqFlag(f.FlagSet)
 }
 
-func (c *validateCommand) run(e *env, args []string) int {
-	if len(args) == 0 && !e.flags.given("dnsmasq-conf") {
-		return e.errorf("Error: name at least one configuration file or folder")
+func (c *validateCommand) Run(e *cli.Env, args []string) int {
+	if len(args) == 0 && !e.Flags.Given("dnsmasq-conf") {
+		return e.Errorf("Error: name at least one configuration file or folder")
 	}
 	c.sources.Files = args
 	cfg, err := c.sources.Validate()
@@ -45,20 +46,20 @@ func (c *validateCommand) run(e *env, args []string) int {
 		err = checkCertifiedRole(cfg)
 	}
 	if err != nil {
-		e.printProblems(err)
+		cli.PrintConfigErrors(e, err)
 		if i := slices.IndexFunc(args, isDnsmasqPath); i >= 0 {
-			e.errorf("If that is dnsmasq's file, run: berth validate -dnsmasq-conf %s", plain.Shell(args[i]))
+			e.Errorf("If that is dnsmasq's file, run: berth validate -dnsmasq-conf %s", plain.Shell(args[i]))
 		}
 		return 1
 	}
 	for _, w := range cfg.Warnings {
-		fmt.Fprintln(e.stderr, "Warning:", w)
+		fmt.Fprintln(e.Stderr, "Warning:", w)
 	}
 	if err := cfg.CheckDefinitions(false); err != nil { // only a warning, because a flag may enable scripts
-		fmt.Fprintln(e.stderr, "Warning:", err)
+		fmt.Fprintln(e.Stderr, "Warning:", err)
 	}
 	if !c.quiet {
-		e.printf("Configuration is valid!")
+		e.Printf("Configuration is valid!")
 	}
 	return 0
 }

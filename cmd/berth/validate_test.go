@@ -55,7 +55,7 @@ func TestLive_Doctor_HostsFileOutgrowsTheLimit(t *testing.T) {
 	a := startLive(t, "-config", "{dns_config: {static: {hosts_files: ["+hosts+"]}}}")
 	testutil.NoError(t, os.Truncate(hosts, 64<<20+1))
 	a.awaitProblems(problems.KindReloadFailed)
-	a.run("doctor").mustSay(t, exitProblems, "next start", "limit of 64 MiB")
+	a.run("doctor").mustSay(t, hasProblems, "next start", "limit of 64 MiB")
 	testutil.NoError(t, os.Truncate(hosts, 0))
 	a.awaitProblems()
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 
+	"berth/cmd/berth/internal/cli"
 	build "berth/internal/version"
 )
 
@@ -12,23 +13,23 @@ var version string
 
 func init() { version = cmp.Or(version, build.Number()) }
 
-var versionSpecs = []spec{{name: "version", synopsis: "Show the version", make: showing(noFlags, versionCommand)}}
+var versionSpecs = []cli.Spec{{Name: "version", Synopsis: "Show the version", New: cli.Showing(cli.NoFlags, versionCommand)}}
 
 // apiVersion is the version of Consul with the same API and command line.
 const apiVersion = "1.21"
 
-func versionCommand(e *env, _ []string) int {
+func versionCommand(e *cli.Env, _ []string) int {
 	text, err := json.MarshalIndent(map[string]any{
 		"Version": version, "HumanVersion": version, "Revision": build.Commit(), "Consul": apiVersion,
 		"RPC": map[string]int{"Default": 2, "Min": 2, "Max": 3},
 	}, "", "  ")
 	if err != nil {
-		return e.errorf("Error: %v", err)
+		return e.Errorf("Error: %v", err)
 	}
-	e.result(json.RawMessage(text))
-	e.printf("berth v%s\nSpeaks the HTTP API of Consul %s", version, apiVersion)
+	e.Result(json.RawMessage(text))
+	e.Printf("berth v%s\nSpeaks the HTTP API of Consul %s", version, apiVersion)
 	if commit := build.Commit(); commit != "" {
-		e.printf("Revision %s", commit)
+		e.Printf("Revision %s", commit)
 	}
 	return 0
 }

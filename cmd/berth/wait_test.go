@@ -1,11 +1,12 @@
 package main
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -22,19 +23,6 @@ func TestWait_BadArguments(t *testing.T) {
 	} {
 		berthCommand(t, nil, "", append([]string{"wait"}, args...)...).mustSay(t, 1, want)
 	}
-}
-
-func FuzzDatacenterIn(f *testing.F) {
-	for _, suffix := range []string{"consul", "dc2.consul", "dc2.dc.consul", "a.b.consul", "xconsul", "x."} {
-		f.Add(suffix)
-	}
-	f.Fuzz(func(t *testing.T, suffix string) {
-		dc, ok := datacenterIn(suffix, "Consul.", "")
-		forms := []string{"consul", dc + ".consul", dc + ".dc.consul", "dc.consul"}
-		if ok && (strings.Contains(dc, ".") || !slices.Contains(forms, suffix)) {
-			t.Fatalf("%q is taken for datacenter %q", suffix, dc)
-		}
-	})
 }
 
 // waitHost is an agent with an engine.
@@ -133,7 +121,7 @@ func TestWait_WithoutATokenAsksDNS(t *testing.T) {
 // awaitFailure waits until the catalog has the output of an unhealthy container.
 func (h *waitHost) awaitFailure(service string) {
 	testutil.Eventually(h.t, 20*time.Second, 20*time.Millisecond, func() error {
-		if text := indented(h.entries(service)); !strings.Contains(text, "unhealthy") {
+		if text, _ := json.Marshal(h.entries(service)); !bytes.Contains(text, []byte("unhealthy")) {
 			return fmt.Errorf("no instance is unhealthy: %s", text)
 		}
 		return nil

@@ -9,6 +9,8 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
+const inRed, inGreen, inYellow, colourEnd = "\x1b[31m", "\x1b[32m", "\x1b[33m", "\x1b[0m"
+
 // onTerminal runs a command on a pseudo-terminal with 80 columns, and returns all that it prints.
 func onTerminal(t *testing.T, line string, environ ...string) string {
 	t.Helper()
@@ -39,20 +41,20 @@ func TestTerminal_FitsAndColours(t *testing.T) {
 		"GET /v1/health/problems": `[{"Severity":"warning","What":"` + long + `","Remedy":"` + long +
 			"run: " + command + `"}]`,
 	}).URL
-	colourless := strings.NewReplacer(red, "", green, "", yellow, "", resetColour, "")
+	colourless := strings.NewReplacer(inRed, "", inGreen, "", inYellow, "", colourEnd, "")
 	for line, wanted := range map[string][]string{
-		"members":                  {green + "alive"},
+		"members":                  {inGreen + "alive"},
 		"members -detailed":        {"role=consul"},
 		"operator raft list-peers": {id, address},
-		"instances":                {yellow + "warning", id, address},
-		"doctor":                   {yellow + "WARNING", command},
-		"status":                   {yellow + "WARNING", "\n              critical"},
-		"ps":                       {red + "Error"},
+		"instances":                {inYellow + "warning", id, address},
+		"doctor":                   {inYellow + "WARNING", command},
+		"status":                   {inYellow + "WARNING", "\n              critical"},
+		"ps":                       {inRed + "Error"},
 		"help":                     {"instances"},
 	} {
 		got := onTerminal(t, line, agent)
 		for _, want := range wanted {
-			if !strings.Contains(got, want) || strings.Contains(got, red+"critical") {
+			if !strings.Contains(got, want) || strings.Contains(got, inRed+"critical") {
 				t.Errorf("%s: want %q, and no name in colour:\n%s", line, want, got)
 			}
 		}
@@ -69,20 +71,4 @@ func TestTerminal_FitsAndColours(t *testing.T) {
 		piped := berthCommand(t, []string{agent}, "", strings.Fields(data)...)
 		testutil.Equal(t, onTerminal(t, data, agent), piped.stdout)
 	}
-}
-
-func TestTerminal_CountsColumnsNotCharacters(t *testing.T) {
-	rows := [][]string{{"Node", "DC"}, {"東京都", "a"}, {"cafe\u0301", "b"}}
-	testutil.Equal(t, fitTable(rows, 80, false), "Node    DC\n東京都  a\ncafe\u0301    b")
-	word := strings.Repeat("東", 30)
-	testutil.Equal(t, fitText(word+" "+word, 80), word+"\n"+word)
-	testutil.Equal(t, cutToWidth(word+word, 66), word+"東東…")
-}
-
-func FuzzFitText_ChangesOnlySpace(f *testing.F) {
-	f.Add("  remedy  Run `berth host doctor` there, or as root: sudo berth host install; then wait", uint8(40))
-	f.Fuzz(func(t *testing.T, text string, width uint8) {
-		fitted := fitText(text, int(width))
-		testutil.Equal(t, strings.Join(strings.Fields(fitted), ""), strings.Join(strings.Fields(text), ""))
-	})
 }

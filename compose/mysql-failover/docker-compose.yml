@@ -43,7 +43,8 @@ services:
     command: [--server-id=2]
     labels: {<<: *check, SERVICE_3306_NAME: mysql, SERVICE_3306_ID: mysql-2, berth.stack: mysql-failover}
 
-  # Two controllers: the one with the lock works, the other one waits.
+  # Two controllers: the one with the lock works, the other one waits. A switch is given up if a
+  # hook exceeds its timeout, and a busy machine needs more than the default of 10 s.
   failover:
     image: berth-failover-mariadb
     pull_policy: never
@@ -53,7 +54,7 @@ services:
       args: [MARIADB_IMAGE]
     command: >-
       -http-addr berth:8500 -service mysql -primary mysql-1
-      -promote /hooks/mariadb-promote.sh -demote /hooks/mariadb-demote.sh
+      -promote /hooks/mariadb-promote.sh -demote /hooks/mariadb-demote.sh -hook-timeout 1m
     environment:
       FAILOVER_DEFAULTS: /demo/failover.cnf
       REPLICATION_USER: repl

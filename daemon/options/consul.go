@@ -83,7 +83,7 @@ var ignored = []config.Ignored{
 	{Pattern: "xds", Why: "there is no service mesh"},
 	{Pattern: "performance.enable_xds_load_balancing", Why: "there is no service mesh"},
 	{Pattern: "snapshot_agent", Why: "that is for enterprise"},
-	{Pattern: "consul", Why: "users cannot set it"},
+	{Pattern: "consul.*", Why: "users cannot set it"},
 	{Pattern: "cloud", Why: "berth never calls home"},
 	{Pattern: "segments", Why: "there are no network segments"},
 	{Pattern: "segment", Why: "there are no network segments"},

@@ -91,7 +91,7 @@ func (l *loader) dnsmasqForwarding(conf *dnsmasq.Config) {
 	if l.given.Has("dns_config.domain_needed") {
 		conf.DomainNeeded = false
 	}
-	if l.given.Has("dns_config.stop_rebind") {
+	if l.given.Chosen("dns_config.stop_rebind") {
 		conf.Filter.StopRebind = false
 	}
 	isAAAA := func(qtype uint16) bool { return qtype == dnsmasq.TypeAAAA }

@@ -23,7 +23,7 @@ var optionLike = regexp.MustCompile(`[ "'(]((?:acl|addresses|autopilot|\w+_confi
 var notOptions = strings.Fields(`handler_type http_handler_config http_handler_config.timeout
 	http_handler_config.path berth_server search_domains_append cap_net_bind_service words_so_far
 	so_far non_voter service_prefix limits.md docker_gwbridge dns_search dns_backup dns_prefer dns_limit
-	network_mode accepted_payload_size proxy_pass`)
+	network_mode accepted_payload_size proxy_pass name_servers local_nameservers`)
 
 func TestMessages_NameOptionsThatExist(t *testing.T) {
 	known := map[string]bool{}

@@ -31,6 +31,7 @@ func (c *Config) share() {
 
 	d := &c.DNS
 	d.Addrs, d.OptionalAddrs, d.Datacenter, d.NodeName, d.AdvertiseAddr = a.DNS, a.DNSOptional, n.Datacenter, n.Name, a.Advertise
+	d.Forward.DefaultPolicy = !c.given.Has("dns_config.recursor_strategy")
 	d.Forward.StrictBogusPriv = c.given.Has("dns_config.bogus_priv")
 	d.Forward.StrictDomainNeeded = c.given.Has("dns_config.domain_needed")
 

@@ -71,7 +71,7 @@ func (c *cache) find(q *wire.Query) *entry {
 // age is how many whole seconds ago e was stored; false: e has expired.
 func (c *cache) age(e *entry, clock int64) (uint32, bool) {
 	age := uint32((clock - e.stored) / int64(time.Second))
-	return age, age < e.life && (e.rcode != dns.RcodeServerFailure || e.stored >= c.recovered.Load())
+	return age, age < e.life && !e.superseded() && (e.rcode != dns.RcodeServerFailure || e.stored >= c.recovered.Load())
 }
 
 // resting tells whether a refresh of e failed so lately that the next one has to wait.
@@ -144,7 +144,7 @@ func (c *cache) put(q *wire.Query, e *entry, now time.Time) {
 // stale is an entry for q that may be used when upstreams fail, though it may have expired, or nil.
 func (c *cache) stale(q *wire.Query, now time.Time) *entry {
 	e, cfg := c.find(q), c.cfg.Load()
-	if e == nil || cfg.StaleFor <= 0 || e.rcode == dns.RcodeServerFailure {
+	if e == nil || cfg.StaleFor <= 0 || e.rcode == dns.RcodeServerFailure || e.superseded() {
 		return nil
 	}
 	if c.clock(now)-e.stored > int64(time.Duration(e.life)*time.Second+cfg.StaleFor) {

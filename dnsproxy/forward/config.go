@@ -26,7 +26,11 @@ const (
 type Config struct {
 	Upstreams  []string `key:"/recursors" flag:"recursor" reload:"yes" doc:"default upstreams: ip[:port][@source-ip], or a host name, resolved at start and reload"`
 	ResolvConf string   `key:"resolv_conf" initial:"/etc/resolv.conf" reload:"yes" doc:"source of upstreams without recursors; empty forwards nothing"`
-	Policy     string   `key:"recursor_strategy" default:"fastest" valid:"fastest sequential round_robin all random" same:"random=round_robin" reload:"yes" doc:"fastest, sequential, round_robin, all; random is round_robin"`
+	Policy     string   `key:"recursor_strategy" default:"fastest" valid:"fastest sequential round_robin all random" same:"random=round_robin" reload:"yes" unset:"servers from resolv_conf keep their order; otherwise fastest" doc:"fastest, sequential, round_robin, all; random is round_robin"`
+	// DefaultPolicy says that Policy is only the default, as an empty Policy does.
+	DefaultPolicy bool
+	// KeepOrder replaces Policy for the default upstreams by libc's order; `dnsproxy` sets it.
+	KeepOrder bool
 	// Timeout is for one question over all upstreams.
 	Timeout time.Duration `key:"recursor_timeout" default:"3.8s" valid:">0" reload:"yes" doc:"query timeout across all upstreams"`
 	// SourcePorts is where UDP questions are sent from; the zero value is any port.

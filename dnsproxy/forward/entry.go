@@ -4,9 +4,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
-	"strings"
+	"sync"
 	"sync/atomic"
 
+	"berth/dnsproxy/internal/records"
 	"berth/dnsproxy/wire"
 
 	"github.com/miekg/dns"
@@ -15,13 +16,16 @@ import (
 // entry is a forwarded answer. Only the atomics change after it was made.
 type entry struct {
 	section
-	key    string // name and type
-	do, cd bool
-	rcode  uint16
-	ede    uint16 // extended error, NoEDE for answers
-	cutOff bool   // the upstream cut the answer, and TCP failed
-	ad     bool   // validated by an upstream on this host
-	proof  bool   // AUTHORITY is part of the answer: a response without it is truncated
+	key      string // name and type
+	do, cd   bool
+	rcode    uint16
+	ede      uint16 // extended error, NoEDE for answers
+	cutOff   bool   // the upstream cut the answer, and TCP failed
+	referral bool   // the upstream neither knows the name nor looks for it
+	ad       bool   // validated by an upstream on this host
+	proof    bool   // AUTHORITY is part of the answer: a response without it is truncated
+
+	replaces []*upstream // dead upstreams that would have been asked first; it expires when one returns
 
 	stored     int64  // clock of the cache, nanoseconds
 	life       uint32 // seconds until it expires; 0: only for clients that wait now
@@ -33,135 +37,105 @@ type entry struct {
 
 // section is the records of an answer in wire format, as they follow the question.
 type section struct {
-	body   []byte
-	an, ns int                          // records in ANSWER and AUTHORITY
-	ends   []int                        // offset in body behind each record of ANSWER
-	ttls   []int                        // offsets in body of all TTLs
-	turns  struct{ start, size, n int } // address records that change places at each use
+	body       []byte
+	an, ns, ar int                          // records in ANSWER, AUTHORITY and ADDITIONAL
+	ends       []int                        // offset in body behind each record
+	ttls       []int                        // offsets in body of all TTLs
+	turns      struct{ start, size, n int } // address records that change places at each use
 }
 
 var errMalformed = errors.New("malformed answer")
 
-// newEntry makes an entry for q from the answer of an upstream. It has the records of the question's CNAME chain,
-// AUTHORITY if the answer is negative or the client wants DNSSEC, and no ADDITIONAL. The library packs the records again,
-// which makes them small and removes compression pointers that the upstream chose.
-func newEntry(q *wire.Query, m *dns.Msg, cfg *CacheConfig) (*entry, error) {
-	complete := chain(m, q)
-	m.Extra, m.Compress = nil, true
-	m.Question[0].Name = strings.ToLower(m.Question[0].Name)
-	for _, rr := range m.Answer { // so that owners become pointers to the question
-		if h := rr.Header(); strings.EqualFold(h.Name, m.Question[0].Name) {
-			h.Name = m.Question[0].Name
-		}
+// soaMinSize is the size of an SOA record's data with the root for both names.
+const soaMinSize = 22
+
+var packers = sync.Pool{New: func() any { return new(records.Packer) }}
+
+// newEntry makes an entry for q from the relevant records of a response with NOERROR or NXDOMAIN. It returns nil if
+// the remains of a truncated response could pass for NODATA, or for unsigned data.
+func newEntry(q *wire.Query, r *records.Response, cfg *CacheConfig) *entry {
+	key := string(q.Key())
+	name := key[:len(q.Name())]
+	referral := isReferral(r)
+	positive := keepRelevant(r, q, name)
+	if r.Truncated() && (!positive || q.DO) {
+		return nil
 	}
-	msg, err := m.Pack()
-	if err != nil || !parses(msg) { // the library reads some records that it cannot write
-		return nil, errMalformed
+	e := &entry{
+		key: key, ede: wire.NoEDE, do: q.DO, cd: q.CD(),
+		rcode: uint16(r.Rcode), ad: r.Flags&wire.FlagAD != 0, cutOff: r.Truncated(), referral: referral,
 	}
-	e := emptyEntry(q, uint16(m.Rcode), m.AuthenticatedData)
-	positive := len(m.Answer) > 0 && complete && m.Rcode == dns.RcodeSuccess
-	if err := e.cut(msg, q.End(), q.DO || !positive); err != nil {
-		return nil, err
+	e.life = e.pack(name, r, cfg)
+	e.proof = e.ns > 0 && (!positive || slices.ContainsFunc(r.Authority, isDenial))
+	if !positive {
+		e.life = min(e.life, negativeTTL(r), wire.TTL(cfg.MaxNeg))
 	}
-	e.proof = e.ns > 0 && (!positive || slices.ContainsFunc(m.Ns, isDenial))
-	if e.life = e.lifetime(positive, negativeTTL(m), cfg); m.Truncated {
+	// An upstream that minds the letter case may know the name as other clients spell it.
+	if e.cutOff || len(e.body) > 16<<10 || !positive && string(q.Spelling()) != name {
 		e.life = 0
 	}
 	e.findTurns()
-	return e, nil
+	return e
 }
 
-func emptyEntry(q *wire.Query, rcode uint16, ad bool) *entry {
-	return &entry{key: string(q.Key()), ede: wire.NoEDE, do: q.DO, cd: q.CD(), rcode: rcode, ad: ad}
+// isReferral reports whether r is of the kind after which libc asks the next server.
+func isReferral(r *records.Response) bool {
+	return r.Rcode == dns.RcodeSuccess && r.Flags&(wire.FlagAA|wire.FlagRA) == 0 && len(r.Answer)+len(r.Additional) == 0
 }
 
 // isDenial reports whether rr proves that a name does not exist. A positive answer from a wildcard
 // needs that too (RFC 4035, 3.1.3.3).
-func isDenial(rr dns.RR) bool {
-	return rr.Header().Rrtype == dns.TypeNSEC || rr.Header().Rrtype == dns.TypeNSEC3
-}
+func isDenial(rr records.Record) bool { return rr.Type == dns.TypeNSEC || rr.Type == dns.TypeNSEC3 }
 
-// chain drops records of ANSWER that do not belong to the question or its CNAME chain and
-// says whether the chain ends in data.
-func chain(m *dns.Msg, q *wire.Query) (complete bool) {
-	name, seen := dns.CanonicalName(m.Question[0].Name), map[string]bool{}
-	in := map[string]bool{name: true}
-	for !seen[name] && len(seen) < 16 {
-		seen[name] = true
-		for _, rr := range m.Answer {
-			if c, ok := rr.(*dns.CNAME); ok && q.Type != dns.TypeCNAME && q.Type != dns.TypeANY && dns.CanonicalName(c.Hdr.Name) == name {
-				name = dns.CanonicalName(c.Target)
-				in[name] = true
-				break
-			}
-		}
-	}
-	var keep []dns.RR
-	for _, rr := range m.Answer {
-		h := rr.Header()
-		owner := dns.CanonicalName(h.Name)
-		if in[owner] || h.Rrtype == dns.TypeDNAME || h.Rrtype == dns.TypeRRSIG && owner != "." {
-			keep = append(keep, rr)
-			if owner == name && (h.Rrtype == q.Type || q.Type == dns.TypeANY) {
-				complete = true
-			}
-		}
-	}
-	m.Answer = keep
-	return complete
-}
-
-// cut takes ANSWER from msg, where records begin at off, and AUTHORITY if wanted.
-func (e *entry) cut(msg []byte, off int, authority bool) error {
-	base := off
-	e.an, e.ns = int(wire.Get16(msg, 6)), int(wire.Get16(msg, 8))
-	if !authority {
-		e.ns = 0
-	}
-	for i := range e.an + e.ns {
-		h, ok := wire.ReadRR(msg, off)
-		if !ok {
-			return errMalformed
-		}
-		e.ttls = append(e.ttls, h.TTLOffset-base)
-		off = h.End
-		if i < e.an {
-			e.ends = append(e.ends, off-base)
-		}
-	}
-	e.body = append([]byte(nil), msg[base:off]...)
-	return nil
-}
-
-// lifetime limits all TTLs and returns when the answer expires (RFC 2308, RFC 2181).
-func (e *entry) lifetime(positive bool, negativeTTL uint32, cfg *CacheConfig) uint32 {
+// pack takes the records of r with limited TTLs, and returns when the first one outside AUTHORITY expires (RFC 2181).
+func (s *section) pack(name string, r *records.Response, cfg *CacheConfig) (life uint32) {
+	p := packers.Get().(*records.Packer)
+	defer packers.Put(p)
+	p.Reset(name)
+	s.an, s.ns, s.ar = len(r.Answer), len(r.Authority), len(r.Additional)
+	n := s.an + s.ns + s.ar
+	offsets := make([]int, 2*n)
+	s.ends, s.ttls = offsets[:0:n], offsets[n:n]
 	top, low := wire.TTL(cfg.MaxTTL), wire.TTL(cfg.MinTTL)
-	life := top
-	for i, at := range e.ttls {
-		ttl := wire.Get32(e.body, at)
-		if ttl >= 1<<31 {
-			ttl = 0
+	add := func(list []records.Record) (lowest uint32) {
+		lowest = top
+		for _, rr := range list {
+			if rr.TTL >= 1<<31 {
+				rr.TTL = 0
+			}
+			rr.TTL = min(max(rr.TTL, low), top)
+			lowest = min(lowest, rr.TTL)
+			s.ttls = append(s.ttls, p.Add(&rr))
+			s.ends = append(s.ends, len(p.Body()))
 		}
-		ttl = min(max(ttl, low), top)
-		binary.BigEndian.PutUint32(e.body[at:], ttl)
-		if i < e.an {
-			life = min(life, ttl)
-		}
+		return lowest
 	}
-	if len(e.body) > 16<<10 || e.rcode != dns.RcodeSuccess && e.rcode != dns.RcodeNameError {
+	life = add(r.Answer)
+	add(r.Authority)
+	life = min(life, add(r.Additional))
+	s.body = slices.Clone(p.Body())
+	return life
+}
+
+// size is that of the first n records.
+func (s *section) size(n int) int {
+	if n == 0 {
 		return 0
 	}
-	if positive {
-		return life
-	}
-	return min(life, negativeTTL, wire.TTL(cfg.MaxNeg))
+	return s.ends[n-1]
 }
 
-// negativeTTL is how long m may be cached if it is negative: without an SOA record, not at all.
-func negativeTTL(m *dns.Msg) uint32 {
-	for _, rr := range m.Ns {
-		if soa, ok := rr.(*dns.SOA); ok && soa.Hdr.Ttl < 1<<31 {
-			return min(soa.Hdr.Ttl, soa.Minttl)
+// dropAdditional leaves ANSWER and AUTHORITY.
+func (s *section) dropAdditional() {
+	n := s.an + s.ns
+	s.body, s.ends, s.ttls, s.ar = s.body[:s.size(n)], s.ends[:n], s.ttls[:n], 0
+}
+
+// negativeTTL is how long r may be cached if it is negative: without an SOA record, not at all (RFC 2308).
+func negativeTTL(r *records.Response) uint32 {
+	for _, rr := range r.Authority {
+		if rr.Type == dns.TypeSOA && rr.TTL < 1<<31 && len(rr.Data) >= soaMinSize {
+			return min(rr.TTL, binary.BigEndian.Uint32([]byte(rr.Data[len(rr.Data)-4:])))
 		}
 	}
 	return 0
@@ -175,10 +149,7 @@ func (e *entry) findTurns() {
 	}
 	n, size, start := 0, 0, 0
 	for i := e.an - 1; i >= 0; i-- {
-		at := 0
-		if i > 0 {
-			at = e.ends[i-1]
-		}
+		at := e.size(i)
 		l := e.ends[i] - at
 		ok := l == 16 || l == 28
 		ok = ok && e.body[at] >= 0xc0 && (wire.Get16(e.body, at+2) == dns.TypeA || wire.Get16(e.body, at+2) == dns.TypeAAAA)
@@ -205,22 +176,15 @@ func (e *entry) write(q *wire.Query, out []byte, age uint32, stale bool) (reply 
 	}
 	out = q.Header(out, e.rcode, flags)
 	base, room := len(out), q.Limit-q.OptSize(ede)
-	an, ns := e.an, e.ns
-	if base+len(e.body) > room {
-		ns, cut = 0, e.proof
-		for an > 0 && base+e.ends[an-1] > room {
-			an, cut = an-1, true
-		}
+	n := len(e.ends)
+	for n > 0 && base+e.size(n) > room {
+		n--
 	}
-	size := len(e.body)
-	if ns != e.ns || an != e.an {
-		size = 0
-		if an > 0 {
-			size = e.ends[an-1]
-		}
+	if n < e.an+e.ns { // AUTHORITY goes as a whole
+		n, cut = min(n, e.an), e.proof || n < e.an
 	}
-	out = e.copyBody(out, size)
-	for _, at := range e.ttls[:an+ns] {
+	out = e.copyBody(out, e.size(n))
+	for _, at := range e.ttls[:n] {
 		ttl := wire.Get32(out, base+at)
 		switch {
 		case stale:
@@ -235,7 +199,9 @@ func (e *entry) write(q *wire.Query, out []byte, age uint32, stale bool) (reply 
 	if cut && !q.TCP {
 		out[2] |= wire.FlagTC >> 8
 	}
-	return q.Finish(out, an, ns, 0, e.rcode, ede), cut
+	an := min(n, e.an)
+	ns := min(n-an, e.ns)
+	return q.Finish(out, an, ns, n-an-ns, e.rcode, ede), cut
 }
 
 // copyBody appends the first size bytes of the body. In a whole answer, another address record comes first each time.
@@ -260,23 +226,13 @@ func (e *entry) bytes() int {
 func (e *entry) records(q *wire.Query, age uint32) []Record {
 	q.Limit = dns.MaxMsgSize
 	msg, _ := e.write(q, make([]byte, 0, 512), age, false)
-	var m dns.Msg
-	if m.Unpack(msg) != nil {
+	r := records.Parse(msg, q.End())
+	if r == nil {
 		return nil
 	}
 	var out []Record
-	buf := make([]byte, dns.MaxMsgSize)
-	for _, rr := range m.Answer {
-		n, err := dns.PackRR(rr, buf, 0, nil, false)
-		if err != nil {
-			continue
-		}
-		at, ok := wire.SkipName(buf[:n], 0)
-		if !ok {
-			continue
-		}
-		packed := append([]byte(nil), buf[:n]...)
-		out = append(out, Record{packed[:at:at], packed[at:]})
+	for _, rr := range r.Answer {
+		out = append(out, Record{[]byte(rr.Owner), rr.AppendBody(nil)})
 	}
 	return out
 }

@@ -16,7 +16,7 @@ import (
 func (f *Forwarder) filtered(filter *dnsmasq.Filter, q *wire.Query, e *entry) *entry {
 	name := strings.TrimSuffix(wire.NameText(q.Name()), ".")
 	blocked := &entry{key: e.key, do: e.do, cd: e.cd, ede: dns.ExtendedErrorCodeBlocked}
-	for i, end := range e.ends {
+	for i, end := range e.ends[:e.an] {
 		at := e.ttls[i] - 4
 		if t := wire.Get16(e.body, at); t != dns.TypeA && t != dns.TypeAAAA {
 			continue

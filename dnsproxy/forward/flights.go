@@ -20,11 +20,13 @@ const lateStep = 2 * time.Millisecond
 type flights struct {
 	maxWaiters int
 	// limit bounds the flights, and so the sockets. Slots do not: a flight goes on after its client
-	// has got an expired answer, and a refresh has no client. 0 is no limit.
+	// has got an expired answer, and a refresh has no client. Among several groups, none gets more than
+	// are still free. 0 is no limit.
 	limit int
 
-	mu sync.Mutex // guards what follows, and the last fields of each flight
-	m  map[flightKey]*flight
+	mu      sync.Mutex // guards what follows, and the last fields of each flight
+	m       map[flightKey]*flight
+	byGroup map[int]int // how many of m each group has
 
 	// One timer ends the waits of all openings. A timer for each would wake another thread for each question.
 	timer *time.Timer
@@ -47,15 +49,17 @@ type flight struct {
 	due     time.Time
 
 	// These are nil until a goroutine waits, see prepare.
-	done     chan struct{} // closed when entry and err are set
-	repeated chan struct{} // the first client has asked again
-	resume   chan struct{} // upstreams that were silent answer again
+	done      chan struct{} // closed when entry and err are set
+	repeated  chan struct{} // the first client has asked again
+	resume    chan struct{} // upstreams that were silent answer again
+	abandoned chan struct{} // see Forwarder.Abandon
 }
 
 // prepare makes the channels. The caller holds the mutex of the flights.
 func (fl *flight) prepare() {
 	if fl.done == nil {
 		fl.done, fl.repeated, fl.resume = make(chan struct{}), make(chan struct{}, 1), make(chan struct{}, 1)
+		fl.abandoned = make(chan struct{}, 1)
 	}
 }
 
@@ -65,16 +69,18 @@ func keyOf(q *wire.Query, g *group) flightKey { return flightKey{string(q.Key())
 func (f *flights) begin(q *wire.Query, g *group) *flight {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.add(keyOf(q, g), q)
+	return f.add(keyOf(q, g), q, g)
 }
 
 // add makes the flight for k, or returns nil if there is one, or no room. The caller holds mu.
-func (f *flights) add(k flightKey, q *wire.Query) *flight {
-	if f.m[k] != nil || f.limit > 0 && len(f.m) >= f.limit {
+func (f *flights) add(k flightKey, q *wire.Query, g *group) *flight {
+	free := f.limit - len(f.m)
+	if f.m[k] != nil || f.limit > 0 && (free <= 0 || g.shared && f.byGroup[g.id] >= free) {
 		return nil
 	}
 	fl := &flight{first: q.Src}
 	f.m[k] = fl
+	f.byGroup[g.id]++
 	return fl
 }
 
@@ -84,7 +90,7 @@ func (f *flights) join(q *wire.Query, g *group) (fl *flight, first, ok bool) {
 	k := keyOf(q, g)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if fl = f.add(k, q); fl != nil {
+	if fl = f.add(k, q, g); fl != nil {
 		fl.prepare()
 		return fl, true, true
 	}
@@ -102,6 +108,20 @@ func (f *flights) join(q *wire.Query, g *group) (fl *flight, first, ok bool) {
 		}
 	}
 	return fl, false, true
+}
+
+// abandon ends the flight for q, if there is one.
+func (f *flights) abandon(q *wire.Query, g *group) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if fl := f.m[keyOf(q, g)]; fl != nil {
+		fl.prepare()
+		signal.Wake(fl.abandoned)
+		if fl.opening != nil {
+			fl.due = time.Now()
+			f.wakeAt(fl.due)
+		}
+	}
 }
 
 // prepare lets a goroutine go on with the flight of an opening.
@@ -167,6 +187,7 @@ func (f *flights) land(q *wire.Query, g *group, fl *flight, e *entry, err error)
 	fl.entry, fl.err = e, err
 	f.mu.Lock()
 	delete(f.m, keyOf(q, g))
+	f.byGroup[g.id]--
 	f.mu.Unlock()
 	if fl.done != nil {
 		close(fl.done)

@@ -34,7 +34,6 @@ const (
 type Forwarder struct {
 	log       *slog.Logger
 	route     func(*wire.Query) (Route, bool)
-	perGroup  int // most questions under way with the upstreams of one domain
 	cache     *cache
 	routes    atomic.Pointer[routes]
 	lines     *socket.Lines
@@ -89,8 +88,8 @@ func New(o Options) (*Forwarder, error) {
 	}
 	f := &Forwarder{
 		lines: lines,
-		log:   o.Log, route: o.Route, perGroup: max(o.Concurrent/2, 1), cache: newCache(o.Cache),
-		flights:   flights{maxWaiters: o.Waiters, limit: 2 * o.Concurrent, m: map[flightKey]*flight{}},
+		log:   o.Log, route: o.Route, cache: newCache(o.Cache),
+		flights:   flights{maxWaiters: o.Waiters, limit: 2 * o.Concurrent, m: map[flightKey]*flight{}, byGroup: map[int]int{}},
 		probes:    probes{wake: make(chan struct{}, 1), turns: make(chan struct{}, maxProbes), sent: map[string]*upstream{}},
 		refreshes: make(chan *refresh, 64), silent: make(chan struct{}, 1),
 	}
@@ -124,6 +123,7 @@ var (
 	// errAnswered ends the attempts that came second.
 	errAnswered = errors.New("another upstream has answered")
 
+	errAbandoned = errors.New("another query needs the slot")
 	errUpstreams = errors.New("no upstream answered")
 	errNoneLeft  = errors.New("there is no upstream to ask")
 	errBusy      = errors.New("too many questions wait")
@@ -155,6 +155,19 @@ func (f *Forwarder) Reply(ctx context.Context, r Route, q *wire.Query, out []byt
 		return f.replyStale(old, q, out)
 	}
 	return f.replyFailure(err, q, out)
+}
+
+// Stale is the reply to q from expired data, or nil. It asks no upstream.
+func (f *Forwarder) Stale(q *wire.Query, out []byte) []byte {
+	if old := f.cache.stale(q, time.Now()); old != nil {
+		return f.replyStale(old, q, out)
+	}
+	return nil
+}
+
+// Abandon stops waiting for the upstreams' answer to q. Its clients get what they would after a timeout.
+func (f *Forwarder) Abandon(r Route, q *wire.Query) {
+	f.flights.abandon(q, f.routes.Load().group(r.Rule))
 }
 
 func (f *Forwarder) replyFailure(err error, q *wire.Query, out []byte) []byte {
@@ -232,7 +245,7 @@ func (f *Forwarder) Run(ctx context.Context) error {
 	defer sweep.Stop()
 	probe := time.NewTimer(0)
 	defer probe.Stop()
-	var revive <-chan time.Time // nil while no group of upstreams is silent
+	var revive <-chan time.Time // nil while no upstream is silent
 	for {
 		select {
 		case <-ctx.Done():
@@ -244,9 +257,7 @@ func (f *Forwarder) Run(ctx context.Context) error {
 				revive = time.After(reviveEvery)
 			}
 		case now := <-revive:
-			if revive = nil; f.revive(ctx, now) {
-				revive = time.After(reviveEvery)
-			}
+			revive = f.revive(ctx, now)
 		case r := <-f.refreshes:
 			f.exchanges.Go(func() { f.refreshNow(ctx, r) })
 		case <-f.probes.wake:

@@ -170,9 +170,9 @@ func TestForwarder_DeadUpstreamCostsLittle(t *testing.T) {
 	s := start(t, func(c *setup) { c.Forward.Upstreams = []string{gone, good.Addr} })
 	Case{"www.test", "A", wwwOne}.check(t, s)
 	testutil.Equal(t, s.Stats().Upstreams[0].Failed, uint64(1)) // the refusal was seen, not waited out
-	a := attempts{ups: s.routes.Load().group(Default).ups, next: 1, pending: 1, limit: 4}
-	if pause, more := a.failed(result{u: a.ups[0], err: syscall.ECONNREFUSED}); pause != 0 || !more {
-		t.Errorf("after a refusal: pause %v, another attempt %v", pause, more)
+	a := attempts{ups: s.routes.Load().group(Default).ups, next: 1, pending: 1, limit: 4, ended: map[*upstream]bool{}}
+	if pause, _ := a.take(result{u: a.ups[0], err: syscall.ECONNREFUSED}); pause != 0 || a.exhausted() {
+		t.Errorf("after a refusal: pause %v, exhausted %v", pause, a.exhausted())
 	}
 }
 
@@ -188,7 +188,7 @@ func TestForwarder_FailureIsRemembered(t *testing.T) {
 	u.Behave(dnstest.Rcode(dns.RcodeServerFailure))
 	s := start(t, upstreams(u))
 	for range 5 {
-		testutil.Equal(t, ask(t, s, "www.test", "A").Rcode, dns.RcodeServerFailure)
+		testutil.Equal(t, ask(t, s, "www.test", "A", "edns=1232").Rcode, dns.RcodeServerFailure)
 	}
 	testutil.Equal(t, u.Queries.Load(), int64(1))
 	u.Behave(nil)

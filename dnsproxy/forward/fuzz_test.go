@@ -1,10 +1,12 @@
 package forward
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"berth/dnsproxy/dnstest"
+	"berth/dnsproxy/internal/records"
 	"berth/dnsproxy/wire"
 
 	"github.com/miekg/dns"
@@ -22,15 +24,15 @@ func FuzzEntry(f *testing.F) {
 		query0 := dnstest.Packet(0x0100, [4]uint16{1, 0, 0, 1}, q0, dnstest.OptRR)
 		var q wire.Query
 		q.Parse(query0)
-		if len(msg) < q.End() || !acceptsFold(append(msg[:2:2], query0[2:]...), msg, q.End()) {
+		if len(msg) < q.End() {
 			return
 		}
-		m := new(dns.Msg)
-		if copy(msg[wire.HeaderLen:], q.Name()); m.Unpack(msg) != nil {
+		r := (&try{q: &q}).parse(append(msg[:2:2], query0[2:]...), slices.Clone(msg))
+		if r == nil {
 			return
 		}
-		e, err := newEntry(&q, m, &cfg)
-		if err != nil {
+		e := newEntry(&q, r, &cfg)
+		if e == nil {
 			return
 		}
 		for _, limit := range []int{512, 600, 1232, dns.MaxMsgSize} {
@@ -39,9 +41,9 @@ func FuzzEntry(f *testing.F) {
 			if len(reply) > limit {
 				t.Fatalf("%d bytes, limit %d", len(reply), limit)
 			}
-			var m dns.Msg
-			if err := m.Unpack(reply); err != nil {
-				t.Fatalf("reply does not parse: %v\nfrom %x\nis   %x", err, msg, reply)
+			got := records.Parse(reply, q.End())
+			if got == nil || len(got.Answer) != int(wire.Get16(reply, 6)) || len(got.Additional)+1 != int(wire.Get16(reply, 10)) {
+				t.Fatalf("reply does not parse\nfrom %x\nis   %x", msg, reply)
 			}
 			e.hits.Add(1)
 		}

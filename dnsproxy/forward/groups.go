@@ -20,7 +20,7 @@ func newRoutes(cfg Config, old *routes) *routes {
 		known[u.addr] = u
 	}
 	r := &routes{cfg: cfg, def: newGroup(Default, cfg.Policy, cfg.Upstreams, known)}
-	if g := newSiteGroup(Default, cfg.Upstreams, cfg.SiteLinks, known); g.links != nil {
+	if g := newOrderedGroup(Default, cfg.Upstreams, cfg.SiteLinks, known); g.links != nil || cfg.KeepOrder {
 		r.def = g
 	}
 	for i, d := range cfg.Domains {
@@ -31,7 +31,12 @@ func newRoutes(cfg Config, old *routes) *routes {
 		r.domains = append(r.domains, newGroup(i, cfg.Policy, d.Servers, known))
 	}
 	for i, servers := range cfg.SiteGroups {
-		r.site = append(r.site, newSiteGroup(len(r.domains)+i, servers, cfg.SiteLinks, known))
+		r.site = append(r.site, newOrderedGroup(len(r.domains)+i, servers, cfg.SiteLinks, known))
+	}
+	if len(r.groups()) > 1 {
+		for _, g := range slices.Concat(r.domains, r.site, []*group{r.def}) {
+			g.shared = true
+		}
 	}
 	return r
 }

@@ -69,7 +69,12 @@ func (f *Forwarder) findLoops(ctx context.Context) {
 			before := u.loop.Load()
 			ctx, stop := context.WithTimeout(ctx, 2*time.Second)
 			defer stop()
-			err := f.probe(ctx, u, wire.NewQuery(name, dns.TypeTXT))
+			sent := time.Now()
+			err := f.probe(ctx, u, wire.NewQuery(name, dns.TypeTXT), form{})
+			if err != nil && !u.silent() && slices.Contains(f.routes.Load().def.ups, u) { // revive finds out more, before a client has to
+				u.unanswered(rootQuery, sent)
+				signal.Wake(f.silent)
+			}
 			if f.probes.take(secret) != nil && before && err == nil && u.loop.CompareAndSwap(true, false) {
 				f.log.Info("upstream no longer sends questions back, using it again", "upstream", u.addr.String())
 			}
@@ -78,10 +83,14 @@ func (f *Forwarder) findLoops(ctx context.Context) {
 }
 
 // probe asks u over UDP only, and tells whether there was any answer.
-func (f *Forwarder) probe(ctx context.Context, u *upstream, q *wire.Query) error {
-	t := f.plainTry(u, q, pack(q, q.Name(), false))
+func (f *Forwarder) probe(ctx context.Context, u *upstream, q *wire.Query, form form) error {
+	t := f.newTry(u, q, form)
 	t.send()
-	return t.wait(ctx).err
+	err := t.wait(ctx).err
+	if err == nil {
+		u.responded(time.Now())
+	}
+	return err
 }
 
 // CameBack tells whether a question is one of our own probes, and disables the upstream that sent it back.

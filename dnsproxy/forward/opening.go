@@ -28,11 +28,11 @@ type opening struct {
 // likely to answer.
 func (f *Forwarder) Ask(ctx context.Context, r Route, q *wire.Query, reply func([]byte)) bool {
 	g, now := f.routes.Load().group(r.Rule), time.Now()
-	if g.policy == PolicyAll || g.links != nil || int(g.busy.Load()) >= f.perGroup || f.cache.find(q) != nil {
+	if g.policy == PolicyAll || g.links != nil || f.cache.find(q) != nil {
 		return false
 	}
 	ups := g.order(now)
-	if len(ups) == 0 || ups[0].silent.Load() {
+	if len(ups) == 0 || ups[0].silent() {
 		return false
 	}
 	fl := f.flights.begin(q, g)
@@ -42,14 +42,13 @@ func (f *Forwarder) Ask(ctx context.Context, r Route, q *wire.Query, reply func(
 	f.forwarded.Add(1)
 	f.lastAsked.Store(f.cache.clock(now))
 	f.exchanges.Add(1)
-	g.busy.Add(1)
 	u := ups[0]
 	u.inFlight.Add(1)
 	o := &opening{f: f, ctx: ctx, g: g, r: r, fl: fl, ups: ups, reply: reply}
 	o.try = f.firstTry(u, q)
 	o.try.done = o.answered
 	o.try.send()
-	f.flights.await(o, now.Add(min(g.patience(u), f.routes.Load().cfg.Timeout))) // only now, because goOn uses the socket that send opens
+	f.flights.await(o, now.Add(min(g.patience(u), f.resendAfter()))) // only now, because goOn uses the socket that send opens
 	return true
 }
 
@@ -76,7 +75,6 @@ func (o *opening) answered(out outcome) {
 		return
 	}
 	o.try.u.inFlight.Add(-1)
-	o.g.busy.Add(-1)
 	o.f.flights.land(o.try.q, o.g, o.fl, e, nil)
 	o.reply(reply)
 	o.f.exchanges.Done()
@@ -88,11 +86,13 @@ func (o *opening) finish(out outcome) (e *entry, reply []byte, err error) {
 	if !out.whole() {
 		return nil, nil, errUpstreams
 	}
-	if e, err = o.try.entry(out); err != nil {
+	if e, err = o.try.entry(out.response); err != nil {
 		return nil, nil, err
 	}
-	now := time.Now()
-	o.try.u.done(now.Sub(o.try.began), nil, now)
+	if !o.g.settles(e) {
+		return nil, nil, errUpstreams
+	}
+	o.try.finished(nil, time.Now())
 	e = o.f.accept(o.g, o.r, o.try.q, e)
 	return e, o.f.replyFresh(e, o.try.q, make([]byte, 0, o.try.q.End()+len(e.body)+wire.OptLen)), nil
 }

@@ -24,7 +24,7 @@ func (e *entry) rebinds(mode string) bool {
 	if mode == RebindOff {
 		return false
 	}
-	for i, end := range e.ends {
+	for i, end := range e.ends[:e.an] {
 		at := e.ttls[i] - 4
 		if t := wire.Get16(e.body, at); t != dns.TypeA && t != dns.TypeAAAA {
 			continue

@@ -12,29 +12,26 @@ import (
 )
 
 // A counter has many values too, so the test counts the distinct steps from one query to the next.
-func TestForwarder_PortIDAndCaseAreUnpredictable(t *testing.T) {
+func TestForwarder_PortAndIDAreUnpredictable(t *testing.T) {
 	const queries = 200
-	type sent struct {
-		port, id int
-		name     string
-	}
+	type sent struct{ port, id int }
 	seen := make(chan sent, 10*queries)
 	u := dnstest.NewUpstream(t)
 	u.Behave(func(w dns.ResponseWriter, r *dns.Msg) bool {
-		seen <- sent{w.RemoteAddr().(*net.UDPAddr).Port, int(r.Id), r.Question[0].Name}
+		seen <- sent{w.RemoteAddr().(*net.UDPAddr).Port, int(r.Id)}
 		return false
 	})
 	f := start(t, upstreams(u))
-	ports, ids, names := map[int]bool{}, map[int]bool{}, map[string]bool{}
+	ports, ids := map[int]bool{}, map[int]bool{}
 	var last sent
 	for range queries {
 		ask(t, f, "never-cached-without-soa.test", "A")
 		s := <-seen
-		ports[s.port-last.port], ids[s.id-last.id], names[s.name] = true, true, true
+		ports[s.port-last.port], ids[s.id-last.id] = true, true
 		last = s
 	}
-	if min(len(ports), len(ids), len(names)) < queries*9/10 {
-		t.Errorf("%d steps between ports, %d between IDs, %d spellings", len(ports), len(ids), len(names))
+	if min(len(ports), len(ids)) < queries*9/10 {
+		t.Errorf("%d steps between ports, %d between IDs", len(ports), len(ids))
 	}
 }
 

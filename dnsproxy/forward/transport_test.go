@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"slices"
 	"testing"
 
 	"berth/dnsproxy/wire"
@@ -54,16 +55,18 @@ func FuzzParseEndpoint(f *testing.F) {
 // Whatever arrives, a bare header has the query's ID and never becomes an answer.
 func FuzzRetryHeader(f *testing.F) {
 	q := wire.NewQuery([]byte("\x01a\x04test\x00"), dns.TypeA)
-	sent := pack(q, q.Name(), true)
+	sent := form{size: wire.MaxUDP}.pack(q)
 	copy(sent, "id")
+	asked := &try{f: &Forwarder{log: testutil.Logger(f), cache: newCache(CacheConfig{})}, q: q}
 	for _, start := range []string{"id\x80\x00", "id\x80\x01", "id\x80\x03", "id\x82\x03", "no\x80\x05"} {
 		f.Add(append([]byte(start), make([]byte, 8)...))
 		f.Add(append([]byte(start), sent[4:15]...))
 	}
 	f.Fuzz(func(t *testing.T, msg []byte) {
-		if m := retryHeader(sent, msg, q.End()); m != nil {
+		bare := len(msg) < q.End() || wire.Get16(msg, 4) == 0
+		if r := asked.parse(sent, slices.Clone(msg)); r != nil && bare {
 			testutil.Equal(t, string(msg[:2]), "id")
-			if _, err := (&try{q: q}).entry(outcome{m: m}); err == nil {
+			if _, err := asked.entry(r); err == nil {
 				t.Fatalf("%x became an answer", msg)
 			}
 		}

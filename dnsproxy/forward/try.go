@@ -8,10 +8,9 @@ import (
 	"syscall"
 	"time"
 
+	"berth/dnsproxy/internal/records"
 	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
-
-	"github.com/miekg/dns"
 )
 
 const (
@@ -25,9 +24,9 @@ type try struct {
 	f      *Forwarder
 	u      *upstream
 	q      *wire.Query
+	form   form
 	packet []byte
-	edns   bool
-	mixed  bool // the name is in random letter case
+	plain  []byte // the packet without EDNS, once it has been sent too
 	began  time.Time
 	line   *socket.Line
 	drops  int           // datagrams that were not the answer
@@ -38,36 +37,21 @@ type try struct {
 
 // outcome is how a try ended. If it has neither response nor error, an attacker seems to guess answers: ask over TCP.
 type outcome struct {
-	e   *entry   // of a simple response
-	m   *dns.Msg // any other response
-	err error
+	response *records.Response
+	err      error
 }
-
-func (o outcome) responded() bool { return o.e != nil || o.m != nil }
 
 // whole reports whether there is a response that is not truncated.
-func (o outcome) whole() bool { return o.e != nil || o.m != nil && !o.m.Truncated }
+func (o outcome) whole() bool { return o.response != nil && !o.response.Truncated() }
 
-// firstTry prepares the question q for u, with EDNS unless u does not know it. DO needs
-// EDNS, so it is always tried: one stray FORMERR must not strip signatures for an hour.
+// firstTry prepares the question q for u.
 func (f *Forwarder) firstTry(u *upstream, q *wire.Query) *try {
 	u.sent.Add(1)
-	return f.newTry(u, q, q.DO || u.noEDNS.Load() < time.Now().UnixNano())
+	return f.newTry(u, q, u.usualForm(q, time.Now()))
 }
 
-func (f *Forwarder) newTry(u *upstream, q *wire.Query, edns bool) *try {
-	name, mixed := u.spell(q)
-	t := f.plainTry(u, q, pack(q, name, edns))
-	if u.trusted() {
-		// Whatever this client set: clients with and without AD share the cache entry (RFC 6840, 5.7).
-		t.packet[3] |= wire.FlagAD
-	}
-	t.edns, t.mixed = edns, mixed
-	return t
-}
-
-func (f *Forwarder) plainTry(u *upstream, q *wire.Query, packet []byte) *try {
-	t := &try{f: f, u: u, q: q, packet: packet, began: time.Now(), came: make(chan outcome, 1)}
+func (f *Forwarder) newTry(u *upstream, q *wire.Query, form form) *try {
+	t := &try{f: f, u: u, q: q, form: form, packet: form.pack(q), began: time.Now(), came: make(chan outcome, 1)}
 	t.done = func(o outcome) { t.came <- o }
 	return t
 }
@@ -96,52 +80,14 @@ func (t *try) read(msg []byte, err error) {
 		t.end(outcome{err: err})
 		return
 	}
-	var out outcome
-	same := accepts(t.packet, msg, t.q.End())
-	if same || acceptsFold(t.packet, msg, t.q.End()) {
-		out = t.parse(msg)
+	if r := t.parse(t.packet, msg); r != nil {
+		t.end(outcome{response: r})
+		return
 	}
-	switch {
-	case out.responded() && (same || !t.mixed):
-		t.u.sawCase(t.mixed, true)
-		t.end(out)
-	case out.responded() && t.u.caseMode.Load() == caseUnknown: // the first question in random case: u does not keep the case
-		t.u.sawCase(true, false)
-		t.end(out)
-	case out.responded():
-		t.u.sawCase(true, false)
+	t.u.spoofs.Add(1)
+	if t.drops++; t.drops == maxSpoofs {
 		t.end(outcome{})
-	default:
-		if m := retryHeader(t.packet, msg, t.q.End()); m != nil {
-			t.end(outcome{m: m})
-			return
-		}
-		t.u.spoofs.Add(1)
-		if t.drops++; t.drops == maxSpoofs {
-			t.end(outcome{})
-		}
 	}
-}
-
-// retryHeader returns the header of an incomplete response to sent, if it is a reason to ask again:
-// an error or truncation. Servers omit the question that they cannot parse, and cut at any byte.
-// Otherwise it returns nil. Such a response is easier to forge, so it never becomes an answer.
-// end is the offset behind the question.
-func retryHeader(sent, msg []byte, end int) *dns.Msg {
-	if len(msg) < wire.HeaderLen || wire.Get16(msg, 0) != wire.Get16(sent, 0) || msg[2]&0xf8 != 0x80 {
-		return nil
-	}
-	questions, n := wire.Get16(msg, 4), min(len(msg), end)
-	if questions > 1 || questions == 1 && !wire.EqualFold(sent[wire.HeaderLen:n], msg[wire.HeaderLen:n]) {
-		return nil
-	}
-	// A datagram above the advertised size may have been cut by the receive buffer.
-	truncated := wire.Get16(msg, 2)&wire.FlagTC != 0 || len(msg) > wire.MaxUDP
-	rcode := int(msg[3] & 0xf)
-	if !truncated && (rcode == dns.RcodeSuccess || rcode == dns.RcodeNameError) {
-		return nil
-	}
-	return &dns.Msg{MsgHdr: dns.MsgHdr{Response: true, Truncated: truncated, Rcode: rcode}}
 }
 
 func (t *try) end(o outcome) {
@@ -157,26 +103,6 @@ func (t *try) close() {
 	}
 }
 
-// parse reads a response whose question matches; the outcome of a malformed one is empty. Names in it
-// that point to the question get its lower case.
-func (t *try) parse(msg []byte) (out outcome) {
-	defer t.guard(new(error))
-	copy(msg[wire.HeaderLen:], t.q.Name())
-	if e := t.simpleEntry(msg); e != nil {
-		return outcome{e: e}
-	}
-	if m := new(dns.Msg); m.Unpack(msg) == nil {
-		out.m = m
-	}
-	return out
-}
-
-// simpleEntry returns nil after a panic too, which leaves the response to the library.
-func (t *try) simpleEntry(msg []byte) *entry {
-	defer t.guard(new(error))
-	return simpleEntry(t.q, msg, t.f.cache.cfg.Load())
-}
-
 // guard turns a panic about an answer into an error.
 func (t *try) guard(err *error) {
 	if p := recover(); p != nil {
@@ -185,12 +111,20 @@ func (t *try) guard(err *error) {
 	}
 }
 
+// resendAfter is how long a try waits before it sends its question again.
+func (f *Forwarder) resendAfter() time.Duration {
+	return min(resendEvery, f.routes.Load().cfg.Timeout/2)
+}
+
 // wait returns the answer. Until it comes, the question is sent again: it may have been lost, or the upstream restarted.
-// revive does that for an upstream known to be silent.
+// revive does that for an upstream known to be silent. If the client has used TCP, that is tried as well.
 func (t *try) wait(ctx context.Context) outcome {
-	again := time.NewTicker(resendEvery)
+	if t.line == nil { // there was no socket
+		return <-t.came
+	}
+	again := time.NewTimer(t.f.resendAfter() - time.Since(t.began))
 	defer again.Stop()
-	for {
+	for tcp := t.q.TCP; ; tcp = false {
 		select {
 		case o := <-t.came:
 			return o
@@ -198,13 +132,32 @@ func (t *try) wait(ctx context.Context) outcome {
 			t.close()
 			return outcome{err: ctx.Err()}
 		case <-again.C:
-			if t.u.silent.Load() {
-				continue
-			}
-			if err := t.line.Send(t.packet); err != nil && !errors.Is(err, net.ErrClosed) { // closed: the outcome is there
-				t.close()
-				return outcome{err: err}
-			}
+			again.Reset(resendEvery)
+		}
+		if tcp {
+			t.f.exchanges.Go(func() {
+				if out := t.overTCP(ctx, clientsForm(t.q).pack(t.q)); out.whole() {
+					t.end(out)
+				}
+			})
+		}
+		if t.u.silent() {
+			continue
+		}
+		if err := t.resend(); err != nil && !errors.Is(err, net.ErrClosed) { // closed: the outcome is there
+			t.close()
+			return outcome{err: err}
 		}
 	}
+}
+
+// resend also sends the plain form, since some upstreams and firewalls drop EDNS. It has the same ID and
+// port, so a forger gains no second target.
+func (t *try) resend() error {
+	if err := t.line.Send(t.packet); err != nil || t.form.size == 0 || t.q.DO {
+		return err
+	}
+	t.plain = plainForm(t.q).pack(t.q)
+	copy(t.plain, t.packet[:2])
+	return t.line.Send(t.plain)
 }

@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"sync/atomic"
@@ -8,6 +9,9 @@ import (
 
 	"berth/dnsproxy/wire"
 )
+
+// deadAfter is how long a silence must last to be more than a hiccup.
+const deadAfter = 10 * time.Second
 
 // upstream is one resolver that questions are forwarded to, and what is known about it.
 type upstream struct {
@@ -17,21 +21,25 @@ type upstream struct {
 	fails    atomic.Int32 // consecutive
 	downTill atomic.Int64 // unix nanoseconds; asked last until then
 	noEDNS   atomic.Int64 // unix nanoseconds until which it is asked without EDNS
-	caseMode atomic.Int32 // caseUnknown, caseKept, caseChanged
-	caseTill atomic.Int64 // unix nanoseconds until which caseChanged holds
+	sawEDNS  atomic.Int64 // unix nanoseconds of the last query whose answer had EDNS
 	loop     atomic.Bool  // sends our own questions back; not asked
-	silent   atomic.Bool  // the last attempt got no answer of any kind
 	inFlight atomic.Int32
 
-	missed  atomic.Pointer[wire.Query] // a site group's query that timed out, with no answer since
-	probing atomic.Bool                // reviveSkipped waits for it
+	heard       atomic.Int64               // unix nanoseconds of its last response of any kind
+	silentSince atomic.Int64               // unix nanoseconds; 0: it responds
+	missed      atomic.Pointer[wire.Query] // the last query without a response
 
 	sent, answered, failed, spoofs atomic.Uint64
 }
 
-// done records how an exchange ended.
-func (u *upstream) done(rtt time.Duration, err error, now time.Time) {
-	u.silent.Store(err != nil && !errors.Is(err, errRcode))
+// finished tells the upstream how the exchange of the try ended.
+func (t *try) finished(err error, now time.Time) {
+	u, rtt := t.u, now.Sub(t.began)
+	if err == nil || errors.Is(err, errRcode) {
+		u.responded(now)
+	} else {
+		u.unanswered(t.q, t.began)
+	}
 	if err != nil {
 		u.failed.Add(1)
 		n := u.fails.Add(1)
@@ -55,10 +63,31 @@ func (u *upstream) done(rtt time.Duration, err error, now time.Time) {
 // the path must not leave this host (RFC 4035, 4.9.3).
 func (u *upstream) trusted() bool { return u.addr.Addr().IsLoopback() }
 
+// responded ends the upstream's silence.
+func (u *upstream) responded(now time.Time) {
+	u.heard.Store(now.UnixNano())
+	u.silentSince.Store(0)
+}
+
+// unanswered records that q, sent at that time, got no response. If other queries have had one since, the
+// name is slow and not the upstream.
+func (u *upstream) unanswered(q *wire.Query, sent time.Time) {
+	if u.heard.Load() < sent.UnixNano() {
+		u.missed.Store(q)
+		u.silentSince.CompareAndSwap(0, sent.UnixNano())
+	}
+}
+
+func (u *upstream) silent() bool { return u.silentSince.Load() != 0 }
+
+// dead reports whether the upstream has been silent for long, although it is probed.
+func (u *upstream) dead(now time.Time) bool {
+	since := u.silentSince.Load()
+	return since != 0 && now.UnixNano()-since >= int64(deadAfter)
+}
+
 // recovered forgets failures: the upstream has answered.
 func (u *upstream) recovered() {
-	u.silent.Store(false)
-	u.missed.Store(nil)
 	u.fails.Store(0)
 	u.downTill.Store(0)
 }
@@ -89,26 +118,39 @@ type group struct {
 	ups      []*upstream
 	turn     atomic.Uint64
 	explored atomic.Int64 // when an upstream that is not the fastest was last asked first
-	busy     atomic.Int32 // questions under way
+	shared   bool         // there are other groups, which need flights too
 	reported atomic.Bool  // a warning says that all upstreams are silent
 
-	site  bool           // see newSiteGroup
-	links map[string]int // Config.SiteLinks, if ups belong to several links
+	ordered bool           // see newOrderedGroup
+	links   map[string]int // Config.SiteLinks, if ups belong to several links
 }
 
 // patience is how long to wait for u before the next upstream of the group is asked too.
 func (g *group) patience(u *upstream) time.Duration {
-	if g.site && len(g.ups) > 2 { // the third server must have its turn within Route.Wait
+	switch {
+	case g.ordered && len(g.ups) > 1 && u.silent(): // just enough to win if it is back
+		return min(max(3*time.Duration(u.srtt.Load()), 100*time.Millisecond), 400*time.Millisecond)
+	case g.ordered && len(g.ups) > 2: // the third server must have its turn within Route.Wait
 		return 600 * time.Millisecond
-	}
-	if g.policy == PolicySequential {
+	case g.policy == PolicySequential:
 		return time.Second
 	}
 	return u.patience()
 }
 
+// settles reports whether e is as good an answer as any upstream of the group can give.
+func (g *group) settles(e *entry) bool { return !e.cutOff && !(g.ordered && e.referral) }
+
+// lostRace is the cause with which an answer ends the other attempts. Only unordered upstreams race.
+func (g *group) lostRace() error {
+	if g.ordered {
+		return context.Canceled
+	}
+	return errAnswered
+}
+
 // order is the upstreams in the order to ask them now, without those that send questions back. Upstreams that are
-// down come last.
+// down come last, except in an ordered group.
 func (g *group) order(now time.Time) []*upstream {
 	list := make([]*upstream, 0, len(g.ups))
 	for _, u := range g.ups {
@@ -116,7 +158,7 @@ func (g *group) order(now time.Time) []*upstream {
 			list = append(list, u)
 		}
 	}
-	if len(list) < 2 {
+	if len(list) < 2 || g.ordered {
 		return list
 	}
 	turn := g.turn.Add(1)
@@ -133,7 +175,7 @@ func (g *group) order(now time.Time) []*upstream {
 		}
 	}
 	slices.SortStableFunc(list, func(a, b *upstream) int {
-		switch da, db := a.down(now) || g.skips(a), b.down(now) || g.skips(b); {
+		switch da, db := a.down(now), b.down(now); {
 		case da == db:
 			return 0
 		case da:

@@ -40,7 +40,7 @@ func Wildcard(addr string) bool {
 	return err == nil && ap.Addr().IsUnspecified()
 }
 
-// Expand replaces wildcards by the addresses of this host, and names of interfaces by their present addresses.
+// Expand replaces wildcards by the addresses of this host, and names of interfaces and networks by their present addresses.
 // "::" includes IPv4, as a dual-stack socket does. An address on two interfaces is listed once.
 func Expand(list []string) []string {
 	var out []string
@@ -78,9 +78,15 @@ func named(addr string) (name, port string, ok bool) {
 	return name, port, err != nil
 }
 
-// addrsOf are the IPv4 addresses of an interface, with a port.
+// addrsOf are the IPv4 addresses of an interface, or those of this host in a network, with a port.
 func addrsOf(name, port string) (out []string) {
-	for _, p := range sockets.InterfacePrefixes(name) {
+	var have []netip.Prefix
+	if network, err := netip.ParsePrefix(name); err == nil {
+		have = slices.DeleteFunc(HostNets(), func(p netip.Prefix) bool { return !network.Contains(p.Addr()) })
+	} else {
+		have = sockets.InterfacePrefixes(name)
+	}
+	for _, p := range have {
 		if p.Addr().Is4() {
 			out = append(out, net.JoinHostPort(p.Addr().String(), port))
 		}

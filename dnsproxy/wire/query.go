@@ -70,6 +70,9 @@ func (q *Query) About(name []byte, qtype uint16) *Query {
 // Name is the name in lower case and wire format.
 func (q *Query) Name() []byte { return q.name[:q.nlen] }
 
+// Spelling is the name in wire format, in the client's letter case.
+func (q *Query) Spelling() []byte { return q.raw[HeaderLen : HeaderLen+q.nlen] }
+
 // Key is the name followed by the type.
 func (q *Query) Key() []byte { return q.name[:q.nlen+2] }
 

@@ -22,7 +22,7 @@ var components = []string{"registrator", "agent", "store", "dnsproxy", "httpapi"
 
 // confined names the only places (folder, or folder/file.go) where a module may be imported.
 var confined = map[string][]string{
-	"github.com/docker/docker":            {"registrator/engine.go", "registrator/compose.go", "registrator/podman.go", "registrator/routing.go", "registrator/swarm.go", "agent/check/docker.go", "cmd/berth/waitengine.go"},
+	"github.com/docker/docker":            {"registrator/engine.go", "registrator/compose.go", "registrator/podman.go", "registrator/routing.go", "registrator/swarm.go", "agent/check/docker.go", "cmd/berth/internal/explaincmd/waitengine.go"},
 	"github.com/hashicorp/raft":           {"store/consensus", "store/fsm", "store/leader/autopilot.go"},
 	"github.com/hashicorp/raft-wal":       {"store/consensus"},
 	"github.com/hashicorp/raft-autopilot": {"store/consensus/servers.go", "store/leader/autopilot.go"},
@@ -32,8 +32,8 @@ var confined = map[string][]string{
 	"github.com/hashicorp/go-msgpack/v2":  {"store", "store/command", "store/fsm", "store/state", "internal/dropin/consulsnap"},
 	"github.com/hashicorp/go-bexpr":       {"httpapi/internal/filter"},
 	"github.com/hashicorp/hcl":            {"internal/acl", "internal/config"},
-	"github.com/hashicorp/cli":            {"cmd/berth"},
-	"github.com/miekg/dns":                {"dnsproxy", "cmd/berth/resolve.go"},
+	"github.com/posener/complete":         {"cmd/berth/dispatch.go"},
+	"github.com/miekg/dns":                {"dnsproxy", "cmd/berth/internal/explaincmd/resolve.go"},
 	"gopkg.in/yaml.v3":                    {"internal/config"},
 	"github.com/hashicorp/go-sockaddr":    {"daemon"},
 	"google.golang.org/grpc":              {"agent/check"},

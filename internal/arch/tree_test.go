@@ -84,7 +84,7 @@ func TestTree_IsAsDrawn(t *testing.T) {
 
 // A type that embeds the server can reach all of it, so nobody can tell what it depends on.
 func TestSeams_NoNewTypeEmbedsTheServer(t *testing.T) {
-	existing := []string{"admission", "bootstrap", "here", "operations", "verifier", "versions"}
+	existing := []string{"here", "operations"}
 	embedsServer := func(f *ast.Field) bool { return f.Names == nil && types.ExprString(f.Type) == "*server" }
 	for _, s := range sources(t) {
 		for n := range ast.Preorder(s.ast) {
@@ -103,12 +103,24 @@ func TestSeams_NoNewTypeEmbedsTheServer(t *testing.T) {
 func TestSeams_APIAssertsNoTypeOfStoreOrAgent(t *testing.T) {
 	dependency := regexp.MustCompile(`(?i)\b(store|agent)$`)
 	for _, s := range sources(t) {
-		if s.dir != "httpapi" || s.file == "httpapi/deprecated.go" {
+		if !within(s.dir, "httpapi") || s.file == "httpapi/deprecated.go" {
 			continue
 		}
 		for n := range ast.Preorder(s.ast) {
 			if a, ok := n.(*ast.TypeAssertExpr); ok && dependency.MatchString(types.ExprString(a.X)) {
 				t.Errorf("%s: add a field to Config instead", s.fset.Position(a.Pos()))
+			}
+		}
+	}
+}
+
+// A method of role or operator makes the compiler ask for both sides.
+func TestSeams_StoreAssertsNoRole(t *testing.T) {
+	role := regexp.MustCompile(`\b(role|operator)$`)
+	for _, s := range sources(t) {
+		for n := range ast.Preorder(s.ast) {
+			if a, ok := n.(*ast.TypeAssertExpr); ok && s.dir == "store" && role.MatchString(types.ExprString(a.X)) {
+				t.Errorf("%s: add a method to the interface instead", s.fset.Position(a.Pos()))
 			}
 		}
 	}

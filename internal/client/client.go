@@ -1,5 +1,8 @@
 // Package client sends requests to an agent's HTTP API. The commands use it, and also the agent for
 // requests to itself.
+//
+// The typed calls are grouped by area, as in Client.ACL and Client.KV. They also work with older agents and with Consul.
+// Open, Call, Get and Put take any path.
 package client
 
 import (
@@ -57,7 +60,7 @@ type Client struct {
 	base    string            // scheme://host
 	Token   string            // of every request
 	Warn    func(text string) // gets the warnings of answers; may be nil
-	Refused func(text string) // gets the text of each 403, unless the token was the host's; may be nil
+	Refused func(err error)   // gets each 403, unless the token was the host's; may be nil
 	Hidden  *atomic.Bool      // the last answer may lack entries, because the request had no token; may be nil
 	auth    string            // user:password
 	query   url.Values
@@ -183,25 +186,6 @@ func boolVar(get func(names ...string) string, name string, def bool) (bool, err
 	return b, nil
 }
 
-// StatusError is an answer with a status other than 2xx.
-type StatusError struct {
-	Code int
-	Text string
-}
-
-func (e *StatusError) Error() string {
-	if e.Text == "" {
-		return fmt.Sprintf("Unexpected response code: %d", e.Code)
-	}
-	return fmt.Sprintf("Unexpected response code: %d (%s)", e.Code, e.Text)
-}
-
-// HasStatus tells whether err is a StatusError with this code.
-func HasStatus(err error, code int) bool {
-	var s *StatusError
-	return errors.As(err, &s) && s.Code == code
-}
-
 // shortTimeout limits requests that neither wait for a change nor stream.
 const shortTimeout = 60 * time.Second
 
@@ -251,14 +235,9 @@ func (c *Client) Open(ctx context.Context, method, path string, q url.Values, bo
 		c.Hidden.Store(anonymous && resp.Header.Get("X-Consul-Default-Acl-Policy") == "deny")
 	}
 	if resp.StatusCode/100 != 2 {
-		text, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10))
-		resp.Body.Close()
-		failure := &StatusError{resp.StatusCode, strings.TrimSpace(string(text))}
-		if resp.Header.Get(HeaderHostToken) != "" && strings.Contains(failure.Text, "lacks permission") {
-			failure.Text += HostTokenRemedy
-		}
+		failure := newStatusError(resp)
 		if c.Refused != nil && resp.StatusCode == http.StatusForbidden && resp.Header.Get(HeaderHostToken) == "" {
-			c.Refused(failure.Text)
+			c.Refused(failure)
 		}
 		return resp, failure
 	}
@@ -323,7 +302,7 @@ const WarningFiltered = "entries are missing that the token may not read"
 
 // KeyPath returns the path for a key of the key/value store.
 func KeyPath(key string) string {
-	return "/v1/kv/" + (&url.URL{Path: key}).EscapedPath()
+	return "/v1/kv/" + segments(key)
 }
 
 // Query makes query values from pairs of name and value, without empty values.

@@ -15,12 +15,11 @@ type extent struct{ values, bytes int }
 type aliasMeter struct {
 	anchors  map[*yaml.Node]extent // those whose end has been read
 	repeated extent
-	cut      pieces
 }
 
 // checkAliases refuses a document whose aliases expand too much, or without end.
-func (d *decoder) checkAliases(root *yaml.Node, cut pieces) bool {
-	m := aliasMeter{anchors: map[*yaml.Node]extent{}, cut: cut}
+func (d *decoder) checkAliases(root *yaml.Node) bool {
+	m := aliasMeter{anchors: map[*yaml.Node]extent{}}
 	_, at := m.measure(root)
 	if at == nil {
 		return true
@@ -29,13 +28,9 @@ func (d *decoder) checkAliases(root *yaml.Node, cut pieces) bool {
 		d.fail(at.Line, "the alias *%s is inside its own anchor", at.Value)
 		return false
 	}
-	d.tooManyAliases(at.Line)
-	return false
-}
-
-func (d *decoder) tooManyAliases(line int) {
-	d.fail(line, "aliases repeat too much: the limit is %d values and %d MiB in a file; use fewer aliases inside anchors, or several files",
+	d.fail(at.Line, "aliases repeat too much: the limit is %d values and %d MiB in a file; use fewer aliases inside anchors, or several files",
 		maxAliasValues, maxAliasBytes>>20)
+	return false
 }
 
 // measure returns the extent of n, or the alias at which a limit is exceeded.
@@ -47,9 +42,6 @@ func (m *aliasMeter) measure(n *yaml.Node) (size extent, exceeded *yaml.Node) {
 			return size, n
 		}
 		return size, nil
-	}
-	if p, ok := m.cut[n.Value]; ok {
-		return p.extent, nil
 	}
 	size = extent{1, len(n.Value)}
 	for _, child := range n.Content {

@@ -10,16 +10,15 @@ import (
 const blocksTag = "!blocks"
 
 // mergeBlocks makes one mapping of repeated blocks. It returns any other node as it is.
-func (d *decoder) mergeBlocks(n node) node {
-	if !d.hcl || n.tag() != blocksTag {
+func (d *decoder) mergeBlocks(n *yaml.Node) *yaml.Node {
+	if !d.hcl || n.Tag != blocksTag {
 		return n
 	}
-	var b builder
-	merged := b.open(yaml.MappingNode, "", n.line())
-	for _, block := range n.items() {
-		b.write(block.content())
+	merged := &yaml.Node{Kind: yaml.MappingNode, Line: n.Line}
+	for _, block := range n.Content {
+		merged.Content = append(merged.Content, block.Content...)
 	}
-	return b.close(merged)
+	return merged
 }
 
 // listFor returns the key that takes several blocks of a name: "checks" for "check". Merging them

@@ -2,9 +2,7 @@ package config
 
 import (
 	"fmt"
-	"iter"
 	"reflect"
-	"slices"
 	"strconv"
 
 	"gopkg.in/yaml.v3"
@@ -58,28 +56,28 @@ func (p place) in(name string) place {
 }
 
 // section reads a mapping of keys that p's table knows.
-func (d *decoder) section(n node, p place, depth int) {
+func (d *decoder) section(n *yaml.Node, p place, depth int) {
 	n = d.mergeBlocks(n)
-	if n.isListOfOne() {
-		n = n.content() // HCL's JSON writes a section as a list of one
+	if isListOfOne(n) {
+		n = n.Content[0] // HCL's JSON writes a section as a list of one
 	}
-	if n.kind() != yaml.MappingNode {
-		d.fail(n.line(), "%s is a section with keys of its own, this is %s", p.path, kindName(n))
+	if n.Kind != yaml.MappingNode {
+		d.fail(n.Line, "%s is a section with keys of its own, this is %s", p.path, kindName(n))
 		return
 	}
-	d.pairs(n, p.path, depth, func(key, value node) {
-		name, ok := p.table.find(p.section, key.text())
-		if !ok && Plain(key.text()) == "scriptargs" { // the API's name, which Consul takes in files too
+	d.pairs(n, p.path, depth, func(key, value *yaml.Node) {
+		name, ok := p.table.find(p.section, key.Value)
+		if !ok && Plain(key.Value) == "scriptargs" { // the API's name, which Consul takes in files too
 			name, ok = p.table.find(p.section, "args")
 		}
 		if !ok {
 			d.unknown(key, p)
 			return
 		}
-		if value = value.resolved(); value.isNull() {
+		if value = resolved(value); isNull(value) {
 			return
 		}
-		if d.hcl && value.kind() == yaml.SequenceNode {
+		if d.hcl && value.Kind == yaml.SequenceNode {
 			name = p.listFor(name)
 		}
 		in := p.in(name)
@@ -104,7 +102,7 @@ func (d *decoder) section(n node, p place, depth int) {
 }
 
 // stanza reads a mapping into struct v, whose fields have their own keys.
-func (d *decoder) stanza(n node, v reflect.Value, path string, depth int) {
+func (d *decoder) stanza(n *yaml.Node, v reflect.Value, path string, depth int) {
 	if d.stanzas[v.Type()] == nil {
 		d.stanzas[v.Type()] = NewTable(v.Interface(), nil, nil)
 	}
@@ -122,47 +120,45 @@ func (d *decoder) stanza(n node, v reflect.Value, path string, depth int) {
 }
 
 // pairs goes through a mapping. It resolves merge keys, and reports a key that is there twice.
-func (d *decoder) pairs(n node, path string, depth int, f func(key, value node)) {
+func (d *decoder) pairs(n *yaml.Node, path string, depth int, f func(key, value *yaml.Node)) {
 	if depth > maxDepth {
-		d.fail(n.line(), "%s is nested too deeply: the limit is %d levels", path, maxDepth)
+		d.fail(n.Line, "%s is nested too deeply: the limit is %d levels", path, maxDepth)
 		return
 	}
-	all, mayRepeat := n.pairs(), d.hcl || d.json
-	if mayRepeat {
-		all = d.withoutRepeats(n, path)
+	if d.hcl || d.json {
+		n = d.withoutRepeats(n, path)
 	}
 	seen := map[string]int{}
-	for key, value := range all {
+	for i := 0; i+1 < len(n.Content); i += 2 {
+		key, value := n.Content[i], n.Content[i+1]
 		if d.full() {
 			return
 		}
-		if key.tag() == "!!merge" {
-			d.fail(key.line(), "merge keys (<<) are not read: repeat the values")
+		if key.Tag == "!!merge" {
+			d.fail(key.Line, "merge keys (<<) are not read: repeat the values")
 			continue
 		}
-		if key.kind() != yaml.ScalarNode {
-			d.fail(key.line(), "a key must be a plain word")
+		if key.Kind != yaml.ScalarNode {
+			d.fail(key.Line, "a key must be a plain word")
 			continue
 		}
-		if line, dup := seen[key.text()]; dup {
-			d.fail(key.line(), "%s is given twice, first in line %d", join(path, key.text()), line)
+		if line, dup := seen[key.Value]; dup {
+			d.fail(key.Line, "%s is given twice, first in line %d", join(path, key.Value), line)
 			continue
 		}
-		if !mayRepeat {
-			seen[key.text()] = key.line()
-		}
+		seen[key.Value] = key.Line
 		f(key, value)
 	}
 }
 
 // value reads n into v, whatever its kind. o is the option that has the value.
-func (d *decoder) value(n node, v reflect.Value, o *option, path string, depth int) {
-	n = n.resolved()
+func (d *decoder) value(n *yaml.Node, v reflect.Value, o *option, path string, depth int) {
+	n = resolved(n)
 	if depth > maxDepth {
-		d.fail(n.line(), "%s is nested too deeply: the limit is %d levels", path, maxDepth)
+		d.fail(n.Line, "%s is nested too deeply: the limit is %d levels", path, maxDepth)
 		return
 	}
-	if n.isNull() {
+	if isNull(n) {
 		return
 	}
 	switch t := v.Type(); {
@@ -179,32 +175,32 @@ func (d *decoder) value(n node, v reflect.Value, o *option, path string, depth i
 		if x := d.any(n, path, depth); x != nil {
 			v.Set(reflect.ValueOf(x))
 		}
-	case n.isListOfOne() && (d.hcl || d.json):
-		d.value(n.content(), v, o, path, depth+1) // Consul takes a list of one for its item
-	case n.kind() != yaml.ScalarNode:
-		d.fail(n.line(), "%s is a single value, this is %s", path, kindName(n))
+	case isListOfOne(n) && (d.hcl || d.json):
+		d.value(n.Content[0], v, o, path, depth+1) // Consul takes a list of one for its item
+	case n.Kind != yaml.ScalarNode:
+		d.fail(n.Line, "%s is a single value, this is %s", path, kindName(n))
 	default:
 		d.checkPasted(n, path)
-		if err := o.scalar(v, o.translate(n.text())); err != nil {
-			d.fail(n.line(), "%s: %v", path, err)
+		if err := o.scalar(v, o.translate(n.Value)); err != nil {
+			d.fail(n.Line, "%s: %v", path, err)
 		}
 	}
 }
 
-func (d *decoder) list(n node, v reflect.Value, o *option, path string, depth int) {
-	if n.kind() == yaml.MappingNode && v.Type().Elem().Kind() == reflect.String {
-		d.fail(n.line(), "%s is a list, this is %s", path, kindName(n))
+func (d *decoder) list(n *yaml.Node, v reflect.Value, o *option, path string, depth int) {
+	if n.Kind == yaml.MappingNode && v.Type().Elem().Kind() == reflect.String {
+		d.fail(n.Line, "%s is a list, this is %s", path, kindName(n))
 		return
 	}
-	items, count := slices.All([]node{n}), 1
-	if n.kind() == yaml.SequenceNode {
-		items, count = n.items(), n.count()
+	items := []*yaml.Node{n}
+	if n.Kind == yaml.SequenceNode {
+		items = n.Content
 	}
 	if bad := withoutKeys(items, v.Type().Elem()); bad > maxProblems {
-		d.fail(n.line(), "%s is a list of sections, but %d of its items have no keys: remove them", path, bad)
+		d.fail(n.Line, "%s is a list of sections, but %d of its items have no keys: remove them", path, bad)
 		return
 	}
-	v.Set(reflect.MakeSlice(v.Type(), count, count))
+	v.Set(reflect.MakeSlice(v.Type(), len(items), len(items)))
 	for i, item := range items {
 		if d.full() {
 			return
@@ -215,12 +211,12 @@ func (d *decoder) list(n node, v reflect.Value, o *option, path string, depth in
 
 // withoutKeys counts the items that are empty or scalars, if t is a stanza. Each would take hundreds
 // of bytes for two or three in the file, only to be refused later.
-func withoutKeys(items iter.Seq2[int, node], t reflect.Type) (count int) {
+func withoutKeys(items []*yaml.Node, t reflect.Type) (count int) {
 	if !isSection(t) && t.Kind() != reflect.Pointer {
 		return 0
 	}
 	for _, item := range items {
-		if item.kind() == yaml.ScalarNode || len(item.content()) == 0 {
+		if item.Kind != yaml.AliasNode && len(item.Content) == 0 {
 			count++
 		}
 	}
@@ -229,67 +225,76 @@ func withoutKeys(items iter.Seq2[int, node], t reflect.Type) (count int) {
 
 func itemPath(list string, i int) string { return list + "[" + strconv.Itoa(i) + "]" }
 
-func (d *decoder) mapping(n node, v reflect.Value, o *option, path string, depth int) {
+func (d *decoder) mapping(n *yaml.Node, v reflect.Value, o *option, path string, depth int) {
 	n = d.mergeBlocks(n)
-	if n.isListOfOne() {
-		n = n.content()
+	if isListOfOne(n) {
+		n = n.Content[0]
 	}
-	if n.kind() != yaml.MappingNode {
-		d.fail(n.line(), "%s is a mapping of keys to values, this is %s", path, kindName(n))
+	if n.Kind != yaml.MappingNode {
+		d.fail(n.Line, "%s is a mapping of keys to values, this is %s", path, kindName(n))
 		return
 	}
 	m := reflect.MakeMap(v.Type())
-	d.pairs(n, path, depth, func(key, value node) {
+	d.pairs(n, path, depth, func(key, value *yaml.Node) {
 		e := reflect.New(v.Type().Elem()).Elem()
-		d.value(value, e, o, join(path, key.text()), depth+1)
-		m.SetMapIndex(reflect.ValueOf(key.text()), e)
+		d.value(value, e, o, join(path, key.Value), depth+1)
+		m.SetMapIndex(reflect.ValueOf(key.Value), e)
 	})
 	v.Set(m)
 }
 
 // any reads n as plain Go values, for watches.
-func (d *decoder) any(n node, path string, depth int) any {
-	if n.kind() == yaml.AliasNode {
-		d.fail(n.line(), "%s: aliases are not read here", path)
+func (d *decoder) any(n *yaml.Node, path string, depth int) any {
+	if n.Kind == yaml.AliasNode {
+		d.fail(n.Line, "%s: aliases are not read here", path)
 		return nil
 	}
 	if depth > maxDepth {
-		d.fail(n.line(), "%s is nested too deeply: the limit is %d levels", path, maxDepth)
+		d.fail(n.Line, "%s is nested too deeply: the limit is %d levels", path, maxDepth)
 		return nil
 	}
-	switch n = d.mergeBlocks(n); n.kind() {
+	switch n = d.mergeBlocks(n); n.Kind {
 	case yaml.MappingNode:
 		m := map[string]any{}
-		d.pairs(n, path, depth, func(key, value node) {
-			m[key.text()] = d.any(value, join(path, key.text()), depth+1)
+		d.pairs(n, path, depth, func(key, value *yaml.Node) {
+			m[key.Value] = d.any(value, join(path, key.Value), depth+1)
 		})
 		return m
 	case yaml.SequenceNode:
-		list := make([]any, 0, n.count())
-		for i, item := range n.items() {
+		list := make([]any, 0, len(n.Content))
+		for i, item := range n.Content {
 			list = append(list, d.any(item, itemPath(path, i), depth+1))
 		}
 		return list
 	}
-	if n.tag() == "!!str" {
-		return n.text()
-	}
 	var x any
-	if err := (&yaml.Node{Kind: yaml.ScalarNode, Tag: n.tag(), Value: n.text()}).Decode(&x); err != nil {
-		d.fail(n.line(), "%s: %v", path, err)
+	if err := n.Decode(&x); err != nil {
+		d.fail(n.Line, "%s: %v", path, err)
 	}
 	return x
 }
 
-func kindName(n node) string {
-	switch n.kind() {
+// resolved returns what an alias stands for, and any other node as it is.
+func resolved(n *yaml.Node) *yaml.Node {
+	if n.Kind == yaml.AliasNode {
+		return n.Alias
+	}
+	return n
+}
+
+func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!!null" }
+
+func isListOfOne(n *yaml.Node) bool { return n.Kind == yaml.SequenceNode && len(n.Content) == 1 }
+
+func kindName(n *yaml.Node) string {
+	switch n.Kind {
 	case yaml.MappingNode:
 		return "a mapping"
 	case yaml.SequenceNode:
 		return "a list"
 	}
-	if n.tag() == "!!int" || n.tag() == "!!bool" {
-		return fmt.Sprintf("the value %q", n.text())
+	if n.Tag == "!!int" || n.Tag == "!!bool" {
+		return fmt.Sprintf("the value %q", n.Value)
 	}
 	return "a single value" // text in the wrong place may be a secret
 }

@@ -2,9 +2,15 @@ package config
 
 import (
 	"bytes"
+	"slices"
+	"strconv"
+	"strings"
 
+	"github.com/hashicorp/hcl/hcl/ast"
 	"github.com/hashicorp/hcl/hcl/scanner"
+	hclstrconv "github.com/hashicorp/hcl/hcl/strconv"
 	"github.com/hashicorp/hcl/hcl/token"
+	"gopkg.in/yaml.v3"
 
 	"berth/internal/text/textfile"
 )
@@ -45,11 +51,69 @@ func hclTokens(text []byte) func() token.Token {
 	}
 }
 
+// hclDocument translates HCL into the nodes that YAML gives, and reads those.
 func (d *decoder) hclDocument(text []byte, into values) {
 	d.hcl = true
-	if root := d.parseHCL(text); root != nil {
-		d.section(root, place{table: d.table, values: into}, 0)
+	if list := d.parseHCL(text); list != nil {
+		d.section(d.hclObject(list, 1), place{table: d.table, values: into}, 0)
 	}
+}
+
+// hclObject keeps repeated keys: only the option's type says whether blocks merge or form a list.
+func (d *decoder) hclObject(list *ast.ObjectList, line int) *yaml.Node {
+	object := &yaml.Node{Kind: yaml.MappingNode, Line: line}
+	for _, item := range list.Items {
+		value := d.hclValue(item.Val)
+		for _, label := range slices.Backward(item.Keys[1:]) { // a "b" {} means a { b {} }
+			pair := []*yaml.Node{d.hclScalar(label.Token), value}
+			value = &yaml.Node{Kind: yaml.MappingNode, Line: label.Pos().Line, Content: pair}
+		}
+		object.Content = append(object.Content, d.hclScalar(item.Keys[0].Token), value)
+	}
+	return object
+}
+
+func (d *decoder) hclValue(n ast.Node) *yaml.Node {
+	switch n := n.(type) {
+	case *ast.ObjectType:
+		return d.hclObject(n.List, n.Pos().Line)
+	case *ast.ListType:
+		list := &yaml.Node{Kind: yaml.SequenceNode, Line: n.Pos().Line}
+		for _, item := range n.List {
+			list.Content = append(list.Content, d.hclValue(item))
+		}
+		return list
+	}
+	return d.hclScalar(n.(*ast.LiteralType).Token)
+}
+
+// hclScalar converts strings and numbers itself, because Token.Value panics on bad ones.
+func (d *decoder) hclScalar(t token.Token) *yaml.Node {
+	n := &yaml.Node{Kind: yaml.ScalarNode, Line: t.Pos.Line, Tag: "!!str", Value: t.Text}
+	switch t.Type {
+	case token.BOOL:
+		n.Tag = "!!bool"
+	case token.FLOAT:
+		n.Tag = "!!float"
+	case token.HEREDOC:
+		n.Value = t.Value().(string)
+	case token.STRING:
+		var err error
+		if n.Value, err = hclstrconv.Unquote(t.Text); err != nil {
+			d.fail(n.Line, `this string is not valid: write a backslash as \\, and close each ${`)
+		}
+	case token.NUMBER:
+		number, err := strconv.ParseInt(t.Text, 0, 64)
+		n.Tag, n.Value = "!!int", strconv.FormatInt(number, 10)
+		switch {
+		case err != nil:
+			d.fail(n.Line, "%s is not a 64-bit integer: write it in double quotes", t.Text)
+		case n.Value != t.Text && !strings.ContainsAny(t.Text, "xX"):
+			// The file mode 0660 would silently become the mode 432.
+			d.fail(n.Line, "%s is octal in HCL: remove the 0, or write it in double quotes", t.Text)
+		}
+	}
+	return n
 }
 
 // plainHCL makes the spaces between tokens plain, and ends the last line, which a heredoc needs.

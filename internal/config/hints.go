@@ -5,6 +5,8 @@ import (
 	"path"
 	"strings"
 
+	"gopkg.in/yaml.v3"
+
 	"berth/internal/text/spelling"
 )
 
@@ -23,13 +25,13 @@ func (t *Table) ignoredWhy(full string) string {
 }
 
 // unknown reports a key that its section does not have.
-func (d *decoder) unknown(key node, p place) {
-	full := join(p.path, key.text())
+func (d *decoder) unknown(key *yaml.Node, p place) {
+	full := join(p.path, key.Value)
 	if why := d.table.ignoredWhy(full); why != "" {
-		d.warn(key.line(), "%s is ignored: %s", full, why)
+		d.warn(key.Line, "%s is ignored: %s", full, why)
 		return
 	}
-	hint, plain := nearest(key.text(), p.table.inside[p.section]), Plain(key.text())
+	hint, plain := nearest(key.Value, p.table.inside[p.section]), Plain(key.Value)
 	for _, o := range d.table.options {
 		if hint == "" && p.path == "" && Plain(o.key[strings.LastIndexByte(o.key, '.')+1:]) == plain {
 			hint = o.key
@@ -38,7 +40,7 @@ func (d *decoder) unknown(key node, p place) {
 	if hint != "" {
 		hint = fmt.Sprintf(", did you mean %s?", hint)
 	}
-	d.fail(key.line(), "invalid config key %s%s", full, hint)
+	d.fail(key.Line, "invalid config key %s%s", full, hint)
 }
 
 // nearest is the word most like s, or "" when none is like it.

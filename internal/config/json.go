@@ -27,7 +27,7 @@ func (d *decoder) jsonDocument(text []byte, into values) bool {
 	}
 	var syntax *json.SyntaxError
 	if errors.As(json.Unmarshal(strict, new(json.RawMessage)), &syntax) {
-		if d.format != "json" || new(decoder).parseYAML(text, pieceSize) != nil {
+		if d.format != "json" || new(decoder).parseYAML(text) != nil {
 			return false
 		}
 		line := 1 + newlines(strict[:max(syntax.Offset-1, 0)])
@@ -38,17 +38,14 @@ func (d *decoder) jsonDocument(text []byte, into values) bool {
 		d.warn(lineNotUTF8(strict), "%s; characters were replaced", notUTF8)
 	}
 	r := &jsonReader{tokens: json.NewDecoder(bytes.NewReader(strict)), text: strict, line: 1}
-	r.builder = builderFor(strict)
 	r.tokens.UseNumber()
 	d.json = true
-	r.value()
-	d.section(r.nodes, place{table: d.table, values: into}, 0)
+	d.section(r.node(), place{table: d.table, values: into}, 0)
 	return true
 }
 
-// jsonReader translates valid JSON into nodes.
+// jsonReader translates valid JSON into the nodes that YAML gives.
 type jsonReader struct {
-	builder
 	tokens *json.Decoder
 	text   []byte
 	line   int
@@ -62,24 +59,24 @@ func (r *jsonReader) next() json.Token {
 	return token
 }
 
-func (r *jsonReader) value() {
-	switch token := r.next().(type) {
+func (r *jsonReader) node() *yaml.Node {
+	token := r.next()
+	n := &yaml.Node{Kind: yaml.ScalarNode, Line: r.line}
+	switch token := token.(type) {
 	case nil:
-		r.scalar("!!null", "", r.line)
+		n.Tag = "!!null"
 	case string:
-		r.scalar("!!str", token, r.line)
+		n.Tag, n.Value = "!!str", token
 	case json.Delim:
-		kind := yaml.SequenceNode
-		if token == '{' {
-			kind = yaml.MappingNode
+		if n.Kind = yaml.SequenceNode; token == '{' {
+			n.Kind = yaml.MappingNode
 		}
-		start := r.open(kind, "", r.line)
 		for r.tokens.More() {
-			r.value()
+			n.Content = append(n.Content, r.node())
 		}
 		r.next()
-		r.close(start)
 	default:
-		r.scalar("", fmt.Sprint(token), r.line)
+		n.Value = fmt.Sprint(token)
 	}
+	return n
 }

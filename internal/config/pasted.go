@@ -34,34 +34,30 @@ var (
 )
 
 // checkUnquoted reports unquoted YAML values that have swallowed what was meant as syntax.
-func (d *decoder) checkUnquoted(n node, inFlow bool) {
-	if n.kind() == yaml.SequenceNode || n.kind() == yaml.MappingNode {
-		for _, child := range n.items() {
-			d.checkUnquoted(child, n.has(flowStyle))
-		}
+func (d *decoder) checkUnquoted(n *yaml.Node, inFlow bool) {
+	for _, child := range n.Content {
+		d.checkUnquoted(child, n.Style&yaml.FlowStyle != 0)
 	}
-	if n.kind() != yaml.ScalarNode || !n.has(unquotedStyle) {
-		return
-	}
-	switch text := n.text(); {
-	case isASCII(n.content()) && !strings.Contains(text, "/"): // spares the regular expressions
+	switch text := n.Value; {
+	case n.Kind != yaml.ScalarNode || n.Style != 0:
+	case isASCII([]byte(text)) && !strings.Contains(text, "/"): // spares the regular expressions
 	case spaceAsSyntax.MatchString(text) || inFlow && spaceInPair.MatchString(text):
-		d.fail(n.line(), "this line has %s", oddSpaceFound)
+		d.fail(n.Line, "this line has %s", oddSpaceFound)
 	case curlyQuoted.MatchString(text) || inFlow && curlyOpened.MatchString(text):
-		d.fail(n.line(), "this line has %s", curlyQuoteFound)
+		d.fail(n.Line, "this line has %s", curlyQuoteFound)
 	case inFlow && slashComment.MatchString(text):
-		d.fail(n.line(), "this is YAML and not valid JSON, so a comment must start with #")
+		d.fail(n.Line, "this is YAML and not valid JSON, so a comment must start with #")
 	}
 }
 
 // checkPasted warns of a valid string that is unlikely to be meant so. It stays as it is.
-func (d *decoder) checkPasted(n node, path string) {
+func (d *decoder) checkPasted(n *yaml.Node, path string) {
 	switch {
-	case isASCII(n.content()):
-	case curlyJoint.MatchString(n.text()):
-		d.warn(n.line(), `%s is one string with curly quotes in it: write " if it is meant to be several`, path)
-	case spaceAtEnd.MatchString(n.text()):
-		d.warn(n.line(), "%s begins or ends with a no-break or zero-width space", path)
+	case isASCII([]byte(n.Value)):
+	case curlyJoint.MatchString(n.Value):
+		d.warn(n.Line, `%s is one string with curly quotes in it: write " if it is meant to be several`, path)
+	case spaceAtEnd.MatchString(n.Value):
+		d.warn(n.Line, "%s begins or ends with a no-break or zero-width space", path)
 	}
 }
 

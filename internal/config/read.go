@@ -50,13 +50,14 @@ type Given struct {
 	table    *Table
 	format   string
 	problems []string
-	set      values // by the user
-	all      values // with layers and defaults, after Fill
+	set      values          // by the user
+	preset   map[string]bool // keys whose value comes from DefaultsFile
+	all      values          // with layers and defaults, after Fill
 }
 
 // Read reads all sources. The error is an *Error with all problems.
 func (t *Table) Read(src Sources) (*Given, error) {
-	g := &Given{table: t, format: src.format, Warnings: slices.Clone(src.warnings), set: values{}}
+	g := &Given{table: t, format: src.format, Warnings: slices.Clone(src.warnings), set: values{}, preset: map[string]bool{}}
 	for _, name := range src.Files {
 		g.file(name, true)
 	}
@@ -107,6 +108,7 @@ func (g *Given) add(later values) {
 			continue
 		}
 		g.set[o.key] = extend(g.set[o.key], now)
+		delete(g.preset, o.key)
 		if o.alias != nil && now.Kind() != reflect.Slice {
 			g.set[o.alias.Of] = extend(reflect.Value{}, now)
 		}
@@ -219,7 +221,17 @@ func (g *Given) text(name, format string, text []byte) {
 	d.document(text, layer)
 	g.problems = append(g.problems, d.problems...)
 	g.Warnings = append(g.Warnings, d.warnings...)
+	for key := range layer {
+		if o := g.table.byKey[key]; o != nil && o.tag.Get("weak") == filepath.Base(name) && g.Has(key) {
+			delete(layer, key)
+		}
+	}
 	g.add(layer)
+	if filepath.Base(name) == DefaultsFile {
+		for key := range layer {
+			g.preset[key] = true
+		}
+	}
 }
 
 // value returns what the user has set for a key, under any of its names. It is invalid if there is nothing.
@@ -248,6 +260,12 @@ func (g *Given) Has(key string) bool {
 	}
 	return false
 }
+
+// DefaultsFile has the settings that a new installation starts with.
+const DefaultsFile = "00-defaults.yaml"
+
+// Chosen is Has for a single key, except that a value from DefaultsFile is not the user's choice.
+func (g *Given) Chosen(key string) bool { return g.Has(key) && !g.preset[key] }
 
 // Text returns what the user has set for a key, or "".
 func (g *Given) Text(key string) string {

@@ -11,12 +11,12 @@ import (
 )
 
 func (d *decoder) yamlDocument(text []byte, into values) {
-	n := d.parseYAML(text, pieceSize)
-	if n == nil || n.isNull() {
+	n := d.parseYAML(text)
+	if n == nil || isNull(n) {
 		return
 	}
-	if n.kind() != yaml.MappingNode {
-		d.fail(n.line(), "a configuration file is a mapping of keys to values, this is %s%s", kindName(n), hclHint(text))
+	if n.Kind != yaml.MappingNode {
+		d.fail(n.Line, "a configuration file is a mapping of keys to values, this is %s%s", kindName(n), hclHint(text))
 		return
 	}
 	if d.checkUnquoted(n, false); len(d.problems) == 0 {
@@ -24,26 +24,16 @@ func (d *decoder) yamlDocument(text []byte, into values) {
 	}
 }
 
-// parseYAML reads text in pieces of about size bytes. It returns nil for an empty text, and after
-// an error. A second document is an error: the text is two files in one, or has a brace too many.
-func (d *decoder) parseYAML(text []byte, size int) node {
-	spans, excessAlias := splitYAML(text, size)
-	if excessAlias > 0 {
-		d.tooManyAliases(1 + newlines(text[:excessAlias]))
-		return nil
-	}
-	rest, cut := cutPieces(text, spans)
-	switch root, second, err := yamlRoots(rest); {
+// parseYAML returns nil for an empty text, and after an error. A second document is an error: the
+// text is two files in one, or has a brace too many.
+func (d *decoder) parseYAML(text []byte) *yaml.Node {
+	switch root, second, err := yamlRoots(text); {
 	case err != nil:
 		d.syntax(text, err)
 	case second != nil:
 		d.fail(second.Line, "a second document starts here; a configuration file is one")
-	case root == nil:
-	case cut.locate(root) != len(cut): // the library sees another structure than the splitter
-		return d.parseYAML(text, len(text))
-	case d.checkAliases(root, cut):
-		b := builder{make([]byte, 0, cut.size()+headerSize*min(len(rest), size))}
-		return b.fromYAML(root, 0, cut)
+	case root != nil && d.checkAliases(root):
+		return root
 	}
 	return nil
 }

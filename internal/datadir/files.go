@@ -131,6 +131,11 @@ var (
 		Mode: 0o644, Version: 1, header: "berth-port-53 %d\n", corrupt: replace, newer: preserve,
 		recovery: "the port counts as held",
 	})
+	Standby = register(Spec{
+		Name: "standby.json", purpose: "the standby's forwarding rules, always in /var/lib/berth", since: "0.4.0",
+		Mode: 0o600, Version: 1, versionKey: "Version", corrupt: replace, newer: replace,
+		recovery: "the standby uses the host's upstreams until an agent saves its rules again",
+	})
 	// HostDNS has its own writer, because root writes it into a directory of the agent's user.
 	HostDNS = register(Spec{
 		Name: "host-dns.json", purpose: "host DNS state, always in /var/lib/berth", since: "0.1.0",
@@ -161,6 +166,11 @@ var (
 	WANMembers    = register(Spec{Name: "serf/remote.snapshot", purpose: "serf's WAN members", since: "0.1.0"})
 	HostUpstreams = register(Spec{Name: "host-upstreams.conf", purpose: "the host's upstreams", since: "0.1.0"})
 	NewCluster    = register(Spec{Name: "new-cluster", purpose: "permits a new cluster", since: "0.3.0"})
+	Recovery      = register(Spec{Name: "recover.snap", purpose: "the backup that the next start recovers from", since: "0.4.0", membership: true})
+	Recovering    = register(Spec{Name: "recovering", purpose: "empty; `berth recover` has not ended", since: "0.4.0"})
+	Backups       = register(Spec{
+		Name: "backups/", purpose: "a server's backups, if `berth init` finds no other place", since: "0.4.0",
+	})
 	// Certified is empty. Without it, a converted host that loses its credentials would return to a former gossip key.
 	Certified = register(Spec{
 		Name: "certified", purpose: "empty; the host has had a certificate", since: "0.3.0", membership: true,

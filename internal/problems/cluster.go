@@ -67,6 +67,9 @@ func (f *Facts) leaderFindings() (list []Problem) {
 			list = append(list, f.divergence()...)
 			continue
 		}
+		if found.Node != "" { // see withAbsentHosts
+			continue
+		}
 		p := Problem{What: capitalize(found.What), Why: found.Why, Remedy: found.Remedy}
 		list = append(list, found.Kind.New(p, found.What))
 	}
@@ -87,9 +90,33 @@ func (f *Facts) divergence() []Problem {
 }
 
 // Unreachable is the problem of a datacenter whose own list cannot be read.
-func Unreachable(datacenter string, cause error, now time.Time) Problem {
-	since := now.UTC().Truncate(time.Second)
-	return KindUnreachable.New(Problem{Datacenter: datacenter, Why: excerpt(cause.Error()), Since: since})
+func Unreachable(datacenter string, primary bool, cause error, now time.Time) Problem {
+	kind, since := KindUnreachable, now.UTC().Truncate(time.Second)
+	if primary {
+		kind = kindPrimaryUnreachable
+	}
+	return kind.New(Problem{Datacenter: datacenter, Why: excerpt(cause.Error()), Since: since})
+}
+
+// withAbsentHosts adds the roster's absent hosts to the catalog's problems, so that each host has one. That of a failed
+// host stays, because it also knows the services.
+func (f *Facts) withAbsentHosts(list []Problem) []Problem {
+	for _, found := range f.Findings {
+		if found.Node == "" {
+			continue
+		}
+		p := found.Kind.New(Problem{Node: found.Node, Why: found.Why, Remedy: found.Remedy}, found.Node)
+		switch i := slices.IndexFunc(list, func(other Problem) bool { return other.ID == p.ID }); {
+		case i < 0:
+			list = append(list, p)
+		case found.Kind == KindTwoClusters:
+			list[i].Kind, list[i].Severity, list[i].What, list[i].Why = p.Kind, p.Severity, p.What, p.Why
+			fallthrough
+		case !f.isMember(found.Node):
+			list[i].Remedy = p.Remedy
+		}
+	}
+	return list
 }
 
 // quorum is the state of the servers.

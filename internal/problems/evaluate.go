@@ -46,7 +46,7 @@ type Result struct {
 func Evaluate(f *Facts) Result {
 	c := newCatalog(f)
 	list := slices.Concat(
-		c.serviceProblems(), c.crashes(), c.hostProblems(), c.collisions(), c.fallbacks(),
+		c.serviceProblems(), c.crashes(), f.withAbsentHosts(c.hostProblems()), c.collisions(), c.fallbacks(),
 		f.overlaps(), f.clonedNetworks(), c.reported(), f.blockedUDP(), f.clusterProblems())
 	for i := range list {
 		list[i].Datacenter = f.Datacenter

@@ -15,6 +15,7 @@ type Source interface {
 // Finding is a fault as a component reports it. The zero value means that nothing is wrong.
 type Finding struct {
 	Kind   Kind
+	Node   string // only for a leader's finding about another host
 	What   string // lower case; only for a kind whose row cannot say it
 	Why    string // lower case, and the same from call to call: each change wakes the clients that watch the list
 	Remedy string // replaces the row's

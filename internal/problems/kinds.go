@@ -15,10 +15,8 @@ var (
 		remedy:    "Let berth on that host read /networks of Docker's API.",
 		openWhile: "a [socket proxy](security.md#the-engines-socket) denies the list of networks"})
 	KindDockerRestart = declare("docker-restart", row{severity: Warning, public: true,
-		what: "Containers on $node do not ask berth yet",
-		remedy: "Run `systemctl restart docker` on that host. That stops the running containers, unless " +
-			"live-restore is on.",
-		openWhile: "Docker has not restarted since `berth host install`"})
+		what:      "Containers on $node do not ask berth yet",
+		openWhile: "Docker has not restarted since `berth host install`, or containers keep their former server"})
 	KindPort53 = declare("port-53", row{severity: Warning, public: true,
 		what: "berth on $node lacks port 53",
 		openWhile: "berth [leaves port 53](dns.md#port-53) to another program or cannot bind it, and `ports.dns` is " +
@@ -29,18 +27,24 @@ var (
 		openWhile: "an agent's container lacks the file that names the host's DNS servers"})
 	KindHostDNS = declare("host-dns", row{severity: Critical,
 		what:      "Programs on $node do not reach berth's DNS",
-		remedy:    "Run `berth host doctor` on that host: it names the cause and the repair.",
+		remedy:    "Do what the reason says. `sudo berth host doctor` on that host shows each test.",
 		openWhile: "after `berth host install`, lookups no longer reach berth first"})
+	KindHostCatalog = declare("host-dns/catalog", row{severity: Critical,
+		what: "berth's DNS on $node does not resolve services"})
+	KindContainerDNS = declare("host-dns/containers", row{severity: Critical,
+		what: "Containers on $node do not reach berth's DNS"})
+	KindHostSettings = declare("host-settings", row{severity: Warning,
+		what:   "The resolver settings of $node need a repair",
+		remedy: "Do what the reason says.",
+		openWhile: "resolv.conf names a new server to which berth does not forward, or the installation is " +
+			"[changed or outdated](#what-only-the-host-itself-shows)"})
 	KindDNSOverTLS = declare("dns-over-tls", row{severity: Warning,
 		what:   "berth on $node bypasses DNS over TLS",
-		remedy: "Run `berth host uninstall` on that host, then `berth host install`, which keeps queries encrypted.",
+		remedy: "Remove recursors from the configuration on that host, and run `berth reload`.",
 		openWhile: "systemd-resolved has [`DNSOverTLS`](host-dns.md#systemd-resolved), and berth was installed without " +
 			"it"})
 	KindSearchDomain = declare("search-domain", row{severity: Warning,
 		what: "A Compose project's names on $node can lead to another application",
-		remedy: "Run `berth host install` on that host, which corrects its own installation. Then restart the " +
-			"containers of Compose projects (`docker compose restart`): a container keeps its search list while " +
-			"it runs.",
 		openWhile: "an earlier release's install has left [`service.consul` in the search list](host-dns.md) of a host " +
 			"with Docker"})
 	KindFailoverDenied = declare("failover-denied", row{severity: Warning,
@@ -66,6 +70,12 @@ var (
 	KindCertificate = declare("certificate", row{severity: Critical, unhealthy: true, public: true,
 		what:      "$node has no valid host certificate",
 		openWhile: "an agent's [certificate](security.md#host-certificates) is missing, revoked, refused, or for another name"})
+	KindOutsideGossip = declare("outside-gossip", row{severity: Critical, unhealthy: true, public: true,
+		what:      "The server $node is in raft, but not in gossip",
+		openWhile: "a server has a leader, but for 30 s no other server in gossip"})
+	KindRolledBack = declare("rolled-back", row{severity: Critical, unhealthy: true, public: true,
+		what:      "The server $node has an older roster than its clients",
+		openWhile: "the leader has lost changes of keys or members, as with an old copy of its disk"})
 	KindHistorySetAside = declare("history-set-aside", row{severity: Critical, public: true,
 		what: "$node has set aside writes that the other servers lack",
 		remedy: "An old copy of a data directory was probably put back. Get what is missing as \"Servers have " +
@@ -184,6 +194,19 @@ var (
 		remedy: "Start the host or its agent, or repair its network. If it is gone for good, run `berth remove " +
 			"$node` on a server of its datacenter.",
 		openWhile: "gossip has marked a host failed"})
+	KindHostMissing = declare("host-missing", row{severity: Warning, topic: "host",
+		what: "Host $node is missing",
+		openWhile: "a [member](clusters.md#stop-leave-and-return) has been stopped for 5 minutes, or neither gossip nor " +
+			"the catalog has it"})
+	KindTwoClusters = declare("two-clusters", row{severity: Critical, topic: "host",
+		what: "There are two clusters: $node has started its own",
+		openWhile: "another cluster's server has the address of one of this cluster's, as after a second `berth init`; " +
+			"both sides report it"})
+	KindSecondCluster = declare("two-clusters/second", row{severity: Critical,
+		what: "There are two clusters: $node is also expected in another",
+		remedy: "If that cluster still has servers, run `berth init -join TOKEN -server` on this host, with a token from " +
+			"`berth join-token create` on one of them; to stay apart, run `berth remove` for this host there. " +
+			"If they are lost, run `berth recover FILE` here with their backup, or `berth init -join TOKEN` on the hosts that call."})
 	KindHostCheck = declare("host-check", row{severity: Warning, topic: "host",
 		what:      "A check of host $node does not pass",
 		remedy:    "Repair the host. While the check is critical, DNS leaves out its instances.",
@@ -217,8 +240,8 @@ var (
 	KindNoLeader = declare("no-leader", row{severity: Critical, unhealthy: true, public: true,
 		what: "Datacenter $datacenter has no leader: nothing can be registered or written",
 		remedy: "Start the servers that are down: more than half must run and reach each other. If they are gone " +
-			"for good or have lost their data, run `berth health` on a server, and see \"Most servers are lost\" " +
-			"in docs/recovery.md.",
+			"for good or have lost their data, run `berth recover` on a server that is left, or else on any host. If the " +
+			"cluster was already recovered, `berth health` says how this host returns.",
 		openWhile: "this agent reaches no leader, and lists only what it knows"})
 	kindCutOff = declare("no-leader/cut-off", row{severity: Critical,
 		what: "An agent of $datacenter reaches no leader, although gossip shows most servers alive",
@@ -247,11 +270,16 @@ var (
 		openWhile: "one of two federated datacenters has ACLs off, or lacks the other's default deny"})
 	KindUnreachable = declare("datacenter-unreachable", row{severity: Critical,
 		what:      "The problems of datacenter $datacenter cannot be read",
-		remedy:    "Run `berth members -wan` here, and `berth doctor` on one of its servers.",
+		remedy:    unreachableRemedy + "retire it with `berth remove -datacenter $datacenter` on a server here.",
 		openWhile: "another datacenter's list cannot be read"})
+	kindPrimaryUnreachable = declare("datacenter-unreachable/primary", row{severity: Critical,
+		what:   "The problems of datacenter $datacenter cannot be read",
+		remedy: unreachableRemedy + "run `berth recover` on a server here, which makes this datacenter the primary one."})
 )
 
 const (
+	unreachableRemedy = "Start its servers or repair the link: run `berth members -wan` here, and `berth doctor` on " +
+		"one of its servers. If all are lost for good, run `berth recover FILE` with a backup on a host there, or else "
 	dockerRemedy = "Repair what the reason names, or look at `systemctl status docker` on that host. " +
 		"Until Docker answers, its containers stay registered as they were."
 	instancesRemedy = "Repair the instances: `berth instances $service` lists them. " +

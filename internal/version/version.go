@@ -41,3 +41,6 @@ func commitOf(linked string, info *debug.BuildInfo) string {
 	}
 	return hash[:min(len(hash), commitLength)]
 }
+
+// Consul is the version of Consul whose API this agent has. Clients ask for it.
+const Consul = "1.21.4"

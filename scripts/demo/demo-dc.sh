@@ -19,6 +19,7 @@ cleanup() {
 	if [ "$status" != 0 ]; then
 		printf '\nThe demo failed. The agents said:\n'
 		"${compose[@]}" logs --tail 15 2>&1 | tail -n 120
+		failed_at
 	fi
 	"${compose[@]}" down -v --remove-orphans >/dev/null 2>&1 || true
 	rm -f "$file"
@@ -36,7 +37,8 @@ leader_service() {
 		if docker inspect -f '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' "$(container $s)" | grep -qx "$ip"; then echo $s; fi
 	done
 }
-voters() { [ "$("${dc1[@]}" $berth operator raft list-peers 2>/dev/null | grep -c ' true ')" = "$1" ]; }
+# A killed server keeps its vote, so only autopilot shows that it is back.
+tolerates_a_failure() { "${dc1[@]}" $berth operator autopilot state | grep -x 'Failure Tolerance: 1'; }
 raft_id() { "${dc1[@]}" $berth operator raft list-peers | awk -v node="$1" '$1 == node { print $2 }'; }
 votes_anew() { # node former-id
 	"${dc1[@]}" $berth operator raft list-peers | awk -v node="$1" -v former="$2" \
@@ -90,7 +92,7 @@ run $berth resolve $dns1 web.service.consul
 until_ok "a write is accepted again" curl -sf -m 1 -X PUT -d moved 127.0.0.1:8501/v1/kv/demo/leader
 say "  the leader is now $(leader_service)"
 docker start "$(container "$leader")" >/dev/null
-until_ok "$leader is back, three voters" voters 3
+until_ok "$leader is back, and one server may fail again" tolerates_a_failure
 
 step "7. A server's volume is wiped: it comes back empty and is filled by the leader"
 victim=$(for s in dc1-server-1 dc1-server-2 dc1-server-3; do [ "$s" = "$(leader_service)" ] || { echo $s; break; }; done)

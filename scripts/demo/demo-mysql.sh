@@ -13,7 +13,8 @@ address() { docker inspect -f '{{range .NetworkSettings.Networks}}{{.IPAddress}}
 sql() { docker exec "$(container "$1")" mariadb --no-defaults -N -h 127.0.0.1 -u app -papp -e "$2" shop; }
 read_only() { [ "$(sql "$1" 'SELECT @@read_only + 0')" = 1 ]; }
 has_orders() { [ "$(sql "$1" 'SELECT COUNT(*) FROM orders')" = "$2" ]; }
-name_is() { [ "$(tail -n 1 "$log" | cut -d ' ' -f 3)" = "$1" ]; }
+# name_is ADDRESS: by the last response. A query that has timed out has more fields.
+name_is() { [ "$(awk 'NF == 3 {a = $3} END {print a}' "$log")" = "$1" ]; }
 healthy() { curl -sf "$api/v1/health/service/mysql?passing" | grep -q "\"$1\""; }
 # moved_at ADDRESS: when the name last began to answer that address, in ns.
 moved_at() { awk -v a="$1" '$3 == a {t = $2} END {print t}' "$log"; }

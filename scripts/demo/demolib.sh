@@ -2,7 +2,10 @@
 
 bold= dim= off=
 if [ -t 1 ] && [ -z "${NO_COLOR:-}" ]; then bold=$'\e[1m' dim=$'\e[2m' off=$'\e[0m'; fi
-step() { printf '\n%s%s%s\n' "$bold" "$*" "$off"; }
+doing= # the step, and what it has waited for in vain
+step() { doing=$*; printf '\n%s%s%s\n' "$bold" "$*" "$off"; }
+# failed_at: ends the output of a failed demo, where the logs before it cannot hide it.
+failed_at() { printf '\nThe demo failed at %s\n' "$doing"; }
 say() { printf '%s\n' "$*"; }
 run() { printf '%s$ %s%s\n' "$dim" "$*" "$off"; "$@"; }
 # quietly COMMAND...: what the command says is shown only when it fails.
@@ -27,6 +30,7 @@ until_ok() {
 		took=$(ms "$start")
 		if [ "$took" -gt $((limit * 1000)) ]; then
 			echo "not within ${limit} s: $what" >&2
+			doing+=" (not within ${limit} s: $what)"
 			return 1
 		fi
 		if [ "$took" -lt 1000 ]; then sleep 0.05; else sleep 0.3; fi # what takes long needs the processors itself

@@ -18,6 +18,7 @@ cleanup() {
 	if [ "$status" != 0 ]; then
 		printf '\nThe demo failed. The containers said:\n'
 		"${compose[@]}" logs --tail 15 2>&1 | tail -n 120
+		failed_at
 	fi
 	"${compose[@]}" down -v --remove-orphans -t 1 >/dev/null 2>&1 || true
 	rm -rf "$work"

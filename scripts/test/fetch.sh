@@ -2,7 +2,7 @@
 # Downloads and unpacks the Debian packages of test suites, because tests only look them up. A failure
 # is an error only with BERTH_REQUIRE_DOCKER=1, as in CI. Otherwise the tests skip, with the reason.
 #
-#   scripts/test/fetch.sh engine|host-dns|e2e|browser|docs...
+#   scripts/test/fetch.sh engine|dnsmasq|host-dns|hosts|e2e|browser|docs...
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -29,6 +29,7 @@ engine "${BERTH_TEST_ENGINE:-trixie}"
 for suite in "$@"; do
 	case $suite in
 	engine) ;;
+	dnsmasq) packages host-dnsmasq-base dnsmasq-base busybox-static ;;
 	host-dns)
 		[ $EUID = 0 ] || continue
 		engine trixie
@@ -37,6 +38,10 @@ for suite in "$@"; do
 		packages host-openresolv openresolv
 		packages host-systemd-resolved systemd-resolved systemd libnss-resolve dbus-daemon dbus-system-bus-common
 		packages host-network-manager network-manager dbus-daemon dbus-system-bus-common
+		;;
+	hosts)
+		engine trixie
+		fetch c-ares.sh
 		;;
 	e2e)
 		engine trixie
@@ -60,7 +65,7 @@ for suite in "$@"; do
 		packages nginx nginx nginx-common
 		;;
 	*)
-		echo "fetch: $suite is unknown: say engine, host-dns, e2e, browser or docs" >&2
+		echo "fetch: $suite is unknown: say engine, dnsmasq, host-dns, hosts, e2e, browser or docs" >&2
 		exit 2
 		;;
 	esac

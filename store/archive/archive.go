@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"time"
 
@@ -40,6 +41,24 @@ type Meta struct {
 	ID                   string
 	Index, Term, Version uint64
 	Size                 int64 // of state.bin
+
+	// Archives of Consul, and of berth before 0.4.0, lack these.
+	Datacenter string `json:",omitempty"`
+	Cluster    string `json:",omitempty"` // the ID that Store.ClusterID has returned
+}
+
+// Time is when the snapshot was saved, or zero if that is unknown. berth and Consul name a snapshot
+// TERM-INDEX-MILLISECONDS.
+func (m *Meta) Time() time.Time {
+	parts := strings.Split(m.ID, "-")
+	if len(parts) != 3 {
+		return time.Time{}
+	}
+	ms, err := strconv.ParseInt(parts[2], 10, 64)
+	if t := time.UnixMilli(ms).UTC(); err == nil && ms > 0 && t.Year() <= 9999 { // JSON has no later year
+		return t
+	}
+	return time.Time{}
 }
 
 // Write makes an archive with meta as meta.json and a state of size bytes.

@@ -138,8 +138,8 @@ func (d *storage) mayLead(candidate string, last Position) bool {
 	}
 	d.refused.Do(func() {
 		d.opt.Logger.Warn("this server may lack confirmed writes, and until a leader has sent them, it votes for no "+
-			"server that may lack them too: start the other servers; if they are lost for good, see raft/peers.json "+
-			"in the documentation", "candidate_index", last.Index)
+			"server that may lack them too: start the other servers; if they are lost for good, run `berth recover`",
+			"candidate_index", last.Index)
 	})
 	return false
 }

@@ -28,7 +28,7 @@ func (d *storage) mend(damage *damageError) error {
 		remedy = fmt.Sprintf("; or create the file %s to go on with the entries before %d", d.path(acceptLoss), damage.Entry)
 	}
 	return fmt.Errorf("%w: if there are other servers, move the whole data directory away, and they will send their data; if there are "+
-		"none, put back a copy of the directory, or move it away and restore a backup by `berth snapshot restore`%s", damage, remedy)
+		"none, run `berth recover FILE` with a backup, or put back a copy of the directory%s", damage, remedy)
 }
 
 // filledByOthers tells whether there are other servers that can send their data.

@@ -10,6 +10,8 @@ type Row struct {
 	Kind string // Node, Service, Check, KVS, Session, ...
 	Size int    // bytes in the file
 	Key  string // of a KVS row
+
+	Datacenter string // of a Node row
 }
 
 var kinds = map[byte]string{
@@ -32,12 +34,16 @@ func Inspect(r io.Reader, f func(Row)) error {
 		if row.Kind == "" {
 			row.Kind = fmt.Sprintf("Type%d", t)
 		}
-		if t == recKV {
+		if t == recKV || t == recNode {
 			rec, e := rows.record(t)
 			if err := rr.dec.Value(body, e); err != nil {
 				return err
 			}
-			row.Key = rec.KV.Key
+			if t == recKV {
+				row.Key = rec.KV.Key
+			} else {
+				row.Datacenter = rec.Node.Datacenter
+			}
 		}
 		f(row)
 		return nil

@@ -2,11 +2,14 @@ package fsm
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash"
 	"hash/crc32"
 	"io"
+	"iter"
 
 	"berth/store/command"
 	"berth/store/state"
@@ -95,48 +98,63 @@ func (s *snapshot) Release() {}
 
 // Write writes the state of r as a snapshot.
 func Write(w io.Writer, r *state.Reader) error {
-	buf := bufio.NewWriterSize(w, 256<<10)
-	sum := crc32.New(castagnoli)
-	rw := recordWriter{w: io.MultiWriter(buf, sum)}
-	if _, err := io.WriteString(rw.w, magic); err != nil {
-		return fmt.Errorf("write snapshot: %w", err)
-	}
-	if err := rw.write(recHeader, header{Version: version, Index: r.Index()}); err != nil {
-		return err
-	}
-	var records uint64
-	for rec := range r.Records() {
-		t, row := split(&rec)
-		if err := rw.write(t, row); err != nil {
-			return err
-		}
-		records++
-	}
-	if err := rw.write(recTrailer, trailer{Records: records, CRC: sum.Sum32()}); err != nil {
-		return err
-	}
-	if err := buf.Flush(); err != nil {
-		return fmt.Errorf("write snapshot: %w", err)
-	}
-	return nil
+	rw := newRecordWriter(w, r.Index())
+	rw.records(r.Records())
+	return rw.finish()
 }
 
+// recordWriter writes nothing after its first error, which finish returns.
 type recordWriter struct {
-	w    io.Writer
-	enc  command.Encoder
-	head []byte
+	buf   *bufio.Writer
+	sum   hash.Hash32
+	enc   command.Encoder
+	head  []byte
+	count uint64 // of the records after the header
+	err   error
 }
 
-func (w *recordWriter) write(t byte, row any) error {
-	b, err := w.enc.Borrow(row)
-	if err != nil {
-		return fmt.Errorf("write snapshot: %w", err)
-	}
-	w.head = binary.AppendUvarint(append(w.head[:0], t), uint64(len(b)))
-	for _, part := range [][]byte{w.head, b} {
-		if _, err := w.w.Write(part); err != nil {
-			return fmt.Errorf("write snapshot: %w", err)
+func newRecordWriter(w io.Writer, index uint64) *recordWriter {
+	rw := &recordWriter{buf: bufio.NewWriterSize(w, 256<<10), sum: crc32.New(castagnoli)}
+	rw.put([]byte(magic))
+	rw.row(recHeader, header{Version: version, Index: index})
+	rw.count = 0
+	return rw
+}
+
+func (w *recordWriter) records(all iter.Seq[state.Record]) {
+	for rec := range all {
+		if w.row(split(&rec)); w.err != nil {
+			return
 		}
+	}
+}
+
+func (w *recordWriter) row(t byte, row any) {
+	body, err := w.enc.Borrow(row)
+	w.err = cmp.Or(w.err, err)
+	w.raw(t, body)
+}
+
+func (w *recordWriter) raw(t byte, body []byte) {
+	w.head = binary.AppendUvarint(append(w.head[:0], t), uint64(len(body)))
+	w.put(w.head)
+	w.put(body)
+	w.count++
+}
+
+func (w *recordWriter) put(b []byte) {
+	if w.err == nil {
+		w.sum.Write(b)
+		_, w.err = w.buf.Write(b)
+	}
+}
+
+func (w *recordWriter) finish() error {
+	if w.row(recTrailer, trailer{Records: w.count, CRC: w.sum.Sum32()}); w.err == nil {
+		w.err = w.buf.Flush()
+	}
+	if w.err != nil {
+		return fmt.Errorf("write snapshot: %w", w.err)
 	}
 	return nil
 }

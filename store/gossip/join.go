@@ -27,8 +27,29 @@ const (
 )
 
 // Join joins the pools of the members at addrs (host or host:port). It returns how many members it has reached, and an
-// error when there are none: ErrOnlySelf when all addresses are this agent's own.
+// error when there are none: ErrOnlySelf when all addresses are this agent's own. It returns at once when ctx ends.
 func (p *Pool) Join(ctx context.Context, addrs []string) (int, error) {
+	if err := ctx.Err(); err != nil {
+		return 0, err
+	}
+	type result struct {
+		reached int
+		err     error
+	}
+	done := make(chan result, 1)
+	go func() { // not awaited: memberlist cannot be interrupted, and waits up to 30 s for a peer that has gone
+		n, err := p.join(ctx, addrs)
+		done <- result{n, err}
+	}()
+	select {
+	case r := <-done:
+		return r.reached, r.err
+	case <-ctx.Done():
+		return 0, ctx.Err()
+	}
+}
+
+func (p *Pool) join(ctx context.Context, addrs []string) (int, error) {
 	if p.serf.Load() == nil {
 		return 0, ErrNotRunning
 	}
@@ -52,14 +73,17 @@ func (p *Pool) Join(ctx context.Context, addrs []string) (int, error) {
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
+	if err := ctx.Err(); err != nil { // the turn was free too
+		return 0, err
+	}
 	s := p.serf.Load()
 	if s == nil {
 		return 0, ErrNotRunning
 	}
 	n, err := s.Join(up, true)
 	if err != nil && keyHint(err.Error()) != "" && p.remarks.keysSet.Load() {
-		return n, fmt.Errorf("a gossip peer has another encrypt key: unless both hosts are of one cluster, "+
-			"run `berth init -join TOKEN` on the one that is to join (%w)", err)
+		return n, keyError{fmt.Errorf("a gossip peer has another encrypt key: unless both hosts are of one cluster, "+
+			"run `berth init -join TOKEN` on the one that is to join (%w)", err)}
 	}
 	return n, explain(err)
 }

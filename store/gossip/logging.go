@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"log/slog"
@@ -95,13 +96,21 @@ func keyHint(msg string) string {
 	return ""
 }
 
+// ErrOtherKey matches the error of a join whose peer has another encrypt key, or of which only one side has a key.
+var ErrOtherKey = errors.New("a gossip peer has another encrypt key")
+
+// keyError is ErrOtherKey with its own explanation.
+type keyError struct{ error }
+
+func (e keyError) Unwrap() []error { return []error{ErrOtherKey, e.error} }
+
 // explain adds the keyHint, if there is one, to an error of the libraries.
 func explain(err error) error {
 	if err == nil {
 		return nil
 	}
 	if h := keyHint(err.Error()); h != "" {
-		return fmt.Errorf("%s (%w)", h, err)
+		return keyError{fmt.Errorf("%s (%w)", h, err)}
 	}
 	return err
 }

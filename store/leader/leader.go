@@ -17,7 +17,8 @@ import (
 	"berth/store/state"
 )
 
-// Config is what the duties need. All fields are required, except Autopilot, InitialToken, Admitted and HoldsACL.
+// Config is what the duties need. All fields are required, except Autopilot, InitialToken, Admitted, HoldsACL and
+// Expects.
 type Config struct {
 	Log     *slog.Logger
 	Self    Self
@@ -35,6 +36,8 @@ type Config struct {
 	Admitted func(member.Server) bool
 	// HoldsACL names the agents that must be upgraded before access control is turned on; nil: none.
 	HoldsACL func() []string
+	// Expects reports whether a node is a member even if gossip has forgotten it; nil: none is.
+	Expects func(node string) bool
 
 	Interval       time.Duration          // between two looks at all members
 	ReconnectAfter time.Duration          // how long gossip remembers a failed member

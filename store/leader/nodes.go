@@ -24,7 +24,7 @@ func (d *members) nodeUnknown(ctx context.Context, node string) error {
 	switch up := time.Since(d.born) - time.Duration(d.awaited.Load()); {
 	case up < staleGrace:
 		return nil
-	case up < min(forgetAfter, d.ReconnectAfter):
+	case up < min(forgetAfter, d.ReconnectAfter), up < d.ReconnectAfter && d.Expects != nil && d.Expects(node):
 		return d.nodeFailed(ctx, node)
 	}
 	d.Log.Info("deregistering a node that gossip has forgotten", "node", node)

@@ -8,17 +8,19 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
-	"net"
 	"os"
 	"os/signal"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/miekg/dns"
 )
 
 func main() {
@@ -31,39 +33,29 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
-	watch(ctx, *server, strings.TrimSuffix(flag.Arg(0), ".")+".", *every)
+	if err := watch(ctx, *server, dns.Fqdn(flag.Arg(0)), *every); err != nil {
+		fmt.Fprintln(os.Stderr, "dnswatch:", err)
+		os.Exit(1)
+	}
 }
 
-func watch(ctx context.Context, server, name string, every time.Duration) {
-	dial := func(ctx context.Context, network, _ string) (net.Conn, error) {
-		var d net.Dialer
-		return d.DialContext(ctx, network, server)
+func watch(ctx context.Context, server, name string, every time.Duration) error {
+	// One socket for all queries: Docker's proxy keeps a socket of its own for each source port, for 90 s.
+	conn, err := dns.Dial("udp", server)
+	if err != nil {
+		return err
 	}
-	r := net.Resolver{PreferGo: true, Dial: dial}
+	defer conn.Close()
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	last, questions, most := "", 0, 0
-	for {
-		addrs, err := r.LookupNetIP(ctx, "ip4", name)
-		if ctx.Err() != nil {
-			fmt.Printf("questions: %d, at most %d addresses in an answer\n", questions, most)
-			return
-		}
-		now, answer := time.Now(), "none"
-		var missing *net.DNSError
-		switch {
-		case err == nil:
-			var list []string
-			for _, a := range addrs {
-				list = append(list, a.Unmap().String())
-			}
-			slices.Sort(list)
-			answer = strings.Join(list, ",")
-			most = max(most, len(list))
-		case !errors.As(err, &missing) || !missing.IsNotFound:
+	for ctx.Err() == nil {
+		addrs, err := lookup(conn, name)
+		now, answer := time.Now(), cmp.Or(strings.Join(addrs, ","), "none")
+		if err != nil {
 			answer = "error: " + err.Error()
 		}
-		questions++
+		questions, most = questions+1, max(most, len(addrs))
 		if answer != last {
 			fmt.Printf("%s %d %s\n", now.Format("15:04:05.000"), now.UnixNano(), answer)
 			last = answer
@@ -73,4 +65,24 @@ func watch(ctx context.Context, server, name string, every time.Duration) {
 		case <-ctx.Done():
 		}
 	}
+	fmt.Printf("questions: %d, at most %d addresses in an answer\n", questions, most)
+	return nil
+}
+
+// lookup returns the sorted addresses of a name; none if it does not exist.
+func lookup(conn *dns.Conn, name string) (addrs []string, err error) {
+	r, _, err := new(dns.Client).ExchangeWithConn(new(dns.Msg).SetQuestion(name, dns.TypeA), conn)
+	if err != nil {
+		return nil, err
+	}
+	if r.Rcode != dns.RcodeSuccess && r.Rcode != dns.RcodeNameError {
+		return nil, errors.New(dns.RcodeToString[r.Rcode])
+	}
+	for _, rr := range r.Answer {
+		if a, ok := rr.(*dns.A); ok {
+			addrs = append(addrs, a.A.String())
+		}
+	}
+	slices.Sort(addrs)
+	return addrs, nil
 }

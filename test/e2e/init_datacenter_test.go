@@ -88,7 +88,7 @@ func TestInit_ADatacenterIsFoundedAgain(t *testing.T) {
 		_, join := b.joinLines(found)
 		a.sh(wipe)
 		a.refuses(join+" -server", "server of datacenter dc1.*add -datacenter dc1")
-		a.says(join+" -datacenter dc1", "(?s)snapshot restore.*berth operator federation accept dc1.*Afterwards")
+		a.says(join+" -datacenter dc1", "(?s)snapshot restore.*berth operator federation accept dc1.*berth init -join")
 		a.await("berth doctor || true", "berth operator federation accept dc1")
 		a.sh("berth snapshot restore /run/last.snap")
 		b.await("berth operator federation accept dc1", "")

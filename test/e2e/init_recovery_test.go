@@ -74,7 +74,7 @@ func TestInit_AfterPeersJSON(t *testing.T) {
 
 	b.sh("systemctl restart berth.service")
 	for _, m := range hosts {
-		m.await("berth health || true", "recovered by peers.json on a, and the old data on b")
+		m.await("berth health || true", "recovered on a, and the old data on b")
 	}
 	b.sh("systemctl stop berth.service; mv /var/lib/berth/raft /run; systemctl restart berth.service")
 	b.await("berth kv get new", "written")
@@ -84,11 +84,10 @@ func TestInit_AfterPeersJSON(t *testing.T) {
 	b.sh("systemctl stop berth.service")
 	a.sh("systemctl restart berth.service")
 	a.await("berth doctor || true", "(?s)has no leader.*do not answer: b")
-	a.says("berth health 2>&1 | grep -c peers.json || true", "^0")
 	b.sh(wipe)
-	a.await("berth health || true", "certificate at the address of b.*Only if")
+	a.await("berth health || true", "run `berth recover` here")
 	b.says("grep -c 'encrypt key with' /run/berth.log || true", "^0")
-	a.sh(`berth health 2>&1 | sed -n 's/.*run here: //p' | sed 's/berth$/berth.service/' | sh -e`)
+	a.sh("berth recover -yes")
 	a.await("berth kv put new again", "Success")
 	b.sh(join + " -server")
 	b.await("berth kv get new", "again")

@@ -20,11 +20,12 @@ runs() { [ -s /run/berth.pid ] && grep -qs '^State:.[^Z]' "/proc/$(cat /run/bert
 case $1:$4 in
 show:LoadState) echo loaded ;;
 show:ActiveState) if runs; then echo active; else echo inactive; fi ;;
-stop: | restart:)
+start: | stop: | restart:)
+	if [ "$1" = start ] && runs; then exit 0; fi
 	if runs; then kill "$(cat /run/berth.pid)"; fi
 	while runs; do sleep 0.02; done
 	: >/run/berth.pid
-	[ "$1" = restart ] || exit 0
+	[ "$1" != stop ] || exit 0
 	if grep -qsrf /run/refuse /etc/berth; then echo "the job failed"; exit 1; fi
 	"$BERTH" agent -config-dir /etc/berth >>/run/berth.log 2>&1 </dev/null &
 	echo $! >/run/berth.pid
@@ -178,7 +179,7 @@ func TestInit_ThreeHosts(t *testing.T) {
 	b.says("berth init -join "+a.sh("berth join-token create -quiet"), "b is a client")
 }
 
-// The steps of "All servers are lost" in docs/recovery.md, for a cluster without host certificates.
+// `berth init` and a restore, the recovery of 0.3.0, for a cluster without host certificates.
 func TestInit_AllServersAreLost(t *testing.T) {
 	t.Parallel()
 	t.Run("init first", func(t *testing.T) { replaceAllServers(t, false) })

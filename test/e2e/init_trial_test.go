@@ -33,7 +33,7 @@ func TestInit_ABackupIsTriedOut(t *testing.T) {
 	server.sh("systemctl stop berth.service")
 	for _, m := range []*machine{client, server} {
 		m.sh(": >/run/berth.log; systemctl restart berth.service")
-		m.await("cat /run/berth.log", "restored a backup of this cluster|has a new gossip key")
+		m.await("cat /run/berth.log", "restored a backup of this cluster|leadership gained")
 		if got := m.sh(roster); got != own {
 			t.Fatalf("a host has taken the trial's roster: %s, want %s", got, own)
 		}

@@ -16,8 +16,8 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-// machine is a host with a network, /etc, /run and /var/lib of its own, on which agents run with
-// their default addresses and ports.
+// machine is a host with a network, /etc, /run, /var/lib and /var/backups of its own, on which agents run
+// with their default addresses and ports.
 type machine struct {
 	t     *testing.T
 	netns string
@@ -34,6 +34,7 @@ func newMachine(t *testing.T, prefix string) *machine {
 	holder := startProcess(t, m.env, "nsenter", "--net=/run/netns/"+m.netns, "unshare", "-m",
 		"sh", "-ec", `cp /etc/passwd /etc/group "$0"; echo nameserver 127.0.0.9 >"$0/resolv.conf"
 		mount -t tmpfs tmpfs /run; mount -t tmpfs tmpfs /var/lib; mount --bind "$0" /etc
+		mount -t tmpfs tmpfs /var/backups
 		echo mounts-ready; exec sleep infinity`, t.TempDir())
 	m.awaitLog(holder, "mounts-ready")
 	m.enter = []string{"-m", "-n", "-t", fmt.Sprint(holder.Cmd.Process.Pid)}

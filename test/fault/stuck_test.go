@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -32,16 +31,13 @@ func TestStuck_OneOfTwoServersWiped_HealthNamesTheCommand(t *testing.T) {
 			testutil.NoError(t, wiped.WipeData())
 			c.says(survivor, "health", false, "No cluster leader")
 			wiped.Start()
-			c.says(wiped, "health", false, "`berth health` on s2", "peers.json")
-			c.says(survivor, "health", false, "data is gone from s1")
+			c.says(wiped, "health", false, "run `berth recover` on s2")
+			c.says(survivor, "health", false, "run `berth recover` here")
 
-			out, _ := survivor.berth("health")
-			line := regexp.MustCompile(`run here: (echo .*) && systemctl restart berth`).FindStringSubmatch(out)
-			if line == nil {
-				t.Fatalf("no command in: %s", out)
+			out, err := survivor.berth("recover", "-yes", "-data-dir", survivor.dataDir())
+			if err != nil || !strings.Contains(out, "have lost their data: s1") {
+				t.Fatalf("%v: %s", err, out)
 			}
-			command(t, "sh", "-c", line[1])
-			survivor.Restart()
 			c.isOne(5)
 		})
 	}

@@ -36,16 +36,7 @@ func TestNeighbours(t *testing.T) {
 	n := 0
 	run := func(name string, test func(*lab.Lab, *lab.Host)) {
 		n++
-		number := n
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			own := *l
-			own.T = t
-			h := own.NewHost(number)
-			h.Await("docker info")
-			h.ImportImages()
-			test(&own, h)
-		})
+		l.RunHost(n, name, test)
 	}
 	for name, enable := range firewalls {
 		run(name, func(l *lab.Lab, h *lab.Host) { behindFirewall(l.T, h, name, enable) })
@@ -88,18 +79,19 @@ func firewallLater(l *lab.Lab, h *lab.Host) {
 	lacks(l.T, h.Sh(installPackage+"; berth init -yes"), "firewall", "macvlan", "running containers")
 	h.Sh(lab.EnableUFW + "; ufw default reject")
 	h.Refuses("berth doctor", "Containers on "+h.Name+" have no DNS",
-		"ufw allow in on docker0 to 172.17.0.1 port 53")
+		"ufw allow in on docker0 to 169.254.53.1 port 53")
 	h.Sh("ufw allow in on docker0 to any port 53")
 	h.Refuses("berth host doctor", "containers on docker0 reach berth", "DNS queries of containers on new networks")
-	h.Await(lab.Healthy)
+	h.Refuses("berth doctor", "DNS queries of containers on new networks")
 	// Ctrl-C goes to the whole process group, here just before Docker gets the command to remove the network.
 	h.Refuses(`mkdir bin; printf '#!/bin/sh\ncase $* in *" rm "*) kill -INT -$PPID;; esac; exec /usr/bin/docker "$@"' >bin/docker
 		chmod +x bin/docker; PATH=/root/bin:$PATH setsid -w berth host doctor`, "interrupted")
 	lacks(l.T, h.Sh("docker network ls"), "berth")
 
+	h.Sh("ufw allow in on br-+ to any port 53")
 	h.Sh("ufw reject 8080; docker run -d -p 8080:8080 -l SERVICE_8080_NAME=web webapp; berth wait web")
-	h.Await(lab.Healthy) // its neighbours on docker0 get its own address
-	h.Sh("docker network create other; ufw allow in on br-+ to any port 53")
+	lacks(l.T, h.Sh("berth status"), "cannot reach") // its neighbours on docker0 get its own address
+	h.Sh("docker network create other")
 	const request = inContainer + "--network other glibc bash -c 'echo >/dev/tcp/web/8080'"
 	h.Refuses(request)
 	h.FollowRules(h.Refuses("berth doctor", "from this host's services at "+h.IP+":8080"))
@@ -150,7 +142,7 @@ func dnsOverTLS(l *lab.Lab, h *lab.Host) {
 	h.Sh("sed -i s/=yes/=opportunistic/ /etc/systemd/resolved.conf; /shared/berth-0.2.0 host install --yes")
 	h.Refuses("berth host doctor", "DNSOverTLS=opportunistic, but berth is installed without it")
 	h.Await("berth doctor | grep 'bypasses DNS over TLS'")
-	h.Sh("berth host uninstall; berth host install --yes")
+	h.Sh("berth host install --yes; " + startDocker)
 	encrypted()
 }
 

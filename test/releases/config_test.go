@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"berth/internal/testkit/testrelease"
 	"berth/internal/testkit/testutil"
 )
 
@@ -50,9 +51,21 @@ func addKeysByRule(f facts, page, exceptions string) {
 
 func TestConfigKeys(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r release) {
-		want := configReference(t, r.binary).drop(`^acl_\*token$`) // now listed one by one
+		want := configReference(t, r.binary).drop(`^acl_\*token$|^consul$`) // now listed one by one, and as consul.*
 		atLeast(t, "keys, flags and variables", len(want), 500)
 		testutil.NoError(t, want.keptIn(configReference(t, candidate)))
+	})
+}
+
+// A rollback leaves the 00-defaults.yaml of a new installation in place.
+func TestConfigDefaultsSuitThePreviousRelease(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r release) {
+		if testrelease.Before(r.commit, testrelease.Fourth) {
+			t.Skip("docs/compatibility.md has the steps")
+		}
+		cmd := exec.Command(r.binary, "validate", "../../cmd/berth/internal/hostinit/newinstall/defaults.yaml")
+		cmd.Env = []string{"BERTH_DATA_DIR=" + t.TempDir(), "BERTH_BIND_ADDR=127.0.0.1"}
+		output(t, cmd)
 	})
 }
 

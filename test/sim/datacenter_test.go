@@ -32,6 +32,8 @@ type datacenter struct {
 	starting func() // called by Start, before the store runs
 	load     load
 	backup   backup
+	imaged   *host
+	image    string // an earlier copy of that host's data directory
 
 	mu      sync.Mutex // held by the schedule to change members, and by others to read it
 	members []*host
@@ -120,14 +122,16 @@ func (s *schedule) join(dc *datacenter, server bool) {
 }
 
 // enroll gives a stopped host its certificate and join addresses, by a join token of a datacenter.
-func (s *schedule) enroll(h *host, at *datacenter) {
+func (s *schedule) enroll(h *host, at *datacenter) { s.enrollAt(h, at, at.leader) }
+
+func (s *schedule) enrollAt(h *host, at *datacenter, issuer func() *host) {
 	cfg, credentials := h.config(), hostcert.Credentials{Key: hostcert.NewKey()}
 	request := enroll.Request{
 		Node: cfg.NodeName, Datacenter: cfg.Datacenter, Server: cfg.Server,
 		Addr: netip.MustParseAddr(h.IP), CSR: credentials.Key.Request(),
 	}
 	var cluster enroll.Cluster
-	s.insist("enroll "+h.String(), at.leader, func(ctx context.Context, server *store.Store) error {
+	s.insist("enroll "+h.String(), issuer, func(ctx context.Context, server *store.Store) error {
 		token, err := joinToken(ctx, server)
 		if err == nil {
 			cluster, _, err = enroll.Enroll(ctx, token, request)
@@ -138,6 +142,7 @@ func (s *schedule) enroll(h *host, at *datacenter) {
 		return err
 	})
 	testutil.NoError(s.t, credentials.Save(cfg.DataDir))
+	cfg.ACL.Primary = cluster.PrimaryDatacenter
 	cfg.Join = store.JoinConfig{}
 	if cfg.Server {
 		cfg.Join.WAN = cluster.WANSeeds

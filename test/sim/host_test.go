@@ -36,10 +36,11 @@ type host struct {
 
 // process is a host's agent from one start to its end.
 type process struct {
-	ctx   context.Context
-	api   http.Handler
-	fatal atomic.Bool // it has called Config.Fatal
-	out   atomic.Bool // it has left after a removal
+	ctx        context.Context
+	api        http.Handler
+	enrollment *store.Enrollment
+	fatal      atomic.Bool // it has called Config.Fatal
+	out        atomic.Bool // it has left after a removal
 }
 
 func (h *host) String() string        { return h.Name + "." + h.dc.name }
@@ -69,11 +70,11 @@ func (h *host) wire(p *process) {
 	testutil.NoError(t, local.Replace(berth.SourceConfig, []berth.ServiceDefinition{{Name: "web", Port: 80}}))
 	api, err := httpapi.New(httpapi.Config{
 		Logger: log, Store: s, Agent: local, ReadIndex: s.ReadIndex,
-		Self: httpapi.Self{NodeName: h.Name, NodeID: s.ID(), Datacenter: h.dc.name, PrimaryDatacenter: "dc1", Server: h.server()},
+		Self: httpapi.Self{NodeName: h.Name, NodeID: s.ID(), Datacenter: h.dc.name, PrimaryDatacenter: s.PrimaryDatacenter(), Server: h.server()},
 	})
 	testutil.NoError(t, err)
 	s.Handle(api.InternalHandler())
-	store.NewEnrollment(s, "consul")
+	p.enrollment = store.NewEnrollment(s, "consul")
 	p.ctx, p.api = h.Context(), api.Handler()
 	go p.run(s, local, store.NewDismissal(s, 0))
 }

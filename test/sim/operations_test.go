@@ -24,7 +24,7 @@ type operation struct {
 var (
 	addServer     = operation{"a server joins", nil, func(s scene) { s.join(s.dc, true) }}
 	addClient     = operation{"a client joins", nil, func(s scene) { s.join(s.dc, false) }}
-	addDatacenter = operation{"a second datacenter", nil, func(s scene) { s.found("dc2") }}
+	addDatacenter = operation{"a second datacenter", nil, scene.federate}
 )
 
 var operations = []operation{
@@ -39,6 +39,17 @@ var operations = []operation{
 	{"a server's log is deleted", voters(3), func(s scene) { s.loseData(s.deleteLog) }},
 	{"a server is wiped", voters(3), func(s scene) { s.loseData(s.wipe) }},
 	{"servers swap addresses", voters(3), scene.swapAddresses},
+	{"a quorum is lost, and recovered", beforeDisaster(2), scene.recoverQuorum},
+	{"all servers are lost, and a backup is recovered", beforeTotalLoss, scene.recoverBackup},
+	{"another datacenter becomes the primary one", beforePromotion, scene.promote},
+	{"a backup is tried out", nil, scene.tryOutBackup},
+	{"a disk is rolled back", beforeRollback, scene.rollBack},
+}
+
+func (s scene) federate() {
+	if len(s.datacenters) == 1 {
+		s.found("dc2")
+	}
 }
 
 // voters prepares a cluster without faults, which has at least n servers.

@@ -46,14 +46,15 @@ func (c *controller) lead(ctx context.Context) error {
 	})
 	watches.Go(func() {
 		watch(ctx, c.log, changes, func(index uint64) (change, uint64, error) {
-			keys, next, err := c.api.keys(ctx, c.prefix, index)
-			return func(c *controller) { c.keys = keys }, next, err
+			// Only a wake-up: the result may be older than this controller's last write.
+			_, next, err := c.api.keys(ctx, c.prefix, index)
+			return func(*controller) {}, next, err
 		})
 	})
 	defer watches.Wait()
 	defer cancel()
 
-	c.instances, c.keys, c.published, c.following = nil, nil, "?", map[string]string{}
+	c.instances, c.published, c.following = nil, "?", map[string]string{}
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for {
@@ -64,8 +65,8 @@ func (c *controller) lead(ctx context.Context) error {
 			apply(c)
 		case <-timer.C:
 		}
-		if c.keys == nil || c.instances == nil {
-			continue // one of the watches has not answered yet
+		if c.instances == nil {
+			continue // that watch has not answered yet
 		}
 		again, err := c.reconcile(ctx)
 		if err != nil {
@@ -113,7 +114,10 @@ func (c *controller) find(id string) (instance, bool) {
 }
 
 // reconcile does the next necessary step. It returns after what time it must run again.
-func (c *controller) reconcile(ctx context.Context) (time.Duration, error) {
+func (c *controller) reconcile(ctx context.Context) (_ time.Duration, err error) {
+	if c.keys, _, err = c.api.keys(ctx, c.prefix, 0); err != nil {
+		return 0, err
+	}
 	id := c.keys["primary"]
 	primary, healthy := c.find(id)
 	if want := c.keys["want"]; want != "" {
@@ -195,7 +199,6 @@ func (c *controller) install(ctx context.Context, in instance) error {
 	if err := c.api.txn(ctx, ops...); err != nil {
 		return err
 	}
-	c.keys["primary"], c.keys["want"] = in.ID, ""
 	c.published, c.away = fmt.Sprint(in.Address, in.Port), time.Time{}
 	c.log.Info("the name points at", "instance", in.ID, "address", in.Address)
 	return c.follow(ctx, in)

@@ -1,4 +1,4 @@
-// Package backup saves verified snapshots on a schedule, and removes the oldest.
+// Package backup saves verified snapshots on a schedule and after important changes, and removes old ones.
 package backup
 
 import (
@@ -8,26 +8,22 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net/url"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"berth/internal/backoff"
+	"berth/internal/datadir/backupfile"
 	"berth/internal/datadir/disk"
 	"berth/internal/signal"
-	"berth/internal/text/plain"
 )
 
 // Config is the section backup of the configuration.
 type Config struct {
-	Directory string        `key:"directory" reload:"yes" doc:"directory for this server's scheduled snapshots; empty is off"`
+	Directory string        `key:"directory" unset:"off, but berth init sets it on servers" weak:"zz-init.yaml" reload:"yes" doc:"directory for this server's scheduled snapshots; empty is off"`
 	Interval  time.Duration `key:"interval" default:"1h" valid:"1s.." reload:"yes" doc:"interval between backups"`
-	Keep      int           `key:"keep" default:"24" valid:"1.." reload:"yes" doc:"number of backups to keep"`
+	Keep      int           `key:"keep" default:"24" valid:"1.." reload:"yes" doc:"number of backups to keep, if the disk has space"`
 }
 
 // Validate refuses what would do harm: without a pause, new backups replace all others at once.
@@ -47,17 +43,19 @@ var ErrNotCurrent = errors.New("this server has no leader, or is behind it")
 
 // Source is the server whose state is saved.
 type Source interface {
-	// ClusterID fails with ErrNotCurrent while there is nothing worth saving.
-	ClusterID() (string, error)
+	ClusterID() string
+	// Content fails with ErrNotCurrent while there is nothing worth saving.
+	Content() (Content, error)
 	Save(context.Context, io.Writer) error
 	// Verify checks an archive as a restore would.
 	Verify(io.Reader) error
+	// Read returns the content of an archive.
+	Read(io.Reader) (Content, error)
 }
 
 const (
 	retryInterval = time.Minute
-	timeLayout    = "20060102T150405Z"
-	suffix        = ".snap"
+	pollInterval  = time.Second // the file names have no finer times
 )
 
 // Scheduler makes one server's backups.
@@ -65,15 +63,17 @@ type Scheduler struct {
 	node     string
 	source   Source
 	log      *slog.Logger
+	space    func(dir string) (free, total uint64, err error)
 	config   atomic.Pointer[Config]
 	reloaded signal.Broadcast
 	failure  atomic.Pointer[error]
 	last     atomic.Int64 // Unix time of the newest backup
+	saved    saved        // for Run only
 }
 
 // New starts nothing.
 func New(node string, c Config, source Source, log *slog.Logger) *Scheduler {
-	s := &Scheduler{node: node, source: source, log: log}
+	s := &Scheduler{node: node, source: source, log: log, space: disk.Space}
 	s.Configure(c)
 	return s
 }
@@ -95,105 +95,88 @@ func (s *Scheduler) Failure() error {
 // Last is the Unix time of the newest backup; 0 if there is none.
 func (s *Scheduler) Last() int64 { return s.last.Load() }
 
+// Enabled reports whether a directory is configured.
+func (s *Scheduler) Enabled() bool { return s.config.Load().Directory != "" }
+
 // Run works until ctx ends.
 func (s *Scheduler) Run(ctx context.Context) error {
-	for {
+	for ctx.Err() == nil {
 		reloaded, c := s.reloaded.Wait(), s.config.Load()
-		pause, err := s.step(ctx, c)
+		if c.Directory == "" {
+			s.failure.Store(nil)
+			signal.Await(ctx, reloaded)
+			continue
+		}
+		content, notCurrent := s.source.Content()
+		next, err := s.step(ctx, c, content, notCurrent)
 		switch {
 		case ctx.Err() != nil:
-			return nil
 		case errors.Is(err, ErrNotCurrent): // a problem of its own, or a start
-			pause = time.Second
+			_ = backoff.SleepOr(ctx, pollInterval, reloaded)
 		case err != nil:
-			if s.Failure() == nil {
+			if err = explain(err, c.Directory); s.Failure() == nil {
 				s.log.Error("the scheduled backup failed, trying again", "err", err)
 			}
 			s.failure.Store(&err)
-			pause = min(c.Interval, retryInterval)
+			_ = backoff.SleepOr(ctx, min(c.Interval, retryInterval), reloaded)
 		default:
 			s.failure.Store(nil)
+			s.await(ctx, next, content, reloaded)
 		}
-		if backoff.SleepOr(ctx, pause, reloaded) != nil {
-			return nil
+	}
+	return nil
+}
+
+// await returns at next, or earlier if the content or the configuration changes.
+func (s *Scheduler) await(ctx context.Context, next time.Time, seen Content, reloaded <-chan struct{}) {
+	for {
+		pause := min(max(time.Until(next), pollInterval/10), pollInterval)
+		if backoff.SleepOr(ctx, pause, reloaded) != nil || signal.Closed(reloaded) || !time.Now().Before(next) {
+			return
+		}
+		if now, err := s.source.Content(); err != nil || now.outdates(seen) || now.Roster != seen.Roster {
+			return
 		}
 	}
 }
 
-// step makes a backup if one is due. The files are the schedule, so a restart neither skips one
-// nor adds one.
-func (s *Scheduler) step(ctx context.Context, c *Config) (pause time.Duration, err error) {
-	if c.Directory == "" {
-		return c.Interval, nil
-	}
-	mounts, _ := os.ReadFile("/proc/self/mountinfo") // without it nothing is known
-	if isPrivateTmp(string(mounts), c.Directory) {
-		return 0, fmt.Errorf("systemd deletes the unit's %s at each restart: use /var/backups/berth", c.Directory)
-	}
-	cluster, err := s.source.ClusterID()
-	if err != nil {
-		return 0, err
-	}
-	// A wiped server that starts an empty cluster gets another prefix, and so never removes the
-	// backups that could restore the old one.
-	prefix := fmt.Sprintf("berth-%s-%.8s-", url.PathEscape(s.node), cluster)
-	set := series{c.Directory, prefix}
-	times, err := set.list()
-	if err != nil {
-		return 0, explain(err, c.Directory)
-	}
+// step makes a backup if one is due, and returns the time of the next. The files are the schedule, so a restart neither
+// skips one nor adds one.
+func (s *Scheduler) step(ctx context.Context, c *Config, content Content, notCurrent error) (next time.Time, err error) {
 	now := time.Now().UTC().Truncate(time.Second)
-	// Files from the future, after a wrong clock, neither delay nor push out new ones.
-	times = slices.DeleteFunc(times, func(t time.Time) bool { return t.After(now) })
-	if len(times) == 0 || now.Sub(times[len(times)-1]) >= c.Interval {
-		if err := s.save(ctx, set, now); err != nil {
-			return 0, explain(err, c.Directory)
+	// A wiped server that starts an empty cluster begins another series, which leaves it the backups of the old one.
+	shelf, err := openShelf(c.Directory, backupfile.SeriesOf(s.node, s.source.ClusterID()), now)
+	if err != nil {
+		return next, err
+	}
+	if len(shelf.own) > 0 {
+		s.last.Store(shelf.own[0].Time.Unix())
+	}
+	if notCurrent != nil {
+		return next, notCurrent
+	}
+	if next = s.due(shelf.own, content, c.Interval); !now.Before(next) {
+		if s.saved.unreadable { // any other may be the last good one
+			shelf.spare = nil
 		}
-		times = append(times, now)
-	}
-	newest := times[len(times)-1]
-	s.last.Store(newest.Unix())
-	for _, old := range times[:max(0, len(times)-c.Keep)] {
-		if err := os.Remove(set.path(old)); err != nil {
-			return 0, fmt.Errorf("remove an old backup: %w", err)
+		if err := s.save(ctx, shelf, now); err != nil {
+			return next, err
 		}
+		s.last.Store(now.Unix())
+		s.saved, next = saved{path: shelf.own[0].Path, Content: content}, now.Add(c.Interval)
 	}
-	return max(time.Until(newest.Add(c.Interval)), time.Second/10), nil
-}
-
-// isPrivateTmp reports whether dir is in a directory that PrivateTmp= has mounted.
-func isPrivateTmp(mountinfo, dir string) bool {
-	for line := range strings.Lines(mountinfo) {
-		const root, mountPoint = 3, 4 // see proc_pid_mountinfo(5)
-		f := strings.Fields(line)
-		if len(f) > mountPoint && strings.Contains(f[root], "/systemd-private-") &&
-			strings.HasPrefix(filepath.Clean(dir)+"/", f[mountPoint]+"/") {
-			return true
-		}
-	}
-	return false
-}
-
-func explain(err error, dir string) error {
-	if errors.Is(err, syscall.EROFS) {
-		// With the dash, a directory that is missing does not keep the unit from starting.
-		return fmt.Errorf("%w; under systemd, run `install -d -o berth %s`, add ReadWritePaths=-%s "+
-			"with `systemctl edit berth`, and restart", err, plain.Operand(dir), dir)
-	}
-	return err
+	return next, shelf.prune(c.Keep, c.Interval)
 }
 
 // save gives the file its name only after it has been read back and verified.
-func (s *Scheduler) save(ctx context.Context, set series, now time.Time) error {
-	partial := filepath.Join(set.dir, "."+set.prefix+"partial") // one name: a crash leaves one file
-	_ = os.Remove(partial)
-	f, err := os.OpenFile(partial, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+func (s *Scheduler) save(ctx context.Context, shelf *shelf, now time.Time) error {
+	f, err := shelf.create()
 	if err != nil {
 		return err
 	}
-	defer os.Remove(partial)
-	defer f.Close()
-	if err := s.source.Save(ctx, f); err != nil {
+	defer func() { _ = os.Remove(f.Name()) }()
+	defer func() { _ = f.Close() }()
+	if err := s.source.Save(ctx, &boundedWriter{file: f, shelf: shelf, space: s.space, log: s.log}); err != nil {
 		return err
 	}
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
@@ -202,31 +185,9 @@ func (s *Scheduler) save(ctx context.Context, set series, now time.Time) error {
 	if err := s.source.Verify(bufio.NewReader(f)); err != nil {
 		return fmt.Errorf("the new snapshot is corrupt: %w", err)
 	}
-	if err := disk.Commit(f, set.path(now), nil); err != nil {
+	if err := shelf.add(f, now); err != nil {
 		return err
 	}
-	s.log.Info("backup saved and verified", "file", set.path(now))
+	s.log.Debug("backup saved and verified", "file", shelf.own[0].Path)
 	return nil
-}
-
-// series are the backups of one server and cluster. Other files in the directory are left alone.
-type series struct{ dir, prefix string }
-
-func (s series) path(t time.Time) string {
-	return filepath.Join(s.dir, s.prefix+t.Format(timeLayout)+suffix)
-}
-
-// list returns the times of the backups, the oldest first.
-func (s series) list() (times []time.Time, err error) {
-	if err := os.MkdirAll(s.dir, 0o700); err != nil {
-		return nil, err
-	}
-	entries, err := os.ReadDir(s.dir)
-	for _, e := range entries {
-		stamp := strings.TrimSuffix(strings.TrimPrefix(e.Name(), s.prefix), suffix)
-		if t, err := time.Parse(timeLayout, stamp); err == nil && e.Name() == filepath.Base(s.path(t)) {
-			times = append(times, t)
-		}
-	}
-	return times, err
 }

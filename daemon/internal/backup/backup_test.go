@@ -1,7 +1,9 @@
 package backup
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"os"
@@ -15,28 +17,41 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
+// source saves its content as JSON, padded to size bytes.
 type source struct {
 	cluster          string
+	size             atomic.Int64
 	corrupt, lagging atomic.Bool
+	content          atomic.Pointer[Content]
 }
 
-func (s *source) ClusterID() (string, error) {
+func (s *source) ClusterID() string { return s.cluster }
+
+func (s *source) Content() (Content, error) {
 	if s.lagging.Load() {
-		return "", ErrNotCurrent
+		return Content{}, ErrNotCurrent
 	}
-	return s.cluster, nil
+	return *cmp.Or(s.content.Load(), new(Content)), nil
 }
 
 func (s *source) Save(_ context.Context, w io.Writer) error {
-	_, err := io.WriteString(w, "state")
+	content, _ := s.Content()
+	content.Restores = 0
+	text, _ := json.Marshal(content)
+	_, err := w.Write(append(text, strings.Repeat(" ", max(0, int(s.size.Load())-len(text)))...))
 	return err
 }
 
 func (s *source) Verify(r io.Reader) error {
-	if data, _ := io.ReadAll(r); string(data) != "state" || s.corrupt.Load() {
+	if _, err := s.Read(r); err != nil || s.corrupt.Load() {
 		return errors.New("bad checksum")
 	}
 	return nil
+}
+
+func (*source) Read(r io.Reader) (c Content, err error) {
+	err = json.NewDecoder(r).Decode(&c)
+	return c, err
 }
 
 func TestIsPrivateTmp(t *testing.T) {

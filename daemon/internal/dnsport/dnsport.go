@@ -17,6 +17,7 @@ import (
 
 	"berth/internal/backoff"
 	"berth/internal/datadir"
+	"berth/internal/host/hostdns"
 	"berth/internal/host/sockets"
 	"berth/internal/problems"
 	"berth/internal/signal"
@@ -99,7 +100,7 @@ func (g *Guard) Filter(wanted, bound []string) []string {
 
 func onPort(addr string) (netip.Addr, bool) {
 	ap, err := netip.ParseAddrPort(addr)
-	return ap.Addr(), err == nil && ap.Port() == port
+	return ap.Addr(), err == nil && ap.Port() == port && ap.Addr() != hostdns.OwnAddr // which is no other program's
 }
 
 func (g *Guard) scopeOf(ip netip.Addr) scope {

@@ -50,6 +50,7 @@ func (r *reader) register(in *registration) error {
 
 func (r *reader) node(in *registration) {
 	modified := cmp.Or(in.ModifyIndex, r.Index) // older versions save nodes without indexes
+	r.current.Datacenter = in.Datacenter
 	r.instances = map[string]*berth.ServiceInstance{}
 	r.Nodes = append(r.Nodes, &berth.NodeServices{Node: &berth.Node{
 		ID: in.ID, Name: in.Node, Address: in.Address, Datacenter: in.Datacenter,

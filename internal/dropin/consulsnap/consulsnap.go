@@ -40,6 +40,8 @@ type Record struct {
 	Kind string
 	Size int    // bytes
 	Key  string // of a KVS record
+
+	Datacenter string // of a record that registers a node
 }
 
 // Detect reports whether r is at the start of Consul's state. It consumes nothing.

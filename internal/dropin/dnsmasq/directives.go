@@ -133,7 +133,7 @@ var ignored = map[string]string{
 	"ignore-address":                "berth takes the first valid response; bogus-nxdomain removes an address",
 	"dumpfile":                      "use tcpdump, or log-queries",
 	"test help version":             "it belongs on dnsmasq's command line",
-	"do-0x20-encode no-0x20-encode": "berth finds out which upstreams keep the case of names",
+	"do-0x20-encode no-0x20-encode": "names are forwarded in the client's letter case",
 	"add-subnet add-mac add-cpe-id umbrella": "berth tells upstreams nothing about the client, " +
 		"so their policies for single clients do not apply",
 	"ipset nftset conntrack":     "berth does not touch the firewall, so sets and marks stay empty",

@@ -80,6 +80,24 @@ func (d *Domains) Matches(name string, qtype uint16) iter.Seq[Match] {
 	}
 }
 
+// Forwarded yields the plain domains that have servers of their own, in order.
+func (c *Config) Forwarded() iter.Seq2[string, []string] {
+	var domains []string
+	for pattern, r := range c.Domains.rules {
+		if r.group > 0 && pattern != anyName && pattern != plainName && !strings.HasPrefix(pattern, "*") {
+			domains = append(domains, pattern)
+		}
+	}
+	slices.Sort(domains)
+	return func(yield func(string, []string) bool) {
+		for _, domain := range domains {
+			if !yield(domain, c.Groups[c.Domains.rules[domain].group-1].Servers) {
+				return
+			}
+		}
+	}
+}
+
 // matching yields the rules for a name, the longest pattern first.
 func (d *Domains) matching(name string) iter.Seq2[string, *rule] {
 	return func(yield func(string, *rule) bool) {

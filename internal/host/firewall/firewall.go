@@ -46,14 +46,19 @@ type Set []firewall
 
 // Find returns the active firewalls. One that cannot be listed is missing.
 func Find(run Run) Set {
-	found := findUFW(run)
-	if found == nil { // otherwise the rules of iptables are ufw's
-		found = findIptables(run)
+	// The kernel has two filters for iptables, and the program of that name manages only one of them.
+	onNftables, other := "iptables", Set(nil)
+	if version, _ := run("iptables", "-V"); strings.Contains(version, "legacy") {
+		onNftables = "iptables-nft"
+		other = findIptables(run, onNftables)
+	} else if tables, _ := run("cat", "/proc/net/ip_tables_names"); strings.Contains(tables, "filter") { // listing would create it
+		other = findIptables(run, "iptables-legacy")
 	}
-	return slices.Concat(found, findFirewalld(run), findNftables(run))
+	return slices.Concat(findUFW(run), findFirewalld(run), findIptables(run, "iptables"), other, findNftables(run, onNftables))
 }
 
-// Allow returns the commands that add the rules, indented and ready for a shell. It is "" for an empty set.
+// Allow returns the commands that add the rules, indented and ready for a shell. Lines for a file come last, under a
+// heading that says so. It is "" for an empty set.
 func (s Set) Allow(rules ...Rule) string {
 	var lines []string
 	for _, f := range s {

@@ -3,6 +3,7 @@ package firewall
 import (
 	"errors"
 	"net/netip"
+	"os"
 	"strings"
 	"testing"
 
@@ -30,12 +31,47 @@ var query = Rule{
 	To: netip.MustParseAddr("172.17.0.1"), Protocol: "udp", Port: 53,
 }
 
+func withoutHeadings(text string) (lines []string) {
+	for line := range strings.Lines(text) {
+		if line = strings.TrimSpace(line); line[0] != '#' {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
+func TestMain(m *testing.M) {
+	nftFiles = nil // the machine's
+	m.Run()
+}
+
+func TestAllow_TheFileGetsOnlyItsOwnChains(t *testing.T) {
+	dir := t.TempDir()
+	nftFiles = []string{dir + "/missing.conf", dir + "/main.conf"}
+	defer func() { nftFiles = nil }()
+	own, other := table("inet site", "in", "drop"), table("inet ban", "in", "drop")
+	for name, text := range map[string]string{
+		"/main.conf": "# table inet ban {\ninclude \"" + dir + "/*.conf\"\n", "/site.conf": own,
+	} {
+		testutil.NoError(t, os.WriteFile(dir+name, []byte(text), 0o600))
+	}
+	text := Find(outputs(map[string]string{"nft list ruleset": own + other})).Allow(query)
+	forShell, forFile, _ := strings.Cut(text, "at the end of "+dir+"/main.conf\n")
+	testutil.Equal(t, len(withoutHeadings(forShell)), 2)
+	testutil.Equal(t, withoutHeadings(forFile), []string{
+		"add table inet site; add chain inet site in",
+		`insert rule inet site in iifname "br-*" ip daddr 172.17.0.1 udp dport 53 accept`,
+	})
+}
+
 func TestFind_OnlyWhatCanDropInput(t *testing.T) {
 	const (
 		iptables, input, ufw, nft = "iptables -w -S", "iptables -w -S INPUT", "iptables -w -S ufw-user-input", "nft list ruleset"
 
-		nftRule  = ` iifname "br-*" ip daddr 172.17.0.1 udp dport 53 accept'`
-		richRule = "--zone=dmz --add-rich-rule='rule family=ipv4 source address=172.18.0.0/16 " +
+		ufwChains = "-N ufw-user-input\n-A INPUT -j ufw-before-input\n-A ufw-before-input -j DROP\n"
+		insert    = " -I INPUT -i br-+ -d 172.17.0.1 -p udp --dport 53 -j ACCEPT"
+		nftRule   = ` iifname "br-*" ip daddr 172.17.0.1 udp dport 53 accept'`
+		richRule  = "--zone=dmz --add-rich-rule='rule family=ipv4 source address=172.18.0.0/16 " +
 			"destination address=172.17.0.1 port port=53 protocol=udp accept'"
 	)
 	for name, c := range map[string]struct {
@@ -46,10 +82,23 @@ func TestFind_OnlyWhatCanDropInput(t *testing.T) {
 			iptables: "-P INPUT ACCEPT\n-P FORWARD DROP\n-A DOCKER -j DROP\n", nft: table("inet filter", "input", "accept"),
 		}, nil},
 		"ufw, seen by three programs": {map[string]string{
-			ufw: "", input: "", iptables: "-P INPUT DROP\n", nft: table("ip filter", "INPUT", "drop"),
+			ufw: "", input: "", iptables: "-P INPUT DROP\n" + ufwChains + "-A INPUT -j DROP\n", nft: table("ip filter", "INPUT", "drop"),
 		}, []string{"ufw allow in on br-+ to 172.17.0.1 port 53 proto udp"}},
+		"a drop before ufw": {map[string]string{ufw: "", iptables: "-A INPUT -p udp -j DROP\n" + ufwChains},
+			[]string{"ufw allow in on br-+ to 172.17.0.1 port 53 proto udp", "iptables" + insert}},
+		"legacy rules beside iptables-nft": {map[string]string{
+			"cat /proc/net/ip_tables_names": "nat\nfilter\n", "iptables-legacy -w -S": "-P INPUT DROP\n",
+		}, []string{"iptables-legacy" + insert}},
+		"rules of iptables-nft beside legacy ones": {map[string]string{
+			"iptables -V": "iptables v1.8.9 (legacy)", input: "", nft: table("ip filter", "INPUT", "drop"),
+			"iptables-nft -w -S": "-P INPUT DROP\n", "iptables-nft -w -S INPUT": "",
+		}, []string{"iptables-nft" + insert}},
+		"a zone for the bridge's subnet": {map[string]string{
+			"systemctl --quiet is-active firewalld.service": "",
+			"firewall-cmd --get-active-zones":               "docker\n  interfaces: br-0123456789ab\ndmz\n  sources: 172.16.0.0/12\n",
+		}, []string{"firewall-cmd " + richRule, "firewall-cmd --permanent " + richRule}},
 		"a drop two chains down": {map[string]string{iptables: "-A INPUT -j a\n-A a -j a\n-A a -g b\n-A b -j DROP\n"},
-			[]string{"iptables -I INPUT -i br-+ -d 172.17.0.1 -p udp --dport 53 -j ACCEPT"}},
+			[]string{"iptables" + insert}},
 		"several tables": {map[string]string{
 			nft: table("ip filter", "INPUT", "drop") + table("ip6 six", "in", "drop") + table("inet site", "in", "drop"),
 		}, []string{"nft 'insert rule ip filter INPUT" + nftRule, "nft 'insert rule inet site in" + nftRule}},
@@ -61,8 +110,7 @@ func TestFind_OnlyWhatCanDropInput(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			text := Find(outputs(c.host)).Allow(query, query)
-			_, commands, _ := strings.Cut(text, "\n    ")
-			testutil.Equal(t, commands, strings.Join(c.want, "\n    "))
+			testutil.Equal(t, withoutHeadings(text), c.want)
 			testutil.Equal(t, text == "", c.want == nil)
 		})
 	}

@@ -3,6 +3,9 @@ package firewall
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 
@@ -19,19 +22,28 @@ func findFirewalld(run Run) Set {
 		defaultZone, _ := run("firewall-cmd", "--get-default-zone")
 		return parseZones(active), strings.TrimSpace(defaultZone)
 	})
+	denies := map[string]bool{} // by zone
 	return Set{{"firewalld; for now and for later boots", func(r Rule) (commands []string) {
 		zones, defaultZone := readZones()
-		zone := cmp.Or(zones[r.Interface], defaultZone, "public")
+		zone := cmp.Or(zoneOfSource(zones, r.Subnet), zones[r.Interface], defaultZone, "public")
+		if _, known := denies[zone]; !known {
+			rules, _ := run("firewall-cmd", "--zone="+zone, "--list-rich-rules")
+			denies[zone] = nftDrop.MatchString(rules)
+		}
 		for _, protocol := range r.protocols() {
+			rule := richRule(r, protocol, zone)
+			if denies[zone] { // at equal priority, rules that deny come first. Versions before 0.7 have no priorities.
+				rule = strings.Replace(rule, "rule", "rule priority=-32768", 1)
+			}
 			// Two commands, since a reload would also drop the administrator's runtime rules.
-			add := "--zone=" + plain.Shell(zone) + " --add-rich-rule=" + plain.Shell(richRule(r, protocol, zone))
+			add := "--zone=" + plain.Shell(zone) + " --add-rich-rule=" + plain.Shell(rule)
 			commands = append(commands, "firewall-cmd "+add, "firewall-cmd --permanent "+add)
 		}
 		return commands
 	}}}
 }
 
-// parseZones returns the zone of each interface in the output of --get-active-zones.
+// parseZones returns the zone of each interface and source in the output of --get-active-zones.
 func parseZones(text string) map[string]string {
 	zones, zone := map[string]string{}, ""
 	for line := range strings.Lines(text) {
@@ -39,13 +51,23 @@ func parseZones(text string) map[string]string {
 		case len(words) == 0:
 		case line[0] != ' ':
 			zone = words[0]
-		case words[0] == "interfaces:":
+		case words[0] == "interfaces:" || words[0] == "sources:":
 			for _, iface := range words[1:] {
 				zones[iface] = zone
 			}
 		}
 	}
 	return zones
+}
+
+// zoneOfSource returns the zone that has the subnet as a source, which counts before the interface, or "".
+func zoneOfSource(zones map[string]string, subnet netip.Prefix) string {
+	for _, text := range slices.Sorted(maps.Keys(zones)) {
+		if source, err := netip.ParsePrefix(text); err == nil && source.Contains(subnet.Addr()) && source.Bits() <= subnet.Bits() {
+			return zones[text]
+		}
+	}
+	return ""
 }
 
 // richRule names the source, since a rich rule cannot name an interface and the zone may also have the LAN's.

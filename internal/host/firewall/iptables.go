@@ -2,6 +2,7 @@ package firewall
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"berth/internal/text/plain"
@@ -37,13 +38,36 @@ func findUFW(run Run) Set {
 	}}}
 }
 
-func findIptables(run Run) Set {
-	rules, err := run("iptables", "-w", "-S")
-	// INPUT_ZONES is a chain of firewalld's iptables backend.
-	if err != nil || strings.Contains(rules, "-N INPUT_ZONES") || !chainDrops(rules, "INPUT", map[string]bool{}) {
+// findIptables finds the rules that the administrator has added with program, beside those of ufw and firewalld.
+func findIptables(run Run, program string) Set {
+	rules, err := run(program, "-w", "-S")
+	if err != nil || !chainDrops(beforeFrontend(rules), "INPUT", map[string]bool{}) {
 		return nil
 	}
-	return Set{{"iptables; also add these to the rules that are loaded at boot", iptablesCommands}}
+	heading := program + "; for now: save the rules afterwards, for example with netfilter-persistent"
+	return Set{{heading, func(r Rule) []string { return iptablesCommands(program, r) }}}
+}
+
+// frontendJump is where INPUT hands packets to ufw, or to firewalld with its iptables backend.
+var frontendJump = regexp.MustCompile(`(?m)^-A INPUT -j (ufw-before-input|INPUT_ZONES)$`)
+
+// beforeFrontend removes the rules that cannot drop a packet which a front end accepts: those of INPUT after the jump to
+// it, the policy, and those for packets that belong to no connection.
+func beforeFrontend(rules string) (kept string) {
+	// A disabled ufw leaves its jump behind.
+	active := strings.Contains(rules, "-N ufw-user-input") || strings.Contains(rules, "-N INPUT_ZONES")
+	if !active || !frontendJump.MatchString(rules) {
+		return rules
+	}
+	passed := false
+	for line := range strings.Lines(rules) {
+		passed = passed || frontendJump.MatchString(line)
+		if !(passed && strings.HasPrefix(line, "-A INPUT ")) && !strings.HasPrefix(line, "-P INPUT ") &&
+			!strings.Contains(line, "--ctstate INVALID ") {
+			kept += line
+		}
+	}
+	return kept
 }
 
 // chainDrops reports whether a chain in the output of `iptables -S`, or one that it leads to, can drop a packet.
@@ -66,11 +90,11 @@ func chainDrops(rules, chain string, seen map[string]bool) bool {
 	return false
 }
 
-func iptablesCommands(r Rule) (commands []string) {
-	command := "iptables -I INPUT"
+func iptablesCommands(program string, r Rule) (commands []string) {
 	if r.To.Is6() {
-		command = "ip6tables -I INPUT"
+		program = strings.Replace(program, "ip", "ip6", 1)
 	}
+	command := program + " -I INPUT"
 	if r.Interface != "" {
 		command += " -i " + iptablesInterface(r)
 	}

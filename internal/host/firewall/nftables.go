@@ -3,6 +3,7 @@ package firewall
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"berth/internal/text/plain"
@@ -18,39 +19,45 @@ var (
 type nftChain struct{ family, table, name string }
 
 // findNftables finds the input chains of tables that drop packets. An accept ends only its own chain, so each needs the rule.
-func findNftables(run Run) Set {
+// iptables is the program that manages the kernel's nftables in the syntax of iptables.
+func findNftables(run Run, iptables string) Set {
 	ruleset, _ := run("nft", "list", "ruleset") // no nft: no tables
 	var chains []nftChain
 	for _, table := range nftTable.FindAllStringSubmatch(ruleset, -1) {
 		for _, chain := range nftInputChain.FindAllStringSubmatch(table[0], -1) {
-			c := nftChain{table[1], table[2], chain[1]}
-			if nftDrop.MatchString(table[0]) && !c.hasFrontend(run) {
-				chains = append(chains, c)
+			if nftDrop.MatchString(table[0]) && table[2] != "firewalld" {
+				chains = append(chains, nftChain{table[1], table[2], chain[1]})
 			}
 		}
 	}
-	if chains == nil {
-		return nil
-	}
-	const heading = "nftables; also add these to the file that is loaded at boot, such as /etc/nftables.conf"
-	return Set{{heading, func(r Rule) (commands []string) {
-		for _, c := range chains {
-			commands = append(commands, c.commands(r)...)
+	forFile, others := findNftFile(chains)
+	var found Set
+	for _, c := range chains {
+		if c.belongsTo(iptables, run) {
+			continue
 		}
-		return commands
-	}}}
+		heading := "nftables; for now"
+		if slices.Contains(others, c) {
+			heading += ", and again whenever the table " + c.table + " is made"
+		}
+		found = append(found, firewall{heading, func(r Rule) []string {
+			return plain.Each(c.statements(r), func(s string) string { return "nft " + plain.Shell(s) })
+		}})
+	}
+	return append(found, forFile...)
 }
 
-// hasFrontend reports whether the chain belongs to firewalld or iptables, which a native rule would break.
-func (c nftChain) hasFrontend(run Run) bool {
+// belongsTo reports whether iptables manages the chain, which a native rule would break.
+func (c nftChain) belongsTo(iptables string, run Run) bool {
 	if c.family == "inet" || c.table != "filter" || c.name != "INPUT" {
-		return c.table == "firewalld"
+		return false
 	}
-	_, err := run("iptables", "-w", "-S", "INPUT") // fails for a chain with native rules
+	_, err := run(iptables, "-w", "-S", "INPUT") // fails for a chain with native rules
 	return err == nil
 }
 
-func (c nftChain) commands(r Rule) (commands []string) {
+// statements are in the syntax of a file. They put the rule before the chain's others.
+func (c nftChain) statements(r Rule) (statements []string) {
 	var match []string
 	if r.onDockerBridge() {
 		match = append(match, `iifname "br-*"`)
@@ -72,7 +79,7 @@ func (c nftChain) commands(r Rule) (commands []string) {
 		if r.Port != 0 {
 			words = append(words, fmt.Sprint(protocol, " dport ", r.Port))
 		}
-		commands = append(commands, "nft "+plain.Shell(strings.Join(words, " ")+" accept"))
+		statements = append(statements, strings.Join(words, " ")+" accept")
 	}
-	return commands
+	return statements
 }

@@ -32,6 +32,7 @@ const (
 // bridgeProbe is what containers must reach on their own host.
 type bridgeProbe struct {
 	dns       netip.AddrPort
+	via       netip.AddrPort // where the queries go: dns, or its stand-in
 	domain    string
 	firewalls firewall.Set
 	future    bool // also probe a network like those that do not exist yet
@@ -98,7 +99,7 @@ func (h *Host) probeBridges(ctx context.Context, p bridgeProbe) (*bridgeReport, 
 }
 
 // isProbed reports whether a sandbox, which has only IPv4, reaches this host at ip.
-func isProbed(ip netip.Addr) bool { return ip.Is4() && ip.IsGlobalUnicast() && sockets.IsHost(ip) }
+func isProbed(ip netip.Addr) bool { return ip.Is4() && !ip.IsLoopback() && sockets.IsHost(ip) }
 
 func (p bridgeProbe) run(ctx context.Context, s *sandbox) bridgeResult {
 	r := bridgeResult{bridge: s.bridge}
@@ -106,7 +107,7 @@ func (p bridgeProbe) run(ctx context.Context, s *sandbox) bridgeResult {
 	ports.Go(func() { r.hostClosed, r.unreached = p.closedPorts(ctx, s) })
 	for _, network := range []string{"udp", "tcp"} {
 		r.dnsDropped = !s.succeeds(ctx, func(ctx context.Context) error {
-			a, err := ask(ctx, network, p.dns, localName(p.domain))
+			a, err := ask(ctx, network, p.via, localName(p.domain))
 			r.dnsRefused = a.rcode == dnsmessage.RCodeRefused
 			return err
 		})

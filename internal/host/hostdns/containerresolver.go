@@ -20,7 +20,7 @@ type ContainerResolver struct {
 	}
 	hostSearch []string
 	hostAddrs  []netip.Addr
-	bridge     string // docker0's address
+	bridge     string // berth's address for containers
 	record     record // zero without an installation
 }
 
@@ -38,9 +38,9 @@ func (h *Host) ContainerResolver(domain string) *ContainerResolver {
 		if !a.Addr.IsLoopback() { // in a container, that is the container itself
 			c.hostAddrs = append(c.hostAddrs, a.Addr)
 		}
-		if a.Interface == "docker0" && a.Addr.Is4() {
-			c.bridge = a.Addr.String()
-		}
+	}
+	if ip := h.standIn(OwnAddr); ip.IsValid() {
+		c.bridge = ip.String()
 	}
 	return c
 }

@@ -13,7 +13,7 @@ import (
 // agent's HTTP port, which tells it from other agents here; 0 if unknown.
 func (h *Host) StopWarning(ctx context.Context, api uint16) string {
 	list := h.agentSockets(ctx, api)
-	if len(list) == 0 {
+	if r, _ := h.loadRecord(); len(list) == 0 || h.standbyRuns(r) {
 		return ""
 	}
 	only := func(servers []containerServer) bool {

@@ -20,6 +20,11 @@ type facts struct {
 	owner   string // the mode for the program that writes the file
 	why     string // how that program was recognised
 	docker0 netip.Addr
+
+	// Set by beneath, which also makes entry and stub those without berth.
+	old         *record // nil: berth is not installed
+	connected   bool    // the host's queries reach berth
+	sameServers bool    // nobody has named other servers since
 }
 
 // look collects the facts; it changes nothing.
@@ -31,12 +36,18 @@ func (h *Host) look() (*facts, error) {
 	}
 	f.stub = readStub(h.follow(resolvConf))
 	f.owner, f.why = h.owner(f)
+	f.docker0 = h.docker0()
+	return f, nil
+}
+
+// docker0 returns the address of Docker's default bridge, if there is one. After a rollback it has OwnAddr too.
+func (h *Host) docker0() (ip netip.Addr) {
 	for _, a := range h.addrs() {
-		if a.Addr.Is4() && a.Interface == "docker0" {
-			f.docker0 = a.Addr
+		if a.Addr.Is4() && a.Interface == "docker0" && a.Addr != OwnAddr {
+			ip = a.Addr
 		}
 	}
-	return f, nil
+	return ip
 }
 
 // follow resolves a symbolic link below Root, where an absolute target is below Root, too.

@@ -33,19 +33,31 @@ func (p *plan) docker() error {
 		return err
 	}
 	value, _ := json.Marshal([]string{bridge.String()})
-	old := doc.values["dns"]
-	if old != nil && equalJSON(old, value) {
+	now := doc.values["dns"]
+	old, ours := now, false
+	if earlier := p.f.old.change(daemonJSON).Pointers; len(earlier) > 0 && equalJSON(now, earlier[0].After) {
+		old, ours = earlier[0].Before, true
+	}
+	if equalJSON(old, value) {
 		return nil
 	}
-	if former, _, _ := p.h.dockerServers(); len(former) > 0 {
+	former, _, _ := p.h.dockerServers()
+	if len(former) > 0 && !ours && !p.namesBerth(former) {
 		p.notes = append(p.notes, "containers ask "+strings.Join(former, ", ")+" so far: to keep "+
 			"what only those servers know or block, name them in the agent's recursors")
 	}
-	doc.set("dns", value)
-	if err := p.write(daemonJSON, string(doc.bytes(before.Data)), modeFile); err != nil {
+	text := before.Data
+	if p.dockerChanges = !equalJSON(now, value); p.dockerChanges {
+		doc.set("dns", value)
+		text = doc.bytes(before.Data)
+	}
+	if err := p.write(daemonJSON, string(text), modeFile); err != nil {
 		return err
 	}
 	p.changes[len(p.changes)-1].Pointers = []changedValue{{Pointer: "/dns", Before: old, After: value}}
+	if !p.dockerChanges {
+		return nil
+	}
 	if p.hasDockerValidate() {
 		p.run([]string{"dockerd", "--validate", "--config-file", p.h.path(daemonJSON)}, nil, "")
 	}
@@ -61,9 +73,16 @@ func (p *plan) docker() error {
 		p.notes = append(p.notes, restart+`: that stops the running containers; with "live-restore": true in `+
 			daemonJSON+", and systemctl reload docker before, they go on", recreate)
 	}
-	p.notes = append(p.notes, "containers that ask berth resolve names only while an agent runs: "+
-		"run berth host uninstall before you stop it for good")
+	if p.o.unit == nil {
+		p.notes = append(p.notes, "containers that ask berth resolve names only while an agent runs: "+
+			"run berth host uninstall before you stop it for good")
+	}
 	return nil
+}
+
+// namesBerth reports whether a list of servers is just one of berth's addresses for containers.
+func (p *plan) namesBerth(servers []string) bool {
+	return len(servers) == 1 && (servers[0] == p.o.Bridge.String() || servers[0] == p.f.docker0.String())
 }
 
 // checkEngine says why the running dockerd would not use the servers in file.

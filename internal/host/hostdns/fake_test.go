@@ -2,6 +2,7 @@ package hostdns
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -29,6 +30,8 @@ type fakeDNS struct {
 	mu    sync.Mutex // guards names and fail
 	names map[string]string
 	fail  dnsmessage.RCode
+
+	unknown dnsmessage.RCode // replaces NXDOMAIN; also guarded by mu
 }
 
 func newFakeDNS(t *testing.T, names map[string]string) *fakeDNS {
@@ -99,7 +102,7 @@ func (f *fakeDNS) reply(packet []byte) []byte {
 			Body:   &dnsmessage.AResource{A: netip.MustParseAddr(ip).As4()},
 		}}
 	default:
-		m.RCode = dnsmessage.RCodeNameError
+		m.RCode = cmp.Or(f.unknown, dnsmessage.RCodeNameError)
 	}
 	out, _ := m.Pack()
 	return out

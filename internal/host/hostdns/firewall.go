@@ -10,6 +10,7 @@ import (
 
 	"berth/internal/host/firewall"
 	"berth/internal/host/sockets"
+	"berth/internal/problems"
 )
 
 func (h *Host) firewalls(ctx context.Context) firewall.Set {
@@ -76,22 +77,25 @@ func (p bridgeProbe) report(results []bridgeResult) *bridgeReport {
 		}
 	}
 	if answered.rules != nil {
-		queries = append(queries, finding{fine, fmt.Sprintf("%s reach berth at %s", answered.clients(), dns), ""})
+		queries = append(queries, finding{level: fine, text: fmt.Sprintf("%s reach berth at %s", answered.clients(), dns)})
 	}
 	if dropped.rules != nil {
-		queries = append(queries, finding{bad, fmt.Sprintf("a firewall blocks the DNS queries of %s", dropped.clients()),
-			dropped.remedy(found, dns.String()+", by UDP and TCP")})
+		queries = append(queries, finding{level: bad, kind: problems.KindFirewallDNS,
+			text: "a firewall blocks the DNS queries of " + dropped.clients(),
+			fix:  dropped.remedy(found, dns.String()+", by UDP and TCP")})
 	}
 	if refused.rules != nil {
-		queries = append(queries, finding{bad, "berth refuses the queries of " + refused.clients(),
-			"add their subnets, such as " + refused.rules[0].Subnet.String() + ", to dns_config.allow_from"})
+		queries = append(queries, finding{level: bad, kind: problems.KindFirewallDNS,
+			text: "berth refuses the queries of " + refused.clients(),
+			fix:  "add their subnets, such as " + refused.rules[0].Subnet.String() + ", to dns_config.allow_from"})
 	}
 	if closed.rules != nil {
 		// Docker hands such connections to docker-proxy, so they are input too, unlike those from other hosts.
-		f := finding{warn, "a firewall may keep " + closed.clients() + " from the services of this host",
-			closed.remedy(found, closed.rules[0].To.String()+" on all ports, or at least on the published ones")}
+		f := finding{level: warn, kind: problems.KindFirewall, note: true, // the administrator may have opened only some ports
+			text: "a firewall may keep " + closed.clients() + " from the services of this host",
+			fix:  closed.remedy(found, closed.rules[0].To.String()+" on all ports, or at least on the published ones")}
 		if slices.Sort(unreached); unreached != nil {
-			f.level = bad
+			f.level, f.note = bad, false
 			f.text = fmt.Sprintf("a firewall keeps %s from this host's services at %s",
 				closed.clients(), strings.Join(slices.Compact(unreached), ", "))
 		}
@@ -101,16 +105,18 @@ func (p bridgeProbe) report(results []bridgeResult) *bridgeReport {
 }
 
 func untested(where string, why error) finding {
-	return finding{warn, fmt.Sprintf("no query was sent from %s, which a firewall may block: %v", where, why), ""}
+	return finding{level: warn, note: true,
+		text: fmt.Sprintf("no query was sent from %s, which a firewall may block: %v", where, why)}
 }
 
 // examineBridges finds out whether containers, also those of future networks, reach berth at dns and this host's services.
 func (h *Host) examineBridges(ctx context.Context, dns netip.AddrPort, domain string) *bridgeReport {
-	if !isProbed(dns.Addr()) {
+	via := netip.AddrPortFrom(h.standIn(dns.Addr()), dns.Port())
+	if !isProbed(via.Addr()) {
 		return new(bridgeReport)
 	}
 	found := h.firewalls(ctx)
-	report, err := h.probeBridges(ctx, bridgeProbe{dns: dns, domain: domain, firewalls: found, future: len(found) > 0})
+	report, err := h.probeBridges(ctx, bridgeProbe{dns: dns, via: via, domain: domain, firewalls: found, future: len(found) > 0 && !h.OnlyLook})
 	if err != nil {
 		return &bridgeReport{queries: []finding{untested("Docker's networks", err)}}
 	}
@@ -120,10 +126,11 @@ func (h *Host) examineBridges(ctx context.Context, dns netip.AddrPort, domain st
 // checkBridges stops an installation that would leave containers without DNS. Closed ports of services do not stop it,
 // since it does not make them worse.
 func (p *plan) checkBridges(ctx context.Context) error {
-	if !p.o.Docker {
+	at, ok := p.containerListener()
+	if !ok || !p.o.Docker && !p.f.docker0.IsValid() {
 		return nil
 	}
-	report := p.h.examineBridges(ctx, netip.AddrPortFrom(p.o.Bridge, p.h.port()), p.o.Domain)
+	report := p.h.examineBridges(ctx, at, p.o.Domain)
 	if ctx.Err() != nil {
 		return errors.New("interrupted, and nothing was changed")
 	}
@@ -148,8 +155,11 @@ func (p *plan) checkBridges(ctx context.Context) error {
 // ContainerRules returns the firewall rules that an installation would ask for, each group with its reason, or "".
 func ContainerRules(ctx context.Context, advertised netip.Addr) (text string) {
 	h := &Host{Instances: func(context.Context) (netip.Addr, []netip.AddrPort) { return advertised, nil }}
-	dns := netip.AddrPortFrom(sockets.FirstIPv4("docker0").Addr(), h.port())
-	report := h.examineBridges(ctx, dns, h.installedDomain())
+	dns := sockets.FirstIPv4("docker0").Addr()
+	if h.supervisor(ctx) != nil {
+		dns = OwnAddr
+	}
+	report := h.examineBridges(ctx, netip.AddrPortFrom(dns, h.port()), h.installedDomain())
 	if report.requests == nil { // a failed query alone proves no firewall: the agent may not have port 53 yet
 		return ""
 	}
@@ -159,30 +169,6 @@ func ContainerRules(ctx context.Context, advertised netip.Addr) (text string) {
 		}
 	}
 	return text
-}
-
-// Blocked says what this host's firewall keeps the containers of its present networks from, or "". It probes only as root,
-// and only if they query the agent that has the HTTP port api.
-func (h *Host) Blocked(ctx context.Context, api uint16) (why, remedy string, noDNS bool) {
-	dns, ok := h.containerDNS()
-	if !ok || h.uid() != 0 || !h.berthAt(h.agentSockets(ctx, api), dns.Addr()) {
-		return "", "", false
-	}
-	found := h.firewalls(ctx)
-	if len(found) == 0 {
-		return "", "", false
-	}
-	report, err := h.probeBridges(ctx, bridgeProbe{dns: dns, domain: h.installedDomain(), firewalls: found})
-	if err != nil {
-		return "", "", false
-	}
-	var texts, fixes []string
-	for _, f := range report.all() {
-		if f.isBad() {
-			texts, fixes = append(texts, f.text), append(fixes, f.fix)
-		}
-	}
-	return strings.Join(texts, "; "), strings.Join(fixes, "\n  and "), report.noDNS()
 }
 
 // containerDNS returns the first server in daemon.json, if that is on this host.

@@ -43,6 +43,9 @@ func (h *Host) Granted(ip netip.Addr) bool {
 		return err == nil && (ip.IsLoopback() || slices.Contains(h.addrs(), Address{"docker0", ip}))
 	}
 	servers := h.installedDockerServers(r)
+	if len(servers) > 0 && servers[0] == OwnAddr.String() { // older containers, and those with a server of their own
+		return r.Mode != Docker && r.Address == at || slices.Contains(r.HandedOver, netip.AddrPortFrom(ip, h.port()))
+	}
 	return r.Mode != Docker && r.Address == at || len(servers) > 0 && servers[0] == ip.String()
 }
 
@@ -65,7 +68,11 @@ func (p *plan) grant(ctx context.Context) (revoke func(), err error) {
 	h := p.h
 	free := func() (addrs []string) {
 		list := sockets.Listening(h.Root, h.port())
-		for _, at := range p.listeners() {
+		wanted := p.listeners()
+		if p.o.Docker && p.o.Bridge == OwnAddr && p.f.docker0.IsValid() {
+			wanted = append(wanted, netip.AddrPortFrom(p.f.docker0, h.port()))
+		}
+		for _, at := range wanted {
 			taken := slices.ContainsFunc(list, func(s sockets.Socket) bool { return answers(s, at) })
 			if at.Port() == h.port() && !taken {
 				addrs = append(addrs, at.String())
@@ -89,7 +96,7 @@ func (p *plan) grant(ctx context.Context) (revoke func(), err error) {
 		_ = backoff.Sleep(wait, 100*time.Millisecond)
 	}
 	p.handedOver = slices.DeleteFunc(h.bound(), func(at netip.AddrPort) bool {
-		return slices.Contains(before, at)
+		return slices.Contains(before, at) || at.Addr() == OwnAddr
 	})
 	return func() {
 		_ = os.Remove(path)

@@ -54,6 +54,9 @@ type Host struct {
 	Settle time.Duration    // how long the new resolver may take until it works; 0 is 5 s
 	Now    func() time.Time // nil: time.Now
 
+	// OnlyLook keeps examinations from creating a Docker network for their probes.
+	OnlyLook bool
+
 	// Warnings asks the agent for the warnings of `berth health` about port 53. It may be nil.
 	Warnings func(ctx context.Context) []string
 	// Recursors asks the agent for the upstreams that its configuration names. It may be nil.

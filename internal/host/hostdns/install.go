@@ -1,6 +1,7 @@
 package hostdns
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,45 +15,42 @@ import (
 	"berth/internal/host/sockets"
 )
 
-// Install makes berth the host's resolver. It changes nothing before the agent has answered and the user has agreed. When
-// the host does not resolve names afterwards, it undoes everything and returns errRolledBack.
+// pollEvery is how often an installation looks at what it waits for.
+const pollEvery = 100 * time.Millisecond
+
+// Install makes berth the host's resolver, or repairs and upgrades an installation. It changes nothing before the agent has
+// answered and the user has agreed. When the host does not resolve names afterwards, it undoes that and returns errRolledBack.
 func (h *Host) Install(ctx context.Context, o Options) error {
-	if err := o.fill(h.port()); err != nil {
-		return err
-	}
-	f, err := h.look()
+	f, err := h.prepare(&o)
 	if err != nil {
-		return err
-	}
-	if o.Mode == Auto {
-		o.Mode = f.owner
-		fmt.Fprintf(h.Out, "%s: %s; mode %s\n", resolvConf, f.why, o.Mode)
-	}
-	o.choose(h, f)
-	if err := o.checkPort(h.port()); err != nil {
 		return err
 	}
 	if o.Mode == Print {
 		fmt.Fprint(h.Out, snippets(o.Address, o.Domain))
 		return nil
 	}
-	if r, err := h.loadRecord(); err == nil {
-		return h.again(ctx, r, o)
-	} else if !errors.Is(err, errNotInstalled) {
-		return err
-	}
-	if err := h.checkUnrecorded(); err != nil { // berth's own files would be recorded as the originals
-		return err
-	}
+	var needsRoot error
 	if !o.DryRun && h.uid() != 0 {
-		return errors.New("installing changes files of the system and needs root: sudo berth host install; --dry-run shows the plan without")
+		needsRoot = errors.New("installing changes files of the system and needs root: sudo berth host install; --dry-run shows the plan without")
 	}
 	o.olderAgent = isOlderAgent(ctx, o)
 	p, err := h.plan(o, f)
+	if err == nil && p.inPlace() {
+		fmt.Fprintf(h.Out, "installed already in mode %s, and nothing needs repair\n", o.Mode)
+		return nil
+	}
+	if err == nil && needsRoot != nil {
+		return p.declined(needsRoot)
+	}
+	if err != nil {
+		return cmp.Or(needsRoot, err)
+	}
+	p.baseline = p.takeBaseline(ctx) // before berth answers in the place of a stopped program
+	giveBack, err := p.lendOwnAddr(ctx)
 	if err != nil {
 		return err
 	}
-	p.baseline = p.takeBaseline(ctx) // before berth answers in the place of a stopped program
+	defer giveBack()
 	revoke, err := p.grant(ctx)
 	if err != nil {
 		return err
@@ -67,30 +65,52 @@ func (h *Host) Install(ctx context.Context, o Options) error {
 		return failure
 	}
 	if !o.Yes && (h.Ask == nil || !h.Ask("Apply?")) {
-		return errors.New("you did not agree, so nothing was changed; --yes agrees beforehand")
+		return p.declined(errors.New("you did not agree, so nothing was changed; --yes agrees beforehand"))
 	}
 	return p.apply(ctx, names)
 }
 
-// again answers an installation where there is one already.
-func (h *Host) again(ctx context.Context, r *record, o Options) error {
-	if r.Phase == phaseApplying {
-		return fmt.Errorf("an earlier installation of %s did not finish; run `berth host uninstall` first", r.Installed.Format(time.DateTime))
+// declined returns why a plan is not applied. That is no error if the plan would only upgrade a working installation.
+func (p *plan) declined(why error) error {
+	old := p.f.old
+	if old == nil || old.Phase != phaseInstalled || old.Mode != p.o.Mode || len(p.h.differences(old)) > 0 {
+		return why
 	}
-	if r.withSearchDomain() != nil && len(h.differences(&record{Changes: r.resolverChanges()})) == 0 {
-		return h.updateSearch(ctx, r, o)
-	}
-	if changed := h.differences(r); len(changed) > 0 {
-		return fmt.Errorf("installed already in mode %s, but %s; run `berth host uninstall` first", r.Mode, changed[0])
-	}
-	if r.Mode != o.Mode {
-		return fmt.Errorf("installed already in mode %s; run `berth host uninstall` first", r.Mode)
-	}
-	fmt.Fprintf(h.Out, "installed already in mode %s; to change options run `berth host uninstall` first\n", r.Mode)
-	if text := h.outdatedDropIn(r); text != "" {
-		fmt.Fprintf(h.Out, "Note: %s; to correct that: %s\n", text, reinstall)
-	}
+	fmt.Fprintf(p.h.Out, "installed already in mode %s; it stays as it is: %v\n", old.Mode, why)
 	return nil
+}
+
+// prepare completes the options, and returns the facts of the host without berth.
+func (h *Host) prepare(o *Options) (*facts, error) {
+	f, err := h.look()
+	if err != nil {
+		return nil, err
+	}
+	old, noRecord := h.loadRecord()
+	if old != nil && o.Mode != Print {
+		o.inherit(h, old, f)
+		if f, err = h.beneath(old, f); err != nil {
+			return nil, err
+		}
+	}
+	if err := o.fill(h.port()); err != nil {
+		return nil, err
+	}
+	if o.Mode == Auto {
+		o.Mode = f.owner
+		fmt.Fprintf(h.Out, "%s: %s; mode %s\n", resolvConf, f.why, o.Mode)
+	}
+	o.choose(h, f)
+	if err := o.checkPort(h.port()); err != nil || o.Mode == Print {
+		return f, err
+	}
+	switch {
+	case errors.Is(noRecord, errNotInstalled):
+		return f, h.checkUnrecorded() // berth's own files would be recorded as the originals
+	case old != nil && old.Phase == phaseWaiting && h.now().Before(old.ConfirmBy):
+		return nil, errors.New("an installation waits for `berth host confirm`")
+	}
+	return f, noRecord
 }
 
 // preflight tests whether the plan can work. names must resolve after the changes.
@@ -113,7 +133,12 @@ func (p *plan) preflight(ctx context.Context) (names []string, err error) {
 		err := h.checkListener(ctx, at, o)
 		if err == nil {
 			fmt.Fprintf(h.Out, "berth at %s:\n", at)
-			probes := h.selfTestSettled(ctx, at, o, external)
+			var probes []probe
+			if p.newUpstreams() { // the agent's may be gone, so outside names are tested only after the change
+				probes = []probe{try(ctx, "local name "+localName(o.Domain), "udp", at, localName(o.Domain), true)}
+			} else {
+				probes = h.selfTestSettled(ctx, at, o, external)
+			}
 			for _, p := range probes {
 				fmt.Fprintf(h.Out, "  [%s] %s: %s\n", p.level(), p.name, p.detail)
 			}
@@ -121,7 +146,7 @@ func (p *plan) preflight(ctx context.Context) (names []string, err error) {
 				err = fmt.Errorf("berth at %s is not ready to be the resolver, nothing was changed: %w", at, err)
 			}
 		}
-		if err != nil && at != o.Address && o.Mode != Docker {
+		if err != nil && at != o.Address && at.Addr() != OwnAddr && o.Mode != Docker {
 			err = fmt.Errorf("%w; --no-docker leaves containers as they are", err)
 		}
 		if err != nil {
@@ -163,27 +188,65 @@ func (p *plan) listeners() []netip.AddrPort {
 	if p.o.Mode != Docker {
 		out = append(out, p.o.Address)
 	}
-	if p.o.Docker && p.o.Bridge.IsValid() {
-		out = append(out, netip.AddrPortFrom(p.o.Bridge, p.h.port()))
+	if at, ok := p.containerListener(); ok && p.h.standIn(at.Addr()).IsValid() {
+		out = append(out, netip.AddrPortFrom(p.h.standIn(at.Addr()), at.Port()))
 	}
 	return out
 }
 
-// apply makes the changes and tests them. It undoes them when the test fails or the user does not confirm.
-func (p *plan) apply(ctx context.Context, names []string) error {
-	h, o := p.h, p.o
-	r := &record{Phase: phaseApplying, Mode: o.Mode, Address: o.Address.String(), Domain: o.Domain, Installed: h.now().UTC(), Changes: p.changes}
-	r.HandedOver = p.handedOver
+// containerListener is where containers will query berth, if they do.
+func (p *plan) containerListener() (_ netip.AddrPort, ok bool) {
+	if p.o.Docker {
+		return netip.AddrPortFrom(p.o.Bridge, p.h.port()), p.o.Bridge.IsValid()
+	}
+	return netip.AddrPortFrom(OwnAddr, p.h.port()), p.o.listsOwnAddr()
+}
+
+// record describes the plan, as an installation that has begun.
+func (p *plan) record(names []string) *record {
+	o, now := p.o, p.h.now().UTC()
+	r := &record{Phase: phaseApplying, Mode: o.Mode, Address: o.Address.String(), Domain: o.Domain, Installed: now, Changes: p.changes}
+	r.Choices, r.HandedOver = &o.asked, p.handedOver
 	if slices.Contains(names, absolute(o.TestName)) {
 		r.TestName = o.TestName
 	}
-	if err := os.RemoveAll(h.path(copyDir)); err != nil { // an earlier release leaves it behind when it uninstalls
+	if old := p.f.old; old != nil {
+		r.HandedOver = slices.Concat(old.HandedOver, r.HandedOver)
+		r.TestName, r.SearchUpdated = cmp.Or(r.TestName, old.TestName), old.SearchUpdated
+		r.Installed, r.DockerUpdated = old.Installed, old.DockerUpdated
+		if p.dockerChanges {
+			r.DockerUpdated = now
+		}
+		if old.hasFormerSearch() && !r.hasFormerSearch() {
+			r.SearchUpdated = now
+		}
+	}
+	return r
+}
+
+// apply makes the changes and tests them. It undoes them when the test fails or the user does not confirm.
+func (p *plan) apply(ctx context.Context, names []string) (err error) {
+	h, o, r := p.h, p.o, p.record(names)
+	rollBack := func(cause error) error { return h.rollBack(r, cause) }
+	if p.f.old == nil {
+		err = os.RemoveAll(h.path(copyDir)) // an earlier release leaves it behind when it uninstalls
+	} else {
+		rollBack, err = p.checkpoint()
+	}
+	if err != nil {
 		return err
 	}
+	retired := &removal{h: h, r: p.retired()}
+	r.Changes = slices.Concat(retired.r.Changes, p.changes) // in case this process is killed
 	if err := h.save(r); err != nil {
 		return err
 	}
-	err := p.change(ctx)
+	retired.files()
+	r.Changes = p.changes
+	err = p.change(ctx)
+	if err == nil {
+		retired.commands(ctx)
+	}
 	if err == nil && len(names) > 0 {
 		fmt.Fprintln(h.Out, "Test of this host's resolver:")
 		err = h.verify(ctx, o, names)
@@ -202,9 +265,15 @@ func (p *plan) apply(ctx context.Context, names []string) error {
 		err = h.waitConfirmed(ctx, o.Confirm)
 	}
 	if err != nil {
-		return h.rollBack(r, err)
+		return rollBack(err)
 	}
 	fmt.Fprintf(h.Out, "Installed, mode %s. `berth host uninstall` takes it back.\n", r.Mode)
+	if retired.r.changes(daemonJSON) {
+		fmt.Fprintln(h.Out, "Containers keep their server until you run: systemctl restart docker")
+	}
+	if old := p.f.old; old != nil && r.SearchUpdated != old.SearchUpdated {
+		fmt.Fprintln(h.Out, "A running container keeps its search list: restart those of Compose projects.")
+	}
 	return nil
 }
 
@@ -220,13 +289,15 @@ func (p *plan) change(ctx context.Context) error {
 	}
 	for _, c := range p.changes {
 		if c.Path == "" {
-			_, err := h.runner().Run(ctx, c.Stdin, c.Do...)
+			err := h.do(ctx, c)
 			if err != nil && !c.Lenient {
 				return err
 			}
 			if err != nil {
 				fmt.Fprintf(h.Out, "  [warn] %v\n", err)
 			}
+		}
+		if !h.pending(c) {
 			continue
 		}
 		if err := h.makeDir(c.Path); err != nil {
@@ -237,6 +308,18 @@ func (p *plan) change(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// do runs the program of a change, which an earlier installation may have run already.
+func (h *Host) do(ctx context.Context, c change) error {
+	switch {
+	case slices.Equal(c.Do, startStandby):
+		return h.startStandby(ctx)
+	case slices.Equal(c.Undo, deleteLink) && h.exists("/sys/class/net/"+linkName):
+		return nil
+	}
+	_, err := h.runner().Run(ctx, c.Stdin, c.Do...)
+	return err
 }
 
 func (h *Host) makeDir(name string) error { return os.MkdirAll(filepath.Dir(h.path(name)), 0o755) }
@@ -279,7 +362,7 @@ func (h *Host) waitConfirmed(ctx context.Context, limit time.Duration) error {
 	fmt.Fprintf(h.Out, "Run `berth host confirm` within %v, or this is undone.\n", limit)
 	end := time.NewTimer(limit)
 	defer end.Stop()
-	tick := time.NewTicker(100 * time.Millisecond)
+	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
 	for {
 		select {

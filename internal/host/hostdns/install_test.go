@@ -48,7 +48,6 @@ func TestInstall_AndBack(t *testing.T) {
 
 	testutil.NoError(t, b.install(Options{}))
 	contains(t, b.said(), "installed already")
-	wantError(t, b.install(Options{Mode: NetworkManager}), "uninstall")
 
 	b.dns.set(func(f *fakeDNS) { f.fail = dnsmessage.RCodeServerFailure }) // a dead agent
 	b.Reload = func(context.Context) error { return errors.New("connection refused") }
@@ -201,7 +200,10 @@ func TestUninstall_AfterACrash(t *testing.T) {
 	r.Phase = phaseApplying
 	testutil.NoError(t, b.save(r))
 	b.write(resolvConf, corporate) // it had not come to that
-	wantError(t, b.install(Options{}), "did not finish", "uninstall")
+	testutil.NoError(t, b.install(Options{}))
+	contains(t, b.read(resolvConf), "nameserver 127.0.0.1\n")
+	testutil.NoError(t, b.save(r))
+	b.write(resolvConf, corporate)
 	testutil.NoError(t, b.Uninstall(t.Context(), false, false))
 	testutil.Equal(t, b.read(resolvConf), corporate)
 	b.gone(stateFile)
@@ -218,7 +220,8 @@ func TestUninstall_Changed(t *testing.T) {
 		after  string
 		forced string
 	}{
-		{"edited, still berth", func(b *bench) { b.write(resolvConf, "nameserver 127.0.0.1\n") }, "not restored: /etc/resolv.conf", "-search short.consul", "nameserver 127.0.0.1\n", corporate},
+		{"edited, still berth", func(b *bench) { b.write(resolvConf, "nameserver 127.0.0.1\n") }, "", "+nameserver 10.9.9.9", "nameserver 10.9.9.9\n", ""},
+		{"a link to berth", func(b *bench) { b.write("/run/x", "nameserver 127.0.0.1\n"); b.link(resolvConf, "/run/x") }, "not restored: /etc/resolv.conf", "-> /run/x", "", corporate},
 		{"replaced", func(b *bench) { b.write(resolvConf, foreign) }, "", "+nameserver 10.8.8.8", foreign, ""},
 		{"a link now", func(b *bench) { b.write("/run/x", foreign); b.link(resolvConf, "/run/x") }, "", "-> /run/x", "", ""},
 		{"gone", func(b *bench) { os.Remove(b.path(resolvConf)) }, "", "restored", corporate, ""},

@@ -15,6 +15,8 @@ const (
 	linkDropIn = "/etc/systemd/system/systemd-resolved.service.d/berth.conf"
 )
 
+var deleteLink = []string{"ip", "link", "del", linkName}
+
 const linkUnitHead = marker + `
 [Unit]
 Description=The link on which systemd-resolved queries berth
@@ -45,7 +47,7 @@ func (p *plan) link(server string, domains []string) error {
 	for i, argv := range commands {
 		prefix, undo := "", []string(nil)
 		if i == 0 { // fails at a restart of resolved, when the link exists
-			prefix, undo = "-", []string{"ip", "link", "del", linkName}
+			prefix, undo = "-", deleteLink
 		}
 		unit += "ExecStart=" + prefix + strings.Join(argv, " ") + "\n"
 		p.run(argv, undo, "")
@@ -121,16 +123,6 @@ func (h *Host) bypassesResolved(r *record) bool {
 // tlsConflict describes an installation that is older than the setting, or than berth's support for it.
 func tlsConflict(setting string) error {
 	return fmt.Errorf("systemd-resolved has %s, but berth is installed without it: queries leave in clear text or fail", setting)
-}
-
-// TLSConflict returns an error if the installation defeats DNSOverTLS in resolved's configuration files.
-func (h *Host) TLSConflict() error {
-	if r, err := h.loadRecord(); err == nil && h.bypassesResolved(r) {
-		if setting := h.configuredDNSOverTLS(); setting != "" {
-			return tlsConflict(setting)
-		}
-	}
-	return nil
 }
 
 func clearTextRecursors(servers string) string {

@@ -2,6 +2,7 @@ package hostdns
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -21,11 +22,21 @@ func (p *plan) dockerIfReachable() error {
 			err.Error() + ")"
 	}
 	configured, _, _ := p.h.dockerServers() // docker reports that error
-	// Nothing gets worse if the administrator has named berth already.
-	if why == "" || slices.Equal(configured, []string{p.o.Bridge.String()}) {
+	cutOff := e.cutOff()
+	earlier := p.f.old.change(daemonJSON).Pointers
+	ours := len(earlier) > 0 && slices.Equal(configured, p.h.installedDockerServers(p.f.old))
+	if ours && len(cutOff) > 0 { // they are newer than the installation
+		configured = nil
+		_ = json.Unmarshal(earlier[0].Before, &configured) // it is empty if there were none
+	} else if why == "" || ours || p.namesBerth(configured) { // nothing gets worse where berth is named already
 		return p.docker()
 	}
-	// Without a former server in resolv.conf, the default bridge would fall back to 8.8.8.8.
+	if !p.o.dockerRequested && p.o.listsOwnAddr() && len(configured) == 0 {
+		p.o.Docker = false
+		p.notes = append(p.notes, why+", so "+daemonJSON+" stays as it is; containers find berth in "+resolvConf)
+		return nil
+	}
+	// Without another server in resolv.conf, the default bridge would fall back to 8.8.8.8.
 	if !p.o.dockerRequested && (p.o.Fallback || p.o.Mode == Resolved || len(configured) > 0) {
 		p.o.Docker = false
 		without := "containers on the default bridge"
@@ -42,15 +53,19 @@ func (p *plan) dockerIfReachable() error {
 	if unknown && !p.o.dockerRequested {
 		return fmt.Errorf("%s: start dockerd, or use --docker if there are none", why)
 	}
-	cutOff := slices.DeleteFunc(e.containers, func(c container) bool {
-		return len(c.HostConfig.DNS) > 0 || !e.attached(c, network.bypassesHost)
-	})
 	if len(cutOff) > 0 {
 		return fmt.Errorf("%s, so %s would lose DNS: give each a server of its own "+
 			"(--dns, or dns: in Compose)", why, containerNames(cutOff))
 	}
 	p.notes = append(p.notes, why+": give each new one --dns")
 	return p.docker()
+}
+
+// cutOff lists the containers that a server on this host in daemon.json leaves without DNS.
+func (e engine) cutOff() []container {
+	return slices.DeleteFunc(slices.Clone(e.containers), func(c container) bool {
+		return len(c.HostConfig.DNS) > 0 || !e.attached(c, network.bypassesHost)
+	})
 }
 
 // bypassWarning names the networks that cannot reach docker0, or is "".

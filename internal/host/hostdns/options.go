@@ -2,6 +2,7 @@ package hostdns
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -15,9 +16,9 @@ type Options struct {
 	Docker   bool           // point containers at berth, even if no engine was found
 	NoDocker bool           // leave containers as they are
 	Address  netip.AddrPort // where the host asks berth; zero is 127.0.0.1 at Host.Port
-	Bridge   netip.Addr     // where containers ask; zero is the address of docker0
+	Bridge   netip.Addr     // where containers ask; zero is OwnAddr under systemd, else the address of docker0
 	Search   string         // First, Last or None; "" is First
-	Fallback bool           // keep the former servers behind berth, even if the host has musl
+	Fallback bool           // keep the former servers behind berth, even with a standby or with musl
 	Alone    bool           // keep no other server behind berth
 	Link     bool           // mode resolved: make an interface instead of a drop-in
 	Domain   string         // berth's; "" is consul
@@ -29,7 +30,11 @@ type Options struct {
 	Yes      bool
 
 	dockerRequested bool // Docker was the user's choice, not the default
+	searchedLater   bool // than other domains, despite First
 	olderAgent      bool // see isOlderAgent
+
+	asked choices    // before choose has filled the gaps
+	unit  *agentUnit // nil: nothing supervises the agent, so there is no standby and no OwnAddr
 }
 
 // linkAddr is the address of the link of mode resolved.
@@ -80,15 +85,28 @@ func (o *Options) fill(port uint16) error {
 	return nil
 }
 
-// choose sets what the user left open. Containers ask berth if there is an engine. The former servers stay behind berth, for
-// the time in which no agent runs, unless programs would ask them at other times too: musl asks all servers at once, and
-// resolvconf does not remove option rotate.
+// choose sets what the user left open. Containers ask berth if there is an engine. Without a standby the former servers stay
+// behind berth, for the time in which no agent runs, unless programs would ask them at other times too: musl asks all servers
+// at once, and resolvconf does not remove option rotate. They also stay for containers that must not ask berth.
 func (o *Options) choose(h *Host, f *facts) {
+	o.asked = choices{Search: o.Search, Fallback: o.Fallback, Alone: o.Alone, NoDocker: o.NoDocker, Bridge: o.Bridge}
+	o.unit = h.unitFor(context.Background(), o.Address, f.old, f)
+	engine := o.Bridge.IsValid() || f.docker0.IsValid() || f.old.changes(daemonJSON)
+	if o.unit != nil {
+		o.Bridge = cmp.Or(o.Bridge, OwnAddr)
+	}
 	o.Bridge = cmp.Or(o.Bridge, f.docker0)
 	_, rotate := f.stub.option("rotate")
 	o.dockerRequested = o.Docker || o.Mode == Docker
-	o.Docker = o.Mode == Docker || !o.NoDocker && (o.Docker || o.Bridge.IsValid())
-	o.Fallback = !o.Alone && (o.Fallback || !h.musl() && !(rotate && o.Mode == ResolvConf))
+	o.Docker = o.Mode == Docker || !o.NoDocker && (o.Docker || engine)
+	needed := o.unit == nil || o.NoDocker && engine
+	o.Fallback = !o.Alone && (o.Fallback || needed && !h.musl() && !(rotate && o.Mode == ResolvConf))
+}
+
+// listsOwnAddr reports whether resolv.conf names berth a second time, at OwnAddr. Programs that copy that file for a container
+// drop loopback addresses, and Docker would then use 8.8.8.8: until its restart, and wherever daemon.json has no server.
+func (o *Options) listsOwnAddr() bool {
+	return o.unit != nil && !o.Fallback && o.Address.Addr().IsLoopback() && o.Mode != Resolved && o.Mode != Docker
 }
 
 // checkPort refuses a port that the mode cannot express.

@@ -1,11 +1,13 @@
 package hostdns
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -24,16 +26,20 @@ type plan struct {
 	notes     []string     // for the user
 	baseline  []resolution // what the host resolved before the changes
 
-	handedOver []netip.AddrPort // for the record
-	engineIdle bool             // Docker is known to have no container
+	handedOver    []netip.AddrPort // for the record
+	dockerChanges bool             // dockerd has to restart
+	engineIdle    bool             // Docker is known to have no container
 }
 
 // plan decides what the mode changes. It changes nothing yet.
 func (h *Host) plan(o Options, f *facts) (*plan, error) {
 	p := &plan{h: h, o: o, f: f}
-	err := p.keepTLS()
+	err := errors.Join(p.keepTLS(), p.standby())
 	if err != nil {
 		return nil, err
+	}
+	if f.old != nil { // unless the mode has upstreams too
+		p.upstreams = entry{Kind: absent}
 	}
 	switch o.Mode {
 	case ResolvConfFile:
@@ -59,7 +65,7 @@ func (h *Host) plan(o Options, f *facts) (*plan, error) {
 
 // noteContainers says which servers containers ask, since this plan does not point them at berth.
 func (p *plan) noteContainers() {
-	if !p.f.docker0.IsValid() && !p.h.exists("/etc/docker") {
+	if !p.f.docker0.IsValid() && !p.h.exists("/etc/docker") || p.o.listsOwnAddr() {
 		return
 	}
 	if servers, _, err := p.h.dockerServers(); err == nil && len(servers) > 0 {
@@ -77,7 +83,7 @@ func (p *plan) noteContainers() {
 
 // write plans a new content of a file, unless the file has it already. mode is for a new file.
 func (p *plan) write(name, text string, mode fs.FileMode) error {
-	before, err := readEntry(p.h.path(name))
+	before, err := p.h.original(p.f.old, name)
 	if err != nil {
 		return err
 	}
@@ -98,13 +104,19 @@ func (p *plan) run(do, undo []string, stdin string) {
 }
 
 // keepUpstreams plans the upstreams file: a link to live, which another program updates, or else a copy of the present
-// servers.
+// servers. Those of an earlier installation stay while nobody has named others, since DHCP may have updated them.
 func (p *plan) keepUpstreams(live string, present stub) {
 	if live != "" && p.h.exists(live) {
 		p.upstreams = entry{Kind: symlink, Target: live}
 		return
 	}
 	p.upstreams = entry{Kind: plain, Mode: modeFile, Data: present.upstreams(p.o.Address.Addr()), UID: p.h.uid()}
+	if !p.f.sameServers || p.o.Mode == Resolved || len(p.h.savedUpstreams().servers) == 0 {
+		return
+	}
+	if saved, err := readEntry(p.h.path(p.h.upstreamsPath())); err == nil {
+		p.upstreams = saved
+	}
 }
 
 // plainFile writes resolv.conf itself.
@@ -154,12 +166,18 @@ func (p *plan) systemdResolved() error {
 	if o.Address.Port() != 53 {
 		server = o.Address.String()
 	}
-	if o.Link {
-		return p.link(server, strings.Fields(domains))
-	}
-	p.upstreams = entry{Kind: symlink, Target: resolvedReal}
 	data, err := os.ReadFile(p.h.path(resolvedReal))
 	present := parseStub(data)
+	routingOnly := func(domain string) bool { return strings.HasPrefix(domain, "~") }
+	if global := slices.DeleteFunc(p.h.resolvedSetting("Domains"), routingOnly); len(global) > 0 && o.Search == First {
+		p.o.searchedLater = true
+		p.notes = append(p.notes, "resolved searches its global domains ("+strings.Join(global, ", ")+") before "+
+			o.searchDomain()+": where one has a service's short name, or a wildcard, use the full name")
+	}
+	if o.Link {
+		return p.link(server, append(strings.Fields(domains), o.searchedRoutes(present)...))
+	}
+	p.upstreams = entry{Kind: symlink, Target: resolvedReal}
 	if len(p.h.resolvedSetting("DNS")) > 0 && err == nil {
 		// The drop-in below replaces global servers, so resolvedReal will not have them.
 		p.keepUpstreams("", p.h.globalUpstreams(present))
@@ -171,6 +189,7 @@ func (p *plan) systemdResolved() error {
 		p.notes = append(p.notes, "search domains that a link gets later come after "+o.searchDomain()+
 			"; berth host doctor reports them")
 	}
+	domains = strings.Join(append([]string{domains}, o.searchedRoutes(present)...), " ")
 	text += "[Resolve]\nDNS=\nDNS=" + server + "\nDomains=" + domains + "\n"
 	if err := p.write(resolvedDropIn, text, modeFile); err != nil {
 		return err

@@ -78,6 +78,7 @@ func TestPlan(t *testing.T) {
 			f, err := b.look()
 			testutil.NoError(t, err)
 			o := x.o
+			o.DryRun = true // which shows all
 			port := uint16(53)
 			testutil.NoError(t, o.fill(port))
 			if o.Mode == Auto {

@@ -14,7 +14,13 @@ const (
 	resolvconfDefaults = "/etc/default/resolvconf"      // Debian's
 	openresolvConf     = "/etc/resolvconf.conf"
 	openresolvHook     = "/lib/resolvconf/berth"
+	resolvconfTail     = "/etc/resolvconf/resolv.conf.d/tail" // Debian's
+
+	openresolvKeepsServers = "resolv_conf_local_only=NO\n"
 )
+
+// extendedFiles are the administrator's, to which an installation appends.
+var extendedFiles = []string{resolvconfDefaults, resolvconfTail, openresolvConf}
 
 // resolvconf makes resolvconf write berth's address into resolv.conf, as the first one since it is on the loopback.
 func (p *plan) resolvconf() error {
@@ -45,7 +51,14 @@ func (p *plan) resolvconf() error {
 			return err
 		}
 	}
+	if o.listsOwnAddr() { // in the record it would be cut off
+		if err := p.extend(resolvconfTail, "nameserver "+OwnAddr.String()+"\n"); err != nil {
+			return err
+		}
+	}
 	p.run([]string{"resolvconf", "-a", resolvconfRecord}, []string{"resolvconf", "-d", resolvconfRecord}, record)
+	p.lenient()
+	p.run([]string{"resolvconf", "-u"}, nil, "") // a record that is there already causes no update
 	p.lenient()
 	if o.Search == Last {
 		p.notes = append(p.notes, "resolvconf orders search domains by /etc/resolvconf/interface-order, where lo.* comes first")
@@ -59,7 +72,7 @@ func (p *plan) lenient() { p.changes[len(p.changes)-1].Lenient = true }
 
 // extend plans to append text to a configuration file.
 func (p *plan) extend(name, text string) error {
-	before, err := readEntry(p.h.path(name))
+	before, err := p.h.original(p.f.old, name)
 	if err != nil {
 		return err
 	}
@@ -80,7 +93,10 @@ func (p *plan) openresolv() error {
 		text += "search_domains_append=\"$search_domains_append " + domain + "\"\n"
 	}
 	if p.o.Fallback {
-		text += "resolv_conf_local_only=NO\n"
+		text += openresolvKeepsServers
+	}
+	if p.o.listsOwnAddr() { // behind a local server, only local ones are listed
+		text += "name_servers=\"$name_servers " + OwnAddr.String() + "\"\nlocal_nameservers=\"127.* ::1 " + OwnAddr.String() + "\"\n"
 	}
 	update := []string{"resolvconf", "-u"}
 	err := p.extend(openresolvConf, text)

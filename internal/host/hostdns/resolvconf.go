@@ -95,8 +95,25 @@ func (s stub) render(o Options) string {
 			}
 		}
 	}
+	if o.listsOwnAddr() {
+		fmt.Fprintf(&b, "nameserver %s\n", OwnAddr)
+	}
 	if list := o.searchList(s.search); len(list) > 0 {
 		fmt.Fprintf(&b, "search %s\n", strings.Join(list, " "))
+	}
+	if options := s.optionsFor(o); len(options) > 0 {
+		fmt.Fprintf(&b, "options %s\n", strings.Join(options, " "))
+	}
+	for _, line := range s.other {
+		b.WriteString(line + "\n")
+	}
+	return b.String()
+}
+
+// optionsFor leaves the options alone where a standby answers for the agent. Otherwise a silent agent must cost little time.
+func (s stub) optionsFor(o Options) []string {
+	if o.unit != nil && !o.Fallback {
+		return s.options
 	}
 	options := []string{"timeout:2", "attempts:2"}
 	for _, opt := range s.options {
@@ -106,11 +123,22 @@ func (s stub) render(o Options) string {
 			options = append(options, opt)
 		}
 	}
-	fmt.Fprintf(&b, "options %s\n", strings.Join(options, " "))
-	for _, line := range s.other {
-		b.WriteString(line + "\n")
+	return options
+}
+
+// text makes a resolv.conf with just these settings.
+func (s stub) text() []byte {
+	var lines []string
+	for _, ip := range s.servers {
+		lines = append(lines, "nameserver "+ip.String())
 	}
-	return b.String()
+	if len(s.search) > 0 {
+		lines = append(lines, "search "+strings.Join(s.search, " "))
+	}
+	if len(s.options) > 0 {
+		lines = append(lines, "options "+strings.Join(s.options, " "))
+	}
+	return []byte(strings.Join(append(lines, s.other...), "\n") + "\n")
 }
 
 // upstreams makes a resolv.conf with the servers only, without berth's own address.

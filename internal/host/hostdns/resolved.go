@@ -57,8 +57,8 @@ func (h *Host) resolvedSetting(key string) (values []string) {
 	return values
 }
 
-// globalUpstreams drops the servers of links from all if the administrator routes all names to the
-// global servers with Domains=~., as for a Pi-hole. berth takes the place of those servers.
+// globalUpstreams returns the administrator's global servers, whose place berth takes, and then those of all. It leaves
+// the latter out if all names are routed to the global servers with Domains=~., as for a Pi-hole.
 func (h *Host) globalUpstreams(all stub) stub {
 	var global stub
 	for _, text := range h.resolvedSetting("DNS") {
@@ -67,10 +67,33 @@ func (h *Host) globalUpstreams(all stub) stub {
 			global.servers = append(global.servers, ip)
 		}
 	}
-	if len(global.servers) == 0 || !slices.Contains(h.resolvedSetting("Domains"), "~.") {
-		return all
+	if len(global.servers) > 0 && slices.Contains(h.resolvedSetting("Domains"), "~.") {
+		return global
+	}
+	for _, ip := range all.servers {
+		if !slices.Contains(global.servers, ip) {
+			global.servers = append(global.servers, ip)
+		}
 	}
 	return global
+}
+
+// searchedRoutes send a catalog name with a search domain behind it to berth, which denies it. resolved would ask the link
+// that has the domain, where a wildcard may answer. With a link of its own berth forwards to resolved, so it must get no
+// name that the site may have.
+func (o *Options) searchedRoutes(present stub) (routes []string) {
+	zones := []string{o.Domain}
+	if o.Link {
+		zones = []string{"service." + o.Domain, "node." + o.Domain, searchDomain(o.Domain)}
+	}
+	for _, domain := range withoutOwn(present.domains(), o.Domain) {
+		for _, zone := range zones {
+			if name := zone + "." + strings.TrimSuffix(domain, "."); validDomain(name) {
+				routes = append(routes, "~"+name)
+			}
+		}
+	}
+	return routes
 }
 
 // negativeTrustAnchors exempts berth's domain, which the signed root denies, from validation.

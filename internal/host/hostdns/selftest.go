@@ -13,7 +13,6 @@ import (
 
 	"berth/internal/backoff"
 	"berth/internal/host/sockets"
-	plaintext "berth/internal/text/plain"
 )
 
 // probe is the result of one test question.
@@ -121,10 +120,11 @@ func failed(list []probe) error {
 // checkListener makes sure that berth, and no other program, answers at an address.
 func (h *Host) checkListener(ctx context.Context, at netip.AddrPort, o Options) error {
 	if s, ok := h.foreign(sockets.Listening(h.Root, at.Port()), at); ok {
-		return fmt.Errorf("%s is held by %s, not by berth. Either stop that (for example: systemctl disable --now %s), "+
+		who, stop := h.holder(ctx, s)
+		return fmt.Errorf("%s is held by %s, not by berth. Either stop that (`%s`), "+
 			"or let berth listen on another address (addresses.dns, with ports.dns: 53) and name it with --address, "+
 			"or run berth behind it: leave berth on port 8600 and see `berth host install --mode print --address 127.0.0.1:8600`",
-			at, ownersOf(s), plaintext.Operand(s.Owners[0].Name))
+			at, who, stop)
 	}
 	_, err := ask(ctx, "udp", at, localName(o.Domain))
 	if err == nil {

@@ -3,6 +3,7 @@ package hostdns
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"berth/internal/text/textfile"
@@ -74,6 +75,9 @@ func diffLines(a, b []string) []string {
 	return out
 }
 
+// longFiles are berth's own, and would bury the changes to the administrator's.
+var longFiles = []string{standbyUnit, standbyWanted, dockerDropIn, trustAnchorFile}
+
 // show prints the plan.
 func (p *plan) show() {
 	out := p.h.Out
@@ -82,11 +86,19 @@ func (p *plan) show() {
 		fmt.Fprintln(out, "nothing to change")
 	}
 	for _, c := range p.changes {
-		if c.Path != "" {
-			fmt.Fprint(out, diff(c.Path, c.Before, c.After))
-		} else {
+		switch now, _ := readEntry(p.h.path(c.Path)); {
+		case slices.Equal(c.Do, leaveDocker0) && !p.o.DryRun:
+		case c.Path == "":
 			fmt.Fprintf(out, "$ %s\n", commandLine(c))
+		case now.same(c.After):
+		case slices.Contains(longFiles, c.Path) && !p.o.DryRun:
+			fmt.Fprintf(out, "+++ %s (--dry-run shows it)\n", c.Path)
+		default:
+			fmt.Fprint(out, diff(c.Path, now, c.After))
 		}
+	}
+	if retired := p.retired(); len(retired.Changes) > 0 {
+		(&removal{h: p.h, r: retired}).show()
 	}
 	switch p.upstreams.Kind {
 	case symlink:

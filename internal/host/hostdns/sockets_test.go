@@ -63,6 +63,7 @@ func TestInstall_PortHeld(t *testing.T) {
 		b.Port = 53
 		b.write("/proc/net/udp", procNet(local+":0035 07 11"))
 		b.process(77, "dnsmasq", 11)
+		b.write("/proc/77/cgroup", "0::/system.slice/dnsmasq.service\n")
 		wantError(t, b.install(Options{}), "127.0.0.1:53 is held by dnsmasq (pid 77)", "--address", "8600", "systemctl disable --now dnsmasq")
 		testutil.Equal(t, b.read(resolvConf), corporate)
 	}
@@ -149,7 +150,7 @@ func TestDoctor(t *testing.T) {
 			r, _ := b.loadRecord()
 			r.Phase = phaseApplying
 			testutil.NoError(b.t, b.save(r))
-		}, []string{"[FAIL] an installation of mode resolvconf-file did not finish", "fix: berth host uninstall"}},
+		}, []string{"[FAIL] an installation of mode resolvconf-file did not finish", "fix: berth host install; or berth host uninstall"}},
 		{"containers", func(b *bench) { b.write(daemonJSON, `{"dns":["127.0.0.1","8.8.8.8"],"dns-opts":["ndots:1"]}`) },
 			[]string{"[warn] containers ask 127.0.0.1, 8.8.8.8", "dns-opts ndots:1"}},
 	} {

@@ -32,10 +32,14 @@ type record struct {
 	ConfirmBy time.Time `json:"confirm_by,omitzero"`
 	Changes   []change  `json:"changes"`
 
+	// Choices is nil in the records of releases up to 0.3.0.
+	Choices *choices `json:"choices,omitempty"`
 	// HandedOver are the addresses that the agent took over from a stopped program.
 	HandedOver []netip.AddrPort `json:"handed_over,omitempty"`
 	// SearchUpdated is when the former search domain was replaced. Containers that ran at that time still have it.
 	SearchUpdated time.Time `json:"search_updated,omitzero"`
+	// DockerUpdated is when a later installation changed the server in daemon.json.
+	DockerUpdated time.Time `json:"docker_updated,omitzero"`
 }
 
 // change is a file that install wrote, or a program that it ran.
@@ -62,10 +66,8 @@ type changedValue struct {
 	After   json.RawMessage `json:"after"`
 }
 
-// changes reports whether the installation has written a file.
-func (r *record) changes(path string) bool {
-	return slices.ContainsFunc(r.Changes, func(c change) bool { return c.Path == path })
-}
+// changes reports whether the installation has written a file. r may be nil.
+func (r *record) changes(path string) bool { return r.change(path).Path != "" }
 
 // files returns the changes without the programs.
 func (r *record) files() []change {
@@ -114,6 +116,7 @@ func (h *Host) forget() error {
 	if err := os.RemoveAll(h.path(copyDir)); err != nil {
 		return err
 	}
+	_ = os.Remove(h.path(standbyRules)) // only some installations have it, and nothing reads it now
 	err := os.Remove(h.path(stateFile))
 	if uerr := os.Remove(h.path(upstreamsFile)); err == nil && !errors.Is(uerr, fs.ErrNotExist) {
 		err = uerr
@@ -137,6 +140,22 @@ func upstreamsBelow(root, configured string) string {
 		return h.path(upstreamsFile)
 	}
 	return configured
+}
+
+// StandbyUpstreams is UpstreamsFile for a process that outlives the data directory.
+func StandbyUpstreams() string {
+	if _, err := os.Lstat(upstreamsCopy); err == nil {
+		return upstreamsFile
+	}
+	return UpstreamsFile(resolvConf)
+}
+
+// UpstreamsOrCopy returns the file to read for a result of UpstreamsFile: its copy, if only that names a server.
+func UpstreamsOrCopy(upstreams string) string {
+	if upstreams == upstreamsFile {
+		return new(Host).upstreamsPath()
+	}
+	return upstreams
 }
 
 // SearchFile is the file with the search list that belongs to a result of UpstreamsFile.

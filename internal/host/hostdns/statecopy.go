@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"berth/internal/datadir/format"
 )
 
 // The record and the upstreams are in the agent's data directory, where earlier releases and the mounts of containers expect
@@ -31,12 +33,15 @@ var errRecordUnreadable = errors.New("only root can read the record of this host
 // loadRecord returns errNotInstalled when there is no record.
 func (h *Host) loadRecord() (*record, error) {
 	r, err := readRecord(h.path(stateFile))
-	denied := errors.Is(err, fs.ErrPermission)
-	if !denied && !errors.Is(err, errNotInstalled) {
+	if err == nil || errors.Is(err, format.ErrNewer) {
 		return r, err
 	}
 	if r, _ := h.findCopy(); r != nil {
 		return r, nil
+	}
+	denied := errors.Is(err, fs.ErrPermission)
+	if !denied && !errors.Is(err, errNotInstalled) {
+		return nil, err
 	}
 	if _, forContainers := h.containerDNS(); denied && (forContainers || h.markedFiles() != nil) {
 		return nil, fmt.Errorf("%w: use sudo", errRecordUnreadable)
@@ -79,7 +84,8 @@ func (h *Host) isMarked(name string) bool {
 func (h *Host) markedFiles() (names []string) {
 	for _, name := range []string{
 		resolvConf, dhclientHookFile, resolvedDropIn, trustAnchorFile, linkUnit, linkDropIn, managerDropIn,
-		updateDir + "/berth", resolvconfDefaults, openresolvHook, openresolvConf,
+		updateDir + "/berth", resolvconfDefaults, resolvconfTail, openresolvHook, openresolvConf,
+		standbyUnit, standbyWanted, dockerDropIn,
 	} {
 		if h.isMarked(name) {
 			names = append(names, name)
@@ -121,9 +127,10 @@ func (h *Host) putWithCopy(e entry, name string) error {
 	return e.put(h.path(name))
 }
 
-// upstreamsPath is the upstreams file, or its copy for a user who may not enter the data directory.
+// upstreamsPath is the upstreams file, or its copy if that file is lost or corrupt, or this user may not read it.
 func (h *Host) upstreamsPath() string {
-	if _, err := os.Lstat(h.path(upstreamsFile)); errors.Is(err, fs.ErrPermission) {
+	hasServers := func(name string) bool { return len(readStub(h.follow(name)).servers) > 0 }
+	if _, err := os.Lstat(h.path(upstreamsFile)); errors.Is(err, fs.ErrPermission) || !hasServers(upstreamsFile) && hasServers(upstreamsCopy) {
 		return upstreamsCopy
 	}
 	return upstreamsFile

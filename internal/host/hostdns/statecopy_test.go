@@ -22,8 +22,8 @@ func TestUninstall_WithoutTheDataDirectory(t *testing.T) {
 		t.Run(host, func(t *testing.T) {
 			b := newBench(t)
 			prepare(b)
-			r := &record{Phase: phaseInstalled, Changes: planned(t, b, Options{})}
-			testutil.NoError(t, b.reapply(t.Context(), r))
+			r := &record{Changes: planned(t, b, Options{})}
+			applyPlan(t, b, Options{})
 			b.remove(dataDir)
 			testutil.NoError(t, b.Uninstall(t.Context(), false, false))
 			for _, c := range r.Changes {

@@ -1,54 +1,107 @@
 package hostdns
 
 import (
-	"fmt"
+	"context"
+	"errors"
 	"net/netip"
-	"os"
 	"slices"
 
 	"berth/internal/host/sockets"
+	"berth/internal/problems"
 )
 
-// What the agent can find out about the installation, often and without root.
+// The doctor's findings as entries of the list of problems.
+
+// Findings are the faults that the agent can find in the installation: often, without root, programs or queries.
+// listening are its DNS addresses.
+func (h *Host) Findings(listening []string) []problems.Finding {
+	r, err := h.loadRecord()
+	if err != nil || r.Phase != phaseInstalled {
+		return nil
+	}
+	passive := *h
+	passive.Run = noPrograms{h.runner()}
+	d, err := passive.newDoctor(Options{}, inAgent, r, nil)
+	if err != nil {
+		return nil
+	}
+	for _, text := range listening {
+		at, _ := netip.ParseAddrPort(text)
+		d.list = append(d.list, sockets.Socket{Addr: at})
+	}
+	return asFindings(d.examineAll(context.Background()))
+}
+
+// noPrograms runs none.
+type noPrograms struct{ Runner }
+
+func (noPrograms) Run(context.Context, string, ...string) (string, error) {
+	return "", errors.ErrUnsupported
+}
+
+// Diagnose returns the faults that Doctor would print, if the agent with the HTTP port api is this host's resolver. When
+// ctx ends, it returns those of the examinations that were finished.
+func (h *Host) Diagnose(ctx context.Context, api uint16) []problems.Finding {
+	r, noRecord := h.loadRecord()
+	if _, forContainers := h.containerDNS(); r == nil && !forContainers {
+		return nil
+	}
+	d, err := h.newDoctor(Options{}, asProblems, r, noRecord)
+	if err != nil {
+		return nil
+	}
+	d.list = h.dnsSockets(ctx, d.o.Address.Port(), d.o.Domain)
+	switch {
+	case !d.concerns(api):
+		return nil
+	case r == nil: // the administrator has pointed containers at berth
+		d.bridges(ctx)
+		if ctx.Err() != nil {
+			return nil
+		}
+		return asFindings(d.out)
+	}
+	return asFindings(d.examineAll(ctx))
+}
+
+// concerns reports whether the installation is that of the agent with the HTTP port api, and not of a second agent on this
+// host. The port may also be a tunnel to another host.
+func (d *doctor) concerns(api uint16) bool {
+	owners := func(list []sockets.Socket) (all []sockets.Process) {
+		for _, s := range list {
+			all = append(all, s.Owners...)
+		}
+		return all
+	}
+	agent := owners(sockets.Listening(d.h.Root, api))
+	if agent == nil { // a Unix socket, or another user's process
+		return true
+	}
+	resolvers := slices.DeleteFunc(owners(d.list), func(p sockets.Process) bool { return !d.h.isBerth(p) })
+	return slices.ContainsFunc(agent, func(p sockets.Process) bool {
+		return d.h.isBerth(p) && (len(resolvers) == 0 || slices.Contains(resolvers, p))
+	})
+}
+
+func asFindings(list []finding) (faults []problems.Finding) {
+	for _, f := range list {
+		if f.level == fine || f.note {
+			continue
+		}
+		fault := problems.Finding{Kind: f.kind, Why: f.text}
+		if f.fix != "" && f.fix != seeMessage {
+			fault.Remedy = problems.OnThatHost + f.fix
+		}
+		faults = append(faults, fault)
+	}
+	return faults
+}
 
 // UsesAgent reports whether the host's own programs resolve names through the agent with these DNS addresses.
 func (h *Host) UsesAgent(listening []string) bool {
 	r, err := h.loadRecord()
-	return err == nil && r.Phase == phaseInstalled && r.Mode != Docker && h.Trouble(listening) == nil
-}
-
-// Trouble says why programs or containers do not reach the agent, although the installation has
-// sent them there. listening are the agent's DNS addresses.
-func (h *Host) Trouble(listening []string) error {
-	r, err := h.loadRecord()
-	// The unit mounts the record too, on a host that is itself a container with its own resolv.conf.
-	if err != nil || r.Phase != phaseInstalled || h.inContainer() && h.isMounted(resolvConf) {
-		return nil
-	}
-	var asked []netip.AddrPort
-	if at, err := netip.ParseAddrPort(r.Address); err == nil && r.Mode != Docker {
-		servers := readStub(h.follow(resolvConf)).servers
-		if len(servers) == 0 || servers[0] != at.Addr() && servers[0] != stubListener {
-			return fmt.Errorf("%s no longer names berth (%s) first", resolvConf, at.Addr())
-		}
-		asked = append(asked, at)
-	}
-	servers := h.installedDockerServers(r)
-	for _, a := range h.addrs() { // a stopped Docker may have no bridge
-		if len(servers) > 0 && a.Addr.String() == servers[0] {
-			asked = append(asked, netip.AddrPortFrom(a.Addr, h.port()))
-		}
-	}
-	for _, at := range asked {
-		covers := func(text string) bool {
-			own, _ := netip.ParseAddrPort(text)
-			return answers(sockets.Socket{Addr: own}, at)
-		}
-		if !slices.ContainsFunc(listening, covers) {
-			return fmt.Errorf("queries go to %s, where berth does not listen", at)
-		}
-	}
-	return nil
+	return err == nil && r.Phase == phaseInstalled && r.Mode != Docker &&
+		!slices.ContainsFunc(h.Findings(listening), func(f problems.Finding) bool { return f.Kind == problems.KindHostDNS })
 }
 
 // Fallbacks returns the servers behind the first one in resolv.conf, if that is on this host and they are not.
@@ -58,18 +111,4 @@ func (h *Host) Fallbacks() []netip.Addr {
 		return nil
 	}
 	return slices.DeleteFunc(servers, sockets.IsHost)
-}
-
-// dockerPIDFile is written when dockerd starts. Unlike its process, every user may look at it.
-const dockerPIDFile = "/run/docker.pid"
-
-// DockerAwaitsRestart reports whether dockerd has run since before the installation made berth the
-// resolver of containers. It reads that setting only when it starts.
-func (h *Host) DockerAwaitsRestart() bool {
-	r, err := h.loadRecord()
-	if err != nil || !r.changes(daemonJSON) {
-		return false
-	}
-	pid, err := os.Stat(h.path(dockerPIDFile))
-	return err == nil && pid.ModTime().Before(r.Installed)
 }

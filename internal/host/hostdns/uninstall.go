@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -54,7 +52,12 @@ func (h *Host) Uninstall(ctx context.Context, dryRun, force bool) error {
 	if err := h.checkUnrecorded(); err != nil {
 		return err
 	}
+	released := h.releaseOwnAddr(ctx, r)
 	fmt.Fprintf(h.Out, "Uninstalled, mode %s.\n", r.Mode)
+	if !released && (r.changes(daemonJSON) || r.changes(standbyUnit)) {
+		fmt.Fprint(h.Out, "\nOne step is left. Running and new containers still ask berth, and resolve nothing without its agent, "+
+			"until you run\n\n  systemctl restart docker\n\nThat stops the running containers, unless live-restore is on.\n")
+	}
 	h.awaitRelease(ctx, r.HandedOver)
 	return nil
 }
@@ -88,24 +91,35 @@ func (u *removal) compare(c change) (fileState, entry, error) {
 		return edited, now, nil
 	case c.Path == resolvConf && !u.asksBerth():
 		return replaced, now, nil
+	case c.Path == resolvConf && now.Kind == plain: // it may name no other server, so it must not stay
+		return edited, now, nil
 	}
 	return conflict, now, nil
 }
 
 // asksBerth tells whether resolv.conf names berth's address.
 func (u *removal) asksBerth() bool {
-	berth, _ := netip.ParseAddrPort(u.r.Address)
-	return slices.Contains(readStub(u.h.follow(resolvConf)).servers, berth.Addr())
+	return slices.ContainsFunc(readStub(u.h.follow(resolvConf)).servers, u.r.isBerth)
 }
 
 // run undoes the changes in reverse order, files before programs. left are the files that were not restored.
 func (u *removal) run(ctx context.Context) (left []string) {
-	h := u.h
+	left = u.files()
+	u.commands(ctx)
+	return left
+}
+
+func (u *removal) files() (left []string) {
 	for _, c := range slices.Backward(u.r.files()) {
 		if !u.file(c) {
 			left = append(left, c.Path)
 		}
 	}
+	return left
+}
+
+func (u *removal) commands(ctx context.Context) {
+	h := u.h
 	for _, c := range slices.Backward(u.r.Changes) {
 		if len(c.Undo) == 0 {
 			continue
@@ -119,7 +133,6 @@ func (u *removal) run(ctx context.Context) (left []string) {
 			fmt.Fprintf(h.Out, "  ran %s\n", strings.Join(c.Undo, " "))
 		}
 	}
-	return left
 }
 
 // file restores a file, or shows why not. ok is false when the file still needs to be restored.
@@ -152,9 +165,6 @@ func (u *removal) file(c change) (ok bool) {
 		fmt.Fprintf(h.Out, "  %s: %v\n", c.Path, err)
 		return false
 	}
-	if c.Path == daemonJSON {
-		fmt.Fprintln(h.Out, "  until you restart dockerd (systemctl restart docker), new containers still ask berth, and resolve nothing without it")
-	}
 	if c.Before.Kind == absent {
 		fmt.Fprintf(h.Out, "  removed %s\n", c.Path)
 	} else {
@@ -163,23 +173,27 @@ func (u *removal) file(c change) (ok bool) {
 	return true
 }
 
-// values removes berth's values from a JSON file that others have changed too.
+// values removes berth's values from a file that others have changed too.
 func (u *removal) values(c change, now entry) (ok bool) {
 	h := u.h
-	data, left, err := revert(now.Data, c.Pointers)
+	if len(c.Pointers) > 0 {
+		_, left, err := revert(now.Data, c.Pointers)
+		if err != nil {
+			fmt.Fprintf(h.Out, "  %s: %v\n", c.Path, err)
+			return false
+		}
+		for _, p := range left {
+			fmt.Fprintf(h.Out, "  %s: %s was changed since; it stays\n", c.Path, p)
+		}
+		if len(left) == len(c.Pointers) {
+			return true
+		}
+	}
+	after, err := h.original(u.r, c.Path)
+	if err == nil {
+		err = after.put(h.path(c.Path))
+	}
 	if err != nil {
-		fmt.Fprintf(h.Out, "  %s: %v\n", c.Path, err)
-		return false
-	}
-	for _, p := range left {
-		fmt.Fprintf(h.Out, "  %s: %s was changed since; it stays\n", c.Path, p)
-	}
-	after := now
-	after.Data = data
-	if len(left) == len(c.Pointers) {
-		return true
-	}
-	if err := after.put(h.path(c.Path)); err != nil {
 		fmt.Fprintf(h.Out, "  %s: %v\n", c.Path, err)
 		return false
 	}
@@ -204,8 +218,7 @@ func (u *removal) show() {
 		case state == installed || u.force:
 			fmt.Fprint(h.Out, diff(c.Path, now, c.Before))
 		case state == edited:
-			after := now
-			after.Data, _, _ = revert(now.Data, c.Pointers)
+			after, _ := h.original(r, c.Path) // it was read just now
 			fmt.Fprint(h.Out, diff(c.Path, now, after))
 		default:
 			fmt.Fprintf(h.Out, "%s was changed since install wrote it and stays:\n%s", c.Path, diff(c.Path, c.After, now))
@@ -216,24 +229,4 @@ func (u *removal) show() {
 			fmt.Fprintf(h.Out, "$ %s\n", strings.Join(c.Undo, " "))
 		}
 	}
-}
-
-// differences names the files that are not as install wrote them.
-func (h *Host) differences(r *record) []string {
-	var out []string
-	for _, c := range r.files() {
-		now, err := readEntry(h.path(c.Path))
-		switch {
-		case errors.Is(err, fs.ErrPermission): // root can compare it
-		case err != nil:
-			out = append(out, err.Error())
-		case now.Kind == absent:
-			out = append(out, c.Path+" is gone")
-		case now.Kind == symlink:
-			out = append(out, c.Path+" is a link to "+now.Target+" now")
-		case hash(now.Data) != c.SHA256:
-			out = append(out, c.Path+" was changed since")
-		}
-	}
-	return out
 }

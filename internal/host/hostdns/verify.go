@@ -82,7 +82,7 @@ func (h *Host) verify(ctx context.Context, o Options, names []string) error {
 // checkAnswer compares the addresses of a short name with those that berth has, since another domain in the search list may
 // have the name too. With --search last and none, that domain may win.
 func checkAnswer(ctx context.Context, o Options, name, addrs string) error {
-	if o.Search != First || strings.Contains(name, ".") {
+	if o.Search != First || o.searchedLater || strings.Contains(name, ".") {
 		return nil
 	}
 	a, err := ask(ctx, "udp", o.Address, name+".service."+o.Domain)

@@ -84,7 +84,7 @@ func (w *watcher) check() {
 			continue // until the next check
 		}
 		picture := ""
-		if now.Kind != plain || hash(now.Data) != c.SHA256 {
+		if c.difference(now) != "" {
 			picture = now.Kind + now.Target + hash(now.Data)
 		}
 		if w.seen[c.Path] == picture {

@@ -24,7 +24,8 @@ const (
 
 // FDStore is the unit's file descriptor store: systemd holds what is in it while the service
 // restarts, also after a crash, and closes it when the service stops. The process keeps a copy of
-// each descriptor, because the agent may start again without exiting. It is safe for concurrent use.
+// each descriptor, because the agent may start again without exiting. The zero value keeps only
+// those copies. It is safe for concurrent use.
 type FDStore struct {
 	socket Socket
 
@@ -43,15 +44,11 @@ func StoreFromContext(ctx context.Context) *FDStore {
 // claimStore takes the descriptors that systemd has passed, see sd_listen_fds(3). FDSTORE is the
 // size of the store: systemd sets it from version 254 on, and the packaged unit for older ones.
 func claimStore(socket Socket) *FDStore {
-	take := func(name string) string {
-		defer os.Unsetenv(name)
-		return os.Getenv(name)
-	}
-	if size, _ := strconv.Atoi(take("FDSTORE")); size <= 0 || socket == "" {
+	if size, _ := strconv.Atoi(takeVariable("FDSTORE")); size <= 0 || socket == "" {
 		return nil
 	}
 	s := &FDStore{socket: socket, fds: map[string][]int{}}
-	pid, count, names := take("LISTEN_PID"), take("LISTEN_FDS"), take("LISTEN_FDNAMES")
+	pid, count, names := takeVariable("LISTEN_PID"), takeVariable("LISTEN_FDS"), takeVariable("LISTEN_FDNAMES")
 	list := strings.Split(names, ":")
 	if pid != strconv.Itoa(os.Getpid()) || count != strconv.Itoa(len(list)) {
 		list = nil
@@ -65,6 +62,11 @@ func claimStore(socket Socket) *FDStore {
 		}
 	}
 	return s
+}
+
+func takeVariable(name string) string {
+	defer os.Unsetenv(name)
+	return os.Getenv(name)
 }
 
 // fdName escapes name: systemd separates names by colons.
@@ -107,6 +109,9 @@ func (s *FDStore) Add(name string, conns []syscall.Conn) error {
 	if err := s.socket.send("FDSTORE=1\nFDPOLL=0\n"+fdName(name), fds...); err != nil {
 		closeAll(fds)
 		return err
+	}
+	if s.fds == nil {
+		s.fds = map[string][]int{}
 	}
 	s.fds[name] = append(s.fds[name], fds...)
 	return nil

@@ -33,6 +33,7 @@ func Claim(ctx context.Context) context.Context {
 	socket := Socket(os.Getenv(variable))
 	_ = os.Unsetenv(variable) // the name is valid
 	ctx = context.WithValue(ctx, storeKey{}, claimStore(socket))
+	ctx = context.WithValue(ctx, watchdogKey{}, claimWatchdog())
 	return context.WithValue(ctx, contextKey{}, socket)
 }
 

@@ -44,6 +44,7 @@ type Request struct {
 // Cluster is what a host needs to become a member.
 type Cluster struct {
 	ID                string
+	History           string // ID with the part that a recovery changes
 	Datacenter        string
 	PrimaryDatacenter string
 	Domain            string
@@ -86,6 +87,7 @@ func (s Server) Gossip() netip.AddrPort { return netip.AddrPortFrom(s.Addr.Addr(
 // Status describes the agent of this host, or the data of a stopped one.
 type Status struct {
 	Cluster  string // ID; "": it belongs to none
+	History  string // as in Cluster
 	Server   bool
 	Peers    int      // other servers in its raft configuration, unless it has left
 	UserData []string // kinds of data that no agent would register again
@@ -104,6 +106,7 @@ type Status struct {
 	RootCLI    bool // root's commands have a token
 	Orphaned   bool // a client that knows no living server
 	Removed    bool // its certificate is revoked
+	InPrimary  bool
 
 	Datacenters []string // others in WAN gossip
 	Federated   []string // IDs of their living clusters

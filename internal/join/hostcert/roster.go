@@ -1,12 +1,12 @@
 package hostcert
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"reflect"
 	"slices"
-	"time"
 
 	"berth"
 	"berth/internal/text/plain"
@@ -16,10 +16,13 @@ import (
 // never changes: see Edit.
 type Roster struct {
 	ID           string
-	Serial       int64            // rises with each change
+	Serial       int64            // rises with each change; see nextSerial
 	ClientSerial int64            // Serial at the last change of what ForClient returns
 	Absorbed     map[string]int64 `json:",omitempty"` // ID and Serial of rosters that restores have brought
 	Converting   bool             `json:",omitempty"` // the gossip key still opens the server port
+
+	// Primary is the datacenter that `berth recover` has made the primary one. It outranks primary_datacenter.
+	Primary string `json:",omitempty"`
 
 	Authorities  [][]byte // root certificates: the one that issues, then those of absorbed rosters
 	Endorsements [][]byte `json:",omitempty"` // certificates by which former authorities vouch for later ones
@@ -44,6 +47,13 @@ type Host struct {
 	NodeID  string `json:",omitempty"`
 	Addr    string `json:",omitempty"`
 	WANAddr string `json:",omitempty"`
+
+	// Leaders record these: the last known addresses in the LAN and the WAN pool. A host is expected in each pool for
+	// which it has one. Clients do not get them, and servers of 0.3.0 drop them.
+	Gossip    string `json:",omitempty"`
+	WANGossip string `json:",omitempty"`
+	// Awaited marks a host of a backup that is expected without an address, until a leader has seen it.
+	Awaited bool `json:",omitempty"`
 }
 
 // maxEndorsements keeps a handshake small, and below the 100 signatures that crypto/x509 checks.
@@ -67,12 +77,10 @@ func (r *Roster) setAuthority(key Key) error {
 // Enforced reports whether only host certificates open the server port. r may be nil.
 func (r *Roster) Enforced() bool { return r != nil && !r.Converting }
 
-// Supersedes reports whether a host that has the roster with this ID and Serial must take r.
+// Supersedes reports whether r is later than the roster with this ID and Serial. Serials follow the clock, so they also
+// order the rosters of two recoveries. Whether a host may move to another ID is for its follower to decide.
 func (r *Roster) Supersedes(id string, serial int64) bool {
-	if id == r.ID {
-		return r.Serial > serial
-	}
-	return r.Absorbed[id] != 0
+	return r.Serial > serial || id != r.ID && r.Absorbed[id] != 0
 }
 
 // Named returns the entry of a node.
@@ -107,14 +115,14 @@ func (r *Roster) ForClient() *Roster {
 	ofServers := func(all []Host) (some []Host) {
 		for _, h := range all {
 			if h.WasServer {
-				some = append(some, h)
+				some = append(some, h.Unlocated())
 			}
 		}
 		return some
 	}
 	return &Roster{
 		ID: r.ID, Serial: r.ClientSerial, ClientSerial: r.ClientSerial, Absorbed: r.Absorbed,
-		Converting: r.Converting, Authorities: r.Authorities, Endorsements: r.Endorsements,
+		Converting: r.Converting, Primary: r.Primary, Authorities: r.Authorities, Endorsements: r.Endorsements,
 		GossipKeys: r.GossipKeys, Hosts: ofServers(r.Hosts), Revoked: ofServers(r.Revoked),
 	}
 }
@@ -142,8 +150,12 @@ func (r *Roster) Edit(change func(*Roster) error) (*Roster, error) {
 	if err := change(&next); err != nil || reflect.DeepEqual(r, &next) {
 		return r, err
 	}
-	// With the time, the next change also reaches hosts that are ahead of a server whose disk was rolled back.
-	next.Serial = max(r.Serial+1, time.Now().UnixMilli())
+	// Addresses change without an operator, and must not make a rolled-back roster outrank the revocations since.
+	if reflect.DeepEqual(r.unlocated(), next.unlocated()) {
+		next.Serial++
+		return &next, nil
+	}
+	next.Serial = nextSerial(next.Serial)
 	if !reflect.DeepEqual(r.ForClient(), next.ForClient()) {
 		next.ClientSerial = next.Serial
 	}
@@ -171,6 +183,8 @@ func (r *Roster) List(h Host, replace bool) error {
 	if i := slices.IndexFunc(r.Hosts, func(old Host) bool { return old.Key == h.Key }); i >= 0 {
 		h.WasServer = h.WasServer || r.Hosts[i].WasServer
 		r.Exposed = r.Exposed || r.Hosts[i].Server && !h.Server
+		h.Gossip, h.WANGossip = cmp.Or(h.Gossip, r.Hosts[i].Gossip), cmp.Or(h.WANGossip, r.Hosts[i].WANGossip)
+		h.Awaited = r.Hosts[i].Awaited
 		r.Hosts[i] = h
 	} else {
 		r.Hosts = append(r.Hosts, h)
@@ -224,6 +238,14 @@ func (r *Roster) endorseBy(former Key) error {
 	return err
 }
 
+// MayReplace reports whether r may be that of a cluster which `berth init` has started in place of the lost one with the
+// roster old: it has one host, or a server at an address of the lost servers.
+func (r *Roster) MayReplace(old *Roster) bool {
+	return len(r.Hosts) <= 1 || slices.ContainsFunc(r.Hosts, func(h Host) bool {
+		return h.Addr != "" && slices.ContainsFunc(old.Hosts, func(lost Host) bool { return lost.Addr == h.Addr })
+	})
+}
+
 // Absorb takes over the hosts of another cluster's roster, from a restored snapshot. Where names
 // collide, the present host stays.
 func (r *Roster) Absorb(old *Roster) error {
@@ -240,13 +262,17 @@ func (r *Roster) Absorb(old *Roster) error {
 			r.revoke(h)
 		}
 	}
+	located := old.isLocated()
 	for _, h := range old.Hosts {
 		// The other cluster may still run, as when a backup is tried out: it must get no calls from here.
-		h.Addr, h.WANAddr = "", ""
+		expected := h.IsExpected() || h.WANGossip != "" || !located
+		h.forgetAddresses()
+		h.Awaited = expected
 		if _, listed := r.WithKey(h.Key); !listed && !r.isRevoked(h.Key) && r.List(h, false) != nil {
 			r.revoke(h)
 		}
 	}
+	r.Serial = max(r.Serial, old.Serial) // for its era
 	for _, id := range old.Removing {
 		r.MarkRemoving(id)
 	}

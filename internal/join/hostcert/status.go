@@ -25,7 +25,7 @@ type Status struct {
 type Rotation struct{ NewAuthority bool }
 
 // NewBackup completes "take", for a command that replaces the authority.
-const NewBackup = "a new backup in the primary datacenter, with `berth snapshot save FILE`: older ones lack " +
+const NewBackup = "a new backup off the servers, which save one at once unless backups are off: older ones lack " +
 	"the new certificate authority, so they cannot bring hosts back to new servers"
 
 // Listed is a host that has, or had, a certificate.

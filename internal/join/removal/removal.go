@@ -12,11 +12,15 @@ const Returning = "this agent had left its cluster, and starts again as a member
 // Path is followed by a node's name. GET returns the Plan, and PUT carries it out.
 const Path = "/v1/operator/remove/"
 
-// Plan describes the removal of a host.
+// AllHosts stands in place of a node's name for a whole datacenter.
+const AllHosts = "*"
+
+// Plan describes the removal of a host, or of AllHosts.
 type Plan struct {
 	Node, Datacenter string
 	Server           bool
-	Status           string // in gossip, or "gone"
+	Status           string   // in gossip, or "gone"
+	Hosts            []string `json:",omitempty"` // what AllHosts stands for
 
 	Steps         []string // in their order
 	LastInstances []string // services that have no instance on another host

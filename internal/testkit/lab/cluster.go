@@ -6,6 +6,8 @@ import (
 	"flag"
 	"path/filepath"
 	"regexp"
+
+	"berth/internal/testkit/testrelease"
 )
 
 var otherPackage = flag.String("package", "", "for Lab.Cluster: install this .deb, such as a release's, instead of a build")
@@ -56,6 +58,14 @@ func (l *Lab) BuildPackage() {
 		Must(l.T, "cp", *otherPackage, l.Shared)
 	}
 	l.BuildWebapp()
+}
+
+// BuildRelease builds the .deb of a commit in testrelease, and returns its path on the hosts.
+func (l *Lab) BuildRelease(commit string) string {
+	source := filepath.Join(l.T.TempDir(), "source") // building writes there
+	Must(l.T, "cp", "-r", testrelease.Source(l.T, commit), source)
+	Must(l.T, "make", "-s", "-C", source, "deb", "DIST="+filepath.Join(l.Shared, commit), "GZIP_LEVEL=0")
+	return "/shared/" + commit + "/berth_*.deb"
 }
 
 // init runs `berth init` as a user would: where it stops with rules for the firewall, those, and then the command again.

@@ -103,6 +103,15 @@ func New(t *testing.T) *Lab {
 // Address returns an address of the network. Number 1 is that of the test itself.
 func (l *Lab) Address(n int) string { return fmt.Sprint(l.subnet, ".", n) }
 
+// HostAddress is that of host-n.
+func (l *Lab) HostAddress(n int) string { return l.Address(10 + n) }
+
+// Serve runs a command at the network's address n, with the shared directory, and returns that address.
+func (l *Lab) Serve(name string, n int, command ...string) string {
+	l.start(name, l.Address(n), append([]string{"-v", l.Shared + ":/shared", hostImage}, command...)...)
+	return l.Address(n)
+}
+
 func (l *Lab) start(name, ip string, args ...string) (container string) {
 	container = l.name + "-" + name
 	l.T.Cleanup(func() { _, _ = Run(nil, "docker", "rm", "-f", "-v", container) })
@@ -122,7 +131,7 @@ type Host struct {
 // NewHost starts host-n. Its /var is a volume, because on fuse-overlayfs one fsync stops the whole file system.
 // The hosts have their own control group, so that the containers of other suites do not starve them.
 func (l *Lab) NewHost(n int) *Host {
-	h := &Host{t: l.T, Name: fmt.Sprint("host-", n), IP: l.Address(10 + n)}
+	h := &Host{t: l.T, Name: fmt.Sprint("host-", n), IP: l.HostAddress(n)}
 	h.Container = l.start(h.Name, h.IP,
 		"--cap-add", "SYS_ADMIN", "--cap-add", "NET_ADMIN", "--cap-add", "SYS_PTRACE",
 		"--security-opt", "seccomp=unconfined", "--security-opt", "apparmor=unconfined",
@@ -138,6 +147,19 @@ func (l *Lab) NewHost(n int) *Host {
 		}
 	})
 	return h
+}
+
+// RunHost runs a parallel subtest on host-n, whose engine has the images of ImportImages. The lab needs BuildWebapp.
+func (l *Lab) RunHost(n int, name string, test func(*Lab, *Host)) {
+	l.T.Run(name, func(t *testing.T) {
+		t.Parallel()
+		own := *l
+		own.T = t
+		h := own.NewHost(n)
+		h.Await("docker info")
+		h.ImportImages()
+		test(&own, h)
+	})
 }
 
 // Try runs a script as root, in /root.

@@ -56,9 +56,10 @@ func fork(self Server, others []Server) problems.Finding {
 
 // LeftOut says what to do with servers that have returned after a recovery without them.
 func LeftOut(recovered, leftOut []string) problems.Finding {
-	why := fmt.Sprintf("the cluster was recovered by peers.json on %s, and the old data on %s stays apart. "+
-		"On every server that was left out, save what you need (`berth kv export -stale`) and stop berth. Then move the "+
-		"directory raft out of each data_dir, and start them", strings.Join(recovered, ", "), strings.Join(leftOut, ", "))
+	why := fmt.Sprintf("the cluster was recovered on %s, and the old data on %s stays apart. On every server that was left "+
+		"out, save what you need (`berth kv export -stale`), and run `berth init -join TOKEN -server` with a token from "+
+		"`berth join-token create` on %s. Without join tokens, stop them all, move the directory raft out of each data_dir, "+
+		"and start them", strings.Join(recovered, ", "), strings.Join(leftOut, ", "), recovered[0])
 	return problems.OfCluster("cluster conflict", why)
 }
 

@@ -15,6 +15,7 @@ type Server struct {
 
 	Cluster string // "" on an empty server, and in a cluster from berth 0.1.0
 	Empty   bool   // it has no log
+	Out     bool   `json:",omitempty"` // it has left, or knows that it was removed
 	Leader  string // address; "" while it knows none
 	Peers   []Peer // its raft configuration
 	Applied uint64 // the index of its state; 0 from releases up to 0.2.0
@@ -37,6 +38,11 @@ type Peer struct {
 
 // Disposable reports whether the server can give up its history without a loss.
 func (s Server) Disposable() bool { return s.lone() && s.Durable && len(s.UserData) == 0 }
+
+// IsMember reports whether the server is in its own raft configuration, and is not out of its cluster.
+func (s Server) IsMember() bool {
+	return !s.Out && slices.ContainsFunc(s.Peers, func(p Peer) bool { return p.ID == s.ID })
+}
 
 func (s Server) lone() bool { return len(s.Peers) == 1 && s.Peers[0].ID == s.ID }
 

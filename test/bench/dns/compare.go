@@ -185,7 +185,7 @@ func (b *bench) measure(ctx context.Context, l load, s *server, queries [][]byte
 	if err != nil || b.lookups {
 		return r, err
 	}
-	t.rate = l.paced
+	t.rate, t.length = l.paced, b.length*time.Duration(max(l.longer, 1))
 	paced, err := b.send(ctx, s, slices.Concat(queries[len(queries)/2:], queries[:len(queries)/2]), t)
 	r.p50, r.p99, r.failed = paced.p50, paced.p99, r.failed+paced.failed
 	return r, err

@@ -23,6 +23,7 @@ type load struct {
 	traffic traffic
 	paced   int  // queries a second at which latency is measured
 	changes bool // berth's catalog changes meanwhile
+	longer  int  // latency is measured this many times as long, so that one stall cannot decide p99
 }
 
 var (
@@ -43,7 +44,7 @@ var loads = []load{
 	{name: "UDP, all forwarded", queries: misses, traffic: udp, paced: 5000},
 	{name: "TCP, pipelined", queries: serviceA, traffic: tcpPipelined, paced: 5000},
 	{name: "TCP, a connection for each query", queries: serviceA, traffic: tcpOneQuery, paced: 1000},
-	{name: "containers", queries: containers, traffic: udp, paced: 20_000, changes: true},
+	{name: "containers", queries: containers, traffic: udp, paced: 20_000, changes: true, longer: 8},
 }
 
 func query(name string, qtype uint16) []byte {

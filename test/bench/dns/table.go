@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	"berth/test/bench/internal/benchkit"
 )
@@ -38,6 +40,10 @@ func printRow(l load, servers []*server, results map[string][]result) {
 		m := median(results[s.name])
 		fmt.Printf("%-9s %9.0f %6.2f %7.0f %8.0f %6.2f %7.2f %6.2f %14.2f %11.1f %6.0f", s.name,
 			m.rate, m.rate/best.rate, m.p50, m.p99, m.p99/best.p99, m.cpu, m.cpu/best.cpu, m.clientCPU, m.forwarded, m.failed)
+		if l.longer > 0 {
+			byP99 := func(a, b result) int { return cmp.Compare(a.p99, b.p99) }
+			fmt.Printf("  p99 from %.0f to %.0f", slices.MinFunc(results[s.name], byP99).p99, slices.MaxFunc(results[s.name], byP99).p99)
+		}
 		if m.changes > 0 {
 			fmt.Printf("  with %.0f changes a second", m.changes)
 		}

@@ -94,6 +94,7 @@ func (h *host) enrollAgent(ctx context.Context, token func() (jointoken.Token, e
 	if p.file = confFile(fileHeader + clusterComment(t)); p.federation == nil {
 		p.file = p.file.with("bootstrap_expect", 0)
 	}
+	p.file = h.withBackups(p.file, h.Server)
 	if err = h.planSettings(ctx, p, t, c, routed); err == nil {
 		_, err = h.carryOut(ctx, p)
 	}

@@ -34,6 +34,8 @@ type plan struct {
 	// certify is nil without host certificates. It changes the cluster, so it runs after all checks.
 	certify   func(context.Context) (*hostcert.Credentials, error)
 	uncertify func(context.Context) error // takes that change back; may be nil
+
+	stage func(dir string) error // writes further files for the data directory; may be nil
 }
 
 // inForce reports whether the agent already runs as planned.
@@ -54,8 +56,7 @@ func (h *host) carryOut(ctx context.Context, p *plan) (Result, error) {
 		h.say("There is nothing to change.")
 		return running, h.await(ctx, p)
 	case h.service == nil && h.running && p.data != nil && !p.data.harmless:
-		return Result{}, errors.New("the agent is running, and no systemd unit berth.service " +
-			"can restart it: stop it, and run this command again")
+		return Result{}, errNoUnit
 	case h.DryRun:
 		h.show(p)
 		return Result{}, nil
@@ -69,7 +70,7 @@ func (h *host) carryOut(ctx context.Context, p *plan) (Result, error) {
 	if p.data != nil && p.data.clean {
 		if kept := p.data.keep(h.dataDir); kept != "" && h.hadSecrets() {
 			h.say("This host was a berth server before, and its old data is now in %s. "+
-				"Delete that directory: it is no longer needed, and may contain keys and tokens.", kept)
+				"That directory may contain keys and tokens: delete it unless you need those.", kept)
 		}
 	}
 	if h.service == nil {
@@ -118,7 +119,7 @@ func (t *transaction) run(ctx context.Context) error {
 	if err := t.writeFiles(); err != nil {
 		return err
 	}
-	if err := t.fetchCredentials(ctx); err != nil {
+	if err := t.stageFiles(ctx); err != nil {
 		return err
 	}
 	if t.founds {
@@ -154,6 +155,9 @@ func (t *transaction) writeFiles() error {
 		return err
 	}
 	if err := t.mkdir(t.confDir, 0, 0o750); err != nil {
+		return err
+	}
+	if err := t.makeBackupDir(); err != nil {
 		return err
 	}
 	if isNew {

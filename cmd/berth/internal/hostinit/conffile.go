@@ -92,10 +92,10 @@ func (h *host) withMember(f confFile, key, aclMode string, openDNS bool) confFil
 	return f.with("acl", acl).with("rejoin_after_leave", true)
 }
 
-// withRole makes the agent a server or a client. A server that expects one starts a cluster.
+// withRole makes the agent a server, with backups, or a client. A server that expects one starts a cluster.
 func (h *host) withRole(f confFile, server bool, expect int) confFile {
 	if h.cfg.Cluster.Bootstrap {
 		f = f.with("bootstrap", false)
 	}
-	return f.with("server", server).with("bootstrap_expect", expect)
+	return h.withBackups(f.with("server", server).with("bootstrap_expect", expect), server)
 }

@@ -62,10 +62,10 @@ func (h *host) planCertificate(p *plan, t jointoken.Token, c enroll.Cluster) {
 	}
 }
 
-// fetchCredentials gets the host's certificate, and adds its files to the change of the data directory. They are first
-// saved elsewhere, because root follows no path that the agent's user controls.
-func (t *transaction) fetchCredentials(ctx context.Context) error {
-	if t.certify == nil {
+// stageFiles gets the host's certificate, and adds its files and those of plan.stage to the change of the data directory.
+// They are first saved elsewhere, because root follows no path that the agent's user controls.
+func (t *transaction) stageFiles(ctx context.Context) error {
+	if t.certify == nil && t.stage == nil {
 		return nil
 	}
 	dir, err := os.MkdirTemp(t.confDir, ".init-")
@@ -73,13 +73,13 @@ func (t *transaction) fetchCredentials(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }() // only its owner can read it
-	credentials, err := t.certify(ctx)
-	if err != nil {
-		return fmt.Errorf("get a certificate: %w", err)
-	}
-	t.certified = true
-	if err := credentials.Save(dir); err != nil {
+	if err := t.saveCredentials(ctx, dir); err != nil {
 		return err
+	}
+	if t.stage != nil {
+		if err := t.stage(dir); err != nil {
+			return err
+		}
 	}
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -93,4 +93,16 @@ func (t *transaction) fetchCredentials(ctx context.Context) error {
 		t.data.add(entry.Name(), content)
 	}
 	return nil
+}
+
+func (t *transaction) saveCredentials(ctx context.Context, dir string) error {
+	if t.certify == nil {
+		return nil
+	}
+	credentials, err := t.certify(ctx)
+	if err != nil {
+		return fmt.Errorf("get a certificate: %w", err)
+	}
+	t.certified = true
+	return credentials.Save(dir)
 }

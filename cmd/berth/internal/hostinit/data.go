@@ -1,13 +1,16 @@
 package hostinit
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -27,6 +30,7 @@ type dataChange struct {
 	patterns []string
 	keys     []string
 	files    map[string][]byte // to create; patterns cover their names
+	prefix   string            // of the directory for the former files; "": that of init
 	harmless bool              // a running agent is not disturbed by it
 
 	aside string   // directory of the former files
@@ -50,7 +54,7 @@ func (c *dataChange) matches(root *os.Root) (names []string) {
 }
 
 func (c *dataChange) apply(root *os.Root, o owner) error {
-	c.aside = "before-init-" + time.Now().UTC().Format("20060102T150405.000")
+	c.aside = cmp.Or(c.prefix, "before-init-") + time.Now().UTC().Format("20060102T150405.000")
 	for _, name := range c.matches(root) {
 		if err := root.MkdirAll(path.Join(c.aside, path.Dir(name)), 0o700); err != nil {
 			return err
@@ -61,8 +65,9 @@ func (c *dataChange) apply(root *os.Root, o owner) error {
 		c.moved = append(c.moved, name)
 	}
 	c.clean = true
-	for name, content := range c.files {
-		if err := o.create(root, name, content); err != nil {
+	// By name, a backup comes after the credentials and the cluster ID with which it must start.
+	for _, name := range slices.Sorted(maps.Keys(c.files)) {
+		if err := o.create(root, name, c.files[name]); err != nil {
 			return err
 		}
 	}

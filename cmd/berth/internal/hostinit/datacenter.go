@@ -99,5 +99,4 @@ func (h *host) finishDatacenter(p *plan) {
 	if node.Datacenter == node.PrimaryDatacenter {
 		h.say("\nThat replaces their policies, roles and global tokens by those of this datacenter.")
 	}
-	h.say("\nAfterwards, `berth join-token create` here prints the line for other hosts.")
 }

@@ -42,6 +42,7 @@ func First(ctx context.Context, o Options) (Result, error) {
 	default:
 		h.say("%s is a server of a secured cluster, at %s. Other hosts must reach %s.",
 			p.cfg.Node.Name, p.cfg.Addrs.Advertise, describe(listeners(p.cfg)))
+		h.noteBackups(p)
 		h.noteFirewall(ctx, p.cfg)
 		h.noteExposure(p.cfg)
 	}
@@ -91,7 +92,7 @@ func (h *host) planFirst() (p *plan, err error) {
 	if p.data == nil && h.hasLeft() {
 		p.data = &dataChange{patterns: []string{datadir.Left.Name}}
 	}
-	p.file, p.cfg, err = h.withAddress(p.file, netip.Addr{})
+	p.file, p.cfg, err = h.withAddress(h.withBackups(p.file, true), netip.Addr{})
 	p.founds = err == nil && p.cfg.Store.BootstrapExpect == 1 && !s.Voter && s.Peers == 0
 	return p, err
 }
@@ -143,13 +144,16 @@ func (h *host) planNew(p *plan, key string, former, openDNS bool) error {
 		key = cmp.Or(key, gossip.NewKey())
 	default:
 		p.file = p.file.without("retry_join") // those servers have other keys
-		p.certify = func(context.Context) (*hostcert.Credentials, error) {
-			id := hostcert.Identity{Node: p.cfg.Node.Name, Datacenter: p.cfg.Node.Datacenter, Server: true}
-			return hostcert.Found(id, gossip.NewKey())
-		}
+		p.certify = p.newAuthority
 	}
 	p.file = h.withMember(h.withRole(p.file, true, 1), key, berth.ACLDeny, openDNS)
 	return nil
+}
+
+// newAuthority is the certify of a new cluster.
+func (p *plan) newAuthority(context.Context) (*hostcert.Credentials, error) {
+	id := hostcert.Identity{Node: p.cfg.Node.Name, Datacenter: p.cfg.Node.Datacenter, Server: true}
+	return hostcert.Found(id, gossip.NewKey())
 }
 
 // keyringKey is the primary key in the data directory, which wins over the option encrypt.

@@ -41,6 +41,11 @@ const (
 	startupLimit = 30 * time.Second // for an agent that is starting when init begins
 )
 
+var (
+	errOlderAgent = errors.New("the running agent is older than this program: restart it first")
+	errNoUnit     = errors.New("the agent is running, and no systemd unit berth.service can restart it: stop it, and run this command again")
+)
+
 // Options are the choices of the user.
 type Options struct {
 	Out        io.Writer
@@ -48,6 +53,8 @@ type Options struct {
 	Server     bool   // join as a server
 	Datacenter string // "": that of the token, or of the configuration
 	DryRun     bool
+
+	mayReplaceData bool // so an agent that cannot start with it counts as stopped
 }
 
 // Result says where a run without an error has ended.
@@ -146,9 +153,9 @@ func (h *host) readState(ctx context.Context) (err error) {
 			return nil
 		}
 		if client.HasStatus(err, http.StatusNotFound) {
-			return errors.New("the running agent is older than this program: restart it first")
+			return errOlderAgent
 		}
-		if !inUse(h.dataDir) && !h.service.active(ctx) {
+		if !inUse(h.dataDir) && (!h.service.active(ctx) || h.mayReplaceData && h.service.keepsFailing(ctx)) {
 			break
 		}
 		if time.Now().After(end) {
@@ -161,7 +168,7 @@ func (h *host) readState(ctx context.Context) (err error) {
 	}
 	c := h.cfg.Store
 	c.DataDir = h.dataDir
-	if h.status, err = store.Inspect(ctx, c); err != nil {
+	if h.status, err = store.Inspect(ctx, c); err != nil && !h.mayReplaceData {
 		return fmt.Errorf("what %s holds cannot be found out: %w", h.dataDir, err)
 	}
 	if h.status.Peers > 0 { // without them its catalog may be incomplete

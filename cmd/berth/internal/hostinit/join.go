@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"berth/internal/host/sockets"
+	"berth/internal/join/clusterid"
 	"berth/internal/join/enroll"
 	"berth/internal/join/hostcert"
 	"berth/internal/join/jointoken"
@@ -42,8 +43,8 @@ func Join(ctx context.Context, t jointoken.Token, o Options) (Result, error) {
 	case !result.Running:
 		h.sayHowToStart("`berth health` then tells whether it has joined.")
 	case p.federation != nil:
-		result.Invites = !p.federation.replaces // the restore would invalidate the tokens
 		h.finishDatacenter(p)
+		h.noteBackups(p)
 		h.noteFirewall(ctx, p.cfg)
 		h.noteExposure(p.cfg)
 	default:
@@ -89,13 +90,13 @@ func (h *host) planJoin(ctx context.Context, t jointoken.Token) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	works := again != nil && h.inForce(again) && h.status.HasLeader
+	// A valid token also repairs a member that has missed a new key or new servers, or a recovery.
+	c, routed, err := enroll.Enroll(ctx, t, h.request())
+	works := again != nil && h.inForce(again) && h.status.HasLeader && !clusterid.Supersedes(c.History, h.status.History)
 	if works && again.cluster != "" {
 		h.keepRole()
 		return again, nil
 	}
-	// A valid token also repairs a member that has missed a new key or new servers.
-	c, routed, err := enroll.Enroll(ctx, t, h.request())
 	switch {
 	case err != nil && again != nil && ctx.Err() == nil && !enroll.Denied(err):
 		h.enrollErr = err
@@ -165,6 +166,9 @@ func (h *host) planMembership(t jointoken.Token, c enroll.Cluster) (*plan, error
 		}
 	case c.KeyRevoked, h.status.Removed, h.status.Server && (h.hasLeft() || !h.inRaft() && !h.Server):
 		p.enters = true // without its raft log, which the other servers have too
+		return p, nil
+	case h.inRaft() && clusterid.Supersedes(c.History, h.status.History): // a recovery has left it out
+		p.enters = true
 		return p, nil
 	case h.inRaft():
 		h.keepRole()

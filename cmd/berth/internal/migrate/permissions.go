@@ -8,6 +8,7 @@ import (
 
 	"berth"
 	"berth/internal/client"
+	"berth/internal/wire"
 )
 
 // filtersSilently returns the version of a running agent that has ACLs and does not report when they
@@ -47,8 +48,8 @@ func (c cluster) checkPermissions(ctx context.Context, cat *catalog) (warning st
 // readsEverything reports whether ACLs are off, or the token has only the management policy. Any
 // other policy could have a deny rule, and a token may not read its own policies.
 func (c cluster) readsEverything(ctx context.Context) bool {
-	var token struct{ Policies, Roles []berth.ACLLink }
-	if err := c.api.Get(ctx, "/v1/acl/token/self", nil, &token); err != nil {
+	token, err := c.api.ACL().Tokens().Read(ctx, client.OwnToken)
+	if err != nil {
 		return client.HasStatus(err, http.StatusUnauthorized)
 	}
 	return len(token.Roles) == 0 && len(token.Policies) == 1 && token.Policies[0].ID == berth.ACLManagementID
@@ -58,13 +59,10 @@ func (c cluster) readsEverything(ctx context.Context) bool {
 // returns nothing if Consul does not respond to that.
 func (c cluster) partlyReadable(ctx context.Context) (resources []string) {
 	const anyName = "~any"
-	type permission struct {
-		Resource, Segment, Access string
-		Allow                     bool `json:",omitempty"`
-	}
-	wanted := []permission{{"node", anyName, "read", false}, {"service", anyName, "read", false}}
-	var granted []permission
-	if c.api.Call(ctx, http.MethodPost, "/v1/internal/acl/authorize", nil, wanted, &granted) != nil {
+	granted, err := c.api.ACL().Authorize(ctx, []wire.ACLQuestion{
+		{Resource: "node", Segment: anyName, Access: "read"}, {Resource: "service", Segment: anyName, Access: "read"},
+	})
+	if err != nil {
 		return nil
 	}
 	for _, p := range granted {

@@ -2,13 +2,10 @@ package migrate
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
-	"strings"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -52,17 +49,14 @@ func (c cluster) txn(ctx context.Context, verb string, row nodeRow, ops ...op) (
 			Node    *nodeRow
 			Service *instance
 		}
-		Errors []berth.TxnError
 	}
 	all := append([]op{{Node: &nodeOp{verb, row}}}, ops...)
 	err := c.api.Put(ctx, "/v1/txn", nil, all, &response)
-	if status := new(client.StatusError); errors.As(err, &status) && status.Code == http.StatusConflict {
-		if json.Unmarshal([]byte(status.Text), &response) == nil && len(response.Errors) > 0 {
-			err = errors.New(response.Errors[0].What)
-		}
-		if strings.Contains(err.Error(), "index is stale") {
-			err = errConflict
-		}
+	switch status, refused := errors.AsType[*client.StatusError](err); {
+	case errors.Is(err, client.ErrStaleIndex):
+		err = errConflict
+	case refused && status.TxnFailure() != "":
+		err = errors.New(status.TxnFailure())
 	}
 	if err != nil || len(response.Results) == 0 || response.Results[0].Node == nil {
 		return row.ModifyIndex, err

@@ -5,3 +5,8 @@ registrator:
 dns_config:
   # When all instances of a service time out at once, keep them in DNS for this long.
   hold_last_healthy: 1m
+  # Pass on addresses such as 127.0.0.2, which mail block lists return. "local" filters them against DNS rebinding.
+  stop_rebind: "off"
+consul:
+  # An address keeps the reverse name that the site's DNS has for it. Only without one it gets the catalog's.
+  reverse_names: fallback

@@ -1,0 +1,53 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+
+	"berth/cmd/berth/internal/hostinit"
+	"berth/internal/client"
+	"berth/internal/datadir"
+	"berth/internal/join/enroll"
+)
+
+// readerCommands need no token from a member of the group docker. The others keep to the HTTP port, where the agent's
+// default token may allow more than the host's.
+var readerCommands = []string{
+	"catalog", "doctor", "explain", "history", "instances", "lookups", "members", "status", "ui",
+}
+
+// explainingRefusal runs a command. If that fails after ACLs have refused a request, it says how to get a token.
+func (e *Env) explainingRefusal(run func() int) int {
+	var lacks, unknown atomic.Bool
+	e.Agent.Refused = func(err error) {
+		lacks.Store(errors.Is(err, client.ErrNoPermission))
+		unknown.Store(errors.Is(err, client.ErrACLNotFound))
+	}
+	status := run()
+	switch {
+	case status == 0 || !lacks.Load() && !unknown.Load():
+	case e.Agent.Token == "":
+		e.Errorf("The request had no token.\n%s", client.TokenRemedy())
+	case lacks.Load():
+		e.Errorf("On a server, `sudo berth acl token create` makes a token with other policies.")
+	case !strings.HasPrefix(e.Flags.Name(), "acl "): // there, the token that is not found may be an argument
+		e.Errorf("The token is unknown or has expired. `sudo berth acl token create` on a server makes a new one.")
+	}
+	return status
+}
+
+// AgentSockets are the places at which the agent of this host may serve root's commands.
+func (e *Env) AgentSockets() []string {
+	dirs := []string{cmp.Or(e.Getenv("BERTH_DATA_DIR"), hostinit.DataDir)}
+	if e.Image != nil {
+		dirs = append(dirs, e.Image.DataDirs()...)
+	}
+	var sockets []string
+	for _, dir := range dirs {
+		sockets = append(sockets, filepath.Join(datadir.Current(dir), enroll.CLISocket))
+	}
+	return append(sockets, hostinit.SocketLink)
+}

@@ -1,0 +1,226 @@
+package clustercmd
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"berth/cmd/berth/internal/cli"
+	"berth/internal/client"
+	"berth/internal/datadir/disk"
+	"berth/internal/datadir/format"
+	"berth/internal/dropin/consulsnap"
+	"berth/internal/text/plain"
+	"berth/store/archive"
+)
+
+var snapshotSpecs = []cli.Spec{
+	{
+		Name: "snapshot save", Args: "FILE", Synopsis: "Save the servers' state to a file",
+		Help: "An existing file is replaced only after the new one has been checked.",
+		New:  func() cli.Action { return new(snapshotSave) },
+	},
+	{Name: "snapshot restore", Args: "FILE", Synopsis: "Restore the servers' state from a file", New: func() cli.Action { return new(snapshotRestore) }},
+	{Name: "snapshot inspect", Args: "FILE", Synopsis: "Show what a snapshot file contains", New: func() cli.Action { return new(snapshotInspect) }},
+}
+
+type snapshotSave struct {
+	append string
+}
+
+func (c *snapshotSave) Flags(f *cli.FlagSet) {
+	f.Server()
+	f.StringVar(&c.append, "append-filename", "", "put into the file's name: version, dc, node and status, comma-separated")
+}
+
+func (c *snapshotSave) Run(e *cli.Env, args []string) int {
+	if len(args) != 1 {
+		return e.Errorf("Error: snapshot save needs one FILE")
+	}
+	name, err := c.fileName(e, args[0])
+	if err != nil {
+		return e.Errorf("Error: %v", err)
+	}
+	if disk.Special(name) {
+		return e.Errorf("Error: %s is a directory, a device or a pipe: name a regular file", name)
+	}
+	snapshot, err := e.Agent.Operator().SaveSnapshot(e.Ctx)
+	if err != nil {
+		return e.Errorf("Error saving snapshot: %v", err)
+	}
+	defer func() { _ = snapshot.Close() }()
+	body := e.Progress("Saving", snapshot)
+	info, err := storeSnapshot(name, body)
+	body.Done()
+	if err != nil {
+		return e.Errorf("Error saving snapshot: %v", err)
+	}
+	e.Printf("Saved and verified snapshot to index %d", info.Index)
+	return 0
+}
+
+// fileName adds the values for -append-filename before the extension.
+func (c *snapshotSave) fileName(e *cli.Env, name string) (string, error) {
+	if c.append == "" {
+		return name, nil
+	}
+	self, err := e.Agent.Agent().Self(e.Ctx)
+	if err != nil {
+		return "", fmt.Errorf("query agent: %w", err)
+	}
+	parts := map[string]string{"version": self.Config.Version, "dc": self.Config.Datacenter, "node": self.Config.NodeName}
+	ext := filepath.Ext(name)
+	base := strings.TrimSuffix(name, ext)
+	for p := range strings.SplitSeq(c.append, ",") {
+		v, ok := parts[strings.TrimSpace(p)]
+		if !ok {
+			return "", fmt.Errorf("-append-filename %q: use version, dc and node", p)
+		}
+		base += "-" + v
+	}
+	return base + ext, nil
+}
+
+// storeSnapshot writes to a temporary file, checks it, and renames it.
+func storeSnapshot(name string, r io.Reader) (*archive.Meta, error) {
+	tmp, err := os.CreateTemp(filepath.Dir(name), ".snapshot-*")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = os.Remove(tmp.Name()) }()
+	defer func() { _ = tmp.Close() }()
+	if _, err := io.Copy(tmp, r); err != nil {
+		return nil, err
+	}
+	if err := tmp.Sync(); err != nil {
+		return nil, err
+	}
+	info, err := readSnapshotState(tmp.Name(), func(io.Reader, int64) error { return nil })
+	if err != nil {
+		return nil, fmt.Errorf("what the agent sent: %w", err)
+	}
+	return info, os.Rename(tmp.Name(), name)
+}
+
+type snapshotRestore struct{ yes bool }
+
+func (c *snapshotRestore) Flags(f *cli.FlagSet) {
+	f.HTTP()
+	f.Datacenter("datacenter to restore; empty is the agent's own")
+	f.BoolVar(&c.yes, "yes", false, "do not ask before restoring another datacenter's snapshot")
+}
+
+func (c *snapshotRestore) Run(e *cli.Env, args []string) int {
+	if len(args) != 1 {
+		return e.Errorf("Error: snapshot restore needs one FILE")
+	}
+	content, _, err := new(snapshotInspect).read(args[0]) // the servers may know rows that this program does not
+	if err != nil {
+		return e.Errorf("Error: %v", err)
+	}
+	if !c.yes && !confirmDatacenter(e, content.Meta.Datacenter) {
+		return e.Errorf("Nothing was changed.")
+	}
+	f, err := os.Open(args[0])
+	if err != nil {
+		return e.Errorf("Error opening snapshot: %v", err)
+	}
+	defer func() { _ = f.Close() }()
+	body := e.Progress("Restoring", bufio.NewReader(f))
+	err = e.Agent.Operator().RestoreSnapshot(e.Ctx, body)
+	body.Done()
+	if err != nil {
+		return e.Errorf("Error restoring snapshot: %v", err)
+	}
+	e.Printf("Restored snapshot")
+	consulReport(e, "Left out of Consul's snapshot:", content.Consul)
+	warnOfOtherDatacenter(e)
+	return 0
+}
+
+// confirmDatacenter asks at a terminal before the snapshot of one datacenter replaces the state of another.
+func confirmDatacenter(e *cli.Env, saved string) bool {
+	if keyboard, _ := e.Stdin.(io.Writer); saved == "" || !cli.IsTerminal(keyboard) || !cli.IsTerminal(e.Stdout) {
+		return true
+	}
+	target := e.Flags.Client.Datacenter
+	if target == "" {
+		own, err := e.Agent.Catalog().Datacenters(e.Ctx) // the first is the agent's
+		if err != nil || len(own) == 0 {
+			return true // the restore says what is wrong with the agent
+		}
+		target = own[0]
+	}
+	return strings.EqualFold(saved, target) || e.Ask(e.Ctx, fmt.Sprintf(
+		"The snapshot is of datacenter %s. Replace all data of %s with it?", plain.Line(saved), plain.Line(target)))
+}
+
+// warnOfOtherDatacenter looks for restored hosts that cannot return. It is silent if the restore
+// has taken this command's permissions away.
+func warnOfOtherDatacenter(e *cli.Env) {
+	e.Agent.Warn = nil                               // of a filtered list, which the user has not asked for
+	own, err := e.Agent.Catalog().Datacenters(e.Ctx) // the first is the agent's
+	if err != nil {
+		return
+	}
+	nodes, err := e.Agent.Catalog().Nodes(e.Ctx, client.CatalogQuery{})
+	if err != nil {
+		return
+	}
+	for _, n := range nodes {
+		if n.Datacenter != "" && len(own) > 0 && !slices.Contains(own, n.Datacenter) {
+			e.Errorf("Warning: the snapshot is of datacenter %s, and this is %s. Its hosts return "+
+				"only to servers that have datacenter: %[1]s in their configuration.", n.Datacenter, own[0])
+			return
+		}
+	}
+}
+
+// consulReport prints nothing for nil, which stands for a snapshot of berth.
+func consulReport(e *cli.Env, title string, report *consulsnap.Report) {
+	if report != nil {
+		snapshotFindings(e, title, report.LeftOut)
+		snapshotFindings(e, "Needs attention after the restore:", report.Warnings)
+	}
+}
+
+func snapshotFindings(e *cli.Env, title string, all consulsnap.Findings) {
+	if len(all) == 0 {
+		return
+	}
+	e.Printf("")
+	e.Printf("%s", title)
+	for _, f := range all {
+		e.Printf("  %s", f.String())
+	}
+}
+
+// readSnapshotState checks a snapshot file and calls rows with its state.bin.
+func readSnapshotState(name string, rows func(io.Reader, int64) error) (*archive.Meta, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, fmt.Errorf("open snapshot: %w", err)
+	}
+	defer func() { _ = f.Close() }()
+	// The checksums decide whether the file is corrupt. Rows that cannot be read may be newer.
+	var rowsErr error
+	meta, err := archive.Read(bufio.NewReader(f), func(r io.Reader, size int64) error {
+		rowsErr = rows(r, size)
+		return nil
+	})
+	if errors.Is(err, format.ErrNewer) {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s is not a snapshot, or a damaged one: %w", name, err)
+	}
+	if rowsErr != nil {
+		return nil, fmt.Errorf("%s: %w", name, rowsErr)
+	}
+	return meta, nil
+}

@@ -1,0 +1,39 @@
+package explaincmd
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"berth/internal/reach"
+	"berth/internal/testkit/testutil"
+)
+
+// What an agent elsewhere gives to its clients may be another container here.
+func TestProbeAll_NotForAnotherHostsAgent(t *testing.T) {
+	s := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(s.Close)
+	route := reach.Route{Address: s.Listener.Addr().String()}
+	r := &reach.Report{Instances: []reach.Instance{{Protocol: "tcp", Routes: []reach.Route{route}}}}
+	testutil.Equal(t, probeAll(t.Context(), r, true)[0][0].result, "ok")
+	testutil.Equal(t, probeAll(t.Context(), r, false)[0][0].result, "not tried")
+}
+
+func TestProbe_RealNetwork(t *testing.T) {
+	testutil.Offline(t, func(t *testing.T) {
+		for _, address := range []string{"169.254.7.7:80", "[fe80::7%lo]:80", "[::ffff:169.254.7.7]:80", "0.0.0.0:80"} {
+			testutil.Equal(t, probeRoute(t.Context(), reach.Route{Address: address}).result, "not tried")
+		}
+		testutil.Equal(t, probeRoute(t.Context(), reach.Route{Address: "192.0.2.1:80"}).result, "no route")
+
+		// docker-proxy accepts a connection, and closes it when nothing listens in the container.
+		// This process runs no other test.
+		Surroundings.Dial = func(context.Context, string) (net.Conn, error) {
+			ours, theirs := net.Pipe()
+			return ours, theirs.Close()
+		}
+		testutil.Equal(t, probeRoute(t.Context(), reach.Route{}).result, "closed at once")
+	})
+}

@@ -1,0 +1,173 @@
+package explaincmd
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"berth"
+	"berth/cmd/berth/internal/cli"
+	"berth/internal/client"
+	"berth/internal/reach"
+	"berth/internal/text/plain"
+)
+
+// explainService prints the agent's advice for a service, and what this command finds when it connects.
+func (m *nameMatch) explainService(service string) explainedService {
+	e := m.e
+	if m.datacenter != "" {
+		return m.listInstances(service, "The service is in another datacenter. "+
+			"For a URL, run `berth explain` on a host of "+m.datacenter+".")
+	}
+	r, err := e.Agent.Agent().Reach(e.Ctx, service)
+	switch {
+	case client.HasStatus(err, http.StatusNotFound):
+		return m.listInstances(service, "The agent is an older release, and cannot say which address works from here. "+
+			"Upgrade it, or see `berth resolve "+plain.Operand(service)+" SRV`.")
+	case err != nil:
+		return m.listInstances(service, "The agent does not say which address works from here: "+err.Error())
+	case len(r.Clients) == 0:
+		field(e, "Service", service)
+		fields(e, "Note", r.Notes)
+		field(e, "No URL", "It has no instance.")
+		return explainedService{Service: service, Report: &r, urlVerdict: urlVerdict{NoURL: "It has no instance."}}
+	}
+	field(e, "Service", r.Name)
+	count := fmt.Sprintf("%d, %d healthy", r.Total, r.Healthy)
+	if r.Unknown > 0 {
+		count += fmt.Sprintf(", %d unknown", r.Unknown)
+	}
+	field(e, "Instances", count)
+	fields(e, "Note", r.Notes)
+	_, local := e.Agent.LocalPort()
+	probes := probeAll(e.Ctx, &r, local)
+	printInstances(e, &r, probes)
+	x := explainedService{Service: service, Report: &r, Connections: connections(&r, probes)}
+	for i, c := range r.Clients {
+		if !local {
+			c.Who = strings.Replace(c.Who, "this host", "the agent's host", 1)
+		}
+		printRecords(e, c)
+		if i < len(r.Clients)-1 || !local {
+			field(e, "URL", c.URL)
+			field(e, "No URL", c.Why)
+		} else {
+			x.urlVerdict = printVerdict(e, &r, c, probes)
+		}
+	}
+	return x
+}
+
+// listInstances prints the instances as registered, when there is no advice.
+func (m *nameMatch) listInstances(service, why string) explainedService {
+	rows := [][]string{{"Instance", "Host", "Container", "Health", "Registered at"}}
+	for _, x := range m.services[service] {
+		at := net.JoinHostPort(cmp.Or(x.Service.Address, x.Node.Address), strconv.Itoa(x.Service.Port))
+		rows = append(rows, []string{
+			x.Service.ID, x.Node.Name, cmp.Or(x.Service.Meta[berth.MetaContainer], "-"), x.Status(), at,
+		})
+	}
+	field(m.e, "Service", service)
+	m.e.Printf("")
+	m.e.Table(rows)
+	m.e.Printf("")
+	field(m.e, "No advice", why)
+	return explainedService{Service: service, NoAdvice: why, Registered: m.services[service]}
+}
+
+// printInstances prints a row for each address, and below them the causes of what does not work.
+func printInstances(e *cli.Env, r *reach.Report, probes [][]probe) {
+	rows := [][]string{{"Instance", "Host", "Health", "Address", "Connection"}}
+	var causes notes
+	for i, in := range r.Instances {
+		who := in.Name + " on " + in.Node
+		if in.Unhealthy != "" {
+			causes.add("not in DNS: "+in.Unhealthy, who)
+		}
+		for j, route := range in.Routes {
+			p := probes[i][j]
+			rows = append(rows, []string{in.Name, in.Node, in.Status, route.Address, p.result})
+			if p.cause != "" && (in.Unhealthy == "" || !p.failed) { // else the check is the better explanation
+				causes.add(p.result+": "+p.cause, who)
+			}
+		}
+	}
+	e.Printf("")
+	e.Table(rows)
+	if more := r.Total - len(r.Instances); more > 0 {
+		e.Printf("and %d more, not tried", more)
+	}
+	for i := range causes {
+		causes[i].who = slices.Compact(causes[i].who)
+	}
+	causes.print(e)
+}
+
+// printRecords prints what DNS gives to a group of clients.
+func printRecords(e *cli.Env, c reach.Client) {
+	list := func(records []string, more int) string {
+		if more > 0 {
+			return fmt.Sprintf("%s and %d more", strings.Join(records, ", "), more)
+		}
+		return cmp.Or(strings.Join(records, ", "), "none")
+	}
+	addresses := list(c.A, c.MoreA)
+	if c.Port != 0 {
+		addresses += fmt.Sprintf(" (use port %d)", c.Port)
+	}
+	e.Printf("")
+	e.Paragraph("From ", c.Who)
+	field(e, "A records", addresses)
+	field(e, "SRV records", list(c.SRV, c.MoreSRV))
+	fields(e, "Why", c.Choice)
+	fields(e, "Warning", c.Warnings)
+}
+
+// printVerdict ends the advice for this host. It prints the URL only if nothing that the command tried contradicts it.
+func printVerdict(e *cli.Env, r *reach.Report, host reach.Client, probes [][]probe) (v urlVerdict) {
+	direct, tried, failed := "", 0, 0
+	for i, in := range r.Instances {
+		for j, route := range in.Routes {
+			p := probes[i][j]
+			if p.ok && in.Unhealthy == "" && direct == "" {
+				direct = fmt.Sprintf("%s (only %s, and only while it has this address)",
+					reach.URL(r.Scheme, route.Address), in.Name)
+			}
+			if route.ByName && (p.ok || p.failed) {
+				tried++
+			}
+			if route.ByName && p.failed {
+				failed++
+			}
+		}
+	}
+	fault := ""
+	if len(host.A) > 0 {
+		fault = resolverFault(e.Ctx, r.Name, host)
+		field(e, "Note", muslNote())
+	}
+	switch {
+	case host.URL == "":
+		field(e, "Warning", fault)
+		v.NoURL = host.Why
+	case failed > 0:
+		field(e, "Warning", fault)
+		v.NoURL = fmt.Sprintf("From this host, %s fails at %d of %d instances, for the causes above.",
+			host.URL, failed, tried)
+	case fault != "":
+		v.NoURL = fault + " Then call " + host.URL
+	case tried == 0:
+		field(e, "URL", host.URL+" (not tried)")
+		return urlVerdict{URL: host.URL}
+	default:
+		field(e, "URL", host.URL)
+		return urlVerdict{URL: host.URL}
+	}
+	field(e, "No URL", v.NoURL)
+	field(e, "Works now", direct)
+	return v
+}

@@ -1,0 +1,192 @@
+package explaincmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"berth/cmd/berth/internal/cli"
+	"berth/cmd/berth/internal/inventory"
+	"berth/internal/backoff"
+	"berth/internal/client"
+	"berth/internal/text/plain"
+)
+
+var waitSpecs = []cli.Spec{{
+	Name: "wait", Args: "SERVICE|CONTAINER",
+	FlagsAfterDashes: true,
+	Synopsis:         "Wait until a service or container is healthy in DNS",
+	Help: "A container is given by its name, its ID or its Compose service. If this host has such a\n" +
+		"container, its current run must be healthy, also when a service has the same name;\n" +
+		"to accept any instance, give NAME.service.consul. After the timeout the command says what is\n" +
+		"missing, and the exit status is 1. Where ACLs refuse the request, it queries DNS instead.",
+	New: func() cli.Action { return new(waitCommand) },
+}}
+
+// waitPoll is the pause between two looks. What is waited for is in Docker, the agent and DNS, and
+// no blocking query covers all three.
+const waitPoll = 100 * time.Millisecond
+
+type waitCommand struct {
+	timeout time.Duration
+	count   int
+	dns     resolveCommand
+
+	subject
+	denied bool // ACLs keep the catalog from this command
+
+	localDomain string // domain with its datacenter, so that DNS does not fail over
+}
+
+// subject is the argument of `berth wait` and `berth explain`: a service, a Compose service or a container.
+type subject struct {
+	name        string
+	serviceOnly bool        // the argument was a service's full name
+	domain      string      // what follows .service. in its DNS name; "" until it is known
+	engine      *waitEngine // nil: Docker cannot be asked
+}
+
+func parseSubject(arg string) (s subject) {
+	s.name, s.domain, s.serviceOnly = inventory.ParseName(arg)
+	return s
+}
+
+func (c *waitCommand) Flags(f *cli.FlagSet) {
+	f.HTTP()
+	f.DurationVar(&c.timeout, "timeout", time.Minute, "how long to wait; 0 is unlimited")
+	f.IntVar(&c.count, "count", 1, "how many instances of the service, or containers, must be healthy")
+	f.StringVar(&c.dns.addr, "dns-addr", "",
+		"DNS server to query where ACLs refuse the request; BERTH_DNS_ADDR, then 127.0.0.1:8600")
+}
+
+// candidate is an instance or a container that the name can mean.
+type candidate struct {
+	name   string
+	faults []string // why it is not healthy in DNS; none if it is
+}
+
+// sighting is what the name means at one moment.
+type sighting struct {
+	local   []candidate // containers of this host
+	service []candidate // instances of the service, or else of containers on other hosts
+
+	repeated []string // the names in service that are instances of the containers in local
+}
+
+func (c *waitCommand) Run(e *cli.Env, args []string) int {
+	switch {
+	case len(args) != 1 || strings.Trim(args[0], "/.") == "":
+		return e.Errorf("Error: name one service or container; got %q", args)
+	case c.count < 1:
+		return e.Errorf("Error: -count is %d: give 1 or more", c.count)
+	case c.timeout < 0:
+		return e.Errorf("Error: -timeout is %v: give a time such as 30s, or 0 for no limit", c.timeout)
+	case e.Agent.Err() != nil:
+		return e.Errorf("Error: %v", e.Agent.Err())
+	}
+	c.subject = parseSubject(args[0])
+	e.Agent.Warn = nil // it would be repeated at each look
+	if _, local := e.Agent.LocalPort(); local {
+		c.engine = openWaitEngine(e)
+		defer c.engine.close()
+	}
+	for began := time.Now(); ; {
+		seen, err := c.look(e)
+		if healthy, enough := c.verdict(seen); err == nil && enough {
+			e.Printf("%s is healthy in DNS: %s", c.name, strings.Join(healthy, ", "))
+			return 0
+		}
+		if errors.Is(err, errOtherDomain) {
+			return e.Errorf("Error: %v", err)
+		}
+		if c.timeout > 0 && time.Since(began) >= c.timeout || backoff.Sleep(e.Ctx, waitPoll) != nil {
+			e.Errorf("Error: %s is not healthy in DNS after %v:",
+				plain.Line(c.name), time.Since(began).Round(waitPoll))
+			for _, line := range c.whyNot(e, seen, err) {
+				e.Errorf("  %s", plain.Line(line))
+			}
+			if err == nil && len(seen.local)+len(seen.service) == 0 {
+				inventory.SuggestService(e, c.name)
+			}
+			return 1
+		}
+	}
+}
+
+// lookLimit bounds one look, so that an agent that hangs cannot outlast the timeout by much.
+const lookLimit = 3 * time.Second
+
+// look asks the agent's API, or DNS once the API has refused.
+func (c *waitCommand) look(outer *cli.Env) (sighting, error) {
+	e := *outer
+	var cancel context.CancelFunc
+	e.Ctx, cancel = context.WithTimeout(e.Ctx, lookLimit)
+	defer cancel()
+	if !c.denied {
+		seen, err := c.lookInCatalog(&e)
+		if c.denied = client.HasStatus(err, http.StatusForbidden) || errors.Is(err, errHidden); !c.denied {
+			return seen, err
+		}
+	}
+	return c.lookInDNS(&e)
+}
+
+func healthyNames(list []candidate) (names []string) {
+	for _, x := range list {
+		if len(x.faults) == 0 {
+			names = append(names, x.name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// verdict returns what is healthy, and whether that is enough. Where a name means a service and
+// containers of this host, the instances of other hosts count but cannot stand in for those: a
+// rolling redeploy would go on too early.
+func (c *waitCommand) verdict(seen sighting) (healthy []string, enough bool) {
+	local, service := healthyNames(seen.local), healthyNames(seen.service)
+	if healthy = service; len(local) >= c.count {
+		healthy = local
+	}
+	return healthy, len(healthy) >= c.count && (len(seen.local) == 0 || len(local) > 0)
+}
+
+// whyNot explains the last look.
+func (c *waitCommand) whyNot(e *cli.Env, seen sighting, err error) (lines []string) {
+	if err != nil {
+		return []string{err.Error()}
+	}
+	all := slices.DeleteFunc(slices.Concat(seen.local, seen.service), func(x candidate) bool {
+		return slices.Contains(seen.repeated, x.name)
+	})
+	healthy, _ := c.verdict(seen)
+	switch {
+	case len(all) == 0 && c.denied:
+		lines = append(lines, "DNS has no service or container of this name")
+	case len(all) == 0:
+		lines = c.unregistered(e)
+	case len(healthy) >= c.count:
+		lines = append(lines, fmt.Sprintf("the service is healthy, but not this host's container; "+
+			"to accept any instance, run `berth wait %s.service.%s`", c.name, c.domain))
+	default:
+		lines = append(lines, fmt.Sprintf("%d healthy, %d wanted", len(healthy), c.count))
+	}
+	var said []string
+	for _, x := range all {
+		for _, fault := range x.faults {
+			if line := x.name + ": " + fault; !slices.Contains(said, line) {
+				said = append(said, line)
+			}
+		}
+	}
+	if c.denied {
+		said = append(said, "ACLs hide the checks: a token that may read the agent, nodes and "+
+			"services (-token, BERTH_HTTP_TOKEN) shows why")
+	}
+	return append(lines, said...)
+}

@@ -1,0 +1,346 @@
+package explaincmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	"berth"
+	"berth/cmd/berth/internal/cli"
+	"berth/cmd/berth/internal/inventory"
+	"berth/internal/client"
+	"berth/internal/text/plain"
+	"berth/internal/text/servicename"
+)
+
+// errHidden says that ACLs have filtered a response, so that it proves nothing.
+var errHidden = errors.New("ACLs hide the service")
+
+var errOtherDomain = errors.New("not in the catalog's domain")
+
+// catalogLook is one look at the agent's own copy of the catalog, from which its DNS answers.
+type catalogLook struct {
+	*subject
+	e           *cli.Env
+	node        string // the agent's
+	datacenter  string // "": the agent's
+	onlyPassing bool
+	failed      *inventory.FailedHosts // nil: the name is of another datacenter
+	services    map[string][]*berth.HealthEntry
+	answers     map[string]berth.Resolution // by service
+	judged      []string                    // the instances whose faults a local container reports
+}
+
+func newCatalogLook(e *cli.Env, s *subject) *catalogLook {
+	return &catalogLook{
+		subject: s, e: e, services: map[string][]*berth.HealthEntry{}, answers: map[string]berth.Resolution{},
+	}
+}
+
+// catalog returns the calls that read the agent's own copy, or the catalog of the name's datacenter.
+func (l *catalogLook) catalog() client.Catalog { return l.e.Agent.Stale().In(l.datacenter).Catalog() }
+
+// readAgent reads the agent's configuration, which says what the domain of the name means.
+func (l *catalogLook) readAgent() error {
+	self, err := l.e.Agent.Agent().Self(l.e.Ctx)
+	if err != nil {
+		return err
+	}
+	domain := strings.ToLower(strings.TrimSuffix(cmp.Or(self.DebugConfig.DNSDomain, "consul"), "."))
+	l.domain = cmp.Or(l.domain, domain)
+	dc, ok := datacenterIn(l.domain, domain, self.DebugConfig.DNSAltDomain)
+	if !ok {
+		return fmt.Errorf("%s.service.%s is %w: write %[1]s.service.%[4]s", l.name, l.domain, errOtherDomain, domain)
+	}
+	if !strings.EqualFold(dc, self.Config.Datacenter) {
+		l.datacenter = dc
+	}
+	l.node, l.onlyPassing = self.Config.NodeName, self.DebugConfig.DNSOnlyPassing
+	if l.datacenter == "" {
+		l.failed = inventory.NewFailedHosts(l.e, l.node)
+	}
+	return nil
+}
+
+func (c *waitCommand) lookInCatalog(e *cli.Env) (seen sighting, err error) {
+	l := newCatalogLook(e, &c.subject)
+	if err := l.readAgent(); err != nil {
+		return seen, err
+	}
+	entries, err := l.instances(c.name)
+	if err != nil {
+		return seen, err
+	}
+	if !c.serviceOnly {
+		if seen.local, err = l.localContainers(len(entries) > 0); err != nil {
+			return seen, err
+		}
+	}
+	if len(entries) == 0 && len(seen.local) == 0 {
+		if entries, err = l.byOtherNames(); err != nil {
+			return seen, err
+		}
+	}
+	seen.repeated = l.judged
+	seen.service, err = l.candidates(entries)
+	return seen, err
+}
+
+// datacenterIn reads "DOMAIN", "DATACENTER.DOMAIN" or "DATACENTER.dc.DOMAIN".
+func datacenterIn(suffix string, domains ...string) (dc string, ok bool) {
+	for _, domain := range domains {
+		rest, found := strings.CutSuffix("."+suffix, "."+strings.ToLower(strings.TrimSuffix(domain, ".")))
+		dc = strings.TrimPrefix(strings.TrimSuffix(rest, ".dc"), ".")
+		if found && domain != "" && !strings.Contains(dc, ".") {
+			return dc, true
+		}
+	}
+	return "", false
+}
+
+// instances returns all instances of a service.
+func (l *catalogLook) instances(service string) ([]*berth.HealthEntry, error) {
+	list, known := l.services[service]
+	if known {
+		return list, nil
+	}
+	filtered := l.e.HoldFilterWarning()
+	defer func() { l.e.Agent.Warn = nil }()
+	list, err := l.e.Agent.Stale().In(l.datacenter).Health().Service(l.e.Ctx, service, client.CatalogQuery{})
+	if err != nil {
+		return nil, err
+	}
+	if len(list) == 0 && (*filtered || l.e.Agent.Hidden.Load()) {
+		return nil, errHidden
+	}
+	l.services[service] = list
+	return list, nil
+}
+
+// byOtherNames finds instances by the alias of their service, or by their container on any host.
+func (l *catalogLook) byOtherNames() (found []*berth.HealthEntry, err error) {
+	name := strings.ToLower(strings.ReplaceAll(l.name, "_", "-"))
+	filter := fmt.Sprintf("ServiceName == %s or ServiceMeta[%q] matches %s or ServiceMeta[%q] matches %s",
+		client.Quote(name), berth.MetaNames, client.Quote(regexp.QuoteMeta(name)),
+		berth.MetaContainer, client.Quote("^"+regexp.QuoteMeta(name[:min(12, len(name))])))
+	services, err := l.catalog().Services(l.e.Ctx, client.CatalogQuery{Filter: filter})
+	if err != nil {
+		return nil, err
+	}
+	for _, service := range slices.Sorted(maps.Keys(services)) {
+		list, err := l.instances(service)
+		if err != nil {
+			return nil, err
+		}
+		for _, x := range list {
+			s := x.Service
+			container := s.HasDNSName(name+".container") || s.HasDNSName(name+".project") ||
+				inventory.IsIDOf(name[:min(12, len(name))], s.Meta[berth.MetaContainer])
+			if s.Name == name || servicename.Matches(s, name) || container && !l.serviceOnly {
+				found = append(found, x)
+			}
+		}
+	}
+	return found, nil
+}
+
+// candidates judges instances. The ports of one container are one candidate if they belong to
+// different services: then the name was the container's.
+func (l *catalogLook) candidates(entries []*berth.HealthEntry) (list []candidate, err error) {
+	several := slices.ContainsFunc(entries, func(x *berth.HealthEntry) bool {
+		return !strings.EqualFold(x.Service.Name, entries[0].Service.Name)
+	})
+	index := map[string]int{} // by container
+	for _, x := range entries {
+		faults, err := l.faults(x)
+		if err != nil {
+			return nil, err
+		}
+		id := x.Service.Meta[berth.MetaContainer]
+		if i, known := index[id]; known && several && id != "" {
+			list[i].faults = append(list[i].faults, faults...)
+			continue
+		}
+		index[id] = len(list)
+		list = append(list, candidate{inventory.Place(x), faults})
+	}
+	return list, nil
+}
+
+// faults says why an instance is not healthy in DNS. One that DNS only holds is not.
+func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) {
+	for _, c := range x.Checks {
+		if c.Status == berth.StatusCritical || l.onlyPassing && c.Status != berth.StatusPassing {
+			output, _, _ := strings.Cut(strings.TrimSpace(cmp.Or(c.Output, c.Notes, "no result yet")), "\n")
+			faults = append(faults, fmt.Sprintf("check %q is %s: %s", c.Name, c.Status, output))
+		}
+	}
+	if len(faults) > 0 {
+		return faults, nil
+	}
+	if failed, err := l.failed.Has(x.Node.Name, x.Service.Name, x.Service.ID); err != nil {
+		return nil, err
+	} else if failed {
+		return []string{inventory.TextHostFailed}, nil
+	}
+	if l.engine.ended(l.e.Ctx, x.Service) {
+		return []string{"it belongs to an earlier run of its container"}, nil
+	}
+	if _, overlay := x.Service.TaggedAddresses[berth.OverlayTag]; overlay {
+		return nil, nil // DNS gives it only to the overlay's containers, and this command asks as the host
+	}
+	service := x.Service.Name
+	r, known := l.answers[service]
+	if !known {
+		if r, err = l.e.Agent.Agent().Resolve(l.e.Ctx, "", service+".service."+l.domain, "SRV"); err != nil {
+			return nil, err
+		}
+		l.answers[service] = r
+	}
+	if len(r.Answers) == 0 {
+		return []string{fmt.Sprintf("its checks pass, but DNS has no record for %s (%s); `berth explain %s` says why",
+			r.Name, r.Status, plain.Operand(service))}, nil
+	}
+	return nil, nil
+}
+
+// findLocal returns the containers of the agent's host that the name means, and the agent's reports of all.
+func (l *catalogLook) findLocal() (found []localContainer, reports []berth.ContainerReport, err error) {
+	reports, err = l.e.Agent.Agent().Containers(l.e.Ctx, client.ContainerQuery{})
+	if client.HasStatus(err, http.StatusNotFound) { // the agent registers no containers
+		return nil, nil, nil
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if l.engine == nil {
+		reports = l.withExcluded(reports, l.name)
+		return reportedContainers(reports, l.name), reports, nil
+	}
+	if found, err = l.engine.find(l.e.Ctx, l.name); err != nil {
+		return nil, nil, fmt.Errorf("asking Docker: %w", err)
+	}
+	for _, c := range found {
+		reports = l.withExcluded(reports, c.id)
+	}
+	return found, reports, nil
+}
+
+// withExcluded adds the report of a container that the agent's constraint keeps out of its list.
+func (l *catalogLook) withExcluded(reports []berth.ContainerReport, nameOrID string) []berth.ContainerReport {
+	if len(reportedContainers(reports, nameOrID)) > 0 {
+		return reports
+	}
+	more, _ := l.e.Agent.Agent().Containers(l.e.Ctx, client.ContainerQuery{Prefix: nameOrID}) // 404: there is none
+	return append(reports, more...)
+}
+
+// localContainers judges the containers of the agent's host that the name means.
+func (l *catalogLook) localContainers(isService bool) (list []candidate, err error) {
+	found, reports, err := l.findLocal()
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range found {
+		i := slices.IndexFunc(reports, func(r berth.ContainerReport) bool { return r.Container == c.id })
+		switch {
+		case i >= 0 && reports[i].Reason == reasonConstraint && (isService || l.knownByOtherName()): // another agent's
+		case i >= 0 && c.compose && isService && c.state == "running" && reports[i].OnPurpose &&
+			reports[i].State == c.state: // an unrelated project uses the name too
+		case c.state != "running":
+			list = append(list, candidate{c.name, []string{c.whyStopped()}})
+		case i < 0:
+			list = append(list, candidate{c.name, []string{"the agent has not seen the container: run `berth health`"}})
+		default:
+			faults, err := l.containerFaults(c, reports[i])
+			if err != nil {
+				return nil, err
+			}
+			list = append(list, candidate{c.name, faults})
+		}
+	}
+	return list, nil
+}
+
+func (l *catalogLook) knownByOtherName() bool {
+	found, _ := l.byOtherNames() // after an error, the next poll asks again
+	return len(found) > 0
+}
+
+// reportedContainers is waitEngine.find for a user without access to Docker.
+func reportedContainers(reports []berth.ContainerReport, name string) (found []localContainer) {
+	matches, compose := inventory.MatchContainers(reports, name)
+	for _, r := range matches {
+		found = append(found, localContainer{id: r.Container, name: r.Name, state: r.State, compose: compose})
+	}
+	return found
+}
+
+// containerFaults says why not all instances of a container's present run are healthy in DNS.
+func (l *catalogLook) containerFaults(c localContainer, r berth.ContainerReport) (faults []string, err error) {
+	registered := false
+	for _, p := range r.Ports {
+		if p.ServiceID == "" || p.Reason != "" {
+			continue
+		}
+		registered = true
+		entries, err := l.instances(p.Service)
+		if err != nil {
+			return nil, err
+		}
+		i := slices.IndexFunc(entries, func(x *berth.HealthEntry) bool {
+			meta := x.Service.Meta
+			return x.Service.ID == p.ServiceID && inventory.IsIDOf(meta[berth.MetaContainer], c.id) &&
+				(c.started == "" || c.started == meta[berth.MetaStarted])
+		})
+		if i < 0 {
+			faults = append(faults, "the catalog does not have "+p.ServiceID+" yet: run `berth health`")
+			continue
+		}
+		more, err := l.faults(entries[i])
+		if err != nil {
+			return nil, err
+		}
+		faults = append(faults, more...)
+		l.judged = append(l.judged, inventory.Place(entries[i]))
+	}
+	if !registered {
+		return []string{notRegistered(r)}, nil
+	}
+	return faults, nil
+}
+
+// notRegistered is the gist of what `berth explain` says of a container without instances.
+func notRegistered(r berth.ContainerReport) string {
+	advice, detail := r.Advice, r.Detail
+	if advice.Title == "" && len(r.Ports) > 0 {
+		advice, detail = r.Ports[0].Advice, r.Ports[0].Detail
+	}
+	return strings.TrimSpace("not registered: " + cmp.Or(detail, advice.Title, "no instance") + ". " + advice.Remedy)
+}
+
+// claimants returns the containers of all hosts that the name means, or that ask for a service of this name.
+func (s *subject) claimants(e *cli.Env) (found []located) {
+	for _, h := range inventory.Claimants(e, s.name) {
+		for _, r := range h.Containers {
+			found = append(found, located{r, h.Node})
+		}
+	}
+	return found
+}
+
+// unregistered explains a name that the catalog does not have, by the containers of all hosts.
+func (c *waitCommand) unregistered(e *cli.Env) (lines []string) {
+	for _, r := range c.claimants(e) {
+		lines = append(lines, r.place()+": "+notRegistered(r.ContainerReport))
+	}
+	if len(lines) == 0 {
+		return []string{"no service or container has this name: `berth explain` lists the containers"}
+	}
+	return lines
+}

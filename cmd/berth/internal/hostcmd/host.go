@@ -1,0 +1,280 @@
+package hostcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"berth"
+	"berth/cmd/berth/internal/cli"
+	"berth/cmd/berth/internal/thishost"
+	"berth/internal/client"
+	"berth/internal/host/hostdns"
+)
+
+var hostSpecs = []cli.Spec{{
+	Name: "host install", Synopsis: "Make berth this host's resolver",
+	Help: "Finds out which program writes /etc/resolv.conf, tests the running agent, and shows the\n" +
+		"changes. If you agree, it makes them. If names then do not resolve, it undoes everything\n" +
+		"within seconds. Run again, it repairs and upgrades the installation, and keeps its options\n" +
+		"unless you give others. docs/host-dns.md lists what each mode writes.",
+	New: func() cli.Action { return new(hostInstall) },
+
+	UsageStatus: cli.ExitWrongUsage,
+}, {
+	Name: "host uninstall", Synopsis: "Restore this host's former resolver",
+	Help: "Needs neither the agent nor a network. Keeps what somebody else has changed since, and\n" +
+		"shows the difference.",
+	New: func() cli.Action { return new(hostUninstall) },
+
+	UsageStatus: cli.ExitWrongUsage,
+}, {
+	Name: "host status", Args: "[NAME]", Synopsis: "Show which programs answer DNS on this host",
+	Help: "Shows the installation, /etc/resolv.conf, the owner of each socket on port 53, berth's\n" +
+		"upstreams, and what glibc, musl and containers do with NAME (web).",
+	New: func() cli.Action { return new(hostStatus) },
+
+	UsageStatus: cli.ExitWrongUsage,
+}, {
+	Name: "host doctor", Synopsis: "Diagnose this host's name resolution",
+	Help: "The exit status is 1 if something is wrong.",
+	New:  func() cli.Action { return new(hostDoctor) },
+
+	UsageStatus: cli.ExitWrongUsage,
+}, {
+	Name: "host confirm", Synopsis: "Keep an installation that waits for confirmation",
+	Help: "For `berth host install -confirm SECONDS`.",
+	New:  func() cli.Action { return new(hostConfirm) },
+
+	UsageStatus: cli.ExitWrongUsage,
+}, {
+	Name: "host lookup", Args: "NAME", Synopsis: "Resolve a name as this host does",
+	Help: "`berth host install` uses this command for its test if getent is missing.",
+	New:  func() cli.Action { return new(hostLookup) },
+
+	UsageStatus: cli.ExitWrongUsage,
+}}
+
+// hostUsage is embedded in the host commands that have the flag -dry-run.
+type hostUsage struct{ dryRun bool }
+
+func (c *hostUsage) dry(f *cli.FlagSet, usage string) { f.BoolVar(&c.dryRun, "dry-run", false, usage) }
+
+// onHost runs a command that takes no further arguments, and returns the exit status.
+func onHost(e *cli.Env, args []string, do func(context.Context, *hostdns.Host) error) int {
+	if len(args) > 0 {
+		return e.WrongUsage("Error: unexpected argument %q", args[0])
+	}
+	h, ctx, stop := thishost.Open(e)
+	defer stop()
+	return hostExit(e, do(ctx, h))
+}
+
+// reportOnHost is onHost for a command whose output may be wrapped, since it has no diff and no prompt.
+func reportOnHost(e *cli.Env, args []string, do func(context.Context, *hostdns.Host) error) int {
+	return onHost(e, args, func(ctx context.Context, h *hostdns.Host) error {
+		var report strings.Builder
+		h.Out = &report
+		defer func() { e.SayLines(e.Stdout, report.String()) }()
+		return do(ctx, h)
+	})
+}
+
+// hostExit prints an error and returns the exit status.
+func hostExit(e *cli.Env, err error) int {
+	if err == nil {
+		return 0
+	}
+	e.Errorf("Error: %v", err)
+	if errors.Is(err, hostdns.ErrUsage) {
+		return cli.ExitWrongUsage
+	}
+	return cli.ExitFailed
+}
+
+type hostInstall struct {
+	hostUsage
+	o       hostdns.Options
+	confirm int
+}
+
+// address adds the flag for the address of berth's DNS.
+func (hostUsage) address(f *cli.FlagSet, to *netip.AddrPort, usage string) {
+	f.Func("address", usage, func(text string) error {
+		ip, err := netip.ParseAddr(strings.Trim(text, "[]"))
+		*to = netip.AddrPortFrom(ip, 0)
+		if err != nil {
+			*to, err = netip.ParseAddrPort(text)
+		}
+		if err != nil {
+			return errors.New("use ip or ip:port")
+		}
+		return nil
+	})
+}
+
+func (c *hostInstall) Flags(f *cli.FlagSet) {
+	f.HTTP()
+	f.StringVar(&c.o.Mode, "mode", hostdns.Auto, strings.Join(hostdns.Modes[:], ", "))
+	f.BoolVar(&c.o.Docker, "docker", false, "make berth the resolver of containers too; the default if the host has a Docker engine")
+	f.BoolVar(&c.o.NoDocker, "no-docker", false, "leave containers as they are")
+	c.address(f, &c.o.Address, "berth's DNS address, ip or ip:port; empty is 127.0.0.1")
+	f.TextVar(&c.o.Bridge, "docker-address", netip.Addr{}, "IP where containers reach berth; empty is 169.254.53.1 under systemd, else the address of docker0")
+	f.StringVar(&c.o.Search, "search", hostdns.First, "place of short.DOMAIN in the search list: first, last, none")
+	f.BoolVar(&c.o.Fallback, "fallback", false, "keep the host's name servers as fallbacks; the default without systemd, unless programs use musl")
+	f.BoolVar(&c.o.Alone, "no-fallback", false, "keep no fallback name servers")
+	f.BoolVar(&c.o.Link, "link", false, "mode resolved: give berth a network interface of its own; the default with DNSOverTLS")
+	f.StringVar(&c.o.Domain, "domain", "", "berth's domain; empty: the agent's domain, or consul")
+	f.StringVar(&c.o.TestName, "test-name", "", "a name outside the catalog that must resolve; empty is example.com")
+	f.Var((*cli.Words)(&c.o.Compare), "compare", "a name or IP address that must resolve afterwards; may be repeated")
+	f.IntVar(&c.confirm, "confirm", 0, "undo after this many seconds unless `berth host confirm` is run")
+	f.BoolVar(&c.o.Yes, "yes", false, "do not prompt for confirmation")
+	c.dry(f, "show the plan only")
+}
+
+func (c *hostInstall) Run(e *cli.Env, args []string) int {
+	status := c.install(e, args)
+	if status == 0 && !c.dryRun && c.o.Mode != hostdns.Print {
+		finishDocker(e, false)
+	}
+	return status
+}
+
+// install leaves Docker's restart to the caller.
+func (c *hostInstall) install(e *cli.Env, args []string) int {
+	if len(args) == 0 {
+		c.askAgent(e)
+	}
+	if e.Flags == nil || !e.Flags.Given("search") { // an earlier installation decides
+		c.o.Search = ""
+	}
+	c.o.Confirm, c.o.DryRun = time.Duration(c.confirm)*time.Second, c.dryRun
+	return onHost(e, args, func(ctx context.Context, h *hostdns.Host) error { return h.Install(ctx, c.o) })
+}
+
+// askAgent asks the agent for its domain and for names to test. The installation also works without them.
+func (c *hostInstall) askAgent(e *cli.Env) {
+	ctx, cancel := context.WithTimeout(e.Ctx, 2*time.Second)
+	defer cancel()
+	self, err := e.Agent.Agent().Self(ctx)
+	if err != nil {
+		return
+	}
+	c.o.Domain = cmp.Or(c.o.Domain, self.DebugConfig.DNSDomain)
+	if services, err := e.Agent.Catalog().Services(ctx, client.CatalogQuery{}); err == nil {
+		for _, name := range slices.Sorted(maps.Keys(services)) {
+			if name != berth.ConsulServiceName {
+				c.o.Services = append(c.o.Services, name)
+			}
+		}
+	}
+}
+
+type hostUninstall struct {
+	hostUsage
+	force bool
+}
+
+func (c *hostUninstall) Flags(f *cli.FlagSet) {
+	f.HTTP()
+	f.BoolVar(&c.force, "force", false, "also restore files that were changed since")
+	f.Bool("yes", false, "accepted; uninstall does not prompt")
+	c.dry(f, "show what would be restored")
+}
+
+func (c *hostUninstall) Run(e *cli.Env, args []string) int {
+	return onHost(e, args, func(ctx context.Context, h *hostdns.Host) error { return h.Uninstall(ctx, c.dryRun, c.force) })
+}
+
+type hostStatus struct{ hostUsage }
+
+func (c *hostStatus) Flags(f *cli.FlagSet) {
+	f.HTTP()
+	f.Formats()
+	c.dry(f, "accepted; status changes nothing")
+}
+
+func (c *hostStatus) Run(e *cli.Env, args []string) int {
+	name := ""
+	if len(args) > 0 {
+		name, args = args[0], args[1:]
+	}
+	return reportOnHost(e, args, func(ctx context.Context, h *hostdns.Host) error {
+		state, err := h.Status(ctx, name)
+		if err == nil {
+			e.Result(state)
+		}
+		return err
+	})
+}
+
+type hostDoctor struct {
+	hostUsage
+	o hostdns.Options
+}
+
+func (c *hostDoctor) Flags(f *cli.FlagSet) {
+	f.HTTP()
+	f.Formats()
+	c.address(f, &c.o.Address, "berth's DNS address; empty is the installed address, else 127.0.0.1")
+	f.StringVar(&c.o.Domain, "domain", "", "berth's domain; empty: the installed domain, or consul")
+	f.StringVar(&c.o.TestName, "test-name", "", "a name outside the catalog that must resolve; empty is example.com")
+	c.dry(f, "accepted; doctor changes nothing")
+}
+
+func (c *hostDoctor) Run(e *cli.Env, args []string) int {
+	return reportOnHost(e, args, func(ctx context.Context, h *hostdns.Host) error {
+		findings, err := h.Doctor(ctx, c.o)
+		if findings != nil {
+			e.Result(findings)
+		}
+		return err
+	})
+}
+
+type hostConfirm struct{ hostUsage }
+
+func (c *hostConfirm) Flags(f *cli.FlagSet) { c.dry(f, "show what would be confirmed") }
+
+func (c *hostConfirm) Run(e *cli.Env, args []string) int {
+	return onHost(e, args, func(_ context.Context, h *hostdns.Host) error { return h.Confirm(c.dryRun) })
+}
+
+// hostLookup resolves a name with Go's resolver, which reads resolv.conf when the process starts.
+type hostLookup struct {
+	reverse bool
+}
+
+func (c *hostLookup) Flags(f *cli.FlagSet) {
+	f.Formats()
+	f.BoolVar(&c.reverse, "reverse", false, "NAME is an IP address: print its names")
+}
+
+func (c *hostLookup) Run(e *cli.Env, args []string) int {
+	if len(args) != 1 {
+		return e.WrongUsage("Error: lookup needs one NAME")
+	}
+	ctx, cancel := context.WithTimeout(e.Ctx, 5*time.Second)
+	defer cancel()
+	resolver := &net.Resolver{PreferGo: true}
+	lookup := resolver.LookupHost
+	if c.reverse {
+		lookup = resolver.LookupAddr
+	}
+	list, err := lookup(ctx, args[0])
+	if err != nil {
+		return hostExit(e, err)
+	}
+	e.Result(list)
+	for _, a := range list {
+		_, _ = fmt.Fprintln(e.Stdout, a)
+	}
+	return 0
+}

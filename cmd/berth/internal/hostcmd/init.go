@@ -1,0 +1,302 @@
+package hostcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"berth/cmd/berth/internal/cli"
+	"berth/cmd/berth/internal/hostinit"
+	"berth/daemon/options"
+	"berth/internal/backoff"
+	"berth/internal/host/hostdns"
+	"berth/internal/join/jointoken"
+	"berth/internal/problems"
+	"berth/internal/text/plain"
+	"berth/internal/text/textfile"
+)
+
+var initSpecs = []cli.Spec{{
+	Name: "init", Args: "[-join TOKEN]",
+	FlagsAfterDashes: true,
+	Synopsis:         "Start a secured cluster on this host, or join one",
+	Help: "Without -join this host becomes the first server, with host certificates and ACLs with " +
+		"default deny, and the command prints the lines for other hosts. A lone server keeps its " +
+		"data. With -join it checks the ports, and returns when this host resolves the cluster's " +
+		"names. With -join and a new -datacenter it becomes the first server of that one. " +
+		"All need root, may be run again, and undo their changes after a failure.",
+	New: func() cli.Action { return new(initCommand) },
+
+	UsageStatus: cli.ExitWrongUsage,
+}}
+
+// The variables with a join token, and with the name of a file that has one.
+const (
+	joinTokenVar     = "BERTH_JOIN_TOKEN"
+	joinTokenFileVar = "BERTH_JOIN_TOKEN_FILE"
+)
+
+// joinFlag is -join. It takes no value of its own unless written as -join=TOKEN, so that
+// `-join -server` works with the variable.
+type joinFlag struct {
+	given bool
+	words []string
+}
+
+func (*joinFlag) IsBoolFlag() bool { return true }
+func (*joinFlag) String() string   { return "" }
+
+func (j *joinFlag) Set(text string) error {
+	if j.given = true; text != "true" {
+		j.words = append(j.words, text)
+	}
+	return nil
+}
+
+type initCommand struct {
+	o    hostinit.Options
+	join joinFlag
+	yes  bool
+}
+
+func (c *initCommand) Flags(f *cli.FlagSet) {
+	f.Var(&c.join, "join", "join the cluster of the token that follows: the token itself, @FILE, "+
+		"or - for standard input; without one, "+joinTokenVar+" or "+joinTokenFileVar)
+	f.BoolVar(&c.o.Server, "server", false, "join as a server; a cluster should have three or five")
+	f.Func("datacenter", "`name` of this host's datacenter; with -join, a new name adds a datacenter to the cluster",
+		c.setDatacenter)
+	f.StringVar(&c.o.Advertise, "advertise", "",
+		"IP address or interface at which other hosts reach this one; empty chooses")
+	f.BoolVar(&c.yes, "yes", false, "also run `berth host install`, without prompting, and restart Docker if it has no containers")
+	f.BoolVar(&c.o.DryRun, "dry-run", false, "check everything and show the plan, but change nothing")
+}
+
+// A datacenter's name is a label in DNS names.
+var datacenterName = regexp.MustCompile(`^[a-z0-9_][a-z0-9_-]{0,62}$`)
+
+func (c *initCommand) setDatacenter(name string) error {
+	if c.o.Datacenter = strings.ToLower(name); !datacenterName.MatchString(c.o.Datacenter) {
+		return errors.New("use 1 to 63 letters, digits, - and _, such as dc2")
+	}
+	return nil
+}
+
+func (c *initCommand) Run(e *cli.Env, args []string) int {
+	words := append(c.join.words, args...)
+	if len(words) > 1 || len(words) > 0 && !c.join.given {
+		// Any argument may be a token, or a piece of one.
+		return e.WrongUsage("Error: unexpected argument: write `berth init`, or `berth init -join TOKEN`")
+	}
+	if e.Image != nil {
+		return e.Errorf("Error: a container joins at its start: set %s; see docs/image.md", joinTokenVar)
+	}
+	joins := c.join.given || e.Getenv(joinTokenVar, joinTokenFileVar) != ""
+	var token jointoken.Token
+	if joins {
+		var err error
+		if token, err = readJoinToken(e, words); err != nil {
+			return e.Errorf("Error: %v", err)
+		}
+	}
+	forgetJoinToken()
+	ctx, stop := catchSignals(e.Ctx)
+	defer stop()
+	c.o.Out = plain.NewWriter(fittingWriter{e})
+	var result hostinit.Result
+	var err error
+	if joins {
+		result, err = hostinit.Join(ctx, token, c.o)
+	} else {
+		result, err = hostinit.First(ctx, c.o)
+	}
+	switch {
+	case errors.Is(err, context.Canceled):
+		return e.Errorf("Error: interrupted, and nothing was changed")
+	case err != nil:
+		return e.Errorf("Error: %v", err)
+	case c.o.DryRun:
+		e.Printf("Then it would offer `berth host install`, which has a -dry-run of its own.")
+		return 0
+	case !result.Running:
+		return 0
+	}
+	local := *e
+	local.Ctx, local.Agent = ctx, result.Agent
+	status := c.offerInstall(&local)
+	if result.Invites {
+		local.Ctx = e.Ctx // Ctrl-C at the question declines only that
+		status = max(status, invite(&local))
+	}
+	return status
+}
+
+// catchSignals keeps Ctrl-C, a closed terminal or a closed pipe from ending the process between two changes.
+func catchSignals(ctx context.Context) (context.Context, context.CancelFunc) {
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+	return signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+}
+
+// offerInstall makes berth the host's resolver, if the user wants that.
+func (c *initCommand) offerInstall(e *cli.Env) int {
+	const command = "berth host install"
+	if _, err := os.Stat(hostdns.RecordFile); err == nil {
+		finishDocker(e, c.yes)
+		return 0
+	}
+	terminal, _ := e.Stdin.(io.Writer)
+	question := "\nMake berth the resolver of this host and its containers (" + command + ")?"
+	if !c.yes && (e.Ctx.Err() != nil || !cli.IsTerminal(terminal) || !e.Ask(e.Ctx, question)) {
+		e.Printf("\nTo make berth the resolver of this host and its containers, run\n\n  %s", command)
+		return 0
+	}
+	e.Printf("")
+	install := new(hostInstall)
+	cli.NewFlagSet("host install", install) // sets the defaults
+	install.o.Yes = true
+	if install.install(e, nil) != 0 {
+		return e.Errorf("This host is in the cluster, and only its resolver is left to set up. "+
+			"When the error above is resolved, run `%s`.", command)
+	}
+	finishDocker(e, true)
+	return 0
+}
+
+// finishDocker restarts a Docker that does not ask berth yet, or names that step.
+func finishDocker(e *cli.Env, mayRestart bool) {
+	switch {
+	case !new(hostdns.Host).DockerAwaitsRestart():
+	case mayRestart && hostinit.RestartUnusedDocker(e.Ctx) == nil:
+		awaitDocker(e)
+		e.Printf("\nDocker had no containers and was restarted: new ones resolve the cluster's names.")
+	default:
+		e.Printf("\nOne step is left. Not all containers resolve the cluster's names until you run" +
+			"\n\n  systemctl restart docker\n\nThat stops the running containers, unless live-restore is on.")
+	}
+}
+
+// reconnectLimit bounds awaitDocker. What lasts longer is a real problem, which `berth status` then shows.
+const reconnectLimit = 15 * time.Second
+
+// awaitDocker waits until the agent has the restarted engine, and the leader, which `berth status` asks, knows that.
+func awaitDocker(e *cli.Env) {
+	ctx, cancel := context.WithTimeout(e.Ctx, reconnectLimit)
+	defer cancel()
+	self, _ := e.Agent.Agent().Self(ctx) // without an agent, the loop ends at its first request
+	node := self.Config.NodeName
+	pending := func(p problems.Problem) bool {
+		return p.Node == node && (p.Kind == problems.KindDockerUnreachable || p.Kind == problems.KindDockerRestart)
+	}
+	for backoff.Sleep(ctx, 200*time.Millisecond) == nil {
+		own, ownErr := e.Agent.Health().Process(ctx, problems.KindDockerUnreachable)
+		listed, _, err := e.Agent.Health().Problems(ctx)
+		if ownErr != nil || err != nil || len(own.Warnings) == 0 && !slices.ContainsFunc(listed, pending) {
+			return
+		}
+	}
+}
+
+// invite prints the lines for other hosts.
+func invite(e *cli.Env) int {
+	if err := printJoinLines(e); err != nil {
+		return e.Errorf("Error: the cluster runs, but no join token could be made: %v\n"+
+			"Run `berth join-token create`.", err)
+	}
+	return 0
+}
+
+// printJoinLines makes tokens unless those of an earlier run have hours left.
+func printJoinLines(e *cli.Env) error {
+	var clients jointoken.Token
+	token, err := lastingJoinToken(e, jointoken.Description)
+	if err == nil {
+		clients, err = lastingJoinToken(e, jointoken.ClientDescription)
+	}
+	oneKind := errors.Is(err, jointoken.ErrNeedsCertificates)
+	if err != nil && !oneKind {
+		return err
+	}
+	e.Printf("\nRoot's commands on this host need no token. " +
+		"`berth ui` prints a login for the web UI.")
+	if oneKind {
+		printJoinLine(e, token)
+		return nil
+	}
+	printClientLine(e, clients)
+	e.Printf("To add a server, run this before %s. For a new datacenter, append -datacenter NAME.\n\n"+
+		"  berth init -join %s -server\n", token.Expires.Format(joinTimeShown), token.Encode())
+	return nil
+}
+
+// maxTokenFile bounds what is read in search of a token.
+const maxTokenFile = 64 << 10
+
+// readJoinToken reads the token that an argument, or else a variable, gives.
+func readJoinToken(e *cli.Env, words []string) (jointoken.Token, error) {
+	text := e.Getenv(joinTokenVar)
+	if file := e.Getenv(joinTokenFileVar); file != "" && text == "" {
+		text = "@" + file
+	}
+	if len(words) > 0 {
+		text = words[0]
+	}
+	var source io.Reader
+	switch name, isFile := strings.CutPrefix(text, "@"); {
+	case strings.TrimSpace(text) == "":
+		return jointoken.Token{}, errors.New("-join needs a token: `berth join-token create` " +
+			"on a server prints one")
+	case text == "-":
+		source = e.Stdin
+	default:
+		f, err := os.Open(name)
+		if err != nil && isFile {
+			return jointoken.Token{}, fmt.Errorf("read the join token: %w", err)
+		}
+		if err != nil {
+			return jointoken.Parse(text)
+		}
+		defer func() { _ = f.Close() }()
+		source = f
+	}
+	data, err := io.ReadAll(io.LimitReader(source, maxTokenFile))
+	if err != nil {
+		return jointoken.Token{}, fmt.Errorf("read the join token: %w", err)
+	}
+	return jointoken.Parse(string(textfile.Clean(data)))
+}
+
+// forgetJoinToken keeps the token from the programs that this one starts.
+func forgetJoinToken() { _ = os.Unsetenv(joinTokenVar) } // fails only for an empty name
+
+// EnrollAgent joins the cluster of a token in the environment, and adds what that has given, now
+// or at an earlier start, to the agent's sources.
+func EnrollAgent(e *cli.Env, sources *options.Sources) error {
+	var token func() (jointoken.Token, error)
+	if e.Getenv(joinTokenVar, joinTokenFileVar) != "" {
+		token = func() (jointoken.Token, error) { return readJoinToken(e, nil) }
+		forgetJoinToken()
+	} else if e.Image == nil {
+		return nil
+	}
+	// As the first process of a container, this one gets only the signals that it asks for.
+	ctx, stop := signal.NotifyContext(e.Ctx, syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	return hostinit.Agent(ctx, sources, token, plain.NewWriter(e.Stderr))
+}
+
+// fittingWriter wraps the progress that another package reports. It gets whole lines.
+type fittingWriter struct{ e *cli.Env }
+
+func (w fittingWriter) Write(p []byte) (int, error) {
+	if _, err := io.WriteString(w.e.Stdout, cli.FitText(string(p), w.e.Width())); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}

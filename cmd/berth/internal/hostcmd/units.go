@@ -1,0 +1,89 @@
+package hostcmd
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"berth/cmd/berth/internal/cli"
+	"berth/daemon"
+	"berth/internal/backoff"
+	"berth/internal/client"
+	"berth/internal/host/sdnotify"
+)
+
+// unitSpecs are the commands that only systemd runs.
+var unitSpecs = []cli.Spec{{
+	Name: "host standby", Args: "IP:PORT...", Synopsis: "Forward outside names while no agent answers",
+	Help: "`berth host install` runs this command as berth-standby.service.",
+	New:  func() cli.Action { return new(hostStandby) },
+
+	UsageStatus: cli.ExitWrongUsage,
+}, {
+	Name: "host reload", Synopsis: "Reload the agent of this unit",
+	Help: "`systemctl reload berth` runs this command. It fails if the configuration has an error.",
+	New:  func() cli.Action { return new(hostReload) },
+
+	UsageStatus: cli.ExitWrongUsage,
+}}
+
+type hostStandby struct {
+	check bool
+}
+
+func (c *hostStandby) Flags(f *cli.FlagSet) {
+	f.BoolVar(&c.check, "check", false, "only exit with status 0, which a release without this command does not")
+}
+
+func (c *hostStandby) Run(e *cli.Env, args []string) int {
+	if c.check {
+		return 0
+	}
+	if len(args) == 0 {
+		return e.WrongUsage("Error: name the addresses at which the agent answers, such as 127.0.0.1:53")
+	}
+	for _, addr := range args {
+		if _, err := netip.ParseAddrPort(addr); err != nil {
+			return e.WrongUsage("Error: %q is not IP:PORT", addr)
+		}
+	}
+	ctx, stop := signal.NotifyContext(e.Ctx, syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	ctx = sdnotify.Claim(ctx)
+	go sdnotify.KeepAlive(ctx) // it ends with ctx
+	if err := daemon.RunStandby(ctx, args, e.Stdout); err != nil {
+		e.Errorf("Error: %v", err)
+		return cli.ExitNoDNS // after ExitFailed the unit does not restart
+	}
+	return 0
+}
+
+type hostReload struct{}
+
+func (*hostReload) Flags(*cli.FlagSet) {}
+
+// socketWait covers the moment between an agent's report that it is ready and its socket.
+const socketWait = 2 * time.Second
+
+func (*hostReload) Run(e *cli.Env, _ []string) int {
+	path := sdnotify.ReloadSocket()
+	if path == "" {
+		return e.WrongUsage("Error: this command is for the unit: run `systemctl reload berth` or `berth reload`")
+	}
+	wait, cancel := context.WithTimeout(e.Ctx, socketWait)
+	defer cancel()
+	for _, err := os.Stat(path); err != nil; _, err = os.Stat(path) {
+		if backoff.Sleep(wait, 20*time.Millisecond) != nil {
+			return e.Errorf("Error: the agent has not started, so there is nothing to reload: see `berth status`")
+		}
+	}
+	err := client.AtSocket(path).Put(e.Ctx, "/", nil, nil, nil)
+	if refused, ok := errors.AsType[*client.StatusError](err); ok {
+		return e.Errorf("Error: nothing was reloaded: %s", refused.Text)
+	}
+	return hostExit(e, err)
+}

@@ -1,0 +1,79 @@
+package hostinit
+
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"berth/internal/datadir"
+	"berth/internal/datadir/backupfile"
+)
+
+const backupKey = "backup.directory"
+
+// withBackups turns a server's backups on, unless the operator has chosen a directory or none. It takes that back on a
+// client, which would warn of the setting.
+func (h *host) withBackups(f confFile, server bool) confFile {
+	with := func(dir string) confFile { return f.with("backup", map[string]string{"directory": dir}) }
+	switch byInit := f == with(backupfile.DefaultDir) || f == with(h.backupsInData()); {
+	case byInit && !server:
+		return f.without("backup")
+	case !server, f.has("backup"), h.choseBackups() && !h.file.has("backup"): // else the choice was init's
+		return f
+	case h.confDir == ConfigDir && h.mayWrite(backupfile.DefaultDir):
+		return with(backupfile.DefaultDir)
+	}
+	return with(h.backupsInData())
+}
+
+// choseBackups reports whether backup.directory is set already, perhaps to nothing.
+func (h *host) choseBackups() bool { return slices.Contains(h.set, backupKey) }
+
+// backupsInData is for an agent that enrols itself, as in a container, where nothing else persists. It is also the last
+// resort on a host.
+func (h *host) backupsInData() string {
+	dir, _ := filepath.Abs(h.dataDir) // it fails only without a working directory
+	return filepath.Join(dir, strings.TrimSuffix(datadir.Backups.Name, "/"))
+}
+
+// mayWrite reports whether dir is the agent's, or can be created.
+func (h *host) mayWrite(dir string) bool {
+	var info syscall.Stat_t
+	if syscall.Stat(dir, &info) == nil && h.owner.uid != 0 && int(info.Uid) != h.owner.uid {
+		return false
+	}
+	err := unix.Access(dir, unix.W_OK)
+	for ; errors.Is(err, fs.ErrNotExist); err = unix.Access(dir, unix.W_OK) {
+		dir = filepath.Dir(dir)
+	}
+	return err == nil
+}
+
+// backupDir is where the agent will save its backups, or "".
+func (h *host) backupDir(p *plan) string {
+	if h.choseBackups() && h.cfg.Store.Server && p.cfg.Store.Server { // the plan may have init's value, which yields
+		return h.cfg.Backup.Directory
+	}
+	return p.cfg.Backup.Directory
+}
+
+// makeBackupDir is for a host without the package: the agent may not create the directory, and the unit makes it
+// writable only if it exists at the start.
+func (t *transaction) makeBackupDir() error {
+	if t.backupDir(t.plan) != backupfile.DefaultDir {
+		return nil
+	}
+	return t.mkdir(backupfile.DefaultDir, t.owner.uid, 0o700)
+}
+
+// noteBackups is for a lone server, with whose disk all would be lost.
+func (h *host) noteBackups(p *plan) {
+	if dir := h.backupDir(p); dir != "" && h.status.Peers == 0 {
+		h.say("This is the only server: copy its backups in %s off the host.", dir)
+	}
+}

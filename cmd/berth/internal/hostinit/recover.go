@@ -1,0 +1,256 @@
+package hostinit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"berth/internal/backoff"
+	"berth/internal/client"
+	"berth/internal/datadir"
+	"berth/internal/join/enroll"
+	"berth/internal/join/recovery"
+	"berth/internal/problems"
+	"berth/internal/text/plain"
+	"berth/store"
+)
+
+// RecoverOptions are the choices of the user for Recover.
+type RecoverOptions struct {
+	Options
+	File    string       // a backup; "": whatever is left
+	DataDir string       // of a running agent that does not read ConfigDir; else ""
+	Agree   func() error // asks whether to go on, after the plan was shown
+}
+
+// Recovered says how a recovery has ended.
+type Recovered struct {
+	Result
+	Step   recovery.Step
+	Admin  *client.Client  // at the admin socket, if Running
+	Former []recovery.Host // with the step Found, those of the lost cluster
+	NewID  bool            // other datacenters have pinned another cluster ID
+
+	mark string // the file that says that it has not ended
+}
+
+var errNotRunning = errors.New("the agent does not run: start it, or name a backup with `berth recover FILE`")
+
+// recoverer is a run of Recover.
+type recoverer struct {
+	*host
+	agree  func() error
+	backup *recovery.Backup // nil: none
+}
+
+// Recover brings this host's cluster back with what is left of it.
+func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
+	h, release, err := openToRecover(ctx, o)
+	if err != nil {
+		return Recovered{}, err
+	}
+	defer release()
+	r := &recoverer{host: h, agree: o.Agree}
+	plan, err := r.decide(ctx, o.File)
+	out := Recovered{Step: plan.Step, Admin: h.socket(enroll.AdminSocket), mark: datadir.Recovering.In(h.dataDir).Path}
+	switch {
+	case errors.Is(err, recovery.ErrHasLeader) && h.running && exists(out.mark):
+		h.say("The recovery that was interrupted here has succeeded.")
+	case err != nil:
+		return out, err
+	default:
+		if err := r.carryOutRecovery(ctx, plan, &out); err != nil {
+			return out, err
+		}
+	}
+	if out.Running = h.service != nil || h.running; out.Running {
+		out.Agent = h.socket(enroll.CLISocket)
+	}
+	return out, nil
+}
+
+// End follows the last output of a recovery. Until then, another run only repeats that output.
+func (r Recovered) End() { _ = os.Remove(r.mark) } // else the next run does
+
+// HasAgent reports whether an agent runs with a data directory.
+func HasAgent(dataDir string) bool { return dataDir != "" && inUse(datadir.Current(dataDir)) }
+
+func openToRecover(ctx context.Context, o RecoverOptions) (h *host, release func(), err error) {
+	if o.DataDir == "" {
+		o.mayReplaceData = true
+		return open(ctx, o.Options)
+	}
+	h = &host{Options: o.Options, dataDir: datadir.Current(o.DataDir), running: true}
+	if h.status, err = h.ask(ctx); err != nil {
+		return nil, nil, fmt.Errorf("no agent responds in %s: start it, and run this command as root or as its user: %w", h.dataDir, err)
+	}
+	return h, func() {}, nil
+}
+
+// decide watches the cluster until it is clear what is left.
+func (r *recoverer) decide(ctx context.Context, file string) (recovery.Plan, error) {
+	if file != "" {
+		return r.decideBackup(ctx, file)
+	}
+	if err := r.startServer(ctx); err != nil {
+		return recovery.Plan{}, err
+	}
+	plan, err := r.look(ctx)
+	if file := r.newestBackup(); file != "" && (errors.Is(err, recovery.ErrNoData) || plan.Step == recovery.Found) {
+		r.say("No server has the data, but this host has the backup %s.", file)
+		return r.decideBackup(ctx, file)
+	}
+	return plan, err
+}
+
+func (r *recoverer) look(ctx context.Context) (recovery.Plan, error) {
+	if r.isUnused() {
+		return recovery.Decide(recovery.Survey{})
+	}
+	r.say("Looking at what is left. That takes 10 s, in case a server only restarts.")
+	return recovery.Watch(ctx, func() (recovery.Survey, error) { return r.survey(ctx) }, recovery.Decide)
+}
+
+// startServer starts a stopped agent whose files may be the cluster's last. Only it can tell how far its log reaches.
+func (r *recoverer) startServer(ctx context.Context) error {
+	if r.running || r.credentials != nil && !exists(filepath.Join(r.dataDir, datadir.Raft.Name)) {
+		return nil
+	}
+	if r.service == nil {
+		return errNotRunning
+	}
+	r.say("Starting %s", unit)
+	if r.service.do(ctx, "start") != nil {
+		return r.cannotStart(ctx)
+	}
+	if err := r.readState(ctx); err != nil || r.running {
+		return err
+	}
+	return r.cannotStart(ctx)
+}
+
+func (r *recoverer) cannotStart(ctx context.Context) error {
+	return fmt.Errorf("the agent does not start.%s\nIf its data is lost, run: berth recover %s",
+		r.service.log(ctx), plain.Operand(cmp.Or(r.newestBackup(), "FILE")))
+}
+
+// survey asks the agent, or else looks with this host's certificate.
+func (r *recoverer) survey(ctx context.Context) (s recovery.Survey, err error) {
+	for end := time.Now().Add(startupLimit); r.running; { // the agent may be starting again for an earlier run
+		err = r.socket(enroll.AdminSocket).Get(ctx, recovery.PathSurvey, nil, &s)
+		if err == nil || errors.As(err, new(*client.StatusError)) || time.Now().After(end) || backoff.Sleep(ctx, pollEvery) != nil {
+			return s, refusal(err)
+		}
+	}
+	if r.credentials == nil {
+		return s, errNotRunning
+	}
+	s, _, err = store.Visit(ctx, r.cfg.Store, r.credentials, nil)
+	return s, err
+}
+
+// refusal returns an agent's reason without the status.
+func refusal(err error) error {
+	if client.HasStatus(err, http.StatusNotFound) {
+		return errOlderAgent
+	}
+	if refused, ok := errors.AsType[*client.StatusError](err); ok {
+		return errors.New(refused.Text)
+	}
+	return err
+}
+
+// carryOutRecovery shows the plan, asks, and returns when this host leads.
+func (r *recoverer) carryOutRecovery(ctx context.Context, shown recovery.Plan, out *Recovered) error {
+	var p *plan
+	if shown.Step == recovery.Restore || shown.Step == recovery.Found {
+		var err error
+		if p, err = r.planServer(); err != nil {
+			return err
+		}
+	}
+	r.say("")
+	for _, line := range shown.Lines {
+		r.say("%s", line)
+	}
+	if r.backup != nil && !r.running && r.status.Voter && r.inBackup() {
+		r.say("This server is stopped, and its own data may be newer. To keep that, run `berth recover` without a file.")
+	} else if p != nil && len(r.status.UserData) > 0 {
+		r.say("This host's own %s are moved aside.", problems.Names(r.status.UserData))
+	}
+	if err := r.agree(); err != nil {
+		return err
+	}
+	if p == nil {
+		return r.takeStep(ctx, shown.Step)
+	}
+	if err := r.unchanged(ctx, shown.Step); err != nil {
+		return err
+	}
+	start := r.backup
+	if out.NewID = start != nil && start.Cluster == ""; start == nil && r.running {
+		start = new(recovery.Backup)
+		err := errors.Join(out.Admin.Get(ctx, recovery.PathOwn, nil, &start.Archive), out.Admin.Get(ctx, recovery.PathHosts, nil, &out.Former))
+		if err != nil {
+			return err
+		}
+		out.Former = slices.DeleteFunc(out.Former, func(h recovery.Host) bool { return h.Node == p.cfg.Node.Name })
+	}
+	return r.becomeServer(ctx, p, start)
+}
+
+// unchanged looks once more, since the question may have waited for long.
+func (r *recoverer) unchanged(ctx context.Context, step recovery.Step) error {
+	look, decide := r.survey, recovery.Decide
+	if r.backup != nil {
+		look, decide = r.surveyWithBackup, r.backup.Decide
+	}
+	s, err := look(ctx)
+	if err != nil {
+		return err
+	}
+	now, err := decide(s)
+	if err == nil && now.Step != step {
+		err = errors.New("the cluster has changed meanwhile: run the command again")
+	}
+	return err
+}
+
+// takeStep has the agent recover, for which it starts again by itself.
+func (r *recoverer) takeStep(ctx context.Context, step recovery.Step) error {
+	if err := r.markRecovering(); err != nil {
+		return err
+	}
+	admin := r.socket(enroll.AdminSocket)
+	// The agent may stop before its response is out, so only a refusal counts.
+	if err := admin.Call(ctx, http.MethodPost, recovery.PathStep, nil, step, nil); errors.As(err, new(*client.StatusError)) {
+		return errors.Join(refusal(err), os.Remove(datadir.Recovering.In(r.dataDir).Path))
+	}
+	for end := time.Now().Add(readyLimit); ; {
+		s, err := r.ask(ctx)
+		done := s.InPrimary || step != recovery.Promote
+		if err == nil && !s.Starting && done && s.HasLeader && s.Registered && (s.RootCLI || !r.status.RootCLI) {
+			return nil
+		}
+		if time.Now().After(end) {
+			return fmt.Errorf("the agent has no leader after %v: see its log, and run this command again", readyLimit)
+		}
+		if backoff.Sleep(ctx, pollEvery) != nil {
+			return errors.New("interrupted. The agent goes on with the recovery: run this command again to see the result")
+		}
+	}
+}
+
+func (r *recoverer) markRecovering() error {
+	root, err := os.OpenRoot(r.dataDir)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(root.WriteFile(datadir.Recovering.Name, nil, 0o644), root.Close())
+}

@@ -1,0 +1,223 @@
+package hostinit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"berth"
+	"berth/internal/datadir"
+	"berth/internal/datadir/backupfile"
+	"berth/internal/join/hostcert"
+	"berth/internal/join/recovery"
+	"berth/internal/problems"
+	"berth/internal/text/plain"
+	"berth/store"
+	"berth/store/gossip"
+)
+
+// These steps of a recovery make this host a server with other files: those of a backup, or of a new cluster.
+
+// newestBackup returns the path of this host's last scheduled backup, or "". If the host still knows its cluster, the
+// backups of others do not count.
+func (r *recoverer) newestBackup() string {
+	if r.cfg == nil {
+		return ""
+	}
+	files, _ := backupfile.List(cmp.Or(r.cfg.Backup.Directory, backupfile.DefaultDir)) // after an error it has none
+	for _, f := range files {
+		if strings.HasPrefix(r.status.Cluster, f.Cluster) || r.status.Cluster == "" || r.isUnused() {
+			return f.Path
+		}
+	}
+	return ""
+}
+
+// isUnused reports whether this host runs the lone server that the package starts, and has nothing there.
+func (r *recoverer) isUnused() bool {
+	s := r.status
+	alone := r.cfg != nil && r.file == "" && r.cfg.Store.Server && len(r.cfg.Store.Join.LAN) == 0
+	return alone && s.Peers+len(s.Members)+len(s.UserData)+len(s.Datacenters) == 0
+}
+
+func (r *recoverer) decideBackup(ctx context.Context, file string) (recovery.Plan, error) {
+	if err := r.needsPackage(); err != nil {
+		return recovery.Plan{}, err
+	}
+	archive, err := os.ReadFile(file)
+	if err != nil {
+		return recovery.Plan{}, fmt.Errorf("%w: name one of the .snap files in a server's %s", err, backupfile.DefaultDir)
+	}
+	if r.backup, err = store.ReadBackup(archive); err != nil {
+		return recovery.Plan{}, fmt.Errorf("%s is no usable backup: %w", file, err)
+	}
+	if r.credentials != nil {
+		r.backup.Learn(r.credentials.Roster)
+	}
+	if s := r.status; !r.inBackup() && s.HasLeader && s.Peers+len(s.Members)+len(s.Datacenters) > 0 {
+		return recovery.Plan{}, fmt.Errorf("this host is in a working cluster with %s: use another host, or run `berth leave` "+
+			"first. `berth snapshot restore FILE` puts a backup into a running cluster",
+			problems.Names(slices.Concat(s.Members, s.Datacenters)))
+	}
+	if r.backup.Cluster == "" && r.inBackup() {
+		r.backup.Cluster = r.status.Cluster
+	}
+	r.say("Looking for the servers of %s. That takes 10 s, in case one only restarts.", r.backup.Datacenter)
+	return recovery.Watch(ctx, func() (recovery.Survey, error) { return r.surveyWithBackup(ctx) }, r.backup.Decide)
+}
+
+func (r *recoverer) needsPackage() error {
+	if r.cfg == nil {
+		return errors.New("to recover from a backup or as a new cluster, this command must write " + ConfigDir + ", which this " +
+			"agent does not read: start an empty server instead, and run `berth snapshot restore FILE` there")
+	}
+	return nil
+}
+
+// inBackup reports whether this host is a member of the backup's datacenter.
+func (r *recoverer) inBackup() bool {
+	b := r.backup
+	sameRoster := r.credentials != nil && b.Has(r.credentials.Roster)
+	sameCluster := b.Cluster != "" && b.Cluster == r.status.Cluster
+	return sameCluster || sameRoster && r.cfg.Node.Datacenter == b.Datacenter
+}
+
+// surveyWithBackup adds what the backup's authority can find out to what this host's agent knows.
+func (r *recoverer) surveyWithBackup(ctx context.Context) (recovery.Survey, error) {
+	b, cfg := r.backup, r.cfg.Store
+	all := recovery.Survey{Node: cfg.NodeName, Datacenter: b.Datacenter}
+	// Without a roster, a backup from before 0.4.0 does not show whether it is of this host's cluster.
+	if r.running && !r.hasLeft() && (r.inBackup() || b.Roster == nil && !r.status.HasLeader) {
+		own, err := r.survey(ctx)
+		if err != nil {
+			return all, err
+		}
+		all.Add(own.Servers)
+	}
+	if b.Roster != nil {
+		visitor, err := b.Visitor(cfg.NodeName, r.credentials)
+		if err != nil {
+			return all, err
+		}
+		cfg.Datacenter, cfg.ACL.Primary = b.Datacenter, b.Primary
+		port := strconv.Itoa(cfg.Net.LANPort)
+		seen, latest, err := store.Visit(ctx, cfg, visitor, plain.Each(b.Hosts, func(ip string) string { return net.JoinHostPort(ip, port) }))
+		if err != nil {
+			return all, err
+		}
+		all.Add(seen.Servers)
+		all.OtherKey = seen.OtherKey
+		b.Learn(latest)
+	}
+	all.Primary = b.Primary
+	return all, nil
+}
+
+// planServer changes nothing.
+func (r *recoverer) planServer() (p *plan, err error) {
+	if err := r.needsPackage(); err != nil {
+		return nil, err
+	}
+	if r.service == nil && r.running {
+		return nil, errNoUnit
+	}
+	p = &plan{data: &dataChange{patterns: membership, prefix: recovery.KeptPrefix}}
+	if r.backup == nil || r.inBackup() { // the other hosts know it by its node ID
+		p.data.patterns = slices.DeleteFunc(slices.Clone(membership), func(s string) bool { return strings.HasPrefix(s, datadir.NodeID.Name) })
+	}
+	p.file = r.withRole(r.file, true, 1).without("retry_join").without("retry_join_wan")
+	if r.backup == nil {
+		err = r.planEmpty(p)
+	} else {
+		err = r.planBackup(p)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if p.file, p.cfg, err = r.withAddress(p.file, netip.Addr{}); err == nil && !r.running {
+		err = checkFree(p.cfg)
+	}
+	return p, err
+}
+
+// planEmpty starts a cluster with new secrets, since this host has no authority over the former one.
+func (r *recoverer) planEmpty(p *plan) error {
+	name := r.cfg.Node.Datacenter
+	if err := r.contradiction("primary_datacenter", name, "the new cluster has only"); err != nil {
+		return err
+	}
+	p.file = r.withMember(p.file.with("primary_datacenter", name), r.ownKey(), berth.ACLDeny, true)
+	if r.ownKey() == "" {
+		p.certify = p.newAuthority
+	}
+	return nil
+}
+
+// ownKey is the gossip key of a host without a certificate, or "".
+func (r *recoverer) ownKey() string {
+	if r.credentials != nil {
+		return ""
+	}
+	return cmp.Or(r.keyringKey(), r.cfg.Store.EncryptKey)
+}
+
+func (r *recoverer) planBackup(p *plan) error {
+	b, key := r.backup, ""
+	if err := r.contradiction("datacenter", b.Datacenter, "the backup is of"); err != nil {
+		return err
+	}
+	switch {
+	case b.Roster != nil:
+		p.certify = func(context.Context) (*hostcert.Credentials, error) {
+			return b.Certify(p.cfg.Node.Name, r.credentials, gossip.NewKey())
+		}
+	case r.ownKey() != "":
+		key = r.ownKey()
+	case b.Primary != b.Datacenter:
+		return fmt.Errorf("the backup lacks the keys that %s shares with %s: run `berth init -join TOKEN -datacenter %[1]s` "+
+			"with a token from there, and then `berth snapshot restore FILE`", b.Datacenter, b.Primary)
+	case b.ACLMode == berth.ACLDeny && !hasOwnCertificates(r.cfg):
+		r.say("The backup has no gossip key, and this host has none, so every host will have to join again. " +
+			"To avoid that, first copy the setting encrypt from one of them.")
+		p.certify = p.newAuthority
+	default:
+		return errors.New("the backup is of a cluster without host certificates, and this host lacks its gossip key: copy " +
+			"the setting encrypt from another host. If that cluster has no key, start an empty server with its " +
+			"configuration, and run `berth snapshot restore FILE`")
+	}
+	p.file = r.withMember(p.file, key, b.ACLMode, true).with("datacenter", b.Datacenter).with("primary_datacenter", b.Primary)
+	return nil
+}
+
+// becomeServer applies the plan, or undoes it. Without a state to start from, the server is empty.
+func (r *recoverer) becomeServer(ctx context.Context, p *plan, start *recovery.Backup) error {
+	if p.founds = start == nil; !p.founds {
+		p.stage = func(dir string) (err error) {
+			p.cluster, err = start.Stage(dir)
+			return err
+		}
+	}
+	p.data.patterns = append(slices.Clone(p.data.patterns), datadir.Recovering.Name)
+	p.data.add(datadir.Recovering.Name, nil)
+	t := &transaction{host: r.host, plan: p}
+	if err := t.run(ctx); err != nil {
+		return t.rollBack(ctx, err)
+	}
+	if kept := filepath.Join(r.dataDir, p.data.aside); exists(kept) {
+		r.say("This host's former files are in %s. They contain secrets: delete them once all is well.", kept)
+	}
+	r.status.Peers = 0
+	r.noteBackups(p)
+	if r.service == nil {
+		r.sayHowToStart("Then run this command again: it names the hosts that are back.")
+	}
+	return nil
+}

@@ -1,0 +1,43 @@
+// Package inventory finds the instances and containers that a name on a command line means, or was meant to.
+package inventory
+
+import (
+	"slices"
+	"strings"
+
+	"berth"
+	"berth/internal/text/plain"
+	"berth/internal/wire"
+)
+
+// Instances returns those of all nodes.
+func Instances(f wire.Fleet) (all []Instance) {
+	for _, n := range f.Nodes {
+		for _, x := range n.Instances {
+			all = append(all, Instance{n.Node, x})
+		}
+	}
+	return all
+}
+
+// Instance is an instance with the name of its node.
+type Instance struct {
+	Node string
+	wire.FleetInstance
+}
+
+// ContainerName is the name that the container has if no label gives the instance another ID.
+func (x *Instance) ContainerName() string {
+	if parts := strings.Split(x.ID, ":"); len(parts) > 2 {
+		return parts[1]
+	}
+	return x.ID
+}
+
+// HasName reports whether name is the instance's service, host, ID, container, version, address or one of its tags.
+func (x *Instance) HasName(name string) bool {
+	return slices.ContainsFunc(append([]string{x.Service, x.Node, x.ID, x.ContainerName(), x.Version, x.Address}, x.Tags...), func(s string) bool { return strings.EqualFold(s, name) })
+}
+
+// Place returns the ID and the host of an instance, for people.
+func Place(x *berth.HealthEntry) string { return plain.Line(x.Service.ID + " on " + x.Node.Name) }

@@ -1,0 +1,71 @@
+package servicecmd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"berth"
+	"berth/cmd/berth/internal/cli"
+	"berth/internal/choice"
+	"berth/internal/failover"
+)
+
+// drainOutlook says what a drain of chosen leaves of a service's instances. none reports that it takes the last ones.
+func drainOutlook(
+	service string, all, chosen []*berth.HealthEntry, failovers func() []failover.Status,
+) (text string, none bool) {
+	var healthy, left, backups int
+	for _, x := range all {
+		if x.Status() == berth.StatusCritical {
+			continue
+		}
+		if healthy++; slices.Contains(chosen, x) {
+			continue
+		}
+		if choice.IsBackup(x.Service) {
+			backups++
+		} else {
+			left++
+		}
+	}
+	switch {
+	case healthy == 0:
+		return "no instance is healthy now", false
+	case left == 0 && backups > 0:
+		return "no regular instance will be left: " + service + " will lead to its backups", false
+	case left == 0:
+		if dc := failoverTarget(failovers(), service); dc != "" {
+			return "no healthy instance will be left: " + service + " will fail over to " + dc, true
+		}
+		return "no healthy instance will be left: " + service + " will not resolve", true
+	case left == 1:
+		text = "1 healthy instance will be left"
+	default:
+		text = fmt.Sprintf("%d healthy instances will be left", left)
+	}
+	if backups > 0 {
+		text += ", besides the backups"
+	}
+	return text, false
+}
+
+// readFailovers takes up to 2 s, because the agent asks the other datacenters.
+func readFailovers(e *cli.Env) (all []failover.Status) {
+	quiet := e.Agent.Stale()
+	quiet.Warn = nil
+	all, _ = quiet.Failover().List(e.Ctx) // an older agent has none
+	return all
+}
+
+// failoverTarget returns the first of a service's failover datacenters that has a healthy instance, or "".
+func failoverTarget(all []failover.Status, service string) string {
+	for _, s := range all {
+		for _, site := range s.Targets {
+			if strings.EqualFold(s.Service, service) && site.Healthy > 0 {
+				return site.Datacenter
+			}
+		}
+	}
+	return ""
+}

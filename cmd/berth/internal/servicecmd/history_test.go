@@ -1,0 +1,32 @@
+package servicecmd
+
+import (
+	"testing"
+	"time"
+
+	"berth"
+	"berth/cmd/berth/internal/cli"
+	"berth/internal/testkit/testutil"
+)
+
+func TestHistoryRows(t *testing.T) {
+	now := time.Date(2026, 12, 21, 8, 0, 0, 0, time.UTC)
+	all := []berth.HistoryEntry{
+		{Time: now.Add(-24 * time.Hour), Kind: berth.KindRegistered, Node: "app-1", Text: "10.0.0.1"},
+		{Time: now, Kind: berth.KindHealth, Status: berth.StatusCritical, Node: "app-1", Service: "web", ServiceID: "app-1:shop:80", Container: "shop",
+			Text: "503 Service Unavailable Output: \x1b[1mno database", By: "0123456789", ByName: "Ann"},
+	}
+	testutil.Equal(t, cli.FitTable(historyRows(all, now), 70, false)+"\n", `Time          Service  Where       Change      Why
+Dec 20 08:00  -        app-1       registered  10.0.0.1
+08:00:00      web      app-1/shop  critical    503 Service Unavailable
+                                               Output: \x1b[1mno
+                                               database, by Ann
+`)
+	// This is too narrow for a column with the reasons.
+	testutil.Equal(t, cli.FitTable(historyRows(all, now), 60, false)+"\n", `Time          Service  Where       Change      Why
+Dec 20 08:00  -        app-1       registered  10.0.0.1
+08:00:00      web      app-1/shop  critical
+    503 Service Unavailable Output: \x1b[1mno database, by
+    Ann
+`)
+}

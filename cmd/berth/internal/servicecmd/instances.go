@@ -1,0 +1,170 @@
+package servicecmd
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"berth"
+	"berth/cmd/berth/internal/cli"
+	"berth/cmd/berth/internal/inventory"
+	"berth/internal/client"
+	"berth/internal/wire"
+)
+
+var instancesSpecs = []cli.Spec{{
+	Name: "instances", Args: "[NAME]", Synopsis: "List service instances with their hosts and health",
+	FlagsAfterDashes: true,
+	Help: "Those that are not healthy come first. With NAME, shows only the instances of that service, host or container, or with that\n" +
+		"tag or version.",
+	New: func() cli.Action { return new(instancesCommand) },
+}}
+
+type instancesCommand struct {
+	broken bool
+}
+
+func (c *instancesCommand) Flags(f *cli.FlagSet) {
+	f.Server()
+	f.Formats()
+	f.BoolVar(&c.broken, "broken", false, "only instances that are not healthy")
+}
+
+// listedInstance is an instance as -format=json prints it.
+type listedInstance struct {
+	Node, ID, Service, Address, Version, Status string
+	Tags                                        []string
+	Since                                       time.Time     `json:",omitzero"`
+	Checks                                      []listedCheck `json:",omitempty"`
+	Backup                                      bool          `json:",omitempty"`
+}
+
+type listedCheck struct {
+	ID, Name, Status, Notes, Output string
+	Until                           time.Time `json:",omitzero"` // end of a maintenance
+}
+
+func listedInstances(all []inventory.Instance) (list []listedInstance) {
+	for _, x := range all {
+		var checks []listedCheck
+		for _, c := range x.Checks {
+			checks = append(checks, listedCheck{c.ID, c.Name, c.Status, c.Notes, c.Output, orZero(c.Until)})
+		}
+		list = append(list, listedInstance{
+			x.Node, x.ID, x.Service, x.Address, x.Version, x.Status, x.Tags, orZero(x.Since), checks, x.Backup,
+		})
+	}
+	return list
+}
+
+func orZero(t *time.Time) time.Time { return *cmp.Or(t, new(time.Time)) }
+
+// whyFailing says why an instance is not passing.
+func whyFailing(c *wire.FailingCheck, now time.Time) string {
+	switch {
+	case c.ID == berth.NodeHealthCheckID:
+		return inventory.TextHostFailed
+	case c.Status != berth.StatusMaint:
+		return c.Name + ": " + strings.TrimSpace(cmp.Or(c.Output, c.Notes, "no output"))
+	}
+	reason := (&berth.Check{Notes: c.Notes}).Reason()
+	if orZero(c.Until).IsZero() {
+		return reason
+	}
+	until := "until " + cli.ShortTime(*c.Until, now)
+	if reason == "" {
+		return until
+	}
+	return reason + " (" + until + ")"
+}
+
+// severity sorts the worst first.
+func severity(x *inventory.Instance) int {
+	return slices.Index([]string{berth.StatusCritical, berth.StatusWarning, "maintenance", berth.StatusPassing}, x.Status)
+}
+
+func (c *instancesCommand) Run(e *cli.Env, args []string) int {
+	if len(args) > 1 {
+		return e.Errorf("Error: give one name; got %q", args)
+	}
+	all, err := e.Agent.Catalog().Fleet(e.Ctx)
+	if err != nil {
+		e.Errorf("Error reading the instances: %v", err)
+		if !e.Flags.Client.Stale && errors.Is(err, client.ErrNoLeader) {
+			e.Errorf("Add -stale for the last known ones.")
+		}
+		return 1
+	}
+	found := slices.DeleteFunc(inventory.Instances(all), func(x inventory.Instance) bool { return len(args) > 0 && !x.HasName(args[0]) })
+	if len(found) == 0 {
+		defer inventory.SuggestIfUnknown(e, cmp.Or(args...))
+	}
+	if e.Flags.Client.Stale {
+		markFailedHosts(e, found)
+	}
+	if c.broken {
+		found = slices.DeleteFunc(found, func(x inventory.Instance) bool { return x.Status == berth.StatusPassing })
+	}
+	slices.SortStableFunc(found, func(a, b inventory.Instance) int {
+		return cmp.Or(severity(&a)-severity(&b), cmp.Compare(a.Service, b.Service), cmp.Compare(a.Node, b.Node))
+	})
+	switch {
+	case e.WantsJSON() && len(found) == 0:
+		return e.Show(json.RawMessage("null"), "") // as in 0.2.0
+	case e.WantsJSON():
+		return e.Show(listedInstances(found), "")
+	case len(found) == 0 && c.broken:
+		return e.Nothing("All instances are healthy.")
+	case len(found) == 0:
+		return e.Nothing("No instances.")
+	}
+	e.Table(instanceRows(found, time.Now()))
+	return 0
+}
+
+// markFailedHosts shows the instances of failed hosts as a leader would have recorded them. Where the agent does not
+// say which those are, the catalog's word stands.
+func markFailedHosts(e *cli.Env, all []inventory.Instance) {
+	self, err := e.Agent.Agent().Self(e.Ctx)
+	if dc := e.Flags.Client.Datacenter; err != nil || dc != "" && !strings.EqualFold(dc, self.Config.Datacenter) {
+		return
+	}
+	e.Agent.Warn = nil // it would be repeated for each service
+	hosts := inventory.NewFailedHosts(e, self.Config.NodeName)
+	check := wire.FailingCheck{ID: berth.NodeHealthCheckID, Name: berth.NodeHealthCheckName, Status: berth.StatusCritical}
+	for i := range all {
+		x := &all[i]
+		if x.Status != berth.StatusPassing && x.Status != berth.StatusWarning {
+			continue
+		}
+		if failed, err := hosts.Has(x.Node, x.Service, x.ID); err != nil {
+			return
+		} else if failed {
+			x.Status, x.Since, x.Checks = berth.StatusCritical, nil, slices.Insert(x.Checks, 0, check)
+		}
+	}
+}
+
+func instanceRows(all []inventory.Instance, now time.Time) [][]string {
+	rows := [][]string{{"Service", "Where", "Address", "Status", "Since", "Why"}}
+	for i := range all {
+		x := &all[i]
+		where, since, why := x.Node, "", ""
+		if name := x.ContainerName(); name != x.Service {
+			where += "/" + name
+		}
+		if !orZero(x.Since).IsZero() {
+			since = cli.ShortTime(*x.Since, now)
+		}
+		if len(x.Checks) > 0 {
+			why = whyFailing(&x.Checks[0], now)
+		} else if x.Backup {
+			why = "backup"
+		}
+		rows = append(rows, []string{x.Service, where, x.Address, x.Status, since, why})
+	}
+	return rows
+}

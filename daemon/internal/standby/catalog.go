@@ -1,0 +1,57 @@
+package standby
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"berth"
+	"berth/dnsproxy"
+	"berth/internal/datadir"
+	"berth/store/state"
+)
+
+// View returns a catalog that was never filled, so that its names get SERVFAIL.
+func (r Rules) View() dnsproxy.View { return noCatalog{empty(), r.Services} }
+
+var empty = sync.OnceValue(func() state.View { return state.New(nil).View() })
+
+// WithoutCatalog makes c answer as the standby does, for an agent that cannot open its store.
+func WithoutCatalog(c *dnsproxy.Config, file datadir.File) {
+	r, _ := loadRules(file, c.Logger)
+	c.View, c.Remote = r.View, noRemote{}
+}
+
+type noCatalog struct {
+	state.View
+	services []string
+}
+
+func (noCatalog) Synced() bool       { return false }
+func (noCatalog) Lag() time.Duration { return 0 }
+
+// Had reports whether a short name was a service's, if there is a list.
+func (c noCatalog) Had(name string) (had, known bool) {
+	_, exact := slices.BinarySearch(c.services, name)
+	_, cleaned := slices.BinarySearch(c.services, strings.ReplaceAll(name, "_", "-"))
+	return exact || cleaned, c.services != nil
+}
+
+// noRemote gives SERVFAIL for other datacenters and prepared queries, which would get NXDOMAIN without a Remote.
+type noRemote struct{}
+
+var errNoAgent = errors.New("no agent runs")
+
+func (noRemote) Service(context.Context, string, string) ([]*berth.HealthEntry, error) {
+	return nil, errNoAgent
+}
+
+func (noRemote) Node(context.Context, string, string) (*berth.Node, error) { return nil, errNoAgent }
+
+func (noRemote) Query(context.Context, string, string, netip.Addr) (*berth.QueryResult, error) {
+	return nil, errNoAgent
+}

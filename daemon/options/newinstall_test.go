@@ -1,0 +1,44 @@
+package options
+
+import (
+	"os"
+	"testing"
+
+	"berth/dnsproxy"
+	"berth/dnsproxy/forward"
+	"berth/internal/config"
+	"berth/internal/testkit/testutil"
+)
+
+func newInstallation(t *testing.T) []string {
+	text, err := os.ReadFile("../../cmd/berth/internal/hostinit/newinstall/defaults.yaml")
+	testutil.NoError(t, err)
+	return []string{"-config-file", write(t, config.DefaultsFile, string(text))}
+}
+
+func TestNewInstallation_LeavesTheUpstreamsResponsesAlone(t *testing.T) {
+	c := load(t, append(newInstallation(t), "-dev")...)
+	testutil.Equal(t, c.DNS.Forward.StopRebind, forward.RebindOff)
+	testutil.Equal(t, c.DNS.Zone.ReverseNames, dnsproxy.ReverseFallback)
+
+	c = load(t, "-dev")
+	testutil.Equal(t, c.DNS.Forward.StopRebind, forward.RebindLocal)
+	testutil.Equal(t, c.DNS.Zone.ReverseNames, dnsproxy.ReverseFirst)
+}
+
+func TestNewInstallation_KeepsDnsmasqsRebindFilter(t *testing.T) {
+	args := newInstallation(t)
+	testutil.Equal(t, loadDnsmasq(t, "stop-dns-rebind\n", args...).DNS.Dnsmasq.Filter.StopRebind, true)
+	args = append(args, "-config", "dns_config: {stop_rebind: off}")
+	testutil.Equal(t, loadDnsmasq(t, "stop-dns-rebind\n", args...).DNS.Dnsmasq.Filter.StopRebind, false)
+}
+
+func TestLoad_ConsulsOwnSectionIsStillIgnored(t *testing.T) {
+	load(t, "-dev", "-hcl", `consul { raft { election_timeout = "1s" } }`)
+}
+
+func TestLoad_OnlyAConfiguredStrategyOverridesTheOrder(t *testing.T) {
+	testutil.Equal(t, load(t, "-dev").DNS.Forward.DefaultPolicy, true)
+	c := load(t, "-dev", "-config", "dns_config: {recursor_strategy: fastest}")
+	testutil.Equal(t, c.DNS.Forward.DefaultPolicy, false)
+}

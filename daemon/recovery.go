@@ -1,0 +1,39 @@
+package daemon
+
+import (
+	"bytes"
+	"encoding/json"
+	"net/http"
+
+	"berth/internal/join/recovery"
+	"berth/store"
+)
+
+// handleRecovery adds the requests of `berth recover` to the admin socket. They need no token, since tokens may need a leader.
+func handleRecovery(mux *http.ServeMux, r store.Recovery) {
+	respond := func(w http.ResponseWriter, result any, err error) {
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusConflict)
+			return
+		}
+		writeJSON(w, result)
+	}
+	mux.HandleFunc("GET "+recovery.PathSurvey, func(w http.ResponseWriter, req *http.Request) {
+		survey, err := r.Survey(req.Context())
+		respond(w, survey, err)
+	})
+	mux.HandleFunc("GET "+recovery.PathHosts, func(w http.ResponseWriter, _ *http.Request) { respond(w, r.Hosts(), nil) })
+	mux.HandleFunc("GET "+recovery.PathOwn, func(w http.ResponseWriter, _ *http.Request) {
+		var archive bytes.Buffer
+		err := r.SaveOwn(&archive)
+		respond(w, archive.Bytes(), err)
+	})
+	mux.HandleFunc("POST "+recovery.PathStep, func(w http.ResponseWriter, req *http.Request) {
+		var step recovery.Step
+		err := json.NewDecoder(req.Body).Decode(&step)
+		if err == nil {
+			err = r.Take(req.Context(), step)
+		}
+		respond(w, step, err)
+	})
+}

@@ -1,0 +1,26 @@
+package dnsproxy
+
+// lastKnown is a View without a catalog that may have a list of the services that there were.
+type lastKnown interface {
+	Had(name string) (had, known bool)
+}
+
+func (z *zones) hasCatalog() bool {
+	v := z.view()
+	return v != nil && v.Synced()
+}
+
+// leftToSite reports whether a short name is treated as no service's although there is no catalog to say so. musl and c-ares
+// end their search at a SERVFAIL, before they get to the site's domains. So, without a list, that goes for all names with the
+// search domain. The bare label, which a client tries last, still gets SERVFAIL then.
+func (z *zones) leftToSite(name string, searched bool) bool {
+	if z.hasCatalog() {
+		return false
+	}
+	if v, ok := z.view().(lastKnown); ok {
+		if had, known := v.Had(name); known {
+			return !had
+		}
+	}
+	return searched
+}

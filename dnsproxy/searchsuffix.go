@@ -1,0 +1,60 @@
+package dnsproxy
+
+import (
+	"bytes"
+	"slices"
+
+	"berth"
+	"berth/dnsproxy/wire"
+
+	"github.com/miekg/dns"
+)
+
+// denySearchSuffix returns NXDOMAIN for a catalog name with a search domain behind it, and nil for other names. A resolver
+// tries pay.service.consul.corp.example when pay has no instance, and a wildcard in corp.example would get its requests.
+//
+// Only this host's search list is known. A container or another host may have any, so for them every suffix counts
+// behind a service that exists. Other names may be those of another Consul, in a domain such as consul.example.com.
+func (z *zones) denySearchSuffix(set *settings, q *wire.Query) *answer {
+	name := q.Name()
+	for at := 1 + int(name[0]); at < len(name); at += 1 + int(name[at]) {
+		for _, d := range set.suffixes {
+			suffix, ok := bytes.CutPrefix(name[at:], d.wire[:len(d.wire)-1])
+			searched := ok && set.site.search[string(suffix)]
+			if !ok || len(suffix) == 1 || q.Loopback && !searched {
+				continue
+			}
+			if labels := wire.SplitName(name[:at]); z.meansCatalog(labels, searched) && !set.claims(q, suffix) {
+				b := &build{set: set, zone: set.domain, at: -1}
+				// glibc reports the result of its last try, which must not hide that the name itself has failed.
+				if _, short := searchPrefix(labels); !short && !z.hasCatalog() {
+					return b.servfail(dns.ExtendedErrorCodeNotReady)
+				}
+				return b.nxdomain()
+			}
+		}
+	}
+	return nil
+}
+
+// meansCatalog reports whether the labels left of the catalog's domain can only be meant for the catalog. A site may have a
+// host named consul, with names such as ui.consul and _443._tcp.consul below it. searched reports whether the suffix
+// is known to be a search domain.
+func (z *zones) meansCatalog(labels []string, searched bool) bool {
+	n := parseCatalogName(labels)
+	isKeyword := func(label string) bool { return label == berth.SearchLabel || slices.Contains(reservedLabels, label) }
+	return n.name != "" && (searched && slices.ContainsFunc(labels[1:], isKeyword) || len(z.byShortName(n.name)) > 0)
+}
+
+// claims reports whether the catalog or the operator has a use for q's name that is more specific than its suffix.
+func (set *settings) claims(q *wire.Query, suffix []byte) bool {
+	name := q.Name()
+	specific := func(found bool, at int) bool { return found && len(name)-at > len(suffix) }
+	zone, _ := zoneOf(set.suffixes, name)
+	rule, ruleAt := set.rules.find(name)
+	link, linkAt := zoneOf(set.site.rules, name)
+	tree, treeAt := set.static.trees.find(name)
+	return zone != nil || set.static.names[string(name)] != nil ||
+		specific(rule != nil, ruleAt) || specific(link != nil, linkAt) || specific(tree != nil, treeAt) ||
+		set.static.dnsmasq.claims(set, q, suffix)
+}

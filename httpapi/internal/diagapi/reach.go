@@ -1,0 +1,120 @@
+package diagapi
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+
+	"berth"
+	"berth/httpapi/internal/model"
+	"berth/httpapi/internal/web"
+	"berth/internal/acl"
+	"berth/internal/choice"
+	"berth/internal/host/sockets"
+	"berth/internal/reach"
+)
+
+// AgentReach answers GET /v1/agent/reach/<service> with how this host and its containers can call the service. Like
+// DNS, it reads the agent's own replica. It connects to no instance. With dc=, the service is another datacenter's,
+// and the clients are still this host's.
+func (h *Handlers) AgentReach(c *web.Call) (any, error) {
+	stale := berth.QueryOptions{Consistency: berth.ConsistencyStale}
+	all, err := web.Read(c, func(ctx context.Context, _ berth.QueryOptions) ([]*berth.HealthEntry, berth.QueryMeta, error) {
+		return h.cfg.Store.Service(ctx, c.Tail, stale)
+	})
+	if err != nil {
+		return nil, err
+	}
+	in := reach.Input{Node: h.cfg.NodeName, Way: h.wayFromHere}
+	in.Situation, in.Partial = visibleSituation(c, h.situation(c, c.Tail, all))
+	zone := ".service."
+	if c.Datacenter != "" {
+		in.Datacenter, zone = c.Datacenter, zone+c.Datacenter+"."
+		in.Situation = choice.Situation{Rules: in.Rules.Remote()}
+		if in.Entries, in.Partial, err = h.remoteEntries(c, c.Datacenter, c.Tail); err != nil {
+			return nil, err
+		}
+	}
+	if c.Form.Has("snippets") {
+		in.Agent = h.agentAddresses(c)
+	}
+	if len(in.Entries) == 0 && (len(in.Standbys) == 0 || !c.Reads(acl.Service, c.Tail)) {
+		return struct{}{}, nil // a hidden service looks like a missing one
+	}
+	in.Interfaces = sockets.Prefixes(net.InterfaceAddrs())
+	if h.cfg.Projects != nil && (c.Rights.Off || c.Rights.Allows(acl.Agent, acl.Read, in.Node)) {
+		in.Projects = h.cfg.Projects(strings.ToLower(c.Tail))
+	}
+	in.Name = strings.ToLower(c.Tail + zone + cmp.Or(strings.Trim(h.cfg.DNSDomain, "."), "consul"))
+	if h.cfg.Resolve != nil {
+		// Unlike a query for addresses, this one never follows a CNAME to an upstream.
+		if srv, err := h.cfg.Resolve(c.Ctx, in.Name, "SRV"); err == nil {
+			in.SRV = &srv
+		}
+	}
+	in.OnNode = func(node string) []*berth.ServiceInstance {
+		found, _, failed := h.cfg.Store.Node(c.Ctx, node, stale)
+		if err = cmp.Or(err, failed); found == nil {
+			return nil
+		}
+		hidden := func(s *berth.ServiceInstance) bool { return !c.Reads(acl.Service, s.Name) }
+		return slices.DeleteFunc(slices.Clone(found.Services), hidden)
+	}
+	report := reach.Explain(in)
+	return report, err
+}
+
+// remoteEntries returns the instances that the request's token may read in another datacenter.
+func (h *Handlers) remoteEntries(c *web.Call, dc, service string) (entries []*berth.HealthEntry, partial bool, err error) {
+	w, err := model.RemoteHealth(c, h.cfg.Store, dc, service)
+	if err == nil && w.Status != http.StatusOK {
+		err = errors.New(strings.TrimSpace(w.Body.String()))
+	}
+	if err == nil {
+		err = json.Unmarshal(w.Body.Bytes(), &entries)
+	}
+	if err != nil {
+		return nil, false, fmt.Errorf("instances in datacenter %s: %w", dc, err)
+	}
+	return entries, w.Header().Get("X-Consul-Results-Filtered-By-ACLs") == "true", nil
+}
+
+// wayFromHere returns how a client on this agent's host reaches an instance. networks is as in berth.Asker.
+func (h *Handlers) wayFromHere(networks string, instance *berth.ServiceInstance, portKnown bool) berth.Way {
+	asker := berth.Asker{Node: h.cfg.NodeName, Networks: networks}
+	if h.cfg.Bridges != nil {
+		asker.Bridges = h.cfg.Bridges()
+	}
+	return asker.Way(instance, portKnown)
+}
+
+// situation is that of the agent's DNS, or without one just the catalog's entries.
+func (h *Handlers) situation(c *web.Call, service string, entries []*berth.HealthEntry) choice.Situation {
+	if h.cfg.Situation == nil {
+		return choice.Situation{Entries: entries}
+	}
+	return h.cfg.Situation(c.Ctx, service)
+}
+
+// visibleSituation removes the instances that the token may not read, and those of datacenters that are not in use:
+// hiding a healthy instance must not look like a failover.
+func visibleSituation(c *web.Call, all choice.Situation) (s choice.Situation, partial bool) {
+	s = choice.Situation{Rules: all.Rules, Entries: model.VisibleEntries(c, all.Entries)}
+	partial = len(s.Entries) < len(all.Entries)
+	site := all.Site()
+	for _, standby := range all.Standbys {
+		standby.Entries = nil
+		if site != nil && site.Datacenter == standby.Datacenter {
+			standby.Entries = model.VisibleEntries(c, site.Entries)
+			partial = partial || len(standby.Entries) < len(site.Entries)
+		}
+		s.Standbys = append(s.Standbys, standby)
+	}
+	return s, partial
+}

@@ -1,0 +1,61 @@
+package model
+
+import (
+	"strings"
+
+	"berth"
+	"berth/httpapi/internal/web"
+)
+
+// AgentIndex finds some of an agent's services and checks, sorted by ID. An Agent that has these
+// methods saves a request about one entry from listing all.
+type AgentIndex interface {
+	ServicesWithID(id string) []*berth.ServiceInstance // see SameID
+	ServicesNamed(name string) []*berth.ServiceInstance
+	ChecksWithID(id string) []*berth.Check    // see SameID
+	ChecksOf(serviceID string) []*berth.Check // "" is the node
+}
+
+// SameID reports whether the catalog takes two IDs or node names for the same. strings.EqualFold
+// differs for some letters, such as İ and ſ.
+func SameID(a, b string) bool {
+	a, b = strings.ToLower(a), strings.ToLower(b)
+	return a == b
+}
+
+// AgentLists is an agent that lists its services and checks, sorted by ID.
+type AgentLists interface {
+	Services() []*berth.ServiceInstance
+	Checks() []*berth.Check
+}
+
+// ScanAgent returns the index of an agent that only has lists.
+func ScanAgent(a AgentLists) AgentIndex { return agentScan{a} }
+
+type agentScan struct{ AgentLists }
+
+func (a agentScan) ServicesWithID(id string) []*berth.ServiceInstance {
+	return web.Where(a.Services(), func(s *berth.ServiceInstance) bool { return SameID(s.ID, id) })
+}
+
+func (a agentScan) ServicesNamed(name string) []*berth.ServiceInstance {
+	return web.Where(a.Services(), func(s *berth.ServiceInstance) bool { return s.Name == name })
+}
+
+func (a agentScan) ChecksWithID(id string) []*berth.Check {
+	return web.Where(a.Checks(), func(k *berth.Check) bool { return SameID(k.CheckID, id) })
+}
+
+func (a agentScan) ChecksOf(serviceID string) []*berth.Check {
+	return web.Where(a.Checks(), func(k *berth.Check) bool { return k.ServiceID == serviceID })
+}
+
+// LocalService returns the instance with an ID on this agent, or nil.
+func LocalService(index AgentIndex, id string) *berth.ServiceInstance {
+	for _, s := range index.ServicesWithID(id) {
+		if s.ID == id {
+			return s
+		}
+	}
+	return nil
+}

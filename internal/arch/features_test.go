@@ -1,0 +1,137 @@
+package arch
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// siblings lists which other packages of the same internal directory a feature may import. One that is not listed
+// may import none. What else it needs, its component's root passes in its Config.
+var siblings = map[string]map[string][]string{
+	"store": {
+		"membership":   {"credentials", "rpc", "storedir"},
+		"aclcompat":    {"membership", "rpc"},
+		"attendance":   {"membership"},
+		"hosttoken":    {"membership", "rpc"},
+		"joiner":       {"membership", "rpc"},
+		"lag":          {"membership", "rpc"},
+		"verify":       {"membership", "rpc"},
+		"roster":       {"membership", "rpc", "credentials"},
+		"formation":    {"membership", "rpc", "hosttoken", "lag", "lineage"},
+		"enrollment":   {"membership", "rpc", "formation", "roster"},
+		"decommission": {"membership", "rpc", "hosttoken", "roster"},
+		"recovery":     {"membership", "rpc", "formation", "roster", "snapshot"},
+		"prepared":     {"reads"},
+		"snapshot":     {"hosttoken"},
+	},
+	"httpapi": {
+		"web":           {"filter"},
+		"model":         {"web"},
+		"connlimit":     {"web"},
+		"aclapi":        {"web", "model"},
+		"agentapi":      {"web", "model"},
+		"catalogapi":    {"web", "model"},
+		"coordinateapi": {"web"},
+		"diagapi":       {"web", "model"},
+		"eventapi":      {"web"},
+		"failoverapi":   {"web"},
+		"kvapi":         {"web", "model"},
+		"loginapi":      {"web"},
+		"operatorapi":   {"web"},
+		"queryapi":      {"web", "model"},
+		"sessionapi":    {"web"},
+		"statusapi":     {"web"},
+		"telemetryapi":  {"web"},
+		"txnapi":        {"web", "model"},
+	},
+	"cmd/berth": {
+		"cli":        {"hostinit"},
+		"aclview":    {"cli"},
+		"inventory":  {"cli"},
+		"thishost":   {"cli"},
+		"completion": {"cli", "inventory"},
+		"aclcmd":     {"cli", "aclview", "hostinit"},
+		"clustercmd": {"cli", "aclview"},
+		"diagcmd":    {"cli", "hostinit", "inventory", "thishost"},
+		"explaincmd": {"cli", "inventory"},
+		"hostcmd":    {"cli", "aclview", "hostinit", "migrate", "thishost"},
+		"kvcmd":      {"cli", "inventory", "proctree"},
+		"servicecmd": {"cli", "aclview", "inventory"},
+	},
+	"daemon": {
+		"dnsview":   {"agenttoken"},
+		"explainer": {"hostclaims"},
+		"telemetry": {"backup", "metrics"},
+	},
+}
+
+// feature splits a directory such as store/internal/roster. name is "" for one that is no feature.
+func feature(dir string) (component, name string) {
+	component, below, _ := strings.Cut(dir, "/internal/")
+	name, _, _ = strings.Cut(below, "/")
+	return component, name
+}
+
+func TestFeatures_ImportOnlyTheListedSiblings(t *testing.T) {
+	used := map[[3]string]bool{}
+	for _, s := range sources(t) {
+		component, own := feature(s.dir)
+		if own == "" || isTestCode(s.dir) {
+			continue
+		}
+		for _, p := range imports(s) {
+			switch theirs, other := feature(strings.TrimPrefix(p, "berth/")); {
+			case theirs != component || other == own:
+			case other == "":
+				t.Errorf("%s imports its component's root: name what it needs in its Config", s.file)
+			case slices.Contains(siblings[component][own], other):
+				used[[3]string{component, own, other}] = true
+			default:
+				t.Errorf("%s imports %s: pass what it needs in its Config, or list the import in siblings", s.file, p)
+			}
+		}
+	}
+	for component, features := range siblings {
+		for own, allowed := range features {
+			for _, other := range allowed {
+				if !used[[3]string{component, own, other}] {
+					t.Errorf("%s/internal/%s no longer imports %s: remove that from siblings", component, own, other)
+				}
+			}
+		}
+	}
+}
+
+func TestFeatures_AreDrawn(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join(root, "docs/architecture.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	missing := map[string]bool{}
+	for _, s := range sources(t) {
+		component, own := feature(s.dir)
+		if own == "" || isTestCode(s.dir) || missing[s.dir] {
+			continue
+		}
+		section := regexp.MustCompile(`(?s)\n### ` + component + `\n(.*?)\n#`).Find(page)
+		if missing[s.dir] = !strings.Contains(string(section), "`"+own+"`"); missing[s.dir] {
+			t.Errorf("docs/architecture.md lacks %s under %s", own, component)
+		}
+	}
+}
+
+func TestFeatures_KeepTheRootsSmall(t *testing.T) {
+	files := map[string]int{}
+	for _, s := range sources(t) {
+		files[s.dir]++
+	}
+	for dir, most := range map[string]int{"store": 55, "httpapi": 30, "cmd/berth": 15, "daemon": 38} {
+		if files[dir] > most {
+			t.Errorf("%s has %d source files, %d is the limit: a feature is a package in %[1]s/internal", dir, files[dir], most)
+		}
+	}
+}

@@ -1,0 +1,58 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+
+	"berth"
+	"berth/internal/problems"
+	"berth/internal/wire"
+)
+
+// Health has the calls for the health of instances, the cluster and the agent.
+type Health struct{ c *Client }
+
+// Health returns the calls for health.
+func (c *Client) Health() Health { return Health{c} }
+
+// Service returns the instances of a service with their nodes and checks.
+func (h Health) Service(ctx context.Context, service string, q CatalogQuery) ([]*berth.HealthEntry, error) {
+	return get[[]*berth.HealthEntry](ctx, h.c, "/v1/health/service/"+Segment(service), q.values())
+}
+
+// Checks returns the checks that have a status.
+func (h Health) Checks(ctx context.Context, status string, q CatalogQuery) ([]berth.Check, error) {
+	return get[[]berth.Check](ctx, h.c, "/v1/health/state/"+Segment(status), q.values())
+}
+
+// Undrained returns which agents still answer with which instances of a service.
+func (h Health) Undrained(ctx context.Context, service string) (wire.Undrained, error) {
+	return get[wire.Undrained](ctx, h.c, "/v1/health/undrained/"+Segment(service), nil)
+}
+
+// Problems returns the datacenter's open problems. partial reports that the token may not read everything.
+func (h Health) Problems(ctx context.Context) (list []problems.Problem, partial bool, err error) {
+	resp, err := h.c.Open(ctx, http.MethodGet, "/v1/health/problems", nil, nil)
+	if err != nil {
+		return nil, false, err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	err = json.NewDecoder(resp.Body).Decode(&list)
+	return list, resp.Header.Get("X-Consul-Results-Filtered-By-ACLs") != "", err
+}
+
+// Dismiss closes the problem of a crash.
+func (h Health) Dismiss(ctx context.Context, id string) error {
+	return h.c.Call(ctx, http.MethodDelete, "/v1/health/problem/"+Segment(id), nil, nil, nil)
+}
+
+// Process returns what is wrong with the agent or registrator itself. A kind that is not empty selects one kind.
+func (h Health) Process(ctx context.Context, kind problems.Kind) (wire.ProcessHealth, error) {
+	return get[wire.ProcessHealth](ctx, h.c, "/v1/status/health", Query("kind", string(kind)))
+}
+
+// Leader returns the address of the leader, or "" if there is none.
+func (h Health) Leader(ctx context.Context) (string, error) {
+	return get[string](ctx, h.c, "/v1/status/leader", nil)
+}

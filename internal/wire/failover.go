@@ -1,0 +1,4 @@
+package wire
+
+// FailoverRequest is the body of PUT /v1/failover/<service>.
+type FailoverRequest struct{ Datacenters []string }

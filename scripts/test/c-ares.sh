@@ -1,0 +1,41 @@
+#!/usr/bin/env bash
+# Unpacks Debian 13's c-ares, and the libc that it was built for, into build/debroot/c-ares for static
+# linking. Unlike Debian 12's, it adapts its timeouts and changes servers, as the one in Node.js does.
+# Without --fetch, as tests call it, it only checks that they are there. It prints the directory.
+#
+#   scripts/test/c-ares.sh [--fetch]
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+dir=$PWD/build/debroot/c-ares
+
+private_apt() {
+	apt-get -qq -o Dir::Etc::SourceList="$dir/apt/sources.list" -o Dir::Etc::SourceParts=- \
+		-o Dir::State="$dir/apt" -o Dir::State::status=/dev/null -o Dir::Cache="$dir/apt" \
+		-o APT::Default-Release= -o APT::Sandbox::User=root -o APT::Update::Error-Mode=any "$@" >&2
+}
+
+download() {
+	local mirror deb keyring=/usr/share/keyrings/debian-archive-keyring.gpg
+	scripts/apt-reachable.sh
+	mirror=$(scripts/test/mirror.sh)
+	echo "==> unpacking c-ares" >&2
+	rm -rf "$dir"
+	mkdir -p "$dir/apt/lists/partial"
+	echo "deb [signed-by=$keyring target=Packages] $mirror trixie main" >"$dir/apt/sources.list"
+	private_apt update
+	(cd "$dir/apt" && private_apt download libc-ares-dev libc6-dev)
+	for deb in "$dir"/apt/*.deb; do dpkg-deb -x "$deb" "$dir"; done
+	rm -rf "$dir/apt"
+	touch "$dir/.complete"
+}
+
+if [ "${1:-}" = --fetch ]; then
+	mkdir -p "${dir%/*}"
+	exec 9>"$dir.lock" # another suite may be fetching it
+	flock 9
+	[ -f "$dir/.complete" ] || download
+elif [ ! -f "$dir/.complete" ]; then
+	echo "Debian's c-ares must be fetched first: run \`scripts/test/fetch.sh hosts\` with a network" >&2
+	exit 1
+fi
+echo "$dir"

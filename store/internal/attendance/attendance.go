@@ -1,0 +1,160 @@
+// Package attendance compares who should be in a server's gossip with who is: the roster's hosts, and the other servers
+// of its raft.
+package attendance
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"berth"
+	"berth/internal/backoff"
+	"berth/internal/join/hostcert"
+	"berth/internal/problems"
+	"berth/internal/text/plain"
+	"berth/store/internal/membership"
+)
+
+const (
+	lookEvery = 2 * time.Second
+
+	// lostGrace lets gossip find a host after a start.
+	lostGrace = 30 * time.Second
+	// stoppedGrace lets a host reboot.
+	stoppedGrace = 5 * time.Minute
+)
+
+// Config is what a Register needs besides the cluster.
+type Config struct {
+	// InQuorum reports whether raft works, with other servers.
+	InQuorum func() bool
+	// OtherCluster reports whether the agent at a server port has another cluster's certificate.
+	OtherCluster func(addr string) bool
+}
+
+// Register knows who is absent. Every server keeps one, so that an election closes no problem.
+type Register struct {
+	cluster *membership.Cluster
+	cfg     Config
+	last    atomic.Pointer[absences]
+}
+
+// absences has the times since which gossip lacks somebody. It never changes.
+type absences struct {
+	hosts   map[hostcert.PublicKey]time.Time
+	servers time.Time // all others, although raft works; zero: it has one
+}
+
+// New starts nothing.
+func New(c *membership.Cluster, cfg Config) *Register {
+	r := &Register{cluster: c, cfg: cfg}
+	r.last.Store(new(absences))
+	return r
+}
+
+// Run keeps the register until ctx ends.
+func (r *Register) Run(ctx context.Context) error {
+	for backoff.Sleep(ctx, lookEvery) == nil {
+		before, now := r.last.Load(), &absences{hosts: map[hostcert.PublicKey]time.Time{}}
+		for _, h := range r.absent() {
+			now.hosts[h.Key] = orNow(before.hosts[h.Key])
+		}
+		if r.outsideGossip() {
+			now.servers = orNow(before.servers)
+		}
+		r.last.Store(now)
+	}
+	return nil
+}
+
+func orNow(t time.Time) time.Time {
+	if t.IsZero() {
+		return time.Now()
+	}
+	return t
+}
+
+func lasts(since time.Time, grace time.Duration) bool {
+	return !since.IsZero() && time.Since(since) >= grace
+}
+
+func (r *Register) member(h hostcert.Host) berth.Member {
+	return r.cluster.Indexed().ByName[strings.ToLower(h.Node)]
+}
+
+func (r *Register) absent() (hosts []hostcert.Host) {
+	for _, h := range r.cluster.Credentials.Roster().Expected(r.cluster.Datacenter) {
+		if m := r.member(h); m.Status != berth.MemberAlive && !membership.LeavesForGood(m) {
+			hosts = append(hosts, h)
+		}
+	}
+	return hosts
+}
+
+// Expects reports whether the roster says that a node of this datacenter should be there.
+func (r *Register) Expects(node string) bool {
+	roster := r.cluster.Credentials.Roster()
+	if roster == nil {
+		return false
+	}
+	h, _ := roster.Named(r.cluster.Datacenter, node)
+	return h.IsExpected()
+}
+
+// Missing names the roster's hosts that are not back. They are for the leader to report.
+func (r *Register) Missing() (list []problems.Finding) {
+	since := r.last.Load().hosts
+	for _, h := range r.absent() {
+		why, grace := "it is a member, but not in gossip", lostGrace
+		if status := r.member(h).Status; status == berth.MemberLeft || status == berth.MemberLeaving {
+			why, grace = "its agent was stopped or has left gossip, and it is still a member", stoppedGrace
+		}
+		switch {
+		case h.Addr != "" && r.cfg.OtherCluster(h.Addr):
+			list = append(list, secondCluster(h))
+		case lasts(since[h.Key], grace):
+			list = append(list, problems.Finding{Kind: problems.KindHostMissing, Node: h.Node, Why: why, Remedy: remedy(h)})
+		}
+	}
+	return list
+}
+
+func joinCommand(h hostcert.Host) string {
+	if h.Server {
+		return "`berth init -join TOKEN -server`"
+	}
+	return "`berth init -join TOKEN`"
+}
+
+func remedy(h hostcert.Host) string {
+	return fmt.Sprintf("Start the host or its agent. If that runs, run %s there, with a token from `berth join-token "+
+		"create`. If it is gone for good, run `berth remove %s` on a server of %s.",
+		joinCommand(h), plain.Operand(h.Node), h.Datacenter)
+}
+
+func secondCluster(h hostcert.Host) problems.Finding {
+	return problems.Finding{
+		Kind: problems.KindTwoClusters, Node: h.Node,
+		Why: "the server at " + h.Addr + " has another certificate authority, as after `berth init` on a reinstalled host",
+		Remedy: fmt.Sprintf("Run %s there, with a token from `berth join-token create` on a server of this cluster. "+
+			"If that host is to stay apart, run `berth remove %s` here.", joinCommand(h), plain.Operand(h.Node)),
+	}
+}
+
+func (r *Register) outsideGossip() bool {
+	return r.cfg.InQuorum() && !r.cluster.Leaving.Load() && !r.cluster.KnowsOtherServer()
+}
+
+// Findings reports a server that is in raft but not in gossip. Clients do not use it, and it cannot tell who has failed.
+func (r *Register) Findings() []problems.Finding {
+	if !lasts(r.last.Load().servers, lostGrace) || !r.outsideGossip() {
+		return nil
+	}
+	return []problems.Finding{{
+		Kind: problems.KindOutsideGossip, Why: "this server takes part in raft, but its gossip reaches no other server",
+		Remedy: "Open its gossip port (ports.serf_lan, 8301 by default) for TCP and UDP in both directions. " +
+			"Without host certificates, also give it the others' encrypt key and retry_join.",
+	}}
+}

@@ -1,0 +1,155 @@
+// Package enrollment is a server's side of `berth init -join`: it lets hosts with a join token in.
+package enrollment
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/base64"
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"strconv"
+	"time"
+
+	"berth"
+	"berth/internal/acl"
+	"berth/internal/join/enroll"
+	"berth/internal/join/jointoken"
+	"berth/internal/text/plain"
+	"berth/store/internal/membership"
+	"berth/store/internal/roster"
+	"berth/store/internal/rpc"
+	"berth/store/member"
+	"berth/store/state"
+	"berth/store/transport"
+)
+
+// Config is what enrollment needs besides the cluster.
+type Config struct {
+	State    func() *state.Store
+	ACLMode  func() string // in force
+	Roster   *roster.Server
+	Domain   string   // of DNS, which new hosts are told
+	WANSeeds []string // the addresses in retry_join_wan
+	Absent   bool     // this server is out of its cluster
+
+	// TokenIndex asks the leader for a token; 0: there is none.
+	TokenIndex func(ctx context.Context, hash string) (index uint64, err error)
+	// QueryAt finds instances in a datacenter by the route that DNS takes.
+	QueryAt func(ctx context.Context, datacenter string, q *berth.ServiceQuery) ([]*berth.HealthEntry, error)
+}
+
+// guests serves hosts that have a join token and are no members yet.
+type guests struct {
+	cluster *membership.Cluster
+	log     *slog.Logger
+	cfg     Config
+}
+
+// Listen opens the server port to hosts with a join token, if gossip has a key and is open to other agents.
+// Call it before the port is served.
+func Listen(c *membership.Cluster, cfg Config) {
+	if !c.LAN.Encrypted() || c.Isolated {
+		return
+	}
+	e, mux := &guests{cluster: c, log: c.Log, cfg: cfg}, http.NewServeMux()
+	mux.HandleFunc("POST "+enroll.PathEnroll, e.authorized(e.serveEnroll))
+	mux.HandleFunc("POST "+enroll.PathCertify, e.authorized(e.serveCertify))
+	mux.HandleFunc("POST "+enroll.PathWithdraw, e.authorized(e.serveWithdraw))
+	mux.HandleFunc("POST "+enroll.PathResolve, e.authorized(e.serveResolve))
+	mux.HandleFunc("POST "+enroll.PathProbe, enroll.ServeProbe)
+	c.Transport.Admit(transport.Guests{TLS: e.guestTLS, Handler: e.confirmed(mux)})
+}
+
+var errNoJoinToken = errors.New("no such join token")
+
+// joinToken returns the unexpired ACL token behind a TLS server name, or nil.
+func (e *guests) joinToken(serverName string) *berth.ACLToken {
+	accessor, _ := jointoken.AccessorOf(serverName)
+	_, t := e.cfg.State().Read().ACLToken(nil, accessor, e.cluster.Clock.Now())
+	if t == nil || !jointoken.Is(t.Description, t.Local, t.Expires != 0) {
+		return nil
+	}
+	return t
+}
+
+// guestTLS runs for peers that have proved nothing yet, so it reads memory only.
+func (e *guests) guestTLS(serverName string) (*tls.Config, error) {
+	if _, ok := jointoken.AccessorOf(serverName); !ok {
+		return nil, nil
+	}
+	t := e.joinToken(serverName)
+	if t == nil {
+		return nil, errNoJoinToken
+	}
+	issuer := jointoken.Issuer{Cluster: e.cluster.Home.Origin(), Accessor: t.AccessorID, SecretID: t.SecretID}
+	return issuer.ServerTLS()
+}
+
+// confirmed asks the leader about the token: a server that is cut off may have missed its
+// revocation.
+func (e *guests) confirmed(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if e.cfg.Absent || e.cluster.Credentials.Revoked() {
+			http.Error(w, "that server is out of its cluster; make a new token with `berth join-token create` on another",
+				http.StatusServiceUnavailable)
+			return
+		}
+		var index uint64
+		var err error
+		if t := e.joinToken(r.TLS.ServerName); t != nil {
+			index, err = e.cfg.TokenIndex(r.Context(), acl.Hash(t.SecretID))
+		}
+		switch {
+		case err != nil:
+			http.Error(w, "it reaches no leader; `berth health` on that server says why",
+				http.StatusServiceUnavailable)
+		case index == 0:
+			http.Error(w, errNoJoinToken.Error(), http.StatusForbidden)
+		default:
+			next.ServeHTTP(w, r)
+		}
+	})
+}
+
+func (e *guests) serveEnroll(w http.ResponseWriter, r *http.Request, host enroll.Request) {
+	out := enroll.Cluster{
+		ID: e.cluster.Home.Origin(), Datacenter: e.cluster.Datacenter, PrimaryDatacenter: e.cluster.Primary,
+		History: e.cluster.Home.ID(), Domain: e.cfg.Domain, ACLMode: e.cfg.ACLMode(), OwnCertificates: e.cluster.OwnTLS(), Now: time.Now(),
+		Servers: e.lanServers(), Namesake: e.namesake(host), WANSeeds: e.wanSeeds(host.Datacenter),
+	}
+	var err error
+	if host.Datacenter != e.cluster.Datacenter {
+		if out.Founding, err = e.mayFound(r.Context(), host); err != nil {
+			http.Error(w, err.Error(), enroll.StatusDenied)
+			return
+		}
+	}
+	if roster := e.cluster.Credentials.Roster(); roster != nil {
+		out.HostCertificates, out.OwnCertificates = true, false
+		out.KeyListed, out.KeyRevoked = keyStatus(roster, host)
+		out.Ping, _ = enroll.NewPing(e.cluster.LAN.Keys()[0]) // gossip has validated the key
+	} else {
+		out.Keys = plain.Each(e.cluster.LAN.Keys(), base64.StdEncoding.EncodeToString)
+		e.logGuest(r, host, "a host with a join token has received the gossip key")
+	}
+	rpc.WriteJSON(w, out)
+}
+
+// lanServers lists this cluster's servers that have not left.
+func (e *guests) lanServers() (list []enroll.Server) {
+	for _, m := range e.cluster.LAN.Members() {
+		srv, ok := member.ParseServer(m)
+		addr, err := netip.ParseAddrPort(srv.Addr)
+		if !ok || err != nil || m.Status == berth.MemberLeft || !e.cluster.Home.Includes(srv) {
+			continue
+		}
+		wan, _ := strconv.ParseUint(srv.WANPort, 10, 16) // none: 0
+		list = append(list, enroll.Server{
+			Name: m.Name, Alive: m.Status == berth.MemberAlive,
+			Addr: addr, LANPort: m.Port, WANPort: uint16(wan),
+		})
+	}
+	return list
+}

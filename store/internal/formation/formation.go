@@ -1,0 +1,95 @@
+// Package formation decides which servers form one cluster: the first configuration of raft, the admission of further
+// servers, and the step back of a lone one.
+package formation
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"berth/internal/problems"
+	"berth/internal/signal"
+	"berth/internal/text/plain"
+	"berth/store/command"
+	"berth/store/consensus"
+	"berth/store/internal/lineage"
+	"berth/store/internal/membership"
+	"berth/store/state"
+)
+
+// Config is what a Formation needs besides the cluster.
+type Config struct {
+	State   func() *state.Store
+	Propose func(context.Context, command.Command) (command.Result, error)
+	Started func() bool // raft runs
+
+	JoinLAN      []string // retry_join
+	InitialToken string   // the configuration would create it again
+
+	Invited    func() bool            // an operator has run a join here
+	TooOld     func(node string) bool // that server would stop at the records in the log
+	OnAdmitted func()                 // Admitted reports true for a further server
+}
+
+// Formation decides which cluster a server belongs to, and as the leader, which servers belong to that cluster.
+type Formation struct {
+	cluster *membership.Cluster
+	log     *slog.Logger
+	cfg     Config
+	raft    *consensus.Log
+	born    time.Time
+
+	first     bootstrap
+	admission admission
+
+	identified chan struct{}       // closed when raft gets a cluster ID after Open
+	successor  chan lineage.Server // 1 slot: the server whose cluster this one joins
+	diverged   chan struct{}       // closed when a leader has contradicted committed entries
+	givingWay  atomic.Pointer[lineage.Server]
+	chosen     string // the cluster to which it gave way just before this start
+}
+
+// New starts nothing. Call OpenRaft next.
+func New(c *membership.Cluster, cfg Config) *Formation {
+	s := &Formation{
+		cluster: c, log: c.Log, cfg: cfg, born: time.Now(),
+		identified: make(chan struct{}), successor: make(chan lineage.Server, 1), diverged: make(chan struct{}),
+	}
+	s.admission.blank, s.first.callers = signal.NewQueue[string](16), signal.NewQueue[string](1)
+	s.first.Formation, s.admission.Formation = s, s
+	s.recallChoice()
+	return s
+}
+
+// OpenRaft opens the log with the callbacks that concern the cluster's identity.
+func (s *Formation) OpenRaft(o consensus.Options) (_ *consensus.Log, err error) {
+	o.OnClusterID, o.OnDiverged = func() { close(s.identified) }, func() { close(s.diverged) }
+	o.Joining, o.OnBlank, o.OnCalled = s.joining, s.admission.foundBlank, s.first.called
+	s.raft, err = consensus.Open(o)
+	return s.raft, err
+}
+
+// Loops run as long as the server does. One returns membership.ErrRejoin when the server has to give up its history.
+func (s *Formation) Loops() []func(context.Context) error {
+	return []func(context.Context) error{s.first.run, s.first.joinCallers, s.announceCluster, s.awaitRestart}
+}
+
+// Lead is the leader loop that admits servers.
+func (s *Formation) Lead(ctx context.Context) { s.admission.run(ctx) }
+
+// Stopped moves the files aside if this server gives way to another cluster. Call it after raft has stopped in order.
+func (s *Formation) Stopped() error {
+	if s.givingWay.Load() == nil || s.raft.Diverged() {
+		return nil
+	}
+	return s.moveRaftAside()
+}
+
+// Problem is why the leader does not admit a server. Its Kind is "" if there is none.
+func (s *Formation) Problem() problems.Finding { return s.admission.last().problem }
+
+// Foreign lists the IDs of the servers that the leader has found to be of another cluster.
+func (s *Formation) Foreign() []string {
+	return plain.Each(s.admission.last().Foreign, func(srv lineage.Server) string { return srv.ID })
+}

@@ -1,0 +1,95 @@
+package formation
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"berth/internal/datadir"
+	"berth/internal/datadir/disk"
+	"berth/internal/join/clusterid"
+	"berth/store/internal/lineage"
+	"berth/store/internal/membership"
+	"berth/store/member"
+)
+
+// formerRaft begins the names of raft directories that were moved aside.
+const formerRaft = "raft.before-join-"
+
+// giveWay ends Run, so that this server can join the cluster of another one.
+func (s *Formation) giveWay(to lineage.Server) {
+	select {
+	case s.successor <- to:
+	default:
+	}
+}
+
+// awaitRestart returns membership.ErrRejoin when this server has to give up its history.
+func (s *Formation) awaitRestart(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return nil
+	case <-s.diverged:
+		return membership.ErrRejoin
+	case to := <-s.successor:
+		s.log.Info("this lone server holds no user data, and joins the cluster of another server",
+			"server", to.Name, "cluster_id", to.Cluster)
+		s.givingWay.Store(&to)
+		return membership.ErrRejoin
+	}
+}
+
+// moveRaftAside is the last step of giving way. Raft has stopped, so no write can be acknowledged
+// between the check and the move.
+func (s *Formation) moveRaftAside() error {
+	if !s.ownLineage().Disposable() {
+		s.log.Warn("this server has just received data, and keeps its files")
+		return nil
+	}
+	kept := s.cluster.Dir.Join(formerRaft + time.Now().UTC().Format("20060102T150405.000"))
+	if err := os.Rename(s.cluster.Dir.Join("raft"), kept); err != nil {
+		return fmt.Errorf("join another cluster: %w: empty %s by hand, and start again",
+			err, s.cluster.Dir.Join("raft"))
+	}
+	s.log.Info("the raft files were moved aside; they are no longer needed", "dir", kept)
+	if err := s.cluster.Dir.SaveClusterID(s.givingWay.Load().Cluster); err != nil {
+		s.log.Warn("store the ID of the cluster to join", "err", err)
+	}
+	return disk.SyncDir(s.cluster.Dir.Path)
+}
+
+// recallChoice reads which cluster this server has just given way to. Another leader may still have
+// it in its raft configuration, and must not claim it first.
+func (s *Formation) recallChoice() {
+	info, err := os.Stat(s.cluster.Dir.Join(datadir.ClusterID.Name))
+	if err == nil && s.gaveWay() && time.Since(info.ModTime()) < foundClusterWait {
+		s.chosen = s.cluster.Dir.ClusterID(s.log)
+	}
+}
+
+// joining returns the only cluster that may claim this server while it is empty, or "" for any. That is the one to which
+// it has given way, but not for ever, since it may be gone. Or it is a recovery, whose old half may still have a leader.
+func (s *Formation) joining() string {
+	if s.chosen != "" && time.Since(s.born) <= foundClusterWait {
+		return s.chosen
+	}
+	servers, latest := s.cluster.OtherServers(), ""
+	for _, srv := range servers {
+		supersedes := func(old member.Server) bool { return clusterid.Supersedes(srv.Cluster, old.Cluster) }
+		if slices.ContainsFunc(servers, supersedes) && (latest == "" || clusterid.Supersedes(srv.Cluster, latest)) {
+			latest = srv.Cluster
+		}
+	}
+	return latest
+}
+
+// gaveWay reports whether this server has ever moved its files aside to join a cluster.
+func (s *Formation) gaveWay() bool {
+	files, _ := os.ReadDir(s.cluster.Dir.Path) // none in memory
+	return slices.ContainsFunc(files, func(f os.DirEntry) bool {
+		return strings.HasPrefix(f.Name(), formerRaft)
+	})
+}

@@ -1,0 +1,41 @@
+package formation
+
+import (
+	"slices"
+
+	"berth/internal/join/clusterid"
+	"berth/store/internal/lineage"
+)
+
+// WhyStuck says why this server will not get a leader by waiting, with the remedy; "" if it may.
+func (s *Formation) WhyStuck() string {
+	if !s.cfg.Started() {
+		return ""
+	}
+	var recovered, withData []string
+	for _, srv := range s.cluster.OtherServers() {
+		if clusterid.Supersedes(srv.Cluster, s.raft.ClusterID()) {
+			recovered = append(recovered, srv.Name)
+		}
+		if srv.Cluster != "" {
+			withData = append(withData, srv.Name)
+		}
+	}
+	switch {
+	case len(recovered) > 0:
+		return lineage.LeftOut(recovered, []string{s.cluster.NodeName}).String() +
+			". But if a peers.json there lists this server, write the same file here and restart"
+	case s.raft.Empty() && len(withData) > 0:
+		return "this server is empty, and waits for a leader to add it. If too few servers are left for one, " +
+			"run `berth recover` on " + slices.Min(withData)
+	case s.first.awaitsInit():
+		return "this server has lost its data, and waits for its cluster. If other servers are left, start them. If " +
+			"they run, as after a key rotation, run `berth init -join TOKEN -server` here, with a token from " +
+			"`berth join-token create` there. If it was the only one, `berth recover` brings it back from a backup, " +
+			"and `berth init` starts an empty cluster"
+	case s.raft.Refilling():
+		return "this server's raft files were set aside, and it waits for a leader to refill it: " +
+			`start the other servers. If they are corrupt too, see "A file is corrupt" in docs/recovery.md`
+	}
+	return ""
+}

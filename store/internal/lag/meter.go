@@ -1,0 +1,105 @@
+// Package lag measures how far servers are behind the leader, and picks a current one.
+package lag
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"berth/internal/backoff"
+	"berth/store/consensus"
+	"berth/store/internal/membership"
+	"berth/store/replica"
+	"berth/store/state"
+)
+
+// raft's last contact does not show that a server is current: heartbeats carry no commit index,
+// and go on while the disk is full or the state machine is stuck. So each server samples the
+// leader's commit index. Its lag is the age of the newest sample that it has applied.
+const (
+	followerSampleEvery = 250 * time.Millisecond
+	leaderSampleEvery   = time.Second // it only watches its own state machine
+	appliedPoll         = 25 * time.Millisecond
+	maxSamples          = 1024
+)
+
+// commitSample says that at that time nothing after index was committed.
+type commitSample struct {
+	index uint64
+	at    time.Time
+}
+
+// Meter turns samples into a lag. One goroutine calls add and settle; any may call lag.
+type Meter struct {
+	pending   []commitSample            // not applied yet, oldest first
+	currentAt atomic.Pointer[time.Time] // of the newest sample that is applied
+	overdue   atomic.Bool               // a sample has been pending for longer than replication takes
+}
+
+func (m *Meter) add(s commitSample) {
+	m.pending = append(m.pending[:min(len(m.pending), maxSamples-1)], s)
+}
+
+// settle drops the samples that are applied, and reports whether none is left.
+func (m *Meter) settle(now time.Time, applied func(index uint64) bool) bool {
+	// Newest first: an older sample may be of entries that the next leader has discarded.
+	for i, s := range slices.Backward(m.pending) {
+		if applied(s.index) {
+			m.currentAt.Store(&s.at)
+			m.pending = m.pending[i+1:]
+			break
+		}
+	}
+	m.overdue.Store(len(m.pending) > 0 && now.Sub(m.pending[0].at) >= followerSampleEvery)
+	return len(m.pending) == 0
+}
+
+// Lag is 0 while samples arrive and are applied in time, so that the pause between two samples
+// does not count against max_stale.
+func (m *Meter) Lag(leads bool) time.Duration {
+	overdue := m.overdue.Load()
+	if leads && !overdue {
+		return 0
+	}
+	at := m.currentAt.Load()
+	if at == nil {
+		return replica.Never
+	}
+	if age := time.Since(*at); overdue || age >= Limit {
+		return age
+	}
+	return 0
+}
+
+// Run feeds the meter until ctx ends. It also keeps the cluster's estimate of the leader's clock.
+func (m *Meter) Run(ctx context.Context, c *membership.Cluster, raft *consensus.Log, current func() *state.Store) error {
+	servers := NewSurveyor(c)
+	defer servers.Wait()
+	applied := func(index uint64) bool { return raft.Applied(index, current().Index()) }
+	for ctx.Err() == nil {
+		changed, now := c.Changed.Leader.Wait(), time.Now()
+		next := now.Add(followerSampleEvery)
+		if raft.Leads() {
+			m.add(commitSample{raft.CommitIndex(), now})
+			c.Clock.Observe(0)
+			next = now.Add(leaderSampleEvery)
+		} else if addr := raft.Leader(); addr != "" {
+			if status, ok := servers.Survey(ctx, changed, addr)[addr]; ok && status.leads() {
+				m.add(commitSample{cmp.Or(status.CommitIndex, status.LastIndex), now})
+				c.Clock.Observe(status.Now)
+			}
+		}
+		for !m.settle(time.Now(), applied) && time.Now().Before(next) {
+			if backoff.Sleep(ctx, appliedPoll) != nil {
+				return nil
+			}
+		}
+		_ = backoff.SleepOr(ctx, time.Until(next), changed)
+	}
+	return nil
+}
+
+// Limit is the lag up to which a server counts as current.
+const Limit = time.Second

@@ -1,0 +1,102 @@
+package lag
+
+import (
+	"context"
+	"math/rand/v2"
+	"net/http"
+	"sync"
+	"time"
+
+	"berth/store/consensus"
+	"berth/store/internal/membership"
+	"berth/store/internal/rpc"
+)
+
+// Status is a server's response to GET /internal/store/stats.
+type Status struct {
+	consensus.Progress
+	CommitIndex uint64         // 0 from servers of 0.1.0
+	Lag         *time.Duration // nil from servers of 0.1.0
+	Now         int64          // its wall clock in Unix nanoseconds; 0 from servers before 0.3.0
+}
+
+func (s Status) leads() bool { return s.LastContact == 0 }
+
+// SurveyTimeout is how long a survey waits for responses.
+const SurveyTimeout = time.Second
+
+// Surveyor asks servers for their status.
+type Surveyor struct {
+	cluster  *membership.Cluster
+	requests sync.WaitGroup
+}
+
+// NewSurveyor starts nothing. Its owner calls Wait at the end.
+func NewSurveyor(c *membership.Cluster) *Surveyor { return &Surveyor{cluster: c} }
+
+// Wait returns when all requests have ended: one may outlast its survey.
+func (s *Surveyor) Wait() { s.requests.Wait() }
+
+// Survey returns, by address, the responses that arrive within SurveyTimeout and before abort is
+// closed.
+func (s *Surveyor) Survey(
+	ctx context.Context, abort <-chan struct{}, addrs ...string,
+) map[string]Status {
+	type response struct {
+		addr   string
+		status Status
+		err    error
+	}
+	responses := make(chan response, len(addrs))
+	for _, addr := range addrs {
+		s.requests.Go(func() {
+			r := response{addr: addr}
+			r.err = s.cluster.CallJSON(ctx, http.MethodGet, addr, "/internal/store/stats",
+				nil, &r.status, rpc.ProbeTimeout)
+			responses <- r
+		})
+	}
+	timeout := time.After(SurveyTimeout)
+	all := make(map[string]Status, len(addrs))
+	for range addrs {
+		select {
+		case r := <-responses:
+			if r.err == nil {
+				all[r.addr] = r.status
+			}
+		case <-timeout:
+			return all
+		case <-abort:
+			return all
+		}
+	}
+	return all
+}
+
+// BetterServer picks a current server by the last two surveys. It returns "" when source is
+// current, or no server is.
+func BetterServer(source string, latest, previous map[string]Status) string {
+	var due uint64 // every server has had the time between the surveys to store this
+	for _, status := range previous {
+		if status.leads() {
+			due = status.LastIndex
+		}
+	}
+	var current []string
+	for addr, status := range latest {
+		ok := status.LastContact >= 0 && status.LastContact < Limit && status.LastIndex >= due
+		if status.Lag != nil {
+			ok = *status.Lag < Limit
+		}
+		if ok && addr == source {
+			return ""
+		}
+		if ok {
+			current = append(current, addr)
+		}
+	}
+	if len(current) == 0 {
+		return ""
+	}
+	return current[rand.IntN(len(current))]
+}

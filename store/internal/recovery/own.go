@@ -1,0 +1,29 @@
+package recovery
+
+import (
+	"io"
+	"strings"
+
+	"berth"
+	"berth/store/archive"
+	"berth/store/internal/snapshot"
+	"berth/store/state"
+)
+
+// SaveOwn writes an archive that has only this host's node, services and checks. A new cluster that begins with it
+// resolves their names from its first moment.
+func (a *Agent) SaveOwn(w io.Writer) error {
+	own := func(node string) bool { return strings.EqualFold(node, a.cluster.NodeName) }
+	from, to := a.cfg.State().Whole(), state.NewLoader(nil)
+	for rec := range from.Records() {
+		if rec.Node != nil && own(rec.Node.Name) || rec.Service != nil && own(rec.Service.Node) || rec.Check != nil && own(rec.Check.Node) {
+			if err := to.Add(rec); err != nil {
+				return err
+			}
+		}
+	}
+	meta := func(index uint64, size int64) archive.Meta {
+		return archive.Meta{ID: berth.NewUUID(), Version: 1, Term: 1, Index: index, Size: size}
+	}
+	return snapshot.Save(w, "", to.Done(from.Index()).Whole(), snapshot.Origin{Datacenter: a.cluster.Datacenter}, meta)
+}

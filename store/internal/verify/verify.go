@@ -1,0 +1,283 @@
+// Package verify compares the states of all servers at one index of the log. It only reports.
+package verify
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"berth"
+	"berth/internal/backoff"
+	"berth/internal/problems"
+	"berth/internal/signal"
+	"berth/store/command"
+	"berth/store/consensus"
+	"berth/store/internal/membership"
+	"berth/store/member"
+)
+
+const (
+	verifyEvery   = time.Minute
+	verifyRetry   = 10 * time.Second // after a mismatch, or when a living server was not compared
+	verifyPoll    = 2 * time.Second  // for servers that came or went
+	digestTimeout = 30 * time.Second
+
+	// verifyRest times the duration of hashing is the least pause, so that a large state costs at
+	// most 1 % of a CPU.
+	verifyRest = 100
+
+	// maxMisses is how often in a row a living server may escape the comparison. One that is being
+	// filled does so once or twice.
+	maxMisses = 3
+)
+
+var errServerDown = errors.New("it is not alive in gossip")
+
+// Config is what a Verifier needs besides the cluster.
+type Config struct {
+	Raft        *consensus.Log
+	Propose     func(context.Context, command.Command) (command.Result, error)
+	Checkpoints *Checkpoints // of this server
+}
+
+// Verifier is the leader loop that compares the servers' states. It only reports.
+type Verifier struct {
+	cluster *membership.Cluster
+	log     *slog.Logger
+	cfg     Config
+
+	running  signal.Mutex                      // servers keep one checkpoint only
+	diverged atomic.Pointer[map[string]string] // names by ID
+	misses   atomic.Pointer[map[string]miss]   // by ID
+	hashTime atomic.Int64                      // of this server's last digest
+}
+
+// New starts nothing.
+func New(c *membership.Cluster, cfg Config) *Verifier {
+	return &Verifier{cluster: c, log: c.Log, cfg: cfg}
+}
+
+// miss counts the comparisons in a row that a living server has escaped.
+type miss struct {
+	node, why string
+	count     int
+	since     time.Time
+}
+
+// lasts reports whether the server has had the time to catch up. Operators may compare in quick succession.
+func (m miss) lasts() bool {
+	return m.count >= maxMisses && time.Since(m.since) >= (maxMisses-1)*verifyRetry
+}
+
+func missed(s berth.ServerVerification) bool {
+	return s.Error != "" && s.Error != errServerDown.Error()
+}
+
+// Run verifies when this server becomes the leader, when servers change, and periodically.
+func (v *Verifier) Run(ctx context.Context) {
+	defer v.forget()
+	var compared []member.Server
+	var due time.Time
+	for {
+		servers := v.raftServers()
+		if len(servers) < 2 {
+			v.forget()
+		} else if time.Now().After(due) || !slices.Equal(servers, compared) {
+			result, err := v.Verify(ctx)
+			pause := verifyEvery
+			if err != nil || result.Problem != "" || slices.ContainsFunc(result.Servers, missed) {
+				pause = verifyRetry
+			}
+			compared, due = servers, time.Now().Add(max(pause, verifyRest*time.Duration(v.hashTime.Load())))
+		}
+		if backoff.Sleep(ctx, verifyPoll) != nil {
+			return
+		}
+	}
+}
+
+func (v *Verifier) forget() {
+	v.diverged.Store(nil)
+	v.misses.Store(nil)
+}
+
+// raftServers lists raft's members as gossip knows them, by name.
+func (v *Verifier) raftServers() []member.Server {
+	known := v.cluster.Servers()
+	var out []member.Server
+	peers, _ := v.cfg.Raft.Servers()
+	for _, p := range peers {
+		srv := member.Server{ID: p.ID, Name: p.Addr}
+		for _, k := range known {
+			if k.ID == p.ID && srv.Status != berth.MemberAlive {
+				srv = k
+			}
+		}
+		out = append(out, srv)
+	}
+	slices.SortFunc(out, func(a, b member.Server) int { return cmp.Compare(a.Name, b.Name) })
+	return out
+}
+
+// Verify compares the states of all servers at one index. Only the leader may call it.
+func (v *Verifier) Verify(ctx context.Context) (berth.Verification, error) {
+	v.running.Lock()
+	defer v.running.Unlock()
+	servers := v.raftServers()
+	var old []string
+	for _, srv := range servers {
+		if srv.Status == berth.MemberAlive && !membership.Understands(srv.Features, membership.FeatureVerify) {
+			old = append(old, fmt.Sprintf("%s (%s)", srv.Name, srv.Build))
+		}
+	}
+	if len(old) > 0 {
+		return berth.Verification{}, berth.Rejected(fmt.Sprintf("these servers cannot compare their "+
+			"state with the leader's: %s; run berth %s on all servers", strings.Join(old, ", "), v.cluster.Version))
+	}
+	res, err := v.cfg.Propose(ctx, &command.Verify{})
+	if err != nil {
+		return berth.Verification{}, err
+	}
+	results := make([]berth.ServerVerification, len(servers))
+	digests := make([]stateDigest, len(servers))
+	var asking sync.WaitGroup
+	for i, srv := range servers {
+		results[i] = berth.ServerVerification{ID: srv.ID, Node: srv.Name, Leader: srv.ID == v.cluster.ID}
+		asking.Go(func() {
+			var err error
+			if digests[i], err = v.digestFrom(ctx, srv, res.Index); err != nil {
+				results[i].Error = err.Error()
+			}
+		})
+	}
+	asking.Wait()
+	if err := ctx.Err(); err != nil {
+		return berth.Verification{}, err
+	}
+	compareDigests(results, digests)
+	v.remember(results)
+	v.countMisses(results)
+	return berth.Verification{
+		ClusterID: v.cfg.Raft.ClusterID(), Index: res.Index, Servers: results, Problem: v.Problem().String(),
+	}, nil
+}
+
+func (v *Verifier) digestFrom(ctx context.Context, srv member.Server, index uint64) (d stateDigest, err error) {
+	switch {
+	case srv.ID == v.cluster.ID:
+		began := time.Now()
+		d, err = v.cfg.Checkpoints.digestAt(ctx, index)
+		if err == nil {
+			v.hashTime.Store(int64(time.Since(began)))
+		}
+	case srv.Status != berth.MemberAlive:
+		err = errServerDown
+	default:
+		path := fmt.Sprintf("%s?index=%d", PathDigest, index)
+		err = v.cluster.CallJSON(ctx, http.MethodGet, srv.Addr, path, nil, &d, digestTimeout)
+	}
+	return d, err
+}
+
+// compareDigests completes the results. The reference is the most frequent state; in a tie, the
+// leader's.
+func compareDigests(results []berth.ServerVerification, digests []stateDigest) {
+	count := map[string]int{}
+	for i, d := range digests {
+		if r := &results[i]; r.Error == "" {
+			r.Hash, r.Rows = d.sum(), map[string]int{}
+			count[r.Hash]++
+			for table, t := range d {
+				r.Rows[table] = t.Rows
+			}
+		}
+	}
+	reference := 0
+	for i, r := range results {
+		if lead := count[r.Hash] - count[results[reference].Hash]; lead > 0 || lead == 0 && r.Leader {
+			reference = i
+		}
+	}
+	for i, d := range digests {
+		if results[i].Error == "" {
+			results[i].Differs = d.differences(digests[reference])
+		}
+	}
+}
+
+// remember keeps the verdicts. A server that was not compared keeps its last one.
+func (v *Verifier) remember(results []berth.ServerVerification) {
+	before, diverged := v.Problem().String(), map[string]string{}
+	for _, r := range results {
+		if len(r.Differs) > 0 || r.Error != "" && v.HasDiverged(r.ID) {
+			diverged[r.ID] = r.Node
+		}
+	}
+	v.diverged.Store(&diverged)
+	switch now := v.Problem().String(); now {
+	case before:
+	case "":
+		v.log.Info("the servers have the same state again")
+	default:
+		v.log.Error(now)
+	}
+}
+
+func (v *Verifier) countMisses(results []berth.ServerVerification) {
+	now := map[string]miss{}
+	for _, r := range results {
+		if !missed(r) {
+			continue
+		}
+		m := miss{since: time.Now()}
+		if before := v.misses.Load(); before != nil && (*before)[r.ID].count > 0 {
+			m = (*before)[r.ID]
+		}
+		now[r.ID] = miss{r.Node, r.Error, m.count + 1, m.since}
+	}
+	v.misses.Store(&now)
+}
+
+// NotCompared lists a problem for each server whose state stays unknown, by node name.
+func (v *Verifier) NotCompared() map[string]problems.Finding {
+	out := map[string]problems.Finding{}
+	if misses := v.misses.Load(); misses != nil {
+		for _, m := range *misses {
+			if m.lasts() {
+				out[m.node] = problems.OfCluster("the state of server "+m.node+" cannot be compared with the leader's",
+					m.why+"; if its disk and network are sound, stop it, "+
+						"move the directory raft out of its data_dir, and start it")
+			}
+		}
+	}
+	return out
+}
+
+// HasDiverged reports whether the server with an ID had another state at its last comparison.
+func (v *Verifier) HasDiverged(id string) bool {
+	diverged := v.diverged.Load()
+	return diverged != nil && (*diverged)[id] != ""
+}
+
+// Problem names the servers that have diverged. Its Kind is "" if there are none.
+func (v *Verifier) Problem() problems.Finding {
+	diverged := v.diverged.Load()
+	if diverged == nil || len(*diverged) == 0 {
+		return problems.Finding{}
+	}
+	return problems.Finding{
+		Kind: problems.KindDiverged, What: "the servers' data have diverged",
+		Why: "mismatch on " + strings.Join(slices.Sorted(maps.Values(*diverged)), ", "),
+		Remedy: "Any server may be the one with the right data. Restart none yet: see `berth operator raft verify`, " +
+			"run `berth snapshot save -stale FILE` on each server, then `berth snapshot restore` the right one",
+	}
+}

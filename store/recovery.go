@@ -1,0 +1,74 @@
+package store
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"os"
+
+	"berth"
+	"berth/internal/join/hostcert"
+	plans "berth/internal/join/recovery"
+	"berth/store/internal/recovery"
+	"berth/store/internal/storedir"
+)
+
+// Recovery is a running store's part in `berth recover`.
+type Recovery struct{ store *Store }
+
+// NewRecovery starts nothing.
+func NewRecovery(s *Store) Recovery { return Recovery{s} }
+
+// Survey asks every server that this agent has heard of. A host that is out of its cluster has no say.
+func (r Recovery) Survey(ctx context.Context) (plans.Survey, error) {
+	if a := r.store.absence; a != "" {
+		return plans.Survey{}, berth.Invalid(a.finding().String())
+	}
+	return r.store.recovery.Survey(ctx), nil
+}
+
+// Take takes a step that needs no other configuration. Run then ends with ErrRejoin.
+func (r Recovery) Take(ctx context.Context, step plans.Step) error {
+	if a := r.store.absence; a != "" {
+		return berth.Invalid(a.finding().String())
+	}
+	return r.store.recovery.Take(ctx, step)
+}
+
+// Hosts says which hosts of this agent's datacenter are back.
+func (r Recovery) Hosts() []plans.Host { return r.store.recovery.Hosts() }
+
+// SaveOwn writes a snapshot archive with only this host's part of the catalog.
+func (r Recovery) SaveOwn(w io.Writer) error { return r.store.recovery.SaveOwn(w) }
+
+// ReadBackup checks a snapshot archive, and describes it for a recovery.
+func ReadBackup(archive []byte) (*plans.Backup, error) { return recovery.ReadBackup(archive) }
+
+// Visit is Recovery.Survey without a running agent. It leaves no trace in the cluster. witnesses are further gossip
+// addresses at which to look for servers. latest is nil unless a server has a later roster than the credentials.
+// Of cfg it uses NodeName, Datacenter, ACL.Primary and the addresses.
+func Visit(ctx context.Context, cfg Config, as *hostcert.Credentials, witnesses []string) (
+	_ plans.Survey, latest *hostcert.Roster, _ error) {
+	dir, err := os.MkdirTemp("", "berth-visit-")
+	if err != nil {
+		return plans.Survey{}, nil, err
+	}
+	defer func() { _ = os.RemoveAll(dir) }() // only its owner can read it
+	cfg = Config{
+		Logger: slog.New(slog.DiscardHandler), DataDir: dir, NodeName: cfg.NodeName, Datacenter: cfg.Datacenter,
+		ACL: ACLConfig{Primary: cfg.ACL.Primary}, Net: NetConfig{BindAddr: cfg.Net.BindAddr, AdvertiseAddr: cfg.Net.AdvertiseAddr},
+	}
+	if err := as.Save(dir); err != nil {
+		return plans.Survey{}, nil, err
+	}
+	if err := cfg.complete(); err != nil {
+		return plans.Survey{}, nil, err
+	}
+	c, err := openMembership(&cfg, storedir.Dir{}, berth.NewUUID(), nil)
+	if err != nil {
+		return plans.Survey{}, nil, err
+	}
+	defer c.Close()
+	survey, latest := recovery.Visit(ctx, c, witnesses)
+	return survey, latest, nil
+}

@@ -1,0 +1,82 @@
+//go:build hosts
+
+package hosts
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
+)
+
+// TestDoctor breaks hosts, and repairs them with the remedies as they are printed.
+func TestDoctor(t *testing.T) {
+	l := lab.New(t)
+	l.BuildPackage()
+	l.RunHost(1, "settings", changedSettings)
+	l.RunHost(2, "all filters", allFilters)
+	l.RunHost(3, "Pi-hole", piHole)
+}
+
+// listsOnce wants `berth doctor` to have one problem with the title, and to say each of the texts.
+func listsOnce(t *testing.T, h *lab.Host, title string, texts ...string) {
+	t.Helper()
+	testutil.Equal(t, strings.Count(h.Refuses("berth doctor", texts...), title), 1)
+}
+
+func changedSettings(l *lab.Lab, h *lab.Host) {
+	h.Sh(installPackage + "; berth init")
+	h.Await(lab.Healthy)
+	h.Sh("berth host install --yes --no-docker")
+	h.Await(lab.Healthy)
+	h.Sh("berth host uninstall; berth init -yes; docker network create app")
+	h.Sh(`docker run -d --network app webapp; sed -i 's/{/{"debug": false,/' /etc/docker/daemon.json; berth host doctor`)
+	h.Await(lab.Healthy)
+	h.Sh("export CONSUL_HTTP_TOKEN=none; " + asNobody + "berth doctor >log 2>&1 || true; ! grep -e CRITICAL -e WARNING log")
+
+	h.Sh("cp /etc/nsswitch.conf .; echo 'hosts: files' >/etc/nsswitch.conf")
+	listsOnce(l.T, h, "do not reach berth's DNS", "has no dns")
+	h.Sh("cp nsswitch.conf /etc; ip route add unreachable $UPSTREAM")
+	listsOnce(l.T, h, "Names outside the catalog do not resolve", "none of berth's upstreams responds: "+l.Address(53))
+	h.Sh("ip route del unreachable $UPSTREAM; echo nameserver " + l.Address(54) + " >>/etc/resolv.conf")
+	h.Await("berth health 2>&1 | grep 'resolver settings'")
+	listsOnce(l.T, h, "resolver settings of", l.Address(54), "On that host: berth host install")
+}
+
+// siteRules ends with a rule that rejects, so a rule that is appended has no effect.
+const siteRules = `table inet filter {
+	chain input {
+		type filter hook input priority filter;
+		iif lo accept
+		ct state established accept
+		reject
+	}
+}`
+
+// allFilters has every filter drop the containers' queries, two of them by a rule that precedes those of their front end.
+func allFilters(l *lab.Lab, h *lab.Host) {
+	h.Sh("echo '" + siteRules + "' >/etc/nftables.conf; nft -f /etc/nftables.conf\n" +
+		firewalls["nftables"] + "\n" + firewalls["firewalld"] + "\n" + lab.EnableUFW + `
+		firewall-cmd --zone=docker --add-rich-rule='rule family=ipv4 port port=53 protocol=udp reject'
+		iptables -I INPUT ! -i lo -p udp --dport 53 -j DROP
+		iptables-legacy -A INPUT ! -i lo -p udp --dport 53 -j DROP
+		` + installPackage)
+	h.FollowRules(h.Refuses("berth init -yes", "blocks the DNS queries"))
+	h.Sh("berth init -yes; docker network create later")
+	const resolves = inContainer + "glibc " + bothNames + "; " + inContainer + "--network later glibc " + bothNames
+	h.Sh(resolves)
+	// As at a boot, the file is loaded without the tables that other programs make, and leaves their names to them.
+	lacks(l.T, h.Sh("unshare -n sh -ec 'nft -f /etc/nftables.conf; nft list ruleset | grep reject; nft list tables'"), "site")
+	h.Sh("nft delete table inet filter; nft -f /etc/nftables.conf; " + resolves)
+	h.Await(lab.Healthy)
+}
+
+func piHole(l *lab.Lab, h *lab.Host) {
+	h.Sh("docker run -d --name pihole --restart always -p 53:8080/udp -p 53:8080 -l SERVICE_IGNORE=true webapp")
+	h.Sh(installPackage + "; berth init")
+	out := h.Refuses("berth host install --yes", "held by the container pihole")
+	h.Sh(regexp.MustCompile("`(docker .*?)`").FindStringSubmatch(out)[1])
+	h.Sh("berth host install --yes; " + bothNames)
+}
