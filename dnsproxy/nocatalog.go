@@ -5,6 +5,17 @@ type lastKnown interface {
 	Had(name string) (had, known bool)
 }
 
+// standIn is a View without a catalog whose server shares its sockets with one that has a catalog.
+type standIn interface {
+	Expected() bool
+}
+
+// leftToRetry reports whether the other server may get a query that the client repeats, which it would not after SERVFAIL.
+func (z *zones) leftToRetry() bool {
+	v, ok := z.view().(standIn)
+	return ok && v.Expected()
+}
+
 func (z *zones) hasCatalog() bool {
 	v := z.view()
 	return v != nil && v.Synced()

@@ -303,8 +303,11 @@ func unsupported(q *wire.Query) uint16 {
 	return dns.RcodeSuccess
 }
 
-// send writes a as the reply to q and counts it.
+// send writes a as the reply to q and counts it. nil is no reply.
 func (s *Server) send(q *wire.Query, a *answer, out []byte, now time.Time, c *counters) []byte {
+	if a.rcode == dns.RcodeServerFailure && !q.TCP && s.zones.leftToRetry() {
+		return nil
+	}
 	reply, cut := a.write(q, out, uint32(now.Unix()))
 	if cut {
 		c.truncated.Add(1)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"berth"
@@ -39,6 +40,23 @@ func (c noCatalog) Had(name string) (had, known bool) {
 	_, exact := slices.BinarySearch(c.services, name)
 	_, cleaned := slices.BinarySearch(c.services, strings.ReplaceAll(name, "_", "-"))
 	return exact || cleaned, c.services != nil
+}
+
+// awaited is noCatalog in the standby, where an agent with the catalog may be about to return.
+type awaited struct {
+	noCatalog
+	*expectation
+}
+
+// expectation is the time until which an agent counts as late, not as gone. It is safe for concurrent use.
+type expectation struct{ until atomic.Pointer[time.Time] }
+
+func (e *expectation) expect(within time.Duration) { e.until.Store(new(time.Now().Add(within))) }
+
+// Expected reports whether that time lasts.
+func (e *expectation) Expected() bool {
+	until := e.until.Load()
+	return until != nil && time.Now().Before(*until)
 }
 
 // noRemote gives SERVFAIL for other datacenters and prepared queries, which would get NXDOMAIN without a Remote.

@@ -66,7 +66,7 @@ func loadRules(file datadir.File, log *slog.Logger) (Rules, bool) {
 // newServer completes base. What made the agent fail may also be in a file that the rules name, and they may be of another
 // release, so it does with less until a server starts.
 func (r Rules) newServer(base dnsproxy.Config) (server *dnsproxy.Server, err error) {
-	base.View, base.Remote = r.View, noRemote{}
+	base.Remote = noRemote{}
 	var choices []dnsproxy.Config
 	if r.Version != 0 {
 		whole := base

@@ -2,7 +2,7 @@
 //
 // The standby is a process of its own. It has copies of the agent's DNS sockets, so that no query is refused when one of the
 // two ends, and reads them only while no agent says that it does. It forwards by the Rules that the last working agent has
-// saved, and responds with SERVFAIL for the catalog.
+// saved. Queries for the catalog get no response while an agent is expected, so that they are repeated, and else SERVFAIL.
 package standby
 
 import (
@@ -32,6 +32,9 @@ const (
 	busyWait = time.Second
 )
 
+// expectFor is how long after those waits a late agent may still get the repeated queries for services.
+const expectFor = 10 * time.Second
+
 // Config is what the standby needs.
 type Config struct {
 	Log    *slog.Logger
@@ -50,6 +53,7 @@ type standby struct {
 	rules   Rules       // the last that could be read
 	due     *time.Timer // fires when the standby has to take over
 	stopDNS func()      // nil while it does not read
+	late    expectation
 
 	agent     *conn        // nil: none is connected
 	messages  chan message // of the agent; closed when its connection ends
@@ -104,6 +108,7 @@ func (s *standby) loop(ctx context.Context, agents <-chan *conn, programs <-chan
 			}
 		case <-s.due.C:
 			if s.agentTook { // it is frozen, and asks for the sockets again when it wakes
+				s.late.expect(expectFor)
 				s.hangUp()
 			}
 			s.start(ctx)
@@ -180,6 +185,7 @@ func (s *standby) handle(m message) {
 		s.agentRead = true
 		s.due.Reset(frozenAfter)
 	case msgYield:
+		s.late.expect(0)
 		s.due.Reset(0)
 		s.hangUp()
 	}
@@ -188,6 +194,7 @@ func (s *standby) handle(m message) {
 // agentEnded does not wait for the successor of an agent that has read nothing: it may fail in the same way, again and again.
 func (s *standby) agentEnded() {
 	if s.agentRead {
+		s.late.expect(restartWait + expectFor)
 		s.due.Reset(restartWait)
 	} else {
 		s.due.Reset(0)
@@ -228,7 +235,9 @@ func (s *standby) start(ctx context.Context) {
 	}
 	addrs := slices.Concat(s.Addrs, s.sockets.Names(), s.rules.Addrs)
 	addrs = slices.DeleteFunc(addrs, func(addr string) bool { return !s.serves(addr) })
-	server, err := s.rules.newServer(dnsproxy.Config{Logger: s.Log, OptionalAddrs: addrs, Sockets: s.sockets})
+	catalog := awaited{noCatalog{empty(), s.rules.Services}, &s.late}
+	view := func() dnsproxy.View { return catalog }
+	server, err := s.rules.newServer(dnsproxy.Config{Logger: s.Log, View: view, OptionalAddrs: addrs, Sockets: s.sockets})
 	if err != nil {
 		s.Log.Error("names cannot be forwarded, trying again", "err", err)
 		s.due.Reset(restartWait)

@@ -186,6 +186,56 @@ func TestStandby_AnswersForAFrozenAgentUntilItWakes(t *testing.T) {
 	}
 }
 
+// A resolver repeats a query that got no response, but reports a SERVFAIL to its program.
+func TestStandby_LeavesServicesToALateAgent(t *testing.T) {
+	for name, goAway := range map[string]func(*agent){
+		"restart": func(a *agent) { a.end(true) },
+		"stall":   func(a *agent) { a.stopDNS(); a.stopBeats() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHost(t)
+			h.startStandby()
+			h.await("example.com", "NOERROR")
+			a := h.startAgent()
+			testutil.Equal(t, h.ask("udp", "agent.example"), "NOERROR")
+			goAway(a)
+			testutil.Equal(t, h.ask("udp", "wiki.short.consul"), "NXDOMAIN")
+			for _, name := range []string{"web.service.consul.", "web.short.consul.", "web.service.dc2.consul."} {
+				c := dns.Client{Timeout: 200 * time.Millisecond}
+				if r, _, err := c.Exchange(new(dns.Msg).SetQuestion(name, dns.TypeA), h.Addrs[0]); err == nil {
+					t.Errorf("%s: %s, want no response", name, dns.RcodeToString[r.Rcode])
+				}
+			}
+			testutil.Equal(t, h.ask("tcp", "web.service.consul"), "SERVFAIL")
+
+			testutil.Equal(t, Yield(h.Socket), true) // the next agent cannot start
+			awaitServfail(h, expectFor/2)
+		})
+	}
+}
+
+func TestStandby_StopsExpectingAnAgent(t *testing.T) {
+	h := newHost(t)
+	h.startStandby()
+	h.await("example.com", "NOERROR")
+	a := h.startAgent()
+	testutil.Equal(t, h.ask("udp", "agent.example"), "NOERROR")
+	a.end(true)
+	awaitServfail(h, patience)
+}
+
+func awaitServfail(h *host, limit time.Duration) {
+	h.t.Helper()
+	testutil.Eventually(h.t, limit, 10*time.Millisecond, func() error {
+		c := dns.Client{Timeout: 200 * time.Millisecond}
+		r, _, err := c.Exchange(new(dns.Msg).SetQuestion("web.service.consul.", dns.TypeA), h.Addrs[0])
+		if err == nil && r.Rcode != dns.RcodeServerFailure {
+			h.t.Fatalf("got %s, want SERVFAIL", dns.RcodeToString[r.Rcode])
+		}
+		return err
+	})
+}
+
 func TestStandby_RefusesASecondAgent(t *testing.T) {
 	h := newHost(t)
 	h.startStandby()
