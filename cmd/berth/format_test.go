@@ -18,7 +18,7 @@ var showNothing = []string{
 	"host reload", "host standby", "host uninstall", "init", "join", "join-token revoke", "keygen", "kv delete", "kv import", "kv put", "leave",
 	"lock", "migrate cleanup", "migrate consul", "migrate hold", "monitor", "operator autopilot set-config",
 	"operator certificates enable", "operator federation accept", "operator raft remove-peer",
-	"operator raft transfer-leader", "recover", "registrator", "reload", "remove", "services deregister", "services register",
+	"operator raft transfer-leader", "recover", "registrator", "reload", "remove", "services deregister", "services register", "sidecar",
 	"snapshot restore", "snapshot save", "ui", "validate", "wait",
 }
 

@@ -39,7 +39,7 @@ func runInImage(e *cli.Env, argv []string) int {
 		}
 		status, err = image.Exec(program, argv)
 	default:
-		return runCommand(e, invocation(append([]string{"berth"}, c.Args...)))
+		return runAsUnit(e, invocation(append([]string{"berth"}, c.Args...)))
 	}
 	if err != nil {
 		e.Errorf("Error: %v", err)

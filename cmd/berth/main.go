@@ -29,15 +29,14 @@ func run(args, environ []string, stdin io.Reader, stdout, stderr io.Writer) int 
 	if e.Image != nil && len(args) > 0 {
 		return runInImage(e, args)
 	}
-	words := invocation(args)
-	if len(words) > 0 && words[0] == "agent" {
-		return runAsUnit(e, words)
-	}
-	return runCommand(e, words)
+	return runAsUnit(e, invocation(args))
 }
 
-// runAsUnit runs the agent so that systemd hears of every failure, also of a wrong flag.
+// runAsUnit runs a command. If that is the agent, its supervisor hears of every failure, also of a wrong flag.
 func runAsUnit(e *cli.Env, words []string) int {
+	if len(words) == 0 || words[0] != "agent" {
+		return runCommand(e, words)
+	}
 	e.Ctx = sdnotify.Claim(e.Ctx)
 	defer signal.Start(e.Ctx, sdnotify.KeepAlive)()
 	status := runCommand(e, words)

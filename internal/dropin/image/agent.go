@@ -81,11 +81,11 @@ func (m *Image) setDataDir(c Command, src *config.Sources, configured string, in
 		return
 	}
 	consuls := m.root + consulDataDir
-	if within(s.DataDir, m.root+"/consul") && !m.mounted(s.DataDir) {
+	if within(s.DataDir, m.root+"/consul") && !m.Mounted(s.DataDir) {
 		src.Warn(s.DataDir + " is no volume, and its data ends with the container: " +
 			"mount one there, or " + UseDropIn)
 	}
-	if m.mounted(consuls) && !within(s.DataDir, m.root+"/consul") {
+	if m.Mounted(consuls) && !within(s.DataDir, m.root+"/consul") {
 		src.Warn(consuls + " is mounted but not used: the data is in " + s.DataDir)
 	}
 }

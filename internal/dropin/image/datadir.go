@@ -15,7 +15,7 @@ func (m *Image) standardDataDir() (dir string, isConsuls bool) {
 	if dir := m.getenv("CONSUL_DATA_DIR"); dir != "" {
 		return dir, true
 	}
-	if dir := m.root + consulDataDir; m.DropIn || m.mounted(dir) {
+	if dir := m.root + consulDataDir; m.DropIn || m.Mounted(dir) {
 		return dir, true
 	}
 	return m.root + berthDataDir, false
@@ -33,7 +33,7 @@ func (m *Image) chooseDataDir(c Command, configured string) string {
 		return configured
 	case hasData(standard) && isConsuls:
 		return standard
-	case m.mounted(configured) && (!isConsuls || writable(configured)):
+	case m.Mounted(configured) && (!isConsuls || writable(configured)):
 		return configured
 	case isConsuls, !writable(configured):
 		return standard

@@ -58,8 +58,8 @@ func (m *Image) getenv(name string) string {
 	return value
 }
 
-// mounted reports whether path lies in a volume or a bind mount, and so outlives the container.
-func (m *Image) mounted(path string) bool {
+// Mounted reports whether path lies in a volume or a bind mount, and so outlives the container.
+func (m *Image) Mounted(path string) bool {
 	table, _ := os.ReadFile(m.root + "/proc/self/mountinfo") // without it nothing is mounted
 	for line := range strings.Lines(string(table)) {
 		fields := strings.Fields(line)

@@ -15,6 +15,7 @@ import (
 
 	"berth/internal/backoff"
 	"berth/internal/datadir"
+	"berth/internal/host/sidecar"
 	"berth/internal/problems"
 )
 
@@ -56,10 +57,13 @@ type agentUnit struct{ program, user, group string }
 // execPath finds the program in the property ExecStart, if a unit can have its path between quotes.
 var execPath = regexp.MustCompile(`^\{ path=(/[^"'\\$%;]*) ;`)
 
-// supervisor returns the running unit of an agent that can have a standby, or nil.
+// supervisor returns the running unit of an agent that can have a standby, or nil. A sidecar's runs as root.
 func (h *Host) supervisor(ctx context.Context) *agentUnit {
 	if !h.exists("/run/systemd/system") || !h.runner().Has("ip") || !h.mayAddAddress() {
 		return nil
+	}
+	if sidecar.Runs(h.path(sidecar.Socket)) {
+		return &agentUnit{sidecar.Program, "root", "root"}
 	}
 	out, _ := h.runner().Run(ctx, "", "systemctl", "show", "--property=ActiveState,ExecStart,User,Group", "berth.service")
 	properties := map[string]string{}
@@ -141,6 +145,9 @@ func (p *plan) standby() error {
 	u := p.o.unit
 	if u == nil {
 		return nil
+	}
+	if u.program == sidecar.Program && !p.h.exists(u.program) {
+		return errors.New("the agent runs in a container, so the standby needs a copy of this program: put it at " + u.program)
 	}
 	addrs := netip.AddrPortFrom(OwnAddr, p.h.port()).String()
 	if p.o.Mode != Docker && p.o.Address.Addr() != OwnAddr {

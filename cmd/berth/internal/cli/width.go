@@ -72,7 +72,7 @@ const leastRoom = 20
 
 // shellCommand begins the commands that messages give without backquotes.
 const shellCommand = `(?:sudo|systemctl|curl|ssh|ufw|nft|ip6?tables\S*|firewall-cmd|insert rule|add table|` +
-	`docker (?:run|logs|inspect|start|restart|compose|network|exec)|` +
+	`docker (?:run|logs|inspect|start|restart|compose|network|exec|cp)|` +
 	`berth (?:acl|host|init|join-token|operator|remove|validate)) `
 
 var (

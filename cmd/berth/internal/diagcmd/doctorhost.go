@@ -14,7 +14,7 @@ import (
 // withHostProblems adds what `berth host doctor` finds on the agent's host, if that is this one. datacenter may be "" for all.
 func withHostProblems(e *cli.Env, list []problems.Problem, datacenter string, onlyLook bool) []problems.Problem {
 	api, local := e.Agent.LocalPort()
-	if !local {
+	if !local || e.Image != nil { // a container has files and processes of its own
 		return list
 	}
 	h, ctx, stop := thishost.Open(e)

@@ -18,6 +18,7 @@ import (
 	"berth/cmd/berth/internal/inventory"
 	"berth/internal/client"
 	"berth/internal/host/hostdns"
+	"berth/internal/host/sidecar"
 	"berth/internal/problems"
 	"berth/internal/wire"
 )
@@ -197,10 +198,10 @@ func (o *overview) readResolver(e *cli.Env) {
 	var err error
 	if _, local := e.Agent.LocalPort(); !local {
 		err = errors.New("the agent is on another host")
-	} else if e.Image != nil {
+	} else if e.Image != nil && !sidecar.Runs(sidecar.Socket) {
 		err = errors.New("this command runs in a container")
-	} else {
-		o.Host.Resolver, err = new(hostdns.Host).Installation()
+	} else if o.Host.Resolver, err = new(hostdns.Host).Installation(); err == nil && e.Image != nil {
+		o.Host.Resolver.Notes = nil // a sidecar has the host's record, but not the files that it names
 	}
 	if err != nil {
 		o.fail("Resolver", err)

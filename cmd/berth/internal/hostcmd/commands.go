@@ -9,5 +9,5 @@ import (
 
 // Commands returns the commands of this package. Each file declares its own.
 func Commands() []cli.Spec {
-	return slices.Concat(hostSpecs, initSpecs, joinTokenSpecs, recoverSpecs, migrateSpecs, unitSpecs)
+	return slices.Concat(hostSpecs, initSpecs, joinTokenSpecs, recoverSpecs, sidecarSpecs, migrateSpecs, unitSpecs)
 }

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -71,6 +72,9 @@ func (c *hostUsage) dry(f *cli.FlagSet, usage string) { f.BoolVar(&c.dryRun, "dr
 func onHost(e *cli.Env, args []string, do func(context.Context, *hostdns.Host) error) int {
 	if len(args) > 0 {
 		return e.WrongUsage("Error: unexpected argument %q", args[0])
+	}
+	if _, err := os.Stat(hostdns.RecordFile); err == nil && e.Image != nil { // the record is of other files than it sees
+		return leaveToHost(e)
 	}
 	h, ctx, stop := thishost.Open(e)
 	defer stop()
@@ -140,6 +144,9 @@ func (c *hostInstall) Flags(f *cli.FlagSet) {
 }
 
 func (c *hostInstall) Run(e *cli.Env, args []string) int {
+	if e.Image != nil && c.o.Mode != hostdns.Print {
+		return leaveToHost(e)
+	}
 	status := c.install(e, args)
 	if status == 0 && !c.dryRun && c.o.Mode != hostdns.Print {
 		finishDocker(e, false)
@@ -190,6 +197,9 @@ func (c *hostUninstall) Flags(f *cli.FlagSet) {
 }
 
 func (c *hostUninstall) Run(e *cli.Env, args []string) int {
+	if e.Image != nil {
+		return leaveToHost(e)
+	}
 	return onHost(e, args, func(ctx context.Context, h *hostdns.Host) error { return h.Uninstall(ctx, c.dryRun, c.force) })
 }
 

@@ -95,8 +95,9 @@ func (c *initCommand) Run(e *cli.Env, args []string) int {
 		// Any argument may be a token, or a piece of one.
 		return e.WrongUsage("Error: unexpected argument: write `berth init`, or `berth init -join TOKEN`")
 	}
-	if e.Image != nil {
-		return e.Errorf("Error: a container joins at its start: set %s; see docs/image.md", joinTokenVar)
+	if inOtherContainer(e) {
+		return e.Errorf("Error: this command cannot restart this container's agent: start berth with %s, as "+
+			"docs/docker-only.md shows. Or, to join a cluster that exists, set %s.", sidecarFile, joinTokenVar)
 	}
 	joins := c.join.given || e.Getenv(joinTokenVar, joinTokenFileVar) != ""
 	var token jointoken.Token
@@ -147,7 +148,14 @@ func catchSignals(ctx context.Context) (context.Context, context.CancelFunc) {
 // offerInstall makes berth the host's resolver, if the user wants that.
 func (c *initCommand) offerInstall(e *cli.Env) int {
 	const command = "berth host install"
-	if _, err := os.Stat(hostdns.RecordFile); err == nil {
+	switch _, err := os.Stat(hostdns.RecordFile); {
+	case e.Image != nil:
+		if err != nil {
+			e.Printf("\nTo make berth the resolver of this host and its containers, run on the host, as root\n\n  %s",
+				onTheHost("host", "install"))
+		}
+		return 0
+	case err == nil:
 		finishDocker(e, c.yes)
 		return 0
 	}
@@ -208,6 +216,9 @@ func invite(e *cli.Env) int {
 	if err := printJoinLines(e); err != nil {
 		return e.Errorf("Error: the cluster runs, but no join token could be made: %v\n"+
 			"Run `berth join-token create`.", err)
+	}
+	if e.Image != nil {
+		e.Printf("Where berth runs in a container, as here, put `docker compose exec berth` in front.")
 	}
 	return 0
 }
@@ -275,14 +286,20 @@ func readJoinToken(e *cli.Env, words []string) (jointoken.Token, error) {
 // forgetJoinToken keeps the token from the programs that this one starts.
 func forgetJoinToken() { _ = os.Unsetenv(joinTokenVar) } // fails only for an empty name
 
+// tokenOfVariables returns what reads the join token of the environment, or nil.
+func tokenOfVariables(e *cli.Env) func() (jointoken.Token, error) {
+	if e.Getenv(joinTokenVar, joinTokenFileVar) == "" {
+		return nil
+	}
+	forgetJoinToken()
+	return func() (jointoken.Token, error) { return readJoinToken(e, nil) }
+}
+
 // EnrollAgent joins the cluster of a token in the environment, and adds what that has given, now
 // or at an earlier start, to the agent's sources.
 func EnrollAgent(e *cli.Env, sources *options.Sources) error {
-	var token func() (jointoken.Token, error)
-	if e.Getenv(joinTokenVar, joinTokenFileVar) != "" {
-		token = func() (jointoken.Token, error) { return readJoinToken(e, nil) }
-		forgetJoinToken()
-	} else if e.Image == nil {
+	token := tokenOfVariables(e)
+	if token == nil && e.Image == nil {
 		return nil
 	}
 	// As the first process of a container, this one gets only the signals that it asks for.

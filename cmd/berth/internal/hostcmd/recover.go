@@ -46,7 +46,7 @@ func (c *recoverCommand) Run(e *cli.Env, args []string) int {
 	case len(args) == 1:
 		c.o.File = args[0]
 	}
-	if c.o.DataDir == "" && e.Image != nil {
+	if c.o.DataDir == "" && inOtherContainer(e) {
 		c.o.DataDir = imageDataDir(e)
 	}
 	ctx, stop := catchSignals(e.Ctx)

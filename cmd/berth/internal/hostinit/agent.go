@@ -15,6 +15,8 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/join/enroll"
 	"berth/internal/join/jointoken"
+	"berth/internal/join/recovery"
+	"berth/store"
 )
 
 // enrolled reports whether an agent has enrolled itself with this data directory.
@@ -47,13 +49,10 @@ func Agent(ctx context.Context, src *options.Sources, token func() (jointoken.To
 	if err := h.readFile(); err != nil {
 		return err
 	}
-	if h.file == "" && token != nil {
-		err = h.enrollAgent(ctx, token)
-	} else if token != nil {
-		h.enrollAgain(ctx, token)
-	}
-	if err != nil {
-		return fmt.Errorf("join the cluster: %w", err)
+	if token != nil {
+		if err := h.useToken(ctx, token); err != nil {
+			return err
+		}
 	}
 	// As in ConfigDir: the defaults come first, and the cluster's settings after all other files.
 	if defaults := filepath.Join(h.confDir, newinstall.FileName); exists(defaults) {
@@ -66,6 +65,25 @@ func Agent(ctx context.Context, src *options.Sources, token func() (jointoken.To
 func exists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil
+}
+
+// useToken fails only for an agent that has never joined. Any other starts, because it also forwards DNS.
+func (h *host) useToken(ctx context.Context, token func() (jointoken.Token, error)) error {
+	switch {
+	case h.file == "":
+		if err := h.enrollAgent(ctx, token); err != nil {
+			return fmt.Errorf("join the cluster: %w", err)
+		}
+	case h.lostCredentials(), h.Server && h.certifiedAsClient():
+		if err := h.enrollAgent(ctx, token); err != nil {
+			h.say("Warning: this agent needs a new certificate, and has got none: %v", err)
+		}
+	default:
+		if err := h.followToken(ctx, token); err != nil {
+			h.say("Warning: the join token is of another cluster than the one that this agent has joined, and is ignored: %v", err)
+		}
+	}
+	return nil
 }
 
 func (h *host) enrollAgent(ctx context.Context, token func() (jointoken.Token, error)) error {
@@ -90,33 +108,56 @@ func (h *host) enrollAgent(ctx context.Context, token func() (jointoken.Token, e
 	if err != nil {
 		return err
 	}
-	// The role stays with the command line, so that the next start may change it.
-	if p.file = confFile(fileHeader + clusterComment(t)); p.federation == nil {
-		p.file = p.file.with("bootstrap_expect", 0)
-	}
-	p.file = h.withBackups(p.file, h.Server)
+	p.file = h.enrolledFile(p) + confFile(clusterComment(t))
 	if err = h.planSettings(ctx, p, t, c, routed); err == nil {
 		_, err = h.carryOut(ctx, p)
 	}
 	return err
 }
 
-// enrollAgain replaces a certificate that is lost, or that is a client's although the agent is now a server. The agent
-// starts in any case, because it also forwards DNS.
-func (h *host) enrollAgain(ctx context.Context, token func() (jointoken.Token, error)) {
-	if !h.lostCredentials() && !(h.Server && h.certifiedAsClient()) {
-		h.compareCluster(token)
-	} else if err := h.enrollAgent(ctx, token); err != nil {
-		h.say("Warning: this agent needs a new certificate, and has got none: %v", err)
+// enrolledFile is the file of init without the cluster's settings.
+func (h *host) enrolledFile(p *plan) confFile {
+	expect := 0
+	if p.federation != nil {
+		expect = 1
 	}
+	if h.confDir == ConfigDir { // where `berth init` works too
+		return h.withRole(h.file, h.Server, expect)
+	}
+	// The role stays with the command line, so that the next start may change it.
+	f := confFile(fileHeader)
+	if expect == 0 {
+		f = f.with("bootstrap_expect", 0)
+	}
+	return h.withBackups(f, h.Server)
 }
 
 func clusterComment(t jointoken.Token) string { return fmt.Sprintf("# Cluster %q\n", t.Cluster) }
 
-// compareCluster warns about a token that has no effect, because the agent has joined before.
-func (h *host) compareCluster(token func() (jointoken.Token, error)) {
-	if t, err := token(); err == nil && !strings.Contains(string(h.file), clusterComment(t)) {
-		h.say("Warning: the join token is of another cluster than the one that this agent has "+
-			"joined, and is ignored. To move the agent, run `berth leave` and remove %s.", h.confDir)
+// followToken moves the agent to the token's cluster if it has lost its own. An error says why it stays.
+func (h *host) followToken(ctx context.Context, token func() (jointoken.Token, error)) error {
+	t, err := token()
+	if err != nil || strings.Contains(string(h.file), clusterComment(t)) || inUse(h.dataDir) {
+		return nil
 	}
+	if err := h.readState(ctx); err != nil {
+		return err
+	}
+	if h.status.Cluster == t.Cluster { // it has joined by `berth init`
+		return nil
+	}
+	if !h.hasLeft() && h.mayHaveCluster(ctx) {
+		return errors.New("to move the agent, run `berth leave` and restart it")
+	}
+	return h.enrollAgent(ctx, token)
+}
+
+// mayHaveCluster is false if no server of this host's cluster responds. Only a host with a certificate can ask them.
+func (h *host) mayHaveCluster(ctx context.Context) bool {
+	cfg, err := h.load(h.file)
+	if err != nil || h.credentials == nil {
+		return true
+	}
+	survey, _, err := store.Visit(ctx, cfg.Store, h.credentials, nil)
+	return err != nil || slices.ContainsFunc(survey.Servers, func(s recovery.Server) bool { return s.State >= recovery.HasData })
 }

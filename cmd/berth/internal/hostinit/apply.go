@@ -100,7 +100,7 @@ func (h *host) show(p *plan) {
 		h.say("  move this server's raft log aside, in %s", h.dataDir)
 	}
 	if h.service != nil {
-		h.say("  restart %s, and wait until this host resolves the cluster's names", unit)
+		h.say("  restart %s, and wait until this host resolves the cluster's names", h.service)
 	} else {
 		h.say("  say how to start the agent, since there is no systemd unit %s", unit)
 	}
@@ -141,7 +141,7 @@ func (t *transaction) run(ctx context.Context) error {
 		defer cancel()
 		return whenUnused(ctx, t.dataDir, change)
 	}
-	t.say("Restarting %s", unit)
+	t.say("Restarting %s", t.service)
 	t.restarted = true
 	if err := t.restartAround(ctx, change); err != nil {
 		return err

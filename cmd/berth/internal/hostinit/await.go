@@ -29,7 +29,7 @@ func (h *host) await(ctx context.Context, p *plan) error {
 		case time.Now().After(end):
 			return fmt.Errorf("after %v %s", readyLimit, missing)
 		case tries%10 == 0 && !h.inForce(p) && h.service.keepsFailing(ctx):
-			return fmt.Errorf("%s does not stay up", unit)
+			return fmt.Errorf("%s does not stay up", h.service)
 		}
 		if err := backoff.Sleep(ctx, pollEvery); err != nil {
 			return err
@@ -45,7 +45,7 @@ func (h *host) missing(ctx context.Context, p *plan) string {
 		return "the agent does not respond"
 	case !s.Encrypted || s.Server != p.cfg.Store.Server:
 		return "the agent does not run with the settings of " + h.confDir +
-			": see `systemctl cat berth` for flags and variables that override them"
+			": see its flags and variables, which override them, in `systemctl cat berth` or the Compose file"
 	case !s.HasLeader || s.Cluster == "" || p.cluster != "" && s.Cluster != p.cluster:
 		return "the agent has found no leader of the cluster: start its servers. " +
 			"If they were replaced, join with a token of the new ones"

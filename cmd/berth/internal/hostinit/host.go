@@ -69,7 +69,7 @@ type host struct {
 	Options
 	sources options.Sources // of the agent
 	confDir string          // where the files of init go
-	service *service        // nil: nothing here can start the agent
+	service service         // nil: nothing here can start the agent
 	owner   owner
 
 	cfg     *options.Config // with made-up values where an agent would refuse to start
@@ -92,6 +92,10 @@ func open(ctx context.Context, o Options) (h *host, release func(), err error) {
 		return nil, nil, errors.New("this reads and changes " + ConfigDir + ", and needs root: use sudo")
 	}
 	h = &host{Options: o, confDir: ConfigDir, service: findService(ctx)}
+	if h.service != nil {
+		h.sources.Environ = h.service.environ(ctx)
+		h.Server = h.Server || isServer(h.sources.Environ)
+	}
 	release = func() {}
 	switch dir, err := os.Open(ConfigDir); {
 	case errors.Is(err, fs.ErrNotExist):
@@ -155,7 +159,7 @@ func (h *host) readState(ctx context.Context) (err error) {
 		if client.HasStatus(err, http.StatusNotFound) {
 			return errOlderAgent
 		}
-		if !inUse(h.dataDir) && (!h.service.active(ctx) || h.mayReplaceData && h.service.keepsFailing(ctx)) {
+		if !inUse(h.dataDir) && (h.service == nil || !h.service.active(ctx) || h.mayReplaceData && h.service.keepsFailing(ctx)) {
 			break
 		}
 		if time.Now().After(end) {
@@ -207,8 +211,10 @@ func (h *host) load(file confFile) (*options.Config, error) {
 func (h *host) isNew() bool {
 	// A container's files come with it, and say nothing about its past.
 	configured := h.confDir == ConfigDir && len(h.cfg.Files) > 0
-	return !configured && !datadir.Started(h.dataDir)
+	return !configured && !h.hasStarted()
 }
+
+func (h *host) hasStarted() bool { return datadir.Started(h.dataDir) }
 
 // hasLeft reports whether `berth leave` or `berth remove` keeps this host out of its cluster.
 func (h *host) hasLeft() bool { return exists(datadir.Left.In(h.dataDir).Path) }

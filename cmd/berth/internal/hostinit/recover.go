@@ -125,7 +125,7 @@ func (r *recoverer) startServer(ctx context.Context) error {
 	if r.service == nil {
 		return errNotRunning
 	}
-	r.say("Starting %s", unit)
+	r.say("Starting %s", r.service)
 	if r.service.do(ctx, "start") != nil {
 		return r.cannotStart(ctx)
 	}

@@ -9,20 +9,36 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"berth/internal/client"
+	"berth/internal/host/sidecar"
 )
 
 const (
 	unit         = "berth.service"
 	commandLimit = 2 * time.Minute
-	crashLoop    = 3 // restarts by systemd after which waiting is of no use
+	crashLoop    = 3 // restarts after which waiting is of no use
 )
 
-// service is berth's unit under systemd.
-type service struct{}
+// service is what keeps the agent running.
+type service interface {
+	fmt.Stringer
+	environ(context.Context) []string // the agent's variables, if they are known
+	active(context.Context) bool
+	keepsFailing(context.Context) bool
+	do(ctx context.Context, verb string) error // start, restart or stop
+	log(context.Context) string                // follows an error
+}
 
-// findService returns nil without systemd, and without the unit.
-func findService(ctx context.Context) *service {
-	s := new(service)
+// systemd runs berth's unit.
+type systemd struct{}
+
+// findService returns nil if there is neither a sidecar nor the unit.
+func findService(ctx context.Context) service {
+	if sidecar.Runs(sidecar.Socket) {
+		return container{client.AtSocket(sidecar.Socket)}
+	}
+	var s systemd
 	if _, err := os.Stat("/run/systemd/system"); err != nil || s.property(ctx, "LoadState") != "loaded" {
 		return nil
 	}
@@ -43,27 +59,31 @@ func command(ctx context.Context, name string, args ...string) (string, error) {
 	return text, nil
 }
 
-func (*service) property(ctx context.Context, name string) string {
+func (systemd) String() string { return unit }
+
+func (systemd) environ(context.Context) []string { return nil }
+
+func (systemd) property(ctx context.Context, name string) string {
 	value, _ := command(ctx, "systemctl", "show", "--value", "--property", name, unit) // unknown
 	return value
 }
 
-func (s *service) active(ctx context.Context) bool {
-	return s != nil && s.property(ctx, "ActiveState") == "active"
+func (s systemd) active(ctx context.Context) bool {
+	return s.property(ctx, "ActiveState") == "active"
 }
 
-func (s *service) keepsFailing(ctx context.Context) bool {
+func (s systemd) keepsFailing(ctx context.Context) bool {
 	restarts, _ := strconv.Atoi(s.property(ctx, "NRestarts")) // unknown: none
 	return restarts >= crashLoop || s.property(ctx, "ActiveState") == "failed"
 }
 
-func (*service) do(ctx context.Context, verb string) error {
+func (systemd) do(ctx context.Context, verb string) error {
 	_, err := command(ctx, "systemctl", verb, unit)
 	return err
 }
 
 // log returns the end of the agent's log, to follow an error.
-func (*service) log(ctx context.Context) string {
+func (systemd) log(ctx context.Context) string {
 	text, _ := command(ctx, "journalctl", "--unit", unit, "--lines", "12", "--output", "cat", "--quiet")
 	if text == "" {
 		return ""

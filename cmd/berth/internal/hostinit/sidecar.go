@@ -1,0 +1,98 @@
+package hostinit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"berth/cmd/berth/internal/hostinit/newinstall"
+	"berth/daemon/options"
+	"berth/internal/client"
+	"berth/internal/config"
+	"berth/internal/datadir/backupfile"
+	"berth/internal/host/sidecar"
+	"berth/internal/join/jointoken"
+)
+
+// SidecarDirs are what a container has to share with its host, so that its agent is set up like the package's.
+var SidecarDirs = []string{ConfigDir, DataDir, backupfile.DefaultDir}
+
+// container is the supervisor of `berth sidecar`. It can be reached from its container, and from the host.
+type container struct{ *client.Client }
+
+func (container) String() string { return "the agent" }
+
+func (c container) state(ctx context.Context) (s sidecar.State) {
+	_ = c.Get(ctx, sidecar.PathState, nil, &s) // without a response nothing runs
+	return s
+}
+
+func (c container) environ(ctx context.Context) []string { return c.state(ctx).Environ }
+
+func (c container) active(ctx context.Context) bool { return c.state(ctx).Ready }
+
+func (c container) keepsFailing(ctx context.Context) bool { return c.state(ctx).Failures >= crashLoop }
+
+func (c container) do(ctx context.Context, verb string) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), commandLimit)
+	defer cancel()
+	return refusal(c.Call(ctx, http.MethodPost, "/"+verb, nil, nil, nil))
+}
+
+func (container) log(context.Context) string { return "\n`" + sidecar.Logs + "` shows the agent's log" }
+
+const (
+	firstFile = "berth.yaml"
+	firstText = "# The configuration of berth. docs/config.md lists all options. After a change run `berth reload`.\n" +
+		"data_dir: " + DataDir + "\n"
+	loneServer = "# A datacenter with a single host, until `berth init` secures it or joins a cluster.\n" +
+		"server: true\nbootstrap_expect: 1\n"
+)
+
+// Sidecar prepares the first start of an agent in a container as the package does on a host, and joins the cluster of a
+// token as Agent does. token is nil if none was given.
+func Sidecar(ctx context.Context, environ []string, token func() (jointoken.Token, error), out io.Writer) error {
+	if err := errors.Join(os.Chmod(ConfigDir, 0o750), os.Chmod(DataDir, 0o700), os.Chmod(backupfile.DefaultDir, 0o700)); err != nil {
+		return fmt.Errorf("%w: mount the directory without :ro, and set `user: \"0:0\"`", err)
+	}
+	h := &host{Options: Options{Out: out, Server: isServer(environ)}, confDir: ConfigDir}
+	h.sources.Dirs, h.sources.Environ = []string{ConfigDir}, environ
+	if h.readConfig() != nil {
+		return nil // the agent reports it
+	}
+	if err := h.writeFirstFiles(token == nil); err != nil {
+		return fmt.Errorf("write the first configuration: %w", err)
+	}
+	if token == nil || h.readConfig() != nil {
+		return nil
+	}
+	return h.useToken(ctx, token)
+}
+
+// writeFirstFiles leaves a configuration alone that has its data directory.
+func (h *host) writeFirstFiles(asServer bool) error {
+	if slices.Contains(h.set, "data_dir") || exists(filepath.Join(ConfigDir, firstFile)) {
+		return nil
+	}
+	if defaults := filepath.Join(ConfigDir, newinstall.FileName); !h.hasStarted() && !exists(defaults) {
+		if err := h.owner.writeConfig(defaults, newinstall.Defaults); err != nil {
+			return err
+		}
+	}
+	text := firstText
+	if _, chosen := h.cfg.UserSetting("server"); asServer && chosen == "" && len(h.cfg.Store.Join.LAN) == 0 {
+		text += loneServer
+	}
+	return h.owner.writeConfig(filepath.Join(ConfigDir, firstFile), text)
+}
+
+// isServer reports whether variables, which override every file, make the agent a server.
+func isServer(environ []string) bool {
+	cfg, err := options.Sources{Sources: config.Sources{Environ: environ}}.Validate()
+	return err == nil && cfg.Store.Server
+}

@@ -1,0 +1,28 @@
+# berth on a host that has nothing but Docker. The file is the same on every host:
+#
+#   docker compose up -d
+#   docker compose exec berth berth init                 on the first host
+#   docker compose exec berth berth init -join TOKEN     on the others
+#
+# docs/docker-only.md goes on from here.
+name: berth
+
+services:
+  berth:
+    image: berth
+    pull_policy: never # remove this line if the image comes from your registry
+    command: sidecar
+    network_mode: host
+    user: "0:0" # may read Docker's socket on every host
+    restart: unless-stopped
+    environment: [BERTH_JOIN_TOKEN, BERTH_SERVER] # if they are set, they take the place of `berth init -join`
+    volumes:
+      # The package's directories, which outlast the container and `docker compose down -v`.
+      - /etc/berth:/etc/berth
+      - /var/lib/berth:/var/lib/berth
+      - /var/backups/berth:/var/backups/berth
+      # Docker's socket. It is the directory, because a restarted dockerd creates a new socket.
+      - /var/run:/var/run:ro
+      # The standby's socket, and the host's DNS servers. Docker's own resolv.conf would name only berth itself.
+      - /run:/run:ro
+      - /etc/resolv.conf:/etc/resolv.conf:ro

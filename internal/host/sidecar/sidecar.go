@@ -1,0 +1,34 @@
+// Package sidecar is to an agent in a container what berth.service is to one on a host.
+//
+// A container ends with its first process, and so do the commands that run in it. `berth init` and `berth recover` have to
+// outlast a restart of the agent, and are needed most when it cannot start. So the first process is a supervisor, which
+// speaks systemd's protocol to the agent, and takes those commands' requests at a socket.
+package sidecar
+
+import "net"
+
+const (
+	// Socket is where the supervisor serves HTTP. The host has the same path.
+	Socket = "/var/lib/berth/sidecar.sock"
+	// Program is where the host gets a copy of the image's binary, for `berth host install` and its standby.
+	Program = "/usr/local/bin/berth"
+	// Logs is the command that shows the agent's log.
+	Logs = "docker compose logs berth"
+)
+
+// PathState takes a GET, and responds with a State. The other paths take a POST, and are systemctl's verbs: /start and
+// /restart respond when the agent is ready or has failed, and /stop when it has ended.
+const PathState = "/state"
+
+// State describes the agent.
+type State struct {
+	Ready    bool
+	Failures int      // in a row
+	Environ  []string // is part of its configuration
+}
+
+// Runs reports whether a supervisor listens at a socket.
+func Runs(socket string) bool {
+	c, err := net.Dial("unix", socket)
+	return err == nil && c.Close() == nil
+}
