@@ -26,3 +26,4 @@ services:
       # The standby's socket, and the host's DNS servers. Docker's own resolv.conf would name only berth itself.
       - /run:/run:ro
       - /etc/resolv.conf:/etc/resolv.conf:ro
+      - /var/lib/berth-host-dns:/var/lib/berth-host-dns:ro

@@ -31,15 +31,15 @@ func (c *Client) LocalPort() (port uint16, local bool) {
 
 // startAdvice says how to start this host's agent. Beside a unit, `berth agent` would lack its user and configuration.
 func startAdvice(root fs.FS) string {
-	if _, err := fs.Stat(root, strings.TrimPrefix(sidecar.Socket, "/")); err == nil {
-		return "`" + sidecar.Logs + "` says why it is down"
-	}
 	if _, err := fs.Stat(root, "run/systemd/system"); err == nil {
 		for _, dir := range []string{"etc", "lib", "usr/lib", "usr/local/lib"} {
 			if _, err := fs.Stat(root, dir+"/systemd/system/berth.service"); err == nil {
 				return "start it with `sudo systemctl start berth`"
 			}
 		}
+	}
+	if _, err := fs.Stat(root, strings.TrimPrefix(sidecar.Socket, "/")); err == nil {
+		return "start its container, or see `" + sidecar.Logs + "`"
 	}
 	return "start one with `berth agent`"
 }

@@ -128,11 +128,7 @@ func (d *doctor) note(fix, format string, args ...any) {
 	d.out = append(d.out, finding{level: warn, text: fmt.Sprintf(format, args...), fix: fix, note: true})
 }
 
-// isBlind reports whether this is an agent that has the host's record, but a container's resolv.conf. The unit mounts the
-// record too, on a host that is itself a container.
-func (d *doctor) isBlind() bool {
-	return d.view == inAgent && d.h.inContainer() && d.h.isMounted(resolvConf)
-}
+func (d *doctor) isBlind() bool { return d.view == inAgent && d.h.isBlind() }
 
 // examineAll runs the view's examinations at once, since on a broken host several wait for timeouts. It leaves out the
 // findings of those that ctx has cut short.

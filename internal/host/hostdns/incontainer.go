@@ -15,6 +15,10 @@ func (h *Host) inContainer() bool {
 	return h.isMounted(filepath.Dir(stateFile))
 }
 
+// isBlind reports whether this process has the host's record, but a container's /etc. The unit mounts the record too, on a
+// host that is itself a container.
+func (h *Host) isBlind() bool { return h.inContainer() && h.isMounted(resolvConf) }
+
 func (h *Host) isMounted(path string) bool {
 	mounts, _ := os.ReadFile(h.path("/proc/self/mounts"))
 	return strings.Contains(string(mounts), " "+path+" ")

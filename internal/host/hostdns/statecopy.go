@@ -142,8 +142,8 @@ func (h *Host) RestoreState() error {
 		return nil
 	}
 	_, dir := h.findCopy()
-	if dir == "" && h.exists(stateCopy) && h.markedFiles() != nil {
-		dir = h.path(copyDir) // only root may read that record, but the agent needs its upstreams
+	if dir == "" && h.exists(stateCopy) && (h.markedFiles() != nil || h.isBlind()) {
+		dir = h.path(copyDir) // the agent cannot tell whether that record is in force, but needs its upstreams
 	}
 	if dir == "" {
 		return nil

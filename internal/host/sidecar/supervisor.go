@@ -114,8 +114,9 @@ func (s *supervisor) agentEnded() {
 func (s *supervisor) serve(ctx context.Context) {
 	for warned := false; ctx.Err() == nil; warned = true {
 		_ = os.Remove(s.Socket) // of an earlier run; if it stays, Listen says so
-		l, err := net.Listen("unix", s.Socket)
+		l, err := net.ListenUnix("unix", &net.UnixAddr{Name: s.Socket, Net: "unix"})
 		if err == nil {
+			l.SetUnlinkOnClose(false) // by it, commands on the host know how the agent is started
 			server := &http.Server{Handler: s.handler(), ReadHeaderTimeout: 5 * time.Second}
 			keep := context.AfterFunc(ctx, func() { _ = server.Close() })
 			err = server.Serve(l)
