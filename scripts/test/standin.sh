@@ -7,7 +7,7 @@
 # Debian has no Traefik: its stand-in holds the static binary that BERTH_TEST_TRAEFIK names.
 # The exit status is 3 if there is neither an image nor a stand-in. BERTH_NO_PULL=1 does not pull.
 #
-#   scripts/test/standin.sh haproxy|nginx|caddy|mariadb|traefik|prometheus|golang|alpine...
+#   scripts/test/standin.sh haproxy|nginx|nginx-srv|caddy|mariadb|traefik|prometheus|golang|alpine...
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -41,8 +41,30 @@ build_haproxy() { # ROOT
 build_nginx() { # ROOT
 	scripts/test/debroot.sh --fetch build/debroot/nginx nginx nginx-common
 	LD_LIBRARY_PATH=$(cat build/debroot/nginx/.libs) add_program "$1" build/debroot/nginx/usr/sbin/nginx /usr/sbin/nginx
+	configure_nginx "$1" build/debroot/nginx
+}
+
+# No stable Debian has an nginx that follows SRV records. That of unstable needs its own libraries, libc among them.
+build_nginx-srv() { # ROOT
+	local apt=$1.apt deb
+	mkdir -p "$apt/lists/partial"
+	echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg target=Packages] $(scripts/test/mirror.sh) unstable main" \
+		>"$apt/sources.list"
+	local options=(-qq -o Dir::Etc::SourceList="$apt/sources.list" -o Dir::Etc::SourceParts=- -o Dir::State="$apt"
+		-o Dir::State::status=/dev/null -o Dir::Cache="$apt" -o APT::Default-Release= -o APT::Sandbox::User=root)
+	apt-get "${options[@]}" -o APT::Update::Error-Mode=any update >&2
+	apt-get "${options[@]}" install -y --download-only --no-install-recommends nginx >&2
+	for deb in "$apt"/archives/{nginx_,lib,zlib}*.deb; do dpkg-deb -x "$deb" "$1"; done
+	dpkg-deb -x "$apt"/archives/nginx-common_*.deb "$apt/common"
+	rm -rf "${1:?}/usr/share"
+	ln -s usr/lib usr/lib64 "$1/"
+	configure_nginx "$1" "$apt/common"
+	rm -rf "$apt"
+}
+
+configure_nginx() { # ROOT PACKAGES: the layout of the official image
 	install -d "$1/etc/nginx/conf.d" "$1/var/log/nginx" "$1/var/lib/nginx" "$1/run" "$1/tmp"
-	install -m 644 build/debroot/nginx/etc/nginx/mime.types "$1/etc/nginx/"
+	install -m 644 "$2/etc/nginx/mime.types" "$1/etc/nginx/"
 	printf 'root:x:0:0::/:\nnginx:x:101:101::/:\nnobody:x:65534:65534::/:\n' >"$1/etc/passwd"
 	printf 'root:x:0:\nnginx:x:101:\nnogroup:x:65534:\n' >"$1/etc/group"
 	cat >"$1/etc/nginx/nginx.conf" <<-'END'
@@ -154,13 +176,14 @@ for name in "$@"; do
 	case $name in
 	haproxy) official=haproxy:2.8 ;;
 	nginx) official=nginx:1.27 ;;
+	nginx-srv) official=nginx:1.30 ;;
 	caddy) official=caddy:2 ;;
 	mariadb) official=mariadb:10.11 ;;
 	traefik) official=traefik:v3.6 ;;
 	prometheus) official=prom/prometheus:v3.5.0 ;;
 	golang) official=golang:1.26 ;;
 	alpine) official=alpine:3.22 ;;
-	*) echo "standin: $name is unknown: say haproxy, nginx, caddy, mariadb, traefik, prometheus, golang or alpine" >&2; exit 1 ;;
+	*) echo "standin: $name is unknown: say haproxy, nginx, nginx-srv, caddy, mariadb, traefik, prometheus, golang or alpine" >&2; exit 1 ;;
 	esac
 	standin=berth-standin-$name built=
 	if docker image inspect "$standin" >/dev/null 2>&1; then built=1; fi
