@@ -74,7 +74,7 @@ func send(dir string, c call.Call, via string) (sent []call.Request) {
 	}
 	for _, address := range addresses {
 		r := call.Request{Call: c, Via: via, Address: address}
-		if r.Identity, err = get(address); err != nil {
+		if r.Identity, err = get(address, c.Name); err != nil {
 			r.Error = err.Error()
 		}
 		sent = append(sent, r)
@@ -120,12 +120,21 @@ func resolveSRV(ctx context.Context, name string) (addresses []string, err error
 // Each request has a connection of its own, as after a new lookup.
 var client = &http.Client{Timeout: timeout, Transport: &http.Transport{DisableKeepAlives: true}}
 
-func get(address string) (identity string, err error) {
-	resp, err := client.Get("http://" + address + "/")
+// get sends the name in the Host header, by which a proxy routes.
+func get(address, name string) (identity string, err error) {
+	req, err := http.NewRequest(http.MethodGet, "http://"+address+"/", http.NoBody)
+	if err != nil {
+		return "", err
+	}
+	req.Host = name
+	resp, err := client.Do(req)
 	if err != nil {
 		return "", err
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, 200))
+	if resp.StatusCode >= http.StatusInternalServerError { // a proxy has reached no container
+		return "", errors.New(resp.Status)
+	}
 	return strings.TrimSpace(string(body)), err
 }
