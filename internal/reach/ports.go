@@ -49,10 +49,12 @@ func (s *service) choosePort(v *view, c *Client) {
 		}
 		c.Why = fmt.Sprintf("Docker chose the host %s, and an A record has no port. %s", ports(byPort), useSRV)
 		c.Warnings = append(c.Warnings, s.misses(v, guesses)...)
+		c.Gateway = s.gatewayAdvice()
 	default:
 		c.Why = fmt.Sprintf("The instances have the %s, none of them at every address, and an A record has no port. %s",
 			ports(byPort), useSRV)
 		c.Warnings = append(c.Warnings, s.misses(v, fixed)...)
+		c.Gateway = s.gatewayAdvice()
 	}
 }
 

@@ -38,6 +38,8 @@ type Input struct {
 	SRV *berth.Resolution
 	// Projects are this host's Compose projects that have the service's short name as one of their own.
 	Projects []string
+	// Gateways are the instances of GatewayService.
+	Gateways []*berth.HealthEntry
 	// Partial reports that ACLs have removed instances from Entries.
 	Partial bool
 	// Datacenter is that of Entries, if it is not the agent's.
@@ -69,6 +71,7 @@ type Client struct {
 	MoreSRV  int      `json:",omitempty"`
 	URL      string   `json:",omitempty"` // name:port for what is not HTTP
 	Why      string   `json:",omitempty"` // why no URL with the name works, and the remedy
+	Gateway  string   `json:",omitempty"` // if the ports are why: the URL at the gateway, or how to get one
 	Warnings []string `json:",omitempty"`
 	Choice   []string `json:",omitempty"` // why DNS returns these instances and not others
 }

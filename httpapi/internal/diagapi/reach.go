@@ -66,6 +66,12 @@ func (h *Handlers) AgentReach(c *web.Call) (any, error) {
 		hidden := func(s *berth.ServiceInstance) bool { return !c.Reads(acl.Service, s.Name) }
 		return slices.DeleteFunc(slices.Clone(found.Services), hidden)
 	}
+	// The request did not ask for the gateway, so hiding it does not count as a filtered result.
+	if c.Rights.Off || c.Rights.Allows(acl.Service, acl.Read, reach.GatewayService) {
+		if in.Gateways, _, err = h.cfg.Store.Service(c.Ctx, reach.GatewayService, stale); err != nil {
+			return nil, err
+		}
+	}
 	report := reach.Explain(in)
 	return report, err
 }

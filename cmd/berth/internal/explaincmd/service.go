@@ -55,6 +55,9 @@ func (m *nameMatch) explainService(service string) explainedService {
 		if i < len(r.Clients)-1 || !local {
 			field(e, "URL", c.URL)
 			field(e, "No URL", c.Why)
+			if i == len(r.Clients)-1 {
+				field(e, "Gateway", c.Gateway)
+			}
 		} else {
 			x.urlVerdict = printVerdict(e, &r, c, probes)
 		}
@@ -168,6 +171,7 @@ func printVerdict(e *cli.Env, r *reach.Report, host reach.Client, probes [][]pro
 		return urlVerdict{URL: host.URL}
 	}
 	field(e, "No URL", v.NoURL)
+	field(e, "Gateway", host.Gateway)
 	field(e, "Works now", direct)
 	return v
 }

@@ -1,0 +1,45 @@
+package reach
+
+import (
+	"testing"
+
+	"berth"
+	"berth/internal/testkit/testutil"
+)
+
+func TestGateway_IsAdvisedWhenThePortsAllowNoURL(t *testing.T) {
+	const (
+		start = "For HTTP, the gateway gives a URL whatever the ports are: see docs/gateway.md."
+		optIn = "For HTTP, add the tag gateway (SERVICE_TAGS), and call http://web.apps.internal"
+	)
+	tagged := func(e *entry, tags ...string) *entry {
+		return with(e, func(s *berth.ServiceInstance) { s.Tags = tags })
+	}
+	random := func(tags ...string) *entry { return tagged(published(1, 2, 32768), tags...) }
+	gateway := func(wildcard string) *entry {
+		return with(at(2, "caddy", 80), func(s *berth.ServiceInstance) {
+			s.Name, s.Meta[berth.MetaNames] = GatewayService, wildcard+" caddy.container"
+		})
+	}
+	running := []*entry{gateway("*.apps.internal.")}
+	failing := []*entry{checked(gateway("*.apps.internal."), "http", berth.StatusCritical, "refused")}
+	for name, c := range map[string]struct {
+		instances, gateways []*entry
+		want                string
+	}{
+		"no gateway":        {[]*entry{random("gateway")}, nil, start},
+		"a failing gateway": {[]*entry{random("gateway")}, failing, start},
+		"not opted in":      {[]*entry{random()}, running, optIn},
+		"opted in":          {[]*entry{random("blue", "Gateway")}, running, "http://web.apps.internal"},
+		"another domain":    {[]*entry{random("gateway")}, []*entry{gateway("*.corp.lan.")}, "http://web.corp.lan"},
+		"different ports":   {[]*entry{at(1, "a", 8081), at(2, "b", 8082)}, running, optIn},
+		"a fixed port":      {[]*entry{published(1, 2, 8080)}, running, ""},
+		"HTTPS":             {[]*entry{random("https")}, running, ""},
+		"UDP":               {[]*entry{random("udp")}, running, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			clients := Explain(input(c.instances...).but(func(in *Input) { in.Gateways = c.gateways })).Clients
+			testutil.Equal(t, clients[len(clients)-1].Gateway, c.want)
+		})
+	}
+}
