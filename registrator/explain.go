@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"berth"
+	hostsockets "berth/internal/host/sockets"
 	"berth/registrator/labels"
 )
 
@@ -15,8 +16,11 @@ import (
 // of one; "" means all that the constraint admits, because the others may belong to another agent on the same engine.
 // Explain may be called from any goroutine.
 func (r *Registrator) Explain(container string) []berth.ContainerReport {
+	host := hostsockets.HostAddrs()
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	node := cmp.Or(r.state.nodeAddr, r.state.nodeAddr6)
+	public := publicAddrs(node, host, bridgeAddrs)
 	out := []berth.ContainerReport{}
 	want := strings.TrimPrefix(container, "/")
 	exact := false
@@ -27,7 +31,11 @@ func (r *Registrator) Explain(container string) []berth.ContainerReport {
 		switch {
 		case want == "" && r.excludes(rec):
 		case want == "", rec.name == want, !exact && (strings.HasPrefix(id, want) || strings.HasPrefix(rec.name, want)):
-			out = append(out, r.report(rec))
+			rep := r.report(rec)
+			if rec.last != nil && rep.Reason != labels.ReasonNotRunning && rep.Reason != ReasonConstraint {
+				rep.Hints = append(rep.Hints, exposureHints(&rec.last.Networking, node, public)...)
+			}
+			out = append(out, rep)
 		}
 	}
 	slices.SortFunc(out, func(a, b berth.ContainerReport) int {
