@@ -12,7 +12,7 @@ const usePublished = "use SERVICE_ADDRESS_MODE=published"
 // are the client's ways to it without and with a known port. `berth doctor` gives the same advice.
 func Remedy(s *berth.ServiceInstance, a, srv berth.Way) string {
 	published, isPublished := s.TaggedAddresses[berth.PublishedTag]
-	unbind := "publish the port (-p) without the address " + srv.Address
+	unbind := "publish the port (-p) on the host's private address, without the address " + srv.Address
 	remedy := "publish the port (-p) and " + usePublished
 	switch {
 	case a.Withheld == berth.WithheldAmbiguous && !isOwnAddress(s, s.Address):

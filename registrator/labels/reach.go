@@ -76,7 +76,7 @@ func (l *locator) onBridge(ip netip.Addr) bool {
 func (l *locator) hintBridge(p Port, at Socket) {
 	if slices.Contains(l.net.Ports[p], at) && l.onBridge(at.IP) {
 		l.keys.hint(at.IP.String() + " is the address of a Docker bridge, which only this host and its containers " +
-			"reach; on other hosts it is another machine: publish the port without an address")
+			"reach; on other hosts it is another machine: publish the port on the host's private address")
 	}
 }
 
