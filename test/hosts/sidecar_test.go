@@ -130,8 +130,8 @@ func TestSidecar(t *testing.T) {
 	client.Sh("docker rm -fv plain")
 
 	t.Log("an agent that cannot choose its address")
-	server.Sh("ip link add lan2 type bridge; ip address add 192.168.77.1/24 dev lan2; ip link set lan2 up; " +
-		"ip route flush default; docker compose up -d")
+	server.Sh("ip address add 192.168.77.1/24 dev eth0; docker compose up -d")
+	server.Await("docker compose logs berth | grep 'the agent has failed'")
 	printed := server.Sh(inSidecar + "init -advertise " + server.IP)
 	packaged.Sh("berth init -join " + l.ClientToken(printed))
 	client.Sh("BERTH_JOIN_TOKEN=" + l.ClientToken(printed) + " docker compose up -d --wait")
@@ -156,7 +156,7 @@ func TestSidecar(t *testing.T) {
 
 	t.Log("a removal, and a second datacenter")
 	server.Sh(inSidecar + "remove -yes host-2")
-	client.Await("docker compose logs berth | grep 'stays down'")
+	client.Await(inSidecar + "status | grep 'In no cluster'")
 	client.Sh(inSidecar + "init -datacenter dc2 -join " + server.Sh("berth join-token create -quiet"))
 	server.Await("getent hosts consul.service.dc2.consul | grep " + client.IP)
 	client.Sh("docker compose down; rm -r /etc/berth /var/lib/berth")

@@ -142,7 +142,7 @@ func (l *Lab) NewHost(n int) *Host {
 		hostImage, "/bin/sh", "-c", bootScript)
 	l.T.Cleanup(func() {
 		if l.T.Failed() {
-			out, _ := h.Try("journalctl --no-pager -o cat -n 70 -u berth -u haproxy")
+			out, _ := h.Try("journalctl --no-pager -o cat -n 70 -u berth -u haproxy; docker logs --tail 70 berth-berth-1 2>&1 | grep -v ^Error:.No")
 			testutil.AttachLog(l.T, h.Name, out)
 		}
 	})

@@ -1,4 +1,4 @@
-// Package hostcmd has the commands that set a host up or move it: host, init, join-token, recover and migrate.
+// Package hostcmd has the commands that set a host up or move it: host, init, join-token, recover, migrate and sidecar.
 package hostcmd
 
 import (
