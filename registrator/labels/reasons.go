@@ -50,7 +50,7 @@ var advices = map[string]berth.Advice{
 	reasonNotPublished: {Title: "The port is not published", Try: "docker run -p {port} ...",
 		Remedy: "Other hosts cannot reach the port. Publish it. If all clients are on this host or in the " +
 			"container's network, SERVICE_ADDRESS_MODE=internal registers the container's own address instead."},
-	reasonLoopback: {Title: "The port is published on this host only", Try: "docker run -p $PRIVATE_IP::{port} ...",
+	reasonLoopback: {Title: "The port is published on this host only", Try: "docker run -p ${PRIVATE_IP:?}::{port} ...",
 		Remedy: "Other hosts cannot reach a loopback address such as 127.0.0.1. Publish the port on the host's private " +
 			"address, which `berth members` shows."},
 	reasonNoAddress: {Title: "No address that others can reach",
