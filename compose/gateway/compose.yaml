@@ -1,0 +1,20 @@
+# The gateway: http://NAME.apps.internal leads to the service NAME, if that has the tag `gateway`.
+# Start it on one or more hosts whose resolver is berth. docs/gateway.md explains it.
+#
+#   getent hosts ns.consul | awk '{print "PRIVATE_IP=" $1}' >>.env
+#   docker compose up -d
+
+name: berth-gateway
+
+services:
+  caddy:
+    image: caddy:2
+    restart: always
+    volumes: ["./Caddyfile:/etc/caddy/Caddyfile:ro"]
+    ports: ["${PRIVATE_IP:?}:80:80"]
+    labels:
+      SERVICE_80_NAME: berth-gateway # `berth explain` looks for this name
+      SERVICE_80_HOSTS: "*.apps.internal"
+      SERVICE_80_CHECK_HTTP: /health
+      SERVICE_80_CHECK_INTERVAL: 2s
+      SERVICE_80_CHECK_TIMEOUT: 10s # tolerates a busy host
