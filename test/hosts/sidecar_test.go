@@ -170,5 +170,5 @@ func TestSidecar(t *testing.T) {
 	client.Await(inSidecar + "members | grep 'host-1 .* alive'")
 	server.Sh("docker compose down")
 	client.Sh(join + " --force-recreate")
-	client.Await(members + "'host-2 alive client host-3 alive server'")
+	client.Await(members + "'host-3 alive server host-2 alive client'")
 }
