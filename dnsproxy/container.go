@@ -72,12 +72,12 @@ func (h *hostZones) changed(changes []berth.Change, view func() View) {
 // as wpad.lan, by which programs find their settings, are for no container.
 func (z *zones) host(b *build, labels []string) (plan, bool) {
 	v := z.view()
-	if v == nil || !v.Synced() {
-		return plan{}, false
-	}
 	srv, labels := cutSRVService(labels)
-	if b.set.exclude[labels[0]] {
+	switch {
+	case v == nil || b.set.exclude[labels[0]]:
 		return plan{}, false
+	case !v.Synced():
+		return plan{answer: b.servfail(dns.ExtendedErrorCodeNotReady)}, hadHost(v, labels)
 	}
 	for i := range labels {
 		name := strings.Join(labels[i:], ".") + "."

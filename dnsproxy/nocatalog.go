@@ -1,5 +1,11 @@
 package dnsproxy
 
+import (
+	"strings"
+
+	"berth"
+)
+
 // lastKnown is a View without a catalog that may have a list of the services that there were.
 type lastKnown interface {
 	Had(name string) (had, known bool)
@@ -19,6 +25,24 @@ func (z *zones) leftToRetry() bool {
 func (z *zones) hasCatalog() bool {
 	v := z.view()
 	return v != nil && v.Synced()
+}
+
+// recallHosts makes the complete names of a lastKnown view known, since no change of the catalog will.
+func (z *zones) recallHosts() {
+	if _, ok := z.view().(lastKnown); ok {
+		z.hosts.changed([]berth.Change{{All: true}}, z.view)
+	}
+}
+
+// hadHost reports whether a view without a catalog lists a complete name, or a wildcard above it.
+func hadHost(v View, labels []string) bool {
+	name := strings.Join(labels, ".") + "."
+	for host := range v.Hosts() {
+		if domain, wildcard := strings.CutPrefix(host, "*"); name == host || wildcard && strings.HasSuffix(name, domain) {
+			return true
+		}
+	}
+	return false
 }
 
 // leftToSite reports whether a short name is treated as no service's although there is no catalog to say so. musl and c-ares

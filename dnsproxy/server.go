@@ -104,6 +104,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s.configure(&cfg, static)
+	s.zones.recallHosts()
 	return s, nil
 }
 

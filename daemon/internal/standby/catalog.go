@@ -3,6 +3,7 @@ package standby
 import (
 	"context"
 	"errors"
+	"iter"
 	"net/netip"
 	"slices"
 	"strings"
@@ -17,7 +18,9 @@ import (
 )
 
 // View returns a catalog that was never filled, so that its names get SERVFAIL.
-func (r Rules) View() dnsproxy.View { return noCatalog{empty(), r.Services} }
+func (r Rules) View() dnsproxy.View { return r.noCatalog() }
+
+func (r Rules) noCatalog() noCatalog { return noCatalog{empty(), r.Services, r.Hosts} }
 
 var empty = sync.OnceValue(func() state.View { return state.New(nil).View() })
 
@@ -29,7 +32,7 @@ func WithoutCatalog(c *dnsproxy.Config, file datadir.File) {
 
 type noCatalog struct {
 	state.View
-	services []string
+	services, hosts []string
 }
 
 func (noCatalog) Synced() bool       { return false }
@@ -41,6 +44,9 @@ func (c noCatalog) Had(name string) (had, known bool) {
 	_, cleaned := slices.BinarySearch(c.services, strings.ReplaceAll(name, "_", "-"))
 	return exact || cleaned, c.services != nil
 }
+
+// Hosts implements dnsproxy.View. The upstreams would deny these names, or have other addresses for them.
+func (c noCatalog) Hosts() iter.Seq[string] { return slices.Values(c.hosts) }
 
 // awaited is noCatalog in the standby, where an agent with the catalog may be about to return.
 type awaited struct {

@@ -22,7 +22,7 @@ type Recorder struct {
 	Log   *slog.Logger
 	File  datadir.File
 	Link  *Link
-	Rules func() Rules // without Addrs and Services
+	Rules func() Rules // without Addrs, Services and Hosts
 	// Catalog returns what DNS may read, an index that changes with it, and a function that lists all services.
 	Catalog func() (view dnsproxy.View, index uint64, services func() []string)
 	// Reloaded gets a value when Rules has changed.
@@ -42,7 +42,8 @@ func (r *Recorder) Run(ctx context.Context) error {
 	tick := time.NewTicker(recordEvery)
 	defer tick.Stop()
 	for last := false; ; {
-		next.Addrs, next.Services = r.Link.Names(), r.services(next.Services)
+		next.Addrs = r.Link.Names()
+		next.Services, next.Hosts = r.names(next)
 		r.save(next)
 		if last {
 			return nil
@@ -54,21 +55,20 @@ func (r *Recorder) Run(ctx context.Context) error {
 		case <-r.Link.Connected():
 			r.saved.Version = 0 // an uninstall has removed the file meanwhile
 		case <-r.Reloaded:
-			services := next.Services
 			next = r.Rules()
-			next.Services = services
 		}
 	}
 }
 
-// services lists the short names of the catalog. known is the last result, which holds while the catalog is unchanged.
-func (r *Recorder) services(known []string) []string {
+// names lists the short and the complete names of the catalog. known has the last result, which holds while the catalog is
+// unchanged.
+func (r *Recorder) names(known Rules) (services, hosts []string) {
 	view, index, list := r.Catalog()
 	switch {
 	case !view.Synced():
-		return r.saved.Services
-	case known != nil && index == r.index:
-		return known
+		return r.saved.Services, r.saved.Hosts
+	case known.Services != nil && index == r.index:
+		return known.Services, known.Hosts
 	}
 	r.index = index
 	names := map[string]bool{}
@@ -88,7 +88,7 @@ func (r *Recorder) services(known []string) []string {
 		sorted = append(sorted, name)
 	}
 	slices.Sort(sorted)
-	return sorted
+	return sorted, slices.Sorted(view.Hosts())
 }
 
 func (r *Recorder) save(next Rules) {

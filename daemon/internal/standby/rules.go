@@ -31,6 +31,8 @@ type Rules struct {
 
 	// Services are sorted, and in lower case. Other short names are the site's.
 	Services []string
+	// Hosts are the complete names of containers, such as "*.apps.internal.", sorted.
+	Hosts []string `json:",omitempty"`
 }
 
 // DnsmasqRules name dnsmasq's files, which are too large to copy. Their servers stand in if the files cannot be loaded.

@@ -24,8 +24,9 @@ import (
 
 // Both waits are shorter than the 5 s after which a resolver repeats a query.
 const (
-	// restartWait is how long queries wait for the next agent after a restart or a crash.
-	restartWait = 2 * time.Second
+	// restartWait is how long queries wait for the next agent after a restart or a crash. Replacing a container takes
+	// seconds, and Docker's resolver gives up after 4 s.
+	restartWait = 3500 * time.Millisecond
 	// frozenAfter is how long an agent may be silent.
 	frozenAfter = 4 * time.Second
 	// busyWait is how long a second agent waits for the connection of the first to end.
@@ -235,7 +236,7 @@ func (s *standby) start(ctx context.Context) {
 	}
 	addrs := slices.Concat(s.Addrs, s.sockets.Names(), s.rules.Addrs)
 	addrs = slices.DeleteFunc(addrs, func(addr string) bool { return !s.serves(addr) })
-	catalog := awaited{noCatalog{empty(), s.rules.Services}, &s.late}
+	catalog := awaited{s.rules.noCatalog(), &s.late}
 	view := func() dnsproxy.View { return catalog }
 	server, err := s.rules.newServer(dnsproxy.Config{Logger: s.Log, View: view, OptionalAddrs: addrs, Sockets: s.sockets})
 	if err != nil {

@@ -48,7 +48,7 @@ func newHost(t *testing.T) *host {
 		Log: quiet, Socket: filepath.Join(dir, "socket"), Rules: datadir.Standby.In(dir),
 		Addrs: []string{fmt.Sprint("127.0.0.1:", testutil.FreePort(t))},
 	}}
-	h.rules.Services = []string{"my-app", "web"}
+	h.rules.Services, h.rules.Hosts = []string{"my-app", "web"}, []string{"*.apps.example.com.", "shop.example.com."}
 	return h
 }
 
@@ -135,6 +135,8 @@ func TestStandby_AnswersWithoutAnAgent(t *testing.T) {
 		"near.query.consul": "SERVFAIL", "host.node.consul": "SERVFAIL", "new.service.consul.short.consul": "SERVFAIL",
 		"WEB.short.consul": "SERVFAIL", "blue.web.short.consul": "SERVFAIL", "my_app.short.consul": "SERVFAIL", "web": "SERVFAIL",
 		"wiki.short.consul": "NXDOMAIN", "wiki.corp.short.consul": "NXDOMAIN", "wiki": "NOERROR",
+		"shop.example.com": "SERVFAIL", "_http._tcp.Shop.example.com": "SERVFAIL", "a.b.apps.example.com": "SERVFAIL",
+		"apps.example.com": "NXDOMAIN", "www.shop.example.com": "NXDOMAIN", "example.com": "NOERROR",
 	} {
 		if got := h.ask("udp", name); got != want {
 			t.Errorf("%s: %s, want %s", name, got, want)
@@ -307,4 +309,5 @@ func TestRules_FixtureKeepsItsMeaning(t *testing.T) {
 	testutil.Equal(t, fmt.Sprint(r.Static.Hosts, r.Access.Allow), "map[nas:[192.0.2.7]] [10.0.0.0/8]")
 	testutil.Equal(t, r.Dnsmasq.Servers, []string{"192.0.2.54#53"})
 	testutil.Equal(t, r.Services, []string{"consul", "web"})
+	testutil.Equal(t, r.Hosts, []string{"*.apps.internal."})
 }
