@@ -19,6 +19,7 @@ import (
 type hostReporter struct {
 	*daemon
 	shadows      problems.Shadows
+	dismissals   *problems.Dismissals
 	reloadFailed atomic.Bool
 
 	mu        sync.Mutex // guards firstSeen
@@ -44,7 +45,7 @@ func (h *hostReporter) Findings() []problems.Finding {
 	if h.reloadFailed.Load() {
 		list = append(list, problems.KindReloadFailed.If(errReloadFailed)...)
 	}
-	return list
+	return h.dismissals.Filter(list)
 }
 
 // resolverFindings compares the host's resolver settings with what this agent does.
@@ -129,14 +130,18 @@ func (h *hostReporter) run(ctx context.Context) error {
 	}
 }
 
-// dismiss forgets the crash with this problem ID.
-func (h *hostReporter) dismiss(id string) {
-	if h.docker == nil {
-		return
+// dismiss closes the problem with this ID: it forgets a crash, and accepts a finding for good.
+func (h *hostReporter) dismiss(id string) error {
+	r := h.report()
+	for _, c := range r.Crashes {
+		if c.ID(h.cfg.Node.Name) == id {
+			h.docker.DismissCrash(c.ContainerID)
+		}
 	}
-	crashes := h.docker.Crashes()
-	i := slices.IndexFunc(crashes, func(c problems.Crash) bool { return c.ID(h.cfg.Node.Name) == id })
-	if i >= 0 {
-		h.docker.DismissCrash(crashes[i].ContainerID)
+	for _, p := range r.Problems {
+		if p.ID == id {
+			return h.dismissals.Add(p.Kind)
+		}
 	}
+	return nil
 }

@@ -28,6 +28,9 @@ const (
 func (d *daemon) openProblems() (err error) {
 	node, peers := d.cfg.Node.Name, problemPeers{d}
 	d.reporter = &hostReporter{daemon: d}
+	if d.reporter.dismissals, err = problems.LoadDismissals(d.cfg.Node.DataDir, d.part("problems")); err != nil {
+		return err
+	}
 	d.monitor = problems.NewMonitor(d.cfg.Node.Datacenter, node, monitored{d.store, d}, peers)
 	d.store.OnChange(d.monitor.CatalogChanged)
 	d.backups = backup.New(node, d.cfg.Backup, newBackupSource(d.store, d.cfg.Node.Datacenter), d.part("backup"))
@@ -69,7 +72,7 @@ func (p problemPeers) handler(api http.Handler) http.Handler {
 				out = p.monitor.Receive(r.URL.Query().Get("node"), push)
 			}
 		case pathDismiss:
-			p.reporter.dismiss(r.URL.Query().Get("id"))
+			err = p.reporter.dismiss(r.URL.Query().Get("id"))
 		case pathLedger, pathSent:
 			var theirs notify.Ledger
 			err = json.NewDecoder(r.Body).Decode(&theirs)

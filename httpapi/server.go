@@ -194,6 +194,7 @@ type Server struct {
 
 	shared  *web.Shared
 	limiter *connlimit.Limiter
+	network networkCache
 
 	readIndex *readindex.Client // nil: this agent never stands in for the leader
 }
@@ -253,7 +254,9 @@ func (s *Server) Handler() http.Handler {
 func (s *Server) Overload() error { return s.limiter.Overload() }
 
 // Findings implements problems.Source.
-func (s *Server) Findings() []problems.Finding { return problems.KindOverload.If(s.Overload()) }
+func (s *Server) Findings() []problems.Finding {
+	return append(problems.KindOverload.If(s.Overload()), problems.KindOpenAPI.If(s.anonymousWrites())...)
+}
 
 // stopping tells whether Run has begun to shut down.
 func (s *Server) stopping() bool { return s.base.Err() != nil }

@@ -124,7 +124,7 @@ func TestLive_Doctor_CrashIsShownEverywhere(t *testing.T) {
 		t.Error("/v1/agent/self shows the webhook's URL")
 	}
 
-	a.run("doctor", "-dismiss", "other").mustSay(t, 1, "no open crash")
+	a.run("doctor", "-dismiss", "other").mustSay(t, 1, "no open problem")
 	a.want("doctor", "-dismiss", "pay-1")
 	a.awaitProblems()
 	notified("closed pay")

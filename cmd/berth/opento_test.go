@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"os/exec"
@@ -9,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"berth/internal/problems"
 	"berth/internal/testkit/testutil"
 )
 
@@ -63,5 +65,40 @@ func TestOpenTo(t *testing.T) {
 			t.Error("a public address is served")
 		}
 		testutil.Equal(t, a.want("ui"), "http://"+host+":18500/ui/\n")
+	})
+}
+
+func TestDoctor_OpenAPI(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("ip"); err != nil {
+		t.Skip("needs iproute2")
+	}
+	testutil.Offline(t, func(t *testing.T) {
+		testutil.NoError(t, exec.Command("ip", "addr", "add", "10.9.0.1/24", "dev", "lo").Run())
+		const root = "5f2c0c0e-8d0b-4f0e-9d55-0a4c5b1f7e21"
+		const acls = "acl: {enabled: true, default_policy: %s, dry_run: %t, tokens: {initial_management: " + root + ", default: %q}}"
+		for why, config := range map[string]string{
+			"acl.default_policy is allow":         fmt.Sprintf(acls, "allow", false, ""),
+			"ACLs are in a dry run":               fmt.Sprintf(acls, "deny", true, ""),
+			"default token has write permissions": fmt.Sprintf(acls, "deny", false, root),
+		} {
+			a := startLiveWith(t, root, "-dev", "-client", "0.0.0.0", "-config", config)
+			a.awaitProblems(problems.KindOpenAPI)
+			a.run("doctor").mustSay(t, hasProblems, why)
+			testutil.NoError(t, a.stop())
+		}
+		a := startLiveWith(t, root, "-dev", "-client", "0.0.0.0", "-config", fmt.Sprintf(acls, "deny", false, ""))
+		a.awaitProblems()
+		testutil.NoError(t, a.stop())
+
+		args := []string{"-server", "-bootstrap", "-data-dir", t.TempDir(), "-bind", "10.9.0.1", "-client", "0.0.0.0"}
+		a = startLiveWith(t, "", args...)
+		p := a.awaitProblems(problems.KindOpenAPI)[0]
+		a.run("doctor").mustSay(t, hasProblems, "ACLs are off", "berth doctor -dismiss "+p.ID)
+		a.want("health")
+		a.want("doctor", "-dismiss", p.ID)
+		a.awaitProblems()
+		testutil.NoError(t, a.stop())
+		startLiveWith(t, "", args...).awaitProblems()
 	})
 }

@@ -101,7 +101,8 @@ function dismissButton(problem) {
     'Dismiss',
     () => dismiss(problem),
   );
-  const element = button('Dismiss...', `service write ${problem.Service || ''}`, confirm);
+  const permission = problem.Kind === 'open-api' ? 'operator write' : `service write ${problem.Service || ''}`;
+  const element = button('Dismiss...', permission, confirm);
   // A phone shows no tooltip, so the reason for a disabled button is written next to it.
   return h('p', { class: 'dismiss' }, element, element.title && h('small', {}, element.title));
 }

@@ -137,6 +137,12 @@ func (r *Rules) AllowsBelow(what Resource, level Level, prefix string) bool {
 // AllowsAll tells whether every name of a resource is allowed, so that lists need not be looked at.
 func (r *Rules) AllowsAll(what Resource, level Level) bool { return r.AllowsBelow(what, level, "") }
 
+// AllowsAnyWrite reports whether there is something that the rules allow to write.
+func (r *Rules) AllowsAnyWrite() bool {
+	writes := func(e entry) bool { return e.prefix.allows(Write) || e.exact != nil && e.exact.allows(Write) }
+	return slices.ContainsFunc(r.tables[:identity], func(t table) bool { return slices.ContainsFunc(t, writes) })
+}
+
 // Decision is the answer of Explain.
 type Decision struct {
 	Allowed bool

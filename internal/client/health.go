@@ -42,7 +42,7 @@ func (h Health) Problems(ctx context.Context) (list []problems.Problem, partial 
 	return list, resp.Header.Get("X-Consul-Results-Filtered-By-ACLs") != "", err
 }
 
-// Dismiss closes the problem of a crash.
+// Dismiss closes a problem that is Dismissible.
 func (h Health) Dismiss(ctx context.Context, id string) error {
 	return h.c.Call(ctx, http.MethodDelete, "/v1/health/problem/"+Segment(id), nil, nil, nil)
 }

@@ -131,6 +131,11 @@ var (
 		Mode: 0o644, Version: 1, header: "berth-port-53 %d\n", corrupt: replace, newer: preserve,
 		recovery: "the port counts as held",
 	})
+	Dismissed = register(Spec{
+		Name: "dismissed", purpose: "kinds of problems that are dismissed for good", since: "0.4.0",
+		Mode: 0o600, Version: 1, header: "berth-dismissed %d\n", corrupt: replace, newer: preserve,
+		recovery: "the problems are listed again",
+	})
 	Standby = register(Spec{
 		Name: "standby.json", purpose: "the standby's forwarding rules, always in /var/lib/berth", since: "0.4.0",
 		Mode: 0o600, Version: 1, versionKey: "Version", corrupt: replace, newer: replace,

@@ -24,6 +24,8 @@ type row struct {
 	what      string
 	remedy    string
 	openWhile string // for docs/problems.md; variants have none
+
+	dismissible bool // an operator may accept a finding of this kind for good
 }
 
 var table = map[Kind]row{}
@@ -53,6 +55,7 @@ func (k Kind) id(about ...string) string {
 func (k Kind) New(p Problem, about ...string) Problem {
 	r := table[k]
 	p.ID, p.Kind, p.Severity = k.id(about...), k.Listed(), r.severity
+	p.Dismissible = p.Dismissible || r.dismissible
 	fields := map[string]string{
 		"node": p.Node, "service": p.Service, "container": p.Container, "datacenter": p.Datacenter, "id": p.ID,
 	}

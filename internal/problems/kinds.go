@@ -94,6 +94,12 @@ var (
 		remedy: "Stop what uses up the limit, or do what the reason says and restart berth on that host. The " +
 			"problem closes after a minute without overload.",
 		openWhile: "a [limit](limits.md#overload) was hit in the last minute"})
+	KindOpenAPI = declare("open-api", row{severity: Warning, dismissible: true,
+		what: "Other hosts can write to the API of $node without a token",
+		remedy: "Require a token for writes (docs/access-control.md). Or on that host set addresses.http to 127.0.0.1, " +
+			"or http_config.allow_write_http_from to [127.0.0.0/8], and restart berth. If you trust all who reach " +
+			"it, run `berth doctor -dismiss $id`.",
+		openWhile: "other hosts can [write to an agent's API](security.md#an-api-that-is-open-to-other-hosts) without a token"})
 	KindBackupFailed = declare("backup-failed", row{severity: Warning,
 		what: "The scheduled backup on $node failed",
 		remedy: "Make backup.directory writable for berth, with enough space. The backup is tried again every " +

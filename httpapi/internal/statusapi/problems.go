@@ -139,10 +139,18 @@ func (h *Handlers) DismissProblem(c *web.Call) (any, error) {
 		return nil, web.StatusError(http.StatusNotFound, "No open problem has this ID: `berth doctor` lists them")
 	}
 	if !all.Problems[i].Dismissible {
-		return nil, berth.Invalid("Only a crash can be dismissed: this problem closes when it is repaired")
+		return nil, berth.Invalid("This problem cannot be dismissed: it closes when it is repaired")
 	}
-	if err := c.May(acl.Service, acl.Write, all.Problems[i].Service); err != nil {
+	if err := mayDismiss(c, all.Problems[i]); err != nil {
 		return nil, err
 	}
 	return true, h.cfg.Monitor.Dismiss(c.Ctx, all.Problems[i])
+}
+
+// mayDismiss keeps an application's token from silencing a warning about a host.
+func mayDismiss(c *web.Call, p problems.Problem) error {
+	if p.Kind == problems.KindOpenAPI {
+		return c.May(acl.Operator, acl.Write, "")
+	}
+	return c.May(acl.Service, acl.Write, p.Service)
 }

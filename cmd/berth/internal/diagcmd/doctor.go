@@ -37,7 +37,7 @@ func (c *doctorCommand) Flags(f *cli.FlagSet) {
 	f.HTTP()
 	f.Datacenter("only this datacenter; empty is all")
 	f.Formats()
-	f.StringVar(&c.dismiss, "dismiss", "", "close a crash, by its `ID` or its container's name")
+	f.StringVar(&c.dismiss, "dismiss", "", "close a crash or an open-api problem, by its `ID` or its container's name")
 }
 
 // diagnosis is the response of one datacenter.
@@ -63,7 +63,7 @@ func (c *doctorCommand) Run(e *cli.Env, args []string) int {
 		return cli.ExitFailed
 	}
 	if c.dismiss != "" {
-		return c.dismissCrash(e, all.problems)
+		return c.dismissProblem(e, all.problems)
 	}
 	all.problems = withHostProblems(e, all.problems, e.Flags.Lookup("datacenter").Value.String(), false)
 	problems.Sort(all.problems)
@@ -177,12 +177,12 @@ func printProblems(e *cli.Env, list []problems.Problem, now time.Time) {
 	}
 }
 
-func (c *doctorCommand) dismissCrash(e *cli.Env, list []problems.Problem) int {
+func (c *doctorCommand) dismissProblem(e *cli.Env, list []problems.Problem) int {
 	list = slices.DeleteFunc(list, func(p problems.Problem) bool {
 		return p.ID != c.dismiss && (p.Container != c.dismiss || !p.Dismissible)
 	})
 	if len(list) == 0 {
-		return e.Errorf("Error: no open crash has the ID or container %q; `berth doctor` lists them", c.dismiss)
+		return e.Errorf("Error: no open problem has the ID or container %q; `berth doctor` lists them", c.dismiss)
 	}
 	if len(list) > 1 {
 		e.Result(list)
