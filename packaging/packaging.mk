@@ -31,7 +31,7 @@ deb-test: deb ## install, service, upgrade, remove and purge under systemd
 	@scripts/setup.sh debootstrap
 	@scripts/test/deb-test.sh
 
-ansible-test: build deb ## the Ansible role against four hosts
+ansible-test: build deb ## the Ansible role on five hosts: a new cluster, and one of 0.3.0
 	@scripts/setup.sh debootstrap ansible
 	@scripts/test/ansible-test.sh
 
@@ -43,3 +43,30 @@ dist-test: ## the files of `make dist`: contents, reproducibility, arm agents un
 	@scripts/test/debroot.sh --fetch build/debroot/rpm rpm rpm-common
 	@scripts/test/debroot.sh --fetch build/debroot/qemu qemu-user
 	$(GOTEST) -tags hosts -timeout 20m -run TestDist ./test/install $(INSTALL_ARGS)
+
+##@ Publish (CONTRIBUTING.md)
+
+ACTIONLINT  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
+
+lint-workflows: ## of lint, actionlint on .github/workflows
+	@GOBIN='$(LINTERS)' $(GO) install $(ACTIONLINT)
+	'$(LINTERS)/actionlint' .github/workflows/*.yml
+
+vulncheck: ## known vulnerabilities in the code that berth calls; needs Go's online database
+	@GOBIN='$(LINTERS)' $(GO) install $(GOVULNCHECK)
+	'$(LINTERS)/govulncheck' ./...
+
+tag-matches:
+	@test "$$TAG" = 'v$(VERSION)' || { echo "berth: TAG is '$$TAG', but this is v$(VERSION): see internal/version/VERSION" >&2; exit 1; }
+
+publish-packages: tag-matches dist ## the files of dist as the GitHub release of TAG; needs gh
+	gh release create "$$TAG" --verify-tag --title 'berth $(VERSION)' --notes 'See CHANGELOG.md.' \
+		$$(awk '{print "$(or $(DIST),dist)/" $$2}' '$(or $(DIST),dist)/SHA256SUMS') '$(or $(DIST),dist)/SHA256SUMS'
+
+# A repository's name may have capitals, and an image's may not.
+publish-image: tag-matches ## push IMAGE:VERSION and IMAGE:latest for amd64, arm64 and armv7; needs TAG and buildx
+	@: "$${IMAGE:?name the image, with its registry}"
+	image=$$(echo "$$IMAGE" | tr A-Z a-z) && \
+		docker buildx build --platform linux/amd64,linux/arm64,linux/arm/v7 --push \
+		--build-arg VERSION='$(VERSION)' --build-arg COMMIT='$(COMMIT)' -t "$$image:$(VERSION)" -t "$$image:latest" .

@@ -206,10 +206,10 @@ compat: build ## third-party Consul clients against the binary
 compat-locks: build ## of compat, the official Go client's locks, semaphores and sessions
 	cd test/compat && $(GOTEST) -timeout 8m -parallel $(WAITERS) -run 'Lock|Semaphore|Session' .
 
-image-multistage: ## the Dockerfiles with the classic builder
+image-multistage: ## the Dockerfiles with the classic builder, and the target dist with BuildKit
 	@scripts/test/image-multistage.sh
 
-lint: lint-new ## gofmt, vet, staticcheck, errcheck, shellcheck, eslint, tsc and the import rules
+lint: lint-new lint-workflows ## gofmt, vet, staticcheck, errcheck, shellcheck, actionlint, eslint, tsc and the import rules
 	@bad=$$(gofmt -l .); test -z "$$bad" || { echo "not formatted: $$bad" >&2; exit 1; }
 	scripts/test/vet-module.sh . -tags $(TAGS)
 	scripts/test/vet-module.sh test/browser
