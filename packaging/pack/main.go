@@ -41,18 +41,19 @@ a Consul agent, registrator and dnsmasq.
 Built from commit %s.`
 
 // A package has each staged file below /usr, except these. An empty name leaves the file out.
+//
+// Neither owns /etc/berth/berth.yaml, which their scripts copy. rpm would remove or rename it with the package, and
+// dpkg would stop an upgrade with a question whenever both the user and a release have changed it.
 var (
 	debPaths = map[string]string{
 		"share/berth/manual.list":          "",
 		"install.sh":                       "",
 		"lib/systemd/system/berth.service": "/lib/systemd/system/berth.service",
-		"share/berth/berth.yaml":           "/etc/berth/berth.yaml",
 		"share/berth/service.sh":           "",
 		"share/doc/berth/CHANGELOG.md":     "/usr/share/doc/berth/changelog.gz",
 		"share/man/man1/berth.1":           "/usr/share/man/man1/berth.1.gz",
 		"share/zsh/site-functions/_berth":  "/usr/share/zsh/vendor-completions/_berth",
 	}
-	// The rpm does not own /etc/berth/berth.yaml: rpm would remove or rename it with the package.
 	rpmPaths = map[string]string{
 		"share/berth/manual.list":              "",
 		"install.sh":                           "",
@@ -155,11 +156,9 @@ func (r release) deb(w io.Writer) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for _, c := range info.Contents {
-		if strings.HasPrefix(c.Destination, "/etc/") {
-			c.Type, c.FileInfo.Mode = files.TypeConfig, 0o640
-		}
-	}
+	etc := r.content("", "/etc/berth", 0o755)
+	etc.Type = files.TypeDir
+	info.Contents = append(info.Contents, etc)
 	dir := filepath.Join(r.source, "packaging/deb")
 	info.Contents = append(info.Contents, r.content(dir+"/copyright", "/usr/share/doc/berth/copyright", 0o644))
 	info.Section = "net"

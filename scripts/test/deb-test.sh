@@ -77,7 +77,7 @@ ok "systemctl stop frees port 53" sh 'systemctl stop berth && sleep 1 && ! ss -H
 ok "systemctl start returns when DNS answers" sh 'systemctl start berth && berth resolve consul.service.consul'
 
 sh 'echo "# mine" >>/etc/berth/berth.yaml && rm /etc/berth/00-defaults.yaml'
-report "no lookup is lost in an upgrade" no_lookup_lost "dpkg --force-confdef --force-confold -i /dist/$(basename "$deb")"
+report "no lookup is lost in an upgrade" no_lookup_lost "dpkg -i /dist/$(basename "$deb")"
 ok "the changed configuration is kept" sh 'grep -q "# mine" /etc/berth/berth.yaml'
 ok "an upgrade adds no defaults" sh '[ ! -e /etc/berth/00-defaults.yaml ]'
 soon "the service runs after the upgrade" inside berth health
@@ -106,9 +106,11 @@ ok "dpkg knows nothing of it" sh '! dpkg-query -W berth 2>/dev/null | grep .'
 for old in ${OLD_DEB:-}; do
 	ok "dpkg -i of $old" inside dpkg -i "/dist/$(basename "$old")"
 	soon "it works" inside berth health
-	ok "the upgrade does not wait for its stop timeout" sh "timeout 19 dpkg -i /dist/$(basename "$deb")"
-	ok "the unchanged configuration is the new one" sh '! dpkg --verify berth | grep /etc/berth'
+	sh 'echo "# mine" >>/etc/berth/berth.yaml'
+	ok "the upgrade asks nothing, and does not wait for its stop timeout" sh "timeout 19 dpkg -i /dist/$(basename "$deb")"
+	ok "the changed configuration is kept" sh 'grep -q "# mine" /etc/berth/berth.yaml'
 	ok "it adds no defaults" sh '[ ! -e /etc/berth/00-defaults.yaml ]'
 	report "no lookup is lost in the next restart" no_lookup_lost "systemctl restart berth"
 	ok "dpkg -P" inside dpkg -P berth
+	ok "no configuration is left" sh '[ ! -e /etc/berth ]'
 done

@@ -97,12 +97,12 @@ func checkContents(t *testing.T, dist string, a target) string {
 	sh(t, dir, `dpkg-deb -R '`+deb+`' deb
 		cd deb
 		md5sum --quiet -c DEBIAN/md5sums
-		for f in bin/berth share/doc/berth/THIRD-PARTY-LICENSES share/berth/defaults.yaml \
+		for f in bin/berth share/doc/berth/THIRD-PARTY-LICENSES share/berth/{berth,defaults}.yaml \
 			share/bash-completion/completions/berth share/fish/vendor_completions.d/berth.fish; do cmp usr/$f ../tar/$f; done
 		cmp usr/share/zsh/vendor-completions/_berth ../tar/share/zsh/site-functions/_berth
 		zcmp usr/share/man/man1/berth.1.gz ../tar/share/man/man1/berth.1`)
-	testutil.Equal(t, sh(t, dir, "grep -E '^(Version|Architecture|Homepage)' deb/DEBIAN/control; cat deb/DEBIAN/conffiles"),
-		"Version: "+version.Number()+"\nArchitecture: "+a.deb+"\n/etc/berth/berth.yaml")
+	testutil.Equal(t, sh(t, dir, "grep -E '^(Version|Architecture|Homepage)' deb/DEBIAN/control; find deb/etc -type f"),
+		"Version: "+version.Number()+"\nArchitecture: "+a.deb)
 
 	root, libraries := debroot(t, "rpm")
 	tool := func(name string) string {
