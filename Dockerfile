@@ -3,28 +3,51 @@
 #   docker build -t berth .                          the static binary on an empty image, not root
 #   docker build -t berth-dropin --target dropin .   in place of Consul's or registrator's image
 #
-# Both need a golang image. `make image` builds them from the local toolchain instead.
+# and the binary and packages of docs/install.md, which need BuildKit:
+#
+#   docker build --target dist --output dist .
+#
+# All need a golang image. `make image` builds the images from the local toolchain instead.
 # With BuildKit, --platform linux/arm64 or linux/arm/v7 cross-compiles. Only dropin needs emulation.
 ARG GO_IMAGE
 # The base of dropin. The classic builder builds that stage for the default target too, so a build
 # that names its own golang image needs no other one.
 ARG BASE_IMAGE=${GO_IMAGE:-alpine:3.22}
 # The classic builder sets neither BUILDPLATFORM nor TARGETARCH. "linux" is the engine's own platform.
-FROM --platform=${BUILDPLATFORM:-linux} ${GO_IMAGE:-golang:1.26} AS build
+FROM --platform=${BUILDPLATFORM:-linux} ${GO_IMAGE:-golang:1.26} AS source
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-# Without these, the version is that of internal/version/VERSION and the commit is the clone's HEAD.
-ARG VERSION
+# Without COMMIT, the commit is the clone's HEAD. Without VERSION, the version is that of internal/version/VERSION.
 ARG COMMIT
-ARG TARGETARCH
-ARG TARGETVARIANT
 RUN head=$(sed 's/^ref: //' .git/HEAD 2>/dev/null); \
     case $head in refs/*) head=$(cat ".git/$head" 2>/dev/null || sed -n "s| $head\$||p" .git/packed-refs) ;; esac; \
-    case $TARGETARCH/$TARGETVARIANT in arm/v*) variant=GOARM=${TARGETVARIANT#v} ;; amd64/v*) variant=GOAMD64=$TARGETVARIANT ;; esac; \
+    echo "${COMMIT:-$head}" >/commit
+
+FROM source AS packages
+ARG VERSION
+ARG HOMEPAGE
+ARG SOURCE_DATE_EPOCH
+ARG TARGETARCH
+ARG TARGETVARIANT
+# The classic builder runs this stage for the images too, and cannot export files. So there it does nothing.
+RUN mkdir /dist; [ -n "$TARGETARCH" ] || exit 0; \
+    case $TARGETARCH in arm) arch=arm${TARGETVARIANT:-v7} ;; *) arch=$TARGETARCH ;; esac; \
+    version=${VERSION:-$(cat internal/version/VERSION)}; \
+    VERSION=$version COMMIT=$(cat /commit) ARCH=$arch DIST=/dist scripts/packaging/dist.sh dist \
+ && cp "build/stage/$version/$arch/bin/berth" /dist/
+
+FROM scratch AS dist
+COPY --from=packages /dist/ /
+
+FROM source AS build
+ARG VERSION
+ARG TARGETARCH
+ARG TARGETVARIANT
+RUN case $TARGETARCH/$TARGETVARIANT in arm/v*) variant=GOARM=${TARGETVARIANT#v} ;; amd64/v*) variant=GOAMD64=$TARGETVARIANT ;; esac; \
     env CGO_ENABLED=0 GOARCH=$TARGETARCH $variant go build -trimpath -buildvcs=false -o /out/bin/berth \
-      -ldflags "-s -w -X main.version=${VERSION} -X berth/internal/version.commit=${COMMIT:-$head}" ./cmd/berth \
+      -ldflags "-s -w -X main.version=${VERSION} -X berth/internal/version.commit=$(cat /commit)" ./cmd/berth \
  && CGO_ENABLED=0 go run -trimpath ./internal/host/setcap /out/bin/berth \
  && sh packaging/image/layout.sh default /out/root \
  && mkdir -p /out/data \

@@ -30,14 +30,14 @@ default)
 	archive 0 0 .berth-image berth bin etc tmp usr
 	archive 65532 65532 data
 	archive 65532 1000 consul
-	sed -n '/^FROM scratch/,$p' Dockerfile >"$dir/Dockerfile"
+	sed -n '/^FROM scratch$/,$p' Dockerfile >"$dir/Dockerfile"
 	;;
 dropin)
 	archive 0 0 berth
 	cp --parents packaging/image/layout.sh "$dir"
 	base=${BASE_IMAGE:-$(scripts/test/standin.sh alpine)}
 	echo "FROM $base" >"$dir/Dockerfile"
-	sed -e '1,/ AS dropin$/d' -e '/^FROM scratch/,$d' Dockerfile >>"$dir/Dockerfile"
+	sed -e '1,/ AS dropin$/d' -e '/^FROM scratch$/,$d' Dockerfile >>"$dir/Dockerfile"
 	;;
 *) echo "image: $target is no target: say default or dropin" >&2; exit 1 ;;
 esac

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds berth-standin-golang, for the Dockerfiles where the official golang image cannot be pulled
-# (scripts/test/standin.sh decides): busybox as the shell, the local toolchain, the
+# (scripts/test/standin.sh decides): busybox and bash, the local toolchain, the
 # modules and compiled packages of this repository, the public authorities' certificates.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -14,6 +14,14 @@ root=$dir/root
 mkdir -p "$root"/{bin,tmp,etc/ssl/certs,usr/local/go/pkg,go/pkg/mod/cache/download}
 install -m 755 "$(find build/debroot/busybox -type f -path '*/bin/busybox')" "$root/bin/busybox"
 for tool in $("$root/bin/busybox" --list); do [ "$tool" = busybox ] || ln -s busybox "$root/bin/$tool"; done
+# What dist.sh needs beyond busybox.
+for tool in bash flock install; do
+	tool=$(command -v $tool)
+	cp --remove-destination "$tool" "$root/bin/"
+	ldd "$tool" | grep -o '/[^ ]*' | xargs cp -L --parents -t "$root"
+done
+install -d "$root/usr/bin"
+ln -s /bin/env "$root/usr/bin/env"
 chmod 1777 "$root/tmp"
 cp /etc/ssl/certs/ca-certificates.crt "$root/etc/ssl/certs/"
 printf 'root:x:0:0::/root:/bin/sh\n' >"$root/etc/passwd"
@@ -21,23 +29,29 @@ export CGO_ENABLED=0
 goroot=$(go env GOROOT) mod=$(go env GOMODCACHE) cache=$(go env GOCACHE)
 link=-l # a copy where that is another disk
 cp -al "$goroot/VERSION" "$root/usr/local/go/" 2>/dev/null || link=
-cp -a $link "$goroot"/{bin,lib,go.env,VERSION} "$root/usr/local/go/"
+cp -a $link "$goroot"/{bin,lib,go.env,LICENSE,VERSION} "$root/usr/local/go/"
 cp -a $link "$goroot"/pkg/{include,tool} "$root/usr/local/go/pkg/"
 
 # Some engines read every file of the image after each step of a build. So of the standard library and of the
 # modules only those folders are copied that the images need, with what the compiler has made of them.
-packages() { go list -deps -trimpath "$@" ./cmd/berth ./internal/host/setcap ./test/webapp ./compose/mysql-failover/failover; }
+packages() {
+	go list -deps -trimpath "$@" ./cmd/berth ./internal/host/setcap ./test/webapp ./compose/mysql-failover/failover \
+		./packaging/completion ./packaging/licenses
+	go -C packaging/pack list -deps -trimpath "$@" .
+}
 take() { # FROM TO: the files of the folders below FROM that the input names
 	(cd "$1" && sed -n "s|^$1/||p" | xargs -I{} find {} -maxdepth 1 -type f ! -name '*_test.go' | xargs cp -a $link --parents -t "$2")
 }
-packages -f '{{.Dir}}' >"$dir/folders"
+# A module's own directory has its license. Embedded files may be in further ones.
+packages -f '{{.Dir}}{{with .Module}}{{"\n"}}{{.Dir}}{{end}}{{range .EmbedFiles}}{{"\n"}}{{$.Dir}}/{{.}}{{end}}' |
+	while read -r path; do if [ -d "$path" ]; then echo "$path"; else dirname "$path"; fi; done | sort -u >"$dir/folders"
 take "$goroot" "$root/usr/local/go" <"$dir/folders"
 take "$mod" "$root/go/pkg/mod" <"$dir/folders"
 cp -a $link "$goroot/src/go.mod" "$root/usr/local/go/src/"
 cp -a $link "$goroot/src/vendor/modules.txt" "$root/usr/local/go/src/vendor/"
 
 # `go mod download` looks for descriptions of all versions, and for an archive and a folder of each module.
-go mod download -json | sed -nE 's/^\t"(Zip|Dir)": "(.*)",$/\1 \2/p' >"$dir/modules"
+{ go mod download -json && go -C packaging/pack mod download -json; } | sed -nE 's/^\t"(Zip|Dir)": "(.*)",$/\1 \2/p' | sort -u >"$dir/modules"
 cd "$mod"
 find cache/download \( -name '*.mod' -o -name '*.info' \) -print0 | xargs -0 cp -a $link --parents -t "$root/go/pkg/mod"
 sed -n "s|^Zip $mod/||p" "$dir/modules" | sed 'p; s/$/hash/' | xargs cp -a $link --parents -t "$root/go/pkg/mod"

@@ -1,17 +1,18 @@
 #!/usr/bin/env bash
 # Builds the repository's Dockerfile as a user would (with a stand-in for golang:1.26 where it
 # cannot be pulled), and checks both images: size, what they hold, and that an agent works in them.
+# Then BuildKit exports the target dist.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 image=berth-stack-multistage
 name=$image-agent
-log=$(mktemp)
+log=$(mktemp) dist=$(mktemp -d)
 stages=()
 cleanup() {
 	docker rm -fv $name >/dev/null 2>&1 || true
 	# The first stage holds the compiler's cache: a gigabyte that is not used again.
 	docker rmi -f "${stages[@]}" >/dev/null 2>&1 || true
-	rm -f "$log"
+	rm -rf "$log" "$dist"
 }
 trap cleanup EXIT
 start=$(date +%s)
@@ -73,3 +74,14 @@ serves() { # IMAGE COMMAND...
 }
 serves $image consul agent
 serves $image-dropin agent
+
+# The machine's CLI may lack buildx. That of the tests' engine has it, and talks to the same daemon.
+buildkit=docker
+docker buildx version >/dev/null 2>&1 || buildkit=$(scripts/test/engine.sh --fetch trixie)/docker
+DOCKER_BUILDKIT=1 "$buildkit" build --build-arg "GO_IMAGE=$golang" --target dist --output "$dist" . >"$log" 2>&1 ||
+	{ tail -n 40 "$log"; exit 1; }
+[ "$(cd "$dist" && sha256sum -c SHA256SUMS | grep -cE '\.(deb|rpm|tar\.gz): OK')" = 3 ]
+dpkg-deb --fsys-tarfile "$dist"/berth_*.deb | tar -xO ./usr/bin/berth | cmp - "$dist/berth"
+says=$("$dist/berth" version | xargs)
+[[ $says =~ $want ]] || { echo "the exported binary says '$says', want '$want'"; exit 1; }
+echo "ok  the target dist exports the binary, the deb, the rpm and the tarball"
