@@ -106,7 +106,7 @@ ok "dpkg knows nothing of it" sh '! dpkg-query -W berth 2>/dev/null | grep .'
 for old in ${OLD_DEB:-}; do
 	ok "dpkg -i of $old" inside dpkg -i "/dist/$(basename "$old")"
 	soon "it works" inside berth health
-	sh 'echo "# mine" >>/etc/berth/berth.yaml'
+	sh 'echo "# mine" >>/etc/berth/berth.yaml && rm -f /etc/berth/00-defaults.yaml'
 	ok "the upgrade asks nothing, and does not wait for its stop timeout" sh "timeout 19 dpkg -i /dist/$(basename "$deb")"
 	ok "the changed configuration is kept" sh 'grep -q "# mine" /etc/berth/berth.yaml'
 	ok "it adds no defaults" sh '[ ! -e /etc/berth/00-defaults.yaml ]'
