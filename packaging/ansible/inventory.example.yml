@@ -1,10 +1,9 @@
-# Three servers and two clients. The hosts find the servers at ansible_host, or at
-# berth_address where berth shall use another one. Keep berth_encrypt in a vault: `berth keygen` makes one.
+# Three servers and two clients. berth uses the address of each host's default route:
+# set berth_address for a private or VPN address instead.
 all:
   vars:
     ansible_user: root
     berth_datacenter: dc1
-    berth_encrypt: "{{ vault_berth_encrypt }}"
   children:
     berth_servers:
       hosts:

@@ -14,7 +14,7 @@ compose\.yaml
 compose(/$name)+(\.(ya?ml|cfg|conf|cnf|sh|md)|/Caddyfile|/Dockerfile|/init\.sql)
 packaging/berth\.(service|yaml)
 packaging/(grafana/berth\.json|prometheus/berth\.rules\.yml)
-packaging/ansible/(README\.md|inventory\.example\.yml|site\.yml|roles/berth/$name/(main\.yml|berth\.yaml\.j2))"
+packaging/ansible/(README\.md|inventory\.example\.yml|site\.yml|roles/berth/$name/((main|init|survey)\.yml|berth\.yaml\.j2))"
 
 if ! { [ -e .git ] && git ls-files 2>/dev/null; }; then
 	find . \( -path ./build -o -path ./dist -o -name '.?*' \) -prune -o -type f -print | cut -c 3-

@@ -7,6 +7,9 @@
       Say 1, 3 or 5 hosts in the group berth_servers, and a key from `berth keygen` in berth_encrypt.
     quiet: true
 
+- name: What is there already
+  ansible.builtin.import_tasks: survey.yml
+
 - name: The folder of the configuration
   ansible.builtin.file: {path: /etc/berth, state: directory, mode: "0750"}
 
@@ -46,6 +49,10 @@
 
 - name: A restart, if something changed
   ansible.builtin.meta: flush_handlers
+
+- name: Certificates and ACLs
+  ansible.builtin.import_tasks: init.yml
+  when: berth_by_init and not ansible_check_mode
 
 - name: It works
   ansible.builtin.command: berth health
