@@ -101,7 +101,9 @@ function dismissButton(problem) {
     'Dismiss',
     () => dismiss(problem),
   );
-  const permission = problem.Kind === 'open-api' ? 'operator write' : `service write ${problem.Service || ''}`;
+  const permission = problem.Kind === 'open-api'
+    ? 'operator write'
+    : `service write ${problem.Service || ''}`;
   const element = button('Dismiss...', permission, confirm);
   // A phone shows no tooltip, so the reason for a disabled button is written next to it.
   return h('p', { class: 'dismiss' }, element, element.title && h('small', {}, element.title));
