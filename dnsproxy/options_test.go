@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -216,18 +217,22 @@ func TestServer_OptionalAddress_IsTakenWhenItIsFree(t *testing.T) {
 func TestServer_WildcardBindsEachAddress(t *testing.T) {
 	port := testutil.FreePort(t)
 	s := start(t, sample(), func(c *Config) { c.Addrs = []string{fmt.Sprintf("0.0.0.0:%d", port)} })
-	if len(s.Addrs()) != len(socket.Expand([]string{"0.0.0.0:1"})) {
-		t.Fatalf("bound %v", s.Addrs())
-	}
-	for _, a := range s.Addrs() {
-		if socket.Wildcard(a) {
-			t.Fatalf("bound %v", a)
+	// Other tests add and remove bridges meanwhile.
+	testutil.Eventually(t, time.Minute, 10*time.Millisecond, func() error {
+		for _, a := range socket.Expand([]string{fmt.Sprintf("0.0.0.0:%d", port)}) {
+			if !slices.Contains(s.Addrs(), a) {
+				return fmt.Errorf("bound %v, without %s", s.Addrs(), a)
+			}
+			in, err := dns.Exchange(new(dns.Msg).SetQuestion("web.service.consul.", dns.TypeA), a)
+			if err != nil {
+				return err
+			}
+			testutil.Equal(t, len(in.Answer), 2)
 		}
-		m := new(dns.Msg)
-		m.SetQuestion("web.service.consul.", dns.TypeA)
-		in, _, err := (&dns.Client{Timeout: 30 * time.Second}).Exchange(m, a)
-		testutil.NoError(t, err)
-		testutil.Equal(t, len(in.Answer), 2)
+		return nil
+	})
+	if slices.ContainsFunc(s.Addrs(), socket.Wildcard) {
+		t.Fatalf("bound %v", s.Addrs())
 	}
 	if !s.listeners.has(netip.MustParseAddrPort(s.Addrs()[0])) {
 		t.Fatal("does not know its own address")

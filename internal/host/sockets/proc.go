@@ -59,7 +59,11 @@ func Listening(root string, port uint16) []Socket {
 // network is tcp or udp.
 func Holder(network, ip string, port int) string {
 	want, _ := netip.ParseAddr(ip)
-	list, _ := bound(network, want, uint16(port))
+	var list []Socket
+	// The kernel hands its table out in pages, and skips entries if sockets are closed between two of them.
+	for try := 0; try < 5 && len(list) == 0; try++ {
+		list, _ = bound(network, want, uint16(port))
+	}
 	findOwners("", list)
 	for _, s := range list {
 		if len(s.Owners) > 0 {
