@@ -40,11 +40,11 @@ test-static: ## lint and go-api
 	@$(MAKE) -s -j2 test-packages test-compiled
 	@$(SUITES) lint go-api
 
-# race keeps all CPUs busy, and demos counts requests that are late, so each runs alone. Of the others the longest start
-# first, so that all lanes end together.
+# race keeps all CPUs busy, and demos and journey count requests that are late, so each runs alone. Of the others the
+# longest start first, so that all lanes end together.
 test-system: test-tools ## the suites that CI runs after test; needs root and Debian
-	@BERTH_REQUIRE_DOCKER=1 RELEASES_ARGS='-skip TestGoAPI' $(SUITES) race then demos \
-		then journey docs releases browser schedule e2e-engine host-dns install-test resolver-plain compat-locks
+	@BERTH_REQUIRE_DOCKER=1 RELEASES_ARGS='-skip TestGoAPI' $(SUITES) race then demos then journey \
+		then docs releases browser schedule e2e-engine host-dns install-test resolver-plain compat-locks
 
 # The packages' tests share dist and build/stage. Those after them keep all CPUs busy.
 test-long: test-tools ## the suites that CI leaves out; needs root and Debian
