@@ -122,7 +122,7 @@ func TestStandby(t *testing.T) {
 		h.Await("systemctl show --value -p MainPID berth-standby | grep -vxe 0 -e " + standby + "; " + bothWork)
 	})
 
-	h.Sh("dpkg -i --no-triggers /shared/old/berth_*.deb")
+	h.Sh("dpkg -i --no-triggers --force-confold /shared/old/berth_*.deb")
 	h.Await("systemctl is-active berth-standby | grep -x inactive")
 	h.Await(bothWork)
 	h.Reboot()
