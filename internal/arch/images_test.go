@@ -25,7 +25,7 @@ func TestScripts_NameImagesAfterBerth(t *testing.T) {
 			return
 		}
 		for line := range strings.Lines(strings.ReplaceAll(text, "\\\n", " ")) {
-			if strings.HasPrefix(strings.TrimSpace(line), "#") {
+			if strings.HasPrefix(strings.TrimSpace(line), "#") || strings.Contains(line, " --push ") { // a registry gets that one
 				continue
 			}
 			for _, pattern := range imageNames {
