@@ -10,7 +10,7 @@ import (
 func TestUsageStatus_AfterAWrongFlag(t *testing.T) {
 	for _, s := range specs() {
 		words, want := strings.Fields(s.Name), 1
-		if slices.Contains([]string{"agent", "registrator", "init", "host"}, words[0]) {
+		if slices.Contains([]string{"agent", "registrator", "sidecar", "init", "host"}, words[0]) {
 			want = 2
 		}
 		if r := berthCommand(t, nil, "", append(words, "-no-such-flag")...); r.status != want {

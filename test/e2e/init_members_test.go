@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"strings"
 	"testing"
 
 	"berth/internal/testkit/testrelease"
@@ -101,4 +102,32 @@ func TestInit_AnOlderPrimaryGetsAddressesOnlyAfterItsUpgrade(t *testing.T) {
 	a.env = append(a.env, "BERTH="+berthBin(t))
 	a.sh("systemctl restart berth.service")
 	b.await("grep -o Gossip\\\": /var/lib/berth/credentials.json | wc -l", "^4")
+}
+
+func TestInit_AgentFollowsANewTokenOnceItsClusterIsGone(t *testing.T) {
+	t.Parallel()
+	hosts := initHosts(t, 3)
+	old, fresh, c := hosts[0], hosts[1], hosts[2]
+	old.installPackage("old")
+	fresh.installPackage("fresh")
+	c.env = append(c.env, "BERTH_DATA_DIR="+c.data)
+	start := func(join string) *process {
+		return c.start("env", "BERTH_JOIN_TOKEN="+anyJoinToken.FindString(join), berthBin(t), "agent", "-node", "c", "-data-dir", c.data)
+	}
+	p := start(old.initCluster(""))
+	c.await("berth members", `old .* alive`)
+	other := fresh.initCluster("")
+
+	p.stop()
+	p = start(other)
+	c.await("berth members", `old .* alive`)
+	if log := p.Log.String(); !strings.Contains(log, "join token is of another cluster") {
+		t.Errorf("no warning in the log:\n%s", log)
+	}
+
+	p.stop()
+	old.sh("systemctl stop berth.service")
+	start(other)
+	c.await("berth members", `fresh .* alive`)
+	c.await("berth health", "^healthy")
 }
