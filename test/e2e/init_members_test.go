@@ -129,5 +129,5 @@ func TestInit_AgentFollowsANewTokenOnceItsClusterIsGone(t *testing.T) {
 	old.sh("systemctl stop berth.service")
 	start(other)
 	c.await("berth members", `fresh .* alive`)
-	c.await("berth health", "^healthy")
+	c.await("berth health", "healthy: leader is 10.9.0.2")
 }

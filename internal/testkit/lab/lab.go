@@ -208,7 +208,8 @@ func (h *Host) Reboot() {
 		h.t.Fatalf("%s has the boot ID %s again", h.Name, now)
 	}
 	if pid := h.Sh("systemctl show -p MainPID --value berth"); pid != "0" {
-		if seen := h.Sh("nsenter -m -t " + pid + " " + bootID); seen != now {
+		// An agent that cannot start may have ended meanwhile.
+		if seen, err := h.Try("nsenter -m -t " + pid + " " + bootID); err == nil && seen != now {
 			h.t.Fatalf("the agent of %s sees the boot ID %s, want its host's %s", h.Name, seen, now)
 		}
 	}
