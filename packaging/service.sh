@@ -48,6 +48,10 @@ configure() {
 		chown root:berth /etc/berth/berth.yaml
 		chmod 640 /etc/berth/berth.yaml
 	fi
+	# An agent that ran as root, as in a container, has left these to root alone.
+	for file in /etc/berth/00-defaults.yaml /etc/berth/zz-init.yaml; do
+		if [ "$action" = install ] && [ -f $file ]; then chown root:berth $file && chmod 640 $file; fi
+	done
 	# Earlier releases kept the host's DNS state only in the data directory.
 	if [ -f /var/lib/berth/host-dns.json ] && [ ! -L /var/lib/berth/host-dns.json ]; then
 		install -d -m 755 /var/lib/berth-host-dns
@@ -87,6 +91,8 @@ install | upgrade)
 		echo "$(property FragmentPath) runs another program than $berth, and was left alone."
 		exit 0
 	fi
+	[ ! -e /var/lib/berth/sidecar.sock ] ||
+		fail "this host runs berth in a container. To replace that, see \"Move to the package\" in docs/docker-only.md"
 	check_systemd
 	configure
 	if [ "$action" = install ]; then

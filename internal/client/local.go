@@ -39,7 +39,7 @@ func startAdvice(root fs.FS) string {
 		}
 	}
 	if _, err := fs.Stat(root, strings.TrimPrefix(sidecar.Socket, "/")); err == nil {
-		return "start its container, or see `" + sidecar.Logs + "`"
+		return "start or restart its container; `" + sidecar.Logs + "` says why it is down"
 	}
 	return "start one with `berth agent`"
 }

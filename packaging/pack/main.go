@@ -165,7 +165,9 @@ func (r release) deb(w io.Writer) (string, error) {
 	info.Depends = []string{"adduser", "init-system-helpers (>= 1.54~)"}
 	info.Deb.Breaks = []string{"systemd (<< " + oldestSystemd + ")"}
 	info.Suggests = []string{"docker.io | docker-ce"}
-	info.Scripts = nfpm.Scripts{PostInstall: dir + "/postinst", PreRemove: dir + "/prerm", PostRemove: dir + "/postrm"}
+	info.Scripts = nfpm.Scripts{
+		PreInstall: dir + "/preinst", PostInstall: dir + "/postinst", PreRemove: dir + "/prerm", PostRemove: dir + "/postrm",
+	}
 	info.Deb.Compression = fmt.Sprint("gzip:", r.level)
 	return deb.Default.ConventionalFileName(info), deb.Default.Package(info, w)
 }

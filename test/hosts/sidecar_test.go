@@ -96,9 +96,18 @@ func TestDockerOnly(t *testing.T) {
 	h3.Await(bothWork)
 	j.Quiet()
 
+	l.BuildPackage()
+	h2.Refuses("dpkg -i /shared/berth_*.deb", "Move to the package")
+	h2.Sh("dpkg --purge berth; " + lab.Healthy)
+	page.Run("sidecar.sock", h2)
+	h2.Sh("dpkg -i /shared/berth_*.deb")
+	h2.Await("berth health")
+	h2.Sh("berth host install -yes; systemctl restart docker; " + bothWork)
+	h1.Await("berth operator autopilot state | grep 'Failure Tolerance: *1'")
+
 	h1.Sh("berth remove -yes host-3")
 	h3.Sh("docker rm -f $(docker ps -q --filter ancestor=glibc)")
-	page.Run("berth host uninstall", h3)
+	page.Run("rm -rf", h3)
 	h3.Sh(outsideOK)
 	testutil.Equal(t, h3.Sh(footprint), before)
 }
@@ -114,19 +123,14 @@ func TestSidecar(t *testing.T) {
 		h.CopySidecar()
 		h.Sh("docker load -i berth-images.tar")
 	}
-	refuses := func(h *lab.Host, script, text string) string {
-		t.Helper()
-		out, err := h.Try(script)
-		if err == nil || !strings.Contains(strings.Join(strings.Fields(out), " "), text) {
-			t.Fatalf("%s: %v, want a refusal with %q:\n%s", script, err, text, out)
-		}
-		return out
-	}
 	const members = inSidecar + "members | awk 'NR > 1 {print $1, $3, $4}' | xargs | grep -x "
 
-	refuses(client, "docker run --rm -u 0 berth sidecar", "/etc/berth would be lost with this container")
+	const mounts = "docker run --rm -v /etc/berth -v /var/lib/berth -v /var/backups/berth "
+	client.Refuses("docker run --rm -u 0 --network host berth sidecar", "/etc/berth would be lost with this container")
+	client.Refuses(mounts+"-u 0 berth sidecar", "network_mode: host")
+	client.Refuses(mounts+"--network host berth sidecar", `user: "0:0"`)
 	client.Sh("docker run -d --name plain --network host -u 0 berth")
-	refuses(client, "docker exec plain berth init", "compose/sidecar/compose.yaml")
+	client.Refuses("docker exec plain berth init", "compose/sidecar/compose.yaml")
 	client.Sh("docker rm -fv plain")
 
 	t.Log("an agent that cannot choose its address")
@@ -138,7 +142,7 @@ func TestSidecar(t *testing.T) {
 	server.Await(members + "'host-1 alive server host-2 alive client host-3 alive client'")
 
 	t.Log("the printed line for the host")
-	lines := strings.Split(refuses(server, inSidecar+"host install -yes", "Run on the host"), "\n")
+	lines := strings.Split(server.Sh("! "+inSidecar+"host install -yes"), "\n")
 	testutil.Equal(t, server.Sh(lines[len(lines)-1]+" >/dev/null; systemctl is-active berth-standby"), "active")
 	server.Sh("systemctl restart docker; " + `python3 -c 'import os; assert not os.listxattr("/usr/local/bin/berth")'`)
 	server.Await(lab.Healthy)

@@ -26,7 +26,10 @@ var sidecarSpecs = []cli.Spec{{
 	UsageStatus: cli.ExitWrongUsage,
 }}
 
-const sidecarFile = "compose/sidecar/compose.yaml"
+const (
+	sidecarFile = "compose/sidecar/compose.yaml"
+	shortID     = 12 // digits of a container's ID
+)
 
 type sidecarCommand struct{}
 
@@ -43,6 +46,10 @@ func (*sidecarCommand) Run(e *cli.Env, args []string) int {
 		if !e.Image.Mounted(dir) {
 			return e.Errorf("Error: %s would be lost with this container: mount the host's, as %s does", dir, sidecarFile)
 		}
+	}
+	// Docker names a container after its ID, unless it has the host's network.
+	if name, _ := os.Hostname(); len(name) == shortID && strings.HasPrefix(image.ContainerID(), name) {
+		return e.Errorf("Error: this container has a network of its own, so the agent could not serve its host: set `network_mode: host`")
 	}
 	if sidecar.Runs(sidecar.Socket) {
 		return e.Errorf("Error: another container runs an agent in %s: stop that one first", hostinit.DataDir)
@@ -80,6 +87,6 @@ func leaveToHost(e *cli.Env) int {
 // out the file's capability for port 53, which every user of the host would get.
 func onTheHost(args ...string) string {
 	id := cmp.Or(image.ContainerID(), "CONTAINER")
-	return "docker cp " + id[:min(len(id), 12)] + ":/berth - | tar -xC /usr/local/bin && " +
+	return "docker cp " + id[:min(len(id), shortID)] + ":/berth - | tar -xC /usr/local/bin && " +
 		strings.Join(append([]string{sidecar.Program}, plain.Each(args, plain.Shell)...), " ")
 }

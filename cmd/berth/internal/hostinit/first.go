@@ -10,6 +10,7 @@ import (
 
 	"berth"
 	"berth/internal/datadir"
+	"berth/internal/host/sidecar"
 	"berth/internal/join/hostcert"
 	"berth/internal/problems"
 	"berth/internal/text/textfile"
@@ -168,6 +169,10 @@ func (h *host) keyringKey() string {
 }
 
 func (h *host) sayHowToStart(then string) {
+	if exists(sidecar.Socket) {
+		h.say("The agent's container is stopped. Start it with\n\n  docker compose up -d\n\n%s", then)
+		return
+	}
 	verb := "Start"
 	if h.running {
 		verb = "Restart"

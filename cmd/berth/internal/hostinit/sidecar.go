@@ -1,8 +1,8 @@
 package hostinit
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -57,8 +57,8 @@ const (
 // Sidecar prepares the first start of an agent in a container as the package does on a host, and joins the cluster of a
 // token as Agent does. token is nil if none was given.
 func Sidecar(ctx context.Context, environ []string, token func() (jointoken.Token, error), out io.Writer) error {
-	if err := errors.Join(os.Chmod(ConfigDir, 0o750), os.Chmod(DataDir, 0o700), os.Chmod(backupfile.DefaultDir, 0o700)); err != nil {
-		return fmt.Errorf("%w: mount the directory without :ro, and set `user: \"0:0\"`", err)
+	if err := cmp.Or(os.Chmod(ConfigDir, 0o750), os.Chmod(DataDir, 0o700), os.Chmod(backupfile.DefaultDir, 0o700)); err != nil {
+		return fmt.Errorf("%w: set `user: \"0:0\"`, and mount the directory without :ro", err)
 	}
 	h := &host{Options: Options{Out: out, Server: isServer(environ)}, confDir: ConfigDir}
 	h.sources.Dirs, h.sources.Environ = []string{ConfigDir}, environ
