@@ -142,7 +142,7 @@ func TestSidecar(t *testing.T) {
 	server.Await(members + "'host-1 alive server host-2 alive client host-3 alive client'")
 
 	t.Log("the printed line for the host")
-	lines := strings.Split(server.Sh("! "+inSidecar+"host install -yes"), "\n")
+	lines := strings.Split(server.Refuses(inSidecar+"host install -yes", "Run on the host"), "\n")
 	testutil.Equal(t, server.Sh(lines[len(lines)-1]+" >/dev/null; systemctl is-active berth-standby"), "active")
 	server.Sh("systemctl restart docker; " + `python3 -c 'import os; assert not os.listxattr("/usr/local/bin/berth")'`)
 	server.Await(lab.Healthy)
