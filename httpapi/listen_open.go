@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"regexp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -102,7 +101,7 @@ func (o *openListeners) addresses(engine *berth.Bridges) (addrs []netip.Addr) {
 	}
 	interfaces, _ := net.Interfaces() // without them there are no bridges
 	for _, iface := range interfaces {
-		if !engineBridge.MatchString(iface.Name) {
+		if !sockets.IsEngineBridge(iface.Name) {
 			continue
 		}
 		for _, p := range sockets.Prefixes(iface.Addrs()) {
@@ -123,9 +122,6 @@ func (o *openListeners) addresses(engine *berth.Bridges) (addrs []netip.Addr) {
 	}
 	return addrs
 }
-
-// engineBridge matches the names that engines give. Not every br-* is Docker's: br-lan is a common name.
-var engineBridge = regexp.MustCompile(`^(docker0|docker_gwbridge|br-[0-9a-f]{12}|(cni-)?podman\d+)$`)
 
 // bind releases what is not in addrs, and returns the new listeners.
 func (o *openListeners) bind(addrs []netip.Addr) (added []net.Listener) {

@@ -19,6 +19,7 @@ import (
 
 	"berth"
 	"berth/httpapi/internal/connlimit"
+	"berth/httpapi/internal/exposure"
 	"berth/httpapi/internal/web"
 	"berth/internal/choice"
 	"berth/internal/config"
@@ -192,9 +193,9 @@ type Server struct {
 	base        context.Context // parent of all requests; ends when the server stops
 	stop        context.CancelFunc
 
-	shared  *web.Shared
-	limiter *connlimit.Limiter
-	network networkCache
+	shared   *web.Shared
+	limiter  *connlimit.Limiter
+	exposure exposure.Detector
 
 	readIndex *readindex.Client // nil: this agent never stands in for the leader
 }
@@ -255,7 +256,27 @@ func (s *Server) Overload() error { return s.limiter.Overload() }
 
 // Findings implements problems.Source.
 func (s *Server) Findings() []problems.Finding {
-	return append(problems.KindOverload.If(s.Overload()), problems.KindOpenAPI.If(s.anonymousWrites())...)
+	open := s.exposure.AnonymousWrites(s.served())
+	return append(problems.KindOverload.If(s.Overload()), problems.KindOpenAPI.If(open)...)
+}
+
+// served describes the listeners and their protection.
+func (s *Server) served() exposure.API {
+	api := exposure.API{TLS: s.cfg.TLS, AllowWriteFrom: s.cfg.AllowWriteFrom, Store: s.cfg.Store}
+	if s.cfg.Tokens != nil {
+		api.DefaultToken = s.cfg.Tokens.UserToken()
+	}
+	for i, addr := range s.Addrs() {
+		if tcp, ok := addr.(*net.TCPAddr); ok {
+			api.Listeners = append(api.Listeners, exposure.Listener{Addr: tcp.AddrPort(), Secure: i >= len(s.cfg.Addrs)})
+		}
+	}
+	if o := s.cfg.Open; o.ToLAN() {
+		api.Listeners = append(api.Listeners,
+			exposure.Listener{Addr: netip.AddrPortFrom(o.LANAddr, uint16(o.Port))},
+			exposure.Listener{Addr: netip.AddrPortFrom(o.LANAddr, uint16(o.TLSPort)), Secure: true})
+	}
+	return api
 }
 
 // stopping tells whether Run has begun to shut down.

@@ -6,9 +6,9 @@ import (
 	"net"
 	"net/netip"
 	"reflect"
-	"regexp"
 	"time"
 
+	hostsockets "berth/internal/host/sockets"
 	"berth/registrator/labels"
 )
 
@@ -62,14 +62,11 @@ func hostUnknown(settings *labels.Result) string {
 	return ""
 }
 
-// bridgeName matches the names that Docker and Podman give to their bridges.
-var bridgeName = regexp.MustCompile(`^(docker0|docker_gwbridge|br-[0-9a-f]{12}|(cni-)?podman\d+)$`)
-
 // bridgeAddrs returns the host's addresses on the engine's bridges.
 func bridgeAddrs() (out []netip.Addr) {
 	all, _ := net.Interfaces() // without them, only the container's own gateways are known
 	for _, ifc := range all {
-		if bridgeName.MatchString(ifc.Name) {
+		if hostsockets.IsEngineBridge(ifc.Name) {
 			addrs, _ := interfaceAddrs(ifc.Name) // it may have been removed meanwhile
 			out = append(out, addrs...)
 		}

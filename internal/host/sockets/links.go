@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"regexp"
 )
 
 // ContainerLinks returns the subnets of the Docker networks that this process is in; none outside a container.
@@ -26,3 +27,9 @@ func ContainerLinks() (links []netip.Prefix) {
 	}
 	return links
 }
+
+var engineBridge = regexp.MustCompile(`^(docker0|docker_gwbridge|br-[0-9a-f]{12}|(cni-)?podman\d+)$`)
+
+// IsEngineBridge reports whether an interface has a name that Docker or Podman gives. Not every br-* does: br-lan is a
+// common name.
+func IsEngineBridge(name string) bool { return engineBridge.MatchString(name) }

@@ -1,4 +1,5 @@
-package httpapi
+// Package exposure finds out whether other hosts can write to the API without credentials.
+package exposure
 
 import (
 	"context"
@@ -11,22 +12,41 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/acl"
 	"berth/internal/host/sockets"
 )
 
-// anonymousWrites says where and why other hosts can write without credentials, or is nil.
-func (s *Server) anonymousWrites() error {
-	addrs := s.unverifiedAddrs()
+// API is how the API is served now.
+type API struct {
+	Listeners      []Listener
+	TLS            *tls.Config // of the secure ones
+	AllowWriteFrom []netip.Prefix
+	DefaultToken   string
+	Store          interface {
+		ACLMode() string
+		Rights(ctx context.Context, secret string) (*acl.Rights, error)
+	}
+}
+
+// Listener is a TCP address of the API. One without a port is off.
+type Listener struct {
+	Addr   netip.AddrPort
+	Secure bool
+}
+
+// AnonymousWrites says where and why other hosts can write without credentials, or is nil.
+func (d *Detector) AnonymousWrites(api API) error {
+	addrs := api.unverifiedAddrs()
 	if len(addrs) == 0 {
 		return nil
 	}
-	cause := s.whyAnybodyWrites()
+	cause := api.whyAnybodyWrites()
 	if cause == "" {
 		return nil
 	}
-	host := s.network.get()
+	host := d.host()
 	i := slices.IndexFunc(addrs, func(a netip.AddrPort) bool { return host.othersReach(a.Addr()) })
-	if i < 0 || len(s.cfg.AllowWriteFrom) > 0 && !slices.ContainsFunc(s.cfg.AllowWriteFrom, host.hasOthers) {
+	if i < 0 || len(api.AllowWriteFrom) > 0 && !slices.ContainsFunc(api.AllowWriteFrom, host.hasOthers) {
 		return nil
 	}
 	if addrs[i].Addr().IsUnspecified() {
@@ -36,20 +56,11 @@ func (s *Server) anonymousWrites() error {
 }
 
 // unverifiedAddrs returns the TCP addresses beyond loopback that need no client certificate.
-func (s *Server) unverifiedAddrs() (addrs []netip.AddrPort) {
-	add := func(addr netip.AddrPort, secure bool) {
-		if ip := addr.Addr().Unmap(); addr.Port() != 0 && !ip.IsLoopback() && !(secure && verifiesClients(s.cfg.TLS)) {
-			addrs = append(addrs, netip.AddrPortFrom(ip, addr.Port()))
+func (api API) unverifiedAddrs() (addrs []netip.AddrPort) {
+	for _, l := range api.Listeners {
+		if ip := l.Addr.Addr().Unmap(); l.Addr.Port() != 0 && !ip.IsLoopback() && !(l.Secure && verifiesClients(api.TLS)) {
+			addrs = append(addrs, netip.AddrPortFrom(ip, l.Addr.Port()))
 		}
-	}
-	for i, addr := range s.Addrs() {
-		if tcp, ok := addr.(*net.TCPAddr); ok {
-			add(tcp.AddrPort(), i >= len(s.cfg.Addrs))
-		}
-	}
-	if o := s.cfg.Open; o.ToLAN() {
-		add(netip.AddrPortFrom(o.LANAddr, uint16(o.Port)), false)
-		add(netip.AddrPortFrom(o.LANAddr, uint16(o.TLSPort)), true)
 	}
 	return addrs
 }
@@ -65,27 +76,23 @@ func verifiesClients(c *tls.Config) bool {
 }
 
 // whyAnybodyWrites names what permits some write to a request without a token, or is "".
-func (s *Server) whyAnybodyWrites() string {
-	mode := s.cfg.Store.ACLMode()
+func (api API) whyAnybodyWrites() string {
+	mode := api.Store.ACLMode()
 	switch mode {
 	case berth.ACLOff:
 		return "ACLs are off"
 	case berth.ACLDryRun:
 		return "ACLs are in a dry run"
 	}
-	secret := ""
-	if s.cfg.Tokens != nil {
-		secret = s.cfg.Tokens.UserToken()
-	}
 	// Findings must not wait for the leader, so a token counts only once this agent has it.
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
-	switch rights, err := s.cfg.Store.Rights(ended, secret); {
+	switch rights, err := api.Store.Rights(ended, api.DefaultToken); {
 	case err != nil || !rights.AllowsAnyWrite():
 		return ""
 	case mode == berth.ACLAllow:
 		return "acl.default_policy is allow"
-	case secret != "":
+	case api.DefaultToken != "":
 		return "the agent's default token has write permissions"
 	}
 	return "the anonymous token has write permissions"
@@ -103,7 +110,7 @@ func readHostNetwork() hostNetwork {
 	n := hostNetwork{own: sockets.HostAddrs()}
 	interfaces, _ := net.Interfaces() // without them there are no bridges
 	for _, iface := range interfaces {
-		if engineBridge.MatchString(iface.Name) {
+		if sockets.IsEngineBridge(iface.Name) {
 			for _, p := range sockets.Prefixes(iface.Addrs()) {
 				n.bridges = append(n.bridges, p.Masked())
 			}
@@ -131,8 +138,8 @@ func (n hostNetwork) hasOthers(network netip.Prefix) bool {
 
 var loopback = netip.MustParsePrefix("127.0.0.0/8")
 
-// networkCache spares each call of Findings the listing of interfaces, of which a host has one for each container.
-type networkCache struct {
+// Detector remembers the interfaces, of which a host has one for each container. The zero value is ready.
+type Detector struct {
 	mu      sync.Mutex
 	network hostNetwork
 	read    time.Time
@@ -140,11 +147,11 @@ type networkCache struct {
 
 const networkMaxAge = 10 * time.Second
 
-func (c *networkCache) get() hostNetwork {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if time.Since(c.read) > networkMaxAge {
-		c.network, c.read = readHostNetwork(), time.Now()
+func (d *Detector) host() hostNetwork {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if time.Since(d.read) > networkMaxAge {
+		d.network, d.read = readHostNetwork(), time.Now()
 	}
-	return c.network
+	return d.network
 }
