@@ -10,6 +10,7 @@ import (
 	"berth/cmd/berth/internal/hostinit"
 	"berth/internal/client"
 	"berth/internal/datadir"
+	"berth/internal/host/sidecar"
 	"berth/internal/join/enroll"
 )
 
@@ -51,3 +52,7 @@ func (e *Env) AgentSockets() []string {
 	}
 	return append(sockets, hostinit.SocketLink)
 }
+
+// InPlainContainer reports whether the command runs in a container of berth's images whose agent is not set up like the
+// package's.
+func (e *Env) InPlainContainer() bool { return e.Image != nil && !sidecar.Runs(sidecar.Socket) }

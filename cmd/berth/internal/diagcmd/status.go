@@ -18,7 +18,6 @@ import (
 	"berth/cmd/berth/internal/inventory"
 	"berth/internal/client"
 	"berth/internal/host/hostdns"
-	"berth/internal/host/sidecar"
 	"berth/internal/problems"
 	"berth/internal/wire"
 )
@@ -198,7 +197,7 @@ func (o *overview) readResolver(e *cli.Env) {
 	var err error
 	if _, local := e.Agent.LocalPort(); !local {
 		err = errors.New("the agent is on another host")
-	} else if e.Image != nil && !sidecar.Runs(sidecar.Socket) {
+	} else if e.InPlainContainer() {
 		err = errors.New("this command runs in a container")
 	} else if o.Host.Resolver, err = new(hostdns.Host).Installation(); err == nil && e.Image != nil {
 		o.Host.Resolver.Notes = nil // a sidecar has the host's record, but not the files that it names

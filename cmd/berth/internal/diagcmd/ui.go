@@ -9,7 +9,6 @@ import (
 
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/client"
-	"berth/internal/host/sidecar"
 	"berth/internal/text/plain"
 )
 
@@ -56,7 +55,7 @@ func (c *uiCommand) Run(e *cli.Env, args []string) int {
 	e.Errorf("\n%s", c.describe(login, e.Agent.Token == ""))
 	local, err := url.Parse(login.Local)
 	switch {
-	case e.Image != nil && !sidecar.Runs(sidecar.Socket): // the agent's address may be a container's, where no sshd runs
+	case e.InPlainContainer(): // the agent's address may be a container's, where no sshd runs
 		e.Errorf("If your browser does not reach that address, use the host port where the agent's HTTP port " +
 			"is published; `docker ps` shows it.")
 	case err != nil || login.Local == "":

@@ -95,7 +95,7 @@ func (c *initCommand) Run(e *cli.Env, args []string) int {
 		// Any argument may be a token, or a piece of one.
 		return e.WrongUsage("Error: unexpected argument: write `berth init`, or `berth init -join TOKEN`")
 	}
-	if inOtherContainer(e) {
+	if e.InPlainContainer() {
 		return e.Errorf("Error: this command cannot restart this container's agent: start berth with %s, as "+
 			"docs/docker-only.md shows. Or, to join a cluster that exists, set %s.", sidecarFile, joinTokenVar)
 	}

@@ -46,7 +46,7 @@ func (c *recoverCommand) Run(e *cli.Env, args []string) int {
 	case len(args) == 1:
 		c.o.File = args[0]
 	}
-	if c.o.DataDir == "" && inOtherContainer(e) {
+	if c.o.DataDir == "" && e.InPlainContainer() {
 		c.o.DataDir = imageDataDir(e)
 	}
 	ctx, stop := catchSignals(e.Ctx)

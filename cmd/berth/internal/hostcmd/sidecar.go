@@ -74,9 +74,6 @@ func (*sidecarCommand) Run(e *cli.Env, args []string) int {
 	return 0
 }
 
-// inOtherContainer reports whether this command runs in a container whose agent is not set up like the package's.
-func inOtherContainer(e *cli.Env) bool { return e.Image != nil && !sidecar.Runs(sidecar.Socket) }
-
 // leaveToHost refuses a command that would take its container for the host.
 func leaveToHost(e *cli.Env) int {
 	return e.Errorf("Error: this container cannot see or change its host's resolver. Run on the host, as root\n\n  %s",
