@@ -168,7 +168,7 @@ func TestSidecar(t *testing.T) {
 	t.Log("a token of another cluster")
 	join := "BERTH_JOIN_TOKEN=%s docker compose up -d --wait"
 	client.Sh(fmt.Sprintf(join, server.Sh("berth join-token create -quiet")))
-	packaged.Sh("berth leave; rm -r /etc/berth/zz-init.yaml /var/lib/berth/*; systemctl restart berth")
+	packaged.Sh("berth leave; systemctl stop berth; rm -r /etc/berth/zz-init.yaml /var/lib/berth/*; systemctl restart berth")
 	join = fmt.Sprintf(join, l.ClientToken(packaged.Sh("berth init")))
 	client.Sh(join + "; docker compose logs berth | grep 'join token is of another cluster'")
 	client.Await(inSidecar + "members | grep 'host-1 .* alive'")
