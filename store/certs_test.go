@@ -283,8 +283,10 @@ func TestCertificates_Restore(t *testing.T) {
 		settles(t, func() error { return server.SnapshotRestore(t.Context(), bytes.NewReader(backup.Bytes())) })
 		stop()
 		edits.Wait()
-		_, err = client.Join([]string{server.IP}, false)
-		testutil.NoError(t, err)
+		settles(t, func() error { // the server takes the restored roster a moment after the restore has returned
+			_, err := client.Join([]string{server.IP}, false)
+			return err
+		})
 		settles(t, func() error { return client.RegisterOwn("web") })
 		if _, listed := server.HostTrust().Roster.Named("dc1", "n2"); listed {
 			t.Error("the restore of an older snapshot has undone a revocation")
