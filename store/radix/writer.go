@@ -108,3 +108,7 @@ func (n *node) add(i int, child *node) {
 }
 
 func (n *node) flip(first byte) { n.firsts[first/64] ^= 1 << (first % 64) }
+
+// Fork returns a Writer for copies of another Writer's trees, which it leaves as they are. Its Notify must not be called:
+// the watches are those of the originals.
+func Fork() Writer { return Writer{ended: 1 << 63} } // no other Writer gets to these rounds

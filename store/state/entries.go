@@ -27,7 +27,8 @@ type stale struct {
 type dirt map[slot]bool
 
 // inherit gives row the entries of its predecessor, unless there were more than half as many changes as entries.
-func (row *serviceRow) inherit(old *serviceRow, d dirt) {
+// The row of an overlay is not the next one, and so may not append to the shared array.
+func (row *serviceRow) inherit(old *serviceRow, d dirt, overlay bool) {
 	var from stale
 	if memo := old.entries.Load(); memo != nil {
 		from.entries = *memo
@@ -35,6 +36,9 @@ func (row *serviceRow) inherit(old *serviceRow, d dirt) {
 		from = *before
 	} else {
 		return
+	}
+	if overlay {
+		from.dirty = slices.Clip(from.dirty)
 	}
 	if (len(from.dirty)+len(d))*2 <= len(from.entries) {
 		row.before.Store(&stale{from.entries, slices.AppendSeq(from.dirty, maps.Keys(d))})

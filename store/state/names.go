@@ -16,6 +16,10 @@ import (
 type names struct {
 	mu sync.RWMutex
 	m  map[string][]*berth.ServiceInstance // by name in lower case
+
+	// An overlay has only the instances of some nodes, and finds the others in the store below.
+	below *names
+	nodes map[string]bool // in lower case
 }
 
 // update takes pairs of an old and a new row, nil for none. It returns the complete names that an instance got or lost.
@@ -67,6 +71,10 @@ func (n *names) Claimants(name string) []*berth.ServiceInstance {
 	n.mu.RLock()
 	rows := slices.Clone(n.m[fold(name)])
 	n.mu.RUnlock()
+	if n.below != nil {
+		overlaid := func(row *berth.ServiceInstance) bool { return n.nodes[fold(row.Node)] }
+		rows = append(rows, slices.DeleteFunc(n.below.Claimants(name), overlaid)...)
+	}
 	slices.SortFunc(rows, func(a, b *berth.ServiceInstance) int {
 		return cmp.Or(cmp.Compare(a.CreateIndex, b.CreateIndex), strings.Compare(a.Node, b.Node), strings.Compare(a.ID, b.ID))
 	})
@@ -93,6 +101,14 @@ func (n *names) Hosts() iter.Seq[string] {
 	var hosts []string
 	for name := range n.m {
 		if strings.HasSuffix(name, ".") {
+			hosts = append(hosts, name)
+		}
+	}
+	if n.below == nil {
+		return slices.Values(hosts)
+	}
+	for name := range n.below.Hosts() {
+		if n.m[name] == nil && len(n.Claimants(name)) > 0 { // nobody writes to an overlay, so the second RLock is safe
 			hosts = append(hosts, name)
 		}
 	}

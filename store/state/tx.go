@@ -36,7 +36,8 @@ type command struct {
 
 // rows stores and removes single rows, and raises the indexes that depend on them.
 type rows struct {
-	db *tables
+	db      *tables
+	overlay bool // see Store.Overlay
 
 	g        globals
 	gDirty   bool
@@ -197,7 +198,7 @@ func (t *rows) writeServiceRow(name string, touched *touchedService) {
 	}
 	row := &serviceRow{key: name, Index: touched.index, instances: touched.instances}
 	if old != nil {
-		row.inherit(old, touched.dirty)
+		row.inherit(old, touched.dirty, t.overlay)
 		if !touched.tags {
 			row.tags.Store(old.tags.Load())
 		}
