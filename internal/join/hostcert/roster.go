@@ -110,7 +110,7 @@ func find(hosts []Host, is func(Host) bool) (Host, bool) {
 	return Host{}, false
 }
 
-// ForClient returns what a client needs to verify servers and to gossip.
+// ForClient returns what a client needs to verify servers, to refuse revoked clients, and to gossip.
 func (r *Roster) ForClient() *Roster {
 	ofServers := func(all []Host) (some []Host) {
 		for _, h := range all {
@@ -120,10 +120,16 @@ func (r *Roster) ForClient() *Roster {
 		}
 		return some
 	}
+	revoked := ofServers(r.Revoked)
+	for _, h := range r.Revoked {
+		if !h.WasServer { // without its name, or Removed would hold for a successor, whom this roster does not list
+			revoked = append(revoked, Host{Key: h.Key})
+		}
+	}
 	return &Roster{
 		ID: r.ID, Serial: r.ClientSerial, ClientSerial: r.ClientSerial, Absorbed: r.Absorbed,
 		Converting: r.Converting, Primary: r.Primary, Authorities: r.Authorities, Endorsements: r.Endorsements,
-		GossipKeys: r.GossipKeys, Hosts: ofServers(r.Hosts), Revoked: ofServers(r.Revoked),
+		GossipKeys: r.GossipKeys, Hosts: ofServers(r.Hosts), Revoked: revoked,
 	}
 }
 

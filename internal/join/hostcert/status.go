@@ -48,7 +48,9 @@ func (r *Roster) Status() Status {
 		out.Stage = StageConverting
 	}
 	for i, h := range slices.Concat(r.Hosts, r.Revoked) {
-		out.Hosts = append(out.Hosts, Listed{h.Node, h.Datacenter, h.Role(), h.Key, i >= len(r.Hosts)})
+		if h.Node != "" { // see ForClient
+			out.Hosts = append(out.Hosts, Listed{h.Node, h.Datacenter, h.Role(), h.Key, i >= len(r.Hosts)})
+		}
 	}
 	slices.SortStableFunc(out.Hosts, func(a, b Listed) int {
 		return cmp.Or(cmp.Compare(a.Datacenter, b.Datacenter), cmp.Compare(a.Node, b.Node))

@@ -88,8 +88,8 @@ func catchUp(r, ofClient *hostcert.Roster, gossipKey string) error {
 		return nil
 	}
 	for _, h := range ofClient.Revoked {
-		if _, listed := r.WithKey(h.Key); listed {
-			r.Revoke(h.Datacenter, h.Node)
+		if entry, listed := r.WithKey(h.Key); listed {
+			r.Revoke(entry.Datacenter, entry.Node)
 		}
 	}
 	r.Exposed = true
