@@ -46,7 +46,7 @@ func randomInstance(r *rand.Rand, dc string, i, size int) *berth.HealthEntry {
 // chosenFor asks package choice alone. It returns addresses, or for SRV ports, and counts the verdicts.
 func chosenFor(s choice.Situation, tag, typ string, seen map[choice.Verdict]int) (data []string, limit int) {
 	entries, rules, node := s.Entries, s.Rules, "n1"
-	if site := s.Site(); site != nil {
+	if site := s.Site(); site != nil && !losesTag(s, site, tag) {
 		entries, rules, node = site.Entries, rules.Remote(), ""
 	}
 	policy := choice.PolicyOf(entries...)
@@ -55,6 +55,7 @@ func chosenFor(s choice.Situation, tag, typ string, seen map[choice.Verdict]int)
 	for _, e := range entries {
 		c := choice.NewCandidate(e, rules.Health(e), node, berth.Way{})
 		c.Address = typ != "SRV" && netip.MustParseAddr(e.Service.Address).Is4() == (typ == "A")
+		c.Suspect = rules.Suspect.Has(e.Node.Name)
 		list = append(list, c)
 	}
 	for i, verdict := range choice.Choose(list, policy) {
@@ -108,8 +109,9 @@ func TestChoice_CachedAndPooledResponsesAgreeWithIt(t *testing.T) {
 				switch r.IntN(8) {
 				case 0:
 					failed := []string{"n2", "n3"}[:r.IntN(3)]
-					s.SetFailedHosts(failed)
-					now.Rules.Failed = choice.NewHosts(failed)
+					suspect := []string{"n3", "n2"}[:r.IntN(3)]
+					s.SetHosts(failed, suspect)
+					now.Rules.Failed, now.Rules.Suspect = choice.NewHosts(failed), choice.NewHosts(suspect)
 				case 1:
 					s.failOver([]map[string][]string{nil, {"web": {"dc2"}}}[r.IntN(2)])
 				case 2:

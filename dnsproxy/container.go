@@ -121,7 +121,7 @@ func (s *Server) Hidden(name string) string {
 // unless their labels say otherwise. If none has it, other services' instances say that the name leads to the service.
 func (b *build) fromHost(v View, name, service, tag string, srv srvService) plan {
 	service = strings.ToLower(service)
-	entries, pending := b.failOver(service, v.Service(service))
+	entries, pending := b.failOver(service, tag, v.Service(service))
 	if pending != nil {
 		return plan{pending: pending, build: b.clone()}
 	}

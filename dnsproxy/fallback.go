@@ -2,6 +2,7 @@ package dnsproxy
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,12 +11,17 @@ import (
 	"berth/internal/choice"
 )
 
-// SetFailedHosts names the hosts that have failed while no leader can write that into the catalog. Their
-// instances are returned only if a name has no others. Each call makes all stored responses stale.
-func (s *Server) SetFailedHosts(nodes []string) {
-	s.zones.failed.Store(choice.NewHosts(nodes))
+// SetHosts names the hosts that do not respond, whatever the catalog says. The instances of failed ones are returned only
+// if a name has no others. Those of suspect ones are omitted only while the name has another regular instance. Each call
+// makes all stored responses stale.
+func (s *Server) SetHosts(failed, suspect []string) {
+	s.zones.failed.Store(choice.NewHosts(failed))
+	s.zones.suspect.Store(choice.NewHosts(suspect))
 	s.zones.versions.changed([]berth.Change{{All: true}})
 }
+
+// SetFailedHosts is SetHosts without suspect ones.
+func (s *Server) SetFailedHosts(nodes []string) { s.SetHosts(nodes, nil) }
 
 // Situation returns all that decides about the responses for a service with these local instances. If the service needs
 // its failover datacenters, it waits for them as a query would, or until ctx ends.
@@ -42,7 +48,7 @@ func (b *build) rules() choice.Rules {
 		r.Now = b.now()
 	}
 	if b.zones != nil && strings.EqualFold(b.dc, b.set.dc) {
-		r.Failed = b.zones.failed.Load()
+		r.Failed, r.Suspect = b.zones.failed.Load(), b.zones.suspect.Load()
 	}
 	return r
 }
@@ -68,14 +74,16 @@ func (b *build) situation(list []*standby, local []*berth.HealthEntry) (s choice
 				pending = r
 			}
 		}
-		s.Standbys = append(s.Standbys, remote.last())
+		last := remote.last()
+		last.Dead = !last.Reachable && (last.Unusable-b.zones.view().Lag()).Abs() > standbyNotice
+		s.Standbys = append(s.Standbys, last)
 	}
 	return s, pending
 }
 
 // failOver returns the instances that a name without a datacenter leads to, and moves b to their datacenter. With
 // pending, the query has to wait for that and be planned again.
-func (b *build) failOver(name string, local []*berth.HealthEntry) (_ []*berth.HealthEntry, pending *refresh) {
+func (b *build) failOver(name, tag string, local []*berth.HealthEntry) (_ []*berth.HealthEntry, pending *refresh) {
 	if len(local) > 0 && local[0].Service != nil { // the name may be an alias
 		name = strings.ToLower(local[0].Service.Name)
 	}
@@ -88,11 +96,22 @@ func (b *build) failOver(name string, local []*berth.HealthEntry) (_ []*berth.He
 	}
 	b.brief = true
 	situation, pending := b.situation(list, local)
-	if site := situation.Site(); site != nil {
+	if site := situation.Site(); site != nil && !losesTag(situation, site, tag) {
 		b.moveTo(site.Datacenter)
 		return site.Entries, pending
 	}
 	return local, pending
+}
+
+// losesTag reports whether a name with this tag would have an instance here, and none in the other datacenter.
+func losesTag(s choice.Situation, site *choice.Standby, tag string) bool {
+	usable := func(rules choice.Rules, entries []*berth.HealthEntry) bool {
+		policy := choice.PolicyOf(entries...)
+		return anyTagged(slices.DeleteFunc(slices.Clone(entries), func(e *berth.HealthEntry) bool {
+			return !hasTags(e) || !policy.Allows(rules.Health(e))
+		}), tag)
+	}
+	return tag != "" && usable(s.Rules, s.Entries) && !usable(s.Rules.Remote(), site.Entries)
 }
 
 // settle returns a plan for q that waits for no refresh. It blocks.

@@ -313,3 +313,41 @@ func TestFailover_MeasuresHowLongADatacenterIsUnusable(t *testing.T) {
 		testutil.Equal(t, minutesAfter(standbyIdle+remoteWait+5*time.Minute), 5)
 	})
 }
+
+func TestFailover_NeverMakesANameWorse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSites(t, holding(time.Hour))
+		s.run("dc2", isUp)
+		s.failOver(map[string][]string{"web": {"dc2"}})
+		s.run("dc1", func(e *berth.HealthEntry) { failing("http", berth.OutputTimedOut, 0)(e); tags("primary")(e) })
+		s.want("10.2.0.1", webName)
+		s.want("10.1.0.1", "primary."+webName) // dc2 has none
+
+		s.silence("dc2")
+		time.Sleep(10 * time.Second)
+		s.want("10.1.0.1", webName)
+
+		s.run("dc1", nil, isUp)
+		s.SetFailedHosts([]string{"n2"})
+		s.want("10.2.0.1", webName) // only the way there may have failed
+		time.Sleep(2 * time.Minute)
+		s.want("10.1.0.2", webName)
+
+		s.run("dc1", isDown)
+		s.want("10.2.0.1", webName) // it is better than nothing
+	})
+}
+
+func TestSuspectHost_CausesNoFailover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSites(t)
+		s.run("dc2", isUp)
+		s.failOver(map[string][]string{"web": {"dc2"}})
+		s.SetHosts(nil, []string{"N2"})
+		s.run("dc1", nil, isUp, isUp)
+		s.want("10.1.0.3", append(ordinaryNames, "near.query.consul")...)
+		s.want("10.1.0.2", "web-2.container.consul")
+		s.run("dc1", nil, isUp, isDown)
+		s.want("10.1.0.2", ordinaryNames...)
+	})
+}

@@ -100,6 +100,7 @@ func (b *build) candidate(e *berth.HealthEntry, rules choice.Rules) (instance, b
 	}
 	in, ok := b.instance(e)
 	in.class = choice.NewCandidate(e, health, b.asker.Node, in.way)
+	in.class.Suspect = rules.Suspect.Has(e.Node.Name)
 	var room [2]recordKey
 	in.class.Address = b.qtype != dns.TypeSRV && len(b.recordKeys(room[:0], in)) > 0
 	return in, ok

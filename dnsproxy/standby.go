@@ -22,6 +22,8 @@ const (
 	standbyIdle  = 30 * time.Second // pause between requests while no query needs the datacenter
 	standbyBusy  = time.Second      // the same for remoteInUse after such a query, and after the first failure
 	standbyDelay = time.Second      // the longest that a query waits before it takes the last known instances
+
+	standbyNotice = standbyIdle + 5*remoteWait // within which an agent finds that it has lost a datacenter
 )
 
 // standbys follows the services of Config.Failovers in their other datacenters. Unlike remotes, whose names clients

@@ -24,7 +24,8 @@ type zones struct {
 	versions  versions
 	remotes   remotes
 	standbys  standbys
-	failed    atomic.Pointer[choice.Hosts] // see Server.SetFailedHosts
+	failed    atomic.Pointer[choice.Hosts] // see Server.SetHosts
+	suspect   atomic.Pointer[choice.Hosts] // likewise
 	forwarder *forward.Forwarder           // for the targets of aliases
 	hosts     hostZones
 	pools     pools
@@ -181,7 +182,7 @@ func (z *zones) catalog(b *build, labels []string) plan {
 	}
 	if n.kind == kindService && n.dc == "" {
 		var pending *refresh
-		if r.instances, pending = b.failOver(n.name, r.instances); pending != nil {
+		if r.instances, pending = b.failOver(n.name, n.tag, r.instances); pending != nil {
 			return plan{pending: pending, build: b.clone()}
 		}
 	}

@@ -14,6 +14,7 @@ import (
 type Candidate struct {
 	Service    string // in lower case: a container's name leads to all of its services
 	Health     Health
+	Suspect    bool // its host may have failed. It keeps backups waiting, and yields only to an equal.
 	Backup     bool
 	Local      bool      // on the client's host
 	ZeroWeight bool      // it asks for no traffic
@@ -21,7 +22,7 @@ type Candidate struct {
 	Way        berth.Way // without its address
 }
 
-// NewCandidate describes an instance to a client on the host node. The caller sets Address.
+// NewCandidate describes an instance to a client on the host node. The caller sets Suspect and Address.
 func NewCandidate(e *berth.HealthEntry, health Health, node string, way berth.Way) Candidate {
 	way.ServiceAddress = berth.ServiceAddress{}
 	return Candidate{
@@ -55,6 +56,7 @@ const (
 	Unreachable         // the client cannot use its address, and can use another
 	OtherHost           // the service prefers the client's host, which has an instance
 	NoWeight            // its weight is 0, which only an SRV record can tell
+	Suspected           // its host may have failed, and a regular instance can take its place
 )
 
 // Choose returns a verdict for each instance that a name leads to. Policy.Limit is left to each response, which draws
@@ -77,6 +79,7 @@ func Choose(list []Candidate, policy Policy) []Verdict {
 	if s.has(func(c Candidate) bool { return c.Address && !c.ZeroWeight }) {
 		s.drop(NoWeight, func(c Candidate) bool { return c.Address && c.ZeroWeight })
 	}
+	s.dropSuspects() // last, so that what remains is known to serve this client
 	return s.verdicts
 }
 
@@ -122,6 +125,23 @@ func (s sieve) dropBackups() {
 		best, ok := regular[c.Service]
 		return c.Backup && ok && best <= c.Health
 	})
+}
+
+func (s sieve) dropSuspects() {
+	if !s.has(func(c Candidate) bool { return c.Suspect }) {
+		return
+	}
+	type role struct {
+		service string
+		address bool
+	}
+	covered := map[role]bool{}
+	for _, c := range s.each {
+		if c.Health == Healthy && !c.Suspect && !c.Backup && !c.ZeroWeight {
+			covered[role{c.Service, c.Address}] = true
+		}
+	}
+	s.drop(Suspected, func(c Candidate) bool { return c.Suspect && covered[role{c.Service, c.Address}] })
 }
 
 func (s sieve) dropUnreachable() {

@@ -13,7 +13,7 @@ import (
 func candidates(text string) (list []Candidate) {
 	for words := range strings.SplitSeq(text, ",") {
 		is := func(word string) bool { return slices.Contains(strings.Fields(words), word) }
-		c := Candidate{Backup: is("backup"), Local: is("local"), ZeroWeight: is("zero"), Address: !is("srv")}
+		c := Candidate{Suspect: is("suspect"), Backup: is("backup"), Local: is("local"), ZeroWeight: is("zero"), Address: !is("srv")}
 		c.Way.Blocked = is("blocked")
 		for word, health := range map[string]Health{"failed": HostFailed, "held": Held, "down": Unhealthy} {
 			if is(word) {
@@ -49,6 +49,17 @@ func TestChoose(t *testing.T) {
 			"up, other backup":      {Chosen, Chosen},
 			"zero, up":              {NoWeight, Chosen},
 			"zero srv, srv":         {Chosen, Chosen},
+
+			"suspect, up":            {Suspected, Chosen},
+			"suspect, suspect":       {Chosen, Chosen},
+			"suspect, backup":        {Chosen, StandsBy},
+			"suspect, failed, held":  {Chosen, LessHealthy, LessHealthy},
+			"suspect, zero":          {Chosen, NoWeight},
+			"suspect, blocked":       {Chosen, Unreachable},
+			"suspect, withheld":      {Chosen, Withheld},
+			"suspect, other":         {Chosen, Chosen},
+			"suspect, srv":           {Chosen, Chosen}, // the other has no address of this family
+			"suspect backup, backup": {Chosen, Chosen},
 		},
 		{PreferHost: true}: {
 			"local, up":                  {Chosen, OtherHost},

@@ -14,7 +14,7 @@ type Health uint8
 // The values of Health.
 const (
 	Healthy    Health = iota
-	HostFailed        // its checks passed, but its host has failed, and no leader can record that
+	HostFailed        // its checks passed, but its host has failed, which the catalog does not say
 	Held              // it went silent or was asked to stop a short while ago, and may still serve
 	Unhealthy
 )
@@ -22,7 +22,8 @@ const (
 // Rules are what an agent adds to the catalog's checks.
 type Rules struct {
 	OnlyPassing bool
-	Failed      *Hosts        // nil once a leader has recorded them in the catalog
+	Failed      *Hosts        // they do not respond, whatever the catalog says
+	Suspect     *Hosts        // they have only just stopped responding; see Candidate.Suspect
 	Hold        time.Duration // dns_config.hold_last_healthy
 	Now         time.Time     // on the leader's clock, which dates checks; only Hold needs it
 }
@@ -85,7 +86,7 @@ func (r Rules) CountHealthy(entries []*berth.HealthEntry) (n int) {
 
 // Remote returns the rules for another datacenter, whose nodes are other hosts even if they have the same names.
 func (r Rules) Remote() Rules {
-	r.Failed = nil
+	r.Failed, r.Suspect = nil, nil
 	return r
 }
 

@@ -1,6 +1,7 @@
 package choice
 
 import (
+	"slices"
 	"time"
 
 	"berth"
@@ -12,6 +13,7 @@ type Standby struct {
 	Entries    []*berth.HealthEntry // as last seen
 	Reachable  bool                 // the last request succeeded
 	Refused    bool                 // it failed because the datacenter does not know the agent's token for DNS
+	Dead       bool                 // its silence did not begin with the loss of this agent's own servers
 	Unusable   time.Duration        // for how long all requests have failed or found no healthy instance
 }
 
@@ -26,17 +28,25 @@ type Situation struct {
 // tag: a service fails over as a whole, so that the list of problems can tell.
 //
 // The last known instances of an unreachable datacenter count if no other has any, because the way to its servers can
-// fail while its instances serve.
+// fail while its instances serve. But they displace no held instance, and those of a dead datacenter none at all.
 func (s Situation) Site() *Standby {
 	if len(s.Standbys) == 0 || s.Rules.AnyHealthy(s.Entries) {
 		return nil
 	}
 	for _, reachable := range []bool{true, false} {
 		for i, standby := range s.Standbys {
-			if standby.Reachable == reachable && s.Rules.Remote().AnyHealthy(standby.Entries) {
+			if standby.Reachable == reachable && s.Rules.Remote().AnyHealthy(standby.Entries) &&
+				(reachable || !s.has(Held) && !(standby.Dead && s.has(HostFailed))) {
 				return &s.Standbys[i]
 			}
 		}
 	}
 	return nil
+}
+
+// has reports whether this datacenter has an instance in that state, and may return it.
+func (s Situation) has(h Health) bool {
+	return PolicyOf(s.Entries...).Allows(h) && slices.ContainsFunc(s.Entries, func(e *berth.HealthEntry) bool {
+		return e.Node != nil && e.Service != nil && s.Rules.Health(e) == h
+	})
 }

@@ -25,7 +25,7 @@ func (s *service) choose(networks string, srv bool) []target {
 	for i, e := range s.candidates {
 		targets[i] = s.target(networks, e, srv)
 		classes[i] = choice.NewCandidate(e, s.Rules.Health(e), s.Node, targets[i].Way)
-		classes[i].Address = !srv
+		classes[i].Address, classes[i].Suspect = !srv, s.Rules.Suspect.Has(e.Node.Name)
 	}
 	for i, verdict := range choice.Choose(classes, s.policy) {
 		targets[i].verdict = verdict
@@ -52,8 +52,8 @@ func (s *service) reasons(v *view) (texts []string) {
 	add(having(v.a, choice.Held), "Nothing is healthy, so DNS holds %s for a while (dns_config.hold_last_healthy).")
 	add(having(v.a, choice.HostFailed), "Nothing else is left, so DNS returns %s, although the host does not answer.")
 	add(judged(v.all, choice.StandsBy), "DNS omits %s: backups wait until no regular instance is healthy (dns_backup).")
-	add(having(judged(v.all, choice.LessHealthy), choice.HostFailed),
-		"DNS omits %s: the host does not answer, and there is no leader to record that.")
+	add(append(having(judged(v.all, choice.LessHealthy), choice.HostFailed), judged(v.all, choice.Suspected)...),
+		"DNS omits %s: the host does not answer this agent.")
 	add(judged(v.all, choice.OtherHost), "DNS omits %s: this host has a healthy instance of its own (dns_prefer).")
 	add(judged(v.all, choice.NoWeight), "A records omit %s: the weight is 0.")
 	if s.policy.PreferHost {

@@ -48,7 +48,7 @@ func (s *service) instance(e *berth.HealthEntry, host *view, advice Client) Inst
 		}
 	}
 	given := slices.ContainsFunc(host.srv, func(t target) bool { return t.entry == e })
-	if s.Rules.Health(e) == choice.HostFailed {
+	if health := s.Rules.Health(e); health == choice.HostFailed || health == choice.Healthy && s.Rules.Suspect.Has(e.Node.Name) {
 		in.Status, in.Unhealthy = berth.StatusCritical, "its host does not answer"
 	}
 	if s.lastKnown() && s.Rules.Health(e) == choice.Healthy {
