@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"slices"
 	"syscall"
 	"time"
 
@@ -87,7 +88,8 @@ func (p *Process) handshake(ctx context.Context, to netip.AddrPort) (*conn, erro
 	switch {
 	case p.dead:
 		return nil, net.ErrClosed
-	case n.lost(p.ip, to.Addr()), n.lost(to.Addr(), p.ip):
+	case n.lost(p.ip, to.Addr()), n.lost(to.Addr(), p.ip),
+		slices.ContainsFunc(n.faults[route{p.ip, to.Addr()}], func(l *Link) bool { return l.NoConnect }):
 		return nil, nil
 	case l == nil:
 		return nil, syscall.ECONNREFUSED

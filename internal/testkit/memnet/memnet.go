@@ -9,6 +9,7 @@ package memnet
 import (
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 )
@@ -21,6 +22,8 @@ type Link struct {
 	Loss   float64       // share of lost packets; 1 cuts the link
 	Delay  time.Duration // added to Latency
 	Jitter time.Duration // each packet takes up to this much longer
+
+	NoConnect bool // no connection begins in this direction, as behind a stateful firewall
 }
 
 // Cut is a link that carries nothing.
@@ -55,6 +58,14 @@ func (n *Net) Impair(from, to netip.Addr, fault Link) (mend func()) {
 	r := route{from, to}
 	n.faults[r] = append(n.faults[r], &fault)
 	return n.locked(func() { fault = Link{} })
+}
+
+// Healthy reports whether one direction of a link has no fault.
+func (n *Net) Healthy(from, to string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	faults := n.faults[route{netip.MustParseAddr(from), netip.MustParseAddr(to)}]
+	return !slices.ContainsFunc(faults, func(l *Link) bool { return *l != Link{} })
 }
 
 // Heal mends all links.
