@@ -269,6 +269,10 @@ type QueryOptions struct {
 	// changes of names and tags. Set it when the caller selects services by their instances. NodeMeta
 	// has the same effect.
 	Instances bool
+
+	// Live reads what the agent's DNS has, which includes what hosts have told it without a leader. The read does not
+	// wait, and its index is 1.
+	Live bool
 }
 
 // QueryMeta describes the result of a read.

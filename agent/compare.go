@@ -56,7 +56,17 @@ func (s *syncer) compareServices(d *dirtySet, remote []*berth.ServiceInstance) (
 
 // isAwaited tells whether a service from the last run belongs to a source that has not called Replace since.
 func (h *host) isAwaited(r *berth.ServiceInstance) bool {
-	name := r.Meta[berth.MetaSource]
+	return h.awaits(r.Meta[berth.MetaSource])
+}
+
+// Awaits reports whether a source has not called Replace yet, so that the catalog keeps its services of the last run.
+func (a *Agent) Awaits(source string) bool {
+	a.host.mu.Lock()
+	defer a.host.mu.Unlock()
+	return a.host.awaits(source)
+}
+
+func (h *host) awaits(name string) bool {
 	if name == "" || !(slices.Contains(h.cfg.Sources, name) || time.Now().Before(h.waitEnd)) {
 		return false
 	}

@@ -259,7 +259,7 @@ func (d *daemon) openDNS() (err error) {
 	dns := dnsConfig(d.cfg, d.part("dns"))
 	d.view = dnsview.New(dnsview.Config{
 		Logger: d.part("dns"), Node: d.cfg.Node.Name, Datacenter: d.cfg.Node.Datacenter, Policy: d.cfg.ACL.DNS,
-		Store: d.store, Agent: d.agent, Docker: d.docker, Tokens: d.tokens,
+		Store: d.store, Tokens: d.tokens,
 		AsAgent: d.api.OwnHandler(), AsUser: d.api.InternalHandler(),
 	})
 	dns.View, dns.Remote, dns.Networks = d.view.Readable, d.view.Remote(), d.docker.Networks
@@ -268,7 +268,7 @@ func (d *daemon) openDNS() (err error) {
 	if d.dns, err = d.listenDNS(dns); err != nil {
 		return dnsFailure(err)
 	}
-	d.view.Attach(d.dns, d.cfg.Node.DataDir)
+	d.view.Attach(d.dns)
 	d.store.OnChange(d.dns.CatalogChanged)
 	return nil
 }
@@ -279,7 +279,9 @@ func (d *daemon) openAgent() (err error) {
 	if c.CheckTLS, err = tlsconfig.ForChecks(d.cfg); err != nil {
 		return err
 	}
-	d.agent, err = agent.New(c)
+	if d.agent, err = agent.New(c); err == nil {
+		store.LiveOf(d.store).SpeakFor(d.agent)
+	}
 	return err
 }
 
@@ -338,14 +340,13 @@ func (d *daemon) parts() []lifecycle.Part {
 	parts := []lifecycle.Part{
 		{Name: "dns", Run: d.runDNS, Limit: 5 * time.Second},
 		{Name: "dns rights", Run: d.view.FollowToken, Limit: time.Second},
+		{Name: "live view", Run: d.view.FollowLive, Limit: time.Second},
 		{Name: "store", Run: d.store.Run, Limit: 12 * time.Second},
 		{Name: "agent", Run: d.agent.Run, Limit: 5 * time.Second},
 		{Name: "deregistrations", Run: d.gone.Run, Limit: 3 * time.Second},
 		{Name: "cli socket", Run: d.serveCLI, Limit: 2 * time.Second},
 		{Name: "http", Run: d.api.Run, Limit: 6 * time.Second},
 		{Name: "watches", Run: d.watches.Run, Limit: 3 * time.Second},
-		{Name: "local instances", Run: d.view.FollowInstances, Limit: time.Second},
-		{Name: "failed hosts", Run: d.view.FollowFailedHosts, Limit: time.Second},
 		{Name: "state gauges", Run: d.metrics.Run, Limit: 3 * time.Second},
 		{Name: "host report", Run: d.reporter.run, Limit: 3 * time.Second},
 		{Name: "report pushes", Run: store.ReportPusher(d.store, d.reporter.report, d.agent.Watch).Run, Limit: time.Second},
@@ -544,7 +545,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	c.Leave, c.Remover = d.leaveAndWait, store.NewRemover(d.store)
 	c.Failovers = failoverSource{store.NewQueries(d.store), d}
 	c.ReadIndex, c.Backup = d.store.ReadIndex, d.backupStatus
-	c.Monitor = d.monitor
+	c.Monitor, c.Live = d.monitor, store.LiveOf(d.store)
 	c.Lookups = d.lookups
 	c.Findings = func() []problems.Finding { return append(d.reporter.Findings(), d.store.ClusterFindings()...) }
 	return c

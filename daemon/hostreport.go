@@ -13,6 +13,7 @@ import (
 	"berth/internal/datadir/disk"
 	"berth/internal/host/hostdns"
 	"berth/internal/problems"
+	"berth/store"
 )
 
 // hostReporter collects what only this agent knows.
@@ -76,6 +77,8 @@ func (h *hostReporter) diskFindings() (list []problems.Finding) {
 func (h *hostReporter) report() *problems.Report {
 	node, r := h.cfg.Node.Name, &problems.Report{NoUDP: h.store.FailedUDPProbes()}
 	r.Add(node, h.Findings())
+	hosts, _ := store.LiveOf(h.store).Hosts()
+	r.Unreachable = hosts.Unreachable
 	if h.docker != nil {
 		r.Crashes, r.Bridges = h.docker.Crashes(), h.docker.Bridges()
 		r.AddContainers(node, h.explainer().Explain(""), h.agent.Overdue)

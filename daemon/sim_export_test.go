@@ -25,6 +25,7 @@ type Simulated struct {
 	API     http.Handler
 	Signals chan os.Signal
 	d       *daemon
+	answers chan struct{} // closed when DNS would read its sockets
 }
 
 // OpenSimulated needs a configuration without listeners for HTTP and DNS.
@@ -36,7 +37,7 @@ func OpenSimulated(ctx context.Context, cfg *options.Config, log *slog.Logger) (
 		return nil, err
 	}
 	d.dns.CatalogChanged([]berth.Change{{All: true}}) // as its Run does
-	return &Simulated{d.store, d.api.Handler(), make(chan os.Signal, 1), d}, nil
+	return &Simulated{d.store, d.api.Handler(), make(chan os.Signal, 1), d, make(chan struct{})}, nil
 }
 
 // Run takes one signal at most.
@@ -47,6 +48,7 @@ func (s *Simulated) Run(ctx context.Context) error {
 			parts[i].Run = func(ctx context.Context) error { <-ctx.Done(); return nil }
 		}
 	}
+	go func() { s.d.awaitCatalog(ctx); close(s.answers) }()
 	return s.d.run(ctx, parts, func(ctx context.Context) func() {
 		go func() {
 			select {
@@ -62,7 +64,7 @@ func (s *Simulated) Run(ctx context.Context) error {
 // Resolve waits for the stored catalog, as a query in the socket does.
 func (s *Simulated) Resolve(ctx context.Context, name string) (berth.Resolution, error) {
 	select {
-	case <-s.d.view.Known():
+	case <-s.answers:
 	case <-time.After(catalogWait):
 	}
 	return s.d.dns.Resolve(ctx, name, "A")

@@ -36,6 +36,7 @@ type host struct {
 	ip, dir  string
 	settings settings
 	token    string
+	paused   time.Time // see disturb
 
 	current atomic.Pointer[daemon.Simulated]
 	abandon func()     // nil: the agent does not run

@@ -75,7 +75,7 @@ func (h *handlers) agentControlEndpoints() []endpoint {
 // discoveryRead completes an endpoint that reads services, nodes or checks.
 func (h *handlers) discoveryRead(p endpoint) endpoint {
 	p.methods, p.place, p.prepare = "GET", web.OnRead, h.locator.ResolveNear
-	p.effective, p.discovery = true, true
+	p.effective, p.discovery, p.live = true, true, true
 	return p
 }
 
@@ -114,7 +114,7 @@ func (h *handlers) healthEndpoints() []endpoint {
 		{path: "/v1/health/problems", methods: "GET", place: web.OnLeaderOrAgent, need: needs(web.InAnswer, acl.Service, acl.Read), handle: h.status.Problems,
 			also: "/v1/health/state/,/v1/health/service/,/v1/agent/explain"},
 		{path: "/v1/health/undrained/", methods: "GET", place: web.OnServer, need: needs(web.InPath, acl.Service, acl.Read),
-			handle: h.diag.Undrained, name: "service name", also: "/v1/health/service/"},
+			handle: h.diag.Undrained, live: true, name: "service name", also: "/v1/health/service/"},
 		{path: "/v1/health/problem/", methods: "DELETE", place: web.OnLeaderOrAgent, need: needs(web.InHandler, acl.Service, acl.Write), handle: h.status.DismissProblem, name: "problem ID"},
 	}
 }

@@ -32,6 +32,9 @@ func (c *request) route() berth.Route {
 // forwarded asks the store where the request must run. It returns true when another agent has
 // answered it.
 func (c *request) forwarded(route berth.Route) bool {
+	if c.Opts.Live {
+		return false
+	}
 	switch c.row.place {
 	case web.OnAgent:
 		return false

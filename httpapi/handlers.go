@@ -79,7 +79,7 @@ func (s *Server) newHandlers() *handlers {
 		diag: diagapi.New(diagapi.Config{Logger: cfg.Logger, Store: cfg.Store, NodeName: self.NodeName,
 			DNSDomain: cfg.DNSDomain, Internal: s.InternalHandler(), Explainer: cfg.Explainer, Bridges: cfg.Bridges,
 			Projects: cfg.Projects, Resolve: cfg.Resolve, Situation: cfg.Situation, Lookups: cfg.Lookups,
-			DNSListeners: cfg.DNSListeners}),
+			DNSListeners: cfg.DNSListeners, Live: cfg.Live}),
 		telemetry: telemetryapi.New(telemetryapi.Config{Metrics: cfg.Metrics, Gatherer: cfg.Gatherer, Logs: cfg.Logs}),
 		login: loginapi.New(loginapi.Config{Logger: cfg.Logger, NodeName: self.NodeName, UI: cfg.UI != nil,
 			BuiltInUI: builtInUI, Addresses: s.uiAddresses, AllowsReader: s.allowsReader}),
@@ -91,6 +91,7 @@ func (s *Server) newShared() *web.Shared {
 	cfg := &s.cfg
 	return web.NewShared(web.Config{Logger: cfg.Logger, Store: cfg.Store, Tokens: cfg.Tokens, Certificates: cfg.Certificates,
 		NodeName: cfg.Self.NodeName, Datacenter: cfg.Self.Datacenter, Stopping: s.stopping,
+		Exchanging: func() bool { return cfg.Live != nil && cfg.Live.Exchanging() },
 		Authorizer: authorizerFunc(cfg.Authorizer), Pretty: cfg.Dev, NoCache: cfg.NoCache,
 		DefaultQueryTime: cfg.DefaultQueryTime, MaxQueryTime: cfg.MaxQueryTime, DiscoveryMaxStale: cfg.DiscoveryMaxStale,
 		MaxBodyBytes: cfg.Limits.MaxBodyBytes, KVMaxValueSize: cfg.Limits.KVMaxValueSize,

@@ -19,6 +19,7 @@ import (
 
 	"berth"
 	"berth/httpapi/internal/connlimit"
+	"berth/httpapi/internal/diagapi"
 	"berth/httpapi/internal/exposure"
 	"berth/httpapi/internal/web"
 	"berth/internal/choice"
@@ -75,6 +76,8 @@ type Config struct {
 	DNSListeners func() (addrs []string, hostResolver bool)
 	// Situation returns what DNS chooses a service's instances from; nil: the catalog alone.
 	Situation func(ctx context.Context, service string) choice.Situation
+	// Live serves the parameter live; nil: it has no effect.
+	Live diagapi.Live
 
 	Dev               bool              // indent all JSON
 	BlockEndpoints    []string          `key:"http_config.block_endpoints" doc:"path prefixes that return 403, as do endpoints with the same data (docs/http-api.md)"`

@@ -31,6 +31,7 @@ type endpoint struct {
 	tenancy   web.Tenancy
 	effective bool // the answer has the header X-Consul-Effective-Consistency
 	discovery bool // discovery_max_stale applies
+	live      bool // ?live applies
 	cacheable bool // ?cached applies
 	endless   bool // the response goes on until the client disconnects
 	ttlUpdate bool // it may use a spare connection, see package connlimit
@@ -96,7 +97,7 @@ func newTable(rows []endpoint) *table {
 	for i := range rows {
 		p := &rows[i]
 		p.rules = web.Endpoint{Path: p.path, Place: p.place, Need: p.need, Limit: p.limit, Tenancy: p.tenancy,
-			Effective: p.effective, Discovery: p.discovery, Cacheable: p.cacheable, Binary: p.binary}
+			Effective: p.effective, Discovery: p.discovery, Live: p.live, Cacheable: p.cacheable, Binary: p.binary}
 		m := t.exact
 		if strings.HasSuffix(p.path, "/") {
 			m = t.prefixes

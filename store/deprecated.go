@@ -34,3 +34,12 @@ func (s *Store) SetSnapshots(c RaftConfig) error {
 	}
 	return err
 }
+
+// SilentMembers returns the sorted names of the members that do not respond to this agent, whatever gossip says, and a
+// channel that is closed when they may have changed. The caller must not change the list.
+//
+// Deprecated: use Live.Hosts.
+func SilentMembers(s *Store) (names []string, changed <-chan struct{}) {
+	v, changed := s.live.Hosts()
+	return v.Silent, changed
+}

@@ -110,9 +110,12 @@ func (r *router) propose(ctx context.Context, c command.Command) (command.Result
 }
 
 // probeLinks runs the probes that requests ask for, until ctx ends.
-func (r *router) probeLinks(ctx context.Context) error {
+func (r *router) probeLinks(ctx context.Context, doubt func(addr string)) error {
 	r.links.Run(ctx, func(ctx context.Context, addr string) error {
 		_, err := r.cluster.Identify(ctx, addr, rpc.ProbeTimeout)
+		if err != nil {
+			doubt(addr)
+		}
 		return err
 	})
 	return nil

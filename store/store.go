@@ -44,7 +44,7 @@ type Store struct {
 	claim     gossip.Claim
 	hostToken *hosttoken.Holder
 	recovery  *recovery.Agent
-	rollCall  *gossip.RollCall
+	live      *Live
 	api       http.Handler
 	changeFns []func([]berth.Change)
 	loaded    chan struct{}
@@ -92,7 +92,7 @@ func open(cfg Config) (_ *Store, srv *server, _ error) {
 	}
 	s.claim = gossip.Claim{Pool: c.LAN, Dir: dir.Join(), Join: cfg.Join.LAN, NewID: newID}
 	s.router = newRouter(&cfg, c)
-	s.rollCall = gossip.NewRollCall(c.LAN)
+	s.live = newLive(s)
 	rights := access.New(access.Config{
 		State: func() *state.Store { return s.role.state() }, Datacenter: cfg.Datacenter, Mode: func() string { return s.role.firstMode() }, Down: cfg.ACL.Down, Ask: s.findToken,
 		Now: c.Clock.Now, Implied: func(t *berth.ACLToken) string { return hosttoken.ImpliedRules(c, t) },
@@ -215,8 +215,8 @@ func (s *Store) Run(ctx context.Context) error {
 		work.Go(func() error { return s.claim.Watch(workCtx) })
 		work.Go(func() error { return s.awaitReturn(workCtx) })
 		work.Go(func() error { return s.recovery.Run(workCtx) })
-		work.Go(func() error { return s.probeLinks(workCtx) })
-		loops := append(s.loops(), s.callRoll, s.forgetSilentLeader, s.joiner.RunLAN, s.joiner.RunWAN, s.cluster.DropGone,
+		work.Go(func() error { return s.probeLinks(workCtx, s.live.doubtServer) })
+		loops := append(append(s.loops(), s.live.loops()...), s.joiner.RunLAN, s.joiner.RunWAN, s.cluster.DropGone,
 			s.sendCoordinates, s.cluster.RetireKeys, s.roster.Follow, s.roster.Apply, s.keepID, s.sendUses)
 		for _, loop := range loops {
 			work.Go(func() error { return loop(workCtx) })

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"sync/atomic"
 	"time"
 
 	"berth"
@@ -19,14 +20,16 @@ type View struct {
 }
 
 // View gives the catalog of the moment; it never blocks.
-func (s *Store) View() *View {
-	st := s.state()
+func (s *Store) View() *View { return s.viewOf(s.state(), &s.view) }
+
+// viewOf returns last while the state is unchanged.
+func (s *Store) viewOf(st *state.Store, last *atomic.Pointer[View]) *View {
 	r := st.Read()
-	if v := s.view.Load(); v != nil && v.reader == r {
+	if v := last.Load(); v != nil && v.reader == r {
 		return v
 	}
 	v := &View{View: st.View(), reader: r, role: s.router.role, clock: &s.cluster.Clock}
-	s.view.Store(v)
+	last.Store(v)
 	return v
 }
 
@@ -41,9 +44,9 @@ func (v *View) Now() time.Time { return time.Unix(0, v.clock.Now()) }
 func (v *View) Lag() time.Duration { return v.role.lastContact() }
 
 // newReader serves reads from the state of a role.
-func (r *router) newReader(of role) *reads.Reader {
+func (s *Store) newReader(of role) *reads.Reader {
 	return reads.New(reads.Config{
-		State: of.state, Readable: of.readable, Now: r.cluster.Clock.Now,
+		State: of.state, Live: s.live.state, Readable: of.readable, Now: s.cluster.Clock.Now,
 		Meta: func(index uint64) berth.QueryMeta { return metaOf(of, index) },
 	})
 }

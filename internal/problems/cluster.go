@@ -56,7 +56,7 @@ func (f *Facts) noLeader() Problem {
 	if len(silent) > 0 {
 		p.Why += "; these servers do not answer: " + Names(sortedSet(silent))
 	}
-	p.Why += ". DNS answers from the last known catalog, and other problems may be missing here"
+	p.Why += ". DNS goes on without one, but other problems may be missing here"
 	return p
 }
 
@@ -207,9 +207,33 @@ func (f *Facts) mixedVersions() []Problem {
 // minFailedProbes is more than a restart or a busy moment causes. A firewall causes two a second.
 const minFailedProbes = 8
 
-// blockedUDP blames the fewest hosts that explain the failed probes: one firewall makes every
-// other agent complain.
 func (f *Facts) blockedUDP() (list []Problem) {
+	for node, others := range f.blame(minFailedProbes, func(r *Report) map[string]int { return r.NoUDP }) {
+		why := "gossip with " + Names(others) + " works over TCP only"
+		list = append(list, KindUDPBlocked.New(Problem{Node: node, Nodes: others, Why: why}, node))
+	}
+	return list
+}
+
+func (f *Facts) blockedTCP() (list []Problem) {
+	unreachable := func(r *Report) map[string]int {
+		once := map[string]int{}
+		for _, node := range r.Unreachable {
+			once[node] = 1
+		}
+		return once
+	}
+	for node, others := range f.blame(1, unreachable) {
+		why := "gossip has it as alive, but connections to or from " + Names(others) + " fail"
+		list = append(list, KindTCPBlocked.New(Problem{Node: node, Nodes: others, Why: why}, node))
+	}
+	return list
+}
+
+// blame returns the fewest hosts that explain the reported failures, each with the hosts at the other end: one firewall
+// makes every other agent complain.
+func (f *Facts) blame(atLeast int, failures func(*Report) map[string]int) map[string][]string {
+	blamed := map[string][]string{}
 	failed := map[string]map[string]int{} // in both directions
 	count := func(from, to string, n int) {
 		if failed[from] == nil {
@@ -218,7 +242,7 @@ func (f *Facts) blockedUDP() (list []Problem) {
 		failed[from][to] += n
 	}
 	for node, r := range f.Reports {
-		for other, n := range r.NoUDP {
+		for other, n := range failures(r) {
 			if f.isAlive(other) {
 				count(node, other, n)
 				count(other, node, n)
@@ -235,7 +259,7 @@ func (f *Facts) blockedUDP() (list []Problem) {
 		node := slices.MaxFunc(slices.Sorted(maps.Keys(failed)), func(a, b string) int {
 			return total(a) - total(b)
 		})
-		if total(node) < minFailedProbes {
+		if total(node) < atLeast {
 			break
 		}
 		others := slices.Sorted(maps.Keys(failed[node]))
@@ -243,8 +267,7 @@ func (f *Facts) blockedUDP() (list []Problem) {
 		for _, other := range others {
 			delete(failed[other], node)
 		}
-		why := "gossip with " + Names(others) + " works over TCP only"
-		list = append(list, KindUDPBlocked.New(Problem{Node: node, Nodes: others, Why: why}, node))
+		blamed[node] = others
 	}
-	return list
+	return blamed
 }

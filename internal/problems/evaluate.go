@@ -47,7 +47,7 @@ func Evaluate(f *Facts) Result {
 	c := newCatalog(f)
 	list := slices.Concat(
 		c.serviceProblems(), c.crashes(), f.withAbsentHosts(c.hostProblems()), c.collisions(), c.fallbacks(),
-		f.overlaps(), f.clonedNetworks(), c.reported(), f.blockedUDP(), f.clusterProblems())
+		f.overlaps(), f.clonedNetworks(), c.reported(), f.blockedUDP(), f.blockedTCP(), f.clusterProblems())
 	for i := range list {
 		list[i].Datacenter = f.Datacenter
 	}

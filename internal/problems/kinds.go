@@ -221,6 +221,12 @@ var (
 		what:      "UDP is blocked between $node and other hosts",
 		remedy:    "Open the gossip port (ports.serf_lan, 8301 by default) for UDP in both directions.",
 		openWhile: "8 gossip probes within 30 s worked only over TCP"})
+	KindTCPBlocked = declare("tcp-blocked", row{severity: Warning,
+		what: "New connections between $node and other hosts fail",
+		remedy: "Open the gossip port (ports.serf_lan, 8301 by default) for TCP in both directions, and look for " +
+			"`nf_conntrack: table full` in the kernel's log. Meanwhile DNS may omit the instances at the other end.",
+		openWhile: "gossip has a host as alive, but for 30 s another has reached its gossip port neither way, or " +
+			"[no longer over TCP](fallback.md#a-host-fails)"})
 	KindClonedNetwork = declare("cloned-network", row{severity: Warning,
 		what: "$node has a copy of another host's Docker network",
 		remedy: "On one of the hosts, remove that network and create it again: `docker compose down`, then `docker " +

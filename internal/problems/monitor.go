@@ -142,7 +142,7 @@ func (m *Monitor) Current(ctx context.Context) (Result, error) {
 	m.reports.retain(nodes)
 	m.poll(ctx, others)
 	changed := m.changed.Wait()
-	fleet, _, err := m.cluster.Fleet(ctx, berth.QueryOptions{Consistency: berth.ConsistencyStale})
+	fleet, _, err := m.cluster.Fleet(ctx, berth.QueryOptions{Consistency: berth.ConsistencyStale, Live: true})
 	if err != nil && leads { // an agent that never met a server has no catalog
 		return Result{}, err
 	}

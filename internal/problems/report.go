@@ -14,7 +14,9 @@ type Report struct {
 	Labelled []string       // services that containers have named by a label
 	Implicit []Unlabelled   // instances with a default name
 	NoUDP    map[string]int // by member: recent gossip probes that only TCP has answered
-	Bridges  *berth.Bridges `json:",omitempty"`
+	// Unreachable has the members that gossip has as alive, and that have long accepted no connection.
+	Unreachable []string       `json:",omitempty"`
+	Bridges     *berth.Bridges `json:",omitempty"`
 	// Silence is how long the agent has not answered. The leader sets it.
 	Silence time.Duration `json:"-"`
 }

@@ -30,8 +30,14 @@ type network struct {
 	packets chan *memberlist.Packet
 	streams chan net.Conn
 	closing sync.Once
-	closed  chan struct{}
+	ctx     context.Context // ends with Shutdown
+	end     context.CancelFunc
 	readers sync.WaitGroup
+
+	// These are set before receive, or never.
+	side       *sideListener
+	doubt      func(addr string) // gets the addresses that memberlist has not connected to within doubtAfter
+	doubtAfter time.Duration
 }
 
 // PacketCh has the packets that arrive.
@@ -66,7 +72,7 @@ func (n *network) readPackets() {
 		metrics.IncrCounter([]string{"memberlist", "udp", "received"}, float32(size))
 		select {
 		case n.packets <- &memberlist.Packet{Buf: bytes.Clone(buf[:size]), From: from, Timestamp: time.Now()}:
-		case <-n.closed:
+		case <-n.ctx.Done():
 			return
 		}
 	}
@@ -85,19 +91,14 @@ func (n *network) acceptStreams() {
 			c.Close()
 			continue
 		}
-		select {
-		case n.streams <- c:
-		case <-n.closed:
-			c.Close()
-			return
-		}
+		n.readers.Go(func() { n.route(c) })
 	}
 }
 
 // goOn waits a moment after an error of a socket. It returns false when the socket is closed.
 func (n *network) goOn(what string, err error) bool {
 	select {
-	case <-n.closed:
+	case <-n.ctx.Done():
 		return false
 	case <-time.After(100 * time.Millisecond):
 		n.log.Printf("[ERR] memberlist: %s: %v", what, err)
@@ -108,7 +109,7 @@ func (n *network) goOn(what string, err error) bool {
 // Shutdown closes the sockets and waits for their readers.
 func (n *network) Shutdown() (err error) {
 	n.closing.Do(func() {
-		close(n.closed)
+		n.end()
 		err = errors.Join(n.tcp.Close(), n.udp.Close())
 	})
 	n.readers.Wait()
@@ -119,7 +120,8 @@ var errDropped = errors.New("link is cut")
 
 // bind opens the pool's TCP and UDP sockets.
 func bind(cfg Config, logger *log.Logger) (*network, error) {
-	n := &network{log: logger, drop: cfg.Drop, packets: make(chan *memberlist.Packet), streams: make(chan net.Conn), closed: make(chan struct{})}
+	n := &network{log: logger, drop: cfg.Drop, packets: make(chan *memberlist.Packet), streams: make(chan net.Conn)}
+	n.ctx, n.end = context.WithCancel(context.Background())
 	proto, err := n.open(cfg)
 	for tries := 1; err != nil && cfg.BindPort == 0 && tries < 10; tries++ {
 		proto, err = n.open(cfg) // the port that the system chose is free for TCP, but not for UDP
@@ -187,14 +189,24 @@ func (n *network) WriteToAddress(b []byte, a memberlist.Address) (time.Time, err
 
 // DialTimeout opens a stream.
 func (n *network) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
-	return n.dial(context.Background(), addr, timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	if n.doubt == nil {
+		return n.dial(ctx, addr)
+	}
+	slow := time.AfterFunc(n.doubtAfter, func() { n.doubt(addr) })
+	c, err := n.dial(ctx, addr)
+	if slow.Stop() && err != nil {
+		n.doubt(addr)
+	}
+	return c, err
 }
 
-func (n *network) dial(ctx context.Context, addr string, timeout time.Duration) (net.Conn, error) {
+func (n *network) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if n.drop != nil && n.drop(addr) {
 		return nil, errDropped
 	}
-	return hostnet.DialTimeout(ctx, n.host, addr, timeout)
+	return n.host.DialContext(ctx, "tcp", addr)
 }
 
 // DialAddressTimeout opens a stream.

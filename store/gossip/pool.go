@@ -23,6 +23,7 @@ import (
 	"berth"
 	"berth/internal/datadir/disk"
 	"berth/internal/signal"
+	"berth/store/internal/liveness"
 )
 
 // Config of a Pool.
@@ -81,7 +82,8 @@ type Pool struct {
 	remarks *remarks
 	ids     nodeIDs
 	serf    atomic.Pointer[serf.Serf]
-	tagging signal.Mutex // held while tags change, and while gossip starts with them
+	monitor *liveness.Monitor // nil: none; see NewMonitor
+	tagging signal.Mutex      // held while tags change, and while gossip starts with them
 	tags    map[string]string
 	events  chan serf.Event
 	turn    chan struct{} // 1 slot: held while a join or the leave runs
@@ -252,9 +254,14 @@ func (p *Pool) handle(ctx context.Context, e serf.Event, members []berth.Member)
 			}
 			members = append(members, bm)
 		}
+		if p.monitor != nil {
+			p.monitor.MembersChanged()
+		}
 	case *serf.Query:
 		if e.Name == rejoinQuery {
 			go p.rejoin(ctx, e.SourceNode()) // not awaited, like tellSuspect
+		} else if p.monitor != nil && e.Name == doubtQuery {
+			p.monitor.Rumour(string(e.Payload))
 		}
 	case serf.UserEvent:
 		if p.cfg.OnEvent != nil {

@@ -19,7 +19,7 @@ const targetWait = time.Second
 // Query executes a prepared query for the client at source, from this agent's replica where that is possible.
 func (r *remote) Query(ctx context.Context, dc, name string, source netip.Addr) (*berth.QueryResult, error) {
 	atServer := func() (*berth.QueryResult, error) { return r.queryServer(ctx, dc, name, source) }
-	queries, own := store.NewQueries(r.local.store), r.now.Load()
+	queries, own := store.NewQueries(r.store), r.now.Load()
 	if dc != "" && !strings.EqualFold(dc, r.datacenter) || !queries.Known() || own != nil && own.Rights == nil {
 		return atServer()
 	}
@@ -37,12 +37,13 @@ func (r *remote) Query(ctx context.Context, dc, name string, source netip.Addr) 
 	}
 
 	res := &berth.QueryResult{Service: q.Service.Service, DNS: q.DNS, Datacenter: r.datacenter}
-	res.Nodes, res.Sorted = q.Instances(r.local.view().Service, berth.QuerySource{Agent: r.local.node, IP: source})
-	switch live, f := withoutHosts(res.Nodes, r.local.failedHosts()), q.Service.Failover; {
+	hosts, _ := store.LiveOf(r.store).Hosts()
+	res.Nodes, res.Sorted = q.Instances(store.LiveOf(r.store).View().Service, berth.QuerySource{Agent: r.node, IP: source})
+	switch live, f := withoutHosts(res.Nodes, hosts.Failed), q.Service.Failover; {
 	case len(live) > 0:
 		res.Nodes = live
 	case f.NearestN == 0 && len(f.Datacenters)+len(f.Targets) == 0:
-	case len(res.Nodes) == 0 && (needsSecret || r.local.store.Leader() != ""):
+	case len(res.Nodes) == 0 && (needsSecret || r.store.Leader() != ""):
 		return atServer()
 	case !needsSecret:
 		if err := r.failOver(ctx, q, res); err != nil && len(res.Nodes) == 0 {
@@ -91,7 +92,7 @@ func (r *remote) reads(rights *acl.Rights, what acl.Resource, name string) bool 
 		return true
 	}
 	if rights.DryRun {
-		r.local.store.Note(berth.ACLUse{
+		r.store.Note(berth.ACLUse{
 			Accessor: rights.Accessor, Endpoint: "GET /v1/query/",
 			Resource: what.String(), Level: acl.Read.String(), Name: "*", Count: 1,
 		})

@@ -8,6 +8,7 @@ import (
 
 	"berth"
 	"berth/internal/client"
+	"berth/store"
 )
 
 // remote answers DNS questions about other datacenters and prepared queries. It asks this agent's own API, which forwards the
@@ -17,8 +18,8 @@ type remote struct {
 	user  *client.Client // asks with those of a token
 	now   *atomic.Pointer[dnsRights]
 
-	local      *localInstances
-	datacenter string
+	store            *store.Store
+	node, datacenter string
 }
 
 // Service returns all instances of a service of another datacenter.

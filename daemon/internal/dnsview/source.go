@@ -7,11 +7,10 @@ import (
 	"log/slog"
 	"net/http"
 
-	"berth/agent"
+	"berth"
 	"berth/daemon/internal/agenttoken"
 	"berth/dnsproxy"
 	"berth/internal/client"
-	"berth/registrator"
 	"berth/store"
 )
 
@@ -22,8 +21,6 @@ type Config struct {
 	Policy           string // acl.dns
 
 	Store  *store.Store
-	Agent  *agent.Agent
-	Docker *registrator.Registrator // nil: containers are not registered
 	Tokens *agenttoken.Tokens
 
 	// These lead to the agent's own API: with its own permissions, and with those of a token.
@@ -32,34 +29,36 @@ type Config struct {
 
 // Source is what the DNS server of an agent answers from.
 type Source struct {
-	local  *localInstances
+	live   *store.Live
 	access *dnsAccess
 	remote *remote
 }
 
 // New starts nothing. Call Attach before its loops run.
 func New(cfg Config) *Source {
-	local := &localInstances{node: cfg.Node, store: cfg.Store, agent: cfg.Agent, docker: cfg.Docker}
-	access := &dnsAccess{log: cfg.Logger, store: cfg.Store, tokens: cfg.Tokens, view: local.view, known: make(chan struct{})}
+	live := store.LiveOf(cfg.Store)
+	view := func() dnsproxy.View { return live.View() }
+	access := &dnsAccess{log: cfg.Logger, store: cfg.Store, tokens: cfg.Tokens, view: view, known: make(chan struct{})}
 	access.now.Store(new(dnsRights)) // nothing may be read before the first look
 	access.policy.Store(&cfg.Policy)
-	return &Source{local, access, &remote{
+	return &Source{live, access, &remote{
 		agent: client.InProcess(cfg.AsAgent), user: client.InProcess(cfg.AsUser),
-		now: &access.now, local: local, datacenter: cfg.Datacenter,
+		now: &access.now, store: cfg.Store, node: cfg.Node, datacenter: cfg.Datacenter,
 	}}
 }
 
 // Attach names the server that is told of changes, and gives it the hosts that had failed in the last run.
-func (s *Source) Attach(dns *dnsproxy.Server, dataDir string) {
-	s.local.dns, s.access.dns = dns, dns
-	s.local.recallFailedHosts(dataDir)
+func (s *Source) Attach(dns *dnsproxy.Server) {
+	s.access.dns = dns
+	hosts, _ := s.live.Hosts()
+	dns.SetFailedHosts(hosts.Failed)
 }
 
 // Readable returns the catalog as far as the token for DNS may read it. It never blocks.
 func (s *Source) Readable() dnsproxy.View { return s.access.current() }
 
 // Whole is Readable without regard to that token.
-func (s *Source) Whole() dnsproxy.View { return s.local.view() }
+func (s *Source) Whole() dnsproxy.View { return s.live.View() }
 
 // Remote answers for other datacenters and prepared queries.
 func (s *Source) Remote() dnsproxy.Remote { return s.remote }
@@ -73,10 +72,18 @@ func (s *Source) SetPolicy(policy string) { s.access.policy.Store(&policy) }
 // FollowToken keeps Readable in step with the token for DNS, until ctx ends.
 func (s *Source) FollowToken(ctx context.Context) error { return s.access.run(ctx) }
 
-// FollowInstances shows this host's present instances while no leader can write them, until ctx ends.
-func (s *Source) FollowInstances(ctx context.Context) error { return s.local.run(ctx) }
-
-// FollowFailedHosts tells the server of failed hosts while no leader can mark them, until ctx ends.
-func (s *Source) FollowFailedHosts(ctx context.Context) error {
-	return s.local.followFailedHosts(ctx)
+// FollowLive tells the server what changes without a commit, until ctx ends: which hosts respond, and what they say.
+func (s *Source) FollowLive(ctx context.Context) error {
+	for dns := s.access.dns; ; {
+		hosts, hostsChanged := s.live.Hosts()
+		viewChanged := s.live.Changed()
+		dns.SetHosts(hosts.Failed, hosts.Suspect)
+		dns.CatalogChanged([]berth.Change{{All: true}})
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-hostsChanged:
+		case <-viewChanged:
+		}
+	}
 }

@@ -19,6 +19,7 @@ type Config struct {
 	NodeName  string
 	DNSDomain string       // "": consul
 	Internal  http.Handler // the API as other agents reach it
+	Live      Live         // may be nil
 
 	// These are nil on an agent without Docker.
 	Explainer Explainer
@@ -45,6 +46,14 @@ type Store interface {
 	// answer: that of the other agent, or an error because there is none. It returns false, and has
 	// written nothing, when the request has to run here.
 	Forward(w http.ResponseWriter, r *http.Request, route berth.Route) bool
+}
+
+// Live is what an agent learns from other hosts directly.
+type Live interface {
+	// Exchanging reports whether hosts tell each other their instances, for lack of a leader.
+	Exchanging() bool
+	// ServiceAt returns the instances of a service as another host's DNS has them, unless asked is false.
+	ServiceAt(ctx context.Context, node, service string) (entries []*berth.HealthEntry, asked bool, err error)
 }
 
 // Explainer reports what is registered of each container, and why.

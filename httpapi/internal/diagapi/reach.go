@@ -24,7 +24,7 @@ import (
 // DNS, it reads the agent's own replica. It connects to no instance. With dc=, the service is another datacenter's,
 // and the clients are still this host's.
 func (h *Handlers) AgentReach(c *web.Call) (any, error) {
-	stale := berth.QueryOptions{Consistency: berth.ConsistencyStale}
+	stale := berth.QueryOptions{Consistency: berth.ConsistencyStale, Live: true}
 	all, err := web.Read(c, func(ctx context.Context, _ berth.QueryOptions) ([]*berth.HealthEntry, berth.QueryMeta, error) {
 		return h.cfg.Store.Service(ctx, c.Tail, stale)
 	})

@@ -25,7 +25,11 @@ const (
 func (h *Handlers) Undrained(c *web.Call) (any, error) {
 	out := wire.Undrained{Instances: []wire.UndrainedInstance{}, Silent: []string{}}
 	var agents []string
+	down := h.situation(c, "", nil).Rules.Failed
 	for _, m := range h.cfg.Store.Members(false) {
+		if m.Status == berth.MemberAlive && c.Opts.Live && down.Has(m.Name) { // gossip is slow without most members
+			m.Status = berth.MemberFailed
+		}
 		if m.Status == berth.MemberAlive {
 			agents = append(agents, m.Name)
 		} else if m.Status == berth.MemberFailed && c.Reads(acl.Node, m.Name) {
@@ -34,7 +38,7 @@ func (h *Handlers) Undrained(c *web.Call) (any, error) {
 	}
 	slices.Sort(out.Failed)
 	slices.Sort(agents)
-	replicas, errs := make([][]berth.HealthEntry, len(agents)), make([]error, len(agents))
+	replicas, errs := make([][]*berth.HealthEntry, len(agents)), make([]error, len(agents))
 	var g errgroup.Group
 	g.SetLimit(replicaRequests)
 	for i, agent := range agents {
@@ -57,7 +61,7 @@ func (h *Handlers) Undrained(c *web.Call) (any, error) {
 			out.Silent = append(out.Silent, agent)
 		}
 		for _, e := range replicas[i] {
-			if e.Node == nil || e.Service == nil || isDrained(&e) {
+			if e == nil || e.Node == nil || e.Service == nil || isDrained(e) {
 				continue
 			}
 			if !c.WritesService(e.Service.Name) && !c.Reads(acl.Node, e.Node.Name) {
@@ -82,13 +86,18 @@ func isDrained(e *berth.HealthEntry) bool {
 }
 
 // replicaOf reads a service from one agent's replica, with that agent's own permissions. Older agents support this too.
-func (h *Handlers) replicaOf(ctx context.Context, node, service string) (entries []berth.HealthEntry, err error) {
+func (h *Handlers) replicaOf(ctx context.Context, node, service string) (entries []*berth.HealthEntry, err error) {
+	if h.cfg.Live != nil {
+		if entries, asked, err := h.cfg.Live.ServiceAt(ctx, node, service); asked {
+			return entries, err
+		}
+	}
 	agent := client.InProcess(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r.Header.Set(web.HeaderAs, node)
-		if !h.cfg.Store.Forward(w, r, berth.Route{Node: node}) {
+		if node == h.cfg.NodeName || !h.cfg.Store.Forward(w, r, berth.Route{Node: node}) {
 			h.cfg.Internal.ServeHTTP(w, r)
 		}
 	}))
-	err = agent.Get(ctx, "/v1/health/service/"+client.Segment(service), client.Query("stale", "true"), &entries)
+	err = agent.Get(ctx, "/v1/health/service/"+client.Segment(service), client.Query("stale", "true", "live", "true"), &entries)
 	return entries, err
 }

@@ -28,6 +28,7 @@ type Endpoint struct {
 	Tenancy   Tenancy
 	Effective bool // the response has the header X-Consul-Effective-Consistency
 	Discovery bool // discovery_max_stale applies
+	Live      bool // ?live applies
 	Cacheable bool // ?cached applies
 	Binary    bool // an empty response to PUT has the type application/octet-stream
 }

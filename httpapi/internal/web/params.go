@@ -30,6 +30,7 @@ func (c *Call) ParseParams() error {
 	}
 	c.Secret = c.Token()
 	c.Opts.Token = c.Secret
+	c.Opts.Live = c.Endpoint.Live && c.Datacenter == "" && c.Form.Has("live") && c.shared.cfg.Exchanging()
 	if c.Endpoint.Place != OnRead {
 		return nil
 	}
@@ -40,6 +41,13 @@ func (c *Call) ParseParams() error {
 	}
 	if err := c.ParseConsistency(); err != nil {
 		return err
+	}
+	if c.Opts.Live {
+		if c.Opts.Consistency == berth.ConsistencyConsistent {
+			return berth.Invalid("Cannot specify ?live with ?consistent, conflicting semantics.")
+		}
+		c.Opts.Consistency = berth.ConsistencyStale
+		return c.parseNodeMeta() // no index tells when that state changes
 	}
 	var err error
 	if c.Opts.MinIndex, c.Opts.MaxWait, err = c.IndexAndWait(); err != nil {

@@ -20,6 +20,7 @@ type Config struct {
 	NodeName     string
 	Datacenter   string
 	Stopping     func() bool // reports whether the server has begun to shut down
+	Exchanging   func() bool // reports whether hosts tell each other their instances, for lack of a leader
 
 	// Authorizer is the deprecated check that applies besides ACLs; nil allows all.
 	Authorizer func(ctx context.Context, token, resource, verb, name string) error

@@ -16,9 +16,10 @@ const (
 	FeatureVerify    = "vfy1" // the number changes with the definition of the digest of a state
 	FeatureRecipient = "to"   // raft's requests name their recipient
 	FeatureCerts     = "crt"  // host certificates; only an agent whose configuration allows them says so
+	FeaturePeerSync  = "peer" // its gossip port serves its instances
 
 	features = FeatureACL + "," + FeatureClusterID + "," + FeatureVerify + "," + FeatureRecipient + "," + problems.Feature +
-		"," + failover.Feature
+		"," + failover.Feature + "," + FeaturePeerSync
 )
 
 // Understands reports whether the tag "features" has a name.

@@ -27,6 +27,7 @@ const (
 // Config is what a Reader needs of its agent.
 type Config struct {
 	State    func() *state.Store                // a restore replaces it
+	Live     func() *state.Store                // for QueryOptions.Live
 	Readable func(consistent bool) error        // why the state does not serve a read
 	Meta     func(index uint64) berth.QueryMeta // of a result with that index
 	Now      func() int64                       // the leader's clock, by which tokens expire
@@ -54,6 +55,10 @@ func read[T any](ctx context.Context, s *Reader, o berth.QueryOptions,
 	get func(memdb.WatchSet, *state.Reader) (uint64, T)) (out T, m berth.QueryMeta, err error) {
 	if err := s.source.Readable(o.Consistency == berth.ConsistencyConsistent); err != nil {
 		return out, berth.QueryMeta{Index: 1}, err
+	}
+	if o.Live {
+		_, out := get(nil, s.source.Live().Read())
+		return out, s.source.Meta(0), nil
 	}
 	if o.MinIndex == 0 {
 		idx, out := get(nil, s.source.State().Read())

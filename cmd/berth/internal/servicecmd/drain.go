@@ -214,7 +214,7 @@ func (c *drainCommand) needsAgent(x *berth.HealthEntry) error {
 
 // list shows what is drained in the datacenter.
 func (c *drainCommand) list(e *cli.Env) int {
-	checks, err := e.Agent.Health().Checks(e.Ctx, berth.StatusCritical, client.CatalogQuery{Writable: true})
+	checks, err := e.Agent.Live().Health().Checks(e.Ctx, berth.StatusCritical, client.CatalogQuery{Writable: true})
 	if err != nil {
 		return e.Errorf("Error listing what is drained: %v", err)
 	}

@@ -90,7 +90,11 @@ func (c *instancesCommand) Run(e *cli.Env, args []string) int {
 	if len(args) > 1 {
 		return e.Errorf("Error: give one name; got %q", args)
 	}
-	all, err := e.Agent.Catalog().Fleet(e.Ctx)
+	agent := e.Agent
+	if e.Flags.Client.Stale {
+		agent = agent.Live()
+	}
+	all, err := agent.Catalog().Fleet(e.Ctx)
 	if err != nil {
 		e.Errorf("Error reading the instances: %v", err)
 		if !e.Flags.Client.Stale && errors.Is(err, client.ErrNoLeader) {

@@ -1,0 +1,231 @@
+package daemon_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"berth"
+	"berth/internal/client"
+	"berth/internal/join/hostcert"
+	"berth/internal/testkit/testutil"
+	"berth/store"
+)
+
+// heardWithin is how long a change may take to reach another host without a leader.
+const heardWithin = 3 * time.Second
+
+// certify gives the prepared hosts their certificates, as `berth init` and its join lines do.
+func (c *cluster) certify() {
+	roster, err := hostcert.NewRoster([]string{gossipKey})
+	testutil.NoError(c.t, err)
+	keys := map[*host]hostcert.Key{}
+	identity := func(h *host) hostcert.Identity {
+		return hostcert.Identity{Node: h.name(), Datacenter: "dc1", Server: h.settings["server"] == true}
+	}
+	for _, h := range c.hosts() {
+		keys[h] = hostcert.NewKey()
+		testutil.NoError(c.t, roster.List(hostcert.Host{Identity: identity(h), Key: keys[h].Public()}, false))
+	}
+	for _, h := range c.hosts() {
+		own := hostcert.Credentials{Key: keys[h]}
+		own.Grant, err = roster.Issue(identity(h), own.Key.Public())
+		testutil.NoError(c.t, errors.Join(err, own.Save(h.dir)))
+	}
+}
+
+// startCertified starts one server and its clients, and waits until their start is over.
+func (c *cluster) startCertified(clients int) {
+	c.t.Helper()
+	c.prepare(1, clients)
+	c.certify()
+	each(c.hosts(), (*host).start)
+	c.within(usual, c.whole)
+	time.Sleep(10 * time.Second)
+}
+
+func (h *host) live() *store.Live { return store.LiveOf(h.agent().Store) }
+
+func (h *host) remove(service string) {
+	h.c.t.Helper()
+	testutil.NoError(h.c.t, h.put("/v1/agent/service/deregister/"+service, ""))
+}
+
+func (h *host) drain(service string, on bool) {
+	h.c.t.Helper()
+	testutil.NoError(h.c.t, h.put(fmt.Sprint("/v1/agent/service/maintenance/", service, "?enable=", on), ""))
+}
+
+// exchangesNothing holds if the host's DNS has the replica alone.
+func (h *host) exchangesNothing() error {
+	return expect(!h.live().Exchanging(), "%s still lays instances over its replica", h.label)
+}
+
+// outages are the ways in which the client a comes to be without a leader.
+var outages = map[string]func(c *cluster, a *host) (end func()){
+	"the server loses power": func(c *cluster, _ *host) func() { c.servers[0].powerOff(); return c.servers[0].start },
+	"the server is killed":   func(c *cluster, _ *host) func() { c.servers[0].kill(); return c.servers[0].start },
+	"one client is cut off":  func(c *cluster, a *host) func() { c.cut(a, c.servers...); return c.heal },
+}
+
+func TestOutage_ChangesReachTheNeighbours(t *testing.T) {
+	simulateEach(t, outages, func(c *cluster, begin func(*cluster, *host) func()) {
+		c.startCertified(2)
+		a, b := c.clients[0], c.clients[1]
+		for _, h := range c.clients {
+			h.deploy("old-" + h.name())
+			h.deploy("web")
+		}
+		a.deploy("db", `"Check":{"TTL":"1h","Status":"passing"}`)
+		b.deploy("db", `"Meta":{"dns_backup":"true"}`)
+		c.within(usual, b.resolves("db.service", a.ip), a.resolves("web.service", a.ip, b.ip), a.exchangesNothing, b.exchangesNothing)
+
+		end := begin(c, a)
+		var final []condition
+		for _, pair := range [][2]*host{{a, b}, {b, a}} {
+			h, other := pair[0], pair[1]
+			h.remove("old-" + h.name())
+			h.deploy("new-"+h.name())
+			changed := []condition{other.resolves("old-" + h.name() + ".service"), other.resolves("new-"+h.name()+".service", h.ip)}
+			c.within(heardWithin, changed...)
+			final = append(final, changed...)
+		}
+		testutil.NoError(c.t, a.put("/v1/agent/check/fail/service:db", ""))
+		a.drain("web", true)
+		final = append(final, b.resolves("db.service", b.ip), b.resolves("web.service", b.ip), a.resolves("web.service", b.ip))
+		c.within(heardWithin, final...)
+
+		for _, holds := range final {
+			c.always(holds)
+		}
+		time.Sleep(time.Minute)
+		end()
+		c.within(usual, c.whole, a.exchangesNothing, b.exchangesNothing, c.servers[0].exchangesNothing)
+	})
+}
+
+func TestOutage_TheAPIKeepsItsConsistency(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.startCertified(2)
+		a, b := c.clients[0], c.clients[1]
+		c.servers[0].powerOff()
+		a.deploy("web")
+		c.within(heardWithin, b.resolves("web.service", a.ip))
+		stale, err := b.get("/v1/health/service/web?stale")
+		testutil.NoError(c.t, err)
+		testutil.Equal(c.t, strings.TrimSpace(stale), "[]")
+		live, err := b.get("/v1/health/service/web?live")
+		testutil.NoError(c.t, errors.Join(err, expect(strings.Contains(live, a.ip), "a live read returns %s", live)))
+		_, err = b.get("/v1/health/service/web")
+		testutil.Equal(c.t, client.HasStatus(err, 500), true)
+	})
+}
+
+func TestOutage_ADrainIsKnownToBeComplete(t *testing.T) {
+	simulateEach(t, outages, func(c *cluster, begin func(*cluster, *host) func()) {
+		c.startCertified(2)
+		a, b := c.clients[0], c.clients[1]
+		begin(c, a)
+		b.deploy("web")
+		givenOutBy := func(want string) condition {
+			return func() error {
+				u, err := client.InProcess(b.agent().API).Live().Health().Undrained(context.Background(), "web")
+				var got []string
+				for _, in := range u.Instances {
+					got = append(got, in.Agents...)
+				}
+				return errors.Join(err, expect(strings.HasPrefix(strings.Join(got, " "), want) && (want == "") == (got == nil) && len(u.Silent) == 0,
+					"the instance is undrained at %q, and %q are silent; want %q", got, u.Silent, want))
+			}
+		}
+		c.within(heardWithin, a.resolves("web.service", b.ip))
+		c.within(15*time.Second, givenOutBy("c1 c2"))
+		b.drain("web", true)
+		c.within(heardWithin, givenOutBy(""))
+		c.now(a.resolves("web.service"))
+	})
+}
+
+func TestOutage_AHostReturns(t *testing.T) {
+	simulateEach(t, map[string]func(c *cluster, h *host){
+		"from a restart":   func(c *cluster, h *host) { c.servers[0].powerOff(); time.Sleep(time.Minute); h.restart(); h.kill() },
+		"from a power cut": func(c *cluster, h *host) { c.servers[0].powerOff(); h.powerOff(); time.Sleep(time.Minute) },
+		"from a shutdown": func(c *cluster, h *host) {
+			c.servers[0].powerOff()
+			time.Sleep(10 * time.Second)
+			h.stop()
+			time.Sleep(time.Minute)
+		},
+		"that the leader had marked":  func(c *cluster, h *host) { h.powerOff(); time.Sleep(time.Minute); c.servers[0].powerOff() },
+		"that the leader had removed": func(c *cluster, h *host) { h.stop(); time.Sleep(time.Minute); c.servers[0].powerOff() },
+	}, func(c *cluster, lose func(*cluster, *host)) {
+		c.startCertified(2)
+		a, b := c.clients[0], c.clients[1]
+		a.deploy("web")
+		b.deploy("web", `"Meta":{"dns_backup":"true"}`)
+		b.deploy("old")
+		c.within(usual, b.resolves("web.service", a.ip), a.resolves("old.service", b.ip))
+		time.Sleep(10 * time.Second) // the replica is on the disk
+		lose(c, a)
+		b.remove("old")
+		b.deploy("new")
+		time.Sleep(5 * time.Second)
+
+		a.start()
+		c.now(a.resolves("old.service"), a.resolves("new.service", b.ip)) // its very first responses
+		a.deploy("other")
+		c.within(heardWithin, b.resolves("other.service", a.ip), b.resolves("web.service", a.ip))
+		c.always(b.resolves("web.service", a.ip))
+		time.Sleep(time.Minute)
+	})
+}
+
+// The catalog has what the host had before the outage, and nobody is left to correct it.
+func TestOutage_ADeadHostsLastWordOutlastsTheLeadersReturn(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.startCertified(2)
+		server, a, b := c.servers[0], c.clients[0], c.clients[1]
+		a.deploy("old")
+		c.within(usual, b.resolves("old.service", a.ip))
+		server.powerOff()
+		a.remove("old")
+		c.within(heardWithin, b.resolves("old.service"))
+		c.always(b.resolves("old.service"))
+		a.powerOff()
+		time.Sleep(time.Minute)
+		server.start()
+		c.within(2*usual, b.writes(), b.exchangesNothing)
+	})
+}
+
+func TestOutage_WithoutCertificatesNoHostSpeaks(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.start(1, 2)
+		a, b := c.clients[0], c.clients[1]
+		c.servers[0].kill()
+		a.deploy("web")
+		c.within(heardWithin, a.resolves("web.service", a.ip))
+		time.Sleep(time.Minute)
+		c.now(b.resolves("web.service"))
+	})
+}
+
+// The agent at c1's address has c1's name and the gossip key, but the certificate of c3.
+func TestOutage_AHostSpeaksOnlyForItsOwnNode(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.startCertified(3)
+		a, b, other := c.clients[0], c.clients[1], c.clients[2]
+		c.servers[0].powerOff()
+		a.kill()
+		stolen, err := hostcert.Load(other.dir, nil)
+		testutil.NoError(c.t, errors.Join(err, stolen.Save(a.dir)))
+		a.start()
+		a.deploy("web")
+		other.deploy("own")
+		time.Sleep(time.Minute)
+		c.now(b.sees("c1", berth.MemberAlive), b.resolves("web.service"), b.resolves("own.service", other.ip))
+	})
+}

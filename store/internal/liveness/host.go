@@ -1,0 +1,109 @@
+package liveness
+
+import (
+	"cmp"
+	"net"
+	"strconv"
+	"time"
+
+	"berth"
+)
+
+// confirmWithin is how long gossip takes at most to fail a dead member.
+const confirmWithin = 30 * time.Second
+
+// host is what an agent knows about another.
+type host struct {
+	name, addr string
+	status     berth.MemberStatus // in gossip; MemberNone: not listed
+	changedAt  time.Time          // of status
+
+	accepted    bool      // it has accepted a connection of this agent
+	missedSince time.Time // the first of the calls that it has missed in a row; zero: it responds
+	silent      bool      // not even its kernel has responded to the last call
+	overdue     bool      // it has missed calls for Config.Grace
+	confirmed   bool      // it has failed, and has not responded since
+
+	doubted bool // its next call is urgent
+	spreads bool // if it misses that, the other agents are told
+	calling bool
+	called  time.Time
+}
+
+// gone reports whether gossip does not have the host as a living member.
+func (h *host) gone() bool { return h.status != berth.MemberAlive && h.status != berth.MemberLeaving }
+
+// observe takes the host's entry in gossip, which is zero if there is none.
+func (h *host) observe(m berth.Member, now time.Time) {
+	if m.Status != berth.MemberNone {
+		addr := net.JoinHostPort(m.Addr, strconv.Itoa(int(m.Port)))
+		h.name, h.addr, h.accepted = m.Name, addr, h.accepted && addr == h.addr
+	}
+	if m.Status == h.status {
+		return
+	}
+	h.status, h.changedAt = m.Status, now
+	switch {
+	case m.Status == berth.MemberLeft:
+		h.confirmed, h.accepted, h.missedSince = true, false, cmp.Or(h.missedSince, now)
+	case m.Status == berth.MemberFailed:
+		h.confirmed, h.doubted = true, true
+	case m.Status == berth.MemberAlive && (h.confirmed || !h.missedSince.IsZero()):
+		h.doubted, h.called = true, time.Time{}
+		if !h.accepted { // no call may ever reach it, so gossip's word has to do
+			h.confirmed, h.missedSince, h.silent, h.overdue = false, time.Time{}, false, false
+		}
+	}
+}
+
+// begin notes a call, and returns it.
+func (h *host) begin(now time.Time, cfg *Config, leaderless bool) call {
+	c := call{host: h, name: h.name, addr: h.addr, began: now, limit: cfg.Interval, gone: h.gone()}
+	if h.missedSince.IsZero() && (h.doubted || h.called.IsZero()) {
+		c.limit = cfg.Timeout
+	}
+	// Only a leader can tell a frozen agent, or another program at the address, from the member.
+	c.needsPing = c.gone && leaderless
+	// A firewall may block only TCP. But a host that has stopped accepting connections serves no new requests either.
+	c.pingSuffices = !h.accepted
+	h.calling, h.called, h.doubted = true, now, false
+	return c
+}
+
+// record takes the result of a call.
+func (h *host) record(r result, cfg *Config, leaderless bool) {
+	h.calling, h.spreads = false, false
+	if r.addr != h.addr {
+		return
+	}
+	if r.responds {
+		h.accepted, h.confirmed = h.accepted || r.accepted, false
+		h.missedSince, h.silent, h.overdue = time.Time{}, false, false
+		return
+	}
+	h.missedSince, h.silent = cmp.Or(h.missedSince, r.began), r.silent
+	h.overdue = r.began.Sub(h.missedSince) >= cfg.Grace
+	h.confirmed = h.confirmed || h.gone() && (h.status != berth.MemberNone || h.overdue) || h.overdue && leaderless
+}
+
+// unreachable reports whether the host has long been silent although gossip has it as alive.
+func (h *host) unreachable(now time.Time) bool {
+	return h.overdue && !h.gone() && now.Sub(h.changedAt) >= confirmWithin && now.Sub(h.missedSince) >= confirmWithin
+}
+
+// excused reports whether the host's silence means nothing: a firewall has always kept this agent from its gossip port,
+// and gossip gets there by way of others.
+func (h *host) excused(now time.Time) bool { return !h.accepted && h.unreachable(now) }
+
+// failed lasts until the host responds, so one that gossip revives stays out while it accepts no connection.
+func (h *host) failed(now time.Time, leaderless bool) bool {
+	if leaderless {
+		return h.confirmed
+	}
+	return h.confirmed && !h.missedSince.IsZero() && !h.excused(now)
+}
+
+// suspect spares a host that refuses connections for a moment: its agent restarts, and its containers go on.
+func (h *host) suspect(now time.Time, leaderless bool) bool {
+	return (h.silent || h.overdue) && (leaderless || !h.excused(now))
+}

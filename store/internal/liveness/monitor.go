@@ -1,0 +1,290 @@
+// Package liveness decides which hosts of the datacenter an agent counts as alive. Gossip, the catalog and failed
+// connections only raise doubts. The agent then calls the host itself, and what it finds is for this agent alone.
+package liveness
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"berth"
+	"berth/internal/signal"
+)
+
+const (
+	// MaxHosts is the largest number of other hosts that are each called once without a doubt, and of calls at a time.
+	MaxHosts = 128
+
+	// rollLimit is the largest number of other hosts that are all called in each interval while there is no leader. The
+	// cluster's work grows with its square. Gossip alone is slow after the loss of most members: it waits six times as
+	// long for a suspicion that nobody confirms, and probes less often after each miss.
+	rollLimit = 32
+)
+
+// Verdicts has the hosts that do not respond, as sorted names. The lists never change.
+type Verdicts struct {
+	Suspect     []string // they have missed a call, and nothing confirms that yet
+	Failed      []string // confirmed by gossip, or without a leader by a longer silence
+	Silent      []string // they have missed all calls for as long as gossip allows, whatever gossip says
+	Unreachable []string // silent, although gossip has long had them as alive
+}
+
+// Gossip is the LAN pool.
+type Gossip interface {
+	Members() []berth.Member
+	// Connect opens a connection to a gossip port, and closes it.
+	Connect(ctx context.Context, addr string) error
+	// Acknowledges reports whether an agent with that name and this pool's key responds to a ping.
+	Acknowledges(name, addr string) bool
+	// Reconnect exchanges states with an agent that the pool lacks or has as failed. It does not wait.
+	Reconnect(addr string)
+	// Spread asks all other agents to call a host.
+	Spread(name string)
+}
+
+// Recorded is a host that the catalog or the data directory knows.
+type Recorded struct {
+	Name   string
+	Addr   string // of its gossip port; "": it must get no call, and counts as failed without a leader
+	Failed bool
+}
+
+// Config is what a Monitor needs.
+type Config struct {
+	Self   string
+	Gossip Gossip
+
+	// These follow gossip's timing.
+	Interval time.Duration // between two calls of a host, and their limit
+	Timeout  time.Duration // the limit of the first call after a doubt
+	Grace    time.Duration // the least that gossip allows a member, so that a quick restart goes unnoticed
+
+	Leaderless func() bool
+	Recorded   func() []Recorded      // read at the start, and when the leader is lost
+	Passing    func(name string) bool // reports whether the catalog has the host as alive
+	Rejoin     bool                   // join recorded hosts that gossip lacks
+}
+
+// Monitor owns the verdicts. All methods may be called from any goroutine.
+type Monitor struct {
+	cfg      Config
+	again    chan struct{} // 1 slot
+	members  atomic.Bool   // gossip's list may have changed
+	doubts   *signal.Queue[doubt]
+	verdicts atomic.Pointer[Verdicts]
+	changed  signal.Broadcast
+
+	// Used by Run alone.
+	hosts      map[string]*host // by lower-case name
+	leaderless bool
+}
+
+// doubt names a host, or its gossip address.
+type doubt struct {
+	about  string
+	rumour bool // it comes from another agent, and so is not spread again
+}
+
+// New starts nothing. failed names the hosts that had failed in the last run.
+func New(cfg Config, failed []string) *Monitor {
+	m := &Monitor{
+		cfg: cfg, again: make(chan struct{}, 1), doubts: signal.NewQueue[doubt](4 * MaxHosts), hosts: map[string]*host{},
+	}
+	for _, name := range failed {
+		if h := m.host(name); h != nil {
+			h.confirmed, h.missedSince = true, time.Now()
+		}
+	}
+	m.verdicts.Store(&Verdicts{Failed: m.having(func(*host) bool { return true })})
+	return m
+}
+
+// Verdicts also returns a channel that is closed when they change.
+func (m *Monitor) Verdicts() (*Verdicts, <-chan struct{}) {
+	changed := m.changed.Wait()
+	return m.verdicts.Load(), changed
+}
+
+// Doubt has a host called now. It takes a name or a gossip address, and never blocks.
+func (m *Monitor) Doubt(host string) { m.doubts.Put(doubt{about: host}) }
+
+// Rumour is Doubt for what another agent has spread.
+func (m *Monitor) Rumour(name string) { m.doubts.Put(doubt{about: name, rumour: true}) }
+
+// MembersChanged never blocks.
+func (m *Monitor) MembersChanged() {
+	m.members.Store(true)
+	m.LookAgain()
+}
+
+// LookAgain is for a change of Leaderless or Passing. It never blocks.
+func (m *Monitor) LookAgain() { signal.Wake(m.again) }
+
+// Run calls hosts until ctx ends. While there is a leader and no doubt, it has no timer.
+func (m *Monitor) Run(ctx context.Context) error {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	results, running := make(chan result, MaxHosts), 0
+	m.members.Store(true)
+	m.readRecords()
+	for {
+		now := time.Now()
+		m.refresh(now)
+		var due <-chan time.Time
+		ready, next := m.plan(now)
+		for _, h := range ready[:min(len(ready), MaxHosts-running)] {
+			c := h.begin(now, &m.cfg, m.leaderless)
+			running++
+			calls.Go(func() { results <- c.run(ctx, m.cfg.Gossip) })
+		}
+		if !next.IsZero() {
+			due = time.After(next.Sub(now))
+		}
+		m.publish(now)
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-m.again:
+		case <-due:
+		case <-m.doubts.Wake():
+			m.takeDoubts()
+		case r := <-results:
+			running--
+			if ctx.Err() == nil {
+				m.take(r)
+			}
+		}
+	}
+}
+
+// host returns the record of a name, which it makes if need be; nil for this agent.
+func (m *Monitor) host(name string) *host {
+	key := strings.ToLower(name)
+	if m.hosts[key] == nil && key != strings.ToLower(m.cfg.Self) {
+		m.hosts[key] = &host{name: name, changedAt: time.Now()}
+	}
+	return m.hosts[key]
+}
+
+// readRecords adds the hosts that gossip has not met. They are called like all others, so a record that is out of date
+// lasts no longer than this agent's own observation would.
+func (m *Monitor) readRecords() {
+	for _, r := range m.cfg.Recorded() {
+		if h := m.host(r.Name); h != nil && h.status == berth.MemberNone {
+			h.addr, h.confirmed = cmp.Or(r.Addr, h.addr), h.confirmed || r.Failed
+		}
+	}
+}
+
+// refresh reads what may have changed around the hosts.
+func (m *Monitor) refresh(now time.Time) {
+	if was := m.leaderless; was != m.cfg.Leaderless() {
+		if m.leaderless = !was; m.leaderless {
+			m.readRecords()
+		}
+	}
+	if m.members.Swap(false) {
+		listed := map[*host]berth.Member{}
+		for _, member := range m.cfg.Gossip.Members() {
+			if h := m.host(member.Name); h != nil && listed[h].Status != berth.MemberAlive {
+				listed[h] = member
+			}
+		}
+		for _, h := range m.hosts {
+			h.observe(listed[h], now)
+		}
+	}
+	for key, h := range m.hosts {
+		if h.status == berth.MemberNone && !m.leaderless && !m.cfg.Passing(h.name) {
+			delete(m.hosts, key)
+		}
+	}
+}
+
+// plan returns the hosts to call now, and when the next one is due.
+func (m *Monitor) plan(now time.Time) (ready []*host, next time.Time) {
+	for _, h := range m.hosts {
+		if h.calling || h.addr == "" && !m.leaderless || !m.wantsCall(h, now) {
+			continue
+		}
+		if at := h.called.Add(m.cfg.Interval); h.doubted && h.missedSince.IsZero() || !at.After(now) {
+			ready = append(ready, h)
+		} else if next.IsZero() || at.Before(next) {
+			next = at
+		}
+	}
+	slices.SortFunc(ready, func(a, b *host) int { return a.called.Compare(b.called) })
+	return ready, next
+}
+
+func (m *Monitor) wantsCall(h *host, now time.Time) bool {
+	missing := !h.missedSince.IsZero()
+	switch {
+	case h.doubted:
+		return true
+	case h.status == berth.MemberLeft && m.leaderless: // it may be in another cluster by now
+		return false
+	case h.called.IsZero() && len(m.hosts) <= MaxHosts:
+		return true
+	case m.leaderless:
+		return missing || h.gone() || len(m.hosts) <= rollLimit
+	case h.gone():
+		return missing && m.cfg.Passing(h.name) // else the catalog says it all
+	}
+	return missing && (!h.excused(now) || now.Sub(h.called) >= confirmWithin)
+}
+
+func (m *Monitor) takeDoubts() {
+	for _, d := range m.doubts.Drain() {
+		h := m.hosts[strings.ToLower(d.about)]
+		for _, other := range m.hosts {
+			if h == nil && other.addr == d.about && !other.gone() {
+				h = other
+			}
+		}
+		if h != nil && h.missedSince.IsZero() && !h.gone() {
+			h.spreads = !d.rumour && (h.spreads || !h.doubted)
+			h.doubted = true
+		}
+	}
+}
+
+func (m *Monitor) take(r result) {
+	h := r.host
+	if r.silent && !r.responds && h.spreads {
+		m.cfg.Gossip.Spread(h.name)
+	}
+	if r.acknowledged && (h.status == berth.MemberFailed || h.status == berth.MemberNone && m.cfg.Rejoin) {
+		m.cfg.Gossip.Reconnect(h.addr)
+	}
+	h.record(r, &m.cfg, m.leaderless)
+}
+
+func (m *Monitor) publish(now time.Time) {
+	failed := func(h *host) bool { return h.failed(now, m.leaderless) }
+	next := &Verdicts{
+		Failed:      m.having(failed),
+		Suspect:     m.having(func(h *host) bool { return !failed(h) && h.suspect(now, m.leaderless) }),
+		Silent:      m.having(func(h *host) bool { return h.overdue }),
+		Unreachable: m.having(func(h *host) bool { return h.unreachable(now) }),
+	}
+	if old := m.verdicts.Load(); !slices.Equal(old.Failed, next.Failed) || !slices.Equal(old.Suspect, next.Suspect) ||
+		!slices.Equal(old.Silent, next.Silent) || !slices.Equal(old.Unreachable, next.Unreachable) {
+		m.verdicts.Store(next)
+		m.changed.Fire()
+	}
+}
+
+func (m *Monitor) having(is func(*host) bool) (names []string) {
+	for _, h := range m.hosts {
+		if is(h) {
+			names = append(names, h.name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}

@@ -1,0 +1,183 @@
+package peersync
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"net/http"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"berth"
+	"berth/store/state"
+)
+
+const (
+	// lagMargin is the lag that a server still reports as none.
+	lagMargin = time.Second
+
+	// differsFor limits the wait for a replica that has caught up and yet differs, since others may write to a node too.
+	differsFor = 5 * time.Second
+
+	// unheardFor is how long a new leader has to mark a failed host. One that has just started needs a minute.
+	unheardFor = 90 * time.Second
+)
+
+// content is what a host has. It never changes. Agents send it in the encoding of the catalog's rows.
+type content struct {
+	Version  string
+	Services []*berth.ServiceInstance
+	Checks   []*berth.Check
+	Partial  bool // the agent has only just started, and does not know its containers yet
+}
+
+// statement is a host's response.
+type statement struct {
+	*content      // nil: as before
+	settled  bool // its replica is current, and since that began the catalog has once had all its instances
+}
+
+// ownSource makes this host's statements.
+type ownSource struct {
+	agent Agent
+
+	mu      sync.Mutex // guards the rest
+	last    content
+	settled bool
+}
+
+func (o *ownSource) unsettle() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.settled = false
+}
+
+// read leaves out the output of passing checks, which may differ at each run.
+func (o *ownSource) read(contact Contact) statement {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	now := content{Version: o.last.Version, Partial: o.agent.Awaits(berth.SourceDocker)}
+	for _, s := range o.agent.Services() {
+		if o.agent.Refusal(s.ID) == "" {
+			now.Services = append(now.Services, s)
+		}
+	}
+	for _, c := range o.agent.Checks() {
+		row := *c
+		if row.Status == berth.StatusPassing {
+			row.Output = ""
+		}
+		now.Checks = append(now.Checks, &row)
+	}
+	if now.Version == "" || !reflect.DeepEqual(now, o.last) {
+		now.Version = rand.Text()
+	}
+	o.last, o.settled = now, contact == Current && (o.settled || o.agent.Written())
+	return statement{&now, o.settled}
+}
+
+// source is a host that this agent follows. The Exchange's mutex guards what follows client.
+type source struct {
+	node   *berth.Node
+	ctx    context.Context
+	stop   context.CancelFunc
+	client *http.Client // nil for this host
+
+	content      *content // nil until the host has responded
+	heard        bool     // the last request has succeeded
+	failed       bool     // a request has failed
+	settledSince time.Time
+	recorded     rowsMark // the replica's rows of the node when it was last heard
+}
+
+// take reports whether a statement is news. now is on the leader's clock.
+func (s *source) take(said statement, replica *state.Reader, now int64) (news bool) {
+	news, s.heard, s.recorded = !s.heard, true, markRows(replica, s.node.Name)
+	if !said.settled {
+		s.settledSince = time.Time{}
+	} else if s.settledSince.IsZero() {
+		s.settledSince = time.Now()
+	}
+	if said.content == nil || s.content != nil && said.Version == s.content.Version {
+		return news
+	}
+	s.content = succeed(cmp.Or(s.content, &content{Partial: true}), said.content, now)
+	return true
+}
+
+// succeed returns next with what only its predecessor knows: since when checks are critical, and the containers that a
+// restarting agent has not looked at yet.
+func succeed(before, next *content, now int64) *content {
+	out := &content{Version: next.Version, Partial: next.Partial && before.Partial}
+	out.Services = slices.DeleteFunc(slices.Clone(next.Services), func(s *berth.ServiceInstance) bool { return s == nil })
+	kept, since := map[string]bool{}, map[string]int64{}
+	for _, s := range before.Services {
+		if next.Partial && s.Meta[berth.MetaSource] == berth.SourceDocker {
+			out.Services, kept[s.ID] = append(out.Services, s), true
+		}
+	}
+	for _, c := range before.Checks {
+		if since[c.CheckID] = c.CriticalSince; kept[c.ServiceID] {
+			out.Checks = append(out.Checks, c)
+		}
+	}
+	for _, c := range next.Checks {
+		if c == nil {
+			continue
+		}
+		row := *c
+		if row.CriticalSince = 0; row.Status == berth.StatusCritical {
+			row.CriticalSince = cmp.Or(since[c.CheckID], now)
+		}
+		out.Checks = append(out.Checks, &row)
+	}
+	return out
+}
+
+func (s *source) nodeContent() state.NodeContent {
+	n := state.NodeContent{Node: s.node, Services: s.content.Services, Checks: s.content.Checks, Alive: s.heard}
+	if s.content.Partial {
+		n.Awaited = berth.SourceDocker
+	}
+	return n
+}
+
+// superseded reports whether a current replica is at least as new as what the host has said, so that no response goes
+// back in time without it.
+func (s *source) superseded(replica *state.Store, lag, currentFor time.Duration) bool {
+	switch {
+	case s.content == nil:
+		return s.failed
+	case !s.heard: // it may have written through the leader
+		return s.recorded != markRows(replica.Read(), s.node.Name) || currentFor > unheardFor
+	case s.settledSince.IsZero() || time.Since(s.settledSince) <= lag+lagMargin:
+		return false
+	}
+	_, differs := replica.Overlay(s.nodeContent())
+	return !differs || time.Since(s.settledSince) > differsFor
+}
+
+// rowsMark changes whenever a node's agent writes to the catalog, or the node is removed.
+type rowsMark struct {
+	rows   int
+	newest uint64
+}
+
+func markRows(r *state.Reader, node string) (m rowsMark) {
+	n := r.NodeNamed(node)
+	if n == nil {
+		return m
+	}
+	m = rowsMark{1 + len(n.Services) + len(n.Checks), n.Node.ModifyIndex}
+	for _, s := range n.Services {
+		m.newest = max(m.newest, s.ModifyIndex)
+	}
+	for _, c := range n.Checks {
+		if c.CheckID != berth.NodeHealthCheckID {
+			m.newest = max(m.newest, c.ModifyIndex)
+		}
+	}
+	return m
+}

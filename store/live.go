@@ -1,0 +1,199 @@
+package store
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"berth"
+	"berth/internal/backoff"
+	"berth/internal/signal"
+	"berth/store/gossip"
+	"berth/store/internal/liveness"
+	"berth/store/internal/membership"
+	"berth/store/internal/peersync"
+	"berth/store/replica"
+	"berth/store/state"
+)
+
+// Live is what an agent knows beyond its replica: which hosts respond, and what they say while the catalog cannot be
+// current. Its methods wait for no other host unless they take a context.
+type Live struct {
+	store    *Store
+	hosts    *liveness.Monitor
+	exchange *peersync.Exchange // nil without SpeakFor
+
+	contact        atomic.Int32 // a peersync.Contact
+	contactChanged signal.Broadcast
+	view           atomic.Pointer[View]
+}
+
+// LiveOf returns that of a store.
+func LiveOf(s *Store) *Live { return s.live }
+
+func newLive(s *Store) *Live {
+	l := &Live{store: s}
+	l.hosts = gossip.NewMonitor(s.cluster.LAN, liveness.Config{
+		Leaderless: l.leaderless, Recorded: l.recordedHosts, Passing: l.isPassing,
+		Rejoin: s.cluster.Credentials.Roster().Enforced(), // else a host that has left would return to a cluster
+	})
+	s.OnChange(func(changes []berth.Change) {
+		if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.Node != "" || c.All }) {
+			l.hosts.LookAgain()
+		}
+	})
+	return l
+}
+
+// SpeakFor names the agent whose instances this host tells its peers. Call it before the store runs.
+func (l *Live) SpeakFor(agent peersync.Agent) {
+	s, c := l.store, l.store.cluster
+	l.exchange = peersync.New(peersync.Config{
+		Logger: s.log, Self: &berth.Node{Name: c.NodeName, Address: c.AdvertiseAddr, Datacenter: c.Datacenter}, Agent: agent,
+		State: s.state, Now: c.Clock.Now, Lag: s.lastContact, Contact: l.watchContact,
+		Trust: c.Credentials.Trust, Listener: c.LAN.ListenTLS(), Dial: c.LAN.Dial, Doubt: l.hosts.Doubt,
+		Members: func() map[string]berth.Member { return c.Indexed().ByName }, MembersChanged: c.Changed.Members.Wait,
+		Speaks: speaks,
+	})
+}
+
+func speaks(m berth.Member) bool {
+	return membership.Understands(m.Tags["features"], membership.FeaturePeerSync)
+}
+
+func (l *Live) loops() (loops []func(context.Context) error) {
+	if !l.store.cluster.Isolated && l.store.absence == "" {
+		loops = append(loops, l.hosts.Run, l.forgetSilentServers)
+	}
+	if l.exchange != nil {
+		loops = append(loops, l.exchange.Run)
+	}
+	return append(loops, l.followContact)
+}
+
+// Hosts returns the hosts that do not respond, and a channel that is closed when they change.
+func (l *Live) Hosts() (*liveness.Verdicts, <-chan struct{}) { return l.hosts.Verdicts() }
+
+func (l *Live) state() *state.Store {
+	if l.exchange == nil {
+		return l.store.state()
+	}
+	return l.exchange.State()
+}
+
+// View is Store.View with what the hosts have said themselves.
+func (l *Live) View() *View { return l.store.viewOf(l.state(), &l.view) }
+
+// Changed returns a channel that is closed when View changes for another reason than a commit.
+func (l *Live) Changed() <-chan struct{} {
+	if l.exchange == nil {
+		return nil
+	}
+	return l.exchange.Changed()
+}
+
+// Exchanging reports whether View has changes that the leader cannot know, and that other hosts learn all the same.
+func (l *Live) Exchanging() bool {
+	return l.exchange != nil && l.exchange.Active() && l.exchange.Possible()
+}
+
+// ServiceAt returns the instances of a service as another host's DNS has them. asked is false if this agent exchanges
+// nothing with that host.
+func (l *Live) ServiceAt(ctx context.Context, node, service string) (entries []*berth.HealthEntry, asked bool, err error) {
+	if l.exchange == nil {
+		return nil, false, nil
+	}
+	entries, err = l.exchange.ServiceAt(ctx, node, service)
+	return entries, err != peersync.ErrNotFollowed, err
+}
+
+// Informed reports whether a starting agent has heard a leader, or else each host that can tell its instances.
+func (l *Live) Informed() bool {
+	if !l.leaderless() || l.exchange == nil || l.store.absence != "" || !l.exchange.Possible() {
+		return true
+	}
+	down, _ := l.Hosts()
+	return !slices.ContainsFunc(l.recordedHosts(), func(h liveness.Recorded) bool {
+		m, met := l.store.cluster.Indexed().ByName[strings.ToLower(h.Name)]
+		return !h.Failed && (!met || speaks(m)) && !l.exchange.Heard(h.Name) &&
+			!slices.Contains(down.Failed, h.Name) && !slices.Contains(down.Suspect, h.Name)
+	})
+}
+
+// recordedHosts returns the catalog's nodes that have an agent. A client has no other addresses after a leave, and most
+// clusters have one gossip port. A server has the roster, and its catalog may be a backup of a cluster that still runs.
+func (l *Live) recordedHosts() (hosts []liveness.Recorded) {
+	catalog, port := l.state().Read(), strconv.Itoa(l.store.cluster.LAN.Port())
+	_, nodes := catalog.Nodes(nil)
+	for _, n := range nodes {
+		if c := catalog.Check(n.Name, berth.NodeHealthCheckID); c != nil {
+			h := liveness.Recorded{Name: n.Name, Failed: c.Status != berth.StatusPassing}
+			if !l.store.cfg.Server {
+				h.Addr = membership.JoinHostPort(n.Address, port)
+			}
+			hosts = append(hosts, h)
+		}
+	}
+	return hosts
+}
+
+func (l *Live) isPassing(node string) bool {
+	c := l.state().Read().Check(node, berth.NodeHealthCheckID)
+	return c != nil && c.Status == berth.StatusPassing
+}
+
+func (l *Live) leaderless() bool { return peersync.Contact(l.contact.Load()) != peersync.Current }
+
+func (l *Live) watchContact() (peersync.Contact, <-chan struct{}) {
+	changed := l.contactChanged.Wait()
+	return peersync.Contact(l.contact.Load()), changed
+}
+
+// contactPoll is how soon an agent without a leader notices one that it knew all along.
+const contactPoll = 100 * time.Millisecond
+
+// followContact does not rely on Leader alone: a client that followed another server still names a dead leader.
+func (l *Live) followContact(ctx context.Context) error {
+	for s := l.store; ctx.Err() == nil; {
+		leader, left := s.LeaderChanged(), replica.StaleAfter-s.lastContact()
+		now, wait := peersync.Current, left
+		if left <= 0 {
+			now, wait = peersync.Stale, contactPoll
+		} else if s.Leader() == "" {
+			now = peersync.NoLeader
+		}
+		if l.contact.Swap(int32(now)) != int32(now) {
+			l.contactChanged.Fire()
+			l.hosts.LookAgain()
+		}
+		_ = backoff.SleepOr(ctx, wait, leader)
+	}
+	return nil
+}
+
+// forgetSilentServers spares a client the timeouts of trying one dead server after the other.
+func (l *Live) forgetSilentServers(ctx context.Context) error {
+	for {
+		down, changed := l.Hosts()
+		for _, srv := range l.store.cluster.Indexed().Servers {
+			if slices.Contains(down.Silent, srv.Name) && l.leaderless() {
+				l.store.serverGone(srv.Addr)
+			}
+		}
+		if !signal.Await(ctx, changed) {
+			return nil
+		}
+	}
+}
+
+// doubtServer has the host of a server port called.
+func (l *Live) doubtServer(addr string) {
+	for _, srv := range l.store.cluster.Indexed().Servers {
+		if srv.Addr == addr {
+			l.hosts.Doubt(srv.Name)
+		}
+	}
+}
