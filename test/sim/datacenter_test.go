@@ -78,7 +78,7 @@ func pick[T any](rnd *rand.Rand, from []T) T { return from[rnd.IntN(len(from))] 
 
 // newHost has the settings that `berth init` writes on every host.
 func (s *schedule) newHost(dc *datacenter, server bool) *host {
-	h := &host{dc: dc, index: dc.Add(server)}
+	h := &host{schedule: s, dc: dc, index: dc.Add(server)}
 	h.Node = dc.Nodes[h.index]
 	cfg := h.config()
 	cfg.SetUpByInit, cfg.RejoinAfter = true, true

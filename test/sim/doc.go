@@ -1,12 +1,13 @@
 // Package sim runs seeded random schedules on simulated clusters. It needs no root, and a seed takes seconds.
 //
-// A host is a store, an agent with one service, and the HTTP API, with host certificates and ACLs. The cluster grows
+// A host is a store, an agent with two services, and the HTTP API, with host certificates and ACLs. The cluster grows
 // from one server by join tokens, as with `berth init`. Each step of the plan is an operation (a join, a removal, a key
 // rotation, a restore, a second datacenter, a loss of data, a recovery, a trial of a backup, an old disk) with faults
 // that overlap it and each other. Clients work all the while, in each datacenter. A schedule passes if:
 //
 //   - keys and consistent catalog reads are linearizable;
 //   - no acknowledged write is lost, and a restore brings back exactly its snapshot;
+//   - hosts that reach each other know each other's instances within 6 s, with or without a leader, and never go back;
 //   - every operation succeeds once the faults are over, and no handler hangs;
 //   - after a recovery every host of the roster is back, or a finding names it with a command that brings it back;
 //   - every member is then back and healthy, every removed one is gone, and every replica equals the leader's state.

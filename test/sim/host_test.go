@@ -28,16 +28,18 @@ const managementToken = "5b2f0c1e-7a44-4d0b-9c53-0e6f3a1d8b27"
 // host does for a node what the daemon and systemd do. Other goroutines than the schedule's may use only call.
 type host struct {
 	*testcluster.Node
-	dc      *datacenter
-	index   int
-	outages int // faults that keep it down
-	process atomic.Pointer[process]
+	schedule *schedule
+	dc       *datacenter
+	index    int
+	outages  int // faults that keep it down
+	process  atomic.Pointer[process]
 }
 
 // process is a host's agent from one start to its end.
 type process struct {
 	ctx        context.Context
 	api        http.Handler
+	agent      *agent.Agent
 	enrollment *store.Enrollment
 	fatal      atomic.Bool // it has called Config.Fatal
 	out        atomic.Bool // it has left after a removal
@@ -67,7 +69,9 @@ func (h *host) wire(p *process) {
 		Logger: log, Node: h.Name, NodeID: s.ID(), Datacenter: h.dc.name, Address: h.IP, Catalog: s,
 	})
 	testutil.NoError(t, err)
-	testutil.NoError(t, local.Replace(berth.SourceConfig, []berth.ServiceDefinition{{Name: "web", Port: 80}}))
+	testutil.NoError(t, local.Replace(berth.SourceConfig, definitions(h.schedule.agreement.beat)))
+	store.LiveOf(s).SpeakFor(local)
+	p.agent = local
 	api, err := httpapi.New(httpapi.Config{
 		Logger: log, Store: s, Agent: local, ReadIndex: s.ReadIndex,
 		Self: httpapi.Self{NodeName: h.Name, NodeID: s.ID(), Datacenter: h.dc.name, PrimaryDatacenter: s.PrimaryDatacenter(), Server: h.server()},

@@ -43,7 +43,7 @@ func newPlan(seed uint64) plan {
 	if rnd.IntN(3) == 0 {
 		chosen = slices.Insert(chosen, rnd.IntN(5), addDatacenter)
 	}
-	for _, op := range chosen {
+	for _, op := range append(chosen, longOutage) {
 		s := step{operation: op, seed: rnd.Uint64(), pause: between(rnd, time.Second, 8*time.Second)}
 		for range rnd.IntN(4) {
 			// From 1 ms to 10 s, evenly by magnitude: some operations take three packets, and others many seconds.

@@ -44,6 +44,7 @@ type schedule struct {
 	datacenters []*datacenter
 	hosts       []*host // also those that are no members yet, or no longer
 	agenda      []appointment
+	agreement   agreement
 }
 
 // appointment is the beginning or the end of a fault.
@@ -65,6 +66,7 @@ func (s *schedule) run() {
 		s.runStep(step)
 	}
 	s.endFaults()
+	s.agreement.stopped = true
 	for _, dc := range s.datacenters {
 		s.stopLoad(dc)
 	}
@@ -132,6 +134,7 @@ func (s *schedule) sleep(d time.Duration) {
 		for _, dc := range s.datacenters {
 			s.probeRivals(dc)
 		}
+		s.keepAgreement()
 		if len(s.agenda) > 0 && time.Until(s.agenda[0].at) <= 0 {
 			due := s.agenda[0]
 			s.agenda = s.agenda[1:]
