@@ -30,6 +30,7 @@ type Judge struct {
 	steps     []step
 	explained []explanation
 	tail      Tail
+	patience  time.Duration // bounds each wait
 }
 
 // Client is a place from which requests are sent.
@@ -67,7 +68,7 @@ const Healthy = `out=$(berth doctor) || [ $? = 2 ]; echo "$out"; ! echo "$out" |
 
 // NewJudge starts the clients on hosts that have run ImportImages. The verdict comes at the end of the test.
 func (l *Lab) NewJudge(hosts ...*Host) *Judge {
-	j := &Judge{Lab: l, Hosts: hosts, tail: Tail{}, steps: []step{{name: "start", began: time.Now()}}}
+	j := &Judge{Lab: l, Hosts: hosts, tail: Tail{}, patience: Patience, steps: []step{{name: "start", began: time.Now()}}}
 	Must(l.T, "go", "build", "-o", filepath.Join(l.Shared, "caller"), "./test/caller")
 	Must(l.T, "musl-gcc", "-static", "-o", filepath.Join(l.Shared, "musl-lookup"), "test/caller/testdata/lookup.c")
 	for _, h := range hosts {
@@ -145,7 +146,7 @@ func (j *Judge) Fail(clients []*Client, failing Call, cause string) {
 		if !j.await(c, []Call{failing}, true) {
 			continue
 		}
-		testutil.Eventually(j.T, Patience, 300*time.Millisecond, func() error {
+		testutil.Eventually(j.T, j.patience, 300*time.Millisecond, func() error {
 			out, _ := c.host.Try("berth doctor || true; berth explain " + failing.Name) // which may both exit non-zero
 			if !pattern.MatchString(strings.Join(strings.Fields(out), " ")) {
 				return fmt.Errorf("requests to %s fail on %s, and berth does not say %q:\n%s", failing, c.Name, cause, out)
@@ -164,7 +165,7 @@ const inARow = 4
 func (j *Judge) await(c *Client, calls []Call, failed bool) (ok bool) {
 	j.T.Helper()
 	since := time.Now()
-	testutil.Eventually(j.T, Patience, 100*time.Millisecond, func() error {
+	testutil.Eventually(j.T, j.patience, 100*time.Millisecond, func() error {
 		series := j.series(c)
 		for _, call := range calls {
 			for _, via := range call.Resolvers() {
@@ -193,7 +194,7 @@ func (j *Judge) await(c *Client, calls []Call, failed bool) (ok bool) {
 // DoctorSays waits until `berth doctor` on a host prints text, wherever it breaks the lines.
 func (j *Judge) DoctorSays(h *Host, text string) {
 	j.T.Helper()
-	testutil.Eventually(j.T, Patience, 300*time.Millisecond, func() error {
+	testutil.Eventually(j.T, j.patience, 300*time.Millisecond, func() error {
 		if out, _ := h.Try("berth doctor"); !strings.Contains(strings.Join(strings.Fields(out), " "), text) {
 			return fmt.Errorf("the doctor on %s does not say %q:\n%s", h.Name, text, out)
 		}

@@ -19,7 +19,7 @@ func (j *Judge) ArriveAt(clients []*Client, ip string) {
 	step, called := j.steps[len(j.steps)-1], time.Now()
 	for _, c := range clients {
 		var gap time.Duration
-		testutil.Eventually(j.T, Patience, 100*time.Millisecond, func() error {
+		testutil.Eventually(j.T, j.patience, 100*time.Millisecond, func() error {
 			series := j.series(c)
 			for _, call := range c.calls {
 				for _, via := range call.Resolvers() {
@@ -66,4 +66,18 @@ func (h *Host) PowerOff() {
 	h.t.Helper()
 	h.Sh("iptables -t mangle -I POSTROUTING -j DROP")
 	Must(h.t, "docker", "kill", h.Container)
+}
+
+// ShutDown runs `poweroff`, and waits until the host is off.
+func (h *Host) ShutDown() {
+	h.t.Helper()
+	_, _ = h.Try("poweroff") // which may end with the host
+	Must(h.t, "timeout", fmt.Sprint(Patience.Seconds()), "docker", "wait", h.Container)
+}
+
+// PowerOn starts a host again after PowerOff or ShutDown.
+func (h *Host) PowerOn() {
+	h.t.Helper()
+	Must(h.t, "docker", "start", h.Container)
+	h.Await("docker info") // the agent starts before Docker
 }

@@ -103,10 +103,7 @@ func (j *Judge) verdict() {
 		for route, sent := range j.series(c) {
 			judged := slices.DeleteFunc(slices.Clone(sent), c.racesFallback)
 			all, raced = append(all, judged...), raced+len(sent)-len(judged)
-			unexpected := func(r request) bool { // the next step's fault may hit a request that is under way
-				return r.Failed() && !c.racesFallback(r) && j.stepAt(r.At).clean && j.stepAt(r.Ended).clean
-			}
-			if i := slices.IndexFunc(sent, unexpected); i >= 0 {
+			if i := slices.IndexFunc(sent, func(r request) bool { return j.unexpected(c, r) }); i >= 0 {
 				j.T.Errorf("%s: %s: %s", c.Name, j.stepAt(sent[i].At).name, describe(sent[i]))
 			}
 			var explained []time.Time
@@ -127,6 +124,11 @@ func (j *Judge) verdict() {
 	}
 	j.T.Logf("\n%sNot counted: %d failed lookups of musl on a host, where it races the fallback resolver.",
 		j.table(all), raced)
+}
+
+// unexpected reports whether a request has failed in a clean step. The next step's fault may hit one that is under way.
+func (j *Judge) unexpected(c *Client, r request) bool {
+	return r.Failed() && !c.racesFallback(r) && j.stepAt(r.At).clean && j.stepAt(r.Ended).clean
 }
 
 // stepAt returns the step that was under way at a time.
