@@ -38,7 +38,6 @@ import (
 	"berth/daemon/options"
 	"berth/dnsproxy"
 	"berth/httpapi"
-	"berth/internal/backoff"
 	"berth/internal/client"
 	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
@@ -407,6 +406,7 @@ func (d *daemon) run(ctx context.Context, parts []lifecycle.Part, watchSignals f
 	}
 	d.left = make(chan error, 1)
 	stopSignals := watchSignals(ctx)
+	defer d.holdShutdown(ctx)()
 	s := lifecycle.Start(ctx, parts)
 	d.notifyReady(ctx, func() bool { return len(s.Failed) > 0 || len(end) > 0 })
 	var failed error
@@ -441,17 +441,7 @@ func outcome(failed, stopping error, askedToStop bool) error {
 // time, so that clients can end their work with them.
 func (d *daemon) drain(ctx context.Context) {
 	d.log.Info("leaving the cluster", "drain", d.cfg.Leave.DrainTime)
-	if d.cfg.Leave.DrainTime <= 0 || len(d.agent.Services()) == 0 {
-		return
-	}
-	check := berth.CheckDefinition{
-		ID: "_node_drain", Name: "Node is leaving", Notes: "the host leaves the cluster", Passive: true, Type: berth.CheckMaintenance, Status: berth.StatusCritical,
-	}
-	if err := d.agent.ReplaceChecks("drain", []berth.CheckDefinition{check}); err != nil {
-		d.log.Warn("instances could not be drained", "err", err)
-		return
-	}
-	_ = backoff.Sleep(ctx, d.cfg.Leave.DrainTime)
+	d.withdrawal().BeforeLeave(ctx)
 }
 
 // leaveLimit limits a graceful leave, without the drain time.

@@ -4,6 +4,9 @@ import (
 	"context"
 
 	"berth/daemon/internal/lifecycle"
+	"berth/daemon/internal/withdrawal"
+	"berth/internal/host/sdnotify"
+	"berth/internal/signal"
 	"berth/store"
 )
 
@@ -28,4 +31,17 @@ func (d *daemon) drainAndLeave(ctx context.Context, parts *lifecycle.Running) {
 	d.drain(ctx)
 	parts.Delay("http", "store", d.leave)
 	parts.Delay("cli socket", "store", nil)
+}
+
+func (d *daemon) withdrawal() withdrawal.Host {
+	return withdrawal.Host{Log: d.log, Agent: d.agent, DrainTime: d.cfg.Leave.DrainTime}
+}
+
+// holdShutdown makes a shutdown of the host wait for the withdrawal of its instances, if the agent runs as a unit.
+func (d *daemon) holdShutdown(ctx context.Context) (stop func()) {
+	path := sdnotify.RuntimeFile(withdrawal.HoldFile)
+	if d.systemd == "" || path == "" {
+		return func() {}
+	}
+	return signal.Start(ctx, func(ctx context.Context) { d.withdrawal().HoldShutdown(ctx, path) })
 }

@@ -95,6 +95,8 @@ install | upgrade)
 		fail "this host runs berth in a container. To replace that, see \"Move to the package\" in docs/docker-only.md"
 	check_systemd
 	configure
+	# berth.service wants this unit, which may lie outside systemd's directories. The administrator may have masked it.
+	systemctl --quiet link "$prefix/lib/systemd/system/berth-shutdown.service" 2>/dev/null || true
 	if [ "$action" = install ]; then
 		start
 	elif booted; then
@@ -111,6 +113,8 @@ remove)
 	done
 	if booted && [ "$(property LoadState)" = loaded ]; then systemctl stop berth.service; fi
 	systemctl --quiet disable berth.service 2>/dev/null || true # there may be no systemd, or no unit
+	systemctl stop berth-shutdown.service 2>/dev/null || true
+	systemctl --quiet disable berth-shutdown.service 2>/dev/null || true
 	;;
 *) fail "usage: $0 install|upgrade|remove PREFIX" ;;
 esac

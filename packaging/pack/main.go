@@ -46,13 +46,14 @@ Built from commit %s.`
 // dpkg would stop an upgrade with a question whenever both the user and a release have changed it.
 var (
 	debPaths = map[string]string{
-		"share/berth/manual.list":          "",
-		"install.sh":                       "",
-		"lib/systemd/system/berth.service": "/lib/systemd/system/berth.service",
-		"share/berth/service.sh":           "",
-		"share/doc/berth/CHANGELOG.md":     "/usr/share/doc/berth/changelog.gz",
-		"share/man/man1/berth.1":           "/usr/share/man/man1/berth.1.gz",
-		"share/zsh/site-functions/_berth":  "/usr/share/zsh/vendor-completions/_berth",
+		"share/berth/manual.list":                   "",
+		"install.sh":                                "",
+		"lib/systemd/system/berth.service":          "/lib/systemd/system/berth.service",
+		"lib/systemd/system/berth-shutdown.service": "/lib/systemd/system/berth-shutdown.service",
+		"share/berth/service.sh":                    "",
+		"share/doc/berth/CHANGELOG.md":              "/usr/share/doc/berth/changelog.gz",
+		"share/man/man1/berth.1":                    "/usr/share/man/man1/berth.1.gz",
+		"share/zsh/site-functions/_berth":           "/usr/share/zsh/vendor-completions/_berth",
 	}
 	rpmPaths = map[string]string{
 		"share/berth/manual.list":              "",

@@ -76,7 +76,7 @@ stage() { # ARCH
 	mkdir -p "$dir/lib/systemd/system" "$dir/share/berth" "$dir/share/doc/berth" "$dir/share/man/man1"
 	env -i "$stages/$native/bin/berth" docs man >"$dir/share/man/man1/berth.1"
 	"$go" run ./packaging/completion "$dir/share"
-	install -m 644 packaging/berth.service "$dir/lib/systemd/system/"
+	install -m 644 packaging/berth.service packaging/berth-shutdown.service "$dir/lib/systemd/system/"
 	install -m 644 packaging/berth.yaml cmd/berth/internal/hostinit/newinstall/defaults.yaml "$dir/share/berth/"
 	install -m 755 packaging/service.sh "$dir/share/berth/"
 	install -m 644 LICENSE "$dir/share/doc/berth/"

@@ -12,7 +12,7 @@ patterns="(README|CHANGELOG|CONTRIBUTING|SECURITY)\.md
 docs(/$name)+\.(md|png|svg)
 compose\.yaml
 compose(/$name)+(\.(ya?ml|cfg|conf|cnf|sh|md)|/Caddyfile|/Dockerfile|/init\.sql)
-packaging/berth\.(service|yaml)
+packaging/(berth\.(service|yaml)|berth-shutdown\.service)
 packaging/(grafana/berth\.json|prometheus/berth\.rules\.yml)
 packaging/ansible/(README\.md|inventory\.example\.yml|site\.yml|roles/berth/$name/((main|init|survey)\.yml|berth\.yaml\.j2))"
 

@@ -32,11 +32,14 @@ func TestBoot_UnitHasNoCycleWithDocker(t *testing.T) {
 	}
 	unit, err := os.ReadFile("../../packaging/berth.service")
 	testutil.NoError(t, err)
+	shutdownUnit, err := os.ReadFile("../../packaging/berth-shutdown.service")
+	testutil.NoError(t, err)
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"berth.service":  strings.ReplaceAll(string(unit), "/usr/bin/berth", "/bin/true"),
-		"docker.service": dockerUnit,
-		"both.target":    "[Unit]\nWants=berth.service docker.service\n",
+		"berth-shutdown.service": string(shutdownUnit),
+		"berth.service":          strings.ReplaceAll(string(unit), "/usr/bin/berth", "/bin/true"),
+		"docker.service":         dockerUnit,
+		"both.target":            "[Unit]\nWants=berth.service docker.service\n",
 	} {
 		writeFile(t, filepath.Join(dir, name), text)
 	}

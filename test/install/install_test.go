@@ -64,6 +64,7 @@ func (m *machine) works(t *testing.T, berth string) {
 		readlink /proc/$pid/exe
 		stat -c '%a %U:%G' /etc/berth /etc/berth/berth.yaml /etc/berth/00-defaults.yaml /var/backups/berth`),
 		"enabled\nberth\n"+berth+"\n750 root:berth\n640 root:berth\n640 root:berth\n700 berth:berth")
+	m.Await("systemctl is-active berth-shutdown")
 	m.hasManual(t, strings.TrimSuffix(berth, "/bin/berth"))
 	m.Sh("systemctl reset-failed docker; '" + berth + "' init -yes") // which restarts Docker
 	m.Sh("docker run -d --name web -p 8081:8080 -l SERVICE_8080_NAME=web webapp; '" + berth + "' wait -timeout 1m web")
@@ -96,6 +97,7 @@ func (m *machine) removed(t *testing.T) {
 	m.Sh(`getent hosts example.com
 		grep '# mine' /etc/berth/berth.yaml
 		test -s /var/lib/berth/node-id
+		! systemctl is-active berth-shutdown || exit 1
 		! pgrep -x berth`)
 }
 
