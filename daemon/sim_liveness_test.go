@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -81,6 +80,15 @@ func TestSilentHost_BackupsAndLastInstancesWaitForConfirmation(t *testing.T) {
 	})
 }
 
+func TestSilentHost_IsAProblemWithoutALeaderToo(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		a, b := c.startServices(2)
+		c.servers[0].powerOff()
+		a.powerOff()
+		c.within(takeover, b.resolves("db.service", b.ip), b.mentions(problemsPath, "these clients do not answer: c1", true))
+	})
+}
+
 func TestSilentHost_IsNotARestartingAgent(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		a, b := c.startServices(2)
@@ -105,10 +113,7 @@ func TestSilentHost_StaysOutWhileItAcceptsNoConnection(t *testing.T) {
 		for _, h := range []*host{c.servers[0], b} {
 			c.sim.Net.Impair(h.addr(), a.addr(), memnet.Link{NoConnect: true})
 		}
-		c.within(usual, b.sees("c1", berth.MemberAlive), func() error {
-			list, err := b.get("/v1/health/problems")
-			return errors.Join(err, expect(strings.Contains(list, "New connections between c1 and other hosts fail"), "problems: %s", list))
-		})
+		c.within(usual, b.sees("c1", berth.MemberAlive), b.mentions(problemsPath, "New connections between c1 and other hosts fail", true))
 		time.Sleep(2 * time.Minute)
 		stop()
 		c.heal()
@@ -129,6 +134,9 @@ func TestSilentHost_IsNotOneBehindAFirewallThatWasAlwaysThere(t *testing.T) {
 		time.Sleep(time.Minute)
 		c.always(b.resolves("web.service", a.ip, b.ip))
 		time.Sleep(3 * time.Minute)
+		c.now(b.mentions(problemsPath, "tcp-blocked", firewall == memnet.Cut))
+		c.heal()
+		c.within(usual, b.mentions(problemsPath, "tcp-blocked", false))
 	})
 }
 

@@ -88,7 +88,7 @@ func TestOutage_ChangesReachTheNeighbours(t *testing.T) {
 		for _, pair := range [][2]*host{{a, b}, {b, a}} {
 			h, other := pair[0], pair[1]
 			h.remove("old-" + h.name())
-			h.deploy("new-"+h.name())
+			h.deploy("new-" + h.name())
 			changed := []condition{other.resolves("old-" + h.name() + ".service"), other.resolves("new-"+h.name()+".service", h.ip)}
 			c.within(heardWithin, changed...)
 			final = append(final, changed...)

@@ -38,7 +38,7 @@ func newLive(s *Store) *Live {
 	l := &Live{store: s}
 	l.hosts = gossip.NewMonitor(s.cluster.LAN, liveness.Config{
 		Leaderless: l.leaderless, Recorded: l.recordedHosts, Passing: l.isPassing,
-		Rejoin: s.cluster.Credentials.Roster().Enforced(), // else a host that has left would return to a cluster
+		Rejoin: l.mayRejoin(),
 	})
 	s.OnChange(func(changes []berth.Change) {
 		if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.Node != "" || c.All }) {
@@ -123,15 +123,20 @@ func (l *Live) Informed() bool {
 	})
 }
 
-// recordedHosts returns the catalog's nodes that have an agent. A client has no other addresses after a leave, and most
-// clusters have one gossip port. A server has the roster, and its catalog may be a backup of a cluster that still runs.
+// mayRejoin reports whether this agent may call the hosts of its catalog: after a leave it knows no others. Without a
+// certificate it may have left for good. A server has the roster, and its catalog may be the backup of a running cluster.
+func (l *Live) mayRejoin() bool {
+	return !l.store.cfg.Server && l.store.cluster.Credentials.Roster().Enforced()
+}
+
+// recordedHosts returns the catalog's nodes that have an agent. It assumes that they have this agent's gossip port.
 func (l *Live) recordedHosts() (hosts []liveness.Recorded) {
 	catalog, port := l.state().Read(), strconv.Itoa(l.store.cluster.LAN.Port())
 	_, nodes := catalog.Nodes(nil)
 	for _, n := range nodes {
 		if c := catalog.Check(n.Name, berth.NodeHealthCheckID); c != nil {
 			h := liveness.Recorded{Name: n.Name, Failed: c.Status != berth.StatusPassing}
-			if !l.store.cfg.Server {
+			if l.mayRejoin() {
 				h.Addr = membership.JoinHostPort(n.Address, port)
 			}
 			hosts = append(hosts, h)

@@ -77,11 +77,6 @@ func (c *catalog) addNode(n *berth.NodeServices) {
 			checks[id] = append(checks[id], check)
 		}
 	}
-	if c.Autopilot == nil && c.Rules.Failed.Has(node) { // as a leader would record it
-		checks[""] = append(checks[""], &berth.Check{
-			CheckID: berth.NodeHealthCheckID, Name: berth.NodeHealthCheckName, Status: berth.StatusCritical,
-		})
-	}
 	hostDrained := slices.ContainsFunc(checks[""], isMaintenance)
 	var host *failedHost
 	if check := worst(checks[""]); check != nil && !hostDrained {

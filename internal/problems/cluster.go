@@ -32,12 +32,16 @@ func (f *Facts) clusterProblems() []Problem {
 }
 
 func (f *Facts) noLeader() Problem {
-	var silent []string
+	var silent, clients []string
 	alive := 0
 	for _, m := range f.Members {
-		if isServer(m) && m.Status == berth.MemberFailed {
+		switch lost := m.Status != berth.MemberLeft && f.Rules.Failed.Has(m.Name); {
+		case !isServer(m) && lost:
+			clients = append(clients, m.Name)
+		case !isServer(m):
+		case lost || m.Status == berth.MemberFailed:
 			silent = append(silent, m.Name)
-		} else if isServer(m) && m.Status == berth.MemberAlive {
+		case m.Status == berth.MemberAlive:
 			alive++
 		}
 	}
@@ -55,6 +59,9 @@ func (f *Facts) noLeader() Problem {
 	p.Why = f.Self + " reaches no leader"
 	if len(silent) > 0 {
 		p.Why += "; these servers do not answer: " + Names(sortedSet(silent))
+	}
+	if len(clients) > 0 {
+		p.Why += "; these clients do not answer: " + Names(sortedSet(clients))
 	}
 	p.Why += ". DNS goes on without one, but other problems may be missing here"
 	return p

@@ -1,5 +1,5 @@
-// Package dnsview is the catalog as an agent's DNS sees it: limited to what its token may read, corrected while there is
-// no leader, and extended to other datacenters.
+// Package dnsview is the catalog as an agent's DNS sees it: limited to what its token may read, and extended to other
+// datacenters.
 package dnsview
 
 import (

@@ -66,7 +66,7 @@ type Config struct {
 	Leaderless func() bool
 	Recorded   func() []Recorded      // read at the start, and when the leader is lost
 	Passing    func(name string) bool // reports whether the catalog has the host as alive
-	Rejoin     bool                   // join recorded hosts that gossip lacks
+	Rejoin     bool                   // join recorded hosts that respond, and that gossip lacks
 }
 
 // Monitor owns the verdicts. All methods may be called from any goroutine.
@@ -80,6 +80,7 @@ type Monitor struct {
 
 	// Used by Run alone.
 	hosts      map[string]*host // by lower-case name
+	size       int              // those of them that have not left
 	leaderless bool
 }
 
@@ -198,9 +199,12 @@ func (m *Monitor) refresh(now time.Time) {
 			h.observe(listed[h], now)
 		}
 	}
+	m.size = 0
 	for key, h := range m.hosts {
 		if h.status == berth.MemberNone && !m.leaderless && !m.cfg.Passing(h.name) {
 			delete(m.hosts, key)
+		} else if h.status != berth.MemberLeft {
+			m.size++
 		}
 	}
 }
@@ -208,10 +212,14 @@ func (m *Monitor) refresh(now time.Time) {
 // plan returns the hosts to call now, and when the next one is due.
 func (m *Monitor) plan(now time.Time) (ready []*host, next time.Time) {
 	for _, h := range m.hosts {
-		if h.calling || h.addr == "" && !m.leaderless || !m.wantsCall(h, now) {
+		if h.calling || h.addr == "" && !m.leaderless || !m.wantsCall(h) {
 			continue
 		}
-		if at := h.called.Add(m.cfg.Interval); h.doubted && h.missedSince.IsZero() || !at.After(now) {
+		at := h.called.Add(m.cfg.Interval)
+		if h.excused(now) && !m.leaderless {
+			at = h.called.Add(confirmWithin)
+		}
+		if h.doubted && h.missedSince.IsZero() || !at.After(now) {
 			ready = append(ready, h)
 		} else if next.IsZero() || at.Before(next) {
 			next = at
@@ -221,21 +229,21 @@ func (m *Monitor) plan(now time.Time) (ready []*host, next time.Time) {
 	return ready, next
 }
 
-func (m *Monitor) wantsCall(h *host, now time.Time) bool {
+func (m *Monitor) wantsCall(h *host) bool {
 	missing := !h.missedSince.IsZero()
 	switch {
 	case h.doubted:
 		return true
 	case h.status == berth.MemberLeft && m.leaderless: // it may be in another cluster by now
 		return false
-	case h.called.IsZero() && len(m.hosts) <= MaxHosts:
+	case h.called.IsZero() && m.size <= MaxHosts:
 		return true
 	case m.leaderless:
-		return missing || h.gone() || len(m.hosts) <= rollLimit
+		return missing || h.gone() || m.size <= rollLimit
 	case h.gone():
 		return missing && m.cfg.Passing(h.name) // else the catalog says it all
 	}
-	return missing && (!h.excused(now) || now.Sub(h.called) >= confirmWithin)
+	return missing
 }
 
 func (m *Monitor) takeDoubts() {

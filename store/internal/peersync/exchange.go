@@ -108,7 +108,16 @@ func (x *Exchange) Changed() <-chan struct{} { return x.changed.Wait() }
 // Possible reports whether host certificates prove who speaks, and the cluster is small enough.
 func (x *Exchange) Possible() bool {
 	t := x.cfg.Trust()
-	return t != nil && t.Roster.Enforced() && len(x.cfg.Members()) <= MaxPeers+1
+	return t != nil && t.Roster.Enforced() && x.livingHosts() <= MaxPeers+1
+}
+
+func (x *Exchange) livingHosts() (n int) {
+	for _, m := range x.cfg.Members() {
+		if m.Status == berth.MemberAlive {
+			n++
+		}
+	}
+	return n
 }
 
 // Active reports whether anything is laid over the replica.

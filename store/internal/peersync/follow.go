@@ -21,6 +21,9 @@ const (
 	// maxResponse is as much as an agent writes to the catalog at once: about 3,000 containers.
 	maxResponse = 4 << 20
 
+	// pollsPerSecond limits the requests of an agent to all its peers while nothing changes. A change ends the wait at once.
+	pollsPerSecond = 20
+
 	// minPause merges the changes of a busy host.
 	minPause = 50 * time.Millisecond
 )
@@ -76,11 +79,12 @@ func (x *Exchange) follow(s *source) {
 }
 
 func (x *Exchange) ask(s *source, have string) (said statement, err error) {
-	query := url.Values{"have": {have}}
+	wait := max(time.Second, time.Duration(x.livingHosts())*time.Second/pollsPerSecond)
+	query := url.Values{"have": {have}, "wait": {wait.String()}}
 	if contact, _ := x.contact(); contact == Stale {
 		query.Set("stale", "true")
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, x.pollWait()+requestLimit)
+	ctx, cancel := context.WithTimeout(s.ctx, wait+requestLimit)
 	defer cancel()
 	header, err := x.get(ctx, s, pathOwn, query, &said.content)
 	said.settled = header.Get(headerSettled) != ""

@@ -28,12 +28,8 @@ const (
 	headerSettled = "X-Berth-Settled"
 
 	requestLimit = 2 * time.Second // without the wait
+	maxWait      = 10 * time.Second
 )
-
-// pollWait is how long a request waits for a change. It keeps each agent at 20 requests a second in each direction.
-func (x *Exchange) pollWait() time.Duration {
-	return max(time.Second, time.Duration(len(x.cfg.Members()))*50*time.Millisecond)
-}
 
 // peer returns the member of that name if it takes part. Any member can forge an address in gossip, so the catalog's counts.
 func (x *Exchange) peer(name string) (berth.Member, bool) {
@@ -114,7 +110,8 @@ func (x *Exchange) serve(ctx context.Context) {
 }
 
 func (x *Exchange) serveOwn(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), x.pollWait())
+	wait, _ := time.ParseDuration(r.URL.Query().Get("wait")) // 0: none
+	ctx, cancel := context.WithTimeout(r.Context(), min(wait, maxWait))
 	defer cancel()
 	for {
 		changed := x.cfg.Agent.Watch()

@@ -186,7 +186,11 @@ func (c *drainCommand) putBack(e *cli.Env, chosen []*berth.HealthEntry) (status 
 // maintain has the agent of an instance begin or end its maintenance.
 func (c *drainCommand) maintain(e *cli.Env, x *berth.HealthEntry) error {
 	m := client.Maintenance{Enable: !c.end, Reason: c.reason, For: c.lasts, Node: x.Node.Name}
-	return e.Agent.Agent().MaintainService(e.Ctx, x.Service.ID, m)
+	err := e.Agent.Agent().MaintainService(e.Ctx, x.Service.ID, m)
+	if errors.Is(err, client.ErrNoLeader) {
+		return fmt.Errorf("%w; without a server, run this command on %s", err, plain.Line(x.Node.Name))
+	}
+	return err
 }
 
 func has(x *berth.HealthEntry, check string) bool {
