@@ -108,6 +108,7 @@ func TestSilentHost_StaysOutWhileItAcceptsNoConnection(t *testing.T) {
 		a, b := c.startServices(2)
 		c.cut(a, c.hosts()...)
 		c.within(takeover, b.resolves("db.service", b.ip))
+		time.Sleep(time.Minute) // or the host would gossip its own verdicts on the others
 		stop := c.always(func() error { return errors.Join(b.resolves("db.service", b.ip)(), b.resolves("web.service", b.ip)()) })
 		c.heal()
 		for _, h := range []*host{c.servers[0], b} {

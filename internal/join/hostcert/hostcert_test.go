@@ -149,6 +149,16 @@ func TestEdit_ANewClientIsNoNewsForClients(t *testing.T) {
 	testutil.Equal(t, len(before.Hosts), 1)
 }
 
+func TestForClient_RefusesAReplacedClientAndTakesItsSuccessor(t *testing.T) {
+	c := newCluster(t)
+	neighbour, replaced := c.join(client("c1")), c.join(client("c2"))
+	successor := c.join(client("c2"))
+	testutil.Equal(t, c.Roster.ForClient().Improves(neighbour.Roster), true)
+	neighbour.Roster = c.Roster.ForClient()
+	sees(t, neighbour, replaced, ErrRevoked)
+	sees(t, neighbour, successor, client("c2"))
+}
+
 func TestAbsorb_BringsTheHostsOfALostCluster(t *testing.T) {
 	lost, c := newCluster(t), newCluster(t)
 	old, removed := lost.join(client("c1")), lost.join(client("c2"))
