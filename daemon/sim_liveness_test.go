@@ -65,7 +65,7 @@ func (c *cluster) timesToOmit(a *host, rounds int) (took []time.Duration) {
 func TestSilentHost_LeavesDNSWithinAMedianOfThreeSeconds(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		a, _ := c.startServices(4)
-		took := c.timesToOmit(a, 9)
+		took := c.timesToOmit(a, 41)
 		testutil.NoError(c.t, expect(took[len(took)/2] <= 3*time.Second, "it took %v", took))
 	})
 }
