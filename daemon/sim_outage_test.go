@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -227,5 +228,24 @@ func TestOutage_AHostSpeaksOnlyForItsOwnNode(t *testing.T) {
 		other.deploy("own")
 		time.Sleep(time.Minute)
 		c.now(b.sees("c1", berth.MemberAlive), b.resolves("web.service"), b.resolves("own.service", other.ip))
+	})
+}
+
+// TestFigures_Outage has as many hosts as docs/fallback.md promises.
+func TestFigures_Outage(t *testing.T) {
+	if os.Getenv("BERTH_FIGURES") == "" {
+		t.Skip("set BERTH_FIGURES=1")
+	}
+	simulate(t, func(c *cluster) {
+		c.startCertified(127)
+		c.servers[0].powerOff()
+		for _, service := range []string{"first", "later"} {
+			began := time.Now()
+			c.clients[0].deploy(service)
+			each(c.clients, func(h *host) { c.within(heardWithin, h.resolves(service+".service", c.clients[0].ip)) })
+			t.Logf("all hosts have the %s change after %v", service, time.Since(began))
+		}
+		c.servers[0].start()
+		each(c.hosts(), func(h *host) { c.within(usual, h.writes(), h.exchangesNothing) })
 	})
 }

@@ -20,7 +20,7 @@ func (h Host) HoldShutdown(ctx context.Context, path string) {
 		h.Log.Warn("a shutdown will not take this host's instances out of DNS first: run `berth drain` before it", "err", err)
 		return
 	}
-	defer os.Remove(path)
+	defer func() { _ = os.Remove(path) }() // else systemd does, when the agent ends
 	select {
 	case <-ctx.Done():
 	case <-shutdown:
