@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/signal"
 	"berth/internal/testkit/testutil"
 )
 
@@ -416,6 +417,37 @@ func TestAgent_Watch_ClosesAtChanges(t *testing.T) {
 			t.Fatal("announced without a change")
 		default:
 		}
+	})
+}
+
+func TestAgent_WatchEntries_IgnoresOutputs(t *testing.T) {
+	withAgent(t, func(t *testing.T, f *fakeCatalog, a *Agent) {
+		announced := func(change func() error) bool {
+			w := a.WatchEntries()
+			testutil.NoError(t, change())
+			synctest.Wait()
+			return signal.Closed(w)
+		}
+		def := berth.ServiceDefinition{Name: "web", Check: ttlCheck(time.Minute)}
+		testutil.Equal(t, announced(func() error { return a.RegisterService(t.Context(), &def, false) }), true)
+		testutil.Equal(t, announced(func() error { return a.UpdateTTL("service:web", "passing", "a") }), true)
+		testutil.Equal(t, announced(func() error { return a.UpdateTTL("service:web", "passing", "b") }), false)
+	})
+}
+
+func TestAgent_WatchEntries_ClosesAtARefusal(t *testing.T) {
+	withAgent(t, func(t *testing.T, f *fakeCatalog, a *Agent) {
+		var w <-chan struct{}
+		f.set(func() {
+			f.refuse = func(berth.CatalogOp) error {
+				w = a.WatchEntries() // after the registration has been announced
+				return errors.New("Permission denied")
+			}
+		})
+		def := svc("web", 80)
+		testutil.NoError(t, a.RegisterService(t.Context(), &def, false))
+		synctest.Wait()
+		testutil.Equal(t, signal.Closed(w), true)
 	})
 }
 

@@ -217,6 +217,7 @@ func (s *syncer) noteAnswers(ops []plannedOp) (refused bool) {
 		refused = refused || op.refusal != ""
 		if s.host.logged.isNew(op.entry, op.refusal) {
 			s.log.Error("catalog refuses an entry of this host", "entry", op.entry, "err", op.refusal)
+			s.host.entryChanged.Fire()
 		}
 		if reg := op.op.Register; op.refusal == "" && reg != nil && reg.Service != nil && reg.Service.EnableTagOverride {
 			if svc := s.host.services[reg.Service.ID]; svc != nil && svc.row == reg.Service {

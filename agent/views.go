@@ -12,6 +12,7 @@ import (
 // views are what other components read.
 type views struct {
 	changed       signal.Broadcast
+	entryChanged  signal.Broadcast
 	serviceRows   []*berth.ServiceInstance // nil: to be made at the next call of Services
 	checkRows     []*berth.Check           // nil: to be made at the next call of Checks
 	runs          map[string]RunStats      // by type of check
@@ -64,15 +65,20 @@ func (a *Agent) Watch() <-chan struct{} {
 	return a.host.changed.Wait()
 }
 
+// WatchEntries is like Watch, but ignores a check's output, which may differ at each run. It also covers the
+// catalog's refusals.
+func (a *Agent) WatchEntries() <-chan struct{} { return a.host.entryChanged.Wait() }
+
 // notify ends the present channel of Watch.
 func (v *views) notify() {
 	v.serviceRows, v.checkRows = nil, nil
 	v.changed.Fire()
 }
 
-// notifyAndSync also wakes the sync loop.
+// notifyAndSync also ends the channel of WatchEntries, and wakes the sync loop.
 func (h *host) notifyAndSync() {
 	h.notify()
+	h.entryChanged.Fire()
 	signal.Wake(h.wake)
 }
 

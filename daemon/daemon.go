@@ -348,7 +348,7 @@ func (d *daemon) parts() []lifecycle.Part {
 		{Name: "failed hosts", Run: d.view.FollowFailedHosts, Limit: time.Second},
 		{Name: "state gauges", Run: d.metrics.Run, Limit: 3 * time.Second},
 		{Name: "host report", Run: d.reporter.run, Limit: 3 * time.Second},
-		{Name: "report pushes", Run: store.ReportPusher(d.store, d.reporter.report, d.agent.Watch).Run, Limit: time.Second},
+		{Name: "report pushes", Run: store.ReportPusher(d.store, d.reporter.report, d.reporter.changed.Wait).Run, Limit: time.Second},
 		{Name: "problems", Run: d.monitor.Run, Limit: 3 * time.Second},
 		{Name: "notifications", Run: d.notifier.Run, Limit: 5 * time.Second},
 		{Name: "backups", Run: d.backups.Run, Limit: 5 * time.Second},

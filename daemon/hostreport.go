@@ -13,6 +13,7 @@ import (
 	"berth/internal/datadir/disk"
 	"berth/internal/host/hostdns"
 	"berth/internal/problems"
+	"berth/internal/signal"
 )
 
 // hostReporter collects what only this agent knows.
@@ -21,13 +22,11 @@ type hostReporter struct {
 	shadows      problems.Shadows
 	dismissals   *problems.Dismissals
 	reloadFailed atomic.Bool
+	changed      signal.Broadcast // wakes the pusher
 
 	mu        sync.Mutex // guards firstSeen
 	firstSeen map[string]time.Time
 }
-
-// reportInterval is how often an agent looks at itself unasked, to know since when it has a problem.
-const reportInterval = 15 * time.Second
 
 // errReloadFailed leaves the details to the log: they may quote the configuration.
 var errReloadFailed = errors.New("it has errors, which the log names, so the next start may fail too")
@@ -114,24 +113,42 @@ func (h *hostReporter) servesHost() bool {
 	return h.port53 != nil || h.cfg.Node.DataDir == filepath.Dir(hostdns.RecordFile)
 }
 
-// run keeps the times of the problems, and looks up the names that containers may hide.
+// run passes on the events after which the report or its receiver may differ, until ctx ends.
 func (h *hostReporter) run(ctx context.Context) error {
-	tick := time.NewTicker(reportInterval)
-	defer tick.Stop()
+	defer signal.Start(ctx, h.findShadows)()
 	for {
+		services, containers, leader := h.agent.WatchEntries(), h.docker.Watch(), h.store.LeaderChanged()
+		h.changed.Fire() // only now, so that no event falls between the report and the wait
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
-			h.report()
-		case <-h.shadows.Wanted():
-			h.shadows.Update(ctx, h.dns)
+		case <-services:
+		case <-containers:
+		case <-leader:
 		}
 	}
 }
 
+// findShadows looks up the names that containers may hide, until ctx ends.
+func (h *hostReporter) findShadows(ctx context.Context) {
+	for ctx.Err() == nil {
+		wanted := h.shadows.Wanted()
+		if h.shadows.Update(ctx, h.dns) {
+			h.changed.Fire()
+		}
+		signal.Await(ctx, wanted)
+	}
+}
+
+// noteReload takes the result of a reload.
+func (h *hostReporter) noteReload(err error) {
+	h.reloadFailed.Store(err != nil)
+	h.changed.Fire()
+}
+
 // dismiss closes the problem with this ID: it forgets a crash, and accepts a finding for good.
 func (h *hostReporter) dismiss(id string) error {
+	defer h.changed.Fire()
 	r := h.report()
 	for _, c := range r.Crashes {
 		if c.ID(h.cfg.Node.Name) == id {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"time"
 
 	"berth"
 	"berth/daemon/internal/backup"
@@ -23,6 +24,9 @@ const (
 	pathLedger  = "/internal/problems/notified"
 	pathSent    = "/internal/problems/sent"
 )
+
+// listTimeout bounds the notifier's wait for the leader's list.
+const listTimeout = 15 * time.Second
 
 // openProblems makes the list of problems, and the parts that feed it or act on it.
 func (d *daemon) openProblems() (err error) {
@@ -121,7 +125,7 @@ func inTouch(s *store.Store) bool { return s.Leader() != "" && s.Staleness() == 
 func (p problemPeers) Announce(value string) { p.store.AnnounceNotifier(value) }
 
 func (p problemPeers) Problems(ctx context.Context) (list []problems.Problem, err error) {
-	ctx, cancel := context.WithTimeout(ctx, reportInterval)
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	err = p.agentOf(p.cfg.Node.Name).Get(ctx, pathList, nil, &list)
 	return list, err

@@ -34,7 +34,7 @@ func (d *daemon) reload() (*Reloaded, error) {
 	d.reloading.Lock()
 	defer d.reloading.Unlock()
 	next, apply, err := d.prepareReload()
-	d.reporter.reloadFailed.Store(err != nil)
+	defer d.reporter.noteReload(err) // at the end, since what is applied may end other problems
 	if err != nil {
 		d.log.Error("reload failed, nothing was changed", "err", err)
 		return nil, err

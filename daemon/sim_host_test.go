@@ -23,6 +23,7 @@ import (
 	"berth/internal/testkit/testcluster"
 	"berth/internal/testkit/testutil"
 	"berth/internal/text/plain"
+	"berth/registrator/enginetest"
 	"berth/store"
 )
 
@@ -36,6 +37,8 @@ type host struct {
 	ip, dir  string
 	settings settings
 	token    string
+	files    []string           // further configuration
+	engine   *enginetest.Engine // nil: none
 
 	current atomic.Pointer[daemon.Simulated]
 	abandon func()     // nil: the agent does not run
@@ -56,9 +59,13 @@ func (h *host) start() {
 	killed, exit := new(atomic.Bool), make(chan error, 1)
 	log := testcluster.UntilKilled(h.c.sim.Logger().With("at", h.label), killed)
 	open := func() (a *daemon.Simulated, err error) {
-		cfg, err := options.Load(options.Sources{Version: "0.0.1", Sources: config.Sources{Inline: []string{string(text)}}})
+		sources := config.Sources{Files: h.files, Inline: []string{string(text)}}
+		cfg, err := options.Load(options.Sources{Version: "0.0.1", Sources: sources})
 		if err != nil {
 			return nil, err
+		}
+		if h.engine != nil {
+			cfg.Registrator.Dial = h.engine.Dial
 		}
 		if a, err = daemon.OpenSimulated(ctx, cfg, log); err == nil {
 			h.current.Store(a)

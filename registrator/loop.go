@@ -25,9 +25,12 @@ func (r *Registrator) loop(ctx context.Context) error {
 			r.locked(func() { r.state.rebuildAll(time.Now()) })
 		case <-poll.C:
 			r.locked(func() { r.state.checkAddress(time.Now()) })
+			timer.Reset(r.step(ctx))
+			continue // the Sink learns of a new address, and the same one is no news
 		case <-timer.C:
 		}
 		timer.Reset(r.step(ctx))
+		r.worked.Fire()
 	}
 }
 

@@ -43,7 +43,8 @@ type shared struct {
 	reconnect trigger        // the event stream is not complete
 	exits     sync.WaitGroup // goroutines of watchExit
 
-	save       trigger // write docker.json
+	worked     signal.Broadcast // see Watch
+	save       trigger          // write docker.json
 	exitCauses exitCauses
 	topology
 }
@@ -167,6 +168,15 @@ func (r *Registrator) Findings() []problems.Finding {
 		list = append(list, problems.KindNetworksUnknown.If(errBridgesRefused)...)
 	}
 	return list
+}
+
+// Watch returns a channel that is closed when the Registrator has next dealt with news of the engine. Its findings,
+// crashes, explanations, bridges and projects may then differ. For a nil Registrator it is never closed.
+func (r *Registrator) Watch() <-chan struct{} {
+	if r == nil {
+		return nil
+	}
+	return r.worked.Wait()
 }
 
 // Engine returns the ID of the engine; "" when no engine has answered yet.

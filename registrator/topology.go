@@ -78,6 +78,7 @@ func (w *watcher) followTopology(ctx context.Context, eng *engine, info engineIn
 			w.log.Debug("reading docker's networks and Compose projects failed", "err", err)
 			all.Reset(w.cfg.Resync)
 		}
+		w.worked.Fire()
 	}
 }
 

@@ -201,7 +201,9 @@ func TestShadows(t *testing.T) {
 	var s Shadows
 	list := []Unlabelled{{Service: "grafana"}, {Service: "wiki"}, {Service: "db"}}
 	s.Mark(list)
-	s.Update(t.Context(), dns)
+	if !s.Update(t.Context(), dns) || s.Update(t.Context(), dns) {
+		t.Error("only the first update has news")
+	}
 	s.Mark(list)
 	if !slices.Equal([]string{list[0].Hides, list[1].Hides, list[2].Hides}, []string{"grafana.corp.example", "", ""}) {
 		t.Errorf("got %+v", list)

@@ -26,20 +26,25 @@ type Receipt struct {
 }
 
 const (
-	// A host makes its report every Interval, or less often if that would take over 1/lookShare of its time.
-	lookShare       = 200
-	maxLookInterval = 5 * time.Second
+	// lookEvery is the longest pause between two reports, for the findings that no event announces.
+	lookEvery = 10 * time.Second
+
+	// While events keep coming, reports take at most 1/lookShare of the time, within these bounds.
+	lookShare  = 40
+	minLookGap = 100 * time.Millisecond
+	maxLookGap = time.Second
 )
 
 // Pusher keeps the leader's copy of a host's report current.
 type Pusher struct {
 	Leader  func() string // its address; "" if there is none, or this agent leads
 	Report  func() *Report
-	Changed func() <-chan struct{} // closed when the report is likely to have changed
+	Changed func() <-chan struct{} // closed when the report or the leader may have changed
 	Send    func(ctx context.Context, leader string, p Push) (Receipt, error)
 
 	leader string
 	digest string    // of the report that leader has; "" if that is not known
+	since  time.Time // when leader got that report
 	next   time.Time // of the renewal, or of the next attempt
 	retry  backoff.Backoff
 	costs  [4]time.Duration // of the last reports; the least counts, since the others include waits for a CPU
@@ -50,15 +55,25 @@ func (p *Pusher) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		changed := p.Changed()
 		p.step(ctx)
-		pause := min(max(lookShare*slices.Min(p.costs[:]), Interval), maxLookInterval)
-		if p.digest != "" {
-			pause = min(pause, time.Until(p.next))
-		}
-		earliest := time.Now().Add(pause / 5)
-		_ = backoff.SleepOr(ctx, pause, changed)
+		gap := min(max(lookShare*slices.Min(p.costs[:]), minLookGap), maxLookGap)
+		earliest := time.Now().Add(gap)
+		_ = backoff.SleepOr(ctx, p.pause(), changed)
 		_ = backoff.Sleep(ctx, time.Until(earliest))
 	}
 	return nil
+}
+
+// pause is the time until the next step, unless an event comes first.
+func (p *Pusher) pause() time.Duration {
+	switch {
+	case p.leader == "":
+		return lookEvery
+	case p.digest == "":
+		return time.Until(p.next)
+	}
+	// A new report often has a state that passes without an event, such as a replica that catches up. So the pause
+	// grows with the report's age.
+	return min(max(time.Since(p.since), Interval), lookEvery, time.Until(p.next))
 }
 
 func (p *Pusher) step(ctx context.Context) {
@@ -84,6 +99,9 @@ func (p *Pusher) step(ctx context.Context) {
 	if err != nil || receipt.RenewAfter <= 0 { // the leader then polls, as an older one always does
 		p.digest, p.next = "", time.Now().Add(p.retry.Next())
 		return
+	}
+	if push.Digest != p.digest {
+		p.since = time.Now()
 	}
 	p.digest, p.next = push.Digest, time.Now().Add(receipt.RenewAfter)
 	p.retry.Reset()

@@ -3,6 +3,7 @@ package problems
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -16,7 +17,8 @@ import (
 // pushingHost is the host "Web" and its network to the leader.
 type pushingHost struct {
 	countedCluster
-	t *testing.T
+	t       *testing.T
+	changed signal.Broadcast
 
 	mu                   sync.Mutex
 	monitor              *Monitor
@@ -24,6 +26,7 @@ type pushingHost struct {
 	full, hangs, refused bool
 	left                 bool
 	polls, reports, sent int
+	looks                int
 }
 
 func (h *pushingHost) locked(f func()) {
@@ -43,6 +46,7 @@ func (h *pushingHost) Members(bool) []berth.Member {
 func (h *pushingHost) report() *Report {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.looks++
 	r := new(Report)
 	if h.full {
 		r.Add("Web", Disk("/", 0, 1<<30))
@@ -108,7 +112,7 @@ func withFullDisk(t *testing.T, test func(*pushingHost)) {
 		h := &pushingHost{t: t}
 		h.fleet.Nodes = []*berth.NodeServices{{Node: &berth.Node{Name: "Web"}}}
 		h.elect("s1")
-		p := &Pusher{Report: h.report, Send: h.send, Changed: new(signal.Broadcast).Wait, Leader: func() (leader string) {
+		p := &Pusher{Report: h.report, Send: h.send, Changed: h.changed.Wait, Leader: func() (leader string) {
 			h.locked(func() { leader = h.leader })
 			return leader
 		}}
@@ -116,6 +120,7 @@ func withFullDisk(t *testing.T, test func(*pushingHost)) {
 		synctest.Wait()
 		h.watch(time.Second)
 		h.locked(func() { h.full = true })
+		h.changed.Fire()
 		h.watch(700*time.Millisecond, KindDiskFull)
 		test(h)
 	})
@@ -128,10 +133,48 @@ func TestPush_OnlyChangesTravel(t *testing.T) {
 	})
 }
 
+func TestPush_AnIdleHostLooksOnlyToRenew(t *testing.T) {
+	withFullDisk(t, func(h *pushingHost) {
+		h.watch(time.Minute, KindDiskFull)
+		h.locked(func() { h.looks = 0 })
+		h.watch(time.Minute, KindDiskFull)
+		h.locked(func() { testutil.Equal(h.t, h.looks, int(time.Minute/minRenewal)) })
+	})
+}
+
+func TestPush_AChangeWithoutAnEventIsFound(t *testing.T) {
+	withFullDisk(t, func(h *pushingHost) {
+		for i := range 200 { // so many hosts that renewals are rare
+			h.monitor.Receive(fmt.Sprint("other", i), Push{"a", new(Report)})
+		}
+		h.locked(func() { h.full = false })
+		time.Sleep(time.Second) // a new report is soon made again
+		h.locked(func() { testutil.Equal(h.t, h.reports, 3) })
+
+		time.Sleep(maxRenewal)
+		h.locked(func() { h.full = true })
+		time.Sleep(lookEvery)
+		h.locked(func() { testutil.Equal(h.t, h.reports, 4) })
+	})
+}
+
+func TestPush_ManyEventsCostFewLooks(t *testing.T) {
+	withFullDisk(t, func(h *pushingHost) {
+		h.locked(func() { h.looks = 0 })
+		for range 1000 {
+			h.changed.Fire()
+			time.Sleep(time.Millisecond)
+		}
+		h.locked(func() { testutil.Equal(h.t, h.looks <= int(time.Second/minLookGap)+1, true) })
+	})
+}
+
 func TestPush_ANewOrRestartedLeaderMissesNothing(t *testing.T) {
 	for leader, pushedAfter := range map[string]time.Duration{"s1": minRenewal, "s2": Interval} {
 		withFullDisk(t, func(h *pushingHost) {
-			h.elect(leader)
+			if h.elect(leader); leader != "s1" { // a restart may go unnoticed
+				h.changed.Fire()
+			}
 			h.watch(0, KindDiskFull)
 			h.watch(pushedAfter, KindDiskFull)
 			h.locked(func() { testutil.Equal(h.t, h.reports, 3) })

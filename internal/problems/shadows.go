@@ -59,8 +59,8 @@ func (s *Shadows) Mark(list []Unlabelled) {
 // Wanted returns a channel that is closed when Mark next finds work for Update.
 func (s *Shadows) Wanted() <-chan struct{} { return s.changed.Wait() }
 
-// Update looks up the names that are due.
-func (s *Shadows) Update(ctx context.Context, dns Resolver) {
+// Update looks up the names that are due, and reports whether a result has changed.
+func (s *Shadows) Update(ctx context.Context, dns Resolver) (changed bool) {
 	s.mu.Lock()
 	known := maps.Clone(s.known)
 	s.mu.Unlock()
@@ -72,7 +72,9 @@ func (s *Shadows) Update(ctx context.Context, dns Resolver) {
 		s.mu.Lock()
 		s.known[service] = found
 		s.mu.Unlock()
+		changed = changed || found.hides != old.hides
 	}
+	return changed
 }
 
 func hiddenName(ctx context.Context, dns Resolver, service string) string {

@@ -22,6 +22,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/signal"
 	wire "berth/store/command"
 	"berth/store/reach"
 	"berth/store/transport"
@@ -170,6 +171,7 @@ type simulated struct {
 	name  string
 
 	diskFull atomic.Bool
+	changed  signal.Broadcast // wakes its pusher
 
 	mu                 sync.Mutex // guards the rest
 	now, saved         place      // in memory, and on the disk

@@ -17,11 +17,11 @@ import (
 	"berth/store/transport"
 )
 
-// pushReports runs an agent's pusher. Nothing wakes it, as for a full disk, which is the slower case.
+// pushReports runs an agent's pusher.
 func (h *simulated) pushReports(ctx context.Context, trans *transport.Transport) {
 	pusher := problems.Pusher{
 		Leader:  func() string { return h.fleet.leader.Load().addr() + ":8300" },
-		Changed: func() <-chan struct{} { return nil },
+		Changed: h.changed.Wait,
 		Report: func() *problems.Report {
 			r := new(problems.Report)
 			for i := range instancesPerHost {
@@ -55,9 +55,10 @@ func (s *scale) listProblems() {
 	var took []time.Duration
 	index := "0"
 	for _, h := range s.fleet.hosts[:20] {
-		time.Sleep(rand.N(problems.Interval)) // so that the samples are not in step with the hosts
+		time.Sleep(rand.N(problems.Interval)) // so that the samples are not in step with the leader's evaluations
 		began := time.Now()
 		h.diskFull.Store(true)
+		h.changed.Fire() // as for a container's problem
 		testutil.Eventually(s.t, time.Minute, time.Millisecond, func() error {
 			body, header, err := s.clients[1].do(s.t.Context(), "GET", "/v1/health/problems?wait=2s&index="+index, "")
 			if index = header.Get("X-Consul-Index"); err == nil && !bytes.Contains(body, fmt.Appendf(nil, "%q", h.name)) {
