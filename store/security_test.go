@@ -3,10 +3,12 @@ package store_test
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -19,6 +21,8 @@ import (
 	"berth/internal/testkit/testcluster"
 	"berth/internal/testkit/testutil"
 	"berth/store"
+	"berth/store/internal/membership"
+	"berth/store/transport"
 )
 
 const (
@@ -93,6 +97,39 @@ func TestCluster_Encrypted(t *testing.T) {
 		c.Config((lead + 1) % 3).EncryptKey = key2
 		c.Restart((lead + 1) % 3) // its new connections use the new key
 		testutil.Eventually(t, 10*time.Second, 20*time.Millisecond, func() error { return put(c.Nodes[(lead+1)%3], "k2") })
+	})
+}
+
+func TestCluster_ARemovedKeyEndsItsConnections(t *testing.T) {
+	t.Parallel()
+	testcluster.Simulate(t, func(t *testing.T) {
+		c := testcluster.New(t, testcluster.Options{Servers: 1, Key: key1})
+		server := c.Nodes[c.WaitLeader(10*time.Second)]
+		old, err := base64.StdEncoding.DecodeString(key1)
+		testutil.NoError(t, err)
+		oldTLS, err := transport.NewKeyTLS(func() [][]byte { return [][]byte{old} })
+		testutil.NoError(t, err)
+		peer := transport.New(transport.Config{Logger: testutil.Logger(t), TLS: oldTLS,
+			Dial: func(ctx context.Context, addr string) (net.Conn, error) { return testcluster.Dial(ctx, "tcp", addr) }})
+		defer peer.Close()
+		ask := func() error {
+			resp, err := (&http.Client{Transport: peer}).Get("http://" + server.Addr() + "/internal/store/who")
+			if err == nil {
+				_ = resp.Body.Close()
+			}
+			return err
+		}
+		testutil.NoError(t, errors.Join(ask(), ask())) // one for each connection
+		time.Sleep(5 * time.Second)
+
+		for _, op := range [][2]string{{"install", key2}, {"use", key2}, {"remove", key1}} {
+			_, err := server.Keyring(t.Context(), op[0], op[1], 0, false)
+			testutil.NoError(t, err)
+		}
+		time.Sleep(2*time.Second + membership.RetireGrace)
+		if ask() == nil {
+			t.Error("a peer with only the removed key still gets responses")
+		}
 	})
 }
 

@@ -27,6 +27,7 @@ func (w *lineWriter) Write(b []byte) (int, error) {
 	level, msg := splitLevel(strings.TrimSpace(string(b)))
 	w.remarks.read(msg)
 	w.remarks.readSuspicion(msg)
+	w.remarks.readKeyChange(msg)
 	if strings.Contains(msg, "Shutdown without a Leave") {
 		level = slog.LevelDebug // this is how servers stop
 	}
@@ -133,8 +134,9 @@ const remarkAge = 2 * time.Minute
 
 // remarks has problems of members that were found in the libraries' logs, and what was logged recently.
 type remarks struct {
-	suspects chan string // see readSuspicion
-	keysSet  atomic.Bool // by Pool.SetKeys, so an operator cannot correct them
+	suspects   chan string   // see readSuspicion
+	keyChanges chan struct{} // see Pool.KeyChanges
+	keysSet    atomic.Bool   // by Pool.SetKeys, so an operator cannot correct them
 
 	mu     sync.Mutex // guards the rest
 	by     map[string]remark
@@ -148,7 +150,10 @@ type remark struct {
 }
 
 func newRemarks() *remarks {
-	return &remarks{suspects: make(chan string, 16), by: map[string]remark{}, logged: map[string]time.Time{}}
+	return &remarks{
+		suspects: make(chan string, 16), keyChanges: make(chan struct{}, 1),
+		by: map[string]remark{}, logged: map[string]time.Time{},
+	}
 }
 
 func (r *remarks) of(member string) string {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/serf/serf"
 
+	"berth/internal/signal"
 	"berth/store/member"
 )
 
@@ -30,6 +31,22 @@ func (p *Pool) SetKeys(keys [][]byte) {
 		if !slices.ContainsFunc(keys, func(kept []byte) bool { return bytes.Equal(kept, key) }) {
 			_ = p.keyring.RemoveKey(key)
 		}
+	}
+}
+
+// KeyChanges returns a channel that gets a value just before serf changes the keys at a member's request. It is for
+// one goroutine. That of a nil Pool gets none.
+func (p *Pool) KeyChanges() <-chan struct{} {
+	if p == nil {
+		return nil
+	}
+	return p.remarks.keyChanges
+}
+
+// readKeyChange finds those requests, which serf tells only to its log.
+func (r *remarks) readKeyChange(line string) {
+	if strings.HasPrefix(line, "serf: Received ") && strings.HasSuffix(line, "-key query") {
+		signal.Wake(r.keyChanges)
 	}
 }
 

@@ -44,6 +44,8 @@ type Keeper struct {
 	needed  atomic.Bool
 	callers callers
 
+	saveFailed chan struct{}
+
 	mu      sync.Mutex // held while trust is replaced or saved
 	unsaved bool
 }
@@ -57,7 +59,7 @@ type Gossip struct {
 
 // Load reads the credentials, if there are any. It refuses a configuration that they do not allow.
 func Load(cfg Config) (*Keeper, error) {
-	k := &Keeper{dir: cfg.Dir, log: cfg.Logger, node: cfg.NodeName, key: hostcert.NewKey()}
+	k := &Keeper{dir: cfg.Dir, log: cfg.Logger, node: cfg.NodeName, key: hostcert.NewKey(), saveFailed: make(chan struct{}, 1)}
 	c, err := hostcert.Load(k.dir, k.log)
 	if c == nil {
 		_, unmarked := os.Stat(datadir.Certified.In(k.dir).Path)
@@ -157,8 +159,14 @@ func (k *Keeper) Save() (err error) {
 		err = k.trust.Load().Save(k.dir)
 		k.unsaved = err != nil
 	}
+	if err != nil {
+		signal.Wake(k.saveFailed)
+	}
 	return err
 }
+
+// SaveFailed returns a channel that gets a value when there is a save to repeat. It is for the caller of Mend.
+func (k *Keeper) SaveFailed() <-chan struct{} { return k.saveFailed }
 
 // Outdated reports whether this agent needs a new certificate.
 func (k *Keeper) Outdated(t *hostcert.Trust) bool {

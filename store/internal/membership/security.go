@@ -34,31 +34,35 @@ func (c *Cluster) openTLS() error {
 	return nil
 }
 
-// RetireGrace is how long requests may still run on connections that were made with a removed key.
 const (
-	retireLook  = time.Second
+	// RetireGrace is how long requests may still run on connections that were made with a removed key.
 	RetireGrace = 5 * time.Second
+
+	retirePause = time.Second // before a look at the keys: serf announces a change before it makes it
+	retireEvery = time.Minute // without an announcement
 )
 
-// RetireKeys closes connections that were made with a key that is no longer in the keyring.
+// RetireKeys closes connections that were made with a key that is no longer in the keyring. With a roster, it puts
+// that one's keys back instead.
 func (c *Cluster) RetireKeys(ctx context.Context) error {
 	if c.derived == nil {
 		return nil
 	}
-	tick := time.NewTicker(retireLook)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	for backoff.Sleep(ctx, retirePause) == nil {
 		if c.Credentials.Roster() != nil {
 			c.Credentials.Mend()
 		} else if c.derived.Shrunk() {
 			c.Transport.Retire(ctx, RetireGrace)
 		}
+		select {
+		case <-ctx.Done():
+		case <-c.LAN.KeyChanges():
+		case <-c.WAN.KeyChanges():
+		case <-c.Credentials.SaveFailed():
+		case <-time.After(retireEvery):
+		}
 	}
+	return nil
 }
 
 var errCut = errors.New("link is cut")
