@@ -15,6 +15,7 @@ import (
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/problems"
+	"berth/internal/signal"
 )
 
 // Tag is the gossip tag of agents that have a receiver.
@@ -76,6 +77,8 @@ type Notifier struct {
 	failure atomic.Pointer[error]
 	send    func(context.Context, *Config, *Event) error
 
+	configured signal.Broadcast
+
 	// Used by Run only.
 	pending map[string]*change // by problem ID
 	first   time.Time          // since when this agent is the first candidate
@@ -110,7 +113,10 @@ func New(node, path string, c Config, cluster Cluster, log *slog.Logger) (*Notif
 }
 
 // Configure replaces the configuration.
-func (n *Notifier) Configure(c Config) { n.config.Store(&c) }
+func (n *Notifier) Configure(c Config) {
+	n.config.Store(&c)
+	n.configured.Fire()
+}
 
 // Merge adds another agent's ledger to this one's.
 func (n *Notifier) Merge(other Ledger) { n.ledger.merge(other) }
@@ -139,7 +145,13 @@ func (n *Notifier) Findings() []problems.Finding {
 // Run works until ctx ends.
 func (n *Notifier) Run(ctx context.Context) error {
 	for backoff.Sleep(ctx, n.pause()) == nil {
+		configured := n.configured.Wait()
+		idle := !n.config.Load().Enabled() // before the step, which then withdraws the tag
 		n.step(ctx)
+		if idle {
+			signal.Await(ctx, configured)
+			n.inTouch = time.Now()
+		}
 	}
 	n.ledger.dropJournal()
 	return nil

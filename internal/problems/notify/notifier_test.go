@@ -20,6 +20,7 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/datadir/format"
 	"berth/internal/problems"
+	"berth/internal/signal"
 	"berth/internal/testkit/testutil"
 )
 
@@ -377,5 +378,27 @@ func TestNotifier_RebootOfAClientResolvesNothing(t *testing.T) {
 		d.left = "x"
 		d.hold(14*60, "")
 		d.hold(2*60, "a closed crash")
+	})
+}
+
+// announcer counts the steps of a Notifier.
+type announcer struct {
+	agent
+	steps atomic.Int64
+}
+
+func (a *announcer) Announce(string) { a.steps.Add(1) }
+
+func TestNotifier_WithoutAReceiver_WaitsForOne(t *testing.T) {
+	simulate(t, func(d *datacenter) {
+		cluster := &announcer{agent: agent{d, "d"}}
+		n, err := New("d", "", Config{}, cluster, testutil.Logger(d.t))
+		testutil.NoError(d.t, err)
+		defer signal.Start(d.t.Context(), func(ctx context.Context) { _ = n.Run(ctx) })()
+		time.Sleep(time.Minute)
+		testutil.Equal(d.t, cluster.steps.Load(), int64(1))
+		n.Configure(Config{Webhook: "http://receiver.invalid"})
+		time.Sleep(2*pollInterval + time.Millisecond)
+		testutil.Equal(d.t, cluster.steps.Load(), int64(3))
 	})
 }
