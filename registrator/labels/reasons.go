@@ -139,6 +139,9 @@ func advice(reason, name, port string) berth.Advice {
 		name = taskSuffix.ReplaceAllString(name, "")
 	}
 	a := advices[reason]
+	if a.Try == "" { // as for each port that is registered
+		return a
+	}
 	port = strings.TrimSuffix(port, "/tcp")
 	if port == "" || port == "0" {
 		port = "8080" // an example

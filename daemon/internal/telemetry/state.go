@@ -22,6 +22,7 @@ type stateGauges struct {
 	cluster atomic.Pointer[clusterCollector]
 
 	mu      sync.Mutex // guards what follows, and keeps an old value from overwriting a newer one
+	client  bool       // known to be one, and so without further gauges
 	keys    int
 	counted time.Time
 }
@@ -62,8 +63,13 @@ func (g *stateGauges) refresh(ctx context.Context) {
 	defer g.mu.Unlock()
 	setGauge("version", 1,
 		metrics.Label{Name: "version", Value: version.Consul}, metrics.Label{Name: "pre_release"})
-	raft, server := c.store.Stats()["raft"]
-	if !server {
+	if g.client { // Stats would list all members
+		return
+	}
+	stats := c.store.Stats()
+	g.client = stats["consul"]["server"] != "true"
+	raft, running := stats["raft"]
+	if !running {
 		return
 	}
 	setGauge("server.isLeader", bit(raft["state"] == "Leader"))
