@@ -64,9 +64,10 @@ func (a *agents) churn() {
 
 // counters are what an agent has used since its start.
 type counters struct {
-	cpu     float64 // seconds
-	traffic float64 // bytes that its interface has sent and received
-	written float64 // bytes for the disk
+	cpu      float64 // seconds
+	switches float64 // times that one of its threads has got a CPU
+	traffic  float64 // bytes that its interface has sent and received
+	written  float64 // bytes for the disk
 }
 
 // measure adds the rates at which the counters grow during a function.
@@ -108,7 +109,8 @@ func (a *agents) addByRole(row, format string, value func(*host) float64) {
 }
 
 func (a *agents) counters(h *host) counters {
-	const received, sent = 0, 8 // columns of /proc/net/dev
+	const received, sent = 0, 8      // columns of /proc/net/dev
+	const running, timeslices = 0, 2 // of schedstat
 	c := counters{
 		traffic: a.procValue(h, "net/dev", "eth0:", received) + a.procValue(h, "net/dev", "eth0:", sent),
 		written: a.procValue(h, "io", "write_bytes:", 0),
@@ -116,7 +118,9 @@ func (a *agents) counters(h *host) counters {
 	// The ticks of /proc/PID/stat are too coarse for an idle agent.
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", h.pid()))
 	for _, thread := range threads {
-		c.cpu += a.procValue(h, "task/"+filepath.Base(thread)+"/schedstat", "", 0) / 1e9
+		file := "task/" + filepath.Base(thread) + "/schedstat"
+		c.cpu += a.procValue(h, file, "", running) / 1e9
+		c.switches += a.procValue(h, file, "", timeslices)
 	}
 	return c
 }
