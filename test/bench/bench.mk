@@ -9,12 +9,16 @@ bench-cluster: build ## bootstrap, failover, and replicated writes
 	BERTH_REQUIRE_FAULT=1 BERTH_FIGURES=1 $(GO) test -vet off -tags fault -timeout 15m -count=1 -v -run TestFigure ./test/fault
 
 # More agents, and an older binary beside this one: make bench-scale AGENTS=200 BASELINE=/path/to/berth
-AGENTS ?= 100
-bench-scale: build ## 1,000 simulated hosts, then AGENTS=100 real agents
+# Only the ratios of an idle client's costs: make bench-scale BASELINE=/path/to/berth SCALE_TESTS=BesideBaseline
+HOSTS       ?= 3000
+AGENTS      ?= 100
+SCALE_TESTS ?= TestScale|TestAgents
+bench-scale: build ## up to HOSTS=3000 simulated hosts, then AGENTS=100 real agents
 	@scripts/setup.sh iproute2 iptables chromium
 	@$(BERTH_FETCH) engine
-	BERTH_REQUIRE_FAULT=1 BERTH_REQUIRE_DOCKER=1 BERTH_FIGURES=1 BERTH_AGENTS=$(AGENTS) BERTH_BASELINE=$(abspath $(BASELINE)) \
-		$(GO) test -vet off -tags fault -timeout 30m -count=1 -v -run 'TestScale|TestAgents' ./test/fault
+	BERTH_REQUIRE_FAULT=1 BERTH_REQUIRE_DOCKER=1 BERTH_FIGURES=1 \
+		BERTH_HOSTS=$(HOSTS) BERTH_AGENTS=$(AGENTS) BERTH_BASELINE=$(abspath $(BASELINE)) \
+		$(GO) test -vet off -tags fault -timeout 45m -count=1 -v -run '$(SCALE_TESTS)' ./test/fault
 
 bench-dns: build ## DNS beside dnsmasq, unbound and a no-op server
 	@BERTH_NO_DOCKER=1 scripts/setup.sh dnsmasq-base iproute2

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// restAfter is when an agent has ended what it does only after its start. The last of that are the quick
-	// probes of its DNS upstreams, which no host here can reach.
-	restAfter = 125 * time.Second
+	// restAfter is when an agent has ended what it does only after its start. For two minutes it often probes
+	// its DNS upstreams, which no host here can reach, and for three its heap grows into fresh pages.
+	restAfter = 3 * time.Minute
 	// restWindow covers one of the garbage collections that Go forces every two minutes.
 	restWindow = 2 * time.Minute
 	// restSamples is how often memory is read in that window. It rises until each collection.

@@ -25,8 +25,10 @@
 // TestScale and TestAgents only measure, with simulated hosts and with real agents:
 // `make bench-scale`.
 //
+//	BERTH_HOSTS           the number of simulated hosts in TestScaleLargest; default 3000
 //	BERTH_AGENTS          the number of real agents; default 100
 //	BERTH_AT_ONCE         how many of them may be starting at a time; default 5
 //	BERTH_SAMPLES         the number of container starts that are timed; default 100
-//	BERTH_BASELINE        another binary that TestAgents measures first
+//	BERTH_BASELINE        another binary that TestAgents measures first; TestAgentsBesideBaseline
+//	                      runs it on every second client
 package fault

@@ -39,6 +39,7 @@ type fleet struct {
 	dials chan struct{} // bounds the threads that wait in another namespace
 
 	leader atomic.Pointer[host] // gets the reports
+	stored place                // what a new host has on its disk
 
 	ctx     context.Context // of the hosts that run
 	stop    context.CancelFunc
@@ -63,7 +64,7 @@ func (f *fleet) boot() {
 // grow adds hosts until there are n, and starts them.
 func (f *fleet) grow(n int) {
 	for len(f.hosts) < n {
-		h := &simulated{fleet: f, name: fmt.Sprintf("host-%d", len(f.hosts))}
+		h := &simulated{fleet: f, name: fmt.Sprintf("host-%d", len(f.hosts)), now: f.stored}
 		f.hosts = append(f.hosts, h)
 		f.running.Go(func() { h.run(f.ctx) })
 	}
@@ -259,6 +260,13 @@ func (h *simulated) take(s step) (live bool) {
 	h.now.Seq, h.now.Index, h.now.Mark = s.Seq, s.Index, s.Mark
 	h.came = append(h.came, arrival{s.Index, time.Now()})
 	return true
+}
+
+// position is how far the host has come.
+func (h *simulated) position() place {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.now
 }
 
 // when is the time at which the host had the change with an index; the zero time: not yet.

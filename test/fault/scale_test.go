@@ -18,14 +18,12 @@ import (
 	"berth/store/transport"
 )
 
-// The fleet grows through these sizes. The law of growth is then applied to the size that a datacenter is meant for.
+// The fleet of TestScale grows through these sizes.
 var fleetSizes = []int{10, 30, 100, 300, 1000}
 
 const (
 	instancesPerHost = 20
-	plannedHosts     = 5000
-	changes          = 100 // at each size
-	changesPerSecond = 20
+	startingHosts    = 500 // at a time, in TestScaleLargest
 )
 
 // scale is one run of TestScale.
@@ -37,6 +35,8 @@ type scale struct {
 	lead  *host
 	last  uint64 // index of the last registration
 	ports int    // makes each change a new one
+
+	changes, changesPerSecond int // at each size
 
 	rows                     []costs
 	forInstances, forStreams float64 // MB that a server's memory has grown by
@@ -55,6 +55,47 @@ type costs struct {
 
 // TestScale prints what the number of hosts costs, and what happens when a server or all machines fail.
 func TestScale(t *testing.T) {
+	s := newScale(t)
+	s.changes, s.changesPerSecond = 100, 20
+	for _, n := range fleetSizes {
+		row := costs{hosts: n}
+		s.register(&row)
+		s.start(&row)
+		s.change(&row)
+		s.rows = append(s.rows, row)
+	}
+	s.table()
+	s.law()
+	s.listProblems()
+	s.loseLeader()
+	s.coldStart(true)
+	s.coldStart(false)
+}
+
+// TestScaleLargest measures the largest size that two CPUs carry. All hosts but the first start with a
+// copy of the catalog: sending one to each would take many minutes on one machine.
+func TestScaleLargest(t *testing.T) {
+	s := newScale(t)
+	s.changes, s.changesPerSecond = 30, 1 // each goes to all hosts, which share the servers' CPUs here
+	row := costs{hosts: setting(t, "BERTH_HOSTS", 3000, 10, 10000)}
+	s.register(&row)
+	s.fleet.grow(1)
+	s.await(s.last, time.Minute)
+	first := s.fleet.hosts[0].position()
+	s.fleet.stored = place{Index: first.Index, Mark: first.Mark}
+	for n := startingHosts; n < row.hosts; n += startingHosts {
+		s.fleet.grow(n)
+		s.awaitStreams(time.Minute)
+	}
+	s.start(&row)
+	s.change(&row)
+	s.rows = append(s.rows, row)
+	s.table()
+	s.listProblems()
+	s.loseLeader()
+}
+
+func newScale(t *testing.T) *scale {
 	figures(t)
 	key := slices.Repeat([]byte{7}, 32)
 	c := newCluster(t, options{servers: 3, clients: 2, key: base64.StdEncoding.EncodeToString(key), configure: func(h *host) {
@@ -62,22 +103,10 @@ func TestScale(t *testing.T) {
 	}})
 	f, err := newFleet(c, key)
 	testutil.NoError(t, err)
-	defer func() { f.stop(); f.running.Wait() }()
+	t.Cleanup(func() { f.stop(); f.running.Wait() })
 	s := &scale{Cluster: c, t: t, fleet: f, trans: f.connect(), lead: c.waitLeader("dc1", 10*time.Second)}
-	defer s.trans.Close()
-	for _, n := range fleetSizes {
-		s.rows = append(s.rows, costs{hosts: n})
-		row := &s.rows[len(s.rows)-1]
-		s.register(row)
-		s.start(row)
-		s.change(row)
-	}
-	s.table()
-	s.listProblems()
-	s.loseLeader()
-	s.coldStart(true)
-	copied := s.coldStart(false)
-	s.law(copied / float64(len(f.hosts)*instancesPerHost))
+	t.Cleanup(s.trans.Close)
+	return s
 }
 
 // instance registers one container as the registrator does.
@@ -120,7 +149,7 @@ func (s *scale) start(r *costs) {
 	more, before := r.hosts-len(s.fleet.hosts), s.memory()
 	cpu, at := s.cpu(), time.Now()
 	s.fleet.grow(r.hosts)
-	s.await(s.last, time.Minute)
+	s.awaitStreams(time.Minute)
 	starting, took := s.cpu()-cpu, time.Since(at)
 	r.server = s.memory()
 	s.forStreams += r.server - before
@@ -138,17 +167,17 @@ func (s *scale) change(r *costs) {
 	cpu, client, at, sent := s.cpu(), s.clients[1].cpu(), time.Now(), s.fleet.bytes.Load()
 	var began []time.Time
 	var index []uint64
-	tick := time.NewTicker(time.Second / changesPerSecond)
+	tick := time.NewTicker(time.Second / time.Duration(s.changesPerSecond))
 	defer tick.Stop()
-	for i := range changes {
+	for i := range s.changes {
 		<-tick.C
 		began = append(began, time.Now())
 		index = append(index, s.write(s.instance(i%n, i%instancesPerHost)))
 	}
-	s.await(index[changes-1], 20*time.Second)
-	r.change = (s.cpu() - cpu - time.Duration(float64(r.idle)*time.Since(at).Seconds())) / changes
+	s.await(index[s.changes-1], 20*time.Second)
+	r.change = (s.cpu() - cpu - time.Duration(float64(r.idle)*time.Since(at).Seconds())) / time.Duration(s.changes)
 	r.busy = (s.clients[1].cpu() - client).Seconds() / time.Since(at).Seconds()
-	r.bytes = float64(s.fleet.bytes.Load()-sent) / changes / float64(n)
+	r.bytes = float64(s.fleet.bytes.Load()-sent) / float64(s.changes*n)
 	r.half, r.last = s.delays(began, index)
 	r.client, _ = s.clients[1].memory(s.t)
 	_, r.resident = s.lead.memory(s.t)
@@ -171,7 +200,7 @@ func (s *scale) delays(began []time.Time, index []uint64) (half, all time.Durati
 }
 
 func (s *scale) table() {
-	s.t.Logf("%d instances on each host, %d changes/s; everything shares the %d processors of this machine", instancesPerHost, changesPerSecond, runtime.NumCPU())
+	s.t.Logf("%d instances on each host, %d changes/s; everything shares the %d processors of this machine", instancesPerHost, s.changesPerSecond, runtime.NumCPU())
 	s.t.Log("       |   memory in use (resident), MB | processor time of a server for         | client agent | bytes to  | a change is on")
 	s.t.Log(" hosts |           server  client agent |  a new host  an idle second  a change  | is busy      | each host | half  all hosts")
 	for _, r := range s.rows {
@@ -180,8 +209,8 @@ func (s *scale) table() {
 	}
 }
 
-// law prints how the costs grow, and what that means for the planned size. copied is how many bytes of a snapshot an instance takes.
-func (s *scale) law(copied float64) {
+// law prints how the costs grow.
+func (s *scale) law() {
 	per := float64(len(s.servers)) // hosts for each stream of a server
 	of := func(f func(costs) float64) (fixed, each float64) {
 		var x, y []float64
@@ -199,17 +228,6 @@ func (s *scale) law(copied float64) {
 	s.t.Logf("a server needs %.1f KB for an instance and %.0f KB for a stream; each second %.0f ms of a processor, and %.2f ms for a stream; for a change %.1f ms, and %.3f ms for a stream",
 		1e3*forInstance, 1e3*forStream, 1e3*idle, 1e3*idleEach, 1e3*change, 1e3*changeEach)
 	s.t.Logf("a client agent needs %.0f MB, and %.1f KB for an instance", client, 1e3*clientEach)
-
-	streams, instances := plannedHosts/per, float64(plannedHosts*instancesPerHost)
-	s.t.Logf("EXTRAPOLATED, not measured: %d hosts, %.0f instances, %.0f servers with %.0f streams each", plannedHosts, instances, per, streams)
-	s.t.Logf("  memory in use: %.0f MB on a server, %.0f MB on a client agent", s.rows[0].server+forInstance*instances+forStream*streams, client+clientEach*instances)
-	for _, rate := range []float64{0, 5, 20, 100} {
-		frames := min(rate, 50) // changes within 20 ms go together
-		s.t.Logf("  %3.0f changes/s: a server needs %3.0f%% of a processor and sends %.0f MB/s", rate,
-			100*(idle+idleEach*streams+rate*change+frames*changeEach*streams), rate*most.bytes*streams/1e6)
-	}
-	s.t.Logf("  all hosts start at once: a server needs %.0f s of a processor; if no host has a copy, it sends %.1f MB to each, %.1f GB in all",
-		most.start.Seconds()*streams, copied*instances/1e6, copied*instances*streams/1e9)
 }
 
 // line fits y = a + b*x.
@@ -243,6 +261,19 @@ func (s *scale) await(index uint64, limit time.Duration) (last time.Time) {
 		return nil
 	})
 	return last
+}
+
+// awaitStreams waits until each host follows a change stream, and has the whole catalog.
+func (s *scale) awaitStreams(limit time.Duration) {
+	s.t.Helper()
+	testutil.Eventually(s.t, limit, 10*time.Millisecond, func() error {
+		for _, h := range s.fleet.hosts {
+			if at := h.position(); at.Feed == "" || at.Index < s.last {
+				return fmt.Errorf("%s lacks change %d", h.name, s.last)
+			}
+		}
+		return nil
+	})
 }
 
 // write registers instances at the leader, as soon as there is one.
@@ -280,8 +311,8 @@ func (s *scale) loseLeader() {
 	s.waitVoters(len(s.servers), time.Minute)
 }
 
-// coldStart kills everything and starts everything at once. It returns how many bytes each host got.
-func (s *scale) coldStart(disks bool) (sent float64) {
+// coldStart kills everything and starts everything at once.
+func (s *scale) coldStart(disks bool) {
 	for _, h := range s.hosts {
 		h.Kill()
 	}
@@ -293,14 +324,13 @@ func (s *scale) coldStart(disks bool) (sent float64) {
 	s.fleet.boot()
 	accepted, last := s.next()
 	snapshots, resumed := s.streams()
-	sent = float64(s.fleet.bytes.Load())
+	sent := float64(s.fleet.bytes.Load())
 	what := "all machines start at once"
 	if !disks {
 		what += ", and no host has a copy of the catalog"
 	}
 	s.t.Logf("%s: the next change is accepted after %v, the last host has it after %v; %d streams began with a snapshot and %d did not, %.0f KB for each host",
 		what, accepted.Sub(at).Round(time.Millisecond), last.Sub(at).Round(time.Millisecond), snapshots, resumed, sent/1e3/float64(len(s.fleet.hosts)))
-	return sent / float64(len(s.fleet.hosts))
 }
 
 // streams counts those that began with a snapshot, and those that did not need one.
