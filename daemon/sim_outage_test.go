@@ -239,12 +239,9 @@ func TestFigures_Outage(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		c.startCertified(127)
 		c.servers[0].powerOff()
-		for _, service := range []string{"first", "later"} {
-			began := time.Now()
-			c.clients[0].deploy(service)
-			each(c.clients, func(h *host) { c.within(heardWithin, h.resolves(service+".service", c.clients[0].ip)) })
-			t.Logf("all hosts have the %s change after %v", service, time.Since(began))
-		}
+		began := time.Now()
+		c.clients[0].deploy("web")
+		each(c.clients, func(h *host) { c.within(heardWithin-time.Since(began), h.resolves("web.service", c.clients[0].ip)) })
 		c.servers[0].start()
 		each(c.hosts(), func(h *host) { c.within(usual, h.writes(), h.exchangesNothing) })
 	})

@@ -26,9 +26,8 @@ type Live struct {
 	hosts    *liveness.Monitor
 	exchange *peersync.Exchange // nil without SpeakFor
 
-	contact        atomic.Int32 // a peersync.Contact
-	contactChanged signal.Broadcast
-	view           atomic.Pointer[View]
+	contact atomic.Int32 // a peersync.Contact
+	view    atomic.Pointer[View]
 }
 
 // LiveOf returns that of a store.
@@ -153,7 +152,7 @@ func (l *Live) isPassing(node string) bool {
 func (l *Live) leaderless() bool { return peersync.Contact(l.contact.Load()) != peersync.Current }
 
 func (l *Live) watchContact() (peersync.Contact, <-chan struct{}) {
-	changed := l.contactChanged.Wait()
+	changed := l.store.contactChanged.Wait()
 	return peersync.Contact(l.contact.Load()), changed
 }
 
@@ -171,7 +170,7 @@ func (l *Live) followContact(ctx context.Context) error {
 			now = peersync.NoLeader
 		}
 		if l.contact.Swap(int32(now)) != int32(now) {
-			l.contactChanged.Fire()
+			l.store.contactChanged.Fire()
 			l.hosts.LookAgain()
 		}
 		_ = backoff.SleepOr(ctx, wait, leader)

@@ -23,18 +23,19 @@ import (
 
 // router finds a server for what this agent cannot do by itself.
 type router struct {
-	cluster *membership.Cluster
-	cfg     *Config
-	log     *slog.Logger
-	routes  atomic.Pointer[wanRoutes] // as a server has announced or a client has fetched them
-	absent  bool                      // see absence
-	role    role
-	roster  *roster.Follower
-	joiner  *joiner.Joiner
-	links   linkprobe.Links
-	held    heldBodies
-	limits  atomic.Pointer[limiter]
-	stopped <-chan struct{} // closed when this server's part in raft has ended; never on clients
+	cluster        *membership.Cluster
+	cfg            *Config
+	log            *slog.Logger
+	routes         atomic.Pointer[wanRoutes] // as a server has announced or a client has fetched them
+	absent         bool                      // see absence
+	role           role
+	roster         *roster.Follower
+	joiner         *joiner.Joiner
+	links          linkprobe.Links
+	contactChanged signal.Broadcast // see Live.followContact
+	held           heldBodies
+	limits         atomic.Pointer[limiter]
+	stopped        <-chan struct{} // closed when this server's part in raft has ended; never on clients
 
 	resolver    *access.Resolver
 	apiSettings string // see Store.ReadIndex

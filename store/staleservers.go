@@ -14,6 +14,7 @@ const (
 	minSurveyPause = 500 * time.Millisecond
 	maxSurveyPause = 2 * time.Second
 	oldServerPause = 1500 * time.Millisecond
+	currentPause   = 10 * time.Second // the loss of contact ends it
 )
 
 // avoidStaleServers moves the replica from a stale or silent server to a current one. While there
@@ -23,13 +24,16 @@ func (c *client) avoidStaleServers(ctx context.Context) error {
 	defer servers.Wait()
 	pause := backoff.Backoff{Min: minSurveyPause, Max: maxSurveyPause}
 	var previous map[string]lag.Status
-	for wait := minSurveyPause; backoff.Sleep(ctx, wait) == nil; {
+	var lost <-chan struct{}
+	for wait := minSurveyPause; backoff.SleepOr(ctx, wait, lost) == nil; {
+		lost = nil
+		changed := c.contactChanged.Wait()
 		source, exact := c.replica.Source()
-		if left := replica.StaleAfter - c.replica.Lag(); left > 0 && source != "" {
+		if c.replica.Lag() < replica.StaleAfter && source != "" {
 			c.preferred.Store(&source) // for stale reads of what the replica lacks
 			pause.Reset()
 			if exact {
-				wait, previous = left, nil
+				wait, lost, previous = currentPause, changed, nil
 				continue
 			}
 			wait = oldServerPause // a server of 0.1.0 does not notice that it lacks entries

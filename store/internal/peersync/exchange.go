@@ -40,7 +40,7 @@ type Agent interface {
 	Refusal(id string) string // why the catalog has refused a service, or ""
 	Awaits(source string) bool
 	Written() bool // the catalog has them all
-	Watch() <-chan struct{}
+	WatchEntries() <-chan struct{}
 }
 
 // Contact is how well an agent hears from a leader.
@@ -188,7 +188,7 @@ func (x *Exchange) Run(ctx context.Context) error {
 	started, lastStale := time.Now(), time.Now()
 	var unwritten time.Time // since when
 	for {
-		members, own := x.cfg.MembersChanged(), x.cfg.Agent.Watch()
+		members, own := x.cfg.MembersChanged(), x.cfg.Agent.WatchEntries()
 		if x.cfg.Agent.Written() {
 			unwritten = time.Time{}
 		} else if unwritten.IsZero() {

@@ -114,7 +114,7 @@ func (x *Exchange) serveOwn(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), min(wait, maxWait))
 	defer cancel()
 	for {
-		changed := x.cfg.Agent.Watch()
+		changed := x.cfg.Agent.WatchEntries()
 		contact, _ := x.contact()
 		said := x.own.read(contact)
 		news := said.Version != r.URL.Query().Get("have")
