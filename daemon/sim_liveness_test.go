@@ -114,7 +114,11 @@ func TestSilentHost_StaysOutWhileItAcceptsNoConnection(t *testing.T) {
 		for _, h := range []*host{c.servers[0], b} {
 			c.sim.Net.Impair(h.addr(), a.addr(), memnet.Link{NoConnect: true})
 		}
-		c.within(usual, b.sees("c1", berth.MemberAlive), b.mentions(problemsPath, "New connections between c1 and other hosts fail", true))
+		c.within(usual, b.sees("c1", berth.MemberAlive), b.mentions(problemsPath, "New connections between c1 and c2, s1 fail", true))
+		time.Sleep(time.Minute)
+		stop()
+		b.restart()
+		stop = c.always(b.resolves("db.service", b.ip))
 		time.Sleep(2 * time.Minute)
 		stop()
 		c.heal()

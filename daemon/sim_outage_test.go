@@ -11,6 +11,7 @@ import (
 
 	"berth"
 	"berth/internal/client"
+	"berth/internal/datadir"
 	"berth/internal/join/hostcert"
 	"berth/internal/testkit/testutil"
 	"berth/store"
@@ -202,6 +203,49 @@ func TestOutage_ADeadHostsLastWordOutlastsTheLeadersReturn(t *testing.T) {
 	})
 }
 
+func TestOutage_ARestartForgetsNothing(t *testing.T) {
+	simulateEach(t, map[string]func(*host){"restart": (*host).restart, "crash": func(h *host) { h.kill(); h.start() }},
+		func(c *cluster, restart func(*host)) {
+			c.startCertified(2)
+			server, a, b := c.servers[0], c.clients[0], c.clients[1]
+			a.deploy("old")
+			c.within(usual, b.resolves("old.service", a.ip))
+			server.powerOff()
+			a.remove("old")
+			a.deploy("new")
+			time.Sleep(heardWithin)
+			a.kill()
+			restart(b)
+			stop := c.always(func() error { return errors.Join(b.resolves("old.service")(), b.resolves("new.service", a.ip)()) })
+			time.Sleep(time.Minute)
+			a.start()
+			server.start()
+			c.within(usual, c.whole, b.exchangesNothing)
+			stop()
+
+			a.remove("new")
+			c.within(usual, b.resolves("new.service"))
+			time.Sleep(heardWithin)
+			a.kill()
+			restart(b)
+			c.now(b.resolves("new.service"))
+		})
+}
+
+func TestOutage_CommandsDoNotWaitForFailedServers(t *testing.T) {
+	simulateEach(t, outages, func(c *cluster, begin func(*cluster, *host) func()) {
+		c.startCertified(2)
+		a := c.clients[0]
+		begin(c, a)
+		time.Sleep(takeover)
+		c.within(100*time.Millisecond, func() error {
+			_, err := client.InProcess(a.agent().API).Live().Catalog().Datacenters(c.t.Context())
+			return expect(errors.Is(err, client.ErrNoLeader), "the request ends with %v", err)
+		}, a.mentions(problemsPath+"?live", "DNS has the present instances of all hosts that answer.", true))
+		c.now(a.mentions(problemsPath, "berth recover", !c.servers[0].running()))
+	})
+}
+
 func TestOutage_WithoutCertificatesNoHostSpeaks(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		c.start(1, 2)
@@ -210,7 +254,7 @@ func TestOutage_WithoutCertificatesNoHostSpeaks(t *testing.T) {
 		a.deploy("web")
 		c.within(heardWithin, a.resolves("web.service", a.ip))
 		time.Sleep(time.Minute)
-		c.now(b.resolves("web.service"))
+		c.now(b.resolves("web.service"), b.mentions(problemsPath, "but c1, for which it has the last known ones", true))
 	})
 }
 
@@ -244,5 +288,18 @@ func TestFigures_Outage(t *testing.T) {
 		each(c.clients, func(h *host) { c.within(heardWithin-time.Since(began), h.resolves("web.service", c.clients[0].ip)) })
 		c.servers[0].start()
 		each(c.hosts(), func(h *host) { c.within(usual, h.writes(), h.exchangesNothing) })
+	})
+}
+
+func TestOutage_ReadsVersion1OfItsFile(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.prepare(1, 0)
+		h := c.servers[0]
+		fixture, err := os.ReadFile("testdata/other-hosts.json")
+		testutil.NoError(c.t, errors.Join(err, os.WriteFile(datadir.Peers.In(h.dir).Path, fixture, 0o600)))
+		h.start()
+		hosts, _ := h.live().Hosts()
+		testutil.Equal(c.t, hosts.Failed, []string{"s9"})
+		c.within(usual, h.resolves("web.service", "127.251.1.3"))
 	})
 }

@@ -21,6 +21,8 @@ type monitored struct {
 	daemon *daemon
 }
 
+func (m monitored) Unheard() []string { return store.LiveOf(m.Store).Unheard() }
+
 // failoversWait bounds the wait for other datacenters, however many services need them.
 const failoversWait = time.Second
 

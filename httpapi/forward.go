@@ -54,6 +54,11 @@ func (c *request) forwarded(route berth.Route) bool {
 			c.Request.Header.Set(headerClient, c.clientAsSeenElsewhere().String())
 		}
 	}
+	needsServer := route.Datacenter == "" && (!route.Stale || route.Servers)
+	if live := c.s.cfg.Live; needsServer && live != nil && c.Form.Has("live") && live.Serverless() {
+		c.Fail(berth.ErrNoServers)
+		return true
+	}
 	// The other agent must see the token that this agent has chosen.
 	if c.Secret != "" && c.RequestHeader("X-Consul-Token") == "" {
 		c.Request.Header.Set("X-Consul-Token", c.Secret)

@@ -15,6 +15,7 @@ import (
 	"berth/store/internal/liveness"
 	"berth/store/internal/membership"
 	"berth/store/internal/peersync"
+	"berth/store/member"
 	"berth/store/replica"
 	"berth/store/state"
 )
@@ -25,6 +26,7 @@ type Live struct {
 	store    *Store
 	hosts    *liveness.Monitor
 	exchange *peersync.Exchange // nil without SpeakFor
+	saved    liveFile
 
 	contact atomic.Int32 // a peersync.Contact
 	view    atomic.Pointer[View]
@@ -35,10 +37,11 @@ func LiveOf(s *Store) *Live { return s.live }
 
 func newLive(s *Store) *Live {
 	l := &Live{store: s}
+	l.saved = l.load()
 	l.hosts = gossip.NewMonitor(s.cluster.LAN, liveness.Config{
 		Leaderless: l.leaderless, Recorded: l.recordedHosts, Passing: l.isPassing,
 		Rejoin: l.mayRejoin(),
-	})
+	}, l.saved.Hosts...)
 	s.OnChange(func(changes []berth.Change) {
 		if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.Node != "" || c.All }) {
 			l.hosts.LookAgain()
@@ -56,7 +59,7 @@ func (l *Live) SpeakFor(agent peersync.Agent) {
 		Trust: c.Credentials.Trust, Listener: c.LAN.ListenTLS(), Dial: c.LAN.Dial, Doubt: l.hosts.Doubt,
 		Members: func() map[string]berth.Member { return c.Indexed().ByName }, MembersChanged: c.Changed.Members.Wait,
 		Speaks: speaks,
-	})
+	}, l.saved.Instances)
 }
 
 func speaks(m berth.Member) bool {
@@ -65,7 +68,7 @@ func speaks(m berth.Member) bool {
 
 func (l *Live) loops() (loops []func(context.Context) error) {
 	if !l.store.cluster.Isolated && l.store.absence == "" {
-		loops = append(loops, l.hosts.Run, l.forgetSilentServers)
+		loops = append(loops, l.hosts.Run, l.forgetSilentServers, l.save)
 	}
 	if l.exchange != nil {
 		loops = append(loops, l.exchange.Run)
@@ -96,7 +99,33 @@ func (l *Live) Changed() <-chan struct{} {
 
 // Exchanging reports whether View has changes that the leader cannot know, and that other hosts learn all the same.
 func (l *Live) Exchanging() bool {
-	return l.exchange != nil && l.exchange.Active() && l.exchange.Possible()
+	return l.exchange != nil && l.exchange.Active() && l.exchange.Possible() && l.View().Synced()
+}
+
+// Serverless reports whether this is a client whose servers have all failed.
+func (l *Live) Serverless() bool {
+	if l.store.cfg.Server || !l.leaderless() {
+		return false
+	}
+	down, _ := l.Hosts()
+	recorded := l.View().Servers()
+	return len(recorded) > 0 &&
+		!slices.ContainsFunc(recorded, func(n *berth.Node) bool { return !slices.Contains(down.Failed, n.Name) }) &&
+		!slices.ContainsFunc(l.store.cluster.Indexed().Servers, func(s member.Server) bool {
+			return s.Status == berth.MemberAlive && !slices.Contains(down.Failed, s.Name)
+		})
+}
+
+// Unheard returns the other hosts that respond, but whose instances this agent has only from its replica.
+func (l *Live) Unheard() (hosts []string) {
+	down, _ := l.Hosts()
+	for _, h := range l.recordedHosts() {
+		silent := slices.Contains(down.Failed, h.Name) || slices.Contains(down.Suspect, h.Name)
+		if h.Name != l.store.cfg.NodeName && !h.Failed && !silent && (l.exchange == nil || !l.exchange.Heard(h.Name)) {
+			hosts = append(hosts, h.Name)
+		}
+	}
+	return hosts
 }
 
 // ServiceAt returns the instances of a service as another host's DNS has them. asked is false if this agent exchanges
@@ -114,11 +143,9 @@ func (l *Live) Informed() bool {
 	if !l.leaderless() || l.exchange == nil || l.store.absence != "" || !l.exchange.Possible() {
 		return true
 	}
-	down, _ := l.Hosts()
-	return !slices.ContainsFunc(l.recordedHosts(), func(h liveness.Recorded) bool {
-		m, met := l.store.cluster.Indexed().ByName[strings.ToLower(h.Name)]
-		return !h.Failed && (!met || speaks(m)) && !l.exchange.Heard(h.Name) &&
-			!slices.Contains(down.Failed, h.Name) && !slices.Contains(down.Suspect, h.Name)
+	return !slices.ContainsFunc(l.Unheard(), func(name string) bool {
+		m, met := l.store.cluster.Indexed().ByName[strings.ToLower(name)]
+		return !met || speaks(m)
 	})
 }
 

@@ -10,7 +10,8 @@ import (
 // Stale returns a client whose reads the agent may answer without the leader.
 func (c *Client) Stale() *Client { return c.with("stale", "true") }
 
-// Live returns a client whose reads of instances, while there is no leader, get what the agent's DNS has.
+// Live returns a client whose reads of instances, while there is no leader, get what the agent's DNS has. Its
+// other requests do not wait for servers that have failed.
 func (c *Client) Live() *Client { return c.with("live", "true") }
 
 // In returns a client for a datacenter. "" keeps the present one.

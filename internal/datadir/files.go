@@ -106,6 +106,11 @@ var (
 		Mode: 0o600, Version: 1, versionKey: "Version", checksummed: true, corrupt: replace, newer: replace,
 		recovery: "the servers send the list again", membership: true,
 	})
+	Peers = register(Spec{
+		Name: "other-hosts.json", purpose: "which hosts have responded, and what they have said without a leader", since: "0.4.0",
+		Mode: 0o600, Version: 1, versionKey: "Version", corrupt: replace, newer: replace,
+		recovery: "the hosts are asked again", membership: true,
+	})
 	Docker = register(Spec{
 		Name: "docker.json", purpose: "containers' services", since: "0.1.0",
 		Mode: 0o600, Version: 1, versionKey: "Version", checksummed: true, corrupt: replace, newer: refuse,

@@ -26,6 +26,7 @@ var sharedFixtures = map[*Spec]string{
 	HostClaims:  "../../daemon/internal/hostclaims/testdata/v1/host-claims.json",
 	Notified:    "../problems/notify/testdata/notified-v1.json",
 	Credentials: "../join/hostcert/testdata/credentials.json",
+	Peers:       "../../daemon/testdata/other-hosts.json",
 	HostDNS:     "../host/hostdns/testdata/2220a5c/host-dns.json",
 }
 

@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -35,14 +36,14 @@ func (f *Facts) noLeader() Problem {
 	var silent, clients []string
 	alive := 0
 	for _, m := range f.Members {
-		switch lost := m.Status != berth.MemberLeft && f.Rules.Failed.Has(m.Name); {
-		case !isServer(m) && lost:
-			clients = append(clients, m.Name)
-		case !isServer(m):
-		case lost || m.Status == berth.MemberFailed:
-			silent = append(silent, m.Name)
-		case m.Status == berth.MemberAlive:
+		lost := m.Status == berth.MemberFailed || m.Status != berth.MemberLeft && f.Rules.Failed.Has(m.Name)
+		switch {
+		case isServer(m) && m.Status == berth.MemberAlive: // if only by way of other agents
 			alive++
+		case isServer(m) && lost:
+			silent = append(silent, m.Name)
+		case lost:
+			clients = append(clients, m.Name)
 		}
 	}
 	for _, n := range f.Nodes { // after a restart, gossip lacks the servers that have not responded since
@@ -63,7 +64,10 @@ func (f *Facts) noLeader() Problem {
 	if len(clients) > 0 {
 		p.Why += "; these clients do not answer: " + Names(sortedSet(clients))
 	}
-	p.Why += ". DNS goes on without one, but other problems may be missing here"
+	if p.Why += ". DNS has the present instances of all hosts that answer"; len(f.Unheard) > 0 {
+		p.Why += " but " + Names(sortedSet(f.Unheard)) + ", for which it has the last known ones"
+	}
+	p.Why += ". Other problems may be missing here"
 	return p
 }
 
@@ -231,8 +235,9 @@ func (f *Facts) blockedTCP() (list []Problem) {
 		return once
 	}
 	for node, others := range f.blame(1, unreachable) {
-		why := "gossip has it as alive, but connections to or from " + Names(others) + " fail"
-		list = append(list, KindTCPBlocked.New(Problem{Node: node, Nodes: others, Why: why}, node))
+		p := Problem{Node: node, Nodes: others, What: "New connections between " + node + " and " + Names(others) + " fail"}
+		p.Why = "gossip has them as alive, but the gossip port does not respond to TCP"
+		list = append(list, KindTCPBlocked.New(p, node))
 	}
 	return list
 }
@@ -240,7 +245,7 @@ func (f *Facts) blockedTCP() (list []Problem) {
 // blame returns the fewest hosts that explain the reported failures, each with the hosts at the other end: one firewall
 // makes every other agent complain.
 func (f *Facts) blame(atLeast int, failures func(*Report) map[string]int) map[string][]string {
-	blamed := map[string][]string{}
+	blamed, unanswered := map[string][]string{}, map[string]int{}
 	failed := map[string]map[string]int{} // in both directions
 	count := func(from, to string, n int) {
 		if failed[from] == nil {
@@ -251,6 +256,7 @@ func (f *Facts) blame(atLeast int, failures func(*Report) map[string]int) map[st
 	for node, r := range f.Reports {
 		for other, n := range failures(r) {
 			if f.isAlive(other) {
+				unanswered[other] += n
 				count(node, other, n)
 				count(other, node, n)
 			}
@@ -264,7 +270,7 @@ func (f *Facts) blame(atLeast int, failures func(*Report) map[string]int) map[st
 	}
 	for len(failed) > 0 {
 		node := slices.MaxFunc(slices.Sorted(maps.Keys(failed)), func(a, b string) int {
-			return total(a) - total(b)
+			return cmp.Or(total(a)-total(b), unanswered[a]-unanswered[b])
 		})
 		if total(node) < atLeast {
 			break

@@ -20,6 +20,7 @@ type Facts struct {
 	Findings   []Finding                   // of the leader, about the cluster as a whole
 	Reports    map[string]*Report          // by node
 	Rules      choice.Rules                // of the DNS of Self
+	Unheard    []string                    // without a leader: the hosts that respond, but do not tell Self their instances
 	Failovers  map[string]choice.Situation // by lower-case service, as Self sees them
 	Now        time.Time
 }

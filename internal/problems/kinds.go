@@ -223,8 +223,8 @@ var (
 		openWhile: "8 gossip probes within 30 s worked only over TCP"})
 	KindTCPBlocked = declare("tcp-blocked", row{severity: Warning,
 		what: "New connections between $node and other hosts fail",
-		remedy: "Open the gossip port (ports.serf_lan, 8301 by default) for TCP in both directions, and look for " +
-			"`nf_conntrack: table full` in the kernel's log. Meanwhile DNS may omit the instances at the other end.",
+		remedy: "Check the route between them, open the gossip port (ports.serf_lan, 8301 by default) for TCP in both " +
+			"directions, and look for `nf_conntrack: table full` in the kernel's log. Meanwhile DNS may omit the instances at the other end.",
 		openWhile: "gossip has a host as alive, but for 30 s another has reached its gossip port neither way, or " +
 			"[no longer over TCP](fallback.md#a-host-fails)"})
 	KindClonedNetwork = declare("cloned-network", row{severity: Warning,
@@ -250,7 +250,7 @@ var (
 	KindRemoving = declare("removing", row{severity: Warning,
 		openWhile: "a [removal](operations.md#retire-a-host) has revoked a certificate, and not rotated the keys"})
 	KindNoLeader = declare("no-leader", row{severity: Critical, unhealthy: true, public: true,
-		what: "Datacenter $datacenter has no leader: nothing can be registered or written",
+		what: "Datacenter $datacenter has no leader: nothing can be written",
 		remedy: "Start the servers that are down: more than half must run and reach each other. If they are gone " +
 			"for good or have lost their data, run `berth recover` on a server that is left, or else on any host. If the " +
 			"cluster was already recovered, `berth health` says how this host returns.",

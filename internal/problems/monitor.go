@@ -44,6 +44,7 @@ type Cluster interface {
 	LeaderFindings() []Finding
 	// Choices returns Facts.Rules and Facts.Failovers.
 	Choices(context.Context) (choice.Rules, map[string]choice.Situation)
+	Unheard() []string
 	Fleet(context.Context, berth.QueryOptions) (berth.Fleet, berth.QueryMeta, error)
 }
 
@@ -137,6 +138,8 @@ func (m *Monitor) Current(ctx context.Context) (Result, error) {
 	if leads {
 		facts.Autopilot, others = &health, m.reporters(facts.Members)
 		facts.Findings = m.cluster.LeaderFindings()
+	} else {
+		facts.Unheard = m.cluster.Unheard()
 	}
 	nodes := append([]string{m.node}, others...)
 	m.reports.retain(nodes)

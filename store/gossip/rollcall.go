@@ -21,7 +21,7 @@ const doubtQuery = "berth:doubt"
 
 // NewMonitor returns the monitor of a LAN pool's members, with the pool's timing and the members of its last run. It
 // gets the pool's events, so call it before the pool runs.
-func NewMonitor(p *Pool, cfg liveness.Config) *liveness.Monitor {
+func NewMonitor(p *Pool, cfg liveness.Config, last ...liveness.Memory) *liveness.Monitor {
 	c := memberlist.DefaultLANConfig()
 	p.cfg.Timing.apply(c)
 	cfg.Self, cfg.Gossip = p.cfg.Name, &caller{pool: p}
@@ -35,7 +35,10 @@ func NewMonitor(p *Pool, cfg liveness.Config) *liveness.Monitor {
 		saved = nil // by the next call gossip has met them, or they are gone
 		return all
 	}
-	m := liveness.New(cfg, lastaddr.Gone(p.snapshot))
+	for _, name := range lastaddr.Gone(p.snapshot) {
+		last = append(last, liveness.Memory{Name: name, Failed: true})
+	}
+	m := liveness.New(cfg, last)
 	p.monitor = m
 	// memberlist connects to a member that has missed a ping, and to a random one every 30 s.
 	p.net.doubt, p.net.doubtAfter = m.Doubt, c.ProbeTimeout/5

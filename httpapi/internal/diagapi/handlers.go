@@ -52,6 +52,8 @@ type Store interface {
 type Live interface {
 	// Exchanging reports whether hosts tell each other their instances, for lack of a leader.
 	Exchanging() bool
+	// Serverless reports whether all servers have failed, so that no request should wait for one.
+	Serverless() bool
 	// ServiceAt returns the instances of a service as another host's DNS has them, unless asked is false.
 	ServiceAt(ctx context.Context, node, service string) (entries []*berth.HealthEntry, asked bool, err error)
 }

@@ -18,7 +18,7 @@ type host struct {
 	status     berth.MemberStatus // in gossip; MemberNone: not listed
 	changedAt  time.Time          // of status
 
-	accepted    bool      // it has accepted a connection of this agent
+	acceptedAt  string    // the address at which it has last accepted a connection of this agent
 	missedSince time.Time // the first of the calls that it has missed in a row; zero: it responds
 	silent      bool      // not even its kernel has responded to the last call
 	overdue     bool      // it has missed calls for Config.Grace
@@ -33,11 +33,16 @@ type host struct {
 // gone reports whether gossip does not have the host as a living member.
 func (h *host) gone() bool { return h.status != berth.MemberAlive && h.status != berth.MemberLeaving }
 
+func (h *host) hasAccepted() bool { return h.acceptedAt != "" && h.acceptedAt == h.addr }
+
+func (h *host) clear() {
+	h.confirmed, h.missedSince, h.silent, h.overdue = false, time.Time{}, false, false
+}
+
 // observe takes the host's entry in gossip, which is zero if there is none.
 func (h *host) observe(m berth.Member, now time.Time) {
 	if m.Status != berth.MemberNone {
-		addr := net.JoinHostPort(m.Addr, strconv.Itoa(int(m.Port)))
-		h.name, h.addr, h.accepted = m.Name, addr, h.accepted && addr == h.addr
+		h.name, h.addr = m.Name, net.JoinHostPort(m.Addr, strconv.Itoa(int(m.Port)))
 	}
 	if m.Status == h.status {
 		return
@@ -45,13 +50,13 @@ func (h *host) observe(m berth.Member, now time.Time) {
 	h.status, h.changedAt = m.Status, now
 	switch {
 	case m.Status == berth.MemberLeft:
-		h.confirmed, h.accepted, h.missedSince = true, false, cmp.Or(h.missedSince, now)
+		h.confirmed, h.missedSince = true, cmp.Or(h.missedSince, now)
 	case m.Status == berth.MemberFailed:
 		h.confirmed, h.doubted = true, true
 	case m.Status == berth.MemberAlive && (h.confirmed || !h.missedSince.IsZero()):
 		h.doubted, h.called = true, time.Time{}
-		if !h.accepted { // no call may ever reach it, so gossip's word has to do
-			h.confirmed, h.missedSince, h.silent, h.overdue = false, time.Time{}, false, false
+		if !h.hasAccepted() { // no call may ever reach it, so gossip's word has to do
+			h.clear()
 		}
 	}
 }
@@ -65,7 +70,7 @@ func (h *host) begin(now time.Time, cfg *Config, leaderless bool) call {
 	// Only a leader can tell a frozen agent, or another program at the address, from the member.
 	c.needsPing = c.gone && leaderless
 	// A firewall may block only TCP. But a host that has stopped accepting connections serves no new requests either.
-	c.pingSuffices = !h.accepted
+	c.pingSuffices = !h.hasAccepted()
 	h.calling, h.called, h.doubted = true, now, false
 	return c
 }
@@ -77,8 +82,10 @@ func (h *host) record(r result, cfg *Config, leaderless bool) {
 		return
 	}
 	if r.responds {
-		h.accepted, h.confirmed = h.accepted || r.accepted, false
-		h.missedSince, h.silent, h.overdue = time.Time{}, false, false
+		h.clear()
+		if r.accepted {
+			h.acceptedAt = r.addr
+		}
 		return
 	}
 	h.missedSince, h.silent = cmp.Or(h.missedSince, r.began), r.silent
@@ -93,7 +100,7 @@ func (h *host) unreachable(now time.Time) bool {
 
 // excused reports whether the host's silence means nothing: a firewall has always kept this agent from its gossip port,
 // and gossip gets there by way of others.
-func (h *host) excused(now time.Time) bool { return !h.accepted && h.unreachable(now) }
+func (h *host) excused(now time.Time) bool { return !h.hasAccepted() && h.unreachable(now) }
 
 // failed lasts until the host responds, so one that gossip revives stays out while it accepts no connection.
 func (h *host) failed(now time.Time, leaderless bool) bool {

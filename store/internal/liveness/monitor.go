@@ -5,6 +5,7 @@ package liveness
 import (
 	"cmp"
 	"context"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -31,6 +32,8 @@ type Verdicts struct {
 	Failed      []string // confirmed by gossip, or without a leader by a longer silence
 	Silent      []string // they have missed all calls for as long as gossip allows, whatever gossip says
 	Unreachable []string // silent, although gossip has long had them as alive
+
+	Memory []Memory // for the next run
 }
 
 // Gossip is the LAN pool.
@@ -90,17 +93,28 @@ type doubt struct {
 	rumour bool // it comes from another agent, and so is not spread again
 }
 
-// New starts nothing. failed names the hosts that had failed in the last run.
-func New(cfg Config, failed []string) *Monitor {
+// Memory is what a Monitor keeps across a restart about a host that has accepted a connection, or has failed.
+type Memory struct {
+	Name     string
+	Accepted string `json:",omitempty"` // at this address
+	Failed   bool   `json:",omitempty"`
+}
+
+// New starts nothing. It goes on from the last run, so that a restart brings no host back.
+func New(cfg Config, last []Memory) *Monitor {
 	m := &Monitor{
 		cfg: cfg, again: make(chan struct{}, 1), doubts: signal.NewQueue[doubt](4 * MaxHosts), hosts: map[string]*host{},
 	}
-	for _, name := range failed {
-		if h := m.host(name); h != nil {
-			h.confirmed, h.missedSince = true, time.Now()
+	for _, old := range last {
+		if h := m.host(old.Name); h != nil {
+			h.acceptedAt = cmp.Or(old.Accepted, h.acceptedAt)
+			if old.Failed {
+				h.confirmed, h.missedSince = true, time.Now()
+			}
 		}
 	}
-	m.verdicts.Store(&Verdicts{Failed: m.having(func(*host) bool { return true })})
+	m.verdicts.Store(new(Verdicts))
+	m.publish(time.Now())
 	return m
 }
 
@@ -280,8 +294,11 @@ func (m *Monitor) publish(now time.Time) {
 		Silent:      m.having(func(h *host) bool { return h.overdue }),
 		Unreachable: m.having(func(h *host) bool { return h.unreachable(now) }),
 	}
-	if old := m.verdicts.Load(); !slices.Equal(old.Failed, next.Failed) || !slices.Equal(old.Suspect, next.Suspect) ||
-		!slices.Equal(old.Silent, next.Silent) || !slices.Equal(old.Unreachable, next.Unreachable) {
+	for _, name := range m.having(func(h *host) bool { return h.acceptedAt != "" || failed(h) }) {
+		h := m.host(name)
+		next.Memory = append(next.Memory, Memory{name, h.acceptedAt, failed(h)})
+	}
+	if !reflect.DeepEqual(next, m.verdicts.Load()) {
 		m.verdicts.Store(next)
 		m.changed.Fire()
 	}

@@ -95,11 +95,13 @@ type overlay struct {
 	state   *state.Store
 }
 
-// New starts nothing.
-func New(cfg Config) *Exchange {
-	return &Exchange{
+// New starts nothing. It goes on from the last run, since a host that has spoken then may be silent now.
+func New(cfg Config, last []Memory) *Exchange {
+	x := &Exchange{
 		cfg: cfg, own: ownSource{agent: cfg.Agent}, callers: signal.NewQueue[string](MaxPeers), sources: map[string]*source{},
 	}
+	x.recall(last)
+	return x
 }
 
 // Changed returns a channel that is closed when State changes for another reason than a commit.
@@ -123,12 +125,12 @@ func (x *Exchange) livingHosts() (n int) {
 // Active reports whether anything is laid over the replica.
 func (x *Exchange) Active() bool { return x.version.Load() != 0 }
 
-// Heard reports whether State has what a node has said itself.
+// Heard reports whether a node tells this agent its instances now.
 func (x *Exchange) Heard(node string) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	s := x.sources[strings.ToLower(node)]
-	return s != nil && s.content != nil
+	return s != nil && s.heard
 }
 
 // State returns the replica with what the hosts have said. It waits for no other host.
@@ -185,6 +187,9 @@ func (x *Exchange) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { x.serve(ctx) })
+	for _, s := range x.resume(ctx) {
+		running.Go(func() { x.follow(s) })
+	}
 	started, lastStale := time.Now(), time.Now()
 	var unwritten time.Time // since when
 	for {
@@ -256,7 +261,8 @@ func (x *Exchange) addSources(ctx context.Context, nodes []string) (added []*sou
 		for _, name := range nodes {
 			key := strings.ToLower(name)
 			if m, ok := x.peer(key); ok && x.sources[key] == nil && m.Status == berth.MemberAlive {
-				x.sources[key] = x.newSource(ctx, m)
+				x.sources[key] = &source{node: &berth.Node{Name: m.Name, Address: m.Addr, Datacenter: x.cfg.Self.Datacenter}}
+				x.connect(ctx, x.sources[key])
 				added = append(added, x.sources[key])
 			}
 		}

@@ -31,13 +31,13 @@ const (
 // ErrNotFollowed says that this agent has no connection to that host.
 var ErrNotFollowed = errors.New("this agent does not follow that host")
 
-func (x *Exchange) newSource(ctx context.Context, m berth.Member) *source {
-	s := &source{node: &berth.Node{Name: m.Name, Address: m.Addr, Datacenter: x.cfg.Self.Datacenter}}
+// connect prepares a source for follow.
+func (x *Exchange) connect(ctx context.Context, s *source) {
 	s.ctx, s.stop = context.WithCancel(ctx)
 	s.client = &http.Client{
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{
-			TLSClientConfig: x.tlsConfig(m.Name), TLSHandshakeTimeout: requestLimit, DisableCompression: true,
+			TLSClientConfig: x.tlsConfig(s.node.Name), TLSHandshakeTimeout: requestLimit, DisableCompression: true,
 			DialContext: func(_ context.Context, _, addr string) (net.Conn, error) {
 				ctx, cancel := context.WithTimeout(s.ctx, time.Second) // no later than the kernel would try again
 				defer cancel()
@@ -45,7 +45,6 @@ func (x *Exchange) newSource(ctx context.Context, m berth.Member) *source {
 			},
 		},
 	}
-	return s
 }
 
 // follow keeps a source current until it is stopped. What the host has said last stays while it does not respond.
@@ -95,8 +94,9 @@ func (x *Exchange) ask(s *source, have string) (said statement, err error) {
 func (x *Exchange) ServiceAt(ctx context.Context, node, service string) (entries []*berth.HealthEntry, err error) {
 	x.mu.Lock()
 	s := x.sources[strings.ToLower(node)]
+	followed := s != nil && s.client != nil
 	x.mu.Unlock()
-	if s == nil || s.client == nil {
+	if !followed {
 		return nil, ErrNotFollowed
 	}
 	_, err = x.get(ctx, s, pathService, url.Values{"name": {service}}, &entries)

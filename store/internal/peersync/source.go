@@ -161,8 +161,8 @@ func (s *source) superseded(replica *state.Store, lag, currentFor time.Duration)
 
 // rowsMark changes whenever a node's agent writes to the catalog, or the node is removed.
 type rowsMark struct {
-	rows   int
-	newest uint64
+	Rows   int
+	Newest uint64
 }
 
 func markRows(r *state.Reader, node string) (m rowsMark) {
@@ -172,11 +172,11 @@ func markRows(r *state.Reader, node string) (m rowsMark) {
 	}
 	m = rowsMark{1 + len(n.Services) + len(n.Checks), n.Node.ModifyIndex}
 	for _, s := range n.Services {
-		m.newest = max(m.newest, s.ModifyIndex)
+		m.Newest = max(m.Newest, s.ModifyIndex)
 	}
 	for _, c := range n.Checks {
 		if c.CheckID != berth.NodeHealthCheckID {
-			m.newest = max(m.newest, c.ModifyIndex)
+			m.Newest = max(m.Newest, c.ModifyIndex)
 		}
 	}
 	return m

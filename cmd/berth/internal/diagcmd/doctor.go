@@ -48,6 +48,7 @@ type diagnosis struct {
 }
 
 func (c *doctorCommand) Run(e *cli.Env, args []string) int {
+	e.Agent = e.Agent.Live()
 	if len(args) > 0 {
 		return e.Errorf("Error: doctor takes no arguments; got %q", args)
 	}

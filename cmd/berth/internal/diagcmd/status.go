@@ -151,7 +151,7 @@ func (o *overview) read(e cli.Env) error {
 func get[T any](
 	o *overview, e *cli.Env, field string, request func(*client.Client) (T, error),
 ) (out T, ok, hidden bool) {
-	agent := e.Agent.Stale() // the requests run in parallel, and each needs its own verdict
+	agent := e.Agent.Stale().Live() // the requests run in parallel, and each needs its own verdict
 	agent.Hidden = new(atomic.Bool)
 	agent.Warn = func(text string) { hidden = hidden || text == client.WarningFiltered }
 	out, err := request(agent)

@@ -40,6 +40,7 @@ type located struct {
 }
 
 func (c *explainCommand) Run(e *cli.Env, args []string) int {
+	e.Agent = e.Agent.Live()
 	if len(args) > 1 {
 		return e.Errorf("Error: name one service or container; got %q", args)
 	}

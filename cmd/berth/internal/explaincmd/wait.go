@@ -78,6 +78,7 @@ type sighting struct {
 }
 
 func (c *waitCommand) Run(e *cli.Env, args []string) int {
+	e.Agent = e.Agent.Live()
 	switch {
 	case len(args) != 1 || strings.Trim(args[0], "/.") == "":
 		return e.Errorf("Error: name one service or container; got %q", args)

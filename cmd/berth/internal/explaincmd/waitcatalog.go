@@ -44,7 +44,7 @@ func newCatalogLook(e *cli.Env, s *subject) *catalogLook {
 
 // catalog returns the calls that read the agent's own copy, or the catalog of the name's datacenter.
 func (l *catalogLook) catalog() client.Catalog {
-	return l.e.Agent.Stale().Live().In(l.datacenter).Catalog()
+	return l.e.Agent.Stale().In(l.datacenter).Catalog()
 }
 
 // readAgent reads the agent's configuration, which says what the domain of the name means.
@@ -113,7 +113,7 @@ func (l *catalogLook) instances(service string) ([]*berth.HealthEntry, error) {
 	}
 	filtered := l.e.HoldFilterWarning()
 	defer func() { l.e.Agent.Warn = nil }()
-	list, err := l.e.Agent.Stale().Live().In(l.datacenter).Health().Service(l.e.Ctx, service, client.CatalogQuery{})
+	list, err := l.e.Agent.Stale().In(l.datacenter).Health().Service(l.e.Ctx, service, client.CatalogQuery{})
 	if err != nil {
 		return nil, err
 	}

@@ -54,6 +54,7 @@ func (c *drainCommand) Flags(f *cli.FlagSet) {
 }
 
 func (c *drainCommand) Run(e *cli.Env, names []string) int {
+	e.Agent = e.Agent.Live()
 	switch {
 	case c.kind != "" && !slices.Contains(drainKinds, c.kind):
 		return e.Errorf("Error: -type %q: use service, container or instance", c.kind)
@@ -120,7 +121,7 @@ func (c *drainCommand) confirmed(e *cli.Env, chosen []*berth.HealthEntry) bool {
 			continue
 		}
 		seen = append(seen, name)
-		text, none := drainOutlook(name, c.services[strings.ToLower(name)], chosen, failovers)
+		text, none := drainOutlook(name, withoutFailedHosts(e, c.services[strings.ToLower(name)]), chosen, failovers)
 		e.Printf("%s: %s", name, text)
 		ask = ask || none
 	}
@@ -218,7 +219,7 @@ func (c *drainCommand) needsAgent(x *berth.HealthEntry) error {
 
 // list shows what is drained in the datacenter.
 func (c *drainCommand) list(e *cli.Env) int {
-	checks, err := e.Agent.Live().Health().Checks(e.Ctx, berth.StatusCritical, client.CatalogQuery{Writable: true})
+	checks, err := e.Agent.Health().Checks(e.Ctx, berth.StatusCritical, client.CatalogQuery{Writable: true})
 	if err != nil {
 		return e.Errorf("Error listing what is drained: %v", err)
 	}

@@ -79,7 +79,7 @@ func (c *drainCommand) onHost() string {
 
 // read returns all instances of the services with these names, and of those that have an instance for which the filter is true.
 func (c *drainCommand) read(e *cli.Env, filter string, names ...string) (all []*berth.HealthEntry, err error) {
-	matching, err := e.Agent.Live().Catalog().Services(e.Ctx, client.CatalogQuery{Filter: filter, Writable: true})
+	matching, err := e.Agent.Catalog().Services(e.Ctx, client.CatalogQuery{Filter: filter, Writable: true})
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +91,7 @@ func (c *drainCommand) read(e *cli.Env, filter string, names ...string) (all []*
 			continue
 		}
 		if _, known := c.services[key]; !known {
-			list, err := e.Agent.Live().Health().Service(e.Ctx, name, client.CatalogQuery{Writable: true})
+			list, err := e.Agent.Health().Service(e.Ctx, name, client.CatalogQuery{Writable: true})
 			if err != nil {
 				return nil, err
 			}

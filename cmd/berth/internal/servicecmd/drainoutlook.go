@@ -7,6 +7,7 @@ import (
 
 	"berth"
 	"berth/cmd/berth/internal/cli"
+	"berth/cmd/berth/internal/inventory"
 	"berth/internal/choice"
 	"berth/internal/failover"
 )
@@ -48,6 +49,25 @@ func drainOutlook(
 		text += ", besides the backups"
 	}
 	return text, false
+}
+
+// withoutFailedHosts leaves out the instances whose checks pass only because nobody has recorded their host's failure.
+// Where the agent does not say which those are, the catalog's word stands.
+func withoutFailedHosts(e *cli.Env, all []*berth.HealthEntry) []*berth.HealthEntry {
+	if e.Flags.Client.Datacenter != "" {
+		return all
+	}
+	quiet := *e
+	quiet.Agent = e.Agent.Stale()
+	quiet.Agent.Warn, quiet.Agent.Refused = nil, nil
+	hosts := inventory.NewFailedHosts(&quiet, "")
+	return slices.DeleteFunc(slices.Clone(all), func(x *berth.HealthEntry) bool {
+		if x.Status() == berth.StatusCritical {
+			return false
+		}
+		failed, _ := hosts.Has(x.Node.Name, x.Service.Name, x.Service.ID)
+		return failed
+	})
 }
 
 // readFailovers takes up to 2 s, because the agent asks the other datacenters.

@@ -56,7 +56,7 @@ func stillInUse(e *cli.Env, instances []*berth.HealthEntry) (pending, failed []s
 	services := plain.Each(instances, func(x *berth.HealthEntry) string { return strings.ToLower(x.Service.Name) })
 	slices.Sort(services)
 	for _, service := range slices.Compact(services) {
-		undrained, err := e.Agent.Live().Health().Undrained(e.Ctx, service)
+		undrained, err := e.Agent.Health().Undrained(e.Ctx, service)
 		if client.HasStatus(err, http.StatusNotFound) {
 			return nil, nil, errCannotWait
 		} else if err != nil {

@@ -90,11 +90,8 @@ func (c *instancesCommand) Run(e *cli.Env, args []string) int {
 	if len(args) > 1 {
 		return e.Errorf("Error: give one name; got %q", args)
 	}
-	agent := e.Agent
-	if e.Flags.Client.Stale {
-		agent = agent.Live()
-	}
-	all, err := agent.Catalog().Fleet(e.Ctx)
+	e.Agent = e.Agent.Live()
+	all, err := e.Agent.Catalog().Fleet(e.Ctx)
 	if err != nil {
 		e.Errorf("Error reading the instances: %v", err)
 		if !e.Flags.Client.Stale && errors.Is(err, client.ErrNoLeader) {
@@ -106,9 +103,7 @@ func (c *instancesCommand) Run(e *cli.Env, args []string) int {
 	if len(found) == 0 {
 		defer inventory.SuggestIfUnknown(e, cmp.Or(args...))
 	}
-	if e.Flags.Client.Stale {
-		markFailedHosts(e, found)
-	}
+	markFailedHosts(e, found)
 	if c.broken {
 		found = slices.DeleteFunc(found, func(x inventory.Instance) bool { return x.Status == berth.StatusPassing })
 	}
@@ -132,11 +127,14 @@ func (c *instancesCommand) Run(e *cli.Env, args []string) int {
 // markFailedHosts shows the instances of failed hosts as a leader would have recorded them. Where the agent does not
 // say which those are, the catalog's word stands.
 func markFailedHosts(e *cli.Env, all []inventory.Instance) {
+	e.Agent.Warn, e.Agent.Refused = nil, nil // they would be repeated for each service
 	self, err := e.Agent.Agent().Self(e.Ctx)
 	if dc := e.Flags.Client.Datacenter; err != nil || dc != "" && !strings.EqualFold(dc, self.Config.Datacenter) {
 		return
 	}
-	e.Agent.Warn = nil // it would be repeated for each service
+	if !e.Flags.Client.Stale && self.Stats["consul"]["leader_addr"] != "" {
+		return
+	}
 	hosts := inventory.NewFailedHosts(e, self.Config.NodeName)
 	check := wire.FailingCheck{ID: berth.NodeHealthCheckID, Name: berth.NodeHealthCheckName, Status: berth.StatusCritical}
 	for i := range all {

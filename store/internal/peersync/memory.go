@@ -1,0 +1,69 @@
+package peersync
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"berth"
+	"berth/store/command"
+)
+
+// Memory is what an Exchange keeps across a restart about a peer.
+type Memory struct {
+	Node, Address string
+	Recorded      rowsMark
+	Content       []byte // as the peer has sent it
+}
+
+// Memory returns what the peers have said, by name.
+func (x *Exchange) Memory() (all []Memory) {
+	x.mu.Lock()
+	var sources []source
+	for _, s := range x.sources {
+		if s.content != nil && s.node != x.cfg.Self {
+			sources = append(sources, *s)
+		}
+	}
+	x.mu.Unlock()
+	for _, s := range sources {
+		if body, err := new(command.Encoder).Borrow(s.content); err == nil { // it has been encoded before
+			all = append(all, Memory{s.node.Name, s.node.Address, s.recorded, body})
+		}
+	}
+	slices.SortFunc(all, func(a, b Memory) int { return strings.Compare(a.Node, b.Node) })
+	return all
+}
+
+// recall treats each as a host that has just stopped responding.
+func (x *Exchange) recall(last []Memory) {
+	x.update(func() bool {
+		for _, m := range last {
+			s := &source{node: &berth.Node{Name: m.Node, Address: m.Address, Datacenter: x.cfg.Self.Datacenter}, recorded: m.Recorded}
+			err := new(command.Decoder).Value(m.Content, &s.content)
+			if err == nil && s.content != nil && !strings.EqualFold(m.Node, x.cfg.Self.Name) {
+				x.sources[strings.ToLower(m.Node)] = s
+			}
+		}
+		return len(x.sources) > 0
+	})
+}
+
+// resume returns the recalled sources, without those that are older than the stored replica: a release that keeps no
+// Memory may have run in between.
+func (x *Exchange) resume(ctx context.Context) (resumed []*source) {
+	x.update(func() (dropped bool) {
+		for key, s := range x.sources {
+			now := markRows(x.cfg.State().Read(), s.node.Name)
+			if now.Newest > s.recorded.Newest || now.Rows == 0 && s.recorded.Rows > 0 {
+				delete(x.sources, key)
+				dropped = true
+				continue
+			}
+			x.connect(ctx, s)
+			resumed = append(resumed, s)
+		}
+		return dropped
+	})
+	return resumed
+}

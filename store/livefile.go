@@ -1,0 +1,67 @@
+package store
+
+import (
+	"context"
+	"reflect"
+	"time"
+
+	"berth/internal/backoff"
+	"berth/internal/datadir"
+	"berth/store/internal/liveness"
+	"berth/store/internal/peersync"
+)
+
+// liveFile is datadir.Peers. Without it, a restart would take an agent back to its replica.
+type liveFile struct {
+	Version   uint64
+	Roster    string            `json:",omitempty"` // its ID: another cluster's hosts mean nothing
+	Hosts     []liveness.Memory `json:",omitempty"`
+	Instances []peersync.Memory `json:",omitempty"`
+}
+
+const liveSavePause = time.Second
+
+func (l *Live) emptyFile() liveFile {
+	f := liveFile{Version: datadir.Peers.Version}
+	if r := l.store.cluster.Credentials.Roster(); r != nil {
+		f.Roster = r.ID
+	}
+	return f
+}
+
+func (l *Live) load() liveFile {
+	f, _, _ := datadir.LoadJSON[liveFile](datadir.Peers.In(l.store.cluster.Dir.Path), l.store.log) // it is never refused
+	if empty := l.emptyFile(); f.Roster != empty.Roster || l.store.absence != "" {
+		return empty
+	}
+	f.Version = datadir.Peers.Version
+	return f
+}
+
+// save keeps the file current until ctx ends, and once more then.
+func (l *Live) save(ctx context.Context) error {
+	for {
+		ended := ctx.Err() != nil
+		hosts, hostsChanged := l.Hosts()
+		instancesChanged, now := l.Changed(), l.emptyFile()
+		if now.Hosts = hosts.Memory; l.exchange != nil {
+			now.Instances = l.exchange.Memory()
+		}
+		if !reflect.DeepEqual(now, l.saved) {
+			if err := datadir.Peers.In(l.store.cluster.Dir.Path).SaveJSON(now); err != nil {
+				l.store.log.Debug("what this agent knows of other hosts is not saved", "err", err)
+			} else {
+				l.saved = now
+			}
+		}
+		if ended {
+			return nil
+		}
+		_ = backoff.Sleep(ctx, liveSavePause)
+		select {
+		case <-ctx.Done():
+		case <-hostsChanged:
+		case <-instancesChanged:
+		}
+	}
+}
