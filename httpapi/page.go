@@ -95,6 +95,9 @@ See also the [differences](../httpapi/DESIGN.md#differences-from-consul), the [l
   ` + "`dc=`" + ` asks that datacenter for the instances, and ` + "`?snippets`" + ` adds those of the [web UI](web.md).
 - Both maintenance endpoints take ` + "`for=30m`" + ` (1s to 720h). The check then has ` + "`Until`" + `, the end in Unix nanoseconds,
   and ` + "`By`" + `, the requester's AccessorID. For an instance, node:write on its host with service:read is enough.
+- With ` + "`?live`" + `, a read of nodes, instances or checks, or of ` + "`/v1/health/undrained/`" + `, gets what the agent's DNS has while the
+  hosts [tell each other their instances](fallback.md#without-a-leader). It then does not block, and its index is 1. Any other
+  request with ` + "`?live`" + ` fails at once if it needs a server and all have failed.
 - With ` + "`?writable`" + `, ` + "`/v1/catalog/services`" + `, ` + "`/v1/catalog/service/`" + ` and the instance and check lists under ` + "`/v1/health/`" + `
   include services that the token may write. For a node that it may not read, they show only the name.
 

@@ -52,6 +52,16 @@ func drainAgent(t *testing.T, all ...*berth.HealthEntry) *fakeAgent {
 	return newFakeAgent(t, answers)
 }
 
+func TestDrain_DuringAnOutage(t *testing.T) {
+	a := drainAgent(t, entry("a", "web", "web-1"), entry("b", "web", "web-2"))
+	a.answers["GET /v1/agent/reach/web"] = `{"Instances":[{"Node":"b","ID":"web-2","Status":"critical"}]}`
+	a.answers["PUT /v1/agent/service/maintenance/web-1"] = "500|" + berth.ErrNoServers.Error()
+	r := a.ask(t, "drain", "-yes", "web-1")
+	testutil.Equal(t, r.stdout, "web: no healthy instance will be left: web will not resolve\n")
+	testutil.Equal(t, strings.Contains(r.stderr, "without a server, run this command on a"), true)
+	testutil.Equal(t, a.live, len(a.asked()))
+}
+
 func TestDrain(t *testing.T) {
 	maintained := func(id string) string { return berth.ServiceMaintenancePrefix + id }
 	byID := entry("a", "mail", "smtp")

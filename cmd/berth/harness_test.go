@@ -45,6 +45,7 @@ type fakeAgent struct {
 	answers map[string]string // "METHOD /path?query" or "METHOD /path" to "status body" or body
 
 	mu       sync.Mutex // guards requests
+	live     int        // requests with that parameter
 	requests []string   // method, path and query, then the body after a blank
 }
 
@@ -59,8 +60,12 @@ func newFakeAgent(t *testing.T, answers map[string]string) *fakeAgent {
 // ServeHTTP answers 404 to requests that are not in the table.
 func (a *fakeAgent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
-	asked := r.Method + " " + r.URL.RequestURI()
 	a.mu.Lock()
+	if query := r.URL.Query(); query.Has("live") { // several commands add it to all their requests
+		query.Del("live")
+		r.URL.RawQuery, a.live = query.Encode(), a.live+1
+	}
+	asked := r.Method + " " + r.URL.RequestURI()
 	a.requests = append(a.requests, strings.TrimSpace(asked+" "+string(body)))
 	a.mu.Unlock()
 	answer, ok := a.answers[asked]

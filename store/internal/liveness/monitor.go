@@ -291,7 +291,7 @@ func (m *Monitor) publish(now time.Time) {
 	next := &Verdicts{
 		Failed:      m.having(failed),
 		Suspect:     m.having(func(h *host) bool { return !failed(h) && h.suspect(now, m.leaderless) }),
-		Silent:      m.having(func(h *host) bool { return h.overdue }),
+		Silent:      m.having(func(h *host) bool { return h.overdue && h.addr != "" }),
 		Unreachable: m.having(func(h *host) bool { return h.unreachable(now) }),
 	}
 	for _, name := range m.having(func(h *host) bool { return h.acceptedAt != "" || failed(h) }) {
