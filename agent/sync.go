@@ -35,6 +35,7 @@ type syncer struct {
 	next      *round      // the round that will write what is dirty
 	inflight  *round      // the round that is being written
 	comparing bool        // a full compare is under way
+	waiting   time.Time   // since when a round has been tried; zero: the last one has succeeded
 	callers   int         // that waited for the last round or wait already
 }
 
@@ -128,8 +129,12 @@ func (s *syncer) runRound(ctx context.Context) (refused bool, err error) {
 	h := s.host
 	h.mu.Lock()
 	if h.dirty.empty() {
+		s.waiting = time.Time{}
 		h.mu.Unlock()
 		return false, nil
+	}
+	if s.waiting.IsZero() {
+		s.waiting = time.Now()
 	}
 	full := h.dirty.compare
 	h.dirty.compare, s.comparing = false, full
@@ -165,7 +170,7 @@ func (s *syncer) runRound(ctx context.Context) (refused bool, err error) {
 		s.next.carry(r)
 		return false, err
 	}
-	s.callers = r.waiters + s.next.waiters
+	s.callers, s.waiting = r.waiters+s.next.waiters, time.Time{}
 	r.finish()
 	return s.noteAnswers(ops), nil
 }

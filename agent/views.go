@@ -58,6 +58,16 @@ func (a *Agent) Written() bool {
 	return !a.sync.isBehind() && a.sync.inflight == nil
 }
 
+// Waiting is how long the catalog has kept this host's present write waiting; 0 without one.
+func (a *Agent) Waiting() time.Duration {
+	a.host.mu.Lock()
+	defer a.host.mu.Unlock()
+	if a.sync.waiting.IsZero() {
+		return 0
+	}
+	return time.Since(a.sync.waiting)
+}
+
 // Watch returns a channel that is closed at the next change of Services or Checks.
 func (a *Agent) Watch() <-chan struct{} {
 	a.host.mu.Lock()

@@ -13,6 +13,7 @@ import (
 	"berth/internal/client"
 	"berth/internal/datadir"
 	"berth/internal/join/hostcert"
+	"berth/internal/testkit/memnet"
 	"berth/internal/testkit/testutil"
 	"berth/store"
 )
@@ -106,6 +107,29 @@ func TestOutage_ChangesReachTheNeighbours(t *testing.T) {
 		time.Sleep(time.Minute)
 		end()
 		c.within(usual, c.whole, a.exchangesNothing, b.exchangesNothing, c.servers[0].exchangesNothing)
+	})
+}
+
+func TestOutage_IsNotABusyHost(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.startCertified(2)
+		each(c.hosts(), func(h *host) { c.always(h.exchangesNothing) })
+		for i := range 100 {
+			c.clients[0].deploy(fmt.Sprint("web-", i))
+			time.Sleep(100 * time.Millisecond)
+		}
+	})
+}
+
+// Its replica stays current, so only the wait of its own change shows the outage.
+func TestOutage_OfAHostsWritesAlone(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.startCertified(2)
+		a, b := c.clients[0], c.clients[1]
+		c.sim.Net.Impair(a.addr(), c.servers[0].addr(), memnet.Link{Delay: 2900 * time.Millisecond})
+		began := time.Now()
+		a.deploy("web")
+		c.within(2500*time.Millisecond-time.Since(began), b.resolves("web.service", a.ip))
 	})
 }
 

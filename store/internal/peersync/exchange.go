@@ -39,7 +39,8 @@ type Agent interface {
 	Checks() []*berth.Check
 	Refusal(id string) string // why the catalog has refused a service, or ""
 	Awaits(source string) bool
-	Written() bool // the catalog has them all
+	Written() bool          // the catalog has them all
+	Waiting() time.Duration // for the catalog
 	WatchEntries() <-chan struct{}
 }
 
@@ -79,7 +80,6 @@ type Exchange struct {
 	own     ownSource
 	callers *signal.Queue[string] // nodes whose replica is stale
 	changed signal.Broadcast
-	stuck   atomic.Bool // this host's changes have waited for writeGrace
 
 	mu      sync.Mutex
 	sources map[string]*source // by lower-case node name; this host is among them
@@ -191,15 +191,8 @@ func (x *Exchange) Run(ctx context.Context) error {
 		running.Go(func() { x.follow(s) })
 	}
 	started, lastStale := time.Now(), time.Now()
-	var unwritten time.Time // since when
 	for {
 		members, own := x.cfg.MembersChanged(), x.cfg.Agent.WatchEntries()
-		if x.cfg.Agent.Written() {
-			unwritten = time.Time{}
-		} else if unwritten.IsZero() {
-			unwritten = time.Now()
-		}
-		x.stuck.Store(!unwritten.IsZero() && time.Since(unwritten) >= writeGrace)
 		contact, contactChanged := x.contact()
 		if contact != Current {
 			lastStale = time.Now()
@@ -216,7 +209,7 @@ func (x *Exchange) Run(ctx context.Context) error {
 			running.Go(func() { x.follow(s) })
 		}
 		look := time.After(lookEvery)
-		if !x.dropSources(contact, time.Since(lastStale)) && contact == Current && unwritten.IsZero() {
+		if !x.dropSources(contact, time.Since(lastStale)) && contact == Current && x.cfg.Agent.Written() {
 			members, look = nil, nil
 		}
 		select {
@@ -234,7 +227,7 @@ func (x *Exchange) Run(ctx context.Context) error {
 // contact is Stale also while the others' replicas lack this host's changes.
 func (x *Exchange) contact() (Contact, <-chan struct{}) {
 	contact, changed := x.cfg.Contact()
-	if x.stuck.Load() {
+	if x.cfg.Agent.Waiting() >= writeGrace {
 		contact = Stale
 	}
 	return contact, changed
