@@ -256,6 +256,25 @@ func TestOutage_ARestartForgetsNothing(t *testing.T) {
 		})
 }
 
+// The neighbour has had a leader all along.
+func TestOutage_ACutOffHostRestarts(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.startCertified(2)
+		a, b := c.clients[0], c.clients[1]
+		a.deploy("old")
+		c.within(usual, b.resolves("old.service", a.ip))
+		c.cut(a, c.servers...)
+		a.remove("old")
+		c.within(heardWithin, b.resolves("old.service"))
+		c.always(b.resolves("old.service"))
+		time.Sleep(5 * time.Minute)
+		a.kill()
+		time.Sleep(2 * time.Second)
+		a.start()
+		time.Sleep(time.Minute)
+	})
+}
+
 func TestOutage_CommandsDoNotWaitForFailedServers(t *testing.T) {
 	simulateEach(t, outages, func(c *cluster, begin func(*cluster, *host) func()) {
 		c.startCertified(2)

@@ -85,9 +85,10 @@ type source struct {
 	stop   context.CancelFunc
 	client *http.Client // nil for this host
 
-	content      *content // nil until the host has responded
-	heard        bool     // the last request has succeeded
-	failed       bool     // a request has failed
+	content      *content  // nil until the host has responded
+	heard        bool      // the last request has succeeded
+	heardAt      time.Time // the last time that one has; zero: not in this run
+	failed       bool      // a request has failed
 	settledSince time.Time
 	recorded     rowsMark // the replica's rows of the node when it was last heard
 }
@@ -95,6 +96,7 @@ type source struct {
 // take reports whether a statement is news. now is on the leader's clock.
 func (s *source) take(said statement, replica *state.Reader, now int64) (news bool) {
 	news, s.heard, s.recorded = !s.heard, true, markRows(replica, s.node.Name)
+	s.heardAt = time.Now()
 	if !said.settled {
 		s.settledSince = time.Time{}
 	} else if s.settledSince.IsZero() {
@@ -151,7 +153,7 @@ func (s *source) superseded(replica *state.Store, lag, currentFor time.Duration)
 	case s.content == nil:
 		return s.failed
 	case !s.heard: // it may have written through the leader
-		return s.recorded != markRows(replica.Read(), s.node.Name) || currentFor > unheardFor
+		return s.recorded != markRows(replica.Read(), s.node.Name) || min(currentFor, time.Since(s.heardAt)) > unheardFor
 	case s.settledSince.IsZero() || time.Since(s.settledSince) <= lag+lagMargin:
 		return false
 	}
