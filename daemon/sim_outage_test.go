@@ -268,6 +268,7 @@ func TestOutage_ACutOffHostRestarts(t *testing.T) {
 		c.within(heardWithin, b.resolves("old.service"))
 		c.always(b.resolves("old.service"))
 		time.Sleep(5 * time.Minute)
+		c.now(b.mentions("/v1/health/service/old?live&consistent", a.ip, true)) // the leader's word
 		a.kill()
 		time.Sleep(2 * time.Second)
 		a.start()

@@ -26,7 +26,7 @@ import (
 func (h *Handlers) AgentReach(c *web.Call) (any, error) {
 	stale := berth.QueryOptions{Consistency: berth.ConsistencyStale, Live: true}
 	all, err := web.Read(c, func(ctx context.Context, _ berth.QueryOptions) ([]*berth.HealthEntry, berth.QueryMeta, error) {
-		return h.cfg.Store.Service(ctx, c.Tail, stale)
+		return h.cfg.Store.Service(ctx, c.Tail, berth.QueryOptions{Consistency: berth.ConsistencyStale}) // with its index
 	})
 	if err != nil {
 		return nil, err

@@ -30,7 +30,8 @@ func (c *Call) ParseParams() error {
 	}
 	c.Secret = c.Token()
 	c.Opts.Token = c.Secret
-	c.Opts.Live = c.Endpoint.Live && c.Datacenter == "" && c.Form.Has("live") && c.shared.cfg.Exchanging()
+	c.Opts.Live = c.Endpoint.Live && c.Datacenter == "" && c.Form.Has("live") && !c.Form.Has("consistent") &&
+		c.shared.cfg.Exchanging()
 	if c.Endpoint.Place != OnRead {
 		return nil
 	}
@@ -43,9 +44,6 @@ func (c *Call) ParseParams() error {
 		return err
 	}
 	if c.Opts.Live {
-		if c.Opts.Consistency == berth.ConsistencyConsistent {
-			return berth.Invalid("Cannot specify ?live with ?consistent, conflicting semantics.")
-		}
 		c.Opts.Consistency = berth.ConsistencyStale
 		return c.parseNodeMeta() // no index tells when that state changes
 	}

@@ -43,9 +43,7 @@ func newCatalogLook(e *cli.Env, s *subject) *catalogLook {
 }
 
 // catalog returns the calls that read the agent's own copy, or the catalog of the name's datacenter.
-func (l *catalogLook) catalog() client.Catalog {
-	return l.e.Agent.Stale().In(l.datacenter).Catalog()
-}
+func (l *catalogLook) catalog() client.Catalog { return l.e.Agent.Stale().In(l.datacenter).Catalog() }
 
 // readAgent reads the agent's configuration, which says what the domain of the name means.
 func (l *catalogLook) readAgent() error {
