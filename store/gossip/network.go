@@ -17,6 +17,7 @@ import (
 	"berth/internal/host/hostnet"
 	"berth/internal/host/sockets"
 	"berth/internal/join/enroll"
+	"berth/store/internal/portshare"
 )
 
 // network is memberlist's transport, with links that tests can cut. memberlist's own one takes 64 KB for each packet.
@@ -35,7 +36,7 @@ type network struct {
 	readers sync.WaitGroup
 
 	// These are set before receive, or never.
-	side       *sideListener
+	side       *portshare.Listener
 	doubt      func(addr string) // gets the addresses that memberlist has not connected to within doubtAfter
 	doubtAfter time.Duration
 }

@@ -10,9 +10,9 @@ import (
 	"net"
 	"sync"
 	"time"
-)
 
-const tlsRecord = 0x16 // first byte of a TLS client's hello
+	"berth/store/internal/portshare"
+)
 
 var errForeign = errors.New("not a connection of this port's protocols")
 
@@ -25,7 +25,7 @@ func (t *Transport) classify(c net.Conn) (proto string, conn net.Conn, err error
 	if _, err := io.ReadFull(c, first[:]); err != nil {
 		return "", nil, err
 	}
-	if t.cfg.TLS != nil && (first[0] == tlsRecord || !t.cfg.TakeClear) {
+	if t.cfg.TLS != nil && (first[0] == portshare.TLSRecord || !t.cfg.TakeClear) {
 		proto, conn, err = t.secure(c, first[0])
 	} else {
 		proto, conn, err = t.plain(c, first[0])
@@ -43,15 +43,15 @@ func (t *Transport) plain(c net.Conn, first byte) (string, net.Conn, error) {
 	case expressByte:
 		return protoExpress, c, nil
 	case 'P':
-		return protoHTTP, &prefixConn{Conn: c, prefix: []byte{first}}, nil
-	case tlsRecord:
+		return protoHTTP, portshare.Unread(c, first), nil
+	case portshare.TLSRecord:
 		t.hints.warn(c.RemoteAddr(), "a peer speaks TLS to this agent's server port, which is plain: set the same encrypt key here")
 	}
 	return "", nil, errForeign
 }
 
 func (t *Transport) secure(c net.Conn, first byte) (string, net.Conn, error) {
-	if first != tlsRecord {
+	if first != portshare.TLSRecord {
 		t.hints.warn(c.RemoteAddr(), "a peer speaks plain text to this agent's server port, which requires TLS: "+
 			cmp.Or(t.plainPeer(), "set the encrypt key there"))
 		return "", nil, errForeign
@@ -59,7 +59,7 @@ func (t *Transport) secure(c net.Conn, first byte) (string, net.Conn, error) {
 	cfg := t.cfg.TLS.Server()
 	cfg.NextProtos = []string{protoRaft, protoExpress, protoHTTP}
 	isGuest := t.offerGuests(cfg)
-	tc := tls.Server(&prefixConn{Conn: c, prefix: []byte{first}}, cfg)
+	tc := tls.Server(portshare.Unread(c, first), cfg)
 	err := tc.Handshake()
 	if *isGuest {
 		if err != nil {
@@ -80,22 +80,6 @@ func (t *Transport) secure(c net.Conn, first byte) (string, net.Conn, error) {
 		return p, tc, nil
 	}
 	return "", nil, errForeign
-}
-
-// prefixConn is a connection whose first bytes were read already.
-type prefixConn struct {
-	net.Conn
-	prefix []byte
-}
-
-// Read returns the prefix first.
-func (c *prefixConn) Read(p []byte) (int, error) {
-	if len(c.prefix) > 0 {
-		n := copy(p, c.prefix)
-		c.prefix = c.prefix[n:]
-		return n, nil
-	}
-	return c.Conn.Read(p)
 }
 
 // hints logs problems with peers, once a minute per host.

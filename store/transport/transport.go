@@ -23,6 +23,7 @@ import (
 	"berth/internal/host/sockets"
 	"berth/internal/signal"
 	"berth/store/internal/express"
+	"berth/store/internal/portshare"
 )
 
 // The first bytes of connections in clear text.
@@ -73,7 +74,7 @@ type Config struct {
 // Transport serves port 8300 and connects to that port of other agents. All methods may be called from any goroutine.
 type Transport struct {
 	cfg   Config
-	raft  *chanListener // closed: raft has no connections any more
+	raft  *portshare.Listener // closed: raft has no connections any more
 	h2    *http2.Server
 	base  *http.Server
 	pool  *pool
@@ -102,14 +103,14 @@ func New(cfg Config) *Transport {
 		cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return d.DialContext(ctx, "tcp", addr) }
 	}
 	if cfg.Listener == nil {
-		cfg.Listener = newChanListener(&net.TCPAddr{}) // accepts no connection until Close
+		cfg.Listener = portshare.NewListener(context.Background(), &net.TCPAddr{}) // accepts no connection until Close
 	}
 	if cfg.Handshake <= 0 {
 		cfg.Handshake = handshakeTimeout
 	}
 	t := &Transport{
 		cfg: cfg, hints: hints{log: cfg.Logger}, conns: map[*trackedConn]struct{}{}, perHost: perHost{limit: cfg.ConnsPerAddr},
-		raft: newChanListener(cfg.Listener.Addr()),
+		raft: portshare.NewListener(context.Background(), cfg.Listener.Addr()),
 		h2:   &http2.Server{MaxConcurrentStreams: maxStreams, ReadIdleTimeout: serverIdlePing, PingTimeout: pingTimeout},
 		base: &http.Server{ReadHeaderTimeout: cfg.Handshake, ErrorLog: slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelDebug)},
 	}
@@ -188,7 +189,7 @@ func (t *Transport) serveConn(ctx context.Context, raw *countedConn, h http.Hand
 		c.Close()
 	case proto == protoRaft:
 		t.markRaft(c)
-		if !t.raft.offer(conn) {
+		if !t.raft.Offer(conn) {
 			c.Close()
 		}
 	case proto == protoExpress:
@@ -204,7 +205,7 @@ func (t *Transport) serveConn(ctx context.Context, raw *countedConn, h http.Hand
 
 // DialRaft opens a raft connection to another server's port.
 func (t *Transport) DialRaft(addr string, timeout time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(t.raft.ctx, timeout)
+	ctx, cancel := context.WithTimeout(t.raft.Context(), timeout)
 	defer cancel()
 	c, _, err := t.dial(ctx, addr, protoRaft)
 	return c, err
@@ -277,7 +278,7 @@ func (t *Transport) markRaft(c *trackedConn) {
 	t.mu.Lock()
 	c.raft = true
 	t.mu.Unlock()
-	if t.raft.ctx.Err() != nil {
+	if t.raft.Context().Err() != nil {
 		c.Close()
 	}
 }
