@@ -26,6 +26,12 @@ var Keys = []Key{
 	{Name: berth.MetaDNSLimit, Want: "a number from 1 to 65535", Parse: parseLimit, ForService: true},
 }
 
+// IsWrong reports whether value is a failed attempt at a valid one. An address, a host name or a list is none: with
+// dns_backup=10.0.0.2 an instance has the key for a purpose of its own.
+func (k Key) IsWrong(value string) bool {
+	return value != "" && k.Parse(value) == "" && !strings.ContainsAny(strings.TrimSpace(value), ".:,/ ")
+}
+
 const preferHost = "host"
 
 // parseBool takes what a label takes, because the registrator of an earlier release passes the value on as it is.

@@ -60,15 +60,17 @@ func containerProblem(c *berth.ContainerReport, overdue func(string) bool) Probl
 			return Problem{Kind: KindOverdue, Service: port.Service, Why: why}
 		}
 	}
+	labels := strings.Join(slices.Concat(c.Misspelt, c.Unusable), "; ")
+	labels = strings.ReplaceAll(labels, "?; ", "? ")
 	if len(c.Misspelt) > 0 {
-		return Problem{Kind: KindMisspeltLabel, Why: strings.Join(c.Misspelt, " ")}
+		return Problem{Kind: KindMisspeltLabel, Why: labels}
 	}
 	if why, remedy := whyUnregistered(c); why != "" {
-		return Problem{Kind: KindUnregistered, Service: c.Named[0], Why: why, Remedy: remedy}
+		return Problem{Kind: KindUnregistered, Service: c.Named[0], Why: strings.TrimSuffix(why+"; "+labels, "; "), Remedy: remedy}
 	}
 	registered := slices.ContainsFunc(c.Ports, func(p berth.PortReport) bool { return p.Reason == "" })
-	if registered && len(c.Unusable) > 0 { // an instance that has lost its check looks healthy
-		return Problem{Kind: KindIgnoredLabel, Why: strings.Join(c.Unusable, "; ")}
+	if labels != "" && (registered || c.Reason == reasonUnnamed) { // an instance that has lost its check looks healthy
+		return Problem{Kind: KindIgnoredLabel, Why: labels}
 	}
 	return Problem{}
 }

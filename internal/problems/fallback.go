@@ -88,7 +88,8 @@ func meantKey(given string) string {
 	return ""
 }
 
-// wrongMeta reports a wrong value of the key, or else instances that disagree about it.
+// wrongMeta reports a wrong value of the key, or else instances that disagree about it. A container's host reports
+// its wrong labels itself.
 func (s *service) wrongMeta(key choice.Key) []Problem {
 	if !slices.ContainsFunc(s.instances, func(in placed) bool { return in.Meta[key.Name] != "" }) {
 		return nil
@@ -97,7 +98,7 @@ func (s *service) wrongMeta(key choice.Key) []Problem {
 	byValue := map[string][]placed{}
 	for _, in := range s.instances {
 		value := key.Parse(in.Meta[key.Name])
-		if value == "" && in.Meta[key.Name] != "" {
+		if key.IsWrong(in.Meta[key.Name]) && in.Meta[berth.MetaSource] != berth.SourceDocker {
 			wrong = append(wrong, in)
 		}
 		byValue[value] = append(byValue[value], in)

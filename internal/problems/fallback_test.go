@@ -36,7 +36,10 @@ func TestEvaluate_Fallbacks(t *testing.T) {
 		{[]change{backup, drained}, "warning web runs on its backups: no regular instance is healthy"},
 		{[]change{backup, func(f *Facts) { f.Nodes[0].Services = nil }}, "is registered, so DNS returns the backups on b"},
 		{[]change{backup, func(f *Facts) { f.Rules.Failed = choice.NewHosts([]string{"a"}) }}, "on-backups"},
-		{[]change{meta(0, "dns_backup", "ture\x1b")}, `dns_backup is "ture\x1b" for one on a, and has no effect: want true`},
+		{[]change{meta(0, "dns_backup", "ture")}, ""}, // its host reports the label
+		{[]change{meta(0, berth.MetaSource, "api"), meta(0, "dns_backup", "10.0.0.2")}, ""},
+		{[]change{meta(0, berth.MetaSource, "api"), meta(0, "dns_backup", "ture\x1b")},
+			`dns_backup is "ture\x1b" for one on a, and has no effect: want true`},
 		{[]change{meta(0, "dns_limit", "1"), meta(1, "dns_limit", "01")}, ""},
 		{[]change{meta(0, "dns_limit", "1"), meta(1, "dns_limit", "2")}, "dns_limit is 1 for one on a, 2 for one on b"},
 		{[]change{meta(0, "dns_prefer", "host")}, "dns_prefer is not set for one on b, host for one on a"},

@@ -70,6 +70,7 @@ func (b *builder) finish() Result {
 	if len(b.out.Instances) == 0 && b.out.Reason == "" && len(b.out.Ports) > 0 {
 		b.out.Reason, b.out.Detail = mainReason(b.out.Ports)
 	}
+	b.reportUnused()
 	b.hintSwarm()
 	b.out.Dropped, b.out.Hints, b.out.Network = b.keys.dropped, b.keys.hints, b.usedNetwork
 	return b.out

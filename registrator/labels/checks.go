@@ -3,6 +3,7 @@ package labels
 import (
 	"encoding/json"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -24,10 +25,7 @@ const (
 // checks adds the checks that keys ask for: CHECK_HTTP, then CHECK_2_HTTP to CHECK_9_HTTP.
 func (b *builder) checks(in *Instance, vars variables) {
 	for n := 1; n <= lastCheckIndex; n++ {
-		prefix := "check_"
-		if n > 1 {
-			prefix += strconv.Itoa(n) + "_"
-		}
+		prefix := checkPrefix(n)
 		cb := checkBuilder{b: b, in: in, vars: vars, prefix: prefix}
 		if b.checkN >= maxChecks {
 			if b.keys.hasPrefix(prefix) {
@@ -35,7 +33,7 @@ func (b *builder) checks(in *Instance, vars variables) {
 			}
 			return
 		}
-		c := cb.build()
+		c := cb.build(n)
 		if c == nil {
 			continue
 		}
@@ -63,7 +61,12 @@ type checkBuilder struct {
 }
 
 func (cb *checkBuilder) get(field string) string {
-	return strings.TrimSpace(cb.b.keys.value(cb.in.port, cb.prefix+field))
+	st := cb.b.keys.find(cb.in.port, cb.prefix+field)
+	if st == nil {
+		return ""
+	}
+	st.read = true
+	return strings.TrimSpace(st.value)
 }
 
 func (cb *checkBuilder) drop(field, value, why string) { cb.b.keys.reject(cb.prefix+field, value, why) }
@@ -75,8 +78,15 @@ func (cb *checkBuilder) isSet(field string) bool {
 	return v != "" && (cb.b.keys.compat || !known || yes)
 }
 
-func (cb *checkBuilder) build() *berth.CheckDefinition {
-	if !cb.kind() {
+func (cb *checkBuilder) build(n int) *berth.CheckDefinition {
+	st := cb.b.keys.checkType(cb.in.port, n)
+	if st == nil || !cb.kind(strings.TrimPrefix(st.field, cb.prefix)) {
+		// A check that is refused or switched off takes its settings with it.
+		if st != nil || slices.ContainsFunc(checkTypes, func(key string) bool { return cb.b.keys.find(cb.in.port, cb.prefix+key) != nil }) {
+			for field := range checkKeys {
+				cb.get(strings.TrimPrefix(field, "check_"))
+			}
+		}
 		return nil
 	}
 	c := &cb.c
@@ -115,27 +125,26 @@ func (cb *checkBuilder) count(field string) int {
 	return int(n)
 }
 
-// kind sets up the first kind of check that is asked for, in the order of gliderlabs/registrator. A new kind of check is a
-// line here and a method below.
-func (cb *checkBuilder) kind() bool {
-	for _, k := range []struct {
-		field string
-		make  func(value string) bool
-	}{
-		{"http", func(v string) bool { return cb.http("http", v) }},
-		{"https", func(v string) bool { return cb.http("https", v) }},
-		{"cmd", cb.cmd}, {"script", cb.script}, {"ttl", cb.ttl},
-		{"tcp", func(v string) bool { return cb.connect("tcp", v, &cb.c.TCP) }}, {"grpc", cb.grpc},
-		{"udp", func(v string) bool { return cb.connect("udp", v, &cb.c.UDP) }}, {"docker", cb.exec}, {"docker_script", cb.exec},
-	} {
-		if v := cb.get(k.field); v != "" {
-			if no, known := spelling.YesNo(v); known && !no && !cb.b.keys.compat {
-				continue // switched off
-			}
-			return k.make(v)
-		}
+// kind sets up a check of one of checkTypes.
+func (cb *checkBuilder) kind(key string) bool {
+	switch value := cb.get(key); key {
+	case "http", "https":
+		return cb.http(key, value)
+	case "cmd":
+		return cb.cmd(value)
+	case "script":
+		return cb.script(value)
+	case "ttl":
+		return cb.ttl(value)
+	case "tcp":
+		return cb.connect(key, value, &cb.c.TCP)
+	case "udp":
+		return cb.connect(key, value, &cb.c.UDP)
+	case "grpc":
+		return cb.grpc(value)
+	default:
+		return cb.exec(value)
 	}
-	return false
 }
 
 // addr is where a check over proto connects to. ok is false when it may not connect anywhere.
@@ -231,11 +240,16 @@ func (cb *checkBuilder) otherPort(proto, value string) (string, bool) {
 		return hostPort(host, port), true // the agent judges the address behind the name
 	}
 	to, why := cb.b.siblingSocket(cb.in, Socket{ip, Port{port, proto}})
-	if why != "" {
-		cb.drop(proto, value, why)
-		return "", false
+	if why == "" {
+		return to.String(), true
 	}
-	return to.String(), true
+	st := cb.b.keys.find(cb.in.port, cb.prefix+proto)
+	if right := cb.b.connectValue(cb.in, Port{port, proto}); right != "" && right != value &&
+		(host == cb.in.Definition.Address || cb.meansContainer(host)) {
+		why = hostPort(host, port) + " does not lead to the container; did you mean " + st.name + "=" + right + "?"
+	}
+	cb.drop(proto, value, why)
+	return "", false
 }
 
 func (cb *checkBuilder) connect(proto, value string, addr *string) (ok bool) {
@@ -266,9 +280,13 @@ func (cb *checkBuilder) ttl(value string) bool {
 		cb.drop("ttl", value, "want a duration above 0")
 		return false
 	}
-	if cb.get("ttl_from") == "docker" {
+	switch from := cb.get("ttl_from"); from {
+	case "docker":
 		cb.c.Passive, cb.c.Type = true, berth.CheckTTL
 		return true
+	case "":
+	default:
+		cb.drop("ttl_from", from, "want docker")
 	}
 	cb.c.TTL = berth.Duration(d)
 	return true

@@ -23,7 +23,7 @@ func TestLabelsPage_NamesEveryKey(t *testing.T) {
 		keys = append(keys, "check_"+m[1]+m[2])
 	}
 	for _, k := range keys {
-		if _, control := controlKeys[k]; !control && !isCheckKey(k) {
+		if _, control := controlKeys[k]; !control && !isAnyCheckKey(k) {
 			t.Errorf("%s is not in checkKeys", k)
 		}
 	}

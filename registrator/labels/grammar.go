@@ -20,6 +20,15 @@ func (s scope) covers(p Port) bool {
 	return s.general() || (p.Number >= s.lo && p.Number <= s.hi && (s.proto == "" || s.proto == p.Proto))
 }
 
+// String is "80", "7000-7010" or "53/udp".
+func (s scope) String() string {
+	text := strconv.Itoa(s.lo)
+	if s.hi != s.lo {
+		text += "-" + strconv.Itoa(s.hi)
+	}
+	return strings.TrimSuffix(text+"/"+s.proto, "/")
+}
+
 // rank is higher for a more specific scope; a narrow range is more specific than a wide one.
 func (s scope) rank() int {
 	const class = 1 << 17

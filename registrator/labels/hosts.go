@@ -21,7 +21,7 @@ func (b *builder) dnsNames(p Port, own serviceName) []string {
 		switch {
 		case slices.Contains(out, name):
 		case size+len(name) >= maxMetaValue:
-			b.keys.note(from + ": " + cut(name, 80) + " has no room, the names of an instance may have 512 bytes in all")
+			b.keys.note(from + ": " + cut(name, 80) + noRoom)
 		default:
 			out = append(out, name)
 			size += len(name) + 1
@@ -32,10 +32,12 @@ func (b *builder) dnsNames(p Port, own serviceName) []string {
 		for _, host := range splitList(st.value) {
 			name := strings.ToLower(strings.Trim(host, " ."))
 			if why := b.hostForbidden(name); why != "" {
-				b.keys.note(st.from() + ": " + cut(host, 80) + ": " + why)
-				continue
+				b.keys.refuse(st, cut(host, 80)+": "+why+b.allowedHost(st, name))
+			} else if size+len(name)+1 < maxMetaValue {
+				add(name+".", st.from())
+			} else if !slices.Contains(out, name+".") {
+				b.keys.refuse(st, cut(name+".", 80)+noRoom)
 			}
-			add(name+".", st.from())
 		}
 	}
 	if b.opts.TraefikService != "" {
@@ -58,6 +60,25 @@ func (b *builder) dnsNames(p Port, own serviceName) []string {
 		add(service+"."+project+".project", "compose service")
 	}
 	return out
+}
+
+const noRoom = " has no room, the names of an instance may have 512 bytes in all"
+
+// firstLabel matches the first label of a host name, also in a URL.
+var firstLabel = regexp.MustCompile(`^(?:[a-z]+://)?((?:\*\.)?[a-z0-9-]+)([a-z0-9.-]*)`)
+
+// allowedHost suggests what st could have in place of a name that is refused; "" if there is nothing like it.
+func (b *builder) allowedHost(st *setting, name string) string {
+	m := firstLabel.FindStringSubmatch(name)
+	if m == nil || len(b.opts.AllowHosts) == 0 || ParseAddr(name).IsValid() {
+		return ""
+	}
+	for _, host := range []string{m[1] + m[2], m[1] + "." + strings.ToLower(strings.Trim(b.opts.AllowHosts[0], "."))} {
+		if b.hostForbidden(host) == "" {
+			return "; did you mean " + st.name + "=" + host + "?"
+		}
+	}
+	return ""
 }
 
 // addInnerPort tells DNS the container's port p, from which it judges the SRV names that a complete name has. Other

@@ -18,7 +18,7 @@ func TestHosts(t *testing.T) {
 	}{
 		{text: "name shop_web_1\nlabel com.docker.compose.service=web\nlabel com.docker.compose.project=shop", want: "shop-web-1.container web.shop.project"},
 		{text: "label SERVICE_80_HOSTS=Shop.example.lan., *.shop.lan", want: "shop.example.lan. *.shop.lan. c.container"},
-		{text: "label SERVICE_81_HOSTS=shop.lan", want: "c.container"},
+		{text: "label SERVICE_81_HOSTS=shop.lan", want: "c.container", dropped: "did you mean SERVICE_80_HOSTS?"},
 		{text: "label SERVICE_HOSTS=_http._tcp.shop.lan", want: "c.container", dropped: "not a host name"},
 		{text: "env SERVICE_HOSTS=shop.lan", want: "shop.lan. c.container"},
 		{text: "env SERVICE_HOSTS=10.0.0.1:80 10.0.0.2:80", want: "c.container"}, // of another program

@@ -20,6 +20,7 @@ import (
 type controlKey struct {
 	legacy bool                                        // gliderlabs/registrator had the key: any variable counts
 	valid  func(value string, networks []Network) bool // of a variable; nil: no variable counts
+	whole  bool                                        // it is about the container, and takes no port
 }
 
 var controlKeys = map[string]controlKey{
@@ -27,12 +28,13 @@ var controlKeys = map[string]controlKey{
 	"ip": {valid: isAddress}, "address": {valid: isAddress}, "network": {valid: isNetwork},
 	"address_mode":   {valid: oneOf(addressPublished, addressInternal, addressAuto)},
 	"address_family": {valid: oneOf(familyIPv4, familyIPv6, familyDual, familyPreferIPv6)},
-	"internal":       {valid: isBool}, "port": {}, "ports": {}, "portless": {valid: isBool}, "force_register": {valid: isBool},
+	"internal":       {valid: isBool}, "port": {}, "ports": {whole: true},
+	"portless": {valid: isBool, whole: true}, "force_register": {valid: isBool, whole: true},
 	"weight": {valid: isWeight}, "weight_warning": {valid: isWeight}, "ttl": {valid: isDuration}, "enable_tag_override": {valid: isBool},
-	"hosts": {valid: isHosts}, "oneoff": {valid: isBool}, "dns_hold": {valid: isBool},
+	"hosts": {valid: isHosts}, "oneoff": {valid: isBool, whole: true}, "dns_hold": {valid: isBool},
 	"dns_backup": {valid: isBool}, "dns_prefer": {valid: oneOf("host")}, "dns_limit": {valid: isWeight},
-	"drain": {valid: isDuration}, "deregister_on_stop": {valid: isBool},
-	"deregister": {valid: oneOf(DeregisterAlways, DeregisterOnSuccess, DeregisterNever)},
+	"drain": {valid: isDuration, whole: true}, "deregister_on_stop": {valid: isBool, whole: true},
+	"deregister": {valid: oneOf(DeregisterAlways, DeregisterOnSuccess, DeregisterNever), whole: true},
 }
 
 func oneOf(words ...string) func(string, []Network) bool {
@@ -74,6 +76,37 @@ var checkKeys = map[string]bool{
 	"check_success_before_passing": false, "check_failures_before_critical": false, "check_failures_before_warning": false,
 }
 
+// checkTypes are the keys that choose a check's type. Of several the first counts, as in gliderlabs/registrator.
+var checkTypes = []string{"http", "https", "cmd", "script", "ttl", "tcp", "grpc", "udp", "docker", "docker_script"}
+
+func isCheckType(field string) bool {
+	_, key, ok := splitCheck(field)
+	return ok && slices.Contains(checkTypes, key)
+}
+
+// checkPrefix begins the keys of a port's nth check.
+func checkPrefix(n int) string {
+	if n > 1 {
+		return "check_" + strconv.Itoa(n) + "_"
+	}
+	return "check_"
+}
+
+// splitCheck splits check_http and check_2_http into the number of the check and the rest.
+func splitCheck(field string) (n int, key string, ok bool) {
+	key, ok = strings.CutPrefix(field, "check_")
+	n = 1
+	if len(key) > 2 && key[0] >= '2' && key[0] <= '0'+lastCheckIndex && key[1] == '_' {
+		n, key = int(key[0]-'0'), key[2:]
+	}
+	if ok {
+		_, ok = checkKeys["check_"+key]
+	}
+	return n, key, ok
+}
+
+func isAnyCheckKey(field string) bool { _, _, ok := splitCheck(field); return ok }
+
 // Limits on the settings of one container.
 const (
 	maxKeys       = 256
@@ -89,9 +122,12 @@ type setting struct {
 	value string
 	label bool
 
-	secret   bool // a variable that looks like a secret
-	reported bool // already in settings.dropped
+	secret bool // a variable that looks like a secret
+	read   bool // a check has asked for it
 }
+
+// forBerth reports whether the setting cannot be a variable of the container's own program.
+func (s *setting) forBerth() bool { return s.label || !s.scope.general() }
 
 func (s *setting) from() string {
 	if s.label {
@@ -114,11 +150,13 @@ type settings struct {
 	misspelt    []string // those of hints that are about a key
 	ineffective []string // see unusable
 	noted       map[string]bool
+	reported    map[string]bool // by setting.from
 }
 
 // readSettings collects the keys of c.
 func readSettings(c *Container, compat bool, networks []Network) *settings {
-	s := &settings{byField: map[string][]setting{}, compat: compat, networks: networks, noted: map[string]bool{}}
+	s := &settings{byField: map[string][]setting{}, compat: compat, networks: networks,
+		noted: map[string]bool{}, reported: map[string]bool{}}
 	parse := parseKey
 	if compat {
 		parse = parseKeyCompat
@@ -133,9 +171,8 @@ func readSettings(c *Container, compat bool, networks []Network) *settings {
 			value = unquoteValue(field, value)
 		}
 		st := setting{scope: sc, name: name, field: field, value: value, label: label}
-		if text, bad := badPort(name); bad && label && !compat {
-			s.unusable(st.from() + ": " + text + " is no port: use 1 to 65535, or low-high")
-			return
+		if _, bad := badPort(name); bad && label && !compat {
+			return // see reportBadPort
 		}
 		all = append(all, st)
 	}
@@ -163,14 +200,6 @@ func readSettings(c *Container, compat bool, networks []Network) *settings {
 	return s
 }
 
-// drop notes that st has no effect.
-func (s *settings) drop(st *setting, why string) {
-	if !st.reported {
-		st.reported = true
-		s.note(st.from() + ": " + why)
-	}
-}
-
 // yesNo reads a value that is true or false; ok is false for any other.
 func (s *settings) yesNo(field, value string) (yes, ok bool) {
 	yes, ok = spelling.YesNo(value)
@@ -178,39 +207,6 @@ func (s *settings) yesNo(field, value string) (yes, ok bool) {
 		s.reject(field, value, "want true or false")
 	}
 	return yes, ok
-}
-
-// reject notes that the value of a key has no effect, with the label or variable that has it. Values that may be secrets
-// are not shown.
-func (s *settings) reject(field, value, why string) {
-	name := KeyPrefix + strings.ToUpper(field)
-	for i, st := range s.byField[field] {
-		if i == 0 || strings.TrimSpace(st.value) == strings.TrimSpace(value) {
-			name = st.from()
-		}
-	}
-	if strings.HasSuffix(field, "header") || strings.HasSuffix(field, "body") || looksSecret(field, value) {
-		value = "..."
-	}
-	s.unusable(name + "=" + cut(value, 80) + ": " + why)
-}
-
-// unusable reports a setting that was meant for berth and has no effect. It is also a hint, so
-// that the overview shows it: an instance that has lost its check looks healthy.
-func (s *settings) unusable(text string) {
-	if !s.noted[text] && len(s.ineffective) < maxHints {
-		s.ineffective = append(s.ineffective, text)
-	}
-	s.note(text)
-	s.hint(text)
-}
-
-// note adds text to the report, once.
-func (s *settings) note(text string) {
-	if !s.noted[text] && len(s.noted) < 2*maxKeys {
-		s.noted[text] = true
-		s.dropped = append(s.dropped, text)
-	}
 }
 
 // find returns the setting of field that decides for port p, or nil. Its value may be empty: that takes back what a less
@@ -256,6 +252,35 @@ func (s *settings) general(field string) string {
 		}
 	}
 	return ""
+}
+
+// has reports whether field is set for sc. For the container as a whole, any scope counts.
+func (s *settings) has(sc scope, field string) bool {
+	return slices.ContainsFunc(s.byField[field], func(st setting) bool { return sc.general() || st.scope == sc })
+}
+
+// hasCheck reports whether a check's type is set for sc.
+func (s *settings) hasCheck(sc scope) bool {
+	return slices.ContainsFunc(checkTypes, func(key string) bool { return s.has(sc, "check_"+key) })
+}
+
+// checkType returns the setting that chooses the type of p's nth check, or nil.
+func (s *settings) checkType(p Port, n int) *setting {
+	for _, key := range checkTypes {
+		if st := s.find(p, checkPrefix(n)+key); st != nil && strings.TrimSpace(st.value) != "" {
+			if yes, known := spelling.YesNo(st.value); yes || !known || s.compat {
+				return st
+			}
+		}
+	}
+	return nil
+}
+
+// mention reports whether a value has text in it.
+func (s *settings) mention(text string) bool {
+	return slices.ContainsFunc(s.fields, func(field string) bool {
+		return slices.ContainsFunc(s.byField[field], func(st setting) bool { return strings.Contains(st.value, text) })
+	})
 }
 
 // hasPrefix reports whether there is a field that begins with prefix.

@@ -96,11 +96,10 @@ func (s *settings) admit(all []setting) {
 			s.byField[st.field] = append(s.byField[st.field], st)
 			continue
 		}
-		s.drop(&st, why)
-		if st.keepOrder() == keepMetadata {
-			s.hint("metadata is left out: " + why)
-		} else {
-			s.hint(st.from() + ": " + why)
+		if st.keepOrder() != keepMetadata {
+			s.unusable(cut(st.from(), maxHintedName) + ": " + why)
+		} else if s.drop(&st, why); st.label {
+			s.unusable("metadata is left out: " + why)
 		}
 		if st.decidesName() && len(s.lost) < maxPorts {
 			s.lost = append(s.lost, st)

@@ -2,6 +2,7 @@ package labels
 
 import (
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -40,11 +41,13 @@ func (b *builder) meta(p Port, name serviceName) map[string]string {
 		out[berth.MetaDNSHold] = strconv.FormatBool(hold)
 	}
 	for _, key := range choice.Keys {
-		value := b.keys.value(p, key.Name)
-		if parsed := key.Parse(value); parsed != "" {
+		if parsed := key.Parse(b.keys.value(p, key.Name)); parsed != "" {
 			out[key.Name] = parsed
-		} else if value != "" {
-			b.keys.reject(key.Name, value, "want "+key.Want)
+		}
+		for _, field := range []string{key.Name, "meta_" + key.Name} {
+			if st := b.attribute(p, field); st != nil && key.IsWrong(st.value) {
+				b.keys.reject(field, st.value, "want "+key.Want)
+			}
 		}
 	}
 	for _, explicit := range []bool{true, false} { // SERVICE_META_X goes before SERVICE_X
@@ -76,13 +79,13 @@ func (b *builder) addMeta(out map[string]string, st *setting, explicit bool) {
 	_, taken := out[key]
 	switch {
 	case key == "" || strings.HasPrefix(key, berth.MetaPrefix) || strings.HasPrefix(key, "consul-"):
-		b.keys.drop(st, "reserved metadata key")
+		b.keys.refuse(st, "reserved metadata key")
 	case len(key) > maxMetaKey || len(st.value) > maxMetaValue:
-		b.keys.drop(st, "longer than metadata may be (key 128, value 512 bytes)")
+		b.keys.refuse(st, "longer than metadata may be (key 128, value 512 bytes)")
 	case taken:
-		b.keys.drop(st, "another key gives this metadata")
+		b.keys.refuse(st, "another key gives this metadata")
 	case len(out) >= maxMetaPairs-reservedMeta:
-		b.keys.drop(st, "more metadata than "+strconv.Itoa(maxMetaPairs-reservedMeta)+" keys")
+		b.keys.refuse(st, "more metadata than "+strconv.Itoa(maxMetaPairs-reservedMeta)+" keys")
 	default:
 		out[key] = st.value
 	}
@@ -96,7 +99,7 @@ func (b *builder) attribute(p Port, field string) *setting {
 		if !st.scope.covers(p) {
 			continue
 		}
-		if b.keys.isControl(st) && !strings.HasPrefix(field, "meta_") {
+		if b.keys.isControl(st) && !strings.HasPrefix(field, "meta_") && !isNoChoice(st) {
 			continue
 		}
 		if st.value == "" {
@@ -105,6 +108,13 @@ func (b *builder) attribute(p Port, field string) *setting {
 		return st
 	}
 	return nil
+}
+
+// isNoChoice reports whether st has one of choice.Keys, and a value that means nothing to DNS. It is plain metadata.
+func isNoChoice(st *setting) bool {
+	return slices.ContainsFunc(choice.Keys, func(key choice.Key) bool {
+		return key.Name == st.field && key.Parse(st.value) == ""
+	})
 }
 
 // metaForbidden says why the option env_meta keeps st out of the metadata, or "".
@@ -182,7 +192,7 @@ func (b *builder) tags(p Port, vars variables) []string {
 				}
 			}
 			if !plain.Is(t) {
-				b.keys.note("tag " + plain.Line(cut(t, 80)) + ": it holds control characters")
+				b.keys.unusable("tag " + plain.Line(cut(t, 80)) + ": it holds control characters")
 				continue
 			}
 			seen[t] = true

@@ -42,7 +42,7 @@ func (b *builder) names(p Port, group bool) ([]serviceName, string) {
 		from = st.from()
 	}
 	if len(list) > maxNames {
-		b.keys.note(st.from() + ": only the first " + strconv.Itoa(maxNames) + " names are registered")
+		b.keys.refuse(st, "only the first "+strconv.Itoa(maxNames)+" names are registered")
 		list = list[:maxNames]
 	}
 	if len(list) == 0 {

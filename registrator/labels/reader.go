@@ -89,9 +89,9 @@ func (r *Reader) Read(c *Container, network *Networking, host Host) Result {
 		}
 	}
 	keys := readSettings(c, r.opts.compat(), network.Networks)
-	keys.hintSpelling(c)
 	b := builder{filter: r.filter, locator: locator{opts: &r.opts, c: c, net: network, host: host, keys: keys}}
 	b.selfAddress = selfAddress
+	b.reportSpelling()
 	out := b.build()
 	out.Misspelt, out.Unusable, out.Named = keys.misspelt, keys.ineffective, b.askedNames()
 	return out
@@ -123,6 +123,7 @@ type locator struct {
 	onHost      *bool                // result of publishesOnHost
 	boundTo     map[Socket]bool      // result of hostSockets
 	meshPorts   map[Port][]Socket    // result of ingress
+	mapped      *mappings            // result of mappings
 	bridges     []netip.Addr         // result of Host.Bridges
 	selfAddress netip.Addr           // was given as the host's, and is that of berth's container
 }

@@ -1,0 +1,219 @@
+package labels
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"berth"
+	"berth/internal/text/spelling"
+)
+
+// byMistake has the reasons for which a port may be left out although the user wants it. The others are deliberate,
+// or name their cause themselves.
+var byMistake = []string{reasonNotPublished, reasonLoopback, reasonExplicit}
+
+// reportUnused reports the keys that are spelt correctly, and that no instance has used.
+func (b *builder) reportUnused() {
+	unregistered := len(b.out.Instances) == 0
+	if b.c.OneOff() || b.full || unregistered && !slices.Contains(byMistake, b.out.Reason) {
+		return // a one-off has the labels of its service, but not its ports
+	}
+	b.reportPortList()
+	explained := len(b.keys.misspelt) > 0 // what else is unused may follow from that
+	for _, field := range b.keys.fields {
+		for i := range b.keys.byField[field] {
+			if st := &b.keys.byField[field][i]; b.needsReport(st) && !st.scope.general() {
+				explained = b.reportScope(st) || explained
+			}
+		}
+	}
+	for i := range b.out.Instances {
+		b.reportPortValues(&b.out.Instances[i])
+	}
+	for _, field := range b.keys.fields {
+		for i := range b.keys.byField[field] {
+			if st := &b.keys.byField[field][i]; b.needsReport(st) && !explained {
+				b.reportIdle(st)
+			}
+		}
+	}
+}
+
+func (b *builder) needsReport(st *setting) bool {
+	return st.forBerth() && b.keys.applies(st) && !b.keys.reported[st.from()] && (st.value != "" || st.field == "name")
+}
+
+// reportScope reports st if it names the wrong ports.
+func (b *builder) reportScope(st *setting) (reported bool) {
+	inner, isHosts := b.innerScope(st.scope)
+	switch {
+	case !st.label && !isKey(st.field), st.value == "":
+		return false
+	case controlKeys[st.field].whole:
+		b.keys.correct(st, "this key is for the whole container", keyName(scope{}, st.field))
+	case isHosts && !b.servesAtHost(st.scope):
+		why := st.scope.String() + " is the host's port"
+		if b.keys.has(inner, st.field) {
+			b.keys.refuse(st, why+", and "+keyName(inner, st.field)+" is set; remove it")
+		} else {
+			b.keys.correct(st, why, keyName(inner, st.field))
+		}
+		b.forgetPorts(st.scope)
+	case len(b.instancesOf(st.scope)) > 0, st.field == "ignore", b.leftOutOnPurpose(st.scope):
+		return false
+	case !st.label && (b.ownsPort(st.scope) || !isAnyCheckKey(st.field)):
+		return false // images have variables for all of their ports, and programs number their own
+	default:
+		return b.reportUnregisteredPort(st)
+	}
+	return true
+}
+
+// reportUnregisteredPort reports st, whose ports are not registered, with the port that was probably meant.
+func (b *builder) reportUnregisteredPort(st *setting) (reported bool) {
+	others := b.publishedPorts()
+	if st.field != "name" {
+		if b.keys.has(st.scope, "name") || len(b.out.Instances) == 0 {
+			return false // the report is about the name
+		}
+		others = nil
+		for _, in := range b.out.Instances {
+			others = append(others, in.port)
+		}
+	}
+	published := slices.ContainsFunc(b.publishedPorts(), st.scope.covers)
+	why := "port " + st.scope.String() + " is not published"
+	switch {
+	case published && st.field != "name":
+		why = "port " + st.scope.String() + " is not registered"
+	case len(b.out.Instances) == 0 && (published || len(others) == 0):
+		return false // the container's reason says it all
+	case published:
+		why, others = "port "+st.scope.String()+" is published only on loopback", nil
+	}
+	meant, ok := b.likelyScope(st, others)
+	_, key, _ := splitCheck(st.field)
+	switch {
+	case ok && b.ownsPort(st.scope) && strings.HasPrefix(st.value, "/") && (key == "http" || key == "https"):
+		url := key + "://localhost:" + strconv.Itoa(st.scope.lo) + cut(st.value, 80)
+		why += "; did you mean " + keyName(meant, st.field) + "=" + url + "?"
+	case ok:
+		why += "; did you mean " + keyName(meant, st.field) + "?"
+	case st.field == "name":
+		why += "; publish it, or set " + keyName(st.scope, "ignore") + "=true"
+	default:
+		why += "; name one of the container's registered ports"
+	}
+	b.keys.refuse(st, why)
+	return true
+}
+
+// likelyScope chooses among ports the one for which st was meant: it lacks that key, and is the only one or differs
+// by one digit.
+func (b *builder) likelyScope(st *setting, ports []Port) (meant scope, ok bool) {
+	var free []scope
+	for _, p := range ports {
+		sc := scope{lo: p.Number, hi: p.Number}
+		if st.scope.proto != "" {
+			sc.proto = p.Proto
+		}
+		if set := b.keys.find(p, st.field); p.Number > 0 && (set == nil || set.scope.general()) && !slices.Contains(free, sc) {
+			free = append(free, sc)
+		}
+	}
+	distance := func(sc scope) int { return spelling.Distance(strconv.Itoa(sc.lo), strconv.Itoa(st.scope.lo)) }
+	if len(free) == 0 {
+		return meant, false
+	}
+	meant = slices.MinFunc(free, func(x, y scope) int { return distance(x) - distance(y) })
+	return meant, len(free) == 1 || distance(meant) <= 1
+}
+
+func (b *builder) instancesOf(sc scope) (list []*Instance) {
+	for i := range b.out.Instances {
+		if in := &b.out.Instances[i]; sc.covers(in.port) {
+			list = append(list, in)
+		}
+	}
+	return list
+}
+
+// leftOutOnPurpose reports whether a port of sc has a reason that is not one of byMistake.
+func (b *builder) leftOutOnPurpose(sc scope) bool {
+	return slices.ContainsFunc(b.out.Ports, func(rep berth.PortReport) bool {
+		p, _ := ParsePort(rep.Port)
+		return sc.covers(p) && !slices.Contains(byMistake, rep.Reason)
+	})
+}
+
+// forgetPorts removes the ports of sc from the report if only a key has made them up, since publishing them is no remedy.
+func (b *builder) forgetPorts(sc scope) {
+	b.out.Ports = slices.DeleteFunc(b.out.Ports, func(rep berth.PortReport) bool {
+		p, _ := ParsePort(rep.Port)
+		return sc.covers(p) && rep.Reason == reasonNotPublished && !b.hasPort(p)
+	})
+	if len(b.out.Instances) == 0 && len(b.out.Ports) > 0 {
+		b.out.Reason, b.out.Detail = mainReason(b.out.Ports)
+	}
+}
+
+// reportIdle reports st if it lacks another key to have an effect.
+func (b *builder) reportIdle(st *setting) {
+	_, key, isCheck := splitCheck(st.field)
+	switch decides := b.decidedBy(st); {
+	case st.field == "name":
+		if st.label && strings.Trim(st.value, ", ") == "" && len(b.keys.byField["name"]) == 1 {
+			b.keys.refuse(st, "the value is empty; give a name, or set "+keyName(st.scope, "ignore")+"=true")
+		}
+	case len(b.out.Instances) == 0:
+		if b.out.Reason == reasonExplicit && st.label && isKey(st.field) && st.field != "ignore" &&
+			len(b.keys.byField["name"]) == 0 && !b.leftOutOnPurpose(st.scope) {
+			b.keys.refuse(st, "only ports with a name are registered; add "+keyName(st.scope, "name"))
+		}
+	case decides == nil:
+	case st.field == "network":
+		if b.usedNetwork == "" && b.mode(decides.port, false) == addressPublished && !b.keys.mention("CONTAINER_IP") {
+			b.keys.refuse(st, "the registered address is not taken from a network; "+
+				"for that, add "+keyName(st.scope, "address_mode")+"=internal")
+		}
+	case isCheck && !st.read && key != "docker_health" && b.checkN < maxChecks:
+		b.reportUnreadCheck(st, decides.port)
+	}
+}
+
+// decidedBy returns an instance for which no more specific setting replaces st, or nil.
+func (b *builder) decidedBy(st *setting) *Instance {
+	for _, in := range b.instancesOf(st.scope) {
+		if b.keys.find(in.port, st.field) == st {
+			return in
+		}
+	}
+	return nil
+}
+
+// reportUnreadCheck reports a key that the check of p has no use for.
+func (b *builder) reportUnreadCheck(st *setting, p Port) {
+	n, key, _ := splitCheck(st.field)
+	if yes, known := spelling.YesNo(st.value); known && !yes {
+		return
+	}
+	chosen := b.keys.checkType(p, n)
+	switch {
+	case chosen == nil:
+		b.keys.refuse(st, "there is no such check; add "+keyName(st.scope, checkPrefix(n)+"http")+
+			" or "+keyName(st.scope, checkPrefix(n)+"tcp"))
+	case !isCheckType("check_" + key):
+		why := "the check of " + chosen.name + " has no such setting"
+		if strings.HasSuffix(key, "_method") && strings.Contains(chosen.field, "http") {
+			why += "; did you mean " + keyName(st.scope, chosen.field+"_method") + "?"
+		}
+		b.keys.refuse(st, why)
+	case st.scope.rank() >= chosen.scope.rank(): // else it is the default for other ports
+		for n < lastCheckIndex && b.keys.checkType(p, n) != nil {
+			n++
+		}
+		b.keys.refuse(st, "a check has one type, and "+chosen.name+" comes first; did you mean "+
+			keyName(st.scope, checkPrefix(n)+key)+"?")
+	}
+}
