@@ -12,6 +12,7 @@ type Asker struct {
 	// Networks are the IDs of the Docker networks of the client's container, separated by blanks; "": the client is in
 	// none. An agent without an engine gives the subnet of a network that it shares with the client.
 	Networks string
+	OnHost   bool // the client is a program of the host Node itself, not a container or another machine
 
 	Bridges *Bridges // of the client's host; nil: not known
 }
@@ -23,6 +24,10 @@ const PublishedTag = "published"
 // OverlayTag is the key in TaggedAddresses that repeats the registered address if that is in an overlay network, which
 // only the network's own containers reach.
 const OverlayTag = "overlay"
+
+// HostTag is the key in TaggedAddresses of the container's address on a bridge, when the instance is registered with
+// one in a macvlan or ipvlan network. Linux keeps a host from reaching its own containers there.
+const HostTag = "host"
 
 const networkTag = "network-"
 
@@ -48,8 +53,8 @@ const (
 	WithheldAmbiguous Withheld = "is in another host's Docker network, and a network of this host has the same range"
 )
 
-// Way returns how the asker reaches an instance: in a network that both are in, else at the published port, else as
-// registered. portKnown says that the asker uses Way.Port, as with SRV records. Otherwise the asker uses the port on which
+// Way returns how the asker reaches an instance: in a network that both are in, else at the published port, else at
+// its HostTag, else as registered. portKnown says that the asker uses Way.Port, as with SRV records. Otherwise the asker uses the port on which
 // the program in the container listens, or the registered one if this was published under a number of the user's choice.
 func (a Asker) Way(s *ServiceInstance, portKnown bool) Way {
 	w := Way{ServiceAddress: ServiceAddress{Address: s.Address, Port: s.Port}}
@@ -70,6 +75,9 @@ func (a Asker) Way(s *ServiceInstance, portKnown bool) Way {
 	if published, ok := s.TaggedAddresses[PublishedTag]; ok && (portKnown || published.Port == port) {
 		w.ServiceAddress, w.Withheld = published, a.Withholds(s, published.Address)
 		return w
+	}
+	if own, ok := s.TaggedAddresses[HostTag]; ok && internal && a.OnHost && strings.EqualFold(a.Node, s.Node) {
+		return Way{ServiceAddress: own}
 	}
 	w.Withheld = a.Withholds(s, s.Address)
 	w.Blocked = internal && a.Networks != "" && a.Node == s.Node

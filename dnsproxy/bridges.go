@@ -83,6 +83,14 @@ func (s *Server) current() *settings {
 	return &next
 }
 
+// isOwn reports whether ip is the host's: the one that it advertises, or one on a Docker bridge.
+func (set *settings) isOwn(ip netip.Addr) bool {
+	if ip = ip.Unmap(); ip == set.self {
+		return true
+	}
+	return set.bridges != nil && slices.ContainsFunc(set.bridges.List, func(b berth.Bridge) bool { return b.Gateway == ip })
+}
+
 // sharedLink returns the subnet of the agent's own container that a client is in, or "". Without an engine, that is all
 // that tells a member of an overlay network.
 func (s *Server) sharedLink(client netip.Addr) string {

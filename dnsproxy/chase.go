@@ -100,7 +100,7 @@ func (z *zones) known(set *settings, client berth.Asker, host []byte, ttl uint32
 			}
 		}
 		q := wire.NewQuery(host, typ)
-		q.Networks = client.Networks
+		q.Networks, q.OnHost = client.Networks, client.OnHost
 		if local := z.plan(set, q).answer; local != nil {
 			for i := range spread(local.count(), maxGlue) {
 				add(local.record(i).body)

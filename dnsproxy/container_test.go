@@ -127,7 +127,13 @@ func TestAnswer_Networks(t *testing.T) {
 	c.add("n1", "internal", "172.19.0.4", 80, place("back", "172.19.0.4", 80))
 	c.add("n1", "published", "10.0.0.1", 32768, place("front", "172.18.0.5", 80))
 	c.add("n2", "published", "10.0.0.2", 32768, place("elsewhere", "172.18.0.5", 80))
+	for node, ip := range map[string]string{"n1": "10.0.0.51", "n2": "10.0.0.52"} {
+		c.add(node, "macvlan", ip, 80, place("lan", ip, 80), place(node, "172.21.0.2", 80), func(e *berth.HealthEntry) {
+			e.Service.TaggedAddresses[berth.HostTag] = berth.ServiceAddress{Address: "172.21.0.2", Port: 80}
+		})
+	}
 	s := start(t, c, func(cfg *Config) {
+		cfg.NodeName, cfg.AdvertiseAddr = "n1", netip.MustParseAddr("10.0.0.1")
 		cfg.Networks = func(ip netip.Addr) string {
 			return map[string]string{"172.18.0.9": "front", "172.19.0.9": "back", "172.20.0.9": "third"}[ip.String()]
 		}
@@ -153,6 +159,9 @@ func TestAnswer_Networks(t *testing.T) {
 		{"10.0.0.7", "internal", "A", "172.18.0.2 172.18.0.3 172.19.0.4"},
 		{"172.18.0.9", "published", "A", "172.18.0.5"}, // port 32768 of n2 cannot be known
 		{"172.18.0.9", "published", "SRV", "0a000002.addr.dc1.consul.:32768 ac120005.addr.dc1.consul.:80"},
+		{"127.0.0.1", "macvlan", "A", "10.0.0.52 172.21.0.2"},
+		{"10.0.0.7", "macvlan", "A", "10.0.0.51 10.0.0.52"}, // another machine that asks this host
+		{"10.0.0.1", "macvlan", "A", "10.0.0.52 172.21.0.2"},
 		{"10.0.0.7", "published", "A", "10.0.0.1 10.0.0.2"},
 		{"10.0.0.7", "published", "SRV", "0a000001.addr.dc1.consul.:32768 0a000002.addr.dc1.consul.:32768"},
 	} {

@@ -19,12 +19,12 @@ const (
 
 // poolKey is all that the records of a pool depend on, except the instances.
 type poolKey struct {
-	set      *settings
-	zone     *domain
-	name     catalogName
-	dc       string // the name may have failed over
-	qtype    uint16
-	networks string
+	set   *settings
+	zone  *domain
+	name  catalogName
+	dc    string // the name may have failed over
+	qtype uint16
+	asker berth.Asker
 }
 
 // pools has the pools of the large services that clients have asked for lately.
@@ -44,7 +44,7 @@ func (ps *pools) answer(b *build, n *catalogName, entries []*berth.HealthEntry) 
 	if len(entries) < poolFrom || b.qtype == dns.TypeSRV && b.set.zone.NodeMetaTXT {
 		return nil
 	}
-	key, now := poolKey{b.set, b.zone, *n, b.dc, b.qtype, b.asker.Networks}, time.Now()
+	key, now := poolKey{b.set, b.zone, *n, b.dc, b.qtype, b.asker}, time.Now()
 	p := ps.take(key, now)
 	p.update(b, entries, n.tag, b.set.serviceTTL(n.name))
 	a := p.answer(b)

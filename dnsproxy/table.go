@@ -33,12 +33,16 @@ type table struct {
 	}
 }
 
-// slot is the hash of q and of the client's networks, which need answers of their own.
+// slot is the hash of q and of where the client is. The host and each set of networks need answers of their own.
 func slot(q *wire.Query) uint64 {
-	if q.Networks == "" {
-		return q.Hash
+	h := q.Hash
+	if q.OnHost {
+		h = ^h
 	}
-	return q.Hash ^ maphash.String(seed, q.Networks)
+	if q.Networks != "" {
+		h ^= maphash.String(seed, q.Networks)
+	}
+	return h
 }
 
 var seed = maphash.MakeSeed()

@@ -84,7 +84,7 @@ func (z *zones) plan(set *settings, q *wire.Query) plan {
 // than our domain, catalog names, hosts of containers, special names, short names, reverse names of private networks, upstreams.
 func (z *zones) firstPlan(set *settings, q *wire.Query) plan {
 	b := &build{set: set, qtype: q.Type, zone: set.domain, at: -1, dc: set.dc, zones: z}
-	b.asker = berth.Asker{Node: set.node, Networks: q.Networks, Bridges: set.bridges}
+	b.asker = berth.Asker{Node: set.node, Networks: q.Networks, OnHost: q.OnHost, Bridges: set.bridges}
 	rule, ruleAt := set.rules.find(q.Name())
 	if rule != nil && rule.index < 0 {
 		b.apex = ruleAt

@@ -17,6 +17,7 @@ type Query struct {
 	Src      netip.AddrPort
 	TCP      bool
 	Loopback bool     // the client is on this host
+	OnHost   bool     // the same, also if it has asked at another of the host's addresses; see berth.Asker
 	Networks string   // the Docker networks of the client, see berth.Asker
 	Trailing bool     // there are bytes behind the last record
 	Limit    int      // largest reply in bytes
@@ -58,7 +59,7 @@ func NewQuery(name []byte, qtype uint16) *Query { return (&Query{}).About(name, 
 
 // About is a question of the same client for another name and type.
 func (q *Query) About(name []byte, qtype uint16) *Query {
-	sub := &Query{Src: q.Src, TCP: q.TCP, Loopback: q.Loopback, Networks: q.Networks, bits: q.bits}
+	sub := &Query{Src: q.Src, TCP: q.TCP, Loopback: q.Loopback, OnHost: q.OnHost, Networks: q.Networks, bits: q.bits}
 	sub.DO, sub.EDNS = q.DO, q.EDNS
 	sub.raw = append(make([]byte, HeaderLen, HeaderLen+len(name)+4), name...)
 	sub.raw = Put16(Put16(sub.raw, qtype), dns.ClassINET)

@@ -143,6 +143,8 @@ func (l *locator) hintReach(in *Instance, at Socket) {
 			"unless it has such an interface of its own"
 		if in.Endpoint.IP == at.IP && slices.ContainsFunc(in.Definition.Checks, connects) {
 			text += "; if the check fails, use a HEALTHCHECK or SERVICE_CHECK_DOCKER instead"
+		} else if _, bridged := in.Definition.TaggedAddresses[berth.HostTag]; bridged {
+			return
 		}
 		l.keys.hint(text)
 	case n.Driver == "bridge" && l.host.Docker >= firstFiltering && mode != gatewayUnprotected &&

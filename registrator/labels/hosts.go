@@ -179,6 +179,13 @@ func (b *builder) ways(a *accepted) (ways map[string]berth.ServiceAddress, told 
 			ways[berth.NetworkTag(n.ID)] = tell("containers in network "+n.Name, Socket{ip, p})
 		}
 	}
+	// A host does not reach its own macvlan containers. If the user has chosen that network, the program may
+	// listen in no other.
+	if internal && own.onLAN() && b.keys.value(p, "network") == "" && len(b.opts.Networks) == 0 {
+		if s := b.bridgeSocket(p); s.IP.IsValid() {
+			ways[berth.HostTag] = tell("this host", s)
+		}
+	}
 	if internal && !b.keys.compat && len(b.bindings(p)) > 0 {
 		if ts, _, _ := b.published(p, b.bindings(p)); len(ts) > 0 {
 			ways[berth.PublishedTag] = tell("others", ts[0].at)

@@ -118,7 +118,7 @@ func TestMistypedLabels(t *testing.T) {
 			continue
 		}
 		_, meant, _ := strings.Cut(strings.TrimSuffix(said[i], "?"), "did you mean ")
-		if _, field, _ := parseKey(meant); isOtherKey(field, right) && spelling.Distance(wrong, meant) == 1 {
+		if _, field, _ := parseKey(meant); isOtherKey(field, right) && spelling.Distance(letters(wrong), letters(meant)) == 1 {
 			continue // CHECK_TCL is as near to CHECK_TCP as to CHECK_TTL
 		}
 		delete(labels, wrong)
@@ -130,6 +130,8 @@ func TestMistypedLabels(t *testing.T) {
 	}
 	testutil.Equal(t, slices.Sorted(maps.Keys(corrected)), kinds)
 }
+
+func letters(name string) string { return strings.ReplaceAll(name, "_", "") }
 
 // isOtherKey reports whether a mistake in the label right has led to a word with a meaning of its own.
 func isOtherKey(field, right string) bool {

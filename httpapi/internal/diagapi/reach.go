@@ -93,7 +93,7 @@ func (h *Handlers) remoteEntries(c *web.Call, dc, service string) (entries []*be
 
 // wayFromHere returns how a client on this agent's host reaches an instance. networks is as in berth.Asker.
 func (h *Handlers) wayFromHere(networks string, instance *berth.ServiceInstance, portKnown bool) berth.Way {
-	asker := berth.Asker{Node: h.cfg.NodeName, Networks: networks}
+	asker := berth.Asker{Node: h.cfg.NodeName, Networks: networks, OnHost: networks == ""}
 	if h.cfg.Bridges != nil {
 		asker.Bridges = h.cfg.Bridges()
 	}

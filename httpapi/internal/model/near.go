@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/netip"
 	"slices"
+	"strconv"
 
 	"berth"
 	"berth/httpapi/internal/web"
@@ -25,6 +26,8 @@ func (l *Locator) ResolveNear(c *web.Call, _ *berth.Route) error {
 			networks = l.cfg.Networks(web.Source(c.Request))
 		}
 		c.Request.Header.Set(headerNetworks, networks)
+		source := web.Source(c.Request) // not valid for a unix socket
+		c.Request.Header.Set(headerOnHost, strconv.FormatBool(!source.IsValid() || source.IsLoopback()))
 		if l.cfg.Bridges != nil {
 			bridges, _ := json.Marshal(l.cfg.Bridges()) // addresses and strings cannot fail
 			c.Request.Header.Set(headerBridges, string(bridges))
@@ -43,6 +46,7 @@ func (l *Locator) ResolveNear(c *web.Call, _ *berth.Route) error {
 // These headers describe a client that asked with near=_agent, for the server that the request may be forwarded to.
 const (
 	headerNetworks = "X-Berth-Networks" // its Docker networks
+	headerOnHost   = "X-Berth-On-Host"  // whether it is a program of the agent's host
 	headerBridges  = "X-Berth-Bridges"  // the berth.Bridges of its host, as JSON
 )
 
@@ -53,7 +57,7 @@ func ReachableEntries(c *web.Call, entries []*berth.HealthEntry) []*berth.Health
 	if !asked || c.Opts.Near == "" {
 		return entries
 	}
-	asker := berth.Asker{Node: c.Opts.Near, Networks: networks[0]}
+	asker := berth.Asker{Node: c.Opts.Near, Networks: networks[0], OnHost: c.Request.Header.Get(headerOnHost) == "true"}
 	_ = json.Unmarshal([]byte(c.Request.Header.Get(headerBridges)), &asker.Bridges) // older agents send none
 	way := func(e *berth.HealthEntry) berth.Way { return asker.Way(e.Service, true) }
 	out := slices.Clone(berth.Reachable(entries, way))
