@@ -33,7 +33,7 @@ func (s *syncer) compareServices(d *dirtySet, remote []*berth.ServiceInstance) (
 		svc := s.host.services[r.ID]
 		switch {
 		case svc != nil && !svc.hidden:
-		case svc == nil && (r.Name == berth.ConsulServiceName || s.host.isAwaited(r)):
+		case svc == nil && (strings.EqualFold(r.ID, berth.ConsulServiceID) || s.host.isAwaited(r)):
 			awaited.add(r.ID)
 		default:
 			d.removeService(r.ID, r.Meta[berth.MetaOwner])
@@ -44,13 +44,14 @@ func (s *syncer) compareServices(d *dirtySet, remote []*berth.ServiceInstance) (
 			continue
 		}
 		r := inCatalog[id]
-		if r != nil && svc.row.EnableTagOverride {
-			s.host.adoptTags(id, svc, r)
+		if svc.row.EnableTagOverride {
+			s.host.compareTags(id, svc, r)
 		}
 		if r == nil || !sameService(svc.row, r) {
 			d.putService(id)
 		}
 	}
+	s.host.trimSentTags(inCatalog)
 	return awaited
 }
 
@@ -71,22 +72,6 @@ func (h *host) awaits(name string) bool {
 		return false
 	}
 	return !slices.ContainsFunc(h.sources, func(s *source) bool { return s.name == name && s.replaced })
-}
-
-// adoptTags takes over the tags that others set in the catalog, as EnableTagOverride allows. Tags there that are older
-// than the permission are this host's own, and are not taken over. Others may leave out EnableTagOverride when they write.
-func (h *host) adoptTags(id string, svc *localService, r *berth.ServiceInstance) {
-	svc.tagsOpen = svc.tagsOpen || r.EnableTagOverride
-	if !svc.tagsOpen || slices.Equal(svc.row.Tags, r.Tags) {
-		return
-	}
-	row := *svc.row
-	row.Tags = r.Tags
-	svc.row = &row
-	for cid := range h.byService[id] {
-		h.checks[cid].setService(&row)
-	}
-	h.notify()
 }
 
 // compareChecks leaves the checks of awaited services in the catalog.

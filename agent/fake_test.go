@@ -18,6 +18,7 @@ import (
 
 // fakeCatalog is a catalog of one node in memory. Tests make it fail.
 type fakeCatalog struct {
+	index    uint64 // of the last write of a service
 	mu       sync.Mutex
 	node     *berth.Node
 	services map[string]*berth.ServiceInstance
@@ -119,7 +120,7 @@ func (f *fakeCatalog) apply(op berth.CatalogOp) error {
 		f.node = &berth.Node{ID: r.ID, Name: r.Node, Address: r.Address, Meta: r.NodeMeta, TaggedAddresses: r.TaggedAddresses}
 	}
 	if r.Service != nil {
-		f.services[r.Service.ID] = r.Service
+		f.putService(r.Service)
 	}
 	checks := r.Checks
 	if r.Check != nil {
@@ -132,6 +133,13 @@ func (f *fakeCatalog) apply(op berth.CatalogOp) error {
 		f.checks[c.CheckID] = c
 	}
 	return nil
+}
+
+func (f *fakeCatalog) putService(s *berth.ServiceInstance) {
+	row := *s
+	f.index++
+	row.ModifyIndex = f.index
+	f.services[s.ID] = &row
 }
 
 func (f *fakeCatalog) deregister(d *berth.Deregistration) {

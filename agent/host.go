@@ -65,11 +65,10 @@ func newEffective() effective {
 
 // localService is the instance that this host registers under its ID.
 type localService struct {
-	src      *source
-	want     *wantedService
-	row      *berth.ServiceInstance // want.row, or a copy with the tags of the catalog
-	hidden   bool                   // not in the catalog, since a check was critical for too long; its checks go on
-	tagsOpen bool                   // the catalog has it with EnableTagOverride: others may have changed its tags there
+	src    *source
+	want   *wantedService
+	row    *berth.ServiceInstance // want.row, or a copy with the tags of the catalog
+	hidden bool                   // not in the catalog, since a check was critical for too long; its checks go on
 }
 
 type idSet map[string]struct{}
@@ -100,7 +99,7 @@ func newHost(cfg Config) *host {
 		wake:      make(chan struct{}, 1),
 		desired:   desired{waitEnd: time.Now().Add(cfg.AwaitSources)},
 		effective: newEffective(),
-		saved:     saved{flush: make(chan struct{}, 1), restored: map[string]savedStatus{}, unsaved: idSet{}},
+		saved:     saved{flush: make(chan struct{}, 1), restored: map[string]savedStatus{}, unsaved: idSet{}, sentTags: map[string]sentTags{}},
 		dirty:     newDirtySet(),
 		logged:    lastLogged{},
 	}
@@ -184,8 +183,14 @@ func (h *host) putService(id string, old, svc *localService) {
 	h.setService(id, svc)
 	h.endOldMaintenance(id, svc)
 	if old != nil && !old.hidden && sameService(old.row, svc.row) {
-		svc.row, svc.tagsOpen = old.row, old.tagsOpen
+		svc.row = old.row
+		if sent := h.sentTags[id]; sent.isOf(old.want) {
+			h.setSentTags(id, svc.want, sent.Index)
+		}
 		return
+	}
+	if old != nil || svc.src.name == berth.SourceAPI && !h.loading { // else it may only have come back after a restart
+		h.tagsChanged(id, svc.row)
 	}
 	if old != nil && old.hidden && old.src == svc.src && old.want.owner() == svc.want.owner() {
 		svc.hidden = true
@@ -239,6 +244,7 @@ func (h *host) writeService(id string) {
 // container is kept: it goes on when the container starts again.
 func (h *host) removeService(id string, old *localService) {
 	h.setService(id, nil)
+	h.tagsChanged(id, old.row)
 	h.dirty.removeService(id, old.row.Meta[berth.MetaOwner])
 	h.because(keyService+id, old.src)
 	for _, name := range []string{berth.SourceAPI, sourceMaintenance} {

@@ -30,6 +30,7 @@ type saved struct {
 	unsaved       idSet                  // IDs of checks whose status must be saved
 	restored      map[string]savedStatus // statuses from before a restart or rename, until their checks are registered
 	receipts      map[string]receipt     // of what was taken over from Consul, by key of the entry
+	sentTags      map[string]sentTags    // by service ID
 	loading       bool                   // registrations are being loaded; they are logged at debug level
 	cleaned       bool                   // see dropMissing
 }
@@ -98,6 +99,8 @@ func (h *host) loadRegistrations() {
 func (h *host) loadEntry(key string, value []byte, services, checks idSet) error {
 	kind, id, _ := strings.Cut(key, ":")
 	switch kind + ":" {
+	case keyTags:
+		return h.loadSentTags(id, value)
 	case keyDrop:
 		name, entry, _ := strings.Cut(id, "/")
 		var owner string

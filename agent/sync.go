@@ -224,10 +224,8 @@ func (s *syncer) noteAnswers(ops []plannedOp) (refused bool) {
 			s.log.Error("catalog refuses an entry of this host", "entry", op.entry, "err", op.refusal)
 			s.host.entryChanged.Fire()
 		}
-		if reg := op.op.Register; op.refusal == "" && reg != nil && reg.Service != nil && reg.Service.EnableTagOverride {
-			if svc := s.host.services[reg.Service.ID]; svc != nil && svc.row == reg.Service {
-				svc.tagsOpen = true
-			}
+		if reg := op.op.Register; op.refusal == "" && reg != nil && reg.Service != nil {
+			s.host.tagsWritten(reg.Service)
 		}
 	}
 	return refused
