@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -17,7 +18,7 @@ import (
 
 func TestWait_BadArguments(t *testing.T) {
 	for want, args := range map[string][]string{
-		"name one service": {"a", "b"},
+		"name one service": {},
 		"give 1 or more":   {"-count", "0", "web"},
 		"give a time":      {"web", "-timeout", "-1s"},
 	} {
@@ -104,6 +105,34 @@ func TestWait_ServicesAndContainers(t *testing.T) {
 	h.wait("app").mustSay(t, 0, "shop-app-2")
 }
 
+func TestWait_SaysWhatTheNameMeant(t *testing.T) {
+	h := startWaitHost(t, "")
+	first := h.compose("shop-app-1", "unhealthy")
+	h.awaitFailure("web")
+	testutil.NoError(t, h.client().Put(t.Context(), "/v1/catalog/register", nil,
+		[]byte(`{"Node":"other","Address":"127.0.0.2","Service":{"Service":"web"}}`), nil))
+	r := h.wait("web")
+	testutil.Equal(t, r.stdout, "web is healthy in DNS: web on other\n")
+	r.mustSay(t, 0, "no instance on this host is healthy yet", "`berth wait shop-app-1`")
+	testutil.Equal(t, h.wait("web.service.consul").stderr, "")
+
+	second := h.compose("shop-app-2", "healthy")
+	h.wait(second).mustSay(t, 0, "shop-app-2")
+	h.wait("-timeout", "1ms", second, first).mustSay(t, 1, "db is down")
+	testutil.Equal(t, h.wait("web").stderr, "")
+	r = h.wait("app")
+	testutil.Equal(t, r.stdout, "app is healthy in DNS: shop-app-2\n")
+	testutil.Equal(t, r.stderr, "Note: its name in DNS is web.service.consul\n")
+
+	h.engine.Run(enginetest.Container{Name: "db", Image: "db", Labels: map[string]string{"SERVICE_8080_NMAE": "db"}})
+	testutil.Eventually(t, 20*time.Second, 20*time.Millisecond, func() error {
+		if r := h.wait("-timeout", "1ms", "db"); !strings.Contains(r.stderr, "did you mean SERVICE_8080_NAME?") {
+			return errors.New(r.stderr)
+		}
+		return nil
+	})
+}
+
 func TestWait_WithoutATokenAsksDNS(t *testing.T) {
 	h := startWaitHost(t, managementSecret, "-domain", "lan.test", "-config",
 		"acl: {enabled: true, default_policy: deny, tokens: {initial_management: "+managementSecret+"}}")
@@ -114,6 +143,7 @@ func TestWait_WithoutATokenAsksDNS(t *testing.T) {
 	for _, name := range []string{"web", "shop-app-1", "app"} {
 		h.wait(name).mustSay(t, 0, "is healthy in DNS")
 	}
+	h.wait("app").mustSay(t, 0, "its name in DNS is shop-app-1.container.lan.test")
 	h.wait("-timeout", "1ms", "shop-app-2").mustSay(t, 1, "shop-app-2.container.lan.test", "ACLs hide")
 	h.wait("-timeout", "1ms", "-count", "2", "web").mustSay(t, 1, "1 healthy, 2 wanted")
 }

@@ -17,13 +17,14 @@ import (
 )
 
 var waitSpecs = []cli.Spec{{
-	Name: "wait", Args: "SERVICE|CONTAINER",
+	Name: "wait", Args: "SERVICE|CONTAINER...",
 	FlagsAfterDashes: true,
 	Synopsis:         "Wait until a service or container is healthy in DNS",
 	Help: "A container is given by its name, its ID or its Compose service. If this host has such a\n" +
-		"container, its current run must be healthy, also when a service has the same name;\n" +
-		"to accept any instance, give NAME.service.consul. After the timeout the command says what is\n" +
-		"missing, and the exit status is 1. Where ACLs refuse the request, it queries DNS instead.",
+		"container, its current run must be healthy, also when a service has the same name. Otherwise\n" +
+		"any host's instance will do, as it always does for NAME.service.consul. After a redeploy, name\n" +
+		"the new containers: berth wait $(docker compose ps -q web). After the timeout the command says\n" +
+		"what is missing, and the exit status is 1. Where ACLs refuse the request, it queries DNS instead.",
 	New: func() cli.Action { return new(waitCommand) },
 }}
 
@@ -67,6 +68,7 @@ func (c *waitCommand) Flags(f *cli.FlagSet) {
 type candidate struct {
 	name   string
 	faults []string // why it is not healthy in DNS; none if it is
+	inDNS  []string // its names there, unless the argument is one of them
 }
 
 // sighting is what the name means at one moment.
@@ -75,13 +77,14 @@ type sighting struct {
 	service []candidate // instances of the service, or else of containers on other hosts
 
 	repeated []string // the names in service that are instances of the containers in local
+	unserved []string // this host's running containers that ask for the service, if only other hosts serve it
 }
 
 func (c *waitCommand) Run(e *cli.Env, args []string) int {
 	e.Agent = e.Agent.Live()
 	switch {
-	case len(args) != 1 || strings.Trim(args[0], "/.") == "":
-		return e.Errorf("Error: name one service or container; got %q", args)
+	case len(args) == 0 || slices.ContainsFunc(args, func(arg string) bool { return strings.Trim(arg, "/.") == "" }):
+		return e.Errorf("Error: name one service or container, or several; got %q", args)
 	case c.count < 1:
 		return e.Errorf("Error: -count is %d: give 1 or more", c.count)
 	case c.timeout < 0:
@@ -89,16 +92,29 @@ func (c *waitCommand) Run(e *cli.Env, args []string) int {
 	case e.Agent.Err() != nil:
 		return e.Errorf("Error: %v", e.Agent.Err())
 	}
-	c.subject = parseSubject(args[0])
 	e.Agent.Warn = nil // it would be repeated at each look
+	var engine *waitEngine
 	if _, local := e.Agent.LocalPort(); local {
-		c.engine = openWaitEngine(e)
-		defer c.engine.close()
+		engine = openWaitEngine(e)
+		defer engine.close()
 	}
-	for began := time.Now(); ; {
+	began := time.Now()
+	for _, arg := range args {
+		c.subject, c.denied, c.localDomain = parseSubject(arg), false, ""
+		c.engine = engine
+		if status := c.await(e, began); status != 0 {
+			return status
+		}
+	}
+	return 0
+}
+
+// await waits for the present subject. The timeout counts from began.
+func (c *waitCommand) await(e *cli.Env, began time.Time) int {
+	for {
 		seen, err := c.look(e)
 		if healthy, enough := c.verdict(seen); err == nil && enough {
-			e.Printf("%s is healthy in DNS: %s", c.name, strings.Join(healthy, ", "))
+			c.report(e, healthy, seen.unserved)
 			return 0
 		}
 		if errors.Is(err, errOtherDomain) {
@@ -136,21 +152,32 @@ func (c *waitCommand) look(outer *cli.Env) (sighting, error) {
 	return c.lookInDNS(&e)
 }
 
-func healthyNames(list []candidate) (names []string) {
-	for _, x := range list {
-		if len(x.faults) == 0 {
-			names = append(names, x.name)
-		}
+// report says what is healthy. Scripts read that line, so what the argument has turned out to mean is a note.
+func (c *waitCommand) report(e *cli.Env, healthy []candidate, unserved []string) {
+	var names, inDNS []string
+	for _, x := range healthy {
+		names, inDNS = append(names, x.name), append(inDNS, x.inDNS...)
 	}
 	slices.Sort(names)
-	return names
+	e.Printf("%s is healthy in DNS: %s", c.name, strings.Join(names, ", "))
+	if slices.Sort(inDNS); len(inDNS) > 0 {
+		e.Errorf("Note: its name in DNS is %s", plain.Line(strings.Join(slices.Compact(inDNS), " and ")))
+	}
+	if len(unserved) > 0 {
+		e.Errorf("Note: no instance on this host is healthy yet; to wait for that, run `berth wait %s`",
+			plain.Line(strings.Join(unserved, " ")))
+	}
+}
+
+func onlyHealthy(list []candidate) []candidate {
+	return slices.DeleteFunc(slices.Clone(list), func(x candidate) bool { return len(x.faults) > 0 })
 }
 
 // verdict returns what is healthy, and whether that is enough. Where a name means a service and
 // containers of this host, the instances of other hosts count but cannot stand in for those: a
 // rolling redeploy would go on too early.
-func (c *waitCommand) verdict(seen sighting) (healthy []string, enough bool) {
-	local, service := healthyNames(seen.local), healthyNames(seen.service)
+func (c *waitCommand) verdict(seen sighting) (healthy []candidate, enough bool) {
+	local, service := onlyHealthy(seen.local), onlyHealthy(seen.service)
 	if healthy = service; len(local) >= c.count {
 		healthy = local
 	}

@@ -33,6 +33,7 @@ type catalogLook struct {
 	failed      *inventory.FailedHosts // nil: the name is of another datacenter
 	services    map[string][]*berth.HealthEntry
 	answers     map[string]berth.Resolution // by service
+	reports     []berth.ContainerReport     // of this host, once localContainers has read them
 	judged      []string                    // the instances whose faults a local container reports
 }
 
@@ -87,8 +88,36 @@ func (c *waitCommand) lookInCatalog(e *cli.Env) (seen sighting, err error) {
 		}
 	}
 	seen.repeated = l.judged
-	seen.service, err = l.candidates(entries)
+	if seen.service, err = l.candidates(entries); err == nil && !c.serviceOnly && len(seen.local) == 0 {
+		seen.unserved = l.unserved(entries)
+	}
 	return seen, err
+}
+
+// unserved returns this host's running containers that ask for the service, unless one of its instances here is healthy.
+func (l *catalogLook) unserved(entries []*berth.HealthEntry) (names []string) {
+	for _, x := range entries {
+		if x.Node.Name != l.node {
+			continue
+		}
+		if faults, _ := l.faults(x); len(faults) == 0 { // candidates has had no error
+			return nil
+		}
+	}
+	for _, r := range l.reports {
+		if r.State == "running" && !r.OnPurpose && inventory.Claims(r, l.name) {
+			names = append(names, r.Name)
+		}
+	}
+	return names
+}
+
+// otherName is the name in DNS of an instance's service, if the argument is not that service.
+func (l *catalogLook) otherName(s *berth.ServiceInstance) []string {
+	if strings.EqualFold(s.Name, l.name) || servicename.Matches(s, l.name) {
+		return nil
+	}
+	return []string{s.Name + ".service." + l.domain}
 }
 
 // datacenterIn reads "DOMAIN", "DATACENTER.DOMAIN" or "DATACENTER.dc.DOMAIN".
@@ -164,10 +193,11 @@ func (l *catalogLook) candidates(entries []*berth.HealthEntry) (list []candidate
 		id := x.Service.Meta[berth.MetaContainer]
 		if i, known := index[id]; known && several && id != "" {
 			list[i].faults = append(list[i].faults, faults...)
+			list[i].inDNS = append(list[i].inDNS, l.otherName(x.Service)...)
 			continue
 		}
 		index[id] = len(list)
-		list = append(list, candidate{inventory.Place(x), faults})
+		list = append(list, candidate{inventory.Place(x), faults, l.otherName(x.Service)})
 	}
 	return list, nil
 }
@@ -246,6 +276,7 @@ func (l *catalogLook) localContainers(isService bool) (list []candidate, err err
 	if err != nil {
 		return nil, err
 	}
+	l.reports = reports
 	for _, c := range found {
 		i := slices.IndexFunc(reports, func(r berth.ContainerReport) bool { return r.Container == c.id })
 		switch {
@@ -253,15 +284,16 @@ func (l *catalogLook) localContainers(isService bool) (list []candidate, err err
 		case i >= 0 && c.compose && isService && c.state == "running" && reports[i].OnPurpose &&
 			reports[i].State == c.state: // an unrelated project uses the name too
 		case c.state != "running":
-			list = append(list, candidate{c.name, []string{c.whyStopped()}})
+			list = append(list, candidate{name: c.name, faults: []string{c.whyStopped()}})
 		case i < 0:
-			list = append(list, candidate{c.name, []string{"the agent has not seen the container: run `berth health`"}})
+			list = append(list, candidate{name: c.name,
+				faults: []string{"the agent has not seen the container: run `berth health`"}})
 		default:
-			faults, err := l.containerFaults(c, reports[i])
+			judged, err := l.judgeContainer(c, reports[i])
 			if err != nil {
 				return nil, err
 			}
-			list = append(list, candidate{c.name, faults})
+			list = append(list, judged)
 		}
 	}
 	return list, nil
@@ -281,9 +313,10 @@ func reportedContainers(reports []berth.ContainerReport, name string) (found []l
 	return found
 }
 
-// containerFaults says why not all instances of a container's present run are healthy in DNS.
-func (l *catalogLook) containerFaults(c localContainer, r berth.ContainerReport) (faults []string, err error) {
-	registered := false
+// judgeContainer finds out whether all instances of a container's present run are healthy in DNS.
+func (l *catalogLook) judgeContainer(c localContainer, r berth.ContainerReport) (out candidate, err error) {
+	out.name = c.name
+	registered, named := false, false
 	for _, p := range r.Ports {
 		if p.ServiceID == "" || p.Reason != "" {
 			continue
@@ -291,7 +324,7 @@ func (l *catalogLook) containerFaults(c localContainer, r berth.ContainerReport)
 		registered = true
 		entries, err := l.instances(p.Service)
 		if err != nil {
-			return nil, err
+			return out, err
 		}
 		i := slices.IndexFunc(entries, func(x *berth.HealthEntry) bool {
 			meta := x.Service.Meta
@@ -299,24 +332,32 @@ func (l *catalogLook) containerFaults(c localContainer, r berth.ContainerReport)
 				(c.started == "" || c.started == meta[berth.MetaStarted])
 		})
 		if i < 0 {
-			faults = append(faults, "the catalog does not have "+p.ServiceID+" yet: run `berth health`")
+			out.faults = append(out.faults, "the catalog does not have "+p.ServiceID+" yet: run `berth health`")
 			continue
 		}
-		more, err := l.faults(entries[i])
+		faults, err := l.faults(entries[i])
 		if err != nil {
-			return nil, err
+			return out, err
 		}
-		faults = append(faults, more...)
+		other := l.otherName(entries[i].Service)
+		named = named || other == nil
+		out.faults, out.inDNS = append(out.faults, faults...), append(out.inDNS, other...)
 		l.judged = append(l.judged, inventory.Place(entries[i]))
 	}
 	if !registered {
-		return []string{notRegistered(r)}, nil
+		out.faults = []string{notRegistered(r)}
 	}
-	return faults, nil
+	if named {
+		out.inDNS = nil
+	}
+	return out, nil
 }
 
-// notRegistered is the gist of what `berth explain` says of a container without instances.
+// notRegistered is the gist of what `berth explain` says of a container that lacks an instance.
 func notRegistered(r berth.ContainerReport) string {
+	if labels := slices.Concat(r.Misspelt, r.Unusable); len(labels) > 0 && (len(r.Misspelt) > 0 || r.OnPurpose) {
+		return "not registered: " + labels[0]
+	}
 	advice, detail := r.Advice, r.Detail
 	if advice.Title == "" && len(r.Ports) > 0 {
 		advice, detail = r.Ports[0].Advice, r.Ports[0].Detail

@@ -31,13 +31,22 @@ func (c *waitCommand) lookInDNS(e *cli.Env) (seen sighting, err error) {
 			if err != nil {
 				return seen, err
 			}
-			seen.local = append(seen.local, candidate{container.name, faults})
+			inDNS := []string{container.name + ".container." + c.domain}
+			seen.local = append(seen.local, candidate{container.name, faults, inDNS})
 		}
 	}
 	for _, kind := range []string{"service", "container", "project"} {
 		targets, err := c.targets(e, c.name+"."+kind+"."+c.localDomain)
+		var inDNS []string
+		if kind != "service" {
+			inDNS = []string{c.name + "." + kind + "." + c.domain}
+		} else if len(targets) > 0 {
+			for i := range seen.local {
+				seen.local[i].inDNS = nil
+			}
+		}
 		for _, t := range targets {
-			seen.service = append(seen.service, candidate{name: t.host + ":" + t.port})
+			seen.service = append(seen.service, candidate{name: t.host + ":" + t.port, inDNS: inDNS})
 		}
 		if err != nil || len(targets) > 0 || c.serviceOnly || len(seen.local) > 0 {
 			return seen, err
