@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"net/netip"
 	"reflect"
 	"slices"
 	"strconv"
@@ -205,7 +206,8 @@ var debugRenamed = map[string]string{
 	"UnixSocketUser":                            "unix_sockets.user",
 }
 
-// liveDebugConfig is the configuration of the start with the recursors of the last reload, which `berth host doctor` reports.
+// liveDebugConfig is the configuration of the start, with the recursors of the last reload, which `berth host doctor`
+// reports, and with the addresses at which DNS listens now.
 type liveDebugConfig struct {
 	d       *daemon
 	atStart map[string]any
@@ -215,5 +217,24 @@ type liveDebugConfig struct {
 func (l liveDebugConfig) MarshalJSON() ([]byte, error) {
 	fields := maps.Clone(l.atStart)
 	fields["DNSRecursors"] = recursors(l.d.applied.Load())
+	if l.d.dns != nil {
+		fields["DNSAddrs"] = dnsAddrs(l.d.cfg.Addrs.DNS, l.d.dns.Addrs())
+	}
 	return json.Marshal(fields)
+}
+
+// dnsAddrs lists the configured addresses first, then the other bound ones. A wildcard stands for all on its port.
+func dnsAddrs(configured, bound []string) []string {
+	var listed []netip.AddrPort
+	urls := []string{}
+	for _, text := range slices.Concat(configured, bound) {
+		addr, err := netip.ParseAddrPort(text) // fails for the name of an interface
+		covers := func(a netip.AddrPort) bool {
+			return a == addr || a.Port() == addr.Port() && a.Addr().IsUnspecified() && !addr.Addr().IsUnspecified()
+		}
+		if err == nil && addr.Port() != 0 && !slices.ContainsFunc(listed, covers) {
+			listed, urls = append(listed, addr), append(urls, "tcp://"+text, "udp://"+text)
+		}
+	}
+	return urls
 }

@@ -134,8 +134,10 @@ func (c *Config) Debug() map[string]any {
 	m := table().Show(c)
 	maps.Copy(m, c.legacyDebug())
 	var dns []string
-	for _, a := range append(append([]string{}, c.Addrs.DNS...), c.Addrs.DNSOptional...) {
-		dns = append(dns, "tcp://"+a, "udp://"+a)
+	for _, a := range slices.Concat(c.Addrs.DNS, c.Addrs.DNSOptional) {
+		if _, err := netip.ParseAddrPort(a); err == nil { // not the name of an interface
+			dns = append(dns, "tcp://"+a, "udp://"+a)
+		}
 	}
 	m["DNSAddrs"], m["HTTPAddrs"], m["HTTPSAddrs"] = dns, c.Addrs.HTTP, c.Addrs.HTTPS
 	m["DNSPort"], m["HTTPPort"], m["HTTPSPort"] = c.Ports.DNS, c.Ports.HTTP, c.Ports.HTTPS
