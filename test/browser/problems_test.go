@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"berth/internal/testkit/dockertest"
 	"berth/internal/testkit/testutil"
 )
 
@@ -163,5 +164,26 @@ func TestProblems_DatacentersThatHang(t *testing.T) {
 	p.headline("6 things are broken")
 	if n := most.Load(); n > 3 {
 		t.Errorf("%d connections waited for other datacenters, want at most 3", n)
+	}
+}
+
+// A label without effect is shown with the right one, whether or not its container is registered.
+func TestProblems_LabelsWithoutEffect(t *testing.T) {
+	engine := dockertest.Shared(t)
+	a := startServer(t, "host-1", engine.Host())
+	p := newPage(t, a.url, "")
+	p.open("containers")
+	for i, c := range []struct{ labels, meant string }{
+		{"SERVICE_18081_NAME=x", "SERVICE_8080_NAME"},
+		{"SERVICE_8080_NAME=x SERVICE_18082_CHECK_HTTP=/health", "SERVICE_8080_CHECK_HTTP"},
+		{"SERVICE_8080_NAME=x SERVICE_HOSTS=app.example.com", "SERVICE_HOSTS=app.lan"},
+	} {
+		args := []string{"run", "-d", "-p", fmt.Sprint(18081+i, ":8080")}
+		for label := range strings.FieldsSeq(c.labels) {
+			args = append(args, "-l", label)
+		}
+		id := engine.Docker(append(args, dockertest.Image, "8080")...)
+		p.says("did you mean " + c.meant + "?")
+		engine.Docker("rm", "-f", id)
 	}
 }

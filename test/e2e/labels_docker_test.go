@@ -56,6 +56,7 @@ func TestLabels_Docker(t *testing.T) {
 	t.Run("shared network", h.sharedNetwork)
 	t.Run("names", h.names)
 	t.Run("values", h.values)
+	t.Run("mistakes", h.mistakes)
 	t.Run("stop", h.stop)
 	t.Run("macvlan", h.macvlan)
 	t.Run("routed", h.routed)
@@ -173,6 +174,33 @@ func (h labelEngine) stop(t *testing.T) {
 	h.docker(t, "kill slow")
 	testutil.NoError(t, stop.Wait())
 	h.wantService(t, "slow")
+}
+
+func (h labelEngine) mistakes(t *testing.T) {
+	for i, c := range []struct{ labels, meant string }{
+		{"-l SERVICE_%d_NAME=x", "SERVICE_8080_NAME"},
+		{"-l SERVICE_8080_NAME=x -l SERVICE_%d_CHECK_HTTP=/health", "SERVICE_8080_CHECK_HTTP"},
+		{"-l SERVICE_8080_NAME=x%d -l SERVICE_8080_HTTP_CHECK=/health", "SERVICE_8080_CHECK_HTTP"},
+		{"-l SERVICE_8080_NAME=x%d -l SERVICE_HOSTS=app.example.com", "SERVICE_HOSTS=app.lan"},
+	} {
+		name, port := fmt.Sprint("mistake", i), 8081+i
+		h.run(t, name, fmt.Sprintf("-p %d:8080 -e SERVICE_ACCOUNT=a "+c.labels, port, port))
+		h.wantOutput(t, "explain "+name, "did you mean "+c.meant+"?")
+		explained, _ := h.exec(berthBin(t), "explain", name)
+		if strings.Contains(explained, fmt.Sprint("-p ", port)) {
+			t.Errorf("explain advises the host's port:\n%s", explained)
+		}
+		h.until(t, func() error {
+			out, _ := h.exec(berthBin(t), "doctor") // it fails because of the warning
+			text := strings.Join(strings.Fields(out), " ")
+			if !strings.Contains(text, "ontainer "+name) || !strings.Contains(text, "did you mean "+c.meant+"?") ||
+				strings.Contains(text, "ACCOUNT") {
+				return fmt.Errorf("doctor says of %s:\n%s", name, out)
+			}
+			return nil
+		})
+		h.docker(t, "rm -f "+name)
+	}
 }
 
 func (h labelEngine) macvlan(t *testing.T) {

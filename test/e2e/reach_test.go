@@ -198,6 +198,12 @@ func (h labelEngine) widestNetwork(t *testing.T) {
 	h.docker(t, "start both")
 	h.other().wantArrival(t, h.firstAddress(t, "127.0.0.1", "both"), "both")
 	h.wantInstances(t, "127.0.0.1", "both", "10.77.0.9:8080 passing") // checked through the bridge
+	for host, server := range map[labelHost]string{h.labelHost: "127.0.0.1:53", h.other(): "10.77.0.1:53"} {
+		out, err := host.exec(berthBin(t), "resolve", "-dns-addr", server, "both.service.consul")
+		testutil.NoError(t, err)
+		words := strings.Fields(out)
+		host.wantArrival(t, words[len(words)-1]+":8080", "both")
+	}
 }
 
 // apt asks for _https._tcp.NAME before it connects, and uses the port of the response.
