@@ -81,7 +81,7 @@ func TestPort53_SelfListsWhereItListens(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, "10.77.0.1/24")
 	m.startServer()
-	const addrs = `curl -s localhost:8500/v1/agent/self | grep -o '"DNSAddrs":[^]]*' | grep -o 'tcp://[^"]*' | xargs`
+	const addrs = `curl -s localhost:8500/v1/agent/self | grep -oP '"DNSAddrs":.*?"]' | grep -o 'tcp://[^"]*' | xargs`
 	m.await(addrs, `^tcp://127.0.0.1:8600( tcp://(127.0.0.1|\[::1\]|10.77.0.1):53)+\s*$`)
 	m.link("docker0", "172.17.0.1/16")
 	m.await(addrs, `tcp://172.17.0.1:53`)
