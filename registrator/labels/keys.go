@@ -261,7 +261,9 @@ func (s *settings) has(sc scope, field string) bool {
 
 // hasCheck reports whether a check's type is set for sc.
 func (s *settings) hasCheck(sc scope) bool {
-	return slices.ContainsFunc(checkTypes, func(key string) bool { return s.has(sc, "check_"+key) })
+	return slices.ContainsFunc(checkTypes, func(key string) bool {
+		return s.has(sc, "check_"+key) || s.general("check_"+key) != ""
+	})
 }
 
 // checkType returns the setting that chooses the type of p's nth check, or nil.

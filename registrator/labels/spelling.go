@@ -36,8 +36,9 @@ func (l *locator) reportName(st setting) {
 		return
 	}
 	name, joined := st.name, ""
-	if m := joinedValue.FindStringSubmatch(name); m != nil && st.value == "" {
-		name, st.value, joined = m[1], m[2], "="+m[2]
+	if before, value, found := strings.Cut(name, ":"); found && st.value == "" && endsInLetter.MatchString(before) {
+		name, st.value = before, strings.TrimSpace(value) // as in Compose's `- "SERVICE_NAME: web"`
+		joined = "=" + st.value
 	}
 	meant, ok := l.intended(name, st.value)
 	meant.label = st.label
@@ -67,12 +68,11 @@ func (l *locator) reportBadPort(st *setting) {
 }
 
 var (
-	// joinedValue matches a label that has its value in its name, as in Compose's `- "SERVICE_NAME: web"`.
-	joinedValue = regexp.MustCompile(`^(\w*[A-Za-z]): ?(.+)$`)
-	firstWord   = regexp.MustCompile(`^[ "'-]*([A-Za-z]+)(.+)$`)
-	placeholder = regexp.MustCompile(`(?i)<\w*port>|[$%]?\{+ ?\w*port ?\}+|\$[a-z]*port`)
-	mixedNumber = regexp.MustCompile(`^_[1-9][0-9OoIl]*_`)
-	wordOrPorts = regexp.MustCompile(`[0-9]+(-[0-9]+)?|tcp|udp|[a-z]+`)
+	endsInLetter = regexp.MustCompile(`[A-Za-z]$`)
+	firstWord    = regexp.MustCompile(`^[ "'-]*([A-Za-z]+)(.+)$`)
+	placeholder  = regexp.MustCompile(`(?i)<\w*port>|[$%]?\{+ ?\w*port ?\}+|\$[a-z]*port`)
+	mixedNumber  = regexp.MustCompile(`^_[1-9][0-9OoIl]*_`)
+	wordOrPorts  = regexp.MustCompile(`[0-9]+(-[0-9]+)?|tcp|udp|[a-z]+`)
 
 	asDigits = strings.NewReplacer("O", "0", "o", "0", "I", "1", "l", "1")
 )
@@ -96,14 +96,8 @@ func (l *locator) intended(name, value string) (meant setting, ok bool) {
 	if inner, isHosts := l.innerScope(parts.scope); isHosts {
 		parts.scope = inner
 	}
-	switch {
-	case len(parts.words) == 0 && l.ownsPort(parts.scope):
-		field = "name"
-	case field == "":
-		field = paraphrasedCheck(parts.words, value)
-		if isCheckType(field) && parts.check < 2 && l.keys.hasCheck(parts.scope) {
-			return meant, false // it describes that check
-		}
+	if field == "" {
+		field = l.paraphrased(&parts, value)
 	}
 	// Without a port, two mistakes are none, and service.name is another program's.
 	underscore := m[2][0] == '_'
@@ -120,6 +114,25 @@ func (l *locator) intended(name, value string) (meant setting, ok bool) {
 		parts.scope = scope{}
 	}
 	return setting{scope: parts.scope, field: field, name: keyName(parts.scope, field), value: value}, field != ""
+}
+
+// paraphrased returns the key for a name that has not the words of any; "" for none.
+func (l *locator) paraphrased(parts *nameParts, value string) (field string) {
+	if yes, _ := spelling.YesNo(value); len(parts.words) == 0 && yes && parts.scope.proto != "" {
+		parts.words, parts.scope.proto = []string{"check", parts.scope.proto}, "" // SERVICE_8080_TCP=true
+	}
+	if len(parts.words) == 0 {
+		if l.ownsPort(parts.scope) && len(l.keys.byField["name"]) == 0 {
+			return "name"
+		}
+		return ""
+	}
+	field = paraphrasedCheck(parts.words, value)
+	// Beside a check, HEALTH_URL describes it; without one, HEALTH_NOTES sets nothing.
+	if parts.words[0] != "check" && isCheckType(field) == l.keys.hasCheck(parts.scope) {
+		return ""
+	}
+	return field
 }
 
 // nameParts are the parts of a name after SERVICE, in whatever order and with whatever separators it has them.
