@@ -296,4 +296,5 @@ type Route struct {
 	Stale      bool          // on any replica, also that of this agent
 	MaxStale   time.Duration // with Stale: longest time since the replica heard from the leader; 0 is no limit
 	Servers    bool          // with Stale: on a server, because client agents have only nodes, services and checks
+	Began      time.Time     // of a blocking query, so that its wait does not start anew at another agent; else zero
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"berth"
 	"berth/httpapi"
@@ -225,7 +226,9 @@ func TestServer_ForwardsWithRouteAndToken(t *testing.T) {
 	var got []string
 	h.store.forward = func(w http.ResponseWriter, r *http.Request, route berth.Route) bool {
 		body, _ := io.ReadAll(r.Body) // the test's own reader does not fail
-		got = append(got, fmt.Sprintf("%s %s %+v %s", r.Method, r.URL.RequestURI(), route, bytes.TrimSpace(body)))
+		// None of these requests blocks.
+		place := strings.Replace(fmt.Sprintf("%+v", route), fmt.Sprint(" Began:", time.Time{}), "", 1)
+		got = append(got, fmt.Sprintf("%s %s %s %s", r.Method, r.URL.RequestURI(), place, bytes.TrimSpace(body)))
 		w.WriteHeader(299)
 		_, _ = io.WriteString(w, "elsewhere") // recorded in memory
 		return true

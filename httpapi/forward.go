@@ -11,6 +11,9 @@ import (
 // route says where the request has to run.
 func (c *request) route() berth.Route {
 	route := berth.Route{Datacenter: c.Datacenter}
+	if c.Form.Has("index") && web.IsRead(c.Request.Method) {
+		route.Began = c.Began
+	}
 	switch c.row.place {
 	case web.OnNode:
 		route.Node = c.Form.Get("node")

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"berth"
 	"berth/httpapi/internal/web"
@@ -30,12 +29,11 @@ func (c *request) mayStandIn(route berth.Route) bool {
 // stoodIn serves a read from the replica in the leader's place. If it returns false, the request must be forwarded.
 func (c *request) stoodIn() bool {
 	question := readindex.Question{Token: c.Secret, Consistent: c.Opts.Consistency == berth.ConsistencyConsistent}
-	deadline := time.Now().Add(c.Opts.MaxWait)
 	for {
 		former := c.Lease
 		c.Lease = c.s.readIndex.Acquire(c.Ctx, question, c.Opts.MinIndex > 0)
-		if former != nil {
-			c.shortenWait(time.Until(deadline), former.Undone())
+		if former != nil && former.Undone() { // the restored data is news, whatever its index
+			c.endWait()
 		}
 		if c.Lease == nil || c.Lease.Mode != c.s.cfg.Store.ACLMode() || c.Authorize() != nil {
 			return false
@@ -45,22 +43,18 @@ func (c *request) stoodIn() bool {
 			return true
 		}
 		if c.Opts.MinIndex == 0 || !c.Lease.Ended() {
-			c.shortenWait(time.Until(deadline), c.Lease.Undone())
+			if c.Lease.Undone() {
+				c.endWait()
+			}
 			return false
 		}
 	}
 }
 
-// shortenWait leaves a blocking query the rest of its time, here or at the leader. After a restore the data is news,
-// whatever its index.
-func (c *request) shortenWait(rest time.Duration, restored bool) {
-	if c.Opts.MinIndex == 0 {
-		return
-	}
-	if rest <= 0 || restored {
+// endWait makes a blocking query a plain read, here and at the leader.
+func (c *request) endWait() {
+	if c.Opts.MinIndex > 0 {
 		c.Opts.MinIndex, c.Form = 0, c.Form.With("index", "0")
-	} else {
-		c.Opts.MaxWait, c.Form = rest, c.Form.With("wait", rest.String())
+		c.Request.URL.RawQuery = c.Form.Encode()
 	}
-	c.Request.URL.RawQuery = c.Form.Encode()
 }

@@ -22,6 +22,9 @@ const maxReplay = 1 << 20
 // so that a user's header changes nothing.
 type onPort struct{}
 
+// beganKey is the context key for berth.Route.Began.
+type beganKey struct{}
+
 func forwardedBy(r *http.Request) string {
 	if r.Context().Value(onPort{}) == nil {
 		return ""
@@ -34,6 +37,9 @@ func forwardedBy(r *http.Request) string {
 // another agent or with an error. It waits up to the hold timeout for a leader. A server over its limits
 // answers with an error.
 func (r *router) Forward(w http.ResponseWriter, req *http.Request, route berth.Route) bool {
+	if !route.Began.IsZero() {
+		req = req.WithContext(context.WithValue(req.Context(), beganKey{}, route.Began))
+	}
 	return r.role.forward(w, req, route)
 }
 
@@ -79,6 +85,9 @@ func (p remote) proxy(w http.ResponseWriter, r *http.Request, via string, body *
 	}
 	p.addressed(req)
 	req.Header.Set(rpc.HeaderVia, via)
+	if began, ok := ctx.Value(beganKey{}).(time.Time); ok {
+		req.Header.Set(rpc.HeaderWaited, time.Since(began).String())
+	}
 	req.ContentLength, req.Host = r.ContentLength, r.Host
 	// Over a long distance, large responses need the larger window of HTTP/2.
 	resp, err := p.send(req, body.kept, short && via != rpc.ViaWAN)

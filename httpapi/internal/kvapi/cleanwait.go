@@ -23,7 +23,7 @@ func (h *Handlers) awaitEitherKey(c *web.Call) (literal bool, err error) {
 	if stored, _, err := h.findKey(c, c.Ctx, clean, c.LookupOptions()); stored || err != nil {
 		return false, err
 	}
-	o := c.Opts
+	o := c.WaitOptions()
 	if o.IndexFloor = c.Rights.Since; o.IndexFloor <= o.MinIndex { // else the token's change is the news
 		ctx, cancel := context.WithCancel(c.Ctx)
 		defer cancel()

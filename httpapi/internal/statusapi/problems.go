@@ -33,7 +33,7 @@ func (h *Handlers) Problems(c *web.Call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	deadline := time.Now().Add(web.Jittered(limit))
+	deadline := c.Began.Add(web.Jittered(limit))
 	for {
 		all, err := h.problems(c)
 		if err != nil {

@@ -41,7 +41,7 @@ func Read[T any](c *Call, f reader[T]) (T, error) {
 		}
 		return f.since(ctx, q, c.Rights.Since)
 	}
-	v, meta, err := ask(c.Ctx, c.Opts)
+	v, meta, err := ask(c.Ctx, c.WaitOptions())
 	for errors.Is(err, berth.ErrWoken) {
 		replaced := errors.Is(err, berth.ErrReplaced)
 		if err = c.ResolveToken(); err == nil {
@@ -50,7 +50,7 @@ func Read[T any](c *Call, f reader[T]) (T, error) {
 		if err != nil { // also when the server stops: there are no rights by which to answer
 			return v, err
 		}
-		q := c.Opts
+		q := c.WaitOptions()
 		if replaced { // the restored data is the news, whatever its index
 			q.MinIndex = 0
 		}
@@ -105,7 +105,7 @@ func WaitFor(ctx context.Context, limit time.Duration, watch func() <-chan struc
 
 // readLeased is Read under a lease. The response has the headers that the leader would set.
 func readLeased[T any](c *Call, f reader[T]) (T, error) {
-	q := c.Opts
+	q := c.WaitOptions()
 	q.Consistency, q.Wake, q.Replaced = berth.ConsistencyDefault, c.Lease.Disturbed, &c.Lease.Replaced
 	v, meta, err := f.since(c.Ctx, q, c.Lease.Since)
 	if err != nil || !c.Lease.Covers(c.Ctx, meta.Index) {

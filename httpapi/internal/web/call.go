@@ -17,6 +17,7 @@ type Call struct {
 	Writer     ClientWriter
 	Request    *http.Request
 	Ctx        context.Context // ends with the request; that of a write does not end when the client disconnects
+	Began      time.Time       // when the client's agent got the request; a wait counts from then
 	Endpoint   *Endpoint
 	Tail       string // the part of the path after the endpoint's path
 	Clean      string // the escaped path without empty and dot segments; "" if it has none
@@ -43,4 +44,9 @@ type Handler func(c *Call) (any, error)
 // result would lie on the caller's stack, which a blocking query keeps.
 func (c *Call) Begin(s *Shared, w http.ResponseWriter, r *http.Request, local bool) {
 	c.shared, c.Writer, c.Request, c.Ctx, c.Local = s, ClientWriter{w, r}, r, r.Context(), local
+	c.Began = time.Now()
+	if text := c.RequestHeader(headerWaited); text != "" && !local {
+		waited, _ := time.ParseDuration(text) // else 0
+		c.Began = c.Began.Add(-max(waited, 0))
+	}
 }

@@ -95,5 +95,8 @@ func (c *Call) QueryMeta(m berth.QueryMeta, level string) *wire.QueryMeta {
 // HeaderVia is set by agents on requests that they forward. From clients it is removed.
 const HeaderVia = "X-Berth-Via"
 
+// headerWaited has the duration for which a forwarded blocking query has been under way.
+const headerWaited = "X-Berth-Waited"
+
 // headerTarget is on requests that other agents have passed on to this one because of node=.
 const headerTarget = "X-Berth-Target"

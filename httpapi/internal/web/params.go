@@ -229,6 +229,15 @@ func (c *Call) LookupOptions() berth.QueryOptions {
 	return berth.QueryOptions{Consistency: c.Opts.Consistency, Token: c.Opts.Token}
 }
 
+// WaitOptions are for a read that begins now, and blocks for the rest of the request's wait.
+func (c *Call) WaitOptions() berth.QueryOptions {
+	q := c.Opts
+	if q.MinIndex > 0 {
+		q.MaxWait = max(q.MaxWait-time.Since(c.Began), time.Nanosecond) // 0 would be the default
+	}
+	return q
+}
+
 // IsRead reports whether a method only reads.
 func IsRead(method string) bool {
 	return method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions

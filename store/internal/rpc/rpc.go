@@ -25,6 +25,9 @@ const (
 // HeaderRoster has the ID of the roster that has revoked the caller. Servers of 0.3.0 do not send it.
 const HeaderRoster = "X-Berth-Roster"
 
+// HeaderWaited has the duration for which a blocking query has been under way. Releases up to 0.3.0 ignore it.
+const HeaderWaited = "X-Berth-Waited"
+
 // MaxBody bounds what another agent may propose in one piece.
 const MaxBody = 64 << 20
 
