@@ -201,7 +201,7 @@ const snapshotAlso = "/v1/kv/,/v1/txn,/v1/catalog/changes,/v1/catalog/nodes,/v1/
 func (h *handlers) operatorEndpoints() []endpoint {
 	read, write := needs(web.NoName, acl.Operator, acl.Read), needs(web.NoName, acl.Operator, acl.Write)
 	return []endpoint{
-		{path: "/v1/operator/raft/configuration", methods: "GET", place: web.OnRead, need: read, handle: h.operator.RaftConfiguration, tenancy: web.TenancyIgnored},
+		{path: "/v1/operator/raft/configuration", methods: "GET", place: web.OnRead, need: read, handle: web.Confirmed(h.operator.RaftConfiguration), tenancy: web.TenancyIgnored},
 		{path: "/v1/operator/raft/transfer-leader", methods: "POST", place: web.OnWrite, need: write, handle: h.operator.RaftTransferLeader, tenancy: web.TenancyIgnored},
 		{path: "/v1/operator/raft/verify", methods: "POST", place: web.OnWrite, need: write, handle: h.operator.RaftVerify, tenancy: web.TenancyIgnored},
 		{path: "/v1/operator/federation/accept", methods: "POST", place: web.OnWrite, need: write, handle: h.operator.FederationAccept, tenancy: web.TenancyIgnored},
@@ -215,7 +215,7 @@ func (h *handlers) operatorEndpoints() []endpoint {
 		{path: "/v1/operator/keyring/rotate", methods: "POST", place: web.OnServer, need: needs(web.NoName, acl.Keyring, acl.Write), handle: h.operator.KeyringRotate, tenancy: web.TenancyIgnored},
 		{path: "/v1/operator/keyring", methods: "GET", place: web.OnServer, need: needs(web.NoName, acl.Keyring, acl.Read), handle: h.operator.Keyring, tenancy: web.TenancyIgnored},
 		{path: "/v1/operator/keyring", methods: "POST,PUT,DELETE", place: web.OnServer, need: needs(web.NoName, acl.Keyring, acl.Write), handle: h.operator.Keyring, tenancy: web.TenancyIgnored},
-		{path: "/v1/operator/autopilot/configuration", methods: "GET", place: web.OnRead, need: read, handle: h.operator.AutopilotConfig, tenancy: web.TenancyIgnored},
+		{path: "/v1/operator/autopilot/configuration", methods: "GET", place: web.OnRead, need: read, handle: web.Confirmed(h.operator.AutopilotConfig), tenancy: web.TenancyIgnored},
 		{path: "/v1/operator/autopilot/configuration", methods: "PUT", place: web.OnWrite, need: write, handle: h.operator.AutopilotSet, tenancy: web.TenancyIgnored},
 		{path: "/v1/operator/autopilot/health", methods: "GET", place: web.OnWrite, need: read, handle: h.operator.AutopilotHealth, tenancy: web.TenancyIgnored},
 		{path: "/v1/operator/autopilot/state", methods: "GET", place: web.OnWrite, need: read, handle: h.operator.AutopilotState, tenancy: web.TenancyIgnored, also: "/v1/operator/autopilot/health"},

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"errors"
 	"strings"
 
 	"berth"
@@ -30,6 +31,12 @@ func (c *request) route() berth.Route {
 		}
 	}
 	return route
+}
+
+// misplaced reports whether a read has failed because this agent has ceased to be the place for its mode.
+func (c *request) misplaced(err error) bool {
+	return errors.Is(err, web.ErrTooStale) ||
+		errors.Is(err, berth.ErrNotLeader) && c.row.place == web.OnRead && c.Ctx.Err() == nil
 }
 
 // forwarded asks the store where the request must run. It returns true when another agent has

@@ -156,7 +156,15 @@ func (c *request) run() error {
 			defer metrics.MeasureSince(name, time.Now())
 		}
 	}
-	c.Respond(c.row.handle(&c.Call))
+	v, err := c.row.handle(&c.Call)
+	if c.misplaced(err) {
+		if c.forwarded(route) {
+			return nil
+		}
+		c.Opts.MaxWait, c.MaxStale = time.Nanosecond, 0 // this is its place again, and it waits no further
+		v, err = c.row.handle(&c.Call)
+	}
+	c.Respond(v, err)
 	return nil
 }
 

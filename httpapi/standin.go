@@ -29,20 +29,23 @@ func (c *request) mayStandIn(route berth.Route) bool {
 // stoodIn serves a read from the replica in the leader's place. If it returns false, the request must be forwarded.
 func (c *request) stoodIn() bool {
 	question := readindex.Question{Token: c.Secret, Consistent: c.Opts.Consistency == berth.ConsistencyConsistent}
+	blocking := c.Opts.MinIndex > 0
 	for {
 		former := c.Lease
-		c.Lease = c.s.readIndex.Acquire(c.Ctx, question, c.Opts.MinIndex > 0)
+		c.Lease = c.s.readIndex.Acquire(c.Ctx, question, blocking)
 		if former != nil && former.Undone() { // the restored data is news, whatever its index
 			c.endWait()
 		}
 		if c.Lease == nil || c.Lease.Mode != c.s.cfg.Store.ACLMode() || c.Authorize() != nil {
 			return false
 		}
-		if v, err := c.row.handle(&c.Call); !errors.Is(err, web.ErrUnconfirmed) {
+		switch v, err := c.row.handle(&c.Call); {
+		case !errors.Is(err, web.ErrUnconfirmed):
 			c.Respond(v, err)
 			return true
-		}
-		if c.Opts.MinIndex == 0 || !c.Lease.Ended() {
+		case errors.Is(err, web.ErrWaited) && !c.Lease.Ended():
+			c.endWait()
+		case c.Opts.MinIndex == 0 || !c.Lease.Ended():
 			if c.Lease.Undone() {
 				c.endWait()
 			}

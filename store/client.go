@@ -105,6 +105,9 @@ func (c *client) leader() string {
 	return ""
 }
 
+// knowsLeader needs recent news too: a client that is cut off keeps the leader's address until a request there fails.
+func (c *client) knowsLeader() bool { return c.leader() != "" && c.lastContact() <= replica.StaleAfter }
+
 func (c *client) leaderIs(addr string) {
 	if old := c.known.Load(); old != nil && *old == addr {
 		return

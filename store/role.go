@@ -25,6 +25,7 @@ type role interface {
 	synced() bool                   // the state has been filled
 	readable(consistent bool) error // why the state does not answer a read
 	leader() string                 // address of the leader, "" while there is none
+	knowsLeader() bool              // for the header of a read
 	lastContact() time.Duration     // lag: since this agent had all that the leader had committed
 
 	pick(leader bool, avoid string) (peer, error) // a server for a request, not the one at avoid; an error when there is none now

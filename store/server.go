@@ -199,7 +199,8 @@ func (s *server) readable(consistent bool) error {
 	return s.raft.Verify()
 }
 
-func (s *server) leader() string { return s.raft.Leader() }
+func (s *server) leader() string    { return s.raft.Leader() }
+func (s *server) knowsLeader() bool { return s.leader() != "" }
 
 // leads tells whether this server is the leader and has caught up with the log, so that it may
 // answer reads and take writes.

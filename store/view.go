@@ -53,5 +53,5 @@ func (s *Store) newReader(of role) *reads.Reader {
 
 // metaOf goes with a result; its index is never 0.
 func metaOf(r role, index uint64) berth.QueryMeta {
-	return berth.QueryMeta{Index: max(index, 1), LastContact: r.lastContact(), KnownLeader: r.leader() != ""}
+	return berth.QueryMeta{Index: max(index, 1), LastContact: r.lastContact(), KnownLeader: r.knowsLeader()}
 }

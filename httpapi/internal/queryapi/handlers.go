@@ -22,7 +22,6 @@ type Store interface {
 	QueryApply(ctx context.Context, verb string, q *berth.PreparedQuery) (id string, err error) // create, update, delete
 	QueryExecute(ctx context.Context, idOrName string, from berth.QuerySource, limit int) (*berth.QueryResult, berth.QueryMeta, error)
 	QueryExplain(ctx context.Context, idOrName string) (*berth.PreparedQuery, error)
-	Leader() string // host:port, or ""
 	// Forward sends a request to the agent where it has to run, and returns true when it has written an
 	// answer: that of the other agent, or an error because there is none. It returns false, and has
 	// written nothing, when the request has to run here.

@@ -264,7 +264,7 @@ func (h *Handlers) Get(c *web.Call) (any, error) {
 		return nil, web.OverLimit(err)
 	}
 	if name, ok := strings.CutSuffix(c.Tail, "/execute"); ok {
-		return h.queryExecute(c, name)
+		return web.Confirmed(func(c *web.Call) (any, error) { return h.queryExecute(c, name) })(c)
 	}
 	if name, ok := strings.CutSuffix(c.Tail, "/explain"); ok {
 		return h.queryExplain(c, name)
@@ -394,6 +394,10 @@ func (h *Handlers) visibleThere(c *web.Call, dc, service string, entries []*bert
 }
 
 func (h *Handlers) queryExplain(c *web.Call, name string) (any, error) {
+	_, meta, err := h.cfg.Store.Query(c.Ctx, name, c.LookupOptions()) // confirms the leader, or tells the age of the state
+	if err != nil {
+		return nil, err
+	}
 	q, err := h.cfg.Store.QueryExplain(c.Ctx, name)
 	if err != nil {
 		return nil, err
@@ -406,7 +410,7 @@ func (h *Handlers) queryExplain(c *web.Call, name string) (any, error) {
 			return nil, err
 		}
 	}
-	meta := berth.QueryMeta{Index: max(q.ModifyIndex, 1), KnownLeader: h.cfg.Store.Leader() != ""}
+	meta.Index = max(q.ModifyIndex, 1)
 	c.SetMeta(meta)
 	return struct {
 		Query *preparedQuery

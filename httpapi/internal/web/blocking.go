@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -63,11 +64,42 @@ func Read[T any](c *Call, f reader[T]) (T, error) {
 		defer cancel()
 		v, meta, err = ask(last, q)
 	}
+	if err == nil && c.Opts.MinIndex > 0 && c.MaxStale > 0 && meta.LastContact > c.MaxStale && c.Ctx.Err() == nil {
+		return v, ErrTooStale
+	}
 	c.SetMeta(meta)
 	if err == nil && c.Endpoint.Effective {
 		c.setEffective()
 	}
 	return v, err
+}
+
+// ErrTooStale means that this agent's state has become older than max_stale during a wait. No header has been set.
+var ErrTooStale = errors.New("the data is older than max_stale")
+
+// Confirmed makes ?consistent hold for a handler whose data comes from a method that takes no QueryOptions.
+func Confirmed(handle Handler) Handler {
+	return func(c *Call) (any, error) {
+		if err := c.confirm(); err != nil {
+			return nil, err
+		}
+		v, err := handle(c)
+		if deposed := c.confirm(); deposed != nil { // the handler may have waited for other agents
+			return nil, deposed
+		}
+		return v, err
+	}
+}
+
+func (c *Call) confirm() error {
+	if c.Opts.Consistency != berth.ConsistencyConsistent {
+		return nil
+	}
+	_, meta, err := c.shared.cfg.Store.Usage(c.Ctx, c.LookupOptions())
+	if err != nil {
+		SetContact(c.Writer.Header(), meta)
+	}
+	return err
 }
 
 // ReadBy is Read for a method of the store that selects by one argument.
@@ -108,6 +140,11 @@ func readLeased[T any](c *Call, f reader[T]) (T, error) {
 	q := c.WaitOptions()
 	q.Consistency, q.Wake, q.Replaced = berth.ConsistencyDefault, c.Lease.Disturbed, &c.Lease.Replaced
 	v, meta, err := f.since(c.Ctx, q, c.Lease.Since)
+	// The lease is from before the wait. It cannot tell that nothing has changed since, nor that news is the latest.
+	consistent := c.Opts.Consistency == berth.ConsistencyConsistent
+	if err == nil && q.MinIndex > 0 && (meta.Index <= q.MinIndex || consistent && meta.Index > c.Lease.Index) {
+		return v, ErrWaited
+	}
 	if err != nil || !c.Lease.Covers(c.Ctx, meta.Index) {
 		return v, ErrUnconfirmed
 	}
@@ -118,3 +155,6 @@ func readLeased[T any](c *Call, f reader[T]) (T, error) {
 
 // ErrUnconfirmed means that the replica's result may differ from the leader's. No header has been set.
 var ErrUnconfirmed = errors.New("the leader has not confirmed this read")
+
+// ErrWaited is an ErrUnconfirmed at the end of a wait: what remains is a plain read under a new lease.
+var ErrWaited = fmt.Errorf("the wait is over: %w", ErrUnconfirmed)

@@ -37,8 +37,10 @@ type Config struct {
 	TxnMaxRequestLen int64
 }
 
-// Store knows what tokens allow.
+// Store knows what tokens allow, and whether this agent leads.
 type Store interface {
+	Usage(ctx context.Context, q berth.QueryOptions) (berth.Usage, berth.QueryMeta, error) // the cheapest read
+
 	// Rights returns what a token may do; "" is a client without one. The error is berth.ErrACLNotFound for an unknown or
 	// expired token, or says that no server could be asked.
 	Rights(ctx context.Context, secret string) (*acl.Rights, error)

@@ -51,6 +51,7 @@ type query func(ws memdb.WatchSet, r *state.Reader) uint64
 // read runs a query on this agent's state. With MinIndex it waits until the result's own index
 // is larger, the wait is over (then the present result is the answer), the state is replaced
 // by a restore, o.Wake is closed (berth.ErrWoken), or ctx ends, whose error it then returns.
+// A consistent read has the leader confirmed at its start, and again after each wait.
 func read[T any](ctx context.Context, s *Reader, o berth.QueryOptions,
 	get func(memdb.WatchSet, *state.Reader) (uint64, T)) (out T, m berth.QueryMeta, err error) {
 	if err := s.source.Readable(o.Consistency == berth.ConsistencyConsistent); err != nil {
@@ -83,7 +84,7 @@ func (s *Reader) await(request context.Context, o berth.QueryOptions, pace *pace
 	if o.Replaced != nil {
 		replaced = *o.Replaced
 	}
-	for {
+	for over := false; ; {
 		var st *state.Store
 		var idx uint64
 		ws := memdb.NewWatchSet()
@@ -99,7 +100,7 @@ func (s *Reader) await(request context.Context, o berth.QueryOptions, pace *pace
 			return s.source.Meta(idx), berth.ErrReplaced
 		case woken:
 			return s.source.Meta(idx), berth.ErrWoken
-		case idx > o.MinIndex || st != first: // after a restore the old indexes mean nothing
+		case over || idx > o.MinIndex || st != first: // after a restore the old indexes mean nothing
 			return s.source.Meta(idx), nil
 		case limit > undoneWait && o.MinIndex <= replaced && o.MinIndex > max(idx, o.IndexFloor, 1):
 			// The client got its index before a restore, and was not waiting at that moment.
@@ -107,10 +108,16 @@ func (s *Reader) await(request context.Context, o berth.QueryOptions, pace *pace
 			timer.Reset(limit)
 		}
 		if err := ws.WatchCtx(ctx); err != nil {
-			if context.Cause(ctx) == errWaited { // the very value
-				return s.source.Meta(idx), nil
+			if over = context.Cause(ctx) == errWaited; !over { // the very value
+				return s.source.Meta(idx), request.Err()
 			}
-			return s.source.Meta(idx), request.Err()
+		}
+		if o.Consistency == berth.ConsistencyConsistent {
+			if err := s.source.Readable(true); err != nil {
+				return berth.QueryMeta{Index: 1}, err
+			}
+		} else if over {
+			return s.source.Meta(idx), nil
 		}
 	}
 }
