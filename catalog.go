@@ -227,6 +227,10 @@ type Change struct {
 	Host    string // an instance got or lost this complete DNS name
 	All     bool   // the whole catalog
 	ACL     bool   // tokens, roles, policies or the mode of access control
+
+	// ACLObject accompanies a change with ACL, once for each object: the ID of a policy or role, the AccessorID of a
+	// token, or "settings". It is in lower case.
+	ACLObject string
 }
 
 // Usage has the size of the catalog.
@@ -256,8 +260,8 @@ type QueryOptions struct {
 	Near        string // name of the node by whose distance to sort
 	Token       string // of the HTTP request, for stores other than berth's own
 
-	// Wake ends a wait when it is closed; the error is then ErrWoken.
-	Wake <-chan struct{}
+	// Wake and WakeToo end a wait when one is closed; the error is then ErrWoken.
+	Wake, WakeToo <-chan struct{}
 
 	// IndexFloor is what the caller raises lower indexes to, so a MinIndex up to it need not come from the result.
 	IndexFloor uint64

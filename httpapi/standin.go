@@ -7,6 +7,7 @@ import (
 	"berth"
 	"berth/httpapi/internal/web"
 	"berth/internal/readindex"
+	"berth/internal/signal"
 	"berth/internal/version"
 )
 
@@ -39,13 +40,14 @@ func (c *request) stoodIn() bool {
 		if c.Lease == nil || c.Lease.Mode != c.s.cfg.Store.ACLMode() || c.Authorize() != nil {
 			return false
 		}
-		switch v, err := c.row.handle(&c.Call); {
+		v, err := c.row.handle(&c.Call)
+		switch ended := c.Lease.Ended() || signal.Closed(c.Opts.Wake); {
 		case !errors.Is(err, web.ErrUnconfirmed):
 			c.Respond(v, err)
 			return true
-		case errors.Is(err, web.ErrWaited) && !c.Lease.Ended():
+		case errors.Is(err, web.ErrWaited) && !ended:
 			c.endWait()
-		case c.Opts.MinIndex == 0 || !c.Lease.Ended():
+		case c.Opts.MinIndex == 0 || !ended:
 			if c.Lease.Undone() {
 				c.endWait()
 			}

@@ -99,8 +99,7 @@ func open(cfg Config) (_ *Store, srv *server, _ error) {
 	})
 	s.resolver = rights
 	s.OnChange(func(changes []berth.Change) {
-		if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.ACL || c.All }) {
-			rights.Change()
+		if rights.Commit(changes) {
 			s.cluster.Changed.ACL.Fire()
 		}
 	})

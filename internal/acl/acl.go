@@ -76,6 +76,9 @@ type Rights struct {
 	Since    uint64 // index of the state from which on this agent knows these rights
 	Off      bool   // access control is off: everything is allowed
 	DryRun   bool   // missing rights are only noted, except those for ACL
+
+	// Ended is closed when the token may have other rights. nil: any change of access control may give it others.
+	Ended <-chan struct{}
 }
 
 // Off are the rights of every client while access control is off.
@@ -88,7 +91,7 @@ var Off = func() *Rights {
 // Same tells whether both decide alike for the same token. It may return false for rules that are equal but were compiled apart.
 func (r *Rights) Same(other *Rights) bool {
 	x := *other
-	x.Since = r.Since
+	x.Since, x.Ended = r.Since, r.Ended
 	return *r == x
 }
 

@@ -39,7 +39,7 @@ func (p Position) usable() bool { return p.Index > p.Replaced }
 type Replica interface {
 	CatalogIndex() uint64       // 0: it cannot stand in for the leader now
 	Advanced() <-chan struct{}  // closed when that changes
-	Disturbed() <-chan struct{} // closed when it becomes 0, or access control changes
+	Disturbed() <-chan struct{} // closed when it becomes 0
 }
 
 // Client gives leases. All methods may be called from any goroutine.

@@ -39,10 +39,10 @@ type Config struct {
 // Resolver turns tokens into rights. All methods may be called from any goroutine.
 type Resolver struct {
 	Config
-	changes atomic.Uint64 // how often access control has changed
-	changed signal.Broadcast
-	decided atomic.Pointer[decisions]
-	recent  [4096]atomic.Pointer[answer] // by the beginning of the hash; a newer token takes the place of an older one
+	standing standing
+	changed  signal.Broadcast
+	decided  atomic.Pointer[decisions]
+	recent   [4096]atomic.Pointer[answer] // by the beginning of the hash; a newer token takes the place of an older one
 
 	mu       sync.Mutex            // guards compiled
 	compiled map[string]*acl.Rules // by what they were made of
@@ -61,18 +61,39 @@ type answer struct {
 	changes uint64 // count at which the state was read
 	hash    [sha256.Size]byte
 	rights  *acl.Rights
+	objects []string // that rights were made of; nil: they depend on more
 	err     error
 	expires int64 // Unix nanoseconds; 0: never
 	expired bool  // at that look; the estimate of the leader's clock may go back
 }
 
-// New returns a Resolver. Call Change after each commit that changes access control.
+// New returns a Resolver. Call Commit or Change after each commit that changes access control.
 func New(c Config) *Resolver { return &Resolver{Config: c, compiled: map[string]*acl.Rules{}} }
 
 // Change makes all answers stale and wakes those who wait for changed rights. It does not wait.
 func (r *Resolver) Change() {
-	r.changes.Add(1)
+	r.standing.endAll()
 	r.changed.Fire()
+}
+
+// Commit is Change that ends only the rights which the changes concern. It reports whether any is about access control.
+func (r *Resolver) Commit(changes []berth.Change) bool {
+	var objects []string
+	for _, c := range changes {
+		if c.All {
+			r.Change()
+			return true
+		}
+		if c.ACLObject != "" {
+			objects = append(objects, c.ACLObject)
+		}
+	}
+	if objects == nil {
+		return false
+	}
+	r.standing.end(objects)
+	r.changed.Fire()
+	return true
 }
 
 // Changed returns a channel that is closed at the next change.
@@ -82,7 +103,7 @@ func (r *Resolver) Changed() <-chan struct{} { return r.changed.Wait() }
 func (r *Resolver) Mode() string { return r.decisions().mode }
 
 func (r *Resolver) decisions() *decisions {
-	n := r.changes.Load() // before the state is read: a change meanwhile makes this stale
+	n := r.standing.changes.Load() // before the state is read: a change meanwhile makes this stale
 	if d := r.decided.Load(); d != nil && d.changes == n && (d.settled || d.mode == r.Config.Mode()) {
 		return d
 	}
@@ -191,7 +212,10 @@ func (r *Resolver) lookUp(ctx context.Context, hash [sha256.Size]byte) (*acl.Rig
 	// After a restore the old rights may be of an index that is undone, and would hide the results' own indexes.
 	if old := slot.Load(); old != nil && old.hash == hash && old.rights != nil && a.rights != nil &&
 		old.rights.Same(a.rights) && old.rights.Since <= a.rights.Since {
-		a.rights = old.rights // who keeps something for these rights finds it again
+		a.rights.Since = old.rights.Since
+	}
+	if a.objects != nil {
+		a.rights = r.standing.keep(a)
 	}
 	slot.Store(a)
 	return a.rights, a.err
@@ -214,6 +238,9 @@ func (r *Resolver) fromState(hash [sha256.Size]byte) *answer {
 		var rules *acl.Rules
 		if rules, a.err = r.rulesOf(now, t, d.mode); a.err == nil {
 			a.rights = &acl.Rights{Rules: rules, Accessor: t.AccessorID, Since: now.ACLIndex(), DryRun: d.mode == berth.ACLDryRun}
+			if d.settled {
+				a.objects = now.ACLObjectsOf(t)
+			}
 		}
 	}
 	return a

@@ -12,6 +12,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/signal"
 	"berth/internal/testkit/testutil"
 	"berth/store/access"
 	"berth/store/state"
@@ -34,7 +35,7 @@ func newAgent(t testing.TB, mode string) *agent {
 		State: func() *state.Store { return a.s }, Datacenter: "dc1", Mode: func() string { return mode },
 		Ask: func(context.Context, string) (uint64, error) { a.asked.Add(1); return 0, nil },
 	})
-	a.s = state.New(func(state.Commit) { a.Change() })
+	a.s = state.New(func(c state.Commit) { a.Commit(c.Changes) })
 	a.index++
 	tx := a.s.Begin()
 	tx.ACLSet(a.index, mode, "")
@@ -218,5 +219,42 @@ func TestRights_KnownTokensAllocateNothing(t *testing.T) {
 	secret := id(4, 1)
 	if n := testing.AllocsPerRun(100, func() { _, _ = a.Rights(context.Background(), secret) }); n > 0 {
 		t.Errorf("%v allocations", n)
+	}
+}
+
+// A role keeps its link to a deleted policy, and another datacenter's copy can bring that back.
+func TestRights_EndWhenALinkedPolicyReturns(t *testing.T) {
+	a := newAgent(t, berth.ACLDeny)
+	const rules = `operator = "read"`
+	p := a.policy(1, rules)
+	a.write(berth.ACLOp{Role: &berth.ACLRole{ID: id(2, 1), Name: "r", Grants: berth.ACLGrants{Policies: []berth.ACLLink{p}}}})
+	a.token(1, berth.ACLGrants{}, berth.ACLLink{Name: "r"})
+	a.write(berth.ACLOp{Verb: berth.ACLDelete, Policy: &berth.ACLPolicy{ID: p.ID}})
+	without := a.rights(id(4, 1))
+	a.policy(1, rules)
+	testutil.Equal(t, signal.Closed(without.Ended), true)
+	testutil.Equal(t, a.rights(id(4, 1)).Allows(acl.Operator, acl.Read, ""), true)
+}
+
+func TestRights_EndWithTheMode(t *testing.T) {
+	a := newAgent(t, berth.ACLAllow)
+	allowed := a.rights("")
+	tx := a.s.Begin()
+	tx.ACLSet(a.index+1, berth.ACLDeny, "")
+	tx.Commit(a.index + 1)
+	testutil.Equal(t, signal.Closed(allowed.Ended), true)
+	testutil.Equal(t, a.rights("").Allows(acl.Key, acl.Read, "k"), false)
+}
+
+// The index of responses is at least Since, so a later one would end the token's next blocking query.
+func TestRights_KeepTheirIndexAmongManyTokens(t *testing.T) {
+	a := newAgent(t, berth.ACLDeny)
+	var since []uint64
+	for i := range 1500 {
+		a.token(i, berth.ACLGrants{Services: []berth.ACLService{{ServiceName: fmt.Sprint("web-", i)}}})
+		since = append(since, a.rights(id(4, i)).Since)
+	}
+	for i, want := range since {
+		testutil.Equal(t, a.rights(id(4, i)).Since, want)
 	}
 }

@@ -5,7 +5,6 @@ package replica
 
 import (
 	"log/slog"
-	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -51,12 +50,7 @@ func Open(file string, onChange func([]berth.Change), log *slog.Logger) *Replica
 	return r
 }
 
-func (r *Replica) committed(c state.Commit) {
-	r.onChange(c.Changes)
-	if slices.Contains(c.Changes, berth.Change{ACL: true}) {
-		r.standing.disturbed.Fire()
-	}
-}
+func (r *Replica) committed(c state.Commit) { r.onChange(c.Changes) }
 
 func (r *Replica) version() *version { return &version{r.State().Read(), r.entryHash} }
 

@@ -20,7 +20,7 @@ func (r *Replica) CatalogIndex() uint64 { return r.standing.index.Load() }
 // Advanced returns a channel that is closed when CatalogIndex changes.
 func (r *Replica) Advanced() <-chan struct{} { return r.standing.advanced.Wait() }
 
-// Disturbed returns a channel that is closed when CatalogIndex becomes 0, or access control changes.
+// Disturbed returns a channel that is closed when CatalogIndex becomes 0.
 func (r *Replica) Disturbed() <-chan struct{} { return r.standing.disturbed.Wait() }
 
 func (s *standing) set(index uint64) {

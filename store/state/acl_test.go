@@ -129,7 +129,7 @@ func TestTx_ACL_Links(t *testing.T) {
 	idx, got = b.read().ACLToken(nil, made.AccessorID, 0)
 	testutil.Equal(t, [2]int{len(got.Grants.Policies), len(got.Roles)}, [2]int{1, 0})
 	testutil.Equal(t, idx, b.index)
-	testutil.Equal(t, b.lastCommit().Changes, []berth.Change{{ACL: true}})
+	testutil.Equal(t, b.lastCommit().Changes, []berth.Change{{ACL: true}, {ACLObject: aclID(2, 1)}})
 
 	got = b.mustACL(berth.ACLUpdate, berth.ACLToken{AccessorID: made.AccessorID}).Token // replaced whole, except what never changes
 	if got.Description != "" || len(got.Grants.Policies) > 0 || got.SecretID != made.SecretID || got.CreateIndex != made.CreateIndex || got.ModifyIndex != b.index {

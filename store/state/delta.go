@@ -27,6 +27,23 @@ func (d *Delta) forACL() bool {
 	return d.Policy != nil || d.Role != nil || d.Token != nil || d.ACLSettings != nil
 }
 
+// aclObject is berth.Change.ACLObject for a row of access control, and "" for others.
+func (d *Delta) aclObject() string {
+	switch {
+	case d.Policy != nil:
+		return fold(d.Policy.ID)
+	case d.Role != nil:
+		return fold(d.Role.ID)
+	case d.Token != nil:
+		return fold(d.Token.AccessorID)
+	case d.ACLSettings != nil:
+		return settingsObject
+	}
+	return ""
+}
+
+const settingsObject = "settings"
+
 // Key is the same for all deltas of one row, of which only the last one counts.
 func (d *Delta) Key() string {
 	switch {

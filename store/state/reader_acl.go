@@ -148,6 +148,25 @@ func (r *Reader) TokenByHash(hash string) *berth.ACLToken {
 	return nil
 }
 
+// ACLObjectsOf returns the objects that decide what a token may do, as berth.Change names them. Those that it links
+// count also while they do not exist.
+func (r *Reader) ACLObjectsOf(t *berth.ACLToken) []string {
+	objects := []string{settingsObject, fold(t.AccessorID)}
+	add := func(links []berth.ACLLink) {
+		for _, l := range links {
+			objects = append(objects, fold(l.ID))
+		}
+	}
+	add(t.Grants.Policies)
+	add(t.Roles)
+	for _, l := range t.Roles {
+		if role := get[berth.ACLRole](r.db, nil, tableACLRoles, aclKey(l.ID)); role != nil {
+			add(role.Grants.Policies)
+		}
+	}
+	return objects
+}
+
 // ExpiredTokens returns the tokens whose time is over at now, and when the next one's is; 0: never.
 func (r *Reader) ExpiredTokens(now int64) (accessors []string, next int64) {
 	for t := range each[berth.ACLToken](r.db, nil, tableACLTokens, nil) {

@@ -163,6 +163,8 @@ func (t *Tx) complete() {
 			t.change(berth.Change{Node: fold(d.Node.Name)})
 		case d.Check != nil && d.Check.CheckID == berth.NodeHealthCheckID:
 			t.change(berth.Change{Node: fold(d.Check.Node)})
+		case d.forACL():
+			t.change(berth.Change{ACLObject: d.aclObject()})
 		}
 	}
 	for _, host := range t.s.names.update(t.replaced) {

@@ -66,11 +66,20 @@ func (c *Call) MayUse() error {
 }
 
 // ResolveToken finds out what the client may do. A read that waits ends when that may have changed.
-func (c *Call) ResolveToken() (err error) {
-	who := c.shared.cfg.Store
-	if c.Opts.MinIndex > 0 {
-		c.Opts.Wake = who.RightsChanged()
+func (c *Call) ResolveToken() error {
+	if c.Opts.MinIndex == 0 {
+		return c.findRights()
 	}
+	c.Opts.Wake = c.shared.cfg.Store.RightsChanged()
+	err := c.findRights()
+	if err == nil && c.Rights.Ended != nil {
+		c.Opts.Wake = c.Rights.Ended
+	}
+	return err
+}
+
+func (c *Call) findRights() (err error) {
+	who := c.shared.cfg.Store
 	if agent := c.RequestHeader(HeaderAs); agent != "" && !c.Local && c.Secret == "" {
 		c.Rights = who.AgentRights(agent)
 		return nil

@@ -138,7 +138,7 @@ func WaitFor(ctx context.Context, limit time.Duration, watch func() <-chan struc
 // readLeased is Read under a lease. The response has the headers that the leader would set.
 func readLeased[T any](c *Call, f reader[T]) (T, error) {
 	q := c.WaitOptions()
-	q.Consistency, q.Wake, q.Replaced = berth.ConsistencyDefault, c.Lease.Disturbed, &c.Lease.Replaced
+	q.Consistency, q.WakeToo, q.Replaced = berth.ConsistencyDefault, c.Lease.Disturbed, &c.Lease.Replaced
 	v, meta, err := f.since(c.Ctx, q, c.Lease.Since)
 	// The lease is from before the wait. It cannot tell that nothing has changed since, nor that news is the latest.
 	consistent := c.Opts.Consistency == berth.ConsistencyConsistent

@@ -92,10 +92,14 @@ func (s *Reader) await(request context.Context, o berth.QueryOptions, pace *pace
 			return s.source.Meta(o.MinIndex), err
 		}
 		ws.Add(st.AbandonCh())
-		if o.Wake != nil {
-			ws.Add(o.Wake)
+		woken := false
+		for _, wake := range [...]<-chan struct{}{o.Wake, o.WakeToo} {
+			if wake != nil {
+				ws.Add(wake)
+				woken = woken || signal.Closed(wake)
+			}
 		}
-		switch woken := signal.Closed(o.Wake); {
+		switch {
 		case woken && s.source.State() != first:
 			return s.source.Meta(idx), berth.ErrReplaced
 		case woken:
