@@ -269,9 +269,7 @@ type QueryOptions struct {
 	// Replaced is the highest index that a restore has undone at the leader; nil: this agent's own state says.
 	Replaced *uint64
 
-	// Instances makes a waiting list of services end at every change of an instance or node, not only at
-	// changes of names and tags. Set it when the caller selects services by their instances. NodeMeta
-	// has the same effect.
+	// Deprecated: Instances has no effect. A waiting list of services ends at every change of an instance or node.
 	Instances bool
 
 	// Live reads what the agent's DNS has, which includes what hosts have told it without a leader. The read does not

@@ -81,6 +81,21 @@ Point a Consul client at port 8500: berth serves the HTTP API of Consul 1.21, wh
 See also the [differences](../httpapi/DESIGN.md#differences-from-consul), the [limits](limits.md) and the
 [tested clients](migration-consul.md). A client agent [serves most catalog reads itself](clusters.md#reads-at-a-client-agent).
 
+## Blocking queries
+
+A query ends when its result changes. As in Consul, it may also end with the same body and a higher index.
+
+- ` + "`/v1/catalog/services`" + ` ends at any change of an instance or a node, such as a new port or address, but not of a check.
+- ` + "`wait`" + ` counts from the request's arrival, whichever servers it then visits. It takes longer only as any read does:
+  up to 6 s to notice a silent server, and without a leader up to ` + "`performance.rpc_hold_timeout`" + `.
+- ` + "`?consistent`" + ` and ` + "`max_stale`" + ` hold at the time of the response. An agent that is cut off meanwhile returns 500.
+- A client agent reports ` + "`X-Consul-KnownLeader: false`" + ` once its replica is more than 2 s old.
+- A change of a token, role or policy ends only the queries of the tokens that it affects, and reads below ` + "`/v1/acl/`" + `.
+
+Unlike Consul's, these queries stay blocked while their result is the same: ` + "`/v1/operator/usage`" + `, an empty key prefix, and
+` + "`/v1/health/state/critical`" + `. These end more often: ` + "`/v1/catalog/service/`" + ` and ` + "`/v1/catalog/node/`" + ` at changes of their
+checks, ` + "`/v1/health/checks/`" + ` at changes of its instances, and ACL reads at any change of access control.
+
 ## Additions
 
 - ` + "`/v1/agent/explain`" + ` shows what is registered for each container, and why. ` + "`container=`" + ` selects a name or ID, and

@@ -33,7 +33,7 @@ func TestStore_BlockingRead_Selected(t *testing.T) {
 			want int // afterwards
 		}{
 			"services by node":     {berth.QueryOptions{NodeMeta: rack1}, services, 0},
-			"services by instance": {berth.QueryOptions{Instances: true}, services, 2},
+			"services by instance": {berth.QueryOptions{}, services, 2},
 			"checks by state": {berth.QueryOptions{NodeMeta: rack1}, func(s *testcluster.Node, q berth.QueryOptions) (int, berth.QueryMeta, error) {
 				out, m, err := s.StateChecks(t.Context(), "any", q)
 				return len(out), m, err

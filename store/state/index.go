@@ -21,7 +21,7 @@ type globals struct {
 	ACL         uint64 // policies, roles, tokens and settings
 	ACLUses     uint64
 
-	ServiceNames uint64 // the set of service names and their tags
+	ServiceNames uint64 // service names and tags; releases up to 0.3.0 report it, and it is in the digest
 	Usage        uint64 // the counts below
 
 	// The index of services and nodes that do not exist: it grows when any service loses its last
@@ -73,9 +73,8 @@ func (g *globals) members() []member {
 type signal struct{}
 
 const (
-	signalServiceNames = "service-names"
-	signalUsage        = "usage"
-	signalACL          = "acl"
+	signalUsage = "usage"
+	signalACL   = "acl"
 )
 
 // serviceRow stands for a service name that has instances. It is replaced exactly when the answer to a

@@ -150,18 +150,16 @@ func (r *Reader) NodeNamed(name string) *berth.NodeServices {
 	return ns
 }
 
-// Services returns the names of all services, in their upper and lower case, with the tags of their instances. Only
-// changes of names and tags raise the index.
+// Services returns the names of all services, in their upper and lower case, with the tags of their instances. The
+// index is that of AnyInstance: proxies take it as the signal to read addresses and ports again.
 func (r *Reader) Services(ws memdb.WatchSet) (uint64, map[string][]string) {
-	g := r.globals(nil)
-	names := make(map[string][]string, g.ServiceCount)
-	get[signal](r.db, ws, tableSignals, joinKey(signalServiceNames))
+	names := make(map[string][]string, r.globals(nil).ServiceCount)
 	for row := range each[serviceRow](r.db, nil, tableServiceIndex, nil) {
 		for _, nt := range row.namesAndTags(r) {
 			names[nt.name] = nt.tags
 		}
 	}
-	return g.ServiceNames, names
+	return r.AnyInstance(ws), names
 }
 
 // AnyNode is the index of all nodes without what is on them, for results that are filtered by properties of nodes.
@@ -170,7 +168,7 @@ func (r *Reader) AnyNode(ws memdb.WatchSet) uint64 {
 	return r.globals(nil).Nodes
 }
 
-// AnyInstance is the index of all instances and nodes, for results that are filtered by their properties.
+// AnyInstance is the index of all instances and nodes, without their checks.
 func (r *Reader) AnyInstance(ws memdb.WatchSet) uint64 {
 	each[berth.ServiceInstance](r.db, ws, tableServices, nil)
 	return max(r.globals(nil).Services, r.AnyNode(ws))

@@ -150,9 +150,6 @@ func (t *Tx) complete() {
 	if t.gDirty {
 		g := t.g
 		t.insert(tableGlobals, globalsKey(), &g)
-		if g.ServiceNames != t.was.ServiceNames {
-			t.insert(tableSignals, joinKey(signalServiceNames), &signal{})
-		}
 		if g.Usage != t.was.Usage {
 			t.insert(tableSignals, joinKey(signalUsage), &signal{})
 		}

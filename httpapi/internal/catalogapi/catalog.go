@@ -2,7 +2,6 @@ package catalogapi
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -190,10 +189,7 @@ func (h *Handlers) Services(c *web.Call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	services, err := web.Read(c, func(ctx context.Context, q berth.QueryOptions) (map[string][]string, berth.QueryMeta, error) {
-		q.Instances = filter != nil
-		return h.cfg.Store.Services(ctx, q)
-	})
+	services, err := web.Read(c, h.cfg.Store.Services)
 	if err != nil {
 		return nil, err
 	}

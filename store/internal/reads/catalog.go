@@ -67,9 +67,6 @@ func (s *Reader) History(ctx context.Context, f berth.HistoryFilter, o berth.Que
 func (s *Reader) Services(ctx context.Context, o berth.QueryOptions) (map[string][]string, berth.QueryMeta, error) {
 	return read(ctx, s, o, func(ws memdb.WatchSet, r *state.Reader) (idx uint64, out map[string][]string) {
 		idx, out = r.Services(ws)
-		if o.Instances || len(o.NodeMeta) > 0 {
-			idx = max(idx, r.AnyInstance(ws))
-		}
 		if len(o.NodeMeta) > 0 {
 			out = servicesOn(r, out, o.NodeMeta)
 		}
