@@ -227,6 +227,10 @@ type Change struct {
 	Host    string // an instance got or lost this complete DNS name
 	All     bool   // the whole catalog
 	ACL     bool   // tokens, roles, policies or the mode of access control
+
+	// ACLObject accompanies a change with ACL, once for each object: the ID of a policy or role, the AccessorID of a
+	// token, or "settings". It is in lower case.
+	ACLObject string
 }
 
 // Usage has the size of the catalog.
@@ -256,8 +260,8 @@ type QueryOptions struct {
 	Near        string // name of the node by whose distance to sort
 	Token       string // of the HTTP request, for stores other than berth's own
 
-	// Wake ends a wait when it is closed; the error is then ErrWoken.
-	Wake <-chan struct{}
+	// Wake and WakeToo end a wait when one is closed; the error is then ErrWoken.
+	Wake, WakeToo <-chan struct{}
 
 	// IndexFloor is what the caller raises lower indexes to, so a MinIndex up to it need not come from the result.
 	IndexFloor uint64
@@ -265,9 +269,7 @@ type QueryOptions struct {
 	// Replaced is the highest index that a restore has undone at the leader; nil: this agent's own state says.
 	Replaced *uint64
 
-	// Instances makes a waiting list of services end at every change of an instance or node, not only at
-	// changes of names and tags. Set it when the caller selects services by their instances. NodeMeta
-	// has the same effect.
+	// Deprecated: Instances has no effect. A waiting list of services ends at every change of an instance or node.
 	Instances bool
 
 	// Live reads what the agent's DNS has, which includes what hosts have told it without a leader. The read does not
@@ -296,4 +298,5 @@ type Route struct {
 	Stale      bool          // on any replica, also that of this agent
 	MaxStale   time.Duration // with Stale: longest time since the replica heard from the leader; 0 is no limit
 	Servers    bool          // with Stale: on a server, because client agents have only nodes, services and checks
+	Began      time.Time     // of a blocking query, so that its wait does not start anew at another agent; else zero
 }

@@ -150,9 +150,6 @@ func (t *Tx) complete() {
 	if t.gDirty {
 		g := t.g
 		t.insert(tableGlobals, globalsKey(), &g)
-		if g.ServiceNames != t.was.ServiceNames {
-			t.insert(tableSignals, joinKey(signalServiceNames), &signal{})
-		}
 		if g.Usage != t.was.Usage {
 			t.insert(tableSignals, joinKey(signalUsage), &signal{})
 		}
@@ -163,6 +160,8 @@ func (t *Tx) complete() {
 			t.change(berth.Change{Node: fold(d.Node.Name)})
 		case d.Check != nil && d.Check.CheckID == berth.NodeHealthCheckID:
 			t.change(berth.Change{Node: fold(d.Check.Node)})
+		case d.forACL():
+			t.change(berth.Change{ACLObject: d.aclObject()})
 		}
 	}
 	for _, host := range t.s.names.update(t.replaced) {
