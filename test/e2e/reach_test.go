@@ -198,7 +198,7 @@ func (h labelEngine) widestNetwork(t *testing.T) {
 	h.docker(t, "start both")
 	h.other().wantArrival(t, h.firstAddress(t, "127.0.0.1", "both"), "both")
 	h.wantInstances(t, "127.0.0.1", "both", "10.77.0.9:8080 passing") // checked through the bridge
-	for _, host := range []labelHost{h.labelHost, h.other()} { // each gets an address that it reaches
+	for _, host := range []labelHost{h.labelHost, h.other()} {        // each gets an address that it reaches
 		out, err := host.exec(berthBin(t), "resolve", "-dns-addr", "10.77.0.1:53", "both.service.consul")
 		testutil.NoError(t, err)
 		words := strings.Fields(out)

@@ -355,14 +355,12 @@ func (l *catalogLook) judgeContainer(c localContainer, r berth.ContainerReport) 
 
 // notRegistered is the gist of what `berth explain` says of a container that lacks an instance.
 func notRegistered(r berth.ContainerReport) string {
-	if labels := slices.Concat(r.Misspelt, r.Unusable); len(labels) > 0 && (len(r.Misspelt) > 0 || r.OnPurpose) {
-		return "not registered: " + labels[0]
-	}
 	advice, detail := r.Advice, r.Detail
 	if advice.Title == "" && len(r.Ports) > 0 {
 		advice, detail = r.Ports[0].Advice, r.Ports[0].Detail
 	}
-	return strings.TrimSpace("not registered: " + cmp.Or(detail, advice.Title, "no instance") + ". " + advice.Remedy)
+	gist := []string{"not registered:", cmp.Or(detail, advice.Title, "no instance") + ".", advice.Remedy}
+	return strings.TrimSpace(strings.Join(slices.Concat(gist, r.Misspelt, r.Unusable), " "))
 }
 
 // claimants returns the containers of all hosts that the name means, or that ask for a service of this name.
