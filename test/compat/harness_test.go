@@ -46,9 +46,10 @@ func (p *process) signal(sig syscall.Signal) { p.Stop(sig) }
 type agent struct {
 	*process
 	*api.Client
-	node, ip               string
-	http, serfLAN, serfWAN int
-	secret                 string // token of the agent's own clients; "" without access control
+	node, ip         string
+	http, dns        int
+	serfLAN, serfWAN int
+	secret           string // token of the agent's own clients; "" without access control
 }
 
 // startAgent runs `berth agent` as node on ip with free ports and waits until it has a leader.
@@ -60,6 +61,14 @@ func startAgent(t testing.TB, node, ip string, args ...string) *agent {
 // startAgentAs is startAgent for an agent that answers only who has a token. Without an argument about Docker it sees no containers.
 func startAgentAs(t testing.TB, secret, node, ip string, args ...string) *agent {
 	t.Helper()
+	a := launchAgent(t, secret, node, ip, args...)
+	a.awaitCluster()
+	return a
+}
+
+// launchAgent is startAgentAs without the wait, for servers that need each other to elect a leader.
+func launchAgent(t testing.TB, secret, node, ip string, args ...string) *agent {
+	t.Helper()
 	p, ports := testagent.New(t, berthBin(t), "agent", "-node", node, "-bind", ip, "-client", ip)
 	p.Args = append(p.Args, args...)
 	if slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-docker-") }) {
@@ -67,23 +76,27 @@ func startAgentAs(t testing.TB, secret, node, ip string, args ...string) *agent 
 	}
 	p.Start()
 	a := &agent{process: &process{p}, node: node, ip: ip, secret: secret}
-	a.http, a.serfLAN, a.serfWAN = ports.HTTP, ports.LAN, ports.WAN
+	a.http, a.dns, a.serfLAN, a.serfWAN = ports.HTTP, ports.DNS, ports.LAN, ports.WAN
 	a.Client = a.client(t)
-	p.Await(func() error {
+	return a
+}
+
+func (a *agent) awaitCluster() {
+	a.T.Helper()
+	a.Await(func() error {
 		leader, err := a.Status().Leader()
 		if err == nil && leader == "" {
 			err = errors.New("no leader")
 		}
 		return err
 	})
-	p.Await(func() error { // sessions need it
-		checks, _, err := a.Health().Node(node, nil)
+	a.Await(func() error { // sessions need it
+		checks, _, err := a.Health().Node(a.node, nil)
 		if err == nil && len(checks) == 0 {
 			err = errors.New("the node is not in the catalog")
 		}
 		return err
 	})
-	return a
 }
 
 // addr is where the HTTP API is.

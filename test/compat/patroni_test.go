@@ -24,15 +24,13 @@ type pgNode struct {
 }
 
 const patroniConfig = `
-scope: compat
+scope: pg
 name: %[1]s
 restapi: {listen: "%[2]s:%[3]d", connect_address: "%[2]s:%[3]d"}
-consul: {host: "%[4]s", register_service: true, token: "%[8]s"}
+consul: {host: "%[4]s", register_service: true, service_check_interval: 1s, token: "%[8]s"}
 bootstrap:
   dcs:
-    ttl: 20
-    loop_wait: 2
-    retry_timeout: 3
+    loop_wait: 2 # ttl and retry_timeout, which decide on a demotion, have their defaults
     postgresql: {use_pg_rewind: false, parameters: {max_connections: 20, shared_buffers: 8MB, fsync: "off"}}
   initdb: [encoding: UTF8, no-sync, {auth-host: trust}, {auth-local: trust}]
 postgresql:
@@ -116,18 +114,14 @@ func leaderOf(nodes []*pgNode) (*pgNode, error) {
 	return leader, nil
 }
 
-// Patroni elects a PostgreSQL leader by sessions and keys in berth, and another one when the
-// first is killed.
-func TestPatroni(t *testing.T) {
-	t.Parallel()
-	a := server(t)
-	nodes := []*pgNode{startPatroni(t, a, 1, ""), startPatroni(t, a, 2, "")}
-	var leader *pgNode
+// awaitReplication waits until one of two nodes leads, and the other has a row of its table "kept".
+func awaitReplication(t *testing.T, nodes []*pgNode) (leader, other *pgNode) {
+	t.Helper()
 	eventually(t, 90*time.Second, func() (err error) {
 		leader, err = leaderOf(nodes)
 		return err
 	})
-	other := nodes[0]
+	other = nodes[0]
 	if other == leader {
 		other = nodes[1]
 	}
@@ -140,9 +134,18 @@ func TestPatroni(t *testing.T) {
 		}
 		return err
 	})
+	return leader, other
+}
+
+// Patroni elects a PostgreSQL leader by sessions and keys in berth, and another one when the
+// first is killed.
+func TestPatroni(t *testing.T) {
+	t.Parallel()
+	a := server(t)
+	leader, other := awaitReplication(t, []*pgNode{startPatroni(t, a, 1, ""), startPatroni(t, a, 2, "")})
 	wantTagged(t, a, "master", leader)
 	wantTagged(t, a, "replica", other)
-	if p := must(a.KV().Get("service/compat/leader", nil))(t); p == nil || string(p.Value) != leader.name || p.Session == "" {
+	if p := must(a.KV().Get("service/pg/leader", nil))(t); p == nil || string(p.Value) != leader.name || p.Session == "" {
 		t.Fatalf("the leader's key: %+v", p)
 	}
 	t.Logf("patroni: %s leads, %s follows; killing %s", leader.name, other.name, leader.name)
@@ -174,7 +177,7 @@ func TestPatroni_Rights(t *testing.T) {
 	wantTagged(t, a, "master", leader)
 	i := 1
 	for what, rules := range lessThan(rightsOfPatroni) {
-		if what == `with only service "compat" { policy = "read" }` {
+		if what == `with only service "pg" { policy = "read" }` {
 			continue // takes as long as without the rule, and shows the same
 		}
 		i++
@@ -183,7 +186,7 @@ func TestPatroni_Rights(t *testing.T) {
 			switch log := n.Log.String(); {
 			case strings.Contains(log, "Permission denied: token with AccessorID"):
 				return nil
-			case strings.Contains(what, "service \"compat\"") && strings.Count(log, "Register service compat") > 1:
+			case strings.Contains(what, "service \"pg\"") && strings.Count(log, "Register service pg") > 1:
 				return nil // tried again, because the first time had no effect
 			}
 			return fmt.Errorf("Patroni %s does not say what it lacks", what)
@@ -198,7 +201,7 @@ func TestPatroni_Rights(t *testing.T) {
 func wantTagged(t *testing.T, a *agent, tag string, n *pgNode) {
 	t.Helper()
 	eventually(t, 30*time.Second, func() error {
-		entries, _, err := a.Health().Service("compat", tag, true, nil)
+		entries, _, err := a.Health().Service("pg", tag, true, nil)
 		if err == nil && (len(entries) != 1 || entries[0].Service.Port != n.port) {
 			err = fmt.Errorf("%d healthy instances with tag %s", len(entries), tag)
 		}

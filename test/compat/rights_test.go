@@ -40,11 +40,11 @@ key_prefix "conf/" { policy = "read" }
 node_prefix "" { policy = "read" }
 service_prefix "" { policy = "read" }`
 
-	// Patroni for the cluster (scope) compat. The last rule is for register_service.
+	// Patroni for the cluster (scope) pg. The last rule is for register_service.
 	rightsOfPatroni = `
-key_prefix "service/compat/" { policy = "write" }
+key_prefix "service/pg/" { policy = "write" }
 session_prefix "" { policy = "write" }
-service "compat" { policy = "write" }`
+service "pg" { policy = "write" }`
 
 	// Vault with storage and service_registration "consul". With its own address configured, Vault does not need the first rule.
 	rightsOfVault = `
