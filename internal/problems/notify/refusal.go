@@ -29,7 +29,7 @@ func newRefusal(c *Config, resp *http.Response) *refusal {
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, 16<<10)) // the status alone is an error too
 	words := strings.Fields(redact.Response(string(body), c.Webhook, c.Headers))
 	reason := plain.Line(fmt.Sprintf("%.200s", strings.Join(words, " ")))
-	return &refusal{resp.StatusCode, reason, retryAfter(resp.Header)}
+	return &refusal{resp.StatusCode, reason, pause(resp)}
 }
 
 func (r *refusal) Error() string {
@@ -52,8 +52,23 @@ func (r *refusal) concernsReceiver() bool {
 	return r.retryAfter > 0
 }
 
-// retryAfter reads seconds or a date (RFC 9110, section 10.2.3). A date counts from the receiver's own clock.
-func retryAfter(header http.Header) time.Duration {
+// pause returns the shortest time that a response names, or 0. Discord's Retry-After, like retry_after in its body, has
+// seconds or milliseconds, depending on the API version in the URL. Its X-RateLimit-Reset-After always has seconds.
+func pause(resp *http.Response) time.Duration {
+	seconds := retryAfter(resp.Header)
+	if resp.StatusCode == http.StatusTooManyRequests { // other responses have these headers too
+		switch reset, err := strconv.ParseFloat(resp.Header.Get("X-RateLimit-Reset-After"), 64); {
+		case err == nil && reset >= 0 && (reset < seconds || seconds == 0):
+			seconds = reset
+		case resp.Header.Get("X-RateLimit-Global") != "": // nothing tells the unit
+			seconds = 0
+		}
+	}
+	return time.Duration(min(seconds, maxRetryAfter.Seconds()) * float64(time.Second))
+}
+
+// retryAfter reads seconds or a date (RFC 9110, section 10.2.3), or returns 0. A date counts from the receiver's own clock.
+func retryAfter(header http.Header) float64 {
 	value := header.Get("Retry-After")
 	seconds, _ := strconv.ParseFloat(value, 64)
 	if at, err := http.ParseTime(value); err == nil {
@@ -64,7 +79,7 @@ func retryAfter(header http.Header) time.Duration {
 		seconds = at.Sub(now).Seconds()
 	}
 	if seconds > 0 {
-		return time.Duration(min(seconds, maxRetryAfter.Seconds()) * float64(time.Second))
+		return seconds
 	}
 	return 0
 }
@@ -86,11 +101,7 @@ func (t *throttle) note(c *Config, err error) {
 	if !t.isFor(c) {
 		*t = throttle{receiver: *c, retry: newRetry()}
 	}
-	wait := r.retryAfter
-	if wait == 0 {
-		wait = t.retry.Next()
-	}
-	t.until = time.Now().Add(wait)
+	t.until = time.Now().Add(max(r.retryAfter, t.retry.Next())) // a receiver that refuses again has named too little
 }
 
 func (t *throttle) pauses(c *Config) bool { return t.isFor(c) && time.Now().Before(t.until) }

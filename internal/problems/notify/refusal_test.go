@@ -73,6 +73,48 @@ func TestNotifier_RetryAfterPausesTheWholeReceiver(t *testing.T) {
 	}
 }
 
+// Without a version in its URL, Discord has milliseconds in Retry-After and in the body.
+func TestNotifier_DiscordsMillisecondsAreNoSeconds(t *testing.T) {
+	for name, c := range map[string]struct {
+		header  http.Header
+		seconds int
+	}{
+		"no version":      {http.Header{"Retry-After": {"1800"}, "X-Ratelimit-Reset-After": {"1.8"}}, 2},
+		"no time left":    {http.Header{"Retry-After": {"400"}, "X-Ratelimit-Reset-After": {"0"}}, 2},
+		"global limit":    {http.Header{"Retry-After": {"1800"}, "X-Ratelimit-Global": {"true"}}, 2},
+		"a point in time": {http.Header{"Retry-After": {"5"}, "X-Ratelimit-Reset-After": {"1800000000"}}, 5},
+		"no number":       {http.Header{"Retry-After": {"5"}, "X-Ratelimit-Reset-After": {"NaN"}}, 5},
+		"no Retry-After":  {http.Header{"X-Ratelimit-Reset-After": {"29.5"}}, 30},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(d *datacenter) {
+				w := &webhook{status: 429, header: c.header, body: `{"retry_after": 1800}`}
+				list := d.storm(w)
+				w.status = http.StatusOK
+				d.hold(c.seconds-2, "", list...)
+				testutil.Equal(d.t, w.requests, 1)
+				d.hold(2, "", list...)
+				testutil.Equal(d.t, w.requests, 1+len(list))
+			})
+		})
+	}
+}
+
+// Discord sends the header with every response, and has further limits that it does not cover.
+func TestNotifier_ResetAfterIsOnlyALowerBoundOf429(t *testing.T) {
+	header := http.Header{"X-Ratelimit-Reset-After": {"0.5"}}
+	(&webhook{status: 400, header: header}).install(t)
+	err := Send(t.Context(), &Config{Webhook: "http://receiver.invalid"}, hostile)
+	testutil.Equal(t, fmt.Sprint(err), "the webhook responds with status 400")
+	simulate(t, func(d *datacenter) {
+		w := &webhook{status: 429, header: header}
+		d.hold(120, "", d.storm(w)...)
+		if w.requests < 4 || w.requests > 15 {
+			d.t.Errorf("%d requests in two minutes", w.requests)
+		}
+	})
+}
+
 func TestNotifier_ABusyReceiverThatNamesNoTimeGetsOneBackoff(t *testing.T) {
 	for after, status := range map[string]int{"": 429, "0": 429, "-5": 429, "NaN": 429, "soon": 503} {
 		simulate(t, func(d *datacenter) {
