@@ -56,7 +56,7 @@ func (c *registratorCommand) Run(e *cli.Env, args []string) int {
 	if err == nil && c.sources.Dev {
 		err = fmt.Errorf("-dev runs an agent, and %s names one that runs already: leave one of them out", address)
 	}
-	api := client.New(new(client.Flags), func(names ...string) string {
+	api := e.NewClient(new(client.Flags), func(names ...string) string {
 		if target != "" && slices.Contains(names, "CONSUL_HTTP_ADDR") {
 			return target
 		}

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"golang.org/x/sys/unix"
+
 	"berth/internal/testkit/testutil"
 )
 
@@ -21,6 +23,35 @@ func onTerminal(t *testing.T, line string, environ ...string) string {
 	}()
 	out, _ := io.ReadAll(keyboard) // it ends with EIO
 	return strings.ReplaceAll(string(out), "\r\n", "\n")
+}
+
+// `docker exec -t` gives a script such a terminal.
+func TestTerminal_WithoutASizeIsLikeAPipe(t *testing.T) {
+	a := newFakeAgent(t, map[string]string{
+		"GET /v1/agent/members": membersJSON, "GET /v1/catalog/explain": hostsJSON,
+		"GET /v1/catalog/datacenters": `["fra"]`, "PUT /v1/snapshot": "",
+	})
+	for _, line := range []string{
+		"members", "members -detailed", "explain", "help", "ps", "kv get none",
+		"snapshot restore ../../store/archive/testdata/origin-1.snap", // of dc1
+	} {
+		args, environ := strings.Fields("berth "+line), []string{"BERTH_HTTP_ADDR=" + a.URL}
+		var piped strings.Builder
+		run(args, environ, strings.NewReader(""), &piped, &piped)
+
+		screen, keyboard := terminal(t)
+		testutil.NoError(t, unix.IoctlSetWinsize(int(screen.Fd()), unix.TIOCSWINSZ, new(unix.Winsize)))
+		_, err := keyboard.WriteString("\x04") // so that a question ends
+		testutil.NoError(t, err)
+		go func() {
+			run(args, environ, screen, screen, screen)
+			_ = screen.Close()
+		}()
+		out, _ := io.ReadAll(keyboard) // it ends with EIO
+		if got := strings.ReplaceAll(string(out), "\r\n", "\n"); got != piped.String() {
+			t.Errorf("%s prints\n%q, want\n%q", line, got, &piped)
+		}
+	}
 }
 
 func TestTerminal_FitsAndColours(t *testing.T) {

@@ -212,7 +212,7 @@ func (l *loader) joinList(key string, texts []string) []string {
 			l.fail("%s: a command that prints addresses must follow exec=", key)
 		case strings.HasPrefix(text, "exec="):
 			commands = append(commands, text)
-		case jointoken.Redact(text) != text:
+		case jointoken.In(text):
 			l.fail("%s takes addresses, not a join token: run `berth init -join`, "+
 				"or set BERTH_JOIN_TOKEN for a container", key)
 		case cloudProvider.MatchString(text):

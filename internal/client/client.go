@@ -56,16 +56,17 @@ func (c *Flags) Define(fs *flag.FlagSet) {
 
 // Client asks one agent over HTTP.
 type Client struct {
-	http    *http.Client
-	base    string            // scheme://host
-	Token   string            // of every request
-	Warn    func(text string) // gets the warnings of answers; may be nil
-	Refused func(err error)   // gets each 403, unless the token was the host's; may be nil
-	Hidden  *atomic.Bool      // the last answer may lack entries, because the request had no token; may be nil
-	auth    string            // user:password
-	query   url.Values
-	address string // for error messages, without a password
-	err     error  // from New
+	http      *http.Client
+	base      string            // scheme://host
+	Token     string            // of every request
+	TokenFile string            // that Token was read from; "": none
+	Warn      func(text string) // gets the warnings of answers; may be nil
+	Refused   func(err error)   // gets each 403, unless the token was the host's; may be nil
+	Hidden    *atomic.Bool      // the last answer may lack entries, because the request had no token; may be nil
+	auth      string            // user:password
+	query     url.Values
+	address   string // for error messages, without a password
+	err       error  // from New
 }
 
 // defaultHTTPAddr is the default address of an agent.
@@ -96,7 +97,7 @@ func (c *Client) configure(f *Flags, get func(names ...string) string) error {
 		c.query.Set("stale", "")
 	}
 	var err error
-	if c.Token, err = f.readToken(get); err != nil {
+	if c.Token, c.TokenFile, err = f.readToken(get); err != nil {
 		return err
 	}
 	secure, err := boolVar(get, "HTTP_SSL", false)
@@ -159,19 +160,19 @@ func shown(addr string) string {
 }
 
 // readToken returns the token to send. Flags come before variables, and a file before a token beside it, as for Consul's commands.
-func (c *Flags) readToken(get func(names ...string) string) (string, error) {
-	token, file := c.token, c.tokenFile
+func (c *Flags) readToken(get func(names ...string) string) (token, file string, err error) {
+	token, file = c.token, c.tokenFile
 	if token == "" && file == "" {
 		token, file = get(Both("HTTP_TOKEN")...), get(Both("HTTP_TOKEN_FILE")...)
 	}
 	if file == "" {
-		return token, nil
+		return token, "", nil
 	}
 	b, err := os.ReadFile(file)
 	if err != nil {
-		return "", fmt.Errorf("read token: %w", err)
+		return "", "", fmt.Errorf("read token: %w", err)
 	}
-	return textfile.Token(b), nil
+	return textfile.Token(b), file, nil
 }
 
 func boolVar(get func(names ...string) string, name string, def bool) (bool, error) {

@@ -10,28 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testutil"
 )
-
-// systemctl stands in for systemd. It cannot start an agent whose configuration has the text of
-// /run/refuse.
-const systemctl = `#!/bin/sh
-runs() { [ -s /run/berth.pid ] && grep -qs '^State:.[^Z]' "/proc/$(cat /run/berth.pid)/status"; }
-case $1:$4 in
-show:LoadState) echo loaded ;;
-show:ActiveState) if runs; then echo active; else echo inactive; fi ;;
-start: | stop: | restart:)
-	if [ "$1" = start ] && runs; then exit 0; fi
-	if runs; then kill "$(cat /run/berth.pid)"; fi
-	while runs; do sleep 0.02; done
-	: >/run/berth.pid
-	[ "$1" != stop ] || exit 0
-	if grep -qsrf /run/refuse /etc/berth; then echo "the job failed"; exit 1; fi
-	"$BERTH" agent -config-dir /etc/berth >>/run/berth.log 2>&1 </dev/null &
-	echo $! >/run/berth.pid
-	;;
-esac
-`
 
 // initHosts returns machines a, b, ... at 10.9.0.1, 10.9.0.2, ... on one network.
 func initHosts(t *testing.T, n int) (hosts []*machine) {
@@ -52,7 +33,7 @@ func initHosts(t *testing.T, n int) (hosts []*machine) {
 // installPackage leaves the machine as the package does: with a lone server that runs.
 func (m *machine) installPackage(name string) {
 	bin := m.t.TempDir()
-	testutil.NoError(m.t, os.WriteFile(filepath.Join(bin, "systemctl"), []byte(systemctl), 0o755))
+	testutil.NoError(m.t, os.WriteFile(filepath.Join(bin, "systemctl"), []byte(testagent.Systemctl), 0o755))
 	m.env = append(m.env, "PATH="+bin+":"+os.Getenv("PATH"))
 	conf, err := filepath.Abs("../../packaging/berth.yaml")
 	testutil.NoError(m.t, err)
@@ -298,9 +279,9 @@ func TestInit_WithoutSystemd(t *testing.T) {
 	second := b.start(agent...)
 	b.await("berth resolve web.service.consul", `10\.9\.0\.1`)
 
-	// To become a server it needs a valid token again.
+	// To become a server it needs a valid token again, which need not be the first that it gets.
 	second.stop()
-	agent[1] = "BERTH_JOIN_TOKEN=" + strings.TrimSpace(a.sh("berth join-token create -quiet"))
+	agent[1] = "BERTH_JOIN_TOKEN=" + a.sh("berth join-token create -quiet -client; berth join-token create -quiet")
 	b.start(append(agent, "-server")...)
 	a.await("berth operator raft list-peers", "b .*10.9.0.2")
 	if log := p.Log.String(); anyJoinToken.MatchString(log) || strings.Contains(log, "JOIN_TOKEN") {

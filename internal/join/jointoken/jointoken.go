@@ -11,6 +11,7 @@ import (
 	"hash/crc32"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -75,6 +76,9 @@ var (
 
 var pattern = regexp.MustCompile(prefix + `[\w-]+`)
 
+// In reports whether a text has a join token, or a piece that begins like one.
+func In(text string) bool { return pattern.MatchString(text) }
+
 // Redact removes all join tokens from a text.
 func Redact(text string) string { return pattern.ReplaceAllString(text, "(join token)") }
 
@@ -96,6 +100,21 @@ func Parse(text string) (t Token, err error) {
 		return Token{}, ErrDamaged
 	}
 	return t, nil
+}
+
+// ParseAll reads each token in text once. That may be all that `berth init` has printed. It fails only as Parse does.
+func ParseAll(text string) ([]Token, error) {
+	if _, err := Parse(text); err != nil {
+		return nil, err
+	}
+	var tokens []Token
+	for _, word := range pattern.FindAllString(text, -1) {
+		t, err := Parse(word)
+		if err == nil && !slices.ContainsFunc(tokens, func(known Token) bool { return known.ID() == t.ID() }) {
+			tokens = append(tokens, t)
+		}
+	}
+	return tokens, nil
 }
 
 func (t *Token) decode(in *bytes.Buffer) (ok bool) {

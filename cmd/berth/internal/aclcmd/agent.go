@@ -9,7 +9,6 @@ import (
 	"berth/cmd/berth/internal/aclview"
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/client"
-	"berth/internal/text/textfile"
 	"berth/internal/wire"
 )
 
@@ -54,11 +53,11 @@ func (c *aclBootstrap) Run(e *cli.Env, args []string) int {
 		if source != "-" {
 			source = "@" + strings.TrimPrefix(source, "@")
 		}
-		secret, err := e.ReadArgument(source)
+		secret, err := e.ReadToken(source)
 		if err != nil {
 			return aclview.Failed(e, "reading the secret", err)
 		}
-		request = &wire.ACLBootstrapRequest{BootstrapSecret: textfile.Token(secret)}
+		request = &wire.ACLBootstrapRequest{BootstrapSecret: secret}
 	}
 	t, err := e.Agent.ACL().Bootstrap(e.Ctx, request)
 	return c.object(e, "bootstrapping", newToken(t.ACLToken), err)
@@ -92,9 +91,9 @@ func (c *setAgentToken) Run(e *cli.Env, args []string) int {
 	if kind == "" {
 		return e.Errorf("Unknown token type %q: use one of %s", args[0], strings.Join(slices.Sorted(maps.Keys(agentTokens)), ", "))
 	}
-	secret, err := e.ReadArgument(args[1])
+	secret, err := e.ReadToken(args[1])
 	if err == nil {
-		err = e.Agent.Agent().SetToken(e.Ctx, kind, textfile.Token(secret))
+		err = e.Agent.Agent().SetToken(e.Ctx, kind, secret)
 	}
 	if err != nil {
 		return aclview.Failed(e, fmt.Sprintf("setting ACL token %q", args[0]), err)

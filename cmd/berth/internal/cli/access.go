@@ -12,12 +12,41 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/host/sidecar"
 	"berth/internal/join/enroll"
+	"berth/internal/text/textfile"
 )
 
 // readerCommands need no token from a member of the group docker. The others keep to the HTTP port, where the agent's
 // default token may allow more than the host's.
 var readerCommands = []string{
 	"catalog", "doctor", "explain", "history", "instances", "lookups", "members", "status", "ui",
+}
+
+// NewClient is client.New, and says if the token's file is empty. That is no error: the shell empties the file before
+// `berth acl bootstrap >FILE` runs.
+func (e *Env) NewClient(f *client.Flags, get func(names ...string) string) *client.Client {
+	c := client.New(f, get)
+	if c.TokenFile != "" && c.Token == "" {
+		e.warnOfEmptyToken(c.TokenFile)
+	}
+	return c
+}
+
+// ReadToken is ReadArgument for a token, and says if its file or standard input is empty.
+func (e *Env) ReadToken(arg string) (string, error) {
+	text, err := e.ReadArgument(arg)
+	token := textfile.Token(text)
+	switch file, isFile := strings.CutPrefix(arg, "@"); {
+	case err != nil || token != "":
+	case isFile:
+		e.warnOfEmptyToken(file)
+	case arg == "-":
+		e.warnOfEmptyToken("standard input")
+	}
+	return token, err
+}
+
+func (e *Env) warnOfEmptyToken(source string) {
+	e.Errorf("Warning: %s is empty, so the command runs as if no token were given.", source)
 }
 
 // explainingRefusal runs a command. If that fails after ACLs have refused a request, it says how to get a token.

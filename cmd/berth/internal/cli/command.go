@@ -147,7 +147,7 @@ func (e *Env) runAction(a Action, words []string) int {
 		if slices.Contains(readerCommands, strings.Fields(fs.Name())[0]) {
 			fs.Client.Sockets = append(fs.Client.Sockets, client.ReaderSocket)
 		}
-		e.Agent = client.New(fs.Client, e.Getenv)
+		e.Agent = e.NewClient(fs.Client, e.Getenv)
 		e.Agent.Hidden = new(atomic.Bool)
 		e.Agent.Warn = func(text string) { e.Errorf("Warning: %s", text) }
 		return e.explainingRefusal(func() int { return a.Run(e, words) })

@@ -3,10 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
-	"os"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // Progress prints on a terminal how much has been read through it.
@@ -21,7 +18,7 @@ type Progress struct {
 // Progress prints to standard error how much of r has been read, if that is a terminal.
 func (e *Env) Progress(what string, r io.Reader) *Progress {
 	p := &Progress{Reader: r, w: io.Discard, what: what, last: time.Now()}
-	if IsTerminal(e.Stderr) {
+	if terminalWidth(e.Stderr) > 0 {
 		p.w = e.Stderr
 	}
 	return p
@@ -46,14 +43,4 @@ func (p *Progress) Count(finished, total int) {
 // Done clears the line.
 func (p *Progress) Done() {
 	_, _ = fmt.Fprint(p.w, "\r\033[K")
-}
-
-// IsTerminal reports whether w is a terminal.
-func IsTerminal(w io.Writer) bool {
-	f, ok := w.(*os.File)
-	if !ok {
-		return false
-	}
-	_, err := unix.IoctlGetTermios(int(f.Fd()), unix.TCGETS)
-	return err == nil
 }

@@ -15,29 +15,30 @@ import (
 	"berth/internal/text/plain"
 )
 
-// These are for a terminal that reports no size, as that of `docker exec` does at first.
-const defaultColumns, defaultRows = 80, 24
+// defaultRows is for a terminal that reports only its width.
+const defaultRows = 24
 
-// terminalWidth returns how many characters fit on a line, or 0 if w is no terminal.
+// terminalWidth returns how many characters fit on a line, or 0 if no person reads w.
 func terminalWidth(w io.Writer) int {
 	columns, _ := TerminalSize(w)
 	return columns
 }
 
-// TerminalSize returns the size of w, or zeros if it is no terminal.
+// TerminalSize returns the size of w, or zeros if no person reads it. That includes a terminal without a size, which is
+// what `docker exec -t` and `ssh -tt` give a script. All output for people depends on this function.
 func TerminalSize(w io.Writer) (columns, rows int) {
 	f, ok := w.(*os.File)
 	if !ok {
 		return 0, 0
 	}
 	size, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
-	if err != nil {
+	if err != nil || size.Col == 0 {
 		return 0, 0
 	}
-	return cmp.Or(int(size.Col), defaultColumns), cmp.Or(int(size.Row), defaultRows)
+	return int(size.Col), cmp.Or(int(size.Row), defaultRows)
 }
 
-// Width returns how many characters fit on a line of standard output, or 0 if that is no terminal.
+// Width returns how many characters fit on a line of standard output, or 0 if no person reads that.
 func (e *Env) Width() int { return terminalWidth(e.Stdout) }
 
 // displayWidth returns the columns that text takes on a terminal. CJK characters and most emoji take two (UAX #11).

@@ -3,12 +3,15 @@ package clustercmd
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"time"
 
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/backoff"
 	"berth/internal/client"
 	"berth/internal/host/hostdns"
+	"berth/internal/join/jointoken"
 )
 
 var clusterSpecs = []cli.Spec{
@@ -42,6 +45,16 @@ func (c *joinCommand) Flags(f *cli.FlagSet) {
 }
 
 func (c *joinCommand) Run(e *cli.Env, args []string) int {
+	if slices.ContainsFunc(args, jointoken.In) || jointoken.In(e.Agent.Token) {
+		e.Errorf("Error: `berth join` takes addresses. With a join token, run `berth init -join TOKEN` as root.")
+		// The agent would ask a name server for each word.
+		args = slices.DeleteFunc(slices.Clone(args), func(word string) bool {
+			return jointoken.In(word) || strings.HasPrefix(word, "-")
+		})
+		if len(args) == 0 {
+			return cli.ExitFailed
+		}
+	}
 	if len(args) == 0 {
 		return e.Errorf("Error: name at least one address to join")
 	}

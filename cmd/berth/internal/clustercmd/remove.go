@@ -3,7 +3,6 @@ package clustercmd
 import (
 	"cmp"
 	"errors"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -43,7 +42,7 @@ func (c *removeCommand) Run(e *cli.Env, args []string) int {
 		return e.Errorf("Error: %v", removalError(err))
 	}
 	printRemoval(e, plan)
-	if terminal, _ := e.Stdin.(io.Writer); !c.yes && !cli.IsTerminal(terminal) {
+	if !c.yes && !e.HasKeyboard() {
 		return e.Errorf("Error: there is no terminal to ask at, so nothing was changed: add -yes")
 	}
 	if !c.yes && !e.Ask(e.Ctx, "Remove "+plain.Line(subject(plan))+"?") {

@@ -145,7 +145,7 @@ func (c *snapshotRestore) Run(e *cli.Env, args []string) int {
 
 // confirmDatacenter asks at a terminal before the snapshot of one datacenter replaces the state of another.
 func confirmDatacenter(e *cli.Env, saved string) bool {
-	if keyboard, _ := e.Stdin.(io.Writer); saved == "" || !cli.IsTerminal(keyboard) || !cli.IsTerminal(e.Stdout) {
+	if saved == "" || !e.HasKeyboard() || e.Width() == 0 {
 		return true
 	}
 	target := e.Flags.Client.Datacenter

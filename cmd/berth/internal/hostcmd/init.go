@@ -9,6 +9,7 @@ import (
 	"os/signal"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -62,21 +63,28 @@ func (j *joinFlag) Set(text string) error {
 }
 
 type initCommand struct {
-	o    hostinit.Options
-	join joinFlag
-	yes  bool
+	o       hostinit.Options
+	join    joinFlag
+	servers int // how often -server was given
+	yes     bool
 }
 
 func (c *initCommand) Flags(f *cli.FlagSet) {
 	f.Var(&c.join, "join", "join the cluster of the token that follows: the token itself, @FILE, "+
 		"or - for standard input; without one, "+joinTokenVar+" or "+joinTokenFileVar)
-	f.BoolVar(&c.o.Server, "server", false, "join as a server; a cluster should have three or five")
+	f.BoolFunc("server", "join as a server; a cluster should have three or five", c.setServer)
 	f.Func("datacenter", "`name` of this host's datacenter; with -join, a new name adds a datacenter to the cluster",
 		c.setDatacenter)
 	f.StringVar(&c.o.Advertise, "advertise", "",
 		"IP address or interface at which other hosts reach this one; empty chooses")
 	f.BoolVar(&c.yes, "yes", false, "also run `berth host install`, without prompting, and restart Docker if it has no containers")
 	f.BoolVar(&c.o.DryRun, "dry-run", false, "check everything and show the plan, but change nothing")
+}
+
+func (c *initCommand) setServer(text string) (err error) {
+	c.servers++
+	c.o.Server, err = strconv.ParseBool(text)
+	return err
 }
 
 // A datacenter's name is a label in DNS names.
@@ -90,8 +98,9 @@ func (c *initCommand) setDatacenter(name string) error {
 }
 
 func (c *initCommand) Run(e *cli.Env, args []string) int {
-	words := append(c.join.words, args...)
-	if len(words) > 1 || len(words) > 0 && !c.join.given {
+	words, bothLines := cutSecondCommand(append(c.join.words, args...))
+	noToken := func(word string) bool { return !jointoken.In(word) }
+	if len(words) > 1 && slices.ContainsFunc(words, noToken) || len(words) > 0 && !c.join.given {
 		// Any argument may be a token, or a piece of one.
 		return e.WrongUsage("Error: unexpected argument: write `berth init`, or `berth init -join TOKEN`")
 	}
@@ -100,11 +109,19 @@ func (c *initCommand) Run(e *cli.Env, args []string) int {
 			"docs/docker-only.md shows. Or, to join a cluster that exists, set %s.", sidecarFile, joinTokenVar)
 	}
 	joins := c.join.given || e.Getenv(joinTokenVar, joinTokenFileVar) != ""
-	var token jointoken.Token
+	var tokens []jointoken.Token
 	if joins {
 		var err error
-		if token, err = readJoinToken(e, words); err != nil {
+		if tokens, err = readJoinTokens(e, words); err != nil {
 			return e.Errorf("Error: %v", err)
+		}
+		switch bothLines = followsClientLine(tokens[0]) || bothLines; {
+		case !c.o.Server && !c.o.DryRun:
+			defer noteClientLine(tokens[0])
+		case c.o.Server && bothLines && c.servers == 1 && c.o.Datacenter == "":
+			c.o.Server = false
+			e.Errorf("Warning: both lines of `berth init` were run, so the -server of the second is ignored. " +
+				"To make this host a server, run that line alone.")
 		}
 	}
 	forgetJoinToken()
@@ -114,7 +131,7 @@ func (c *initCommand) Run(e *cli.Env, args []string) int {
 	var result hostinit.Result
 	var err error
 	if joins {
-		result, err = hostinit.Join(ctx, token, c.o)
+		result, err = hostinit.Join(ctx, tokens, c.o)
 	} else {
 		result, err = hostinit.First(ctx, c.o)
 	}
@@ -159,9 +176,8 @@ func (c *initCommand) offerInstall(e *cli.Env) int {
 		finishDocker(e, c.yes)
 		return 0
 	}
-	terminal, _ := e.Stdin.(io.Writer)
 	question := "\nMake berth the resolver of this host and its containers (" + command + ")?"
-	if !c.yes && (e.Ctx.Err() != nil || !cli.IsTerminal(terminal) || !e.Ask(e.Ctx, question)) {
+	if !c.yes && (e.Ctx.Err() != nil || !e.HasKeyboard() || !e.Ask(e.Ctx, question)) {
 		e.Printf("\nTo make berth the resolver of this host and its containers, run\n\n  %s", command)
 		return 0
 	}
@@ -249,50 +265,54 @@ func printJoinLines(e *cli.Env) error {
 // maxTokenFile bounds what is read in search of a token.
 const maxTokenFile = 64 << 10
 
-// readJoinToken reads the token that an argument, or else a variable, gives.
-func readJoinToken(e *cli.Env, words []string) (jointoken.Token, error) {
+// readJoinTokens reads the tokens that the arguments, or else a variable, give.
+func readJoinTokens(e *cli.Env, words []string) ([]jointoken.Token, error) {
 	text := e.Getenv(joinTokenVar)
 	if file := e.Getenv(joinTokenFileVar); file != "" && text == "" {
 		text = "@" + file
 	}
 	if len(words) > 0 {
-		text = words[0]
+		text = strings.Join(words, " ")
 	}
 	var source io.Reader
-	switch name, isFile := strings.CutPrefix(text, "@"); {
+	name, isFile := strings.CutPrefix(text, "@")
+	switch {
 	case strings.TrimSpace(text) == "":
-		return jointoken.Token{}, errors.New("-join needs a token: `berth join-token create` " +
+		return nil, errors.New("-join needs a token: `berth join-token create` " +
 			"on a server prints one")
 	case text == "-":
-		source = e.Stdin
+		source, name = e.Stdin, "standard input"
 	default:
 		f, err := os.Open(name)
 		if err != nil && isFile {
-			return jointoken.Token{}, fmt.Errorf("read the join token: %w", err)
+			return nil, fmt.Errorf("read the join token: %w", err)
 		}
 		if err != nil {
-			return jointoken.Parse(text)
+			return jointoken.ParseAll(text)
 		}
 		defer func() { _ = f.Close() }()
 		source = f
 	}
 	data, err := io.ReadAll(io.LimitReader(source, maxTokenFile))
 	if err != nil {
-		return jointoken.Token{}, fmt.Errorf("read the join token: %w", err)
+		return nil, fmt.Errorf("read the join token: %w", err)
 	}
-	return jointoken.Parse(string(textfile.Clean(data)))
+	if textfile.Token(data) == "" {
+		return nil, fmt.Errorf("%s is empty: `berth join-token create` on a server prints a join token", name)
+	}
+	return jointoken.ParseAll(string(textfile.Clean(data)))
 }
 
 // forgetJoinToken keeps the token from the programs that this one starts.
 func forgetJoinToken() { _ = os.Unsetenv(joinTokenVar) } // fails only for an empty name
 
 // tokenOfVariables returns what reads the join token of the environment, or nil.
-func tokenOfVariables(e *cli.Env) func() (jointoken.Token, error) {
+func tokenOfVariables(e *cli.Env) hostinit.Tokens {
 	if e.Getenv(joinTokenVar, joinTokenFileVar) == "" {
 		return nil
 	}
 	forgetJoinToken()
-	return func() (jointoken.Token, error) { return readJoinToken(e, nil) }
+	return func() ([]jointoken.Token, error) { return readJoinTokens(e, nil) }
 }
 
 // EnrollAgent joins the cluster of a token in the environment, and adds what that has given, now

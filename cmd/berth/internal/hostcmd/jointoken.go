@@ -26,7 +26,7 @@ var joinTokenSpecs = []cli.Spec{{
 	Name: "join-token list", Synopsis: "List the join tokens that are valid",
 	New: cli.Showing((*cli.FlagSet).HTTP, joinTokenList),
 }, {
-	Name: "join-token revoke", Args: "ID|TOKEN", Synopsis: "Revoke a join token",
+	Name: "join-token revoke", Args: "ID|TOKEN...", Synopsis: "Revoke a join token",
 	FlagsAfterDashes: true,
 	Help:             "An ID prefix is enough. Hosts that have joined stay members.",
 	New:              cli.Simple((*cli.FlagSet).HTTP, joinTokenRevoke),
@@ -230,25 +230,35 @@ func joinTokenList(e *cli.Env, _ []string) int {
 }
 
 func joinTokenRevoke(e *cli.Env, args []string) int {
-	if len(args) != 1 || args[0] == "" {
+	var prefixes []string
+	given, _ := jointoken.ParseAll(strings.Join(args, " ")) // without a token, the argument is an ID
+	for _, t := range given {
+		prefixes = append(prefixes, t.ID())
+	}
+	if len(args) == 1 && args[0] != "" && len(given) == 0 {
+		prefixes = []string{strings.ToLower(args[0])}
+	}
+	if len(prefixes) < max(1, len(args)) {
 		return e.Errorf("Error: join-token revoke needs one ID, as `berth join-token list` shows it")
 	}
-	id := strings.ToLower(args[0])
-	if t, err := jointoken.Parse(args[0]); err == nil {
-		id = t.ID()
-	}
-	tokens, err := joinTokens(e)
+	valid, err := joinTokens(e)
 	if err != nil {
 		return aclview.Failed(e, "listing join tokens", err)
 	}
-	tokens = slices.DeleteFunc(tokens, func(t wire.ACLToken) bool { return !strings.HasPrefix(t.AccessorID, id) })
-	if len(tokens) != 1 {
-		return e.Errorf("Error: %d valid join tokens match: give one ID of `berth join-token list`",
-			len(tokens))
+	status := 0
+	for _, prefix := range prefixes {
+		status = max(status, revokeJoinToken(e, valid, prefix))
 	}
-	id = tokens[0].AccessorID
-	err = e.Agent.ACL().Tokens().Delete(e.Ctx, id)
-	if err != nil {
+	return status
+}
+
+func revokeJoinToken(e *cli.Env, valid []wire.ACLToken, prefix string) int {
+	matches := slices.DeleteFunc(slices.Clone(valid), func(t wire.ACLToken) bool { return !strings.HasPrefix(t.AccessorID, prefix) })
+	if len(matches) != 1 {
+		return e.Errorf("Error: %d valid join tokens match: give one ID of `berth join-token list`", len(matches))
+	}
+	id := matches[0].AccessorID
+	if err := e.Agent.ACL().Tokens().Delete(e.Ctx, id); err != nil {
 		return aclview.Failed(e, "revoking the join token", err)
 	}
 	e.Printf("Revoked join token %s. Hosts that have joined with it stay members.", id)

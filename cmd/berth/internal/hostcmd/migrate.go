@@ -78,7 +78,7 @@ func (c *consulFlags) open(e *cli.Env, args []string) (*client.Client, error) {
 	if err := c.set.Set("http-addr", withHTTPPort(args[0])); err != nil {
 		return nil, err
 	}
-	consul := client.New(&c.client, func(names ...string) string {
+	consul := e.NewClient(&c.client, func(names ...string) string {
 		return e.Getenv(slices.DeleteFunc(names, func(n string) bool { return strings.HasPrefix(n, "BERTH_") })...)
 	})
 	return consul, consul.Err()

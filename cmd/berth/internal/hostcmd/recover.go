@@ -3,7 +3,6 @@ package hostcmd
 import (
 	"context"
 	"errors"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -80,9 +79,9 @@ func imageDataDir(e *cli.Env) string {
 }
 
 func (c *recoverCommand) ask(ctx context.Context, e *cli.Env) error {
-	switch terminal, _ := e.Stdin.(io.Writer); {
+	switch {
 	case c.yes:
-	case !cli.IsTerminal(terminal):
+	case !e.HasKeyboard():
 		return errors.New("there is no terminal to ask at, so nothing was changed: add -yes")
 	case !e.Ask(ctx, "\nRecover?"):
 		return errDeclined

@@ -24,10 +24,12 @@ func enrolled(dataDir string) bool {
 	return exists(filepath.Join(datadir.Current(dataDir), enroll.SettingsDir, FileName))
 }
 
+// Tokens reads the join tokens that the user has given, of which there is at least one.
+type Tokens func() ([]jointoken.Token, error)
+
 // Agent prepares the start of an agent that enrols itself, and adds the resulting files to its
 // sources. token is nil if none was given, and is only needed at the first start.
-func Agent(ctx context.Context, src *options.Sources, token func() (jointoken.Token, error),
-	out io.Writer) error {
+func Agent(ctx context.Context, src *options.Sources, token Tokens, out io.Writer) error {
 	cfg, err := src.Validate()
 	switch {
 	case err != nil:
@@ -68,7 +70,7 @@ func exists(path string) bool {
 }
 
 // useToken fails only for an agent that has never joined. Any other starts, because it also forwards DNS.
-func (h *host) useToken(ctx context.Context, token func() (jointoken.Token, error)) error {
+func (h *host) useToken(ctx context.Context, token Tokens) error {
 	switch {
 	case h.file == "":
 		if err := h.enrollAgent(ctx, token); err != nil {
@@ -86,8 +88,8 @@ func (h *host) useToken(ctx context.Context, token func() (jointoken.Token, erro
 	return nil
 }
 
-func (h *host) enrollAgent(ctx context.Context, token func() (jointoken.Token, error)) error {
-	t, err := token()
+func (h *host) enrollAgent(ctx context.Context, token Tokens) error {
+	tokens, err := token()
 	if err != nil {
 		return err
 	}
@@ -100,6 +102,7 @@ func (h *host) enrollAgent(ctx context.Context, token func() (jointoken.Token, e
 	if h.Server && h.cfg.Store.BootstrapExpect == 1 {
 		h.Datacenter, _ = h.cfg.UserSetting("datacenter")
 	}
+	t := h.chooseToken(ctx, tokens)
 	c, routed, err := enroll.Enroll(ctx, t, h.request())
 	if err != nil {
 		return err
@@ -135,15 +138,15 @@ func (h *host) enrolledFile(p *plan) confFile {
 func clusterComment(t jointoken.Token) string { return fmt.Sprintf("# Cluster %q\n", t.Cluster) }
 
 // followToken moves the agent to the token's cluster if it has lost its own. An error says why it stays.
-func (h *host) followToken(ctx context.Context, token func() (jointoken.Token, error)) error {
-	t, err := token()
-	if err != nil || strings.Contains(string(h.file), clusterComment(t)) || inUse(h.dataDir) {
+func (h *host) followToken(ctx context.Context, token Tokens) error {
+	tokens, err := token()
+	if err != nil || strings.Contains(string(h.file), clusterComment(tokens[0])) || inUse(h.dataDir) {
 		return nil
 	}
 	if err := h.readState(ctx); err != nil {
 		return err
 	}
-	if h.status.Cluster == t.Cluster { // it has joined by `berth init`
+	if h.status.Cluster == tokens[0].Cluster { // it has joined by `berth init`
 		return nil
 	}
 	if !h.hasLeft() && h.mayHaveCluster(ctx) {

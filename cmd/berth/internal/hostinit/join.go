@@ -21,14 +21,14 @@ import (
 // maxSkew is the difference between clocks that is worth a warning.
 const maxSkew = time.Minute
 
-// Join makes this host a client or a server of the token's cluster, or the first server of a further datacenter.
-func Join(ctx context.Context, t jointoken.Token, o Options) (Result, error) {
+// Join makes this host a client or a server of the first token's cluster, or the first server of a further datacenter.
+func Join(ctx context.Context, tokens []jointoken.Token, o Options) (Result, error) {
 	h, release, err := open(ctx, o)
 	if err != nil {
 		return Result{}, err
 	}
 	defer release()
-	p, err := h.planJoin(ctx, t)
+	p, err := h.planJoin(ctx, h.chooseToken(ctx, tokens))
 	if err != nil {
 		return Result{}, err
 	}
@@ -79,6 +79,25 @@ func (h *host) request() enroll.Request {
 	}
 	r.CSR = key.Request()
 	return r
+}
+
+// chooseToken returns the first token, unless this host is to be a server and only a later one of that cluster admits it.
+// A token does not show whom it admits, so the servers are asked.
+func (h *host) chooseToken(ctx context.Context, tokens []jointoken.Token) jointoken.Token {
+	chosen := tokens[0]
+	if !h.Server && h.Datacenter == "" {
+		return chosen
+	}
+	for _, next := range tokens[1:] {
+		if next.Cluster != chosen.Cluster {
+			continue
+		}
+		if _, _, err := enroll.Enroll(ctx, chosen, h.request()); err == nil {
+			break
+		}
+		chosen = next
+	}
+	return chosen
 }
 
 // planJoin decides between a first join, a repair and nothing. It changes nothing, here or in the cluster.

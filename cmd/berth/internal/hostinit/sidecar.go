@@ -16,7 +16,6 @@ import (
 	"berth/internal/config"
 	"berth/internal/datadir/backupfile"
 	"berth/internal/host/sidecar"
-	"berth/internal/join/jointoken"
 )
 
 // SidecarDirs are what a container has to share with its host, so that its agent is set up like the package's.
@@ -56,7 +55,7 @@ const (
 
 // Sidecar prepares the first start of an agent in a container as the package does on a host, and joins the cluster of a
 // token as Agent does. token is nil if none was given.
-func Sidecar(ctx context.Context, environ []string, token func() (jointoken.Token, error), out io.Writer) error {
+func Sidecar(ctx context.Context, environ []string, token Tokens, out io.Writer) error {
 	if err := cmp.Or(os.Chmod(ConfigDir, 0o750), os.Chmod(DataDir, 0o700), os.Chmod(backupfile.DefaultDir, 0o700)); err != nil {
 		return fmt.Errorf("%w: set `user: \"0:0\"`, and mount the directory without :ro", err)
 	}
