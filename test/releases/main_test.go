@@ -79,6 +79,13 @@ func readFile(t *testing.T, path ...string) string {
 	return string(b)
 }
 
+func absolute(t *testing.T, path string) string {
+	t.Helper()
+	path, err := filepath.Abs(path)
+	testutil.NoError(t, err)
+	return path
+}
+
 func matches(pattern, text string) [][]string {
 	return regexp.MustCompile("(?m)"+pattern).FindAllStringSubmatch(text, -1)
 }

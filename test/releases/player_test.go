@@ -29,16 +29,18 @@ type player struct {
 	release, binary string
 	engine          *enginetest.Engine
 	lastID          string // in the response to a write
+	hosts           map[string]*host
+	hub             *host // the first one
 }
 
 func newPlayer(t *testing.T, release, binary string) *player {
-	p := &player{agent: newAgent(t, "server"), release: release, binary: binary}
+	p := &player{agent: newAgent(t, "server"), release: release, binary: binary, hosts: map[string]*host{}}
 	p.engine = p.attachEngine()
 	testutil.NoError(t, os.Symlink(binary, p.dir+"/berth"))
 	return p
 }
 
-// playAll leaves out a step that begins with EXCEPT and this release. Alone on a line, that ends the script.
+// playAll leaves out a step that begins with EXCEPT and a list with this release. Alone on a line, that ends the script.
 func (p *player) playAll(steps []string) []facts {
 	results := make([]facts, len(steps))
 	for i, step := range steps {
@@ -46,10 +48,10 @@ func (p *player) playAll(steps []string) []facts {
 		if rest, ok := strings.CutPrefix(step, "EXCEPT "); ok {
 			except, step, _ = strings.Cut(rest, " ")
 		}
-		switch {
-		case except == p.release && step == "":
+		switch excepted := slices.Contains(strings.Split(except, ","), p.release); {
+		case excepted && step == "":
 			return results
-		case except == p.release || step == "":
+		case excepted || step == "":
 			continue
 		}
 		results[i] = facts{}
@@ -70,6 +72,7 @@ func (p *player) playAll(steps []string) []facts {
 //	RUN NAME LABEL | LABEL  starts a container
 //	CONFIG KEY...           reads effective options
 //	$ COMMAND               a shell command in the agent's working directory
+//	ON HOST COMMAND         the same as root on a host, which has just got the package when it is first named
 func (p *player) play(step string) facts {
 	verb, rest, _ := strings.Cut(step, " ")
 	first, others, _ := strings.Cut(rest, " ")
@@ -78,6 +81,8 @@ func (p *player) play(step string) facts {
 		return p.replaceAgent(rest)
 	case "$":
 		return p.shell(rest)
+	case "ON":
+		return p.host(first).shell(others)
 	case "AWAIT":
 		p.await("GET "+first, others)
 		return facts{}
@@ -230,17 +235,21 @@ func (p *player) resolve(name, kind string) facts {
 	return f
 }
 
-// shell returns the exit status and the standard output. Standard error is prose.
 func (p *player) shell(command string) facts {
+	return p.run(fmt.Sprint("CONSUL_HTTP_ADDR=127.0.0.1:", p.http), "sh", "-c", command)
+}
+
+// run returns the exit status and the standard output. Standard error is prose.
+func (p *player) run(variable string, argv ...string) facts {
 	ctx, cancel := context.WithTimeout(p.t.Context(), patience)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "sh", "-c", command)
+	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.Dir, cmd.SysProcAttr = p.dir, &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	cmd.Env = []string{"PATH=" + p.dir + ":" + os.Getenv("PATH"), fmt.Sprint("CONSUL_HTTP_ADDR=127.0.0.1:", p.http)}
+	cmd.Env = []string{"PATH=" + p.dir + ":" + absolute(p.t, "testdata/bin") + ":" + os.Getenv("PATH"), variable}
 	out, _ := cmd.Output() // the exit status is a fact
 	if ctx.Err() != nil {
-		p.t.Fatalf("%.200s does not end", command)
+		p.t.Fatalf("%.200s does not end", argv[len(argv)-1])
 	}
 	f, lines := facts{}, slices.Collect(strings.Lines(string(out)))
 	f.add("exit %d", cmd.ProcessState.ExitCode())

@@ -37,6 +37,10 @@ func TestReplay(t *testing.T) {
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 			s := parseScript(t, readFile(t, file))
+			if slices.ContainsFunc(s.steps, func(step string) bool { return strings.HasPrefix(step, "ON ") }) {
+				requireHosts(t)
+				t.Parallel() // hosts mostly wait
+			}
 			results := make([][]facts, len(binaries))
 			var players sync.WaitGroup
 			for i, name := range append([]string{"candidate"}, testrelease.All...) {
