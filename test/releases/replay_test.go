@@ -34,31 +34,45 @@ func TestReplay(t *testing.T) {
 	for _, commit := range testrelease.All {
 		binaries = append(binaries, testrelease.Binary(t, commit))
 	}
+	var running sync.WaitGroup
+	var turn sync.Mutex // lets one script run at a time, beside those with hosts, which mostly wait
 	for _, file := range files {
-		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
-			s := parseScript(t, readFile(t, file))
-			if slices.ContainsFunc(s.steps, func(step string) bool { return strings.HasPrefix(step, "ON ") }) {
-				requireHosts(t)
-				t.Parallel() // hosts mostly wait
+		s := parseScript(t, readFile(t, file))
+		running.Go(func() {
+			onHosts := slices.ContainsFunc(s.steps, func(step string) bool { return strings.HasPrefix(step, "ON ") })
+			if !onHosts {
+				turn.Lock()
+				defer turn.Unlock()
 			}
-			results := make([][]facts, len(binaries))
-			var players sync.WaitGroup
-			for i, name := range append([]string{"candidate"}, testrelease.All...) {
-				players.Go(func() {
-					t.Run(name, func(t *testing.T) {
-						results[i] = newPlayer(t, name, binaries[i]).playAll(s.steps)
-					})
-				})
-			}
-			if players.Wait(); t.Failed() {
-				return
-			}
-			for i, commit := range testrelease.All {
-				for _, finding := range s.compare(commit, results[i+1], results[0]) {
-					t.Error(finding)
+			t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
+				if onHosts {
+					requireHosts(t)
 				}
-			}
+				s.replay(t, binaries)
+			})
 		})
+	}
+	running.Wait()
+}
+
+// replay takes this build, and then those of all releases.
+func (s script) replay(t *testing.T, binaries []string) {
+	results := make([][]facts, len(binaries))
+	var players sync.WaitGroup
+	for i, name := range append([]string{"candidate"}, testrelease.All...) {
+		players.Go(func() {
+			t.Run(name, func(t *testing.T) {
+				results[i] = newPlayer(t, name, binaries[i]).playAll(s.steps)
+			})
+		})
+	}
+	if players.Wait(); t.Failed() {
+		return
+	}
+	for i, commit := range testrelease.All {
+		for _, finding := range s.compare(commit, results[i+1], results[0]) {
+			t.Error(finding)
+		}
 	}
 }
 
