@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"berth/internal/join/jointoken"
@@ -12,6 +13,12 @@ import (
 // `berth init` prints a line for clients, and then one for servers. A script that was written for the single line of
 // 0.2.0 runs both, and wants a client. Scripts for 0.3.0 pick a line by its place or its text, so neither may change.
 // This file recognizes that both are run, as one command or as two.
+
+// pairMark is the last part of a token's ID, which is the same in the two lines of one output.
+func pairMark(t jointoken.Token) string {
+	id := t.ID()
+	return id[strings.LastIndexByte(id, '-'):]
+}
 
 // cutSecondCommand returns the tokens among the arguments that `$LINES` gives the first line: TOKEN berth init TOKEN.
 func cutSecondCommand(words []string) (tokens []string, found bool) {
@@ -34,8 +41,8 @@ func noteClientLine(t jointoken.Token) {
 	_ = os.WriteFile(clientLineFile, fmt.Appendln(nil, os.Getppid(), t.ID()), 0o600) // without root no line works
 }
 
-// followsClientLine reports whether the shell of this command has just run a line for clients, with another token. It
-// does so only once.
+// followsClientLine reports whether the shell of this command has just run the line for clients that was printed with t.
+// It does so only once.
 func followsClientLine(t jointoken.Token) bool {
 	info, err := os.Stat(clientLineFile)
 	if err != nil {
@@ -50,5 +57,6 @@ func followsClientLine(t jointoken.Token) bool {
 	_, err = fmt.Sscan(string(text), &shell, &id)
 	// A shell may become its last command. 0 is any parent outside this container, as for `docker exec`.
 	sameShell := shell != 0 && (shell == os.Getppid() || shell == os.Getpid())
-	return err == nil && sameShell && id != t.ID() && time.Since(info.ModTime()).Abs() < nextLineLimit
+	return err == nil && sameShell && id != t.ID() && strings.HasSuffix(id, pairMark(t)) &&
+		time.Since(info.ModTime()).Abs() < nextLineLimit
 }

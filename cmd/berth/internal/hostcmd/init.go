@@ -242,9 +242,9 @@ func invite(e *cli.Env) int {
 // printJoinLines makes tokens unless those of an earlier run have hours left.
 func printJoinLines(e *cli.Env) error {
 	var clients jointoken.Token
-	token, err := lastingJoinToken(e, jointoken.Description)
+	token, err := lastingJoinToken(e, jointoken.Description, "")
 	if err == nil {
-		clients, err = lastingJoinToken(e, jointoken.ClientDescription)
+		clients, err = lastingJoinToken(e, jointoken.ClientDescription, pairMark(token))
 	}
 	oneKind := errors.Is(err, jointoken.ErrNeedsCertificates)
 	if err != nil && !oneKind {

@@ -106,8 +106,8 @@ func (j joinTarget) token(t wire.ACLToken) (jointoken.Token, error) {
 	return issuer.Token(j.servers, client.Expiry(t))
 }
 
-// createJoinToken makes a token of a kind: jointoken.Description or ClientDescription.
-func createJoinToken(e *cli.Env, kind string, ttl time.Duration, note string) (jointoken.Token, error) {
+// createJoinToken makes a token of a kind: jointoken.Description or ClientDescription. Its ID ends in idEnd.
+func createJoinToken(e *cli.Env, kind string, ttl time.Duration, note, idEnd string) (jointoken.Token, error) {
 	target, err := readJoinTarget(e)
 	if err != nil {
 		return jointoken.Token{}, err
@@ -116,6 +116,9 @@ func createJoinToken(e *cli.Env, kind string, ttl time.Duration, note string) (j
 		return jointoken.Token{}, jointoken.ErrNeedsCertificates
 	}
 	t := wire.ACLToken{Description: kind, Local: true, ExpirationTTL: berth.Duration(ttl)}
+	if id := berth.NewUUID(); idEnd != "" {
+		t.AccessorID = id[:len(id)-len(idEnd)] + idEnd
+	}
 	if note != "" {
 		t.Description += ": " + note
 	}
@@ -126,13 +129,14 @@ func createJoinToken(e *cli.Env, kind string, ttl time.Duration, note string) (j
 }
 
 // lastingJoinToken returns the token of an earlier init while half of its time is left.
-func lastingJoinToken(e *cli.Env, kind string) (jointoken.Token, error) {
+func lastingJoinToken(e *cli.Env, kind, idEnd string) (jointoken.Token, error) {
 	tokens, err := joinTokens(e)
 	if err != nil {
 		return jointoken.Token{}, err
 	}
 	for _, t := range tokens {
-		if t.Description == kind+": "+joinTokenNote && time.Until(client.Expiry(t)) > joinTokenTTL/2 {
+		if t.Description == kind+": "+joinTokenNote && strings.HasSuffix(t.AccessorID, idEnd) &&
+			time.Until(client.Expiry(t)) > joinTokenTTL/2 {
 			target, err := readJoinTarget(e)
 			if err != nil {
 				return jointoken.Token{}, err
@@ -140,7 +144,7 @@ func lastingJoinToken(e *cli.Env, kind string) (jointoken.Token, error) {
 			return target.token(t)
 		}
 	}
-	return createJoinToken(e, kind, joinTokenTTL, joinTokenNote)
+	return createJoinToken(e, kind, joinTokenTTL, joinTokenNote, idEnd)
 }
 
 func printJoinLine(e *cli.Env, t jointoken.Token) {
@@ -181,7 +185,7 @@ func (c *joinTokenCreate) Run(e *cli.Env, args []string) int {
 	if c.client {
 		kind, printLine = jointoken.ClientDescription, printClientLine
 	}
-	t, err := createJoinToken(e, kind, c.ttl, c.note)
+	t, err := createJoinToken(e, kind, c.ttl, c.note, "")
 	if err != nil {
 		return aclview.Failed(e, "creating a join token", err)
 	}

@@ -144,7 +144,7 @@ func awaitClients(e *cli.Env, done hostinit.Recovered) (hosts []recovery.Host, e
 func printMissing(e *cli.Env, missing []recovery.Host) {
 	servers := slices.DeleteFunc(slices.Clone(missing), func(h recovery.Host) bool { return !h.Server })
 	clients := slices.DeleteFunc(slices.Clone(missing), func(h recovery.Host) bool { return h.Server })
-	token, err := lastingJoinToken(e, jointoken.Description)
+	token, err := lastingJoinToken(e, jointoken.Description, "")
 	forServers, forClients := "berth init -join "+token.Encode()+" -server", "berth init -join "+token.Encode()
 	if err != nil { // without ACLs there are no join tokens
 		forServers, forClients = "stop the agent, move raft out of its data_dir, and start it", "berth join ADDRESS-OF-THIS-HOST"
@@ -153,7 +153,7 @@ func printMissing(e *cli.Env, missing []recovery.Host) {
 		e.Printf("\nThese servers are not back: %s. On each:\n\n  %s", nodes(servers), forServers)
 	}
 	if len(clients) > 0 {
-		if narrow, err := lastingJoinToken(e, jointoken.ClientDescription); err == nil {
+		if narrow, err := lastingJoinToken(e, jointoken.ClientDescription, pairMark(token)); err == nil {
 			forClients = "berth init -join " + narrow.Encode()
 		}
 		e.Printf("\nThese clients are not back: %s. One that is only off returns when it starts. On the others:\n\n  %s",
