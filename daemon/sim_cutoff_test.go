@@ -101,3 +101,24 @@ func TestRead_AdmitsThatItsAgentIsCutOff(t *testing.T) {
 		})
 	})
 }
+
+// Each attempt to reach a silent server takes seconds, so the queries must not make theirs one after another.
+func TestBlockingQueries_EndTogetherAtAClientThatIsCutOff(t *testing.T) {
+	simulateEach(t, map[string]int{"one server": 1, "three servers": 3}, func(c *cluster, servers int) {
+		const wait = 10 * time.Second
+		c.start(servers, 1)
+		c.leader().writeWatched(80)
+		time.Sleep(5 * time.Second)
+		var queries []<-chan reply
+		for i := range 100 {
+			queries = append(queries, c.clients[0].watch(watched[i%len(watched)], wait))
+		}
+		time.Sleep(2 * time.Second)
+		c.cut(c.clients[0], c.servers...)
+		for _, done := range queries {
+			if r := <-done; r.Code != http.StatusInternalServerError || r.took > wait+20*time.Second {
+				c.t.Fatalf("want 500 soon after %v: %v", wait, r)
+			}
+		}
+	})
+}

@@ -54,10 +54,11 @@ type peer struct {
 
 func (pr *peer) nextSlot() *slot { return &pr.slots[pr.next.Add(1)%connsPerPeer] }
 
-// slot is one connection. dial is held while it is opened, so that requests at the same time share it.
+// slot is one connection. dial is held while it is opened, so that requests at the same time share it, or its failure.
 type slot struct {
-	dial chan struct{} // 1 slot
-	cc   atomic.Pointer[clientConn]
+	dial    chan struct{} // 1 slot
+	cc      atomic.Pointer[clientConn]
+	failure atomic.Pointer[error] // of the last dial that has failed
 }
 
 // clientConn is an HTTP/2 connection with the connection below.
@@ -165,6 +166,7 @@ func (p *pool) conn(ctx context.Context, addr string) (*clientConn, error) {
 	if cc := s.cc.Load(); cc != nil && cc.ReserveNewRequest() {
 		return cc, nil
 	}
+	earlier := s.failure.Load()
 	select {
 	case s.dial <- struct{}{}:
 		defer func() { <-s.dial }()
@@ -175,8 +177,14 @@ func (p *pool) conn(ctx context.Context, addr string) (*clientConn, error) {
 	if old != nil && old.ReserveNewRequest() {
 		return old, nil
 	}
+	if failure := s.failure.Load(); failure != earlier {
+		return nil, *failure
+	}
 	conn, over, err := p.t.dial(ctx, addr, protoHTTP)
 	if err != nil {
+		if ctx.Err() == nil { // else it says nothing about the peer
+			s.failure.Store(&err)
+		}
 		return nil, err
 	}
 	h2c, err := p.h2.NewClientConn(conn)
