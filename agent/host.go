@@ -182,15 +182,10 @@ func (h *host) refreshService(id string) {
 func (h *host) putService(id string, old, svc *localService) {
 	h.setService(id, svc)
 	h.endOldMaintenance(id, svc)
+	h.redefineTags(id, old, svc)
 	if old != nil && !old.hidden && sameService(old.row, svc.row) {
 		svc.row = old.row
-		if sent := h.sentTags[id]; sent.isOf(old.want) {
-			h.setSentTags(id, svc.want, sent.Index)
-		}
 		return
-	}
-	if old != nil || svc.src.name == berth.SourceAPI && !h.loading { // else it may only have come back after a restart
-		h.tagsChanged(id, svc.row)
 	}
 	if old != nil && old.hidden && old.src == svc.src && old.want.owner() == svc.want.owner() {
 		svc.hidden = true

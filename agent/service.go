@@ -79,6 +79,8 @@ func (h *host) registerService(w *wantedService, checks []wantedCheck, records [
 	if old := api.services[id]; old == nil || !reflect.DeepEqual(old.def, w.def) {
 		api.services[id] = w
 		h.registrations.Put(records[0])
+	} else if svc := h.services[id]; svc != nil && !slices.Equal(svc.row.Tags, w.row.Tags) {
+		api.services[id] = w // the caller takes back the tags that others have set
 	}
 	h.disinherit(id)
 	h.undropService(id, changed)

@@ -59,6 +59,20 @@ func (h *host) tagsChanged(id string, row *berth.ServiceInstance) {
 	}
 }
 
+// redefineTags notes what the definition svc, which replaces old or nil, means for the tags in the catalog.
+func (h *host) redefineTags(id string, old, svc *localService) {
+	sent := h.sentTags[id]
+	switch {
+	case old == nil && (svc.src.name != berth.SourceAPI || h.loading): // it may only have come back after a restart
+	case old == nil, !sent.isOf(old.want), old.want.owner() != svc.want.owner(), !slices.Equal(old.row.Tags, svc.row.Tags):
+		if old == nil || !sameService(old.row, svc.row) {
+			h.tagsChanged(id, svc.row)
+		}
+	default: // it changes something else
+		h.setSentTags(id, svc.want, sent.Index)
+	}
+}
+
 // tagsWritten notes that the catalog has accepted row.
 func (h *host) tagsWritten(row *berth.ServiceInstance) {
 	svc := h.services[row.ID]

@@ -43,6 +43,10 @@ func eachSource(t *testing.T, test func(o *overridable)) {
 
 func (o *overridable) register(tag string) {
 	o.def = berth.ServiceDefinition{Name: "s", Tags: []string{tag}, EnableTagOverride: true}
+	o.submit()
+}
+
+func (o *overridable) submit() {
 	if o.source == berth.SourceAPI {
 		testutil.NoError(o, o.a.RegisterService(o.Context(), &o.def, false))
 	} else {
@@ -172,5 +176,29 @@ func TestAgent_Compare_RemovesAServiceThatIsNamedConsul(t *testing.T) {
 		f.set(func() { f.down = nil })
 		advance(time.Minute)
 		testutil.Equal(t, f.ids(), "")
+	})
+}
+
+func TestTagOverride_RegisteringAgainRestoresTheOwnTags(t *testing.T) {
+	eachSource(t, func(o *overridable) {
+		if o.source == berth.SourceAPI {
+			o.retag("theirs")
+			o.want("theirs")
+			o.register("first")
+			o.want("first")
+		}
+	})
+}
+
+func TestTagOverride_AnotherChangeDuringAnOutageKeepsOthersTags(t *testing.T) {
+	eachSource(t, func(o *overridable) {
+		o.serversAway(berth.ErrNoServers)
+		o.def.Port = 81
+		o.submit()
+		advance(time.Minute)
+		o.retag("theirs")
+		o.serversAway(nil)
+		o.want("theirs")
+		testutil.Equal(o, o.f.services["s"].Port, 81)
 	})
 }
