@@ -46,14 +46,15 @@ func (c *joinCommand) Flags(f *cli.FlagSet) {
 
 func (c *joinCommand) Run(e *cli.Env, args []string) int {
 	if slices.ContainsFunc(args, jointoken.In) || jointoken.In(e.Agent.Token) {
-		e.Errorf("Error: `berth join` takes addresses. With a join token, run `berth init -join TOKEN` as root.")
+		const advice = "`berth join` takes addresses. With a join token, run `berth init -join TOKEN` as root."
 		// The agent would ask a name server for each word.
 		args = slices.DeleteFunc(slices.Clone(args), func(word string) bool {
 			return jointoken.In(word) || strings.HasPrefix(word, "-")
 		})
 		if len(args) == 0 {
-			return cli.ExitFailed
+			return e.Errorf("Error: %s", advice)
 		}
+		e.Errorf("Warning: %s", advice)
 	}
 	if len(args) == 0 {
 		return e.Errorf("Error: name at least one address to join")
