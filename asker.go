@@ -53,8 +53,8 @@ const (
 	WithheldAmbiguous Withheld = "is in another host's Docker network, and a network of this host has the same range"
 )
 
-// Way returns how the asker reaches an instance: in a network that both are in, else at the published port, else at
-// its HostTag, else as registered. portKnown says that the asker uses Way.Port, as with SRV records. Otherwise the asker uses the port on which
+// Way returns how the asker reaches an instance: in a network that both are in, else at its HostTag, else at the
+// published port, else as registered. portKnown says that the asker uses Way.Port, as with SRV records. Otherwise the asker uses the port on which
 // the program in the container listens, or the registered one if this was published under a number of the user's choice.
 func (a Asker) Way(s *ServiceInstance, portKnown bool) Way {
 	w := Way{ServiceAddress: ServiceAddress{Address: s.Address, Port: s.Port}}
@@ -72,12 +72,12 @@ func (a Asker) Way(s *ServiceInstance, portKnown bool) Way {
 	if shared != "" { // of several networks always the same one, so that clients do not see a change where there is none
 		return Way{ServiceAddress: s.TaggedAddresses[shared], Shared: true}
 	}
+	if own, ok := s.TaggedAddresses[HostTag]; ok && internal && a.OnHost && strings.EqualFold(a.Node, s.Node) {
+		return Way{ServiceAddress: own}
+	}
 	if published, ok := s.TaggedAddresses[PublishedTag]; ok && (portKnown || published.Port == port) {
 		w.ServiceAddress, w.Withheld = published, a.Withholds(s, published.Address)
 		return w
-	}
-	if own, ok := s.TaggedAddresses[HostTag]; ok && internal && a.OnHost && strings.EqualFold(a.Node, s.Node) {
-		return Way{ServiceAddress: own}
 	}
 	w.Withheld = a.Withholds(s, s.Address)
 	w.Blocked = internal && a.Networks != "" && a.Node == s.Node

@@ -62,15 +62,18 @@ func containerProblem(c *berth.ContainerReport, overdue func(string) bool) Probl
 	}
 	labels := strings.Join(slices.Concat(c.Misspelt, c.Unusable), "; ")
 	labels = strings.ReplaceAll(labels, "?; ", "? ")
+	service := ""
+	if i := slices.IndexFunc(c.Ports, func(p berth.PortReport) bool { return p.Reason == "" }); i >= 0 {
+		service = c.Ports[i].Service
+	}
 	if len(c.Misspelt) > 0 {
-		return Problem{Kind: KindMisspeltLabel, Why: labels}
+		return Problem{Kind: KindMisspeltLabel, Service: service, Why: labels}
 	}
 	if why, remedy := whyUnregistered(c); why != "" {
 		return Problem{Kind: KindUnregistered, Service: c.Named[0], Why: strings.TrimSuffix(why+"; "+labels, "; "), Remedy: remedy}
 	}
-	registered := slices.ContainsFunc(c.Ports, func(p berth.PortReport) bool { return p.Reason == "" })
-	if labels != "" && (registered || c.Reason == reasonUnnamed) { // an instance that has lost its check looks healthy
-		return Problem{Kind: KindIgnoredLabel, Why: labels}
+	if labels != "" && (service != "" || c.Reason == reasonUnnamed) { // an instance that has lost its check looks healthy
+		return Problem{Kind: KindIgnoredLabel, Service: service, Why: labels}
 	}
 	return Problem{}
 }

@@ -29,10 +29,12 @@ func (b *builder) dnsNames(p Port, own serviceName) []string {
 	}
 	if st := b.keys.find(p, "hosts"); st != nil && !(b.ownNamesOnly && b.inherited(p, "hosts")) &&
 		(!st.scope.general() || len(b.out.Instances) == 0) { // else a name would lead to several ports
+		advice := b.allowedHosts(st)
 		for _, host := range splitList(st.value) {
 			name := strings.ToLower(strings.Trim(host, " ."))
 			if why := b.hostForbidden(name); why != "" {
-				b.keys.refuse(st, cut(host, 80)+": "+why+b.allowedHost(st, name))
+				b.keys.refuse(st, cut(host, 80)+": "+why+advice)
+				advice = ""
 			} else if size+len(name)+1 < maxMetaValue {
 				add(name+".", st.from())
 			} else if !slices.Contains(out, name+".") {
@@ -67,18 +69,23 @@ const noRoom = " has no room, the names of an instance may have 512 bytes in all
 // firstLabel matches the first label of a host name, also in a URL.
 var firstLabel = regexp.MustCompile(`^(?:[a-z]+://)?((?:\*\.)?[a-z0-9-]+)([a-z0-9.-]*)`)
 
-// allowedHost suggests what st could have in place of a name that is refused; "" if there is nothing like it.
-func (b *builder) allowedHost(st *setting, name string) string {
-	m := firstLabel.FindStringSubmatch(name)
-	if m == nil || len(b.opts.AllowHosts) == 0 || ParseAddr(name).IsValid() {
-		return ""
-	}
-	for _, host := range []string{m[1] + m[2], m[1] + "." + strings.ToLower(strings.Trim(b.opts.AllowHosts[0], "."))} {
-		if b.hostForbidden(host) == "" {
-			return "; did you mean " + st.name + "=" + host + "?"
+// allowedHosts suggests a value for st in which names that are refused are replaced by similar ones; "" if there are none.
+func (b *builder) allowedHosts(st *setting) string {
+	var hosts []string
+	for name := range strings.FieldsFuncSeq(strings.ToLower(st.value), func(c rune) bool { return strings.ContainsRune(",; ", c) }) {
+		m := firstLabel.FindStringSubmatch(name)
+		if m == nil || len(b.opts.AllowHosts) == 0 || ParseAddr(name).IsValid() {
+			continue
+		}
+		similar := []string{m[1] + m[2], m[1] + "." + strings.ToLower(strings.Trim(b.opts.AllowHosts[0], "."))}
+		if i := slices.IndexFunc(similar, func(host string) bool { return b.hostForbidden(host) == "" }); i >= 0 {
+			hosts = append(hosts, similar[i])
 		}
 	}
-	return ""
+	if len(hosts) == 0 {
+		return ""
+	}
+	return "; did you mean " + st.name + "=" + cut(strings.Join(slices.Compact(hosts), ","), maxMetaValue) + "?"
 }
 
 // addInnerPort tells DNS the container's port p, from which it judges the SRV names that a complete name has. Other
@@ -179,12 +186,8 @@ func (b *builder) ways(a *accepted) (ways map[string]berth.ServiceAddress, told 
 			ways[berth.NetworkTag(n.ID)] = tell("containers in network "+n.Name, Socket{ip, p})
 		}
 	}
-	// A host does not reach its own macvlan containers. If the user has chosen that network, the program may
-	// listen in no other.
-	if internal && own.onLAN() && b.keys.value(p, "network") == "" && len(b.opts.Networks) == 0 {
-		if s := b.bridgeSocket(p); s.IP.IsValid() {
-			ways[berth.HostTag] = tell("this host", s)
-		}
+	if s := b.besideLAN(p, own); s.IP.IsValid() {
+		ways[berth.HostTag] = tell("this host", s)
 	}
 	if internal && !b.keys.compat && len(b.bindings(p)) > 0 {
 		if ts, _, _ := b.published(p, b.bindings(p)); len(ts) > 0 {

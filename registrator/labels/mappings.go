@@ -2,7 +2,6 @@ package labels
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -57,76 +56,9 @@ func (l *locator) innerScope(sc scope) (inner scope, isHosts bool) {
 	return sc, false
 }
 
-// reportPortValues reports the values for an instance that have a port of the wrong side of a mapping.
-func (b *builder) reportPortValues(in *Instance) {
-	b.reportAdvertisedPort(in)
-	for _, field := range b.keys.fields {
-		_, key, isCheck := splitCheck(field)
-		st := b.keys.find(in.port, field)
-		if !isCheck || st == nil || !st.read || !st.forBerth() {
-			continue
-		}
-		if why, value := b.checkValue(in, key, strings.TrimSpace(st.value)); why != "" {
-			b.keys.correct(st, why, st.name+"="+cut(value, 80))
-		}
-	}
-}
-
-// reportAdvertisedPort reports a key PORT that does not belong to the instance's address. With an address of the
-// user's choice, any port may be right.
-func (b *builder) reportAdvertisedPort(in *Instance) {
-	st, def := b.keys.find(in.port, "port"), &in.Definition
-	bound := b.bindings(in.port)
-	if st == nil || len(bound) == 0 || b.keys.firstOf(in.port, "ip", "address") != "" {
-		return
-	}
-	asBound := slices.ContainsFunc(bound, func(s Socket) bool { return s.Port.Number == def.Port })
-	switch own := b.net.networkAt(ParseAddr(def.Address)) != nil; {
-	case own && asBound && def.Port != in.port.Number && !b.opts.IPFromContainer:
-		b.keys.correct(st, st.value+" is the host's port, but the address is the container's",
-			st.name+"="+strconv.Itoa(in.port.Number))
-	case !own && !asBound && def.Port == in.port.Number:
-		b.keys.correct(st, st.value+" is the container's port, but the address is the host's "+
-			"(if that is right, add "+keyName(st.scope, "ip")+"=host)", st.name+"="+strconv.Itoa(bound[0].Port.Number))
-	}
-}
-
-var (
-	leadingPort = regexp.MustCompile(`^([0-9]+)(/.*)?$`)
-	localPort   = regexp.MustCompile(`(?:^|localhost|127\.0\.0\.1)[: ]([0-9]+)\b`)
-)
-
-// checkValue returns the right value for a key of a check, if the given one mistakes a port.
-func (b *builder) checkValue(in *Instance, key, value string) (why, right string) {
-	portScope := func(text string) scope {
-		n, _ := portNumber(text)
-		return scope{lo: n, hi: n}
-	}
-	if m := leadingPort.FindStringSubmatch(value); m != nil {
-		sc, isHosts := b.innerScope(portScope(m[1]))
-		switch {
-		case !isHosts && !b.ownsPort(sc):
-		case key == "grpc" && m[2] == "":
-			return "the value is a gRPC service, not a port", "true"
-		case key != "http" && key != "https":
-		case sc.covers(in.port):
-			return "the value is a path, not a port", "/" + strings.TrimPrefix(m[2], "/")
-		default:
-			return "the value is a path, not a port", key + "://localhost:" + sc.String() + m[2]
-		}
-	}
-	at := localPort.FindStringSubmatchIndex(value)
-	if at == nil || looksSecret("", value) {
-		return "", ""
-	}
-	port := value[at[2]:at[3]]
-	inner, isHosts := b.innerScope(portScope(port))
-	translated := strings.HasPrefix(key, "http") && port == strconv.Itoa(in.Definition.Port) // see urlTarget
-	if isHosts && !translated && !b.ownsPort(portScope(port)) &&
-		slices.Contains([]string{"http", "https", "cmd", "docker", "docker_script"}, key) {
-		return port + " is the host's port", value[:at[2]] + inner.String() + value[at[3]:]
-	}
-	return "", ""
+// atOwnAddress reports whether an instance is registered with an address of the container.
+func (l *locator) atOwnAddress(in *Instance) bool {
+	return l.net.networkAt(ParseAddr(in.Definition.Address)) != nil
 }
 
 // connectValue returns the value with which a TCP or UDP check of in reaches the port that the user means, on either
@@ -141,7 +73,7 @@ func (l *locator) connectValue(in *Instance, p Port) string {
 		return ""
 	case p.Number == in.port.Number:
 		return "true"
-	case l.net.kind() == "host", l.net.networkAt(ParseAddr(in.Definition.Address)) != nil:
+	case l.net.kind() == "host", l.atOwnAddress(in):
 		return strconv.Itoa(p.Number)
 	case fixed >= 0:
 		return strconv.Itoa(l.net.Wanted[p][fixed].Port.Number)
@@ -174,6 +106,6 @@ func (b *builder) reportPortList() {
 // that, and then the host's port is the right one.
 func (b *builder) servesAtHost(sc scope) bool {
 	return slices.ContainsFunc(b.out.Instances, func(in Instance) bool {
-		return sc.covers(in.port) && b.net.networkAt(ParseAddr(in.Definition.Address)) == nil
+		return sc.covers(in.port) && !b.atOwnAddress(&in)
 	})
 }

@@ -85,6 +85,9 @@ func (b *builder) askedNames() (names []string) {
 		if !st.label && st.scope.general() && b.out.Reason == reasonNoPorts && len(b.c.Wanted) == 0 {
 			continue // many programs have a variable SERVICE_NAME of their own
 		}
+		if !st.label && !st.scope.general() && st.scope.hi < 10 && !b.ownsPort(st.scope) {
+			continue // SERVICE_1_NAME is the first of a program's own list
+		}
 		for _, name := range splitList(st.value) {
 			if name = strings.TrimSpace(name); name != "" && len(names) < maxNames {
 				names = append(names, b.dnsName(name).dns)

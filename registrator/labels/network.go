@@ -26,19 +26,26 @@ func (l *locator) inNetwork(p Port, networks []Network) ([]target, string, strin
 	}
 	l.usedNetwork = n.Name + ": " + why
 	if t, ok := l.chooseFamily(l.familyOr6(p, !n.IPv4.IsValid()), Socket{n.IPv4, p}, Socket{n.IPv6, p}); ok {
-		if why == byReach && n.onLAN() {
-			// A host does not reach its own macvlan containers.
-			if t.endpoint = l.bridgeSocket(p); t.endpoint.IP.IsValid() {
-				t.avoid = t.at.IP
-			}
+		if t.endpoint = l.besideLAN(p, n); t.endpoint.IP.IsValid() {
+			t.avoid = t.at.IP
 		}
 		return []target{t}, "", ""
 	}
 	return nil, reasonNoAddress, "no address of family " + l.family(p) + " in network " + n.Name + otherFamily
 }
 
-// bridgeSocket is p in a bridge network of the container that berth reaches; zero: there is none.
-func (l *locator) bridgeSocket(p Port) Socket {
+// besideLAN is where this host reaches p if registered is a macvlan or ipvlan network, in which a host does not reach
+// its own containers. It is zero without a bridge, and if the user has chosen the network: the program may listen in
+// no other.
+func (l *locator) besideLAN(p Port, registered *Network) Socket {
+	if registered == nil || !registered.onLAN() || l.keys.value(p, "network") != "" {
+		return Socket{}
+	}
+	for _, want := range l.opts.Networks {
+		if _, chosen := pickNetwork([]Network{*registered}, want); chosen {
+			return Socket{}
+		}
+	}
 	for _, n := range l.ownNetworks() {
 		if n.Driver == "bridge" && n.addressable() && (!l.host.bridged() || l.host.inNetwork(n)) {
 			return Socket{l.preferred(p, n.IPv4, n.IPv6), p}

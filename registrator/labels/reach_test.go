@@ -100,6 +100,8 @@ func TestWidestReach(t *testing.T) {
 		"macvlan": {container: internalMode + tcpCheck + inApp + "net app\nnetwork lan 10.0.0.5",
 			want: "10.0.0.5:80 172.18.0.2:80"},
 		"started in macvlan": {container: internalMode + tcpCheck + inApp + "net lan\nnetwork lan 10.0.0.5",
+			want: "10.0.0.5:80 172.18.0.2:80"},
+		"macvlan by choice": {container: internalMode + tcpCheck + inApp + "network lan 10.0.0.5\nlabel SERVICE_NETWORK=lan",
 			want: "10.0.0.5:80 10.0.0.5:80"},
 		"routed":   {container: internalMode + inApp + "net app\nnetwork routed 10.1.0.5", want: "10.1.0.5:80"},
 		"internal": {container: internalMode + inApp + "net closed\nnetwork closed 10.2.0.5", want: "172.18.0.2:80"},

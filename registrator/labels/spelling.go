@@ -35,18 +35,26 @@ func (l *locator) reportName(st setting) {
 	if isKey(field) || len(st.name) > maxHintedName {
 		return
 	}
-	name, joined := st.name, ""
-	if before, value, found := strings.Cut(name, ":"); found && st.value == "" && endsInLetter.MatchString(before) {
-		name, st.value = before, strings.TrimSpace(value) // as in Compose's `- "SERVICE_NAME: web"`
-		joined = "=" + st.value
+	name, value := st.name, st.value
+	if before, after, found := strings.Cut(name, ":"); found && value == "" && endsInLetter.MatchString(before) {
+		name, value = before, strings.TrimSpace(after) // as in Compose's `- "SERVICE_NAME: web"`
 	}
-	meant, ok := l.intended(name, st.value)
+	meant, ok := l.intended(name, value)
 	meant.label = st.label
-	// Programs have variables of their own. Without a port, only swapped letters tell that one was meant for berth.
-	foreign := !st.label && meant.scope.general() && !sameLetters(meant.name, st.name)
+	// Programs have variables of their own. Without a port, only swapped letters or a slip in a check's key tell that
+	// one was meant for berth.
+	foreign := !st.label && meant.scope.general() && !sameLetters(meant.name, st.name) &&
+		!(isCheckType(meant.field) && spelling.Distance(meant.name, st.name) == 1)
 	switch {
 	case ok && !foreign && !l.keys.has(meant.scope, meant.field) && l.keys.applies(&meant):
-		l.keys.correct(&st, "", meant.name+joined)
+		why := ""
+		if strings.TrimSpace(name) != name {
+			why = "the name has a blank"
+		}
+		if meant.value != st.value {
+			meant.name += "=" + meant.value
+		}
+		l.keys.correct(&st, why, meant.name)
 	case st.label && strings.HasPrefix(field, "check_"):
 		l.keys.refuse(&st, "checks have no such key, see docs/labels.md")
 	case st.label && !l.keys.compat && strings.HasPrefix(st.name, KeyPrefix):
@@ -98,6 +106,7 @@ func (l *locator) intended(name, value string) (meant setting, ok bool) {
 	}
 	if field == "" {
 		field = l.paraphrased(&parts, value)
+		value = valueOfCheck(field, value)
 	}
 	// Without a port, two mistakes are none, and service.name is another program's.
 	underscore := m[2][0] == '_'
@@ -129,10 +138,24 @@ func (l *locator) paraphrased(parts *nameParts, value string) (field string) {
 	}
 	field = paraphrasedCheck(parts.words, value)
 	// Beside a check, HEALTH_URL describes it; without one, HEALTH_NOTES sets nothing.
-	if parts.words[0] != "check" && isCheckType(field) == l.keys.hasCheck(parts.scope) {
+	isType, hasCheck := isCheckType(field), l.keys.hasCheck(parts.scope)
+	if isType && hasCheck && parts.check < 2 || !isType && !hasCheck && parts.words[0] != "check" {
 		return ""
 	}
 	return field
+}
+
+// valueOfCheck replaces a value that a check's type does not take, as that of CHECK_TYPE=tcp.
+func valueOfCheck(field, value string) string {
+	_, key, _ := splitCheck(field)
+	_, isFlag := spelling.YesNo(value)
+	switch {
+	case !isFlag && (key == "tcp" || key == "udp" || key == "grpc"):
+		return "true"
+	case strings.EqualFold(value, key) && strings.HasPrefix(key, "http"):
+		return "/health"
+	}
+	return value
 }
 
 // nameParts are the parts of a name after SERVICE, in whatever order and with whatever separators it has them.
@@ -159,6 +182,8 @@ func (l *locator) splitName(rest string) (parts nameParts, ok bool) {
 			parts.words = append(parts.words, token)
 		case !isRange:
 			return parts, false
+		case i == 1 && hi > parts.scope.hi && l.ownsPort(parts.scope) && l.ownsPort(sc): // 7000_7002
+			parts.scope.hi = hi
 		case len(parts.words) == 0 && hi > lastCheckIndex: // of 8081:8080 the last one counts
 			parts.scope = sc
 		case parts.scope.general() && (isHosts || l.ownsPort(sc)):
@@ -259,7 +284,7 @@ var checkSynonyms = map[string]string{
 }
 
 var (
-	checkWord    = regexp.MustCompile(`(health)?checks?|health`)
+	checkWord    = regexp.MustCompile(`(health)?checks?|health|probe|(readi|live)ness`)
 	typeAndRest  = regexp.MustCompile(`^(https?|tcp|udp|grpc)(.+)$`)
 	looksLikeURL = regexp.MustCompile(`^["']?(/|https?://)`)
 )
@@ -277,14 +302,23 @@ func paraphrasedCheck(words []string, value string) string {
 		return ""
 	}
 	if rest == "" || rest == "type" {
-		switch yes, _ := spelling.YesNo(value); {
-		case isURL:
+		switch yes, isFlag := spelling.YesNo(value); {
+		case isURL, strings.Contains(value, "health") && !strings.Contains(value, " ") && joined != "health":
 			return "check_http"
 		case yes:
 			return "check_tcp"
+		case isFlag:
+			return ""
+		case strings.Contains(strings.TrimSpace(value), " ") && strings.Contains(joined, "check"):
+			return "check_docker"
 		}
 		rest = strings.ToLower(value)
 		key, _ = matchKey([]string{"check", rest})
+	}
+	if i := slices.Index(words, "check"); i > 0 && key == "" { // WEB_CHECK_HTTP
+		if field := strings.Join(words[i:], "_"); isAnyCheckKey(field) {
+			return field
+		}
 	}
 	kind := ""
 	if m := typeAndRest.FindStringSubmatch(rest); m != nil && key == "" { // CHECK_HTTP_INTERVAL

@@ -16,6 +16,10 @@ var byMistake = []string{reasonNotPublished, reasonLoopback, reasonExplicit}
 // reportUnused reports the keys that are spelt correctly, and that no instance has used.
 func (b *builder) reportUnused() {
 	unregistered := len(b.out.Instances) == 0
+	portless := b.out.Reason == reasonNoPorts || !unregistered && b.out.Instances[0].port.Number == 0
+	if st := b.keys.find(Port{}, "port"); st != nil && portless && b.net.kind() == "host" {
+		b.keys.correct(st, "this key only changes a port that is registered", keyName(scope{}, "ports"))
+	}
 	if b.c.OneOff() || b.full || unregistered && !slices.Contains(byMistake, b.out.Reason) {
 		return // a one-off has the labels of its service, but not its ports
 	}
@@ -29,7 +33,7 @@ func (b *builder) reportUnused() {
 		}
 	}
 	for i := range b.out.Instances {
-		b.reportPortValues(&b.out.Instances[i])
+		b.reportValues(&b.out.Instances[i])
 	}
 	for _, field := range b.keys.fields {
 		for i := range b.keys.byField[field] {
@@ -41,7 +45,8 @@ func (b *builder) reportUnused() {
 }
 
 func (b *builder) needsReport(st *setting) bool {
-	return st.forBerth() && b.keys.applies(st) && !b.keys.reported[st.from()] && (st.value != "" || st.field == "name")
+	return st.forBerth() && b.keys.applies(st) && !b.keys.reported[st.from()] &&
+		(st.value != "" || st.field == "name" || isCheckType(st.field))
 }
 
 // reportScope reports st if it names the wrong ports.
@@ -60,7 +65,9 @@ func (b *builder) reportScope(st *setting) (reported bool) {
 			b.keys.correct(st, why, keyName(inner, st.field))
 		}
 		b.forgetPorts(st.scope)
-	case len(b.instancesOf(st.scope)) > 0, st.field == "ignore", b.leftOutOnPurpose(st.scope):
+	case len(b.instancesOf(st.scope)) > 0:
+		return b.reportUnknownPort(st)
+	case st.field == "ignore", b.leftOutOnPurpose(st.scope):
 		return false
 	case !st.label && (b.ownsPort(st.scope) || !isAnyCheckKey(st.field)):
 		return false // images have variables for all of their ports, and programs number their own
@@ -68,6 +75,19 @@ func (b *builder) reportScope(st *setting) (reported bool) {
 		return b.reportUnregisteredPort(st)
 	}
 	return true
+}
+
+// reportUnknownPort reports a name that has registered a port of which Docker knows nothing, while a published port
+// has none.
+func (b *builder) reportUnknownPort(st *setting) (reported bool) {
+	if st.field != "name" || !st.label || b.ownsPort(st.scope) || b.servesAtHost(st.scope) {
+		return false
+	}
+	meant, ok := b.likelyScope(st, b.publishedPorts())
+	if ok {
+		b.keys.correct(st, "the container does not expose port "+st.scope.String(), keyName(meant, st.field))
+	}
+	return ok
 }
 
 // reportUnregisteredPort reports st, whose ports are not registered, with the port that was probably meant.
@@ -97,7 +117,7 @@ func (b *builder) reportUnregisteredPort(st *setting) (reported bool) {
 	switch {
 	case ok && b.ownsPort(st.scope) && strings.HasPrefix(st.value, "/") && (key == "http" || key == "https"):
 		url := key + "://localhost:" + strconv.Itoa(st.scope.lo) + cut(st.value, 80)
-		why += "; did you mean " + keyName(meant, st.field) + "=" + url + "?"
+		why += "; did you mean " + keyName(meant, b.furtherCheck(Port{meant.lo, "tcp"}, key)) + "=" + url + "?"
 	case ok:
 		why += "; did you mean " + keyName(meant, st.field) + "?"
 	case st.field == "name":
@@ -160,18 +180,22 @@ func (b *builder) forgetPorts(sc scope) {
 
 // reportIdle reports st if it lacks another key to have an effect.
 func (b *builder) reportIdle(st *setting) {
-	_, key, isCheck := splitCheck(st.field)
+	n, key, isCheck := splitCheck(st.field)
 	switch decides := b.decidedBy(st); {
 	case st.field == "name":
 		if st.label && strings.Trim(st.value, ", ") == "" && len(b.keys.byField["name"]) == 1 {
 			b.keys.refuse(st, "the value is empty; give a name, or set "+keyName(st.scope, "ignore")+"=true")
 		}
 	case len(b.out.Instances) == 0:
-		if b.out.Reason == reasonExplicit && st.label && isKey(st.field) && st.field != "ignore" &&
+		if b.out.Reason == reasonExplicit && st.label && isKey(st.field) && st.field != "ignore" && st.value != "" &&
 			len(b.keys.byField["name"]) == 0 && !b.leftOutOnPurpose(st.scope) {
 			b.keys.refuse(st, "only ports with a name are registered; add "+keyName(st.scope, "name"))
 		}
 	case decides == nil:
+	case st.value == "":
+		if st.label && len(b.keys.byField[st.field]) == 1 && b.keys.checkType(decides.port, n) == nil {
+			b.keys.refuse(st, "the value is empty; give one, or false for no check")
+		}
 	case st.field == "network":
 		if b.usedNetwork == "" && b.mode(decides.port, false) == addressPublished && !b.keys.mention("CONTAINER_IP") {
 			b.keys.refuse(st, "the registered address is not taken from a network; "+
@@ -210,10 +234,16 @@ func (b *builder) reportUnreadCheck(st *setting, p Port) {
 		}
 		b.keys.refuse(st, why)
 	case st.scope.rank() >= chosen.scope.rank(): // else it is the default for other ports
-		for n < lastCheckIndex && b.keys.checkType(p, n) != nil {
-			n++
-		}
 		b.keys.refuse(st, "a check has one type, and "+chosen.name+" comes first; did you mean "+
-			keyName(st.scope, checkPrefix(n)+key)+"?")
+			keyName(st.scope, b.furtherCheck(p, key))+"?")
 	}
+}
+
+// furtherCheck returns the field that adds a check of the type key to those of p.
+func (b *builder) furtherCheck(p Port, key string) string {
+	n := 1
+	for n < lastCheckIndex && b.keys.checkType(p, n) != nil {
+		n++
+	}
+	return checkPrefix(n) + key
 }

@@ -61,19 +61,25 @@ func TestReports_NameTheCorrectedLabel(t *testing.T) {
 		"publish 81>71\npublish 82>72\nlabel SERVICE_81-82_NAME=x":           "did you mean SERVICE_71-72_NAME?",
 		named + "publish 127.0.0.1:91>9090\nlabel SERVICE_9090_NAME=metrics": "published only on loopback",
 
+		"label SERVICE_INTERNAL=true\nlabel SERVICE_80_NAME=x": "does not expose port 80; did you mean SERVICE_8080_NAME?",
+		second + "label SERVICE_7070_8080_NAME=x":              "did you mean SERVICE_7070-8080_NAME?",
+		named + tcpCheck + "label SERVICE_9090_CHECK_HTTP=/up": "SERVICE_8080_CHECK_2_HTTP=http://localhost:9090/up?",
+
 		// The port in a value.
-		"label SERVICE_NAME=x\nlabel SERVICE_PORTS=8081":                  "did you mean SERVICE_PORTS=8080?",
-		named + "label SERVICE_PORT=8080":                                 "did you mean SERVICE_PORT=8081?",
-		named + "label SERVICE_INTERNAL=true\nlabel SERVICE_PORT=8081":    "did you mean SERVICE_PORT=8080?",
-		named + "label SERVICE_CHECK_TCP=8080":                            "did you mean SERVICE_CHECK_TCP=true?",
-		named + "label SERVICE_CHECK_TCP=localhost:8081":                  "did you mean SERVICE_CHECK_TCP=true?",
-		named + "label SERVICE_CHECK_TCP=9090":                            "did you mean SERVICE_CHECK_TCP=$CONTAINER_IP:9090?",
-		named + second + "label SERVICE_CHECK_TCP=7070":                   "did you mean SERVICE_CHECK_TCP=7071?",
-		named + "label SERVICE_CHECK_HTTP=8080/up":                        "did you mean SERVICE_CHECK_HTTP=/up?",
-		named + "label SERVICE_CHECK_GRPC=8080":                           "did you mean SERVICE_CHECK_GRPC=true?",
-		named + second + "label SERVICE_CHECK_HTTP=localhost:7071/up":     "did you mean SERVICE_CHECK_HTTP=localhost:7070/up?",
-		named + "label SERVICE_CHECK_DOCKER=wget -q localhost:8081/up":    "SERVICE_CHECK_DOCKER=wget -q localhost:8080/up?",
-		named + "label SERVICE_CHECK_DOCKER=nc -z 127.0.0.1 8081 && true": "SERVICE_CHECK_DOCKER=nc -z 127.0.0.1 8080 && true?",
+		second + "label SERVICE_NAME=x\nlabel SERVICE_PORT=8080":            "did you mean SERVICE_8080_PORT=8081?",
+		named + "label SERVICE_INTERNAL=true\nlabel SERVICE_CHECK_TCP=8081": "did you mean SERVICE_CHECK_TCP=true?",
+		"label SERVICE_NAME=x\nlabel SERVICE_PORTS=8081":                    "did you mean SERVICE_PORTS=8080?",
+		named + "label SERVICE_PORT=8080":                                   "did you mean SERVICE_PORT=8081?",
+		named + "label SERVICE_INTERNAL=true\nlabel SERVICE_PORT=8081":      "did you mean SERVICE_PORT=8080?",
+		named + "label SERVICE_CHECK_TCP=8080":                              "did you mean SERVICE_CHECK_TCP=true?",
+		named + "label SERVICE_CHECK_TCP=localhost:8081":                    "did you mean SERVICE_CHECK_TCP=true?",
+		named + "label SERVICE_CHECK_TCP=9090":                              "did you mean SERVICE_CHECK_TCP=$CONTAINER_IP:9090?",
+		named + second + "label SERVICE_CHECK_TCP=7070":                     "did you mean SERVICE_CHECK_TCP=7071?",
+		named + "label SERVICE_CHECK_HTTP=8080/up":                          "did you mean SERVICE_CHECK_HTTP=/up?",
+		named + "label SERVICE_CHECK_GRPC=8080":                             "did you mean SERVICE_CHECK_GRPC=true?",
+		named + second + "label SERVICE_CHECK_HTTP=localhost:7071/up":       "did you mean SERVICE_CHECK_HTTP=localhost:7070/up?",
+		named + "label SERVICE_CHECK_DOCKER=wget -q localhost:8081/up":      "SERVICE_CHECK_DOCKER=wget -q localhost:8080/up?",
+		named + "label SERVICE_CHECK_DOCKER=nc -z 127.0.0.1 8081 && true":   "SERVICE_CHECK_DOCKER=nc -z 127.0.0.1 8080 && true?",
 
 		// Other words.
 		named + "label SERVICE_8080_HTTP_CHECK=/up":            "did you mean SERVICE_8080_CHECK_HTTP?",
@@ -82,7 +88,7 @@ func TestReports_NameTheCorrectedLabel(t *testing.T) {
 		named + "label SERVICE_8080_HEALTHCHECK=/up":           "did you mean SERVICE_8080_CHECK_HTTP?",
 		named + "label SERVICE_HEALTH_CHECK_PATH=/up":          "did you mean SERVICE_CHECK_HTTP?",
 		named + "label SERVICE_8080_TCP=true":                  "did you mean SERVICE_8080_CHECK_TCP?",
-		named + "label SERVICE_8080_CHECK=tcp":                 "did you mean SERVICE_8080_CHECK_TCP?",
+		named + "label SERVICE_8080_CHECK=tcp":                 "did you mean SERVICE_8080_CHECK_TCP=true?",
 		named + "label SERVICE_8080_HTTP=/up":                  "did you mean SERVICE_8080_CHECK_HTTP?",
 		named + "label SERVICE_CHECK_1_HTTP=/up":               "did you mean SERVICE_CHECK_HTTP?",
 		named + "label SERVICE_CHECK_TCP_2=true":               "did you mean SERVICE_CHECK_2_TCP?",
@@ -93,6 +99,27 @@ func TestReports_NameTheCorrectedLabel(t *testing.T) {
 		named + "label SERVICE_HOSTS=http://app.test:80/":      "did you mean SERVICE_HOSTS=app.test?",
 		named + "label SERVICE_DNS_BACKUP=ture":                "want true or false",
 		named + "label SERVICE_META_BERTH-X=1":                 "reserved metadata key",
+
+		named + "label SERVICE_WEB_CHECK_HTTP=/up":                          "did you mean SERVICE_CHECK_HTTP?",
+		named + "label SERVICE_8080_HEALTHCHECK=curl -f localhost:8080":     "did you mean SERVICE_8080_CHECK_DOCKER?",
+		named + "label SERVICE_HEALTH_CHECK=healthz":                        "did you mean SERVICE_CHECK_HTTP?",
+		named + "label SERVICE_8080_READINESS_PROBE=/up":                    "did you mean SERVICE_8080_CHECK_HTTP?",
+		named + "label SERVICE_CHECK_PORT=8080":                             "did you mean SERVICE_CHECK_TCP=true?",
+		named + "label SERVICE_CHECK_TYPE=http":                             "did you mean SERVICE_CHECK_HTTP=/health?",
+		named + "label SERVICE_CHECK_HTTP=/\nlabel SERVICE_CHECK_PORT=8081": "checks have no such key",
+		named + "env SERVICE_CHECK_HTPP=/up":                                "did you mean SERVICE_CHECK_HTTP?",
+		named + "label SERVICE_CHECK_TCP=":                                  "the value is empty",
+		named + "label SERVICE_TAGS =a":                                     "the name has a blank; did you mean SERVICE_TAGS?",
+
+		// Values that berth takes as they are.
+		named + "label SERVICE_CHECK_HTTP=true":                             "did you mean SERVICE_CHECK_HTTP=/?",
+		named + "label SERVICE_CHECK_HTTP=GET /up":                          "did you mean SERVICE_CHECK_HTTP=/up?",
+		named + "label SERVICE_CHECK_HTTP=curl -f http://localhost:8080/up": "SERVICE_CHECK_HTTP=http://localhost:8080/up?",
+		named + `label SERVICE_TAGS=["a", "b"]`:                             "did you mean SERVICE_TAGS=a,b?",
+		"label SERVICE_8080_NAME=x.service.consul":                          "did you mean SERVICE_8080_NAME=x?",
+		"label SERVICE_8080_NAME=x,SERVICE_TAGS=a":                          "contains another label",
+		named + "label SERVICE_HOSTS=a.lan b.lan":                           "did you mean SERVICE_HOSTS=a.lan,b.lan?",
+		named + "label SERVICE_HOSTS=ok.lan,app.example.com":                "did you mean SERVICE_HOSTS=ok.lan,app.lan?",
 
 		// A key that needs another one.
 		"label SERVICE_8080_CHECK_HTTP=/up":                                         "add SERVICE_8080_NAME",
@@ -124,6 +151,9 @@ func TestReports_NoneForWhatIsMeant(t *testing.T) {
 		named + "label SERVICE_CHECK_TCP=$CONTAINER_IP:9090\nlabel SERVICE_NETWORK=bridge",
 		named + "label SERVICE_CHECK_DOCKER_HEALTH=false\nlabel SERVICE_PORTLESS=true\nlabel SERVICE_TAGS=",
 		named + "label SERVICE_HEALTH_NOTES=none\nlabel SERVICE_HTTP_METHOD=GET\nenv SERVICE_PORT_8080_TCP=tcp://a:8080",
+		named + "label SERVICE_HEALTHCHECK=false\nlabel SERVICE_HEALTH=healthy\nlabel SERVICE_IGNORE=",
+		named + tcpCheck + "label SERVICE_CHECK_HTTP=", named + tcpCheck + "label SERVICE_8080_CHECK_TCP=",
+		named + "label SERVICE_INTERNAL=true\nlabel SERVICE_81_NAME=unexposed",
 		named + "label SERVICE_PORT=443", named + "label SERVICE_PORT=8080\nlabel SERVICE_IP=host",
 		named + "label SERVICE_DNS_BACKUP=10.0.0.2\nlabel SERVICE_TIMEOUT=30s\nlabel SERVICE_CNAME=x\nlabel SERVICE_NAME_2=y",
 		"label SERVICE_IP=host\nlabel SERVICE_8081_NAME=x",
@@ -144,6 +174,19 @@ func TestHostPortInAName_IsNoPortOfTheContainer(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestPortInTheHostsNetwork_NeedsTheKeyPORTS(t *testing.T) {
+	for _, more := range []string{"", "label SERVICE_PORTLESS=true"} {
+		r := testReader(t, nil).read(parse(t, "net host\nlabel SERVICE_NAME=x\nlabel SERVICE_PORT=81\n"+more))
+		testutil.Equal(t, r.Misspelt, []string{
+			"label SERVICE_PORT: this key only changes a port that is registered; did you mean SERVICE_PORTS?",
+		})
+	}
+}
+
+func TestNumberedVariables_AskForNoName(t *testing.T) {
+	testutil.Equal(t, len(testReader(t, nil).read(parse(t, mapped+"env SERVICE_1_NAME=a\nenv SERVICE_2_NAME=b")).Named), 0)
 }
 
 func TestChoiceKeyWithAnotherValue_IsMetadata(t *testing.T) {

@@ -184,6 +184,11 @@ func TestProblems_LabelsWithoutEffect(t *testing.T) {
 		}
 		id := engine.Docker(append(args, dockertest.Image, "8080")...)
 		p.says("did you mean " + c.meant + "?")
+		if i > 0 { // the service's own page must not say that all is well
+			p.open("services/x")
+			p.says("did you mean " + c.meant + "?")
+			p.open("containers")
+		}
 		engine.Docker("rm", "-f", id)
 	}
 }
