@@ -19,6 +19,7 @@ import (
 func TestWait_BadArguments(t *testing.T) {
 	for want, args := range map[string][]string{
 		"name one service": {},
+		"leave out -count": {"-count", "2", "a", "b"},
 		"give 1 or more":   {"-count", "0", "web"},
 		"give a time":      {"web", "-timeout", "-1s"},
 	} {
@@ -123,6 +124,22 @@ func TestWait_SaysWhatTheNameMeant(t *testing.T) {
 	r = h.wait("app")
 	testutil.Equal(t, r.stdout, "app is healthy in DNS: shop-app-2\n")
 	testutil.Equal(t, r.stderr, "Note: its name in DNS is web.service.consul\n")
+
+	h.wait("-timeout", "1ms", "-count", "3", "app").mustSay(t, 1, "1 healthy, 3 wanted")
+	h.wait("-timeout", "1ms", "app.service.consul").mustSay(t, 1, "its name in DNS is web.service.consul")
+
+	// Another project's Compose service has the same name as the service.
+	for project, health := range map[string]string{"api": "unhealthy", "blog": "healthy"} {
+		h.engine.SetHealth(h.engine.Run(enginetest.Container{
+			Name: project + "-api-1", Image: "app", Exposed: []string{"80/tcp"}, Health: "starting",
+			Labels: map[string]string{
+				"SERVICE_NAME": project, "com.docker.compose.service": "api", "com.docker.compose.project": project,
+			},
+		}), health, "")
+	}
+	h.awaitFailure("api")
+	h.wait("blog").mustSay(t, 0)
+	h.wait("-timeout", "1ms", "api").mustSay(t, 1, "api-api-1")
 
 	h.engine.Run(enginetest.Container{Name: "db", Image: "db", Labels: map[string]string{"SERVICE_8080_NMAE": "db"}})
 	testutil.Eventually(t, 20*time.Second, 20*time.Millisecond, func() error {

@@ -23,7 +23,7 @@ var waitSpecs = []cli.Spec{{
 	Help: "A container is given by its name, its ID or its Compose service. If this host has such a\n" +
 		"container, its current run must be healthy, also when a service has the same name. Otherwise\n" +
 		"any host's instance will do, as it always does for NAME.service.consul. After a redeploy, name\n" +
-		"the new containers: berth wait $(docker compose ps -q web). After the timeout the command says\n" +
+		"the new containers: berth wait $(docker compose ps -aq web). After the timeout the command says\n" +
 		"what is missing, and the exit status is 1. Where ACLs refuse the request, it queries DNS instead.",
 	New: func() cli.Action { return new(waitCommand) },
 }}
@@ -87,6 +87,8 @@ func (c *waitCommand) Run(e *cli.Env, args []string) int {
 		return e.Errorf("Error: name one service or container, or several; got %q", args)
 	case c.count < 1:
 		return e.Errorf("Error: -count is %d: give 1 or more", c.count)
+	case c.count > 1 && len(args) > 1:
+		return e.Errorf("Error: each of several arguments must be healthy: leave out -count")
 	case c.timeout < 0:
 		return e.Errorf("Error: -timeout is %v: give a time such as 30s, or 0 for no limit", c.timeout)
 	case e.Agent.Err() != nil:
@@ -178,7 +180,7 @@ func onlyHealthy(list []candidate) []candidate {
 // rolling redeploy would go on too early.
 func (c *waitCommand) verdict(seen sighting) (healthy []candidate, enough bool) {
 	local, service := onlyHealthy(seen.local), onlyHealthy(seen.service)
-	if healthy = service; len(local) >= c.count {
+	if healthy = service; len(local) >= c.count || len(local) > len(service) {
 		healthy = local
 	}
 	return healthy, len(healthy) >= c.count && (len(seen.local) == 0 || len(local) > 0)

@@ -277,6 +277,15 @@ func (l *catalogLook) localContainers(isService bool) (list []candidate, err err
 		return nil, err
 	}
 	l.reports = reports
+	// Several Compose projects may have a service of this name. Those that register it under this name are meant.
+	unrelated := func(c localContainer) bool {
+		return slices.ContainsFunc(reports, func(r berth.ContainerReport) bool {
+			return r.Container == c.id && r.State == "running" && !inventory.AsksFor(r, l.name)
+		})
+	}
+	if meant := slices.DeleteFunc(slices.Clone(found), unrelated); isService && len(meant) > 0 {
+		found = meant
+	}
 	for _, c := range found {
 		i := slices.IndexFunc(reports, func(r berth.ContainerReport) bool { return r.Container == c.id })
 		switch {
@@ -376,7 +385,12 @@ func (s *subject) claimants(e *cli.Env) (found []located) {
 // unregistered explains a name that the catalog does not have, by the containers of all hosts.
 func (c *waitCommand) unregistered(e *cli.Env) (lines []string) {
 	for _, r := range c.claimants(e) {
-		lines = append(lines, r.place()+": "+notRegistered(r.ContainerReport))
+		why := notRegistered(r.ContainerReport)
+		if i := slices.IndexFunc(r.Ports, func(p berth.PortReport) bool { return p.Reason == "" }); i >= 0 &&
+			len(r.Misspelt) == 0 && !inventory.AsksFor(r.ContainerReport, c.name) {
+			why = "its name in DNS is " + r.Ports[i].Service + ".service." + c.domain
+		}
+		lines = append(lines, r.place()+": "+why)
 	}
 	if len(lines) == 0 {
 		return []string{"no service or container has this name: `berth explain` lists the containers"}

@@ -56,11 +56,16 @@ func MatchContainers(reports []berth.ContainerReport, name string) (found []bert
 	return found, len(found) > 0
 }
 
+// AsksFor reports whether the container has a service of this name, or its settings ask for one.
+func AsksFor(r berth.ContainerReport, name string) bool {
+	isName := func(service string) bool { return strings.EqualFold(service, name) }
+	return slices.ContainsFunc(r.Ports, func(p berth.PortReport) bool { return isName(p.Service) }) ||
+		slices.ContainsFunc(r.Named, isName)
+}
+
 // Claims reports whether name means the container, or a service that it asks for.
 func Claims(r berth.ContainerReport, name string) bool {
-	isName := func(service string) bool { return strings.EqualFold(service, name) }
-	if slices.ContainsFunc(r.Ports, func(p berth.PortReport) bool { return isName(p.Service) }) ||
-		slices.ContainsFunc(r.Named, isName) {
+	if AsksFor(r, name) {
 		return true
 	}
 	found, _ := MatchContainers([]berth.ContainerReport{r}, name)
