@@ -7,9 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/prometheus/procfs"
-	"golang.org/x/sys/unix"
-
 	"berth/internal/join/jointoken"
 )
 
@@ -32,7 +29,7 @@ func cutSecondCommand(words []string) (tokens []string, found bool) {
 }
 
 const (
-	// clientLineFile has the script that has last run a line for clients, and the ID of that line's token.
+	// clientLineFile has the process that has last run a line for clients, and the ID of that line's token.
 	clientLineFile = "/run/berth-init.client"
 
 	// nextLineLimit is ample for a shell to start its next command, and too short for a person to change their mind.
@@ -41,10 +38,10 @@ const (
 
 // noteClientLine is called when a join without -server ends.
 func noteClientLine(t jointoken.Token) {
-	_ = os.WriteFile(clientLineFile, fmt.Appendln(nil, script(), t.ID()), 0o600) // without root no line works
+	_ = os.WriteFile(clientLineFile, fmt.Appendln(nil, os.Getppid(), t.ID()), 0o600) // without root no line works
 }
 
-// followsClientLine reports whether the script of this command has just run the line for clients that was printed with t.
+// followsClientLine reports whether the shell of this command has just run the line for clients that was printed with t.
 // It does so only once.
 func followsClientLine(t jointoken.Token) bool {
 	info, err := os.Stat(clientLineFile)
@@ -55,28 +52,11 @@ func followsClientLine(t jointoken.Token) bool {
 	if err != nil || os.Remove(clientLineFile) != nil {
 		return false
 	}
-	var last int
+	var shell int
 	var id string
-	_, err = fmt.Sscan(string(text), &last, &id)
-	return err == nil && last == script() && id != t.ID() && strings.HasSuffix(id, pairMark(t)) &&
+	_, err = fmt.Sscan(string(text), &shell, &id)
+	// A shell may become its last command. 0 is any parent outside this container, as for `docker exec`.
+	sameShell := shell != 0 && (shell == os.Getppid() || shell == os.Getpid())
+	return err == nil && sameShell && id != t.ID() && strings.HasSuffix(id, pairMark(t)) &&
 		time.Since(info.ModTime()).Abs() < nextLineLimit
-}
-
-// script identifies the script that runs this command, whatever programs are between the two. That is the session, or,
-// if its leader is outside this PID namespace, the first ancestor inside.
-func script() int {
-	if session, _ := unix.Getsid(0); session != 0 { // cannot fail for the caller
-		return session
-	}
-	for pid := os.Getpid(); ; {
-		process, err := procfs.NewProc(pid)
-		if err != nil {
-			return pid
-		}
-		stat, err := process.Stat()
-		if err != nil || stat.PPID == 0 {
-			return pid
-		}
-		pid = stat.PPID
-	}
 }
