@@ -203,7 +203,9 @@ type observer struct {
 	mode  string        // of reads
 	pause time.Duration // in which queries begin to wait, or a write has all its effects
 	batch time.Duration // the same for coordinates, which servers write in batches
-	ids   []string      // for a strings.Replacer
+
+	mu  sync.Mutex // guards ids
+	ids []string   // for a strings.Replacer
 }
 
 // seen is a response. index is the content hash for a route that has one, and "" after most errors.
@@ -214,7 +216,9 @@ type seen struct {
 }
 
 func (o *observer) ask(ctx context.Context, request, body string) seen {
+	o.mu.Lock()
 	method, path, _ := strings.Cut(strings.NewReplacer(o.ids...).Replace(request), " ")
+	o.mu.Unlock()
 	r, err := http.NewRequestWithContext(ctx, method, "http://127.0.0.1:8500/v1/"+path, strings.NewReader(body))
 	if err != nil {
 		return seen{body: err.Error()}
@@ -245,7 +249,9 @@ func (o *observer) write(w write) {
 	testutil.NoError(o.t, expect(r.status == http.StatusOK, "%v: %v", w, r))
 	var made struct{ ID, AccessorID string }
 	if json.Unmarshal([]byte(r.body), &made) == nil {
+		o.mu.Lock()
 		o.ids = append(o.ids, "{"+w.name+"}", cmp.Or(made.ID, made.AccessorID))
+		o.mu.Unlock()
 	}
 	if strings.Contains(w.request, "coordinate") {
 		time.Sleep(o.batch)
