@@ -88,7 +88,8 @@ A query ends when its result changes. As in Consul, it may also end with the sam
 - ` + "`/v1/catalog/services`" + ` ends at any change of an instance or a node, such as a new port or address, but not of a check.
 - ` + "`wait`" + ` counts from the request's arrival, whichever servers it then visits. It takes longer only as any read does:
   up to 6 s to notice a silent server, and without a leader up to ` + "`performance.rpc_hold_timeout`" + `.
-- ` + "`?consistent`" + ` and ` + "`max_stale`" + ` hold at the time of the response. An agent that is cut off meanwhile returns 500.
+- ` + "`?consistent`" + ` and ` + "`max_stale`" + ` hold at the time of the response. An agent that is cut off meanwhile returns 500,
+  up to 20 s after the wait.
 - A client agent reports ` + "`X-Consul-KnownLeader: false`" + ` once its replica is more than 2 s old.
 - A change of a token, role or policy ends only the queries of the tokens that it affects, and reads below ` + "`/v1/acl/`" + `.
 

@@ -66,7 +66,7 @@ func (r *router) withServerHolding(ctx context.Context, leader bool, size int, t
 			err, maxHeldBytes>>20)
 	}
 	defer r.held.release(size)
-	deadline := time.NewTimer(r.cfg.HoldTimeout)
+	began, deadline := time.Now(), time.NewTimer(r.cfg.HoldTimeout)
 	defer deadline.Stop()
 	pause := backoff.Backoff{Min: 5 * time.Millisecond, Max: 250 * time.Millisecond}
 	for {
@@ -78,7 +78,7 @@ func (r *router) withServerHolding(ctx context.Context, leader bool, size int, t
 			}
 			avoid, err = to.address(), berth.ErrNoLeader
 		}
-		if last {
+		if last || time.Since(began) >= r.cfg.HoldTimeout { // else a change below could win over the deadline again and again
 			return err
 		}
 		select {
