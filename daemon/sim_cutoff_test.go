@@ -116,7 +116,8 @@ func TestBlockingQueries_EndTogetherAtAClientThatIsCutOff(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		c.cut(c.clients[0], c.servers...)
 		// Two questions of 1 s to the leader, a dial of 5 s, the hold time of 7 s, and the dial that outlasts it.
-		const limit = wait + wait/16 + 19*time.Second + time.Second
+		// Either dial may first wait for that of a question or a probe, which gives up early and so tells nothing.
+		const limit = wait + wait/16 + 19*time.Second + 2*5*time.Second
 		for _, done := range queries {
 			if r := <-done; r.Code != http.StatusInternalServerError || r.took > limit {
 				c.t.Fatalf("want 500 soon after %v: %v", wait, r)

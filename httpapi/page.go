@@ -89,7 +89,7 @@ A query ends when its result changes. As in Consul, it may also end with the sam
 - ` + "`wait`" + ` counts from the request's arrival, whichever servers it then visits. It takes longer only as any read does:
   up to 6 s to notice a silent server, and without a leader up to ` + "`performance.rpc_hold_timeout`" + `.
 - ` + "`?consistent`" + ` and ` + "`max_stale`" + ` hold at the time of the response. An agent that is cut off meanwhile returns 500,
-  up to 20 s after the wait.
+  about 20 s after the wait at worst.
 - A client agent reports ` + "`X-Consul-KnownLeader: false`" + ` once its replica is more than 2 s old.
 - A change of a token, role or policy ends only the queries of the tokens that it affects, and reads below ` + "`/v1/acl/`" + `.
 
