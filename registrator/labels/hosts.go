@@ -17,27 +17,30 @@ import (
 func (b *builder) dnsNames(p Port, own serviceName) []string {
 	var out []string
 	size := 0
+	fits := func(name string) bool { return size+len(name) < maxMetaValue || slices.Contains(out, name) }
 	add := func(name, from string) {
 		switch {
-		case slices.Contains(out, name):
-		case size+len(name) >= maxMetaValue:
+		case !fits(name):
 			b.keys.note(from + ": " + cut(name, 80) + noRoom)
-		default:
+		case !slices.Contains(out, name):
 			out = append(out, name)
 			size += len(name) + 1
 		}
 	}
 	if st := b.keys.find(p, "hosts"); st != nil && !(b.ownNamesOnly && b.inherited(p, "hosts")) &&
 		(!st.scope.general() || len(b.out.Instances) == 0) { // else a name would lead to several ports
-		advice := b.allowedHosts(st)
+		advised := false
 		for _, host := range splitList(st.value) {
 			name := strings.ToLower(strings.Trim(host, " ."))
-			if why := b.hostForbidden(name); why != "" {
-				b.keys.refuse(st, cut(host, 80)+": "+why+advice)
-				advice = ""
-			} else if size+len(name)+1 < maxMetaValue {
+			switch why := b.hostForbidden(name); {
+			case why != "":
+				if !advised { // the advice is for the whole value
+					why, advised = why+b.allowedHosts(st), true
+				}
+				b.keys.refuse(st, cut(host, 80)+": "+why)
+			case fits(name + "."):
 				add(name+".", st.from())
-			} else if !slices.Contains(out, name+".") {
+			default:
 				b.keys.refuse(st, cut(name+".", 80)+noRoom)
 			}
 		}
