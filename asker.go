@@ -54,8 +54,9 @@ const (
 )
 
 // Way returns how the asker reaches an instance: in a network that both are in, else at its HostTag, else at the
-// published port, else as registered. portKnown says that the asker uses Way.Port, as with SRV records. Otherwise the asker uses the port on which
-// the program in the container listens, or the registered one if this was published under a number of the user's choice.
+// published port, else as registered. portKnown says that the asker uses Way.Port, as with SRV records. Otherwise the
+// asker uses the port on which the program in the container listens, or the registered one if this was published under a
+// number of the user's choice.
 func (a Asker) Way(s *ServiceInstance, portKnown bool) Way {
 	w := Way{ServiceAddress: ServiceAddress{Address: s.Address, Port: s.Port}}
 	internal, port, shared := false, s.Port, ""

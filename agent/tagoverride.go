@@ -64,12 +64,10 @@ func (h *host) redefineTags(id string, old, svc *localService) {
 	sent := h.sentTags[id]
 	switch {
 	case old == nil && (svc.src.name != berth.SourceAPI || h.loading): // it may only have come back after a restart
-	case old == nil, !sent.isOf(old.want), old.want.owner() != svc.want.owner(), !slices.Equal(old.row.Tags, svc.row.Tags):
-		if old == nil || !sameService(old.row, svc.row) {
-			h.tagsChanged(id, svc.row)
-		}
-	default: // it changes something else
-		h.setSentTags(id, svc.want, sent.Index)
+	case old != nil && sent.isOf(old.want) && old.want.owner() == svc.want.owner() && slices.Equal(old.row.Tags, svc.row.Tags):
+		h.setSentTags(id, svc.want, sent.Index) // it changes something else
+	case old == nil || !sameService(old.row, svc.row):
+		h.tagsChanged(id, svc.row)
 	}
 }
 
