@@ -113,10 +113,7 @@ func (w *watcher) logLost(err error, lived time.Duration, lastText string) strin
 		}
 		return text
 	case !errors.Is(err, fs.ErrPermission):
-		level = w.outage.Failed(time.Now(), lostPatience)
-		if text != lastText { // another cause is news
-			level = max(level, slog.LevelInfo)
-		}
+		level = w.outage.Failed(text, time.Now(), lostPatience)
 	case text != lastText:
 		level = slog.LevelWarn
 	}

@@ -2,8 +2,11 @@ package logs
 
 import (
 	"log/slog"
+	"slices"
+	"strings"
 	"sync"
 	"time"
+	"unicode"
 )
 
 // Outage chooses the level for the failures of something that is tried again. Starts and restarts cause such failures, so
@@ -11,19 +14,31 @@ import (
 type Outage struct {
 	began  time.Time
 	warned bool
+	causes []string
 }
 
-// Failed returns the level for a failure: info for the first, warning for the first after patience, and else debug.
-func (o *Outage) Failed(now time.Time, patience time.Duration) slog.Level {
-	switch {
-	case o.began.IsZero():
+// maxCauses bounds the lines about one outage, whose causes may have text that others choose.
+const maxCauses = 5
+
+// Failed returns the level for a failure. The first one after patience is a warning. So is each new cause from then on, as
+// it may have another remedy; before, a new cause is at level info. The rest is at level debug.
+func (o *Outage) Failed(cause string, now time.Time, patience time.Duration) slog.Level {
+	if o.began.IsZero() {
 		o.began = now
-		return slog.LevelInfo
-	case !o.warned && now.Sub(o.began) >= patience:
-		o.warned = true
+	}
+	lasted := now.Sub(o.began) >= patience
+	if lasted && !o.warned {
+		o.warned, o.causes = true, nil
+	}
+	cause = strings.Join(strings.FieldsFunc(cause, unicode.IsDigit), "") // ports, times and counts vary
+	if len(o.causes) == maxCauses || slices.Contains(o.causes, cause) {
+		return slog.LevelDebug
+	}
+	o.causes = append(o.causes, cause)
+	if lasted {
 		return slog.LevelWarn
 	}
-	return slog.LevelDebug
+	return slog.LevelInfo
 }
 
 // End is called after a success.
@@ -47,7 +62,7 @@ type timedOutage struct {
 }
 
 // Failed is Outage.Failed for one subject.
-func (s *Outages) Failed(subject string, now time.Time) slog.Level {
+func (s *Outages) Failed(subject, cause string, now time.Time) slog.Level {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	o := s.by[subject]
@@ -59,5 +74,5 @@ func (s *Outages) Failed(subject string, now time.Time) slog.Level {
 		s.by[subject] = o
 	}
 	o.last = now
-	return o.Failed(now, s.Patience)
+	return o.Failed(cause, now, s.Patience)
 }

@@ -76,7 +76,7 @@ func (l *libLogger) Info(msg string, args ...any) { l.emit(slog.LevelDebug, msg,
 
 // Warn logs at info level, and what the library repeats at debug level.
 func (l *libLogger) Warn(msg string, args ...any) {
-	l.emit(min(slog.LevelInfo, l.outages.Failed(msg, time.Now())), msg, args...)
+	l.emit(min(slog.LevelInfo, l.outages.Failed(msg, "", time.Now())), msg, args...)
 }
 
 // Error logs at warning level. If only a connection has ended, it logs at debug level; if this server is no longer the
@@ -93,7 +93,7 @@ func (l *libLogger) Error(msg string, args ...any) {
 		level = slog.LevelDebug
 	}
 	if peer := peerOf(args); peer != "" && level == slog.LevelWarn {
-		level = l.outages.Failed(string(peer), time.Now())
+		level = l.outages.Failed(string(peer), "", time.Now()) // each cause means that it does not respond
 	}
 	l.emit(level, msg, args...)
 }

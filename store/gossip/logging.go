@@ -63,7 +63,7 @@ func (w *lineWriter) Write(b []byte) (int, error) {
 	case strings.HasPrefix(msg, "memberlist: Refuting"): // this agent has corrected a rumour
 		level = slog.LevelInfo
 	default:
-		level = w.remarks.outages.Failed(kindOf(msg), time.Now())
+		level = w.remarks.outages.Failed(kindOf(msg), "", time.Now())
 	}
 	w.log.Log(context.Background(), level, msg)
 	return len(b), nil

@@ -36,7 +36,7 @@ func (m merge) NotifyMerge(peers []*memberlist.Node) error {
 
 // refuse warns only of a peer that keeps trying: at a start, an address of the last run may be another agent's by now.
 func (m merge) refuse(n *memberlist.Node, err error) error {
-	level := m.p.remarks.outages.Failed(n.Name+"/"+n.Addr.String(), time.Now())
+	level := m.p.remarks.outages.Failed(n.Name+"/"+n.Addr.String(), err.Error(), time.Now())
 	m.p.log.Log(context.Background(), level, "gossip peer refused", "peer", n.Name, "addr", n.Addr.String(), "err", err)
 	return err
 }

@@ -85,7 +85,7 @@ func (l *Leader) copyShared(ctx context.Context) {
 			outage.End()
 			continue
 		}
-		l.Log.Log(ctx, outage.Failed(time.Now(), copyPatience),
+		l.Log.Log(ctx, outage.Failed(err.Error(), time.Now(), copyPatience),
 			"policies, roles and tokens are not copied from the primary datacenter, trying again", "from", l.Primary, "err", err)
 	}
 }

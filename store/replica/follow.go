@@ -52,7 +52,7 @@ func (r *Replica) Follow(ctx context.Context, s Servers) error {
 	failed := ""
 	var outage logs.Outage
 	lacking := func() {
-		if outage.Failed(time.Now(), streamPatience) == slog.LevelWarn {
+		if outage.Failed("", time.Now(), streamPatience) == slog.LevelWarn {
 			r.log.Warn("no server sends this host the catalog's changes",
 				"remedy", "check that the servers run, and that this host reaches their server port")
 		}

@@ -195,7 +195,7 @@ func (c *Joiner) keepJoined(ctx context.Context, j *joining) error {
 		} else if j.spent(&failing) {
 			return fmt.Errorf("join %s: none of %v answered in %d tries %v apart: %s", j.pool, j.found, j.limit, j.interval, flat(err))
 		} else if !errors.Is(err, gossip.ErrNotRunning) {
-			c.log.Log(ctx, outage.Failed(time.Now(), joinPatience),
+			c.log.Log(ctx, outage.Failed(flat(err), time.Now(), joinPatience),
 				"join failed, will try again", "pool", j.pool, "addrs", j.found, "err", flat(err))
 		}
 		if err := backoff.Sleep(ctx, pause.Next()); err != nil {
