@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"berth/internal/problems"
 )
 
 // An agent that has only just started has no leader yet, which is no outage.
@@ -37,5 +39,20 @@ func TestClient_WarnsOnceWithoutServers(t *testing.T) {
 		server.powerOff()
 		time.Sleep(5 * time.Minute)
 		c.now(warnings(1))
+	})
+}
+
+// `berth init` returns when the server votes, and autopilot's own state follows that later.
+func TestThirdServer_IsNotAskedForOnceItHasJoined(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.prepare(3, 0)
+		each(c.servers, func(h *host) { h.set(settings{"bootstrap_expect": 0}) })
+		first := c.servers[0]
+		c.startAlone(first)
+		c.servers[1].start()
+		c.within(time.Minute, first.lists(problems.KindNoFailureTolerance, true))
+		c.servers[2].start()
+		c.within(time.Minute, c.allVote)
+		c.now(first.lists(problems.KindNoFailureTolerance, false))
 	})
 }

@@ -14,6 +14,9 @@ import (
 // unhealthyAfter keeps a server that misses one heartbeat from being a problem.
 const unhealthyAfter = 10 * time.Second
 
+// promotedWithin is autopilot's default stabilization time, its interval, and a margin.
+const promotedWithin = 30 * time.Second
+
 func isServer(m berth.Member) bool { return m.Tags["role"] == "consul" }
 
 func (f *Facts) clusterProblems() []Problem {
@@ -179,10 +182,17 @@ func (f *Facts) effectOnQuorum(node string) string {
 	return fmt.Sprintf(". It is a server: the failure tolerance is now %d", q.tolerance)
 }
 
+// awaitsPromotion reports whether a server has joined so recently that autopilot does not let it vote yet.
+func (f *Facts) awaitsPromotion() bool {
+	return slices.ContainsFunc(f.Autopilot.Servers, func(s berth.ServerHealth) bool {
+		return !s.Voter && f.isAlive(s.Name) && f.Now.Sub(s.StableSince) < promotedWithin
+	})
+}
+
 // tolerance reports a cluster that stops with the next failure. A lone server is a choice.
 func (f *Facts) tolerance() []Problem {
 	q := f.quorum()
-	if q.tolerance > 0 || q.explained || q.voters < 2 {
+	if q.tolerance > 0 || q.explained || q.voters < 2 || len(q.unhealthy) == 0 && f.awaitsPromotion() {
 		return nil
 	}
 	p := KindNoFailureTolerance.New(Problem{Datacenter: f.Datacenter})

@@ -94,6 +94,11 @@ func TestEvaluate_OneCauseIsOneProblem(t *testing.T) {
 			"host-check critical c [pay]", "load: high"},
 		"two servers": {func(f *Facts) { f.Autopilot.Servers = f.Autopilot.Servers[:2] },
 			"no-failure-tolerance warning  []", "two servers"},
+		"a third server has just joined": {func(f *Facts) {
+			f.Autopilot.Servers[2].Voter, f.Autopilot.Servers[2].StableSince = false, f.Now.Add(-20*time.Second)
+		}, "", ""},
+		"a third server never votes": {func(f *Facts) { f.Autopilot.Servers[2].Voter = false },
+			"no-failure-tolerance warning  []", "two servers"},
 		"lone server": {func(f *Facts) { f.Autopilot.Servers = f.Autopilot.Servers[:1] }, "", ""},
 		"a missed heartbeat": {func(f *Facts) {
 			f.Autopilot.Servers[1].Healthy, f.Autopilot.Servers[1].StableSince = false, f.Now
