@@ -1,7 +1,11 @@
 package main
 
 import (
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"unicode/utf8"
 
@@ -41,4 +45,23 @@ func TestStatus_SaysWhatItCannotRead(t *testing.T) {
 	a.run("status").mustSay(t, 0, "Members unknown (hidden by ACLs)", "Services unknown", "Cluster unknown", "sudo")
 	testutil.NoError(t, a.stop())
 	a.run("status").mustSay(t, 1, "Agent not responding", "problems are unknown", "no agent answers")
+}
+
+func TestStatus_NamesALeaderThatIsFoundMeanwhile(t *testing.T) {
+	a := &fakeAgent{answers: map[string]string{
+		"GET /v1/agent/self":          `{"Config":{"NodeName":"n1","Datacenter":"dc1"}}`,
+		"GET /v1/status/leader":       `"192.0.2.1:8300"`,
+		"GET /v1/health/problems":     "[]",
+		"GET /v1/catalog/datacenters": `["dc1"]`,
+	}}
+	var asked atomic.Bool
+	a.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/status/leader" && !asked.Swap(true) {
+			_, _ = io.WriteString(w, `""`)
+			return
+		}
+		a.ServeHTTP(w, r)
+	}))
+	t.Cleanup(a.Close)
+	a.ask(t, "status").mustSay(t, 0, "Leader 192.0.2.1:8300")
 }
