@@ -131,3 +131,28 @@ func TestQueries_ThroughUpgradeAndRollback(t *testing.T) {
 		host.awaitCommand("resolve e.query.consul A", "127.0.1.5")
 	})
 }
+
+// An earlier release does not write these entries, so it can only have them from the snapshot.
+func TestHistory_KeepsFailoversThroughARollback(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r release) {
+		if !r.hasACLs() {
+			return // it has no history
+		}
+		server := newAgent(t, "s1", serverOf(1), "retry_interval_wan: 1s",
+			"{raft_snapshot_threshold: 1, raft_snapshot_interval: 1s, raft_trailing_logs: 1}")
+		far := newAgent(t, "far", serverOf(1), "datacenter: dc2")
+		server.configure(`retry_join_wan: ["127.0.0.1:%s"]`, matches(`serf_wan: (\d+)`, far.documents[0])[0][1])
+		far.start(candidate)
+		server.start(candidate)
+		const register = `PUT /v1/catalog/register {"Node":"n","Address":"127.0.1.1","Service":{"Service":"a"}}`
+		server.await(register)
+		server.awaitCommand("failover a dc2", "a fails over")
+		server.await(`PUT /v1/catalog/deregister {"Node":"n"}`)
+		server.await(register)
+		awaitFile(server, "raft/snapshots/*[0-9]/state.bin", "DNS no longer tries dc2")
+		for _, binary := range []string{r.binary, candidate} {
+			server.restart(binary)
+			server.await("GET /v1/catalog/changes?about=a", `"failover"`, `"failback"`)
+		}
+	})
+}
