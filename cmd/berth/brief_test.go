@@ -49,7 +49,10 @@ func TestExplain_OnATerminal(t *testing.T) {
 			url + table + "\nWarning:        DNS withholds shop-2\n"},
 		"a backup": {"web", "", works + `,"Choice":["DNS omits spare"]`, url + table + "\nNote:           DNS omits spare\n"},
 		"random ports": {"web", "", random,
-			"Docker chose the host ports, so call web.service.consul through a proxy or its\nSRV records, or publish a fixed port.\n" + table},
+			"Docker chose the host ports, so publish a fixed port, or use a proxy or the SRV\nrecords of web.service.consul.\n" + table},
+		"random ports for HTTP": {"web", "", random + `,"Gateway":"For HTTP, the gateway gives a URL"`,
+			"Docker chose the host ports, so publish a fixed port, or use the gateway\n" +
+				"(docs/proxies.md) or the SRV records of web.service.consul.\n" + table},
 		"a gateway": {"web", "", random + `,"Gateway":"http://web.apps.internal"`,
 			"URL:            http://web.apps.internal\n" + table},
 	} {

@@ -56,11 +56,11 @@ func howToCall(r *reach.Report, host reach.Client) string {
 	tagging, hasGateway := strings.CutPrefix(host.Gateway, reach.AdviceTag)
 	switch {
 	case host.Gateway == "" || r.Scheme == "":
-		return cause + "call " + r.Name + " through a proxy or its SRV records, or publish a fixed port."
+		return cause + "publish a fixed port, or use a proxy or the SRV records of " + r.Name + "."
 	case hasGateway:
 		return cause + "use the gateway: add the tag" + tagging
 	}
-	return cause + "call " + r.Name + " through the gateway (docs/proxies.md), another proxy or its SRV records."
+	return cause + "publish a fixed port, or use the gateway (docs/proxies.md) or the SRV records of " + r.Name + "."
 }
 
 // isRegistered reports whether the container has an instance, whose row then says all about its health.
