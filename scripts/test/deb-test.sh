@@ -85,6 +85,10 @@ soon "the service runs after the upgrade" inside berth health
 if sh 'berth host install -help >/dev/null 2>&1'; then
 	ok "berth host install" inside berth host install -yes
 	ok "names resolve through it" inside getent hosts consul.service.consul
+	inside mount -o remount,bind,ro /etc/resolv.conf
+	ok "dpkg -r stops if the resolver cannot be restored" sh '! dpkg -r berth'
+	ok "names still resolve" inside getent hosts consul.service.consul
+	inside mount -o remount,bind,rw /etc/resolv.conf
 fi
 ok "dpkg -r" inside dpkg -r berth
 ok "the service is gone" sh '! systemctl is-active --quiet berth'
