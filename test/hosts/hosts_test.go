@@ -127,7 +127,10 @@ func TestThreeHosts(t *testing.T) {
 	}
 	for _, h := range all {
 		h.Sh("echo 'notify: {webhook: " + hooks.url + ", delay: 1s}' >/etc/berth/notify.yaml")
-		h.Sh("echo 'backup: {directory: /var/backups/berth, interval: 2s}' >/etc/berth/backup.yaml; berth reload")
+		if h == h1 || !*clients {
+			h.Sh("echo 'backup: {directory: /var/backups/berth, interval: 2s}' >/etc/berth/backup.yaml")
+		}
+		h.Sh("berth reload")
 	}
 
 	tr.begin("deploy")
