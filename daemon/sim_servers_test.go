@@ -168,8 +168,13 @@ func (c *cluster) pin(client, server *host) {
 }
 
 func TestPromise_StaleServer_ClientsSwitchWithin5s(t *testing.T) {
-	simulate(t, func(c *cluster) {
-		c.start(3, 1)
+	simulateEach(t, map[string]bool{"host certificates": true, "a gossip key": false}, func(c *cluster, certified bool) {
+		c.prepare(3, 1)
+		if certified {
+			c.certify()
+		}
+		each(c.hosts(), (*host).start)
+		c.within(usual, c.whole)
 		client, leader, stale := c.clients[0], c.leader(), c.follower()
 		c.pin(client, stale)
 		c.cut(stale, c.servers...)
