@@ -286,7 +286,7 @@ func (l *Log) WatchLeader(ctx context.Context, changed func()) {
 	}
 }
 
-// LastContact is the time since this server heard from the leader: 0 on the leader, negative if it never has.
+// LastContact is the time since this server heard from the leader: 0 only on the leader, negative if it never has.
 func (l *Log) LastContact() time.Duration {
 	r := l.raft.Load()
 	if r == nil {
@@ -296,7 +296,7 @@ func (l *Log) LastContact() time.Duration {
 		return 0
 	}
 	if t := r.LastContact(); !t.IsZero() {
-		return max(0, time.Since(t))
+		return max(time.Nanosecond, time.Since(t))
 	}
 	return -1
 }
