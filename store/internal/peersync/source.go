@@ -158,7 +158,7 @@ func (s *source) superseded(replica *state.Store, lag, currentFor time.Duration)
 		return false
 	}
 	_, differs := replica.Overlay(s.nodeContent())
-	return !differs || time.Since(s.settledSince) > differsFor
+	return !differs || min(currentFor, time.Since(s.settledSince)) > differsFor
 }
 
 // rowsMark changes whenever a node's agent writes to the catalog, or the node is removed.
