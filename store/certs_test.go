@@ -271,8 +271,9 @@ func TestCertificates_Restore(t *testing.T) {
 		if _, err := client.Join([]string{server.IP}, false); err == nil {
 			t.Error("the client has joined a foreign cluster")
 		}
-		// An edit must not overwrite the snapshot's roster before the server has read it.
-		settles(t, func() error { return put(server, "leads") })
+		// An edit must not overwrite the snapshot's roster before the server has read it. The cluster has no data, since
+		// with data and a second host it would take only the snapshot's data.
+		settles(t, func() error { return holds(server.Leader() != "", "a leader") })
 		enrolling, stop := context.WithCancel(t.Context())
 		var edits sync.WaitGroup
 		edits.Go(func() {
