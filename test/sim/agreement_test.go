@@ -25,9 +25,15 @@ type agreement struct {
 	beat    int
 	next    time.Time
 	stopped bool
-	pairs   map[[2]*process]pair
+	pairs   map[pairKey]pair
 
 	leaderless int // comparisons by a host without a leader
+}
+
+// pairKey has the history, because the catalog of a recovered cluster goes back to the backup on purpose.
+type pairKey struct {
+	observer, other *process
+	history         string
 }
 
 // pair is what one process has seen of another, while they have reached each other without a break.
@@ -43,12 +49,12 @@ func (s *schedule) keepAgreement() {
 	if a.stopped || time.Now().Before(a.next) {
 		return
 	}
-	pairs := map[[2]*process]pair{}
+	pairs := map[pairKey]pair{}
 	for _, dc := range s.datacenters {
 		for _, h := range dc.members {
 			for _, other := range dc.members {
 				if h != other && s.reaches(h, other) && s.reaches(other, h) {
-					key := [2]*process{h.process.Load(), other.process.Load()}
+					key := pairKey{h.process.Load(), other.process.Load(), h.history()}
 					pairs[key] = s.compare(h, other, a.pairs[key])
 				}
 			}
@@ -64,7 +70,7 @@ func (s *schedule) keepAgreement() {
 
 // reaches reports whether a host has a healthy link to another, and knows it as a member of its cluster at that address.
 func (s *schedule) reaches(h, other *host) bool {
-	if !h.Running() || !other.Running() || h.ClusterID() != other.ClusterID() || !h.View().Synced() {
+	if !h.Running() || !other.Running() || h.history() != other.history() || !h.View().Synced() {
 		return false
 	}
 	alive := func(m berth.Member) bool {

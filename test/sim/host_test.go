@@ -178,3 +178,6 @@ func (h *host) reportStuck(req *http.Request) {
 	h.dc.t.Errorf("%s %s at %s has not returned within %v. The handlers of all simulations:\n%s",
 		req.Method, req.URL, h, patience, strings.Join(stacks, "\n\n"))
 }
+
+// history is the ID of the host's cluster with its recoveries, which ClusterID leaves out.
+func (h *host) history() string { return h.process.Load().enrollment.Status().History }

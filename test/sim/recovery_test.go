@@ -69,7 +69,7 @@ func (s scene) recoverAt(h *host, step recovery.Step, done func(recovery.Survey)
 func (s scene) recoverQuorum() {
 	servers := s.dc.servers()
 	survivor := pick(s.rnd, servers)
-	before := survivor.process.Load().enrollment.Status().History
+	before := survivor.history()
 	back := s.lose(except(servers, survivor))
 	s.recoverAt(survivor, recovery.Continue, func(now recovery.Survey) bool {
 		return clusterid.Supersedes(now.Self().Cluster, before)
@@ -204,6 +204,10 @@ func (s scene) followDoctor(dc *datacenter, at *host) {
 			}
 			if named != nil {
 				return nil
+			}
+			apart := those(dc.members, func(h *host) bool { return !h.Running() || h.history() != at.history() })
+			if len(apart) > 0 { // lost servers may have elected a leader of their own
+				return fmt.Errorf("%v are not in the recovered cluster", apart)
 			}
 			return errors.Join(dc.allVote(), s.knowsMembers(at), same("the problems", at.Problems(), nil),
 				same("the roster", expectedBy(s, at), names(dc.members)))
