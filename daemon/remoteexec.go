@@ -13,6 +13,7 @@ import (
 	"path"
 	"strconv"
 	"sync"
+	"syscall"
 	"time"
 
 	"berth"
@@ -148,6 +149,9 @@ func (r *remoteExec) runJob(ctx context.Context, job ExecJob, out *rexecOutput) 
 }
 
 func writeScript(text []byte) (string, error) {
+	// A child that is forked meanwhile would have the file open for writing, and then it cannot be run.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
 	f, err := os.CreateTemp("", "rexec")
 	if err != nil {
 		return "", err
