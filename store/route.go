@@ -81,6 +81,10 @@ func (r *router) withServerHolding(ctx context.Context, leader bool, size int, t
 		if last || time.Since(began) >= r.cfg.HoldTimeout { // else a change below could win over the deadline again and again
 			return err
 		}
+		// A change shortens the pause to a tenth at most. On a client, failed attempts themselves change the known leader,
+		// so waiting requests would otherwise wake each other once per round trip for a whole election.
+		wait := pause.Next()
+		earliest := time.Now().Add(wait / 10)
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
@@ -90,8 +94,11 @@ func (r *router) withServerHolding(ctx context.Context, leader bool, size int, t
 		case <-memberChange:
 		case <-r.stopped:
 			avoid = ""
-		case <-time.After(pause.Next()):
+		case <-time.After(wait):
 			avoid = ""
+		}
+		if err := backoff.Sleep(ctx, time.Until(earliest)); err != nil {
+			return err
 		}
 	}
 }
