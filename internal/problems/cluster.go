@@ -185,7 +185,14 @@ func (f *Facts) effectOnQuorum(node string) string {
 // awaitsPromotion reports whether a server has joined so recently that autopilot does not let it vote yet.
 func (f *Facts) awaitsPromotion() bool {
 	return slices.ContainsFunc(f.Autopilot.Servers, func(s berth.ServerHealth) bool {
-		return !s.Voter && f.isAlive(s.Name) && f.Now.Sub(s.StableSince) < promotedWithin
+		return !s.Voter && f.mayVote(s.Name) && f.Now.Sub(s.StableSince) < promotedWithin
+	})
+}
+
+// mayVote reports whether a server is alive and is not a read replica.
+func (f *Facts) mayVote(node string) bool {
+	return slices.ContainsFunc(f.Members, func(m berth.Member) bool {
+		return m.Name == node && m.Status == berth.MemberAlive && m.Tags["nonvoter"] != "1"
 	})
 }
 

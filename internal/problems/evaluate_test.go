@@ -97,6 +97,10 @@ func TestEvaluate_OneCauseIsOneProblem(t *testing.T) {
 		"a third server has just joined": {func(f *Facts) {
 			f.Autopilot.Servers[2].Voter, f.Autopilot.Servers[2].StableSince = false, f.Now.Add(-20*time.Second)
 		}, "", ""},
+		"a read replica has just joined": {func(f *Facts) {
+			f.Autopilot.Servers[2].Voter, f.Autopilot.Servers[2].StableSince = false, f.Now
+			f.Members[2].Tags["nonvoter"] = "1"
+		}, "no-failure-tolerance warning  []", "two servers"},
 		"a third server never votes": {func(f *Facts) { f.Autopilot.Servers[2].Voter = false },
 			"no-failure-tolerance warning  []", "two servers"},
 		"lone server": {func(f *Facts) { f.Autopilot.Servers = f.Autopilot.Servers[:1] }, "", ""},
