@@ -32,7 +32,8 @@ func changedSettings(l *lab.Lab, h *lab.Host) {
 	h.Sh("berth host install --yes --no-docker")
 	h.Await(lab.Healthy)
 	h.Sh("berth host uninstall; berth init -yes; docker network create app")
-	h.Sh(`docker run -d --network app webapp; sed -i 's/{/{"debug": false,/' /etc/docker/daemon.json; berth host doctor`)
+	h.Sh(`docker run -d --network app webapp; sed -i 's/{/{"debug": false,/' /etc/docker/daemon.json`)
+	lacks(l.T, h.Sh("berth host doctor"), "cannot be observed")
 	h.Await(lab.Healthy)
 	h.Sh("export CONSUL_HTTP_TOKEN=none; " + asNobody + "berth doctor >log 2>&1 || true; ! grep -e CRITICAL -e WARNING log")
 

@@ -182,9 +182,12 @@ func (d *doctor) containers(ctx context.Context, expected bool) {
 // examine returns the zero finding for a container that need not ask berth and does not.
 func (d *doctor) examine(ctx context.Context, e engine, c container, expected bool) finding {
 	unseen := finding{level: warn, note: true, text: "the DNS of these containers cannot be observed",
-		fix: "that needs root, and Docker 26 on user-defined networks; look up a service inside one"}
+		fix: "that needs root; look up a service inside one"}
 	servers := d.h.serversOf(c)
 	if len(servers) == 0 {
+		if d.h.hidesServers(c) {
+			return finding{level: fine, text: "containers ask Docker's resolver (not queried: that needs Docker 26)"}
+		}
 		return unseen
 	}
 	first := servers[0]
