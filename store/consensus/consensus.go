@@ -252,7 +252,7 @@ func (l *Log) Leader() string {
 	if r.State() == raft.Leader { // each read asks, and LeaderWithID takes a lock
 		return l.opt.Addr
 	}
-	addr, _ := r.LeaderWithID()
+	addr, _ := leaderOf(r)
 	if addr == "" {
 		select {
 		case <-l.stopped:
@@ -270,8 +270,11 @@ func (l *Log) Leadership() <-chan bool { return l.notify }
 func (l *Log) WatchLeader(ctx context.Context, changed func()) {
 	ch := make(chan raft.Observation, 16)
 	obs := raft.NewObserver(ch, false, func(o *raft.Observation) bool {
-		_, ok := o.Data.(raft.LeaderObservation)
-		return ok
+		switch o.Data.(type) {
+		case raft.LeaderObservation, raft.RaftState: // see leaderOf
+			return true
+		}
+		return false
 	})
 	r := l.raft.Load()
 	r.RegisterObserver(obs)
@@ -390,7 +393,7 @@ const handedOver = 500 * time.Millisecond
 // handedOver.
 func (l *Log) awaitSuccessor(r *raft.Raft) raft.ServerAddress {
 	for until := time.Now().Add(handedOver); !l.Alone() && time.Now().Before(until); time.Sleep(5 * time.Millisecond) {
-		if addr, id := r.LeaderWithID(); addr != "" && string(id) != l.opt.ID {
+		if addr, id := leaderOf(r); addr != "" && string(id) != l.opt.ID {
 			return addr
 		}
 	}

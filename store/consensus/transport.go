@@ -43,6 +43,7 @@ func (t raftTransport) pass() {
 			if t.log.refuse(rpc) {
 				continue
 			}
+			voteWithoutLeader(t.log.raft.Load(), rpc.Command)
 			response := t.log.handle(rpc)
 			t.log.rewind(rpc.Command, response.Response)
 			t.log.holdElections()
