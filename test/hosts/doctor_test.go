@@ -18,6 +18,7 @@ func TestDoctor(t *testing.T) {
 	l.RunHost(1, "settings", changedSettings)
 	l.RunHost(2, "all filters", allFilters)
 	l.RunHost(3, "Pi-hole", piHole)
+	l.RunHost(4, "embedded resolver", embeddedResolver)
 }
 
 // listsOnce wants `berth doctor` to have one problem with the title, and to say each of the texts.
@@ -32,8 +33,7 @@ func changedSettings(l *lab.Lab, h *lab.Host) {
 	h.Sh("berth host install --yes --no-docker")
 	h.Await(lab.Healthy)
 	h.Sh("berth host uninstall; berth init -yes; docker network create app")
-	h.Sh(`docker run -d --network app webapp; sed -i 's/{/{"debug": false,/' /etc/docker/daemon.json`)
-	lacks(l.T, h.Sh("berth host doctor"), "cannot be observed")
+	h.Sh(`docker run -d --network app webapp; sed -i 's/{/{"debug": false,/' /etc/docker/daemon.json; berth host doctor`)
 	h.Await(lab.Healthy)
 	h.Sh("export CONSUL_HTTP_TOKEN=none; " + asNobody + "berth doctor >log 2>&1 || true; ! grep -e CRITICAL -e WARNING log")
 
@@ -80,4 +80,26 @@ func piHole(l *lab.Lab, h *lab.Host) {
 	out := h.Refuses("berth host install --yes", "held by the container pihole")
 	h.Sh(regexp.MustCompile("`(docker .*?)`").FindStringSubmatch(out)[1])
 	h.Sh("berth host install --yes; " + bothNames)
+}
+
+// embeddedResolver relies on the hosts' Docker, which is too old to name the upstreams of a user-defined network.
+func embeddedResolver(l *lab.Lab, h *lab.Host) {
+	says := func(text string) { h.Sh(`berth host doctor >log; cat log; grep -F "` + text + `" log`) }
+	h.Sh("docker network create app; docker run -d --name web --restart always --network app webapp")
+	h.Sh(installPackage + "; berth init; berth host install --yes --no-docker")
+	lacks(l.T, h.Sh("berth host doctor"), ": web")
+
+	h.Sh("berth host install --yes --docker")
+	says("these containers still ask another resolver: web")
+
+	h.Sh("systemctl restart docker")
+	h.Await(lab.Healthy)
+	says("containers ask berth through Docker's resolver: web")
+	lacks(l.T, h.Sh("berth host doctor"), "fix:")
+
+	h.Sh("iptables -I INPUT -i br-+ -p udp --dport 53 -j DROP")
+	h.Refuses("berth host doctor", "berth does not answer these containers: web")
+
+	h.Sh("iptables -D INPUT 1; systemctl stop berth")
+	lacks(l.T, h.Refuses("berth host doctor"), ": web")
 }

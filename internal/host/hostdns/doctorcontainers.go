@@ -179,24 +179,21 @@ func (d *doctor) containers(ctx context.Context, expected bool) {
 	}
 }
 
+var unobserved = finding{level: warn, note: true, text: "the DNS of these containers cannot be observed",
+	fix: "that needs root; look up a service inside one"}
+
 // examine returns the zero finding for a container that need not ask berth and does not.
 func (d *doctor) examine(ctx context.Context, e engine, c container, expected bool) finding {
-	unseen := finding{level: warn, note: true, text: "the DNS of these containers cannot be observed",
-		fix: "that needs root; look up a service inside one"}
 	servers := d.h.serversOf(c)
 	if len(servers) == 0 {
-		if d.h.hidesServers(c) {
-			return finding{level: fine, text: "containers ask Docker's resolver (not queried: that needs Docker 26)"}
-		}
-		return unseen
+		return d.examineEmbedded(ctx, e, c, expected)
 	}
 	first := servers[0]
 	if !d.h.isBerthFor(d.list, first) {
 		if !expected || len(c.HostConfig.DNS) > 0 || first.ip == OwnAddr { // the loss of that is a finding of its own
 			return finding{}
 		}
-		return finding{level: warn, kind: problems.KindDockerRestart, text: "these containers still ask " + first.ip.String(),
-			fix: "once dockerd has restarted, create those containers again"}
+		return stillAsk(first.ip.String())
 	}
 	answered := false
 	query := func() {
@@ -205,15 +202,50 @@ func (d *doctor) examine(ctx context.Context, e engine, c container, expected bo
 	}
 	if first.viaHost {
 		query()
-	} else if inNetns(d.h.path(fmt.Sprintf("/proc/%d/ns/net", c.State.Pid)), query) != nil {
-		return unseen
+	} else if d.h.inNetnsOf(c, query) != nil {
+		return unobserved
 	}
 	if answered {
 		return finding{level: fine, text: "containers ask berth at " + first.ip.String()}
 	}
-	f := finding{level: bad, kind: problems.KindFirewallDNS,
-		text: "berth at " + first.ip.String() + " does not answer these containers",
-		fix:  "check that the firewall, and dns_config.allow_from if it is set, admit their queries"}
+	return unanswered(e, c, "berth at "+first.ip.String())
+}
+
+// examineEmbedded queries Docker's own resolver, which before version 26 does not name its upstreams.
+func (d *doctor) examineEmbedded(ctx context.Context, e engine, c container, expected bool) finding {
+	name := localName(d.o.Domain)
+	var a answer // the zero value, if none comes
+	if d.h.inNetnsOf(c, func() { a, _ = ask(ctx, "udp", netip.AddrPortFrom(embeddedDNS, 53), name) }) != nil {
+		return unobserved
+	}
+	if a.found() {
+		return finding{level: fine, text: "containers ask berth through Docker's resolver"}
+	}
+	if !expected {
+		return finding{}
+	}
+	if onHost, _ := ask(ctx, "udp", d.o.Address, name); !onHost.found() { // then the fault is not the container's
+		return finding{}
+	}
+	if a.rcode == dnsmessage.RCodeNameError || d.h.DockerAwaitsRestart() {
+		return stillAsk("another resolver")
+	}
+	return unanswered(e, c, "berth")
+}
+
+// inNetnsOf runs f in a container's network namespace.
+func (h *Host) inNetnsOf(c container, f func()) error {
+	return inNetns(h.path(fmt.Sprintf("/proc/%d/ns/net", c.State.Pid)), f)
+}
+
+func stillAsk(server string) finding {
+	return finding{level: warn, kind: problems.KindDockerRestart, text: "these containers still ask " + server,
+		fix: "once dockerd has restarted, create those containers again"}
+}
+
+func unanswered(e engine, c container, server string) finding {
+	f := finding{level: bad, kind: problems.KindFirewallDNS, text: server + " does not answer these containers",
+		fix: "check that the firewall, and dns_config.allow_from if it is set, admit their queries"}
 	if e.attached(c, network.bypassesHost) {
 		f.kind, f.fix = problems.KindContainerDNS, "give each of them --dns; or "+reinstall+", then restart Docker"
 	}

@@ -162,12 +162,6 @@ func (h *Host) serversOf(c container) (list []containerServer) {
 	return list
 }
 
-// hidesServers reports whether a container asks an embeddedDNS that does not name its upstreams.
-func (h *Host) hidesServers(c container) bool {
-	data, _ := os.ReadFile(h.path(c.ResolvConfPath))
-	return slices.Contains(parseStub(data).servers, embeddedDNS) && !extServers.Match(data)
-}
-
 // containerNames lists a few names for a message.
 func containerNames(list []container) string {
 	const most = 8
