@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -38,8 +39,10 @@ type cliToken struct {
 	secret string
 }
 
+func (d *daemon) lendsToken() bool { return d.cfg.ACL.RootCLI && d.cfg.Node.DataDir != "" }
+
 func newCLIToken(d *daemon) *cliToken {
-	if !d.cfg.ACL.RootCLI || d.cfg.Node.DataDir == "" {
+	if !d.lendsToken() {
 		return nil
 	}
 	t := &cliToken{from: d.enrollment, file: datadir.CLIToken.In(d.cfg.Node.DataDir), log: d.part("cli")}
@@ -126,6 +129,25 @@ func (t *cliToken) keep(ctx context.Context, s *store.Store) {
 	}
 }
 
+// cliSockets are where commands get the host's token. One that could not be opened is nil.
+type cliSockets struct{ root, readers net.Listener }
+
+// openCLISockets must precede the HTTP port: a command that finds no socket goes there, and has no token.
+func (d *daemon) openCLISockets() {
+	if d.lendsToken() {
+		d.cliSockets.root, _ = d.listenForOwners(enroll.CLISocket) // serveCLI tries again, and reports
+		d.cliSockets.readers = d.listenForReaders()
+	}
+}
+
+func (s cliSockets) close() {
+	for _, l := range []net.Listener{s.root, s.readers} {
+		if l != nil {
+			_ = l.Close()
+		}
+	}
+}
+
 // serveCLI serves the HTTP API to root and the agent's user, with the token of this host.
 func (d *daemon) serveCLI(ctx context.Context) error {
 	if d.cli == nil {
@@ -138,7 +160,10 @@ func (d *daemon) serveCLI(ctx context.Context) error {
 	defer cancel()
 	keeper.Go(func() { d.cli.keep(ctx, d.store) })
 	keeper.Go(func() { d.serveReaders(ctx) })
-	l := d.awaitSocket(ctx, enroll.CLISocket, "the socket for root's commands cannot be opened, so they need a token")
+	l := d.cliSockets.root
+	if l == nil {
+		l = d.awaitSocket(ctx, enroll.CLISocket, "the socket for root's commands cannot be opened, so they need a token")
+	}
 	if l == nil {
 		return nil
 	}

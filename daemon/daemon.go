@@ -93,6 +93,7 @@ type daemon struct {
 
 	dismissal  *store.Dismissal
 	enrollment *store.Enrollment
+	cliSockets cliSockets
 	cli        *cliToken // nil without acl.root_cli
 
 	port53 *dnsport.Guard // nil: no default listeners on port 53
@@ -221,6 +222,7 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	if err = d.openProblems(); err != nil {
 		return err
 	}
+	d.openCLISockets()
 	if d.api, err = httpapi.New(d.apiConfig()); err != nil {
 		return err
 	}
@@ -329,6 +331,7 @@ func (d *daemon) closeAll() {
 	if d.api != nil {
 		_ = d.api.Close()
 	}
+	d.cliSockets.close()
 	if d.store != nil {
 		d.store.Close()
 	}

@@ -16,19 +16,28 @@ import (
 // readerGroup may read with root's token. Its members can become root through the engine anyway.
 const readerGroup = "docker"
 
-// serveReaders serves the members of readerGroup until ctx ends. They cannot enter the data directory, so the socket
-// is in the unit's RuntimeDirectory.
-func (d *daemon) serveReaders(ctx context.Context) {
+// listenForReaders opens the socket for the members of readerGroup, or returns nil. They cannot enter the data
+// directory, so it is in the unit's RuntimeDirectory.
+func (d *daemon) listenForReaders() net.Listener {
 	path := sdnotify.RuntimeFile(filepath.Base(client.ReaderSocket))
 	if path == "" {
-		return
+		return nil
 	}
 	l, err := listenForGroup(path, readerGroup)
-	if err == nil {
-		err = serveSocket(ctx, "socket for readers", l, d.api.HostHandler(d.cli.forRequest, true))
-	}
 	if err != nil {
 		d.log.Info("commands of the group docker need a token; is the agent's user in that group?", "err", err)
+	}
+	return l
+}
+
+// serveReaders serves the members of readerGroup until ctx ends.
+func (d *daemon) serveReaders(ctx context.Context) {
+	l := d.cliSockets.readers
+	if l == nil {
+		return
+	}
+	if err := serveSocket(ctx, "socket for readers", l, d.api.HostHandler(d.cli.forRequest, true)); err != nil {
+		d.log.Info("commands of the group docker need a token", "err", err)
 	}
 }
 
