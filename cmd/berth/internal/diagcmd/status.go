@@ -32,6 +32,9 @@ var statusSpecs = []cli.Spec{{
 // statusTimeout is short, because people ask for the status when something hangs.
 const statusTimeout = 4 * time.Second
 
+// hostChecksTimeout is longer, because only a query's timeout shows that a firewall drops it.
+const hostChecksTimeout = 15 * time.Second
+
 // overview is what `berth status` shows. What could not be read is nil or empty, and has an entry in Unknown.
 type overview struct {
 	Host     hostOverview
@@ -99,6 +102,7 @@ func statusCommand(e *cli.Env, args []string) int {
 
 // read fails only if no agent responds.
 func (o *overview) read(e cli.Env) error {
+	unlimited := e
 	var cancel context.CancelFunc
 	e.Ctx, cancel = context.WithTimeout(e.Ctx, statusTimeout)
 	defer cancel()
@@ -119,7 +123,7 @@ func (o *overview) read(e cli.Env) error {
 	wg.Go(func() { members = o.readMembers(&e) })
 	wg.Go(func() { o.readLeader(&e) })
 	wg.Go(func() { o.readBackup(&e) })
-	wg.Go(func() { o.readProblems(&e) })
+	wg.Go(func() { o.readProblems(&e, unlimited) })
 	wg.Go(func() {
 		health, _, _ = get(o, &e, "Health", func(c *client.Client) (wire.ProcessHealth, error) {
 			return c.Health().Process(e.Ctx, "")
@@ -321,16 +325,24 @@ func (o *overview) readLeader(e *cli.Env) {
 	}
 }
 
-func (o *overview) readProblems(e *cli.Env) {
+// readProblems asks the agent through e, and then examines this host through host.
+func (o *overview) readProblems(e *cli.Env, host cli.Env) {
 	d := diagnoseAll(e)
 	if d.err != nil {
 		o.fail("Problems", d.err)
 		return
 	}
-	d.problems = withHostProblems(e, d.problems, "", true)
-	if len(d.problems) == 0 && e.Ctx.Err() != nil { // the host's probes were cut short
+	var cancel context.CancelFunc
+	host.Ctx, cancel = context.WithTimeout(host.Ctx, hostChecksTimeout)
+	defer cancel()
+	d.problems = withHostProblems(&host, d.problems, "", true)
+	if host.Ctx.Err() != nil {
 		o.fail("Problems", errors.New("the checks did not finish; run `berth doctor`"))
-	} else if o.credible("Problems", len(d.problems), d.partial) {
+		if len(d.problems) == 0 {
+			return
+		}
+	}
+	if o.credible("Problems", len(d.problems), d.partial) {
 		problems.Sort(d.problems)
 		o.Problems = d.problems
 	}

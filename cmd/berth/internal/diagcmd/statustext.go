@@ -193,4 +193,7 @@ func (o *overview) printProblems(e *statusScreen) {
 	if more := len(o.Problems) - e.problems; more > 0 {
 		e.Printf("  and %d more", more)
 	}
+	if o.Unknown["Problems"] != "" {
+		e.statusLine("Others", o.unknown("Problems"))
+	}
 }
