@@ -19,6 +19,7 @@ func TestDoctor(t *testing.T) {
 	l.RunHost(2, "all filters", allFilters)
 	l.RunHost(3, "Pi-hole", piHole)
 	l.RunHost(4, "embedded resolver", embeddedResolver)
+	l.RunHost(5, "slow host", slowHost)
 }
 
 // listsOnce wants `berth doctor` to have one problem with the title, and to say each of the texts.
@@ -99,7 +100,23 @@ func embeddedResolver(l *lab.Lab, h *lab.Host) {
 
 	h.Sh("iptables -I INPUT -i br-+ -p udp --dport 53 -j DROP")
 	h.Refuses("berth host doctor", "berth does not answer these containers: web")
+	h.Sh("berth status >log; cat log; grep 'have no DNS' log")
 
 	h.Sh("iptables -D INPUT 1; systemctl stop berth")
-	lacks(l.T, h.Refuses("berth host doctor"), ": web")
+	lacks(l.T, h.Refuses("berth host doctor", "start the agent"), ": web")
+}
+
+// slowHost has commands meet an agent that is starting, and an engine that hangs.
+func slowHost(l *lab.Lab, h *lab.Host) {
+	h.Sh(installPackage + "; berth init -yes")
+
+	// A command that finds no socket uses the HTTP port, where it has no token.
+	h.Sh(`systemctl stop berth; systemctl start --no-block berth; timeout 60 bash -c '
+		until : </dev/tcp/127.0.0.1/8500; do :; done 2>/dev/null
+		test -S /var/lib/berth/cli.sock && test -S /run/berth/read.sock'`)
+	h.Await(lab.Healthy)
+
+	h.Sh(`echo 'hosts: files' >/etc/nsswitch.conf
+		engine=$(cat /run/docker.pid); trap 'kill -CONT $engine' EXIT; kill -STOP $engine
+		berth status >log; cat log; grep 'do not reach berth' log; grep 'Others .*did not finish' log`)
 }

@@ -62,7 +62,7 @@ func (p *plan) docker() error {
 		p.run([]string{"dockerd", "--validate", "--config-file", p.h.path(daemonJSON)}, nil, "")
 	}
 	restart := "restart dockerd yourself for new containers to ask berth at " + bridge.String() + " (systemctl restart docker)"
-	const recreate = "running containers keep the servers they have until they are created again"
+	const recreate = "running containers keep the servers they have until they are restarted"
 	switch live := doc.values["live-restore"]; {
 	case p.engineIdle: // `berth init` restarts such an engine itself
 		p.aside("new containers ask berth at " + bridge.String() +

@@ -240,7 +240,7 @@ func (h *Host) inNetnsOf(c container, f func()) error {
 
 func stillAsk(server string) finding {
 	return finding{level: warn, kind: problems.KindDockerRestart, text: "these containers still ask " + server,
-		fix: "once dockerd has restarted, create those containers again"}
+		fix: "once dockerd has restarted, restart those that kept running"}
 }
 
 func unanswered(e engine, c container, server string) finding {

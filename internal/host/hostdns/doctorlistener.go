@@ -84,7 +84,7 @@ func (d *doctor) selfTest(ctx context.Context) {
 	probes := selfTest(limited, at, d.o, external)
 	for i, p := range probes {
 		f := finding{level: p.level(), text: "berth at " + at.String() + ", " + p.name + ": " + p.detail,
-			fix: "see the agent's log and `berth resolve`", kind: problems.KindHostCatalog, note: !p.must}
+			fix: "start the agent if `berth status` finds none; else see its log", kind: problems.KindHostCatalog, note: !p.must}
 		if i >= catalogProbes {
 			f.kind, f.fix = problems.KindUpstreamsDown, d.upstreamsFix(ctx)
 		}
