@@ -30,7 +30,7 @@ type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error
 
 // preferSockets connects to the first unix socket that this user can open, else as next does. It
 // decides for each connection, because the agent may restart while a command runs. Once a socket has
-// worked it is the only choice: a starting agent opens its port first, and adds no token there.
+// worked it is the only choice: an agent that stops or starts may have only its port, which adds no token.
 func preferSockets(sockets []string, next dialFunc) dialFunc {
 	var chosen atomic.Pointer[string]
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
