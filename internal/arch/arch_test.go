@@ -22,7 +22,7 @@ var components = []string{"registrator", "agent", "store", "dnsproxy", "httpapi"
 
 // confined names the only places (folder, or folder/file.go) where a module may be imported.
 var confined = map[string][]string{
-	"github.com/docker/docker":            {"registrator/engine.go", "registrator/compose.go", "registrator/podman.go", "registrator/routing.go", "registrator/swarm.go", "agent/check/docker.go", "cmd/berth/internal/explaincmd/waitengine.go"},
+	"github.com/docker/docker":            {"registrator/engine.go", "registrator/compose.go", "registrator/image.go", "registrator/podman.go", "registrator/routing.go", "registrator/swarm.go", "agent/check/docker.go", "cmd/berth/internal/explaincmd/waitengine.go"},
 	"github.com/hashicorp/raft":           {"store/consensus", "store/fsm", "store/leader/autopilot.go"},
 	"github.com/hashicorp/raft-wal":       {"store/consensus"},
 	"github.com/hashicorp/raft-autopilot": {"store/consensus/servers.go", "store/leader/autopilot.go"},
@@ -43,7 +43,7 @@ var confined = map[string][]string{
 // pure packages compute what they return from their arguments: no clock, no chance, no files, no network.
 var pure = []string{"internal/acl", "internal/limits", "internal/netaddr", "internal/text/plain", "internal/reach", "internal/text/servicename", "internal/text/spelling",
 	"internal/choice",
-	"internal/dropin/traefik", "registrator/labels"}
+	"internal/dropin/traefik", "registrator/labels", "registrator/internal/secrets"}
 
 // impure is what they may not use: packages, and names of packages that are harmless otherwise.
 var impure = []string{"context", "log/slog", "math/rand", "math/rand/v2", "net/http", "os", "os/exec", "syscall",
