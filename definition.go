@@ -82,6 +82,9 @@ type ContainerReport struct {
 	Named     []string `json:",omitempty"` // the service names that its labels or variables ask for
 	Misspelt  []string `json:",omitempty"` // those of Hints that are about a misspelt key
 	Unusable  []string `json:",omitempty"` // those of Hints that are about a setting without effect
+
+	Exported   []string `json:",omitempty"` // names of the variables that have become metadata
+	PassedOver []string `json:",omitempty"` // names of the variables that consul.strict_env leaves to its program
 	Advice
 }
 

@@ -22,16 +22,16 @@ func (e *engine) dropImageProject(ctx context.Context, c *inspected, imageID str
 	if label("service") == "" || label("image") == imageID && imageID != "" {
 		return nil
 	}
-	img, err := e.cli.ImageInspect(ctx, imageID)
-	if unanswered(ctx, err) {
+	img, err := e.image(ctx, imageID)
+	if err != nil {
 		return err
 	}
 	// Without the image, go by the labels that Compose gives to containers and not to builds.
 	inherited := label("version") != "" && label("config-hash")+label("container-number") == ""
-	if err == nil && img.Config != nil {
+	if img != nil {
 		inherited = true
 		for name, value := range c.Labels {
-			if strings.HasPrefix(name, composePrefix) && img.Config.Labels[name] != value {
+			if strings.HasPrefix(name, composePrefix) && img.labels[name] != value {
 				inherited = false
 			}
 		}

@@ -44,7 +44,8 @@ type engine struct {
 	detail bool         // keep the inspect object for templates
 	podman atomic.Bool
 
-	routings  routings
+	routings  cache[labels.Routing]
+	images    cache[*imageSettings]
 	libpodURL string
 }
 
@@ -279,6 +280,9 @@ func (e *engine) inspect(ctx context.Context, ref string) (*inspected, error) {
 		}
 	}
 	if err := e.dropImageProject(ctx, c, in.Image); err != nil {
+		return nil, err
+	}
+	if err := e.addInherited(ctx, c, &in); err != nil {
 		return nil, err
 	}
 	if c.state.up() {

@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/docker/docker/api/types/network"
 
@@ -13,32 +12,7 @@ import (
 	"berth/registrator/labels"
 )
 
-const (
-	gatewayModeOption = "com.docker.network.bridge.gateway_mode_"
-	maxRoutings       = 256
-)
-
-// routings caches by network ID what never changes in a network's life.
-type routings struct {
-	mu   sync.Mutex // guards byID
-	byID map[string]labels.Routing
-}
-
-func (r *routings) get(id string) (labels.Routing, bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	routing, ok := r.byID[id]
-	return routing, ok
-}
-
-func (r *routings) put(id string, routing labels.Routing) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.byID == nil || len(r.byID) >= maxRoutings { // most of these are removed networks
-		r.byID = map[string]labels.Routing{}
-	}
-	r.byID[id] = routing
-}
+const gatewayModeOption = "com.docker.network.bridge.gateway_mode_"
 
 // addRouting completes the networks of c.
 func (e *engine) addRouting(ctx context.Context, c *inspected) error {

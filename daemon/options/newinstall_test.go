@@ -42,3 +42,8 @@ func TestLoad_OnlyAConfiguredStrategyOverridesTheOrder(t *testing.T) {
 	c := load(t, "-dev", "-config", "dns_config: {recursor_strategy: fastest}")
 	testutil.Equal(t, c.DNS.Forward.DefaultPolicy, false)
 }
+
+func TestNewInstallation_LeavesVariablesToTheirPrograms(t *testing.T) {
+	testutil.Equal(t, load(t, append(newInstallation(t), "-dev")...).Registrator.StrictEnv, true)
+	testutil.Equal(t, load(t, "-dev").Registrator.StrictEnv, false)
+}

@@ -94,5 +94,9 @@ async function explain(i) {
     [hints.map((line) => h('p', {}, line)),
       port && definitions('Who gets which address from DNS',
         port.Ways?.map((way) => way.split(': ')) || [['all clients', port.Address]]),
-      definitions('Where its settings come from', rows)]);
+      definitions('Where its settings come from', rows),
+      definitions('Its variables', [
+        ['exported as metadata', value[0]?.Exported?.join(', ')],
+        ['passed over', value[0]?.PassedOver?.join(', ')],
+      ].filter(([, list]) => list))]);
 }

@@ -138,6 +138,10 @@ func (e *Engine) who(w http.ResponseWriter, path string) {
 func (e *Engine) image(w http.ResponseWriter, id string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	if body := e.responses["/images/"+id+"/json"]; body != "" {
+		reply(w, json.RawMessage(body))
+		return
+	}
 	tags, ok := e.images[id]
 	if !ok {
 		fail(w, 404, "No such image: "+id)

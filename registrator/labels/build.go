@@ -166,7 +166,7 @@ func (b *builder) portExcluded(p Port) (reason, detail string) {
 		return reasonTooMuch, why
 	}
 	if b.opts.Explicit && b.keys.value(p, "name") == "" {
-		return reasonExplicit, strings.TrimSuffix("no SERVICE_NAME for this port; "+b.serviceLabelsUnknown(), "; ")
+		return reasonExplicit, b.whyUnnamed()
 	}
 	return "", ""
 }

@@ -143,7 +143,7 @@ func (cb *checkBuilder) kind(key string) bool {
 	case "grpc":
 		return cb.grpc(value)
 	default:
-		return cb.exec(value)
+		return cb.exec(key, value)
 	}
 }
 
@@ -318,7 +318,7 @@ func (cb *checkBuilder) words(field, value string) []string {
 // cmd: gliderlabs/registrator ran a program of the host that entered the container. exec has the same result.
 func (cb *checkBuilder) cmd(value string) bool { return cb.inContainer("cmd", value, "/bin/sh") }
 
-func (cb *checkBuilder) exec(value string) bool {
+func (cb *checkBuilder) exec(field, value string) bool {
 	shell := cb.get("shell")
 	if s := cb.get("docker_shell"); s != "" {
 		shell = s
@@ -326,7 +326,7 @@ func (cb *checkBuilder) exec(value string) bool {
 	if shell == "" {
 		shell = "/bin/sh"
 	}
-	return cb.inContainer("docker", value, shell)
+	return cb.inContainer(field, value, shell)
 }
 
 func (cb *checkBuilder) inContainer(field, value, shell string) bool {

@@ -17,6 +17,9 @@ type Container struct {
 	Exposed  []Port
 	Networking
 
+	ImageLabels map[string]string // the labels of its image
+	ImageEnv    map[string]bool   // whether an entry of Env comes only from its image
+
 	Regular *Container   // for a one-off of Compose: a regular container of its service, or nil
 	LeftOut bool         // it ran, and was not registered, before this start of the agent
 	Pod     []*Container // the other containers of its Podman pod that share the pod's network

@@ -3,6 +3,8 @@ package labels
 import (
 	"slices"
 	"strings"
+
+	"berth/registrator/internal/secrets"
 )
 
 const maxHints = 16
@@ -70,15 +72,20 @@ func (s *settings) correct(st *setting, why, meant string) {
 // reject notes that the value of a key has no effect, with the label or variable that has it. Values that may be secrets
 // are not shown.
 func (s *settings) reject(field, value, why string) {
-	name := KeyPrefix + strings.ToUpper(field)
-	for i, st := range s.byField[field] {
-		if i == 0 || strings.TrimSpace(st.value) == strings.TrimSpace(value) {
-			name = st.from()
-		}
+	list := s.byField[field]
+	if len(list) == 0 {
+		return
 	}
-	if strings.HasSuffix(field, "header") || strings.HasSuffix(field, "body") || looksSecret(field, value) {
+	st := &list[max(0, slices.IndexFunc(list, func(st setting) bool { // else the value was expanded
+		return strings.TrimSpace(st.value) == strings.TrimSpace(value)
+	}))]
+	if strings.HasSuffix(field, "header") || strings.HasSuffix(field, "body") || secrets.Likely(field, value) {
 		value = "..."
 	}
-	s.reported[name] = true
-	s.unusable(name + "=" + cut(value, 80) + ": " + why)
+	s.first(st)
+	if text := st.from() + "=" + cut(value, 80) + ": " + why; st.label || plainlyForBerth(st.name) {
+		s.unusable(text)
+	} else {
+		s.note(text)
+	}
 }

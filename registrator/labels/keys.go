@@ -145,6 +145,9 @@ type settings struct {
 	networks []Network
 	lost     []setting // NAME and IGNORE keys above a limit
 
+	passedOver map[string]bool // names of the variables that Options.StrictEnv leaves to the program
+	exported   map[string]bool // names of the variables that have become metadata
+
 	dropped     []string // what has no effect, and why
 	hints       []string // what is probably not as meant
 	misspelt    []string // those of hints that are about a key
@@ -156,7 +159,7 @@ type settings struct {
 // readSettings collects the keys of c.
 func readSettings(c *Container, compat bool, networks []Network) *settings {
 	s := &settings{byField: map[string][]setting{}, compat: compat, networks: networks,
-		noted: map[string]bool{}, reported: map[string]bool{}}
+		noted: map[string]bool{}, reported: map[string]bool{}, exported: map[string]bool{}}
 	parse := parseKey
 	if compat {
 		parse = parseKeyCompat
@@ -229,18 +232,22 @@ func (s *settings) value(p Port, field string) string {
 	return ""
 }
 
-// firstOf returns the value among fields of the same meaning: the most specific one, then that of the first field.
-func (s *settings) firstOf(p Port, fields ...string) string {
-	var best *setting
+// findFirst returns the setting among fields of the same meaning: the most specific one, then that of the first field.
+func (s *settings) findFirst(p Port, fields ...string) (best *setting) {
 	for _, f := range fields {
 		if st := s.find(p, f); st != nil && st.value != "" && (best == nil || st.scope.rank() > best.scope.rank()) {
 			best = st
 		}
 	}
-	if best == nil {
-		return ""
+	return best
+}
+
+// firstOf returns the value of findFirst; "" without one.
+func (s *settings) firstOf(p Port, fields ...string) string {
+	if st := s.findFirst(p, fields...); st != nil {
+		return st.value
 	}
-	return best.value
+	return ""
 }
 
 // general returns the value that is set for the container as a whole.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"berth"
+	"berth/registrator/internal/secrets"
 )
 
 // Limits on what one container may ask for: the instances of all containers go to the catalog in common writes.
@@ -92,7 +93,7 @@ func (s *settings) admit(all []setting) {
 			why = fmt.Sprintf("keys and values exceed %d bytes", maxKeysBytes)
 		default:
 			count, total = count+1, total+size
-			st.secret = !st.label && looksSecret(st.name, st.value)
+			st.secret = !st.label && secrets.Likely(st.name, st.value)
 			s.byField[st.field] = append(s.byField[st.field], st)
 			continue
 		}

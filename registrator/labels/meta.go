@@ -1,7 +1,6 @@
 package labels
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,21 +17,6 @@ const (
 	maxMetaValue = 512
 	reservedMeta = 10 // room for the reserved keys
 )
-
-// secretWord matches names of variables that often hold secrets. secretValue matches secrets under any name: a user with
-// a password before a host, private keys, and the tokens of well-known services.
-var (
-	secretWord = regexp.MustCompile(`(?i)PASS|PWD|SECRET|TOKEN|CREDENTIAL|PRIVATE|AUTH|SALT|_(KEYS?|DSN)$|` +
-		`(API|ACCESS|ENCRYPT|ENCRYPTION|SIGNING|MASTER|ACCOUNT|STORAGE|LICEN[CS]E|SSH|TLS|SSL)_?KEY`)
-	secretValue = regexp.MustCompile(`^[^/@\s:]+:[^/@\s]+@|://[^/@\s]*:[^/@\s]+@|-----BEGIN |(?i:\b(password|passwd|pwd|secret|token)=)|` +
-		`\beyJ[\w-]+\.eyJ|\b(AKIA|ASIA)[0-9A-Z]{16}|\b(gh[a-z]_|github_pat_|glpat-|xox[a-z]-|[sr]k[_-](live|test|proj|ant)?[_-]?)[\w-]{12}`)
-)
-
-// looksSecret reports whether a variable probably holds a secret.
-func looksSecret(name, value string) bool {
-	value = strings.ReplaceAll(value, "@sha256:", ":") // image:tag@digest has no user
-	return secretWord.MatchString(name) || secretValue.MatchString(value)
-}
 
 // meta is the metadata of a service: the settings that are no control keys, and the reserved keys.
 func (b *builder) meta(p Port, name serviceName) map[string]string {
@@ -88,6 +72,9 @@ func (b *builder) addMeta(out map[string]string, st *setting, explicit bool) {
 		b.keys.refuse(st, "more metadata than "+strconv.Itoa(maxMetaPairs-reservedMeta)+" keys")
 	default:
 		out[key] = st.value
+		if !st.label {
+			b.keys.exported[st.name] = true
+		}
 	}
 }
 

@@ -178,13 +178,13 @@ func (l *locator) addressKey(p Port) (ip netip.Addr, port int, reason, detail st
 		}
 		return l.preferred(p, n.IPv4, n.IPv6), p.Number, "", ""
 	}
-	a := ParseAddr(v)
+	a, field := ParseAddr(v), l.keys.findFirst(p, "ip", "address").field
 	switch {
 	case !a.IsValid():
-		l.keys.reject("ip", v, "want an IP address, host, iface:<name> or network:<name>")
+		l.keys.reject(field, v, "want an IP address, host, iface:<name> or network:<name>")
 		return netip.Addr{}, 0, "", ""
 	case l.opts.Unfit(a) != "":
-		l.keys.reject("ip", v, "not an address that others can reach: "+l.opts.Unfit(a))
+		l.keys.reject(field, v, "not an address that others can reach: "+l.opts.Unfit(a))
 		return netip.Addr{}, 0, "", ""
 	}
 	return a, 0, "", ""

@@ -27,7 +27,7 @@ func (b *builder) oneOffExcluded() bool {
 		return false
 	}
 	if c.Regular != nil {
-		b.regular = readSettings(c.Regular, b.keys.compat, nil)
+		b.regular = b.opts.settingsOf(c.Regular, nil)
 	}
 	if yes, ok := b.keys.yesNo("oneoff", b.keys.general("oneoff")); ok {
 		return !yes

@@ -80,6 +80,10 @@ type Naming struct {
 	AllowTagTemplates bool     `key:"allow_tag_templates" rflag:"allow-tag-templates" doc:"expand templates in SERVICE_TAGS"`
 	AllowTemplateHTTP bool     `key:"allow_template_http" rflag:"allow-template-http" doc:"templates may fetch URLs"`
 	Kubernetes        bool     `key:"kubernetes" rflag:"kubernetes" doc:"also register Kubernetes containers"`
+
+	// StrictEnv is in the section consul, where 0.3.0 and 0.4.0 ignore unknown keys. So they still start with the defaults
+	// of a later installation.
+	StrictEnv bool `key:"/consul.strict_env" doc:"unless a variable names a container, read only those of its variables that are plainly for berth; not in registrator's profile"`
 }
 
 // Checks limit the health checks that containers ask for.

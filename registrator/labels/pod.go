@@ -33,7 +33,7 @@ const (
 )
 
 func (b *builder) podClaim(c *Container) int {
-	keys := readSettings(c, b.keys.compat, nil)
+	keys := b.opts.settingsOf(c, nil)
 	if c.Infra {
 		if len(keys.byField["name"]) > 0 {
 			return claimPodName

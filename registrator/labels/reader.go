@@ -57,6 +57,8 @@ type Result struct {
 	Misspelt       []string // those of Hints that are about a misspelt key
 	Unusable       []string // those of Hints that are about a setting without effect
 	Named          []string // the service names that settings ask for, whether or not they are registered
+	Exported       []string // names of the variables that have become metadata
+	PassedOver     []string // names of the variables that Options.StrictEnv leaves to the container's program
 }
 
 // Instance is one service instance, without the checks that follow from the container's state.
@@ -88,12 +90,13 @@ func (r *Reader) Read(c *Container, network *Networking, host Host) Result {
 			*ip = netip.Addr{}
 		}
 	}
-	keys := readSettings(c, r.opts.compat(), network.Networks)
+	keys := r.opts.settingsOf(c, network.Networks)
 	b := builder{filter: r.filter, locator: locator{opts: &r.opts, c: c, net: network, host: host, keys: keys}}
 	b.selfAddress = selfAddress
 	b.reportSpelling()
 	out := b.build()
 	out.Misspelt, out.Unusable, out.Named = keys.misspelt, keys.ineffective, b.askedNames()
+	out.Exported, out.PassedOver = variableNames(keys.exported), variableNames(keys.passedOver)
 	return out
 }
 

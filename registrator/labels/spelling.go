@@ -46,6 +46,7 @@ func (l *locator) reportName(st setting) {
 	foreign := !st.label && meant.scope.general() && !sameLetters(meant.name, st.name) &&
 		!(isCheckType(meant.field) && spelling.Distance(meant.name, st.name) == 1)
 	switch {
+	case !st.label && l.keys.passedOver[st.name] && (meant.field != "name" || l.keys.has(scope{}, "name")):
 	case ok && !foreign && !l.keys.has(meant.scope, meant.field) && l.keys.applies(&meant):
 		why := ""
 		if strings.TrimSpace(name) != name {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"berth/internal/text/spelling"
+	"berth/registrator/internal/secrets"
 )
 
 // reportValues reports the values for an instance that berth takes as they are, although they are hardly meant so.
@@ -83,7 +84,7 @@ var (
 
 // checkValue returns the right value for a key of a check, if the given one mistakes a port or a path.
 func (b *builder) checkValue(in *Instance, key, value string) (why, right string) {
-	if looksSecret("", value) {
+	if secrets.HasCredentials(value) {
 		return "", ""
 	}
 	isHTTP := key == "http" || key == "https"

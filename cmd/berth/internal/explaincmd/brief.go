@@ -81,7 +81,7 @@ func remarkOnContainers(e *cli.Env, containers []located) {
 			e.Printf("")
 			explainOne(e, r)
 		default:
-			for _, text := range slices.Concat(r.Hints, r.Dropped) {
+			for _, text := range slices.Concat(r.Hints, r.Dropped, r.variables()) {
 				remarks.add(text, r.place())
 			}
 			for _, p := range r.Ports {

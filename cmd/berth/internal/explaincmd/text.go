@@ -164,12 +164,24 @@ func explainOne(e *cli.Env, r located) {
 		}
 		unregistered(e, p.Reason, p.Detail, advice)
 	}
-	if len(r.Hints)+len(r.Dropped) > 0 {
+	if len(r.Hints)+len(r.Dropped)+len(r.Exported)+len(r.PassedOver) > 0 {
 		e.Printf("")
 	}
 	dropped := func(hint string) bool { return slices.Contains(r.Dropped, hint) }
 	fields(e, "Hint", slices.DeleteFunc(slices.Clone(r.Hints), dropped))
 	fields(e, "Not taken", r.Dropped)
+	fields(e, "Variables", r.variables())
+}
+
+// variables says what has become of the container's variables, by their names alone.
+func (r located) variables() (lines []string) {
+	if len(r.Exported) > 0 {
+		lines = append(lines, "exported as metadata: "+strings.Join(r.Exported, ", "))
+	}
+	if len(r.PassedOver) > 0 {
+		lines = append(lines, "passed over as the program's own variables: "+strings.Join(r.PassedOver, ", "))
+	}
+	return lines
 }
 
 func unregistered(e *cli.Env, reason, detail string, a berth.Advice) {

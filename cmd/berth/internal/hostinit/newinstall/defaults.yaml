@@ -10,3 +10,5 @@ dns_config:
 consul:
   # An address keeps the reverse name that the site's DNS has for it. Only without one it gets the catalog's.
   reverse_names: fallback
+  # A container that a label names is configured by labels. Its own SERVICE_ variables stay out of the catalog.
+  strict_env: true
