@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"berth"
+	"berth/internal/text/plain"
 )
 
 // Reason codes of `berth explain`.
@@ -37,7 +38,7 @@ func (r *Report) AddContainers(
 			}
 		}
 		if p := containerProblem(c, overdue); p.Kind != "" && c.State == "running" {
-			p.Node, p.Container, p.Why = node, c.Name, excerpt(p.Why)
+			p.Node, p.Container = node, c.Name
 			r.Problems = append(r.Problems, p.Kind.New(p, node, c.Name))
 		}
 	}
@@ -60,8 +61,7 @@ func containerProblem(c *berth.ContainerReport, overdue func(string) bool) Probl
 			return Problem{Kind: KindOverdue, Service: port.Service, Why: why}
 		}
 	}
-	labels := strings.Join(slices.Concat(c.Misspelt, c.Unusable), "; ")
-	labels = strings.ReplaceAll(labels, "?; ", "? ")
+	labels := labelReports(slices.Concat(c.Misspelt, c.Unusable))
 	service := ""
 	if i := slices.IndexFunc(c.Ports, func(p berth.PortReport) bool { return p.Reason == "" }); i >= 0 {
 		service = c.Ports[i].Service
@@ -70,12 +70,33 @@ func containerProblem(c *berth.ContainerReport, overdue func(string) bool) Probl
 		return Problem{Kind: KindMisspeltLabel, Service: service, Why: labels}
 	}
 	if why, remedy := whyUnregistered(c); why != "" {
-		return Problem{Kind: KindUnregistered, Service: c.Named[0], Why: strings.TrimSuffix(why+"; "+labels, "; "), Remedy: remedy}
+		return Problem{Kind: KindUnregistered, Service: c.Named[0], Why: strings.TrimSuffix(excerpt(why)+"; "+labels, "; "), Remedy: remedy}
 	}
 	if labels != "" && (service != "" || c.Reason == reasonUnnamed) { // an instance that has lost its check looks healthy
 		return Problem{Kind: KindIgnoredLabel, Service: service, Why: labels}
 	}
 	return Problem{}
+}
+
+// labelReports joins the first few reports about labels. A suggestion may be copied, so it is whole or left out.
+func labelReports(reports []string) (text string) {
+	const maxReport = 1024 // bytes
+	for _, report := range reports {
+		switch {
+		case len(text) > maxExcerpt:
+			return text + " …"
+		case strings.HasSuffix(text, "?"):
+			text += " "
+		case text != "":
+			text += "; "
+		}
+		if len(report) > maxReport {
+			cause, _, _ := strings.Cut(report, " did you mean ")
+			report = excerpt(cause) + " see `berth explain`"
+		}
+		text += plain.Line(report)
+	}
+	return text
 }
 
 // whyUnregistered is empty unless the container asks for a name, and lacks it by mistake.
@@ -94,7 +115,8 @@ func whyUnregistered(c *berth.ContainerReport) (why, remedy string) {
 	switch {
 	case (reason == "" || reason == reasonUnnamed) && !nameIsUsed && len(c.Ports) > 0:
 		return "the name is for none of its published ports",
-			"Use the container's own port in SERVICE_<port>_NAME, publish it, " +
+			"If the name is meant for another container, set SERVICE_IGNORE=true. " +
+				"Otherwise use the container's own port in SERVICE_<port>_NAME, publish it, " +
 				"and create the container again."
 	case reason == "", advice.OnPurpose, reason == reasonDeregistered, reason == reasonFlapping:
 		return "", "" // deliberate, or part of a crash

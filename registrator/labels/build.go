@@ -18,10 +18,11 @@ type accepted struct {
 	report berth.PortReport
 }
 
-func (b *builder) build() Result {
+func (b *builder) build() {
 	b.lifecycleKeys()
 	if b.out.Reason, b.out.Detail = b.excluded(); b.out.Reason != "" {
-		return b.finish()
+		b.finish()
+		return
 	}
 	ports := b.limitPorts(b.candidates())
 	var list []accepted
@@ -57,23 +58,25 @@ func (b *builder) build() Result {
 	for i := range list {
 		b.addInstances(&list[i], count > 1)
 	}
-	return b.finish()
+	b.finish()
 }
 
 // finish completes the report.
-func (b *builder) finish() Result {
+func (b *builder) finish() {
 	slices.SortStableFunc(b.out.Ports, func(x, y berth.PortReport) int {
 		p, _ := ParsePort(x.Port)
 		q, _ := ParsePort(y.Port)
 		return p.compare(q)
 	})
+	for i := range b.out.Ports {
+		b.out.Ports[i].Advice = b.adviseOnPort(&b.out.Ports[i])
+	}
 	if len(b.out.Instances) == 0 && b.out.Reason == "" && len(b.out.Ports) > 0 {
 		b.out.Reason, b.out.Detail = mainReason(b.out.Ports)
 	}
 	b.reportUnused()
 	b.hintSwarm()
 	b.out.Dropped, b.out.Hints, b.out.Network = b.keys.dropped, b.keys.hints, b.usedNetwork
-	return b.out
 }
 
 // mainReason is the reason shown when no port of the container is registered. The reason of a published port comes
@@ -86,6 +89,11 @@ func mainReason(ports []berth.PortReport) (reason, detail string) {
 		if main.Reason == reasonNotPublished {
 			main = p
 		}
+	}
+	// A port without a name says nothing about why a named one is missing.
+	advised := func(p berth.PortReport) bool { return p.Reason == reasonLoopback || p.Title != "" && !p.OnPurpose }
+	if i := slices.IndexFunc(ports, advised); i >= 0 && main.Reason == reasonExplicit {
+		main = ports[i]
 	}
 	if differ && main.Detail != "" {
 		return main.Reason, main.Port + ": " + main.Detail

@@ -246,7 +246,7 @@ func (cb *checkBuilder) otherPort(proto, value string) (string, bool) {
 	st := cb.b.keys.find(cb.in.port, cb.prefix+proto)
 	if right := cb.b.connectValue(cb.in, Port{port, proto}); right != "" && right != value &&
 		(host == cb.in.Definition.Address || cb.meansContainer(host)) {
-		why = hostPort(host, port) + " does not lead to the container; did you mean " + st.name + "=" + right + "?"
+		why = cb.b.keys.suggest(st, hostPort(host, port)+" does not lead to the container", st.rewritten(st.name, right))
 	}
 	cb.drop(proto, value, why)
 	return "", false

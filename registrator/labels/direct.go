@@ -114,6 +114,8 @@ func (l *locator) notPublished() string {
 	switch {
 	case l.net.Task != nil:
 		return "the Swarm service does not publish the port (--publish, or ports: in a stack)"
+	case l.onlyInternalNetworks():
+		return "Docker publishes no ports of a container whose networks are all internal"
 	case l.cutOffByRootless():
 		return "the port is not published on the host (-p), and the engine is rootless, so nothing else reaches it"
 	case l.net != &l.c.Networking:

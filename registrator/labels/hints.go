@@ -1,6 +1,7 @@
 package labels
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -42,6 +43,12 @@ func (s *settings) first(st *setting) bool {
 	return !seen
 }
 
+// fail notes that st is a mistake, and reports whether it has not been reported yet.
+func (s *settings) fail(st *setting, why string) (first bool) {
+	s.faults[st.from()], _, _ = strings.Cut(why, "; did you mean ")
+	return s.first(st)
+}
+
 // drop notes that st has no effect, which is no mistake.
 func (s *settings) drop(st *setting, why string) {
 	if s.first(st) {
@@ -51,7 +58,7 @@ func (s *settings) drop(st *setting, why string) {
 
 // refuse reports that st, or a part of its value, has no effect.
 func (s *settings) refuse(st *setting, why string) {
-	s.first(st)
+	s.fail(st, why)
 	if text := cut(st.from(), maxHintedName) + ": " + why; st.forBerth() {
 		s.unusable(text)
 	} else {
@@ -60,11 +67,11 @@ func (s *settings) refuse(st *setting, why string) {
 }
 
 // correct reports that st was probably meant to be written otherwise. why may be empty.
-func (s *settings) correct(st *setting, why, meant string) {
-	if !s.first(st) || len(s.hints) == maxHints {
+func (s *settings) correct(st *setting, why string, meant suggestion) {
+	if !s.fail(st, cmp.Or(why, "there is no such key")) || len(s.hints) == maxHints {
 		return
 	}
-	text := st.from() + ": " + strings.TrimPrefix(why+"; did you mean ", "; ") + meant + "?"
+	text := st.from() + ": " + s.suggest(st, why, meant)
 	s.hint(text)
 	s.misspelt = append(s.misspelt, text)
 }
@@ -82,7 +89,7 @@ func (s *settings) reject(field, value, why string) {
 	if strings.HasSuffix(field, "header") || strings.HasSuffix(field, "body") || secrets.Likely(field, value) {
 		value = "..."
 	}
-	s.first(st)
+	s.fail(st, why)
 	if text := st.from() + "=" + cut(value, 80) + ": " + why; st.label || plainlyForBerth(st.name) {
 		s.unusable(text)
 	} else {

@@ -35,7 +35,7 @@ func (b *builder) dnsNames(p Port, own serviceName) []string {
 			switch why := b.hostForbidden(name); {
 			case why != "":
 				if !advised { // the advice is for the whole value
-					why, advised = why+b.allowedHosts(st), true
+					why, advised = b.keys.suggest(st, why, b.allowedHosts(st)), true
 				}
 				b.keys.refuse(st, cut(host, 80)+": "+why)
 			case fits(name + "."):
@@ -69,26 +69,30 @@ func (b *builder) dnsNames(p Port, own serviceName) []string {
 
 const noRoom = " has no room, the names of an instance may have 512 bytes in all"
 
-// firstLabel matches the first label of a host name, also in a URL.
-var firstLabel = regexp.MustCompile(`^(?:[a-z]+://)?((?:\*\.)?[a-z0-9-]+)([a-z0-9.-]*)`)
+// hostInURL matches a host name, also in a URL without a path.
+var hostInURL = regexp.MustCompile(`^(?:[a-z]+://)?([*\w.-]+?)\.?(?::[0-9]+)?/?$`)
 
-// allowedHosts suggests a value for st in which names that are refused are replaced by similar ones; "" if there are none.
-func (b *builder) allowedHosts(st *setting) string {
+// allowedHosts suggests a value for st in which each name that is refused has an allowed domain in place of its own.
+// There is no suggestion if a name would be lost.
+func (b *builder) allowedHosts(st *setting) suggestion {
 	var hosts []string
 	for name := range strings.FieldsFuncSeq(strings.ToLower(st.value), func(c rune) bool { return strings.ContainsRune(",; ", c) }) {
-		m := firstLabel.FindStringSubmatch(name)
-		if m == nil || len(b.opts.AllowHosts) == 0 || ParseAddr(name).IsValid() {
-			continue
+		m := hostInURL.FindStringSubmatch(name)
+		if m == nil || len(b.opts.AllowHosts) == 0 || ParseAddr(m[1]).IsValid() {
+			return suggestion{}
 		}
-		similar := []string{m[1] + m[2], m[1] + "." + strings.ToLower(strings.Trim(b.opts.AllowHosts[0], "."))}
-		if i := slices.IndexFunc(similar, func(host string) bool { return b.hostForbidden(host) == "" }); i >= 0 {
-			hosts = append(hosts, similar[i])
+		host := m[1]
+		if b.hostForbidden(host) != "" {
+			parts := strings.Split(host, ".")
+			keep := min(len(parts), max(len(parts)-2, 1+strings.Count(host, "*")))
+			host = strings.Join(parts[:keep], ".") + "." + strings.ToLower(strings.Trim(b.opts.AllowHosts[0], "."))
 		}
+		if b.hostForbidden(host) != "" || slices.Contains(hosts, host) {
+			return suggestion{}
+		}
+		hosts = append(hosts, host)
 	}
-	if len(hosts) == 0 {
-		return ""
-	}
-	return "; did you mean " + st.name + "=" + cut(strings.Join(slices.Compact(hosts), ","), maxMetaValue) + "?"
+	return st.rewritten(st.name, strings.Join(hosts, ","))
 }
 
 // addInnerPort tells DNS the container's port p, from which it judges the SRV names that a complete name has. Other

@@ -153,13 +153,16 @@ type settings struct {
 	misspelt    []string // those of hints that are about a key
 	ineffective []string // see unusable
 	noted       map[string]bool
-	reported    map[string]bool // by setting.from
+	reported    map[string]bool       // by setting.from
+	faults      map[string]string     // why a setting is a mistake, likewise
+	suggestions map[string]suggestion // likewise
 }
 
 // readSettings collects the keys of c.
 func readSettings(c *Container, compat bool, networks []Network) *settings {
 	s := &settings{byField: map[string][]setting{}, compat: compat, networks: networks,
-		noted: map[string]bool{}, reported: map[string]bool{}, exported: map[string]bool{}}
+		noted: map[string]bool{}, reported: map[string]bool{}, exported: map[string]bool{},
+		faults: map[string]string{}, suggestions: map[string]suggestion{}}
 	parse := parseKey
 	if compat {
 		parse = parseKeyCompat

@@ -98,6 +98,7 @@ func (s *settings) admit(all []setting) {
 			continue
 		}
 		if st.keepOrder() != keepMetadata {
+			s.fail(&st, why)
 			s.unusable(cut(st.from(), maxHintedName) + ": " + why)
 		} else if s.drop(&st, why); st.label {
 			s.unusable("metadata is left out: " + why)

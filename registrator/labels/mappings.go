@@ -98,7 +98,7 @@ func (b *builder) reportPortList() {
 		}
 	}
 	if why != "" {
-		b.keys.correct(st, why, st.name+"="+cut(strings.Join(items, ","), 80))
+		b.keys.correct(st, why, st.rewritten(st.name, strings.Join(items, ",")))
 	}
 }
 

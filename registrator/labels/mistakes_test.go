@@ -4,6 +4,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -113,23 +114,25 @@ func TestMistypedLabels(t *testing.T) {
 			continue
 		}
 		i := slices.IndexFunc(said, func(text string) bool { return strings.HasPrefix(text, "label "+wrong+":") })
-		if i < 0 || !strings.Contains(said[i], "did you mean ") {
+		if i < 0 || !nearestKey.MatchString(said[i]) {
 			t.Errorf("%s, %q for %s: %q", kind, wrong, right, said)
 			continue
 		}
-		_, meant, _ := strings.Cut(strings.TrimSuffix(said[i], "?"), "did you mean ")
+		meant := nearestKey.FindStringSubmatch(said[i])[1]
 		if _, field, _ := parseKey(meant); isOtherKey(field, right) && spelling.Distance(letters(wrong), letters(meant)) == 1 {
 			continue // CHECK_TCL is as near to CHECK_TCP as to CHECK_TTL
 		}
 		delete(labels, wrong)
 		labels[meant] = value
-		if got, again := read(labels); !asMeant(got) || len(again) > 0 {
+		if got, again := read(labels); !asMeant(got) || len(again) > 0 || !strings.HasSuffix(said[i], "?") {
 			t.Errorf("%s, %q for %s: %s does not help: %q", kind, wrong, right, meant, again)
 		}
 		corrected[kind]++
 	}
 	testutil.Equal(t, slices.Sorted(maps.Keys(corrected)), kinds)
 }
+
+var nearestKey = regexp.MustCompile(`(?:did you mean|no such key, and) ([^ ?]+)`)
 
 func letters(name string) string { return strings.ReplaceAll(name, "_", "") }
 
@@ -143,6 +146,7 @@ func FuzzReports(f *testing.F) {
 	for _, name := range []string{"SERVICE_8081_HTTP_CHECK", "service.<port>.nmae", "SERVICE_CHECK_2_TCP", "SERVICE_PORTS"} {
 		f.Add(name, "8081")
 	}
+	f.Add("SERVICE_TAGS", `["a, b", "c"]`)
 	f.Fuzz(func(t *testing.T, name, value string) {
 		c := parse(t, mapped+named)
 		c.Labels[name] = value

@@ -5,6 +5,7 @@ package labels
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
 	"time"
 
@@ -90,11 +91,26 @@ func (r *Reader) Read(c *Container, network *Networking, host Host) Result {
 			*ip = netip.Addr{}
 		}
 	}
-	keys := r.opts.settingsOf(c, network.Networks)
-	b := builder{filter: r.filter, locator: locator{opts: &r.opts, c: c, net: network, host: host, keys: keys}}
-	b.selfAddress = selfAddress
-	b.reportSpelling()
-	out := b.build()
+	read := func(version *Container, suggestions map[string]suggestion) *builder {
+		b := &builder{filter: r.filter, trial: version != c,
+			locator: locator{opts: &r.opts, c: version, net: network, host: host, selfAddress: selfAddress}}
+		if network == &c.Networking {
+			b.net = &version.Networking
+		}
+		b.keys = r.opts.settingsOf(version, network.Networks)
+		maps.Copy(b.keys.suggestions, suggestions)
+		b.reportSpelling()
+		b.build()
+		return b
+	}
+	b := read(c, nil)
+	if len(b.keys.suggestions) > 0 {
+		tried := tryOut(c, b.keys.suggestions, func(changed *Container) *settings { return read(changed, nil).keys })
+		if !maps.Equal(tried, b.keys.suggestions) {
+			b = read(c, tried)
+		}
+	}
+	out, keys := b.out, b.keys
 	out.Misspelt, out.Unusable, out.Named = keys.misspelt, keys.ineffective, b.askedNames()
 	out.Exported, out.PassedOver = variableNames(keys.exported), variableNames(keys.passedOver)
 	return out
@@ -110,6 +126,7 @@ type builder struct {
 	checkN int  // number of checks so far
 	bytes  int  // size of the definitions so far
 	full   bool // bytes is above the limit
+	trial  bool // the container is made up, to try suggestions out
 }
 
 // locator finds the ports of a container, and where they are reached.

@@ -46,15 +46,17 @@ const (
 // tryPublishing publishes as docs/calling.md does: a fixed port, on the host's private address.
 const tryPublishing = "docker run -p ${PRIVATE_IP:?}:{number}:{port} ..."
 
+const useOwnAddress = "If all clients are on this host or in the container's network, " +
+	"SERVICE_ADDRESS_MODE=internal registers the container's own address instead."
+
 // advices has the advice for each reason code. Try has {name} for the container, {port} for the port, and {number} for
 // the port without its protocol.
 var advices = map[string]berth.Advice{
 	reasonNoPorts: {Title: "The container has no port", Try: tryPublishing,
-		Remedy: "Publish the port on which the program listens. To register a container without a port, set SERVICE_PORTLESS=true."},
+		Remedy: ignoreWorker + "Otherwise publish the port on which the program listens. " +
+			"To register a container without a port, set SERVICE_PORTLESS=true."},
 	reasonNotPublished: {Title: "The port is not published", Try: tryPublishing,
-		Remedy: "Other hosts cannot reach the port. Publish it on the host's private address. " +
-			"If all clients are on this host or in the container's network, " +
-			"SERVICE_ADDRESS_MODE=internal registers the container's own address instead."},
+		Remedy: "Other hosts cannot reach the port. Publish it on the host's private address. " + useOwnAddress},
 	reasonLoopback: {Title: "The port is published on this host only", Try: tryPublishing,
 		Remedy: "Other hosts cannot reach a loopback address such as 127.0.0.1. Publish the port on the host's private " +
 			"address, which `berth members` shows."},
@@ -112,8 +114,8 @@ var advices = map[string]berth.Advice{
 // afterMisspelling are the reasons that a misspelt key can cause.
 var afterMisspelling = []string{reasonNoPorts, reasonNotPublished, reasonExplicit}
 
-// Advise completes a report: each reason code gets its advice. When no port is registered, the container gets the reason
-// of its ports.
+// Advise completes a report: each reason code gets its advice, unless Read has given one. When no port is registered, the
+// container gets the reason of its ports.
 func Advise(r *berth.ContainerReport) {
 	registered := func(p berth.PortReport) bool { return p.Reason == "" }
 	if r.Reason == "" && len(r.Ports) > 0 && !slices.ContainsFunc(r.Ports, registered) {
@@ -122,15 +124,17 @@ func Advise(r *berth.ContainerReport) {
 		r.Detail = strings.Trim(detail+"; "+r.Detail, "; ")
 	}
 	name := cmp.Or(strings.TrimPrefix(r.Name, "/"), ShortID(r.Container))
-	first := ""
+	var main berth.Advice
 	for i := range r.Ports {
 		p := &r.Ports[i]
-		p.Advice = advice(p.Reason, name, p.Port)
-		if p.Reason == r.Reason {
-			first = cmp.Or(first, p.Port)
+		if p.Title == "" {
+			p.Advice = advice(p.Reason, name, p.Port)
+		}
+		if p.Reason == r.Reason && (main.Title == "" || main.OnPurpose && !p.OnPurpose) {
+			main = p.Advice
 		}
 	}
-	r.Advice = advice(r.Reason, name, first)
+	r.Advice = cmp.Or(main, advice(r.Reason, name, ""))
 	if len(r.Misspelt) > 0 && slices.Contains(afterMisspelling, r.Reason) {
 		r.Advice = berth.Advice{Title: "A label is misspelt", Remedy: "Correct the label, and create the container again."}
 	}

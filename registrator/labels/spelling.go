@@ -52,10 +52,7 @@ func (l *locator) reportName(st setting) {
 		if strings.TrimSpace(name) != name {
 			why = "the name has a blank"
 		}
-		if meant.value != st.value {
-			meant.name += "=" + meant.value
-		}
-		l.keys.correct(&st, why, meant.name)
+		l.keys.correct(&st, why, st.rewritten(meant.name, meant.value))
 	case st.label && strings.HasPrefix(field, "check_"):
 		l.keys.refuse(&st, "checks have no such key, see docs/labels.md")
 	case st.label && !l.keys.compat && strings.HasPrefix(st.name, KeyPrefix):
@@ -71,7 +68,8 @@ func (l *locator) reportBadPort(st *setting) {
 	}
 	why := cmp.Or(text, "nothing") + " is no port: use 1 to 65535, or low-high"
 	if published := l.publishedPorts(); len(published) == 1 {
-		why += "; did you mean " + KeyPrefix + strconv.Itoa(published[0].Number) + st.name[len(KeyPrefix+text):] + "?"
+		name := KeyPrefix + strconv.Itoa(published[0].Number) + st.name[len(KeyPrefix+text):]
+		why = l.keys.suggest(st, why, st.rewritten(name, st.value))
 	}
 	l.keys.refuse(st, why)
 }
@@ -146,14 +144,14 @@ func (l *locator) paraphrased(parts *nameParts, value string) (field string) {
 	return field
 }
 
-// valueOfCheck replaces a value that a check's type does not take, as that of CHECK_TYPE=tcp.
+// valueOfCheck replaces a value that only names a check's type, as that of CHECK_TYPE=tcp.
 func valueOfCheck(field, value string) string {
 	_, key, _ := splitCheck(field)
-	_, isFlag := spelling.YesNo(value)
 	switch {
-	case !isFlag && (key == "tcp" || key == "udp" || key == "grpc"):
+	case !strings.EqualFold(value, key):
+	case key == "tcp", key == "udp", key == "grpc":
 		return "true"
-	case strings.EqualFold(value, key) && strings.HasPrefix(key, "http"):
+	case strings.HasPrefix(key, "http"):
 		return "/health"
 	}
 	return value

@@ -18,7 +18,7 @@ func (b *builder) reportUnused() {
 	unregistered := len(b.out.Instances) == 0
 	portless := b.out.Reason == reasonNoPorts || !unregistered && b.out.Instances[0].port.Number == 0
 	if st := b.keys.find(Port{}, "port"); st != nil && portless && b.net.kind() == "host" {
-		b.keys.correct(st, "this key only changes a port that is registered", keyName(scope{}, "ports"))
+		b.keys.correct(st, "this key only changes a port that is registered", st.renamed(scope{}, "ports"))
 	}
 	if b.c.OneOff() || b.full || unregistered && !slices.Contains(byMistake, b.out.Reason) {
 		return // a one-off has the labels of its service, but not its ports
@@ -37,9 +37,11 @@ func (b *builder) reportUnused() {
 	}
 	for _, field := range b.keys.fields {
 		for i := range b.keys.byField[field] {
-			if st := &b.keys.byField[field][i]; b.needsReport(st) && !explained {
+			st := &b.keys.byField[field][i]
+			if b.needsReport(st) && (!explained || b.trial) {
 				b.reportIdle(st)
 			}
+			b.reportOverridden(st)
 		}
 	}
 }
@@ -56,13 +58,13 @@ func (b *builder) reportScope(st *setting) (reported bool) {
 	case !st.label && !isKey(st.field), st.value == "":
 		return false
 	case controlKeys[st.field].whole:
-		b.keys.correct(st, "this key is for the whole container", keyName(scope{}, st.field))
+		b.keys.correct(st, "this key is for the whole container", st.renamed(scope{}, st.field))
 	case isHosts && !b.servesAtHost(st.scope):
 		why := st.scope.String() + " is the host's port"
 		if b.keys.has(inner, st.field) {
 			b.keys.refuse(st, why+", and "+keyName(inner, st.field)+" is set; remove it")
 		} else {
-			b.keys.correct(st, why, keyName(inner, st.field))
+			b.keys.correct(st, why, st.renamed(inner, st.field))
 		}
 		b.forgetPorts(st.scope)
 	case len(b.instancesOf(st.scope)) > 0:
@@ -85,7 +87,7 @@ func (b *builder) reportUnknownPort(st *setting) (reported bool) {
 	}
 	meant, ok := b.likelyScope(st, b.publishedPorts())
 	if ok {
-		b.keys.correct(st, "the container does not expose port "+st.scope.String(), keyName(meant, st.field))
+		b.keys.correct(st, "the container does not expose port "+st.scope.String(), st.renamed(meant, st.field))
 	}
 	return ok
 }
@@ -109,6 +111,9 @@ func (b *builder) reportUnregisteredPort(st *setting) (reported bool) {
 		why = "port " + st.scope.String() + " is not registered"
 	case len(b.out.Instances) == 0 && (published || len(others) == 0):
 		return false // the container's reason says it all
+	case published && !slices.ContainsFunc(b.candidates(), st.scope.covers) && b.keys.general("ports") != "":
+		b.keys.refuse(st, "SERVICE_PORTS leaves port "+st.scope.String()+" out; add it there")
+		return true
 	case published:
 		why, others = "port "+st.scope.String()+" is published only on loopback", nil
 	}
@@ -116,10 +121,10 @@ func (b *builder) reportUnregisteredPort(st *setting) (reported bool) {
 	_, key, _ := splitCheck(st.field)
 	switch {
 	case ok && b.ownsPort(st.scope) && strings.HasPrefix(st.value, "/") && (key == "http" || key == "https"):
-		url := key + "://localhost:" + strconv.Itoa(st.scope.lo) + cut(st.value, 80)
-		why += "; did you mean " + keyName(meant, b.furtherCheck(Port{meant.lo, "tcp"}, key)) + "=" + url + "?"
+		url := key + "://localhost:" + strconv.Itoa(st.scope.lo) + st.value
+		why = b.keys.suggest(st, why, st.rewritten(keyName(meant, b.furtherCheck(Port{meant.lo, "tcp"}, key)), url))
 	case ok:
-		why += "; did you mean " + keyName(meant, st.field) + "?"
+		why = b.keys.suggest(st, why, st.renamed(meant, st.field))
 	case st.field == "name":
 		why += "; publish it, or set " + keyName(st.scope, "ignore") + "=true"
 	default:
@@ -230,12 +235,13 @@ func (b *builder) reportUnreadCheck(st *setting, p Port) {
 	case !isCheckType("check_" + key):
 		why := "the check of " + chosen.name + " has no such setting"
 		if strings.HasSuffix(key, "_method") && strings.Contains(chosen.field, "http") {
-			why += "; did you mean " + keyName(st.scope, chosen.field+"_method") + "?"
+			why = b.keys.suggest(st, why, st.renamed(st.scope, chosen.field+"_method"))
 		}
 		b.keys.refuse(st, why)
 	case st.scope.rank() >= chosen.scope.rank(): // else it is the default for other ports
-		b.keys.refuse(st, "a check has one type, and "+chosen.name+" comes first; did you mean "+
-			keyName(st.scope, b.furtherCheck(p, key))+"?")
+		why := "a check has one type, and " + chosen.name + " comes first"
+		b.keys.faults[chosen.from()] = "it would override " + st.name
+		b.keys.refuse(st, b.keys.suggest(st, why, st.renamed(st.scope, b.furtherCheck(p, key))))
 	}
 }
 

@@ -92,7 +92,7 @@ func TestReports_NameTheCorrectedLabel(t *testing.T) {
 		named + "label SERVICE_8080_HTTP=/up":                  "did you mean SERVICE_8080_CHECK_HTTP?",
 		named + "label SERVICE_CHECK_1_HTTP=/up":               "did you mean SERVICE_CHECK_HTTP?",
 		named + "label SERVICE_CHECK_TCP_2=true":               "did you mean SERVICE_CHECK_2_TCP?",
-		named + "label SERVICE_CHECK_HTTP_INTERVAL=5s":         "did you mean SERVICE_CHECK_INTERVAL?",
+		named + "label SERVICE_CHECK_HTTP_INTERVAL=5s":         "SERVICE_CHECK_INTERVAL would not work either: there is no such check",
 		named + tcpCheck + "label SERVICE_DEREGISTER_AFTER=5m": "did you mean SERVICE_CHECK_DEREGISTER_AFTER?",
 		named + "label SERVICE_CHECK_10_TCP=true":              "checks have no such key",
 		named + "label SERVICE_HOSTS=app.example.com":          "did you mean SERVICE_HOSTS=app.lan?",

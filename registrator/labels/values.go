@@ -1,6 +1,7 @@
 package labels
 
 import (
+	"encoding/json"
 	"regexp"
 	"slices"
 	"strconv"
@@ -32,30 +33,55 @@ func (b *builder) reportValues(in *Instance) {
 		case !b.keys.compat:
 			why, right = listValue(field, value)
 		}
-		if why != "" {
-			b.keys.correct(st, why, name+"="+cut(right, 80))
+		switch {
+		case right != "":
+			b.keys.correct(st, why, st.rewritten(name, right))
+		case why != "":
+			b.keys.correct(st, why, suggestion{})
 		}
 	}
 }
 
 var (
-	jsonList     = regexp.MustCompile(`^\[.*]$`)
-	jsonSyntax   = strings.NewReplacer("[", "", "]", "", `"`, "", "'", "", ", ", ",")
-	furtherLabel = regexp.MustCompile(`[,; ]+` + KeyPrefix + `\w+=`)
+	jsonList      = regexp.MustCompile(`^\[.*]$`)
+	furtherLabel  = regexp.MustCompile(`[,; ]+(` + KeyPrefix + `\w+)=`)
+	serviceDomain = regexp.MustCompile(`\.service\.[\w.-]*`)
 )
 
-// listValue returns the right value for NAME or TAGS, if the given one has more than names or tags.
+// listValue says why the value of NAME or TAGS has more than names or tags, and returns the right one if that is certain.
 func listValue(field, value string) (why, right string) {
-	if at := furtherLabel.FindStringIndex(value); at != nil {
-		return "the value contains another label, which needs an entry of its own", value[:at[0]]
+	if m := furtherLabel.FindStringSubmatch(value); m != nil {
+		return "the value contains another label, " + cut(m[1], maxHintedName) + ", which needs an entry of its own", ""
 	}
 	if jsonList.MatchString(value) {
-		return "a list has only commas", jsonSyntax.Replace(value)
+		return "a list has only commas", withoutBrackets(field, value)
 	}
-	if name, _, found := strings.Cut(value, ".service."); found && field == "name" {
-		return "the name goes without its domain", name
+	if field == "name" && serviceDomain.MatchString(value) {
+		return "the name goes without its domain", serviceDomain.ReplaceAllString(value, "")
 	}
 	return "", ""
+}
+
+// withoutBrackets returns the items of ["a", "b"], ['a', 'b'] or [a, b] as a list; "" if any would change.
+func withoutBrackets(field, value string) string {
+	if inner := value[1 : len(value)-1]; !strings.ContainsAny(inner, `"'[]`) {
+		return strings.ReplaceAll(strings.TrimSpace(inner), ", ", ",")
+	}
+	if !strings.ContainsAny(value, `"\`) {
+		value = strings.ReplaceAll(value, "'", `"`)
+	}
+	var items, escaped []string
+	if json.Unmarshal([]byte(value), &items) != nil {
+		return ""
+	}
+	for _, item := range items {
+		escaped = append(escaped, strings.ReplaceAll(item, ",", `\,`))
+	}
+	list := strings.Join(escaped, ",")
+	if !slices.Equal(splitList(unquoteValue(field, list)), items) {
+		return ""
+	}
+	return list
 }
 
 // advertisedPort returns the right value for the key PORT, if st has that of the other side of the mapping. With an
@@ -79,7 +105,10 @@ func (b *builder) advertisedPort(in *Instance, st *setting) (why, right string) 
 var (
 	leadingPort = regexp.MustCompile(`^([0-9]+)(/.*)?$`)
 	localPort   = regexp.MustCompile(`(?:^|localhost|127\.0\.0\.1)[: ]([0-9]+)\b`)
-	pathInWords = regexp.MustCompile(`^[A-Za-z]+ .*?((?:https?:/)?/[^ ]*)`)
+	pathInWords = regexp.MustCompile(`^[A-Za-z]+ .*/`)
+	// plainGet matches a request or a command that says no more than its path or URL.
+	plainGet = regexp.MustCompile(`^(?:(?i:get)|(?:curl|wget)(?: -[fsSLq]+| -q?O ?-| --(?:fail|silent|quiet|spider))*) +` +
+		`["']?([^ "']*/[^ "']*)["']?(?: HTTP/1\.[01]| \|\| exit 1)?$`)
 )
 
 // checkValue returns the right value for a key of a check, if the given one mistakes a port or a path.
@@ -91,8 +120,11 @@ func (b *builder) checkValue(in *Instance, key, value string) (why, right string
 	if yes, _ := spelling.YesNo(value); yes && isHTTP {
 		return "the value is a path", "/"
 	}
-	if m := pathInWords.FindStringSubmatch(value); m != nil && isHTTP {
-		return "the value is only a path or a URL", m[1]
+	if isHTTP && pathInWords.MatchString(value) {
+		if m := plainGet.FindStringSubmatch(value); m != nil {
+			right = m[1]
+		}
+		return "the value is only a path or a URL", right
 	}
 	if m := leadingPort.FindStringSubmatch(value); m != nil {
 		sc, isHosts := b.innerScope(portScope(m[1]))
@@ -101,7 +133,10 @@ func (b *builder) checkValue(in *Instance, key, value string) (why, right string
 		case isHosts && (key == "tcp" || key == "udp") && b.atOwnAddress(in):
 			return m[1] + " is the host's port", b.connectValue(in, Port{sc.lo, key})
 		case key == "grpc" && m[2] == "":
-			return "the value is a gRPC service, not a port", "true"
+			if sc.covers(in.port) {
+				right = "true"
+			}
+			return "the value is a gRPC service, not a port", right
 		case !isHTTP:
 		case sc.covers(in.port):
 			return "the value is a path, not a port", "/" + strings.TrimPrefix(m[2], "/")

@@ -49,7 +49,7 @@ func (n notes) print(e *cli.Env) {
 	}
 }
 
-// reasonNotes are the containers that are not registered for one reason.
+// reasonNotes are the containers that are not registered for one reason, with one remedy.
 type reasonNotes struct {
 	reason string
 	berth.Advice
@@ -66,10 +66,11 @@ func explainAll(e *cli.Env, found []located) {
 			hints.add(h, r.place())
 		}
 		if r.Reason != "" {
-			if reasons[r.Reason] == nil {
-				reasons[r.Reason] = &reasonNotes{reason: r.Reason, Advice: r.Advice}
+			key := r.Reason + r.Remedy
+			if reasons[key] == nil {
+				reasons[key] = &reasonNotes{reason: r.Reason, Advice: r.Advice}
 			}
-			reasons[r.Reason].add(r.Detail, r.place())
+			reasons[key].add(r.Detail, r.place())
 			continue
 		}
 		if r.Detail != "" {
@@ -120,7 +121,7 @@ func compareReasons(a, b *reasonNotes) int {
 		}
 		return 1
 	}
-	return strings.Compare(a.reason, b.reason)
+	return cmp.Or(strings.Compare(a.reason, b.reason), strings.Compare(a.Remedy, b.Remedy))
 }
 
 func remedy(e *cli.Env, indent string, a berth.Advice) {
