@@ -29,10 +29,11 @@ type host struct {
 	effective
 	saved
 	views
-	dirty  *dirtySet
-	why    berth.Origin // of the change that is being made; the zero value leaves it to the source
-	logged lastLogged
-	closed bool
+	standby map[standbyKey]*standbyCheck
+	dirty   *dirtySet
+	why     berth.Origin // of the change that is being made; the zero value leaves it to the source
+	logged  lastLogged
+	closed  bool
 }
 
 // desired is what the sources want.
@@ -100,6 +101,7 @@ func newHost(cfg Config) *host {
 		desired:   desired{waitEnd: time.Now().Add(cfg.AwaitSources)},
 		effective: newEffective(),
 		saved:     saved{flush: make(chan struct{}, 1), restored: map[string]savedStatus{}, unsaved: idSet{}, sentTags: map[string]sentTags{}},
+		standby:   map[standbyKey]*standbyCheck{},
 		dirty:     newDirtySet(),
 		logged:    lastLogged{},
 	}
@@ -331,6 +333,9 @@ func (h *host) putCheck(id string, s *source, w *wantedCheck, old *localCheck) {
 	}
 	h.attach(c)
 	c.start(same)
+	if s.name == berth.SourceDocker && !w.def.Passive && w.def.Status != "" {
+		h.saveStatus(id) // after a restart, the definition lacks the status with which it took its ID over
+	}
 	if old == nil || !sameCheck(old.row, c.row) {
 		h.dirty.putCheck(id)
 		h.because(keyCheck+id, s)
