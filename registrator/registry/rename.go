@@ -2,6 +2,7 @@ package registry
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,14 +19,19 @@ func containerOf(owner string) string {
 	return container
 }
 
-// inherits reports whether d would take over the maintenance or check statuses of another container.
+// inherits reports whether d would take over the maintenance or check statuses of another container. A passing
+// status does not count if d starts with it anyway, so a handover between healthy containers needs no deregistration.
 func (k *known) inherits(d *berth.ServiceDefinition) bool {
 	last := containerOf(k.services[d.ID].Meta[metaOwner])
 	if last == "" || last == d.Meta[berth.MetaContainer] {
 		return false
 	}
 	for id, c := range k.checks {
-		if c.ServiceID == d.ID && id != berth.DockerCheckPrefix+d.ID {
+		if c.ServiceID != d.ID || id == berth.DockerCheckPrefix+d.ID {
+			continue
+		}
+		startsPassing := func(own *berth.CheckDefinition) bool { return own.ID == id && own.Status == berth.StatusPassing }
+		if c.Status != berth.StatusPassing || !slices.ContainsFunc(d.Checks, startsPassing) {
 			return true
 		}
 	}
