@@ -29,6 +29,7 @@ func (d *daemon) openRegistrator() (err error) {
 	d.store.OnChange(d.traefik.CatalogChanged)
 	rc.TraefikDefines, rc.AddressChanged = d.traefik.Defines, d.addressChanged
 	rc.Logger, rc.Sink, rc.Container = d.log, d.claims, image.ContainerID()
+	rc.Checker = d.agent
 	d.docker, err = registrator.New(rc)
 	return err
 }

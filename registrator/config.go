@@ -26,6 +26,18 @@ type Sink interface {
 	Replace(source string, desired []berth.ServiceDefinition) error
 }
 
+// Checker runs the checks of labels, whose results decide between containers that claim one service ID. No method waits
+// for the network.
+type Checker interface {
+	// ReplaceStandby replaces the set of instances that are checked although the Sink does not have them.
+	ReplaceStandby(defs []berth.ServiceDefinition)
+	// CheckResults returns the ID, type, status and output of an instance's checks, except passive ones. The instance
+	// may be the Sink's or on standby. A check without a result is critical.
+	CheckResults(def *berth.ServiceDefinition) []berth.Check
+	// WatchEntries returns a channel that is closed when a status may have changed.
+	WatchEntries() <-chan struct{}
+}
+
 // Config of a Registrator. Logger, Sink, Node and NodeAddress are required; every other zero
 // value means the default of the profile; a nil pointer is not the same as false.
 type Config struct {
@@ -44,6 +56,8 @@ type Config struct {
 	TraefikDefines func(name string) (defined, known bool)
 	// AddressChanged is told which container has an address now, if any. It must not block, and may be nil.
 	AddressChanged func(netip.Addr, lookups.Container)
+	// Checker may be nil. Then only the health that Docker reports decides who has a service ID.
+	Checker Checker
 
 	Engine    string `key:"docker" rflag:"docker" initial:"auto" same:"auto=" doc:"engine endpoint, off, or auto: DOCKER_HOST, the context, the usual sockets"`
 	EngineTLS EngineTLS

@@ -120,7 +120,7 @@ func TestFailure_PanicInOneContainer(t *testing.T) {
 	inspect(r, web("evil", 666))
 	inspect(r, web("good", 1000))
 	r.state.synced = true
-	set, _ := r.state.gather(time.Now())
+	set, _, _ := r.gather(time.Now())
 	if len(set) != 1 || set[0].ID != "host:good:80" || r.Stats().Panics != 1 || r.Explain("evil")[0].Reason != labels.ReasonError {
 		t.Fatalf("set %+v, stats %+v", set, r.Stats())
 	}

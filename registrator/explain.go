@@ -133,7 +133,11 @@ func (r *Registrator) portReports(rec *record, ports []berth.PortReport, rep *be
 			continue
 		}
 		if winner, lost := rec.taken[p.ServiceID]; lost {
-			p.Reason, p.Detail = labels.ReasonDuplicate, "container "+winner+" has this service ID"
+			l := r.state.losers[keyOf(d)]
+			p.Reason, p.Detail = labels.ReasonDuplicate, "container "+winner+" has this service ID"+l.detail
+			if l.handover {
+				p.Reason = reasonHandover
+			}
 			continue
 		}
 		p.Status = berth.StatusPassing

@@ -21,6 +21,9 @@ func (r *Registrator) loop(ctx context.Context) error {
 		case res := <-r.results:
 			r.locked(func() { r.state.applyResult(&res, time.Now()) })
 		case <-r.dirty.added:
+		case <-r.checked:
+			r.checked = nil
+			r.locked(func() { r.state.changed = true })
 		case <-r.refresh:
 			r.locked(func() { r.state.rebuildAll(time.Now()) })
 		case <-poll.C:
@@ -70,13 +73,12 @@ func (r *Registrator) step(ctx context.Context) time.Duration {
 	r.state.countMissed(now)
 	r.collectResults(now)
 	r.dispatch(ctx)
-	set, publish := r.state.gather(now)
-	next = earliest(next, r.state.nextTimer())
 	r.mu.Unlock()
-	if publish {
-		r.publish(set)
+	if set, standby, due := r.gather(now); due {
+		r.publish(set, standby)
 	}
 	r.mu.Lock()
+	next = earliest(next, r.state.nextTimer())
 	if r.state.changed && (r.state.loaded || r.state.synced) {
 		next = earliest(next, r.state.publishAt)
 	}

@@ -1,6 +1,7 @@
 package registrator_test
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -317,8 +318,7 @@ func (p *player) expected() (want []string, sick map[string]bool) {
 		text := fmt.Sprintf("%s at %s of %.12s since %s%s", id, addr, c.ID,
 			c.StartedAt.UTC().Format(time.RFC3339Nano), st)
 		other, taken := byID[id]
-		if taken && (!other.c.Paused && c.Paused || other.c.Paused == c.Paused && (other.c.StartedAt.After(c.StartedAt) ||
-			other.c.StartedAt.Equal(c.StartedAt) && other.c.ID > c.ID)) {
+		if taken && cmp.Or(fitness(other.c)-fitness(c), other.c.StartedAt.Compare(c.StartedAt), cmp.Compare(other.c.ID, c.ID)) > 0 {
 			continue
 		}
 		byID[id] = claim{c, text}
@@ -329,6 +329,17 @@ func (p *player) expected() (want []string, sick map[string]bool) {
 	}
 	sort.Strings(out)
 	return out, sick
+}
+
+// fitness orders the running containers that claim one ID.
+func fitness(c enginetest.Container) int {
+	switch {
+	case c.Paused:
+		return 0
+	case c.Health == "starting", c.Health == "unhealthy":
+		return 1
+	}
+	return 2
 }
 
 func (r *recorder) registered(sick map[string]bool) []string {

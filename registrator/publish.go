@@ -3,75 +3,55 @@ package registrator
 import (
 	"context"
 	"log/slog"
-	"maps"
 	"slices"
 	"sort"
-	"strings"
 	"time"
 
 	"berth"
 	"berth/registrator/labels"
 )
 
-// gather returns the instances of all containers, and whether they have to be handed over now.
-func (s *state) gather(now time.Time) ([]berth.ServiceDefinition, bool) {
-	if !s.changed || !(s.loaded || s.synced) || now.Before(s.publishAt) {
-		return nil, false
+// gather returns the instances of all containers, those on standby, and whether they have to be handed over now.
+func (r *Registrator) gather(now time.Time) (set, standby []berth.ServiceDefinition, due bool) {
+	s := &r.state
+	r.locked(func() {
+		if !s.graceEnd.IsZero() && !s.graceEnd.After(now) {
+			s.changed, s.graceEnd = true, time.Time{}
+		}
+		due = s.changed && (s.loaded || s.synced) && !now.Before(s.publishAt)
+	})
+	if !due {
+		return nil, nil, false
 	}
-	s.changed = false
-	return s.desired(), true
+	results := r.checkResults()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s.changed, s.results = false, results
+	set = s.desired()
+	return set, s.standby, true
 }
 
-// claim is a service ID that a container wants.
-type claim struct {
-	rec *record
-	def *berth.ServiceDefinition
-}
-
-// wins decides which of two containers gets a service ID. An ID that contains the container's own name comes first, so
-// that no label can replace the service of another container.
-func (c claim) wins(o claim, node string) bool {
-	if a, b := c.ownID(node), o.ownID(node); a != b {
-		return a
+// checkResults asks the Checker about the contested instances, and has the loop watch it if there are any.
+func (r *Registrator) checkResults() map[claimKey][]berth.Check {
+	var contested []*berth.ServiceDefinition
+	if r.cfg.Checker != nil {
+		r.locked(func() { contested = r.state.contested() })
 	}
-	return c.rec.outranks(o.rec)
-}
-
-func (c claim) ownID(node string) bool {
-	return strings.HasPrefix(c.def.ID, node+":"+c.rec.name+":")
+	if len(contested) == 0 {
+		r.checked = nil
+		return nil
+	}
+	r.checked = r.cfg.Checker.WatchEntries()
+	results := map[claimKey][]berth.Check{}
+	for _, def := range contested {
+		results[keyOf(def)] = r.cfg.Checker.CheckResults(def)
+	}
+	return results
 }
 
 // desired returns the definitions of all records, sorted by ID. When two have the same ID, one is left out and reported.
 func (s *state) desired() []berth.ServiceDefinition {
-	byID := map[string]claim{}
-	for _, rec := range s.records {
-		rec.taken = nil
-	}
-	for _, rec := range s.records {
-		for i := range rec.defs {
-			d := &rec.defs[i]
-			cur, taken := byID[d.ID]
-			if !taken {
-				byID[d.ID] = claim{rec, d}
-				continue
-			}
-			win, lose := claim{rec, d}, cur
-			if !win.wins(lose, s.cfg.Node) {
-				win, lose = lose, win
-			}
-			byID[d.ID] = win
-			if lose.rec.taken == nil {
-				lose.rec.taken = map[string]string{}
-			}
-			lose.rec.taken[d.ID] = win.rec.name
-			if lose.rec.name == win.rec.name { // names are unique, so one has replaced the other
-				continue
-			}
-			s.logOnce(lose.rec, "duplicate "+d.ID, slog.LevelWarn, "two containers claim one service ID, only one has it",
-				"id", d.ID, "winner", win.rec.name)
-		}
-	}
-	claims := slices.Collect(maps.Values(byID))
+	claims := s.elect(time.Now())
 	sort.Slice(claims, func(i, j int) bool { return claims[i].def.ID < claims[j].def.ID })
 	return uniqueChecks(claims)
 }
@@ -99,9 +79,12 @@ func uniqueChecks(claims []claim) []berth.ServiceDefinition {
 }
 
 // publish hands the set over. After a slow Replace the next one waits longer, so that many changes need few of them.
-func (r *Registrator) publish(set []berth.ServiceDefinition) {
+func (r *Registrator) publish(set, standby []berth.ServiceDefinition) {
 	began := time.Now()
 	err := r.cfg.Sink.Replace(berth.SourceDocker, set)
+	if err == nil && r.cfg.Checker != nil {
+		r.cfg.Checker.ReplaceStandby(standby)
+	}
 	cost := time.Since(began)
 	r.stats.update(func(s *Stats) {
 		s.Replaces++

@@ -32,7 +32,7 @@ type record struct {
 	ending    ending
 }
 
-// outranks decides which of two containers gets a service ID that both want.
+// outranks decides which of two containers of equal health gets a service ID that both want.
 func (rec *record) outranks(o *record) bool {
 	return cmp.Or(rec.rank()-o.rank(), rec.startedAt().Compare(o.startedAt()), cmp.Compare(rec.id, o.id)) > 0
 }
@@ -57,11 +57,21 @@ func (rec *record) rank() int {
 	return 0
 }
 
+// mayServe reports whether rec is a regular container that runs, as far as is known.
+func (rec *record) mayServe() bool {
+	p, ok := rec.phase.(*running)
+	return ok && p.death == nil && !p.c.OneOff() || rec.phase == unseen{}
+}
+
 func (rec *record) startedAt() time.Time {
 	if l := rec.lifetime(); l != nil {
 		return l.c.state.started
 	}
-	return time.Time{}
+	if len(rec.defs) == 0 {
+		return time.Time{}
+	}
+	saved, _ := time.Parse(time.RFC3339Nano, rec.defs[0].Meta[berth.MetaStarted]) // zero if docker.json lacks it
+	return saved
 }
 
 // settle does what time has made due for rec, brings its definitions up to date and sets its timer.

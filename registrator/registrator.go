@@ -27,6 +27,8 @@ type Registrator struct {
 	results chan result // inspects -> loop; as many slots as inspects in flight
 	refresh trigger     // read all settings again
 
+	checked <-chan struct{} // from Checker.WatchEntries while an ID is contested; belongs to the loop
+
 	mu    sync.Mutex // guards state; the loop holds it while it works, never while it waits
 	state state
 }

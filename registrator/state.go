@@ -38,6 +38,7 @@ type state struct {
 	inspectQueue
 	listState
 	publishState
+	claimState
 }
 
 // engineState is what is known of the engine.
@@ -87,7 +88,7 @@ func (s *state) record(id string) *record {
 }
 
 func (s *state) nextTimer() time.Time {
-	var next time.Time
+	next := s.graceEnd
 	for _, t := range s.timers {
 		next = earliest(next, t)
 	}
