@@ -187,6 +187,9 @@ func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 	s.noteMember(c.ID, c)
 	c.LeftOut = s.loaded && !s.synced && rec.last == nil && len(rec.defs) == 0
 	c.keepSiblings(rec.last)
+	if rec.last == nil && !c.state.up() {
+		s.filterRestored(rec, c)
+	}
 	rec.name, rec.last = c.Name, c
 	s.judgeEnd(rec, c, false, now)
 	s.judgeStart(rec, c, now)

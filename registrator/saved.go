@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -103,6 +104,16 @@ func (r *Registrator) loadOwned() error {
 		rec.name, rec.defs, rec.health = c.Name, c.Services, c.Health
 	}
 	return nil
+}
+
+// filterRestored applies this agent's rules for metadata to the instances from docker.json. A container that has ended
+// may keep them for good.
+func (s *state) filterRestored(rec *record, c *inspected) {
+	defs := slices.Clone(rec.defs)
+	for i := range defs {
+		defs[i].Meta = s.labels.FilterMeta(&c.Container, defs[i].Meta)
+	}
+	s.setDefs(rec, defs)
 }
 
 // loadTopology restores the topology, also after a reboot. DNS needs it before Run, which reports what is wrong with the
