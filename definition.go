@@ -83,8 +83,9 @@ type ContainerReport struct {
 	Misspelt  []string `json:",omitempty"` // those of Hints that are about a misspelt key
 	Unusable  []string `json:",omitempty"` // those of Hints that are about a setting without effect
 
-	Exported   []string `json:",omitempty"` // names of the variables that have become metadata
-	PassedOver []string `json:",omitempty"` // names of the variables that consul.strict_env leaves to its program
+	Exported       []string `json:",omitempty"` // names of the variables that have become metadata
+	PassedOver     []string `json:",omitempty"` // names of the variables that consul.strict_env leaves to its program
+	HealthInterval Duration `json:",omitempty"` // of its HEALTHCHECK
 	Advice
 }
 

@@ -26,8 +26,9 @@ type inspected struct {
 	hasRestartPolicy bool
 	serviceLate      bool // the manager has not shown the task's service in time
 
-	startPeriod time.Duration // of its HEALTHCHECK
-	probesFail  bool          // enough of its last probes have failed to make a healthy container unhealthy
+	startPeriod   time.Duration // of its HEALTHCHECK
+	probeInterval time.Duration // likewise
+	probesFail    bool          // enough of its last probes have failed to make a healthy container unhealthy
 }
 
 type containerState struct {

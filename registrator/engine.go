@@ -401,7 +401,7 @@ func (c *inspected) readHealthcheck(in *container.InspectResponse) {
 			failures = 0
 		}
 	}
-	c.startPeriod = config.StartPeriod
+	c.startPeriod, c.probeInterval = config.StartPeriod, cmp.Or(config.Interval, healthInterval)
 	c.probesFail = failures >= min(cmp.Or(config.Retries, healthRetries), healthLogSize)
 }
 

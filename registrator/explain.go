@@ -52,6 +52,7 @@ func (r *Registrator) report(rec *record) berth.ContainerReport {
 	rep := berth.ContainerReport{Container: rec.id, Name: rec.name, State: "unknown", Ports: []berth.PortReport{}}
 	if c := rec.last; c != nil {
 		rep.Image, rep.State, rep.Health = c.Image, c.state.text(), c.state.health
+		rep.HealthInterval = berth.Duration(c.probeInterval)
 	}
 	switch rec.phase.(type) {
 	case down:
@@ -64,6 +65,7 @@ func (r *Registrator) report(rec *record) berth.ContainerReport {
 		rep.Reason, rep.Detail, rep.Network = s.Reason, cmp.Or(s.Detail, rec.phase.critical()), s.Network
 		rep.Dropped, rep.Hints = append(rep.Dropped, s.Dropped...), append(rep.Hints, s.Hints...)
 		rep.Named, rep.Misspelt, rep.Unusable = s.Named, s.Misspelt, s.Unusable
+		rep.Exported, rep.PassedOver = s.Exported, s.PassedOver
 		r.portReports(rec, s.Ports, &rep)
 	}
 	if r.excludes(rec) && rep.Reason != ReasonConstraint { // other reasons, such as a stop, are for its own agent

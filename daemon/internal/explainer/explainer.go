@@ -142,6 +142,21 @@ func actual(r *berth.ContainerReport, p *berth.PortReport, s *berth.ServiceInsta
 			p.Checks = append(p.Checks, checkLine(c))
 		}
 	}
+	if hint := awaitsHealthcheck(r, own); hint != "" && !slices.Contains(r.Hints, hint) {
+		r.Hints = append(r.Hints, hint)
+	}
+}
+
+// awaitsHealthcheck says that of an instance's checks only Docker's HEALTHCHECK keeps it out of DNS; "" otherwise.
+func awaitsHealthcheck(r *berth.ContainerReport, checks []*berth.Check) string {
+	failing := slices.DeleteFunc(slices.Clone(checks), func(c *berth.Check) bool { return c.Status != berth.StatusCritical })
+	if r.HealthInterval == 0 || len(checks) < 2 || len(failing) != 1 ||
+		!strings.HasPrefix(failing[0].CheckID, berth.DockerCheckPrefix) ||
+		!strings.HasPrefix(strings.TrimPrefix(failing[0].Output, berth.OutputTimedOut), r.Health) { // as at a stop or a pause
+		return ""
+	}
+	return fmt.Sprintf("only Docker's HEALTHCHECK keeps it out of DNS: that is %s, and has an interval of %v; "+
+		"to go by the label's check alone, set SERVICE_CHECK_DOCKER_HEALTH=false", r.Health, time.Duration(r.HealthInterval))
 }
 
 // maintenance says that c keeps s out of use, why and until when; "" if c is another check.

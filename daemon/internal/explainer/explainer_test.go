@@ -1,6 +1,7 @@
 package explainer
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -114,4 +115,26 @@ func TestExplainer_NamesOfAnotherService(t *testing.T) {
 	})
 	testutil.Equal(t, got.Ports[0].Names[2:4], []string{"front.lan (leads to proxy)", "lost.lan (leads to gone)"})
 	testutil.Equal(t, got.Ports[0].Names[6], "web-1.container.consul")
+}
+
+func TestHint_NamesTheIntervalOfAHealthcheckThatAloneFails(t *testing.T) {
+	instance := &berth.ServiceInstance{ID: "w", Meta: map[string]string{berth.MetaContainer: "a"}}
+	for _, x := range []struct {
+		health, output, label string
+		hinted                bool
+	}{
+		{"starting", "starting", "passing", true},
+		{"unhealthy", "unhealthy: exit 1", "passing", true},
+		{"starting", "starting", "critical", false},
+		{"healthy", berth.OutputStopping, "passing", false},
+	} {
+		r := berth.ContainerReport{Container: "a", Health: x.health, HealthInterval: berth.Duration(5 * time.Minute)}
+		actual(&r, &berth.PortReport{ServiceID: "w"}, instance, map[string][]*berth.Check{"w": {
+			{CheckID: berth.DockerCheckPrefix + "w", Status: "critical", Output: x.output}, {CheckID: "service:w", Status: x.label},
+		}})
+		hints := strings.Join(r.Hints, "")
+		if (strings.Contains(hints, "5m") && strings.Contains(hints, "CHECK_DOCKER_HEALTH=false")) != x.hinted {
+			t.Errorf("%+v: %q", x, hints)
+		}
+	}
 }
