@@ -29,7 +29,7 @@ type host struct {
 	effective
 	saved
 	views
-	standby map[standbyKey]*standbyCheck
+	waiting map[waitingKey]*waitingCheck
 	dirty   *dirtySet
 	why     berth.Origin // of the change that is being made; the zero value leaves it to the source
 	logged  lastLogged
@@ -101,7 +101,7 @@ func newHost(cfg Config) *host {
 		desired:   desired{waitEnd: time.Now().Add(cfg.AwaitSources)},
 		effective: newEffective(),
 		saved:     saved{flush: make(chan struct{}, 1), restored: map[string]savedStatus{}, unsaved: idSet{}, sentTags: map[string]sentTags{}},
-		standby:   map[standbyKey]*standbyCheck{},
+		waiting:   map[waitingKey]*waitingCheck{},
 		dirty:     newDirtySet(),
 		logged:    lastLogged{},
 	}

@@ -76,7 +76,7 @@ func (a *Agent) Watch() <-chan struct{} {
 }
 
 // WatchEntries is like Watch, but ignores a check's output, which may differ at each run. It also covers the
-// catalog's refusals, and the results of standby checks.
+// catalog's refusals, and the results of waiting instances' checks.
 func (a *Agent) WatchEntries() <-chan struct{} { return a.host.entryChanged.Wait() }
 
 // notify ends the present channel of Watch.

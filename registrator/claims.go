@@ -10,9 +10,6 @@ import (
 	"berth"
 )
 
-// reasonHandover is the reason code of a port whose ID another container has, for as long as that looks like a deploy.
-const reasonHandover = "handover"
-
 // After these times, a shared ID is reported as a duplicate.
 const (
 	startGrace = 10 * time.Minute // for the new container to get healthy
@@ -39,7 +36,7 @@ type claimState struct {
 	holders  map[string]holder // by service ID
 	losers   map[claimKey]loser
 	results  map[claimKey][]berth.Check // from Config.Checker
-	standby  []berth.ServiceDefinition  // for Config.Checker
+	waiting  []berth.ServiceDefinition  // for Config.Checker
 	graceEnd time.Time                  // the next one of any loser; zero: none
 }
 
@@ -53,7 +50,7 @@ type holder struct {
 // loser is a claim whose service ID another container has.
 type loser struct {
 	since    time.Time
-	handover bool   // see reasonHandover
+	handover bool   // it still looks like a deploy
 	detail   string // continues "container x has this service ID"
 }
 
@@ -166,7 +163,7 @@ func (s *state) lose(next *claimState, c, win claim, now time.Time) {
 	}
 	next.losers[keyOf(c.def)] = l
 	if c.rec.mayServe() && !win.ownID(s.cfg.Node) {
-		next.standby = append(next.standby, *c.def)
+		next.waiting = append(next.waiting, *c.def)
 	}
 }
 

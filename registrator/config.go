@@ -29,10 +29,10 @@ type Sink interface {
 // Checker runs the checks of labels, whose results decide between containers that claim one service ID. No method waits
 // for the network.
 type Checker interface {
-	// ReplaceStandby replaces the set of instances that are checked although the Sink does not have them.
-	ReplaceStandby(defs []berth.ServiceDefinition)
+	// ReplaceWaiting replaces the set of instances that are checked although the Sink does not have them.
+	ReplaceWaiting(defs []berth.ServiceDefinition)
 	// CheckResults returns the ID, type, status and output of an instance's checks, except passive ones. The instance
-	// may be the Sink's or on standby. A check without a result is critical.
+	// may be the Sink's or waiting. A check without a result is critical.
 	CheckResults(def *berth.ServiceDefinition) []berth.Check
 	// WatchEntries returns a channel that is closed when a status may have changed.
 	WatchEntries() <-chan struct{}

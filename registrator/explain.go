@@ -138,7 +138,7 @@ func (r *Registrator) portReports(rec *record, ports []berth.PortReport, rep *be
 			l := r.state.losers[keyOf(d)]
 			p.Reason, p.Detail = labels.ReasonDuplicate, "container "+winner+" has this service ID"+l.detail
 			if l.handover {
-				p.Reason = reasonHandover
+				p.Reason = labels.ReasonHandover
 			}
 			continue
 		}

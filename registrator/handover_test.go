@@ -46,7 +46,7 @@ type fakeChecker struct {
 }
 
 func (f *fakeChecker) use(c *registrator.Config)                { c.Checker = f }
-func (f *fakeChecker) ReplaceStandby([]berth.ServiceDefinition) {}
+func (f *fakeChecker) ReplaceWaiting([]berth.ServiceDefinition) {}
 func (f *fakeChecker) WatchEntries() <-chan struct{}            { return f.changed.Wait() }
 
 func (f *fakeChecker) set(name, status string) {

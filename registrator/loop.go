@@ -74,8 +74,8 @@ func (r *Registrator) step(ctx context.Context) time.Duration {
 	r.collectResults(now)
 	r.dispatch(ctx)
 	r.mu.Unlock()
-	if set, standby, due := r.gather(now); due {
-		r.publish(set, standby)
+	if set, waiting, due := r.gather(now); due {
+		r.publish(set, waiting)
 	}
 	r.mu.Lock()
 	next = earliest(next, r.state.nextTimer())

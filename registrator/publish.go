@@ -11,8 +11,8 @@ import (
 	"berth/registrator/labels"
 )
 
-// gather returns the instances of all containers, those on standby, and whether they have to be handed over now.
-func (r *Registrator) gather(now time.Time) (set, standby []berth.ServiceDefinition, due bool) {
+// gather returns the instances of all containers, those that wait for their ID, and whether they have to be handed over now.
+func (r *Registrator) gather(now time.Time) (set, waiting []berth.ServiceDefinition, due bool) {
 	s := &r.state
 	r.locked(func() {
 		if !s.graceEnd.IsZero() && !s.graceEnd.After(now) {
@@ -28,7 +28,7 @@ func (r *Registrator) gather(now time.Time) (set, standby []berth.ServiceDefinit
 	defer r.mu.Unlock()
 	s.changed, s.results = false, results
 	set = s.desired()
-	return set, s.standby, true
+	return set, s.waiting, true
 }
 
 // checkResults asks the Checker about the contested instances, and has the loop watch it if there are any.
@@ -79,11 +79,11 @@ func uniqueChecks(claims []claim) []berth.ServiceDefinition {
 }
 
 // publish hands the set over. After a slow Replace the next one waits longer, so that many changes need few of them.
-func (r *Registrator) publish(set, standby []berth.ServiceDefinition) {
+func (r *Registrator) publish(set, waiting []berth.ServiceDefinition) {
 	began := time.Now()
 	err := r.cfg.Sink.Replace(berth.SourceDocker, set)
 	if err == nil && r.cfg.Checker != nil {
-		r.cfg.Checker.ReplaceStandby(standby)
+		r.cfg.Checker.ReplaceWaiting(waiting)
 	}
 	cost := time.Since(began)
 	r.stats.update(func(s *Stats) {

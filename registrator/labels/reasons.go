@@ -36,6 +36,7 @@ const (
 	ReasonNotRunning = "not-running"
 	ReasonFlapping   = "flapping"
 	ReasonDuplicate  = "duplicate-id"
+	ReasonHandover   = "handover"
 	ReasonError      = "error"
 
 	ReasonDeregistered = "deregistered"
@@ -107,6 +108,8 @@ var advices = map[string]berth.Advice{
 		Remedy: "Kubernetes registers its containers itself. The option registrator.kubernetes registers them here, too."},
 	reasonNomad: {OnPurpose: true, Title: "Belongs to Nomad",
 		Remedy: "Nomad registers its containers itself. Those with a SERVICE_NAME are registered here, too."},
+	ReasonHandover: {OnPurpose: true, Title: "The service ID is being handed over",
+		Remedy: "The newest healthy container gets the ID. Stop the old container once the new one has it."},
 	ReasonNotRunning: {OnPurpose: true, Title: "The container does not run", Try: "docker start {name}",
 		Remedy: "The service is registered when the container runs."},
 }

@@ -9,11 +9,11 @@ import (
 	"berth/agent/check"
 )
 
-// standbyKey identifies a standby check. Containers that claim one service ID also have the same check IDs.
-type standbyKey struct{ owner, service, check string }
+// waitingKey identifies a waitingCheck. Containers that claim one service ID also have the same check IDs.
+type waitingKey struct{ owner, service, check string }
 
-// standbyCheck is a check of a container's instance that is not registered. The mutex of host guards it.
-type standbyCheck struct {
+// waitingCheck is a check of a container's instance that is not registered. The mutex of host guards it.
+type waitingCheck struct {
 	def            *berth.CheckDefinition
 	job            *check.Job // nil: the check cannot run
 	status, output string
@@ -24,11 +24,11 @@ func isScheduled(def *berth.CheckDefinition) bool {
 	return !def.Passive && def.Kind() != berth.CheckTTL
 }
 
-// ReplaceStandby makes defs the complete set of containers' instances that are checked but not registered, because
+// ReplaceWaiting makes defs the complete set of containers' instances that are checked but not registered, because
 // another container has their ID. Only CheckResults shows the results, and WatchEntries announces them.
-func (a *Agent) ReplaceStandby(defs []berth.ServiceDefinition) {
+func (a *Agent) ReplaceWaiting(defs []berth.ServiceDefinition) {
 	h := a.host
-	wanted := map[standbyKey]*berth.CheckDefinition{}
+	wanted := map[waitingKey]*berth.CheckDefinition{}
 	for i := range defs {
 		w, checks, err := h.rules.service(&defs[i], berth.SourceDocker)
 		if err != nil {
@@ -36,31 +36,31 @@ func (a *Agent) ReplaceStandby(defs []berth.ServiceDefinition) {
 		}
 		for _, c := range checks {
 			if isScheduled(c.def) {
-				wanted[standbyKey{w.owner(), w.def.ID, c.def.ID}] = c.def
+				wanted[waitingKey{w.owner(), w.def.ID, c.def.ID}] = c.def
 			}
 		}
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for key, c := range h.standby {
+	for key, c := range h.waiting {
 		if reflect.DeepEqual(c.def, wanted[key]) {
 			continue
 		}
 		if c.job != nil {
 			c.job.Stop()
 		}
-		delete(h.standby, key)
+		delete(h.waiting, key)
 	}
 	for key, def := range wanted {
-		if h.standby[key] == nil && !h.closed {
-			h.standby[key] = h.startStandby(def)
+		if h.waiting[key] == nil && !h.closed {
+			h.waiting[key] = h.startWaiting(def)
 		}
 	}
 }
 
-// startStandby ignores the initial status of the definition: only a result shows that the container is ready.
-func (h *host) startStandby(def *berth.CheckDefinition) *standbyCheck {
-	c := &standbyCheck{def: def, status: berth.StatusCritical}
+// startWaiting ignores the initial status of the definition: only a result shows that the container is ready.
+func (h *host) startWaiting(def *berth.CheckDefinition) *waitingCheck {
+	c := &waitingCheck{def: def, status: berth.StatusCritical}
 	const confined = true // like every check of a label
 	runner, err := h.runners.New(def, confined)
 	if err != nil {
@@ -91,7 +91,7 @@ func (h *host) startStandby(def *berth.CheckDefinition) *standbyCheck {
 }
 
 // CheckResults returns the ID, type, status and output of the checks in a container's definition, except passive ones.
-// The instance may be registered, on standby, or known from before a restart. A check without a result is critical, and
+// The instance may be registered, waiting, or known from before a restart. A check without a result is critical, and
 // one that was deregistered is left out.
 func (a *Agent) CheckResults(def *berth.ServiceDefinition) (results []berth.Check) {
 	h := a.host
@@ -101,7 +101,7 @@ func (a *Agent) CheckResults(def *berth.ServiceDefinition) (results []berth.Chec
 	holder := h.source(berth.SourceDocker).services[def.ID]
 	for i, c := range def.AllChecks() {
 		r := berth.Check{CheckID: ids[i], Type: c.Kind()}
-		standby, saved := h.standby[standbyKey{owner, def.ID, r.CheckID}], h.restored[r.CheckID]
+		waiting, saved := h.waiting[waitingKey{owner, def.ID, r.CheckID}], h.restored[r.CheckID]
 		switch {
 		case c.Passive:
 			continue
@@ -111,8 +111,8 @@ func (a *Agent) CheckResults(def *berth.ServiceDefinition) (results []berth.Chec
 				continue
 			}
 			r.Status, r.Output = registered.row.Status, registered.row.Output
-		case standby != nil:
-			r.Status, r.Output = standby.status, standby.output
+		case waiting != nil:
+			r.Status, r.Output = waiting.status, waiting.output
 		case saved.Owner == owner:
 			r.Status, r.Output = saved.Status, saved.Output
 		}

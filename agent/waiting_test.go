@@ -13,7 +13,7 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-func TestStandby_IsConfinedAndUnregistered(t *testing.T) {
+func TestWaiting_IsConfinedAndUnregistered(t *testing.T) {
 	t.Parallel()
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer other.Close()
@@ -25,7 +25,7 @@ func TestStandby_IsConfinedAndUnregistered(t *testing.T) {
 		c := new(berth.CheckDefinition)
 		c.HTTP, c.Interval = url, berth.Duration(time.Hour)
 		def := owned("fixed", "green", c)
-		a.ReplaceStandby([]berth.ServiceDefinition{def})
+		a.ReplaceWaiting([]berth.ServiceDefinition{def})
 		testutil.Eventually(t, 30*time.Second, 5*time.Millisecond, func() error {
 			if r := a.CheckResults(&def)[0]; !strings.Contains(r.Status+r.Output, want) {
 				return fmt.Errorf("%s with %q, want %q", r.Status, r.Output, want)
@@ -33,7 +33,7 @@ func TestStandby_IsConfinedAndUnregistered(t *testing.T) {
 			return nil
 		})
 		testutil.Equal(t, len(a.Services())+len(a.Checks()), 0)
-		a.ReplaceStandby(nil)
+		a.ReplaceWaiting(nil)
 		testutil.Equal(t, a.CheckResults(&def)[0].Status, berth.StatusCritical)
 	}
 }
