@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/registrator/labels"
 )
 
 // After these times, a shared ID is reported as a duplicate.
@@ -49,9 +50,9 @@ type holder struct {
 
 // loser is a claim whose service ID another container has.
 type loser struct {
-	since    time.Time
-	handover bool   // it still looks like a deploy
-	detail   string // continues "container x has this service ID"
+	since  time.Time
+	reason string
+	detail string // continues "container x has this service ID"
 }
 
 // claims returns the claims of all records by service ID.
@@ -151,13 +152,14 @@ func (s *state) lose(next *claimState, c, win claim, now time.Time) {
 	switch fault, _, _ := strings.Cut(s.fault(c), "\n"); {
 	case win.ownID(s.cfg.Node), c.rec.last != nil && c.rec.last.OneOff():
 	case fault != "" && c.rec.startedAt().After(win.rec.startedAt()):
+		l.reason = labels.ReasonHandover
 		graceEnd, l.detail = l.since.Add(startGrace), " until this one is healthy; "+fault
 	case len(win.def.Checks) > 0:
-		graceEnd = next.holders[id].since.Add(stopGrace)
+		graceEnd, l.reason = next.holders[id].since.Add(stopGrace), labels.ReasonReplaced
 	}
-	if l.handover = now.Before(graceEnd); l.handover {
+	if now.Before(graceEnd) {
 		next.graceEnd = earliest(next.graceEnd, graceEnd)
-	} else if c.rec.name != win.rec.name { // names are unique, so one has replaced the other
+	} else if l.reason = labels.ReasonDuplicate; c.rec.name != win.rec.name { // names are unique, so one has replaced the other
 		s.logOnce(c.rec, "duplicate "+id, slog.LevelWarn, "two containers claim one service ID, only one has it",
 			"id", id, "winner", win.rec.name)
 	}

@@ -136,10 +136,7 @@ func (r *Registrator) portReports(rec *record, ports []berth.PortReport, rep *be
 		}
 		if winner, lost := rec.taken[p.ServiceID]; lost {
 			l := r.state.losers[keyOf(d)]
-			p.Reason, p.Detail = labels.ReasonDuplicate, "container "+winner+" has this service ID"+l.detail
-			if l.handover {
-				p.Reason = labels.ReasonHandover
-			}
+			p.Reason, p.Detail = cmp.Or(l.reason, labels.ReasonDuplicate), "container "+winner+" has this service ID"+l.detail
 			continue
 		}
 		p.Status = berth.StatusPassing

@@ -99,14 +99,14 @@ func TestHandover_IsNoProblem(t *testing.T) {
 
 func TestHandover_UnfinishedIsReported(t *testing.T) {
 	for _, x := range []struct {
-		health, holder, loser string
-		grace                 time.Duration
-	}{{"healthy", "green", "blue", time.Minute}, {"unhealthy", "blue", "green", 10 * time.Minute}} {
+		health, holder, loser, reason string
+		grace                         time.Duration
+	}{{"healthy", "green", "blue", "replaced", time.Minute}, {"unhealthy", "blue", "green", "handover", 10 * time.Minute}} {
 		bubble(t, nil, nil, func(t *testing.T, h *harness) {
 			h.claimant("blue", "healthy")
 			h.claimant("green", x.health)
 			h.pass(x.grace - 2*time.Second)
-			testutil.Equal(t, h.explain(x.loser).Reason, "handover")
+			testutil.Equal(t, h.explain(x.loser).Reason, x.reason)
 			testutil.Equal(t, h.log.warnings.Load(), int64(0))
 			h.pass(2 * time.Second)
 			testutil.Equal(t, h.explain(x.loser).Reason, "duplicate-id")

@@ -90,9 +90,11 @@ func mainReason(ports []berth.PortReport) (reason, detail string) {
 			main = p
 		}
 	}
-	// A port without a name says nothing about why a named one is missing.
-	advised := func(p berth.PortReport) bool { return p.Reason == reasonLoopback || p.Title != "" && !p.OnPurpose }
-	if i := slices.IndexFunc(ports, advised); i >= 0 && main.Reason == reasonExplicit {
+	// A port without a name says nothing about why a named one is missing, unless the name may be meant for it.
+	named := func(p berth.PortReport) bool {
+		return p.Reason != reasonExplicit && p.Reason != reasonIgnored && (p.Reason != reasonNotPublished || p.Title != "")
+	}
+	if i := slices.IndexFunc(ports, named); i >= 0 && main.Reason == reasonExplicit {
 		main = ports[i]
 	}
 	if differ && main.Detail != "" {

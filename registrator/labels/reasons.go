@@ -37,6 +37,7 @@ const (
 	ReasonFlapping   = "flapping"
 	ReasonDuplicate  = "duplicate-id"
 	ReasonHandover   = "handover"
+	ReasonReplaced   = "replaced"
 	ReasonError      = "error"
 
 	ReasonDeregistered = "deregistered"
@@ -108,8 +109,10 @@ var advices = map[string]berth.Advice{
 		Remedy: "Kubernetes registers its containers itself. The option registrator.kubernetes registers them here, too."},
 	reasonNomad: {OnPurpose: true, Title: "Belongs to Nomad",
 		Remedy: "Nomad registers its containers itself. Those with a SERVICE_NAME are registered here, too."},
-	ReasonHandover: {OnPurpose: true, Title: "The service ID is being handed over",
-		Remedy: "The newest healthy container gets the ID. Stop the old container once the new one has it."},
+	ReasonHandover: {OnPurpose: true, Title: "The container waits for its service ID",
+		Remedy: "It gets the ID when it is healthy. Keep the old container running until then."},
+	ReasonReplaced: {OnPurpose: true, Title: "Another container has taken over its service ID",
+		Remedy: "If that was a deploy, stop this container. Otherwise give each container an ID of its own."},
 	ReasonNotRunning: {OnPurpose: true, Title: "The container does not run", Try: "docker start {name}",
 		Remedy: "The service is registered when the container runs."},
 }

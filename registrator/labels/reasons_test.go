@@ -19,6 +19,9 @@ func TestAdvise(t *testing.T) {
 			ReasonNotRunning, "The container does not run", "docker start 0123456789ab"},
 		"no port is registered": {berth.ContainerReport{Ports: []berth.PortReport{{Port: "53/udp", Reason: reasonNotPublished}}},
 			reasonNotPublished, "The port is not published", "docker run -p ${PRIVATE_IP:?}:53:53/udp ..."},
+		"another port has no name": {berth.ContainerReport{Ports: []berth.PortReport{
+			{Reason: reasonExplicit}, {Reason: ReasonHandover}, {Reason: reasonNotPublished}}},
+			ReasonHandover, "The container waits for its service ID", ""},
 		"one port is registered": {berth.ContainerReport{Ports: []berth.PortReport{{Port: "80/tcp"}, {Port: "81/tcp", Reason: reasonNotPublished}}}, "", "", ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -104,7 +104,8 @@ func TestStartFirst_AgentRestarts(t *testing.T) {
 		t.Cleanup(server.Close)
 		port = strings.TrimPrefix(server.URL, "http://127.0.0.1:")
 		eng.Run(enginetest.Container{Name: name,
-			Labels:   map[string]string{"SERVICE_NAME": "shop", "SERVICE_ID": "shop-1", "SERVICE_CHECK_HTTP": "/"},
+			Labels: map[string]string{"SERVICE_NAME": "shop", "SERVICE_ID": "shop-1", "SERVICE_CHECK_HTTP": "/",
+				"com.docker.compose.project": "p", "com.docker.compose.service": "shop"},
 			Networks: map[string]enginetest.Network{"bridge": {IP: "127.0.0.1"}},
 			Ports:    map[string][]enginetest.Binding{port + "/tcp": {{HostIP: "0.0.0.0", HostPort: port}}}})
 		return port
@@ -126,6 +127,11 @@ func TestStartFirst_AgentRestarts(t *testing.T) {
 	a.awaitShopAt(blue)
 	defer a.keepResolving()()
 	testutil.Eventually(t, soon, 10*time.Millisecond, waits)
+	if out, err := a.berth("wait", "-timeout", "1s", "shop"); err == nil { // a script would now stop the old container
+		t.Errorf("berth wait does not wait for the new container: %s", out)
+	}
 	greenReady.Store(true)
 	a.awaitShopAt(green)
+	_, err := a.berth("wait", "shop")
+	testutil.NoError(t, err)
 }

@@ -132,7 +132,10 @@ func (c *explainCommand) containers(e *cli.Env, container string) (found []locat
 	return withoutBystanders(found), len(silent) == 0, nil
 }
 
-const reasonConstraint = "constraint"
+const (
+	reasonConstraint = "constraint"
+	reasonHandover   = "handover"
+)
 
 // withoutBystanders drops the reports of agents whose constraint leaves a container to another agent on its engine.
 func withoutBystanders(found []located) []located {
