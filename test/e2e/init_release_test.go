@@ -9,7 +9,7 @@ import (
 	"berth/internal/testkit/testrelease"
 )
 
-func TestInit_BesideAServerOfTheLastRelease(t *testing.T) {
+func TestInit_BesideAServerOf010(t *testing.T) {
 	t.Parallel()
 	release := testrelease.Binary(t, testrelease.Second)
 	hosts := initHosts(t, 3)

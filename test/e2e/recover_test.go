@@ -245,21 +245,31 @@ func TestRecover_AReimagedServerFindsItsBackups(t *testing.T) {
 	server.says("berth recover -yes; berth kv get old", "(?s)has the backup /var/backups/berth/.*kept")
 }
 
-// twoHostsOfTheLastRelease also returns a third one, with this build.
-func twoHostsOfTheLastRelease(t *testing.T) (a, b, current *machine) {
+// twoHostsOfRelease also returns a third one, with this build.
+func twoHostsOfRelease(t *testing.T, commit string) (a, b, current *machine) {
 	hosts := initHosts(t, 3)
 	for i, m := range hosts {
 		if i < 2 {
-			m.env = append(m.env, "BERTH="+testrelease.Binary(t, testrelease.Fourth))
+			m.env = append(m.env, "BERTH="+testrelease.Binary(t, commit))
 		}
 		m.installPackage(string(rune('a' + i)))
 	}
 	return hosts[0], hosts[1], hosts[2]
 }
 
+// A backup of 0.3.0 has neither the cluster's ID nor addresses in its roster.
+func TestRecover_ABackupAndAClientOf030(t *testing.T) {
+	t.Parallel()
+	recoverFromRelease(t, testrelease.Fourth)
+}
+
 func TestRecover_ABackupAndAClientOfTheLastRelease(t *testing.T) {
 	t.Parallel()
-	client, server, next := twoHostsOfTheLastRelease(t)
+	recoverFromRelease(t, testrelease.Last)
+}
+
+func recoverFromRelease(t *testing.T, commit string) {
+	client, server, next := twoHostsOfRelease(t, commit)
 	client.sh(server.initCluster(""))
 	server.sh("berth kv put old kept")
 	backup := server.saveBackup()
@@ -268,9 +278,9 @@ func TestRecover_ABackupAndAClientOfTheLastRelease(t *testing.T) {
 	next.serves("web", client)
 }
 
-func TestRecover_RefusesAFurtherDatacentersBackupOfTheLastRelease(t *testing.T) {
+func TestRecover_RefusesAFurtherDatacentersBackupOf030(t *testing.T) {
 	t.Parallel()
-	first, second, next := twoHostsOfTheLastRelease(t)
+	first, second, next := twoHostsOfRelease(t, testrelease.Fourth)
 	second.sh(first.initCluster("") + " -datacenter dc2")
 	next.refuses("berth recover -yes "+second.saveBackup(), "lacks the keys that dc2 shares with dc1")
 }

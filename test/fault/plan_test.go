@@ -55,7 +55,7 @@ var (
 	}
 )
 
-// These events wait until no server runs the last release, which has faults that they would find.
+// These events wait until no server runs the last release, which may have faults that they would find.
 var (
 	dataLossEvents = []event{
 		{"log corrupted", 3, (*schedule).corrupt},

@@ -93,7 +93,7 @@ func (c *Cluster) awaitHealth(h *host, want string) {
 }
 
 // newStaleCluster has three servers on small disks, and clients that follow the returned follower.
-// With new servers one client is of the last release.
+// With new servers one client runs 0.1.0.
 func newStaleCluster(t *testing.T, oldServers bool) (c *Cluster, lead, followed *host) {
 	old := testrelease.Binary(t, testrelease.Second)
 	c = newCluster(t, options{servers: 3, clients: 2, stopped: true})
@@ -138,7 +138,7 @@ func TestPromise_StaleServer_FullDisk(t *testing.T) {
 	c.awaitHealth(stale, "healthy")
 }
 
-func TestPromise_StaleServer_OfTheLastRelease(t *testing.T) {
+func TestPromise_StaleServer_Of010(t *testing.T) {
 	beside(t)
 	c, lead, stale := newStaleCluster(t, true)
 	free := c.exhaustDisk(stale)

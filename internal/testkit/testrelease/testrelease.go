@@ -23,13 +23,14 @@ const (
 	Second = "fca5729" // also calls itself 0.1.0
 	Third  = "2220a5c" // 0.2.0
 	Fourth = "4f92454" // 0.3.0, the first with host certificates
+	Fifth  = "3d74164" // 0.4.0, the first with the standby and `berth recover`
 
 	// Last is the release from which most users upgrade to this build.
-	Last = Fourth
+	Last = Fifth
 )
 
 // All lists the releases, oldest first.
-var All = []string{First, Second, Third, Fourth}
+var All = []string{First, Second, Third, Fourth, Fifth}
 
 // Before reports whether one release is older than another.
 func Before(commit, other string) bool { return slices.Index(All, commit) < slices.Index(All, other) }
