@@ -154,17 +154,32 @@ func TestTagOverride_OpensVersion1(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := &overridable{T: t, f: newFake()}
 		o.f.putService(&berth.ServiceInstance{ID: "s", Name: "s", Tags: []string{"first"}, EnableTagOverride: true})
-		cfg := testConfig(o.f)
-		cfg.DataDir = t.TempDir()
-		saved, err := os.ReadFile("testdata/tags-1.journal")
-		testutil.NoError(t, err)
-		path := datadir.ServiceJournal.In(cfg.DataDir).Path
-		testutil.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
-		testutil.NoError(t, os.WriteFile(path, saved, 0o600))
-		o.a = newAgent(t, cfg)
+		o.openJournal("testdata/tags-1.journal")
 		defer start(t, o.a)()
 		o.want("second")
 	})
+}
+
+// The fixture is of a container's service, whose tags the catalog has got.
+func TestTagOverride_OpensTheJournalOf040(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := &overridable{T: t, f: newFake()}
+		o.openJournal("testdata/tags-3d74164.journal")
+		testutil.Equal(t, o.a.host.sentTags["s"], sentTags{Version: 1, Sent: true, Tags: []string{"first"}, Owner: "e/c/1", Index: 3})
+		start(t, o.a)() // closes the journal
+	})
+}
+
+// openJournal makes an agent whose service journal is a copy of the fixture.
+func (o *overridable) openJournal(fixture string) {
+	o.cfg = testConfig(o.f)
+	o.cfg.DataDir = o.TempDir()
+	saved, err := os.ReadFile(fixture)
+	testutil.NoError(o, err)
+	path := datadir.ServiceJournal.In(o.cfg.DataDir).Path
+	testutil.NoError(o, os.MkdirAll(filepath.Dir(path), 0o700))
+	testutil.NoError(o, os.WriteFile(path, saved, 0o600))
+	o.a = newAgent(o.T, o.cfg)
 }
 
 func TestAgent_Compare_RemovesAServiceThatIsNamedConsul(t *testing.T) {

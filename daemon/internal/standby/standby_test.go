@@ -311,3 +311,11 @@ func TestRules_FixtureKeepsItsMeaning(t *testing.T) {
 	testutil.Equal(t, r.Services, []string{"consul", "web"})
 	testutil.Equal(t, r.Hosts, []string{"*.apps.internal."})
 }
+
+// The rules embed the configuration types of dnsproxy, so renaming a field there changes the stored format.
+func TestRules_KeepEveryFieldOf040(t *testing.T) {
+	fixture := datadir.Standby.In("../../../internal/datadir/testdata/3d74164/client")
+	r, ok := loadRules(fixture, quiet)
+	testutil.Equal(t, ok, true)
+	testutil.HoldsJSON(t, r, fixture.Path)
+}
