@@ -43,13 +43,13 @@ test-static: ## lint and go-api
 # race keeps all CPUs busy, and demos and journey count requests that are late, so each runs alone. Of the others the
 # longest start first, so that all lanes end together.
 test-system: test-tools ## the suites that CI runs after test; needs root and Debian
-	@BERTH_REQUIRE_DOCKER=1 RELEASES_ARGS='-skip TestGoAPI' $(SUITES) race then demos then journey \
+	@BERTH_REQUIRE_DOCKER=1 RELEASES_ARGS='-short -skip TestGoAPI' $(SUITES) race then demos then journey \
 		then docs releases browser schedule e2e-engine host-dns install-test resolver-plain compat-locks
 
 # The packages' tests share dist and build/stage. Those after them keep all CPUs busy.
 test-long: test-tools ## the suites that CI leaves out; needs root and Debian
 	@BERTH_REQUIRE_DOCKER=1 SOAK=3m $(SUITES) -keep-going \
-		hosts-long e2e-long fault-long journey-clients compat engine-oldest image-multistage \
+		hosts-long e2e-long fault-long journey-clients releases compat engine-oldest image-multistage \
 		then dist-test then deb-test then ansible-test then engine-newest then fuzz then soak
 
 test-tools: build
@@ -182,7 +182,7 @@ hosts-long: hosts ## hosts without journey
 go-api: RELEASES_ARGS = -run TestGoAPI
 go-api: releases ## of releases, the exported Go names
 
-releases: ## the data, interfaces and upgrades of earlier releases, built from the git history
+releases: ## the data, interfaces and upgrades of earlier releases, built from the git history; CI adds RELEASES_ARGS=-short
 	@$(GO) -C test/releases/tools mod download
 	$(GOTEST) -tags releases -timeout 15m $(RELEASES_ARGS) ./test/releases
 

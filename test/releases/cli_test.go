@@ -28,7 +28,7 @@ func (f facts) addCommand(binary string, command ...string) {
 func TestCommandsAndFlags(t *testing.T) {
 	got := facts{}
 	got.addCommand(candidate)
-	eachRelease(t, func(t *testing.T, r release) {
+	eachOf(t, sample(), func(t *testing.T, r release) {
 		want := facts{}
 		want.addCommand(r.binary)
 		atLeast(t, "commands and flags", len(want), 500)

@@ -50,7 +50,7 @@ func addKeysByRule(f facts, page, exceptions string) {
 }
 
 func TestConfigKeys(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	eachOf(t, sample(), func(t *testing.T, r release) {
 		want := configReference(t, r.binary).drop(`^acl_\*token$|^consul$`) // now listed one by one, and as consul.*
 		atLeast(t, "keys, flags and variables", len(want), 500)
 		testutil.NoError(t, want.keptIn(configReference(t, candidate)))
@@ -71,7 +71,7 @@ func TestConfigDefaultsSuitThePreviousRelease(t *testing.T) {
 
 // One configuration has the same effective values, as DebugConfig shows them.
 func TestConfigValues(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	eachOf(t, sample(), func(t *testing.T, r release) {
 		for _, document := range []string{"{}", readFile(t, "testdata/options.yaml")} {
 			a := newServer(t, r, document)
 			effective := func(binary string) facts {
@@ -93,7 +93,7 @@ func TestConfigValues(t *testing.T) {
 
 // The prefix is blocked whatever the version of the server that would run the request.
 func TestBlockedPrefix(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	eachOf(t, sample(), func(t *testing.T, r release) {
 		server := newAgent(t, "server", serverOf(1))
 		a := newAgent(t, "client", "http_config: {block_endpoints: [/v1/kv/secret]}")
 		a.join(server)

@@ -29,7 +29,7 @@ func (r release) routes(t *testing.T) map[string][]string {
 }
 
 func TestRoutes(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	eachOf(t, sample(), func(t *testing.T, r release) {
 		a := newServer(t, r)
 		a.start(candidate)
 		for path, methods := range r.routes(t) {
@@ -119,7 +119,7 @@ func metricNames(a *agent) facts {
 }
 
 func TestResponsesAndMetrics(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	eachOf(t, sample(), func(t *testing.T, r release) {
 		a := newServer(t, r, "node_id: 40000000-0000-4000-8000-000000000004") // a key in some maps
 		engine := a.attachEngine()
 		a.configure(`recursors: ["127.0.0.1:%s"]`, silentUDPPort(t)) // for upstream metrics

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -62,9 +63,19 @@ type release struct{ commit, binary, source string }
 // hasACLs also reports whether the release keeps a history.
 func (r release) hasACLs() bool { return r.commit != testrelease.First }
 
-func eachRelease(t *testing.T, test func(*testing.T, release)) {
+// sample returns all releases, but with -short only the last and those in also.
+func sample(also ...string) []string {
+	return slices.DeleteFunc(slices.Clone(testrelease.All), func(commit string) bool {
+		return testing.Short() && commit != testrelease.Last && !slices.Contains(also, commit)
+	})
+}
+
+// eachRelease ignores -short. Tests of stored data and of the Go API must use it.
+func eachRelease(t *testing.T, test func(*testing.T, release)) { eachOf(t, testrelease.All, test) }
+
+func eachOf(t *testing.T, commits []string, test func(*testing.T, release)) {
 	t.Parallel()
-	for _, commit := range testrelease.All {
+	for _, commit := range commits {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			test(t, release{commit, testrelease.Binary(t, commit), testrelease.Source(t, commit)})

@@ -30,7 +30,7 @@ func (a *agent) awaitCommand(command, text string) {
 }
 
 func TestQueries_ThroughUpgradeAndRollback(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	eachOf(t, sample(testrelease.Third), func(t *testing.T, r release) { // 0.2.0 is the newest without failovers
 		server, host := newAgent(t, "s1", serverOf(1), "retry_interval_wan: 1s"), newAgent(t, "c1")
 		far := newAgent(t, "far", serverOf(1), "datacenter: dc2")
 		server.configure(`retry_join_wan: ["127.0.0.1:%s"]`, matches(`serf_wan: (\d+)`, far.documents[0])[0][1])
@@ -134,7 +134,7 @@ func TestQueries_ThroughUpgradeAndRollback(t *testing.T) {
 
 // An earlier release does not write these entries, so it can only have them from the snapshot.
 func TestHistory_KeepsFailoversThroughARollback(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	eachOf(t, sample(testrelease.Third), func(t *testing.T, r release) { // 0.2.0 is the newest without failovers
 		if !r.hasACLs() {
 			return // it has no history
 		}

@@ -31,7 +31,7 @@ func TestReplay(t *testing.T) {
 	testutil.NoError(t, err)
 	atLeast(t, "scripts", len(files), 5)
 	binaries := []string{candidate}
-	for _, commit := range testrelease.All {
+	for _, commit := range sample() {
 		binaries = append(binaries, testrelease.Binary(t, commit))
 	}
 	var running sync.WaitGroup
@@ -55,11 +55,11 @@ func TestReplay(t *testing.T) {
 	running.Wait()
 }
 
-// replay takes this build, and then those of all releases.
+// replay takes this build, and then those of the releases in sample.
 func (s script) replay(t *testing.T, binaries []string) {
 	results := make([][]facts, len(binaries))
 	var players sync.WaitGroup
-	for i, name := range append([]string{"candidate"}, testrelease.All...) {
+	for i, name := range append([]string{"candidate"}, sample()...) {
 		players.Go(func() {
 			t.Run(name, func(t *testing.T) {
 				results[i] = newPlayer(t, name, binaries[i]).playAll(s.steps)
@@ -69,7 +69,7 @@ func (s script) replay(t *testing.T, binaries []string) {
 	if players.Wait(); t.Failed() {
 		return
 	}
-	for i, commit := range testrelease.All {
+	for i, commit := range sample() {
 		for _, finding := range s.compare(commit, results[i+1], results[0]) {
 			t.Error(finding)
 		}

@@ -98,7 +98,10 @@ func (w *writers) wantAll(t *testing.T, servers []*agent) {
 }
 
 // The steps are those of docs/upgrade.md, with both ways to roll back.
-func TestRollingUpgradeAndRollback(t *testing.T) { eachRelease(t, upgradeAndRollBack) }
+func TestRollingUpgradeAndRollback(t *testing.T) {
+	// The first release's raft log is migrated, and only the run with 0.2.0 converts to host certificates under load.
+	eachOf(t, sample(testrelease.First, testrelease.Third), upgradeAndRollBack)
+}
 
 func upgradeAndRollBack(t *testing.T, r release) {
 	old, acls := r.binary, r.hasACLs()
