@@ -29,7 +29,7 @@ func TestFixtures_AScheduledBackupIsFoundAndRead(t *testing.T) {
 	testutil.NoError(t, err)
 	b, err := ReadBackup(archive)
 	testutil.NoError(t, err)
-	testutil.Equal(t, []string{b.Datacenter, b.Primary, b.Cluster}, []string{"dc1", "dc1", "Z3XLNGK4MIAG5W5GFTTQDRKXIQ"})
+	testutil.Equal(t, []string{b.Datacenter, b.Primary, b.Cluster}, []string{"dc1", "dc1", "HIJ3APWHAZX4ZIJMECHCEUK23K"})
 	testutil.Equal(t, files[0].Series, backupfile.SeriesOf("s1", b.Cluster))
 	testutil.Equal(t, files[0].Time, b.Time.Truncate(time.Second))
 	addresses := map[string]string{}

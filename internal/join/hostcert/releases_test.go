@@ -13,7 +13,7 @@ import (
 
 // Both hosts are of a cluster from which c3 was removed. The client's roster has only its key, without a name.
 func TestLoad_RostersOf040RefuseARevokedClient(t *testing.T) {
-	revoked, err := base64.StdEncoding.DecodeString("Lh2zQH5onSbDtBi+azTrOuFlgvKPibK3Zpw0G1xSBb4=")
+	revoked, err := base64.StdEncoding.DecodeString("YBwKw5BT8M4QM7AV1MM0jKseofQFZzLt0l7sCQUXoeA=")
 	testutil.NoError(t, err)
 	for _, role := range []string{"client", "server"} {
 		t.Run(role, func(t *testing.T) {
