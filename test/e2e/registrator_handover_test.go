@@ -111,16 +111,16 @@ func TestStartFirst_AgentRestarts(t *testing.T) {
 		return port
 	}
 	waits := func() error {
-		if p := a.port("green"); p.Reason != "handover" || !strings.Contains(p.Detail, "503") {
+		if p := a.port("p-shop-2"); p.Reason != "handover" || !strings.Contains(p.Detail, "503") {
 			return fmt.Errorf("explain says %+v", p)
 		}
 		return nil
 	}
 	var blueReady, greenReady atomic.Bool
 	blueReady.Store(true)
-	blue := run("blue", &blueReady)
+	blue := run("p-shop-1", &blueReady)
 	a.awaitShopAt(blue)
-	green := run("green", &greenReady)
+	green := run("p-shop-2", &greenReady)
 	testutil.Eventually(t, soon, 10*time.Millisecond, waits)
 	a.stop()
 	a.start()
