@@ -2,14 +2,16 @@ package secrets
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
 var (
-	hexOrUUID = regexp.MustCompile(`(?i)[0-9a-f]{20}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
-	longRun   = regexp.MustCompile(`[A-Za-z0-9]{16,}`)
-	longField = regexp.MustCompile(`\S{16,}`)
-	caseJump  = regexp.MustCompile(`[a-z0-9][A-Z]|[A-Z]{2}[a-z]`)
+	hexOrUUID  = regexp.MustCompile(`(?i)[0-9a-f]{20}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
+	longRun    = regexp.MustCompile(`[A-Za-z0-9]{16,}`)
+	longField  = regexp.MustCompile(`\S{16,}`)
+	rareSymbol = regexp.MustCompile(`[!@#$%^&*+~]`)
+	caseJump   = regexp.MustCompile(`[a-z0-9][A-Z]|[A-Z]{2}[a-z]`)
 )
 
 // maxIrregularity lies between that of words, about 0.25 in CamelCase, and that of random text, 0.5 to 0.7.
@@ -25,9 +27,12 @@ func looksGenerated(value string) bool {
 			return true
 		}
 	}
-	// Punctuation divides base64 and passwords into short runs. Their case tells them from names such as k8s-eu1-node3b.
+	// Punctuation divides base64 and passwords into short runs. Their case or their symbols tell them from names such as
+	// k8s-eu1-node3b.
 	for _, field := range longField.FindAllString(value, -1) {
-		if len(caseJump.FindAllString(field, 2)) == 2 && irregularity(field) > maxIrregularity {
+		symbols := slices.Compact(slices.Sorted(slices.Values(rareSymbol.FindAllString(field, -1))))
+		jumbled := len(symbols) >= 2 || len(caseJump.FindAllString(field, 2)) == 2
+		if len(symbols) >= 5 || jumbled && irregularity(field) > maxIrregularity {
 			return true
 		}
 	}

@@ -9,10 +9,11 @@ import (
 )
 
 var (
-	secretName = regexp.MustCompile(`(?i)PASS|PWD|SECRET|TOKEN|CREDENTIAL|PRIVATE|AUTH|SALT|_(KEYS?|DSN)$|` +
+	secretName = regexp.MustCompile(`(?i)PASS|PWD|SECRET|TOKEN|CREDENTIAL|PRIVATE|AUTH|SALT|_(KEYS?|DSN|PW|PSK|PIN)$|` +
 		`(API|ACCESS|ENCRYPT|ENCRYPTION|SIGNING|MASTER|ACCOUNT|STORAGE|LICEN[CS]E|SSH|TLS|SSL)_?KEY|` +
 		`^SERVICE_((REAL)?BASE64|HEX_\d+)_`) // Coolify generates these
 	credentials = regexp.MustCompile(`^[^/@\s:]+:[^/@\s]+@|://[^/@\s]*:[^/@\s]+@|-----BEGIN |` +
+		`(^|thin:)\w+/[^/@\s]+@[\w./-]+:\d|--(password|token|secret) |` + // Oracle's user/password@host:port, and arguments
 		`(?i:\b(password|passwd|pwd|secret|token)=|(password|secret|token|(private|api)_?key)\\?"\s*:)|` +
 		`\beyJ[\w-]+\.eyJ|\b(AKIA|ASIA)[0-9A-Z]{16}|\b(gh[a-z]_|github_pat_|glpat-|xox[a-z]-|[sr]k[_-](live|test|proj|ant)?[_-]?)[\w-]{12}`)
 
@@ -32,7 +33,7 @@ func Likely(name, value string) bool {
 	if secretName.MatchString(name) || HasCredentials(value) {
 		return true
 	}
-	value = digest.ReplaceAllString(value, "")
+	value = strings.ReplaceAll(digest.ReplaceAllString(value, ""), "ssh://git@", "ssh://")
 	if versionName.MatchString(name) {
 		value = commit.ReplaceAllString(value, "")
 	}

@@ -14,6 +14,7 @@ func TestLikely_Secrets(t *testing.T) {
 		ACCOUNT_JSON={"type":"service_account","private_key":"x"} ADMIN=$2y$10$Zk3vQ9xT2.mLw8RbN5cYh
 		WEBHOOK_URL_SLACK=https://chat.example/services/T0/B0/x ALERTS=https://hooks.example/services/T0/B0/x
 		ALERTS=https://chat.example/api/webhooks/1/x ERRORS=https://abc@sentry.example/1 FEED=https://a.example/f?k=v
+		DB=scott/tiger@db:1521/XE DB=jdbc:oracle:thin:scott/tiger@//db:1521/XE WIFI_PSK=x
 		DB=postgres://app:x@db/app DB=jdbc:sqlserver://db;k=v PING=https://up.example/push/a8Kd2Lq7Zx`) {
 		if name, value, _ := strings.Cut("SERVICE_"+variable, "="); !Likely(name, value) {
 			t.Errorf("%s passes", variable)
@@ -29,6 +30,7 @@ func TestLikely_HarmlessMetadata(t *testing.T) {
 		TEAM=internationalization TEAM=Rechnungsverarbeitung TEAM=PLATFORM_INFRASTRUCTURE OWNER=platform-team@example.com
 		URL_SHOP=https://shop.example.com:8443 DOCS=https://wiki.example.com/teams/Shop/runbook-v2#restart
 		REPO=https://git.example.com/MyOrg/MyProject.git REPO=git@git.example.com:org/shop.git DB=postgres://db:5432/shop
+		REPO=ssh://git@git.example.com/shop.git ACTION=org/checkout@v4 ROUTE=^/api/v[0-9]+/.*$ MAIL=ops+shop@example.com
 		PATH=/api/v1/healthz/readiness KEY_PREFIX=shop HEX_COLOR=#ff8800 PEER=2001:db8:85a3::8a2e:370:7334
 		LIMITS={"cpu":2,"memory":"512Mi"} OPTS=-XX:+UseG1GC PLATFORM=x86_64-unknown-linux-gnu NOTE=Bücherverwaltungssystem
 		COMMIT=` + sha1 + ` GIT_SHA=` + sha1 + ` IMAGE=shop:` + sha1 + ` BASE=shop:1@sha256:` + sha1 + sha1[:24])
@@ -49,6 +51,7 @@ func TestLikely_GeneratedValues(t *testing.T) {
 	}{
 		{digits + "abcdef", 20, 0}, {base62, 64, 0}, {base62, 32, 5}, {base62, 16, 45}, {base62 + "+/", 43, 3},
 		{base62 + "-_", 22, 30}, {base62 + "!#%&*+?^~", 32, 25}, {digits + small, 32, 30}, {capitals + "234567", 32, 70},
+		{digits + small + "!@#$%^&*(-_=+)", 50, 50}, // as Django's keys
 	} {
 		passed := 0
 		for range draws {
