@@ -68,9 +68,7 @@ func (b *builder) finish() {
 		q, _ := ParsePort(y.Port)
 		return p.compare(q)
 	})
-	for i := range b.out.Ports {
-		b.out.Ports[i].Advice = b.adviseOnPort(&b.out.Ports[i])
-	}
+	b.adviseOnPorts()
 	if len(b.out.Instances) == 0 && b.out.Reason == "" && len(b.out.Ports) > 0 {
 		b.out.Reason, b.out.Detail = mainReason(b.out.Ports)
 	}

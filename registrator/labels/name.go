@@ -78,7 +78,10 @@ func (b *builder) askedNames() (names []string) {
 	if reason, _ := b.excluded(); reason != "" {
 		return nil
 	}
-	if yes, known := spelling.YesNo(b.keys.general("ignore")); yes || !known && b.keys.general("ignore") != "" {
+	overridden := slices.ContainsFunc(b.out.Ports, func(rep berth.PortReport) bool { // see adviseOnPort
+		return rep.Reason == reasonIgnored && rep.Title != "" && !rep.OnPurpose
+	})
+	if yes, known := spelling.YesNo(b.keys.general("ignore")); !overridden && (yes || !known && b.keys.general("ignore") != "") {
 		return nil
 	}
 	for _, st := range b.keys.byField["name"] {

@@ -40,7 +40,7 @@ func (b *builder) reportOverridden(st *setting) {
 	case winner.field != st.field:
 		why += "; set that to an empty value"
 	case len(winners) > 1, winner.label && !st.label:
-		why += "; give the value to that key instead"
+		why += "; give the value to a label of that name instead"
 	default:
 		why = b.keys.suggest(st, why, st.rewritten(winner.name, st.value))
 	}
@@ -76,10 +76,11 @@ func (b *builder) portsFor(st *setting) (ports []Port) {
 		ports = append(ports, in.port)
 	}
 	for _, rep := range b.out.Ports {
-		if st.field != "ignore" || rep.Reason != reasonIgnored {
+		ignored, unnamed := st.field == "ignore" && rep.Reason == reasonIgnored, st.field == "name" && rep.Reason == reasonExplicit
+		if !ignored && !unnamed {
 			continue
 		}
-		if p, _ := ParsePort(rep.Port); st.scope.covers(p) && (!b.opts.Explicit || b.keys.value(p, "name") != "") {
+		if p, _ := ParsePort(rep.Port); st.scope.covers(p) && (unnamed || !b.opts.Explicit || b.keys.value(p, "name") != "") {
 			ports = append(ports, p)
 		}
 	}

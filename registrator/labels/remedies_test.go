@@ -11,7 +11,10 @@ import (
 
 // diagnose returns what explain and doctor say of a container.
 func diagnose(t *testing.T, change func(*Options), text string) (berth.ContainerReport, []problems.Problem) {
-	r := testReader(t, change).read(parseRouted(t, text))
+	return diagnoseResult(testReader(t, change).read(parseRouted(t, text)))
+}
+
+func diagnoseResult(r Result) (berth.ContainerReport, []problems.Problem) {
 	report := berth.ContainerReport{Name: "c", State: "running", Reason: r.Reason, Detail: r.Detail, Ports: r.Ports,
 		Named: r.Named, Misspelt: r.Misspelt, Unusable: r.Unusable}
 	Advise(&report)
@@ -24,6 +27,7 @@ func diagnose(t *testing.T, change func(*Options), text string) (berth.Container
 func TestRemedy_OpensALoopbackPortOnlyForALabel(t *testing.T) {
 	for keys, want := range map[string]struct{ opens, problem bool }{
 		"":                                      {},
+		"expose 5500\nenv SERVICE_NAME=XEPDB1":  {},
 		"env SERVICE_NAME=XEPDB1":               {},
 		"publish 80>80\nlabel SERVICE_NAME=web": {},
 		"publish 80>80\nlabel SERVICE_80_NAME=web": {},
@@ -70,6 +74,22 @@ func TestDoctor_ShowsASuggestionWholeOrNotAtAll(t *testing.T) {
 		}
 		if !strings.HasSuffix(found[0].Why, want) {
 			t.Errorf("%d bytes: %s", size, found[0].Why)
+		}
+	}
+}
+
+func TestRemedy_ForANameThatTheImageIgnores(t *testing.T) {
+	for _, x := range []struct{ image, own, want string }{
+		{"label SERVICE_IGNORE=true", named, "label SERVICE_IGNORE with an empty value"},
+		{"env SERVICE_8080_IGNORE=true", "label SERVICE_NAME=web", "label SERVICE_8080_IGNORE with an empty value"},
+		{"label SERVICE_IGNORE=true", named + "label SERVICE_IGNORE=", ""},
+		{"label SERVICE_IGNORE=true", "", ""},
+		{"label SERVICE_9090_IGNORE=true", "label SERVICE_NAME=web", ""},
+		{named, "label SERVICE_IGNORE=true", ""},
+	} {
+		_, found := diagnoseResult(testReader(t, newInstallation).read(withImage(t, x.image, x.own)))
+		if len(found) > 0 == (x.want == "") || !strings.Contains(fmt.Sprint(found), x.want) {
+			t.Errorf("%q: %+v", x, found)
 		}
 	}
 }
