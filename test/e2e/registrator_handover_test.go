@@ -104,34 +104,33 @@ func TestStartFirst_AgentRestarts(t *testing.T) {
 		t.Cleanup(server.Close)
 		port = strings.TrimPrefix(server.URL, "http://127.0.0.1:")
 		eng.Run(enginetest.Container{Name: name,
-			Labels: map[string]string{"SERVICE_NAME": "shop", "SERVICE_ID": "shop-1", "SERVICE_CHECK_HTTP": "/",
-				"com.docker.compose.project": "p", "com.docker.compose.service": "shop"},
+			Labels:   map[string]string{"SERVICE_NAME": "shop", "SERVICE_ID": "shop-1", "SERVICE_CHECK_HTTP": "/"},
 			Networks: map[string]enginetest.Network{"bridge": {IP: "127.0.0.1"}},
 			Ports:    map[string][]enginetest.Binding{port + "/tcp": {{HostIP: "0.0.0.0", HostPort: port}}}})
 		return port
 	}
 	waits := func() error {
-		if p := a.port("p-shop-2"); p.Reason != "handover" || !strings.Contains(p.Detail, "503") {
+		if p := a.port("green"); p.Reason != "handover" || !strings.Contains(p.Detail, "503") {
 			return fmt.Errorf("explain says %+v", p)
 		}
 		return nil
 	}
 	var blueReady, greenReady atomic.Bool
 	blueReady.Store(true)
-	blue := run("p-shop-1", &blueReady)
+	blue := run("blue", &blueReady)
 	a.awaitShopAt(blue)
-	green := run("p-shop-2", &greenReady)
+	green := run("green", &greenReady)
 	testutil.Eventually(t, soon, 10*time.Millisecond, waits)
 	a.stop()
 	a.start()
 	a.awaitShopAt(blue)
 	defer a.keepResolving()()
 	testutil.Eventually(t, soon, 10*time.Millisecond, waits)
-	if out, err := a.berth("wait", "-timeout", "1s", "shop"); err == nil { // a script would now stop the old container
+	if out, err := a.berth("wait", "-timeout", "1s", "green"); err == nil { // a script would now stop the old container
 		t.Errorf("berth wait does not wait for the new container: %s", out)
 	}
 	greenReady.Store(true)
 	a.awaitShopAt(green)
-	_, err := a.berth("wait", "shop")
+	_, err := a.berth("wait", "green")
 	testutil.NoError(t, err)
 }

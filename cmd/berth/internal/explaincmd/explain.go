@@ -132,10 +132,7 @@ func (c *explainCommand) containers(e *cli.Env, container string) (found []locat
 	return withoutBystanders(found), len(silent) == 0, nil
 }
 
-const (
-	reasonConstraint = "constraint"
-	reasonHandover   = "handover"
-)
+const reasonConstraint = "constraint"
 
 // withoutBystanders drops the reports of agents whose constraint leaves a container to another agent on its engine.
 func withoutBystanders(found []located) []located {

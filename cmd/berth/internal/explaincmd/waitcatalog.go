@@ -291,7 +291,7 @@ func (l *catalogLook) localContainers(isService bool) (list []candidate, err err
 		switch {
 		case i >= 0 && reports[i].Reason == reasonConstraint && (isService || l.knownByOtherName()): // another agent's
 		case i >= 0 && c.compose && isService && c.state == "running" && reports[i].OnPurpose &&
-			reports[i].State == c.state && reports[i].Reason != reasonHandover: // replaced, or of an unrelated project
+			reports[i].State == c.state: // an unrelated project uses the name too
 		case c.state != "running":
 			list = append(list, candidate{name: c.name, faults: []string{c.whyStopped()}})
 		case i < 0:
