@@ -143,3 +143,8 @@ func BenchmarkSuggestions(b *testing.B) {
 		})
 	}
 }
+
+func TestSuggestions_NoVariableThatWouldBePassedOver(t *testing.T) {
+	r := testReader(t, newInstallation).read(parse(t, mapped+named+"env SERVICE_8080_DRAIN=5s"))
+	testutil.Equal(t, r.Misspelt, []string{"env SERVICE_8080_DRAIN: this key is for the whole container"})
+}

@@ -45,6 +45,9 @@ func (o *Options) settingsOf(c *Container, networks []Network) *settings {
 	}
 	s := readSettings(&visible, false, networks)
 	s.passedOver = passedOver
+	for name := range passedOver { // so that none of them is suggested
+		s.faults[(&setting{name: name}).from()] = "it counts only as a label"
+	}
 	return s
 }
 
