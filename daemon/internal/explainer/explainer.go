@@ -93,9 +93,14 @@ func (x Explainer) lostNames(r *berth.ContainerReport, p *berth.PortReport) {
 			hint = fmt.Sprintf("%s leads to the service %s, which does not exist: give the proxy's container the label SERVICE_80_NAME=%s",
 				strings.TrimSuffix(name, "."), service, service)
 		}
-		if hint != "" && !slices.Contains(r.Hints, hint) {
-			r.Hints = append(r.Hints, hint)
-		}
+		addHint(r, hint)
+	}
+}
+
+// addHint adds a hint unless it is empty, or another port has given it.
+func addHint(r *berth.ContainerReport, hint string) {
+	if hint != "" && !slices.Contains(r.Hints, hint) {
+		r.Hints = append(r.Hints, hint)
 	}
 }
 
@@ -133,18 +138,14 @@ func actual(r *berth.ContainerReport, p *berth.PortReport, s *berth.ServiceInsta
 	for _, c := range all {
 		if hint := maintenance(c, s); hint != "" {
 			p.Status = berth.StatusMaint
-			if !slices.Contains(r.Hints, hint) {
-				r.Hints = append(r.Hints, hint)
-			}
+			addHint(r, hint)
 			continue
 		}
 		if c.ServiceID != "" || c.Status != berth.StatusPassing {
 			p.Checks = append(p.Checks, checkLine(c))
 		}
 	}
-	if hint := awaitsHealthcheck(r, own); hint != "" && !slices.Contains(r.Hints, hint) {
-		r.Hints = append(r.Hints, hint)
-	}
+	addHint(r, awaitsHealthcheck(r, own))
 }
 
 // awaitsHealthcheck says that of an instance's checks only Docker's HEALTHCHECK keeps it out of DNS; "" otherwise.
