@@ -159,9 +159,12 @@ func (s *state) lose(next *claimState, c, win claim, now time.Time) {
 	}
 	if now.Before(graceEnd) {
 		next.graceEnd = earliest(next.graceEnd, graceEnd)
-	} else if l.reason = labels.ReasonDuplicate; c.rec.name != win.rec.name { // names are unique, so one has replaced the other
-		s.logOnce(c.rec, "duplicate "+id, slog.LevelWarn, "two containers claim one service ID, only one has it",
-			"id", id, "winner", win.rec.name)
+	} else {
+		l.reason = labels.ReasonDuplicate
+		if c.rec.name != win.rec.name { // names are unique, so one has replaced the other
+			s.logOnce(c.rec, "duplicate "+id, slog.LevelWarn, "two containers claim one service ID, only one has it",
+				"id", id, "winner", win.rec.name)
+		}
 	}
 	next.losers[keyOf(c.def)] = l
 	if c.rec.mayServe() && !win.ownID(s.cfg.Node) {

@@ -111,7 +111,7 @@ func (b *builder) reportUnregisteredPort(st *setting) (reported bool) {
 		why = "port " + st.scope.String() + " is not registered"
 	case len(b.out.Instances) == 0 && (published || len(others) == 0):
 		return false // the container's reason says it all
-	case published && !slices.ContainsFunc(b.candidates(), st.scope.covers) && b.keys.general("ports") != "":
+	case published && b.keys.general("ports") != "" && !slices.ContainsFunc(b.candidates(), st.scope.covers):
 		b.keys.refuse(st, "SERVICE_PORTS leaves port "+st.scope.String()+" out; add it there")
 		return true
 	case published:
