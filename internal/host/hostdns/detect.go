@@ -13,23 +13,18 @@ import (
 	plaintext "berth/internal/text/plain"
 )
 
-// facts are what is known of the host before an installation.
-type facts struct {
+// hostFacts are what is known of the host's resolver.
+type hostFacts struct {
 	entry   entry  // the file or link at /etc/resolv.conf
 	stub    stub   // its content; through a link, that of the target
 	owner   string // the mode for the program that writes the file
 	why     string // how that program was recognised
 	docker0 netip.Addr
-
-	// Set by beneath, which also makes entry and stub those without berth.
-	old         *record // nil: berth is not installed
-	connected   bool    // the host's queries reach berth
-	sameServers bool    // nobody has named other servers since
 }
 
 // look collects the facts; it changes nothing.
-func (h *Host) look() (*facts, error) {
-	f := new(facts)
+func (h *Host) look() (*hostFacts, error) {
+	f := new(hostFacts)
 	var err error
 	if f.entry, err = readEntry(h.path(resolvConf)); err != nil {
 		return nil, fmt.Errorf("look at %s: %w", resolvConf, err)
@@ -69,7 +64,7 @@ func (h *Host) follow(name string) string {
 var stubListener = netip.MustParseAddr("127.0.0.53")
 
 // owner finds out which program writes resolv.conf, by the target of a link and by the content.
-func (h *Host) owner(f *facts) (mode, why string) {
+func (h *Host) owner(f *hostFacts) (mode, why string) {
 	target := f.entry.Target
 	link := func(part string) bool { return f.entry.Kind == symlink && strings.Contains(target, part) }
 	comment := strings.ToLower(f.stub.comment)

@@ -95,7 +95,7 @@ type doctor struct {
 	h        *Host
 	o        Options
 	view     view
-	f        *facts
+	f        *hostFacts
 	r        *record
 	noRecord error // why r is nil
 	list     []sockets.Socket

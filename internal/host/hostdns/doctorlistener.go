@@ -3,7 +3,6 @@ package hostdns
 import (
 	"context"
 	"errors"
-	"io"
 	"net/netip"
 	"slices"
 	"time"
@@ -54,7 +53,7 @@ func (d *doctor) responds(ctx context.Context) bool {
 		return false
 	}
 	why := d.h.whySilent(ctx)
-	if err := d.h.checkListener(ctx, at, d.o); err != nil {
+	if err := d.h.checkListener(ctx, at, d.o.target()); err != nil {
 		fix := "start the agent: berth agent"
 		if why != "" || d.view == asProblems { // which the agent has just listed
 			fix = seeMessage
@@ -81,7 +80,7 @@ func (d *doctor) selfTest(ctx context.Context) {
 		defer cancel()
 	}
 	const catalogProbes = 2 // by UDP and TCP; those of outside names follow
-	probes := selfTest(limited, at, d.o, external)
+	probes := selfTest(limited, at, d.o.target(), external)
 	for i, p := range probes {
 		f := finding{level: p.level(), text: "berth at " + at.String() + ", " + p.name + ": " + p.detail,
 			fix: "start the agent if `berth status` finds none; else see its log", kind: problems.KindHostCatalog, note: !p.must}
@@ -116,14 +115,7 @@ func (d *doctor) installable(ctx context.Context) {
 	if !errors.Is(d.noRecord, errNotInstalled) || slices.ContainsFunc(d.out, finding.isBad) {
 		return
 	}
-	h, o := *d.h, d.o
-	h.Out, o.Mode = io.Discard, d.f.owner
-	o.choose(&h, d.f)
-	p, err := h.plan(o, d.f)
-	if err == nil {
-		_, err = p.preflight(ctx)
-	}
-	if err != nil {
+	if err := d.h.checkInstallable(ctx, d.o, d.f); err != nil {
 		d.add(bad, seeMessage, "berth host install would refuse: %v", err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -70,6 +71,19 @@ func (h *Host) Install(ctx context.Context, o Options) error {
 	return p.apply(ctx, names)
 }
 
+// Apply installs without a prompt and without any test of the result.
+func (h *Host) Apply(ctx context.Context, o Options) error {
+	f, err := h.prepare(&o)
+	if err != nil {
+		return err
+	}
+	p, err := h.plan(o, f)
+	if err != nil {
+		return err
+	}
+	return p.apply(ctx, nil)
+}
+
 // declined returns why a plan is not applied. That is no error if the plan would only upgrade a working installation.
 func (p *plan) declined(why error) error {
 	old := p.f.old
@@ -82,10 +96,11 @@ func (p *plan) declined(why error) error {
 
 // prepare completes the options, and returns the facts of the host without berth.
 func (h *Host) prepare(o *Options) (*facts, error) {
-	f, err := h.look()
+	now, err := h.look()
 	if err != nil {
 		return nil, err
 	}
+	f := &facts{hostFacts: *now}
 	old, noRecord := h.loadRecord()
 	if old != nil && o.Mode != Print {
 		o.inherit(h, old, f)
@@ -113,6 +128,18 @@ func (h *Host) prepare(o *Options) (*facts, error) {
 	return f, noRecord
 }
 
+// checkInstallable returns the error with which a first installation would be refused. It changes and prints nothing.
+func (h *Host) checkInstallable(ctx context.Context, o Options, now *hostFacts) error {
+	quiet, f := new(*h), &facts{hostFacts: *now}
+	quiet.Out, o.Mode = io.Discard, f.owner
+	o.choose(quiet, f)
+	p, err := quiet.plan(o, f)
+	if err == nil {
+		_, err = p.preflight(ctx)
+	}
+	return err
+}
+
 // preflight tests whether the plan can work. names must resolve after the changes.
 func (p *plan) preflight(ctx context.Context) (names []string, err error) {
 	h, o := p.h, p.o
@@ -130,14 +157,14 @@ func (p *plan) preflight(ctx context.Context) (names []string, err error) {
 	}
 	external := h.externalNow(ctx, o.TestName)
 	for _, at := range p.listeners() {
-		err := h.checkListener(ctx, at, o)
+		err := h.checkListener(ctx, at, o.target())
 		if err == nil {
 			fmt.Fprintf(h.details(), "berth at %s:\n", at)
 			var probes []probe
 			if p.newUpstreams() { // the agent's may be gone, so outside names are tested only after the change
 				probes = []probe{try(ctx, "local name "+localName(o.Domain), "udp", at, localName(o.Domain), true)}
 			} else {
-				probes = h.selfTestSettled(ctx, at, o, external)
+				probes = h.selfTestSettled(ctx, at, o.target(), external)
 			}
 			for _, p := range probes {
 				h.reportStep(p.level(), "%s: %s", p.name, p.detail)

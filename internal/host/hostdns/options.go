@@ -90,7 +90,7 @@ func (o *Options) fill(port uint16) error {
 // at once, and resolvconf does not remove option rotate. They also stay for containers that must not ask berth.
 func (o *Options) choose(h *Host, f *facts) {
 	o.asked = choices{Search: o.Search, Fallback: o.Fallback, Alone: o.Alone, NoDocker: o.NoDocker, Bridge: o.Bridge}
-	o.unit = h.unitFor(context.Background(), o.Address, f.old, f)
+	o.unit = h.unitFor(context.Background(), o.Address, f.old, &f.hostFacts)
 	engine := o.Bridge.IsValid() || f.docker0.IsValid() || f.old.changes(daemonJSON)
 	if o.unit != nil {
 		o.Bridge = cmp.Or(o.Bridge, OwnAddr)
@@ -129,4 +129,9 @@ func validDomain(s string) bool {
 		}
 	}
 	return true
+}
+
+// target is what the tests of the agent need.
+func (o *Options) target() testTarget {
+	return testTarget{Address: o.Address, Domain: o.Domain, TestName: o.TestName}
 }

@@ -75,8 +75,9 @@ func TestPlan(t *testing.T) {
 		t.Run(x.golden, func(t *testing.T) {
 			b := newBench(t)
 			hosts[x.host](b)
-			f, err := b.look()
+			now, err := b.look()
 			testutil.NoError(t, err)
+			f := &facts{hostFacts: *now}
 			o := x.o
 			o.DryRun = true // which shows all
 			port := uint16(53)

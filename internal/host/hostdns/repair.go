@@ -266,3 +266,11 @@ func (p *plan) checkpoint() (rollBack func(cause error) error, err error) {
 		return fmt.Errorf("%w; %w, the earlier installation stays", cause, errRolledBack)
 	}, nil
 }
+
+// facts describe the host as it would be without berth.
+type facts struct {
+	hostFacts
+	old         *record // nil: berth is not installed
+	connected   bool    // the host's queries reach berth
+	sameServers bool    // nobody has named other servers since
+}

@@ -35,7 +35,7 @@ func planFor(t *testing.T, b *bench, o Options) *plan {
 // applyPlan installs without any test, which would need the programs of the host's kind.
 func applyPlan(t *testing.T, b *bench, o Options) {
 	t.Helper()
-	testutil.NoError(t, planFor(t, b, o).apply(t.Context(), nil))
+	testutil.NoError(t, b.Apply(t.Context(), o))
 }
 
 // underSystemd gives the bench a docker0, and an agent that runs from the packaged unit.
@@ -183,27 +183,24 @@ func TestRepair_AfterAMacvlanContainer(t *testing.T) {
 	b := newBench(t)
 	underSystemd(b)
 	applyPlan(t, b, Options{})
-	b.runner.missing = []string{"dockerd"}
-	for command, out := range map[string]string{
-		"docker network ls": "1", "docker network inspect": `[{"Name": "lan", "Driver": "macvlan"}]`,
-		"docker container ls": "1", "docker container inspect": `[{"Name": "/tv", "NetworkSettings": {"Networks": {"lan": {}}}}]`,
-	} {
-		b.runner.reply[command] = func([]string) (string, error) { return out, nil }
-	}
-	d := &doctor{h: b.Host}
-	d.containers(t.Context(), true)
-	contains(t, fmt.Sprint(asFindings(d.out)), "these have no DNS: tv", "berth host install")
+	withMacvlan(b)
 	applyPlan(t, b, Options{})
 	b.gone(daemonJSON)
 	contains(t, b.read(resolvConf), "nameserver 127.0.0.1\nnameserver 169.254.53.1\n")
 }
 
-func TestRepair_AfterResolvedGetsAnotherServer(t *testing.T) {
+func TestCheckAnswer_AGlobalDomainMayWin(t *testing.T) {
 	b := newBench(t)
 	hostResolved(b)
 	b.write("/etc/systemd/resolved.conf", "[Resolve]\nDNS=10.1.1.1\nDomains=corp.example\n")
 	p := planFor(t, b, Options{})
 	testutil.NoError(t, checkAnswer(t.Context(), p.o, "web", "10.7.0.99")) // a wildcard in the global domain
+}
+
+func TestFindings_ResolvedGetsAnotherServer(t *testing.T) {
+	b := newBench(t)
+	hostResolved(b)
+	b.write("/etc/systemd/resolved.conf", "[Resolve]\nDNS=10.1.1.1\nDomains=corp.example\n")
 	applyPlan(t, b, Options{})
 	moved := func() bool {
 		return strings.Contains(fmt.Sprint(b.Findings(nil)), "DNS= of systemd-resolved names 10.2.2.2")
@@ -349,4 +346,23 @@ func TestInstall_InAContainerThatCannotHaveTheAddress(t *testing.T) {
 		b.gone(standbyUnit)
 		contains(t, b.read(daemonJSON), testBridge.String())
 	}
+}
+
+// withMacvlan gives the engine the container tv on a macvlan network.
+func withMacvlan(b *bench) {
+	b.runner.missing = []string{"dockerd"}
+	for command, out := range map[string]string{
+		"docker network ls": "1", "docker network inspect": `[{"Name": "lan", "Driver": "macvlan"}]`,
+		"docker container ls": "1", "docker container inspect": `[{"Name": "/tv", "NetworkSettings": {"Networks": {"lan": {}}}}]`,
+	} {
+		b.runner.reply[command] = func([]string) (string, error) { return out, nil }
+	}
+}
+
+func TestDoctor_AfterAMacvlanContainer(t *testing.T) {
+	b := newBench(t)
+	withMacvlan(b)
+	d := &doctor{h: b.Host}
+	d.containers(t.Context(), true)
+	contains(t, fmt.Sprint(asFindings(d.out)), "these have no DNS: tv", "berth host install")
 }

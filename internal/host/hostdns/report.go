@@ -19,7 +19,7 @@ import (
 // report is what Status prints.
 type report struct {
 	h       *Host
-	f       *facts
+	f       *hostFacts
 	sockets []sockets.Socket // on the port of berth
 	state   State
 }
@@ -145,7 +145,7 @@ func (s *report) listeners() {
 
 // upstreamsNow returns the file from which berth reads its upstreams unless it is configured otherwise, and the servers in
 // that file. self are those that are berth itself.
-func (h *Host) upstreamsNow(f *facts, list []sockets.Socket) (file string, servers, self []netip.Addr) {
+func (h *Host) upstreamsNow(f *hostFacts, list []sockets.Socket) (file string, servers, self []netip.Addr) {
 	file, conf := resolvConf, f.stub
 	if _, err := os.Lstat(h.path(h.upstreamsPath())); err == nil {
 		file = upstreamsFile

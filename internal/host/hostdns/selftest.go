@@ -15,6 +15,13 @@ import (
 	"berth/internal/host/sockets"
 )
 
+// testTarget describes the agent under test.
+type testTarget struct {
+	Address  netip.AddrPort // where the host queries it
+	Domain   string
+	TestName string // a name outside the catalog
+}
+
 // probe is the result of one test question.
 type probe struct {
 	name   string
@@ -42,7 +49,7 @@ const label = "consul"
 
 // selfTest asks berth what the host will ask it. external tells whether names outside the catalog must resolve, which they
 // need not on a host that cannot resolve them now.
-func selfTest(ctx context.Context, at netip.AddrPort, o Options, external bool) []probe {
+func selfTest(ctx context.Context, at netip.AddrPort, o testTarget, external bool) []probe {
 	out := []probe{
 		try(ctx, "local name "+localName(o.Domain), "udp", at, localName(o.Domain), true),
 	}
@@ -59,7 +66,7 @@ func selfTest(ctx context.Context, at netip.AddrPort, o Options, external bool) 
 }
 
 // selfTestSettled repeats selfTest until it passes or the settle time is over, since the agent may have just started.
-func (h *Host) selfTestSettled(ctx context.Context, at netip.AddrPort, o Options, external bool) []probe {
+func (h *Host) selfTestSettled(ctx context.Context, at netip.AddrPort, o testTarget, external bool) []probe {
 	end := time.Now().Add(h.settle())
 	for {
 		list := selfTest(ctx, at, o, external)
@@ -118,7 +125,7 @@ func failed(list []probe) error {
 }
 
 // checkListener makes sure that berth, and no other program, answers at an address.
-func (h *Host) checkListener(ctx context.Context, at netip.AddrPort, o Options) error {
+func (h *Host) checkListener(ctx context.Context, at netip.AddrPort, o testTarget) error {
 	if s, ok := h.foreign(sockets.Listening(h.Root, at.Port()), at); ok {
 		who, stop := h.holder(ctx, s)
 		return fmt.Errorf("%s is held by %s, not by berth. Either stop that (`%s`), "+

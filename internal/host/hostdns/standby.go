@@ -91,7 +91,7 @@ func (h *Host) mayAddAddress() bool {
 }
 
 // unitFor is supervisor for an installation at an address, over old, which may be nil.
-func (h *Host) unitFor(ctx context.Context, at netip.AddrPort, old *record, f *facts) *agentUnit {
+func (h *Host) unitFor(ctx context.Context, at netip.AddrPort, old *record, f *hostFacts) *agentUnit {
 	// A host that is itself a container may have another host's berth as its upstream, also behind Docker's resolver.
 	nested := slices.Contains(slices.Concat(f.stub.servers, h.savedUpstreams().servers), OwnAddr) ||
 		strings.Contains(string(f.entry.Data)+string(old.change(resolvConf).Before.Data), OwnAddr.String()+"]")
