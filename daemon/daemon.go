@@ -42,6 +42,9 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
 	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/doctor"
+	"berth/internal/host/hostdns/install"
+	"berth/internal/host/hostdns/record"
 	"berth/internal/host/sdnotify"
 	"berth/internal/host/sockets"
 	"berth/internal/join/removal"
@@ -162,7 +165,7 @@ func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal,
 		d.log.Warn(w)
 	}
 	if filepath.Clean(configuredDir) == filepath.Dir(hostdns.RecordFile) {
-		if err := new(hostdns.Host).RestoreState(); err != nil {
+		if err := record.RestoreState(new(hostdns.Host)); err != nil {
 			d.log.Warn("the new data directory lacks this host's upstreams: see `berth host doctor`", "err", err)
 		}
 	}
@@ -489,7 +492,7 @@ func (d *daemon) leaveAndWait(ctx context.Context) error {
 // them if dns_config.reassert says so.
 func (d *daemon) watchHostDNS(ctx context.Context) error {
 	log := d.part("host dns")
-	hostdns.Watch(ctx, hostdns.RecordFile, func(h hostdns.Hijack) {
+	install.Watch(ctx, hostdns.RecordFile, func(h install.Hijack) {
 		metrics.IncrCounter([]string{"resolvconf_hijacked"}, 1)
 		log := log.With("path", h.Path, "by", h.By)
 		if d.cfg.HostDNS.Reassert {
@@ -525,7 +528,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	}
 	c.DNSListeners = func() ([]string, bool) {
 		addrs := d.dns.Addrs()
-		return addrs, d.reporter.servesHost() && new(hostdns.Host).UsesAgent(addrs)
+		return addrs, d.reporter.servesHost() && doctor.UsesAgent(new(hostdns.Host), addrs)
 	}
 	c.Metrics, c.Measure = d.metrics.JSON(), d.metrics.Request
 	if d.metrics.Registry != nil {

@@ -12,6 +12,8 @@ import (
 
 	"berth/internal/datadir/disk"
 	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/doctor"
+	"berth/internal/host/hostdns/record"
 	"berth/internal/problems"
 	"berth/internal/signal"
 	"berth/store"
@@ -51,14 +53,14 @@ func (h *hostReporter) Findings() []problems.Finding {
 // resolverFindings compares the host's resolver settings with what this agent does.
 func (h *hostReporter) resolverFindings() (list []problems.Finding) {
 	if c := h.cfg.DNS.Forward; len(c.Upstreams) == 0 {
-		list = problems.KindUpstreamsMissing.If(hostdns.MissingUpstreams(c.ResolvConf))
+		list = problems.KindUpstreamsMissing.If(record.MissingUpstreams(c.ResolvConf))
 	}
 	if !h.servesHost() {
 		return list
 	}
 	host := &hostdns.Host{Recursors: func(context.Context) []string { return recursors(h.applied.Load()) }}
 	noEngine := h.docker == nil || h.docker.Engine() == ""
-	return append(list, slices.DeleteFunc(host.Findings(h.dns.Addrs()), func(f problems.Finding) bool {
+	return append(list, slices.DeleteFunc(doctor.Findings(host, h.dns.Addrs()), func(f problems.Finding) bool {
 		return noEngine && f.Kind == problems.KindSearchDomain // which harms only Compose projects
 	})...)
 }
@@ -99,7 +101,7 @@ func (h *hostReporter) addProjects(r *problems.Report, host *hostdns.Host) {
 	if len(projects) == 0 {
 		return
 	}
-	resolver := host.ContainerResolver(h.cfg.DNS.Zone.Domain)
+	resolver := doctor.NewContainerResolver(host, h.cfg.DNS.Zone.Domain)
 	guard := problems.NameGuard{
 		OtherService: h.dns.OtherService,
 		Unguarded: func(c problems.ComposeContainer) (why, remedy string) {

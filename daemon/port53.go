@@ -8,6 +8,7 @@ import (
 	"berth/daemon/options"
 	"berth/dnsproxy"
 	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/record"
 	"berth/internal/host/sockets"
 	"berth/internal/problems"
 )
@@ -34,7 +35,7 @@ func (d *daemon) openPort53(dir string) {
 		return
 	}
 	d.port53 = dnsport.New(dnsport.Config{
-		Log: d.part("dns"), Dir: dir, Granted: new(hostdns.Host).Granted,
+		Log: d.part("dns"), Dir: dir, Granted: func(ip netip.Addr) bool { return record.Granted(new(hostdns.Host), ip) },
 		OnBridge: func(ip netip.Addr) bool { // also while the bridge is down
 			return ip != d.cfg.Addrs.Advertise || options.InterfaceHas("docker0", ip)
 		},

@@ -13,6 +13,7 @@ import (
 	"berth/dnsproxy"
 	"berth/httpapi"
 	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/record"
 	"berth/internal/text/textfile"
 	"berth/internal/version"
 	"berth/registrator"
@@ -75,7 +76,7 @@ func ownNames(c *options.Config) []string {
 
 func dnsConfig(c *options.Config, log *slog.Logger) dnsproxy.Config {
 	out := c.DNS
-	out.Logger, out.Forward.ResolvConf = log, hostdns.UpstreamsFile(out.Forward.ResolvConf)
+	out.Logger, out.Forward.ResolvConf = log, record.UpstreamsFile(out.Forward.ResolvConf)
 	if out.Access.Allow != nil { // the source of the host's own queries to that address
 		out.Access.Allow = append(slices.Clone(out.Access.Allow), netip.PrefixFrom(hostdns.OwnAddr, 32))
 	}

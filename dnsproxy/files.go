@@ -17,7 +17,7 @@ import (
 	"berth/dnsproxy/internal/resolved"
 	"berth/internal/dropin/dnsmasq"
 	"berth/internal/host/filewatch"
-	"berth/internal/host/hostdns"
+	hostrecord "berth/internal/host/hostdns/record"
 	"berth/internal/text/textfile"
 )
 
@@ -93,7 +93,7 @@ func (s *Server) configure(c *Config, static *staticData) bool {
 
 // readResolvConf reads the upstreams in a resolv.conf. If the file cannot be read, the upstreams stay as they are.
 func (s *Server) readResolvConf(name string) []string {
-	data, err := readFile(hostdns.UpstreamsOrCopy(name), dnsmasq.MaxResolvConf)
+	data, err := readFile(hostrecord.UpstreamsOrCopy(name), dnsmasq.MaxResolvConf)
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
 			s.log.Warn("reading upstreams failed, keeping those known", "file", name, "err", err)
@@ -113,7 +113,7 @@ func (s *Server) readResolvConf(name string) []string {
 
 // searchDomains returns the host's search list. The last search or domain line counts.
 func searchDomains(resolvConf string) (domains []string) {
-	data, _ := readFile(hostdns.SearchFile(resolvConf), dnsmasq.MaxResolvConf) // no file, no search list
+	data, _ := readFile(hostrecord.SearchFile(resolvConf), dnsmasq.MaxResolvConf) // no file, no search list
 	for line := range strings.Lines(string(data)) {
 		line, _, _ = strings.Cut(line, "#")
 		if f := strings.Fields(line); len(f) > 0 && (f[0] == "search" || f[0] == "domain") {
@@ -165,7 +165,7 @@ func (s *Server) files() []string {
 		paths = append(paths, cfg.Dnsmasq.HostsFiles...)
 	}
 	if cfg.Forward.ResolvConf != "" {
-		paths = append(paths, cfg.Forward.ResolvConf, hostdns.SearchFile(cfg.Forward.ResolvConf))
+		paths = append(paths, cfg.Forward.ResolvConf, hostrecord.SearchFile(cfg.Forward.ResolvConf))
 	}
 	return paths
 }
@@ -174,7 +174,7 @@ func (s *Server) files() []string {
 func (s *Server) watchFiles(ctx context.Context) error {
 	filewatch.Watcher{
 		Paths: func() []string {
-			if hostdns.BypassesResolved(s.config.Load().Forward.ResolvConf) {
+			if hostrecord.BypassesResolved(s.config.Load().Forward.ResolvConf) {
 				return append(s.files(), resolved.Dir+"/resolv.conf")
 			}
 			return s.files()

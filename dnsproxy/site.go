@@ -12,7 +12,7 @@ import (
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/internal/resolved"
 	"berth/dnsproxy/wire"
-	"berth/internal/host/hostdns"
+	hostrecord "berth/internal/host/hostdns/record"
 	"berth/internal/host/sockets"
 	"berth/internal/logs"
 	"berth/internal/netaddr"
@@ -148,7 +148,7 @@ type hostLinks struct {
 
 // readLinks returns the links whose domains berth must route because it bypasses resolved.
 func (s *Server) readLinks(cfg *Config) []resolved.Link {
-	if !hostdns.BypassesResolved(cfg.Forward.ResolvConf) {
+	if !hostrecord.BypassesResolved(cfg.Forward.ResolvConf) {
 		return nil
 	}
 	links, err := s.links.reader.Links()

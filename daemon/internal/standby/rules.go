@@ -10,7 +10,7 @@ import (
 	"berth/dnsproxy/forward"
 	"berth/internal/datadir"
 	"berth/internal/dropin/dnsmasq"
-	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/record"
 	"berth/internal/host/sockets"
 )
 
@@ -86,7 +86,7 @@ func (r Rules) newServer(base dnsproxy.Config) (server *dnsproxy.Server, err err
 		}
 		choices = append(choices, noFiles)
 	}
-	base.Forward = forward.Config{ResolvConf: hostdns.StandbyUpstreams(), StopRebind: forward.RebindOff}
+	base.Forward = forward.Config{ResolvConf: record.StandbyUpstreams(), StopRebind: forward.RebindOff}
 	var errs []error
 	for _, c := range append(choices, base) {
 		if server, err = dnsproxy.New(c); err == nil {

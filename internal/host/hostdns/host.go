@@ -1,8 +1,8 @@
-// Package hostdns makes berth the resolver of its host, and undoes that. It finds out which program writes resolv.conf,
-// changes a few files, tests whether names resolve, and restores the files when they do not.
+// Package hostdns describes the host whose resolver berth becomes: its paths, its addresses and its programs. The packages
+// below it do the work, as DESIGN.md explains.
 //
-// It needs nothing from the agent's code: it asks the agent by DNS. All paths are below Host.Root, and other programs run
-// through Runner, so that tests can replace both. DESIGN.md has the contract.
+// They need nothing from the agent's code, and query the agent by DNS. All paths are below Host.Root, and other programs run
+// through Runner, so that tests can replace both.
 package hostdns
 
 import (
@@ -14,29 +14,22 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
-)
 
-// Paths, below Host.Root.
-const (
-	resolvConf    = "/etc/resolv.conf"
-	stateFile     = "/var/lib/berth/host-dns.json"
-	upstreamsFile = "/var/lib/berth/host-upstreams.conf"
-	daemonJSON    = "/etc/docker/daemon.json"
-	resolvedStub  = "/run/systemd/resolve/stub-resolv.conf"
-	resolvedReal  = "/run/systemd/resolve/resolv.conf"
-	managerReal   = "/run/NetworkManager/no-stub-resolv.conf"
+	"berth/internal/host/sockets"
 )
 
 var (
 	// ErrUsage: an option is wrong, or options contradict one another.
 	ErrUsage = errors.New("wrong options")
-	// errRolledBack: the changes did not work and were undone.
-	errRolledBack = errors.New("rolled back")
-	// errNotInstalled: there is no record of an installation.
-	errNotInstalled = errors.New("berth is not installed as this host's resolver")
-	// errReassertLimit: a file was restored too often within the last hour.
-	errReassertLimit = errors.New("written again 3 times within an hour, giving up until the hour is over")
+	// ErrRolledBack: the changes did not work and were undone.
+	ErrRolledBack = errors.New("rolled back")
+	// ErrNotInstalled: there is no record of an installation.
+	ErrNotInstalled = errors.New("berth is not installed as this host's resolver")
+	// ErrReassertLimit: a file was restored too often within the last hour.
+	ErrReassertLimit = errors.New("written again 3 times within an hour, giving up until the hour is over")
 )
 
 // Host is the machine that is changed: with only Out set, the one that this process runs on.
@@ -75,48 +68,55 @@ type Address struct {
 	Addr      netip.Addr
 }
 
-// path is the real path of a file of this host.
-func (h *Host) path(name string) string {
+// Path is the real path of a file of this host.
+func (h *Host) Path(name string) string {
 	if h.Root == "" {
 		return name
 	}
 	return filepath.Join(h.Root, name)
 }
 
-func (h *Host) details() io.Writer { return cmp.Or(h.Details, h.Out) }
+func (h *Host) DetailsOut() io.Writer { return cmp.Or(h.Details, h.Out) }
 
-// reportStep prints the outcome of a test. A warning is no detail.
-func (h *Host) reportStep(level, format string, args ...any) {
-	out := h.details()
-	if level == warn {
+// Printf, Println and Detailf drop errors: a closed terminal must not stop a change halfway.
+func (h *Host) Printf(format string, args ...any) { _, _ = fmt.Fprintf(h.Out, format, args...) }
+func (h *Host) Println(args ...any)               { _, _ = fmt.Fprintln(h.Out, args...) }
+func (h *Host) Detailf(format string, args ...any) {
+	_, _ = fmt.Fprintf(h.DetailsOut(), format, args...)
+}
+
+// ReportStep prints the outcome of a test. A warning is no detail.
+func (h *Host) ReportStep(level, format string, args ...any) {
+	out := h.DetailsOut()
+	if level == Warn {
 		out = h.Out
 	}
 	_, _ = fmt.Fprintf(out, "  [%s] %s\n", level, fmt.Sprintf(format, args...))
 }
 
-func (h *Host) runner() Runner {
+func (h *Host) Runner() Runner {
 	return cmp.Or[Runner](h.Run, system{})
 }
 
-func (h *Host) uid() int {
+func (h *Host) EUID() int {
 	if h.UID == nil {
 		return os.Geteuid()
 	}
 	return h.UID()
 }
 
-func (h *Host) now() time.Time {
+func (h *Host) Time() time.Time {
 	if h.Now == nil {
 		return time.Now()
 	}
 	return h.Now()
 }
 
-func (h *Host) port() uint16 { return cmp.Or(h.Port, 53) }
+func (h *Host) DNSPort() uint16 { return cmp.Or(h.Port, 53) }
 
-func (h *Host) settle() time.Duration { return cmp.Or(h.Settle, 5*time.Second) }
+func (h *Host) SettleTime() time.Duration { return cmp.Or(h.Settle, 5*time.Second) }
 
-func (h *Host) addrs() []Address {
+func (h *Host) Addresses() []Address {
 	if h.Addrs != nil {
 		return h.Addrs()
 	}
@@ -143,3 +143,58 @@ const (
 	Last  = "last"
 	None  = "none"
 )
+
+// Docker0 returns the address of Docker's default bridge, if there is one. After a rollback it has OwnAddr too.
+func (h *Host) Docker0() (ip netip.Addr) {
+	for _, a := range h.Addresses() {
+		if a.Addr.Is4() && a.Interface == "docker0" && a.Addr != OwnAddr {
+			ip = a.Addr
+		}
+	}
+	return ip
+}
+
+// Follow resolves a symbolic link below Root, where an absolute target is below Root, too.
+func (h *Host) Follow(name string) string {
+	for range 8 {
+		target, err := os.Readlink(h.Path(name))
+		if err != nil {
+			break
+		}
+		if !filepath.IsAbs(target) {
+			target = filepath.Join(filepath.Dir(name), target)
+		}
+		name = target
+	}
+	return h.Path(name)
+}
+
+// Exists tells whether there is something at name.
+func (h *Host) Exists(name string) bool {
+	_, err := os.Stat(h.Path(name))
+	return err == nil
+}
+
+// IsBerth tells whether a process is an agent: it runs this program, or has one of berth's names.
+func (h *Host) IsBerth(p sockets.Process) bool {
+	self, _ := os.Readlink(h.Path("/proc/self/exe"))
+	return self != "" && p.Exe == self || strings.HasPrefix(p.Name, "berth") || p.Name == "registrator"
+}
+
+func (h *Host) MakeDir(name string) error { return os.MkdirAll(filepath.Dir(h.Path(name)), 0o755) }
+
+func (h *Host) HasOwnAddr() bool { return slices.Contains(h.Addresses(), Address{"lo", OwnAddr}) }
+
+// StandIn returns ip, or docker0's address for an OwnAddr that has not been added: a query to that would leave the host.
+func (h *Host) StandIn(ip netip.Addr) netip.Addr {
+	if ip != OwnAddr || h.HasOwnAddr() {
+		return ip
+	}
+	return h.Docker0()
+}
+
+// MayHaveAddr reports whether berth could be at ip. Two loopback addresses belong to resolved and to Docker.
+func (h *Host) MayHaveAddr(ip netip.Addr) bool {
+	return ip.IsLoopback() && ip != StubListener && ip != EmbeddedDNS ||
+		slices.ContainsFunc(h.Addresses(), func(a Address) bool { return a.Addr == ip })
+}

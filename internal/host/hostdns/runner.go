@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -84,4 +85,23 @@ func interfaceAddrs() []Address {
 		}
 	}
 	return all
+}
+
+func InParallel[In, Out any](list []In, f func(In) Out) []Out {
+	out := make([]Out, len(list))
+	var all sync.WaitGroup
+	for i, in := range list {
+		all.Go(func() { out[i] = f(in) })
+	}
+	all.Wait()
+	return out
+}
+
+func (h *Host) RunAll(ctx context.Context, commands [][]string) error {
+	var errs []error
+	for _, argv := range commands {
+		_, err := h.Runner().Run(ctx, "", argv...)
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
 }

@@ -11,6 +11,7 @@ import (
 	"berth/internal/backoff"
 	"berth/internal/client"
 	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/doctor"
 	"berth/internal/join/jointoken"
 )
 
@@ -133,7 +134,7 @@ func warnDependents(e *cli.Env) {
 	if !local {
 		return
 	}
-	if text := new(hostdns.Host).StopWarning(ctx, api); text != "" {
+	if text := doctor.StopWarning(ctx, new(hostdns.Host), api); text != "" {
 		e.Errorf("Warning: %s", text)
 	}
 }

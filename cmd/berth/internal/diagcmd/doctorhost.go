@@ -8,6 +8,7 @@ import (
 
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/thishost"
+	"berth/internal/host/hostdns/doctor"
 	"berth/internal/problems"
 )
 
@@ -20,7 +21,7 @@ func withHostProblems(e *cli.Env, list []problems.Problem, datacenter string, on
 	h, ctx, stop := thishost.Open(e)
 	defer stop()
 	h.OnlyLook = onlyLook
-	findings := h.Diagnose(ctx, api)
+	findings := doctor.Diagnose(ctx, h, api)
 	if len(findings) == 0 {
 		return list
 	}

@@ -18,6 +18,7 @@ import (
 	"berth/cmd/berth/internal/inventory"
 	"berth/internal/client"
 	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/doctor"
 	"berth/internal/problems"
 	"berth/internal/wire"
 )
@@ -54,7 +55,7 @@ type hostOverview struct {
 	Docker    string // "connected", "off", or what is wrong
 	DNS       []string
 	Domain    string
-	Resolver  *hostdns.Installation
+	Resolver  *doctor.Installation
 	Errors    []string `json:",omitempty"` // in /etc/berth, which fail a start or a reload
 	Instances tally
 }
@@ -207,7 +208,7 @@ func (o *overview) readResolver(e *cli.Env) {
 		err = errors.New("the agent is on another host")
 	} else if e.InPlainContainer() {
 		err = errors.New("this command runs in a container")
-	} else if o.Host.Resolver, err = new(hostdns.Host).Installation(); err == nil && e.Image != nil {
+	} else if o.Host.Resolver, err = doctor.Installed(new(hostdns.Host)); err == nil && e.Image != nil {
 		o.Host.Resolver.Notes = nil // a sidecar has the host's record, but not the files that it names
 	}
 	if err != nil {

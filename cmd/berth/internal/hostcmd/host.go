@@ -18,6 +18,8 @@ import (
 	"berth/cmd/berth/internal/thishost"
 	"berth/internal/client"
 	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/doctor"
+	"berth/internal/host/hostdns/install"
 )
 
 var hostSpecs = []cli.Spec{{
@@ -105,7 +107,7 @@ func hostExit(e *cli.Env, err error) int {
 
 type hostInstall struct {
 	hostUsage
-	o       hostdns.Options
+	o       install.Options
 	confirm int
 }
 
@@ -166,11 +168,11 @@ func (c *hostInstall) install(e *cli.Env, args []string) int {
 	c.o.Confirm, c.o.DryRun = time.Duration(c.confirm)*time.Second, c.dryRun
 	return onHost(e, args, func(ctx context.Context, h *hostdns.Host) error {
 		if c.dryRun {
-			return h.Install(ctx, c.o)
+			return install.Install(ctx, h, c.o)
 		}
 		details := e.HoldDetails(h.Out)
 		h.Details = details.Writer()
-		return details.ShowAfter(h.Install(ctx, c.o))
+		return details.ShowAfter(install.Install(ctx, h, c.o))
 	})
 }
 
@@ -208,7 +210,7 @@ func (c *hostUninstall) Run(e *cli.Env, args []string) int {
 	if e.Image != nil {
 		return leaveToHost(e)
 	}
-	return onHost(e, args, func(ctx context.Context, h *hostdns.Host) error { return h.Uninstall(ctx, c.dryRun, c.force) })
+	return onHost(e, args, func(ctx context.Context, h *hostdns.Host) error { return install.Uninstall(ctx, h, c.dryRun, c.force) })
 }
 
 type hostStatus struct{ hostUsage }
@@ -225,7 +227,7 @@ func (c *hostStatus) Run(e *cli.Env, args []string) int {
 		name, args = args[0], args[1:]
 	}
 	return reportOnHost(e, args, func(ctx context.Context, h *hostdns.Host) error {
-		state, err := h.Status(ctx, name)
+		state, err := doctor.Status(ctx, h, name)
 		if err == nil {
 			e.Result(state)
 		}
@@ -235,7 +237,7 @@ func (c *hostStatus) Run(e *cli.Env, args []string) int {
 
 type hostDoctor struct {
 	hostUsage
-	o hostdns.Options
+	o install.Options
 }
 
 func (c *hostDoctor) Flags(f *cli.FlagSet) {
@@ -249,7 +251,7 @@ func (c *hostDoctor) Flags(f *cli.FlagSet) {
 
 func (c *hostDoctor) Run(e *cli.Env, args []string) int {
 	return reportOnHost(e, args, func(ctx context.Context, h *hostdns.Host) error {
-		findings, err := h.Doctor(ctx, c.o)
+		findings, err := doctor.Run(ctx, h, c.o)
 		if findings != nil {
 			e.Result(findings)
 		}
@@ -262,7 +264,7 @@ type hostConfirm struct{ hostUsage }
 func (c *hostConfirm) Flags(f *cli.FlagSet) { c.dry(f, "show what would be confirmed") }
 
 func (c *hostConfirm) Run(e *cli.Env, args []string) int {
-	return onHost(e, args, func(_ context.Context, h *hostdns.Host) error { return h.Confirm(c.dryRun) })
+	return onHost(e, args, func(_ context.Context, h *hostdns.Host) error { return install.Confirm(h, c.dryRun) })
 }
 
 // hostLookup resolves a name with Go's resolver, which reads resolv.conf when the process starts.

@@ -19,6 +19,7 @@ import (
 	"berth/daemon/options"
 	"berth/internal/backoff"
 	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/doctor"
 	"berth/internal/join/jointoken"
 	"berth/internal/problems"
 	"berth/internal/text/plain"
@@ -203,7 +204,7 @@ func (c *initCommand) offerInstall(e *cli.Env) int {
 // finishDocker restarts a Docker that does not ask berth yet, or names that step.
 func finishDocker(e *cli.Env, mayRestart bool) {
 	switch {
-	case !new(hostdns.Host).DockerAwaitsRestart():
+	case !doctor.DockerAwaitsRestart(new(hostdns.Host)):
 	case mayRestart && hostinit.RestartUnusedDocker(e.Ctx) == nil:
 		awaitDocker(e)
 		if e.Brief() {

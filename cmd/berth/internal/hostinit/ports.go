@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"berth/daemon/options"
-	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/install"
 	"berth/internal/host/sockets"
 	"berth/internal/join/enroll"
 	"berth/internal/join/jointoken"
@@ -222,7 +222,7 @@ func (h *host) checkPorts(ctx context.Context, t jointoken.Token, c enroll.Clust
 	}
 	if err != nil && slices.ContainsFunc(links, func(l *link) bool { return len(l.inbound) > 0 }) {
 		if rules := firewallRules(ctx, cfg); rules != "" {
-			if more := hostdns.ContainerRules(ctx, cfg.Addrs.Advertise); more != "" {
+			if more := install.ContainerRules(ctx, cfg.Addrs.Advertise); more != "" {
 				rules += "\nThis host's containers need rules too:" + more
 			}
 			return fmt.Errorf("%w\nTo open them in this host's firewall, run\n%s", err, rules)

@@ -1,0 +1,254 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/net/dns/dnsmessage"
+
+	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/bridgeprobe"
+	"berth/internal/host/hostdns/probe"
+	"berth/internal/host/hostdns/record"
+	"berth/internal/problems"
+)
+
+// The examinations of Docker and its containers.
+
+func (d *doctor) docker(ctx context.Context) {
+	if !d.h.Exists("/etc/docker") && !d.f.Docker0.IsValid() {
+		return
+	}
+	if _, err := os.ReadFile(d.h.Path(hostdns.DaemonJSON)); errors.Is(err, fs.ErrPermission) {
+		d.note("sudo berth host doctor", "no container was examined: %v", err)
+		return
+	}
+	servers, options, err := probe.DockerServers(d.h)
+	if err != nil {
+		d.add(hostdns.Bad, "repair the file, dockerd will not start with it", "%s: %v", hostdns.DaemonJSON, err)
+		return
+	}
+	berth := func(text string) bool {
+		ip, err := netip.ParseAddr(text)
+		return err == nil && probe.BerthAt(d.h, d.list, ip)
+	}
+	expected := slices.ContainsFunc(servers, berth)
+	switch n := len(servers); {
+	case n == 0 && slices.Contains(d.f.Conf.Servers, hostdns.OwnAddr):
+		d.add(hostdns.Fine, "", "containers find berth in %s", hostdns.ResolvConfPath)
+	case n == 0:
+		fix := reinstall + " --docker"
+		if d.r == nil {
+			fix = "berth host install"
+		}
+		d.note(fix, "containers do not ask berth on the default bridge: %s has no dns", hostdns.DaemonJSON)
+	case !expected:
+		// Other servers than the installed one are a choice, or a difference from the record.
+		installed := d.r != nil && d.r.Wrote(hostdns.DaemonJSON) && slices.Equal(servers, record.InstalledDockerServers(d.h, d.r))
+		d.out = append(d.out, hostdns.Finding{
+			Level: hostdns.Warn, Text: "containers ask " + strings.Join(servers, ", ") + ", where berth does not answer",
+			Fix:  reinstall + " --docker; or let berth listen there (addresses.dns)",
+			Kind: problems.KindContainerDNS, Note: !installed || !d.f.Docker0.IsValid(),
+		})
+	case n > 1:
+		d.add(hostdns.Warn, "leave only berth's address in dns of "+hostdns.DaemonJSON, "containers ask %s: musl asks all at once, and a \"no such name\" may win", strings.Join(servers, ", "))
+	default:
+		d.engineRestarted(servers[0])
+	}
+	d.containers(ctx, expected)
+	for _, o := range options {
+		if strings.HasPrefix(o, "ndots:") && o != "ndots:0" && (expected || d.view == asText) {
+			d.add(hostdns.Warn, "take it out of dns-opts in "+hostdns.DaemonJSON,
+				"dns-opts %s lets a catalog service shadow a container of the same name outside Compose projects", o)
+		}
+	}
+}
+
+func (d *doctor) bridges(ctx context.Context) {
+	if at, ok := probe.ContainerDNS(d.h); ok && probe.BerthAt(d.h, d.list, at.Addr()) {
+		d.out = append(d.out, bridgeprobe.Examine(ctx, d.h, at, d.o.Domain).All()...)
+	}
+}
+
+const restartDocker = "systemctl restart docker; that stops the running containers, unless live-restore is on"
+
+// DockerAwaitsRestart reports whether dockerd has run since before the installation made berth the
+// resolver of containers. It reads that setting only when it starts.
+func DockerAwaitsRestart(h *hostdns.Host) bool {
+	r, err := record.Load(h)
+	if err != nil || !r.Wrote(hostdns.DaemonJSON) {
+		return false
+	}
+	pid, err := os.Stat(h.Path(hostdns.DockerPIDFile))
+	return err == nil && pid.ModTime().Before(dockerConfigured(h, r))
+}
+
+// dockerConfigured is the latest time at which daemon.json can have got berth's address. r may be nil.
+func dockerConfigured(h *hostdns.Host, r *record.Record) (at time.Time) {
+	st, err := os.Stat(h.Path(hostdns.DaemonJSON))
+	if err == nil {
+		at = st.ModTime()
+	}
+	if r == nil {
+		return at
+	}
+	if written := cmp.Or(r.DockerUpdated, r.Installed); err != nil || written.Before(at) { // later edits concern other keys
+		at = written
+	}
+	return at
+}
+
+func (d *doctor) dockerRestart() {
+	if DockerAwaitsRestart(d.h) {
+		d.awaitsRestart()
+	}
+}
+
+func (d *doctor) awaitsRestart() {
+	d.out = append(d.out, hostdns.Finding{Level: hostdns.Warn, Fix: restartDocker, Kind: problems.KindDockerRestart,
+		Text: "dockerd has not restarted since " + hostdns.DaemonJSON + " names berth, and reads that only when it starts"})
+}
+
+// engineRestarted goes by the process, for a dockerd with another pid file than dockerRestart knows.
+func (d *doctor) engineRestarted(server string) {
+	if DockerAwaitsRestart(d.h) {
+		return
+	}
+	names := hostdns.DaemonJSON + " names berth at " + server
+	for _, process := range probe.Dockerds(d.h) {
+		switch age, ok := process.Age(); {
+		case !ok:
+			continue
+		case age > time.Since(dockerConfigured(d.h, d.r)):
+			d.awaitsRestart()
+		default:
+			d.add(hostdns.Fine, "", "%s, and dockerd has started since", names)
+		}
+		return
+	}
+	if d.h.EUID() != 0 { // only root sees which dockerd is this host's
+		d.add(hostdns.Fine, "", "%s", names)
+		return
+	}
+	d.note("systemctl restart docker, unless you did since the installation",
+		"%s, but no dockerd was seen that has read it", names)
+}
+
+// containers reports which server each running container has, and whether berth answers it.
+// expected: daemon.json names berth.
+func (d *doctor) containers(ctx context.Context, expected bool) {
+	if d.r == nil && !expected {
+		return
+	}
+	e, err := probe.InspectEngine(ctx, d.h)
+	if err != nil && d.h.EUID() != 0 {
+		d.note("sudo berth host doctor", "no container was examined: this user cannot reach Docker")
+		return
+	}
+	if err != nil {
+		d.note("start dockerd", "no container was examined: %v", err)
+		return
+	}
+	if why := e.BypassWarning(); why != "" && expected {
+		f := hostdns.Finding{Level: hostdns.Warn, Note: true, Kind: problems.KindContainerDNS, Text: why, Fix: "give each of them --dns"}
+		if cutOff := e.CutOff(); len(cutOff) > 0 {
+			f.Level, f.Note, f.Text = hostdns.Bad, false, why+", so these have no DNS: "+probe.ContainerNames(cutOff)
+			f.Fix += "; or " + reinstall + ", then restart Docker"
+		}
+		d.out = append(d.out, f)
+	}
+	running := e.Running()
+	findings := hostdns.InParallel(running, func(c probe.Container) hostdns.Finding { return d.examine(ctx, e, c, expected) })
+	groups := map[hostdns.Finding][]probe.Container{}
+	for i, f := range findings {
+		groups[f] = append(groups[f], running[i])
+	}
+	delete(groups, hostdns.Finding{})
+	byText := func(a, b hostdns.Finding) int { return strings.Compare(a.Text, b.Text) }
+	for _, f := range slices.SortedFunc(maps.Keys(groups), byText) {
+		f.Text += ": " + probe.ContainerNames(groups[f])
+		d.out = append(d.out, f)
+	}
+}
+
+var unobserved = hostdns.Finding{Level: hostdns.Warn, Note: true, Text: "the DNS of these containers cannot be observed",
+	Fix: "that needs root; look up a service inside one"}
+
+// examine returns the zero finding for a container that need not ask berth and does not.
+func (d *doctor) examine(ctx context.Context, e probe.Engine, c probe.Container, expected bool) hostdns.Finding {
+	servers := probe.ServersOf(d.h, c)
+	if len(servers) == 0 {
+		return d.examineEmbedded(ctx, e, c, expected)
+	}
+	first := servers[0]
+	if !probe.IsBerthFor(d.h, d.list, first) {
+		if !expected || len(c.HostConfig.DNS) > 0 || first.IP == hostdns.OwnAddr { // the loss of that is a finding of its own
+			return hostdns.Finding{}
+		}
+		return stillAsk(first.IP.String())
+	}
+	answered := false
+	query := func() {
+		a, err := probe.Ask(ctx, "udp", netip.AddrPortFrom(first.IP, d.h.DNSPort()), hostdns.LocalName(d.o.Domain))
+		answered = err == nil && a.RCode != dnsmessage.RCodeRefused
+	}
+	if first.ViaHost {
+		query()
+	} else if inNetnsOf(d.h, c, query) != nil {
+		return unobserved
+	}
+	if answered {
+		return hostdns.Finding{Level: hostdns.Fine, Text: "containers ask berth at " + first.IP.String()}
+	}
+	return unanswered(e, c, "berth at "+first.IP.String())
+}
+
+// examineEmbedded queries Docker's own resolver, which before version 26 does not name its upstreams.
+func (d *doctor) examineEmbedded(ctx context.Context, e probe.Engine, c probe.Container, expected bool) hostdns.Finding {
+	name := hostdns.LocalName(d.o.Domain)
+	var a probe.Answer // the zero value, if none comes
+	if inNetnsOf(d.h, c, func() { a, _ = probe.Ask(ctx, "udp", netip.AddrPortFrom(hostdns.EmbeddedDNS, 53), name) }) != nil {
+		return unobserved
+	}
+	if a.Found() {
+		return hostdns.Finding{Level: hostdns.Fine, Text: "containers ask berth through Docker's resolver"}
+	}
+	if !expected {
+		return hostdns.Finding{}
+	}
+	if onHost, _ := probe.Ask(ctx, "udp", d.o.Address, name); !onHost.Found() { // then the fault is not the container's
+		return hostdns.Finding{}
+	}
+	if a.RCode == dnsmessage.RCodeNameError || DockerAwaitsRestart(d.h) {
+		return stillAsk("another resolver")
+	}
+	return unanswered(e, c, "berth")
+}
+
+// inNetnsOf runs f in a container's network namespace.
+func inNetnsOf(h *hostdns.Host, c probe.Container, f func()) error {
+	return bridgeprobe.InNetns(h.Path(fmt.Sprintf("/proc/%d/ns/net", c.State.Pid)), f)
+}
+
+func stillAsk(server string) hostdns.Finding {
+	return hostdns.Finding{Level: hostdns.Warn, Kind: problems.KindDockerRestart, Text: "these containers still ask " + server,
+		Fix: "once dockerd has restarted, restart those that kept running"}
+}
+
+func unanswered(e probe.Engine, c probe.Container, server string) hostdns.Finding {
+	f := hostdns.Finding{Level: hostdns.Bad, Kind: problems.KindFirewallDNS, Text: server + " does not answer these containers",
+		Fix: "check that the firewall, and dns_config.allow_from if it is set, admit their queries"}
+	if e.Attached(c, probe.Network.BypassesHost) {
+		f.Kind, f.Fix = problems.KindContainerDNS, "give each of them --dns; or "+reinstall+", then restart Docker"
+	}
+	return f
+}

@@ -1,0 +1,112 @@
+package install
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/hostfile"
+	"berth/internal/host/hostdns/probe"
+)
+
+// docker makes berth the only resolver of containers. There is no second one, since musl asks all servers at once and
+// believes the first answer, even "no such name".
+func (p *plan) docker() error {
+	bridge := p.o.Bridge
+	if !bridge.IsValid() {
+		return fmt.Errorf("there is no docker0 on this host: name the address at which containers reach berth with --docker-address")
+	}
+	before, err := hostfile.Read(p.h.Path(hostdns.DaemonJSON))
+	if err != nil {
+		return err
+	}
+	if before.Kind == hostfile.Symlink {
+		return fmt.Errorf("%s is a link to %s; change that file, or make it a plain one", hostdns.DaemonJSON, before.Target)
+	}
+	doc, err := hostfile.ParseObject(before.Data)
+	if err != nil {
+		return fmt.Errorf("%s: %w; repair it first, dockerd would not start with it", hostdns.DaemonJSON, err)
+	}
+	if err := p.checkEngine(hostdns.DaemonJSON); err != nil {
+		return err
+	}
+	value, _ := json.Marshal([]string{bridge.String()})
+	now := doc.Values["dns"]
+	old, ours := now, false
+	if earlier := p.f.old.Change(hostdns.DaemonJSON).Pointers; len(earlier) > 0 && hostfile.EqualJSON(now, earlier[0].After) {
+		old, ours = earlier[0].Before, true
+	}
+	if hostfile.EqualJSON(old, value) {
+		return nil
+	}
+	former, _, _ := probe.DockerServers(p.h)
+	if len(former) > 0 && !ours && !p.namesBerth(former) {
+		p.note("containers ask " + strings.Join(former, ", ") + " so far: to keep " +
+			"what only those servers know or block, name them in the agent's recursors")
+	}
+	text := before.Data
+	if p.dockerChanges = !hostfile.EqualJSON(now, value); p.dockerChanges {
+		doc.Set("dns", value)
+		text = doc.Bytes(before.Data)
+	}
+	if err := p.write(hostdns.DaemonJSON, string(text), hostfile.ModeFile); err != nil {
+		return err
+	}
+	p.changes[len(p.changes)-1].Pointers = []hostfile.ChangedValue{{Pointer: "/dns", Before: old, After: value}}
+	if !p.dockerChanges {
+		return nil
+	}
+	if p.hasDockerValidate() {
+		p.run([]string{"dockerd", "--validate", "--config-file", p.h.Path(hostdns.DaemonJSON)}, nil, "")
+	}
+	restart := "restart dockerd yourself for new containers to ask berth at " + bridge.String() + " (systemctl restart docker)"
+	const recreate = "running containers keep the servers they have until they are restarted"
+	switch live := doc.Values["live-restore"]; {
+	case p.engineIdle: // `berth init` restarts such an engine itself
+		p.aside("new containers ask berth at " + bridge.String() +
+			" after a restart of dockerd (systemctl restart docker)")
+	case string(live) == "true":
+		p.aside(restart+": live-restore is on, so the running containers go on meanwhile", recreate)
+	default:
+		p.aside(restart+`: that stops the running containers; with "live-restore": true in `+
+			hostdns.DaemonJSON+", and systemctl reload docker before, they go on", recreate)
+	}
+	if p.o.unit == nil {
+		p.note("containers that ask berth resolve names only while an agent runs: " +
+			"run berth host uninstall before you stop it for good")
+	}
+	return nil
+}
+
+// namesBerth reports whether a list of servers is just one of berth's addresses for containers.
+func (p *plan) namesBerth(servers []string) bool {
+	return len(servers) == 1 && (servers[0] == p.o.Bridge.String() || servers[0] == p.f.Docker0.String())
+}
+
+// checkEngine says why the running dockerd would not use the servers in file.
+func (p *plan) checkEngine(file string) (err error) {
+	for _, d := range probe.Dockerds(p.h) {
+		args := d.Args
+		other := probe.OptionOf(args, "--config-file")
+		switch {
+		case other != "" && other != file:
+			err = fmt.Errorf("dockerd reads %s instead of %s: put \"dns\" into that file yourself", other, file)
+		case probe.OptionOf(args, "--dns") != "":
+			return fmt.Errorf("dockerd runs with the option --dns, and would not start if %s had dns too: remove the option from its command line", file)
+		default:
+			return nil
+		}
+	}
+	return err
+}
+
+// hasDockerValidate tells whether dockerd can check its configuration, as it can from version 23.
+func (p *plan) hasDockerValidate() bool {
+	if !p.h.Runner().Has("dockerd") {
+		return false
+	}
+	help, err := p.h.Runner().Run(context.Background(), "", "dockerd", "--help")
+	return err == nil && strings.Contains(help, "--validate")
+}

@@ -1,0 +1,284 @@
+// Package install plans, applies, repairs and undoes the changes that make berth its host's resolver.
+package install
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"syscall"
+	"time"
+
+	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/probe"
+	"berth/internal/host/hostdns/record"
+	"berth/internal/host/sockets"
+)
+
+// pollEvery is how often an installation looks at what it waits for.
+const pollEvery = 100 * time.Millisecond
+
+// Install makes berth the host's resolver, or repairs and upgrades an installation. It changes nothing before the agent has
+// answered and the user has agreed. When the host does not resolve names afterwards, it undoes that and returns ErrRolledBack.
+func Install(ctx context.Context, h *hostdns.Host, o Options) error {
+	f, err := prepare(h, &o)
+	if err != nil {
+		return err
+	}
+	if o.Mode == hostdns.Print {
+		h.Printf("%s", snippets(o.Address, o.Domain))
+		return nil
+	}
+	var needsRoot error
+	if !o.DryRun && h.EUID() != 0 {
+		needsRoot = errors.New("installing changes files of the system and needs root: sudo berth host install; --dry-run shows the plan without")
+	}
+	o.olderAgent = isOlderAgent(ctx, o)
+	p, err := newPlan(h, o, f)
+	if err == nil && p.inPlace() {
+		h.Printf("installed already in mode %s, and nothing needs repair\n", o.Mode)
+		return nil
+	}
+	if err == nil && needsRoot != nil {
+		return p.declined(needsRoot)
+	}
+	if err != nil {
+		return cmp.Or(needsRoot, err)
+	}
+	p.baseline = p.takeBaseline(ctx) // before berth answers in the place of a stopped program
+	giveBack, err := p.lendOwnAddr(ctx)
+	if err != nil {
+		return err
+	}
+	defer giveBack()
+	revoke, err := p.grant(ctx)
+	if err != nil {
+		return err
+	}
+	defer revoke()
+	names, failure := p.preflight(ctx)
+	if failure != nil && !o.DryRun {
+		return failure
+	}
+	p.show()
+	if o.DryRun {
+		return failure
+	}
+	if !o.Yes && (h.Ask == nil || !h.Ask("Apply?")) {
+		return p.declined(errors.New("you did not agree, so nothing was changed; --yes agrees beforehand"))
+	}
+	return p.apply(ctx, names)
+}
+
+// Apply installs without a prompt and without any test of the result.
+func Apply(ctx context.Context, h *hostdns.Host, o Options) error {
+	f, err := prepare(h, &o)
+	if err != nil {
+		return err
+	}
+	p, err := newPlan(h, o, f)
+	if err != nil {
+		return err
+	}
+	return p.apply(ctx, nil)
+}
+
+// declined returns why a plan is not applied. That is no error if the plan would only upgrade a working installation.
+func (p *plan) declined(why error) error {
+	old := p.f.old
+	if old == nil || old.Phase != record.PhaseInstalled || old.Mode != p.o.Mode || len(record.Differences(p.h, old)) > 0 {
+		return why
+	}
+	p.h.Printf("installed already in mode %s; it stays as it is: %v\n", old.Mode, why)
+	return nil
+}
+
+// prepare completes the options, and returns the facts of the host without berth.
+func prepare(h *hostdns.Host, o *Options) (*facts, error) {
+	now, err := probe.Look(h)
+	if err != nil {
+		return nil, err
+	}
+	f := &facts{Facts: *now}
+	old, noRecord := record.Load(h)
+	if old != nil && o.Mode != hostdns.Print {
+		o.inherit(h, old, f)
+		if f, err = beneath(h, old, f); err != nil {
+			return nil, err
+		}
+	}
+	if err := o.Fill(h.DNSPort()); err != nil {
+		return nil, err
+	}
+	if o.Mode == hostdns.Auto {
+		o.Mode = f.Owner
+		h.Detailf("%s: %s; mode %s\n", hostdns.ResolvConfPath, f.Why, o.Mode)
+	}
+	o.choose(h, f)
+	if err := o.checkPort(h.DNSPort()); err != nil || o.Mode == hostdns.Print {
+		return f, err
+	}
+	switch {
+	case errors.Is(noRecord, hostdns.ErrNotInstalled):
+		return f, record.CheckUnrecorded(h) // berth's own files would be recorded as the originals
+	case old != nil && old.Phase == record.PhaseWaiting && h.Time().Before(old.ConfirmBy):
+		return nil, errors.New("an installation waits for `berth host confirm`")
+	}
+	return f, noRecord
+}
+
+// record describes the plan, as an installation that has begun.
+func (p *plan) record(names []string) *record.Record {
+	o, now := p.o, p.h.Time().UTC()
+	r := &record.Record{Phase: record.PhaseApplying, Mode: o.Mode, Address: o.Address.String(), Domain: o.Domain, Installed: now, Changes: p.changes}
+	r.Choices, r.HandedOver = &o.asked, p.handedOver
+	if slices.Contains(names, hostdns.Absolute(o.TestName)) {
+		r.TestName = o.TestName
+	}
+	if old := p.f.old; old != nil {
+		r.HandedOver = slices.Concat(old.HandedOver, r.HandedOver)
+		r.TestName, r.SearchUpdated = cmp.Or(r.TestName, old.TestName), old.SearchUpdated
+		r.Installed, r.DockerUpdated = old.Installed, old.DockerUpdated
+		if p.dockerChanges {
+			r.DockerUpdated = now
+		}
+		if old.HasFormerSearch() && !r.HasFormerSearch() {
+			r.SearchUpdated = now
+		}
+	}
+	return r
+}
+
+// apply makes the changes and tests them. It undoes them when the test fails or the user does not confirm.
+func (p *plan) apply(ctx context.Context, names []string) (err error) {
+	h, o, r := p.h, p.o, p.record(names)
+	rollBack := func(cause error) error { return undoFailed(h, r, cause) }
+	if p.f.old == nil {
+		err = os.RemoveAll(h.Path(hostdns.CopyDir)) // an earlier release leaves it behind when it uninstalls
+	} else {
+		rollBack, err = p.checkpoint()
+	}
+	if err != nil {
+		return err
+	}
+	retired := &removal{h: h, r: p.retired()}
+	r.Changes = slices.Concat(retired.r.Changes, p.changes) // in case this process is killed
+	if err := record.Save(h, r); err != nil {
+		return err
+	}
+	retired.files()
+	written := p.pendingFiles()
+	r.Changes = p.changes
+	err = p.change(ctx)
+	if err == nil {
+		retired.commands(ctx)
+	}
+	if err == nil && len(names) > 0 {
+		h.Detailf("Test of this host's resolver:\n")
+		err = verify(ctx, h, o, names)
+	}
+	if err == nil {
+		err = p.compare(ctx)
+	}
+	if err == nil {
+		r.Phase = record.PhaseInstalled
+		if o.Confirm > 0 {
+			r.Phase, r.ConfirmBy = record.PhaseWaiting, h.Time().Add(o.Confirm).UTC()
+		}
+		err = record.Save(h, r)
+	}
+	if err == nil && o.Confirm > 0 {
+		err = waitConfirmed(ctx, h, o.Confirm)
+	}
+	if err != nil {
+		return rollBack(err)
+	}
+	p.showResult(written)
+	if retired.r.Wrote(hostdns.DaemonJSON) {
+		h.Println("Containers keep their server until you run: systemctl restart docker")
+	}
+	if old := p.f.old; old != nil && r.SearchUpdated != old.SearchUpdated {
+		h.Println("A running container keeps its search list: restart those of Compose projects.")
+	}
+	return nil
+}
+
+// change makes the changes in order.
+func (p *plan) change(ctx context.Context) error {
+	h := p.h
+	if p.upstreams.Kind != "" {
+		if err := record.PutWithCopy(h, p.upstreams, hostdns.UpstreamsFile); err != nil {
+			return fmt.Errorf("save upstreams: %w", err)
+		}
+		// The agent must read the file before resolv.conf names only berth itself.
+		tellAgent(ctx, h, h.DNSPort())
+	}
+	for _, c := range p.changes {
+		if c.Path == "" {
+			err := runStep(ctx, h, c)
+			if err != nil && !c.Lenient {
+				return err
+			}
+			if err != nil {
+				h.ReportStep(hostdns.Warn, "%v", err)
+			}
+		}
+		if !pending(h, c) {
+			continue
+		}
+		if err := h.MakeDir(c.Path); err != nil {
+			return err
+		}
+		if err := c.After.Put(h.Path(c.Path)); err != nil {
+			return fmt.Errorf("write %s: %w", c.Path, err)
+		}
+	}
+	return nil
+}
+
+// runStep runs the program of a change, which an earlier installation may have run already.
+func runStep(ctx context.Context, h *hostdns.Host, c record.Change) error {
+	switch {
+	case slices.Equal(c.Do, startStandby):
+		return awaitStandby(ctx, h)
+	case slices.Equal(c.Undo, deleteLink) && h.Exists("/sys/class/net/"+hostdns.LinkName):
+		return nil
+	}
+	_, err := h.Runner().Run(ctx, c.Stdin, c.Do...)
+	return err
+}
+
+// tellAgent makes the agent read its upstreams again, by its API or else by SIGHUP.
+func tellAgent(ctx context.Context, h *hostdns.Host, port uint16) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	reloaded := h.Reload != nil && h.Reload(ctx) == nil
+	if reloaded || h.Root != "" {
+		return
+	}
+	for _, s := range sockets.Listening(h.Root, port) {
+		for _, owner := range s.Owners {
+			if h.IsBerth(owner) {
+				_ = syscall.Kill(owner.PID, syscall.SIGHUP)
+				return
+			}
+		}
+	}
+}
+
+// undoFailed undoes an installation that failed because of cause.
+func undoFailed(h *hostdns.Host, r *record.Record, cause error) error {
+	h.Detailf("Rolling back: %v\n", cause)
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	defer cancel()
+	if left := (&removal{h: h, r: r}).run(ctx); len(left) > 0 {
+		return fmt.Errorf("%w, and rolling back is not complete, see above; `berth host uninstall` tries again", cause)
+	}
+	if err := record.Forget(h); err != nil {
+		return fmt.Errorf("%w, %w, but the record remains: %w", cause, hostdns.ErrRolledBack, err)
+	}
+	tellAgent(ctx, h, h.DNSPort())
+	return fmt.Errorf("%w; %w, everything is as before", cause, hostdns.ErrRolledBack)
+}

@@ -1,0 +1,65 @@
+package install
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/probe"
+	"berth/internal/host/hostdns/record"
+)
+
+// dockerIfReachable plans daemon.json unless that would cut off macvlan or ipvlan containers: its
+// "dns" applies to all networks. Without "dns", Docker's embedded resolver asks the host's loopback
+// server from the host's namespace, so that only the default bridge goes without berth.
+func (p *plan) dockerIfReachable() error {
+	e, err := probe.InspectEngine(context.Background(), p.h)
+	p.engineIdle = err == nil && len(e.Containers) == 0
+	why := e.BypassWarning()
+	unknown := err != nil && !errors.Is(err, probe.ErrNoDockerCLI)
+	if unknown {
+		why = "Docker cannot be asked for macvlan and ipvlan containers, which would lose DNS (" +
+			err.Error() + ")"
+	}
+	configured, _, _ := probe.DockerServers(p.h) // docker reports that error
+	cutOff := e.CutOff()
+	earlier := p.f.old.Change(hostdns.DaemonJSON).Pointers
+	ours := len(earlier) > 0 && slices.Equal(configured, record.InstalledDockerServers(p.h, p.f.old))
+	if ours && len(cutOff) > 0 { // they are newer than the installation
+		configured = nil
+		_ = json.Unmarshal(earlier[0].Before, &configured) // it is empty if there were none
+	} else if why == "" || ours || p.namesBerth(configured) { // nothing gets worse where berth is named already
+		return p.docker()
+	}
+	if !p.o.dockerRequested && p.o.listsOwnAddr() && len(configured) == 0 {
+		p.o.Docker = false
+		p.note(why + ", so " + hostdns.DaemonJSON + " stays as it is; containers find berth in " + hostdns.ResolvConfPath)
+		return nil
+	}
+	// Without another server in resolv.conf, the default bridge would fall back to 8.8.8.8.
+	if !p.o.dockerRequested && (p.o.Fallback || p.o.Mode == hostdns.Resolved || len(configured) > 0) {
+		p.o.Docker = false
+		without := "containers on the default bridge"
+		if len(configured) > 0 {
+			without = "containers"
+		}
+		p.note(why+", so "+hostdns.DaemonJSON+" stays as it is",
+			without+" keep their servers, and ask berth only with --dns "+p.o.Bridge.String())
+		if unknown {
+			p.note("to include them, install while dockerd runs, or with --docker")
+		}
+		return nil
+	}
+	if unknown && !p.o.dockerRequested {
+		return fmt.Errorf("%s: start dockerd, or use --docker if there are none", why)
+	}
+	if len(cutOff) > 0 {
+		return fmt.Errorf("%s, so %s would lose DNS: give each a server of its own "+
+			"(--dns, or dns: in Compose)", why, probe.ContainerNames(cutOff))
+	}
+	p.note(why + ": give each new one --dns")
+	return p.docker()
+}

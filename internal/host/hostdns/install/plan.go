@@ -1,0 +1,166 @@
+package install
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"path/filepath"
+
+	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/hostfile"
+	"berth/internal/host/hostdns/probe"
+	"berth/internal/host/hostdns/record"
+	"berth/internal/host/resolvconf"
+)
+
+// plan is what an installation will change.
+type plan struct {
+	h         *hostdns.Host
+	o         Options
+	f         *facts
+	changes   []record.Change
+	upstreams hostfile.Entry // for UpstreamsFile; without a Kind that file is not written
+	notes     []note         // for the user
+	baseline  []resolution   // what the host resolved before the changes
+
+	handedOver    []netip.AddrPort // for the record
+	dockerChanges bool             // dockerd has to restart
+	engineIdle    bool             // Docker is known to have no container
+}
+
+// newPlan decides what the mode changes. It changes nothing yet.
+func newPlan(h *hostdns.Host, o Options, f *facts) (*plan, error) {
+	p := &plan{h: h, o: o, f: f}
+	err := errors.Join(p.keepTLS(), p.standby())
+	if err != nil {
+		return nil, err
+	}
+	if f.old != nil { // unless the mode has upstreams too
+		p.upstreams = hostfile.Entry{Kind: hostfile.Absent}
+	}
+	switch o.Mode {
+	case hostdns.ResolvConfFile:
+		err = p.plainFile()
+	case hostdns.Resolved:
+		err = p.systemdResolved()
+	case hostdns.NetworkManager:
+		err = p.networkManager()
+	case hostdns.ResolvConf:
+		err = p.resolvconf()
+	}
+	switch {
+	case err != nil:
+	case o.Docker:
+		if err = p.dockerIfReachable(); err != nil && o.Mode != hostdns.Docker {
+			err = fmt.Errorf("%w; --no-docker leaves containers as they are", err)
+		}
+	default:
+		p.noteContainers()
+	}
+	return p, err
+}
+
+// noteContainers says which servers containers ask, since this plan does not point them at berth.
+func (p *plan) noteContainers() {
+	if !p.f.Docker0.IsValid() && !p.h.Exists("/etc/docker") || p.o.listsOwnAddr() {
+		return
+	}
+	if servers, _, err := probe.DockerServers(p.h); err == nil && len(servers) > 0 {
+		return
+	}
+	text := "containers do not ask berth on the default bridge"
+	if p.o.Mode != hostdns.Resolved && p.o.Address.Addr().IsLoopback() && !p.o.Fallback {
+		text += "; those, and docker build, ask 8.8.8.8"
+	}
+	if !p.o.NoDocker {
+		text += ": there is no docker0; start the engine before you install, or name the address at which containers reach berth with --docker-address"
+	}
+	p.note(text, "containers on other networks, such as Compose's, use this host's resolver")
+}
+
+// write plans a new content of a file, unless the file has it already. mode is for a new file.
+func (p *plan) write(name, text string, mode fs.FileMode) error {
+	before, err := withoutInstallation(p.h, p.f.old, name)
+	if err != nil {
+		return err
+	}
+	after := hostfile.Entry{Kind: hostfile.Plain, Data: []byte(text), Mode: mode, UID: p.h.EUID()}
+	if before.Kind == hostfile.Plain {
+		after.Mode, after.UID, after.GID = before.Mode, before.UID, before.GID
+	}
+	if after.Same(before) {
+		return nil
+	}
+	p.changes = append(p.changes, record.Change{Path: name, Before: before, After: after, SHA256: hostfile.Hash(after.Data)})
+	return nil
+}
+
+// run plans to run a program, and another one at uninstall.
+func (p *plan) run(do, undo []string, stdin string) {
+	p.changes = append(p.changes, record.Change{Do: do, Undo: undo, Stdin: stdin})
+}
+
+// keepUpstreams plans the upstreams file: a link to live, which another program updates, or else a copy of the present
+// servers. Those of an earlier installation stay while nobody has named others, since DHCP may have updated them.
+func (p *plan) keepUpstreams(live string, present resolvconf.File) {
+	if live != "" && p.h.Exists(live) {
+		p.upstreams = hostfile.Entry{Kind: hostfile.Symlink, Target: live}
+		return
+	}
+	p.upstreams = hostfile.Entry{Kind: hostfile.Plain, Mode: hostfile.ModeFile, Data: upstreamsText(present, p.o.Address.Addr()), UID: p.h.EUID()}
+	if !p.f.sameServers || p.o.Mode == hostdns.Resolved || len(record.SavedUpstreams(p.h).Servers) == 0 {
+		return
+	}
+	if saved, err := hostfile.Read(p.h.Path(record.UpstreamsPath(p.h))); err == nil {
+		p.upstreams = saved
+	}
+}
+
+// plainFile writes resolv.conf itself.
+func (p *plan) plainFile() error {
+	live := ""
+	for _, ip := range p.f.Conf.Servers {
+		switch { // a local resolver: the servers that it asks are in another file
+		case ip == hostdns.StubListener:
+			live = hostdns.ResolvedReal
+		case ip.IsLoopback() && p.h.Exists(hostdns.ManagerReal):
+			live = hostdns.ManagerReal
+		}
+	}
+	p.keepUpstreams(live, p.f.Conf)
+	if err := p.write(hostdns.ResolvConfPath, render(p.f.Conf, p.o), hostfile.ModeFile); err != nil {
+		return err
+	}
+	if live == "" && hostfile.IsDir(p.h.Path(filepath.Dir(hostdns.DhclientHookFile))) {
+		return p.write(hostdns.DhclientHookFile, dhclientHook, hostfile.ModeFile)
+	}
+	return nil
+}
+
+// dhclientHook keeps dhclient from writing resolv.conf, and writes the servers that it learns into the upstreams file.
+const dhclientHook = `# Written by ` + "`berth host install`" + `: resolv.conf asks berth, and berth asks the servers from DHCP.
+make_resolv_conf() {
+	[ -n "$new_domain_name_servers$new_dhcp6_name_servers" ] || return 0
+	berth_tmp="` + hostdns.UpstreamsFile + `.$$"
+	{
+		echo "# The resolvers that berth forwards to; from dhclient on $interface."
+		for berth_server in $new_domain_name_servers $new_dhcp6_name_servers; do
+			echo "nameserver $berth_server"
+		done
+	} >"$berth_tmp" && mv -f "$berth_tmp" ` + hostdns.UpstreamsFile + `
+	cp ` + hostdns.UpstreamsFile + " " + hostdns.UpstreamsCopy + `
+}
+`
+
+// networkManager makes NetworkManager leave resolv.conf alone, and writes that file.
+func (p *plan) networkManager() error {
+	text := "# Written by `berth host install`.\n[main]\nrc-manager=unmanaged\n"
+	if err := p.write(hostdns.ManagerDropIn, text, hostfile.ModeFile); err != nil {
+		return err
+	}
+	reload := []string{"systemctl", "reload", "NetworkManager"}
+	p.run(reload, reload, "")
+	p.keepUpstreams(hostdns.ManagerReal, p.f.Conf)
+	return p.write(hostdns.ResolvConfPath, render(p.f.Conf, p.o), hostfile.ModeFile)
+}

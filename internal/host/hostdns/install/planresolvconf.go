@@ -1,0 +1,126 @@
+package install
+
+import (
+	"fmt"
+	"strings"
+
+	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/hostfile"
+)
+
+// extendedFiles are the administrator's, to which an installation appends.
+var extendedFiles = []string{hostdns.ResolvconfDefaults, hostdns.ResolvconfTail, hostdns.OpenresolvConf}
+
+// resolvconf makes resolvconf write berth's address into resolv.conf, as the first one since it is on the loopback.
+func (p *plan) resolvconf() error {
+	o := p.o
+	if !o.Address.Addr().IsLoopback() {
+		return fmt.Errorf("%w: mode resolvconf needs a loopback address: resolvconf cuts its list only behind one", hostdns.ErrUsage)
+	}
+	open, hook := !p.h.Exists(hostdns.ListRecords), hostdns.UpdateDir+"/berth"
+	if open {
+		hook = hostdns.OpenresolvHook
+	}
+	p.keepUpstreams("", p.f.Conf)
+	record := "nameserver " + o.Address.Addr().String() + "\n"
+	if o.Search != hostdns.None {
+		record += "search " + o.searchDomain() + "\n"
+	}
+	if open {
+		record = ""
+	}
+	if err := p.write(hook, resolvconfHook(record), hostfile.ModeScript); err != nil {
+		return err
+	}
+	if open {
+		return p.openresolv()
+	}
+	if o.Fallback {
+		if err := p.extend(hostdns.ResolvconfDefaults, "TRUNCATE_NAMESERVER_LIST_AFTER_LOOPBACK_ADDRESS=n\n"); err != nil {
+			return err
+		}
+	}
+	if o.listsOwnAddr() { // in the record it would be cut off
+		if err := p.extend(hostdns.ResolvconfTail, "nameserver "+hostdns.OwnAddr.String()+"\n"); err != nil {
+			return err
+		}
+	}
+	p.run([]string{"resolvconf", "-a", hostdns.ResolvconfRecord}, []string{"resolvconf", "-d", hostdns.ResolvconfRecord}, record)
+	p.lenient()
+	p.run([]string{"resolvconf", "-u"}, nil, "") // a record that is there already causes no update
+	p.lenient()
+	if o.Search == hostdns.Last {
+		p.aside("resolvconf orders search domains by /etc/resolvconf/interface-order, where lo.* comes first")
+	}
+	return nil
+}
+
+// lenient ignores the status of the last program, since resolvconf fails when any hook does, such as that of an unbound
+// that is not running. The test after the installation decides.
+func (p *plan) lenient() { p.changes[len(p.changes)-1].Lenient = true }
+
+// extend plans to append text to a configuration file.
+func (p *plan) extend(name, text string) error {
+	before, err := withoutInstallation(p.h, p.f.old, name)
+	if err != nil {
+		return err
+	}
+	present := string(before.Data)
+	if present != "" && !strings.HasSuffix(present, "\n") {
+		present += "\n"
+	}
+	return p.write(name, present+"# Written by `berth host install`.\n"+text, hostfile.ModeFile)
+}
+
+// openresolv appends to the configuration of openresolv, where the last value of a variable counts.
+func (p *plan) openresolv() error {
+	text, domain := "name_servers="+p.o.Address.Addr().String()+"\n", p.o.searchDomain()
+	switch p.o.Search {
+	case hostdns.First:
+		text += "search_domains=\"" + domain + " $search_domains\"\n"
+	case hostdns.Last:
+		text += "search_domains_append=\"$search_domains_append " + domain + "\"\n"
+	}
+	if p.o.Fallback {
+		text += hostdns.OpenresolvKeepsServers
+	}
+	if p.o.listsOwnAddr() { // behind a local server, only local ones are listed
+		text += "name_servers=\"$name_servers " + hostdns.OwnAddr.String() + "\"\nlocal_nameservers=\"127.* ::1 " + hostdns.OwnAddr.String() + "\"\n"
+	}
+	update := []string{"resolvconf", "-u"}
+	err := p.extend(hostdns.OpenresolvConf, text)
+	p.run(update, update, "")
+	p.lenient()
+	return err
+}
+
+// resolvconfHook is a script that resolvconf runs whenever a record changes. It writes the servers of all other records into
+// the upstreams file. It also makes berth's own record again, if there is one, since a boot deletes all records.
+func resolvconfHook(record string) string {
+	keep := ""
+	if record != "" {
+		file := `"$dir/` + hostdns.ResolvconfRecord + `"`
+		keep = "\t[ -s " + file + " ] || printf '" + strings.ReplaceAll(record, "\n", `\n`) + "' >" + file + "\n"
+	}
+	return `#!/bin/sh
+# Written by ` + "`berth host install`" + `.
+for dir in /run/resolvconf/interface /run/resolvconf/interfaces; do
+	[ -d "$dir" ] || continue
+` + keep + `	tmp="` + hostdns.UpstreamsFile + `.$$"
+	{
+		echo "# The resolvers that berth forwards to; from resolvconf."
+		for record in "$dir"/*; do
+			case "$record" in */lo.*) continue ;; esac
+			[ -f "$record" ] && sed -n 's/^[[:space:]]*nameserver[[:space:]]\{1,\}/nameserver /p' "$record"
+		done | awk '!seen[$0]++'
+	} >"$tmp"
+	if grep -q '^nameserver' "$tmp"; then
+		mv -f "$tmp" ` + hostdns.UpstreamsFile + `
+		cp ` + hostdns.UpstreamsFile + " " + hostdns.UpstreamsCopy + `
+	else
+		rm -f "$tmp"
+	fi
+done
+exit 0
+`
+}

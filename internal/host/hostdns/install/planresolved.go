@@ -1,0 +1,77 @@
+package install
+
+import (
+	"os"
+	"slices"
+	"strings"
+
+	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/hostfile"
+	"berth/internal/host/hostdns/probe"
+	"berth/internal/host/resolvconf"
+)
+
+// systemdResolved makes systemd-resolved ask berth for berth's domain, and for names that no link claims.
+func (p *plan) systemdResolved() error {
+	o := p.o
+	domains := "~" + o.Domain
+	if o.Search != hostdns.None {
+		domains = o.searchDomain() + " " + domains
+	}
+	server := o.Address.Addr().String()
+	if o.Address.Port() != 53 {
+		server = o.Address.String()
+	}
+	data, err := os.ReadFile(p.h.Path(hostdns.ResolvedReal))
+	present := resolvconf.Parse(data)
+	routingOnly := func(domain string) bool { return strings.HasPrefix(domain, "~") }
+	if global := slices.DeleteFunc(probe.ResolvedSetting(p.h, "Domains"), routingOnly); len(global) > 0 && o.Search == hostdns.First {
+		p.o.searchedLater = true
+		p.note("resolved searches its global domains (" + strings.Join(global, ", ") + ") before " +
+			o.searchDomain() + ": where one has a service's short name, or a wildcard, use the full name")
+	}
+	if o.Link {
+		return p.link(server, append(strings.Fields(domains), o.searchedRoutes(present)...))
+	}
+	p.upstreams = hostfile.Entry{Kind: hostfile.Symlink, Target: hostdns.ResolvedReal}
+	if len(probe.ResolvedSetting(p.h, "DNS")) > 0 && err == nil {
+		// The drop-in below replaces global servers, so ResolvedReal will not have them.
+		p.keepUpstreams("", probe.GlobalUpstreams(p.h, present))
+	}
+	text := "# Written by `berth host install`.\n"
+	if o.Search == hostdns.Last {
+		text += hostdns.SearchLastComment
+		domains = strings.Join(append(o.searchList(present.Domains()), "~"+o.Domain), " ")
+		p.aside("search domains that a link gets later come after " + o.searchDomain() +
+			"; berth host doctor reports them")
+	}
+	domains = strings.Join(append([]string{domains}, o.searchedRoutes(present)...), " ")
+	text += "[Resolve]\nDNS=\nDNS=" + server + "\nDomains=" + domains + "\n"
+	if err := p.write(hostdns.ResolvedDropIn, text, hostfile.ModeFile); err != nil {
+		return err
+	}
+	if err := p.write(hostdns.TrustAnchorFile, probe.NegativeTrustAnchors(p.h, o.Domain), hostfile.ModeFile); err != nil {
+		return err
+	}
+	restart := []string{"systemctl", "restart", "systemd-resolved"}
+	p.run(restart, restart, "")
+	return nil
+}
+
+// searchedRoutes send a catalog name with a search domain behind it to berth, which denies it. resolved would ask the link
+// that has the domain, where a wildcard may answer. With a link of its own berth forwards to resolved, so it must get no
+// name that the site may have.
+func (o *Options) searchedRoutes(present resolvconf.File) (routes []string) {
+	zones := []string{o.Domain}
+	if o.Link {
+		zones = []string{"service." + o.Domain, "node." + o.Domain, hostdns.SearchDomain(o.Domain)}
+	}
+	for _, domain := range hostdns.WithoutOwn(present.Domains(), o.Domain) {
+		for _, zone := range zones {
+			if name := zone + "." + strings.TrimSuffix(domain, "."); resolvconf.ValidDomain(name) {
+				routes = append(routes, "~"+name)
+			}
+		}
+	}
+	return routes
+}

@@ -1,0 +1,76 @@
+package install
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/hosttest"
+	"berth/internal/host/hostdns/record"
+	"berth/internal/testkit/testrelease"
+	"berth/internal/testkit/testutil"
+)
+
+func TestUninstall_WhatAReleaseInstalled(t *testing.T) {
+	for _, commit := range testrelease.All {
+		b := hosttest.InstalledBy(t, commit)
+		testutil.NoError(t, Uninstall(t.Context(), b.Host, false, false))
+		testutil.Equal(t, b.Read(hostdns.ResolvConfPath), hosttest.Corporate)
+	}
+}
+
+func TestInstall_UpdatesTheSearchDomainOfARelease(t *testing.T) {
+	for _, commit := range testrelease.All {
+		b := hosttest.InstalledBy(t, commit)
+		if !testrelease.Before(commit, testrelease.Fourth) {
+			testutil.NoError(t, record.OutdatedSearch(b.Host))
+			continue
+		}
+		before := b.Read(hostdns.ResolvConfPath)
+		hosttest.Contains(t, fmt.Sprint(record.OutdatedSearch(b.Host)), "inherit the search domain service.consul")
+		testutil.NoError(t, installYes(b, Options{DryRun: true}))
+		hosttest.Contains(t, b.Said(), "+search short.consul corp.example")
+		testutil.Equal(t, b.Read(hostdns.ResolvConfPath), before)
+
+		testutil.NoError(t, installYes(b, Options{}))
+		testutil.Equal(t, b.Read(hostdns.ResolvConfPath), strings.Replace(before, "service.consul", "short.consul", 1))
+		testutil.NoError(t, record.OutdatedSearch(b.Host))
+		testutil.NoError(t, Uninstall(t.Context(), b.Host, false, false))
+		testutil.Equal(t, b.Read(hostdns.ResolvConfPath), hosttest.Corporate)
+	}
+}
+
+// The packages copy a release's record when they upgrade it. Without that, its moved data directory serves.
+func TestUninstall_FromACopyOfAReleasesRecord(t *testing.T) {
+	for _, commit := range testrelease.All {
+		for _, dir := range []string{"/var/lib/berth-host-dns", "/var/lib/berth.lost"} {
+			b := hosttest.InstalledBy(t, commit)
+			testutil.NoError(t, os.Rename(b.Path(hosttest.DataDir), b.Path(dir)))
+			testutil.NoError(t, Uninstall(t.Context(), b.Host, false, false))
+			testutil.Equal(t, b.Read(hostdns.ResolvConfPath), hosttest.Corporate)
+		}
+	}
+}
+
+// The fixture is of a host with systemd and Docker, where 0.4.0 adds the standby's unit and its address.
+func TestUninstall_TheStandbyOf040(t *testing.T) {
+	fixture := filepath.Join("..", "testdata", testrelease.Fifth, "standby", "host-dns.json")
+	r, err := record.Read(fixture)
+	testutil.NoError(t, err)
+	testutil.HoldsJSON(t, r, fixture)
+
+	b := hosttest.New(t)
+	hosttest.UnderSystemd(b)
+	b.CopyFixture(fixture, hostdns.RecordFile)
+	for _, c := range r.Changes {
+		if c.Path != "" {
+			b.Write(c.Path, string(c.After.Data))
+		}
+	}
+	testutil.NoError(t, Uninstall(t.Context(), b.Host, false, false))
+	sameFiles(t, files(b), map[string]string{hostdns.ResolvConfPath: hosttest.Corporate, hostdns.DaemonJSON: `{"debug": true}` + "\n"})
+	hosttest.Contains(t, strings.Join(b.Programs.Ran, "\n"), "systemctl stop berth-standby.service", "ip address del 169.254.53.1/32 dev lo")
+}

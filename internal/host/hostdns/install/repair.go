@@ -1,0 +1,229 @@
+package install
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/hostfile"
+	"berth/internal/host/hostdns/probe"
+	"berth/internal/host/hostdns/record"
+	"berth/internal/host/resolvconf"
+)
+
+// inherit takes what the user has left open from an earlier installation.
+func (o *Options) inherit(h *hostdns.Host, r *record.Record, f *facts) {
+	old := r.Choices
+	if old == nil {
+		old = guessChoices(h, r, f)
+	}
+	if cmp.Or(o.Mode, hostdns.Auto) == hostdns.Auto {
+		o.Mode = modeNow(r, f)
+	}
+	if at, err := netip.ParseAddrPort(r.Address); err == nil && !o.Address.IsValid() {
+		if o.Address = at; o.Mode != hostdns.Resolved { // no other mode has room for a port
+			o.Address = netip.AddrPortFrom(at.Addr(), 0)
+		}
+	}
+	o.Domain, o.TestName = cmp.Or(o.Domain, r.Domain), cmp.Or(o.TestName, r.TestName)
+	o.Search, o.Bridge = cmp.Or(o.Search, old.Search), cmp.Or(o.Bridge, old.Bridge)
+	o.Link = o.Link || o.Mode == hostdns.Resolved && r.Wrote(hostdns.LinkUnit)
+	if !o.Fallback && !o.Alone {
+		o.Fallback, o.Alone = old.Fallback, old.Alone
+	}
+	if !o.Docker && !o.NoDocker {
+		o.NoDocker = old.NoDocker
+	}
+}
+
+// modeNow is the record's mode, unless another program has taken resolv.conf over.
+func modeNow(r *record.Record, f *facts) string {
+	if r.Mode == hostdns.Docker || r.LeadsToBerth(f.Conf) || r.Mode == hostdns.NetworkManager && f.Owner == hostdns.ResolvConfFile {
+		return r.Mode
+	}
+	return f.Owner
+}
+
+// guessChoices reads them from what a release up to 0.3.0 has written. Its --fallback was the default, and so no choice.
+func guessChoices(h *hostdns.Host, r *record.Record, f *facts) *record.Choices {
+	var text string
+	for _, c := range r.Changes {
+		text += string(c.After.Data) + c.Stdin
+	}
+	own := func(domain string) bool { return len(hostdns.WithoutOwn([]string{domain}, r.Domain)) == 0 }
+	written := resolvconf.Parse(r.Change(hostdns.ResolvConfPath).After.Data)
+	c := &record.Choices{Search: hostdns.First}
+	switch {
+	case r.Mode == hostdns.Docker:
+	case !strings.Contains(text, hostdns.SearchDomain(r.Domain)) && !strings.Contains(text, hostdns.FormerSearchDomain(r.Domain)):
+		c.Search = hostdns.None
+	case strings.Contains(text, hostdns.SearchLastComment), strings.Contains(text, "search_domains_append=\"$"),
+		slices.IndexFunc(written.Search, own) > 0:
+		c.Search = hostdns.Last
+	}
+	c.Alone = len(written.Servers) == 1 && len(probe.ConfOf(h, r.Change(hostdns.ResolvConfPath).Before).Servers) > 0 ||
+		r.Mode == hostdns.ResolvConf && !r.Wrote(hostdns.ResolvconfDefaults) && !strings.Contains(text, hostdns.OpenresolvKeepsServers)
+	var ip netip.Addr
+	if servers := record.InstalledDockerServers(h, r); len(servers) == 1 {
+		ip, _ = netip.ParseAddr(servers[0])
+	}
+	c.NoDocker = f.Docker0.IsValid() && !r.Wrote(hostdns.DaemonJSON) && !h.MayHaveAddr(ip)
+	if ip != f.Docker0 && h.MayHaveAddr(ip) {
+		c.Bridge = ip
+	}
+	return c
+}
+
+// withoutInstallation returns a file as it would be without the installation r, which may be nil: with what others have changed since.
+func withoutInstallation(h *hostdns.Host, r *record.Record, name string) (hostfile.Entry, error) {
+	now, err := hostfile.Read(h.Path(name))
+	c := r.Change(name)
+	switch {
+	case err != nil || c.Path == "":
+		return now, err
+	case now.Same(c.After), now.Same(c.Before), now.Kind == hostfile.Absent && name == hostdns.ResolvConfPath:
+		return c.Before, nil
+	case now.Kind != hostfile.Plain:
+	case len(c.Pointers) > 0:
+		if data, _, err := hostfile.Revert(now.Data, c.Pointers); err == nil { // the plan reports a broken file
+			now.Data = data
+		}
+	case name == hostdns.ResolvConfPath:
+		if s := resolvconf.Parse(now.Data); r.LeadsToBerth(s) || bytes.Contains(now.Data, []byte(strings.TrimSuffix(hostdns.Marker, "."))) {
+			now.Data = withoutBerth(h, r, s).Text()
+		}
+	case slices.Contains(extendedFiles, name):
+		_, block, _ := bytes.Cut(c.After.Data, []byte(hostdns.Marker))
+		now.Data = bytes.Replace(now.Data, append([]byte(hostdns.Marker), block...), nil, 1)
+	default:
+		return c.Before, nil // the whole file is berth's
+	}
+	return now, nil
+}
+
+// withoutBerth takes berth's settings out of a resolv.conf that somebody has edited, and puts back those that they replaced.
+func withoutBerth(h *hostdns.Host, r *record.Record, edited resolvconf.File) resolvconf.File {
+	c := r.Change(hostdns.ResolvConfPath)
+	written, before := resolvconf.Parse(c.After.Data), probe.ConfOf(h, c.Before)
+	s := edited
+	s.Search = hostdns.WithoutOwn(s.Search, r.Domain)
+	if slices.Equal(s.Options, written.Options) {
+		s.Options = before.Options
+	}
+	s.Servers = slices.DeleteFunc(slices.Clone(s.Servers), r.IsBerth)
+	switch {
+	case !corrected(r, edited):
+		s.Servers = before.Servers
+	case r.LeadsToBerth(edited): // the editor has seen neither the upstreams, nor any reason to name those that work
+		hidden := slices.DeleteFunc(record.SavedUpstreams(h).Servers, func(ip netip.Addr) bool {
+			return slices.Contains(written.Servers, ip) || slices.Contains(s.Servers, ip) || !probe.Responds(h, ip)
+		})
+		s.Servers = slices.Insert(s.Servers, max(0, slices.IndexFunc(edited.Servers, r.IsBerth)), hidden...) // in berth's place
+	}
+	return s
+}
+
+// corrected reports whether a resolv.conf has servers besides berth, and others than the installation wrote.
+func corrected(r *record.Record, now resolvconf.File) bool {
+	others := func(s resolvconf.File) []netip.Addr { return slices.DeleteFunc(slices.Clone(s.Servers), r.IsBerth) }
+	return len(others(now)) > 0 && !slices.Equal(others(now), others(resolvconf.Parse(r.Change(hostdns.ResolvConfPath).After.Data)))
+}
+
+// beneath returns the facts as they would be without the installation r.
+func beneath(h *hostdns.Host, r *record.Record, now *facts) (*facts, error) {
+	f := *now
+	f.old, f.connected = r, r.Mode == hostdns.Docker || r.LeadsToBerth(now.Conf)
+	var err error
+	if f.Entry, err = withoutInstallation(h, r, hostdns.ResolvConfPath); err != nil {
+		return nil, err
+	}
+	f.Conf = probe.ConfOf(h, f.Entry)
+	f.Conf.Servers = slices.DeleteFunc(f.Conf.Servers, func(ip netip.Addr) bool { return r.Mode != hostdns.Docker && r.IsBerth(ip) })
+	f.sameServers = r.Wrote(hostdns.ResolvConfPath) && !corrected(r, now.Conf) || r.Mode == hostdns.ResolvConf && f.connected
+	return &f, nil
+}
+
+// retired are the changes of the earlier installation that the plan lacks.
+func (p *plan) retired() *record.Record {
+	out := new(record.Record)
+	if old := p.f.old; old != nil {
+		*out = *old
+		out.Changes = without(old.Changes, p.changes)
+	}
+	return out
+}
+
+// without returns those of list for whose file or inverse command others has no change.
+func without(list, others []record.Change) []record.Change {
+	return slices.DeleteFunc(slices.Clone(list), func(c record.Change) bool {
+		return c.Path == "" && c.Undo == nil ||
+			slices.ContainsFunc(others, func(o record.Change) bool { return o.Path == c.Path && slices.Equal(o.Undo, c.Undo) })
+	})
+}
+
+// pending reports whether a file is not yet as a change wants it.
+func pending(h *hostdns.Host, c record.Change) bool {
+	now, err := hostfile.Read(h.Path(c.Path))
+	return c.Path != "" && (err != nil || !now.Same(c.After))
+}
+
+// inPlace reports whether the earlier installation is what the plan would make, and all of it works.
+func (p *plan) inPlace() bool {
+	h, old := p.h, p.f.old
+	_, err := record.Read(h.Path(hostdns.RecordFile))
+	intact := err == nil || errors.Is(err, fs.ErrPermission) // else old is its copy
+	return old != nil && intact && old.Phase != record.PhaseApplying && old.Mode == p.o.Mode && p.f.connected &&
+		len(p.retired().Changes) == 0 && !slices.ContainsFunc(p.changes, func(c record.Change) bool { return pending(h, c) }) && !p.newUpstreams() &&
+		len(record.Differences(h, old)) == 0 && (old.Choices == nil || *old.Choices == p.o.asked) &&
+		(!p.o.Link || slices.Contains(h.Addresses(), hostdns.Address{Interface: hostdns.LinkName, Addr: hostdns.LinkAddr})) &&
+		(p.o.unit == nil || h.HasOwnAddr() && record.StandbyRuns(h, old))
+}
+
+// newUpstreams reports whether the plan replaces those of an earlier installation.
+func (p *plan) newUpstreams() bool {
+	return p.f.old != nil && p.upstreams.Kind != "" && pending(p.h, record.Change{Path: hostdns.UpstreamsFile, After: p.upstreams})
+}
+
+// checkpoint returns a function that goes back to the earlier installation, with its files as they are now.
+func (p *plan) checkpoint() (rollBack func(cause error) error, err error) {
+	h, old := p.h, p.f.old
+	back := &plan{h: h, f: p.f}
+	if back.upstreams, err = hostfile.Read(h.Path(record.UpstreamsPath(h))); err != nil {
+		return nil, err
+	}
+	for _, c := range (&record.Record{Changes: slices.Concat(p.changes, p.retired().Changes)}).Files() {
+		now, err := hostfile.Read(h.Path(c.Path))
+		if err != nil {
+			return nil, err
+		}
+		back.changes = append(back.changes, record.Change{Path: c.Path, After: now})
+	}
+	back.changes = append(back.changes, slices.DeleteFunc(slices.Clone(old.Changes), func(c record.Change) bool { return c.Path != "" })...)
+	return func(cause error) error {
+		h.Detailf("Rolling back: %v\n", cause)
+		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+		defer cancel()
+		err := back.change(ctx)
+		(&removal{h: h, r: &record.Record{Changes: without(p.changes, old.Changes)}}).commands(ctx)
+		if err = errors.Join(err, record.Save(h, old)); err != nil {
+			return fmt.Errorf("%w, and rolling back is not complete: %w", cause, err)
+		}
+		return fmt.Errorf("%w; %w, the earlier installation stays", cause, hostdns.ErrRolledBack)
+	}, nil
+}
+
+// facts describe the host as it would be without berth.
+type facts struct {
+	probe.Facts
+	old         *record.Record // nil: berth is not installed
+	connected   bool           // the host's queries reach berth
+	sameServers bool           // nobody has named other servers since
+}

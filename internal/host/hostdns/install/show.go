@@ -1,0 +1,154 @@
+package install
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/hostfile"
+	"berth/internal/host/hostdns/record"
+	"berth/internal/host/resolvconf"
+)
+
+// longFiles are berth's own, and would bury the changes to the administrator's.
+var longFiles = []string{hostdns.StandbyUnit, hostdns.StandbyWanted, hostdns.DockerDropIn, hostdns.TrustAnchorFile}
+
+// note is a remark on a plan.
+type note struct {
+	text  string
+	aside bool // it explains, and asks for nothing that the command's last lines do not
+}
+
+func (p *plan) note(texts ...string) {
+	for _, text := range texts {
+		p.notes = append(p.notes, note{text: text})
+	}
+}
+
+func (p *plan) aside(texts ...string) {
+	for _, text := range texts {
+		p.notes = append(p.notes, note{text: text, aside: true})
+	}
+}
+
+// show prints the plan. Once the user has agreed beforehand, it is a detail.
+func (p *plan) show() {
+	out := p.h.Out
+	if p.o.Yes && !p.o.DryRun {
+		out = p.h.DetailsOut()
+	}
+	fmt.Fprintf(out, "Plan, mode %s:\n", p.o.Mode)
+	if len(p.changes) == 0 {
+		fmt.Fprintln(out, "nothing to change")
+	}
+	for _, c := range p.changes {
+		switch now, _ := hostfile.Read(p.h.Path(c.Path)); {
+		case slices.Equal(c.Do, leaveDocker0) && !p.o.DryRun:
+		case c.Path == "":
+			fmt.Fprintf(out, "$ %s\n", commandLine(c))
+		case now.Same(c.After):
+		case slices.Contains(longFiles, c.Path) && !p.o.DryRun:
+			fmt.Fprintf(out, "+++ %s (--dry-run shows it)\n", c.Path)
+		default:
+			fmt.Fprint(out, hostfile.Diff(c.Path, now, c.After))
+		}
+	}
+	if retired := p.retired(); len(retired.Changes) > 0 {
+		(&removal{h: p.h, r: retired}).show()
+	}
+	switch p.upstreams.Kind {
+	case hostfile.Symlink:
+		fmt.Fprintf(out, "Upstreams: those of %s\n", p.upstreams.Target)
+	case hostfile.Plain:
+		fmt.Fprintf(out, "Upstreams, kept in %s:\n", hostdns.UpstreamsFile)
+		for _, ip := range resolvconf.Parse(p.upstreams.Data).Servers {
+			fmt.Fprintf(out, "  %s\n", ip)
+		}
+		if len(resolvconf.Parse(p.upstreams.Data).Servers) == 0 {
+			fmt.Fprintln(out, "  none: the agent needs recursors, or server lines in dnsmasq_conf")
+		}
+	}
+	for _, n := range p.notes {
+		to := p.h.Out
+		if n.aside {
+			to = out
+		}
+		fmt.Fprintf(to, "Note: %s\n", n.text)
+	}
+}
+
+// pendingFiles returns the administrator's files that the plan will change.
+func (p *plan) pendingFiles() (paths []string) {
+	for _, c := range p.changes {
+		if pending(p.h, c) && !slices.Contains(longFiles, c.Path) {
+			paths = append(paths, c.Path)
+		}
+	}
+	return paths
+}
+
+// showResult ends an installation. Where the plan was held back, it names the files that were written.
+func (p *plan) showResult(written []string) {
+	const undo = "`berth host uninstall` takes it back."
+	if p.h.Details == nil {
+		p.h.Printf("Installed, mode %s. %s\n", p.o.Mode, undo)
+		return
+	}
+	if len(written) > 0 {
+		p.h.Printf("Wrote %s\n", strings.Join(written, ", "))
+	}
+	whose := "this host"
+	if p.o.Mode == hostdns.Docker {
+		whose = "this host's containers"
+	}
+	p.h.Printf("berth is the resolver of %s. %s\n", whose, undo)
+}
+
+func commandLine(c record.Change) string {
+	text := strings.Join(c.Do, " ")
+	if c.Stdin != "" {
+		text += " <<< " + fmt.Sprintf("%q", c.Stdin)
+	}
+	return text
+}
+
+// snippets are configurations for other resolvers that forward berth's domain to it.
+func snippets(at netip.AddrPort, domain string) string {
+	ip, port := at.Addr(), at.Port()
+	return fmt.Sprintf(`Other resolvers in front of berth at %[1]s:
+
+dnsmasq, /etc/dnsmasq.d/berth.conf:
+    server=/%[4]s/%[2]s#%[3]d
+  use-stale-cache gives old addresses: remove it, or in Pi-hole set dns.cache.optimizer to -1
+
+BIND, named.conf (it validates: the domain is not in the signed root):
+    zone "%[4]s" IN { type forward; forward only; forwarders { %[2]s port %[3]d; }; };
+    options { validate-except { "%[4]s"; }; };
+
+unbound, /etc/unbound/unbound.conf.d/berth.conf:
+    server:
+        do-not-query-localhost: no
+        domain-insecure: "%[4]s"
+    stub-zone:
+        name: "%[4]s"
+        stub-addr: %[2]s@%[3]d
+
+systemd-resolved from version 246, /etc/systemd/resolved.conf.d/berth.conf:
+    [Resolve]
+    DNS=%[1]s
+    Domains=%[5]s ~%[4]s
+  with DNSSEC on, also /etc/dnssec-trust-anchors.d/berth.negative; it replaces the built-in
+  list of private domains, so add those that you use:
+    %[4]s
+
+resolv.conf, when berth answers on port 53:
+    nameserver %[2]s
+    search %[5]s
+    options timeout:2 attempts:2
+
+docker, /etc/docker/daemon.json, with an address that containers reach, and no other server:
+    { "dns": ["172.17.0.1"] }
+`, at, ip, port, domain, hostdns.SearchDomain(domain))
+}

@@ -1,0 +1,173 @@
+package install
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+
+	"berth/internal/backoff"
+	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/hostfile"
+	"berth/internal/host/hostdns/probe"
+	"berth/internal/host/hostdns/record"
+	"berth/internal/host/sidecar"
+)
+
+var (
+	ownPrefix = hostdns.OwnAddr.String() + "/32"
+	// addOwnAddr has a route too, so that no query follows the default route should the address be removed.
+	addOwnAddr = [][]string{
+		{"ip", "route", "replace", "unreachable", ownPrefix},
+		{"ip", "address", "replace", ownPrefix, "dev", "lo", "scope", "host"},
+	}
+	removeOwnAddr = [][]string{
+		{"ip", "address", "del", ownPrefix, "dev", "lo"},
+		{"ip", "route", "del", "unreachable", ownPrefix},
+	}
+)
+
+// UnitFor is supervisor for an installation at an address, over old, which may be nil.
+func UnitFor(ctx context.Context, h *hostdns.Host, at netip.AddrPort, old *record.Record, f *probe.Facts) *probe.AgentUnit {
+	// A host that is itself a container may have another host's berth as its upstream, also behind Docker's resolver.
+	nested := slices.Contains(slices.Concat(f.Conf.Servers, record.SavedUpstreams(h).Servers), hostdns.OwnAddr) ||
+		strings.Contains(string(f.Entry.Data)+string(old.Change(hostdns.ResolvConfPath).Before.Data), hostdns.OwnAddr.String()+"]")
+	if at.Port() != h.DNSPort() || nested && !old.Wrote(hostdns.StandbyUnit) {
+		return nil
+	}
+	return probe.Supervisor(ctx, h)
+}
+
+const standbyText = hostdns.Marker + `
+[Unit]
+Description=berth: forwards DNS while the agent does not answer
+Documentation=man:berth(1)
+# Programs look up names long before the agent starts, and after it has stopped.
+DefaultDependencies=no
+RequiresMountsFor=/var/lib/berth
+Before=nss-lookup.target berth.service docker.service shutdown.target
+Conflicts=shutdown.target
+StartLimitIntervalSec=0
+
+[Service]
+%[1]sExecStart="%[2]s" host standby %[3]s
+%[4]sWatchdogSec=20
+Restart=always
+RestartSec=1
+# That is the status of an earlier release, which does not know the command.
+SuccessExitStatus=1
+RestartPreventExitStatus=1
+User=%[5]s
+Group=%[6]s
+RuntimeDirectory=berth-standby
+RuntimeDirectoryMode=0700
+LimitNOFILE=65536
+AmbientCapabilities=CAP_NET_BIND_SERVICE
+CapabilityBoundingSet=CAP_NET_BIND_SERVICE
+NoNewPrivileges=yes
+ProtectSystem=strict
+ProtectHome=yes
+PrivateDevices=yes
+RestrictAddressFamilies=AF_UNIX AF_INET AF_INET6 AF_NETLINK
+`
+
+// afterRollback is a setting that serves containers when an earlier release has been installed again.
+func afterRollback(u *probe.AgentUnit, setting string) string {
+	return "# An earlier release listens on docker0's addresses only.\n" + setting + `=-+/bin/sh -c '"` + u.Program +
+		`" host standby -check >/dev/null 2>&1 || ip address replace ` + ownPrefix + " dev docker0 2>/dev/null'\n"
+}
+
+// standby plans the unit. It comes before the changes that make the host depend on it.
+func (p *plan) standby() error {
+	u := p.o.unit
+	if u == nil {
+		return nil
+	}
+	if u.Program == sidecar.Program && !p.h.Exists(u.Program) {
+		return errors.New("the agent runs in a container, so the standby needs a copy of this program: put it at " + u.Program)
+	}
+	addrs := netip.AddrPortFrom(hostdns.OwnAddr, p.h.DNSPort()).String()
+	if p.o.Mode != hostdns.Docker && p.o.Address.Addr() != hostdns.OwnAddr {
+		addrs = p.o.Address.String() + " " + addrs
+	}
+	before := ""
+	for _, argv := range addOwnAddr {
+		before += "ExecStartPre=-+" + strings.Join(argv, " ") + "\n"
+	}
+	unit := fmt.Sprintf(standbyText, before, u.Program, addrs, afterRollback(u, "ExecStopPost"), u.User, u.Group)
+	err := errors.Join(
+		p.write(hostdns.StandbyUnit, unit, hostfile.ModeFile),
+		p.write(hostdns.StandbyWanted, hostdns.Marker+"\n[Unit]\nWants="+hostdns.StandbyName+"\n", hostfile.ModeFile),
+		p.write(hostdns.DockerDropIn, hostdns.Marker+"\n[Service]\n"+afterRollback(u, "ExecStartPost"), hostfile.ModeFile))
+	reload := []string{"systemctl", "daemon-reload"}
+	p.run(leaveDocker0, leaveDocker0, "")
+	p.run(reload, reload, "")
+	p.run(startStandby, []string{"systemctl", "stop", hostdns.StandbyName}, "")
+	return err
+}
+
+var (
+	startStandby = []string{"systemctl", "restart", hostdns.StandbyName}
+	// leaveDocker0 undoes what afterRollback may have done. It is in the record for an earlier release's uninstall.
+	leaveDocker0 = []string{"ip", "address", "flush", "to", ownPrefix, "label", "docker0"}
+)
+
+// awaitStandby returns when the agent has found the standby.
+func awaitStandby(ctx context.Context, h *hostdns.Host) error {
+	_ = os.Remove(h.Path(hostdns.StandbyRules)) // if it stays, it is as good as a new one
+	if _, err := h.Runner().Run(ctx, "", startStandby...); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*h.SettleTime())
+	defer cancel()
+	for !h.Exists(hostdns.StandbyRules) {
+		if backoff.Sleep(ctx, pollEvery) != nil {
+			return errors.New("the agent has not found " + hostdns.StandbyName + ": see `journalctl -u " + hostdns.StandbyName +
+				"`, and restart an agent that has run since before an upgrade")
+		}
+	}
+	return nil
+}
+
+// lendOwnAddr adds the address for the tests before the installation. giveBack removes it, unless that has succeeded.
+func (p *plan) lendOwnAddr(ctx context.Context) (giveBack func(), err error) {
+	h := p.h
+	if p.o.unit == nil || p.o.DryRun || h.HasOwnAddr() {
+		return func() {}, nil
+	}
+	giveBack = func() {
+		if r, _ := record.Load(h); !r.Wrote(hostdns.StandbyUnit) {
+			_ = h.RunAll(context.WithoutCancel(ctx), removeOwnAddr) // what is left does no harm, and a boot removes it
+		}
+	}
+	if err := h.RunAll(ctx, addOwnAddr); err != nil {
+		giveBack()
+		return nil, fmt.Errorf("add the address %s: %w", hostdns.OwnAddr, err)
+	}
+	return giveBack, nil
+}
+
+// releaseOwnAddr follows an uninstall, and reports whether no container depends on berth any more. dockerd hands the address
+// out until it restarts, so one without containers is restarted. Otherwise the address stays until the next boot: the agent
+// still answers there, and no query leaves the host.
+func releaseOwnAddr(ctx context.Context, h *hostdns.Host, r *record.Record) bool {
+	if !r.Wrote(hostdns.StandbyUnit) {
+		return false
+	}
+	if len(probe.Dockerds(h)) > 0 {
+		if ids, err := h.Runner().Run(ctx, "", "docker", probe.LocalEngine, "ps", "-aq"); err != nil || ids != "" {
+			return false
+		}
+		if r.Wrote(hostdns.DaemonJSON) {
+			if h.RunAll(ctx, [][]string{{"systemctl", "try-restart", "docker.service"}}) != nil {
+				return false
+			}
+			h.Println("  restarted Docker, which had no containers")
+		}
+	}
+	_ = h.RunAll(ctx, removeOwnAddr) // what is left does no harm, and a boot removes it
+	return true
+}

@@ -1,0 +1,258 @@
+package probe
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"berth/internal/host/hostdns"
+	"berth/internal/host/resolvconf"
+	"berth/internal/host/sockets"
+	plaintext "berth/internal/text/plain"
+	"berth/internal/text/textfile"
+)
+
+// Dockerd is a process of the host's engine.
+type Dockerd struct {
+	dir  string // in /proc
+	Args []string
+}
+
+// Dockerds leaves out second engines, such as one in a container.
+func Dockerds(h *hostdns.Host) (found []Dockerd) {
+	namespaces := func(dir string) string {
+		pid, _ := os.Readlink(dir + "/ns/pid")
+		net, _ := os.Readlink(dir + "/ns/net")
+		return pid + net
+	}
+	list, _ := filepath.Glob(h.Path("/proc/[0-9]*/cmdline"))
+	for _, name := range list {
+		line, _ := os.ReadFile(name) // a process that has ended has none
+		d := Dockerd{filepath.Dir(name), strings.Split(string(line), "\x00")}
+		if filepath.Base(d.Args[0]) == "dockerd" && OptionOf(d.Args, "--bridge") == "" &&
+			namespaces(d.dir) == namespaces(h.Path("/proc/self")) {
+			found = append(found, d)
+		}
+	}
+	return found
+}
+
+// Age is the time since the process started; see proc_pid_stat(5).
+func (d Dockerd) Age() (_ time.Duration, ok bool) {
+	const startField, ticksPerSecond = 21, 100
+	stat, _ := os.ReadFile(d.dir + "/stat")
+	text, _ := os.ReadFile(filepath.Dir(d.dir) + "/uptime")
+	fields := strings.Fields(string(stat))
+	var uptime float64
+	if _, err := fmt.Sscan(string(text), &uptime); err != nil || len(fields) <= startField {
+		return 0, false
+	}
+	ticks, err := strconv.ParseFloat(fields[startField], 64)
+	return time.Duration((uptime - ticks/ticksPerSecond) * float64(time.Second)), err == nil
+}
+
+// Engine is what `docker inspect` shows.
+type Engine struct {
+	networks   []Network
+	Containers []Container
+}
+
+type Network struct {
+	ID, Name, Driver string
+	Internal         bool
+	Options          map[string]string
+	Containers       map[string]struct{ IPv4Address netip.Prefix }
+}
+
+type Container struct {
+	Name            string
+	ResolvConfPath  string
+	State           struct{ Pid int } // 0: not running
+	HostConfig      struct{ DNS []string }
+	NetworkSettings struct {
+		Networks map[string]struct{}
+		Ports    map[string][]struct{ HostPort string }
+	}
+}
+
+var ErrNoDockerCLI = errors.New("the docker command is not installed")
+
+func InspectEngine(ctx context.Context, h *hostdns.Host) (e Engine, err error) {
+	if !h.Runner().Has("docker") {
+		return e, ErrNoDockerCLI
+	}
+	if err = Inspect(ctx, h, "network", "-q", &e.networks); err == nil {
+		err = Inspect(ctx, h, "container", "-aq", &e.Containers)
+	}
+	return e, err
+}
+
+func Inspect(ctx context.Context, h *hostdns.Host, kind, listFlags string, into any, flags ...string) error {
+	docker := slices.Concat([]string{"docker"}, flags, []string{kind})
+	out, err := h.Runner().Run(ctx, "", append(docker, "ls", listFlags)...)
+	ids := strings.Fields(out)
+	if err != nil || len(ids) == 0 {
+		return err
+	}
+	// If an object has gone meanwhile, docker fails but prints the others.
+	out, err = h.Runner().Run(ctx, "", slices.Concat(docker, []string{"inspect"}, ids)...)
+	if bad := json.Unmarshal([]byte(out), into); bad != nil {
+		return errors.Join(err, bad)
+	}
+	return nil
+}
+
+// BypassesHost reports whether the network's traffic goes straight to the LAN, never to docker0.
+func (n Network) BypassesHost() bool {
+	return !n.Internal && (n.Driver == "macvlan" || n.Driver == "ipvlan")
+}
+
+func (n Network) external() bool { return !n.Internal && n.Driver != "null" }
+
+// Attached reports whether c is on a network of the given kind.
+func (e Engine) Attached(c Container, kind func(Network) bool) bool {
+	return slices.ContainsFunc(e.networks, func(n Network) bool {
+		_, on := c.NetworkSettings.Networks[n.Name]
+		return on && kind(n)
+	})
+}
+
+// Running lists the running containers that can use a DNS server and do not mount the host's
+// resolv.conf, which daemon.json does not affect.
+func (e Engine) Running() []Container {
+	return slices.DeleteFunc(slices.Clone(e.Containers), func(c Container) bool {
+		return c.State.Pid == 0 || c.ResolvConfPath == hostdns.ResolvConfPath || !e.Attached(c, Network.external)
+	})
+}
+
+// ContainerServer is a DNS server of a container.
+type ContainerServer struct {
+	IP      netip.Addr
+	ViaHost bool
+}
+
+// ServersOf returns the DNS servers that a running container has; none if that cannot be seen.
+func ServersOf(h *hostdns.Host, c Container) (list []ContainerServer) {
+	data, _ := os.ReadFile(h.Path(c.ResolvConfPath)) // only root can
+	texts := c.HostConfig.DNS
+	if servers := resolvconf.Parse(data).Servers; len(servers) > 0 && servers[0] != hostdns.EmbeddedDNS {
+		texts = strings.Fields(JoinAddrs(servers))
+	} else if m := hostdns.ExtServers.FindSubmatch(data); m != nil {
+		texts = strings.Fields(string(m[1]))
+	}
+	_, hostNetwork := c.NetworkSettings.Networks["host"]
+	for _, text := range texts {
+		text, viaHost := strings.CutPrefix(strings.TrimSuffix(text, ")"), "host(")
+		if ip, err := netip.ParseAddr(text); err == nil {
+			list = append(list, ContainerServer{ip, viaHost || hostNetwork})
+		}
+	}
+	return list
+}
+
+// ContainerNames lists a few names for a message.
+func ContainerNames(list []Container) string {
+	const most = 8
+	names := plaintext.Each(list, func(c Container) string { return strings.TrimPrefix(c.Name, "/") })
+	slices.Sort(names)
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
+}
+
+// IsProbed reports whether a sandbox, which has only IPv4, reaches this host at ip.
+func IsProbed(ip netip.Addr) bool { return ip.Is4() && !ip.IsLoopback() && sockets.IsHost(ip) }
+
+// LocalEngine overrides DOCKER_HOST and the context, which may name another host's engine.
+const LocalEngine = "--host=unix:///var/run/docker.sock"
+
+func (n Network) PublishedPorts(running []Container) (ports []uint16) {
+	for _, c := range running {
+		if _, attached := c.NetworkSettings.Networks[n.Name]; !attached {
+			continue
+		}
+		for _, bindings := range c.NetworkSettings.Ports {
+			for _, b := range bindings {
+				port, _ := strconv.ParseUint(b.HostPort, 10, 16)
+				ports = append(ports, uint16(port))
+			}
+		}
+	}
+	return ports
+}
+
+const bridgeNameOption = "com.docker.network.bridge.name"
+
+func (n Network) HasDefaultBridgeName() bool { return n.Options[bridgeNameOption] == "" }
+
+func (n Network) BridgeName() string {
+	return cmp.Or(n.Options[bridgeNameOption], "br-"+n.ID[:min(len(n.ID), 12)])
+}
+
+// OptionOf is the value of an option in a command line, or "".
+func OptionOf(args []string, name string) string {
+	for i, a := range args {
+		if value, ok := strings.CutPrefix(a, name+"="); ok {
+			return value
+		}
+		if a == name && i+1 < len(args) {
+			return args[i+1]
+		}
+	}
+	return ""
+}
+
+// ContainerDNS returns the first server in daemon.json, if that is on this host.
+func ContainerDNS(h *hostdns.Host) (_ netip.AddrPort, ok bool) {
+	servers, _, _ := DockerServers(h) // dockerd cannot use a broken file
+	if len(servers) == 0 {
+		return netip.AddrPort{}, false
+	}
+	ip, _ := netip.ParseAddr(servers[0])
+	return netip.AddrPortFrom(ip, h.DNSPort()), IsProbed(ip)
+}
+
+// CutOff lists the containers that a server on this host in daemon.json leaves without DNS.
+func (e Engine) CutOff() []Container {
+	return slices.DeleteFunc(slices.Clone(e.Containers), func(c Container) bool {
+		return len(c.HostConfig.DNS) > 0 || !e.Attached(c, Network.BypassesHost)
+	})
+}
+
+// BypassWarning names the networks that cannot reach docker0, or is "".
+func (e Engine) BypassWarning() string {
+	var names []string
+	for _, n := range e.networks {
+		if n.BypassesHost() {
+			names = append(names, "the "+n.Driver+" network "+n.Name)
+		}
+	}
+	if names == nil {
+		return ""
+	}
+	return "containers on " + strings.Join(names, " and ") + " cannot reach this host's addresses"
+}
+
+// DockerServers are the servers and options for containers in daemon.json.
+func DockerServers(h *hostdns.Host) (servers, options []string, err error) {
+	data, err := os.ReadFile(h.Path(hostdns.DaemonJSON))
+	if err != nil {
+		return nil, nil, nil // dockerd starts without one
+	}
+	var d struct {
+		DNS     []string `json:"dns"`
+		Options []string `json:"dns-opts"`
+	}
+	err = textfile.DecodeJSON(data, &d)
+	return d.DNS, d.Options, err
+}

@@ -1,0 +1,197 @@
+// Package record stores what an installation has changed and how to undo it, and the upstreams that it has saved.
+package record
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"time"
+
+	"berth/internal/datadir"
+	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/hostfile"
+	"berth/internal/host/hostdns/probe"
+	"berth/internal/host/resolvconf"
+)
+
+// Phases of an installation.
+const (
+	PhaseApplying  = "applying"  // not finished: under way, or its process was killed
+	PhaseWaiting   = "waiting"   // for `berth host confirm`
+	PhaseInstalled = "installed" // done
+)
+
+// Record is what uninstall needs to know. It is saved in /var/lib/berth/host-dns.json.
+type Record struct {
+	Format    uint64    `json:"format_version"`
+	Phase     string    `json:"phase"`
+	Mode      string    `json:"mode"`
+	Address   string    `json:"address"`
+	Domain    string    `json:"domain"`
+	TestName  string    `json:"test_name,omitempty"` // outside the catalog, and resolved at the installation; "": none did
+	Installed time.Time `json:"installed"`
+	ConfirmBy time.Time `json:"confirm_by,omitzero"`
+	Changes   []Change  `json:"changes"`
+
+	// Choices is nil in the records of releases up to 0.3.0.
+	Choices *Choices `json:"choices,omitempty"`
+	// HandedOver are the addresses that the agent took over from a stopped program.
+	HandedOver []netip.AddrPort `json:"handed_over,omitempty"`
+	// SearchUpdated is when the former search domain was replaced. Containers that ran at that time still have it.
+	SearchUpdated time.Time `json:"search_updated,omitzero"`
+	// DockerUpdated is when a later installation changed the server in daemon.json.
+	DockerUpdated time.Time `json:"docker_updated,omitzero"`
+}
+
+// Change is a file that install wrote, or a program that it ran.
+type Change struct {
+	// Of a file: its state before and after, and the hash of the new content.
+	Path     string                  `json:"path,omitempty"`
+	Before   hostfile.Entry          `json:"before,omitzero"`
+	After    hostfile.Entry          `json:"after,omitzero"`
+	SHA256   string                  `json:"sha256,omitempty"`
+	Pointers []hostfile.ChangedValue `json:"pointers,omitempty"` // the changed values of a JSON file
+
+	// Of a program: its command line and input, and the command that uninstall runs after it has restored all files.
+	Do    []string `json:"do,omitempty"`
+	Stdin string   `json:"stdin,omitempty"`
+	Undo  []string `json:"undo,omitempty"`
+
+	Lenient bool `json:"lenient,omitempty"` // a failure of Do is shown and ignored
+}
+
+// Wrote reports whether the installation has written a file. r may be nil.
+func (r *Record) Wrote(path string) bool { return r.Change(path).Path != "" }
+
+// Files returns the changes without the programs.
+func (r *Record) Files() []Change {
+	return slices.DeleteFunc(slices.Clone(r.Changes), func(c Change) bool { return c.Path == "" })
+}
+
+// InstalledDomain is berth's domain, as far as the record tells.
+func InstalledDomain(h *hostdns.Host) string {
+	if r, err := Load(h); err == nil {
+		return r.Domain
+	}
+	return "consul"
+}
+
+func Read(path string) (*Record, error) {
+	r, ok, err := datadir.LoadJSON[*Record](datadir.HostDNS.At(path), nil)
+	if err == nil && !ok {
+		return nil, hostdns.ErrNotInstalled
+	}
+	return r, err
+}
+
+// Save writes the record atomically.
+func Save(h *hostdns.Host, r *Record) error {
+	r.Format = datadir.HostDNS.Version
+	data, err := json.MarshalIndent(r, "", "  ")
+	if err != nil {
+		return err
+	}
+	mode := datadir.HostDNS.Mode
+	for _, c := range r.Changes { // the record has copies, which must not be readable by more users than the files
+		if c.Before.Kind == hostfile.Plain {
+			mode &= c.Before.Mode | 0o600
+		}
+	}
+	e := hostfile.Entry{Kind: hostfile.Plain, Data: append(data, '\n'), Mode: mode}
+	e.UID, e.GID = os.Geteuid(), os.Getegid()
+	if err := PutWithCopy(h, e, hostdns.RecordFile); err != nil {
+		return fmt.Errorf("save record: %w", err)
+	}
+	return nil
+}
+
+// Forget removes the record and the saved upstreams.
+func Forget(h *hostdns.Host) error {
+	if err := os.RemoveAll(h.Path(hostdns.CopyDir)); err != nil {
+		return err
+	}
+	_ = os.Remove(h.Path(hostdns.StandbyRules)) // only some installations have it, and nothing reads it now
+	err := os.Remove(h.Path(hostdns.RecordFile))
+	if uerr := os.Remove(h.Path(hostdns.UpstreamsFile)); err == nil && !errors.Is(uerr, fs.ErrNotExist) {
+		err = uerr
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// InstalledDockerServers is "dns" of daemon.json as install left it.
+func InstalledDockerServers(h *hostdns.Host, r *Record) []string {
+	servers, _, _ := probe.DockerServers(h) // install records no change if the file was right already
+	for _, c := range r.Changes {
+		for _, p := range c.Pointers {
+			if p.Pointer == "/dns" {
+				_ = json.Unmarshal(p.After, &servers)
+			}
+		}
+	}
+	return servers
+}
+
+// An installation over an earlier one is planned like a first one, for the host as it would be without berth. It is applied
+// without an uninstall in between, so that no lookup fails.
+
+// Choices are the options that the files of an installation do not show. A later one keeps them.
+type Choices struct {
+	Search   string     `json:"search"`
+	Fallback bool       `json:"fallback,omitempty"`
+	Alone    bool       `json:"no_fallback,omitempty"`
+	NoDocker bool       `json:"no_docker,omitempty"`
+	Bridge   netip.Addr `json:"docker_address,omitzero"`
+}
+
+func (r *Record) LeadsToBerth(s resolvconf.File) bool {
+	return slices.ContainsFunc(s.Servers, r.IsBerth) || r.Mode == hostdns.Resolved && slices.Contains(s.Servers, hostdns.StubListener)
+}
+
+// IsBerth reports whether the installation has berth at ip.
+func (r *Record) IsBerth(ip netip.Addr) bool {
+	at, _ := netip.ParseAddrPort(r.Address)
+	return ip == at.Addr() || ip == hostdns.OwnAddr && r.Wrote(hostdns.StandbyUnit)
+}
+
+// Change returns the change of a file, or a zero one. r may be nil.
+func (r *Record) Change(path string) Change {
+	if r != nil {
+		if i := slices.IndexFunc(r.Changes, func(c Change) bool { return c.Path == path }); i >= 0 {
+			return r.Changes[i]
+		}
+	}
+	return Change{}
+}
+
+// OutdatedSearch returns an error if the installation has put the former search domain into the search list.
+func OutdatedSearch(h *hostdns.Host) error {
+	r, err := Load(h)
+	if err != nil || r.Phase != PhaseInstalled || !r.HasFormerSearch() {
+		return nil
+	}
+	return errors.New("containers inherit the search domain " + hostdns.FormerSearchDomain(r.Domain) + " from the host. " +
+		"While a project's own db is stopped, the name db leads to the registered service db")
+}
+
+// HasFormerSearch reports whether the installation has written the former search domain.
+func (r *Record) HasFormerSearch() bool {
+	// The domain stands among others in a line, in a shell variable, or before \n in the text of a printf.
+	former := regexp.MustCompile(`(^|[\s="])` + regexp.QuoteMeta(hostdns.FormerSearchDomain(r.Domain)) + `($|[\s"\\])`)
+	return slices.ContainsFunc(r.Changes, func(c Change) bool {
+		return c.Path != hostdns.DaemonJSON && former.Match(c.After.Data) // in which berth has never put a search domain
+	})
+}
+
+// StandbyRuns reports whether the installation has a standby, and that is active: only then does its directory exist.
+func StandbyRuns(h *hostdns.Host, r *Record) bool {
+	return r.Wrote(hostdns.StandbyUnit) && h.Exists(filepath.Dir(hostdns.StandbySocket))
+}
