@@ -18,6 +18,7 @@ import (
 	"berth/internal/dropin/dnsmasq"
 	"berth/internal/host/filewatch"
 	hostrecord "berth/internal/host/hostdns/record"
+	"berth/internal/host/resolvconf"
 	"berth/internal/text/textfile"
 )
 
@@ -112,15 +113,9 @@ func (s *Server) readResolvConf(name string) []string {
 }
 
 // searchDomains returns the host's search list. The last search or domain line counts.
-func searchDomains(resolvConf string) (domains []string) {
+func searchDomains(resolvConf string) []string {
 	data, _ := readFile(hostrecord.SearchFile(resolvConf), dnsmasq.MaxResolvConf) // no file, no search list
-	for line := range strings.Lines(string(data)) {
-		line, _, _ = strings.Cut(line, "#")
-		if f := strings.Fields(line); len(f) > 0 && (f[0] == "search" || f[0] == "domain") {
-			domains = f[1:]
-		}
-	}
-	return domains
+	return resolvconf.Parse(data).Search
 }
 
 // maxNameservers is how many nameserver lines count; the C library uses three.
@@ -129,13 +124,9 @@ const maxNameservers = 64
 // nameservers are the IP addresses in the nameserver lines of a resolv.conf.
 func nameservers(data []byte) []string {
 	var out []string
-	for line := range strings.Lines(string(data)) {
-		f := strings.Fields(line)
-		if len(f) < 2 || f[0] != "nameserver" || len(out) == maxNameservers {
-			continue
-		}
-		if ip, err := netip.ParseAddr(f[1]); err == nil && !strings.ContainsFunc(ip.Zone(), invalidInZone) {
-			out = append(out, netip.AddrPortFrom(ip.Unmap(), 53).String())
+	for _, ip := range resolvconf.Parse(data).Servers {
+		if len(out) < maxNameservers && !strings.ContainsFunc(ip.Zone(), invalidInZone) {
+			out = append(out, netip.AddrPortFrom(ip, 53).String())
 		}
 	}
 	return out

@@ -2,8 +2,6 @@
 package resolvconf
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"net/netip"
 	"os"
@@ -35,12 +33,11 @@ type File struct {
 	Comment string   // the first comment line
 }
 
-// Parse reads a resolv.conf. Like libc, it ignores lines with errors.
+// Parse reads a resolv.conf. Like libc, it ignores lines with errors. A comment may follow a setting.
 func Parse(data []byte) File {
 	var s File
-	sc := bufio.NewScanner(bytes.NewReader(textfile.Plain(data)))
-	for sc.Scan() {
-		line := strings.TrimSpace(sc.Text())
+	for line := range strings.Lines(string(textfile.Plain(data))) {
+		line = strings.TrimSpace(line)
 		if line == "" {
 			continue
 		}
@@ -48,7 +45,11 @@ func Parse(data []byte) File {
 			s.Comment = cmp.Or(s.Comment, strings.TrimSpace(line[1:]))
 			continue
 		}
-		f := strings.Fields(line)
+		settings := line
+		if i := strings.IndexAny(line, "#;"); i >= 0 {
+			settings = line[:i]
+		}
+		f := strings.Fields(settings)
 		switch f[0] {
 		case "nameserver":
 			if len(f) > 1 {
