@@ -21,6 +21,8 @@ import (
 type File struct {
 	*Spec
 	Path string
+	// ReadFile replaces os.ReadFile in Load. It may be nil.
+	ReadFile func(path string) ([]byte, error)
 }
 
 // In returns the file in a data directory, which may be "".
@@ -32,7 +34,7 @@ func (s *Spec) In(dir string) File {
 }
 
 // At returns the file for a caller that is given its whole path.
-func (s *Spec) At(path string) File { return File{s, path} }
+func (s *Spec) At(path string) File { return File{Spec: s, Path: path} }
 
 // Header returns the text with which this version starts the file.
 func (s *Spec) Header() string {
@@ -74,6 +76,8 @@ func (f File) read(log *slog.Logger, decode func([]byte) error) (err error) {
 		err = fs.ErrNotExist
 	case f.checksummed:
 		data, err = sealed.Read(f.Path, log)
+	case f.ReadFile != nil:
+		data, err = f.ReadFile(f.Path)
 	default:
 		data, err = os.ReadFile(f.Path)
 	}

@@ -35,6 +35,7 @@ const (
 // setting, so with one for berth the others stay as they are.
 const (
 	LinkName   = "berth0"
+	LinkPeer   = "veth" + LinkName + "p"
 	LinkUnit   = "/etc/systemd/system/berth-link.service"
 	LinkDropIn = "/etc/systemd/system/systemd-resolved.service.d/berth.conf"
 )

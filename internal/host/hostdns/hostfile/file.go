@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -35,8 +36,19 @@ type Entry struct {
 	GID    int         `json:"gid"`
 }
 
-func Read(path string) (Entry, error) {
+// Read returns what is at path. The content belongs to the owner and the mode, even if somebody replaces the file meanwhile.
+func Read(path string) (Entry, error) { return ReadUpTo(path, maxEntry) }
+
+// ReadUpTo is Read for a file of at most limit bytes.
+func ReadUpTo(path string, limit int64) (Entry, error) {
 	st, err := os.Lstat(path)
+	var f *os.File
+	if err == nil && st.Mode().IsRegular() {
+		if f, err = os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0); err == nil {
+			defer func() { _ = f.Close() }() // it was only read
+			st, err = f.Stat()
+		}
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return Entry{Kind: Absent}, nil
 	}
@@ -52,10 +64,10 @@ func Read(path string) (Entry, error) {
 		e.Kind = Symlink
 		e.Target, err = os.Readlink(path)
 	case st.Mode().IsRegular():
-		if st.Size() > maxEntry {
+		if st.Size() > limit {
 			return Entry{}, fmt.Errorf("%s has %d bytes, more than any such file needs", path, st.Size())
 		}
-		e.Data, err = os.ReadFile(path)
+		e.Data, err = io.ReadAll(io.LimitReader(f, limit))
 	default:
 		return Entry{}, fmt.Errorf("%s is neither a file nor a symbolic link", path)
 	}

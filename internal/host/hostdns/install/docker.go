@@ -9,6 +9,7 @@ import (
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/hostfile"
 	"berth/internal/host/hostdns/probe"
+	"berth/internal/host/hostdns/record"
 )
 
 // docker makes berth the only resolver of containers. There is no second one, since musl asks all servers at once and
@@ -59,7 +60,7 @@ func (p *plan) docker() error {
 		return nil
 	}
 	if p.hasDockerValidate() {
-		p.run([]string{"dockerd", "--validate", "--config-file", p.h.Path(hostdns.DaemonJSON)}, nil, "")
+		p.run(record.ValidateDaemonJSON, p.h.Path(hostdns.DaemonJSON))
 	}
 	restart := "restart dockerd yourself for new containers to ask berth at " + bridge.String() + " (systemctl restart docker)"
 	const recreate = "running containers keep the servers they have until they are restarted"

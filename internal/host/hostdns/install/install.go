@@ -209,7 +209,7 @@ func (p *plan) apply(ctx context.Context, names []string) (err error) {
 func (p *plan) change(ctx context.Context) error {
 	h := p.h
 	if p.upstreams.Kind != "" {
-		if err := record.PutWithCopy(h, p.upstreams, hostdns.UpstreamsFile); err != nil {
+		if err := record.SaveUpstreams(h, p.upstreams); err != nil {
 			return fmt.Errorf("save upstreams: %w", err)
 		}
 		// The agent must read the file before resolv.conf names only berth itself.
@@ -241,12 +241,12 @@ func (p *plan) change(ctx context.Context) error {
 // runStep runs the program of a change, which an earlier installation may have run already.
 func runStep(ctx context.Context, h *hostdns.Host, c record.Change) error {
 	switch {
-	case slices.Equal(c.Do, startStandby):
+	case c.Step == record.StartStandby:
 		return awaitStandby(ctx, h)
-	case slices.Equal(c.Undo, deleteLink) && h.Exists("/sys/class/net/"+hostdns.LinkName):
+	case len(c.Do()) == 0, c.Step == record.AddLink && h.Exists("/sys/class/net/"+hostdns.LinkName):
 		return nil
 	}
-	_, err := h.Runner().Run(ctx, c.Stdin, c.Do...)
+	_, err := h.Runner().Run(ctx, c.Stdin, c.Do()...)
 	return err
 }
 

@@ -9,9 +9,8 @@ import (
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/hostfile"
 	"berth/internal/host/hostdns/probe"
+	"berth/internal/host/hostdns/record"
 )
-
-var deleteLink = []string{"ip", "link", "del", hostdns.LinkName}
 
 const linkUnitHead = hostdns.Marker + `
 [Unit]
@@ -27,33 +26,28 @@ Type=oneshot
 // link makes an interface on which resolved asks berth, for berth's domain only. berth then needs no upstreams file: it
 // forwards to resolved, as before the installation.
 func (p *plan) link(server string, domains []string) error {
-	commands := [][]string{
-		{"ip", "link", "add", hostdns.LinkName, "type", "veth", "peer", "name", "veth" + hostdns.LinkName + "p"}, // dummy may be missing
-		{"ip", "addr", "replace", hostdns.LinkAddr.String() + "/32", "dev", hostdns.LinkName, "scope", "global"},
-		{"ip", "link", "set", "veth" + hostdns.LinkName + "p", "up"},
-		{"ip", "link", "set", hostdns.LinkName, "up"},
-		{"resolvectl", "dnsovertls", hostdns.LinkName, "no"},
-		{"resolvectl", "dnssec", hostdns.LinkName, "no"},
-		{"resolvectl", "llmnr", hostdns.LinkName, "no"},
+	steps := []record.Change{
+		{Step: record.AddLink, Args: []string{"veth", "peer", "name", hostdns.LinkPeer}}, // dummy may be missing
+		{Step: record.AddressLink}, {Step: record.RaiseLinkPeer}, {Step: record.RaiseLink},
+		{Step: record.LinkNoTLS}, {Step: record.LinkNoDNSSEC}, {Step: record.LinkNoLLMNR},
 		// A link with a routing domain gets no other names, so this comes before the server.
-		append([]string{"resolvectl", "domain", hostdns.LinkName}, domains...),
-		{"resolvectl", "dns", hostdns.LinkName, server},
+		{Step: record.LinkDomains, Args: domains},
+		{Step: record.LinkServer, Args: []string{server}},
 	}
+	p.changes = append(p.changes, steps...)
 	unit := linkUnitHead
-	for i, argv := range commands {
-		prefix, undo := "", []string(nil)
-		if i == 0 { // fails at a restart of resolved, when the link exists
-			prefix, undo = "-", deleteLink
+	for _, c := range steps {
+		prefix := ""
+		if c.Step == record.AddLink { // fails at a restart of resolved, when the link exists
+			prefix = "-"
 		}
-		unit += "ExecStart=" + prefix + strings.Join(argv, " ") + "\n"
-		p.run(argv, undo, "")
+		unit += "ExecStart=" + prefix + strings.Join(c.Do(), " ") + "\n"
 	}
 	if err := p.write(hostdns.LinkUnit, unit, hostfile.ModeFile); err != nil {
 		return err
 	}
 	err := p.write(hostdns.LinkDropIn, hostdns.Marker+"\n[Unit]\nWants=berth-link.service\n", hostfile.ModeFile)
-	reload := []string{"systemctl", "daemon-reload"}
-	p.run(reload, reload, "")
+	p.run(record.ReloadSystemd)
 	p.lenient()
 	p.aside("resolved searches domains in the order of its links: those of links made earlier come first")
 	return err

@@ -96,9 +96,9 @@ func (p *plan) write(name, text string, mode fs.FileMode) error {
 	return nil
 }
 
-// run plans to run a program, and another one at uninstall.
-func (p *plan) run(do, undo []string, stdin string) {
-	p.changes = append(p.changes, record.Change{Do: do, Undo: undo, Stdin: stdin})
+// run plans a step, which uninstall undoes.
+func (p *plan) run(step record.Step, args ...string) {
+	p.changes = append(p.changes, record.Change{Step: step, Args: args})
 }
 
 // keepUpstreams plans the upstreams file: a link to live, which another program updates, or else a copy of the present
@@ -112,7 +112,7 @@ func (p *plan) keepUpstreams(live string, present resolvconf.File) {
 	if !p.f.sameServers || p.o.Mode == hostdns.Resolved || len(record.SavedUpstreams(p.h).Servers) == 0 {
 		return
 	}
-	if saved, err := hostfile.Read(p.h.Path(record.UpstreamsPath(p.h))); err == nil {
+	if saved, err := record.UpstreamsEntry(p.h); err == nil {
 		p.upstreams = saved
 	}
 }
@@ -159,8 +159,7 @@ func (p *plan) networkManager() error {
 	if err := p.write(hostdns.ManagerDropIn, text, hostfile.ModeFile); err != nil {
 		return err
 	}
-	reload := []string{"systemctl", "reload", "NetworkManager"}
-	p.run(reload, reload, "")
+	p.run(record.ReloadNetworkManager)
 	p.keepUpstreams(hostdns.ManagerReal, p.f.Conf)
 	return p.write(hostdns.ResolvConfPath, render(p.f.Conf, p.o), hostfile.ModeFile)
 }

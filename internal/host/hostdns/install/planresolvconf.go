@@ -6,6 +6,7 @@ import (
 
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/hostfile"
+	"berth/internal/host/hostdns/record"
 )
 
 // extendedFiles are the administrator's, to which an installation appends.
@@ -22,14 +23,14 @@ func (p *plan) resolvconf() error {
 		hook = hostdns.OpenresolvHook
 	}
 	p.keepUpstreams("", p.f.Conf)
-	record := "nameserver " + o.Address.Addr().String() + "\n"
+	own := "nameserver " + o.Address.Addr().String() + "\n"
 	if o.Search != hostdns.None {
-		record += "search " + o.searchDomain() + "\n"
+		own += "search " + o.searchDomain() + "\n"
 	}
 	if open {
-		record = ""
+		own = ""
 	}
-	if err := p.write(hook, resolvconfHook(record), hostfile.ModeScript); err != nil {
+	if err := p.write(hook, resolvconfHook(own), hostfile.ModeScript); err != nil {
 		return err
 	}
 	if open {
@@ -45,9 +46,8 @@ func (p *plan) resolvconf() error {
 			return err
 		}
 	}
-	p.run([]string{"resolvconf", "-a", hostdns.ResolvconfRecord}, []string{"resolvconf", "-d", hostdns.ResolvconfRecord}, record)
-	p.lenient()
-	p.run([]string{"resolvconf", "-u"}, nil, "") // a record that is there already causes no update
+	p.changes = append(p.changes, record.Change{Step: record.AddResolvconfRecord, Stdin: own, Lenient: true})
+	p.run(record.UpdateResolvconf) // a record that is there already causes no update
 	p.lenient()
 	if o.Search == hostdns.Last {
 		p.aside("resolvconf orders search domains by /etc/resolvconf/interface-order, where lo.* comes first")
@@ -87,9 +87,8 @@ func (p *plan) openresolv() error {
 	if p.o.listsOwnAddr() { // behind a local server, only local ones are listed
 		text += "name_servers=\"$name_servers " + hostdns.OwnAddr.String() + "\"\nlocal_nameservers=\"127.* ::1 " + hostdns.OwnAddr.String() + "\"\n"
 	}
-	update := []string{"resolvconf", "-u"}
 	err := p.extend(hostdns.OpenresolvConf, text)
-	p.run(update, update, "")
+	p.run(record.UpdateResolvconf)
 	p.lenient()
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/hostfile"
 	"berth/internal/host/hostdns/probe"
+	"berth/internal/host/hostdns/record"
 	"berth/internal/host/resolvconf"
 )
 
@@ -53,8 +54,7 @@ func (p *plan) systemdResolved() error {
 	if err := p.write(hostdns.TrustAnchorFile, probe.NegativeTrustAnchors(p.h, o.Domain), hostfile.ModeFile); err != nil {
 		return err
 	}
-	restart := []string{"systemctl", "restart", "systemd-resolved"}
-	p.run(restart, restart, "")
+	p.run(record.RestartResolved)
 	return nil
 }
 

@@ -86,8 +86,8 @@ func (p *plan) preflight(ctx context.Context) (names []string, err error) {
 			if err := hostfile.CheckWritable(h.Path(c.Path)); err != nil {
 				return nil, err
 			}
-		} else if !h.Runner().Has(c.Do[0]) {
-			return nil, fmt.Errorf("mode %s needs %s, which is not installed", o.Mode, c.Do[0])
+		} else if !h.Runner().Has(c.Do()[0]) {
+			return nil, fmt.Errorf("mode %s needs %s, which is not installed", o.Mode, c.Do()[0])
 		}
 	}
 	external := probe.ExternalNow(ctx, h, o.TestName)

@@ -58,7 +58,7 @@ func TestUninstall_FromACopyOfAReleasesRecord(t *testing.T) {
 // The fixture is of a host with systemd and Docker, where 0.4.0 adds the standby's unit and its address.
 func TestUninstall_TheStandbyOf040(t *testing.T) {
 	fixture := filepath.Join("..", "testdata", testrelease.Fifth, "standby", "host-dns.json")
-	r, err := record.Read(fixture)
+	r, err := readFixture(t, fixture)
 	testutil.NoError(t, err)
 	testutil.HoldsJSON(t, r, fixture)
 

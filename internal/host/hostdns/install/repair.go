@@ -19,6 +19,9 @@ import (
 	"berth/internal/host/resolvconf"
 )
 
+// An installation over an earlier one is planned like a first one, for the host as it would be without berth. It is applied
+// without an uninstall in between, so that no lookup fails.
+
 // inherit takes what the user has left open from an earlier installation.
 func (o *Options) inherit(h *hostdns.Host, r *record.Record, f *facts) {
 	old := r.Choices
@@ -164,8 +167,8 @@ func (p *plan) retired() *record.Record {
 // without returns those of list for whose file or inverse command others has no change.
 func without(list, others []record.Change) []record.Change {
 	return slices.DeleteFunc(slices.Clone(list), func(c record.Change) bool {
-		return c.Path == "" && c.Undo == nil ||
-			slices.ContainsFunc(others, func(o record.Change) bool { return o.Path == c.Path && slices.Equal(o.Undo, c.Undo) })
+		return c.Path == "" && len(c.Undo()) == 0 ||
+			slices.ContainsFunc(others, func(o record.Change) bool { return o.Path == c.Path && o.Step == c.Step })
 	})
 }
 
@@ -196,7 +199,7 @@ func (p *plan) newUpstreams() bool {
 func (p *plan) checkpoint() (rollBack func(cause error) error, err error) {
 	h, old := p.h, p.f.old
 	back := &plan{h: h, f: p.f}
-	if back.upstreams, err = hostfile.Read(h.Path(record.UpstreamsPath(h))); err != nil {
+	if back.upstreams, err = record.UpstreamsEntry(h); err != nil {
 		return nil, err
 	}
 	for _, c := range (&record.Record{Changes: slices.Concat(p.changes, p.retired().Changes)}).Files() {

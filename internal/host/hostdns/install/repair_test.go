@@ -270,7 +270,7 @@ func TestRepair_AnUpgradeMayBeDeclined(t *testing.T) {
 }
 
 func TestRecord_KeepsItsChoices(t *testing.T) {
-	r, err := record.Read("../testdata/choices/host-dns.json")
+	r, err := readFixture(t, "../testdata/choices/host-dns.json")
 	testutil.NoError(t, err)
 	testutil.Equal(t, *r.Choices == record.Choices{Search: hostdns.Last, Fallback: true, NoDocker: true, Bridge: hosttest.TestBridge}, true)
 	testutil.Equal(t, r.DockerUpdated.Format(time.DateOnly), "2026-02-03")

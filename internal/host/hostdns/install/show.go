@@ -45,7 +45,7 @@ func (p *plan) show() {
 	}
 	for _, c := range p.changes {
 		switch now, _ := hostfile.Read(p.h.Path(c.Path)); {
-		case slices.Equal(c.Do, leaveDocker0) && !p.o.DryRun:
+		case c.Step == record.LeaveDocker0 && !p.o.DryRun:
 		case c.Path == "":
 			fmt.Fprintf(out, "$ %s\n", commandLine(c))
 		case now.Same(c.After):
@@ -107,7 +107,7 @@ func (p *plan) showResult(written []string) {
 }
 
 func commandLine(c record.Change) string {
-	text := strings.Join(c.Do, " ")
+	text := strings.Join(c.Do(), " ")
 	if c.Stdin != "" {
 		text += " <<< " + fmt.Sprintf("%q", c.Stdin)
 	}

@@ -102,23 +102,16 @@ func (p *plan) standby() error {
 		p.write(hostdns.StandbyUnit, unit, hostfile.ModeFile),
 		p.write(hostdns.StandbyWanted, hostdns.Marker+"\n[Unit]\nWants="+hostdns.StandbyName+"\n", hostfile.ModeFile),
 		p.write(hostdns.DockerDropIn, hostdns.Marker+"\n[Service]\n"+afterRollback(u, "ExecStartPost"), hostfile.ModeFile))
-	reload := []string{"systemctl", "daemon-reload"}
-	p.run(leaveDocker0, leaveDocker0, "")
-	p.run(reload, reload, "")
-	p.run(startStandby, []string{"systemctl", "stop", hostdns.StandbyName}, "")
+	p.run(record.LeaveDocker0)
+	p.run(record.ReloadSystemd)
+	p.run(record.StartStandby)
 	return err
 }
-
-var (
-	startStandby = []string{"systemctl", "restart", hostdns.StandbyName}
-	// leaveDocker0 undoes what afterRollback may have done. It is in the record for an earlier release's uninstall.
-	leaveDocker0 = []string{"ip", "address", "flush", "to", ownPrefix, "label", "docker0"}
-)
 
 // awaitStandby returns when the agent has found the standby.
 func awaitStandby(ctx context.Context, h *hostdns.Host) error {
 	_ = os.Remove(h.Path(hostdns.StandbyRules)) // if it stays, it is as good as a new one
-	if _, err := h.Runner().Run(ctx, "", startStandby...); err != nil {
+	if _, err := h.Runner().Run(ctx, "", record.Change{Step: record.StartStandby}.Do()...); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*h.SettleTime())

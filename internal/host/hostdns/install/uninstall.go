@@ -126,16 +126,19 @@ func (u *removal) files() (left []string) {
 func (u *removal) commands(ctx context.Context) {
 	h := u.h
 	for _, c := range slices.Backward(u.r.Changes) {
-		if len(c.Undo) == 0 {
+		if len(c.Undo()) == 0 {
+			if len(c.LegacyUndo) > 0 {
+				h.Printf("  did not run %q, which is no step of an installation\n", c.LegacyUndo)
+			}
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-		_, err := h.Runner().Run(ctx, "", c.Undo...)
+		_, err := h.Runner().Run(ctx, "", c.Undo()...)
 		cancel()
 		if err != nil { // the service may be stopped; it will read the restored files when it starts
-			h.Printf("  %v; run it later: %s\n", err, strings.Join(c.Undo, " "))
+			h.Printf("  %v; run it later: %s\n", err, strings.Join(c.Undo(), " "))
 		} else {
-			h.Printf("  ran %s\n", strings.Join(c.Undo, " "))
+			h.Printf("  ran %s\n", strings.Join(c.Undo(), " "))
 		}
 	}
 }
@@ -230,8 +233,8 @@ func (u *removal) show() {
 		}
 	}
 	for _, c := range slices.Backward(r.Changes) {
-		if len(c.Undo) > 0 {
-			h.Printf("$ %s\n", strings.Join(c.Undo, " "))
+		if len(c.Undo()) > 0 {
+			h.Printf("$ %s\n", strings.Join(c.Undo(), " "))
 		}
 	}
 }

@@ -4,16 +4,12 @@ package record
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
-	"io/fs"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"time"
 
-	"berth/internal/datadir"
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/hostfile"
 	"berth/internal/host/hostdns/probe"
@@ -58,12 +54,15 @@ type Change struct {
 	SHA256   string                  `json:"sha256,omitempty"`
 	Pointers []hostfile.ChangedValue `json:"pointers,omitempty"` // the changed values of a JSON file
 
-	// Of a program: its command line and input, and the command that uninstall runs after it has restored all files.
-	Do    []string `json:"do,omitempty"`
-	Stdin string   `json:"stdin,omitempty"`
-	Undo  []string `json:"undo,omitempty"`
+	// Of a program.
+	Step    Step     `json:"step,omitempty"`
+	Args    []string `json:"args,omitempty"`
+	Stdin   string   `json:"stdin,omitempty"`
+	Lenient bool     `json:"lenient,omitempty"` // a failure is shown and ignored
 
-	Lenient bool `json:"lenient,omitempty"` // a failure of Do is shown and ignored
+	// Releases up to 0.4.0 write and run these command lines instead of a step.
+	LegacyDo   []string `json:"do,omitempty"`
+	LegacyUndo []string `json:"undo,omitempty"`
 }
 
 // Wrote reports whether the installation has written a file. r may be nil.
@@ -82,51 +81,6 @@ func InstalledDomain(h *hostdns.Host) string {
 	return "consul"
 }
 
-func Read(path string) (*Record, error) {
-	r, ok, err := datadir.LoadJSON[*Record](datadir.HostDNS.At(path), nil)
-	if err == nil && !ok {
-		return nil, hostdns.ErrNotInstalled
-	}
-	return r, err
-}
-
-// Save writes the record atomically.
-func Save(h *hostdns.Host, r *Record) error {
-	r.Format = datadir.HostDNS.Version
-	data, err := json.MarshalIndent(r, "", "  ")
-	if err != nil {
-		return err
-	}
-	mode := datadir.HostDNS.Mode
-	for _, c := range r.Changes { // the record has copies, which must not be readable by more users than the files
-		if c.Before.Kind == hostfile.Plain {
-			mode &= c.Before.Mode | 0o600
-		}
-	}
-	e := hostfile.Entry{Kind: hostfile.Plain, Data: append(data, '\n'), Mode: mode}
-	e.UID, e.GID = os.Geteuid(), os.Getegid()
-	if err := PutWithCopy(h, e, hostdns.RecordFile); err != nil {
-		return fmt.Errorf("save record: %w", err)
-	}
-	return nil
-}
-
-// Forget removes the record and the saved upstreams.
-func Forget(h *hostdns.Host) error {
-	if err := os.RemoveAll(h.Path(hostdns.CopyDir)); err != nil {
-		return err
-	}
-	_ = os.Remove(h.Path(hostdns.StandbyRules)) // only some installations have it, and nothing reads it now
-	err := os.Remove(h.Path(hostdns.RecordFile))
-	if uerr := os.Remove(h.Path(hostdns.UpstreamsFile)); err == nil && !errors.Is(uerr, fs.ErrNotExist) {
-		err = uerr
-	}
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
-}
-
 // InstalledDockerServers is "dns" of daemon.json as install left it.
 func InstalledDockerServers(h *hostdns.Host, r *Record) []string {
 	servers, _, _ := probe.DockerServers(h) // install records no change if the file was right already
@@ -139,9 +93,6 @@ func InstalledDockerServers(h *hostdns.Host, r *Record) []string {
 	}
 	return servers
 }
-
-// An installation over an earlier one is planned like a first one, for the host as it would be without berth. It is applied
-// without an uninstall in between, so that no lookup fails.
 
 // Choices are the options that the files of an installation do not show. A later one keeps them.
 type Choices struct {

@@ -98,12 +98,12 @@ func CheckUnrecorded(h *hostdns.Host) error {
 		"and restart the programs that read them", hostdns.RecordFile, strings.Join(names, ", "))
 }
 
-// PutWithCopy writes a file of the data directory, and first its copy.
-func PutWithCopy(h *hostdns.Host, e hostfile.Entry, name string) error {
+// putBoth writes a file of the data directory, and first its copy.
+func putBoth(h *hostdns.Host, name string, e, itsCopy hostfile.Entry) error {
 	// Chmod, since root's umask may keep the agent out.
 	err := errors.Join(h.MakeDir(name), h.MakeDir(hostdns.StateCopy), os.Chmod(h.Path(hostdns.CopyDir), 0o755))
 	if err == nil {
-		err = e.Put(filepath.Join(h.Path(hostdns.CopyDir), filepath.Base(name)))
+		err = itsCopy.Put(filepath.Join(h.Path(hostdns.CopyDir), filepath.Base(name)))
 	}
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/hostfile"
 	"berth/internal/host/hostdns/probe"
 	"berth/internal/host/resolvconf"
 	"berth/internal/host/sockets"
@@ -24,8 +25,23 @@ func MissingUpstreams(configured string) error {
 		filepath.Dir(target) + " into the agent's container, or set recursors")
 }
 
+// SaveUpstreams writes the upstreams file and its copy.
+func SaveUpstreams(h *hostdns.Host, e hostfile.Entry) error {
+	return putBoth(h, hostdns.UpstreamsFile, e, e)
+}
+
+// UpstreamsEntry returns the upstreams file as root has written it, for saving it again.
+func UpstreamsEntry(h *hostdns.Host) (hostfile.Entry, error) {
+	if e, err := hostfile.Read(h.Path(UpstreamsPath(h))); err == nil && trusted(e) {
+		return e, nil
+	}
+	return hostfile.Read(h.Path(hostdns.UpstreamsCopy))
+}
+
+// SavedUpstreams returns the servers of UpstreamsEntry.
 func SavedUpstreams(h *hostdns.Host) resolvconf.File {
-	return resolvconf.Read(h.Follow(UpstreamsPath(h)))
+	e, _ := UpstreamsEntry(h) // an unreadable file names no server
+	return probe.ConfOf(h, e)
 }
 
 // UpstreamsNow returns the file from which berth reads its upstreams unless it is configured otherwise, and the servers in
