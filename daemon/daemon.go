@@ -43,8 +43,8 @@ import (
 	"berth/internal/datadir/disk"
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/doctor"
-	"berth/internal/host/hostdns/install"
 	"berth/internal/host/hostdns/record"
+	"berth/internal/host/hostdns/watcher"
 	"berth/internal/host/sdnotify"
 	"berth/internal/host/sockets"
 	"berth/internal/join/removal"
@@ -492,7 +492,7 @@ func (d *daemon) leaveAndWait(ctx context.Context) error {
 // them if dns_config.reassert says so.
 func (d *daemon) watchHostDNS(ctx context.Context) error {
 	log := d.part("host dns")
-	install.Watch(ctx, hostdns.RecordFile, func(h install.Hijack) {
+	watcher.ReportHijacks(ctx, hostdns.RecordFile, func(h watcher.Hijack) {
 		metrics.IncrCounter([]string{"resolvconf_hijacked"}, 1)
 		log := log.With("path", h.Path, "by", h.By)
 		if d.cfg.HostDNS.Reassert {

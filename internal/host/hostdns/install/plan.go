@@ -138,21 +138,6 @@ func (p *plan) plainFile() error {
 	return nil
 }
 
-// dhclientHook keeps dhclient from writing resolv.conf, and writes the servers that it learns into the upstreams file.
-const dhclientHook = `# Written by ` + "`berth host install`" + `: resolv.conf asks berth, and berth asks the servers from DHCP.
-make_resolv_conf() {
-	[ -n "$new_domain_name_servers$new_dhcp6_name_servers" ] || return 0
-	berth_tmp="` + hostdns.UpstreamsFile + `.$$"
-	{
-		echo "# The resolvers that berth forwards to; from dhclient on $interface."
-		for berth_server in $new_domain_name_servers $new_dhcp6_name_servers; do
-			echo "nameserver $berth_server"
-		done
-	} >"$berth_tmp" && mv -f "$berth_tmp" ` + hostdns.UpstreamsFile + `
-	cp ` + hostdns.UpstreamsFile + " " + hostdns.UpstreamsCopy + `
-}
-`
-
 // networkManager makes NetworkManager leave resolv.conf alone, and writes that file.
 func (p *plan) networkManager() error {
 	text := "# Written by `berth host install`.\n[main]\nrc-manager=unmanaged\n"

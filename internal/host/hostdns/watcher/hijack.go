@@ -1,4 +1,4 @@
-package install
+package watcher
 
 import (
 	"context"
@@ -33,11 +33,11 @@ type Hijack struct {
 	Reassert func() error
 }
 
-// Watch calls onHijack each time another program changes a file that install wrote, until ctx ends. path is the record
-// (RecordFile), which may be made later. onHijack runs on the goroutine of Watch.
-func Watch(ctx context.Context, path string, onHijack func(Hijack)) {
+// ReportHijacks calls onHijack each time another program changes a file that install wrote, until ctx ends. path is the record
+// (RecordFile), which may be made later. onHijack runs on the goroutine of ReportHijacks.
+func ReportHijacks(ctx context.Context, path string, onHijack func(Hijack)) {
 	h := &hostdns.Host{Root: strings.TrimSuffix(path, hostdns.RecordFile)}
-	w := &watcher{h: h, path: path, report: onHijack, seen: map[string]string{}, now: time.Now}
+	w := &reporter{h: h, path: path, report: onHijack, seen: map[string]string{}, now: time.Now}
 	if probe.InContainer(w.h) {
 		<-ctx.Done()
 		return
@@ -45,7 +45,7 @@ func Watch(ctx context.Context, path string, onHijack func(Hijack)) {
 	filewatch.Watcher{Paths: w.files, Look: w.check, Settle: watchSettle, Poll: 10 * time.Second}.Run(ctx)
 }
 
-type watcher struct {
+type reporter struct {
 	h      *hostdns.Host
 	path   string
 	report func(Hijack)
@@ -57,7 +57,7 @@ type watcher struct {
 }
 
 // files are the record and the files that it names.
-func (w *watcher) files() []string {
+func (w *reporter) files() []string {
 	files := []string{w.path}
 	for _, c := range w.record().Files() {
 		files = append(files, w.h.Path(c.Path))
@@ -66,7 +66,7 @@ func (w *watcher) files() []string {
 }
 
 // record is empty while there is no installation, or an unfinished one.
-func (w *watcher) record() *record.Record {
+func (w *reporter) record() *record.Record {
 	r, err := record.Read(w.path)
 	if err != nil || r.Phase == record.PhaseApplying {
 		return new(record.Record)
@@ -75,7 +75,7 @@ func (w *watcher) record() *record.Record {
 }
 
 // check compares the files with the record once.
-func (w *watcher) check() {
+func (w *reporter) check() {
 	r := w.record()
 	if len(r.Changes) == 0 {
 		clear(w.seen)
@@ -100,7 +100,7 @@ func (w *watcher) check() {
 }
 
 // culprit guesses which program wrote the file.
-func (w *watcher) culprit(path string, now hostfile.Entry) string {
+func (w *reporter) culprit(path string, now hostfile.Entry) string {
 	switch {
 	case now.Kind == hostfile.Absent:
 		return "it is gone"
@@ -113,7 +113,7 @@ func (w *watcher) culprit(path string, now hostfile.Entry) string {
 	return "unknown"
 }
 
-func (w *watcher) reassert(c record.Change) error {
+func (w *reporter) reassert(c record.Change) error {
 	w.mu.Lock()
 	now := w.now()
 	w.times = slices.DeleteFunc(w.times, func(t time.Time) bool { return now.Sub(t) >= reassertSpan })

@@ -1,4 +1,4 @@
-package install
+package watcher
 
 import (
 	"strings"
@@ -6,6 +6,7 @@ import (
 
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/hosttest"
+	"berth/internal/host/hostdns/install"
 	"berth/internal/host/hostdns/record"
 	"berth/internal/testkit/testutil"
 )
@@ -13,7 +14,7 @@ import (
 func TestDifferences_OnlyBerthsValuesOfDaemonJSON(t *testing.T) {
 	b := hosttest.New(t)
 	hosttest.OnBridge(b)
-	testutil.NoError(t, installYes(b, Options{Mode: hostdns.Docker}))
+	testutil.NoError(t, installYes(b, install.Options{Mode: hostdns.Docker}))
 	r, err := record.Load(b.Host)
 	testutil.NoError(t, err)
 	installed := b.Read(hostdns.DaemonJSON)
@@ -27,7 +28,7 @@ func TestDifferences_OnlyBerthsValuesOfDaemonJSON(t *testing.T) {
 		testutil.Equal(t, strings.Join(record.Differences(b.Host, r), "; "), want)
 
 		hijacked := false
-		w := &watcher{h: b.Host, path: b.Path(hostdns.RecordFile), seen: map[string]string{}, report: func(Hijack) { hijacked = true }}
+		w := &reporter{h: b.Host, path: b.Path(hostdns.RecordFile), seen: map[string]string{}, report: func(Hijack) { hijacked = true }}
 		w.check()
 		testutil.Equal(t, hijacked, want != "")
 	}
