@@ -6,48 +6,41 @@ import (
 	"berth/internal/host/hostdns"
 )
 
-// dhclientHook keeps dhclient from writing resolv.conf, and writes the servers that it learns into the upstreams file.
-const dhclientHook = `# Written by ` + "`berth host install`" + `: resolv.conf asks berth, and berth asks the servers from DHCP.
-make_resolv_conf() {
-	[ -n "$new_domain_name_servers$new_dhcp6_name_servers" ] || return 0
-	berth_tmp="` + hostdns.UpstreamsFile + `.$$"
-	{
-		echo "# The resolvers that berth forwards to; from dhclient on $interface."
-		for berth_server in $new_domain_name_servers $new_dhcp6_name_servers; do
-			echo "nameserver $berth_server"
-		done
-	} >"$berth_tmp" && mv -f "$berth_tmp" ` + hostdns.UpstreamsFile + `
-	cp ` + hostdns.UpstreamsFile + " " + hostdns.UpstreamsCopy + `
+// Hooks pass on the servers that a program learns but does not write into resolv.conf.
+
+// saveUpstreams is a shell function that takes the servers. Hooks run as root, so it opens no file in the agent's directory,
+// where a name may be a link, and only renames one to there.
+const saveUpstreams = `berth_save_upstreams() (
+	[ $# -gt 0 ] || exit 0
+	umask 022
+	mkdir -p ` + hostdns.CopyDir + `
+	tmp="` + hostdns.UpstreamsCopy + `.$$"
+	for file in ` + hostdns.UpstreamsCopy + " " + hostdns.UpstreamsFile + `; do
+		{
+			echo "# The resolvers that berth forwards to."
+			printf 'nameserver %s\n' "$@"
+		} >"$tmp" && mv -fT "$tmp" "$file"
+	done
+)
+`
+
+// dhclientHook keeps dhclient from writing resolv.conf, so that no lookup fails at a renewal.
+const dhclientHook = "# Written by `berth host install`: resolv.conf asks berth, and berth asks the servers from DHCP.\n" +
+	saveUpstreams + `make_resolv_conf() {
+	berth_save_upstreams $new_domain_name_servers $new_dhcp6_name_servers
 }
 `
 
-// resolvconfHook is a script that resolvconf runs whenever a record changes. It writes the servers of all other records into
-// the upstreams file. It also makes berth's own record again, if there is one, since a boot deletes all records.
-func resolvconfHook(record string) string {
-	keep := ""
-	if record != "" {
-		file := `"$dir/` + hostdns.ResolvconfRecord + `"`
-		keep = "\t[ -s " + file + " ] || printf '" + strings.ReplaceAll(record, "\n", `\n`) + "' >" + file + "\n"
-	}
-	return `#!/bin/sh
-# Written by ` + "`berth host install`" + `.
-for dir in /run/resolvconf/interface /run/resolvconf/interfaces; do
-	[ -d "$dir" ] || continue
-` + keep + `	tmp="` + hostdns.UpstreamsFile + `.$$"
-	{
-		echo "# The resolvers that berth forwards to; from resolvconf."
-		for record in "$dir"/*; do
-			case "$record" in */lo.*) continue ;; esac
-			[ -f "$record" ] && sed -n 's/^[[:space:]]*nameserver[[:space:]]\{1,\}/nameserver /p' "$record"
-		done | awk '!seen[$0]++'
-	} >"$tmp"
-	if grep -q '^nameserver' "$tmp"; then
-		mv -f "$tmp" ` + hostdns.UpstreamsFile + `
-		cp ` + hostdns.UpstreamsFile + " " + hostdns.UpstreamsCopy + `
-	else
-		rm -f "$tmp"
-	fi
-done
+const hookHead = "#!/bin/sh\n" + hostdns.Marker + "\n" + saveUpstreams
+
+// openresolvHook takes the list that openresolv gives its subscribers. Where it keeps its records depends on its version.
+const openresolvHook = hookHead + "berth_save_upstreams $NAMESERVERS\nexit 0\n"
+
+// resolvconfHook is for Debian's resolvconf. It also makes berth's own record again, since a boot deletes all records.
+func resolvconfHook(own string) string {
+	return hookHead + `cd /run/resolvconf/interface || exit 0
+[ -s ` + hostdns.ResolvconfRecord + ` ] || printf '` + strings.ReplaceAll(own, "\n", `\n`) + `' >` + hostdns.ResolvconfRecord + `
+berth_save_upstreams $(awk 'FILENAME !~ /^\.\/lo\./ && $1 == "nameserver" && !seen[$2]++ {print $2}' ./*)
 exit 0
 `
 }

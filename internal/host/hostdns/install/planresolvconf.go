@@ -1,6 +1,7 @@
 package install
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -18,23 +19,16 @@ func (p *plan) resolvconf() error {
 	if !o.Address.Addr().IsLoopback() {
 		return fmt.Errorf("%w: mode resolvconf needs a loopback address: resolvconf cuts its list only behind one", hostdns.ErrUsage)
 	}
-	open, hook := !p.h.Exists(hostdns.ListRecords), hostdns.UpdateDir+"/berth"
-	if open {
-		hook = hostdns.OpenresolvHook
-	}
 	p.keepUpstreams("", p.f.Conf)
+	if !p.h.Exists(hostdns.ListRecords) {
+		return errors.Join(p.write(hostdns.OpenresolvHook, openresolvHook, hostfile.ModeScript), p.openresolv())
+	}
 	own := "nameserver " + o.Address.Addr().String() + "\n"
 	if o.Search != hostdns.None {
 		own += "search " + o.searchDomain() + "\n"
 	}
-	if open {
-		own = ""
-	}
-	if err := p.write(hook, resolvconfHook(own), hostfile.ModeScript); err != nil {
+	if err := p.write(hostdns.UpdateDir+"/berth", resolvconfHook(own), hostfile.ModeScript); err != nil {
 		return err
-	}
-	if open {
-		return p.openresolv()
 	}
 	if o.Fallback {
 		if err := p.extend(hostdns.ResolvconfDefaults, "TRUNCATE_NAMESERVER_LIST_AFTER_LOOPBACK_ADDRESS=n\n"); err != nil {
