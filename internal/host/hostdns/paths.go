@@ -78,6 +78,14 @@ const (
 	DockerDropIn  = "/etc/systemd/system/docker.service.d/berth.conf"
 )
 
+// A third unit runs as root, and repairs what other programs change. StandbyWanted enables it too.
+const (
+	WatchName = "berth-watch.service"
+	WatchUnit = "/etc/systemd/system/" + WatchName
+	// WatchDir exists while that unit is active.
+	WatchDir = "/run/berth-watch"
+)
+
 // StandbyRules is the file that the agent saves whenever it has found a standby.
 var StandbyRules = filepath.Join(filepath.Dir(RecordFile), datadir.Standby.Name)
 

@@ -26,11 +26,12 @@ func ValidDomain(s string) bool {
 
 // File is the configuration of the resolver in libc: the content of a resolv.conf, see resolv.conf(5).
 type File struct {
-	Servers []netip.Addr
-	Search  []string
-	Options []string
-	Other   []string // lines with other keywords, such as sortlist
-	Comment string   // the first comment line
+	Servers  []netip.Addr
+	Search   []string
+	Options  []string
+	Other    []string // lines with other keywords, such as sortlist
+	Comment  string   // the first comment line
+	Comments []string // all comment lines, as they were written
 }
 
 // Parse reads a resolv.conf. Like libc, it ignores lines with errors. A comment may follow a setting.
@@ -43,6 +44,7 @@ func Parse(data []byte) File {
 		}
 		if line[0] == '#' || line[0] == ';' {
 			s.Comment = cmp.Or(s.Comment, strings.TrimSpace(line[1:]))
+			s.Comments = append(s.Comments, line)
 			continue
 		}
 		settings := line
@@ -95,9 +97,9 @@ func (s File) Domains() []string {
 // MaxServers is how many nameserver lines glibc reads.
 const MaxServers = 3
 
-// Text makes a resolv.conf with just these settings.
+// Text makes a resolv.conf with these comments and settings.
 func (s File) Text() []byte {
-	var lines []string
+	lines := slices.Clone(s.Comments)
 	for _, ip := range s.Servers {
 		lines = append(lines, "nameserver "+ip.String())
 	}

@@ -10,13 +10,16 @@ import (
 )
 
 // Changes returns a channel that gets a value after an interface or an address of this host has changed, until ctx ends. It is nil
-// where the kernel does not report changes.
-func Changes(ctx context.Context) <-chan struct{} {
+// where the kernel does not report changes. moreGroups are further kinds of change, such as RTNLGRP_IPV4_ROUTE.
+func Changes(ctx context.Context, moreGroups ...int) <-chan struct{} {
 	fd, err := syscall.Socket(syscall.AF_NETLINK, syscall.SOCK_RAW|syscall.SOCK_CLOEXEC|syscall.SOCK_NONBLOCK, syscall.NETLINK_ROUTE)
 	if err != nil {
 		return nil
 	}
 	groups := uint32(1<<(syscall.RTNLGRP_LINK-1) | 1<<(syscall.RTNLGRP_IPV4_IFADDR-1) | 1<<(syscall.RTNLGRP_IPV6_IFADDR-1))
+	for _, group := range moreGroups {
+		groups |= 1 << (group - 1)
+	}
 	if err := syscall.Bind(fd, &syscall.SockaddrNetlink{Family: syscall.AF_NETLINK, Groups: groups}); err != nil {
 		syscall.Close(fd)
 		return nil

@@ -3,6 +3,7 @@ package hostcmd
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net/netip"
 	"os"
 	"os/signal"
@@ -13,7 +14,10 @@ import (
 	"berth/daemon"
 	"berth/internal/backoff"
 	"berth/internal/client"
+	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/watcher"
 	"berth/internal/host/sdnotify"
+	"berth/internal/logs"
 )
 
 // unitSpecs are the commands that only systemd runs.
@@ -21,6 +25,12 @@ var unitSpecs = []cli.Spec{{
 	Name: "host standby", Args: "IP:PORT...", Synopsis: "Forward outside names while no agent answers",
 	Help: "`berth host install` runs this command as berth-standby.service.",
 	New:  func() cli.Action { return new(hostStandby) },
+
+	UsageStatus: cli.ExitWrongUsage,
+}, {
+	Name: "host watch", Synopsis: "Repair resolv.conf and berth's address when other programs change them",
+	Help: "`berth host install` runs this command as berth-watch.service.",
+	New:  func() cli.Action { return new(hostWatch) },
 
 	UsageStatus: cli.ExitWrongUsage,
 }, {
@@ -60,6 +70,23 @@ func (c *hostStandby) Run(e *cli.Env, args []string) int {
 		return cli.ExitNoDNS // after ExitFailed the unit does not restart
 	}
 	return 0
+}
+
+type hostWatch struct{}
+
+func (*hostWatch) Flags(*cli.FlagSet) {}
+
+func (*hostWatch) Run(e *cli.Env, args []string) int {
+	return onHost(e, args, func(ctx context.Context, h *hostdns.Host) error {
+		if h.EUID() != 0 || !h.Exists(hostdns.WatchUnit) {
+			return errors.New("this command is for the unit " + hostdns.WatchName + ", which `berth host install` sets up")
+		}
+		program, err := os.Executable()
+		if err == nil {
+			watcher.Run(ctx, h, program, logs.New(e.Stdout, slog.LevelInfo, false).Logger())
+		}
+		return err
+	})
 }
 
 type hostReload struct{}

@@ -48,6 +48,7 @@ var examinations = []examination{
 	{instant((*doctor).installedSearch), everywhere, problems.KindSearchDomain},
 	{instant((*doctor).searchList), inCommands, problems.KindHostSettings},
 	{(*doctor).standby, inCommands, problems.KindHostSettings},
+	{instant((*doctor).watcher), inCommands, problems.KindHostSettings},
 	{instant((*doctor).link), inCommands, problems.KindHostDNS},
 	{instant((*doctor).nsswitch), inCommands, problems.KindHostDNS},
 	{instant((*doctor).plainText), inCommands, problems.KindHostSettings},

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/install"
 	"berth/internal/host/hostdns/probe"
 	"berth/internal/host/hostdns/record"
 	"berth/internal/problems"
@@ -59,6 +60,12 @@ func (d *doctor) addChanged(level, text string) {
 
 // reinstallForOwner is the command that repairs resolv.conf, which another program may write by now.
 func (d *doctor) reinstallForOwner() string {
+	if d.r.Wrote(hostdns.WatchUnit) && d.h.Exists(hostdns.WatchDir) {
+		if _, overwritten := install.Overwritten(d.h, d.r); overwritten {
+			return "tell the program that writes " + hostdns.ResolvConfPath + " to leave it alone, then " + reinstall +
+				"; `journalctl -u " + hostdns.WatchName + "` says why the file was not repaired"
+		}
+	}
 	if d.r == nil || d.r.Mode == d.f.Owner || d.f.Owner == hostdns.ResolvConfFile {
 		return reinstall
 	}
@@ -146,5 +153,18 @@ func (d *doctor) plainText() {
 			d.add(hostdns.Warn, "save it as UTF-8 without a byte order mark, with LF and plain spaces",
 				"%s has a byte order mark, CR line ends or no-break spaces: libc skips such lines", name)
 		}
+	}
+}
+
+func (d *doctor) watcher() {
+	const risk = "nothing repairs " + hostdns.ResolvConfPath + " or berth's address after another program has changed them"
+	switch {
+	case !d.r.Wrote(hostdns.StandbyUnit): // there is no systemd, or the lack of a standby is the finding
+	case !d.r.Wrote(hostdns.WatchUnit):
+		d.note(reinstall, "the installation has no %s, so %s", hostdns.WatchName, risk)
+	case !d.h.Exists(hostdns.WatchDir):
+		d.add(hostdns.Warn, "systemctl restart "+hostdns.WatchName, "%s is not running, so %s", hostdns.WatchName, risk)
+	default:
+		d.add(hostdns.Fine, "", "%s repairs what other programs change", hostdns.WatchName)
 	}
 }

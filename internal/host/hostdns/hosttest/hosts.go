@@ -62,6 +62,7 @@ func UnderSystemd(b *Bench) {
 	b.Programs.Reply["systemctl restart "+hostdns.StandbyName] = func([]string) (string, error) {
 		b.Write(hostdns.StandbyRules, "{}")
 		testutil.NoError(b.T, os.MkdirAll(b.Path(filepath.Dir(hostdns.StandbySocket)), 0o700))
+		testutil.NoError(b.T, os.MkdirAll(b.Path(hostdns.WatchDir), 0o755))
 		return "", nil
 	}
 	WithAddrs(b, hostdns.Address{Interface: "lo", Addr: hostdns.OwnAddr})

@@ -165,7 +165,7 @@ func (p *plan) apply(ctx context.Context, names []string) (err error) {
 	}
 	retired := &removal{h: h, r: p.retired()}
 	r.Changes = slices.Concat(retired.r.Changes, p.changes) // in case this process is killed
-	if err := record.Save(h, r); err != nil {
+	if err := begin(ctx, h, r); err != nil {
 		return err
 	}
 	retired.files()
@@ -203,6 +203,16 @@ func (p *plan) apply(ctx context.Context, names []string) (err error) {
 		h.Println("A running container keeps its search list: restart those of Compose projects.")
 	}
 	return nil
+}
+
+// begin saves the record of an unfinished installation, which the watcher leaves alone.
+func begin(ctx context.Context, h *hostdns.Host, r *record.Record) error {
+	unlock, err := record.Lock(ctx, h)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	return record.Save(h, r)
 }
 
 // change makes the changes in order.

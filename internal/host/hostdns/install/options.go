@@ -93,6 +93,11 @@ func (o *Options) Fill(port uint16) error {
 func (o *Options) choose(h *hostdns.Host, f *facts) {
 	o.asked = record.Choices{Search: o.Search, Fallback: o.Fallback, Alone: o.Alone, NoDocker: o.NoDocker, Bridge: o.Bridge}
 	o.unit = UnitFor(context.Background(), h, o.Address, f.old, &f.Facts)
+	o.chooseServers(h, f)
+}
+
+// chooseServers is the part of choose that follows once the unit is known.
+func (o *Options) chooseServers(h *hostdns.Host, f *facts) {
 	engine := o.Bridge.IsValid() || f.Docker0.IsValid() || f.old.Wrote(hostdns.DaemonJSON)
 	if o.unit != nil {
 		o.Bridge = cmp.Or(o.Bridge, hostdns.OwnAddr)

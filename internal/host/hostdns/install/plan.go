@@ -36,20 +36,7 @@ func newPlan(h *hostdns.Host, o Options, f *facts) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if f.old != nil { // unless the mode has upstreams too
-		p.upstreams = hostfile.Entry{Kind: hostfile.Absent}
-	}
-	switch o.Mode {
-	case hostdns.ResolvConfFile:
-		err = p.plainFile()
-	case hostdns.Resolved:
-		err = p.systemdResolved()
-	case hostdns.NetworkManager:
-		err = p.networkManager()
-	case hostdns.ResolvConf:
-		err = p.resolvconf()
-	}
-	switch {
+	switch err = p.resolver(); {
 	case err != nil:
 	case o.Docker:
 		if err = p.dockerIfReachable(); err != nil && o.Mode != hostdns.Docker {
@@ -59,6 +46,24 @@ func newPlan(h *hostdns.Host, o Options, f *facts) (*plan, error) {
 		p.noteContainers()
 	}
 	return p, err
+}
+
+// resolver plans what leads the host's own queries to berth, and the upstreams.
+func (p *plan) resolver() error {
+	if p.f.old != nil { // unless the mode has upstreams too
+		p.upstreams = hostfile.Entry{Kind: hostfile.Absent}
+	}
+	switch p.o.Mode {
+	case hostdns.ResolvConfFile:
+		return p.plainFile()
+	case hostdns.Resolved:
+		return p.systemdResolved()
+	case hostdns.NetworkManager:
+		return p.networkManager()
+	case hostdns.ResolvConf:
+		return p.resolvconf()
+	}
+	return nil
 }
 
 // noteContainers says which servers containers ask, since this plan does not point them at berth.
@@ -129,7 +134,7 @@ func (p *plan) plainFile() error {
 		}
 	}
 	p.keepUpstreams(live, p.f.Conf)
-	if err := p.write(hostdns.ResolvConfPath, render(p.f.Conf, p.o), hostfile.ModeFile); err != nil {
+	if err := p.writeResolvConf(); err != nil {
 		return err
 	}
 	if live == "" && hostfile.IsDir(p.h.Path(filepath.Dir(hostdns.DhclientHookFile))) {
@@ -145,6 +150,10 @@ func (p *plan) networkManager() error {
 		return err
 	}
 	p.run(record.ReloadNetworkManager)
-	p.keepUpstreams(hostdns.ManagerReal, p.f.Conf)
-	return p.write(hostdns.ResolvConfPath, render(p.f.Conf, p.o), hostfile.ModeFile)
+	live := hostdns.ManagerReal
+	if p.f.old.Wrote(hostdns.WatchUnit) && p.f.old.Mode == p.o.Mode && !generatedBy(p.o.Mode, p.f.Conf) {
+		live = "" // another program has written the file since
+	}
+	p.keepUpstreams(live, p.f.Conf)
+	return p.writeResolvConf()
 }

@@ -102,6 +102,8 @@ func withoutInstallation(h *hostdns.Host, r *record.Record, name string) (hostfi
 	case name == hostdns.ResolvConfPath:
 		if s := resolvconf.Parse(now.Data); r.LeadsToBerth(s) || bytes.Contains(now.Data, []byte(strings.TrimSuffix(hostdns.Marker, "."))) {
 			now.Data = withoutBerth(h, r, s).Text()
+		} else if len(s.Servers) == 0 { // as between two leases
+			return c.Before, nil
 		}
 	case slices.Contains(extendedFiles, name):
 		_, block, _ := bytes.Cut(c.After.Data, []byte(hostdns.Marker))
@@ -117,21 +119,35 @@ func withoutBerth(h *hostdns.Host, r *record.Record, edited resolvconf.File) res
 	c := r.Change(hostdns.ResolvConfPath)
 	written, before := resolvconf.Parse(c.After.Data), probe.ConfOf(h, c.Before)
 	s := edited
-	s.Search = hostdns.WithoutOwn(s.Search, r.Domain)
+	s.Search, s.Comments = hostdns.WithoutOwn(s.Search, r.Domain), othersComments(s)
 	if slices.Equal(s.Options, written.Options) {
 		s.Options = before.Options
 	}
 	s.Servers = slices.DeleteFunc(slices.Clone(s.Servers), r.IsBerth)
 	switch {
+	case putBack(r, edited):
+		s.Servers = formerServers(edited)
 	case !corrected(r, edited):
 		s.Servers = before.Servers
 	case r.LeadsToBerth(edited): // the editor has seen neither the upstreams, nor any reason to name those that work
 		hidden := slices.DeleteFunc(record.SavedUpstreams(h).Servers, func(ip netip.Addr) bool {
-			return slices.Contains(written.Servers, ip) || slices.Contains(s.Servers, ip) || !probe.Responds(h, ip)
+			return slices.Contains(written.Servers, ip) || slices.Contains(s.Servers, ip)
 		})
+		responds := func(ip netip.Addr) bool { return probe.Responds(h, ip) }
+		alive := slices.DeleteFunc(slices.Clone(hidden), func(ip netip.Addr) bool { return !responds(ip) })
+		if len(hidden) > 0 && (len(alive) > 0 || slices.ContainsFunc(s.Servers, responds)) { // else the network is down
+			hidden = alive
+		}
 		s.Servers = slices.Insert(s.Servers, max(0, slices.IndexFunc(edited.Servers, r.IsBerth)), hidden...) // in berth's place
 	}
 	return s
+}
+
+// putBack reports whether a resolv.conf is an earlier one of berth's, which had other upstreams.
+func putBack(r *record.Record, now resolvconf.File) bool {
+	former, written := formerServers(now), resolvconf.Parse(r.Change(hostdns.ResolvConfPath).After.Data)
+	foreign := func(ip netip.Addr) bool { return !r.IsBerth(ip) && !slices.Contains(former, ip) }
+	return len(former) > 0 && !slices.Equal(former, formerServers(written)) && !slices.ContainsFunc(now.Servers, foreign)
 }
 
 // corrected reports whether a resolv.conf has servers besides berth, and others than the installation wrote.
@@ -150,7 +166,8 @@ func beneath(h *hostdns.Host, r *record.Record, now *facts) (*facts, error) {
 	}
 	f.Conf = probe.ConfOf(h, f.Entry)
 	f.Conf.Servers = slices.DeleteFunc(f.Conf.Servers, func(ip netip.Addr) bool { return r.Mode != hostdns.Docker && r.IsBerth(ip) })
-	f.sameServers = r.Wrote(hostdns.ResolvConfPath) && !corrected(r, now.Conf) || r.Mode == hostdns.ResolvConf && f.connected
+	newServers := corrected(r, now.Conf) || putBack(r, now.Conf) || formerTargetChanged(h, r)
+	f.sameServers = r.Wrote(hostdns.ResolvConfPath) && !newServers || r.Mode == hostdns.ResolvConf && f.connected
 	return &f, nil
 }
 
@@ -187,7 +204,7 @@ func (p *plan) inPlace() bool {
 		len(p.retired().Changes) == 0 && !slices.ContainsFunc(p.changes, func(c record.Change) bool { return pending(h, c) }) && !p.newUpstreams() &&
 		len(record.Differences(h, old)) == 0 && (old.Choices == nil || *old.Choices == p.o.asked) &&
 		(!p.o.Link || slices.Contains(h.Addresses(), hostdns.Address{Interface: hostdns.LinkName, Addr: hostdns.LinkAddr})) &&
-		(p.o.unit == nil || h.HasOwnAddr() && record.StandbyRuns(h, old))
+		(p.o.unit == nil || h.HasOwnAddr() && record.StandbyRuns(h, old) && h.Exists(hostdns.WatchDir))
 }
 
 // newUpstreams reports whether the plan replaces those of an earlier installation.

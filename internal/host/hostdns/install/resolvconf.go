@@ -7,8 +7,55 @@ import (
 	"strings"
 
 	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/hostfile"
+	"berth/internal/host/hostdns/probe"
 	"berth/internal/host/resolvconf"
 )
+
+// writeResolvConf plans berth's own resolv.conf.
+func (p *plan) writeResolvConf() error {
+	if p.upstreams.Kind == hostfile.Plain {
+		if err := p.checkNotBehind(); err != nil {
+			return err
+		}
+	}
+	return p.write(hostdns.ResolvConfPath, render(p.f.Conf, p.o), hostfile.ModeFile)
+}
+
+// formerComment starts the line with the servers that berth has replaced. A VPN client saves resolv.conf and later puts it
+// back, and then only that line tells the watcher which upstreams belong to the file.
+const formerComment = "# Former servers:"
+
+func formerServers(s resolvconf.File) (servers []netip.Addr) {
+	for _, line := range s.Comments {
+		list, ok := strings.CutPrefix(line, formerComment)
+		for text := range strings.FieldsSeq(list) {
+			if ip, err := netip.ParseAddr(text); ok && err == nil {
+				servers = append(servers, ip)
+			}
+		}
+	}
+	return servers
+}
+
+// othersComments returns the comments without berth's.
+func othersComments(s resolvconf.File) []string {
+	return slices.DeleteFunc(slices.Clone(s.Comments), func(line string) bool {
+		return strings.HasPrefix(line, hostdns.Marker) || strings.HasPrefix(line, formerComment)
+	})
+}
+
+// trailer has the comments of a watched file. Some writers clean up only where they find their own comment. Comments at the
+// top would make Tailscale and openresolv take the file for another program's.
+func trailer(s resolvconf.File, o Options) (lines []string) {
+	if o.unit == nil {
+		return nil
+	}
+	if len(s.Servers) > 0 {
+		lines = append(lines, formerComment+" "+probe.JoinAddrs(s.Servers))
+	}
+	return append(lines, othersComments(s)...)
+}
 
 // render makes a resolv.conf that asks berth, and keeps the other settings.
 func render(s resolvconf.File, o Options) string {
@@ -33,7 +80,7 @@ func render(s resolvconf.File, o Options) string {
 	if options := optionsFor(s, o); len(options) > 0 {
 		fmt.Fprintf(&b, "options %s\n", strings.Join(options, " "))
 	}
-	for _, line := range s.Other {
+	for _, line := range slices.Concat(s.Other, trailer(s, o)) {
 		b.WriteString(line + "\n")
 	}
 	return b.String()

@@ -13,7 +13,7 @@ import (
 )
 
 // longFiles are berth's own, and would bury the changes to the administrator's.
-var longFiles = []string{hostdns.StandbyUnit, hostdns.StandbyWanted, hostdns.DockerDropIn, hostdns.TrustAnchorFile}
+var longFiles = []string{hostdns.StandbyUnit, hostdns.WatchUnit, hostdns.StandbyWanted, hostdns.DockerDropIn, hostdns.TrustAnchorFile}
 
 // note is a remark on a plan.
 type note struct {

@@ -80,7 +80,7 @@ func afterRollback(u *probe.AgentUnit, setting string) string {
 		`" host standby -check >/dev/null 2>&1 || ip address replace ` + ownPrefix + " dev docker0 2>/dev/null'\n"
 }
 
-// standby plans the unit. It comes before the changes that make the host depend on it.
+// standby plans the units. It comes before the changes that make the host depend on it.
 func (p *plan) standby() error {
 	u := p.o.unit
 	if u == nil {
@@ -100,11 +100,13 @@ func (p *plan) standby() error {
 	unit := fmt.Sprintf(standbyText, before, u.Program, addrs, afterRollback(u, "ExecStopPost"), u.User, u.Group)
 	err := errors.Join(
 		p.write(hostdns.StandbyUnit, unit, hostfile.ModeFile),
-		p.write(hostdns.StandbyWanted, hostdns.Marker+"\n[Unit]\nWants="+hostdns.StandbyName+"\n", hostfile.ModeFile),
+		p.write(hostdns.WatchUnit, fmt.Sprintf(watchText, u.Program), hostfile.ModeFile),
+		p.write(hostdns.StandbyWanted, hostdns.Marker+"\n[Unit]\nWants="+hostdns.StandbyName+" "+hostdns.WatchName+"\n", hostfile.ModeFile),
 		p.write(hostdns.DockerDropIn, hostdns.Marker+"\n[Service]\n"+afterRollback(u, "ExecStartPost"), hostfile.ModeFile))
 	p.run(record.LeaveDocker0)
 	p.run(record.ReloadSystemd)
 	p.run(record.StartStandby)
+	p.run(record.StartWatcher)
 	return err
 }
 

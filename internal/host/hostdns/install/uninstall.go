@@ -24,6 +24,13 @@ type removal struct {
 // Uninstall undoes an installation. It needs neither the agent nor a network. It restores only files that are still as install
 // wrote them, and shows how the others differ. With force it restores all files.
 func Uninstall(ctx context.Context, h *hostdns.Host, dryRun, force bool) error {
+	if !dryRun {
+		unlock, err := record.Lock(ctx, h)
+		if err != nil {
+			return err
+		}
+		defer unlock()
+	}
 	r, err := record.Load(h)
 	if errors.Is(err, hostdns.ErrNotInstalled) {
 		if err := record.CheckUnrecorded(h); err != nil {

@@ -20,6 +20,7 @@ const (
 	UpdateResolvconf     Step = "update-resolvconf"
 	ValidateDaemonJSON   Step = "validate-daemon-json" // Args is the path
 	StartStandby         Step = "start-standby"
+	StartWatcher         Step = "start-watcher"
 	// LeaveDocker0 removes berth's address from docker0, where the standby's unit puts it for an earlier release.
 	LeaveDocker0 Step = "leave-docker0"
 
@@ -52,6 +53,7 @@ var steps = map[Step]commandLines{
 	UpdateResolvconf:     bothWays("resolvconf -u"),
 	ValidateDaemonJSON:   {do: "dockerd --validate --config-file", hasArgs: true},
 	StartStandby:         {do: "systemctl restart " + hostdns.StandbyName, undo: "systemctl stop " + hostdns.StandbyName},
+	StartWatcher:         {do: "systemctl restart " + hostdns.WatchName, undo: "systemctl stop " + hostdns.WatchName},
 	LeaveDocker0:         bothWays("ip address flush to " + hostdns.OwnAddr.String() + "/32 label docker0"),
 
 	AddLink:       {do: "ip link add " + link + " type", undo: "ip link del " + link, hasArgs: true},

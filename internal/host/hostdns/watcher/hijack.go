@@ -2,6 +2,7 @@ package watcher
 
 import (
 	"context"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -89,6 +90,9 @@ func (w *reporter) check() {
 		if c.Difference(now) != "" {
 			picture = now.Kind + now.Target + hostfile.Hash(now.Data)
 		}
+		if picture != "" && c.Path == hostdns.ResolvConfPath && w.awaitsRepair() {
+			continue
+		}
 		if w.seen[c.Path] == picture {
 			continue
 		}
@@ -97,6 +101,12 @@ func (w *reporter) check() {
 			w.report(Hijack{Path: c.Path, By: w.culprit(c.Path, now), Reassert: func() error { return w.reassert(c) }})
 		}
 	}
+}
+
+// awaitsRepair reports whether resolv.conf has changed so recently that Run may still repair it.
+func (w *reporter) awaitsRepair() bool {
+	st, err := os.Lstat(w.h.Path(hostdns.ResolvConfPath))
+	return w.h.Exists(hostdns.WatchDir) && (err != nil || time.Since(st.ModTime()) < incompleteWait+2*poll)
 }
 
 // culprit guesses which program wrote the file.
