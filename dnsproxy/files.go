@@ -101,10 +101,10 @@ func (s *Server) readResolvConf(name string) []string {
 		}
 		return s.forwarder.Upstreams()
 	}
-	list := s.withoutSelf(nameservers(data))
+	list := withoutTailscale(name, s.withoutSelf(nameservers(data)))
 	if len(list) == 0 && len(nameservers(data)) > 0 {
 		// A container's resolv.conf still names berth after `host uninstall`.
-		list = s.withoutSelf(s.forwarder.Upstreams())
+		list = withoutTailscale(name, s.withoutSelf(s.forwarder.Upstreams()))
 	}
 	if len(list) == 0 {
 		s.log.Warn("no upstream but this host: names outside the catalog get SERVFAIL", "file", name)

@@ -146,7 +146,7 @@ type hostLinks struct {
 	warn   logs.Every
 }
 
-// readLinks returns the links whose domains berth must route because it bypasses resolved.
+// readLinks returns the links whose domains berth must route because it bypasses resolved or tailscaled.
 func (s *Server) readLinks(cfg *Config) []resolved.Link {
 	if !hostrecord.BypassesResolved(cfg.Forward.ResolvConf) {
 		return nil
@@ -156,6 +156,7 @@ func (s *Server) readLinks(cfg *Config) []resolved.Link {
 		s.log.Warn("reading the links of systemd-resolved failed; if that lasts, "+
 			"name the domains of VPNs in dns_config.upstreams", "err", err)
 	}
+	links = append(links, tailnetLinks(cfg.Forward.ResolvConf)...)
 	for i := range links {
 		links[i].Servers = s.withoutSelf(links[i].Servers)
 	}

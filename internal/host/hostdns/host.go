@@ -68,8 +68,12 @@ type Address struct {
 	Addr      netip.Addr
 }
 
-// Path is the real path of a file of this host.
+// Path is the real path of a file of this host. For resolv.conf it leads to the host's own file, also while Tailscale
+// has moved that aside, so that no command reads or replaces Tailscale's in its place.
 func (h *Host) Path(name string) string {
+	if name == ResolvConfPath && h.TailscaleHasMovedResolvConf() {
+		name = TailscaleBackup
+	}
 	if h.Root == "" {
 		return name
 	}

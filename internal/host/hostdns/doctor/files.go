@@ -12,6 +12,7 @@ import (
 	"berth/internal/host/hostdns/install"
 	"berth/internal/host/hostdns/probe"
 	"berth/internal/host/hostdns/record"
+	"berth/internal/host/hostdns/tailscale"
 	"berth/internal/problems"
 	"berth/internal/text/textfile"
 )
@@ -84,6 +85,8 @@ func (d *doctor) nameservers() {
 	switch {
 	case len(s.Servers) > 0 && s.Servers[0] == hostdns.StubListener:
 		d.add(hostdns.Fine, "", "%s asks systemd-resolved", hostdns.ResolvConfPath)
+	case i != 0 && slices.Contains(s.Servers, hostdns.TailscaleResolver) && tailscale.InFront(d.h): // through resolvconf
+		d.add(hostdns.Fine, "", "%s asks Tailscale", hostdns.ResolvConfPath)
 	case i > 0:
 		d.add(hostdns.Bad, d.reinstallForOwner(), "glibc asks %s before berth (%s), as %s says", s.Servers[0], at, hostdns.ResolvConfPath)
 	case i < 0 && d.r != nil && d.r.Mode != hostdns.Docker:

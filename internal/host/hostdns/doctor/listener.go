@@ -11,6 +11,7 @@ import (
 	"berth/internal/host/hostdns/install"
 	"berth/internal/host/hostdns/probe"
 	"berth/internal/host/hostdns/record"
+	"berth/internal/host/hostdns/tailscale"
 	"berth/internal/host/sockets"
 	"berth/internal/problems"
 )
@@ -108,7 +109,12 @@ func (d *doctor) hostLookup(ctx context.Context) {
 	}
 	name := hostdns.LocalName(d.o.Domain)
 	if addrs, err := probe.Lookup(ctx, d.h, name); err != nil {
-		d.add(hostdns.Bad, d.reinstallForOwner(), "getaddrinfo %s: %v", name, err)
+		fix := d.reinstallForOwner()
+		if tailscale.InFront(d.h) {
+			fix = "Tailscale does not forward to berth. Restart tailscaled; or, if the tailnet overrides DNS servers, " +
+				tailscale.Advice(d.o.Domain)
+		}
+		d.add(hostdns.Bad, fix, "getaddrinfo %s: %v", name, err)
 	} else {
 		d.add(hostdns.Fine, "", "getaddrinfo %s: %s", name, addrs)
 	}

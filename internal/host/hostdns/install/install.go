@@ -14,6 +14,7 @@ import (
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/probe"
 	"berth/internal/host/hostdns/record"
+	"berth/internal/host/hostdns/tailscale"
 	"berth/internal/host/sockets"
 )
 
@@ -114,6 +115,9 @@ func prepare(h *hostdns.Host, o *Options) (*facts, error) {
 	}
 	if o.Mode == hostdns.Auto {
 		o.Mode = f.Owner
+		if err := o.chooseForTailscale(h, f); err != nil {
+			return nil, err
+		}
 		h.Detailf("%s: %s; mode %s\n", hostdns.ResolvConfPath, f.Why, o.Mode)
 	}
 	o.choose(h, f)
@@ -245,7 +249,10 @@ func (p *plan) change(ctx context.Context) error {
 			return fmt.Errorf("write %s: %w", c.Path, err)
 		}
 	}
-	return nil
+	if p.o.Mode == hostdns.Docker && (p.f.old == nil || p.f.old.Mode == hostdns.Docker) {
+		return nil
+	}
+	return tailscale.Reload(ctx, h)
 }
 
 // runStep runs the program of a change, which an earlier installation may have run already.

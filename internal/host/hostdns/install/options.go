@@ -38,6 +38,8 @@ type Options struct {
 	searchedLater   bool // than other domains, despite First
 	olderAgent      bool // see isOlderAgent
 
+	hostAdvice string // why the mode is Docker, and how the host itself gets the names
+
 	asked record.Choices   // before choose has filled the gaps
 	unit  *probe.AgentUnit // nil: nothing supervises the agent, so there is no standby and no OwnAddr
 }

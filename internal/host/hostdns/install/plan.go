@@ -53,6 +53,9 @@ func (p *plan) resolver() error {
 	if p.f.old != nil { // unless the mode has upstreams too
 		p.upstreams = hostfile.Entry{Kind: hostfile.Absent}
 	}
+	if err := p.behindTailscale(); err != nil {
+		return err
+	}
 	switch p.o.Mode {
 	case hostdns.ResolvConfFile:
 		return p.plainFile()

@@ -11,6 +11,7 @@ import (
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/hostfile"
 	"berth/internal/host/hostdns/record"
+	"berth/internal/host/hostdns/tailscale"
 	"berth/internal/host/resolvconf"
 )
 
@@ -118,6 +119,11 @@ func (u *removal) asksBerth() bool {
 func (u *removal) run(ctx context.Context) (left []string) {
 	left = u.files()
 	u.commands(ctx)
+	if u.r.Mode != hostdns.Docker {
+		if err := tailscale.Reload(ctx, u.h); err != nil {
+			u.h.Printf("  %v\n", err)
+		}
+	}
 	return left
 }
 

@@ -31,6 +31,9 @@ func Look(h *hostdns.Host) (*Facts, error) {
 	}
 	f.Conf = resolvconf.Read(h.Follow(hostdns.ResolvConfPath))
 	f.Owner, f.Why = ownerOf(h, f)
+	if h.TailscaleHasMovedResolvConf() {
+		f.Why = "Tailscale has moved it to " + hostdns.TailscaleBackup + ", and " + f.Why
+	}
 	f.Docker0 = h.Docker0()
 	return f, nil
 }
