@@ -98,3 +98,15 @@ func TestRecord_StepsAndTheCommandsOfReleases(t *testing.T) {
 		testutil.Equal(t, b.Read(hostdns.StateCopy), typed)
 	}
 }
+
+func TestRecord_StoredSteps(t *testing.T) {
+	const fixture = "../testdata/steps/host-dns.json"
+	r, err := readFixture(t, fixture)
+	testutil.NoError(t, err)
+	testutil.HoldsJSON(t, r, fixture)
+	for _, c := range r.Changes {
+		if c.Path == "" && len(c.Do()) == 0 {
+			t.Errorf("the step %q is unknown", c.Step)
+		}
+	}
+}
