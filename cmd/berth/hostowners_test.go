@@ -80,7 +80,7 @@ func (b *hostBench) listsOnlyBerth(t *testing.T) {
 	b.write("/usr/local/bin/systemctl", `#!/bin/sh
 		case $1 in
 		show) printf 'ActiveState=active\nExecStart={ path=%s ; }\n' `+b.berth+` ;;
-		restart) touch /var/lib/berth/standby.json; mkdir -p /run/berth-standby ;;
+		restart) touch /var/lib/berth/standby.json; mkdir -p /run/berth-standby /run/berth-watch ;;
 		esac`)
 	b.sh("chmod +x /usr/local/bin/systemctl; mkdir -p /run/systemd/system")
 	b.host(t, 0, "install --yes", "Installed")

@@ -42,9 +42,10 @@ func changedSettings(l *lab.Lab, h *lab.Host) {
 	listsOnce(l.T, h, "do not reach berth's DNS", "has no dns")
 	h.Sh("cp nsswitch.conf /etc; ip route add unreachable $UPSTREAM")
 	listsOnce(l.T, h, "Names outside the catalog do not resolve", "none of berth's upstreams responds: "+l.Address(53))
+	h.Sh("systemctl stop berth-watch") // which would make an upstream of the new server
 	h.Sh("ip route del unreachable $UPSTREAM; echo nameserver " + l.Address(54) + " >>/etc/resolv.conf")
 	h.Await("berth health 2>&1 | grep 'resolver settings'")
-	listsOnce(l.T, h, "resolver settings of", l.Address(54), "On that host: berth host install")
+	listsOnce(l.T, h, "resolver settings of", l.Address(54), "berth host install", "systemctl restart berth-watch")
 }
 
 // siteRules ends with a rule that rejects, so a rule that is appended has no effect.
