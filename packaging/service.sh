@@ -28,6 +28,21 @@ check_systemd() {
 		fail "the service needs systemd 239, and this is $version: run '$berth agent' from a unit of your own"
 }
 
+# Releases before 0.3.0 kept the host's DNS state only in the data directory, where the user berth can replace any file.
+# A hard link in root's directory pins the file between the check and the copy. If the data has a file system of its own,
+# there is no link, and the copy is left to `berth host install`.
+copy_dns_state() {
+	copy=/var/lib/berth-host-dns
+	if [ -e $copy/host-dns.json ] || [ ! -e /var/lib/berth/host-dns.json ]; then return; fi
+	install -d -m 755 $copy
+	pinned=$(mktemp -d $copy/.pinned.XXXXXX)
+	ln -P /var/lib/berth/host-dns.json /var/lib/berth/host-upstreams.conf "$pinned" 2>/dev/null || true # some modes have no upstreams
+	if [ -n "$(find "$pinned" -name host-dns.json -type f -user root ! -perm /022)" ]; then
+		find "$pinned" -user root \( -type l -o -type f ! -perm /022 \) -exec cp -a --remove-destination {} $copy \;
+	fi
+	rm -rf "$pinned"
+}
+
 configure() {
 	getent group berth >/dev/null || groupadd --system berth
 	getent passwd berth >/dev/null || useradd --system --gid berth --comment berth \
@@ -52,12 +67,7 @@ configure() {
 	for file in /etc/berth/00-defaults.yaml /etc/berth/zz-init.yaml; do
 		if [ "$action" = install ] && [ -f $file ]; then chown root:berth $file && chmod 640 $file; fi
 	done
-	# Earlier releases kept the host's DNS state only in the data directory.
-	if [ -f /var/lib/berth/host-dns.json ] && [ ! -L /var/lib/berth/host-dns.json ]; then
-		install -d -m 755 /var/lib/berth-host-dns
-		cp -a --remove-destination /var/lib/berth/host-dns.json /var/lib/berth/host-upstreams.conf \
-			/var/lib/berth-host-dns 2>/dev/null || true # some modes have no upstreams
-	fi
+	copy_dns_state
 	# The place for backup.directory that the unit may write to.
 	[ -d /var/backups ] || install -d -m 755 /var/backups
 	if [ "$action" = install ] || [ ! -e /var/backups/berth ]; then
@@ -91,7 +101,7 @@ install | upgrade)
 		echo "$(property FragmentPath) runs another program than $berth, and was left alone."
 		exit 0
 	fi
-	[ ! -e /var/lib/berth/sidecar.sock ] ||
+	[ -z "$(find /var/lib/berth/sidecar.sock -prune -type s -user root 2>/dev/null)" ] ||
 		fail "this host runs berth in a container. To replace that, see \"Move to the package\" in docs/install.md"
 	check_systemd
 	configure
