@@ -49,6 +49,9 @@ configure() {
 		--home-dir /var/lib/berth --no-create-home --shell "$(command -v nologin || echo /bin/false)" berth
 	if getent group docker >/dev/null; then
 		usermod -aG docker berth
+	elif [ -e /var/snap/docker/current ]; then
+		echo "Docker's snap has no group docker, so berth cannot see its containers. Run as root:"
+		echo "  groupadd --system docker && usermod -aG docker berth && chgrp docker /run/docker.sock && systemctl restart berth"
 	else
 		echo "There is no group docker. After installing Docker, run: usermod -aG docker berth && systemctl restart berth"
 	fi
