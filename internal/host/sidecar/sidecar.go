@@ -5,12 +5,17 @@
 // speaks systemd's protocol to the agent, and takes those commands' requests at a socket.
 package sidecar
 
-import "net"
+import (
+	"io/fs"
+	"net"
+	"os"
+	"syscall"
+)
 
 const (
 	// Socket is where the supervisor serves HTTP. The host has the same path.
 	Socket = "/var/lib/berth/sidecar.sock"
-	// Program is where the host gets a copy of the image's binary, for `berth host install` and its standby.
+	// Program is the usual place of the host's copy of the image's binary, for `berth host install` and its standby.
 	Program = "/usr/local/bin/berth"
 	// Logs is the command that shows the agent's log.
 	Logs = "docker compose logs berth"
@@ -27,8 +32,16 @@ type State struct {
 	Environ  []string // is part of its configuration
 }
 
-// Runs reports whether a supervisor listens at a socket.
+// Runs reports whether a supervisor listens at a socket of root or of this user. On a host with the package, the user berth
+// can create a socket or a link at that path, and must not pass for an agent that runs as root.
 func Runs(socket string) bool {
+	st, err := os.Lstat(socket)
+	if err != nil || st.Mode().Type() != fs.ModeSocket {
+		return false
+	}
+	if owner := int(st.Sys().(*syscall.Stat_t).Uid); owner != 0 && owner != os.Geteuid() {
+		return false
+	}
 	c, err := net.Dial("unix", socket)
 	return err == nil && c.Close() == nil
 }
