@@ -124,7 +124,7 @@ func tryLock(f *os.File) bool {
 
 // inUse reports whether an agent has the data directory.
 func inUse(dataDir string) bool {
-	f, err := os.Open(filepath.Join(dataDir, datadir.Lock.Name))
+	f, err := os.OpenInRoot(dataDir, datadir.Lock.Name)
 	if err != nil {
 		return false
 	}

@@ -159,9 +159,14 @@ func (p *plan) newAuthority(context.Context) (*hostcert.Credentials, error) {
 
 // keyringKey is the primary key in the data directory, which wins over the option encrypt.
 func (h *host) keyringKey() string {
+	root, err := os.OpenRoot(h.dataDir)
+	if err != nil {
+		return ""
+	}
+	defer root.Close()
 	var keys []string
 	// Not Load: a keyring with stale checksums would count as none, and be replaced.
-	text, _ := os.ReadFile(datadir.LANKeyring.In(h.dataDir).Path) // none: no key
+	text, _ := root.ReadFile(datadir.LANKeyring.Name) // none: no key
 	if textfile.DecodeJSON(text, &keys) != nil || len(keys) == 0 {
 		return ""
 	}
