@@ -1,4 +1,4 @@
-// Package firewall finds the programs that filter this host's incoming packets, and writes rules in their syntax. It changes
+// Package firewall finds the programs that filter this host's packets, and writes rules in their syntax. It changes
 // nothing: the firewall belongs to the administrator.
 package firewall
 
@@ -12,8 +12,21 @@ import (
 // Run runs a program and returns its output. Listing rules needs root.
 type Run func(argv ...string) (string, error)
 
-// Rule admits incoming packets. A zero field matches all of them.
+// Direction is the way of the packets that a Rule admits.
+type Direction int
+
+const (
+	// In is for packets that arrive on the rule's interface.
+	In Direction = iota
+	// Out is for packets that this host sends, also to itself.
+	Out
+	// Reply is Out for responses: the rule's address and port are their source.
+	Reply
+)
+
+// Rule admits packets, by default incoming ones. Any other zero field matches all of them.
 type Rule struct {
+	Direction Direction
 	Interface string
 	Subnet    netip.Prefix // of Interface, for firewalls whose rules cannot name an interface
 	To        netip.Addr
@@ -35,10 +48,10 @@ func (r Rule) protocols() []string {
 	return []string{r.Protocol}
 }
 
-// firewall is one that can drop incoming packets.
+// firewall is one that can drop packets.
 type firewall struct {
-	heading  string // above its commands
-	commands func(Rule) []string
+	heading  string              // above its commands
+	commands func(Rule) []string // none for a direction that it does not filter
 }
 
 // Set is the firewalls of a host. A packet has to pass each of them.

@@ -22,8 +22,19 @@ func findFirewalld(run Run) Set {
 		defaultZone, _ := run("firewall-cmd", "--get-default-zone")
 		return parseZones(active), strings.TrimSpace(defaultZone)
 	})
+	hasDirectOutput := sync.OnceValue(func() bool {
+		rules, _ := run("firewall-cmd", "--direct", "--get-all-rules")
+		passthroughs, _ := run("firewall-cmd", "--direct", "--get-all-passthroughs")
+		return strings.Contains(rules+passthroughs, " OUTPUT ")
+	})
 	denies := map[string]bool{} // by zone
 	return Set{{"firewalld; for now and for later boots", func(r Rule) (commands []string) {
+		if r.Direction != In {
+			if !hasDirectOutput() {
+				return nil
+			}
+			return directCommands(r)
+		}
 		zones, defaultZone := readZones()
 		zone := cmp.Or(zoneOfSource(zones, r.Subnet), zones[r.Interface], defaultZone, "public")
 		if _, known := denies[zone]; !known {
@@ -41,6 +52,19 @@ func findFirewalld(run Run) Set {
 		}
 		return commands
 	}}}
+}
+
+// directCommands admit output, which no zone filters, before the other direct rules.
+func directCommands(r Rule) (commands []string) {
+	family := "ipv4"
+	if r.To.Is6() {
+		family = "ipv6"
+	}
+	for _, rule := range iptablesRules(r) {
+		add := "--direct --add-rule " + family + " filter OUTPUT -32768" + rule
+		commands = append(commands, "firewall-cmd "+add, "firewall-cmd --permanent "+add)
+	}
+	return commands
 }
 
 // parseZones returns the zone of each interface and source in the output of --get-active-zones.

@@ -19,6 +19,9 @@ func findUFW(run Run) Set {
 		allow = "ufw prepend allow in" // the first rule that matches decides
 	}
 	return Set{{"ufw", func(r Rule) []string {
+		if r.Direction != In { // whatever its policy is, ufw lets out responses and what the host sends to itself
+			return nil
+		}
 		command := allow
 		if r.Interface != "" {
 			command += " on " + iptablesInterface(r)
@@ -41,19 +44,29 @@ func findUFW(run Run) Set {
 // findIptables finds the rules that the administrator has added with program, beside those of ufw and firewalld.
 func findIptables(run Run, program string) Set {
 	rules, err := run(program, "-w", "-S")
-	if err != nil || !chainDrops(beforeFrontend(rules), "INPUT", map[string]bool{}) {
+	drops := func(chain string) bool { return chainDrops(beforeFrontend(rules, chain), chain, map[string]bool{}) }
+	if err != nil || !drops("INPUT") && !drops("OUTPUT") {
 		return nil
 	}
 	heading := program + "; for now: save the rules afterwards, for example with netfilter-persistent"
-	return Set{{heading, func(r Rule) []string { return iptablesCommands(program, r) }}}
+	return Set{{heading, func(r Rule) []string {
+		if !drops(iptablesWords[r.Direction].chain) {
+			return nil
+		}
+		return iptablesCommands(program, r)
+	}}}
 }
 
-// frontendJump is where INPUT hands packets to ufw, or to firewalld with its iptables backend.
-var frontendJump = regexp.MustCompile(`(?m)^-A INPUT -j (ufw-before-input|INPUT_ZONES)$`)
+// frontendJumps are where a chain hands packets to ufw, or to firewalld with its iptables backend.
+var frontendJumps = map[string]*regexp.Regexp{
+	"INPUT":  regexp.MustCompile(`(?m)^-A INPUT -j (ufw-before-input|INPUT_ZONES)$`),
+	"OUTPUT": regexp.MustCompile(`(?m)^-A OUTPUT -j ufw-before-output$`),
+}
 
-// beforeFrontend removes the rules that cannot drop a packet which a front end accepts: those of INPUT after the jump to
+// beforeFrontend removes the rules that cannot drop a packet which a front end accepts: those of chain after the jump to
 // it, the policy, and those for packets that belong to no connection.
-func beforeFrontend(rules string) (kept string) {
+func beforeFrontend(rules, chain string) (kept string) {
+	frontendJump := frontendJumps[chain]
 	// A disabled ufw leaves its jump behind.
 	active := strings.Contains(rules, "-N ufw-user-input") || strings.Contains(rules, "-N INPUT_ZONES")
 	if !active || !frontendJump.MatchString(rules) {
@@ -62,7 +75,7 @@ func beforeFrontend(rules string) (kept string) {
 	passed := false
 	for line := range strings.Lines(rules) {
 		passed = passed || frontendJump.MatchString(line)
-		if !(passed && strings.HasPrefix(line, "-A INPUT ")) && !strings.HasPrefix(line, "-P INPUT ") &&
+		if !(passed && strings.HasPrefix(line, "-A "+chain+" ")) && !strings.HasPrefix(line, "-P "+chain+" ") &&
 			!strings.Contains(line, "--ctstate INVALID ") {
 			kept += line
 		}
@@ -90,24 +103,34 @@ func chainDrops(rules, chain string, seen map[string]bool) bool {
 	return false
 }
 
-func iptablesCommands(program string, r Rule) (commands []string) {
+func iptablesCommands(program string, r Rule) []string {
 	if r.To.Is6() {
 		program = strings.Replace(program, "ip", "ip6", 1)
 	}
-	command := program + " -I INPUT"
+	return plain.Each(iptablesRules(r), func(rule string) string { return program + " -I " + iptablesWords[r.Direction].chain + rule })
+}
+
+var iptablesWords = [...]struct{ chain, iface, addr, port string }{
+	In:    {"INPUT", "-i", "-d", "--dport"},
+	Out:   {"OUTPUT", "-o", "-d", "--dport"},
+	Reply: {"OUTPUT", "-o", "-s", "--sport"},
+}
+
+// iptablesRules returns what follows the chain's name, for each protocol.
+func iptablesRules(r Rule) []string {
+	words, match := iptablesWords[r.Direction], ""
 	if r.Interface != "" {
-		command += " -i " + iptablesInterface(r)
+		match += " " + words.iface + " " + iptablesInterface(r)
 	}
 	if r.To.IsValid() {
-		command += " -d " + r.To.String()
+		match += " " + words.addr + " " + r.To.String()
 	}
 	if r.Port == 0 {
-		return []string{command + " -j ACCEPT"}
+		return []string{match + " -j ACCEPT"}
 	}
-	for _, protocol := range r.protocols() {
-		commands = append(commands, fmt.Sprintf("%s -p %s --dport %d -j ACCEPT", command, protocol, r.Port))
-	}
-	return commands
+	return plain.Each(r.protocols(), func(protocol string) string {
+		return fmt.Sprintf("%s -p %s %s %d -j ACCEPT", match, protocol, words.port, r.Port)
+	})
 }
 
 // iptablesInterface is the rule's interface as iptables and ufw spell it.

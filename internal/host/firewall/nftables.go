@@ -11,22 +11,25 @@ import (
 
 // These match the text of `nft list ruleset`. Not every build of nft can print JSON.
 var (
-	nftTable      = regexp.MustCompile(`(?ms)^table (ip|ip6|inet) (\S+) \{.*?^\}`)
-	nftInputChain = regexp.MustCompile(`chain (\S+) \{\s+(?:comment ".*"\s+)?type filter hook input `)
-	nftDrop       = regexp.MustCompile(`\s(drop|reject)\b`)
+	nftTable     = regexp.MustCompile(`(?ms)^table (ip|ip6|inet) (\S+) \{.*?^\}`)
+	nftBaseChain = regexp.MustCompile(`chain (\S+) \{\s+(?:comment ".*"\s+)?type filter hook (input|output) ((?s).*?)\n\t\}`)
+	nftJump      = regexp.MustCompile(`\s(jump|goto)\s`)
+	nftDrop      = regexp.MustCompile(`\s(drop|reject)\b`)
 )
 
-type nftChain struct{ family, table, name string }
+type nftChain struct{ family, table, name, hook string }
 
-// findNftables finds the input chains of tables that drop packets. An accept ends only its own chain, so each needs the rule.
-// iptables is the program that manages the kernel's nftables in the syntax of iptables.
+// findNftables finds the input and output chains of tables that drop packets. An accept ends only its own chain, so each needs
+// the rule. iptables is the program that manages the kernel's nftables in the syntax of iptables.
 func findNftables(run Run, iptables string) Set {
 	ruleset, _ := run("nft", "list", "ruleset") // no nft: no tables
 	var chains []nftChain
 	for _, table := range nftTable.FindAllStringSubmatch(ruleset, -1) {
-		for _, chain := range nftInputChain.FindAllStringSubmatch(table[0], -1) {
-			if nftDrop.MatchString(table[0]) && table[2] != "firewalld" {
-				chains = append(chains, nftChain{table[1], table[2], chain[1]})
+		for _, chain := range nftBaseChain.FindAllStringSubmatch(table[0], -1) {
+			// Most tables that filter input also have an output chain, which accepts everything.
+			filters := chain[2] == "input" || nftDrop.MatchString(chain[3]) || nftJump.MatchString(chain[3])
+			if filters && nftDrop.MatchString(table[0]) && table[2] != "firewalld" {
+				chains = append(chains, nftChain{table[1], table[2], chain[1], chain[2]})
 			}
 		}
 	}
@@ -49,20 +52,30 @@ func findNftables(run Run, iptables string) Set {
 
 // belongsTo reports whether iptables manages the chain, which a native rule would break.
 func (c nftChain) belongsTo(iptables string, run Run) bool {
-	if c.family == "inet" || c.table != "filter" || c.name != "INPUT" {
+	if c.family == "inet" || c.table != "filter" || c.name != strings.ToUpper(c.hook) {
 		return false
 	}
-	_, err := run(iptables, "-w", "-S", "INPUT") // fails for a chain with native rules
+	_, err := run(iptables, "-w", "-S", c.name) // fails for a chain with native rules
 	return err == nil
+}
+
+var nftWords = [...]struct{ hook, iface, addr, port string }{
+	In:    {"input", "iifname", "daddr", "dport"},
+	Out:   {"output", "oifname", "daddr", "dport"},
+	Reply: {"output", "oifname", "saddr", "sport"},
 }
 
 // statements are in the syntax of a file. They put the rule before the chain's others.
 func (c nftChain) statements(r Rule) (statements []string) {
+	keys := nftWords[r.Direction]
+	if keys.hook != c.hook {
+		return nil
+	}
 	var match []string
 	if r.onDockerBridge() {
-		match = append(match, `iifname "br-*"`)
+		match = append(match, keys.iface+` "br-*"`)
 	} else if r.Interface != "" {
-		match = append(match, `iifname "`+r.Interface+`"`)
+		match = append(match, keys.iface+` "`+r.Interface+`"`)
 	}
 	if r.To.IsValid() {
 		family := "ip"
@@ -72,12 +85,12 @@ func (c nftChain) statements(r Rule) (statements []string) {
 		if c.family != "inet" && c.family != family {
 			return nil
 		}
-		match = append(match, family+" daddr "+r.To.String())
+		match = append(match, family+" "+keys.addr+" "+r.To.String())
 	}
 	for _, protocol := range r.protocols() {
 		words := append([]string{"insert rule", c.family, c.table, c.name}, match...)
 		if r.Port != 0 {
-			words = append(words, fmt.Sprint(protocol, " dport ", r.Port))
+			words = append(words, fmt.Sprint(protocol, " ", keys.port, " ", r.Port))
 		}
 		statements = append(statements, strings.Join(words, " ")+" accept")
 	}
