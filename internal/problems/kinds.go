@@ -241,6 +241,8 @@ var (
 		what: "Containers on $node cannot reach services on that host",
 		openWhile: "a [firewall](install.md#firewalls) keeps containers from berth or from services on their host; " +
 			"only `berth doctor` as root on that host finds it"})
+	KindFirewallOutput = declare("firewall/output", row{severity: Critical,
+		what: "The firewall of $node blocks its own DNS queries"})
 	KindFirewallDNS = declare("firewall/dns", row{severity: Critical,
 		what: "Containers on $node have no DNS"})
 )

@@ -37,7 +37,7 @@ func (b *blockage) clients() string { return "containers on " + strings.Join(b.n
 
 // remedy gives the rules for the firewalls that were found. what is the packets' destination in words.
 func (b *blockage) remedy(found firewall.Set, what string) string {
-	commands := found.Allow(b.rules...)
+	commands := found.Allow(withOutput(b.rules)...)
 	if commands == "" {
 		return "allow input from Docker's bridges to " + what + "; no rules of ufw, firewalld, nftables or iptables were found"
 	}

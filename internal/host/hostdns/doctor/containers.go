@@ -74,7 +74,7 @@ func (d *doctor) docker(ctx context.Context) {
 }
 
 func (d *doctor) bridges(ctx context.Context) {
-	if at, ok := probe.ContainerDNS(d.h); ok && probe.BerthAt(d.h, d.list, at.Addr()) {
+	if at, ok := d.containerDNS(); ok && probe.BerthAt(d.h, d.list, at.Addr()) {
 		d.out = append(d.out, bridgeprobe.Examine(ctx, d.h, at, d.o.Domain).All()...)
 	}
 }

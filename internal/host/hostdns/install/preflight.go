@@ -90,6 +90,9 @@ func (p *plan) preflight(ctx context.Context) (names []string, err error) {
 			return nil, fmt.Errorf("mode %s needs %s, which is not installed", o.Mode, c.Do()[0])
 		}
 	}
+	if err := p.checkOutput(ctx); err != nil {
+		return nil, err
+	}
 	external := probe.ExternalNow(ctx, h, o.TestName)
 	for _, at := range p.listeners() {
 		err := probe.CheckListener(ctx, h, at, o.Target())
