@@ -14,7 +14,6 @@ import (
 	"berth/internal/host/hostdns/hostfile"
 	"berth/internal/host/hostdns/probe"
 	"berth/internal/host/hostdns/record"
-	"berth/internal/host/sidecar"
 )
 
 var (
@@ -84,10 +83,7 @@ func afterRollback(u *probe.AgentUnit, setting string) string {
 func (p *plan) standby() error {
 	u := p.o.unit
 	if u == nil {
-		return nil
-	}
-	if u.Program == sidecar.Program && !p.h.Exists(u.Program) {
-		return errors.New("the agent runs in a container, so the standby needs a copy of this program: put it at " + u.Program)
+		return p.withoutUnit()
 	}
 	addrs := netip.AddrPortFrom(hostdns.OwnAddr, p.h.DNSPort()).String()
 	if p.o.Mode != hostdns.Docker && p.o.Address.Addr() != hostdns.OwnAddr {
@@ -99,8 +95,8 @@ func (p *plan) standby() error {
 	}
 	unit := fmt.Sprintf(standbyText, before, u.Program, addrs, afterRollback(u, "ExecStopPost"), u.User, u.Group)
 	err := errors.Join(
-		p.write(hostdns.StandbyUnit, unit, hostfile.ModeFile),
-		p.write(hostdns.WatchUnit, fmt.Sprintf(watchText, u.Program), hostfile.ModeFile),
+		p.write(hostdns.StandbyUnit, unit+u.PathSettings(), hostfile.ModeFile),
+		p.write(hostdns.WatchUnit, fmt.Sprintf(watchText, u.Program)+u.PathSettings(), hostfile.ModeFile),
 		p.write(hostdns.StandbyWanted, hostdns.Marker+"\n[Unit]\nWants="+hostdns.StandbyName+" "+hostdns.WatchName+"\n", hostfile.ModeFile),
 		p.write(hostdns.DockerDropIn, hostdns.Marker+"\n[Service]\n"+afterRollback(u, "ExecStartPost"), hostfile.ModeFile))
 	p.run(record.LeaveDocker0)

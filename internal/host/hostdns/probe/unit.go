@@ -22,11 +22,17 @@ var execPath = regexp.MustCompile(`^\{ path=(/[^"'\\$%;]*) ;`)
 
 // Supervisor returns the running unit of an agent that can have a standby, or nil. A sidecar's runs as root.
 func Supervisor(ctx context.Context, h *hostdns.Host) *AgentUnit {
+	u, _ := FindUnit(ctx, h) // an installation reports the reason
+	return u
+}
+
+// FindUnit is Supervisor with an error if only the program stands in the way. Root runs that, here and in the units.
+func FindUnit(ctx context.Context, h *hostdns.Host) (*AgentUnit, error) {
 	if !h.Exists("/run/systemd/system") || !h.Runner().Has("ip") || !mayAddAddress(h) {
-		return nil
+		return nil, nil
 	}
 	if sidecar.Runs(h.Path(sidecar.Socket)) {
-		return &AgentUnit{sidecar.Program, "root", "root"}
+		return sidecarUnit(h)
 	}
 	out, _ := h.Runner().Run(ctx, "", "systemctl", "show", "--property=ActiveState,ExecStart,User,Group", "berth.service")
 	properties := map[string]string{}
@@ -36,12 +42,15 @@ func Supervisor(ctx context.Context, h *hostdns.Host) *AgentUnit {
 	}
 	path := execPath.FindStringSubmatch(properties["ExecStart"])
 	if path == nil || filepath.Base(path[1]) != "berth" || properties["ActiveState"] != "active" {
-		return nil
+		return nil, nil
+	}
+	if err := checkProgram(h, path[1]); err != nil {
+		return nil, err
 	}
 	if _, err := h.Runner().Run(ctx, "", path[1], "host", "standby", "-check"); err != nil {
-		return nil
+		return nil, nil
 	}
-	return &AgentUnit{path[1], properties["User"], properties["Group"]}
+	return &AgentUnit{path[1], properties["User"], properties["Group"]}, nil
 }
 
 // mayAddAddress reports whether systemd has CAP_NET_ADMIN, which it may lack in a container.
