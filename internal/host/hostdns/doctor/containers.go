@@ -50,7 +50,7 @@ func (d *doctor) docker(ctx context.Context) {
 		if d.r == nil {
 			fix = "berth host install"
 		}
-		d.note(fix, "containers do not ask berth on the default bridge: %s has no dns", hostdns.DaemonJSON)
+		d.note(fix, "containers do not ask berth on the default bridge: %s has no dns", probe.DaemonJSON(d.h))
 	case !expected:
 		// Other servers than the installed one are a choice, or a difference from the record.
 		installed := d.r != nil && d.r.Wrote(hostdns.DaemonJSON) && slices.Equal(servers, record.InstalledDockerServers(d.h, d.r))
@@ -123,7 +123,7 @@ func (d *doctor) engineRestarted(server string) {
 	if DockerAwaitsRestart(d.h) {
 		return
 	}
-	names := hostdns.DaemonJSON + " names berth at " + server
+	names := probe.DaemonJSON(d.h) + " names berth at " + server
 	for _, process := range probe.Dockerds(d.h) {
 		switch age, ok := process.Age(); {
 		case !ok:

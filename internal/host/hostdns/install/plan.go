@@ -38,6 +38,8 @@ func newPlan(h *hostdns.Host, o Options, f *facts) (*plan, error) {
 	}
 	switch err = p.resolver(); {
 	case err != nil:
+	case o.Docker && probe.DockerIsSnap(h):
+		err = p.snapDocker()
 	case o.Docker:
 		if err = p.dockerIfReachable(); err != nil && o.Mode != hostdns.Docker {
 			err = fmt.Errorf("%w; --no-docker leaves containers as they are", err)

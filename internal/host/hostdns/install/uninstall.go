@@ -10,6 +10,7 @@ import (
 
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/hostfile"
+	"berth/internal/host/hostdns/probe"
 	"berth/internal/host/hostdns/record"
 	"berth/internal/host/hostdns/tailscale"
 	"berth/internal/host/resolvconf"
@@ -65,11 +66,11 @@ func Uninstall(ctx context.Context, h *hostdns.Host, dryRun, force bool) error {
 	if err := record.CheckUnrecorded(h); err != nil {
 		return err
 	}
-	released := releaseOwnAddr(ctx, h, r)
+	released := !warnOfSnap(h) && releaseOwnAddr(ctx, h, r)
 	h.Printf("Uninstalled, mode %s.\n", r.Mode)
 	if !released && (r.Wrote(hostdns.DaemonJSON) || r.Wrote(hostdns.StandbyUnit)) {
 		h.Printf("%s", "\nOne step is left. Running and new containers still ask berth, and resolve nothing without its agent, "+
-			"until you run\n\n  systemctl restart docker\n\nThat stops the running containers, unless live-restore is on.\n")
+			"until you run\n\n  "+probe.RestartDocker(h)+"\n\nThat stops the running containers, unless live-restore is on.\n")
 	}
 	awaitRelease(ctx, h, r.HandedOver)
 	return nil

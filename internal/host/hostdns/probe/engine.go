@@ -245,7 +245,7 @@ func (e Engine) BypassWarning() string {
 
 // DockerServers are the servers and options for containers in daemon.json.
 func DockerServers(h *hostdns.Host) (servers, options []string, err error) {
-	data, err := os.ReadFile(h.Path(hostdns.DaemonJSON))
+	data, err := os.ReadFile(h.Path(DaemonJSON(h)))
 	if err != nil {
 		return nil, nil, nil // dockerd starts without one
 	}
