@@ -1,5 +1,5 @@
 #!/bin/sh
-# Creates the links, scripts and directories of an image below ROOT. The Dockerfile and
+# Creates the links, scripts and directories of an image below ROOT, an absolute path. The Dockerfile and
 # scripts/packaging/image.sh run it; internal/dropin/image has the entrypoint's logic.
 #
 #   layout.sh default|dropin ROOT
@@ -25,6 +25,14 @@ script /usr/local/bin/docker-entrypoint.sh
 if [ "$target" = default ]; then
 	# These only say which image has the real program.
 	for name in sh curl wget; do script /bin/$name; done
+	# The examples that the manual's commands use, for `berth sidecar -export`.
+	(
+		cd "$(dirname "$0")/../.."
+		for file in compose/redeploy.sh compose/gateway/Caddyfile compose/gateway/compose.yaml compose/*/cluster/compose.yaml \
+			compose/haproxy/cluster/haproxy.cfg compose/nginx/cluster/default.conf; do
+			install -D -m 644 "$file" "$root/usr/share/doc/berth/$file"
+		done
+	)
 	echo 'root:x:0:0::/:/bin/sh' >"$root/etc/passwd"
 	echo 'root:x:0:' >"$root/etc/group"
 else

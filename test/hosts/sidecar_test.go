@@ -27,7 +27,6 @@ func TestDockerOnly(t *testing.T) {
 	all := []*lab.Host{h1, h2, h3}
 	l.ShareSidecar(h1)
 	page.Script("docker build") // make image-multistage runs the Dockerfiles
-	lab.Must(t, "cp", "-r", "compose/gateway", l.Shared)
 	testutil.NoError(t, os.WriteFile(filepath.Join(l.Shared, "lookups.py"), []byte(lookupLoop), 0o644))
 	for _, h := range all {
 		h.CopySidecar()
@@ -57,7 +56,7 @@ func TestDockerOnly(t *testing.T) {
 			berth wait web; berth wait shop`, h.IP))
 	}
 	for _, h := range all[:2] {
-		h.Sh("cp -r /shared/gateway .; cd gateway; PRIVATE_IP=" + h.IP + " docker compose up -d; berth wait berth-gateway")
+		h.Sh("cp -r /usr/local/share/doc/berth/compose/gateway .; cd gateway; PRIVATE_IP=" + h.IP + " docker compose up -d; berth wait berth-gateway")
 	}
 	for _, h := range all {
 		h.Await("curl -f http://shop.apps.internal http://web:8080")
@@ -108,7 +107,7 @@ func TestDockerOnly(t *testing.T) {
 
 	h1.Sh("berth remove -yes host-3")
 	h3.Sh("docker rm -f $(docker ps -q --filter ancestor=glibc)")
-	page.Run("rm -rf", h3)
+	page.Run("berth-host-dns", h3)
 	h3.Sh(outsideOK)
 	testutil.Equal(t, h3.Sh(footprint), before)
 }

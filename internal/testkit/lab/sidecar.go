@@ -17,7 +17,7 @@ func (l *Lab) ShareSidecar(h *Host) {
 	l.ShareCompose()
 	h.Await("docker info")
 	h.Sh(`docker load -i /shared/berth-images.tar; docker tag ` + name + ` berth; docker rmi ` + name + `
-		tar -C /shared -c webapp | docker import -c 'ENTRYPOINT ["/webapp"]' - berth-webapp
+		tar -C /shared -c webapp | docker import -c 'ENTRYPOINT ["/webapp"]' -c 'CMD ["8080"]' - berth-webapp
 		docker save -o /shared/berth-images.tar berth berth-webapp`)
 }
 

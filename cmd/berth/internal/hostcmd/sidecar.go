@@ -27,20 +27,27 @@ var sidecarSpecs = []cli.Spec{{
 }}
 
 const (
-	sidecarFile = "compose/sidecar/compose.yaml"
-	shortID     = 12 // digits of a container's ID
+	sidecarFile  = "compose/sidecar/compose.yaml"
+	exportToHost = "berth sidecar -export | tar -xC /usr/local"
+	shortID      = 12 // digits of a container's ID
 )
 
-type sidecarCommand struct{}
+type sidecarCommand struct{ export bool }
 
-func (*sidecarCommand) Flags(*cli.FlagSet) {}
+func (c *sidecarCommand) Flags(f *cli.FlagSet) {
+	f.BoolVar(&c.export, "export", false, "only print a tar archive of this program and the examples, to unpack in the host's /usr/local")
+}
 
-func (*sidecarCommand) Run(e *cli.Env, args []string) int {
+func (c *sidecarCommand) Run(e *cli.Env, args []string) int {
 	switch {
 	case len(args) > 0:
 		return e.WrongUsage("Error: unexpected argument %q: the agent's options go into %s, or into variables", args[0], hostinit.ConfigDir)
 	case e.Image == nil:
 		return e.Errorf("Error: this command is for berth's image: on a host, install the package or run `berth agent`")
+	case c.export && e.Width() > 0:
+		return e.WrongUsage("Error: the archive is not for a terminal: docker compose exec -T berth %s", exportToHost)
+	case c.export:
+		return hostExit(e, sidecar.Export(e.Stdout, os.DirFS("/")))
 	}
 	for _, dir := range hostinit.SidecarDirs {
 		if !e.Image.Mounted(dir) {
@@ -80,10 +87,9 @@ func leaveToHost(e *cli.Env) int {
 		onTheHost(e.Container.Args...))
 }
 
-// onTheHost returns the line that runs a command of berth on this container's host. Unlike a plain `docker cp`, tar leaves
-// out the file's capability for port 53, which every user of the host would get.
+// onTheHost returns the line that runs a command of berth on this container's host.
 func onTheHost(args ...string) string {
 	id := cmp.Or(image.ContainerID(), "CONTAINER")
-	return "docker cp " + id[:min(len(id), shortID)] + ":/berth - | tar -xC /usr/local/bin && " +
+	return "docker exec " + id[:min(len(id), shortID)] + " " + exportToHost + " && " +
 		strings.Join(append([]string{sidecar.Program}, plain.Each(args, plain.Shell)...), " ")
 }
