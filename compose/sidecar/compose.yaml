@@ -4,7 +4,7 @@
 #   docker compose exec berth berth init                 on the first host
 #   docker compose exec berth berth init -join TOKEN     on the others
 #
-# docs/install.md#in-a-container goes on from here.
+# docs/install.md#in-a-container goes on from here. Docker's snap cannot mount these directories: use the package there.
 name: berth
 
 services:
