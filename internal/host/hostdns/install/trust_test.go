@@ -110,3 +110,16 @@ func TestRecord_StoredSteps(t *testing.T) {
 		}
 	}
 }
+
+func TestRecord_AnEarlierOneOfRootsIsPutBack(t *testing.T) {
+	b := hosttest.New(t)
+	applyPlan(t, b, Options{})
+	path := b.Path(hostdns.RecordFile)
+	testutil.NoError(t, os.Chtimes(path, time.Time{}, time.Now().Add(-time.Minute)))
+	testutil.NoError(t, os.Rename(path, path+".kept"))
+	b.Write(hostdns.ResolvConfPath, "nameserver 10.5.5.5\n")
+	applyPlan(t, b, Options{})
+	testutil.NoError(t, os.Rename(path+".kept", path))
+	testutil.NoError(t, Uninstall(t.Context(), b.Host, false, true))
+	testutil.Equal(t, b.Read(hostdns.ResolvConfPath), "nameserver 10.5.5.5\n")
+}

@@ -23,10 +23,13 @@ var ErrUnreadable = errors.New("only root can read the record of this host's ins
 // Load returns ErrNotInstalled when there is no record.
 func Load(h *hostdns.Host) (*Record, error) {
 	r, err := Read(h.Path(hostdns.RecordFile))
-	if err == nil || errors.Is(err, format.ErrNewer) {
+	if err == nil && !copyIsNewer(h) || errors.Is(err, format.ErrNewer) {
 		return r, err
 	}
 	if r, _ := FindCopy(h); r != nil {
+		return r, nil
+	}
+	if err == nil {
 		return r, nil
 	}
 	denied := errors.Is(err, fs.ErrPermission)
@@ -37,6 +40,14 @@ func Load(h *hostdns.Host) (*Record, error) {
 		return nil, fmt.Errorf("%w: use sudo", ErrUnreadable)
 	}
 	return nil, hostdns.ErrNotInstalled
+}
+
+// copyIsNewer reports whether the record in the data directory is outdated, since Save writes the copy first. The agent's
+// user can keep an earlier record of root's under another name, and put it back.
+func copyIsNewer(h *hostdns.Host) bool {
+	file, err := os.Lstat(h.Path(hostdns.RecordFile))
+	itsCopy, err2 := os.Lstat(h.Path(hostdns.StateCopy))
+	return err == nil && err2 == nil && itsCopy.ModTime().After(file.ModTime())
 }
 
 // FindCopy returns a copy of the record and its directory, or nil. An earlier release leaves the copy behind when it
