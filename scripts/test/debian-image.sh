@@ -2,12 +2,14 @@
 # Builds the image berth-stack-debian:12, a Debian with systemd in which packages and the Ansible
 # role are tried out: by debootstrap, since nothing needs to be pulled for it. Needs root.
 #
-#   scripts/test/debian-image.sh [NAME PACKAGE,...]     berth-stack-NAME:12, with these packages too
+#   scripts/test/debian-image.sh [NAME PACKAGE,... [13]]     berth-stack-NAME:12 or :13, with these packages too
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-image=berth-stack-${1:-debian}:12
+release=${3:-12}
+suites=([12]=bookworm [13]=trixie)
+image=berth-stack-${1:-debian}:$release
 packages=$(cksum <<<"${2:-}" | cut -d' ' -f1) # an image with other packages is built again
-tar=build/${1:-debian}12-$packages.tar
+tar=build/${1:-debian}$release-$packages.tar
 mkdir -p build
 exec 9>"$tar.lock" # another suite may be building it
 flock 9
@@ -18,7 +20,7 @@ if [ ! -f "$tar" ]; then
 	dir=$(mktemp -d)
 	trap 'rm -rf "$dir"' EXIT
 	debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,adduser,python3-minimal,python3-apt,iproute2,procps,ca-certificates,man-db"${2:+,$2}" \
-		bookworm "$dir/root" "$mirror" >"$dir/log" 2>&1 || { tail "$dir/log" >&2; exit 1; }
+		"${suites[release]}" "$dir/root" "$mirror" >"$dir/log" 2>&1 || { tail "$dir/log" >&2; exit 1; }
 	# The tests that need these services start them.
 	find "$dir/root/etc/systemd/system" -type l \( -lname '*/firewalld.service' -o -lname '*/systemd-resolved.service' \) -delete
 	find "$dir/root/etc/resolv.conf" -type l -delete

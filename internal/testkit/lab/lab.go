@@ -20,10 +20,7 @@ import (
 
 const (
 	// Root is the repository, seen from a package in test.
-	Root      = "../.."
-	hostImage = "berth-stack-host:12"
-	// usrVolume is the image's /usr, which Docker copies at the first use. scripts/test/debian-image.sh removes an old one.
-	usrVolume = "berth-stack-host-usr:/usr:ro"
+	Root = "../.."
 	// Patience bounds each wait.
 	Patience = 3 * time.Minute
 )
@@ -79,13 +76,14 @@ func Must(t *testing.T, name string, args ...string) string {
 type Lab struct {
 	T      *testing.T
 	name   string
+	system system // of new hosts
 	subnet string // the first three bytes
 	Shared string // mounted at /shared on each host
 }
 
 // New makes a lab that ends with the test.
 func New(t *testing.T) *Lab {
-	l := &Lab{T: t, name: fmt.Sprint("berth-hosts-", os.Getpid()), Shared: t.TempDir()}
+	l := &Lab{T: t, system: debian12, name: fmt.Sprint("berth-hosts-", os.Getpid()), Shared: t.TempDir()}
 	var err error
 	for i := range 5 { // another lab may have the subnet
 		l.subnet = fmt.Sprint("10.215.", (os.Getpid()+i)%250)
@@ -95,7 +93,7 @@ func New(t *testing.T) *Lab {
 	}
 	testutil.NoError(t, err)
 	t.Cleanup(func() { Must(t, "docker", "network", "rm", l.name) })
-	l.start("upstream", l.Address(53), hostImage,
+	l.start("upstream", l.Address(53), debian12, nil,
 		"dnsmasq", "--keep-in-foreground", "--no-resolv", "--local=/#/", "--address=/example.com/192.0.2.80")
 	return l
 }
@@ -108,16 +106,17 @@ func (l *Lab) HostAddress(n int) string { return l.Address(10 + n) }
 
 // Serve runs a command at the network's address n, with the shared directory, and returns that address.
 func (l *Lab) Serve(name string, n int, command ...string) string {
-	l.start(name, l.Address(n), append([]string{"-v", l.Shared + ":/shared", hostImage}, command...)...)
+	l.start(name, l.Address(n), debian12, nil, command...)
 	return l.Address(n)
 }
 
-func (l *Lab) start(name, ip string, args ...string) (container string) {
+func (l *Lab) start(name, ip string, s system, flags []string, command ...string) (container string) {
 	container = l.name + "-" + name
 	l.T.Cleanup(func() { _, _ = Run(nil, "docker", "rm", "-f", "-v", container) })
-	Must(l.T, "docker", append([]string{
-		"run", "-d", "--name", container, "--hostname", name, "--network", l.name, "--ip", ip, "-v", usrVolume,
-	}, args...)...)
+	Must(l.T, "docker", slices.Concat([]string{
+		"run", "-d", "--name", container, "--hostname", name, "--network", l.name, "--ip", ip,
+		"-v", s.usrVolume + ":/usr:ro", "-v", l.Shared + ":/shared",
+	}, flags, []string{s.image}, command)...)
 	return container
 }
 
@@ -132,17 +131,17 @@ type Host struct {
 // The hosts have their own control group, so that the containers of other suites do not starve them.
 func (l *Lab) NewHost(n int) *Host {
 	h := &Host{t: l.T, Name: fmt.Sprint("host-", n), IP: l.HostAddress(n)}
-	h.Container = l.start(h.Name, h.IP,
+	h.Container = l.start(h.Name, h.IP, l.system, []string{
 		"--cap-add", "SYS_ADMIN", "--cap-add", "NET_ADMIN", "--cap-add", "SYS_PTRACE",
 		"--security-opt", "seccomp=unconfined", "--security-opt", "apparmor=unconfined",
 		"--security-opt", "systempaths=unconfined", "--cgroupns", "private", "--cgroup-parent", "berthlab.slice",
 		"--stop-signal", "SIGRTMIN+3", "--tmpfs", "/run", "--tmpfs", "/run/lock", "--tmpfs", "/tmp",
-		"-v", "/var", "-v", "/overlay", "-v", l.Shared+":/shared",
-		"-e", "container=docker", "-e", "UPSTREAM="+l.Address(53),
-		hostImage, "/bin/sh", "-c", bootScript)
+		"-v", "/var", "-v", "/overlay",
+		"-e", "container=docker", "-e", "UPSTREAM=" + l.Address(53),
+	}, "/bin/sh", "-c", l.system.beforeBoot+bootScript)
 	l.T.Cleanup(func() {
 		if l.T.Failed() {
-			out, _ := h.Try("journalctl --no-pager -o cat -n 70 -u berth -u haproxy; docker logs --tail 70 berth-berth-1 2>&1 | grep -v ^Error:.No")
+			out, _ := h.Try("journalctl --no-pager -o cat -n 70 -u berth -u berth-watch -u haproxy; docker logs --tail 70 berth-berth-1 2>&1 | grep -v ^Error:.No")
 			testutil.AttachLog(l.T, h.Name, out)
 		}
 	})
