@@ -4,7 +4,9 @@ package hosts
 
 import (
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 
 	"berth/internal/testkit/lab"
@@ -85,9 +87,14 @@ type lookup struct{ place, client, name string }
 // lookUpEverywhere starts a process for each place, client and list, which looks up the names in their order. One without
 // DNS is cut off, so some of its results are missing.
 func lookUpEverywhere(h *lab.Host, lists ...[]string) map[lookup]string {
+	return lookUpIn(h, slices.Collect(maps.Keys(places)), lists...)
+}
+
+// lookUpIn is lookUpEverywhere for some of the places.
+func lookUpIn(h *lab.Host, where []string, lists ...[]string) map[lookup]string {
 	var script strings.Builder
-	for place, enter := range places {
-		script.WriteString(enter + " sh -c '")
+	for _, place := range where {
+		script.WriteString(places[place] + " sh -c '")
 		for client := range lookupClients {
 			for _, names := range lists {
 				fmt.Fprintf(&script, `timeout 45 /shared/lookup-%s %s | sed "s/^/%s\t%[1]s\t/" & `,

@@ -4,10 +4,10 @@
 package main
 
 import (
+	"flag"
 	"fmt"
 	"log"
 	"maps"
-	"os"
 	"strings"
 	"time"
 
@@ -22,8 +22,12 @@ var (
 )
 
 func main() {
-	if len(os.Args) > 1 {
-		becomeCompany(os.Args[1:])
+	branch := flag.Bool("branch", false, "be the resolver of another office, which has none of the company's names")
+	flag.Parse()
+	if *branch {
+		records["wiki.branch.example."] = "A 10.8.0.1"
+	} else if flag.NArg() > 0 {
+		becomeCompany(flag.Args())
 	}
 	go func() { log.Fatal(dns.ListenAndServe(":53", "tcp", dns.HandlerFunc(respond))) }()
 	log.Fatal(dns.ListenAndServe(":53", "udp", dns.HandlerFunc(respond)))
