@@ -102,7 +102,8 @@ func (h *writerHost) lookUp(phase string) map[lookup]string {
 	h.t.Helper()
 	names := []string{"wiki.branch.example"}
 	for _, n := range outsideNames(h.Host) {
-		if n.name != slowName {
+		// berth answers for its host's address if the site does not, and the branch's server does not.
+		if n.name != slowName && (n.name != h.IP || h.office == h.company) {
 			names = append(names, n.name)
 		}
 	}
