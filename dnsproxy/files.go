@@ -101,7 +101,7 @@ func (s *Server) readResolvConf(name string) []string {
 		}
 		return s.forwarder.Upstreams()
 	}
-	list := withoutTailscale(name, s.withoutSelf(nameservers(data)))
+	list := withoutTailscale(name, s.withoutSelf(withoutOwnAddr(name, nameservers(data))))
 	if len(list) == 0 && len(nameservers(data)) > 0 {
 		// A container's resolv.conf still names berth after `host uninstall`.
 		list = withoutTailscale(name, s.withoutSelf(s.forwarder.Upstreams()))

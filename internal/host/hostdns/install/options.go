@@ -115,7 +115,7 @@ func (o *Options) chooseServers(h *hostdns.Host, f *facts) {
 // listsOwnAddr reports whether resolv.conf names berth a second time, at OwnAddr. Programs that copy that file for a container
 // drop loopback addresses, and Docker would then use 8.8.8.8: until its restart, and wherever daemon.json has no server.
 func (o *Options) listsOwnAddr() bool {
-	return o.unit != nil && !o.Fallback && o.Address.Addr().IsLoopback() && o.Mode != hostdns.Resolved && o.Mode != hostdns.Docker
+	return o.unit != nil && !o.Fallback && o.Address.Addr().IsLoopback() && !o.Link && o.Mode != hostdns.Docker
 }
 
 // checkPort refuses a port that the mode cannot express.

@@ -47,6 +47,9 @@ func (p *plan) systemdResolved() error {
 			"; berth host doctor reports them")
 	}
 	domains = strings.Join(append([]string{domains}, o.searchedRoutes(present)...), " ")
+	if o.listsOwnAddr() { // Docker gives the default bridge resolved's servers, the global ones first
+		server += " " + hostdns.OwnAddr.String()
+	}
 	text += "[Resolve]\nDNS=\nDNS=" + server + "\nDomains=" + domains + "\n"
 	if err := p.write(hostdns.ResolvedDropIn, text, hostfile.ModeFile); err != nil {
 		return err

@@ -107,7 +107,7 @@ func upstreamsText(s resolvconf.File, own netip.Addr) []byte {
 	var b strings.Builder
 	b.WriteString("# The resolvers that berth forwards to; saved by `berth host install`.\n")
 	for _, ip := range s.Servers {
-		if ip != own {
+		if ip != own && ip != hostdns.OwnAddr {
 			fmt.Fprintf(&b, "nameserver %s\n", ip)
 		}
 	}
