@@ -47,6 +47,9 @@ func Uninstall(ctx context.Context, h *hostdns.Host, dryRun, force bool) error {
 	u := &removal{h, r, force}
 	if dryRun {
 		u.show()
+		if r.Wrote(hostdns.DaemonJSON) {
+			h.Println("Docker has to restart afterwards. " + probe.RestartEffect(ctx, h))
+		}
 		return nil
 	}
 	if h.EUID() != 0 {
@@ -69,8 +72,7 @@ func Uninstall(ctx context.Context, h *hostdns.Host, dryRun, force bool) error {
 	released := !warnOfSnap(h) && releaseOwnAddr(ctx, h, r)
 	h.Printf("Uninstalled, mode %s.\n", r.Mode)
 	if !released && (r.Wrote(hostdns.DaemonJSON) || r.Wrote(hostdns.StandbyUnit)) {
-		h.Printf("%s", "\nOne step is left. Running and new containers still ask berth, and resolve nothing without its agent, "+
-			"until you run\n\n  "+probe.RestartDocker(h)+"\n\nThat stops the running containers, unless live-restore is on.\n")
+		h.Println(probe.RestartStep(ctx, h, "Until Docker restarts, containers still ask berth, and resolve nothing without its agent."))
 	}
 	awaitRelease(ctx, h, r.HandedOver)
 	return nil

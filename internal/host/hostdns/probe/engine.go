@@ -74,15 +74,25 @@ type Network struct {
 }
 
 type Container struct {
-	Name            string
-	ResolvConfPath  string
-	State           struct{ Pid int } // 0: not running
-	HostConfig      struct{ DNS []string }
+	Name           string
+	ResolvConfPath string
+	Path           string // of its program
+	State          struct {
+		Pid       int // 0: not running
+		StartedAt time.Time
+	}
+	HostConfig struct {
+		DNS           []string
+		RestartPolicy struct{ Name string }
+	}
 	NetworkSettings struct {
 		Networks map[string]struct{}
 		Ports    map[string][]struct{ HostPort string }
 	}
 }
+
+// IsAgent reports whether the container runs berth's image.
+func (c Container) IsAgent() bool { return c.Path == "/berth" }
 
 var ErrNoDockerCLI = errors.New("the docker command is not installed")
 

@@ -1,0 +1,43 @@
+package probe
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"berth/internal/host/hostdns"
+)
+
+// RestartEffect says in whole sentences what a restart of dockerd does to the running containers. It names every one
+// that would stay down, and is printed before the command.
+func RestartEffect(ctx context.Context, h *hostdns.Host) string {
+	var running []Container
+	if !h.Runner().Has("docker") || Inspect(ctx, h, "container", "-q", &running, LocalEngine) != nil {
+		return "Unless live-restore is on, a restart of Docker stops the containers, and those without a restart policy stay down."
+	}
+	if len(running) == 0 {
+		return "No container is running."
+	}
+	// daemon.json may have a setting that dockerd has not loaded.
+	live, err := h.Runner().Run(ctx, "", "docker", LocalEngine, "info", "--format", "{{.LiveRestoreEnabled}}")
+	if err == nil && strings.TrimSpace(live) == "true" {
+		return "live-restore is on, so containers outlive a restart of Docker, and keep their DNS server until you restart them too."
+	}
+	var down []string
+	for _, c := range running {
+		// on-failure does not start a container that has stopped cleanly.
+		if policy := c.HostConfig.RestartPolicy.Name; policy != "always" && policy != "unless-stopped" {
+			down = append(down, strings.TrimPrefix(c.Name, "/"))
+		}
+	}
+	if len(down) == 0 {
+		return "A restart of Docker stops the containers, and their restart policies start them all again."
+	}
+	slices.Sort(down)
+	return "A restart of Docker stops the containers, and these stay down until you start them: " + strings.Join(down, ", ") + "."
+}
+
+// RestartStep is the paragraph that asks for a restart of dockerd. why is a sentence.
+func RestartStep(ctx context.Context, h *hostdns.Host, why string) string {
+	return "\nOne step is left. " + why + "\n" + RestartEffect(ctx, h) + "\n\n  " + RestartDocker(h)
+}
