@@ -416,7 +416,7 @@ func (b *hostBench) docker(t *testing.T) {
 	}
 	b.kill(&b.agent)
 	b.startAgent()
-	b.host(t, 0, "install --yes --docker", "berth at 172.17.0.1:53", "restart dockerd yourself", "live-restore is on")
+	b.host(t, 0, "install --yes --docker", "berth at 172.17.0.1:53", "at its next start")
 	b.file(t, "/etc/docker/daemon.json", "{\n    \"live-restore\": true,\n    \"dns\": [\n        \"172.17.0.1\"\n    ]\n}\n")
 	b.host(t, 0, "doctor", "names berth at 172.17.0.1, but no dockerd was seen")
 	b.host(t, 0, "install --yes", "installed already")

@@ -15,8 +15,9 @@ var (
 		remedy:    "Let berth on that host read /networks of Docker's API.",
 		openWhile: "a [socket proxy](security.md#the-engines-socket) denies the list of networks"})
 	KindDockerRestart = declare("docker-restart", row{severity: Warning, public: true,
-		what:      "Containers on $node do not ask berth yet",
-		openWhile: "Docker has not restarted since `berth host install`, or containers keep their former server"})
+		what: "Containers on $node do not ask berth yet",
+		openWhile: "containers cannot [inherit berth from the host](host-dns.md#docker), and Docker or they have not " +
+			"restarted since `berth host install`"})
 	KindPort53 = declare("port-53", row{severity: Warning, public: true,
 		what: "berth on $node lacks port 53",
 		openWhile: "berth [leaves port 53](host-dns.md#port-53) to another program or cannot bind it, and `ports.dns` is " +

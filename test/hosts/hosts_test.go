@@ -93,6 +93,8 @@ func TestThreeHosts(t *testing.T) {
 		tr.lookUpOnHost(h, "upstream", "example.com")
 	}
 	tr.lookUpInContainer(h1, "upstream", "example.com") // so host-1 has a past
+	const process = "docker inspect -f '{{.State.Pid}} {{.State.StartedAt}}' lookups-upstream"
+	undisturbed := h1.Sh(process)
 	tr.settle()
 	defer tr.judge(t)
 
@@ -106,12 +108,11 @@ func TestThreeHosts(t *testing.T) {
 	doc.Token = l.JoinToken(printed)
 
 	for _, printed := range []string{printed, h1.Sh("berth init -yes"), h1.Sh("berth host install -yes")} {
-		if strings.Count(printed, "One step is left") != 1 {
-			t.Fatalf("Docker has a container, so want one request for its restart:\n%s", printed)
+		lacks(t, printed, "One step is left", "restart docker")
+		if strings.Count(printed, "when you restart them: lookups-upstream") != 1 {
+			t.Fatalf("want one line that names the running container:\n%s", printed)
 		}
 	}
-	h1.Await("berth doctor | grep 'Containers on host-1 do not ask berth yet'")
-	doc.Run("systemctl restart docker", h1)
 
 	h1.Sh("berth operator autopilot set-config -server-stabilization-time 1s") // to save the test 20 s
 
@@ -218,6 +219,7 @@ func TestThreeHosts(t *testing.T) {
 	tr.begin("second datacenter")
 	install(h4, newVersion)
 	addDatacenter(l, doc, h1, h4, backends)
+	testutil.Equal(t, h1.Sh(process), undisturbed)
 }
 
 // startHAProxy runs Debian's service with the recipe's configuration.

@@ -50,9 +50,7 @@ func otherInstallations(j *lab.Judge, h *lab.Host) {
 	h.Sh("berth host install --yes")
 	j.DoctorSays(h, "forum-app-1 has service.consul in its search list")
 	h.Sh(forum + "restart")
-	h.Await("berth doctor >found || true; grep 'systemctl restart docker' found; ! grep 'search list' found")
-	h.Sh(startDocker)
-	up("")
+	h.Await("berth doctor >found || true; ! grep -E 'search list|restart docker|another application' found")
 	guarded()
 
 	j.Step("--no-docker, repaired")

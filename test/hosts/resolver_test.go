@@ -63,11 +63,13 @@ type resolverHost struct {
 var resolverHosts = []resolverHost{
 	{name: "plain", configure: plainResolvConf},
 	{name: "upgraded", configure: plainResolvConf, upgraded: true},
-	{name: "resolved", stub: true, configure: `printf '[Resolve]\nLLMNR=no\n' >/etc/systemd/resolved.conf
-		ln -sf /run/systemd/resolve/stub-resolv.conf /etc/resolv.conf; systemctl -q enable --now systemd-resolved
-		resolvectl dns eth0 %s %s; resolvectl domain eth0 corp.example
-		` + startDocker}, // which looks for resolved only when it starts
+	{name: "resolved", stub: true, configure: useResolved},
 }
+
+const useResolved = `printf '[Resolve]\nLLMNR=no\n' >/etc/systemd/resolved.conf
+	ln -sf /run/systemd/resolve/stub-resolv.conf /etc/resolv.conf; systemctl -q enable --now systemd-resolved
+	resolvectl dns eth0 %s %s; resolvectl domain eth0 corp.example
+	` + startDocker // which looks for resolved only when it starts
 
 const plainResolvConf = `printf 'search corp.example\nnameserver %s\nnameserver %s\n' >/etc/resolv.conf`
 

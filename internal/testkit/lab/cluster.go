@@ -50,6 +50,11 @@ func (l *Lab) ShareCompose() {
 	Must(l.T, "cp", filepath.Join(enginePrograms(l), "../config/cli-plugins/docker-compose"), l.Shared)
 }
 
+// ShareDockerd puts Debian 13's dockerd into the shared directory. It also runs on Debian 12.
+func (l *Lab) ShareDockerd() {
+	Must(l.T, "cp", filepath.Join(enginePrograms(l), "dockerd"), l.Shared)
+}
+
 // BuildPackage puts the .deb and the web server into the shared directory.
 func (l *Lab) BuildPackage() {
 	if *otherPackage == "" {

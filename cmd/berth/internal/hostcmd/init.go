@@ -201,20 +201,18 @@ func (c *initCommand) offerInstall(e *cli.Env) int {
 	return 0
 }
 
-// finishDocker restarts a Docker that does not ask berth yet, or names that step.
+// finishDocker has an engine without containers load daemon.json, or says what is left to do for containers.
 func finishDocker(e *cli.Env, mayRestart bool) {
-	switch {
-	case !doctor.DockerAwaitsRestart(new(hostdns.Host)):
-	case mayRestart && hostinit.RestartUnusedDocker(e.Ctx) == nil:
+	host := new(hostdns.Host)
+	if mayRestart && doctor.DockerAwaitsRestart(host) && hostinit.RestartUnusedDocker(e.Ctx) == nil {
 		awaitDocker(e)
 		if e.Brief() {
 			e.Printf("Restarted Docker, which had no containers.")
 		} else {
 			e.Printf("\nDocker had no containers and was restarted: new ones resolve the cluster's names.")
 		}
-	default:
-		e.Printf("\nOne step is left. Not all containers resolve the cluster's names until you run" +
-			"\n\n  systemctl restart docker\n\nThat stops the running containers, unless live-restore is on.")
+	} else if advice := doctor.ContainerAdvice(e.Ctx, host); advice != "" {
+		e.SayLines(e.Stdout, advice+"\n")
 	}
 }
 

@@ -21,6 +21,7 @@ type ContainerResolver struct {
 		Servers []string `json:"dns"`
 		Search  []string `json:"dns-search"`
 	}
+	outdated   bool // dockerd has not loaded the present daemon.json
 	hostSearch []string
 	hostAddrs  []netip.Addr
 	bridge     string        // berth's address for containers
@@ -35,6 +36,9 @@ func NewContainerResolver(h *hostdns.Host, domain string) *ContainerResolver {
 	}
 	if data, err := os.ReadFile(h.Path(hostdns.DaemonJSON)); err != nil || textfile.DecodeJSON(data, &c.daemon) != nil {
 		c.daemon.Servers = record.InstalledDockerServers(h, &c.record) // the agent may not be allowed to read the file
+	}
+	if c.outdated = awaitsRestart(h, &c.record); c.outdated {
+		c.daemon.Servers = loadedServers(h, &c.record)
 	}
 	c.hostSearch = resolvconf.Read(h.Follow(hostdns.ResolvConfPath)).Search
 	for _, a := range h.Addresses() {
@@ -56,9 +60,13 @@ func (c *ContainerResolver) Unguarded(servers, search []string, started time.Tim
 	}
 	switch {
 	case len(servers) == 0 && c.record.Phase == record.PhaseInstalled && c.record.Mode != hostdns.Docker:
+		remedy = "Give the project's services `dns: " + cmp.Or(c.bridge, "ADDRESS-OF-DOCKER0") + "`, and run `docker compose up -d`. "
+		if c.outdated {
+			return "inherits the host's resolver until Docker's next start, so berth cannot tell it from the host",
+				remedy + "Containers that start after Docker's next start need no such setting."
+		}
 		return "sends its queries through the host's resolver, so berth cannot tell it from the host",
-			"Give the project's services `dns: " + cmp.Or(c.bridge, "ADDRESS-OF-DOCKER0") + "`, and run " +
-				"`docker compose up -d`. With Podman, or only macvlan or ipvlan networks, rename one of the two services."
+			remedy + "With Podman, or only macvlan or ipvlan networks, rename one of the two services."
 	case !slices.ContainsFunc(servers, c.isHost):
 		return "", ""
 	}

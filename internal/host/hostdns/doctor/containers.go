@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,6 +44,8 @@ func (d *doctor) docker(ctx context.Context) {
 	switch n := len(servers); {
 	case n == 0 && slices.Contains(d.f.Conf.Servers, hostdns.OwnAddr):
 		d.add(hostdns.Fine, "", "containers find berth in %s", hostdns.ResolvConfPath)
+	case n == 0 && inheritsBerth(d.h, d.r):
+		d.add(hostdns.Fine, "", "containers find berth among this host's servers")
 	case n == 0:
 		fix := reinstall + " --docker"
 		if d.r == nil {
@@ -62,7 +63,7 @@ func (d *doctor) docker(ctx context.Context) {
 	case n > 1:
 		d.add(hostdns.Warn, "leave only berth's address in dns of "+hostdns.DaemonJSON, "containers ask %s: musl asks all at once, and a \"no such name\" may win", strings.Join(servers, ", "))
 	default:
-		d.engineRestarted(servers[0])
+		d.engineRestarted(ctx, servers[0])
 	}
 	d.containers(ctx, expected)
 	for _, o := range options {
@@ -79,47 +80,8 @@ func (d *doctor) bridges(ctx context.Context) {
 	}
 }
 
-const restartDocker = "systemctl restart docker; that stops the running containers, unless live-restore is on"
-
-// DockerAwaitsRestart reports whether dockerd has run since before the installation made berth the
-// resolver of containers. It reads that setting only when it starts.
-func DockerAwaitsRestart(h *hostdns.Host) bool {
-	r, err := record.Load(h)
-	if err != nil || !r.Wrote(hostdns.DaemonJSON) {
-		return false
-	}
-	pid, err := os.Stat(h.Path(hostdns.DockerPIDFile))
-	return err == nil && pid.ModTime().Before(dockerConfigured(h, r))
-}
-
-// dockerConfigured is the latest time at which daemon.json can have got berth's address. r may be nil.
-func dockerConfigured(h *hostdns.Host, r *record.Record) (at time.Time) {
-	st, err := os.Stat(h.Path(hostdns.DaemonJSON))
-	if err == nil {
-		at = st.ModTime()
-	}
-	if r == nil {
-		return at
-	}
-	if written := cmp.Or(r.DockerUpdated, r.Installed); err != nil || written.Before(at) { // later edits concern other keys
-		at = written
-	}
-	return at
-}
-
-func (d *doctor) dockerRestart() {
-	if DockerAwaitsRestart(d.h) {
-		d.awaitsRestart()
-	}
-}
-
-func (d *doctor) awaitsRestart() {
-	d.out = append(d.out, hostdns.Finding{Level: hostdns.Warn, Fix: restartDocker, Kind: problems.KindDockerRestart,
-		Text: "dockerd has not restarted since " + hostdns.DaemonJSON + " names berth, and reads that only when it starts"})
-}
-
 // engineRestarted goes by the process, for a dockerd with another pid file than dockerRestart knows.
-func (d *doctor) engineRestarted(server string) {
+func (d *doctor) engineRestarted(ctx context.Context, server string) {
 	if DockerAwaitsRestart(d.h) {
 		return
 	}
@@ -129,7 +91,7 @@ func (d *doctor) engineRestarted(server string) {
 		case !ok:
 			continue
 		case age > time.Since(dockerConfigured(d.h, d.r)):
-			d.awaitsRestart()
+			d.notRestarted(ctx)
 		default:
 			d.add(hostdns.Fine, "", "%s, and dockerd has started since", names)
 		}
@@ -166,7 +128,7 @@ func (d *doctor) containers(ctx context.Context, expected bool) {
 		}
 		d.out = append(d.out, f)
 	}
-	running := e.Running()
+	running := slices.DeleteFunc(e.Running(), probe.Container.IsAgent)
 	findings := hostdns.InParallel(running, func(c probe.Container) hostdns.Finding { return d.examine(ctx, e, c, expected) })
 	groups := map[hostdns.Finding][]probe.Container{}
 	for i, f := range findings {
@@ -190,11 +152,14 @@ func (d *doctor) examine(ctx context.Context, e probe.Engine, c probe.Container,
 		return d.examineEmbedded(ctx, e, c, expected)
 	}
 	first := servers[0]
+	if d.forwardsToBerth(first) {
+		return hostdns.Finding{Level: hostdns.Fine, Text: "containers reach berth through " + first.IP.String()}
+	}
 	if !probe.IsBerthFor(d.h, d.list, first) {
 		if !expected || len(c.HostConfig.DNS) > 0 || first.IP == hostdns.OwnAddr { // the loss of that is a finding of its own
 			return hostdns.Finding{}
 		}
-		return stillAsk(first.IP.String())
+		return d.stillAsk(first.IP.String())
 	}
 	answered := false
 	query := func() {
@@ -229,7 +194,7 @@ func (d *doctor) examineEmbedded(ctx context.Context, e probe.Engine, c probe.Co
 		return hostdns.Finding{}
 	}
 	if a.RCode == dnsmessage.RCodeNameError || DockerAwaitsRestart(d.h) {
-		return stillAsk("another resolver")
+		return d.stillAsk("another resolver")
 	}
 	return unanswered(e, c, "berth")
 }
@@ -237,11 +202,6 @@ func (d *doctor) examineEmbedded(ctx context.Context, e probe.Engine, c probe.Co
 // inNetnsOf runs f in a container's network namespace.
 func inNetnsOf(h *hostdns.Host, c probe.Container, f func()) error {
 	return bridgeprobe.InNetns(h.Path(fmt.Sprintf("/proc/%d/ns/net", c.State.Pid)), f)
-}
-
-func stillAsk(server string) hostdns.Finding {
-	return hostdns.Finding{Level: hostdns.Warn, Kind: problems.KindDockerRestart, Text: "these containers still ask " + server,
-		Fix: "once dockerd has restarted, restart those that kept running"}
 }
 
 func unanswered(e probe.Engine, c probe.Container, server string) hostdns.Finding {

@@ -55,7 +55,7 @@ var examinations = []examination{
 	{(*doctor).movedUpstreams, everywhere, problems.KindHostSettings},
 	{(*doctor).upstreams, inCommands, problems.KindUpstreamsDown},
 	{(*doctor).dnsOverTLS, everywhere, problems.KindDNSOverTLS},
-	{instant((*doctor).dockerRestart), everywhere, problems.KindDockerRestart},
+	{(*doctor).dockerRestart, everywhere, problems.KindDockerRestart},
 	{(*doctor).outputFilter, inCommands, problems.KindFirewallOutput},
 	{(*doctor).bridges, inCommands, problems.KindFirewall},
 	{(*doctor).docker, inCommands, problems.KindHostSettings},

@@ -222,7 +222,9 @@ func (s *report) inDocker(name string) string {
 		}
 	}
 	bridge := "at " + strings.Join(reachable, ", ") + ", which is not berth"
-	if len(reachable) == 0 {
+	if len(reachable) > 0 && reachable[0] == hostdns.OwnAddr.String() {
+		bridge = "at " + strings.Join(reachable, ", ")
+	} else if len(reachable) == 0 {
 		bridge = "no server of this host can be reached, so 8.8.8.8 or none (by dockerd's version)"
 	}
 	return fmt.Sprintf("user networks: a container called %s, then %s alone, at the servers of this host; default bridge: %s", name, name, bridge)

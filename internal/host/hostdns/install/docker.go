@@ -62,18 +62,8 @@ func (p *plan) docker() error {
 	if p.hasDockerValidate() {
 		p.run(record.ValidateDaemonJSON, p.h.Path(hostdns.DaemonJSON))
 	}
-	restart := "restart dockerd yourself for new containers to ask berth at " + bridge.String() + " (systemctl restart docker)"
-	const recreate = "running containers keep the servers they have until they are restarted"
-	switch live := doc.Values["live-restore"]; {
-	case p.engineIdle: // `berth init` restarts such an engine itself
-		p.aside("new containers ask berth at " + bridge.String() +
-			" after a restart of dockerd (systemctl restart docker)")
-	case string(live) == "true":
-		p.aside(restart+": live-restore is on, so the running containers go on meanwhile", recreate)
-	default:
-		p.aside(restart+`: that stops the running containers; with "live-restore": true in `+
-			hostdns.DaemonJSON+", and systemctl reload docker before, they go on", recreate)
-	}
+	p.dockerServers = former
+	p.aside("dockerd reads " + hostdns.DaemonJSON + " at its next start, and running containers keep their servers until they restart")
 	if p.o.unit == nil {
 		p.note("containers that ask berth resolve names only while an agent runs: " +
 			"run berth host uninstall before you stop it for good")

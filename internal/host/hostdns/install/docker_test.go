@@ -62,7 +62,7 @@ func TestDocker_Included(t *testing.T) {
   ]
 }
 `)
-	hosttest.Contains(t, b.Said(), "restart dockerd yourself", "live-restore is on", "only while an agent runs")
+	hosttest.Contains(t, b.Said(), "at its next start", "only while an agent runs")
 	testutil.NoError(t, Uninstall(t.Context(), b.Host, false, false))
 	testutil.Equal(t, b.Read(hostdns.DaemonJSON), `{"live-restore":true}`)
 

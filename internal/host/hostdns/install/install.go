@@ -144,9 +144,9 @@ func (p *plan) record(names []string) *record.Record {
 	if old := p.f.old; old != nil {
 		r.HandedOver = slices.Concat(old.HandedOver, r.HandedOver)
 		r.TestName, r.SearchUpdated = cmp.Or(r.TestName, old.TestName), old.SearchUpdated
-		r.Installed, r.DockerUpdated = old.Installed, old.DockerUpdated
+		r.Installed, r.DockerUpdated, r.DockerReplaced = old.Installed, old.DockerUpdated, old.DockerReplaced
 		if p.dockerChanges {
-			r.DockerUpdated = now
+			r.DockerUpdated, r.DockerReplaced = now, p.dockerServers
 		}
 		if old.HasFormerSearch() && !r.HasFormerSearch() {
 			r.SearchUpdated = now
@@ -201,6 +201,7 @@ func (p *plan) apply(ctx context.Context, names []string) (err error) {
 	}
 	p.showResult(written)
 	if retired.r.Wrote(hostdns.DaemonJSON) {
+		h.Println(probe.RestartEffect(ctx, h))
 		h.Println("Containers keep their server until you run: systemctl restart docker")
 	}
 	if old := p.f.old; old != nil && r.SearchUpdated != old.SearchUpdated {

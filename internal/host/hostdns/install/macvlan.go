@@ -17,7 +17,6 @@ import (
 // server from the host's namespace, so that only the default bridge goes without berth.
 func (p *plan) dockerIfReachable() error {
 	e, err := probe.InspectEngine(context.Background(), p.h)
-	p.engineIdle = err == nil && len(e.Containers) == 0
 	why := e.BypassWarning()
 	unknown := err != nil && !errors.Is(err, probe.ErrNoDockerCLI)
 	if unknown {

@@ -25,8 +25,8 @@ type plan struct {
 	baseline  []resolution   // what the host resolved before the changes
 
 	handedOver    []netip.AddrPort // for the record
-	dockerChanges bool             // dockerd has to restart
-	engineIdle    bool             // Docker is known to have no container
+	dockerChanges bool             // daemon.json gets another server
+	dockerServers []string         // in daemon.json, before the changes
 }
 
 // newPlan decides what the mode changes. It changes nothing yet.
