@@ -56,13 +56,14 @@ func TestHostInUse(t *testing.T) {
 				h.Sh(startDocker)
 				testutil.Equal(l.T, h.Sh("docker ps --format '{{.Names}}'"), "proxy")
 			} else {
-				testutil.Equal(l.T, strings.Split(printed, "\n")[2:],
-					[]string{"These containers get the cluster's names when you restart them: bridged, ci-app-1, database, proxy"})
+				lines := strings.Split(printed, "\r\n")
+				testutil.Equal(l.T, len(lines) <= 4, true)
+				testutil.Equal(l.T, lines[2], "These containers get the cluster's names when you restart them: bridged, ci-app-1, database, proxy")
 				h.Await(lab.Healthy)
 				h.Sh("docker exec database getent hosts wiki")
 			}
 			h.Sh("docker restart -t 0 bridged ci-app-1; docker start database")
-			requireBothKindsOfName(l.T, h)
+			requireBothKindsOfName(l.T, h, strings.Contains(printed, "need full names"))
 			if !c.needsRestart {
 				reportsProjectName(h)
 			}
@@ -71,7 +72,7 @@ func TestHostInUse(t *testing.T) {
 	}
 }
 
-func requireBothKindsOfName(t *testing.T, h *lab.Host) {
+func requireBothKindsOfName(t *testing.T, h *lab.Host, muslNeedsFullNames bool) {
 	t.Helper()
 	where, want := []string{"bridge", "compose"}, map[lookup][]string{}
 	var names []string
@@ -82,6 +83,9 @@ func requireBothKindsOfName(t *testing.T, h *lab.Host) {
 				want[lookup{place, client, r.name}] = []string{r.address}
 			}
 		}
+	}
+	if muslNeedsFullNames {
+		delete(want, lookup{"compose", "musl", "web"})
 	}
 	compareLookups(t, "restarted containers", lookUpIn(h, where, names), want)
 }

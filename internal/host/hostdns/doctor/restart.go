@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"berth/internal/host/hostdns"
@@ -100,6 +101,16 @@ func ContainerAdvice(ctx context.Context, h *hostdns.Host) string {
 	if awaitsRestart(h, r) && !worksBeforeRestart(h, r) {
 		return probe.RestartStep(ctx, h, "Not all containers resolve the cluster's names until Docker restarts.")
 	}
+	advice := olderContainers(ctx, h, r)
+	if awaitsRestart(h, r) && r.Mode == hostdns.Resolved && len(loadedServers(h, r)) == 0 {
+		// In a user-defined network musl uses no search list, and resolved forwards no single label.
+		advice += "\nUntil Docker's next start, containers with musl, such as Alpine's, need full names: web.service." + r.Domain
+	}
+	return strings.TrimSpace(advice)
+}
+
+// olderContainers names the running containers that have their DNS settings from before the installation, or returns "".
+func olderContainers(ctx context.Context, h *hostdns.Host, r *record.Record) string {
 	configured, _, _ := probe.DockerServers(h) // the doctor reports a broken file
 	if !r.Wrote(hostdns.DaemonJSON) && (len(configured) > 0 || !inheritsBerth(h, r)) {
 		return "" // a restart would not help them, as the plan has said
