@@ -14,6 +14,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"berth/internal/host/hostdns"
 	"berth/internal/signal"
 )
 
@@ -47,11 +48,21 @@ func (f *Forwarder) looping() bool {
 	return slices.ContainsFunc(f.routes.Load().upstreams(), func(u *upstream) bool { return u.loop.Load() })
 }
 
+// onlyForTailnet reports whether u is a tailscaled that gets only certain domains. It answers those itself, but would send
+// a probe back like any other name.
+func (r *routes) onlyForTailnet(u *upstream) bool {
+	return u.addr.Addr() == hostdns.TailscaleResolver && !slices.Contains(r.def.ups, u)
+}
+
 // findLoops sends a probe to each upstream. A disabled upstream that answers without sending the probe back is used again.
 func (f *Forwarder) findLoops(ctx context.Context) {
 	var round sync.WaitGroup
 	defer round.Wait()
 	for n, u := range f.routes.Load().upstreams() {
+		if f.routes.Load().onlyForTailnet(u) {
+			u.loop.Store(false)
+			continue
+		}
 		select {
 		case f.probes.turns <- struct{}{}:
 		case <-ctx.Done():
