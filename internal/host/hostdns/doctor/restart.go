@@ -138,7 +138,7 @@ func (d *doctor) notRestarted(ctx context.Context) {
 	}
 	d.out = append(d.out, hostdns.Finding{Level: hostdns.Warn, Kind: problems.KindDockerRestart,
 		Text: "dockerd has not restarted since " + hostdns.DaemonJSON + " names berth, and reads that only when it starts",
-		Fix:  "restart Docker. " + probe.RestartEffect(ctx, d.h) + " Run: systemctl restart docker"})
+		Fix:  "restart Docker. " + probe.RestartEffect(ctx, d.h) + " Run: " + probe.RestartDocker(d.h)})
 }
 
 // stillAsk is the finding for a container that is older than the installation. It resolves what it always did, so it is a

@@ -36,6 +36,9 @@ func (p *plan) dockerIfReachable() error {
 	if !p.o.dockerRequested && p.o.listsOwnAddr() && len(configured) == 0 {
 		p.o.Docker = false
 		p.note(why + ", so " + hostdns.DaemonJSON + " stays as it is; containers find berth in " + hostdns.ResolvConfPath)
+		if p.o.Mode == hostdns.Resolved {
+			p.note("containers with musl, such as Alpine's, get all names only with --dns " + p.o.Bridge.String())
+		}
 		return nil
 	}
 	// Without another server in resolv.conf, the default bridge would fall back to 8.8.8.8.

@@ -28,6 +28,8 @@ func (p *plan) snapDocker() error {
 		p.note("Docker is a snap with DNS servers of its own. For containers to ask berth, " + byHand)
 	} else if !p.o.listsOwnAddr() {
 		p.note("Docker is a snap. For containers on the default bridge to ask berth too, " + byHand)
+	} else if p.o.Mode == hostdns.Resolved {
+		p.note("Docker is a snap. For containers with musl, such as Alpine's, to get short names too, " + byHand)
 	}
 	return nil
 }
