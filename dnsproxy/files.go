@@ -17,6 +17,7 @@ import (
 	"berth/dnsproxy/internal/resolved"
 	"berth/internal/dropin/dnsmasq"
 	"berth/internal/host/filewatch"
+	"berth/internal/host/hostdns"
 	hostrecord "berth/internal/host/hostdns/record"
 	"berth/internal/host/resolvconf"
 	"berth/internal/text/textfile"
@@ -101,7 +102,7 @@ func (s *Server) readResolvConf(name string) []string {
 		}
 		return s.forwarder.Upstreams()
 	}
-	list := withoutTailscale(name, s.withoutSelf(withoutOwnAddr(name, nameservers(data))))
+	list := withoutTailscale(name, s.withoutSelf(withoutOwnAddr(new(hostdns.Host), name, nameservers(data))))
 	if len(list) == 0 && len(nameservers(data)) > 0 {
 		// A container's resolv.conf still names berth after `host uninstall`.
 		list = withoutTailscale(name, s.withoutSelf(s.forwarder.Upstreams()))

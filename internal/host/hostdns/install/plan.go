@@ -118,7 +118,7 @@ func (p *plan) keepUpstreams(live string, present resolvconf.File) {
 		p.upstreams = hostfile.Entry{Kind: hostfile.Symlink, Target: live}
 		return
 	}
-	p.upstreams = hostfile.Entry{Kind: hostfile.Plain, Mode: hostfile.ModeFile, Data: upstreamsText(present, p.o.Address.Addr()), UID: p.h.EUID()}
+	p.upstreams = hostfile.Entry{Kind: hostfile.Plain, Mode: hostfile.ModeFile, Data: upstreamsText(present, p.o), UID: p.h.EUID()}
 	if !p.f.sameServers || p.o.Mode == hostdns.Resolved || len(record.SavedUpstreams(p.h).Servers) == 0 {
 		return
 	}

@@ -287,6 +287,7 @@ func TestInstall_InAContainerThatCannotHaveTheAddress(t *testing.T) {
 		b.Write(file[0], file[1])
 		applyPlan(t, b, Options{})
 		b.Gone(hostdns.StandbyUnit)
+		testutil.Equal(t, len(record.SavedUpstreams(b.Host).Servers), 1)
 		hosttest.Contains(t, b.Read(hostdns.DaemonJSON), hosttest.TestBridge.String())
 	}
 }

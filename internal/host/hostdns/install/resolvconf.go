@@ -103,11 +103,11 @@ func optionsFor(s resolvconf.File, o Options) []string {
 }
 
 // upstreamsText makes a resolv.conf with the servers only, without berth's own address.
-func upstreamsText(s resolvconf.File, own netip.Addr) []byte {
+func upstreamsText(s resolvconf.File, o Options) []byte {
 	var b strings.Builder
 	b.WriteString("# The resolvers that berth forwards to; saved by `berth host install`.\n")
 	for _, ip := range s.Servers {
-		if ip != own && ip != hostdns.OwnAddr {
+		if ip != o.Address.Addr() && (ip != hostdns.OwnAddr || o.unit == nil) { // without a unit, that is an outer host's berth
 			fmt.Fprintf(&b, "nameserver %s\n", ip)
 		}
 	}
