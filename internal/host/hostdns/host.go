@@ -80,18 +80,18 @@ func (h *Host) Path(name string) string {
 	return filepath.Join(h.Root, name)
 }
 
-func (h *Host) DetailsOut() io.Writer { return cmp.Or(h.Details, h.Out) }
+func (h *Host) details() io.Writer { return cmp.Or(h.Details, h.Out) }
 
 // Printf, Println and Detailf drop errors: a closed terminal must not stop a change halfway.
 func (h *Host) Printf(format string, args ...any) { _, _ = fmt.Fprintf(h.Out, format, args...) }
 func (h *Host) Println(args ...any)               { _, _ = fmt.Fprintln(h.Out, args...) }
 func (h *Host) Detailf(format string, args ...any) {
-	_, _ = fmt.Fprintf(h.DetailsOut(), format, args...)
+	_, _ = fmt.Fprintf(h.details(), format, args...)
 }
 
 // ReportStep prints the outcome of a test. A warning is no detail.
 func (h *Host) ReportStep(level, format string, args ...any) {
-	out := h.DetailsOut()
+	out := h.details()
 	if level == Warn {
 		out = h.Out
 	}

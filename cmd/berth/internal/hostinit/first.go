@@ -163,7 +163,7 @@ func (h *host) keyringKey() string {
 	if err != nil {
 		return ""
 	}
-	defer root.Close()
+	defer func() { _ = root.Close() }()
 	var keys []string
 	// Not Load: a keyring with stale checksums would count as none, and be replaced.
 	text, _ := root.ReadFile(datadir.LANKeyring.Name) // none: no key

@@ -61,7 +61,8 @@ func (d *doctor) docker(ctx context.Context) {
 			Kind: problems.KindContainerDNS, Note: !installed || !d.f.Docker0.IsValid(),
 		})
 	case n > 1:
-		d.add(hostdns.Warn, "leave only berth's address in dns of "+hostdns.DaemonJSON, "containers ask %s: musl asks all at once, and a \"no such name\" may win", strings.Join(servers, ", "))
+		d.add(hostdns.Warn, "leave only berth's address in dns of "+hostdns.DaemonJSON,
+			"containers ask %s: musl asks all at once, and a \"no such name\" may win", strings.Join(servers, ", "))
 	default:
 		d.engineRestarted(ctx, servers[0])
 	}

@@ -141,7 +141,8 @@ func (d *doctor) standby(ctx context.Context) {
 		d.out = append(d.out, hostdns.Finding{Level: hostdns.Bad, Kind: problems.KindContainerDNS, Fix: "systemctl restart " + hostdns.StandbyName,
 			Text: "the loopback interface has lost " + hostdns.OwnAddr.String() + ", at which containers query berth"})
 	case !record.StandbyRuns(d.h, d.r):
-		d.add(hostdns.Bad, "systemctl restart "+hostdns.StandbyName, "%s is not running, so nothing would resolve without the agent", hostdns.StandbyName)
+		d.add(hostdns.Bad, "systemctl restart "+hostdns.StandbyName,
+			"%s is not running, so nothing would resolve without the agent", hostdns.StandbyName)
 	default:
 		d.add(hostdns.Fine, "", "%s answers while the agent does not", hostdns.StandbyName)
 	}

@@ -39,7 +39,8 @@ func (d *doctor) dnsOverTLS(ctx context.Context) {
 }
 
 func (d *doctor) link() {
-	if d.r != nil && d.r.Wrote(hostdns.LinkUnit) && !slices.Contains(d.h.Addresses(), hostdns.Address{Interface: hostdns.LinkName, Addr: hostdns.LinkAddr}) {
+	if d.r != nil && d.r.Wrote(hostdns.LinkUnit) &&
+		!slices.Contains(d.h.Addresses(), hostdns.Address{Interface: hostdns.LinkName, Addr: hostdns.LinkAddr}) {
 		d.add(hostdns.Bad, "systemctl start berth-link", "the link %s, on which resolved asks berth, is down or gone", hostdns.LinkName)
 	}
 }

@@ -76,7 +76,8 @@ func (d *doctor) upstreams(ctx context.Context) {
 	case len(servers) == 0: // a fault only if outside names have resolved, and then the self-test fails
 		d.note("name upstreams with recursors", "%s names no upstream", file)
 	case slices.Contains(servers, hostdns.StubListener) && d.r != nil && d.r.Wrote(hostdns.ResolvedDropIn):
-		d.add(hostdns.Bad, "let berth read "+hostdns.ResolvedReal+" (dns_config.resolv_conf)", "berth asks 127.0.0.53, and systemd-resolved asks berth: a loop")
+		d.add(hostdns.Bad, "let berth read "+hostdns.ResolvedReal+" (dns_config.resolv_conf)",
+			"berth asks 127.0.0.53, and systemd-resolved asks berth: a loop")
 	default:
 		d.add(hostdns.Fine, "", "upstreams from %s: %s", file, probe.JoinAddrs(servers))
 		d.probeUpstreams(ctx, plaintext.Each(servers, netip.Addr.String))

@@ -38,9 +38,9 @@ func TestDocker_EditedSince(t *testing.T) {
 	hosttest.Contains(t, b.Said(), "/dns was changed since; it stays")
 	testutil.Equal(t, b.Read(hostdns.DaemonJSON), `{"dns":["9.9.9.9"]}`)
 
-	os.Remove(b.Path(hostdns.DaemonJSON))
+	b.Remove(hostdns.DaemonJSON)
 	testutil.NoError(t, installYes(b, Options{Mode: hostdns.Docker}))
-	os.Remove(b.Path(hostdns.DaemonJSON))
+	b.Remove(hostdns.DaemonJSON)
 	testutil.NoError(t, Uninstall(t.Context(), b.Host, false, false))
 }
 

@@ -136,7 +136,8 @@ func prepare(h *hostdns.Host, o *Options) (*facts, error) {
 // record describes the plan, as an installation that has begun.
 func (p *plan) record(names []string) *record.Record {
 	o, now := p.o, p.h.Time().UTC()
-	r := &record.Record{Phase: record.PhaseApplying, Mode: o.Mode, Address: o.Address.String(), Domain: o.Domain, Installed: now, Changes: p.changes}
+	r := &record.Record{Phase: record.PhaseApplying, Mode: o.Mode, Address: o.Address.String(), Domain: o.Domain,
+		Installed: now, Changes: p.changes}
 	r.Choices, r.HandedOver = &o.asked, p.handedOver
 	if slices.Contains(names, hostdns.Absolute(o.TestName)) {
 		r.TestName = o.TestName

@@ -215,7 +215,7 @@ func TestUninstall_Changed(t *testing.T) {
 		}, "not restored: /etc/resolv.conf", "-> /run/x", "", hosttest.Corporate},
 		{"replaced", func(b *hosttest.Bench) { b.Write(hostdns.ResolvConfPath, foreign) }, "", "+nameserver 10.8.8.8", foreign, ""},
 		{"a link now", func(b *hosttest.Bench) { b.Write("/run/x", foreign); b.Link(hostdns.ResolvConfPath, "/run/x") }, "", "-> /run/x", "", ""},
-		{"gone", func(b *hosttest.Bench) { os.Remove(b.Path(hostdns.ResolvConfPath)) }, "", "restored", hosttest.Corporate, ""},
+		{"gone", func(b *hosttest.Bench) { b.Remove(hostdns.ResolvConfPath) }, "", "restored", hosttest.Corporate, ""},
 	} {
 		t.Run(x.name, func(t *testing.T) {
 			b := hosttest.New(t)

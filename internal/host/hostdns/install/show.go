@@ -35,24 +35,24 @@ func (p *plan) aside(texts ...string) {
 
 // show prints the plan. Once the user has agreed beforehand, it is a detail.
 func (p *plan) show() {
-	out := p.h.Out
+	printf := p.h.Printf
 	if p.o.Yes && !p.o.DryRun {
-		out = p.h.DetailsOut()
+		printf = p.h.Detailf
 	}
-	fmt.Fprintf(out, "Plan, mode %s:\n", p.o.Mode)
+	printf("Plan, mode %s:\n", p.o.Mode)
 	if len(p.changes) == 0 {
-		fmt.Fprintln(out, "nothing to change")
+		printf("nothing to change\n")
 	}
 	for _, c := range p.changes {
 		switch now, _ := hostfile.Read(p.h.Path(c.Path)); {
 		case c.Step == record.LeaveDocker0 && !p.o.DryRun:
 		case c.Path == "":
-			fmt.Fprintf(out, "$ %s\n", commandLine(c))
+			printf("$ %s\n", commandLine(c))
 		case now.Same(c.After):
 		case slices.Contains(longFiles, c.Path) && !p.o.DryRun:
-			fmt.Fprintf(out, "+++ %s (--dry-run shows it)\n", c.Path)
+			printf("+++ %s (--dry-run shows it)\n", c.Path)
 		default:
-			fmt.Fprint(out, hostfile.Diff(c.Path, now, c.After))
+			printf("%s", hostfile.Diff(c.Path, now, c.After))
 		}
 	}
 	if retired := p.retired(); len(retired.Changes) > 0 {
@@ -60,22 +60,22 @@ func (p *plan) show() {
 	}
 	switch p.upstreams.Kind {
 	case hostfile.Symlink:
-		fmt.Fprintf(out, "Upstreams: those of %s\n", p.upstreams.Target)
+		printf("Upstreams: those of %s\n", p.upstreams.Target)
 	case hostfile.Plain:
-		fmt.Fprintf(out, "Upstreams, kept in %s:\n", hostdns.UpstreamsFile)
+		printf("Upstreams, kept in %s:\n", hostdns.UpstreamsFile)
 		for _, ip := range resolvconf.Parse(p.upstreams.Data).Servers {
-			fmt.Fprintf(out, "  %s\n", ip)
+			printf("  %s\n", ip)
 		}
 		if len(resolvconf.Parse(p.upstreams.Data).Servers) == 0 {
-			fmt.Fprintln(out, "  none: the agent needs recursors, or server lines in dnsmasq_conf")
+			printf("  none: the agent needs recursors, or server lines in dnsmasq_conf\n")
 		}
 	}
 	for _, n := range p.notes {
-		to := p.h.Out
+		to := p.h.Printf
 		if n.aside {
-			to = out
+			to = printf
 		}
-		fmt.Fprintf(to, "Note: %s\n", n.text)
+		to("Note: %s\n", n.text)
 	}
 }
 

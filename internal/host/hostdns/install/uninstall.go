@@ -56,7 +56,8 @@ func Uninstall(ctx context.Context, h *hostdns.Host, dryRun, force bool) error {
 		return errors.New("uninstalling changes files of the system and needs root: sudo berth host uninstall; --dry-run shows the plan without")
 	}
 	if left := u.run(ctx); len(left) > 0 {
-		return fmt.Errorf("not restored: %s; the originals are in %s. --force restores them anyway", strings.Join(left, ", "), h.Path(hostdns.RecordFile))
+		return fmt.Errorf("not restored: %s; the originals are in %s. --force restores them anyway",
+			strings.Join(left, ", "), h.Path(hostdns.RecordFile))
 	}
 	if err := record.Forget(h); err != nil {
 		return fmt.Errorf("remove the record: %w", err)

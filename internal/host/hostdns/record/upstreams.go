@@ -112,7 +112,8 @@ func BypassesResolved(upstreams string) bool {
 // UpstreamsPath is the upstreams file, or its copy if that file is lost or corrupt, or this user may not read it.
 func UpstreamsPath(h *hostdns.Host) string {
 	hasServers := func(name string) bool { return len(resolvconf.Read(h.Follow(name)).Servers) > 0 }
-	if _, err := os.Lstat(h.Path(hostdns.UpstreamsFile)); errors.Is(err, fs.ErrPermission) || !hasServers(hostdns.UpstreamsFile) && hasServers(hostdns.UpstreamsCopy) {
+	if _, err := os.Lstat(h.Path(hostdns.UpstreamsFile)); errors.Is(err, fs.ErrPermission) ||
+		!hasServers(hostdns.UpstreamsFile) && hasServers(hostdns.UpstreamsCopy) {
 		return hostdns.UpstreamsCopy
 	}
 	return hostdns.UpstreamsFile

@@ -45,7 +45,7 @@ func TestWatch(t *testing.T) {
 		t.Fatalf("its own writing is reported: %v", h.Path)
 	case <-time.After(2 * watchSettle):
 	}
-	os.Remove(b.Path(hostdns.ResolvConfPath))
+	b.Remove(hostdns.ResolvConfPath)
 	h = <-hijacks
 	testutil.Equal(t, h.By, "it is gone")
 }
