@@ -74,3 +74,11 @@ func TestUninstall_TheStandbyOf040(t *testing.T) {
 	sameFiles(t, files(b), map[string]string{hostdns.ResolvConfPath: hosttest.Corporate, hostdns.DaemonJSON: `{"debug": true}` + "\n"})
 	hosttest.Contains(t, strings.Join(b.Programs.Ran, "\n"), "systemctl stop berth-standby.service", "ip address del 169.254.53.1/32 dev lo")
 }
+
+func TestRecord_KeepsTheServersThatDockerdHasLoaded(t *testing.T) {
+	const fixture = "../testdata/docker-replaced/host-dns.json"
+	r, err := readFixture(t, fixture)
+	testutil.NoError(t, err)
+	testutil.HoldsJSON(t, r, fixture)
+	testutil.Equal(t, r.DockerReplaced, []string{"172.17.0.1"})
+}
