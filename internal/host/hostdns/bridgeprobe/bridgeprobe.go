@@ -94,7 +94,7 @@ func probeBridges(ctx context.Context, h *hostdns.Host, p bridgeProbe) (*Report,
 	report := p.report(results) // before cleanup, since firewalld's rules name the zone of each bridge
 	if createErr != nil {
 		f := untested("a new network", createErr)
-		f.Fix = "if a firewall has removed Docker's rules: systemctl restart docker"
+		f.Fix = "if a firewall has removed Docker's rules, restart Docker. " + probe.RestartEffect(ctx, h) + " Run: " + probe.RestartDocker(h)
 		report.queries = append(report.queries, f)
 	}
 	return report, ctx.Err()

@@ -125,7 +125,7 @@ func (d *doctor) containers(ctx context.Context, expected bool) {
 		f := hostdns.Finding{Level: hostdns.Warn, Note: true, Kind: problems.KindContainerDNS, Text: why, Fix: "give each of them --dns"}
 		if cutOff := e.CutOff(); len(cutOff) > 0 {
 			f.Level, f.Note, f.Text = hostdns.Bad, false, why+", so these have no DNS: "+probe.ContainerNames(cutOff)
-			f.Fix += "; or " + reinstall + ", then restart Docker"
+			f.Fix += "; or " + reinstall + ", which says what a restart of Docker would stop"
 		}
 		d.out = append(d.out, f)
 	}
@@ -209,7 +209,7 @@ func unanswered(e probe.Engine, c probe.Container, server string) hostdns.Findin
 	f := hostdns.Finding{Level: hostdns.Bad, Kind: problems.KindFirewallDNS, Text: server + " does not answer these containers",
 		Fix: "check that the firewall, and dns_config.allow_from if it is set, admit their queries"}
 	if e.Attached(c, probe.Network.BypassesHost) {
-		f.Kind, f.Fix = problems.KindContainerDNS, "give each of them --dns; or "+reinstall+", then restart Docker"
+		f.Kind, f.Fix = problems.KindContainerDNS, "give each of them --dns; or "+reinstall+", which says what a restart of Docker would stop"
 	}
 	return f
 }

@@ -1,6 +1,7 @@
 package install
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -18,8 +19,8 @@ func (p *plan) snapDocker() error {
 	if p.namesBerth(configured) {
 		return nil
 	}
-	byHand := fmt.Sprintf(`set "dns": ["%s"] in %s, and run snap restart docker, which stops the running containers. `+
-		"Undo that before you uninstall", p.o.Bridge, probe.SnapDaemonJSON)
+	byHand := fmt.Sprintf(`set "dns": ["%s"] in %s, and run snap restart docker. `+
+		"Undo that before you uninstall. %s", p.o.Bridge, probe.SnapDaemonJSON, probe.RestartEffect(context.Background(), p.h))
 	if p.o.dockerRequested {
 		return errors.New("berth does not configure Docker's snap: install for the host alone, then " + byHand)
 	}
