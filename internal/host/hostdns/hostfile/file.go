@@ -102,7 +102,7 @@ func (e Entry) Put(path string) error {
 		}
 		return disk.SyncDir(filepath.Dir(path))
 	}
-	err := e.replace(path)
+	err := e.replace(path, path)
 	if mounted(err) {
 		err = e.overwrite(path)
 	}
@@ -118,8 +118,8 @@ func tempName(path string) string {
 	return filepath.Join(filepath.Dir(path), fmt.Sprintf(".%s.berth-%d", filepath.Base(path), os.Getpid()))
 }
 
-// replace writes a new file beside path and renames it to path.
-func (e Entry) replace(path string) error {
+// replace writes a new file beside path and renames it to path. It gets the SELinux label of the file labelled.
+func (e Entry) replace(path, labelled string) error {
 	tmp := tempName(path)
 	os.Remove(tmp)
 	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, e.Mode)
@@ -131,7 +131,7 @@ func (e Entry) replace(path string) error {
 	if os.Geteuid() == 0 {
 		err = cmp.Or(err, f.Chown(e.UID, e.GID))
 	}
-	copyLabel(path, f)
+	copyLabel(labelled, f)
 	return disk.Commit(f, path, err)
 }
 

@@ -68,10 +68,13 @@ func Adopt(ctx context.Context, h *hostdns.Host, r *record.Record) error {
 	if err := p.followUpstreams(ctx); err != nil {
 		return err
 	}
-	if pending(h, record.Change{Path: hostdns.ResolvConfPath, After: found}) {
-		return nil // the writer has not finished, and its next version must not be lost
+	if c := next.Change(hostdns.ResolvConfPath); c.Path != "" {
+		if swapped, err := c.After.Swap(h.Path(c.Path), found); err != nil || !swapped {
+			return err // the writer's next version gets a repair of its own
+		}
 	}
 	p.upstreams = hostfile.Entry{}
+	p.changes = slices.DeleteFunc(p.changes, func(c record.Change) bool { return c.Path == hostdns.ResolvConfPath })
 	return p.change(ctx)
 }
 
