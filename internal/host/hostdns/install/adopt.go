@@ -78,15 +78,6 @@ func Adopt(ctx context.Context, h *hostdns.Host, r *record.Record) error {
 	return p.change(ctx)
 }
 
-// AdoptUpstreams is Adopt for a file that stays as its writer wants it. Containers still query berth.
-func AdoptUpstreams(ctx context.Context, h *hostdns.Host, r *record.Record) error {
-	p, _, err := planAdoption(h, r)
-	if err != nil {
-		return err
-	}
-	return p.followUpstreams(ctx)
-}
-
 // planAdoption also returns the resolv.conf on which the plan is based.
 func planAdoption(h *hostdns.Host, r *record.Record) (_ *plan, found hostfile.Entry, err error) {
 	now, err := probe.Look(h)

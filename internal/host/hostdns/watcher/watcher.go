@@ -93,7 +93,7 @@ func (k *keeper) look(ctx context.Context) {
 	conf, overwritten := install.Overwritten(k.h, r)
 	switch {
 	case !overwritten:
-		k.fight.intact(now)
+		k.fight.intact()
 	case len(conf.Servers) == 0:
 		if k.incomplete = cmp.Or(k.incomplete, now); now.Sub(k.incomplete) < incompleteWait {
 			return
@@ -107,27 +107,22 @@ func (k *keeper) look(ctx context.Context) {
 
 func (k *keeper) repair(ctx context.Context, r *record.Record, conf resolvconf.File) {
 	settings := fmt.Sprint(conf.Servers, conf.Search)
-	adopt, yields := install.Adopt, !k.fight.mayRepair(k.h.Time(), settings)
-	if yields {
-		adopt = install.AdoptUpstreams
+	if !k.fight.mayRepair(k.h.Time(), settings) {
+		k.report(slog.LevelWarn, "another program writes back its resolv.conf, or has locked it, so services do not resolve "+
+			"through that file: tell that program to leave it alone, and run `berth host install`", "comment", conf.Comment)
+		return
 	}
-	err := adopt(ctx, k.h, r)
-	switch {
+	switch err := install.Adopt(ctx, k.h, r); {
 	case errors.Is(err, install.ErrBehind):
 		k.report(slog.LevelInfo, "resolv.conf stays as it is", "why", err)
 		return
 	case err != nil:
 		k.report(slog.LevelWarn, "repairing resolv.conf failed: run `berth doctor`", "err", err)
-	case yields:
-		k.report(slog.LevelWarn, "another program writes back its resolv.conf, or has locked it, so services do not resolve on this host: "+
-			"tell that program to leave the file alone, and run `berth host install`", "comment", conf.Comment)
 	default:
 		k.report(slog.LevelInfo, "repaired resolv.conf, which another program has written",
 			"upstreams", probe.JoinAddrs(record.SavedUpstreams(k.h).Servers))
 	}
-	if !yields {
-		k.fight.count(k.h.Time(), settings)
-	}
+	k.fight.count(k.h.Time(), settings)
 }
 
 func (k *keeper) report(level slog.Level, text string, args ...any) {

@@ -166,9 +166,12 @@ func TestKeeper_ABurstOrManyRenewalsAreNoFight(t *testing.T) {
 	w := newWatched(t, plainHost, install.Options{})
 	for range 2 * maxRounds {
 		w.overwrite(hosttest.Corporate)
+		w.overwrite(lease)
+		w.has("10.5.5.5", "new.example")
 	}
-	w.overwrite(lease)
-	hosttest.Contains(t, w.Read(hostdns.UpstreamsFile), "10.5.5.5") // for containers
+	for range 2 * maxRounds {
+		w.overwrite(lease)
+	}
 	w.pass(pauses[0])
 	for range 2 * maxRounds {
 		w.has("10.5.5.5", "new.example")
