@@ -74,7 +74,14 @@ func loadedServers(h *hostdns.Host, r *record.Record) (servers []string) {
 // other networks can use loopback servers too, so they are never worse off. r may be nil.
 func inheritsBerth(h *hostdns.Host, r *record.Record) bool {
 	servers := resolvconf.Read(h.Follow(hostdns.ResolvConfPath)).Servers
+	if c := r.Change(hostdns.ResolvConfPath); c.Path != "" { // an overwritten file is a finding of its own
+		servers = resolvconf.Parse(c.After.Data).Servers
+	}
 	if slices.Equal(servers, []netip.Addr{hostdns.StubListener}) {
+		link, err := os.Lstat(h.Path(hostdns.ResolvConfPath))
+		if started := dockerStarted(h); err == nil && !started.IsZero() && link.ModTime().After(started) {
+			return false // dockerd looks for resolved only when it starts
+		}
 		servers = resolvconf.Read(h.Path(hostdns.ResolvedReal)).Servers
 	}
 	servers = slices.DeleteFunc(servers, netip.Addr.IsLoopback)

@@ -34,8 +34,10 @@ func Overwritten(h *hostdns.Host, r *record.Record) (_ resolvconf.File, ok bool)
 		return conf, false
 	case c.Path != "":
 		return conf, !now.Same(c.After) || formerTargetChanged(h, r)
+	case r.LeadsToBerth(conf):
+		return conf, resolvedGotServers(h, r)
 	}
-	return conf, len(conf.Servers) > 0 && !r.LeadsToBerth(conf) && !generatedBy(r.Mode, conf)
+	return conf, len(conf.Servers) > 0 && !generatedBy(r.Mode, conf)
 }
 
 // generatedBy reports whether the first comment names a mode's program, after which the mode is named.
@@ -107,8 +109,8 @@ func writersMode(r *record.Record, now *probe.Facts) string {
 	switch {
 	case r.Mode == hostdns.NetworkManager && now.Owner == hostdns.ResolvConfFile: // NetworkManager still leaves the file alone
 		return r.Mode
-	case now.Owner == r.Mode && !r.Wrote(hostdns.ResolvConfPath): // somebody has written through the owner's link
-		return hostdns.ResolvConfFile
+	case now.Owner == r.Mode && !r.Wrote(hostdns.ResolvConfPath) && !r.LeadsToBerth(now.Conf):
+		return hostdns.ResolvConfFile // somebody has written through the owner's link
 	}
 	return now.Owner
 }
@@ -128,7 +130,7 @@ func merged(recorded, planned []record.Change) (all []record.Change) {
 	return append(all, planned...)
 }
 
-// followUpstreams saves new upstreams. The agent notices a new content, and needs a reload only if the file comes or goes.
+// followUpstreams saves new upstreams. The agent notices a new content, but chooses its file only at a reload.
 func (p *plan) followUpstreams(ctx context.Context) error {
 	if !p.newUpstreams() {
 		return nil
@@ -137,7 +139,7 @@ func (p *plan) followUpstreams(ctx context.Context) error {
 	if err := record.SaveUpstreams(p.h, p.upstreams); err != nil {
 		return fmt.Errorf("save upstreams: %w", err)
 	}
-	if p.h.Exists(hostdns.UpstreamsFile) != existed {
+	if p.h.Exists(hostdns.UpstreamsFile) != existed || p.o.Mode != p.f.old.Mode {
 		tellAgent(ctx, p.h, p.h.DNSPort())
 	}
 	return nil

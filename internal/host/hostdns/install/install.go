@@ -2,6 +2,7 @@
 package install
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -279,7 +280,8 @@ func tellAgent(ctx context.Context, h *hostdns.Host, port uint16) {
 	}
 	for _, s := range sockets.Listening(h.Root, port) {
 		for _, owner := range s.Owners {
-			if h.IsBerth(owner) {
+			args, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", owner.PID)) // the standby has the same sockets
+			if h.IsBerth(owner) && !bytes.Contains(args, []byte("\x00host\x00standby\x00")) {
 				_ = syscall.Kill(owner.PID, syscall.SIGHUP)
 				return
 			}

@@ -38,6 +38,8 @@ func (p *plan) systemdResolved() error {
 	if len(probe.ResolvedSetting(p.h, "DNS")) > 0 && err == nil {
 		// The drop-in below replaces global servers, so ResolvedReal will not have them.
 		p.keepUpstreams("", probe.GlobalUpstreams(p.h, present))
+	} else if saved, _ := record.UpstreamsEntry(p.h); saved.Kind == hostfile.Plain && p.f.old != nil && !resolvedHasServers(p.h, p.f.old) {
+		p.upstreams = saved // resolved came after berth, and has found only berth in resolv.conf
 	}
 	text := "# Written by `berth host install`.\n"
 	if o.Search == hostdns.Last {
@@ -77,4 +79,16 @@ func (o *Options) searchedRoutes(present resolvconf.File) (routes []string) {
 		}
 	}
 	return routes
+}
+
+// resolvedHasServers reports whether systemd-resolved knows another server than berth.
+func resolvedHasServers(h *hostdns.Host, r *record.Record) bool {
+	return len(slices.DeleteFunc(resolvconf.Read(h.Path(hostdns.ResolvedReal)).Servers, r.IsBerth)) > 0
+}
+
+// resolvedGotServers reports whether berth still has the upstreams from before resolved, although a link has its own by now.
+func resolvedGotServers(h *hostdns.Host, r *record.Record) bool {
+	saved, _ := record.UpstreamsEntry(h) // an unreadable file has no kind
+	return r.Mode == hostdns.Resolved && saved.Kind == hostfile.Plain && resolvedHasServers(h, r) &&
+		len(probe.ResolvedSetting(h, "DNS")) == 0
 }

@@ -106,8 +106,9 @@ func optionsFor(s resolvconf.File, o Options) []string {
 func upstreamsText(s resolvconf.File, o Options) []byte {
 	var b strings.Builder
 	b.WriteString("# The resolvers that berth forwards to; saved by `berth host install`.\n")
-	for _, ip := range s.Servers {
-		if ip != o.Address.Addr() && (ip != hostdns.OwnAddr || o.unit == nil) { // without a unit, that is an outer host's berth
+	for i, ip := range s.Servers {
+		own := ip == o.Address.Addr() || ip == hostdns.OwnAddr && o.unit != nil // without a unit, that is an outer host's berth
+		if !own && !slices.Contains(s.Servers[:i], ip) {
 			fmt.Fprintf(&b, "nameserver %s\n", ip)
 		}
 	}

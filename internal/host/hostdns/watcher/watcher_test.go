@@ -129,7 +129,11 @@ func TestKeeper_FollowsTheTargetOfAFormerLink(t *testing.T) {
 func TestKeeper_ResolvedTakesOver(t *testing.T) {
 	w := newWatched(t, plainHost, install.Options{})
 	hosttest.HostResolved(w.Bench)
-	w.pass(settle)
+	for _, c := range [][2]string{{"", "10.9.9.9"}, {lease, "10.5.5.5"}} {
+		w.Write(hostdns.ResolvedReal, "nameserver 127.0.0.1\n"+c[0])
+		w.pass(poll)
+		hosttest.Contains(t, fmt.Sprint(record.SavedUpstreams(w.Host).Servers), c[1])
+	}
 	hosttest.Contains(t, w.Read(conf)+w.Read(hostdns.ResolvedDropIn), "127.0.0.53", "DNS=127.0.0.1")
 	w.uninstall()
 	hosttest.Contains(t, w.Read(conf), "127.0.0.53")
