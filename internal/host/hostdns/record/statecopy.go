@@ -102,6 +102,10 @@ func CheckUnrecorded(h *hostdns.Host) error {
 	if names == nil {
 		return nil
 	}
+	if slices.Equal(names, []string{hostdns.ResolvConfPath}) && h.TailscaleHasMovedResolvConf() {
+		return fmt.Errorf("berth and Tailscale forward to each other, and no file names your site's DNS server any more. "+
+			"Run `echo nameserver ADDRESS >%s` with that server, and `systemctl restart tailscaled`", hostdns.TailscaleBackup)
+	}
 	if _, ok := probe.ContainerDNS(h); ok {
 		names = append(names, `"dns" of `+hostdns.DaemonJSON)
 	}

@@ -107,3 +107,13 @@ func TestDomains_AreNotThoseThatComeBack(t *testing.T) {
 		testutil.Equal(t, strings.Join(tailscale.Domains(b.Host), " "), want)
 	}
 }
+
+func TestInstall_AfterAReleaseHasLeftALoop(t *testing.T) {
+	d := newDaemon(t, "{}")
+	d.Write(hostdns.ResolvConfPath, hostdns.Marker+"\nnameserver 127.0.0.1\n")
+	d.up()
+	hosttest.WantError(t, install.Apply(t.Context(), d.Host, install.Options{}), "echo nameserver ADDRESS >"+hostdns.TailscaleBackup)
+	d.Write(hostdns.TailscaleBackup, "nameserver 10.5.5.5\n")
+	testutil.NoError(t, install.Apply(t.Context(), d.Host, install.Options{}))
+	testutil.Equal(t, d.chain(), "100.100.100.100 127.0.0.1 [10.5.5.5]")
+}
