@@ -143,6 +143,9 @@ func (p *plan) record(names []string) *record.Record {
 	if slices.Contains(names, hostdns.Absolute(o.TestName)) {
 		r.TestName = o.TestName
 	}
+	if p.hadOwnAddr { // an uninstall has left it for a dockerd that may still hand it out
+		r.DockerReplaced = []string{hostdns.OwnAddr.String()}
+	}
 	if old := p.f.old; old != nil {
 		r.HandedOver = slices.Concat(old.HandedOver, r.HandedOver)
 		r.TestName, r.SearchUpdated = cmp.Or(r.TestName, old.TestName), old.SearchUpdated

@@ -25,13 +25,14 @@ type plan struct {
 	baseline  []resolution   // what the host resolved before the changes
 
 	handedOver    []netip.AddrPort // for the record
+	hadOwnAddr    bool             // before this command
 	dockerChanges bool             // daemon.json gets another server
 	dockerServers []string         // in daemon.json, before the changes
 }
 
 // newPlan decides what the mode changes. It changes nothing yet.
 func newPlan(h *hostdns.Host, o Options, f *facts) (*plan, error) {
-	p := &plan{h: h, o: o, f: f}
+	p := &plan{h: h, o: o, f: f, hadOwnAddr: h.HasOwnAddr()}
 	err := errors.Join(p.keepTLS(), p.standby())
 	if err != nil {
 		return nil, err

@@ -47,7 +47,7 @@ func Uninstall(ctx context.Context, h *hostdns.Host, dryRun, force bool) error {
 	u := &removal{h, r, force}
 	if dryRun {
 		u.show()
-		if r.Wrote(hostdns.DaemonJSON) {
+		if r.Wrote(hostdns.DaemonJSON) && dockerdMayNameBerth(h, r) {
 			h.Println("Docker has to restart afterwards. " + probe.RestartEffect(ctx, h))
 		}
 		return nil
@@ -73,7 +73,7 @@ func Uninstall(ctx context.Context, h *hostdns.Host, dryRun, force bool) error {
 	released := !warnOfSnap(h) && releaseOwnAddr(ctx, h, r)
 	h.Printf("Uninstalled, mode %s.\n", r.Mode)
 	if !released && (r.Wrote(hostdns.DaemonJSON) || r.Wrote(hostdns.StandbyUnit)) {
-		h.Println(probe.RestartStep(ctx, h, "Until Docker restarts, containers still ask berth, and resolve nothing without its agent."))
+		adviseOnContainers(ctx, h, r)
 	}
 	awaitRelease(ctx, h, r.HandedOver)
 	return nil

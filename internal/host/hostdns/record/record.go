@@ -43,7 +43,8 @@ type Record struct {
 	SearchUpdated time.Time `json:"search_updated,omitzero"`
 	// DockerUpdated is when a later installation changed the server in daemon.json.
 	DockerUpdated time.Time `json:"docker_updated,omitzero"`
-	// DockerReplaced are the servers that daemon.json had until DockerUpdated. dockerd keeps them until it restarts.
+	// DockerReplaced are the servers that daemon.json had until DockerUpdated, or from an installation that was removed.
+	// dockerd keeps them until it restarts.
 	DockerReplaced []string `json:"docker_replaced,omitempty"`
 }
 

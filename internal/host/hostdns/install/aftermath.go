@@ -1,0 +1,45 @@
+package install
+
+import (
+	"context"
+	"os"
+	"slices"
+	"strings"
+
+	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/probe"
+	"berth/internal/host/hostdns/record"
+)
+
+// adviseOnContainers follows an uninstall, and says what containers need so that they no longer query berth.
+func adviseOnContainers(ctx context.Context, h *hostdns.Host, r *record.Record) {
+	e, err := probe.InspectEngine(ctx, h)
+	var pinned, younger []string
+	for _, c := range e.Containers {
+		switch name := strings.TrimPrefix(c.Name, "/"); {
+		case slices.Contains(c.HostConfig.DNS, hostdns.OwnAddr.String()):
+			pinned = append(pinned, name)
+		case c.State.Pid != 0 && c.State.StartedAt.After(r.Installed) && len(c.HostConfig.DNS) == 0:
+			younger = append(younger, name)
+		}
+	}
+	if pinned != nil {
+		h.Printf("Warning: take %s out of the dns setting of these containers, or they will have no DNS: %s\n",
+			hostdns.OwnAddr, strings.Join(pinned, ", "))
+	}
+	switch {
+	case err != nil || dockerdMayNameBerth(h, r):
+		h.Println(probe.RestartStep(ctx, h, "Until Docker restarts, containers still ask berth, and resolve nothing without its agent."))
+	case younger != nil:
+		h.Printf("\nOne step is left. Some containers still ask berth, and resolve nothing without its agent, until you run"+
+			"\n\n  docker restart %s\n", strings.Join(younger, " "))
+	}
+}
+
+// dockerdMayNameBerth is false only if dockerd is known to have started before daemon.json first named berth. The records
+// of earlier releases, and of hosts without systemd, do not show that.
+func dockerdMayNameBerth(h *hostdns.Host, r *record.Record) bool {
+	pid, err := os.Stat(h.Path(hostdns.DockerPIDFile))
+	return err != nil || !pid.ModTime().Before(r.Installed) || len(r.DockerReplaced) > 0 ||
+		!r.Wrote(hostdns.DaemonJSON) || !r.Wrote(hostdns.WatchUnit)
+}
