@@ -66,6 +66,10 @@ func TestHostInUse(t *testing.T) {
 			requireBothKindsOfName(l.T, h, strings.Contains(printed, "need full names"))
 			if !c.needsRestart {
 				reportsProjectName(h)
+				h.Sh(`berth host uninstall >log; cat log; systemctl stop berth; grep 'docker restart' log | sh
+					for c in bridged ci-app-1 database; do docker exec $c getent hosts wiki.corp.example; done`)
+				testutil.Equal(l.T, h.Sh(processes), before)
+				return
 			}
 			h.Sh("for flag in -dry-run -yes; do berth host uninstall $flag >log; cat log; grep -F '" + stayDown + "' log; done")
 		})

@@ -79,7 +79,8 @@ func inheritsBerth(h *hostdns.Host, r *record.Record) bool {
 	}
 	if slices.Equal(servers, []netip.Addr{hostdns.StubListener}) {
 		link, err := os.Lstat(h.Path(hostdns.ResolvConfPath))
-		if started := dockerStarted(h); err == nil && !started.IsZero() && link.ModTime().After(started) {
+		started := dockerStarted(h)
+		if err == nil && link.Mode().Type() == os.ModeSymlink && !started.IsZero() && link.ModTime().After(started) {
 			return false // dockerd looks for resolved only when it starts
 		}
 		servers = resolvconf.Read(h.Path(hostdns.ResolvedReal)).Servers

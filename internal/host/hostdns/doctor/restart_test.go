@@ -22,12 +22,13 @@ func TestRestart_IsAskedForOnlyWhereContainersLackTheNames(t *testing.T) {
 	)
 	for name, c := range map[string]struct {
 		mode, conf, resolved, formerDNS, times string
-		restart, unguarded                     bool
+		newLink, restart, unguarded            bool
 	}{
 		"a file":            {conf: own, unguarded: true},
 		"fallback":          {conf: "nameserver 127.0.0.1\n" + site, restart: true, unguarded: true},
 		"resolved":          {mode: hostdns.Resolved, conf: stub, resolved: own + site, unguarded: true},
 		"resolved, link":    {mode: hostdns.Resolved, conf: stub, resolved: site + "nameserver 127.0.0.1\n", restart: true, unguarded: true},
+		"resolved, later":   {mode: hostdns.Resolved, conf: stub, resolved: own + site, newLink: true, restart: true, unguarded: true},
 		"mode docker":       {mode: hostdns.Docker, conf: site, restart: true},
 		"an earlier dns":    {conf: own, formerDNS: `["10.9.9.9"]`, restart: true},
 		"after 0.3.0":       {conf: own, times: updated + `, "docker_replaced": ["172.17.0.1"]`},
@@ -38,6 +39,10 @@ func TestRestart_IsAskedForOnlyWhereContainersLackTheNames(t *testing.T) {
 			b := hosttest.New(t)
 			hosttest.UnderSystemd(b)
 			b.Write(hostdns.ResolvConfPath, c.conf)
+			if c.newLink {
+				b.Write(hostdns.ResolvedStub, c.conf)
+				b.Link(hostdns.ResolvConfPath, hostdns.ResolvedStub)
+			}
 			b.Write(hostdns.ResolvedReal, c.resolved)
 			b.Write(hostdns.DaemonJSON, `{"dns": ["169.254.53.1"]}`)
 			b.Write(hostdns.RecordFile, `{"format_version": 1, "phase": "installed", "address": "127.0.0.1:53", "domain": "consul",
