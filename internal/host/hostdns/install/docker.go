@@ -63,7 +63,7 @@ func (p *plan) docker() error {
 		p.run(record.ValidateDaemonJSON, p.h.Path(hostdns.DaemonJSON))
 	}
 	p.dockerServers = former
-	p.aside("dockerd reads " + hostdns.DaemonJSON + " at its next start, and running containers keep their servers until they restart")
+	p.aside("dockerd reads " + hostdns.DaemonJSON + " at its next start")
 	if p.o.unit == nil {
 		p.note("containers that ask berth resolve names only while an agent runs: " +
 			"run berth host uninstall before you stop it for good")
