@@ -30,7 +30,7 @@ func Overwritten(h *hostdns.Host, r *record.Record) (_ resolvconf.File, ok bool)
 	now, err := hostfile.Read(h.Path(hostdns.ResolvConfPath))
 	conf, c := probe.ConfOf(h, now), r.Change(hostdns.ResolvConfPath)
 	switch {
-	case err != nil || r.Phase != record.PhaseInstalled || r.Mode == hostdns.Docker:
+	case err != nil || r.Phase != record.PhaseInstalled || r.Mode == hostdns.Docker || linksToBerth(h, r, now):
 		return conf, false
 	case c.Path != "":
 		return conf, !now.Same(c.After) || formerTargetChanged(h, r)

@@ -30,6 +30,8 @@ func withoutInstallation(h *hostdns.Host, r *record.Record, name string) (hostfi
 		return now, err
 	case now.Same(c.After), now.Same(c.Before), now.Kind == hostfile.Absent && name == hostdns.ResolvConfPath:
 		return c.Before, nil
+	case name == hostdns.ResolvConfPath && linksToBerth(h, r, now):
+		return c.Before, nil
 	case now.Kind != hostfile.Plain:
 	case len(c.Pointers) > 0:
 		if data, _, err := hostfile.Revert(now.Data, c.Pointers); err == nil { // the plan reports a broken file
@@ -48,6 +50,14 @@ func withoutInstallation(h *hostdns.Host, r *record.Record, name string) (hostfi
 		return c.Before, nil // the whole file is berth's
 	}
 	return now, nil
+}
+
+// linksToBerth reports whether resolv.conf is a link to a file that names berth, and that no program would write anew after
+// an uninstall. Restoring that link would leave the host without DNS.
+func linksToBerth(h *hostdns.Host, r *record.Record, now hostfile.Entry) bool {
+	conf := probe.ConfOf(h, now)
+	return now.Kind == hostfile.Symlink && slices.IndexFunc(conf.Servers, r.IsBerth) == 0 &&
+		!generatedBy(hostdns.Resolved, conf) && !generatedBy(hostdns.ResolvConf, conf)
 }
 
 // withoutBerth takes berth's settings out of a resolv.conf that somebody has edited, and puts back those that they replaced.

@@ -210,3 +210,14 @@ func TestKeeper_AnAddedServerBeforeTheNetworkIsUp(t *testing.T) {
 	w.overwrite(w.Read(conf) + "nameserver 10.5.5.5\n")
 	w.has("10.9.9.9 10.5.5.5", "corp.example")
 }
+
+func TestKeeper_ALinkToBerthsFileIsNotTheHostsOwn(t *testing.T) {
+	w := newWatched(t, plainHost, install.Options{})
+	w.Write("/etc/copy", w.Read(conf))
+	w.Link(conf, "copy")
+	w.pass(poll)
+	hosttest.Contains(t, w.Follow(conf), "/etc/copy")
+	testutil.NoError(t, install.Apply(t.Context(), w.Host, install.Options{}))
+	w.uninstall()
+	testutil.Equal(t, w.Read(conf), hosttest.Corporate)
+}
