@@ -28,18 +28,8 @@ func DockerAwaitsRestart(h *hostdns.Host) bool {
 }
 
 func awaitsRestart(h *hostdns.Host, r *record.Record) bool {
-	started := dockerStarted(h)
+	started := probe.DockerStarted(h)
 	return r.Wrote(hostdns.DaemonJSON) && !started.IsZero() && started.Before(dockerConfigured(h, r))
-}
-
-// dockerStarted returns zero if there is no pid file. An agent in a container has the host's /run as /var/run.
-func dockerStarted(h *hostdns.Host) time.Time {
-	for _, name := range []string{hostdns.DockerPIDFile, "/var" + hostdns.DockerPIDFile} {
-		if pid, err := os.Stat(h.Path(name)); err == nil {
-			return pid.ModTime()
-		}
-	}
-	return time.Time{}
 }
 
 // dockerConfigured is the latest time at which daemon.json can have got berth's address. r may be nil.
@@ -59,7 +49,7 @@ func dockerConfigured(h *hostdns.Host, r *record.Record) (at time.Time) {
 
 // loadedServers returns the setting dns of a dockerd that awaits its restart.
 func loadedServers(h *hostdns.Host, r *record.Record) (servers []string) {
-	if !r.DockerUpdated.IsZero() && dockerStarted(h).After(r.Installed) {
+	if !r.DockerUpdated.IsZero() && probe.DockerStarted(h).After(r.Installed) {
 		return r.DockerReplaced
 	}
 	for _, p := range r.Change(hostdns.DaemonJSON).Pointers {
@@ -79,7 +69,7 @@ func inheritsBerth(h *hostdns.Host, r *record.Record) bool {
 	}
 	if slices.Equal(servers, []netip.Addr{hostdns.StubListener}) {
 		link, err := os.Lstat(h.Path(hostdns.ResolvConfPath))
-		started := dockerStarted(h)
+		started := probe.DockerStarted(h)
 		if err == nil && link.Mode().Type() == os.ModeSymlink && !started.IsZero() && link.ModTime().After(started) {
 			return false // dockerd looks for resolved only when it starts
 		}

@@ -2,7 +2,6 @@ package install
 
 import (
 	"context"
-	"os"
 	"slices"
 	"strings"
 
@@ -39,7 +38,7 @@ func adviseOnContainers(ctx context.Context, h *hostdns.Host, r *record.Record) 
 // dockerdMayNameBerth is false only if dockerd is known to have started before daemon.json first named berth. The records
 // of earlier releases, and of hosts without systemd, do not show that.
 func dockerdMayNameBerth(h *hostdns.Host, r *record.Record) bool {
-	pid, err := os.Stat(h.Path(hostdns.DockerPIDFile))
-	return err != nil || !pid.ModTime().Before(r.Installed) || len(r.DockerReplaced) > 0 ||
+	started := probe.DockerStarted(h)
+	return started.IsZero() || !started.Before(r.Installed) || len(r.DockerReplaced) > 0 ||
 		!r.Wrote(hostdns.DaemonJSON) || !r.Wrote(hostdns.WatchUnit)
 }

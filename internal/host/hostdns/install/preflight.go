@@ -27,25 +27,23 @@ func (p *plan) checkBridges(ctx context.Context) error {
 		return errors.New("interrupted, and nothing was changed")
 	}
 	stops := report.NoDNS()
-	text := "containers would have no DNS, so the resolver was not changed."
 	for _, f := range report.All() {
 		switch {
 		case f.Fix == "":
 			p.h.ReportStep(f.Level, "%s", f.Text)
-		case stops:
-			text += "\n  " + f.Text + "; " + f.Fix
-		default:
+		case !stops:
 			p.note(f.Text + "; " + f.Fix)
 		}
 	}
 	if stops {
-		return errors.New(text + "\nThen install again. Or leave containers as they are, with --no-docker.")
+		return errors.New("containers would have no DNS, so the resolver was not changed." + remedies(report.All()) +
+			"\nThen install again. Or leave containers as they are, with --no-docker.")
 	}
 	return nil
 }
 
 // ContainerRules returns the firewall rules that an installation would ask for, each group with its reason, or "".
-func ContainerRules(ctx context.Context, advertised netip.Addr) (text string) {
+func ContainerRules(ctx context.Context, advertised netip.Addr) string {
 	h := &hostdns.Host{Instances: func(context.Context) (netip.Addr, []netip.AddrPort) { return advertised, nil }}
 	dns := sockets.FirstIPv4("docker0").Addr()
 	if probe.Supervisor(ctx, h) != nil {
@@ -55,7 +53,12 @@ func ContainerRules(ctx context.Context, advertised netip.Addr) (text string) {
 	if report.Requests == nil { // a failed query alone proves no firewall: the agent may not have port 53 yet
 		return ""
 	}
-	for _, f := range report.All() {
+	return remedies(report.All())
+}
+
+// remedies returns an indented line for each finding that has a fix.
+func remedies(findings []hostdns.Finding) (text string) {
+	for _, f := range findings {
 		if f.Fix != "" {
 			text += "\n  " + f.Text + "; " + f.Fix
 		}

@@ -2,8 +2,10 @@ package probe
 
 import (
 	"context"
+	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"berth/internal/host/hostdns"
 )
@@ -40,4 +42,14 @@ func RestartEffect(ctx context.Context, h *hostdns.Host) string {
 // RestartStep is the paragraph that asks for a restart of dockerd. why is a sentence.
 func RestartStep(ctx context.Context, h *hostdns.Host, why string) string {
 	return "\nOne step is left. " + why + "\n" + RestartEffect(ctx, h) + "\n\n  " + RestartDocker(h)
+}
+
+// DockerStarted returns zero if there is no pid file. An agent in a container has the host's /run as /var/run.
+func DockerStarted(h *hostdns.Host) time.Time {
+	for _, name := range []string{hostdns.DockerPIDFile, "/var" + hostdns.DockerPIDFile} {
+		if pid, err := os.Stat(h.Path(name)); err == nil {
+			return pid.ModTime()
+		}
+	}
+	return time.Time{}
 }
