@@ -19,6 +19,8 @@ type Grant struct {
 type Credentials struct {
 	Key Key // never leaves the host
 	Grant
+
+	Readmitted []PublicKey `json:",omitempty"` // see Adopt
 }
 
 // ErrNotAServer refuses a server's configuration on a host with a client's credentials.

@@ -41,7 +41,7 @@ func (c cluster) issue(id Identity) *Credentials {
 	key := NewKey()
 	grant, err := c.Roster.Issue(id, key.Public())
 	testutil.NoError(c.t, err)
-	return &Credentials{key, grant}
+	return &Credentials{Key: key, Grant: grant}
 }
 
 func (c cluster) join(id Identity) *Credentials {
@@ -80,7 +80,7 @@ func TestClient_CannotMakeItselfAServer(t *testing.T) {
 	for want, key := range map[any]Key{client("c1"): host.Key, ErrUnknown: NewKey()} {
 		der, err := host.Key.sign(hostTemplate(server("s1")), key.Public())
 		testutil.NoError(t, err)
-		forged := &Credentials{key, Grant{der, host.Roster}}
+		forged := &Credentials{Key: key, Grant: Grant{der, host.Roster}}
 		forged.Roster.Endorsements = [][]byte{host.Certificate}
 		sees(t, c.Credentials, forged, want)
 	}

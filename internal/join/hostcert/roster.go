@@ -35,6 +35,9 @@ type Roster struct {
 
 	// Removing has the hosts that `berth remove` has revoked since the last Rotate. Their secrets are still in force.
 	Removing []Identity `json:",omitempty"`
+
+	// Former has the hosts that are expected to join, or to be removed. Servers of 0.4.0 drop it.
+	Former []FormerHost `json:",omitempty"`
 }
 
 // Host is an entry of the roster.
@@ -177,6 +180,7 @@ func (r *Roster) List(h Host, replace bool) error {
 	case r.isRevoked(h.Key):
 		return ErrRevoked
 	}
+	r.dropFormer(h.Datacenter, h.Node)
 	h.WasServer = h.WasServer || h.Server
 	if other, ok := r.Named(h.Datacenter, h.Node); ok && other.Key != h.Key {
 		if !replace || other.Server && !h.Server {
@@ -204,7 +208,7 @@ func (r *Roster) Revoke(datacenter, node string) {
 	if h, ok := r.Named(datacenter, node); ok {
 		r.revoke(h)
 		r.Exposed = r.Exposed || h.WasServer
-	} else if !r.Removed(datacenter, node) {
+	} else if !r.dropFormer(datacenter, node) && !r.Removed(datacenter, node) {
 		// It may have joined while the primary datacenter was down. Only a new authority ends a
 		// certificate whose key is unknown.
 		r.Exposed = true

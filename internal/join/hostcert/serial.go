@@ -18,6 +18,14 @@ func (r *Roster) BeginEra() {
 	r.ClientSerial = r.Serial
 }
 
+// EraBegan is the time of the last recovery that has begun an era, or zero.
+func (r *Roster) EraBegan() time.Time {
+	if era := r.Serial >> eraShift; era >= firstEra {
+		return time.Unix(era*eraSeconds, 0)
+	}
+	return time.Time{}
+}
+
 func nextSerial(last int64) int64 {
 	now := time.Now()
 	if era := last >> eraShift; era >= firstEra {

@@ -194,7 +194,8 @@ func (k *Keeper) replaceTrust(g hostcert.Grant) (news bool, err error) {
 		next = old.Credentials
 	}
 	if r := g.Roster; r != nil && (old == nil || r.Supersedes(old.Roster.ID, old.Roster.Serial) || r.Improves(old.Roster)) {
-		next.Roster, news = r, true
+		next.Adopt(r)
+		news = true
 	}
 	if g.Certificate != nil && k.Outdated(old) {
 		next.Certificate, news = g.Certificate, true

@@ -186,7 +186,7 @@ func (s *Server) KeepListed(ctx context.Context) error {
 	for s.cluster.Credentials.Possible() && ctx.Err() == nil {
 		changed, leader := s.cluster.Credentials.Changed.Wait(), s.cluster.Changed.Leader.Wait()
 		var retry <-chan time.Time
-		if err := errors.Join(s.keepRoster(ctx), s.listSelf(ctx)); err != nil {
+		if err := errors.Join(s.keepRoster(ctx), s.listSelf(ctx), s.removeReadmitted(ctx)); err != nil {
 			s.log.Debug("list this server in the roster, will try again", "err", err)
 			retry = time.After(pause.Next())
 		} else {
@@ -214,4 +214,22 @@ func (s *Server) listSelf(ctx context.Context) error {
 		}
 	}
 	return s.takeRoster(s.cluster.Credentials.Roster())
+}
+
+// removeReadmitted repeats the removals that the roster from the other side of a recovery lacks. Those hosts are out of
+// raft already, so new keys may follow at once. If that fails, doctor reports an unfinished removal.
+func (s *Server) removeReadmitted(ctx context.Context) error {
+	t := s.cluster.Credentials.Trust()
+	if t == nil || len(t.Readmitted) == 0 {
+		return nil
+	}
+	for _, key := range t.Readmitted {
+		if h, listed := t.Roster.WithKey(key); listed {
+			if err := s.Edit(ctx, Edit{Revoke: &h.Identity, Removal: true}); err != nil {
+				return err
+			}
+			s.log.Info("a recovery had admitted a removed host again, and it is revoked once more", "node", h.Node)
+		}
+	}
+	return s.RotateKeys(ctx)
 }
