@@ -304,7 +304,7 @@ func (d *daemon) openStore() (err error) {
 		c.TLS = d.rpc
 	}
 	d.store, err = store.New(c)
-	return err
+	return withRecoveryHint(err, c.DataDir)
 }
 
 // DNSError says that a configured DNS address cannot be bound. It has its own exit status, because an agent without DNS is of no

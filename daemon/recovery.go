@@ -3,8 +3,12 @@ package daemon
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"net/http"
+	"os"
+	"strconv"
 
+	"berth/internal/datadir"
 	"berth/internal/join/recovery"
 	"berth/store"
 )
@@ -28,6 +32,10 @@ func handleRecovery(mux *http.ServeMux, r store.Recovery) {
 		err := r.SaveOwn(&archive)
 		respond(w, archive.Bytes(), err)
 	})
+	mux.HandleFunc("GET "+recovery.PathWrites, func(w http.ResponseWriter, req *http.Request) {
+		since, err := strconv.ParseUint(req.FormValue("since"), 10, 64)
+		respond(w, r.Writes(since), err)
+	})
 	mux.HandleFunc("POST "+recovery.PathStep, func(w http.ResponseWriter, req *http.Request) {
 		var step recovery.Step
 		err := json.NewDecoder(req.Body).Decode(&step)
@@ -36,4 +44,13 @@ func handleRecovery(mux *http.ServeMux, r store.Recovery) {
 		}
 		respond(w, step, err)
 	})
+}
+
+// withRecoveryHint adds the remedy to the error of an agent whose files `berth recover` has changed only in part.
+func withRecoveryHint(err error, dataDir string) error {
+	if _, unmarked := os.Stat(datadir.Recovering.In(datadir.Current(dataDir)).Path); err == nil || unmarked != nil {
+		return err
+	}
+	return fmt.Errorf("`berth recover` was interrupted on this host: run it again, with the same FILE if it had one. "+
+		"Until then the agent cannot start: %w", err)
 }

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 
+	"berth/store/internal/fork"
 	"berth/store/internal/formation"
 	"berth/store/internal/hosttoken"
 	"berth/store/internal/roster"
@@ -54,6 +55,7 @@ func (s *server) portEndpoints() map[string]portEndpoint {
 		"GET /internal/store/waits":      {forServers, p.serveWaits},
 		"POST /internal/store/bootstrap": {forServers, s.formation.ServeBootstrap},
 		"GET " + formation.PathLineage:   {forServers, s.formation.ServeLineage},
+		"POST " + fork.Path:              {forServers, s.forks.Serve},
 		"GET " + verify.PathDigest:       {forServers, s.checkpoints.ServeDigest},
 		"PUT " + hosttoken.PathTokens:    {forServers, p.fromServerToLeader(s.hostTokens.ServeWANTokens)},
 		"DELETE " + hosttoken.PathTokens: {forServers, p.fromServerToLeader(s.hostTokens.ServeDelete)},

@@ -23,7 +23,7 @@ func NewEnrollment(s *Store, domain string) *Enrollment {
 
 func (s operations) admitGuests(domain string) {
 	enrollment.Listen(s.cluster, enrollment.Config{
-		State: s.state, ACLMode: s.resolver.Mode, Roster: s.rosterServer, Domain: domain, Absent: s.absent,
+		State: s.state, ACLMode: s.resolver.Mode, Roster: s.rosterServer, Forks: s.forks, Domain: domain, Absent: s.absent,
 		WANSeeds:   slices.DeleteFunc(slices.Clone(s.cfg.Join.WAN), joiner.IsCommand),
 		TokenIndex: s.tokenIndex, QueryAt: s.queryAt,
 	})
@@ -41,6 +41,7 @@ func (e *Enrollment) Status() enroll.Status {
 func (s operations) describe(out *enroll.Status) {
 	s.describeRaft(out)
 	s.describeFederation(out)
+	out.Forked = s.forks.Problem().Kind != ""
 }
 
 // describeRaft adds what raft and the state say.
@@ -58,7 +59,7 @@ func (s *server) describeRaft(out *enroll.Status) {
 	}
 	if !left && out.Peers == 0 { // else the other servers have the data
 		out.Starting = out.Voter && !applied
-		out.UserData = s.formation.UserData(s.state().Whole())
+		out.UserData = s.cfg.userData().Kinds(s.state().Whole())
 	}
 }
 

@@ -42,8 +42,11 @@ func (c *client) findings() (list []problems.Finding, ifStale string) {
 }
 
 func (s *server) findings() (list []problems.Finding, ifStale string) {
-	return slices.Concat(s.raftFindings(), s.joiner.Findings(), s.attendance.Findings(), s.rosterServer.Findings()),
-		"the free space in its data directory, its connection to the other servers, and its log."
+	list = slices.Concat(s.raftFindings(), s.joiner.Findings(), s.attendance.Findings())
+	if s.forks.Problem().Kind == "" { // else the fork explains why other hosts have other rosters
+		list = append(list, s.rosterServer.Findings()...)
+	}
+	return list, "the free space in its data directory, its connection to the other servers, and its log."
 }
 
 // inQuorum reports whether this server's raft has a leader, which needs other servers.
@@ -85,6 +88,10 @@ const checkServers = "check with `berth members` that most servers run, " +
 	"and that this agent and all servers reach each server's port (ports.server)"
 
 func (s *server) whyNoLeader() string {
+	if s.forks.Problem().Kind == problems.KindFork {
+		return berth.ErrNoLeader.Error() + ": a recovery has left this server out, and `berth doctor` has the ways back. " +
+			"But if a peers.json elsewhere lists this server, write the same file here and restart"
+	}
 	return berth.ErrNoLeader.Error() + ": " + cmp.Or(s.formation.WhyStuck(),
 		checkServers+". If they are lost for good, run `berth recover` here. But if the cluster was already recovered on "+
 			"another host, run `berth init -join TOKEN -server` with a token from there")

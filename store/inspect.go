@@ -30,7 +30,8 @@ func Inspect(ctx context.Context, cfg Config) (enroll.Status, error) {
 	log := slog.New(slog.DiscardHandler)
 	original := storedir.Dir{Path: cfg.DataDir}
 	if _, err := os.Stat(original.Join("raft")); errors.Is(err, fs.ErrNotExist) {
-		return enroll.Status{Cluster: clusterid.Origin(original.ClusterID(log))}, nil
+		id := original.ClusterID(log)
+		return enroll.Status{Cluster: clusterid.Origin(id), History: id}, nil
 	}
 	dir, err := os.MkdirTemp(cfg.DataDir, "scratch-")
 	if err != nil {

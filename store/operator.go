@@ -41,6 +41,7 @@ type operator interface {
 	SnapshotRestore(ctx context.Context, r io.Reader) error
 
 	findingsFor(node string) []problems.Finding
+	forkFindings() []problems.Finding
 	onlyVoter() bool // raft has members, and no other one votes
 	leadsAlone() bool
 	admitGuests(domain string)

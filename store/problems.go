@@ -34,7 +34,7 @@ func (s *Store) ClusterFindings() []problems.Finding {
 	}
 	leader := s.leader()
 	if leader == "" {
-		return []problems.Finding{{Kind: problems.KindNoLeader, Why: s.whyNoLeader()}}
+		return append(s.forkFindings(), problems.Finding{Kind: problems.KindNoLeader, Why: s.whyNoLeader()})
 	}
 	if leader == s.cluster.Addr {
 		return s.findingsFor("")
@@ -44,11 +44,20 @@ func (s *Store) ClusterFindings() []problems.Finding {
 	return problems.Unhealthy(lines)
 }
 
+func (s *server) forkFindings() []problems.Finding {
+	if found := s.forks.Problem(); found.Kind != "" {
+		return []problems.Finding{found}
+	}
+	return nil
+}
+
+func (c *client) forkFindings() []problems.Finding { return nil }
+
 // findingsFor lists the leader's findings that concern every agent, or this node. A server that lags makes no other
 // agent unhealthy.
 func (s *server) findingsFor(node string) []problems.Finding {
 	all := []problems.Finding{
-		s.formation.Problem(), s.verifier.Problem(), s.versions.Problem(), s.verifier.NotCompared()[node],
+		s.forks.Problem(), s.formation.Problem(), s.verifier.Problem(), s.versions.Problem(), s.verifier.NotCompared()[node],
 	}
 	return slices.DeleteFunc(all, func(f problems.Finding) bool { return f.Kind == "" })
 }
@@ -87,7 +96,7 @@ func serveReport(w http.ResponseWriter, r *http.Request, api http.Handler) {
 	api.ServeHTTP(w, r)
 }
 
-// LeaderFindings lists all that this agent has found as the leader.
+// LeaderFindings lists all that this agent has found as the leader. Without any leader, a server still knows of a fork.
 func (s *server) LeaderFindings() []problems.Finding {
 	list, notCompared := s.findingsFor(""), s.verifier.NotCompared()
 	if s.cluster.Credentials.Stage() == member.CertsConverting && s.cluster.InPrimary() {
@@ -96,8 +105,8 @@ func (s *server) LeaderFindings() []problems.Finding {
 	for _, node := range slices.Sorted(maps.Keys(notCompared)) {
 		list = append(list, notCompared[node])
 	}
-	return slices.Concat(list, s.attendance.Missing(), decommission.Unfinished(s.cluster), s.replacedDatacenters(),
-		weakerACLs(s.cluster.Federation(), s.cfg.Datacenter))
+	return slices.Concat(list, s.primaries.Findings(), s.attendance.Missing(), decommission.Unfinished(s.cluster),
+		s.replacedDatacenters(), weakerACLs(s.cluster.Federation(), s.cfg.Datacenter))
 }
 
 // withProblems adds what the autopilot library cannot see: it compares the lengths of logs only.

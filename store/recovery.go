@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"io"
+	"io/fs"
 	"log/slog"
 	"os"
 
@@ -11,6 +12,7 @@ import (
 	plans "berth/internal/join/recovery"
 	"berth/store/internal/recovery"
 	"berth/store/internal/storedir"
+	"berth/store/internal/userdata"
 )
 
 // Recovery is a running store's part in `berth recover`.
@@ -40,6 +42,24 @@ func (r Recovery) Hosts() []plans.Host { return r.store.recovery.Hosts() }
 
 // SaveOwn writes a snapshot archive with only this host's part of the catalog.
 func (r Recovery) SaveOwn(w io.Writer) error { return r.store.recovery.SaveOwn(w) }
+
+// Writes counts the data of users that this server has changed after an index.
+func (r Recovery) Writes(since uint64) plans.Writes {
+	return r.store.cfg.userData().Since(r.store.state().Whole(), since)
+}
+
+// Salvage reads the data of users from raft files that no agent uses. It needs space for a copy in cfg.DataDir, and also
+// uses NodeName, Datacenter and ACL.
+func Salvage(cfg Config, raft fs.FS, since uint64) (plans.Salvage, error) {
+	return cfg.userData().Salvage(raft, cfg.DataDir, since)
+}
+
+func (c *Config) userData() userdata.Server {
+	return userdata.Server{Node: c.NodeName, Datacenter: c.Datacenter, InitialToken: c.ACL.InitialToken}
+}
+
+// SaveEmpty writes a snapshot archive without any data.
+func SaveEmpty(w io.Writer, datacenter string) error { return recovery.SaveEmpty(w, datacenter) }
 
 // ReadBackup checks a snapshot archive, and describes it for a recovery.
 func ReadBackup(archive []byte) (*plans.Backup, error) { return recovery.ReadBackup(archive) }

@@ -58,7 +58,7 @@ func (s operations) planRemoval(ctx context.Context, datacenter, node string) (*
 		return nil, berth.Invalid("a removal needs a quorum. " + s.whyNoLeader())
 	}
 	return decommission.Plan(ctx, s.cluster, decommission.Config{
-		State: s.state, Raft: s.raft, Roster: s.rosterServer, HostTokens: s.hostTokens,
+		State: s.state, Raft: s.raft, Roster: s.rosterServer, HostTokens: s.hostTokens, Loss: s.forks.Loss,
 		Propose: s.propose, Deregister: (&writes{s.router}).Deregister, Keyring: s.Keyring,
 		RaftConfiguration: s.RaftConfiguration, RemoveServer: s.removeFromRaft,
 		AskPrimary: func(ctx context.Context) error {

@@ -17,6 +17,7 @@ import (
 	"berth/store/fsm"
 	"berth/store/internal/aclcompat"
 	"berth/store/internal/attendance"
+	"berth/store/internal/fork"
 	"berth/store/internal/formation"
 	"berth/store/internal/hosttoken"
 	"berth/store/internal/lag"
@@ -44,6 +45,8 @@ type server struct {
 	rosterServer *roster.Server
 	attendance   *attendance.Register
 	formation    *formation.Formation
+	forks        *fork.Watcher
+	primaries    *fork.Primaries
 	verifier     *verify.Verifier
 	versions     *aclcompat.Checker
 	checkpoints  verify.Checkpoints
@@ -74,7 +77,7 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 	})
 	s.formation = formation.New(s.cluster, formation.Config{
 		State: s.state, Propose: s.propose, Started: s.started.Load,
-		JoinLAN: s.cfg.Join.LAN, InitialToken: s.cfg.ACL.InitialToken,
+		JoinLAN: s.cfg.Join.LAN, UserData: s.cfg.userData(),
 		Invited: s.joiner.Invited, TooOld: s.versions.CannotReadState, OnAdmitted: s.lookAgain,
 	})
 	s.fsm = fsm.New(s.log, s.onCommit)
@@ -93,7 +96,7 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 	s.feed = s.newFeed()
 	s.rosterServer = roster.NewServer(s.roster, roster.ServerConfig{
 		State: s.state, Inactive: func() bool { return s.absent || s.raft.Empty() },
-		HasUserData: func() bool { return len(s.formation.UserData(s.state().Whole())) > 0 },
+		HasUserData: func() bool { return len(s.cfg.userData().Kinds(s.state().Whole())) > 0 },
 		Leader:      s.leader, Leads: s.leads, LeadsSoon: s.leadsSoon, ProposeHere: here{s}.propose,
 		AtLeader: s.atLeader, InDatacenter: s.inDatacenter,
 	})
@@ -110,6 +113,8 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 		Primary: s.cfg.ACL.Primary, InitialToken: s.cfg.ACL.InitialToken, Shared: s.sharedACL,
 		Admitted: s.formation.Admitted, HoldsACL: s.versions.HoldsACL, Expects: s.attendance.Expects,
 	})
+	s.forks = fork.New(s.cluster, fork.Config{HasLeader: s.knowsLeader, State: s.state, UserData: s.cfg.userData()})
+	s.primaries = &fork.Primaries{Cluster: s.cluster, Replication: s.duties.Replication, InDatacenter: s.inDatacenter}
 	s.cluster.OnMembers = func(all []berth.Member) { s.duties.MembersChanged(all...) }
 	return s, nil
 }
@@ -148,6 +153,7 @@ func (s *server) loops() []func(context.Context) error {
 	return append(s.formation.Loops(),
 		s.measureLag, s.noticeCurrent, s.rosterServer.Recertify, s.rosterServer.KeepListed, s.raft.Run, s.feed.Run, s.monitorLeadership, s.watchLeader,
 		s.joiner.FloodWAN, s.joiner.FindHosts, s.writeCoordinates, s.forgetFailed, s.versions.Run, s.announceRoutes, s.attendance.Run,
+		s.forks.Run,
 	)
 }
 
@@ -311,7 +317,9 @@ func (s *server) lead(ctx context.Context) {
 	s.cluster.Changed.Leader.Fire()
 	var loops sync.WaitGroup
 	defer loops.Wait()
-	for _, loop := range []func(context.Context){s.formation.Lead, s.verifier.Run, s.pinDatacenters, s.hostTokens.Run, s.rosterServer.KeepAddresses} {
+	for _, loop := range []func(context.Context){
+		s.formation.Lead, s.verifier.Run, s.pinDatacenters, s.hostTokens.Run, s.rosterServer.KeepAddresses, s.primaries.Run,
+	} {
 		loops.Go(func() { loop(ctx) })
 	}
 	recovery.FollowPrimary(ctx, s.cluster, s.state, s.propose)

@@ -84,10 +84,13 @@ func (f *Facts) leaderFindings() (list []Problem) {
 		if found.Node != "" { // see withAbsentHosts
 			continue
 		}
-		p := Problem{What: capitalize(found.What), Why: found.Why, Remedy: found.Remedy}
-		list = append(list, found.Kind.New(p, found.What))
+		list = append(list, found.ofCluster())
 	}
 	return list
+}
+
+func (f Finding) ofCluster() Problem {
+	return f.Kind.New(Problem{What: capitalize(f.What), Why: f.Why, Remedy: f.Remedy}, f.What)
 }
 
 func (f *Facts) divergence() []Problem {

@@ -19,6 +19,7 @@ type Finding struct {
 	What   string // lower case; only for a kind whose row cannot say it
 	Why    string // lower case, and the same from call to call: each change wakes the clients that watch the list
 	Remedy string // replaces the row's
+	Apart  *Apart // only for KindFork
 }
 
 // If returns a finding of this kind, or none if cause is nil.

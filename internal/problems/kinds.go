@@ -273,8 +273,13 @@ var (
 		openWhile: "[the servers' data differ](recovery.md#servers-have-diverged)"})
 	KindCluster = declare("cluster", row{severity: Critical, unhealthy: true, public: true,
 		remedy: "Follow the steps above; docs/by-hand.md#when-two-clusters-meet has more.",
-		openWhile: "another cluster's servers have joined, a server stays uncompared, a datacenter was replaced, or " +
-			"agents are too old for the ACLs"})
+		openWhile: "a recovery has left [two clusters](recovery.md#two-clusters), another cluster's servers have joined, a " +
+			"server stays uncompared, a datacenter was replaced, or agents are too old for the ACLs"})
+	KindFork = declare("cluster/fork", row{severity: Critical, unhealthy: true, public: true})
+	// The other side is only hosts that this cluster does not list.
+	KindForkClaimed = declare("cluster/fork-claimed", row{severity: Critical, public: true})
+	KindACLConflict = declare("acl-conflict", row{severity: Critical,
+		openWhile: "a [former primary datacenter](recovery.md#the-former-primary-datacenter-returns) has returned with ACLs of its own"})
 	KindNoFailureTolerance = declare("no-failure-tolerance", row{severity: Warning,
 		what:      "Datacenter $datacenter has no failure tolerance",
 		remedy:    "Add a third server. `berth operator autopilot state` shows the servers.",

@@ -140,6 +140,7 @@ func (m *Monitor) Current(ctx context.Context) (Result, error) {
 		facts.Findings = m.cluster.LeaderFindings()
 	} else {
 		facts.Unheard = m.cluster.Unheard()
+		facts.Findings = slices.DeleteFunc(m.cluster.LeaderFindings(), func(f Finding) bool { return !isFork(f) })
 	}
 	nodes := append([]string{m.node}, others...)
 	m.reports.retain(nodes)

@@ -43,10 +43,11 @@ func HasKind(list []Problem, kind Kind) bool {
 	return slices.ContainsFunc(list, func(p Problem) bool { return p.Kind == kind })
 }
 
-// Sort puts outages first, and within a severity the newest.
+// Sort puts conflicts first, then outages, and within a severity the newest.
 func Sort(list []Problem) {
 	slices.SortFunc(list, func(a, b Problem) int {
 		return cmp.Or(
+			a.rank()-b.rank(),
 			strings.Compare(a.Severity, b.Severity),
 			b.Since.Compare(a.Since),
 			strings.Compare(a.ID, b.ID))

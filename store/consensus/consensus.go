@@ -185,7 +185,7 @@ func (l *Log) start(rc *raft.Config) error {
 	if err := l.recover(rc); err != nil {
 		return err
 	}
-	if err := l.replay(); err != nil {
+	if err := l.replay(l.disk.committed()); err != nil {
 		return err
 	}
 	l.identity.opened = time.Now()
@@ -206,7 +206,7 @@ func (l *Log) start(rc *raft.Config) error {
 
 // replay applies everything that is known to be committed, so that stale reads and DNS have it before there is a leader.
 // Raft itself only restores the last snapshot, and learns from a leader what is committed.
-func (l *Log) replay() error {
+func (l *Log) replay(upTo uint64) error {
 	if l.disk == nil {
 		return nil
 	}
@@ -225,7 +225,7 @@ func (l *Log) replay() error {
 		}
 		from = all[0].Index + 1
 	}
-	return l.opt.Machine.Replay(l.disk, from, l.disk.committed())
+	return l.opt.Machine.Replay(l.disk, from, upTo)
 }
 
 // Run puts proposals into the log until ctx ends. Then it refuses those that still wait.

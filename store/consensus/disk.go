@@ -142,7 +142,7 @@ func (d *storage) openRecord() (err error) {
 // owned refuses the files of a server with another ID, unless other servers can add this one to their cluster.
 func (d *storage) owned() error {
 	f, _ := d.rec.now()
-	if f.ID == d.opt.ID {
+	if f.ID == d.opt.ID || d.opt.ID == "" { // Salvage reads any server's files
 		return nil
 	}
 	if f.Others == 0 && !f.New {

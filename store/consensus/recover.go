@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -66,7 +67,9 @@ func (l *Log) fork(rc *raft.Config, conf raft.Configuration) error {
 		for _, s := range conf.Servers {
 			ids = append(ids, string(s.ID))
 		}
-		if err := l.storeClusterID(clusterid.Recovered(before, ids, again)); err != nil {
+		// The servers that are left out may have other entries beyond the committed ones.
+		at := clusterid.Point{Index: l.disk.committed(), Time: time.Now()}
+		if err := l.storeClusterID(clusterid.Recovered(before, ids, again, at)); err != nil {
 			return err
 		}
 	}
@@ -126,4 +129,22 @@ func checkPeers(conf raft.Configuration, id string) error {
 		return fmt.Errorf("this server, %q, is not in the list: add it, or delete the file", id)
 	}
 	return nil
+}
+
+// Salvage applies the whole log in o.Dir to o.Machine without starting raft, and returns the cluster's ID. That includes
+// the entries whose commit this server has not heard of. Opening may repair files, so o.Dir should be a copy.
+func Salvage(o Options) (clusterID string, err error) {
+	l, err := Open(o)
+	if err != nil {
+		return "", err
+	}
+	defer l.Close()
+	if l.disk.kept() != "" {
+		return "", errors.New("the raft files are corrupt")
+	}
+	last, err := l.logs.LastIndex()
+	if err != nil {
+		return "", err
+	}
+	return l.ClusterID(), l.replay(last)
 }

@@ -90,15 +90,16 @@ func (l *Leader) copyShared(ctx context.Context) {
 	}
 }
 
-// adopt makes the shared objects those of the primary datacenter. It refuses to remove objects that were made here, until this
+// adopt makes the shared objects those of the primary datacenter. It refuses to replace objects that were made here, until this
 // datacenter has copied from the primary one, or an operator has allowed it.
 func (l *Leader) adopt(ctx context.Context, theirs []berth.ACLOp) error {
 	r, now := l.State().Read(), time.Now().UnixNano()
 	changes, unknown := difference(r.ACLShared().Objects, theirs, now)
 	if r.ACLSettings().Source != l.Primary {
 		if unknown > 0 {
-			return fmt.Errorf("this datacenter has %d policies, roles and tokens that %s does not know: "+
-				"to replace them by those of %s, run here: berth acl adopt -replace", unknown, l.Primary, l.Primary)
+			_, lacking := difference(theirs, r.ACLShared().Objects, now)
+			return fmt.Errorf("this datacenter has %d policies, roles and tokens that %s does not know, and lacks %d of those "+
+				"there: to replace them by those of %[2]s, run here: berth acl adopt -replace", unknown, l.Primary, lacking)
 		}
 		if len(theirs) == 0 {
 			return nil
@@ -115,8 +116,9 @@ func (l *Leader) adopt(ctx context.Context, theirs []berth.ACLOp) error {
 	return nil
 }
 
-// difference returns the changes that make own objects the same as theirs, and how many own ones are unknown there. What is removed
-// comes last, so that nothing is missing in between. Tokens whose time is over at now do not count.
+// difference returns the changes that make own objects the same as theirs, and how many own ones are unknown there in their
+// present form. What is removed comes last, so that nothing is missing in between.
+// Tokens whose time is over at now do not count.
 func difference(own, theirs []berth.ACLOp, now int64) (changes []berth.ACLOp, unknown int) {
 	have := make(map[string]berth.ACLOp, len(own))
 	for _, op := range own {
@@ -126,6 +128,9 @@ func difference(own, theirs []berth.ACLOp, now int64) (changes []berth.ACLOp, un
 		id := objectID(op)
 		if !sameObject(have[id], op) && !over(op, now) {
 			changes = append(changes, op)
+			if _, replaced := have[id]; replaced && !strings.Contains(id, berth.ACLReservedIDs) {
+				unknown++
+			}
 		}
 		delete(have, id)
 	}

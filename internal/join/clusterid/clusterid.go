@@ -1,4 +1,7 @@
-// Package clusterid reads and makes the IDs that tell one raft history from another.
+// Package clusterid makes the IDs that tell one raft history from another, and is the one place that compares two.
+//
+// An ID is ORIGIN, or after a recovery ORIGIN.GENERATION.HASH, followed by a mark for each of the last recoveries. Raft
+// and gossip carry the ID to every host, so each knows where its history has branched off.
 package clusterid
 
 import (
@@ -11,6 +14,14 @@ import (
 	"time"
 )
 
+const (
+	// ownLength is the part of an origin in which a cluster differs from its Successor.
+	ownLength = 10
+
+	// maxMarks keeps a server's gossip tags within their 512 bytes.
+	maxMarks = 2
+)
+
 // Origin returns the part of a cluster ID that a recovery keeps. Whatever must
 // outlast a recovery, such as a join token or another datacenter's trust, is bound to it.
 func Origin(id string) string {
@@ -18,34 +29,112 @@ func Origin(id string) string {
 	return origin
 }
 
-// generation counts the recoveries that led to an ID.
-func generation(id string) int64 {
-	_, rest, _ := strings.Cut(id, ".")
-	number, _, _ := strings.Cut(rest, ".")
-	n, _ := strconv.ParseInt(number, 10, 64) // an ID without one was never recovered
-	return n
+// Family returns the part of an ID that all clusters with a common past share.
+func Family(id string) string {
+	origin := Origin(id)
+	if len(origin) <= ownLength {
+		return origin
+	}
+	return origin[ownLength:]
 }
 
-// Recovered returns the ID of a cluster after a recovery with the given servers, in the form
-// origin.generation.hash. Each survivor computes the same one by itself. again is true if the last
-// recovery has come to nothing, and is replaced by this one.
-func Recovered(id string, servers []string, again bool) string {
-	next := generation(id) + 1
-	if again {
-		next = max(next-1, 1)
+// Successor returns the origin of a cluster that a client starts in place of its lost one, which may be "".
+func Successor(lost string) string {
+	if lost == "" {
+		return rand.Text()
+	}
+	return rand.Text()[:ownLength] + Family(lost)
+}
+
+// Point is a place in a history. The zero value is its beginning.
+type Point struct {
+	Index uint64    // of raft's log
+	Time  time.Time // only for messages; zero if unknown
+}
+
+// mark records the Point from which a recovery has continued. It is INDEX-SECONDS in base 36, with _ for a backup.
+type mark struct {
+	generation, seconds int64
+	index               uint64
+	backup              bool
+}
+
+func newMark(at Point, backup bool) mark {
+	return mark{index: at.Index, seconds: max(at.Time.Unix(), 0), backup: backup}
+}
+
+func (m mark) point() Point {
+	if m.seconds == 0 {
+		return Point{Index: m.index}
+	}
+	return Point{m.index, time.Unix(m.seconds, 0).UTC()}
+}
+
+func (m mark) String() string {
+	separator := "-"
+	if m.backup {
+		separator = "_"
+	}
+	return strconv.FormatUint(m.index, 36) + separator + strconv.FormatInt(m.seconds, 36)
+}
+
+// past is what an ID says about the recoveries that led to it.
+type past struct {
+	generation int64
+	marks      []mark // the oldest first
+}
+
+// pastOf takes marks in an unknown form for none, which is what releases up to 0.4.0 write.
+func pastOf(id string) (p past) {
+	parts := strings.Split(id, ".")
+	if len(parts) > 1 {
+		p.generation, _ = strconv.ParseInt(parts[1], 10, 64)
+	}
+	for i := 3; i < len(parts); i++ {
+		m := mark{generation: p.generation - int64(len(parts)-1-i), backup: strings.Contains(parts[i], "_")}
+		index, seconds, _ := strings.Cut(strings.Replace(parts[i], "_", "-", 1), "-")
+		m.index, _ = strconv.ParseUint(index, 36, 64)
+		m.seconds, _ = strconv.ParseInt(seconds, 36, 64)
+		if m.String() != parts[i] {
+			return past{generation: p.generation}
+		}
+		p.marks = append(p.marks, m)
+	}
+	return p
+}
+
+func (p past) format(origin, hash string) string {
+	id := fmt.Sprintf("%s.%d.%.8s", origin, p.generation, hash)
+	for _, m := range p.marks[max(0, len(p.marks)-maxMarks):] {
+		id += "." + m.String()
+	}
+	return id
+}
+
+// Recovered returns the ID of a cluster after a recovery with the given servers. Each survivor computes the same one by
+// itself, so only a lone one can record the point at which it stands. again is true if the last recovery has come to
+// nothing, and is replaced by this one.
+func Recovered(id string, servers []string, again bool, at Point) string {
+	p := pastOf(id)
+	if !again || p.generation < 1 {
+		p.generation++
+		p.marks = append(p.marks, newMark(at, false))
+	}
+	if len(servers) > 1 {
+		p.marks = nil
 	}
 	sum := sha256.Sum256([]byte(strings.Join(slices.Sorted(slices.Values(servers)), ",")))
-	return fmt.Sprintf("%s.%d.%x", Origin(id), next, sum[:4])
+	return p.format(Origin(id), fmt.Sprintf("%x", sum))
 }
 
 // Restored returns the ID of a cluster that is recovered from a backup. The backup cannot know the recoveries that came
-// after it, so the time takes the place of their count.
-func Restored(origin string, now time.Time) string {
-	return fmt.Sprintf("%s.%d.%.8s", origin, now.Unix(), rand.Text())
-}
-
-// Supersedes reports whether the cluster id was recovered from old, or from the same origin at a
-// later stage.
-func Supersedes(id, old string) bool {
-	return Origin(id) == Origin(old) && generation(id) > generation(old)
+// after it, so the time takes the place of their count. Whatever the clock says, the ID supersedes the known ones.
+func Restored(origin string, backup Point, now time.Time, known []string) string {
+	p := past{generation: max(now.Unix(), 1), marks: []mark{newMark(backup, true)}}
+	for _, id := range known {
+		if Origin(id) == origin {
+			p.generation = max(p.generation, pastOf(id).generation+1)
+		}
+	}
+	return p.format(origin, rand.Text())
 }

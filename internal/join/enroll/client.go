@@ -130,12 +130,16 @@ func explain(ctx context.Context, t jointoken.Token, err error) error {
 	return fmt.Errorf("no server can enrol this host now\n%w", err)
 }
 
-// call makes one request on a connection of its own, never through a proxy.
-func call(ctx context.Context, t jointoken.Token, server netip.AddrPort, path string, in, out any) (
+func call(ctx context.Context, t jointoken.Token, server netip.AddrPort, path string, in, out any) (netip.Addr, error) {
+	return Post(ctx, hostnet.Toward(server.Addr()), t, server.String(), path, in, out)
+}
+
+// Post makes one request as a guest, on a connection of its own and never through a proxy.
+func Post(ctx context.Context, network hostnet.Network, t jointoken.Token, server, path string, in, out any) (
 	local netip.Addr, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	conn, err := connect(ctx, t, server)
+	conn, err := connect(ctx, network, t, server)
 	if err != nil {
 		return local, err
 	}
@@ -149,7 +153,7 @@ func call(ctx context.Context, t jointoken.Token, server netip.AddrPort, path st
 	if err != nil {
 		return local, err
 	}
-	url := "https://" + server.String() + path
+	url := "https://" + server + path
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
 	if err != nil {
 		return local, err
@@ -171,12 +175,12 @@ func call(ctx context.Context, t jointoken.Token, server netip.AddrPort, path st
 	return local, json.Unmarshal(body, out)
 }
 
-func connect(ctx context.Context, t jointoken.Token, server netip.AddrPort) (*tls.Conn, error) {
+func connect(ctx context.Context, network hostnet.Network, t jointoken.Token, server string) (*tls.Conn, error) {
 	config, err := t.ClientTLS()
 	if err != nil {
 		return nil, err
 	}
-	raw, err := hostnet.DialTimeout(ctx, hostnet.Toward(server.Addr()), server.String(), dialTimeout)
+	raw, err := hostnet.DialTimeout(ctx, network, server, dialTimeout)
 	if err != nil {
 		return nil, err
 	}

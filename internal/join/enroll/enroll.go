@@ -107,6 +107,7 @@ type Status struct {
 	Orphaned   bool // a client that knows no living server
 	Removed    bool // its certificate is revoked
 	InPrimary  bool
+	Forked     bool // this server knows of a second living cluster with the same past
 
 	Datacenters []string // others in WAN gossip
 	Federated   []string // IDs of their living clusters

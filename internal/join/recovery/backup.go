@@ -24,6 +24,41 @@ type Backup struct {
 
 	Roster *hostcert.Roster // nil without host certificates
 	Hosts  []string         // addresses of the agents in its catalog, without ports
+
+	Replaces []string // the IDs that the cluster is known to have had
+}
+
+// Founding returns the start of a cluster that a client founds in place of the lost one. archive has no data of users.
+func Founding(lost string, archive []byte) *Backup {
+	return &Backup{Archive: archive, Cluster: clusterid.Successor(lost), Time: time.Now()}
+}
+
+// NewAuthority returns the credentials of such a cluster's server. Its roster expects the hosts of the lost cluster.
+func NewAuthority(node, datacenter, gossipKey string, former []Host) (*hostcert.Credentials, error) {
+	c, err := hostcert.Found(hostcert.Identity{Node: node, Datacenter: datacenter, Server: true}, gossipKey)
+	if err != nil {
+		return nil, err
+	}
+	for _, h := range former {
+		id := hostcert.Identity{Node: h.Node, Datacenter: datacenter, Server: h.Server}
+		c.Roster.Former = append(c.Roster.Former, hostcert.FormerHost{Identity: id, IP: h.Address})
+	}
+	return c, nil
+}
+
+// Unrelated reports whether the backup is surely of another cluster than a host's. That host's ID may be "", and its
+// roster nil.
+func (b *Backup) Unrelated(id, datacenter string, r *hostcert.Roster) bool {
+	rosters := b.Roster != nil && r != nil
+	switch {
+	case datacenter != b.Datacenter:
+		return true
+	case rosters && (b.Has(r) || r.Absorbed[b.Roster.ID] != 0): // the datacenter may have been rebuilt under a new ID
+		return false
+	case id != "" && b.Cluster != "":
+		return clusterid.Relate(id, b.Cluster) == clusterid.Unrelated
+	}
+	return rosters
 }
 
 // Learn takes a later state of the backup's roster, so that a recovery rolls back as little trust as it can.
@@ -109,7 +144,8 @@ func awaitAll(r *hostcert.Roster, datacenter string) {
 // of the cluster ID that the server will have.
 func (b *Backup) Stage(dataDir string) (origin string, err error) {
 	origin = cmp.Or(b.Cluster, rand.Text())
-	if err := datadir.ClusterID.In(dataDir).Save(clusterid.Restored(origin, time.Now()) + "\n"); err != nil {
+	id := clusterid.Restored(origin, clusterid.Point{Index: b.Index, Time: b.Time}, time.Now(), b.Replaces)
+	if err := datadir.ClusterID.In(dataDir).Save(id + "\n"); err != nil {
 		return "", err
 	}
 	return origin, disk.Replace(datadir.Recovery.In(dataDir).Path, b.Archive, 0o600)

@@ -123,12 +123,15 @@ func (s Survey) newest(servers []Server) string {
 	return s.names([]Server{slices.MaxFunc(servers, Server.compare)})
 }
 
+func (s Survey) isForked(srv Server) bool { return srv.relation(s.Self()) == clusterid.Forked }
+
 func (s Survey) hasLeader() error {
 	led := s.in(s.Datacenter, HasLeader)
 	err := fmt.Errorf("%s %w", s.Datacenter, ErrHasLeader)
 	switch self := s.Self(); {
-	case slices.ContainsFunc(led, func(srv Server) bool { return clusterid.Supersedes(srv.Cluster, self.Cluster) }):
-		return fmt.Errorf("%w. It was recovered without this server, which returns with `berth init -join TOKEN -server`", err)
+	case slices.ContainsFunc(led, s.isForked):
+		return fmt.Errorf("%w. A recovery has parted this server from %s: `berth doctor` compares the two sides, and says "+
+			"how to keep either", err, s.names(s.those(s.isForked)))
 	case self.State != HasLeader:
 		return fmt.Errorf("%w: it works at %s", err, s.names(led))
 	}
@@ -157,7 +160,11 @@ func (s Survey) planContinue() Plan {
 	self := s.Self()
 	p := s.plan(Continue, fmt.Sprintf("%s becomes the only server of %s, with the data that it has.", s.Node, s.Datacenter),
 		"Lost: any write that has not reached this server.")
-	others := slices.DeleteFunc(s.in(s.Datacenter, HasData), func(srv Server) bool { return srv.Self })
+	if forked := s.those(s.isForked); len(forked) > 0 {
+		p.add("An earlier recovery has parted this server from %s, so each may have writes that the other lacks: "+
+			"`berth doctor` compares them.", s.names(forked))
+	}
+	others := slices.DeleteFunc(s.in(s.Datacenter, HasData), func(srv Server) bool { return srv.Self || s.isForked(srv) })
 	switch {
 	case len(others) == 0:
 	case slices.MaxFunc(others, Server.compare).compare(self) > 0:

@@ -3,7 +3,6 @@
 package recovery
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -19,6 +18,7 @@ const (
 	PathSurvey = "/recovery/survey" // GET: a Survey
 	PathHosts  = "/recovery/hosts"  // GET: a list of Host
 	PathOwn    = "/recovery/own"    // GET: a snapshot archive with only this host's services
+	PathWrites = "/recovery/writes" // GET: the Writes after the index in the parameter since
 	PathStep   = "/recovery/step"   // POST: a Step, after which the agent starts again
 )
 
@@ -45,15 +45,20 @@ type Server struct {
 	Term, Index uint64 // of the last entry in its log
 }
 
-// compare orders servers by how recent their data is.
+func (s Server) relation(other Server) clusterid.Relation {
+	return clusterid.Compare(clusterid.History{ID: s.Cluster, Term: s.Term, Index: s.Index},
+		clusterid.History{ID: other.Cluster, Term: other.Term, Index: other.Index})
+}
+
+// compare orders servers by how recent their data is. Of two sides of a fork, the later recovery counts as more recent.
 func (s Server) compare(other Server) int {
-	switch {
-	case clusterid.Supersedes(s.Cluster, other.Cluster):
+	switch relation := s.relation(other); {
+	case relation == clusterid.Ahead, clusterid.Supersedes(s.Cluster, other.Cluster):
 		return 1
-	case clusterid.Supersedes(other.Cluster, s.Cluster):
+	case relation == clusterid.Behind, clusterid.Supersedes(other.Cluster, s.Cluster):
 		return -1
 	}
-	return cmp.Or(cmp.Compare(s.Term, other.Term), cmp.Compare(s.Index, other.Index))
+	return 0
 }
 
 // Survey is what one host sees of its cluster at one moment.
@@ -69,6 +74,7 @@ type Survey struct {
 type Host struct {
 	Node         string
 	Server, Back bool
+	Address      string // IP address; "" if the catalog lacks the host
 }
 
 func (s Survey) those(wanted func(Server) bool) []Server {

@@ -40,6 +40,8 @@ type Config struct {
 	RaftConfiguration func(context.Context) ([]berth.Server, uint64, error)
 	Keyring           func(ctx context.Context, op, key string, relay int, localOnly bool) ([]berth.KeyringResponse, error)
 
+	// Loss describes the data that only a node of this datacenter has, or returns "".
+	Loss func(node string) string
 	// AskPrimary fails unless the leader of the primary datacenter responds.
 	AskPrimary func(context.Context) error
 	// AskAgent has the agent of a node respond to a request.
@@ -78,6 +80,9 @@ func Plan(ctx context.Context, c *membership.Cluster, cfg Config, datacenter, no
 	h.noteSecrets()
 	if h.certified && h.replacesAuthority() {
 		h.note("Afterwards take %s.", hostcert.NewBackup)
+	}
+	if loss := cfg.Loss(h.Node); loss != "" && !h.remote { // last, so that it stands next to the question
+		h.note("%s", loss)
 	}
 	return h, nil
 }
@@ -131,6 +136,9 @@ func (h *Removal) peers() []consensus.Server {
 func (h *Removal) knownHosts() (all []hostcert.Host) {
 	if r := h.cluster.Credentials.Roster(); r != nil {
 		all = slices.Clone(r.Hosts)
+		for _, former := range r.Former {
+			all = append(all, hostcert.Host{Identity: former.Identity})
+		}
 	}
 	add := func(node, datacenter, id string, server bool) {
 		who := hostcert.Identity{Node: node, Datacenter: datacenter, Server: server}

@@ -17,6 +17,7 @@ import (
 	"berth/internal/join/enroll"
 	"berth/internal/join/jointoken"
 	"berth/internal/text/plain"
+	"berth/store/internal/fork"
 	"berth/store/internal/membership"
 	"berth/store/internal/roster"
 	"berth/store/internal/rpc"
@@ -30,9 +31,10 @@ type Config struct {
 	State    func() *state.Store
 	ACLMode  func() string // in force
 	Roster   *roster.Server
-	Domain   string   // of DNS, which new hosts are told
-	WANSeeds []string // the addresses in retry_join_wan
-	Absent   bool     // this server is out of its cluster
+	Forks    *fork.Watcher // its callers are guests too
+	Domain   string        // of DNS, which new hosts are told
+	WANSeeds []string      // the addresses in retry_join_wan
+	Absent   bool          // this server is out of its cluster
 
 	// TokenIndex asks the leader for a token; 0: there is none.
 	TokenIndex func(ctx context.Context, hash string) (index uint64, err error)
@@ -59,7 +61,10 @@ func Listen(c *membership.Cluster, cfg Config) {
 	mux.HandleFunc("POST "+enroll.PathWithdraw, e.authorized(e.serveWithdraw))
 	mux.HandleFunc("POST "+enroll.PathResolve, e.authorized(e.serveResolve))
 	mux.HandleFunc("POST "+enroll.PathProbe, enroll.ServeProbe)
-	c.Transport.Admit(transport.Guests{TLS: e.guestTLS, Handler: e.confirmed(mux)})
+	all := http.NewServeMux()
+	all.Handle("/", e.confirmed(mux))
+	all.HandleFunc("POST "+fork.Path, cfg.Forks.Serve)
+	c.Transport.Admit(transport.Guests{TLS: e.guestTLS, Handler: all})
 }
 
 var errNoJoinToken = errors.New("no such join token")
@@ -68,7 +73,7 @@ var errNoJoinToken = errors.New("no such join token")
 func (e *guests) joinToken(serverName string) *berth.ACLToken {
 	accessor, _ := jointoken.AccessorOf(serverName)
 	_, t := e.cfg.State().Read().ACLToken(nil, accessor, e.cluster.Clock.Now())
-	if t == nil || !jointoken.Is(t.Description, t.Local, t.Expires != 0) {
+	if t == nil || accessor == fork.Accessor || !jointoken.Is(t.Description, t.Local, t.Expires != 0) {
 		return nil
 	}
 	return t
@@ -76,8 +81,11 @@ func (e *guests) joinToken(serverName string) *berth.ACLToken {
 
 // guestTLS runs for peers that have proved nothing yet, so it reads memory only.
 func (e *guests) guestTLS(serverName string) (*tls.Config, error) {
-	if _, ok := jointoken.AccessorOf(serverName); !ok {
+	switch accessor, ok := jointoken.AccessorOf(serverName); {
+	case !ok:
 		return nil, nil
+	case accessor == fork.Accessor:
+		return e.cfg.Forks.GuestTLS()
 	}
 	t := e.joinToken(serverName)
 	if t == nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"berth/internal/backoff"
+	"berth/internal/join/clusterid"
 	"berth/internal/problems"
 	"berth/internal/signal"
 	"berth/store/consensus"
@@ -59,10 +60,7 @@ func (s *Formation) Admitted(srv member.Server) bool {
 
 // isOwnVoter reports whether a server votes in this cluster and does not announce another one.
 func (a *admission) isOwnVoter(srv member.Server) bool {
-	if own := a.raft.ClusterID(); own != "" && srv.Cluster != "" && srv.Cluster != own {
-		return false
-	}
-	return a.Votes(srv.ID)
+	return clusterid.Relate(a.raft.ClusterID(), srv.Cluster) == clusterid.Same && a.Votes(srv.ID)
 }
 
 // Votes reports whether raft has a voter with an ID.

@@ -73,6 +73,7 @@ func (s *Formation) TagCluster() {
 		s.log.Info("this server is part of a cluster", "cluster_id", id)
 		s.cluster.Home.Set(id)
 		s.cluster.AnnounceTags()
+		s.forgetChoice()
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"berth/store/consensus"
 	"berth/store/internal/lineage"
 	"berth/store/internal/membership"
+	"berth/store/internal/userdata"
 	"berth/store/state"
 )
 
@@ -24,8 +25,8 @@ type Config struct {
 	Propose func(context.Context, command.Command) (command.Result, error)
 	Started func() bool // raft runs
 
-	JoinLAN      []string // retry_join
-	InitialToken string   // the configuration would create it again
+	JoinLAN  []string // retry_join
+	UserData userdata.Server
 
 	Invited    func() bool            // an operator has run a join here
 	TooOld     func(node string) bool // that server would stop at the records in the log
@@ -43,11 +44,12 @@ type Formation struct {
 	first     bootstrap
 	admission admission
 
-	identified chan struct{}       // closed when raft gets a cluster ID after Open
-	successor  chan lineage.Server // 1 slot: the server whose cluster this one joins
-	diverged   chan struct{}       // closed when a leader has contradicted committed entries
-	givingWay  atomic.Pointer[lineage.Server]
-	chosen     string // the cluster to which it gave way just before this start
+	identified  chan struct{}       // closed when raft gets a cluster ID after Open
+	successor   chan lineage.Server // 1 slot: the server whose cluster this one joins
+	diverged    chan struct{}       // closed when a leader has contradicted committed entries
+	givingWay   atomic.Pointer[lineage.Server]
+	chosen      string // the cluster that it is to join while it is empty, or ""
+	justGaveWay bool   // to that cluster, just before this start
 }
 
 // New starts nothing. Call OpenRaft next.

@@ -61,22 +61,35 @@ func (s *Formation) moveRaftAside() error {
 	return disk.SyncDir(s.cluster.Dir.Path)
 }
 
-// recallChoice reads which cluster this server has just given way to. Another leader may still have
-// it in its raft configuration, and must not claim it first.
+// recallChoice reads which cluster this server has given way to, or has been told to join by `berth init`. Another leader
+// may still have it in its raft configuration, and must not claim it first.
 func (s *Formation) recallChoice() {
-	info, err := os.Stat(s.cluster.Dir.Join(datadir.ClusterID.Name))
-	if err == nil && s.gaveWay() && time.Since(info.ModTime()) < foundClusterWait {
+	if info, err := os.Stat(s.cluster.Dir.Join(datadir.ClusterID.Name)); err == nil {
 		s.chosen = s.cluster.Dir.ClusterID(s.log)
+		s.justGaveWay = s.gaveWay() && time.Since(info.ModTime()) < foundClusterWait
 	}
 }
 
-// joining returns the only cluster that may claim this server while it is empty, or "" for any. That is the one to which
-// it has given way, but not for ever, since it may be gone. Or it is a recovery, whose old half may still have a leader.
+// forgetChoice keeps a later loss of the raft files from leading this server back to a cluster that it has left since.
+func (s *Formation) forgetChoice() {
+	if s.chosen != "" {
+		_ = s.cluster.Dir.SaveClusterID("") // else at the next start
+	}
+}
+
+// joining returns the only cluster that may claim this server while it is empty, or "" for any. That is the chosen one, but
+// not for ever, since it may be gone. Or it is a recovery, whose old half may still have a leader.
 func (s *Formation) joining() string {
-	if s.chosen != "" && time.Since(s.born) <= foundClusterWait {
+	servers, latest := s.cluster.OtherServers(), ""
+	sees := func(r clusterid.Relation) bool {
+		return slices.ContainsFunc(servers, func(srv member.Server) bool {
+			return srv.Cluster != "" && clusterid.Relate(s.chosen, srv.Cluster) == r
+		})
+	}
+	waits := time.Since(s.born) <= foundClusterWait && (s.justGaveWay || sees(clusterid.Forked))
+	if s.chosen != "" && (waits || sees(clusterid.Same)) {
 		return s.chosen
 	}
-	servers, latest := s.cluster.OtherServers(), ""
 	for _, srv := range servers {
 		supersedes := func(old member.Server) bool { return clusterid.Supersedes(srv.Cluster, old.Cluster) }
 		if slices.ContainsFunc(servers, supersedes) && (latest == "" || clusterid.Supersedes(srv.Cluster, latest)) {

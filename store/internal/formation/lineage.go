@@ -7,14 +7,11 @@ import (
 	"slices"
 	"sync"
 
-	"berth"
-	"berth/store/internal/hosttoken"
 	"berth/store/internal/lag"
 	"berth/store/internal/lineage"
 	"berth/store/internal/membership"
 	"berth/store/internal/rpc"
 	"berth/store/member"
-	"berth/store/state"
 )
 
 const (
@@ -29,7 +26,7 @@ func (s *Formation) ownLineage() lineage.Server {
 	out := lineage.Server{
 		Name: s.cluster.NodeName, ID: s.cluster.ID, Addr: s.cluster.Addr,
 		Cluster: s.raft.ClusterID(), Leader: s.raft.Leader(),
-		Applied: now.Index(), UserData: s.UserData(now), Instances: usage.ServiceInstances, Durable: s.cluster.Dir.Path != "",
+		Applied: now.Index(), UserData: s.cfg.UserData.Kinds(now), Instances: usage.ServiceInstances, Durable: s.cluster.Dir.Path != "",
 		Joins: s.joining(), Invites: s.cfg.Invited(), Out: s.cluster.Leaving.Load(),
 	}
 	out.Unasked = len(s.cfg.JoinLAN) == 0 && s.cluster.BootstrapExpect == 1 && !out.Invites
@@ -48,41 +45,6 @@ func (s *Formation) ServeLineage(w http.ResponseWriter, _ *http.Request) {
 		return
 	}
 	rpc.WriteJSON(w, s.ownLineage())
-}
-
-// UserData lists the kinds of data in a state that neither an agent, `berth init` nor the
-// configuration would create again in another cluster.
-func (s *Formation) UserData(r *state.Reader) []string {
-	source := r.ACLSettings().Source
-	ownACL := source == "" || source == s.cluster.Datacenter // else copied from the primary datacenter
-	var kinds []string
-	for rec := range r.Records() {
-		kind := ""
-		switch {
-		case hosttoken.MadeByInit(rec):
-		case rec.KV != nil:
-			kind = "keys"
-		case rec.Session != nil:
-			kind = "sessions"
-		case rec.Query != nil:
-			kind = "prepared queries"
-		case rec.Node != nil && rec.Node.Name != s.cluster.NodeName &&
-			(rec.Node.ID == "" || r.Check(rec.Node.Name, berth.NodeHealthCheckID) == nil):
-			kind = "external services"
-		case rec.Token != nil && rec.Token.SecretID != s.cfg.InitialToken && (ownACL || rec.Token.Local):
-			kind = "tokens"
-		case rec.Policy != nil && ownACL:
-			kind = "policies"
-		case rec.Role != nil && ownACL:
-			kind = "roles"
-		case rec.Autopilot != nil && rec.Autopilot.ModifyIndex != rec.Autopilot.CreateIndex:
-			kind = "autopilot settings"
-		}
-		if kind != "" && !slices.Contains(kinds, kind) {
-			kinds = append(kinds, kind)
-		}
-	}
-	return kinds
 }
 
 // lineages asks servers for their raft histories, all at once. Those that do not respond are

@@ -2,9 +2,6 @@ package formation
 
 import (
 	"slices"
-
-	"berth/internal/join/clusterid"
-	"berth/store/internal/lineage"
 )
 
 // WhyStuck says why this server will not get a leader by waiting, with the remedy; "" if it may.
@@ -12,19 +9,13 @@ func (s *Formation) WhyStuck() string {
 	if !s.cfg.Started() {
 		return ""
 	}
-	var recovered, withData []string
+	var withData []string
 	for _, srv := range s.cluster.OtherServers() {
-		if clusterid.Supersedes(srv.Cluster, s.raft.ClusterID()) {
-			recovered = append(recovered, srv.Name)
-		}
 		if srv.Cluster != "" {
 			withData = append(withData, srv.Name)
 		}
 	}
 	switch {
-	case len(recovered) > 0:
-		return lineage.LeftOut(recovered, []string{s.cluster.NodeName}).String() +
-			". But if a peers.json there lists this server, write the same file here and restart"
 	case s.raft.Empty() && len(withData) > 0:
 		return "this server is empty, and waits for a leader to add it. If too few servers are left for one, " +
 			"run `berth recover` on " + slices.Min(withData)

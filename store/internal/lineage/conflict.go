@@ -11,14 +11,12 @@ import (
 )
 
 // Problem describes why the servers are not one cluster, with the remedy. It is zero if they are,
-// or are about to be.
+// or are about to be, and for a fork, which package fork reports.
 func (p Plan) Problem(v View) problems.Finding {
 	keepers := slices.DeleteFunc(slices.Clone(p.Foreign), Server.Disposable)
 	switch {
-	case p.Join != nil, len(p.Foreign)+len(p.Held) == 0:
+	case p.Join != nil, len(p.Foreign)+len(p.Held) == 0, slices.ContainsFunc(p.Foreign, v.Self.forkedFrom):
 		return problems.Finding{}
-	case slices.ContainsFunc(p.Foreign, v.Self.forkedFrom):
-		return fork(v.Self, p.Foreign)
 	case v.Self.Disposable() && v.Self.Unasked && len(p.Foreign) > 0:
 		return problems.OfCluster("this lone server has met "+p.Foreign[0].Name+", of another cluster",
 			"to join it, set retry_join and restart, or run `berth join` here")
@@ -34,33 +32,7 @@ func (p Plan) Problem(v View) problems.Finding {
 }
 
 func (s Server) forkedFrom(other Server) bool {
-	return clusterid.Supersedes(s.Cluster, other.Cluster) || clusterid.Supersedes(other.Cluster, s.Cluster)
-}
-
-// fork describes servers that were left out of a recovery, and have returned.
-func fork(self Server, others []Server) problems.Finding {
-	all := append([]Server{self}, others...)
-	var recovered, leftOut []string
-	for _, s := range all {
-		switch {
-		case slices.ContainsFunc(all, func(o Server) bool { return clusterid.Supersedes(o.Cluster, s.Cluster) }):
-			leftOut = append(leftOut, s.Name)
-		case slices.ContainsFunc(all, s.forkedFrom):
-			recovered = append(recovered, s.Name)
-		}
-	}
-	slices.Sort(recovered)
-	slices.Sort(leftOut)
-	return LeftOut(recovered, leftOut)
-}
-
-// LeftOut says what to do with servers that have returned after a recovery without them.
-func LeftOut(recovered, leftOut []string) problems.Finding {
-	why := fmt.Sprintf("the cluster was recovered on %s, and the old data on %s stays apart. On every server that was left "+
-		"out, save what you need (`berth kv export -stale`), and run `berth init -join TOKEN -server` with a token from "+
-		"`berth join-token create` on %s. Without join tokens, stop them all, move the directory raft out of each data_dir, "+
-		"and start them", strings.Join(recovered, ", "), strings.Join(leftOut, ", "), recovered[0])
-	return problems.OfCluster("cluster conflict", why)
+	return clusterid.Relate(s.Cluster, other.Cluster) == clusterid.Forked
 }
 
 func conflict(self Server, others []Server) problems.Finding {
@@ -75,7 +47,7 @@ func conflict(self Server, others []Server) problems.Finding {
 	if slices.ContainsFunc(others, func(s Server) bool { return s.Legacy }) {
 		remedy = "Upgrade those that run 0.1.0; a lone server without user data then joins by itself"
 	}
-	return problems.OfCluster("cluster conflict",
+	return problems.OfCluster(problems.Conflict,
 		"these servers have unrelated data, and each keeps its own: "+strings.Join(all, "; ")+". "+remedy)
 }
 

@@ -70,7 +70,7 @@ func (s Server) related(other Server) bool {
 	identified := s.Cluster != "" && other.Cluster != ""
 	member := slices.ContainsFunc(s.Peers, func(p Peer) bool { return p.ID == other.ID })
 	switch {
-	case identified && s.Cluster != other.Cluster:
+	case clusterid.Relate(s.Cluster, other.Cluster) != clusterid.Same:
 		return false
 	case identified && member, other.Leader == s.Addr:
 		return true

@@ -56,7 +56,7 @@ func TestDecide(t *testing.T) {
 	unasked, inviting, bound := lone("z"), lone("b", "keys"), empty("c")
 	unasked.Unasked, inviting.Invites, bound.Joins = true, true, "id-a"
 	wiped, recovered, ahead := lone("z"), lone("b"), of("c", "c", "d")
-	wiped.Unasked, wiped.Cluster, recovered.Cluster = true, "new", clusterid.Recovered("id-a", []string{"b"}, false)
+	wiped.Unasked, wiped.Cluster, recovered.Cluster = true, "new", clusterid.Recovered("id-a", []string{"b"}, false, clusterid.Point{})
 	ahead.Cluster, ahead.Leader, ahead.Applied = "id-a", "", 99
 	for name, tc := range map[string]struct {
 		servers       []Server // the first one decides
@@ -79,8 +79,8 @@ func TestDecide(t *testing.T) {
 		"old may be empty":           {[]Server{lone("a"), legacy("b", "b", "b"), empty("c")}, "foreign b, hold c", "Upgrade"},
 		"a fork":                     {[]Server{of("a", "a", "b"), fork}, "foreign c", "cluster conflict"},
 		"a wiped first server":       {[]Server{wiped, of("b", "b", "c", "z")}, "foreign b, join b", ""},
-		"a recovery never gives way": {[]Server{recovered, of("a", "a", "b", "c")}, "foreign a", "on b, and the old data on a"},
-		"left out of a recovery":     {[]Server{of("a", "a", "b", "c"), recovered}, "foreign b", "on b, and the old data on a"},
+		"a recovery never gives way": {[]Server{recovered, of("a", "a", "b", "c")}, "foreign a", ""},
+		"left out of a recovery":     {[]Server{of("a", "a", "b", "c"), recovered}, "foreign b", ""},
 		"the leader is an old copy":  {[]Server{lone("a", "keys"), ahead}, "foreign c", "cluster conflict"},
 		"an old member returns":      {[]Server{of("a", "a", "b"), legacy("c", "", "b", "c")}, "admit c", ""},
 		"an old lone one":            {[]Server{of("a", "a", "b"), legacy("c", "c", "c", "a")}, "foreign c", "Upgrade"},

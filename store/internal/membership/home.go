@@ -42,8 +42,7 @@ func (h *Home) Origin() string { return clusterid.Origin(h.ID()) }
 
 // Includes reports whether this agent may use a server.
 func (h *Home) Includes(srv member.Server) bool {
-	id := h.ID()
-	return id == "" || srv.Cluster == "" || srv.Cluster == id
+	return clusterid.Relate(h.ID(), srv.Cluster) == clusterid.Same
 }
 
 // homeChooser keeps a client agent with its cluster.

@@ -161,7 +161,11 @@ func (a *Agent) Hosts() (all []recovery.Host) {
 		} else if server {
 			back = false
 		}
-		all = append(all, recovery.Host{Node: node, Server: server, Back: back})
+		h := recovery.Host{Node: node, Server: server, Back: back}
+		if _, n := a.cfg.State().Read().Node(nil, node); n != nil {
+			h.Address = n.Address
+		}
+		all = append(all, h)
 	}
 	slices.SortFunc(all, func(x, y recovery.Host) int { return strings.Compare(x.Node, y.Node) })
 	return all

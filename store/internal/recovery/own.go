@@ -4,8 +4,6 @@ import (
 	"io"
 	"strings"
 
-	"berth"
-	"berth/store/archive"
 	"berth/store/internal/snapshot"
 	"berth/store/state"
 )
@@ -22,8 +20,10 @@ func (a *Agent) SaveOwn(w io.Writer) error {
 			}
 		}
 	}
-	meta := func(index uint64, size int64) archive.Meta {
-		return archive.Meta{ID: berth.NewUUID(), Version: 1, Term: 1, Index: index, Size: size}
-	}
-	return snapshot.Save(w, "", to.Done(from.Index()).Whole(), snapshot.Origin{Datacenter: a.cluster.Datacenter}, meta)
+	return snapshot.SaveDetached(w, "", to.Done(from.Index()).Whole(), snapshot.Origin{Datacenter: a.cluster.Datacenter})
+}
+
+// SaveEmpty takes the place of SaveOwn for a host whose agent does not run.
+func SaveEmpty(w io.Writer, datacenter string) error {
+	return snapshot.SaveDetached(w, "", state.NewLoader(nil).Done(1).Whole(), snapshot.Origin{Datacenter: datacenter})
 }

@@ -98,8 +98,7 @@ func askAsServer(ctx context.Context, c *membership.Cluster, p place) recovery.S
 	if err != nil || c.CallJSON(ctx, http.MethodGet, p.addr, "/internal/store/stats", nil, &log, rpc.QuickTimeout) != nil {
 		return recovery.Server{Refuses: c.TLS != nil && !errors.Is(err, context.DeadlineExceeded) && showsOwnCertificate(ctx, c, p.addr)}
 	}
-	own := c.Home.Origin()
-	unrelated := p.datacenter == c.Datacenter && own != "" && theirs.Cluster != "" && clusterid.Origin(theirs.Cluster) != own
+	unrelated := p.datacenter == c.Datacenter && clusterid.Relate(c.Home.ID(), theirs.Cluster) == clusterid.Unrelated
 	member := theirs.IsMember() && !unrelated
 	return recovery.Server{State: stateOf(member, theirs.Leader), Cluster: theirs.Cluster, Term: log.LastTerm, Index: log.LastIndex}
 }

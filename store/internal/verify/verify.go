@@ -17,6 +17,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/internal/join/clusterid"
 	"berth/internal/problems"
 	"berth/internal/signal"
 	"berth/store/command"
@@ -40,7 +41,10 @@ const (
 	maxMisses = 3
 )
 
-var errServerDown = errors.New("it is not alive in gossip")
+var (
+	errServerDown   = errors.New("it is not alive in gossip")
+	errOtherCluster = errors.New("it has become part of another cluster: see `berth doctor`")
+)
 
 // Config is what a Verifier needs besides the cluster.
 type Config struct {
@@ -79,7 +83,7 @@ func (m miss) lasts() bool {
 }
 
 func missed(s berth.ServerVerification) bool {
-	return s.Error != "" && s.Error != errServerDown.Error()
+	return s.Error != "" && s.Error != errServerDown.Error() && s.Error != errOtherCluster.Error()
 }
 
 // Run verifies when this server becomes the leader, when servers change, and periodically.
@@ -181,6 +185,8 @@ func (v *Verifier) digestFrom(ctx context.Context, srv member.Server, index uint
 		}
 	case srv.Status != berth.MemberAlive:
 		err = errServerDown
+	case clusterid.Relate(v.cfg.Raft.ClusterID(), srv.Cluster) != clusterid.Same:
+		err = errOtherCluster
 	default:
 		path := fmt.Sprintf("%s?index=%d", PathDigest, index)
 		err = v.cluster.CallJSON(ctx, http.MethodGet, srv.Addr, path, nil, &d, digestTimeout)

@@ -7,14 +7,10 @@ import (
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/client"
 	"berth/internal/text/textfile"
+	"berth/internal/wire"
 )
 
-// exported is a key in the JSON of kv export and kv import.
-type exported struct {
-	Key   string `json:"key"`
-	Flags uint64 `json:"flags"`
-	Value []byte `json:"value"`
-}
+type exported = wire.ExportedKey
 
 func kvExport(e *cli.Env, args []string) int {
 	prefix, err := oneKey(e, args, true)
@@ -26,14 +22,7 @@ func kvExport(e *cli.Env, args []string) int {
 		return e.Errorf("Error querying agent: %v", err)
 	}
 	explainNoKeys(e, len(entries))
-	out := make([]exported, 0, len(entries))
-	for _, kv := range entries {
-		if kv.Value == nil {
-			kv.Value = []byte{} // null would not be read back by older tools
-		}
-		out = append(out, exported{kv.Key, kv.Flags, kv.Value})
-	}
-	text, err := json.MarshalIndent(out, "", "\t")
+	text, err := json.MarshalIndent(wire.ExportKeys(entries), "", "\t")
 	if err != nil {
 		return e.Errorf("Error exporting keys: %v", err)
 	}

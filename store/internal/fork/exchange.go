@@ -1,0 +1,112 @@
+package fork
+
+import (
+	"context"
+	"crypto/sha256"
+	"crypto/tls"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"time"
+
+	"berth"
+	"berth/internal/join/clusterid"
+	"berth/internal/join/enroll"
+	"berth/internal/join/jointoken"
+	"berth/internal/join/recovery"
+	"berth/store/internal/rpc"
+)
+
+// The sides of a fork may have different authorities, and then refuse each other's certificates. So they meet as guests,
+// with the TLS of a join token that both derive from the common part of their IDs. It opens nothing but Path.
+
+const (
+	// Path is the endpoint of Serve.
+	Path = "/internal/store/fork"
+
+	// Accessor is the ID of that token.
+	Accessor = berth.ACLReservedIDs + "f0"
+
+	callTimeout = 3 * time.Second
+	maxRequest  = 1 << 20
+)
+
+// Server is a server's account of itself. It is both the request and the response.
+type Server struct {
+	Node, Addr string
+	Cluster    string // "" if it is in none
+	NoLeader   bool
+
+	// These are only for a server of a forked cluster.
+	Counted bool
+	Writes  recovery.Writes // since the two have parted
+	Hosts   []string        // alive in its gossip
+}
+
+// describe returns this server's account for a server of the cluster other, which may be "".
+func (w *Watcher) describe(other string) Server {
+	if !w.isMember() {
+		return Server{}
+	}
+	c := w.cluster
+	own := Server{Node: c.NodeName, Addr: c.Addr, Cluster: c.Home.ID(), NoLeader: !w.cfg.HasLeader()}
+	if own.Counted = w.isForked(other); own.Counted {
+		own.Writes = w.cfg.UserData.Since(w.cfg.State().Whole(), clusterid.Parted(own.Cluster, other).Index)
+		for _, m := range c.LAN.Members() {
+			if m.Status == berth.MemberAlive {
+				own.Hosts = append(own.Hosts, m.Name)
+			}
+		}
+	}
+	return own
+}
+
+func (w *Watcher) issuer() jointoken.Issuer {
+	b := sha256.Sum256([]byte(clusterid.Family(w.cluster.Home.ID())))
+	return jointoken.Issuer{Accessor: Accessor, SecretID: fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:16])}
+}
+
+// GuestTLS is the configuration for a guest that names Accessor.
+func (w *Watcher) GuestTLS() (*tls.Config, error) { return w.issuer().ServerTLS() }
+
+// Serve takes another server's account, and responds with this one's.
+func (w *Watcher) Serve(out http.ResponseWriter, r *http.Request) {
+	var other Server
+	err := json.NewDecoder(http.MaxBytesReader(out, r.Body, maxRequest)).Decode(&other)
+	_, port, noPort := net.SplitHostPort(other.Addr)
+	if err != nil || noPort != nil {
+		http.Error(out, "the request cannot be read", http.StatusBadRequest)
+		return
+	}
+	other.Addr = net.JoinHostPort(hostOf(r.RemoteAddr), port) // a caller speaks only for itself
+	rpc.WriteJSON(out, w.note(other))
+}
+
+// call exchanges accounts with whichever server is at an address. The counts depend on that server's ID, so they follow in a
+// second request.
+func (w *Watcher) call(ctx context.Context, addr string) error {
+	other, err := w.post(ctx, addr, w.describe(""))
+	if err != nil {
+		return err
+	}
+	other.Addr = addr
+	if own := w.note(other); own.Counted {
+		_, err = w.post(ctx, addr, own)
+	}
+	return err
+}
+
+func (w *Watcher) post(ctx context.Context, addr string, own Server) (other Server, err error) {
+	if !w.cluster.LAN.Encrypted() { // such a server takes no guests
+		err = w.cluster.CallJSON(ctx, http.MethodPost, addr, Path, own, &other, callTimeout)
+		return other, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	token, err := w.issuer().Token(nil, time.Time{})
+	if err == nil {
+		_, err = enroll.Post(ctx, w.cluster.Network, token, addr, Path, own, &other)
+	}
+	return other, err
+}

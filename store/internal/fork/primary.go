@@ -1,0 +1,85 @@
+package fork
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+
+	"berth"
+
+	"berth/internal/backoff"
+	"berth/internal/client"
+	"berth/internal/join/clusterid"
+	"berth/internal/join/hostcert"
+	"berth/internal/join/recovery"
+	"berth/internal/problems"
+	"berth/internal/text/plain"
+	"berth/internal/wire"
+	"berth/store/internal/membership"
+	"berth/store/internal/rpc"
+)
+
+// Primaries finds the fork of the ACLs that is left when a former primary datacenter returns. The new primary one looks
+// too, since its tokens may not open the former's list of problems.
+type Primaries struct {
+	Cluster      *membership.Cluster
+	Replication  func() berth.ACLReplication // of this leader
+	InDatacenter func(name string, try func(rpc.Call) error) error
+
+	found atomic.Pointer[[]problems.Finding]
+}
+
+// Run is a leader loop.
+func (p *Primaries) Run(ctx context.Context) {
+	defer p.found.Store(nil)
+	for backoff.Sleep(ctx, lookEvery) == nil {
+		r := p.Cluster.Credentials.Roster()
+		if r == nil || r.Primary != p.Cluster.Datacenter {
+			continue
+		}
+		var found []problems.Finding
+		for _, name := range p.Cluster.Datacenters()[1:] {
+			found = append(found, aclConflict(r, name, p.ask(ctx, name))...)
+		}
+		p.found.Store(&found)
+	}
+}
+
+func (p *Primaries) ask(ctx context.Context, datacenter string) (status wire.ACLReplication) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	_ = p.InDatacenter(datacenter, func(call rpc.Call) error { // one that does not respond is a problem of its own
+		body, err := call(ctx, http.MethodGet, "/v1/acl/replication", nil)
+		if err != nil {
+			return err
+		}
+		return json.Unmarshal(body, &status)
+	})
+	return status
+}
+
+// Findings are those of a leader.
+func (p *Primaries) Findings() []problems.Finding {
+	if found := p.found.Load(); found != nil {
+		return *found
+	}
+	return aclConflict(p.Cluster.Credentials.Roster(), p.Cluster.Datacenter, wire.ACLReplication{ACLReplication: p.Replication()})
+}
+
+func aclConflict(r *hostcert.Roster, former string, status wire.ACLReplication) []problems.Finding {
+	if r == nil || r.Primary == "" || status.Running || !client.AwaitsAdoption(status) {
+		return nil
+	}
+	counts, _, _ := strings.Cut(strings.TrimPrefix(status.LastErrorMessage, "this datacenter "), ":")
+	return []problems.Finding{{
+		Kind: problems.KindACLConflict, What: fmt.Sprintf("the ACLs of %s have parted from those of %s", former, r.Primary),
+		Why: fmt.Sprintf("a recovery %s has left %s the primary datacenter, and %s %s",
+			recovery.When(clusterid.Point{Time: r.EraBegan()}), r.Primary, former, plain.Line(counts)),
+		Remedy: fmt.Sprintf("To keep those of %s, run `berth snapshot save acls.snap` and `berth acl adopt -replace` on a "+
+			"server of %s. To keep those of %[2]s, stop the servers of %[1]s, run `berth recover` on a server of %[2]s, and "+
+			"start them again. Keys and services stay either way.", r.Primary, former),
+	}}
+}

@@ -1,0 +1,200 @@
+// Package fork finds a split brain: a second living cluster that a recovery has parted from this one. It only reports.
+package fork
+
+import (
+	"context"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"berth"
+	"berth/internal/backoff"
+	"berth/internal/join/clusterid"
+	"berth/internal/problems"
+	"berth/store/internal/membership"
+	"berth/store/internal/userdata"
+	"berth/store/state"
+)
+
+const (
+	lookEvery = 5 * time.Second
+	lookPause = 500 * time.Millisecond // the least, while gossip keeps changing
+
+	// remember lets the other side restart without closing the problem.
+	remember = 3 * lookEvery
+
+	maxCalls   = 256 // at once
+	maxServers = 32  // of other clusters
+)
+
+// Config is what a Watcher needs besides the cluster.
+type Config struct {
+	HasLeader func() bool
+	State     func() *state.Store
+	UserData  userdata.Server
+}
+
+// Watcher looks for servers of a forked cluster among the hosts that this server misses. In a cluster that is whole it
+// calls nobody.
+type Watcher struct {
+	cluster *membership.Cluster
+	cfg     Config
+
+	mu  sync.Mutex
+	met map[string]meeting // by server port
+}
+
+// meeting is the last exchange with a server of a forked cluster.
+type meeting struct {
+	own, other Server
+	at         time.Time
+}
+
+// New starts nothing.
+func New(c *membership.Cluster, cfg Config) *Watcher {
+	return &Watcher{cluster: c, cfg: cfg, met: map[string]meeting{}}
+}
+
+// Run looks until ctx ends.
+func (w *Watcher) Run(ctx context.Context) error {
+	for reported := false; backoff.Sleep(ctx, lookPause) == nil; {
+		changed := w.cluster.Changed.Members.Wait()
+		w.look(ctx)
+		found := w.Problem()
+		if found.Kind != "" && !reported {
+			w.cluster.Log.Warn(found.String())
+		}
+		reported = found.Kind != ""
+		_ = backoff.SleepOr(ctx, lookEvery, changed)
+	}
+	return nil
+}
+
+func (w *Watcher) look(ctx context.Context) {
+	if !w.isMember() {
+		return
+	}
+	addrs := w.suspects()
+	for _, m := range w.meetings() {
+		addrs = append(addrs, m.other.Addr)
+	}
+	var calls errgroup.Group
+	calls.SetLimit(maxCalls)
+	for _, addr := range slices.Compact(slices.Sorted(slices.Values(addrs))) {
+		calls.Go(func() error { return w.call(ctx, addr) })
+	}
+	_ = calls.Wait() // most of those hosts are off, or are no servers
+}
+
+func (w *Watcher) isMember() bool {
+	return w.cluster.Home.ID() != "" && !w.cluster.Leaving.Load() && !w.cluster.Credentials.Revoked()
+}
+
+func (w *Watcher) isForked(id string) bool {
+	return clusterid.Relate(w.cluster.Home.ID(), id) == clusterid.Forked
+}
+
+// suspects lists the server ports at which a host of this cluster may have been recovered, or left behind. For a host that
+// was a client, the port is taken to be this server's.
+func (w *Watcher) suspects() (addrs []string) {
+	c := w.cluster
+	port, roster := strconv.Itoa(c.Port), c.Credentials.Roster()
+	for _, srv := range c.Indexed().Servers {
+		if w.isForked(srv.Cluster) {
+			addrs = append(addrs, srv.Addr)
+		}
+	}
+	for _, h := range roster.Expected(c.Datacenter) {
+		switch ip, _, _ := net.SplitHostPort(h.Gossip); {
+		case w.member(h.Node).Status == berth.MemberAlive:
+		case h.Addr != "":
+			addrs = append(addrs, h.Addr)
+		case ip != "":
+			addrs = append(addrs, net.JoinHostPort(ip, port))
+		}
+	}
+	for _, h := range roster.FormerIn(c.Datacenter) {
+		if h.IP != "" {
+			addrs = append(addrs, net.JoinHostPort(h.IP, port))
+		}
+	}
+	return addrs
+}
+
+func (w *Watcher) member(node string) berth.Member {
+	return w.cluster.Indexed().ByName[strings.ToLower(node)]
+}
+
+// note records what the server at other.Addr has said, and returns this server's account for it.
+func (w *Watcher) note(other Server) Server {
+	own := w.describe(other.Cluster)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !other.Counted { // its first request; the second has the counts
+		other.Writes, other.Counted = w.met[other.Addr].other.Writes, w.met[other.Addr].other.Counted
+	}
+	if delete(w.met, other.Addr); w.isForked(other.Cluster) && len(w.met) < maxServers {
+		w.met[other.Addr] = meeting{own, other, time.Now()}
+	}
+	return own
+}
+
+// meetings lists the living servers of forked clusters. Gossip is the first to know of one, and that it has joined.
+func (w *Watcher) meetings() []meeting {
+	w.mu.Lock()
+	maps.DeleteFunc(w.met, func(_ string, m meeting) bool { return time.Since(m.at) > remember })
+	all := maps.Clone(w.met)
+	w.mu.Unlock()
+	maps.DeleteFunc(all, func(_ string, m meeting) bool {
+		now := w.member(m.other.Node)
+		return now.Status == berth.MemberAlive && !w.isForked(now.Tags["cluster"]) && now.Addr == hostOf(m.other.Addr)
+	})
+	for _, srv := range w.cluster.Indexed().Servers {
+		if _, met := all[srv.Addr]; !met && srv.Status == berth.MemberAlive && w.isForked(srv.Cluster) {
+			all[srv.Addr] = meeting{other: Server{Node: srv.Name, Addr: srv.Addr, Cluster: srv.Cluster}}
+		}
+	}
+	return slices.SortedFunc(maps.Values(all), func(a, b meeting) int { return strings.Compare(a.other.Addr, b.other.Addr) })
+}
+
+func hostOf(addr string) string {
+	host, _, _ := net.SplitHostPort(addr) // none: no host's
+	return host
+}
+
+// Problem describes the fork, with the ways out. Its Kind is "" if there is none.
+func (w *Watcher) Problem() problems.Finding {
+	met := w.meetings()
+	if len(met) == 0 || !w.isMember() {
+		return problems.Finding{}
+	}
+	own := side{Server: w.describe("")}
+	for _, srv := range w.cluster.OtherServers() {
+		if srv.Cluster == own.Cluster {
+			own.nodes = append(own.nodes, srv.Name)
+		}
+	}
+	found := finding(sides(own, met), w.cluster.LAN.Encrypted() && w.cluster.WantedACLMode() != berth.ACLOff)
+	suspects := w.suspects()
+	// A removed host knows all that the exchange proves, and must not be able to make this cluster unhealthy.
+	if !slices.ContainsFunc(met, func(m meeting) bool { return slices.Contains(suspects, m.other.Addr) }) {
+		found.Kind, found.Apart = problems.KindForkClaimed, nil
+	}
+	return found
+}
+
+// Loss says what would be out of reach if a host were removed; "" unless that is a server of a forked cluster.
+func (w *Watcher) Loss(node string) string {
+	for _, m := range w.meetings() {
+		if strings.EqualFold(m.other.Node, node) {
+			return loss(w.cluster.Home.ID(), m.other)
+		}
+	}
+	return ""
+}

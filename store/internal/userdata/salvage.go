@@ -1,0 +1,62 @@
+package userdata
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+
+	"berth"
+	"berth/internal/join/clusterid"
+	"berth/internal/join/recovery"
+	"berth/internal/wire"
+	"berth/store/consensus"
+	"berth/store/fsm"
+	"berth/store/internal/snapshot"
+	"berth/store/state"
+)
+
+// Salvage reads raft files that no agent uses, from a temporary copy below scratch. since is as for Since.
+func (s Server) Salvage(raft fs.FS, scratch string, since uint64) (recovery.Salvage, error) {
+	dir, err := os.MkdirTemp(scratch, ".salvage-")
+	if err != nil {
+		return recovery.Salvage{}, err
+	}
+	defer func() { _ = os.RemoveAll(dir) }() // only its owner can read it
+	if err := os.CopyFS(dir, raft); err != nil {
+		return recovery.Salvage{}, err
+	}
+	var unreadable error
+	log := slog.New(slog.DiscardHandler)
+	machine := fsm.New(log, nil)
+	machine.Fatal = func(err error) { unreadable = err }
+	id, err := consensus.Salvage(consensus.Options{Dir: dir, Logger: log, Machine: machine, Fatal: machine.Fatal})
+	if err = errors.Join(err, unreadable); err != nil {
+		return recovery.Salvage{}, err
+	}
+	r := machine.State().Whole()
+	if len(s.Kinds(r)) == 0 {
+		return recovery.Salvage{}, nil
+	}
+	var archive bytes.Buffer
+	err = snapshot.SaveDetached(&archive, dir, r, snapshot.Origin{Datacenter: s.Datacenter, Cluster: clusterid.Origin(id)})
+	out := recovery.Salvage{Writes: s.Since(r, since), Files: map[string][]byte{recovery.SnapshotFile: archive.Bytes()}}
+	for name, index := range map[string]uint64{recovery.NewKeysFile: since, recovery.AllKeysFile: 0} {
+		if keys := keysAfter(r, index); len(keys) > 0 {
+			out.Files[name], _ = json.MarshalIndent(wire.ExportKeys(keys), "", "\t") // strings, numbers and bytes
+		}
+	}
+	return out, err
+}
+
+func keysAfter(r *state.Reader, index uint64) (keys []berth.KVEntry) {
+	_, all := r.KVList(nil, "")
+	for _, kv := range all {
+		if isAfter(kv.ModifyIndex, index) {
+			keys = append(keys, *kv)
+		}
+	}
+	return keys
+}
