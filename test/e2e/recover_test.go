@@ -135,6 +135,8 @@ func TestRecover_AClientBecomesTheServer(t *testing.T) {
 				client.says("cat /run/said", "(?s)Lost: all keys, ACL tokens.*are for b, c")
 				other.await("berth health || true", "berth init -join TOKEN")
 				other.sh(line)
+				client.await("berth doctor || true", "Host b is missing")
+				client.sh("berth remove -yes b")
 				client.awaitQuiet()
 			}
 			other.await("berth resolve web.service.consul", `10\.9\.0\.1`)

@@ -78,7 +78,7 @@ func (c *initCommand) Flags(f *cli.FlagSet) {
 		c.setDatacenter)
 	f.StringVar(&c.o.Advertise, "advertise", "",
 		"IP address or interface at which other hosts reach this one; empty chooses")
-	f.BoolVar(&c.yes, "yes", false, "also run `berth host install`, without prompting, and restart Docker if it has no containers")
+	f.BoolVar(&c.yes, "yes", false, "ask nothing, also run `berth host install`, and restart Docker if it has no containers")
 	f.BoolVar(&c.o.DryRun, "dry-run", false, "check everything and show the plan, but change nothing")
 	f.Verbose()
 }
@@ -134,6 +134,12 @@ func (c *initCommand) Run(e *cli.Env, args []string) int {
 	if !c.o.DryRun {
 		c.o.Details = details.Writer()
 	}
+	c.o.Agree = func() error {
+		if !c.yes && e.HasKeyboard() && !e.Ask(ctx, "Set this server's data aside, and join?") {
+			return errDeclined
+		}
+		return nil
+	}
 	var result hostinit.Result
 	var err error
 	if joins {
@@ -142,6 +148,8 @@ func (c *initCommand) Run(e *cli.Env, args []string) int {
 		result, err = hostinit.First(ctx, c.o)
 	}
 	switch {
+	case errors.Is(err, errDeclined):
+		return e.Errorf("Nothing was changed.")
 	case errors.Is(err, context.Canceled):
 		return e.Errorf("Error: interrupted, and nothing was changed")
 	case err != nil:

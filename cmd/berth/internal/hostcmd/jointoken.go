@@ -54,6 +54,8 @@ func joinTokens(e *cli.Env) (tokens []wire.ACLToken, err error) {
 // joinTarget is the cluster of the agent, as a token names it.
 type joinTarget struct {
 	cluster   string
+	leader    string // its server port
+	history   string // the leader's whole cluster ID, which tells the sides of a fork apart
 	servers   []netip.AddrPort
 	certified bool // it enforces host certificates
 }
@@ -61,7 +63,7 @@ type joinTarget struct {
 func readJoinTarget(e *cli.Env) (joinTarget, error) {
 	self, err := e.Agent.Agent().Self(e.Ctx)
 	stats := self.Stats["consul"]
-	target := joinTarget{cluster: stats["cluster_id"]}
+	target := joinTarget{cluster: stats["cluster_id"], leader: stats["leader_addr"]}
 	if err == nil {
 		err = addServers(e, &target, false)
 	}
@@ -86,11 +88,16 @@ func addServers(e *cli.Env, target *joinTarget, wan bool) error {
 	if !wan {
 		target.certified = slices.ContainsFunc(members, member.EnforcesCertificates)
 	}
-	known := len(target.servers)
-	for _, server := range member.Servers(members) {
+	known, servers := len(target.servers), member.Servers(members)
+	for _, server := range servers {
+		if !wan && server.Addr == target.leader && server.Status == berth.MemberAlive {
+			target.history = server.Cluster
+		}
+	}
+	for _, server := range servers {
 		addr, err := netip.ParseAddrPort(server.Addr)
 		if err == nil && server.Status == berth.MemberAlive && clusterid.Origin(server.Cluster) == target.cluster &&
-			!slices.Contains(target.servers, addr) {
+			clusterid.Relate(server.Cluster, target.history) == clusterid.Same && !slices.Contains(target.servers, addr) {
 			target.servers = append(target.servers, addr)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/hostinit"
 	"berth/internal/backoff"
+	"berth/internal/join/enroll"
 	"berth/internal/join/jointoken"
 	"berth/internal/join/recovery"
 	"berth/internal/text/plain"
@@ -33,6 +34,7 @@ func (c *recoverCommand) Flags(f *cli.FlagSet) {
 	f.StringVar(&c.o.Advertise, "advertise", "",
 		"IP address or interface at which other hosts reach this one, if it becomes a server; empty chooses")
 	f.StringVar(&c.o.DataDir, "data-dir", "", "data_dir of a running agent that does not read "+hostinit.ConfigDir)
+	f.BoolVar(&c.o.Replace, "replace", false, "set this server's data aside even if FILE is of another cluster")
 	f.BoolVar(&c.yes, "yes", false, "do not ask")
 }
 
@@ -64,6 +66,10 @@ func (c *recoverCommand) Run(e *cli.Env, args []string) int {
 	local.Ctx, local.Agent = ctx, done.Agent
 	if err := report(&local, done); err != nil {
 		return e.Errorf("Error: the cluster works again, but its hosts cannot be listed: %v\nRun `berth doctor`.", err)
+	}
+	var status enroll.Status
+	if done.Admin.Get(ctx, enroll.PathStatus, nil, &status) == nil && status.Forked {
+		e.Printf("\nWarning: other servers of this cluster run apart from this one. See `berth doctor` before you go on.")
 	}
 	done.End()
 	return 0
@@ -144,10 +150,12 @@ func awaitClients(e *cli.Env, done hostinit.Recovered) (hosts []recovery.Host, e
 func printMissing(e *cli.Env, missing []recovery.Host) {
 	servers := slices.DeleteFunc(slices.Clone(missing), func(h recovery.Host) bool { return !h.Server })
 	clients := slices.DeleteFunc(slices.Clone(missing), func(h recovery.Host) bool { return h.Server })
-	token, err := lastingJoinToken(e, jointoken.Description, "")
+	// A token from before the recovery would be valid on both sides of it.
+	token, err := createJoinToken(e, jointoken.Description, joinTokenTTL, joinTokenNote, "")
 	forServers, forClients := "berth init -join "+token.Encode()+" -server", "berth init -join "+token.Encode()
 	if err != nil { // without ACLs there are no join tokens
-		forServers, forClients = "stop the agent, move raft out of its data_dir, and start it", "berth join ADDRESS-OF-THIS-HOST"
+		forServers, forClients = "berth kv export -stale >keys.json, then stop the agent, move raft out of its data_dir, and start it",
+			"berth join ADDRESS-OF-THIS-HOST"
 	}
 	if len(servers) > 0 {
 		e.Printf("\nThese servers are not back: %s. On each:\n\n  %s", nodes(servers), forServers)

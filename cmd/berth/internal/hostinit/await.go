@@ -11,6 +11,7 @@ import (
 	"berth"
 	"berth/daemon/options"
 	"berth/internal/backoff"
+	"berth/internal/join/clusterid"
 	"berth/internal/lookups"
 )
 
@@ -49,6 +50,8 @@ func (h *host) missing(ctx context.Context, p *plan) string {
 	case !s.HasLeader || s.Cluster == "" || p.cluster != "" && s.Cluster != p.cluster:
 		return "the agent has found no leader of the cluster: start its servers. " +
 			"If they were replaced, join with a token of the new ones"
+	case clusterid.Relate(s.History, p.history) != clusterid.Same:
+		return "the agent is on the other side of a recovery than the token: see `berth doctor` on a server"
 	case !s.Registered:
 		return "this host is not in the catalog"
 	case p.cluster == "" && s.ACLMode != p.cfg.ACL.Mode():

@@ -50,7 +50,7 @@ func (c *dataChange) matches(root *os.Root) (names []string) {
 		found, _ := fs.Glob(root.FS(), pattern) // the patterns are valid
 		names = append(names, found...)
 	}
-	return names
+	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
 func (c *dataChange) apply(root *os.Root, o owner) error {

@@ -55,6 +55,7 @@ type Options struct {
 	Server     bool      // join as a server
 	Datacenter string    // "": that of the token, or of the configuration
 	DryRun     bool
+	Agree      func() error // asks whether to go on, after a loss was shown; nil goes on with a join
 
 	mayReplaceData bool // so an agent that cannot start with it counts as stopped
 }

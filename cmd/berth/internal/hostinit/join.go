@@ -29,6 +29,9 @@ func Join(ctx context.Context, tokens []jointoken.Token, o Options) (Result, err
 	}
 	defer release()
 	p, err := h.planJoin(ctx, h.chooseToken(ctx, tokens))
+	if err == nil {
+		err = h.agreeToSwitch(ctx, p)
+	}
 	if err != nil {
 		return Result{}, err
 	}
@@ -111,17 +114,26 @@ func (h *host) planJoin(ctx context.Context, t jointoken.Token) (*plan, error) {
 	}
 	// A valid token also repairs a member that has missed a new key or new servers, or a recovery.
 	c, routed, err := enroll.Enroll(ctx, t, h.request())
-	works := again != nil && h.inForce(again) && h.status.HasLeader && !clusterid.Supersedes(c.History, h.status.History)
+	if err != nil && h.status.Forked { // this server may be on either side
+		return nil, err
+	}
+	if err := h.checkSwitch(ctx, t, c); err != nil {
+		return nil, err
+	}
+	if h.status.Forked && c.History == h.status.History {
+		h.say("Warning: there are two clusters, and this token leads to the one that this server is in: see `berth doctor`.")
+	}
+	works := again != nil && h.inForce(again) && h.status.HasLeader && !h.forkedFrom(c)
 	if works && again.cluster != "" {
 		h.keepRole()
 		return again, nil
 	}
-	switch {
+	switch replaced := clusterid.Relate(h.status.Cluster, t.Cluster) == clusterid.Forked; {
 	case err != nil && again != nil && ctx.Err() == nil && !enroll.Denied(err):
 		h.enrollErr = err
 		h.keepRole()
 		return again, nil
-	case err != nil && h.status.Cluster != t.Cluster && h.Datacenter == "" && !h.lostCredentials() && ctx.Err() == nil:
+	case err != nil && h.status.Cluster != t.Cluster && !replaced && h.Datacenter == "" && !h.lostCredentials() && ctx.Err() == nil:
 		return nil, cmp.Or(h.mayLeaveBehind(t.Cluster), err) // a new token would not help
 	case err != nil:
 		return nil, err
@@ -179,15 +191,15 @@ func (h *host) planMembership(t jointoken.Token, c enroll.Cluster) (*plan, error
 		if err := h.planDatacenter(p, t, c); err != nil {
 			return nil, err
 		}
+	case h.forkedFrom(c):
+		h.planSwitch(p, c)
+		return p, nil
 	case p.enters:
 		if err := h.checkMove(c); err != nil {
 			return nil, err
 		}
 	case c.KeyRevoked, h.status.Removed, h.status.Server && (h.hasLeft() || !h.inRaft() && !h.Server):
 		p.enters = true // without its raft log, which the other servers have too
-		return p, nil
-	case h.inRaft() && clusterid.Supersedes(c.History, h.status.History): // a recovery has left it out
-		p.enters = true
 		return p, nil
 	case h.inRaft():
 		h.keepRole()
@@ -211,6 +223,9 @@ func (h *host) planSettings(ctx context.Context, p *plan, t jointoken.Token, c e
 	p.data = &dataChange{patterns: admission, keys: c.Keys}
 	if p.enters {
 		p.data.patterns = membership
+	}
+	if c.Founding == nil && (h.Server || h.forkedFrom(c)) {
+		h.bindTo(p, c)
 	}
 	if p.file, p.cfg, err = h.withAddress(h.withCluster(p, c), routed); err != nil {
 		return err

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"path/filepath"
-	"slices"
 	"time"
 
 	"berth/internal/backoff"
@@ -16,7 +14,6 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/join/enroll"
 	"berth/internal/join/recovery"
-	"berth/internal/problems"
 	"berth/internal/text/plain"
 	"berth/store"
 )
@@ -24,9 +21,9 @@ import (
 // RecoverOptions are the choices of the user for Recover.
 type RecoverOptions struct {
 	Options
-	File    string       // a backup; "": whatever is left
-	DataDir string       // of a running agent that does not read ConfigDir; else ""
-	Agree   func() error // asks whether to go on, after the plan was shown
+	File    string // a backup; "": whatever is left
+	DataDir string // of a running agent that does not read ConfigDir; else ""
+	Replace bool   // File may be of another cluster than the data of this server
 }
 
 // Recovered says how a recovery has ended.
@@ -45,8 +42,9 @@ var errNotRunning = errors.New("the agent does not run: start it, or name a back
 // recoverer is a run of Recover.
 type recoverer struct {
 	*host
-	agree  func() error
-	backup *recovery.Backup // nil: none
+	replace bool
+	former  []recovery.Host  // with the step Found, the other hosts of the lost cluster
+	backup  *recovery.Backup // nil: none
 }
 
 // Recover brings this host's cluster back with what is left of it.
@@ -56,11 +54,11 @@ func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
 		return Recovered{}, err
 	}
 	defer release()
-	r := &recoverer{host: h, agree: o.Agree}
+	r := &recoverer{host: h, replace: o.Replace}
 	plan, err := r.decide(ctx, o.File)
 	out := Recovered{Step: plan.Step, Admin: h.socket(enroll.AdminSocket), mark: datadir.Recovering.In(h.dataDir).Path}
 	switch {
-	case errors.Is(err, recovery.ErrHasLeader) && h.running && exists(out.mark):
+	case errors.Is(err, recovery.ErrHasLeader) && exists(out.mark) && h.hasLeader(ctx):
 		h.say("The recovery that was interrupted here has succeeded.")
 	case err != nil:
 		return out, err
@@ -73,6 +71,12 @@ func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
 		out.Agent = h.socket(enroll.CLISocket)
 	}
 	return out, nil
+}
+
+// hasLeader asks anew. The leader that a survey has found may be on the other side of a fork.
+func (h *host) hasLeader(ctx context.Context) bool {
+	s, err := h.ask(ctx)
+	return err == nil && s.HasLeader && s.Server
 }
 
 // End follows the last output of a recovery. Until then, another run only repeats that output.
@@ -119,7 +123,7 @@ func (r *recoverer) look(ctx context.Context) (recovery.Plan, error) {
 
 // startServer starts a stopped agent whose files may be the cluster's last. Only it can tell how far its log reaches.
 func (r *recoverer) startServer(ctx context.Context) error {
-	if r.running || r.credentials != nil && !exists(filepath.Join(r.dataDir, datadir.Raft.Name)) {
+	if r.running || r.credentials != nil && !r.hasRaft() {
 		return nil
 	}
 	if r.service == nil {
@@ -181,10 +185,14 @@ func (r *recoverer) carryOutRecovery(ctx context.Context, shown recovery.Plan, o
 	}
 	if r.backup != nil && !r.running && r.status.Voter && r.inBackup() {
 		r.say("This server is stopped, and its own data may be newer. To keep that, run `berth recover` without a file.")
-	} else if p != nil && len(r.status.UserData) > 0 {
-		r.say("This host's own %s are moved aside.", problems.Names(r.status.UserData))
 	}
-	if err := r.agree(); err != nil {
+	if r.isForeign() {
+		r.say("The backup is of another cluster than this host: %s.", r.bothClusters())
+	}
+	if p != nil && p.abandons != nil {
+		r.announce(ctx, p.abandons, "the recovered cluster")
+	}
+	if err := r.Agree(); err != nil {
 		return err
 	}
 	if p == nil {
@@ -193,16 +201,16 @@ func (r *recoverer) carryOutRecovery(ctx context.Context, shown recovery.Plan, o
 	if err := r.unchanged(ctx, shown.Step); err != nil {
 		return err
 	}
-	start := r.backup
-	if out.NewID = start != nil && start.Cluster == ""; start == nil && r.running {
-		start = new(recovery.Backup)
-		err := errors.Join(out.Admin.Get(ctx, recovery.PathOwn, nil, &start.Archive), out.Admin.Get(ctx, recovery.PathHosts, nil, &out.Former))
-		if err != nil {
-			return err
-		}
-		out.Former = slices.DeleteFunc(out.Former, func(h recovery.Host) bool { return h.Node == p.cfg.Node.Name })
+	if r.backup != nil {
+		out.NewID = r.backup.Cluster == ""
+		return r.becomeServer(ctx, p, r.backup)
 	}
-	return r.becomeServer(ctx, p, start)
+	archive, err := r.readRemains(ctx)
+	if err != nil {
+		return err
+	}
+	out.Former = r.former
+	return r.becomeServer(ctx, p, recovery.Founding(r.status.Cluster, archive))
 }
 
 // unchanged looks once more, since the question may have waited for long.
@@ -234,7 +242,10 @@ func (r *recoverer) takeStep(ctx context.Context, step recovery.Step) error {
 	}
 	for end := time.Now().Add(readyLimit); ; {
 		s, err := r.ask(ctx)
-		done := s.InPrimary || step != recovery.Promote
+		done := s.InPrimary
+		if step == recovery.Continue { // until the agent starts again, a leader would be one of the old servers
+			done = s.History != r.status.History || s.Peers == 0
+		}
 		if err == nil && !s.Starting && done && s.HasLeader && s.Registered && (s.RootCLI || !r.status.RootCLI) {
 			return nil
 		}

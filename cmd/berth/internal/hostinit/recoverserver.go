@@ -67,6 +67,12 @@ func (r *recoverer) decideBackup(ctx context.Context, file string) (recovery.Pla
 			"first. `berth snapshot restore FILE` puts a backup into a running cluster",
 			problems.Names(slices.Concat(s.Members, s.Datacenters)))
 	}
+	if s := r.status; r.isForeign() && !r.replace && s.Server && s.Peers+len(s.UserData) > 0 {
+		return recovery.Plan{}, fmt.Errorf("%s is a backup of another cluster: %s. This server has its own cluster's data, "+
+			"perhaps the last copy. To recover that, run `berth recover` without a file. To set it aside for the backup, "+
+			"add -replace", file, r.bothClusters())
+	}
+	r.backup.Replaces = []string{r.status.History}
 	if r.backup.Cluster == "" && r.inBackup() {
 		r.backup.Cluster = r.status.Cluster
 	}
@@ -88,6 +94,23 @@ func (r *recoverer) inBackup() bool {
 	sameRoster := r.credentials != nil && b.Has(r.credentials.Roster)
 	sameCluster := b.Cluster != "" && b.Cluster == r.status.Cluster
 	return sameCluster || sameRoster && r.cfg.Node.Datacenter == b.Datacenter
+}
+
+// isForeign reports whether this host belongs to a cluster that has nothing to do with the backup.
+func (r *recoverer) isForeign() bool {
+	if r.backup == nil || r.credentials == nil && (r.status.Cluster == "" || r.isUnused()) {
+		return false
+	}
+	var roster *hostcert.Roster
+	if r.credentials != nil {
+		roster = r.credentials.Roster
+	}
+	return r.backup.Unrelated(r.status.History, r.cfg.Node.Datacenter, roster)
+}
+
+func (r *recoverer) bothClusters() string {
+	return fmt.Sprintf("it is of %s with the cluster ID %s, and this host is in %s with the ID %s",
+		r.backup.Datacenter, cmp.Or(r.backup.Cluster, "unknown"), r.cfg.Node.Datacenter, cmp.Or(r.status.Cluster, "unknown"))
 }
 
 // surveyWithBackup adds what the backup's authority can find out to what this host's agent knows.
@@ -117,6 +140,9 @@ func (r *recoverer) surveyWithBackup(ctx context.Context) (recovery.Survey, erro
 		all.OtherKey = seen.OtherKey
 		b.Learn(latest)
 	}
+	for _, srv := range all.Servers {
+		b.Replaces = append(b.Replaces, srv.Cluster)
+	}
 	all.Primary = b.Primary
 	return all, nil
 }
@@ -133,6 +159,11 @@ func (r *recoverer) planServer() (p *plan, err error) {
 	if r.backup == nil || r.inBackup() { // the other hosts know it by its node ID
 		p.data.patterns = slices.DeleteFunc(slices.Clone(membership), func(s string) bool { return strings.HasPrefix(s, datadir.NodeID.Name) })
 	}
+	if r.hasRaft() && !r.isUnused() {
+		if p.abandons = new(abandoned); r.backup != nil && r.backup.Cluster == r.status.Cluster {
+			p.abandons.since = r.backup.Index
+		}
+	}
 	p.file = r.withRole(r.file, true, 1).without("retry_join").without("retry_join_wan")
 	if r.backup == nil {
 		err = r.planEmpty(p)
@@ -146,19 +177,6 @@ func (r *recoverer) planServer() (p *plan, err error) {
 		err = checkFree(p.cfg)
 	}
 	return p, err
-}
-
-// planEmpty starts a cluster with new secrets, since this host has no authority over the former one.
-func (r *recoverer) planEmpty(p *plan) error {
-	name := r.cfg.Node.Datacenter
-	if err := r.contradiction("primary_datacenter", name, "the new cluster has only"); err != nil {
-		return err
-	}
-	p.file = r.withMember(p.file.with("primary_datacenter", name), r.ownKey(), berth.ACLDeny, true)
-	if r.ownKey() == "" {
-		p.certify = p.newAuthority
-	}
-	return nil
 }
 
 // ownKey is the gossip key of a host without a certificate, or "".
@@ -197,23 +215,27 @@ func (r *recoverer) planBackup(p *plan) error {
 	return nil
 }
 
-// becomeServer applies the plan, or undoes it. Without a state to start from, the server is empty.
+// becomeServer applies the plan, or undoes it.
 func (r *recoverer) becomeServer(ctx context.Context, p *plan, start *recovery.Backup) error {
-	if p.founds = start == nil; !p.founds {
-		p.stage = func(dir string) (err error) {
-			p.cluster, err = start.Stage(dir)
+	p.stage = func(dir string) (err error) {
+		p.cluster, err = start.Stage(dir)
+		return err
+	}
+	t := &transaction{host: r.host, plan: p}
+	// The mark precedes the new configuration, with which the former files cannot start.
+	if mark := datadir.Recovering.In(r.dataDir).Path; !exists(mark) {
+		if err := errors.Join(t.mkdir(r.dataDir, r.owner.uid, 0o700), r.markRecovering()); err != nil {
 			return err
 		}
+		t.undo = append(t.undo, func() error { return os.Remove(mark) })
 	}
-	p.data.patterns = append(slices.Clone(p.data.patterns), datadir.Recovering.Name)
-	p.data.add(datadir.Recovering.Name, nil)
-	t := &transaction{host: r.host, plan: p}
 	if err := t.run(ctx); err != nil {
 		return t.rollBack(ctx, err)
 	}
 	if kept := filepath.Join(r.dataDir, p.data.aside); exists(kept) {
 		r.say("This host's former files are in %s. They contain secrets: delete them once all is well.", kept)
 	}
+	r.noteSalvage(p)
 	r.status.Peers = 0
 	r.noteBackups(p)
 	if r.service == nil {

@@ -1,0 +1,86 @@
+package hostinit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+
+	"berth/internal/datadir"
+	"berth/internal/join/clusterid"
+	"berth/internal/join/enroll"
+	"berth/internal/join/jointoken"
+	"berth/internal/join/recovery"
+	"berth/internal/problems"
+	"berth/store/gossip"
+)
+
+// These steps of a join move a host from one side of a fork to the other.
+
+func (h *host) forkedFrom(c enroll.Cluster) bool {
+	return c.Founding == nil && clusterid.Relate(h.status.History, c.History) == clusterid.Forked
+}
+
+// planSwitch leaves a client's files as they are if its certificate is still valid.
+func (h *host) planSwitch(p *plan, c enroll.Cluster) {
+	p.enters = p.enters || h.status.Server || h.status.Removed || c.KeyRevoked
+	if p.enters && h.hasRaft() {
+		p.abandons = &abandoned{since: clusterid.Parted(h.status.History, c.History).Index}
+	}
+}
+
+// checkSwitch refuses a move against the direction of a recovery, unless that is clearly meant and can last.
+func (h *host) checkSwitch(ctx context.Context, t jointoken.Token, c enroll.Cluster) error {
+	switch s := h.status; {
+	case !h.forkedFrom(c), !s.HasLeader, clusterid.Supersedes(c.History, s.History):
+	case s.Server && h.accepts(ctx, t):
+		return errors.New("a recovery has left two clusters, and this join token is valid in both, so it does not say which " +
+			"is to stay: see `berth doctor`, and run `berth join-token create` on a server of the side that you keep")
+	case !s.Server && clusterid.Supersedes(s.History, c.History) && h.sharesGossip(c):
+		return errors.New("this client follows a recovery of the token's cluster. To undo that recovery, run " +
+			"`berth init -join TOKEN -server` on the recovered servers, and the clients return by themselves")
+	}
+	return nil
+}
+
+// accepts reports whether this host's own server takes a token, as it does one from before the fork.
+func (h *host) accepts(ctx context.Context, t jointoken.Token) bool {
+	addr, _ := netip.ParseAddr(h.status.Addr) // without one the call fails
+	t.Servers = []netip.AddrPort{netip.AddrPortFrom(addr, uint16(h.cfg.Store.Net.ServerPort))}
+	_, _, err := enroll.Enroll(ctx, t, h.request())
+	return err == nil
+}
+
+func (h *host) sharesGossip(c enroll.Cluster) bool {
+	if h.credentials == nil {
+		return slices.Contains(c.Keys, cmp.Or(h.keyringKey(), h.cfg.Store.EncryptKey))
+	}
+	key, err := gossip.DecodeKey(h.credentials.Roster.GossipKeys[0])
+	return err == nil && c.Ping.EncryptedWith(key)
+}
+
+// bindTo makes the token's side the only one that may take this host as an empty server, and the one that await expects.
+func (h *host) bindTo(p *plan, c enroll.Cluster) {
+	if p.history = c.History; !h.Server || c.History == "" {
+		return
+	}
+	p.data.patterns = append(slices.Clone(p.data.patterns), datadir.ClusterID.Name+"*")
+	p.stage = func(dir string) error { return datadir.ClusterID.In(dir).Save(c.History + "\n") }
+}
+
+// agreeToSwitch says what a server gives up, and asks if the other side lacks any of it.
+func (h *host) agreeToSwitch(ctx context.Context, p *plan) error {
+	if p.abandons == nil {
+		return nil
+	}
+	h.say("A recovery has parted this server's cluster from that of the token, %s.",
+		recovery.When(clusterid.Parted(h.status.History, p.history)))
+	if len(h.status.Datacenters) > 0 && h.status.Cluster != p.cluster {
+		h.say("The token's cluster is not federated with %s.", problems.Names(h.status.Datacenters))
+	}
+	if !h.announce(ctx, p.abandons, "the token's cluster") || h.DryRun || h.Agree == nil {
+		return nil
+	}
+	return h.Agree()
+}
