@@ -44,6 +44,7 @@ var operations = []operation{
 	{"another datacenter becomes the primary one", beforePromotion, scene.promote},
 	{"a backup is tried out", nil, scene.tryOutBackup},
 	{"a disk is rolled back", beforeRollback, scene.rollBack},
+	{"a recovery is a mistake", beforeMistake, scene.recoverByMistake},
 }
 
 func (s scene) federate() {

@@ -196,7 +196,7 @@ func (s scene) followDoctor(dc *datacenter, at *host) {
 		var remedy string
 		began := time.Now()
 		s.await("bring all hosts back", func() error {
-			if !at.leads() && len(joined) == 0 {
+			if at = s.leaderOf(at); !at.leads() && len(joined) == 0 {
 				return errors.New(at.String() + " does not lead")
 			}
 			if named, remedy = s.namedHost(dc, at, joined); named == nil && time.Since(began) > returnsWithin {
@@ -277,10 +277,13 @@ func unknownHost(s scene, dc *datacenter, at *host, done []*host) *host {
 func (s scene) rejoin(h, at *host, remedy string) {
 	up := h.down(stop)
 	cfg := h.config()
-	if cfg.Server = strings.Contains(remedy, "TOKEN -server") || h.server(); cfg.Server {
+	if cfg.Server = strings.Contains(remedy, "TOKEN -server") || h.server(); cfg.Server || h.ClusterID() != at.ClusterID() {
 		cfg.DataDir = testcluster.Of(s.t).NewDir()
 	}
 	s.enrollAt(h, at.dc, func() *host { return at })
+	if cfg.Server {
+		testutil.NoError(s.t, datadir.ClusterID.In(cfg.DataDir).Save(at.history()+"\n"))
+	}
 	up()
 }
 
