@@ -24,7 +24,7 @@ var kinds = map[byte]string{
 // Inspect calls f for each row of a snapshot. It has the errors of Read, but does not check whether the rows make a
 // valid state.
 func Inspect(r io.Reader, f func(Row)) error {
-	rr := newRecordReader(r, maxKeyBytes, maxRowBytes)
+	rr := newRecordReader(r)
 	if _, err := rr.start(); err != nil {
 		return err
 	}

@@ -51,7 +51,7 @@ func (f *FSM) Restore(rc io.ReadCloser) error {
 // Read returns a new store with the state of a snapshot; for onCommit see `state.New`. Errors are ErrBadSnapshot
 // or come from r.
 func Read(r io.Reader, onCommit func(state.Commit)) (*state.Store, error) {
-	rr := newRecordReader(r, maxRecordBytes, maxRecordBytes)
+	rr := newRecordReader(r)
 	index, err := rr.start()
 	if err != nil {
 		return nil, err
@@ -65,9 +65,9 @@ func Read(r io.Reader, onCommit func(state.Commit)) (*state.Store, error) {
 
 // Check reads a snapshot from outside and refuses also those that no cluster can have written. newest is its highest
 // index, after which a cluster with this state must continue; in snapshots of older versions it can be above index.
-// It builds the whole state, so that a caller can see whether that fits into memory.
+// It builds the whole state, so that a caller can see whether that fits into memory. The time has no effect.
 func Check(r io.Reader, now time.Time) (index, newest uint64, err error) {
-	rr := newRecordReader(r, maxKeyBytes, maxRowBytes)
+	rr := newRecordReader(r)
 	if index, err = rr.startStrict(); err != nil {
 		return 0, 0, err
 	}
@@ -81,7 +81,7 @@ func Check(r io.Reader, now time.Time) (index, newest uint64, err error) {
 
 // Verify refuses the same snapshots as Check, but holds only one row at a time.
 func Verify(r io.Reader, now time.Time) error {
-	rr := newRecordReader(r, maxKeyBytes, maxRowBytes)
+	rr := newRecordReader(r)
 	index, err := rr.startStrict()
 	if err != nil {
 		return err
@@ -96,12 +96,10 @@ type recordReader struct {
 	dec     command.Decoder
 	records uint64
 	body    bytes.Buffer
-	maxKey  uint64 // limit for rows of the key/value store, in bytes
-	maxRow  uint64 // for other rows
 }
 
-func newRecordReader(r io.Reader, maxKey, maxRow uint64) *recordReader {
-	return &recordReader{r: bufio.NewReaderSize(r, 256<<10), sum: crc32.New(castagnoli), maxKey: maxKey, maxRow: maxRow}
+func newRecordReader(r io.Reader) *recordReader {
+	return &recordReader{r: bufio.NewReaderSize(r, 256<<10), sum: crc32.New(castagnoli)}
 }
 
 // load decodes each row into a record from empty, see newRecord, and passes that to add.
@@ -193,7 +191,7 @@ func (rr *recordReader) next() (t byte, body []byte, err error) {
 	if err != nil {
 		return 0, nil, cut(err)
 	}
-	if n > rr.maxKey || n > rr.maxRow && t != recKV {
+	if n > maxRecordBytes {
 		return 0, nil, fmt.Errorf("%w: record %d claims to have %d bytes", ErrBadSnapshot, rr.records, n)
 	}
 	rr.body.Reset()

@@ -11,7 +11,7 @@ import (
 // tokens, ACL settings and indexes it copies those that keep accepts. It calls added, which may be nil, before the first
 // index, for further rows. It does not check whether the result is a valid state.
 func Rewrite(w io.Writer, r io.Reader, index uint64, keep func(state.Record) bool, added func() []state.Record) error {
-	rr := newRecordReader(r, maxRecordBytes, maxRecordBytes)
+	rr := newRecordReader(r)
 	if _, err := rr.start(); err != nil {
 		return err
 	}

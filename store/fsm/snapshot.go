@@ -24,13 +24,9 @@ const (
 	magic   = "berthsnp"
 	version = 1
 
-	// maxRecordBytes bounds the memory that a damaged length can make a restore allocate.
+	// maxRecordBytes bounds the memory that a damaged length can make a restore allocate. The writer has the same
+	// limit, so that raft never drops its log for a snapshot that cannot be read.
 	maxRecordBytes = 256 << 20
-
-	// Limits for snapshots from outside. A command has at most 64 MiB, and API requests other than those for keys
-	// have 1 MiB; in memory, a list can be fifty times as large.
-	maxKeyBytes = 65 << 20
-	maxRowBytes = 4 << 20
 )
 
 // Types of records. The numbers must not change. Versions that do not know a type skip it when it has the high bit
@@ -136,6 +132,9 @@ func (w *recordWriter) row(t byte, row any) {
 }
 
 func (w *recordWriter) raw(t byte, body []byte) {
+	if len(body) > maxRecordBytes {
+		w.err = cmp.Or(w.err, fmt.Errorf("a row of type %s has %d bytes, more than %d: delete it", kinds[t], len(body), maxRecordBytes))
+	}
 	w.head = binary.AppendUvarint(append(w.head[:0], t), uint64(len(body)))
 	w.put(w.head)
 	w.put(body)

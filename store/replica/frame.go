@@ -29,7 +29,7 @@ const (
 const (
 	streamVersion = 1
 	maxFrame      = 64 << 20
-	recordsPer    = 15 // in one frame; a record has 4 MiB at most, as a restore checks
+	recordsPer    = 15 // in one frame
 )
 
 // hello starts a stream. Resumed: the follower keeps its state, and the frames after Seq follow.
@@ -130,17 +130,32 @@ func (w *frameWriter) send(kind byte, v any) {
 	w.write(b)
 }
 
+// sendRecords writes rows in one frame, or in one each if readFrame would refuse them together.
+func (w *frameWriter) sendRecords(rows []state.Record) {
+	if w.err != nil {
+		return
+	}
+	var frame []byte
+	if frame, w.err = encodeFrame(frameRecords, &records{Records: rows}); len(frame) <= maxFrame {
+		w.write(frame)
+		return
+	}
+	for row := range slices.Chunk(rows, 1) {
+		w.send(frameRecords, &records{Records: row})
+	}
+}
+
 // snapshot writes a replica's rows, then end with the index of the state.
 func (w *frameWriter) snapshot(from *state.Reader, end endRecords) {
-	var batch records
+	var batch []state.Record
 	for rec := range from.CatalogRecords() {
-		if batch.Records = append(batch.Records, rec); len(batch.Records) == recordsPer {
-			w.send(frameRecords, &batch)
-			batch.Records = batch.Records[:0]
+		if batch = append(batch, rec); len(batch) == recordsPer {
+			w.sendRecords(batch)
+			batch = batch[:0]
 		}
 	}
-	if len(batch.Records) > 0 {
-		w.send(frameRecords, &batch)
+	if len(batch) > 0 {
+		w.sendRecords(batch)
 	}
 	for queries := range slices.Chunk(slices.Collect(from.ReplicaQueries()), recordsPer) {
 		w.send(frameRecords, &records{Queries: queries})

@@ -89,7 +89,7 @@ func (a *admission) admit(rec *Record) error {
 	case rec.Roster != nil:
 		return a.once(tableRoster, globalsKey(), "the roster of", "hosts")
 	case rec.Pin != nil:
-		return a.once(tablePins, joinKey(rec.Pin.Datacenter), "pin of datacenter", rec.Pin.Datacenter)
+		return a.once(tablePins, joinKey(rec.Pin.Datacenter), "pin of", "datacenter "+rec.Pin.Datacenter)
 	case rec.History != nil:
 		return a.historyEntry(rec.History)
 	case rec.ACLUse != nil:
@@ -152,7 +152,7 @@ func (a *admission) query(q *berth.PreparedQuery) error {
 	if q.Session != "" && !a.hasSession(q.Session) {
 		return fmt.Errorf("invalid session %q", q.Session)
 	}
-	return cmp.Or(a.once(tableQueries, joinKey(fold(q.ID)), "prepared query", q.ID), a.t.queryConflict(namesOf(q)))
+	return cmp.Or(a.once(tableQueries, joinKey(fold(q.ID)), "prepared query", q.ID), a.t.queryNameTaken(namesOf(q)))
 }
 
 // namesOf returns a row with only the fields by which a query is found.

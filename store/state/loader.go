@@ -80,7 +80,7 @@ func (l *Loader) add(rec *Record) {
 func (l *Loader) addACL(d Delta) {
 	if d.Token != nil {
 		for i, link := range d.Token.Grants.Policies {
-			if p := lookup[berth.ACLPolicy](&l.t.rows, tableACLPolicies, aclKey(link.ID)); p != nil {
+			if p := lookup[berth.ACLPolicy](&l.t.rows, tableACLPolicies, aclKey(link.ID)); p != nil && p.ID == link.ID {
 				d.Token.Grants.Policies[i].ID = p.ID // one text in memory for all tokens
 			}
 		}

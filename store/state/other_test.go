@@ -2,7 +2,6 @@ package state_test
 
 import (
 	"testing"
-	"time"
 
 	"berth"
 	"berth/internal/testkit/testutil"
@@ -29,11 +28,6 @@ func TestTx_Query(t *testing.T) {
 			Service: berth.ServiceQuery{Service: "web", Failover: berth.QueryFailover{NearestN: 1, Targets: []berth.QueryFailoverTarget{{Datacenter: "dc2"}}}}},
 	} {
 		b.wantErr(b.query(q), text)
-	}
-	l := state.NewLoader(nil)
-	l.Strict(1, time.Now())
-	if err := l.Add(state.Record{Query: &berth.PreparedQuery{ID: "x", Template: berth.QueryTemplate{Type: "name_prefix_match", Regexp: "("}, Service: web, CreateIndex: 1, ModifyIndex: 1}}); err == nil {
-		t.Error("a snapshot from outside may have a broken regular expression")
 	}
 	b.wantFired(func() { testutil.NoError(t, b.query(&berth.PreparedQuery{ID: "q3", Name: "third", Service: web})) }, "queries")
 	b.wantFired(func() {

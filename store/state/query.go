@@ -90,6 +90,18 @@ func (t *rows) queryConflict(q *preparedQuery) error {
 	if q.Session != "" && t.session(q.Session) == nil {
 		return fmt.Errorf("invalid session %q", q.Session)
 	}
+	if err := t.queryNameTaken(q); err != nil {
+		return err
+	}
+	if other := t.query(q.Name); q.Name != "" && other != nil {
+		return fmt.Errorf("name '%s' aliases an existing query ID", q.Name)
+	}
+	return nil
+}
+
+// queryNameTaken refuses the name of another query. A loader checks only this, because a later query may have got an
+// existing name as its ID.
+func (t *rows) queryNameTaken(q *preparedQuery) error {
 	var other *preparedQuery
 	if k := queryNameKey(q); k != nil {
 		other = get[preparedQuery](t.db, nil, queriesByName, k)
@@ -101,9 +113,6 @@ func (t *rows) queryConflict(q *preparedQuery) error {
 			return errWildcardExists
 		}
 		return fmt.Errorf("name '%s' aliases an existing query name", q.Name)
-	}
-	if other := t.query(q.Name); q.Name != "" && other != nil {
-		return fmt.Errorf("name '%s' aliases an existing query ID", q.Name)
 	}
 	return nil
 }

@@ -5,9 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math"
 	"time"
-	"unicode/utf8"
 
 	"berth"
 )
@@ -20,33 +18,31 @@ const (
 	// maxAhead is how far rows may be ahead of the index of their state: older versions also saved snapshots
 	// while entries were being applied, of which raft hands over 64 at a time.
 	maxAhead = 64
-
-	maxTTL       = 24 * time.Hour
-	maxClockSkew = 24 * time.Hour // between the writer of a time and its reader
 )
 
-// rules are for the rows of a snapshot from outside: each must be one that a write can have left.
+// rules are for the rows of a snapshot from outside: each must be one that a write can have left. A rule may demand only
+// what the state machine itself enforces. With a rule of the API, or one about the time, a single odd row would make
+// all later backups useless.
 type rules struct {
-	index  uint64 // of the state
-	now    time.Time
+	index  uint64            // of the state
 	newest uint64            // highest index of a row
 	ids    map[string]string // node IDs -> names
 	names  map[string]string // of nodes, by their folded form
 	seen   *fingerprints     // of instances, the statuses of checks, and the secrets of tokens
 }
 
-func newRules(index uint64, now time.Time) *rules {
+func newRules(index uint64) *rules {
 	return &rules{
-		index: index, now: now, newest: index,
+		index: index, newest: index,
 		ids: map[string]string{}, names: map[string]string{}, seen: newFingerprints(),
 	}
 }
 
 // Strict makes the loader refuse rows that no cluster can have written. It is for snapshots that may have been
 // made by hand; index is that of their state. Snapshots of this cluster are loaded without, since a rule that was
-// added later must not keep a server from starting.
-func (l *Loader) Strict(index uint64, now time.Time) {
-	l.rules = newRules(index, now)
+// added later must not keep a server from starting. The time is ignored.
+func (l *Loader) Strict(index uint64, _ time.Time) {
+	l.rules = newRules(index)
 }
 
 // Newest is the highest index of a strict loader: that of the state or, from older versions, of a row.
@@ -69,27 +65,23 @@ func (r *rules) check(rec *Record) error {
 		what, err = fmt.Sprintf("key %q", rec.KV.Key), r.kv(rec.KV)
 	case rec.Tombstone != nil:
 		what, err = fmt.Sprintf("tombstone of %q", rec.Tombstone.Key), r.reach(rec.Tombstone.Index)
-	case rec.LockDelay != nil:
-		what, err = fmt.Sprintf("lock-delay of %q", rec.LockDelay.Key), r.moment(rec.LockDelay.Until)
 	case rec.Coordinate != nil:
-		what, err = fmt.Sprintf("coordinate of node %q", rec.Coordinate.Node), coordinate(rec.Coordinate)
+		what, err = fmt.Sprintf("coordinate of node %q", rec.Coordinate.Node), berth.ValidateNames("segment", rec.Coordinate.Segment)
 	case rec.Query != nil:
 		what, err = fmt.Sprintf("prepared query %q", rec.Query.ID), r.query(rec.Query)
 	case rec.Autopilot != nil:
-		what, err = "configuration of autopilot", r.autopilot(rec.Autopilot)
-	case rec.Pin != nil:
-		what, err = fmt.Sprintf("pin of datacenter %q", rec.Pin.Datacenter), text(rec.Pin.Datacenter, rec.Pin.Cluster)
+		what, err = "configuration of autopilot", r.written(rec.Autopilot.CreateIndex, rec.Autopilot.ModifyIndex)
 	case rec.History != nil:
 		what, err = fmt.Sprintf("entry %d of the history", rec.History.Number), r.history(rec.History)
-	case rec.Policy != nil:
+	case rec.Policy != nil: // ACLCopy stores policies, roles and tokens without validation
 		p := rec.Policy
-		what, err = fmt.Sprintf("policy %q", p.ID), cmp.Or(r.written(p.CreateIndex, p.ModifyIndex), text(p.Name, p.Rules), p.Validate())
+		what, err = fmt.Sprintf("policy %q", p.ID), r.written(p.CreateIndex, p.ModifyIndex)
 	case rec.Role != nil:
 		x := rec.Role
-		what, err = fmt.Sprintf("role %q", x.ID), cmp.Or(r.written(x.CreateIndex, x.ModifyIndex), text(x.Name), x.Validate())
+		what, err = fmt.Sprintf("role %q", x.ID), r.written(x.CreateIndex, x.ModifyIndex)
 	case rec.Token != nil:
 		x := rec.Token
-		what, err = fmt.Sprintf("token %q", x.AccessorID), cmp.Or(r.written(x.CreateIndex, x.ModifyIndex), r.moment(x.Created), text(x.SecretID), x.Validate())
+		what, err = fmt.Sprintf("token %q", x.AccessorID), r.written(x.CreateIndex, x.ModifyIndex)
 		if err == nil && !r.claimSecret(x) {
 			err = errors.New("another token has its secret")
 		}
@@ -120,23 +112,6 @@ func (r *rules) written(created, modified uint64) error {
 	return r.reach(modified)
 }
 
-// moment refuses times before 1970 and in the future.
-func (r *rules) moment(ns int64) error {
-	if at := time.Unix(0, ns); ns < 0 || at.After(r.now.Add(maxClockSkew)) {
-		return fmt.Errorf("it has the time %s: is this host's clock right?", at.UTC().Format(time.RFC3339))
-	}
-	return nil
-}
-
-func text(names ...string) error {
-	for _, s := range names {
-		if !utf8.ValidString(s) {
-			return fmt.Errorf("%q is not UTF-8", s)
-		}
-	}
-	return nil
-}
-
 func (r *rules) node(n *berth.Node) error {
 	if other, ok := r.ids[fold(n.ID)]; ok && n.ID != "" {
 		return fmt.Errorf("it has the ID of node %q", other)
@@ -146,7 +121,7 @@ func (r *rules) node(n *berth.Node) error {
 	if len(n.Forgotten) > maxForgotten {
 		return fmt.Errorf("%d services and checks are marked as deregistered, at most %d can be", len(n.Forgotten), maxForgotten)
 	}
-	return cmp.Or(r.written(n.CreateIndex, n.ModifyIndex), text(n.Name, n.Address),
+	return cmp.Or(r.written(n.CreateIndex, n.ModifyIndex),
 		(&berth.Registration{ID: n.ID, Node: n.Name, Address: n.Address, SkipNodeUpdate: true}).Validate())
 }
 
@@ -155,7 +130,7 @@ func (r *rules) service(s *berth.ServiceInstance) error {
 		return fmt.Errorf("the node is called %q", name)
 	}
 	r.seen.add(tableServices, copiedToChecks(s.Node, s.ID, s.Name, s.Tags))
-	return cmp.Or(r.written(s.CreateIndex, s.ModifyIndex), text(s.ID, s.Name), s.Validate(),
+	return cmp.Or(r.written(s.CreateIndex, s.ModifyIndex),
 		(&berth.Registration{Node: s.Node, SkipNodeUpdate: true, Service: s}).Validate())
 }
 
@@ -176,28 +151,22 @@ func (r *rules) healthCheck(c *berth.Check) error {
 	if !ofNode && !r.seen.has(tableServices, copiedToChecks(c.Node, c.ServiceID, c.ServiceName, c.ServiceTags)) {
 		return fmt.Errorf("its service ID, name or tags are not those of service %q", c.ServiceID)
 	}
-	if c.Status == "" || c.DeregisterAfter < 0 {
-		return fmt.Errorf("status %q, deregistration after %v", c.Status, c.DeregisterAfter)
+	if c.Status == "" {
+		return errors.New("it has no status")
 	}
 	r.seen.add(tableChecks, instanceKey(c.Node, c.CheckID))
 	if c.Status == berth.StatusCritical {
 		r.seen.add(checksByStatus, instanceKey(c.Node, c.CheckID))
 	}
-	return cmp.Or(r.written(c.CreateIndex, c.ModifyIndex), r.moment(c.CriticalSince), r.moment(c.StatusSince), text(c.CheckID, c.Name),
+	return cmp.Or(r.written(c.CreateIndex, c.ModifyIndex),
 		(&berth.Registration{Node: c.Node, SkipNodeUpdate: true, Check: c}).Validate())
 }
 
 func (r *rules) session(s *berth.Session) error {
-	if s.LockDelay < 0 {
-		return fmt.Errorf("lock-delay %v is negative", time.Duration(s.LockDelay))
-	}
 	if s.Behavior != berth.SessionRelease && s.Behavior != berth.SessionDelete {
 		return fmt.Errorf("behavior %q is not known", s.Behavior)
 	}
-	if ttl, err := time.ParseDuration(s.TTL); s.TTL != "" && (err != nil || ttl < 0 || ttl > maxTTL) {
-		return fmt.Errorf("TTL %q is not between 0s and %v", s.TTL, maxTTL)
-	}
-	return cmp.Or(r.written(s.CreateIndex, s.ModifyIndex), text(s.ID, s.Name), berth.ValidateNames("session ID", s.ID),
+	return cmp.Or(r.written(s.CreateIndex, s.ModifyIndex), berth.ValidateNames("session ID", s.ID),
 		sessionChecks(s, r.checkState))
 }
 
@@ -223,32 +192,15 @@ func (r *rules) kv(e *berth.KVEntry) error {
 	return r.written(e.CreateIndex, e.ModifyIndex)
 }
 
-func coordinate(c *berth.NodeCoordinate) error {
-	for _, v := range append([]float64{c.Coord.Error, c.Coord.Adjustment, c.Coord.Height}, c.Coord.Vec...) {
-		if math.IsNaN(v) || math.IsInf(v, 0) {
-			return errors.New("it has a value that is no number")
-		}
-	}
-	return berth.ValidateNames("segment", c.Segment)
-}
-
 func (r *rules) query(q *berth.PreparedQuery) error {
-	_, err := compileQuery(q)
-	return cmp.Or(r.written(q.CreateIndex, q.ModifyIndex), text(q.ID, q.Name), q.Validate(), err)
+	return cmp.Or(r.written(q.CreateIndex, q.ModifyIndex), q.Validate())
 }
 
 func (r *rules) history(e *berth.HistoryEntry) error {
-	for _, s := range []string{e.Kind, e.Node, e.Service, e.ServiceID, e.Container, e.ContainerID, e.Before, e.Status, e.Text, e.Cause, e.By} {
+	for _, s := range []string{e.Kind, e.Node, e.Service, e.ServiceID, e.Container, e.ContainerID, e.Before, e.Status, e.Text, e.By} {
 		if len(s) > maxHistoryText {
 			return fmt.Errorf("a text of %d bytes, at most %d are kept", len(s), maxHistoryText)
 		}
 	}
-	return cmp.Or(r.reach(e.Index), r.moment(e.Time.UnixNano()), text(e.Node, e.Service, e.ServiceID, e.Text))
-}
-
-func (r *rules) autopilot(c *berth.AutopilotConfig) error {
-	if c.LastContactThreshold < 0 || c.ServerStabilizationTime < 0 {
-		return fmt.Errorf("last contact threshold %v, server stabilization time %v: neither can be negative", c.LastContactThreshold, c.ServerStabilizationTime)
-	}
-	return r.written(c.CreateIndex, c.ModifyIndex)
+	return r.reach(e.Index)
 }

@@ -13,8 +13,8 @@ type Verifier struct {
 }
 
 // NewVerifier takes the arguments of `Loader.Strict`.
-func NewVerifier(index uint64, now time.Time) *Verifier {
-	return &Verifier{admission{t: New(nil).Begin(), keys: newFingerprints()}, newRules(index, now)}
+func NewVerifier(index uint64, _ time.Time) *Verifier {
+	return &Verifier{admission{t: New(nil).Begin(), keys: newFingerprints()}, newRules(index)}
 }
 
 // Add checks the next record, see `Loader.Add`. The caller may reuse the row afterwards.
