@@ -86,10 +86,7 @@ func (b *backupSource) Save(ctx context.Context, w io.Writer) error {
 
 func (*backupSource) Verify(r io.Reader) error {
 	defer gcpace.Tighten()() // decoding leaves garbage for each row
-	_, err := archive.Read(r, func(rows io.Reader, _ int64) error {
-		return fsm.Verify(rows, time.Now())
-	})
-	return err
+	return store.VerifySnapshot(r)
 }
 
 func (*backupSource) Read(r io.Reader) (content backup.Content, err error) {

@@ -20,6 +20,9 @@ func (s operations) SnapshotSave(_ context.Context, w io.Writer) error {
 // SnapshotState returns the state that SnapshotSave would write now.
 func SnapshotState(s *Store) *state.Reader { return s.state().Whole() }
 
+// VerifySnapshot checks an archive as SnapshotRestore does, except for whether a server has the memory and disk space for it.
+func VerifySnapshot(r io.Reader) error { return snapshot.Verify(r) }
+
 // SnapshotRestore replaces the whole state, on all servers, by the state of an archive. It runs on the leader, and checks the
 // whole archive before it changes anything. The archive may be Consul's. Hosts' tokens and join tokens stay as they are.
 func (s operations) SnapshotRestore(ctx context.Context, r io.Reader) error {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/datadir/format"
 	"berth/store/command"
 	"berth/store/state"
 )
@@ -28,7 +29,18 @@ func (e newerError) Error() string {
 	return "the snapshot was written by a newer version of berth: " + string(e) + "; use that version"
 }
 
-func (newerError) Is(target error) bool { return target == ErrBadSnapshot }
+func (newerError) Is(target error) bool { return target == ErrBadSnapshot || target == format.ErrNewer }
+
+// foreignError is for input without the magic.
+type foreignError struct{}
+
+func (foreignError) Error() string {
+	return fmt.Sprintf("%v: it does not start with %q", ErrBadSnapshot, magic)
+}
+
+func (foreignError) Is(target error) bool {
+	return target == ErrBadSnapshot || target == format.ErrForeign
+}
 
 // Restore replaces the state by a snapshot. After an error the state is as before.
 func (f *FSM) Restore(rc io.ReadCloser) error {
@@ -80,14 +92,20 @@ func Check(r io.Reader, now time.Time) (index, newest uint64, err error) {
 }
 
 // Verify refuses the same snapshots as Check, but holds only one row at a time.
-func Verify(r io.Reader, now time.Time) error {
+func Verify(r io.Reader, _ time.Time) error {
+	_, err := VerifiedIndex(r)
+	return err
+}
+
+// VerifiedIndex is Verify, and also returns the index of the state.
+func VerifiedIndex(r io.Reader) (uint64, error) {
 	rr := newRecordReader(r)
 	index, err := rr.startStrict()
 	if err != nil {
-		return err
+		return 0, err
 	}
-	v, rows := state.NewVerifier(index, now), reusedRows{}
-	return rr.load(rows.record, v.Add)
+	v, rows := state.NewVerifier(index, time.Time{}), reusedRows{}
+	return index, rr.load(rows.record, v.Add)
 }
 
 type recordReader struct {
@@ -150,7 +168,7 @@ func (rr *recordReader) start() (uint64, error) {
 		return 0, cut(err)
 	}
 	if string(b) != magic {
-		return 0, fmt.Errorf("%w: it does not start with %q", ErrBadSnapshot, magic)
+		return 0, foreignError{}
 	}
 	rr.sum.Write(b)
 	t, body, err := rr.next()

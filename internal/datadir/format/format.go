@@ -9,8 +9,11 @@ import (
 	"fmt"
 )
 
-// ErrNewer is wrapped by all errors of this package.
+// ErrNewer is wrapped by the errors of Check.
 var ErrNewer = errors.New("was written by a newer version of berth")
+
+// ErrForeign marks data that is in no format of berth, and so may be intact for the program that wrote it.
+var ErrForeign = errors.New("was not written by berth")
 
 // Check refuses a version above known. what names the data.
 func Check(what string, version, known uint64) error {

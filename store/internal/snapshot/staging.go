@@ -2,7 +2,6 @@
 package snapshot
 
 import (
-	"bufio"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -113,29 +112,9 @@ type unpacked struct {
 }
 
 // unpack checks the state of an archive, and writes it to f unless it is Consul's.
-func unpack(r io.Reader, f *scratch, memory uint64) (u unpacked, err error) {
-	var index uint64
-	meta, err := archive.Read(r, func(r io.Reader, size int64) (err error) {
-		f.room /= 2 // raft makes a copy
-		if err := f.fits(size); err != nil {
-			return err
-		}
-		in := bufio.NewReader(r)
-		if consulsnap.Detect(in) {
-			// The guard sees only the rows; their tables are built afterwards.
-			u.consul, err = consulsnap.Read(newMemoryGuard(in, memory/2))
-			return err
-		}
-		u.Size = size
-		index, u.Index, err = fsm.Check(newMemoryGuard(io.TeeReader(in, f), memory), time.Now())
-		return err
+func unpack(r io.Reader, f *scratch, memory uint64) (unpacked, error) {
+	f.room /= 2 // raft makes a copy
+	return check(r, memory, f.fits, func(rows io.Reader) (index, newest uint64, err error) {
+		return fsm.Check(newMemoryGuard(io.TeeReader(rows, f), memory), time.Now())
 	})
-	switch u.Meta = meta; {
-	case err != nil:
-	case u.consul != nil:
-		u.Index, err = meta.Index, checkConsul(u.consul, meta.Index)
-	case meta.Index != index:
-		err = fmt.Errorf("meta.json has the index %d, the state itself %d", meta.Index, index)
-	}
-	return u, err
 }

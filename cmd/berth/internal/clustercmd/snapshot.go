@@ -16,6 +16,7 @@ import (
 	"berth/internal/datadir/format"
 	"berth/internal/dropin/consulsnap"
 	"berth/internal/text/plain"
+	"berth/store"
 	"berth/store/archive"
 )
 
@@ -100,11 +101,43 @@ func storeSnapshot(name string, r io.Reader) (*archive.Meta, error) {
 	if err := tmp.Sync(); err != nil {
 		return nil, err
 	}
-	info, err := readSnapshotState(tmp.Name(), func(io.Reader, int64) error { return nil })
+	var ofConsul bool
+	info, err := readSnapshotState(tmp.Name(), func(r io.Reader, _ int64) error {
+		ofConsul = consulsnap.Detect(bufio.NewReader(r))
+		return nil
+	})
 	if err != nil {
 		return nil, fmt.Errorf("what the agent sent: %w", err)
 	}
+	if !ofConsul { // Consul can restore more than berth can convert
+		if err := checkRestorable(tmp.Name()); err != nil {
+			return nil, keepUnverified(tmp.Name(), name+".unverified", err)
+		}
+	}
 	return info, os.Rename(tmp.Name(), name)
+}
+
+// keepUnverified keeps a file that a restore would refuse, because it may be the only copy of the data.
+func keepUnverified(tmp, name string, refusal error) error {
+	if err := os.Rename(tmp, name); err != nil {
+		return errors.Join(refusal, err)
+	}
+	return fmt.Errorf("%w. It was kept as %s: also save the keys with `berth kv export`", refusal, name)
+}
+
+// checkRestorable says why a restore would refuse a file whose checksums match. It accepts the state of a newer version or
+// of an unknown program, which only its writer can validate.
+func checkRestorable(name string) error {
+	f, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }()
+	err = store.VerifySnapshot(bufio.NewReader(f))
+	if err == nil || errors.Is(err, format.ErrNewer) || errors.Is(err, format.ErrForeign) {
+		return nil
+	}
+	return fmt.Errorf("this version of berth cannot restore the snapshot: %w", err)
 }
 
 type snapshotRestore struct{ yes bool }

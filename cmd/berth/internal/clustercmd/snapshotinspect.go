@@ -72,6 +72,13 @@ func (c *snapshotInspect) Run(e *cli.Env, args []string) int {
 		statsTable(e, "Key Name", out.StatsKV, out.TotalSizeKV)
 	}
 	consulReport(e, "Left out when berth restores this snapshot of Consul:", out.Consul)
+	switch err := checkRestorable(args[0]); {
+	case err == nil:
+	case out.Consul != nil: // it may be good for Consul
+		e.Errorf("Warning: %v", err)
+	default:
+		return e.Errorf("Error: %v", err)
+	}
 	return 0
 }
 
