@@ -30,7 +30,7 @@ func (p here) answer(_ http.ResponseWriter, r *http.Request, body *replay) (answ
 
 // propose is the only way into the log, so every command has the leader's time, whichever agent made it.
 func (p here) propose(ctx context.Context, c command.Command) (command.Result, error) {
-	now := p.lockDelays.TimeFor(p.state().Read(), c, time.Now().UnixNano())
+	now := p.lockDelays.TimeFor(p.state().Read(), c, p.cluster.Clock.Local())
 	data, err := command.Encode(command.Stamp(c, now))
 	if err != nil {
 		return command.Result{}, err
@@ -232,5 +232,5 @@ func (p here) serveProgress(w http.ResponseWriter, r *http.Request) {
 	if p.formation.AskedByForeignLeader(r) {
 		progress.LastContact = -1
 	}
-	rpc.WriteJSON(w, lag.Status{Progress: progress, CommitIndex: p.raft.CommitIndex(), Lag: &behind, Now: time.Now().UnixNano()})
+	rpc.WriteJSON(w, lag.Status{Progress: progress, CommitIndex: p.raft.CommitIndex(), Lag: &behind, Now: p.cluster.Clock.Local()})
 }

@@ -28,7 +28,7 @@ func (p remote) address() string { return p.addr }
 // propose sends this host's time along. The leader learns from it how far the other times in the command are off,
 // and a leader of an older version uses it as it is.
 func (p remote) propose(ctx context.Context, c command.Command) (command.Result, error) {
-	data, err := command.Encode(command.Stamp(c, time.Now().UnixNano()))
+	data, err := command.Encode(command.Stamp(c, p.cluster.Clock.Local()))
 	if err != nil {
 		return command.Result{}, err
 	}

@@ -59,7 +59,7 @@ func (l *Leader) copyShared(ctx context.Context) {
 		changed := l.changed.Wait()
 		if s := l.State().Read().ACLSettings(); s.Mode == "" || l.Primary == l.Self.Datacenter {
 			if s.Source != "" && s.Source != l.Primary { // this datacenter has become the primary one
-				_, _ = l.Propose(ctx, &command.ACL{Now: time.Now().UnixNano(), Source: l.Primary}) // else at the next look
+				_, _ = l.Propose(ctx, &command.ACL{Now: l.wallClock().UnixNano(), Source: l.Primary}) // else at the next look
 			}
 			_ = backoff.SleepOr(ctx, lookEvery, changed)
 			continue
@@ -93,7 +93,7 @@ func (l *Leader) copyShared(ctx context.Context) {
 // adopt makes the shared objects those of the primary datacenter. It refuses to replace objects that were made here, until this
 // datacenter has copied from the primary one, or an operator has allowed it.
 func (l *Leader) adopt(ctx context.Context, theirs []berth.ACLOp) error {
-	r, now := l.State().Read(), time.Now().UnixNano()
+	r, now := l.State().Read(), l.wallClock().UnixNano()
 	changes, unknown := difference(r.ACLShared().Objects, theirs, now)
 	if r.ACLSettings().Source != l.Primary {
 		if unknown > 0 {

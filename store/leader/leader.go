@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/host/hostclock"
 	"berth/internal/signal"
 	"berth/store/command"
 	"berth/store/consensus"
@@ -98,6 +99,9 @@ const (
 	lookEvery = 10 * time.Second
 	lookRetry = 500 * time.Millisecond
 )
+
+// wallClock is the time that this server's commands get.
+func (c *Config) wallClock() time.Time { return hostclock.Now(c.Self.ID) }
 
 func (c *Config) admitted(srv member.Server) bool { return c.Admitted == nil || c.Admitted(srv) }
 

@@ -41,7 +41,7 @@ func (c *Config) deregister(ctx context.Context, all []state.Overdue) time.Durat
 	next := overdueIdle
 	var due []berth.CatalogOp
 	for _, o := range all {
-		if left := time.Until(o.At); left > 0 {
+		if left := o.At.Sub(c.wallClock()); left > 0 {
 			next = min(next, left)
 			continue
 		}

@@ -26,7 +26,7 @@ func (c *Config) removeExpired(ctx context.Context) {
 		case <-tick.C:
 		}
 		st := c.State()
-		r, now := st.Read(), time.Now().UnixNano()
+		r, now := st.Read(), c.wallClock().UnixNano()
 		if r.ACLIndex() == seen && next == 0 { // no token will expire
 			select {
 			case <-ctx.Done():

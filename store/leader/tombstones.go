@@ -34,7 +34,7 @@ func (d *tombstones) remove(ctx context.Context, c *Config) {
 			upTo = d.reached[0].index
 			d.reached = d.reached[1:]
 		}
-		if !st.Read().HasTombstones(t.UnixNano(), upTo) {
+		if !st.Read().HasTombstones(c.wallClock().UnixNano(), upTo) {
 			continue
 		}
 		if _, err := c.Propose(ctx, &command.Reap{Index: upTo}); err != nil && ctx.Err() == nil {

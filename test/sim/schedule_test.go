@@ -95,6 +95,7 @@ func (s *schedule) runStep(step step) {
 		})
 	}
 	s.note("step in %s: %s", dc.name, step.name)
+	s.moveClock(dc, step.seed)
 	step.run(scene{s, dc, rnd})
 	s.sleep(step.pause)
 }

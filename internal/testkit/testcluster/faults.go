@@ -3,7 +3,9 @@ package testcluster
 import (
 	"net/netip"
 	"testing/synctest"
+	"time"
 
+	"berth/internal/host/hostclock"
 	"berth/internal/testkit/memnet"
 )
 
@@ -67,3 +69,11 @@ func (c *Cluster) Isolate(i int) {
 
 // Heal mends all links of the simulation. As with TCP, a connection goes on only at its next retransmission.
 func (c *Cluster) Heal() { Of(c.t).Net.Heal() }
+
+// OffsetClock sets how far a node's wall clock is ahead, for the times in commands and all that is compared with them. Its
+// monotonic clock goes on. The node must have started once, and keeps the offset as long as its ID.
+func (c *Cluster) OffsetClock(i int, by time.Duration) (correct func()) {
+	id := c.Nodes[i].ID()
+	hostclock.Simulate(id, by)
+	return func() { hostclock.Simulate(id, 0) }
+}

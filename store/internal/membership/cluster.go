@@ -102,7 +102,7 @@ type Cluster struct {
 func Open(cfg Config) (*Cluster, error) {
 	c := &Cluster{
 		Self: cfg.Self, cfg: cfg, Log: cfg.Logger, Dir: cfg.Dir, Credentials: cfg.Credentials,
-		gone: signal.NewQueue[string](256), OnMembers: func([]berth.Member) {},
+		gone: signal.NewQueue[string](256), OnMembers: func([]berth.Member) {}, Clock: LeaderClock{nodeID: cfg.Self.ID},
 	}
 	c.mode.Store(&cfg.ACLMode)
 	tc := cfg.Transport
