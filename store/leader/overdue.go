@@ -21,9 +21,10 @@ const (
 // is dead, until ctx ends. The catalog has the time at which a check became critical, so a new leader goes on where the last
 // one stopped.
 func (c *Config) removeOverdue(ctx context.Context) {
+	var timers expiries
 	for ctx.Err() == nil {
 		all, changed, abandon := c.State().Overdue()
-		next := time.Now().Add(c.deregister(ctx, all))
+		next := time.Now().Add(c.deregister(ctx, all, &timers))
 		t := time.NewTimer(time.Until(next))
 		select {
 		case <-ctx.Done():
@@ -37,11 +38,13 @@ func (c *Config) removeOverdue(ctx context.Context) {
 }
 
 // deregister removes overdue services. It returns the time until the next service is overdue, at most overdueIdle.
-func (c *Config) deregister(ctx context.Context, all []state.Overdue) time.Duration {
+func (c *Config) deregister(ctx context.Context, all []state.Overdue, timers *expiries) time.Duration {
 	next := overdueIdle
 	var due []berth.CatalogOp
+	timers.begin(c.wallClock())
 	for _, o := range all {
-		if left := o.At.Sub(c.wallClock()); left > 0 {
+		life := max(o.Check.DeregisterAfter, o.Check.Definition.DeregisterCriticalServiceAfter).D()
+		if left := timers.left(expiry{o.Check.Node, o.Check.CheckID, o.At, life}); left > 0 {
 			next = min(next, left)
 			continue
 		}

@@ -2,23 +2,27 @@ package leader
 
 import (
 	"context"
+	"math"
 	"slices"
 	"time"
 
 	"berth/store/command"
+	"berth/store/state"
 )
 
 const (
 	expiredEvery = 2 * time.Second
-	expiredChunk = 500 // tokens in one command
+	expiredIdle  = time.Minute // between looks, since the wall clock may be set
+	expiredChunk = 500         // tokens in one command
 )
 
 // removeExpired removes tokens whose time is over, until ctx ends. Agents refuse them already.
 func (c *Config) removeExpired(ctx context.Context) {
 	tick := time.NewTicker(expiredEvery)
 	defer tick.Stop()
-	var seen uint64 // index of access control at the last look
-	var next int64  // when the next token's time is over; 0: never
+	var seen uint64    // index of access control at the last look
+	var next time.Time // of the next look without a change; zero: never
+	var timers expiries
 	for {
 		select {
 		case <-ctx.Done():
@@ -26,8 +30,8 @@ func (c *Config) removeExpired(ctx context.Context) {
 		case <-tick.C:
 		}
 		st := c.State()
-		r, now := st.Read(), c.wallClock().UnixNano()
-		if r.ACLIndex() == seen && next == 0 { // no token will expire
+		r := st.Read()
+		if r.ACLIndex() == seen && next.IsZero() { // no token will expire
 			select {
 			case <-ctx.Done():
 			case <-r.ACLChanged():
@@ -35,12 +39,12 @@ func (c *Config) removeExpired(ctx context.Context) {
 			}
 			continue
 		}
-		if r.ACLIndex() == seen && now < next {
+		if r.ACLIndex() == seen && time.Now().Before(next) {
 			continue
 		}
 		seen = r.ACLIndex()
 		var over []string
-		over, next = r.ExpiredTokens(now)
+		over, next = c.expiredTokens(r, &timers)
 		for some := range slices.Chunk(over, expiredChunk) {
 			if _, err := c.Propose(ctx, &command.ACL{Expired: some}); err != nil {
 				if seen = 0; ctx.Err() == nil {
@@ -50,4 +54,24 @@ func (c *Config) removeExpired(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// expiredTokens returns the tokens to remove now, and when to look again. That is zero if no token has an end.
+func (c *Config) expiredTokens(r *state.Reader, timers *expiries) (over []string, next time.Time) {
+	timers.begin(c.wallClock())
+	expiring, _ := r.ExpiredTokens(math.MaxInt64)
+	if len(expiring) == 0 {
+		return nil, time.Time{}
+	}
+	wait := expiredIdle
+	for _, id := range expiring {
+		_, t := r.ACLToken(nil, id, 0)
+		at := time.Unix(0, t.Expires)
+		if left := timers.left(expiry{id: id, at: at, life: at.Sub(time.Unix(0, t.Created))}); left > 0 {
+			wait = min(wait, left)
+		} else {
+			over = append(over, id)
+		}
+	}
+	return over, time.Now().Add(wait)
 }
