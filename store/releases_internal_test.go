@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"testing"
@@ -42,5 +43,14 @@ func TestFixtures_AScheduledBackupIsFoundAndRead(t *testing.T) {
 
 func TestFixtures_RecoveringKeepsItsName(t *testing.T) {
 	_, err := os.Stat(datadir.Recovering.In(dataOf040 + "server").Path)
+	testutil.NoError(t, err)
+}
+
+// A service came and went while the server's clock was a century ahead. 0.4.0 saved this file, and refused to restore it.
+func TestFixtures_ASnapshotAfterAWrongClockIsRead(t *testing.T) {
+	archive, err := os.ReadFile(dataOf040 + "wrong-clock/saved.snap")
+	testutil.NoError(t, err)
+	testutil.NoError(t, VerifySnapshot(bytes.NewReader(archive)))
+	_, err = ReadBackup(archive)
 	testutil.NoError(t, err)
 }
