@@ -102,9 +102,8 @@ var (
 			"it, run `berth doctor -dismiss $id`.",
 		openWhile: "other hosts can [write to an agent's API](security.md#an-api-that-is-open-to-other-hosts) without a token"})
 	KindBackupFailed = declare("backup-failed", row{severity: Warning,
-		what: "The scheduled backup on $node failed",
-		remedy: "Make backup.directory writable for berth, with enough space. The backup is tried again every " +
-			"minute.",
+		what:      "The scheduled backup on $node failed",
+		remedy:    "Correct what the reason names. The backup is tried again every minute.",
 		openWhile: "the scheduled backup fails"})
 	KindReloadFailed = declare("reload-failed", row{severity: Warning,
 		what:      "The configuration of $node was not reloaded",

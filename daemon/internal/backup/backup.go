@@ -183,7 +183,7 @@ func (s *Scheduler) save(ctx context.Context, shelf *shelf, now time.Time) error
 		return err
 	}
 	if err := s.source.Verify(bufio.NewReader(f)); err != nil {
-		return fmt.Errorf("the new snapshot is corrupt: %w", err)
+		return fmt.Errorf("%w: %w", errUnverified, err)
 	}
 	if err := shelf.add(f, now); err != nil {
 		return err

@@ -1,15 +1,12 @@
 package backup
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"berth/internal/datadir/backupfile"
-	"berth/internal/text/plain"
 )
 
 // checkLasts refuses a directory that the unit's sandbox does not keep.
@@ -32,13 +29,4 @@ func isPrivateTmp(mountinfo, dir string) bool {
 		}
 	}
 	return false
-}
-
-func explain(err error, dir string) error {
-	if errors.Is(err, syscall.EROFS) {
-		// With the dash, a directory that is missing does not keep the unit from starting.
-		return fmt.Errorf("%w; under systemd, run `install -d -o berth %s`, add ReadWritePaths=-%s "+
-			"with `systemctl edit berth`, and restart", err, plain.Operand(dir), dir)
-	}
-	return err
 }
