@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -13,6 +12,7 @@ import (
 	"berth"
 	"berth/daemon/internal/backup"
 	"berth/daemon/internal/gcpace"
+	"berth/internal/host/hostclock"
 	"berth/internal/join/hostcert"
 	"berth/internal/wire"
 	"berth/store"
@@ -44,6 +44,8 @@ func newBackupSource(s *store.Store, datacenter string) *backupSource {
 }
 
 func (b *backupSource) ClusterID() string { return b.store.ClusterID() }
+
+func (b *backupSource) Now() time.Time { return hostclock.Now(b.store.ID()) }
 
 func (b *backupSource) Content() (backup.Content, error) {
 	restores, now := b.restores.Load(), store.SnapshotState(b.store)
@@ -80,8 +82,8 @@ func rosterContent(row *state.Roster) backup.Content {
 	return backup.Content{Trust: string(trust[:]), Roster: r.Serial}
 }
 
-func (b *backupSource) Save(ctx context.Context, w io.Writer) error {
-	return b.store.SnapshotSave(ctx, w)
+func (b *backupSource) Save(w io.Writer, sequence int64) error {
+	return store.SaveBackup(b.store, w, sequence)
 }
 
 func (*backupSource) Verify(r io.Reader) error {

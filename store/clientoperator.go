@@ -39,6 +39,8 @@ func (c *client) ACLReplication() berth.ACLReplication { return berth.ACLReplica
 // SnapshotSave is refused.
 func (c *client) SnapshotSave(context.Context, io.Writer) error { return berth.ErrNotLeader }
 
+func (c *client) saveSnapshot(io.Writer, int64) error { return berth.ErrNotLeader }
+
 // SnapshotRestore is refused.
 func (c *client) SnapshotRestore(context.Context, io.Reader) error { return berth.ErrNotLeader }
 

@@ -40,6 +40,7 @@ type operator interface {
 	SnapshotSave(ctx context.Context, w io.Writer) error
 	SnapshotRestore(ctx context.Context, r io.Reader) error
 
+	saveSnapshot(w io.Writer, sequence int64) error
 	findingsFor(node string) []problems.Finding
 	forkFindings() []problems.Finding
 	onlyVoter() bool // raft has members, and no other one votes

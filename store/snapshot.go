@@ -12,8 +12,13 @@ import (
 )
 
 // SnapshotSave writes an archive of this server's whole state.
-func (s operations) SnapshotSave(_ context.Context, w io.Writer) error {
-	from := snapshot.Origin{Datacenter: s.cfg.Datacenter, Cluster: s.cluster.Home.Origin()}
+func (s operations) SnapshotSave(_ context.Context, w io.Writer) error { return s.saveSnapshot(w, 0) }
+
+// SaveBackup is SnapshotSave with a sequence number in the archive's metadata, which orders backups without a clock.
+func SaveBackup(s *Store, w io.Writer, sequence int64) error { return s.saveSnapshot(w, sequence) }
+
+func (s operations) saveSnapshot(w io.Writer, sequence int64) error {
+	from := snapshot.Origin{Datacenter: s.cfg.Datacenter, Cluster: s.cluster.Home.Origin(), Sequence: sequence}
 	return snapshot.Save(w, s.cluster.Dir.Path, s.state().Whole(), from, s.raft.SnapshotMeta)
 }
 

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -44,9 +45,12 @@ var ErrNotCurrent = errors.New("this server has no leader, or is behind it")
 // Source is the server whose state is saved.
 type Source interface {
 	ClusterID() string
+	// Now reads the wall clock.
+	Now() time.Time
 	// Content fails with ErrNotCurrent while there is nothing worth saving.
 	Content() (Content, error)
-	Save(context.Context, io.Writer) error
+	// Save writes an archive with a number from backupfile.NextSequence.
+	Save(w io.Writer, sequence int64) error
 	// Verify checks an archive as a restore would.
 	Verify(io.Reader) error
 	// Read returns the content of an archive.
@@ -108,7 +112,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 			continue
 		}
 		content, notCurrent := s.source.Content()
-		next, err := s.step(ctx, c, content, notCurrent)
+		next, err := s.step(c, content, notCurrent)
 		switch {
 		case ctx.Err() != nil:
 		case errors.Is(err, ErrNotCurrent): // a problem of its own, or a start
@@ -127,11 +131,14 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	return nil
 }
 
-// await returns at next, or earlier if the content or the configuration changes.
+// await returns at next, or earlier if the content or the configuration changes, or the clock is set back.
 func (s *Scheduler) await(ctx context.Context, next time.Time, seen Content, reloaded <-chan struct{}) {
 	for {
-		pause := min(max(time.Until(next), pollInterval/10), pollInterval)
-		if backoff.SleepOr(ctx, pause, reloaded) != nil || signal.Closed(reloaded) || !time.Now().Before(next) {
+		pause := min(max(next.Sub(s.source.Now()), pollInterval/10), pollInterval)
+		if backoff.SleepOr(ctx, pause, reloaded) != nil || signal.Closed(reloaded) {
+			return
+		}
+		if now := s.source.Now(); !now.Before(next) || now.Unix() < s.Last() {
 			return
 		}
 		if now, err := s.source.Content(); err != nil || now.outdates(seen) || now.Roster != seen.Roster {
@@ -141,25 +148,28 @@ func (s *Scheduler) await(ctx context.Context, next time.Time, seen Content, rel
 }
 
 // step makes a backup if one is due, and returns the time of the next. The files are the schedule, so a restart neither
-// skips one nor adds one.
-func (s *Scheduler) step(ctx context.Context, c *Config, content Content, notCurrent error) (next time.Time, err error) {
-	now := time.Now().UTC().Truncate(time.Second)
+// skips one nor adds one. A clock that jumps either way adds one, so the newest has the right date once the clock is right.
+func (s *Scheduler) step(c *Config, content Content, notCurrent error) (next time.Time, err error) {
+	now := s.source.Now().UTC().Truncate(time.Second)
 	// A wiped server that starts an empty cluster begins another series, which leaves it the backups of the old one.
 	shelf, err := openShelf(c.Directory, backupfile.SeriesOf(s.node, s.source.ClusterID()), now)
 	if err != nil {
 		return next, err
 	}
-	if len(shelf.own) > 0 {
-		s.last.Store(shelf.own[0].Time.Unix())
+	if i := slices.IndexFunc(shelf.own, func(f backupfile.File) bool { return !f.Time.After(now) }); i >= 0 {
+		s.last.Store(shelf.own[i].Time.Unix()) // a date in the future would hide that backups fail
 	}
 	if notCurrent != nil {
 		return next, notCurrent
 	}
-	if next = s.due(shelf.own, content, c.Interval); !now.Before(next) {
+	if next = s.due(shelf.own, content, c.Interval); !now.Before(next) || shelf.own[0].Time.After(now) {
+		if shelf.has(now) { // the clock passes this second again
+			return now.Add(pollInterval), nil
+		}
 		if s.saved.unreadable { // any other may be the last good one
 			shelf.spare = nil
 		}
-		if err := s.save(ctx, shelf, now); err != nil {
+		if err := s.save(shelf, now); err != nil {
 			return next, err
 		}
 		s.last.Store(now.Unix())
@@ -169,14 +179,14 @@ func (s *Scheduler) step(ctx context.Context, c *Config, content Content, notCur
 }
 
 // save gives the file its name only after it has been read back and verified.
-func (s *Scheduler) save(ctx context.Context, shelf *shelf, now time.Time) error {
+func (s *Scheduler) save(shelf *shelf, now time.Time) error {
 	f, err := shelf.create()
 	if err != nil {
 		return err
 	}
 	defer func() { _ = os.Remove(f.Name()) }()
 	defer func() { _ = f.Close() }()
-	if err := s.source.Save(ctx, &boundedWriter{file: f, shelf: shelf, space: s.space, log: s.log}); err != nil {
+	if err := s.source.Save(&boundedWriter{file: f, shelf: shelf, space: s.space, log: s.log}, shelf.sequence); err != nil {
 		return err
 	}
 	if _, err := f.Seek(0, io.SeekStart); err != nil {

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -15,12 +16,14 @@ import (
 	"time"
 
 	"berth/internal/testkit/testutil"
+	"berth/store/archive"
 )
 
-// source saves its content as JSON, padded to size bytes.
+// source saves its content as JSON in an archive, padded to size bytes.
 type source struct {
 	cluster          string
 	size             atomic.Int64
+	ahead            atomic.Int64 // how far its clock is
 	corrupt, lagging atomic.Bool
 	content          atomic.Pointer[Content]
 }
@@ -34,11 +37,17 @@ func (s *source) Content() (Content, error) {
 	return *cmp.Or(s.content.Load(), new(Content)), nil
 }
 
-func (s *source) Save(_ context.Context, w io.Writer) error {
+func (s *source) Now() time.Time { return time.Now().Add(time.Duration(s.ahead.Load())) }
+
+func (s *source) Save(w io.Writer, sequence int64) error {
 	content, _ := s.Content()
 	content.Restores = 0
 	text, _ := json.Marshal(content)
-	_, err := w.Write(append(text, strings.Repeat(" ", max(0, int(s.size.Load())-len(text)))...))
+	var file bytes.Buffer
+	if err := archive.Write(&file, map[string]int64{"Sequence": sequence}, bytes.NewReader(text), int64(len(text))); err != nil {
+		return err
+	}
+	_, err := w.Write(append(file.Bytes(), strings.Repeat(" ", max(0, int(s.size.Load())-file.Len()))...))
 	return err
 }
 
@@ -50,7 +59,10 @@ func (s *source) Verify(r io.Reader) error {
 }
 
 func (*source) Read(r io.Reader) (c Content, err error) {
-	err = json.NewDecoder(r).Decode(&c)
+	padded, _ := io.ReadAll(r)
+	_, err = archive.Read(bytes.NewReader(bytes.TrimRight(padded, " ")), func(r io.Reader, _ int64) error {
+		return json.NewDecoder(r).Decode(&c)
+	})
 	return c, err
 }
 

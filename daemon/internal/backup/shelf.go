@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sort"
 	"time"
 
 	"berth/internal/datadir/backupfile"
@@ -18,6 +19,8 @@ type shelf struct {
 	own    []backupfile.File // of that series, the newest first
 	spare  []backupfile.File // of all series but for the newest of each, the newest first
 	used   int64             // bytes of all series
+
+	sequence int64 // for the next backup
 }
 
 func openShelf(dir string, series backupfile.Series, now time.Time) (*shelf, error) {
@@ -28,15 +31,12 @@ func openShelf(dir string, series backupfile.Series, now time.Time) (*shelf, err
 		return nil, err
 	}
 	files, err := backupfile.List(dir)
-	s, seen := &shelf{dir: dir, series: series}, map[string]bool{}
+	s, seen := &shelf{dir: dir, series: series, sequence: backupfile.NextSequence(files, now)}, map[string]bool{}
 	for _, f := range files {
 		if f.Series != series && (f.Node != series.Node || f.Cluster == "") { // without an ID, it may be of any cluster
 			continue
 		}
 		s.used += f.Size
-		if f.Time.After(now) { // after a wrong clock; it neither delays nor pushes out new ones
-			continue
-		}
 		if f.Series == series {
 			s.own = append(s.own, f)
 		}
@@ -46,6 +46,11 @@ func openShelf(dir string, series backupfile.Series, now time.Time) (*shelf, err
 		seen[f.Cluster] = true
 	}
 	return s, err
+}
+
+// has reports whether the name for a backup of that time is taken.
+func (s *shelf) has(t time.Time) bool {
+	return slices.ContainsFunc(s.own, func(f backupfile.File) bool { return f.Time.Equal(t) })
 }
 
 // create opens the file for a new backup. It has one name, so that crashes do not leave many.
@@ -84,16 +89,18 @@ func (s *shelf) prune(keep int, interval time.Duration) error {
 	return nil
 }
 
-// leastNeeded is the oldest backup, unless those made ahead of the interval have over a quarter of the places. Then it is
-// the oldest of these, so that a burst of changes does not push out the past. There must be two backups.
+// leastNeeded is the oldest backup, unless those within an interval of a regular one have over a quarter of the places. Then
+// it is the oldest of these, so that neither a burst of changes nor a clock that keeps jumping pushes out the past. There must
+// be two backups.
 func (s *shelf) leastNeeded(places int, interval time.Duration) backupfile.File {
 	var early []backupfile.File
-	var next time.Time
+	var regular []time.Time // sorted; after a wrong clock, the files are in another order
 	for _, f := range slices.Backward(s.own[1:]) {
-		if f.Time.Before(next) {
+		i := sort.Search(len(regular), func(i int) bool { return f.Time.Sub(regular[i]) < interval })
+		if i < len(regular) && regular[i].Sub(f.Time) < interval {
 			early = append(early, f)
 		} else {
-			next = f.Time.Add(interval)
+			regular = slices.Insert(regular, i, f.Time)
 		}
 	}
 	if len(early) > places/4 {

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"time"
 )
 
@@ -33,15 +32,17 @@ func (s Series) Prefix() string { return "berth-" + url.PathEscape(s.Node) + "-"
 // Name is that of the backup of a time.
 func (s Series) Name(t time.Time) string { return s.Prefix() + t.UTC().Format(timeLayout) + ".snap" }
 
-// File is a backup, as far as its directory entry tells.
+// File is a backup, as far as its directory entry and its metadata tell.
 type File struct {
 	Series
 	Path string
-	Time time.Time
+	Time time.Time // in its name; the clock may have been wrong
 	Size int64
+
+	meta metadata
 }
 
-// List returns the backups of all servers and clusters in dir, the newest first. It ignores other files.
+// List returns the backups of all servers and clusters in dir, the last one written first. It ignores other files.
 func List(dir string) ([]File, error) {
 	entries, err := os.ReadDir(dir)
 	var files []File
@@ -52,11 +53,11 @@ func List(dir string) ([]File, error) {
 		}
 		f.Path = filepath.Join(dir, e.Name())
 		if info, err := os.Stat(f.Path); err == nil && info.Mode().IsRegular() {
-			f.Size = info.Size()
+			f.Size, f.meta = info.Size(), readMetadata(f.Path)
 			files = append(files, f)
 		}
 	}
-	slices.SortStableFunc(files, func(a, b File) int { return b.Time.Compare(a.Time) })
+	sortNewestFirst(files, time.Now())
 	return files, err
 }
 

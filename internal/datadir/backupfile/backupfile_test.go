@@ -22,7 +22,22 @@ func TestList(t *testing.T) {
 	testutil.NoError(t, err)
 	saved := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	testutil.Equal(t, files, []File{
-		{SeriesOf("z", ""), filepath.Join(dir, newer), saved.AddDate(0, 0, 1), 3},
-		{SeriesOf("a-b/c", "LWWRNKKLT535QFWP"), filepath.Join(dir, older), saved, 3},
+		{SeriesOf("z", ""), filepath.Join(dir, newer), saved.AddDate(0, 0, 1), 3, metadata{}},
+		{SeriesOf("a-b/c", "LWWRNKKLT535QFWP"), filepath.Join(dir, older), saved, 3, metadata{}},
 	})
+}
+
+// Real servers wrote these directories while their clocks were moved.
+func TestList_OrdersBackupsOfAWrongClock(t *testing.T) {
+	for dir, want := range map[string][]int{
+		"3d74164/wrong-clock/backups": {2026, 2126, 2026},
+	} {
+		files, err := List("../testdata/" + dir)
+		testutil.NoError(t, err)
+		var years []int
+		for _, f := range files {
+			years = append(years, f.Time.Year())
+		}
+		testutil.Equal(t, years, want)
+	}
 }

@@ -21,6 +21,7 @@ import (
 type Origin struct {
 	Datacenter string
 	Cluster    string `json:",omitempty"`
+	Sequence   int64  `json:",omitempty"` // of a scheduled backup
 }
 
 // joinFields returns one JSON object with the fields of several.
