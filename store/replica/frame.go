@@ -130,13 +130,13 @@ func (w *frameWriter) send(kind byte, v any) {
 	w.write(b)
 }
 
-// sendRecords writes rows in one frame, or in one each if readFrame would refuse them together.
-func (w *frameWriter) sendRecords(rows []state.Record) {
+// sendRecords writes rows in one frame, or in one each if together they exceed the reader's limit in bytes.
+func (w *frameWriter) sendRecords(rows []state.Record, limit int) {
 	if w.err != nil {
 		return
 	}
 	var frame []byte
-	if frame, w.err = encodeFrame(frameRecords, &records{Records: rows}); len(frame) <= maxFrame {
+	if frame, w.err = encodeFrame(frameRecords, &records{Records: rows}); len(frame) <= limit {
 		w.write(frame)
 		return
 	}
@@ -150,12 +150,12 @@ func (w *frameWriter) snapshot(from *state.Reader, end endRecords) {
 	var batch []state.Record
 	for rec := range from.CatalogRecords() {
 		if batch = append(batch, rec); len(batch) == recordsPer {
-			w.sendRecords(batch)
+			w.sendRecords(batch, maxFrame)
 			batch = batch[:0]
 		}
 	}
 	if len(batch) > 0 {
-		w.sendRecords(batch)
+		w.sendRecords(batch, maxFrame)
 	}
 	for queries := range slices.Chunk(slices.Collect(from.ReplicaQueries()), recordsPer) {
 		w.send(frameRecords, &records{Queries: queries})

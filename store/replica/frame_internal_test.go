@@ -2,7 +2,6 @@ package replica
 
 import (
 	"bytes"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -11,16 +10,16 @@ import (
 	"berth/store/state"
 )
 
-func TestFrames_OfLargeRowsCanBeRead(t *testing.T) {
-	l, meta := state.NewLoader(nil), map[string]string{"k": strings.Repeat("x", maxFrame/recordsPer)}
-	for i := range recordsPer {
-		testutil.NoError(t, l.Add(state.Record{Node: &berth.Node{Name: strconv.Itoa(i), Meta: meta}}))
+func TestFrames_OfLargeRowsStayWithinTheLimit(t *testing.T) {
+	row := state.Record{Node: &berth.Node{Name: strings.Repeat("x", 1000)}}
+	for limit, want := range map[int]int{1500: 2, 3000: 1} {
+		var stream bytes.Buffer
+		(&frameWriter{w: &stream}).sendRecords([]state.Record{row, row}, limit)
+		frames := 0
+		for ; stream.Len() > 0; frames++ {
+			_, _, _, err := readFrame(&stream, nil)
+			testutil.NoError(t, err)
+		}
+		testutil.Equal(t, frames, want)
 	}
-	stream := bytes.NewBuffer(make([]byte, 0, maxFrame+1<<20))
-	w := frameWriter{w: stream}
-	w.snapshot(l.Done(1).Read(), endRecords{})
-	for buf := []byte(nil); w.err == nil && stream.Len() > 0; {
-		_, _, buf, w.err = readFrame(stream, buf)
-	}
-	testutil.NoError(t, w.err)
 }
