@@ -92,7 +92,7 @@ func (s *server) whyNoLeader() string {
 		return berth.ErrNoLeader.Error() + ": a recovery has left this server out, and `berth doctor` has the ways back. " +
 			"But if a peers.json elsewhere lists this server, write the same file here and restart"
 	}
-	return berth.ErrNoLeader.Error() + ": " + cmp.Or(s.formation.WhyStuck(),
+	return berth.ErrNoLeader.Error() + ": " + cmp.Or(whyUnwritable(s.cluster.LAN.Members()), s.formation.WhyStuck(),
 		checkServers+". If they are lost for good, run `berth recover` here. But if the cluster was already recovered on "+
 			"another host, run `berth init -join TOKEN -server` with a token from there")
 }
@@ -105,5 +105,6 @@ func (c *client) whyNoLeader() string {
 		return berth.ErrNoServers.Error() + ": check retry_join, and that the servers run. If they are lost for good, " +
 			"run `berth recover` on one host, and on the others the line that it prints, `berth init -join TOKEN`"
 	}
-	return berth.ErrNoLeader.Error() + ": " + checkServers + ". If they are lost for good, run `berth recover`"
+	return berth.ErrNoLeader.Error() + ": " + cmp.Or(whyUnwritable(c.cluster.LAN.Members()),
+		checkServers+". If they are lost for good, run `berth recover`")
 }

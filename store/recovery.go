@@ -26,6 +26,9 @@ func (r Recovery) Survey(ctx context.Context) (plans.Survey, error) {
 	if a := r.store.absence; a != "" {
 		return plans.Survey{}, berth.Invalid(a.finding().String())
 	}
+	if err := r.store.refuseUnwritable(); err != nil {
+		return plans.Survey{}, err
+	}
 	return r.store.recovery.Survey(ctx), nil
 }
 

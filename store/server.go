@@ -153,7 +153,7 @@ func (s *server) loops() []func(context.Context) error {
 	return append(s.formation.Loops(),
 		s.measureLag, s.noticeCurrent, s.rosterServer.Recertify, s.rosterServer.KeepListed, s.raft.Run, s.feed.Run, s.monitorLeadership, s.watchLeader,
 		s.joiner.FloodWAN, s.joiner.FindHosts, s.writeCoordinates, s.forgetFailed, s.versions.Run, s.announceRoutes, s.attendance.Run,
-		s.forks.Run,
+		s.forks.Run, s.announceDisk,
 	)
 }
 

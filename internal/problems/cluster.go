@@ -55,12 +55,15 @@ func (f *Facts) noLeader() Problem {
 			silent = append(silent, n.Node.Name)
 		}
 	}
-	kind := KindNoLeader
-	if alive > len(silent) { // then there may well be a leader
+	kind, why, unwritable := KindNoLeader, f.Self+" reaches no leader", UnwritableServers(f.Members)
+	switch {
+	case len(unwritable) > 0:
+		kind, why = kindUnwritable, why+"; "+WhyUnwritable(unwritable)
+	case alive > len(silent): // then there may well be a leader
 		kind = kindCutOff
 	}
-	p := kind.New(Problem{Datacenter: f.Datacenter, Nodes: sortedSet(append(silent, f.Self))})
-	p.Why = f.Self + " reaches no leader"
+	p := kind.New(Problem{Datacenter: f.Datacenter, Nodes: sortedSet(slices.Concat(silent, unwritable, []string{f.Self}))})
+	p.Why = why
 	if len(silent) > 0 {
 		p.Why += "; these servers do not answer: " + Names(sortedSet(silent))
 	}

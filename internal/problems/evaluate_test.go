@@ -138,6 +138,10 @@ func TestEvaluate_OneCauseIsOneProblem(t *testing.T) {
 			f.Autopilot, f.Members[1].Status, f.Members[2].Status = nil, berth.MemberFailed, berth.MemberFailed
 			f.Reports["a"].Add("a", KindStaleReplica.If(cause))
 		}, "no-leader critical  []", "do not answer: b, c"},
+		"no leader because of a disk": {func(f *Facts) {
+			f.Autopilot, f.Members[1].Status = nil, berth.MemberFailed
+			f.Members[1].Tags[TagUnwritable], f.Members[2].Tags[TagUnwritable] = "1", "1"
+		}, "no-leader critical  []", "disk is full or read-only on c;"},
 		"no leader after a restart": {func(f *Facts) {
 			f.Autopilot, f.Members = nil, f.Members[:1]
 			f.Nodes[1].Services = append(f.Nodes[1].Services, &berth.ServiceInstance{ID: berth.ConsulServiceID})

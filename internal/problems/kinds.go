@@ -265,6 +265,9 @@ var (
 		what: "An agent of $datacenter reaches no leader, although gossip shows most servers alive",
 		remedy: "Check that the servers run, and that all agents reach their port (ports.server, 8300 by default). " +
 			"Run `berth health` on each server."})
+	kindUnwritable = declare("no-leader/disk", row{severity: Critical,
+		what:   "Datacenter $datacenter has no leader: a server's disk is full or read-only",
+		remedy: UnwritableRemedy})
 	KindDiverged = declare("diverged", row{severity: Critical, unhealthy: true, public: true,
 		what: "The servers' data have diverged",
 		remedy: "Restart no server yet. Run `berth operator raft verify`, and see \"Servers have diverged\" in " +

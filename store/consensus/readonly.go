@@ -78,3 +78,13 @@ func (l *Log) ReadOnly() bool {
 	const writable = 2 // W_OK in access(2)
 	return l.disk != nil && readOnly(syscall.Access(l.opt.Dir, writable))
 }
+
+// Unwritable reports whether the disk is read-only, or too full for the log. It looks at the disk and not only at the last
+// write, because a server without a quorum attempts no further one.
+func (l *Log) Unwritable() bool {
+	if l.disk == nil {
+		return false
+	}
+	free, total, err := disk.Space(l.opt.Dir)
+	return l.ReadOnly() || err == nil && total > 0 && (free == 0 || free < uint64(l.disk.opt.SegmentBytes) && l.disk.failing())
+}

@@ -8,6 +8,7 @@ import (
 
 	"berth"
 	"berth/internal/join/enroll"
+	"berth/internal/problems"
 	"berth/internal/problems/notify"
 	"berth/internal/version"
 	"berth/store/gossip"
@@ -66,6 +67,9 @@ func (c *Cluster) GossipTags() map[string]string {
 	if c.Provisional() {
 		t["provisional"] = "1"
 	}
+	if c.diskTag.Load() {
+		t[problems.TagUnwritable] = "1"
+	}
 	if c.NonVoter {
 		t["nonvoter"] = "1"
 	}
@@ -97,6 +101,13 @@ func (c *Cluster) AnnounceNotifier(value string) {
 func (c *Cluster) AnnounceRoutes(digest string) {
 	c.routesTag.Store(&digest)
 	c.AnnounceTags()
+}
+
+// AnnounceUnwritable tells the other agents whether this server's disk is full or read-only.
+func (c *Cluster) AnnounceUnwritable(is bool) {
+	if c.diskTag.Swap(is) != is {
+		c.AnnounceTags()
+	}
 }
 
 // AnnounceTags tells the other agents that this one's tags have changed.
