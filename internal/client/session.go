@@ -16,9 +16,11 @@ func (c *Client) Session() Session { return Session{c} }
 // SessionOptions are the fields of wire.SessionRequest that are sent. Consul may take the empty values of the others
 // in place of its defaults.
 type SessionOptions struct {
-	Behavior string `json:",omitempty"`
-	Name     string
-	TTL      string
+	Behavior   string `json:",omitempty"`
+	Name       string
+	TTL        string
+	LockDelay  string   `json:",omitempty"`
+	NodeChecks []string `json:",omitzero"` // nil: serfHealth; empty: none
 }
 
 // Create begins a session on the agent's node, and returns its ID.
