@@ -10,12 +10,16 @@ import (
 
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/completion"
+	"berth/cmd/berth/internal/proctree"
 	"berth/internal/dropin/image"
 	"berth/internal/host/sdnotify"
 	"berth/internal/signal"
 )
 
 func main() {
+	if status, asked := proctree.SuperviseIfAsked(); asked {
+		os.Exit(status)
+	}
 	os.Exit(run(os.Args, os.Environ(), os.Stdin, os.Stdout, os.Stderr))
 }
 

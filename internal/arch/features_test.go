@@ -61,7 +61,7 @@ var siblings = map[string]map[string][]string{
 		"diagcmd":    {"cli", "hostinit", "inventory", "thishost"},
 		"explaincmd": {"cli", "inventory"},
 		"hostcmd":    {"cli", "aclview", "hostinit", "migrate", "thishost"},
-		"kvcmd":      {"cli", "inventory", "proctree"},
+		"kvcmd":      {"cli", "inventory", "kvlock", "proctree"},
 		"servicecmd": {"cli", "aclview", "inventory"},
 	},
 	"daemon": {

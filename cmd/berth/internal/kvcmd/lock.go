@@ -4,21 +4,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
 	"os/signal"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
 	"berth/cmd/berth/internal/cli"
+	"berth/cmd/berth/internal/kvlock"
 	"berth/cmd/berth/internal/proctree"
 )
 
 var lockSpecs = []cli.Spec{{
 	Name: "lock", Args: "PREFIX COMMAND...", Synopsis: "Run a command while holding a lock",
 	Literal: cli.AlwaysLiteral,
-	Help: "The lock is below PREFIX in the key/value store. When it is lost, the command and its\n" +
-		"children get SIGTERM, and SIGKILL 5 s later.",
+	Help: "The lock is below PREFIX in the key/value store. When it is lost, or cannot be renewed\n" +
+		"for 9 s, the command and its children get SIGTERM, and SIGKILL 5 s later.",
 	New: func() cli.Action { return new(lockCommand) },
 }}
 
@@ -36,7 +37,8 @@ func (c *lockCommand) Flags(f *cli.FlagSet) {
 	f.StringVar(&c.name, "name", "", "name of the session")
 	f.DurationVar(&c.timeout, "timeout", 0, "give up after this time; 0 is never")
 	f.DurationVar(&c.try, "try", 0, "old name of -timeout")
-	f.IntVar(&c.retry, "monitor-retry", 3, "failed requests in a row after which the lock counts as lost")
+	f.IntVar(&c.retry, "monitor-retry", 0,
+		"failed requests in a row after which the lock counts as lost; unless given, only the time counts")
 	f.BoolVar(&c.childStatus, "child-exit-code", false, "exit with 2 when the command fails")
 	f.BoolVar(&c.passStdin, "pass-stdin", false, "pass standard input to the command")
 	f.BoolVar(&c.shell, "shell", true, "run the command with /bin/sh")
@@ -46,8 +48,8 @@ func (c *lockCommand) Flags(f *cli.FlagSet) {
 // exitChild is the exit status when the command has failed and -child-exit-code is set.
 const exitChild = 2
 
-// lockGrace is how long the command has between SIGTERM and SIGKILL.
-const lockGrace = 5 * time.Second
+// lockStopTime is how long it takes to end the command, with a second for SIGKILL to take effect.
+const lockStopTime = proctree.Grace + time.Second
 
 func (c *lockCommand) Run(e *cli.Env, args []string) int {
 	if len(args) < 2 {
@@ -56,51 +58,55 @@ func (c *lockCommand) Run(e *cli.Env, args []string) int {
 	if c.limit < 1 {
 		return e.Errorf("Error: -n %d: at least one must be able to hold the lock", c.limit)
 	}
-	prefix := strings.TrimPrefix(args[0], "/")
 	argv := args[1:]
 	if c.shell {
 		argv = []string{"/bin/sh", "-c", strings.Join(argv, " ")}
 	}
 	ctx, stop := signal.NotifyContext(e.Ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	l := &locker{cl: e.Agent, prefix: prefix, limit: c.limit, name: c.name}
-	if l.name == "" {
-		l.name = fmt.Sprintf("berth lock for '%s' at '%s'", strings.Join(args[1:], " "), prefix)
+	l, err := kvlock.Open(ctx, c.config(e, args))
+	if err != nil {
+		return e.Errorf("Lock setup failed: %v", err)
 	}
+	defer l.Close(ctx)
 	return c.locked(ctx, e, l, argv)
 }
 
-// locked acquires the lock, runs the command and releases the lock.
-func (c *lockCommand) locked(ctx context.Context, e *cli.Env, l *locker, argv []string) int {
-	if err := l.begin(ctx); err != nil {
-		return e.Errorf("Lock setup failed: %v", err)
+func (c *lockCommand) config(e *cli.Env, args []string) kvlock.Config {
+	cfg := kvlock.Config{
+		Agent: e.Agent, Prefix: strings.TrimPrefix(args[0], "/"), Name: c.name, Limit: c.limit, StopTime: lockStopTime,
+		OnOutage: func(err error) { e.Errorf("Still waiting for the lock: %v", err) },
 	}
-	renewing, endRenewal := context.WithCancel(context.WithoutCancel(ctx))
-	renewed := make(chan struct{})
-	go func() { defer close(renewed); l.renew(renewing) }()
-	defer func() {
-		endRenewal()
-		<-renewed
-		after, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
-		l.release(after)
-		cancel()
-	}()
+	if cfg.Name == "" {
+		cfg.Name = fmt.Sprintf("berth lock for '%s' at '%s'", strings.Join(args[1:], " "), cfg.Prefix)
+	}
+	if e.Flags.Given("monitor-retry") {
+		cfg.Retries = &c.retry
+	}
+	return cfg
+}
+
+// locked acquires the lock and runs the command.
+func (c *lockCommand) locked(ctx context.Context, e *cli.Env, l *kvlock.Lock, argv []string) int {
 	c.say(e, "Attempting lock acquisition")
 	acquiring, giveUp := ctx, context.CancelFunc(func() {})
 	if wait := max(c.timeout, c.try); wait > 0 {
 		acquiring, giveUp = context.WithTimeout(ctx, wait)
 	}
-	err := l.acquire(acquiring)
+	deadline, err := l.Acquire(acquiring)
 	giveUp()
 	switch {
-	case errors.Is(err, context.DeadlineExceeded):
+	case err != nil && errors.Is(acquiring.Err(), context.DeadlineExceeded):
 		return e.Errorf("Error: the lock was not free within %v", max(c.timeout, c.try))
 	case ctx.Err() != nil:
 		return e.Errorf("Shutdown triggered before the lock was acquired")
 	case err != nil:
 		return e.Errorf("Lock acquisition failed: %v", err)
 	}
-	return c.child(ctx, e, l, argv)
+	c.say(e, "Starting handler '"+strings.Join(argv, " ")+"'")
+	lost, err := runHolding(ctx, l, c.command(e, argv), deadline)
+	c.say(e, "Cleanup succeeded")
+	return c.status(ctx, e, lost, err)
 }
 
 func (c *lockCommand) say(e *cli.Env, text string) {
@@ -109,38 +115,43 @@ func (c *lockCommand) say(e *cli.Env, text string) {
 	}
 }
 
-// child runs the command, and ends it when the lock is lost.
-func (c *lockCommand) child(ctx context.Context, e *cli.Env, l *locker, argv []string) int {
-	holding, lost := context.WithCancelCause(ctx)
-	watching := make(chan struct{})
-	go func() {
-		defer close(watching)
-		if err := l.held(holding, c.retry); err != nil {
-			lost(err)
-		}
-	}()
-	cmd := exec.CommandContext(holding, argv[0], argv[1:]...)
-	cmd.Env = append(append([]string{}, e.Vars...), "CONSUL_LOCK_HELD=true", "BERTH_LOCK_HELD=true")
-	cmd.Stdout, cmd.Stderr = e.Stdout, e.Stderr
+func (c *lockCommand) command(e *cli.Env, argv []string) proctree.Command {
+	cmd := proctree.Command{
+		Argv: argv, Env: append(append([]string{}, e.Vars...), "CONSUL_LOCK_HELD=true", "BERTH_LOCK_HELD=true"),
+		Stdin: strings.NewReader(""), Stdout: e.Stdout, Stderr: e.Stderr,
+	}
 	if c.passStdin {
 		cmd.Stdin = e.Stdin
-	} else {
-		cmd.Stdin = strings.NewReader("")
 	}
-	cmd.Cancel = func() error {
-		proctree.Terminate(cmd.Process, lockGrace)
-		return nil
+	return cmd
+}
+
+var errNotRenewed = errors.New("the session was not renewed in time")
+
+// runHolding runs the command, and ends it when the lock is lost or ctx ends.
+func runHolding(ctx context.Context, l *kvlock.Lock, cmd proctree.Command, deadline time.Time) (lost, err error) {
+	p, err := proctree.Start(cmd, deadline)
+	if err != nil {
+		return nil, err
 	}
-	cmd.WaitDelay = lockGrace
-	c.say(e, "Starting handler '"+strings.Join(argv, " ")+"'")
-	err := cmd.Run()
-	cause := context.Cause(holding)
-	lost(nil)
-	<-watching
-	c.say(e, "Cleanup succeeded")
+	running, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	holding, letGo := context.WithCancel(context.WithoutCancel(ctx)) // a command that shuts down still needs the lock
+	var holder sync.WaitGroup
+	holder.Go(func() { end(l.Hold(holding, p.Extend)) })
+	defer holder.Wait()
+	defer letGo()
+	if err = p.Wait(running); errors.Is(err, proctree.ErrDeadline) {
+		end(errNotRenewed)
+	}
+	return context.Cause(running), err
+}
+
+// status reports how the command has ended.
+func (c *lockCommand) status(ctx context.Context, e *cli.Env, lost, err error) int {
 	switch {
-	case cause != nil && ctx.Err() == nil:
-		return e.Errorf("Lock lost, the command was ended: %v", cause)
+	case lost != nil && ctx.Err() == nil:
+		return e.Errorf("Lock lost, the command was ended: %v", lost)
 	case ctx.Err() != nil:
 		return e.Errorf("Shutdown triggered, the command was ended")
 	case err != nil && c.childStatus:

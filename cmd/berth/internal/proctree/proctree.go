@@ -1,70 +1,115 @@
-// Package proctree ends a process together with its descendants.
+// Package proctree runs a command until a deadline, and then ends it together with its descendants.
 //
-// It is for commands that must stay in their caller's process group. In a group of their own they could not read the
-// terminal, and would outlive a supervisor's signal to the caller's group.
+// The command's parent is a supervisor, which is this program in a second process. So the deadline also holds while the
+// caller is stopped, and the command ends when the caller is killed.
+//
+// The command stays in the caller's process group. In a group of its own it could not read the terminal, and would outlive
+// a signal to the caller's group.
 package proctree
 
 import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
 	"os"
-	"syscall"
+	"os/exec"
+	"strconv"
 	"time"
 
-	"github.com/prometheus/procfs"
+	"golang.org/x/sys/unix"
 )
 
-const poll = 20 * time.Millisecond
+// Grace is how long the processes have between SIGTERM and SIGKILL.
+const Grace = 5 * time.Second
 
-// Terminate sends SIGTERM to a child process and its descendants, and returns when all have ended. After grace it sends
-// SIGKILL instead of waiting, also to those that were started meanwhile. It misses a process whose parent has ended
-// before it was seen, such as a daemon. Without /proc it only sends SIGTERM to the child.
-func Terminate(child *os.Process, grace time.Duration) {
-	root, running := statOf(child.Pid)
-	if !running || root.PPID != os.Getpid() {
-		_ = child.Signal(syscall.SIGTERM) // it may have ended
-		return
-	}
-	t := tree{root}.now()
-	t.signal(syscall.SIGTERM)
-	for end := time.Now().Add(grace); len(t) > 0 && time.Now().Before(end); t = t.now() {
-		time.Sleep(poll)
-	}
-	t.signal(syscall.SIGKILL)
+// ErrDeadline says that the command was ended, or not started, because of its deadline.
+var ErrDeadline = errors.New("the deadline has passed")
+
+// Command is a program and its environment.
+type Command struct {
+	Argv, Env      []string
+	Stdin          io.Reader
+	Stdout, Stderr io.Writer
 }
 
-// tree has parents before their children, so that a script does not go on to its next step when one is ended.
-type tree []procfs.ProcStat
-
-func (t tree) signal(s syscall.Signal) {
-	for _, p := range t {
-		_ = syscall.Kill(p.PID, s) // it may have ended, or be another user's
-	}
+// Process is a command that was started.
+type Process struct {
+	supervisor *exec.Cmd
+	// socket takes deadlines to the supervisor, and their end asks it to end the command. It brings back why the command
+	// has failed.
+	socket *os.File
 }
 
-// now returns the processes of t that still run, and their descendants.
-func (t tree) now() (running tree) {
-	listed := map[int]bool{}
-	for _, before := range t {
-		if p, ok := statOf(before.PID); ok && p.Starttime == before.Starttime { // the kernel reuses IDs
-			running, listed[p.PID] = append(running, p), true
+// Start starts a command. The program must call SuperviseIfAsked.
+func Start(c Command, deadline time.Time) (*Process, error) {
+	ends, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return nil, fmt.Errorf("connect to the command's supervisor: %w", err)
+	}
+	defer func() { _ = unix.Close(ends[1]) }()
+	p := &Process{socket: os.NewFile(uintptr(ends[0]), "supervisor"), supervisor: &exec.Cmd{
+		Path: ownProgram(), Args: append([]string{"berth", superviseFlag, strconv.Itoa(ends[1])}, c.Argv...),
+		Env: c.Env, Stdin: c.Stdin, Stdout: c.Stdout, Stderr: c.Stderr, WaitDelay: Grace,
+	}}
+	p.Extend(deadline)
+	// ExtraFiles would replace a descriptor 3 that the caller's shell has opened for the command.
+	if _, err = unix.FcntlInt(uintptr(ends[1]), unix.F_SETFD, 0); err == nil {
+		err = p.supervisor.Start()
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("start the command's supervisor: %w", err), p.socket.Close())
+	}
+	return p, nil
+}
+
+// ownProgram prefers the link that still leads to this version after an upgrade has replaced the file.
+func ownProgram() string {
+	const link = "/proc/self/exe"
+	if _, err := os.Stat(link); err != nil {
+		if path, err := exec.LookPath(os.Args[0]); err == nil {
+			return path
 		}
 	}
-	all, _ := procfs.AllProcs() // statOf has just read that directory
-	children := map[int]tree{}
-	for _, other := range all {
-		if p, ok := statOf(other.PID); ok && !listed[p.PID] {
-			children[p.PPID] = append(children[p.PPID], p)
-		}
-	}
-	for i := 0; i < len(running); i++ {
-		running = append(running, children[running[i].PID]...)
-	}
-	return running
+	return link
 }
 
-func statOf(pid int) (stat procfs.ProcStat, running bool) {
-	p, err := procfs.NewProc(pid)
-	if err == nil {
-		stat, err = p.Stat()
+// Extend sets a later deadline. It has no effect once the former one has passed.
+func (p *Process) Extend(deadline time.Time) {
+	at := uptime() + time.Until(deadline) // in this order, a pause between the two makes it earlier
+	p.control(func(fd int) error {
+		return unix.Send(fd, binary.NativeEndian.AppendUint64(nil, uint64(at)), unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL)
+	})
+}
+
+// control ignores failures: either the supervisor has ended, or it goes by the deadline that it has.
+func (p *Process) control(f func(fd int) error) {
+	if raw, err := p.socket.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { _ = f(int(fd)) })
 	}
-	return stat, err == nil && stat.State != "Z"
+}
+
+// Wait returns when the command has ended. It ends the command when ctx ends.
+func (p *Process) Wait(ctx context.Context) error {
+	defer func() { _ = p.socket.Close() }()
+	defer context.AfterFunc(ctx, func() { p.control(func(fd int) error { return unix.Shutdown(fd, unix.SHUT_WR) }) })()
+	err := p.supervisor.Wait()
+	switch p.supervisor.ProcessState.ExitCode() {
+	case exitDeadline:
+		return ErrDeadline
+	case exitFailed:
+		reason := make([]byte, maxReason)
+		if n, _ := p.socket.Read(reason); n > 0 {
+			return errors.New(string(reason[:n]))
+		}
+	}
+	return err
+}
+
+// uptime reads a monotonic clock that all processes share. Unlike Go's, it also counts while the host is suspended.
+func uptime() time.Duration {
+	var now unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &now) // every kernel that runs Go has it
+	return time.Duration(now.Nano())
 }
