@@ -35,7 +35,8 @@ func wantRest(t *testing.T, output io.Reader, want string) {
 	testutil.Equal(t, string(rest), want)
 }
 
-const withOrphan = `( (sleep 30; echo survived) & ); echo started; sleep 30; echo survived`
+// withOrphan reports its start after its last fork: a process that begins after SIGTERM would make a test wait for SIGKILL.
+const withOrphan = `sleep 30 & ( (sleep 30 & echo started; wait; echo survived) & ); wait; echo survived`
 
 func TestSupervisor_KillsAtTheDeadlineWithoutItsCaller(t *testing.T) {
 	t.Parallel()
@@ -68,7 +69,7 @@ func TestSupervisor_LeavesDaemonsUnlessTheCommandWasKilled(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ script, failure, rest string }{
 		{`(sleep 0.1; echo daemon) & exit 4`, "exit status 4", "daemon\n"},
-		{`(sleep 30; echo survived) & kill $$`, "signal: terminated", ""},
+		{`(sleep 30 & kill $$; wait; echo survived) & wait`, "signal: terminated", ""},
 	} {
 		p, output := start(t, c.script, time.Hour)
 		testutil.Equal(t, p.Wait(t.Context()).Error(), c.failure)
