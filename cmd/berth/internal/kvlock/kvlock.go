@@ -4,8 +4,8 @@
 // sends a renewal of its session, and counts only if a consistent read afterwards shows that it still has the lock. The
 // renewal alone proves too little, because a deposed leader may have answered it.
 //
-// The session has no health check, so it does not expire within the lease. It can still be ended, as when its node is
-// deregistered. Its lock delay then keeps successors out for the length of a lease.
+// The session does not expire within the lease. It can still be ended, as when gossip marks its node failed. Its lock delay
+// then keeps successors out for the length of a lease.
 package kvlock
 
 import (
@@ -110,9 +110,10 @@ func Open(ctx context.Context, cfg Config) (*Lock, error) {
 
 func (l *Lock) createSession(ctx context.Context) error {
 	lease := l.cfg.lease().String()
-	o := client.SessionOptions{Name: l.cfg.Name, TTL: lease, LockDelay: lease, NodeChecks: []string{}}
+	o := client.SessionOptions{Name: l.cfg.Name, TTL: lease, LockDelay: lease}
 	if l.cfg.Limit > 1 {
 		o.Behavior = berth.SessionDelete // a contender that is killed leaves no key behind
+		o.NodeChecks = []string{}        // other programs take a slot without waiting for the lock delay
 	}
 	id, err := l.cfg.Agent.Session().Create(ctx, o)
 	if err != nil {

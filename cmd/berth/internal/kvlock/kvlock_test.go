@@ -167,12 +167,23 @@ func TestHolder_EndsBeforeItsSuccessorIfItsNodeIsRemoved(t *testing.T) {
 	}
 }
 
+func TestLock_PassesOnOneLockDelayAfterItsHostHasFailed(t *testing.T) {
+	eachKind(t, "", func(c *contest) {
+		holder, waiter := c.start("a", nil), c.start("b", nil)
+		holder.agent(hangs)
+		c.setHealth("a", berth.StatusCritical)
+		c.after(20*time.Second, waiter, map[int]string{1: "holds", 2: "waits"}[c.limit])
+	})
+}
+
 func TestHolder_RidesOutARestart(t *testing.T) {
 	for name, outage := range outages {
 		eachKind(t, name, func(c *contest) {
 			holder := c.start("a", nil)
 			holder.agent(outage)
-			c.setHealth("a", berth.StatusCritical)
+			if c.limit > 1 {
+				c.setHealth("a", berth.StatusCritical)
+			}
 			time.Sleep(7 * time.Second)
 			holder.agent(works)
 			c.after(time.Minute, holder, "holds")
