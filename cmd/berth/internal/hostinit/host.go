@@ -159,6 +159,11 @@ func (h *host) readFile() error {
 
 // readState asks the agent, or else reads its data.
 func (h *host) readState(ctx context.Context) (err error) {
+	if h.mayReplaceData {
+		if err := refuseFullDisk(h.dataDir); err != nil {
+			return err
+		}
+	}
 	for end := time.Now().Add(startupLimit); ; {
 		h.status, err = h.ask(ctx)
 		if h.running = err == nil && !h.status.Starting; h.running {

@@ -12,6 +12,7 @@ import (
 	"berth/internal/backoff"
 	"berth/internal/client"
 	"berth/internal/datadir"
+	"berth/internal/datadir/disk"
 	"berth/internal/join/enroll"
 	"berth/internal/join/recovery"
 	"berth/internal/text/plain"
@@ -91,10 +92,26 @@ func openToRecover(ctx context.Context, o RecoverOptions) (h *host, release func
 		return open(ctx, o.Options)
 	}
 	h = &host{Options: o.Options, dataDir: datadir.Current(o.DataDir), running: true}
+	if err := refuseFullDisk(h.dataDir); err != nil {
+		return nil, nil, err
+	}
 	if h.status, err = h.ask(ctx); err != nil {
 		return nil, nil, fmt.Errorf("no agent responds in %s: start it, and run this command as root or as its user: %w", h.dataDir, err)
 	}
 	return h, func() {}, nil
+}
+
+// refuseFullDisk tries a write. Every recovery needs one, and on a full disk an agent may lack the socket at which to say so.
+func refuseFullDisk(dir string) error {
+	f, err := os.CreateTemp(dir, ".probe-")
+	if err == nil {
+		_, err = f.Write(make([]byte, 4096))
+		err = errors.Join(err, f.Close(), os.Remove(f.Name()))
+	}
+	if !disk.Full(err) {
+		return nil
+	}
+	return fmt.Errorf("the disk is full or read-only at %s: free some space or mount it for writing, and the agent continues by itself", dir)
 }
 
 // decide watches the cluster until it is clear what is left.
