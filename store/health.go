@@ -27,7 +27,11 @@ func (s *Store) Problems() []string {
 // Findings lists what is wrong with this agent's own copy of the data.
 func (s *Store) Findings() []problems.Finding {
 	if s.absence != "" {
-		return []problems.Finding{s.absence.finding()}
+		out := s.absence.finding()
+		if s.cfg.Server && s.absence == absenceRevoked && slices.Contains(s.operator.Peers(), s.cluster.Addr) { // removed while apart
+			out.Remedy += " But if this server has run apart after a recovery, join first: that saves the writes which only it has."
+		}
+		return []problems.Finding{out}
 	}
 	list, check := s.findings()
 	list = append(list, s.roster.Findings()...)

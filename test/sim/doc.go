@@ -10,6 +10,9 @@
 //   - hosts that reach each other know each other's instances within 6 s, with or without a leader, and never go back;
 //   - every operation succeeds once the faults are over, and no handler hangs;
 //   - after a recovery every host of the roster is back, or a finding names it with a command that brings it back;
+//   - after a mistaken recovery all sides report the fork first, and its remedies leave one cluster, with each acknowledged
+//     write in it or in an exported file;
+//   - a server whose clock was wrong can still save a snapshot that a restore accepts;
 //   - every member is then back and healthy, every removed one is gone, and every replica equals the leader's state.
 //
 // BERTH_SEED chooses the schedules, such as 7 or 1-20 or 3,8. Without it a fixed few run, which have every kind of step.

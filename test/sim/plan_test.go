@@ -9,7 +9,7 @@ import (
 )
 
 // fixedSeeds run without BERTH_SEED.
-var fixedSeeds = []uint64{4, 10, 27}
+var fixedSeeds = []uint64{31, 38, 89}
 
 // plan depends only on its seed. Which host a step meets also depends on the run, such as on who leads.
 type plan struct {

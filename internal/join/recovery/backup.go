@@ -118,6 +118,7 @@ func catchUp(r, ofClient *hostcert.Roster, gossipKey string) error {
 	if ofClient == nil || ofClient.Serial <= r.ClientSerial {
 		return nil
 	}
+	r.Serial = max(r.Serial, ofClient.Serial) // the next era must follow the client's, whatever the clock says
 	if slices.Equal(ofClient.Authorities[0], r.Authorities[0]) {
 		r.GossipKeys = ofClient.GossipKeys
 		return nil
