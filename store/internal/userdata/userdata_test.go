@@ -1,10 +1,12 @@
 package userdata
 
 import (
+	"strings"
 	"testing"
 
 	"berth"
 	"berth/internal/testkit/testutil"
+	"berth/store/internal/statetest"
 	"berth/store/state"
 )
 
@@ -23,4 +25,17 @@ func TestSince(t *testing.T) {
 		testutil.Equal(t, s.Since(r, index).String(), want)
 	}
 	testutil.Equal(t, keysAfter(r, 5), []berth.KVEntry{{Key: "changed", CreateIndex: 1, ModifyIndex: 6}})
+}
+
+func TestKinds(t *testing.T) {
+	s := Server{Node: "self", Datacenter: "dc2"}
+	kinds := func(rows ...state.Record) string { return strings.Join(s.Kinds(statetest.With(t, rows...)), ", ") }
+	testutil.Equal(t, kinds(), "")
+	for _, tc := range statetest.UserRows {
+		testutil.Equal(t, kinds(tc.Row), tc.Kind)
+	}
+	token := statetest.UserRows[len(statetest.UserRows)-1].Row
+	testutil.Equal(t, kinds(token, state.Record{ACLSettings: &state.ACLSettings{Source: "dc1"}}), "")
+	s.InitialToken = token.Token.SecretID
+	testutil.Equal(t, kinds(token), "")
 }
