@@ -134,6 +134,7 @@ func TestRecover_AnotherClustersBackupNeedsAFlag(t *testing.T) {
 	last.sh("berth kv put production kept")
 	staging.initCluster("")
 	backup := staging.saveBackup()
+	last.refuses(atTerminal("stty cols 200; berth snapshot restore "+backup, "n"), "(?s)another cluster.*Nothing was changed")
 	staging.lose()
 	lost.lose()
 	last.await("berth health || true", "No cluster leader")

@@ -15,6 +15,7 @@ import (
 	"berth/internal/datadir/disk"
 	"berth/internal/datadir/format"
 	"berth/internal/dropin/consulsnap"
+	"berth/internal/join/clusterid"
 	"berth/internal/text/plain"
 	"berth/store"
 	"berth/store/archive"
@@ -145,7 +146,7 @@ type snapshotRestore struct{ yes bool }
 func (c *snapshotRestore) Flags(f *cli.FlagSet) {
 	f.HTTP()
 	f.Datacenter("datacenter to restore; empty is the agent's own")
-	f.BoolVar(&c.yes, "yes", false, "do not ask before restoring another datacenter's snapshot")
+	f.BoolVar(&c.yes, "yes", false, "do not ask before restoring the snapshot of another datacenter or cluster")
 }
 
 func (c *snapshotRestore) Run(e *cli.Env, args []string) int {
@@ -156,7 +157,7 @@ func (c *snapshotRestore) Run(e *cli.Env, args []string) int {
 	if err != nil {
 		return e.Errorf("Error: %v", err)
 	}
-	if !c.yes && !confirmDatacenter(e, content.Meta.Datacenter) {
+	if !c.yes && !confirmOrigin(e, content.Meta.Datacenter, content.Meta.Cluster) {
 		return e.Errorf("Nothing was changed.")
 	}
 	f, err := os.Open(args[0])
@@ -176,8 +177,8 @@ func (c *snapshotRestore) Run(e *cli.Env, args []string) int {
 	return 0
 }
 
-// confirmDatacenter asks at a terminal before the snapshot of one datacenter replaces the state of another.
-func confirmDatacenter(e *cli.Env, saved string) bool {
+// confirmOrigin asks at a terminal before the snapshot of one datacenter or cluster replaces the state of another.
+func confirmOrigin(e *cli.Env, saved, cluster string) bool {
 	if saved == "" || !e.HasKeyboard() || e.Width() == 0 {
 		return true
 	}
@@ -189,8 +190,21 @@ func confirmDatacenter(e *cli.Env, saved string) bool {
 		}
 		target = own[0]
 	}
-	return strings.EqualFold(saved, target) || e.Ask(e.Ctx, fmt.Sprintf(
-		"The snapshot is of datacenter %s. Replace all data of %s with it?", plain.Line(saved), plain.Line(target)))
+	origin := "datacenter " + plain.Line(saved)
+	if strings.EqualFold(saved, target) {
+		if !isOtherCluster(e, target, cluster) {
+			return true
+		}
+		origin = "another cluster with the same name"
+	}
+	return e.Ask(e.Ctx, fmt.Sprintf("The snapshot is of %s. Replace all data of %s with it?", origin, plain.Line(target)))
+}
+
+// isOtherCluster can tell only for the agent's own datacenter.
+func isOtherCluster(e *cli.Env, datacenter, cluster string) bool {
+	self, err := e.Agent.Agent().Self(e.Ctx)
+	return err == nil && strings.EqualFold(self.Config.Datacenter, datacenter) &&
+		clusterid.Relate(self.Stats["consul"]["cluster_id"], cluster) == clusterid.Unrelated
 }
 
 // warnOfOtherDatacenter looks for restored hosts that cannot return. It is silent if the restore
