@@ -29,7 +29,7 @@ func (s *Store) Findings() []problems.Finding {
 	if s.absence != "" {
 		out := s.absence.finding()
 		if s.cfg.Server && s.absence == absenceRevoked && slices.Contains(s.operator.Peers(), s.cluster.Addr) { // removed while apart
-			out.Remedy += " But if this server has run apart after a recovery, join first: that saves the writes which only it has."
+			out.Remedy += " But if this server has run apart after a recovery, first join with -server: that saves the writes which only it has."
 		}
 		return []problems.Finding{out}
 	}
@@ -92,6 +92,9 @@ const checkServers = "check with `berth members` that most servers run, " +
 	"and that this agent and all servers reach each server's port (ports.server)"
 
 func (s *server) whyNoLeader() string {
+	if !s.started.Load() {
+		return berth.ErrNoLeader.Error() + ": this server is still reading its raft log"
+	}
 	if s.forks.Problem().Kind == problems.KindFork {
 		return berth.ErrNoLeader.Error() + ": a recovery has left this server out, and `berth doctor` has the ways back. " +
 			"But if a peers.json elsewhere lists this server, write the same file here and restart"

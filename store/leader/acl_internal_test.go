@@ -47,7 +47,7 @@ func TestDifference(t *testing.T) {
 	}
 	theirs := []berth.ACLOp{policy("same", "r", 99), policy("changed", "new", 99), token("same", 0), token("new", 0), token("over there", 5)}
 	changes, unknown := difference(own, theirs, 10)
-	testutil.Equal(t, unknown, 2)
+	testutil.Equal(t, unknown, 3) // the changed policy would be lost too
 	testutil.Equal(t, changes, []berth.ACLOp{
 		theirs[1], theirs[3],
 		{Verb: berth.ACLDelete, Token: &berth.ACLToken{AccessorID: "own"}},

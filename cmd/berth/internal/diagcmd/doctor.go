@@ -117,7 +117,11 @@ func diagnoseAll(e *cli.Env) diagnosis {
 		wg.Go(func() { others[i] = diagnose(ctx, e.Agent, name) })
 	}
 	wg.Wait()
+	conflict := problems.HasKind(all.problems, problems.KindACLConflict)
 	for i, d := range others {
+		if conflict && client.HasStatus(d.err, http.StatusForbidden) { // a consequence
+			continue
+		}
 		if d.err != nil {
 			d.problems = []problems.Problem{problems.Unreachable(names[i], isPrimary(e, names[i]), d.err, time.Now())}
 		}

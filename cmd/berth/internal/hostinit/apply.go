@@ -26,11 +26,9 @@ type plan struct {
 	cfg     *options.Config // with file
 	data    *dataChange     // nil: none
 	cluster string          // ID that the agent must have; "": any
-	history string          // the same, with the part that a recovery changes
 	enters  bool            // the host is new to that cluster, and leaves it after a failure
 	founds  bool            // the host's server starts a new cluster
 
-	abandons   *abandoned  // nil: the host has no data that the cluster may lack
 	federation *federation // nil: the host has not asked for a further datacenter
 
 	// certify is nil without host certificates. It changes the cluster, so it runs after all checks.
@@ -74,7 +72,6 @@ func (h *host) carryOut(ctx context.Context, p *plan) (Result, error) {
 			h.say("This host was a berth server before, and its old data is now in %s. "+
 				"That directory may contain keys and tokens: delete it unless you need those.", kept)
 		}
-		h.noteSalvage(p)
 	}
 	if h.service == nil {
 		return Result{}, nil
@@ -128,20 +125,6 @@ func (t *transaction) run(ctx context.Context) error {
 	if t.founds {
 		t.allowNewCluster()
 	}
-	if err := t.changeData(ctx); err != nil {
-		return err
-	}
-	if t.abandons != nil {
-		t.abandons.err = t.salvage()
-	}
-	if t.service == nil {
-		return nil
-	}
-	return t.await(ctx, t.plan)
-}
-
-// changeData also restarts the service, if there is one.
-func (t *transaction) changeData(ctx context.Context) error {
 	change := func(*os.Root) error { return nil }
 	if t.data != nil {
 		change = func(root *os.Root) error { return t.data.apply(root, t.owner) }
@@ -160,7 +143,10 @@ func (t *transaction) changeData(ctx context.Context) error {
 	}
 	t.step("Restarting %s", t.service)
 	t.restarted = true
-	return t.restartAround(ctx, change)
+	if err := t.restartAround(ctx, change); err != nil {
+		return err
+	}
+	return t.await(ctx, t.plan)
 }
 
 func (t *transaction) writeFiles() error {
