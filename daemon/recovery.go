@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"strconv"
 
 	"berth/internal/datadir"
 	"berth/internal/join/recovery"
@@ -32,9 +31,10 @@ func handleRecovery(mux *http.ServeMux, r store.Recovery) {
 		err := r.SaveOwn(&archive)
 		respond(w, archive.Bytes(), err)
 	})
-	mux.HandleFunc("GET "+recovery.PathWrites, func(w http.ResponseWriter, req *http.Request) {
-		since, err := strconv.ParseUint(req.FormValue("since"), 10, 64)
-		respond(w, r.Writes(since), err)
+	mux.HandleFunc("POST "+recovery.PathWrites, func(w http.ResponseWriter, req *http.Request) {
+		var other recovery.Baseline
+		err := json.NewDecoder(req.Body).Decode(&other)
+		respond(w, r.Writes(other), err)
 	})
 	mux.HandleFunc("POST "+recovery.PathStep, func(w http.ResponseWriter, req *http.Request) {
 		var step recovery.Step

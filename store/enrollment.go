@@ -25,7 +25,7 @@ func (s operations) admitGuests(domain string) {
 	enrollment.Listen(s.cluster, enrollment.Config{
 		State: s.state, ACLMode: s.resolver.Mode, Roster: s.rosterServer, Forks: s.forks, Domain: domain, Absent: s.absent,
 		WANSeeds:   slices.DeleteFunc(slices.Clone(s.cfg.Join.WAN), joiner.IsCommand),
-		TokenIndex: s.tokenIndex, QueryAt: s.queryAt,
+		TokenIndex: s.tokenIndex, QueryAt: s.queryAt, UserData: s.cfg.userData(),
 	})
 }
 

@@ -46,15 +46,15 @@ func (r Recovery) Hosts() []plans.Host { return r.store.recovery.Hosts() }
 // SaveOwn writes a snapshot archive with only this host's part of the catalog.
 func (r Recovery) SaveOwn(w io.Writer) error { return r.store.recovery.SaveOwn(w) }
 
-// Writes counts the data of users that this server has changed after an index.
-func (r Recovery) Writes(since uint64) plans.Writes {
-	return r.store.cfg.userData().Since(r.store.state().Whole(), since)
+// Writes counts the data of users that this server has and another cluster lacks.
+func (r Recovery) Writes(other plans.Baseline) plans.Writes {
+	return r.store.cfg.userData().Lacking(r.store.state().Whole(), other)
 }
 
 // Salvage reads the data of users from raft files that no agent uses. It needs space for a copy in cfg.DataDir, and also
 // uses NodeName, Datacenter and ACL.
-func Salvage(cfg Config, raft fs.FS, since uint64) (plans.Salvage, error) {
-	return cfg.userData().Salvage(raft, cfg.DataDir, since)
+func Salvage(cfg Config, raft fs.FS, other plans.Baseline) (plans.Salvage, error) {
+	return cfg.userData().Salvage(raft, cfg.DataDir, other)
 }
 
 func (c *Config) userData() userdata.Server {

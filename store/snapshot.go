@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"berth"
+	"berth/internal/join/clusterid"
 	"berth/store/internal/snapshot"
 	"berth/store/state"
 )
@@ -19,6 +20,9 @@ func SaveBackup(s *Store, w io.Writer, sequence int64) error { return s.saveSnap
 
 func (s operations) saveSnapshot(w io.Writer, sequence int64) error {
 	from := snapshot.Origin{Datacenter: s.cfg.Datacenter, Cluster: s.cluster.Home.Origin(), Sequence: sequence}
+	if id := s.cluster.Home.ID(); clusterid.IsRecovered(id) {
+		from.History = id
+	}
 	return snapshot.Save(w, s.cluster.Dir.Path, s.state().Whole(), from, s.raft.SnapshotMeta)
 }
 

@@ -2,6 +2,12 @@ package wire
 
 import "berth"
 
+// The flags by which Consul's client library and `berth lock` mark their keys.
+const (
+	MutexFlag     = 0x2ddccbc058a50c18
+	SemaphoreFlag = 0xe0f69a2baa414de0
+)
+
 // ExportedKey is a key in the JSON of `berth kv export` and `berth kv import`.
 type ExportedKey struct {
 	Key   string `json:"key"`

@@ -45,6 +45,7 @@ type Meta struct {
 	// Archives of Consul, and of berth before 0.4.0, lack these.
 	Datacenter string `json:",omitempty"`
 	Cluster    string `json:",omitempty"` // the ID that Store.ClusterID has returned
+	History    string `json:",omitempty"` // that ID with its recoveries, if it has any; since 0.5.0
 }
 
 // Time is when the snapshot was saved, or zero if that is unknown. berth and Consul name a snapshot

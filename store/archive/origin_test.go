@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"bytes"
 	"io"
 	"os"
 	"testing"
@@ -18,6 +19,14 @@ func TestRead_Origin(t *testing.T) {
 	if meta.Version != 1 || meta.Datacenter != "dc1" || meta.Cluster != "LWWRNKKLT535QFWPDWUO6TJHSP" || meta.Time().Year() != 2026 {
 		t.Errorf("got %+v", meta)
 	}
+}
+
+func TestRead_History(t *testing.T) {
+	file, err := os.ReadFile("testdata/recovered-1.snap")
+	testutil.NoError(t, err)
+	meta, err := Read(bytes.NewReader(file), func(io.Reader, int64) error { return nil })
+	testutil.NoError(t, err)
+	testutil.Equal(t, meta.History, meta.Cluster+".1.ca978112.1-2s-tro8ys")
 }
 
 func TestMeta_Time(t *testing.T) {

@@ -55,7 +55,7 @@ func TestRecover_AMistakeIsUndone(t *testing.T) {
 		for _, m := range hosts {
 			m.reportsFork("1 key on a, c; 2 keys on b")
 		}
-		a.refuses("berth remove b", "second cluster.*lacks: 2 keys")
+		a.refuses("berth remove b", "second cluster.*since: 2 keys")
 		b.refuses(join+" -server", "valid in both")
 		line := a.serverLine()
 		b.refuses(atTerminal(line, "n"), "(?s)lacks: 2 keys.*Nothing was changed")
@@ -150,9 +150,42 @@ func TestRecover_TheAgentNamesAnInterruptedOne(t *testing.T) {
 	client, server := hosts[0], hosts[1]
 	client.sh(server.initCluster(""))
 	server.lose()
-	// The command dies at its restart, when it has changed the configuration and not yet the data.
-	client.sh(`mkdir /run/bin; printf '#!/bin/sh\n[ "$1" != restart ] || exec kill -9 $PPID\nexec %s "$@"\n' "$(command -v systemctl)" >/run/bin/systemctl
-		chmod +x /run/bin/systemctl; PATH=/run/bin:$PATH berth recover -yes || true; systemctl restart berth.service || true`)
+	client.sh(killedAtRestart("true", "berth recover -yes") + "; systemctl restart berth.service || true")
 	client.await("cat /run/berth.log", "`berth recover` was interrupted on this host: run it again")
 	client.says("berth recover -yes; berth kv put new written", "(?s)are for b.*Success")
+}
+
+// killedAtRestart runs a command until it calls `systemctl restart`. In place of that it runs last, and kills the command.
+func killedAtRestart(last, command string) string {
+	return `mkdir /run/bin; printf '#!/bin/sh\nreal=%s\n[ "$1" = restart ] || exec $real "$@"\n%s\nkill -9 $PPID\n' \
+		"$(command -v systemctl)" '` + last + `' >/run/bin/systemctl
+		chmod +x /run/bin/systemctl; (PATH=/run/bin:$PATH; ` + command + `) || true`
+}
+
+func TestRecover_TheNextRunFinishesAnExport(t *testing.T) {
+	t.Parallel()
+	server := packagedHosts(t, 1)[0]
+	server.initCluster("")
+	command := "berth recover -yes " + server.saveBackup()
+	server.sh("berth kv put later kept; systemctl stop berth.service; " + killedAtRestart(`sleep 1; $real "$@"`, command))
+	server.importsFrom(server.says(command, "interrupted here has succeeded"))
+	server.says("berth kv get later", "kept")
+}
+
+func TestRecover_TheFirstServerReturnsAfterTwoBackups(t *testing.T) {
+	t.Parallel()
+	hosts := packagedHosts(t, 3)
+	a, b, c := hosts[0], hosts[1], hosts[2]
+	a.initCluster("")
+	backup := a.saveBackup()
+	a.sh("berth kv put both a")
+	back := a.lose()
+	b.sh("berth recover -yes " + backup + "; berth kv put both b; berth kv put only b")
+	backup = b.saveBackup()
+	b.lose()
+	c.sh("berth recover -yes " + backup)
+	back()
+	a.await("berth health || true", "1 key on a; 2 keys on c")
+	c.importsFrom(c.says(a.serverLine(), "(?s)lacks: 2 keys.*disputed-keys.json"))
+	a.says("berth kv get -recurse", "both:a\nonly:b")
 }

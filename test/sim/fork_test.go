@@ -18,6 +18,7 @@ import (
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/join/clusterid"
+	"berth/internal/join/enroll"
 	"berth/internal/join/recovery"
 	"berth/internal/problems"
 	"berth/internal/testkit/memnet"
@@ -44,6 +45,25 @@ func TestMistakenRecovery(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestMistakenRecovery_TheSidesRemoveEachOther(t *testing.T) {
+	mistake := func(s scene) []*host {
+		h := s.continueAlone(s.cutOff(s.dc.servers()[0]))
+		remove := func(at, gone *host) {
+			s.insist("remove", func() *host { return at }, func(ctx context.Context, server *store.Store) error {
+				_, err := store.NewRemover(server).Remove(ctx, "", gone.Name)
+				return err
+			})
+		}
+		for _, other := range s.apartFrom(h) {
+			remove(h, other)
+		}
+		remove(s.apartFrom(h)[0], h)
+		return []*host{h}
+	}
+	op := operation{t.Name(), beforeDisaster(3), func(s scene) { s.fork(mistake, true) }}
+	simulate(t, plan{steps: []step{{operation: op, pause: time.Second}}})
 }
 
 func beforeMistake(s scene) {
@@ -243,11 +263,16 @@ func (s scene) followWayOut(way []string) (saved []wire.ExportedKey) {
 	}
 	at := s.named(way[4])[0]
 	for _, h := range s.named(way[5]) {
-		since := clusterid.Parted(h.history(), at.history()).Index
+		other := recovery.Baseline{Since: clusterid.Parted(h.history(), at.history()).Index}
+		s.insist("compare", func() *host { return at }, func(ctx context.Context, server *store.Store) error {
+			token, err := joinToken(ctx, server)
+			other.Rows = enroll.Inventory(ctx, token)
+			return errors.Join(err, holds(other.Rows != nil, "no inventory"))
+		})
 		if stopped[h] == nil {
 			stopped[h] = h.down(pick(s.rnd, []func(*testcluster.Cluster, int){stop, kill}))
 		}
-		found, err := store.Salvage(*h.config(), os.DirFS(filepath.Join(h.config().DataDir, "raft")), since)
+		found, err := store.Salvage(*h.config(), os.DirFS(filepath.Join(h.config().DataDir, "raft")), other)
 		testutil.NoError(s.t, err)
 		if file := found.Files[recovery.NewKeysFile]; file != nil {
 			var keys []wire.ExportedKey

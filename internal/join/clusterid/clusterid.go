@@ -18,7 +18,7 @@ const (
 	// ownLength is the part of an origin in which a cluster differs from its Successor.
 	ownLength = 10
 
-	// maxMarks keeps a server's gossip tags within their 512 bytes.
+	// maxMarks is low because all of a server's gossip tags share 512 bytes.
 	maxMarks = 2
 )
 
@@ -52,30 +52,31 @@ type Point struct {
 	Time  time.Time // only for messages; zero if unknown
 }
 
-// mark records the Point from which a recovery has continued. It is INDEX-SECONDS in base 36, with _ for a backup.
+// mark records the Point from which a recovery has continued, as DEPTH-INDEX-SECONDS in base 36.
 type mark struct {
-	generation, seconds int64
-	index               uint64
-	backup              bool
+	depth          uint64 // 1 for the first recovery since the origin
+	index, seconds uint64
 }
 
-func newMark(at Point, backup bool) mark {
-	return mark{index: at.Index, seconds: max(at.Time.Unix(), 0), backup: backup}
+func parseMark(text string) (m mark, ok bool) {
+	rest := text
+	for _, field := range []*uint64{&m.depth, &m.index, &m.seconds} {
+		var digits string
+		digits, rest, _ = strings.Cut(rest, "-")
+		*field, _ = strconv.ParseUint(digits, 36, 63)
+	}
+	return m, m.depth > 0 && m.String() == text
 }
 
 func (m mark) point() Point {
 	if m.seconds == 0 {
 		return Point{Index: m.index}
 	}
-	return Point{m.index, time.Unix(m.seconds, 0).UTC()}
+	return Point{m.index, time.Unix(int64(m.seconds), 0).UTC()}
 }
 
 func (m mark) String() string {
-	separator := "-"
-	if m.backup {
-		separator = "_"
-	}
-	return strconv.FormatUint(m.index, 36) + separator + strconv.FormatInt(m.seconds, 36)
+	return strconv.FormatUint(m.depth, 36) + "-" + strconv.FormatUint(m.index, 36) + "-" + strconv.FormatUint(m.seconds, 36)
 }
 
 // past is what an ID says about the recoveries that led to it.
@@ -90,17 +91,27 @@ func pastOf(id string) (p past) {
 	if len(parts) > 1 {
 		p.generation, _ = strconv.ParseInt(parts[1], 10, 64)
 	}
-	for i := 3; i < len(parts); i++ {
-		m := mark{generation: p.generation - int64(len(parts)-1-i), backup: strings.Contains(parts[i], "_")}
-		index, seconds, _ := strings.Cut(strings.Replace(parts[i], "_", "-", 1), "-")
-		m.index, _ = strconv.ParseUint(index, 36, 64)
-		m.seconds, _ = strconv.ParseInt(seconds, 36, 64)
-		if m.String() != parts[i] {
+	for _, text := range parts[min(3, len(parts)):] {
+		m, ok := parseMark(text)
+		if !ok {
 			return past{generation: p.generation}
 		}
 		p.marks = append(p.marks, m)
 	}
 	return p
+}
+
+// depth counts the recoveries. Without marks, the generation is the best that is known.
+func (p past) depth() uint64 {
+	if len(p.marks) == 0 {
+		return uint64(max(p.generation, 0))
+	}
+	return p.marks[len(p.marks)-1].depth
+}
+
+func (p *past) addRecovery(at Point) {
+	p.marks = append(p.marks, mark{p.depth() + 1, at.Index, uint64(max(at.Time.Unix(), 0))})
+	p.generation++
 }
 
 func (p past) format(origin, hash string) string {
@@ -117,8 +128,7 @@ func (p past) format(origin, hash string) string {
 func Recovered(id string, servers []string, again bool, at Point) string {
 	p := pastOf(id)
 	if !again || p.generation < 1 {
-		p.generation++
-		p.marks = append(p.marks, newMark(at, false))
+		p.addRecovery(at)
 	}
 	if len(servers) > 1 {
 		p.marks = nil
@@ -127,10 +137,13 @@ func Recovered(id string, servers []string, again bool, at Point) string {
 	return p.format(Origin(id), fmt.Sprintf("%x", sum))
 }
 
-// Restored returns the ID of a cluster that is recovered from a backup. The backup cannot know the recoveries that came
-// after it, so the time takes the place of their count. Whatever the clock says, the ID supersedes the known ones.
-func Restored(origin string, backup Point, now time.Time, known []string) string {
-	p := past{generation: max(now.Unix(), 1), marks: []mark{newMark(backup, true)}}
+// Restored returns the ID of a cluster that is recovered from a backup of the cluster saved. The backup cannot know the
+// recoveries that came after it, so the time takes the place of their count. Whatever the clock says, the ID supersedes the
+// known ones.
+func Restored(saved string, backup Point, now time.Time, known []string) string {
+	p, origin := pastOf(saved), Origin(saved)
+	p.addRecovery(backup)
+	p.generation = max(p.generation, now.Unix())
 	for _, id := range known {
 		if Origin(id) == origin {
 			p.generation = max(p.generation, pastOf(id).generation+1)

@@ -24,7 +24,7 @@ func alone(id string, index uint64) string { return Recovered(id, []string{"a"},
 func restored(index uint64) string { return Restored(first, at(index), at(9000).Time, nil) }
 
 func TestMarks_KeepTheirFormat(t *testing.T) {
-	const stored = first + ".1800009001.ca978112.2s_tro8ys.5k-tro91k" // as 0.5.0 writes it
+	const stored = first + ".1800009001.ca978112.1-2s-tro8ys.2-5k-tro91k" // as 0.5.0 writes it
 	testutil.Equal(t, alone(restored(100), 200), stored)
 	testutil.Equal(t, Parted(stored, first), at(100))
 }
@@ -46,7 +46,8 @@ func TestParted(t *testing.T) {
 		"a backup":                      {first, backup, at(50)},
 		"one backup twice":              {backup, restored(50), at(50)},
 		"a backup from before":          {twice, backup, at(50)},
-		"a backup of the recovered one": {once, restored(150), at(150)},
+		"a backup of the recovered one": {once, Restored(once, at(150), at(9000).Time, nil), at(150)},
+		"two backups ago":               {first, Restored(backup, at(150), at(9000).Time, nil), at(50)},
 		"a recovery after a backup":     {backup, alone(backup, 400), at(400)},
 		"by 0.4.0":                      {first, unmarked, Point{}},
 		"after one by 0.4.0":            {unmarked, alone(unmarked, 70), at(70)},

@@ -73,7 +73,7 @@ func Parted(a, b string) Point {
 	if slices.Equal(x.marks, y.marks) { // both have continued from one point, in the same second
 		apart = x.marks[max(0, len(x.marks)-1):]
 	}
-	if len(apart) == 0 || !x.reaches(y.generation) || !y.reaches(x.generation) {
+	if len(apart) == 0 || x.unmarked() > y.depth() || y.unmarked() > x.depth() {
 		return Point{}
 	}
 	return slices.MinFunc(apart, func(m, n mark) int {
@@ -83,19 +83,12 @@ func Parted(a, b string) Point {
 
 // shares reports whether another cluster's recovery is part of this past too. That is assumed of one which lies before
 // this past's own marks.
-func (p past) shares(m mark) bool {
-	if p.beginsWithBackup() {
-		return slices.Contains(p.marks, m) || m.index < p.marks[0].index
+func (p past) shares(m mark) bool { return slices.Contains(p.marks, m) || m.depth <= p.unmarked() }
+
+// unmarked counts the early recoveries that have no mark.
+func (p past) unmarked() uint64 {
+	if len(p.marks) == 0 {
+		return p.depth()
 	}
-	return slices.Contains(p.marks, m) || m.generation <= p.unmarked()
+	return p.marks[0].depth - 1
 }
-
-// reaches reports whether the marks cover all recoveries since a generation.
-func (p past) reaches(generation int64) bool {
-	return p.beginsWithBackup() || p.unmarked() <= generation
-}
-
-func (p past) beginsWithBackup() bool { return len(p.marks) > 0 && p.marks[0].backup }
-
-// unmarked is the last generation that has no mark.
-func (p past) unmarked() int64 { return p.generation - int64(len(p.marks)) }

@@ -19,6 +19,7 @@ import (
 	"berth/internal/host/hostnet"
 	"berth/internal/join/hostcert"
 	"berth/internal/join/jointoken"
+	"berth/internal/join/recovery"
 )
 
 const (
@@ -55,6 +56,16 @@ func Certify(ctx context.Context, t jointoken.Token, host Request) (grant hostce
 		return err
 	})
 	return grant, explain(ctx, t, err)
+}
+
+// Inventory returns hashes of the cluster's data. It is nil for a token that admits only clients, from servers before 0.5.0,
+// and above maxResponse.
+func Inventory(ctx context.Context, t jointoken.Token) (rows recovery.Inventory) {
+	_ = askInTurn(ctx, t, func(server netip.AddrPort) error { // the caller then compares by index alone
+		_, err := call(ctx, t, server, PathInventory, struct{}{}, &rows)
+		return err
+	})
+	return rows
 }
 
 // Withdraw revokes what Certify has issued for the same request.
@@ -143,7 +154,7 @@ func Post(ctx context.Context, network hostnet.Network, t jointoken.Token, serve
 	if err != nil {
 		return local, err
 	}
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	local = conn.LocalAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()
 	transport := &http.Transport{
 		ForceAttemptHTTP2: true,
@@ -162,7 +173,7 @@ func Post(ctx context.Context, network hostnet.Network, t jointoken.Token, serve
 	if err != nil {
 		return local, err
 	}
-	defer resp.Body.Close()
+	defer func() { _ = resp.Body.Close() }()
 	body, err = io.ReadAll(io.LimitReader(resp.Body, maxResponse))
 	switch {
 	case err != nil:
@@ -188,7 +199,7 @@ func connect(ctx context.Context, network hostnet.Network, t jointoken.Token, se
 	if err = conn.HandshakeContext(ctx); err == nil {
 		return conn, nil
 	}
-	raw.Close()
+	_ = raw.Close()
 	var alert *net.OpError
 	if errors.Is(err, jointoken.ErrWrongPeer) || errors.As(err, &alert) && alert.Op == "remote error" {
 		return nil, ErrRefused

@@ -13,11 +13,12 @@ import (
 
 // The requests of a new host. All are POST, and only PathCertify and PathWithdraw change the cluster.
 const (
-	PathEnroll   = "/v1/enroll"
-	PathProbe    = "/v1/enroll/probe"
-	PathCertify  = "/v1/enroll/certify"
-	PathWithdraw = "/v1/enroll/withdraw"
-	PathResolve  = "/v1/enroll/resolve"
+	PathEnroll    = "/v1/enroll"
+	PathProbe     = "/v1/enroll/probe"
+	PathCertify   = "/v1/enroll/certify"
+	PathWithdraw  = "/v1/enroll/withdraw"
+	PathInventory = "/v1/enroll/inventory"
+	PathResolve   = "/v1/enroll/resolve"
 )
 
 // StatusDenied refuses what a host with a valid token asks for. The body says why, and other servers would agree.

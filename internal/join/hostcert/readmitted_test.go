@@ -31,11 +31,12 @@ func TestFormerHosts_StayUntilTheyJoinOrAreRemoved(t *testing.T) {
 	loaded, err := Load("testdata/forked", nil)
 	testutil.NoError(t, err)
 	testutil.Equal(t, len(loaded.Readmitted), 2)
-	c, lost := cluster{loaded, t}, FormerHost{server("lost"), "10.0.0.2"}
-	testutil.Equal(t, c.Roster.FormerIn("dc1"), []FormerHost{{server("back"), "10.0.0.1"}, lost})
+	c, lost := cluster{loaded, t}, FormerHost{server("lost"), "10.0.0.2", false}
+	testutil.Equal(t, c.Roster.FormerIn("dc1", false), []FormerHost{{server("back"), "10.0.0.1", false}, lost})
 	c.join(server("back"))
-	testutil.Equal(t, c.Roster.FormerIn("dc1"), []FormerHost{lost})
+	testutil.Equal(t, c.Roster.FormerIn("dc1", false), []FormerHost{lost})
 	c.edit(func(r *Roster) error { r.Revoke("dc1", "lost"); return nil })
-	testutil.Equal(t, len(c.Roster.Former), 0)
+	lost.Removed = true
+	testutil.Equal(t, c.Roster.Former, []FormerHost{lost})
 	testutil.Equal(t, c.Roster.Exposed, false) // that host never had this authority
 }

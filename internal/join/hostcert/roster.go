@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"reflect"
 	"slices"
 
@@ -36,7 +37,7 @@ type Roster struct {
 	// Removing has the hosts that `berth remove` has revoked since the last Rotate. Their secrets are still in force.
 	Removing []Identity `json:",omitempty"`
 
-	// Former has the hosts that are expected to join, or to be removed. Servers of 0.4.0 drop it.
+	// Former has the hosts that may run a second cluster. Servers of 0.4.0 drop it.
 	Former []FormerHost `json:",omitempty"`
 }
 
@@ -207,8 +208,13 @@ func (r *Roster) List(h Host, replace bool) error {
 func (r *Roster) Revoke(datacenter, node string) {
 	if h, ok := r.Named(datacenter, node); ok {
 		r.revoke(h)
+		if ip, _, _ := net.SplitHostPort(h.Addr); ip != "" { // a server that has not left by itself
+			r.addRemoved(FormerHost{Identity: h.Identity, IP: ip})
+		}
 		r.Exposed = r.Exposed || h.WasServer
-	} else if !r.dropFormer(datacenter, node) && !r.Removed(datacenter, node) {
+	} else if former, ok := r.dropFormer(datacenter, node); ok {
+		r.addRemoved(former)
+	} else if !r.Removed(datacenter, node) {
 		// It may have joined while the primary datacenter was down. Only a new authority ends a
 		// certificate whose key is unknown.
 		r.Exposed = true

@@ -17,7 +17,9 @@ type Backup struct {
 	Archive []byte
 
 	Datacenter, Primary string
-	Cluster             string    // the origin of its ID; "" before 0.4.0
+	Cluster             string // the origin of its ID; "" before 0.4.0
+	History             string // the whole ID; "" if it was never recovered, and before 0.5.0
+	Rows                Inventory
 	Time                time.Time // zero if unknown
 	Index               uint64    // of its state
 	ACLMode             string
@@ -141,11 +143,16 @@ func awaitAll(r *hostcert.Roster, datacenter string) {
 	}
 }
 
+// NewID returns an ID for the recovered cluster.
+func (b *Backup) NewID(origin string) string {
+	return clusterid.Restored(cmp.Or(b.History, origin), clusterid.Point{Index: b.Index, Time: b.Time}, time.Now(), b.Replaces)
+}
+
 // Stage writes the files from which an empty server makes the backup its state, at its next start. It returns the origin
 // of the cluster ID that the server will have.
 func (b *Backup) Stage(dataDir string) (origin string, err error) {
 	origin = cmp.Or(b.Cluster, rand.Text())
-	id := clusterid.Restored(origin, clusterid.Point{Index: b.Index, Time: b.Time}, time.Now(), b.Replaces)
+	id := b.NewID(origin)
 	if err := datadir.ClusterID.In(dataDir).Save(id + "\n"); err != nil {
 		return "", err
 	}

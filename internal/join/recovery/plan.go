@@ -193,6 +193,7 @@ func (s Survey) planPromote() (Plan, error) {
 	p := s.plan(Promote, fmt.Sprintf("%s becomes the primary datacenter in place of %s, with its copy of the policies, "+
 		"roles and global tokens. Every agent starts again for that.", s.Datacenter, s.Primary),
 		fmt.Sprintf("Lost: the keys and local tokens of %s, and changes of the ACLs that have not reached %s.", s.Primary, s.Datacenter))
+	p.add("If %s returns after all, it still has those.", s.Primary)
 	p.add("To keep %s as the primary datacenter, run `berth recover FILE` there instead, with its backup.", s.Primary)
 	return p, nil
 }

@@ -18,7 +18,7 @@ const (
 	PathSurvey = "/recovery/survey" // GET: a Survey
 	PathHosts  = "/recovery/hosts"  // GET: a list of Host
 	PathOwn    = "/recovery/own"    // GET: a snapshot archive with only this host's services
-	PathWrites = "/recovery/writes" // GET: the Writes after the index in the parameter since
+	PathWrites = "/recovery/writes" // POST: a Baseline; the response is the Writes that it lacks
 	PathStep   = "/recovery/step"   // POST: a Step, after which the agent starts again
 )
 

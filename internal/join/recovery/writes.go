@@ -2,13 +2,14 @@ package recovery
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"berth/internal/join/clusterid"
 	"berth/internal/text/plain"
 )
 
-// Writes counts, by kind, the data of users that a cluster has changed since some point.
+// Writes counts, by kind, the data of users that one side of a fork has and the other lacks.
 type Writes []Count
 
 // Count is an entry of Writes.
@@ -32,6 +33,31 @@ func (c Count) String() string {
 	return fmt.Sprintf("%d %s", c.N, c.Kind)
 }
 
+// With counts one more row.
+func (w Writes) With(kind string) Writes {
+	i := slices.IndexFunc(w, func(c Count) bool { return c.Kind == kind })
+	if i < 0 {
+		return append(w, Count{kind, 1})
+	}
+	w[i].N++
+	return w
+}
+
+// Inventory has a cluster's data of users without its content, by a hash of each row's name.
+type Inventory map[string]Row
+
+// Row is an entry of an Inventory.
+type Row struct {
+	Hash  string `json:"H,omitempty"` // "" if it was deleted
+	Index uint64 `json:"I"`           // of its last change
+}
+
+// Baseline is the cluster with which a server's data is compared.
+type Baseline struct {
+	Since uint64    // the last index that both have in common
+	Rows  Inventory // nil if unknown; then only Since counts
+}
+
 // When completes "they parted". It is the same in every time zone.
 func When(p clusterid.Point) string {
 	if p.Time.IsZero() {
@@ -48,7 +74,8 @@ type Salvage struct {
 
 // The files of a Salvage.
 const (
-	NewKeysFile  = "new-keys.json" // the keys among Writes, for `berth kv import`
-	AllKeysFile  = "all-keys.json"
-	SnapshotFile = "state.snap"
+	NewKeysFile      = "new-keys.json"      // changed on this side only
+	DisputedKeysFile = "disputed-keys.json" // the other side has changed them too, or may have deleted them
+	AllKeysFile      = "all-keys.json"
+	SnapshotFile     = "state.snap"
 )

@@ -118,7 +118,7 @@ func (r *Register) Missing() (list []problems.Finding) {
 			list = append(list, problems.Finding{Kind: problems.KindHostMissing, Node: h.Node, Why: why, Remedy: remedy(h)})
 		}
 	}
-	for _, h := range r.cluster.Credentials.Roster().FormerIn(r.cluster.Datacenter) {
+	for _, h := range r.cluster.Credentials.Roster().FormerIn(r.cluster.Datacenter, false) {
 		list = append(list, problems.Finding{
 			Kind: problems.KindHostMissing, Node: h.Node, Remedy: remedy(hostcert.Host{Identity: h.Identity}),
 			Why: "it belonged to the cluster that `berth recover` has replaced, and has not joined this one",

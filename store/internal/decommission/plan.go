@@ -136,7 +136,7 @@ func (h *Removal) peers() []consensus.Server {
 func (h *Removal) knownHosts() (all []hostcert.Host) {
 	if r := h.cluster.Credentials.Roster(); r != nil {
 		all = slices.Clone(r.Hosts)
-		for _, former := range r.Former {
+		for _, former := range r.FormerIn(h.Datacenter, false) {
 			all = append(all, hostcert.Host{Identity: former.Identity})
 		}
 	}

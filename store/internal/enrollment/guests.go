@@ -21,6 +21,7 @@ import (
 	"berth/store/internal/membership"
 	"berth/store/internal/roster"
 	"berth/store/internal/rpc"
+	"berth/store/internal/userdata"
 	"berth/store/member"
 	"berth/store/state"
 	"berth/store/transport"
@@ -31,6 +32,7 @@ type Config struct {
 	State    func() *state.Store
 	ACLMode  func() string // in force
 	Roster   *roster.Server
+	UserData userdata.Server
 	Forks    *fork.Watcher // its callers are guests too
 	Domain   string        // of DNS, which new hosts are told
 	WANSeeds []string      // the addresses in retry_join_wan
@@ -60,6 +62,7 @@ func Listen(c *membership.Cluster, cfg Config) {
 	mux.HandleFunc("POST "+enroll.PathCertify, e.authorized(e.serveCertify))
 	mux.HandleFunc("POST "+enroll.PathWithdraw, e.authorized(e.serveWithdraw))
 	mux.HandleFunc("POST "+enroll.PathResolve, e.authorized(e.serveResolve))
+	mux.HandleFunc("POST "+enroll.PathInventory, e.serveInventory)
 	mux.HandleFunc("POST "+enroll.PathProbe, enroll.ServeProbe)
 	all := http.NewServeMux()
 	all.Handle("/", e.confirmed(mux))
@@ -143,6 +146,15 @@ func (e *guests) serveEnroll(w http.ResponseWriter, r *http.Request, host enroll
 		e.logGuest(r, host, "a host with a join token has received the gossip key")
 	}
 	rpc.WriteJSON(w, out)
+}
+
+// serveInventory needs a token that could get all the data anyway, because short values can be guessed from their hashes.
+func (e *guests) serveInventory(w http.ResponseWriter, r *http.Request) {
+	if e.clientsOnly(r) {
+		http.Error(w, "this join token admits only clients", enroll.StatusDenied)
+		return
+	}
+	rpc.WriteJSON(w, e.cfg.UserData.Inventory(e.cfg.State().Whole()))
 }
 
 // lanServers lists this cluster's servers that have not left.

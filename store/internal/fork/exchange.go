@@ -52,7 +52,7 @@ func (w *Watcher) describe(other string) Server {
 	c := w.cluster
 	own := Server{Node: c.NodeName, Addr: c.Addr, Cluster: c.Home.ID(), NoLeader: !w.cfg.HasLeader()}
 	if own.Counted = w.isForked(other); own.Counted {
-		own.Writes = w.cfg.UserData.Since(w.cfg.State().Whole(), clusterid.Parted(own.Cluster, other).Index)
+		own.Writes = w.cfg.UserData.Lacking(w.cfg.State().Whole(), recovery.Baseline{Since: clusterid.Parted(own.Cluster, other).Index})
 		for _, m := range c.LAN.Members() {
 			if m.Status == berth.MemberAlive {
 				own.Hosts = append(own.Hosts, m.Name)

@@ -117,11 +117,15 @@ func remedy(all []side, joinTokens bool) string {
 				"them, move the directory raft out of each data_dir, and start them.", others)
 		}
 	}
-	return text + ` That saves the other side's keys for ` + "`berth kv import`" + `; "Two clusters" in docs/recovery.md has more.`
+	text += " That saves the other side's keys for `berth kv import`"
+	if joinTokens && slices.ContainsFunc(all, func(s side) bool { return !s.Counted }) {
+		text += ", but only from berth 0.5.0 on, so upgrade an older server before its join"
+	}
+	return text + `; "Two clusters" in docs/recovery.md has more.`
 }
 
 func loss(own string, other Server) string {
-	return fmt.Sprintf("%s is a server of a second cluster, which parted from this one %s. Its data that this cluster lacks: "+
-		"%s. A removal saves none of that. To save it, run `berth init -join TOKEN -server` there instead, as "+
-		"`berth doctor` describes.", other.Node, recovery.When(clusterid.Parted(own, other.Cluster)), written(other))
+	return fmt.Sprintf("%s is a server of a second cluster, which parted from this one %s, and has written since: %s. "+
+		"A removal saves none of its data, unlike the `berth init -join TOKEN -server` that `berth doctor` describes.",
+		other.Node, recovery.When(clusterid.Parted(own, other.Cluster)), written(other))
 }

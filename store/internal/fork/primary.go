@@ -79,7 +79,7 @@ func aclConflict(r *hostcert.Roster, former string, status wire.ACLReplication) 
 		Why: fmt.Sprintf("a recovery %s has left %s the primary datacenter, and %s %s",
 			recovery.When(clusterid.Point{Time: r.EraBegan()}), r.Primary, former, plain.Line(counts)),
 		Remedy: fmt.Sprintf("To keep those of %s, run `berth snapshot save acls.snap` and `berth acl adopt -replace` on a "+
-			"server of %s. To keep those of %[2]s, stop the servers of %[1]s, run `berth recover` on a server of %[2]s, and "+
-			"start them again. Keys and services stay either way.", r.Primary, former),
+			"server of %s. To keep those of %[2]s, stop the servers of %[1]s, run `berth recover` on a server of %[2]s, "+
+			"start them again, and run those two commands there. Keys and services stay either way.", r.Primary, former),
 	}}
 }

@@ -29,6 +29,8 @@ const (
 	// remember lets the other side restart without closing the problem.
 	remember = 3 * lookEvery
 
+	removedEvery = 20 * time.Second
+
 	maxCalls   = 256 // at once
 	maxServers = 32  // of other clusters
 )
@@ -40,11 +42,13 @@ type Config struct {
 	UserData  userdata.Server
 }
 
-// Watcher looks for servers of a forked cluster among the hosts that this server misses. In a cluster that is whole it
-// calls nobody.
+// Watcher looks for servers of a forked cluster among the hosts that this server misses. In a cluster that is whole
+// and was never recovered, it calls nobody.
 type Watcher struct {
 	cluster *membership.Cluster
 	cfg     Config
+
+	calledRemoved time.Time // only Run uses it
 
 	mu  sync.Mutex
 	met map[string]meeting // by server port
@@ -81,8 +85,14 @@ func (w *Watcher) look(ctx context.Context) {
 		return
 	}
 	addrs := w.suspects()
+	// Sides that have removed each other miss nobody. One of them was recovered.
+	if clusterid.IsRecovered(w.cluster.Home.ID()) && time.Since(w.calledRemoved) >= removedEvery {
+		addrs, w.calledRemoved = append(addrs, w.formerHosts(true)...), time.Now()
+	}
 	for _, m := range w.meetings() {
-		addrs = append(addrs, m.other.Addr)
+		if addrs = append(addrs, m.other.Addr); m.at.IsZero() { // it may never respond, and this side's counts are known
+			w.note(m.other)
+		}
 	}
 	var calls errgroup.Group
 	calls.SetLimit(maxCalls)
@@ -119,9 +129,13 @@ func (w *Watcher) suspects() (addrs []string) {
 			addrs = append(addrs, net.JoinHostPort(ip, port))
 		}
 	}
-	for _, h := range roster.FormerIn(c.Datacenter) {
+	return append(addrs, w.formerHosts(false)...)
+}
+
+func (w *Watcher) formerHosts(removed bool) (addrs []string) {
+	for _, h := range w.cluster.Credentials.Roster().FormerIn(w.cluster.Datacenter, removed) {
 		if h.IP != "" {
-			addrs = append(addrs, net.JoinHostPort(h.IP, port))
+			addrs = append(addrs, net.JoinHostPort(h.IP, strconv.Itoa(w.cluster.Port)))
 		}
 	}
 	return addrs
@@ -136,8 +150,8 @@ func (w *Watcher) note(other Server) Server {
 	own := w.describe(other.Cluster)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !other.Counted { // its first request; the second has the counts
-		other.Writes, other.Counted = w.met[other.Addr].other.Writes, w.met[other.Addr].other.Counted
+	if last := w.met[other.Addr].other; !other.Counted { // its first request; the second has the counts
+		other.Writes, other.Hosts, other.Counted = last.Writes, last.Hosts, last.Counted
 	}
 	if delete(w.met, other.Addr); w.isForked(other.Cluster) && len(w.met) < maxServers {
 		w.met[other.Addr] = meeting{own, other, time.Now()}

@@ -25,6 +25,7 @@ import (
 	"berth/store/internal/membership"
 	"berth/store/internal/roster"
 	"berth/store/internal/snapshot"
+	"berth/store/internal/userdata"
 	"berth/store/state"
 )
 
@@ -128,6 +129,7 @@ func ReadBackup(content []byte) (*recovery.Backup, error) {
 	r, meta := st.Read(), staged.Meta
 	b := &recovery.Backup{
 		Archive: content, Datacenter: meta.Datacenter, Cluster: meta.Cluster, Time: meta.Time(), Index: meta.Index,
+		History: meta.History, Rows: userdata.Server{Datacenter: meta.Datacenter}.Inventory(r),
 		ACLMode: cmp.Or(r.ACLSettings().Mode, berth.ACLOff),
 	}
 	for _, n := range agentsIn(r) {

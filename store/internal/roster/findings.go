@@ -1,10 +1,12 @@
 package roster
 
 import (
+	"net"
 	"slices"
 	"strings"
 	"time"
 
+	"berth/internal/join/hostcert"
 	"berth/internal/problems"
 	"berth/store/internal/membership"
 	"berth/store/member"
@@ -57,7 +59,12 @@ func (s *Server) Findings() (list []problems.Finding) {
 	if r == nil {
 		return nil
 	}
-	if callers := s.cluster.Credentials.RefusingCallers(); len(callers) > 0 {
+	isMissed := func(ip string) bool { // as a client that was on the other side of a fork; it has a problem of its own
+		return slices.ContainsFunc(r.Hosts, func(h hostcert.Host) bool {
+			return !h.Server && strings.HasPrefix(h.Gossip, net.JoinHostPort(ip, ""))
+		}) || slices.ContainsFunc(r.FormerIn(s.cluster.Datacenter, false), func(h hostcert.FormerHost) bool { return h.IP == ip })
+	}
+	if callers := slices.DeleteFunc(s.cluster.Credentials.RefusingCallers(), isMissed); len(callers) > 0 {
 		list = append(list, problems.Finding{
 			Kind: problems.KindSecondCluster,
 			Why:  "hosts of another cluster take this address for that of their server: " + problems.Names(callers),

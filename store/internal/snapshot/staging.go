@@ -21,6 +21,7 @@ import (
 type Origin struct {
 	Datacenter string
 	Cluster    string `json:",omitempty"`
+	History    string `json:",omitempty"`
 	Sequence   int64  `json:",omitempty"` // of a scheduled backup
 }
 

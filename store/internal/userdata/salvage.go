@@ -18,8 +18,8 @@ import (
 	"berth/store/state"
 )
 
-// Salvage reads raft files that no agent uses, from a temporary copy below scratch. since is as for Since.
-func (s Server) Salvage(raft fs.FS, scratch string, since uint64) (recovery.Salvage, error) {
+// Salvage reads raft files that no agent uses, from a temporary copy below scratch.
+func (s Server) Salvage(raft fs.FS, scratch string, other recovery.Baseline) (recovery.Salvage, error) {
 	dir, err := os.MkdirTemp(scratch, ".salvage-")
 	if err != nil {
 		return recovery.Salvage{}, err
@@ -42,21 +42,24 @@ func (s Server) Salvage(raft fs.FS, scratch string, since uint64) (recovery.Salv
 	}
 	var archive bytes.Buffer
 	err = snapshot.SaveDetached(&archive, dir, r, snapshot.Origin{Datacenter: s.Datacenter, Cluster: clusterid.Origin(id)})
-	out := recovery.Salvage{Writes: s.Since(r, since), Files: map[string][]byte{recovery.SnapshotFile: archive.Bytes()}}
-	for name, index := range map[string]uint64{recovery.NewKeysFile: since, recovery.AllKeysFile: 0} {
-		if keys := keysAfter(r, index); len(keys) > 0 {
-			out.Files[name], _ = json.MarshalIndent(wire.ExportKeys(keys), "", "\t") // strings, numbers and bytes
-		}
+	out := recovery.Salvage{Writes: s.Lacking(r, other), Files: map[string][]byte{recovery.SnapshotFile: archive.Bytes()}}
+	for name, entries := range s.keyFiles(r, other) {
+		out.Files[name], _ = json.MarshalIndent(wire.ExportKeys(entries), "", "\t") // strings, numbers and bytes
 	}
 	return out, err
 }
 
-func keysAfter(r *state.Reader, index uint64) (keys []berth.KVEntry) {
-	_, all := r.KVList(nil, "")
-	for _, kv := range all {
-		if isAfter(kv.ModifyIndex, index) {
-			keys = append(keys, *kv)
+func (s Server) keyFiles(r *state.Reader, other recovery.Baseline) map[string][]berth.KVEntry {
+	files := map[string][]berth.KVEntry{}
+	names := map[difference]string{onlyHere: recovery.NewKeysFile, disputed: recovery.DisputedKeysFile}
+	for x := range s.lasting(r) {
+		if name := names[x.compare(other)]; x.kv != nil && name != "" {
+			files[name] = append(files[name], *x.kv)
 		}
 	}
-	return keys
+	_, all := r.KVList(nil, "")
+	for _, kv := range all {
+		files[recovery.AllKeysFile] = append(files[recovery.AllKeysFile], *kv)
+	}
+	return files
 }

@@ -3,10 +3,11 @@
 package userdata
 
 import (
+	"iter"
 	"slices"
 
 	"berth"
-	"berth/internal/join/recovery"
+	"berth/internal/wire"
 	"berth/store/internal/hosttoken"
 	"berth/store/state"
 )
@@ -17,60 +18,68 @@ type Server struct {
 	InitialToken     string // its configuration would create this one again
 }
 
+// row is a record with data of users.
+type row struct {
+	kind, name string
+	index      uint64         // of its last change
+	kv         *berth.KVEntry // nil for other kinds
+}
+
+const (
+	keys      = "keys"
+	sessions  = "sessions"
+	deletions = "deletions" // of keys, for as long as their tombstones last
+)
+
 // Kinds lists the kinds of data in a state.
 func (s Server) Kinds(r *state.Reader) (kinds []string) {
-	for _, count := range s.Since(r, 0) {
-		kinds = append(kinds, count.Kind)
+	for rec := range r.Records() {
+		if kind := s.classify(r, rec).kind; kind != "" && kind != deletions && !slices.Contains(kinds, kind) {
+			kinds = append(kinds, kind)
+		}
 	}
 	return kinds
 }
 
-// Since counts what was changed after an index, or with 0 all that there is. Of deletions it finds only those of keys, for
-// as long as their tombstones last.
-func (s Server) Since(r *state.Reader, index uint64) (writes recovery.Writes) {
-	for rec := range r.Records() {
-		kind, changed := s.classify(r, rec)
-		if rec.Tombstone != nil && index > 0 {
-			kind, changed = "deletions", rec.Tombstone.Index
+// lasting yields the rows that mean something in another cluster. Locks do not, and a copy would disturb that one's holders.
+func (s Server) lasting(r *state.Reader) iter.Seq[row] {
+	return func(yield func(row) bool) {
+		for rec := range r.Records() {
+			x := s.classify(r, rec)
+			lock := x.kv != nil && (x.kv.Session != "" || x.kv.Flags == wire.MutexFlag || x.kv.Flags == wire.SemaphoreFlag)
+			if x.kind != "" && x.kind != sessions && !lock && !yield(x) {
+				return
+			}
 		}
-		if kind == "" || !isAfter(changed, index) {
-			continue
-		}
-		i := slices.IndexFunc(writes, func(c recovery.Count) bool { return c.Kind == kind })
-		if i < 0 {
-			i, writes = len(writes), append(writes, recovery.Count{Kind: kind})
-		}
-		writes[i].N++
 	}
-	return writes
 }
 
-func isAfter(changed, index uint64) bool { return index == 0 || changed > index }
-
-// classify returns the kind of a record, or "", and the index of its last change.
-func (s Server) classify(r *state.Reader, rec state.Record) (kind string, changed uint64) {
+// classify returns the zero row for a record that has no data of users.
+func (s Server) classify(r *state.Reader, rec state.Record) row {
 	switch {
 	case hosttoken.MadeByInit(rec):
 	case rec.KV != nil:
-		return "keys", rec.KV.ModifyIndex
+		return row{keys, rec.KV.Key, rec.KV.ModifyIndex, rec.KV}
+	case rec.Tombstone != nil:
+		return row{kind: deletions, name: rec.Tombstone.Key, index: rec.Tombstone.Index}
 	case rec.Session != nil:
-		return "sessions", rec.Session.ModifyIndex
+		return row{kind: sessions}
 	case rec.Query != nil:
-		return "prepared queries", rec.Query.ModifyIndex
+		return row{kind: "prepared queries", name: rec.Query.ID, index: rec.Query.ModifyIndex}
 	case rec.Node != nil && rec.Node.Name != s.Node &&
 		(rec.Node.ID == "" || r.Check(rec.Node.Name, berth.NodeHealthCheckID) == nil):
-		changed, _ = r.NodeServices(nil, rec.Node.Name)
-		return "external services", changed
+		index, _ := r.NodeServices(nil, rec.Node.Name)
+		return row{kind: "external services", name: rec.Node.Name, index: index}
 	case rec.Token != nil && rec.Token.SecretID != s.InitialToken && (rec.Token.Local || s.ownsACL(r)):
-		return "tokens", rec.Token.ModifyIndex
+		return row{kind: "tokens", name: rec.Token.AccessorID, index: rec.Token.ModifyIndex}
 	case rec.Policy != nil && s.ownsACL(r):
-		return "policies", rec.Policy.ModifyIndex
+		return row{kind: "policies", name: rec.Policy.ID, index: rec.Policy.ModifyIndex}
 	case rec.Role != nil && s.ownsACL(r):
-		return "roles", rec.Role.ModifyIndex
+		return row{kind: "roles", name: rec.Role.ID, index: rec.Role.ModifyIndex}
 	case rec.Autopilot != nil && rec.Autopilot.ModifyIndex != rec.Autopilot.CreateIndex:
-		return "autopilot settings", rec.Autopilot.ModifyIndex
+		return row{kind: "autopilot settings", index: rec.Autopilot.ModifyIndex}
 	}
-	return "", 0
+	return row{}
 }
 
 // ownsACL is false if the shared objects are copies from the primary datacenter.

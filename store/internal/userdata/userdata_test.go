@@ -5,26 +5,39 @@ import (
 	"testing"
 
 	"berth"
+	"berth/internal/join/recovery"
 	"berth/internal/testkit/testutil"
+	"berth/internal/text/plain"
+	"berth/internal/wire"
 	"berth/store/internal/statetest"
 	"berth/store/state"
 )
 
-func TestSince(t *testing.T) {
-	rows := state.NewLoader(nil)
-	for _, rec := range []state.Record{
-		{KV: &berth.KVEntry{Key: "common", CreateIndex: 1, ModifyIndex: 5}},
-		{KV: &berth.KVEntry{Key: "changed", CreateIndex: 1, ModifyIndex: 6}},
-		{Tombstone: &state.Tombstone{Key: "deleted", Index: 7}},
-		{Token: &berth.ACLToken{AccessorID: berth.NewUUID(), SecretID: "initial", ModifyIndex: 8}},
-	} {
-		testutil.NoError(t, rows.Add(rec))
+func key(name, value string, index uint64) state.Record {
+	return state.Record{KV: &berth.KVEntry{Key: name, Value: []byte(value), CreateIndex: 1, ModifyIndex: index}}
+}
+
+func TestLacking(t *testing.T) {
+	deleted := func(name string) state.Record { return state.Record{Tombstone: &state.Tombstone{Key: name, Index: 7}} }
+	semaphore := key("s/.lock", "{}", 9)
+	semaphore.KV.Flags = wire.SemaphoreFlag
+	own := statetest.With(t, key("common", "1", 5), key("changed", "2", 6), key("added", "1", 6), key("both", "own", 6),
+		key("imported", "1", 6), key("outdated", "1", 4), key("deleted there", "1", 4), key("missing", "1", 4),
+		key("restored there", "2", 4), deleted("deleted here"), semaphore)
+	var s Server
+	other := recovery.Baseline{Since: 5, Rows: s.Inventory(statetest.With(t, key("common", "1", 5), key("changed", "1", 2),
+		key("both", "other", 6), key("imported", "1", 8), key("outdated", "2", 8), deleted("deleted there"),
+		key("restored there", "1", 2), key("deleted here", "1", 2)))}
+	in := func(file string) []string {
+		return plain.Each(s.keyFiles(own, other)[file], func(kv berth.KVEntry) string { return kv.Key })
 	}
-	r, s := rows.Done(8).Whole(), Server{InitialToken: "initial"}
-	for index, want := range map[uint64]string{0: "2 keys", 5: "1 key, 1 deletion", 7: "nothing"} {
-		testutil.Equal(t, s.Since(r, index).String(), want)
+	testutil.Equal(t, in(recovery.NewKeysFile), []string{"added", "changed"})
+	testutil.Equal(t, in(recovery.DisputedKeysFile), []string{"both", "missing", "restored there"})
+	testutil.Equal(t, len(in(recovery.AllKeysFile)), 10)
+	testutil.Equal(t, s.Lacking(own, other).String(), "5 keys, 1 deletion")
+	for since, want := range map[uint64]string{0: "9 keys", 5: "4 keys, 1 deletion", 7: "nothing"} {
+		testutil.Equal(t, s.Lacking(own, recovery.Baseline{Since: since}).String(), want)
 	}
-	testutil.Equal(t, keysAfter(r, 5), []berth.KVEntry{{Key: "changed", CreateIndex: 1, ModifyIndex: 6}})
 }
 
 func TestKinds(t *testing.T) {

@@ -114,6 +114,7 @@ func (h *host) enrollAgent(ctx context.Context, token Tokens) error {
 	p.file = h.enrolledFile(p) + confFile(clusterComment(t))
 	if err = h.planSettings(ctx, p, t, c, routed); err == nil {
 		_, err = h.carryOut(ctx, p)
+		h.salvage()
 	}
 	return err
 }

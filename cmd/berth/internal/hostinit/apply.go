@@ -26,6 +26,7 @@ type plan struct {
 	cfg     *options.Config // with file
 	data    *dataChange     // nil: none
 	cluster string          // ID that the agent must have; "": any
+	history string          // the same, with the part that a recovery changes
 	enters  bool            // the host is new to that cluster, and leaves it after a failure
 	founds  bool            // the host's server starts a new cluster
 

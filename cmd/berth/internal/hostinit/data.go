@@ -16,6 +16,7 @@ import (
 
 	"berth/internal/backoff"
 	"berth/internal/datadir"
+	"berth/internal/join/recovery"
 )
 
 // Patterns of files in the data directory. The services of this host are not among them.
@@ -32,6 +33,8 @@ type dataChange struct {
 	files    map[string][]byte // to create; patterns cover their names
 	prefix   string            // of the directory for the former files; "": that of init
 	harmless bool              // a running agent is not disturbed by it
+
+	next *recovery.Baseline // the next cluster, if it does not continue this host's raft log
 
 	aside string   // directory of the former files
 	moved []string // their names
@@ -55,6 +58,11 @@ func (c *dataChange) matches(root *os.Root) (names []string) {
 
 func (c *dataChange) apply(root *os.Root, o owner) error {
 	c.aside = cmp.Or(c.prefix, "before-init-") + time.Now().UTC().Format("20060102T150405.000")
+	if c.next != nil {
+		if err := markPending(root, c.aside, *c.next); err != nil {
+			return err
+		}
+	}
 	for _, name := range c.matches(root) {
 		if err := root.MkdirAll(path.Join(c.aside, path.Dir(name)), 0o700); err != nil {
 			return err

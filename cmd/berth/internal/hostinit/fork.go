@@ -22,11 +22,10 @@ func (h *host) forkedFrom(c enroll.Cluster) bool {
 	return c.Founding == nil && clusterid.Relate(h.status.History, c.History) == clusterid.Forked
 }
 
-// planSwitch leaves a client's files as they are if its certificate is still valid.
-func (h *host) planSwitch(p *plan, c enroll.Cluster) {
-	p.enters = p.enters || h.status.Server || h.status.Removed || c.KeyRevoked
-	if p.enters && h.hasRaft() {
-		p.abandons = &abandoned{since: clusterid.Parted(h.status.History, c.History).Index}
+// planExport has a server's data compared with that of the token's side.
+func (h *host) planExport(ctx context.Context, p *plan, t jointoken.Token, c enroll.Cluster) {
+	if p.enters && h.forkedFrom(c) && h.hasRaft() {
+		p.data.next = &recovery.Baseline{Since: clusterid.Parted(h.status.History, c.History).Index, Rows: enroll.Inventory(ctx, t)}
 	}
 }
 
@@ -71,7 +70,7 @@ func (h *host) bindTo(p *plan, c enroll.Cluster) {
 
 // agreeToSwitch says what a server gives up, and asks if the other side lacks any of it.
 func (h *host) agreeToSwitch(ctx context.Context, p *plan) error {
-	if p.abandons == nil {
+	if p.data == nil || p.data.next == nil {
 		return nil
 	}
 	h.say("A recovery has parted this server's cluster from that of the token, %s.",
@@ -79,7 +78,7 @@ func (h *host) agreeToSwitch(ctx context.Context, p *plan) error {
 	if len(h.status.Datacenters) > 0 && h.status.Cluster != p.cluster {
 		h.say("The token's cluster is not federated with %s.", problems.Names(h.status.Datacenters))
 	}
-	if !h.announce(ctx, p.abandons, "the token's cluster") || h.DryRun || h.Agree == nil {
+	if !h.announce(ctx, *p.data.next, "the token's cluster") || h.DryRun || h.Agree == nil {
 		return nil
 	}
 	return h.Agree()

@@ -36,6 +36,9 @@ func Join(ctx context.Context, tokens []jointoken.Token, o Options) (Result, err
 		return Result{}, err
 	}
 	result, err := h.carryOut(ctx, p)
+	if err == nil && !h.DryRun {
+		h.salvage()
+	}
 	result.Invites = p.cluster == ""
 	switch {
 	case err != nil && h.enrollErr != nil && ctx.Err() == nil:
@@ -125,6 +128,9 @@ func (h *host) planJoin(ctx context.Context, t jointoken.Token) (*plan, error) {
 	}
 	works := again != nil && h.inForce(again) && h.status.HasLeader && !h.forkedFrom(c)
 	if works && again.cluster != "" {
+		if err != nil && !errors.Is(err, enroll.ErrRefused) && !enroll.Denied(err) {
+			h.say("Warning: the token's servers have not confirmed that this host is with them: %v", err)
+		}
 		h.keepRole()
 		return again, nil
 	}
@@ -191,8 +197,8 @@ func (h *host) planMembership(t jointoken.Token, c enroll.Cluster) (*plan, error
 		if err := h.planDatacenter(p, t, c); err != nil {
 			return nil, err
 		}
-	case h.forkedFrom(c):
-		h.planSwitch(p, c)
+	case h.forkedFrom(c): // a client keeps its files if its certificate is still valid
+		p.enters = p.enters || h.status.Server || h.status.Removed || c.KeyRevoked
 		return p, nil
 	case p.enters:
 		if err := h.checkMove(c); err != nil {
@@ -226,6 +232,7 @@ func (h *host) planSettings(ctx context.Context, p *plan, t jointoken.Token, c e
 	}
 	if c.Founding == nil && (h.Server || h.forkedFrom(c)) {
 		h.bindTo(p, c)
+		h.planExport(ctx, p, t, c)
 	}
 	if p.file, p.cfg, err = h.withAddress(h.withCluster(p, c), routed); err != nil {
 		return err

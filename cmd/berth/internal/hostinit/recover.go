@@ -68,6 +68,9 @@ func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
 			return out, err
 		}
 	}
+	if h.cfg != nil { // with -data-dir nothing is moved aside
+		h.salvage()
+	}
 	if out.Running = h.service != nil || h.running; out.Running {
 		out.Agent = h.socket(enroll.CLISocket)
 	}
@@ -206,8 +209,8 @@ func (r *recoverer) carryOutRecovery(ctx context.Context, shown recovery.Plan, o
 	if r.isForeign() {
 		r.say("The backup is of another cluster than this host: %s.", r.bothClusters())
 	}
-	if p != nil && p.abandons != nil {
-		r.announce(ctx, p.abandons, "the recovered cluster")
+	if p != nil && p.data.next != nil {
+		r.announce(ctx, *p.data.next, "the recovered cluster")
 	}
 	if err := r.Agree(); err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 	"berth"
 	"berth/internal/datadir"
 	"berth/internal/datadir/backupfile"
+	"berth/internal/join/clusterid"
 	"berth/internal/join/hostcert"
 	"berth/internal/join/recovery"
 	"berth/internal/problems"
@@ -160,8 +161,9 @@ func (r *recoverer) planServer() (p *plan, err error) {
 		p.data.patterns = slices.DeleteFunc(slices.Clone(membership), func(s string) bool { return strings.HasPrefix(s, datadir.NodeID.Name) })
 	}
 	if r.hasRaft() && !r.isUnused() {
-		if p.abandons = new(abandoned); r.backup != nil && r.backup.Cluster == r.status.Cluster {
-			p.abandons.since = r.backup.Index
+		p.data.next = &recovery.Baseline{Rows: recovery.Inventory{}}
+		if b := r.backup; b != nil {
+			p.data.next = &recovery.Baseline{Since: clusterid.Parted(r.status.History, b.NewID(b.Cluster)).Index, Rows: b.Rows}
 		}
 	}
 	p.file = r.withRole(r.file, true, 1).without("retry_join").without("retry_join_wan")
@@ -235,7 +237,6 @@ func (r *recoverer) becomeServer(ctx context.Context, p *plan, start *recovery.B
 	if kept := filepath.Join(r.dataDir, p.data.aside); exists(kept) {
 		r.say("This host's former files are in %s. They contain secrets: delete them once all is well.", kept)
 	}
-	r.noteSalvage(p)
 	r.status.Peers = 0
 	r.noteBackups(p)
 	if r.service == nil {

@@ -1,33 +1,41 @@
 package hostinit
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"io/fs"
+	"net/http"
 	"os"
 	"path"
 	"path/filepath"
-	"strconv"
 
-	"berth/internal/client"
 	"berth/internal/datadir"
+	"berth/internal/datadir/format"
 	"berth/internal/join/enroll"
 	"berth/internal/join/recovery"
 	"berth/internal/text/plain"
 	"berth/store"
 )
 
-// abandoned is the part of a plan that gives up a raft log which the next cluster does not continue.
-type abandoned struct {
-	since uint64 // the last index that the next cluster has too
-	saved recovery.Salvage
-	err   error // why nothing is saved
+// pendingFile lies beside raft files that were moved aside, until their export has been named. So the next run finishes the
+// export of one that was killed.
+const (
+	pendingFile    = "pending-export.json"
+	pendingVersion = 1
+)
+
+type pendingExport struct {
+	Version uint64
+	recovery.Baseline
 }
 
 func (h *host) hasRaft() bool { return exists(filepath.Join(h.dataDir, datadir.Raft.Name)) }
 
 // announce says what this server is about to set aside. It reports whether that may be anything which other lacks.
-func (h *host) announce(ctx context.Context, a *abandoned, other string) (loses bool) {
-	writes, err := h.writesSince(ctx, a.since)
+func (h *host) announce(ctx context.Context, next recovery.Baseline, other string) (loses bool) {
+	writes, err := h.lackingIn(ctx, next)
 	switch {
 	case err != nil: // as from an agent of 0.4.0, or corrupt files
 		h.say("This server may have writes that %s lacks. Its data is moved aside, in %s.", other, h.dataDir)
@@ -37,10 +45,9 @@ func (h *host) announce(ctx context.Context, a *abandoned, other string) (loses 
 	return err != nil || len(writes) > 0
 }
 
-func (h *host) writesSince(ctx context.Context, since uint64) (writes recovery.Writes, err error) {
+func (h *host) lackingIn(ctx context.Context, next recovery.Baseline) (writes recovery.Writes, err error) {
 	if h.running {
-		query := client.Query("since", strconv.FormatUint(since, 10))
-		err = h.socket(enroll.AdminSocket).Get(ctx, recovery.PathWrites, query, &writes)
+		err = h.socket(enroll.AdminSocket).Call(ctx, http.MethodPost, recovery.PathWrites, nil, next, &writes)
 		return writes, err
 	}
 	root, err := os.OpenRoot(h.dataDir)
@@ -48,60 +55,92 @@ func (h *host) writesSince(ctx context.Context, since uint64) (writes recovery.W
 		return nil, err
 	}
 	defer func() { _ = root.Close() }()
-	found, err := h.readRaft(root, ".", since)
+	found, err := h.readRaft(root, ".", next)
 	return found.Writes, err
 }
 
 // readRaft works on a copy outside the data directory, because root follows no path that the agent's user controls.
-func (h *host) readRaft(root *os.Root, dir string, since uint64) (recovery.Salvage, error) {
+func (h *host) readRaft(root *os.Root, dir string, next recovery.Baseline) (recovery.Salvage, error) {
 	raft, err := fs.Sub(root.FS(), path.Join(dir, datadir.Raft.Name))
 	if err != nil {
 		return recovery.Salvage{}, err
 	}
 	cfg := h.cfg.Store
 	cfg.DataDir = h.confDir
-	return store.Salvage(cfg, raft, since)
+	return store.Salvage(cfg, raft, next)
 }
 
-// salvage exports the log that was moved aside. Any earlier export would miss the writes of the agent's last moments.
-func (t *transaction) salvage() error {
-	root, err := os.OpenRoot(t.dataDir)
+// markPending precedes the move of the raft files into dir.
+func markPending(root *os.Root, dir string, next recovery.Baseline) error {
+	text, _ := json.Marshal(pendingExport{pendingVersion, next}) // strings and numbers
+	return errors.Join(root.MkdirAll(dir, 0o700), root.WriteFile(path.Join(dir, pendingFile), text, 0o600))
+}
+
+func readPending(files fs.FS, dir string) (recovery.Baseline, error) {
+	var pending pendingExport
+	text, err := fs.ReadFile(files, path.Join(dir, pendingFile))
+	if err == nil {
+		err = json.Unmarshal(text, &pending)
+	}
+	return pending.Baseline, cmp.Or(err, format.Check(pendingFile, pending.Version, pendingVersion))
+}
+
+// salvage exports the logs that were moved aside. Any earlier export would miss the writes of the agent's last moments.
+func (h *host) salvage() {
+	root, err := os.OpenRoot(h.dataDir)
+	if err != nil { // then nothing was moved
+		return
+	}
+	defer func() { _ = root.Close() }()
+	marks, _ := fs.Glob(root.FS(), "before-*/"+pendingFile) // the pattern is valid
+	for _, mark := range marks {
+		if err := h.export(root, path.Dir(mark)); err != nil {
+			h.say("Warning: the keys in %s could not be exported: %v. Keep that directory. The next `berth init -join` tries "+
+				"again, and \"A server has set writes aside\" in docs/recovery.md has another way.",
+				filepath.Join(h.dataDir, path.Dir(mark)), err)
+			continue
+		}
+		_ = root.Remove(mark) // else the next run repeats the export
+	}
+}
+
+func (h *host) export(root *os.Root, dir string) error {
+	if _, err := root.Stat(path.Join(dir, datadir.Raft.Name)); errors.Is(err, fs.ErrNotExist) { // killed before the move
+		return nil
+	}
+	next, err := readPending(root.FS(), dir)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = root.Close() }()
-	a := t.abandons
-	if a.saved, err = t.readRaft(root, t.data.aside, a.since); err != nil {
+	saved, err := h.readRaft(root, dir, next)
+	if err != nil {
 		return err
 	}
-	for name, content := range a.saved.Files {
-		if err := t.owner.create(root, path.Join(t.data.aside, name), content); err != nil {
-			return err
+	for _, file := range exports(next) {
+		if content := saved.Files[file.name]; content != nil {
+			if err := root.WriteFile(path.Join(dir, file.name), content, 0o600); err != nil {
+				return err
+			}
+			h.say("%s%s", file.intro, plain.Shell(filepath.Join(h.dataDir, dir, file.name)))
 		}
 	}
 	return nil
 }
 
-// noteSalvage names the files of salvage.
-func (h *host) noteSalvage(p *plan) {
-	a := p.abandons
-	if a == nil {
-		return
+type exportFile struct{ name, intro string }
+
+func exports(next recovery.Baseline) []exportFile {
+	const command = "\n\n  berth kv import @"
+	newKeys := "To add the keys that only this server's side has changed, run this here, or with a copy on a server:"
+	if next.Rows == nil {
+		newKeys = "To add the keys that this server's side has changed, run this on a server, with a copy if need be. It " +
+			"overwrites the other side's changes of those keys:"
 	}
-	if a.err != nil {
-		h.say("Warning: the keys in those files could not be exported: %v. Keep the files: \"A server has set writes "+
-			"aside\" in docs/recovery.md shows how to read them.", a.err)
-		return
-	}
-	file := func(name string) string { return filepath.Join(h.dataDir, p.data.aside, name) }
-	if a.saved.Files[recovery.NewKeysFile] != nil {
-		h.say("To add the keys that only this server's side has written, run this on a server. It overwrites those that "+
-			"both sides have changed.\n\n  berth kv import @%s\n", plain.Shell(file(recovery.NewKeysFile)))
-	}
-	if a.saved.Files[recovery.AllKeysFile] != nil {
-		h.say("All its former keys are in %s", file(recovery.AllKeysFile))
-	}
-	if a.saved.Files[recovery.SnapshotFile] != nil {
-		h.say("A snapshot of all its former data is %s", file(recovery.SnapshotFile))
+	return []exportFile{
+		{recovery.NewKeysFile, "\n" + newKeys + command},
+		{recovery.DisputedKeysFile, "\nThe other side has changed some keys too, or may have deleted them. To put this " +
+			"server's values in their place, review the file and run:" + command},
+		{recovery.AllKeysFile, "\nAll its former keys are in "},
+		{recovery.SnapshotFile, "A snapshot of all its former data is "},
 	}
 }
