@@ -224,6 +224,7 @@ func (p here) serveWho(w http.ResponseWriter, _ *http.Request) {
 	if p.cluster.WAN != nil {
 		who.WANPort = p.cluster.WAN.Port()
 	}
+	who.Starting = !p.started.Load()
 	rpc.WriteJSON(w, who)
 }
 

@@ -37,9 +37,13 @@ func (f *Facts) withFork(list []Problem) []Problem {
 	}), fork)
 }
 
-// rank is 0 for a conflict, which an operator must decide before following any other remedy.
+// IsConflict reports whether an operator must choose a side before following any other remedy.
+func (p Problem) IsConflict() bool {
+	return p.Kind == KindACLConflict || p.Kind == KindCluster && strings.EqualFold(p.What, Conflict)
+}
+
 func (p Problem) rank() int {
-	if p.Kind == KindACLConflict || p.Kind == KindCluster && strings.EqualFold(p.What, Conflict) {
+	if p.IsConflict() {
 		return 0
 	}
 	return 1

@@ -2,11 +2,17 @@ package sim
 
 import (
 	"bytes"
+	"fmt"
+	"sync"
 	"testing"
 	"time"
 
+	"berth"
+
+	"berth/internal/join/recovery"
 	"berth/internal/testkit/memnet"
 	"berth/internal/testkit/testutil"
+	"berth/store"
 )
 
 // scenario runs one interleaving that random plans meet too rarely, on three servers and a client. It has the load and
@@ -71,4 +77,29 @@ func TestGossip_FirstServerStartsWhileItIsCutOff(t *testing.T) {
 		s.sleep(2 * time.Minute)
 		s.dc.Heal()
 	})
+}
+
+func TestRecover_RefusesWhileTheServerReadsItsLog(t *testing.T) {
+	prepare := func(s scene) {
+		s.join(s.dc, false)
+		s.await("converge", s.converged)
+	}
+	run := func(s scene) {
+		server, client, p := s.dc.leader(), s.clients()[0], new(process)
+		var refusal error
+		look := sync.OnceFunc(func() { // holds up the replay
+			survey := func() (recovery.Survey, error) { return store.NewRecovery(client.Store).Survey(s.t.Context()) }
+			_, refusal = recovery.Watch(s.t.Context(), survey, recovery.Decide)
+		})
+		s.dc.Kill(server.index)
+		s.dc.starting = func() {
+			server.wire(p)
+			server.OnChange(func([]berth.Change) { look() })
+		}
+		s.dc.Start(server.index)
+		server.process.Store(p)
+		<-server.Loaded()
+		testutil.Equal(s.t, fmt.Sprint(refusal), server.Name+" still has the data of dc1: run `berth recover` there, without a file")
+	}
+	simulate(t, plan{steps: []step{{operation: operation{t.Name(), prepare, run}, pause: time.Second}}})
 }

@@ -80,6 +80,6 @@ func aclConflict(r *hostcert.Roster, former string, status wire.ACLReplication) 
 			recovery.When(clusterid.Point{Time: r.EraBegan()}), r.Primary, former, plain.Line(counts)),
 		Remedy: fmt.Sprintf("To keep those of %s, run `berth snapshot save acls.snap` and `berth acl adopt -replace` on a "+
 			"server of %s. To keep those of %[2]s, stop the servers of %[1]s, run `berth recover` on a server of %[2]s, "+
-			"start them again, and run those two commands there. Keys and services stay either way.", r.Primary, former),
+			"start them again, and run the first two commands in %[1]s. Keys and services stay either way.", r.Primary, former),
 	}}
 }

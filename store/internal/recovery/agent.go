@@ -161,7 +161,7 @@ func (a *Agent) Hosts() (all []recovery.Host) {
 		} else if server {
 			back = false
 		}
-		h := recovery.Host{Node: node, Server: server, Back: back}
+		h := recovery.Host{Node: node, Server: server, Back: back || node == c.NodeName}
 		if _, n := a.cfg.State().Read().Node(nil, node); n != nil {
 			h.Address = n.Address
 		}

@@ -81,6 +81,12 @@ func stateOf(hasData bool, leader string) recovery.State {
 
 // askAsClient uses the API, which is all that a client's certificate opens.
 func askAsClient(ctx context.Context, c *membership.Cluster, p place) recovery.Server {
+	switch who, err := c.Identify(ctx, p.addr, rpc.QuickTimeout); {
+	case err != nil:
+		return recovery.Server{}
+	case who.Starting: // it names no peers yet, like an empty one
+		return recovery.Server{State: recovery.HasData}
+	}
 	var leader string
 	var peers []string
 	for path, into := range map[string]any{"/v1/status/leader": &leader, "/v1/status/peers": &peers} {

@@ -48,6 +48,7 @@ type Identity struct {
 	Datacenter string
 	WANPort    int
 	LANPort    int
+	Starting   bool `json:",omitempty"` // it is still reading its raft log
 }
 
 // ProbeTimeout is enough to open a connection over a slow link.

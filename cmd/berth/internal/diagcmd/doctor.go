@@ -117,7 +117,7 @@ func diagnoseAll(e *cli.Env) diagnosis {
 		wg.Go(func() { others[i] = diagnose(ctx, e.Agent, name) })
 	}
 	wg.Wait()
-	conflict := problems.HasKind(all.problems, problems.KindACLConflict)
+	conflict := slices.ContainsFunc(all.problems, problems.Problem.IsConflict)
 	for i, d := range others {
 		if conflict && client.HasStatus(d.err, http.StatusForbidden) { // a consequence
 			continue

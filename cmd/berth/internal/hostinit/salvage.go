@@ -131,7 +131,7 @@ type exportFile struct{ name, intro string }
 
 func exports(next recovery.Baseline) []exportFile {
 	const command = "\n\n  berth kv import @"
-	newKeys := "To add the keys that only this server's side has changed, run this here, or with a copy on a server:"
+	newKeys := "To add the keys that only this server's side has changed, run this on a server, with a copy if need be:"
 	if next.Rows == nil {
 		newKeys = "To add the keys that this server's side has changed, run this on a server, with a copy if need be. It " +
 			"overwrites the other side's changes of those keys:"
