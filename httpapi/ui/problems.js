@@ -151,9 +151,10 @@ export function problems() {
   });
   /** @param {Problem} problem */
   const rank = (problem) => problem.Severity === 'critical' ? 0 : 1;
-  /** @param {Problem} problem A conflict must be decided before any other remedy is followed. */
-  const conflict = (problem) => Number(problem.Kind === 'acl-conflict' || problem.What === 'Cluster conflict');
-  return all.sort((a, b) => conflict(b) - conflict(a) || rank(a) - rank(b) || Date.parse(b.Since) - Date.parse(a.Since));
+  /** @param {Problem} p A conflict must be decided before any other remedy is followed. */
+  const conflict = (p) => Number(p.Kind === 'acl-conflict' || p.What === 'Cluster conflict');
+  return all.sort((a, b) =>
+    conflict(b) - conflict(a) || rank(a) - rank(b) || Date.parse(b.Since) - Date.parse(a.Since));
 }
 
 /**
