@@ -48,7 +48,7 @@ func handleRecovery(mux *http.ServeMux, r store.Recovery) {
 
 // withRecoveryHint adds the remedy to the error of an agent whose files `berth recover` has changed only in part.
 func withRecoveryHint(err error, dataDir string) error {
-	if _, unmarked := os.Stat(datadir.Recovering.In(datadir.Current(dataDir)).Path); err == nil || unmarked != nil {
+	if _, unmarked := os.Stat(datadir.RecoveryBegun.In(datadir.Current(dataDir)).Path); err == nil || unmarked != nil {
 		return err
 	}
 	return fmt.Errorf("`berth recover` was interrupted on this host: run it again, with the same FILE if it had one. "+

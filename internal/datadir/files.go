@@ -182,6 +182,7 @@ var (
 	NewCluster    = register(Spec{Name: "new-cluster", purpose: "permits a new cluster", since: "0.3.0"})
 	Recovery      = register(Spec{Name: "recover.snap", purpose: "the backup that the next start recovers from", since: "0.4.0", membership: true})
 	Recovering    = register(Spec{Name: "recovering", purpose: "empty; `berth recover` has not ended", since: "0.4.0"})
+	RecoveryBegun = register(Spec{Name: "recovery-begun", purpose: "empty; `berth recover` is replacing the files", since: "0.5.0"})
 	Backups       = register(Spec{
 		Name: "backups/", purpose: "a server's backups, if `berth init` finds no other place", since: "0.4.0",
 	})

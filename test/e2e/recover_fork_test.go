@@ -189,3 +189,17 @@ func TestRecover_TheFirstServerReturnsAfterTwoBackups(t *testing.T) {
 	c.importsFrom(c.says(a.serverLine(), "(?s)lacks: 2 keys.*disputed-keys.json"))
 	a.says("berth kv get -recurse", "both:a\nonly:b")
 }
+
+func TestRecover_AKillBeforeTheChangeIsNoSuccess(t *testing.T) {
+	t.Parallel()
+	hosts := packagedHosts(t, 2)
+	server, other := hosts[0], hosts[1]
+	other.initCluster("")
+	command := "berth recover -yes " + other.saveBackup()
+	back := other.lose()
+	server.initCluster("")
+	server.sh(killedAtRestart("true", command))
+	back()
+	other.await("berth kv put leads again", "Success")
+	server.refuses(command, "has a leader")
+}

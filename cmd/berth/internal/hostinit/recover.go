@@ -60,6 +60,7 @@ func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
 	out := Recovered{Step: plan.Step, Admin: h.socket(enroll.AdminSocket), mark: datadir.Recovering.In(h.dataDir).Path}
 	switch {
 	case errors.Is(err, recovery.ErrHasLeader) && exists(out.mark) && h.hasLeader(ctx):
+		_ = os.Remove(datadir.RecoveryBegun.In(h.dataDir).Path) // if that run has left it
 		h.say("The recovery that was interrupted here has succeeded.")
 	case err != nil:
 		return out, err
@@ -252,7 +253,7 @@ func (r *recoverer) unchanged(ctx context.Context, step recovery.Step) error {
 
 // takeStep has the agent recover, for which it starts again by itself.
 func (r *recoverer) takeStep(ctx context.Context, step recovery.Step) error {
-	if err := r.markRecovering(); err != nil {
+	if err := r.mark(datadir.Recovering); err != nil {
 		return err
 	}
 	admin := r.socket(enroll.AdminSocket)
@@ -278,10 +279,10 @@ func (r *recoverer) takeStep(ctx context.Context, step recovery.Step) error {
 	}
 }
 
-func (r *recoverer) markRecovering() error {
+func (r *recoverer) mark(file *datadir.Spec) error {
 	root, err := os.OpenRoot(r.dataDir)
 	if err != nil {
 		return err
 	}
-	return cmp.Or(root.WriteFile(datadir.Recovering.Name, nil, 0o644), root.Close())
+	return cmp.Or(root.WriteFile(file.Name, nil, 0o644), root.Close())
 }

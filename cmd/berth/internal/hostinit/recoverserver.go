@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/netip"
 	"os"
@@ -223,14 +224,14 @@ func (r *recoverer) becomeServer(ctx context.Context, p *plan, start *recovery.B
 		p.cluster, err = start.Stage(dir)
 		return err
 	}
-	t := &transaction{host: r.host, plan: p}
-	// The mark precedes the new configuration, with which the former files cannot start.
-	if mark := datadir.Recovering.In(r.dataDir).Path; !exists(mark) {
-		if err := errors.Join(t.mkdir(r.dataDir, r.owner.uid, 0o700), r.markRecovering()); err != nil {
-			return err
-		}
-		t.undo = append(t.undo, func() error { return os.Remove(mark) })
+	p.data.patterns = append(slices.Clone(p.data.patterns), datadir.Recovering.Name)
+	p.data.add(datadir.Recovering.Name, nil)
+	// This mark precedes the new configuration, with which the former files may not start.
+	if err := r.mark(datadir.RecoveryBegun); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
 	}
+	defer func() { _ = os.Remove(datadir.RecoveryBegun.In(r.dataDir).Path) }() // it only adds to an error's text
+	t := &transaction{host: r.host, plan: p}
 	if err := t.run(ctx); err != nil {
 		return t.rollBack(ctx, err)
 	}
