@@ -31,7 +31,7 @@ func TestList(t *testing.T) {
 func TestList_OrdersBackupsOfAWrongClock(t *testing.T) {
 	for dir, want := range map[string][]int{
 		"3d74164/wrong-clock/backups": {2026, 2126, 2026},
-		"fc558ec/backups":             {2025, 2126, 2026},
+		"ac2bada/backups":             {2025, 2126, 2026},
 	} {
 		files, err := List("../testdata/" + dir)
 		testutil.NoError(t, err)
