@@ -231,6 +231,8 @@ type Change struct {
 	// ACLObject accompanies a change with ACL, once for each object: the ID of a policy or role, the AccessorID of a
 	// token, or "settings". It is in lower case.
 	ACLObject string
+
+	Domains bool // the domains of `berth domain`
 }
 
 // Usage has the size of the catalog.

@@ -540,6 +540,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	c.Reload = func(context.Context) (any, error) { return d.reload() }
 	c.Leave, c.Remover = d.leaveAndWait, store.NewRemover(d.store)
 	c.Failovers = failoverSource{store.NewQueries(d.store), d}
+	c.Domains = store.NewQueries(d.store)
 	c.ReadIndex, c.Backup = d.store.ReadIndex, d.backupStatus
 	c.Monitor, c.Live = d.monitor, store.LiveOf(d.store)
 	c.Lookups = d.lookups

@@ -2,12 +2,15 @@ package daemon
 
 import (
 	"context"
+	"slices"
 
+	"berth"
 	"berth/daemon/internal/explainer"
 	"berth/daemon/internal/hostclaims"
 	"berth/daemon/internal/traefikindex"
 	"berth/internal/dropin/image"
 	"berth/registrator"
+	"berth/store"
 )
 
 // openRegistrator makes the registrator, whose services reach the agent through the arbiter of
@@ -29,9 +32,16 @@ func (d *daemon) openRegistrator() (err error) {
 	d.store.OnChange(d.traefik.CatalogChanged)
 	rc.TraefikDefines, rc.AddressChanged = d.traefik.Defines, d.addressChanged
 	rc.Logger, rc.Sink, rc.Container = d.log, d.claims, image.ContainerID()
-	rc.Checker = d.agent
-	d.docker, err = registrator.New(rc)
-	return err
+	rc.Checker, rc.Domains = d.agent, store.NewQueries(d.store).Domains
+	if d.docker, err = registrator.New(rc); err != nil {
+		return err
+	}
+	d.store.OnChange(func(changes []berth.Change) {
+		if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All || c.Domains }) {
+			d.docker.Refresh()
+		}
+	})
+	return nil
 }
 
 func (d *daemon) followTraefik(ctx context.Context) error {

@@ -11,7 +11,7 @@ func (h *handlers) endpoints() []endpoint {
 	var all []endpoint
 	for _, part := range [][]endpoint{h.agentEndpoints(), h.agentWriteEndpoints(), h.agentControlEndpoints(), h.catalogEndpoints(),
 		h.healthEndpoints(), h.kvEndpoints(), h.sessionEndpoints(), h.eventEndpoints(), h.txnEndpoints(), h.coordinateEndpoints(), h.queryEndpoints(),
-		h.failoverEndpoints(), h.operatorEndpoints(), h.statusEndpoints(), h.aclEndpoints()} {
+		h.failoverEndpoints(), h.domainEndpoints(), h.operatorEndpoints(), h.statusEndpoints(), h.aclEndpoints()} {
 		all = append(all, part...)
 	}
 	return all
@@ -193,10 +193,19 @@ func (h *handlers) failoverEndpoints() []endpoint {
 	}
 }
 
+func (h *handlers) domainEndpoints() []endpoint {
+	write := needs(web.NoName, acl.Operator, acl.Write)
+	return []endpoint{
+		{path: "/v1/domain", methods: "GET", place: web.OnNode, need: needs(web.OwnNode, acl.Agent, acl.Read), handle: h.domain.List},
+		{path: "/v1/domain/", methods: "PUT", place: web.OnWrite, need: write, handle: h.domain.Set, name: "domain"},
+		{path: "/v1/domain/", methods: "DELETE", place: web.OnWrite, need: write, handle: h.domain.Remove, name: "domain"},
+	}
+}
+
 // snapshotAlso are the endpoints whose data stands in a snapshot.
 const snapshotAlso = "/v1/kv/,/v1/txn,/v1/catalog/changes,/v1/catalog/nodes,/v1/catalog/node/,/v1/catalog/node-services/,/v1/catalog/services,/v1/catalog/service/," +
 	"/v1/health/service/,/v1/health/node/,/v1/health/checks/,/v1/health/state/,/v1/session/info/,/v1/session/node/,/v1/session/list," +
-	"/v1/query,/v1/query/,/v1/failover,/v1/coordinate/nodes,/v1/coordinate/node/"
+	"/v1/query,/v1/query/,/v1/failover,/v1/domain,/v1/coordinate/nodes,/v1/coordinate/node/"
 
 func (h *handlers) operatorEndpoints() []endpoint {
 	read, write := needs(web.NoName, acl.Operator, acl.Read), needs(web.NoName, acl.Operator, acl.Write)
@@ -223,7 +232,7 @@ func (h *handlers) operatorEndpoints() []endpoint {
 		{path: "/v1/snapshot", methods: "GET", place: web.OnRead, need: needs(web.NoName, acl.ACL, acl.Write), handle: h.operator.SnapshotSave, tenancy: web.TenancyIgnored,
 			also: snapshotAlso},
 		{path: "/v1/snapshot", methods: "PUT", place: web.OnWrite, need: needs(web.NoName, acl.ACL, acl.Write), handle: h.operator.SnapshotRestore, tenancy: web.TenancyIgnored, limit: web.LimitStream, binary: true,
-			also: txnAlso + ",/v1/txn,/v1/session/create,/v1/query,/v1/query/,/v1/failover/,/v1/coordinate/update"},
+			also: txnAlso + ",/v1/txn,/v1/session/create,/v1/query,/v1/query/,/v1/failover/,/v1/domain/,/v1/coordinate/update"},
 	}
 }
 

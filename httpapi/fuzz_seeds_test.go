@@ -60,6 +60,7 @@ var fuzzedRequests = []struct{ method, target, body string }{
 	{"POST", "/v1/query", `{"Name":"","Template":{"Type":"name_prefix_match","Regexp":"^(.*)$"},"Service":{"Service":"${match(1)}"}}`},
 	{"GET", "/v1/query", ""}, {"GET", "/v1/query/q", ""}, {"GET", "/v1/query/q/execute?near=_agent&limit=2", ""}, {"GET", "/v1/query/q/explain", ""},
 	{"PUT", "/v1/query/q", `{"Name":"q","Service":{"Service":"web"}}`}, {"DELETE", "/v1/query/none", ""},
+	{"GET", "/v1/domain", ""}, {"PUT", "/v1/domain/example.com", `{"ProxyLabels":true}`}, {"DELETE", "/v1/domain/example.com", ""},
 	{"GET", "/v1/failover?stale", ""}, {"PUT", "/v1/failover/web", `{"Datacenters":["dc2"]}`},
 	{"DELETE", "/v1/failover/web.service.consul", ""},
 	{"GET", "/v1/operator/remove/n2?dc=dc2", ""}, {"PUT", "/v1/operator/remove/n2", ""},

@@ -6,6 +6,7 @@ import (
 	"berth/httpapi/internal/catalogapi"
 	"berth/httpapi/internal/coordinateapi"
 	"berth/httpapi/internal/diagapi"
+	"berth/httpapi/internal/domainapi"
 	"berth/httpapi/internal/eventapi"
 	"berth/httpapi/internal/failoverapi"
 	"berth/httpapi/internal/kvapi"
@@ -33,6 +34,7 @@ type handlers struct {
 	event      *eventapi.Handlers
 	query      *queryapi.Handlers
 	failover   *failoverapi.Handlers
+	domain     *domainapi.Handlers
 	operator   *operatorapi.Handlers
 	status     *statusapi.Handlers
 	diag       *diagapi.Handlers
@@ -71,6 +73,7 @@ func (s *Server) newHandlers() *handlers {
 		query: queryapi.New(queryapi.Config{Store: cfg.Store, Datacenter: self.Datacenter}),
 		failover: failoverapi.New(failoverapi.Config{Store: cfg.Store, Failovers: cfg.Failovers,
 			Datacenter: self.Datacenter, DNSDomain: cfg.DNSDomain}),
+		domain: &domainapi.Handlers{Store: cfg.Domains, DNSDomain: cfg.DNSDomain},
 		operator: operatorapi.New(operatorapi.Config{Logger: cfg.Logger, Store: cfg.Store,
 			Datacenter: self.Datacenter, Certificates: cfg.Certificates, Remover: cfg.Remover, Backup: cfg.Backup,
 			Verifier: cfg.Verifier, AcceptDatacenter: cfg.AcceptDatacenter, LostByAccepting: cfg.LostByAccepting}),

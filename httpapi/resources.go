@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-metrics"
 
 	"berth"
+	"berth/httpapi/internal/domainapi"
 	"berth/httpapi/internal/failoverapi"
 	"berth/httpapi/internal/model"
 	"berth/httpapi/internal/operatorapi"
@@ -226,6 +227,7 @@ type (
 	nodePartReader interface{ model.NodeParts }
 	instanceReader interface{ model.InstanceIndex }
 	failoverStore  interface{ failoverapi.Failovers }
+	domainStore    interface{ domainapi.Store }
 	problemMonitor interface{ statusapi.Monitor }
 	hostRemover    interface{ operatorapi.Remover }
 	stateVerifier  interface{ operatorapi.Verifier }

@@ -70,6 +70,8 @@ type Config struct {
 	Backup func() wire.Backup
 	// Failovers serves /v1/failover; nil: there are none.
 	Failovers failoverStore
+	// Domains serves /v1/domain; nil: there are none.
+	Domains domainStore
 	// DNSDomain is the catalog's domain in DNS; "": consul.
 	DNSDomain string
 	// DNSListeners returns the addresses of the agent's DNS, and whether the host's resolver uses it; nil: no DNS.

@@ -15,6 +15,7 @@ import (
 
 	"berth"
 	"berth/internal/config"
+	"berth/internal/domains"
 	"berth/internal/lookups"
 	"berth/registrator/labels"
 )
@@ -54,6 +55,9 @@ type Config struct {
 	// TraefikDefines is that of labels.Host, with known false while there is no catalog. It must not block,
 	// and may be nil. Call Refresh when a result changes.
 	TraefikDefines func(name string) (defined, known bool)
+	// Domains returns those of `berth domain`, with known false while there is no catalog. It must not block, and may
+	// be nil. Call Refresh when they change.
+	Domains func() (list []domains.Domain, known bool)
 	// AddressChanged is told which container has an address now, if any. It must not block, and may be nil.
 	AddressChanged func(netip.Addr, lookups.Container)
 	// Checker may be nil. Then only the health that Docker reports decides who has a service ID.

@@ -69,6 +69,7 @@ func lockDir(dir string) (unlock func(), err error) {
 func (r *Registrator) loadOwned() error {
 	r.mu.Lock()
 	r.state.nodeAddr, r.state.nodeAddr6 = r.cfg.nodeAddresses()
+	r.state.readDomains()
 	if r.cfg.Unfit(r.state.nodeAddr) != "" && r.cfg.Unfit(r.state.nodeAddr6) != "" {
 		r.log.Warn("other hosts cannot reach the node's address, published ports are not registered",
 			"address", r.state.nodeAddr, "remedy", "set the advertise address")

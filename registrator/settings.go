@@ -37,7 +37,7 @@ func (s *state) read(rec *record, c, network *inspected) (out labels.Result) {
 		}
 	}()
 	host := s.host()
-	host.TraefikDefines = s.traefikDefines(rec)
+	host.TraefikDefines, host.Domains = s.traefikDefines(rec), s.domainsFor(rec)
 	return s.labels.Read(&c.Container, &network.Networking, host)
 }
 

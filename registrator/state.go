@@ -39,6 +39,7 @@ type state struct {
 	listState
 	publishState
 	claimState
+	domainState
 }
 
 // engineState is what is known of the engine.
@@ -294,17 +295,20 @@ func (s *state) countMissed(now time.Time) {
 	}
 }
 
-// checkAddress reads all settings again when the node's address has changed.
-func (s *state) checkAddress(now time.Time) {
+// checkHost reads all settings again when the node's address or the domains have changed.
+func (s *state) checkHost(now time.Time) {
 	a, b := s.cfg.nodeAddresses()
 	if a != s.nodeAddr || b != s.nodeAddr6 {
 		s.log.Info("node address changed", "address", a, "before", s.nodeAddr)
+		s.rebuildAll(now)
+	} else if s.readDomains() { // no event announces that they have become known
 		s.rebuildAll(now)
 	}
 }
 
 func (s *state) rebuildAll(now time.Time) {
 	s.nodeAddr, s.nodeAddr6 = s.cfg.nodeAddresses()
+	s.readDomains()
 	for _, rec := range s.records {
 		if p, ok := rec.phase.(*running); ok {
 			s.rebuild(rec, p)

@@ -7,6 +7,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/domains"
 	"berth/internal/failover"
 	"berth/internal/text/servicename"
 	"berth/store/command"
@@ -15,7 +16,7 @@ import (
 	"berth/store/state"
 )
 
-// Queries reads prepared queries and failovers from this agent's own state, so that they outlast the servers.
+// Queries reads prepared queries, failovers and domains from this agent's own state, so that they outlast the servers.
 type Queries struct{ store *Store }
 
 // NewQueries returns those of s.
@@ -34,6 +35,24 @@ func (q Queries) SetFailover(ctx context.Context, service string, datacenters []
 		c.Verb = command.VerbDelete
 	}
 	_, err := q.store.propose(ctx, c)
+	return err
+}
+
+// Domains returns View.Domains, and Known.
+func (q Queries) Domains() (list []domains.Domain, known bool) {
+	known = q.Known() // first, so that a list from before the sync does not count as known
+	return q.store.View().Domains(), known
+}
+
+// SetDomain adds or replaces a domain.
+func (q Queries) SetDomain(ctx context.Context, d domains.Domain) error {
+	_, err := q.store.propose(ctx, &command.Query{Verb: command.VerbCreate, Query: *d.Query()})
+	return err
+}
+
+// RemoveDomain removes a domain, if it is there.
+func (q Queries) RemoveDomain(ctx context.Context, d domains.Domain) error {
+	_, err := q.store.propose(ctx, &command.Query{Verb: command.VerbDelete, Query: *d.Query()})
 	return err
 }
 

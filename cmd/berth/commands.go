@@ -49,6 +49,7 @@ var groups = map[string]string{
 	"acl token":             "Manage tokens",
 	"catalog":               "Query the catalog",
 	"docs":                  "Print the references",
+	"domain":                "Manage the domains of containers' host names",
 	"host":                  "Manage berth as this host's resolver",
 	"join-token":            "Create, list and revoke join tokens",
 	"kv":                    "Read and write the key/value store",

@@ -14,7 +14,7 @@ import (
 
 // showNothing are the commands that change something, run a program, or print one word or a document.
 var showNothing = []string{
-	"agent", "debug", "docs config", "docs man", "event", "exec", "force-leave", "host confirm", "host install",
+	"agent", "debug", "docs config", "docs man", "domain add", "domain remove", "event", "exec", "force-leave", "host confirm", "host install",
 	"host reload", "host standby", "host uninstall", "host watch", "init", "join", "join-token revoke", "keygen", "kv delete", "kv import", "kv put", "leave",
 	"lock", "migrate cleanup", "migrate consul", "migrate hold", "monitor", "operator autopilot set-config",
 	"operator certificates enable", "operator federation accept", "operator raft remove-peer",
@@ -47,6 +47,7 @@ func TestJSON_IsOneValueWithTheStatusOfText(t *testing.T) {
 		{"catalog nodes", "", `"Node":"n1"`},
 		{"catalog nodes", "-service none", `[]`},
 		{"catalog services", "-node n1", `"web":[]`},
+		{"domain list", "", `[]`},
 		{"drain", "", `[]`},
 		{"explain", "web", `"Connections":[{"ID":"web"`},
 		{"explain", "none", `{"Containers":[],"Services":[]}`},

@@ -15,7 +15,7 @@ var helpSections = []struct {
 }{
 	{"Every day", "status doctor instances explain wait drain ui", true},
 	{"Set up", "init join-token host remove agent", true},
-	{"Services", "catalog services resolve lookups history failover maint", false},
+	{"Services", "catalog services resolve lookups history domain failover maint", false},
 	{"Cluster", "members join leave force-leave operator snapshot recover rtt", false},
 	{"Security", "acl keygen keyring", false},
 	{"Keys, events", "kv lock event exec watch", false},

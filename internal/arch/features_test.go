@@ -39,6 +39,7 @@ var siblings = map[string]map[string][]string{
 		"catalogapi":    {"web", "model"},
 		"coordinateapi": {"web"},
 		"diagapi":       {"web", "model"},
+		"domainapi":     {"web"},
 		"eventapi":      {"web"},
 		"failoverapi":   {"web"},
 		"kvapi":         {"web", "model"},

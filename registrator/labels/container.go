@@ -3,6 +3,8 @@ package labels
 import (
 	"net/netip"
 	"strings"
+
+	"berth/internal/domains"
 )
 
 // Container is the part of an inspect on which the instances of a container depend. It is never changed.
@@ -74,6 +76,9 @@ type Host struct {
 
 	// Self is the networking of the engine's container in which berth runs; nil: it runs in none.
 	Self *Networking
+
+	// Domains are allowed beside Options.AllowHosts.
+	Domains []domains.Domain
 
 	// TraefikDefines reports whether tags in the catalog define a name such as http.middlewares.login.
 	// If it is nil, all are taken as defined.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"berth"
+	"berth/internal/domains"
 	"berth/internal/text/servicename"
 )
 
@@ -120,16 +121,30 @@ func (b *builder) hostForbidden(name string) string {
 	if !hostName.MatchString(name) || len(name) > 253 {
 		return "not a host name such as shop.example.lan or *.shop.lan"
 	}
-	if strings.HasSuffix("."+strings.TrimPrefix(name, "*."), ".google.internal") {
+	if strings.HasSuffix("."+name, ".google.internal") || name == "*.internal" {
 		return "Google's cloud answers its metadata there: programs would send their questions to the container"
 	}
+	if slices.ContainsFunc(b.host.Domains, func(d domains.Domain) bool { return d.Has(name) }) {
+		return ""
+	}
+	_, parent, _ := strings.Cut(name, ".")
+	if name == "*."+parent && slices.Contains(siteDomains, parent) {
+		return "not below a domain of your own, and would hide your network's names; `berth domain add " + parent + "` allows that"
+	}
 	for _, zone := range b.opts.AllowHosts {
-		if strings.HasSuffix(strings.TrimPrefix(name, "*."), "."+strings.ToLower(strings.Trim(zone, "."))) {
+		if strings.HasSuffix(name, "."+strings.ToLower(strings.Trim(zone, "."))) {
 			return ""
 		}
 	}
-	return "not below a domain that registrator.allow_hosts allows: " + strings.Join(b.opts.AllowHosts, ", ")
+	why := "not below a domain that registrator.allow_hosts allows: " + strings.Join(b.opts.AllowHosts, ", ")
+	if strings.Contains(parent, ".") && !ParseAddr(name).IsValid() {
+		why += "; `berth domain add " + parent + "` adds yours"
+	}
+	return why
 }
+
+// siteDomains are the defaults of Options.AllowHosts. Routers and clouds have names below them too.
+var siteDomains = []string{"lan", "internal", "home.arpa", "test", "intranet", "private", "corp", "home"}
 
 var (
 	traefikHost = regexp.MustCompile(`(!\s*)?\bHost(?:SNI)?\(([^)]*)\)`)

@@ -74,7 +74,7 @@ type Naming struct {
 	EnvMeta           string   `key:"env_meta" rflag:"env-meta" default:"filtered" valid:"all filtered labels none" doc:"what becomes metadata: all, filtered, labels or none"`
 	AllowCustomID     *bool    `key:"allow_custom_id" rflag:"allow-custom-id" default:"true" doc:"accept SERVICE_ID outside this node's prefix"`
 	AllowNames        []string `key:"allow_names" rflag:"allow-names" list:"commas" doc:"comma-separated patterns of allowed service names; empty is all"`
-	AllowHosts        []string `key:"allow_hosts" rflag:"allow-hosts" list:"commas" default:"lan,internal,home.arpa,test,intranet,private,corp,home" doc:"comma-separated domains allowed in SERVICE_HOSTS"`
+	AllowHosts        []string `key:"allow_hosts" rflag:"allow-hosts" list:"commas" default:"lan,internal,home.arpa,test,intranet,private,corp,home" doc:"comma-separated domains allowed in SERVICE_HOSTS, beside those of berth domain"`
 	TraefikService    string   `key:"traefik_service" rflag:"traefik-service" doc:"service to which the hosts in Traefik labels resolve"`
 	AutoTags          bool     `key:"auto_tags" rflag:"auto-tags" doc:"tag with image tag, Compose project, container ID and host name"`
 	AllowTagTemplates bool     `key:"allow_tag_templates" rflag:"allow-tag-templates" doc:"expand templates in SERVICE_TAGS"`

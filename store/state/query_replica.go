@@ -7,6 +7,7 @@ import (
 
 	"berth"
 	"berth/internal/acl"
+	"berth/internal/setting"
 )
 
 // QueryDelta is a new, changed or removed prepared query. It is not a Delta, because released replicas refuse a Delta
@@ -56,6 +57,9 @@ func (r *Reader) HasQueries() bool { return !r.globals(nil).LacksQueries }
 func (t *Tx) completeQueries() {
 	for i, touched := range t.queries {
 		t.touchFailover(&touched.PreparedQuery)
+		if setting.Domain.Is(&touched.PreparedQuery) {
+			t.change(berth.Change{Domains: true})
+		}
 		if i > 0 && t.queries[i-1].ID == touched.ID {
 			continue
 		}

@@ -14,7 +14,7 @@ type Commit struct {
 	// Index is the raft index up to which the state is complete.
 	Index uint64
 	// Changes are the touched service names and nodes, each once, in lower case. It is empty when the commit
-	// touched no node, service, check, failover, nor access control.
+	// touched no node, service, check, setting, nor access control.
 	Changes []berth.Change
 	// Deltas are the new, changed and removed rows of nodes, services, checks and access control, in the order in which a
 	// replica has to apply them.

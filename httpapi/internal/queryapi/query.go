@@ -16,8 +16,8 @@ import (
 	"berth/httpapi/internal/model"
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
-	"berth/internal/failover"
 	"berth/internal/limits"
+	"berth/internal/setting"
 	"berth/internal/wire"
 )
 
@@ -181,7 +181,7 @@ func (h *Handlers) List(c *web.Call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	queries = slices.DeleteFunc(slices.Clone(queries), failover.Is) // they have routes and permissions of their own
+	queries = slices.DeleteFunc(slices.Clone(queries), setting.Is) // they have routes and permissions of their own
 	queries = web.Visible(c, queries, func(q *berth.PreparedQuery) bool {
 		if !hasRule(q) {
 			return c.ManagesTokens()
@@ -244,8 +244,8 @@ func (h *Handlers) mayChangeQuery(c *web.Call, q *berth.PreparedQuery) (known bo
 			both = append(both, old)
 		}
 	}
-	if slices.ContainsFunc(both, failover.Is) {
-		return known, berth.Invalid("This ID is reserved for a failover: use `berth failover`")
+	if slices.ContainsFunc(both, setting.Is) {
+		return known, berth.Invalid("This ID is reserved for a failover or a domain: use `berth failover` or `berth domain`")
 	}
 	for _, one := range both {
 		if hasRule(one) {
@@ -273,7 +273,7 @@ func (h *Handlers) Get(c *web.Call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if q == nil || failover.Is(q) {
+	if q == nil || setting.Is(q) {
 		return nil, errQueryNotFound()
 	}
 	if hasRule(q) {

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"berth"
-	"berth/internal/failover"
+	"berth/internal/setting"
 	"berth/store/internal/reads"
 	"berth/store/state"
 )
@@ -24,7 +24,7 @@ const nearWindow = 10
 // Explain returns the query that a name runs, with its template filled in.
 func Explain(r *state.Reader, idOrName string) (*berth.PreparedQuery, error) {
 	q, re := r.QueryLookup(idOrName)
-	if q == nil || failover.Is(q) {
+	if q == nil || setting.Is(q) {
 		return nil, ErrNotFound
 	}
 	if q.Template.Type == "" {

@@ -9,6 +9,6 @@ import (
 
 // Commands returns the commands of this package. Each file declares its own.
 func Commands() []cli.Spec {
-	return slices.Concat(catalogSpecs, drainSpecs, failoverSpecs, historySpecs, instancesSpecs, lookupsSpecs,
+	return slices.Concat(catalogSpecs, domainSpecs, drainSpecs, failoverSpecs, historySpecs, instancesSpecs, lookupsSpecs,
 		maintSpecs, serviceSpecs)
 }

@@ -1,0 +1,115 @@
+package servicecmd
+
+import (
+	"fmt"
+	"net/http"
+	"strconv"
+
+	"berth/cmd/berth/internal/cli"
+	"berth/internal/client"
+	"berth/internal/domains"
+)
+
+var domainSpecs = []cli.Spec{{
+	Name: "domain add", Args: "DOMAIN", Synopsis: "Let containers have host names below a domain",
+	Help: "It applies at once to all hosts of this datacenter, and to those that join later. Names that no\n" +
+		"container has are still forwarded. With -proxy-labels, a name in the labels for Traefik,\n" +
+		"caddy-docker-proxy or nginx-proxy leads to each host on which the container and the proxy are healthy.",
+	New: func() cli.Action { return new(domainAddCommand) },
+}, {
+	Name: "domain list", Synopsis: "List the domains that have been added",
+	New: func() cli.Action { return new(domainListCommand) },
+}, {
+	Name: "domain remove", Args: "DOMAIN", Synopsis: "Remove a domain, and the containers' names below it",
+	New: func() cli.Action { return new(domainRemoveCommand) },
+}}
+
+type domainAddCommand struct{ change domains.Change }
+
+func (c *domainAddCommand) Flags(f *cli.FlagSet) {
+	f.HTTP()
+	f.BoolFunc("proxy-labels", "also read names from proxy labels, until -proxy-labels=false", func(value string) error {
+		on, err := strconv.ParseBool(value)
+		c.change.ProxyLabels = &on
+		return err
+	})
+}
+
+func (c *domainAddCommand) Run(e *cli.Env, args []string) int {
+	name, err := oneDomain(args)
+	if err != nil {
+		return e.Errorf("Error: %v", err)
+	}
+	d, err := e.Agent.Domains().Set(e.Ctx, name, c.change)
+	if err != nil {
+		return domainError(e, "adding the domain", err)
+	}
+	e.Printf("Names below %s come from %s, on all hosts of this datacenter.", d.Name, nameSources(d))
+	return 0
+}
+
+type domainListCommand struct{}
+
+func (*domainListCommand) Flags(f *cli.FlagSet) {
+	f.HTTP()
+	f.Formats()
+}
+
+func (*domainListCommand) Run(e *cli.Env, _ []string) int {
+	list, err := e.Agent.Domains().List(e.Ctx)
+	if err != nil {
+		return domainError(e, "listing the domains", err)
+	}
+	e.Result(list)
+	if len(list) == 0 {
+		return e.Nothing("No domains beside those of registrator.allow_hosts. Add one with `berth domain add DOMAIN`.")
+	}
+	rows := [][]string{{"Domain", "Names from"}}
+	for _, d := range list {
+		rows = append(rows, []string{d.Name, nameSources(d)})
+	}
+	e.Table(rows)
+	return 0
+}
+
+type domainRemoveCommand struct{}
+
+func (*domainRemoveCommand) Flags(f *cli.FlagSet) { f.HTTP() }
+
+func (*domainRemoveCommand) Run(e *cli.Env, args []string) int {
+	name, err := oneDomain(args)
+	if err != nil {
+		return e.Errorf("Error: %v", err)
+	}
+	switch existed, err := e.Agent.Domains().Remove(e.Ctx, name); {
+	case err != nil:
+		return domainError(e, "removing the domain", err)
+	case existed:
+		e.Printf("Removed %s.", name)
+	default:
+		e.Printf("%s has not been added; `berth domain list` shows the domains.", name)
+	}
+	return 0
+}
+
+func oneDomain(args []string) (string, error) {
+	if len(args) != 1 {
+		return "", fmt.Errorf("name one domain, such as example.com; got %q", args)
+	}
+	return domains.Parse(args[0])
+}
+
+func nameSources(d domains.Domain) string {
+	if d.ProxyLabels {
+		return "proxy labels and SERVICE_HOSTS"
+	}
+	return "SERVICE_HOSTS"
+}
+
+func domainError(e *cli.Env, doing string, err error) int {
+	if client.HasStatus(err, http.StatusNotFound) {
+		return e.Errorf("Error %s: this agent or the leader is too old for domains. "+
+			"Upgrade all hosts to berth 0.5.0 or later; `berth members` shows the versions", doing)
+	}
+	return e.Errorf("Error %s: %v", doing, err)
+}

@@ -1,0 +1,47 @@
+// Package domains defines the setting of `berth domain`: the domains below which a datacenter's containers may have
+// host names, beside those of each agent's registrator.allow_hosts.
+package domains
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"berth"
+)
+
+// Domain is one of the user's domains.
+type Domain struct {
+	Name        string // in lower case, without a final dot
+	ProxyLabels bool   // names below it are also read from the labels of reverse proxies
+}
+
+// Change is the body of PUT /v1/domain/<name>.
+type Change struct {
+	ProxyLabels *bool `json:",omitempty"` // nil: as before, or off for a new domain
+}
+
+// maxLength leaves room for a host name below the domain.
+const maxLength = 251
+
+// syntax wants a letter at the start of the last label, so that an address is no domain.
+var syntax = regexp.MustCompile(`^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)*[a-z]([a-z0-9-]{0,61}[a-z0-9])?$`)
+
+// Parse returns the Name of a domain as a user has written it.
+func Parse(given string) (string, error) {
+	name := strings.ToLower(strings.TrimSuffix(given, "."))
+	if len(name) > maxLength || !syntax.MatchString(name) {
+		return "", berth.Invalid(fmt.Sprintf("Invalid domain %.100q: write it like example.com, without a wildcard, "+
+			"scheme or port, and an international one in its xn-- form", given))
+	}
+	return name, nil
+}
+
+// Has reports whether a host name or a wildcard, in lower case, is below the domain.
+func (d Domain) Has(host string) bool { return strings.HasSuffix(host, "."+d.Name) }
+
+// Proxied reports whether a host name in proxy labels counts.
+func Proxied(list []Domain, host string) bool {
+	return slices.ContainsFunc(list, func(d Domain) bool { return d.ProxyLabels && d.Has(host) })
+}

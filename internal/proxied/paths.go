@@ -1,0 +1,70 @@
+package proxied
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
+	"strings"
+
+	"berth"
+)
+
+// maxDigests fit into a value of the metadata.
+const maxDigests = 50
+
+// EncodePaths returns the value of MetaPaths for sorted paths.
+func EncodePaths(paths []string) string {
+	if len(paths) > maxDigests {
+		paths = []string{strings.Join(paths, "\n")}
+	}
+	var digests []string
+	for _, path := range paths {
+		sum := sha256.Sum256([]byte(path))
+		digests = append(digests, hex.EncodeToString(sum[:4]))
+	}
+	return strings.Join(digests, " ")
+}
+
+// Paths has the digests of the paths that each node serves of one name.
+type Paths map[string][]string
+
+// Add adds those of an instance.
+func (p Paths) Add(node string, meta map[string]string) {
+	p[node] = append(p[node], strings.Fields(meta[MetaPaths])...)
+}
+
+// Covers reports whether node serves every path that other serves.
+func (p Paths) Covers(node, other string) bool {
+	return !slices.ContainsFunc(p[other], func(path string) bool { return !slices.Contains(p[node], path) })
+}
+
+// Split reports whether each of two nodes serves a path that the other lacks.
+func (p Paths) Split(a, b string) bool { return !p.Covers(a, b) && !p.Covers(b, a) }
+
+// Wider returns the nodes that serve all paths of node, and more.
+func (p Paths) Wider(node string) (wider []string) {
+	for other := range p {
+		if p.Covers(other, node) && !p.Covers(node, other) {
+			wider = append(wider, other)
+		}
+	}
+	slices.Sort(wider)
+	return wider
+}
+
+// Serving returns the instances of one name without those of hosts that serve only a part of another host's paths.
+// DNS does not know the path of a request, so a host must not get the name while it lacks one of its containers.
+func Serving(entries []*berth.HealthEntry, healthy func(*berth.HealthEntry) bool) []*berth.HealthEntry {
+	paths := Paths{}
+	for _, e := range entries {
+		if Is(e.Service.Meta) && healthy(e) {
+			paths.Add(e.Node.Name, e.Service.Meta)
+		}
+	}
+	if len(paths) < 2 {
+		return entries
+	}
+	return slices.DeleteFunc(slices.Clone(entries), func(e *berth.HealthEntry) bool {
+		return len(paths.Wider(e.Node.Name)) > 0
+	})
+}

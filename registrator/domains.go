@@ -1,0 +1,45 @@
+package registrator
+
+import (
+	"slices"
+	"strings"
+
+	"berth"
+	"berth/internal/domains"
+	"berth/internal/proxied"
+)
+
+// domainState is the last result of Config.Domains.
+type domainState struct {
+	domains        []domains.Domain
+	domainsUnknown bool
+}
+
+// readDomains asks Config.Domains, and reports whether its result has changed.
+func (s *state) readDomains() (changed bool) {
+	if s.cfg.Domains == nil {
+		return false
+	}
+	list, known := s.cfg.Domains()
+	changed = s.domainsUnknown == known || !slices.Equal(list, s.domains)
+	s.domainState = domainState{list, !known}
+	return changed
+}
+
+// domainsFor returns labels.Host.Domains for a container. Until the domains are known, it keeps the names that it has,
+// so that a restart of the agent removes none.
+func (s *state) domainsFor(rec *record) []domains.Domain {
+	list := slices.Clip(s.domains)
+	if !s.domainsUnknown {
+		return list
+	}
+	for _, def := range rec.defs {
+		for name := range (&berth.ServiceInstance{Meta: def.Meta}).DNSNames() {
+			_, parent, _ := strings.Cut(name, ".")
+			if parent, complete := strings.CutSuffix(parent, "."); complete {
+				list = append(list, domains.Domain{Name: parent, ProxyLabels: proxied.Is(def.Meta)})
+			}
+		}
+	}
+	return list
+}
