@@ -1,0 +1,34 @@
+package main
+
+import (
+	"testing"
+
+	"berth"
+	"berth/internal/testkit/testutil"
+)
+
+func TestDomain_Command(t *testing.T) {
+	t.Parallel()
+	a := startLive(t)
+	for _, bad := range []string{"*.example.com", "https://example.com", "10.0.0.1", "a..com", "."} {
+		testutil.NoError(t, a.says("domain add "+bad, 1, "write it like example.com"))
+	}
+	testutil.NoError(t, a.says("domain add apps.consul", 1, "choose another domain"))
+	testutil.NoError(t, a.says("domain add a.com b.com", 1, "name one domain"))
+	for _, step := range [][2]string{
+		{"add Example.COM.", "example.com come from SERVICE_HOSTS"},
+		{"add example.com -proxy-labels", "from proxy labels"},
+		{"add example.com", "from proxy labels"},
+		{"add example.org", "from SERVICE_HOSTS"},
+		{"list", "example.com proxy labels and SERVICE_HOSTS example.org SERVICE_HOSTS"},
+		{"add -proxy-labels=false example.com", "from SERVICE_HOSTS"},
+		{"remove example.com", "Removed"},
+		{"remove example.com", "has not been added"},
+		{"list", "Names from example.org"},
+	} {
+		testutil.NoError(t, a.says("domain "+step[0], 0, step[1]))
+	}
+	var queries []berth.PreparedQuery
+	testutil.NoError(t, a.client().Get(t.Context(), "/v1/query", nil, &queries))
+	testutil.Equal(t, len(queries), 0)
+}
