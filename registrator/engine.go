@@ -27,6 +27,7 @@ import (
 
 	agentclient "berth/internal/client"
 	"berth/internal/text/textfile"
+	"berth/registrator/internal/proxylabels"
 	"berth/registrator/labels"
 )
 
@@ -312,6 +313,7 @@ func toContainer(in *container.InspectResponse) (*inspected, error) {
 		state: toState(in.State), stopSignal: in.Config.StopSignal, java: runsJava(in.Path, in.Config.Env),
 	}
 	c.aliases, c.links = dockerNames(in)
+	c.ProxyEnv = proxylabels.Variables(in.Config.Env)
 	if in.Config.StopTimeout != nil {
 		c.stopTimeout = *in.Config.StopTimeout
 	}

@@ -140,6 +140,7 @@ func (r *Registrator) portReports(rec *record, ports []berth.PortReport, rep *be
 			continue
 		}
 		p.Status = berth.StatusPassing
+		p.Address = cmp.Or(p.Address, net.JoinHostPort(d.Address, strconv.Itoa(d.Port))) // a proxy's is not in the labels
 		for _, c := range d.AllChecks() {
 			p.Checks = append(p.Checks, c.ID+" ("+checkKind(c)+")")
 			if c.Passive && c.Status != berth.StatusPassing {

@@ -250,7 +250,7 @@ func (s *state) updateRunning(rec *record, res *result, now time.Time) {
 	rec.updateHealth(c, now)
 	s.rebuild(rec, p)
 	if !isRunning {
-		s.closeReplaced(c, serviceNames(s.define(rec)))
+		s.closeReplaced(c, serviceNames(s.define(rec, now)))
 		s.resumeStop(rec, p, now)
 		s.inspectSiblings(c)
 	}

@@ -72,6 +72,7 @@ func (r *Registrator) step(ctx context.Context) time.Duration {
 	}
 	r.state.countMissed(now)
 	r.collectResults(now)
+	r.state.followProxies(now)
 	r.dispatch(ctx)
 	r.mu.Unlock()
 	if set, waiting, due := r.gather(now); due {

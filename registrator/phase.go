@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/registrator/internal/proxylabels"
 	"berth/registrator/labels"
 )
 
@@ -28,6 +29,8 @@ type (
 		stop    *stopping // the container was asked to stop
 		death   *death    // an event says that the container has ended
 		exit    *os.File  // readable when the process ends; nil: not watched
+
+		gates map[string]*proxylabels.Gate // by the names in settings.Proxied
 	}
 
 	// restarting: the engine is going to start the container again.

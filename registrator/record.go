@@ -111,9 +111,9 @@ func (s *state) settle(rec *record, now time.Time) {
 		rec.delayed = time.Time{}
 	}
 	if !onHold {
-		s.setDefs(rec, s.define(rec))
+		s.setDefs(rec, s.define(rec, now))
 	}
-	if t := earliest(earliest(rec.retryAt, rec.delayed), rec.phase.deadline()); t.IsZero() {
+	if t := earliest(earliest(rec.retryAt, rec.delayed), earliest(rec.phase.deadline(), rec.nextGate(now))); t.IsZero() {
 		delete(s.timers, rec.id)
 	} else {
 		s.timers[rec.id] = t
@@ -148,7 +148,7 @@ func (s *state) logRemoved(rec *record) {
 }
 
 // define returns what is to be registered for rec now.
-func (s *state) define(rec *record) []berth.ServiceDefinition {
+func (s *state) define(rec *record, now time.Time) []berth.ServiceDefinition {
 	switch p := rec.phase.(type) {
 	case unseen:
 		return rec.defs
@@ -162,7 +162,7 @@ func (s *state) define(rec *record) []berth.ServiceDefinition {
 		for i := range p.settings.Instances {
 			out = append(out, s.defineInstance(&p.settings.Instances[i], p.critical(), rec.health))
 		}
-		return out
+		return append(out, s.defineProxied(rec, p, now)...)
 	}
 	return critical(rec.defs, rec.phase.critical())
 }

@@ -40,6 +40,7 @@ type state struct {
 	publishState
 	claimState
 	domainState
+	proxyState
 }
 
 // engineState is what is known of the engine.

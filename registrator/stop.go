@@ -65,7 +65,7 @@ func (s *state) beginStop(rec *record, p *running, now, until time.Time, logArgs
 	}
 	if p.stop == nil {
 		p.stop = &stopping{since: now}
-		if len(p.settings.Instances) > 0 {
+		if len(p.settings.Instances)+len(p.settings.Proxied) > 0 {
 			s.log.Info("container was asked to stop, draining",
 				append([]any{"container", labels.ShortID(rec.id), "name", rec.name}, logArgs...)...)
 		}

@@ -130,6 +130,9 @@ func inTransition(in *berth.ServiceInstance, check *berth.Check) bool {
 	if in.Meta[berth.MetaSource] != berth.SourceDocker {
 		return false
 	}
+	if check.Type == berth.CheckAlias { // of a proxied name; the service that it follows has the problem, if there is one
+		return true
+	}
 	if !isContainerState(check) {
 		return check.Output == "" && check.Type != berth.CheckTTL // it has not run yet
 	}

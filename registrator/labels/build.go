@@ -58,6 +58,7 @@ func (b *builder) build() {
 	for i := range list {
 		b.addInstances(&list[i], count > 1)
 	}
+	b.addProxied()
 	b.finish()
 }
 
@@ -234,7 +235,7 @@ func (b *builder) addInstance(a *accepted, name serviceName, nth int, group bool
 	if problem != "" {
 		return reasonBadID, problem
 	}
-	s := Instance{port: a.port, Endpoint: a.target.endpoint, UseHealth: b.opts.DockerHealth == "auto"}
+	s := Instance{port: a.port, Endpoint: a.target.endpoint}
 	def := &s.Definition
 	*def = berth.ServiceDefinition{ID: id, Name: name.dns, Address: a.target.at.IP.String(), Port: a.target.at.Port.Number, TaggedAddresses: a.target.tagged}
 	ways, told := b.ways(a)
@@ -252,9 +253,7 @@ func (b *builder) addInstance(a *accepted, name serviceName, nth int, group bool
 	}
 	b.checks(&s, vars)
 	b.hintReach(&s, a.target.at)
-	if yes, ok := b.keys.yesNo("check_docker_health", b.keys.value(a.port, "check_docker_health")); ok {
-		s.UseHealth = yes
-	}
+	s.UseHealth = b.usesHealth(a.port)
 	for _, f := range []string{"tags", "ip", "address", "port", "network", "hosts"} {
 		if st := b.keys.find(a.port, f); st != nil {
 			rep.From[f] = st.from()
@@ -267,4 +266,12 @@ func (b *builder) addInstance(a *accepted, name serviceName, nth int, group bool
 	rep.Names, rep.Ways = strings.Fields(def.Meta[berth.MetaNames]), told
 	b.out.Instances = append(b.out.Instances, s)
 	return "", ""
+}
+
+// usesHealth reports whether the HEALTHCHECK counts for p.
+func (b *builder) usesHealth(p Port) bool {
+	if yes, ok := b.keys.yesNo("check_docker_health", b.keys.value(p, "check_docker_health")); ok {
+		return yes
+	}
+	return b.opts.DockerHealth == "auto"
 }

@@ -19,6 +19,7 @@ type Container struct {
 	Exposed  []Port
 	Networking
 
+	ProxyEnv    map[string]string // the variables that nginx-proxy reads
 	ImageLabels map[string]string // the labels of its image
 	ImageEnv    map[string]bool   // whether an entry of Env comes only from its image
 

@@ -48,6 +48,9 @@ func (b *builder) dnsNames(p Port, own serviceName) []string {
 	}
 	if b.opts.TraefikService != "" {
 		for label, host := range b.traefikHosts() {
+			if domains.Proxied(b.host.Domains, host) { // it leads to this host's own proxy
+				continue
+			}
 			if why := b.hostForbidden(host); why != "" {
 				b.keys.note("label " + label + ": " + cut(host, 80) + ": " + why)
 				continue
@@ -58,14 +61,22 @@ func (b *builder) dnsNames(p Port, own serviceName) []string {
 	if own.alias != "" && b.nameForbidden(serviceName{dns: own.alias}) == "" {
 		add(own.alias+servicename.AliasSuffix, "service name")
 	}
+	for _, name := range b.containerNames() {
+		add(name, "container name")
+	}
+	return out
+}
+
+// containerNames are those of the container and of its Compose service.
+func (b *builder) containerNames() (names []string) {
 	if name := dnsPath(b.c.Name); name != "" {
-		add(name+".container", "container name")
+		names = append(names, name+".container")
 	}
 	service, project := b.composeService()
 	if service, project := dnsPath(service), dnsPath(project); service != "" && project != "" && !b.ownNamesOnly {
-		add(service+"."+project+".project", "compose service")
+		names = append(names, service+"."+project+".project")
 	}
-	return out
+	return names
 }
 
 const noRoom = " has no room, the names of an instance may have 512 bytes in all"

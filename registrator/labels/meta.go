@@ -1,6 +1,7 @@
 package labels
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -138,17 +139,22 @@ func metaKey(s string) string {
 	}, s)
 }
 
-// reserved adds the metadata that containers cannot set.
-func (b *builder) reserved(out map[string]string, p Port, name serviceName) {
+// identity returns the metadata that says which run of which container an instance belongs to.
+func (b *builder) identity() map[string]string {
 	c := b.c
-	out[berth.MetaSource] = berth.SourceDocker
-	out[berth.MetaOwner] = b.host.Engine + "/" + c.ID + "/" + c.Started
-	out[berth.MetaContainer] = ShortID(c.ID)
-	out[berth.MetaStarted] = c.Started
-	out[berth.MetaEngine] = b.host.Engine
+	out := map[string]string{
+		berth.MetaSource: berth.SourceDocker, berth.MetaOwner: b.host.Engine + "/" + c.ID + "/" + c.Started,
+		berth.MetaContainer: ShortID(c.ID), berth.MetaStarted: c.Started, berth.MetaEngine: b.host.Engine,
+	}
 	if c.Image != "" {
 		out[berth.MetaImage] = cut(c.Image, maxMetaValue)
 	}
+	return out
+}
+
+// reserved adds the metadata that containers cannot set.
+func (b *builder) reserved(out map[string]string, p Port, name serviceName) {
+	maps.Copy(out, b.identity())
 	if p.Number > 0 {
 		out[berth.MetaProto] = p.Proto
 	}

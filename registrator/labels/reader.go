@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/registrator/internal/proxylabels"
 )
 
 // Reader reads containers' settings by the rules of its Options. Its methods may be called from any goroutine.
@@ -49,6 +50,8 @@ func (r *Reader) Admits(c *Container) bool { return r.filter.match(c) }
 // Result is what a container's settings, ports and addresses come to.
 type Result struct {
 	Instances []Instance
+	Proxied   []Proxied
+	Listeners []proxylabels.Listener // at which the container may be the proxy of others
 	Lifecycle
 	Ports          []berth.PortReport
 	Reason, Detail string   // why there are no instances
@@ -110,8 +113,10 @@ func (r *Reader) Read(c *Container, network *Networking, host Host) Result {
 			b = read(c, tried)
 		}
 	}
+	b.out.Named, b.out.Listeners = b.askedNames(), b.listeners()
+	b.reportProxied()
 	out, keys := b.out, b.keys
-	out.Misspelt, out.Unusable, out.Named = keys.misspelt, keys.ineffective, b.askedNames()
+	out.Misspelt, out.Unusable = keys.misspelt, keys.ineffective
 	out.Exported, out.PassedOver = variableNames(keys.exported), variableNames(keys.passedOver)
 	return out
 }

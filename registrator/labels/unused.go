@@ -69,6 +69,8 @@ func (b *builder) reportScope(st *setting) (reported bool) {
 		b.forgetPorts(st.scope)
 	case len(b.instancesOf(st.scope)) > 0:
 		return b.reportUnknownPort(st)
+	case len(b.out.Proxied) > 0 && st.read:
+		return false // a check of the port behind the proxy
 	case st.field == "ignore", b.leftOutOnPurpose(st.scope):
 		return false
 	case !st.label && (b.ownsPort(st.scope) || !isAnyCheckKey(st.field)):
@@ -191,6 +193,7 @@ func (b *builder) reportIdle(st *setting) {
 		if st.label && strings.Trim(st.value, ", ") == "" && len(b.keys.byField["name"]) == 1 {
 			b.keys.refuse(st, "the value is empty; give a name, or set "+keyName(st.scope, "ignore")+"=true")
 		}
+	case len(b.out.Proxied) > 0 && (st.read || st.field == "check_docker_health" || controlKeys[st.field].whole):
 	case len(b.out.Instances) == 0:
 		if b.out.Reason == reasonExplicit && st.label && isKey(st.field) && st.field != "ignore" && st.value != "" &&
 			len(b.keys.byField["name"]) == 0 && !b.leftOutOnPurpose(st.scope) {

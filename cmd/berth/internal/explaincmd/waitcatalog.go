@@ -14,6 +14,7 @@ import (
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/inventory"
 	"berth/internal/client"
+	"berth/internal/proxied"
 	"berth/internal/text/plain"
 	"berth/internal/text/servicename"
 )
@@ -117,7 +118,14 @@ func (l *catalogLook) otherName(s *berth.ServiceInstance) []string {
 	if strings.EqualFold(s.Name, l.name) || servicename.Matches(s, l.name) {
 		return nil
 	}
-	return []string{s.Name + ".service." + l.domain}
+	return []string{l.nameInDNS(s)}
+}
+
+func (l *catalogLook) nameInDNS(s *berth.ServiceInstance) string {
+	if proxied.Is(s.Meta) {
+		return s.Name
+	}
+	return s.Name + ".service." + l.domain
 }
 
 // datacenterIn reads "DOMAIN", "DATACENTER.DOMAIN" or "DATACENTER.dc.DOMAIN".
@@ -227,7 +235,7 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 	service := x.Service.Name
 	r, known := l.answers[service]
 	if !known {
-		if r, err = l.e.Agent.Agent().Resolve(l.e.Ctx, "", service+".service."+l.domain, "SRV"); err != nil {
+		if r, err = l.e.Agent.Agent().Resolve(l.e.Ctx, "", l.nameInDNS(x.Service), "SRV"); err != nil {
 			return nil, err
 		}
 		l.answers[service] = r

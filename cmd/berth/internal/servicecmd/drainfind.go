@@ -11,6 +11,7 @@ import (
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/inventory"
 	"berth/internal/client"
+	"berth/internal/proxied"
 	"berth/internal/text/plain"
 	"berth/internal/text/servicename"
 )
@@ -112,7 +113,11 @@ func (c *drainCommand) meanings(all []*berth.HealthEntry, is func(x *berth.Healt
 				m.instances = append(m.instances, x)
 			}
 		}
-		same := func(o meaning) bool { return slices.Equal(o.instances, m.instances) }
+		// A container's proxied names follow the health of its service, so they make no difference.
+		ports := slices.DeleteFunc(slices.Clone(m.instances), func(x *berth.HealthEntry) bool { return proxied.Is(x.Service.Meta) })
+		same := func(o meaning) bool {
+			return slices.Equal(o.instances, m.instances) || slices.Equal(o.instances, ports)
+		}
 		if len(m.instances) > 0 && (c.kind == "" || c.kind == kind) && !slices.ContainsFunc(found, same) {
 			found = append(found, m)
 		}

@@ -1,0 +1,107 @@
+// Package proxylabels reads the host names that a container asks of its host's reverse proxy, and finds that proxy among
+// the host's containers. It follows Traefik's Docker provider, caddy-docker-proxy and nginx-proxy.
+package proxylabels
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The proxies, as their images are called.
+const (
+	traefik    = "traefik"
+	caddy      = "caddy-docker-proxy"
+	nginxProxy = "nginx-proxy"
+)
+
+// The values of Route.Scheme.
+const (
+	schemeHTTPS = "https"
+	schemeHTTP  = "http"
+	schemeTLS   = "tls"
+)
+
+// schemes has the best first. A name often has a second route, which only redirects from HTTP.
+var schemes = []string{schemeHTTPS, "", schemeHTTP, schemeTLS}
+
+// maxValue is the length of the longest label or variable that is read.
+const maxValue = 8 << 10
+
+// maxWork bounds the combinations of names and paths in a container's labels for Caddy, which multiply.
+const maxWork = 1 << 16
+
+// anyPath stands for all paths of a name.
+const anyPath = ""
+
+// Route is a name that a container wants served.
+type Route struct {
+	Host    string   // in lower case, without a final dot; it need not be a valid name
+	From    string   // the label or variable
+	Scheme  string   // https, http, tls, or "" if the proxy's own configuration decides
+	Port    int      // on which the proxy listens; 0: the scheme's
+	Paths   []string // sorted
+	Backend int      // the container's port; 0: its default
+
+	proxies []string // that read From
+}
+
+// Read returns one route for each name, sorted. env is the result of Variables.
+func Read(labels, env map[string]string) (routes []Route) {
+	labels, env = withoutHuge(labels), withoutHuge(env)
+	all := slices.Concat(traefikRoutes(labels), caddyRoutes(labels), nginxRoutes(env))
+	for i := range all {
+		all[i].Host = canonical(all[i].Host)
+	}
+	slices.SortStableFunc(all, func(a, b Route) int {
+		return cmp.Or(cmp.Compare(a.Host, b.Host), slices.Index(schemes, a.Scheme)-slices.Index(schemes, b.Scheme),
+			cmp.Compare(a.From, b.From))
+	})
+	for _, r := range all {
+		if len(routes) == 0 || routes[len(routes)-1].Host != r.Host {
+			r.Paths = slices.Clone(r.Paths)
+			routes = append(routes, r)
+			continue
+		}
+		best := &routes[len(routes)-1]
+		best.proxies = append(best.proxies, r.proxies...)
+		if r.Scheme == best.Scheme { // a redirect of all paths does not serve them
+			best.Paths = append(best.Paths, r.Paths...)
+		}
+	}
+	for i := range routes {
+		routes[i].Paths = canonicalPaths(routes[i].Paths)
+	}
+	return routes
+}
+
+func withoutHuge(values map[string]string) map[string]string {
+	values = maps.Clone(values)
+	maps.DeleteFunc(values, func(_, value string) bool { return len(value) > maxValue })
+	return values
+}
+
+func canonical(host string) string { return strings.ToLower(strings.TrimSuffix(host, ".")) }
+
+// canonicalPaths makes the proxies' spellings of a prefix equal, such as /api, /api/ and /api/*.
+func canonicalPaths(paths []string) []string {
+	for i := range paths {
+		paths[i] = strings.TrimRight(paths[i], "/*")
+	}
+	slices.Sort(paths)
+	if len(paths) == 0 || paths[0] == anyPath {
+		return []string{anyPath}
+	}
+	return slices.Compact(paths)
+}
+
+// portNumber returns 0 for what is no port.
+func portNumber(text string) int {
+	n, err := strconv.ParseUint(text, 10, 16)
+	if err != nil {
+		return 0
+	}
+	return int(n)
+}
