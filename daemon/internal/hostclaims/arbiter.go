@@ -1,4 +1,4 @@
-// Package hostclaims keeps a name of SERVICE_HOSTS with the service that had it first.
+// Package hostclaims keeps a host name with the service, or the host, that had it first.
 //
 // DNS gives a contested name to the oldest instance in the catalog, but a restarted container is a
 // new instance. So the agent of a later claimant keeps that claim out of the catalog. All agents
@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -76,7 +77,8 @@ func (a *Arbiter) Replace(source string, desired []berth.ServiceDefinition) erro
 
 // CatalogChanged takes the store's changes. It never blocks.
 func (a *Arbiter) CatalogChanged(changes []berth.Change) {
-	if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All || c.Host != "" }) {
+	// The service of a proxied name has dots, and its paths may have changed.
+	if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All || c.Host != "" || strings.Contains(c.Service, ".") }) {
 		signal.Wake(a.wake)
 	}
 }
@@ -86,7 +88,7 @@ func (a *Arbiter) CatalogChanged(changes []berth.Change) {
 func (a *Arbiter) Owner(name, service string) (owner string, borrowed bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if c := a.conflicts[newClaim(name, service)]; c != nil {
+	if c := a.conflicts[newClaim(name, service)]; c != nil && c.Owner != c.Service {
 		return c.Owner, c.Borrowed
 	}
 	return "", false

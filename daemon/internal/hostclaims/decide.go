@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/proxied"
 )
 
 // metaBorrowed lists an instance's borrowed names as "name=owner", separated by blanks. It tells
@@ -58,23 +59,31 @@ func (a *Arbiter) decide(now time.Time) []berth.ServiceDefinition {
 	}
 	catalog := a.cfg.Catalog()
 	for c := range wanted {
+		split, shared := a.findSplit(catalog, c)
 		if seen := a.findConflict(catalog, c, wanted); seen != nil {
 			if old := a.conflicts[c]; old == nil || old.Owner != seen.Owner {
 				a.cfg.Logger.Warn("another service owns a host name; remove it from one of them",
 					"name", c.Name, "service", c.Service, "owner", seen.Owner)
 			}
 			a.conflicts[c] = seen
-		} else if old := a.conflicts[c]; old != nil {
+		} else if split != nil {
+			a.conflicts[c] = split
+		} else if old := a.conflicts[c]; old != nil && old.Owner == c.Service && shared {
+			delete(a.conflicts, c)
+		} else if old != nil {
 			a.awaitOwner(catalog, old, now)
 		}
 	}
 	a.expire(wanted, now)
-	if len(a.conflicts) == 0 {
+	if len(wanted) == 0 {
 		return a.desired
 	}
 	defs := slices.Clone(a.desired)
 	for i := range defs {
 		a.rewrite(&defs[i])
+		if proxied.Is(defs[i].Meta) {
+			a.markProxied(catalog, &defs[i])
+		}
 	}
 	return defs
 }
