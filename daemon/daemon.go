@@ -41,6 +41,7 @@ import (
 	"berth/internal/client"
 	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
+	"berth/internal/domains"
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/doctor"
 	"berth/internal/host/hostdns/record"
@@ -269,6 +270,7 @@ func (d *daemon) openDNS() (err error) {
 	dns.View, dns.Remote, dns.Networks = d.view.Readable, d.view.Remote(), d.docker.Networks
 	dns.Bridges, dns.ProjectOf, dns.Links = d.docker.Bridges, d.docker.ProjectOf, sockets.ContainerLinks()
 	dns.Failovers = d.failovers
+	dns.Domains = func() []domains.Domain { return d.store.View().Domains() }
 	if d.dns, err = d.listenDNS(dns); err != nil {
 		return dnsFailure(err)
 	}

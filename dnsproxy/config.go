@@ -15,6 +15,7 @@ import (
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/socket"
 	"berth/internal/config"
+	"berth/internal/domains"
 	"berth/internal/dropin/dnsmasq"
 	"berth/internal/netaddr"
 )
@@ -59,6 +60,9 @@ type Config struct {
 	// Failovers gives, by lower-case service, the datacenters that its names lead to while this one has no healthy
 	// instance. CatalogChanged calls it, so it must not block. nil: there are none.
 	Failovers func() map[string][]string
+
+	// Domains gives those of `berth domain`. It must not block. nil: there are none.
+	Domains func() []domains.Domain
 
 	// Networks gives the Docker networks of the container with an address, see berth.Asker; nil: there are no containers.
 	Networks func(netip.Addr) string

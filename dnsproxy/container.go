@@ -2,12 +2,18 @@ package dnsproxy
 
 import (
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 
 	"berth"
+	"berth/dnsproxy/internal/recent"
 	"berth/dnsproxy/wire"
+	"berth/internal/choice"
+	"berth/internal/domains"
+	"berth/internal/proxied"
+	"berth/internal/reach"
 
 	"github.com/miekg/dns"
 )
@@ -17,12 +23,18 @@ import (
 type hostZones struct {
 	mu sync.Mutex                      // held while m is replaced
 	m  atomic.Pointer[map[string]bool] // by wire name
+
+	recent recent.Names
 }
 
 // have tells whether a container may have asked for the name of q.
 func (h *hostZones) have(q *wire.Query) bool {
 	m := h.m.Load()
-	return m != nil && (*m)[string(lastTwo(q.Name(), q.Labels))]
+	if m == nil {
+		return false
+	}
+	zone := lastTwo(q.Name(), q.Labels)
+	return (*m)[string(zone)] || q.Labels > 1 && (*m)[string(zone[1+zone[0]:])] // the latter for *.lan
 }
 
 // lastTwo is the last two of a wire name's labels.
@@ -39,6 +51,9 @@ func (h *hostZones) changed(changes []berth.Change, view func() View) {
 	defer h.mu.Unlock()
 	zones := map[string]bool{}
 	add := func(name string) {
+		if v := view(); v != nil {
+			h.recent.Update(name, v.Named(name))
+		}
 		if packed, ok := wire.PackName(strings.TrimPrefix(name, "*.")); ok {
 			zones[string(lastTwo(packed, len(wire.SplitName(packed))))] = true
 		}
@@ -51,7 +66,7 @@ func (h *hostZones) changed(changes []berth.Change, view func() View) {
 		case c.All && !whole:
 			whole = true
 			if v := view(); v != nil {
-				for name := range v.Hosts() {
+				for _, name := range slices.AppendSeq(h.recent.All(), v.Hosts()) {
 					add(name)
 				}
 			}
@@ -74,7 +89,7 @@ func (z *zones) host(b *build, labels []string) (plan, bool) {
 	v := z.view()
 	srv, labels := cutSRVService(labels)
 	switch {
-	case v == nil || b.set.exclude[labels[0]]:
+	case v == nil || b.set.exclude[labels[0]] || isAttribute(labels, b.qtype):
 		return plan{}, false
 	case !v.Synced():
 		return plan{answer: b.servfail(dns.ExtendedErrorCodeNotReady)}, hadHost(v, labels)
@@ -93,11 +108,38 @@ func (z *zones) host(b *build, labels []string) (plan, bool) {
 		tag := strings.Join(labels[:i], ".")
 		p := b.fromHost(v, name, services[0], tag, srv)
 		if i > 0 && p.answer != nil && p.answer.rcode == dns.RcodeNameError && !p.answer.empty {
-			return plan{}, false // no instance has the tag: the name may exist elsewhere
+			break // no instance has the tag: the name may exist elsewhere
 		}
 		return p, true
 	}
+	if z.reserved(labels) {
+		return plan{answer: b.nxdomain(), once: true}, true
+	}
 	return plan{}, false
+}
+
+// isAttribute reports whether a query is for a record such as _acme-challenge or _dmarc. Those are the domain's own, also
+// below a container's wildcard.
+func isAttribute(labels []string, qtype uint16) bool {
+	return qtype != dns.TypeA && qtype != dns.TypeAAAA && qtype != dns.TypeSRV &&
+		slices.ContainsFunc(labels, func(label string) bool { return strings.HasPrefix(label, "_") })
+}
+
+// reserved reports whether upstreams must not answer a name, because a container has it or has just had it. That holds for
+// the gateway and below the domains of `berth domain`. Elsewhere a container may only stand in for a host of the site.
+func (z *zones) reserved(labels []string) bool {
+	for i := range labels {
+		name := strings.Join(labels[i:], ".")
+		if i > 0 {
+			name = "*." + name
+		}
+		service := z.hosts.recent.Service(name + ".")
+		if service == reach.GatewayService ||
+			service != "" && z.domains != nil && slices.ContainsFunc(z.domains(), func(d domains.Domain) bool { return d.Has(name) }) {
+			return true
+		}
+	}
+	return false
 }
 
 // Hidden says why the complete name of a container is not answered although the container has it, or "".
@@ -134,6 +176,8 @@ func (b *build) fromHost(v View, name, service, tag string, srv srvService) plan
 	if len(own) == 0 {
 		own = entries
 	}
+	rules := b.rules()
+	own = proxied.Serving(own, func(e *berth.HealthEntry) bool { return rules.Health(e) == choice.Healthy })
 	serving := srv.filter(own)
 	if len(serving) == len(entries) {
 		return b.fromRows(&catalogName{kind: kindService, name: service, tag: tag}, rows{instances: entries})

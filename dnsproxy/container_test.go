@@ -10,6 +10,8 @@ import (
 
 	"berth"
 	"berth/dnsproxy/dnstest"
+	"berth/internal/domains"
+	"berth/internal/proxied"
 	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
@@ -170,5 +172,62 @@ func TestAnswer_Networks(t *testing.T) {
 		if got := strings.Join(answers(reply), " "); got != x.want {
 			t.Errorf("%s gets %s for %s %s, want %s", x.client, got, x.name, x.typ, x.want)
 		}
+	}
+}
+
+// Below the user's domain, a public wildcard gets only the names that no container has had.
+func TestNames_NoFallThrough(t *testing.T) {
+	const public = "9.9.9.9"
+	want := map[string]string{ // while the containers run
+		"wiki.example.com": "10.0.0.1", "shop.apps.example.org": "10.0.0.3", "any.lan": "10.0.0.3",
+		"wiki.example.com.example.com": "", "shop.apps.example.org.example.org": "",
+		"www.example.com": public, "wiki.example.com.au": public, "x.wiki.example.com": public,
+	}
+	records := []string{testSOA, `_acme-challenge.apps.example.org. 600 TXT "proof"`}
+	for name := range want {
+		records = append(records, name+". 600 A "+public)
+	}
+	serves := func(path string) func(*berth.HealthEntry) {
+		return func(e *berth.HealthEntry) {
+			e.Service.Meta = map[string]string{berth.MetaNames: "wiki.example.com. wiki.container",
+				proxied.MetaScheme: "https", proxied.MetaPaths: path}
+		}
+	}
+	c := newCatalog()
+	c.node("n1", "10.0.0.1")
+	c.node("n2", "10.0.0.2")
+	c.add("n1", "wiki.example.com", "10.0.0.1", 443, serves("web api"))
+	c.add("n2", "wiki.example.com", "10.0.0.2", 443, serves("web"))
+	c.add("n2", "wiki.example.com", "10.0.0.2", 443, serves("api"), status(berth.StatusCritical))
+	c.add("n1", "berth-gateway", "10.0.0.3", 80, names("*.apps.example.org. *.lan."))
+	s := start(t, c, upstreams(dnstest.NewUpstream(t, records...)), func(cfg *Config) {
+		cfg.Domains = func() []domains.Domain { return []domains.Domain{{Name: "example.com"}} }
+	})
+	s.CatalogChanged([]berth.Change{{All: true}}) // Resolve does not wait for Run
+	resolve := func(name, recordType, want string) {
+		t.Helper()
+		r, err := s.Resolve(t.Context(), name, recordType)
+		var got []string
+		for _, a := range r.Answers {
+			got = append(got, a.Data)
+		}
+		if strings.Join(got, " ") != want || err != nil {
+			t.Errorf("%s is %q (%v), want %q", name, got, err, want)
+		}
+	}
+	for name, address := range want {
+		resolve(name, "A", address)
+	}
+	resolve("_acme-challenge.apps.example.org", "TXT", `"proof"`)
+	resolve("wiki", "A", "")
+	c.mu.Lock()
+	clear(c.services)
+	c.mu.Unlock()
+	s.CatalogChanged([]berth.Change{{All: true}})
+	for name, address := range want {
+		if address != public {
+			address = ""
+		}
+		resolve(name, "A", address)
 	}
 }

@@ -18,6 +18,9 @@ import (
 func (z *zones) denySearchSuffix(set *settings, q *wire.Query) *answer {
 	name := q.Name()
 	for at := 1 + int(name[0]); at < len(name); at += 1 + int(name[at]) {
+		if z.suffixesHost(set, q, at) {
+			return (&build{set: set, zone: set.domain, at: -1}).nxdomain()
+		}
 		for _, d := range set.suffixes {
 			suffix, ok := bytes.CutPrefix(name[at:], d.wire[:len(d.wire)-1])
 			searched := ok && set.site.search[string(suffix)]
@@ -35,6 +38,15 @@ func (z *zones) denySearchSuffix(set *settings, q *wire.Query) *answer {
 		}
 	}
 	return nil
+}
+
+// suffixesHost reports whether q's name is a reserved host name with a search domain behind it, which begins at that offset.
+// Other clients' search lists are not known, but mostly have the name's own domain: wiki.example.com.example.com.
+func (z *zones) suffixesHost(set *settings, q *wire.Query, at int) bool {
+	host, suffix := q.Name()[:at], q.Name()[at:]
+	return z.hosts.m.Load() != nil && len(suffix) > 1 &&
+		(set.site.search[string(suffix)] || bytes.HasSuffix(host, suffix[:len(suffix)-1])) &&
+		z.reserved(wire.SplitName(host)) && !set.claims(q, suffix)
 }
 
 // meansCatalog reports whether the labels left of the catalog's domain can only be meant for the catalog. A site may have a

@@ -96,6 +96,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s.zones.log, s.zones.view, s.zones.forwarder = s.log, cfg.View, s.forwarder
+	s.zones.domains = cfg.Domains
 	s.zones.remotes = remotes{ask: cfg.Remote, asked: make(chan struct{}, 1), m: map[remoteKey]*remoteName{}}
 	s.zones.standbys = standbys{
 		ask: cfg.Remote, wanted: cfg.Failovers, healthy: s.healthyElsewhere, changed: make(chan struct{}, 1),

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -11,7 +12,9 @@ import (
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/wire"
 	"berth/internal/choice"
+	"berth/internal/domains"
 	"berth/internal/dropin/dnsmasq"
+	"berth/internal/proxied"
 	"berth/internal/text/servicename"
 
 	"github.com/miekg/dns"
@@ -28,6 +31,7 @@ type zones struct {
 	suspect   atomic.Pointer[choice.Hosts] // likewise
 	forwarder *forward.Forwarder           // for the targets of aliases
 	hosts     hostZones
+	domains   func() []domains.Domain // may be nil
 	pools     pools
 	set       atomic.Pointer[settings]
 }
@@ -180,6 +184,9 @@ func (z *zones) catalog(b *build, labels []string) plan {
 	if !r.found() { // the answer depends on other names, too
 		r, version, seen = n.otherRows(v), &z.versions.all, seenOfAll
 	}
+	if n.kind == kindContainer || n.kind == kindProject {
+		r.instances = ownPorts(r.instances, b.at < 0)
+	}
 	if n.kind == kindService && n.dc == "" {
 		var pending *refresh
 		if r.instances, pending = b.failOver(n.name, n.tag, r.instances); pending != nil {
@@ -251,6 +258,16 @@ func named(v View, name string) (out []*berth.HealthEntry) {
 		}
 	}
 	return out
+}
+
+// ownPorts drops the instances that lead to a container's proxy. They stay only for the full name of a container that has
+// no others, by which `berth wait` finds it.
+func ownPorts(all []*berth.HealthEntry, shortName bool) []*berth.HealthEntry {
+	own := slices.DeleteFunc(slices.Clone(all), func(e *berth.HealthEntry) bool { return proxied.Is(e.Service.Meta) })
+	if len(own) > 0 || shortName {
+		return own
+	}
+	return all
 }
 
 // fromRows answers a catalog name from its rows.
