@@ -34,7 +34,7 @@ var confined = map[string][]string{
 	"github.com/hashicorp/hcl":            {"internal/acl", "internal/config"},
 	"github.com/posener/complete":         {"cmd/berth/dispatch.go"},
 	"github.com/miekg/dns":                {"dnsproxy", "cmd/berth/internal/explaincmd/resolve.go"},
-	"gopkg.in/yaml.v3":                    {"internal/config"},
+	"gopkg.in/yaml.v3":                    {"internal/config", "registrator/internal/proxylabels"},
 	"github.com/hashicorp/go-sockaddr":    {"daemon"},
 	"google.golang.org/grpc":              {"agent/check"},
 	"github.com/prometheus/client_golang": {"daemon", "httpapi", "daemon/internal/metrics"},

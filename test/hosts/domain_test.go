@@ -57,7 +57,7 @@ func TestDomain(t *testing.T) {
 
 	t.Log("a move under load")
 	laptop.Sh("systemd-run -u load sh -c 'exec /shared/load -rate 50 -post https://wiki.example.com/ >/root/load.log 2>&1'")
-	laptop.KeepRunning("fresh", "sh -c 'while sleep 0.1; do curl -sS https://wiki.example.com >>/root/fresh.log 2>&1; done'")
+	laptop.Sh("systemd-run -u fresh sh -c 'while sleep 0.1; do curl -sS https://wiki.example.com >>/root/fresh.log 2>&1; done'")
 	laptop.Await("grep sent load.log")
 	page.Run("mkdir", b)
 	leadsTo(a.IP, b.IP)
