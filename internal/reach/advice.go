@@ -18,6 +18,9 @@ func (s *service) advise(v *view) Client {
 	withheld := s.withheld(v)
 	stray := where(v.a, func(t target) bool { return s.strayLoopback(v.networks, t) })
 	switch {
+	case s.proxied && len(s.omitted) == len(s.all):
+		c.Why = "The name leads to none of these instances. The list of instances says why."
+		return c
 	case len(s.candidates) == 0:
 		c.Why = "No instance is healthy. The list of instances says why; one that is still starting needs only time."
 		return c
@@ -39,6 +42,8 @@ func (s *service) advise(v *view) Client {
 		c.Why = fmt.Sprintf("DNS returns the container's own address for %s, and Docker isolates its networks "+
 			"from each other. Attach the client to that network (docker network connect), or %s.",
 			s.names(entries(v.a)), s.remedy(v.a[0]))
+	case s.proxied:
+		s.chooseProxyPort(v, &c)
 	default:
 		s.choosePort(v, &c)
 	}

@@ -38,7 +38,7 @@ func TestGateway_IsAdvisedWhenThePortsAllowNoURL(t *testing.T) {
 		"UDP":               {[]*entry{random("udp")}, running, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			clients := Explain(input(c.instances...).but(func(in *Input) { in.Gateways = c.gateways })).Clients
+			clients := Explain(input(c.instances...).but(func(in *Input) { in.Proxies = proxiesIn(c.gateways...) })).Clients
 			testutil.Equal(t, clients[len(clients)-1].Gateway, c.want)
 		})
 	}
@@ -47,8 +47,8 @@ func TestGateway_IsAdvisedWhenThePortsAllowNoURL(t *testing.T) {
 func TestGateway_IsInTheCurlSnippet(t *testing.T) {
 	in := input(with(published(1, 2, 32768), func(s *berth.ServiceInstance) { s.Tags = []string{"gateway"} }))
 	in.Agent = &Agent{Resolver: true}
-	in.Gateways = []*entry{with(at(2, "caddy", 80), func(s *berth.ServiceInstance) {
+	in.Proxies = proxiesIn(with(at(2, "caddy", 80), func(s *berth.ServiceInstance) {
 		s.Name, s.Meta[berth.MetaNames] = GatewayService, "*.apps.internal."
-	})}
+	}))
 	testutil.Equal(t, Explain(in).Snippets[0].Text, "curl http://web.apps.internal")
 }

@@ -54,6 +54,7 @@ func (s *service) instance(e *berth.HealthEntry, host *view, advice Client) Inst
 	if s.lastKnown() && s.Rules.Health(e) == choice.Healthy {
 		in.Status = "unknown"
 	}
+	in.Unhealthy = cmp.Or(in.Unhealthy, s.omitted[e])
 	if given { // for lack of a better one
 		in.Unhealthy = ""
 	}
@@ -76,6 +77,9 @@ func (s *service) route(t target) Route {
 	}
 	if t.entry.Service.Meta[berth.MetaContainer] != "" {
 		r.Refused = "the program in the container does not listen on this port, or listens on 127.0.0.1 only"
+	}
+	if s.proxied {
+		r.Refused = "the proxy of " + node + " does not listen on this port, or a firewall rejects the connection"
 	}
 	switch {
 	case t.Withheld != "":

@@ -38,8 +38,8 @@ type Input struct {
 	SRV *berth.Resolution
 	// Projects are this host's Compose projects that have the service's short name as one of their own.
 	Projects []string
-	// Gateways are the instances of GatewayService.
-	Gateways []*berth.HealthEntry
+	// Proxies finds the gateway and other reverse proxies; nil if there are none.
+	Proxies *Proxies
 	// Partial reports that ACLs have removed instances from Entries.
 	Partial bool
 	// Datacenter is that of Entries, if it is not the agent's.
@@ -52,11 +52,13 @@ type Input struct {
 type Report struct {
 	Name      string     // always the full name: in a Compose project, a short name may be the project's own service
 	Scheme    string     `json:",omitempty"` // http or https; "" if nothing suggests HTTP
+	Proxied   bool       `json:",omitempty"` // Name is a host name in proxy labels, and the addresses are the proxies'
 	Total     int        // instances
 	Healthy   int        // instances whose checks allow them into DNS
 	Unknown   int        `json:",omitempty"` // instances that were healthy when their datacenter could last be read
 	Instances []Instance // at most 64, those of this host first
 	Clients   []Client   // the last one includes this host's own programs; none if there is no instance
+	URLs      []Link     `json:",omitempty"` // the best first
 	Notes     []string   `json:",omitempty"`
 	Snippets  []Snippet  `json:",omitempty"`
 }
@@ -80,7 +82,7 @@ type Client struct {
 func Explain(in Input) Report {
 	s := newService(in)
 	r := Report{
-		Name: in.Name, Scheme: s.scheme, Total: len(s.all), Healthy: s.Rules.CountHealthy(s.all),
+		Name: s.Name, Scheme: s.scheme, Proxied: s.proxied, Total: len(s.all), Healthy: s.Rules.CountHealthy(s.all),
 		Instances: []Instance{}, Clients: []Client{}, Notes: s.failoverNote(),
 	}
 	if s.lastKnown() {
@@ -98,9 +100,9 @@ func Explain(in Input) Report {
 	r.Notes = append(r.Notes, s.projectNote()...)
 	host := s.viewFrom("")
 	r.Notes = append(r.Notes, s.sortingNote(host)...)
-	r.Clients = s.clients(host)
+	r.Clients, r.URLs = s.clients(host), URLs(in)
 	if in.Agent != nil {
-		r.Snippets = s.snippets(host, r.Clients[len(r.Clients)-1])
+		r.Snippets = s.snippets(host, r.Clients[len(r.Clients)-1], r.URLs)
 	}
 	for _, e := range s.all[:min(len(s.all), maxInstances)] {
 		r.Instances = append(r.Instances, s.instance(e, host, r.Clients[len(r.Clients)-1]))
@@ -116,6 +118,8 @@ type service struct {
 	candidates []*berth.HealthEntry // those that some client may get
 	policy     choice.Policy
 	scheme     string
+	proxied    bool                          // Name is a host name in proxy labels
+	omitted    map[*berth.HealthEntry]string // why a proxied name does not lead to an instance
 }
 
 func newService(in Input) *service {
@@ -139,6 +143,9 @@ func newService(in Input) *service {
 		s.all = slices.Concat(serving, s.all)
 	}
 	s.scheme, s.policy = scheme(s.all), choice.PolicyOf(serving...)
+	if IsProxied(serving) {
+		serving = s.useHostName(serving)
+	}
 	for _, e := range serving {
 		if s.policy.Allows(s.Rules.Health(e)) {
 			s.candidates = append(s.candidates, e)

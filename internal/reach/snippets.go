@@ -36,12 +36,16 @@ type snippetWriter struct {
 	*service
 	host        *view
 	advice      Client
+	links       []Link
 	short, zone string // web and service.consul
 }
 
-func (s *service) snippets(host *view, advice Client) []Snippet {
+func (s *service) snippets(host *view, advice Client, links []Link) []Snippet {
 	short, domain, _ := strings.Cut(s.Name, ".service.")
-	w := snippetWriter{service: s, host: host, advice: advice, short: short, zone: "service." + domain}
+	w := snippetWriter{service: s, host: host, advice: advice, links: links, short: short, zone: "service." + domain}
+	if s.proxied {
+		return w.proxiedSnippets()
+	}
 	first := s.all[0].Service
 	ordinary, dns := ordinaryName.MatchString(s.Name), s.Agent.DNS.IsValid()
 	tcp := protocol(first) == "tcp" && first.Port != 0
@@ -75,18 +79,25 @@ func (w snippetWriter) httpCaveat() string {
 func (w snippetWriter) curl() Snippet {
 	scheme := cmp.Or(w.scheme, "http")
 	byName := shellURL(URL(scheme, hostPort(w.Name, w.advice.Port)))
+	if w.proxied {
+		byName = shellURL(w.advice.URL)
+	}
 	usable := where(w.host.srv, func(t target) bool { return w.route(t).Avoid == "" })
 	named := w.advice.Port != 0 && ordinaryName.MatchString(w.Name)
 	var args, note string
 	switch {
+	case w.Agent.Resolver && w.hasBetterURL():
+		note = "Calls the service by its host name."
+		if w.links[0].Via == ViaGateway {
+			note = "Calls the service through the gateway."
+		}
+		return Snippet{Program: "curl", Text: "curl " + shellURL(w.links[0].URL), Note: note}
 	case named && w.Agent.Resolver:
 		args, note = byName, "Calls the service by its name."
 	case named:
 		args = "--connect-to " + shellURL("::"+hostPort(w.host.a[0].Address, w.advice.Port)) + " " + byName
 		note = "Calls one healthy instance. Where berth is the resolver, as after berth init, leave out --connect-to " +
 			"and its address."
-	case w.advice.GatewayURL() != "" && w.Agent.Resolver:
-		return Snippet{Program: "curl", Text: "curl " + shellURL(w.advice.GatewayURL()), Note: "Calls the service through the gateway."}
 	case len(usable) > 0:
 		args = shellURL(URL(scheme, usable[0].hostPort()))
 		note = "Calls one healthy instance at its present address, which a redeploy may change."
@@ -94,6 +105,11 @@ func (w snippetWriter) curl() Snippet {
 		return Snippet{Program: "curl", Note: cmp.Or(w.advice.Why, "No instance has an address and a port to call.")}
 	}
 	return Snippet{Program: "curl", Text: "curl " + args, Note: note + w.httpCaveat()}
+}
+
+// hasBetterURL reports whether the best URL is one for curl, with another name than the service's.
+func (w snippetWriter) hasBetterURL() bool {
+	return len(w.links) > 0 && w.links[0].Host != w.Name && !IsWildcard(w.links[0].Host) && isWeb(w.links[0].URL)
 }
 
 // shellURL is plain.Shell, but needs no quotes for a colon.
@@ -104,7 +120,7 @@ func shellURL(url string) string {
 	return plain.Shell(url)
 }
 
-func (w snippetWriter) dig() Snippet {
+func (w snippetWriter) digCommand() string {
 	text := "dig +short @" + w.Agent.DNS.Addr().String()
 	if port := w.Agent.DNS.Port(); port != 53 {
 		text += fmt.Sprint(" -p ", port)
@@ -112,8 +128,12 @@ func (w snippetWriter) dig() Snippet {
 	if !ordinaryName.MatchString(w.Name) {
 		text += " -q" // or else dig takes a name that begins with -, + or @ for an option or a server
 	}
+	return text
+}
+
+func (w snippetWriter) dig() Snippet {
 	return Snippet{
-		Program: "dig", Text: text + " " + plain.Shell(w.Name) + " SRV",
+		Program: "dig", Text: w.digCommand() + " " + plain.Shell(w.Name) + " SRV",
 		Note: "Lists the healthy instances. The third number of each line is the port.",
 	}
 }

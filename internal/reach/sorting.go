@@ -15,7 +15,7 @@ func IsSortingNote(note string) bool { return strings.HasPrefix(note, glibcSorts
 // sortingNote warns if glibc on this host undoes the random order of the addresses.
 func (s *service) sortingNote(host *view) []string {
 	addresses := distinct(host.a, address)
-	if len(addresses) < 2 || s.policy.Limit == 1 {
+	if len(addresses) < 2 || s.policy.Limit == 1 || s.proxied {
 		return nil
 	}
 	best := slices.Max(distinct(addresses, s.closeness))

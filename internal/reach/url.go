@@ -53,3 +53,7 @@ func URL(scheme, hostPort string) string {
 	}
 	return scheme + "://" + hostPort
 }
+
+func isWeb(url string) bool {
+	return strings.HasPrefix(url, "http://") || strings.HasPrefix(url, "https://")
+}

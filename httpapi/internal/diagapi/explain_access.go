@@ -55,7 +55,7 @@ func (h *Handlers) mayResolve(c *web.Call, name string) error {
 		if err != nil {
 			return err
 		}
-		if site := h.situation(c, service, entries).Site(); site != nil {
+		if site := h.situation(c.Ctx, service, entries).Site(); site != nil {
 			entries = slices.Concat(entries, site.Entries)
 		}
 		for _, e := range entries {

@@ -37,6 +37,7 @@ type Config struct {
 type Store interface {
 	// Node finds a node by its name or the beginning of its ID; nil when there is none.
 	Node(ctx context.Context, nameOrIDPrefix string, q berth.QueryOptions) (*berth.NodeServices, berth.QueryMeta, error)
+	Services(ctx context.Context, q berth.QueryOptions) (map[string][]string, berth.QueryMeta, error)
 	// Service returns all instances of a service, healthy or not. While nothing changes, it returns the
 	// same slice; a slice never changes.
 	Service(ctx context.Context, name string, q berth.QueryOptions) ([]*berth.HealthEntry, berth.QueryMeta, error)

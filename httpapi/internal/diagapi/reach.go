@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"slices"
 	"strings"
 
 	"berth"
@@ -24,7 +23,6 @@ import (
 // DNS, it reads the agent's own replica. It connects to no instance. With dc=, the service is another datacenter's,
 // and the clients are still this host's.
 func (h *Handlers) AgentReach(c *web.Call) (any, error) {
-	stale := berth.QueryOptions{Consistency: berth.ConsistencyStale, Live: true}
 	all, err := web.Read(c, func(ctx context.Context, _ berth.QueryOptions) ([]*berth.HealthEntry, berth.QueryMeta, error) {
 		return h.cfg.Store.Service(ctx, c.Tail, berth.QueryOptions{Consistency: berth.ConsistencyStale}) // with its index
 	})
@@ -32,7 +30,7 @@ func (h *Handlers) AgentReach(c *web.Call) (any, error) {
 		return nil, err
 	}
 	in := reach.Input{Node: h.cfg.NodeName, Way: h.wayFromHere}
-	in.Situation, in.Partial = visibleSituation(c, h.situation(c, c.Tail, all))
+	in.Situation, in.Partial = visibleSituation(c, h.situation(c.Ctx, c.Tail, all))
 	zone := ".service."
 	if c.Datacenter != "" {
 		in.Datacenter, zone = c.Datacenter, zone+c.Datacenter+"."
@@ -51,29 +49,22 @@ func (h *Handlers) AgentReach(c *web.Call) (any, error) {
 	if h.cfg.Projects != nil && (c.Rights.Off || c.Rights.Allows(acl.Agent, acl.Read, in.Node)) {
 		in.Projects = h.cfg.Projects(strings.ToLower(c.Tail))
 	}
-	in.Name = strings.ToLower(c.Tail + zone + cmp.Or(strings.Trim(h.cfg.DNSDomain, "."), "consul"))
-	if h.cfg.Resolve != nil {
+	in.Name = h.inDomain(c.Tail + zone)
+	if h.cfg.Resolve != nil && !reach.IsProxied(in.Entries) {
 		// Unlike a query for addresses, this one never follows a CNAME to an upstream.
 		if srv, err := h.cfg.Resolve(c.Ctx, in.Name, "SRV"); err == nil {
 			in.SRV = &srv
 		}
 	}
-	in.OnNode = func(node string) []*berth.ServiceInstance {
-		found, _, failed := h.cfg.Store.Node(c.Ctx, node, stale)
-		if err = cmp.Or(err, failed); found == nil {
-			return nil
-		}
-		hidden := func(s *berth.ServiceInstance) bool { return !c.Reads(acl.Service, s.Name) }
-		return slices.DeleteFunc(slices.Clone(found.Services), hidden)
-	}
-	// The request did not ask for the gateway, so hiding it does not count as a filtered result.
-	if c.Rights.Off || c.Rights.Allows(acl.Service, acl.Read, reach.GatewayService) {
-		if in.Gateways, _, err = h.cfg.Store.Service(c.Ctx, reach.GatewayService, stale); err != nil {
-			return nil, err
-		}
-	}
+	others := &otherServices{store: h.cfg.Store, call: c}
+	in.OnNode, in.Proxies = others.onNode, others.proxies()
 	report := reach.Explain(in)
-	return report, err
+	return report, others.err
+}
+
+// inDomain appends the catalog's domain to a name that ends with a dot.
+func (h *Handlers) inDomain(name string) string {
+	return strings.ToLower(name + cmp.Or(strings.Trim(h.cfg.DNSDomain, "."), "consul"))
 }
 
 // remoteEntries returns the instances that the request's token may read in another datacenter.
@@ -101,11 +92,11 @@ func (h *Handlers) wayFromHere(networks string, instance *berth.ServiceInstance,
 }
 
 // situation is that of the agent's DNS, or without one just the catalog's entries.
-func (h *Handlers) situation(c *web.Call, service string, entries []*berth.HealthEntry) choice.Situation {
+func (h *Handlers) situation(ctx context.Context, service string, entries []*berth.HealthEntry) choice.Situation {
 	if h.cfg.Situation == nil {
 		return choice.Situation{Entries: entries}
 	}
-	return h.cfg.Situation(c.Ctx, service)
+	return h.cfg.Situation(ctx, service)
 }
 
 // visibleSituation removes the instances that the token may not read, and those of datacenters that are not in use:

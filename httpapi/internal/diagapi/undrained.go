@@ -25,7 +25,7 @@ const (
 func (h *Handlers) Undrained(c *web.Call) (any, error) {
 	out := wire.Undrained{Instances: []wire.UndrainedInstance{}, Silent: []string{}}
 	var agents []string
-	down := h.situation(c, "", nil).Rules.Failed
+	down := h.situation(c.Ctx, "", nil).Rules.Failed
 	for _, m := range h.cfg.Store.Members(false) {
 		if m.Status == berth.MemberAlive && c.Opts.Live && down.Has(m.Name) { // gossip is slow without most members
 			m.Status = berth.MemberFailed

@@ -1,0 +1,88 @@
+package reach
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"berth"
+	"berth/internal/choice"
+	"berth/internal/proxied"
+	"berth/internal/text/plain"
+)
+
+// IsProxied reports whether a service stands for a host name in proxy labels. DNS has it under that name alone.
+func IsProxied(list []*berth.HealthEntry) bool {
+	return slices.ContainsFunc(list, func(e *berth.HealthEntry) bool { return proxied.Is(e.Service.Meta) })
+}
+
+func ownsName(s *berth.ServiceInstance) bool { return s.HasDNSName(s.Name + ".") }
+
+// proxiedScheme is "" for a route that is not HTTP.
+func proxiedScheme(e *berth.HealthEntry) string {
+	if scheme := e.Service.Meta[proxied.MetaScheme]; scheme == "http" || scheme == "https" {
+		return scheme
+	}
+	return ""
+}
+
+// useHostName makes s the service of a proxied name. It returns the instances to which that name may lead.
+func (s *service) useHostName(list []*berth.HealthEntry) []*berth.HealthEntry {
+	s.proxied, s.Name, s.scheme, s.omitted = true, list[0].Service.Name, "", map[*berth.HealthEntry]string{}
+	var owners []*berth.HealthEntry
+	for _, e := range list {
+		s.scheme = max(s.scheme, proxiedScheme(e)) // https, if any has it
+		if ownsName(e.Service) {
+			owners = append(owners, e)
+			s.omitted[e] = "its host serves only a part of the paths that another host serves"
+		} else {
+			s.omitted[e] = "another host or service owns the name; see `berth doctor`"
+		}
+	}
+	serving := proxied.Serving(owners, func(e *berth.HealthEntry) bool { return s.Rules.Health(e) == choice.Healthy })
+	for _, e := range serving {
+		delete(s.omitted, e)
+	}
+	return serving
+}
+
+// chooseProxyPort is choosePort for a proxied name. The proxy spreads requests over the containers of its host.
+func (s *service) chooseProxyPort(v *view, c *Client) {
+	if s.Datacenter != "" {
+		c.Why = fmt.Sprintf("Only the agents of datacenter %s resolve %s.", s.Datacenter, s.Name)
+		return
+	}
+	byPort := map[int][]target{}
+	for _, t := range v.a {
+		byPort[t.Port] = append(byPort[t.Port], t)
+	}
+	addresses, best := len(distinct(v.a, address)), ""
+	for _, p := range distinct(v.a, port) {
+		scheme := proxiedScheme(byPort[p][0].entry)
+		if len(distinct(byPort[p], address)) == addresses && (c.URL == "" || scheme > best) {
+			c.Port, c.URL, best = p, URL(scheme, hostPort(s.Name, p)), scheme
+		}
+	}
+	if c.URL == "" {
+		c.Why = fmt.Sprintf("The hosts' proxies serve the name on the %s, and an A record has no port. "+
+			"Use the same labels, and publish the same ports of the proxy, on every host.", ports(byPort))
+	}
+}
+
+// proxiedSnippets has nothing that calls an address or configures a proxy: one is there, and routes by the name.
+func (w snippetWriter) proxiedSnippets() (list []Snippet) {
+	switch {
+	case w.scheme == "":
+	case w.advice.URL == "" || !ordinaryName.MatchString(w.Name):
+		list = append(list, Snippet{Program: "curl", Note: cmp.Or(w.advice.Why, "Call a name that "+w.Name+" matches.")})
+	default:
+		list = append(list, w.curl())
+	}
+	if w.Agent.DNS.IsValid() && w.Datacenter == "" {
+		list = append(list, Snippet{
+			Program: "dig", Text: w.digCommand() + " " + plain.Shell(w.Name),
+			Note: "Lists the hosts on which both the container and the proxy are healthy.",
+		})
+	}
+	return list
+}
