@@ -230,6 +230,7 @@ var filters = []struct{ path, text, rules string }{
 	{"/v1/catalog/service/web", `"web"`, `service "web" { policy = "read" } node "ext" { policy = "read" }`},
 	{"/v1/catalog/node/ext", `"web"`, `service "web" { policy = "read" } node "ext" { policy = "read" }`},
 	{"/v1/catalog/node-services/ext", `"web"`, `service "web" { policy = "read" } node "ext" { policy = "read" }`},
+	{"/v1/agent/urls", `"web"`, `service "web" { policy = "read" } node "ext" { policy = "read" }`},
 	{"/v1/agent/reach/web", `"ext"`, `service "web" { policy = "read" } node "ext" { policy = "read" }`},
 	{"/v1/health/service/web", `"web"`, `service "web" { policy = "read" } node "ext" { policy = "read" }`},
 	{"/v1/health/checks/web", `"up"`, `service "web" { policy = "read" } node "ext" { policy = "read" }`},

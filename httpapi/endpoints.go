@@ -38,6 +38,8 @@ func (h *handlers) agentEndpoints() []endpoint {
 		{path: "/v1/agent/lookups", methods: "GET", place: web.OnNode, need: needs(web.OwnNode, acl.Node, acl.Read),
 			handle: h.diag.AgentLookups},
 		{path: "/v1/agent/resolve", methods: "GET", place: web.OnNode, need: needs(web.OwnNode, acl.Agent, acl.Read), handle: h.diag.AgentResolve},
+		{path: "/v1/agent/urls", methods: "GET", need: needs(web.InAnswer, acl.Service, acl.Read), handle: h.diag.AgentURLs,
+			also: "/v1/agent/reach/,/v1/catalog/services"},
 		{path: "/v1/agent/reach/", methods: "GET", need: needs(web.InAnswer, acl.Service, acl.Read), handle: h.diag.AgentReach,
 			name: "service name", also: "/v1/health/service/,/v1/health/checks/,/v1/catalog/service/," +
 				"/v1/catalog/node/,/v1/catalog/node-services/"},

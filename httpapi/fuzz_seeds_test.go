@@ -36,6 +36,7 @@ var fuzzedRequests = []struct{ method, target, body string }{
 	{"GET", "/v1/agent/health/service/id/w1?format=text", ""}, {"GET", "/v1/agent/health/service/name/web", ""},
 	{"GET", "/v1/agent/metrics?format=prometheus", ""}, {"GET", "/v1/agent/metrics/stream", ""}, {"GET", "/v1/agent/monitor?loglevel=warn&logjson", ""}, {"GET", "/v1/agent/explain", ""},
 	{"GET", "/v1/agent/resolve?name=web.service.consul&type=SRV", ""}, {"GET", "/v1/catalog/explain?container=web", ""}, {"GET", "/v1/catalog/explain?registered=false", ""},
+	{"GET", "/v1/agent/urls", ""},
 	{"GET", "/v1/agent/reach/web", ""},
 	{"GET", "/v1/agent/lookups?service=web", ""}, {"GET", "/v1/catalog/lookups?service=web&timeout=1s", ""},
 	{"PUT", "/v1/catalog/register", `{"Node":"b","ID":"d3fa51fb-8f33-f417-dbf0-67cb061934c4","Address":"1.1.1.2","NodeMeta":{"k":"v"},"TaggedAddresses":{"lan":"1.1.1.2"},"Service":{"Service":"web","Port":80,"Tags":["a"]},

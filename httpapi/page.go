@@ -123,6 +123,8 @@ checks, ` + "`/v1/health/checks/`" + ` at changes of its instances, and ACL read
   service from the agent's host. Each group in ` + "`Clients`" + ` has a ` + "`URL`" + `, or ` + "`Why`" + ` it has
   none. The agent reads its own replica and connects to no instance. Without a readable instance, the object is empty.
   ` + "`dc=`" + ` asks that datacenter for the instances, and ` + "`?snippets`" + ` adds those of the [web UI](operations.md#the-web-ui).
+  ` + "`URLs`" + ` has [the service's URLs](calling.md#the-urls-of-a-service), the best first.
+- ` + "`/v1/agent/urls`" + ` maps each service of the agent's datacenter to its best URL, if it has one.
 - Both maintenance endpoints take ` + "`for=30m`" + ` (1s to 720h). The check then has ` + "`Until`" + `, the end in Unix nanoseconds,
   and ` + "`By`" + `, the requester's AccessorID. For an instance, node:write on its host with service:read is enough.
 - With ` + "`?live`" + `, a read of nodes, instances or checks, or of ` + "`/v1/health/undrained/`" + `, gets what the agent's DNS has while the

@@ -9,6 +9,7 @@ import (
 	"berth"
 	"berth/httpapi"
 	"berth/internal/choice"
+	"berth/internal/proxied"
 	"berth/internal/testkit/testutil"
 )
 
@@ -39,6 +40,29 @@ func TestReach_FollowsACLs(t *testing.T) {
 	oneHost, _ := g.token(`node "h1" { policy = "read" } service "web" { policy = "read" }`)
 	a = g.want("n0", oneHost, "GET", path, "", 200, "ACLs hide some instances")
 	testutil.Equal(t, []bool{a.filtered, strings.Contains(a.body, "10.0.0.2")}, []bool{true, false})
+
+	urlsFollowACLs(t, g)
+}
+
+// A proxied name and the gateway are services of their own, and so need their own permissions.
+func urlsFollowACLs(t *testing.T, g *guarded) {
+	register := func(node, address, service, names, scheme string) {
+		meta := map[string]string{berth.MetaContainer: "c", berth.MetaNames: names, proxied.MetaScheme: scheme}
+		testutil.NoError(t, g.Nodes[0].Store.Register(t.Context(), &berth.Registration{Node: node, Address: address,
+			Service: &berth.ServiceInstance{ID: service, Name: service, Port: 443, Tags: []string{"http", "gateway"}, Meta: meta},
+		}))
+	}
+	register("h1", "10.0.0.1", "wiki", "", "")
+	register("h1", "10.0.0.1", "wiki.example.com", "wiki.example.com.", "https")
+	register("h2", "10.0.0.2", "berth-gateway", "*.apps.lan.", "")
+	for service, url := range map[string]string{
+		"none": "http://wiki.service.lan.test:443", "berth-gateway": "https://wiki.apps.lan", "wiki.example.com": "https://wiki.example.com",
+	} {
+		token, _ := g.token(`node "h1" { policy = "read" } service "wiki" { policy = "read" } service "` + service + `" { policy = "read" }`)
+		g.want("n0", token, "GET", "/v1/agent/urls", "", 200, `"wiki":"`+url+`"`)
+		a := g.want("n0", token, "GET", "/v1/agent/reach/wiki", "", 200, `"URLs":[{"URL":"`+url+`"`)
+		testutil.Equal(t, []bool{a.filtered, strings.Contains(a.body, "10.0.0.2")}, []bool{false, false})
+	}
 }
 
 // A name that has failed over shows the other datacenter's nodes only to those who may read them.
