@@ -16,12 +16,13 @@ func TestExplain_DNSNames(t *testing.T) {
 	for _, name := range []string{
 		"repo.lan", "Repo.LAN.", "my.service.lan", "my.project.lan", "in-1.container.consul", "in_1.container.alt",
 		"db.two.project.dc1.consul", "_db._tcp.service.consul", "_db._tcp.consul", "db.short.consul",
+		"a.shop.lan", "a.service.shop.lan", "*.shop.lan",
 	} {
 		t.Run(name, func(t *testing.T) { a.run("explain", name).mustSay(t, 0, "Service: db.service.consul") })
 	}
 	for _, name := range []string{
-		"q.query.consul", "h2.node.consul", "blue.db.service.consul", "_db._blue.service.consul", "a.shop.lan",
-		"db.short.example", "a.service.shop.lan",
+		"q.query.consul", "h2.node.consul", "blue.db.service.consul", "_db._blue.service.consul",
+		"db.short.example", "a.service.none.lan",
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := a.run("explain", name)

@@ -14,13 +14,16 @@ import (
 func printBrief(e *cli.Env, r *reach.Report, probes [][]probe, v verdict) {
 	host := r.Clients[len(r.Clients)-1]
 	switch {
-	case v.failed, host.URL == "" && !host.RandomPorts() && r.Healthy > 0:
+	case v.failed, v.URL == "" && host.URL == "" && !host.RandomPorts() && r.Healthy > 0:
 		printFull(e, r, probes, v)
 		return
+	case len(v.urls) > 1:
+		field(e, "URL", v.urls[0])
+		fields(e, "Also at", v.urls[1:])
 	case v.URL != "":
 		field(e, "URL", v.shownURL())
 	case host.RandomPorts() && host.GatewayURL() != "":
-		field(e, "URL", host.GatewayURL())
+		field(e, "Gateway", host.GatewayURL()) // a warning says why it does not work
 	case host.RandomPorts():
 		e.Paragraph("", howToCall(r, host))
 	default:
@@ -28,18 +31,21 @@ func printBrief(e *cli.Env, r *reach.Report, probes [][]probe, v verdict) {
 		field(e, "Works now", v.direct)
 	}
 	printInstances(e, r, probes)
-	var warnings []string
+	warnings := slices.Clone(v.linkFaults)
 	if v.warning != "" {
 		warnings = append(warnings, v.warning)
 	}
 	notes := append(slices.DeleteFunc(slices.Clone(r.Notes), reach.IsSortingNote), host.Choice...)
+	if v.notDirect != "" && !host.RandomPorts() {
+		notes = append(notes, r.Name+" has no URL; -verbose says why.")
+	}
 	for _, c := range r.Clients {
 		for _, text := range c.Warnings {
 			if !slices.Contains(warnings, text) {
 				warnings = append(warnings, text)
 			}
 		}
-		if c.URL == "" && host.URL != "" {
+		if c.URL == "" && host.URL != "" && !v.viaProxy {
 			notes = append(notes, "The URL does not work from "+c.Who+"; -verbose says why.")
 		}
 	}

@@ -20,9 +20,9 @@ var (
 	containerForm = regexp.MustCompile(`^(.+\.(?:container|project))\.(.+)$`)
 )
 
-// resolveDNSName adds the services behind a name of SERVICE_HOSTS, or of one of the forms above.
+// resolveDNSName adds the services behind a host name, or a name of one of the forms above.
 func (m *nameMatch) resolveDNSName(arg string) {
-	name := strings.ToLower(strings.TrimSuffix(arg, "."))
+	name := dnsName(arg)
 	if service, ok := m.cutDomain(srvForm, name); ok {
 		m.resolveService(service)
 	} else if service, ok := m.cutDomain(shortForm, name); ok {
@@ -30,9 +30,11 @@ func (m *nameMatch) resolveDNSName(arg string) {
 	} else if container, ok := m.cutDomain(containerForm, name); ok {
 		m.addHolders(strings.ReplaceAll(container, "_", "-"))
 	} else {
-		m.addHolders(name + ".")
+		m.traceHost(name)
 	}
 }
+
+func dnsName(arg string) string { return strings.ToLower(strings.TrimSuffix(arg, ".")) }
 
 // cutDomain returns what precedes the catalog's domain in a name of this form, and selects the name's datacenter.
 func (m *nameMatch) cutDomain(form *regexp.Regexp, name string) (string, bool) {

@@ -15,17 +15,20 @@ import (
 )
 
 var explainSpecs = []cli.Spec{{
-	Name: "explain", Args: "[SERVICE|CONTAINER]", Synopsis: "Show what is registered and why, and how to call it",
+	Name: "explain", Args: "[SERVICE|CONTAINER|URL]", Synopsis: "Show what is registered and why, and how to call it",
 	Help: "Without an argument, shows the containers of all hosts in the datacenter: first those that are not\n" +
 		"registered, with what to do. For a service, or a container's name, ID or Compose service, shows a\n" +
 		"URL that works or why none can, and the instances. -verbose adds the container's details, and what\n" +
 		"DNS gives to this host and its containers. It tries a TCP connection to each instance, and\n" +
 		"sends no data. NAME.service.consul means the service alone. It also takes the DNS names of\n" +
-		"containers, Compose projects and SERVICE_HOSTS.",
+		"containers and Compose projects. It traces any other host name, or that of a URL, to its instances.",
 	New: func() cli.Action { return new(explainCommand) },
 }}
 
-type explainCommand struct{ node string }
+type explainCommand struct {
+	node    string
+	fromURL bool // the name is the host of a URL
+}
 
 func (c *explainCommand) Flags(f *cli.FlagSet) {
 	f.HTTP()
@@ -43,9 +46,15 @@ type located struct {
 func (c *explainCommand) Run(e *cli.Env, args []string) int {
 	e.Agent = e.Agent.Live()
 	if len(args) > 1 {
-		return e.Errorf("Error: name one service or container; got %q", args)
+		return e.Errorf("Error: name one service or container; got %q", plain.Each(args, withoutSecrets))
 	}
 	container := strings.TrimPrefix(strings.Join(args, ""), "/")
+	if c.fromURL = isURL(e, container); c.fromURL {
+		var err error
+		if container, err = hostOfURL(container); err != nil {
+			return e.Errorf("Error: %v", err)
+		}
+	}
 	if container != "" && c.node == "" {
 		return c.explainName(e, container)
 	}

@@ -10,6 +10,7 @@ import (
 type explanation struct {
 	Containers []explainedContainer
 	Services   []explainedService
+	Host       *hostTrace `json:",omitempty"`
 }
 
 type explainedContainer struct {

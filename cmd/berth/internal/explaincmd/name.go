@@ -13,6 +13,7 @@ import (
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/inventory"
 	"berth/internal/client"
+	"berth/internal/reach"
 	"berth/internal/text/plain"
 	"berth/internal/text/servicename"
 )
@@ -24,11 +25,12 @@ const maxExplained = 8
 type nameMatch struct {
 	*catalogLook
 	containers []located
-	explained  []string // the services
-	subset     bool     // the name may lead to only some of their instances
-	complete   bool     // the name is explained without the containers of further hosts
-	hidden     bool     // ACLs may hide a service of this name
-	err        error    // the first that may have left something out
+	trace      *hostTrace // nil unless a container has the argument as a host name
+	explained  []string   // the services
+	subset     bool       // the name may lead to only some of their instances
+	complete   bool       // the name is explained without the containers of further hosts
+	hidden     bool       // ACLs may hide a service of this name
+	err        error      // the first that may have left something out
 }
 
 // explainName prints the containers and the services that a name means. The brief form begins with a URL, and the full
@@ -54,10 +56,14 @@ func (c *explainCommand) explainName(e *cli.Env, arg string) int {
 	if !otherDomain {
 		m.resolve()
 	}
-	if m.empty() && (otherDomain || strings.Contains(m.name, ".")) {
+	switch {
+	case !otherDomain && !strings.Contains(m.name, "."):
+	case m.empty():
 		m.resolveDNSName(arg)
+	case otherDomain || c.fromURL || reach.IsProxied(m.services[m.name]): // DNS may lead elsewhere than to this namesake
+		m.traceHost(dnsName(arg))
 	}
-	if m.empty() { // only now is it a prefix
+	if m.empty() && m.trace == nil && !c.fromURL { // only now is it a prefix
 		m.containers = found
 		if len(found) == 1 {
 			m.addServicesOf(found[0])
@@ -70,6 +76,10 @@ func (c *explainCommand) explainName(e *cli.Env, arg string) int {
 		if *filtered {
 			warnOfHiddenContainers(e)
 		}
+	}
+	if m.empty() && m.trace != nil {
+		m.print(arg, containersErr)
+		return 1
 	}
 	if m.empty() && otherDomain {
 		return e.Errorf("Error: %v; if the name is right, %s", domainErr, seeResolve(arg))
@@ -89,6 +99,10 @@ func (m *nameMatch) print(arg string, containersErr error) {
 		}
 	}
 	section := sections(e)
+	if m.trace != nil {
+		section()
+		m.trace.print(e)
+	}
 	if e.Brief() && len(m.explained) > 0 {
 		defer remarkOnContainers(e, m.containers)
 	} else {
@@ -109,7 +123,9 @@ func (m *nameMatch) print(arg string, containersErr error) {
 		section()
 		services = append(services, m.explainService(service))
 	}
-	e.Result(newExplanation(m.containers, services))
+	result := newExplanation(m.containers, services)
+	result.Host = m.trace
+	e.Result(result)
 	if more := len(m.explained) - maxExplained; more > 0 {
 		e.Errorf("Warning: %d more services are not shown; name one of them", more)
 	}
@@ -233,8 +249,7 @@ func (m *nameMatch) explainNothing(arg string, containersErr error) int {
 		text = fmt.Sprintf("No service %q: it has no instance, and no container asks for this name", m.name)
 	}
 	if strings.Contains(m.name, ".") {
-		text = fmt.Sprintf("Cannot trace %q to a service or a container. This command does not take other forms of "+
-			"DNS names, such as those of tags, wildcards, nodes and prepared queries: %s", arg, seeResolve(arg))
+		text = fmt.Sprintf("Cannot trace %q to a service or a container. %s", arg, m.whyUntraced(arg))
 	}
 	if meant := m.closestName(); meant != "" {
 		text += fmt.Sprintf("; did you mean %q?", meant)

@@ -55,10 +55,11 @@ func dialInstance(ctx context.Context, address string) (net.Conn, error) {
 
 // probe is the outcome of a connection to one address.
 type probe struct {
-	result string // for the table
-	cause  string // why it has failed, or was not tried
-	ok     bool
-	failed bool // neither ok nor failed: it was not tried
+	address string // set if it was tried
+	result  string // for the table
+	cause   string // why it has failed, or was not tried
+	ok      bool
+	failed  bool // neither ok nor failed: it was not tried
 }
 
 func notTried(why string) probe { return probe{result: "not tried", cause: why} }
@@ -79,7 +80,11 @@ func probeAll(ctx context.Context, r *reach.Report, local bool) [][]probe {
 			case !local: // the same address may be another container here
 				out[i][j] = notTried("the agent is on another host; run this command there")
 			default:
-				g.Go(func() error { out[i][j] = probeRoute(ctx, route); return nil })
+				g.Go(func() error {
+					out[i][j] = probeRoute(ctx, route)
+					out[i][j].address = route.Address
+					return nil
+				})
 			}
 		}
 	}
@@ -141,6 +146,9 @@ func lookupOnHost(ctx context.Context, name string) ([]string, error) {
 
 // resolverFault says why this host's programs do not get the addresses that berth has for them, or returns "".
 func resolverFault(ctx context.Context, name string, host reach.Client) string {
+	if reach.IsWildcard(name) {
+		return ""
+	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	const install = "Run `berth host install` to make berth the resolver, or `berth host doctor` if it should be."

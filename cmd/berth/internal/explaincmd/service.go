@@ -37,6 +37,7 @@ func (m *nameMatch) explainService(service string) explainedService {
 		field(e, "No URL", "It has no instance.")
 		return explainedService{Service: service, Report: &r, urlVerdict: urlVerdict{NoURL: "It has no instance."}}
 	}
+	m.trace.fillWildcard(&r)
 	_, local := e.Agent.LocalPort()
 	probes := probeAll(e.Ctx, &r, local)
 	x := explainedService{Service: service, Report: &r, Connections: connections(&r, probes)}
@@ -44,6 +45,9 @@ func (m *nameMatch) explainService(service string) explainedService {
 	v := verdict{urlVerdict: urlVerdict{URL: host.URL, NoURL: host.Why}}
 	if local {
 		v = judge(e.Ctx, &r, host, probes)
+	}
+	v.addLinks(e.Ctx, &r, probes, local)
+	if local {
 		x.urlVerdict = v.urlVerdict
 	} else {
 		shown.Clients = slices.Clone(r.Clients)
@@ -59,6 +63,9 @@ func (m *nameMatch) explainService(service string) explainedService {
 	return x
 }
 
+// labelNotDirect stands before the reason why the name in the catalog's domain has no URL, while another name has one.
+const labelNotDirect = "Not direct"
+
 // printFull prints the instances, and what each group of clients gets. The last group has the verdict.
 func printFull(e *cli.Env, r *reach.Report, probes [][]probe, v verdict) {
 	field(e, "Service", r.Name)
@@ -69,14 +76,23 @@ func printFull(e *cli.Env, r *reach.Report, probes [][]probe, v verdict) {
 	field(e, "Instances", count)
 	fields(e, "Note", r.Notes)
 	printInstances(e, r, probes)
+	noURL := "No URL"
+	if v.viaProxy {
+		noURL = labelNotDirect
+	}
 	for i, c := range r.Clients {
 		printRecords(e, c)
 		if i < len(r.Clients)-1 {
 			field(e, "URL", c.URL)
-			field(e, "No URL", c.Why)
+			field(e, noURL, c.Why)
 		}
 	}
 	field(e, "Warning", v.warning)
+	fields(e, "Warning", v.linkFaults)
+	field(e, labelNotDirect, v.notDirect)
+	if len(v.urls) > 1 {
+		field(e, "All URLs", strings.Join(v.urls, " "))
+	}
 	field(e, "URL", v.shownURL())
 	field(e, "No URL", v.NoURL)
 	field(e, "Gateway", r.Clients[len(r.Clients)-1].Gateway)
@@ -152,6 +168,11 @@ type verdict struct {
 	failed  bool   // a connection that the agent's URL needs has failed
 	warning string // a fault of this host's resolver, unless NoURL has it
 	direct  string // without URL, an address that works
+
+	urls       []string // all that work, the best first
+	linkFaults []string // why the others do not
+	viaProxy   bool     // one of urls is at a proxy, and so the same for all clients
+	notDirect  string   // why URL does not have the service's own name
 }
 
 func (v verdict) shownURL() string {
@@ -167,7 +188,7 @@ func judge(ctx context.Context, r *reach.Report, host reach.Client, probes [][]p
 	for i, in := range r.Instances {
 		for j, route := range in.Routes {
 			p := probes[i][j]
-			if p.ok && in.Unhealthy == "" && v.direct == "" {
+			if p.ok && in.Unhealthy == "" && v.direct == "" && !r.Proxied { // a proxy needs the name
 				v.direct = fmt.Sprintf("%s (only %s, and only while it has this address)",
 					reach.URL(r.Scheme, route.Address), in.Name)
 			}

@@ -1,0 +1,173 @@
+package explaincmd
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"berth"
+	"berth/cmd/berth/internal/cli"
+	"berth/cmd/berth/internal/inventory"
+	"berth/internal/choice"
+	"berth/internal/client"
+	"berth/internal/reach"
+	"berth/internal/text/plain"
+)
+
+// hostTrace says where a host name outside the catalog's domain leads.
+type hostTrace struct {
+	Name      string
+	Matches   string   // the name or wildcard that a container has
+	Service   string   // whose addresses DNS returns
+	Instances []string // those of Service that have the name, healthy or not
+	Behind    []string `json:",omitempty"` // the services to which Service passes requests on
+	Missing   []string `json:",omitempty"` // what a request still needs
+}
+
+func (t *hostTrace) print(e *cli.Env) {
+	const few = 5
+	field(e, "Name", t.Name)
+	if t.Matches != t.Name {
+		field(e, "Matches", t.Matches)
+	}
+	instances := cmp.Or(strings.Join(t.Instances[:min(len(t.Instances), few)], ", "), "no instance")
+	if more := len(t.Instances) - few; more > 0 {
+		instances += fmt.Sprintf(" and %d more", more)
+	}
+	if t.Service != t.Matches {
+		instances = t.Service + " (" + instances + ")"
+	}
+	field(e, "Leads to", instances)
+	field(e, "Then to", strings.Join(t.Behind, ", "))
+	fields(e, "Missing", t.Missing)
+}
+
+// claim is an instance that has a name in berth.MetaNames, and the service to which it says that the name leads.
+type claim struct {
+	instance *berth.ServiceInstance
+	service  string
+}
+
+// traceHost adds the services behind a host name. As in DNS, the longest name wins, a wildcard comes before its parent,
+// and labels to the left of a name are a tag.
+func (m *nameMatch) traceHost(host string) {
+	if len(host) > 253 {
+		return
+	}
+	names := []string{host}
+	for _, parent, ok := strings.Cut(host, "."); ok; _, parent, ok = strings.Cut(parent, ".") {
+		names = append(names, "*."+parent, parent)
+	}
+	claims := m.claims(names)
+	if i := slices.IndexFunc(names, func(name string) bool { return claims[name+"."] != nil }); i >= 0 {
+		m.follow(host, names[i], claims[names[i]+"."])
+	}
+}
+
+// claims returns the claims of the services that have one of the names, by the name with its final dot.
+func (m *nameMatch) claims(names []string) map[string][]claim {
+	pattern := "(^| )(" + strings.Join(plain.Each(names, regexp.QuoteMeta), "|") + `)\.( |=|$)`
+	filter := fmt.Sprintf("ServiceMeta[%q] matches %s", berth.MetaNames, client.Quote(pattern))
+	services, err := m.catalog().Services(m.e.Ctx, client.CatalogQuery{Filter: filter})
+	m.note(err)
+	claims := map[string][]claim{}
+	for _, service := range slices.Sorted(maps.Keys(services)) {
+		entries, err := m.instances(service)
+		m.note(err)
+		for _, x := range entries {
+			for name, to := range x.Service.DNSNames() {
+				claims[name] = append(claims[name], claim{x.Service, to})
+			}
+		}
+	}
+	return claims
+}
+
+// follow traces a host through the name that it matches. The oldest claim decides.
+func (m *nameMatch) follow(host, name string, claims []claim) {
+	oldest := slices.MinFunc(claims, func(a, b claim) int { return cmp.Compare(a.instance.CreateIndex, b.instance.CreateIndex) })
+	entries, err := m.instances(oldest.service)
+	m.note(err)
+	if own := having(entries, func(s *berth.ServiceInstance) bool { return s.HasDNSName(name + ".") }); len(own) > 0 {
+		entries = own
+	}
+	left, below := strings.CutSuffix(host, "."+strings.TrimPrefix(name, "*."))
+	if below && !reach.IsWildcard(name) {
+		if entries = tagged(entries, left); len(entries) == 0 {
+			return
+		}
+	}
+	t := &hostTrace{Name: host, Matches: name, Service: oldest.service, Instances: cli.OrEmpty(plain.Each(entries, inventory.Place))}
+	m.trace, m.complete = t, true
+	switch {
+	case t.Service == reach.GatewayService && reach.IsWildcard(name) && host != name:
+		m.followGateway(left)
+	case t.Service != oldest.instance.Name:
+		for _, c := range claims {
+			if c.service == t.Service && !slices.Contains(t.Behind, c.instance.Name) {
+				t.Behind = append(t.Behind, c.instance.Name)
+				m.addService(c.instance.Name)
+			}
+		}
+	default:
+		m.addService(t.Service)
+		return
+	}
+	if err == nil && !(choice.Rules{OnlyPassing: m.onlyPassing}).AnyHealthy(entries) {
+		t.Missing = append(t.Missing, "A healthy instance of "+t.Service+".")
+		m.addService(t.Service)
+	}
+}
+
+// followGateway adds the service that the gateway calls for the part of a name before its domain.
+func (m *nameMatch) followGateway(service string) {
+	t := m.trace
+	if !reach.GatewayRoutes(service) {
+		t.Missing = append(t.Missing, "A single label before the domain: the gateway serves only SERVICE"+t.Matches[1:]+".")
+		return
+	}
+	t.Behind = []string{service}
+	m.resolveService(service)
+	if len(m.explained) == 0 {
+		t.Missing = append(t.Missing, fmt.Sprintf("A service %s. Give its container the labels SERVICE_NAME=%[1]s and "+
+			"SERVICE_TAGS=%s, and publish its port.", service, reach.GatewayTag))
+		return
+	}
+	// A service that has failed over has no entries here.
+	if entries := m.services[m.explained[len(m.explained)-1]]; len(entries) > 0 && len(tagged(entries, reach.GatewayTag)) == 0 {
+		t.Missing = append(t.Missing, fmt.Sprintf("The tag %s, without which the gateway does not serve %s. "+
+			"Add it to SERVICE_TAGS.", reach.GatewayTag, service))
+	}
+}
+
+func having(entries []*berth.HealthEntry, keep func(*berth.ServiceInstance) bool) []*berth.HealthEntry {
+	return slices.DeleteFunc(slices.Clone(entries), func(x *berth.HealthEntry) bool { return !keep(x.Service) })
+}
+
+func tagged(entries []*berth.HealthEntry, tag string) []*berth.HealthEntry {
+	return having(entries, func(s *berth.ServiceInstance) bool {
+		return slices.ContainsFunc(s.Tags, func(own string) bool { return strings.EqualFold(own, tag) })
+	})
+}
+
+// fillWildcard puts the traced name in place of the wildcard that it matches, so that it can be tried and copied.
+func (t *hostTrace) fillWildcard(r *reach.Report) {
+	if t == nil || !reach.IsWildcard(t.Matches) {
+		return
+	}
+	fill := func(text string) string { return strings.Replace(text, t.Matches, t.Name, 1) }
+	for i, l := range r.URLs {
+		if l.Host == t.Matches {
+			r.URLs[i].Host, r.URLs[i].URL = t.Name, fill(l.URL)
+		}
+	}
+	if r.Name == t.Matches {
+		r.Name = t.Name
+		for i, c := range r.Clients {
+			r.Clients[i].URL = fill(c.URL)
+		}
+	}
+}

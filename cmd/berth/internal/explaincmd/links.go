@@ -1,0 +1,81 @@
+package explaincmd
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+
+	"berth/internal/reach"
+)
+
+// linksOf returns the URLs of a report. An older agent sends no list, and has at most one URL.
+func linksOf(r *reach.Report) []reach.Link {
+	if gateway := r.Clients[len(r.Clients)-1].GatewayURL(); len(r.URLs) == 0 && gateway != "" {
+		return []reach.Link{{URL: gateway, Via: reach.ViaGateway}}
+	}
+	return r.URLs
+}
+
+// addLinks adds the service's other URLs to the verdict on its own name. If that has none, the best takes its place.
+// On the agent's host, only those count that nothing contradicts.
+func (v *verdict) addLinks(ctx context.Context, r *reach.Report, probes [][]probe, local bool) {
+	links := linksOf(r)
+	faults := make([]string, len(links))
+	var wg sync.WaitGroup
+	for i, l := range links {
+		if local && l.Host != r.Name {
+			wg.Go(func() { faults[i] = linkFault(ctx, l, probes) })
+		}
+	}
+	wg.Wait()
+	for i, l := range links {
+		switch {
+		case faults[i] != "":
+			v.linkFaults = append(v.linkFaults, faults[i])
+		case l.Host == r.Name && v.URL == "":
+		case reach.IsWildcard(l.Host) && len(v.urls) == 0 && v.URL == "": // it cannot be called
+		default:
+			v.urls = append(v.urls, l.URL)
+			v.viaProxy = v.viaProxy || l.Host != r.Name && l.Via != reach.ViaHosts
+		}
+	}
+	if v.URL == "" && len(v.urls) > 0 {
+		v.URL, v.NoURL, v.notDirect, v.direct = v.urls[0], "", v.NoURL, ""
+	}
+}
+
+// linkFault says why a URL does not work from this host, or returns "". instances are the probes of the service.
+func linkFault(ctx context.Context, l reach.Link, instances [][]probe) string {
+	if l.Via == reach.ViaGateway && !slices.ContainsFunc(slices.Concat(instances...), func(p probe) bool { return !p.failed }) {
+		return l.URL + " leads to the gateway, but no instance behind it accepts a connection from this host."
+	}
+	if len(l.A) == 0 {
+		return ""
+	}
+	if fault := resolverFault(ctx, l.Host, reach.Client{A: l.A, MoreA: l.MoreA}); fault != "" {
+		return fault + " Then call " + l.URL
+	}
+	for _, ip := range l.A {
+		address := net.JoinHostPort(ip, strconv.Itoa(l.Port))
+		if p := probeLink(ctx, l, address, instances); p.failed {
+			return fmt.Sprintf("From this host, %s fails at %s: %s.", l.URL, address, p.result)
+		}
+	}
+	return ""
+}
+
+// probeLink connects to a proxy. A name of SERVICE_HOSTS leads to the instances, which have had their turn.
+func probeLink(ctx context.Context, l reach.Link, address string, instances [][]probe) probe {
+	if l.Via != reach.ViaHosts {
+		return probeRoute(ctx, reach.Route{Address: address})
+	}
+	for _, p := range slices.Concat(instances...) {
+		if p.address == address {
+			return p
+		}
+	}
+	return probe{}
+}

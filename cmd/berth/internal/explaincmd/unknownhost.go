@@ -1,0 +1,58 @@
+package explaincmd
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"strings"
+
+	"berth/internal/client"
+	"berth/internal/domains"
+	"berth/internal/text/plain"
+)
+
+// whyUntraced says why a name with a dot leads to no service, and what to do.
+func (m *nameMatch) whyUntraced(arg string) string {
+	host := dnsName(arg)
+	if _, err := netip.ParseAddr(host); err == nil {
+		return "It is an address, and this command takes names: " + seeResolve(arg)
+	}
+	if strings.HasPrefix(host, "_") || m.inCatalogDomain(host) {
+		return "This command does not take other forms of DNS names, such as those of tags, nodes and prepared " +
+			"queries: " + seeResolve(arg)
+	}
+	return "berth has no instance with this name.\n" + m.hostRemedy(host) + "\n" + seeResolve(arg)
+}
+
+func (m *nameMatch) inCatalogDomain(host string) bool {
+	self, _ := m.e.Agent.Agent().Self(m.e.Ctx) // without agent:read, the default is the best that is known
+	return isWithin(host, cmp.Or(self.DebugConfig.DNSDomain, "consul")) || isWithin(host, self.DebugConfig.DNSAltDomain)
+}
+
+func isWithin(host, domain string) bool { return strings.HasSuffix("."+host, "."+dnsName(domain)) }
+
+// hostRemedy says how a container gets a host name.
+func (m *nameMatch) hostRemedy(host string) string {
+	list, err := m.e.Agent.Domains().List(m.e.Ctx)
+	label := "the label SERVICE_HOSTS=" + host
+	switch {
+	case client.HasStatus(err, http.StatusNotFound): // an older agent
+		return "Give a container " + label + ", and list its domain in registrator.allow_hosts."
+	case domains.Proxied(list, host):
+		return "Start a container that has it in its proxy labels, or has " + label +
+			". If one runs, `berth explain CONTAINER` says what it lacks."
+	}
+	const remedy = "If it is in a container's proxy labels, run `berth domain add -proxy-labels %s`. " +
+		"Otherwise give the container %s"
+	for _, d := range list {
+		if d.Has(host) {
+			return fmt.Sprintf(remedy+".", d.Name, label)
+		}
+	}
+	_, domain, _ := strings.Cut(host, ".")
+	if !strings.Contains(domain, ".") { // nobody should add com
+		return "Only names below an allowed domain count. " + fmt.Sprintf(remedy+".", "DOMAIN", label)
+	}
+	return fmt.Sprintf(remedy+", after `berth domain add %[1]s` unless that domain is allowed.", plain.Operand(domain), label)
+}
