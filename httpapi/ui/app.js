@@ -91,7 +91,7 @@ $('live').addEventListener('click', tryNow);
 $('find').addEventListener('click', () => openSearch(pages));
 for (const box of [$('palette'), $('ask')]) box.addEventListener('click', (e) => { if (e.target === box) box.close(); });
 
-const help = [['/ or Ctrl K', 'find anything'], ['g, then o s h c a k', 'go to a screen by its first letter'], ['Arrows, Enter', 'move in the harbour, keep a service lit'], ['Esc', 'close, or show all']];
+const help = [['/ or Ctrl K', 'find anything'], ['g, then o s h c a k', 'go to a screen by its first letter'], ['Arrows, Enter', 'move among the instances, keep a service lit'], ['Esc', 'close, or show all']];
 let pressed = '';
 addEventListener('keydown', (e) => {
   if ((e.ctrlKey || e.metaKey) && e.key === 'k') { e.preventDefault(); openSearch(pages); return; }

@@ -14,7 +14,7 @@ function everything(pages) {
     ...pages.map(({ path, text }) => ({ kind: 'page', text, more: '', path })),
     ...services.map((s) => ({ kind: 'service', text: s.name, more: count(s.instances.length, 'instance'), path: 'services/' + encode(s.name), status: summary(s.instances).status })),
     ...fleet.hosts.map((x) => ({ kind: 'host', text: x.name, more: x.address, path: placeOf(x), status: x.alive ? 'ok' : 'out' })),
-    ...services.map((s) => ({
+    ...services.filter((s) => !s.instances[0].proxied).map((s) => ({
       kind: 'name', text: `${s.name}.service.${fleet.domain}`, more: 'DNS', path: 'services/' + encode(s.name),
     })),
     ...waiting().list.map((u) => ({ kind: 'container', text: u.name, more: u.title, path: 'containers', status: 'none' })),

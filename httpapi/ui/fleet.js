@@ -121,11 +121,15 @@ function host(n, dc) {
   return x;
 }
 
+// Tags that configure a proxy are not shown, but a filter still finds them.
+const proxyLabel = /^(traefik\.|caddy(_\d+)?[.=])/i;
+
 function instance(i, x) {
   const worst = i.Checks?.[0];
   return {
-    key: `${x.dc}/${x.name}/${i.ID}`, id: i.ID, service: i.Service, host: x.name, dc: x.dc, agent: x.agent, address: i.Address, tags: i.Tags,
-    backup: Boolean(i.Backup),
+    key: `${x.dc}/${x.name}/${i.ID}`, id: i.ID, service: i.Service, host: x.name, dc: x.dc, agent: x.agent, address: i.Address,
+    tags: i.Tags.filter((tag) => !proxyLabel.test(tag)), allTags: i.Tags,
+    backup: Boolean(i.Backup), proxied: Boolean(i.Proxied),
     version: i.Version || '', image: i.Image || '', container: i.Container ? containerName(i) : '', by: { docker: 'label', config: 'file' }[i.Source] || 'API',
     started: time(i.Started), status: x.alive ? transition(i) || states[i.Status] : 'lost', since: time(i.Since), until: time(worst?.Until),
     checks: (i.Checks || []).map((c) => ({ ...c, status: states[c.Status], since: time(c.Since) })),

@@ -90,7 +90,7 @@ function harbourSection(filter) {
   // The key keeps the field and the picture while problems come and go above them.
   return h('section', { key: 'harbour' },
     h('div', { class: 'title' },
-      h('h2', {}, 'Harbour'),
+      h('h2', {}, 'Instances by host'),
       filterBox(filter, usualWords().slice(0, 4), search, 'Light up instances')),
     picture);
 }

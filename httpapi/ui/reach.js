@@ -7,6 +7,7 @@ import { h } from './dom.js';
 import { fleet } from './fleet.js';
 import { answerOf, copyable, copyButton, nothing, section } from './parts.js';
 import { operand } from './shell.js';
+import { copyableURL } from './url.js';
 
 /**
  * Clients that get the same DNS responses: reach.Client in Go.
@@ -24,7 +25,8 @@ import { operand } from './shell.js';
  */
 
 /** @typedef {{Program: string, Text?: string, Note: string}} Snippet reach.Snippet in Go */
-/** @typedef {{Clients?: Client[], Notes?: string[], Snippets?: Snippet[]}} Report */
+/** @typedef {{URL: string, Via: string}} Link reach.Link in Go */
+/** @typedef {{Clients?: Client[], URLs?: Link[], Notes?: string[], Snippets?: Snippet[]}} Report */
 
 /** @param {string | undefined} text */
 const paragraph = (text) => text && h('p', {}, text);
@@ -35,8 +37,8 @@ const paragraph = (text) => text && h('p', {}, text);
  * @returns {{url?: string, text?: string}}
  */
 function way({ URL, Gateway, Why }) {
-  if (URL || Gateway?.startsWith('http://')) {
-    return { url: URL || Gateway };
+  if (URL) {
+    return { url: URL };
   }
   return { text: Gateway ? `The instances share no fixed port. ${Gateway}` : Why };
 }
@@ -51,14 +53,18 @@ const remarksOf = ({ URL, Warnings = [], Choice = [] }) => [...URL ? Warnings : 
 /**
  * Shows the way of the host's own programs, and of the other clients only what differs.
  * @param {Client[]} clients the host's own programs come last
+ * @param {Link[]} links the best first
  */
-function ways(clients) {
+function ways(clients, links) {
   const host = clients[clients.length - 1];
   const usual = way(host);
-  const others = usual.url && !host.URL ? [] : clients.slice(0, -1); // the gateway serves them all
+  const viaProxy = links.some(({ Via }) => Via === 'proxy' || Via === 'gateway');
+  const others = viaProxy ? [] : clients.slice(0, -1); // a proxy serves them all
   const said = [usual.url, usual.text, ...remarksOf(host)];
   return [
-    usual.url ? h('p', { class: 'url' }, copyable(usual.url, '')) : paragraph(usual.text),
+    links.map(({ URL }, n) => h('p', { class: n ? 'other' : 'url' }, n ? 'Also at ' : '',
+      copyableURL(URL))),
+    !links.length && paragraph(usual.text || usual.url),
     remarksOf(host).map(paragraph),
     others.map((client) => {
       const { url, text } = way(client);
@@ -128,7 +134,7 @@ export function howToCall(service, dc, tab) {
       || Snippets.find(({ Text }) => Text)?.Program || 'Details';
     const snippet = Snippets.find(({ Program }) => Program === chosen);
     return [
-      h('div', { class: 'reach' }, ways(Clients)),
+      h('div', { class: 'reach' }, ways(Clients, report.URLs || [])),
       h('div', { class: 'tabs', role: 'tablist' }, tabs.map((name) => h('button', {
         role: 'tab',
         'aria-selected': String(name === chosen),

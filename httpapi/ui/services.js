@@ -16,6 +16,7 @@ import { problems } from './problems.js';
 import { howToCall } from './reach.js';
 import { button } from './rights.js';
 import { cell, table } from './table.js';
+import { bestURLs, urlLink } from './url.js';
 
 const worst = { out: 4, warn: 3, drained: 2, starting: 2, stopping: 2, lost: 1, ok: 0 };
 const rank = (list) => summary(list).status === 'down' ? 5 : Math.max(...list.map((i) => worst[i.status]));
@@ -28,15 +29,23 @@ export function services(_, query) {
   const rows = steady('services', [...match].map(([name, list]) => ({ name, list, rank: rank(list) })).sort((a, b) => b.rank - a.rank || compare(a.name, b.name)), (r) => r.name);
   const tab = (v, text) => h('a', { href: `#/services?${new URLSearchParams({ view: v, q })}`, 'aria-current': v === view ? 'true' : null }, text);
   const body = !rows.length ? nothing(fleet.instances.length ? 'No instance matches. ' : 'No instance is registered yet.', q && h('button', { class: 'go', onclick: () => keep('services', { view }) }, 'Show all'))
-    : view === 'instances' ? instanceTable(worstFirst(found)) : table(['Service', 'Instances', '-Version', '-Tags', '>-Since'], rows, serviceRow);
+    : view === 'instances' ? instanceTable(worstFirst(found)) : serviceTable(rows);
   const withoutRow = problems().filter((p) => servicesOf(p).some((name) => !fleet.services.has(name)));
   return { title: 'Services', body: [head('Services', ''), problemList(withoutRow, { brief: true }), filterBox(q, usualWords(), (text) => keep('services', { view, q: text })),
     h('section', { 'data-steady': 'services' }, h('div', { class: 'tabs' }, tab('', `Services ${match.size.toLocaleString('en')}`), tab('instances', `Instances ${found.length.toLocaleString('en')}`)), body)] };
 }
 
-function serviceRow({ name, list }) {
+/** @param {{name: string, list: import('./fleet.js').Instance[]}[]} rows */
+function serviceTable(rows) {
+  const urls = bestURLs();
+  const columns = ['Service', 'Instances', 'URL', '-Version', '-Tags', '>-Since'];
+  return table(columns, rows, (row) => serviceRow(row, urls.get(row.name) || ''), 'services');
+}
+
+function serviceRow({ name, list }, url) {
   const { status, text } = summary(list), versions = unique(list.map((i) => i.version)).filter(Boolean);
   return h('tr', { key: name }, cell('', to.service(name)), cell('', h('div', { class: 'health' }, bar(list), status === 'ok' ? h('small', {}, text) : state(status, text))),
+    cell('URL', urlLink(url)),
     cell('-', versions.slice(0, 3).map((v, n) => [n ? ', ' : '', to.find('version:' + v, v)])), cell('-', unique(list.flatMap((i) => i.tags)).slice(0, 4).map(to.tag)),
     cell('>-', since(first(own(list)))));
 }
@@ -47,12 +56,17 @@ function failedOver(name) {
     && p.Service.toLowerCase() === name.toLowerCase());
 }
 
-function names(s) {
+function dnsNames(s) {
+  if (s.instances[0].proxied) return [s.name];
   const asked = unique([...failedOver(s.name) ? [fleet.datacenters[0]] : [], ...s.instances.map((i) => i.dc)]).slice(0, 4)
     .map((dc) => `${s.name}.service.${dc === fleet.datacenters[0] ? '' : dc + '.'}${fleet.domain}`);
   const tag = s.instances[0].tags.find((t) => !t.includes('='));
   if (tag) asked.push(`${tag}.${asked[0]}`);
-  return asked.map((name) => h('div', { class: 'answer', key: name }, copyable(name), answerOf(read('/v1/agent/resolve', { name }, 10), (a) => {
+  return asked;
+}
+
+function names(s) {
+  return dnsNames(s).map((name) => h('div', { class: 'answer', key: name }, copyable(name), answerOf(read('/v1/agent/resolve', { name }, 10), (a) => {
     if (!a.Answers.length) return h('div', {}, a.Status === 'NXDOMAIN' ? 'does not exist: no healthy instance' : 'has no address');
     return h('div', {}, unique(a.Answers.map((r) => r.Data)).map((ip) => h('code', {}, ip)));
   })));

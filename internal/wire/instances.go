@@ -33,6 +33,7 @@ type FleetInstance struct {
 	Image     string         `json:",omitempty"`
 	Version   string         `json:",omitempty"` // metadata "version", or the tag of the image
 	Backup    bool           `json:",omitempty"` // DNS returns it only while no regular instance is healthy
+	Proxied   bool           `json:",omitempty"` // Service is a host name in proxy labels, and Address is the proxy's
 	Started   string         `json:",omitempty"`
 	Status    string         // passing, warning, critical or maintenance
 	Since     *time.Time     `json:",omitempty"`

@@ -40,7 +40,7 @@ func TestReach_GatewayURLComesFirst(t *testing.T) {
 	a := startServer(t, "host-1", engine.Host())
 	for range 2 {
 		engine.Docker("run", "-d", "-p", "8080", "-l", "SERVICE_8080_NAME=shop", "-l", "SERVICE_8080_TAGS=gateway",
-			dockertest.Image, "8080")
+			"-l", "traefik.enable=true", dockertest.Image, "8080")
 	}
 	p := newPage(t, a.url, "services/shop")
 	p.says("2 instances, all healthy")
@@ -52,8 +52,20 @@ func TestReach_GatewayURLComesFirst(t *testing.T) {
 
 	engine.Docker("run", "-d", "-p", "8080", "-l", "SERVICE_8080_NAME=berth-gateway",
 		"-l", "SERVICE_HOSTS=*.apps.internal", dockertest.Image, "8080")
-	p.until(first + `?.trim() === "http://shop.apps.internal"`)
+	p.until(first + `?.startsWith("http://shop.apps.internal:")`) // Docker chose the gateway's port too
 	p.picture("reach-gateway")
+	url := value[string](p, `document.querySelector(".reach a").href`)
+
+	a.put("/v1/agent/service/register", map[string]any{"Name": "db", "Port": 5432, "Tags": []string{"caddy_1=db.lan", "caddy"}})
+	a.service("example.com/", "odd", "passing", "")
+	p.show("services")
+	p.says("db.service.consul:5432")
+	testutil.Equal(t, value[[]string](p, `[...document.querySelectorAll("[data-column=URL] a")].map((e) => e.href)`), []string{url})
+	testutil.Equal(t, value[[]string](p, `[...document.querySelectorAll(".tag, .chip")].map((e) => e.innerText).sort()`),
+		[]string{"by:API", "caddy", "gateway", "tag:caddy", "tag:gateway"})
+	p.picture("services-urls")
+	p.size(360, 720)
+	p.whole("services-urls-narrow")
 }
 
 func TestNames_UseTheAgentsDomain(t *testing.T) {

@@ -1,0 +1,27 @@
+// Shows the URLs of services. The agent chooses them: reach.URLs in Go.
+import { read } from './api.js';
+import { h } from './dom.js';
+import { copyButton } from './parts.js';
+
+// Users choose the names in a URL, so anything but a web address with a plain host name stays text.
+const linkable = /^https?:\/\/\w[\w.-]*(:\d+)?$/;
+
+/** @param {string} url */
+export function urlLink(url) {
+  return linkable.test(url)
+    ? h('a', { href: url, class: 'external', target: '_blank', rel: 'noopener noreferrer' }, url)
+    : url;
+}
+
+/** @param {string} url */
+export function copyableURL(url) {
+  return h('span', { class: 'copyable' }, h('code', {}, urlLink(url)), copyButton(url));
+}
+
+/**
+ * Returns the best URL of each service of the agent's datacenter, from one request.
+ * @returns {Map<string, string>}
+ */
+export function bestURLs() {
+  return new Map(Object.entries(read('/v1/agent/urls', {}, 10, 2).value || {}));
+}
