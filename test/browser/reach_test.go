@@ -63,6 +63,8 @@ func TestReach_GatewayURLComesFirst(t *testing.T) {
 	testutil.Equal(t, value[[]string](p, `[...document.querySelectorAll("[data-column=URL] a")].map((e) => e.href)`), []string{url})
 	testutil.Equal(t, value[[]string](p, `[...document.querySelectorAll(".tag, .chip")].map((e) => e.innerText).sort()`),
 		[]string{"by:API", "caddy", "gateway", "tag:caddy", "tag:gateway"})
+	testutil.Equal(t, value[bool](p, `import("./url.js").then(({ urlLink }) =>
+		["https://*.x.lan", "javascript:80", "http://a@b"].every((url) => urlLink(url) === url))`), true)
 	p.picture("services-urls")
 	p.size(360, 720)
 	p.whole("services-urls-narrow")
