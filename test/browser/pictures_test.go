@@ -47,6 +47,7 @@ func TestPictures(t *testing.T) {
 	p.headline("Everything is healthy")
 	p.says("12 of 12 instances")
 	p.says("shop-3")
+	p.says("3 of 3 up")
 	p.picture("overview")
 
 	const id = "app-2:shop-2:8080"
