@@ -14,6 +14,7 @@ import (
 	"berth"
 	"berth/httpapi"
 	"berth/internal/choice"
+	"berth/internal/domains"
 )
 
 const fuzzedSession = "00000000-0000-4000-8000-00000000abcd"
@@ -112,7 +113,7 @@ func (h *harness) populate(t testing.TB) {
 func everything(c *httpapi.Config) {
 	c.Metrics, c.Gatherer = endingMetrics{}, prometheus.NewRegistry()
 	c.Logs, c.Explainer, c.Tokens = &logTap{}, explainer{}, takesTokens{}
-	c.Failovers, c.Remover = oneFailover{}, removesAny{}
+	c.Failovers, c.Remover, c.Domains = oneFailover{}, removesAny{}, noDomains{}
 	c.Reload = func(context.Context) (any, error) { return nil, nil }
 	c.AcceptDatacenter = func(context.Context, string) (string, error) { return "ID", nil }
 	c.Certificates = fakeCertificates{}
@@ -180,3 +181,9 @@ func TestFuzz_SeedsReachEveryHandler(t *testing.T) {
 		t.Errorf("fuzzedRequests reach all endpoints but %q, want all but %q: add a request for each new endpoint", missing, left)
 	}
 }
+
+type noDomains struct{}
+
+func (noDomains) Domains() ([]domains.Domain, bool)                  { return nil, true }
+func (noDomains) SetDomain(context.Context, domains.Domain) error    { return nil }
+func (noDomains) RemoveDomain(context.Context, domains.Domain) error { return nil }

@@ -64,6 +64,8 @@ func TestProxied_FollowsContainerAndProxy(t *testing.T) {
 		warmsUp()
 		h.eng.Kill(proxy, 15)
 		h.wantName(time.Second, "critical the proxy proxy is stopping")
+		h.eng.Die(proxy, 0, false)
+		h.wantName(time.Second, "critical the proxy proxy has ended")
 		h.eng.Stop(wiki)
 		h.pass(time.Minute)
 		h.want("after the stop")

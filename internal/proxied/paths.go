@@ -30,7 +30,9 @@ type Paths map[string][]string
 
 // Add adds those of an instance.
 func (p Paths) Add(node string, meta map[string]string) {
-	p[node] = append(p[node], strings.Fields(meta[MetaPaths])...)
+	all := append(p[node], strings.Fields(meta[MetaPaths])...)
+	slices.Sort(all)
+	p[node] = slices.Compact(all)
 }
 
 // Covers reports whether node serves every path that other serves.
@@ -64,7 +66,12 @@ func Serving(entries []*berth.HealthEntry, healthy func(*berth.HealthEntry) bool
 	if len(paths) < 2 {
 		return entries
 	}
+	partial := map[string]bool{} // by the paths, which most hosts have in common
 	return slices.DeleteFunc(slices.Clone(entries), func(e *berth.HealthEntry) bool {
-		return len(paths.Wider(e.Node.Name)) > 0
+		key := strings.Join(paths[e.Node.Name], " ")
+		if _, known := partial[key]; !known {
+			partial[key] = len(paths.Wider(e.Node.Name)) > 0
+		}
+		return partial[key]
 	})
 }

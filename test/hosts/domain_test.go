@@ -54,6 +54,8 @@ func TestDomain(t *testing.T) {
 	leadsTo(a.IP)
 	page.Run("curl", a, b, laptop)
 	testutil.Equal(t, b.Sh("docker run --rm -v /etc/ssl:/etc/ssl:ro berth-webapp -get https://wiki.example.com"), "wiki")
+	b.Sh("runuser -u nobody -- berth wait wiki.example.com")
+	b.Sh("berth explain https://wiki.example.com/page | grep -x 'URL: *https://wiki.example.com'")
 
 	t.Log("a move under load")
 	laptop.Sh("systemd-run -u load sh -c 'exec /shared/load -rate 50 -post https://wiki.example.com/ >/root/load.log 2>&1'")

@@ -72,9 +72,13 @@ func (g *Gate) checks(def *berth.ServiceDefinition, proxy Listener) []*berth.Che
 		port.Interval, port.Status = berth.Duration(intervalContainer), berth.StatusPassing
 		state.Output = "the proxy " + proxy.Container + " is " + cmp.Or(proxy.Fault, "running")
 	}
-	if proxy.Fault != "" {
+	switch {
+	case proxy.Fault != "":
 		state.Status = berth.StatusCritical
-	} else if !g.opens.IsZero() {
+	case g.opens.IsZero():
+	case proxy.Container == "" && g.last.Container != "": // until the check of the port has noticed
+		state.Status, state.Output = berth.StatusCritical, "the proxy "+g.last.Container+" has ended"
+	default:
 		state.Status, state.Output = berth.StatusCritical, "starting" // as for a HEALTHCHECK, which is no problem
 	}
 	if proxy.ServiceID == "" {

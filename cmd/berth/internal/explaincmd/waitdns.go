@@ -52,6 +52,14 @@ func (c *waitCommand) lookInDNS(e *cli.Env) (seen sighting, err error) {
 			return seen, err
 		}
 	}
+	if strings.Contains(c.name, ".") { // a name in proxy labels, unless an upstream answers or fails
+		targets, _ := c.targets(e, c.name)
+		for _, t := range targets {
+			if strings.HasSuffix(t.host, "."+c.domain) {
+				seen.service = append(seen.service, candidate{name: t.host + ":" + t.port})
+			}
+		}
+	}
 	return seen, nil
 }
 
