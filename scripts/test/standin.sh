@@ -24,6 +24,15 @@ add_program() {
 }
 gcc_triplet() { echo "$(uname -m)-linux-gnu"; }
 
+add_busybox() { # ROOT
+	local busybox=build/debroot/busybox program
+	scripts/test/debroot.sh --fetch $busybox busybox-static
+	install -D -m 755 "$(find $busybox -type f -path '*/bin/busybox')" "$1/bin/busybox"
+	for program in $("$1/bin/busybox" --list); do
+		[ "$program" = busybox ] || ln -s busybox "$1/bin/$program"
+	done
+}
+
 build_haproxy() { # ROOT
 	scripts/test/debroot.sh --fetch build/debroot/haproxy haproxy
 	LD_LIBRARY_PATH=$(cat build/debroot/haproxy/.libs) add_program "$1" build/debroot/haproxy/usr/sbin/haproxy /usr/local/sbin/haproxy
@@ -91,26 +100,24 @@ configure_nginx() { # ROOT PACKAGES: the layout of the official image
 build_caddy() { # ROOT
 	scripts/test/debroot.sh --fetch build/debroot/caddy caddy
 	add_program "$1" build/debroot/caddy/usr/bin/caddy /usr/bin/caddy
+	add_busybox "$1"
 	install -d "$1/etc/caddy" "$1/data" "$1/config"
 	cat <<-'END'
+		LABEL berth.shell=busybox
 		ENV XDG_CONFIG_HOME=/config XDG_DATA_HOME=/data
 		CMD ["/usr/bin/caddy", "run", "--config", "/etc/caddy/Caddyfile", "--adapter", "caddyfile"]
 	END
 }
 
 build_mariadb() { # ROOT
-	local from=build/debroot/mariadb busybox=build/debroot/busybox program
+	local from=build/debroot/mariadb program
 	scripts/test/debroot.sh --fetch $from mariadb-server-core mariadb-client-core
-	scripts/test/debroot.sh --fetch $busybox busybox-static
 	for program in sbin/mariadbd bin/mariadb bin/my_print_defaults bin/resolveip; do
 		LD_LIBRARY_PATH=$(cat $from/.libs) add_program "$1" $from/usr/$program /usr/$program
 	done
 	install -m 755 $from/usr/bin/mariadb-install-db "$1/usr/bin/"
 	cp -a $from/usr/share "$1/usr/"
-	install -D -m 755 "$(find $busybox -type f -path '*/bin/busybox')" "$1/bin/busybox"
-	for program in $("$1/bin/busybox" --list); do
-		[ "$program" = busybox ] || ln -s busybox "$1/bin/$program"
-	done
+	add_busybox "$1"
 	install -d "$1/etc"
 	install -d -m 1777 "$1/tmp" "$1/run/mysqld" "$1/var/lib/mysql"
 	printf 'root:x:0:0::/:\nmysql:x:999:999::/var/lib/mysql:\n' >"$1/etc/passwd"
@@ -120,16 +127,12 @@ build_mariadb() { # ROOT
 
 # Alpine's busybox, and the packages that the Dockerfile adds to it.
 build_alpine() { # ROOT
-	local from=build/debroot/curl busybox=build/debroot/busybox program
+	local from=build/debroot/curl program
 	scripts/test/debroot.sh --fetch $from curl jq
-	scripts/test/debroot.sh --fetch $busybox busybox-static
 	for program in curl jq; do
 		LD_LIBRARY_PATH=$(cat $from/.libs) add_program "$1" $from/usr/bin/$program /usr/bin/$program
 	done
-	install -D -m 755 "$(find $busybox -type f -path '*/bin/busybox')" "$1/bin/busybox"
-	for program in $("$1/bin/busybox" --list); do
-		[ "$program" = busybox ] || ln -s busybox "$1/bin/$program"
-	done
+	add_busybox "$1"
 	install -D -m 644 /etc/ssl/certs/ca-certificates.crt "$1/etc/ssl/certs/ca-certificates.crt"
 	install -d -m 1777 "$1/tmp"
 	echo 'root:x:0:0::/root:/bin/sh' >"$1/etc/passwd"
@@ -197,6 +200,9 @@ for name in "$@"; do
 	traefik)
 		[ -n "${BERTH_TEST_TRAEFIK:-}" ] || unavailable "$official" BERTH_TEST_TRAEFIK
 		build_standin traefik
+		;;
+	caddy) # an engine may still have one without a shell
+		[[ $(docker image inspect -f '{{.Config.Labels}}' "$standin" 2>/dev/null) == *berth.shell* ]] || build_standin caddy
 		;;
 	golang) [ -n "$built" ] || scripts/test/golang-image.sh >&2 ;;
 	*) [ -n "$built" ] || build_standin "$name" ;;
