@@ -3,6 +3,8 @@
 #
 #   getent hosts ns.consul | awk '{print "PRIVATE_IP=" $1}' >>.env
 #   docker compose up -d
+#
+# GATEWAY_DOMAIN in .env chooses another domain, and https.yaml adds HTTPS.
 
 name: berth-gateway
 
@@ -12,9 +14,11 @@ services:
     restart: always
     volumes: ["./Caddyfile:/etc/caddy/Caddyfile:ro"]
     ports: ["${PRIVATE_IP:?}:80:80"]
+    environment:
+      GATEWAY_DOMAIN: ${GATEWAY_DOMAIN:-apps.internal}
     labels:
       SERVICE_80_NAME: berth-gateway # `berth explain` looks for this name
-      SERVICE_80_HOSTS: "*.apps.internal"
+      SERVICE_80_HOSTS: "*.${GATEWAY_DOMAIN:-apps.internal}"
       SERVICE_80_CHECK_HTTP: /health
       SERVICE_80_CHECK_INTERVAL: 2s
       SERVICE_80_CHECK_TIMEOUT: 10s # tolerates a busy host

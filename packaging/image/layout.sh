@@ -28,8 +28,8 @@ if [ "$target" = default ]; then
 	# The examples that the manual's commands use, for `berth sidecar -export`.
 	(
 		cd "$(dirname "$0")/../.."
-		for file in compose/redeploy.sh compose/gateway/Caddyfile compose/gateway/compose.yaml compose/*/cluster/compose.yaml \
-			compose/haproxy/cluster/haproxy.cfg compose/nginx/cluster/default.conf; do
+		for file in compose/redeploy.sh compose/gateway/Caddyfile compose/gateway/compose.yaml compose/gateway/https.sh \
+			compose/gateway/https.yaml compose/*/cluster/compose.yaml compose/haproxy/cluster/haproxy.cfg compose/nginx/cluster/default.conf; do
 			install -D -m 644 "$file" "$root/usr/share/doc/berth/$file"
 		done
 	)
