@@ -49,6 +49,24 @@ func TestHost_Print(t *testing.T) {
 	}
 }
 
+func TestHost_PrintHasTheUsersDomains(t *testing.T) {
+	a := newFakeAgent(t, map[string]string{
+		"GET /v1/agent/self":                   `{"DebugConfig":{"DNSDomain":"consul.","registrator.allow_hosts":["lan","consul","Example.ORG.","a/b"]}}`,
+		"GET /v1/domain":                       `[{"Name":"example.com"},{"Name":"example.org"},{"Name":"internal"}]`,
+		"GET /v1/health/service/berth-gateway": `[{"Node":{},"Service":{"Meta":{"berth-names":"*.apps.internal. gw.container"}}}]`,
+	})
+	r := a.ask(t, "host", "install", "-mode", "print", "-address", "10.0.0.1")
+	testutil.Equal(t, r.stderr, "")
+	for _, want := range []string{
+		"rebind-domain-ok=/consul/apps.internal/example.com/example.org/\n", "server=/apps.internal/10.0.0.1#53",
+		`zone "example.com" IN`, `private-domain: "example.com"`, "~consul ~apps.internal", "#prevent-a-loop",
+	} {
+		if !strings.Contains(r.stdout, want) {
+			t.Errorf("no %q in:\n%s", want, r.stdout)
+		}
+	}
+}
+
 // TestHost_Namespace runs the real program in mount and network namespaces of its own, on a
 // copy of this machine's root: TestHost_InNamespace has what happens there.
 func TestHost_Namespace(t *testing.T) {

@@ -59,4 +59,5 @@ type AgentDebugConfig struct {
 	DNSAddrs, DNSRecursors  []string
 	DNSDomain, DNSAltDomain string
 	DNSOnlyPassing          bool
+	AllowHosts              []string `json:"registrator.allow_hosts"`
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"net/http"
 	"net/netip"
 	"os"
 	"slices"
@@ -176,11 +177,14 @@ func (c *hostInstall) install(e *cli.Env, args []string) int {
 	})
 }
 
-// askAgent asks the agent for its domain and for names to test. The installation also works without them.
+// askAgent asks the agent for its domains and for names to test. The installation also works without them.
 func (c *hostInstall) askAgent(e *cli.Env) {
 	ctx, cancel := context.WithTimeout(e.Ctx, 2*time.Second)
 	defer cancel()
 	self, err := e.Agent.Agent().Self(ctx)
+	if client.HasStatus(err, http.StatusForbidden) && c.o.Mode == hostdns.Print {
+		e.Errorf("Note: to include domains of your own, run this as root or with a token.")
+	}
 	if err != nil {
 		return
 	}
@@ -191,6 +195,11 @@ func (c *hostInstall) askAgent(e *cli.Env) {
 				c.o.Services = append(c.o.Services, name)
 			}
 		}
+	}
+	c.o.UserDomains, err = thishost.UserDomains(ctx, e.Agent, self.DebugConfig)
+	c.o.AllUserDomains = err == nil
+	if err != nil && c.o.Mode == hostdns.Print {
+		e.Errorf("Warning: your own domains may be missing: %v", err)
 	}
 }
 

@@ -36,6 +36,13 @@ func Open(e *cli.Env) (h *hostdns.Host, ctx context.Context, stop func()) {
 			self, _ := e.Agent.Agent().Self(ctx) // no agent or no token: the files tell
 			return self.DebugConfig.DNSRecursors
 		}
+		h.UserDomains = func(ctx context.Context) []string {
+			ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // without a leader the requests would wait
+			defer cancel()
+			self, _ := e.Agent.Agent().Self(ctx) // what cannot be read is not examined
+			list, _ := UserDomains(ctx, e.Agent, self.DebugConfig)
+			return list
+		}
 		h.Instances = func(ctx context.Context) (netip.Addr, []netip.AddrPort) { return localInstances(ctx, e) }
 	}
 	return h, ctx, stop

@@ -50,6 +50,7 @@ var examinations = []examination{
 	{(*doctor).standby, inCommands, problems.KindHostSettings},
 	{instant((*doctor).watcher), inCommands, problems.KindHostSettings},
 	{instant((*doctor).link), inCommands, problems.KindHostDNS},
+	{(*doctor).userRoutes, inCommands, problems.KindHostSettings},
 	{instant((*doctor).nsswitch), inCommands, problems.KindHostDNS},
 	{instant((*doctor).plainText), inCommands, problems.KindHostSettings},
 	{(*doctor).movedUpstreams, everywhere, problems.KindHostSettings},

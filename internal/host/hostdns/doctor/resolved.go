@@ -45,6 +45,31 @@ func (d *doctor) link() {
 	}
 }
 
+// userRoutes reports the user's domains for which resolved may not use berth's response.
+func (d *doctor) userRoutes(ctx context.Context) {
+	if d.r == nil || d.r.Mode != hostdns.Resolved || d.h.UserDomains == nil {
+		return
+	}
+	search := resolvconf.Read(d.h.Path(hostdns.ResolvedReal)).Domains()
+	for _, domain := range d.h.UserDomains(ctx) {
+		contains := func(parent string) bool { return strings.HasSuffix("."+domain, "."+parent) }
+		switch {
+		case d.r.Wrote(hostdns.LinkUnit):
+			d.note("see docs/host-dns.md#your-domains-under-systemd-resolved",
+				"with the link %s, this host has berth's names in %s only if its DNS server forwards them", hostdns.LinkName, domain)
+		case slices.Contains(install.RoutedDomains(d.r), domain):
+			if slices.Contains(search, domain) {
+				d.note("use a subdomain for the containers", "%s is also a search domain: if your DNS server has a wildcard there, "+
+					"systemd-resolved takes either its address or berth's", domain)
+			}
+		case slices.ContainsFunc(hostdns.SharedDomains, contains) && !slices.ContainsFunc(search, contains):
+			// resolved queries berth among others, and no public record can compete.
+		default:
+			d.add(hostdns.Warn, reinstall, "systemd-resolved does not route %s to berth, so this host may miss the containers' names there", domain)
+		}
+	}
+}
+
 // outdatedDropIn says what a new installation would correct in mode resolved, or "".
 func outdatedDropIn(h *hostdns.Host, r *record.Record) string {
 	dropIn, _ := os.ReadFile(h.Path(hostdns.ResolvedDropIn)) // other modes have none

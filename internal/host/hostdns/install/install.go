@@ -30,7 +30,7 @@ func Install(ctx context.Context, h *hostdns.Host, o Options) error {
 		return err
 	}
 	if o.Mode == hostdns.Print {
-		h.Printf("%s", snippets(o.Address, o.Domain))
+		h.Printf("%s", snippets(o.Address, o.Domain, o.UserDomains))
 		return nil
 	}
 	var needsRoot error

@@ -34,6 +34,9 @@ type Options struct {
 	DryRun   bool
 	Yes      bool
 
+	UserDomains    []string // of the containers' host names, for the modes that send only some domains to berth
+	AllUserDomains bool     // UserDomains is complete; otherwise those of an earlier installation stay
+
 	dockerRequested bool // Docker was the user's choice, not the default
 	searchedLater   bool // than other domains, despite First
 	olderAgent      bool // see isOlderAgent

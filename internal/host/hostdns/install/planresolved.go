@@ -52,7 +52,7 @@ func (p *plan) systemdResolved() error {
 	if o.listsOwnAddr() { // Docker gives the default bridge resolved's servers, the global ones first
 		server += " " + hostdns.OwnAddr.String()
 	}
-	text += "[Resolve]\nDNS=\nDNS=" + server + "\nDomains=" + domains + "\n"
+	text += "[Resolve]\nDNS=\nDNS=" + server + "\nDomains=" + domains + "\n" + p.userRoutes()
 	if err := p.write(hostdns.ResolvedDropIn, text, hostfile.ModeFile); err != nil {
 		return err
 	}
@@ -61,6 +61,28 @@ func (p *plan) systemdResolved() error {
 	}
 	p.run(record.RestartResolved)
 	return nil
+}
+
+// userRoutesHead begins the last lines of the drop-in. resolved adds up the values of Domains.
+const userRoutesHead = "# The domains of your containers' host names:\nDomains="
+
+// userRoutes returns the drop-in's lines for the user's domains. A link cannot have such routes: there berth forwards to
+// resolved, which would send a name that no container has back to berth.
+func (p *plan) userRoutes() string {
+	list := p.o.UserDomains
+	if !p.o.AllUserDomains {
+		list = slices.Concat(list, RoutedDomains(p.f.old))
+	}
+	if len(list) == 0 {
+		return ""
+	}
+	return userRoutesHead + "~" + strings.Join(slices.Compact(slices.Sorted(slices.Values(list))), " ~") + "\n"
+}
+
+// RoutedDomains returns the user's domains that an installation has made systemd-resolved send to berth. r may be nil.
+func RoutedDomains(r *record.Record) []string {
+	_, routes, _ := strings.Cut(string(r.Change(hostdns.ResolvedDropIn).After.Data), userRoutesHead)
+	return strings.Fields(strings.ReplaceAll(routes, "~", ""))
 }
 
 // searchedRoutes send a catalog name with a search domain behind it to berth, which denies it. resolved would ask the link

@@ -2,7 +2,6 @@ package install
 
 import (
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -112,43 +111,4 @@ func commandLine(c record.Change) string {
 		text += " <<< " + fmt.Sprintf("%q", c.Stdin)
 	}
 	return text
-}
-
-// snippets are configurations for other resolvers that forward berth's domain to it.
-func snippets(at netip.AddrPort, domain string) string {
-	ip, port := at.Addr(), at.Port()
-	return fmt.Sprintf(`Other resolvers in front of berth at %[1]s:
-
-dnsmasq, /etc/dnsmasq.d/berth.conf:
-    server=/%[4]s/%[2]s#%[3]d
-  use-stale-cache gives old addresses: remove it, or in Pi-hole set dns.cache.optimizer to -1
-
-BIND, named.conf (it validates: the domain is not in the signed root):
-    zone "%[4]s" IN { type forward; forward only; forwarders { %[2]s port %[3]d; }; };
-    options { validate-except { "%[4]s"; }; };
-
-unbound, /etc/unbound/unbound.conf.d/berth.conf:
-    server:
-        do-not-query-localhost: no
-        domain-insecure: "%[4]s"
-    stub-zone:
-        name: "%[4]s"
-        stub-addr: %[2]s@%[3]d
-
-systemd-resolved from version 246, /etc/systemd/resolved.conf.d/berth.conf:
-    [Resolve]
-    DNS=%[1]s
-    Domains=%[5]s ~%[4]s
-  with DNSSEC on, also /etc/dnssec-trust-anchors.d/berth.negative; it replaces the built-in
-  list of private domains, so add those that you use:
-    %[4]s
-
-resolv.conf, when berth answers on port 53:
-    nameserver %[2]s
-    search %[5]s
-    options timeout:2 attempts:2
-
-docker, /etc/docker/daemon.json, with an address that containers reach, and no other server:
-    { "dns": ["172.17.0.1"] }
-`, at, ip, port, domain, hostdns.SearchDomain(domain))
 }

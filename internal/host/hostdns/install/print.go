@@ -1,0 +1,79 @@
+package install
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+
+	"berth/internal/host/hostdns"
+)
+
+// Parts of the format in snippets. NAME stands for each domain.
+const (
+	bindZone = `    zone "NAME" IN { type forward; forward only; forwarders { %[2]s port %[3]d; }; };
+`
+	// Without the local zone, unbound itself denies the names below home.arpa and test.
+	unboundExceptions = `        domain-insecure: "NAME"
+        local-zone: "NAME" transparent
+`
+	// A stub zone would not do, since berth forwards the names that no container has.
+	unboundZone = `    forward-zone:
+        name: "NAME"
+        forward-addr: %[2]s@%[3]d
+`
+	loopAdvice = `
+berth forwards the names in your domains that no container has. If its upstream is the
+resolver in front, they go in a circle: see docs/host-dns.md#prevent-a-loop
+`
+)
+
+// snippets are configurations for other resolvers that forward berth's domain and the user's to it. Scripts read the text,
+// so it has no further lines unless the user has domains.
+func snippets(at netip.AddrPort, domain string, user []string) string {
+	all := append([]string{domain}, user...)
+	var rebind, private, advice string
+	if len(user) > 0 {
+		rebind = "    rebind-domain-ok=/" + each(all, "NAME/") + "\n"
+		private = each(all, "        private-domain: \"NAME\"\n")
+		advice = loopAdvice
+	}
+	return fmt.Sprintf(`Other resolvers in front of berth at %[1]s:
+
+dnsmasq, /etc/dnsmasq.d/berth.conf:
+`+each(all, "    server=/NAME/%[2]s#%[3]d\n")+rebind+`  use-stale-cache gives old addresses: remove it, or in Pi-hole set dns.cache.optimizer to -1
+
+BIND, named.conf (it validates: the domain is not in the signed root):
+`+each(all, bindZone)+`    options { validate-except { `+each(all, `"NAME"; `)+`}; };
+
+unbound, /etc/unbound/unbound.conf.d/berth.conf:
+    server:
+        do-not-query-localhost: no
+        domain-insecure: "%[4]s"
+`+private+each(user, unboundExceptions)+`    stub-zone:
+        name: "%[4]s"
+        stub-addr: %[2]s@%[3]d
+`+each(user, unboundZone)+`
+systemd-resolved from version 246, /etc/systemd/resolved.conf.d/berth.conf:
+    [Resolve]
+    DNS=%[1]s
+    Domains=%[5]s`+each(all, " ~NAME")+`
+  with DNSSEC on, also /etc/dnssec-trust-anchors.d/berth.negative; it replaces the built-in
+  list of private domains, so add those that you use:
+`+each(all, "    NAME\n")+`
+resolv.conf, when berth answers on port 53:
+    nameserver %[2]s
+    search %[5]s
+    options timeout:2 attempts:2
+
+docker, /etc/docker/daemon.json, with an address that containers reach, and no other server:
+    { "dns": ["172.17.0.1"] }
+`+advice, at, at.Addr(), at.Port(), domain, hostdns.SearchDomain(domain))
+}
+
+// each repeats text for each domain, with that in the place of NAME.
+func each(domains []string, text string) (all string) {
+	for _, domain := range domains {
+		all += strings.ReplaceAll(text, "NAME", domain)
+	}
+	return all
+}

@@ -1,0 +1,95 @@
+//go:build hosts
+
+package hosts
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
+)
+
+// publicAddress is what the lab's upstream has for every name in example.com.
+const publicAddress = "192.0.2.80"
+
+// startNamed starts a container with host names.
+func startNamed(h *lab.Host, service, names string) {
+	h.Sh(fmt.Sprintf("docker run -d --name %s -p 8080 -l SERVICE_NAME=%[1]s -l 'SERVICE_HOSTS=%s' berth-webapp 8080; berth wait %[1]s",
+		service, names))
+}
+
+func addressOf(name string) string {
+	return "getent ahostsv4 " + name + ". | awk '/STREAM/ {print $1}'"
+}
+
+// TestUserDomains_BehindARouter has a dnsmasq that forwards to berth, and is also berth's upstream.
+func TestUserDomains_BehindARouter(t *testing.T) {
+	l := lab.New(t)
+	router := l.NewHost(2) // its own lookups are those of a laptop
+	useRouter := "echo nameserver " + router.IP + " >/etc/resolv.conf"
+	router.Await("docker info")
+	router.Sh(useRouter + "; touch /etc/berth.conf")
+	// dnsmasq counts the lab's public address as a private one.
+	router.KeepRunning("router", "/usr/sbin/dnsmasq -k -C /etc/berth.conf --no-resolv --stop-dns-rebind --host-record=example.com,"+
+		publicAddress+" --server="+l.Address(53))
+	h := l.Cluster(1, exampleImage, useRouter)[0]
+	h.Sh("berth domain add example.com")
+	startNamed(h, "wiki", "wiki.example.com")
+	startNamed(h, "berth-gateway", "*.apps.internal")
+
+	inLab := strings.NewReplacer("10.0.0.1", h.IP, "10.0.0.2", h.IP, "9.9.9.9", l.Address(53))
+	block := func(anchor string) string {
+		section := testutil.ReadPage(t, lab.Root, "docs/host-dns.md#"+anchor)
+		return inLab.Replace(regexp.MustCompile("(?s)```\\w*\n(.*?)```").FindStringSubmatch(section)[1])
+	}
+	forward := func(lines string) {
+		router.Sh("echo '" + lines + "' >/etc/berth.conf; systemctl restart router")
+		router.Await("getent hosts wiki.service.consul.")
+		testutil.Equal(t, router.Sh(addressOf("wiki.example.com")), h.IP)
+		testutil.Equal(t, router.Sh(addressOf("shop.apps.internal")), h.IP)
+	}
+	forward(block("dnsmasq-and-pi-hole"))
+	testutil.Equal(t, router.Sh(addressOf("loop.example.com")), "") // or else the manual's next step is needless
+
+	h.Sh("echo '" + block("prevent-a-loop") + "' >/etc/berth/domains.yaml; berth reload")
+	for _, client := range []*lab.Host{router, h} {
+		testutil.Equal(t, client.Sh(addressOf("www.example.com")), publicAddress)
+	}
+	forward(h.Sh("berth host install --mode print --address " + h.IP + " | grep -E '^ *(server|rebind-domain-ok)='"))
+	testutil.Equal(t, router.Sh(addressOf("www.example.com")), publicAddress)
+}
+
+// TestUserDomains_Resolved has a link whose search domains contain the user's.
+func TestUserDomains_Resolved(t *testing.T) {
+	l := lab.New(t)
+	h := l.Cluster(1, exampleImage, fmt.Sprintf(useResolved, l.Address(53), ""),
+		"resolvectl domain eth0 example.com example.org; mkdir -p /etc/berth",
+		"echo 'registrator: {allow_hosts: [internal, example.org]}' >/etc/berth/domains.yaml")[0]
+	startNamed(h, "berth-gateway", "*.apps.internal")
+	testutil.Equal(t, h.Sh(addressOf("shop.apps.internal")), h.IP)
+	h.Await("berth doctor | grep '^No problems'")
+
+	h.Sh("berth domain add home.example.com")
+	startNamed(h, "wiki", "wiki.home.example.com,wiki.example.org")
+	before := h.Sh("berth host doctor")
+	h.Sh("berth host install -yes")
+	for name, want := range map[string]string{
+		"wiki.home.example.com": h.IP, "wiki.example.org": h.IP, "shop.apps.internal": h.IP,
+		"www.home.example.com": publicAddress, "www.example.com": publicAddress,
+	} {
+		if got := h.Sh(addressOf(name)); got != want {
+			t.Errorf("%s gives %q, want %s", name, got, want)
+		}
+	}
+	if !strings.Contains(before, "does not route home.example.com to berth") {
+		t.Errorf("the doctor has not asked for the installation:\n%s", before)
+	}
+	h.Await("berth doctor | grep '^No problems'")
+	h.Sh("berth host doctor | grep 'example.org is also a search domain'")
+	h.Sh("setpriv --reuid 65534 --regid 65534 --clear-groups berth host install --mode print 2>&1 | grep 'run this as root'")
+	h.Sh("berth host install -yes -http-addr 127.0.0.1:1; resolvectl domain | grep '~home.example.com'")
+	h.Sh("berth domain remove home.example.com; berth host install -yes; ! resolvectl domain | grep '~home.example.com'")
+}
