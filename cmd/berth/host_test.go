@@ -58,7 +58,7 @@ func TestHost_PrintHasTheUsersDomains(t *testing.T) {
 	r := a.ask(t, "host", "install", "-mode", "print", "-address", "10.0.0.1")
 	testutil.Equal(t, r.stderr, "")
 	for _, want := range []string{
-		"rebind-domain-ok=/consul/apps.internal/example.com/example.org/\n", "server=/apps.internal/10.0.0.1#53",
+		"rebind-domain-ok=/consul/apps.internal/example.com/example.org/internal/\n", "server=/apps.internal/10.0.0.1#53",
 		`zone "example.com" IN`, `private-domain: "example.com"`, "~consul ~apps.internal", "#prevent-a-loop",
 	} {
 		if !strings.Contains(r.stdout, want) {

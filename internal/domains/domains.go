@@ -17,6 +17,10 @@ type Domain struct {
 	ProxyLabels bool   // names below it are also read from the labels of reverse proxies
 }
 
+// Shared are the defaults of registrator.allow_hosts. Routers and clouds have names in them too, so berth takes over all
+// of one only if the user has added it.
+var Shared = []string{"lan", "internal", "home.arpa", "test", "intranet", "private", "corp", "home"}
+
 // Change is the body of PUT /v1/domain/<name>.
 type Change struct {
 	ProxyLabels *bool `json:",omitempty"` // nil: as before, or off for a new domain

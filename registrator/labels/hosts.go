@@ -139,7 +139,7 @@ func (b *builder) hostForbidden(name string) string {
 		return ""
 	}
 	_, parent, _ := strings.Cut(name, ".")
-	if name == "*."+parent && slices.Contains(siteDomains, parent) {
+	if name == "*."+parent && slices.Contains(domains.Shared, parent) {
 		return "not below a domain of your own, and would hide your network's names; `berth domain add " + parent + "` allows that"
 	}
 	for _, zone := range b.opts.AllowHosts {
@@ -153,9 +153,6 @@ func (b *builder) hostForbidden(name string) string {
 	}
 	return why
 }
-
-// siteDomains are the defaults of Options.AllowHosts. Routers and clouds have names below them too.
-var siteDomains = []string{"lan", "internal", "home.arpa", "test", "intranet", "private", "corp", "home"}
 
 var (
 	traefikHost = regexp.MustCompile(`(!\s*)?\bHost(?:SNI)?\(([^)]*)\)`)

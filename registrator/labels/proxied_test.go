@@ -11,7 +11,7 @@ import (
 )
 
 func TestHosts_WildcardDirectlyBelowADomain(t *testing.T) {
-	testutil.Equal(t, testReader(t, nil).opts.AllowHosts, siteDomains)
+	testutil.Equal(t, testReader(t, nil).opts.AllowHosts, domains.Shared)
 	f := testReader(t, func(o *Options) { o.AllowHosts = []string{"home.example.com", "home.arpa"} })
 	f.host.Domains = []domains.Domain{{Name: "example.org"}, {Name: "lan"}, {Name: "internal"}}
 	for name, allowed := range map[string]bool{

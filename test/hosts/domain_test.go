@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"berth/internal/testkit/lab"
 	"berth/internal/testkit/testutil"
@@ -106,9 +107,7 @@ func TestDomain(t *testing.T) {
 
 func startOwnProxies(l *lab.Lab, hosts ...*lab.Host) {
 	lab.Must(l.T, "go", "build", "-o", filepath.Join(l.Shared, "load"), "./test/load")
-	lab.Must(l.T, "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-		"-subj", "/CN=test", "-addext", "subjectAltName=DNS:*.example.com",
-		"-keyout", filepath.Join(l.Shared, "own.key"), "-out", filepath.Join(l.Shared, "own.crt"))
+	shareCertificate(l, "own", "*.example.com", time.Hour)
 	program, run := "caddy", runCaddy
 	if os.Getenv("BERTH_TEST_TRAEFIK") != "" {
 		program, run = "traefik", runTraefik

@@ -82,6 +82,7 @@ func TestGatewayHTTPS(t *testing.T) {
 	} {
 		testutil.Equal(t, caller.Sh("curl -sS -o /dev/null -w '%{http_code}' -H 'Host: "+host+"' "+shopURL), status)
 	}
+	caller.Sh("berth explain " + shopURL + " | grep -x 'URL: *" + shopURL + "'")
 	l.RequireCalm(hosts...)
 
 	renewUnderLoad(l, caller, gateway, strings.TrimSuffix(lego, "run")+"renew --days 9999 --no-random-sleep")

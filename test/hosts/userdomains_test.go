@@ -88,7 +88,10 @@ func TestUserDomains_Resolved(t *testing.T) {
 		t.Errorf("the doctor has not asked for the installation:\n%s", before)
 	}
 	h.Await("berth doctor | grep '^No problems'")
-	h.Sh("berth host doctor | grep 'example.org is also a search domain'")
+	h.Sh("berth domain add example.org; berth host doctor | grep 'example.org is also a search domain'")
+	h.Sh("resolvectl domain eth0 lan; berth domain add lan; berth host install -yes")
+	startNamed(h, "shop", "shop.lan")
+	testutil.Equal(t, h.Sh(addressOf("shop.lan")), h.IP)
 	h.Sh("setpriv --reuid 65534 --regid 65534 --clear-groups berth host install --mode print 2>&1 | grep 'run this as root'")
 	h.Sh("berth host install -yes -http-addr 127.0.0.1:1; resolvectl domain | grep '~home.example.com'")
 	h.Sh("berth domain remove home.example.com; berth host install -yes; ! resolvectl domain | grep '~home.example.com'")

@@ -56,8 +56,8 @@ type Host struct {
 
 	// Warnings asks the agent for the warnings of `berth health` about port 53. It may be nil.
 	Warnings func(ctx context.Context) []string
-	// UserDomains asks the agent for the domains of the containers' host names, without SharedDomains. It may be nil.
-	UserDomains func(ctx context.Context) []string
+	// AddedDomains asks the agent for those of `berth domain`. It may be nil.
+	AddedDomains func(ctx context.Context) []string
 	// Recursors asks the agent for the upstreams that its configuration names. It may be nil.
 	Recursors func(ctx context.Context) []string
 	// Instances asks the agent for its advertised address, and for the addresses of its services. It may be nil.

@@ -36,11 +36,10 @@ func Open(e *cli.Env) (h *hostdns.Host, ctx context.Context, stop func()) {
 			self, _ := e.Agent.Agent().Self(ctx) // no agent or no token: the files tell
 			return self.DebugConfig.DNSRecursors
 		}
-		h.UserDomains = func(ctx context.Context) []string {
-			ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // without a leader the requests would wait
+		h.AddedDomains = func(ctx context.Context) []string {
+			ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 			defer cancel()
-			self, _ := e.Agent.Agent().Self(ctx) // what cannot be read is not examined
-			list, _ := UserDomains(ctx, e.Agent, self.DebugConfig)
+			list, _ := addedDomains(ctx, e.Agent) // what cannot be read is not examined
 			return list
 		}
 		h.Instances = func(ctx context.Context) (netip.Addr, []netip.AddrPort) { return localInstances(ctx, e) }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"berth/internal/domains"
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/hostfile"
 	"berth/internal/host/hostdns/install"
@@ -45,13 +46,13 @@ func (d *doctor) link() {
 	}
 }
 
-// userRoutes reports the user's domains for which resolved may not use berth's response.
+// userRoutes reports the domains of `berth domain` for which resolved may not use berth's response.
 func (d *doctor) userRoutes(ctx context.Context) {
-	if d.r == nil || d.r.Mode != hostdns.Resolved || d.h.UserDomains == nil {
+	if d.r == nil || d.r.Mode != hostdns.Resolved || d.h.AddedDomains == nil {
 		return
 	}
 	search := resolvconf.Read(d.h.Path(hostdns.ResolvedReal)).Domains()
-	for _, domain := range d.h.UserDomains(ctx) {
+	for _, domain := range d.h.AddedDomains(ctx) {
 		contains := func(parent string) bool { return strings.HasSuffix("."+domain, "."+parent) }
 		switch {
 		case d.r.Wrote(hostdns.LinkUnit):
@@ -62,7 +63,7 @@ func (d *doctor) userRoutes(ctx context.Context) {
 				d.note("use a subdomain for the containers", "%s is also a search domain: if your DNS server has a wildcard there, "+
 					"systemd-resolved takes either its address or berth's", domain)
 			}
-		case slices.ContainsFunc(hostdns.SharedDomains, contains) && !slices.ContainsFunc(search, contains):
+		case slices.ContainsFunc(domains.Shared, contains) && !slices.ContainsFunc(search, contains):
 			// resolved queries berth among others, and no public record can compete.
 		default:
 			d.add(hostdns.Warn, reinstall, "systemd-resolved does not route %s to berth, so this host may miss the containers' names there", domain)
