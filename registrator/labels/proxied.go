@@ -10,6 +10,7 @@ import (
 	"berth"
 	"berth/internal/domains"
 	"berth/internal/proxied"
+	"berth/internal/text/plain"
 	"berth/registrator/internal/proxylabels"
 )
 
@@ -28,9 +29,17 @@ func (b *builder) addProxied() {
 	if !slices.ContainsFunc(b.host.Domains, func(d domains.Domain) bool { return d.ProxyLabels }) || b.ownNamesOnly {
 		return
 	}
-	for _, r := range proxylabels.Read(b.c.Labels, b.c.ProxyEnv) {
+	routes := proxylabels.Read(b.c.Labels, b.c.ProxyEnv)
+	if len(routes) == 0 && proxylabels.Present(b.c.Labels, b.c.ProxyEnv) {
+		b.unproxied = "its proxy labels are disabled, invalid, or without a plain host name"
+	}
+	for _, r := range routes {
+		if !domains.Proxied(b.host.Domains, r.Host) {
+			b.unproxied = strconv.Quote(cut(r.Host, 80)) + " in its proxy labels is not below a domain of `berth domain add -proxy-labels`"
+			continue
+		}
 		p := b.backend(r)
-		if reason, _ := b.portExcluded(p); reason == reasonIgnored || !domains.Proxied(b.host.Domains, r.Host) {
+		if reason, _ := b.portExcluded(p); reason == reasonIgnored {
 			continue
 		}
 		if len(b.out.Proxied) == maxProxied {
@@ -43,7 +52,7 @@ func (b *builder) addProxied() {
 			continue
 		}
 		in := b.proxiedInstance(r, p)
-		in.Definition.Address = host[0].at.IP.String()
+		in.Definition.Address, r.Networks = host[0].at.IP.String(), b.networkNames()
 		b.out.Proxied = append(b.out.Proxied, Proxied{in, r})
 	}
 }
@@ -98,6 +107,9 @@ func (b *builder) serviceIDOf(p Port) string {
 // reportProxied adds the names to the report. With them, the container needs no port of its own.
 func (b *builder) reportProxied() {
 	if len(b.out.Proxied) == 0 {
+		if b.out.Reason != "" && b.unproxied != "" {
+			b.out.Detail = strings.TrimSuffix(b.unproxied+"; "+b.out.Detail, "; ")
+		}
 		return
 	}
 	b.out.Reason, b.out.Detail = "", ""
@@ -129,9 +141,13 @@ func (b *builder) listeners() (list []proxylabels.Listener) {
 		at := usable[max(0, slices.IndexFunc(usable, func(s Socket) bool { return s.IP == b.host.IPv4 }))]
 		l.Address, l.Port, l.Inner = at.IP.String(), at.Port.Number, p.Number
 		if l.MayBeProxy() {
-			l.ServiceID = b.serviceIDOf(p)
+			l.ServiceID, l.Networks = b.serviceIDOf(p), strings.Join(b.networkNames(), " ")
 			list = append(list, l)
 		}
 	}
 	return list
+}
+
+func (b *builder) networkNames() []string {
+	return plain.Each(b.net.Networks, func(n Network) string { return n.Name })
 }

@@ -54,3 +54,14 @@ func TestProxied_WithOtherSettings(t *testing.T) {
 		}
 	}
 }
+
+func TestProxied_SaysWhyThereIsNoName(t *testing.T) {
+	f := testReader(t, func(o *Options) { o.Explicit = true })
+	f.host.Domains = []domains.Domain{{Name: "example.com", ProxyLabels: true}}
+	for rule, want := range map[string]string{"Host(`a.exmaple.com`)": `"a.exmaple.com" in its proxy labels`, "Host(a.example.com)": "invalid"} {
+		r := f.read(parse(t, "label traefik.http.routers.a.rule="+rule))
+		if !strings.Contains(r.Detail, want) || len(r.Hints) > 0 {
+			t.Errorf("%s: %q, %q", rule, r.Detail, r.Hints)
+		}
+	}
+}

@@ -132,6 +132,8 @@ type builder struct {
 	bytes  int  // size of the definitions so far
 	full   bool // bytes is above the limit
 	trial  bool // the container is made up, to try suggestions out
+
+	unproxied string // why its proxy labels may have given no name
 }
 
 // locator finds the ports of a container, and where they are reached.

@@ -17,7 +17,7 @@ const (
 	// with 404 until then.
 	warmUp = 3 * time.Second
 
-	// The intervals of the check of the proxy's port. A container's end is announced by the engine.
+	// The intervals of the check of the proxy's port. A container that has started needs few, since the engine announces its end.
 	intervalProcess   = 2 * time.Second
 	intervalContainer = 10 * time.Second
 )
@@ -67,17 +67,19 @@ func (g *Gate) checks(def *berth.ServiceDefinition, proxy Listener) []*berth.Che
 	port := &berth.CheckDefinition{ID: "proxy-port:" + def.ID, Name: "Proxy's port", ServiceID: def.ID}
 	port.TCP, port.Interval = net.JoinHostPort(def.Address, strconv.Itoa(def.Port)), berth.Duration(intervalProcess)
 	state := &berth.CheckDefinition{ID: berth.DockerCheckPrefix + def.ID + ":proxy", Name: "Proxy's route", ServiceID: def.ID,
-		Passive: true, Type: berth.CheckDocker, Status: berth.StatusPassing, Output: "no container has the proxy's port"}
-	if proxy.Container != "" {
+		Passive: true, Type: berth.CheckDocker, Status: berth.StatusPassing, Output: "not waiting"}
+	switch {
+	case proxy.Container == "":
+		port.Name = "Proxy's port, which no container publishes"
+	case g.opens.IsZero():
 		port.Interval, port.Status = berth.Duration(intervalContainer), berth.StatusPassing
-		state.Output = "the proxy " + proxy.Container + " is " + cmp.Or(proxy.Fault, "running")
 	}
 	switch {
 	case proxy.Fault != "":
-		state.Status = berth.StatusCritical
+		state.Status, state.Output = berth.StatusCritical, "container "+proxy.Container+": "+proxy.Fault
 	case g.opens.IsZero():
 	case proxy.Container == "" && g.last.Container != "": // until the check of the port has noticed
-		state.Status, state.Output = berth.StatusCritical, "the proxy "+g.last.Container+" has ended"
+		state.Status, state.Output = berth.StatusCritical, "container "+g.last.Container+": exited"
 	default:
 		state.Status, state.Output = berth.StatusCritical, "starting" // as for a HEALTHCHECK, which is no problem
 	}

@@ -45,7 +45,8 @@ type Route struct {
 	Paths   []string // sorted
 	Backend int      // the container's port; 0: its default
 
-	proxies []string // that read From
+	Networks []string // the container's, which the caller of Read adds
+	proxies  []string // that read From
 }
 
 // Read returns one route for each name, sorted. env is the result of Variables.
@@ -75,6 +76,16 @@ func Read(labels, env map[string]string) (routes []Route) {
 		routes[i].Paths = canonicalPaths(routes[i].Paths)
 	}
 	return routes
+}
+
+// Present reports whether a container has settings for a proxy, with or without a name in them.
+func Present(labels, env map[string]string) bool {
+	for label := range labels {
+		if strings.HasPrefix(label, "traefik.") || caddyLabel.MatchString(label) {
+			return true
+		}
+	}
+	return env["VIRTUAL_HOST"] != "" || env["VIRTUAL_HOST_MULTIPORTS"] != ""
 }
 
 func withoutHuge(values map[string]string) map[string]string {

@@ -100,8 +100,9 @@ func FuzzRead(f *testing.F) {
 func TestFind(t *testing.T) {
 	const plain, secure = "R.a.rule=Host('a.x')", "R.a.rule=Host('a.x') ; R.a.tls=true"
 	at := func(image string, port, inner int) Listener {
-		return Listener{Container: image, Image: image, Port: port, Inner: inner}
+		return Listener{Container: image, Image: image, Port: port, Inner: inner, Networks: "db web"}
 	}
+	apart := func(image string, port int) Listener { return Listener{Container: "apart", Image: image, Port: port} }
 	for _, c := range []struct {
 		labels    string
 		listeners []Listener
@@ -112,13 +113,21 @@ func TestFind(t *testing.T) {
 		{labels: secure, listeners: []Listener{at("httpd", 80, 80)}, want: "https://:443"},
 		{labels: plain, listeners: []Listener{at("own", 443, 8443), at("own", 80, 8000)}, want: "http://own:80"},
 		{labels: plain, listeners: []Listener{at("own", 443, 8443)}, want: "https://own:443"},
-		{labels: plain, listeners: []Listener{at("httpd", 80, 80)}, last: at("own", 443, 443), want: "https://:443"},
-		{labels: secure, listeners: []Listener{at("httpd", 443, 443), at(traefik, 81, 80), at(traefik, 444, 443)}, want: "https://traefik:444"},
+		{labels: plain, listeners: []Listener{apart("httpd", 80)}, last: at("own", 443, 443), want: "https://:443"},
+		{labels: secure, listeners: []Listener{apart("httpd", 443), at(traefik, 81, 80), at(traefik, 444, 443)}, want: "https://traefik:444"},
 		{labels: secure, listeners: []Listener{at(traefik, 8080, 8080), at(traefik, 8443, 8443)}, want: "https://traefik:8443"},
 		{labels: secure, listeners: []Listener{at(traefik, 0, 0)}, want: "https://traefik:443"},
-		{labels: "caddy=a.x", listeners: []Listener{at(traefik, 443, 443), at(caddy, 444, 443)}, want: "https://caddy-docker-proxy:444"},
+		{labels: secure, listeners: []Listener{apart(traefik, 9443)}, want: "https://:443"},
+		{labels: secure, listeners: []Listener{at(traefik, 9443, 443), at("own", 443, 443)}, want: "https://own:443"},
+		{labels: secure, listeners: []Listener{at(traefik, 9443, 443)}, last: at("own", 443, 443), want: "https://:443"},
+		{labels: secure, listeners: []Listener{at("own", 443, 443)}, last: at(traefik, 9443, 443), want: "https://own:443"},
+		{labels: secure, listeners: []Listener{at("own", 443, 443)}, last: at(traefik, 443, 443), want: "https://own:443"},
+		{labels: secure, listeners: []Listener{at(traefik, 444, 443)}, last: at(traefik, 443, 443), want: "https://traefik:444"},
+		{labels: secure, listeners: []Listener{apart("httpd", 443)}, last: at(traefik, 444, 443), want: "https://:444"},
+		{labels: secure, last: at(traefik, 444, 443), want: "https://:443"},
 	} {
 		r := read(c.labels)[0]
+		r.Networks = []string{"web"}
 		l := r.Find(c.listeners, c.last)
 		if got := fmt.Sprintf("%s://%s:%d", r.SchemeAt(l), l.Container, l.Port); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
