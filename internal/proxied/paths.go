@@ -28,6 +28,25 @@ func EncodePaths(paths []string) string {
 // Paths has the digests of the paths that each node serves of one name.
 type Paths map[string][]string
 
+// PathsOf returns those of the proxied instances that count.
+func PathsOf(entries []*berth.HealthEntry, counts func(*berth.HealthEntry) bool) Paths {
+	paths := Paths{}
+	for _, e := range entries {
+		if Is(e.Service.Meta) && counts(e) {
+			paths.Add(e.Node.Name, e.Service.Meta)
+		}
+	}
+	return paths
+}
+
+// Most returns the largest number of paths that one node serves.
+func (p Paths) Most() (n int) {
+	for _, paths := range p {
+		n = max(n, len(paths))
+	}
+	return n
+}
+
 // Add adds those of an instance.
 func (p Paths) Add(node string, meta map[string]string) {
 	all := append(p[node], strings.Fields(meta[MetaPaths])...)
@@ -57,12 +76,7 @@ func (p Paths) Wider(node string) (wider []string) {
 // Serving returns the instances of one name without those of hosts that serve only a part of another host's paths.
 // DNS does not know the path of a request, so a host must not get the name while it lacks one of its containers.
 func Serving(entries []*berth.HealthEntry, healthy func(*berth.HealthEntry) bool) []*berth.HealthEntry {
-	paths := Paths{}
-	for _, e := range entries {
-		if Is(e.Service.Meta) && healthy(e) {
-			paths.Add(e.Node.Name, e.Service.Meta)
-		}
-	}
+	paths := PathsOf(entries, healthy)
 	if len(paths) < 2 {
 		return entries
 	}

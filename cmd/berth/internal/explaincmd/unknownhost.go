@@ -46,6 +46,9 @@ func (m *nameMatch) hostRemedy(host string) string {
 	const remedy = "If it is in a container's proxy labels, run `berth domain add -proxy-labels %s`. " +
 		"Otherwise give the container %s"
 	for _, d := range list {
+		if d.Name == host {
+			return "Only names below " + host + " can be a container's. The domain itself is forwarded."
+		}
 		if d.Has(host) {
 			return fmt.Sprintf(remedy+".", d.Name, label)
 		}

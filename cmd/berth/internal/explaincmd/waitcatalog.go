@@ -233,6 +233,13 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 		return nil, nil // DNS gives it only to the overlay's containers, and this command asks as the host
 	}
 	service := x.Service.Name
+	paths := proxied.PathsOf(l.services[service], func(other *berth.HealthEntry) bool {
+		failed, _ := l.failed.Has(other.Node.Name, service, other.Service.ID) // the next look asks again
+		return !failed && other.Status() != berth.StatusCritical
+	})
+	if wider := paths.Wider(x.Node.Name); len(wider) > 0 {
+		return []string{service + " leads to " + wider[0] + ", which serves more of its paths"}, nil
+	}
 	r, known := l.answers[service]
 	if !known {
 		if r, err = l.e.Agent.Agent().Resolve(l.e.Ctx, "", l.nameInDNS(x.Service), "SRV"); err != nil {

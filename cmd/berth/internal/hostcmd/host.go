@@ -191,7 +191,7 @@ func (c *hostInstall) askAgent(e *cli.Env) {
 	c.o.Domain = cmp.Or(c.o.Domain, self.DebugConfig.DNSDomain)
 	if services, err := e.Agent.Catalog().Services(ctx, client.CatalogQuery{}); err == nil {
 		for _, name := range slices.Sorted(maps.Keys(services)) {
-			if name != berth.ConsulServiceName {
+			if name != berth.ConsulServiceName && !strings.Contains(name, ".") { // with a dot it has no short name
 				c.o.Services = append(c.o.Services, name)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"berth/cmd/berth/internal/inventory"
 	"berth/internal/choice"
 	"berth/internal/failover"
+	"berth/internal/proxied"
 )
 
 // drainOutlook says what a drain of chosen leaves of a service's instances. none reports that it takes the last ones.
@@ -40,6 +41,8 @@ func drainOutlook(
 			return "no healthy instance will be left: " + service + " will fail over to " + dc, true
 		}
 		return "no healthy instance will be left: " + service + " will not resolve", true
+	case losesPaths(all, chosen):
+		return "no host will be left that serves all of its paths", true
 	case left == 1:
 		text = "1 healthy instance will be left"
 	default:
@@ -49,6 +52,13 @@ func drainOutlook(
 		text += ", besides the backups"
 	}
 	return text, false
+}
+
+// losesPaths reports whether a drain leaves a proxied name only hosts that lack some of its containers.
+func losesPaths(all, chosen []*berth.HealthEntry) bool {
+	healthy := func(x *berth.HealthEntry) bool { return x.Status() != berth.StatusCritical }
+	left := func(x *berth.HealthEntry) bool { return healthy(x) && !slices.Contains(chosen, x) }
+	return proxied.PathsOf(all, left).Most() < proxied.PathsOf(all, healthy).Most()
 }
 
 // withoutFailedHosts leaves out the instances whose checks pass only because nobody has recorded their host's failure.
