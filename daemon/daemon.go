@@ -271,6 +271,9 @@ func (d *daemon) openDNS() (err error) {
 	dns.Bridges, dns.ProjectOf, dns.Links = d.docker.Bridges, d.docker.ProjectOf, sockets.ContainerLinks()
 	dns.Failovers = d.failovers
 	dns.Domains = func() []domains.Domain { return d.store.View().Domains() }
+	if d.hasStandby() {
+		dns.FormerHosts = standby.SavedHosts(standbyRules)
+	}
 	if d.dns, err = d.listenDNS(dns); err != nil {
 		return dnsFailure(err)
 	}

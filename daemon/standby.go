@@ -88,7 +88,7 @@ func (d *daemon) leaveToStandby(restart bool) {
 
 // recordRules saves what the standby needs, until ctx ends.
 func (d *daemon) recordRules(ctx context.Context) error {
-	r := standby.Recorder{Log: d.part("dns"), File: standbyRules, Link: d.standby, Reloaded: d.reloaded}
+	r := standby.Recorder{Log: d.part("dns"), File: standbyRules, Link: d.standby, Reloaded: d.reloaded, Reserved: d.dns.ReservedHosts}
 	r.Rules = func() standby.Rules {
 		c := d.applied.Load()
 		files := standby.DnsmasqRules{Paths: c.Dnsmasq.Paths, Port: cmp.Or(c.Ports.DNS, 8600), Recursors: len(c.DNS.Forward.Upstreams) > 0}

@@ -63,6 +63,8 @@ type Config struct {
 
 	// Domains gives those of `berth domain`. It must not block. nil: there are none.
 	Domains func() []domains.Domain
+	// FormerHosts are the containers' host names before a restart. They count as having just lost their last instance.
+	FormerHosts []string
 
 	// Networks gives the Docker networks of the container with an address, see berth.Asker; nil: there are no containers.
 	Networks func(netip.Addr) string

@@ -92,7 +92,7 @@ func (z *zones) host(b *build, labels []string) (plan, bool) {
 	case v == nil || b.set.exclude[labels[0]] || isAttribute(labels, b.qtype):
 		return plan{}, false
 	case !v.Synced():
-		return plan{answer: b.servfail(dns.ExtendedErrorCodeNotReady)}, hadHost(v, labels)
+		return plan{answer: b.servfail(dns.ExtendedErrorCodeNotReady)}, hadHost(v, labels) || z.reserved(labels)
 	}
 	for i := range labels {
 		name := strings.Join(labels[i:], ".") + "."
@@ -133,13 +133,28 @@ func (z *zones) reserved(labels []string) bool {
 		if i > 0 {
 			name = "*." + name
 		}
-		service := z.hosts.recent.Service(name + ".")
-		if service == reach.GatewayService ||
-			service != "" && z.domains != nil && slices.ContainsFunc(z.domains(), func(d domains.Domain) bool { return d.Has(name) }) {
+		if z.reserves(name + ".") {
 			return true
 		}
 	}
 	return false
+}
+
+// reserves is reserved for a name or wildcard as a container has it.
+func (z *zones) reserves(name string) bool {
+	switch service := z.hosts.recent.Service(name); {
+	case service == "":
+		return false
+	case service == reach.GatewayService, !z.hasCatalog(): // without which the domains are not known either
+		return true
+	}
+	name = strings.TrimSuffix(name, ".")
+	return z.domains != nil && slices.ContainsFunc(z.domains(), func(d domains.Domain) bool { return d.Has(name) })
+}
+
+// ReservedHosts returns the containers' host names that are not forwarded, even if they have no instance now.
+func (s *Server) ReservedHosts() []string {
+	return slices.DeleteFunc(s.zones.hosts.recent.All(), func(name string) bool { return !s.zones.reserves(name) })
 }
 
 // Hidden says why the complete name of a container is not answered although the container has it, or "".

@@ -97,6 +97,9 @@ func New(cfg Config) (*Server, error) {
 	}
 	s.zones.log, s.zones.view, s.zones.forwarder = s.log, cfg.View, s.forwarder
 	s.zones.domains = cfg.Domains
+	for _, name := range cfg.FormerHosts {
+		s.zones.hosts.recent.Update(name, []string{name}) // its service is not known
+	}
 	s.zones.remotes = remotes{ask: cfg.Remote, asked: make(chan struct{}, 1), m: map[remoteKey]*remoteName{}}
 	s.zones.standbys = standbys{
 		ask: cfg.Remote, wanted: cfg.Failovers, healthy: s.healthyElsewhere, changed: make(chan struct{}, 1),

@@ -78,7 +78,11 @@ func TestDomain(t *testing.T) {
 	a.Sh("docker run -d --name api -l 'caddy=wiki.example.com/api/*' berth-webapp 8080")
 	server.Await("berth doctor | tr -s ' \\n' ' ' | grep '" + b.Name + " had this name first'")
 	leadsTo(b.IP)
-	a.Sh("docker rm -f api")
+	page.Run("mkdir", a)
+	leadsTo(a.IP) // which now has both paths
+	b.Refuses("berth wait -timeout 1s wiki-wiki-1", "serves more of its paths")
+	a.Refuses("berth drain -node "+a.Name+" wiki.example.com", "no host will be left that serves all")
+	a.Sh("docker rm -f api; cd wiki; docker compose down")
 
 	t.Log("without a leader")
 	server.PowerOff()
@@ -100,6 +104,9 @@ func TestDomain(t *testing.T) {
 	a.Sh("cd wiki; docker compose down")
 	server.PowerOn()
 	server.Await("berth catalog services >list; ! grep wiki list")
+	leadsTo()
+	b.Reboot()
+	laptop.Await("getent hosts consul.service.consul.")
 	leadsTo()
 	server.Sh("berth domain remove example.com")
 	leadsTo(public)

@@ -25,6 +25,8 @@ type Recorder struct {
 	Rules func() Rules // without Addrs, Services and Hosts
 	// Catalog returns what DNS may read, an index that changes with it, and a function that lists all services.
 	Catalog func() (view dnsproxy.View, index uint64, services func() []string)
+	// Reserved returns the host names that must not be forwarded, although the catalog may lack them.
+	Reserved func() []string
 	// Reloaded gets a value when Rules has changed.
 	Reloaded <-chan struct{}
 
@@ -68,7 +70,7 @@ func (r *Recorder) names(known Rules) (services, hosts []string) {
 	case !view.Synced():
 		return r.saved.Services, r.saved.Hosts
 	case known.Services != nil && index == r.index:
-		return known.Services, known.Hosts
+		return known.Services, r.hosts(view)
 	}
 	r.index = index
 	names := map[string]bool{}
@@ -88,7 +90,19 @@ func (r *Recorder) names(known Rules) (services, hosts []string) {
 		sorted = append(sorted, name)
 	}
 	slices.Sort(sorted)
-	return sorted, slices.Sorted(view.Hosts())
+	return sorted, r.hosts(view)
+}
+
+func (r *Recorder) hosts(view dnsproxy.View) []string {
+	hosts := slices.AppendSeq(r.Reserved(), view.Hosts())
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
+}
+
+// SavedHosts returns the host names that the last agent has recorded.
+func SavedHosts(file datadir.File) []string {
+	rules, _ := loadRules(file, nil)
+	return rules.Hosts
 }
 
 func (r *Recorder) save(next Rules) {
