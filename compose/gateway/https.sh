@@ -29,6 +29,8 @@ has_expired() {
 
 # read_pair prints the certificate and its key, under lego's names or else certbot's.
 read_pair() {
+	case $domain in *[!a-z0-9.-]*) fail "write GATEWAY_DOMAIN like apps.example.com, without a wildcard or a scheme" ;; esac
+	[ -d /certs ] || fail "GATEWAY_CERTS is a file: name its directory"
 	cd /certs 2>/dev/null || fail "cannot open GATEWAY_CERTS: let the container's user read that directory"
 	for cert in "_.$domain.crt" "$domain.crt" "live/$domain/fullchain.pem" fullchain.pem; do
 		[ -e "$cert" ] || [ -L "$cert" ] || continue

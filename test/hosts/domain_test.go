@@ -15,15 +15,16 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-// The host's own proxy: Traefik if BERTH_TEST_TRAEFIK names one, or else a Caddy with the route in its file.
+// The host's own proxy: Traefik if BERTH_TEST_TRAEFIK names one, or else a Caddy with the route in its file. Caddy cannot
+// limit the age of connections, so it closes each, which only HTTP/1 does without a race.
 const (
 	runProxy   = "docker run -d --name proxy --restart always --network proxy -p 443:443 -v /shared:/shared:ro -v /root/proxy:/conf "
 	runTraefik = `echo 'tls: {certificates: [{certFile: /shared/own.crt, keyFile: /shared/own.key}]}' >proxy/tls.yml
 		` + runProxy + `-v /var/run/docker.sock:/var/run/docker.sock traefik --global.checknewversion=false \
 		--providers.docker.exposedbydefault=false --providers.file.directory=/conf --entrypoints.websecure.address=:443 \
 		--entrypoints.websecure.transport.keepAliveMaxTime=10s`
-	runCaddy = `printf '%s\n' '{' 'auto_https off' '}' ':443 {' 'tls /shared/own.crt /shared/own.key' \
-		'header Connection close' 'reverse_proxy wiki:8080' '}' >proxy/Caddyfile
+	runCaddy = `printf '%s\n' '{' 'auto_https off' 'servers {' 'protocols h1' '}' '}' \
+		':443 {' 'tls /shared/own.crt /shared/own.key' 'header Connection close' 'reverse_proxy wiki:8080' '}' >proxy/Caddyfile
 		` + runProxy + "caddy caddy run --config /conf/Caddyfile"
 )
 

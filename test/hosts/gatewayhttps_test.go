@@ -94,6 +94,8 @@ func TestGatewayHTTPS(t *testing.T) {
 		cp good.key /etc/letsencrypt/archive/privkey1.pem; cp ` + legoPair + `.crt /etc/letsencrypt/archive/fullchain1.pem
 		for name in privkey fullchain; do ln -s ../../archive/${name}1.pem /etc/letsencrypt/live/apps.example.com/$name.pem; done`)
 	const start = " timeout 60 docker compose run --rm -T caddy"
+	gateway.Refuses("cd gateway; GATEWAY_CERTS=/root/good.key"+start, "name its directory")
+	gateway.Refuses("cd gateway; GATEWAY_DOMAIN='*.apps.example.com'"+start, "without a wildcard")
 	gateway.Refuses("cd gateway; GATEWAY_CERTS=/etc/lego"+start, "has none of _.apps.example.com.crt")
 	gateway.Refuses("cd gateway; GATEWAY_CERTS=/etc/letsencrypt/live/apps.example.com"+start, "for certbot /etc/letsencrypt")
 	gateway.Sh("cd gateway; GATEWAY_CERTS=/etc/letsencrypt docker compose up -d")

@@ -69,6 +69,8 @@ func (g *Gate) checks(def *berth.ServiceDefinition, proxy Listener) []*berth.Che
 	state := &berth.CheckDefinition{ID: berth.DockerCheckPrefix + def.ID + ":proxy", Name: "Proxy's route", ServiceID: def.ID,
 		Passive: true, Type: berth.CheckDocker, Status: berth.StatusPassing, Output: "not waiting"}
 	switch {
+	case proxy.Container == "" && g.last.Container != "":
+		port.Name = "Proxy's port, which the container " + g.last.Container + " had"
 	case proxy.Container == "":
 		port.Name = "Proxy's port, which no container publishes"
 	case g.opens.IsZero():

@@ -40,7 +40,7 @@ func (r Route) ports() []int {
 type fit int
 
 const (
-	fitImageAndPort    fit = iota
+	fitAll             fit = iota
 	fitNetworkAndPort      // an image of the user's own
 	fitImageAndNetwork     // on other ports, perhaps because a web server has the usual ones
 	fitPort
@@ -51,8 +51,8 @@ func (r Route) fit(l Listener) fit {
 	image, port := slices.Contains(r.proxies, l.Image), slices.Contains(r.ports(), l.Port)
 	network := slices.ContainsFunc(strings.Fields(l.Networks), func(name string) bool { return slices.Contains(r.Networks, name) })
 	switch {
-	case image && (port || l.Port == 0):
-		return fitImageAndPort
+	case image && (l.Port == 0 || network && port):
+		return fitAll
 	case network && port:
 		return fitNetworkAndPort
 	case image && network:

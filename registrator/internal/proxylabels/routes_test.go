@@ -124,6 +124,7 @@ func TestFind(t *testing.T) {
 		{labels: secure, listeners: []Listener{at("own", 443, 443)}, last: at(traefik, 443, 443), want: "https://own:443"},
 		{labels: secure, listeners: []Listener{at(traefik, 444, 443)}, last: at(traefik, 443, 443), want: "https://traefik:444"},
 		{labels: secure, listeners: []Listener{apart("httpd", 443)}, last: at(traefik, 444, 443), want: "https://:444"},
+		{labels: secure, listeners: []Listener{apart(traefik, 443), at(traefik, 444, 443)}, want: "https://traefik:444"},
 		{labels: secure, last: at(traefik, 444, 443), want: "https://:443"},
 	} {
 		r := read(c.labels)[0]

@@ -22,7 +22,8 @@ func (m *nameMatch) whyUntraced(arg string) string {
 		return "This command does not take other forms of DNS names, such as those of tags, nodes and prepared " +
 			"queries: " + seeResolve(arg)
 	}
-	return "berth has no instance with this name.\n" + m.hostRemedy(host) + "\n" + seeResolve(arg)
+	return "berth has no instance with this name.\n" +
+		"If it is the gateway's, start the gateway; if that runs, `berth doctor` says what it lacks.\n" + m.hostRemedy(host) + "\n" + seeResolve(arg)
 }
 
 func (m *nameMatch) inCatalogDomain(host string) bool {
