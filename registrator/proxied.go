@@ -33,7 +33,7 @@ func (s *state) followProxies(now time.Time) {
 	}
 	s.proxyState = proxyState{list, s.synced}
 	for _, rec := range s.records {
-		if p, ok := rec.phase.(*running); ok && len(p.settings.Proxied) > 0 {
+		if rec.running() { // also without such names now, since it may have some from docker.json
 			s.settle(rec, now)
 		}
 	}

@@ -110,3 +110,22 @@ func TestProxied_RestartWithoutCatalogChangesNothing(t *testing.T) {
 		testutil.Equal(t, last.Load().(string), "[]")
 	})
 }
+
+func TestProxied_DomainRemovedWhileTheAgentWasStopped(t *testing.T) {
+	dir := t.TempDir()
+	config := func(list []domains.Domain) func(*registrator.Config) {
+		return func(c *registrator.Config) {
+			c.DataDir, c.Domains = dir, func() ([]domains.Domain, bool) { return list, true }
+		}
+	}
+	bubble(t, nil, config(proxiedDomain), func(t *testing.T, h *harness) {
+		h.eng.Run(wikiContainer)
+		h.eng.Run(proxyContainer)
+		h.wantName(time.Minute, "passing")
+		h.end()
+		h = startHarness(t, h.eng, config(nil))
+		defer h.end()
+		h.pass(time.Second)
+		h.want("after the first pass")
+	})
+}
