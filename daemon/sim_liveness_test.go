@@ -13,12 +13,13 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-// gives holds if a name has a host's address among others, or with want false lacks it.
-func (h *host) gives(name string, of *host, want bool) condition {
+// gives holds if a name is not empty, and has the addresses of n of these hosts.
+func (h *host) gives(name string, n int, of []*host) condition {
+	addrs := ips(of...)
 	return func() error {
 		r, err := h.agent().Resolve(h.c.t.Context(), name+".consul")
-		has := slices.ContainsFunc(r.Answers, func(a berth.DNSRecord) bool { return a.Data == of.ip })
-		return errors.Join(err, expect(has == want && len(r.Answers) > 0, "%s at %s is %s %v", name, h.label, r.Status, r.Answers))
+		has := slices.DeleteFunc(slices.Clone(r.Answers), func(a berth.DNSRecord) bool { return !slices.Contains(addrs, a.Data) })
+		return errors.Join(err, expect(len(has) == n && len(r.Answers) > 0, "%s at %s is %s %v", name, h.label, r.Status, r.Answers))
 	}
 }
 
@@ -39,33 +40,60 @@ func (c *cluster) startServices(clients int) (a, b *host) {
 	return a, b
 }
 
-// timesToOmit powers a host off several times, and returns how long each other host still gave it out, sorted.
-func (c *cluster) timesToOmit(a *host, rounds int) (took []time.Duration) {
-	others := slices.DeleteFunc(c.hosts(), func(h *host) bool { return h == a })
+// timesToOmit powers hosts off together, several times. It returns how long each other host still gave any out, sorted.
+func (c *cluster) timesToOmit(rounds int, rack ...*host) (took []time.Duration) {
+	others := slices.DeleteFunc(c.hosts(), func(h *host) bool { return slices.Contains(rack, h) })
 	for round := range rounds {
 		time.Sleep(10*time.Second + time.Duration(round)*137*time.Millisecond) // at different moments of gossip's rounds
-		a.powerOff()
+		each(rack, (*host).powerOff)
 		for began, waiting := time.Now(), slices.Clone(others); len(waiting) > 0; time.Sleep(50 * time.Millisecond) {
 			waiting = slices.DeleteFunc(waiting, func(h *host) bool {
-				omits := h.gives("web.service", a, false)() == nil
+				omits := h.gives("web.service", 0, rack)() == nil
 				if omits {
 					took = append(took, time.Since(began))
 				}
 				return omits
 			})
-			testutil.NoError(c.t, expect(time.Since(began) < usual, "%d hosts never omit it", len(waiting)))
+			testutil.NoError(c.t, expect(time.Since(began) < usual, "%d hosts never omit them", len(waiting)))
 		}
-		a.start()
-		each(others, func(h *host) { c.within(usual, h.gives("web.service", a, true)) })
+		each(rack, (*host).start)
+		each(others, func(h *host) { c.within(usual, h.gives("web.service", len(rack), rack)) })
 	}
 	slices.Sort(took)
 	return took
 }
 
+// startRack returns some clients of a cluster. They have web, as has one other.
+func (c *cluster) startRack(size, hosts int) (rack []*host) {
+	c.startCertified(hosts - 1)
+	each(c.clients[:size+1], func(h *host) { h.deploy("web") })
+	rack = c.clients[:size]
+	each(c.hosts(), func(h *host) { c.within(usual, h.gives("web.service", size, rack)) })
+	return rack
+}
+
+func TestSilentRack_LeavesDNSWithinAMedianOfFiveSeconds(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		took := c.timesToOmit(5, c.startRack(8, 12)...)
+		testutil.NoError(c.t, expect(took[len(took)/2] <= 5*time.Second, "it took %v", took))
+	})
+}
+
+// To such an agent it looks as if all other clients had failed together.
+func TestSilentRack_IsNotAnAgentThatReachesOnlyItsServer(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		a, b := c.startServices(3)
+		c.always(func() error { return errors.Join(b.resolves("db.service", a.ip)(), b.resolves("only.service", a.ip)()) })
+		c.cut(b, c.clients...)
+		time.Sleep(time.Minute)
+		c.now(b.resolves("web.service", b.ip))
+	})
+}
+
 func TestSilentHost_LeavesDNSWithinAMedianOfThreeSeconds(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		a, _ := c.startServices(4)
-		took := c.timesToOmit(a, 41)
+		took := c.timesToOmit(41, a)
 		testutil.NoError(c.t, expect(took[len(took)/2] <= 3*time.Second, "it took %v", took))
 	})
 }
@@ -212,11 +240,10 @@ func TestFigures_Liveness(t *testing.T) {
 	if os.Getenv("BERTH_FIGURES") == "" {
 		t.Skip("set BERTH_FIGURES=1")
 	}
-	for _, hosts := range []int{3, 10, 30, 100} {
-		t.Run(fmt.Sprint("hosts=", hosts), func(t *testing.T) {
+	for _, n := range [][2]int{{1, 3}, {1, 12}, {1, 100}, {8, 12}, {30, 100}} {
+		t.Run(fmt.Sprint("hosts=", n[0], "of", n[1]), func(t *testing.T) {
 			simulate(t, func(c *cluster) {
-				a, _ := c.startServices(hosts - 1)
-				took := c.timesToOmit(a, 15)
+				took := c.timesToOmit(15, c.startRack(n[0], n[1])...)
 				c.t.Logf("out of DNS after: median %v, worst %v", took[len(took)/2], took[len(took)-1])
 			})
 		})

@@ -10,9 +10,13 @@ import (
 	"berth/internal/backoff"
 )
 
-// attempts is the number of connections that a call begins, a fifth of its limit apart. The kernel would repeat a lost
-// packet only after a second.
-const attempts = 3
+// A call begins several connections, because the kernel would repeat a
+// lost packet only after a second. A host that nothing speaks against gets more of them, and more time.
+const (
+	attempts       = 3
+	sweepAttempts  = 12
+	sweepIntervals = 2
+)
 
 // call is one question to a host. Its goroutine must not touch host.
 type call struct {
@@ -20,6 +24,7 @@ type call struct {
 	name, addr string
 	began      time.Time
 	limit      time.Duration
+	attempts   int
 
 	gone         bool // gossip does not have the host as alive
 	needsPing    bool // a connection alone does not count
@@ -55,10 +60,11 @@ func (c call) connect(ctx context.Context, g Gossip) error {
 	defer running.Wait()
 	ctx, cancel := context.WithTimeout(ctx, c.limit)
 	defer cancel()
-	outcomes := make(chan error, attempts)
-	for i := range time.Duration(attempts) {
+	outcomes := make(chan error, c.attempts)
+	pause := c.limit / time.Duration(c.attempts+2) // the last one has three pauses for its response
+	for i := range time.Duration(c.attempts) {
 		running.Go(func() {
-			if i == 0 || backoff.Sleep(ctx, i*c.limit/5) == nil {
+			if i == 0 || backoff.Sleep(ctx, i*pause) == nil {
 				outcomes <- g.Connect(ctx, c.addr)
 			}
 		})

@@ -26,6 +26,7 @@ type host struct {
 
 	doubted bool // its next call is urgent
 	spreads bool // if it misses that, the other agents are told
+	swept   bool // another host has gone silent since its last call
 	calling bool
 	called  time.Time
 }
@@ -63,15 +64,19 @@ func (h *host) observe(m berth.Member, now time.Time) {
 
 // begin notes a call, and returns it.
 func (h *host) begin(now time.Time, cfg *Config, leaderless bool) call {
-	c := call{host: h, name: h.name, addr: h.addr, began: now, limit: cfg.Interval, gone: h.gone()}
-	if h.missedSince.IsZero() && (h.doubted || h.called.IsZero()) {
+	c := call{host: h, name: h.name, addr: h.addr, began: now, limit: cfg.Interval, attempts: attempts, gone: h.gone()}
+	switch {
+	case !h.missedSince.IsZero():
+	case h.swept && !h.doubted:
+		c.limit, c.attempts = sweepIntervals*cfg.Interval, sweepAttempts
+	case h.doubted || h.called.IsZero():
 		c.limit = cfg.Timeout
 	}
 	// Only a leader can tell a frozen agent, or another program at the address, from the member.
 	c.needsPing = c.gone && leaderless
 	// A firewall may block only TCP. But a host that has stopped accepting connections serves no new requests either.
 	c.pingSuffices = !h.hasAccepted()
-	h.calling, h.called, h.doubted = true, now, false
+	h.calling, h.called, h.doubted, h.swept = true, now, false, false
 	return c
 }
 

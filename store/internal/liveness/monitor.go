@@ -246,7 +246,7 @@ func (m *Monitor) plan(now time.Time) (ready []*host, next time.Time) {
 func (m *Monitor) wantsCall(h *host) bool {
 	missing := !h.missedSince.IsZero()
 	switch {
-	case h.doubted:
+	case h.doubted, h.swept:
 		return true
 	case h.status == berth.MemberLeft && m.leaderless: // it may be in another cluster by now
 		return false
@@ -283,7 +283,27 @@ func (m *Monitor) take(r result) {
 	if r.acknowledged && (h.status == berth.MemberFailed || h.status == berth.MemberNone && m.cfg.Rejoin) {
 		m.cfg.Gossip.Reconnect(h.addr)
 	}
-	h.record(r, &m.cfg, m.leaderless)
+	wasSilent := h.silent
+	if h.record(r, &m.cfg, m.leaderless); h.silent && !wasSilent {
+		m.sweep()
+	}
+}
+
+// sweep has the other hosts called, since they may have failed for the same cause. Gossip would take them one by one.
+// In a large cluster it draws MaxHosts of them, and each further silent host starts another draw.
+func (m *Monitor) sweep() {
+	left := MaxHosts
+	for _, h := range m.hosts {
+		firewalled := !h.called.IsZero() && !h.hasAccepted()
+		switch {
+		case h.gone(), firewalled, !h.missedSince.IsZero():
+		case left == 0:
+			return
+		default:
+			left--
+			h.swept = h.swept || !h.calling && !m.wantsCall(h)
+		}
+	}
 }
 
 func (m *Monitor) publish(now time.Time) {
