@@ -104,6 +104,21 @@ func TestRemovedServer_CannotUseTheAuthorityItHad(t *testing.T) {
 	sees(t, newest, wasOff, client("c1"))
 }
 
+func TestClient_KnowsTheClientsOfAFormerAuthority(t *testing.T) {
+	c := newCluster(t)
+	removed, cutOff := cluster{c.join(server("s2")), t}, c.join(client("c1"))
+	c.remove("s2")
+	neighbour := c.join(client("c2"))
+	sees(t, neighbour, cutOff, client("c1"))
+	sees(t, neighbour, removed.issue(client("c1")), ErrUnknown)
+	c.remove("c1")
+	sees(t, c.join(client("c3")), cutOff, ErrRevoked)
+
+	stored, err := Load("testdata/carried", nil)
+	testutil.NoError(t, err)
+	testutil.Equal(t, stored.Roster.Carried[0].Identity, client("c1"))
+}
+
 func TestRevoke_KeepsTheAuthorityOnlyForAListedClient(t *testing.T) {
 	c := newCluster(t)
 	listed, unlisted := c.join(client("c1")), c.issue(client("c2"))

@@ -39,6 +39,10 @@ type Roster struct {
 
 	// Former has the hosts that may run a second cluster. Servers of 0.4.0 drop it.
 	Former []FormerHost `json:",omitempty"`
+
+	// Carried has the clients from before the present authority, whose certificates only a server can renew. Other
+	// clients know them by this list meanwhile. Agents of 0.4.0 drop it.
+	Carried []Host `json:",omitempty"`
 }
 
 // Host is an entry of the roster.
@@ -62,6 +66,9 @@ type Host struct {
 
 // maxEndorsements keeps a handshake small, and below the 100 signatures that crypto/x509 checks.
 const maxEndorsements = 32
+
+// maxCarried keeps the clients' roster small. In a larger datacenter they do not connect to each other.
+const maxCarried = 256
 
 // ErrRevoked refuses the key of a host that was removed, or replaced by a namesake.
 var ErrRevoked = errors.New("this host's certificate was revoked")
@@ -133,7 +140,7 @@ func (r *Roster) ForClient() *Roster {
 	return &Roster{
 		ID: r.ID, Serial: r.ClientSerial, ClientSerial: r.ClientSerial, Absorbed: r.Absorbed,
 		Converting: r.Converting, Primary: r.Primary, Authorities: r.Authorities, Endorsements: r.Endorsements,
-		GossipKeys: r.GossipKeys, Hosts: ofServers(r.Hosts), Revoked: revoked,
+		GossipKeys: r.GossipKeys, Hosts: ofServers(r.Hosts), Revoked: revoked, Carried: r.Carried,
 	}
 }
 
@@ -243,7 +250,19 @@ func (r *Roster) Rotate(gossipKey string) error {
 	if err := r.setAuthority(NewKey()); err != nil {
 		return err
 	}
+	r.carryClients()
 	return r.endorseBy(former)
+}
+
+func (r *Roster) carryClients() {
+	r.Carried = nil
+	count := map[string]int{}
+	for _, h := range slices.Backward(r.Hosts) { // the newest first, since the others may be long gone
+		if !h.WasServer && count[h.Datacenter] < maxCarried {
+			count[h.Datacenter]++
+			r.Carried = append(r.Carried, Host{Identity: h.Identity, Key: h.Key})
+		}
+	}
 }
 
 // endorseBy lets hosts that trust a former authority verify the present one.

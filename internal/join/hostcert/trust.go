@@ -95,10 +95,13 @@ func (t *Trust) Identify(chain []*x509.Certificate) (Host, error) {
 	for _, endorsement := range chain[1:] {
 		options.Intermediates.AddCert(endorsement)
 	}
-	if _, err := chain[0].Verify(options); err != nil {
-		return Host{}, ErrUnknown
+	if _, err := chain[0].Verify(options); err == nil {
+		return Host{Identity: id, Key: key}, nil
 	}
-	return Host{Identity: id, Key: key}, nil
+	if h, ok := find(t.Roster.Carried, func(h Host) bool { return h.Key == key }); ok {
+		return h, nil
+	}
+	return Host{}, ErrUnknown
 }
 
 // Servers lists the servers of all datacenters.
