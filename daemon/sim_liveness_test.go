@@ -243,7 +243,7 @@ func TestFigures_Liveness(t *testing.T) {
 	for _, n := range [][2]int{{1, 3}, {1, 12}, {1, 100}, {8, 12}, {30, 100}} {
 		t.Run(fmt.Sprint("hosts=", n[0], "of", n[1]), func(t *testing.T) {
 			simulate(t, func(c *cluster) {
-				took := c.timesToOmit(15, c.startRack(n[0], n[1])...)
+				took := c.timesToOmit(min(15, 500/n[1]), c.startRack(n[0], n[1])...)
 				c.t.Logf("out of DNS after: median %v, worst %v", took[len(took)/2], took[len(took)-1])
 			})
 		})

@@ -209,24 +209,6 @@ func TestOutage_AHostReturns(t *testing.T) {
 	})
 }
 
-// The catalog has what the host had before the outage, and nobody is left to correct it.
-func TestOutage_ADeadHostsLastWordOutlastsTheLeadersReturn(t *testing.T) {
-	simulate(t, func(c *cluster) {
-		c.startCertified(2)
-		server, a, b := c.servers[0], c.clients[0], c.clients[1]
-		a.deploy("old")
-		c.within(usual, b.resolves("old.service", a.ip))
-		server.powerOff()
-		a.remove("old")
-		c.within(heardWithin, b.resolves("old.service"))
-		c.always(b.resolves("old.service"))
-		a.powerOff()
-		time.Sleep(time.Minute)
-		server.start()
-		c.within(2*usual, b.writes(), b.exchangesNothing)
-	})
-}
-
 func TestOutage_ARestartForgetsNothing(t *testing.T) {
 	simulateEach(t, map[string]func(*host){"restart": (*host).restart, "crash": func(h *host) { h.kill(); h.start() }},
 		func(c *cluster, restart func(*host)) {

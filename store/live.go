@@ -40,10 +40,12 @@ func newLive(s *Store) *Live {
 	l.saved = l.load()
 	l.hosts = gossip.NewMonitor(s.cluster.LAN, liveness.Config{
 		Leaderless: l.leaderless, Recorded: l.recordedHosts, Passing: l.isPassing,
-		Rejoin: l.mayRejoin(),
+		Rejoin: l.mayRejoin(), Hearing: l.hearing,
 	}, l.saved.Hosts...)
 	s.OnChange(func(changes []berth.Change) {
-		if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.Node != "" || c.All }) {
+		if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All }) {
+			l.hosts.RecordsChanged()
+		} else if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.Node != "" }) {
 			l.hosts.LookAgain()
 		}
 	})
@@ -58,8 +60,16 @@ func (l *Live) SpeakFor(agent peersync.Agent) {
 		State: s.state, Now: c.Clock.Now, Lag: s.lastContact, Contact: l.watchContact,
 		Trust: c.Credentials.Trust, Listener: c.LAN.ListenTLS(), Dial: c.LAN.Dial, Doubt: l.hosts.Doubt,
 		Members: func() map[string]berth.Member { return c.Indexed().ByName }, MembersChanged: c.Changed.Members.Wait,
-		Speaks: speaks,
+		Speaks: speaks, RecordedPort: l.recordedPort,
 	}, l.saved.Instances)
+	c.AnnounceBehind(true)
+}
+
+func (l *Live) hearing(node string) (asked, heard bool) {
+	if l.exchange == nil {
+		return false, false
+	}
+	return l.exchange.Hearing(node)
 }
 
 func speaks(m berth.Member) bool {
@@ -68,10 +78,10 @@ func speaks(m berth.Member) bool {
 
 func (l *Live) loops() (loops []func(context.Context) error) {
 	if !l.store.cluster.Isolated && l.store.absence == "" {
-		loops = append(loops, l.hosts.Run, l.forgetSilentServers, l.save)
+		loops = append(loops, l.hosts.Run, l.actOnSilence, l.save)
 	}
 	if l.exchange != nil {
-		loops = append(loops, l.exchange.Run)
+		loops = append(loops, l.exchange.Run, l.announceBehind)
 	}
 	return append(loops, l.followContact)
 }
@@ -121,7 +131,7 @@ func (l *Live) Unheard() (hosts []string) {
 	down, _ := l.Hosts()
 	for _, h := range l.recordedHosts() {
 		silent := slices.Contains(down.Failed, h.Name) || slices.Contains(down.Suspect, h.Name)
-		if h.Name != l.store.cfg.NodeName && !h.Failed && !silent && (l.exchange == nil || !l.exchange.Heard(h.Name)) {
+		if _, heard := l.hearing(h.Name); h.Name != l.store.cfg.NodeName && !h.Failed && !silent && !heard {
 			hosts = append(hosts, h.Name)
 		}
 	}
@@ -138,10 +148,14 @@ func (l *Live) ServiceAt(ctx context.Context, node, service string) (entries []*
 	return entries, err != peersync.ErrNotFollowed, err
 }
 
-// Informed reports whether a starting agent has heard a leader, or else each host that can tell its instances.
+// Informed reports whether a starting agent has heard a leader, or else each host that can tell its instances, and has
+// asked about the hosts that cannot.
 func (l *Live) Informed() bool {
-	if !l.leaderless() || l.exchange == nil || l.store.absence != "" || !l.exchange.Possible() {
+	if l.exchange == nil || l.store.absence != "" || !l.exchange.Possible() {
 		return true
+	}
+	if inquired := l.exchange.Inquired(); !inquired || !l.leaderless() {
+		return inquired
 	}
 	return !slices.ContainsFunc(l.Unheard(), func(name string) bool {
 		m, met := l.store.cluster.Indexed().ByName[strings.ToLower(name)]
@@ -155,15 +169,27 @@ func (l *Live) mayRejoin() bool {
 	return !l.store.cfg.Server && l.store.cluster.Credentials.Roster().Enforced()
 }
 
-// recordedHosts returns the catalog's nodes that have an agent. It assumes that they have this agent's gossip port.
+// recordedPort is the gossip port of the hosts that only the catalog has, which is taken to be this agent's; 0: they must
+// get no call.
+func (l *Live) recordedPort() int {
+	if !l.mayRejoin() {
+		return 0
+	}
+	return l.store.cluster.LAN.Port()
+}
+
+// recordedHosts returns the catalog's nodes that have an agent.
 func (l *Live) recordedHosts() (hosts []liveness.Recorded) {
-	catalog, port := l.state().Read(), strconv.Itoa(l.store.cluster.LAN.Port())
+	catalog, port, inRoster := l.state().Read(), l.recordedPort(), map[string]string{}
+	for _, h := range l.store.cluster.Credentials.Roster().Expected(l.store.cfg.Datacenter) {
+		inRoster[h.Node] = h.Gossip
+	}
 	_, nodes := catalog.Nodes(nil)
 	for _, n := range nodes {
 		if c := catalog.Check(n.Name, berth.NodeHealthCheckID); c != nil {
-			h := liveness.Recorded{Name: n.Name, Failed: c.Status != berth.StatusPassing}
-			if l.mayRejoin() {
-				h.Addr = membership.JoinHostPort(n.Address, port)
+			h := liveness.Recorded{Name: n.Name, Addr: inRoster[n.Name], Failed: c.Status != berth.StatusPassing}
+			if port != 0 {
+				h.Addr = membership.JoinHostPort(n.Address, strconv.Itoa(port))
 			}
 			hosts = append(hosts, h)
 		}
@@ -205,10 +231,29 @@ func (l *Live) followContact(ctx context.Context) error {
 	return nil
 }
 
-// forgetSilentServers spares a client the timeouts of trying one dead server after the other.
-func (l *Live) forgetSilentServers(ctx context.Context) error {
+// isSilent is false while this agent reaches no host at all: its network may not be up yet.
+func (l *Live) isSilent(node string) bool {
+	down, _ := l.Hosts()
+	for _, m := range l.store.cluster.Indexed().ByName {
+		if m.Name != l.store.cfg.NodeName && m.Status == berth.MemberAlive && !slices.Contains(down.Silent, m.Name) {
+			return slices.Contains(down.Silent, node)
+		}
+	}
+	return false
+}
+
+// actOnSilence has a leader mark the silent hosts that its gossip has never met, and spares a client the timeouts of
+// trying one dead server after the other.
+func (l *Live) actOnSilence(ctx context.Context) error {
+	unmarked := func(node string) bool {
+		_, met := l.store.cluster.Indexed().ByName[strings.ToLower(node)]
+		return !met && l.isPassing(node)
+	}
 	for {
 		down, changed := l.Hosts()
+		if slices.ContainsFunc(down.Silent, unmarked) {
+			l.store.lookAgain()
+		}
 		for _, srv := range l.store.cluster.Indexed().Servers {
 			if slices.Contains(down.Silent, srv.Name) && l.leaderless() {
 				l.store.serverGone(srv.Addr)

@@ -18,8 +18,8 @@ import (
 	"berth/store/state"
 )
 
-// Config is what the duties need. All fields are required, except Autopilot, InitialToken, Admitted, HoldsACL and
-// Expects.
+// Config is what the duties need. All fields are required, except Autopilot, InitialToken, Admitted, HoldsACL,
+// Expects and Silent.
 type Config struct {
 	Log     *slog.Logger
 	Self    Self
@@ -39,6 +39,8 @@ type Config struct {
 	HoldsACL func() []string
 	// Expects reports whether a node is a member even if gossip has forgotten it; nil: none is.
 	Expects func(node string) bool
+	// Silent reports whether a node has missed this server's calls for as long as gossip allows; nil: none has.
+	Silent func(node string) bool
 
 	Interval       time.Duration          // between two looks at all members
 	ReconnectAfter time.Duration          // how long gossip remembers a failed member

@@ -19,12 +19,13 @@ const (
 )
 
 // nodeUnknown handles a node that was once in gossip and is not any more. This server may have restarted, and may not have met
-// the node again. So the leader first does nothing, then takes the node for failed, and in the end removes it.
+// the node again. So the leader first does nothing unless the host is silent, then takes the node for failed, and in the end
+// removes it.
 func (d *members) nodeUnknown(ctx context.Context, node string) error {
 	switch up := time.Since(d.born) - time.Duration(d.awaited.Load()); {
-	case up < staleGrace:
+	case up < staleGrace && (d.Silent == nil || !d.Silent(node)):
 		return nil
-	case up < min(forgetAfter, d.ReconnectAfter), up < d.ReconnectAfter && d.Expects != nil && d.Expects(node):
+	case up < staleGrace, up < min(forgetAfter, d.ReconnectAfter), up < d.ReconnectAfter && d.Expects != nil && d.Expects(node):
 		return d.nodeFailed(ctx, node)
 	}
 	d.Log.Info("deregistering a node that gossip has forgotten", "node", node)
@@ -48,6 +49,9 @@ func (d *members) nodeAlive(ctx context.Context, m berth.Member) error {
 		r.Service = consulService(srv, m)
 	}
 	if have != nil {
+		if failed := healthCheck(m.Name, berth.StatusCritical, outputFailed); !member.Vouches(m) && hasCheck(have, failed) {
+			r.Check = failed // or its instances of that time would pass again
+		}
 		n := have.Node
 		moved := n.Address != r.Address || n.Datacenter != "" && n.Datacenter != r.Datacenter
 		if !moved && n.ID == r.ID && hasCheck(have, r.Check) && hasService(have, r.Service) {

@@ -12,6 +12,9 @@ import (
 // confirmWithin is how long gossip takes at most to fail a dead member.
 const confirmWithin = 30 * time.Second
 
+// wordWithin is how long a returning host stays out while it has not told its instances. It may never be able to.
+const wordWithin = 3 * time.Second
+
 // host is what an agent knows about another.
 type host struct {
 	name, addr string
@@ -23,6 +26,7 @@ type host struct {
 	silent      bool      // not even its kernel has responded to the last call
 	overdue     bool      // it has missed calls for Config.Grace
 	confirmed   bool      // it has failed, and has not responded since
+	backAt      time.Time // it has responded again, but has not told its instances yet
 
 	doubted bool // its next call is urgent
 	spreads bool // if it misses that, the other agents are told
@@ -72,8 +76,9 @@ func (h *host) begin(now time.Time, cfg *Config, leaderless bool) call {
 	case h.doubted || h.called.IsZero():
 		c.limit = cfg.Timeout
 	}
-	// Only a leader can tell a frozen agent, or another program at the address, from the member.
-	c.needsPing = c.gone && leaderless
+	// Only a leader or its certificate can tell the member from a frozen agent, or another program at the address.
+	_, heard := cfg.Hearing(h.name)
+	c.needsPing = c.gone && leaderless && !heard
 	// A firewall may block only TCP. But a host that has stopped accepting connections serves no new requests either.
 	c.pingSuffices = !h.hasAccepted()
 	h.calling, h.called, h.doubted, h.swept = true, now, false, false
@@ -86,7 +91,12 @@ func (h *host) record(r result, cfg *Config, leaderless bool) {
 	if r.addr != h.addr {
 		return
 	}
-	if r.responds {
+	if asked, heard := cfg.Hearing(h.name); r.responds && h.overdue && asked && !heard {
+		if h.backAt = cmp.Or(h.backAt, r.began); r.began.Sub(h.backAt) < wordWithin {
+			return
+		}
+	}
+	if h.backAt = (time.Time{}); r.responds {
 		h.clear()
 		if r.accepted {
 			h.acceptedAt = r.addr

@@ -67,9 +67,12 @@ type Config struct {
 	Grace    time.Duration // the least that gossip allows a member, so that a quick restart goes unnoticed
 
 	Leaderless func() bool
-	Recorded   func() []Recorded      // read at the start, and when the leader is lost
+	Recorded   func() []Recorded      // read at the start, when the leader is lost, and after RecordsChanged
 	Passing    func(name string) bool // reports whether the catalog has the host as alive
 	Rejoin     bool                   // join recorded hosts that respond, and that gossip lacks
+
+	// Hearing reports whether this agent asks a host for its instances, and whether it gets them; nil: it asks none.
+	Hearing func(name string) (asked, heard bool)
 }
 
 // Monitor owns the verdicts. All methods may be called from any goroutine.
@@ -77,6 +80,7 @@ type Monitor struct {
 	cfg      Config
 	again    chan struct{} // 1 slot
 	members  atomic.Bool   // gossip's list may have changed
+	records  atomic.Bool   // likewise Recorded
 	doubts   *signal.Queue[doubt]
 	verdicts atomic.Pointer[Verdicts]
 	changed  signal.Broadcast
@@ -102,6 +106,9 @@ type Memory struct {
 
 // New starts nothing. It goes on from the last run, so that a restart brings no host back.
 func New(cfg Config, last []Memory) *Monitor {
+	if cfg.Hearing == nil {
+		cfg.Hearing = func(string) (_, _ bool) { return false, false }
+	}
 	m := &Monitor{
 		cfg: cfg, again: make(chan struct{}, 1), doubts: signal.NewQueue[doubt](4 * MaxHosts), hosts: map[string]*host{},
 	}
@@ -133,6 +140,12 @@ func (m *Monitor) Rumour(name string) { m.doubts.Put(doubt{about: name, rumour: 
 // MembersChanged never blocks.
 func (m *Monitor) MembersChanged() {
 	m.members.Store(true)
+	m.LookAgain()
+}
+
+// RecordsChanged is for a catalog that was replaced. It never blocks.
+func (m *Monitor) RecordsChanged() {
+	m.records.Store(true)
 	m.LookAgain()
 }
 
@@ -197,10 +210,9 @@ func (m *Monitor) readRecords() {
 
 // refresh reads what may have changed around the hosts.
 func (m *Monitor) refresh(now time.Time) {
-	if was := m.leaderless; was != m.cfg.Leaderless() {
-		if m.leaderless = !was; m.leaderless {
-			m.readRecords()
-		}
+	was := m.leaderless
+	if m.leaderless = m.cfg.Leaderless(); m.records.Swap(false) || m.leaderless && !was {
+		m.readRecords()
 	}
 	if m.members.Swap(false) {
 		listed := map[*host]berth.Member{}

@@ -92,6 +92,7 @@ type Cluster struct {
 	gone      *signal.Queue[string]  // addresses of servers that have failed or left
 	routesTag atomic.Pointer[string] // value of TagWANRoutes
 	diskTag   atomic.Bool            // problems.TagUnwritable is set
+	behind    atomic.Bool            // member.TagBehind is set
 	Home      Home
 	tagging   [2]signal.Mutex // for each pool: keeps older tags from overwriting newer ones
 	Leaving   atomic.Bool

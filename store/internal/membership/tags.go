@@ -36,6 +36,9 @@ func (c *Cluster) GossipTags() map[string]string {
 	if c.forGood.Load() {
 		t[tagForGood] = "1"
 	}
+	if c.behind.Load() {
+		t[member.TagBehind] = "1"
+	}
 	if !c.Server {
 		return t
 	}
@@ -110,14 +113,27 @@ func (c *Cluster) AnnounceUnwritable(is bool) {
 	}
 }
 
+// AnnounceBehind sets member.TagBehind, or clears it.
+func (c *Cluster) AnnounceBehind(is bool) {
+	if c.behind.Swap(is) != is {
+		c.announceTags(c.LAN)
+	}
+}
+
 // AnnounceTags tells the other agents that this one's tags have changed.
-func (c *Cluster) AnnounceTags() {
-	for i, pool := range []*gossip.Pool{c.LAN, c.WAN} {
+func (c *Cluster) AnnounceTags() { c.announceTags(c.LAN, c.WAN) }
+
+func (c *Cluster) announceTags(pools ...*gossip.Pool) {
+	for i, pool := range pools {
 		if pool == nil {
 			continue
 		}
 		c.tagging[i].Lock() // the WAN pool takes seconds, for which the next news for the LAN must not wait
-		err := pool.SetTags(c.GossipTags())
+		tags := c.GossipTags()
+		if pool == c.WAN {
+			delete(tags, member.TagBehind)
+		}
+		err := pool.SetTags(tags)
 		c.tagging[i].Unlock()
 		if err != nil {
 			c.Log.Warn("announce this server's cluster and its wanted mode of access control", "err", err)

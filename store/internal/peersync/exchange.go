@@ -1,6 +1,6 @@
 // Package peersync lets agents tell each other their own instances while the catalog cannot. An agent whose replica has
 // gone stale follows all others, and each of them follows it in turn. What they say is laid over the replica, until
-// that has caught up.
+// that has caught up. So is what the agent has known before a restore, since no name may go back in time.
 package peersync
 
 import (
@@ -25,6 +25,12 @@ const (
 
 	// lookEvery is how often an agent looks whether its replica has caught up, while it holds anything.
 	lookEvery = 250 * time.Millisecond
+
+	// deadPause takes the place of lookEvery and of the pause between requests for a dead host, whose word may stay for days.
+	deadPause = 5 * time.Second
+
+	// writtenPoll is how soon a host that is behind notices the end of that, once it has a leader.
+	writtenPoll = 25 * time.Millisecond
 
 	// writeGrace is how long this host's changes may wait for the leader before it counts as cut off.
 	writeGrace = 2 * time.Second
@@ -69,6 +75,7 @@ type Config struct {
 	Members        func() map[string]berth.Member // by lower-case name
 	MembersChanged func() <-chan struct{}
 	Speaks         func(berth.Member) bool // reports whether its release takes part
+	RecordedPort   func() int              // of the hosts that only the replica has; 0: they must get no call
 	Listener       net.Listener
 	Dial           func(ctx context.Context, addr string) (net.Conn, error)
 	Doubt          func(node string) // it has not responded
@@ -79,12 +86,18 @@ type Exchange struct {
 	cfg     Config
 	own     ownSource
 	callers *signal.Queue[string] // nodes whose replica is stale
+	added   chan struct{}         // 1 slot: there is a new source
 	changed signal.Broadcast
 
+	behind        atomic.Bool
+	behindChanged signal.Broadcast
+	inquired      atomic.Bool
+
 	mu      sync.Mutex
-	sources map[string]*source // by lower-case node name; this host is among them
-	version atomic.Uint64      // of their contents; 0: none has any
-	serial  uint64             // the last version
+	sources map[string]*source          // by lower-case node name; this host is among them
+	base    atomic.Pointer[state.Store] // the replica that they have been compared with
+	version atomic.Uint64               // of their contents; 0: none has any
+	serial  uint64                      // the last version
 	overlay atomic.Pointer[overlay]
 }
 
@@ -99,7 +112,10 @@ type overlay struct {
 func New(cfg Config, last []Memory) *Exchange {
 	x := &Exchange{
 		cfg: cfg, own: ownSource{agent: cfg.Agent}, callers: signal.NewQueue[string](MaxPeers), sources: map[string]*source{},
+		added: make(chan struct{}, 1),
 	}
+	x.base.Store(cfg.State())
+	x.behind.Store(true)
 	x.recall(last)
 	return x
 }
@@ -122,21 +138,48 @@ func (x *Exchange) livingHosts() (n int) {
 	return n
 }
 
-// Active reports whether anything is laid over the replica.
-func (x *Exchange) Active() bool { return x.version.Load() != 0 }
+// Active reports whether the word of a host that may be alive is laid over the replica.
+func (x *Exchange) Active() bool {
+	if x.version.Load() == 0 {
+		return false
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for key, s := range x.sources {
+		if s.content != nil && (s.heard || !x.isDead(key)) {
+			return true
+		}
+	}
+	return false
+}
 
-// Heard reports whether a node tells this agent its instances now.
-func (x *Exchange) Heard(node string) bool {
+// isDead reports whether gossip has lost a host while this agent has a leader.
+func (x *Exchange) isDead(node string) bool {
+	contact, _ := x.cfg.Contact()
+	return contact == Current && x.cfg.Members()[strings.ToLower(node)].Status != berth.MemberAlive
+}
+
+// Hearing reports whether this agent asks a node for its instances, and whether it gets them now.
+func (x *Exchange) Hearing(node string) (asked, heard bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	s := x.sources[strings.ToLower(node)]
-	return s != nil && s.heard
+	return s != nil && s.client != nil, s != nil && s.heard
+}
+
+// Behind returns the value for member.TagBehind, and a channel that is closed when that changes.
+func (x *Exchange) Behind() (bool, <-chan struct{}) {
+	changed := x.behindChanged.Wait()
+	return x.behind.Load(), changed
 }
 
 // State returns the replica with what the hosts have said. It waits for no other host.
 func (x *Exchange) State() *state.Store {
-	replica := x.cfg.State()
-	if !x.Active() {
+	if x.base.Load() != x.cfg.State() {
+		x.update(func(*state.Store) bool { return false })
+	}
+	replica := x.base.Load()
+	if x.version.Load() == 0 {
 		return replica
 	}
 	valid := func(o *overlay) bool { return o != nil && o.base == replica.Read() && o.version == x.version.Load() }
@@ -145,12 +188,13 @@ func (x *Exchange) State() *state.Store {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	replica = x.base.Load()
 	if o := x.overlay.Load(); valid(o) {
 		return o.state
 	}
 	var contents []state.NodeContent
 	for _, s := range x.sources {
-		if s.content != nil {
+		if s.content != nil && !s.removed(replica.Read()) {
 			contents = append(contents, s.nodeContent())
 		}
 	}
@@ -164,12 +208,28 @@ func (x *Exchange) State() *state.Store {
 }
 
 // update runs edit under the lock. That reports whether it has changed what State is made from.
-func (x *Exchange) update(edit func() (changed bool)) {
+func (x *Exchange) update(edit func(replica *state.Store) (changed bool)) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if !edit() {
-		return
+	if x.rebase(); edit(x.base.Load()) {
+		x.publish()
 	}
+}
+
+// source returns that of a node, which it adds if need be. It needs the lock.
+func (x *Exchange) source(n *berth.Node) *source {
+	key := strings.ToLower(n.Name)
+	if x.isSelf(key) {
+		n = x.cfg.Self
+	}
+	if x.sources[key] == nil {
+		x.sources[key] = &source{node: n}
+		signal.Wake(x.added)
+	}
+	return x.sources[key]
+}
+
+func (x *Exchange) publish() {
 	x.serial++
 	var version uint64
 	for _, s := range x.sources {
@@ -180,102 +240,4 @@ func (x *Exchange) update(edit func() (changed bool)) {
 	x.version.Store(version)
 	x.overlay.Store(nil)
 	x.changed.Fire()
-}
-
-// Run serves this host's instances and follows the others', until ctx ends. It is idle while all replicas are current.
-func (x *Exchange) Run(ctx context.Context) error {
-	var running sync.WaitGroup
-	defer running.Wait()
-	running.Go(func() { x.serve(ctx) })
-	for _, s := range x.resume(ctx) {
-		running.Go(func() { x.follow(s) })
-	}
-	started, lastStale := time.Now(), time.Now()
-	for {
-		members, own := x.cfg.MembersChanged(), x.cfg.Agent.WatchEntries()
-		contact, contactChanged := x.contact()
-		if contact != Current {
-			lastStale = time.Now()
-			x.own.unsettle()
-		}
-		x.followSelf(contact)
-		nodes := x.callers.Drain()
-		if contact == Stale && time.Since(started) >= startGrace {
-			for name := range x.cfg.Members() {
-				nodes = append(nodes, name)
-			}
-		}
-		for _, s := range x.addSources(ctx, nodes) {
-			running.Go(func() { x.follow(s) })
-		}
-		look := time.After(lookEvery)
-		if !x.dropSources(contact, time.Since(lastStale)) && contact == Current && x.cfg.Agent.Written() {
-			members, look = nil, nil
-		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-contactChanged:
-		case <-members:
-		case <-own:
-		case <-x.callers.Wake():
-		case <-look:
-		}
-	}
-}
-
-// contact is Stale also while the others' replicas lack this host's changes.
-func (x *Exchange) contact() (Contact, <-chan struct{}) {
-	contact, changed := x.cfg.Contact()
-	if x.cfg.Agent.Waiting() >= writeGrace {
-		contact = Stale
-	}
-	return contact, changed
-}
-
-// followSelf needs no certificate, and begins as soon as there is no leader, since it costs nothing.
-func (x *Exchange) followSelf(contact Contact) {
-	key := strings.ToLower(x.cfg.Self.Name)
-	x.update(func() bool {
-		if x.sources[key] == nil && contact != Current {
-			x.sources[key] = &source{node: x.cfg.Self, stop: func() {}}
-		}
-		s := x.sources[key]
-		return s != nil && s.take(x.own.read(contact), x.cfg.State().Read(), x.cfg.Now())
-	})
-}
-
-// addSources returns the sources that it has added for those of the nodes that can be followed.
-func (x *Exchange) addSources(ctx context.Context, nodes []string) (added []*source) {
-	if len(nodes) == 0 || !x.Possible() {
-		return nil
-	}
-	x.update(func() bool {
-		for _, name := range nodes {
-			key := strings.ToLower(name)
-			if m, ok := x.peer(key); ok && x.sources[key] == nil && m.Status == berth.MemberAlive {
-				x.sources[key] = &source{node: &berth.Node{Name: m.Name, Address: m.Addr, Datacenter: x.cfg.Self.Datacenter}}
-				x.connect(ctx, x.sources[key])
-				added = append(added, x.sources[key])
-			}
-		}
-		return false
-	})
-	return added
-}
-
-// dropSources drops those that the replica has caught up with, and reports whether any is left.
-func (x *Exchange) dropSources(contact Contact, currentFor time.Duration) (left bool) {
-	x.update(func() (changed bool) {
-		for key, s := range x.sources {
-			if contact == Current && s.superseded(x.cfg.State(), x.cfg.Lag(), currentFor) {
-				s.stop()
-				delete(x.sources, key)
-				changed = changed || s.content != nil
-			}
-		}
-		left = len(x.sources) > 0
-		return changed
-	})
-	return left
 }

@@ -15,6 +15,7 @@ import (
 	"berth"
 	"berth/internal/backoff"
 	"berth/store/command"
+	"berth/store/state"
 )
 
 const (
@@ -52,13 +53,18 @@ func (x *Exchange) follow(s *source) {
 	defer s.client.CloseIdleConnections()
 	retry := backoff.Backoff{Min: 100 * time.Millisecond, Max: 500 * time.Millisecond}
 	for have := ""; s.ctx.Err() == nil; {
+		rows := markRows(x.cfg.State().Read(), s.node.Name)
 		said, err := x.ask(s, have)
 		if s.ctx.Err() != nil {
 			return
 		}
-		x.update(func() (news bool) {
+		x.update(func(replica *state.Store) (news bool) {
+			if err == nil && have == "" && rows != markRows(replica.Read(), s.node.Name) {
+				said.content = nil // the replica may have overtaken this first response
+				return false
+			}
 			if err == nil {
-				return s.take(said, x.cfg.State().Read(), x.cfg.Now())
+				return s.take(said, replica.Read(), x.cfg.Now())
 			}
 			if news = s.heard; news || !s.failed {
 				x.cfg.Logger.Debug("a host does not tell its instances", "node", s.node.Name, "err", err)
@@ -74,6 +80,9 @@ func (x *Exchange) follow(s *source) {
 			have = said.Version
 		}
 		_ = backoff.Sleep(s.ctx, pause)
+		if members := x.cfg.MembersChanged(); err != nil && x.isDead(s.node.Name) {
+			_ = backoff.SleepOr(s.ctx, deadPause, members)
+		}
 	}
 }
 

@@ -1,12 +1,12 @@
 package peersync
 
 import (
-	"context"
 	"slices"
 	"strings"
 
 	"berth"
 	"berth/store/command"
+	"berth/store/state"
 )
 
 // Memory is what an Exchange keeps across a restart about a peer.
@@ -37,11 +37,12 @@ func (x *Exchange) Memory() (all []Memory) {
 
 // recall treats each as a host that has just stopped responding.
 func (x *Exchange) recall(last []Memory) {
-	x.update(func() bool {
+	x.update(func(*state.Store) bool {
 		for _, m := range last {
 			s := &source{node: &berth.Node{Name: m.Node, Address: m.Address, Datacenter: x.cfg.Self.Datacenter}, recorded: m.Recorded}
 			err := new(command.Decoder).Value(m.Content, &s.content)
-			if err == nil && s.content != nil && !strings.EqualFold(m.Node, x.cfg.Self.Name) {
+			if err == nil && s.content != nil && !x.isSelf(m.Node) && !slices.Contains(s.content.Checks, nil) &&
+				!slices.Contains(s.content.Services, nil) {
 				x.sources[strings.ToLower(m.Node)] = s
 			}
 		}
@@ -49,21 +50,16 @@ func (x *Exchange) recall(last []Memory) {
 	})
 }
 
-// resume returns the recalled sources, without those that are older than the stored replica: a release that keeps no
-// Memory may have run in between.
-func (x *Exchange) resume(ctx context.Context) (resumed []*source) {
-	x.update(func() (dropped bool) {
+// resume drops the recalled sources that are older than the stored replica: a release that keeps no Memory may have run
+// in between.
+func (x *Exchange) resume() {
+	x.update(func(replica *state.Store) (dropped bool) {
 		for key, s := range x.sources {
-			now := markRows(x.cfg.State().Read(), s.node.Name)
-			if now.Newest > s.recorded.Newest || now.Rows == 0 && s.recorded.Rows > 0 {
+			if markRows(replica.Read(), s.node.Name).Newest > s.recorded.Newest {
 				delete(x.sources, key)
 				dropped = true
-				continue
 			}
-			x.connect(ctx, s)
-			resumed = append(resumed, s)
 		}
 		return dropped
 	})
-	return resumed
 }

@@ -24,6 +24,8 @@ const (
 	pathOwn = "/v1/own"
 	// pathService returns the instances of a service, as the host's DNS has them.
 	pathService = "/v1/service"
+	// pathWithdrawn returns what the host knows that silent hosts have withdrawn.
+	pathWithdrawn = "/v1/withdrawn"
 
 	headerSettled = "X-Berth-Settled"
 
@@ -32,14 +34,20 @@ const (
 )
 
 // peer returns the member of that name if it takes part. Any member can forge an address in gossip, so the catalog's counts.
+// That also serves for a host that gossip cannot meet, because one of the two has missed a new key.
 func (x *Exchange) peer(name string) (berth.Member, bool) {
 	m, listed := x.cfg.Members()[strings.ToLower(name)]
-	if !listed || !x.cfg.Speaks(m) || strings.EqualFold(name, x.cfg.Self.Name) {
+	_, n := x.cfg.State().Read().Node(nil, name)
+	switch port := x.cfg.RecordedPort(); {
+	case x.isSelf(name):
 		return m, false
+	case !listed && n != nil && port != 0:
+		return berth.Member{Name: n.Name, Addr: n.Address, Port: uint16(port)}, true
 	}
-	_, n := x.cfg.State().Read().Node(nil, m.Name)
-	return m, n == nil || net.ParseIP(n.Address).Equal(net.ParseIP(m.Addr))
+	return m, listed && x.cfg.Speaks(m) && (n == nil || net.ParseIP(n.Address).Equal(net.ParseIP(m.Addr)))
 }
+
+func (x *Exchange) isSelf(node string) bool { return strings.EqualFold(node, x.cfg.Self.Name) }
 
 // identify returns the node that has these certificates, if that is a peer.
 func (x *Exchange) identify(chain []*x509.Certificate) (node string, err error) {
@@ -89,6 +97,7 @@ func (x *Exchange) serve(ctx context.Context) {
 	mux.HandleFunc("GET "+pathService, func(w http.ResponseWriter, r *http.Request) {
 		respond(w, x.State().View().Service(r.URL.Query().Get("name")))
 	})
+	mux.HandleFunc("GET "+pathWithdrawn, func(w http.ResponseWriter, _ *http.Request) { respond(w, x.withdrawals()) })
 	server := &http.Server{
 		ReadTimeout: time.Minute, ReadHeaderTimeout: 10 * time.Second, WriteTimeout: time.Minute, IdleTimeout: 10 * time.Second,
 		ErrorLog:    slog.NewLogLogger(x.cfg.Logger.Handler(), slog.LevelDebug),

@@ -14,20 +14,9 @@ import (
 	"berth/store/state"
 )
 
-const (
-	// lagMargin is the lag that a server still reports as none.
-	lagMargin = time.Second
-
-	// differsFor limits the wait for a replica that has caught up and yet differs, since others may write to a node too.
-	differsFor = 5 * time.Second
-
-	// unheardFor is how long a new leader has to mark a failed host. One that has just started needs a minute.
-	unheardFor = 90 * time.Second
-)
-
 // content is what a host has. It never changes. Agents send it in the encoding of the catalog's rows.
 type content struct {
-	Version  string
+	Version  string // "": the host has not said this; see copyRows
 	Services []*berth.ServiceInstance
 	Checks   []*berth.Check
 	Partial  bool // the agent has only just started, and does not know its containers yet
@@ -78,25 +67,30 @@ func (o *ownSource) read(contact Contact) statement {
 	return statement{&now, o.settled}
 }
 
-// source is a host that this agent follows. The Exchange's mutex guards what follows client.
+// source is a host of which this agent may know more than its replica. The Exchange's mutex guards it.
 type source struct {
-	node   *berth.Node
+	node *berth.Node
+
+	// These are set once, before follow starts. They stay nil for this host, and where hosts cannot ask each other.
 	ctx    context.Context
 	stop   context.CancelFunc
-	client *http.Client // nil for this host
+	client *http.Client
 
 	content      *content  // nil until the host has responded
 	heard        bool      // the last request has succeeded
 	heardAt      time.Time // the last time that one has; zero: not in this run
 	failed       bool      // a request has failed
 	settledSince time.Time
-	recorded     rowsMark // the replica's rows of the node when it was last heard
+
+	recorded     rowsMark  // the newest rows of the node that are no newer than content
+	movedAt      time.Time // when the replica was first seen to have others
+	vouchedSince time.Time // see member.Vouches
 }
 
 // take reports whether a statement is news. now is on the leader's clock.
 func (s *source) take(said statement, replica *state.Reader, now int64) (news bool) {
 	news, s.heard, s.recorded = !s.heard, true, markRows(replica, s.node.Name)
-	s.heardAt = time.Now()
+	s.heardAt, s.movedAt = time.Now(), time.Time{}
 	if !said.settled {
 		s.settledSince = time.Time{}
 	} else if s.settledSince.IsZero() {
@@ -144,42 +138,4 @@ func (s *source) nodeContent() state.NodeContent {
 		n.Awaited = berth.SourceDocker
 	}
 	return n
-}
-
-// superseded reports whether a current replica is at least as new as what the host has said, so that no response goes
-// back in time without it.
-func (s *source) superseded(replica *state.Store, lag, currentFor time.Duration) bool {
-	switch {
-	case s.content == nil:
-		return s.failed
-	case !s.heard: // it may have written through the leader
-		return s.recorded != markRows(replica.Read(), s.node.Name) || min(currentFor, time.Since(s.heardAt)) > unheardFor
-	case s.settledSince.IsZero() || time.Since(s.settledSince) <= lag+lagMargin:
-		return false
-	}
-	_, differs := replica.Overlay(s.nodeContent())
-	return !differs || min(currentFor, time.Since(s.settledSince)) > differsFor
-}
-
-// rowsMark changes whenever a node's agent writes to the catalog, or the node is removed.
-type rowsMark struct {
-	Rows   int
-	Newest uint64
-}
-
-func markRows(r *state.Reader, node string) (m rowsMark) {
-	n := r.NodeNamed(node)
-	if n == nil {
-		return m
-	}
-	m = rowsMark{1 + len(n.Services) + len(n.Checks), n.Node.ModifyIndex}
-	for _, s := range n.Services {
-		m.Newest = max(m.Newest, s.ModifyIndex)
-	}
-	for _, c := range n.Checks {
-		if c.CheckID != berth.NodeHealthCheckID {
-			m.Newest = max(m.Newest, c.ModifyIndex)
-		}
-	}
-	return m
 }

@@ -2,7 +2,6 @@ package peersync
 
 import (
 	"testing"
-	"time"
 
 	"berth"
 	"berth/internal/testkit/testutil"
@@ -58,15 +57,6 @@ func TestSource_DatesACriticalCheckOnce(t *testing.T) {
 		checks := webOf(replica, s)[0].Checks
 		testutil.Equal(t, checks[len(checks)-1].CriticalSince, int64(7))
 	}
-}
-
-// A replica that counts as current may still lack the last two seconds.
-func TestSource_OutlastsAReplicaThatHasJustCaughtUp(t *testing.T) {
-	replica, s := replicaWith(t), &source{node: &berth.Node{Name: "a"}}
-	s.take(statement{&content{Version: "1", Services: []*berth.ServiceInstance{container("new")}}, true}, replica.Read(), 1)
-	s.settledSince = s.settledSince.Add(-time.Minute)
-	testutil.Equal(t, s.superseded(replica, time.Second, 0), false)
-	testutil.Equal(t, s.superseded(replica, time.Second, time.Minute), true)
 }
 
 func FuzzContent(f *testing.F) {
