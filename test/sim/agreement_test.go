@@ -2,6 +2,7 @@ package sim
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -12,7 +13,7 @@ import (
 )
 
 const (
-	// beatEvery is how often each host changes its instance of the service beat, whose port counts the beats.
+	// beatEvery is how often each host replaces its instance of the service beat, whose port counts the beats.
 	beatEvery = 2 * time.Second
 
 	// agreeWithin is how many beats a host's view of another may lag. A write may wait for 2 s, and a replica as long,
@@ -40,7 +41,7 @@ type pairKey struct {
 type pair struct{ since, seen int }
 
 func definitions(beat int) []berth.ServiceDefinition {
-	return []berth.ServiceDefinition{{Name: "web", Port: 80}, {Name: "beat", Port: 1 + beat}}
+	return []berth.ServiceDefinition{{Name: "web", Port: 80}, {ID: fmt.Sprint("beat-", beat), Name: "beat", Port: 1 + beat}}
 }
 
 // keepAgreement looks at all pairs, and begins the next beat, if that is due.
@@ -85,7 +86,7 @@ func (s *schedule) compare(h, other *host, before pair) pair {
 	a, now := &s.agreement, pair{since: before.since + 1, seen: -1}
 	for _, e := range store.LiveOf(h.Store).View().Service("beat") {
 		if e.Node.Name == other.Name {
-			now.seen = e.Service.Port - 1
+			now.seen = max(now.seen, e.Service.Port-1)
 		}
 	}
 	if now.since <= 2*agreeWithin {
@@ -94,8 +95,8 @@ func (s *schedule) compare(h, other *host, before pair) pair {
 	if h.Leader() == "" {
 		a.leaderless++
 	}
-	if now.seen <= a.beat-agreeWithin || now.seen < before.seen {
-		s.t.Fatalf("%s: %s has beat %d of %s, after %d; the present one is %d", s.now(), h, now.seen, other, before.seen, a.beat)
+	if now.seen <= a.beat-agreeWithin {
+		s.t.Fatalf("%s: %s has beat %d of %s; the present one is %d", s.now(), h, now.seen, other, a.beat)
 	}
 	return now
 }

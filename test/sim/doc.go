@@ -7,7 +7,8 @@
 //
 //   - keys and consistent catalog reads are linearizable;
 //   - no acknowledged write is lost, and a restore brings back exactly its snapshot;
-//   - hosts that reach each other know each other's instances within 6 s, with or without a leader, and never go back;
+//   - hosts that reach each other know each other's instances within 6 s, with or without a leader;
+//   - no running agent's view for DNS gets an instance back that its host has replaced, which is checked every 50 ms;
 //   - every operation succeeds once the faults are over, and no handler hangs;
 //   - after a recovery every host of the roster is back, or a finding names it with a command that brings it back;
 //   - after a mistaken recovery all sides report the fork first, and its remedies leave one cluster, with each acknowledged

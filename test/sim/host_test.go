@@ -43,6 +43,10 @@ type process struct {
 	enrollment *store.Enrollment
 	fatal      atomic.Bool // it has called Config.Fatal
 	out        atomic.Bool // it has left after a removal
+
+	// At the last look of checkForward.
+	view   *store.View
+	oldest map[string]int // beat, by node
 }
 
 func (h *host) String() string        { return h.Name + "." + h.dc.name }
@@ -51,7 +55,7 @@ func (h *host) server() bool          { return h.config().Server }
 func (h *host) leads() bool           { return h.Running() && h.server() && h.Leader() == h.Addr() }
 
 func (h *host) start() {
-	p := new(process)
+	p := &process{oldest: map[string]int{}}
 	h.config().Fatal = func(error) {
 		p.fatal.Store(true)
 		<-p.ctx.Done()
@@ -71,6 +75,11 @@ func (h *host) wire(p *process) {
 	testutil.NoError(t, err)
 	testutil.NoError(t, local.Replace(berth.SourceConfig, definitions(h.schedule.agreement.beat)))
 	store.LiveOf(s).SpeakFor(local)
+	s.OnChange(func(changes []berth.Change) {
+		if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All }) {
+			go local.Sync(true)
+		}
+	})
 	p.agent = local
 	api, err := httpapi.New(httpapi.Config{
 		Logger: log, Store: s, Agent: local, ReadIndex: s.ReadIndex,

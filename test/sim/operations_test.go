@@ -119,11 +119,9 @@ func (s scene) restore() {
 		}
 		return s.dc.leader()
 	}
-	s.agreement.stopped = true // the catalog goes back in time on purpose
 	s.insist("restore", at, func(ctx context.Context, server *store.Store) error {
 		return server.SnapshotRestore(ctx, bytes.NewReader(archive))
 	})
-	s.agreement.stopped, s.agreement.pairs = false, nil
 	s.dc.load.ledger.rewind(s.dc.backup)
 	s.startLoad(s.dc)
 }

@@ -135,6 +135,7 @@ func (s *schedule) sleep(d time.Duration) {
 		for _, dc := range s.datacenters {
 			s.probeRivals(dc)
 		}
+		s.checkForward()
 		s.keepAgreement()
 		if len(s.agenda) > 0 && time.Until(s.agenda[0].at) <= 0 {
 			due := s.agenda[0]
