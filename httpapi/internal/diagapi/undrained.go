@@ -21,15 +21,12 @@ const (
 )
 
 // Undrained answers GET /v1/health/undrained/<service>. Each agent answers DNS from a replica of its own, so a
-// drain is complete only when all of them have it.
+// drain is complete only when all of them have it. Only gossip excuses an agent: one that this host alone cannot reach
+// goes on answering its own clients.
 func (h *Handlers) Undrained(c *web.Call) (any, error) {
 	out := wire.Undrained{Instances: []wire.UndrainedInstance{}, Silent: []string{}}
 	var agents []string
-	down := h.situation(c.Ctx, "", nil).Rules.Failed
 	for _, m := range h.cfg.Store.Members(false) {
-		if m.Status == berth.MemberAlive && c.Opts.Live && down.Has(m.Name) { // gossip is slow without most members
-			m.Status = berth.MemberFailed
-		}
 		if m.Status == berth.MemberAlive {
 			agents = append(agents, m.Name)
 		} else if m.Status == berth.MemberFailed && c.Reads(acl.Node, m.Name) {
