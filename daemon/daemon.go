@@ -251,6 +251,9 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	if err := d.agent.ReplaceChecks(berth.SourceConfig, d.cfg.Definitions.Checks); err != nil {
 		return err
 	}
+	if d.docker != nil {
+		d.docker.Restore() // the agent's first word to the catalog and to its peers must cover the containers
+	}
 	d.watches = watch.New(d.api.OwnHandler(), d.part("watch"))
 	startWatches, err := d.watches.Prepare(d.cfg.Definitions.Watches)
 	if err != nil {

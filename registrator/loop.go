@@ -75,9 +75,7 @@ func (r *Registrator) step(ctx context.Context) time.Duration {
 	r.state.followProxies(now)
 	r.dispatch(ctx)
 	r.mu.Unlock()
-	if set, waiting, due := r.gather(now); due {
-		r.publish(set, waiting)
-	}
+	r.handOver(now)
 	r.mu.Lock()
 	next = earliest(next, r.state.nextTimer())
 	if r.state.changed && (r.state.loaded || r.state.synced) {

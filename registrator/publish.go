@@ -11,6 +11,13 @@ import (
 	"berth/registrator/labels"
 )
 
+// handOver gives the Sink a new set, if one is due.
+func (r *Registrator) handOver(now time.Time) {
+	if set, waiting, due := r.gather(now); due {
+		r.publish(set, waiting)
+	}
+}
+
 // gather returns the instances of all containers, those that wait for their ID, and whether they have to be handed over now.
 func (r *Registrator) gather(now time.Time) (set, waiting []berth.ServiceDefinition, due bool) {
 	s := &r.state

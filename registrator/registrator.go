@@ -29,6 +29,9 @@ type Registrator struct {
 
 	checked <-chan struct{} // from Checker.WatchEntries while an ID is contested; belongs to the loop
 
+	restored   sync.Once
+	restoreErr error
+
 	mu    sync.Mutex // guards state; the loop holds it while it works, never while it waits
 	state state
 }
@@ -82,6 +85,15 @@ func New(cfg Config) (*Registrator, error) {
 		refresh: newTrigger(), state: newState(sh)}, nil
 }
 
+// Restore hands the instances in docker.json to the Sink, if there is such a file. Run begins with it, and reports its
+// failure. Call it earlier if the Sink must have them before it starts. Only the first call has an effect.
+func (r *Registrator) Restore() {
+	r.restored.Do(func() {
+		r.restoreErr = r.loadOwned()
+		r.handOver(time.Now())
+	})
+}
+
 // Run works until ctx ends, and returns when all its goroutines have ended. It fails only when another agent uses the same
 // data directory, or a newer version has. When the engine cannot be reached, Run tries again until it can.
 func (r *Registrator) Run(ctx context.Context) error {
@@ -90,9 +102,10 @@ func (r *Registrator) Run(ctx context.Context) error {
 		return fmt.Errorf("registrator: %w", err)
 	}
 	defer unlock()
-	if err := r.loadOwned(); err != nil {
-		return fmt.Errorf("registrator: %w", err)
+	if r.Restore(); r.restoreErr != nil {
+		return fmt.Errorf("registrator: %w", r.restoreErr)
 	}
+	r.locked(func() { r.state.readDomains() })
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return r.watcher.connectLoop(gctx) })
 	g.Go(func() error { return r.saveLoop(gctx) })

@@ -69,7 +69,6 @@ func lockDir(dir string) (unlock func(), err error) {
 func (r *Registrator) loadOwned() error {
 	r.mu.Lock()
 	r.state.nodeAddr, r.state.nodeAddr6 = r.cfg.nodeAddresses()
-	r.state.readDomains()
 	if r.cfg.Unfit(r.state.nodeAddr) != "" && r.cfg.Unfit(r.state.nodeAddr6) != "" {
 		r.log.Warn("other hosts cannot reach the node's address, published ports are not registered",
 			"address", r.state.nodeAddr, "remedy", "set the advertise address")
@@ -85,7 +84,6 @@ func (r *Registrator) loadOwned() error {
 		f.Containers, beforeBoot = nil, f.Containers
 	case f.Node != r.cfg.Node:
 		r.log.Info("the node has another name now, its services are registered again", "before", f.Node)
-		return nil // under the old name the instances stay until the first pass is complete
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

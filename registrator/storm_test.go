@@ -74,11 +74,14 @@ func TestNodeRenamed(t *testing.T) {
 		h.web("web", "1000")
 		h.pass(2 * time.Second)
 		h.end()
+		release := h.eng.HangList()
 		h2 := startHarness(t, h.eng, func(c *registrator.Config) { c.DataDir, c.Node = dir, "n2" })
 		defer func() { h2.end() }()
+		h2.want("until the engine answers", sid("web"))
+		release()
 		h2.pass(time.Second)
 		h2.want("under the new name", "n2:web:80")
-		testutil.Equal(t, h2.rec.count(), 1) // no empty set before
+		testutil.Equal(t, h2.rec.count(), 2) // no empty set between them
 	})
 }
 
