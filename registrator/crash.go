@@ -122,7 +122,7 @@ func (s *state) newEnd(rec *record, c *inspected, now time.Time) (runEnd, bool) 
 	e, finished := &rec.ending, c.state.finished
 	end := runEnd{at: finished.UnixNano(), code: c.state.exitCode}
 	missed := finished.Before(s.connectedAt) || now.Sub(finished) > missedAfter
-	_, wasUnseen := rec.phase.(unseen)
+	_, wasUnseen := rec.phase.(*unseen)
 	wasRegistered := len(rec.defs) > 0 || len(e.services) > 0
 	switch ev := e.die; {
 	case ev != nil:

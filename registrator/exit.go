@@ -1,6 +1,8 @@
 package registrator
 
 import (
+	"os"
+	"strings"
 	"time"
 )
 
@@ -8,22 +10,30 @@ import (
 // same process IDs as the engine, it watches the first process of the container itself. The end of that process has the
 // effect of a die event.
 
-// watchExit watches the process of c. The goroutine ends when the process does or when p ends, which closes the file;
-// Run waits for it.
-func (s *state) watchExit(p *running, c *inspected) {
-	f := openExit(c.state.pid, c.ID)
+// watchExit watches the process of a container, or returns nil. The goroutine ends when the process does or when the
+// phase ends, which closes the file; Run waits for it.
+func (s *state) watchExit(pid int, id string) *os.File {
+	f := openExit(pid, id)
 	if f == nil {
-		return
+		return nil
 	}
-	p.exit = f
 	s.exits.Go(func() {
 		if !waitExit(f) {
 			return
 		}
 		now := time.Now()
-		ev := event{kind: "container", action: "exit", id: c.ID, at: now.UnixNano()}
-		s.dirty.add(c.ID, change{fromEvent: true, fast: true, inspect: true, acts: []event{ev}}, now)
+		ev := event{kind: "container", action: "exit", id: id, at: now.UnixNano()}
+		s.dirty.add(id, change{fromEvent: true, fast: true, inspect: true, acts: []event{ev}}, now)
 	})
+	return f
+}
+
+// initName is the name of process 1. It changes when the agent moves into a container or may no longer see the processes
+// of others, and saved process IDs then mean nothing. The ID of the namespace would also change when a system container
+// boots.
+func initName() string {
+	name, _ := os.ReadFile("/proc/1/comm") // "" is a name like any other
+	return strings.TrimSpace(string(name))
 }
 
 // unwatchAll ends all watches and waits for their goroutines.

@@ -2,6 +2,7 @@ package registrator
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 
@@ -24,6 +25,25 @@ func openExit(pid int, id string) *os.File {
 		return nil
 	}
 	return os.NewFile(uintptr(fd), "pidfd")
+}
+
+// hasEnded reports whether a process that openExit has once accepted is certainly gone.
+func hasEnded(pid int, id string) bool {
+	if pid <= 0 {
+		return false
+	}
+	if fd, err := unix.PidfdOpen(pid, 0); err == nil {
+		zombie := exited(uintptr(fd))
+		_ = unix.Close(fd)
+		if zombie {
+			return true
+		}
+	}
+	group, err := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
+	if err != nil {
+		return errors.Is(unix.Kill(pid, 0), unix.ESRCH) // /proc may hide it
+	}
+	return !bytes.Contains(group, []byte(id))
 }
 
 // waitExit returns true when the process behind f has ended, false when f was closed.

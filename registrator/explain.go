@@ -54,11 +54,11 @@ func (r *Registrator) report(rec *record) berth.ContainerReport {
 		rep.Image, rep.State, rep.Health = c.Image, c.state.text(), c.state.health
 		rep.HealthInterval = berth.Duration(c.probeInterval)
 	}
-	switch rec.phase.(type) {
+	switch p := rec.phase.(type) {
 	case down:
 		rep.Reason = labels.ReasonNotRunning
-	case unseen:
-		rep.Detail = "not inspected yet"
+	case *unseen:
+		rep.Detail = cmp.Or(p.critical(), "not inspected yet")
 		rep.Ports = append(rep.Ports, storedPorts(rec.defs)...)
 	default:
 		s := &rec.lifetime().settings
@@ -101,7 +101,7 @@ func (r *Registrator) reportTrouble(rec *record, rep *berth.ContainerReport) {
 		add("restarts too often, registered again at " + rec.delayed.UTC().Format("15:04:05 MST"))
 	}
 	if rec.lastErr != nil {
-		if _, ok := rec.phase.(unseen); ok && len(rec.defs) == 0 {
+		if _, ok := rec.phase.(*unseen); ok && len(rec.defs) == 0 {
 			rep.Reason = labels.ReasonError
 		}
 		add("inspect fails, last known state is kept: " + rec.lastErr.Error())

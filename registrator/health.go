@@ -95,8 +95,8 @@ func (r *Registrator) probeLoop(ctx context.Context) error {
 				if rec == nil || r.state.eng != nil {
 					return
 				}
-				if p, ok := rec.phase.(*running); ok && p.refused != refused {
-					p.refused = refused
+				if v := rec.vitals(); v != nil && v.refused != refused {
+					v.refused = refused
 					r.state.settle(rec, time.Now())
 				}
 			})
@@ -116,24 +116,27 @@ func (r *Registrator) unverified(now time.Time) map[string]string {
 		return out
 	}
 	for id, rec := range s.records {
-		p, ok := rec.phase.(*running)
-		if !ok {
-			continue
-		}
-		for i := range p.settings.Instances {
-			in := &p.settings.Instances[i]
-			if in.Endpoint.Port.Proto == "tcp" && in.Endpoint.Port.Number > 0 && !checkedWithoutEngine(in) {
-				out[id] = in.Endpoint.String()
-			}
+		if addr := rec.clues().Probe; addr != nil && *addr != "" {
+			out[id] = *addr
 		}
 	}
 	return out
 }
 
-// checkedWithoutEngine reports whether an instance has a check that goes on while the engine is away.
-func checkedWithoutEngine(in *labels.Instance) bool {
-	return slices.ContainsFunc(in.Definition.Checks, func(c *berth.CheckDefinition) bool {
-		return c.Kind() != berth.CheckDocker
+// probeAddress is that of a TCP instance that nothing checks while the engine is away; "": there is none.
+func (p *running) probeAddress() string {
+	for _, in := range slices.Backward(p.settings.Instances) {
+		if in.Endpoint.Port.Proto == "tcp" && in.Endpoint.Port.Number > 0 && !checkedWithoutEngine(in.Definition.Checks) {
+			return in.Endpoint.String()
+		}
+	}
+	return ""
+}
+
+// checkedWithoutEngine reports whether one of the checks goes on while the engine is away.
+func checkedWithoutEngine(checks []*berth.CheckDefinition) bool {
+	return slices.ContainsFunc(checks, func(c *berth.CheckDefinition) bool {
+		return !c.Passive && c.Kind() != berth.CheckDocker
 	})
 }
 

@@ -28,6 +28,10 @@ func (s *state) act(rec *record, m *change, now time.Time) {
 		if first {
 			s.noteEnding(rec, ev, now)
 		}
+		if p, ok := rec.phase.(*unseen); ok && ev.action == "exit" {
+			s.endUnseen(rec, p, now)
+			s.outdateInspects(rec)
+		}
 		p, ok := rec.phase.(*running)
 		if first && !ok && ev.action == "kill" {
 			rec.earlyKill = ev
@@ -240,7 +244,7 @@ func (s *state) updateRunning(rec *record, res *result, now time.Time) {
 		s.changed = s.changed || len(rec.taken) > 0 // rec may get these service IDs now
 		p = &running{}
 		rec.enter(p)
-		s.watchExit(p, c)
+		p.exit = s.watchExit(c.state.pid, c.ID)
 	}
 	if p.stop != nil && p.stop.until.IsZero() {
 		p.stop = nil

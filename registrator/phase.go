@@ -19,16 +19,20 @@ type phase interface {
 
 type (
 	// unseen: no inspect has succeeded yet. What docker.json says about the container stays registered.
-	unseen struct{}
+	unseen struct {
+		vitals
+		clues
+		saved []berth.ServiceDefinition
+		ended bool // its process is gone
+	}
 
 	// running: the container runs, or is paused.
 	running struct {
 		*lifetime
-		paused  bool
-		refused bool      // the engine does not answer, and the port refuses connections
-		stop    *stopping // the container was asked to stop
-		death   *death    // an event says that the container has ended
-		exit    *os.File  // readable when the process ends; nil: not watched
+		vitals
+		paused bool
+		stop   *stopping // the container was asked to stop
+		death  *death    // an event says that the container has ended
 
 		gates map[string]*proxylabels.Gate // by the names in settings.Proxied
 	}
@@ -51,6 +55,25 @@ type (
 	down struct{}
 )
 
+// vitals are what the agent itself sees of a container that may be running.
+type vitals struct {
+	exit    *os.File // readable when the process ends; nil: not watched
+	refused bool     // the engine does not answer, and the port refuses connections
+}
+
+const outputRefused = "docker does not answer and the port refuses connections"
+
+// vitals is nil in the phases after a container's end.
+func (rec *record) vitals() *vitals {
+	switch p := rec.phase.(type) {
+	case *unseen:
+		return &p.vitals
+	case *running:
+		return &p.vitals
+	}
+	return nil
+}
+
 // lifetime is one run of a container, from its start to its end.
 type lifetime struct {
 	c        *inspected
@@ -72,10 +95,19 @@ type death struct {
 	stale int       // inspects that still said running
 }
 
-func (unseen) critical() string      { return "" }
 func (down) critical() string        { return "" }
 func (*restarting) critical() string { return "restarting" }
 func (p *kept) critical() string     { return p.why }
+
+func (p *unseen) critical() string {
+	switch {
+	case p.ended:
+		return "exited"
+	case p.refused:
+		return outputRefused
+	}
+	return ""
+}
 
 func (p *running) critical() string {
 	switch {
@@ -90,12 +122,12 @@ func (p *running) critical() string {
 	case p.trouble != "":
 		return p.trouble
 	case p.refused:
-		return "docker does not answer and the port refuses connections"
+		return outputRefused
 	}
 	return ""
 }
 
-func (unseen) deadline() time.Time        { return time.Time{} }
+func (*unseen) deadline() time.Time       { return time.Time{} }
 func (down) deadline() time.Time          { return time.Time{} }
 func (p *restarting) deadline() time.Time { return p.until }
 func (p *kept) deadline() time.Time       { return p.until }
@@ -128,7 +160,7 @@ func (p *running) criticalSince(now time.Time) time.Time {
 
 // enter moves rec to phase p.
 func (rec *record) enter(p phase) {
-	if old, ok := rec.phase.(*running); ok && old.exit != nil {
+	if old := rec.vitals(); old != nil && old.exit != nil {
 		_ = old.exit.Close() // ends the goroutine of watchExit
 	}
 	rec.phase = p

@@ -49,8 +49,10 @@ func (rec *record) rank() int {
 			return 2
 		}
 		return 3
-	case unseen:
-		return 2
+	case *unseen:
+		if !p.ended {
+			return 2
+		}
 	case *restarting:
 		return 1
 	}
@@ -59,8 +61,11 @@ func (rec *record) rank() int {
 
 // mayServe reports whether rec is a regular container that runs, as far as is known.
 func (rec *record) mayServe() bool {
+	if p, ok := rec.phase.(*unseen); ok {
+		return !p.ended
+	}
 	p, ok := rec.phase.(*running)
-	return ok && p.death == nil && !p.c.OneOff() || rec.phase == unseen{}
+	return ok && p.death == nil && !p.c.OneOff()
 }
 
 func (rec *record) startedAt() time.Time {
@@ -150,8 +155,10 @@ func (s *state) logRemoved(rec *record) {
 // define returns what is to be registered for rec now.
 func (s *state) define(rec *record, now time.Time) []berth.ServiceDefinition {
 	switch p := rec.phase.(type) {
-	case unseen:
-		return rec.defs
+	case *unseen:
+		if p.critical() == "" {
+			return p.saved
+		}
 	case down:
 		return nil
 	case *running:

@@ -105,7 +105,10 @@ func (r *Registrator) Run(ctx context.Context) error {
 	if r.Restore(); r.restoreErr != nil {
 		return fmt.Errorf("registrator: %w", r.restoreErr)
 	}
-	r.locked(func() { r.state.readDomains() })
+	r.locked(func() {
+		r.state.readDomains()
+		r.state.watchUnseen()
+	})
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return r.watcher.connectLoop(gctx) })
 	g.Go(func() error { return r.saveLoop(gctx) })

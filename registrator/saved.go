@@ -33,12 +33,15 @@ type owned struct {
 	// 0.2.0 ignores these.
 	Bridges  *berth.Bridges            `json:",omitempty"`
 	Projects map[string]*projectMember `json:",omitempty"` // by container ID
+
+	Init string `json:",omitempty"` // see initName; 0.4.0 ignores it
 }
 
 type ownedContainer struct {
 	Name     string
 	Services []berth.ServiceDefinition
 	Health   health `json:",omitzero"` // 0.2.0 ignores it
+	clues           // 0.4.0 ignores them
 }
 
 // lockDir keeps other agents from using dir.
@@ -98,10 +101,7 @@ func (r *Registrator) loadOwned() error {
 		s.crashes[crash.ContainerID] = &crash
 		s.record(crash.ContainerID).name = crash.Container // so that it is inspected
 	}
-	for id, c := range f.Containers {
-		rec := s.record(id)
-		rec.name, rec.defs, rec.health = c.Name, c.Services, c.Health
-	}
+	s.restore(&f)
 	return nil
 }
 
@@ -176,12 +176,12 @@ func (r *Registrator) saveLoop(ctx context.Context) error {
 func (r *Registrator) writeOwned() error {
 	file := datadir.Docker.In(r.cfg.DataDir)
 	f := owned{Version: file.Version, BootID: bootID(), Node: r.cfg.Node, Containers: map[string]ownedContainer{}}
-	f.Bridges, f.Projects = r.Bridges(), r.projects.all()
+	f.Bridges, f.Projects, f.Init = r.Bridges(), r.projects.all(), initName()
 	r.mu.Lock()
 	f.Engine, f.Crashes = r.state.engineID, r.state.sortedCrashes()
 	for id, rec := range r.state.records {
-		if len(rec.defs) > 0 {
-			f.Containers[id] = ownedContainer{rec.name, rec.defs, rec.health}
+		if rec.worthSaving() {
+			f.Containers[id] = ownedContainer{rec.name, rec.defs, rec.health, rec.clues()}
 		}
 	}
 	r.mu.Unlock()

@@ -83,7 +83,7 @@ func newState(sh *shared) state {
 func (s *state) record(id string) *record {
 	rec := s.records[id]
 	if rec == nil {
-		rec = &record{id: id, phase: unseen{}}
+		rec = &record{id: id, phase: &unseen{}}
 		s.records[id] = rec
 	}
 	return rec
@@ -188,8 +188,8 @@ func (s *state) engineConnected(m connected, now time.Time) {
 	}
 	for id, rec := range s.records {
 		rec.failures, rec.retryAt = 0, time.Time{}
-		if p, ok := rec.phase.(*running); ok {
-			p.refused = false
+		if v := rec.vitals(); v != nil {
+			v.refused = false
 		}
 		s.firstInspect(id)
 	}

@@ -38,6 +38,9 @@ func NewGate(r Route, listeners []Listener, started time.Time) *Gate {
 // Deadline is when Apply must be called again without a change; zero: never.
 func (g *Gate) Deadline() time.Time { return g.opens }
 
+// Proxy is the name of the proxy's container at the last Apply; "": none.
+func (g *Gate) Proxy() string { return g.proxy }
+
 // Apply returns the route's definition with the address, port and checks of its proxy. def has the container's own checks.
 func (g *Gate) Apply(def berth.ServiceDefinition, r Route, listeners []Listener, now time.Time) berth.ServiceDefinition {
 	proxy := r.Find(listeners, g.last)
