@@ -100,7 +100,9 @@ func (c *localCheck) firstStatus(old *localCheck) {
 		c.row.Status, c.row.Output = last.Status, last.Output
 		c.deadline = last.Deadline
 		c.criticalSince, c.restored = last.Since, !last.Since.IsZero()
-		c.counters.Restart()
+		if !last.void {
+			c.counters.Restart()
+		}
 	}
 	if c.host.cfg.DiscardCheckOutput {
 		c.row.Output = keptOutput(c.row.Output)

@@ -335,6 +335,8 @@ func (h *host) putCheck(id string, s *source, w *wantedCheck, old *localCheck) {
 	c.start(same)
 	if s.name == berth.SourceDocker && !w.def.Passive && w.def.Status != "" {
 		h.saveStatus(id) // after a restart, the definition lacks the status with which it took its ID over
+	} else if old == nil && c.worked && isScheduled(w.def) {
+		h.saveStatus(id) // with this boot, even if no result ever changes it
 	}
 	if old == nil || !sameCheck(old.row, c.row) {
 		h.dirty.putCheck(id)

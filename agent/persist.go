@@ -5,12 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"berth"
 	"berth/agent/journal"
 	"berth/internal/backoff"
 	"berth/internal/datadir"
+	"berth/internal/datadir/disk"
+	"berth/internal/host/boot"
 	"berth/internal/signal"
 )
 
@@ -24,8 +27,11 @@ const (
 
 // saved is what survives a restart.
 type saved struct {
-	registrations *journal.Journal       // changes are on disk before the caller is answered
-	statuses      *journal.Journal       // last status of each check; not synced to disk
+	registrations *journal.Journal // changes are on disk before the caller is answered
+	statuses      *journal.Journal // last status of each check; synced to disk only for ttlFailed
+	syncStatuses  func() error
+	ttlFailed     atomic.Bool // a TTL check has reported a failure, which no later run would find again
+	boot          boot.ID
 	flush         chan struct{}          // has one slot; tells saveLoop that there is something to write
 	unsaved       idSet                  // IDs of checks whose status must be saved
 	restored      map[string]savedStatus // statuses from before a restart or rename, until their checks are registered
@@ -42,12 +48,21 @@ type savedStatus struct {
 	Owner    string    `json:"owner,omitempty"`   // of its service then
 	Deadline time.Time `json:"deadline,omitzero"` // of a TTL check
 	Since    time.Time `json:"since,omitzero"`    // when it became critical; for DeregisterCriticalServiceAfter
+	Boot     boot.ID   `json:"boot,omitzero"`     // of a check that the agent runs; 0.4.0 ignores it
+
+	void bool // the result was from before this boot
 }
+
+// outputBooted replaces a result from before this boot.
+const outputBooted = "no result since the host has booted"
 
 func (c *localCheck) savedStatus() savedStatus {
 	st := savedStatus{Status: c.row.Status, Output: c.row.Output, Owner: c.owner, Deadline: c.deadline}
 	if c.def.DeregisterCriticalServiceAfter > 0 {
 		st.Since = c.criticalSince
+	}
+	if isScheduled(c.def) {
+		st.Boot = c.host.boot
 	}
 	return st
 }
@@ -60,6 +75,8 @@ func (h *host) openJournals() (err error) {
 	if h.statuses, err = journal.Open(datadir.CheckJournal.In(h.cfg.DataDir).Path, false, h.log); err != nil {
 		return errors.Join(err, h.registrations.Close())
 	}
+	h.boot = boot.Current()
+	h.syncStatuses = func() error { return disk.Sync(datadir.CheckJournal.In(h.cfg.DataDir).Path) }
 	if dir := datadir.Consul(h.cfg.DataDir); dir != "" {
 		if err := h.takeOver(dir); err != nil {
 			return errors.Join(err, h.statuses.Close(), h.registrations.Close())
@@ -70,6 +87,9 @@ func (h *host) openJournals() (err error) {
 		if err := json.Unmarshal(value, &st); err != nil {
 			h.log.Error("saved check status cannot be read and is ignored", "check", id, "err", err)
 			return
+		}
+		if st.void = st.Boot.Differs(h.boot); st.void {
+			st.Status, st.Output = berth.StatusCritical, outputBooted
 		}
 		h.restored[id] = st
 	})
@@ -212,7 +232,11 @@ func (h *host) saveLoop(ctx context.Context) error {
 		if backoff.Sleep(ctx, saveEvery) != nil {
 			return nil
 		}
+		durable := h.ttlFailed.Swap(false)
 		err := h.commitStatuses()
+		if durable && err == nil { // after an error the next commit rewrites the file, and syncs it
+			err = h.syncStatuses()
+		}
 		if h.registrations.Pending() {
 			err = errors.Join(err, h.registrations.Commit())
 		}

@@ -81,6 +81,10 @@ func (a *Agent) refreshTTL(id, status, output string) (*round, error) {
 	if last == status {
 		return nil, nil
 	}
+	if status != berth.StatusPassing && h.statuses != nil {
+		h.ttlFailed.Store(true)
+		signal.Wake(h.flush)
+	}
 	return a.sync.roundFor(), nil
 }
 

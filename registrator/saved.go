@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -13,13 +12,11 @@ import (
 	"berth/internal/backoff"
 	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
+	"berth/internal/host/boot"
 	"berth/internal/problems"
 )
 
-const (
-	saveEvery  = time.Second
-	bootIDFile = "/proc/sys/kernel/random/boot_id"
-)
+const saveEvery = time.Second
 
 // owned is docker.json: what this agent has registered, since which boot of the host, and from which engine.
 type owned struct {
@@ -82,7 +79,7 @@ func (r *Registrator) loadOwned() error {
 	switch {
 	case !ok:
 		return err // what the catalog has stays until the first pass is complete
-	case f.BootID != bootID():
+	case f.BootID != boot.Current().Kernel:
 		r.log.Info("the host was restarted, the services of its former containers are removed", "containers", len(f.Containers))
 		f.Containers, beforeBoot = nil, f.Containers
 	case f.Node != r.cfg.Node:
@@ -122,15 +119,6 @@ func (s *shared) loadTopology() {
 		s.bridges.Store(f.Bridges)
 		s.projects.restore(f.Projects)
 	}
-}
-
-// bootID identifies this boot of the host; "" where the kernel has no such ID.
-func bootID() string {
-	b, err := os.ReadFile(bootIDFile)
-	if err != nil {
-		return ""
-	}
-	return strings.TrimSpace(string(b))
 }
 
 // engine is the ID of the engine from which the instances of rec came.
@@ -175,7 +163,7 @@ func (r *Registrator) saveLoop(ctx context.Context) error {
 
 func (r *Registrator) writeOwned() error {
 	file := datadir.Docker.In(r.cfg.DataDir)
-	f := owned{Version: file.Version, BootID: bootID(), Node: r.cfg.Node, Containers: map[string]ownedContainer{}}
+	f := owned{Version: file.Version, BootID: boot.Current().Kernel, Node: r.cfg.Node, Containers: map[string]ownedContainer{}}
 	f.Bridges, f.Projects, f.Init = r.Bridges(), r.projects.all(), initName()
 	r.mu.Lock()
 	f.Engine, f.Crashes = r.state.engineID, r.state.sortedCrashes()

@@ -59,15 +59,18 @@ func Space(dir string) (free, total uint64, err error) {
 	return uint64(fs.Bsize) * fs.Bavail, uint64(fs.Bsize) * fs.Blocks, nil
 }
 
-// SyncDir returns when the names in a folder are on disk.
-func SyncDir(dir string) error {
-	d, err := os.Open(dir)
+// Sync waits until what was written to a file is on the disk.
+func Sync(name string) error {
+	f, err := os.Open(name)
 	if err != nil {
 		return err
 	}
-	defer d.Close()
-	return d.Sync()
+	defer f.Close()
+	return f.Sync()
 }
+
+// SyncDir returns when the names in a folder are on disk.
+func SyncDir(dir string) error { return Sync(dir) }
 
 // Special reports whether name exists and is no regular file, as with /dev/null, or is a link to an open file of the
 // process, as /dev/stdout is. Other programs need such a name, so it must not be renamed, replaced or removed.
