@@ -85,3 +85,10 @@ func TestAgent_TTL_FailureIsSyncedToDisk(t *testing.T) {
 		testutil.Equal(t, got, []int32{0, 0, 1, 1, 1})
 	})
 }
+
+func TestAgent_Boot_StoredFormatOpens(t *testing.T) {
+	cfg := testConfig(newFake())
+	cfg.DataDir = copyDir(t, "../internal/datadir/testdata/dddd50d")
+	testutil.Equal(t, newAgent(t, cfg).host.restored["service:slow"].Boot,
+		boot.ID{Kernel: "752bc71b-1eb7-4acf-97ba-4241237e62cc", Systemd: "f63c4b6406474dcdad785b8fcbedda39"})
+}
