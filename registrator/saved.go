@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -13,13 +12,11 @@ import (
 	"berth/internal/backoff"
 	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
+	"berth/internal/host/boot"
 	"berth/internal/problems"
 )
 
-const (
-	saveEvery  = time.Second
-	bootIDFile = "/proc/sys/kernel/random/boot_id"
-)
+const saveEvery = time.Second
 
 // owned is docker.json: what this agent has registered, since which boot of the host, and from which engine.
 type owned struct {
@@ -33,12 +30,15 @@ type owned struct {
 	// 0.2.0 ignores these.
 	Bridges  *berth.Bridges            `json:",omitempty"`
 	Projects map[string]*projectMember `json:",omitempty"` // by container ID
+
+	Init string `json:",omitempty"` // see initName; 0.4.0 ignores it
 }
 
 type ownedContainer struct {
 	Name     string
 	Services []berth.ServiceDefinition
 	Health   health `json:",omitzero"` // 0.2.0 ignores it
+	clues           // 0.4.0 ignores them
 }
 
 // lockDir keeps other agents from using dir.
@@ -69,7 +69,6 @@ func lockDir(dir string) (unlock func(), err error) {
 func (r *Registrator) loadOwned() error {
 	r.mu.Lock()
 	r.state.nodeAddr, r.state.nodeAddr6 = r.cfg.nodeAddresses()
-	r.state.readDomains()
 	if r.cfg.Unfit(r.state.nodeAddr) != "" && r.cfg.Unfit(r.state.nodeAddr6) != "" {
 		r.log.Warn("other hosts cannot reach the node's address, published ports are not registered",
 			"address", r.state.nodeAddr, "remedy", "set the advertise address")
@@ -80,12 +79,11 @@ func (r *Registrator) loadOwned() error {
 	switch {
 	case !ok:
 		return err // what the catalog has stays until the first pass is complete
-	case f.BootID != bootID():
+	case f.BootID != boot.Current().Kernel:
 		r.log.Info("the host was restarted, the services of its former containers are removed", "containers", len(f.Containers))
 		f.Containers, beforeBoot = nil, f.Containers
 	case f.Node != r.cfg.Node:
 		r.log.Info("the node has another name now, its services are registered again", "before", f.Node)
-		return nil // under the old name the instances stay until the first pass is complete
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -100,10 +98,7 @@ func (r *Registrator) loadOwned() error {
 		s.crashes[crash.ContainerID] = &crash
 		s.record(crash.ContainerID).name = crash.Container // so that it is inspected
 	}
-	for id, c := range f.Containers {
-		rec := s.record(id)
-		rec.name, rec.defs, rec.health = c.Name, c.Services, c.Health
-	}
+	s.restore(&f)
 	return nil
 }
 
@@ -124,15 +119,6 @@ func (s *shared) loadTopology() {
 		s.bridges.Store(f.Bridges)
 		s.projects.restore(f.Projects)
 	}
-}
-
-// bootID identifies this boot of the host; "" where the kernel has no such ID.
-func bootID() string {
-	b, err := os.ReadFile(bootIDFile)
-	if err != nil {
-		return ""
-	}
-	return strings.TrimSpace(string(b))
 }
 
 // engine is the ID of the engine from which the instances of rec came.
@@ -177,13 +163,13 @@ func (r *Registrator) saveLoop(ctx context.Context) error {
 
 func (r *Registrator) writeOwned() error {
 	file := datadir.Docker.In(r.cfg.DataDir)
-	f := owned{Version: file.Version, BootID: bootID(), Node: r.cfg.Node, Containers: map[string]ownedContainer{}}
-	f.Bridges, f.Projects = r.Bridges(), r.projects.all()
+	f := owned{Version: file.Version, BootID: boot.Current().Kernel, Node: r.cfg.Node, Containers: map[string]ownedContainer{}}
+	f.Bridges, f.Projects, f.Init = r.Bridges(), r.projects.all(), initName()
 	r.mu.Lock()
 	f.Engine, f.Crashes = r.state.engineID, r.state.sortedCrashes()
 	for id, rec := range r.state.records {
-		if len(rec.defs) > 0 {
-			f.Containers[id] = ownedContainer{rec.name, rec.defs, rec.health}
+		if rec.worthSaving() {
+			f.Containers[id] = ownedContainer{rec.name, rec.defs, rec.health, rec.clues()}
 		}
 	}
 	r.mu.Unlock()
