@@ -23,6 +23,10 @@ type monitored struct {
 
 func (m monitored) Unheard() []string { return store.LiveOf(m.Store).Unheard() }
 
+func (m monitored) Accepts(ctx context.Context, node string) bool {
+	return store.LiveOf(m.Store).Accepts(ctx, node)
+}
+
 // failoversWait bounds the wait for other datacenters, however many services need them.
 const failoversWait = time.Second
 

@@ -7,10 +7,12 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"berth/internal/problems"
 	"berth/store/internal/decommission"
+	"berth/store/internal/membership"
 	"berth/store/internal/rpc"
 	"berth/store/member"
 
@@ -84,6 +86,12 @@ func ReportPusher(s *Store, report func() *problems.Report, changed func() <-cha
 			return receipt, err
 		},
 	}
+}
+
+// Accepts reports whether a member's gossip port accepts a connection now.
+func (l *Live) Accepts(ctx context.Context, node string) bool {
+	m, known := l.store.cluster.Indexed().ByName[strings.ToLower(node)]
+	return known && l.store.cluster.Accepts(ctx, membership.GossipAddr(m))
 }
 
 // serveReport passes a push on under the name in the client's certificate. problems.PushPath itself is closed to

@@ -278,7 +278,7 @@ func (f *Facts) blame(atLeast int, failures func(*Report) map[string]int) map[st
 	}
 	for node, r := range f.Reports {
 		for other, n := range failures(r) {
-			if f.isAlive(other) {
+			if its := f.Reports[other]; f.isAlive(other) && (its == nil || !its.noSignOfLife) {
 				unanswered[other] += n
 				count(node, other, n)
 				count(other, node, n)

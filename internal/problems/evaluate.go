@@ -45,6 +45,7 @@ type Result struct {
 
 // Evaluate lists the problems, one for each cause. Since is zero where the facts have no time.
 func Evaluate(f *Facts) Result {
+	f = f.withSilentHostsFailed()
 	c := newCatalog(f)
 	list := slices.Concat(
 		c.serviceProblems(), c.crashes(), f.withAbsentHosts(c.hostProblems()), c.collisions(), c.fallbacks(),

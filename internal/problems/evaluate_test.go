@@ -116,6 +116,12 @@ func TestEvaluate_OneCauseIsOneProblem(t *testing.T) {
 		}, "disk-full warning b []", "/data"},
 		"unreachable agent": {func(f *Facts) { f.Reports["b"].Silence = time.Minute },
 			"stale-replica warning b []", "cannot reach it"},
+		"dead before gossip knows": {func(f *Facts) {
+			f.check(2, "http", "one", critical, "timeout")
+			f.Reports["a"].Unreachable = []string{"c"}
+			f.Reports["c"] = &Report{Silence: time.Minute, noSignOfLife: true, Unreachable: []string{"b"}}
+		}, "host-silent critical c [pay]", "no failure tolerance is left"},
+		"perhaps dead":     {func(f *Facts) { f.Reports["a"].Unreachable, f.Reports["c"].noSignOfLife = []string{"c"}, true }, "", ""},
 		"restarting agent": {func(f *Facts) { f.Reports["b"].Silence = time.Second }, "", ""},
 		"divergence": {func(f *Facts) {
 			f.Autopilot.Servers[1].Diverged = true

@@ -26,6 +26,7 @@ const (
 // hostReports has the last report of each host, pushed or polled. It is safe for concurrent use.
 type hostReports struct {
 	agents  Agents
+	accepts func(ctx context.Context, node string) bool
 	changed func()
 
 	mu    sync.Mutex
@@ -37,6 +38,8 @@ type hostReport struct {
 	digest string // of a pushed report
 	heard  time.Time
 	due    time.Time // of the renewal, or of the first poll that failed; silence counts from then
+
+	accepted bool // a connection, after the last poll had failed
 }
 
 // pushes reports whether the host can be trusted to send its changes.
@@ -77,6 +80,7 @@ func (t *hostReports) poll(ctx context.Context, node string) {
 	defer cancel()
 	key, began := strings.ToLower(node), time.Now()
 	report, err := t.agents.Report(ctx, node)
+	accepted := err != nil && t.accepts(context.WithoutCancel(ctx), node)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch h := t.hosts[key]; {
@@ -87,7 +91,7 @@ func (t *hostReports) poll(ctx context.Context, node string) {
 		if h.due.IsZero() {
 			h.due = time.Now()
 		}
-		h.digest, h.report.Silence = "", time.Since(h.due)
+		h.digest, h.report.Silence, h.accepted = "", time.Since(h.due), accepted
 		t.hosts[key] = h
 	}
 }
@@ -141,6 +145,7 @@ func (t *hostReports) of(nodes []string) map[string]*Report {
 	reports := map[string]*Report{}
 	for _, node := range nodes {
 		if h, ok := t.hosts[strings.ToLower(node)]; ok {
+			h.report.noSignOfLife = !h.due.IsZero() && !h.pushes() && !h.accepted
 			reports[node] = &h.report
 		}
 	}

@@ -55,7 +55,7 @@ var (
 	KindStaleReplica = declare("stale-replica", row{severity: Warning, unhealthy: true, public: true,
 		what:      "$node answers from a stale copy of the catalog",
 		remedy:    "Run `berth health` on that host, and check that it reaches the servers' port (ports.server).",
-		openWhile: "an agent lags, or its report to the leader is 10 s overdue"})
+		openWhile: "an agent lags, or its host responds but its report to the leader is 10 s overdue"})
 	KindLeft = declare("left", row{severity: Critical, unhealthy: true, public: true,
 		what:      "$node is out of its cluster",
 		openWhile: "this host [has left](operations.md#stop-leave-and-return) or was removed, and its agent runs"})
@@ -199,7 +199,7 @@ var (
 		what: "Host $node does not answer",
 		remedy: "Start the host or its agent, or repair its network. If it is gone for good, run `berth remove " +
 			"$node` on a server of its datacenter.",
-		openWhile: "gossip has marked a host failed"})
+		openWhile: "gossip has marked a host failed, or its report is 10 s overdue and it accepts no connection of the leader"})
 	KindHostMissing = declare("host-missing", row{severity: Warning, topic: "host",
 		what: "Host $node is missing",
 		openWhile: "a [member](operations.md#stop-leave-and-return) has been stopped for 5 minutes, or neither gossip nor " +

@@ -45,6 +45,8 @@ type Cluster interface {
 	// Choices returns Facts.Rules and Facts.Failovers.
 	Choices(context.Context) (choice.Rules, map[string]choice.Situation)
 	Unheard() []string
+	// Accepts reports whether a member's gossip port accepts a connection. It has a time limit of its own.
+	Accepts(ctx context.Context, node string) bool
 	Fleet(context.Context, berth.QueryOptions) (berth.Fleet, berth.QueryMeta, error)
 }
 
@@ -79,7 +81,7 @@ func NewMonitor(datacenter, node string, cluster Cluster, agents Agents) *Monito
 		datacenter: datacenter, node: node, cluster: cluster, agents: agents,
 		turn: make(chan struct{}, 1),
 	}
-	m.reports = hostReports{agents: agents, changed: m.changed.Fire, hosts: map[string]hostReport{}}
+	m.reports = hostReports{agents: agents, accepts: cluster.Accepts, changed: m.changed.Fire, hosts: map[string]hostReport{}}
 	return m
 }
 

@@ -18,7 +18,9 @@ type countedCluster struct {
 	reads int
 }
 
-func (*countedCluster) Leader() string    { return "10.0.0.1:8300" }
+func (*countedCluster) Leader() string                       { return "10.0.0.1:8300" }
+func (*countedCluster) Accepts(context.Context, string) bool { return true }
+
 func (*countedCluster) Unheard() []string { return nil }
 
 func (*countedCluster) Choices(context.Context) (_ choice.Rules, _ map[string]choice.Situation) {

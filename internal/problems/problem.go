@@ -43,6 +43,9 @@ func HasKind(list []Problem, kind Kind) bool {
 	return slices.ContainsFunc(list, func(p Problem) bool { return p.Kind == kind })
 }
 
+// IsAbsence reports whether the problem is that its host is not there.
+func (p Problem) IsAbsence() bool { return p.Kind == KindHostSilent || p.Kind == KindHostMissing }
+
 // Sort puts conflicts first, then outages, and within a severity the newest.
 func Sort(list []Problem) {
 	slices.SortFunc(list, func(a, b Problem) int {

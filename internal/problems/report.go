@@ -19,6 +19,9 @@ type Report struct {
 	Bridges     *berth.Bridges `json:",omitempty"`
 	// Silence is how long the agent has not answered. The leader sets it.
 	Silence time.Duration `json:"-"`
+
+	// noSignOfLife is set while the report is overdue, unless the host has accepted a connection of the leader since.
+	noSignOfLife bool
 }
 
 // Unlabelled is a container that is registered under a default name.

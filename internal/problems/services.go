@@ -106,6 +106,10 @@ func (c *catalog) hostProblems() (list []Problem) {
 		if h.check.CheckID == berth.NodeHealthCheckID {
 			p = KindHostSilent.New(Problem{Node: h.node, Since: h.since()}, h.node)
 			p.Why = "its agent answers no other agent" + c.effectOnQuorum(h.node)
+			if h.check == silentToLeader {
+				p.Why = "it sends no report to the leader, and its gossip port accepts no TCP connection from there" +
+					c.effectOnQuorum(h.node)
+			}
 			if !c.isMember(h.node) {
 				p.Why = "it is in the catalog, but not in gossip" + c.effectOnQuorum(h.node)
 				p.Remedy += " After a restore into a new cluster, run `berth health` there: it may need " +

@@ -47,6 +47,8 @@ const (
 	// list with it, and may come back with it, within returnTime.
 	rebootTime = 15 * time.Minute
 	returnTime = 10 * time.Second
+	// relistTime is how long a restarted leader may take to list a host again that gossip has forgotten.
+	relistTime = 45 * time.Second
 	// giveUpAfter ends the retries for a problem that is over. An open one starts anew.
 	giveUpAfter = 24 * time.Hour
 )
@@ -237,6 +239,9 @@ func says(last, e Event) bool {
 	if e.Event == Closed {
 		return last.Event != Opened
 	}
+	if last.Problem.Kind == problems.KindHostSilent && e.Problem.Kind == problems.KindHostMissing {
+		return last.Event == Opened // gossip has only forgotten the dead host
+	}
 	return last.Event == Opened &&
 		last.Problem.Kind == e.Problem.Kind && last.Problem.Severity == e.Problem.Severity
 }
@@ -285,7 +290,8 @@ func (m masks) hide(p problems.Problem) bool {
 func (n *Notifier) compare(list []problems.Problem, delay time.Duration) {
 	list, complete := problems.Alarms(list, n.node, n.cluster.InTouch())
 	now, events := time.Now(), differences(list, complete, n.Ledger())
-	left := leftHosts(n.cluster.Members())
+	members := n.cluster.Members()
+	left := leftHosts(members)
 	maps.DeleteFunc(n.pending, func(id string, c *change) bool {
 		return c.next.IsZero() && events[id].Event != c.Event.Event || now.Sub(c.due) > giveUpAfter
 	})
@@ -296,6 +302,10 @@ func (n *Notifier) compare(list []problems.Problem, delay time.Duration) {
 			c.retry = newRetry()
 			if e.Problem.Kind == problems.KindNoLeader {
 				c.due = now.Add(max(delay, minNoLeaderDelay))
+			}
+			if e.Event == Closed && e.Problem.IsAbsence() &&
+				!slices.ContainsFunc(members, func(m berth.Member) bool { return m.Name == e.Problem.Node }) {
+				c.due = now.Add(max(delay, relistTime))
 			}
 			n.pending[id] = c
 		}

@@ -402,3 +402,15 @@ func TestNotifier_WithoutAReceiver_WaitsForOne(t *testing.T) {
 		testutil.Equal(d.t, cluster.steps.Load(), int64(3))
 	})
 }
+
+func TestNotifier_ADeadHostIsOneNotification(t *testing.T) {
+	silent := problems.KindHostSilent.New(problems.Problem{Node: "x"}, "x")
+	missing := problems.KindHostMissing.New(problems.Problem{Node: "x"}, "x")
+	simulate(t, func(d *datacenter) {
+		d.hold(100, "a opened host-silent", silent)
+		d.hold(100, "", missing) // gossip has reaped it
+		d.hold(38, "")           // the leader has restarted
+		d.hold(100, "", missing)
+		d.hold(100, "a closed host-silent")
+	})
+}
