@@ -526,6 +526,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	c.AgentIndex, c.NodeParts, c.Instances, c.Verifier = d.agent, d.store, d.store, d.store
 	if d.docker != nil {
 		c.Explainer, c.Projects = d.explainer(), d.docker.ProjectsWith
+		c.DockerConnected = func() bool { return d.docker.Stats().DockerUp }
 		c.Networks, c.Bridges = d.docker.Networks, d.docker.Bridges
 	}
 	c.AcceptDatacenter, c.DNSDomain, c.Situation = d.store.AcceptDatacenter, d.cfg.DNS.Zone.Domain, d.situation

@@ -69,3 +69,17 @@ func TestPromise_AClientsProblemIsListedWithin1s(t *testing.T) {
 		}
 	})
 }
+
+func TestSelf_SaysWhetherDockerIsConnected(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.prepare(1, 0)
+		h := c.servers[0]
+		h.engine = enginetest.New()
+		c.t.Cleanup(h.engine.Pipe())
+		h.set(settings{"registrator": settings{"docker": "unix:///scripted"}})
+		h.start()
+		c.within(usual, h.mentions("/v1/agent/self", `"connected":"true"`, true))
+		h.engine.Down()
+		c.within(usual, h.mentions("/v1/agent/self", `"connected":"false"`, true))
+	})
+}

@@ -128,6 +128,9 @@ type Config struct {
 	//
 	// Deprecated: use ACLs.
 	DefaultPolicy string
+
+	// DockerConnected reports whether the engine of Explainer responds; nil: that is not known.
+	DockerConnected func() bool
 }
 
 // UnixSocket says who owns a unix socket and who may use it. Empty members leave what the

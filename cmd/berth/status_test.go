@@ -65,3 +65,13 @@ func TestStatus_NamesALeaderThatIsFoundMeanwhile(t *testing.T) {
 	t.Cleanup(a.Close)
 	a.ask(t, "status").mustSay(t, 0, "Leader 192.0.2.1:8300")
 }
+
+func TestStatus_DockerIsConnectedOnlyIfItIs(t *testing.T) {
+	for connected, want := range map[string]string{"true": "Docker connected", "false": "Docker not found"} {
+		a := newFakeAgent(t, map[string]string{
+			"GET /v1/agent/self":    `{"Config":{"NodeName":"n1"},"Stats":{"docker":{"connected":"` + connected + `"}}}`,
+			"GET /v1/agent/explain": "[]",
+		})
+		a.ask(t, "status").mustSay(t, 0, want)
+	}
+}

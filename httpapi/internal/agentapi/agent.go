@@ -67,6 +67,9 @@ func (h *Handlers) agentStats(c *web.Call) map[string]map[string]string {
 	}
 	if x := h.cfg.Explainer; x != nil {
 		out["docker"] = map[string]string{"engine": x.Engine()}
+		if connected := h.cfg.DockerConnected; connected != nil {
+			out["docker"]["connected"] = strconv.FormatBool(connected())
+		}
 	}
 	return out
 }

@@ -19,6 +19,9 @@ type Config struct {
 	Tokens     Tokens                                        // nil: this agent has none of its own
 	Leave      func(context.Context) error                   // leaves the cluster and ends the process; nil: only leaves
 	Reload     func(context.Context) (report any, err error) // nil: there is no configuration to read again
+
+	// DockerConnected reports whether the engine of Explainer responds; nil: that is not known.
+	DockerConnected func() bool
 }
 
 // Store is the part of the store that these endpoints use.

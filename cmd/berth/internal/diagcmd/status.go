@@ -52,7 +52,7 @@ type overview struct {
 type hostOverview struct {
 	Name, Role, Version, Address string
 
-	Docker    string // "connected", "off", or what is wrong
+	Docker    string // "connected", "not found", "off", or what is wrong
 	DNS       []string
 	Domain    string
 	Resolver  *doctor.Installation
@@ -231,8 +231,8 @@ func (o *overview) readSelf(e *cli.Env) {
 		h.Role = "server"
 	}
 	h.Docker = "off"
-	if _, on := self.Stats["docker"]; on {
-		h.Docker = o.dockerState(e)
+	if docker, on := self.Stats["docker"]; on {
+		h.Docker = o.dockerState(e, docker["connected"] == "false")
 	}
 	h.DNS, h.Domain = []string{}, strings.TrimSuffix(self.DebugConfig.DNSDomain, ".")
 	for _, addr := range self.DebugConfig.DNSAddrs {
@@ -244,8 +244,12 @@ func (o *overview) readSelf(e *cli.Env) {
 }
 
 // dockerState relies on the warning that the agent adds to its containers while it cannot read the engine.
-func (o *overview) dockerState(e *cli.Env) string {
+// A host without Docker is healthy, so its engine is absent without a warning.
+func (o *overview) dockerState(e *cli.Env, absent bool) string {
 	state, agent := "connected", *e.Agent
+	if absent {
+		state = "not found"
+	}
 	agent.Warn = func(text string) {
 		if text != client.WarningFiltered {
 			state = text
