@@ -20,7 +20,8 @@ const (
 var (
 	certificatesListSpec = cli.Spec{
 		Name: "operator certificates list", Synopsis: "List the hosts that have a certificate",
-		New: cli.Showing((*cli.FlagSet).Server, certificatesList),
+		Help: "On a terminal, revoked certificates are listed only with -verbose.",
+		New:  cli.Showing(func(f *cli.FlagSet) { f.Server(); f.Verbose() }, certificatesList),
 	}
 	certificatesEnableSpec = cli.Spec{
 		Name: "operator certificates enable", Synopsis: "Give each host a certificate of its own",
@@ -43,7 +44,12 @@ func certificatesList(e *cli.Env, _ []string) int {
 		return e.Nothing("This cluster has no host certificates. `berth operator certificates enable` converts it.")
 	}
 	rows := [][]string{{"Node", "DC", "Role", "Status", "Key"}}
+	hidden := 0
 	for _, h := range status.Hosts {
+		if h.Revoked && e.Brief() {
+			hidden++
+			continue
+		}
 		state := "valid"
 		if h.Revoked {
 			state = "revoked"
@@ -51,6 +57,9 @@ func certificatesList(e *cli.Env, _ []string) int {
 		rows = append(rows, []string{h.Node, h.Datacenter, h.Role, state, string(h.Key)})
 	}
 	e.Table(rows)
+	if hidden > 0 {
+		e.Printf("\nRevoked and not shown: %d. -verbose lists them.", hidden)
+	}
 	if status.Stage == hostcert.StageConverting {
 		e.Printf("\nThe conversion is not finished: run `berth operator certificates enable`.")
 	}
