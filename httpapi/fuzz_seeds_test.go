@@ -66,6 +66,7 @@ var fuzzedRequests = []struct{ method, target, body string }{
 	{"GET", "/v1/failover?stale", ""}, {"PUT", "/v1/failover/web", `{"Datacenters":["dc2"]}`},
 	{"DELETE", "/v1/failover/web.service.consul", ""},
 	{"GET", "/v1/operator/remove/n2?dc=dc2", ""}, {"PUT", "/v1/operator/remove/n2", ""},
+	{"GET", "/v1/operator/remove-clients?silent-for=1h", ""}, {"PUT", "/v1/operator/remove-clients?node=n2&node=n3", ""},
 	{"POST", "/v1/operator/raft/verify", ""},
 	{"POST", "/v1/operator/federation/accept?name=dc2", ""},
 	{"GET", "/v1/operator/backup", ""},

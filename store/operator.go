@@ -47,7 +47,7 @@ type operator interface {
 	leadsAlone() bool
 	admitGuests(domain string)
 	describe(*enroll.Status) // adds what only a server knows
-	planRemoval(ctx context.Context, datacenter, node string) (*decommission.Removal, error)
+	removalConfig(node string) (*decommission.Config, error)
 	rotateKeys(ctx context.Context) error
 	enableCertificates(ctx context.Context) (hostcert.Status, error)
 }

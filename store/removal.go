@@ -21,7 +21,15 @@ func NewRemover(s *Store) *Remover { return &Remover{store: s} }
 
 // Plan says what Remove would do, or why it would refuse. datacenter may be "" for this one.
 func (r *Remover) Plan(ctx context.Context, datacenter, node string) (removal.Plan, error) {
-	h, err := r.store.planRemoval(ctx, datacenter, node)
+	return planOf(r.store.planRemoval(ctx, datacenter, node))
+}
+
+// PlanClients says what RemoveClients would do, or why it would refuse.
+func (r *Remover) PlanClients(ctx context.Context, datacenter string, which removal.Clients) (removal.Plan, error) {
+	return planOf(r.store.planClientRemoval(ctx, datacenter, which))
+}
+
+func planOf(h *decommission.Removal, err error) (removal.Plan, error) {
 	if err != nil {
 		return removal.Plan{}, err
 	}
@@ -30,11 +38,20 @@ func (r *Remover) Plan(ctx context.Context, datacenter, node string) (removal.Pl
 
 // Remove takes a host out of the cluster for good. Once it has begun, it goes on without its caller.
 func (r *Remover) Remove(ctx context.Context, datacenter, node string) (removal.Plan, error) {
+	return r.run(ctx, func() (*decommission.Removal, error) { return r.store.planRemoval(ctx, datacenter, node) })
+}
+
+// RemoveClients is Remove for several clients, with one key rotation.
+func (r *Remover) RemoveClients(ctx context.Context, datacenter string, which removal.Clients) (removal.Plan, error) {
+	return r.run(ctx, func() (*decommission.Removal, error) { return r.store.planClientRemoval(ctx, datacenter, which) })
+}
+
+func (r *Remover) run(ctx context.Context, plan func() (*decommission.Removal, error)) (removal.Plan, error) {
 	if !r.running.TryLock() {
 		return removal.Plan{}, berth.Invalid("this server is still removing a host: try again in a moment")
 	}
 	defer r.running.Unlock()
-	h, err := r.store.planRemoval(ctx, datacenter, node)
+	h, err := plan()
 	if err != nil {
 		return removal.Plan{}, err
 	}
@@ -43,24 +60,42 @@ func (r *Remover) Remove(ctx context.Context, datacenter, node string) (removal.
 
 // planRemoval changes nothing.
 func (s *Store) planRemoval(ctx context.Context, datacenter, node string) (*decommission.Removal, error) {
+	cfg, err := s.removalConfig(node)
+	if err != nil {
+		return nil, err
+	}
+	return decommission.Plan(ctx, s.cluster, *cfg, datacenter, node)
+}
+
+func (s *Store) planClientRemoval(ctx context.Context, datacenter string, which removal.Clients) (*decommission.Removal, error) {
+	cfg, err := s.removalConfig("")
+	if err != nil {
+		return nil, err
+	}
+	return decommission.PlanClients(ctx, s.cluster, *cfg, datacenter, which)
+}
+
+// removalConfig fails on an agent that can remove no host. Its advice does not name node as a place for the command.
+func (s *Store) removalConfig(node string) (*decommission.Config, error) {
 	if s.absence != "" {
 		return nil, berth.Invalid(s.absence.finding().String())
 	}
-	return s.operator.planRemoval(ctx, datacenter, node)
+	return s.operator.removalConfig(node)
 }
 
-func (c *client) planRemoval(_ context.Context, _, node string) (*decommission.Removal, error) {
+func (c *client) removalConfig(node string) (*decommission.Config, error) {
 	return nil, berth.Invalid("this host is a client: run the command on " + decommission.LivingServers(c.cluster.Servers(), node))
 }
 
-func (s operations) planRemoval(ctx context.Context, datacenter, node string) (*decommission.Removal, error) {
+func (s operations) removalConfig(string) (*decommission.Config, error) {
 	if s.leader() == "" {
 		return nil, berth.Invalid("a removal needs a quorum. " + s.whyNoLeader())
 	}
-	return decommission.Plan(ctx, s.cluster, decommission.Config{
+	return &decommission.Config{
 		State: s.state, Raft: s.raft, Roster: s.rosterServer, HostTokens: s.hostTokens, Loss: s.forks.Loss,
 		Propose: s.propose, Deregister: (&writes{s.router}).Deregister, Keyring: s.Keyring,
-		RaftConfiguration: s.RaftConfiguration, RemoveServer: s.removeFromRaft,
+		RaftConfiguration: s.RaftConfiguration, RemoveServer: s.removeFromRaft, Silence: s.attendance.Silence,
+		Connected: func(ctx context.Context, node string) bool { return s.whereWaits(ctx, target{Node: node}) != "" },
 		AskPrimary: func(ctx context.Context) error {
 			_, err := s.sharedACL(ctx, 0)
 			return err
@@ -68,5 +103,5 @@ func (s operations) planRemoval(ctx context.Context, datacenter, node string) (*
 		AskAgent: func(w http.ResponseWriter, r *http.Request, datacenter, node string) {
 			s.forwardToNode(w, r, target{Datacenter: datacenter, Node: node})
 		},
-	}, datacenter, node)
+	}, nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/join/removal"
 	"berth/internal/testkit/testcluster"
 	"berth/internal/testkit/testutil"
 	"berth/store"
@@ -43,5 +44,88 @@ func TestRemover_LeaderThatDoesNotLeave(t *testing.T) {
 				return holds(!listed && len(n.Peers()) == 2 && len(n.View().Service("web")) == 0, "the removal on "+n.Name)
 			})
 		}
+	})
+}
+
+// silentFor returns the hosts that a server would remove without being asked.
+func silentFor(t *testing.T, server *testcluster.Node, d time.Duration) string {
+	t.Helper()
+	plan, err := store.NewRemover(server.Store).PlanClients(t.Context(), "", removal.Clients{SilentFor: &d})
+	testutil.NoError(t, err)
+	return strings.Join(plan.Hosts, " ")
+}
+
+func TestRemover_SilentClients(t *testing.T) {
+	t.Parallel()
+	testcluster.Simulate(t, func(t *testing.T) {
+		c := located(t, testcluster.Options{Servers: 3, Clients: 5})[0]
+		server := c.Nodes[0]
+		leaveForGood(t, c, 3)
+		shutDown(t, c, 4)
+		for _, i := range []int{2, 5, 6} {
+			c.PowerOff(i)
+		}
+		time.Sleep(3 * time.Minute)
+		testutil.Equal(t, silentFor(t, server, 4*time.Minute), "")
+		testutil.Equal(t, silentFor(t, server, 2*time.Minute), "n3 n4 n5 n6")
+
+		c.Restart(0)
+		c.WaitLeader(time.Minute)
+		time.Sleep(10 * time.Second)
+		testutil.Equal(t, silentFor(t, server, time.Minute), "")
+		time.Sleep(time.Minute)
+		c.Start(6) // between the plan and the removal
+		time.Sleep(time.Second)
+		oldKey := gossipKeyOf(server)
+		done, err := store.NewRemover(server.Store).RemoveClients(t.Context(), "",
+			removal.Clients{Nodes: []string{"n3", "n5", "n6"}, SilentFor: new(time.Minute)})
+		testutil.NoError(t, err)
+		testutil.Equal(t, done.Hosts, []string{"n3", "n5"})
+		testutil.Equal(t, gossipKeyOf(server) != oldKey, true)
+		time.Sleep(5 * time.Second)
+		testutil.Equal(t, silentFor(t, server, 0), "n4")
+	})
+}
+
+func TestRemover_ACutOffServerFindsNoSilentClient(t *testing.T) {
+	t.Parallel()
+	testcluster.Simulate(t, func(t *testing.T) {
+		c := located(t, testcluster.Options{Servers: 1, Clients: 3})[0]
+		server := c.Nodes[0]
+		c.Isolate(0)
+		for range 40 {
+			time.Sleep(10 * time.Second)
+			testutil.Equal(t, silentFor(t, server, 0), "")
+		}
+		plan, err := store.NewRemover(server.Store).PlanClients(t.Context(), "", removal.Clients{SilentFor: new(time.Duration), Attended: true})
+		testutil.NoError(t, err)
+		testutil.Equal(t, len(plan.Hosts) == 3 && strings.Contains(plan.Notes[0], "cut off"), true)
+
+		c.PowerOff(3)
+		c.Heal()
+		plan, err = store.NewRemover(server.Store).PlanClients(t.Context(), "", removal.Clients{SilentFor: new(time.Duration), Attended: true})
+		testutil.NoError(t, err)
+		testutil.Equal(t, plan.Hosts, []string{"n3"}) // the others respond before gossip has them back
+		time.Sleep(2 * time.Minute)
+		testutil.Equal(t, silentFor(t, server, 5*time.Minute), "")
+		testutil.Equal(t, silentFor(t, server, 0), "n3")
+	})
+}
+
+func TestRemover_FinishesAnInterruptedRemovalOfClients(t *testing.T) {
+	t.Parallel()
+	testcluster.Simulate(t, func(t *testing.T) {
+		c := located(t, testcluster.Options{Servers: 1, Clients: 2})[0]
+		server := c.Nodes[0]
+		for i := 1; i <= 2; i++ {
+			shutDown(t, c, i)
+			testutil.NoError(t, server.RemoveUntil(t.Context(), c.Nodes[i].Name, "rotate the gossip key"))
+		}
+		testutil.Equal(t, kindsAt(server), "removing")
+		testutil.Equal(t, strings.Contains(fmt.Sprint(server.LeaderFindings()), "`berth remove n1 n2`"), true)
+		_, err := store.NewRemover(server.Store).RemoveClients(t.Context(), "", removal.Clients{SilentFor: new(time.Hour)})
+		testutil.NoError(t, err)
+		testutil.Equal(t, kindsAt(server), "")
+		testutil.Equal(t, silentFor(t, server, 0), "")
 	})
 }

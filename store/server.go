@@ -100,7 +100,9 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 		Leader:      s.leader, Leads: s.leads, LeadsSoon: s.leadsSoon, ProposeHere: here{s}.propose,
 		AtLeader: s.atLeader, InDatacenter: s.inDatacenter,
 	})
-	s.attendance = attendance.New(s.cluster, attendance.Config{InQuorum: s.inQuorum, OtherCluster: s.roster.OtherCluster})
+	s.attendance = attendance.New(s.cluster, attendance.Config{
+		InQuorum: s.inQuorum, Leader: s.leader, OtherCluster: s.roster.OtherCluster,
+	})
 	s.hostTokens = hosttoken.NewIssuer(s.cluster, hosttoken.IssuerConfig{State: s.state, Propose: s.propose, InDatacenter: s.inDatacenter})
 	s.verifier = verify.New(s.cluster, verify.Config{Raft: s.raft, Propose: s.propose, Checkpoints: &s.checkpoints})
 	s.duties = leader.New(leader.Config{

@@ -220,3 +220,43 @@ func TestRemove_WithoutCertificates(t *testing.T) {
 	s.now("keyring -list", 0, "!"+memberKey, "[2/2]")
 	clients[2].now("doctor", 0)
 }
+
+func TestRemove_SeveralClients(t *testing.T) {
+	t.Parallel()
+	s := newMemberHost(t, "server", "-server", "-bootstrap")
+	hosts := []*memberHost{s}
+	for _, name := range []string{"one", "two", "away"} {
+		hosts = append(hosts, newMemberHost(t, name, "-retry-join", s.ip))
+	}
+	certifyHosts(t, hosts...)
+	for _, h := range hosts[1:3] {
+		(&liveAgent{t: t, addr: h.ip + ":18500", token: s.rootToken()}).want("services", "register", "-name", "web")
+		s.soon("catalog nodes -service web", 0, h.ip)
+	}
+	token := hosts[2].rootToken()
+	s.now("remove -yes one twoo", 1, "nothing was changed", "did you mean two?")
+	s.now("remove -yes one server", 1, "nothing was changed", "`berth remove server`")
+	s.now("remove -yes -datacenter dc2 one two", 1, "on a server there")
+	s.now("remove -yes -silent-for 1h one", 1, "not both")
+	s.now("remove -yes -silent-for -1h", 1, "such as 24h")
+	s.now("remove -yes -silent-for 24", 1, "silent-for")
+	s.now("remove -yes -silent-for 0s", 0, "no client to remove")
+	s.refusesToken(token, "remove -yes one two", "operator:write")
+	testutil.Equal(t, s.roster().GossipKeys, []string{memberKey})
+
+	hosts[3].now("leave", 0)
+	<-hosts[3].ended
+	s.soon("remove -silent-for 0s", 1, "1 client (away)", "add -yes")
+	s.now("remove -yes -silent-for 1d", 0, "no client to remove", "Absent clients that stay: 1")
+	s.now("remove -yes -silent-for 0s", 0, "Removed 1 client.")
+	s.now("remove two one ONE -yes", 0, "2 clients (one, two)", "last instance: web", "Removed 2 clients.")
+	s.refusesToken(token, "catalog nodes", "ACL not found")
+	s.now("doctor", 0)
+
+	environ := append((&liveAgent{addr: s.ip + ":18500", token: s.rootToken()}).environ(), noColour)
+	s.now("operator certificates list", 0, "away dc1 client revoked", "!not shown")
+	mustShow(t, onTerminal(t, "operator certificates list -verbose", environ...), "away dc1 client revoked")
+	screen := onTerminal(t, "operator certificates list", environ...)
+	mustShow(t, screen, "server dc1 server valid", "not shown: 3")
+	testutil.Equal(t, strings.Contains(screen, "client"), false)
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 
 	"berth"
 	"berth/internal/join/hostcert"
@@ -98,17 +99,38 @@ func (o Operator) EnableCertificates(ctx context.Context) (hostcert.Status, erro
 
 // PlanRemoval returns what Remove would do.
 func (o Operator) PlanRemoval(ctx context.Context, node string) (removal.Plan, error) {
-	return o.removal(ctx, http.MethodGet, node)
+	return o.removal(ctx, http.MethodGet, removal.Path+Segment(node), nil)
 }
 
 // Remove takes a host out of the cluster for good.
 func (o Operator) Remove(ctx context.Context, node string) (removal.Plan, error) {
-	return o.removal(ctx, http.MethodPut, node)
+	return o.removal(ctx, http.MethodPut, removal.Path+Segment(node), nil)
+}
+
+// PlanClientRemoval returns what RemoveClients would do.
+func (o Operator) PlanClientRemoval(ctx context.Context, which removal.Clients) (removal.Plan, error) {
+	return o.removal(ctx, http.MethodGet, removal.ClientsPath, clientsQuery(which))
+}
+
+// RemoveClients takes several clients out of the cluster for good.
+func (o Operator) RemoveClients(ctx context.Context, which removal.Clients) (removal.Plan, error) {
+	return o.removal(ctx, http.MethodPut, removal.ClientsPath, clientsQuery(which))
+}
+
+func clientsQuery(which removal.Clients) url.Values {
+	query := url.Values{"node": which.Nodes}
+	if which.SilentFor != nil {
+		query.Set("silent-for", which.SilentFor.String())
+	}
+	if which.Attended {
+		query.Set("attended", "true")
+	}
+	return query
 }
 
 // removal has no time limit of its own: the agent has one, which allows for the host's drain.
-func (o Operator) removal(ctx context.Context, method, node string) (plan removal.Plan, err error) {
-	body, err := stream(ctx, o.c, method, removal.Path+Segment(node), nil, nil)
+func (o Operator) removal(ctx context.Context, method, path string, query url.Values) (plan removal.Plan, err error) {
+	body, err := stream(ctx, o.c, method, path, query, nil)
 	if err != nil {
 		return plan, err
 	}

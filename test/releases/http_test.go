@@ -50,6 +50,7 @@ func suffixes(p population) map[string][]string {
 		"/v1/agent/monitor":              nil, // never ends
 		"/v1/agent/metrics/stream":       nil, // never ends
 		"/v1/operator/remove/":           nil, // needs a second host
+		"/v1/operator/remove-clients":    {"?silent-for=1h"},
 		"/v1/agent/resolve":              {"?name=web.service.consul&type=SRV"},
 		"/v1/health/undrained/":          {"db"},
 		"/v1/agent/reach/":               {"db"},

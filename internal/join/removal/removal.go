@@ -1,7 +1,10 @@
 // Package removal has what the agent and the CLI exchange when a host goes out of its cluster, or comes back.
 package removal
 
-import "errors"
+import (
+	"errors"
+	"time"
+)
 
 // ErrVoteRemains is the result of a leave that has reached gossip, but not raft.
 var ErrVoteRemains = errors.New("this server has left but still has its vote")
@@ -15,12 +18,24 @@ const Path = "/v1/operator/remove/"
 // AllHosts stands in place of a node's name for a whole datacenter.
 const AllHosts = "*"
 
-// Plan describes the removal of a host, or of AllHosts.
+// ClientsPath is Path for Clients, which the parameters node, silent-for and attended describe.
+const ClientsPath = "/v1/operator/remove-clients"
+
+// Clients selects clients of the server's own datacenter, for a removal with one key rotation.
+type Clients struct {
+	Nodes []string
+	// SilentFor selects the clients that have been silent for this long; with Nodes, only among those.
+	SilentFor *time.Duration
+	// Attended says that a person confirms the plan, and so can tell whether the server is cut off.
+	Attended bool
+}
+
+// Plan describes the removal of a host, of AllHosts, or of Clients, for which Node is empty.
 type Plan struct {
 	Node, Datacenter string
 	Server           bool
 	Status           string   // in gossip, or "gone"
-	Hosts            []string `json:",omitempty"` // what AllHosts stands for
+	Hosts            []string `json:",omitempty"` // what AllHosts or Clients stands for
 
 	Steps         []string // in their order
 	LastInstances []string // services that have no instance on another host

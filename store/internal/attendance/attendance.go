@@ -30,6 +30,8 @@ const (
 type Config struct {
 	// InQuorum reports whether raft works, with other servers.
 	InQuorum func() bool
+	// Leader returns "" while this server knows none.
+	Leader func() string
 	// OtherCluster reports whether the agent at a server port has another cluster's certificate.
 	OtherCluster func(addr string) bool
 }
@@ -45,6 +47,8 @@ type Register struct {
 type absences struct {
 	hosts   map[hostcert.PublicKey]time.Time
 	servers time.Time // all others, although raft works; zero: it has one
+
+	silent map[string]silence // by lower-case node
 }
 
 // New starts nothing.
@@ -64,6 +68,7 @@ func (r *Register) Run(ctx context.Context) error {
 		if r.outsideGossip() {
 			now.servers = orNow(before.servers)
 		}
+		now.silent = r.countSilence(before.silent)
 		r.last.Store(now)
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 
 	"berth"
@@ -19,7 +18,7 @@ func (h *Removal) whole() bool { return h.Node == removal.AllHosts }
 
 // removes reports whether the removal takes out this host.
 func (h *Removal) removes(datacenter, node string) bool {
-	return datacenter == h.Datacenter && (h.whole() || strings.EqualFold(node, h.Node))
+	return datacenter == h.Datacenter && (h.whole() || hasName(h.nodes(), node))
 }
 
 // checkLost refuses to remove a datacenter that is still needed, or in use.
@@ -84,7 +83,7 @@ func (h *Removal) identifyAll(context.Context) error {
 
 // nodes names the hosts that are removed.
 func (h *Removal) nodes() []string {
-	if h.whole() {
+	if h.whole() || h.several {
 		return h.Hosts
 	}
 	return []string{h.Node}
@@ -94,6 +93,9 @@ func (h *Removal) nodes() []string {
 func (h *Removal) subject() string {
 	if h.whole() {
 		return h.Datacenter
+	}
+	if h.several {
+		return "each of these clients"
 	}
 	return h.Node
 }

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"berth"
 	"berth/internal/join/hostcert"
@@ -40,6 +41,11 @@ type Config struct {
 	RaftConfiguration func(context.Context) ([]berth.Server, uint64, error)
 	Keyring           func(ctx context.Context, op, key string, relay int, localOnly bool) ([]berth.KeyringResponse, error)
 
+	// Silence is how long a host of this datacenter has been silent at least.
+	Silence func(node string) time.Duration
+	// Connected reports whether a client waits for requests at any server.
+	Connected func(ctx context.Context, node string) bool
+
 	// Loss describes the data that only a node of this datacenter has, or returns "".
 	Loss func(node string) string
 	// AskPrimary fails unless the leader of the primary datacenter responds.
@@ -48,13 +54,14 @@ type Config struct {
 	AskAgent func(w http.ResponseWriter, r *http.Request, datacenter, node string)
 }
 
-// Removal is the removal of one host.
+// Removal is the removal of one host, of several clients, or of a datacenter.
 type Removal struct {
 	removal.Plan
 	cluster *membership.Cluster
 	log     *slog.Logger
 	cfg     Config
 
+	several   bool                          // Hosts has clients, and Node is empty
 	remote    bool                          // it is of another datacenter
 	certified bool                          // the cluster has host certificates
 	ids       []string                      // under which this datacenter's raft may have it
@@ -63,9 +70,7 @@ type Removal struct {
 
 // Plan says what a removal would do, or why it would refuse, and changes nothing. datacenter may be "" for this one.
 func Plan(ctx context.Context, c *membership.Cluster, cfg Config, datacenter, node string) (*Removal, error) {
-	h := &Removal{cluster: c, log: c.Log, cfg: cfg, certified: c.Credentials.Roster() != nil}
-	h.Node, h.Datacenter = node, cmp.Or(strings.ToLower(datacenter), c.Datacenter)
-	h.remote = h.Datacenter != c.Datacenter
+	h := newRemoval(c, cfg, datacenter, node)
 	checks := []func(context.Context) error{h.checkRemote, h.identify, h.checkQuorum, h.checkPrimary}
 	if h.whole() {
 		checks = []func(context.Context) error{h.checkLost, h.identifyAll, h.checkPrimary}
@@ -76,15 +81,28 @@ func Plan(ctx context.Context, c *membership.Cluster, cfg Config, datacenter, no
 		}
 	}
 	h.chooseSteps()
+	h.noteEffects()
+	return h, nil
+}
+
+func newRemoval(c *membership.Cluster, cfg Config, datacenter, node string) *Removal {
+	h := &Removal{cluster: c, log: c.Log, cfg: cfg, certified: c.Credentials.Roster() != nil}
+	h.Node, h.Datacenter = node, cmp.Or(strings.ToLower(datacenter), c.Datacenter)
+	h.remote = h.Datacenter != c.Datacenter
+	return h
+}
+
+func (h *Removal) noteEffects() {
 	h.findLastInstances()
 	h.noteSecrets()
 	if h.certified && h.replacesAuthority() {
 		h.note("Afterwards take %s.", hostcert.NewBackup)
 	}
-	if loss := cfg.Loss(h.Node); loss != "" && !h.remote { // last, so that it stands next to the question
-		h.note("%s", loss)
+	for _, node := range h.nodes() {
+		if loss := h.cfg.Loss(node); loss != "" && !h.remote { // last, so that it stands next to the question
+			h.note("%s", loss)
+		}
 	}
-	return h, nil
 }
 
 // replacesAuthority tries the revocation on a copy of the roster.
@@ -120,6 +138,9 @@ func (h *Removal) member() (berth.Member, bool) {
 }
 
 func (h *Removal) alive() bool {
+	if h.several {
+		return len(h.livingClients()) > 0
+	}
 	m, _ := h.member()
 	return takesPart(m.Status)
 }
@@ -303,7 +324,7 @@ func (h *Removal) checkPrimary(ctx context.Context) (err error) {
 	switch {
 	case h.certified && h.cluster.Credentials.Roster().Converting:
 		return berth.Invalid("the conversion to host certificates is not finished: run `berth operator certificates " +
-			"enable` first, after `berth force-leave -prune " + plain.Operand(h.Node) + "` if that host is dead")
+			"enable` first, after `berth force-leave -prune " + plain.Operand(cmp.Or(h.Node, "NODE")) + "` if that host is dead")
 	case h.certified:
 		err = h.cfg.Roster.Edit(ctx, roster.Edit{})
 	case !h.cluster.InPrimary() && h.cfg.State().Read().ACLSettings().Mode != "":
@@ -318,18 +339,22 @@ func (h *Removal) checkPrimary(ctx context.Context) (err error) {
 
 func (h *Removal) findLastInstances() {
 	catalog := h.cfg.State().Read()
-	node := catalog.NodeNamed(h.Node)
-	if node == nil || h.remote {
-		return
-	}
-	for _, instance := range node.Services {
-		_, all := catalog.Service(nil, instance.Name)
-		if !slices.ContainsFunc(all, func(e *berth.HealthEntry) bool { return e.Node.Name != node.Node.Name }) {
-			h.LastInstances = append(h.LastInstances, instance.Name)
+	stays := func(e *berth.HealthEntry) bool { return !hasName(h.nodes(), e.Node.Name) }
+	seen := map[string]bool{}
+	for _, name := range h.nodes() {
+		node := catalog.NodeNamed(name)
+		if node == nil || h.remote {
+			continue
+		}
+		for _, instance := range node.Services {
+			seen[instance.Name] = true
 		}
 	}
-	slices.Sort(h.LastInstances)
-	h.LastInstances = slices.Compact(h.LastInstances)
+	for _, service := range slices.Sorted(maps.Keys(seen)) {
+		if _, all := catalog.Service(nil, service); !slices.ContainsFunc(all, stays) {
+			h.LastInstances = append(h.LastInstances, service)
+		}
+	}
 }
 
 // mayRotateKeyring decides for a cluster without host certificates, in which an agent that misses a key is locked out.
@@ -342,7 +367,7 @@ func (h *Removal) mayRotateKeyring() bool {
 		h.note("This cluster has no gossip key, so any host can join it. Set encrypt. %s", remedy)
 		return false
 	}
-	off := slices.DeleteFunc(h.cfg.Roster.Census().Down, func(n string) bool { return !h.remote && strings.EqualFold(n, h.Node) })
+	off := slices.DeleteFunc(h.cfg.Roster.Census().Down, func(n string) bool { return h.removes(h.cluster.Datacenter, n) })
 	for _, m := range slices.Concat(h.cluster.Members(false), h.cluster.Members(true)) {
 		name := strings.TrimSuffix(m.Name, "."+h.cluster.Datacenter)
 		removed := h.removes(m.Tags["dc"], strings.TrimSuffix(m.Name, "."+m.Tags["dc"]))
@@ -364,8 +389,12 @@ func (h *Removal) mayRotateKeyring() bool {
 			"encrypt: see `berth keyring -list`. %s", h.subject(), remedy)
 		return true
 	}
+	who := h.subject()
+	if h.several {
+		who = "Each of these clients"
+	}
 	h.note("%s keeps a valid gossip key, and can join again: %s. Change the key with `berth keyring` while all "+
-		"other hosts run. %s", h.subject(), why, remedy)
+		"other hosts run. %s", who, why, remedy)
 	return false
 }
 

@@ -1,6 +1,7 @@
 package decommission
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -34,9 +35,12 @@ const (
 
 // Run takes the host out of the cluster for good. It goes on when ctx ends.
 func (h *Removal) Run(ctx context.Context) (removal.Plan, error) {
+	if len(h.Steps) == 0 { // no client was selected
+		return h.Plan, nil
+	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), removalLimit)
 	defer cancel()
-	log := h.log.With("node", h.Node, "datacenter", h.Datacenter)
+	log := h.log.With("node", cmp.Or(h.Node, strings.Join(h.Hosts, ",")), "datacenter", h.Datacenter)
 	log.Info("an operator removes a host")
 	for i, step := range h.Steps {
 		if err := h.RunStep(ctx, i); err != nil {
@@ -54,6 +58,9 @@ func (h *Removal) Run(ctx context.Context) (removal.Plan, error) {
 func (h *Removal) RunStep(ctx context.Context, i int) error { return h.steps[i](ctx) }
 
 func (h *Removal) command(node string) string {
+	if h.several {
+		return clientsCommand(h.Hosts)
+	}
 	if h.remote {
 		return Command(h.Datacenter, node)
 	}
@@ -69,6 +76,10 @@ func Command(datacenter, node string) string {
 		return "berth remove -datacenter " + plain.Operand(datacenter) + " " + plain.Operand(node)
 	}
 	return "berth remove " + plain.Operand(node)
+}
+
+func clientsCommand(nodes []string) string {
+	return "berth remove " + strings.Join(plain.Each(nodes, plain.Operand), " ")
 }
 
 func (h *Removal) add(needed bool, what string, run func(context.Context) error) {
@@ -161,7 +172,23 @@ func Unfinished(c *membership.Cluster) (list []problems.Finding) {
 	if r == nil || !c.InPrimary() {
 		return nil
 	}
+	var clients []string // which one command removes
 	for _, id := range r.Removing {
+		wasServer := func(h hostcert.Host) bool { return h.WasServer && h.Is(id.Datacenter, id.Node) }
+		if id.Datacenter == c.Datacenter && r.Removed(id.Datacenter, id.Node) && !slices.ContainsFunc(r.Revoked, wasServer) {
+			clients = append(clients, id.Node)
+		}
+	}
+	if len(clients) > 1 {
+		list = append(list, problems.Finding{
+			Kind: problems.KindRemoving, Remedy: "Run `" + clientsCommand(clients) + "` on a server of " + c.Datacenter + ".",
+			What: "the removal of several clients is not finished", Why: "the cluster still uses keys that they had",
+		})
+	}
+	for _, id := range r.Removing {
+		if len(clients) > 1 && id.Datacenter == c.Datacenter && slices.Contains(clients, id.Node) {
+			continue
+		}
 		remedy := "Run `" + Command(id.Datacenter, id.Node) + "` on a server."
 		if !r.Removed(id.Datacenter, id.Node) { // it has joined again, or was never listed
 			remedy = "Run `berth keyring -rotate` on a server."

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -62,10 +63,12 @@ func (s *Holder) End(ctx context.Context) error {
 	return err
 }
 
-// Revoke deletes what berth has made for root on a node of this datacenter. It works on any server, and
+// Revoke deletes what berth has made for root on nodes of this datacenter. It works on any server, and
 // without the primary datacenter. An agent that can still reach the servers fetches a new token.
-func (s *Issuer) Revoke(ctx context.Context, node string) error {
-	return s.endCLITokens(ctx, func(of string, _ bool) bool { return strings.EqualFold(of, node) })
+func (s *Issuer) Revoke(ctx context.Context, nodes ...string) error {
+	return s.endCLITokens(ctx, func(of string, _ bool) bool {
+		return slices.ContainsFunc(nodes, func(node string) bool { return strings.EqualFold(of, node) })
+	})
 }
 
 // endCLITokens deletes tokens before their policies, because an agent keeps a valid token even if it grants nothing.
