@@ -37,6 +37,7 @@ func (c *doctorCommand) Flags(f *cli.FlagSet) {
 	f.HTTP()
 	f.Datacenter("only this datacenter; empty is all")
 	f.Formats()
+	f.Verbose()
 	f.StringVar(&c.dismiss, "dismiss", "", "close a crash or an open-api problem, by its `ID` or its container's name")
 }
 
@@ -69,6 +70,9 @@ func (c *doctorCommand) Run(e *cli.Env, args []string) int {
 	all.problems = withHostProblems(e, all.problems, e.Flags.Lookup("datacenter").Value.String(), false)
 	problems.Sort(all.problems)
 	e.Result(all.problems)
+	if e.Brief() {
+		all.problems = sumUpAbsentHosts(all.problems)
+	}
 	printProblems(e, all.problems, time.Now())
 	if all.partial {
 		e.Errorf("The list may be incomplete: the token lacks node:read or service:read for some names.")
