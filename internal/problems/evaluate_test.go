@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/choice"
 	"berth/internal/testkit/testutil"
 )
 
@@ -121,6 +122,12 @@ func TestEvaluate_OneCauseIsOneProblem(t *testing.T) {
 			f.Reports["a"].Unreachable = []string{"c"}
 			f.Reports["c"] = &Report{Silence: time.Minute, noSignOfLife: true, Unreachable: []string{"b"}}
 		}, "host-silent critical c [pay]", "no failure tolerance is left"},
+		"dead before the catalog knows": {func(f *Facts) { f.Members[2].Status = berth.MemberFailed },
+			"host-silent critical c [pay]", ""},
+		"dead, and revived by gossip": {func(f *Facts) {
+			f.Rules.Failed = choice.NewHosts([]string{"c"})
+			delete(f.Reports, "c")
+		}, "host-silent critical c [pay]", ""},
 		"perhaps dead":     {func(f *Facts) { f.Reports["a"].Unreachable, f.Reports["c"].noSignOfLife = []string{"c"}, true }, "", ""},
 		"restarting agent": {func(f *Facts) { f.Reports["b"].Silence = time.Second }, "", ""},
 		"divergence": {func(f *Facts) {
