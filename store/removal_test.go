@@ -92,6 +92,7 @@ func TestRemover_ACutOffServerFindsNoSilentClient(t *testing.T) {
 	testcluster.Simulate(t, func(t *testing.T) {
 		c := located(t, testcluster.Options{Servers: 1, Clients: 3})[0]
 		server := c.Nodes[0]
+		c.PowerOff(3)
 		c.Isolate(0)
 		for range 40 {
 			time.Sleep(10 * time.Second)
@@ -101,7 +102,6 @@ func TestRemover_ACutOffServerFindsNoSilentClient(t *testing.T) {
 		testutil.NoError(t, err)
 		testutil.Equal(t, len(plan.Hosts) == 3 && strings.Contains(plan.Notes[0], "cut off"), true)
 
-		c.PowerOff(3)
 		c.Heal()
 		plan, err = store.NewRemover(server.Store).PlanClients(t.Context(), "", removal.Clients{SilentFor: new(time.Duration), Attended: true})
 		testutil.NoError(t, err)
