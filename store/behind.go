@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"strconv"
 	"time"
 
 	"berth"
@@ -41,7 +40,7 @@ func (l *Live) remindLeader(ctx context.Context) {
 	}
 	for _, m := range c.Indexed().ByName {
 		if membership.JoinHostPort(m.Addr, m.Tags["port"]) == l.store.Leader() {
-			_, _ = c.LAN.Join(ctx, []string{membership.JoinHostPort(m.Addr, strconv.Itoa(int(m.Port)))}) // else that exchange does it
+			_, _ = c.LAN.Join(ctx, []string{membership.GossipAddr(m)}) // else that exchange does it
 		}
 	}
 }

@@ -63,6 +63,13 @@ func (l *Live) SpeakFor(agent peersync.Agent) {
 		Speaks: speaks, RecordedPort: l.recordedPort,
 	}, l.saved.Instances)
 	c.AnnounceBehind(true)
+	s.OnChange(func(changes []berth.Change) {
+		for _, change := range changes {
+			if change.Node != "" {
+				l.exchange.Saw(change.Node)
+			}
+		}
+	})
 }
 
 func (l *Live) hearing(node string) (asked, heard bool) {

@@ -92,6 +92,7 @@ type Exchange struct {
 	behind        atomic.Bool
 	behindChanged signal.Broadcast
 	inquired      atomic.Bool
+	seen          sync.Map // see Saw
 
 	mu      sync.Mutex
 	sources map[string]*source          // by lower-case node name; this host is among them

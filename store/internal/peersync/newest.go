@@ -115,15 +115,24 @@ func (x *Exchange) rebase() {
 	x.base.Store(replica)
 }
 
-// owned returns the nodes of which this agent may know more than a new replica. A host that has left has no instances.
+// Saw notes a node that a commit has changed or removed. It never blocks.
+func (x *Exchange) Saw(node string) { x.seen.Store(strings.ToLower(node), true) }
+
+// owned returns the nodes of which this agent may know more than a new replica. One that it has seen go has no instances.
 func (x *Exchange) owned(before, now *state.Reader) []*berth.Node {
+	for _, n := range agentNodes(before) {
+		x.Saw(n.Name)
+	}
 	members := x.cfg.Members()
 	is := func(n *berth.Node, status berth.MemberStatus) bool {
 		return members[strings.ToLower(n.Name)].Status == status
 	}
 	return slices.Concat(
 		slices.DeleteFunc(agentNodes(before), func(n *berth.Node) bool { return !hasAgent(now, n) && !is(n, berth.MemberAlive) }),
-		slices.DeleteFunc(agentNodes(now), func(n *berth.Node) bool { return hasAgent(before, n) || !is(n, berth.MemberLeft) }),
+		slices.DeleteFunc(agentNodes(now), func(n *berth.Node) bool {
+			_, seen := x.seen.Load(strings.ToLower(n.Name))
+			return hasAgent(before, n) || !seen && !is(n, berth.MemberLeft)
+		}),
 	)
 }
 
