@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"berth"
 	"berth/internal/testkit/memnet"
 	"berth/internal/testkit/testutil"
 	"berth/store"
@@ -138,7 +139,12 @@ func TestPast_ALateReplicaIsNotNewer(t *testing.T) {
 }
 
 func TestPast_ARestoreBringsBackOnlyWhatNoAgentOwns(t *testing.T) {
-	for name, end := range map[string]func(*host){"running": func(*host) {}, "dead": (*host).powerOff, "left": (*host).stop} {
+	prune := func(h *host) {
+		h.stop()
+		h.c.servers[0].mustPut("/v1/agent/force-leave/"+h.name()+"?prune", "")
+		h.c.within(usual, h.c.clients[1].sees(h.name(), berth.MemberNone))
+	}
+	for name, end := range map[string]func(*host){"running": func(*host) {}, "dead": (*host).powerOff, "forgotten": prune} {
 		t.Run(name, func(t *testing.T) {
 			simulateEach(t, certificates, func(c *cluster, certified bool) {
 				server, a, b := c.startHolding(2, certified)
@@ -193,5 +199,22 @@ func TestOutage_AHostThatHasMissedNewKeysIsStillHeard(t *testing.T) {
 				h.remove("new")
 			}
 		}
+	})
+}
+
+// The kernel goes on sending for a process that has ended.
+func TestPast_ALateWriteUndoesNothing(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		server, a, _ := c.startHolding(2, true)
+		a.deploy("kept")
+		mend := c.sim.Net.Impair(a.addr(), server.addr(), memnet.Link{Delay: time.Second})
+		go func() { _ = a.put("/v1/agent/service/register", `{"Name":"removed"}`) }() // the agent does not live to respond
+		time.Sleep(300 * time.Millisecond)
+		a.kill()
+		mend()
+		a.start()
+		a.remove("removed")
+		c.always(server.mentions("/v1/health/service/removed", a.ip, false))
+		time.Sleep(5 * time.Second)
 	})
 }

@@ -126,6 +126,7 @@ func TestFailedHost_DiesWhileTheOnlyServerIsDown(t *testing.T) {
 		p := c.startPair("client")
 		p.standby.signal(syscall.SIGUSR2)
 		p.primary.powerOff()
+		time.Sleep(time.Second) // its last packets are lost
 		p.standby.start()
 		p.awaitTakeover()
 		// No hold is configured, so this shows that the catalog has not marked the host yet.

@@ -110,6 +110,9 @@ func (p here) servePropose(w http.ResponseWriter, r *http.Request) {
 	if p.refused(w, r) || p.refusedTwin(w, r) {
 		return
 	}
+	if _, ofCatalog := c.(*command.Catalog); ofCatalog && p.fences.Refused(w, r, r.Header.Get(rpc.HeaderNode)) {
+		return
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), time.Minute)
 	defer cancel()
 	res, err := p.propose(ctx, c)
@@ -157,6 +160,7 @@ func (p here) serveNodeState(w http.ResponseWriter, r *http.Request) {
 	if p.refused(w, r) {
 		return
 	}
+	p.fences.Renew(w, r.Header.Get(rpc.HeaderNode))
 	n, err := p.nodeState(r.Context(), r.URL.Query().Get("name"))
 	rpc.WriteValue(w, &wireNode{n}, err)
 }

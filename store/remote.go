@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"net/url"
@@ -11,6 +12,7 @@ import (
 
 	"berth"
 	"berth/store/command"
+	"berth/store/internal/fence"
 	"berth/store/internal/prepared"
 	"berth/store/internal/rpc"
 	"berth/store/transport"
@@ -32,7 +34,10 @@ func (p remote) propose(ctx context.Context, c command.Command) (command.Result,
 	if err != nil {
 		return command.Result{}, err
 	}
-	b, err := p.call(ctx, http.MethodPost, "/internal/store/propose", data)
+	var b []byte
+	for err = fence.ErrRefused; errors.Is(err, fence.ErrRefused); {
+		b, err = p.call(ctx, http.MethodPost, "/internal/store/propose", data)
+	}
 	if err != nil {
 		return command.Result{}, err
 	}
@@ -136,6 +141,7 @@ func (p remote) call(ctx context.Context, method, path string, body []byte) ([]b
 	req.Header.Set(rpc.HeaderVia, p.via())
 	req.Header.Set(rpc.HeaderNode, p.cfg.NodeName)
 	req.Header.Set(rpc.HeaderNodeAddr, p.cluster.LAN.Address())
+	p.fence.Show(req)
 	resp, err := p.send(req, body, !lasting(req))
 	if err != nil {
 		if ctx.Err() != nil {
@@ -155,6 +161,9 @@ func (p remote) call(ctx context.Context, method, path string, body []byte) ([]b
 			p.role.leaderIs(leader[0])
 		}
 		return nil, rpc.ErrRetry
+	}
+	if err := p.fence.Take(resp); err != nil {
+		return nil, err
 	}
 	b, err := io.ReadAll(resp.Body)
 	if err != nil {

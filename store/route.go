@@ -14,6 +14,7 @@ import (
 	"berth/internal/signal"
 	"berth/store/access"
 	"berth/store/command"
+	"berth/store/internal/fence"
 	"berth/store/internal/joiner"
 	"berth/store/internal/linkprobe"
 	"berth/store/internal/membership"
@@ -33,6 +34,7 @@ type router struct {
 	joiner         *joiner.Joiner
 	links          linkprobe.Links
 	contactChanged signal.Broadcast // see Live.followContact
+	fence          fence.Holder
 	held           heldBodies
 	limits         atomic.Pointer[limiter]
 	stopped        <-chan struct{} // closed when this server's part in raft has ended; never on clients

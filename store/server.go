@@ -17,6 +17,7 @@ import (
 	"berth/store/fsm"
 	"berth/store/internal/aclcompat"
 	"berth/store/internal/attendance"
+	"berth/store/internal/fence"
 	"berth/store/internal/fork"
 	"berth/store/internal/formation"
 	"berth/store/internal/hosttoken"
@@ -50,6 +51,7 @@ type server struct {
 	verifier     *verify.Verifier
 	versions     *aclcompat.Checker
 	checkpoints  verify.Checkpoints
+	fences       fence.Gate
 	lockDelays   lockdelay.Timers
 
 	started atomic.Bool // raft runs
@@ -100,6 +102,7 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 		Leader:      s.leader, Leads: s.leads, LeadsSoon: s.leadsSoon, ProposeHere: here{s}.propose,
 		AtLeader: s.atLeader, InDatacenter: s.inDatacenter,
 	})
+	s.fences.LeaderChanged = s.cluster.Changed.Leader.Wait
 	s.attendance = attendance.New(s.cluster, attendance.Config{
 		InQuorum: s.inQuorum, Leader: s.leader, OtherCluster: s.roster.OtherCluster,
 	})
