@@ -12,7 +12,9 @@ func (s *schedule) checkForward() {
 		if !view.Synced() || view == p.view {
 			continue
 		}
-		p.view = view
+		if p.view = view; p.oldest == nil {
+			p.oldest = map[string]int{}
+		}
 		oldest := map[string]int{}
 		for _, e := range view.Service("beat") {
 			if beat, ok := oldest[e.Node.Name]; !ok || e.Service.Port-1 < beat {

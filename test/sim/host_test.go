@@ -55,7 +55,7 @@ func (h *host) server() bool          { return h.config().Server }
 func (h *host) leads() bool           { return h.Running() && h.server() && h.Leader() == h.Addr() }
 
 func (h *host) start() {
-	p := &process{oldest: map[string]int{}}
+	p := new(process)
 	h.config().Fatal = func(error) {
 		p.fatal.Store(true)
 		<-p.ctx.Done()
