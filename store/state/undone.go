@@ -5,9 +5,9 @@ import "berth"
 // Undoes reports whether this state cannot have come from an earlier one as far as a node's agent has written it, as
 // after a restore. A difference is explained only by an index that the earlier state has not reached.
 func (r *Reader) Undoes(earlier *Reader, node string) bool {
-	before, lastRemoval := earlier.agentRows(node), r.globals(nil).NodeExtinction
-	if _, n := r.Node(nil, node); n != nil {
-		lastRemoval = max(n.CreateIndex, r.removalIndex(node))
+	before, lastRemoval := earlier.agentRows(node), r.removalIndex(node)
+	if _, n := r.Node(nil, node); n == nil || n.CreateIndex > earlier.index { // it must have gone as a whole
+		lastRemoval = r.globals(nil).NodeExtinction
 	}
 	for row, index := range r.agentRows(node) {
 		if index <= earlier.index && index != before[row] {

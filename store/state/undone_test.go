@@ -23,6 +23,7 @@ func TestUndoes_OnlyAnEarlierState(t *testing.T) {
 		{Deregister: &berth.Deregistration{Node: "a", ServiceID: "web"}},
 		register(80, nil),
 		{Deregister: &berth.Deregistration{Node: "a"}},
+		register(80, nil),
 	} {
 		tx, index := s.Begin(), s.Index()+1
 		testutil.Equal(t, tx.Catalog(index, 0, []berth.CatalogOp{op}), []error(nil))
@@ -33,4 +34,10 @@ func TestUndoes_OnlyAnEarlierState(t *testing.T) {
 			testutil.Equal(t, s.Read().Undoes(earlier, "a"), false)
 		}
 	}
+
+	restored := state.New(nil) // from a backup without the node, which the leader has added since
+	tx := restored.Begin()
+	tx.Catalog(20, 0, []berth.CatalogOp{{Register: &berth.Registration{Node: "a", Address: "10.0.0.1"}}})
+	tx.Commit(20)
+	testutil.Equal(t, restored.Read().Undoes(s.Read(), "a"), true)
 }

@@ -23,10 +23,11 @@ const (
 
 // agreement checks that hosts which reach each other know each other's instances, with or without a leader.
 type agreement struct {
-	beat    int
-	next    time.Time
-	stopped bool
-	pairs   map[pairKey]pair
+	beat      int
+	next      time.Time
+	stopped   bool
+	restoring bool // a host that the backup lacks may be without instances until it has written them again
+	pairs     map[pairKey]pair
 
 	leaderless int // comparisons by a host without a leader
 }
@@ -54,7 +55,7 @@ func (s *schedule) keepAgreement() {
 	for _, dc := range s.datacenters {
 		for _, h := range dc.members {
 			for _, other := range dc.members {
-				if h != other && s.reaches(h, other) && s.reaches(other, h) {
+				if h != other && !a.restoring && s.reaches(h, other) && s.reaches(other, h) {
 					key := pairKey{h.process.Load(), other.process.Load(), h.history()}
 					pairs[key] = s.compare(h, other, a.pairs[key])
 				}
@@ -71,7 +72,7 @@ func (s *schedule) keepAgreement() {
 
 // reaches reports whether a host has a healthy link to another, and knows it as a member of its cluster at that address.
 func (s *schedule) reaches(h, other *host) bool {
-	if !h.Running() || !other.Running() || h.history() != other.history() || !h.View().Synced() {
+	if !h.Running() || !other.Running() || h.history() != other.history() || !h.View().Synced() || h.process.Load().dismissed.Load() {
 		return false
 	}
 	alive := func(m berth.Member) bool {

@@ -42,6 +42,7 @@ type process struct {
 	agent      *agent.Agent
 	enrollment *store.Enrollment
 	fatal      atomic.Bool // it has called Config.Fatal
+	dismissed  atomic.Bool // a removal has stopped its agent
 	out        atomic.Bool // it has left after a removal
 
 	// At the last look of checkForward.
@@ -101,6 +102,7 @@ func (p *process) run(s *store.Store, local *agent.Agent, dismissal *store.Dismi
 	select {
 	case <-ctx.Done():
 	case mayLeave := <-dismissal.Watch(ctx):
+		p.dismissed.Store(true)
 		marked := dismissal.Mark() == nil
 		stop()
 		if err := <-stopped; err == nil && mayLeave {

@@ -119,9 +119,11 @@ func (s scene) restore() {
 		}
 		return s.dc.leader()
 	}
+	s.agreement.restoring, s.agreement.pairs = true, nil
 	s.insist("restore", at, func(ctx context.Context, server *store.Store) error {
 		return server.SnapshotRestore(ctx, bytes.NewReader(archive))
 	})
+	s.agreement.restoring = false
 	s.dc.load.ledger.rewind(s.dc.backup)
 	s.startLoad(s.dc)
 }
