@@ -2,10 +2,13 @@ package daemon_test
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
 	"berth"
+	"berth/internal/join/hostcert"
 	"berth/internal/testkit/memnet"
 	"berth/internal/testkit/testutil"
 	"berth/store"
@@ -216,5 +219,53 @@ func TestPast_ALateWriteUndoesNothing(t *testing.T) {
 		a.remove("removed")
 		c.always(server.mentions("/v1/health/service/removed", a.ip, false))
 		time.Sleep(5 * time.Second)
+	})
+}
+
+func TestPast_TheWitnessBootsAfterTheServer(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		server, a, b := c.startHolding(2, true)
+		a.deployThree()
+		server.powerOff()
+		a.withdrawThree()
+		each(c.clients, (*host).powerOff)
+		server.start()
+		time.Sleep(40 * time.Second)
+		b.start()
+		c.within(12*time.Second, server.lacksThree)
+	})
+}
+
+func TestPast_ARecoveryBringsNothingBack(t *testing.T) {
+	simulateEach(t, map[string]bool{"by its own replica": false, "by a witness": true}, func(c *cluster, witness bool) {
+		server, a, b := c.startHolding(3, true)
+		a.deployThree()
+		archive, err := server.get("/v1/snapshot")
+		testutil.NoError(c.t, err)
+		a.withdrawThree()
+		each([]*host{server, a, b}, (*host).powerOff)
+		if witness {
+			testutil.NoError(c.t, os.Remove(filepath.Join(b.dir, "replica.snapshot")))
+			c.always(c.clients[2].lacksThree)
+		} else {
+			c.clients[2].powerOff()
+		}
+		time.Sleep(30 * time.Second)
+
+		backup, err := store.ReadBackup([]byte(archive))
+		testutil.NoError(c.t, err)
+		own, err := hostcert.Load(b.dir, nil)
+		testutil.NoError(c.t, err)
+		own, err = backup.Certify(b.name(), own, gossipKey)
+		testutil.NoError(c.t, err)
+		_, err = backup.Stage(b.dir)
+		testutil.NoError(c.t, errors.Join(err, own.Save(b.dir)))
+		b.set(settings{"server": true, "bootstrap_expect": 1})
+		if b.start(); witness {
+			c.within(15*time.Second, b.resolves("kept.service", a.ip), b.lacksThree)
+		}
+		c.always(b.lacksThree)
+		c.within(usual, b.writes(), b.resolves("kept.service", a.ip))
+		time.Sleep(30 * time.Second)
 	})
 }

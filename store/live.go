@@ -60,7 +60,7 @@ func (l *Live) SpeakFor(agent peersync.Agent) {
 		State: s.state, Now: c.Clock.Now, Lag: s.lastContact, Contact: l.watchContact,
 		Trust: c.Credentials.Trust, Listener: c.LAN.ListenTLS(), Dial: c.LAN.Dial, Doubt: l.hosts.Doubt,
 		Members: func() map[string]berth.Member { return c.Indexed().ByName }, MembersChanged: c.Changed.Members.Wait,
-		Speaks: speaks, RecordedPort: l.recordedPort,
+		Speaks: speaks, RecordedPort: l.recordedPort, Former: l.formerReplica(),
 	}, l.saved.Instances)
 	c.AnnounceBehind(true)
 	s.OnChange(func(changes []berth.Change) {

@@ -9,6 +9,8 @@ import (
 	"berth/internal/datadir"
 	"berth/store/internal/liveness"
 	"berth/store/internal/peersync"
+	"berth/store/replica"
+	"berth/store/state"
 )
 
 // liveFile is datadir.Peers. Without it, a restart would take an agent back to its replica.
@@ -36,6 +38,14 @@ func (l *Live) load() liveFile {
 	}
 	f.Version = datadir.Peers.Version
 	return f
+}
+
+// formerReplica returns that of a client which `berth recover` has just made the server. It is newer than the backup.
+func (l *Live) formerReplica() *state.Store {
+	if !l.store.recovery.Seeded() {
+		return nil
+	}
+	return replica.Open(l.store.cluster.Dir.Join(datadir.Replica.Name), nil, l.store.log).State()
 }
 
 // save keeps the file current until ctx ends, and once more then.

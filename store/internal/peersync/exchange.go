@@ -4,6 +4,7 @@
 package peersync
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net"
@@ -67,6 +68,7 @@ type Config struct {
 	Agent  Agent
 
 	State   func() *state.Store
+	Former  *state.Store         // what this host has had in place of State before this run; may be nil
 	Now     func() int64         // the leader's clock
 	Lag     func() time.Duration // of the replica
 	Contact func() (Contact, <-chan struct{})
@@ -91,8 +93,9 @@ type Exchange struct {
 
 	behind        atomic.Bool
 	behindChanged signal.Broadcast
-	inquired      atomic.Bool
-	seen          sync.Map // see Saw
+	hasWitness    atomic.Bool
+	unasked       atomic.Int32 // witnesses whose first response is due
+	seen          sync.Map     // see Saw
 
 	mu      sync.Mutex
 	sources map[string]*source          // by lower-case node name; this host is among them
@@ -115,7 +118,7 @@ func New(cfg Config, last []Memory) *Exchange {
 		cfg: cfg, own: ownSource{agent: cfg.Agent}, callers: signal.NewQueue[string](MaxPeers), sources: map[string]*source{},
 		added: make(chan struct{}, 1),
 	}
-	x.base.Store(cfg.State())
+	x.base.Store(cmp.Or(cfg.Former, cfg.State()))
 	x.behind.Store(true)
 	x.recall(last)
 	return x

@@ -95,7 +95,7 @@ func (s *source) agrees(replica *state.Store) bool {
 // former rows count as the host's last word. It needs the lock.
 func (x *Exchange) rebase() {
 	former, replica := x.base.Load(), x.cfg.State()
-	if former == replica {
+	if former == replica || former == x.cfg.Former && replica.Index() == 0 { // a server has yet to read its log
 		return
 	}
 	before, now, kept := former.Read(), replica.Read(), false

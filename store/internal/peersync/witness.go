@@ -9,7 +9,6 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
-	"berth/internal/signal"
 	"berth/store/member"
 	"berth/store/state"
 )
@@ -20,8 +19,8 @@ import (
 const (
 	maxWitnesses = 8
 
-	// inquireFor is how long gossip has to bring the witnesses, once the replica is current.
-	inquireFor = 10 * time.Second
+	// inquireFor is how long a witness is asked again and again. Its replica or this agent's may get the rows only later.
+	inquireFor = 30 * time.Second
 )
 
 // withdrawal names the row of an instance that its host has since removed, drained or found failing.
@@ -94,67 +93,74 @@ func (x *Exchange) unvouched(replica *state.Reader) []*berth.Node {
 	})
 }
 
-// Inquired reports whether a starting agent has asked its first witnesses, or needs none.
-func (x *Exchange) Inquired() bool { return x.inquired.Load() }
+// Inquired reports whether a starting agent has asked the witnesses that it has met, or needs none.
+func (x *Exchange) Inquired() bool {
+	return x.hasWitness.Load() && x.unasked.Load() == 0 || len(x.unvouched(x.cfg.State().Read())) == 0
+}
 
-// inquire asks witnesses at the start, and when the replica is current again, until ctx ends.
+// inquire asks the first members that this agent meets, until ctx ends. It begins anew after each outage.
 func (x *Exchange) inquire(ctx context.Context) {
-	for ctx.Err() == nil {
-		asked, told := map[string]bool{}, map[withdrawal]bool{}
-		for began := time.Now(); time.Since(began) < inquireFor && x.Possible() && ctx.Err() == nil; {
-			members := x.cfg.MembersChanged()
-			needed := len(x.unvouched(x.cfg.State().Read())) > 0
-			if needed {
-				x.askWitnesses(ctx, asked, told)
-			}
-			if !needed || len(asked) > 0 {
-				x.inquired.Store(true)
-			}
-			_ = backoff.SleepOr(ctx, lookEvery, members)
-		}
-		x.inquired.Store(true)
-		x.awaitContact(ctx, Stale)
-		x.awaitContact(ctx, Current)
-	}
-}
-
-func (x *Exchange) awaitContact(ctx context.Context, want Contact) {
-	for {
-		if contact, changed := x.cfg.Contact(); contact == want || !signal.Await(ctx, changed) {
-			return
-		}
-	}
-}
-
-// askWitnesses asks members that it has not asked yet, and adds what they tell.
-func (x *Exchange) askWitnesses(ctx context.Context, asked map[string]bool, told map[withdrawal]bool) {
-	x.believe(told) // the replica may have got the rows only now
-	ctx, cancel := context.WithTimeout(ctx, requestLimit)
-	defer cancel()
-	var mu sync.Mutex // guards told
 	var asking sync.WaitGroup
 	defer asking.Wait()
-	for key := range x.cfg.Members() {
-		m, ok := x.peer(key)
-		if !ok || m.Status != berth.MemberAlive || asked[key] || len(asked) == maxWitnesses {
-			continue
+	asked, cutOff := map[string]bool{}, false
+	for began := time.Now(); ; {
+		members := x.cfg.MembersChanged()
+		contact, contactChanged := x.cfg.Contact()
+		if cutOff = cutOff || contact == Stale; cutOff && contact == Current {
+			if cutOff = false; time.Since(began) > requestLimit { // each start begins without a leader
+				clear(asked)
+			}
 		}
-		asked[key] = true
-		asking.Go(func() {
-			witness := &source{node: &berth.Node{Name: m.Name}}
-			x.connect(ctx, witness)
-			defer witness.client.CloseIdleConnections()
-			var list []withdrawal
-			if _, err := x.get(ctx, witness, pathWithdrawn, nil, &list); err != nil { // as with each agent of 0.4.0
-				x.cfg.Logger.Debug("a host does not tell what others have withdrawn", "node", m.Name, "err", err)
-				return
+		for key, m := range x.cfg.Members() {
+			switch {
+			case m.Status != berth.MemberAlive:
+				delete(asked, key)
+			case !asked[key] && len(asked) < maxWitnesses && !x.isSelf(key):
+				asked[key] = true
+				x.unasked.Add(1)
+				asking.Go(func() { x.askWitness(ctx, m.Name) })
 			}
-			mu.Lock()
-			defer mu.Unlock()
-			for _, w := range list {
-				told[w] = true
-			}
-			x.believe(told)
-		})
+		}
+		x.hasWitness.Store(len(asked) > 0)
+		if len(asked) == maxWitnesses {
+			members = nil
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-members:
+		case <-contactChanged:
+		}
 	}
+}
+
+func (x *Exchange) askWitness(ctx context.Context, node string) {
+	witness := &source{node: &berth.Node{Name: node}}
+	x.connect(ctx, witness)
+	defer witness.client.CloseIdleConnections()
+	defer witness.stop()
+	x.fetchWithdrawals(witness)
+	x.unasked.Add(-1)
+	pause := backoff.Backoff{Min: lookEvery, Max: deadPause}
+	for began := time.Now(); time.Since(began) < inquireFor && pause.Wait(ctx) == nil; {
+		x.fetchWithdrawals(witness)
+	}
+}
+
+func (x *Exchange) fetchWithdrawals(witness *source) {
+	if !x.Possible() || len(x.unvouched(x.cfg.State().Read())) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(witness.ctx, requestLimit)
+	defer cancel()
+	var list []withdrawal
+	if _, err := x.get(ctx, witness, pathWithdrawn, nil, &list); err != nil { // as with each agent of 0.4.0
+		x.cfg.Logger.Debug("a host does not tell what others have withdrawn", "node", witness.node.Name, "err", err)
+		return
+	}
+	told := map[withdrawal]bool{}
+	for _, w := range list {
+		told[w] = true
+	}
+	x.believe(told)
 }

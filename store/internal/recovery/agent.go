@@ -45,6 +45,9 @@ func New(c *membership.Cluster, cfg Config) (a *Agent, err error) {
 	return a, err
 }
 
+// Seeded reports whether this run has begun with a backup.
+func (a *Agent) Seeded() bool { return a.seeded }
+
 // Run returns membership.ErrRejoin when a step needs a new start.
 func (a *Agent) Run(ctx context.Context) error {
 	if a.seeded {

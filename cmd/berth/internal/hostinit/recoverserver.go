@@ -158,8 +158,15 @@ func (r *recoverer) planServer() (p *plan, err error) {
 		return nil, errNoUnit
 	}
 	p = &plan{data: &dataChange{patterns: membership, prefix: recovery.KeptPrefix}}
+	keep := func(name string) {
+		p.data.patterns = slices.DeleteFunc(slices.Clone(p.data.patterns), func(s string) bool { return strings.HasPrefix(s, name) })
+	}
 	if r.backup == nil || r.inBackup() { // the other hosts know it by its node ID
-		p.data.patterns = slices.DeleteFunc(slices.Clone(membership), func(s string) bool { return strings.HasPrefix(s, datadir.NodeID.Name) })
+		keep(datadir.NodeID.Name)
+	}
+	if r.backup != nil && r.inBackup() { // these have newer instances than the backup
+		keep(datadir.Replica.Name)
+		keep(datadir.Peers.Name)
 	}
 	if r.hasRaft() && !r.isUnused() {
 		p.data.next = &recovery.Baseline{Rows: recovery.Inventory{}}
