@@ -125,10 +125,14 @@ func TestRecover_AClientBecomesTheServer(t *testing.T) {
 			other.sh(join)
 			client.register("web")
 			server.sh("berth kv put old kept")
+			server.serves("gone", client)
 			backup := server.saveBackup()
+			server.sh("rm /etc/berth/service-gone.yaml; berth reload")
+			client.await("berth resolve gone.service.consul 2>&1 || true", "does not exist")
 			server.lose()
 			if withBackup {
 				client.says("berth recover -yes "+backup, "These hosts are back: a, c")
+				client.says("ls /var/lib/berth; berth resolve gone.service.consul 2>&1 || true", "(?s)replica.snapshot.*does not exist")
 				client.says("berth kv get old", "kept")
 			} else {
 				line, _ := client.joinLines("berth recover -yes | tee /run/said")
