@@ -196,7 +196,9 @@ RACE = $(filter-out ./internal/testkit/dockertest ./internal/testkit/suites ./st
 # The skipped tests run in `make unit`. In RACE_MOVES a server changes its address: raft 1.8.0 then writes a peer's ID that
 # it reads without its lock (updateLastAppended), and Go cannot suppress a single report. The others are slow and sequential.
 RACE_MOVES := AllServersRestartWithNewAddresses|ServerNewIP|AtAnothersFormerAddress|^TestSchedule$$
-RACE_SKIP := $(RACE_MOVES)|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave|EveryReachableState|^TestMistakenRecovery$$
+# These repeat, for a statistic or a table, what shorter tests do under the race detector.
+RACE_REPEATS := WithinAMedianOf|TestLossAndPauses_|TestPromise_LeaderKilled_|EachVanishedHostIsOne|^TestWakeups$$
+RACE_SKIP := $(RACE_MOVES)|$(RACE_REPEATS)|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave|EveryReachableState|^TestMistakenRecovery$$
 race: ## the components, the daemon and the CLI under the race detector
 	@BERTH_NO_DOCKER=1 scripts/setup.sh gcc
 	@$(BERTH_FETCH) host-dns
