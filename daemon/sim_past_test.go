@@ -269,3 +269,14 @@ func TestPast_ARecoveryBringsNothingBack(t *testing.T) {
 		time.Sleep(30 * time.Second)
 	})
 }
+
+func TestPast_AServerWaitsForNoWitnessThatHasFailed(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		server, _, _ := c.startHolding(2, true)
+		server.deploy("web")
+		each(c.clients, (*host).powerOff)
+		time.Sleep(time.Minute)
+		server.restart()
+		c.within(500*time.Millisecond, server.resolves("web.service", server.ip))
+	})
+}

@@ -140,6 +140,11 @@ func hasAgent(r *state.Reader, n *berth.Node) bool {
 	return r.Check(n.Name, berth.NodeHealthCheckID) != nil
 }
 
+// isPassing takes a node that has an agent.
+func isPassing(r *state.Reader, n *berth.Node) bool {
+	return r.Check(n.Name, berth.NodeHealthCheckID).Status == berth.StatusPassing
+}
+
 func agentNodes(r *state.Reader) []*berth.Node {
 	_, nodes := r.Nodes(nil)
 	return slices.DeleteFunc(slices.Clone(nodes), func(n *berth.Node) bool { return !hasAgent(r, n) })

@@ -94,7 +94,7 @@ func (x *Exchange) likelyAlive() (nodes []string) {
 	}
 	replica := x.cfg.State().Read()
 	for _, n := range agentNodes(replica) {
-		if replica.Check(n.Name, berth.NodeHealthCheckID).Status == berth.StatusPassing {
+		if isPassing(replica, n) {
 			nodes = append(nodes, n.Name)
 		}
 	}

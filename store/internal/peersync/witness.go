@@ -93,9 +93,14 @@ func (x *Exchange) unvouched(replica *state.Reader) []*berth.Node {
 	})
 }
 
-// Inquired reports whether a starting agent has asked the witnesses that it has met, or needs none.
+// Inquired reports whether a starting agent has asked the witnesses that it has met, or need not wait for any.
 func (x *Exchange) Inquired() bool {
-	return x.hasWitness.Load() && x.unasked.Load() == 0 || len(x.unvouched(x.cfg.State().Read())) == 0
+	replica := x.cfg.State().Read()
+	if x.hasWitness.Load() {
+		return x.unasked.Load() == 0 || len(x.unvouched(replica)) == 0
+	}
+	others := slices.DeleteFunc(agentNodes(replica), func(n *berth.Node) bool { return x.isSelf(n.Name) })
+	return len(others) < 2 || !slices.ContainsFunc(others, func(n *berth.Node) bool { return isPassing(replica, n) })
 }
 
 // inquire asks the first members that this agent meets, until ctx ends. It begins anew after each outage.
