@@ -547,7 +547,8 @@ func (d *daemon) apiConfig() httpapi.Config {
 		c.TLS = d.https.Config()
 	}
 	c.Reload = func(context.Context) (any, error) { return d.reload() }
-	c.Leave, c.Remover = d.leaveAndWait, store.NewRemover(d.store)
+	remover := store.NewRemover(d.store)
+	c.Leave, c.Remover, c.ClientRemover = d.leaveAndWait, remover, remover
 	c.Failovers = failoverSource{store.NewQueries(d.store), d}
 	c.Domains = store.NewQueries(d.store)
 	c.ReadIndex, c.Backup = d.store.ReadIndex, d.backupStatus

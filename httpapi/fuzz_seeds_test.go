@@ -114,7 +114,7 @@ func (h *harness) populate(t testing.TB) {
 func everything(c *httpapi.Config) {
 	c.Metrics, c.Gatherer = endingMetrics{}, prometheus.NewRegistry()
 	c.Logs, c.Explainer, c.Tokens = &logTap{}, explainer{}, takesTokens{}
-	c.Failovers, c.Remover, c.Domains = oneFailover{}, removesAny{}, noDomains{}
+	c.Failovers, c.Remover, c.ClientRemover, c.Domains = oneFailover{}, removesAny{}, removesAny{}, noDomains{}
 	c.Reload = func(context.Context) (any, error) { return nil, nil }
 	c.AcceptDatacenter = func(context.Context, string) (string, error) { return "ID", nil }
 	c.Certificates = fakeCertificates{}

@@ -230,5 +230,6 @@ type (
 	domainStore    interface{ domainapi.Store }
 	problemMonitor interface{ statusapi.Monitor }
 	hostRemover    interface{ operatorapi.Remover }
+	clientRemover  interface{ operatorapi.ClientRemover }
 	stateVerifier  interface{ operatorapi.Verifier }
 )

@@ -131,6 +131,8 @@ type Config struct {
 
 	// DockerConnected reports whether the engine of Explainer responds; nil: that is not known.
 	DockerConnected func() bool
+
+	ClientRemover clientRemover // nil: hosts can be removed only one at a time
 }
 
 // UnixSocket says who owns a unix socket and who may use it. Empty members leave what the

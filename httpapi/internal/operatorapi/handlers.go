@@ -14,12 +14,13 @@ import (
 
 // Config is what the handlers need.
 type Config struct {
-	Logger       *slog.Logger
-	Store        Store
-	Datacenter   string
-	Certificates Certificates // nil: the store has none
-	Remover      Remover      // nil: hosts cannot be removed
-	Verifier     Verifier     // nil: there are no servers to compare
+	Logger        *slog.Logger
+	Store         Store
+	Datacenter    string
+	Certificates  Certificates  // nil: the store has none
+	Remover       Remover       // nil: hosts cannot be removed
+	ClientRemover ClientRemover // nil: only one at a time
+	Verifier      Verifier      // nil: there are no servers to compare
 
 	// Backup describes this server's scheduled backups; nil: there are none.
 	Backup func() wire.Backup

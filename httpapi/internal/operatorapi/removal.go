@@ -15,6 +15,10 @@ import (
 type Remover interface {
 	Plan(ctx context.Context, datacenter, node string) (removal.Plan, error)
 	Remove(ctx context.Context, datacenter, node string) (removal.Plan, error)
+}
+
+// ClientRemover takes several clients out at once.
+type ClientRemover interface {
 	PlanClients(ctx context.Context, datacenter string, which removal.Clients) (removal.Plan, error)
 	RemoveClients(ctx context.Context, datacenter string, which removal.Clients) (removal.Plan, error)
 }
@@ -48,7 +52,7 @@ func (h *Handlers) RemoveClients(c *web.Call) (any, error) {
 		}
 		which.SilentFor = &silence
 	}
-	remover, datacenter := h.cfg.Remover, cmp.Or(c.Form.Get("datacenter"), c.Form.Get("dc"))
+	remover, datacenter := h.cfg.ClientRemover, cmp.Or(c.Form.Get("datacenter"), c.Form.Get("dc"))
 	switch {
 	case remover == nil:
 		return nil, web.StatusError(http.StatusNotFound, "This agent cannot remove hosts")

@@ -10,8 +10,8 @@ import (
 	"berth/internal/backoff"
 )
 
-// A call begins several connections, because the kernel would repeat a
-// lost packet only after a second. A host that nothing speaks against gets more of them, and more time.
+// A call begins several connections, because the kernel would repeat a lost packet only after a second.
+// A host that nothing speaks against gets more of them, and more time.
 const (
 	attempts       = 3
 	sweepAttempts  = 12
