@@ -115,6 +115,7 @@ func TestRemove_Clients(t *testing.T) {
 	testutil.Equal(t, slices.Contains(s.roster().GossipKeys, live.roster().GossipKeys[0]), false)
 
 	s.soon("doctor", hasProblems, "berth remove dead")
+	s.soon("remove dead", 1, "(failed)") // doctor may know before gossip
 	s.now("remove -yes dead", 0, "(failed)", "!leave", "!uninstall")
 	s.now("doctor", 0)
 	s.now("remove -yes dead", 0, "(gone)")
