@@ -50,7 +50,7 @@ test-system: test-tools ## the suites that CI runs after test; needs root and De
 test-long: test-tools ## the suites that CI leaves out; needs root and Debian
 	@BERTH_REQUIRE_DOCKER=1 SOAK=3m $(SUITES) -keep-going \
 		hosts-long e2e-long fault-long journey-clients releases compat engine-oldest image-multistage \
-		then dist-test then deb-test then ansible-test then engine-newest then fuzz then soak
+		then dist-test then deb-test then ansible-test then engine-newest then race-long then fuzz then soak
 
 test-tools: build
 	@scripts/setup.sh curl iproute2 iptables chromium debootstrap gcc musl-tools strace
@@ -196,14 +196,19 @@ RACE = $(filter-out ./internal/testkit/dockertest ./internal/testkit/suites ./st
 # The skipped tests run in `make unit`. In RACE_MOVES a server changes its address: raft 1.8.0 then writes a peer's ID that
 # it reads without its lock (updateLastAppended), and Go cannot suppress a single report. The others are slow and sequential.
 RACE_MOVES := AllServersRestartWithNewAddresses|ServerNewIP|AtAnothersFormerAddress|^TestSchedule$$
-# These repeat, for a statistic or a table, what shorter tests do under the race detector.
-RACE_REPEATS := WithinAMedianOf|TestLossAndPauses_|TestPromise_LeaderKilled_|EachVanishedHostIsOne|^TestWakeups$$
-RACE_SKIP := $(RACE_MOVES)|$(RACE_REPEATS)|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave|EveryReachableState|^TestMistakenRecovery$$
+# These repeat, for a statistic or a table of cases, what shorter tests do under the race detector.
+RACE_REPEATS := WithinAMedianOf|TestLossAndPauses_|EachVanishedHostIsOne|^TestWakeups$$|^TestPromise_|^TestTwoHosts_
+RACE_REPEATS := $(RACE_REPEATS)|^TestSilentHost_|^TestFailedHost_|^TestOutage_A|^TestPast_ARe|^TestRemover_|^TestRemove_Several
+RACE_ARGS = -skip '$(RACE_SKIP)|$(RACE_REPEATS)'
+RACE_SKIP := $(RACE_MOVES)|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave|EveryReachableState|^TestMistakenRecovery$$
 race: ## the components, the daemon and the CLI under the race detector
 	@BERTH_NO_DOCKER=1 scripts/setup.sh gcc
 	@$(BERTH_FETCH) host-dns
 	@CGO_ENABLED=1 $(PRECOMPILE) -race $(RACE) >/dev/null
-	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -timeout 15m -parallel 4 -skip '$(RACE_SKIP)' $(RACE)
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -timeout 15m -parallel 4 $(RACE_ARGS) $(RACE)
+
+race-long: RACE_ARGS = -run '$(RACE_REPEATS)' -skip '$(RACE_SKIP)'
+race-long: race ## the repetitive simulations that race leaves out
 
 compat: build ## third-party Consul clients against the binary
 	test/compat/run.sh $(or $(JSON),-v)
