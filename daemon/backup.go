@@ -12,9 +12,9 @@ import (
 	"berth"
 	"berth/daemon/internal/backup"
 	"berth/daemon/internal/gcpace"
+	"berth/internal/apitypes"
 	"berth/internal/host/hostclock"
 	"berth/internal/join/hostcert"
-	"berth/internal/wire"
 	"berth/store"
 	"berth/store/archive"
 	"berth/store/fsm"
@@ -104,8 +104,8 @@ func (*backupSource) Read(r io.Reader) (content backup.Content, err error) {
 	return content, err
 }
 
-func (d *daemon) backupStatus() wire.Backup {
-	out := wire.Backup{Node: d.cfg.Node.Name, Enabled: d.backups.Enabled()}
+func (d *daemon) backupStatus() apitypes.Backup {
+	out := apitypes.Backup{Node: d.cfg.Node.Name, Enabled: d.backups.Enabled()}
 	if last := d.backups.Last(); last != 0 {
 		out.Last = time.Unix(last, 0).UTC()
 	}

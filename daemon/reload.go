@@ -11,10 +11,10 @@ import (
 
 	"berth"
 	"berth/daemon/options"
+	"berth/internal/apitypes"
 	"berth/internal/backoff"
 	"berth/internal/logs"
 	"berth/internal/signal"
-	"berth/internal/wire"
 
 	"github.com/hashicorp/go-metrics"
 )
@@ -25,7 +25,7 @@ type Reloaded struct {
 	NeedsRestart []string // keys that have changed and are not
 }
 
-var _ = wire.Reloaded(Reloaded{}) // as clients decode it
+var _ = apitypes.Reloaded(Reloaded{}) // as clients decode it
 
 // reload reads the configuration again and applies what can change at run time: services, checks, watches, log level, DNS, limits,
 // certificates. It prepares everything before it applies anything, and applying cannot fail. So a configuration with an error

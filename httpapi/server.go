@@ -22,13 +22,13 @@ import (
 	"berth/httpapi/internal/diagapi"
 	"berth/httpapi/internal/exposure"
 	"berth/httpapi/internal/web"
+	"berth/internal/apitypes"
 	"berth/internal/choice"
 	"berth/internal/config"
 	"berth/internal/host/sockets"
 	"berth/internal/lookups"
 	"berth/internal/problems"
 	"berth/internal/readindex"
-	"berth/internal/wire"
 )
 
 // Config is all that a Server needs. Addrs, Self, Store, Agent and Logger are required; the zero
@@ -67,7 +67,7 @@ type Config struct {
 	// ReadIndex lets a client agent serve catalog reads in the leader's place; nil: they are forwarded.
 	ReadIndex func(settings string) *readindex.Client
 	// Backup describes this server's scheduled backups; nil: there are none.
-	Backup func() wire.Backup
+	Backup func() apitypes.Backup
 	// Failovers serves /v1/failover; nil: there are none.
 	Failovers failoverStore
 	// Domains serves /v1/domain; nil: there are none.

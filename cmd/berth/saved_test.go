@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"berth/internal/apitypes"
 	"berth/internal/testkit/testutil"
-	"berth/internal/wire"
 )
 
 func savedFile(t *testing.T, name, text string) string {
@@ -50,7 +50,7 @@ func TestLive_FilesAsSaved(t *testing.T) {
 			t.Errorf("got %q", got)
 		}
 	})
-	policy := &wire.ACLPolicy{Name: "api", Rules: "\ufeff" + strings.ReplaceAll(rules, "\n", "\r")}
+	policy := &apitypes.ACLPolicy{Name: "api", Rules: "\ufeff" + strings.ReplaceAll(rules, "\n", "\r")}
 	testutil.NoError(t, a.client().Put(t.Context(), "/v1/acl/policy", nil, policy, policy))
 	testutil.Equal(t, policy.Rules, rules)
 

@@ -7,7 +7,7 @@ import (
 	"net/http"
 
 	"berth"
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 )
 
 // ACL has the calls for access control.
@@ -22,22 +22,22 @@ func (a ACL) Status(ctx context.Context) (berth.ACLStatus, error) {
 }
 
 // Bootstrap creates the first management token. With a nil request the servers choose its secret.
-func (a ACL) Bootstrap(ctx context.Context, r *wire.ACLBootstrapRequest) (wire.ACLManagementToken, error) {
+func (a ACL) Bootstrap(ctx context.Context, r *apitypes.ACLBootstrapRequest) (apitypes.ACLManagementToken, error) {
 	var body any
 	if r != nil {
 		body = r
 	}
-	return call[wire.ACLManagementToken](ctx, a.c, http.MethodPut, "/v1/acl/bootstrap", nil, body)
+	return call[apitypes.ACLManagementToken](ctx, a.c, http.MethodPut, "/v1/acl/bootstrap", nil, body)
 }
 
 // Reset creates another management token, and with revoke deletes the others. Only a server's admin socket has it.
-func (a ACL) Reset(ctx context.Context, revoke bool) (wire.ACLManagementToken, error) {
-	return call[wire.ACLManagementToken](ctx, a.c, http.MethodPost, "/reset", Query("revoke", when(revoke, "true")), nil)
+func (a ACL) Reset(ctx context.Context, revoke bool) (apitypes.ACLManagementToken, error) {
+	return call[apitypes.ACLManagementToken](ctx, a.c, http.MethodPost, "/reset", Query("revoke", when(revoke, "true")), nil)
 }
 
 // Replication returns how the datacenter copies the objects of the primary one.
-func (a ACL) Replication(ctx context.Context) (wire.ACLReplication, error) {
-	return get[wire.ACLReplication](ctx, a.c, "/v1/acl/replication", nil)
+func (a ACL) Replication(ctx context.Context) (apitypes.ACLReplication, error) {
+	return get[apitypes.ACLReplication](ctx, a.c, "/v1/acl/replication", nil)
 }
 
 // Adopt replaces the datacenter's objects by those of the primary one.
@@ -48,19 +48,19 @@ func (a ACL) Adopt(ctx context.Context) error {
 const pathAuthorize = "/v1/internal/acl/authorize"
 
 // Authorize asks which of some permissions the client's token has.
-func (a ACL) Authorize(ctx context.Context, questions []wire.ACLQuestion) ([]wire.ACLAnswer, error) {
-	return call[[]wire.ACLAnswer](ctx, a.c, http.MethodPost, pathAuthorize, nil, questions)
+func (a ACL) Authorize(ctx context.Context, questions []apitypes.ACLQuestion) ([]apitypes.ACLAnswer, error) {
+	return call[[]apitypes.ACLAnswer](ctx, a.c, http.MethodPost, pathAuthorize, nil, questions)
 }
 
 // Explain asks whether a token has one permission, and why. An empty accessor is the client's token.
-func (a ACL) Explain(ctx context.Context, accessor string, q wire.ACLQuestion) (wire.ACLAnswer, error) {
+func (a ACL) Explain(ctx context.Context, accessor string, q apitypes.ACLQuestion) (apitypes.ACLAnswer, error) {
 	body := []map[string]string{{"Resource": q.Resource, "Access": q.Access, "Segment": q.Segment}}
-	answers, err := call[[]wire.ACLAnswer](ctx, a.c, http.MethodPost, pathAuthorize, Query("accessor", accessor), body)
+	answers, err := call[[]apitypes.ACLAnswer](ctx, a.c, http.MethodPost, pathAuthorize, Query("accessor", accessor), body)
 	if err == nil && len(answers) != 1 {
 		err = fmt.Errorf("the agent gave %d answers to one question", len(answers))
 	}
 	if err != nil {
-		return wire.ACLAnswer{}, err
+		return apitypes.ACLAnswer{}, err
 	}
 	return answers[0], nil
 }
@@ -76,23 +76,23 @@ func (a ACL) ForgetSeen(ctx context.Context, accessor string) error {
 }
 
 // Propose returns rules that allow a token's recorded requests, added to those of the policy if one is named.
-func (a ACL) Propose(ctx context.Context, accessor, policy string) (wire.ACLProposal, error) {
-	return get[wire.ACLProposal](ctx, a.c, "/v1/acl/propose", Query("accessor", accessor, "policy", policy))
+func (a ACL) Propose(ctx context.Context, accessor, policy string) (apitypes.ACLProposal, error) {
+	return get[apitypes.ACLProposal](ctx, a.c, "/v1/acl/propose", Query("accessor", accessor, "policy", policy))
 }
 
 // Templates returns the templated policies by name.
-func (a ACL) Templates(ctx context.Context) (map[string]wire.ACLTemplate, error) {
-	return get[map[string]wire.ACLTemplate](ctx, a.c, "/v1/acl/templated-policies", nil)
+func (a ACL) Templates(ctx context.Context) (map[string]apitypes.ACLTemplate, error) {
+	return get[map[string]apitypes.ACLTemplate](ctx, a.c, "/v1/acl/templated-policies", nil)
 }
 
 // Template returns one templated policy.
-func (a ACL) Template(ctx context.Context, name string) (wire.ACLTemplate, error) {
-	return get[wire.ACLTemplate](ctx, a.c, "/v1/acl/templated-policy/name/"+segments(name), nil)
+func (a ACL) Template(ctx context.Context, name string) (apitypes.ACLTemplate, error) {
+	return get[apitypes.ACLTemplate](ctx, a.c, "/v1/acl/templated-policy/name/"+segments(name), nil)
 }
 
 // Preview returns the policy to which a templated policy expands.
-func (a ACL) Preview(ctx context.Context, t wire.ACLTemplatedPolicy) (wire.ACLPolicy, error) {
-	body := compactVariables(*cmp.Or(t.TemplateVariables, new(wire.ACLTemplateVariables)))
+func (a ACL) Preview(ctx context.Context, t apitypes.ACLTemplatedPolicy) (apitypes.ACLPolicy, error) {
+	body := compactVariables(*cmp.Or(t.TemplateVariables, new(apitypes.ACLTemplateVariables)))
 	path := "/v1/acl/templated-policy/preview/" + segments(t.TemplateName)
-	return call[wire.ACLPolicy](ctx, a.c, http.MethodPost, path, nil, body)
+	return call[apitypes.ACLPolicy](ctx, a.c, http.MethodPost, path, nil, body)
 }

@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 )
 
 // The API writes every field of a policy, role or token. Requests, and the JSON that the commands print, have a compact
-// form without the fields that are not set. The types here only encode it: responses are read into those of package wire.
+// form without the fields that are not set. The types here only encode it: responses are read into those of package apitypes.
 
 // CompactPolicy returns what encodes as the compact JSON of a policy.
-func CompactPolicy(p wire.ACLPolicy) any {
+func CompactPolicy(p apitypes.ACLPolicy) any {
 	return struct {
 		ID                string `json:",omitempty"`
 		Name, Description string
@@ -23,7 +23,7 @@ func CompactPolicy(p wire.ACLPolicy) any {
 }
 
 // CompactRole returns what encodes as the compact JSON of a role.
-func CompactRole(r wire.ACLRole) any {
+func CompactRole(r apitypes.ACLRole) any {
 	return struct {
 		ID                string `json:",omitempty"`
 		Name, Description string
@@ -33,7 +33,7 @@ func CompactRole(r wire.ACLRole) any {
 }
 
 // CompactToken returns what encodes as the compact JSON of a token.
-func CompactToken(t wire.ACLExpandedToken) any {
+func CompactToken(t apitypes.ACLExpandedToken) any {
 	return compactToken{
 		AccessorID: t.AccessorID, SecretID: t.SecretID, Description: t.Description, Local: t.Local,
 		CreateTime: t.CreateTime, ExpirationTime: Expiry(t.ACLToken),
@@ -48,7 +48,7 @@ func CompactToken(t wire.ACLExpandedToken) any {
 }
 
 // Expiry returns when a token expires, or the zero time if it does not.
-func Expiry(t wire.ACLToken) time.Time { return *cmp.Or(t.ExpirationTime, new(time.Time)) }
+func Expiry(t apitypes.ACLToken) time.Time { return *cmp.Or(t.ExpirationTime, new(time.Time)) }
 
 type compactToken struct {
 	AccessorID, SecretID       string `json:",omitempty"`
@@ -86,7 +86,7 @@ type compactVariables struct {
 	Name string `json:"name"`
 }
 
-func newCompactGrants(g wire.ACLGrants, roles []berth.ACLLink) compactGrants {
+func newCompactGrants(g apitypes.ACLGrants, roles []berth.ACLLink) compactGrants {
 	c := compactGrants{g.Policies, roles, g.ServiceIdentities, g.NodeIdentities, nil}
 	for _, t := range g.TemplatedPolicies {
 		c.TemplatedPolicies = append(c.TemplatedPolicies,

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 )
 
 // ACLObjects has the calls for policies, roles or tokens.
@@ -15,16 +15,16 @@ type ACLObjects[T any] struct {
 }
 
 // Policies returns the calls for policies. Those of a list have no rules.
-func (a ACL) Policies() ACLObjects[wire.ACLPolicy] {
-	return ACLObjects[wire.ACLPolicy]{a.c, "/v1/acl/policy", "/v1/acl/policies", func(p wire.ACLPolicy) any {
+func (a ACL) Policies() ACLObjects[apitypes.ACLPolicy] {
+	return ACLObjects[apitypes.ACLPolicy]{a.c, "/v1/acl/policy", "/v1/acl/policies", func(p apitypes.ACLPolicy) any {
 		p.Hash, p.CreateIndex, p.ModifyIndex = nil, 0, 0
 		return CompactPolicy(p)
 	}}
 }
 
 // Roles returns the calls for roles.
-func (a ACL) Roles() ACLObjects[wire.ACLRole] {
-	return ACLObjects[wire.ACLRole]{a.c, "/v1/acl/role", "/v1/acl/roles", func(r wire.ACLRole) any {
+func (a ACL) Roles() ACLObjects[apitypes.ACLRole] {
+	return ACLObjects[apitypes.ACLRole]{a.c, "/v1/acl/role", "/v1/acl/roles", func(r apitypes.ACLRole) any {
 		r.Hash, r.CreateIndex, r.ModifyIndex = nil, 0, 0
 		return CompactRole(r)
 	}}
@@ -33,10 +33,10 @@ func (a ACL) Roles() ACLObjects[wire.ACLRole] {
 const pathToken = "/v1/acl/token"
 
 // Tokens returns the calls for tokens. Their ID is the AccessorID, and they have no name.
-func (a ACL) Tokens() ACLObjects[wire.ACLToken] {
-	return ACLObjects[wire.ACLToken]{a.c, pathToken, "/v1/acl/tokens", func(t wire.ACLToken) any {
+func (a ACL) Tokens() ACLObjects[apitypes.ACLToken] {
+	return ACLObjects[apitypes.ACLToken]{a.c, pathToken, "/v1/acl/tokens", func(t apitypes.ACLToken) any {
 		t.Hash, t.CreateIndex, t.ModifyIndex = nil, 0, 0
-		return CompactToken(wire.ACLExpandedToken{ACLToken: t})
+		return CompactToken(apitypes.ACLExpandedToken{ACLToken: t})
 	}}
 }
 
@@ -72,12 +72,12 @@ func (o ACLObjects[T]) Delete(ctx context.Context, id string) error {
 const OwnToken = "self"
 
 // ReadToken returns a token, and with expanded also its policies and roles in full.
-func (a ACL) ReadToken(ctx context.Context, id string, expanded bool) (wire.ACLExpandedToken, error) {
-	return get[wire.ACLExpandedToken](ctx, a.c, pathToken+"/"+Segment(id), Query("expanded", when(expanded, "true")))
+func (a ACL) ReadToken(ctx context.Context, id string, expanded bool) (apitypes.ACLExpandedToken, error) {
+	return get[apitypes.ACLExpandedToken](ctx, a.c, pathToken+"/"+Segment(id), Query("expanded", when(expanded, "true")))
 }
 
 // CloneToken creates a token with the permissions of another. An empty description is that of the original.
-func (a ACL) CloneToken(ctx context.Context, id, description string) (wire.ACLToken, error) {
+func (a ACL) CloneToken(ctx context.Context, id, description string) (apitypes.ACLToken, error) {
 	body := map[string]string{"Description": description}
-	return call[wire.ACLToken](ctx, a.c, http.MethodPut, pathToken+"/"+Segment(id)+"/clone", nil, body)
+	return call[apitypes.ACLToken](ctx, a.c, http.MethodPut, pathToken+"/"+Segment(id)+"/clone", nil, body)
 }

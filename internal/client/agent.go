@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/apitypes"
 	"berth/internal/lookups"
 	"berth/internal/reach"
-	"berth/internal/wire"
 )
 
 // Agent has the calls for the agent itself, its membership and its own services.
@@ -22,15 +22,15 @@ type Agent struct{ c *Client }
 func (c *Client) Agent() Agent { return Agent{c} }
 
 // Self returns the agent's configuration and statistics.
-func (a Agent) Self(ctx context.Context) (wire.AgentSelf, error) {
-	return get[wire.AgentSelf](ctx, a.c, "/v1/agent/self", nil)
+func (a Agent) Self(ctx context.Context) (apitypes.AgentSelf, error) {
+	return get[apitypes.AgentSelf](ctx, a.c, "/v1/agent/self", nil)
 }
 
 const pathVersion = "/v1/agent/version"
 
 // Version returns the agent's version. It needs no token.
-func (a Agent) Version(ctx context.Context) (wire.AgentVersion, error) {
-	return get[wire.AgentVersion](ctx, a.c, pathVersion, nil)
+func (a Agent) Version(ctx context.Context) (apitypes.AgentVersion, error) {
+	return get[apitypes.AgentVersion](ctx, a.c, pathVersion, nil)
 }
 
 // AddsHostToken reports whether the agent adds its host's token to this client's requests. It is false after an error.
@@ -44,8 +44,8 @@ func (a Agent) AddsHostToken(ctx context.Context) bool {
 }
 
 // Reload makes the agent read its configuration again.
-func (a Agent) Reload(ctx context.Context) (wire.Reloaded, error) {
-	done, err := call[wire.Reloaded](ctx, a.c, http.MethodPut, "/v1/agent/reload", nil, nil)
+func (a Agent) Reload(ctx context.Context) (apitypes.Reloaded, error) {
+	done, err := call[apitypes.Reloaded](ctx, a.c, http.MethodPut, "/v1/agent/reload", nil, nil)
 	if errors.Is(err, io.EOF) { // Consul says nothing
 		err = nil
 	}
@@ -54,7 +54,7 @@ func (a Agent) Reload(ctx context.Context) (wire.Reloaded, error) {
 
 // SetToken sets one of the tokens that the agent itself uses.
 func (a Agent) SetToken(ctx context.Context, kind, secret string) error {
-	return a.c.Put(ctx, "/v1/agent/token/"+Segment(kind), nil, wire.AgentTokenRequest{Token: secret}, nil)
+	return a.c.Put(ctx, "/v1/agent/token/"+Segment(kind), nil, apitypes.AgentTokenRequest{Token: secret}, nil)
 }
 
 // Monitor streams the agent's log from a level on. The caller closes it.
@@ -103,8 +103,8 @@ func (a Agent) ForceLeave(ctx context.Context, node string, o ForceLeaveOptions)
 }
 
 // Services returns the agent's instances by ID.
-func (a Agent) Services(ctx context.Context) (map[string]wire.AgentService, error) {
-	return get[map[string]wire.AgentService](ctx, a.c, "/v1/agent/services", nil)
+func (a Agent) Services(ctx context.Context) (map[string]apitypes.AgentService, error) {
+	return get[map[string]apitypes.AgentService](ctx, a.c, "/v1/agent/services", nil)
 }
 
 // Checks returns the agent's checks by ID.

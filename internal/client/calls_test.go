@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/apitypes"
 	"berth/internal/testkit/testutil"
-	"berth/internal/wire"
 )
 
 // responding returns a client whose agent always sends response, and the last request to that agent.
@@ -31,12 +31,12 @@ func TestCalls_SendOnlyWhatIsSet(t *testing.T) {
 		return *last
 	}
 	ctx := t.Context()
-	testutil.Equal(t, sent(c.ACL().Tokens().Create(ctx, wire.ACLToken{ExpirationTTL: berth.Duration(time.Hour)})),
+	testutil.Equal(t, sent(c.ACL().Tokens().Create(ctx, apitypes.ACLToken{ExpirationTTL: berth.Duration(time.Hour)})),
 		`PUT /v1/acl/token {"Description":"","Local":false,"ExpirationTTL":"1h0m0s"}`)
-	stored := wire.ACLPolicy{ID: "1", Name: "p", Hash: []byte("h"), CreateIndex: 2, ModifyIndex: 3}
+	stored := apitypes.ACLPolicy{ID: "1", Name: "p", Hash: []byte("h"), CreateIndex: 2, ModifyIndex: 3}
 	testutil.Equal(t, sent(c.ACL().Policies().Update(ctx, "1", stored)),
 		`PUT /v1/acl/policy/1 {"ID":"1","Name":"p","Description":""}`)
-	testutil.Equal(t, sent(c.ACL().Preview(ctx, wire.ACLTemplatedPolicy{TemplateName: "builtin/dns"})),
+	testutil.Equal(t, sent(c.ACL().Preview(ctx, apitypes.ACLTemplatedPolicy{TemplateName: "builtin/dns"})),
 		`POST /v1/acl/templated-policy/preview/builtin/dns {"name":""}`)
 	testutil.Equal(t, sent(c.ACL().Bootstrap(ctx, nil)), "PUT /v1/acl/bootstrap")
 	testutil.Equal(t, sent(c.Session().Create(ctx, SessionOptions{Name: "n", TTL: "15s"})),

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/apitypes"
 	"berth/internal/lookups"
-	"berth/internal/wire"
 )
 
 // Catalog has the calls for the nodes and services of a datacenter.
@@ -53,8 +53,8 @@ func (c Catalog) Nodes(ctx context.Context, q CatalogQuery) ([]berth.Node, error
 }
 
 // Node returns a node with its instances, by its name or ID. It is nil for an unknown node.
-func (c Catalog) Node(ctx context.Context, node string, q CatalogQuery) (*wire.CatalogNode, error) {
-	return get[*wire.CatalogNode](ctx, c.c, "/v1/catalog/node/"+Segment(node), q.values())
+func (c Catalog) Node(ctx context.Context, node string, q CatalogQuery) (*apitypes.CatalogNode, error) {
+	return get[*apitypes.CatalogNode](ctx, c.c, "/v1/catalog/node/"+Segment(node), q.values())
 }
 
 // Services returns the tags of each service.
@@ -63,18 +63,18 @@ func (c Catalog) Services(ctx context.Context, q CatalogQuery) (map[string][]str
 }
 
 // Service returns the instances of a service.
-func (c Catalog) Service(ctx context.Context, service string, q CatalogQuery) ([]wire.CatalogInstance, error) {
-	return get[[]wire.CatalogInstance](ctx, c.c, "/v1/catalog/service/"+Segment(service), q.values())
+func (c Catalog) Service(ctx context.Context, service string, q CatalogQuery) ([]apitypes.CatalogInstance, error) {
+	return get[[]apitypes.CatalogInstance](ctx, c.c, "/v1/catalog/service/"+Segment(service), q.values())
 }
 
 // Fleet returns all nodes with their instances and health.
-func (c Catalog) Fleet(ctx context.Context) (wire.Fleet, error) {
-	return get[wire.Fleet](ctx, c.c, "/v1/catalog/instances", nil)
+func (c Catalog) Fleet(ctx context.Context) (apitypes.Fleet, error) {
+	return get[apitypes.Fleet](ctx, c.c, "/v1/catalog/instances", nil)
 }
 
 // Containers returns those of all hosts whose name or ID begins with prefix.
-func (c Catalog) Containers(ctx context.Context, prefix string) ([]wire.HostContainers, error) {
-	return get[[]wire.HostContainers](ctx, c.c, "/v1/catalog/explain", Query("container", prefix))
+func (c Catalog) Containers(ctx context.Context, prefix string) ([]apitypes.HostContainers, error) {
+	return get[[]apitypes.HostContainers](ctx, c.c, "/v1/catalog/explain", Query("container", prefix))
 }
 
 // Changes returns the history since a duration or a time, newest first. about may name a service, node or container.

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"berth"
+	"berth/internal/apitypes"
 	"berth/internal/join/removal"
-	"berth/internal/wire"
 )
 
 // StatusError is an answer with a status other than 2xx.
@@ -131,6 +131,6 @@ func (e *StatusError) TxnFailure() string {
 
 // AwaitsAdoption reports whether the last copy has failed because the datacenter has objects of its own, which ACL.Adopt
 // would replace.
-func AwaitsAdoption(r wire.ACLReplication) bool {
+func AwaitsAdoption(r apitypes.ACLReplication) bool {
 	return strings.Contains(r.LastErrorMessage, "berth acl adopt -replace")
 }

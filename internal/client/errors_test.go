@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"berth"
+	"berth/internal/apitypes"
 	"berth/internal/join/removal"
 	"berth/internal/testkit/testutil"
-	"berth/internal/wire"
 )
 
 // The sentences are those of released agents and of Consul, which a change to this tree does not reach.
@@ -63,7 +63,7 @@ func TestAwaitsAdoption(t *testing.T) {
 	for text, want := range map[string]bool{
 		"to replace them by those of dc1, run here: berth acl adopt -replace": true, "No path to datacenter": false,
 	} {
-		r := wire.ACLReplication{ACLReplication: berth.ACLReplication{LastErrorMessage: text}}
+		r := apitypes.ACLReplication{ACLReplication: berth.ACLReplication{LastErrorMessage: text}}
 		if AwaitsAdoption(r) != want {
 			t.Errorf("%s: want %v", text, want)
 		}

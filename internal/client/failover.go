@@ -4,8 +4,8 @@ import (
 	"context"
 	"net/http"
 
+	"berth/internal/apitypes"
 	"berth/internal/failover"
-	"berth/internal/wire"
 )
 
 // Failover has the calls for names that fail over to other datacenters.
@@ -21,7 +21,7 @@ func (f Failover) List(ctx context.Context) ([]failover.Status, error) {
 
 // Set replaces the datacenters to which a service fails over.
 func (f Failover) Set(ctx context.Context, service string, datacenters []string) (failover.Status, error) {
-	body := wire.FailoverRequest{Datacenters: datacenters}
+	body := apitypes.FailoverRequest{Datacenters: datacenters}
 	return call[failover.Status](ctx, f.c, http.MethodPut, "/v1/failover/"+Segment(service), nil, body)
 }
 

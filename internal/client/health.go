@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"berth"
+	"berth/internal/apitypes"
 	"berth/internal/problems"
-	"berth/internal/wire"
 )
 
 // Health has the calls for the health of instances, the cluster and the agent.
@@ -38,8 +38,8 @@ func (h Health) Checks(ctx context.Context, status string, q CatalogQuery) ([]be
 }
 
 // Undrained returns which agents still answer with which instances of a service.
-func (h Health) Undrained(ctx context.Context, service string) (wire.Undrained, error) {
-	return get[wire.Undrained](ctx, h.c, "/v1/health/undrained/"+Segment(service), nil)
+func (h Health) Undrained(ctx context.Context, service string) (apitypes.Undrained, error) {
+	return get[apitypes.Undrained](ctx, h.c, "/v1/health/undrained/"+Segment(service), nil)
 }
 
 // Problems returns the datacenter's open problems. partial reports that the token may not read everything.
@@ -59,8 +59,8 @@ func (h Health) Dismiss(ctx context.Context, id string) error {
 }
 
 // Process returns what is wrong with the agent or registrator itself. A kind that is not empty selects one kind.
-func (h Health) Process(ctx context.Context, kind problems.Kind) (wire.ProcessHealth, error) {
-	return get[wire.ProcessHealth](ctx, h.c, "/v1/status/health", Query("kind", string(kind)))
+func (h Health) Process(ctx context.Context, kind problems.Kind) (apitypes.ProcessHealth, error) {
+	return get[apitypes.ProcessHealth](ctx, h.c, "/v1/status/health", Query("kind", string(kind)))
 }
 
 // Leader returns the address of the leader, or "" if there is none.

@@ -7,8 +7,8 @@ import (
 	"strconv"
 
 	"berth"
+	"berth/internal/apitypes"
 	"berth/internal/join/hostcert"
-	"berth/internal/wire"
 )
 
 // Keyring has the calls for the gossip keys.
@@ -52,7 +52,7 @@ func (k Keyring) Remove(ctx context.Context, key string) error {
 }
 
 func (k Keyring) change(ctx context.Context, method, key string) error {
-	return k.c.Call(ctx, method, pathKeyring, k.query, wire.KeyringRequest{Key: key}, nil)
+	return k.c.Call(ctx, method, pathKeyring, k.query, apitypes.KeyringRequest{Key: key}, nil)
 }
 
 // Rotate replaces all keys with a new one, in all datacenters. The options do not apply.

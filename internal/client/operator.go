@@ -9,9 +9,9 @@ import (
 	"net/url"
 
 	"berth"
+	"berth/internal/apitypes"
 	"berth/internal/join/hostcert"
 	"berth/internal/join/removal"
-	"berth/internal/wire"
 )
 
 // Operator has the calls for raft, autopilot, snapshots and the trust between hosts.
@@ -21,8 +21,8 @@ type Operator struct{ c *Client }
 func (c *Client) Operator() Operator { return Operator{c} }
 
 // RaftConfiguration returns the raft peers.
-func (o Operator) RaftConfiguration(ctx context.Context) (wire.RaftConfiguration, error) {
-	return get[wire.RaftConfiguration](ctx, o.c, "/v1/operator/raft/configuration", nil)
+func (o Operator) RaftConfiguration(ctx context.Context) (apitypes.RaftConfiguration, error) {
+	return get[apitypes.RaftConfiguration](ctx, o.c, "/v1/operator/raft/configuration", nil)
 }
 
 // RemovePeer removes the raft peer that has an address or an ID. The other one is empty.
@@ -31,8 +31,8 @@ func (o Operator) RemovePeer(ctx context.Context, address, id string) error {
 }
 
 // TransferLeader makes a server the leader. With an empty id raft chooses.
-func (o Operator) TransferLeader(ctx context.Context, id string) (wire.LeaderTransfer, error) {
-	return call[wire.LeaderTransfer](ctx, o.c, http.MethodPost, "/v1/operator/raft/transfer-leader", Query("id", id), nil)
+func (o Operator) TransferLeader(ctx context.Context, id string) (apitypes.LeaderTransfer, error) {
+	return call[apitypes.LeaderTransfer](ctx, o.c, http.MethodPost, "/v1/operator/raft/transfer-leader", Query("id", id), nil)
 }
 
 // Verify compares the states of the servers.
@@ -58,13 +58,13 @@ func (o Operator) SetAutopilotConfig(ctx context.Context, c berth.AutopilotConfi
 }
 
 // AutopilotState returns the health of the servers.
-func (o Operator) AutopilotState(ctx context.Context) (wire.AutopilotState, error) {
-	return get[wire.AutopilotState](ctx, o.c, pathAutopilotState, nil)
+func (o Operator) AutopilotState(ctx context.Context) (apitypes.AutopilotState, error) {
+	return get[apitypes.AutopilotState](ctx, o.c, pathAutopilotState, nil)
 }
 
 // Backup describes the scheduled backups of the agent if it is a server, and else of one of its servers.
-func (o Operator) Backup(ctx context.Context) (wire.Backup, error) {
-	return get[wire.Backup](ctx, o.c, "/v1/operator/backup", nil)
+func (o Operator) Backup(ctx context.Context) (apitypes.Backup, error) {
+	return get[apitypes.Backup](ctx, o.c, "/v1/operator/backup", nil)
 }
 
 // AutopilotStateJSON is AutopilotState with all fields that the agent has sent, as encoding/json reads any value.
@@ -73,18 +73,18 @@ func (o Operator) AutopilotStateJSON(ctx context.Context) (any, error) {
 }
 
 // Usage counts the nodes, services and instances of the datacenter, or with global of all.
-func (o Operator) Usage(ctx context.Context, global bool) (wire.Usage, error) {
+func (o Operator) Usage(ctx context.Context, global bool) (apitypes.Usage, error) {
 	q := Query()
 	if global {
 		q.Set("global", "")
 	}
-	return get[wire.Usage](ctx, o.c, "/v1/operator/usage", q)
+	return get[apitypes.Usage](ctx, o.c, "/v1/operator/usage", q)
 }
 
 // AcceptDatacenter trusts the cluster that now runs under a name. force allows that to delete ACL objects.
-func (o Operator) AcceptDatacenter(ctx context.Context, name string, force bool) (wire.AcceptedDatacenter, error) {
+func (o Operator) AcceptDatacenter(ctx context.Context, name string, force bool) (apitypes.AcceptedDatacenter, error) {
 	q := Query("name", name, "force", when(force, "true"))
-	return call[wire.AcceptedDatacenter](ctx, o.c, http.MethodPost, "/v1/operator/federation/accept", q, nil)
+	return call[apitypes.AcceptedDatacenter](ctx, o.c, http.MethodPost, "/v1/operator/federation/accept", q, nil)
 }
 
 // Certificates returns the hosts that have a certificate.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 )
 
 // Session has the calls for sessions.
@@ -13,7 +13,7 @@ type Session struct{ c *Client }
 // Session returns the calls for sessions.
 func (c *Client) Session() Session { return Session{c} }
 
-// SessionOptions are the fields of wire.SessionRequest that are sent. Consul may take the empty values of the others
+// SessionOptions are the fields of apitypes.SessionRequest that are sent. Consul may take the empty values of the others
 // in place of its defaults.
 type SessionOptions struct {
 	Behavior   string `json:",omitempty"`
@@ -25,7 +25,7 @@ type SessionOptions struct {
 
 // Create begins a session on the agent's node, and returns its ID.
 func (s Session) Create(ctx context.Context, o SessionOptions) (string, error) {
-	created, err := call[wire.Created](ctx, s.c, http.MethodPut, "/v1/session/create", nil, o)
+	created, err := call[apitypes.Created](ctx, s.c, http.MethodPut, "/v1/session/create", nil, o)
 	return created.ID, err
 }
 

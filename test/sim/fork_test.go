@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/apitypes"
 	"berth/internal/backoff"
 	"berth/internal/join/clusterid"
 	"berth/internal/join/enroll"
@@ -24,7 +25,6 @@ import (
 	"berth/internal/testkit/memnet"
 	"berth/internal/testkit/testcluster"
 	"berth/internal/testkit/testutil"
-	"berth/internal/wire"
 	"berth/store"
 	"berth/store/gossip"
 )
@@ -226,7 +226,7 @@ func (s scene) named(list string) []*host {
 
 // resolveFork follows the remedy that any side prints for keeping that of one host. It returns the keys in the files that
 // the joins have named.
-func (s scene) resolveFork(keep *host) (saved []wire.ExportedKey) {
+func (s scene) resolveFork(keep *host) (saved []apitypes.ExportedKey) {
 	for round := 0; len(s.apartFrom(keep)) > 0; round++ {
 		if round == 4 {
 			s.t.Fatalf("the remedies leave %v apart", s.apartFrom(keep))
@@ -252,7 +252,7 @@ func (s scene) resolveFork(keep *host) (saved []wire.ExportedKey) {
 	return saved
 }
 
-func (s scene) followWayOut(way []string) (saved []wire.ExportedKey) {
+func (s scene) followWayOut(way []string) (saved []apitypes.ExportedKey) {
 	s.note("doctor says: %s", way[0])
 	stopped := map[*host]func(){}
 	for _, h := range s.named(way[2]) {
@@ -275,7 +275,7 @@ func (s scene) followWayOut(way []string) (saved []wire.ExportedKey) {
 		found, err := store.Salvage(*h.config(), os.DirFS(filepath.Join(h.config().DataDir, "raft")), other)
 		testutil.NoError(s.t, err)
 		if file := found.Files[recovery.NewKeysFile]; file != nil {
-			var keys []wire.ExportedKey
+			var keys []apitypes.ExportedKey
 			testutil.NoError(s.t, json.Unmarshal(file, &keys))
 			saved = append(saved, keys...)
 		}

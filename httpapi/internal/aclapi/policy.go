@@ -13,7 +13,7 @@ import (
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
 	"berth/internal/acl/policytext"
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 )
 
 // WhenEnabled is for the endpoints of access control: while that is off they answer so.
@@ -67,8 +67,8 @@ func errNoACLObject(kind string) error {
 	return web.StatusError(http.StatusNotFound, "Requested "+kind+" does not exist: "+berth.ErrACLNotFound.Error())
 }
 
-func newACLPolicy(p *berth.ACLPolicy) *wire.ACLPolicy {
-	return &wire.ACLPolicy{ID: p.ID, Name: p.Name, Description: p.Description, Rules: p.Rules, Datacenters: p.Datacenters,
+func newACLPolicy(p *berth.ACLPolicy) *apitypes.ACLPolicy {
+	return &apitypes.ACLPolicy{ID: p.ID, Name: p.Name, Description: p.Description, Rules: p.Rules, Datacenters: p.Datacenters,
 		Hash: objectHash([]any{p.Name, p.Description, p.Rules, p.Datacenters}), CreateIndex: p.CreateIndex, ModifyIndex: p.ModifyIndex}
 }
 
@@ -78,10 +78,10 @@ func (h *Handlers) Policies(c *web.Call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := make([]*wire.ACLPolicyEntry, len(all))
+	out := make([]*apitypes.ACLPolicyEntry, len(all))
 	for i, p := range all {
 		v := newACLPolicy(p)
-		out[i] = &wire.ACLPolicyEntry{ID: v.ID, Name: v.Name, Description: v.Description, Datacenters: v.Datacenters,
+		out[i] = &apitypes.ACLPolicyEntry{ID: v.ID, Name: v.Name, Description: v.Description, Datacenters: v.Datacenters,
 			Hash: v.Hash, CreateIndex: v.CreateIndex, ModifyIndex: v.ModifyIndex}
 	}
 	return out, nil
@@ -120,7 +120,7 @@ func (h *Handlers) PolicyUpdate(c *web.Call) (any, error) {
 }
 
 func (h *Handlers) writePolicy(c *web.Call, verb string) (any, error) {
-	var body wire.ACLPolicy
+	var body apitypes.ACLPolicy
 	if err := decodeObject(c, "Policy", &body); err != nil {
 		return nil, err
 	}
@@ -158,12 +158,12 @@ func (h *Handlers) PolicyDelete(c *web.Call) (any, error) {
 	return h.deleteACL(c, "policy", berth.ACLOp{Policy: &berth.ACLPolicy{ID: c.Tail}})
 }
 
-func newACLGrants(g *berth.ACLGrants) wire.ACLGrants {
-	out := wire.ACLGrants{Policies: g.Policies, ServiceIdentities: g.Services, NodeIdentities: g.Nodes}
+func newACLGrants(g *berth.ACLGrants) apitypes.ACLGrants {
+	out := apitypes.ACLGrants{Policies: g.Policies, ServiceIdentities: g.Services, NodeIdentities: g.Nodes}
 	for _, t := range g.Templates {
-		v := wire.ACLTemplatedPolicy{TemplateName: t.TemplateName, Datacenters: t.Datacenters}
+		v := apitypes.ACLTemplatedPolicy{TemplateName: t.TemplateName, Datacenters: t.Datacenters}
 		if t.Name != "" {
-			v.TemplateVariables = &wire.ACLTemplateVariables{Name: t.Name}
+			v.TemplateVariables = &apitypes.ACLTemplateVariables{Name: t.Name}
 		}
 		for _, known := range acl.Templates() {
 			if known.Name == t.TemplateName {
@@ -176,7 +176,7 @@ func newACLGrants(g *berth.ACLGrants) wire.ACLGrants {
 }
 
 // storedGrants returns the stored form of the grants that a client has sent.
-func storedGrants(g *wire.ACLGrants) berth.ACLGrants {
+func storedGrants(g *apitypes.ACLGrants) berth.ACLGrants {
 	out := berth.ACLGrants{Policies: g.Policies, Services: g.ServiceIdentities, Nodes: g.NodeIdentities}
 	for _, t := range g.TemplatedPolicies {
 		v := berth.ACLTemplate{TemplateName: t.TemplateName, Datacenters: t.Datacenters}
@@ -188,8 +188,8 @@ func storedGrants(g *wire.ACLGrants) berth.ACLGrants {
 	return out
 }
 
-func newACLRole(r *berth.ACLRole) *wire.ACLRole {
-	return &wire.ACLRole{ID: r.ID, Name: r.Name, Description: r.Description, ACLGrants: newACLGrants(&r.Grants),
+func newACLRole(r *berth.ACLRole) *apitypes.ACLRole {
+	return &apitypes.ACLRole{ID: r.ID, Name: r.Name, Description: r.Description, ACLGrants: newACLGrants(&r.Grants),
 		Hash: objectHash([]any{r.Name, r.Description, r.Grants}), CreateIndex: r.CreateIndex, ModifyIndex: r.ModifyIndex}
 }
 
@@ -199,7 +199,7 @@ func (h *Handlers) Roles(c *web.Call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := []*wire.ACLRole{}
+	out := []*apitypes.ACLRole{}
 	for _, r := range all {
 		if linked(r.Grants.Policies, c.Form.Get("policy")) {
 			out = append(out, newACLRole(r))
@@ -241,7 +241,7 @@ func (h *Handlers) RoleCreate(c *web.Call) (any, error) { return h.writeRole(c, 
 func (h *Handlers) RoleUpdate(c *web.Call) (any, error) { return h.writeRole(c, berth.ACLUpdate) }
 
 func (h *Handlers) writeRole(c *web.Call, verb string) (any, error) {
-	var body wire.ACLRole
+	var body apitypes.ACLRole
 	if err := decodeObject(c, "Role", &body); err != nil {
 		return nil, err
 	}

@@ -12,11 +12,11 @@ import (
 	"berth"
 	"berth/httpapi/internal/model"
 	"berth/httpapi/internal/web"
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 )
 
-func newACLToken(t *berth.ACLToken) *wire.ACLToken {
-	out := &wire.ACLToken{AccessorID: t.AccessorID, SecretID: t.SecretID, Description: t.Description, ACLGrants: newACLGrants(&t.Grants), Roles: t.Roles,
+func newACLToken(t *berth.ACLToken) *apitypes.ACLToken {
+	out := &apitypes.ACLToken{AccessorID: t.AccessorID, SecretID: t.SecretID, Description: t.Description, ACLGrants: newACLGrants(&t.Grants), Roles: t.Roles,
 		Local: t.Local, CreateTime: time.Unix(0, t.Created).UTC(), Hash: objectHash([]any{t.Description, t.Grants, t.Roles, t.Local}),
 		CreateIndex: t.CreateIndex, ModifyIndex: t.ModifyIndex}
 	out.ExpirationTime = model.Moment(t.Expires)
@@ -24,7 +24,7 @@ func newACLToken(t *berth.ACLToken) *wire.ACLToken {
 }
 
 // shownToken returns a token as the client may see it: its own secret, and those of others only if it may write them.
-func shownToken(c *web.Call, t *berth.ACLToken) *wire.ACLToken {
+func shownToken(c *web.Call, t *berth.ACLToken) *apitypes.ACLToken {
 	out := newACLToken(t)
 	own := t.SecretID == c.Secret && c.Request.Header[web.HeaderDefaultToken] == nil
 	if !own && t.AccessorID != berth.ACLAnonymousID && !c.ManagesTokens() {
@@ -34,7 +34,7 @@ func shownToken(c *web.Call, t *berth.ACLToken) *wire.ACLToken {
 }
 
 // storedToken returns the stored form of a token that a client has sent.
-func storedToken(b *wire.ACLToken) (*berth.ACLToken, error) {
+func storedToken(b *apitypes.ACLToken) (*berth.ACLToken, error) {
 	t := &berth.ACLToken{AccessorID: b.AccessorID, SecretID: b.SecretID, Description: b.Description, Grants: storedGrants(&b.ACLGrants), Roles: b.Roles, Local: b.Local}
 	switch {
 	case b.AuthMethod != "":
@@ -83,7 +83,7 @@ func (h *Handlers) Tokens(c *web.Call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := []*wire.ACLToken{}
+	out := []*apitypes.ACLToken{}
 	for _, t := range all {
 		serves := service == "" || slices.ContainsFunc(t.Grants.Services, func(s berth.ACLService) bool { return s.ServiceName == service })
 		if serves && method == "" && linked(t.Grants.Policies, policy) && linked(t.Roles, role) {
@@ -142,7 +142,7 @@ func (h *Handlers) expandToken(c *web.Call, t *berth.ACLToken) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := wire.ACLExpandedToken{ACLToken: *shownToken(c, t), AgentACLDefaultPolicy: c.Writer.Header().Get("X-Consul-Default-Acl-Policy"), AgentACLDownPolicy: "extend-cache", ResolvedByAgent: h.cfg.NodeName}
+	out := apitypes.ACLExpandedToken{ACLToken: *shownToken(c, t), AgentACLDefaultPolicy: c.Writer.Header().Get("X-Consul-Default-Acl-Policy"), AgentACLDownPolicy: "extend-cache", ResolvedByAgent: h.cfg.NodeName}
 	links := slices.Clone(t.Grants.Policies)
 	for _, r := range roles {
 		if linked(t.Roles, r.ID) {
@@ -160,7 +160,7 @@ func (h *Handlers) expandToken(c *web.Call, t *berth.ACLToken) (any, error) {
 
 // TokenCreate answers PUT /v1/acl/token.
 func (h *Handlers) TokenCreate(c *web.Call) (any, error) {
-	var body wire.ACLToken
+	var body apitypes.ACLToken
 	if err := decodeObject(c, "Token", &body); err != nil {
 		return nil, err
 	}
@@ -171,7 +171,7 @@ func (h *Handlers) TokenCreate(c *web.Call) (any, error) {
 func (h *Handlers) TokenUpdate(c *web.Call) (any, error) {
 	accessor, clone := strings.CutSuffix(c.Tail, "/clone")
 	c.Tail = accessor
-	var body wire.ACLToken
+	var body apitypes.ACLToken
 	if err := decodeObject(c, "Token", &body); err != nil {
 		return nil, err
 	}
@@ -197,7 +197,7 @@ func (h *Handlers) TokenUpdate(c *web.Call) (any, error) {
 	return h.storeToken(c, berth.ACLCreate, &same)
 }
 
-func (h *Handlers) writeToken(c *web.Call, verb string, body *wire.ACLToken) (any, error) {
+func (h *Handlers) writeToken(c *web.Call, verb string, body *apitypes.ACLToken) (any, error) {
 	t, err := storedToken(body)
 	if err != nil {
 		return nil, err
@@ -223,7 +223,7 @@ func (h *Handlers) TokenDelete(c *web.Call) (any, error) {
 
 // Bootstrap answers PUT /v1/acl/bootstrap with the first management token.
 func (h *Handlers) Bootstrap(c *web.Call) (any, error) {
-	var body wire.ACLBootstrapRequest
+	var body apitypes.ACLBootstrapRequest
 	raw, err := c.Body()
 	if err != nil {
 		return nil, err
@@ -240,8 +240,8 @@ func (h *Handlers) Bootstrap(c *web.Call) (any, error) {
 	return newManagement(t), nil
 }
 
-func newManagement(t *berth.ACLToken) wire.ACLManagementToken {
-	return wire.ACLManagementToken{ID: t.SecretID, ACLToken: *newACLToken(t)}
+func newManagement(t *berth.ACLToken) apitypes.ACLManagementToken {
+	return apitypes.ACLManagementToken{ID: t.SecretID, ACLToken: *newACLToken(t)}
 }
 
 // Login answers POST /v1/acl/login: there are no auth methods.

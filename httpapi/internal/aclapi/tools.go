@@ -11,7 +11,7 @@ import (
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
 	"berth/internal/acl/policytext"
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 )
 
 // Status answers GET /v1/acl/status: the mode in force, and what the servers' configurations say.
@@ -24,7 +24,7 @@ func (h *Handlers) Replication(c *web.Call) (any, error) {
 	if r.Enabled {
 		kind = "tokens"
 	}
-	return wire.ACLReplication{ACLReplication: r, ReplicationType: kind,
+	return apitypes.ACLReplication{ACLReplication: r, ReplicationType: kind,
 		ReplicatedIndex: r.Index, ReplicatedRoleIndex: r.Index, ReplicatedTokenIndex: r.Index}, nil
 }
 
@@ -74,7 +74,7 @@ func (h *Handlers) Propose(c *web.Call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return wire.ACLProposal{Rules: text + acl.Propose(uses, acl.Compile([]*acl.Policy{old}, acl.Deny))}, nil
+	return apitypes.ACLProposal{Rules: text + acl.Propose(uses, acl.Compile([]*acl.Policy{old}, acl.Deny))}, nil
 }
 
 // maxQuestions is how many questions one request for authorization may have.
@@ -82,7 +82,7 @@ const maxQuestions = 64
 
 // Authorize answers POST /v1/internal/acl/authorize for the client's own token or, with ?accessor=, for another one.
 func (h *Handlers) Authorize(c *web.Call) (any, error) {
-	var questions []wire.ACLQuestion
+	var questions []apitypes.ACLQuestion
 	if err := c.Decode(&questions); err != nil {
 		return nil, err
 	}
@@ -105,23 +105,23 @@ func (h *Handlers) Authorize(c *web.Call) (any, error) {
 			return nil, err
 		}
 	}
-	out := make([]wire.ACLAnswer, len(questions))
+	out := make([]apitypes.ACLAnswer, len(questions))
 	for i, q := range questions {
 		what, level, known := acl.Named(q.Resource, q.Access)
 		if !known {
 			return nil, berth.Invalid(fmt.Sprintf("%s:%s is no right: use a resource as in rules, such as key, and read, write, or for keys list", q.Resource, q.Access))
 		}
 		d := rights.Explain(what, level, q.Segment)
-		out[i] = wire.ACLAnswer{ACLQuestion: q, Allow: d.Allowed, Policy: d.Policy, Rule: d.Rule}
+		out[i] = apitypes.ACLAnswer{ACLQuestion: q, Allow: d.Allowed, Policy: d.Policy, Rule: d.Rule}
 	}
 	return out, nil
 }
 
 // Templates answers GET /v1/acl/templated-policies.
 func (h *Handlers) Templates(*web.Call) (any, error) {
-	out := make(map[string]wire.ACLTemplate)
+	out := make(map[string]apitypes.ACLTemplate)
 	for _, t := range acl.Templates() {
-		out[t.Name] = wire.ACLTemplate{TemplateName: t.Name, Schema: t.Schema, Template: t.Rules, Description: t.Description}
+		out[t.Name] = apitypes.ACLTemplate{TemplateName: t.Name, Schema: t.Schema, Template: t.Rules, Description: t.Description}
 	}
 	return out, nil
 }
@@ -130,7 +130,7 @@ func (h *Handlers) Templates(*web.Call) (any, error) {
 func (h *Handlers) TemplateNamed(c *web.Call) (any, error) {
 	for _, t := range acl.Templates() {
 		if t.Name == c.Tail {
-			return wire.ACLTemplate{TemplateName: t.Name, Schema: t.Schema, Template: t.Rules, Description: t.Description}, nil
+			return apitypes.ACLTemplate{TemplateName: t.Name, Schema: t.Schema, Template: t.Rules, Description: t.Description}, nil
 		}
 	}
 	return nil, berth.Invalid("Invalid templated policy Name: " + c.Tail)
@@ -138,7 +138,7 @@ func (h *Handlers) TemplateNamed(c *web.Call) (any, error) {
 
 // TemplatePreview answers POST /v1/acl/templated-policy/preview/<name> with the rules that it would give.
 func (h *Handlers) TemplatePreview(c *web.Call) (any, error) {
-	var body wire.ACLTemplateVariables
+	var body apitypes.ACLTemplateVariables
 	if err := c.DecodeLax(&body); err != nil {
 		return nil, err
 	}

@@ -10,9 +10,9 @@ import (
 	"berth"
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
+	"berth/internal/apitypes"
 	"berth/internal/limits"
 	"berth/internal/version"
-	"berth/internal/wire"
 )
 
 // Self answers GET /v1/agent/self.
@@ -25,8 +25,8 @@ func (h *Handlers) Self(c *web.Call) (any, error) {
 	meta := maps.Clone(web.Dict(self.NodeMeta))
 	meta["consul-network-segment"] = ""
 	meta[berth.MetaNodeVersion] = self.Version
-	return wire.AgentSelfOf[any]{
-		Config: wire.AgentConfig{Datacenter: self.Datacenter, PrimaryDatacenter: self.PrimaryDatacenter, NodeName: self.NodeName, NodeID: self.NodeID,
+	return apitypes.AgentSelfOf[any]{
+		Config: apitypes.AgentConfig{Datacenter: self.Datacenter, PrimaryDatacenter: self.PrimaryDatacenter, NodeName: self.NodeName, NodeID: self.NodeID,
 			Revision: self.Revision, Server: self.Server, Version: self.Version, BuildDate: self.BuildDate},
 		DebugConfig: debug,
 		Coord:       h.cfg.Store.Coordinate(),
@@ -77,7 +77,7 @@ func (h *Handlers) agentStats(c *web.Call) map[string]map[string]string {
 // Version answers GET /v1/agent/version.
 func (h *Handlers) Version(c *web.Call) (any, error) {
 	self := &h.cfg.Self
-	return wire.AgentVersion{SHA: self.Revision, BuildDate: self.BuildDate, HumanVersion: self.Version}, nil
+	return apitypes.AgentVersion{SHA: self.Revision, BuildDate: self.BuildDate, HumanVersion: self.Version}, nil
 }
 
 // Members answers GET /v1/agent/members.

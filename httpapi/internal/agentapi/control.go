@@ -7,7 +7,7 @@ import (
 	"berth"
 	"berth/httpapi/internal/model"
 	"berth/httpapi/internal/web"
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 )
 
 // Join answers PUT /v1/agent/join/<address>.
@@ -63,7 +63,7 @@ func (h *Handlers) Token(c *web.Call) (any, error) {
 	if kind == "" {
 		return nil, web.StatusError(http.StatusNotFound, fmt.Sprintf("Token %q is unknown", c.Tail))
 	}
-	var body wire.AgentTokenRequest
+	var body apitypes.AgentTokenRequest
 	if err := c.Decode(&body); err != nil {
 		return nil, err
 	}

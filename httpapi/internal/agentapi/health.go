@@ -10,14 +10,14 @@ import (
 	"berth/httpapi/internal/model"
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
+	"berth/internal/apitypes"
 	"berth/internal/text/servicename"
-	"berth/internal/wire"
 )
 
 // agentHealth is an instance of this host with the worst status among its checks and those of the node.
 type agentHealth struct {
 	AggregatedStatus string
-	Service          *wire.AgentService
+	Service          *apitypes.AgentService
 	Checks           []*agentHealthCheck
 }
 

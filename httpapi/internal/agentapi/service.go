@@ -13,17 +13,17 @@ import (
 	"berth/httpapi/internal/model"
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 )
 
 // Services answers GET /v1/agent/services.
 func (h *Handlers) Services(c *web.Call) (any, error) {
-	filter, err := web.NewFilter[wire.AgentService](c)
+	filter, err := web.NewFilter[apitypes.AgentService](c)
 	if err != nil {
 		return nil, err
 	}
 	services := web.Visible(c, h.cfg.Agent.Services(), func(s *berth.ServiceInstance) bool { return c.Reads(acl.Service, s.Name) })
-	out := make(map[string]*wire.AgentService, len(services))
+	out := make(map[string]*apitypes.AgentService, len(services))
 	for _, s := range services {
 		v := model.NewAgentService(s, h.cfg.Self.Datacenter)
 		ok, err := filter.Match(v)
@@ -40,7 +40,7 @@ func (h *Handlers) Services(c *web.Call) (any, error) {
 // ServiceByID answers GET /v1/agent/service/<id>. With hash= it waits until the instance has another
 // hash or is deregistered.
 func (h *Handlers) ServiceByID(c *web.Call) (any, error) {
-	var current *wire.AgentService
+	var current *apitypes.AgentService
 	known := c.Form.Get("hash")
 	look := func() bool {
 		current = nil
@@ -71,7 +71,7 @@ func (h *Handlers) ServiceByID(c *web.Call) (any, error) {
 }
 
 // contentHash returns a hash of all members of an instance but its indexes.
-func contentHash(s *wire.AgentService) string {
+func contentHash(s *apitypes.AgentService) string {
 	v := *s
 	v.CreateIndex, v.ModifyIndex, v.ContentHash = 0, 0, ""
 	h := fnv.New64a()

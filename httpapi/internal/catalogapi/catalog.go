@@ -11,7 +11,7 @@ import (
 	"berth/httpapi/internal/model"
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 )
 
 // Register answers PUT /v1/catalog/register.
@@ -170,7 +170,7 @@ func (h *Handlers) Datacenters(c *web.Call) (any, error) {
 
 // Nodes answers GET /v1/catalog/nodes.
 func (h *Handlers) Nodes(c *web.Call) (any, error) {
-	filter, err := web.NewFilter[wire.Node](c)
+	filter, err := web.NewFilter[apitypes.Node](c)
 	if err != nil {
 		return nil, err
 	}
@@ -185,7 +185,7 @@ func (h *Handlers) Nodes(c *web.Call) (any, error) {
 // Services answers GET /v1/catalog/services. With a filter, it lists only services that have a
 // matching instance, and only the tags of matching instances.
 func (h *Handlers) Services(c *web.Call) (any, error) {
-	filter, err := web.NewFilter[wire.CatalogInstance](c)
+	filter, err := web.NewFilter[apitypes.CatalogInstance](c)
 	if err != nil {
 		return nil, err
 	}
@@ -216,7 +216,7 @@ func (h *Handlers) Services(c *web.Call) (any, error) {
 }
 
 // filteredTags returns the tags of the instances of a service that match; found tells whether any does.
-func (h *Handlers) filteredTags(c *web.Call, name string, filter *web.Filter[wire.CatalogInstance]) (tags []string, found bool, err error) {
+func (h *Handlers) filteredTags(c *web.Call, name string, filter *web.Filter[apitypes.CatalogInstance]) (tags []string, found bool, err error) {
 	q := c.Opts
 	q.MinIndex, q.Near, q.Consistency = 0, "", berth.ConsistencyDefault // the read of the list has confirmed the leader
 	entries, _, err := h.cfg.Store.Service(c.Ctx, name, q)
@@ -271,7 +271,7 @@ func hasTags(have, want []string) bool {
 
 // Service answers GET /v1/catalog/service/<name>.
 func (h *Handlers) Service(c *web.Call) (any, error) {
-	filter, err := web.NewFilter[wire.CatalogInstance](c)
+	filter, err := web.NewFilter[apitypes.CatalogInstance](c)
 	if err != nil {
 		return nil, err
 	}
@@ -284,8 +284,8 @@ func (h *Handlers) Service(c *web.Call) (any, error) {
 
 // nodeServices reads the node that the path names, with the instances that match the filter; nil when
 // the node does not exist.
-func (h *Handlers) nodeServices(c *web.Call) (*wire.Node, []*wire.NodeService, error) {
-	filter, err := web.NewFilter[wire.NodeService](c)
+func (h *Handlers) nodeServices(c *web.Call) (*apitypes.Node, []*apitypes.NodeService, error) {
+	filter, err := web.NewFilter[apitypes.NodeService](c)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -311,11 +311,11 @@ func (h *Handlers) Node(c *web.Call) (any, error) {
 	if found == nil {
 		return web.JSONNull, nil
 	}
-	byID := make(map[string]*wire.NodeService, len(instances))
+	byID := make(map[string]*apitypes.NodeService, len(instances))
 	for _, s := range instances {
 		byID[s.ID] = s
 	}
-	return web.InPieces{Value: wire.CatalogNode{Node: found, Services: byID}}, nil
+	return web.InPieces{Value: apitypes.CatalogNode{Node: found, Services: byID}}, nil
 }
 
 // NodeServices answers GET /v1/catalog/node-services/<node>.
@@ -325,8 +325,8 @@ func (h *Handlers) NodeServices(c *web.Call) (any, error) {
 		return nil, err
 	}
 	return web.InPieces{Value: struct {
-		Node     *wire.Node
-		Services []*wire.NodeService
+		Node     *apitypes.Node
+		Services []*apitypes.NodeService
 	}{found, instances}}, nil
 }
 

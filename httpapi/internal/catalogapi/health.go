@@ -6,7 +6,7 @@ import (
 	"berth"
 	"berth/httpapi/internal/model"
 	"berth/httpapi/internal/web"
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 )
 
 // HealthService answers GET /v1/health/service/<name>.
@@ -15,7 +15,7 @@ func (h *Handlers) HealthService(c *web.Call) (any, error) {
 	if err != nil {
 		return nil, berth.Invalid("Invalid value for ?passing")
 	}
-	filter, err := web.NewFilter[wire.HealthEntry](c)
+	filter, err := web.NewFilter[apitypes.HealthEntry](c)
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +56,7 @@ func (h *Handlers) cachedHealth(c *web.Call, entries model.HealthList, passing b
 }
 
 // selectHealth returns the entries that match the filter and, with passing, pass all their checks.
-func selectHealth(entries model.HealthList, passing bool, filter *web.Filter[wire.HealthEntry]) (model.HealthList, error) {
+func selectHealth(entries model.HealthList, passing bool, filter *web.Filter[apitypes.HealthEntry]) (model.HealthList, error) {
 	if !passing && filter == nil {
 		return entries, nil
 	}

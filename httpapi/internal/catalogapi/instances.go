@@ -11,9 +11,9 @@ import (
 	"berth/httpapi/internal/model"
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
+	"berth/internal/apitypes"
 	"berth/internal/choice"
 	"berth/internal/proxied"
-	"berth/internal/wire"
 )
 
 // Instances answers GET /v1/catalog/instances: the instances of all services, by node. With index= the answer has only the
@@ -24,7 +24,7 @@ func (h *Handlers) Instances(c *web.Call) (any, error) {
 		return nil, err
 	}
 	nodes := web.Visible(c, all.Nodes, func(n *berth.NodeServices) bool { return c.Reads(acl.Node, n.Node.Name) })
-	out := wire.FleetOf[web.InPieces]{Whole: all.Whole, Nodes: make([]web.InPieces, len(nodes))}
+	out := apitypes.FleetOf[web.InPieces]{Whole: all.Whole, Nodes: make([]web.InPieces, len(nodes))}
 	for i, n := range nodes {
 		n := *n
 		n.Services = web.Visible(c, n.Services, func(s *berth.ServiceInstance) bool {
@@ -35,8 +35,8 @@ func (h *Handlers) Instances(c *web.Call) (any, error) {
 	return web.InPieces{Value: out}, nil
 }
 
-func newFleetNode(n *berth.NodeServices) wire.FleetNode {
-	out := wire.FleetNode{Node: n.Node.Name, Address: n.Node.Address, Datacenter: n.Node.Datacenter, Version: n.Node.Meta[berth.MetaNodeVersion], Instances: []wire.FleetInstance{}}
+func newFleetNode(n *berth.NodeServices) apitypes.FleetNode {
+	out := apitypes.FleetNode{Node: n.Node.Name, Address: n.Node.Address, Datacenter: n.Node.Datacenter, Version: n.Node.Meta[berth.MetaNodeVersion], Instances: []apitypes.FleetInstance{}}
 	onService := make(map[string][]*berth.Check)
 	for _, check := range n.Checks {
 		if check.CheckID == berth.NodeHealthCheckID {
@@ -56,8 +56,8 @@ func newFleetNode(n *berth.NodeServices) wire.FleetNode {
 	return out
 }
 
-func newFleetInstance(n *berth.Node, s *berth.ServiceInstance, checks []*berth.Check) wire.FleetInstance {
-	out := wire.FleetInstance{
+func newFleetInstance(n *berth.Node, s *berth.ServiceInstance, checks []*berth.Check) apitypes.FleetInstance {
+	out := apitypes.FleetInstance{
 		ID: s.ID, Service: s.Name, Address: cmp.Or(s.Address, n.Address), Tags: web.List(s.Tags), Source: cmp.Or(s.Meta[berth.MetaSource], berth.SourceAPI),
 		Container: s.Meta[berth.MetaContainer], Image: s.Meta[berth.MetaImage], Started: s.Meta[berth.MetaStarted], Status: berth.StatusPassing,
 		Version: cmp.Or(s.Meta["version"], imageTag(s.Meta[berth.MetaImage])), Backup: choice.IsBackup(s),
@@ -67,14 +67,14 @@ func newFleetInstance(n *berth.Node, s *berth.ServiceInstance, checks []*berth.C
 		out.Address = net.JoinHostPort(out.Address, strconv.Itoa(s.Port))
 	}
 	for _, check := range checks {
-		f := wire.FailingCheck{ID: check.CheckID, Name: check.Name, Type: check.Type, Status: check.Status, Notes: check.Notes, Output: check.Output,
+		f := apitypes.FailingCheck{ID: check.CheckID, Name: check.Name, Type: check.Type, Status: check.Status, Notes: check.Notes, Output: check.Output,
 			Since: model.Moment(check.StatusSince), Until: model.Moment(check.Until)}
 		if check.CheckID == berth.NodeMaintenanceCheckID || strings.HasPrefix(check.CheckID, berth.ServiceMaintenancePrefix) {
 			f.Status = berth.StatusMaint
 		}
 		out.Checks = append(out.Checks, f)
 	}
-	slices.SortStableFunc(out.Checks, func(a, b wire.FailingCheck) int { return model.Severity[b.Status] - model.Severity[a.Status] })
+	slices.SortStableFunc(out.Checks, func(a, b apitypes.FailingCheck) int { return model.Severity[b.Status] - model.Severity[a.Status] })
 	if len(out.Checks) > 0 {
 		out.Status, out.Since = out.Checks[0].Status, out.Checks[0].Since
 	}

@@ -15,9 +15,9 @@ import (
 	"berth"
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
+	"berth/internal/apitypes"
 	"berth/internal/client"
 	"berth/internal/text/plain"
-	"berth/internal/wire"
 )
 
 // AgentExplain answers GET /v1/agent/explain with what is registered of each container, and why.
@@ -82,7 +82,7 @@ func (h *Handlers) AgentResolve(c *web.Call) (any, error) {
 const explainLimit = 2 * time.Second
 
 // hostContainers keeps the members of a report that only a later version knows.
-type hostContainers = wire.HostContainersOf[json.RawMessage]
+type hostContainers = apitypes.HostContainersOf[json.RawMessage]
 
 // CatalogExplain answers GET /v1/catalog/explain with the containers of all hosts.
 func (h *Handlers) CatalogExplain(c *web.Call) (any, error) {

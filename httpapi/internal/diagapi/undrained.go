@@ -11,8 +11,8 @@ import (
 	"berth"
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
+	"berth/internal/apitypes"
 	"berth/internal/client"
-	"berth/internal/wire"
 )
 
 const (
@@ -24,7 +24,7 @@ const (
 // drain is complete only when all of them have it. Only gossip excuses an agent: one that this host alone cannot reach
 // goes on answering its own clients.
 func (h *Handlers) Undrained(c *web.Call) (any, error) {
-	out := wire.Undrained{Instances: []wire.UndrainedInstance{}, Silent: []string{}}
+	out := apitypes.Undrained{Instances: []apitypes.UndrainedInstance{}, Silent: []string{}}
 	var agents []string
 	for _, m := range h.cfg.Store.Members(false) {
 		if m.Status == berth.MemberAlive {
@@ -67,7 +67,7 @@ func (h *Handlers) Undrained(c *web.Call) (any, error) {
 			key := [2]string{e.Node.Name, e.Service.ID}
 			if _, known := places[key]; !known {
 				places[key] = len(out.Instances)
-				out.Instances = append(out.Instances, wire.UndrainedInstance{Node: key[0], ServiceID: key[1]})
+				out.Instances = append(out.Instances, apitypes.UndrainedInstance{Node: key[0], ServiceID: key[1]})
 			}
 			in := &out.Instances[places[key]]
 			in.Agents = append(in.Agents, agent)

@@ -13,10 +13,10 @@ import (
 	"berth"
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
+	"berth/internal/apitypes"
 	"berth/internal/choice"
 	"berth/internal/failover"
 	"berth/internal/text/plain"
-	"berth/internal/wire"
 )
 
 const (
@@ -66,7 +66,7 @@ func (h *Handlers) Set(c *web.Call) (any, error) {
 	if h.cfg.Failovers == nil {
 		return nil, errNoFailovers()
 	}
-	var body wire.FailoverRequest
+	var body apitypes.FailoverRequest
 	if err := c.Decode(&body); err != nil {
 		return nil, err
 	}

@@ -5,29 +5,29 @@ import (
 
 	"berth"
 	"berth/httpapi/internal/web"
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 )
 
 // NewNode returns a node as responses have it, or nil for nil.
-func NewNode(n *berth.Node) *wire.Node {
+func NewNode(n *berth.Node) *apitypes.Node {
 	if n == nil {
 		return nil
 	}
-	return &wire.Node{ID: n.ID, Node: n.Name, Address: n.Address, Datacenter: n.Datacenter, TaggedAddresses: n.TaggedAddresses,
+	return &apitypes.Node{ID: n.ID, Node: n.Name, Address: n.Address, Datacenter: n.Datacenter, TaggedAddresses: n.TaggedAddresses,
 		Meta: n.Meta, CreateIndex: n.CreateIndex, ModifyIndex: n.ModifyIndex}
 }
 
 // NewNodeService returns an instance as catalog and health responses have it.
-func NewNodeService(s *berth.ServiceInstance) *wire.NodeService {
-	return &wire.NodeService{Kind: s.Kind, ID: s.ID, Service: s.Name, Tags: web.List(s.Tags), Address: s.Address,
+func NewNodeService(s *berth.ServiceInstance) *apitypes.NodeService {
+	return &apitypes.NodeService{Kind: s.Kind, ID: s.ID, Service: s.Name, Tags: web.List(s.Tags), Address: s.Address,
 		TaggedAddresses: s.TaggedAddresses, Meta: s.Meta, Port: s.Port, SocketPath: s.SocketPath, Weights: weights(s),
 		EnableTagOverride: s.EnableTagOverride, CreateIndex: s.CreateIndex, ModifyIndex: s.ModifyIndex}
 }
 
 // NewCatalogInstance returns an entry as /v1/catalog/service has it.
-func NewCatalogInstance(e *berth.HealthEntry) *wire.CatalogInstance {
+func NewCatalogInstance(e *berth.HealthEntry) *apitypes.CatalogInstance {
 	n, s := e.Node, e.Service
-	return &wire.CatalogInstance{ID: n.ID, Node: n.Name, Address: n.Address, Datacenter: n.Datacenter, TaggedAddresses: n.TaggedAddresses,
+	return &apitypes.CatalogInstance{ID: n.ID, Node: n.Name, Address: n.Address, Datacenter: n.Datacenter, TaggedAddresses: n.TaggedAddresses,
 		NodeMeta: n.Meta, ServiceKind: s.Kind, ServiceID: s.ID, ServiceName: s.Name, ServiceTags: web.List(s.Tags),
 		ServiceAddress: s.Address, ServiceTaggedAddresses: s.TaggedAddresses, ServiceWeights: weights(s), ServiceMeta: web.Dict(s.Meta),
 		ServicePort: s.Port, ServiceSocketPath: s.SocketPath, ServiceEnableTagOverride: s.EnableTagOverride,
@@ -35,8 +35,8 @@ func NewCatalogInstance(e *berth.HealthEntry) *wire.CatalogInstance {
 }
 
 // NewHealthEntry returns an entry as /v1/health/service has it.
-func NewHealthEntry(e *berth.HealthEntry) *wire.HealthEntry {
-	return &wire.HealthEntry{Node: NewNode(e.Node), Service: NewNodeService(e.Service), Checks: web.Convert(e.Checks, NewCheck)}
+func NewHealthEntry(e *berth.HealthEntry) *apitypes.HealthEntry {
+	return &apitypes.HealthEntry{Node: NewNode(e.Node), Service: NewNodeService(e.Service), Checks: web.Convert(e.Checks, NewCheck)}
 }
 
 // NewCheck returns a check whose ServiceTags are not null in JSON.
@@ -50,8 +50,8 @@ func NewCheck(c *berth.Check) *berth.Check {
 }
 
 // NewAgentService returns an instance as /v1/agent/services has it.
-func NewAgentService(s *berth.ServiceInstance, datacenter string) *wire.AgentService {
-	return &wire.AgentService{Kind: s.Kind, ID: s.ID, Service: s.Name, Tags: web.List(s.Tags), Meta: web.Dict(s.Meta), Port: s.Port,
+func NewAgentService(s *berth.ServiceInstance, datacenter string) *apitypes.AgentService {
+	return &apitypes.AgentService{Kind: s.Kind, ID: s.ID, Service: s.Name, Tags: web.List(s.Tags), Meta: web.Dict(s.Meta), Port: s.Port,
 		Address: s.Address, SocketPath: s.SocketPath, TaggedAddresses: s.TaggedAddresses, Weights: weights(s),
 		EnableTagOverride: s.EnableTagOverride, CreateIndex: s.CreateIndex, ModifyIndex: s.ModifyIndex, Datacenter: datacenter}
 }

@@ -8,13 +8,13 @@ import (
 
 	"berth"
 	"berth/httpapi/internal/web"
+	"berth/internal/apitypes"
 	"berth/internal/testkit/testutil"
-	"berth/internal/wire"
 )
 
 func sameJSON(t *testing.T, e *berth.HealthEntry) {
 	t.Helper()
-	list := []*wire.HealthEntry{NewHealthEntry(e), NewHealthEntry(e)}
+	list := []*apitypes.HealthEntry{NewHealthEntry(e), NewHealthEntry(e)}
 	compact, err := json.Marshal(list)
 	testutil.NoError(t, err)
 	indented, err := json.MarshalIndent(list, "", "    ")

@@ -5,14 +5,14 @@ import (
 
 	"berth"
 	expression "berth/httpapi/internal/filter"
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 )
 
 // A member of Checks is compared for each check.
 func TestFilter_MembersOfChecks(t *testing.T) {
-	entry := &wire.HealthEntry{
-		Node:    &wire.Node{Node: "a", Meta: map[string]string{"r k": `x"y\`, "Checks": "1"}},
-		Service: &wire.NodeService{Service: "web", Tags: []string{"v1"}, Port: 80},
+	entry := &apitypes.HealthEntry{
+		Node:    &apitypes.Node{Node: "a", Meta: map[string]string{"r k": `x"y\`, "Checks": "1"}},
+		Service: &apitypes.NodeService{Service: "web", Tags: []string{"v1"}, Port: 80},
 		Checks:  []*berth.Check{{CheckID: "up", Status: "passing", ServiceTags: []string{"q"}}, {CheckID: "down", Status: "critical", Output: "`\"é"}},
 	}
 	for expr, want := range map[string]bool{

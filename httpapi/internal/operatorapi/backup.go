@@ -2,13 +2,13 @@ package operatorapi
 
 import (
 	"berth/httpapi/internal/web"
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 )
 
 // Backup answers GET /v1/operator/backup.
 func (h *Handlers) Backup(*web.Call) (any, error) {
 	if h.cfg.Backup == nil {
-		return wire.Backup{}, nil
+		return apitypes.Backup{}, nil
 	}
 	return h.cfg.Backup(), nil
 }

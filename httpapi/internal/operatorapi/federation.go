@@ -8,7 +8,7 @@ import (
 	"berth"
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 )
 
 // FederationAccept answers POST /v1/operator/federation/accept?name=DATACENTER.
@@ -24,7 +24,7 @@ func (h *Handlers) FederationAccept(c *web.Call) (any, error) {
 		return nil, err
 	}
 	id, err := accept(c.Ctx, name)
-	return wire.AcceptedDatacenter{Datacenter: name, ClusterID: id}, err
+	return apitypes.AcceptedDatacenter{Datacenter: name, ClusterID: id}, err
 }
 
 // maxLossesListed bounds the refusal of an accept.

@@ -8,8 +8,8 @@ import (
 	"net/http"
 
 	"berth"
+	"berth/internal/apitypes"
 	"berth/internal/join/hostcert"
-	"berth/internal/wire"
 )
 
 // Config is what the handlers need.
@@ -23,7 +23,7 @@ type Config struct {
 	Verifier      Verifier      // nil: there are no servers to compare
 
 	// Backup describes this server's scheduled backups; nil: there are none.
-	Backup func() wire.Backup
+	Backup func() apitypes.Backup
 	// AcceptDatacenter pins the cluster that runs under a name, and returns its ID; nil: there is no federation.
 	AcceptDatacenter func(ctx context.Context, name string) (string, error)
 	// LostByAccepting lists the ACL objects that AcceptDatacenter would delete; nil: an accept needs no ?force.

@@ -15,8 +15,8 @@ import (
 	"berth"
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
+	"berth/internal/apitypes"
 	"berth/internal/client"
-	"berth/internal/wire"
 )
 
 // RaftConfiguration answers GET /v1/operator/raft/configuration.
@@ -25,7 +25,7 @@ func (h *Handlers) RaftConfiguration(c *web.Call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return wire.RaftConfiguration{Servers: web.List(servers), Index: index}, nil
+	return apitypes.RaftConfiguration{Servers: web.List(servers), Index: index}, nil
 }
 
 // RaftTransferLeader answers POST /v1/operator/raft/transfer-leader.
@@ -33,7 +33,7 @@ func (h *Handlers) RaftTransferLeader(c *web.Call) (any, error) {
 	if err := h.cfg.Store.TransferLeader(c.Ctx, c.Form.Get("id")); err != nil {
 		return nil, err
 	}
-	return wire.LeaderTransfer{Success: true}, nil
+	return apitypes.LeaderTransfer{Success: true}, nil
 }
 
 // RaftRemovePeer answers DELETE /v1/operator/raft/peer.
@@ -67,7 +67,7 @@ func (h *Handlers) Keyring(c *web.Call) (any, error) {
 	if localOnly && op != "list" {
 		return nil, berth.Invalid("local-only can only be used when listing keys")
 	}
-	var body wire.KeyringRequest
+	var body apitypes.KeyringRequest
 	if op != "list" {
 		if err := c.Decode(&body); err != nil {
 			return nil, err
@@ -185,8 +185,8 @@ func (h *Handlers) AutopilotState(c *web.Call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := wire.AutopilotState{Healthy: health.Healthy, Problems: health.Problems, FailureTolerance: health.FailureTolerance, OptimisticFailureTolerance: health.FailureTolerance,
-		Servers: make(map[string]wire.AutopilotServer, len(health.Servers)), Voters: []string{}}
+	out := apitypes.AutopilotState{Healthy: health.Healthy, Problems: health.Problems, FailureTolerance: health.FailureTolerance, OptimisticFailureTolerance: health.FailureTolerance,
+		Servers: make(map[string]apitypes.AutopilotServer, len(health.Servers)), Voters: []string{}}
 	for _, s := range health.Servers {
 		status := "non-voter"
 		if s.Voter {
@@ -197,7 +197,7 @@ func (h *Handlers) AutopilotState(c *web.Call) (any, error) {
 			status = "leader"
 			out.Leader = s.ID
 		}
-		out.Servers[s.ID] = wire.AutopilotServer{ID: s.ID, Name: s.Name, Address: s.Address, NodeStatus: s.SerfStatus, Version: s.Version,
+		out.Servers[s.ID] = apitypes.AutopilotServer{ID: s.ID, Name: s.Name, Address: s.Address, NodeStatus: s.SerfStatus, Version: s.Version,
 			LastContact: s.LastContact, LastTerm: s.LastTerm, LastIndex: s.LastIndex, Healthy: s.Healthy, StableSince: s.StableSince,
 			Status: status, NodeType: "voter", Meta: map[string]string{}, Diverged: s.Diverged}
 	}
@@ -223,7 +223,7 @@ func (h *Handlers) Usage(c *web.Call) (any, error) {
 	for _, kind := range []string{"api-gateway", "connect-native", "connect-proxy", "ingress-gateway", "mesh-gateway", "terminating-gateway"} {
 		mesh[kind] = 0
 	}
-	counts := map[string]wire.UsageCounts{h.cfg.Datacenter: {Services: usage.Services, ServiceInstances: usage.ServiceInstances,
+	counts := map[string]apitypes.UsageCounts{h.cfg.Datacenter: {Services: usage.Services, ServiceInstances: usage.ServiceInstances,
 		ConnectServiceInstances: mesh, BillableServiceInstances: usage.ServiceInstances - len(servers), Nodes: usage.Nodes}}
 	if c.Form.Has("global") {
 		for _, dc := range h.cfg.Store.Datacenters() {
@@ -235,11 +235,11 @@ func (h *Handlers) Usage(c *web.Call) (any, error) {
 			}
 		}
 	}
-	return wire.Usage{Usage: counts, QueryMeta: c.QueryMeta(meta, string(c.Opts.Consistency))}, nil
+	return apitypes.Usage{Usage: counts, QueryMeta: c.QueryMeta(meta, string(c.Opts.Consistency))}, nil
 }
 
 // remoteUsage asks another datacenter for its usage.
-func (h *Handlers) remoteUsage(c *web.Call, dc string, into map[string]wire.UsageCounts) error {
+func (h *Handlers) remoteUsage(c *web.Call, dc string, into map[string]apitypes.UsageCounts) error {
 	r := c.Request.Clone(c.Ctx)
 	r.URL.RawQuery = "dc=" + dc
 	r.Header.Del("Accept-Encoding")
@@ -250,7 +250,7 @@ func (h *Handlers) remoteUsage(c *web.Call, dc string, into map[string]wire.Usag
 	if w.Status != 0 && w.Status != http.StatusOK {
 		return fmt.Errorf("usage of datacenter %s: %s", dc, bytes.TrimSpace(w.Body.Bytes()))
 	}
-	var answer wire.Usage
+	var answer apitypes.Usage
 	if err := json.Unmarshal(w.Body.Bytes(), &answer); err != nil {
 		return fmt.Errorf("usage of datacenter %s: %w", dc, err)
 	}

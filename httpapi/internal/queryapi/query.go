@@ -16,9 +16,9 @@ import (
 	"berth/httpapi/internal/model"
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
+	"berth/internal/apitypes"
 	"berth/internal/limits"
 	"berth/internal/setting"
-	"berth/internal/wire"
 )
 
 // preparedQuery is the JSON of a prepared query, with members that only Consul Enterprise uses.
@@ -214,7 +214,7 @@ func (h *Handlers) Create(c *web.Call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return wire.Created{ID: id}, nil
+	return apitypes.Created{ID: id}, nil
 }
 
 // hasRule tells whether rules can be about a query. One without a name belongs to a session, and its ID is known only to who made it.
@@ -359,7 +359,7 @@ func (h *Handlers) queryExecute(c *web.Call, name string) (any, error) {
 		Datacenter string
 		PeerName   string
 		Failovers  int
-		*wire.QueryMeta
+		*apitypes.QueryMeta
 	}{result.Service, nodes, result.DNS, result.Datacenter, "", result.Failovers,
 		c.QueryMeta(meta, string(c.Opts.Consistency))}}, nil
 }
@@ -380,7 +380,7 @@ func (h *Handlers) visibleThere(c *web.Call, dc, service string, entries []*bert
 	if err != nil {
 		return nil, err
 	}
-	var there []wire.HealthEntry
+	var there []apitypes.HealthEntry
 	if w.Status == http.StatusOK {
 		if err := json.Unmarshal(w.Body.Bytes(), &there); err != nil {
 			return nil, fmt.Errorf("instances in datacenter %s: %w", dc, err)
@@ -414,7 +414,7 @@ func (h *Handlers) queryExplain(c *web.Call, name string) (any, error) {
 	c.SetMeta(meta)
 	return struct {
 		Query *preparedQuery
-		*wire.QueryMeta
+		*apitypes.QueryMeta
 	}{newPreparedQuery(c, q), c.QueryMeta(meta, string(c.Opts.Consistency))}, nil
 }
 

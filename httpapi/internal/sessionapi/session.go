@@ -10,7 +10,7 @@ import (
 	"berth"
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 )
 
 const (
@@ -29,7 +29,7 @@ func (h *Handlers) Prepare(c *web.Call, _ *berth.Route) error {
 		}
 		return nil
 	}
-	var body wire.SessionRequest
+	var body apitypes.SessionRequest
 	if err := c.DecodeLax(&body); err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func (h *Handlers) Prepare(c *web.Call, _ *berth.Route) error {
 
 // Create answers PUT /v1/session/create.
 func (h *Handlers) Create(c *web.Call) (any, error) {
-	var body wire.SessionRequest
+	var body apitypes.SessionRequest
 	if err := c.DecodeLax(&body); err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func (h *Handlers) Create(c *web.Call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return wire.Created{ID: id}, nil
+	return apitypes.Created{ID: id}, nil
 }
 
 func (h *Handlers) checkSession(c *web.Call, s *berth.Session) error {

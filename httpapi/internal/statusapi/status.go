@@ -2,8 +2,8 @@ package statusapi
 
 import (
 	"berth/httpapi/internal/web"
+	"berth/internal/apitypes"
 	"berth/internal/problems"
-	"berth/internal/wire"
 )
 
 // Leader answers GET /v1/status/leader.
@@ -28,5 +28,5 @@ func (h *Handlers) Health(c *web.Call) (any, error) {
 	if cfg.Warnings != nil {
 		warnings = append(warnings, cfg.Warnings()...)
 	}
-	return wire.StatusHealth{Problems: web.List(unhealthy), Warnings: warnings}, nil
+	return apitypes.StatusHealth{Problems: web.List(unhealthy), Warnings: warnings}, nil
 }

@@ -9,8 +9,8 @@ import (
 	"berth"
 	"berth/httpapi/internal/model"
 	"berth/httpapi/internal/web"
+	"berth/internal/apitypes"
 	"berth/internal/limits"
-	"berth/internal/wire"
 )
 
 // maxTxnOps is how many operations one transaction may have.
@@ -18,7 +18,7 @@ const maxTxnOps = 128
 
 // txnOpBody is an operation as clients send it.
 type txnOpBody struct {
-	KV   *wire.TxnKVOp
+	KV   *apitypes.TxnKVOp
 	Node *struct {
 		Verb string
 		Node nodeBody
@@ -202,14 +202,14 @@ func (h *Handlers) Prepare(c *web.Call, to *berth.Route) error {
 type txnAnswer struct {
 	Results []*txnResult
 	Errors  []*berth.TxnError
-	*wire.QueryMeta
+	*apitypes.QueryMeta
 }
 
 type txnResult struct {
-	KV      *berth.KVEntry    `json:",omitempty"`
-	Node    *wire.Node        `json:",omitempty"`
-	Service *wire.NodeService `json:",omitempty"`
-	Check   *berth.Check      `json:",omitempty"`
+	KV      *berth.KVEntry        `json:",omitempty"`
+	Node    *apitypes.Node        `json:",omitempty"`
+	Service *apitypes.NodeService `json:",omitempty"`
+	Check   *berth.Check          `json:",omitempty"`
 }
 
 // Apply answers PUT /v1/txn.

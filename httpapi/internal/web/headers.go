@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 )
 
 // Header values that answers share; do not change them. This package writes header names in net/http's
@@ -87,8 +87,8 @@ func numberValue(n uint64) []string {
 }
 
 // QueryMeta returns the metadata of a read, for responses that have it in their JSON.
-func (c *Call) QueryMeta(m berth.QueryMeta, level string) *wire.QueryMeta {
-	return &wire.QueryMeta{Index: m.Index, LastContact: m.LastContact, KnownLeader: m.KnownLeader, ConsistencyLevel: level,
+func (c *Call) QueryMeta(m berth.QueryMeta, level string) *apitypes.QueryMeta {
+	return &apitypes.QueryMeta{Index: m.Index, LastContact: m.LastContact, KnownLeader: m.KnownLeader, ConsistencyLevel: level,
 		ResultsFilteredByACLs: c.Writer.Header()[HeaderFiltered] != nil}
 }
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/apitypes"
 	"berth/internal/testkit/testutil"
-	"berth/internal/wire"
 )
 
 func testCall(t *testing.T, s *Shared, method, query string) (*Call, *httptest.ResponseRecorder) {
@@ -43,9 +43,9 @@ func TestWriteJSON_IsThatOfTheLibrary(t *testing.T) {
 		ByID  map[string][]string
 		Empty []string
 		Left  string `json:",omitempty"`
-		*wire.QueryMeta
+		*apitypes.QueryMeta
 	}
-	long := wrapper{Name: "<a>", Left: "in", ByID: map[string][]string{}, Empty: []string{}, QueryMeta: &wire.QueryMeta{Index: 3}}
+	long := wrapper{Name: "<a>", Left: "in", ByID: map[string][]string{}, Empty: []string{}, QueryMeta: &apitypes.QueryMeta{Index: 3}}
 	var health marshaledList
 	for i := range 300 {
 		long.List = append(long.List, &berth.KVEntry{Key: fmt.Sprint("k", i), Value: make([]byte, i)})

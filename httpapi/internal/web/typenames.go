@@ -24,7 +24,7 @@ var (
 		"KeyringRequest":      "struct { Key string }",
 		"TxnKVOp":             "struct { Verb string; Key string; Value []uint8; Flags uint64; Index uint64; Session string }",
 	}
-	ownType = regexp.MustCompile(`\b(wire|model|\w+api)\.\w+`)
+	ownType = regexp.MustCompile(`\b(apitypes|model|\w+api)\.\w+`)
 )
 
 // withStableTypeNames returns an error of encoding/json with the names of types that clients know.

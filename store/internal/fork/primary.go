@@ -10,6 +10,7 @@ import (
 
 	"berth"
 
+	"berth/internal/apitypes"
 	"berth/internal/backoff"
 	"berth/internal/client"
 	"berth/internal/join/clusterid"
@@ -17,7 +18,6 @@ import (
 	"berth/internal/join/recovery"
 	"berth/internal/problems"
 	"berth/internal/text/plain"
-	"berth/internal/wire"
 	"berth/store/internal/membership"
 	"berth/store/internal/rpc"
 )
@@ -48,7 +48,7 @@ func (p *Primaries) Run(ctx context.Context) {
 	}
 }
 
-func (p *Primaries) ask(ctx context.Context, datacenter string) (status wire.ACLReplication) {
+func (p *Primaries) ask(ctx context.Context, datacenter string) (status apitypes.ACLReplication) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	_ = p.InDatacenter(datacenter, func(call rpc.Call) error { // one that does not respond is a problem of its own
@@ -66,10 +66,10 @@ func (p *Primaries) Findings() []problems.Finding {
 	if found := p.found.Load(); found != nil {
 		return *found
 	}
-	return aclConflict(p.Cluster.Credentials.Roster(), p.Cluster.Datacenter, wire.ACLReplication{ACLReplication: p.Replication()})
+	return aclConflict(p.Cluster.Credentials.Roster(), p.Cluster.Datacenter, apitypes.ACLReplication{ACLReplication: p.Replication()})
 }
 
-func aclConflict(r *hostcert.Roster, former string, status wire.ACLReplication) []problems.Finding {
+func aclConflict(r *hostcert.Roster, former string, status apitypes.ACLReplication) []problems.Finding {
 	if r == nil || r.Primary == "" || status.Running || !client.AwaitsAdoption(status) {
 		return nil
 	}

@@ -9,9 +9,9 @@ import (
 	"os"
 
 	"berth"
+	"berth/internal/apitypes"
 	"berth/internal/join/clusterid"
 	"berth/internal/join/recovery"
-	"berth/internal/wire"
 	"berth/store/consensus"
 	"berth/store/fsm"
 	"berth/store/internal/snapshot"
@@ -44,7 +44,7 @@ func (s Server) Salvage(raft fs.FS, scratch string, other recovery.Baseline) (re
 	err = snapshot.SaveDetached(&archive, dir, r, snapshot.Origin{Datacenter: s.Datacenter, Cluster: clusterid.Origin(id)})
 	out := recovery.Salvage{Writes: s.Lacking(r, other), Files: map[string][]byte{recovery.SnapshotFile: archive.Bytes()}}
 	for name, entries := range s.keyFiles(r, other) {
-		out.Files[name], _ = json.MarshalIndent(wire.ExportKeys(entries), "", "\t") // strings, numbers and bytes
+		out.Files[name], _ = json.MarshalIndent(apitypes.ExportKeys(entries), "", "\t") // strings, numbers and bytes
 	}
 	return out, err
 }

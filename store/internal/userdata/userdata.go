@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"berth"
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 	"berth/store/internal/hosttoken"
 	"berth/store/state"
 )
@@ -46,7 +46,7 @@ func (s Server) lasting(r *state.Reader) iter.Seq[row] {
 	return func(yield func(row) bool) {
 		for rec := range r.Records() {
 			x := s.classify(r, rec)
-			lock := x.kv != nil && (x.kv.Session != "" || x.kv.Flags == wire.MutexFlag || x.kv.Flags == wire.SemaphoreFlag)
+			lock := x.kv != nil && (x.kv.Session != "" || x.kv.Flags == apitypes.MutexFlag || x.kv.Flags == apitypes.SemaphoreFlag)
 			if x.kind != "" && x.kind != sessions && !lock && !yield(x) {
 				return
 			}

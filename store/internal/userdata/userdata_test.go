@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	"berth"
+	"berth/internal/apitypes"
 	"berth/internal/join/recovery"
 	"berth/internal/testkit/testutil"
 	"berth/internal/text/plain"
-	"berth/internal/wire"
 	"berth/store/internal/statetest"
 	"berth/store/state"
 )
@@ -20,7 +20,7 @@ func key(name, value string, index uint64) state.Record {
 func TestLacking(t *testing.T) {
 	deleted := func(name string) state.Record { return state.Record{Tombstone: &state.Tombstone{Key: name, Index: 7}} }
 	semaphore := key("s/.lock", "{}", 9)
-	semaphore.KV.Flags = wire.SemaphoreFlag
+	semaphore.KV.Flags = apitypes.SemaphoreFlag
 	own := statetest.With(t, key("common", "1", 5), key("changed", "2", 6), key("added", "1", 6), key("both", "own", 6),
 		key("imported", "1", 6), key("outdated", "1", 4), key("deleted there", "1", 4), key("missing", "1", 4),
 		key("restored there", "2", 4), deleted("deleted here"), semaphore)

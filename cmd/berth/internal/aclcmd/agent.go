@@ -8,8 +8,8 @@ import (
 
 	"berth/cmd/berth/internal/aclview"
 	"berth/cmd/berth/internal/cli"
+	"berth/internal/apitypes"
 	"berth/internal/client"
-	"berth/internal/wire"
 )
 
 // aclAgentSpecs are the commands about access control as a whole, and the agent's own tokens.
@@ -44,7 +44,7 @@ func (c *aclBootstrap) Flags(f *cli.FlagSet) {
 }
 
 func (c *aclBootstrap) Run(e *cli.Env, args []string) int {
-	var request *wire.ACLBootstrapRequest
+	var request *apitypes.ACLBootstrapRequest
 	if len(args) > 1 {
 		return e.Errorf("Error bootstrapping: give one FILE, not %d", len(args))
 	}
@@ -57,7 +57,7 @@ func (c *aclBootstrap) Run(e *cli.Env, args []string) int {
 		if err != nil {
 			return aclview.Failed(e, "reading the secret", err)
 		}
-		request = &wire.ACLBootstrapRequest{BootstrapSecret: secret}
+		request = &apitypes.ACLBootstrapRequest{BootstrapSecret: secret}
 	}
 	t, err := e.Agent.ACL().Bootstrap(e.Ctx, request)
 	return c.object(e, "bootstrapping", newToken(t.ACLToken), err)

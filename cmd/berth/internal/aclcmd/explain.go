@@ -6,7 +6,7 @@ import (
 
 	"berth/cmd/berth/internal/aclview"
 	"berth/cmd/berth/internal/cli"
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 )
 
 var aclExplainSpecs = []cli.Spec{{
@@ -30,7 +30,7 @@ func (c *aclExplain) Flags(f *cli.FlagSet) {
 	accessorFlag(f, &c.accessor)
 }
 
-// verdict is a wire.ACLAnswer with its fields in the order that -format=json prints.
+// verdict is an apitypes.ACLAnswer with its fields in the order that -format=json prints.
 type verdict struct {
 	Resource, Access string
 	Segment          string `json:",omitempty"`
@@ -45,7 +45,7 @@ func (c *aclExplain) Run(e *cli.Env, args []string) int {
 		return e.Errorf("Error: %v", err)
 	}
 	accessor, err := fullAccessor(e, c.accessor)
-	var a wire.ACLAnswer
+	var a apitypes.ACLAnswer
 	if err == nil {
 		a, err = e.Agent.ACL().Explain(e.Ctx, accessor, q)
 	}
@@ -61,7 +61,7 @@ func (c *aclExplain) Run(e *cli.Env, args []string) int {
 }
 
 // aclRight reads the arguments, such as service:write web.
-func aclRight(args []string) (q wire.ACLQuestion, err error) {
+func aclRight(args []string) (q apitypes.ACLQuestion, err error) {
 	if len(args) == 0 || len(args) > 2 {
 		return q, fmt.Errorf("give RESOURCE:LEVEL and the NAME, such as service:write web")
 	}

@@ -10,8 +10,8 @@ import (
 
 	"berth"
 	"berth/cmd/berth/internal/cli"
+	"berth/internal/apitypes"
 	"berth/internal/text/textfile"
-	"berth/internal/wire"
 )
 
 // grantFlags are flags that say what a role or a token gives.
@@ -86,15 +86,15 @@ func links(e *cli.Env, k *aclKind, ids, names []string) ([]berth.ACLLink, error)
 }
 
 // templated returns the templated policies of a name with variables, and of a file.
-func templated(name, file string, vars cli.Pairs) ([]wire.ACLTemplatedPolicy, error) {
-	var list []wire.ACLTemplatedPolicy
+func templated(name, file string, vars cli.Pairs) ([]apitypes.ACLTemplatedPolicy, error) {
+	var list []apitypes.ACLTemplatedPolicy
 	variables, err := templateVariables(vars)
 	if err != nil {
 		return nil, err
 	}
 	switch {
 	case name != "":
-		list = append(list, wire.ACLTemplatedPolicy{TemplateName: name, TemplateVariables: variables})
+		list = append(list, apitypes.ACLTemplatedPolicy{TemplateName: name, TemplateVariables: variables})
 	case variables != nil:
 		return nil, fmt.Errorf("-var is for a templated policy that is named on the command line")
 	}
@@ -115,11 +115,11 @@ func templated(name, file string, vars cli.Pairs) ([]wire.ACLTemplatedPolicy, er
 	return append(list, more...), nil
 }
 
-func templateVariables(vars cli.Pairs) (*wire.ACLTemplateVariables, error) {
+func templateVariables(vars cli.Pairs) (*apitypes.ACLTemplateVariables, error) {
 	if len(vars) == 0 {
 		return nil, nil
 	}
-	v := new(wire.ACLTemplateVariables)
+	v := new(apitypes.ACLTemplateVariables)
 	for key, value := range vars {
 		if !strings.EqualFold(key, "name") {
 			return nil, fmt.Errorf("-var %s: templates have one variable, name", key)
@@ -135,12 +135,12 @@ var (
 )
 
 // readTemplated reads the files of Consul's commands: blocks `TemplatedPolicy "builtin/service" { Name = "api" }`, or the same as JSON.
-func readTemplated(text string) ([]wire.ACLTemplatedPolicy, error) {
-	var list []wire.ACLTemplatedPolicy
+func readTemplated(text string) ([]apitypes.ACLTemplatedPolicy, error) {
+	var list []apitypes.ACLTemplatedPolicy
 	add := func(template, name string) {
-		t := wire.ACLTemplatedPolicy{TemplateName: template}
+		t := apitypes.ACLTemplatedPolicy{TemplateName: template}
 		if name != "" {
-			t.TemplateVariables = &wire.ACLTemplateVariables{Name: name}
+			t.TemplateVariables = &apitypes.ACLTemplateVariables{Name: name}
 		}
 		list = append(list, t)
 	}
@@ -154,7 +154,7 @@ func readTemplated(text string) ([]wire.ACLTemplatedPolicy, error) {
 				add(template, v.Name)
 			}
 		}
-		slices.SortStableFunc(list, func(a, b wire.ACLTemplatedPolicy) int { return strings.Compare(a.TemplateName, b.TemplateName) })
+		slices.SortStableFunc(list, func(a, b apitypes.ACLTemplatedPolicy) int { return strings.Compare(a.TemplateName, b.TemplateName) })
 		return list, nil
 	}
 	text = hclComment.ReplaceAllString(text, "")
@@ -168,11 +168,11 @@ func readTemplated(text string) ([]wire.ACLTemplatedPolicy, error) {
 }
 
 // oneOrMore reads an object, or a list of them.
-type oneOrMore []wire.ACLTemplateVariables
+type oneOrMore []apitypes.ACLTemplateVariables
 
 func (o *oneOrMore) UnmarshalJSON(text []byte) error {
 	if text[0] == '[' {
-		return json.Unmarshal(text, (*[]wire.ACLTemplateVariables)(o))
+		return json.Unmarshal(text, (*[]apitypes.ACLTemplateVariables)(o))
 	}
 	*o = make(oneOrMore, 1)
 	return json.Unmarshal(text, &(*o)[0])
@@ -199,12 +199,12 @@ func (g *aclGrants) add(more aclGrants) {
 	addToList(&g.Roles, more.Roles, sameLink)
 	addToList(&g.ServiceIdentities, more.ServiceIdentities, func(a, b berth.ACLService) bool { return a.ServiceName == b.ServiceName })
 	addToList(&g.NodeIdentities, more.NodeIdentities, func(a, b berth.ACLNode) bool { return a == b })
-	addToList(&g.TemplatedPolicies, more.TemplatedPolicies, func(a, b wire.ACLTemplatedPolicy) bool {
+	addToList(&g.TemplatedPolicies, more.TemplatedPolicies, func(a, b apitypes.ACLTemplatedPolicy) bool {
 		return a.TemplateName == b.TemplateName && variable(a) == variable(b)
 	})
 }
 
-func variable(t wire.ACLTemplatedPolicy) string {
+func variable(t apitypes.ACLTemplatedPolicy) string {
 	if t.TemplateVariables == nil {
 		return ""
 	}

@@ -7,9 +7,9 @@ import (
 	"berth"
 	"berth/cmd/berth/internal/aclview"
 	"berth/cmd/berth/internal/cli"
+	"berth/internal/apitypes"
 	"berth/internal/client"
 	"berth/internal/text/plain"
-	"berth/internal/wire"
 )
 
 // aclObject is a policy, a role or a token as the commands print it.
@@ -20,26 +20,26 @@ type aclObject interface {
 }
 
 type (
-	aclPolicy wire.ACLPolicy
-	aclRole   wire.ACLRole
-	aclToken  wire.ACLExpandedToken
+	aclPolicy apitypes.ACLPolicy
+	aclRole   apitypes.ACLRole
+	aclToken  apitypes.ACLExpandedToken
 )
 
-func newPolicy(p wire.ACLPolicy) aclObject { return (*aclPolicy)(&p) }
-func newRole(r wire.ACLRole) aclObject     { return (*aclRole)(&r) }
-func newToken(t wire.ACLToken) aclObject   { return &aclToken{ACLToken: t} }
+func newPolicy(p apitypes.ACLPolicy) aclObject { return (*aclPolicy)(&p) }
+func newRole(r apitypes.ACLRole) aclObject     { return (*aclRole)(&r) }
+func newToken(t apitypes.ACLToken) aclObject   { return &aclToken{ACLToken: t} }
 
 func (p *aclPolicy) ids() (string, string) { return p.ID, p.Name }
 func (r *aclRole) ids() (string, string)   { return r.ID, r.Name }
 func (t *aclToken) ids() (string, string)  { return t.AccessorID, t.Description }
 
-func (p *aclPolicy) compact() any { return client.CompactPolicy(wire.ACLPolicy(*p)) }
-func (r *aclRole) compact() any   { return client.CompactRole(wire.ACLRole(*r)) }
-func (t *aclToken) compact() any  { return client.CompactToken(wire.ACLExpandedToken(*t)) }
+func (p *aclPolicy) compact() any { return client.CompactPolicy(apitypes.ACLPolicy(*p)) }
+func (r *aclRole) compact() any   { return client.CompactRole(apitypes.ACLRole(*r)) }
+func (t *aclToken) compact() any  { return client.CompactToken(apitypes.ACLExpandedToken(*t)) }
 
 // aclGrants is what a role or a token gives.
 type aclGrants struct {
-	wire.ACLGrants
+	apitypes.ACLGrants
 	Roles []berth.ACLLink // of tokens only
 }
 

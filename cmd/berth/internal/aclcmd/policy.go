@@ -3,8 +3,8 @@ package aclcmd
 import (
 	"berth/cmd/berth/internal/aclview"
 	"berth/cmd/berth/internal/cli"
+	"berth/internal/apitypes"
 	"berth/internal/text/textfile"
-	"berth/internal/wire"
 )
 
 var aclPolicySpecs = []cli.Spec{
@@ -64,7 +64,7 @@ func (c *policyCreate) Run(e *cli.Env, _ []string) int {
 	if err != nil {
 		return aclview.Failed(e, "reading the rules", err)
 	}
-	p, err := e.Agent.ACL().Policies().Create(e.Ctx, wire.ACLPolicy{
+	p, err := e.Agent.ACL().Policies().Create(e.Ctx, apitypes.ACLPolicy{
 		Name: c.name, Description: c.description, Rules: rules, Datacenters: c.datacenters,
 	})
 	return c.object(e, "creating policy", newPolicy(p), err)

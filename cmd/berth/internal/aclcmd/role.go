@@ -3,7 +3,7 @@ package aclcmd
 import (
 	"berth/cmd/berth/internal/aclview"
 	"berth/cmd/berth/internal/cli"
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 )
 
 var aclRoleSpecs = []cli.Spec{
@@ -38,7 +38,7 @@ func (c *roleCreate) Run(e *cli.Env, _ []string) int {
 		return e.Errorf("Error creating role: give its -name")
 	}
 	grants, err := c.grants(e, c.vars)
-	r := wire.ACLRole{Name: c.name, Description: c.description, ACLGrants: grants.ACLGrants}
+	r := apitypes.ACLRole{Name: c.name, Description: c.description, ACLGrants: grants.ACLGrants}
 	if err == nil {
 		r, err = e.Agent.ACL().Roles().Create(e.Ctx, r)
 	}

@@ -10,8 +10,8 @@ import (
 	"berth"
 	"berth/cmd/berth/internal/aclview"
 	"berth/cmd/berth/internal/cli"
+	"berth/internal/apitypes"
 	"berth/internal/client"
-	"berth/internal/wire"
 )
 
 // aclSeenSpecs are the commands for the way from dry run to deny.
@@ -127,7 +127,7 @@ func (c *aclPropose) Run(e *cli.Env, _ []string) int {
 	if c.apply {
 		policy = name
 	}
-	var proposal wire.ACLProposal
+	var proposal apitypes.ACLProposal
 	if err == nil {
 		proposal, err = e.Agent.ACL().Propose(e.Ctx, accessor, policy)
 	}
@@ -166,7 +166,7 @@ func applyRules(e *cli.Env, accessor, name, rules string) error {
 		p.Rules = rules
 		p, err = policies.Update(e.Ctx, p.ID, p)
 	case client.HasStatus(err, 404):
-		p, err = policies.Create(e.Ctx, wire.ACLPolicy{Name: name, Description: "proposed from requests in dry run", Rules: rules})
+		p, err = policies.Create(e.Ctx, apitypes.ACLPolicy{Name: name, Description: "proposed from requests in dry run", Rules: rules})
 	}
 	if err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 
 	"berth/cmd/berth/internal/aclview"
 	"berth/cmd/berth/internal/cli"
-	"berth/internal/wire"
+	"berth/internal/apitypes"
 )
 
 var aclTemplateSpecs = []cli.Spec{
@@ -56,7 +56,7 @@ func (c *templateRead) Run(e *cli.Env, _ []string) int {
 	return e.Show(t, templateText(t, c.meta))
 }
 
-func templateText(t wire.ACLTemplate, meta bool) string {
+func templateText(t apitypes.ACLTemplate, meta bool) string {
 	var schema struct {
 		Required []string `json:"required"`
 	}

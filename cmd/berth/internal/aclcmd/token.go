@@ -7,8 +7,8 @@ import (
 
 	"berth/cmd/berth/internal/aclview"
 	"berth/cmd/berth/internal/cli"
+	"berth/internal/apitypes"
 	"berth/internal/client"
-	"berth/internal/wire"
 )
 
 var aclTokenSpecs = []cli.Spec{
@@ -54,7 +54,7 @@ func (c *tokenCreate) Flags(f *cli.FlagSet) {
 
 func (c *tokenCreate) Run(e *cli.Env, _ []string) int {
 	grants, err := c.grants(e, c.vars)
-	t := wire.ACLToken{
+	t := apitypes.ACLToken{
 		AccessorID: c.accessor, SecretID: c.secret, Description: c.description, Local: c.local,
 		ExpirationTTL: berth.Duration(c.ttl), ACLGrants: grants.ACLGrants, Roles: grants.Roles,
 	}
@@ -83,7 +83,7 @@ func (c *tokenRead) Run(e *cli.Env, _ []string) int {
 	if !c.self {
 		r, err = c.ref(e)
 	}
-	var t wire.ACLExpandedToken
+	var t apitypes.ACLExpandedToken
 	if err == nil {
 		t, err = e.Agent.ACL().ReadToken(e.Ctx, r.id, c.expanded)
 	}
@@ -161,7 +161,7 @@ func (c *tokenClone) Flags(f *cli.FlagSet) {
 
 func (c *tokenClone) Run(e *cli.Env, _ []string) int {
 	r, err := c.ref(e)
-	var t wire.ACLToken
+	var t apitypes.ACLToken
 	if err == nil {
 		t, err = e.Agent.ACL().CloneToken(e.Ctx, r.id, c.description)
 	}

@@ -12,8 +12,8 @@ import (
 
 	"berth"
 	"berth/cmd/berth/internal/inventory"
+	"berth/internal/apitypes"
 	"berth/internal/client"
-	"berth/internal/wire"
 )
 
 // nameKinds says what NAME stands for in a command's usage line. The other words there speak for themselves.
@@ -104,7 +104,7 @@ func (c *completer) services() []string {
 }
 
 func (c *completer) instanceIDs() []string {
-	own := read(c, func(ctx context.Context, agent *client.Client) (map[string]wire.AgentService, error) {
+	own := read(c, func(ctx context.Context, agent *client.Client) (map[string]apitypes.AgentService, error) {
 		return agent.Agent().Services(ctx)
 	})
 	return slices.Collect(maps.Keys(own))
@@ -124,7 +124,7 @@ func (c *completer) nodes() (names []string) {
 // wait for one that is down.
 func (c *completer) containers() (names []string) {
 	node := c.given["node"]
-	all := read(c, func(ctx context.Context, agent *client.Client) (wire.Fleet, error) {
+	all := read(c, func(ctx context.Context, agent *client.Client) (apitypes.Fleet, error) {
 		return agent.Catalog().Fleet(ctx)
 	})
 	for _, in := range inventory.Instances(all) {
@@ -142,7 +142,7 @@ func (c *completer) containers() (names []string) {
 }
 
 func (c *completer) dnsNames() (names []string) {
-	self := read(c, func(ctx context.Context, agent *client.Client) (wire.AgentSelf, error) {
+	self := read(c, func(ctx context.Context, agent *client.Client) (apitypes.AgentSelf, error) {
 		return agent.Agent().Self(ctx)
 	})
 	domain := cmp.Or(strings.Trim(self.DebugConfig.DNSDomain, "."), "consul")

@@ -16,11 +16,11 @@ import (
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/hostinit"
 	"berth/cmd/berth/internal/inventory"
+	"berth/internal/apitypes"
 	"berth/internal/client"
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/doctor"
 	"berth/internal/problems"
-	"berth/internal/wire"
 )
 
 var statusSpecs = []cli.Spec{{
@@ -70,7 +70,7 @@ type clusterOverview struct {
 	OtherDatacenters []string
 	Services         *int
 	Instances        tally
-	Backup           *wire.Backup
+	Backup           *apitypes.Backup
 }
 
 // errFiltered says that ACLs may have emptied a list.
@@ -117,7 +117,7 @@ func (o *overview) read(e cli.Env) error {
 	}
 	o.Host.Version = build.SHA
 	var members []berth.Member
-	var health wire.ProcessHealth
+	var health apitypes.ProcessHealth
 	var datacenters []string
 	var wg sync.WaitGroup
 	wg.Go(func() { o.readSelf(&e); o.readInstances(&e) })
@@ -126,7 +126,7 @@ func (o *overview) read(e cli.Env) error {
 	wg.Go(func() { o.readBackup(&e) })
 	wg.Go(func() { o.readProblems(&e, unlimited) })
 	wg.Go(func() {
-		health, _, _ = get(o, &e, "Health", func(c *client.Client) (wire.ProcessHealth, error) {
+		health, _, _ = get(o, &e, "Health", func(c *client.Client) (apitypes.ProcessHealth, error) {
 			return c.Health().Process(e.Ctx, "")
 		})
 	})
@@ -217,7 +217,7 @@ func (o *overview) readResolver(e *cli.Env) {
 }
 
 func (o *overview) readSelf(e *cli.Env) {
-	self, ok, _ := get(o, e, "Host", func(c *client.Client) (wire.AgentSelf, error) {
+	self, ok, _ := get(o, e, "Host", func(c *client.Client) (apitypes.AgentSelf, error) {
 		return c.Agent().Self(e.Ctx)
 	})
 	if !ok {
@@ -263,7 +263,7 @@ func (o *overview) dockerState(e *cli.Env, absent bool) string {
 }
 
 func (o *overview) readInstances(e *cli.Env) {
-	all, ok, hidden := get(o, e, "Instances", func(c *client.Client) (wire.Fleet, error) {
+	all, ok, hidden := get(o, e, "Instances", func(c *client.Client) (apitypes.Fleet, error) {
 		return c.Catalog().Fleet(e.Ctx)
 	})
 	if ok && !hidden && len(all.Nodes) == 0 { // any leader registers itself
@@ -322,7 +322,7 @@ func (o *overview) readLeader(e *cli.Env) {
 		o.fail("FailureTolerance", errors.New("no leader is known"))
 		return
 	}
-	state, ok, _ := get(o, e, "FailureTolerance", func(c *client.Client) (wire.AutopilotState, error) {
+	state, ok, _ := get(o, e, "FailureTolerance", func(c *client.Client) (apitypes.AutopilotState, error) {
 		return c.Operator().AutopilotState(e.Ctx)
 	})
 	if ok {

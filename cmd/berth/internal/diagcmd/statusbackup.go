@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"berth/cmd/berth/internal/cli"
+	"berth/internal/apitypes"
 	"berth/internal/client"
-	"berth/internal/wire"
 )
 
 // readBackup asks this host if it is a server, and else one of its servers.
 func (o *overview) readBackup(e *cli.Env) {
-	backup, ok, _ := get(o, e, "Backup", func(c *client.Client) (wire.Backup, error) {
+	backup, ok, _ := get(o, e, "Backup", func(c *client.Client) (apitypes.Backup, error) {
 		backup, err := c.Operator().Backup(e.Ctx)
 		if client.HasStatus(err, http.StatusNotFound) {
 			err = errors.New("an agent is older than 0.4.0")

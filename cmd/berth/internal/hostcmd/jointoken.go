@@ -10,10 +10,10 @@ import (
 	"berth"
 	"berth/cmd/berth/internal/aclview"
 	"berth/cmd/berth/internal/cli"
+	"berth/internal/apitypes"
 	"berth/internal/client"
 	"berth/internal/join/clusterid"
 	"berth/internal/join/jointoken"
-	"berth/internal/wire"
 	"berth/store/member"
 )
 
@@ -42,12 +42,12 @@ const (
 )
 
 // joinTokens lists the ACL tokens that stand for join tokens, the oldest first.
-func joinTokens(e *cli.Env) (tokens []wire.ACLToken, err error) {
+func joinTokens(e *cli.Env) (tokens []apitypes.ACLToken, err error) {
 	tokens, err = e.Agent.ACL().Tokens().List(e.Ctx)
-	tokens = slices.DeleteFunc(tokens, func(t wire.ACLToken) bool {
+	tokens = slices.DeleteFunc(tokens, func(t apitypes.ACLToken) bool {
 		return !jointoken.Is(t.Description, t.Local, !client.Expiry(t).IsZero())
 	})
-	slices.SortFunc(tokens, func(a, b wire.ACLToken) int { return a.CreateTime.Compare(b.CreateTime) })
+	slices.SortFunc(tokens, func(a, b apitypes.ACLToken) int { return a.CreateTime.Compare(b.CreateTime) })
 	return tokens, err
 }
 
@@ -108,7 +108,7 @@ func addServers(e *cli.Env, target *joinTarget, wan bool) error {
 	return err
 }
 
-func (j joinTarget) token(t wire.ACLToken) (jointoken.Token, error) {
+func (j joinTarget) token(t apitypes.ACLToken) (jointoken.Token, error) {
 	issuer := jointoken.Issuer{Cluster: j.cluster, Accessor: t.AccessorID, SecretID: t.SecretID}
 	return issuer.Token(j.servers, client.Expiry(t))
 }
@@ -122,7 +122,7 @@ func createJoinToken(e *cli.Env, kind string, ttl time.Duration, note, idEnd str
 	if jointoken.ClientsOnly(kind) && !target.certified {
 		return jointoken.Token{}, jointoken.ErrNeedsCertificates
 	}
-	t := wire.ACLToken{Description: kind, Local: true, ExpirationTTL: berth.Duration(ttl)}
+	t := apitypes.ACLToken{Description: kind, Local: true, ExpirationTTL: berth.Duration(ttl)}
 	if id := berth.NewUUID(); idEnd != "" {
 		t.AccessorID = id[:len(id)-len(idEnd)] + idEnd
 	}
@@ -267,8 +267,8 @@ func joinTokenRevoke(e *cli.Env, args []string) int {
 	return status
 }
 
-func revokeJoinToken(e *cli.Env, valid []wire.ACLToken, prefix string) int {
-	matches := slices.DeleteFunc(slices.Clone(valid), func(t wire.ACLToken) bool { return !strings.HasPrefix(t.AccessorID, prefix) })
+func revokeJoinToken(e *cli.Env, valid []apitypes.ACLToken, prefix string) int {
+	matches := slices.DeleteFunc(slices.Clone(valid), func(t apitypes.ACLToken) bool { return !strings.HasPrefix(t.AccessorID, prefix) })
 	if len(matches) != 1 {
 		return e.Errorf("Error: %d valid join tokens match: give one ID of `berth join-token list`", len(matches))
 	}

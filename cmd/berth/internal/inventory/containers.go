@@ -12,18 +12,18 @@ import (
 
 	"berth"
 	"berth/cmd/berth/internal/cli"
+	"berth/internal/apitypes"
 	"berth/internal/client"
-	"berth/internal/wire"
 )
 
 // Containers returns the containers whose name or ID begins with container: of all hosts, or of node if that is not
 // empty. When no server answers, or the agent is too old to ask others, they are those of the agent.
-func Containers(e *cli.Env, node, container string) ([]wire.HostContainers, error) {
+func Containers(e *cli.Env, node, container string) ([]apitypes.HostContainers, error) {
 	hosts, err := e.Agent.Catalog().Containers(e.Ctx, container)
 	var refused *client.StatusError
 	switch {
 	case err == nil:
-		return slices.DeleteFunc(hosts, func(h wire.HostContainers) bool { return node != "" && !strings.EqualFold(h.Node, node) }), nil
+		return slices.DeleteFunc(hosts, func(h apitypes.HostContainers) bool { return node != "" && !strings.EqualFold(h.Node, node) }), nil
 	case !errors.As(err, &refused) || refused.Code != http.StatusNotFound && refused.Code < 500:
 		return nil, err
 	case node != "":
@@ -31,9 +31,9 @@ func Containers(e *cli.Env, node, container string) ([]wire.HostContainers, erro
 	case refused.Code != http.StatusNotFound:
 		e.Errorf("Warning: these are the containers of one host only, because no server answers: %s", refused.Text)
 	}
-	var own wire.HostContainers // without a name for its node
+	var own apitypes.HostContainers // without a name for its node
 	own.Containers, err = e.Agent.Agent().Containers(e.Ctx, client.ContainerQuery{Prefix: container})
-	return []wire.HostContainers{own}, err
+	return []apitypes.HostContainers{own}, err
 }
 
 // MatchContainers returns the container with this name or ID, or else those of the Compose service, which may be
@@ -76,7 +76,7 @@ func Claims(r berth.ContainerReport, name string) bool {
 const claimantsLimit = 3 * time.Second
 
 // Claimants returns the hosts that have containers which claim a name, with only those containers.
-func Claimants(outer *cli.Env, name string) (found []wire.HostContainers) {
+func Claimants(outer *cli.Env, name string) (found []apitypes.HostContainers) {
 	e := *outer
 	var cancel context.CancelFunc
 	e.Ctx, cancel = context.WithTimeout(e.Ctx, claimantsLimit)

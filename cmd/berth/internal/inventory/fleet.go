@@ -6,12 +6,12 @@ import (
 	"strings"
 
 	"berth"
+	"berth/internal/apitypes"
 	"berth/internal/text/plain"
-	"berth/internal/wire"
 )
 
 // Instances returns those of all nodes.
-func Instances(f wire.Fleet) (all []Instance) {
+func Instances(f apitypes.Fleet) (all []Instance) {
 	for _, n := range f.Nodes {
 		for _, x := range n.Instances {
 			all = append(all, Instance{n.Node, x})
@@ -23,7 +23,7 @@ func Instances(f wire.Fleet) (all []Instance) {
 // Instance is an instance with the name of its node.
 type Instance struct {
 	Node string
-	wire.FleetInstance
+	apitypes.FleetInstance
 }
 
 // ContainerName is the name that the container has if no label gives the instance another ID.

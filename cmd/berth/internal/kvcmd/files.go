@@ -5,12 +5,12 @@ import (
 	"strings"
 
 	"berth/cmd/berth/internal/cli"
+	"berth/internal/apitypes"
 	"berth/internal/client"
 	"berth/internal/text/textfile"
-	"berth/internal/wire"
 )
 
-type exported = wire.ExportedKey
+type exported = apitypes.ExportedKey
 
 func kvExport(e *cli.Env, args []string) int {
 	prefix, err := oneKey(e, args, true)
@@ -22,7 +22,7 @@ func kvExport(e *cli.Env, args []string) int {
 		return e.Errorf("Error querying agent: %v", err)
 	}
 	explainNoKeys(e, len(entries))
-	text, err := json.MarshalIndent(wire.ExportKeys(entries), "", "\t")
+	text, err := json.MarshalIndent(apitypes.ExportKeys(entries), "", "\t")
 	if err != nil {
 		return e.Errorf("Error exporting keys: %v", err)
 	}

@@ -3,8 +3,8 @@ package kvlock
 import (
 	"context"
 
+	"berth/internal/apitypes"
 	"berth/internal/client"
-	"berth/internal/wire"
 )
 
 // mutex is the recipe for one holder, whose session acquires the key.
@@ -19,12 +19,12 @@ func (m mutex) try(ctx context.Context, session string) (bool, uint64, error) {
 	case err != nil:
 		return false, 0, err
 	case len(entries) == 0:
-	case entries[0].Flags != wire.MutexFlag:
+	case entries[0].Flags != apitypes.MutexFlag:
 		return false, 0, errNotALock
 	case entries[0].Session != "":
 		return entries[0].Session == session, next, nil
 	}
-	held, err := m.kv.Put(ctx, m.key, nil, client.PutOptions{Flags: wire.MutexFlag, Acquire: session})
+	held, err := m.kv.Put(ctx, m.key, nil, client.PutOptions{Flags: apitypes.MutexFlag, Acquire: session})
 	return held, next, err
 }
 
@@ -34,7 +34,7 @@ func (m mutex) holds(ctx context.Context, session string, index uint64) (bool, u
 }
 
 func (m mutex) release(ctx context.Context, session string) error {
-	if ok, err := m.kv.Put(ctx, m.key, nil, client.PutOptions{Flags: wire.MutexFlag, Release: session}); !ok {
+	if ok, err := m.kv.Put(ctx, m.key, nil, client.PutOptions{Flags: apitypes.MutexFlag, Release: session}); !ok {
 		return err
 	}
 	entries, _, err := m.kv.Wait(ctx, m.key, false, 0)

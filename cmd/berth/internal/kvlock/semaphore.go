@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"berth/internal/apitypes"
 	"berth/internal/client"
-	"berth/internal/wire"
 )
 
 // semaphore is the recipe for several holders. Each contender acquires a key that is named after its session, which shows
@@ -111,7 +111,7 @@ func (s semaphore) lockDelayOver(ctx context.Context, holder, session string) (b
 }
 
 func (s semaphore) acquireKey(ctx context.Context, contender, session string) (bool, error) {
-	return s.kv.Put(ctx, s.dir+contender, nil, client.PutOptions{Flags: wire.SemaphoreFlag, Acquire: session})
+	return s.kv.Put(ctx, s.dir+contender, nil, client.PutOptions{Flags: apitypes.SemaphoreFlag, Acquire: session})
 }
 
 func (s semaphore) read(ctx context.Context, index uint64) (slots, error) {
@@ -123,7 +123,7 @@ func (s semaphore) read(ctx context.Context, index uint64) (slots, error) {
 	for _, kv := range entries {
 		switch {
 		case kv.Key == s.dir+lockKey:
-			if kv.Flags != wire.SemaphoreFlag {
+			if kv.Flags != apitypes.SemaphoreFlag {
 				return slots{}, errNotALock
 			}
 			if err := json.Unmarshal(kv.Value, &now); err != nil {
@@ -146,5 +146,5 @@ func (s semaphore) write(ctx context.Context, now slots) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return s.kv.Put(ctx, s.dir+lockKey, text, client.PutOptions{Flags: wire.SemaphoreFlag, CAS: &now.modified})
+	return s.kv.Put(ctx, s.dir+lockKey, text, client.PutOptions{Flags: apitypes.SemaphoreFlag, CAS: &now.modified})
 }

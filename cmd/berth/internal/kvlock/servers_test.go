@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/apitypes"
 	"berth/internal/signal"
-	"berth/internal/wire"
 	"berth/store/state"
 )
 
@@ -69,7 +69,7 @@ func (s *servers) serve(node string, w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *servers) create(node string, r *http.Request) (_ any, err error) {
-	asked := wire.SessionRequest{NodeChecks: []string{berth.NodeHealthCheckID}, LockDelay: new(wire.LockDelay(15 * time.Second))}
+	asked := apitypes.SessionRequest{NodeChecks: []string{berth.NodeHealthCheckID}, LockDelay: new(apitypes.LockDelay(15 * time.Second))}
 	if err := json.NewDecoder(r.Body).Decode(&asked); err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func (s *servers) create(node string, r *http.Request) (_ any, err error) {
 		NodeChecks: asked.NodeChecks, LockDelay: int64(*asked.LockDelay)}
 	s.write(func(tx *state.Tx, now int64) { err = tx.SessionCreate(s.index, now, x) })
 	s.renew(x.ID)
-	return wire.Created{ID: x.ID}, err
+	return apitypes.Created{ID: x.ID}, err
 }
 
 func (s *servers) renew(id string) bool {

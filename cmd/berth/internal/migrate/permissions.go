@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"berth"
+	"berth/internal/apitypes"
 	"berth/internal/client"
-	"berth/internal/wire"
 )
 
 // filtersSilently returns the version of a running agent that has ACLs and does not report when they
@@ -59,7 +59,7 @@ func (c cluster) readsEverything(ctx context.Context) bool {
 // returns nothing if Consul does not respond to that.
 func (c cluster) partlyReadable(ctx context.Context) (resources []string) {
 	const anyName = "~any"
-	granted, err := c.api.ACL().Authorize(ctx, []wire.ACLQuestion{
+	granted, err := c.api.ACL().Authorize(ctx, []apitypes.ACLQuestion{
 		{Resource: "node", Segment: anyName, Access: "read"}, {Resource: "service", Segment: anyName, Access: "read"},
 	})
 	if err != nil {

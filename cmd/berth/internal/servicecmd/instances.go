@@ -11,8 +11,8 @@ import (
 	"berth"
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/inventory"
+	"berth/internal/apitypes"
 	"berth/internal/client"
-	"berth/internal/wire"
 )
 
 var instancesSpecs = []cli.Spec{{
@@ -63,7 +63,7 @@ func listedInstances(all []inventory.Instance) (list []listedInstance) {
 func orZero(t *time.Time) time.Time { return *cmp.Or(t, new(time.Time)) }
 
 // whyFailing says why an instance is not passing.
-func whyFailing(c *wire.FailingCheck, now time.Time) string {
+func whyFailing(c *apitypes.FailingCheck, now time.Time) string {
 	switch {
 	case c.ID == berth.NodeHealthCheckID:
 		return inventory.TextHostFailed
@@ -136,7 +136,7 @@ func markFailedHosts(e *cli.Env, all []inventory.Instance) {
 		return
 	}
 	hosts := inventory.NewFailedHosts(e, self.Config.NodeName)
-	check := wire.FailingCheck{ID: berth.NodeHealthCheckID, Name: berth.NodeHealthCheckName, Status: berth.StatusCritical}
+	check := apitypes.FailingCheck{ID: berth.NodeHealthCheckID, Name: berth.NodeHealthCheckName, Status: berth.StatusCritical}
 	for i := range all {
 		x := &all[i]
 		if x.Status != berth.StatusPassing && x.Status != berth.StatusWarning {

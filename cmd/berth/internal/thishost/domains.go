@@ -7,15 +7,15 @@ import (
 	"slices"
 	"strings"
 
+	"berth/internal/apitypes"
 	"berth/internal/client"
 	"berth/internal/domains"
 	"berth/internal/reach"
-	"berth/internal/wire"
 )
 
 // UserDomains returns the domains beside berth's own that resolvers should send to berth: those of `berth domain`, of
 // registrator.allow_hosts and of the gateway. With an error, the list may be incomplete.
-func UserDomains(ctx context.Context, agent *client.Client, config wire.AgentDebugConfig) (list []string, err error) {
+func UserDomains(ctx context.Context, agent *client.Client, config apitypes.AgentDebugConfig) (list []string, err error) {
 	list, err = addedDomains(ctx, agent)
 	add := func(given string) {
 		name, err := domains.Parse(strings.Trim(given, ".")) // the names end up in root's files

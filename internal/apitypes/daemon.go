@@ -1,4 +1,4 @@
-package wire
+package apitypes
 
 // Reloaded is the response of /v1/agent/reload.
 type Reloaded struct {

@@ -1,4 +1,4 @@
-package wire
+package apitypes
 
 // TxnKVOp is an operation on keys in a transaction. An empty value is stored as null, as by a single write.
 type TxnKVOp struct {

@@ -1,4 +1,4 @@
-package wire
+package apitypes
 
 import (
 	"encoding/json"
