@@ -13,7 +13,7 @@ import (
 	"berth/internal/choice"
 	"berth/internal/domains"
 	"berth/internal/proxied"
-	"berth/internal/reach"
+	"berth/internal/serviceurl"
 
 	"github.com/miekg/dns"
 )
@@ -145,7 +145,7 @@ func (z *zones) reserves(name string) bool {
 	switch service := z.hosts.recent.Service(name); {
 	case service == "":
 		return false
-	case service == reach.GatewayService, !z.hasCatalog(): // without which the domains are not known either
+	case service == serviceurl.GatewayService, !z.hasCatalog(): // without which the domains are not known either
 		return true
 	}
 	name = strings.TrimSuffix(name, ".")

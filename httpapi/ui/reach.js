@@ -10,7 +10,7 @@ import { operand } from './shell.js';
 import { copyableURL } from './url.js';
 
 /**
- * Clients that get the same DNS responses: reach.Client in Go.
+ * Clients that get the same DNS responses: serviceurl.Client in Go.
  * @typedef {object} Client
  * @property {string} Who
  * @property {string[]} A
@@ -24,8 +24,8 @@ import { copyableURL } from './url.js';
  * @property {string[]} [Choice]
  */
 
-/** @typedef {{Program: string, Text?: string, Note: string}} Snippet reach.Snippet in Go */
-/** @typedef {{URL: string, Via: string}} Link reach.Link in Go */
+/** @typedef {{Program: string, Text?: string, Note: string}} Snippet serviceurl.Snippet in Go */
+/** @typedef {{URL: string, Via: string}} Link serviceurl.Link in Go */
 /** @typedef {{Clients?: Client[], URLs?: Link[], Notes?: string[], Snippets?: Snippet[]}} Report */
 
 /** @param {string | undefined} text */

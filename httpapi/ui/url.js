@@ -1,4 +1,4 @@
-// Shows the URLs of services. The agent chooses them: reach.URLs in Go.
+// Shows the URLs of services. The agent chooses them: serviceurl.URLs in Go.
 import { read } from './api.js';
 import { h } from './dom.js';
 import { copyButton } from './parts.js';

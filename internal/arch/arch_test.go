@@ -41,7 +41,7 @@ var confined = map[string][]string{
 }
 
 // pure packages compute what they return from their arguments: no clock, no chance, no files, no network.
-var pure = []string{"internal/acl", "internal/limits", "internal/netaddr", "internal/text/plain", "internal/reach", "internal/text/servicename", "internal/text/spelling",
+var pure = []string{"internal/acl", "internal/limits", "internal/netaddr", "internal/text/plain", "internal/serviceurl", "internal/text/servicename", "internal/text/spelling",
 	"internal/choice", "internal/domains", "internal/proxied", "internal/setting",
 	"internal/dropin/traefik", "registrator/labels", "registrator/internal/secrets", "registrator/internal/proxylabels"}
 

@@ -12,7 +12,7 @@ import (
 	"berth"
 	"berth/internal/apitypes"
 	"berth/internal/lookups"
-	"berth/internal/reach"
+	"berth/internal/serviceurl"
 )
 
 // Agent has the calls for the agent itself, its membership and its own services.
@@ -157,8 +157,8 @@ func (a Agent) Containers(ctx context.Context, q ContainerQuery) ([]berth.Contai
 }
 
 // Reach returns how the agent's host and its containers can call a service.
-func (a Agent) Reach(ctx context.Context, service string) (reach.Report, error) {
-	return get[reach.Report](ctx, a.c, "/v1/agent/reach/"+Segment(service), nil)
+func (a Agent) Reach(ctx context.Context, service string) (serviceurl.Report, error) {
+	return get[serviceurl.Report](ctx, a.c, "/v1/agent/reach/"+Segment(service), nil)
 }
 
 // Resolve has the DNS of a node's agent answer one query. An empty node is this agent.

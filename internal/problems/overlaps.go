@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"berth"
-	"berth/internal/reach"
+	"berth/internal/serviceurl"
 )
 
 // overlap is a service with instances that DNS withholds on some hosts.
@@ -46,7 +46,7 @@ func (f *Facts) overlaps() (list []Problem) {
 					o = &overlap{name: in.Name, owner: n.Node.Name, example: fmt.Sprintf(
 						"its instance on %s has the address %s, which on %s belongs to the Docker network %s (%s)",
 						n.Node.Name, way.Address, host, bridge.Name, bridge.Subnet)}
-					o.remedy = reach.Remedy(in, way, asker.Way(in, true))
+					o.remedy = serviceurl.Remedy(in, way, asker.Way(in, true))
 					found[key] = o
 				}
 				o.hosts = append(o.hosts, host)

@@ -7,7 +7,7 @@ import (
 
 	"berth"
 	"berth/internal/choice"
-	"berth/internal/reach"
+	"berth/internal/serviceurl"
 	"berth/internal/testkit/testutil"
 )
 
@@ -53,7 +53,7 @@ func TestOverlaps_DoctorAndExplainFitTheCase(t *testing.T) {
 		if c.published != "" {
 			in.TaggedAddresses[berth.PublishedTag] = berth.ServiceAddress{Address: c.published, Port: 8083}
 		}
-		report := reach.Explain(reach.Input{
+		report := serviceurl.Explain(serviceurl.Input{
 			Node: "b", Situation: choice.Situation{Entries: []*berth.HealthEntry{{Node: f.Nodes[0].Node, Service: in}}},
 			Way: func(_ string, s *berth.ServiceInstance, portKnown bool) berth.Way {
 				return berth.Asker{Node: "b", Bridges: f.Reports["b"].Bridges}.Way(s, portKnown)

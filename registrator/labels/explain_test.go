@@ -6,17 +6,17 @@ import (
 
 	"berth"
 	"berth/internal/choice"
-	"berth/internal/reach"
+	"berth/internal/serviceurl"
 	"berth/internal/testkit/testutil"
 )
 
 // explainElsewhere returns the advice that another host gives for the container.
-func (tc reachCase) explainElsewhere(t *testing.T) reach.Report {
+func (tc reachCase) explainElsewhere(t *testing.T) serviceurl.Report {
 	def := tc.read(t, nil).Instances[0].Definition
 	entry := &berth.HealthEntry{Node: &berth.Node{Name: "worker"}, Service: &berth.ServiceInstance{
 		Node: "worker", Address: def.Address, Port: def.Port, TaggedAddresses: def.TaggedAddresses, Meta: def.Meta,
 	}}
-	return reach.Explain(reach.Input{
+	return serviceurl.Explain(serviceurl.Input{
 		Name: "web", Node: "manager", Situation: choice.Situation{Entries: []*berth.HealthEntry{entry}},
 		OnNode: func(string) []*berth.ServiceInstance { return nil },
 		Way: func(networks string, s *berth.ServiceInstance, portKnown bool) berth.Way {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"berth"
-	"berth/internal/reach"
+	"berth/internal/serviceurl"
 )
 
 // Task is what a node's engine tells about the service of a Swarm task.
@@ -188,7 +188,7 @@ func (b *builder) markOverlay(def *berth.ServiceDefinition, at Socket) {
 // addSwarmMeta tells `berth explain` on other hosts about the routing mesh and the container's overlays.
 func (b *builder) addSwarmMeta(def *berth.ServiceDefinition, p Port) {
 	if b.viaIngress(p) && len(def.Meta) < maxMetaPairs {
-		def.Meta[reach.MetaIngress] = "true"
+		def.Meta[serviceurl.MetaIngress] = "true"
 	}
 	var overlays []string
 	for _, n := range b.net.Networks {
@@ -198,7 +198,7 @@ func (b *builder) addSwarmMeta(def *berth.ServiceDefinition, p Port) {
 		}
 	}
 	if len(overlays) > 0 && len(def.Meta) < maxMetaPairs {
-		def.Meta[reach.MetaOverlays] = cut(strings.Join(overlays, " "), maxMetaValue)
+		def.Meta[serviceurl.MetaOverlays] = cut(strings.Join(overlays, " "), maxMetaValue)
 	}
 }
 

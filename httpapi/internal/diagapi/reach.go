@@ -16,7 +16,7 @@ import (
 	"berth/internal/acl"
 	"berth/internal/choice"
 	"berth/internal/host/sockets"
-	"berth/internal/reach"
+	"berth/internal/serviceurl"
 )
 
 // AgentReach answers GET /v1/agent/reach/<service> with how this host and its containers can call the service. Like
@@ -29,7 +29,7 @@ func (h *Handlers) AgentReach(c *web.Call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	in := reach.Input{Node: h.cfg.NodeName, Way: h.wayFromHere}
+	in := serviceurl.Input{Node: h.cfg.NodeName, Way: h.wayFromHere}
 	in.Situation, in.Partial = visibleSituation(c, h.situation(c.Ctx, c.Tail, all))
 	zone := ".service."
 	if c.Datacenter != "" {
@@ -50,7 +50,7 @@ func (h *Handlers) AgentReach(c *web.Call) (any, error) {
 		in.Projects = h.cfg.Projects(strings.ToLower(c.Tail))
 	}
 	in.Name = h.inDomain(c.Tail + zone)
-	if h.cfg.Resolve != nil && !reach.IsProxied(in.Entries) {
+	if h.cfg.Resolve != nil && !serviceurl.IsProxied(in.Entries) {
 		// Unlike a query for addresses, this one never follows a CNAME to an upstream.
 		if srv, err := h.cfg.Resolve(c.Ctx, in.Name, "SRV"); err == nil {
 			in.SRV = &srv
@@ -58,7 +58,7 @@ func (h *Handlers) AgentReach(c *web.Call) (any, error) {
 	}
 	others := &otherServices{store: h.cfg.Store, call: c}
 	in.OnNode, in.Proxies = others.onNode, others.proxies()
-	report := reach.Explain(in)
+	report := serviceurl.Explain(in)
 	return report, others.err
 }
 

@@ -7,13 +7,13 @@ import (
 
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
-	"berth/internal/reach"
+	"berth/internal/serviceurl"
 )
 
 // agentAddresses returns where the programs of a snippet find this agent. It starts from the address at which the
 // request has arrived, not from the browser's URL: behind a mapped port or a tunnel, only the API is forwarded.
-func (h *Handlers) agentAddresses(c *web.Call) *reach.Agent {
-	agent := &reach.Agent{HTTPS: c.Request.TLS != nil}
+func (h *Handlers) agentAddresses(c *web.Call) *serviceurl.Agent {
+	agent := &serviceurl.Agent{HTTPS: c.Request.TLS != nil}
 	arrived := netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	if local, ok := c.Request.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr); ok {
 		arrived = local.AddrPort().Addr().Unmap()

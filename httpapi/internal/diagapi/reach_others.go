@@ -7,7 +7,7 @@ import (
 	"berth"
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
-	"berth/internal/reach"
+	"berth/internal/serviceurl"
 )
 
 // replica reads the agent's own copy of the catalog, as DNS does.
@@ -21,8 +21,8 @@ type otherServices struct {
 	err   error // the first
 }
 
-func (o *otherServices) proxies() *reach.Proxies {
-	return &reach.Proxies{Service: o.service, OnNode: o.onNode}
+func (o *otherServices) proxies() *serviceurl.Proxies {
+	return &serviceurl.Proxies{Service: o.service, OnNode: o.onNode}
 }
 
 // reads is Call.Reads, except that a dry run does not record the permission as needed.
@@ -50,7 +50,7 @@ func (o *otherServices) service(name string) (visible []*berth.HealthEntry) {
 		switch {
 		case o.reads(acl.Node, e.Node.Name):
 			visible = append(visible, e)
-		case name == reach.GatewayService: // its domain needs only service:read, unlike its addresses
+		case name == serviceurl.GatewayService: // its domain needs only service:read, unlike its addresses
 			s := *e.Service
 			s.Address, s.TaggedAddresses = "", nil
 			visible = append(visible, &berth.HealthEntry{Node: &berth.Node{Name: e.Node.Name}, Service: &s, Checks: e.Checks})

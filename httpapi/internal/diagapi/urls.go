@@ -6,7 +6,7 @@ import (
 	"berth"
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
-	"berth/internal/reach"
+	"berth/internal/serviceurl"
 )
 
 // AgentURLs answers GET /v1/agent/urls with the best URL of each service of this datacenter that has one.
@@ -32,9 +32,9 @@ func (h *Handlers) AgentURLs(c *web.Call) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		in := reach.Input{Name: h.inDomain(service + ".service."), Node: h.cfg.NodeName, Way: h.wayFromHere, Proxies: proxies}
+		in := serviceurl.Input{Name: h.inDomain(service + ".service."), Node: h.cfg.NodeName, Way: h.wayFromHere, Proxies: proxies}
 		in.Situation, in.Partial = visibleSituation(c, h.situation(noWait, service, entries))
-		if links := reach.URLs(in); len(links) > 0 {
+		if links := serviceurl.URLs(in); len(links) > 0 {
 			urls[service] = links[0].URL
 		}
 	}

@@ -6,12 +6,12 @@ import (
 
 	"berth"
 	"berth/cmd/berth/internal/cli"
-	"berth/internal/reach"
+	"berth/internal/serviceurl"
 )
 
 // printBrief prints how to call a service, then its instances, then what there is to act on. A service whose
 // healthy instances cannot be called gets all details, unless the cause is only this host's resolver.
-func printBrief(e *cli.Env, r *reach.Report, probes [][]probe, v verdict) {
+func printBrief(e *cli.Env, r *serviceurl.Report, probes [][]probe, v verdict) {
 	host := r.Clients[len(r.Clients)-1]
 	switch {
 	case v.failed, v.URL == "" && host.URL == "" && !host.RandomPorts() && r.Healthy > 0:
@@ -35,7 +35,7 @@ func printBrief(e *cli.Env, r *reach.Report, probes [][]probe, v verdict) {
 	if v.warning != "" {
 		warnings = append(warnings, v.warning)
 	}
-	notes := append(slices.DeleteFunc(slices.Clone(r.Notes), reach.IsSortingNote), host.Choice...)
+	notes := append(slices.DeleteFunc(slices.Clone(r.Notes), serviceurl.IsSortingNote), host.Choice...)
 	if v.notDirect != "" && !host.RandomPorts() {
 		notes = append(notes, r.Name+" has no URL; -verbose says why.")
 	}
@@ -57,9 +57,9 @@ func printBrief(e *cli.Env, r *reach.Report, probes [][]probe, v verdict) {
 }
 
 // howToCall is the advice for replicas on random ports that have no URL at a gateway.
-func howToCall(r *reach.Report, host reach.Client) string {
+func howToCall(r *serviceurl.Report, host serviceurl.Client) string {
 	const cause = "Docker chose the host ports, so "
-	tagging, hasGateway := strings.CutPrefix(host.Gateway, reach.AdviceTag)
+	tagging, hasGateway := strings.CutPrefix(host.Gateway, serviceurl.AdviceTag)
 	switch {
 	case host.Gateway == "" || r.Scheme == "":
 		return cause + "publish a fixed port, or use a proxy or the SRV records of " + r.Name + "."

@@ -13,7 +13,7 @@ import (
 	"berth/cmd/berth/internal/inventory"
 	"berth/internal/choice"
 	"berth/internal/client"
-	"berth/internal/reach"
+	"berth/internal/serviceurl"
 	"berth/internal/text/plain"
 )
 
@@ -95,7 +95,7 @@ func (m *nameMatch) follow(host, name string, claims []claim) {
 		entries = own
 	}
 	left, below := strings.CutSuffix(host, "."+strings.TrimPrefix(name, "*."))
-	if below && !reach.IsWildcard(name) {
+	if below && !serviceurl.IsWildcard(name) {
 		if entries = tagged(entries, left); len(entries) == 0 {
 			return
 		}
@@ -103,7 +103,7 @@ func (m *nameMatch) follow(host, name string, claims []claim) {
 	t := &hostTrace{Name: host, Matches: name, Service: oldest.service, Instances: cli.OrEmpty(plain.Each(entries, inventory.Place))}
 	m.trace, m.complete = t, true
 	switch {
-	case t.Service == reach.GatewayService && reach.IsWildcard(name) && host != name:
+	case t.Service == serviceurl.GatewayService && serviceurl.IsWildcard(name) && host != name:
 		m.followGateway(left)
 	case t.Service != oldest.instance.Name:
 		for _, c := range claims {
@@ -125,7 +125,7 @@ func (m *nameMatch) follow(host, name string, claims []claim) {
 // followGateway adds the service that the gateway calls for the part of a name before its domain.
 func (m *nameMatch) followGateway(service string) {
 	t := m.trace
-	if !reach.GatewayRoutes(service) {
+	if !serviceurl.GatewayRoutes(service) {
 		t.Missing = append(t.Missing, "A single label before the domain: the gateway serves only SERVICE"+t.Matches[1:]+".")
 		return
 	}
@@ -133,13 +133,13 @@ func (m *nameMatch) followGateway(service string) {
 	m.resolveService(service)
 	if len(m.explained) == 0 {
 		t.Missing = append(t.Missing, fmt.Sprintf("A service %s. Give its container the labels SERVICE_NAME=%[1]s and "+
-			"SERVICE_TAGS=%s, and publish its port.", service, reach.GatewayTag))
+			"SERVICE_TAGS=%s, and publish its port.", service, serviceurl.GatewayTag))
 		return
 	}
 	// A service that has failed over has no entries here.
-	if entries := m.services[m.explained[len(m.explained)-1]]; len(entries) > 0 && len(tagged(entries, reach.GatewayTag)) == 0 {
+	if entries := m.services[m.explained[len(m.explained)-1]]; len(entries) > 0 && len(tagged(entries, serviceurl.GatewayTag)) == 0 {
 		t.Missing = append(t.Missing, fmt.Sprintf("The tag %s, without which the gateway does not serve %s. "+
-			"Add it to SERVICE_TAGS.", reach.GatewayTag, service))
+			"Add it to SERVICE_TAGS.", serviceurl.GatewayTag, service))
 	}
 }
 
@@ -154,8 +154,8 @@ func tagged(entries []*berth.HealthEntry, tag string) []*berth.HealthEntry {
 }
 
 // fillWildcard puts the traced name in place of the wildcard that it matches, so that it can be tried and copied.
-func (t *hostTrace) fillWildcard(r *reach.Report) {
-	if t == nil || !reach.IsWildcard(t.Matches) {
+func (t *hostTrace) fillWildcard(r *serviceurl.Report) {
+	if t == nil || !serviceurl.IsWildcard(t.Matches) {
 		return
 	}
 	fill := func(text string) string { return strings.Replace(text, t.Matches, t.Name, 1) }

@@ -3,7 +3,7 @@ package explaincmd
 import (
 	"berth"
 	"berth/cmd/berth/internal/cli"
-	"berth/internal/reach"
+	"berth/internal/serviceurl"
 )
 
 // explanation is the JSON of `berth explain`, with or without an argument.
@@ -21,7 +21,7 @@ type explainedContainer struct {
 // explainedService has the agent's advice, or else NoAdvice and Registered.
 type explainedService struct {
 	Service string
-	*reach.Report
+	*serviceurl.Report
 	Connections []connection `json:",omitempty"`
 	urlVerdict
 
@@ -49,7 +49,7 @@ func newExplanation(containers []located, services []explainedService) explanati
 	return x
 }
 
-func connections(r *reach.Report, probes [][]probe) (all []connection) {
+func connections(r *serviceurl.Report, probes [][]probe) (all []connection) {
 	for i, in := range r.Instances {
 		for j, route := range in.Routes {
 			all = append(all, connection{in.ID, in.Node, route.Address, probes[i][j].result, probes[i][j].cause})

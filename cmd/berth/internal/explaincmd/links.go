@@ -8,20 +8,20 @@ import (
 	"strconv"
 	"sync"
 
-	"berth/internal/reach"
+	"berth/internal/serviceurl"
 )
 
 // linksOf returns the URLs of a report. An older agent sends no list, and has at most one URL.
-func linksOf(r *reach.Report) []reach.Link {
+func linksOf(r *serviceurl.Report) []serviceurl.Link {
 	if gateway := r.Clients[len(r.Clients)-1].GatewayURL(); len(r.URLs) == 0 && gateway != "" {
-		return []reach.Link{{URL: gateway, Via: reach.ViaGateway}}
+		return []serviceurl.Link{{URL: gateway, Via: serviceurl.ViaGateway}}
 	}
 	return r.URLs
 }
 
 // addLinks adds the service's other URLs to the verdict on its own name. If that has none, the best takes its place.
 // On the agent's host, only those count that nothing contradicts.
-func (v *verdict) addLinks(ctx context.Context, r *reach.Report, probes [][]probe, local bool) {
+func (v *verdict) addLinks(ctx context.Context, r *serviceurl.Report, probes [][]probe, local bool) {
 	links := linksOf(r)
 	faults := make([]string, len(links))
 	var wg sync.WaitGroup
@@ -36,10 +36,10 @@ func (v *verdict) addLinks(ctx context.Context, r *reach.Report, probes [][]prob
 		case faults[i] != "":
 			v.linkFaults = append(v.linkFaults, faults[i])
 		case l.Host == r.Name && v.URL == "":
-		case reach.IsWildcard(l.Host) && len(v.urls) == 0 && v.URL == "": // it cannot be called
+		case serviceurl.IsWildcard(l.Host) && len(v.urls) == 0 && v.URL == "": // it cannot be called
 		default:
 			v.urls = append(v.urls, l.URL)
-			v.viaProxy = v.viaProxy || l.Host != r.Name && l.Via != reach.ViaHosts
+			v.viaProxy = v.viaProxy || l.Host != r.Name && l.Via != serviceurl.ViaHosts
 		}
 	}
 	if v.URL == "" && len(v.urls) > 0 {
@@ -48,14 +48,14 @@ func (v *verdict) addLinks(ctx context.Context, r *reach.Report, probes [][]prob
 }
 
 // linkFault says why a URL does not work from this host, or returns "". instances are the probes of the service.
-func linkFault(ctx context.Context, l reach.Link, instances [][]probe) string {
-	if l.Via == reach.ViaGateway && !slices.ContainsFunc(slices.Concat(instances...), func(p probe) bool { return !p.failed }) {
+func linkFault(ctx context.Context, l serviceurl.Link, instances [][]probe) string {
+	if l.Via == serviceurl.ViaGateway && !slices.ContainsFunc(slices.Concat(instances...), func(p probe) bool { return !p.failed }) {
 		return l.URL + " leads to the gateway, but no instance behind it accepts a connection from this host."
 	}
 	if len(l.A) == 0 {
 		return ""
 	}
-	if fault := resolverFault(ctx, l.Host, reach.Client{A: l.A, MoreA: l.MoreA}); fault != "" {
+	if fault := resolverFault(ctx, l.Host, serviceurl.Client{A: l.A, MoreA: l.MoreA}); fault != "" {
 		return fault + " Then call " + l.URL
 	}
 	for _, ip := range l.A {
@@ -68,9 +68,9 @@ func linkFault(ctx context.Context, l reach.Link, instances [][]probe) string {
 }
 
 // probeLink connects to a proxy. A name of SERVICE_HOSTS leads to the instances, which have had their turn.
-func probeLink(ctx context.Context, l reach.Link, address string, instances [][]probe) probe {
-	if l.Via != reach.ViaHosts {
-		return probeRoute(ctx, reach.Route{Address: address})
+func probeLink(ctx context.Context, l serviceurl.Link, address string, instances [][]probe) probe {
+	if l.Via != serviceurl.ViaHosts {
+		return probeRoute(ctx, serviceurl.Route{Address: address})
 	}
 	for _, p := range slices.Concat(instances...) {
 		if p.address == address {

@@ -13,7 +13,7 @@ import (
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/inventory"
 	"berth/internal/client"
-	"berth/internal/reach"
+	"berth/internal/serviceurl"
 	"berth/internal/text/plain"
 	"berth/internal/text/servicename"
 )
@@ -60,7 +60,7 @@ func (c *explainCommand) explainName(e *cli.Env, arg string) int {
 	case !otherDomain && !strings.Contains(m.name, "."):
 	case m.empty():
 		m.resolveDNSName(arg)
-	case otherDomain || c.fromURL || reach.IsProxied(m.services[m.name]): // DNS may lead elsewhere than to this namesake
+	case otherDomain || c.fromURL || serviceurl.IsProxied(m.services[m.name]): // DNS may lead elsewhere than to this namesake
 		m.traceHost(dnsName(arg))
 	}
 	if m.empty() && m.trace == nil && !c.fromURL { // only now is it a prefix

@@ -18,7 +18,7 @@ import (
 	"berth/internal/host/sockets"
 	"berth/internal/lookups"
 	"berth/internal/netaddr"
-	"berth/internal/reach"
+	"berth/internal/serviceurl"
 )
 
 const (
@@ -65,7 +65,7 @@ type probe struct {
 func notTried(why string) probe { return probe{result: "not tried", cause: why} }
 
 // probeAll connects to all addresses of a report. The outcomes are in the order of its instances and their routes.
-func probeAll(ctx context.Context, r *reach.Report, local bool) [][]probe {
+func probeAll(ctx context.Context, r *serviceurl.Report, local bool) [][]probe {
 	out := make([][]probe, len(r.Instances))
 	var g errgroup.Group
 	g.SetLimit(probeParallel)
@@ -92,7 +92,7 @@ func probeAll(ctx context.Context, r *reach.Report, local bool) [][]probe {
 	return out
 }
 
-func probeRoute(ctx context.Context, route reach.Route) probe {
+func probeRoute(ctx context.Context, route serviceurl.Route) probe {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	conn, err := Surroundings.Dial(ctx, route.Address)
@@ -145,8 +145,8 @@ func lookupOnHost(ctx context.Context, name string) ([]string, error) {
 }
 
 // resolverFault says why this host's programs do not get the addresses that berth has for them, or returns "".
-func resolverFault(ctx context.Context, name string, host reach.Client) string {
-	if reach.IsWildcard(name) {
+func resolverFault(ctx context.Context, name string, host serviceurl.Client) string {
+	if serviceurl.IsWildcard(name) {
 		return ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)

@@ -7,7 +7,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"berth/internal/reach"
+	"berth/internal/serviceurl"
 	"berth/internal/testkit/testutil"
 )
 
@@ -15,8 +15,8 @@ import (
 func TestProbeAll_NotForAnotherHostsAgent(t *testing.T) {
 	s := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(s.Close)
-	route := reach.Route{Address: s.Listener.Addr().String()}
-	r := &reach.Report{Instances: []reach.Instance{{Protocol: "tcp", Routes: []reach.Route{route}}}}
+	route := serviceurl.Route{Address: s.Listener.Addr().String()}
+	r := &serviceurl.Report{Instances: []serviceurl.Instance{{Protocol: "tcp", Routes: []serviceurl.Route{route}}}}
 	testutil.Equal(t, probeAll(t.Context(), r, true)[0][0].result, "ok")
 	testutil.Equal(t, probeAll(t.Context(), r, false)[0][0].result, "not tried")
 }
@@ -24,9 +24,9 @@ func TestProbeAll_NotForAnotherHostsAgent(t *testing.T) {
 func TestProbe_RealNetwork(t *testing.T) {
 	testutil.Offline(t, func(t *testing.T) {
 		for _, address := range []string{"169.254.7.7:80", "[fe80::7%lo]:80", "[::ffff:169.254.7.7]:80", "0.0.0.0:80"} {
-			testutil.Equal(t, probeRoute(t.Context(), reach.Route{Address: address}).result, "not tried")
+			testutil.Equal(t, probeRoute(t.Context(), serviceurl.Route{Address: address}).result, "not tried")
 		}
-		testutil.Equal(t, probeRoute(t.Context(), reach.Route{Address: "192.0.2.1:80"}).result, "no route")
+		testutil.Equal(t, probeRoute(t.Context(), serviceurl.Route{Address: "192.0.2.1:80"}).result, "no route")
 
 		// docker-proxy accepts a connection, and closes it when nothing listens in the container.
 		// This process runs no other test.
@@ -34,6 +34,6 @@ func TestProbe_RealNetwork(t *testing.T) {
 			ours, theirs := net.Pipe()
 			return ours, theirs.Close()
 		}
-		testutil.Equal(t, probeRoute(t.Context(), reach.Route{}).result, "closed at once")
+		testutil.Equal(t, probeRoute(t.Context(), serviceurl.Route{}).result, "closed at once")
 	})
 }

@@ -13,7 +13,7 @@ import (
 	"berth"
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/client"
-	"berth/internal/reach"
+	"berth/internal/serviceurl"
 	"berth/internal/text/plain"
 )
 
@@ -67,7 +67,7 @@ func (m *nameMatch) explainService(service string) explainedService {
 const labelNotDirect = "Not direct"
 
 // printFull prints the instances, and what each group of clients gets. The last group has the verdict.
-func printFull(e *cli.Env, r *reach.Report, probes [][]probe, v verdict) {
+func printFull(e *cli.Env, r *serviceurl.Report, probes [][]probe, v verdict) {
 	field(e, "Service", r.Name)
 	count := fmt.Sprintf("%d, %d healthy", r.Total, r.Healthy)
 	if r.Unknown > 0 {
@@ -117,7 +117,7 @@ func (m *nameMatch) listInstances(service, why string) explainedService {
 }
 
 // printInstances prints a row for each address, and below them the causes of what does not work.
-func printInstances(e *cli.Env, r *reach.Report, probes [][]probe) {
+func printInstances(e *cli.Env, r *serviceurl.Report, probes [][]probe) {
 	rows := [][]string{{"Instance", "Host", "Health", "Address", "Connection"}}
 	var causes notes
 	for i, in := range r.Instances {
@@ -142,7 +142,7 @@ func printInstances(e *cli.Env, r *reach.Report, probes [][]probe) {
 }
 
 // printRecords prints what DNS gives to a group of clients.
-func printRecords(e *cli.Env, c reach.Client) {
+func printRecords(e *cli.Env, c serviceurl.Client) {
 	list := func(records []string, more int) string {
 		if more > 0 {
 			return fmt.Sprintf("%s and %d more", strings.Join(records, ", "), more)
@@ -183,14 +183,14 @@ func (v verdict) shownURL() string {
 }
 
 // judge keeps the agent's URL only if nothing that the command has tried contradicts it.
-func judge(ctx context.Context, r *reach.Report, host reach.Client, probes [][]probe) (v verdict) {
+func judge(ctx context.Context, r *serviceurl.Report, host serviceurl.Client, probes [][]probe) (v verdict) {
 	tried, failed := 0, 0
 	for i, in := range r.Instances {
 		for j, route := range in.Routes {
 			p := probes[i][j]
 			if p.ok && in.Unhealthy == "" && v.direct == "" && !r.Proxied { // a proxy needs the name
 				v.direct = fmt.Sprintf("%s (only %s, and only while it has this address)",
-					reach.URL(r.Scheme, route.Address), in.Name)
+					serviceurl.URL(r.Scheme, route.Address), in.Name)
 			}
 			if route.ByName && (p.ok || p.failed) {
 				tried++

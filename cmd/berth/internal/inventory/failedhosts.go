@@ -7,7 +7,7 @@ import (
 	"berth"
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/client"
-	"berth/internal/reach"
+	"berth/internal/serviceurl"
 )
 
 // TextHostFailed says why an instance of a failed host is not healthy.
@@ -17,13 +17,13 @@ const TextHostFailed = "its host does not answer"
 // leader has recorded that in the catalog. nil has none.
 type FailedHosts struct {
 	e       *cli.Env
-	node    string                  // the agent's, whose checks may be newer than the catalog's
-	reports map[string]reach.Report // by service
+	node    string                       // the agent's, whose checks may be newer than the catalog's
+	reports map[string]serviceurl.Report // by service
 }
 
 // NewFailedHosts asks the agent of e, whose node has this name.
 func NewFailedHosts(e *cli.Env, node string) *FailedHosts {
-	return &FailedHosts{e: e, node: node, reports: map[string]reach.Report{}}
+	return &FailedHosts{e: e, node: node, reports: map[string]serviceurl.Report{}}
 }
 
 // Has reports whether the host of an instance has failed. The catalog must not have the instance as critical.
@@ -41,7 +41,7 @@ func (f *FailedHosts) Has(node, service, id string) (bool, error) {
 		}
 		f.reports[service] = r
 	}
-	return slices.ContainsFunc(r.Instances, func(x reach.Instance) bool {
+	return slices.ContainsFunc(r.Instances, func(x serviceurl.Instance) bool {
 		return x.Node == node && x.ID == id && x.Status == berth.StatusCritical
 	}), nil
 }

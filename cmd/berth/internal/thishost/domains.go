@@ -10,7 +10,7 @@ import (
 	"berth/internal/apitypes"
 	"berth/internal/client"
 	"berth/internal/domains"
-	"berth/internal/reach"
+	"berth/internal/serviceurl"
 )
 
 // UserDomains returns the domains beside berth's own that resolvers should send to berth: those of `berth domain`, of
@@ -26,7 +26,7 @@ func UserDomains(ctx context.Context, agent *client.Client, config apitypes.Agen
 	for _, name := range config.AllowHosts {
 		add(name)
 	}
-	gateways, noGateways := agent.Stale().Health().Service(ctx, reach.GatewayService, client.CatalogQuery{})
+	gateways, noGateways := agent.Stale().Health().Service(ctx, serviceurl.GatewayService, client.CatalogQuery{})
 	for _, gateway := range gateways {
 		for name := range gateway.Service.DNSNames() {
 			if domain, ok := strings.CutPrefix(name, "*."); ok {

@@ -1,9 +1,9 @@
-// Package reach works out how the programs and containers of one host can call a service: which addresses DNS gives
+// Package serviceurl works out how the programs and containers of one host can call a service: which addresses DNS gives
 // them, which URL works, or why none can. `berth explain` and the web UI both show its Report.
 //
 // Who gets which address is decided by berth.Asker.Way and package choice, as in DNS. The package adds what DNS cannot
 // say: an A record has no port, so a name works only with a port that the service has at each of its addresses.
-package reach
+package serviceurl
 
 import (
 	"cmp"
