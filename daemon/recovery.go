@@ -8,7 +8,7 @@ import (
 	"os"
 
 	"berth/internal/datadir"
-	"berth/internal/join/recovery"
+	"berth/internal/join/recoveryplan"
 	"berth/store"
 )
 
@@ -21,23 +21,23 @@ func handleRecovery(mux *http.ServeMux, r store.Recovery) {
 		}
 		writeJSON(w, result)
 	}
-	mux.HandleFunc("GET "+recovery.PathSurvey, func(w http.ResponseWriter, req *http.Request) {
+	mux.HandleFunc("GET "+recoveryplan.PathSurvey, func(w http.ResponseWriter, req *http.Request) {
 		survey, err := r.Survey(req.Context())
 		respond(w, survey, err)
 	})
-	mux.HandleFunc("GET "+recovery.PathHosts, func(w http.ResponseWriter, _ *http.Request) { respond(w, r.Hosts(), nil) })
-	mux.HandleFunc("GET "+recovery.PathOwn, func(w http.ResponseWriter, _ *http.Request) {
+	mux.HandleFunc("GET "+recoveryplan.PathHosts, func(w http.ResponseWriter, _ *http.Request) { respond(w, r.Hosts(), nil) })
+	mux.HandleFunc("GET "+recoveryplan.PathOwn, func(w http.ResponseWriter, _ *http.Request) {
 		var archive bytes.Buffer
 		err := r.SaveOwn(&archive)
 		respond(w, archive.Bytes(), err)
 	})
-	mux.HandleFunc("POST "+recovery.PathWrites, func(w http.ResponseWriter, req *http.Request) {
-		var other recovery.Baseline
+	mux.HandleFunc("POST "+recoveryplan.PathWrites, func(w http.ResponseWriter, req *http.Request) {
+		var other recoveryplan.Baseline
 		err := json.NewDecoder(req.Body).Decode(&other)
 		respond(w, r.Writes(other), err)
 	})
-	mux.HandleFunc("POST "+recovery.PathStep, func(w http.ResponseWriter, req *http.Request) {
-		var step recovery.Step
+	mux.HandleFunc("POST "+recoveryplan.PathStep, func(w http.ResponseWriter, req *http.Request) {
+		var step recoveryplan.Step
 		err := json.NewDecoder(req.Body).Decode(&step)
 		if err == nil {
 			err = r.Take(req.Context(), step)

@@ -9,7 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/join/hostcert"
-	plans "berth/internal/join/recovery"
+	"berth/internal/join/recoveryplan"
 	"berth/store/internal/recovery"
 	"berth/store/internal/storedir"
 	"berth/store/internal/userdata"
@@ -22,18 +22,18 @@ type Recovery struct{ store *Store }
 func NewRecovery(s *Store) Recovery { return Recovery{s} }
 
 // Survey asks every server that this agent has heard of. A host that is out of its cluster has no say.
-func (r Recovery) Survey(ctx context.Context) (plans.Survey, error) {
+func (r Recovery) Survey(ctx context.Context) (recoveryplan.Survey, error) {
 	if a := r.store.absence; a != "" {
-		return plans.Survey{}, berth.Invalid(a.finding().String())
+		return recoveryplan.Survey{}, berth.Invalid(a.finding().String())
 	}
 	if err := r.store.refuseUnwritable(); err != nil {
-		return plans.Survey{}, err
+		return recoveryplan.Survey{}, err
 	}
 	return r.store.recovery.Survey(ctx), nil
 }
 
 // Take takes a step that needs no other configuration. Run then ends with ErrRejoin.
-func (r Recovery) Take(ctx context.Context, step plans.Step) error {
+func (r Recovery) Take(ctx context.Context, step recoveryplan.Step) error {
 	if a := r.store.absence; a != "" {
 		return berth.Invalid(a.finding().String())
 	}
@@ -41,19 +41,19 @@ func (r Recovery) Take(ctx context.Context, step plans.Step) error {
 }
 
 // Hosts says which hosts of this agent's datacenter are back.
-func (r Recovery) Hosts() []plans.Host { return r.store.recovery.Hosts() }
+func (r Recovery) Hosts() []recoveryplan.Host { return r.store.recovery.Hosts() }
 
 // SaveOwn writes a snapshot archive with only this host's part of the catalog.
 func (r Recovery) SaveOwn(w io.Writer) error { return r.store.recovery.SaveOwn(w) }
 
 // Writes counts the data of users that this server has and another cluster lacks.
-func (r Recovery) Writes(other plans.Baseline) plans.Writes {
+func (r Recovery) Writes(other recoveryplan.Baseline) recoveryplan.Writes {
 	return r.store.cfg.userData().Lacking(r.store.state().Whole(), other)
 }
 
 // Salvage reads the data of users from raft files that no agent uses. It needs space for a copy in cfg.DataDir, and also
 // uses NodeName, Datacenter and ACL.
-func Salvage(cfg Config, raft fs.FS, other plans.Baseline) (plans.Salvage, error) {
+func Salvage(cfg Config, raft fs.FS, other recoveryplan.Baseline) (recoveryplan.Salvage, error) {
 	return cfg.userData().Salvage(raft, cfg.DataDir, other)
 }
 
@@ -65,16 +65,16 @@ func (c *Config) userData() userdata.Server {
 func SaveEmpty(w io.Writer, datacenter string) error { return recovery.SaveEmpty(w, datacenter) }
 
 // ReadBackup checks a snapshot archive, and describes it for a recovery.
-func ReadBackup(archive []byte) (*plans.Backup, error) { return recovery.ReadBackup(archive) }
+func ReadBackup(archive []byte) (*recoveryplan.Backup, error) { return recovery.ReadBackup(archive) }
 
 // Visit is Recovery.Survey without a running agent. It leaves no trace in the cluster. witnesses are further gossip
 // addresses at which to look for servers. latest is nil unless a server has a later roster than the credentials.
 // Of cfg it uses NodeName, Datacenter, ACL.Primary and the addresses.
 func Visit(ctx context.Context, cfg Config, as *hostcert.Credentials, witnesses []string) (
-	_ plans.Survey, latest *hostcert.Roster, _ error) {
+	_ recoveryplan.Survey, latest *hostcert.Roster, _ error) {
 	dir, err := os.MkdirTemp("", "berth-visit-")
 	if err != nil {
-		return plans.Survey{}, nil, err
+		return recoveryplan.Survey{}, nil, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }() // only its owner can read it
 	cfg = Config{
@@ -82,14 +82,14 @@ func Visit(ctx context.Context, cfg Config, as *hostcert.Credentials, witnesses 
 		ACL: ACLConfig{Primary: cfg.ACL.Primary}, Net: NetConfig{BindAddr: cfg.Net.BindAddr, AdvertiseAddr: cfg.Net.AdvertiseAddr},
 	}
 	if err := as.Save(dir); err != nil {
-		return plans.Survey{}, nil, err
+		return recoveryplan.Survey{}, nil, err
 	}
 	if err := cfg.complete(); err != nil {
-		return plans.Survey{}, nil, err
+		return recoveryplan.Survey{}, nil, err
 	}
 	c, err := openMembership(&cfg, storedir.Dir{}, berth.NewUUID(), nil)
 	if err != nil {
-		return plans.Survey{}, nil, err
+		return recoveryplan.Survey{}, nil, err
 	}
 	defer c.Close()
 	survey, latest := recovery.Visit(ctx, c, witnesses)

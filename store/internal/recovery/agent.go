@@ -10,7 +10,7 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
 	"berth/internal/join/hostcert"
-	"berth/internal/join/recovery"
+	"berth/internal/join/recoveryplan"
 	"berth/internal/signal"
 	"berth/store/consensus"
 	"berth/store/internal/membership"
@@ -60,16 +60,16 @@ func (a *Agent) Run(ctx context.Context) error {
 }
 
 // Survey asks every server that this agent has heard of.
-func (a *Agent) Survey(ctx context.Context) recovery.Survey {
+func (a *Agent) Survey(ctx context.Context) recoveryplan.Survey {
 	c := a.cluster
 	places := append(knownServers(c, slices.Concat(c.Members(false), c.Members(true))), a.raftPeers()...)
 	if !c.Server {
-		return survey(c, append(places, a.catalogServers()...), func(p place) recovery.Server { return askAsClient(ctx, c, p) })
+		return survey(c, append(places, a.catalogServers()...), func(p place) recoveryplan.Server { return askAsClient(ctx, c, p) })
 	}
 	isSelf := func(p place) bool { return p.datacenter == c.Datacenter && strings.EqualFold(p.node, c.NodeName) }
-	out := survey(c, slices.DeleteFunc(places, isSelf), func(p place) recovery.Server {
+	out := survey(c, slices.DeleteFunc(places, isSelf), func(p place) recoveryplan.Server {
 		if p.addr == c.Addr { // this host has taken that server's address
-			return recovery.Server{}
+			return recoveryplan.Server{}
 		}
 		return askAsServer(ctx, c, p)
 	})
@@ -77,11 +77,11 @@ func (a *Agent) Survey(ctx context.Context) recovery.Survey {
 	return out
 }
 
-func (a *Agent) self() recovery.Server {
+func (a *Agent) self() recoveryplan.Server {
 	raft := a.cfg.Raft
 	peers, _ := raft.Servers()
 	log := raft.Progress()
-	return recovery.Server{
+	return recoveryplan.Server{
 		Node: a.cluster.NodeName, Datacenter: a.cluster.Datacenter, Self: true, Cluster: raft.ClusterID(),
 		State: stateOf(len(peers) > 0 && !raft.Refilling(), raft.Leader()), Term: log.LastTerm, Index: log.LastIndex,
 	}
@@ -111,15 +111,15 @@ func (a *Agent) catalogServers() (all []place) {
 }
 
 // Take takes a step that needs no other configuration, unless the cluster has changed since it was planned.
-func (a *Agent) Take(ctx context.Context, step recovery.Step) error {
-	switch plan, err := recovery.Decide(a.Survey(ctx)); {
+func (a *Agent) Take(ctx context.Context, step recoveryplan.Step) error {
+	switch plan, err := recoveryplan.Decide(a.Survey(ctx)); {
 	case err != nil:
 		return err
 	case plan.Step != step:
 		return berth.Invalid("the cluster has changed meanwhile: run the command again")
-	case step == recovery.Continue:
+	case step == recoveryplan.Continue:
 		return a.leadAlone()
-	case step == recovery.Promote:
+	case step == recoveryplan.Promote:
 		return a.becomePrimary()
 	}
 	return berth.Invalid("an agent cannot take the step " + string(step))
@@ -154,7 +154,7 @@ func (a *Agent) becomePrimary() error {
 }
 
 // Hosts lists those of this datacenter.
-func (a *Agent) Hosts() (all []recovery.Host) {
+func (a *Agent) Hosts() (all []recoveryplan.Host) {
 	c := a.cluster
 	for node, server := range a.expected() {
 		m, met := c.Indexed().ByName[strings.ToLower(node)]
@@ -164,13 +164,13 @@ func (a *Agent) Hosts() (all []recovery.Host) {
 		} else if server {
 			back = false
 		}
-		h := recovery.Host{Node: node, Server: server, Back: back || node == c.NodeName}
+		h := recoveryplan.Host{Node: node, Server: server, Back: back || node == c.NodeName}
 		if _, n := a.cfg.State().Read().Node(nil, node); n != nil {
 			h.Address = n.Address
 		}
 		all = append(all, h)
 	}
-	slices.SortFunc(all, func(x, y recovery.Host) int { return strings.Compare(x.Node, y.Node) })
+	slices.SortFunc(all, func(x, y recoveryplan.Host) int { return strings.Compare(x.Node, y.Node) })
 	return all
 }
 

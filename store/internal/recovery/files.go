@@ -18,7 +18,7 @@ import (
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/datadir"
-	"berth/internal/join/recovery"
+	"berth/internal/join/recoveryplan"
 	"berth/store/consensus"
 	"berth/store/fsm"
 	"berth/store/gossip"
@@ -42,7 +42,7 @@ func keepRaft(dataDir string) error {
 	if err != nil {
 		return nil
 	}
-	kept := filepath.Join(dataDir, recovery.KeptPrefix+peers.ModTime().UTC().Format("20060102T150405.000"))
+	kept := filepath.Join(dataDir, recoveryplan.KeptPrefix+peers.ModTime().UTC().Format("20060102T150405.000"))
 	if _, err := os.Stat(kept); err == nil {
 		return nil
 	}
@@ -113,7 +113,7 @@ func agentsIn(r *state.Reader) []*berth.Node {
 func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 
 // ReadBackup checks an archive, and describes it.
-func ReadBackup(content []byte) (*recovery.Backup, error) {
+func ReadBackup(content []byte) (*recoveryplan.Backup, error) {
 	staged, err := stage(bytes.NewReader(content), "")
 	if err != nil {
 		return nil, err
@@ -127,7 +127,7 @@ func ReadBackup(content []byte) (*recovery.Backup, error) {
 		return nil, err
 	}
 	r, meta := st.Read(), staged.Meta
-	b := &recovery.Backup{
+	b := &recoveryplan.Backup{
 		Archive: content, Datacenter: meta.Datacenter, Cluster: meta.Cluster, Time: meta.Time(), Index: meta.Index,
 		History: meta.History, Rows: userdata.Server{Datacenter: meta.Datacenter}.Inventory(r),
 		ACLMode: cmp.Or(r.ACLSettings().Mode, berth.ACLOff),

@@ -14,7 +14,7 @@ import (
 
 	"berth"
 	"berth/internal/join/clusterid"
-	"berth/internal/join/recovery"
+	"berth/internal/join/recoveryplan"
 	"berth/store/consensus"
 	"berth/store/internal/formation"
 	"berth/store/internal/membership"
@@ -46,12 +46,12 @@ func knownServers(c *membership.Cluster, members []berth.Member) (all []place) {
 }
 
 // survey asks all places at once, and keeps the best response of each server.
-func survey(c *membership.Cluster, places []place, ask func(place) recovery.Server) recovery.Survey {
+func survey(c *membership.Cluster, places []place, ask func(place) recoveryplan.Server) recoveryplan.Survey {
 	slices.SortFunc(places, func(a, b place) int {
 		return cmp.Or(strings.Compare(a.datacenter, b.datacenter), strings.Compare(a.node, b.node), strings.Compare(a.addr, b.addr))
 	})
 	places = slices.Compact(places)
-	servers := make([]recovery.Server, len(places))
+	servers := make([]recoveryplan.Server, len(places))
 	var asking sync.WaitGroup
 	for i, p := range places {
 		asking.Go(func() {
@@ -62,51 +62,51 @@ func survey(c *membership.Cluster, places []place, ask func(place) recovery.Serv
 		})
 	}
 	asking.Wait()
-	out := recovery.Survey{
+	out := recoveryplan.Survey{
 		Node: c.NodeName, Datacenter: c.Datacenter, Primary: c.Primary, Certified: c.Credentials.Roster().Enforced(),
 	}
 	out.Add(servers)
 	return out
 }
 
-func stateOf(hasData bool, leader string) recovery.State {
+func stateOf(hasData bool, leader string) recoveryplan.State {
 	switch {
 	case !hasData:
-		return recovery.Empty
+		return recoveryplan.Empty
 	case leader == "":
-		return recovery.HasData
+		return recoveryplan.HasData
 	}
-	return recovery.HasLeader
+	return recoveryplan.HasLeader
 }
 
 // askAsClient uses the API, which is all that a client's certificate opens.
-func askAsClient(ctx context.Context, c *membership.Cluster, p place) recovery.Server {
+func askAsClient(ctx context.Context, c *membership.Cluster, p place) recoveryplan.Server {
 	switch who, err := c.Identify(ctx, p.addr, rpc.QuickTimeout); {
 	case err != nil:
-		return recovery.Server{}
+		return recoveryplan.Server{}
 	case who.Starting: // it names no peers yet, like an empty one
-		return recovery.Server{State: recovery.HasData}
+		return recoveryplan.Server{State: recoveryplan.HasData}
 	}
 	var leader string
 	var peers []string
 	for path, into := range map[string]any{"/v1/status/leader": &leader, "/v1/status/peers": &peers} {
 		if c.CallJSON(ctx, http.MethodGet, p.addr, path, nil, into, rpc.QuickTimeout) != nil {
-			return recovery.Server{}
+			return recoveryplan.Server{}
 		}
 	}
-	return recovery.Server{State: stateOf(len(peers) > 0, leader)}
+	return recoveryplan.Server{State: stateOf(len(peers) > 0, leader)}
 }
 
 // askAsServer also learns how far the server's log reaches.
-func askAsServer(ctx context.Context, c *membership.Cluster, p place) recovery.Server {
+func askAsServer(ctx context.Context, c *membership.Cluster, p place) recoveryplan.Server {
 	theirs, err := formation.LineageAt(ctx, c, p.addr)
 	var log consensus.Progress
 	if err != nil || c.CallJSON(ctx, http.MethodGet, p.addr, "/internal/store/stats", nil, &log, rpc.QuickTimeout) != nil {
-		return recovery.Server{Refuses: c.TLS != nil && !errors.Is(err, context.DeadlineExceeded) && showsOwnCertificate(ctx, c, p.addr)}
+		return recoveryplan.Server{Refuses: c.TLS != nil && !errors.Is(err, context.DeadlineExceeded) && showsOwnCertificate(ctx, c, p.addr)}
 	}
 	unrelated := p.datacenter == c.Datacenter && clusterid.Relate(c.Home.ID(), theirs.Cluster) == clusterid.Unrelated
 	member := theirs.IsMember() && !unrelated
-	return recovery.Server{State: stateOf(member, theirs.Leader), Cluster: theirs.Cluster, Term: log.LastTerm, Index: log.LastIndex}
+	return recoveryplan.Server{State: stateOf(member, theirs.Leader), Cluster: theirs.Cluster, Term: log.LastTerm, Index: log.LastIndex}
 }
 
 // showsOwnCertificate reports whether the agent at a server port proves to be a server of this cluster. TLS 1.3 lets the

@@ -10,7 +10,7 @@ import (
 	"berth"
 	"berth/internal/host/hostnet"
 	"berth/internal/join/hostcert"
-	"berth/internal/join/recovery"
+	"berth/internal/join/recoveryplan"
 	"berth/store/internal/membership"
 	"berth/store/internal/roster"
 	"berth/store/internal/rpc"
@@ -22,14 +22,14 @@ const maxWitnesses = 32
 // Visit surveys a cluster from outside, with the credentials of c, which does not run. The servers may all be newer than
 // those credentials, so it also looks into the gossip of the roster's hosts and of witnesses. latest is the latest roster
 // that a server has sent, or nil.
-func Visit(ctx context.Context, c *membership.Cluster, witnesses []string) (_ recovery.Survey, latest *hostcert.Roster) {
+func Visit(ctx context.Context, c *membership.Cluster, witnesses []string) (_ recoveryplan.Survey, latest *hostcert.Roster) {
 	var mu sync.Mutex
-	ask := func(p place) recovery.Server {
+	ask := func(p place) recoveryplan.Server {
 		if !c.Credentials.Trust().Self.Server {
 			return askAsClient(ctx, c, p)
 		}
 		srv := askAsServer(ctx, c, p)
-		if srv.State == recovery.Silent {
+		if srv.State == recoveryplan.Silent {
 			return srv
 		}
 		r := roster.Later(ctx, c, p.addr)

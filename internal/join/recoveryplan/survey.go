@@ -1,6 +1,6 @@
-// Package recovery decides what `berth recover` does with what is left of a cluster. docs/decisions/0016-recover.md
+// Package recoveryplan decides what `berth recover` does with what is left of a cluster. docs/decisions/0016-recover.md
 // gives the reasons.
-package recovery
+package recoveryplan
 
 import (
 	"context"
