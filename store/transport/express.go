@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"berth/internal/backoff"
-	"berth/store/internal/express"
+	"berth/store/internal/rpcmux"
 )
 
 const (
@@ -31,7 +31,7 @@ type lane struct {
 }
 
 type expressConn struct {
-	*express.Client
+	*rpcmux.Client
 	over *trackedConn
 }
 
@@ -59,7 +59,7 @@ func (l *lane) release() {
 // Call is RoundTrip for a request that does not wait for changes. body has all that req.Body returns.
 func (t *Transport) Call(req *http.Request, body []byte) (*http.Response, error) {
 	if conn := t.pool.express(req.URL.Host); conn != nil {
-		if resp, err := conn.RoundTrip(req, body); !errors.Is(err, express.ErrNotSent) {
+		if resp, err := conn.RoundTrip(req, body); !errors.Is(err, rpcmux.ErrNotSent) {
 			return resp, err
 		}
 	}
@@ -84,10 +84,10 @@ func (p *pool) express(addr string) *expressConn {
 func (p *pool) runLane(pr *peer, addr string) {
 	defer pr.lane.release()
 	renewals := p.renewals.Load()
-	var client *express.Client
+	var client *rpcmux.Client
 	conn, over, err := p.t.dial(pr.ctx, addr, protoExpress)
 	if err == nil {
-		if client, err = express.NewClient(pr.ctx, conn, p.t.cfg.Handshake); err != nil {
+		if client, err = rpcmux.NewClient(pr.ctx, conn, p.t.cfg.Handshake); err != nil {
 			_ = over.Close()
 		}
 	}
@@ -109,6 +109,6 @@ func (t *Transport) serveExpress(ctx context.Context, conn net.Conn, h http.Hand
 	}
 	if leave, ok := t.expressPerHost.enter(conn.RemoteAddr()); ok {
 		defer leave()
-		express.Serve(ctx, conn, h, goAway, t.cfg.Logger)
+		rpcmux.Serve(ctx, conn, h, goAway, t.cfg.Logger)
 	}
 }

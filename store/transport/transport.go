@@ -22,8 +22,8 @@ import (
 
 	"berth/internal/host/sockets"
 	"berth/internal/signal"
-	"berth/store/internal/express"
 	"berth/store/internal/portshare"
+	"berth/store/internal/rpcmux"
 )
 
 // The first bytes of connections in clear text.
@@ -38,7 +38,7 @@ var firstBytes = map[string]byte{protoRaft: raftByte, protoExpress: expressByte}
 const (
 	protoRaft    = "berth-raft"
 	protoHTTP    = "h2"
-	protoExpress = express.Proto
+	protoExpress = rpcmux.Proto
 )
 
 const (

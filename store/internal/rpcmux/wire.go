@@ -1,7 +1,7 @@
-// Package express carries short HTTP requests between agents, many in one system call. HTTP/2 in Go needs several
-// system calls and goroutines for each, which costs more than the work of most requests. See "Express connections" in
-// store/DESIGN.md.
-package express
+// Package rpcmux multiplexes short HTTP requests between two agents on one connection, and writes many of them in one
+// system call. HTTP/2 in Go needs several system calls and goroutines for each, which costs more than the work of most
+// requests. The protocol's name on the wire and in the log is "express": see "Express connections" in store/DESIGN.md.
+package rpcmux
 
 import (
 	"bufio"
