@@ -54,7 +54,7 @@ func (s *server) portEndpoints() map[string]portEndpoint {
 		"POST /internal/store/keyring":   {forServers, p.serveKeyring},
 		"GET /internal/store/waits":      {forServers, p.serveWaits},
 		"POST /internal/store/bootstrap": {forServers, s.formation.ServeBootstrap},
-		"GET " + formation.PathLineage:   {forServers, s.formation.ServeLineage},
+		"GET " + formation.PathHistory:   {forServers, s.formation.ServeHistory},
 		"POST " + fork.Path:              {forServers, s.forks.Serve},
 		"GET " + verify.PathDigest:       {forServers, s.checkpoints.ServeDigest},
 		"PUT " + hosttoken.PathTokens:    {forServers, p.fromServerToLeader(s.hostTokens.ServeWANTokens)},

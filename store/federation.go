@@ -82,7 +82,7 @@ func (s *server) pinPrimary(ctx context.Context) error {
 		return nil
 	}
 	return s.tryDatacenter(name, func(to remote) error {
-		theirs, err := formation.LineageAt(ctx, s.cluster, to.addr)
+		theirs, err := formation.HistoryAt(ctx, s.cluster, to.addr)
 		switch {
 		case err != nil || theirs.Empty:
 			return rpc.ErrRetry
@@ -135,7 +135,7 @@ func (s *server) visit(ctx context.Context, dc membership.Datacenter) membership
 	var asking sync.WaitGroup
 	for i, srv := range dc {
 		asking.Go(func() {
-			theirs, err := formation.LineageAt(ctx, s.cluster, srv.Addr)
+			theirs, err := formation.HistoryAt(ctx, s.cluster, srv.Addr)
 			if err != nil {
 				return
 			}
@@ -177,7 +177,7 @@ func (p remote) confirmPinned(ctx context.Context) error {
 	if p.pinned == "" || !older {
 		return nil
 	}
-	if theirs, err := formation.LineageAt(ctx, p.cluster, p.addr); err != nil || clusterid.Origin(theirs.Cluster) != p.pinned {
+	if theirs, err := formation.HistoryAt(ctx, p.cluster, p.addr); err != nil || clusterid.Origin(theirs.Cluster) != p.pinned {
 		return rpc.ErrRetry
 	}
 	return nil

@@ -21,7 +21,7 @@ var siblings = map[string]map[string][]string{
 		"lag":          {"membership", "rpc"},
 		"verify":       {"membership", "rpc"},
 		"roster":       {"membership", "rpc", "credentials"},
-		"formation":    {"membership", "rpc", "userdata", "lag", "lineage"},
+		"formation":    {"membership", "rpc", "userdata", "lag", "rafthistory"},
 		"userdata":     {"hosttoken", "snapshot"},
 		"fork":         {"membership", "rpc", "userdata"},
 		"enrollment":   {"membership", "rpc", "formation", "roster", "fork", "userdata"},

@@ -79,7 +79,7 @@ func (e *guests) livingServers(ctx context.Context, dc membership.Datacenter, su
 	var asking sync.WaitGroup
 	for i, srv := range dc {
 		asking.Go(func() {
-			theirs, err := formation.LineageAt(ctx, e.cluster, srv.Addr)
+			theirs, err := formation.HistoryAt(ctx, e.cluster, srv.Addr)
 			if err == nil && !theirs.Empty && theirs.ID == srv.ID ||
 				err != nil && srv.Status == berth.MemberAlive && !strings.EqualFold(srv.Name, successor) {
 				names[i] = srv.Name

@@ -11,7 +11,7 @@ import (
 	"berth/internal/problems"
 	"berth/internal/signal"
 	"berth/store/consensus"
-	"berth/store/internal/lineage"
+	"berth/store/internal/rafthistory"
 	"berth/store/member"
 )
 
@@ -36,14 +36,14 @@ type admission struct {
 }
 
 type verdict struct {
-	lineage.Plan
+	rafthistory.Plan
 	problem problems.Finding
 	since   map[string]time.Time // by ID: since when a server has looked admissible
 	chosen  time.Time            // since when Join has named this cluster
 }
 
-func listed(servers []lineage.Server, id string) bool {
-	return slices.ContainsFunc(servers, func(s lineage.Server) bool { return s.ID == id })
+func listed(servers []rafthistory.Server, id string) bool {
+	return slices.ContainsFunc(servers, func(s rafthistory.Server) bool { return s.ID == id })
 }
 
 func (a *admission) last() *verdict {
@@ -111,17 +111,17 @@ func (a *admission) look(ctx context.Context) (settled bool) {
 		a.publish(&verdict{})
 		return true
 	}
-	others := a.lineages(ctx, outside)
-	view := lineage.View{
-		Self: a.ownLineage(), Others: others, Silent: len(outside) - len(others),
+	others := a.histories(ctx, outside)
+	view := rafthistory.View{
+		Self: a.ownHistory(), Others: others, Silent: len(outside) - len(others),
 		Expect: a.cluster.BootstrapExpect, NeverShared: a.raft.NeverShared(),
 	}
 	if ctx.Err() != nil {
 		return false
 	}
-	v := &verdict{Plan: lineage.Decide(view), since: map[string]time.Time{}}
+	v := &verdict{Plan: rafthistory.Decide(view), since: map[string]time.Time{}}
 	v.problem = v.Problem(view)
-	v.Admit = slices.DeleteFunc(v.Admit, func(srv lineage.Server) bool {
+	v.Admit = slices.DeleteFunc(v.Admit, func(srv rafthistory.Server) bool {
 		since, seen := a.last().since[srv.ID]
 		if !seen {
 			since = time.Now()
@@ -154,7 +154,7 @@ func (a *admission) publish(v *verdict) {
 	if v.problem.Kind != "" && v.problem != before.problem {
 		a.log.Warn(v.problem.String())
 	}
-	if slices.ContainsFunc(v.Admit, func(s lineage.Server) bool { return !listed(before.Admit, s.ID) }) {
+	if slices.ContainsFunc(v.Admit, func(s rafthistory.Server) bool { return !listed(before.Admit, s.ID) }) {
 		a.cfg.OnAdmitted()
 	}
 }

@@ -111,7 +111,7 @@ func (b *bootstrap) bootstrapWith(ctx context.Context, set []member.Server) (don
 
 // clusterAmong reports whether one of the servers is part of a cluster, whose leader will add this server.
 func (b *bootstrap) clusterAmong(ctx context.Context, servers []member.Server) bool {
-	for _, l := range b.lineages(ctx, servers) {
+	for _, l := range b.histories(ctx, servers) {
 		if !l.Empty {
 			b.told.Do(func() { b.log.Info("an existing cluster was found: not bootstrapping a new one", "server", l.Name) })
 			return true

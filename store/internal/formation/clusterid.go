@@ -38,7 +38,7 @@ func (s *Formation) nameCluster(ctx context.Context) (settled bool) {
 		voters = append(voters, alive[i])
 	}
 	id, following := "", 0
-	for _, l := range s.lineages(ctx, voters) {
+	for _, l := range s.histories(ctx, voters) {
 		if l.Leader == s.cluster.Addr {
 			following++
 			id = cmp.Or(id, l.Cluster) // this server may have missed the ID while it ran 0.1.0

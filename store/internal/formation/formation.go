@@ -13,8 +13,8 @@ import (
 	"berth/internal/text/plain"
 	"berth/store/command"
 	"berth/store/consensus"
-	"berth/store/internal/lineage"
 	"berth/store/internal/membership"
+	"berth/store/internal/rafthistory"
 	"berth/store/internal/userdata"
 	"berth/store/state"
 )
@@ -44,10 +44,10 @@ type Formation struct {
 	first     bootstrap
 	admission admission
 
-	identified  chan struct{}       // closed when raft gets a cluster ID after Open
-	successor   chan lineage.Server // 1 slot: the server whose cluster this one joins
-	diverged    chan struct{}       // closed when a leader has contradicted committed entries
-	givingWay   atomic.Pointer[lineage.Server]
+	identified  chan struct{}           // closed when raft gets a cluster ID after Open
+	successor   chan rafthistory.Server // 1 slot: the server whose cluster this one joins
+	diverged    chan struct{}           // closed when a leader has contradicted committed entries
+	givingWay   atomic.Pointer[rafthistory.Server]
 	chosen      string // the cluster that it is to join while it is empty, or ""
 	justGaveWay bool   // to that cluster, just before this start
 }
@@ -56,7 +56,7 @@ type Formation struct {
 func New(c *membership.Cluster, cfg Config) *Formation {
 	s := &Formation{
 		cluster: c, log: c.Log, cfg: cfg, born: time.Now(),
-		identified: make(chan struct{}), successor: make(chan lineage.Server, 1), diverged: make(chan struct{}),
+		identified: make(chan struct{}), successor: make(chan rafthistory.Server, 1), diverged: make(chan struct{}),
 	}
 	s.admission.blank, s.first.callers = signal.NewQueue[string](16), signal.NewQueue[string](1)
 	s.first.Formation, s.admission.Formation = s, s
@@ -93,5 +93,5 @@ func (s *Formation) Problem() problems.Finding { return s.admission.last().probl
 
 // Foreign lists the IDs of the servers that the leader has found to be of another cluster.
 func (s *Formation) Foreign() []string {
-	return plain.Each(s.admission.last().Foreign, func(srv lineage.Server) string { return srv.ID })
+	return plain.Each(s.admission.last().Foreign, func(srv rafthistory.Server) string { return srv.ID })
 }

@@ -11,8 +11,8 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
 	"berth/internal/join/clusterid"
-	"berth/store/internal/lineage"
 	"berth/store/internal/membership"
+	"berth/store/internal/rafthistory"
 	"berth/store/member"
 )
 
@@ -20,7 +20,7 @@ import (
 const formerRaft = "raft.before-join-"
 
 // giveWay ends Run, so that this server can join the cluster of another one.
-func (s *Formation) giveWay(to lineage.Server) {
+func (s *Formation) giveWay(to rafthistory.Server) {
 	select {
 	case s.successor <- to:
 	default:
@@ -45,7 +45,7 @@ func (s *Formation) awaitRestart(ctx context.Context) error {
 // moveRaftAside is the last step of giving way. Raft has stopped, so no write can be acknowledged
 // between the check and the move.
 func (s *Formation) moveRaftAside() error {
-	if !s.ownLineage().Disposable() {
+	if !s.ownHistory().Disposable() {
 		s.log.Warn("this server has just received data, and keeps its files")
 		return nil
 	}

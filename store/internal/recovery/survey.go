@@ -99,7 +99,7 @@ func askAsClient(ctx context.Context, c *membership.Cluster, p place) recoverypl
 
 // askAsServer also learns how far the server's log reaches.
 func askAsServer(ctx context.Context, c *membership.Cluster, p place) recoveryplan.Server {
-	theirs, err := formation.LineageAt(ctx, c, p.addr)
+	theirs, err := formation.HistoryAt(ctx, c, p.addr)
 	var log consensus.Progress
 	if err != nil || c.CallJSON(ctx, http.MethodGet, p.addr, "/internal/store/stats", nil, &log, rpc.QuickTimeout) != nil {
 		return recoveryplan.Server{Refuses: c.TLS != nil && !errors.Is(err, context.DeadlineExceeded) && showsOwnCertificate(ctx, c, p.addr)}

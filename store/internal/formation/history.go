@@ -8,22 +8,22 @@ import (
 	"sync"
 
 	"berth/store/internal/lag"
-	"berth/store/internal/lineage"
 	"berth/store/internal/membership"
+	"berth/store/internal/rafthistory"
 	"berth/store/internal/rpc"
 	"berth/store/member"
 )
 
 const (
-	// PathLineage is the endpoint of ServeLineage.
-	PathLineage = "/internal/store/lineage"
+	// PathHistory is the endpoint of ServeHistory.
+	PathHistory = "/internal/store/lineage"
 )
 
-// ownLineage describes this server's raft history.
-func (s *Formation) ownLineage() lineage.Server {
+// ownHistory describes this server's raft history.
+func (s *Formation) ownHistory() rafthistory.Server {
 	now := s.cfg.State().Whole()
 	_, usage := now.Usage(nil)
-	out := lineage.Server{
+	out := rafthistory.Server{
 		Name: s.cluster.NodeName, ID: s.cluster.ID, Addr: s.cluster.Addr,
 		Cluster: s.raft.ClusterID(), Leader: s.raft.Leader(),
 		Applied: now.Index(), UserData: s.cfg.UserData.Kinds(now), Instances: usage.ServiceInstances, Durable: s.cluster.Dir.Path != "",
@@ -32,25 +32,25 @@ func (s *Formation) ownLineage() lineage.Server {
 	out.Unasked = len(s.cfg.JoinLAN) == 0 && s.cluster.BootstrapExpect == 1 && !out.Invites
 	peers, _ := s.raft.Servers()
 	for _, p := range peers {
-		out.Peers = append(out.Peers, lineage.Peer(p))
+		out.Peers = append(out.Peers, rafthistory.Peer(p))
 	}
 	out.Empty = len(peers) == 0 && out.Cluster == ""
 	return out
 }
 
-// ServeLineage gives another server this one's raft history.
-func (s *Formation) ServeLineage(w http.ResponseWriter, _ *http.Request) {
+// ServeHistory gives another server this one's raft history.
+func (s *Formation) ServeHistory(w http.ResponseWriter, _ *http.Request) {
 	if !s.cfg.Started() { // it would look empty
 		http.Error(w, "this server is starting", http.StatusServiceUnavailable)
 		return
 	}
-	rpc.WriteJSON(w, s.ownLineage())
+	rpc.WriteJSON(w, s.ownHistory())
 }
 
-// lineages asks servers for their raft histories, all at once. Those that do not respond are
+// histories asks servers for their raft histories, all at once. Those that do not respond are
 // missing.
-func (s *Formation) lineages(ctx context.Context, servers []member.Server) []lineage.Server {
-	out := make([]lineage.Server, len(servers))
+func (s *Formation) histories(ctx context.Context, servers []member.Server) []rafthistory.Server {
+	out := make([]rafthistory.Server, len(servers))
 	var asking sync.WaitGroup
 	for i, srv := range servers {
 		asking.Go(func() {
@@ -60,23 +60,23 @@ func (s *Formation) lineages(ctx context.Context, servers []member.Server) []lin
 		})
 	}
 	asking.Wait()
-	return slices.DeleteFunc(out, func(l lineage.Server) bool { return l.ID == "" })
+	return slices.DeleteFunc(out, func(l rafthistory.Server) bool { return l.ID == "" })
 }
 
-// LineageAt asks whichever server is at an address for its raft history.
-func LineageAt(ctx context.Context, c *membership.Cluster, addr string) (out lineage.Server, err error) {
-	err = c.CallJSON(ctx, http.MethodGet, addr, PathLineage, nil, &out, rpc.QuickTimeout)
+// HistoryAt asks whichever server is at an address for its raft history.
+func HistoryAt(ctx context.Context, c *membership.Cluster, addr string) (out rafthistory.Server, err error) {
+	err = c.CallJSON(ctx, http.MethodGet, addr, PathHistory, nil, &out, rpc.QuickTimeout)
 	return out, err
 }
 
-func (s *Formation) askLineage(ctx context.Context, srv member.Server) (out lineage.Server, err error) {
+func (s *Formation) askLineage(ctx context.Context, srv member.Server) (out rafthistory.Server, err error) {
 	if membership.Understands(srv.Features, membership.FeatureClusterID) {
-		return LineageAt(ctx, s.cluster, srv.Addr)
+		return HistoryAt(ctx, s.cluster, srv.Addr)
 	}
 	get := func(path string, into any) error {
 		return s.cluster.CallJSON(ctx, http.MethodGet, srv.Addr, path, nil, into, rpc.QuickTimeout)
 	}
-	out = lineage.Server{Name: srv.Name, ID: srv.ID, Addr: srv.Addr, Legacy: true}
+	out = rafthistory.Server{Name: srv.Name, ID: srv.ID, Addr: srv.Addr, Legacy: true}
 	var progress lag.Status
 	if err := get("/internal/store/stats", &progress); err != nil {
 		return out, err
@@ -90,7 +90,7 @@ func (s *Formation) askLineage(ctx context.Context, srv member.Server) (out line
 	var peers []string
 	err = errors.Join(get("/v1/status/leader", &out.Leader), get("/v1/status/peers", &peers))
 	for _, addr := range peers {
-		out.Peers = append(out.Peers, lineage.Peer{Addr: addr, Voter: true})
+		out.Peers = append(out.Peers, rafthistory.Peer{Addr: addr, Voter: true})
 	}
 	return out, err
 }

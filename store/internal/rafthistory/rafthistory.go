@@ -1,6 +1,6 @@
-// Package lineage decides what a leader does about servers in gossip that may have another raft
+// Package rafthistory decides what a leader does about servers in gossip that may have another raft
 // history: add them, keep them out, or give up its own history and join them.
-package lineage
+package rafthistory
 
 import (
 	"cmp"
