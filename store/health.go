@@ -46,7 +46,7 @@ func (c *client) findings() (list []problems.Finding, ifStale string) {
 }
 
 func (s *server) findings() (list []problems.Finding, ifStale string) {
-	list = slices.Concat(s.raftFindings(), s.joiner.Findings(), s.attendance.Findings())
+	list = slices.Concat(s.raftFindings(), s.joiner.Findings(), s.missing.Findings())
 	if s.forks.Problem().Kind == "" { // else the fork explains why other hosts have other rosters
 		list = append(list, s.rosterServer.Findings()...)
 	}

@@ -113,7 +113,7 @@ func (s *server) LeaderFindings() []problems.Finding {
 	for _, node := range slices.Sorted(maps.Keys(notCompared)) {
 		list = append(list, notCompared[node])
 	}
-	return slices.Concat(list, s.primaries.Findings(), s.attendance.Missing(), decommission.Unfinished(s.cluster),
+	return slices.Concat(list, s.primaries.Findings(), s.missing.Missing(), decommission.Unfinished(s.cluster),
 		s.replacedDatacenters(), weakerACLs(s.cluster.Federation(), s.cfg.Datacenter))
 }
 

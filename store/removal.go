@@ -94,7 +94,7 @@ func (s operations) removalConfig(string) (*decommission.Config, error) {
 	return &decommission.Config{
 		State: s.state, Raft: s.raft, Roster: s.rosterServer, HostTokens: s.hostTokens, Loss: s.forks.Loss,
 		Propose: s.propose, Deregister: (&writes{s.router}).Deregister, Keyring: s.Keyring,
-		RaftConfiguration: s.RaftConfiguration, RemoveServer: s.removeFromRaft, Silence: s.attendance.Silence,
+		RaftConfiguration: s.RaftConfiguration, RemoveServer: s.removeFromRaft, Silence: s.missing.Silence,
 		Connected: func(ctx context.Context, node string) bool { return s.whereWaits(ctx, target{Node: node}) != "" },
 		AskPrimary: func(ctx context.Context) error {
 			_, err := s.sharedACL(ctx, 0)

@@ -16,13 +16,13 @@ import (
 	"berth/store/consensus"
 	"berth/store/fsm"
 	"berth/store/internal/aclcompat"
-	"berth/store/internal/attendance"
 	"berth/store/internal/fence"
 	"berth/store/internal/fork"
 	"berth/store/internal/formation"
 	"berth/store/internal/hosttoken"
 	"berth/store/internal/lag"
 	"berth/store/internal/lockdelay"
+	"berth/store/internal/missinghosts"
 	"berth/store/internal/recovery"
 	"berth/store/internal/roster"
 	"berth/store/internal/verify"
@@ -44,7 +44,7 @@ type server struct {
 
 	hostTokens   *hosttoken.Issuer
 	rosterServer *roster.Server
-	attendance   *attendance.Register
+	missing      *missinghosts.Register
 	formation    *formation.Formation
 	forks        *fork.Watcher
 	primaries    *fork.Primaries
@@ -103,7 +103,7 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 		AtLeader: s.atLeader, InDatacenter: s.inDatacenter,
 	})
 	s.fences.LeaderChanged = s.cluster.Changed.Leader.Wait
-	s.attendance = attendance.New(s.cluster, attendance.Config{
+	s.missing = missinghosts.New(s.cluster, missinghosts.Config{
 		InQuorum: s.inQuorum, Leader: s.leader, OtherCluster: s.roster.OtherCluster,
 	})
 	s.hostTokens = hosttoken.NewIssuer(s.cluster, hosttoken.IssuerConfig{State: s.state, Propose: s.propose, InDatacenter: s.inDatacenter})
@@ -116,7 +116,7 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 		},
 		Interval: s.cfg.ReconcileInterval, ReconnectAfter: s.cfg.ReconnectAfter, TombstoneTTL: s.cfg.TombstoneTTL, Autopilot: s.cfg.Autopilot,
 		Primary: s.cfg.ACL.Primary, InitialToken: s.cfg.ACL.InitialToken, Shared: s.sharedACL,
-		Admitted: s.formation.Admitted, HoldsACL: s.versions.HoldsACL, Expects: s.attendance.Expects,
+		Admitted: s.formation.Admitted, HoldsACL: s.versions.HoldsACL, Expects: s.missing.Expects,
 	})
 	s.forks = fork.New(s.cluster, fork.Config{HasLeader: s.knowsLeader, State: s.state, UserData: s.cfg.userData()})
 	s.primaries = &fork.Primaries{Cluster: s.cluster, Replication: s.duties.Replication, InDatacenter: s.inDatacenter}
@@ -157,7 +157,7 @@ func (s *server) start() error {
 func (s *server) loops() []func(context.Context) error {
 	return append(s.formation.Loops(),
 		s.measureLag, s.noticeCurrent, s.rosterServer.Recertify, s.rosterServer.KeepListed, s.raft.Run, s.feed.Run, s.monitorLeadership, s.watchLeader,
-		s.joiner.FloodWAN, s.joiner.FindHosts, s.writeCoordinates, s.forgetFailed, s.versions.Run, s.announceRoutes, s.attendance.Run,
+		s.joiner.FloodWAN, s.joiner.FindHosts, s.writeCoordinates, s.forgetFailed, s.versions.Run, s.announceRoutes, s.missing.Run,
 		s.forks.Run, s.announceDisk,
 	)
 }

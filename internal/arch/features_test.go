@@ -15,7 +15,7 @@ var siblings = map[string]map[string][]string{
 	"store": {
 		"membership":   {"credentials", "rpc", "storedir"},
 		"aclcompat":    {"membership", "rpc"},
-		"attendance":   {"membership"},
+		"missinghosts": {"membership"},
 		"hosttoken":    {"membership", "rpc"},
 		"joiner":       {"membership", "rpc"},
 		"lag":          {"membership", "rpc"},

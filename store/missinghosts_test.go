@@ -39,7 +39,7 @@ func staysQuiet(t *testing.T, n *testcluster.Node, d time.Duration) {
 	}
 }
 
-func TestAttendance_NamesWhoIsNotBack(t *testing.T) {
+func TestMissingHosts_NamesWhoIsNotBack(t *testing.T) {
 	t.Parallel()
 	testcluster.Simulate(t, func(t *testing.T) {
 		c := located(t, testcluster.Options{Servers: 1, Clients: 3})[0]
@@ -195,7 +195,7 @@ func TestRollback_OfTheOnlyServerIsUnhealthyUntilARotation(t *testing.T) {
 	})
 }
 
-func TestAttendance_AServerInRaftButNotInGossipIsUnhealthy(t *testing.T) {
+func TestMissingHosts_AServerInRaftButNotInGossipIsUnhealthy(t *testing.T) {
 	t.Parallel()
 	testcluster.Simulate(t, func(t *testing.T) {
 		// Of two servers, autopilot removes none.
@@ -213,7 +213,7 @@ func TestAttendance_AServerInRaftButNotInGossipIsUnhealthy(t *testing.T) {
 	})
 }
 
-func TestAttendance_BothSidesSeeASecondCluster(t *testing.T) {
+func TestMissingHosts_BothSidesSeeASecondCluster(t *testing.T) {
 	t.Parallel()
 	testcluster.Simulate(t, func(t *testing.T) {
 		c := located(t, testcluster.Options{Servers: 3})[0]
@@ -237,7 +237,7 @@ func TestAttendance_BothSidesSeeASecondCluster(t *testing.T) {
 	})
 }
 
-func TestAttendance_ARestoredCopyExpectsTheHostsThatItMustNotCall(t *testing.T) {
+func TestMissingHosts_ARestoredCopyExpectsTheHostsThatItMustNotCall(t *testing.T) {
 	t.Parallel()
 	testcluster.Simulate(t, func(t *testing.T) {
 		c := located(t, testcluster.Options{Servers: 1, Clients: 2}, testcluster.Options{Servers: 1})[0]

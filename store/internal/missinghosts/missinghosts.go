@@ -1,6 +1,6 @@
-// Package attendance compares who should be in a server's gossip with who is: the roster's hosts, and the other servers
+// Package missinghosts compares who should be in a server's gossip with who is: the roster's hosts, and the other servers
 // of its raft.
-package attendance
+package missinghosts
 
 import (
 	"context"
