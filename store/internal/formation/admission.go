@@ -143,7 +143,7 @@ func (a *admission) look(ctx context.Context) (settled bool) {
 		}
 	}
 	if v.Join != nil && time.Since(v.chosen) >= joinSettle {
-		a.giveWay(*v.Join)
+		a.abandonHistory(*v.Join)
 	}
 	return len(v.Admit) == len(outside)
 }

@@ -44,12 +44,12 @@ type Formation struct {
 	first     bootstrap
 	admission admission
 
-	identified  chan struct{}           // closed when raft gets a cluster ID after Open
-	successor   chan rafthistory.Server // 1 slot: the server whose cluster this one joins
-	diverged    chan struct{}           // closed when a leader has contradicted committed entries
-	givingWay   atomic.Pointer[rafthistory.Server]
-	chosen      string // the cluster that it is to join while it is empty, or ""
-	justGaveWay bool   // to that cluster, just before this start
+	identified    chan struct{}           // closed when raft gets a cluster ID after Open
+	successor     chan rafthistory.Server // 1 slot: the server whose cluster this one joins
+	diverged      chan struct{}           // closed when a leader has contradicted committed entries
+	abandoningFor atomic.Pointer[rafthistory.Server]
+	chosen        string // the cluster that it is to join while it is empty, or ""
+	justAbandoned bool   // its history for that cluster, just before this start
 }
 
 // New starts nothing. Call OpenRaft next.
@@ -80,9 +80,9 @@ func (s *Formation) Loops() []func(context.Context) error {
 // Lead is the leader loop that admits servers.
 func (s *Formation) Lead(ctx context.Context) { s.admission.run(ctx) }
 
-// Stopped moves the files aside if this server gives way to another cluster. Call it after raft has stopped in order.
+// Stopped moves the files aside if this server abandons its history. Call it after raft has stopped in order.
 func (s *Formation) Stopped() error {
-	if s.givingWay.Load() == nil || s.raft.Diverged() {
+	if s.abandoningFor.Load() == nil || s.raft.Diverged() {
 		return nil
 	}
 	return s.moveRaftAside()

@@ -58,7 +58,7 @@ func (b *bootstrap) bootstrapAlone(ctx context.Context) error {
 func (b *bootstrap) patience(ctx context.Context) time.Duration {
 	addr, _ := netip.ParseAddr(b.cluster.AdvertiseAddr) // the configuration has checked it
 	switch {
-	case b.gaveWay(), len(b.cfg.JoinLAN) > 0 && !b.cluster.LAN.OnlySelf(ctx, b.cfg.JoinLAN):
+	case b.hasAbandoned(), len(b.cfg.JoinLAN) > 0 && !b.cluster.LAN.OnlySelf(ctx, b.cfg.JoinLAN):
 		return loneBootstrapWait
 	case b.cluster.Dir.Path != "" && !b.cluster.Isolated && (b.cluster.LAN.Encrypted() || !addr.IsLoopback()): // it may have had peers
 		return callWait

@@ -54,7 +54,7 @@ func (s *Formation) histories(ctx context.Context, servers []member.Server) []ra
 	var asking sync.WaitGroup
 	for i, srv := range servers {
 		asking.Go(func() {
-			if l, err := s.askLineage(ctx, srv); err == nil && l.ID == srv.ID {
+			if l, err := s.askHistory(ctx, srv); err == nil && l.ID == srv.ID {
 				out[i] = l
 			}
 		})
@@ -69,7 +69,7 @@ func HistoryAt(ctx context.Context, c *membership.Cluster, addr string) (out raf
 	return out, err
 }
 
-func (s *Formation) askLineage(ctx context.Context, srv member.Server) (out rafthistory.Server, err error) {
+func (s *Formation) askHistory(ctx context.Context, srv member.Server) (out rafthistory.Server, err error) {
 	if membership.Understands(srv.Features, membership.FeatureClusterID) {
 		return HistoryAt(ctx, s.cluster, srv.Addr)
 	}

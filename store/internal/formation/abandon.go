@@ -19,8 +19,8 @@ import (
 // formerRaft begins the names of raft directories that were moved aside.
 const formerRaft = "raft.before-join-"
 
-// giveWay ends Run, so that this server can join the cluster of another one.
-func (s *Formation) giveWay(to rafthistory.Server) {
+// abandonHistory restarts this server without its raft log, so that it can join the cluster of another server.
+func (s *Formation) abandonHistory(to rafthistory.Server) {
 	select {
 	case s.successor <- to:
 	default:
@@ -37,12 +37,12 @@ func (s *Formation) awaitRestart(ctx context.Context) error {
 	case to := <-s.successor:
 		s.log.Info("this lone server holds no user data, and joins the cluster of another server",
 			"server", to.Name, "cluster_id", to.Cluster)
-		s.givingWay.Store(&to)
+		s.abandoningFor.Store(&to)
 		return membership.ErrRejoin
 	}
 }
 
-// moveRaftAside is the last step of giving way. Raft has stopped, so no write can be acknowledged
+// moveRaftAside is the last step of abandonHistory. Raft has stopped, so no write can be acknowledged
 // between the check and the move.
 func (s *Formation) moveRaftAside() error {
 	if !s.ownHistory().Disposable() {
@@ -55,18 +55,18 @@ func (s *Formation) moveRaftAside() error {
 			err, s.cluster.Dir.Join("raft"))
 	}
 	s.log.Info("the raft files were moved aside; they are no longer needed", "dir", kept)
-	if err := s.cluster.Dir.SaveClusterID(s.givingWay.Load().Cluster); err != nil {
+	if err := s.cluster.Dir.SaveClusterID(s.abandoningFor.Load().Cluster); err != nil {
 		s.log.Warn("store the ID of the cluster to join", "err", err)
 	}
 	return disk.SyncDir(s.cluster.Dir.Path)
 }
 
-// recallChoice reads which cluster this server has given way to, or has been told to join by `berth init`. Another leader
+// recallChoice reads which cluster this server has abandoned its history for, or has been told to join by `berth init`. Another leader
 // may still have it in its raft configuration, and must not claim it first.
 func (s *Formation) recallChoice() {
 	if info, err := os.Stat(s.cluster.Dir.Join(datadir.ClusterID.Name)); err == nil {
 		s.chosen = s.cluster.Dir.ClusterID(s.log)
-		s.justGaveWay = s.gaveWay() && time.Since(info.ModTime()) < foundClusterWait
+		s.justAbandoned = s.hasAbandoned() && time.Since(info.ModTime()) < foundClusterWait
 	}
 }
 
@@ -86,7 +86,7 @@ func (s *Formation) joining() string {
 			return srv.Cluster != "" && clusterid.Relate(s.chosen, srv.Cluster) == r
 		})
 	}
-	waits := time.Since(s.born) <= foundClusterWait && (s.justGaveWay || sees(clusterid.Forked))
+	waits := time.Since(s.born) <= foundClusterWait && (s.justAbandoned || sees(clusterid.Forked))
 	if s.chosen != "" && (waits || sees(clusterid.Same)) {
 		return s.chosen
 	}
@@ -99,8 +99,8 @@ func (s *Formation) joining() string {
 	return latest
 }
 
-// gaveWay reports whether this server has ever moved its files aside to join a cluster.
-func (s *Formation) gaveWay() bool {
+// hasAbandoned reports whether this server has ever moved its files aside to join a cluster.
+func (s *Formation) hasAbandoned() bool {
 	files, _ := os.ReadDir(s.cluster.Dir.Path) // none in memory
 	return slices.ContainsFunc(files, func(f os.DirEntry) bool {
 		return strings.HasPrefix(f.Name(), formerRaft)
