@@ -22,7 +22,7 @@ type portEndpoint struct {
 // portEndpoints lists what the server port has besides raft and the HTTP API. A path that is not here is closed to
 // clients with a host certificate.
 func (s *server) portEndpoints() map[string]portEndpoint {
-	p := here{s}
+	p := localPeer{s}
 	return map[string]portEndpoint{
 		"GET /internal/store/who":    {forAll, p.serveWho},
 		"POST /internal/store/query": {forAgents, p.serveQuery},
@@ -64,9 +64,11 @@ func (s *server) portEndpoints() map[string]portEndpoint {
 	}
 }
 
-func (p here) serveReplica(w http.ResponseWriter, r *http.Request)  { p.feed.Serve(w, r) }
-func (p here) serveRequests(w http.ResponseWriter, r *http.Request) { p.agents.ServeRequests(w, r) }
-func (p here) serveAnswer(w http.ResponseWriter, r *http.Request)   { p.agents.ServeAnswer(w, r) }
+func (p localPeer) serveReplica(w http.ResponseWriter, r *http.Request) { p.feed.Serve(w, r) }
+func (p localPeer) serveRequests(w http.ResponseWriter, r *http.Request) {
+	p.agents.ServeRequests(w, r)
+}
+func (p localPeer) serveAnswer(w http.ResponseWriter, r *http.Request) { p.agents.ServeAnswer(w, r) }
 
 // endpoints answers what arrives on the server port: calls of `remote`, and requests of the API.
 func (s *server) endpoints(api http.Handler) http.Handler {
@@ -77,7 +79,7 @@ func (s *server) endpoints(api http.Handler) http.Handler {
 		}
 	}
 	toAgent := http.StripPrefix(pathTarget, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		here{s}.serveTarget(w, r, api)
+		localPeer{s}.serveTarget(w, r, api)
 	}))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r = r.WithContext(context.WithValue(r.Context(), onPort{}, true))

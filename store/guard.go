@@ -16,7 +16,7 @@ import (
 
 // guard refuses what an agent cannot mean: one that is no server writes only what its own node is and has. Without host
 // certificates that only prevents mix-ups, since a program with the cluster's key can name any node. Older agents name none.
-func (p here) guard(r *http.Request, c command.Command) error {
+func (p localPeer) guard(r *http.Request, c command.Command) error {
 	from, certified := r.Header.Get(rpc.HeaderNode), r.Header.Get(headerCertified) != ""
 	if !certified && (from == "" || p.isServer(from, r.Header.Get(rpc.HeaderNodeAddr))) {
 		return nil
@@ -57,7 +57,7 @@ func (p here) guard(r *http.Request, c command.Command) error {
 
 // isServer reports whether the agent with this name and gossip address is a server. A leader can be elected before its
 // gossip knows all voters, so an agent that gossip lacks counts if raft has a server on its host.
-func (p here) isServer(name, addr string) bool {
+func (p localPeer) isServer(name, addr string) bool {
 	named := func(s member.Server) bool { return s.Name == name && s.Status != berth.MemberLeft }
 	if slices.ContainsFunc(p.cluster.Servers(), named) {
 		return true
@@ -79,7 +79,7 @@ func (p here) isServer(name, addr string) bool {
 // refusedTwin refuses a write of an agent whose node is alive at another address. That covers the
 // time until a clone has found its original. An agent that has moved tries again, and succeeds once
 // gossip has given up its former address. Older agents name no address.
-func (p here) refusedTwin(w http.ResponseWriter, r *http.Request) bool {
+func (p localPeer) refusedTwin(w http.ResponseWriter, r *http.Request) bool {
 	name, addr := r.Header.Get(rpc.HeaderNode), r.Header.Get(rpc.HeaderNodeAddr)
 	if addr == "" {
 		return false

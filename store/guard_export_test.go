@@ -11,7 +11,7 @@ import (
 // GuardServerWrite returns what a server says to a write that is only for servers, from a node at a gossip address.
 func (s *Store) GuardServerWrite(node, addr string) error {
 	r := &http.Request{Header: http.Header{rpc.HeaderNode: {node}, rpc.HeaderNodeAddr: {addr}}}
-	return here{s.role.(*server)}.guard(r, &command.ACL{})
+	return localPeer{s.role.(*server)}.guard(r, &command.ACL{})
 }
 
 // ProposeAt sends a write to a server port, whatever gossip knows.

@@ -217,7 +217,7 @@ func (s *server) askHere(w http.ResponseWriter, r *http.Request, to target, body
 }
 
 // serveTarget answers a request that another agent sent on its way to the agent of a node. api is this agent's own.
-func (p here) serveTarget(w http.ResponseWriter, r *http.Request, api http.Handler) {
+func (p localPeer) serveTarget(w http.ResponseWriter, r *http.Request, api http.Handler) {
 	var to target
 	if err := json.Unmarshal([]byte(r.Header.Get(headerTarget)), &to); err != nil || to.Node == "" {
 		http.Error(w, "the request does not say which agent must answer", http.StatusBadRequest)
@@ -230,7 +230,7 @@ func (p here) serveTarget(w http.ResponseWriter, r *http.Request, api http.Handl
 }
 
 // serveWaits tells whether a client agent waits for requests here. It gives the agent time to come.
-func (p here) serveWaits(w http.ResponseWriter, r *http.Request) {
+func (p localPeer) serveWaits(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), findLimit)
 	defer cancel()
 	rpc.WriteJSON(w, p.agents.Await(ctx, r.URL.Query().Get("node")))

@@ -17,19 +17,19 @@ import (
 	"berth/store/internal/rpc"
 )
 
-// here is this server as a peer.
-type here struct{ *server }
+// localPeer is this server as a peer.
+type localPeer struct{ *server }
 
-func (p here) address() string { return p.cluster.Addr }
+func (p localPeer) address() string { return p.cluster.Addr }
 
 // answer gives the body back to a request that runs here after all.
-func (p here) answer(_ http.ResponseWriter, r *http.Request, body *replay) (answered bool, err error) {
+func (p localPeer) answer(_ http.ResponseWriter, r *http.Request, body *replay) (answered bool, err error) {
 	body.restore(r)
 	return false, nil
 }
 
 // propose is the only way into the log, so every command has the leader's time, whichever agent made it.
-func (p here) propose(ctx context.Context, c command.Command) (command.Result, error) {
+func (p localPeer) propose(ctx context.Context, c command.Command) (command.Result, error) {
 	now := p.lockDelays.TimeFor(p.state().Read(), c, p.cluster.Clock.Local())
 	data, err := command.Encode(command.Stamp(c, now))
 	if err != nil {
@@ -42,7 +42,7 @@ func (p here) propose(ctx context.Context, c command.Command) (command.Result, e
 	return res, err
 }
 
-func (p here) renewSession(_ context.Context, id string) (*berth.Session, error) {
+func (p localPeer) renewSession(_ context.Context, id string) (*berth.Session, error) {
 	_, x := p.state().Read().Session(nil, id)
 	if x == nil {
 		return nil, berth.ErrSessionNotFound
@@ -53,7 +53,7 @@ func (p here) renewSession(_ context.Context, id string) (*berth.Session, error)
 
 // removeServer leaves the leader's own removal to its successor. A leader that lost its term over that entry could neither
 // be elected nor vote for a shorter log, so that the other one of two servers would never lead.
-func (p here) removeServer(_ context.Context, id string) error {
+func (p localPeer) removeServer(_ context.Context, id string) error {
 	if id != p.cluster.ID || p.raft.Alone() {
 		return p.duties.Remove(id)
 	}
@@ -63,20 +63,22 @@ func (p here) removeServer(_ context.Context, id string) error {
 	return rpc.ErrRetry
 }
 
-func (p here) nodeState(_ context.Context, name string) (*berth.NodeServices, error) {
+func (p localPeer) nodeState(_ context.Context, name string) (*berth.NodeServices, error) {
 	return p.state().Read().NodeNamed(name), nil
 }
 
-func (p here) token(_ context.Context, hash string) (index uint64, err error) {
+func (p localPeer) token(_ context.Context, hash string) (index uint64, err error) {
 	if now := p.state().Read(); now.TokenByHash(hash) != nil {
 		return now.ACLIndex(), nil
 	}
 	return 0, nil
 }
 
-func (p here) datacenters(context.Context) ([]string, error) { return p.cluster.Datacenters(), nil }
+func (p localPeer) datacenters(context.Context) ([]string, error) {
+	return p.cluster.Datacenters(), nil
+}
 
-func (p here) updateCoordinate(_ context.Context, c berth.NodeCoordinate) error {
+func (p localPeer) updateCoordinate(_ context.Context, c berth.NodeCoordinate) error {
 	p.coords.Put(c)
 	return nil
 }
@@ -93,7 +95,7 @@ func (s *server) refused(w http.ResponseWriter, r *http.Request) bool {
 
 func (s *server) answerNotLeader(w http.ResponseWriter) { rpc.WriteNotLeader(w, s.leader()) }
 
-func (p here) servePropose(w http.ResponseWriter, r *http.Request) {
+func (p localPeer) servePropose(w http.ResponseWriter, r *http.Request) {
 	data, err := io.ReadAll(http.MaxBytesReader(w, r.Body, rpc.MaxBody))
 	var c command.Command
 	if err == nil {
@@ -132,7 +134,7 @@ func readCommand(data []byte) (command.Command, error) {
 	return c, err
 }
 
-func (p here) serveRenew(w http.ResponseWriter, r *http.Request) {
+func (p localPeer) serveRenew(w http.ResponseWriter, r *http.Request) {
 	if p.refused(w, r) {
 		return
 	}
@@ -145,7 +147,7 @@ func (p here) serveRenew(w http.ResponseWriter, r *http.Request) {
 	rpc.WriteJSON(w, x)
 }
 
-func (p here) serveLeave(w http.ResponseWriter, r *http.Request) {
+func (p localPeer) serveLeave(w http.ResponseWriter, r *http.Request) {
 	if p.refused(w, r) || p.refusedTwin(w, r) {
 		return
 	}
@@ -156,7 +158,7 @@ func (p here) serveLeave(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (p here) serveNodeState(w http.ResponseWriter, r *http.Request) {
+func (p localPeer) serveNodeState(w http.ResponseWriter, r *http.Request) {
 	if p.refused(w, r) {
 		return
 	}
@@ -165,7 +167,7 @@ func (p here) serveNodeState(w http.ResponseWriter, r *http.Request) {
 	rpc.WriteValue(w, &wireNode{n}, err)
 }
 
-func (p here) serveToken(w http.ResponseWriter, r *http.Request) {
+func (p localPeer) serveToken(w http.ResponseWriter, r *http.Request) {
 	if p.refused(w, r) {
 		return
 	}
@@ -173,7 +175,7 @@ func (p here) serveToken(w http.ResponseWriter, r *http.Request) {
 	rpc.WriteJSON(w, index)
 }
 
-func (p here) serveQuery(w http.ResponseWriter, r *http.Request) {
+func (p localPeer) serveQuery(w http.ResponseWriter, r *http.Request) {
 	var q wireQuery
 	b, err := io.ReadAll(http.MaxBytesReader(w, r.Body, rpc.MaxBody))
 	if err == nil {
@@ -196,11 +198,11 @@ func (p here) serveQuery(w http.ResponseWriter, r *http.Request) {
 	rpc.WriteValue(w, &out, err)
 }
 
-func (p here) serveDatacenters(w http.ResponseWriter, _ *http.Request) {
+func (p localPeer) serveDatacenters(w http.ResponseWriter, _ *http.Request) {
 	rpc.WriteJSON(w, p.cluster.Datacenters())
 }
 
-func (p here) serveCoordinate(w http.ResponseWriter, r *http.Request) {
+func (p localPeer) serveCoordinate(w http.ResponseWriter, r *http.Request) {
 	var c berth.NodeCoordinate
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 64<<10)).Decode(&c); err != nil || c.Coord == nil {
 		http.Error(w, "coordinate cannot be read", http.StatusBadRequest)
@@ -214,7 +216,7 @@ func (p here) serveCoordinate(w http.ResponseWriter, r *http.Request) {
 }
 
 // serveKeyring runs an operation of a server of another datacenter on this one's LAN pool.
-func (p here) serveKeyring(w http.ResponseWriter, r *http.Request) {
+func (p localPeer) serveKeyring(w http.ResponseWriter, r *http.Request) {
 	var q rpc.KeyringRequest
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 4096)).Decode(&q); err != nil {
 		http.Error(w, "keyring request cannot be read", http.StatusBadRequest)
@@ -223,7 +225,7 @@ func (p here) serveKeyring(w http.ResponseWriter, r *http.Request) {
 	rpc.WriteJSON(w, p.cluster.LAN.Keyring(q.Op, q.Key, q.Relay, false))
 }
 
-func (p here) serveWho(w http.ResponseWriter, _ *http.Request) {
+func (p localPeer) serveWho(w http.ResponseWriter, _ *http.Request) {
 	who := rpc.Identity{Node: p.cfg.NodeName, ID: p.cluster.ID, Datacenter: p.cfg.Datacenter, LANPort: p.cluster.LAN.Port()}
 	if p.cluster.WAN != nil {
 		who.WANPort = p.cluster.WAN.Port()
@@ -232,7 +234,7 @@ func (p here) serveWho(w http.ResponseWriter, _ *http.Request) {
 	rpc.WriteJSON(w, who)
 }
 
-func (p here) serveProgress(w http.ResponseWriter, r *http.Request) {
+func (p localPeer) serveProgress(w http.ResponseWriter, r *http.Request) {
 	progress, behind := p.raft.Progress(), p.lastContact()
 	if p.formation.AskedByForeignLeader(r) {
 		progress.LastContact = -1

@@ -99,7 +99,7 @@ func withholdToken(r *http.Request) {
 }
 
 // refusedNonServer refuses a caller that is no server of any datacenter.
-func (p here) refusedNonServer(w http.ResponseWriter, r *http.Request) bool {
+func (p localPeer) refusedNonServer(w http.ResponseWriter, r *http.Request) bool {
 	from := r.Header.Get(rpc.HeaderNode)
 	if slices.ContainsFunc(member.Servers(p.cluster.Members(true)), func(s member.Server) bool { return s.Name == from }) {
 		return false
@@ -109,7 +109,7 @@ func (p here) refusedNonServer(w http.ResponseWriter, r *http.Request) bool {
 }
 
 // fromServerToLeader passes on only the requests of servers, and only at the leader.
-func (p here) fromServerToLeader(handle http.HandlerFunc) http.HandlerFunc {
+func (p localPeer) fromServerToLeader(handle http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !p.refusedNonServer(w, r) && !p.refused(w, r) {
 			handle(w, r)

@@ -65,7 +65,7 @@ func (s *server) findingsFor(node string) []problems.Finding {
 }
 
 // serveProblems sends finished lines, because the client's release may not know their kinds.
-func (p here) serveProblems(w http.ResponseWriter, r *http.Request) {
+func (p localPeer) serveProblems(w http.ResponseWriter, r *http.Request) {
 	unhealthy, _ := problems.Health(p.findingsFor(r.Header.Get(rpc.HeaderNode)))
 	rpc.WriteJSON(w, unhealthy)
 }

@@ -18,7 +18,7 @@ func (s *Store) QueryExecute(ctx context.Context, idOrName string, from berth.Qu
 	return out, metaOf(s.router.role, index), err
 }
 
-func (p here) execute(ctx context.Context, idOrName string, from berth.QuerySource, limit int) (*berth.QueryResult, uint64, error) {
+func (p localPeer) execute(ctx context.Context, idOrName string, from berth.QuerySource, limit int) (*berth.QueryResult, uint64, error) {
 	r := p.state().Read()
 	q, err := prepared.Explain(r, idOrName)
 	if err != nil {

@@ -48,7 +48,7 @@ func (c *client) askPosition(ctx context.Context, q readindex.Question) (p readi
 	return p, err
 }
 
-func (p here) servePosition(w http.ResponseWriter, r *http.Request) {
+func (p localPeer) servePosition(w http.ResponseWriter, r *http.Request) {
 	if p.refused(w, r) {
 		return
 	}

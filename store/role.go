@@ -50,7 +50,7 @@ type role interface {
 	stats(all map[string]map[string]string)      // adds its own
 }
 
-// peer is a server that does something for a request: this one (`here`), or another one (`remote`). The error rpc.ErrRetry says
+// peer is a server that does something for a request: this one (`localPeer`), or another one (`remote`). The error rpc.ErrRetry says
 // that surely nothing was done, and that another server may be tried.
 type peer interface {
 	address() string

@@ -99,7 +99,7 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 	s.rosterServer = roster.NewServer(s.roster, roster.ServerConfig{
 		State: s.state, Inactive: func() bool { return s.absent || s.raft.Empty() },
 		HasUserData: func() bool { return len(s.cfg.userData().Kinds(s.state().Whole())) > 0 },
-		Leader:      s.leader, Leads: s.leads, LeadsSoon: s.leadsSoon, ProposeHere: here{s}.propose,
+		Leader:      s.leader, Leads: s.leads, LeadsSoon: s.leadsSoon, ProposeHere: localPeer{s}.propose,
 		AtLeader: s.atLeader, InDatacenter: s.inDatacenter,
 	})
 	s.fences.LeaderChanged = s.cluster.Changed.Leader.Wait

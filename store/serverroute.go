@@ -10,7 +10,7 @@ import (
 
 func (s *server) pick(leader bool, avoid string) (peer, error) {
 	if !leader || s.leads() {
-		return here{s}, nil
+		return localPeer{s}, nil
 	}
 	if a := s.leader(); a != "" && a != s.cluster.Addr && a != avoid {
 		return remote{router: s.router, addr: a}, nil

@@ -39,7 +39,7 @@ func (s *server) sharedACL(ctx context.Context, index uint64) (out state.ACLShar
 
 // serveShared answers a server of another datacenter with the shared objects, secrets included, as soon as their index is another one
 // than the caller's: after a restore it can be lower. Other agents get nothing.
-func (p here) serveShared(w http.ResponseWriter, r *http.Request) {
+func (p localPeer) serveShared(w http.ResponseWriter, r *http.Request) {
 	if p.refusedNonServer(w, r) {
 		return
 	}

@@ -87,7 +87,9 @@ func (s *server) announceRoutes(ctx context.Context) error {
 	return nil
 }
 
-func (p here) serveRoutes(w http.ResponseWriter, _ *http.Request) { rpc.WriteJSON(w, p.routes.Load()) }
+func (p localPeer) serveRoutes(w http.ResponseWriter, _ *http.Request) {
+	rpc.WriteJSON(w, p.routes.Load())
+}
 
 func (c *client) loadRoutes() {
 	if routes, ok, _ := datadir.LoadJSON[wanRoutes](datadir.WANRoutes.In(c.cluster.Dir.Path), c.log); ok { // never refused

@@ -84,7 +84,7 @@ func TestTree_IsAsDrawn(t *testing.T) {
 
 // A type that embeds the server can reach all of it, so nobody can tell what it depends on.
 func TestSeams_NoNewTypeEmbedsTheServer(t *testing.T) {
-	existing := []string{"here", "operations"}
+	existing := []string{"localPeer", "operations"}
 	embedsServer := func(f *ast.Field) bool { return f.Names == nil && types.ExprString(f.Type) == "*server" }
 	for _, s := range sources(t) {
 		for n := range ast.Preorder(s.ast) {
