@@ -86,12 +86,9 @@ func (a absence) finding() problems.Finding {
 func (s *Store) stayOut() {
 	why := s.absence.finding().String()
 	s.log.Warn(why)
-	s.cluster.Leaving.Store(true)
-	s.cluster.LAN.Isolate(why)
-	if s.cluster.WAN != nil {
-		s.cluster.WAN.Isolate(why)
-	}
-	_, _ = datadir.CLIToken.In(s.cluster.Dir.Path).Load(nil, func(text []byte) error { // it is never refused
+	s.directory.Leaving.Store(true)
+	s.directory.Refuse(why)
+	_, _ = datadir.CLIToken.In(s.dataDir.Path).Load(nil, func(text []byte) error { // it is never refused
 		s.formerRoot = textfile.Token(text)
 		return nil
 	})
@@ -119,7 +116,7 @@ func (s *server) declineLeadership(ctx context.Context) bool {
 
 func (s *server) otherVoters() []consensus.Server {
 	peers, _ := s.raft.Servers()
-	return slices.DeleteFunc(peers, func(p consensus.Server) bool { return !p.Voter || p.ID == s.cluster.ID })
+	return slices.DeleteFunc(peers, func(p consensus.Server) bool { return !p.Voter || p.ID == s.self.ID })
 }
 
 func (s *server) onlyVoter() bool {
@@ -192,7 +189,7 @@ func MarkLeft(s *Store) error {
 		s.log.Info("this is the only server, so its next start continues the cluster")
 		return nil
 	}
-	defer s.cluster.AnnounceLeave()
+	defer s.announcer.AnnounceLeave()
 	if !s.cfg.SetUpByInit {
 		return nil
 	}
@@ -200,7 +197,7 @@ func MarkLeft(s *Store) error {
 }
 
 func (s *Store) markAbsence(why string) error {
-	return datadir.Left.In(s.cluster.Dir.Path).Save(why + "\n")
+	return datadir.Left.In(s.dataDir.Path).Save(why + "\n")
 }
 
 // comeBack ends the absence, unless the addresses are mistyped. The caller repeats its join after the restart.
@@ -211,10 +208,10 @@ func (s *Store) comeBack(addrs []string, wan bool) error {
 	if err := s.anyListens(addrs); err != nil {
 		return fmt.Errorf("this host stays out of its cluster: %w", err)
 	}
-	if err := os.Remove(s.cluster.Dir.Join(datadir.Left.Name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(s.dataDir.Join(datadir.Left.Name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := disk.SyncDir(s.cluster.Dir.Path); err != nil {
+	if err := disk.SyncDir(s.dataDir.Path); err != nil {
 		return err
 	}
 	signal.Wake(s.returning)
@@ -227,10 +224,10 @@ func (s *Store) anyListens(addrs []string) error {
 	err := errors.New("no address was given")
 	for _, addr := range addrs {
 		if _, _, noPort := net.SplitHostPort(addr); noPort != nil {
-			addr = membership.JoinHostPort(addr, strconv.Itoa(s.cluster.LAN.Port()))
+			addr = membership.JoinHostPort(addr, strconv.Itoa(s.directory.LAN.Port()))
 		}
 		var conn net.Conn
-		if conn, err = hostnet.DialTimeout(context.Background(), s.cluster.Network, addr, listensTimeout); err == nil {
+		if conn, err = hostnet.DialTimeout(context.Background(), s.rpc.Network, addr, listensTimeout); err == nil {
 			return conn.Close()
 		}
 	}

@@ -167,7 +167,7 @@ func (c *control) ACLStatus(context.Context) (berth.ACLStatus, error) {
 	s := c.writes.role.state().Read().ACLSettings()
 	out := berth.ACLStatus{Mode: c.rights.Mode(), Wanted: map[string]string{}, Bootstrapped: s.Bootstrapped, Primary: c.writes.cfg.ACL.Primary}
 	out.OldAgents = c.writes.role.holdsACL()
-	for _, srv := range c.writes.cluster.Servers() {
+	for _, srv := range c.writes.directory.Servers() {
 		if srv.Status == berth.MemberAlive {
 			out.Wanted[srv.Name] = cmp.Or(srv.ACL, berth.ACLOff)
 		}

@@ -15,12 +15,12 @@ const revivalWait = 500 * time.Millisecond
 
 // announceBehind keeps the gossip tag in step with this host's writes, until ctx ends.
 func (l *Live) announceBehind(ctx context.Context) error {
-	for c := l.store.cluster; ; {
+	for {
 		behind, changed := l.exchange.Behind()
 		announced := make(chan struct{})
 		go func() { // a stop does not wait for gossip
 			defer close(announced)
-			c.AnnounceBehind(behind)
+			l.store.announcer.AnnounceBehind(behind)
 		}()
 		if signal.Await(ctx, announced) && !behind && backoff.Sleep(ctx, revivalWait) == nil {
 			l.remindLeader(ctx)
@@ -33,14 +33,14 @@ func (l *Live) announceBehind(ctx context.Context) error {
 
 // remindLeader is for networks that block UDP, where a tag travels only with the exchange of states every 30 s.
 func (l *Live) remindLeader(ctx context.Context) {
-	c := l.store.cluster
-	own := l.store.state().Read().Check(c.NodeName, berth.NodeHealthCheckID)
-	if own == nil || own.Status == berth.StatusPassing || c.Leaving.Load() {
+	s := l.store
+	own := l.store.state().Read().Check(s.self.NodeName, berth.NodeHealthCheckID)
+	if own == nil || own.Status == berth.StatusPassing || s.directory.Leaving.Load() {
 		return
 	}
-	for _, m := range c.Indexed().ByName {
+	for _, m := range s.directory.Indexed().ByName {
 		if membership.JoinHostPort(m.Addr, m.Tags["port"]) == l.store.Leader() {
-			_, _ = c.LAN.Join(ctx, []string{membership.GossipAddr(m)}) // else that exchange does it
+			_, _ = s.directory.LAN.Join(ctx, []string{membership.GossipAddr(m)}) // else that exchange does it
 		}
 	}
 }

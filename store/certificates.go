@@ -14,7 +14,7 @@ type Certificates struct{ store *Store }
 func NewCertificates(s *Store) Certificates { return Certificates{s} }
 
 // Status lists the hosts. It runs on a server.
-func (c Certificates) Status() hostcert.Status { return c.store.cluster.Credentials.Roster().Status() }
+func (c Certificates) Status() hostcert.Status { return c.store.credentials.Roster().Status() }
 
 // RightsOfHash is Store.Rights for a token that a server has withheld from this agent.
 func (c Certificates) RightsOfHash(ctx context.Context, hash string) (*acl.Rights, error) {

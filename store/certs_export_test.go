@@ -15,20 +15,20 @@ func PortPatterns() []string { return slices.Sorted(maps.Keys(new(server).portEn
 
 // PortRoundTrip sends a request to a server port, with this agent's certificate.
 func (s *Store) PortRoundTrip(r *http.Request) (*http.Response, error) {
-	return s.cluster.Transport.RoundTrip(r)
+	return s.rpc.Transport.RoundTrip(r)
 }
 
 // PortTLS is what this agent dials server ports with.
-func (s *Store) PortTLS() *tls.Config { return s.cluster.TLS.Client() }
+func (s *Store) PortTLS() *tls.Config { return s.rpc.TLS.Client() }
 
 // AnnounceAsServer gives a client a server's gossip tags.
 func (s *Store) AnnounceAsServer() error {
-	tags := s.cluster.GossipTags()
+	tags := s.announcer.GossipTags()
 	tags["role"], tags["port"] = "consul", "18300"
-	return s.cluster.LAN.SetTags(tags)
+	return s.directory.LAN.SetTags(tags)
 }
 
-func (s *Store) HostTrust() *hostcert.Trust { return s.cluster.Credentials.Trust() }
+func (s *Store) HostTrust() *hostcert.Trust { return s.credentials.Trust() }
 
 func (s *Store) CertifyHost(ctx context.Context, id hostcert.Identity, key hostcert.Key) (hostcert.Grant, error) {
 	return s.role.(*server).rosterServer.Certify(ctx, id, key.Request())
@@ -47,4 +47,4 @@ func (s *Store) RemoveUntil(ctx context.Context, node, step string) error {
 	return err
 }
 
-func (s *Store) Redial() { s.cluster.Transport.Redial() }
+func (s *Store) Redial() { s.rpc.Transport.Redial() }

@@ -28,7 +28,7 @@ type client struct {
 }
 
 func openClient(r *router, onChange func([]berth.Change)) *client {
-	c := &client{router: r, replica: replica.Open(r.cluster.Dir.Join(datadir.Replica.Name), onChange, r.log)}
+	c := &client{router: r, replica: replica.Open(r.dataDir.Join(datadir.Replica.Name), onChange, r.log)}
 	c.loadHome()
 	c.loadRoutes()
 	return c
@@ -49,7 +49,7 @@ func (c *client) endpoints(api http.Handler) http.Handler {
 func (c *client) loops() []func(context.Context) error {
 	loops := []func(context.Context) error{c.followHome, c.follow, c.avoidStaleServers, c.followRoutes}
 	if c.api != nil {
-		a := &reach.Agent{Log: c.log, Node: c.cfg.NodeName, API: c.api, Pick: c.anyServer, Changed: c.cluster.Changed.Members.Wait, Send: c.cluster.Transport.RoundTrip}
+		a := &reach.Agent{Log: c.log, Node: c.cfg.NodeName, API: c.api, Pick: c.anyServer, Changed: c.directory.LANChanged.Wait, Send: c.rpc.Transport.RoundTrip}
 		loops = append(loops, a.Run)
 	}
 	return loops
@@ -57,29 +57,29 @@ func (c *client) loops() []func(context.Context) error {
 
 // loadHome reads the cluster of the last run.
 func (c *client) loadHome() {
-	if _, err := os.Stat(c.cluster.Dir.Join("raft")); err == nil {
+	if _, err := os.Stat(c.dataDir.Join("raft")); err == nil {
 		c.log.Warn("this client was a server before, and does not use that data: to export its keys, "+
-			"start it as a server again; otherwise remove the directory", "dir", c.cluster.Dir.Join("raft"))
+			"start it as a server again; otherwise remove the directory", "dir", c.dataDir.Join("raft"))
 	}
-	c.cluster.LoadHome()
+	c.directory.LoadHome()
 }
 
 func (c *client) followHome(ctx context.Context) error {
-	return c.cluster.FollowHome(ctx, c.serverGone)
+	return c.directory.FollowHome(ctx, c.serverGone)
 }
 
 // follow keeps the replica filled until ctx ends.
 func (c *client) follow(ctx context.Context) error {
 	return c.replica.Follow(ctx, replica.Servers{
-		Pick: c.anyServer, Changed: c.cluster.Changed.Members.Wait, Failed: c.serverGone, Leader: c.leaderIs,
-		Watched: true, Clock: c.cluster.Clock.Observe,
+		Pick: c.anyServer, Changed: c.directory.LANChanged.Wait, Failed: c.serverGone, Leader: c.leaderIs,
+		Watched: true, Clock: c.clock.Observe,
 		Get: func(ctx context.Context, addr, path string) (*http.Response, error) {
 			req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+path, nil)
 			if err != nil {
 				return nil, err
 			}
 			req.Header.Set(rpc.HeaderVia, rpc.ViaLAN)
-			return c.cluster.Transport.RoundTrip(req)
+			return c.rpc.Transport.RoundTrip(req)
 		},
 	})
 }
@@ -113,7 +113,7 @@ func (c *client) leaderIs(addr string) {
 		return
 	}
 	c.known.Store(&addr)
-	c.cluster.Changed.Leader.Fire()
+	c.leaderChanged.Fire()
 }
 
 func (c *client) serverGone(addr string) {
@@ -123,14 +123,14 @@ func (c *client) serverGone(addr string) {
 	}
 	forget(&c.preferred)
 	if forget(&c.known) { // else requests that wait for a leader would retry without a pause
-		c.cluster.Changed.Leader.Fire()
+		c.leaderChanged.Fire()
 	}
 }
 
 // pick returns the first server that responds: the leader if it is wanted, then the preferred
 // server, then any.
 func (c *client) pick(leader bool, avoid string) (peer, error) {
-	alive := c.cluster.AliveServers()
+	alive := c.directory.AliveServers()
 	if len(alive) == 0 {
 		return nil, berth.ErrNoServers
 	}
@@ -160,7 +160,7 @@ func (c *client) pick(leader bool, avoid string) (peer, error) {
 // anyServer picks a server for requests that every server can answer: the one that answered last while it is alive, else
 // a random one. It picks avoid only when there is no other.
 func (c *client) anyServer(avoid string) string {
-	alive := c.cluster.AliveServers()
+	alive := c.directory.AliveServers()
 	if p := c.preferred.Load(); p != nil && *p != avoid && slices.Contains(alive, *p) {
 		return *p
 	}
@@ -201,12 +201,12 @@ func (c *client) firstMode() string {
 	if c.state().Index() > 0 {
 		return berth.ACLOff
 	}
-	for _, srv := range c.cluster.Servers() {
+	for _, srv := range c.directory.Servers() {
 		if srv.Status == berth.MemberAlive && srv.ACL != "" && srv.ACL != berth.ACLOff {
 			return srv.ACL
 		}
 	}
-	return c.cluster.WantedACLMode()
+	return c.announcer.WantedACLMode()
 }
 
 func (c *client) holdsACL() []string               { return nil }
@@ -224,9 +224,9 @@ func (c *client) stats(all map[string]map[string]string) {
 // Leave takes this agent out of the cluster. It waits until the news has spread; Run goes on.
 func (c *client) Leave(context.Context) error {
 	c.log.Info("leaving the cluster")
-	c.cluster.Leaving.Store(true)
-	return c.cluster.Leave()
+	c.directory.Leaving.Store(true)
+	return c.directory.Leave()
 }
 
 // Peers lists the server ports of the servers that gossip says are up.
-func (c *client) Peers() []string { return c.cluster.AliveServers() }
+func (c *client) Peers() []string { return c.directory.AliveServers() }

@@ -20,7 +20,7 @@ const (
 )
 
 // Coordinate is this agent's position in the LAN; nil when coordinates are off.
-func (s *Store) Coordinate() *berth.Coordinate { return s.cluster.LAN.Coordinate() }
+func (s *Store) Coordinate() *berth.Coordinate { return s.directory.LAN.Coordinate() }
 
 // sendCoordinates sends this agent's position to a server at intervals, which are longer in larger clusters.
 func (s *writes) sendCoordinates(ctx context.Context) error {
@@ -28,11 +28,11 @@ func (s *writes) sendCoordinates(ctx context.Context) error {
 		return nil
 	}
 	for {
-		every := max(coordinateMin, time.Duration(len(s.cluster.LAN.Members()))*time.Second/coordinateRate)
+		every := max(coordinateMin, time.Duration(len(s.directory.LAN.Members()))*time.Second/coordinateRate)
 		if backoff.Sleep(ctx, every+rand.N(every)) != nil {
 			return nil
 		}
-		c := s.cluster.LAN.Coordinate()
+		c := s.directory.LAN.Coordinate()
 		_, stored := s.role.state().Read().Coordinates(nil, s.cfg.NodeName)
 		if c == nil || len(stored) == 1 && reflect.DeepEqual(stored[0].Coord, c) { // a server that is alone lets its disk rest
 			continue

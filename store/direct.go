@@ -15,7 +15,7 @@ import (
 // request that a server would have forwarded. false: the request takes the usual way.
 func (c *client) readDirectly(w http.ResponseWriter, r *http.Request, dc string) (answered bool) {
 	routes := c.routes.Load()
-	if routes == nil || routes.Cluster != c.cluster.Home.Origin() || r.Method != http.MethodGet || r.ContentLength != 0 {
+	if routes == nil || routes.Cluster != c.directory.Home.Origin() || r.Method != http.MethodGet || r.ContentLength != 0 {
 		return false
 	}
 	route := routes.Datacenters[dc]
@@ -36,7 +36,7 @@ func (c *client) readDirectly(w http.ResponseWriter, r *http.Request, dc string)
 			return true
 		}
 	}
-	if len(c.cluster.AliveServers()) > 0 { // they may only be slow, or restarting
+	if len(c.directory.AliveServers()) > 0 { // they may only be slow, or restarting
 		return false
 	}
 	rpc.WriteError(w, fmt.Errorf("%w, and those of %s do not serve this host: check that they run, and that it can reach %s",
@@ -47,5 +47,5 @@ func (c *client) readDirectly(w http.ResponseWriter, r *http.Request, dc string)
 // serverResponds reports whether a server of this datacenter does. Usually it probes only the preferred one.
 func (c *client) serverResponds() bool {
 	preferred := c.anyServer("")
-	return preferred != "" && (c.links.Reachable(preferred) || c.links.FirstReachable(c.cluster.AliveServers()) != "")
+	return preferred != "" && (c.links.Reachable(preferred) || c.links.FirstReachable(c.directory.AliveServers()) != "")
 }

@@ -38,8 +38,8 @@ func (d *Dismissal) Watch(ctx context.Context) <-chan bool {
 	s, dismissed := d.store, make(chan bool, 1)
 	go func() {
 		for s.absence != absenceRevoked {
-			changed := s.cluster.Credentials.Changed.Wait()
-			if s.cluster.Credentials.Revoked() {
+			changed := s.credentials.Changed.Wait()
+			if s.credentials.Revoked() {
 				dismissed <- false
 				return
 			}
@@ -59,11 +59,11 @@ func (d *Dismissal) Watch(ctx context.Context) <-chan bool {
 // Mark makes this host stay out from its next start on.
 func (d *Dismissal) Mark() error {
 	switch s := d.store; {
-	case s.cluster.Dir.Path == "":
+	case s.dataDir.Path == "":
 		return errors.New("this agent has no data directory")
-	case s.cluster.Credentials.Roster() == nil:
+	case s.credentials.Roster() == nil:
 		return s.markAbsence(string(absenceRemoved))
 	default:
-		return s.markAbsence(string(absenceRevoked) + " " + string(s.cluster.Credentials.Key().Public()))
+		return s.markAbsence(string(absenceRevoked) + " " + string(s.credentials.Key().Public()))
 	}
 }

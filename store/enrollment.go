@@ -22,7 +22,8 @@ func NewEnrollment(s *Store, domain string) *Enrollment {
 }
 
 func (s operations) admitGuests(domain string) {
-	enrollment.Listen(s.cluster, enrollment.Config{
+	enrollment.Listen(enrollment.Config{
+		Logger: s.log, Self: s.self, Directory: s.directory, RPC: s.rpc, Credentials: s.credentials, Clock: s.clock,
 		State: s.state, ACLMode: s.resolver.Mode, Roster: s.rosterServer, Forks: s.forks, Domain: domain, Absent: s.absent,
 		WANSeeds:   slices.DeleteFunc(slices.Clone(s.cfg.Join.WAN), joiner.IsCommand),
 		TokenIndex: s.tokenIndex, QueryAt: s.queryAt, UserData: s.cfg.userData(),
@@ -32,7 +33,7 @@ func (s operations) admitGuests(domain string) {
 // Status describes this agent. The caller fills in RootCLI.
 func (e *Enrollment) Status() enroll.Status {
 	s := e.store
-	out := enrollment.Status(s.cluster, s.state().Read())
+	out := enrollment.Status(s.self, s.directory, s.credentials, s.state().Read())
 	out.HasLeader, out.ACLMode = s.leader() != "", s.ACLMode()
 	s.describe(&out)
 	return out
@@ -53,7 +54,7 @@ func (s *server) describeRaft(out *enroll.Status) {
 	peers, _ := s.raft.Servers()
 	left := len(peers) > 0
 	for _, p := range peers {
-		if p.ID == s.cluster.ID {
+		if p.ID == s.self.ID {
 			left, out.Voter, out.Peers = false, p.Voter, len(peers)-1
 		}
 	}
@@ -82,7 +83,7 @@ func (e *Enrollment) EndCLIToken(ctx context.Context) error {
 
 // describeFederation adds what this server knows of other datacenters.
 func (s *server) describeFederation(out *enroll.Status) {
-	for name, dc := range s.cluster.Federation() {
+	for name, dc := range s.directory.Federation() {
 		if name != s.cfg.Datacenter {
 			out.Datacenters = append(out.Datacenters, name)
 			out.Federated = append(out.Federated, dc.Alive().Clusters()...)
@@ -90,7 +91,7 @@ func (s *server) describeFederation(out *enroll.Status) {
 	}
 	slices.Sort(out.Datacenters)
 	switch {
-	case s.cluster.InPrimary(), out.ACLMode == berth.ACLOff:
+	case s.self.InPrimary(), out.ACLMode == berth.ACLOff:
 		out.Replicated = true
 	case s.leads():
 		out.Replicated = !s.duties.Replication().LastSuccess.IsZero()

@@ -45,7 +45,7 @@ func (s *Store) FireEvent(_ context.Context, e *berth.UserEvent) error {
 	if n := len(name) + len(b); n > maxEvent-64 {
 		return berth.Rejected(fmt.Sprintf("user event exceeds sane limit of %d bytes before encoding", maxEvent))
 	}
-	return s.cluster.LAN.UserEvent(name, b)
+	return s.directory.LAN.UserEvent(name, b)
 }
 
 // onEvent decodes an event and keeps it, on the gossip goroutine.

@@ -30,7 +30,7 @@ const headerCluster = "X-Berth-Cluster"
 
 // replacedDatacenters lists a problem for each datacenter that waits for an operator.
 func (s *server) replacedDatacenters() (list []problems.Finding) {
-	all := s.cluster.Federation()
+	all := s.directory.Federation()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		found := all[name].Replaced(s.state().Read().Pinned(name), s.cfg.Datacenter)
 		if found.Kind != "" && name != s.cfg.Datacenter {
@@ -45,8 +45,8 @@ const pinEvery = 10 * time.Second
 
 // pinDatacenters is the leader loop that pins each datacenter which has no pin yet.
 func (s *server) pinDatacenters(ctx context.Context) {
-	for s.cluster.WAN != nil {
-		changed := s.cluster.Changed.WAN.Wait()
+	for s.directory.WAN != nil {
+		changed := s.directory.WANChanged.Wait()
 		if err := s.pinNew(ctx); err != nil && ctx.Err() == nil {
 			s.log.Warn("pin the cluster ID of another datacenter, will try again", "err", err)
 		}
@@ -57,7 +57,7 @@ func (s *server) pinDatacenters(ctx context.Context) {
 }
 
 func (s *server) pinNew(ctx context.Context) error {
-	for name, dc := range s.cluster.Federation() {
+	for name, dc := range s.directory.Federation() {
 		if id := dc.Settled(); id != "" && name != s.cfg.Datacenter && s.state().Read().Pinned(name) == "" {
 			if _, err := s.propose(ctx, &command.Pin{Datacenter: name, Cluster: id}); err != nil {
 				return err
@@ -73,7 +73,7 @@ func (s *server) pinPrimary(ctx context.Context) error {
 	if s.state().Read().Pinned(name) != "" {
 		return nil
 	}
-	dc := s.cluster.Federation()[name]
+	dc := s.directory.Federation()[name]
 	if len(dc.Clusters()) > 1 {
 		return errSeveralClusters(name)
 	}
@@ -82,7 +82,7 @@ func (s *server) pinPrimary(ctx context.Context) error {
 		return nil
 	}
 	return s.tryDatacenter(name, func(to remote) error {
-		theirs, err := formation.HistoryAt(ctx, s.cluster, to.addr)
+		theirs, err := formation.HistoryAt(ctx, s.rpc, to.addr)
 		switch {
 		case err != nil || theirs.Empty:
 			return rpc.ErrRetry
@@ -118,7 +118,7 @@ func (s operations) AcceptDatacenter(ctx context.Context, name string) (clusterI
 
 // runningAs returns the one cluster that now runs under a datacenter's name.
 func (s *server) runningAs(ctx context.Context, name string) (clusterID string, servers membership.Datacenter, err error) {
-	servers = s.visit(ctx, s.cluster.Federation()[name])
+	servers = s.visit(ctx, s.directory.Federation()[name])
 	switch ids := servers.Clusters(); len(ids) {
 	case 0:
 		return "", nil, berth.Invalid(fmt.Sprintf("datacenter %q has no living cluster: see `berth members -wan`", name))
@@ -135,7 +135,7 @@ func (s *server) visit(ctx context.Context, dc membership.Datacenter) membership
 	var asking sync.WaitGroup
 	for i, srv := range dc {
 		asking.Go(func() {
-			theirs, err := formation.HistoryAt(ctx, s.cluster, srv.Addr)
+			theirs, err := formation.HistoryAt(ctx, s.rpc, srv.Addr)
 			if err != nil {
 				return
 			}
@@ -143,7 +143,7 @@ func (s *server) visit(ctx context.Context, dc membership.Datacenter) membership
 			host, _, _ := net.SplitHostPort(srv.Addr) // gossip has made it
 			// The first exchange makes it refute its former tags, and the second brings the new ones.
 			for range 2 {
-				_, _ = s.cluster.WAN.Join(ctx, []string{membership.JoinHostPort(host, srv.WANPort)}) // else gossip does
+				_, _ = s.directory.WAN.Join(ctx, []string{membership.JoinHostPort(host, srv.WANPort)}) // else gossip does
 			}
 		})
 	}
@@ -160,7 +160,7 @@ func (p remote) addressed(req *http.Request) {
 
 // refusedNamesake refuses a request that is meant for another cluster, and reports whether it did.
 func (s *server) refusedNamesake(w http.ResponseWriter, r *http.Request) bool {
-	if meant := r.Header.Get(headerCluster); meant == "" || meant == s.cluster.Home.Origin() {
+	if meant := r.Header.Get(headerCluster); meant == "" || meant == s.directory.Home.Origin() {
 		return false
 	}
 	w.Header().Set(rpc.HeaderNotLeader, "") // so the sender tries the next server
@@ -170,14 +170,14 @@ func (s *server) refusedNamesake(w http.ResponseWriter, r *http.Request) bool {
 
 // confirmPinned asks a server which cluster it is. Releases up to 0.2.0 ignore headerCluster.
 func (p remote) confirmPinned(ctx context.Context) error {
-	older := slices.ContainsFunc(member.Servers(p.cluster.Members(true)), func(srv member.Server) bool {
+	older := slices.ContainsFunc(member.Servers(p.directory.Members(true)), func(srv member.Server) bool {
 		return srv.Addr == p.addr && membership.Understands(srv.Features, membership.FeatureClusterID) &&
 			!membership.Understands(srv.Features, membership.FeatureRecipient)
 	})
 	if p.pinned == "" || !older {
 		return nil
 	}
-	if theirs, err := formation.HistoryAt(ctx, p.cluster, p.addr); err != nil || clusterid.Origin(theirs.Cluster) != p.pinned {
+	if theirs, err := formation.HistoryAt(ctx, p.rpc, p.addr); err != nil || clusterid.Origin(theirs.Cluster) != p.pinned {
 		return rpc.ErrRetry
 	}
 	return nil

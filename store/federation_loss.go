@@ -22,7 +22,7 @@ func (s operations) LostByAccepting(ctx context.Context, datacenter string) ([]s
 		return nil, berth.ErrNotLeader
 	}
 	own := s.state().Read()
-	if s.cluster.InPrimary() || datacenter != s.cfg.ACL.Primary || datacenter != own.ACLSettings().Source {
+	if s.self.InPrimary() || datacenter != s.cfg.ACL.Primary || datacenter != own.ACLSettings().Source {
 		return nil, nil
 	}
 	id, servers, err := s.runningAs(ctx, datacenter)
@@ -33,7 +33,7 @@ func (s operations) LostByAccepting(ctx context.Context, datacenter string) ([]s
 	if err != nil {
 		return nil, fmt.Errorf("cannot compare the ACLs with those of %s, try again: %w", datacenter, err)
 	}
-	return missingACLs(own.ACLShared().Objects, theirs.Objects, s.cluster.Clock.Now()), nil
+	return missingACLs(own.ACLShared().Objects, theirs.Objects, s.clock.Now()), nil
 }
 
 // sharedACLOf is sharedACL for a cluster that is not pinned.

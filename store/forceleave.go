@@ -15,12 +15,12 @@ const forceLeaveTimeout = 10 * time.Second
 // with * and ?. With prune, gossip also forgets the members. A failed agent that only the catalog
 // knows, as after a restore, is removed from the catalog.
 func (s *Store) ForceLeave(node string, prune, wan bool) error {
-	isMember := slices.ContainsFunc(s.cluster.LAN.Members(), func(m berth.Member) bool {
+	isMember := slices.ContainsFunc(s.directory.LAN.Members(), func(m berth.Member) bool {
 		return strings.EqualFold(m.Name, node)
 	})
 	n := s.state().Read().NodeNamed(node)
 	if wan || isMember || n == nil || !slices.ContainsFunc(n.Checks, isFailedAgent) {
-		return s.cluster.ForceLeave(node, prune, wan)
+		return s.directory.ForceLeave(node, prune, wan)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), forceLeaveTimeout)
 	defer cancel()

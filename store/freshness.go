@@ -17,7 +17,7 @@ func (s *server) newFeed() *replica.Feed {
 		InTouch: func() bool { // a client agent of a new cluster waits until that has its mode of access control
 			return s.current() && s.inTouch() && !leader.Undecided(s.state().Read())
 		},
-		Leader: s.leader, LeaderChanged: s.cluster.Changed.Leader.Wait, LastContact: s.lastContact, Now: s.cluster.Clock.Now,
+		Leader: s.leader, LeaderChanged: s.leaderChanged.Wait, LastContact: s.lastContact, Now: s.clock.Now,
 	})
 }
 
@@ -67,5 +67,5 @@ func (s *server) lastContact() time.Duration {
 }
 
 func (s *server) measureLag(ctx context.Context) error {
-	return s.meter.Run(ctx, s.cluster, s.raft, s.state)
+	return s.meter.Run(ctx, lag.Config{RPC: s.rpc, Clock: s.clock, Raft: s.raft, State: s.state, LeaderChanged: &s.leaderChanged})
 }

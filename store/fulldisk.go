@@ -13,8 +13,8 @@ import (
 // leader that cannot write steps down, so a working cluster needs no timer.
 func (s *server) announceDisk(ctx context.Context) error {
 	for {
-		changed, unwritable := s.cluster.Changed.Leader.Wait(), s.raft.Unwritable()
-		s.cluster.AnnounceUnwritable(unwritable)
+		changed, unwritable := s.leaderChanged.Wait(), s.raft.Unwritable()
+		s.announcer.AnnounceUnwritable(unwritable)
 		var again <-chan time.Time
 		if unwritable || !s.knowsLeader() {
 			again = time.After(time.Second)
@@ -38,9 +38,9 @@ func whyUnwritable(members []berth.Member) string {
 
 // refuseUnwritable refuses a recovery on a server that cannot write, or if only such servers are left.
 func (s *Store) refuseUnwritable() error {
-	members := s.cluster.LAN.Members()
+	members := s.directory.LAN.Members()
 	names := problems.UnwritableServers(members)
-	if slices.Contains(names, s.cluster.NodeName) || len(names) > 0 && len(names) >= len(s.cluster.AliveServers()) {
+	if slices.Contains(names, s.self.NodeName) || len(names) > 0 && len(names) >= len(s.directory.AliveServers()) {
 		return berth.Invalid(whyUnwritable(members))
 	}
 	return nil

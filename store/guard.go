@@ -59,7 +59,7 @@ func (p localPeer) guard(r *http.Request, c command.Command) error {
 // gossip knows all voters, so an agent that gossip lacks counts if raft has a server on its host.
 func (p localPeer) isServer(name, addr string) bool {
 	named := func(s member.Server) bool { return s.Name == name && s.Status != berth.MemberLeft }
-	if slices.ContainsFunc(p.cluster.Servers(), named) {
+	if slices.ContainsFunc(p.directory.Servers(), named) {
 		return true
 	}
 	host, _, err := net.SplitHostPort(addr)
@@ -70,7 +70,7 @@ func (p localPeer) isServer(name, addr string) bool {
 	for _, peer := range peers {
 		if peerHost, _, _ := net.SplitHostPort(peer.Addr); peerHost == host {
 			// Gossip may have learned of it since the first look.
-			return p.cluster.LAN.AliveAt(name) == "" || slices.ContainsFunc(p.cluster.Servers(), named)
+			return p.directory.LAN.AliveAt(name) == "" || slices.ContainsFunc(p.directory.Servers(), named)
 		}
 	}
 	return false
@@ -84,7 +84,7 @@ func (p localPeer) refusedTwin(w http.ResponseWriter, r *http.Request) bool {
 	if addr == "" {
 		return false
 	}
-	known := p.cluster.LAN.AliveAt(name)
+	known := p.directory.LAN.AliveAt(name)
 	if known == "" || known == addr {
 		return false
 	}

@@ -28,7 +28,7 @@ func (s *Store) Problems() []string {
 func (s *Store) Findings() []problems.Finding {
 	if s.absence != "" {
 		out := s.absence.finding()
-		if s.cfg.Server && s.absence == absenceRevoked && slices.Contains(s.operator.Peers(), s.cluster.Addr) { // removed while apart
+		if s.cfg.Server && s.absence == absenceRevoked && slices.Contains(s.operator.Peers(), s.self.Addr) { // removed while apart
 			out.Remedy += " But if this server has run apart after a recovery, first join with -server: that saves the writes which only it has."
 		}
 		return []problems.Finding{out}
@@ -59,7 +59,7 @@ func (s *server) inQuorum() bool { return s.leader() != "" && len(s.otherVoters(
 func (s *server) raftFindings() (list []problems.Finding) {
 	if s.raft.ReadOnly() {
 		list = append(list, problems.Finding{
-			Kind: problems.KindReadOnly, Why: "the data directory " + s.cluster.Dir.Path + " is on a read-only file system",
+			Kind: problems.KindReadOnly, Why: "the data directory " + s.dataDir.Path + " is on a read-only file system",
 			Remedy: "Repair the disk, and mount it for writing.",
 		})
 	}
@@ -86,7 +86,7 @@ func (s *Store) Staleness() error {
 }
 
 // FailedUDPProbes counts, by member, the recent gossip probes that only TCP has answered.
-func (s *Store) FailedUDPProbes() map[string]int { return s.cluster.LAN.FailedUDPProbes() }
+func (s *Store) FailedUDPProbes() map[string]int { return s.directory.LAN.FailedUDPProbes() }
 
 const checkServers = "check with `berth members` that most servers run, " +
 	"and that this agent and all servers reach each server's port (ports.server)"
@@ -99,7 +99,7 @@ func (s *server) whyNoLeader() string {
 		return berth.ErrNoLeader.Error() + ": a recovery has left this server out, and `berth doctor` has the ways back. " +
 			"But if a peers.json elsewhere lists this server, write the same file here and restart"
 	}
-	return berth.ErrNoLeader.Error() + ": " + cmp.Or(whyUnwritable(s.cluster.LAN.Members()), s.formation.WhyStuck(),
+	return berth.ErrNoLeader.Error() + ": " + cmp.Or(whyUnwritable(s.directory.LAN.Members()), s.formation.WhyStuck(),
 		checkServers+". If they are lost for good, run `berth recover` here. But if the cluster was already recovered on "+
 			"another host, run `berth init -join TOKEN -server` with a token from there")
 }
@@ -108,10 +108,10 @@ func (c *client) whyNoLeader() string {
 	switch {
 	case c.roster.RefusingServer() != "": // the roster's findings have the remedy
 		return berth.ErrNoServers.Error()
-	case len(c.cluster.AliveServers()) == 0:
+	case len(c.directory.AliveServers()) == 0:
 		return berth.ErrNoServers.Error() + ": check retry_join, and that the servers run. If they are lost for good, " +
 			"run `berth recover` on one host, and on the others the line that it prints, `berth init -join TOKEN`"
 	}
-	return berth.ErrNoLeader.Error() + ": " + cmp.Or(whyUnwritable(c.cluster.LAN.Members()),
+	return berth.ErrNoLeader.Error() + ": " + cmp.Or(whyUnwritable(c.directory.LAN.Members()),
 		checkServers+". If they are lost for good, run `berth recover`")
 }

@@ -22,7 +22,7 @@ func (serverless) pick(bool, string) (peer, error) { return nil, berth.ErrNoServ
 
 func TestPass_LimitsTheBodiesThatWaitForAServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &router{cluster: new(membership.Cluster), cfg: &Config{HoldTimeout: time.Second}, role: serverless{}}
+		r := &router{directory: new(membership.Directory), cfg: &Config{HoldTimeout: time.Second}, role: serverless{}}
 		send := func(body string) string {
 			w := httptest.NewRecorder()
 			r.pass(w, httptest.NewRequest(http.MethodPut, "/v1/kv/k", strings.NewReader(body)), true)

@@ -24,16 +24,16 @@ func (r *router) Keyring(ctx context.Context, op, key string, relay int, localOn
 		return nil, err
 	}
 	out := r.keyringHere(req)
-	if localOnly || r.cluster.WAN == nil {
+	if localOnly || r.directory.WAN == nil {
 		return out, nil
 	}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	for _, dc := range r.cluster.Datacenters()[1:] {
+	for _, dc := range r.directory.Datacenters()[1:] {
 		wg.Go(func() {
 			var resp berth.KeyringResponse
 			err := r.tryDatacenter(dc, func(to remote) error {
-				return r.cluster.CallJSON(ctx, http.MethodPost, to.addr, "/internal/store/keyring", req, &resp, time.Minute)
+				return r.rpc.CallJSON(ctx, http.MethodPost, to.addr, "/internal/store/keyring", req, &resp, time.Minute)
 			})
 			if err != nil {
 				resp = berth.KeyringResponse{Datacenter: dc, Error: err.Error()}
@@ -48,7 +48,7 @@ func (r *router) Keyring(ctx context.Context, op, key string, relay int, localOn
 }
 
 func (s *server) editKeys(ctx context.Context, q rpc.KeyringRequest) (done bool, err error) {
-	if q.Op == "list" || s.cluster.Credentials.Roster() == nil {
+	if q.Op == "list" || s.credentials.Roster() == nil {
 		return false, nil
 	}
 	if err = s.rosterServer.Edit(ctx, roster.Edit{Keyring: &q}); err == nil {
@@ -65,7 +65,7 @@ const keyWait = 3 * time.Second
 
 // awaitKeys waits a little for all living members to have the roster's keys. The others catch up by themselves.
 func (s *server) awaitKeys(ctx context.Context) {
-	want := s.cluster.Credentials.Roster().GossipKeys
+	want := s.credentials.Roster().GossipKeys
 	lags := func(pool berth.KeyringResponse) bool {
 		missing := func(key string) bool { return pool.Keys[key] != pool.NumNodes }
 		return pool.PrimaryKeys[want[0]] != pool.NumNodes || len(pool.Keys) != len(want) || slices.ContainsFunc(want, missing)
@@ -85,8 +85,8 @@ func (s *server) awaitKeys(ctx context.Context) {
 // keyringHere runs the operation on the pools that this agent is in.
 func (r *router) keyringHere(q rpc.KeyringRequest) []berth.KeyringResponse {
 	var out []berth.KeyringResponse
-	if r.cluster.WAN != nil {
-		out = append(out, r.cluster.WAN.Keyring(q.Op, q.Key, q.Relay, q.LocalOnly))
+	if r.directory.WAN != nil {
+		out = append(out, r.directory.WAN.Keyring(q.Op, q.Key, q.Relay, q.LocalOnly))
 	}
-	return append(out, r.cluster.LAN.Keyring(q.Op, q.Key, q.Relay, q.LocalOnly))
+	return append(out, r.directory.LAN.Keyring(q.Op, q.Key, q.Relay, q.LocalOnly))
 }

@@ -38,7 +38,7 @@ func LiveOf(s *Store) *Live { return s.live }
 func newLive(s *Store) *Live {
 	l := &Live{store: s}
 	l.saved = l.load()
-	l.hosts = gossip.NewMonitor(s.cluster.LAN, liveness.Config{
+	l.hosts = gossip.NewMonitor(s.directory.LAN, liveness.Config{
 		Leaderless: l.leaderless, Recorded: l.recordedHosts, Passing: l.isPassing,
 		Rejoin: l.mayRejoin(), Hearing: l.hearing,
 	}, l.saved.Hosts...)
@@ -54,15 +54,15 @@ func newLive(s *Store) *Live {
 
 // SpeakFor names the agent whose instances this host tells its peers. Call it before the store runs.
 func (l *Live) SpeakFor(agent peersync.Agent) {
-	s, c := l.store, l.store.cluster
+	s := l.store
 	l.exchange = peersync.New(peersync.Config{
-		Logger: s.log, Self: &berth.Node{Name: c.NodeName, Address: c.AdvertiseAddr, Datacenter: c.Datacenter}, Agent: agent,
-		State: s.state, Now: c.Clock.Now, Lag: s.lastContact, Contact: l.watchContact,
-		Trust: c.Credentials.Trust, Listener: c.LAN.ListenTLS(), Dial: c.LAN.Dial, Doubt: l.hosts.Doubt,
-		Members: func() map[string]berth.Member { return c.Indexed().ByName }, MembersChanged: c.Changed.Members.Wait,
+		Logger: s.log, Self: &berth.Node{Name: s.self.NodeName, Address: s.self.AdvertiseAddr, Datacenter: s.self.Datacenter}, Agent: agent,
+		State: s.state, Now: s.clock.Now, Lag: s.lastContact, Contact: l.watchContact,
+		Trust: s.credentials.Trust, Listener: s.directory.LAN.ListenTLS(), Dial: s.directory.LAN.Dial, Doubt: l.hosts.Doubt,
+		Members: func() map[string]berth.Member { return s.directory.Indexed().ByName }, MembersChanged: s.directory.LANChanged.Wait,
 		Speaks: speaks, RecordedPort: l.recordedPort, Former: l.formerReplica(),
 	}, l.saved.Instances)
-	c.AnnounceBehind(true)
+	s.announcer.AnnounceBehind(true)
 	s.OnChange(func(changes []berth.Change) {
 		for _, change := range changes {
 			if change.Node != "" {
@@ -84,7 +84,7 @@ func speaks(m berth.Member) bool {
 }
 
 func (l *Live) loops() (loops []func(context.Context) error) {
-	if !l.store.cluster.Isolated && l.store.absence == "" {
+	if !l.store.directory.Isolated() && l.store.absence == "" {
 		loops = append(loops, l.hosts.Run, l.actOnSilence, l.save)
 	}
 	if l.exchange != nil {
@@ -128,7 +128,7 @@ func (l *Live) Serverless() bool {
 	recorded := l.View().Servers()
 	return len(recorded) > 0 &&
 		!slices.ContainsFunc(recorded, func(n *berth.Node) bool { return !slices.Contains(down.Failed, n.Name) }) &&
-		!slices.ContainsFunc(l.store.cluster.Indexed().Servers, func(s member.Server) bool {
+		!slices.ContainsFunc(l.store.directory.Indexed().Servers, func(s member.Server) bool {
 			return s.Status == berth.MemberAlive && !slices.Contains(down.Failed, s.Name)
 		})
 }
@@ -165,7 +165,7 @@ func (l *Live) Informed() bool {
 		return inquired
 	}
 	return !slices.ContainsFunc(l.Unheard(), func(name string) bool {
-		m, met := l.store.cluster.Indexed().ByName[strings.ToLower(name)]
+		m, met := l.store.directory.Indexed().ByName[strings.ToLower(name)]
 		return !met || speaks(m)
 	})
 }
@@ -173,7 +173,7 @@ func (l *Live) Informed() bool {
 // mayRejoin reports whether this agent may call the hosts of its catalog: after a leave it knows no others. Without a
 // certificate it may have left for good. A server has the roster, and its catalog may be the backup of a running cluster.
 func (l *Live) mayRejoin() bool {
-	return !l.store.cfg.Server && l.store.cluster.Credentials.Roster().Enforced()
+	return !l.store.cfg.Server && l.store.credentials.Roster().Enforced()
 }
 
 // recordedPort is the gossip port of the hosts that only the catalog has, which is taken to be this agent's; 0: they must
@@ -182,13 +182,13 @@ func (l *Live) recordedPort() int {
 	if !l.mayRejoin() {
 		return 0
 	}
-	return l.store.cluster.LAN.Port()
+	return l.store.directory.LAN.Port()
 }
 
 // recordedHosts returns the catalog's nodes that have an agent.
 func (l *Live) recordedHosts() (hosts []liveness.Recorded) {
 	catalog, port, inRoster := l.state().Read(), l.recordedPort(), map[string]string{}
-	for _, h := range l.store.cluster.Credentials.Roster().Expected(l.store.cfg.Datacenter) {
+	for _, h := range l.store.credentials.Roster().Expected(l.store.cfg.Datacenter) {
 		inRoster[h.Node] = h.Gossip
 	}
 	_, nodes := catalog.Nodes(nil)
@@ -241,7 +241,7 @@ func (l *Live) followContact(ctx context.Context) error {
 // isSilent is false while this agent reaches no host at all: its network may not be up yet.
 func (l *Live) isSilent(node string) bool {
 	down, _ := l.Hosts()
-	for _, m := range l.store.cluster.Indexed().ByName {
+	for _, m := range l.store.directory.Indexed().ByName {
 		if m.Name != l.store.cfg.NodeName && m.Status == berth.MemberAlive && !slices.Contains(down.Silent, m.Name) {
 			return slices.Contains(down.Silent, node)
 		}
@@ -253,7 +253,7 @@ func (l *Live) isSilent(node string) bool {
 // trying one dead server after the other.
 func (l *Live) actOnSilence(ctx context.Context) error {
 	unmarked := func(node string) bool {
-		_, met := l.store.cluster.Indexed().ByName[strings.ToLower(node)]
+		_, met := l.store.directory.Indexed().ByName[strings.ToLower(node)]
 		return !met && l.isPassing(node)
 	}
 	for {
@@ -261,7 +261,7 @@ func (l *Live) actOnSilence(ctx context.Context) error {
 		if slices.ContainsFunc(down.Silent, unmarked) {
 			l.store.lookAgain()
 		}
-		for _, srv := range l.store.cluster.Indexed().Servers {
+		for _, srv := range l.store.directory.Indexed().Servers {
 			if slices.Contains(down.Silent, srv.Name) && l.leaderless() {
 				l.store.serverGone(srv.Addr)
 			}
@@ -274,7 +274,7 @@ func (l *Live) actOnSilence(ctx context.Context) error {
 
 // doubtServer has the host of a server port called.
 func (l *Live) doubtServer(addr string) {
-	for _, srv := range l.store.cluster.Indexed().Servers {
+	for _, srv := range l.store.directory.Indexed().Servers {
 		if srv.Addr == addr {
 			l.hosts.Doubt(srv.Name)
 		}

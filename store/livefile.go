@@ -25,14 +25,14 @@ const liveSavePause = time.Second
 
 func (l *Live) emptyFile() liveFile {
 	f := liveFile{Version: datadir.Peers.Version}
-	if r := l.store.cluster.Credentials.Roster(); r != nil {
+	if r := l.store.credentials.Roster(); r != nil {
 		f.Roster = r.ID
 	}
 	return f
 }
 
 func (l *Live) load() liveFile {
-	f, _, _ := datadir.LoadJSON[liveFile](datadir.Peers.In(l.store.cluster.Dir.Path), l.store.log) // it is never refused
+	f, _, _ := datadir.LoadJSON[liveFile](datadir.Peers.In(l.store.dataDir.Path), l.store.log) // it is never refused
 	if empty := l.emptyFile(); f.Roster != empty.Roster || l.store.absence != "" {
 		return empty
 	}
@@ -45,7 +45,7 @@ func (l *Live) formerReplica() *state.Store {
 	if !l.store.recovery.Seeded() {
 		return nil
 	}
-	return replica.Open(l.store.cluster.Dir.Join(datadir.Replica.Name), nil, l.store.log).State()
+	return replica.Open(l.store.dataDir.Join(datadir.Replica.Name), nil, l.store.log).State()
 }
 
 // save keeps the file current until ctx ends, and once more then.
@@ -58,7 +58,7 @@ func (l *Live) save(ctx context.Context) error {
 			now.Instances = l.exchange.Memory()
 		}
 		if !reflect.DeepEqual(now, l.saved) {
-			if err := datadir.Peers.In(l.store.cluster.Dir.Path).SaveJSON(now); err != nil {
+			if err := datadir.Peers.In(l.store.dataDir.Path).SaveJSON(now); err != nil {
 				l.store.log.Debug("what this agent knows of other hosts is not saved", "err", err)
 			} else {
 				l.saved = now

@@ -109,7 +109,7 @@ func (q *LocalQuery) coordinate(node string) *berth.Coordinate {
 	if _, n := q.reader.Node(nil, node); n != nil {
 		node = n.Name // gossip does not ignore case
 	}
-	return q.store.cluster.LAN.MemberCoordinate(node)
+	return q.store.directory.LAN.MemberCoordinate(node)
 }
 
 // Match returns the healthy instances that match, in random order.

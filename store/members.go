@@ -11,7 +11,7 @@ import (
 // Members lists the members of the LAN pool, or of the WAN pool (nil on clients). It omits removed hosts that gossip
 // still has as failed: serf announces a prune only once, and this agent may have been cut off then.
 func (s *Store) Members(wan bool) []berth.Member {
-	all, roster := s.cluster.Members(wan), s.cluster.Credentials.Roster()
+	all, roster := s.directory.Members(wan), s.credentials.Roster()
 	return slices.DeleteFunc(all, func(m berth.Member) bool {
 		switch dc := m.Tags["dc"]; {
 		case roster == nil, m.Status != berth.MemberFailed:
@@ -28,19 +28,19 @@ func (s *Store) Members(wan bool) []berth.Member {
 }
 
 // LocalMember is this agent in the LAN pool.
-func (s *Store) LocalMember() berth.Member { return s.cluster.LAN.Local() }
+func (s *Store) LocalMember() berth.Member { return s.directory.LAN.Local() }
 
 // DatacenterCoordinates returns the positions of all datacenters' servers in the WAN.
 func (s *Store) DatacenterCoordinates() []berth.DatacenterCoordinates {
-	return s.cluster.DatacenterCoordinates()
+	return s.directory.DatacenterCoordinates()
 }
 
 // WantACLMode changes the mode of access control that this server's configuration asks for. The mode in force follows when all
 // living servers want the same.
-func (s *Store) WantACLMode(mode string) { s.cluster.WantACLMode(mode) }
+func (s *Store) WantACLMode(mode string) { s.announcer.WantACLMode(mode) }
 
 // AnnounceNotifier tells the other agents how fit this one is to send notifications; "": not at all.
-func (s *Store) AnnounceNotifier(value string) { s.cluster.AnnounceNotifier(value) }
+func (s *Store) AnnounceNotifier(value string) { s.announcer.AnnounceNotifier(value) }
 
 // Join contacts the addresses and merges with their pools; it returns how many answered.
 func (s *Store) Join(addrs []string, wan bool) (int, error) {

@@ -86,7 +86,7 @@ func older(r *http.Request, resp *http.Response) bool {
 func (c *client) forwardToNode(w http.ResponseWriter, r *http.Request, to target) {
 	body, err := wholeBody(r)
 	if err == nil {
-		addrs := c.cluster.AliveServers()
+		addrs := c.directory.AliveServers()
 		if i := slices.Index(addrs, c.anyServer("")); i > 0 {
 			addrs[0], addrs[i] = addrs[i], addrs[0]
 		}
@@ -137,7 +137,7 @@ func (s *server) askNode(w http.ResponseWriter, r *http.Request, to target, body
 	addr := ""
 	if srv, ok := member.ParseServer(m); ok {
 		addr = srv.Addr
-	} else if addr = s.whereWaits(r.Context(), to); addr == s.cluster.Addr {
+	} else if addr = s.whereWaits(r.Context(), to); addr == s.self.Addr {
 		return s.askHere(w, r, to, body)
 	}
 	if addr == "" || to.Last {
@@ -152,7 +152,7 @@ func (s *server) askNode(w http.ResponseWriter, r *http.Request, to target, body
 
 // agentOf finds the living agent of a node.
 func (s *server) agentOf(node string) (berth.Member, error) {
-	m, known := s.cluster.Indexed().ByName[strings.ToLower(node)]
+	m, known := s.directory.Indexed().ByName[strings.ToLower(node)]
 	switch {
 	case !known:
 		return m, unknownNodeError(node)
@@ -165,7 +165,7 @@ func (s *server) agentOf(node string) (berth.Member, error) {
 // whereWaits returns the address of the server at which a client agent waits for requests, "" if there is none.
 func (s *server) whereWaits(ctx context.Context, to target) string {
 	if s.agents.Has(to.Node) {
-		return s.cluster.Addr
+		return s.self.Addr
 	}
 	ctx, cancel := context.WithTimeout(ctx, findLimit)
 	defer cancel()
@@ -173,17 +173,17 @@ func (s *server) whereWaits(ctx context.Context, to target) string {
 	var at atomic.Pointer[string]
 	g.Go(func() {
 		if s.agents.Await(ctx, to.Node) {
-			at.Store(&s.cluster.Addr)
+			at.Store(&s.self.Addr)
 			cancel()
 		}
 	})
-	for _, addr := range s.cluster.AliveServers() {
-		if to.Last || addr == s.cluster.Addr {
+	for _, addr := range s.directory.AliveServers() {
+		if to.Last || addr == s.self.Addr {
 			continue
 		}
 		g.Go(func() {
 			var waits bool
-			err := s.cluster.CallJSON(ctx, http.MethodGet, addr, "/internal/store/waits?node="+url.QueryEscape(to.Node), nil, &waits, findLimit)
+			err := s.rpc.CallJSON(ctx, http.MethodGet, addr, "/internal/store/waits?node="+url.QueryEscape(to.Node), nil, &waits, findLimit)
 			if err == nil && waits && at.CompareAndSwap(nil, &addr) {
 				cancel()
 			}
@@ -202,7 +202,7 @@ func (s *server) askHere(w http.ResponseWriter, r *http.Request, to target, body
 	defer stopTimer()
 	r = r.Clone(ctx)
 	r.Header.Set(headerTarget, to.Node)
-	if s.cluster.Credentials.Roster().Enforced() {
+	if s.credentials.Roster().Enforced() {
 		withholdToken(r)
 	}
 	resp, err := s.agents.Ask(to.Node, r, body.kept)

@@ -74,18 +74,18 @@ func (s operations) Peers() []string {
 // blocks until the news has spread; Run goes on.
 func (s operations) Leave(ctx context.Context) error {
 	s.log.Info("leaving the cluster")
-	if s.cluster.Leaving.Swap(true) && !s.cluster.KnowsOtherServer() { // it is out already, and would wait for a leader in vain
-		return s.cluster.Leave()
+	if s.directory.Leaving.Swap(true) && !s.directory.KnowsOtherServer() { // it is out already, and would wait for a leader in vain
+		return s.directory.Leave()
 	}
 	removed := s.leaveRaft(ctx)
-	if err := s.cluster.Leave(); err != nil {
+	if err := s.directory.Leave(); err != nil {
 		return err
 	}
 	if removed {
 		return nil
 	}
-	s.awaitRemoval(ctx)                                       // the leader also removes it when gossip reports the leave
-	if s.formation.Votes(s.cluster.ID) && s.cfg.SetUpByInit { // other hosts do not stay out, and their scripts expect success
+	s.awaitRemoval(ctx)                                    // the leader also removes it when gossip reports the leave
+	if s.formation.Votes(s.self.ID) && s.cfg.SetUpByInit { // other hosts do not stay out, and their scripts expect success
 		return fmt.Errorf("%w, because no leader responded: start its agent again if the quorum needs it, "+
 			"and then run on another server: %s", removal.ErrVoteRemains, decommission.Command("", s.cfg.NodeName))
 	}
@@ -98,7 +98,7 @@ func (s operations) leaveRaft(ctx context.Context) (removed bool) {
 	if s.raft.Alone() || len(s.members()) < 2 {
 		return true
 	}
-	err := s.removeFromRaft(ctx, s.cluster.ID)
+	err := s.removeFromRaft(ctx, s.self.ID)
 	if err != nil {
 		s.log.Warn("this server could not be removed from raft before leaving", "err", err)
 	}
@@ -117,7 +117,7 @@ func (s operations) awaitRemoval(ctx context.Context) {
 		return
 	}
 	for deadline := time.Now().Add(5 * time.Second); time.Now().Before(deadline); {
-		if !slices.ContainsFunc(s.members(), func(x consensus.Server) bool { return x.ID == s.cluster.ID }) {
+		if !slices.ContainsFunc(s.members(), func(x consensus.Server) bool { return x.ID == s.self.ID }) {
 			return
 		}
 		if backoff.Sleep(ctx, 50*time.Millisecond) != nil {
@@ -147,7 +147,7 @@ func (s operations) ACLReplication() berth.ACLReplication { return s.duties.Repl
 // RaftConfiguration lists raft's members and the index of the configuration.
 func (s operations) RaftConfiguration(ctx context.Context) ([]berth.Server, uint64, error) {
 	names := map[string]string{}
-	for _, srv := range s.cluster.Servers() {
+	for _, srv := range s.directory.Servers() {
 		names[srv.ID] = srv.Name
 	}
 	all, index := s.raft.Servers()
@@ -207,11 +207,11 @@ func (s operations) TransferLeader(_ context.Context, id string) error {
 func (s *server) progress(ctx context.Context) map[string]consensus.Progress {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	out := map[string]consensus.Progress{s.cluster.ID: s.raft.Progress()}
-	for _, srv := range s.cluster.OtherServers() {
+	out := map[string]consensus.Progress{s.self.ID: s.raft.Progress()}
+	for _, srv := range s.directory.OtherServers() {
 		wg.Go(func() {
 			var p consensus.Progress
-			if err := s.cluster.CallJSON(ctx, http.MethodGet, srv.Addr, "/internal/store/stats", nil, &p, 2*time.Second); err != nil {
+			if err := s.rpc.CallJSON(ctx, http.MethodGet, srv.Addr, "/internal/store/stats", nil, &p, 2*time.Second); err != nil {
 				return
 			}
 			mu.Lock()

@@ -20,7 +20,7 @@ import (
 // localPeer is this server as a peer.
 type localPeer struct{ *server }
 
-func (p localPeer) address() string { return p.cluster.Addr }
+func (p localPeer) address() string { return p.self.Addr }
 
 // answer gives the body back to a request that runs here after all.
 func (p localPeer) answer(_ http.ResponseWriter, r *http.Request, body *replay) (answered bool, err error) {
@@ -30,7 +30,7 @@ func (p localPeer) answer(_ http.ResponseWriter, r *http.Request, body *replay) 
 
 // propose is the only way into the log, so every command has the leader's time, whichever agent made it.
 func (p localPeer) propose(ctx context.Context, c command.Command) (command.Result, error) {
-	now := p.lockDelays.TimeFor(p.state().Read(), c, p.cluster.Clock.Local())
+	now := p.lockDelays.TimeFor(p.state().Read(), c, p.clock.Local())
 	data, err := command.Encode(command.Stamp(c, now))
 	if err != nil {
 		return command.Result{}, err
@@ -54,7 +54,7 @@ func (p localPeer) renewSession(_ context.Context, id string) (*berth.Session, e
 // removeServer leaves the leader's own removal to its successor. A leader that lost its term over that entry could neither
 // be elected nor vote for a shorter log, so that the other one of two servers would never lead.
 func (p localPeer) removeServer(_ context.Context, id string) error {
-	if id != p.cluster.ID || p.raft.Alone() {
+	if id != p.self.ID || p.raft.Alone() {
 		return p.duties.Remove(id)
 	}
 	if err := p.raft.HandOver(consensus.Server{}); err != nil {
@@ -75,7 +75,7 @@ func (p localPeer) token(_ context.Context, hash string) (index uint64, err erro
 }
 
 func (p localPeer) datacenters(context.Context) ([]string, error) {
-	return p.cluster.Datacenters(), nil
+	return p.directory.Datacenters(), nil
 }
 
 func (p localPeer) updateCoordinate(_ context.Context, c berth.NodeCoordinate) error {
@@ -199,7 +199,7 @@ func (p localPeer) serveQuery(w http.ResponseWriter, r *http.Request) {
 }
 
 func (p localPeer) serveDatacenters(w http.ResponseWriter, _ *http.Request) {
-	rpc.WriteJSON(w, p.cluster.Datacenters())
+	rpc.WriteJSON(w, p.directory.Datacenters())
 }
 
 func (p localPeer) serveCoordinate(w http.ResponseWriter, r *http.Request) {
@@ -222,13 +222,13 @@ func (p localPeer) serveKeyring(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "keyring request cannot be read", http.StatusBadRequest)
 		return
 	}
-	rpc.WriteJSON(w, p.cluster.LAN.Keyring(q.Op, q.Key, q.Relay, false))
+	rpc.WriteJSON(w, p.directory.LAN.Keyring(q.Op, q.Key, q.Relay, false))
 }
 
 func (p localPeer) serveWho(w http.ResponseWriter, _ *http.Request) {
-	who := rpc.Identity{Node: p.cfg.NodeName, ID: p.cluster.ID, Datacenter: p.cfg.Datacenter, LANPort: p.cluster.LAN.Port()}
-	if p.cluster.WAN != nil {
-		who.WANPort = p.cluster.WAN.Port()
+	who := rpc.Identity{Node: p.cfg.NodeName, ID: p.self.ID, Datacenter: p.cfg.Datacenter, LANPort: p.directory.LAN.Port()}
+	if p.directory.WAN != nil {
+		who.WANPort = p.directory.WAN.Port()
 	}
 	who.Starting = !p.started.Load()
 	rpc.WriteJSON(w, who)
@@ -239,5 +239,5 @@ func (p localPeer) serveProgress(w http.ResponseWriter, r *http.Request) {
 	if p.formation.AskedByForeignLeader(r) {
 		progress.LastContact = -1
 	}
-	rpc.WriteJSON(w, lag.Status{Progress: progress, CommitIndex: p.raft.CommitIndex(), Lag: &behind, Now: p.cluster.Clock.Local()})
+	rpc.WriteJSON(w, lag.Status{Progress: progress, CommitIndex: p.raft.CommitIndex(), Lag: &behind, Now: p.clock.Local()})
 }

@@ -101,7 +101,7 @@ func withholdToken(r *http.Request) {
 // refusedNonServer refuses a caller that is no server of any datacenter.
 func (p localPeer) refusedNonServer(w http.ResponseWriter, r *http.Request) bool {
 	from := r.Header.Get(rpc.HeaderNode)
-	if slices.ContainsFunc(member.Servers(p.cluster.Members(true)), func(s member.Server) bool { return s.Name == from }) {
+	if slices.ContainsFunc(member.Servers(p.directory.Members(true)), func(s member.Server) bool { return s.Name == from }) {
 		return false
 	}
 	rpc.WriteError(w, rpc.Forbidden(from, "other datacenters", "this is for servers"))

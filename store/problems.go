@@ -31,18 +31,18 @@ const (
 // ClusterFindings lists what is wrong with the cluster as a whole. It waits up to a second for the leader, which
 // knows. One that is unreachable or runs 0.1.0 adds nothing to what this agent sees by itself.
 func (s *Store) ClusterFindings() []problems.Finding {
-	if s.absence != "" || s.cluster.LostCredentials() { // Findings has the cause
+	if s.absence != "" || s.credentials.Lost() { // Findings has the cause
 		return nil
 	}
 	leader := s.leader()
 	if leader == "" {
 		return append(s.forkFindings(), problems.Finding{Kind: problems.KindNoLeader, Why: s.whyNoLeader()})
 	}
-	if leader == s.cluster.Addr {
+	if leader == s.self.Addr {
 		return s.findingsFor("")
 	}
 	var lines []string
-	_ = s.cluster.CallJSON(context.Background(), http.MethodGet, leader, pathProblems, nil, &lines, problemsTimeout)
+	_ = s.rpc.CallJSON(context.Background(), http.MethodGet, leader, pathProblems, nil, &lines, problemsTimeout)
 	return problems.Unhealthy(lines)
 }
 
@@ -76,13 +76,13 @@ func ReportPusher(s *Store, report func() *problems.Report, changed func() <-cha
 	return &problems.Pusher{
 		Report: report, Changed: changed,
 		Leader: func() string {
-			if leader := s.Leader(); leader != s.cluster.Addr {
+			if leader := s.Leader(); leader != s.self.Addr {
 				return leader
 			}
 			return ""
 		},
 		Send: func(ctx context.Context, leader string, p problems.Push) (receipt problems.Receipt, err error) {
-			err = s.cluster.CallJSON(ctx, http.MethodPost, leader, path, p, &receipt, reportTimeout)
+			err = s.rpc.CallJSON(ctx, http.MethodPost, leader, path, p, &receipt, reportTimeout)
 			return receipt, err
 		},
 	}
@@ -90,8 +90,8 @@ func ReportPusher(s *Store, report func() *problems.Report, changed func() <-cha
 
 // Accepts reports whether a member's gossip port accepts a connection now.
 func (l *Live) Accepts(ctx context.Context, node string) bool {
-	m, known := l.store.cluster.Indexed().ByName[strings.ToLower(node)]
-	return known && l.store.cluster.Accepts(ctx, membership.GossipAddr(m))
+	m, known := l.store.directory.Indexed().ByName[strings.ToLower(node)]
+	return known && l.store.directory.Accepts(ctx, membership.GossipAddr(m))
 }
 
 // serveReport passes a push on under the name in the client's certificate. problems.PushPath itself is closed to
@@ -107,14 +107,14 @@ func serveReport(w http.ResponseWriter, r *http.Request, api http.Handler) {
 // LeaderFindings lists all that this agent has found as the leader. Without any leader, a server still knows of a fork.
 func (s *server) LeaderFindings() []problems.Finding {
 	list, notCompared := s.findingsFor(""), s.verifier.NotCompared()
-	if s.cluster.Credentials.Stage() == member.CertsConverting && s.cluster.InPrimary() {
+	if s.credentials.Stage() == member.CertsConverting && s.self.InPrimary() {
 		list = append(list, problems.Finding{Kind: problems.KindConverting, Why: "the gossip key still opens the server port"})
 	}
 	for _, node := range slices.Sorted(maps.Keys(notCompared)) {
 		list = append(list, notCompared[node])
 	}
-	return slices.Concat(list, s.primaries.Findings(), s.missing.Missing(), decommission.Unfinished(s.cluster),
-		s.replacedDatacenters(), weakerACLs(s.cluster.Federation(), s.cfg.Datacenter))
+	return slices.Concat(list, s.primaries.Findings(), s.missing.Missing(), decommission.Unfinished(s.self, s.credentials),
+		s.replacedDatacenters(), weakerACLs(s.directory.Federation(), s.cfg.Datacenter))
 }
 
 // withProblems adds what the autopilot library cannot see: it compares the lengths of logs only.

@@ -44,7 +44,7 @@ func (s *Store) QueryExplain(_ context.Context, idOrName string) (*berth.Prepare
 
 // failOver asks the query's other datacenters until one has instances.
 func (r *router) failOver(ctx context.Context, q *berth.PreparedQuery, res *berth.QueryResult) {
-	for _, dc := range prepared.FailoverTargets(q.Service.Failover, r.cfg.Datacenter, r.cluster.Datacenters) {
+	for _, dc := range prepared.FailoverTargets(q.Service.Failover, r.cfg.Datacenter, r.directory.Datacenters) {
 		res.Failovers++
 		nodes, err := r.queryAt(ctx, dc, &q.Service)
 		if err != nil {

@@ -87,11 +87,12 @@ func Visit(ctx context.Context, cfg Config, as *hostcert.Credentials, witnesses 
 	if err := cfg.complete(); err != nil {
 		return recoveryplan.Survey{}, nil, err
 	}
-	c, err := openMembership(&cfg, storedir.Dir{}, berth.NewUUID(), nil)
+	p, err := openPorts(&cfg, storedir.Dir{}, berth.NewUUID(), nil)
 	if err != nil {
 		return recoveryplan.Survey{}, nil, err
 	}
-	defer c.Close()
-	survey, latest := recovery.Visit(ctx, c, witnesses)
+	defer p.Close()
+	visitor := recovery.Config{Self: p.Self, Directory: p.Directory, RPC: p.RPC, Credentials: p.Credentials}
+	survey, latest := recovery.Visit(ctx, visitor, witnesses)
 	return survey, latest, nil
 }

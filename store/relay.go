@@ -24,7 +24,7 @@ func (s *server) relayed(w http.ResponseWriter, r *http.Request) bool {
 		return false
 	}
 	leader := s.leader()
-	if leader == "" || leader == s.cluster.Addr || !s.links.Reachable(leader) {
+	if leader == "" || leader == s.self.Addr || !s.links.Reachable(leader) {
 		s.answerNotLeader(w)
 		return true
 	}

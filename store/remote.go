@@ -30,7 +30,7 @@ func (p remote) address() string { return p.addr }
 // propose sends this host's time along. The leader learns from it how far the other times in the command are off,
 // and a leader of an older version uses it as it is.
 func (p remote) propose(ctx context.Context, c command.Command) (command.Result, error) {
-	data, err := command.Encode(command.Stamp(c, p.cluster.Clock.Local()))
+	data, err := command.Encode(command.Stamp(c, p.clock.Local()))
 	if err != nil {
 		return command.Result{}, err
 	}
@@ -106,7 +106,7 @@ func (p remote) query(ctx context.Context, q *wireQuery) (out wireQueryResult, e
 }
 
 func (p remote) datacenters(ctx context.Context) (all []string, err error) {
-	err = p.cluster.CallJSON(ctx, http.MethodGet, p.addr, "/internal/store/datacenters", nil, &all, 2*time.Second)
+	err = p.rpc.CallJSON(ctx, http.MethodGet, p.addr, "/internal/store/datacenters", nil, &all, 2*time.Second)
 	return all, err
 }
 
@@ -126,9 +126,9 @@ func (p remote) answer(w http.ResponseWriter, r *http.Request, body *replay) (an
 // send lets a short request, whose whole body is given, use an express connection.
 func (p remote) send(req *http.Request, body []byte, short bool) (*http.Response, error) {
 	if short {
-		return p.cluster.Transport.Call(req, body)
+		return p.rpc.Transport.Call(req, body)
 	}
-	return p.cluster.Transport.RoundTrip(req)
+	return p.rpc.Transport.RoundTrip(req)
 }
 
 // call sends one internal request and returns the answer's body. rpc.ErrRetry: the other server has changed nothing.
@@ -140,7 +140,7 @@ func (p remote) call(ctx context.Context, method, path string, body []byte) ([]b
 	p.addressed(req)
 	req.Header.Set(rpc.HeaderVia, p.via())
 	req.Header.Set(rpc.HeaderNode, p.cfg.NodeName)
-	req.Header.Set(rpc.HeaderNodeAddr, p.cluster.LAN.Address())
+	req.Header.Set(rpc.HeaderNodeAddr, p.directory.LAN.Address())
 	p.fence.Show(req)
 	resp, err := p.send(req, body, !lasting(req))
 	if err != nil {

@@ -64,7 +64,7 @@ func (s *Store) planRemoval(ctx context.Context, datacenter, node string) (*deco
 	if err != nil {
 		return nil, err
 	}
-	return decommission.Plan(ctx, s.cluster, *cfg, datacenter, node)
+	return decommission.Plan(ctx, *cfg, datacenter, node)
 }
 
 func (s *Store) planClientRemoval(ctx context.Context, datacenter string, which removal.Clients) (*decommission.Removal, error) {
@@ -72,7 +72,7 @@ func (s *Store) planClientRemoval(ctx context.Context, datacenter string, which 
 	if err != nil {
 		return nil, err
 	}
-	return decommission.PlanClients(ctx, s.cluster, *cfg, datacenter, which)
+	return decommission.PlanClients(ctx, *cfg, datacenter, which)
 }
 
 // removalConfig fails on an agent that can remove no host. Its advice does not name node as a place for the command.
@@ -84,7 +84,7 @@ func (s *Store) removalConfig(node string) (*decommission.Config, error) {
 }
 
 func (c *client) removalConfig(node string) (*decommission.Config, error) {
-	return nil, berth.Invalid("this host is a client: run the command on " + decommission.LivingServers(c.cluster.Servers(), node))
+	return nil, berth.Invalid("this host is a client: run the command on " + decommission.LivingServers(c.directory.Servers(), node))
 }
 
 func (s operations) removalConfig(string) (*decommission.Config, error) {
@@ -92,6 +92,7 @@ func (s operations) removalConfig(string) (*decommission.Config, error) {
 		return nil, berth.Invalid("a removal needs a quorum. " + s.whyNoLeader())
 	}
 	return &decommission.Config{
+		Logger: s.log, Self: s.self, Directory: s.directory, RPC: s.rpc, Credentials: s.credentials, Clock: s.clock,
 		State: s.state, Raft: s.raft, Roster: s.rosterServer, HostTokens: s.hostTokens, Loss: s.forks.Loss,
 		Propose: s.propose, Deregister: (&writes{s.router}).Deregister, Keyring: s.Keyring,
 		RaftConfiguration: s.RaftConfiguration, RemoveServer: s.removeFromRaft, Silence: s.missing.Silence,

@@ -14,17 +14,33 @@ import (
 	"berth/internal/signal"
 	"berth/store/access"
 	"berth/store/command"
+	"berth/store/internal/credentials"
 	"berth/store/internal/fence"
+	"berth/store/internal/identity"
 	"berth/store/internal/joiner"
+	"berth/store/internal/leaderclock"
 	"berth/store/internal/linkprobe"
 	"berth/store/internal/membership"
+	"berth/store/internal/ports"
 	"berth/store/internal/roster"
 	"berth/store/internal/rpc"
+	"berth/store/internal/storedir"
 )
 
 // router finds a server for what this agent cannot do by itself.
 type router struct {
-	cluster        *membership.Cluster
+	// The features get those of these owners that they need.
+	self        *identity.Node
+	directory   *membership.Directory
+	announcer   *membership.Announcer
+	rpc         *rpc.Client
+	credentials *credentials.Keeper
+
+	ports          *ports.Ports
+	dataDir        storedir.Dir
+	clock          *leaderclock.Clock
+	leaderChanged  signal.Broadcast
+	aclChanged     signal.Broadcast
 	cfg            *Config
 	log            *slog.Logger
 	routes         atomic.Pointer[wanRoutes] // as a server has announced or a client has fetched them
@@ -73,7 +89,7 @@ func (r *router) withServerHolding(ctx context.Context, leader bool, size int, t
 	pause := backoff.Backoff{Min: 5 * time.Millisecond, Max: 250 * time.Millisecond}
 	for {
 		last := signal.Closed(r.stopped)
-		leaderChange, memberChange := r.cluster.Changed.Leader.Wait(), r.cluster.Changed.Members.Wait()
+		leaderChange, memberChange := r.leaderChanged.Wait(), r.directory.LANChanged.Wait()
 		if to, err = r.role.pick(leader, avoid); err == nil {
 			if err = try(ctx, to); !errors.Is(err, rpc.ErrRetry) {
 				return err
@@ -122,7 +138,7 @@ func (r *router) propose(ctx context.Context, c command.Command) (command.Result
 // probeLinks runs the probes that requests ask for, until ctx ends.
 func (r *router) probeLinks(ctx context.Context, doubt func(addr string)) error {
 	r.links.Run(ctx, func(ctx context.Context, addr string) error {
-		_, err := r.cluster.Identify(ctx, addr, rpc.ProbeTimeout)
+		_, err := r.rpc.Identify(ctx, addr, rpc.ProbeTimeout)
 		if err != nil {
 			doubt(addr)
 		}
@@ -133,7 +149,7 @@ func (r *router) probeLinks(ctx context.Context, doubt func(addr string)) error 
 
 // tryDatacenter tries another datacenter's living servers in random order. It works on servers only, which are in the WAN pool.
 func (r *router) tryDatacenter(name string, try func(to remote) error) error {
-	dc, pinned := r.cluster.Federation()[name], r.role.state().Read().Pinned(name)
+	dc, pinned := r.directory.Federation()[name], r.role.state().Read().Pinned(name)
 	if len(dc) == 0 {
 		return berth.ErrNoPath
 	}

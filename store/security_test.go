@@ -21,7 +21,7 @@ import (
 	"berth/internal/testkit/testcluster"
 	"berth/internal/testkit/testutil"
 	"berth/store"
-	"berth/store/internal/membership"
+	"berth/store/internal/rpc"
 	"berth/store/transport"
 )
 
@@ -126,7 +126,7 @@ func TestCluster_ARemovedKeyEndsItsConnections(t *testing.T) {
 			_, err := server.Keyring(t.Context(), op[0], op[1], 0, false)
 			testutil.NoError(t, err)
 		}
-		time.Sleep(2*time.Second + membership.RetireGrace)
+		time.Sleep(2*time.Second + rpc.RetireGrace)
 		if ask() == nil {
 			t.Error("a peer with only the removed key still gets responses")
 		}

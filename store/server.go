@@ -73,11 +73,13 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 		handOvers: backoff.Backoff{Min: 10 * time.Millisecond, Max: 2 * time.Second},
 		coords:    signal.NewQueue[berth.NodeCoordinate](coordinateBatch), forget: signal.NewQueue[string](64),
 	}
-	s.versions = aclcompat.New(s.cluster, aclcompat.Config{
+	s.versions = aclcompat.New(aclcompat.Config{
+		Logger: s.log, Self: s.self, Directory: s.directory, Announcer: s.announcer, RPC: s.rpc,
 		State: s.state, WaitsLimit: findLimit,
 		Waits: func(ctx context.Context, node string) bool { return s.whereWaits(ctx, target{Node: node}) != "" },
 	})
-	s.formation = formation.New(s.cluster, formation.Config{
+	s.formation = formation.New(formation.Config{
+		Logger: s.log, Self: s.self, Directory: s.directory, Announcer: s.announcer, RPC: s.rpc, Credentials: s.credentials, DataDir: s.dataDir,
 		State: s.state, Propose: s.propose, Started: s.started.Load,
 		JoinLAN: s.cfg.Join.LAN, UserData: s.cfg.userData(),
 		Invited: s.joiner.Invited, TooOld: s.versions.CannotReadState, OnAdmitted: s.lookAgain,
@@ -86,10 +88,10 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 	s.fsm.Fatal, s.fsm.OnClusterID, s.fsm.OnVerify = s.unreadable, s.formation.AdoptClusterID, s.checkpoints.Mark
 	var err error
 	s.raft, err = s.formation.OpenRaft(consensus.Options{
-		Dir: s.cluster.Dir.Join(datadir.Raft.Name), ID: s.cluster.ID, Addr: s.cluster.Addr, Settings: consensus.Settings(s.cfg.Raft),
-		Logger: s.log, Network: s.cluster.Transport, AddressOf: s.cluster.AddressOf,
+		Dir: s.dataDir.Join(datadir.Raft.Name), ID: s.self.ID, Addr: s.self.Addr, Settings: consensus.Settings(s.cfg.Raft),
+		Logger: s.log, Network: s.rpc.Transport, AddressOf: s.directory.AddressOf,
 		Machine: s.fsm, NewMachine: func() consensus.Machine { return fsm.New(s.log, nil) }, Fatal: s.fatal,
-		IsOlder: s.cluster.IsOlder,
+		IsOlder: s.directory.IsOlder,
 	})
 	if err != nil {
 		return nil, err
@@ -97,37 +99,51 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 	r.stopped = s.raft.Stopped()
 	s.feed = s.newFeed()
 	s.rosterServer = roster.NewServer(s.roster, roster.ServerConfig{
+		Self: s.self, Directory: s.directory, Announcer: s.announcer, Credentials: s.credentials, DataDir: s.dataDir, LeaderChanged: &s.leaderChanged,
 		State: s.state, Inactive: func() bool { return s.absent || s.raft.Empty() },
 		HasUserData: func() bool { return len(s.cfg.userData().Kinds(s.state().Whole())) > 0 },
 		Leader:      s.leader, Leads: s.leads, LeadsSoon: s.leadsSoon, ProposeHere: localPeer{s}.propose,
 		AtLeader: s.atLeader, InDatacenter: s.inDatacenter,
 	})
-	s.fences.LeaderChanged = s.cluster.Changed.Leader.Wait
-	s.missing = missinghosts.New(s.cluster, missinghosts.Config{
+	s.fences.LeaderChanged = s.leaderChanged.Wait
+	s.missing = missinghosts.New(missinghosts.Config{
+		Self: s.self, Directory: s.directory, Credentials: s.credentials,
 		InQuorum: s.inQuorum, Leader: s.leader, OtherCluster: s.roster.OtherCluster,
 	})
-	s.hostTokens = hosttoken.NewIssuer(s.cluster, hosttoken.IssuerConfig{State: s.state, Propose: s.propose, InDatacenter: s.inDatacenter})
-	s.verifier = verify.New(s.cluster, verify.Config{Raft: s.raft, Propose: s.propose, Checkpoints: &s.checkpoints})
+	s.hostTokens = hosttoken.NewIssuer(hosttoken.IssuerConfig{
+		Logger: s.log, Self: s.self, Directory: s.directory, Clock: s.clock, ACLChanged: &s.aclChanged,
+		State: s.state, Propose: s.propose, InDatacenter: s.inDatacenter,
+	})
+	s.verifier = verify.New(verify.Config{
+		Logger: s.log, Self: s.self, Directory: s.directory, RPC: s.rpc,
+		Raft: s.raft, Propose: s.propose, Checkpoints: &s.checkpoints,
+	})
 	s.duties = leader.New(leader.Config{
-		Log: s.log, Members: s.cluster.LAN.Members, Raft: s.raft, State: s.state, Propose: s.propose, Progress: s.progress, Forget: func(name string) { s.forget.Put(name) },
+		Log: s.log, Members: s.directory.LAN.Members, Raft: s.raft, State: s.state, Propose: s.propose, Progress: s.progress, Forget: func(name string) { s.forget.Put(name) },
 		Self: leader.Self{
-			Node: s.cfg.NodeName, ID: s.cluster.ID, Datacenter: s.cfg.Datacenter, WANAddr: s.cfg.Net.AdvertiseAddrWAN,
+			Node: s.cfg.NodeName, ID: s.self.ID, Datacenter: s.cfg.Datacenter, WANAddr: s.cfg.Net.AdvertiseAddrWAN,
 			TaggedAddresses: s.cfg.TaggedAddresses, NodeMeta: s.cfg.NodeMeta,
 		},
 		Interval: s.cfg.ReconcileInterval, ReconnectAfter: s.cfg.ReconnectAfter, TombstoneTTL: s.cfg.TombstoneTTL, Autopilot: s.cfg.Autopilot,
 		Primary: s.cfg.ACL.Primary, InitialToken: s.cfg.ACL.InitialToken, Shared: s.sharedACL,
 		Admitted: s.formation.Admitted, HoldsACL: s.versions.HoldsACL, Expects: s.missing.Expects,
 	})
-	s.forks = fork.New(s.cluster, fork.Config{HasLeader: s.knowsLeader, State: s.state, UserData: s.cfg.userData()})
-	s.primaries = &fork.Primaries{Cluster: s.cluster, Replication: s.duties.Replication, InDatacenter: s.inDatacenter}
-	s.cluster.OnMembers = func(all []berth.Member) { s.duties.MembersChanged(all...) }
+	s.forks = fork.New(fork.Config{
+		Logger: s.log, Self: s.self, Directory: s.directory, Announcer: s.announcer, RPC: s.rpc, Credentials: s.credentials,
+		HasLeader: s.knowsLeader, State: s.state, UserData: s.cfg.userData(),
+	})
+	s.primaries = &fork.Primaries{
+		Self: s.self, Directory: s.directory, Credentials: s.credentials,
+		Replication: s.duties.Replication, InDatacenter: s.inDatacenter,
+	}
+	s.directory.OnMembers = func(all []berth.Member) { s.duties.MembersChanged(all...) }
 	return s, nil
 }
 
 // unreadable ends the agent, because its log has an entry that this version does not know.
 func (s *server) unreadable(err error) {
 	s.fatal(fmt.Errorf("the raft log in %s has an entry of a newer version of berth: %w: start that version, "+
-		"or move %s away, and this server joins again without data and receives it from the other servers", s.cluster.Dir.Join("raft"), err, s.cfg.DataDir))
+		"or move %s away, and this server joins again without data and receives it from the other servers", s.dataDir.Join("raft"), err, s.cfg.DataDir))
 }
 
 // fatal ends the agent, because it would do damage if it went on.
@@ -143,7 +159,7 @@ func (s *server) start() error {
 		return err
 	}
 	peers, _ := s.raft.Servers()
-	if err := s.cluster.CheckAlone(len(peers)); err != nil {
+	if err := s.ports.CheckAlone(len(peers)); err != nil {
 		return errors.Join(err, s.raft.Stop())
 	}
 	s.formation.TagCluster()
@@ -171,7 +187,7 @@ const (
 // stop sends client agents elsewhere, hands leadership to another server and ends raft, within stopLimit.
 func (s *server) stop() error {
 	s.agents.Close()
-	defer s.cluster.Transport.Drain(drainLimit)
+	defer s.rpc.Transport.Drain(drainLimit)
 	done := make(chan error, 1)
 	go func() { done <- s.raft.Stop() }()
 	select {
@@ -222,11 +238,11 @@ func (s *server) leadsSoon(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.HoldTimeout)
 	defer cancel()
 	for {
-		changed := s.cluster.Changed.Leader.Wait()
+		changed := s.leaderChanged.Wait()
 		if s.leads() {
 			return true
 		}
-		if s.leader() != s.cluster.Addr {
+		if s.leader() != s.self.Addr {
 			return false
 		}
 		if !signal.Await(ctx, changed) {
@@ -238,7 +254,7 @@ func (s *server) leadsSoon(ctx context.Context) bool {
 // firstMode is the mode that this server's configuration asks for, while its files are read, in a new cluster, and when all living
 // servers want the same. So a new cluster is never open, and one server with another configuration does not close an open one.
 func (s *server) firstMode() string {
-	want := s.cluster.WantedACLMode()
+	want := s.announcer.WantedACLMode()
 	if known, _ := s.raft.Servers(); want == berth.ACLOff || len(known) == 0 || leader.Undecided(s.state().Read()) {
 		return want
 	}
@@ -278,10 +294,10 @@ func (s *server) watchLeader(ctx context.Context) error {
 			return
 		}
 		last = now
-		if now != "" && now != s.cluster.Addr {
+		if now != "" && now != s.self.Addr {
 			s.log.Info("new leader", "leader", now)
 		}
-		s.cluster.Changed.Leader.Fire()
+		s.leaderChanged.Fire()
 	})
 	return nil
 }
@@ -313,13 +329,13 @@ func (s *server) lead(ctx context.Context) {
 	s.log.Info("leadership gained")
 	defer func() {
 		s.ready.Store(false)
-		s.cluster.Changed.Leader.Fire()
+		s.leaderChanged.Fire()
 	}()
 	if !s.barrier(ctx) || s.declineLeadership(ctx) {
 		return
 	}
 	s.ready.Store(true)
-	s.cluster.Changed.Leader.Fire()
+	s.leaderChanged.Fire()
 	var loops sync.WaitGroup
 	defer loops.Wait()
 	for _, loop := range []func(context.Context){
@@ -327,7 +343,7 @@ func (s *server) lead(ctx context.Context) {
 	} {
 		loops.Go(func() { loop(ctx) })
 	}
-	recovery.FollowPrimary(ctx, s.cluster, s.state, s.propose)
+	recovery.FollowPrimary(ctx, s.self, s.credentials.Roster(), s.state, s.propose)
 	s.duties.Run(ctx)
 }
 
@@ -356,7 +372,7 @@ func (s *server) barrier(ctx context.Context) bool {
 func (s *server) forgetFailed(ctx context.Context) error {
 	for signal.Await(ctx, s.forget.Wake()) {
 		for _, name := range s.forget.Drain() {
-			if err := s.cluster.LAN.ForceLeave(name, false); err != nil {
+			if err := s.directory.LAN.ForceLeave(name, false); err != nil {
 				s.log.Warn("remove dead server", "server", name, "err", err)
 			}
 		}

@@ -12,7 +12,7 @@ func (s *server) pick(leader bool, avoid string) (peer, error) {
 	if !leader || s.leads() {
 		return localPeer{s}, nil
 	}
-	if a := s.leader(); a != "" && a != s.cluster.Addr && a != avoid {
+	if a := s.leader(); a != "" && a != s.self.Addr && a != avoid {
 		return remote{router: s.router, addr: a}, nil
 	}
 	return nil, berth.ErrNoLeader

@@ -43,7 +43,7 @@ func (p localPeer) serveShared(w http.ResponseWriter, r *http.Request) {
 	if p.refusedNonServer(w, r) {
 		return
 	}
-	if !p.cluster.InPrimary() {
+	if !p.self.InPrimary() {
 		rpc.WriteError(w, berth.Rejected(fmt.Sprintf("datacenter %s copies from %s itself: set the same primary_datacenter on all servers", p.cfg.Datacenter, p.cfg.ACL.Primary)))
 		return
 	}
@@ -51,7 +51,7 @@ func (p localPeer) serveShared(w http.ResponseWriter, r *http.Request) {
 	wait := time.NewTimer(sharedWait)
 	defer wait.Stop()
 	for {
-		leader, changed := p.cluster.Changed.Leader.Wait(), p.cluster.Changed.ACL.Wait()
+		leader, changed := p.leaderChanged.Wait(), p.aclChanged.Wait()
 		if p.refused(w, r) {
 			return
 		}

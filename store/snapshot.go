@@ -19,11 +19,11 @@ func (s operations) SnapshotSave(_ context.Context, w io.Writer) error { return 
 func SaveBackup(s *Store, w io.Writer, sequence int64) error { return s.saveSnapshot(w, sequence) }
 
 func (s operations) saveSnapshot(w io.Writer, sequence int64) error {
-	from := snapshot.Origin{Datacenter: s.cfg.Datacenter, Cluster: s.cluster.Home.Origin(), Sequence: sequence}
-	if id := s.cluster.Home.ID(); clusterid.IsRecovered(id) {
+	from := snapshot.Origin{Datacenter: s.cfg.Datacenter, Cluster: s.directory.Home.Origin(), Sequence: sequence}
+	if id := s.directory.Home.ID(); clusterid.IsRecovered(id) {
 		from.History = id
 	}
-	return snapshot.Save(w, s.cluster.Dir.Path, s.state().Whole(), from, s.raft.SnapshotMeta)
+	return snapshot.Save(w, s.dataDir.Path, s.state().Whole(), from, s.raft.SnapshotMeta)
 }
 
 // SnapshotState returns the state that SnapshotSave would write now.
@@ -42,7 +42,7 @@ func (s operations) SnapshotRestore(ctx context.Context, r io.Reader) error {
 		return berth.Rejected("another snapshot is being restored: try again when that has ended")
 	}
 	defer s.restoring.Unlock()
-	target := snapshot.Target{Dir: s.cluster.Dir.Path, Datacenter: s.cfg.Datacenter, State: s.state, Members: s.duties.Members}
+	target := snapshot.Target{Dir: s.dataDir.Path, Datacenter: s.cfg.Datacenter, State: s.state, Members: s.duties.Members}
 	u, err := snapshot.Stage(r, target)
 	if err != nil {
 		return err

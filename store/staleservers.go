@@ -20,7 +20,7 @@ const (
 // avoidStaleServers moves the replica from a stale or silent server to a current one. While there
 // is none the stream stays open, so that the loss of the leader causes no reconnects.
 func (c *client) avoidStaleServers(ctx context.Context) error {
-	servers := lag.NewSurveyor(c.cluster)
+	servers := lag.NewSurveyor(c.rpc)
 	defer servers.Wait()
 	pause := backoff.Backoff{Min: minSurveyPause, Max: maxSurveyPause}
 	var previous map[string]lag.Status
@@ -40,7 +40,7 @@ func (c *client) avoidStaleServers(ctx context.Context) error {
 		} else {
 			wait = pause.Next()
 		}
-		alive := c.cluster.AliveServers()
+		alive := c.directory.AliveServers()
 		if source == "" || len(alive) < 2 {
 			continue
 		}

@@ -85,22 +85,22 @@ func open(cfg Config) (_ *Store, srv *server, _ error) {
 		return nil, nil, err
 	}
 	s.absence, s.returning = loadAbsence(&cfg), make(chan struct{}, 1)
-	c, err := openMembership(&cfg, dir, id, s.onEvent)
+	p, err := openPorts(&cfg, dir, id, s.onEvent)
 	if err != nil {
 		dir.Close()
 		return nil, nil, err
 	}
-	s.claim = gossip.Claim{Pool: c.LAN, Dir: dir.Join(), Join: cfg.Join.LAN, NewID: newID}
-	s.router = newRouter(&cfg, c)
+	s.claim = gossip.Claim{Pool: p.Directory.LAN, Dir: dir.Join(), Join: cfg.Join.LAN, NewID: newID}
+	s.router = newRouter(&cfg, dir, p)
 	s.live = newLive(s)
 	rights := access.New(access.Config{
 		State: func() *state.Store { return s.role.state() }, Datacenter: cfg.Datacenter, Mode: func() string { return s.role.firstMode() }, Down: cfg.ACL.Down, Ask: s.findToken,
-		Now: c.Clock.Now, Implied: func(t *berth.ACLToken) string { return hosttoken.ImpliedRules(c, t) },
+		Now: s.clock.Now, Implied: func(t *berth.ACLToken) string { return hosttoken.ImpliedRules(s.self, t) },
 	})
 	s.resolver = rights
 	s.OnChange(func(changes []berth.Change) {
 		if rights.Commit(changes) {
-			s.cluster.Changed.ACL.Fire()
+			s.aclChanged.Fire()
 		}
 	})
 	var tokens *hosttoken.Issuer
@@ -108,7 +108,7 @@ func open(cfg Config) (_ *Store, srv *server, _ error) {
 	if cfg.Server {
 		srv, err = openServer(s.router, s.tellChanges)
 		if err != nil {
-			c.Close()
+			p.Close()
 			dir.Close()
 			return nil, nil, err
 		}
@@ -118,7 +118,7 @@ func open(cfg Config) (_ *Store, srv *server, _ error) {
 		agent := openClient(s.router, s.tellChanges)
 		s.role, s.operator = agent, agent
 		close(s.loaded)
-		s.cluster.OnMembers = func([]berth.Member) {
+		s.directory.OnMembers = func([]berth.Member) {
 			if agent.state().Index() == 0 { // then the mode comes from gossip
 				rights.Change()
 			}
@@ -129,9 +129,16 @@ func open(cfg Config) (_ *Store, srv *server, _ error) {
 	if s.absence != "" {
 		s.stayOut()
 	}
-	s.hostToken = hosttoken.NewHolder(c, hosttoken.HolderConfig{State: s.state, Leader: s.leader, Mode: s.ACLMode, Rights: s.Rights, Issuer: tokens})
+	s.hostToken = hosttoken.NewHolder(hosttoken.HolderConfig{
+		Self: s.self, Directory: s.directory, RPC: s.rpc, ACLChanged: &s.aclChanged,
+		State: s.state, Leader: s.leader, Mode: s.ACLMode, Rights: s.Rights, Issuer: tokens,
+	})
 	s.reader = s.newReader(s.router.role)
-	if s.recovery, err = recovery.New(c, recovery.Config{State: s.state, Raft: raft}); err != nil {
+	s.recovery, err = recovery.New(recovery.Config{
+		Logger: s.log, Self: s.self, Directory: s.directory, RPC: s.rpc, Credentials: s.credentials, DataDir: s.dataDir,
+		State: s.state, Raft: raft,
+	})
+	if err != nil {
 		s.Close()
 		return nil, nil, err
 	}
@@ -140,9 +147,9 @@ func open(cfg Config) (_ *Store, srv *server, _ error) {
 
 // Close frees everything that New has opened, if Run was not called.
 func (s *Store) Close() {
-	s.cluster.Close()
+	s.ports.Close()
 	s.role.close()
-	s.cluster.Dir.Close()
+	s.dataDir.Close()
 }
 
 // Handle sets what runs requests that arrive on the server port. Call it before Run.
@@ -166,16 +173,16 @@ func (s *Store) tellChanges(changes []berth.Change) {
 func (s *Store) Loaded() <-chan struct{} { return s.loaded }
 
 // ID is this agent's node ID.
-func (s *Store) ID() string { return s.cluster.ID }
+func (s *Store) ID() string { return s.self.ID }
 
 // ClusterID is the ID by which users, join tokens and backups know this cluster; "" while it has none.
-func (s *Store) ClusterID() string { return s.cluster.Home.Origin() }
+func (s *Store) ClusterID() string { return s.directory.Home.Origin() }
 
 // PrimaryDatacenter is that of the configuration, unless a recovery has made another one the primary.
-func (s *Store) PrimaryDatacenter() string { return s.cluster.Primary }
+func (s *Store) PrimaryDatacenter() string { return s.self.Primary }
 
 // Addr is the address at which others reach the server port, "" on clients.
-func (s *Store) Addr() string { return s.cluster.Addr }
+func (s *Store) Addr() string { return s.self.Addr }
 
 // Leader is the server port of the leader, "ip:port", or "" while there is none.
 func (s *Store) Leader() string {
@@ -186,7 +193,7 @@ func (s *Store) Leader() string {
 }
 
 // LeaderChanged returns a channel that is closed when Leader may have changed.
-func (s *Store) LeaderChanged() <-chan struct{} { return s.cluster.Changed.Leader.Wait() }
+func (s *Store) LeaderChanged() <-chan struct{} { return s.leaderChanged.Wait() }
 
 // Run takes part in the cluster until ctx ends, then stops in order: duties, leadership
 // handed over, raft, gossip, the port. It returns when everything has ended. An error means
@@ -196,28 +203,28 @@ func (s *Store) Run(ctx context.Context) error {
 		s.Close()
 		return err
 	}
-	defer s.cluster.Dir.Close()
+	defer s.dataDir.Close()
 	port, portCtx, stopPort := detachedGroup(ctx)
 	pools, poolCtx, stopPools := detachedGroup(ctx)
 	work, workCtx, stopWork := detachedGroup(ctx)
 	endpoints := s.endpoints(s.api)
-	port.Go(func() error { return s.cluster.Transport.Serve(portCtx, endpoints) })
+	port.Go(func() error { return s.rpc.Transport.Serve(portCtx, endpoints) })
 
 	err := s.start()
 	if err == nil {
 		if s.cfg.Server {
 			close(s.loaded)
 		}
-		pools.Go(func() error { return s.cluster.LAN.Run(poolCtx) })
-		if s.cluster.WAN != nil {
-			pools.Go(func() error { return s.cluster.WAN.Run(poolCtx) })
+		pools.Go(func() error { return s.directory.LAN.Run(poolCtx) })
+		if s.directory.WAN != nil {
+			pools.Go(func() error { return s.directory.WAN.Run(poolCtx) })
 		}
 		work.Go(func() error { return s.claim.Watch(workCtx) })
 		work.Go(func() error { return s.awaitReturn(workCtx) })
 		work.Go(func() error { return s.recovery.Run(workCtx) })
 		work.Go(func() error { return s.probeLinks(workCtx, s.live.doubtServer) })
-		loops := append(append(s.loops(), s.live.loops()...), s.joiner.RunLAN, s.joiner.RunWAN, s.cluster.DropGone,
-			s.sendCoordinates, s.cluster.RetireKeys, s.roster.Follow, s.roster.Apply, s.keepID, s.sendUses)
+		loops := append(append(s.loops(), s.live.loops()...), s.joiner.RunLAN, s.joiner.RunWAN, s.ports.DropGone,
+			s.sendCoordinates, s.ports.RetireKeys, s.roster.Follow, s.roster.Apply, s.keepID, s.sendUses)
 		for _, loop := range loops {
 			work.Go(func() error { return loop(workCtx) })
 		}
@@ -250,7 +257,7 @@ func detachedGroup(ctx context.Context) (g *errgroup.Group, gctx context.Context
 func (s *Store) keepID(ctx context.Context) error {
 	pause := backoff.Backoff{Min: time.Second, Max: 30 * time.Second}
 	for s.unkept && pause.Wait(ctx) == nil {
-		s.unkept = s.cluster.Dir.KeepID(s.cluster.ID) != nil
+		s.unkept = s.dataDir.KeepID(s.self.ID) != nil
 	}
 	return nil
 }
@@ -260,13 +267,13 @@ func (s *Store) Stats() map[string]map[string]string {
 	out := map[string]map[string]string{
 		"consul": {
 			"cluster_id":  s.ClusterID(),
-			"leader_addr": s.leader(), "known_servers": strconv.Itoa(len(s.cluster.AliveServers())), "known_datacenters": strconv.Itoa(len(s.cluster.Datacenters())),
+			"leader_addr": s.leader(), "known_servers": strconv.Itoa(len(s.directory.AliveServers())), "known_datacenters": strconv.Itoa(len(s.directory.Datacenters())),
 		},
-		"serf_lan": s.cluster.LAN.Stats(),
+		"serf_lan": s.directory.LAN.Stats(),
 		"runtime":  {"goroutines": strconv.Itoa(runtime.NumGoroutine()), "version": runtime.Version(), "arch": runtime.GOARCH, "os": runtime.GOOS, "cpu_count": strconv.Itoa(runtime.NumCPU())},
 	}
-	if s.cluster.WAN != nil {
-		out["serf_wan"] = s.cluster.WAN.Stats()
+	if s.directory.WAN != nil {
+		out["serf_wan"] = s.directory.WAN.Stats()
 	}
 	s.stats(out)
 	return out

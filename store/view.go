@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"berth"
-	"berth/store/internal/membership"
+	"berth/store/internal/leaderclock"
 	"berth/store/internal/reads"
 	"berth/store/state"
 )
@@ -16,7 +16,7 @@ type View struct {
 	state.View
 	reader *state.Reader
 	role   role
-	clock  *membership.LeaderClock
+	clock  *leaderclock.Clock
 }
 
 // View gives the catalog of the moment; it never blocks.
@@ -28,7 +28,7 @@ func (s *Store) viewOf(st *state.Store, last *atomic.Pointer[View]) *View {
 	if v := last.Load(); v != nil && v.reader == r {
 		return v
 	}
-	v := &View{View: st.View(), reader: r, role: s.router.role, clock: &s.cluster.Clock}
+	v := &View{View: st.View(), reader: r, role: s.router.role, clock: s.clock}
 	last.Store(v)
 	return v
 }
@@ -46,7 +46,7 @@ func (v *View) Lag() time.Duration { return v.role.lastContact() }
 // newReader serves reads from the state of a role.
 func (s *Store) newReader(of role) *reads.Reader {
 	return reads.New(reads.Config{
-		State: of.state, Live: s.live.state, Readable: of.readable, Now: s.cluster.Clock.Now,
+		State: of.state, Live: s.live.state, Readable: of.readable, Now: s.clock.Now,
 		Meta: func(index uint64) berth.QueryMeta { return metaOf(of, index) },
 	})
 }

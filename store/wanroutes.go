@@ -47,8 +47,8 @@ func (r *wanRoutes) digest() string {
 
 // currentRoutes includes failed servers: they may be back when they are needed, and a flapping link changes no tag.
 func (s *server) currentRoutes() *wanRoutes {
-	routes := &wanRoutes{datadir.WANRoutes.Version, s.cluster.Home.Origin(), map[string]wanRoute{}}
-	for name, dc := range s.cluster.Federation() {
+	routes := &wanRoutes{datadir.WANRoutes.Version, s.directory.Home.Origin(), map[string]wanRoute{}}
+	for name, dc := range s.directory.Federation() {
 		if name == s.cfg.Datacenter {
 			continue
 		}
@@ -67,13 +67,13 @@ func (s *server) currentRoutes() *wanRoutes {
 // announceRoutes keeps membership.TagWANRoutes current until ctx ends. It is silent until it has met another datacenter, so that
 // the restart of a server erases nothing on clients.
 func (s *server) announceRoutes(ctx context.Context) error {
-	for s.cluster.WAN != nil {
-		changed := s.cluster.Changed.WAN.Wait()
+	for s.directory.WAN != nil {
+		changed := s.directory.WANChanged.Wait()
 		var pins <-chan time.Time // a new pin has no event
 		if old, now := s.routes.Load(), s.currentRoutes(); old != nil || len(now.Datacenters) > 0 {
 			if old == nil || old.digest() != now.digest() {
 				s.routes.Store(now)
-				s.cluster.AnnounceRoutes(now.digest())
+				s.announcer.AnnounceRoutes(now.digest())
 			}
 			pins = time.After(pinEvery)
 		}
@@ -92,7 +92,7 @@ func (p localPeer) serveRoutes(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (c *client) loadRoutes() {
-	if routes, ok, _ := datadir.LoadJSON[wanRoutes](datadir.WANRoutes.In(c.cluster.Dir.Path), c.log); ok { // never refused
+	if routes, ok, _ := datadir.LoadJSON[wanRoutes](datadir.WANRoutes.In(c.dataDir.Path), c.log); ok { // never refused
 		c.routes.Store(&routes)
 	}
 }
@@ -105,7 +105,7 @@ func (c *client) followRoutes(ctx context.Context) error {
 		stored = routes.digest()
 	}
 	for ctx.Err() == nil {
-		changed := c.cluster.Changed.Members.Wait()
+		changed := c.directory.LANChanged.Wait()
 		if addr := c.routeSource(stored); addr != "" {
 			if err := c.fetchRoutes(ctx, addr); err != nil {
 				c.log.Debug("store the servers of other datacenters, will try again", "server", addr, "err", err)
@@ -123,13 +123,13 @@ func (c *client) followRoutes(ctx context.Context) error {
 // routeSource picks a living server that announces routes. It returns "" if none does, or one announces this digest.
 func (c *client) routeSource(digest string) string {
 	var sources []string
-	for _, m := range c.cluster.Indexed().ByName {
+	for _, m := range c.directory.Indexed().ByName {
 		announced := m.Tags[membership.TagWANRoutes]
 		if announced == "" {
 			continue
 		}
 		switch srv, ok := member.ParseServer(m); {
-		case !ok || srv.Status != berth.MemberAlive || !c.cluster.Home.Includes(srv):
+		case !ok || srv.Status != berth.MemberAlive || !c.directory.Home.Includes(srv):
 		case announced == digest:
 			return ""
 		default:
@@ -144,12 +144,12 @@ func (c *client) routeSource(digest string) string {
 
 func (c *client) fetchRoutes(ctx context.Context, addr string) error {
 	routes := new(wanRoutes)
-	if err := c.cluster.CallJSON(ctx, http.MethodGet, addr, pathWANRoutes, nil, routes, rpc.ProbeTimeout); err != nil {
+	if err := c.rpc.CallJSON(ctx, http.MethodGet, addr, pathWANRoutes, nil, routes, rpc.ProbeTimeout); err != nil {
 		return err
 	}
 	if routes.Version != datadir.WANRoutes.Version {
 		return errors.New("the server has none in this agent's format")
 	}
 	c.routes.Store(routes)
-	return datadir.WANRoutes.In(c.cluster.Dir.Path).SaveJSON(routes)
+	return datadir.WANRoutes.In(c.dataDir.Path).SaveJSON(routes)
 }

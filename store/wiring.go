@@ -7,8 +7,11 @@ import (
 	"berth/internal/datadir"
 	"berth/store/gossip"
 	"berth/store/internal/credentials"
+	"berth/store/internal/identity"
 	"berth/store/internal/joiner"
+	"berth/store/internal/leaderclock"
 	"berth/store/internal/membership"
+	"berth/store/internal/ports"
 	"berth/store/internal/roster"
 	"berth/store/internal/storedir"
 	"berth/store/state"
@@ -19,7 +22,7 @@ import (
 func loadCredentials(cfg *Config) (*credentials.Keeper, error) {
 	k, err := credentials.Load(credentials.Config{
 		Logger: cfg.Logger, Dir: cfg.DataDir, NodeName: cfg.NodeName, Datacenter: cfg.Datacenter, Server: cfg.Server,
-		OwnTLS: cfg.TLS != nil, ClearText: cfg.Gossip.TakeClear || cfg.Gossip.SendClear,
+		SetUpByInit: cfg.SetUpByInit, OwnTLS: cfg.TLS != nil, ClearText: cfg.Gossip.TakeClear || cfg.Gossip.SendClear,
 	})
 	if err != nil {
 		return nil, err
@@ -46,8 +49,8 @@ func openOwnDataDir(cfg *Config) (storedir.Dir, error) {
 	return storedir.Open(path)
 }
 
-// openMembership binds the agent's ports. onEvent gets the user events of gossip.
-func openMembership(cfg *Config, dir storedir.Dir, id string, onEvent func(string, []byte, uint64)) (*membership.Cluster, error) {
+// openPorts binds the agent's ports. onEvent gets the user events of gossip.
+func openPorts(cfg *Config, dir storedir.Dir, id string, onEvent func(string, []byte, uint64)) (*ports.Ports, error) {
 	keeper, err := loadCredentials(cfg)
 	if err != nil {
 		return nil, err
@@ -66,31 +69,37 @@ func openMembership(cfg *Config, dir storedir.Dir, id string, onEvent func(strin
 	if !cfg.Server && keeper.Roster() == nil && !slices.ContainsFunc(cfg.Join.LAN, joiner.IsCommand) {
 		lan.Seeds = cfg.Join.LAN
 	}
-	return membership.Open(membership.Config{
-		Self: membership.Self{
-			NodeName: cfg.NodeName, ID: id, Datacenter: cfg.Datacenter, Primary: cfg.ACL.Primary, Version: cfg.Version,
-			Server: cfg.Server, NonVoter: cfg.NonVoter, BootstrapExpect: cfg.BootstrapExpect, SetUpByInit: cfg.SetUpByInit,
-			AdvertiseAddr: cfg.Net.AdvertiseAddr, AdvertiseAddrWAN: cfg.Net.AdvertiseAddrWAN,
+	self := &identity.Node{
+		NodeName: cfg.NodeName, ID: id, Datacenter: cfg.Datacenter, Primary: cfg.ACL.Primary, Version: cfg.Version,
+		Server: cfg.Server, NonVoter: cfg.NonVoter, BootstrapExpect: cfg.BootstrapExpect, SetUpByInit: cfg.SetUpByInit,
+		JoinsWAN: len(cfg.Join.WAN) > 0, AdvertiseAddr: cfg.Net.AdvertiseAddr, AdvertiseAddrWAN: cfg.Net.AdvertiseAddrWAN,
+	}
+	return ports.Open(ports.Config{
+		Config: membership.Config{
+			Logger: cfg.Logger, Self: self, Credentials: keeper, DataDir: dir, LAN: lan, WAN: wan,
+			NoKeyringFile: cfg.Gossip.NoKeyringFile, ACLMode: cfg.ACL.Mode, ReconnectIn: cfg.Gossip.ReconnectIn,
 		},
-		Logger: cfg.Logger, Dir: dir, Credentials: keeper,
-		BindAddr: cfg.Net.BindAddr, ServerPort: cfg.Net.ServerPort,
+		BindAddr: cfg.Net.BindAddr, ServerPort: cfg.Net.ServerPort, Loopback: cfg.Net.local(), Isolated: cfg.Isolated,
 		Transport: transport.Config{
 			Logger: cfg.Logger, TLS: cfg.TLS, Handshake: cfg.Limits.Handshake, ConnsPerAddr: cfg.Limits.ConnsPerAddr, Long: lasting,
 		},
-		LAN: lan, WAN: wan, NoKeyringFile: cfg.Gossip.NoKeyringFile, Loopback: cfg.Net.local(), Isolated: cfg.Isolated,
-		ACLMode: cfg.ACL.Mode, ReconnectIn: cfg.Gossip.ReconnectIn, JoinsWAN: len(cfg.Join.WAN) > 0,
 	})
 }
 
 // newRouter opens the features that servers and clients share. The caller sets the role.
-func newRouter(cfg *Config, c *membership.Cluster) *router {
-	r := &router{cluster: c, cfg: cfg, log: cfg.Logger}
+func newRouter(cfg *Config, dir storedir.Dir, p *ports.Ports) *router {
+	r := &router{
+		self: p.Self, directory: p.Directory, announcer: p.Announcer, rpc: p.RPC, credentials: p.Credentials,
+		ports: p, dataDir: dir, clock: leaderclock.New(p.Self.ID), cfg: cfg, log: cfg.Logger,
+	}
 	r.limits.Store(newLimiter(cfg.Limits))
-	r.roster = roster.NewFollower(c, roster.FollowerConfig{
+	r.roster = roster.NewFollower(roster.FollowerConfig{
+		Logger: r.log, Self: r.self, Directory: r.directory, Announcer: r.announcer, RPC: r.rpc, Credentials: r.credentials, LeaderChanged: &r.leaderChanged,
 		Leader: func() string { return r.role.leader() }, ServersChanged: func() { r.role.lookAgain() },
 		RejoinEvery: cfg.Join.Interval, ServerPort: cfg.Net.ServerPort,
 	})
-	r.joiner = joiner.New(c, joiner.Config{
+	r.joiner = joiner.New(joiner.Config{
+		Logger: r.log, Self: r.self, Directory: r.directory, RPC: r.rpc, Credentials: r.credentials, DataDir: r.dataDir,
 		LAN:   joiner.Target{Addrs: cfg.Join.LAN, Max: cfg.Join.Max, Interval: cfg.Join.Interval},
 		WAN:   joiner.Target{Addrs: cfg.Join.WAN, Max: cfg.Join.MaxWAN, Interval: cfg.Join.IntervalWAN},
 		State: func() *state.Store { return r.role.state() }, CatchUp: r.roster.CatchUp,

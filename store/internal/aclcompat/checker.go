@@ -18,6 +18,7 @@ import (
 	"berth/internal/backoff"
 	"berth/internal/problems"
 	"berth/store/fsm"
+	"berth/store/internal/identity"
 	"berth/store/internal/membership"
 	"berth/store/internal/rpc"
 	"berth/store/leader"
@@ -34,8 +35,14 @@ const (
 	versionProbes = 64               // at a time
 )
 
-// Config is what a Checker needs besides the cluster.
+// Config is what a Checker needs.
 type Config struct {
+	Logger    *slog.Logger
+	Self      *identity.Node
+	Directory *membership.Directory
+	Announcer *membership.Announcer
+	RPC       *rpc.Client
+
 	State func() *state.Store
 	// Waits reports whether a client agent waits for requests at some server. It takes up to WaitsLimit.
 	Waits      func(ctx context.Context, node string) bool
@@ -44,9 +51,8 @@ type Config struct {
 
 // Checker finds the agents that cannot read ACL records.
 type Checker struct {
-	cluster *membership.Cluster
-	log     *slog.Logger
-	cfg     Config
+	log *slog.Logger
+	cfg Config
 
 	mu       sync.Mutex      // guards the rest
 	capable  map[string]bool // by name: they announce nothing, but have passed a probe
@@ -55,16 +61,16 @@ type Checker struct {
 }
 
 // New starts nothing.
-func New(c *membership.Cluster, cfg Config) *Checker {
-	return &Checker{cluster: c, log: c.Log, cfg: cfg}
+func New(cfg Config) *Checker {
+	return &Checker{log: cfg.Logger, cfg: cfg}
 }
 
 // Unannounced lists the agents that would receive ACL records and do not say that they read them.
 // Of those that gossip has not met again since this server's start, only the name is set.
 func (v *Checker) Unannounced() []berth.Member {
 	var out []berth.Member
-	met := map[string]bool{v.cluster.NodeName: true}
-	for _, m := range v.cluster.LAN.Members() {
+	met := map[string]bool{v.cfg.Self.NodeName: true}
+	for _, m := range v.cfg.Directory.LAN.Members() {
 		met[m.Name] = true
 		srv, isServer := member.ParseServer(m)
 		receives := m.Status == berth.MemberAlive || isServer && m.Status == berth.MemberFailed
@@ -88,7 +94,7 @@ func (v *Checker) Unannounced() []berth.Member {
 // Run probes the agents while ACLs matter, until ctx ends.
 func (v *Checker) Run(ctx context.Context) error {
 	for {
-		changed, before := v.cluster.Changed.Members.Wait(), v.Problem()
+		changed, before := v.cfg.Directory.LANChanged.Wait(), v.Problem()
 		var agents []berth.Member
 		pause := versionsIdle
 		if v.aclMatters() {
@@ -145,7 +151,7 @@ func (v *Checker) readsACL(ctx context.Context, m berth.Member) bool {
 		return false
 	}
 	if srv, ok := member.ParseServer(m); ok {
-		return v.cluster.CallJSON(ctx, http.MethodGet, srv.Addr, "/internal/store/waits", nil, new(bool),
+		return v.cfg.RPC.CallJSON(ctx, http.MethodGet, srv.Addr, "/internal/store/waits", nil, new(bool),
 			v.cfg.WaitsLimit+rpc.QuickTimeout) == nil
 	}
 	return v.cfg.Waits(ctx, m.Name)
@@ -172,13 +178,13 @@ func (v *Checker) CannotReadState(name string) bool {
 
 // aclMatters reports whether the state has ACL records, or this server's configuration asks for them.
 func (v *Checker) aclMatters() bool {
-	return v.cfg.State().Read().ACLIndex() > 0 || v.cluster.WantedACLMode() != berth.ACLOff
+	return v.cfg.State().Read().ACLIndex() > 0 || v.cfg.Announcer.WantedACLMode() != berth.ACLOff
 }
 
 // pendingMode returns the mode in force, and whether it enforces nothing while the configuration
 // asks for more. A new cluster never waits: it must not be open for a moment.
 func (v *Checker) pendingMode() (inForce string, pending bool) {
-	now, wanted := v.cfg.State().Read(), v.cluster.WantedACLMode()
+	now, wanted := v.cfg.State().Read(), v.cfg.Announcer.WantedACLMode()
 	inForce = cmp.Or(now.ACLSettings().Mode, berth.ACLOff)
 	open := inForce == berth.ACLOff || inForce == berth.ACLDryRun
 	return inForce, open && wanted != berth.ACLOff && wanted != inForce && !leader.Undecided(now)

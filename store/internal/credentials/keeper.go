@@ -18,22 +18,21 @@ import (
 
 // Config describes the agent whose credentials are loaded.
 type Config struct {
-	Logger     *slog.Logger
-	Dir        string // the data directory, or ""
-	NodeName   string
-	Datacenter string
-	Server     bool
-	OwnTLS     bool // the configuration has certificates for the server port
-	ClearText  bool // the configuration takes or sends clear text
+	Logger      *slog.Logger
+	Dir         string // the data directory, or ""
+	NodeName    string
+	Datacenter  string
+	Server      bool
+	SetUpByInit bool
+	OwnTLS      bool // the configuration has certificates for the server port
+	ClearText   bool // the configuration takes or sends clear text
 }
 
 // Keeper holds this agent's host certificate and roster.
 type Keeper struct {
 	Changed signal.Broadcast // the roster or the certificate is new, or was revoked
 
-	dir      string
-	log      *slog.Logger
-	node     string
+	cfg      Config
 	key      hostcert.Key
 	possible bool
 	lost     bool
@@ -59,12 +58,12 @@ type Gossip struct {
 
 // Load reads the credentials, if there are any. It refuses a configuration that they do not allow.
 func Load(cfg Config) (*Keeper, error) {
-	k := &Keeper{dir: cfg.Dir, log: cfg.Logger, node: cfg.NodeName, key: hostcert.NewKey(), saveFailed: make(chan struct{}, 1)}
-	c, err := hostcert.Load(k.dir, k.log)
+	k := &Keeper{cfg: cfg, key: hostcert.NewKey(), saveFailed: make(chan struct{}, 1)}
+	c, err := hostcert.Load(k.cfg.Dir, k.cfg.Logger)
 	if c == nil {
-		_, unmarked := os.Stat(datadir.Certified.In(k.dir).Path)
+		_, unmarked := os.Stat(datadir.Certified.In(k.cfg.Dir).Path)
 		k.lost = unmarked == nil && !cfg.OwnTLS
-		k.possible = k.dir != "" && !cfg.OwnTLS && !cfg.ClearText
+		k.possible = k.cfg.Dir != "" && !cfg.OwnTLS && !cfg.ClearText
 		return k, err
 	}
 	t, err := hostcert.NewTrust(*c)
@@ -89,6 +88,7 @@ func Load(cfg Config) (*Keeper, error) {
 // Attach gives gossip the roster's keys, now and after each change. Call it once, before Take and Mend.
 func (k *Keeper) Attach(g Gossip) {
 	k.gossip, k.possible = g, k.possible && g.Encrypted
+	k.lost = k.lost || k.cfg.SetUpByInit && !g.Encrypted && !k.cfg.OwnTLS
 	k.Mend()
 }
 
@@ -101,8 +101,8 @@ func (k *Keeper) Trust() *hostcert.Trust { return k.trust.Load() }
 // Possible reports whether this agent has a certificate, or could get one in a conversion.
 func (k *Keeper) Possible() bool { return k.possible }
 
-// Lost reports whether this agent has no certificate, but had one in an earlier run.
-func (k *Keeper) Lost() bool { return k.lost }
+// OwnTLS reports whether the configuration has certificates for the server port.
+func (k *Keeper) OwnTLS() bool { return k.cfg.OwnTLS }
 
 // Needed reports whether this agent has no certificate, and a server has shown one.
 func (k *Keeper) Needed() bool { return k.needed.Load() }
@@ -111,7 +111,7 @@ func (k *Keeper) Needed() bool { return k.needed.Load() }
 func (k *Keeper) MarkRevoked() (news bool) { return !k.revoked.Swap(true) }
 
 func (k *Keeper) mark() {
-	if f, err := os.OpenFile(datadir.Certified.In(k.dir).Path, os.O_CREATE, 0o644); err == nil { // else at the next start
+	if f, err := os.OpenFile(datadir.Certified.In(k.cfg.Dir).Path, os.O_CREATE, 0o644); err == nil { // else at the next start
 		_ = f.Close()
 	}
 }
@@ -156,7 +156,7 @@ func (k *Keeper) Save() (err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.unsaved {
-		err = k.trust.Load().Save(k.dir)
+		err = k.trust.Load().Save(k.cfg.Dir)
 		k.unsaved = err != nil
 	}
 	if err != nil {
@@ -170,7 +170,7 @@ func (k *Keeper) SaveFailed() <-chan struct{} { return k.saveFailed }
 
 // Outdated reports whether this agent needs a new certificate.
 func (k *Keeper) Outdated(t *hostcert.Trust) bool {
-	return t == nil || !t.Current || t.Self.Node != k.node
+	return t == nil || !t.Current || t.Self.Node != k.cfg.NodeName
 }
 
 // Take puts into force what is new in a grant, and reports whether anything was.
@@ -181,7 +181,7 @@ func (k *Keeper) Take(g hostcert.Grant) (news bool, err error) {
 	k.gossip.NewRoster()
 	k.Changed.Fire()
 	if err := k.Save(); err != nil {
-		k.log.Error("the host's credentials cannot be written, trying again", "err", err)
+		k.cfg.Logger.Error("the host's credentials cannot be written, trying again", "err", err)
 	}
 	return true, nil
 }
@@ -205,7 +205,7 @@ func (k *Keeper) replaceTrust(g hostcert.Grant) (news bool, err error) {
 	}
 	t, err := hostcert.NewTrust(next)
 	if err == nil && old == nil { // a key that a restart would lose must never be listed
-		err = next.Save(k.dir)
+		err = next.Save(k.cfg.Dir)
 	}
 	if err != nil {
 		return false, err

@@ -12,12 +12,11 @@ import (
 	"berth"
 	"berth/internal/join/removal"
 	"berth/internal/problems"
-	"berth/store/internal/membership"
 )
 
 // PlanClients is Plan for several clients of this datacenter. The removal has no steps if none is selected.
-func PlanClients(ctx context.Context, c *membership.Cluster, cfg Config, datacenter string, which removal.Clients) (*Removal, error) {
-	h := newRemoval(c, cfg, datacenter, "")
+func PlanClients(ctx context.Context, cfg Config, datacenter string, which removal.Clients) (*Removal, error) {
+	h := newRemoval(cfg, datacenter, "")
 	h.several = true
 	if h.remote {
 		return nil, berth.Invalid("to remove several clients of " + h.Datacenter + ", run the command on a server there")
@@ -44,7 +43,7 @@ func hasName(names []string, node string) bool {
 }
 
 // only returns the removal of one of several hosts.
-func (h *Removal) only(node string) *Removal { return newRemoval(h.cluster, h.cfg, "", node) }
+func (h *Removal) only(node string) *Removal { return newRemoval(h.cfg, "", node) }
 
 func (h *Removal) selectNamed(ctx context.Context, nodes []string) error {
 	for _, node := range nodes {
@@ -63,7 +62,7 @@ func (h *Removal) selectNamed(ctx context.Context, nodes []string) error {
 }
 
 func (h *Removal) livingClients() (names []string) {
-	for _, m := range h.cluster.Members(false) {
+	for _, m := range h.cfg.Directory.Members(false) {
 		if takesPart(m.Status) && hasName(h.Hosts, m.Name) {
 			names = append(names, m.Name)
 		}
@@ -108,7 +107,7 @@ func (h *Removal) forgetClient(ctx context.Context) error {
 	if !h.alive() {
 		return h.forget(ctx)
 	}
-	_ = h.cluster.LAN.ForceLeave(h.Node, false) // a broadcast that times out goes on
+	_ = h.cfg.Directory.LAN.ForceLeave(h.Node, false) // a broadcast that times out goes on
 	return persistently(func(ctx context.Context) error {
 		return h.cfg.Deregister(ctx, &berth.Deregistration{Node: h.Node})
 	})(ctx)

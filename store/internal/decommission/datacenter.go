@@ -26,7 +26,7 @@ func (h *Removal) checkLost(ctx context.Context) error {
 	switch {
 	case !h.remote:
 		return berth.Invalid(h.Datacenter + " is this host's datacenter: name one of its hosts, or run the command in another")
-	case h.Datacenter == h.cluster.Primary:
+	case h.Datacenter == h.cfg.Self.Primary:
 		return berth.Invalid(h.Datacenter + " is the primary datacenter, which the others need: if its servers are " +
 			"lost for good, first run `berth recover` on a server here")
 	}
@@ -39,12 +39,12 @@ func (h *Removal) checkLost(ctx context.Context) error {
 
 // respondingServers also asks those that gossip has lost, since only the WAN port may be blocked.
 func (h *Removal) respondingServers(ctx context.Context) []string {
-	servers := h.cluster.Federation()[h.Datacenter]
+	servers := h.cfg.Directory.Federation()[h.Datacenter]
 	names := make([]string, len(servers))
 	var asking sync.WaitGroup
 	for i, srv := range servers {
 		asking.Go(func() {
-			who, err := h.cluster.Identify(ctx, srv.Addr, rpc.QuickTimeout)
+			who, err := h.cfg.RPC.Identify(ctx, srv.Addr, rpc.QuickTimeout)
 			if takesPart(srv.Status) || err == nil && who.Datacenter == h.Datacenter {
 				names[i] = srv.Name
 			}
@@ -58,7 +58,7 @@ func (h *Removal) respondingServers(ctx context.Context) []string {
 func (h *Removal) identifyAll(context.Context) error {
 	known := h.knownHosts()
 	if h.certified {
-		for _, id := range h.cluster.Credentials.Roster().Removing {
+		for _, id := range h.cfg.Credentials.Roster().Removing {
 			known = append(known, hostcert.Host{Identity: id})
 		}
 	}

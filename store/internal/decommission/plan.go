@@ -21,15 +21,26 @@ import (
 	"berth/internal/text/spelling"
 	"berth/store/command"
 	"berth/store/consensus"
+	"berth/store/internal/credentials"
 	"berth/store/internal/hosttoken"
+	"berth/store/internal/identity"
+	"berth/store/internal/leaderclock"
 	"berth/store/internal/membership"
 	"berth/store/internal/roster"
+	"berth/store/internal/rpc"
 	"berth/store/member"
 	"berth/store/state"
 )
 
-// Config is what a removal needs of the server that runs it, besides the cluster.
+// Config is what a removal needs of the server that runs it,.
 type Config struct {
+	Logger      *slog.Logger
+	Self        *identity.Node
+	Directory   *membership.Directory
+	RPC         *rpc.Client
+	Credentials *credentials.Keeper
+	Clock       *leaderclock.Clock
+
 	State      func() *state.Store
 	Raft       *consensus.Log
 	Roster     *roster.Server
@@ -57,9 +68,8 @@ type Config struct {
 // Removal is the removal of one host, of several clients, or of a datacenter.
 type Removal struct {
 	removal.Plan
-	cluster *membership.Cluster
-	log     *slog.Logger
-	cfg     Config
+	log *slog.Logger
+	cfg Config
 
 	several   bool                          // Hosts has clients, and Node is empty
 	remote    bool                          // it is of another datacenter
@@ -69,8 +79,8 @@ type Removal struct {
 }
 
 // Plan says what a removal would do, or why it would refuse, and changes nothing. datacenter may be "" for this one.
-func Plan(ctx context.Context, c *membership.Cluster, cfg Config, datacenter, node string) (*Removal, error) {
-	h := newRemoval(c, cfg, datacenter, node)
+func Plan(ctx context.Context, cfg Config, datacenter, node string) (*Removal, error) {
+	h := newRemoval(cfg, datacenter, node)
 	checks := []func(context.Context) error{h.checkRemote, h.identify, h.checkQuorum, h.checkPrimary}
 	if h.whole() {
 		checks = []func(context.Context) error{h.checkLost, h.identifyAll, h.checkPrimary}
@@ -85,10 +95,10 @@ func Plan(ctx context.Context, c *membership.Cluster, cfg Config, datacenter, no
 	return h, nil
 }
 
-func newRemoval(c *membership.Cluster, cfg Config, datacenter, node string) *Removal {
-	h := &Removal{cluster: c, log: c.Log, cfg: cfg, certified: c.Credentials.Roster() != nil}
-	h.Node, h.Datacenter = node, cmp.Or(strings.ToLower(datacenter), c.Datacenter)
-	h.remote = h.Datacenter != c.Datacenter
+func newRemoval(cfg Config, datacenter, node string) *Removal {
+	h := &Removal{log: cfg.Logger, cfg: cfg, certified: cfg.Credentials.Roster() != nil}
+	h.Node, h.Datacenter = node, cmp.Or(strings.ToLower(datacenter), cfg.Self.Datacenter)
+	h.remote = h.Datacenter != cfg.Self.Datacenter
 	return h
 }
 
@@ -107,7 +117,7 @@ func (h *Removal) noteEffects() {
 
 // replacesAuthority tries the revocation on a copy of the roster.
 func (h *Removal) replacesAuthority() bool {
-	after, _ := h.cluster.Credentials.Roster().Edit(func(r *hostcert.Roster) error {
+	after, _ := h.cfg.Credentials.Roster().Edit(func(r *hostcert.Roster) error {
 		for _, node := range h.nodes() {
 			r.Revoke(h.Datacenter, node)
 		}
@@ -132,9 +142,9 @@ func (h *Removal) wanName() string { return h.Node + "." + h.Datacenter }
 
 func (h *Removal) member() (berth.Member, bool) {
 	if h.remote {
-		return memberNamed(h.cluster.Members(true), h.wanName())
+		return memberNamed(h.cfg.Directory.Members(true), h.wanName())
 	}
-	return memberNamed(h.cluster.Members(false), h.Node)
+	return memberNamed(h.cfg.Directory.Members(false), h.Node)
 }
 
 func (h *Removal) alive() bool {
@@ -155,7 +165,7 @@ func (h *Removal) peers() []consensus.Server {
 
 // knownHosts lists what the roster, gossip and the catalog know. A host appears once for each of them.
 func (h *Removal) knownHosts() (all []hostcert.Host) {
-	if r := h.cluster.Credentials.Roster(); r != nil {
+	if r := h.cfg.Credentials.Roster(); r != nil {
 		all = slices.Clone(r.Hosts)
 		for _, former := range r.FormerIn(h.Datacenter, false) {
 			all = append(all, hostcert.Host{Identity: former.Identity})
@@ -165,17 +175,17 @@ func (h *Removal) knownHosts() (all []hostcert.Host) {
 		who := hostcert.Identity{Node: node, Datacenter: datacenter, Server: server}
 		all = append(all, hostcert.Host{Identity: who, NodeID: id})
 	}
-	for _, m := range h.cluster.Members(false) {
-		add(m.Name, h.cluster.Datacenter, m.Tags["id"], m.Tags["role"] == member.RoleServer)
+	for _, m := range h.cfg.Directory.Members(false) {
+		add(m.Name, h.cfg.Self.Datacenter, m.Tags["id"], m.Tags["role"] == member.RoleServer)
 	}
-	for _, srv := range member.Servers(h.cluster.Members(true)) {
+	for _, srv := range member.Servers(h.cfg.Directory.Members(true)) {
 		add(srv.Name, srv.Datacenter, srv.ID, true)
 	}
 	catalog := h.cfg.State().Read()
 	_, nodes := catalog.Nodes(nil)
 	for _, n := range nodes {
 		if catalog.Check(n.Name, berth.NodeHealthCheckID) != nil {
-			add(n.Name, h.cluster.Datacenter, n.ID, catalog.Instance(n.Name, berth.ConsulServiceID) != nil)
+			add(n.Name, h.cfg.Self.Datacenter, n.ID, catalog.Instance(n.Name, berth.ConsulServiceID) != nil)
 		}
 	}
 	return all
@@ -185,7 +195,7 @@ func (h *Removal) identify(context.Context) error {
 	present := h.knownHosts()
 	known, found := present, false
 	if h.certified { // for a removal that was interrupted
-		known = slices.Concat(h.cluster.Credentials.Roster().Revoked, present)
+		known = slices.Concat(h.cfg.Credentials.Roster().Revoked, present)
 	}
 	for _, host := range known {
 		if !host.Is(h.Datacenter, h.Node) {
@@ -241,8 +251,8 @@ func (h *Removal) hint(known []hostcert.Host) string {
 // whereToRemove is the hint for a host of another datacenter than the given one.
 func (h *Removal) whereToRemove(host hostcert.Host) string {
 	dc, node := plain.Operand(host.Datacenter), plain.Operand(host.Node)
-	servers := h.cluster.Federation()[host.Datacenter]
-	if host.Datacenter == h.cluster.Datacenter || len(servers.AliveExcept(host.Node)) == 0 {
+	servers := h.cfg.Directory.Federation()[host.Datacenter]
+	if host.Datacenter == h.cfg.Self.Datacenter || len(servers.AliveExcept(host.Node)) == 0 {
 		return fmt.Sprintf("did you mean -datacenter %s %s?", dc, node)
 	}
 	return fmt.Sprintf("it is in %s, so run `berth remove %s` there, on %s", dc, node, LivingServers(servers, host.Node))
@@ -253,10 +263,10 @@ func (h *Removal) checkRemote(context.Context) error {
 	if !h.remote {
 		return nil
 	}
-	if dc := h.cluster.Federation()[h.Datacenter]; len(dc.AliveExcept(h.Node)) > 0 {
+	if dc := h.cfg.Directory.Federation()[h.Datacenter]; len(dc.AliveExcept(h.Node)) > 0 {
 		return berth.Invalid("run the command in " + h.Datacenter + ", on " + LivingServers(dc, h.Node))
 	}
-	if h.Datacenter == h.cluster.Primary {
+	if h.Datacenter == h.cfg.Self.Primary {
 		return berth.Invalid(h.Datacenter + " is the primary datacenter, which the others need: " +
 			"add or start another server there, and run the command on it. If all are lost for good, first run " +
 			"`berth recover` on a server here")
@@ -287,7 +297,7 @@ func (h *Removal) noteFailovers() {
 
 // checkQuorum asks the servers themselves, because gossip needs seconds to notice a failure.
 func (h *Removal) checkQuorum(ctx context.Context) error {
-	self := !h.remote && strings.EqualFold(h.Node, h.cluster.NodeName)
+	self := !h.remote && strings.EqualFold(h.Node, h.cfg.Self.NodeName)
 	if !self && !slices.ContainsFunc(h.peers(), func(p consensus.Server) bool { return p.Voter }) {
 		return nil
 	}
@@ -303,16 +313,16 @@ func (h *Removal) checkQuorum(ctx context.Context) error {
 	only := h.Node + " is the only voting server of " + h.Datacenter +
 		": first add another with `berth init -join TOKEN -server`"
 	switch {
-	case len(voters) == 0 && h.Datacenter != h.cluster.Primary:
+	case len(voters) == 0 && h.Datacenter != h.cfg.Self.Primary:
 		return berth.Invalid(fmt.Sprintf("%s. To retire the datacenter, run in %s: %s",
-			only, h.cluster.Primary, Command(h.Datacenter, h.Node)))
+			only, h.cfg.Self.Primary, Command(h.Datacenter, h.Node)))
 	case len(voters) == 0:
 		return berth.Invalid(only)
 	case len(voters)-len(silent) <= len(voters)/2:
 		return berth.Invalid(fmt.Sprintf("that would break the quorum, with %d of the %d other voters responding: "+
 			"first start or remove %s", len(voters)-len(silent), len(voters), problems.Names(silent)))
 	case self:
-		return berth.Invalid(h.Node + " is this host: run the command on " + LivingServers(h.cluster.Servers(), h.Node))
+		return berth.Invalid(h.Node + " is this host: run the command on " + LivingServers(h.cfg.Directory.Servers(), h.Node))
 	case len(voters) == 2:
 		h.note("Two servers remain, which have no failure tolerance: add a third.")
 	}
@@ -322,12 +332,12 @@ func (h *Removal) checkQuorum(ctx context.Context) error {
 // checkPrimary keeps a removal from stopping halfway: certificates and global tokens end in the primary datacenter.
 func (h *Removal) checkPrimary(ctx context.Context) (err error) {
 	switch {
-	case h.certified && h.cluster.Credentials.Roster().Converting:
+	case h.certified && h.cfg.Credentials.Roster().Converting:
 		return berth.Invalid("the conversion to host certificates is not finished: run `berth operator certificates " +
 			"enable` first, after `berth force-leave -prune " + plain.Operand(cmp.Or(h.Node, "NODE")) + "` if that host is dead")
 	case h.certified:
 		err = h.cfg.Roster.Edit(ctx, roster.Edit{})
-	case !h.cluster.InPrimary() && h.cfg.State().Read().ACLSettings().Mode != "":
+	case !h.cfg.Self.InPrimary() && h.cfg.State().Read().ACLSettings().Mode != "":
 		err = h.cfg.AskPrimary(ctx)
 	}
 	if err != nil {
@@ -360,29 +370,29 @@ func (h *Removal) findLastInstances() {
 // mayRotateKeyring decides for a cluster without host certificates, in which an agent that misses a key is locked out.
 func (h *Removal) mayRotateKeyring() bool {
 	const remedy = "After `berth operator certificates enable`, a removal shuts a host out for certain."
-	if h.cluster.OwnTLS() {
+	if h.cfg.Credentials.OwnTLS() {
 		h.note("berth cannot revoke the certificate that you have issued to %s.", h.subject())
 	}
-	if !h.cluster.LAN.Encrypted() {
+	if !h.cfg.Directory.LAN.Encrypted() {
 		h.note("This cluster has no gossip key, so any host can join it. Set encrypt. %s", remedy)
 		return false
 	}
-	off := slices.DeleteFunc(h.cfg.Roster.Census().Down, func(n string) bool { return h.removes(h.cluster.Datacenter, n) })
-	for _, m := range slices.Concat(h.cluster.Members(false), h.cluster.Members(true)) {
-		name := strings.TrimSuffix(m.Name, "."+h.cluster.Datacenter)
+	off := slices.DeleteFunc(h.cfg.Roster.Census().Down, func(n string) bool { return h.removes(h.cfg.Self.Datacenter, n) })
+	for _, m := range slices.Concat(h.cfg.Directory.Members(false), h.cfg.Directory.Members(true)) {
+		name := strings.TrimSuffix(m.Name, "."+h.cfg.Self.Datacenter)
 		removed := h.removes(m.Tags["dc"], strings.TrimSuffix(m.Name, "."+m.Tags["dc"]))
 		if m.Status != berth.MemberAlive && !removed && !slices.Contains(off, name) { // a stopped client has left
 			off = append(off, name)
 		}
 	}
-	staying := slices.DeleteFunc(h.cluster.Datacenters()[1:], func(dc string) bool { return dc == h.Datacenter })
+	staying := slices.DeleteFunc(h.cfg.Directory.Datacenters()[1:], func(dc string) bool { return dc == h.Datacenter })
 	var why string
 	switch {
 	case len(off) > 0:
 		why = "members that are off would miss a new one (" + problems.Names(off) + ")"
 	case len(staying) > 0:
 		why = "this server cannot see whether all hosts of " + problems.Names(staying) + " run"
-	case !h.cluster.KeepsKeys():
+	case !h.cfg.Directory.KeepsKeys():
 		why = "agents without a keyring file would forget a new one"
 	default:
 		h.note("The new gossip key travels under the old one, which %s has. Hosts that start empty need it in "+
@@ -405,7 +415,7 @@ func (h *Removal) noteSecrets() {
 		h.note("As a server, %s knew all other ACL tokens. If you do not trust it or its disk, replace them: "+
 			"see `berth acl token list`.", h.subject())
 	}
-	_, tokens := now.ACLTokens(nil, h.cluster.Clock.Now())
+	_, tokens := now.ACLTokens(nil, h.cfg.Clock.Now())
 	for _, t := range tokens {
 		if jointoken.Is(t.Description, t.Local, t.Expires != 0) {
 			h.note("A valid join token could let %s back in. To revoke it: berth join-token revoke %s",

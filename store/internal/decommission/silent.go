@@ -22,7 +22,7 @@ func (h *Removal) selectSilent(ctx context.Context, which removal.Clients) {
 	for _, node := range h.absentClients(ctx) {
 		switch silence := h.cfg.Silence(node); {
 		case len(which.Nodes) > 0 && !hasName(which.Nodes, node):
-		case h.certified && h.cluster.Credentials.Roster().Removed(h.Datacenter, node):
+		case h.certified && h.cfg.Credentials.Roster().Removed(h.Datacenter, node):
 			h.Hosts = append(h.Hosts, node)
 		case silence < *which.SilentFor:
 			shorter = append(shorter, silence)
@@ -34,7 +34,7 @@ func (h *Removal) selectSilent(ctx context.Context, which removal.Clients) {
 		return
 	}
 	others := h.livingAddresses()
-	if len(those(others, func(addr string) bool { return h.cluster.Accepts(ctx, addr) })) == 0 {
+	if len(those(others, func(addr string) bool { return h.cfg.Directory.Accepts(ctx, addr) })) == 0 {
 		h.note("This server reaches no other host, so it may be the one that is cut off, and counts no silent time.")
 		if !which.Attended || len(due) == 0 {
 			h.note("If the clients are gone, name them, or run `berth remove -silent-for 0s` without -yes.")
@@ -47,7 +47,7 @@ func (h *Removal) selectSilent(ctx context.Context, which removal.Clients) {
 	}
 	responding := those(due, func(node string) bool {
 		addr := h.gossipAddr(node) // which a new host may have taken over
-		return addr != "" && !slices.Contains(others, addr) && h.cluster.Accepts(ctx, addr) || h.cfg.Connected(ctx, node)
+		return addr != "" && !slices.Contains(others, addr) && h.cfg.Directory.Accepts(ctx, addr) || h.cfg.Connected(ctx, node)
 	})
 	if len(responding) > 0 {
 		h.note("These clients stay, because they respond outside gossip: %s.", problems.Names(responding))
@@ -59,7 +59,7 @@ func (h *Removal) selectSilent(ctx context.Context, which removal.Clients) {
 func (h *Removal) absentClients(ctx context.Context) (nodes []string) {
 	known := h.knownHosts()
 	if h.certified {
-		for _, id := range h.cluster.Credentials.Roster().Removing {
+		for _, id := range h.cfg.Credentials.Roster().Removing {
 			known = append(known, hostcert.Host{Identity: id})
 		}
 	}
@@ -77,8 +77,8 @@ func (h *Removal) absentClients(ctx context.Context) (nodes []string) {
 
 // livingAddresses returns the gossip addresses of the other living members.
 func (h *Removal) livingAddresses() (addrs []string) {
-	for _, m := range h.cluster.Members(false) {
-		if m.Status == berth.MemberAlive && m.Name != h.cluster.NodeName {
+	for _, m := range h.cfg.Directory.Members(false) {
+		if m.Status == berth.MemberAlive && m.Name != h.cfg.Self.NodeName {
 			addrs = append(addrs, membership.GossipAddr(m))
 		}
 	}
@@ -87,13 +87,13 @@ func (h *Removal) livingAddresses() (addrs []string) {
 
 // gossipAddr returns the last known address of a host that has not left for good, or "".
 func (h *Removal) gossipAddr(node string) string {
-	if m, ok := h.cluster.Indexed().ByName[strings.ToLower(node)]; ok && !membership.LeavesForGood(m) {
+	if m, ok := h.cfg.Directory.Indexed().ByName[strings.ToLower(node)]; ok && !membership.LeavesForGood(m) {
 		return membership.GossipAddr(m)
 	}
 	if !h.certified {
 		return ""
 	}
-	host, _ := h.cluster.Credentials.Roster().Named(h.Datacenter, node)
+	host, _ := h.cfg.Credentials.Roster().Named(h.Datacenter, node)
 	return host.Gossip
 }
 

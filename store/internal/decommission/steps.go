@@ -20,7 +20,8 @@ import (
 	"berth/internal/text/plain"
 	"berth/store/command"
 	"berth/store/gossip"
-	"berth/store/internal/membership"
+	"berth/store/internal/credentials"
+	"berth/store/internal/identity"
 	"berth/store/internal/roster"
 	"berth/store/internal/rpc"
 )
@@ -128,7 +129,7 @@ func (h *Removal) dismiss(ctx context.Context) error {
 		wait = removalStepLimit / 2
 	}
 	pollWhile(ctx, wait, func() bool { // the WAN pool is slower, and a new key would cut the leave off there
-		wan, _ := memberNamed(h.cluster.Members(true), h.wanName())
+		wan, _ := memberNamed(h.cfg.Directory.Members(true), h.wanName())
 		return h.alive() || takesPart(wan.Status)
 	})
 	if h.alive() && !h.certified {
@@ -167,26 +168,26 @@ func (h *Removal) revoke(ctx context.Context) error {
 
 // Unfinished reports those that have stopped before the rotation. The leader does not rotate by itself,
 // because the host may still receive the raft log of its datacenter, and the later steps would remain undone.
-func Unfinished(c *membership.Cluster) (list []problems.Finding) {
-	r := c.Credentials.Roster()
-	if r == nil || !c.InPrimary() {
+func Unfinished(self *identity.Node, keeper *credentials.Keeper) (list []problems.Finding) {
+	r := keeper.Roster()
+	if r == nil || !self.InPrimary() {
 		return nil
 	}
 	var clients []string // which one command removes
 	for _, id := range r.Removing {
 		wasServer := func(h hostcert.Host) bool { return h.WasServer && h.Is(id.Datacenter, id.Node) }
-		if id.Datacenter == c.Datacenter && r.Removed(id.Datacenter, id.Node) && !slices.ContainsFunc(r.Revoked, wasServer) {
+		if id.Datacenter == self.Datacenter && r.Removed(id.Datacenter, id.Node) && !slices.ContainsFunc(r.Revoked, wasServer) {
 			clients = append(clients, id.Node)
 		}
 	}
 	if len(clients) > 1 {
 		list = append(list, problems.Finding{
-			Kind: problems.KindRemoving, Remedy: "Run `" + clientsCommand(clients) + "` on a server of " + c.Datacenter + ".",
+			Kind: problems.KindRemoving, Remedy: "Run `" + clientsCommand(clients) + "` on a server of " + self.Datacenter + ".",
 			What: "the removal of several clients is not finished", Why: "the cluster still uses keys that they had",
 		})
 	}
 	for _, id := range r.Removing {
-		if len(clients) > 1 && id.Datacenter == c.Datacenter && slices.Contains(clients, id.Node) {
+		if len(clients) > 1 && id.Datacenter == self.Datacenter && slices.Contains(clients, id.Node) {
 			continue
 		}
 		remedy := "Run `" + Command(id.Datacenter, id.Node) + "` on a server."
@@ -206,10 +207,10 @@ func Unfinished(c *membership.Cluster) (list []problems.Finding) {
 func (h *Removal) forget(ctx context.Context) error {
 	var pruning errgroup.Group
 	if !h.remote {
-		pruning.Go(func() error { return prune(ctx, h.cluster.LAN, h.Node) })
+		pruning.Go(func() error { return prune(ctx, h.cfg.Directory.LAN, h.Node) })
 	}
 	for _, name := range h.wanNames() {
-		pruning.Go(func() error { return prune(ctx, h.cluster.WAN, name) })
+		pruning.Go(func() error { return prune(ctx, h.cfg.Directory.WAN, name) })
 	}
 	if err := pruning.Wait(); err != nil {
 		return err
@@ -218,7 +219,7 @@ func (h *Removal) forget(ctx context.Context) error {
 		if !h.remote {
 			return h.cfg.Deregister(ctx, &berth.Deregistration{Node: h.Node})
 		}
-		if len(h.cluster.Federation()[h.Datacenter]) == 0 { // a new cluster may take the name
+		if len(h.cfg.Directory.Federation()[h.Datacenter]) == 0 { // a new cluster may take the name
 			_, err = h.cfg.Propose(ctx, &command.Pin{Datacenter: h.Datacenter})
 		}
 		return err
@@ -227,10 +228,10 @@ func (h *Removal) forget(ctx context.Context) error {
 
 // wanNames lists what to prune from the WAN pool. Other servers may remember a host that this one has forgotten.
 func (h *Removal) wanNames() (names []string) {
-	if !h.whole() && h.Server && h.cluster.WAN != nil {
+	if !h.whole() && h.Server && h.cfg.Directory.WAN != nil {
 		return []string{h.wanName()}
 	}
-	for _, m := range h.cluster.Members(true) {
+	for _, m := range h.cfg.Directory.Members(true) {
 		if h.whole() && m.Tags["dc"] == h.Datacenter {
 			names = append(names, m.Name)
 		}
@@ -280,7 +281,7 @@ func memberNamed(all []berth.Member, name string) (berth.Member, bool) {
 func (h *Removal) rotateKeyring(ctx context.Context) error {
 	key := gossip.NewKey()
 	requests := []rpc.KeyringRequest{{Op: "install", Key: key}, {Op: "use", Key: key}}
-	for _, old := range h.cluster.LAN.Keys() {
+	for _, old := range h.cfg.Directory.LAN.Keys() {
 		requests = append(requests, rpc.KeyringRequest{Op: "remove", Key: base64.StdEncoding.EncodeToString(old)})
 	}
 	for _, q := range requests {

@@ -25,8 +25,8 @@ func (e *guests) authorized(next func(http.ResponseWriter, *http.Request, enroll
 			http.Error(w, "the request cannot be read", http.StatusBadRequest)
 			return
 		}
-		host.Datacenter = cmp.Or(host.Datacenter, e.cluster.Datacenter)
-		host.Server = host.Server || host.Datacenter != e.cluster.Datacenter
+		host.Datacenter = cmp.Or(host.Datacenter, e.cfg.Self.Datacenter)
+		host.Server = host.Server || host.Datacenter != e.cfg.Self.Datacenter
 		if err := e.authorize(host, e.clientsOnly(r)); err != nil {
 			http.Error(w, err.Error(), enroll.StatusDenied)
 			return
@@ -42,7 +42,7 @@ func (e *guests) clientsOnly(r *http.Request) bool {
 }
 
 func (e *guests) authorize(host enroll.Request, clientsOnly bool) error {
-	roster := e.cluster.Credentials.Roster()
+	roster := e.cfg.Credentials.Roster()
 	switch {
 	case roster != nil && len(host.CSR) == 0:
 		return errors.New("this cluster has host certificates: upgrade berth on this host to 0.3.0 or later")
@@ -51,7 +51,7 @@ func (e *guests) authorize(host enroll.Request, clientsOnly bool) error {
 	case !roster.Enforced():
 		return jointoken.ErrNeedsCertificates
 	case host.Server:
-		return errors.New("this join token admits only clients of " + e.cluster.Datacenter +
+		return errors.New("this join token admits only clients of " + e.cfg.Self.Datacenter +
 			": for -server or -datacenter, make one with `berth join-token create` on a server")
 	}
 	// A certificate for the name would let the host rewrite that node's services.
@@ -69,9 +69,9 @@ func (e *guests) authorize(host enroll.Request, clientsOnly bool) error {
 
 // namesake returns the address of a living member with the host's name, or "".
 func (e *guests) namesake(host enroll.Request) string {
-	for _, m := range e.cluster.LAN.Members() {
+	for _, m := range e.cfg.Directory.LAN.Members() {
 		if m.Status == berth.MemberAlive && strings.EqualFold(m.Name, host.Node) &&
-			host.Datacenter == e.cluster.Datacenter {
+			host.Datacenter == e.cfg.Self.Datacenter {
 			return m.Addr
 		}
 	}
@@ -93,11 +93,11 @@ func (e *guests) mayTakeName(r *http.Request, host enroll.Request, roster *hostc
 // serveCertify makes the host a member. It repeats the checks of serveEnroll, which a host may have skipped.
 func (e *guests) serveCertify(w http.ResponseWriter, r *http.Request, host enroll.Request) {
 	var err error
-	roster := e.cluster.Credentials.Roster()
+	roster := e.cfg.Credentials.Roster()
 	switch {
 	case roster == nil:
 		err = errors.New("this cluster has no host certificates")
-	case host.Datacenter != e.cluster.Datacenter:
+	case host.Datacenter != e.cfg.Self.Datacenter:
 		_, err = e.mayFound(r.Context(), host)
 	default:
 		err = e.mayTakeName(r, host, roster)
@@ -127,7 +127,7 @@ func (e *guests) serveCertify(w http.ResponseWriter, r *http.Request, host enrol
 
 // serveWithdraw revokes the certificate of a host whose join has failed. Only the holder of its key can ask for that.
 func (e *guests) serveWithdraw(w http.ResponseWriter, r *http.Request, host enroll.Request) {
-	if listed, _ := keyStatus(e.cluster.Credentials.Roster(), host); listed {
+	if listed, _ := keyStatus(e.cfg.Credentials.Roster(), host); listed {
 		if err := e.cfg.Roster.Revoke(r.Context(), host.Datacenter, host.Node); err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return

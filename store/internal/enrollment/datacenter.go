@@ -20,7 +20,7 @@ import (
 
 // wanServers lists a datacenter's servers that have not left, with the addresses that other datacenters use.
 func (e *guests) wanServers(name string) (list []enroll.Server) {
-	for _, m := range e.cluster.Members(true) {
+	for _, m := range e.cfg.Directory.Members(true) {
 		srv, ok := member.ParseServer(m)
 		addr, err := netip.ParseAddrPort(srv.Addr)
 		if ok && err == nil && srv.Datacenter == name && m.Status != berth.MemberLeft {
@@ -34,7 +34,7 @@ func (e *guests) wanServers(name string) (list []enroll.Server) {
 // wanSeeds is retry_join_wan for a new server of a datacenter. The primary datacenter's servers name no others, because
 // one side is enough, and the others may be retired.
 func (e *guests) wanSeeds(datacenter string) (seeds []string) {
-	for _, name := range []string{e.cluster.Datacenter, e.cluster.Primary} {
+	for _, name := range []string{e.cfg.Self.Datacenter, e.cfg.Self.Primary} {
 		if name == datacenter {
 			continue
 		}
@@ -42,7 +42,7 @@ func (e *guests) wanSeeds(datacenter string) (seeds []string) {
 			seeds = append(seeds, netip.AddrPortFrom(srv.Addr.Addr(), srv.WANPort).String())
 		}
 	}
-	if len(seeds) == 0 && datacenter != e.cluster.Primary { // the link has been down since this server's start
+	if len(seeds) == 0 && datacenter != e.cfg.Self.Primary { // the link has been down since this server's start
 		seeds = slices.Clone(e.cfg.WANSeeds)
 	}
 	slices.Sort(seeds)
@@ -51,13 +51,13 @@ func (e *guests) wanSeeds(datacenter string) (seeds []string) {
 
 // mayFound decides whether a host may be the first server of another datacenter.
 func (e *guests) mayFound(ctx context.Context, host enroll.Request) (*enroll.Founding, error) {
-	if e.cluster.WAN == nil {
+	if e.cfg.Directory.WAN == nil {
 		return nil, fmt.Errorf("server %s has no WAN gossip: remove ports.serf_wan from the servers' configuration",
-			e.cluster.NodeName)
+			e.cfg.Self.NodeName)
 	}
-	dc, pinned := e.cluster.Federation()[host.Datacenter], e.cfg.State().Read().Pinned(host.Datacenter)
+	dc, pinned := e.cfg.Directory.Federation()[host.Datacenter], e.cfg.State().Read().Pinned(host.Datacenter)
 	out := &enroll.Founding{
-		Servers:  e.wanServers(e.cluster.Datacenter),
+		Servers:  e.wanServers(e.cfg.Self.Datacenter),
 		Member:   host.Cluster != "" && (host.Cluster == pinned || slices.Contains(dc.Clusters(), host.Cluster)),
 		Accepted: pinned,
 	}
@@ -79,7 +79,7 @@ func (e *guests) livingServers(ctx context.Context, dc membership.Datacenter, su
 	var asking sync.WaitGroup
 	for i, srv := range dc {
 		asking.Go(func() {
-			theirs, err := formation.HistoryAt(ctx, e.cluster, srv.Addr)
+			theirs, err := formation.HistoryAt(ctx, e.cfg.RPC, srv.Addr)
 			if err == nil && !theirs.Empty && theirs.ID == srv.ID ||
 				err != nil && srv.Status == berth.MemberAlive && !strings.EqualFold(srv.Name, successor) {
 				names[i] = srv.Name

@@ -17,7 +17,10 @@ import (
 	"berth/internal/join/enroll"
 	"berth/internal/join/jointoken"
 	"berth/internal/text/plain"
+	"berth/store/internal/credentials"
 	"berth/store/internal/fork"
+	"berth/store/internal/identity"
+	"berth/store/internal/leaderclock"
 	"berth/store/internal/membership"
 	"berth/store/internal/roster"
 	"berth/store/internal/rpc"
@@ -27,8 +30,15 @@ import (
 	"berth/store/transport"
 )
 
-// Config is what enrollment needs besides the cluster.
+// Config is what enrollment needs.
 type Config struct {
+	Logger      *slog.Logger
+	Self        *identity.Node
+	Directory   *membership.Directory
+	RPC         *rpc.Client
+	Credentials *credentials.Keeper
+	Clock       *leaderclock.Clock
+
 	State    func() *state.Store
 	ACLMode  func() string // in force
 	Roster   *roster.Server
@@ -46,18 +56,17 @@ type Config struct {
 
 // guests serves hosts that have a join token and are no members yet.
 type guests struct {
-	cluster *membership.Cluster
-	log     *slog.Logger
-	cfg     Config
+	log *slog.Logger
+	cfg Config
 }
 
 // Listen opens the server port to hosts with a join token, if gossip has a key and is open to other agents.
 // Call it before the port is served.
-func Listen(c *membership.Cluster, cfg Config) {
-	if !c.LAN.Encrypted() || c.Isolated {
+func Listen(cfg Config) {
+	if !cfg.Directory.LAN.Encrypted() || cfg.Directory.Isolated() {
 		return
 	}
-	e, mux := &guests{cluster: c, log: c.Log, cfg: cfg}, http.NewServeMux()
+	e, mux := &guests{log: cfg.Logger, cfg: cfg}, http.NewServeMux()
 	mux.HandleFunc("POST "+enroll.PathEnroll, e.authorized(e.serveEnroll))
 	mux.HandleFunc("POST "+enroll.PathCertify, e.authorized(e.serveCertify))
 	mux.HandleFunc("POST "+enroll.PathWithdraw, e.authorized(e.serveWithdraw))
@@ -67,7 +76,7 @@ func Listen(c *membership.Cluster, cfg Config) {
 	all := http.NewServeMux()
 	all.Handle("/", e.confirmed(mux))
 	all.HandleFunc("POST "+fork.Path, cfg.Forks.Serve)
-	c.Transport.Admit(transport.Guests{TLS: e.guestTLS, Handler: all})
+	cfg.RPC.Transport.Admit(transport.Guests{TLS: e.guestTLS, Handler: all})
 }
 
 var errNoJoinToken = errors.New("no such join token")
@@ -75,7 +84,7 @@ var errNoJoinToken = errors.New("no such join token")
 // joinToken returns the unexpired ACL token behind a TLS server name, or nil.
 func (e *guests) joinToken(serverName string) *berth.ACLToken {
 	accessor, _ := jointoken.AccessorOf(serverName)
-	_, t := e.cfg.State().Read().ACLToken(nil, accessor, e.cluster.Clock.Now())
+	_, t := e.cfg.State().Read().ACLToken(nil, accessor, e.cfg.Clock.Now())
 	if t == nil || accessor == fork.Accessor || !jointoken.Is(t.Description, t.Local, t.Expires != 0) {
 		return nil
 	}
@@ -94,7 +103,7 @@ func (e *guests) guestTLS(serverName string) (*tls.Config, error) {
 	if t == nil {
 		return nil, errNoJoinToken
 	}
-	issuer := jointoken.Issuer{Cluster: e.cluster.Home.Origin(), Accessor: t.AccessorID, SecretID: t.SecretID}
+	issuer := jointoken.Issuer{Cluster: e.cfg.Directory.Home.Origin(), Accessor: t.AccessorID, SecretID: t.SecretID}
 	return issuer.ServerTLS()
 }
 
@@ -102,7 +111,7 @@ func (e *guests) guestTLS(serverName string) (*tls.Config, error) {
 // revocation.
 func (e *guests) confirmed(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if e.cfg.Absent || e.cluster.Credentials.Revoked() {
+		if e.cfg.Absent || e.cfg.Credentials.Revoked() {
 			http.Error(w, "that server is out of its cluster; make a new token with `berth join-token create` on another",
 				http.StatusServiceUnavailable)
 			return
@@ -126,23 +135,23 @@ func (e *guests) confirmed(next http.Handler) http.Handler {
 
 func (e *guests) serveEnroll(w http.ResponseWriter, r *http.Request, host enroll.Request) {
 	out := enroll.Cluster{
-		ID: e.cluster.Home.Origin(), Datacenter: e.cluster.Datacenter, PrimaryDatacenter: e.cluster.Primary,
-		History: e.cluster.Home.ID(), Domain: e.cfg.Domain, ACLMode: e.cfg.ACLMode(), OwnCertificates: e.cluster.OwnTLS(), Now: time.Now(),
+		ID: e.cfg.Directory.Home.Origin(), Datacenter: e.cfg.Self.Datacenter, PrimaryDatacenter: e.cfg.Self.Primary,
+		History: e.cfg.Directory.Home.ID(), Domain: e.cfg.Domain, ACLMode: e.cfg.ACLMode(), OwnCertificates: e.cfg.Credentials.OwnTLS(), Now: time.Now(),
 		Servers: e.lanServers(), Namesake: e.namesake(host), WANSeeds: e.wanSeeds(host.Datacenter),
 	}
 	var err error
-	if host.Datacenter != e.cluster.Datacenter {
+	if host.Datacenter != e.cfg.Self.Datacenter {
 		if out.Founding, err = e.mayFound(r.Context(), host); err != nil {
 			http.Error(w, err.Error(), enroll.StatusDenied)
 			return
 		}
 	}
-	if roster := e.cluster.Credentials.Roster(); roster != nil {
+	if roster := e.cfg.Credentials.Roster(); roster != nil {
 		out.HostCertificates, out.OwnCertificates = true, false
 		out.KeyListed, out.KeyRevoked = keyStatus(roster, host)
-		out.Ping, _ = enroll.NewPing(e.cluster.LAN.Keys()[0]) // gossip has validated the key
+		out.Ping, _ = enroll.NewPing(e.cfg.Directory.LAN.Keys()[0]) // gossip has validated the key
 	} else {
-		out.Keys = plain.Each(e.cluster.LAN.Keys(), base64.StdEncoding.EncodeToString)
+		out.Keys = plain.Each(e.cfg.Directory.LAN.Keys(), base64.StdEncoding.EncodeToString)
 		e.logGuest(r, host, "a host with a join token has received the gossip key")
 	}
 	rpc.WriteJSON(w, out)
@@ -159,10 +168,10 @@ func (e *guests) serveInventory(w http.ResponseWriter, r *http.Request) {
 
 // lanServers lists this cluster's servers that have not left.
 func (e *guests) lanServers() (list []enroll.Server) {
-	for _, m := range e.cluster.LAN.Members() {
+	for _, m := range e.cfg.Directory.LAN.Members() {
 		srv, ok := member.ParseServer(m)
 		addr, err := netip.ParseAddrPort(srv.Addr)
-		if !ok || err != nil || m.Status == berth.MemberLeft || !e.cluster.Home.Includes(srv) {
+		if !ok || err != nil || m.Status == berth.MemberLeft || !e.cfg.Directory.Home.Includes(srv) {
 			continue
 		}
 		wan, _ := strconv.ParseUint(srv.WANPort, 10, 16) // none: 0

@@ -49,11 +49,11 @@ func (w *Watcher) describe(other string) Server {
 	if !w.isMember() {
 		return Server{}
 	}
-	c := w.cluster
-	own := Server{Node: c.NodeName, Addr: c.Addr, Cluster: c.Home.ID(), NoLeader: !w.cfg.HasLeader()}
+	c := w.cfg
+	own := Server{Node: c.Self.NodeName, Addr: c.Self.Addr, Cluster: c.Directory.Home.ID(), NoLeader: !w.cfg.HasLeader()}
 	if own.Counted = w.isForked(other); own.Counted {
 		own.Writes = w.cfg.UserData.Lacking(w.cfg.State().Whole(), recoveryplan.Baseline{Since: clusterid.Parted(own.Cluster, other).Index})
-		for _, m := range c.LAN.Members() {
+		for _, m := range c.Directory.LAN.Members() {
 			if m.Status == berth.MemberAlive {
 				own.Hosts = append(own.Hosts, m.Name)
 			}
@@ -63,7 +63,7 @@ func (w *Watcher) describe(other string) Server {
 }
 
 func (w *Watcher) issuer() jointoken.Issuer {
-	b := sha256.Sum256([]byte(clusterid.Family(w.cluster.Home.ID())))
+	b := sha256.Sum256([]byte(clusterid.Family(w.cfg.Directory.Home.ID())))
 	return jointoken.Issuer{Accessor: Accessor, SecretID: fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:16])}
 }
 
@@ -98,15 +98,15 @@ func (w *Watcher) call(ctx context.Context, addr string) error {
 }
 
 func (w *Watcher) post(ctx context.Context, addr string, own Server) (other Server, err error) {
-	if !w.cluster.LAN.Encrypted() { // such a server takes no guests
-		err = w.cluster.CallJSON(ctx, http.MethodPost, addr, Path, own, &other, callTimeout)
+	if !w.cfg.Directory.LAN.Encrypted() { // such a server takes no guests
+		err = w.cfg.RPC.CallJSON(ctx, http.MethodPost, addr, Path, own, &other, callTimeout)
 		return other, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	token, err := w.issuer().Token(nil, time.Time{})
 	if err == nil {
-		_, err = enroll.Post(ctx, w.cluster.Network, token, addr, Path, own, &other)
+		_, err = enroll.Post(ctx, w.cfg.RPC.Network, token, addr, Path, own, &other)
 	}
 	return other, err
 }

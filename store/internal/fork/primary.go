@@ -18,6 +18,8 @@ import (
 	"berth/internal/join/recoveryplan"
 	"berth/internal/problems"
 	"berth/internal/text/plain"
+	"berth/store/internal/credentials"
+	"berth/store/internal/identity"
 	"berth/store/internal/membership"
 	"berth/store/internal/rpc"
 )
@@ -25,7 +27,10 @@ import (
 // Primaries finds the fork of the ACLs that is left when a former primary datacenter returns. The new primary one looks
 // too, since its tokens may not open the former's list of problems.
 type Primaries struct {
-	Cluster      *membership.Cluster
+	Self        *identity.Node
+	Directory   *membership.Directory
+	Credentials *credentials.Keeper
+
 	Replication  func() berth.ACLReplication // of this leader
 	InDatacenter func(name string, try func(rpc.Call) error) error
 
@@ -36,12 +41,12 @@ type Primaries struct {
 func (p *Primaries) Run(ctx context.Context) {
 	defer p.found.Store(nil)
 	for backoff.Sleep(ctx, lookEvery) == nil {
-		r := p.Cluster.Credentials.Roster()
-		if r == nil || r.Primary != p.Cluster.Datacenter {
+		r := p.Credentials.Roster()
+		if r == nil || r.Primary != p.Self.Datacenter {
 			continue
 		}
 		var found []problems.Finding
-		for _, name := range p.Cluster.Datacenters()[1:] {
+		for _, name := range p.Directory.Datacenters()[1:] {
 			found = append(found, aclConflict(r, name, p.ask(ctx, name))...)
 		}
 		p.found.Store(&found)
@@ -66,7 +71,7 @@ func (p *Primaries) Findings() []problems.Finding {
 	if found := p.found.Load(); found != nil {
 		return *found
 	}
-	return aclConflict(p.Cluster.Credentials.Roster(), p.Cluster.Datacenter, apitypes.ACLReplication{ACLReplication: p.Replication()})
+	return aclConflict(p.Credentials.Roster(), p.Self.Datacenter, apitypes.ACLReplication{ACLReplication: p.Replication()})
 }
 
 func aclConflict(r *hostcert.Roster, former string, status apitypes.ACLReplication) []problems.Finding {

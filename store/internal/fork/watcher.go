@@ -3,6 +3,7 @@ package fork
 
 import (
 	"context"
+	"log/slog"
 	"maps"
 	"net"
 	"slices"
@@ -17,7 +18,10 @@ import (
 	"berth/internal/backoff"
 	"berth/internal/join/clusterid"
 	"berth/internal/problems"
+	"berth/store/internal/credentials"
+	"berth/store/internal/identity"
 	"berth/store/internal/membership"
+	"berth/store/internal/rpc"
 	"berth/store/internal/userdata"
 	"berth/store/state"
 )
@@ -35,8 +39,15 @@ const (
 	maxServers = 32  // of other clusters
 )
 
-// Config is what a Watcher needs besides the cluster.
+// Config is what a Watcher needs.
 type Config struct {
+	Logger      *slog.Logger
+	Self        *identity.Node
+	Directory   *membership.Directory
+	Announcer   *membership.Announcer
+	RPC         *rpc.Client
+	Credentials *credentials.Keeper
+
 	HasLeader func() bool
 	State     func() *state.Store
 	UserData  userdata.Server
@@ -45,8 +56,7 @@ type Config struct {
 // Watcher looks for servers of a forked cluster among the hosts that this server misses. In a cluster that is whole
 // and was never recovered, it calls nobody.
 type Watcher struct {
-	cluster *membership.Cluster
-	cfg     Config
+	cfg Config
 
 	calledRemoved time.Time // only Run uses it
 
@@ -61,18 +71,18 @@ type meeting struct {
 }
 
 // New starts nothing.
-func New(c *membership.Cluster, cfg Config) *Watcher {
-	return &Watcher{cluster: c, cfg: cfg, met: map[string]meeting{}}
+func New(cfg Config) *Watcher {
+	return &Watcher{cfg: cfg, met: map[string]meeting{}}
 }
 
 // Run looks until ctx ends.
 func (w *Watcher) Run(ctx context.Context) error {
 	for reported := false; backoff.Sleep(ctx, lookPause) == nil; {
-		changed := w.cluster.Changed.Members.Wait()
+		changed := w.cfg.Directory.LANChanged.Wait()
 		w.look(ctx)
 		found := w.Problem()
 		if found.Kind != "" && !reported {
-			w.cluster.Log.Warn(found.String())
+			w.cfg.Logger.Warn(found.String())
 		}
 		reported = found.Kind != ""
 		_ = backoff.SleepOr(ctx, lookEvery, changed)
@@ -86,7 +96,7 @@ func (w *Watcher) look(ctx context.Context) {
 	}
 	addrs := w.suspects()
 	// Sides that have removed each other miss nobody. One of them was recovered.
-	if clusterid.IsRecovered(w.cluster.Home.ID()) && time.Since(w.calledRemoved) >= removedEvery {
+	if clusterid.IsRecovered(w.cfg.Directory.Home.ID()) && time.Since(w.calledRemoved) >= removedEvery {
 		addrs, w.calledRemoved = append(addrs, w.formerHosts(true)...), time.Now()
 	}
 	for _, m := range w.meetings() {
@@ -103,24 +113,24 @@ func (w *Watcher) look(ctx context.Context) {
 }
 
 func (w *Watcher) isMember() bool {
-	return w.cluster.Home.ID() != "" && !w.cluster.Leaving.Load() && !w.cluster.Credentials.Revoked()
+	return w.cfg.Directory.Home.ID() != "" && !w.cfg.Directory.Leaving.Load() && !w.cfg.Credentials.Revoked()
 }
 
 func (w *Watcher) isForked(id string) bool {
-	return clusterid.Relate(w.cluster.Home.ID(), id) == clusterid.Forked
+	return clusterid.Relate(w.cfg.Directory.Home.ID(), id) == clusterid.Forked
 }
 
 // suspects lists the server ports at which a host of this cluster may have been recovered, or left behind. For a host that
 // was a client, the port is taken to be this server's.
 func (w *Watcher) suspects() (addrs []string) {
-	c := w.cluster
-	port, roster := strconv.Itoa(c.Port), c.Credentials.Roster()
-	for _, srv := range c.Indexed().Servers {
+	c := w.cfg
+	port, roster := strconv.Itoa(c.Self.Port), c.Credentials.Roster()
+	for _, srv := range c.Directory.Indexed().Servers {
 		if w.isForked(srv.Cluster) {
 			addrs = append(addrs, srv.Addr)
 		}
 	}
-	for _, h := range roster.Expected(c.Datacenter) {
+	for _, h := range roster.Expected(c.Self.Datacenter) {
 		switch ip, _, _ := net.SplitHostPort(h.Gossip); {
 		case w.member(h.Node).Status == berth.MemberAlive:
 		case h.Addr != "":
@@ -133,16 +143,16 @@ func (w *Watcher) suspects() (addrs []string) {
 }
 
 func (w *Watcher) formerHosts(removed bool) (addrs []string) {
-	for _, h := range w.cluster.Credentials.Roster().FormerIn(w.cluster.Datacenter, removed) {
+	for _, h := range w.cfg.Credentials.Roster().FormerIn(w.cfg.Self.Datacenter, removed) {
 		if h.IP != "" {
-			addrs = append(addrs, net.JoinHostPort(h.IP, strconv.Itoa(w.cluster.Port)))
+			addrs = append(addrs, net.JoinHostPort(h.IP, strconv.Itoa(w.cfg.Self.Port)))
 		}
 	}
 	return addrs
 }
 
 func (w *Watcher) member(node string) berth.Member {
-	return w.cluster.Indexed().ByName[strings.ToLower(node)]
+	return w.cfg.Directory.Indexed().ByName[strings.ToLower(node)]
 }
 
 // note records what the server at other.Addr has said, and returns this server's account for it.
@@ -169,7 +179,7 @@ func (w *Watcher) meetings() []meeting {
 		now := w.member(m.other.Node)
 		return now.Status == berth.MemberAlive && !w.isForked(now.Tags["cluster"]) && now.Addr == hostOf(m.other.Addr)
 	})
-	for _, srv := range w.cluster.Indexed().Servers {
+	for _, srv := range w.cfg.Directory.Indexed().Servers {
 		if _, met := all[srv.Addr]; !met && srv.Status == berth.MemberAlive && w.isForked(srv.Cluster) {
 			all[srv.Addr] = meeting{other: Server{Node: srv.Name, Addr: srv.Addr, Cluster: srv.Cluster}}
 		}
@@ -189,12 +199,12 @@ func (w *Watcher) Problem() problems.Finding {
 		return problems.Finding{}
 	}
 	own := side{Server: w.describe("")}
-	for _, srv := range w.cluster.OtherServers() {
+	for _, srv := range w.cfg.Directory.OtherServers() {
 		if srv.Cluster == own.Cluster {
 			own.nodes = append(own.nodes, srv.Name)
 		}
 	}
-	found := finding(sides(own, met), w.cluster.LAN.Encrypted() && w.cluster.WantedACLMode() != berth.ACLOff)
+	found := finding(sides(own, met), w.cfg.Directory.LAN.Encrypted() && w.cfg.Announcer.WantedACLMode() != berth.ACLOff)
 	suspects := w.suspects()
 	// A removed host knows all that the exchange proves, and must not be able to make this cluster unhealthy.
 	if !slices.ContainsFunc(met, func(m meeting) bool { return slices.Contains(suspects, m.other.Addr) }) {
@@ -207,7 +217,7 @@ func (w *Watcher) Problem() problems.Finding {
 func (w *Watcher) Loss(node string) string {
 	for _, m := range w.meetings() {
 		if strings.EqualFold(m.other.Node, node) {
-			return loss(w.cluster.Home.ID(), m.other)
+			return loss(w.cfg.Directory.Home.ID(), m.other)
 		}
 	}
 	return ""

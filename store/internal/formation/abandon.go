@@ -49,23 +49,23 @@ func (s *Formation) moveRaftAside() error {
 		s.log.Warn("this server has just received data, and keeps its files")
 		return nil
 	}
-	kept := s.cluster.Dir.Join(formerRaft + time.Now().UTC().Format("20060102T150405.000"))
-	if err := os.Rename(s.cluster.Dir.Join("raft"), kept); err != nil {
+	kept := s.cfg.DataDir.Join(formerRaft + time.Now().UTC().Format("20060102T150405.000"))
+	if err := os.Rename(s.cfg.DataDir.Join("raft"), kept); err != nil {
 		return fmt.Errorf("join another cluster: %w: empty %s by hand, and start again",
-			err, s.cluster.Dir.Join("raft"))
+			err, s.cfg.DataDir.Join("raft"))
 	}
 	s.log.Info("the raft files were moved aside; they are no longer needed", "dir", kept)
-	if err := s.cluster.Dir.SaveClusterID(s.abandoningFor.Load().Cluster); err != nil {
+	if err := s.cfg.DataDir.SaveClusterID(s.abandoningFor.Load().Cluster); err != nil {
 		s.log.Warn("store the ID of the cluster to join", "err", err)
 	}
-	return disk.SyncDir(s.cluster.Dir.Path)
+	return disk.SyncDir(s.cfg.DataDir.Path)
 }
 
 // recallChoice reads which cluster this server has abandoned its history for, or has been told to join by `berth init`. Another leader
 // may still have it in its raft configuration, and must not claim it first.
 func (s *Formation) recallChoice() {
-	if info, err := os.Stat(s.cluster.Dir.Join(datadir.ClusterID.Name)); err == nil {
-		s.chosen = s.cluster.Dir.ClusterID(s.log)
+	if info, err := os.Stat(s.cfg.DataDir.Join(datadir.ClusterID.Name)); err == nil {
+		s.chosen = s.cfg.DataDir.ClusterID(s.log)
 		s.justAbandoned = s.hasAbandoned() && time.Since(info.ModTime()) < foundClusterWait
 	}
 }
@@ -73,14 +73,14 @@ func (s *Formation) recallChoice() {
 // forgetChoice keeps a later loss of the raft files from leading this server back to a cluster that it has left since.
 func (s *Formation) forgetChoice() {
 	if s.chosen != "" {
-		_ = s.cluster.Dir.SaveClusterID("") // else at the next start
+		_ = s.cfg.DataDir.SaveClusterID("") // else at the next start
 	}
 }
 
 // joining returns the only cluster that may claim this server while it is empty, or "" for any. That is the chosen one, but
 // not for ever, since it may be gone. Or it is a recovery, whose old half may still have a leader.
 func (s *Formation) joining() string {
-	servers, latest := s.cluster.OtherServers(), ""
+	servers, latest := s.cfg.Directory.OtherServers(), ""
 	sees := func(r clusterid.Relation) bool {
 		return slices.ContainsFunc(servers, func(srv member.Server) bool {
 			return srv.Cluster != "" && clusterid.Relate(s.chosen, srv.Cluster) == r
@@ -101,7 +101,7 @@ func (s *Formation) joining() string {
 
 // hasAbandoned reports whether this server has ever moved its files aside to join a cluster.
 func (s *Formation) hasAbandoned() bool {
-	files, _ := os.ReadDir(s.cluster.Dir.Path) // none in memory
+	files, _ := os.ReadDir(s.cfg.DataDir.Path) // none in memory
 	return slices.ContainsFunc(files, func(f os.DirEntry) bool {
 		return strings.HasPrefix(f.Name(), formerRaft)
 	})

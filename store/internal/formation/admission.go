@@ -71,7 +71,7 @@ func (s *Formation) Votes(id string) bool {
 
 func (a *admission) foundBlank(id string) {
 	a.blank.Put(id)
-	a.cluster.Changed.Members.Fire()
+	a.cfg.Directory.LANChanged.Fire()
 }
 
 // removeBlank takes the vote from servers that have lost their data and kept their ID. They are
@@ -92,7 +92,7 @@ func (a *admission) run(ctx context.Context) {
 	defer a.verdict.Store(nil)
 	a.blank.Drain() // of an earlier term
 	for {
-		changed, pause := a.cluster.Changed.Members.Wait(), admissionRetry
+		changed, pause := a.cfg.Directory.LANChanged.Wait(), admissionRetry
 		a.removeBlank()
 		if named := a.nameCluster(ctx); a.look(ctx) && named {
 			pause = admissionEvery
@@ -106,7 +106,7 @@ func (a *admission) run(ctx context.Context) {
 // look examines the servers that do not vote here, and acts. It reports whether nothing is left
 // to decide.
 func (a *admission) look(ctx context.Context) (settled bool) {
-	outside := slices.DeleteFunc(a.cluster.OtherServers(), a.isOwnVoter)
+	outside := slices.DeleteFunc(a.cfg.Directory.OtherServers(), a.isOwnVoter)
 	if len(outside) == 0 {
 		a.publish(&verdict{})
 		return true
@@ -114,7 +114,7 @@ func (a *admission) look(ctx context.Context) (settled bool) {
 	others := a.histories(ctx, outside)
 	view := rafthistory.View{
 		Self: a.ownHistory(), Others: others, Silent: len(outside) - len(others),
-		Expect: a.cluster.BootstrapExpect, NeverShared: a.raft.NeverShared(),
+		Expect: a.cfg.Self.BootstrapExpect, NeverShared: a.raft.NeverShared(),
 	}
 	if ctx.Err() != nil {
 		return false

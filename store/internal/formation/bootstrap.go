@@ -37,17 +37,17 @@ type bootstrap struct {
 // cluster never promises.
 func (b *bootstrap) run(ctx context.Context) error {
 	defer b.dropPermission(ctx)
-	if b.cluster.BootstrapExpect == 0 || !b.raft.Empty() {
+	if b.cfg.Self.BootstrapExpect == 0 || !b.raft.Empty() {
 		return nil
 	}
-	if b.cluster.BootstrapExpect == 1 {
+	if b.cfg.Self.BootstrapExpect == 1 {
 		return b.bootstrapAlone(ctx)
 	}
 	pause := backoff.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
 	for b.raft.Empty() {
-		changed := b.cluster.Changed.Members.Wait()
+		changed := b.cfg.Directory.LANChanged.Wait()
 		wait := 10 * time.Second
-		if set := b.expected(); set != nil && set[0].ID == b.cluster.ID {
+		if set := b.expected(); set != nil && set[0].ID == b.cfg.Self.ID {
 			done, err := b.bootstrapWith(ctx, set)
 			if err != nil || done {
 				return err
@@ -64,19 +64,19 @@ func (b *bootstrap) run(ctx context.Context) error {
 // expected is the set of servers to start with, lowest ID first; nil while some are missing.
 func (b *bootstrap) expected() []member.Server {
 	var set []member.Server
-	for _, srv := range b.cluster.Servers() {
+	for _, srv := range b.cfg.Directory.Servers() {
 		if srv.Status != berth.MemberAlive || srv.NonVoter {
 			continue
 		}
-		if srv.Expect != 0 && srv.Expect != b.cluster.BootstrapExpect {
-			b.log.Error("servers disagree on bootstrap_expect: give all the same number", "server", srv.Name, "theirs", srv.Expect, "ours", b.cluster.BootstrapExpect)
+		if srv.Expect != 0 && srv.Expect != b.cfg.Self.BootstrapExpect {
+			b.log.Error("servers disagree on bootstrap_expect: give all the same number", "server", srv.Name, "theirs", srv.Expect, "ours", b.cfg.Self.BootstrapExpect)
 			return nil
 		}
 		if srv.Expect != 0 {
 			set = append(set, srv)
 		}
 	}
-	if len(set) < b.cluster.BootstrapExpect {
+	if len(set) < b.cfg.Self.BootstrapExpect {
 		return nil
 	}
 	slices.SortFunc(set, func(x, y member.Server) int { return strings.Compare(x.ID, y.ID) })
@@ -87,12 +87,12 @@ func (b *bootstrap) expected() []member.Server {
 // promised the same to another one.
 func (b *bootstrap) bootstrapWith(ctx context.Context, set []member.Server) (done bool, err error) {
 	// A promise lets a server vote. One that has lost its data must not give it while its cluster lives on.
-	if b.clusterAmong(ctx, b.cluster.OtherServers()) || !b.give(b.cluster.ID) {
+	if b.clusterAmong(ctx, b.cfg.Directory.OtherServers()) || !b.give(b.cfg.Self.ID) {
 		return false, nil
 	}
-	servers := []consensus.Server{{ID: b.cluster.ID, Addr: b.cluster.Addr, Voter: true}}
+	servers := []consensus.Server{{ID: b.cfg.Self.ID, Addr: b.cfg.Self.Addr, Voter: true}}
 	for _, srv := range set {
-		if srv.ID == b.cluster.ID {
+		if srv.ID == b.cfg.Self.ID {
 			continue
 		}
 		ok, err := b.askPromise(ctx, srv.Addr)
@@ -121,7 +121,7 @@ func (b *bootstrap) clusterAmong(ctx context.Context, servers []member.Server) b
 }
 
 func (b *bootstrap) askPromise(ctx context.Context, addr string) (ok bool, err error) {
-	err = b.cluster.CallJSON(ctx, http.MethodPost, addr, "/internal/store/bootstrap?id="+b.cluster.ID, nil, &ok, 3*time.Second)
+	err = b.cfg.RPC.CallJSON(ctx, http.MethodPost, addr, "/internal/store/bootstrap?id="+b.cfg.Self.ID, nil, &ok, 3*time.Second)
 	return ok, err
 }
 

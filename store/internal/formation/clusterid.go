@@ -20,7 +20,7 @@ func (s *Formation) nameCluster(ctx context.Context) (settled bool) {
 	if s.raft.ClusterID() != "" {
 		return true
 	}
-	alive := s.cluster.OtherServers()
+	alive := s.cfg.Directory.OtherServers()
 	var voters []member.Server
 	peers, _ := s.raft.Servers()
 	for _, p := range peers {
@@ -28,7 +28,7 @@ func (s *Formation) nameCluster(ctx context.Context) (settled bool) {
 		if !p.Voter && s.raft.Alone() && s.raft.RemoveServer(p.ID) != nil {
 			return false
 		}
-		if !p.Voter || p.ID == s.cluster.ID {
+		if !p.Voter || p.ID == s.cfg.Self.ID {
 			continue
 		}
 		i := slices.IndexFunc(alive, func(srv member.Server) bool { return srv.ID == p.ID })
@@ -39,7 +39,7 @@ func (s *Formation) nameCluster(ctx context.Context) (settled bool) {
 	}
 	id, following := "", 0
 	for _, l := range s.histories(ctx, voters) {
-		if l.Leader == s.cluster.Addr {
+		if l.Leader == s.cfg.Self.Addr {
 			following++
 			id = cmp.Or(id, l.Cluster) // this server may have missed the ID while it ran 0.1.0
 		}
@@ -69,10 +69,10 @@ func (s *Formation) announceCluster(ctx context.Context) error {
 
 // TagCluster puts raft's cluster ID into this server's gossip tags.
 func (s *Formation) TagCluster() {
-	if id := s.raft.ClusterID(); id != s.cluster.Home.ID() {
+	if id := s.raft.ClusterID(); id != s.cfg.Directory.Home.ID() {
 		s.log.Info("this server is part of a cluster", "cluster_id", id)
-		s.cluster.Home.Set(id)
-		s.cluster.AnnounceTags()
+		s.cfg.Directory.Home.Set(id)
+		s.cfg.Announcer.AnnounceTags()
 		s.forgetChoice()
 	}
 }
@@ -82,7 +82,7 @@ func (s *Formation) TagCluster() {
 // If this one looked healthy it would be promoted there, and that cluster would lose its quorum.
 func (s *Formation) AskedByForeignLeader(r *http.Request) bool {
 	leader := s.raft.Leader()
-	return r.Header.Get(rpc.HeaderNode) == "" && !slices.ContainsFunc(s.cluster.Servers(), func(srv member.Server) bool {
+	return r.Header.Get(rpc.HeaderNode) == "" && !slices.ContainsFunc(s.cfg.Directory.Servers(), func(srv member.Server) bool {
 		return srv.Addr == leader && !membership.Understands(srv.Features, membership.FeatureClusterID)
 	})
 }

@@ -13,14 +13,26 @@ import (
 	"berth/internal/text/plain"
 	"berth/store/command"
 	"berth/store/consensus"
+	"berth/store/internal/credentials"
+	"berth/store/internal/identity"
 	"berth/store/internal/membership"
 	"berth/store/internal/rafthistory"
+	"berth/store/internal/rpc"
+	"berth/store/internal/storedir"
 	"berth/store/internal/userdata"
 	"berth/store/state"
 )
 
-// Config is what a Formation needs besides the cluster.
+// Config is what a Formation needs.
 type Config struct {
+	Logger      *slog.Logger
+	Self        *identity.Node
+	Directory   *membership.Directory
+	Announcer   *membership.Announcer
+	RPC         *rpc.Client
+	Credentials *credentials.Keeper
+	DataDir     storedir.Dir
+
 	State   func() *state.Store
 	Propose func(context.Context, command.Command) (command.Result, error)
 	Started func() bool // raft runs
@@ -35,11 +47,10 @@ type Config struct {
 
 // Formation decides which cluster a server belongs to, and as the leader, which servers belong to that cluster.
 type Formation struct {
-	cluster *membership.Cluster
-	log     *slog.Logger
-	cfg     Config
-	raft    *consensus.Log
-	born    time.Time
+	log  *slog.Logger
+	cfg  Config
+	raft *consensus.Log
+	born time.Time
 
 	first     bootstrap
 	admission admission
@@ -53,9 +64,9 @@ type Formation struct {
 }
 
 // New starts nothing. Call OpenRaft next.
-func New(c *membership.Cluster, cfg Config) *Formation {
+func New(cfg Config) *Formation {
 	s := &Formation{
-		cluster: c, log: c.Log, cfg: cfg, born: time.Now(),
+		log: cfg.Logger, cfg: cfg, born: time.Now(),
 		identified: make(chan struct{}), successor: make(chan rafthistory.Server, 1), diverged: make(chan struct{}),
 	}
 	s.admission.blank, s.first.callers = signal.NewQueue[string](16), signal.NewQueue[string](1)

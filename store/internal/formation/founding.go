@@ -40,8 +40,8 @@ const (
 func (b *bootstrap) bootstrapAlone(ctx context.Context) error {
 	deadline := time.Now().Add(b.patience(ctx))
 	for b.raft.Empty() && (time.Now().Before(deadline) || b.awaitsInit()) {
-		changed := b.cluster.Changed.Members.Wait()
-		if b.heard.Swap(false) || b.clusterAmong(ctx, b.cluster.OtherServers()) {
+		changed := b.cfg.Directory.LANChanged.Wait()
+		if b.heard.Swap(false) || b.clusterAmong(ctx, b.cfg.Directory.OtherServers()) {
 			deadline = time.Now().Add(foundClusterWait)
 		}
 		if err := backoff.SleepOr(ctx, foundingPoll, changed); err != nil {
@@ -51,16 +51,16 @@ func (b *bootstrap) bootstrapAlone(ctx context.Context) error {
 	if !b.raft.Empty() {
 		return nil
 	}
-	return b.raft.Bootstrap([]consensus.Server{{ID: b.cluster.ID, Addr: b.cluster.Addr, Voter: true}})
+	return b.raft.Bootstrap([]consensus.Server{{ID: b.cfg.Self.ID, Addr: b.cfg.Self.Addr, Voter: true}})
 }
 
 // patience is how long this server looks for a cluster before it starts one.
 func (b *bootstrap) patience(ctx context.Context) time.Duration {
-	addr, _ := netip.ParseAddr(b.cluster.AdvertiseAddr) // the configuration has checked it
+	addr, _ := netip.ParseAddr(b.cfg.Self.AdvertiseAddr) // the configuration has checked it
 	switch {
-	case b.hasAbandoned(), len(b.cfg.JoinLAN) > 0 && !b.cluster.LAN.OnlySelf(ctx, b.cfg.JoinLAN):
+	case b.hasAbandoned(), len(b.cfg.JoinLAN) > 0 && !b.cfg.Directory.LAN.OnlySelf(ctx, b.cfg.JoinLAN):
 		return loneBootstrapWait
-	case b.cluster.Dir.Path != "" && !b.cluster.Isolated && (b.cluster.LAN.Encrypted() || !addr.IsLoopback()): // it may have had peers
+	case b.cfg.DataDir.Path != "" && !b.cfg.Directory.Isolated() && (b.cfg.Directory.LAN.Encrypted() || !addr.IsLoopback()): // it may have had peers
 		return callWait
 	}
 	return 0
@@ -69,26 +69,26 @@ func (b *bootstrap) patience(ctx context.Context) time.Duration {
 // awaitsInit reports whether `berth init` has set this server up, and has not asked for a new cluster
 // since the data directory became empty.
 func (b *bootstrap) awaitsInit() bool {
-	if !b.cluster.SetUpByInit || b.cluster.BootstrapExpect != 1 || b.cluster.Dir.Path == "" || !b.raft.Empty() {
+	if !b.cfg.Self.SetUpByInit || b.cfg.Self.BootstrapExpect != 1 || b.cfg.DataDir.Path == "" || !b.raft.Empty() {
 		return false
 	}
-	_, err := os.Stat(b.cluster.Dir.Join(enroll.NewClusterFile))
-	return b.cluster.LostCredentials() || errors.Is(err, fs.ErrNotExist)
+	_, err := os.Stat(b.cfg.DataDir.Join(enroll.NewClusterFile))
+	return b.cfg.Credentials.Lost() || errors.Is(err, fs.ErrNotExist)
 }
 
 // dropPermission removes the file of `berth init` once this server is in a cluster for good.
 func (b *bootstrap) dropPermission(ctx context.Context) {
-	if b.cluster.Dir.Path == "" || b.raft.Empty() {
+	if b.cfg.DataDir.Path == "" || b.raft.Empty() {
 		return
 	}
-	for end := time.Now().Add(provisionalLimit); b.cluster.Provisional() && time.Now().Before(end); {
+	for end := time.Now().Add(provisionalLimit); b.cfg.Announcer.Provisional() && time.Now().Before(end); {
 		if backoff.Sleep(ctx, foundingPoll) != nil {
 			return
 		}
 	}
-	_ = os.Remove(b.cluster.Dir.Join(enroll.NewClusterFile)) // else at the next start
-	if b.cluster.FoundsDatacenter() {
-		b.cluster.AnnounceTags()
+	_ = os.Remove(b.cfg.DataDir.Join(enroll.NewClusterFile)) // else at the next start
+	if b.cfg.Self.FoundsDatacenter() {
+		b.cfg.Announcer.AnnounceTags()
 	}
 }
 
@@ -101,15 +101,15 @@ func (b *bootstrap) called(addr string) {
 // joinCallers joins the gossip of such servers, if nothing else tells this one where its cluster is.
 // They would only try this address again after up to 30 s.
 func (b *bootstrap) joinCallers(ctx context.Context) error {
-	if len(b.cfg.JoinLAN) > 0 || b.cluster.BootstrapExpect != 1 {
+	if len(b.cfg.JoinLAN) > 0 || b.cfg.Self.BootstrapExpect != 1 {
 		return nil
 	}
 	for signal.Await(ctx, b.callers.Wake()) {
 		for _, addr := range b.callers.Drain() {
-			if b.cluster.KnowsOtherServer() || b.cluster.Leaving.Load() {
+			if b.cfg.Directory.KnowsOtherServer() || b.cfg.Directory.Leaving.Load() {
 				continue
 			}
-			if err := joinServer(ctx, b.cluster, addr); err != nil { // it calls again
+			if err := b.joinServer(ctx, addr); err != nil { // it calls again
 				b.log.Debug("join a server that has sent a raft request", "addr", addr, "err", err)
 				_ = backoff.Sleep(ctx, time.Second)
 			}
@@ -119,15 +119,15 @@ func (b *bootstrap) joinCallers(ctx context.Context) error {
 }
 
 // joinServer joins the gossip of the server with a server port.
-func joinServer(ctx context.Context, c *membership.Cluster, addr string) error {
+func (b *bootstrap) joinServer(ctx context.Context, addr string) error {
 	port, err := netip.ParseAddrPort(addr)
 	if err != nil {
 		return err
 	}
-	who, err := c.Identify(ctx, addr, rpc.QuickTimeout)
+	who, err := b.cfg.RPC.Identify(ctx, addr, rpc.QuickTimeout)
 	if err != nil {
 		return err
 	}
-	_, err = c.LAN.Join(ctx, []string{membership.JoinHostPort(port.Addr().String(), strconv.Itoa(who.LANPort))})
+	_, err = b.cfg.Directory.LAN.Join(ctx, []string{membership.JoinHostPort(port.Addr().String(), strconv.Itoa(who.LANPort))})
 	return err
 }

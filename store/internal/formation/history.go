@@ -24,12 +24,12 @@ func (s *Formation) ownHistory() rafthistory.Server {
 	now := s.cfg.State().Whole()
 	_, usage := now.Usage(nil)
 	out := rafthistory.Server{
-		Name: s.cluster.NodeName, ID: s.cluster.ID, Addr: s.cluster.Addr,
+		Name: s.cfg.Self.NodeName, ID: s.cfg.Self.ID, Addr: s.cfg.Self.Addr,
 		Cluster: s.raft.ClusterID(), Leader: s.raft.Leader(),
-		Applied: now.Index(), UserData: s.cfg.UserData.Kinds(now), Instances: usage.ServiceInstances, Durable: s.cluster.Dir.Path != "",
-		Joins: s.joining(), Invites: s.cfg.Invited(), Out: s.cluster.Leaving.Load(),
+		Applied: now.Index(), UserData: s.cfg.UserData.Kinds(now), Instances: usage.ServiceInstances, Durable: s.cfg.DataDir.Path != "",
+		Joins: s.joining(), Invites: s.cfg.Invited(), Out: s.cfg.Directory.Leaving.Load(),
 	}
-	out.Unasked = len(s.cfg.JoinLAN) == 0 && s.cluster.BootstrapExpect == 1 && !out.Invites
+	out.Unasked = len(s.cfg.JoinLAN) == 0 && s.cfg.Self.BootstrapExpect == 1 && !out.Invites
 	peers, _ := s.raft.Servers()
 	for _, p := range peers {
 		out.Peers = append(out.Peers, rafthistory.Peer(p))
@@ -64,17 +64,17 @@ func (s *Formation) histories(ctx context.Context, servers []member.Server) []ra
 }
 
 // HistoryAt asks whichever server is at an address for its raft history.
-func HistoryAt(ctx context.Context, c *membership.Cluster, addr string) (out rafthistory.Server, err error) {
-	err = c.CallJSON(ctx, http.MethodGet, addr, PathHistory, nil, &out, rpc.QuickTimeout)
+func HistoryAt(ctx context.Context, client *rpc.Client, addr string) (out rafthistory.Server, err error) {
+	err = client.CallJSON(ctx, http.MethodGet, addr, PathHistory, nil, &out, rpc.QuickTimeout)
 	return out, err
 }
 
 func (s *Formation) askHistory(ctx context.Context, srv member.Server) (out rafthistory.Server, err error) {
 	if membership.Understands(srv.Features, membership.FeatureClusterID) {
-		return HistoryAt(ctx, s.cluster, srv.Addr)
+		return HistoryAt(ctx, s.cfg.RPC, srv.Addr)
 	}
 	get := func(path string, into any) error {
-		return s.cluster.CallJSON(ctx, http.MethodGet, srv.Addr, path, nil, into, rpc.QuickTimeout)
+		return s.cfg.RPC.CallJSON(ctx, http.MethodGet, srv.Addr, path, nil, into, rpc.QuickTimeout)
 	}
 	out = rafthistory.Server{Name: srv.Name, ID: srv.ID, Addr: srv.Addr, Legacy: true}
 	var progress lag.Status

@@ -10,7 +10,7 @@ func (s *Formation) WhyStuck() string {
 		return ""
 	}
 	var withData []string
-	for _, srv := range s.cluster.OtherServers() {
+	for _, srv := range s.cfg.Directory.OtherServers() {
 		if srv.Cluster != "" {
 			withData = append(withData, srv.Name)
 		}

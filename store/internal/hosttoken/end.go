@@ -41,9 +41,9 @@ func asHostToken(t *berth.ACLToken, datacenter string) (_ hostToken, ok bool) {
 
 // hostTokens returns those that this datacenter writes.
 func (s *Issuer) hostTokens() (found []hostToken) {
-	_, all := s.cfg.State().Read().ACLTokens(nil, s.cluster.Clock.Now())
+	_, all := s.cfg.State().Read().ACLTokens(nil, s.cfg.Clock.Now())
 	for _, t := range all {
-		if own, ok := asHostToken(t, s.cluster.Datacenter); ok && (t.Local || s.cluster.InPrimary()) {
+		if own, ok := asHostToken(t, s.cfg.Self.Datacenter); ok && (t.Local || s.cfg.Self.InPrimary()) {
 			found = append(found, own)
 		}
 	}
@@ -57,7 +57,7 @@ func (s *Holder) End(ctx context.Context) error {
 		return nil
 	}
 	if srv := s.cfg.Issuer; srv != nil {
-		return srv.Revoke(ctx, s.cluster.NodeName)
+		return srv.Revoke(ctx, s.cfg.Self.NodeName)
 	}
 	_, err := s.askForCLIToken(ctx, PathToken+"?end=true")
 	return err
@@ -96,7 +96,7 @@ func (s *Issuer) endCLITokens(ctx context.Context, ended func(node string, serve
 
 // deleteCLIPolicies spares a policy whose rules an operator has changed. Without its token it grants nothing.
 func (s *Issuer) deleteCLIPolicies(ctx context.Context, ended func(node string) bool) error {
-	if !s.cluster.InPrimary() {
+	if !s.cfg.Self.InPrimary() {
 		return nil
 	}
 	_, policies := s.cfg.State().Read().ACLPolicies(nil)
@@ -122,7 +122,7 @@ func (s *Issuer) deleteACL(ctx context.Context, op berth.ACLOp) error {
 		return nil
 	}
 	if err == nil {
-		awaitACL(ctx, s.cluster, func() bool { return s.cfg.State().Read().Index() >= res.Index })
+		awaitACL(ctx, s.cfg.ACLChanged, func() bool { return s.cfg.State().Read().Index() >= res.Index })
 	}
 	return err
 }
@@ -136,18 +136,18 @@ func (s *Issuer) ReplaceAll(ctx context.Context) error {
 	if err := s.deleteCLITokens(ctx); err != nil {
 		return err
 	}
-	for name := range s.cluster.Federation() {
-		if name == s.cluster.Datacenter || name == s.cluster.Primary {
+	for name := range s.cfg.Directory.Federation() {
+		if name == s.cfg.Self.Datacenter || name == s.cfg.Self.Primary {
 			continue
 		}
 		if err := s.callCLITokens(ctx, name, http.MethodDelete, nil); err != nil {
 			s.log.Warn("root's tokens in another datacenter were not replaced", "datacenter", name, "err", err)
 		}
 	}
-	if s.cluster.InPrimary() {
+	if s.cfg.Self.InPrimary() {
 		return nil
 	}
-	return s.callCLITokens(ctx, s.cluster.Primary, http.MethodDelete, nil)
+	return s.callCLITokens(ctx, s.cfg.Self.Primary, http.MethodDelete, nil)
 }
 
 // deleteCLITokens deletes all tokens of root that this datacenter writes.
@@ -173,8 +173,8 @@ func (s *Issuer) Run(ctx context.Context) {
 	retry := backoff.Backoff{Min: cliSweepPause, Max: 5 * time.Second}
 	var before map[string]berth.Member
 	for ctx.Err() == nil {
-		lan, wan, rules := s.cluster.Changed.Members.Wait(), s.cluster.Changed.WAN.Wait(), s.cluster.Changed.ACL.Wait()
-		now := s.cluster.Indexed().ByName
+		lan, wan, rules := s.cfg.Directory.LANChanged.Wait(), s.cfg.Directory.WANChanged.Wait(), s.cfg.ACLChanged.Wait()
+		now := s.cfg.Directory.Indexed().ByName
 		err := s.sweepCLITokens(ctx, before, now)
 		if err == nil {
 			before = now
@@ -213,18 +213,18 @@ func (s *Issuer) sweepCLITokens(ctx context.Context, before, now map[string]bert
 			return server || was.Status == berth.MemberFailed
 		}
 		_, isServer := member.ParseServer(m)
-		return m.Status == berth.MemberAlive && isServer != server && node != s.cluster.NodeName
+		return m.Status == berth.MemberAlive && isServer != server && node != s.cfg.Self.NodeName
 	}
 	if err := s.endCLITokens(ctx, ended); err != nil {
 		return err
 	}
 	present := map[string]bool{}
-	for _, srv := range member.Servers(s.cluster.Members(true)) {
+	for _, srv := range member.Servers(s.cfg.Directory.Members(true)) {
 		present[srv.Datacenter] = present[srv.Datacenter] || srv.Status != berth.MemberLeft
 	}
 	// A datacenter whose last server has left has no leader to do this.
 	return s.deleteWANTokens(ctx, func(dc string) bool {
 		stays, known := present[dc]
-		return dc != s.cluster.Datacenter && !stays && (known || settled)
+		return dc != s.cfg.Self.Datacenter && !stays && (known || settled)
 	})
 }

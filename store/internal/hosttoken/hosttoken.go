@@ -8,14 +8,23 @@ import (
 	"time"
 
 	"berth/internal/acl"
+	"berth/internal/signal"
 	"berth/store/command"
+	"berth/store/internal/identity"
+	"berth/store/internal/leaderclock"
 	"berth/store/internal/membership"
 	"berth/store/internal/rpc"
 	"berth/store/state"
 )
 
-// IssuerConfig is what an Issuer needs besides the cluster.
+// IssuerConfig is what an Issuer needs.
 type IssuerConfig struct {
+	Logger     *slog.Logger
+	Self       *identity.Node
+	Directory  *membership.Directory
+	Clock      *leaderclock.Clock
+	ACLChanged *signal.Broadcast
+
 	State        func() *state.Store
 	Propose      func(context.Context, command.Command) (command.Result, error)
 	InDatacenter func(name string, try func(rpc.Call) error) error
@@ -23,19 +32,23 @@ type IssuerConfig struct {
 
 // Issuer is a server's part: it makes and ends the tokens of all hosts.
 type Issuer struct {
-	cluster *membership.Cluster
-	log     *slog.Logger
-	cfg     IssuerConfig
-	born    time.Time
+	log  *slog.Logger
+	cfg  IssuerConfig
+	born time.Time
 }
 
 // NewIssuer starts nothing.
-func NewIssuer(c *membership.Cluster, cfg IssuerConfig) *Issuer {
-	return &Issuer{cluster: c, log: c.Log, cfg: cfg, born: time.Now()}
+func NewIssuer(cfg IssuerConfig) *Issuer {
+	return &Issuer{log: cfg.Logger, cfg: cfg, born: time.Now()}
 }
 
-// HolderConfig is what a Holder needs besides the cluster.
+// HolderConfig is what a Holder needs.
 type HolderConfig struct {
+	Self       *identity.Node
+	Directory  *membership.Directory
+	RPC        *rpc.Client
+	ACLChanged *signal.Broadcast
+
 	State  func() *state.Store
 	Leader func() string // its server port, or ""
 	Mode   func() string // of access control, in force
@@ -45,9 +58,8 @@ type HolderConfig struct {
 
 // Holder is every agent's part: it gets and ends the token of its own host.
 type Holder struct {
-	cluster *membership.Cluster
-	cfg     HolderConfig
+	cfg HolderConfig
 }
 
 // NewHolder starts nothing.
-func NewHolder(c *membership.Cluster, cfg HolderConfig) *Holder { return &Holder{cluster: c, cfg: cfg} }
+func NewHolder(cfg HolderConfig) *Holder { return &Holder{cfg: cfg} }

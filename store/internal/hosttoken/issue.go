@@ -13,7 +13,7 @@ import (
 	"berth"
 	"berth/internal/join/jointoken"
 	"berth/store/command"
-	"berth/store/internal/membership"
+	"berth/store/internal/identity"
 	"berth/store/internal/rpc"
 	"berth/store/state"
 )
@@ -57,9 +57,9 @@ func formatID(b []byte) string {
 
 // hostTokenID is the ID of the token of a node in this datacenter. Those of the primary's servers are global, so a
 // server of the same name elsewhere needs another ID.
-func hostTokenID(c *membership.Cluster, node string, server bool) string {
-	if server && !c.InPrimary() {
-		node = c.Datacenter + "/" + node
+func hostTokenID(self *identity.Node, node string, server bool) string {
+	if server && !self.InPrimary() {
+		node = self.Datacenter + "/" + node
 	}
 	return ID(node, server)
 }
@@ -71,10 +71,10 @@ func templateGrants() berth.ACLGrants {
 
 // ImpliedRules completes the clients' tokens that have templateGrants. A new template would do the same, but older
 // agents would refuse the token.
-func ImpliedRules(c *membership.Cluster, t *berth.ACLToken) string {
+func ImpliedRules(self *identity.Node, t *berth.ACLToken) string {
 	node, ok := strings.CutPrefix(t.Description, cliDescription)
 	switch {
-	case !ok || len(t.Grants.Templates) == 0 && c.InPrimary():
+	case !ok || len(t.Grants.Templates) == 0 && self.InPrimary():
 	case t.Local && t.AccessorID == ID(node, false):
 		return fmt.Sprintf(clientCLIRules, node)
 	case wanDatacenter(t) != "":
@@ -93,27 +93,27 @@ func (s *Holder) Token(ctx context.Context, known string) (secret string, err er
 	defer cancel()
 	if known != "" {
 		rights, err := s.cfg.Rights(ctx, known)
-		valid := err == nil && rights.Accessor == hostTokenID(s.cluster, s.cluster.NodeName, s.cluster.Server)
+		valid := err == nil && rights.Accessor == hostTokenID(s.cfg.Self, s.cfg.Self.NodeName, s.cfg.Self.Server)
 		if valid || err != nil && !errors.Is(err, berth.ErrACLNotFound) {
 			return known, nil
 		}
 	}
-	if s.cfg.Leader() == "" || s.cluster.Leaving.Load() {
+	if s.cfg.Leader() == "" || s.cfg.Directory.Leaving.Load() {
 		return "", berth.ErrNoLeader
 	}
 	if srv := s.cfg.Issuer; srv != nil {
-		return srv.Issue(ctx, s.cluster.NodeName, true)
+		return srv.Issue(ctx, s.cfg.Self.NodeName, true)
 	}
 	return s.askForCLIToken(ctx, PathToken)
 }
 
 func (s *Holder) askForCLIToken(ctx context.Context, path string) (secret string, err error) {
 	err = berth.ErrNoLeader
-	for _, srv := range s.cluster.OtherServers() { // older ones lack the route
-		if !s.cluster.Home.Includes(srv) {
+	for _, srv := range s.cfg.Directory.OtherServers() { // older ones lack the route
+		if !s.cfg.Directory.Home.Includes(srv) {
 			continue
 		}
-		err = s.cluster.CallJSON(ctx, http.MethodPost, srv.Addr, path, nil, &secret, cliTokenTimeout)
+		err = s.cfg.RPC.CallJSON(ctx, http.MethodPost, srv.Addr, path, nil, &secret, cliTokenTimeout)
 		if err == nil {
 			break
 		}
@@ -144,7 +144,7 @@ func (s *Issuer) ServeToken(w http.ResponseWriter, r *http.Request) {
 
 // Issue returns the secret of a node's token, and makes the token if there is none.
 func (s *Issuer) Issue(ctx context.Context, node string, manage bool) (string, error) {
-	id, current := hostTokenID(s.cluster, node, manage), s.cfg.State().Read()
+	id, current := hostTokenID(s.cfg.Self, node, manage), s.cfg.State().Read()
 	// The local token of 0.2.0 would keep out the global one of a namesake in the primary datacenter.
 	if _, old := current.ACLToken(nil, ID(node, true), 0); manage && old != nil && old.Local {
 		if err := s.deleteToken(ctx, old.AccessorID); err != nil {
@@ -152,14 +152,14 @@ func (s *Issuer) Issue(ctx context.Context, node string, manage bool) (string, e
 		}
 		current = s.cfg.State().Read()
 	}
-	if _, t := current.ACLToken(nil, id, s.cluster.Clock.Now()); t != nil {
+	if _, t := current.ACLToken(nil, id, s.cfg.Clock.Now()); t != nil {
 		return t.SecretID, nil
 	}
 	t := &berth.ACLToken{
 		AccessorID: id, SecretID: berth.NewUUID(), Description: cliDescription + node, Local: true,
 	}
 	write := &command.ACL{Op: &berth.ACLOp{Verb: berth.ACLCreate, Token: t}}
-	primary := s.cluster.InPrimary()
+	primary := s.cfg.Self.InPrimary()
 	switch {
 	case manage:
 		t.Grants.Policies = []berth.ACLLink{{ID: berth.ACLManagementID}}
@@ -182,7 +182,7 @@ func (s *Issuer) Issue(ctx context.Context, node string, manage bool) (string, e
 			return t != nil
 		}
 		if errors.As(err, new(*berth.InvalidError)) {
-			if awaitACL(ctx, s.cluster, made); t != nil {
+			if awaitACL(ctx, s.cfg.ACLChanged, made); t != nil {
 				return t.SecretID, nil
 			}
 		}

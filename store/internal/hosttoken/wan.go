@@ -16,7 +16,6 @@ import (
 	"berth/internal/acl"
 	"berth/internal/signal"
 	"berth/store/command"
-	"berth/store/internal/membership"
 	"berth/store/internal/rpc"
 )
 
@@ -71,12 +70,12 @@ type wanHost struct {
 // such token it returns local, with wait only after a moment.
 func (s *Holder) WANToken(ctx context.Context, local string, wait bool) string {
 	secret := local
-	if s.cfg.Mode() == berth.ACLOff || s.cluster.Server && s.cluster.InPrimary() {
+	if s.cfg.Mode() == berth.ACLOff || s.cfg.Self.Server && s.cfg.Self.InPrimary() {
 		return local
 	}
 	find := func() bool {
 		now := s.cfg.State().Read()
-		if _, t := now.ACLToken(nil, wanID(s.cluster.Datacenter, s.cluster.NodeName), 0); t != nil {
+		if _, t := now.ACLToken(nil, wanID(s.cfg.Self.Datacenter, s.cfg.Self.NodeName), 0); t != nil {
 			if derived := deriveSecret(wanSeed(local), t.Description); now.TokenByHash(acl.Hash(derived)) != nil {
 				secret = derived
 			}
@@ -84,17 +83,17 @@ func (s *Holder) WANToken(ctx context.Context, local string, wait bool) string {
 		return secret != local
 	}
 	if !find() && wait {
-		awaitACL(ctx, s.cluster, find)
+		awaitACL(ctx, s.cfg.ACLChanged, find)
 	}
 	return secret
 }
 
 // awaitACL waits for a change of access control after which done holds, for cliStateWait at most.
-func awaitACL(ctx context.Context, c *membership.Cluster, done func() bool) {
+func awaitACL(ctx context.Context, aclChanged *signal.Broadcast, done func() bool) {
 	ctx, cancel := context.WithTimeout(ctx, cliStateWait)
 	defer cancel()
 	for {
-		if changed := c.Changed.ACL.Wait(); done() || !signal.Await(ctx, changed) {
+		if changed := aclChanged.Wait(); done() || !signal.Await(ctx, changed) {
 			return
 		}
 	}
@@ -102,24 +101,24 @@ func awaitACL(ctx context.Context, c *membership.Cluster, done func() bool) {
 
 // syncWANTokens gives each local host token its WAN token, and ends the others of this datacenter.
 func (s *Issuer) syncWANTokens(ctx context.Context) error {
-	want := wanHosts{Datacenter: s.cluster.Datacenter}
+	want := wanHosts{Datacenter: s.cfg.Self.Datacenter}
 	for _, t := range s.hostTokens() {
-		if t.Local && t.AccessorID == hostTokenID(s.cluster, t.node, t.server) {
+		if t.Local && t.AccessorID == hostTokenID(s.cfg.Self, t.node, t.server) {
 			want.Hosts = append(want.Hosts, wanHost{t.node, wanSeed(t.SecretID), t.server})
 		}
 	}
-	if s.cluster.InPrimary() {
+	if s.cfg.Self.InPrimary() {
 		return s.storeWANTokens(ctx, want)
 	}
 	stale, missing := s.diffWANTokens(want)
-	if len(stale)+len(missing) == 0 || s.cfg.State().Read().ACLSettings().Source != s.cluster.Primary {
+	if len(stale)+len(missing) == 0 || s.cfg.State().Read().ACLSettings().Source != s.cfg.Self.Primary {
 		return nil
 	}
 	body, err := json.Marshal(want)
 	if err != nil {
 		return err
 	}
-	if err = s.callCLITokens(ctx, s.cluster.Primary, http.MethodPut, body); err == nil || len(stale) == 0 {
+	if err = s.callCLITokens(ctx, s.cfg.Self.Primary, http.MethodPut, body); err == nil || len(stale) == 0 {
 		return err
 	}
 	// Here they end now. When the primary is back, replication restores them, and that leads here again.
@@ -146,7 +145,7 @@ func (s *Issuer) diffWANTokens(want wanHosts) (stale []berth.ACLOp, missing map[
 	for _, h := range want.Hosts {
 		missing[wanID(want.Datacenter, h.Node)] = h
 	}
-	_, all := s.cfg.State().Read().ACLTokens(nil, s.cluster.Clock.Now())
+	_, all := s.cfg.State().Read().ACLTokens(nil, s.cfg.Clock.Now())
 	for _, t := range all {
 		switch h, wanted := missing[t.AccessorID]; {
 		case wanted && t.SecretID == deriveSecret(h.Seed, t.Description):
@@ -166,7 +165,7 @@ func (s *Issuer) storeWANTokens(ctx context.Context, want wanHosts) error {
 			return err
 		}
 	}
-	if want.Datacenter == s.cluster.Datacenter && len(s.cluster.Federation()) < 2 {
+	if want.Datacenter == s.cfg.Self.Datacenter && len(s.cfg.Directory.Federation()) < 2 {
 		return nil
 	}
 	for id, h := range missing {
@@ -186,10 +185,10 @@ func (s *Issuer) storeWANTokens(ctx context.Context, want wanHosts) error {
 
 // deleteWANTokens does nothing outside the primary datacenter.
 func (s *Issuer) deleteWANTokens(ctx context.Context, of func(datacenter string) bool) error {
-	if !s.cluster.InPrimary() {
+	if !s.cfg.Self.InPrimary() {
 		return nil
 	}
-	_, all := s.cfg.State().Read().ACLTokens(nil, s.cluster.Clock.Now())
+	_, all := s.cfg.State().Read().ACLTokens(nil, s.cfg.Clock.Now())
 	for _, t := range all {
 		if dc := wanDatacenter(t); dc != "" && of(dc) {
 			if err := s.deleteToken(ctx, t.AccessorID); err != nil {
@@ -208,7 +207,7 @@ func (s *Issuer) ServeWANTokens(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case err != nil || want.Datacenter == "":
 		err = berth.Invalid("the list of hosts cannot be read")
-	case !s.cluster.InPrimary():
+	case !s.cfg.Self.InPrimary():
 		err = berth.Rejected("this is not the primary datacenter: set the same primary_datacenter on all servers")
 	default:
 		err = s.storeWANTokens(r.Context(), want)

@@ -18,12 +18,12 @@ type lastRun struct{ lan, wan map[string]string }
 
 // loadLastRun must precede gossip, which rewrites the files.
 func (c *Joiner) loadLastRun() lastRun {
-	if !c.cluster.SetUpByInit || c.cluster.Credentials.Roster() != nil {
+	if !c.cfg.Self.SetUpByInit || c.cfg.Credentials.Roster() != nil {
 		return lastRun{}
 	}
 	return lastRun{
-		lan: lastaddr.Members(c.cluster.Dir.Join(datadir.LANMembers.Name)),
-		wan: lastaddr.Members(c.cluster.Dir.Join(datadir.WANMembers.Name)),
+		lan: lastaddr.Members(c.cfg.DataDir.Join(datadir.LANMembers.Name)),
+		wan: lastaddr.Members(c.cfg.DataDir.Join(datadir.WANMembers.Name)),
 	}
 }
 
@@ -31,7 +31,7 @@ func (c *Joiner) loadLastRun() lastRun {
 func (c *Joiner) formerLANServers() (addrs []string) {
 	servers := c.cfg.State().View().Servers()
 	for name, addr := range c.lastRun.lan {
-		if name != c.cluster.NodeName && slices.ContainsFunc(servers, func(n *berth.Node) bool { return n.Name == name }) {
+		if name != c.cfg.Self.NodeName && slices.ContainsFunc(servers, func(n *berth.Node) bool { return n.Name == name }) {
 			addrs = append(addrs, addr)
 		}
 	}

@@ -19,8 +19,11 @@ import (
 	"berth/internal/logs"
 	"berth/internal/signal"
 	"berth/store/gossip"
+	"berth/store/internal/credentials"
+	"berth/store/internal/identity"
 	"berth/store/internal/membership"
 	"berth/store/internal/rpc"
+	"berth/store/internal/storedir"
 	"berth/store/state"
 )
 
@@ -34,8 +37,15 @@ const (
 // errOtherDatacenter: only servers of other datacenters answered a join, and are now federated with this datacenter.
 var errOtherDatacenter = errors.New("only servers of other datacenters answered")
 
-// Config is what a Joiner needs besides the cluster.
+// Config is what a Joiner needs.
 type Config struct {
+	Logger      *slog.Logger
+	Self        *identity.Node
+	Directory   *membership.Directory
+	RPC         *rpc.Client
+	Credentials *credentials.Keeper
+	DataDir     storedir.Dir
+
 	LAN, WAN Target
 	State    func() *state.Store
 	// CatchUp fetches the roster from addresses that could not be joined, and reports whether it has got a new one.
@@ -51,7 +61,6 @@ type Target struct {
 
 // Joiner brings an agent into its gossip pools, and keeps it there.
 type Joiner struct {
-	cluster *membership.Cluster
 	log     *slog.Logger
 	cfg     Config
 	lastRun lastRun
@@ -61,8 +70,8 @@ type Joiner struct {
 }
 
 // New must be called before gossip runs, which rewrites the members of the last run.
-func New(cl *membership.Cluster, cfg Config) *Joiner {
-	c := &Joiner{cluster: cl, log: cl.Log, cfg: cfg}
+func New(cfg Config) *Joiner {
+	c := &Joiner{log: cfg.Logger, cfg: cfg}
 	c.lastRun = c.loadLastRun()
 	return c
 }
@@ -72,12 +81,12 @@ func (c *Joiner) Invited() bool { return c.joinedByHand.Load() }
 
 // Join contacts the addresses that an operator has named, and returns how many responded.
 func (c *Joiner) Join(addrs []string, wan bool) (int, error) {
-	if c.cluster.Isolated {
-		return 0, berth.Invalid(c.cluster.WhyIsolated())
+	if c.cfg.Directory.Isolated() {
+		return 0, berth.Invalid(c.cfg.Directory.WhyIsolated)
 	}
-	pool := c.cluster.LAN
+	pool := c.cfg.Directory.LAN
 	if wan {
-		if pool = c.cluster.WAN; pool == nil {
+		if pool = c.cfg.Directory.WAN; pool == nil {
 			return 0, berth.Invalid("this agent is not a server: it cannot join the WAN pool")
 		}
 	}
@@ -88,7 +97,7 @@ func (c *Joiner) Join(addrs []string, wan bool) (int, error) {
 	if n == 0 && c.cfg.CatchUp(context.Background(), addrs, true) {
 		n, err = pool.Join(context.Background(), addrs)
 	}
-	c.cluster.Reindex() // the events may come after the caller's next request
+	c.cfg.Directory.Reindex() // the events may come after the caller's next request
 	if errors.Is(err, gossip.ErrOnlySelf) {
 		return 1, nil // as it was asked for
 	}
@@ -100,20 +109,20 @@ func (c *Joiner) Join(addrs []string, wan bool) (int, error) {
 func (c *Joiner) RunLAN(ctx context.Context) error {
 	return c.keepJoined(ctx, &joining{
 		pool: "LAN", addrs: c.cfg.LAN.Addrs, limit: c.cfg.LAN.Max, interval: c.cfg.LAN.Interval,
-		changed: &c.cluster.Changed.Members, connected: c.lanConnected, join: c.joinLAN,
-		strangers: c.cluster.LAN.Strangers, former: c.formerLANServers,
+		changed: &c.cfg.Directory.LANChanged, connected: c.lanConnected, join: c.joinLAN,
+		strangers: c.cfg.Directory.LAN.Strangers, former: c.formerLANServers,
 	})
 }
 
 // RunWAN keeps a server in contact with another datacenter.
 func (c *Joiner) RunWAN(ctx context.Context) error {
-	if c.cluster.WAN == nil {
+	if c.cfg.Directory.WAN == nil {
 		return nil
 	}
 	return c.keepJoined(ctx, &joining{
 		pool: "WAN", addrs: c.cfg.WAN.Addrs, limit: c.cfg.WAN.Max, interval: c.cfg.WAN.Interval,
-		changed: &c.cluster.Changed.WAN, connected: c.wanConnected, strangers: c.cluster.WAN.Strangers,
-		join: c.cluster.WAN.Join, former: c.formerWANServers, tried: c.noteWANJoin,
+		changed: &c.cfg.Directory.WANChanged, connected: c.wanConnected, strangers: c.cfg.Directory.WAN.Strangers,
+		join: c.cfg.Directory.WAN.Join, former: c.formerWANServers, tried: c.noteWANJoin,
 	})
 }
 
@@ -154,7 +163,7 @@ func (j *joining) announce(ctx context.Context) {
 const joinPatience = 30 * time.Second
 
 func (c *Joiner) keepJoined(ctx context.Context, j *joining) error {
-	if len(j.addrs) == 0 || c.cluster.Isolated {
+	if len(j.addrs) == 0 || c.cfg.Directory.Isolated() {
 		return nil
 	}
 	pause := backoff.Backoff{Min: min(200*time.Millisecond, j.interval), Max: j.interval}
@@ -163,12 +172,12 @@ func (c *Joiner) keepJoined(ctx context.Context, j *joining) error {
 	var outage logs.Outage
 	for {
 		wake := j.changed.Wait()
-		if up := j.connected(); up || c.cluster.Leaving.Load() {
+		if up := j.connected(); up || c.cfg.Directory.Leaving.Load() {
 			failing = time.Time{}
 			pause.Reset()
 			outage.End()
 			every := 10 * time.Second
-			if up && time.Since(began) < announceFor && !c.cluster.Leaving.Load() {
+			if up && time.Since(began) < announceFor && !c.cfg.Directory.Leaving.Load() {
 				every, wake = announceEvery, nil
 				j.announce(ctx)
 			}
@@ -247,34 +256,34 @@ func flat(err error) string {
 // expectsNoServer reports whether this is a server of the primary datacenter, whose roster has none that is wanted. Its join
 // addresses are then those of servers that were removed.
 func (c *Joiner) expectsNoServer(wanted func(hostcert.Host) bool) bool {
-	t := c.cluster.Credentials.Trust()
-	return t != nil && t.Roster.Enforced() && c.cluster.Server && c.cluster.InPrimary() && !slices.ContainsFunc(t.Servers(), wanted)
+	t := c.cfg.Credentials.Trust()
+	return t != nil && t.Roster.Enforced() && c.cfg.Self.Server && c.cfg.Self.InPrimary() && !slices.ContainsFunc(t.Servers(), wanted)
 }
 
 func (c *Joiner) lanConnected() bool {
 	isPeer := func(h hostcert.Host) bool {
-		return h.Datacenter == c.cluster.Datacenter && !h.Is(h.Datacenter, c.cluster.NodeName)
+		return h.Datacenter == c.cfg.Self.Datacenter && !h.Is(h.Datacenter, c.cfg.Self.NodeName)
 	}
-	return c.cluster.KnowsOtherServer() || c.expectsNoServer(isPeer)
+	return c.cfg.Directory.KnowsOtherServer() || c.expectsNoServer(isPeer)
 }
 
 func (c *Joiner) wanConnected() bool {
-	isRemote := func(h hostcert.Host) bool { return h.Datacenter != c.cluster.Datacenter }
-	return c.expectsNoServer(isRemote) || slices.ContainsFunc(c.cluster.WAN.Members(), func(m berth.Member) bool {
-		return m.Status == berth.MemberAlive && m.Tags["dc"] != c.cluster.Datacenter
+	isRemote := func(h hostcert.Host) bool { return h.Datacenter != c.cfg.Self.Datacenter }
+	return c.expectsNoServer(isRemote) || slices.ContainsFunc(c.cfg.Directory.WAN.Members(), func(m berth.Member) bool {
+		return m.Status == berth.MemberAlive && m.Tags["dc"] != c.cfg.Self.Datacenter
 	})
 }
 
 // joinLAN joins one address after the other. If an address belongs to a server of another datacenter, the user meant to
 // federate: joinLAN joins the server over WAN and returns errOtherDatacenter.
 func (c *Joiner) joinLAN(ctx context.Context, addrs []string) (int, error) {
-	n, err := c.cluster.LAN.Join(ctx, addrs)
-	if n > 0 || err == nil || c.cluster.WAN == nil || errors.Is(err, gossip.ErrOnlySelf) {
+	n, err := c.cfg.Directory.LAN.Join(ctx, addrs)
+	if n > 0 || err == nil || c.cfg.Directory.WAN == nil || errors.Is(err, gossip.ErrOnlySelf) {
 		return n, err
 	}
 	for _, a := range addrs {
 		who, werr := c.askWho(ctx, a)
-		if werr != nil || who.Datacenter == c.cluster.Datacenter || who.WANPort == 0 {
+		if werr != nil || who.Datacenter == c.cfg.Self.Datacenter || who.WANPort == 0 {
 			continue
 		}
 		if c.federated(who.Datacenter) {
@@ -285,7 +294,7 @@ func (c *Joiner) joinLAN(ctx context.Context, addrs []string) (int, error) {
 		if herr != nil {
 			host = a
 		}
-		if m, jerr := c.cluster.WAN.Join(ctx, []string{membership.JoinHostPort(host, fmt.Sprint(who.WANPort))}); jerr == nil && m > 0 {
+		if m, jerr := c.cfg.Directory.WAN.Join(ctx, []string{membership.JoinHostPort(host, fmt.Sprint(who.WANPort))}); jerr == nil && m > 0 {
 			c.log.Info("retry_join names a server of another datacenter: federated with it over WAN", "addr", a, "datacenter", who.Datacenter)
 			err = errOtherDatacenter
 		}
@@ -295,7 +304,7 @@ func (c *Joiner) joinLAN(ctx context.Context, addrs []string) (int, error) {
 
 // federated tells whether a living server of the datacenter is in the WAN pool.
 func (c *Joiner) federated(dc string) bool {
-	return slices.ContainsFunc(c.cluster.WAN.Members(), func(m berth.Member) bool {
+	return slices.ContainsFunc(c.cfg.Directory.WAN.Members(), func(m berth.Member) bool {
 		return m.Status == berth.MemberAlive && m.Tags["dc"] == dc
 	})
 }
@@ -310,14 +319,14 @@ func (c *Joiner) askWho(ctx context.Context, addr string) (rpc.Identity, error) 
 	if err != nil {
 		return rpc.Identity{}, err
 	}
-	ports := []string{fmt.Sprint(c.cluster.Port)}
-	if c.cluster.Port != membership.DefaultServerPort {
-		ports = append(ports, fmt.Sprint(membership.DefaultServerPort))
+	ports := []string{fmt.Sprint(c.cfg.Self.Port)}
+	if c.cfg.Self.Port != rpc.DefaultServerPort {
+		ports = append(ports, fmt.Sprint(rpc.DefaultServerPort))
 	}
 	for _, ip := range ips {
 		for _, port := range ports {
 			var who rpc.Identity
-			if who, err = c.cluster.Identify(ctx, membership.JoinHostPort(ip, port), 3*time.Second); err == nil {
+			if who, err = c.cfg.RPC.Identify(ctx, membership.JoinHostPort(ip, port), 3*time.Second); err == nil {
 				return who, nil
 			}
 		}

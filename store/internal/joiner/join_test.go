@@ -19,7 +19,7 @@ import (
 func TestJoining_LimitCountsIntervals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		noRoster := func(context.Context, []string, bool) bool { return false }
-		c := &Joiner{cluster: new(membership.Cluster), cfg: Config{CatchUp: noRoster}, log: slog.New(slog.NewTextHandler(io.Discard, nil))}
+		c := &Joiner{cfg: Config{Directory: new(membership.Directory), CatchUp: noRoster}, log: slog.New(slog.NewTextHandler(io.Discard, nil))}
 		tries, began := 0, time.Now()
 		err := c.keepJoined(t.Context(), &joining{
 			pool: "LAN", addrs: []string{"gone:8301"}, limit: 3, interval: 10 * time.Second,

@@ -28,14 +28,14 @@ const (
 func (c *Joiner) FindHosts(ctx context.Context) error {
 	pause := backoff.Backoff{Min: 250 * time.Millisecond, Max: searchEvery}
 	var found []string
-	for began := time.Now(); c.cluster.Credentials.Possible() && ctx.Err() == nil; _ = pause.Wait(ctx) {
-		if c.cluster.Leaving.Load() || c.cluster.Credentials.Revoked() {
+	for began := time.Now(); c.cfg.Credentials.Possible() && ctx.Err() == nil; _ = pause.Wait(ctx) {
+		if c.cfg.Directory.Leaving.Load() || c.cfg.Credentials.Revoked() {
 			continue
 		}
 		if time.Since(began) > announceFor {
 			found = nil
-		} else if strangers := c.cluster.LAN.Strangers(ctx, found); len(strangers) > 0 {
-			_, _ = c.cluster.LAN.Join(ctx, strangers) // they still have this server at its former address
+		} else if strangers := c.cfg.Directory.LAN.Strangers(ctx, found); len(strangers) > 0 {
+			_, _ = c.cfg.Directory.LAN.Join(ctx, strangers) // they still have this server at its former address
 		}
 		found = append(found, c.search(ctx)...)
 	}
@@ -44,8 +44,8 @@ func (c *Joiner) FindHosts(ctx context.Context) error {
 
 // isLost is false for a host that has left gossip since this server's start: it knows the way back.
 func (c *Joiner) isLost(h hostcert.Host) bool {
-	status := c.cluster.Indexed().ByName[strings.ToLower(h.Node)].Status
-	return (status == berth.MemberNone || status == berth.MemberFailed) && !h.Is(c.cluster.Datacenter, c.cluster.NodeName)
+	status := c.cfg.Directory.Indexed().ByName[strings.ToLower(h.Node)].Status
+	return (status == berth.MemberNone || status == berth.MemberFailed) && !h.Is(c.cfg.Self.Datacenter, c.cfg.Self.NodeName)
 }
 
 // search tries each lost host once, and returns the addresses that it has joined.
@@ -55,7 +55,7 @@ func (c *Joiner) search(ctx context.Context) (joined []string) {
 		trying       sync.WaitGroup
 		dials, joins = make(chan struct{}, searchDials), make(chan struct{}, searchJoins)
 	)
-	for _, h := range c.cluster.Credentials.Roster().Expected(c.cluster.Datacenter) {
+	for _, h := range c.cfg.Credentials.Roster().Expected(c.cfg.Self.Datacenter) {
 		if h.Gossip == "" || !c.isLost(h) {
 			continue
 		}
@@ -79,17 +79,17 @@ func (c *Joiner) search(ctx context.Context) (joined []string) {
 }
 
 func (c *Joiner) listens(ctx context.Context, addr string) bool {
-	conn, err := hostnet.DialTimeout(ctx, c.cluster.Network, addr, searchDialLimit)
+	conn, err := hostnet.DialTimeout(ctx, c.cfg.RPC.Network, addr, searchDialLimit)
 	return err == nil && conn.Close() == nil
 }
 
 func (c *Joiner) joinIfLost(ctx context.Context, h hostcert.Host) bool {
-	for c.isLost(h) && !c.cluster.Leaving.Load() {
-		n, err := c.cluster.LAN.Join(ctx, []string{h.Gossip})
+	for c.isLost(h) && !c.cfg.Directory.Leaving.Load() {
+		n, err := c.cfg.Directory.LAN.Join(ctx, []string{h.Gossip})
 		if errors.Is(err, gossip.ErrNotRunning) && backoff.Sleep(ctx, 100*time.Millisecond) == nil {
 			continue
 		}
-		c.cluster.Reindex()
+		c.cfg.Directory.Reindex()
 		c.log.Debug("join a host of the roster", "node", h.Node, "addr", h.Gossip, "err", flat(err))
 		return n > 0
 	}

@@ -30,9 +30,9 @@ func (c *Joiner) noteWANJoin(ctx context.Context, addrs []string, err error) {
 		c.wanFailure.Store(nil)
 		return
 	}
-	missed := c.cluster.WAN.Strangers(ctx, addrs)
+	missed := c.cfg.Directory.WAN.Strangers(ctx, addrs)
 	unresolved := err != nil && len(missed) == 0
-	for _, m := range c.cluster.WAN.Members() { // one that is down is a problem of its own
+	for _, m := range c.cfg.Directory.WAN.Members() { // one that is down is a problem of its own
 		known := membership.GossipAddr(m)
 		missed = slices.DeleteFunc(missed, func(addr string) bool { return addr == known })
 	}
@@ -53,7 +53,7 @@ func (c *Joiner) Findings() []problems.Finding {
 	if failure == nil || time.Since(failure.since) < min(wanJoinGrace, wanJoinIntervals*c.cfg.WAN.Interval) {
 		return nil
 	}
-	if len(c.cluster.Datacenters()) > 1 { // joined after all, or reported as unreachable
+	if len(c.cfg.Directory.Datacenters()) > 1 { // joined after all, or reported as unreachable
 		return nil
 	}
 	if c.cfg.State().Read().HasRetiredDatacenter() { // a removal needs no edit on other hosts

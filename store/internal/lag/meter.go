@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"berth/internal/backoff"
+	"berth/internal/signal"
 	"berth/store/consensus"
-	"berth/store/internal/membership"
+	"berth/store/internal/leaderclock"
+	"berth/store/internal/rpc"
 	"berth/store/replica"
 	"berth/store/state"
 )
@@ -73,22 +75,31 @@ func (m *Meter) Lag(leads bool) time.Duration {
 	return 0
 }
 
-// Run feeds the meter until ctx ends. It also keeps the cluster's estimate of the leader's clock.
-func (m *Meter) Run(ctx context.Context, c *membership.Cluster, raft *consensus.Log, current func() *state.Store) error {
-	servers := NewSurveyor(c)
+// Config is what a Meter needs to run.
+type Config struct {
+	RPC           *rpc.Client        // asks the leader for its commit index
+	Clock         *leaderclock.Clock // gets the leader's time with each response
+	Raft          *consensus.Log     // is only read
+	State         func() *state.Store
+	LeaderChanged *signal.Broadcast
+}
+
+// Run feeds the meter until ctx ends.
+func (m *Meter) Run(ctx context.Context, cfg Config) error {
+	raft, servers := cfg.Raft, NewSurveyor(cfg.RPC)
 	defer servers.Wait()
-	applied := func(index uint64) bool { return raft.Applied(index, current().Index()) }
+	applied := func(index uint64) bool { return raft.Applied(index, cfg.State().Index()) }
 	for ctx.Err() == nil {
-		changed, now := c.Changed.Leader.Wait(), time.Now()
+		changed, now := cfg.LeaderChanged.Wait(), time.Now()
 		next := now.Add(followerSampleEvery)
 		if raft.Leads() {
 			m.add(commitSample{raft.CommitIndex(), now})
-			c.Clock.Observe(0)
+			cfg.Clock.Observe(0)
 			next = now.Add(leaderSampleEvery)
 		} else if addr := raft.Leader(); addr != "" {
 			if status, ok := servers.Survey(ctx, changed, addr)[addr]; ok && status.leads() {
 				m.add(commitSample{cmp.Or(status.CommitIndex, status.LastIndex), now})
-				c.Clock.Observe(status.Now)
+				cfg.Clock.Observe(status.Now)
 			}
 		}
 		for !m.settle(time.Now(), applied) && time.Now().Before(next) {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"berth/store/consensus"
-	"berth/store/internal/membership"
 	"berth/store/internal/rpc"
 )
 
@@ -27,12 +26,12 @@ const SurveyTimeout = time.Second
 
 // Surveyor asks servers for their status.
 type Surveyor struct {
-	cluster  *membership.Cluster
+	client   *rpc.Client
 	requests sync.WaitGroup
 }
 
 // NewSurveyor starts nothing. Its owner calls Wait at the end.
-func NewSurveyor(c *membership.Cluster) *Surveyor { return &Surveyor{cluster: c} }
+func NewSurveyor(client *rpc.Client) *Surveyor { return &Surveyor{client: client} }
 
 // Wait returns when all requests have ended: one may outlast its survey.
 func (s *Surveyor) Wait() { s.requests.Wait() }
@@ -51,7 +50,7 @@ func (s *Surveyor) Survey(
 	for _, addr := range addrs {
 		s.requests.Go(func() {
 			r := response{addr: addr}
-			r.err = s.cluster.CallJSON(ctx, http.MethodGet, addr, "/internal/store/stats",
+			r.err = s.client.CallJSON(ctx, http.MethodGet, addr, "/internal/store/stats",
 				nil, &r.status, rpc.ProbeTimeout)
 			responses <- r
 		})

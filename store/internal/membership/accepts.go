@@ -9,10 +9,10 @@ import (
 const acceptTimeout = 1500 * time.Millisecond
 
 // Accepts reports whether a LAN gossip port accepts a connection, which the kernel does however busy the agent is.
-func (c *Cluster) Accepts(ctx context.Context, addr string) bool {
+func (d *Directory) Accepts(ctx context.Context, addr string) bool {
 	ctx, cancel := context.WithTimeout(ctx, acceptTimeout)
 	defer cancel()
-	conn, err := c.LAN.Dial(ctx, addr)
+	conn, err := d.LAN.Dial(ctx, addr)
 	if err == nil {
 		_ = conn.Close()
 	}

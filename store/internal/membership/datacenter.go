@@ -17,9 +17,9 @@ import (
 type Datacenter []member.Server
 
 // Federation lists the datacenters of the WAN pool and the roster, this one included. Clients know none.
-func (c *Cluster) Federation() map[string]Datacenter {
-	all, inGossip := map[string]Datacenter{}, member.Servers(c.Members(true))
-	for _, srv := range append(inGossip, c.forgottenServers(inGossip)...) {
+func (d *Directory) Federation() map[string]Datacenter {
+	all, inGossip := map[string]Datacenter{}, member.Servers(d.Members(true))
+	for _, srv := range append(inGossip, d.forgottenServers(inGossip)...) {
 		if srv.Status != berth.MemberLeft {
 			all[srv.Datacenter] = append(all[srv.Datacenter], srv)
 		}
@@ -28,14 +28,14 @@ func (c *Cluster) Federation() map[string]Datacenter {
 }
 
 // forgottenServers returns, as failed, the other datacenters' servers that the roster expects and gossip lacks.
-func (c *Cluster) forgottenServers(inGossip []member.Server) (list []member.Server) {
-	t := c.Credentials.Trust()
-	if t == nil || c.WAN == nil {
+func (d *Directory) forgottenServers(inGossip []member.Server) (list []member.Server) {
+	t := d.cfg.Credentials.Trust()
+	if t == nil || d.WAN == nil {
 		return nil
 	}
 	for _, h := range t.Servers() {
 		known := slices.ContainsFunc(inGossip, func(srv member.Server) bool { return h.Is(srv.Datacenter, srv.Name) })
-		if (h.WANGossip != "" || h.Awaited) && !known && h.Datacenter != c.Datacenter {
+		if (h.WANGossip != "" || h.Awaited) && !known && h.Datacenter != d.cfg.Self.Datacenter {
 			_, port, _ := net.SplitHostPort(h.WANGossip) // after a restore it has no addresses
 			list = append(list, member.Server{
 				Name: h.Node, ID: h.NodeID, Datacenter: h.Datacenter, Addr: h.WANAddr, WANPort: port, Status: berth.MemberFailed,

@@ -33,8 +33,8 @@ func Understands(announced, feature string) bool {
 }
 
 // IsOlder reports whether gossip knows a server as one whose raft takes no envelopes.
-func (c *Cluster) IsOlder(id string) (older bool) {
-	for _, srv := range c.Indexed().Servers {
+func (d *Directory) IsOlder(id string) (older bool) {
+	for _, srv := range d.Indexed().Servers {
 		if srv.ID != id {
 			continue
 		}

@@ -131,21 +131,21 @@ func (h *homeChooser) choose(servers []member.Server, now time.Time) string {
 }
 
 // LoadHome returns to the cluster of the last run.
-func (c *Cluster) LoadHome() { c.Home.Set(c.Dir.ClusterID(c.Log)) }
+func (d *Directory) LoadHome() { d.Home.Set(d.cfg.DataDir.ClusterID(d.cfg.Logger)) }
 
 // FollowHome chooses this agent's cluster whenever members change, until ctx ends. It is for clients, and calls
 // gone with each server that no longer counts.
-func (c *Cluster) FollowHome(ctx context.Context, gone func(addr string)) error {
-	stored := c.Home.ID()
+func (d *Directory) FollowHome(ctx context.Context, gone func(addr string)) error {
+	stored := d.Home.ID()
 	chooser := homeChooser{own: stored, expected: stored, seen: map[string]time.Time{}, rivals: map[string]bool{}}
 	for {
-		changed := c.Changed.Members.Wait()
-		servers := c.Servers()
-		if id := chooser.choose(servers, time.Now()); id != c.Home.ID() {
-			c.moveHome(id, servers, gone)
+		changed := d.LANChanged.Wait()
+		servers := d.Servers()
+		if id := chooser.choose(servers, time.Now()); id != d.Home.ID() {
+			d.moveHome(id, servers, gone)
 		}
 		if chooser.own != stored {
-			if c.Dir.SaveClusterID(chooser.own) == nil { // else at the next change
+			if d.cfg.DataDir.SaveClusterID(chooser.own) == nil { // else at the next change
 				stored = chooser.own
 			}
 		}
@@ -155,16 +155,16 @@ func (c *Cluster) FollowHome(ctx context.Context, gone func(addr string)) error 
 	}
 }
 
-func (c *Cluster) moveHome(id string, servers []member.Server, gone func(addr string)) {
-	if before := c.Home.ID(); before != "" && id != "" {
-		c.Log.Warn("this agent now uses another cluster", "cluster_id", id, "before", before)
+func (d *Directory) moveHome(id string, servers []member.Server, gone func(addr string)) {
+	if before := d.Home.ID(); before != "" && id != "" {
+		d.cfg.Logger.Warn("this agent now uses another cluster", "cluster_id", id, "before", before)
 	}
-	c.Home.Set(id)
+	d.Home.Set(id)
 	for _, srv := range servers {
-		if !c.Home.Includes(srv) {
+		if !d.Home.Includes(srv) {
 			gone(srv.Addr)
-			c.gone.Put(srv.Addr) // ends the change stream
+			d.gone.Put(srv.Addr) // ends the change stream
 		}
 	}
-	c.Changed.Members.Fire()
+	d.LANChanged.Fire()
 }

@@ -64,8 +64,8 @@ func TestHomeChooser_StoredClusterAppearsSecond(t *testing.T) {
 
 func TestHome_StoredFormat(t *testing.T) {
 	for text, want := range map[string]string{"berth-cluster 1 ABC\n": "ABC", "berth-cluster 2 ABC\n": ""} {
-		c := &Cluster{Dir: storedir.Dir{Path: t.TempDir()}, Log: testutil.Logger(t)}
-		testutil.NoError(t, os.WriteFile(c.Dir.Join("cluster-id"), []byte(text), 0o644))
+		c := &Directory{cfg: Config{DataDir: storedir.Dir{Path: t.TempDir()}, Logger: testutil.Logger(t)}}
+		testutil.NoError(t, os.WriteFile(c.cfg.DataDir.Join("cluster-id"), []byte(text), 0o644))
 		c.LoadHome()
 		testutil.Equal(t, c.Home.ID(), want)
 	}

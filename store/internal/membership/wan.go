@@ -12,14 +12,14 @@ import (
 )
 
 // Datacenters lists those that this agent itself knows.
-func (c *Cluster) Datacenters() []string {
+func (d *Directory) Datacenters() []string {
 	byDC := map[string][]float64{}
-	for name, dc := range c.Federation() {
+	for name, dc := range d.Federation() {
 		for _, srv := range dc {
-			byDC[name] = append(byDC[name], c.wanDistance(srv.Name+"."+name))
+			byDC[name] = append(byDC[name], d.wanDistance(srv.Name+"."+name))
 		}
 	}
-	delete(byDC, c.Datacenter)
+	delete(byDC, d.cfg.Self.Datacenter)
 	names := make([]string, 0, len(byDC))
 	for dc, ds := range byDC {
 		slices.Sort(ds)
@@ -29,31 +29,31 @@ func (c *Cluster) Datacenters() []string {
 		da, db := byDC[a][len(byDC[a])/2], byDC[b][len(byDC[b])/2]
 		return cmp.Or(cmp.Compare(da, db), strings.Compare(a, b))
 	})
-	return append([]string{c.Datacenter}, names...)
+	return append([]string{d.cfg.Self.Datacenter}, names...)
 }
 
 // wanDistance is the estimated round-trip time to a WAN member in seconds; infinite when there
 // is no estimate.
-func (c *Cluster) wanDistance(member string) float64 {
-	d, ok := gossip.Distance(c.WAN.Coordinate(), c.WAN.MemberCoordinate(member))
+func (d *Directory) wanDistance(member string) float64 {
+	rtt, ok := gossip.Distance(d.WAN.Coordinate(), d.WAN.MemberCoordinate(member))
 	if !ok {
 		return math.Inf(1)
 	}
-	return d.Seconds()
+	return rtt.Seconds()
 }
 
 // DatacenterCoordinates returns the positions of all datacenters' servers in the WAN.
-func (c *Cluster) DatacenterCoordinates() []berth.DatacenterCoordinates {
-	if c.WAN == nil {
+func (d *Directory) DatacenterCoordinates() []berth.DatacenterCoordinates {
+	if d.WAN == nil {
 		return nil
 	}
 	byDC := map[string][]berth.NodeCoordinate{}
-	for _, m := range c.WAN.Members() {
+	for _, m := range d.WAN.Members() {
 		srv, ok := member.ParseServer(m)
 		if !ok || m.Status == berth.MemberLeft {
 			continue
 		}
-		if c := c.WAN.MemberCoordinate(m.Name); c != nil {
+		if c := d.WAN.MemberCoordinate(m.Name); c != nil {
 			byDC[srv.Datacenter] = append(byDC[srv.Datacenter], berth.NodeCoordinate{Node: srv.Name, Coord: c})
 		}
 	}

@@ -14,6 +14,8 @@ import (
 	"berth/internal/join/hostcert"
 	"berth/internal/problems"
 	"berth/internal/text/plain"
+	"berth/store/internal/credentials"
+	"berth/store/internal/identity"
 	"berth/store/internal/membership"
 )
 
@@ -26,8 +28,12 @@ const (
 	stoppedGrace = 5 * time.Minute
 )
 
-// Config is what a Register needs besides the cluster.
+// Config is what a Register needs.
 type Config struct {
+	Self        *identity.Node
+	Directory   *membership.Directory
+	Credentials *credentials.Keeper
+
 	// InQuorum reports whether raft works, with other servers.
 	InQuorum func() bool
 	// Leader returns "" while this server knows none.
@@ -38,9 +44,8 @@ type Config struct {
 
 // Register knows who is absent. Every server keeps one, so that an election closes no problem.
 type Register struct {
-	cluster *membership.Cluster
-	cfg     Config
-	last    atomic.Pointer[absences]
+	cfg  Config
+	last atomic.Pointer[absences]
 }
 
 // absences has the times since which gossip lacks somebody. It never changes.
@@ -52,8 +57,8 @@ type absences struct {
 }
 
 // New starts nothing.
-func New(c *membership.Cluster, cfg Config) *Register {
-	r := &Register{cluster: c, cfg: cfg}
+func New(cfg Config) *Register {
+	r := &Register{cfg: cfg}
 	r.last.Store(new(absences))
 	return r
 }
@@ -86,11 +91,11 @@ func lasts(since time.Time, grace time.Duration) bool {
 }
 
 func (r *Register) member(h hostcert.Host) berth.Member {
-	return r.cluster.Indexed().ByName[strings.ToLower(h.Node)]
+	return r.cfg.Directory.Indexed().ByName[strings.ToLower(h.Node)]
 }
 
 func (r *Register) absent() (hosts []hostcert.Host) {
-	for _, h := range r.cluster.Credentials.Roster().Expected(r.cluster.Datacenter) {
+	for _, h := range r.cfg.Credentials.Roster().Expected(r.cfg.Self.Datacenter) {
 		if m := r.member(h); m.Status != berth.MemberAlive && !membership.LeavesForGood(m) {
 			hosts = append(hosts, h)
 		}
@@ -100,11 +105,11 @@ func (r *Register) absent() (hosts []hostcert.Host) {
 
 // Expects reports whether the roster says that a node of this datacenter should be there.
 func (r *Register) Expects(node string) bool {
-	roster := r.cluster.Credentials.Roster()
+	roster := r.cfg.Credentials.Roster()
 	if roster == nil {
 		return false
 	}
-	h, _ := roster.Named(r.cluster.Datacenter, node)
+	h, _ := roster.Named(r.cfg.Self.Datacenter, node)
 	return h.IsExpected()
 }
 
@@ -123,7 +128,7 @@ func (r *Register) Missing() (list []problems.Finding) {
 			list = append(list, problems.Finding{Kind: problems.KindHostMissing, Node: h.Node, Why: why, Remedy: remedy(h)})
 		}
 	}
-	for _, h := range r.cluster.Credentials.Roster().FormerIn(r.cluster.Datacenter, false) {
+	for _, h := range r.cfg.Credentials.Roster().FormerIn(r.cfg.Self.Datacenter, false) {
 		list = append(list, problems.Finding{
 			Kind: problems.KindHostMissing, Node: h.Node, Remedy: remedy(hostcert.Host{Identity: h.Identity}),
 			Why: "it belonged to the cluster that `berth recover` has replaced, and has not joined this one",
@@ -155,7 +160,7 @@ func secondCluster(h hostcert.Host) problems.Finding {
 }
 
 func (r *Register) outsideGossip() bool {
-	return r.cfg.InQuorum() && !r.cluster.Leaving.Load() && !r.cluster.KnowsOtherServer()
+	return r.cfg.InQuorum() && !r.cfg.Directory.Leaving.Load() && !r.cfg.Directory.KnowsOtherServer()
 }
 
 // Findings reports a server that is in raft but not in gossip. Clients do not use it, and it cannot tell who has failed.

@@ -22,7 +22,7 @@ func (r *Register) Silence(node string) time.Duration {
 // countSilence counts looks instead of reading a clock, so that neither a jump of the clock nor a paused machine adds
 // time. A look without a leader or another living member adds nothing, since this server may be the one that is cut off.
 func (r *Register) countSilence(before map[string]silence) map[string]silence {
-	members, next, alive := r.cluster.Indexed().ByName, map[string]silence{}, 0
+	members, next, alive := r.cfg.Directory.Indexed().ByName, map[string]silence{}, 0
 	for name, m := range members {
 		if m.Status == berth.MemberAlive {
 			alive++
@@ -30,9 +30,9 @@ func (r *Register) countSilence(before map[string]silence) map[string]silence {
 			next[name] = silence{}
 		}
 	}
-	if roster := r.cluster.Credentials.Roster(); roster != nil {
+	if roster := r.cfg.Credentials.Roster(); roster != nil {
 		for _, h := range roster.Hosts {
-			if name := strings.ToLower(h.Node); h.Datacenter == r.cluster.Datacenter && members[name].Status != berth.MemberAlive {
+			if name := strings.ToLower(h.Node); h.Datacenter == r.cfg.Self.Datacenter && members[name].Status != berth.MemberAlive {
 				next[name] = silence{key: h.Key}
 			}
 		}

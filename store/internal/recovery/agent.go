@@ -3,6 +3,7 @@ package recovery
 import (
 	"context"
 	"encoding/json"
+	"log/slog"
 	"slices"
 	"strings"
 
@@ -13,35 +14,45 @@ import (
 	"berth/internal/join/recoveryplan"
 	"berth/internal/signal"
 	"berth/store/consensus"
+	"berth/store/internal/credentials"
+	"berth/store/internal/identity"
 	"berth/store/internal/membership"
+	"berth/store/internal/rpc"
+	"berth/store/internal/storedir"
 	"berth/store/member"
 	"berth/store/state"
 )
 
-// Config is what an Agent needs besides the cluster.
+// Config is what an Agent needs.
 type Config struct {
+	Logger      *slog.Logger
+	Self        *identity.Node
+	Directory   *membership.Directory
+	RPC         *rpc.Client
+	Credentials *credentials.Keeper
+	DataDir     storedir.Dir
+
 	State func() *state.Store
 	Raft  *consensus.Log // nil on a client
 }
 
 // Agent recovers the cluster of a running agent.
 type Agent struct {
-	cluster *membership.Cluster
 	cfg     Config
 	seeded  bool          // this run has begun with a backup
 	restart chan struct{} // 1 slot: peers.json is written
 }
 
 // New prepares the files of a server for the recovery that they ask for, if any. Call it before raft starts.
-func New(c *membership.Cluster, cfg Config) (a *Agent, err error) {
-	a = &Agent{cluster: c, cfg: cfg, restart: make(chan struct{}, 1)}
-	if cfg.Raft == nil || c.Dir.Path == "" {
+func New(cfg Config) (a *Agent, err error) {
+	a = &Agent{cfg: cfg, restart: make(chan struct{}, 1)}
+	if cfg.Raft == nil || cfg.DataDir.Path == "" {
 		return a, nil
 	}
-	if err := keepRaft(c.Dir.Path); err != nil {
-		c.Log.Warn("the recovery goes on without a copy of the raft files", "err", err)
+	if err := keepRaft(cfg.DataDir.Path); err != nil {
+		cfg.Logger.Warn("the recovery goes on without a copy of the raft files", "err", err)
 	}
-	a.seeded, err = seed(c, cfg.Raft)
+	a.seeded, err = seed(cfg)
 	return a, err
 }
 
@@ -61,14 +72,16 @@ func (a *Agent) Run(ctx context.Context) error {
 
 // Survey asks every server that this agent has heard of.
 func (a *Agent) Survey(ctx context.Context) recoveryplan.Survey {
-	c := a.cluster
-	places := append(knownServers(c, slices.Concat(c.Members(false), c.Members(true))), a.raftPeers()...)
-	if !c.Server {
+	c := a.cfg
+	places := append(knownServers(c, slices.Concat(c.Directory.Members(false), c.Directory.Members(true))), a.raftPeers()...)
+	if !c.Self.Server {
 		return survey(c, append(places, a.catalogServers()...), func(p place) recoveryplan.Server { return askAsClient(ctx, c, p) })
 	}
-	isSelf := func(p place) bool { return p.datacenter == c.Datacenter && strings.EqualFold(p.node, c.NodeName) }
+	isSelf := func(p place) bool {
+		return p.datacenter == c.Self.Datacenter && strings.EqualFold(p.node, c.Self.NodeName)
+	}
 	out := survey(c, slices.DeleteFunc(places, isSelf), func(p place) recoveryplan.Server {
-		if p.addr == c.Addr { // this host has taken that server's address
+		if p.addr == c.Self.Addr { // this host has taken that server's address
 			return recoveryplan.Server{}
 		}
 		return askAsServer(ctx, c, p)
@@ -82,7 +95,7 @@ func (a *Agent) self() recoveryplan.Server {
 	peers, _ := raft.Servers()
 	log := raft.Progress()
 	return recoveryplan.Server{
-		Node: a.cluster.NodeName, Datacenter: a.cluster.Datacenter, Self: true, Cluster: raft.ClusterID(),
+		Node: a.cfg.Self.NodeName, Datacenter: a.cfg.Self.Datacenter, Self: true, Cluster: raft.ClusterID(),
 		State: stateOf(len(peers) > 0 && !raft.Refilling(), raft.Leader()), Term: log.LastTerm, Index: log.LastIndex,
 	}
 }
@@ -95,8 +108,8 @@ func (a *Agent) raftPeers() (all []place) {
 	peers, _ := a.cfg.Raft.Servers()
 	_, nodes := a.cfg.State().Read().Nodes(nil)
 	for _, p := range peers {
-		if i := slices.IndexFunc(nodes, func(n *berth.Node) bool { return n.ID == p.ID }); i >= 0 && p.ID != a.cluster.ID {
-			all = append(all, place{a.cluster.Datacenter, nodes[i].Name, p.Addr})
+		if i := slices.IndexFunc(nodes, func(n *berth.Node) bool { return n.ID == p.ID }); i >= 0 && p.ID != a.cfg.Self.ID {
+			all = append(all, place{a.cfg.Self.Datacenter, nodes[i].Name, p.Addr})
 		}
 	}
 	return all
@@ -105,7 +118,7 @@ func (a *Agent) raftPeers() (all []place) {
 // catalogServers lists the servers of a client that has neither a roster nor met any since its start.
 func (a *Agent) catalogServers() (all []place) {
 	for _, e := range a.cfg.State().View().Service(berth.ConsulServiceName) {
-		all = append(all, place{a.cluster.Datacenter, e.Node.Name, hostPort(e.Node.Address, e.Service.Port)})
+		all = append(all, place{a.cfg.Self.Datacenter, e.Node.Name, hostPort(e.Node.Address, e.Service.Port)})
 	}
 	return all
 }
@@ -126,21 +139,21 @@ func (a *Agent) Take(ctx context.Context, step recoveryplan.Step) error {
 }
 
 func (a *Agent) leadAlone() error {
-	c := a.cluster
-	peers, _ := json.Marshal([]map[string]string{{"id": c.ID, "address": c.Addr}}) // strings
-	if err := disk.Replace(c.Dir.Join(datadir.Raft.Name, peersFile), peers, 0o600); err != nil {
+	c := a.cfg
+	peers, _ := json.Marshal([]map[string]string{{"id": c.Self.ID, "address": c.Self.Addr}}) // strings
+	if err := disk.Replace(c.DataDir.Join(datadir.Raft.Name, peersFile), peers, 0o600); err != nil {
 		return err
 	}
-	c.Log.Warn("an operator has made this server the only one, and it starts again")
+	c.Logger.Warn("an operator has made this server the only one, and it starts again")
 	signal.Wake(a.restart)
 	return nil
 }
 
 // becomePrimary changes only this server's roster. Every agent starts again when it gets that.
 func (a *Agent) becomePrimary() error {
-	keeper := a.cluster.Credentials
+	keeper := a.cfg.Credentials
 	next, err := keeper.Roster().Edit(func(r *hostcert.Roster) error {
-		r.Primary = a.cluster.Datacenter
+		r.Primary = a.cfg.Self.Datacenter
 		r.BeginEra()
 		return nil
 	})
@@ -155,16 +168,16 @@ func (a *Agent) becomePrimary() error {
 
 // Hosts lists those of this datacenter.
 func (a *Agent) Hosts() (all []recoveryplan.Host) {
-	c := a.cluster
+	c := a.cfg
 	for node, server := range a.expected() {
-		m, met := c.Indexed().ByName[strings.ToLower(node)]
+		m, met := c.Directory.Indexed().ByName[strings.ToLower(node)]
 		back := met && m.Status == berth.MemberAlive
 		if srv, ok := member.ParseServer(m); ok {
-			back = back && srv.Cluster == c.Home.ID()
+			back = back && srv.Cluster == c.Directory.Home.ID()
 		} else if server {
 			back = false
 		}
-		h := recoveryplan.Host{Node: node, Server: server, Back: back || node == c.NodeName}
+		h := recoveryplan.Host{Node: node, Server: server, Back: back || node == c.Self.NodeName}
 		if _, n := a.cfg.State().Read().Node(nil, node); n != nil {
 			h.Address = n.Address
 		}
@@ -177,13 +190,13 @@ func (a *Agent) Hosts() (all []recoveryplan.Host) {
 // expected says for each host whether it is a server. Without a server's roster, the catalog knows best.
 func (a *Agent) expected() map[string]bool {
 	hosts := map[string]bool{}
-	if r := a.cluster.Credentials.Roster(); r.Enforced() && a.cluster.Server {
+	if r := a.cfg.Credentials.Roster(); r.Enforced() && a.cfg.Self.Server {
 		for _, h := range r.Hosts {
-			if h.Datacenter == a.cluster.Datacenter {
+			if h.Datacenter == a.cfg.Self.Datacenter {
 				hosts[h.Node] = h.Server
 			}
 		}
-		hosts[a.cluster.NodeName] = true
+		hosts[a.cfg.Self.NodeName] = true
 		return hosts
 	}
 	for _, n := range agentsIn(a.cfg.State().Read()) {

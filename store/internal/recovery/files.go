@@ -19,10 +19,8 @@ import (
 	"berth/internal/backoff"
 	"berth/internal/datadir"
 	"berth/internal/join/recoveryplan"
-	"berth/store/consensus"
 	"berth/store/fsm"
 	"berth/store/gossip"
-	"berth/store/internal/membership"
 	"berth/store/internal/roster"
 	"berth/store/internal/snapshot"
 	"berth/store/internal/userdata"
@@ -68,8 +66,8 @@ func stage(r io.Reader, dir string) (*snapshot.Staged, error) {
 const lostWrites = 1 << 24
 
 // seed makes the backup that `berth recover` has left the state of an empty server.
-func seed(c *membership.Cluster, raft *consensus.Log) (seeded bool, err error) {
-	path := c.Dir.Join(datadir.Recovery.Name)
+func seed(c Config) (seeded bool, err error) {
+	path := c.DataDir.Join(datadir.Recovery.Name)
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -77,15 +75,15 @@ func seed(c *membership.Cluster, raft *consensus.Log) (seeded bool, err error) {
 		return false, err
 	}
 	defer func() { _ = f.Close() }()
-	staged, err := stage(f, c.Dir.Path)
+	staged, err := stage(f, c.DataDir.Path)
 	if err == nil {
 		defer staged.Close()
-		err = raft.Seed(c.Dir.ClusterID(c.Log), staged.Index+lostWrites, staged.State())
+		err = c.Raft.Seed(c.DataDir.ClusterID(c.Logger), staged.Index+lostWrites, staged.State())
 	}
 	if err != nil {
 		return false, fmt.Errorf("recover from %s: %w: run `berth recover FILE` again", path, err)
 	}
-	c.Log.Warn("this server starts alone, from a backup", "cluster_id", raft.ClusterID())
+	c.Logger.Warn("this server starts alone, from a backup", "cluster_id", c.Raft.ClusterID())
 	return true, os.Remove(path)
 }
 
@@ -97,7 +95,7 @@ func (a *Agent) callHosts(ctx context.Context) {
 		addrs = append(addrs, n.Address)
 	}
 	for {
-		_, err := a.cluster.LAN.Join(ctx, addrs) // the command names those that are not back
+		_, err := a.cfg.Directory.LAN.Join(ctx, addrs) // the command names those that are not back
 		if !errors.Is(err, gossip.ErrNotRunning) || backoff.Sleep(ctx, startPoll) != nil {
 			return
 		}

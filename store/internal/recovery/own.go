@@ -11,7 +11,7 @@ import (
 // SaveOwn writes an archive that has only this host's node, services and checks. A new cluster that begins with it
 // resolves their names from its first moment.
 func (a *Agent) SaveOwn(w io.Writer) error {
-	own := func(node string) bool { return strings.EqualFold(node, a.cluster.NodeName) }
+	own := func(node string) bool { return strings.EqualFold(node, a.cfg.Self.NodeName) }
 	from, to := a.cfg.State().Whole(), state.NewLoader(nil)
 	for rec := range from.Records() {
 		if rec.Node != nil && own(rec.Node.Name) || rec.Service != nil && own(rec.Service.Node) || rec.Check != nil && own(rec.Check.Node) {
@@ -20,7 +20,7 @@ func (a *Agent) SaveOwn(w io.Writer) error {
 			}
 		}
 	}
-	return snapshot.SaveDetached(w, "", to.Done(from.Index()).Whole(), snapshot.Origin{Datacenter: a.cluster.Datacenter})
+	return snapshot.SaveDetached(w, "", to.Done(from.Index()).Whole(), snapshot.Origin{Datacenter: a.cfg.Self.Datacenter})
 }
 
 // SaveEmpty takes the place of SaveOwn for a host whose agent does not run.

@@ -17,7 +17,6 @@ import (
 	"berth/internal/join/recoveryplan"
 	"berth/store/consensus"
 	"berth/store/internal/formation"
-	"berth/store/internal/membership"
 	"berth/store/internal/rpc"
 	"berth/store/member"
 )
@@ -27,11 +26,11 @@ type place struct{ datacenter, node, addr string }
 
 // knownServers lists the other servers of all datacenters, from the roster and from the given gossip members. One that
 // has moved is there twice.
-func knownServers(c *membership.Cluster, members []berth.Member) (all []place) {
+func knownServers(c Config, members []berth.Member) (all []place) {
 	if t := c.Credentials.Trust(); t != nil {
 		for _, h := range t.Servers() {
 			addr := h.WANAddr
-			if h.Datacenter == c.Datacenter {
+			if h.Datacenter == c.Self.Datacenter {
 				addr = h.Addr
 			}
 			all = append(all, place{h.Datacenter, h.Node, addr})
@@ -46,7 +45,7 @@ func knownServers(c *membership.Cluster, members []berth.Member) (all []place) {
 }
 
 // survey asks all places at once, and keeps the best response of each server.
-func survey(c *membership.Cluster, places []place, ask func(place) recoveryplan.Server) recoveryplan.Survey {
+func survey(c Config, places []place, ask func(place) recoveryplan.Server) recoveryplan.Survey {
 	slices.SortFunc(places, func(a, b place) int {
 		return cmp.Or(strings.Compare(a.datacenter, b.datacenter), strings.Compare(a.node, b.node), strings.Compare(a.addr, b.addr))
 	})
@@ -63,7 +62,7 @@ func survey(c *membership.Cluster, places []place, ask func(place) recoveryplan.
 	}
 	asking.Wait()
 	out := recoveryplan.Survey{
-		Node: c.NodeName, Datacenter: c.Datacenter, Primary: c.Primary, Certified: c.Credentials.Roster().Enforced(),
+		Node: c.Self.NodeName, Datacenter: c.Self.Datacenter, Primary: c.Self.Primary, Certified: c.Credentials.Roster().Enforced(),
 	}
 	out.Add(servers)
 	return out
@@ -80,8 +79,8 @@ func stateOf(hasData bool, leader string) recoveryplan.State {
 }
 
 // askAsClient uses the API, which is all that a client's certificate opens.
-func askAsClient(ctx context.Context, c *membership.Cluster, p place) recoveryplan.Server {
-	switch who, err := c.Identify(ctx, p.addr, rpc.QuickTimeout); {
+func askAsClient(ctx context.Context, c Config, p place) recoveryplan.Server {
+	switch who, err := c.RPC.Identify(ctx, p.addr, rpc.QuickTimeout); {
 	case err != nil:
 		return recoveryplan.Server{}
 	case who.Starting: // it names no peers yet, like an empty one
@@ -90,7 +89,7 @@ func askAsClient(ctx context.Context, c *membership.Cluster, p place) recoverypl
 	var leader string
 	var peers []string
 	for path, into := range map[string]any{"/v1/status/leader": &leader, "/v1/status/peers": &peers} {
-		if c.CallJSON(ctx, http.MethodGet, p.addr, path, nil, into, rpc.QuickTimeout) != nil {
+		if c.RPC.CallJSON(ctx, http.MethodGet, p.addr, path, nil, into, rpc.QuickTimeout) != nil {
 			return recoveryplan.Server{}
 		}
 	}
@@ -98,26 +97,26 @@ func askAsClient(ctx context.Context, c *membership.Cluster, p place) recoverypl
 }
 
 // askAsServer also learns how far the server's log reaches.
-func askAsServer(ctx context.Context, c *membership.Cluster, p place) recoveryplan.Server {
-	theirs, err := formation.HistoryAt(ctx, c, p.addr)
+func askAsServer(ctx context.Context, c Config, p place) recoveryplan.Server {
+	theirs, err := formation.HistoryAt(ctx, c.RPC, p.addr)
 	var log consensus.Progress
-	if err != nil || c.CallJSON(ctx, http.MethodGet, p.addr, "/internal/store/stats", nil, &log, rpc.QuickTimeout) != nil {
-		return recoveryplan.Server{Refuses: c.TLS != nil && !errors.Is(err, context.DeadlineExceeded) && showsOwnCertificate(ctx, c, p.addr)}
+	if err != nil || c.RPC.CallJSON(ctx, http.MethodGet, p.addr, "/internal/store/stats", nil, &log, rpc.QuickTimeout) != nil {
+		return recoveryplan.Server{Refuses: c.RPC.TLS != nil && !errors.Is(err, context.DeadlineExceeded) && showsOwnCertificate(ctx, c, p.addr)}
 	}
-	unrelated := p.datacenter == c.Datacenter && clusterid.Relate(c.Home.ID(), theirs.Cluster) == clusterid.Unrelated
+	unrelated := p.datacenter == c.Self.Datacenter && clusterid.Relate(c.Directory.Home.ID(), theirs.Cluster) == clusterid.Unrelated
 	member := theirs.IsMember() && !unrelated
 	return recoveryplan.Server{State: stateOf(member, theirs.Leader), Cluster: theirs.Cluster, Term: log.LastTerm, Index: log.LastIndex}
 }
 
 // showsOwnCertificate reports whether the agent at a server port proves to be a server of this cluster. TLS 1.3 lets the
 // caller see that before the server refuses the caller's certificate.
-func showsOwnCertificate(ctx context.Context, c *membership.Cluster, addr string) bool {
+func showsOwnCertificate(ctx context.Context, c Config, addr string) bool {
 	ctx, cancel := context.WithTimeout(ctx, rpc.QuickTimeout)
 	defer cancel()
-	conn, err := c.Network.DialContext(ctx, "tcp", addr)
+	conn, err := c.RPC.Network.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return false
 	}
 	defer func() { _ = conn.Close() }()
-	return tls.Client(conn, c.TLS.Client()).HandshakeContext(ctx) == nil
+	return tls.Client(conn, c.RPC.TLS.Client()).HandshakeContext(ctx) == nil
 }

@@ -11,7 +11,6 @@ import (
 	"berth/internal/host/hostnet"
 	"berth/internal/join/hostcert"
 	"berth/internal/join/recoveryplan"
-	"berth/store/internal/membership"
 	"berth/store/internal/roster"
 	"berth/store/internal/rpc"
 )
@@ -19,10 +18,10 @@ import (
 // maxWitnesses bounds the agents that are asked which servers they see.
 const maxWitnesses = 32
 
-// Visit surveys a cluster from outside, with the credentials of c, which does not run. The servers may all be newer than
-// those credentials, so it also looks into the gossip of the roster's hosts and of witnesses. latest is the latest roster
+// Visit surveys a cluster from outside, as an agent that does not run and has no state. The servers may all be newer than
+// its credentials, so it also looks into the gossip of the roster's hosts and of witnesses. latest is the latest roster
 // that a server has sent, or nil.
-func Visit(ctx context.Context, c *membership.Cluster, witnesses []string) (_ recoveryplan.Survey, latest *hostcert.Roster) {
+func Visit(ctx context.Context, c Config, witnesses []string) (_ recoveryplan.Survey, latest *hostcert.Roster) {
 	var mu sync.Mutex
 	ask := func(p place) recoveryplan.Server {
 		if !c.Credentials.Trust().Self.Server {
@@ -32,7 +31,7 @@ func Visit(ctx context.Context, c *membership.Cluster, witnesses []string) (_ re
 		if srv.State == recoveryplan.Silent {
 			return srv
 		}
-		r := roster.Later(ctx, c, p.addr)
+		r := roster.Later(ctx, c.RPC, c.Credentials, p.addr)
 		mu.Lock()
 		defer mu.Unlock()
 		if r != nil && (latest == nil || r.Serial > latest.Serial) {
@@ -47,15 +46,15 @@ func Visit(ctx context.Context, c *membership.Cluster, witnesses []string) (_ re
 }
 
 // seenBy returns the members that the cluster's hosts take for alive. otherKey is true if hosts listen, and none tells.
-func seenBy(ctx context.Context, c *membership.Cluster, witnesses []string) (members []berth.Member, otherKey bool) {
+func seenBy(ctx context.Context, c Config, witnesses []string) (members []berth.Member, otherKey bool) {
 	var addrs []string
 	for _, h := range c.Credentials.Roster().Hosts {
-		if h.Datacenter == c.Datacenter && h.Gossip != "" && h.Node != c.NodeName {
+		if h.Datacenter == c.Self.Datacenter && h.Gossip != "" && h.Node != c.Self.NodeName {
 			addrs = append(addrs, h.Gossip)
 		}
 	}
 	for _, addr := range witnesses {
-		if ip, _, _ := net.SplitHostPort(addr); ip != c.AdvertiseAddr && !slices.Contains(addrs, addr) {
+		if ip, _, _ := net.SplitHostPort(addr); ip != c.Self.AdvertiseAddr && !slices.Contains(addrs, addr) {
 			addrs = append(addrs, addr)
 		}
 	}
@@ -64,10 +63,10 @@ func seenBy(ctx context.Context, c *membership.Cluster, witnesses []string) (mem
 	var listens atomic.Bool
 	for i := range lists {
 		asking.Go(func() {
-			if conn, err := hostnet.DialTimeout(ctx, c.Network, addrs[i], rpc.QuickTimeout); err == nil {
+			if conn, err := hostnet.DialTimeout(ctx, c.RPC.Network, addrs[i], rpc.QuickTimeout); err == nil {
 				_ = conn.Close()
 				listens.Store(true)
-				lists[i] = c.LAN.LivingAt(addrs[i])
+				lists[i] = c.Directory.LAN.LivingAt(addrs[i])
 			}
 		})
 	}

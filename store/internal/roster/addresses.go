@@ -22,9 +22,9 @@ const (
 // KeepAddresses is the leader loop that records in the roster where gossip sees the hosts. Each leader does that for its
 // LAN pool, and that of the primary datacenter also for the WAN pool, so that every address has one writer.
 func (s *Server) KeepAddresses(ctx context.Context) {
-	c, pause := s.cluster, backoff.Backoff{Min: time.Second, Max: time.Minute}
+	c, pause := s.cfg, backoff.Backoff{Min: time.Second, Max: time.Minute}
 	for c.Credentials.Possible() && backoff.Sleep(ctx, locateDelay) == nil {
-		lan, wan, roster := c.Changed.Members.Wait(), c.Changed.WAN.Wait(), c.Credentials.Changed.Wait()
+		lan, wan, roster := c.Directory.LANChanged.Wait(), c.Directory.WANChanged.Wait(), c.Credentials.Changed.Wait()
 		if !s.recordSightings(ctx) {
 			_ = backoff.SleepOr(ctx, pause.Next(), wan)
 			continue
@@ -55,19 +55,19 @@ func (s *Server) recordSightings(ctx context.Context) bool {
 
 // sightings lists where gossip differs from the roster.
 func (s *Server) sightings() (list []hostcert.Sighting) {
-	r := s.cluster.Credentials.Roster()
+	r := s.cfg.Credentials.Roster()
 	if !r.Enforced() {
 		return nil
 	}
-	lan, wan := s.cluster.Indexed().ByName, map[string]berth.Member{}
-	if s.cluster.InPrimary() {
-		for _, m := range s.cluster.Members(true) {
+	lan, wan := s.cfg.Directory.Indexed().ByName, map[string]berth.Member{}
+	if s.cfg.Self.InPrimary() {
+		for _, m := range s.cfg.Directory.Members(true) {
 			wan[strings.ToLower(m.Name)] = m
 		}
 	}
 	for _, h := range r.Hosts {
 		var inLAN berth.Member
-		if h.Datacenter == s.cluster.Datacenter {
+		if h.Datacenter == s.cfg.Self.Datacenter {
 			inLAN = lan[strings.ToLower(h.Node)]
 		}
 		// A client also leaves its pool when it is only shut down.

@@ -26,11 +26,11 @@ func (s *Server) Convert(ctx context.Context) (out hostcert.Status, err error) {
 	switch {
 	case !s.cfg.Leads():
 		return out, berth.ErrNotLeader
-	case s.cluster.Credentials.Roster().Enforced():
-		return s.cluster.Credentials.Roster().Status(), nil
-	case !s.cluster.InPrimary():
-		return out, berth.Invalid("run this in the primary datacenter, " + s.cluster.Primary + ": it converts all")
-	case !s.cluster.Credentials.Possible():
+	case s.cfg.Credentials.Roster().Enforced():
+		return s.cfg.Credentials.Roster().Status(), nil
+	case !s.cfg.Self.InPrimary():
+		return out, berth.Invalid("run this in the primary datacenter, " + s.cfg.Self.Primary + ": it converts all")
+	case !s.cfg.Credentials.Possible():
 		return out, berth.Invalid("host certificates need " + conversionNeeds)
 	}
 	agents, err := s.allAgents(ctx)
@@ -40,9 +40,9 @@ func (s *Server) Convert(ctx context.Context) (out hostcert.Status, err error) {
 	if err != nil {
 		return out, err
 	}
-	out = s.cluster.Credentials.Roster().Status()
+	out = s.cfg.Credentials.Roster().Status()
 	for _, id := range agents {
-		if h, listed := s.cluster.Credentials.Roster().Named(id.Datacenter, id.Node); !listed || id.Server && !h.Server {
+		if h, listed := s.cfg.Credentials.Roster().Named(id.Datacenter, id.Node); !listed || id.Server && !h.Server {
 			out.Waiting = append(out.Waiting, id.Node+"."+id.Datacenter)
 		}
 	}
@@ -50,7 +50,7 @@ func (s *Server) Convert(ctx context.Context) (out hostcert.Status, err error) {
 		return out, nil
 	}
 	err = s.Edit(ctx, Edit{Enforce: true})
-	return s.cluster.Credentials.Roster().Status(), err
+	return s.cfg.Credentials.Roster().Status(), err
 }
 
 const conversionNeeds = "berth 0.3.0 or later, a data_dir, an encrypt key that is verified in both directions, " +
@@ -59,14 +59,14 @@ const conversionNeeds = "berth 0.3.0 or later, a data_dir, an encrypt key that i
 func (s *Server) beginConversion(ctx context.Context) error {
 	s.editing.Lock()
 	defer s.editing.Unlock()
-	if s.cluster.Credentials.Roster() != nil {
+	if s.cfg.Credentials.Roster() != nil {
 		return nil
 	}
 	logged, err := s.loggedRoster()
 	if err != nil {
 		return err
 	}
-	r, err := hostcert.NewRoster(plain.Each(s.cluster.LAN.Keys(), base64.StdEncoding.EncodeToString))
+	r, err := hostcert.NewRoster(plain.Each(s.cfg.Directory.LAN.Keys(), base64.StdEncoding.EncodeToString))
 	if r.Converting = true; err == nil && logged != nil { // of a restored snapshot
 		err = r.Absorb(logged)
 	}
@@ -86,8 +86,8 @@ type Census struct {
 
 // Census lists the agents of this datacenter.
 func (s *Server) Census() Census {
-	out, met := Census{Primary: s.cluster.Primary}, map[string]bool{}
-	for _, m := range s.cluster.LAN.Members() {
+	out, met := Census{Primary: s.cfg.Self.Primary}, map[string]bool{}
+	for _, m := range s.cfg.Directory.LAN.Members() {
 		met[strings.ToLower(m.Name)] = true
 		switch _, isServer := member.ParseServer(m); {
 		case m.Status == berth.MemberLeft && isServer: // a client also leaves when it is shut down
@@ -96,7 +96,7 @@ func (s *Server) Census() Census {
 		case !membership.Understands(m.Tags["features"], membership.FeatureCerts):
 			out.Old = append(out.Old, m.Name)
 		default:
-			out.Agents = append(out.Agents, hostcert.Identity{Node: m.Name, Datacenter: s.cluster.Datacenter, Server: isServer})
+			out.Agents = append(out.Agents, hostcert.Identity{Node: m.Name, Datacenter: s.cfg.Self.Datacenter, Server: isServer})
 		}
 	}
 	// Gossip forgets failed members when the servers restart, as they have just done for their upgrade.
@@ -115,7 +115,7 @@ func (s *Server) ServeCensus(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (s *Server) censusOf(ctx context.Context, dc string) (out Census, err error) {
-	if dc == s.cluster.Datacenter {
+	if dc == s.cfg.Self.Datacenter {
 		return s.Census(), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, rosterEditTimeout)
@@ -136,7 +136,7 @@ func (s *Server) allAgents(ctx context.Context) (all []hostcert.Identity, err er
 	if err != nil {
 		return nil, err
 	}
-	for _, dc := range s.cluster.Datacenters() {
+	for _, dc := range s.cfg.Directory.Datacenters() {
 		c, err := s.censusOf(ctx, dc)
 		if logged != nil { // listed hosts have a certificate, and catch up when they return
 			inDatacenter := func(h hostcert.Host) bool { return h.Datacenter == dc }
@@ -153,8 +153,8 @@ func (s *Server) allAgents(ctx context.Context) (all []hostcert.Identity, err er
 		switch {
 		case err != nil:
 			why = fmt.Sprintf("its servers must be reachable, and run berth 0.3.0 or later (%v)", err)
-		case c.Primary != s.cluster.Datacenter:
-			why = "its servers need primary_datacenter: " + s.cluster.Datacenter
+		case c.Primary != s.cfg.Self.Datacenter:
+			why = "its servers need primary_datacenter: " + s.cfg.Self.Datacenter
 		case len(c.Old) > 0:
 			why = "these agents need " + conversionNeeds + ": " + problems.Names(c.Old)
 		case len(c.Down) > 0:

@@ -90,7 +90,7 @@ func editKeyring(r *hostcert.Roster, op, key string) error {
 
 // Certify lists a host that has shown a join token, and issues its certificate.
 func (s *Server) Certify(ctx context.Context, id hostcert.Identity, request []byte) (hostcert.Grant, error) {
-	if s.cluster.Credentials.Roster() == nil {
+	if s.cfg.Credentials.Roster() == nil {
 		return hostcert.Grant{}, errNoCertificates
 	}
 	key, err := hostcert.RequestedKey(request)
@@ -99,8 +99,8 @@ func (s *Server) Certify(ctx context.Context, id hostcert.Identity, request []by
 	}
 	// These two get themselves listed later: a client must be able to join while the primary datacenter is
 	// down, and a server that founds it anew has nobody to ask.
-	later := !id.Server && !s.cluster.Credentials.Roster().Removed(id.Datacenter, id.Node) ||
-		id.Datacenter == s.cluster.Primary && id.Datacenter != s.cluster.Datacenter
+	later := !id.Server && !s.cfg.Credentials.Roster().Removed(id.Datacenter, id.Node) ||
+		id.Datacenter == s.cfg.Self.Primary && id.Datacenter != s.cfg.Self.Datacenter
 	if later {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, clientListTimeout)
@@ -108,12 +108,12 @@ func (s *Server) Certify(ctx context.Context, id hostcert.Identity, request []by
 	}
 	edit := Edit{List: &hostcert.Host{Identity: id, Key: key}, Replace: true}
 	if err = s.Edit(ctx, edit); later && errors.Is(err, errNoPrimary) {
-		_, err = s.cluster.Credentials.Roster().Edit(edit.Apply)
+		_, err = s.cfg.Credentials.Roster().Edit(edit.Apply)
 	}
 	if err != nil {
 		return hostcert.Grant{}, err
 	}
-	return s.cluster.Credentials.Roster().Issue(id, key)
+	return s.cfg.Credentials.Roster().Issue(id, key)
 }
 
 // Revoke cuts a host off the server port. It keeps the gossip key until RotateKeys.
@@ -134,7 +134,7 @@ type rosterEdited struct {
 
 // Edit has the leader of the primary datacenter make a change. This server has it on return.
 func (s *Server) Edit(ctx context.Context, e Edit) (err error) {
-	if s.cluster.Credentials.Roster() == nil {
+	if s.cfg.Credentials.Roster() == nil {
 		return errNoCertificates
 	}
 	ctx, cancel := context.WithTimeout(ctx, rosterEditTimeout)
@@ -148,8 +148,8 @@ func (s *Server) Edit(ctx context.Context, e Edit) (err error) {
 		}
 		return json.Unmarshal(body, &out)
 	}
-	if !s.cluster.InPrimary() {
-		err = s.cfg.InDatacenter(s.cluster.Primary, ask)
+	if !s.cfg.Self.InPrimary() {
+		err = s.cfg.InDatacenter(s.cfg.Self.Primary, ask)
 	} else {
 		err = s.cfg.AtLeader(ctx, ask, func() (err error) {
 			out, err = s.commitEdit(ctx, e)
@@ -158,13 +158,13 @@ func (s *Server) Edit(ctx context.Context, e Edit) (err error) {
 	}
 	switch {
 	case err != nil:
-		return fmt.Errorf("%w, %s: %w", errNoPrimary, s.cluster.Primary, err)
+		return fmt.Errorf("%w, %s: %w", errNoPrimary, s.cfg.Self.Primary, err)
 	case out.Refusal == hostcert.ErrRevoked.Error():
 		return hostcert.ErrRevoked
 	case out.Refusal != "":
 		return berth.Rejected(out.Refusal)
 	}
-	_, err = s.cluster.Credentials.Take(hostcert.Grant{Roster: out.Roster})
+	_, err = s.cfg.Credentials.Take(hostcert.Grant{Roster: out.Roster})
 	return err
 }
 
@@ -175,7 +175,7 @@ func (s *Server) ServeEdit(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the change cannot be read", http.StatusBadRequest)
 		return
 	}
-	if !s.cluster.InPrimary() {
+	if !s.cfg.Self.InPrimary() {
 		http.Error(w, "set the same primary_datacenter on all servers", http.StatusConflict)
 		return
 	}

@@ -19,13 +19,22 @@ import (
 	"berth/internal/signal"
 	"berth/store/gossip"
 	"berth/store/internal/credentials"
+	"berth/store/internal/identity"
 	"berth/store/internal/membership"
 	"berth/store/internal/rpc"
 	"berth/store/member"
 )
 
-// FollowerConfig is what a Follower needs besides the cluster.
+// FollowerConfig is what a Follower needs.
 type FollowerConfig struct {
+	Logger        *slog.Logger
+	Self          *identity.Node
+	Directory     *membership.Directory
+	Announcer     *membership.Announcer
+	RPC           *rpc.Client
+	Credentials   *credentials.Keeper
+	LeaderChanged *signal.Broadcast
+
 	Leader         func() string // its server port, or ""
 	ServersChanged func()        // other members count as servers now
 	RejoinEvery    time.Duration // for servers that send the roster but are not in gossip
@@ -34,7 +43,6 @@ type FollowerConfig struct {
 
 // Follower keeps the roster and the certificate of an agent current.
 type Follower struct {
-	cluster *membership.Cluster
 	log     *slog.Logger
 	cfg     FollowerConfig
 	atStart *hostcert.Roster
@@ -46,8 +54,8 @@ type Follower struct {
 }
 
 // NewFollower starts nothing.
-func NewFollower(c *membership.Cluster, cfg FollowerConfig) *Follower {
-	return &Follower{cluster: c, log: c.Log, cfg: cfg, atStart: c.Credentials.Roster()}
+func NewFollower(cfg FollowerConfig) *Follower {
+	return &Follower{log: cfg.Logger, cfg: cfg, atStart: cfg.Credentials.Roster()}
 }
 
 // OtherCluster reports whether the agent at a server port has a certificate of another authority.
@@ -71,14 +79,14 @@ func (f *Follower) Follow(ctx context.Context) error {
 	sources, flipped := map[string]*rosterSource{}, make(chan struct{}, 1)
 	meet := time.NewTicker(f.cfg.RejoinEvery)
 	defer meet.Stop()
-	for f.cluster.Credentials.Possible() && ctx.Err() == nil {
-		lan, wan, elected := f.cluster.Changed.Members.Wait(), f.cluster.Changed.WAN.Wait(), f.cluster.Changed.Leader.Wait()
-		roster, leader := f.cluster.Credentials.Changed.Wait(), f.cfg.Leader()
+	for f.cfg.Credentials.Possible() && ctx.Err() == nil {
+		lan, wan, elected := f.cfg.Directory.LANChanged.Wait(), f.cfg.Directory.WANChanged.Wait(), f.cfg.LeaderChanged.Wait()
+		roster, leader := f.cfg.Credentials.Changed.Wait(), f.cfg.Leader()
 		wanted := []string{leader} // which is enough for a client while it responds
-		if s := sources[leader]; f.cluster.Server || s == nil || s.failing.Load() {
+		if s := sources[leader]; f.cfg.Self.Server || s == nil || s.failing.Load() {
 			wanted = f.rosterServers()
 		}
-		if f.cluster.Credentials.Revoked() {
+		if f.cfg.Credentials.Revoked() {
 			wanted = nil
 		}
 		for addr, s := range sources {
@@ -118,31 +126,31 @@ func (f *Follower) Follow(ctx context.Context) error {
 // become the primary one. The roster knows them when gossip has another key. Gossip knows those that the roster lacks,
 // and TLS verifies them.
 func (f *Follower) rosterServers() (addrs []string) {
-	if t := f.cluster.Credentials.Trust(); t != nil {
+	if t := f.cfg.Credentials.Trust(); t != nil {
 		for _, h := range t.Servers() {
 			switch {
-			case h.NodeID == f.cluster.ID && h.Datacenter == f.cluster.Datacenter:
-			case h.Datacenter == f.cluster.Datacenter:
+			case h.NodeID == f.cfg.Self.ID && h.Datacenter == f.cfg.Self.Datacenter:
+			case h.Datacenter == f.cfg.Self.Datacenter:
 				addrs = append(addrs, h.Addr)
-			case f.cluster.Server:
+			case f.cfg.Self.Server:
 				addrs = append(addrs, h.WANAddr)
 			}
 		}
 	}
 	announced := func(m berth.Member, wan bool) {
-		local := m.Tags["dc"] == f.cluster.Datacenter
+		local := m.Tags["dc"] == f.cfg.Self.Datacenter
 		if m.Tags[member.TagCerts] != "" && local != wan && m.Status == berth.MemberAlive {
 			addrs = append(addrs, membership.JoinHostPort(m.Addr, m.Tags["port"]))
 		}
 	}
-	for _, m := range f.cluster.Indexed().ByName {
+	for _, m := range f.cfg.Directory.Indexed().ByName {
 		announced(m, false)
 	}
-	for _, m := range f.cluster.Members(true) {
+	for _, m := range f.cfg.Directory.Members(true) {
 		announced(m, true)
 	}
 	slices.Sort(addrs)
-	return slices.DeleteFunc(slices.Compact(addrs), func(a string) bool { return a == "" || a == f.cluster.Addr })
+	return slices.DeleteFunc(slices.Compact(addrs), func(a string) bool { return a == "" || a == f.cfg.Self.Addr })
 }
 
 // followServer also joins the server's gossip each time that it begins to respond.
@@ -185,45 +193,45 @@ const rosterNoWaitTimeout = clientListTimeout + time.Second
 
 // fetchRoster asks one server once, and takes what it sends.
 func (f *Follower) fetchRoster(ctx context.Context, from rosterFetch) (news bool, err error) {
-	t := f.cluster.Credentials.Trust()
+	t := f.cfg.Credentials.Trust()
 	q := rosterRequest{Identity: f.self().Identity, NoWait: from.noWait}
 	if t != nil {
 		q.ID, q.Serial = t.Roster.ID, t.Roster.Serial
 	}
-	if f.cluster.Credentials.Outdated(t) {
-		q.Request = f.cluster.Credentials.Key().Request()
+	if f.cfg.Credentials.Outdated(t) {
+		q.Request = f.cfg.Credentials.Key().Request()
 	}
 	limit := rosterWait + rosterEditTimeout
 	if from.noWait {
 		limit = rosterNoWaitTimeout
 	}
 	var out rosterResponse
-	err = f.cluster.CallJSON(ctx, http.MethodPost, from.addr, Path, q, &out, limit)
+	err = f.cfg.RPC.CallJSON(ctx, http.MethodPost, from.addr, Path, q, &out, limit)
 	if err := f.vetRoster(ctx, t, from, out, err); err != nil {
 		return false, err
 	}
 	if err != nil {
-		if errors.Is(err, hostcert.ErrRevoked) && f.cluster.Credentials.MarkRevoked() {
+		if errors.Is(err, hostcert.ErrRevoked) && f.cfg.Credentials.MarkRevoked() {
 			f.log.Error("this host's certificate was revoked: to bring it back, run `berth init -join TOKEN`", "server", from.addr)
-			f.cluster.Credentials.Changed.Fire()
+			f.cfg.Credentials.Changed.Fire()
 		}
 		return false, err
 	}
 	if out.Refusal != "" {
 		f.refusal.Store(&out.Refusal)
 	}
-	news, err = f.cluster.Credentials.Take(out.Grant)
+	news, err = f.cfg.Credentials.Take(out.Grant)
 	if out.Redial {
-		f.cluster.Transport.Redial()
+		f.cfg.RPC.Transport.Redial()
 	}
-	return news || out.Roster != nil && f.cluster.Credentials.Trust() != t, err
+	return news || out.Roster != nil && f.cfg.Credentials.Trust() != t, err
 }
 
 // CatchUp fetches the roster from the hosts of gossip addresses that could not be joined, and reports whether it
 // has got a new one. They may be servers that came, with a new gossip key, while this host was off.
 // A converted host that has lost its data directory learns from the handshake that it needs a certificate.
 func (f *Follower) CatchUp(ctx context.Context, addrs []string, byHand bool) bool {
-	t := f.cluster.Credentials.Trust()
+	t := f.cfg.Credentials.Trust()
 	ports := map[string]bool{}
 	if t != nil {
 		for _, h := range t.Servers() {
@@ -231,13 +239,13 @@ func (f *Follower) CatchUp(ctx context.Context, addrs []string, byHand bool) boo
 				ports[port] = true
 			}
 		}
-	} else if !f.cluster.Credentials.Possible() || !f.cluster.SetUpByInit {
+	} else if !f.cfg.Credentials.Possible() || !f.cfg.Self.SetUpByInit {
 		return false
 	}
 	if len(ports) == 0 && f.cfg.ServerPort > 0 {
 		ports[strconv.Itoa(f.cfg.ServerPort)] = true
 	} else if len(ports) == 0 {
-		ports[strconv.Itoa(membership.DefaultServerPort)] = true
+		ports[strconv.Itoa(rpc.DefaultServerPort)] = true
 	}
 	var asking sync.WaitGroup
 	for _, addr := range addrs {
@@ -250,7 +258,7 @@ func (f *Follower) CatchUp(ctx context.Context, addrs []string, byHand bool) boo
 		}
 	}
 	asking.Wait()
-	return f.cluster.Credentials.Trust() != t
+	return f.cfg.Credentials.Trust() != t
 }
 
 // Apply draws the slower consequences of each new roster, until ctx ends. It returns membership.ErrRejoin when another
@@ -260,28 +268,28 @@ func (f *Follower) Apply(ctx context.Context) error {
 	defer work.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	for last := f.atStart; f.cluster.Credentials.Possible() && ctx.Err() == nil; {
-		changed := f.cluster.Credentials.Changed.Wait()
-		if now := f.cluster.Credentials.Roster(); now != last {
+	for last := f.atStart; f.cfg.Credentials.Possible() && ctx.Err() == nil; {
+		changed := f.cfg.Credentials.Changed.Wait()
+		if now := f.cfg.Credentials.Roster(); now != last {
 			// Without the file, the next start would find the former primary, and end here again.
-			if now.Primary != "" && now.Primary != f.cluster.Primary && f.cluster.Credentials.Save() == nil {
+			if now.Primary != "" && now.Primary != f.cfg.Self.Primary && f.cfg.Credentials.Save() == nil {
 				f.log.Warn("the agent starts again, because a recovery has changed the primary datacenter", "primary", now.Primary)
 				return membership.ErrRejoin
 			}
-			work.Go(func() { f.cluster.Transport.Retire(ctx, membership.RetireGrace) })
+			work.Go(func() { f.cfg.RPC.Transport.Retire(ctx, rpc.RetireGrace) })
 			if last != nil && last.GossipKeys[0] != now.GossipKeys[0] {
 				f.log.Info("the cluster has a new gossip key")
 				for _, addr := range f.rosterServers() {
 					work.Go(func() { f.rejoin(ctx, addr) })
 				}
 			}
-			if f.cluster.Server && (last == nil || last.Converting != now.Converting) {
-				work.Go(f.cluster.AnnounceTags)
+			if f.cfg.Self.Server && (last == nil || last.Converting != now.Converting) {
+				work.Go(f.cfg.Announcer.AnnounceTags)
 			}
 			if last == nil || last.ClientSerial != now.ClientSerial { // other members count as servers
 				f.cfg.ServersChanged()
-				f.cluster.Changed.Members.Fire()
-				f.cluster.Changed.WAN.Fire()
+				f.cfg.Directory.LANChanged.Fire()
+				f.cfg.Directory.WANChanged.Fire()
 			}
 			last = now
 		}
@@ -295,22 +303,22 @@ const rejoinPoll = 200 * time.Millisecond // while gossip starts
 // rejoin joins the gossip of a server that this agent has lost: while it lacked the key, or because both restarted
 // while they could not reach each other. Join addresses may all be gone, and are tried only until any server is met.
 func (f *Follower) rejoin(ctx context.Context, addr string) {
-	isLocal := func(srv member.Server) bool { return srv.Datacenter == f.cluster.Datacenter }
-	for _, srv := range append(slices.DeleteFunc(member.Servers(f.cluster.Members(true)), isLocal), f.cluster.Indexed().Servers...) {
+	isLocal := func(srv member.Server) bool { return srv.Datacenter == f.cfg.Self.Datacenter }
+	for _, srv := range append(slices.DeleteFunc(member.Servers(f.cfg.Directory.Members(true)), isLocal), f.cfg.Directory.Indexed().Servers...) {
 		if srv.Addr == addr && srv.Status != berth.MemberFailed {
 			return
 		}
 	}
-	who, err := f.cluster.Identify(ctx, addr, rpc.QuickTimeout)
+	who, err := f.cfg.RPC.Identify(ctx, addr, rpc.QuickTimeout)
 	if err != nil {
 		return
 	}
 	host, _, _ := net.SplitHostPort(addr) // it has just worked
-	pool, port := f.cluster.LAN, who.LANPort
-	if who.Datacenter != f.cluster.Datacenter {
-		pool, port = f.cluster.WAN, who.WANPort
+	pool, port := f.cfg.Directory.LAN, who.LANPort
+	if who.Datacenter != f.cfg.Self.Datacenter {
+		pool, port = f.cfg.Directory.WAN, who.WANPort
 	}
-	for pool != nil && !f.cluster.Leaving.Load() {
+	for pool != nil && !f.cfg.Directory.Leaving.Load() {
 		_, err := pool.Join(ctx, []string{membership.JoinHostPort(host, strconv.Itoa(port))})
 		if !errors.Is(err, gossip.ErrNotRunning) || backoff.Sleep(ctx, rejoinPoll) != nil {
 			return
@@ -321,12 +329,12 @@ func (f *Follower) rejoin(ctx context.Context, addr string) {
 // self is this agent as the roster should list it.
 func (f *Follower) self() hostcert.Host {
 	h := hostcert.Host{
-		Identity: hostcert.Identity{Node: f.cluster.NodeName, Datacenter: f.cluster.Datacenter, Server: f.cluster.Server},
-		Key:      f.cluster.Credentials.Key().Public(),
+		Identity: hostcert.Identity{Node: f.cfg.Self.NodeName, Datacenter: f.cfg.Self.Datacenter, Server: f.cfg.Self.Server},
+		Key:      f.cfg.Credentials.Key().Public(),
 	}
 	if h.Server {
-		h.WasServer, h.NodeID, h.Addr = true, f.cluster.ID, f.cluster.Addr
-		h.WANAddr = membership.JoinHostPort(f.cluster.AdvertiseAddrWAN, fmt.Sprint(f.cluster.Port))
+		h.WasServer, h.NodeID, h.Addr = true, f.cfg.Self.ID, f.cfg.Self.Addr
+		h.WANAddr = membership.JoinHostPort(f.cfg.Self.AdvertiseAddrWAN, fmt.Sprint(f.cfg.Self.Port))
 	}
 	return h
 }

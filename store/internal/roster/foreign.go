@@ -39,7 +39,7 @@ func (f *Follower) vetRoster(ctx context.Context, t *hostcert.Trust, from roster
 
 // reasonToStay returns "" if this host's cluster counts as lost.
 func (f *Follower) reasonToStay(ctx context.Context, t *hostcert.Trust, from rosterFetch) string {
-	if f.cluster.Server && f.cluster.InPrimary() {
+	if f.cfg.Self.Server && f.cfg.Self.InPrimary() {
 		return "this host is a server of the original, and moves only with `berth init -join TOKEN -server`"
 	}
 	if addr := f.livingServer(ctx, t); addr != "" {
@@ -54,11 +54,11 @@ func (f *Follower) reasonToStay(ctx context.Context, t *hostcert.Trust, from ros
 // upstreamServers lists the servers that get a new roster before this host: for a client those of its datacenter, and
 // for a server those of the primary one. Servers that waited for their peers would never move.
 func (f *Follower) upstreamServers(t *hostcert.Trust) (addrs []string) {
-	if !f.cluster.Server {
+	if !f.cfg.Self.Server {
 		return f.rosterServers()
 	}
 	for _, h := range t.Servers() {
-		if h.Datacenter == f.cluster.Primary && h.WANAddr != "" {
+		if h.Datacenter == f.cfg.Self.Primary && h.WANAddr != "" {
 			addrs = append(addrs, h.WANAddr)
 		}
 	}
@@ -74,7 +74,7 @@ func (f *Follower) livingServer(ctx context.Context, t *hostcert.Trust) string {
 	for i, addr := range addrs {
 		asking.Go(func() {
 			var out rosterResponse
-			err := f.cluster.CallJSON(ctx, http.MethodPost, addr, Path, q, &out, rosterNoWaitTimeout)
+			err := f.cfg.RPC.CallJSON(ctx, http.MethodPost, addr, Path, q, &out, rosterNoWaitTimeout)
 			lives[i] = err == nil && !out.Inactive && (out.Roster == nil || out.Roster.ID == q.ID)
 		})
 	}

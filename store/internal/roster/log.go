@@ -52,7 +52,7 @@ func (s *Server) logRoster(ctx context.Context, r *hostcert.Roster) error {
 
 // copyRoster puts the roster in force into the log of a further datacenter, so that its backups can recover it.
 func (s *Server) copyRoster(ctx context.Context) error {
-	own := s.cluster.Credentials.Roster()
+	own := s.cfg.Credentials.Roster()
 	if !own.Enforced() { // older servers could not read the entry
 		return nil
 	}
@@ -67,7 +67,7 @@ func (s *Server) takeRoster(r *hostcert.Roster) error {
 	self := s.follower.self()
 	grant, err := r.Issue(self.Identity, self.Key)
 	if err == nil {
-		_, err = s.cluster.Credentials.Take(grant)
+		_, err = s.cfg.Credentials.Take(grant)
 	}
 	return err
 }
@@ -90,7 +90,7 @@ func In(logged *state.Reader) (*hostcert.Roster, error) {
 // settleRoster makes the leader's log and file agree, and returns their roster. They differ in a new
 // cluster, after a restore, and when an earlier leader has not lived to pass an edit on. It needs s.editing.
 func (s *Server) settleRoster(ctx context.Context) (*hostcert.Roster, error) {
-	own := s.cluster.Credentials.Roster()
+	own := s.cfg.Credentials.Roster()
 	if own == nil {
 		return nil, nil
 	}
@@ -120,7 +120,7 @@ func (s *Server) Restore(ctx context.Context, replaceState func() error) error {
 	if err := replaceState(); err != nil {
 		return err
 	}
-	if s.cluster.Credentials.Roster() == nil && s.cfg.State().Read().Roster() != nil {
+	if s.cfg.Credentials.Roster() == nil && s.cfg.State().Read().Roster() != nil {
 		s.log.Warn("the snapshot is of a cluster with host certificates: to let its hosts in, " +
 			"run `berth operator certificates enable`")
 	}
@@ -129,7 +129,7 @@ func (s *Server) Restore(ctx context.Context, replaceState func() error) error {
 
 // updateLog runs on a leader, and needs s.editing.
 func (s *Server) updateLog(ctx context.Context) error {
-	if !s.cluster.InPrimary() {
+	if !s.cfg.Self.InPrimary() {
 		return s.copyRoster(ctx)
 	}
 	_, err := s.settleRoster(ctx)
@@ -138,12 +138,12 @@ func (s *Server) updateLog(ctx context.Context) error {
 
 // takeLogged repairs a file that is older than the log. It needs no leader, whom the former keys might keep away.
 func (s *Server) takeLogged() {
-	own := s.cluster.Credentials.Roster()
+	own := s.cfg.Credentials.Roster()
 	logged, err := s.loggedRoster()
 	if own == nil || logged == nil || err != nil || !logged.Improves(own) {
 		return
 	}
-	if _, listed := logged.WithKey(s.cluster.Credentials.Key().Public()); listed { // a removed server gets no new secret
+	if _, listed := logged.WithKey(s.cfg.Credentials.Key().Public()); listed { // a removed server gets no new secret
 		_ = s.takeRoster(logged) // as a leader it would report the error
 	}
 }
@@ -161,16 +161,16 @@ func (s *Server) keepRoster(ctx context.Context) error {
 // Recertify gives a server that has lost its credentials new ones, from the roster in its log. It cannot join with a
 // token if the others have no quorum without it. A removed server's log has only a former authority.
 func (s *Server) Recertify(context.Context) error {
-	if !s.cluster.LostCredentials() || s.cluster.Leaving.Load() {
+	if !s.cfg.Credentials.Lost() || s.cfg.Directory.Leaving.Load() {
 		return nil
 	}
 	r, err := s.loggedRoster()
-	if r == nil || err != nil || r.Removed(s.cluster.Datacenter, s.cluster.NodeName) {
+	if r == nil || err != nil || r.Removed(s.cfg.Self.Datacenter, s.cfg.Self.NodeName) {
 		return nil
 	}
-	c := hostcert.Credentials{Key: s.cluster.Credentials.Key()}
+	c := hostcert.Credentials{Key: s.cfg.Credentials.Key()}
 	if c.Grant, err = r.Issue(s.follower.self().Identity, c.Key.Public()); err == nil {
-		err = c.Save(s.cluster.Dir.Path)
+		err = c.Save(s.cfg.DataDir.Path)
 	}
 	if err != nil {
 		s.log.Error("this server has lost its certificate, and cannot make a new one", "err", err)
@@ -183,8 +183,8 @@ func (s *Server) Recertify(context.Context) error {
 // KeepListed renews this server's certificate and its entry in the roster, until ctx ends.
 func (s *Server) KeepListed(ctx context.Context) error {
 	pause := backoff.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
-	for s.cluster.Credentials.Possible() && ctx.Err() == nil {
-		changed, leader := s.cluster.Credentials.Changed.Wait(), s.cluster.Changed.Leader.Wait()
+	for s.cfg.Credentials.Possible() && ctx.Err() == nil {
+		changed, leader := s.cfg.Credentials.Changed.Wait(), s.cfg.LeaderChanged.Wait()
 		var retry <-chan time.Time
 		if err := errors.Join(s.keepRoster(ctx), s.listSelf(ctx), s.removeReadmitted(ctx)); err != nil {
 			s.log.Debug("list this server in the roster, will try again", "err", err)
@@ -203,23 +203,23 @@ func (s *Server) KeepListed(ctx context.Context) error {
 }
 
 func (s *Server) listSelf(ctx context.Context) error {
-	r, self := s.cluster.Credentials.Roster(), s.follower.self()
-	if r == nil || s.cluster.Credentials.Revoked() {
+	r, self := s.cfg.Credentials.Roster(), s.follower.self()
+	if r == nil || s.cfg.Credentials.Revoked() {
 		return nil
 	}
-	if entry, listed := r.WithKey(self.Key); entry.Unlocated() != self && !s.cluster.OnItsWayOut() {
+	if entry, listed := r.WithKey(self.Key); entry.Unlocated() != self && !s.cfg.Announcer.OnItsWayOut() {
 		if err := s.Edit(ctx, Edit{List: &self, Replace: !listed}); err != nil {
 			s.follower.refusal.Store(new(err.Error()))
 			return err
 		}
 	}
-	return s.takeRoster(s.cluster.Credentials.Roster())
+	return s.takeRoster(s.cfg.Credentials.Roster())
 }
 
 // removeReadmitted repeats the removals that the roster from the other side of a recovery lacks. Those hosts are out of
 // raft already, so new keys may follow at once. If that fails, doctor reports an unfinished removal.
 func (s *Server) removeReadmitted(ctx context.Context) error {
-	t := s.cluster.Credentials.Trust()
+	t := s.cfg.Credentials.Trust()
 	if t == nil || len(t.Readmitted) == 0 {
 		return nil
 	}

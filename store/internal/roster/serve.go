@@ -52,7 +52,7 @@ func (s *Server) ServeRoster(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	for {
 		// The roster is read first: a caller that is valid afterwards was not revoked in it.
-		changed, roster := s.cluster.Credentials.Changed.Wait(), s.cluster.Credentials.Roster()
+		changed, roster := s.cfg.Credentials.Changed.Wait(), s.cfg.Credentials.Roster()
 		caller, ok := s.Caller(w, r)
 		if !ok {
 			return
@@ -91,7 +91,7 @@ func (s *Server) rosterFor(ctx context.Context, r *hostcert.Roster, caller *host
 	}
 	view := r.For(id)
 	behind := q.ID == view.ID && q.Serial > view.Serial
-	if behind && !caller.Server && s.cluster.InPrimary() && s.cfg.Leads() {
+	if behind && !caller.Server && s.cfg.Self.InPrimary() && s.cfg.Leads() {
 		s.ahead.Store(&laterRoster{q.Serial, time.Now()})
 	}
 	if q.Request != nil && !q.Server && out.Refusal == "" && !behind {
@@ -114,7 +114,7 @@ func (s *Server) listClient(ctx context.Context, r *hostcert.Roster, h hostcert.
 		if _, n := catalog.Node(nil, node); n != nil && catalog.Check(node, berth.NodeHealthCheckID) == nil {
 			return fmt.Errorf("the catalog has a node %q without an agent: deregister it", node)
 		}
-		if at := s.cluster.LAN.AliveAt(h.Node); at != "" {
+		if at := s.cfg.Directory.LAN.AliveAt(h.Node); at != "" {
 			return fmt.Errorf("%s is alive at %s: a cloned host needs an empty data directory", h.Node, at)
 		}
 	}
@@ -134,7 +134,7 @@ func (s *Server) firstCertificate(r *hostcert.Roster, q rosterRequest) (out rost
 	if err != nil {
 		return out, err
 	}
-	for _, m := range s.cluster.Members(q.Datacenter != s.cluster.Datacenter) {
+	for _, m := range s.cfg.Directory.Members(q.Datacenter != s.cfg.Self.Datacenter) {
 		named := m.Name == q.Node || m.Name == q.Node+"."+q.Datacenter
 		if _, isServer := member.ParseServer(m); named && isServer == q.Server && m.Tags["dc"] == q.Datacenter {
 			out.Grant, err = r.Issue(q.Identity, key)
@@ -147,7 +147,7 @@ func (s *Server) firstCertificate(r *hostcert.Roster, q rosterRequest) (out rost
 // Caller returns the host at the other end of a request. It is nil for a peer without a host certificate, as long as
 // those are not enforced. If not ok, the request has been refused.
 func (s *Server) Caller(w http.ResponseWriter, r *http.Request) (_ *hostcert.Host, ok bool) {
-	t := s.cluster.Credentials.Trust()
+	t := s.cfg.Credentials.Trust()
 	if t == nil {
 		return nil, true
 	}

@@ -10,13 +10,23 @@ import (
 
 	"berth/internal/signal"
 	"berth/store/command"
+	"berth/store/internal/credentials"
+	"berth/store/internal/identity"
 	"berth/store/internal/membership"
 	"berth/store/internal/rpc"
+	"berth/store/internal/storedir"
 	"berth/store/state"
 )
 
 // ServerConfig is what a Server needs besides its agent's Follower.
 type ServerConfig struct {
+	Self          *identity.Node
+	Directory     *membership.Directory
+	Announcer     *membership.Announcer
+	Credentials   *credentials.Keeper
+	DataDir       storedir.Dir
+	LeaderChanged *signal.Broadcast
+
 	State       func() *state.Store
 	Inactive    func() bool // this server has left, or has no data
 	HasUserData func() bool
@@ -35,7 +45,6 @@ type ServerConfig struct {
 // Server is a server's part: it changes the roster, issues certificates, and sends both to the other agents.
 type Server struct {
 	follower  *Follower
-	cluster   *membership.Cluster
 	log       *slog.Logger
 	cfg       ServerConfig
 	editing   signal.Mutex // held while the leader changes the roster
@@ -52,5 +61,5 @@ type laterRoster struct {
 
 // NewServer starts nothing.
 func NewServer(f *Follower, cfg ServerConfig) *Server {
-	return &Server{follower: f, cluster: f.cluster, log: f.log, cfg: cfg}
+	return &Server{follower: f, log: f.log, cfg: cfg}
 }

@@ -1,4 +1,5 @@
-// Package rpc has what both ends of the server port agree on: headers, the encoding of responses, and errors.
+// Package rpc has the client of the server port, and what both ends agree on: headers, the encoding of responses, and
+// errors.
 package rpc
 
 import (

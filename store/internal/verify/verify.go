@@ -22,7 +22,9 @@ import (
 	"berth/internal/signal"
 	"berth/store/command"
 	"berth/store/consensus"
+	"berth/store/internal/identity"
 	"berth/store/internal/membership"
+	"berth/store/internal/rpc"
 	"berth/store/member"
 )
 
@@ -46,8 +48,13 @@ var (
 	errOtherCluster = errors.New("it has become part of another cluster: see `berth doctor`")
 )
 
-// Config is what a Verifier needs besides the cluster.
+// Config is what a Verifier needs.
 type Config struct {
+	Logger    *slog.Logger
+	Self      *identity.Node
+	Directory *membership.Directory
+	RPC       *rpc.Client
+
 	Raft        *consensus.Log
 	Propose     func(context.Context, command.Command) (command.Result, error)
 	Checkpoints *Checkpoints // of this server
@@ -55,9 +62,8 @@ type Config struct {
 
 // Verifier is the leader loop that compares the servers' states. It only reports.
 type Verifier struct {
-	cluster *membership.Cluster
-	log     *slog.Logger
-	cfg     Config
+	log *slog.Logger
+	cfg Config
 
 	running  signal.Mutex                      // servers keep one checkpoint only
 	diverged atomic.Pointer[map[string]string] // names by ID
@@ -66,8 +72,8 @@ type Verifier struct {
 }
 
 // New starts nothing.
-func New(c *membership.Cluster, cfg Config) *Verifier {
-	return &Verifier{cluster: c, log: c.Log, cfg: cfg}
+func New(cfg Config) *Verifier {
+	return &Verifier{log: cfg.Logger, cfg: cfg}
 }
 
 // miss counts the comparisons in a row that a living server has escaped.
@@ -116,7 +122,7 @@ func (v *Verifier) forget() {
 
 // raftServers lists raft's members as gossip knows them, by name.
 func (v *Verifier) raftServers() []member.Server {
-	known := v.cluster.Servers()
+	known := v.cfg.Directory.Servers()
 	var out []member.Server
 	peers, _ := v.cfg.Raft.Servers()
 	for _, p := range peers {
@@ -145,7 +151,7 @@ func (v *Verifier) Verify(ctx context.Context) (berth.Verification, error) {
 	}
 	if len(old) > 0 {
 		return berth.Verification{}, berth.Rejected(fmt.Sprintf("these servers cannot compare their "+
-			"state with the leader's: %s; run berth %s on all servers", strings.Join(old, ", "), v.cluster.Version))
+			"state with the leader's: %s; run berth %s on all servers", strings.Join(old, ", "), v.cfg.Self.Version))
 	}
 	res, err := v.cfg.Propose(ctx, &command.Verify{})
 	if err != nil {
@@ -155,7 +161,7 @@ func (v *Verifier) Verify(ctx context.Context) (berth.Verification, error) {
 	digests := make([]stateDigest, len(servers))
 	var asking sync.WaitGroup
 	for i, srv := range servers {
-		results[i] = berth.ServerVerification{ID: srv.ID, Node: srv.Name, Leader: srv.ID == v.cluster.ID}
+		results[i] = berth.ServerVerification{ID: srv.ID, Node: srv.Name, Leader: srv.ID == v.cfg.Self.ID}
 		asking.Go(func() {
 			var err error
 			if digests[i], err = v.digestFrom(ctx, srv, res.Index); err != nil {
@@ -177,7 +183,7 @@ func (v *Verifier) Verify(ctx context.Context) (berth.Verification, error) {
 
 func (v *Verifier) digestFrom(ctx context.Context, srv member.Server, index uint64) (d stateDigest, err error) {
 	switch {
-	case srv.ID == v.cluster.ID:
+	case srv.ID == v.cfg.Self.ID:
 		began := time.Now()
 		d, err = v.cfg.Checkpoints.digestAt(ctx, index)
 		if err == nil {
@@ -189,7 +195,7 @@ func (v *Verifier) digestFrom(ctx context.Context, srv member.Server, index uint
 		err = errOtherCluster
 	default:
 		path := fmt.Sprintf("%s?index=%d", PathDigest, index)
-		err = v.cluster.CallJSON(ctx, http.MethodGet, srv.Addr, path, nil, &d, digestTimeout)
+		err = v.cfg.RPC.CallJSON(ctx, http.MethodGet, srv.Addr, path, nil, &d, digestTimeout)
 	}
 	return d, err
 }

@@ -1,4 +1,5 @@
-package membership
+// Package leaderclock corrects the clock skew between this host and the leader, whose times the state has.
+package leaderclock
 
 import (
 	"sync/atomic"
@@ -11,18 +12,21 @@ import (
 // the time that a message took to arrive.
 const minClockOffset = 2 * time.Second
 
-// LeaderClock estimates the leader's wall clock, for comparisons with the times in the state. It keeps the last
+// Clock estimates the leader's wall clock, for comparisons with the times in the state. It keeps the last
 // offset while there is no leader. The zero value is this host's clock.
-type LeaderClock struct {
+type Clock struct {
 	nodeID string
 	offset atomic.Int64
 }
 
+// New returns the clock of a node, without an offset.
+func New(nodeID string) *Clock { return &Clock{nodeID: nodeID} }
+
 // Local is this host's own wall clock, in Unix nanoseconds.
-func (c *LeaderClock) Local() int64 { return hostclock.Now(c.nodeID).UnixNano() }
+func (c *Clock) Local() int64 { return hostclock.Now(c.nodeID).UnixNano() }
 
 // Observe takes the leader's time in Unix nanoseconds. Older versions send none, which is 0.
-func (c *LeaderClock) Observe(leader int64) {
+func (c *Clock) Observe(leader int64) {
 	offset := time.Duration(leader - c.Local())
 	if leader == 0 || offset.Abs() < minClockOffset {
 		offset = 0
@@ -31,4 +35,4 @@ func (c *LeaderClock) Observe(leader int64) {
 }
 
 // Now is in Unix nanoseconds.
-func (c *LeaderClock) Now() int64 { return c.Local() + c.offset.Load() }
+func (c *Clock) Now() int64 { return c.Local() + c.offset.Load() }
