@@ -23,10 +23,10 @@ func NewEnrollment(s *Store, domain string) *Enrollment {
 
 func (s operations) admitGuests(domain string) {
 	enrollment.Listen(enrollment.Config{
-		Logger: s.log, Self: s.self, Directory: s.directory, RPC: s.rpc, Credentials: s.credentials, Clock: s.clock,
-		State: s.state, ACLMode: s.resolver.Mode, Roster: s.rosterServer, Forks: s.forks, Domain: domain, Absent: s.absent,
-		WANSeeds:   slices.DeleteFunc(slices.Clone(s.cfg.Join.WAN), joiner.IsCommand),
-		TokenIndex: s.tokenIndex, QueryAt: s.queryAt, UserData: s.cfg.userData(),
+		Logger: s.log, Self: s.self, Directory: s.directory, RPC: s.rpc, Credentials: s.credentials,
+		Store: stateAdapter{s.router}, Router: routeAdapter{s.router}, Roster: s.rosterServer, Forks: s.forks,
+		UserData: s.cfg.userData(), Domain: domain, Absent: s.absent,
+		WANSeeds: slices.DeleteFunc(slices.Clone(s.cfg.Join.WAN), joiner.IsCommand),
 	})
 }
 

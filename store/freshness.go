@@ -67,5 +67,5 @@ func (s *server) lastContact() time.Duration {
 }
 
 func (s *server) measureLag(ctx context.Context) error {
-	return s.meter.Run(ctx, lag.Config{RPC: s.rpc, Clock: s.clock, Raft: s.raft, State: s.state, LeaderChanged: &s.leaderChanged})
+	return s.meter.Run(ctx, lag.Config{RPC: s.rpc, Clock: s.clock, Raft: s.raft, State: s.state, Router: routeAdapter{s.router}})
 }

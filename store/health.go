@@ -53,9 +53,6 @@ func (s *server) findings() (list []problems.Finding, ifStale string) {
 	return list, "the free space in its data directory, its connection to the other servers, and its log."
 }
 
-// inQuorum reports whether this server's raft has a leader, which needs other servers.
-func (s *server) inQuorum() bool { return s.leader() != "" && len(s.otherVoters()) > 0 }
-
 func (s *server) raftFindings() (list []problems.Finding) {
 	if s.raft.ReadOnly() {
 		list = append(list, problems.Finding{

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"net/http"
 	"sync"
 
 	"berth"
@@ -92,17 +91,8 @@ func (s operations) removalConfig(string) (*decommission.Config, error) {
 		return nil, berth.Invalid("a removal needs a quorum. " + s.whyNoLeader())
 	}
 	return &decommission.Config{
-		Logger: s.log, Self: s.self, Directory: s.directory, RPC: s.rpc, Credentials: s.credentials, Clock: s.clock,
-		State: s.state, Raft: s.raft, Roster: s.rosterServer, HostTokens: s.hostTokens, Loss: s.forks.Loss,
-		Propose: s.propose, Deregister: (&writes{s.router}).Deregister, Keyring: s.Keyring,
-		RaftConfiguration: s.RaftConfiguration, RemoveServer: s.removeFromRaft, Silence: s.missing.Silence,
-		Connected: func(ctx context.Context, node string) bool { return s.whereWaits(ctx, target{Node: node}) != "" },
-		AskPrimary: func(ctx context.Context) error {
-			_, err := s.sharedACL(ctx, 0)
-			return err
-		},
-		AskAgent: func(w http.ResponseWriter, r *http.Request, datacenter, node string) {
-			s.forwardToNode(w, r, target{Datacenter: datacenter, Node: node})
-		},
+		Logger: s.log, Self: s.self, Directory: s.directory, RPC: s.rpc, Credentials: s.credentials,
+		Store: stateAdapter{s.router}, Raft: raftAdapter{s.server}, Agents: agentsAdapter{s.server},
+		Roster: s.rosterServer, HostTokens: s.hostTokens, Missing: s.missing, Forks: s.forks,
 	}, nil
 }

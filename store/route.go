@@ -193,8 +193,3 @@ func (r *router) Datacenters() []string {
 	}
 	return []string{r.cfg.Datacenter}
 }
-
-// inDatacenter is tryDatacenter for the features, which know no peers.
-func (r *router) inDatacenter(name string, try func(rpc.Call) error) error {
-	return r.tryDatacenter(name, func(to remote) error { return try(to.call) })
-}

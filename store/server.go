@@ -11,7 +11,6 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
-	"berth/internal/datadir"
 	"berth/internal/signal"
 	"berth/store/consensus"
 	"berth/store/fsm"
@@ -44,7 +43,7 @@ type server struct {
 
 	hostTokens   *hosttoken.Issuer
 	rosterServer *roster.Server
-	missing      *missinghosts.Register
+	missing      *missinghosts.Tracker
 	formation    *formation.Formation
 	forks        *fork.Watcher
 	primaries    *fork.Primaries
@@ -65,79 +64,6 @@ type server struct {
 	restoring signal.Mutex                        // held while an operator's snapshot is restored
 
 	onChange func([]berth.Change)
-}
-
-func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
-	s := &server{
-		router: r, born: time.Now(), onChange: onChange,
-		handOvers: backoff.Backoff{Min: 10 * time.Millisecond, Max: 2 * time.Second},
-		coords:    signal.NewQueue[berth.NodeCoordinate](coordinateBatch), forget: signal.NewQueue[string](64),
-	}
-	s.versions = aclcompat.New(aclcompat.Config{
-		Logger: s.log, Self: s.self, Directory: s.directory, Announcer: s.announcer, RPC: s.rpc,
-		State: s.state, WaitsLimit: findLimit,
-		Waits: func(ctx context.Context, node string) bool { return s.whereWaits(ctx, target{Node: node}) != "" },
-	})
-	s.formation = formation.New(formation.Config{
-		Logger: s.log, Self: s.self, Directory: s.directory, Announcer: s.announcer, RPC: s.rpc, Credentials: s.credentials, DataDir: s.dataDir,
-		State: s.state, Propose: s.propose, Started: s.started.Load,
-		JoinLAN: s.cfg.Join.LAN, UserData: s.cfg.userData(),
-		Invited: s.joiner.Invited, TooOld: s.versions.CannotReadState, OnAdmitted: s.lookAgain,
-	})
-	s.fsm = fsm.New(s.log, s.onCommit)
-	s.fsm.Fatal, s.fsm.OnClusterID, s.fsm.OnVerify = s.unreadable, s.formation.AdoptClusterID, s.checkpoints.Mark
-	var err error
-	s.raft, err = s.formation.OpenRaft(consensus.Options{
-		Dir: s.dataDir.Join(datadir.Raft.Name), ID: s.self.ID, Addr: s.self.Addr, Settings: consensus.Settings(s.cfg.Raft),
-		Logger: s.log, Network: s.rpc.Transport, AddressOf: s.directory.AddressOf,
-		Machine: s.fsm, NewMachine: func() consensus.Machine { return fsm.New(s.log, nil) }, Fatal: s.fatal,
-		IsOlder: s.directory.IsOlder,
-	})
-	if err != nil {
-		return nil, err
-	}
-	r.stopped = s.raft.Stopped()
-	s.feed = s.newFeed()
-	s.rosterServer = roster.NewServer(s.roster, roster.ServerConfig{
-		Self: s.self, Directory: s.directory, Announcer: s.announcer, Credentials: s.credentials, DataDir: s.dataDir, LeaderChanged: &s.leaderChanged,
-		State: s.state, Inactive: func() bool { return s.absent || s.raft.Empty() },
-		HasUserData: func() bool { return len(s.cfg.userData().Kinds(s.state().Whole())) > 0 },
-		Leader:      s.leader, Leads: s.leads, LeadsSoon: s.leadsSoon, ProposeHere: localPeer{s}.propose,
-		AtLeader: s.atLeader, InDatacenter: s.inDatacenter,
-	})
-	s.fences.LeaderChanged = s.leaderChanged.Wait
-	s.missing = missinghosts.New(missinghosts.Config{
-		Self: s.self, Directory: s.directory, Credentials: s.credentials,
-		InQuorum: s.inQuorum, Leader: s.leader, OtherCluster: s.roster.OtherCluster,
-	})
-	s.hostTokens = hosttoken.NewIssuer(hosttoken.IssuerConfig{
-		Logger: s.log, Self: s.self, Directory: s.directory, Clock: s.clock, ACLChanged: &s.aclChanged,
-		State: s.state, Propose: s.propose, InDatacenter: s.inDatacenter,
-	})
-	s.verifier = verify.New(verify.Config{
-		Logger: s.log, Self: s.self, Directory: s.directory, RPC: s.rpc,
-		Raft: s.raft, Propose: s.propose, Checkpoints: &s.checkpoints,
-	})
-	s.duties = leader.New(leader.Config{
-		Log: s.log, Members: s.directory.LAN.Members, Raft: s.raft, State: s.state, Propose: s.propose, Progress: s.progress, Forget: func(name string) { s.forget.Put(name) },
-		Self: leader.Self{
-			Node: s.cfg.NodeName, ID: s.self.ID, Datacenter: s.cfg.Datacenter, WANAddr: s.cfg.Net.AdvertiseAddrWAN,
-			TaggedAddresses: s.cfg.TaggedAddresses, NodeMeta: s.cfg.NodeMeta,
-		},
-		Interval: s.cfg.ReconcileInterval, ReconnectAfter: s.cfg.ReconnectAfter, TombstoneTTL: s.cfg.TombstoneTTL, Autopilot: s.cfg.Autopilot,
-		Primary: s.cfg.ACL.Primary, InitialToken: s.cfg.ACL.InitialToken, Shared: s.sharedACL,
-		Admitted: s.formation.Admitted, HoldsACL: s.versions.HoldsACL, Expects: s.missing.Expects,
-	})
-	s.forks = fork.New(fork.Config{
-		Logger: s.log, Self: s.self, Directory: s.directory, Announcer: s.announcer, RPC: s.rpc, Credentials: s.credentials,
-		HasLeader: s.knowsLeader, State: s.state, UserData: s.cfg.userData(),
-	})
-	s.primaries = &fork.Primaries{
-		Self: s.self, Directory: s.directory, Credentials: s.credentials,
-		Replication: s.duties.Replication, InDatacenter: s.inDatacenter,
-	}
-	s.directory.OnMembers = func(all []berth.Member) { s.duties.MembersChanged(all...) }
-	return s, nil
 }
 
 // unreadable ends the agent, because its log has an entry that this version does not know.
@@ -343,7 +269,7 @@ func (s *server) lead(ctx context.Context) {
 	} {
 		loops.Go(func() { loop(ctx) })
 	}
-	recovery.FollowPrimary(ctx, s.self, s.credentials.Roster(), s.state, s.propose)
+	recovery.FollowPrimary(ctx, s.self, s.credentials.Roster(), stateAdapter{s.router})
 	s.duties.Run(ctx)
 }
 

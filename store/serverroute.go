@@ -1,7 +1,6 @@
 package store
 
 import (
-	"context"
 	"net/http"
 
 	"berth"
@@ -62,13 +61,3 @@ func (s *server) forwardDatacenter(w http.ResponseWriter, r *http.Request, dc, v
 
 func (s *server) leaderIs(string)   {} // raft knows
 func (s *server) serverGone(string) {}
-
-// atLeader is withServer for the features, which know no peers.
-func (s *server) atLeader(ctx context.Context, elsewhere func(rpc.Call) error, local func() error) error {
-	return s.withServer(ctx, true, func(_ context.Context, to peer) error {
-		if other, ok := to.(remote); ok {
-			return elsewhere(other.call)
-		}
-		return local()
-	})
-}

@@ -129,16 +129,7 @@ func open(cfg Config) (_ *Store, srv *server, _ error) {
 	if s.absence != "" {
 		s.stayOut()
 	}
-	s.hostToken = hosttoken.NewHolder(hosttoken.HolderConfig{
-		Self: s.self, Directory: s.directory, RPC: s.rpc, ACLChanged: &s.aclChanged,
-		State: s.state, Leader: s.leader, Mode: s.ACLMode, Rights: s.Rights, Issuer: tokens,
-	})
-	s.reader = s.newReader(s.router.role)
-	s.recovery, err = recovery.New(recovery.Config{
-		Logger: s.log, Self: s.self, Directory: s.directory, RPC: s.rpc, Credentials: s.credentials, DataDir: s.dataDir,
-		State: s.state, Raft: raft,
-	})
-	if err != nil {
+	if err := s.openFeatures(tokens, raft); err != nil {
 		s.Close()
 		return nil, nil, err
 	}

@@ -3,18 +3,31 @@ package store
 import (
 	"cmp"
 	"slices"
+	"time"
 
+	"berth"
+	"berth/internal/backoff"
 	"berth/internal/datadir"
+	"berth/internal/signal"
+	"berth/store/consensus"
+	"berth/store/fsm"
 	"berth/store/gossip"
+	"berth/store/internal/aclcompat"
 	"berth/store/internal/credentials"
+	"berth/store/internal/fork"
+	"berth/store/internal/formation"
+	"berth/store/internal/hosttoken"
 	"berth/store/internal/identity"
 	"berth/store/internal/joiner"
 	"berth/store/internal/leaderclock"
 	"berth/store/internal/membership"
+	"berth/store/internal/missinghosts"
 	"berth/store/internal/ports"
+	"berth/store/internal/recovery"
 	"berth/store/internal/roster"
 	"berth/store/internal/storedir"
-	"berth/store/state"
+	"berth/store/internal/verify"
+	"berth/store/leader"
 	"berth/store/transport"
 )
 
@@ -94,15 +107,102 @@ func newRouter(cfg *Config, dir storedir.Dir, p *ports.Ports) *router {
 	}
 	r.limits.Store(newLimiter(cfg.Limits))
 	r.roster = roster.NewFollower(roster.FollowerConfig{
-		Logger: r.log, Self: r.self, Directory: r.directory, Announcer: r.announcer, RPC: r.rpc, Credentials: r.credentials, LeaderChanged: &r.leaderChanged,
-		Leader: func() string { return r.role.leader() }, ServersChanged: func() { r.role.lookAgain() },
-		RejoinEvery: cfg.Join.Interval, ServerPort: cfg.Net.ServerPort,
+		Logger: r.log, Self: r.self, Directory: r.directory, Announcer: r.announcer, RPC: r.rpc, Credentials: r.credentials,
+		Router: routeAdapter{r}, RejoinEvery: cfg.Join.Interval, ServerPort: cfg.Net.ServerPort,
 	})
 	r.joiner = joiner.New(joiner.Config{
 		Logger: r.log, Self: r.self, Directory: r.directory, RPC: r.rpc, Credentials: r.credentials, DataDir: r.dataDir,
 		LAN:   joiner.Target{Addrs: cfg.Join.LAN, Max: cfg.Join.Max, Interval: cfg.Join.Interval},
 		WAN:   joiner.Target{Addrs: cfg.Join.WAN, Max: cfg.Join.MaxWAN, Interval: cfg.Join.IntervalWAN},
-		State: func() *state.Store { return r.role.state() }, CatchUp: r.roster.CatchUp,
+		State: stateAdapter{r}.State, Roster: r.roster,
 	})
 	return r
+}
+
+func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
+	s := &server{
+		router: r, born: time.Now(), onChange: onChange,
+		handOvers: backoff.Backoff{Min: 10 * time.Millisecond, Max: 2 * time.Second},
+		coords:    signal.NewQueue[berth.NodeCoordinate](coordinateBatch), forget: signal.NewQueue[string](64),
+	}
+	s.versions = aclcompat.New(aclcompat.Config{
+		Logger: s.log, Self: s.self, Directory: s.directory, Announcer: s.announcer, RPC: s.rpc,
+		State: s.state, Agents: agentsAdapter{s}, WaitsLimit: findLimit,
+	})
+	s.formation = formation.New(formation.Config{
+		Logger: s.log, Self: s.self, Directory: s.directory, Announcer: s.announcer, RPC: s.rpc, Credentials: s.credentials,
+		DataDir: s.dataDir, JoinLAN: s.cfg.Join.LAN, UserData: s.cfg.userData(),
+		Store: stateAdapter{r}, Raft: raftAdapter{s}, Leader: routeAdapter{r}, Joiner: s.joiner, Versions: s.versions,
+	})
+	s.fsm = fsm.New(s.log, s.onCommit)
+	s.fsm.Fatal, s.fsm.OnClusterID, s.fsm.OnVerify = s.unreadable, s.formation.AdoptClusterID, s.checkpoints.Mark
+	var err error
+	s.raft, err = s.formation.OpenRaft(consensus.Options{
+		Dir: s.dataDir.Join(datadir.Raft.Name), ID: s.self.ID, Addr: s.self.Addr, Settings: consensus.Settings(s.cfg.Raft),
+		Logger: s.log, Network: s.rpc.Transport, AddressOf: s.directory.AddressOf,
+		Machine: s.fsm, NewMachine: func() consensus.Machine { return fsm.New(s.log, nil) }, Fatal: s.fatal,
+		IsOlder: s.directory.IsOlder,
+	})
+	if err != nil {
+		return nil, err
+	}
+	r.stopped = s.raft.Stopped()
+	s.feed = s.newFeed()
+	s.fences.LeaderChanged = s.leaderChanged.Wait
+	s.openFeatures()
+	return s, nil
+}
+
+// openFeatures wires the features that need the raft log.
+func (s *server) openFeatures() {
+	r := s.router
+	s.rosterServer = roster.NewServer(s.roster, roster.ServerConfig{
+		Self: s.self, Directory: s.directory, Announcer: s.announcer, Credentials: s.credentials, DataDir: s.dataDir,
+		State: s.state, Raft: raftAdapter{s}, Router: routeAdapter{r}, UserData: s.cfg.userData(),
+	})
+	s.missing = missinghosts.New(missinghosts.Config{
+		Self: s.self, Directory: s.directory, Credentials: s.credentials,
+		Raft: raftAdapter{s}, Roster: s.roster,
+	})
+	s.hostTokens = hosttoken.NewIssuer(hosttoken.IssuerConfig{
+		Logger: s.log, Self: s.self, Directory: s.directory,
+		Store: stateAdapter{r}, Router: routeAdapter{r},
+	})
+	s.verifier = verify.New(verify.Config{
+		Logger: s.log, Self: s.self, Directory: s.directory, RPC: s.rpc,
+		Raft: s.raft, Store: stateAdapter{r}, Checkpoints: &s.checkpoints,
+	})
+	s.duties = leader.New(leader.Config{
+		Log: s.log, Members: s.directory.LAN.Members, Raft: s.raft, State: s.state, Propose: s.propose, Progress: s.progress, Forget: func(name string) { s.forget.Put(name) },
+		Self: leader.Self{
+			Node: s.cfg.NodeName, ID: s.self.ID, Datacenter: s.cfg.Datacenter, WANAddr: s.cfg.Net.AdvertiseAddrWAN,
+			TaggedAddresses: s.cfg.TaggedAddresses, NodeMeta: s.cfg.NodeMeta,
+		},
+		Interval: s.cfg.ReconcileInterval, ReconnectAfter: s.cfg.ReconnectAfter, TombstoneTTL: s.cfg.TombstoneTTL, Autopilot: s.cfg.Autopilot,
+		Primary: s.cfg.ACL.Primary, InitialToken: s.cfg.ACL.InitialToken, Shared: s.sharedACL,
+		Admitted: s.formation.Admitted, HoldsACL: s.versions.HoldsACL, Expects: s.missing.Expects,
+	})
+	s.forks = fork.New(fork.Config{
+		Logger: s.log, Self: s.self, Directory: s.directory, Announcer: s.announcer, RPC: s.rpc, Credentials: s.credentials,
+		Raft: raftAdapter{s}, State: s.state, UserData: s.cfg.userData(),
+	})
+	s.primaries = &fork.Primaries{
+		Self: s.self, Directory: s.directory, Credentials: s.credentials,
+		Leader: s.duties, Router: routeAdapter{r},
+	}
+	s.directory.OnMembers = func(all []berth.Member) { s.duties.MembersChanged(all...) }
+}
+
+// openFeatures wires the features that need the role. tokens and raft are nil on a client.
+func (s *Store) openFeatures(tokens *hosttoken.Issuer, raft *consensus.Log) (err error) {
+	s.hostToken = hosttoken.NewHolder(hosttoken.HolderConfig{
+		Self: s.self, Directory: s.directory, RPC: s.rpc,
+		Store: stateAdapter{s.router}, Router: routeAdapter{s.router}, Authorizer: s, Issuer: tokens,
+	})
+	s.reader = s.newReader(s.router.role)
+	s.recovery, err = recovery.New(recovery.Config{
+		Logger: s.log, Self: s.self, Directory: s.directory, RPC: s.rpc, Credentials: s.credentials, DataDir: s.dataDir,
+		State: s.state, Raft: raft,
+	})
+	return err
 }

@@ -35,18 +35,23 @@ const (
 	versionProbes = 64               // at a time
 )
 
-// Config is what a Checker needs.
+// Config is what a Checker reads and calls. It changes none of these.
 type Config struct {
 	Logger    *slog.Logger
 	Self      *identity.Node
 	Directory *membership.Directory
-	Announcer *membership.Announcer
-	RPC       *rpc.Client
+	Announcer *membership.Announcer // has the ACL mode that this server wants
+	RPC       *rpc.Client           // probes servers
 
-	State func() *state.Store
-	// Waits reports whether a client agent waits for requests at some server. It takes up to WaitsLimit.
-	Waits      func(ctx context.Context, node string) bool
-	WaitsLimit time.Duration
+	State      func() *state.Store
+	Agents     Agents
+	WaitsLimit time.Duration // how long a server waits for a client to connect
+}
+
+// Agents finds client agents, which have no port to probe.
+type Agents interface {
+	// Connected reports whether a client agent waits for requests at any server.
+	Connected(ctx context.Context, node string) bool
 }
 
 // Checker finds the agents that cannot read ACL records.
@@ -154,7 +159,7 @@ func (v *Checker) readsACL(ctx context.Context, m berth.Member) bool {
 		return v.cfg.RPC.CallJSON(ctx, http.MethodGet, srv.Addr, "/internal/store/waits", nil, new(bool),
 			v.cfg.WaitsLimit+rpc.QuickTimeout) == nil
 	}
-	return v.cfg.Waits(ctx, m.Name)
+	return v.cfg.Agents.Connected(ctx, m.Name)
 }
 
 // unproven names the agents that are not known to read ACL records.

@@ -78,7 +78,7 @@ func (h *Removal) chooseClientSteps() {
 		h.forEach(living, (*Removal).dismiss))
 	h.add(h.certified, "revoke their certificates", h.revoke)
 	h.add(!h.certified && h.mayRotateKeyring(), "rotate the gossip key", h.rotateKeyring)
-	h.add(h.cfg.State().Read().ACLSettings().Mode != "", "revoke their root tokens", persistently(func(ctx context.Context) error {
+	h.add(h.cfg.Store.State().Read().ACLSettings().Mode != "", "revoke their root tokens", persistently(func(ctx context.Context) error {
 		return h.cfg.HostTokens.Revoke(ctx, h.Hosts...)
 	}))
 	h.add(h.certified, "rotate the gossip key", persistently(h.cfg.Roster.RotateKeys))
@@ -109,6 +109,6 @@ func (h *Removal) forgetClient(ctx context.Context) error {
 	}
 	_ = h.cfg.Directory.LAN.ForceLeave(h.Node, false) // a broadcast that times out goes on
 	return persistently(func(ctx context.Context) error {
-		return h.cfg.Deregister(ctx, &berth.Deregistration{Node: h.Node})
+		return h.cfg.Store.Deregister(ctx, &berth.Deregistration{Node: h.Node})
 	})(ctx)
 }

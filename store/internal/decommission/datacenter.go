@@ -69,7 +69,7 @@ func (h *Removal) identifyAll(context.Context) error {
 			}
 		}
 	}
-	pinned := h.cfg.State().Read().Pinned(h.Datacenter) != "" // which the last step ends
+	pinned := h.cfg.Store.State().Read().Pinned(h.Datacenter) != "" // which the last step ends
 	if !pinned && len(h.Hosts) == 0 {
 		return &berth.InvalidError{Status: http.StatusNotFound,
 			Text: "there is no datacenter " + h.Datacenter + ": see `berth catalog datacenters`"}

@@ -21,7 +21,7 @@ func (h *Removal) askToLeave(ctx context.Context) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, dismissTimeout)
 	defer cancel()
 	agent := apiclient.InProcess(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		h.cfg.AskAgent(w, r, h.Datacenter, h.Node)
+		h.cfg.Agents.Forward(w, r, h.Datacenter, h.Node)
 	}))
 	var drain time.Duration
 	if err := agent.Put(ctx, PathDismiss, nil, nil, &drain); err != nil {

@@ -1,4 +1,3 @@
-// Package decommission is a server's side of `berth remove`: it plans and runs the steps that take a host out for good.
 package decommission
 
 import (
@@ -10,7 +9,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"berth"
 	"berth/internal/join/hostcert"
@@ -19,51 +17,11 @@ import (
 	"berth/internal/problems"
 	"berth/internal/text/plain"
 	"berth/internal/text/spelling"
-	"berth/store/command"
 	"berth/store/consensus"
-	"berth/store/internal/credentials"
-	"berth/store/internal/hosttoken"
-	"berth/store/internal/identity"
-	"berth/store/internal/leaderclock"
 	"berth/store/internal/membership"
 	"berth/store/internal/roster"
-	"berth/store/internal/rpc"
 	"berth/store/member"
-	"berth/store/state"
 )
-
-// Config is what a removal needs of the server that runs it,.
-type Config struct {
-	Logger      *slog.Logger
-	Self        *identity.Node
-	Directory   *membership.Directory
-	RPC         *rpc.Client
-	Credentials *credentials.Keeper
-	Clock       *leaderclock.Clock
-
-	State      func() *state.Store
-	Raft       *consensus.Log
-	Roster     *roster.Server
-	HostTokens *hosttoken.Issuer
-
-	Propose           func(context.Context, command.Command) (command.Result, error)
-	Deregister        func(context.Context, *berth.Deregistration) error
-	RemoveServer      func(ctx context.Context, id string) error // from raft, at the leader
-	RaftConfiguration func(context.Context) ([]berth.Server, uint64, error)
-	Keyring           func(ctx context.Context, op, key string, relay int, localOnly bool) ([]berth.KeyringResponse, error)
-
-	// Silence is how long a host of this datacenter has been silent at least.
-	Silence func(node string) time.Duration
-	// Connected reports whether a client waits for requests at any server.
-	Connected func(ctx context.Context, node string) bool
-
-	// Loss describes the data that only a node of this datacenter has, or returns "".
-	Loss func(node string) string
-	// AskPrimary fails unless the leader of the primary datacenter responds.
-	AskPrimary func(context.Context) error
-	// AskAgent has the agent of a node respond to a request.
-	AskAgent func(w http.ResponseWriter, r *http.Request, datacenter, node string)
-}
 
 // Removal is the removal of one host, of several clients, or of a datacenter.
 type Removal struct {
@@ -109,7 +67,7 @@ func (h *Removal) noteEffects() {
 		h.note("Afterwards take %s.", hostcert.NewBackup)
 	}
 	for _, node := range h.nodes() {
-		if loss := h.cfg.Loss(node); loss != "" && !h.remote { // last, so that it stands next to the question
+		if loss := h.cfg.Forks.Loss(node); loss != "" && !h.remote { // last, so that it stands next to the question
 			h.note("%s", loss)
 		}
 	}
@@ -159,8 +117,7 @@ func takesPart(s berth.MemberStatus) bool { return s == berth.MemberAlive || s =
 
 // peers returns the host's entries in raft.
 func (h *Removal) peers() []consensus.Server {
-	all, _ := h.cfg.Raft.Servers()
-	return slices.DeleteFunc(all, func(p consensus.Server) bool { return !slices.Contains(h.ids, p.ID) })
+	return slices.DeleteFunc(h.cfg.Raft.Peers(), func(p consensus.Server) bool { return !slices.Contains(h.ids, p.ID) })
 }
 
 // knownHosts lists what the roster, gossip and the catalog know. A host appears once for each of them.
@@ -181,7 +138,7 @@ func (h *Removal) knownHosts() (all []hostcert.Host) {
 	for _, srv := range member.Servers(h.cfg.Directory.Members(true)) {
 		add(srv.Name, srv.Datacenter, srv.ID, true)
 	}
-	catalog := h.cfg.State().Read()
+	catalog := h.cfg.Store.State().Read()
 	_, nodes := catalog.Nodes(nil)
 	for _, n := range nodes {
 		if catalog.Check(n.Name, berth.NodeHealthCheckID) != nil {
@@ -224,7 +181,7 @@ func (h *Removal) identify(context.Context) error {
 
 // hint suggests what the operator may have meant.
 func (h *Removal) hint(known []hostcert.Host) string {
-	if !h.remote && h.cfg.State().Read().NodeNamed(h.Node) != nil {
+	if !h.remote && h.cfg.Store.State().Read().NodeNamed(h.Node) != nil {
 		return "that node has no agent, so remove it with PUT /v1/catalog/deregister"
 	}
 	var near []string
@@ -286,7 +243,7 @@ func (h *Removal) checkRemote(context.Context) error {
 }
 
 func (h *Removal) noteFailovers() {
-	failovers := h.cfg.State().View().Failovers()
+	failovers := h.cfg.Store.State().View().Failovers()
 	for _, service := range slices.Sorted(maps.Keys(failovers)) {
 		if slices.Contains(failovers[service], h.Datacenter) {
 			h.note("%s fails over to %s. Set its list again with `berth failover`, or run: berth failover -remove %s",
@@ -301,9 +258,8 @@ func (h *Removal) checkQuorum(ctx context.Context) error {
 	if !self && !slices.ContainsFunc(h.peers(), func(p consensus.Server) bool { return p.Voter }) {
 		return nil
 	}
-	peers, _, _ := h.cfg.RaftConfiguration(ctx) // it does not fail
 	var voters, silent []string
-	for _, p := range peers {
+	for _, p := range h.cfg.Raft.Survey(ctx) {
 		if p.Voter && !slices.Contains(h.ids, p.ID) {
 			if voters = append(voters, p.Node); p.LastIndex == 0 {
 				silent = append(silent, p.Node)
@@ -337,8 +293,8 @@ func (h *Removal) checkPrimary(ctx context.Context) (err error) {
 			"enable` first, after `berth force-leave -prune " + plain.Operand(cmp.Or(h.Node, "NODE")) + "` if that host is dead")
 	case h.certified:
 		err = h.cfg.Roster.Edit(ctx, roster.Edit{})
-	case !h.cfg.Self.InPrimary() && h.cfg.State().Read().ACLSettings().Mode != "":
-		err = h.cfg.AskPrimary(ctx)
+	case !h.cfg.Self.InPrimary() && h.cfg.Store.State().Read().ACLSettings().Mode != "":
+		err = h.cfg.Agents.PingPrimary(ctx)
 	}
 	if err != nil {
 		return berth.Rejected(fmt.Sprintf("nothing was changed, because the primary datacenter does not respond (%v): "+
@@ -348,7 +304,7 @@ func (h *Removal) checkPrimary(ctx context.Context) (err error) {
 }
 
 func (h *Removal) findLastInstances() {
-	catalog := h.cfg.State().Read()
+	catalog := h.cfg.Store.State().Read()
 	stays := func(e *berth.HealthEntry) bool { return !hasName(h.nodes(), e.Node.Name) }
 	seen := map[string]bool{}
 	for _, name := range h.nodes() {
@@ -410,12 +366,12 @@ func (h *Removal) mayRotateKeyring() bool {
 
 // noteSecrets names what the host may know, and what only the operator can decide to revoke.
 func (h *Removal) noteSecrets() {
-	now := h.cfg.State().Read()
+	now := h.cfg.Store.State().Read()
 	if h.Server && now.ACLSettings().Mode != "" {
 		h.note("As a server, %s knew all other ACL tokens. If you do not trust it or its disk, replace them: "+
 			"see `berth acl token list`.", h.subject())
 	}
-	_, tokens := now.ACLTokens(nil, h.cfg.Clock.Now())
+	_, tokens := now.ACLTokens(nil, h.cfg.Store.Now())
 	for _, t := range tokens {
 		if jointoken.Is(t.Description, t.Local, t.Expires != 0) {
 			h.note("A valid join token could let %s back in. To revoke it: berth join-token revoke %s",

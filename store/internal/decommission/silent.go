@@ -20,7 +20,7 @@ func (h *Removal) selectSilent(ctx context.Context, which removal.Clients) {
 	var shorter []time.Duration
 	var due []string
 	for _, node := range h.absentClients(ctx) {
-		switch silence := h.cfg.Silence(node); {
+		switch silence := h.cfg.Missing.Silence(node); {
 		case len(which.Nodes) > 0 && !hasName(which.Nodes, node):
 		case h.certified && h.cfg.Credentials.Roster().Removed(h.Datacenter, node):
 			h.Hosts = append(h.Hosts, node)
@@ -47,7 +47,7 @@ func (h *Removal) selectSilent(ctx context.Context, which removal.Clients) {
 	}
 	responding := those(due, func(node string) bool {
 		addr := h.gossipAddr(node) // which a new host may have taken over
-		return addr != "" && !slices.Contains(others, addr) && h.cfg.Directory.Accepts(ctx, addr) || h.cfg.Connected(ctx, node)
+		return addr != "" && !slices.Contains(others, addr) && h.cfg.Directory.Accepts(ctx, addr) || h.cfg.Agents.Connected(ctx, node)
 	})
 	if len(responding) > 0 {
 		h.note("These clients stay, because they respond outside gossip: %s.", problems.Names(responding))
@@ -64,7 +64,7 @@ func (h *Removal) absentClients(ctx context.Context) (nodes []string) {
 		}
 	}
 	for _, host := range known {
-		check := h.cfg.State().Read().Check(host.Node, berth.NodeHealthCheckID)
+		check := h.cfg.Store.State().Read().Check(host.Node, berth.NodeHealthCheckID)
 		if host.Datacenter != h.Datacenter || hasName(nodes, host.Node) || check != nil && check.Status == berth.StatusPassing {
 			continue
 		}

@@ -91,7 +91,7 @@ func (h *Removal) add(needed bool, what string, run func(context.Context) error)
 
 // chooseSteps puts a step that makes a secret after those that keep it from the host.
 func (h *Removal) chooseSteps() {
-	acls := h.cfg.State().Read().ACLSettings().Mode != ""
+	acls := h.cfg.Store.State().Read().ACLSettings().Mode != ""
 	h.add(h.alive(), "ask it to drain its services and leave", h.dismiss)
 	h.add(len(h.peers()) > 0, "remove its vote", h.removeVote)
 	h.add(h.certified && !h.whole(), "revoke its certificate", h.revoke)
@@ -142,7 +142,7 @@ func (h *Removal) dismiss(ctx context.Context) error {
 func (h *Removal) removeVote(ctx context.Context) error {
 	return persistently(func(ctx context.Context) error {
 		for _, id := range h.ids { // this server's list of peers may be behind the leader's
-			if err := h.cfg.RemoveServer(ctx, id); err != nil {
+			if err := h.cfg.Raft.RemoveServer(ctx, id); err != nil {
 				return err
 			}
 		}
@@ -217,10 +217,10 @@ func (h *Removal) forget(ctx context.Context) error {
 	}
 	return persistently(func(ctx context.Context) (err error) {
 		if !h.remote {
-			return h.cfg.Deregister(ctx, &berth.Deregistration{Node: h.Node})
+			return h.cfg.Store.Deregister(ctx, &berth.Deregistration{Node: h.Node})
 		}
 		if len(h.cfg.Directory.Federation()[h.Datacenter]) == 0 { // a new cluster may take the name
-			_, err = h.cfg.Propose(ctx, &command.Pin{Datacenter: h.Datacenter})
+			_, err = h.cfg.Store.Propose(ctx, &command.Pin{Datacenter: h.Datacenter})
 		}
 		return err
 	})(ctx)
@@ -289,7 +289,7 @@ func (h *Removal) rotateKeyring(ctx context.Context) error {
 			if h.alive() {
 				return errors.New("the host is back, and would get the new key")
 			}
-			pools, err := h.cfg.Keyring(ctx, q.Op, q.Key, 0, false)
+			pools, err := h.cfg.Agents.Keyring(ctx, q.Op, q.Key)
 			for _, pool := range pools {
 				if pool.Error != "" && !(h.remote && pool.Datacenter == h.Datacenter) {
 					return fmt.Errorf("%s in %s: %s", q.Op, pool.Datacenter, pool.Error)

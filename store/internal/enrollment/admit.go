@@ -55,7 +55,7 @@ func (e *guests) authorize(host enroll.Request, clientsOnly bool) error {
 			": for -server or -datacenter, make one with `berth join-token create` on a server")
 	}
 	// A certificate for the name would let the host rewrite that node's services.
-	current := e.cfg.State().Read()
+	current := e.cfg.Store.State().Read()
 	listed, isListed := roster.Named(host.Datacenter, host.Node)
 	switch _, node := current.Node(nil, host.Node); {
 	case isListed && listed.Server:

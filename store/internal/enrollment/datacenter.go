@@ -55,7 +55,7 @@ func (e *guests) mayFound(ctx context.Context, host enroll.Request) (*enroll.Fou
 		return nil, fmt.Errorf("server %s has no WAN gossip: remove ports.serf_wan from the servers' configuration",
 			e.cfg.Self.NodeName)
 	}
-	dc, pinned := e.cfg.Directory.Federation()[host.Datacenter], e.cfg.State().Read().Pinned(host.Datacenter)
+	dc, pinned := e.cfg.Directory.Federation()[host.Datacenter], e.cfg.Store.State().Read().Pinned(host.Datacenter)
 	out := &enroll.Founding{
 		Servers:  e.wanServers(e.cfg.Self.Datacenter),
 		Member:   host.Cluster != "" && (host.Cluster == pinned || slices.Contains(dc.Clusters(), host.Cluster)),
@@ -93,7 +93,7 @@ func (e *guests) livingServers(ctx context.Context, dc membership.Datacenter, su
 
 // serveResolve looks up the servers of the host's datacenter, by the route that this datacenter's DNS takes.
 func (e *guests) serveResolve(w http.ResponseWriter, r *http.Request, host enroll.Request) {
-	found, err := e.cfg.QueryAt(r.Context(), host.Datacenter, &berth.ServiceQuery{Service: berth.ConsulServiceName})
+	found, err := e.cfg.Router.QueryAt(r.Context(), host.Datacenter, &berth.ServiceQuery{Service: berth.ConsulServiceName})
 	switch {
 	case err != nil:
 		http.Error(w, err.Error(), http.StatusBadGateway)

@@ -15,14 +15,13 @@ import (
 	"berth"
 	"berth/internal/acl"
 	"berth/internal/join/enroll"
+	"berth/internal/join/hostcert"
 	"berth/internal/join/jointoken"
 	"berth/internal/text/plain"
 	"berth/store/internal/credentials"
 	"berth/store/internal/fork"
 	"berth/store/internal/identity"
-	"berth/store/internal/leaderclock"
 	"berth/store/internal/membership"
-	"berth/store/internal/roster"
 	"berth/store/internal/rpc"
 	"berth/store/internal/userdata"
 	"berth/store/member"
@@ -30,28 +29,43 @@ import (
 	"berth/store/transport"
 )
 
-// Config is what enrollment needs.
+// Config is what enrollment needs. It changes the cluster only through Roster.
 type Config struct {
 	Logger      *slog.Logger
 	Self        *identity.Node
 	Directory   *membership.Directory
-	RPC         *rpc.Client
+	RPC         *rpc.Client // its transport takes the connections of new hosts
 	Credentials *credentials.Keeper
-	Clock       *leaderclock.Clock
 
-	State    func() *state.Store
-	ACLMode  func() string // in force
-	Roster   *roster.Server
-	UserData userdata.Server
+	Store    Store
+	Router   Router
+	Roster   Roster
 	Forks    *fork.Watcher // its callers are guests too
-	Domain   string        // of DNS, which new hosts are told
-	WANSeeds []string      // the addresses in retry_join_wan
-	Absent   bool          // this server is out of its cluster
+	UserData userdata.Server
+	Domain   string   // of DNS, which new hosts are told
+	WANSeeds []string // the addresses in retry_join_wan
+	Absent   bool     // this server is out of its cluster
+}
 
+// Store is this server's copy of the replicated state, which has the join tokens.
+type Store interface {
+	State() *state.Store
+	Now() int64      // the leader's clock, in Unix nanoseconds
+	ACLMode() string // the mode in force
+}
+
+// Router sends reads to other servers.
+type Router interface {
 	// TokenIndex asks the leader for a token; 0: there is none.
-	TokenIndex func(ctx context.Context, hash string) (index uint64, err error)
+	TokenIndex(ctx context.Context, hash string) (index uint64, err error)
 	// QueryAt finds instances in a datacenter by the route that DNS takes.
-	QueryAt func(ctx context.Context, datacenter string, q *berth.ServiceQuery) ([]*berth.HealthEntry, error)
+	QueryAt(ctx context.Context, datacenter string, q *berth.ServiceQuery) ([]*berth.HealthEntry, error)
+}
+
+// Roster issues and revokes host certificates.
+type Roster interface {
+	Certify(ctx context.Context, id hostcert.Identity, request []byte) (hostcert.Grant, error)
+	Revoke(ctx context.Context, datacenter, node string) error
 }
 
 // guests serves hosts that have a join token and are no members yet.
@@ -84,7 +98,7 @@ var errNoJoinToken = errors.New("no such join token")
 // joinToken returns the unexpired ACL token behind a TLS server name, or nil.
 func (e *guests) joinToken(serverName string) *berth.ACLToken {
 	accessor, _ := jointoken.AccessorOf(serverName)
-	_, t := e.cfg.State().Read().ACLToken(nil, accessor, e.cfg.Clock.Now())
+	_, t := e.cfg.Store.State().Read().ACLToken(nil, accessor, e.cfg.Store.Now())
 	if t == nil || accessor == fork.Accessor || !jointoken.Is(t.Description, t.Local, t.Expires != 0) {
 		return nil
 	}
@@ -119,7 +133,7 @@ func (e *guests) confirmed(next http.Handler) http.Handler {
 		var index uint64
 		var err error
 		if t := e.joinToken(r.TLS.ServerName); t != nil {
-			index, err = e.cfg.TokenIndex(r.Context(), acl.Hash(t.SecretID))
+			index, err = e.cfg.Router.TokenIndex(r.Context(), acl.Hash(t.SecretID))
 		}
 		switch {
 		case err != nil:
@@ -136,7 +150,7 @@ func (e *guests) confirmed(next http.Handler) http.Handler {
 func (e *guests) serveEnroll(w http.ResponseWriter, r *http.Request, host enroll.Request) {
 	out := enroll.Cluster{
 		ID: e.cfg.Directory.Home.Origin(), Datacenter: e.cfg.Self.Datacenter, PrimaryDatacenter: e.cfg.Self.Primary,
-		History: e.cfg.Directory.Home.ID(), Domain: e.cfg.Domain, ACLMode: e.cfg.ACLMode(), OwnCertificates: e.cfg.Credentials.OwnTLS(), Now: time.Now(),
+		History: e.cfg.Directory.Home.ID(), Domain: e.cfg.Domain, ACLMode: e.cfg.Store.ACLMode(), OwnCertificates: e.cfg.Credentials.OwnTLS(), Now: time.Now(),
 		Servers: e.lanServers(), Namesake: e.namesake(host), WANSeeds: e.wanSeeds(host.Datacenter),
 	}
 	var err error
@@ -163,7 +177,7 @@ func (e *guests) serveInventory(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "this join token admits only clients", enroll.StatusDenied)
 		return
 	}
-	rpc.WriteJSON(w, e.cfg.UserData.Inventory(e.cfg.State().Whole()))
+	rpc.WriteJSON(w, e.cfg.UserData.Inventory(e.cfg.Store.State().Whole()))
 }
 
 // lanServers lists this cluster's servers that have not left.

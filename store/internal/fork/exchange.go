@@ -50,7 +50,7 @@ func (w *Watcher) describe(other string) Server {
 		return Server{}
 	}
 	c := w.cfg
-	own := Server{Node: c.Self.NodeName, Addr: c.Self.Addr, Cluster: c.Directory.Home.ID(), NoLeader: !w.cfg.HasLeader()}
+	own := Server{Node: c.Self.NodeName, Addr: c.Self.Addr, Cluster: c.Directory.Home.ID(), NoLeader: !w.cfg.Raft.HasLeader()}
 	if own.Counted = w.isForked(other); own.Counted {
 		own.Writes = w.cfg.UserData.Lacking(w.cfg.State().Whole(), recoveryplan.Baseline{Since: clusterid.Parted(own.Cluster, other).Index})
 		for _, m := range c.Directory.LAN.Members() {

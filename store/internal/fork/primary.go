@@ -31,10 +31,16 @@ type Primaries struct {
 	Directory   *membership.Directory
 	Credentials *credentials.Keeper
 
-	Replication  func() berth.ACLReplication // of this leader
-	InDatacenter func(name string, try func(rpc.Call) error) error
+	Leader interface{ Replication() berth.ACLReplication }
+	Router Router
 
 	found atomic.Pointer[[]problems.Finding]
+}
+
+// Router reaches other datacenters.
+type Router interface {
+	// InDatacenter tries the servers of another datacenter in turn.
+	InDatacenter(name string, try func(rpc.Call) error) error
 }
 
 // Run is a leader loop.
@@ -56,7 +62,7 @@ func (p *Primaries) Run(ctx context.Context) {
 func (p *Primaries) ask(ctx context.Context, datacenter string) (status apitypes.ACLReplication) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	_ = p.InDatacenter(datacenter, func(call rpc.Call) error { // one that does not respond is a problem of its own
+	_ = p.Router.InDatacenter(datacenter, func(call rpc.Call) error { // one that does not respond is a problem of its own
 		body, err := call(ctx, http.MethodGet, "/v1/acl/replication", nil)
 		if err != nil {
 			return err
@@ -71,7 +77,7 @@ func (p *Primaries) Findings() []problems.Finding {
 	if found := p.found.Load(); found != nil {
 		return *found
 	}
-	return aclConflict(p.Credentials.Roster(), p.Self.Datacenter, apitypes.ACLReplication{ACLReplication: p.Replication()})
+	return aclConflict(p.Credentials.Roster(), p.Self.Datacenter, apitypes.ACLReplication{ACLReplication: p.Leader.Replication()})
 }
 
 func aclConflict(r *hostcert.Roster, former string, status apitypes.ACLReplication) []problems.Finding {

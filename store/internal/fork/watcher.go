@@ -39,18 +39,18 @@ const (
 	maxServers = 32  // of other clusters
 )
 
-// Config is what a Watcher needs.
+// Config is what a Watcher reads and calls. It changes none of these.
 type Config struct {
 	Logger      *slog.Logger
 	Self        *identity.Node
 	Directory   *membership.Directory
-	Announcer   *membership.Announcer
+	Announcer   *membership.Announcer // has the ACL mode that this server wants
 	RPC         *rpc.Client
 	Credentials *credentials.Keeper
 
-	HasLeader func() bool
-	State     func() *state.Store
-	UserData  userdata.Server
+	Raft     interface{ HasLeader() bool }
+	State    func() *state.Store
+	UserData userdata.Server
 }
 
 // Watcher looks for servers of a forked cluster among the hosts that this server misses. In a cluster that is whole

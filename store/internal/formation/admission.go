@@ -127,7 +127,7 @@ func (a *admission) look(ctx context.Context) (settled bool) {
 			since = time.Now()
 		}
 		v.since[srv.ID] = since
-		return srv.Legacy && (time.Since(since) < legacySettle || a.cfg.TooOld(srv.Name))
+		return srv.Legacy && (time.Since(since) < legacySettle || a.cfg.Versions.CannotReadState(srv.Name))
 	})
 	v.chosen = time.Now()
 	if before := a.last(); v.Join != nil && before.Join != nil && v.Join.Leader == before.Join.Leader {
@@ -155,6 +155,6 @@ func (a *admission) publish(v *verdict) {
 		a.log.Warn(v.problem.String())
 	}
 	if slices.ContainsFunc(v.Admit, func(s rafthistory.Server) bool { return !listed(before.Admit, s.ID) }) {
-		a.cfg.OnAdmitted()
+		a.cfg.Leader.Reconcile()
 	}
 }

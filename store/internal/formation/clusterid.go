@@ -48,7 +48,7 @@ func (s *Formation) nameCluster(ctx context.Context) (settled bool) {
 		return false
 	}
 	// Through the log, so that two successive leaders cannot choose two IDs.
-	_, err := s.cfg.Propose(ctx, &command.ClusterID{ID: cmp.Or(id, rand.Text())})
+	_, err := s.cfg.Store.Propose(ctx, &command.ClusterID{ID: cmp.Or(id, rand.Text())})
 	return err == nil
 }
 

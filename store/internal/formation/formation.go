@@ -1,5 +1,5 @@
 // Package formation decides which servers form one cluster: the first configuration of raft, the admission of further
-// servers, and the step back of a lone one.
+// servers, and when a lone server abandons its history to join the others.
 package formation
 
 import (
@@ -27,22 +27,25 @@ import (
 type Config struct {
 	Logger      *slog.Logger
 	Self        *identity.Node
-	Directory   *membership.Directory
-	Announcer   *membership.Announcer
+	Directory   *membership.Directory // gets this server's cluster as its Home
+	Announcer   *membership.Announcer // publishes the cluster's ID
 	RPC         *rpc.Client
-	Credentials *credentials.Keeper
-	DataDir     storedir.Dir
+	Credentials *credentials.Keeper // is only read
+	DataDir     storedir.Dir        // has the raft files, which an abandoned history moves aside
 
-	State   func() *state.Store
-	Propose func(context.Context, command.Command) (command.Result, error)
-	Started func() bool // raft runs
-
-	JoinLAN  []string // retry_join
+	Store    Store
+	Raft     interface{ Started() bool }
+	Leader   interface{ Reconcile() }                       // adds the admitted servers to raft
+	Joiner   interface{ Invited() bool }                    // reports whether an operator has run a join here
+	Versions interface{ CannotReadState(node string) bool } // reports whether a server is too old for the log
+	JoinLAN  []string                                       // retry_join
 	UserData userdata.Server
+}
 
-	Invited    func() bool            // an operator has run a join here
-	TooOld     func(node string) bool // that server would stop at the records in the log
-	OnAdmitted func()                 // Admitted reports true for a further server
+// Store is the replicated state. A Formation proposes only the cluster's ID.
+type Store interface {
+	State() *state.Store
+	Propose(context.Context, command.Command) (command.Result, error)
 }
 
 // Formation decides which cluster a server belongs to, and as the leader, which servers belong to that cluster.

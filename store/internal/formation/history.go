@@ -21,13 +21,13 @@ const (
 
 // ownHistory describes this server's raft history.
 func (s *Formation) ownHistory() rafthistory.Server {
-	now := s.cfg.State().Whole()
+	now := s.cfg.Store.State().Whole()
 	_, usage := now.Usage(nil)
 	out := rafthistory.Server{
 		Name: s.cfg.Self.NodeName, ID: s.cfg.Self.ID, Addr: s.cfg.Self.Addr,
 		Cluster: s.raft.ClusterID(), Leader: s.raft.Leader(),
 		Applied: now.Index(), UserData: s.cfg.UserData.Kinds(now), Instances: usage.ServiceInstances, Durable: s.cfg.DataDir.Path != "",
-		Joins: s.joining(), Invites: s.cfg.Invited(), Out: s.cfg.Directory.Leaving.Load(),
+		Joins: s.joining(), Invites: s.cfg.Joiner.Invited(), Out: s.cfg.Directory.Leaving.Load(),
 	}
 	out.Unasked = len(s.cfg.JoinLAN) == 0 && s.cfg.Self.BootstrapExpect == 1 && !out.Invites
 	peers, _ := s.raft.Servers()
@@ -40,7 +40,7 @@ func (s *Formation) ownHistory() rafthistory.Server {
 
 // ServeHistory gives another server this one's raft history.
 func (s *Formation) ServeHistory(w http.ResponseWriter, _ *http.Request) {
-	if !s.cfg.Started() { // it would look empty
+	if !s.cfg.Raft.Started() { // it would look empty
 		http.Error(w, "this server is starting", http.StatusServiceUnavailable)
 		return
 	}

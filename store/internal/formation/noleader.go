@@ -6,7 +6,7 @@ import (
 
 // WhyStuck says why this server will not get a leader by waiting, with the remedy; "" if it may.
 func (s *Formation) WhyStuck() string {
-	if !s.cfg.Started() {
+	if !s.cfg.Raft.Started() {
 		return ""
 	}
 	var withData []string

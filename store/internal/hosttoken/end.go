@@ -41,7 +41,7 @@ func asHostToken(t *berth.ACLToken, datacenter string) (_ hostToken, ok bool) {
 
 // hostTokens returns those that this datacenter writes.
 func (s *Issuer) hostTokens() (found []hostToken) {
-	_, all := s.cfg.State().Read().ACLTokens(nil, s.cfg.Clock.Now())
+	_, all := s.cfg.Store.State().Read().ACLTokens(nil, s.cfg.Store.Now())
 	for _, t := range all {
 		if own, ok := asHostToken(t, s.cfg.Self.Datacenter); ok && (t.Local || s.cfg.Self.InPrimary()) {
 			found = append(found, own)
@@ -53,7 +53,7 @@ func (s *Issuer) hostTokens() (found []hostToken) {
 // End revokes this host's token, as the host leaves for good. The leader cannot tell that from a client's
 // shutdown.
 func (s *Holder) End(ctx context.Context) error {
-	if s.cfg.Mode() == berth.ACLOff {
+	if s.cfg.Authorizer.ACLMode() == berth.ACLOff {
 		return nil
 	}
 	if srv := s.cfg.Issuer; srv != nil {
@@ -99,7 +99,7 @@ func (s *Issuer) deleteCLIPolicies(ctx context.Context, ended func(node string) 
 	if !s.cfg.Self.InPrimary() {
 		return nil
 	}
-	_, policies := s.cfg.State().Read().ACLPolicies(nil)
+	_, policies := s.cfg.Store.State().Read().ACLPolicies(nil)
 	for _, p := range policies {
 		if node, ok := unchangedPolicy(p); ok && ended(node) {
 			if err := s.deleteACL(ctx, berth.ACLOp{Policy: &berth.ACLPolicy{ID: p.ID}}); err != nil {
@@ -117,12 +117,12 @@ func (s *Issuer) deleteToken(ctx context.Context, accessor string) error {
 // deleteACL returns once this server's state lacks the object too, so that root's next request does not use it.
 func (s *Issuer) deleteACL(ctx context.Context, op berth.ACLOp) error {
 	op.Verb = berth.ACLDelete
-	res, err := s.cfg.Propose(ctx, &command.ACL{Op: &op})
+	res, err := s.cfg.Store.Propose(ctx, &command.ACL{Op: &op})
 	if errors.Is(err, berth.ErrACLNotFound) {
 		return nil
 	}
 	if err == nil {
-		awaitACL(ctx, s.cfg.ACLChanged, func() bool { return s.cfg.State().Read().Index() >= res.Index })
+		awaitACL(ctx, s.cfg.Store, func() bool { return s.cfg.Store.State().Read().Index() >= res.Index })
 	}
 	return err
 }
@@ -130,7 +130,7 @@ func (s *Issuer) deleteACL(ctx context.Context, op berth.ACLOp) error {
 // ReplaceAll ends root's token on every host; the agents fetch new ones. It works on any server, and needs the
 // primary datacenter. Another datacenter that is unreachable keeps its local tokens, which only its servers store.
 func (s *Issuer) ReplaceAll(ctx context.Context) error {
-	if s.cfg.State().Read().ACLSettings().Mode == "" {
+	if s.cfg.Store.State().Read().ACLSettings().Mode == "" {
 		return nil
 	}
 	if err := s.deleteCLITokens(ctx); err != nil {
@@ -173,7 +173,7 @@ func (s *Issuer) Run(ctx context.Context) {
 	retry := backoff.Backoff{Min: cliSweepPause, Max: 5 * time.Second}
 	var before map[string]berth.Member
 	for ctx.Err() == nil {
-		lan, wan, rules := s.cfg.Directory.LANChanged.Wait(), s.cfg.Directory.WANChanged.Wait(), s.cfg.ACLChanged.Wait()
+		lan, wan, rules := s.cfg.Directory.LANChanged.Wait(), s.cfg.Directory.WANChanged.Wait(), s.cfg.Store.ACLChanged()
 		now := s.cfg.Directory.Indexed().ByName
 		err := s.sweepCLITokens(ctx, before, now)
 		if err == nil {
@@ -208,7 +208,7 @@ func (s *Issuer) sweepCLITokens(ctx context.Context, before, now map[string]bert
 		m, isMember := now[strings.ToLower(node)]
 		switch {
 		case !isMember:
-			return wasMember || settled && s.cfg.State().Read().Check(node, berth.NodeHealthCheckID) == nil
+			return wasMember || settled && s.cfg.Store.State().Read().Check(node, berth.NodeHealthCheckID) == nil
 		case m.Status == berth.MemberLeft: // a client also leaves gossip when it stops
 			return server || was.Status == berth.MemberFailed
 		}

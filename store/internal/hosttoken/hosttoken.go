@@ -8,26 +8,46 @@ import (
 	"time"
 
 	"berth/internal/acl"
-	"berth/internal/signal"
 	"berth/store/command"
 	"berth/store/internal/identity"
-	"berth/store/internal/leaderclock"
 	"berth/store/internal/membership"
 	"berth/store/internal/rpc"
 	"berth/store/state"
 )
 
+// Replica is this agent's copy of the replicated state.
+type Replica interface {
+	State() *state.Store
+	ACLChanged() <-chan struct{}
+}
+
+// Store is a Replica that also writes, through the leader. An Issuer proposes only ACL tokens and policies.
+type Store interface {
+	Replica
+	Now() int64 // the leader's clock, in Unix nanoseconds
+	Propose(context.Context, command.Command) (command.Result, error)
+}
+
+// Router finds other servers.
+type Router interface {
+	Leader() string // the leader's server port, or ""
+	// InDatacenter tries the servers of another datacenter in turn.
+	InDatacenter(name string, try func(rpc.Call) error) error
+}
+
+// Authorizer resolves the secret of a token to its permissions.
+type Authorizer interface {
+	ACLMode() string // the mode in force
+	Rights(ctx context.Context, secret string) (*acl.Rights, error)
+}
+
 // IssuerConfig is what an Issuer needs.
 type IssuerConfig struct {
-	Logger     *slog.Logger
-	Self       *identity.Node
-	Directory  *membership.Directory
-	Clock      *leaderclock.Clock
-	ACLChanged *signal.Broadcast
-
-	State        func() *state.Store
-	Propose      func(context.Context, command.Command) (command.Result, error)
-	InDatacenter func(name string, try func(rpc.Call) error) error
+	Logger    *slog.Logger
+	Self      *identity.Node
+	Directory *membership.Directory // says which hosts are still members
+	Store     Store
+	Router    Router
 }
 
 // Issuer is a server's part: it makes and ends the tokens of all hosts.
@@ -47,13 +67,10 @@ type HolderConfig struct {
 	Self       *identity.Node
 	Directory  *membership.Directory
 	RPC        *rpc.Client
-	ACLChanged *signal.Broadcast
-
-	State  func() *state.Store
-	Leader func() string // its server port, or ""
-	Mode   func() string // of access control, in force
-	Rights func(ctx context.Context, secret string) (*acl.Rights, error)
-	Issuer *Issuer // nil on a client, which asks a server
+	Store      Replica
+	Router     Router
+	Authorizer Authorizer
+	Issuer     *Issuer // nil on a client, which asks a server
 }
 
 // Holder is every agent's part: it gets and ends the token of its own host.

@@ -86,19 +86,19 @@ func ImpliedRules(self *identity.Node, t *berth.ACLToken) string {
 // Token returns the secret of the token for root's commands on this host. That is known,
 // unless the cluster says that it is not valid: then the token is fetched, or made.
 func (s *Holder) Token(ctx context.Context, known string) (secret string, err error) {
-	if s.cfg.Mode() == berth.ACLOff {
+	if s.cfg.Authorizer.ACLMode() == berth.ACLOff {
 		return known, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, cliTokenTimeout)
 	defer cancel()
 	if known != "" {
-		rights, err := s.cfg.Rights(ctx, known)
+		rights, err := s.cfg.Authorizer.Rights(ctx, known)
 		valid := err == nil && rights.Accessor == hostTokenID(s.cfg.Self, s.cfg.Self.NodeName, s.cfg.Self.Server)
 		if valid || err != nil && !errors.Is(err, berth.ErrACLNotFound) {
 			return known, nil
 		}
 	}
-	if s.cfg.Leader() == "" || s.cfg.Directory.Leaving.Load() {
+	if s.cfg.Router.Leader() == "" || s.cfg.Directory.Leaving.Load() {
 		return "", berth.ErrNoLeader
 	}
 	if srv := s.cfg.Issuer; srv != nil {
@@ -144,15 +144,15 @@ func (s *Issuer) ServeToken(w http.ResponseWriter, r *http.Request) {
 
 // Issue returns the secret of a node's token, and makes the token if there is none.
 func (s *Issuer) Issue(ctx context.Context, node string, manage bool) (string, error) {
-	id, current := hostTokenID(s.cfg.Self, node, manage), s.cfg.State().Read()
+	id, current := hostTokenID(s.cfg.Self, node, manage), s.cfg.Store.State().Read()
 	// The local token of 0.2.0 would keep out the global one of a namesake in the primary datacenter.
 	if _, old := current.ACLToken(nil, ID(node, true), 0); manage && old != nil && old.Local {
 		if err := s.deleteToken(ctx, old.AccessorID); err != nil {
 			return "", err
 		}
-		current = s.cfg.State().Read()
+		current = s.cfg.Store.State().Read()
 	}
-	if _, t := current.ACLToken(nil, id, s.cfg.Clock.Now()); t != nil {
+	if _, t := current.ACLToken(nil, id, s.cfg.Store.Now()); t != nil {
 		return t.SecretID, nil
 	}
 	t := &berth.ACLToken{
@@ -175,14 +175,14 @@ func (s *Issuer) Issue(ctx context.Context, node string, manage bool) (string, e
 	default:
 		t.Grants = templateGrants()
 	}
-	if _, err := s.cfg.Propose(ctx, write); err != nil {
+	if _, err := s.cfg.Store.Propose(ctx, write); err != nil {
 		// After a deletion, the agent and a command of root may both ask for the new token.
 		made := func() bool {
-			_, t = s.cfg.State().Read().ACLToken(nil, id, 0)
+			_, t = s.cfg.Store.State().Read().ACLToken(nil, id, 0)
 			return t != nil
 		}
 		if errors.As(err, new(*berth.InvalidError)) {
-			if awaitACL(ctx, s.cfg.ACLChanged, made); t != nil {
+			if awaitACL(ctx, s.cfg.Store, made); t != nil {
 				return t.SecretID, nil
 			}
 		}
@@ -193,12 +193,12 @@ func (s *Issuer) Issue(ctx context.Context, node string, manage bool) (string, e
 
 // makeCLIPolicy leaves a policy that exists as it is: an operator may have widened it.
 func (s *Issuer) makeCLIPolicy(ctx context.Context, id, node string) error {
-	_, policies := s.cfg.State().Read().ACLPolicies(nil)
+	_, policies := s.cfg.Store.State().Read().ACLPolicies(nil)
 	if slices.ContainsFunc(policies, func(p *berth.ACLPolicy) bool { return p.ID == id }) {
 		return nil
 	}
 	op := &berth.ACLOp{Verb: berth.ACLCreate, Policy: clientPolicy(node)}
-	_, err := s.cfg.Propose(ctx, &command.ACL{Op: op})
+	_, err := s.cfg.Store.Propose(ctx, &command.ACL{Op: op})
 	return err
 }
 

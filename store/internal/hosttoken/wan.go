@@ -70,11 +70,11 @@ type wanHost struct {
 // such token it returns local, with wait only after a moment.
 func (s *Holder) WANToken(ctx context.Context, local string, wait bool) string {
 	secret := local
-	if s.cfg.Mode() == berth.ACLOff || s.cfg.Self.Server && s.cfg.Self.InPrimary() {
+	if s.cfg.Authorizer.ACLMode() == berth.ACLOff || s.cfg.Self.Server && s.cfg.Self.InPrimary() {
 		return local
 	}
 	find := func() bool {
-		now := s.cfg.State().Read()
+		now := s.cfg.Store.State().Read()
 		if _, t := now.ACLToken(nil, wanID(s.cfg.Self.Datacenter, s.cfg.Self.NodeName), 0); t != nil {
 			if derived := deriveSecret(wanSeed(local), t.Description); now.TokenByHash(acl.Hash(derived)) != nil {
 				secret = derived
@@ -83,17 +83,17 @@ func (s *Holder) WANToken(ctx context.Context, local string, wait bool) string {
 		return secret != local
 	}
 	if !find() && wait {
-		awaitACL(ctx, s.cfg.ACLChanged, find)
+		awaitACL(ctx, s.cfg.Store, find)
 	}
 	return secret
 }
 
 // awaitACL waits for a change of access control after which done holds, for cliStateWait at most.
-func awaitACL(ctx context.Context, aclChanged *signal.Broadcast, done func() bool) {
+func awaitACL(ctx context.Context, replica Replica, done func() bool) {
 	ctx, cancel := context.WithTimeout(ctx, cliStateWait)
 	defer cancel()
 	for {
-		if changed := aclChanged.Wait(); done() || !signal.Await(ctx, changed) {
+		if changed := replica.ACLChanged(); done() || !signal.Await(ctx, changed) {
 			return
 		}
 	}
@@ -111,7 +111,7 @@ func (s *Issuer) syncWANTokens(ctx context.Context) error {
 		return s.storeWANTokens(ctx, want)
 	}
 	stale, missing := s.diffWANTokens(want)
-	if len(stale)+len(missing) == 0 || s.cfg.State().Read().ACLSettings().Source != s.cfg.Self.Primary {
+	if len(stale)+len(missing) == 0 || s.cfg.Store.State().Read().ACLSettings().Source != s.cfg.Self.Primary {
 		return nil
 	}
 	body, err := json.Marshal(want)
@@ -122,14 +122,14 @@ func (s *Issuer) syncWANTokens(ctx context.Context) error {
 		return err
 	}
 	// Here they end now. When the primary is back, replication restores them, and that leads here again.
-	_, dropErr := s.cfg.Propose(ctx, &command.ACL{Copied: stale})
+	_, dropErr := s.cfg.Store.Propose(ctx, &command.ACL{Copied: stale})
 	return errors.Join(err, dropErr)
 }
 
 func (s *Issuer) callCLITokens(ctx context.Context, datacenter, method string, body []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*cliTokenTimeout)
 	defer cancel()
-	err := s.cfg.InDatacenter(datacenter, func(call rpc.Call) error {
+	err := s.cfg.Router.InDatacenter(datacenter, func(call rpc.Call) error {
 		_, err := call(ctx, method, PathTokens, body)
 		return err
 	})
@@ -145,7 +145,7 @@ func (s *Issuer) diffWANTokens(want wanHosts) (stale []berth.ACLOp, missing map[
 	for _, h := range want.Hosts {
 		missing[wanID(want.Datacenter, h.Node)] = h
 	}
-	_, all := s.cfg.State().Read().ACLTokens(nil, s.cfg.Clock.Now())
+	_, all := s.cfg.Store.State().Read().ACLTokens(nil, s.cfg.Store.Now())
 	for _, t := range all {
 		switch h, wanted := missing[t.AccessorID]; {
 		case wanted && t.SecretID == deriveSecret(h.Seed, t.Description):
@@ -176,7 +176,7 @@ func (s *Issuer) storeWANTokens(ctx context.Context, want wanHosts) error {
 			t.Grants = berth.ACLGrants{Policies: []berth.ACLLink{{ID: berth.ACLManagementID}}}
 		}
 		op := &berth.ACLOp{Verb: berth.ACLCreate, Token: t}
-		if _, err := s.cfg.Propose(ctx, &command.ACL{Op: op}); err != nil {
+		if _, err := s.cfg.Store.Propose(ctx, &command.ACL{Op: op}); err != nil {
 			return err
 		}
 	}
@@ -188,7 +188,7 @@ func (s *Issuer) deleteWANTokens(ctx context.Context, of func(datacenter string)
 	if !s.cfg.Self.InPrimary() {
 		return nil
 	}
-	_, all := s.cfg.State().Read().ACLTokens(nil, s.cfg.Clock.Now())
+	_, all := s.cfg.Store.State().Read().ACLTokens(nil, s.cfg.Store.Now())
 	for _, t := range all {
 		if dc := wanDatacenter(t); dc != "" && of(dc) {
 			if err := s.deleteToken(ctx, t.AccessorID); err != nil {

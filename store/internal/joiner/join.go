@@ -41,15 +41,20 @@ var errOtherDatacenter = errors.New("only servers of other datacenters answered"
 type Config struct {
 	Logger      *slog.Logger
 	Self        *identity.Node
-	Directory   *membership.Directory
+	Directory   *membership.Directory // has the pools to join
 	RPC         *rpc.Client
-	Credentials *credentials.Keeper
-	DataDir     storedir.Dir
+	Credentials *credentials.Keeper // has the roster's addresses, and is only read
+	DataDir     storedir.Dir        // has the members of the last run, and is only read
 
 	LAN, WAN Target
 	State    func() *state.Store
+	Roster   Roster
+}
+
+// Roster has the gossip keys, which may have changed while this host was off.
+type Roster interface {
 	// CatchUp fetches the roster from addresses that could not be joined, and reports whether it has got a new one.
-	CatchUp func(ctx context.Context, addrs []string, byHand bool) bool
+	CatchUp(ctx context.Context, addrs []string, byHand bool) bool
 }
 
 // Target is retry_join with its limits, for one pool.
@@ -94,7 +99,7 @@ func (c *Joiner) Join(addrs []string, wan bool) (int, error) {
 		c.joinedByHand.Store(true)
 	}
 	n, err := pool.Join(context.Background(), addrs) // the method has no context
-	if n == 0 && c.cfg.CatchUp(context.Background(), addrs, true) {
+	if n == 0 && c.cfg.Roster.CatchUp(context.Background(), addrs, true) {
 		n, err = pool.Join(context.Background(), addrs)
 	}
 	c.cfg.Directory.Reindex() // the events may come after the caller's next request
@@ -219,7 +224,7 @@ func (c *Joiner) tryJoin(ctx context.Context, j *joining) (n int, err error) {
 	} else if err != nil {
 		c.log.Warn("a command for join addresses failed", "pool", j.pool, "err", flat(err))
 	}
-	if n, err = j.join(ctx, j.found); n == 0 && c.cfg.CatchUp(ctx, j.found, false) {
+	if n, err = j.join(ctx, j.found); n == 0 && c.cfg.Roster.CatchUp(ctx, j.found, false) {
 		return j.join(ctx, j.found)
 	}
 	return n, err

@@ -15,11 +15,14 @@ import (
 	"berth/store/internal/membership"
 )
 
+type noRoster struct{}
+
+func (noRoster) CatchUp(context.Context, []string, bool) bool { return false }
+
 // The limit of tries is a time of so many intervals. The quick tries at the start do not count.
 func TestJoining_LimitCountsIntervals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		noRoster := func(context.Context, []string, bool) bool { return false }
-		c := &Joiner{cfg: Config{Directory: new(membership.Directory), CatchUp: noRoster}, log: slog.New(slog.NewTextHandler(io.Discard, nil))}
+		c := &Joiner{cfg: Config{Directory: new(membership.Directory), Roster: noRoster{}}, log: slog.New(slog.NewTextHandler(io.Discard, nil))}
 		tries, began := 0, time.Now()
 		err := c.keepJoined(t.Context(), &joining{
 			pool: "LAN", addrs: []string{"gone:8301"}, limit: 3, interval: 10 * time.Second,

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"berth/internal/backoff"
-	"berth/internal/signal"
 	"berth/store/consensus"
 	"berth/store/internal/leaderclock"
 	"berth/store/internal/rpc"
@@ -77,11 +76,11 @@ func (m *Meter) Lag(leads bool) time.Duration {
 
 // Config is what a Meter needs to run.
 type Config struct {
-	RPC           *rpc.Client        // asks the leader for its commit index
-	Clock         *leaderclock.Clock // gets the leader's time with each response
-	Raft          *consensus.Log     // is only read
-	State         func() *state.Store
-	LeaderChanged *signal.Broadcast
+	RPC    *rpc.Client        // asks the leader for its commit index
+	Clock  *leaderclock.Clock // gets the leader's time with each response
+	Raft   *consensus.Log     // is only read
+	State  func() *state.Store
+	Router interface{ LeaderChanged() <-chan struct{} }
 }
 
 // Run feeds the meter until ctx ends.
@@ -90,7 +89,7 @@ func (m *Meter) Run(ctx context.Context, cfg Config) error {
 	defer servers.Wait()
 	applied := func(index uint64) bool { return raft.Applied(index, cfg.State().Index()) }
 	for ctx.Err() == nil {
-		changed, now := cfg.LeaderChanged.Wait(), time.Now()
+		changed, now := cfg.Router.LeaderChanged(), time.Now()
 		next := now.Add(followerSampleEvery)
 		if raft.Leads() {
 			m.add(commitSample{raft.CommitIndex(), now})

@@ -1,5 +1,5 @@
-// Package missinghosts compares who should be in a server's gossip with who is: the roster's hosts, and the other servers
-// of its raft.
+// Package missinghosts finds the hosts that the roster lists and gossip lacks, and measures how long they have been
+// silent. It also notices when this server takes part in raft but not in gossip. It only reports.
 package missinghosts
 
 import (
@@ -28,22 +28,30 @@ const (
 	stoppedGrace = 5 * time.Minute
 )
 
-// Config is what a Register needs.
+// Config is what a Tracker reads. It changes none of these.
 type Config struct {
 	Self        *identity.Node
 	Directory   *membership.Directory
-	Credentials *credentials.Keeper
-
-	// InQuorum reports whether raft works, with other servers.
-	InQuorum func() bool
-	// Leader returns "" while this server knows none.
-	Leader func() string
-	// OtherCluster reports whether the agent at a server port has another cluster's certificate.
-	OtherCluster func(addr string) bool
+	Credentials *credentials.Keeper // has the roster
+	Raft        Raft
+	Roster      Roster
 }
 
-// Register knows who is absent. Every server keeps one, so that an election closes no problem.
-type Register struct {
+// Raft is this server's part in raft.
+type Raft interface {
+	HasLeader() bool
+	// InQuorum reports whether there is a leader, and another voter than this server.
+	InQuorum() bool
+}
+
+// Roster knows the results of this server's last requests for the roster.
+type Roster interface {
+	// OtherCluster reports whether the agent at a server port has another cluster's certificate.
+	OtherCluster(addr string) bool
+}
+
+// Tracker knows which hosts are absent, and since when. Every server keeps one, so that an election closes no problem.
+type Tracker struct {
 	cfg  Config
 	last atomic.Pointer[absences]
 }
@@ -57,14 +65,14 @@ type absences struct {
 }
 
 // New starts nothing.
-func New(cfg Config) *Register {
-	r := &Register{cfg: cfg}
+func New(cfg Config) *Tracker {
+	r := &Tracker{cfg: cfg}
 	r.last.Store(new(absences))
 	return r
 }
 
-// Run keeps the register until ctx ends.
-func (r *Register) Run(ctx context.Context) error {
+// Run compares the roster with gossip until ctx ends.
+func (r *Tracker) Run(ctx context.Context) error {
 	for backoff.Sleep(ctx, lookEvery) == nil {
 		before, now := r.last.Load(), &absences{hosts: map[hostcert.PublicKey]time.Time{}}
 		for _, h := range r.absent() {
@@ -90,11 +98,11 @@ func lasts(since time.Time, grace time.Duration) bool {
 	return !since.IsZero() && time.Since(since) >= grace
 }
 
-func (r *Register) member(h hostcert.Host) berth.Member {
+func (r *Tracker) member(h hostcert.Host) berth.Member {
 	return r.cfg.Directory.Indexed().ByName[strings.ToLower(h.Node)]
 }
 
-func (r *Register) absent() (hosts []hostcert.Host) {
+func (r *Tracker) absent() (hosts []hostcert.Host) {
 	for _, h := range r.cfg.Credentials.Roster().Expected(r.cfg.Self.Datacenter) {
 		if m := r.member(h); m.Status != berth.MemberAlive && !membership.LeavesForGood(m) {
 			hosts = append(hosts, h)
@@ -104,7 +112,7 @@ func (r *Register) absent() (hosts []hostcert.Host) {
 }
 
 // Expects reports whether the roster says that a node of this datacenter should be there.
-func (r *Register) Expects(node string) bool {
+func (r *Tracker) Expects(node string) bool {
 	roster := r.cfg.Credentials.Roster()
 	if roster == nil {
 		return false
@@ -114,7 +122,7 @@ func (r *Register) Expects(node string) bool {
 }
 
 // Missing names the roster's hosts that are not back. They are for the leader to report.
-func (r *Register) Missing() (list []problems.Finding) {
+func (r *Tracker) Missing() (list []problems.Finding) {
 	since := r.last.Load().hosts
 	for _, h := range r.absent() {
 		why, grace := "it is a member, but not in gossip", lostGrace
@@ -122,7 +130,7 @@ func (r *Register) Missing() (list []problems.Finding) {
 			why, grace = "its agent was stopped or has left gossip, and it is still a member", stoppedGrace
 		}
 		switch {
-		case h.Addr != "" && r.cfg.OtherCluster(h.Addr):
+		case h.Addr != "" && r.cfg.Roster.OtherCluster(h.Addr):
 			list = append(list, secondCluster(h))
 		case lasts(since[h.Key], grace):
 			list = append(list, problems.Finding{Kind: problems.KindHostMissing, Node: h.Node, Why: why, Remedy: remedy(h)})
@@ -159,12 +167,12 @@ func secondCluster(h hostcert.Host) problems.Finding {
 	}
 }
 
-func (r *Register) outsideGossip() bool {
-	return r.cfg.InQuorum() && !r.cfg.Directory.Leaving.Load() && !r.cfg.Directory.KnowsOtherServer()
+func (r *Tracker) outsideGossip() bool {
+	return r.cfg.Raft.InQuorum() && !r.cfg.Directory.Leaving.Load() && !r.cfg.Directory.KnowsOtherServer()
 }
 
 // Findings reports a server that is in raft but not in gossip. Clients do not use it, and it cannot tell who has failed.
-func (r *Register) Findings() []problems.Finding {
+func (r *Tracker) Findings() []problems.Finding {
 	if !lasts(r.last.Load().servers, lostGrace) || !r.outsideGossip() {
 		return nil
 	}

@@ -15,13 +15,13 @@ type silence struct {
 }
 
 // Silence returns a lower bound of the time since gossip had a host as alive. It starts at zero when this server does.
-func (r *Register) Silence(node string) time.Duration {
+func (r *Tracker) Silence(node string) time.Duration {
 	return r.last.Load().silent[strings.ToLower(node)].length
 }
 
 // countSilence counts looks instead of reading a clock, so that neither a jump of the clock nor a paused machine adds
 // time. A look without a leader or another living member adds nothing, since this server may be the one that is cut off.
-func (r *Register) countSilence(before map[string]silence) map[string]silence {
+func (r *Tracker) countSilence(before map[string]silence) map[string]silence {
 	members, next, alive := r.cfg.Directory.Indexed().ByName, map[string]silence{}, 0
 	for name, m := range members {
 		if m.Status == berth.MemberAlive {
@@ -38,7 +38,7 @@ func (r *Register) countSilence(before map[string]silence) map[string]silence {
 		}
 	}
 	var step time.Duration
-	if alive > 1 && r.cfg.Leader() != "" {
+	if alive > 1 && r.cfg.Raft.HasLeader() {
 		step = lookEvery
 	}
 	for name, s := range next {

@@ -27,10 +27,10 @@ import (
 type Config struct {
 	Logger      *slog.Logger
 	Self        *identity.Node
-	Directory   *membership.Directory
-	RPC         *rpc.Client
-	Credentials *credentials.Keeper
-	DataDir     storedir.Dir
+	Directory   *membership.Directory // joins the hosts of a backup
+	RPC         *rpc.Client           // surveys the servers
+	Credentials *credentials.Keeper   // gets a new roster when this datacenter becomes the primary one
+	DataDir     storedir.Dir          // has the backup to start from, and gets peers.json and a copy of the raft files
 
 	State func() *state.Store
 	Raft  *consensus.Log // nil on a client

@@ -24,7 +24,7 @@ const PathCensus = "/internal/store/census"
 // Convert takes the next step of a conversion: call it until the stage is enforced. It runs on the leader.
 func (s *Server) Convert(ctx context.Context) (out hostcert.Status, err error) {
 	switch {
-	case !s.cfg.Leads():
+	case !s.cfg.Raft.Leads():
 		return out, berth.ErrNotLeader
 	case s.cfg.Credentials.Roster().Enforced():
 		return s.cfg.Credentials.Roster().Status(), nil
@@ -120,7 +120,7 @@ func (s *Server) censusOf(ctx context.Context, dc string) (out Census, err error
 	}
 	ctx, cancel := context.WithTimeout(ctx, rosterEditTimeout)
 	defer cancel()
-	err = s.cfg.InDatacenter(dc, func(call rpc.Call) error {
+	err = s.cfg.Router.InDatacenter(dc, func(call rpc.Call) error {
 		body, err := call(ctx, http.MethodGet, PathCensus, nil)
 		if err != nil {
 			return err

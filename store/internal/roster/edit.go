@@ -149,9 +149,9 @@ func (s *Server) Edit(ctx context.Context, e Edit) (err error) {
 		return json.Unmarshal(body, &out)
 	}
 	if !s.cfg.Self.InPrimary() {
-		err = s.cfg.InDatacenter(s.cfg.Self.Primary, ask)
+		err = s.cfg.Router.InDatacenter(s.cfg.Self.Primary, ask)
 	} else {
-		err = s.cfg.AtLeader(ctx, ask, func() (err error) {
+		err = s.cfg.Router.AtLeader(ctx, ask, func() (err error) {
 			out, err = s.commitEdit(ctx, e)
 			return err
 		})
@@ -179,8 +179,8 @@ func (s *Server) ServeEdit(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "set the same primary_datacenter on all servers", http.StatusConflict)
 		return
 	}
-	if !s.cfg.LeadsSoon(r.Context()) {
-		rpc.WriteNotLeader(w, s.cfg.Leader())
+	if !s.cfg.Raft.LeadsSoon(r.Context()) {
+		rpc.WriteNotLeader(w, s.cfg.Router.Leader())
 		return
 	}
 	// The caller chooses when its body ends, so it may have been revoked since its headers came.
@@ -189,7 +189,7 @@ func (s *Server) ServeEdit(w http.ResponseWriter, r *http.Request) {
 	}
 	switch out, err := s.commitEdit(r.Context(), e); {
 	case errors.Is(err, rpc.ErrRetry):
-		rpc.WriteNotLeader(w, s.cfg.Leader())
+		rpc.WriteNotLeader(w, s.cfg.Router.Leader())
 	case err != nil:
 		rpc.WriteError(w, err)
 	default:

@@ -27,18 +27,28 @@ import (
 
 // FollowerConfig is what a Follower needs.
 type FollowerConfig struct {
-	Logger        *slog.Logger
-	Self          *identity.Node
-	Directory     *membership.Directory
-	Announcer     *membership.Announcer
-	RPC           *rpc.Client
-	Credentials   *credentials.Keeper
-	LeaderChanged *signal.Broadcast
+	Logger      *slog.Logger
+	Self        *identity.Node
+	Directory   *membership.Directory // rejoins the servers after a change of the gossip key
+	Announcer   *membership.Announcer // publishes the stage of a conversion
+	RPC         *rpc.Client           // fetches the roster, and closes the connections of revoked hosts
+	Credentials *credentials.Keeper   // stores the roster and this host's certificate
 
-	Leader         func() string // its server port, or ""
-	ServersChanged func()        // other members count as servers now
-	RejoinEvery    time.Duration // for servers that send the roster but are not in gossip
-	ServerPort     int           // as configured; the guess for hosts that the roster lacks
+	Router      Router
+	RejoinEvery time.Duration // for servers that send the roster but are not in gossip
+	ServerPort  int           // as configured; the guess for hosts that the roster lacks
+}
+
+// Router finds other servers.
+type Router interface {
+	Leader() string // the leader's server port, or ""
+	LeaderChanged() <-chan struct{}
+	// Reconcile has this agent, if it leads, compare raft and the catalog with gossip again.
+	Reconcile()
+	// AtLeader waits for a leader. It runs local if that is this server, and else remote.
+	AtLeader(ctx context.Context, remote func(rpc.Call) error, local func() error) error
+	// InDatacenter tries the servers of another datacenter in turn.
+	InDatacenter(name string, try func(rpc.Call) error) error
 }
 
 // Follower keeps the roster and the certificate of an agent current.
@@ -80,8 +90,8 @@ func (f *Follower) Follow(ctx context.Context) error {
 	meet := time.NewTicker(f.cfg.RejoinEvery)
 	defer meet.Stop()
 	for f.cfg.Credentials.Possible() && ctx.Err() == nil {
-		lan, wan, elected := f.cfg.Directory.LANChanged.Wait(), f.cfg.Directory.WANChanged.Wait(), f.cfg.LeaderChanged.Wait()
-		roster, leader := f.cfg.Credentials.Changed.Wait(), f.cfg.Leader()
+		lan, wan, elected := f.cfg.Directory.LANChanged.Wait(), f.cfg.Directory.WANChanged.Wait(), f.cfg.Router.LeaderChanged()
+		roster, leader := f.cfg.Credentials.Changed.Wait(), f.cfg.Router.Leader()
 		wanted := []string{leader} // which is enough for a client while it responds
 		if s := sources[leader]; f.cfg.Self.Server || s == nil || s.failing.Load() {
 			wanted = f.rosterServers()
@@ -287,7 +297,7 @@ func (f *Follower) Apply(ctx context.Context) error {
 				work.Go(f.cfg.Announcer.AnnounceTags)
 			}
 			if last == nil || last.ClientSerial != now.ClientSerial { // other members count as servers
-				f.cfg.ServersChanged()
+				f.cfg.Router.Reconcile()
 				f.cfg.Directory.LANChanged.Fire()
 				f.cfg.Directory.WANChanged.Fire()
 			}

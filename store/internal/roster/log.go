@@ -46,7 +46,7 @@ func (s *Server) commitRoster(ctx context.Context, r *hostcert.Roster) error {
 
 func (s *Server) logRoster(ctx context.Context, r *hostcert.Roster) error {
 	text, _ := json.Marshal(r) // strings, numbers and bytes
-	_, err := s.cfg.ProposeHere(ctx, &command.Roster{Version: datadir.Credentials.Version, JSON: text})
+	_, err := s.cfg.Raft.ProposeHere(ctx, &command.Roster{Version: datadir.Credentials.Version, JSON: text})
 	return err
 }
 
@@ -115,7 +115,7 @@ func (s *Server) settleRoster(ctx context.Context) (*hostcert.Roster, error) {
 func (s *Server) Restore(ctx context.Context, replaceState func() error) error {
 	s.editing.Lock() // an edit would overwrite the snapshot's roster before it is absorbed
 	defer s.editing.Unlock()
-	s.wasUnused = !s.cfg.HasUserData()
+	s.wasUnused = len(s.cfg.UserData.Kinds(s.cfg.State().Whole())) == 0
 	defer func() { s.wasUnused = false }()
 	if err := replaceState(); err != nil {
 		return err
@@ -150,7 +150,7 @@ func (s *Server) takeLogged() {
 
 // keepRoster brings the file up to the log's roster, and if this server leads, the log up to the file's.
 func (s *Server) keepRoster(ctx context.Context) error {
-	if s.takeLogged(); !s.cfg.Leads() {
+	if s.takeLogged(); !s.cfg.Raft.Leads() {
 		return nil
 	}
 	s.editing.Lock()
@@ -184,7 +184,7 @@ func (s *Server) Recertify(context.Context) error {
 func (s *Server) KeepListed(ctx context.Context) error {
 	pause := backoff.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
 	for s.cfg.Credentials.Possible() && ctx.Err() == nil {
-		changed, leader := s.cfg.Credentials.Changed.Wait(), s.cfg.LeaderChanged.Wait()
+		changed, leader := s.cfg.Credentials.Changed.Wait(), s.cfg.Router.LeaderChanged()
 		var retry <-chan time.Time
 		if err := errors.Join(s.keepRoster(ctx), s.listSelf(ctx), s.removeReadmitted(ctx)); err != nil {
 			s.log.Debug("list this server in the roster, will try again", "err", err)

@@ -63,7 +63,7 @@ func (s *Server) ServeRoster(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		if out.Roster != nil || out.Refusal != "" || out.Redial || q.NoWait || !signal.Await(ctx, changed) {
-			out.Inactive = s.cfg.Inactive()
+			out.Inactive = s.cfg.Raft.Inactive()
 			rpc.WriteJSON(w, out)
 			return
 		}
@@ -91,7 +91,7 @@ func (s *Server) rosterFor(ctx context.Context, r *hostcert.Roster, caller *host
 	}
 	view := r.For(id)
 	behind := q.ID == view.ID && q.Serial > view.Serial
-	if behind && !caller.Server && s.cfg.Self.InPrimary() && s.cfg.Leads() {
+	if behind && !caller.Server && s.cfg.Self.InPrimary() && s.cfg.Raft.Leads() {
 		s.ahead.Store(&laterRoster{q.Serial, time.Now()})
 	}
 	if q.Request != nil && !q.Server && out.Refusal == "" && !behind {
@@ -161,7 +161,7 @@ func (s *Server) Caller(w http.ResponseWriter, r *http.Request) (_ *hostcert.Hos
 		return nil, true
 	default: // the connection is older than the roster, so the sender tries again on a new one
 		w.Header().Set("Connection", "close")
-		rpc.WriteNotLeader(w, s.cfg.Leader())
+		rpc.WriteNotLeader(w, s.cfg.Router.Leader())
 	}
 	return nil, false
 }

@@ -13,33 +13,33 @@ import (
 	"berth/store/internal/credentials"
 	"berth/store/internal/identity"
 	"berth/store/internal/membership"
-	"berth/store/internal/rpc"
 	"berth/store/internal/storedir"
 	"berth/store/state"
 )
 
 // ServerConfig is what a Server needs besides its agent's Follower.
 type ServerConfig struct {
-	Self          *identity.Node
-	Directory     *membership.Directory
-	Announcer     *membership.Announcer
-	Credentials   *credentials.Keeper
-	DataDir       storedir.Dir
-	LeaderChanged *signal.Broadcast
+	Self        *identity.Node
+	Directory   *membership.Directory
+	Announcer   *membership.Announcer
+	Credentials *credentials.Keeper
+	DataDir     storedir.Dir // gets new credentials if this server has lost its own
 
-	State       func() *state.Store
-	Inactive    func() bool // this server has left, or has no data
-	HasUserData func() bool
+	State    func() *state.Store
+	Raft     Raft
+	Router   Router
+	UserData interface{ Kinds(*state.Reader) []string } // lists the kinds of users' data in a state
+}
 
-	Leader    func() string // its server port, or ""
-	Leads     func() bool
-	LeadsSoon func(context.Context) bool // Leads, after the wait for a new leader to catch up
+// Raft is this server's part in raft. A Server proposes only the roster.
+type Raft interface {
+	// Inactive reports whether this server has left its cluster, or has no data.
+	Inactive() bool
+	Leads() bool
+	// LeadsSoon is Leads, after the wait for a new leader to catch up.
+	LeadsSoon(context.Context) bool
 	// ProposeHere writes to this server's own log, and fails if another server leads.
-	ProposeHere func(context.Context, command.Command) (command.Result, error)
-
-	// AtLeader waits for a leader. It runs local if that is this server, and else remote.
-	AtLeader     func(ctx context.Context, remote func(rpc.Call) error, local func() error) error
-	InDatacenter func(name string, try func(rpc.Call) error) error
+	ProposeHere(context.Context, command.Command) (command.Result, error)
 }
 
 // Server is a server's part: it changes the roster, issues certificates, and sends both to the other agents.

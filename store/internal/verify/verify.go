@@ -53,11 +53,22 @@ type Config struct {
 	Logger    *slog.Logger
 	Self      *identity.Node
 	Directory *membership.Directory
-	RPC       *rpc.Client
+	RPC       *rpc.Client // fetches the other servers' digests
 
-	Raft        *consensus.Log
-	Propose     func(context.Context, command.Command) (command.Result, error)
+	Raft        Raft
+	Store       Store
 	Checkpoints *Checkpoints // of this server
+}
+
+// Raft is the raft configuration of this datacenter.
+type Raft interface {
+	Servers() (_ []consensus.Server, index uint64)
+	ClusterID() string
+}
+
+// Store is the replicated state. A Verifier proposes only command.Verify, which changes no row.
+type Store interface {
+	Propose(context.Context, command.Command) (command.Result, error)
 }
 
 // Verifier is the leader loop that compares the servers' states. It only reports.
@@ -153,7 +164,7 @@ func (v *Verifier) Verify(ctx context.Context) (berth.Verification, error) {
 		return berth.Verification{}, berth.Rejected(fmt.Sprintf("these servers cannot compare their "+
 			"state with the leader's: %s; run berth %s on all servers", strings.Join(old, ", "), v.cfg.Self.Version))
 	}
-	res, err := v.cfg.Propose(ctx, &command.Verify{})
+	res, err := v.cfg.Store.Propose(ctx, &command.Verify{})
 	if err != nil {
 		return berth.Verification{}, err
 	}
