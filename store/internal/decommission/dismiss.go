@@ -17,11 +17,11 @@ const (
 )
 
 // askToLeave returns how long the leave may take. The request is this server's own, so it has no token.
-func (h *Removal) askToLeave(ctx context.Context) (time.Duration, error) {
+func (e executor) askToLeave(ctx context.Context) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, dismissTimeout)
 	defer cancel()
 	agent := apiclient.InProcess(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		h.cfg.Agents.Forward(w, r, h.Datacenter, h.Node)
+		e.cfg.Agents.Forward(w, r, e.Datacenter, e.Node)
 	}))
 	var drain time.Duration
 	if err := agent.Put(ctx, PathDismiss, nil, nil, &drain); err != nil {

@@ -16,14 +16,14 @@ import (
 
 // selectSilent fills Hosts with the clients that have been silent for long enough, and do not respond now either.
 // It adds those whose removal was interrupted.
-func (h *Removal) selectSilent(ctx context.Context, which removal.Clients) {
+func (pl *planner) selectSilent(ctx context.Context, which removal.Clients) {
 	var shorter []time.Duration
 	var due []string
-	for _, node := range h.absentClients(ctx) {
-		switch silence := h.cfg.Missing.Silence(node); {
+	for _, node := range pl.absentClients(ctx) {
+		switch silence := pl.cfg.Missing.Silence(node); {
 		case len(which.Nodes) > 0 && !hasName(which.Nodes, node):
-		case h.certified && h.cfg.Credentials.Roster().Removed(h.Datacenter, node):
-			h.Hosts = append(h.Hosts, node)
+		case pl.certified && pl.cfg.Credentials.Roster().Removed(pl.Datacenter, node):
+			pl.Hosts = append(pl.Hosts, node)
 		case silence < *which.SilentFor:
 			shorter = append(shorter, silence)
 		default:
@@ -33,42 +33,43 @@ func (h *Removal) selectSilent(ctx context.Context, which removal.Clients) {
 	if len(shorter)+len(due) == 0 {
 		return
 	}
-	others := h.livingAddresses()
-	if len(those(others, func(addr string) bool { return h.cfg.Directory.Accepts(ctx, addr) })) == 0 {
-		h.note("This server reaches no other host, so it may be the one that is cut off, and counts no silent time.")
+	others := pl.livingAddresses()
+	if len(those(others, func(addr string) bool { return pl.cfg.Directory.Accepts(ctx, addr) })) == 0 {
+		pl.note("This server reaches no other host, so it may be the one that is cut off, and counts no silent time.")
 		if !which.Attended || len(due) == 0 {
-			h.note("If the clients are gone, name them, or run `berth remove -silent-for 0s` without -yes.")
+			pl.note("If the clients are gone, name them, or run `berth remove -silent-for 0s` without -yes.")
 			return
 		}
 	}
 	if len(shorter) > 0 {
-		h.note("Absent clients that stay: %d. Since its start, this server has seen them silent for up to %v.",
+		pl.note("Absent clients that stay: %d. Since its start, this server has seen them silent for up to %v.",
 			len(shorter), slices.Max(shorter))
 	}
 	responding := those(due, func(node string) bool {
-		addr := h.gossipAddr(node) // which a new host may have taken over
-		return addr != "" && !slices.Contains(others, addr) && h.cfg.Directory.Accepts(ctx, addr) || h.cfg.Agents.Connected(ctx, node)
+		addr := pl.gossipAddr(node) // which a new host may have taken over
+		return addr != "" && !slices.Contains(others, addr) && pl.cfg.Directory.Accepts(ctx, addr) || pl.cfg.Agents.Connected(ctx, node)
 	})
 	if len(responding) > 0 {
-		h.note("These clients stay, because they respond outside gossip: %s.", problems.Names(responding))
+		pl.note("These clients stay, because they respond outside gossip: %s.", problems.Names(responding))
 	}
-	h.Hosts = append(h.Hosts, slices.DeleteFunc(due, func(node string) bool { return slices.Contains(responding, node) })...)
+	pl.Hosts = append(pl.Hosts, slices.DeleteFunc(due, func(node string) bool { return slices.Contains(responding, node) })...)
 }
 
 // absentClients lists the clients that neither this server's gossip nor the leader's catalog has as alive.
-func (h *Removal) absentClients(ctx context.Context) (nodes []string) {
-	known := h.knownHosts()
-	if h.certified {
-		for _, id := range h.cfg.Credentials.Roster().Removing {
+func (pl *planner) absentClients(ctx context.Context) (nodes []string) {
+	known := pl.knownHosts()
+	if pl.certified {
+		for _, id := range pl.cfg.Credentials.Roster().Removing {
 			known = append(known, hostcert.Host{Identity: id})
 		}
 	}
 	for _, host := range known {
-		check := h.cfg.Store.State().Read().Check(host.Node, berth.NodeHealthCheckID)
-		if host.Datacenter != h.Datacenter || hasName(nodes, host.Node) || check != nil && check.Status == berth.StatusPassing {
+		check := pl.cfg.Store.State().Read().Check(host.Node, berth.NodeHealthCheckID)
+		if host.Datacenter != pl.Datacenter || hasName(nodes, host.Node) || check != nil && check.Status == berth.StatusPassing {
 			continue
 		}
-		if one := h.only(host.Node); !one.alive() && one.identify(ctx) == nil && !one.Server {
+		one := planner{target: pl.only(host.Node)}
+		if !one.alive() && one.identify(ctx) == nil && !one.Server {
 			nodes = append(nodes, one.Node)
 		}
 	}
@@ -76,9 +77,9 @@ func (h *Removal) absentClients(ctx context.Context) (nodes []string) {
 }
 
 // livingAddresses returns the gossip addresses of the other living members.
-func (h *Removal) livingAddresses() (addrs []string) {
-	for _, m := range h.cfg.Directory.Members(false) {
-		if m.Status == berth.MemberAlive && m.Name != h.cfg.Self.NodeName {
+func (pl *planner) livingAddresses() (addrs []string) {
+	for _, m := range pl.cfg.Directory.Members(false) {
+		if m.Status == berth.MemberAlive && m.Name != pl.cfg.Self.NodeName {
 			addrs = append(addrs, membership.GossipAddr(m))
 		}
 	}
@@ -86,14 +87,14 @@ func (h *Removal) livingAddresses() (addrs []string) {
 }
 
 // gossipAddr returns the last known address of a host that has not left for good, or "".
-func (h *Removal) gossipAddr(node string) string {
-	if m, ok := h.cfg.Directory.Indexed().ByName[strings.ToLower(node)]; ok && !membership.LeavesForGood(m) {
+func (pl *planner) gossipAddr(node string) string {
+	if m, ok := pl.cfg.Directory.Indexed().ByName[strings.ToLower(node)]; ok && !membership.LeavesForGood(m) {
 		return membership.GossipAddr(m)
 	}
-	if !h.certified {
+	if !pl.certified {
 		return ""
 	}
-	host, _ := h.cfg.Credentials.Roster().Named(h.Datacenter, node)
+	host, _ := pl.cfg.Credentials.Roster().Named(pl.Datacenter, node)
 	return host.Gossip
 }
 
