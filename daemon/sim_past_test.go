@@ -126,7 +126,7 @@ func TestPast_AFailedHostReturnsWithoutALeader(t *testing.T) {
 	})
 }
 
-// The replica gets a change after the host's last word, although the host has made it before.
+// The replica gets a change after the host's last report, although the host has made it before.
 func TestPast_ALateReplicaIsNotNewer(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		server, a, b := c.startHolding(2, true)

@@ -27,7 +27,7 @@ const (
 	// lookEvery is how often an agent looks whether its replica has caught up, while it holds anything.
 	lookEvery = 250 * time.Millisecond
 
-	// deadPause takes the place of lookEvery and of the pause between requests for a dead host, whose word may stay for days.
+	// deadPause takes the place of lookEvery and of the pause between requests for a dead host, whose report may stay for days.
 	deadPause = 5 * time.Second
 
 	// writtenPoll is how soon a host that is behind notices the end of that, once it has a leader.
@@ -142,7 +142,7 @@ func (x *Exchange) livingHosts() (n int) {
 	return n
 }
 
-// Active reports whether the word of a host that may be alive is laid over the replica.
+// Active reports whether the report of a host that may be alive is laid over the replica.
 func (x *Exchange) Active() bool {
 	if x.version.Load() == 0 {
 		return false

@@ -86,7 +86,7 @@ func (x *Exchange) follow(s *source) {
 	}
 }
 
-func (x *Exchange) ask(s *source, have string) (said statement, err error) {
+func (x *Exchange) ask(s *source, have string) (said report, err error) {
 	wait := max(time.Second, time.Duration(x.livingHosts())*time.Second/pollsPerSecond)
 	query := url.Values{"have": {have}, "wait": {wait.String()}}
 	if contact, _ := x.contact(); contact == Stale {

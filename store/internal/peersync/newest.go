@@ -51,7 +51,7 @@ func (s *source) superseded(e evidence) bool {
 		return true
 	}
 	rows, quiet := markRows(e.replica.Read(), s.node.Name), min(e.currentFor, time.Since(s.heardAt))
-	if quiet < inFlightFor { // what arrives now may be older than the host's last word
+	if quiet < inFlightFor { // what arrives now may be older than the host's last report
 		s.recorded, s.movedAt = rows, time.Time{}
 		return false
 	}
@@ -92,7 +92,7 @@ func (s *source) agrees(replica *state.Store) bool {
 }
 
 // rebase notices a replica that has been replaced. Where the new one is older, as after a restore or a recovery, the
-// former rows count as the host's last word. It needs the lock.
+// former rows count as the host's last report. It needs the lock.
 func (x *Exchange) rebase() {
 	former, replica := x.base.Load(), x.cfg.State()
 	if former == replica || former == x.cfg.Former && replica.Index() == 0 { // a server has yet to read its log
@@ -150,7 +150,7 @@ func agentNodes(r *state.Reader) []*berth.Node {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n *berth.Node) bool { return !hasAgent(r, n) })
 }
 
-// copyRows makes a content of a node's rows, which may be nil. The host's next word replaces it.
+// copyRows makes a content of a node's rows, which may be nil. The host's next report replaces it.
 func copyRows(n *berth.NodeServices) *content {
 	if n == nil {
 		return new(content)

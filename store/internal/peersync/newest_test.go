@@ -17,8 +17,8 @@ func write(t *testing.T, s *state.Store, op berth.CatalogOp) {
 	tx.Commit(index)
 }
 
-// The host's last word is that it has no instance. The replica is current from then on.
-func TestSuperseded_ASilentHostsWord(t *testing.T) {
+// The host's last report is that it has no instance. The replica is current from then on.
+func TestSuperseded_ASilentHostsReport(t *testing.T) {
 	const never = 1000
 	alive, failed := berth.Member{Status: berth.MemberAlive}, berth.Member{Status: berth.MemberFailed}
 	behind := berth.Member{Status: berth.MemberAlive, Tags: map[string]string{member.TagBehind: "1"}}
@@ -45,7 +45,7 @@ func TestSuperseded_ASilentHostsWord(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				replica, s, began := replicaWith(t), &source{node: &berth.Node{Name: "a"}}, time.Now()
-				s.take(statement{content: &content{Version: "1"}}, replica.Read(), 1)
+				s.take(report{content: &content{Version: "1"}}, replica.Read(), 1)
 				s.heard = false
 				second := 0
 				for ; second < never; second++ {

@@ -22,13 +22,13 @@ type content struct {
 	Partial  bool // the agent has only just started, and does not know its containers yet
 }
 
-// statement is a host's response.
-type statement struct {
+// report is a host's response to a request for its instances.
+type report struct {
 	*content      // nil: as before
 	settled  bool // its replica is current, and since that began the catalog has once had all its instances
 }
 
-// ownSource makes this host's statements.
+// ownSource makes this host's reports.
 type ownSource struct {
 	agent Agent
 
@@ -44,7 +44,7 @@ func (o *ownSource) unsettle() {
 }
 
 // read leaves out the output of passing checks, which may differ at each run.
-func (o *ownSource) read(contact Contact) statement {
+func (o *ownSource) read(contact Contact) report {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now := content{Version: o.last.Version, Partial: o.agent.Awaits(berth.SourceDocker)}
@@ -64,7 +64,7 @@ func (o *ownSource) read(contact Contact) statement {
 		now.Version = rand.Text()
 	}
 	o.last, o.settled = now, contact == Current && (o.settled || o.agent.Written())
-	return statement{&now, o.settled}
+	return report{&now, o.settled}
 }
 
 // source is a host of which this agent may know more than its replica. The Exchange's mutex guards it.
@@ -87,8 +87,8 @@ type source struct {
 	vouchedSince time.Time // see member.Vouches
 }
 
-// take reports whether a statement is news. now is on the leader's clock.
-func (s *source) take(said statement, replica *state.Reader, now int64) (news bool) {
+// take reports whether a report is news. now is on the leader's clock.
+func (s *source) take(said report, replica *state.Reader, now int64) (news bool) {
 	news, s.heard, s.recorded = !s.heard, true, markRows(replica, s.node.Name)
 	s.heardAt, s.movedAt = time.Now(), time.Time{}
 	if !said.settled {

@@ -42,7 +42,7 @@ func TestSource_AStartingAgentTakesNoContainerAway(t *testing.T) {
 		{content{Version: "3", Partial: true}, []string{"new", "stored-b"}},
 		{content{Version: "4"}, []string{"stored-b"}},
 	} {
-		s.take(statement{content: &step.said}, replica.Read(), 1)
+		s.take(report{content: &step.said}, replica.Read(), 1)
 		testutil.Equal(t, plain.Each(webOf(replica, s), func(e *berth.HealthEntry) string { return e.Service.ID }), step.want)
 	}
 }
@@ -53,7 +53,7 @@ func TestSource_DatesACriticalCheckOnce(t *testing.T) {
 	for now, version := range []string{"1", "2"} {
 		check := &berth.Check{CheckID: "http", Name: "http", ServiceID: "new", Status: berth.StatusCritical, CriticalSince: 99}
 		said := &content{Version: version, Services: []*berth.ServiceInstance{container("new")}, Checks: []*berth.Check{check}}
-		s.take(statement{content: said}, replica.Read(), int64(7+now))
+		s.take(report{content: said}, replica.Read(), int64(7+now))
 		checks := webOf(replica, s)[0].Checks
 		testutil.Equal(t, checks[len(checks)-1].CriticalSince, int64(7))
 	}
@@ -68,7 +68,7 @@ func FuzzContent(f *testing.F) {
 	f.Add(seed)
 	replica := replicaWith(f)
 	f.Fuzz(func(t *testing.T, body []byte) {
-		var said statement
+		var said report
 		s := &source{node: &berth.Node{Name: "a"}}
 		if new(command.Decoder).Value(body, &said.content) != nil || said.content == nil {
 			return
