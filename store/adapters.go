@@ -3,10 +3,12 @@ package store
 import (
 	"context"
 	"net/http"
+	"time"
 
 	"berth"
 	"berth/store/command"
 	"berth/store/consensus"
+	"berth/store/internal/peersync"
 	"berth/store/internal/rpc"
 	"berth/store/state"
 )
@@ -101,3 +103,13 @@ func (a agentsAdapter) PingPrimary(ctx context.Context) error {
 	_, err := a.s.sharedACL(ctx, 0)
 	return err
 }
+
+// replicaAdapter says how current this agent's copy of the state is.
+type replicaAdapter struct{ s *Store }
+
+func (a replicaAdapter) State() *state.Store { return a.s.state() }
+func (a replicaAdapter) Now() int64          { return a.s.clock.Now() }
+func (a replicaAdapter) Lag() time.Duration  { return a.s.lastContact() }
+func (a replicaAdapter) Leader() string      { return a.s.Leader() }
+
+func (a replicaAdapter) Contact() (peersync.Contact, <-chan struct{}) { return a.s.live.watchContact() }

@@ -40,7 +40,7 @@ func newLive(s *Store) *Live {
 	l.saved = l.load()
 	l.hosts = gossip.NewMonitor(s.directory.LAN, liveness.Config{
 		Leaderless: l.leaderless, Recorded: l.recordedHosts, Passing: l.isPassing,
-		Rejoin: l.mayRejoin(), Hearing: l.hearing,
+		Rejoin: s.directory.MayRejoin(), Hearing: l.hearing,
 	}, l.saved.Hosts...)
 	s.OnChange(func(changes []berth.Change) {
 		if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All }) {
@@ -56,13 +56,9 @@ func newLive(s *Store) *Live {
 func (l *Live) SpeakFor(agent peersync.Agent) {
 	s := l.store
 	l.exchange = peersync.New(peersync.Config{
-		Logger: s.log, Self: &berth.Node{Name: s.self.NodeName, Address: s.self.AdvertiseAddr, Datacenter: s.self.Datacenter}, Agent: agent,
-		State: s.state, Now: s.clock.Now, Lag: s.lastContact, Contact: l.watchContact,
-		Trust: s.credentials.Trust, Listener: s.directory.LAN.ListenTLS(), Dial: s.directory.LAN.Dial, Doubt: l.hosts.Doubt,
-		Members: func() map[string]berth.Member { return s.directory.Indexed().ByName }, MembersChanged: s.directory.LANChanged.Wait,
-		Speaks: speaks, RecordedPort: l.recordedPort, Former: l.formerReplica(),
+		Logger: s.log, Self: s.self, Directory: s.directory, Announcer: s.announcer, Credentials: s.credentials,
+		Agent: agent, Replica: replicaAdapter{s}, Detector: l.hosts, Former: l.formerReplica(),
 	}, l.saved.Instances)
-	s.announcer.AnnounceBehind(true)
 	s.OnChange(func(changes []berth.Change) {
 		for _, change := range changes {
 			if change.Node != "" {
@@ -79,16 +75,12 @@ func (l *Live) hearing(node string) (asked, heard bool) {
 	return l.exchange.Hearing(node)
 }
 
-func speaks(m berth.Member) bool {
-	return membership.Understands(m.Tags["features"], membership.FeaturePeerSync)
-}
-
 func (l *Live) loops() (loops []func(context.Context) error) {
 	if !l.store.directory.Isolated() && l.store.absence == "" {
 		loops = append(loops, l.hosts.Run, l.actOnSilence, l.save)
 	}
 	if l.exchange != nil {
-		loops = append(loops, l.exchange.Run, l.announceBehind)
+		loops = append(loops, l.exchange.Run)
 	}
 	return append(loops, l.followContact)
 }
@@ -166,28 +158,13 @@ func (l *Live) Informed() bool {
 	}
 	return !slices.ContainsFunc(l.Unheard(), func(name string) bool {
 		m, met := l.store.directory.Indexed().ByName[strings.ToLower(name)]
-		return !met || speaks(m)
+		return !met || peersync.TakesPart(m)
 	})
-}
-
-// mayRejoin reports whether this agent may call the hosts of its catalog: after a leave it knows no others. Without a
-// certificate it may have left for good. A server has the roster, and its catalog may be the backup of a running cluster.
-func (l *Live) mayRejoin() bool {
-	return !l.store.cfg.Server && l.store.credentials.Roster().Enforced()
-}
-
-// recordedPort is the gossip port of the hosts that only the catalog has, which is taken to be this agent's; 0: they must
-// get no call.
-func (l *Live) recordedPort() int {
-	if !l.mayRejoin() {
-		return 0
-	}
-	return l.store.directory.LAN.Port()
 }
 
 // recordedHosts returns the catalog's nodes that have an agent.
 func (l *Live) recordedHosts() (hosts []liveness.Recorded) {
-	catalog, port, inRoster := l.state().Read(), l.recordedPort(), map[string]string{}
+	catalog, port, inRoster := l.state().Read(), l.store.directory.RecordedPort(), map[string]string{}
 	for _, h := range l.store.credentials.Roster().Expected(l.store.cfg.Datacenter) {
 		inRoster[h.Node] = h.Gossip
 	}

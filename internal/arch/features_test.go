@@ -30,6 +30,7 @@ var siblings = map[string]map[string][]string{
 		"prepared":     {"reads"},
 		"snapshot":     {"hosttoken"},
 		"ports":        {"identity", "membership", "rpc", "credentials"},
+		"peersync":     {"identity", "membership", "credentials"},
 	},
 	"httpapi": {
 		"web":           {"filter"},

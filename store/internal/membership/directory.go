@@ -15,6 +15,7 @@ import (
 	"berth/internal/signal"
 	"berth/store/gossip"
 	"berth/store/member"
+	"berth/store/state"
 )
 
 // Directory lists the members of this agent's gossip pools. All methods may be called from any goroutine.
@@ -142,3 +143,24 @@ func (d *Directory) OtherServers() []member.Server {
 
 // ErrRejoin ends the run of an agent that has to start again to join a cluster.
 var ErrRejoin = errors.New("this server starts again to join another cluster")
+
+// MayRejoin reports whether this agent may call the hosts of its catalog: after a leave it knows no others. Without a
+// certificate it may have left for good. A server has the roster, and its catalog may be the backup of a running cluster.
+func (d *Directory) MayRejoin() bool {
+	return !d.cfg.Self.Server && d.cfg.Credentials.Roster().Enforced()
+}
+
+// RecordedPort is the gossip port of the hosts that only the catalog has, which is taken to be this agent's; 0: they must
+// get no call.
+func (d *Directory) RecordedPort() int {
+	if !d.MayRejoin() {
+		return 0
+	}
+	return d.LAN.Port()
+}
+
+// AgentNodes lists the catalog's nodes that have an agent, and so belong in gossip.
+func AgentNodes(r *state.Reader) []*berth.Node {
+	_, nodes := r.Nodes(nil)
+	return slices.DeleteFunc(slices.Clone(nodes), func(n *berth.Node) bool { return r.Check(n.Name, berth.NodeHealthCheckID) == nil })
+}

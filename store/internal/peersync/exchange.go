@@ -5,7 +5,6 @@ package peersync
 
 import (
 	"cmp"
-	"context"
 	"log/slog"
 	"net"
 	"strings"
@@ -14,8 +13,10 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/join/hostcert"
 	"berth/internal/signal"
+	"berth/store/internal/credentials"
+	"berth/store/internal/identity"
+	"berth/store/internal/membership"
 	"berth/store/state"
 )
 
@@ -61,41 +62,48 @@ const (
 	Current
 )
 
+// Replica is this agent's copy of the catalog, which an Exchange only reads.
+type Replica interface {
+	State() *state.Store
+	Now() int64 // the leader's clock, in Unix nanoseconds
+	Lag() time.Duration
+	Leader() string // the leader's server port, or ""
+	// Contact also returns a channel that is closed when the result changes.
+	Contact() (Contact, <-chan struct{})
+}
+
+// Detector is the failure detector, which is told of each host that has not responded.
+type Detector interface{ Doubt(node string) }
+
 // Config is what an Exchange needs.
 type Config struct {
-	Logger *slog.Logger
-	Self   *berth.Node
-	Agent  Agent
+	Logger      *slog.Logger
+	Self        *identity.Node
+	Directory   *membership.Directory // the requests share its LAN gossip port
+	Announcer   *membership.Announcer // publishes member.TagBehind
+	Credentials *credentials.Keeper   // proves who speaks, and is only read
 
-	State   func() *state.Store
-	Former  *state.Store         // what this host has had in place of State before this run; may be nil
-	Now     func() int64         // the leader's clock
-	Lag     func() time.Duration // of the replica
-	Contact func() (Contact, <-chan struct{})
-
-	Trust          func() *hostcert.Trust         // nil: no host certificate
-	Members        func() map[string]berth.Member // by lower-case name
-	MembersChanged func() <-chan struct{}
-	Speaks         func(berth.Member) bool // reports whether its release takes part
-	RecordedPort   func() int              // of the hosts that only the replica has; 0: they must get no call
-	Listener       net.Listener
-	Dial           func(ctx context.Context, addr string) (net.Conn, error)
-	Doubt          func(node string) // it has not responded
+	Agent    Agent
+	Replica  Replica
+	Detector Detector
+	Former   *state.Store // what this host has had in place of the replica before this run; may be nil
 }
 
 // Exchange has what this host and its peers have said last. All methods may be called from any goroutine.
 type Exchange struct {
-	cfg     Config
-	own     ownSource
-	callers *signal.Queue[string] // nodes whose replica is stale
-	added   chan struct{}         // 1 slot: there is a new source
-	changed signal.Broadcast
+	cfg      Config
+	self     *berth.Node
+	peers    peers
+	behind   behindTag
+	listener net.Listener
+	own      ownSource
+	callers  *signal.Queue[string] // nodes whose replica is stale
+	added    chan struct{}         // 1 slot: there is a new source
+	changed  signal.Broadcast
 
-	behind        atomic.Bool
-	behindChanged signal.Broadcast
-	hasWitness    atomic.Bool
-	unasked       atomic.Int32 // witnesses whose first response is due
-	seen          sync.Map     // see Saw
+	hasWitness atomic.Bool
+	unasked    atomic.Int32 // witnesses whose first response is due
+	seen       sync.Map     // see Saw
 
 	mu      sync.Mutex
 	sources map[string]*source          // by lower-case node name; this host is among them
@@ -116,10 +124,11 @@ type overlay struct {
 func New(cfg Config, last []Memory) *Exchange {
 	x := &Exchange{
 		cfg: cfg, own: ownSource{agent: cfg.Agent}, callers: signal.NewQueue[string](MaxPeers), sources: map[string]*source{},
-		added: make(chan struct{}, 1),
+		added: make(chan struct{}, 1), peers: peers{&cfg}, behind: behindTag{cfg: &cfg}, listener: cfg.Directory.LAN.ListenTLS(),
+		self: &berth.Node{Name: cfg.Self.NodeName, Address: cfg.Self.AdvertiseAddr, Datacenter: cfg.Self.Datacenter},
 	}
-	x.base.Store(cmp.Or(cfg.Former, cfg.State()))
-	x.behind.Store(true)
+	x.base.Store(cmp.Or(cfg.Former, cfg.Replica.State()))
+	x.behind.begin()
 	x.recall(last)
 	return x
 }
@@ -129,17 +138,8 @@ func (x *Exchange) Changed() <-chan struct{} { return x.changed.Wait() }
 
 // Possible reports whether host certificates prove who speaks, and the cluster is small enough.
 func (x *Exchange) Possible() bool {
-	t := x.cfg.Trust()
-	return t != nil && t.Roster.Enforced() && x.livingHosts() <= MaxPeers+1
-}
-
-func (x *Exchange) livingHosts() (n int) {
-	for _, m := range x.cfg.Members() {
-		if m.Status == berth.MemberAlive {
-			n++
-		}
-	}
-	return n
+	t := x.cfg.Credentials.Trust()
+	return t != nil && t.Roster.Enforced() && x.peers.livingHosts() <= MaxPeers+1
 }
 
 // Active reports whether the report of a host that may be alive is laid over the replica.
@@ -150,17 +150,11 @@ func (x *Exchange) Active() bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for key, s := range x.sources {
-		if s.content != nil && (s.heard || !x.isDead(key)) {
+		if s.content != nil && (s.heard || !x.peers.isDead(key)) {
 			return true
 		}
 	}
 	return false
-}
-
-// isDead reports whether gossip has lost a host while this agent has a leader.
-func (x *Exchange) isDead(node string) bool {
-	contact, _ := x.cfg.Contact()
-	return contact == Current && x.cfg.Members()[strings.ToLower(node)].Status != berth.MemberAlive
 }
 
 // Hearing reports whether this agent asks a node for its instances, and whether it gets them now.
@@ -171,15 +165,9 @@ func (x *Exchange) Hearing(node string) (asked, heard bool) {
 	return s != nil && s.client != nil, s != nil && s.heard
 }
 
-// Behind returns the value for member.TagBehind, and a channel that is closed when that changes.
-func (x *Exchange) Behind() (bool, <-chan struct{}) {
-	changed := x.behindChanged.Wait()
-	return x.behind.Load(), changed
-}
-
 // State returns the replica with what the hosts have said. It waits for no other host.
 func (x *Exchange) State() *state.Store {
-	if x.base.Load() != x.cfg.State() {
+	if x.base.Load() != x.cfg.Replica.State() {
 		x.update(func(*state.Store) bool { return false })
 	}
 	replica := x.base.Load()
@@ -223,8 +211,8 @@ func (x *Exchange) update(edit func(replica *state.Store) (changed bool)) {
 // source returns that of a node, which it adds if need be. It needs the lock.
 func (x *Exchange) source(n *berth.Node) *source {
 	key := strings.ToLower(n.Name)
-	if x.isSelf(key) {
-		n = x.cfg.Self
+	if x.peers.isSelf(key) {
+		n = x.self
 	}
 	if x.sources[key] == nil {
 		x.sources[key] = &source{node: n}

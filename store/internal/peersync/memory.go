@@ -21,7 +21,7 @@ func (x *Exchange) Memory() (all []Memory) {
 	x.mu.Lock()
 	var sources []source
 	for _, s := range x.sources {
-		if s.content != nil && s.node != x.cfg.Self {
+		if s.content != nil && s.node != x.self {
 			sources = append(sources, *s)
 		}
 	}
@@ -39,9 +39,9 @@ func (x *Exchange) Memory() (all []Memory) {
 func (x *Exchange) recall(last []Memory) {
 	x.update(func(*state.Store) bool {
 		for _, m := range last {
-			s := &source{node: &berth.Node{Name: m.Node, Address: m.Address, Datacenter: x.cfg.Self.Datacenter}, recorded: m.Recorded}
+			s := &source{node: &berth.Node{Name: m.Node, Address: m.Address, Datacenter: x.self.Datacenter}, recorded: m.Recorded}
 			err := new(command.Decoder).Value(m.Content, &s.content)
-			if err == nil && s.content != nil && !x.isSelf(m.Node) && !slices.Contains(s.content.Checks, nil) &&
+			if err == nil && s.content != nil && !x.peers.isSelf(m.Node) && !slices.Contains(s.content.Checks, nil) &&
 				!slices.Contains(s.content.Services, nil) {
 				x.sources[strings.ToLower(m.Node)] = s
 			}

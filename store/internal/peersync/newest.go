@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/store/internal/membership"
 	"berth/store/member"
 	"berth/store/state"
 )
@@ -94,7 +95,7 @@ func (s *source) agrees(replica *state.Store) bool {
 // rebase notices a replica that has been replaced. Where the new one is older, as after a restore or a recovery, the
 // former rows count as the host's last report. It needs the lock.
 func (x *Exchange) rebase() {
-	former, replica := x.base.Load(), x.cfg.State()
+	former, replica := x.base.Load(), x.cfg.Replica.State()
 	if former == replica || former == x.cfg.Former && replica.Index() == 0 { // a server has yet to read its log
 		return
 	}
@@ -120,16 +121,16 @@ func (x *Exchange) Saw(node string) { x.seen.Store(strings.ToLower(node), true) 
 
 // owned returns the nodes of which this agent may know more than a new replica. One that it has seen go has no instances.
 func (x *Exchange) owned(before, now *state.Reader) []*berth.Node {
-	for _, n := range agentNodes(before) {
+	for _, n := range membership.AgentNodes(before) {
 		x.Saw(n.Name)
 	}
-	members := x.cfg.Members()
+	members := x.peers.members()
 	is := func(n *berth.Node, status berth.MemberStatus) bool {
 		return members[strings.ToLower(n.Name)].Status == status
 	}
 	return slices.Concat(
-		slices.DeleteFunc(agentNodes(before), func(n *berth.Node) bool { return !hasAgent(now, n) && !is(n, berth.MemberAlive) }),
-		slices.DeleteFunc(agentNodes(now), func(n *berth.Node) bool {
+		slices.DeleteFunc(membership.AgentNodes(before), func(n *berth.Node) bool { return !hasAgent(now, n) && !is(n, berth.MemberAlive) }),
+		slices.DeleteFunc(membership.AgentNodes(now), func(n *berth.Node) bool {
 			_, seen := x.seen.Load(strings.ToLower(n.Name))
 			return hasAgent(before, n) || !seen && !is(n, berth.MemberLeft)
 		}),
@@ -143,11 +144,6 @@ func hasAgent(r *state.Reader, n *berth.Node) bool {
 // isPassing takes a node that has an agent.
 func isPassing(r *state.Reader, n *berth.Node) bool {
 	return r.Check(n.Name, berth.NodeHealthCheckID).Status == berth.StatusPassing
-}
-
-func agentNodes(r *state.Reader) []*berth.Node {
-	_, nodes := r.Nodes(nil)
-	return slices.DeleteFunc(slices.Clone(nodes), func(n *berth.Node) bool { return !hasAgent(r, n) })
 }
 
 // copyRows makes a content of a node's rows, which may be nil. The host's next report replaces it.

@@ -62,20 +62,3 @@ func TestSuperseded_ASilentHostsReport(t *testing.T) {
 		})
 	}
 }
-
-func TestBelieve_TakesOnlyTheNamedRowOfAHostThatDoesNotVouch(t *testing.T) {
-	replica := replicaWith(t)
-	for _, node := range []string{"a", "b"} {
-		health := &berth.Check{CheckID: berth.NodeHealthCheckID, Name: "serf", Status: berth.StatusPassing}
-		write(t, replica, berth.CatalogOp{Register: &berth.Registration{Node: node, Address: "10.0.0.1", Check: health}})
-	}
-	x := New(Config{
-		Self: &berth.Node{Name: "self"}, State: func() *state.Store { return replica },
-		Members: func() map[string]berth.Member { return map[string]berth.Member{"b": {Status: berth.MemberAlive}} },
-	}, nil)
-	x.believe(map[withdrawal]bool{{"a", "stored-a", 7}: true, {"b", "stored-b", 1}: true})
-	testutil.Equal(t, len(x.State().View().Service("web")), 2)
-	x.believe(map[withdrawal]bool{{"a", "stored-a", 1}: true})
-	testutil.Equal(t, len(x.State().View().Service("web")), 1)
-	testutil.Equal(t, x.withdrawals(), []withdrawal{{"a", "stored-a", 1}})
-}

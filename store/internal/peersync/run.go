@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/store/internal/membership"
 	"berth/store/state"
 )
 
@@ -17,9 +18,10 @@ func (x *Exchange) Run(ctx context.Context) error {
 	x.resume()
 	running.Go(func() { x.serve(ctx) })
 	running.Go(func() { x.inquire(ctx) })
+	running.Go(func() { x.behind.announce(ctx) })
 	started, lastStale := time.Now(), time.Now()
 	for {
-		members, own, replaced := x.cfg.MembersChanged(), x.cfg.Agent.WatchEntries(), x.cfg.State().AbandonCh()
+		members, own, replaced := x.cfg.Directory.LANChanged.Wait(), x.cfg.Agent.WatchEntries(), x.cfg.Replica.State().AbandonCh()
 		contact, contactChanged := x.contact()
 		if contact != Current {
 			lastStale = time.Now()
@@ -35,7 +37,7 @@ func (x *Exchange) Run(ctx context.Context) error {
 		}
 		living, dead := x.dropSources(contact, time.Since(lastStale))
 		var look <-chan time.Time
-		switch behind := x.noteBehind(); {
+		switch behind := x.behind.update(); {
 		case behind && contact == Current:
 			look = time.After(writtenPoll)
 		case living || contact != Current || !x.cfg.Agent.Written():
@@ -61,29 +63,20 @@ func (x *Exchange) Run(ctx context.Context) error {
 
 // contact is Stale also while the others' replicas lack this host's changes.
 func (x *Exchange) contact() (Contact, <-chan struct{}) {
-	contact, changed := x.cfg.Contact()
+	contact, changed := x.cfg.Replica.Contact()
 	if x.cfg.Agent.Waiting() >= writeGrace {
 		contact = Stale
 	}
 	return contact, changed
 }
 
-// noteBehind brings Behind up to date, and returns it.
-func (x *Exchange) noteBehind() bool {
-	behind := x.cfg.Agent.Waiting() >= writeGrace || x.behind.Load() && !x.cfg.Agent.Written()
-	if x.behind.Swap(behind) != behind {
-		x.behindChanged.Fire()
-	}
-	return behind
-}
-
 // followSelf needs no certificate, and begins as soon as there is no leader, since it costs nothing.
 func (x *Exchange) followSelf(contact Contact) {
 	x.update(func(replica *state.Store) bool {
-		if contact == Current && x.sources[strings.ToLower(x.cfg.Self.Name)] == nil {
+		if contact == Current && x.sources[strings.ToLower(x.self.Name)] == nil {
 			return false
 		}
-		return x.source(x.cfg.Self).take(x.own.read(contact), replica.Read(), x.cfg.Now())
+		return x.source(x.self).take(x.own.read(contact), replica.Read(), x.cfg.Replica.Now())
 	})
 }
 
@@ -92,8 +85,8 @@ func (x *Exchange) likelyAlive() (nodes []string) {
 	if !x.Possible() {
 		return nil
 	}
-	replica := x.cfg.State().Read()
-	for _, n := range agentNodes(replica) {
+	replica := x.cfg.Replica.State().Read()
+	for _, n := range membership.AgentNodes(replica) {
 		if isPassing(replica, n) {
 			nodes = append(nodes, n.Name)
 		}
@@ -101,7 +94,7 @@ func (x *Exchange) likelyAlive() (nodes []string) {
 	if len(nodes) > MaxPeers+1 {
 		nodes = nil
 	}
-	for name, m := range x.cfg.Members() {
+	for name, m := range x.peers.members() {
 		if m.Status == berth.MemberAlive {
 			nodes = append(nodes, name)
 		}
@@ -116,13 +109,13 @@ func (x *Exchange) connectSources(ctx context.Context, nodes []string) (connecte
 	}
 	x.update(func(*state.Store) bool {
 		for _, name := range nodes {
-			if m, ok := x.peer(name); ok && m.Status != berth.MemberLeft {
-				x.source(&berth.Node{Name: m.Name, Address: m.Addr, Datacenter: x.cfg.Self.Datacenter})
+			if m, ok := x.peers.named(name); ok && m.Status != berth.MemberLeft {
+				x.source(&berth.Node{Name: m.Name, Address: m.Addr, Datacenter: x.self.Datacenter})
 			}
 		}
 		for key, s := range x.sources {
-			if s.client == nil && !x.isSelf(key) {
-				x.connect(ctx, s)
+			if s.client == nil && !x.peers.isSelf(key) {
+				x.peers.connect(ctx, s)
 				connected = append(connected, s)
 			}
 		}
@@ -135,14 +128,14 @@ func (x *Exchange) connectSources(ctx context.Context, nodes []string) (connecte
 func (x *Exchange) dropSources(contact Contact, currentFor time.Duration) (living, dead bool) {
 	x.update(func(replica *state.Store) (changed bool) {
 		for key, s := range x.sources {
-			switch m := x.cfg.Members()[key]; {
-			case contact == Current && s.superseded(evidence{replica, x.cfg.Lag(), currentFor, m, s.client != nil && x.cfg.Speaks(m)}):
+			switch m := x.peers.members()[key]; {
+			case contact == Current && s.superseded(evidence{replica, x.cfg.Replica.Lag(), currentFor, m, s.client != nil && TakesPart(m)}):
 				if s.stop != nil {
 					s.stop()
 				}
 				delete(x.sources, key)
 				changed = changed || s.content != nil
-			case !s.heard && x.isDead(key) && currentFor > inFlightFor:
+			case !s.heard && x.peers.isDead(key) && currentFor > inFlightFor:
 				dead = true
 			default:
 				living = true

@@ -3,16 +3,11 @@ package peersync
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
-	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
-	"strings"
 	"time"
 
-	"berth"
 	"berth/internal/signal"
 	"berth/store/command"
 )
@@ -33,63 +28,6 @@ const (
 	maxWait      = 10 * time.Second
 )
 
-// peer returns the member of that name if it takes part. Any member can forge an address in gossip, so the catalog's counts.
-// That also serves for a host that gossip cannot meet, because one of the two has missed a new key.
-func (x *Exchange) peer(name string) (berth.Member, bool) {
-	m, listed := x.cfg.Members()[strings.ToLower(name)]
-	_, n := x.cfg.State().Read().Node(nil, name)
-	switch port := x.cfg.RecordedPort(); {
-	case x.isSelf(name):
-		return m, false
-	case !listed && n != nil && port != 0:
-		return berth.Member{Name: n.Name, Addr: n.Address, Port: uint16(port)}, true
-	}
-	return m, listed && x.cfg.Speaks(m) && (n == nil || net.ParseIP(n.Address).Equal(net.ParseIP(m.Addr)))
-}
-
-func (x *Exchange) isSelf(node string) bool { return strings.EqualFold(node, x.cfg.Self.Name) }
-
-// identify returns the node that has these certificates, if that is a peer.
-func (x *Exchange) identify(chain []*x509.Certificate) (node string, err error) {
-	t := x.cfg.Trust()
-	if t == nil || !t.Roster.Enforced() {
-		return "", errors.New("this agent's cluster does not enforce host certificates")
-	}
-	h, err := t.Identify(chain)
-	if err != nil {
-		return "", err
-	}
-	if _, ok := x.peer(h.Node); !ok || h.Datacenter != x.cfg.Self.Datacenter {
-		return "", fmt.Errorf("the %s %q of %s is not a member here", h.Role(), h.Node, h.Datacenter)
-	}
-	return h.Node, nil
-}
-
-// tlsConfig is for both directions. want is the peer's node, or "" for any.
-func (x *Exchange) tlsConfig(want string) *tls.Config {
-	own := func() (*tls.Certificate, error) {
-		if t := x.cfg.Trust(); t != nil {
-			return &t.Chain, nil
-		}
-		return nil, errors.New("this agent has no host certificate")
-	}
-	return &tls.Config{
-		MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true, ClientAuth: tls.RequireAnyClientCert,
-		GetCertificate:       func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return own() },
-		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own() },
-		InsecureSkipVerify:   true, // VerifyConnection does it: certificates name no address
-		VerifyConnection:     func(s tls.ConnectionState) error { return x.verify(&s, want) },
-	}
-}
-
-func (x *Exchange) verify(s *tls.ConnectionState, want string) error {
-	node, err := x.identify(s.PeerCertificates)
-	if err == nil && want != "" && !strings.EqualFold(node, want) {
-		return fmt.Errorf("the certificate is for the node %q", node)
-	}
-	return err
-}
-
 // serve responds to peers until ctx ends. They may read all of it in their replicas too.
 func (x *Exchange) serve(ctx context.Context) {
 	mux := http.NewServeMux()
@@ -103,7 +41,7 @@ func (x *Exchange) serve(ctx context.Context) {
 		ErrorLog:    slog.NewLogLogger(x.cfg.Logger.Handler(), slog.LevelDebug),
 		BaseContext: func(net.Listener) context.Context { return ctx },
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			node, err := x.identify(r.TLS.PeerCertificates) // the roster may have changed since the handshake
+			node, err := x.peers.identify(r.TLS.PeerCertificates) // the roster may have changed since the handshake
 			if err != nil {
 				http.Error(w, err.Error(), http.StatusForbidden)
 				return
@@ -115,7 +53,7 @@ func (x *Exchange) serve(ctx context.Context) {
 		}),
 	}
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
-	_ = server.Serve(tls.NewListener(x.cfg.Listener, x.tlsConfig(""))) // it ends with ctx or the pool
+	_ = server.Serve(tls.NewListener(x.listener, x.peers.tlsConfig(""))) // it ends with ctx or the pool
 }
 
 func (x *Exchange) serveOwn(w http.ResponseWriter, r *http.Request) {

@@ -9,6 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/backoff"
+	"berth/store/internal/membership"
 	"berth/store/member"
 	"berth/store/state"
 )
@@ -87,19 +88,19 @@ func (x *Exchange) believe(told map[withdrawal]bool) {
 
 // unvouched returns the other hosts whose rows only storage speaks for.
 func (x *Exchange) unvouched(replica *state.Reader) []*berth.Node {
-	members := x.cfg.Members()
-	return slices.DeleteFunc(agentNodes(replica), func(n *berth.Node) bool {
-		return x.isSelf(n.Name) || member.Vouches(members[strings.ToLower(n.Name)])
+	members := x.peers.members()
+	return slices.DeleteFunc(membership.AgentNodes(replica), func(n *berth.Node) bool {
+		return x.peers.isSelf(n.Name) || member.Vouches(members[strings.ToLower(n.Name)])
 	})
 }
 
 // Inquired reports whether a starting agent has asked the witnesses that it has met, or need not wait for any.
 func (x *Exchange) Inquired() bool {
-	replica := x.cfg.State().Read()
+	replica := x.cfg.Replica.State().Read()
 	if x.hasWitness.Load() {
 		return x.unasked.Load() == 0 || len(x.unvouched(replica)) == 0
 	}
-	others := slices.DeleteFunc(agentNodes(replica), func(n *berth.Node) bool { return x.isSelf(n.Name) })
+	others := slices.DeleteFunc(membership.AgentNodes(replica), func(n *berth.Node) bool { return x.peers.isSelf(n.Name) })
 	return len(others) < 2 || !slices.ContainsFunc(others, func(n *berth.Node) bool { return isPassing(replica, n) })
 }
 
@@ -109,18 +110,18 @@ func (x *Exchange) inquire(ctx context.Context) {
 	defer asking.Wait()
 	asked, cutOff := map[string]bool{}, false
 	for began := time.Now(); ; {
-		members := x.cfg.MembersChanged()
-		contact, contactChanged := x.cfg.Contact()
+		members := x.cfg.Directory.LANChanged.Wait()
+		contact, contactChanged := x.cfg.Replica.Contact()
 		if cutOff = cutOff || contact == Stale; cutOff && contact == Current {
 			if cutOff = false; time.Since(began) > requestLimit { // each start begins without a leader
 				clear(asked)
 			}
 		}
-		for key, m := range x.cfg.Members() {
+		for key, m := range x.peers.members() {
 			switch {
 			case m.Status != berth.MemberAlive:
 				delete(asked, key)
-			case !asked[key] && len(asked) < maxWitnesses && !x.isSelf(key):
+			case !asked[key] && len(asked) < maxWitnesses && !x.peers.isSelf(key):
 				asked[key] = true
 				x.unasked.Add(1)
 				asking.Go(func() { x.askWitness(ctx, m.Name) })
@@ -141,7 +142,7 @@ func (x *Exchange) inquire(ctx context.Context) {
 
 func (x *Exchange) askWitness(ctx context.Context, node string) {
 	witness := &source{node: &berth.Node{Name: node}}
-	x.connect(ctx, witness)
+	x.peers.connect(ctx, witness)
 	defer witness.client.CloseIdleConnections()
 	defer witness.stop()
 	x.fetchWithdrawals(witness)
@@ -153,13 +154,13 @@ func (x *Exchange) askWitness(ctx context.Context, node string) {
 }
 
 func (x *Exchange) fetchWithdrawals(witness *source) {
-	if !x.Possible() || len(x.unvouched(x.cfg.State().Read())) == 0 {
+	if !x.Possible() || len(x.unvouched(x.cfg.Replica.State().Read())) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(witness.ctx, requestLimit)
 	defer cancel()
 	var list []withdrawal
-	if _, err := x.get(ctx, witness, pathWithdrawn, nil, &list); err != nil { // as with each agent of 0.4.0
+	if _, err := x.peers.get(ctx, witness, pathWithdrawn, nil, &list); err != nil { // as with each agent of 0.4.0
 		x.cfg.Logger.Debug("a host does not tell what others have withdrawn", "node", witness.node.Name, "err", err)
 		return
 	}

@@ -199,7 +199,7 @@ func (a *Agent) expected() map[string]bool {
 		hosts[a.cfg.Self.NodeName] = true
 		return hosts
 	}
-	for _, n := range agentsIn(a.cfg.State().Read()) {
+	for _, n := range membership.AgentNodes(a.cfg.State().Read()) {
 		hosts[n.Name] = false
 	}
 	for _, p := range a.catalogServers() {

@@ -11,7 +11,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"time"
 
@@ -21,6 +20,7 @@ import (
 	"berth/internal/join/recoveryplan"
 	"berth/store/fsm"
 	"berth/store/gossip"
+	"berth/store/internal/membership"
 	"berth/store/internal/roster"
 	"berth/store/internal/snapshot"
 	"berth/store/internal/userdata"
@@ -91,7 +91,7 @@ func seed(c Config) (seeded bool, err error) {
 // without host certificates has none.
 func (a *Agent) callHosts(ctx context.Context) {
 	var addrs []string
-	for _, n := range agentsIn(a.cfg.State().Read()) {
+	for _, n := range membership.AgentNodes(a.cfg.State().Read()) {
 		addrs = append(addrs, n.Address)
 	}
 	for {
@@ -100,12 +100,6 @@ func (a *Agent) callHosts(ctx context.Context) {
 			return
 		}
 	}
-}
-
-// agentsIn lists the nodes that are no external ones.
-func agentsIn(r *state.Reader) []*berth.Node {
-	_, nodes := r.Nodes(nil)
-	return slices.DeleteFunc(slices.Clone(nodes), func(n *berth.Node) bool { return r.Check(n.Name, berth.NodeHealthCheckID) == nil })
 }
 
 func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
@@ -130,7 +124,7 @@ func ReadBackup(content []byte) (*recoveryplan.Backup, error) {
 		History: meta.History, Rows: userdata.Server{Datacenter: meta.Datacenter}.Inventory(r),
 		ACLMode: cmp.Or(r.ACLSettings().Mode, berth.ACLOff),
 	}
-	for _, n := range agentsIn(r) {
+	for _, n := range membership.AgentNodes(r) {
 		b.Hosts, b.Datacenter = append(b.Hosts, n.Address), cmp.Or(b.Datacenter, n.Datacenter)
 	}
 	if b.Datacenter == "" {

@@ -1,0 +1,68 @@
+package peersync
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"berth"
+	"berth/internal/backoff"
+	"berth/internal/signal"
+	"berth/store/internal/membership"
+)
+
+// revivalWait is how long gossip has to tell the leader that this host is no longer behind.
+const revivalWait = 500 * time.Millisecond
+
+// behindTag tells the leader, by member.TagBehind, that the catalog lacks changes of this host.
+type behindTag struct {
+	cfg     *Config
+	wanted  atomic.Bool // gossip follows it, which takes time
+	changed signal.Broadcast
+}
+
+// begin sets the tag before gossip runs, because a starting host has yet to write its instances.
+func (b *behindTag) begin() {
+	b.wanted.Store(true)
+	b.cfg.Announcer.AnnounceBehind(true)
+}
+
+// update reports whether this host is behind now, and wakes announce if that has changed.
+func (b *behindTag) update() bool {
+	behind := b.cfg.Agent.Waiting() >= writeGrace || b.wanted.Load() && !b.cfg.Agent.Written()
+	if b.wanted.Swap(behind) != behind {
+		b.changed.Fire()
+	}
+	return behind
+}
+
+// announce keeps the gossip tag in step with this host's writes, until ctx ends.
+func (b *behindTag) announce(ctx context.Context) {
+	for {
+		changed, behind := b.changed.Wait(), b.wanted.Load()
+		announced := make(chan struct{})
+		go func() { // a stop does not wait for gossip
+			defer close(announced)
+			b.cfg.Announcer.AnnounceBehind(behind)
+		}()
+		if signal.Await(ctx, announced) && !behind && backoff.Sleep(ctx, revivalWait) == nil {
+			b.remindLeader(ctx)
+		}
+		if !signal.Await(ctx, changed) {
+			return
+		}
+	}
+}
+
+// remindLeader is for networks that block UDP, where a tag travels only with the exchange of states every 30 s.
+func (b *behindTag) remindLeader(ctx context.Context) {
+	own := b.cfg.Replica.State().Read().Check(b.cfg.Self.NodeName, berth.NodeHealthCheckID)
+	if own == nil || own.Status == berth.StatusPassing || b.cfg.Directory.Leaving.Load() {
+		return
+	}
+	for _, m := range b.cfg.Directory.Indexed().ByName {
+		if membership.JoinHostPort(m.Addr, m.Tags["port"]) == b.cfg.Replica.Leader() {
+			_, _ = b.cfg.Directory.LAN.Join(ctx, []string{membership.GossipAddr(m)}) // else that exchange does it
+		}
+	}
+}
