@@ -39,10 +39,10 @@ type Config struct {
 // Resolver turns tokens into rights. All methods may be called from any goroutine.
 type Resolver struct {
 	Config
-	standing standing
-	changed  signal.Broadcast
-	decided  atomic.Pointer[decisions]
-	recent   [4096]atomic.Pointer[answer] // by the beginning of the hash; a newer token takes the place of an older one
+	cache   authorizerCache
+	changed signal.Broadcast
+	decided atomic.Pointer[decisions]
+	recent  [4096]atomic.Pointer[answer] // by the beginning of the hash; a newer token takes the place of an older one
 
 	mu       sync.Mutex            // guards compiled
 	compiled map[string]*acl.Rules // by what they were made of
@@ -72,7 +72,7 @@ func New(c Config) *Resolver { return &Resolver{Config: c, compiled: map[string]
 
 // Change makes all answers stale and wakes those who wait for changed rights. It does not wait.
 func (r *Resolver) Change() {
-	r.standing.endAll()
+	r.cache.endAll()
 	r.changed.Fire()
 }
 
@@ -91,7 +91,7 @@ func (r *Resolver) Commit(changes []berth.Change) bool {
 	if objects == nil {
 		return false
 	}
-	r.standing.end(objects)
+	r.cache.end(objects)
 	r.changed.Fire()
 	return true
 }
@@ -103,7 +103,7 @@ func (r *Resolver) Changed() <-chan struct{} { return r.changed.Wait() }
 func (r *Resolver) Mode() string { return r.decisions().mode }
 
 func (r *Resolver) decisions() *decisions {
-	n := r.standing.changes.Load() // before the state is read: a change meanwhile makes this stale
+	n := r.cache.changes.Load() // before the state is read: a change meanwhile makes this stale
 	if d := r.decided.Load(); d != nil && d.changes == n && (d.settled || d.mode == r.Config.Mode()) {
 		return d
 	}
@@ -215,7 +215,7 @@ func (r *Resolver) lookUp(ctx context.Context, hash [sha256.Size]byte) (*acl.Rig
 		a.rights.Since = old.rights.Since
 	}
 	if a.objects != nil {
-		a.rights = r.standing.keep(a)
+		a.rights = r.cache.keep(a)
 	}
 	slot.Store(a)
 	return a.rights, a.err
