@@ -15,9 +15,9 @@ import (
 	"berth/internal/client"
 )
 
-// A login lends a token to a browser. Its URL has a code that works once, so the browser's history has nothing of use.
-// The page exchanges the code for a session. Both are in this agent's memory only: they need neither acl:write nor a
-// leader, which is when the UI is needed most.
+// A login makes this agent inject a token into a browser's requests. Its URL has a code that works once, so the browser's
+// history has nothing of use. The page exchanges the code for a session. Both are in this agent's memory only: they need
+// neither acl:write nor a leader, which is when the UI is needed most.
 
 const (
 	sessionPrefix = "berth-ui-"
@@ -28,7 +28,7 @@ const (
 )
 
 type login struct {
-	web.Loan
+	web.InjectedToken
 	accessor string
 	ttl      time.Duration // of the session
 	expires  time.Time
@@ -122,8 +122,9 @@ func (h *Handlers) Create(c *web.Call) (any, error) {
 	if strings.HasPrefix(c.Rights.Accessor, "unknown:") { // a dry run lets any secret pass
 		return nil, berth.ErrACLNotFound
 	}
-	l := login{Loan: web.Loan{Token: func(*http.Request) string { return secret }, ReadOnly: !write}, accessor: c.Rights.Accessor, ttl: ttl}
-	if host := web.LoanOf(c.Ctx); host != nil {
+	injected := web.InjectedToken{Token: func(*http.Request) string { return secret }, ReadOnly: !write}
+	l := login{InjectedToken: injected, accessor: c.Rights.Accessor, ttl: ttl}
+	if host := web.InjectedTokenOf(c.Ctx); host != nil {
 		if write && host.ReadOnly {
 			return nil, web.StatusError(http.StatusForbidden, "Permission denied: a login that writes needs root or a token")
 		}

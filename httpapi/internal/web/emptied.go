@@ -14,7 +14,7 @@ const emptiedEvery = 10 * time.Minute
 // LogEmptied explains a list of which ACLs have left nothing. To a proxy that looks like a cluster without services.
 // The agent that was asked does this, since only it knows the client.
 func (c *Call) LogEmptied() {
-	if !c.Local || LoanOf(c.Ctx) != nil || c.FromUI { // root's commands and the web UI explain it
+	if !c.Local || InjectedTokenOf(c.Ctx) != nil || c.FromUI { // root's commands and the web UI explain it
 		return
 	}
 	client := RemoteAddr(c.Request)

@@ -9,7 +9,7 @@ import (
 	"berth/internal/client"
 )
 
-func TestHostHandler_LendsReadersTheTokenOnlyForReadsWithoutSecrets(t *testing.T) {
+func TestHostHandler_InjectsAReadersTokenOnlyForReadsWithoutSecrets(t *testing.T) {
 	readers := newHarness(t).srv.HostHandler(func(*http.Request) string { return "of-the-host" }, true)
 	for request, want := range map[string]bool{
 		"GET /v1/catalog/instances": true, "GET /v1/agent/explain": true, "GET /v1/health/problems": true,

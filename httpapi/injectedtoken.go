@@ -12,11 +12,11 @@ import (
 // HostHandler is Handler for a socket of this host's administrators: it adds a token to their requests. With readOnly
 // it does so only for reads that show no secret, and the others are anonymous.
 func (s *Server) HostHandler(token func(*http.Request) string, readOnly bool) http.Handler {
-	l := &web.Loan{Token: token, ReadOnly: readOnly}
+	injected := &web.InjectedToken{Token: token, ReadOnly: readOnly}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !readOnly || s.allowsReader(r) {
 			if secret := token(r); secret != "" { // else the API says what is missing
-				r = r.WithContext(web.WithLoan(r.Context(), l))
+				r = r.WithContext(web.WithInjectedToken(r.Context(), injected))
 				r.Header.Set("X-Consul-Token", secret)
 				w.Header().Set(client.HeaderHostToken, "true")
 			}
@@ -25,7 +25,7 @@ func (s *Server) HostHandler(token func(*http.Request) string, readOnly bool) ht
 	})
 }
 
-// allowsReader reports whether a read-only loan covers a request. The token behind it may be a management token, so
+// allowsReader reports whether a read-only injected token covers a request. The token may be a management token, so
 // this excludes all that shows tokens or gossip keys, such as snapshots and prepared queries.
 func (s *Server) allowsReader(r *http.Request) bool {
 	found, _ := s.table.find(r.URL.Path)
