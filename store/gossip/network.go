@@ -36,9 +36,9 @@ type network struct {
 	readers sync.WaitGroup
 
 	// These are set before receive, or never.
-	side       *portshare.Listener
-	doubt      func(addr string) // gets the addresses that memberlist has not connected to within doubtAfter
-	doubtAfter time.Duration
+	side         *portshare.Listener
+	suspect      func(addr string) // gets the addresses that memberlist has not connected to within suspectAfter
+	suspectAfter time.Duration
 }
 
 // PacketCh has the packets that arrive.
@@ -192,13 +192,13 @@ func (n *network) WriteToAddress(b []byte, a memberlist.Address) (time.Time, err
 func (n *network) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	if n.doubt == nil {
+	if n.suspect == nil {
 		return n.dial(ctx, addr)
 	}
-	slow := time.AfterFunc(n.doubtAfter, func() { n.doubt(addr) })
+	slow := time.AfterFunc(n.suspectAfter, func() { n.suspect(addr) })
 	c, err := n.dial(ctx, addr)
 	if slow.Stop() && err != nil {
-		n.doubt(addr)
+		n.suspect(addr)
 	}
 	return c, err
 }

@@ -266,7 +266,7 @@ func (p *Pool) handle(ctx context.Context, e serf.Event, members []berth.Member)
 	case *serf.Query:
 		if e.Name == rejoinQuery {
 			go p.rejoin(ctx, e.SourceNode()) // not awaited, like tellSuspect
-		} else if p.monitor != nil && e.Name == doubtQuery {
+		} else if p.monitor != nil && e.Name == suspicionQuery {
 			p.monitor.Rumour(string(e.Payload))
 		}
 	case serf.UserEvent:

@@ -15,9 +15,9 @@ import (
 	"berth/store/internal/liveness"
 )
 
-// doubtQuery has the name of a member that its sender does not reach, and no response. Releases up to 0.3.0 only pass
+// suspicionQuery has the name of a member that its sender does not reach, and no response. Releases up to 0.3.0 only pass
 // it on.
-const doubtQuery = "berth:doubt"
+const suspicionQuery = "berth:doubt"
 
 // NewMonitor returns the monitor of a LAN pool's members, with the pool's timing and the members of its last run. It
 // gets the pool's events, so call it before the pool runs.
@@ -41,7 +41,7 @@ func NewMonitor(p *Pool, cfg liveness.Config, last ...liveness.Memory) *liveness
 	m := liveness.New(cfg, last)
 	p.monitor = m
 	// memberlist connects to a member that has missed a ping, and to a random one every 30 s.
-	p.net.doubt, p.net.doubtAfter = m.Doubt, c.ProbeTimeout/5
+	p.net.suspect, p.net.suspectAfter = m.Doubt, c.ProbeTimeout/5
 	return m
 }
 
@@ -84,6 +84,6 @@ func (c *caller) Reconnect(addr string) {
 
 func (c *caller) Spread(name string) {
 	if s := c.pool.serf.Load(); s != nil {
-		_, _ = s.Query(doubtQuery, []byte(name), nil) // the others then wait for gossip's verdict
+		_, _ = s.Query(suspicionQuery, []byte(name), nil) // the others then wait until gossip fails the member
 	}
 }

@@ -28,11 +28,11 @@ type host struct {
 	confirmed   bool      // it has failed, and has not responded since
 	backAt      time.Time // it has responded again, but has not told its instances yet
 
-	doubted bool // its next call is urgent
-	spreads bool // if it misses that, the other agents are told
-	swept   bool // another host has gone silent since its last call
-	calling bool
-	called  time.Time
+	underSuspicion bool // its next call is urgent
+	spreads        bool // if it misses that, the other agents are told
+	swept          bool // another host has gone silent since its last call
+	calling        bool
+	called         time.Time
 }
 
 // gone reports whether gossip does not have the host as a living member.
@@ -57,9 +57,9 @@ func (h *host) observe(m berth.Member, now time.Time) {
 	case m.Status == berth.MemberLeft:
 		h.confirmed, h.missedSince = true, cmp.Or(h.missedSince, now)
 	case m.Status == berth.MemberFailed:
-		h.confirmed, h.doubted = true, true
+		h.confirmed, h.underSuspicion = true, true
 	case m.Status == berth.MemberAlive && (h.confirmed || !h.missedSince.IsZero()):
-		h.doubted, h.called = true, time.Time{}
+		h.underSuspicion, h.called = true, time.Time{}
 		if !h.hasAccepted() { // no call may ever reach it, so gossip's word has to do
 			h.clear()
 		}
@@ -71,9 +71,9 @@ func (h *host) begin(now time.Time, cfg *Config, leaderless bool) call {
 	c := call{host: h, name: h.name, addr: h.addr, began: now, limit: cfg.Interval, attempts: attempts, gone: h.gone()}
 	switch {
 	case !h.missedSince.IsZero():
-	case h.swept && !h.doubted:
+	case h.swept && !h.underSuspicion:
 		c.limit, c.attempts = sweepIntervals*cfg.Interval, sweepAttempts
-	case h.doubted || h.called.IsZero():
+	case h.underSuspicion || h.called.IsZero():
 		c.limit = cfg.Timeout
 	}
 	// Only a leader or its certificate can tell the member from a frozen agent, or another program at the address.
@@ -81,7 +81,7 @@ func (h *host) begin(now time.Time, cfg *Config, leaderless bool) call {
 	c.needsPing = c.gone && leaderless && !heard
 	// A firewall may block only TCP. But a host that has stopped accepting connections serves no new requests either.
 	c.pingSuffices = !h.hasAccepted()
-	h.calling, h.called, h.doubted, h.swept = true, now, false, false
+	h.calling, h.called, h.underSuspicion, h.swept = true, now, false, false
 	return c
 }
 

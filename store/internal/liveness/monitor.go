@@ -1,5 +1,6 @@
-// Package liveness decides which hosts of the datacenter an agent counts as alive. Gossip, the catalog and failed
-// connections only raise doubts. The agent then calls the host itself, and what it finds is for this agent alone.
+// Package liveness is an agent's local failure detector: it decides which hosts of the datacenter the agent counts as
+// alive. Gossip, the catalog and failed connections only raise a suspicion. The agent then calls the host, which means
+// that it probes the host's gossip port. The resulting status holds for this agent alone.
 package liveness
 
 import (
@@ -17,7 +18,7 @@ import (
 )
 
 const (
-	// MaxHosts is the largest number of other hosts that are each called once without a doubt, and of calls at a time.
+	// MaxHosts is the largest number of other hosts that are each called once without a suspicion, and of calls at a time.
 	MaxHosts = 128
 
 	// rollLimit is the largest number of other hosts that are all called in each interval while there is no leader. The
@@ -26,7 +27,7 @@ const (
 	rollLimit = 32
 )
 
-// Verdicts has the hosts that do not respond, as sorted names. The lists never change.
+// Verdicts lists the hosts that do not respond by their status, as sorted names. The lists never change.
 type Verdicts struct {
 	Suspect     []string // they have missed a call, and nothing confirms that yet
 	Failed      []string // confirmed by gossip, or without a leader by a longer silence
@@ -63,7 +64,7 @@ type Config struct {
 
 	// These follow gossip's timing.
 	Interval time.Duration // between two calls of a host, and their limit
-	Timeout  time.Duration // the limit of the first call after a doubt
+	Timeout  time.Duration // the limit of the first call after a suspicion
 	Grace    time.Duration // the least that gossip allows a member, so that a quick restart goes unnoticed
 
 	Leaderless func() bool
@@ -75,15 +76,15 @@ type Config struct {
 	Hearing func(name string) (asked, heard bool)
 }
 
-// Monitor owns the verdicts. All methods may be called from any goroutine.
+// Monitor owns the status of each host. All methods may be called from any goroutine.
 type Monitor struct {
-	cfg      Config
-	again    chan struct{} // 1 slot
-	members  atomic.Bool   // gossip's list may have changed
-	records  atomic.Bool   // likewise Recorded
-	doubts   *signal.Queue[doubt]
-	verdicts atomic.Pointer[Verdicts]
-	changed  signal.Broadcast
+	cfg        Config
+	again      chan struct{} // 1 slot
+	members    atomic.Bool   // gossip's list may have changed
+	records    atomic.Bool   // likewise Recorded
+	suspicions *signal.Queue[suspicion]
+	statuses   atomic.Pointer[Verdicts]
+	changed    signal.Broadcast
 
 	// Used by Run alone.
 	hosts      map[string]*host // by lower-case name
@@ -91,8 +92,8 @@ type Monitor struct {
 	leaderless bool
 }
 
-// doubt names a host, or its gossip address.
-type doubt struct {
+// suspicion is a reason to call a host at once. It has the name of the host, or its gossip address.
+type suspicion struct {
 	about  string
 	rumour bool // it comes from another agent, and so is not spread again
 }
@@ -110,7 +111,8 @@ func New(cfg Config, last []Memory) *Monitor {
 		cfg.Hearing = func(string) (_, _ bool) { return false, false }
 	}
 	m := &Monitor{
-		cfg: cfg, again: make(chan struct{}, 1), doubts: signal.NewQueue[doubt](4 * MaxHosts), hosts: map[string]*host{},
+		cfg: cfg, again: make(chan struct{}, 1), suspicions: signal.NewQueue[suspicion](4 * MaxHosts),
+		hosts: map[string]*host{},
 	}
 	for _, old := range last {
 		if h := m.host(old.Name); h != nil {
@@ -120,22 +122,22 @@ func New(cfg Config, last []Memory) *Monitor {
 			}
 		}
 	}
-	m.verdicts.Store(new(Verdicts))
+	m.statuses.Store(new(Verdicts))
 	m.publish(time.Now())
 	return m
 }
 
-// Verdicts also returns a channel that is closed when they change.
+// Verdicts returns the hosts' statuses, and a channel that is closed when a status changes.
 func (m *Monitor) Verdicts() (*Verdicts, <-chan struct{}) {
 	changed := m.changed.Wait()
-	return m.verdicts.Load(), changed
+	return m.statuses.Load(), changed
 }
 
-// Doubt has a host called now. It takes a name or a gossip address, and never blocks.
-func (m *Monitor) Doubt(host string) { m.doubts.Put(doubt{about: host}) }
+// Doubt raises a suspicion, so that the host is called now. It takes a name or a gossip address, and never blocks.
+func (m *Monitor) Doubt(host string) { m.suspicions.Put(suspicion{about: host}) }
 
-// Rumour is Doubt for what another agent has spread.
-func (m *Monitor) Rumour(name string) { m.doubts.Put(doubt{about: name, rumour: true}) }
+// Rumour is Doubt for a suspicion that another agent has spread.
+func (m *Monitor) Rumour(name string) { m.suspicions.Put(suspicion{about: name, rumour: true}) }
 
 // MembersChanged never blocks.
 func (m *Monitor) MembersChanged() {
@@ -152,7 +154,7 @@ func (m *Monitor) RecordsChanged() {
 // LookAgain is for a change of Leaderless or Passing. It never blocks.
 func (m *Monitor) LookAgain() { signal.Wake(m.again) }
 
-// Run calls hosts until ctx ends. While there is a leader and no doubt, it has no timer.
+// Run calls hosts until ctx ends. While there is a leader and no suspicion, it has no timer.
 func (m *Monitor) Run(ctx context.Context) error {
 	var calls sync.WaitGroup
 	defer calls.Wait()
@@ -178,8 +180,8 @@ func (m *Monitor) Run(ctx context.Context) error {
 			return nil
 		case <-m.again:
 		case <-due:
-		case <-m.doubts.Wake():
-			m.takeDoubts()
+		case <-m.suspicions.Wake():
+			m.takeSuspicions()
 		case r := <-results:
 			running--
 			if ctx.Err() == nil {
@@ -245,7 +247,7 @@ func (m *Monitor) plan(now time.Time) (ready []*host, next time.Time) {
 		if h.excused(now) && !m.leaderless {
 			at = h.called.Add(confirmWithin)
 		}
-		if h.doubted && h.missedSince.IsZero() || !at.After(now) {
+		if h.underSuspicion && h.missedSince.IsZero() || !at.After(now) {
 			ready = append(ready, h)
 		} else if next.IsZero() || at.Before(next) {
 			next = at
@@ -258,7 +260,7 @@ func (m *Monitor) plan(now time.Time) (ready []*host, next time.Time) {
 func (m *Monitor) wantsCall(h *host) bool {
 	missing := !h.missedSince.IsZero()
 	switch {
-	case h.doubted, h.swept:
+	case h.underSuspicion, h.swept:
 		return true
 	case h.status == berth.MemberLeft && m.leaderless: // it may be in another cluster by now
 		return false
@@ -272,17 +274,17 @@ func (m *Monitor) wantsCall(h *host) bool {
 	return missing
 }
 
-func (m *Monitor) takeDoubts() {
-	for _, d := range m.doubts.Drain() {
-		h := m.hosts[strings.ToLower(d.about)]
+func (m *Monitor) takeSuspicions() {
+	for _, s := range m.suspicions.Drain() {
+		h := m.hosts[strings.ToLower(s.about)]
 		for _, other := range m.hosts {
-			if h == nil && other.addr == d.about && !other.gone() {
+			if h == nil && other.addr == s.about && !other.gone() {
 				h = other
 			}
 		}
 		if h != nil && h.missedSince.IsZero() && !h.gone() {
-			h.spreads = !d.rumour && (h.spreads || !h.doubted)
-			h.doubted = true
+			h.spreads = !s.rumour && (h.spreads || !h.underSuspicion)
+			h.underSuspicion = true
 		}
 	}
 }
@@ -330,8 +332,8 @@ func (m *Monitor) publish(now time.Time) {
 		h := m.host(name)
 		next.Memory = append(next.Memory, Memory{name, h.acceptedAt, failed(h)})
 	}
-	if !reflect.DeepEqual(next, m.verdicts.Load()) {
-		m.verdicts.Store(next)
+	if !reflect.DeepEqual(next, m.statuses.Load()) {
+		m.statuses.Store(next)
 		m.changed.Fire()
 	}
 }
