@@ -1,7 +1,8 @@
 // Package agent holds this host's services and checks and keeps the catalog in sync with them.
 //
 // Sources (docker, config, the API) hand over definitions. The agent merges them by service ID and runs the checks. It
-// writes each change to the catalog at once, and compares everything from time to time. See DESIGN.md.
+// writes each change to the catalog at once. Periodic anti-entropy compares all of this host's entries with the catalog,
+// and repairs the differences. See DESIGN.md.
 package agent
 
 import (
@@ -134,7 +135,7 @@ func (a *Agent) shutdown() {
 	close(a.stopped)
 }
 
-// Sync wakes the sync loop, also from a pause after a failure. With full it compares everything.
+// Sync wakes the sync loop, also from a pause after a failure. With full the loop runs anti-entropy.
 func (a *Agent) Sync(full bool) { a.sync.wake(full) }
 
 // answerAfter is how long a caller waits at most until the catalog has its change.

@@ -10,7 +10,8 @@ import (
 	"berth"
 )
 
-// compare makes dirty exactly what differs between this host and remote, the catalog's view of this node.
+// compare is the comparison of anti-entropy. It marks as dirty exactly the entries that differ between this host and
+// remote, the catalog's view of this node.
 func (s *syncer) compare(remote *berth.NodeServices) {
 	if remote == nil {
 		remote = &berth.NodeServices{}

@@ -9,7 +9,7 @@ import (
 // dirtySet names the entries that the catalog may not have as this host has them. Their content is looked up when they are
 // written, so the newest state is written.
 type dirtySet struct {
-	compare      bool // anything may differ: a full compare has to find out
+	compare      bool // anything may differ: anti-entropy has to find out
 	node         bool
 	services     idSet
 	checks       idSet

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	fullEvery   = time.Minute            // between full compares, before scaling and jitter
-	recheckWait = 15 * time.Second       // until the full compare after a failure: a write without an answer may arrive late
+	fullEvery   = time.Minute            // between anti-entropy runs, before scaling and jitter
+	recheckWait = 15 * time.Second       // until anti-entropy after a failure: a write without an answer may arrive late
 	callTimeout = 15 * time.Second       // of one call to the catalog
 	lastWait    = 2 * time.Second        // for the last changes when the agent stops
 	warnAfter   = 3 * time.Second        // most changes of leader take less
@@ -34,7 +34,7 @@ type syncer struct {
 	node      *berth.Node // the row of this node, as the catalog must have it
 	next      *round      // the round that will write what is dirty
 	inflight  *round      // the round that is being written
-	comparing bool        // a full compare is under way
+	comparing bool        // anti-entropy is under way
 	waiting   time.Time   // since when a round has been tried; zero: the last one has succeeded
 	callers   int         // that waited for the last round or wait already
 }
@@ -45,7 +45,7 @@ func newSyncer(h *host) *syncer {
 	return s
 }
 
-// wake wakes the loop, also from a pause after a failure. With full it compares everything.
+// wake wakes the loop, also from a pause after a failure. With full the loop runs anti-entropy.
 func (s *syncer) wake(full bool) {
 	if full {
 		s.compareSoon()
@@ -53,7 +53,7 @@ func (s *syncer) wake(full bool) {
 	signal.Wake(s.retryNow)
 }
 
-// compareSoon has the next round begin with a full compare.
+// compareSoon has the next round begin with anti-entropy.
 func (s *syncer) compareSoon() {
 	s.host.mu.Lock()
 	defer s.host.mu.Unlock()
@@ -109,7 +109,7 @@ func (s *syncer) run(ctx context.Context) error {
 	}
 }
 
-// fullInterval is the time until the next full compare: one to two minutes in a small cluster, more in a large one.
+// fullInterval is the time until the next anti-entropy run: one to two minutes in a small cluster, more in a large one.
 func (s *syncer) fullInterval() time.Duration {
 	d := fullEvery * time.Duration(syncScale(s.host.cfg.ClusterSize()))
 	return d + rand.N(d)
@@ -123,7 +123,7 @@ func syncScale(nodes int) int {
 	return bits.Len(uint(nodes-1)) - 7 + 1
 }
 
-// runRound writes what is dirty, after a full compare if one is due. refused tells whether the catalog
+// runRound writes what is dirty, after anti-entropy if that is due. refused reports whether the catalog
 // refused an entry.
 func (s *syncer) runRound(ctx context.Context) (refused bool, err error) {
 	h := s.host
@@ -141,7 +141,7 @@ func (s *syncer) runRound(ctx context.Context) (refused bool, err error) {
 	gather := s.callers > 1 && s.next.waiters < s.callers && s.lasted > gatherMin
 	h.mu.Unlock()
 	if full {
-		if err := s.fullCompare(ctx); err != nil {
+		if err := s.antiEntropy(ctx); err != nil {
 			return false, err
 		}
 	} else if gather {
@@ -197,8 +197,8 @@ func (s *syncer) gather(ctx context.Context) {
 	}
 }
 
-// fullCompare reads what the catalog has of this node and makes dirty what differs.
-func (s *syncer) fullCompare(ctx context.Context) error {
+// antiEntropy reads this node's entries from the catalog, and marks those that differ from the host's as dirty.
+func (s *syncer) antiEntropy(ctx context.Context) error {
 	h := s.host
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -216,7 +216,7 @@ func (s *syncer) fullCompare(ctx context.Context) error {
 }
 
 // noteAnswers logs refusals, each once, and remembers which services the catalog has with EnableTagOverride. A refused
-// entry is written again after the next full compare.
+// entry is written again after the next anti-entropy run.
 func (s *syncer) noteAnswers(ops []plannedOp) (refused bool) {
 	for _, op := range ops {
 		refused = refused || op.refusal != ""
@@ -243,7 +243,7 @@ func (s *syncer) roundFor() *round {
 	return s.inflight
 }
 
-// last writes what is dirty when the agent stops. There is no time for a compare; the next start begins with one.
+// last writes what is dirty when the agent stops. There is no time for anti-entropy; the next start begins with it.
 func (s *syncer) last(ctx context.Context) error {
 	s.host.mu.Lock()
 	s.host.dirty.compare = false
