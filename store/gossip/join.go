@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"berth/store/internal/gossiplog"
 )
 
 // ErrOnlySelf: all addresses to join are this agent's own.
@@ -81,7 +83,7 @@ func (p *Pool) join(ctx context.Context, addrs []string) (int, error) {
 		return 0, ErrNotRunning
 	}
 	n, err := s.Join(up, true)
-	if err != nil && keyHint(err.Error()) != "" && p.remarks.keysSet.Load() {
+	if err != nil && keyHint(gossiplog.Parse(err.Error()).Kind) != "" && p.remarks.keysSet.Load() {
 		return n, keyError{fmt.Errorf("a gossip peer has another encrypt key: unless both hosts are of one cluster, "+
 			"run `berth init -join TOKEN` on the one that is to join (%w)", err)}
 	}

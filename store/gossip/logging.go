@@ -12,9 +12,11 @@ import (
 	"time"
 
 	"berth/internal/logs"
+	"berth/internal/signal"
+	"berth/store/internal/gossiplog"
 )
 
-// stdLogger turns the libraries' "[LEVEL] part: text" lines into slog records, and passes them to r.
+// stdLogger turns the libraries' log lines into slog records, and passes their events to r.
 func stdLogger(l *slog.Logger, r *remarks) *log.Logger {
 	return log.New(&lineWriter{log: l, remarks: r}, "", 0)
 }
@@ -26,78 +28,63 @@ type lineWriter struct {
 
 // Write takes one log line.
 func (w *lineWriter) Write(b []byte) (int, error) {
-	level, msg := splitLevel(strings.TrimSpace(string(b)))
-	w.remarks.read(msg)
-	w.remarks.readSuspicion(msg)
-	w.remarks.readKeyChange(msg)
-	if strings.Contains(msg, "Shutdown without a Leave") {
-		level = slog.LevelDebug // this is how servers stop
-	}
-	if keyHint(msg) != "" && w.remarks.keysSet.Load() {
-		if w.remarks.due("key") {
-			w.log.Info("a gossip peer has another key: a member fetches the present one by itself, "+
-				"and any other host needs `berth init -join TOKEN`", "detail", msg)
-		}
-		return len(b), nil
-	}
-	if h := keyHint(msg); h != "" {
-		if w.remarks.due("key") {
-			w.log.Warn(h, "detail", msg)
-		}
-		return len(b), nil
-	}
-	if strings.Contains(msg, "Conflicting address for") || strings.Contains(msg, "Failed push/pull merge: member ") ||
-		strings.Contains(msg, errConsul.Error()) || strings.Contains(msg, errFormerName.Error()) {
-		level = slog.LevelDebug // serf and merge log the same with more details
-	}
-	if nameConflict(msg) {
-		if w.remarks.due(msg) {
-			w.log.Warn(msg + ": set a different node_name on one of them")
-		}
-		return len(b), nil
-	}
-	switch {
-	case level < slog.LevelWarn:
-	case strings.HasPrefix(msg, "memberlist: Refuting an alive message"): // the others still have the tags of the last run
-		level = slog.LevelDebug
-	case strings.HasPrefix(msg, "memberlist: Refuting"): // this agent has corrected a rumour
-		level = slog.LevelInfo
-	default:
-		level = w.remarks.outages.Failed(kindOf(msg), "", time.Now())
-	}
-	w.log.Log(context.Background(), level, msg)
+	w.handle(gossiplog.Parse(string(b)))
 	return len(b), nil
 }
 
-// kindOf is the same for all lines about the same problem, whatever their peer and their cause. Anybody who reaches the
-// port can cause as many lines as they like.
-func kindOf(msg string) string {
-	msg, _, _ = strings.Cut(msg, "from=")
-	library, text, _ := strings.Cut(msg, ": ")
-	text, _, _ = strings.Cut(text, ": ")
-	return library + strings.Map(func(r rune) rune {
-		if r >= '0' && r <= '9' {
-			return -1
+func (w *lineWriter) handle(e gossiplog.Event) {
+	w.remarks.note(e)
+	switch hint := keyHint(e.Kind); {
+	case hint != "" && w.remarks.keysSet.Load():
+		if w.remarks.due("key") {
+			w.log.Info("a gossip peer has another key: a member fetches the present one by itself, "+
+				"and any other host needs `berth init -join TOKEN`", "detail", e.Text)
 		}
-		return r
-	}, text)
+	case hint != "":
+		if w.remarks.due("key") {
+			w.log.Warn(hint, "detail", e.Text)
+		}
+	case e.Kind == gossiplog.NameConflict:
+		if w.remarks.due(e.Text) {
+			w.log.Warn(e.Text + ": set a different node_name on one of them")
+		}
+	default:
+		w.log.Log(context.Background(), w.level(e), e.Text)
+	}
 }
 
-// nameConflict is whether a line is about two living members with the same name.
-func nameConflict(msg string) bool {
-	return strings.Contains(msg, "Name conflict for") || strings.Contains(msg, "Names must be unique")
-}
-
-// keyHint explains the libraries' messages about encryption and names the remedy; "" for other messages.
-func keyHint(msg string) string {
-	const unlessConsul = ". If that peer is a Consul agent, keep the keys apart, and correct retry_join"
-	msg = strings.ToLower(msg)
+// level returns the level of an event in berth's log, where only a lasting problem is a warning.
+func (w *lineWriter) level(e gossiplog.Event) slog.Level {
 	switch {
-	case strings.Contains(msg, "no installed keys could decrypt"):
+	case e.Kind == gossiplog.ShutdownWithoutLeave: // Servers always stop in this way.
+		return slog.LevelDebug
+	case e.Kind == gossiplog.AddressConflict, repeatsRefusal(e): // Serf and merge log these events with more details.
+		return slog.LevelDebug
+	case e.Level < slog.LevelWarn:
+		return e.Level
+	case e.Kind == gossiplog.RefutedAlive: // The peers still have the tags of the last run.
+		return slog.LevelDebug
+	case e.Kind == gossiplog.RefutedFailure:
+		return slog.LevelInfo
+	}
+	return w.remarks.outages.Failed(e.Topic(), "", time.Now())
+}
+
+// repeatsRefusal reports whether a line quotes an error of this package's merge delegate.
+func repeatsRefusal(e gossiplog.Event) bool {
+	return e.Kind == gossiplog.MergeFailed && strings.HasPrefix(e.Detail, "member ") ||
+		strings.Contains(e.Text, errConsul.Error()) || strings.Contains(e.Text, errFormerName.Error())
+}
+
+// keyHint explains a mismatch of keys and names the remedy. It returns "" for other kinds of events.
+func keyHint(kind gossiplog.Kind) string {
+	const unlessConsul = ". If that peer is a Consul agent, keep the keys apart, and correct retry_join"
+	switch kind {
+	case gossiplog.KeyDiffers:
 		return "a gossip peer's encrypt key differs from this agent's: give both the same key" + unlessConsul
-	case strings.Contains(msg, "is encrypted and encryption is not configured"):
+	case gossiplog.KeyMissingLocally:
 		return "a gossip peer has an encrypt key and this agent has none: set the same encrypt key here" + unlessConsul
-	case strings.Contains(msg, "encryption is configured but remote"):
+	case gossiplog.KeyMissingAtPeer:
 		return "a gossip peer has no encrypt key: set this agent's encrypt key there" + unlessConsul
 	}
 	return ""
@@ -116,23 +103,10 @@ func explain(err error) error {
 	if err == nil {
 		return nil
 	}
-	if h := keyHint(err.Error()); h != "" {
+	if h := keyHint(gossiplog.Parse(err.Error()).Kind); h != "" {
 		return keyError{fmt.Errorf("%s (%w)", h, err)}
 	}
 	return err
-}
-
-// splitLevel returns the level of a line and its text. Errors of the libraries count as warnings: they are about peers,
-// and most end by themselves.
-func splitLevel(s string) (slog.Level, string) {
-	for prefix, level := range map[string]slog.Level{
-		"[ERR] ": slog.LevelWarn, "[ERROR] ": slog.LevelWarn, "[WARN] ": slog.LevelWarn, "[INFO] ": slog.LevelInfo, "[DEBUG] ": slog.LevelDebug,
-	} {
-		if rest, ok := strings.CutPrefix(s, prefix); ok {
-			return level, rest
-		}
-	}
-	return slog.LevelInfo, s
 }
 
 // remarkAge is how long a remark is valid.
@@ -140,7 +114,7 @@ const remarkAge = 2 * time.Minute
 
 // remarks has problems of members that were found in the libraries' logs, and what was logged recently.
 type remarks struct {
-	suspects   chan string   // see readSuspicion
+	suspects   chan string   // see noteSuspicion
 	keyChanges chan struct{} // see Pool.KeyChanges
 	keysSet    atomic.Bool   // by Pool.SetKeys, so an operator cannot correct them
 	outages    logs.Outages
@@ -195,14 +169,15 @@ func (r *remarks) due(what string) bool {
 	return true
 }
 
-// read finds members that answer on TCP but not on UDP: memberlist tells that only in its log.
-func (r *remarks) read(line string) {
-	_, rest, ok := strings.Cut(line, "Was able to connect to ")
-	if !ok {
-		return
-	}
-	if name, tail, ok := strings.Cut(rest, " over TCP but UDP probes failed"); ok || tail != "" {
-		r.set(name, "UDP is blocked between this agent and the member: open the gossip port for UDP in both directions")
-		r.addFailedProbe(name)
+// note records the events to which the pool reacts.
+func (r *remarks) note(e gossiplog.Event) {
+	switch e.Kind {
+	case gossiplog.UDPProbeFailed:
+		r.set(e.Detail, "UDP is blocked between this agent and the member: open the gossip port for UDP in both directions")
+		r.addFailedProbe(e.Detail)
+	case gossiplog.MemberSuspected:
+		r.noteSuspicion(e.Detail)
+	case gossiplog.KeyChangeRequested:
+		signal.Wake(r.keyChanges)
 	}
 }

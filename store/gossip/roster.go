@@ -8,7 +8,6 @@ import (
 
 	"github.com/hashicorp/serf/serf"
 
-	"berth/internal/signal"
 	"berth/store/member"
 )
 
@@ -41,13 +40,6 @@ func (p *Pool) KeyChanges() <-chan struct{} {
 		return nil
 	}
 	return p.remarks.keyChanges
-}
-
-// readKeyChange finds those requests, which serf tells only to its log.
-func (r *remarks) readKeyChange(line string) {
-	if strings.HasPrefix(line, "serf: Received ") && strings.HasSuffix(line, "-key query") {
-		signal.Wake(r.keyChanges)
-	}
 }
 
 // tagsOf returns a member's tags. One that only claims to be a server gets the role of a client.

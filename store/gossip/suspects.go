@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"berth/internal/backoff"
@@ -15,10 +14,9 @@ const (
 	tellPause = 250 * time.Millisecond // also before the first: memberlist logs before it suspects
 )
 
-// readSuspicion passes on the members without UDP that this agent begins to suspect.
-func (r *remarks) readSuspicion(line string) {
-	_, rest, _ := strings.Cut(line, "memberlist: Suspect ")
-	if name, ok := strings.CutSuffix(rest, " has failed, no acks received"); ok && r.of(name) != "" {
+// noteSuspicion queues a suspected member for tellSuspect, if UDP does not reach the member.
+func (r *remarks) noteSuspicion(name string) {
+	if r.of(name) != "" {
 		select {
 		case r.suspects <- name:
 		default:
