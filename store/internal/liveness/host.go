@@ -12,8 +12,8 @@ import (
 // confirmWithin is how long gossip takes at most to fail a dead member.
 const confirmWithin = 30 * time.Second
 
-// wordWithin is how long a returning host stays out while it has not told its instances. It may never be able to.
-const wordWithin = 3 * time.Second
+// reportWithin is how long a returning host stays out while it has not reported its instances. It may never be able to.
+const reportWithin = 3 * time.Second
 
 // host is what an agent knows about another.
 type host struct {
@@ -26,7 +26,7 @@ type host struct {
 	silent      bool      // not even its kernel has responded to the last call
 	overdue     bool      // it has missed calls for Config.Grace
 	confirmed   bool      // it has failed, and has not responded since
-	backAt      time.Time // it has responded again, but has not told its instances yet
+	backAt      time.Time // it has responded again, but has not reported its instances yet
 
 	underSuspicion bool // its next call is urgent
 	spreads        bool // if it misses that, the other agents are told
@@ -92,7 +92,7 @@ func (h *host) record(r result, cfg *Config, leaderless bool) {
 		return
 	}
 	if asked, heard := cfg.Hearing(h.name); r.responds && h.overdue && asked && !heard {
-		if h.backAt = cmp.Or(h.backAt, r.began); r.began.Sub(h.backAt) < wordWithin {
+		if h.backAt = cmp.Or(h.backAt, r.began); r.began.Sub(h.backAt) < reportWithin {
 			return
 		}
 	}
