@@ -163,7 +163,7 @@ func (p *Pool) Keyring(op, key string, relay int, localOnly bool) berth.KeyringR
 	out := berth.KeyringResponse{WAN: p.cfg.WAN, Datacenter: p.cfg.Datacenter, Keys: map[string]int{}, PrimaryKeys: map[string]int{}}
 	s := p.serf.Load()
 	switch {
-	case s == nil:
+	case s == nil, p.sender() == nil && !(localOnly && op == "list"):
 		out.Error = ErrNotRunning.Error()
 		return out
 	case p.keyring == nil:

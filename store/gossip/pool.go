@@ -179,12 +179,21 @@ func (p *Pool) start() (*serf.Serf, error) {
 	return s, nil
 }
 
+// sender returns the serf for a query or a change of tags, or nil if it does not run or has left. Both need this agent's
+// own record, which memberlist drops 30 s after a leave, and panic without it.
+func (p *Pool) sender() *serf.Serf {
+	if s := p.serf.Load(); s != nil && s.State() != serf.SerfLeft {
+		return s
+	}
+	return nil
+}
+
 // SetTags changes the tags of this agent, and waits until the news is on its way.
 func (p *Pool) SetTags(tags map[string]string) error {
 	p.tagging.Lock()
 	defer p.tagging.Unlock()
 	p.tags = tags
-	s := p.serf.Load()
+	s := p.sender()
 	if s == nil {
 		return nil
 	}

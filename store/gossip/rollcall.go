@@ -83,7 +83,7 @@ func (c *caller) Reconnect(addr string) {
 }
 
 func (c *caller) Spread(name string) {
-	if s := c.pool.serf.Load(); s != nil {
+	if s := c.pool.sender(); s != nil {
 		_, _ = s.Query(suspicionQuery, []byte(name), nil) // the others then wait until gossip fails the member
 	}
 }

@@ -24,7 +24,10 @@ type leavers map[string]bool
 
 // checkLeavers sends rejoinQuery to each member that is still leaving, and returns the set for the next check.
 func (p *Pool) checkLeavers(before leavers, returns *returning) leavers {
-	s, now := p.serf.Load(), leavers{}
+	s, now := p.sender(), leavers{}
+	if s == nil {
+		return nil
+	}
 	for _, m := range s.Members() {
 		if m.Status != serf.StatusLeaving || m.Name == p.cfg.Name {
 			continue
