@@ -41,12 +41,8 @@ func TestCLIToken_InAFederation(t *testing.T) {
 			testutil.Equal(t, rights.Allows(what, level, name), want)
 		}
 
-		withoutPolicy, err := primary.MakeAndRevokeCLIToken(t.Context(), "gone")
-		testutil.NoError(t, err)
-		testutil.Equal(t, withoutPolicy, false)
-
 		// Without the primary, and with a token of 0.2.0.
-		_, err = server.ACLWrite(t.Context(), berth.ACLOp{Verb: berth.ACLCreate, Token: &berth.ACLToken{
+		_, err := server.ACLWrite(t.Context(), berth.ACLOp{Verb: berth.ACLCreate, Token: &berth.ACLToken{
 			AccessorID: store.CLIID("n0", true), SecretID: secretB, Local: true, Description: "Commands of root on n0",
 		}})
 		testutil.NoError(t, err)

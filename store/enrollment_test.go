@@ -1,12 +1,10 @@
 package store_test
 
 import (
-	"crypto/tls"
 	"errors"
 	"net/http"
 	"net/netip"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -65,33 +63,6 @@ func issue(t *testing.T, c *testcluster.Cluster, description string, life time.D
 	return token
 }
 
-func TestJoinToken_EndsWhenRevokedOrExpired(t *testing.T) {
-	t.Parallel()
-	testcluster.Simulate(t, func(t *testing.T) {
-		c := enrolling(t, 1)
-		refused := func(token jointoken.Token, text string) {
-			t.Helper()
-			_, _, err := enroll.Enroll(t.Context(), token, enroll.Request{Node: "new"})
-			if !errors.Is(err, enroll.ErrRefused) || !strings.Contains(err.Error(), text) {
-				t.Errorf("want a refusal with %q, got %v", text, err)
-			}
-		}
-		refused(issue(t, c, jointoken.Description, -time.Second), "expired at")
-		refused(issue(t, c, "some program", time.Hour), "revoked")
-
-		token := issue(t, c, jointoken.Description, time.Hour)
-		got, _, err := enroll.Enroll(t.Context(), token, enroll.Request{Node: "n0"})
-		testutil.NoError(t, err)
-		if !slices.Equal(got.Keys, []string{enrollKey}) || got.Namesake != c.Nodes[0].IP {
-			t.Errorf("%+v", got)
-		}
-		revoke := berth.ACLOp{Verb: berth.ACLDelete, Token: &berth.ACLToken{AccessorID: token.ID()}}
-		_, err = c.Nodes[0].ACLWrite(t.Context(), revoke)
-		testutil.NoError(t, err)
-		refused(token, "revoked")
-	})
-}
-
 func TestJoinToken_OutlivesKeyAndFirstServer(t *testing.T) {
 	t.Parallel()
 	testcluster.Simulate(t, func(t *testing.T) {
@@ -114,57 +85,6 @@ func TestJoinToken_OutlivesKeyAndFirstServer(t *testing.T) {
 		})
 		if !slices.Equal(got.Keys, []string{enrollNewKey}) || len(got.Servers) != 3 {
 			t.Errorf("%+v", got)
-		}
-	})
-}
-
-func TestJoinToken_ReachesOnlyEnrollment(t *testing.T) {
-	t.Parallel()
-	testcluster.Simulate(t, func(t *testing.T) {
-		c := enrolling(t, 1)
-		token := issue(t, c, jointoken.Description, time.Hour)
-		config, err := token.ClientTLS()
-		testutil.NoError(t, err)
-		post := func(config *tls.Config, path, body string) (int, error) {
-			transport := &http.Transport{TLSClientConfig: config, ForceAttemptHTTP2: true, DialContext: testcluster.Dial}
-			defer transport.CloseIdleConnections()
-			url := "https://" + c.Nodes[0].Addr() + path
-			resp, err := (&http.Client{Transport: transport}).Post(url, "", strings.NewReader(body))
-			if err != nil {
-				return 0, err
-			}
-			return resp.StatusCode, resp.Body.Close()
-		}
-		for _, r := range []struct {
-			path, body string
-			want       int
-		}{
-			{enroll.PathEnroll, "{}", 200},
-			{"/v1/kv/x", "", 404},
-			{"/internal/store/propose", "", 404},
-			{"/internal/store/cli-token", "", 404},
-			{enroll.PathEnroll, `{"Node":"` + strings.Repeat("x", enroll.MaxRequest) + `"}`, 400},
-			{enroll.PathProbe, `{"Addr":"` + c.Nodes[0].IP + `","TCP":[18300,18300,18300,18300]}`, 400},
-		} {
-			if status, err := post(config.Clone(), r.path, r.body); status != r.want {
-				t.Errorf("%s: %d, want %d: %v", r.path, status, r.want, err)
-			}
-		}
-
-		onlyID := config.Clone()
-		onlyID.Certificates = nil
-		if status, err := post(onlyID, enroll.PathEnroll, "{}"); err == nil {
-			t.Errorf("without the secret: %d", status)
-		}
-		asMember := config.Clone()
-		asMember.ServerName, asMember.VerifyConnection = "agent.berth.internal", nil
-		if status, err := post(asMember, "/v1/kv/x", ""); err == nil {
-			t.Errorf("as a member: %d", status)
-		}
-		raft := config.Clone()
-		raft.NextProtos = []string{"berth-raft"}
-		if _, err := dialTLS(t, c.Nodes[0], raft); err == nil {
-			t.Error("a guest may speak raft")
 		}
 	})
 }

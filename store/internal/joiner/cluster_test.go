@@ -1,25 +1,37 @@
-package joiner_test
+package joiner
 
 import (
 	"testing"
 	"time"
 
-	"berth/internal/testkit/testcluster"
 	"berth/internal/testkit/testutil"
-	"berth/store"
+	"berth/store/internal/featuretest"
 )
 
+func joinerOf(a *featuretest.Agent, addrs ...string) *Joiner {
+	return New(Config{
+		Logger: a.Logger, Self: a.Self, Directory: a.Directory, RPC: a.RPC, Credentials: a.Credentials,
+		LAN: Target{Addrs: addrs, Interval: time.Second}, State: a.Store.State, Roster: noRoster{},
+	})
+}
+
 func TestJoin_CommandsOnlyFromTheConfiguration(t *testing.T) {
-	t.Parallel()
-	configure := func(i int, cfg *store.Config) {
-		echo := "exec=echo " + cfg.Join.LAN[0]
-		cfg.Join.LAN = [][]string{nil, {"exec=false", "exec=yes", echo}, {echo + " | cat"}}[i]
-	}
-	c := testcluster.New(t, testcluster.Options{Servers: 1, Clients: 2, Configure: configure, RealTime: true})
-	c.WaitLeader(10 * time.Second)
-	for _, client := range c.Nodes[1:] {
-		testutil.NoError(t, client.RegisterOwn("web"))
-	}
-	joined, _ := c.Nodes[1].Join([]string{"exec=echo " + c.Nodes[0].IP}, false)
-	testutil.Equal(t, joined, 0)
+	featuretest.Run(t, featuretest.Options{Servers: 1, Clients: 2, Apart: true}, func(t *testing.T, agents []*featuretest.Agent) {
+		echo := "exec=echo " + agents[0].GossipAddr()
+		joined, _ := joinerOf(agents[1]).Join([]string{echo}, false)
+		testutil.Equal(t, joined, 0)
+		testutil.Start(t, joinerOf(agents[1], "exec=false", "exec=yes", echo).RunLAN)
+		testutil.Start(t, joinerOf(agents[2], echo+" | cat").RunLAN)
+		time.Sleep(time.Second)
+		testutil.Equal(t, len(agents[0].Directory.Members(false)), 3)
+	})
+}
+
+func TestFindHosts_JoinsTheHostsOfTheRoster(t *testing.T) {
+	featuretest.Run(t, featuretest.Options{Servers: 1, Clients: 2, Certified: true, Apart: true}, func(t *testing.T, agents []*featuretest.Agent) {
+		agents[1].PowerOff()
+		testutil.Start(t, joinerOf(agents[0]).FindHosts)
+		time.Sleep(time.Second)
+		testutil.Equal(t, agents[2].Directory.AliveServers(), []string{agents[0].Self.Addr})
+	})
 }
