@@ -25,6 +25,7 @@ import (
 	"berth/daemon/internal/deregistration"
 	"berth/daemon/internal/dnsport"
 	"berth/daemon/internal/dnsview"
+	"berth/daemon/internal/eventfilter"
 	"berth/daemon/internal/explainer"
 	"berth/daemon/internal/gcpace"
 	"berth/daemon/internal/hostclaims"
@@ -235,7 +236,7 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	d.enrollment = store.NewEnrollment(d.store, d.cfg.DNS.Zone.Domain)
 	d.dismissal = store.NewDismissal(d.store, d.cfg.Leave.DrainTime)
 	d.cli = newCLIToken(d)
-	d.store.FilterEvents(func(e *berth.UserEvent) bool { return eventMeans(e, d.cfg.Node.Name, d.agent.Services()) })
+	d.store.FilterEvents(func(e *berth.UserEvent) bool { return eventfilter.Matches(e, d.cfg.Node.Name, d.agent.Services()) })
 	if err = d.openDNS(); err != nil {
 		return err
 	}

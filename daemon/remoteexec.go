@@ -1,27 +1,16 @@
 package daemon
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
 	"log/slog"
-	"net/http"
-	"os"
-	"os/exec"
-	"path"
-	"strconv"
-	"sync"
-	"syscall"
 	"time"
 
-	"berth"
+	"berth/daemon/internal/remoteexec"
 	"berth/internal/client"
 )
 
 // ExecName is the event's name and the default prefix of jobs.
-const ExecName = "_rexec"
+const ExecName = remoteexec.EventName
 
 // ExecEvent is the payload of the event.
 type ExecEvent struct {
@@ -37,155 +26,10 @@ type ExecJob struct {
 	Wait    time.Duration
 }
 
+var _, _ = remoteexec.Event(ExecEvent{}), remoteexec.Job(ExecJob{}) // as agents decode them
+
 // RemoteExec is the agent's side of `berth exec`: it waits for events of that name and runs
 // their jobs, until ctx ends. It is started only when disable_remote_exec is false.
 func RemoteExec(ctx context.Context, self *client.Client, node string, log *slog.Logger) error {
-	r := &remoteExec{cl: self, node: node, log: log, seen: map[string]bool{}}
-	return r.run(ctx)
-}
-
-type remoteExec struct {
-	cl   *client.Client // this agent
-	node string
-	log  *slog.Logger
-	seen map[string]bool // events, by ID
-	jobs sync.WaitGroup
-}
-
-// run follows the events until ctx ends, then waits for the jobs it started.
-func (r *remoteExec) run(ctx context.Context) error {
-	first := true
-	p := r.cl.Watch("event", map[string]any{"name": ExecName})
-	p.Follow(ctx, func(_ uint64, result json.RawMessage) {
-		events, err := client.Decode[[]berth.UserEvent](result)
-		if err != nil {
-			r.log.Warn("list of events is unreadable", "err", err)
-			return
-		}
-		for _, ev := range events {
-			if r.seen[ev.ID] {
-				continue
-			}
-			r.seen[ev.ID] = true
-			if !first { // what was fired before this agent's start is not for it
-				r.jobs.Go(func() { r.handle(ctx, ev) })
-			}
-		}
-		first = false
-	}, func(err error) { r.log.Warn("remote exec cannot follow events", "err", err) })
-	r.jobs.Wait()
-	return nil
-}
-
-// handle reads the job of one event, acknowledges it, runs it and reports the exit status.
-func (r *remoteExec) handle(ctx context.Context, ev berth.UserEvent) {
-	spec, err := client.Decode[ExecEvent](ev.Payload)
-	if err != nil || spec.Session == "" {
-		r.log.Warn("event for remote exec is unreadable", "event", ev.ID, "err", err)
-		return
-	}
-	var entries []berth.KVEntry
-	if err := r.cl.Get(ctx, client.KeyPath(path.Join(spec.Prefix, spec.Session, "job")), nil, &entries); err != nil || len(entries) == 0 {
-		r.log.Warn("job for remote exec is missing", "event", ev.ID, "err", err)
-		return
-	}
-	job, err := client.Decode[ExecJob](entries[0].Value)
-	if err != nil {
-		r.log.Warn("job for remote exec is unreadable", "event", ev.ID, "err", err)
-		return
-	}
-	if !r.write(ctx, spec, "ack", nil) {
-		return
-	}
-	out := &rexecOutput{flush: func(n int, text []byte) bool { return r.write(ctx, spec, fmt.Sprintf("out/%05x", n), text) }}
-	status := r.runJob(ctx, job, out)
-	out.close()
-	r.write(ctx, spec, "exit", []byte(strconv.Itoa(status)))
-	r.log.Info("remote exec finished", "event", ev.ID, "status", status)
-}
-
-// write writes one key of this node. The key belongs to the session of the user who sent the command.
-func (r *remoteExec) write(ctx context.Context, spec ExecEvent, name string, value []byte) bool {
-	key := path.Join(spec.Prefix, spec.Session, r.node, name)
-	if value == nil {
-		value = []byte{}
-	}
-	var ok bool
-	if err := r.cl.Call(ctx, http.MethodPut, client.KeyPath(key), client.Query("acquire", spec.Session), value, &ok); err != nil || !ok {
-		r.log.Warn("remote exec cannot answer", "key", key, "err", err)
-		return false
-	}
-	return true
-}
-
-// runJob runs the command and returns its exit status, or 255 when the command cannot run.
-func (r *remoteExec) runJob(ctx context.Context, job ExecJob, out *rexecOutput) int {
-	argv := []string{"/bin/sh", "-c", job.Command}
-	if len(job.Args) > 0 {
-		argv = job.Args
-	}
-	if len(job.Script) > 0 {
-		name, err := writeScript(job.Script)
-		if err != nil {
-			fmt.Fprintln(out, err)
-			return 255
-		}
-		defer os.Remove(name)
-		argv = []string{name}
-	}
-	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
-	cmd.Stdout, cmd.Stderr = out, out
-	cmd.WaitDelay = 5 * time.Second
-	err := cmd.Run()
-	var exit *exec.ExitError
-	switch {
-	case err == nil:
-		return 0
-	case errors.As(err, &exit) && exit.ExitCode() >= 0:
-		return exit.ExitCode()
-	}
-	fmt.Fprintln(out, err)
-	return 255
-}
-
-func writeScript(text []byte) (string, error) {
-	// A child that is forked meanwhile would have the file open for writing, and then it cannot be run.
-	syscall.ForkLock.RLock()
-	defer syscall.ForkLock.RUnlock()
-	f, err := os.CreateTemp("", "rexec")
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	if _, err := f.Write(text); err != nil {
-		return "", err
-	}
-	return f.Name(), f.Chmod(0o700)
-}
-
-// rexecChunk is how much output goes into one key.
-const rexecChunk = 4096
-
-// rexecOutput cuts output into chunks and passes on each full chunk. It needs no lock: os/exec writes
-// from one goroutine, which has ended when Run returns.
-type rexecOutput struct {
-	flush func(n int, text []byte) bool
-	buf   bytes.Buffer
-	n     int
-}
-
-// Write never fails, so that a command goes on when no client reads its output.
-func (o *rexecOutput) Write(p []byte) (int, error) {
-	o.buf.Write(p)
-	for o.buf.Len() >= rexecChunk {
-		o.flush(o.n, bytes.Clone(o.buf.Next(rexecChunk)))
-		o.n++
-	}
-	return len(p), nil
-}
-
-func (o *rexecOutput) close() {
-	if o.buf.Len() > 0 {
-		o.flush(o.n, o.buf.Bytes())
-	}
+	return remoteexec.Run(ctx, self, node, log)
 }

@@ -1,4 +1,5 @@
-package daemon
+// Package eventfilter decides which user events are addressed to a node. It has no state and does no I/O.
+package eventfilter
 
 import (
 	"slices"
@@ -7,10 +8,10 @@ import (
 	"berth/internal/limits"
 )
 
-// eventMeans tells whether an event is for this node: its filters are regular expressions for the node's name and for one
+// Matches reports whether an event is for this node: its filters are regular expressions for the node's name and for one
 // of its services by ID or name, with a tag. Each agent decides for itself, since the sender does not know which node has
 // which service. An expression that does not compile matches nothing.
-func eventMeans(e *berth.UserEvent, node string, services []*berth.ServiceInstance) bool {
+func Matches(e *berth.UserEvent, node string, services []*berth.ServiceInstance) bool {
 	if !matcher(e.NodeFilter)(node) {
 		return false
 	}

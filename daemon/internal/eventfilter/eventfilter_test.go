@@ -1,4 +1,4 @@
-package daemon
+package eventfilter
 
 import (
 	"testing"
@@ -6,7 +6,7 @@ import (
 	"berth"
 )
 
-func TestEventMeans(t *testing.T) {
+func TestMatches(t *testing.T) {
 	services := []*berth.ServiceInstance{
 		{ID: "host:web:80", Name: "web", Tags: []string{"blue", "v2"}},
 		{ID: "db-1", Name: "db"},
@@ -28,7 +28,7 @@ func TestEventMeans(t *testing.T) {
 		{"(", "", "", false},
 	} {
 		e := &berth.UserEvent{Name: "deploy", NodeFilter: c.node, ServiceFilter: c.service, TagFilter: c.tag}
-		if got := eventMeans(e, "n1", services); got != c.want {
+		if got := Matches(e, "n1", services); got != c.want {
 			t.Errorf("node %q service %q tag %q: %v, want %v", c.node, c.service, c.tag, got, c.want)
 		}
 	}
