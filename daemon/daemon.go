@@ -22,6 +22,7 @@ import (
 	"berth/agent"
 	"berth/daemon/internal/agenttoken"
 	"berth/daemon/internal/backup"
+	"berth/daemon/internal/clitoken"
 	"berth/daemon/internal/deregistration"
 	"berth/daemon/internal/dnsport"
 	"berth/daemon/internal/dnsview"
@@ -30,6 +31,7 @@ import (
 	"berth/daemon/internal/gcpace"
 	"berth/daemon/internal/hostclaims"
 	"berth/daemon/internal/lifecycle"
+	"berth/daemon/internal/localsocket"
 	"berth/daemon/internal/logoutput"
 	"berth/daemon/internal/standby"
 	"berth/daemon/internal/telemetry"
@@ -98,8 +100,8 @@ type daemon struct {
 
 	dismissal  *store.Dismissal
 	enrollment *store.Enrollment
-	cliSockets cliSockets
-	cli        *cliToken // nil without acl.root_cli
+	cliSockets localsocket.CLI
+	cliToken   *clitoken.Token // nil without acl.root_cli
 
 	port53 *dnsport.Guard // nil: no default listeners on port 53
 
@@ -227,7 +229,10 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	if err = d.openProblems(); err != nil {
 		return err
 	}
-	d.openCLISockets()
+	rootCLI := d.cfg.ACL.RootCLI && d.cfg.Node.DataDir != ""
+	if rootCLI {
+		d.cliSockets = localsocket.OpenCLI(d.cfg.Node.DataDir, d.log)
+	}
 	if d.api, err = httpapi.New(d.apiConfig()); err != nil {
 		return err
 	}
@@ -235,7 +240,12 @@ func (d *daemon) open(ctx context.Context) (err error) {
 
 	d.enrollment = store.NewEnrollment(d.store, d.cfg.DNS.Zone.Domain)
 	d.dismissal = store.NewDismissal(d.store, d.cfg.Leave.DrainTime)
-	d.cli = newCLIToken(d)
+	if rootCLI {
+		d.cliToken = clitoken.Load(clitoken.Config{
+			Log: d.part("cli"), DataDir: d.cfg.Node.DataDir, Datacenter: d.cfg.Node.Datacenter, Server: d.cfg.Store.Server,
+			Issuer: d.enrollment, Cluster: d.store,
+		})
+	}
 	d.store.FilterEvents(func(e *berth.UserEvent) bool { return eventfilter.Matches(e, d.cfg.Node.Name, d.agent.Services()) })
 	if err = d.openDNS(); err != nil {
 		return err
@@ -343,7 +353,7 @@ func (d *daemon) closeAll() {
 	if d.api != nil {
 		_ = d.api.Close()
 	}
-	d.cliSockets.close()
+	d.cliSockets.Close()
 	if d.store != nil {
 		d.store.Close()
 	}
@@ -351,6 +361,7 @@ func (d *daemon) closeAll() {
 
 // parts lists what runs, in the order of its start.
 func (d *daemon) parts() []lifecycle.Part {
+	serveCLI := func(ctx context.Context) error { return d.cliSockets.Serve(ctx, d.api, d.cliToken) }
 	parts := []lifecycle.Part{
 		{Name: "dns", Run: d.runDNS, Limit: 5 * time.Second},
 		{Name: "dns rights", Run: d.view.FollowToken, Limit: time.Second},
@@ -358,7 +369,7 @@ func (d *daemon) parts() []lifecycle.Part {
 		{Name: "store", Run: d.store.Run, Limit: 12 * time.Second},
 		{Name: "agent", Run: d.agent.Run, Limit: 5 * time.Second},
 		{Name: "deregistrations", Run: d.gone.Run, Limit: 3 * time.Second},
-		{Name: "cli socket", Run: d.serveCLI, Limit: 2 * time.Second},
+		{Name: "cli socket", Run: serveCLI, Limit: 2 * time.Second},
 		{Name: "http", Run: d.api.Run, Limit: 6 * time.Second},
 		{Name: "watches", Run: d.watches.Run, Limit: 3 * time.Second},
 		{Name: "state gauges", Run: d.metrics.Run, Limit: 3 * time.Second},
@@ -369,14 +380,20 @@ func (d *daemon) parts() []lifecycle.Part {
 		{Name: "backups", Run: d.backups.Run, Limit: 5 * time.Second},
 	}
 	if d.cfg.Node.DataDir != "" {
-		parts = append(parts, lifecycle.Part{Name: "admin socket", Run: d.serveAdmin, Limit: time.Second})
+		admin := localsocket.Admin{
+			Log: d.log, DataDir: d.cfg.Node.DataDir, ACLReset: d.api.AdminHandler(), Recovery: store.NewRecovery(d.store),
+			Enrollment: d.enrollment, Token: d.cliToken, Leave: func() { d.cliToken.MarkLeaving(); d.stop(true) },
+		}
+		parts = append(parts, lifecycle.Part{Name: "admin socket", Run: admin.Run, Limit: time.Second})
 	}
 	if socket := healthSocket(); socket != "" {
-		serve := func(ctx context.Context) error { return serveHealth(ctx, socket, d.healthHandler(), d.log) }
+		routes := localsocket.HealthRoutes(d.api.OwnHandler())
+		serve := func(ctx context.Context) error { return localsocket.ServeHealth(ctx, socket, routes, d.log) }
 		parts = append(parts, lifecycle.Part{Name: "health socket", Run: serve, Limit: time.Second})
 	}
-	if d.systemd != "" && sdnotify.ReloadSocket() != "" {
-		parts = append(parts, lifecycle.Part{Name: "unit socket", Run: d.serveUnit, Limit: time.Second})
+	if file := sdnotify.ReloadSocket(); d.systemd != "" && file != "" {
+		serve := func(ctx context.Context) error { return localsocket.ServeUnit(ctx, file, d.reload, d.log) }
+		parts = append(parts, lifecycle.Part{Name: "unit socket", Run: serve, Limit: time.Second})
 	}
 	if d.standby != nil {
 		parts = append(parts, lifecycle.Part{Name: "standby's rules", Run: d.recordRules, Limit: 5 * time.Second})
@@ -471,7 +488,7 @@ const stopAllowance = 20 * time.Second
 func (d *daemon) leave() {
 	ctx, cancel := context.WithTimeout(context.Background(), leaveLimit)
 	defer cancel()
-	d.cli.endIfLeaving(ctx)
+	d.cliToken.RevokeIfLeaving(ctx)
 	if err := d.store.Leave(ctx); errors.Is(err, removal.ErrVoteRemains) {
 		d.left <- err
 	} else if err != nil {
@@ -483,7 +500,7 @@ func (d *daemon) leave() {
 
 // leaveAndWait makes the daemon leave the cluster and end. It returns when the node has left.
 func (d *daemon) leaveAndWait(ctx context.Context) error {
-	d.cli.markLeaving()
+	d.cliToken.MarkLeaving()
 	// First, so that the host also stays out if it loses power during the drain.
 	if err := store.MarkLeft(d.store); err != nil {
 		d.log.Error("the leave cannot be recorded, so this host joins again at its next start", "err", err)

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
 	"sync/atomic"
 	"time"
 
+	"berth/daemon/internal/localsocket"
 	"berth/internal/dropin/image"
 	"berth/internal/signal"
 	"berth/registrator"
@@ -20,25 +20,6 @@ import (
 
 // healthSocket returns the address for the HEALTHCHECK of berth's images, and "" on a host.
 func healthSocket() string { return image.Detect(os.Environ()).HealthSocket() }
-
-// serveHealth answers at socket until ctx ends. Without the socket the program runs on.
-func serveHealth(ctx context.Context, socket string, h http.Handler, log *slog.Logger) error {
-	l, err := net.Listen("unix", socket)
-	if err != nil {
-		log.Warn("the health socket cannot be opened, `berth health` asks the HTTP API", "err", err)
-		<-ctx.Done()
-		return nil
-	}
-	return serveSocket(ctx, "health socket", ownersOnly{l}, h)
-}
-
-// healthHandler serves the two routes that `berth health` reads. Neither needs a token.
-func (d *daemon) healthHandler() http.Handler {
-	mux := http.NewServeMux()
-	mux.Handle("GET /v1/status/health", d.api.OwnHandler())
-	mux.Handle("GET /v1/status/leader", d.api.OwnHandler())
-	return mux
-}
 
 // registratorHealth answers `berth health` for a registrator that runs without an agent. Its
 // fields are set as the start goes on.
@@ -57,7 +38,7 @@ func (h *registratorHealth) serve(ctx context.Context, log *slog.Logger) (stop f
 		return func() {}
 	}
 	return signal.Start(ctx, func(ctx context.Context) {
-		if err := serveHealth(ctx, socket, h, log); err != nil {
+		if err := localsocket.ServeHealth(ctx, socket, h, log); err != nil {
 			log.Error("`berth health` gets no more responses", "err", err)
 		}
 	})

@@ -30,7 +30,7 @@ var _ = apitypes.Reloaded(Reloaded{}) // as clients decode it
 // reload reads the configuration again and applies what can change at run time: services, checks, watches, log level, DNS, limits,
 // certificates. It prepares everything before it applies anything, and applying cannot fail. So a configuration with an error
 // changes nothing.
-func (d *daemon) reload() (*Reloaded, error) {
+func (d *daemon) reload() (*apitypes.Reloaded, error) {
 	d.reloading.Lock()
 	defer d.reloading.Unlock()
 	next, apply, err := d.prepareReload()
@@ -47,7 +47,7 @@ func (d *daemon) reload() (*Reloaded, error) {
 	}
 	applied, _ := d.applied.Load().Changed(next)
 	late, restart := d.cfg.Changed(next)
-	out := &Reloaded{
+	out := &apitypes.Reloaded{
 		Applied:      slices.DeleteFunc(applied, d.unopened),
 		NeedsRestart: append(restart, slices.DeleteFunc(late, func(key string) bool { return !d.unopened(key) })...),
 	}

@@ -19,7 +19,7 @@ func (d *daemon) goOut(ctx context.Context, parts *lifecycle.Running, mayLeave b
 	} else {
 		restart = store.ErrRejoin
 	}
-	d.cli.markLeaving()
+	d.cliToken.MarkLeaving()
 	if mayLeave {
 		d.drainAndLeave(ctx, parts)
 	}

@@ -36,7 +36,7 @@ func OpenSimulated(ctx context.Context, cfg *options.Config, log *slog.Logger) (
 	if err := d.open(ctx); err != nil {
 		return nil, err
 	}
-	d.cliSockets.close()
+	d.cliSockets.Close()
 	d.dns.CatalogChanged([]berth.Change{{All: true}}) // as its Run does
 	return &Simulated{d.store, d.api.Handler(), make(chan os.Signal, 1), d, make(chan struct{})}, nil
 }

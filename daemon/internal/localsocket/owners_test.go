@@ -1,4 +1,4 @@
-package daemon
+package localsocket
 
 import (
 	"io"
@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"berth/internal/join/enroll"
 	"berth/internal/testkit/testutil"
 )
 
@@ -19,11 +20,11 @@ func TestAdmin_OtherUsersAreTurnedAway(t *testing.T) {
 	}
 	dir, err := os.MkdirTemp("", "admin") // t.TempDir is closed to other users
 	testutil.NoError(t, err)
-	defer os.RemoveAll(dir)
-	file := filepath.Join(dir, adminSocket)
+	defer func() { _ = os.RemoveAll(dir) }()
+	file := filepath.Join(dir, enroll.AdminSocket)
 	l, err := net.Listen("unix", file)
 	testutil.NoError(t, err)
-	defer l.Close()
+	defer func() { _ = l.Close() }()
 	testutil.NoError(t, os.Chmod(dir, 0o755))
 	testutil.NoError(t, os.Chmod(file, 0o666))
 	go func() {
@@ -33,7 +34,7 @@ func TestAdmin_OtherUsersAreTurnedAway(t *testing.T) {
 				return
 			}
 			_, _ = io.WriteString(c, "welcome")
-			c.Close()
+			_ = c.Close()
 		}
 	}()
 	for uid, want := range map[uintptr]string{0: "welcome", 65534: ""} {
