@@ -24,7 +24,7 @@ import (
 	"berth/daemon/internal/backup"
 	"berth/daemon/internal/clitoken"
 	"berth/daemon/internal/deregistration"
-	"berth/daemon/internal/dnsport"
+	"berth/daemon/internal/dnslisten"
 	"berth/daemon/internal/dnsview"
 	"berth/daemon/internal/eventfilter"
 	"berth/daemon/internal/explainer"
@@ -103,11 +103,10 @@ type daemon struct {
 	cliSockets localsocket.CLI
 	cliToken   *clitoken.Token // nil without acl.root_cli
 
-	port53 *dnsport.Guard // nil: no default listeners on port 53
+	listeners *dnslisten.Listeners
 
 	systemd sdnotify.Socket   // empty unless the unit has Type=notify
 	sockets *sdnotify.FDStore // nil unless the unit has a file descriptor store
-	standby *standby.Link     // nil unless this agent has taken the host's DNS sockets
 
 	restarting atomic.Bool   // restartSignal has come
 	reloaded   chan struct{} // gets a value after a reload
@@ -159,9 +158,13 @@ func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal,
 	}
 	defer closeLog()
 	d := &daemon{cfg: cfg, out: out, log: out.Logger(), reloaded: make(chan struct{}, 1)}
-	defer func() { d.leaveToStandby(startsAgain(err) || err == nil && d.restarting.Load()) }()
 	d.applied.Store(cfg)
 	d.systemd, d.sockets = sdnotify.FromContext(ctx), sdnotify.StoreFromContext(ctx)
+	d.listeners = &dnslisten.Listeners{
+		Log: d.log, Options: cfg, InUnit: d.systemd != "", FDs: d.sockets,
+		StandbySocket: hostdns.StandbySocket, StandbyRules: standbyRules,
+	}
+	defer func() { d.listeners.Release(startsAgain(err) || err == nil && d.restarting.Load()) }()
 	if d.metrics, err = telemetry.Open(cfg.Telemetry, d.log); err != nil {
 		return err
 	}
@@ -174,8 +177,8 @@ func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal,
 		}
 	}
 	if dirErr != nil {
-		d.openPort53("")
-		d.forwardBeforeEnd(ctx, dirErr)
+		d.listeners.GuardPort53("")
+		d.listeners.ForwardBeforeEnd(ctx, dnsConfig(cfg, d.part("dns")), dirErr, false)
 		return dirErr
 	}
 	datadir.Explain(d.log, configuredDir, cfg.Node.DataDir)
@@ -183,10 +186,10 @@ func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal,
 		d.log.Error("Consul's agent tokens are not taken over: "+
 			"set them with `berth acl set-agent-token`", "err", err)
 	}
-	d.openPort53(cfg.Node.DataDir)
+	d.listeners.GuardPort53(cfg.Node.DataDir)
 	if err := d.open(ctx); err != nil {
 		d.closeAll()
-		d.forwardBeforeEnd(ctx, err)
+		d.listeners.ForwardBeforeEnd(ctx, dnsConfig(cfg, d.part("dns")), err, errors.As(err, new(DNSError)))
 		return err
 	}
 	return d.run(ctx, d.parts(), func(ctx context.Context) func() { return d.watchSignals(ctx, signals) })
@@ -285,10 +288,10 @@ func (d *daemon) openDNS() (err error) {
 	dns.Bridges, dns.ProjectOf, dns.Links = d.docker.Bridges, d.docker.ProjectOf, sockets.ContainerLinks()
 	dns.Failovers = d.failovers
 	dns.Domains = func() []domains.Domain { return d.store.View().Domains() }
-	if d.hasStandby() {
+	if d.listeners.HasStandby() {
 		dns.FormerHosts = standby.SavedHosts(standbyRules)
 	}
-	if d.dns, err = d.listenDNS(dns); err != nil {
+	if d.dns, err = d.listeners.Listen(dns); err != nil {
 		return dnsFailure(err)
 	}
 	d.view.Attach(d.dns)
@@ -395,11 +398,11 @@ func (d *daemon) parts() []lifecycle.Part {
 		serve := func(ctx context.Context) error { return localsocket.ServeUnit(ctx, file, d.reload, d.log) }
 		parts = append(parts, lifecycle.Part{Name: "unit socket", Run: serve, Limit: time.Second})
 	}
-	if d.standby != nil {
+	if d.listeners.Link() != nil {
 		parts = append(parts, lifecycle.Part{Name: "standby's rules", Run: d.recordRules, Limit: 5 * time.Second})
 	}
-	if d.port53 != nil {
-		parts = append(parts, lifecycle.Part{Name: "port 53", Run: d.port53.Run, Limit: 3 * time.Second})
+	if guard := d.listeners.Guard(); guard != nil {
+		parts = append(parts, lifecycle.Part{Name: "port 53", Run: guard.Run, Limit: 3 * time.Second})
 	}
 	if d.cfg.Node.PIDFile != "" {
 		parts = append(parts, lifecycle.Part{Name: "pid file", Run: d.keepPIDFile, Limit: time.Second})
@@ -555,7 +558,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	}
 	c.DNSListeners = func() ([]string, bool) {
 		addrs := d.dns.Addrs()
-		return addrs, d.reporter.servesHost() && doctor.UsesAgent(new(hostdns.Host), addrs)
+		return addrs, d.listeners.ServesHost() && doctor.UsesAgent(new(hostdns.Host), addrs)
 	}
 	c.Metrics, c.Measure = d.metrics.JSON(), d.metrics.Request
 	if d.metrics.Registry != nil {

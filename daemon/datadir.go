@@ -1,11 +1,16 @@
 package daemon
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os"
+	"time"
 
 	"berth/daemon/options"
+	"berth/internal/backoff"
 	"berth/internal/datadir"
+	"berth/internal/datadir/disk"
 )
 
 // resolveDataDir points every component at the directory in which berth may write. Loading the
@@ -27,4 +32,22 @@ func withRecoveryHint(err error, dataDir string) error {
 	}
 	return fmt.Errorf("`berth recover` was interrupted on this host: run it again, with the same FILE if it had one. "+
 		"Until then the agent cannot start: %w", err)
+}
+
+// awaitRoom answers DNS without a catalog until the data directory has space for the files of a first start. Then it opens the
+// store.
+func (d *daemon) awaitRoom(ctx context.Context, why error) error {
+	d.log.Error("the data directory cannot be written: names are forwarded, but services have to wait until it has free space", "dir", d.cfg.Node.DataDir, "err", why)
+	stop, err := d.listeners.Forward(ctx, dnsConfig(d.cfg, d.part("dns")))
+	if err != nil {
+		return dnsFailure(err)
+	}
+	// A full disk must not hold up the boot. Without a status an upgrade sends SIGTERM or SIGKILL,
+	// which also end this wait.
+	logNotify(d.log, d.systemd.Ready())
+	pause := backoff.Backoff{Min: time.Second, Max: 10 * time.Second}
+	for err = why; disk.Full(err) && pause.Wait(ctx) == nil; {
+		err = d.openStore()
+	}
+	return errors.Join(err, stop())
 }

@@ -3,7 +3,6 @@ package daemon
 import (
 	"context"
 	"errors"
-	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -40,7 +39,7 @@ func (h *hostReporter) Findings() []problems.Finding {
 	if h.docker != nil {
 		sources = append(sources, h.docker)
 	}
-	list := slices.Concat(h.port53Findings(), h.resolverFindings(), h.diskFindings())
+	list := slices.Concat(h.listeners.Findings(h.dns.Addrs()), h.resolverFindings(), h.diskFindings())
 	for _, s := range sources {
 		list = append(list, s.Findings()...)
 	}
@@ -55,7 +54,7 @@ func (h *hostReporter) resolverFindings() (list []problems.Finding) {
 	if c := h.cfg.DNS.Forward; len(c.Upstreams) == 0 {
 		list = problems.KindUpstreamsMissing.If(record.MissingUpstreams(c.ResolvConf))
 	}
-	if !h.servesHost() {
+	if !h.listeners.ServesHost() {
 		return list
 	}
 	host := &hostdns.Host{Recursors: func(context.Context) []string { return recursors(h.applied.Load()) }}
@@ -85,7 +84,7 @@ func (h *hostReporter) report() *problems.Report {
 		r.AddContainers(node, h.explainer().Explain(""), h.agent.Overdue)
 		h.shadows.Mark(r.Implicit)
 		h.addMisspelt(r)
-		if h.servesHost() && !problems.HasKind(r.Problems, problems.KindSearchDomain) { // which covers all projects
+		if h.listeners.ServesHost() && !problems.HasKind(r.Problems, problems.KindSearchDomain) { // which covers all projects
 			h.addProjects(r, new(hostdns.Host))
 		}
 	}
@@ -111,11 +110,6 @@ func (h *hostReporter) addProjects(r *problems.Report, host *hostdns.Host) {
 	for _, p := range projects {
 		r.AddProject(h.cfg.Node.Name, p, guard)
 	}
-}
-
-// servesHost tells the agent that `berth host install` has meant from a second one on other ports.
-func (h *hostReporter) servesHost() bool {
-	return h.port53 != nil || h.cfg.Node.DataDir == filepath.Dir(hostdns.RecordFile)
 }
 
 // run passes on the events after which the report or its receiver may differ, until ctx ends.

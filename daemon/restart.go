@@ -24,7 +24,7 @@ const peersWait = time.Second
 // would get SERVFAIL.
 func (d *daemon) runDNS(ctx context.Context) error {
 	d.awaitCatalog(ctx)
-	return d.serveDNS(ctx, d.dns)
+	return d.listeners.Serve(ctx, d.dns)
 }
 
 func (d *daemon) awaitCatalog(ctx context.Context) {

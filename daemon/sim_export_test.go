@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/daemon/internal/dnslisten"
 	"berth/daemon/internal/telemetry"
 	"berth/daemon/options"
 	"berth/internal/logs"
@@ -31,6 +32,7 @@ type Simulated struct {
 // OpenSimulated needs a configuration without listeners for HTTP and DNS.
 func OpenSimulated(ctx context.Context, cfg *options.Config, log *slog.Logger) (*Simulated, error) {
 	d := &daemon{cfg: cfg, log: log, out: logs.New(io.Discard, slog.LevelError, false)}
+	d.listeners = &dnslisten.Listeners{Log: log, Options: cfg}
 	d.metrics = telemetry.Discard()
 	d.applied.Store(cfg)
 	if err := d.open(ctx); err != nil {
