@@ -33,6 +33,7 @@ import (
 	"berth/daemon/internal/lifecycle"
 	"berth/daemon/internal/localsocket"
 	"berth/daemon/internal/logoutput"
+	"berth/daemon/internal/reload"
 	"berth/daemon/internal/standby"
 	"berth/daemon/internal/telemetry"
 	"berth/daemon/internal/tlsconfig"
@@ -108,11 +109,8 @@ type daemon struct {
 	systemd sdnotify.Socket   // empty unless the unit has Type=notify
 	sockets *sdnotify.FDStore // nil unless the unit has a file descriptor store
 
-	restarting atomic.Bool   // restartSignal has come
-	reloaded   chan struct{} // gets a value after a reload
-
-	reloading sync.Mutex                     // held by a reload
-	applied   atomic.Pointer[options.Config] // by the last reload; before the first one cfg
+	restarting atomic.Bool // restartSignal has come
+	reloader   *reload.Reloader
 
 	stop func(leave bool) // asks the daemon to end, at most once
 	left chan error       // closed when the node has left; before that an error if it could not
@@ -157,8 +155,7 @@ func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal,
 		return err
 	}
 	defer closeLog()
-	d := &daemon{cfg: cfg, out: out, log: out.Logger(), reloaded: make(chan struct{}, 1)}
-	d.applied.Store(cfg)
+	d := &daemon{cfg: cfg, out: out, log: out.Logger()}
 	d.systemd, d.sockets = sdnotify.FromContext(ctx), sdnotify.StoreFromContext(ctx)
 	d.listeners = &dnslisten.Listeners{
 		Log: d.log, Options: cfg, InUnit: d.systemd != "", FDs: d.sockets,
@@ -259,6 +256,11 @@ func (d *daemon) open(ctx context.Context) (err error) {
 		Datacenter: d.cfg.Node.Datacenter, Node: d.cfg.Node.Name, Version: d.cfg.Version,
 		Store: d.store, Agent: d.agent, DNS: d.dns, Docker: d.docker, Monitor: d.monitor, Backups: d.backups,
 	})
+	return d.openDefinitions()
+}
+
+// openDefinitions registers the services, checks and watches of the start, and makes the reloader that replaces them.
+func (d *daemon) openDefinitions() error {
 	if err := d.agent.Replace(berth.SourceConfig, d.cfg.Definitions.Services); err != nil {
 		return err
 	}
@@ -269,6 +271,10 @@ func (d *daemon) open(ctx context.Context) (err error) {
 		d.docker.Restore() // the agent's first word to the catalog and to its peers must cover the containers
 	}
 	d.watches = watch.New(d.api.OwnHandler(), d.part("watch"))
+	d.reloader = reload.New(reload.Config{
+		Log: d.log, AtStart: d.cfg, Output: d.out, HTTPS: d.https, RPC: d.rpc, Agent: d.agent, Watches: d.watches,
+		Before: d.prepareComponents, After: d.prepareLoops,
+	})
 	startWatches, err := d.watches.Prepare(d.cfg.Definitions.Watches)
 	if err != nil {
 		return err
@@ -395,7 +401,7 @@ func (d *daemon) parts() []lifecycle.Part {
 		parts = append(parts, lifecycle.Part{Name: "health socket", Run: serve, Limit: time.Second})
 	}
 	if file := sdnotify.ReloadSocket(); d.systemd != "" && file != "" {
-		serve := func(ctx context.Context) error { return localsocket.ServeUnit(ctx, file, d.reload, d.log) }
+		serve := func(ctx context.Context) error { return localsocket.ServeUnit(ctx, file, d.reloader.Reload, d.log) }
 		parts = append(parts, lifecycle.Part{Name: "unit socket", Run: serve, Limit: time.Second})
 	}
 	if d.listeners.Link() != nil {
@@ -418,7 +424,7 @@ func (d *daemon) parts() []lifecycle.Part {
 	parts = append(parts, lifecycle.Part{Name: "gc pace", Run: gcpace.Run, Limit: time.Second})
 	parts = append(parts, lifecycle.Part{Name: "memory", Run: returnMemory, Limit: time.Second})
 	if d.cfg.Leave.AutoReload {
-		parts = append(parts, lifecycle.Part{Name: "auto reload", Run: d.autoReload, Limit: time.Second})
+		parts = append(parts, lifecycle.Part{Name: "auto reload", Run: d.reloader.WatchFiles, Limit: time.Second})
 	}
 	if d.docker != nil {
 		parts = append(parts, lifecycle.Part{Name: "host claims", Run: d.claims.Run, Limit: 3 * time.Second})
@@ -567,7 +573,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	if d.https != nil {
 		c.TLS = d.https.Config()
 	}
-	c.Reload = func(context.Context) (any, error) { return d.reload() }
+	c.Reload = func(context.Context) (any, error) { return d.reloader.Reload() }
 	remover := store.NewRemover(d.store)
 	c.Leave, c.Remover, c.ClientRemover = d.leaveAndWait, remover, remover
 	c.Failovers = failoverSource{store.NewQueries(d.store), d}

@@ -216,7 +216,7 @@ type liveDebugConfig struct {
 // MarshalJSON implements json.Marshaler.
 func (l liveDebugConfig) MarshalJSON() ([]byte, error) {
 	fields := maps.Clone(l.atStart)
-	fields["DNSRecursors"] = recursors(l.d.applied.Load())
+	fields["DNSRecursors"] = recursors(l.d.reloader.Applied())
 	if l.d.dns != nil {
 		fields["DNSAddrs"] = dnsAddrs(l.d.cfg.Addrs.DNS, l.d.dns.Addrs())
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -21,17 +20,13 @@ import (
 // hostReporter collects what only this agent knows.
 type hostReporter struct {
 	*daemon
-	shadows      problems.Shadows
-	dismissals   *problems.Dismissals
-	reloadFailed atomic.Bool
-	changed      signal.Broadcast // wakes the pusher
+	shadows    problems.Shadows
+	dismissals *problems.Dismissals
+	changed    signal.Broadcast // wakes the pusher
 
 	mu        sync.Mutex // guards firstSeen
 	firstSeen map[string]time.Time
 }
-
-// errReloadFailed leaves the details to the log: they may quote the configuration.
-var errReloadFailed = errors.New("it has errors, which the log names, so the next start may fail too")
 
 // Findings lists what is wrong with this agent. Both `berth health` and the leader's list are made from it.
 func (h *hostReporter) Findings() []problems.Finding {
@@ -43,10 +38,7 @@ func (h *hostReporter) Findings() []problems.Finding {
 	for _, s := range sources {
 		list = append(list, s.Findings()...)
 	}
-	if h.reloadFailed.Load() {
-		list = append(list, problems.KindReloadFailed.If(errReloadFailed)...)
-	}
-	return h.dismissals.Filter(list)
+	return h.dismissals.Filter(append(list, h.reloader.Findings()...))
 }
 
 // resolverFindings compares the host's resolver settings with what this agent does.
@@ -57,7 +49,7 @@ func (h *hostReporter) resolverFindings() (list []problems.Finding) {
 	if !h.listeners.ServesHost() {
 		return list
 	}
-	host := &hostdns.Host{Recursors: func(context.Context) []string { return recursors(h.applied.Load()) }}
+	host := &hostdns.Host{Recursors: func(context.Context) []string { return recursors(h.reloader.Applied()) }}
 	noEngine := h.docker == nil || h.docker.Engine() == ""
 	return append(list, slices.DeleteFunc(doctor.Findings(host, h.dns.Addrs()), func(f problems.Finding) bool {
 		return noEngine && f.Kind == problems.KindSearchDomain // which harms only Compose projects
@@ -117,6 +109,7 @@ func (h *hostReporter) run(ctx context.Context) error {
 	defer signal.Start(ctx, h.findShadows)()
 	for {
 		services, containers, leader := h.agent.WatchEntries(), h.docker.Watch(), h.store.LeaderChanged()
+		reloaded := h.reloader.Ended()
 		h.changed.Fire() // only now, so that no event falls between the report and the wait
 		select {
 		case <-ctx.Done():
@@ -124,6 +117,7 @@ func (h *hostReporter) run(ctx context.Context) error {
 		case <-services:
 		case <-containers:
 		case <-leader:
+		case <-reloaded:
 		}
 	}
 }
@@ -137,12 +131,6 @@ func (h *hostReporter) findShadows(ctx context.Context) {
 		}
 		signal.Await(ctx, wanted)
 	}
-}
-
-// noteReload takes the result of a reload.
-func (h *hostReporter) noteReload(err error) {
-	h.reloadFailed.Store(err != nil)
-	h.changed.Fire()
 }
 
 // dismiss closes the problem with this ID: it forgets a crash, and accepts a finding for good.

@@ -46,6 +46,6 @@ func logNotify(log *slog.Logger, err error) {
 // reloadOnSignal reloads, and tells systemd when the reload begins and ends.
 func (d *daemon) reloadOnSignal() {
 	logNotify(d.log, d.systemd.Reloading())
-	_, _ = d.reload() // which has logged the result
+	_, _ = d.reloader.Reload() // which has logged the result
 	logNotify(d.log, d.systemd.Ready())
 }

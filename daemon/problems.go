@@ -8,7 +8,6 @@ import (
 
 	"berth"
 	"berth/daemon/internal/backup"
-	"berth/daemon/options"
 	"berth/internal/client"
 	"berth/internal/datadir"
 	"berth/internal/problems"
@@ -41,15 +40,6 @@ func (d *daemon) openProblems() (err error) {
 	ledger := datadir.Notified.In(d.cfg.Node.DataDir).Path
 	d.notifier, err = notify.New(node, ledger, d.cfg.Notify, peers, d.part("notify"))
 	return err
-}
-
-func (d *daemon) prepareProblems(next *options.Config) (func(), error) {
-	return func() {
-		if d.cfg.Store.Server {
-			d.backups.Configure(next.Backup)
-		}
-		d.notifier.Configure(next.Notify)
-	}, nil
 }
 
 // problemPeers carries reports, the list and the ledger of notifications between agents.

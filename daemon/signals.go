@@ -58,7 +58,7 @@ func (d *daemon) onSignal(s os.Signal, ending time.Time) time.Time {
 		if ending.IsZero() {
 			d.reloadOnSignal()
 		} else { // systemd must not hear that a stopping agent is ready
-			_, _ = d.reload() // which has logged the result
+			_, _ = d.reloader.Reload() // which has logged the result
 		}
 	case syscall.SIGUSR1:
 		d.log.Info("dns statistics", "stats", d.dns.Stats())

@@ -34,7 +34,6 @@ func OpenSimulated(ctx context.Context, cfg *options.Config, log *slog.Logger) (
 	d := &daemon{cfg: cfg, log: log, out: logs.New(io.Discard, slog.LevelError, false)}
 	d.listeners = &dnslisten.Listeners{Log: log, Options: cfg}
 	d.metrics = telemetry.Discard()
-	d.applied.Store(cfg)
 	if err := d.open(ctx); err != nil {
 		return nil, err
 	}

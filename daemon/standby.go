@@ -35,9 +35,12 @@ func RunStandby(ctx context.Context, addrs []string, log io.Writer) error {
 
 // recordRules saves what the standby needs, until ctx ends.
 func (d *daemon) recordRules(ctx context.Context) error {
-	r := standby.Recorder{Log: d.part("dns"), File: standbyRules, Link: d.listeners.Link(), Reloaded: d.reloaded, Reserved: d.dns.ReservedHosts}
+	r := standby.Recorder{
+		Log: d.part("dns"), File: standbyRules, Link: d.listeners.Link(),
+		Reloaded: d.reloader.Succeeded(), Reserved: d.dns.ReservedHosts,
+	}
 	r.Rules = func() standby.Rules {
-		c := d.applied.Load()
+		c := d.reloader.Applied()
 		files := standby.DnsmasqRules{Paths: c.Dnsmasq.Paths, Port: cmp.Or(c.Ports.DNS, 8600), Recursors: len(c.DNS.Forward.Upstreams) > 0}
 		return standby.NewRules(dnsConfig(c, nil), files)
 	}
