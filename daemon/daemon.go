@@ -30,6 +30,7 @@ import (
 	"berth/daemon/internal/explainer"
 	"berth/daemon/internal/gcpace"
 	"berth/daemon/internal/hostclaims"
+	"berth/daemon/internal/hostreport"
 	"berth/daemon/internal/lifecycle"
 	"berth/daemon/internal/localsocket"
 	"berth/daemon/internal/logoutput"
@@ -95,7 +96,7 @@ type daemon struct {
 	rpc     *tlsconfig.RPC   // nil: follows from the gossip key
 
 	monitor  *problems.Monitor
-	reporter *hostReporter
+	reporter *hostreport.Reporter
 	notifier *notify.Notifier
 	backups  *backup.Scheduler
 
@@ -256,10 +257,16 @@ func (d *daemon) open(ctx context.Context) (err error) {
 		Datacenter: d.cfg.Node.Datacenter, Node: d.cfg.Node.Name, Version: d.cfg.Version,
 		Store: d.store, Agent: d.agent, DNS: d.dns, Docker: d.docker, Monitor: d.monitor, Backups: d.backups,
 	})
+	d.watches = watch.New(d.api.OwnHandler(), d.part("watch"))
+	d.reloader = reload.New(reload.Config{
+		Log: d.log, AtStart: d.cfg, Output: d.out, HTTPS: d.https, RPC: d.rpc, Agent: d.agent, Watches: d.watches,
+		Before: d.prepareComponents, After: d.prepareLoops,
+	})
+	d.connectReporter()
 	return d.openDefinitions()
 }
 
-// openDefinitions registers the services, checks and watches of the start, and makes the reloader that replaces them.
+// openDefinitions registers the services, checks and watches of the start.
 func (d *daemon) openDefinitions() error {
 	if err := d.agent.Replace(berth.SourceConfig, d.cfg.Definitions.Services); err != nil {
 		return err
@@ -270,11 +277,6 @@ func (d *daemon) openDefinitions() error {
 	if d.docker != nil {
 		d.docker.Restore() // the agent's first word to the catalog and to its peers must cover the containers
 	}
-	d.watches = watch.New(d.api.OwnHandler(), d.part("watch"))
-	d.reloader = reload.New(reload.Config{
-		Log: d.log, AtStart: d.cfg, Output: d.out, HTTPS: d.https, RPC: d.rpc, Agent: d.agent, Watches: d.watches,
-		Before: d.prepareComponents, After: d.prepareLoops,
-	})
 	startWatches, err := d.watches.Prepare(d.cfg.Definitions.Watches)
 	if err != nil {
 		return err
@@ -382,8 +384,8 @@ func (d *daemon) parts() []lifecycle.Part {
 		{Name: "http", Run: d.api.Run, Limit: 6 * time.Second},
 		{Name: "watches", Run: d.watches.Run, Limit: 3 * time.Second},
 		{Name: "state gauges", Run: d.metrics.Run, Limit: 3 * time.Second},
-		{Name: "host report", Run: d.reporter.run, Limit: 3 * time.Second},
-		{Name: "report pushes", Run: store.ReportPusher(d.store, d.reporter.report, d.reporter.changed.Wait).Run, Limit: time.Second},
+		{Name: "host report", Run: d.reporter.Run, Limit: 3 * time.Second},
+		{Name: "report pushes", Run: store.ReportPusher(d.store, d.reporter.Report, d.reporter.Changed).Run, Limit: time.Second},
 		{Name: "problems", Run: d.monitor.Run, Limit: 3 * time.Second},
 		{Name: "notifications", Run: d.notifier.Run, Limit: 5 * time.Second},
 		{Name: "backups", Run: d.backups.Run, Limit: 5 * time.Second},
@@ -580,7 +582,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	c.Domains = store.NewQueries(d.store)
 	c.ReadIndex, c.Backup = d.store.ReadIndex, d.backupStatus
 	c.Monitor, c.Live = d.monitor, store.LiveOf(d.store)
-	c.Lookups = d.lookups
+	c.Lookups = d.reporter.Lookups
 	c.Findings = func() []problems.Finding { return append(d.reporter.Findings(), d.store.ClusterFindings()...) }
 	return c
 }

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"berth/daemon/internal/hostreport"
 	"berth/daemon/options"
 	"berth/internal/text/redact"
 	"berth/internal/version"
@@ -61,14 +62,6 @@ func setField(m map[string]any, path string, value any) {
 	m[path] = value
 }
 
-// recursors lists the upstreams that the configuration names, also in dnsmasq's files.
-func recursors(c *options.Config) []string {
-	if c.DNS.Dnsmasq == nil {
-		return c.DNS.Forward.Upstreams
-	}
-	return slices.Concat(c.DNS.Forward.Upstreams, c.DNS.Dnsmasq.Servers)
-}
-
 // debugDerived has the fields that are not just the value of one key.
 func debugDerived(c *options.Config, nodeID string) map[string]any {
 	tcp := func(host any, port int) string {
@@ -83,7 +76,7 @@ func debugDerived(c *options.Config, nodeID string) map[string]any {
 		"BindAddr":                           c.Addrs.Bind,
 		"ClientAddrs":                        c.Addrs.Client,
 		"DNSPort":                            dnsPort(c),
-		"DNSRecursors":                       recursors(c),
+		"DNSRecursors":                       hostreport.Recursors(c),
 		"DNSServiceTTL":                      ttls,
 		"DNSSOA.Minttl":                      int(c.DNS.Zone.NegTTL.Seconds()),
 		"EnableLocalScriptChecks":            c.Checks.EnableScriptChecks || c.Checks.EnableLocalScriptChecks,
@@ -216,7 +209,7 @@ type liveDebugConfig struct {
 // MarshalJSON implements json.Marshaler.
 func (l liveDebugConfig) MarshalJSON() ([]byte, error) {
 	fields := maps.Clone(l.atStart)
-	fields["DNSRecursors"] = recursors(l.d.reloader.Applied())
+	fields["DNSRecursors"] = hostreport.Recursors(l.d.reloader.Applied())
 	if l.d.dns != nil {
 		fields["DNSAddrs"] = dnsAddrs(l.d.cfg.Addrs.DNS, l.d.dns.Addrs())
 	}

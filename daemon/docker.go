@@ -2,13 +2,16 @@ package daemon
 
 import (
 	"context"
+	"net/netip"
 	"slices"
+	"time"
 
 	"berth"
 	"berth/daemon/internal/explainer"
 	"berth/daemon/internal/hostclaims"
 	"berth/daemon/internal/traefikindex"
 	"berth/internal/dropin/image"
+	"berth/internal/lookups"
 	"berth/registrator"
 	"berth/store"
 )
@@ -30,7 +33,10 @@ func (d *daemon) openRegistrator() (err error) {
 	d.store.OnChange(d.claims.CatalogChanged)
 	d.traefik = traefikindex.New(func() traefikindex.Catalog { return d.store.View() })
 	d.store.OnChange(d.traefik.CatalogChanged)
-	rc.TraefikDefines, rc.AddressChanged = d.traefik.Defines, d.addressChanged
+	rc.TraefikDefines = d.traefik.Defines
+	rc.AddressChanged = func(addr netip.Addr, owner lookups.Container) {
+		d.dns.Lookups().SetOwner(addr, owner, time.Now()) // DNS is made after the registrator, but before that runs
+	}
 	rc.Logger, rc.Sink, rc.Container = d.log, d.claims, image.ContainerID()
 	rc.Checker, rc.Domains = d.agent, store.NewQueries(d.store).Domains
 	if d.docker, err = registrator.New(rc); err != nil {

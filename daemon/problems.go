@@ -8,11 +8,13 @@ import (
 
 	"berth"
 	"berth/daemon/internal/backup"
+	"berth/daemon/internal/hostreport"
 	"berth/internal/client"
 	"berth/internal/datadir"
 	"berth/internal/problems"
 	"berth/internal/problems/notify"
 	"berth/store"
+	"berth/store/state"
 )
 
 // Paths on the server port. They are not part of the HTTP API: only agents reach them.
@@ -30,8 +32,8 @@ const listTimeout = 15 * time.Second
 // openProblems makes the list of problems, and the parts that feed it or act on it.
 func (d *daemon) openProblems() (err error) {
 	node, peers := d.cfg.Node.Name, problemPeers{d}
-	d.reporter = &hostReporter{daemon: d}
-	if d.reporter.dismissals, err = problems.LoadDismissals(d.cfg.Node.DataDir, d.part("problems")); err != nil {
+	d.reporter = &hostreport.Reporter{Options: d.cfg, Store: reported{d.store}, Agent: d.agent, Listeners: d.listeners}
+	if d.reporter.Dismissals, err = problems.LoadDismissals(d.cfg.Node.DataDir, d.part("problems")); err != nil {
 		return err
 	}
 	d.monitor = problems.NewMonitor(d.cfg.Node.Datacenter, node, monitored{d.store, d}, peers)
@@ -40,6 +42,26 @@ func (d *daemon) openProblems() (err error) {
 	ledger := datadir.Notified.In(d.cfg.Node.DataDir).Path
 	d.notifier, err = notify.New(node, ledger, d.cfg.Notify, peers, d.part("notify"))
 	return err
+}
+
+// connectReporter gives the reporter the parts that are made after it.
+func (d *daemon) connectReporter() {
+	r := d.reporter
+	r.DNS, r.Backups, r.Reloader = d.dns, d.backups, d.reloader
+	r.Sources = []problems.Source{d.store, d.agent, d.api, d.dns, d.notifier}
+	if d.docker != nil {
+		r.Docker, r.Explainer, r.Sources = d.docker, d.explainer(), append(r.Sources, d.docker)
+	}
+}
+
+// reported is hostreport.Store.
+type reported struct{ *store.Store }
+
+func (r reported) Catalog() state.View { return r.View().View }
+
+func (r reported) Unreachable() []string {
+	hosts, _ := store.LiveOf(r.Store).Hosts()
+	return hosts.Unreachable
 }
 
 // problemPeers carries reports, the list and the ledger of notifications between agents.
@@ -59,14 +81,14 @@ func (p problemPeers) handler(api http.Handler) http.Handler {
 			result, err = p.monitor.Current(r.Context())
 			out = result.Problems
 		case pathReport:
-			out = p.reporter.report()
+			out = p.reporter.Report()
 		case problems.PushPath:
 			var push problems.Push
 			if err = json.NewDecoder(r.Body).Decode(&push); err == nil {
 				out = p.monitor.Receive(r.URL.Query().Get("node"), push)
 			}
 		case pathDismiss:
-			err = p.reporter.dismiss(r.URL.Query().Get("id"))
+			err = p.reporter.Dismiss(r.URL.Query().Get("id"))
 		case pathLedger, pathSent:
 			var theirs notify.Ledger
 			err = json.NewDecoder(r.Body).Decode(&theirs)
