@@ -61,7 +61,7 @@ func (b *backupSource) Content() (backup.Content, error) {
 }
 
 func (b *backupSource) current(now *state.Reader) bool {
-	if !inTouch(b.store) {
+	if b.store.Leader() == "" || b.store.Staleness() != nil {
 		return false
 	}
 	leads := b.store.Leader() == b.store.Addr()

@@ -34,6 +34,7 @@ import (
 	"berth/daemon/internal/lifecycle"
 	"berth/daemon/internal/localsocket"
 	"berth/daemon/internal/logoutput"
+	"berth/daemon/internal/problemrpc"
 	"berth/daemon/internal/reload"
 	"berth/daemon/internal/standby"
 	"berth/daemon/internal/telemetry"
@@ -97,6 +98,7 @@ type daemon struct {
 
 	monitor  *problems.Monitor
 	reporter *hostreport.Reporter
+	peers    *problemrpc.Peers
 	notifier *notify.Notifier
 	backups  *backup.Scheduler
 
@@ -237,7 +239,7 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	if d.api, err = httpapi.New(d.apiConfig()); err != nil {
 		return err
 	}
-	d.store.Handle(problemPeers{d}.handler(d.api.InternalHandler()))
+	d.store.Handle(d.peers.Handler(d.api.InternalHandler()))
 
 	d.enrollment = store.NewEnrollment(d.store, d.cfg.DNS.Zone.Domain)
 	d.dismissal = store.NewDismissal(d.store, d.cfg.Leave.DrainTime)
