@@ -12,7 +12,6 @@ import (
 	"berth"
 	"berth/daemon/internal/backup"
 	"berth/daemon/internal/gcpace"
-	"berth/internal/apitypes"
 	"berth/internal/host/hostclock"
 	"berth/internal/join/hostcert"
 	"berth/store"
@@ -102,12 +101,4 @@ func (*backupSource) Read(r io.Reader) (content backup.Content, err error) {
 	}
 	_, err = archive.Read(r, func(rows io.Reader, _ int64) error { return fsm.Rewrite(io.Discard, rows, 0, look, nil) })
 	return content, err
-}
-
-func (d *daemon) backupStatus() apitypes.Backup {
-	out := apitypes.Backup{Node: d.cfg.Node.Name, Enabled: d.backups.Enabled()}
-	if last := d.backups.Last(); last != 0 {
-		out.Last = time.Unix(last, 0).UTC()
-	}
-	return out
 }

@@ -20,6 +20,7 @@ import (
 
 	"berth"
 	"berth/agent"
+	"berth/daemon/internal/advertised"
 	"berth/daemon/internal/agenttoken"
 	"berth/daemon/internal/backup"
 	"berth/daemon/internal/clitoken"
@@ -34,6 +35,7 @@ import (
 	"berth/daemon/internal/lifecycle"
 	"berth/daemon/internal/localsocket"
 	"berth/daemon/internal/logoutput"
+	"berth/daemon/internal/pidfile"
 	"berth/daemon/internal/problemrpc"
 	"berth/daemon/internal/reload"
 	"berth/daemon/internal/standby"
@@ -143,7 +145,9 @@ func Run(ctx context.Context, sources options.Sources, ui io.Writer) error {
 }
 
 // startsAgain reports whether a run has ended only to begin anew.
-func startsAgain(err error) bool { return errors.Is(err, errMoved) || errors.Is(err, store.ErrRejoin) }
+func startsAgain(err error) bool {
+	return errors.Is(err, advertised.ErrMoved) || errors.Is(err, store.ErrRejoin)
+}
 
 // runOnce runs the agent as configured. signals brings those that outlast a run.
 func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal, ui io.Writer) (err error) {
@@ -214,7 +218,7 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	d.saveAddress()
+	advertised.Save(d.cfg, d.log)
 	if err = d.openAgent(); err != nil {
 		return err
 	}
@@ -415,7 +419,8 @@ func (d *daemon) parts() []lifecycle.Part {
 		parts = append(parts, lifecycle.Part{Name: "port 53", Run: guard.Run, Limit: 3 * time.Second})
 	}
 	if d.cfg.Node.PIDFile != "" {
-		parts = append(parts, lifecycle.Part{Name: "pid file", Run: d.keepPIDFile, Limit: time.Second})
+		keep := func(ctx context.Context) error { return pidfile.Keep(ctx, d.cfg.Node.PIDFile, d.log) }
+		parts = append(parts, lifecycle.Part{Name: "pid file", Run: keep, Limit: time.Second})
 	}
 	if !d.cfg.Checks.NoRemoteExec {
 		exec := func(ctx context.Context) error {
@@ -423,7 +428,8 @@ func (d *daemon) parts() []lifecycle.Part {
 		}
 		parts = append(parts, lifecycle.Part{Name: "remote exec", Run: exec, Limit: 3 * time.Second})
 	}
-	parts = append(parts, lifecycle.Part{Name: "address", Run: d.watchAddress, Limit: time.Second})
+	watchAddress := func(ctx context.Context) error { return advertised.Watch(ctx, d.cfg, d.part("address")) }
+	parts = append(parts, lifecycle.Part{Name: "address", Run: watchAddress, Limit: time.Second})
 	parts = append(parts, lifecycle.Part{Name: "host dns", Run: d.watchHostDNS, Limit: time.Second})
 	parts = append(parts, lifecycle.Part{Name: "gc pace", Run: gcpace.Run, Limit: time.Second})
 	parts = append(parts, lifecycle.Part{Name: "memory", Run: returnMemory, Limit: time.Second})
@@ -432,7 +438,8 @@ func (d *daemon) parts() []lifecycle.Part {
 	}
 	if d.docker != nil {
 		parts = append(parts, lifecycle.Part{Name: "host claims", Run: d.claims.Run, Limit: 3 * time.Second})
-		parts = append(parts, lifecycle.Part{Name: "traefik names", Run: d.followTraefik, Limit: 3 * time.Second})
+		follow := func(ctx context.Context) error { return d.traefik.Run(ctx, d.docker.Refresh) }
+		parts = append(parts, lifecycle.Part{Name: "traefik names", Run: follow, Limit: 3 * time.Second})
 		parts = append(parts, lifecycle.Part{Name: "registrator", Run: d.docker.Run, Limit: 3 * time.Second})
 	}
 	return parts
@@ -582,7 +589,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	c.Leave, c.Remover, c.ClientRemover = d.leaveAndWait, remover, remover
 	c.Failovers = failoverSource{store.NewQueries(d.store), d}
 	c.Domains = store.NewQueries(d.store)
-	c.ReadIndex, c.Backup = d.store.ReadIndex, d.backupStatus
+	c.ReadIndex, c.Backup = d.store.ReadIndex, d.backups.Status
 	c.Monitor, c.Live = d.monitor, store.LiveOf(d.store)
 	c.Lookups = d.reporter.Lookups
 	c.Findings = func() []problems.Finding { return append(d.reporter.Findings(), d.store.ClusterFindings()...) }

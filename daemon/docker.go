@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"context"
 	"net/netip"
 	"slices"
 	"time"
@@ -48,10 +47,6 @@ func (d *daemon) openRegistrator() (err error) {
 		}
 	})
 	return nil
-}
-
-func (d *daemon) followTraefik(ctx context.Context) error {
-	return d.traefik.Run(ctx, d.docker.Refresh)
 }
 
 // exitCause is for the agent, which is made before the registrator.

@@ -2,16 +2,10 @@ package daemon
 
 import (
 	"context"
-	"fmt"
-	"io"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 	"time"
-
-	"berth/internal/backoff"
-	"berth/internal/datadir/disk"
 )
 
 // watchSignals acts on signals until the returned function is called. HUP reloads, USR1 logs DNS statistics; both also come from
@@ -83,44 +77,4 @@ func (d *daemon) onSignal(s os.Signal, ending time.Time) time.Time {
 		return time.Now()
 	}
 	return ending
-}
-
-// keepPIDFile writes the number of this process into pid_file, and removes the file when ctx ends.
-func (d *daemon) keepPIDFile(ctx context.Context) error {
-	path, pause := d.cfg.Node.PIDFile, backoff.Backoff{Min: time.Second, Max: 30 * time.Second}
-	special, own := disk.Special(path), fmt.Sprintln(os.Getpid())
-	if !special && strings.Trim(readPIDFile(path), "0123456789 \t\r\n\x00") != "" { // a crash may leave zero bytes
-		return fmt.Errorf("pid_file: %s holds something other than a PID: choose another file, or remove it", path)
-	}
-	for warned := false; ; warned = true {
-		err := os.WriteFile(path, []byte(own), 0o644)
-		if err == nil {
-			break
-		}
-		if !disk.Full(err) {
-			return fmt.Errorf("pid_file: %w", err)
-		}
-		if !warned {
-			d.log.Warn("pid_file cannot be written, trying again", "err", err)
-		}
-		if pause.Wait(ctx) != nil {
-			return nil
-		}
-	}
-	<-ctx.Done()
-	if !special && readPIDFile(path) == own { // another process may have taken the file over
-		_ = os.Remove(path)
-	}
-	return nil
-}
-
-// readPIDFile returns the beginning of a file, or "" if it cannot be read. A mistyped path may name a large file.
-func readPIDFile(path string) string {
-	f, err := os.Open(path)
-	if err != nil {
-		return ""
-	}
-	defer f.Close()
-	text, _ := io.ReadAll(io.LimitReader(f, 64<<10))
-	return string(text)
 }

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"berth/internal/apitypes"
 	"berth/internal/backoff"
 	"berth/internal/datadir/backupfile"
 	"berth/internal/datadir/disk"
@@ -99,8 +100,14 @@ func (s *Scheduler) Failure() error {
 // Last is the Unix time of the newest backup; 0 if there is none.
 func (s *Scheduler) Last() int64 { return s.last.Load() }
 
-// Enabled reports whether a directory is configured.
-func (s *Scheduler) Enabled() bool { return s.config.Load().Directory != "" }
+// Status reports whether a directory is configured, and the time of the newest backup.
+func (s *Scheduler) Status() apitypes.Backup {
+	out := apitypes.Backup{Node: s.node, Enabled: s.config.Load().Directory != ""}
+	if last := s.Last(); last != 0 {
+		out.Last = time.Unix(last, 0).UTC()
+	}
+	return out
+}
 
 // Run works until ctx ends.
 func (s *Scheduler) Run(ctx context.Context) error {

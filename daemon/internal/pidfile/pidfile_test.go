@@ -1,4 +1,4 @@
-package daemon
+package pidfile
 
 import (
 	"context"
@@ -15,8 +15,7 @@ import (
 func usePIDFile(t *testing.T, path string) error {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	d := &daemon{cfg: loaded(t, "pid_file: "+path), log: testutil.Logger(t)}
-	return d.keepPIDFile(ctx)
+	return Keep(ctx, path, testutil.Logger(t))
 }
 
 func TestPIDFile_ReplacesOnlyAPID(t *testing.T) {
@@ -41,7 +40,7 @@ func TestPIDFile_RemovesOnlyRegularFiles(t *testing.T) {
 	testutil.NoError(t, syscall.Mkfifo(pipe, 0o600))
 	reader, err := os.OpenFile(pipe, os.O_RDWR, 0)
 	testutil.NoError(t, err)
-	defer reader.Close()
+	defer func() { _ = reader.Close() }()
 	testutil.NoError(t, usePIDFile(t, pipe))
 	_, err = os.Lstat(pipe)
 	testutil.NoError(t, err)
