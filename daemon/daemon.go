@@ -49,21 +49,15 @@ import (
 	"berth/internal/client"
 	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
-	"berth/internal/domains"
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/doctor"
 	"berth/internal/host/hostdns/record"
-	"berth/internal/host/hostdns/watcher"
 	"berth/internal/host/sdnotify"
-	"berth/internal/host/sockets"
-	"berth/internal/join/removal"
 	"berth/internal/logs"
 	"berth/internal/problems"
 	"berth/internal/problems/notify"
 	"berth/registrator"
 	"berth/store"
-
-	"github.com/hashicorp/go-metrics"
 )
 
 // The seams: what one side offers is what the other declared.
@@ -291,28 +285,6 @@ func (d *daemon) openDefinitions() error {
 	return nil
 }
 
-func (d *daemon) openDNS() (err error) {
-	dns := dnsConfig(d.cfg, d.part("dns"))
-	d.view = dnsview.New(dnsview.Config{
-		Logger: d.part("dns"), Node: d.cfg.Node.Name, Datacenter: d.cfg.Node.Datacenter, Policy: d.cfg.ACL.DNS,
-		Store: d.store, Tokens: d.tokens,
-		AsAgent: d.api.OwnHandler(), AsUser: d.api.InternalHandler(),
-	})
-	dns.View, dns.Remote, dns.Networks = d.view.Readable, d.view.Remote(), d.docker.Networks
-	dns.Bridges, dns.ProjectOf, dns.Links = d.docker.Bridges, d.docker.ProjectOf, sockets.ContainerLinks()
-	dns.Failovers = d.failovers
-	dns.Domains = func() []domains.Domain { return d.store.View().Domains() }
-	if d.listeners.HasStandby() {
-		dns.FormerHosts = standby.SavedHosts(standbyRules)
-	}
-	if d.dns, err = d.listeners.Listen(dns); err != nil {
-		return dnsFailure(err)
-	}
-	d.view.Attach(d.dns)
-	d.store.OnChange(d.dns.CatalogChanged)
-	return nil
-}
-
 func (d *daemon) openAgent() (err error) {
 	c := agentConfig(d.cfg, d.part("agent"), d.store)
 	c.ExitCause = d.exitCause
@@ -341,23 +313,6 @@ func (d *daemon) openStore() (err error) {
 	}
 	d.store, err = store.New(c)
 	return withRecoveryHint(err, c.DataDir)
-}
-
-// DNSError says that a configured DNS address cannot be bound. It has its own exit status, because an agent without DNS is of no
-// use to its host.
-type DNSError struct{ error }
-
-// Unwrap is the cause.
-func (e DNSError) Unwrap() error { return e.error }
-
-// dnsFailure makes a DNSError of the errors of binding.
-func dnsFailure(err error) error {
-	for _, no := range []syscall.Errno{syscall.EADDRINUSE, syscall.EADDRNOTAVAIL, syscall.EACCES} {
-		if errors.Is(err, no) {
-			return DNSError{err}
-		}
-	}
-	return err
 }
 
 func (d *daemon) part(name string) *slog.Logger { return d.log.With("part", name) }
@@ -488,71 +443,6 @@ func outcome(failed, stopping error, askedToStop bool) error {
 		return nil
 	}
 	return err
-}
-
-// drain takes this host's instances out of DNS everywhere, by a critical check of the node, and waits for the drain
-// time, so that clients can end their work with them.
-func (d *daemon) drain(ctx context.Context) {
-	d.log.Info("leaving the cluster", "drain", d.cfg.Leave.DrainTime)
-	d.withdrawal().BeforeLeave(ctx)
-}
-
-// leaveLimit limits a graceful leave, without the drain time.
-const leaveLimit = 15 * time.Second
-
-// stopAllowance is for the rest of the shutdown, as TimeoutStopSec in the unit.
-const stopAllowance = 20 * time.Second
-
-// leave takes this node out of the cluster. The agent part must have stopped, because nothing may be written for the node
-// afterwards.
-func (d *daemon) leave() {
-	ctx, cancel := context.WithTimeout(context.Background(), leaveLimit)
-	defer cancel()
-	d.cliToken.RevokeIfLeaving(ctx)
-	if err := d.store.Leave(ctx); errors.Is(err, removal.ErrVoteRemains) {
-		d.left <- err
-	} else if err != nil {
-		d.log.Error("leave failed; the others will see this node as failed", "err", err)
-		d.left <- fmt.Errorf("leave failed; the others will see this node as failed: %w", err)
-	}
-	close(d.left)
-}
-
-// leaveAndWait makes the daemon leave the cluster and end. It returns when the node has left.
-func (d *daemon) leaveAndWait(ctx context.Context) error {
-	d.cliToken.MarkLeaving()
-	// First, so that the host also stays out if it loses power during the drain.
-	if err := store.MarkLeft(d.store); err != nil {
-		d.log.Error("the leave cannot be recorded, so this host joins again at its next start", "err", err)
-	}
-	d.stop(true)
-	select {
-	case err := <-d.left:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-// watchHostDNS warns when another program replaces the resolver settings that `berth host install` made, and restores
-// them if dns_config.reassert says so.
-func (d *daemon) watchHostDNS(ctx context.Context) error {
-	log := d.part("host dns")
-	watcher.ReportHijacks(ctx, hostdns.RecordFile, func(h watcher.Hijack) {
-		metrics.IncrCounter([]string{"resolvconf_hijacked"}, 1)
-		log := log.With("path", h.Path, "by", h.By)
-		if d.cfg.HostDNS.Reassert {
-			err := h.Reassert()
-			if err == nil {
-				log.Warn("another program replaced the host's resolver settings, they were set again")
-				return
-			}
-			log = log.With("reassert", err)
-		}
-		log.Warn("another program has replaced the host's resolver settings, names of services may not resolve here; " +
-			"run `berth host doctor` to see why and `berth host install` to set them again")
-	})
-	return nil
 }
 
 // apiConfig joins the API with the other parts.

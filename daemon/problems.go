@@ -7,8 +7,6 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/problems"
 	"berth/internal/problems/notify"
-	"berth/store"
-	"berth/store/state"
 )
 
 // openProblems makes the list of problems, and the parts that feed it or act on it.
@@ -36,14 +34,4 @@ func (d *daemon) connectReporter() {
 	if d.docker != nil {
 		r.Docker, r.Explainer, r.Sources = d.docker, d.explainer(), append(r.Sources, d.docker)
 	}
-}
-
-// reported is hostreport.Store.
-type reported struct{ *store.Store }
-
-func (r reported) Catalog() state.View { return r.View().View }
-
-func (r reported) Unreachable() []string {
-	hosts, _ := store.LiveOf(r.Store).Hosts()
-	return hosts.Unreachable
 }
