@@ -17,8 +17,6 @@ func (d *daemon) situation(ctx context.Context, service string) choice.Situation
 	return d.dns.Situation(ctx, service, d.view.Whole().Service(service))
 }
 
-func (d *daemon) failovers() map[string][]string { return d.store.View().Failovers() }
-
 // monitored is problems.Cluster.
 type monitored struct {
 	*store.Store
@@ -38,7 +36,7 @@ func (m monitored) Choices(ctx context.Context) (choice.Rules, map[string]choice
 	ctx, cancel := context.WithTimeout(ctx, failoversWait)
 	defer cancel()
 	all := map[string]choice.Situation{}
-	for service := range m.daemon.failovers() {
+	for service := range m.View().Failovers() {
 		all[service] = m.daemon.situation(ctx, service)
 	}
 	return m.daemon.situation(ctx, "").Rules, all

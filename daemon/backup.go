@@ -25,6 +25,7 @@ import (
 type backupSource struct {
 	store      *store.Store
 	datacenter string
+	inTouch    func() bool
 	restores   atomic.Uint64
 
 	// The last roster and its part of the content, because the scheduler asks every second.
@@ -32,8 +33,8 @@ type backupSource struct {
 	ofRoster backup.Content
 }
 
-func newBackupSource(s *store.Store, datacenter string) *backupSource {
-	b := &backupSource{store: s, datacenter: datacenter}
+func newBackupSource(s *store.Store, datacenter string, inTouch func() bool) *backupSource {
+	b := &backupSource{store: s, datacenter: datacenter, inTouch: inTouch}
 	s.OnChange(func(changes []berth.Change) {
 		if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All }) {
 			b.restores.Add(1)
@@ -60,7 +61,7 @@ func (b *backupSource) Content() (backup.Content, error) {
 }
 
 func (b *backupSource) current(now *state.Reader) bool {
-	if b.store.Leader() == "" || b.store.Staleness() != nil {
+	if !b.inTouch() {
 		return false
 	}
 	leads := b.store.Leader() == b.store.Addr()

@@ -12,8 +12,6 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"runtime"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -43,6 +41,7 @@ import (
 	"berth/daemon/internal/tlsconfig"
 	"berth/daemon/internal/traefikindex"
 	"berth/daemon/internal/watch"
+	"berth/daemon/internal/withdrawal"
 	"berth/daemon/options"
 	"berth/dnsproxy"
 	"berth/httpapi"
@@ -98,6 +97,7 @@ type daemon struct {
 	notifier *notify.Notifier
 	backups  *backup.Scheduler
 
+	withdrawal withdrawal.Host
 	dismissal  *store.Dismissal
 	enrollment *store.Enrollment
 	cliSockets localsocket.CLI
@@ -193,17 +193,6 @@ func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal,
 	return d.run(ctx, d.parts(), func(ctx context.Context) func() { return d.watchSignals(ctx, signals) })
 }
 
-// useProcessors lets a server with a data directory run one thread more than the machine has processors. While a write waits for
-// the disk, Go keeps its thread occupied for a moment.
-func useProcessors(cfg *options.Config) {
-	if cfg.Store.Server && cfg.Node.DataDir != "" && os.Getenv("GOMAXPROCS") == "" {
-		addProcessor()
-	}
-}
-
-// addProcessor acts once, since the agent may start again in the same process.
-var addProcessor = sync.OnceFunc(func() { runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1) })
-
 // open makes all parts and binds all listeners; nothing runs yet.
 func (d *daemon) open(ctx context.Context) (err error) {
 	if err = d.openStore(); disk.Full(err) {
@@ -240,6 +229,7 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	d.store.Handle(d.peers.Handler(d.api.InternalHandler()))
 
 	d.enrollment = store.NewEnrollment(d.store, d.cfg.DNS.Zone.Domain)
+	d.withdrawal = withdrawal.Host{Log: d.log, Agent: d.agent, DrainTime: d.cfg.Leave.DrainTime}
 	d.dismissal = store.NewDismissal(d.store, d.cfg.Leave.DrainTime)
 	if rootCLI {
 		d.cliToken = clitoken.Load(clitoken.Config{

@@ -102,7 +102,7 @@ func (d *daemon) openDNS() (err error) {
 	})
 	dns.View, dns.Remote, dns.Networks = d.view.Readable, d.view.Remote(), d.docker.Networks
 	dns.Bridges, dns.ProjectOf, dns.Links = d.docker.Bridges, d.docker.ProjectOf, sockets.ContainerLinks()
-	dns.Failovers = d.failovers
+	dns.Failovers = store.NewQueries(d.store).Failovers
 	dns.Domains = func() []domains.Domain { return d.store.View().Domains() }
 	if d.listeners.HasStandby() {
 		dns.FormerHosts = standby.SavedHosts(standbyRules)

@@ -34,13 +34,9 @@ func (d *daemon) goOut(ctx context.Context, parts *lifecycle.Running, mayLeave b
 // It then makes the leave a step of stopping the parts.
 func (d *daemon) drainAndLeave(ctx context.Context, parts *lifecycle.Running) {
 	d.log.Info("leaving the cluster", "drain", d.cfg.Leave.DrainTime)
-	d.withdrawal().BeforeLeave(ctx)
+	d.withdrawal.BeforeLeave(ctx)
 	parts.Delay("http", "store", d.leave)
 	parts.Delay("cli socket", "store", nil)
-}
-
-func (d *daemon) withdrawal() withdrawal.Host {
-	return withdrawal.Host{Log: d.log, Agent: d.agent, DrainTime: d.cfg.Leave.DrainTime}
 }
 
 // holdShutdown makes a shutdown of the host wait for the withdrawal of its instances, if the agent runs as a unit.
@@ -49,7 +45,7 @@ func (d *daemon) holdShutdown(ctx context.Context) (stop func()) {
 	if d.systemd == "" || path == "" {
 		return func() {}
 	}
-	return signal.Start(ctx, func(ctx context.Context) { d.withdrawal().HoldShutdown(ctx, path) })
+	return signal.Start(ctx, func(ctx context.Context) { d.withdrawal.HoldShutdown(ctx, path) })
 }
 
 // leaveLimit limits a graceful leave, without the drain time.

@@ -52,11 +52,11 @@ const signalGrace = 500 * time.Millisecond
 func (d *daemon) onSignal(s os.Signal, ending time.Time) time.Time {
 	switch s {
 	case syscall.SIGHUP:
-		if ending.IsZero() {
-			d.reloadOnSignal()
-		} else { // systemd must not hear that a stopping agent is ready
-			_, _ = d.reloader.Reload() // which has logged the result
+		if ending.IsZero() { // systemd must not hear that a stopping agent is ready
+			logNotify(d.log, d.systemd.Reloading())
+			defer func() { logNotify(d.log, d.systemd.Ready()) }()
 		}
+		_, _ = d.reloader.Reload() // which has logged the result
 	case syscall.SIGUSR1:
 		d.log.Info("dns statistics", "stats", d.dns.Stats())
 	default:
@@ -118,11 +118,4 @@ func logNotify(log *slog.Logger, err error) {
 	if err != nil {
 		log.Warn("systemd cannot be notified", "err", err)
 	}
-}
-
-// reloadOnSignal reloads, and tells systemd when the reload begins and ends.
-func (d *daemon) reloadOnSignal() {
-	logNotify(d.log, d.systemd.Reloading())
-	_, _ = d.reloader.Reload() // which has logged the result
-	logNotify(d.log, d.systemd.Ready())
 }

@@ -64,7 +64,7 @@ func (s *Simulated) Run(ctx context.Context) error {
 }
 
 // BeforeShutdown is what berth-shutdown.service asks for.
-func (s *Simulated) BeforeShutdown(ctx context.Context) { s.d.withdrawal().BeforeShutdown(ctx) }
+func (s *Simulated) BeforeShutdown(ctx context.Context) { s.d.withdrawal.BeforeShutdown(ctx) }
 
 // Resolve waits for the stored catalog, as a query in the socket does.
 func (s *Simulated) Resolve(ctx context.Context, name string) (berth.Resolution, error) {

@@ -112,6 +112,7 @@ func (p *Peers) Dismiss(ctx context.Context, node, id string) error {
 
 func (p *Peers) Members() []berth.Member { return p.Cluster.Members(false) }
 
+// InTouch reports whether the agent keeps up with a leader.
 func (p *Peers) InTouch() bool { return p.Cluster.Leader() != "" && p.Cluster.Staleness() == nil }
 
 func (p *Peers) Announce(value string) { p.Cluster.AnnounceNotifier(value) }

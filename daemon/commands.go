@@ -2,10 +2,13 @@ package daemon
 
 import (
 	"context"
+	"io"
 	"log/slog"
 	"time"
 
 	"berth/daemon/internal/remoteexec"
+	"berth/daemon/internal/watch"
+	"berth/daemon/options"
 	"berth/internal/client"
 )
 
@@ -32,4 +35,9 @@ var _, _ = remoteexec.Event(ExecEvent{}), remoteexec.Job(ExecJob{}) // as agents
 // their jobs, until ctx ends. It is started only when disable_remote_exec is false.
 func RemoteExec(ctx context.Context, self *client.Client, node string, log *slog.Logger) error {
 	return remoteexec.Run(ctx, self, node, log)
+}
+
+// RunHandler runs a watch's command, or posts to its URL.
+func RunHandler(ctx context.Context, w options.Watch, index uint64, result []byte, environ []string, out io.Writer) error {
+	return watch.RunHandler(ctx, w, index, result, environ, out)
 }
