@@ -12,7 +12,6 @@ import (
 	"berth"
 	"berth/daemon/internal/backup"
 	"berth/daemon/internal/gcpace"
-	"berth/internal/apitypes"
 	"berth/internal/host/hostclock"
 	"berth/internal/join/hostcert"
 	"berth/store"
@@ -26,6 +25,7 @@ import (
 type backupSource struct {
 	store      *store.Store
 	datacenter string
+	inTouch    func() bool
 	restores   atomic.Uint64
 
 	// The last roster and its part of the content, because the scheduler asks every second.
@@ -33,8 +33,8 @@ type backupSource struct {
 	ofRoster backup.Content
 }
 
-func newBackupSource(s *store.Store, datacenter string) *backupSource {
-	b := &backupSource{store: s, datacenter: datacenter}
+func newBackupSource(s *store.Store, datacenter string, inTouch func() bool) *backupSource {
+	b := &backupSource{store: s, datacenter: datacenter, inTouch: inTouch}
 	s.OnChange(func(changes []berth.Change) {
 		if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All }) {
 			b.restores.Add(1)
@@ -61,7 +61,7 @@ func (b *backupSource) Content() (backup.Content, error) {
 }
 
 func (b *backupSource) current(now *state.Reader) bool {
-	if !inTouch(b.store) {
+	if !b.inTouch() {
 		return false
 	}
 	leads := b.store.Leader() == b.store.Addr()
@@ -102,12 +102,4 @@ func (*backupSource) Read(r io.Reader) (content backup.Content, err error) {
 	}
 	_, err = archive.Read(r, func(rows io.Reader, _ int64) error { return fsm.Rewrite(io.Discard, rows, 0, look, nil) })
 	return content, err
-}
-
-func (d *daemon) backupStatus() apitypes.Backup {
-	out := apitypes.Backup{Node: d.cfg.Node.Name, Enabled: d.backups.Enabled()}
-	if last := d.backups.Last(); last != 0 {
-		out.Last = time.Unix(last, 0).UTC()
-	}
-	return out
 }

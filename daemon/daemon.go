@@ -12,50 +12,51 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"runtime"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"berth"
 	"berth/agent"
+	"berth/daemon/internal/advertised"
 	"berth/daemon/internal/agenttoken"
 	"berth/daemon/internal/backup"
+	"berth/daemon/internal/clitoken"
 	"berth/daemon/internal/deregistration"
-	"berth/daemon/internal/dnsport"
+	"berth/daemon/internal/dnslisten"
 	"berth/daemon/internal/dnsview"
+	"berth/daemon/internal/eventfilter"
 	"berth/daemon/internal/explainer"
 	"berth/daemon/internal/gcpace"
 	"berth/daemon/internal/hostclaims"
+	"berth/daemon/internal/hostreport"
 	"berth/daemon/internal/lifecycle"
+	"berth/daemon/internal/localsocket"
 	"berth/daemon/internal/logoutput"
+	"berth/daemon/internal/pidfile"
+	"berth/daemon/internal/problemrpc"
+	"berth/daemon/internal/reload"
 	"berth/daemon/internal/standby"
 	"berth/daemon/internal/telemetry"
 	"berth/daemon/internal/tlsconfig"
 	"berth/daemon/internal/traefikindex"
 	"berth/daemon/internal/watch"
+	"berth/daemon/internal/withdrawal"
 	"berth/daemon/options"
 	"berth/dnsproxy"
 	"berth/httpapi"
 	"berth/internal/client"
 	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
-	"berth/internal/domains"
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/doctor"
 	"berth/internal/host/hostdns/record"
-	"berth/internal/host/hostdns/watcher"
 	"berth/internal/host/sdnotify"
-	"berth/internal/host/sockets"
-	"berth/internal/join/removal"
 	"berth/internal/logs"
 	"berth/internal/problems"
 	"berth/internal/problems/notify"
 	"berth/registrator"
 	"berth/store"
-
-	"github.com/hashicorp/go-metrics"
 )
 
 // The seams: what one side offers is what the other declared.
@@ -91,26 +92,24 @@ type daemon struct {
 	rpc     *tlsconfig.RPC   // nil: follows from the gossip key
 
 	monitor  *problems.Monitor
-	reporter *hostReporter
+	reporter *hostreport.Reporter
+	peers    *problemrpc.Peers
 	notifier *notify.Notifier
 	backups  *backup.Scheduler
 
+	withdrawal withdrawal.Host
 	dismissal  *store.Dismissal
 	enrollment *store.Enrollment
-	cliSockets cliSockets
-	cli        *cliToken // nil without acl.root_cli
+	cliSockets localsocket.CLI
+	cliToken   *clitoken.Token // nil without acl.root_cli
 
-	port53 *dnsport.Guard // nil: no default listeners on port 53
+	listeners *dnslisten.Listeners
 
 	systemd sdnotify.Socket   // empty unless the unit has Type=notify
 	sockets *sdnotify.FDStore // nil unless the unit has a file descriptor store
-	standby *standby.Link     // nil unless this agent has taken the host's DNS sockets
 
-	restarting atomic.Bool   // restartSignal has come
-	reloaded   chan struct{} // gets a value after a reload
-
-	reloading sync.Mutex                     // held by a reload
-	applied   atomic.Pointer[options.Config] // by the last reload; before the first one cfg
+	restarting atomic.Bool // restartSignal has come
+	reloader   *reload.Reloader
 
 	stop func(leave bool) // asks the daemon to end, at most once
 	left chan error       // closed when the node has left; before that an error if it could not
@@ -140,7 +139,9 @@ func Run(ctx context.Context, sources options.Sources, ui io.Writer) error {
 }
 
 // startsAgain reports whether a run has ended only to begin anew.
-func startsAgain(err error) bool { return errors.Is(err, errMoved) || errors.Is(err, store.ErrRejoin) }
+func startsAgain(err error) bool {
+	return errors.Is(err, advertised.ErrMoved) || errors.Is(err, store.ErrRejoin)
+}
 
 // runOnce runs the agent as configured. signals brings those that outlast a run.
 func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal, ui io.Writer) (err error) {
@@ -155,10 +156,13 @@ func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal,
 		return err
 	}
 	defer closeLog()
-	d := &daemon{cfg: cfg, out: out, log: out.Logger(), reloaded: make(chan struct{}, 1)}
-	defer func() { d.leaveToStandby(startsAgain(err) || err == nil && d.restarting.Load()) }()
-	d.applied.Store(cfg)
+	d := &daemon{cfg: cfg, out: out, log: out.Logger()}
 	d.systemd, d.sockets = sdnotify.FromContext(ctx), sdnotify.StoreFromContext(ctx)
+	d.listeners = &dnslisten.Listeners{
+		Log: d.log, Options: cfg, InUnit: d.systemd != "", FDs: d.sockets,
+		StandbySocket: hostdns.StandbySocket, StandbyRules: standbyRules,
+	}
+	defer func() { d.listeners.Release(startsAgain(err) || err == nil && d.restarting.Load()) }()
 	if d.metrics, err = telemetry.Open(cfg.Telemetry, d.log); err != nil {
 		return err
 	}
@@ -171,8 +175,8 @@ func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal,
 		}
 	}
 	if dirErr != nil {
-		d.openPort53("")
-		d.forwardBeforeEnd(ctx, dirErr)
+		d.listeners.GuardPort53("")
+		d.listeners.ForwardBeforeEnd(ctx, dnsConfig(cfg, d.part("dns")), dirErr, false)
 		return dirErr
 	}
 	datadir.Explain(d.log, configuredDir, cfg.Node.DataDir)
@@ -180,25 +184,14 @@ func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal,
 		d.log.Error("Consul's agent tokens are not taken over: "+
 			"set them with `berth acl set-agent-token`", "err", err)
 	}
-	d.openPort53(cfg.Node.DataDir)
+	d.listeners.GuardPort53(cfg.Node.DataDir)
 	if err := d.open(ctx); err != nil {
 		d.closeAll()
-		d.forwardBeforeEnd(ctx, err)
+		d.listeners.ForwardBeforeEnd(ctx, dnsConfig(cfg, d.part("dns")), err, errors.As(err, new(DNSError)))
 		return err
 	}
 	return d.run(ctx, d.parts(), func(ctx context.Context) func() { return d.watchSignals(ctx, signals) })
 }
-
-// useProcessors lets a server with a data directory run one thread more than the machine has processors. While a write waits for
-// the disk, Go keeps its thread occupied for a moment.
-func useProcessors(cfg *options.Config) {
-	if cfg.Store.Server && cfg.Node.DataDir != "" && os.Getenv("GOMAXPROCS") == "" {
-		addProcessor()
-	}
-}
-
-// addProcessor acts once, since the agent may start again in the same process.
-var addProcessor = sync.OnceFunc(func() { runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1) })
 
 // open makes all parts and binds all listeners; nothing runs yet.
 func (d *daemon) open(ctx context.Context) (err error) {
@@ -208,7 +201,7 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	d.saveAddress()
+	advertised.Save(d.cfg, d.log)
 	if err = d.openAgent(); err != nil {
 		return err
 	}
@@ -226,16 +219,25 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	if err = d.openProblems(); err != nil {
 		return err
 	}
-	d.openCLISockets()
+	rootCLI := d.cfg.ACL.RootCLI && d.cfg.Node.DataDir != ""
+	if rootCLI {
+		d.cliSockets = localsocket.OpenCLI(d.cfg.Node.DataDir, d.log)
+	}
 	if d.api, err = httpapi.New(d.apiConfig()); err != nil {
 		return err
 	}
-	d.store.Handle(problemPeers{d}.handler(d.api.InternalHandler()))
+	d.store.Handle(d.peers.Handler(d.api.InternalHandler()))
 
 	d.enrollment = store.NewEnrollment(d.store, d.cfg.DNS.Zone.Domain)
+	d.withdrawal = withdrawal.Host{Log: d.log, Agent: d.agent, DrainTime: d.cfg.Leave.DrainTime}
 	d.dismissal = store.NewDismissal(d.store, d.cfg.Leave.DrainTime)
-	d.cli = newCLIToken(d)
-	d.store.FilterEvents(func(e *berth.UserEvent) bool { return eventMeans(e, d.cfg.Node.Name, d.agent.Services()) })
+	if rootCLI {
+		d.cliToken = clitoken.Load(clitoken.Config{
+			Log: d.part("cli"), DataDir: d.cfg.Node.DataDir, Datacenter: d.cfg.Node.Datacenter, Server: d.cfg.Store.Server,
+			Issuer: d.enrollment, Cluster: d.store,
+		})
+	}
+	d.store.FilterEvents(func(e *berth.UserEvent) bool { return eventfilter.Matches(e, d.cfg.Node.Name, d.agent.Services()) })
 	if err = d.openDNS(); err != nil {
 		return err
 	}
@@ -245,6 +247,17 @@ func (d *daemon) open(ctx context.Context) (err error) {
 		Datacenter: d.cfg.Node.Datacenter, Node: d.cfg.Node.Name, Version: d.cfg.Version,
 		Store: d.store, Agent: d.agent, DNS: d.dns, Docker: d.docker, Monitor: d.monitor, Backups: d.backups,
 	})
+	d.watches = watch.New(d.api.OwnHandler(), d.part("watch"))
+	d.reloader = reload.New(reload.Config{
+		Log: d.log, AtStart: d.cfg, Output: d.out, HTTPS: d.https, RPC: d.rpc, Agent: d.agent, Watches: d.watches,
+		Before: d.prepareComponents, After: d.prepareLoops,
+	})
+	d.connectReporter()
+	return d.openDefinitions()
+}
+
+// openDefinitions registers the services, checks and watches of the start.
+func (d *daemon) openDefinitions() error {
 	if err := d.agent.Replace(berth.SourceConfig, d.cfg.Definitions.Services); err != nil {
 		return err
 	}
@@ -254,34 +267,11 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	if d.docker != nil {
 		d.docker.Restore() // the agent's first word to the catalog and to its peers must cover the containers
 	}
-	d.watches = watch.New(d.api.OwnHandler(), d.part("watch"))
 	startWatches, err := d.watches.Prepare(d.cfg.Definitions.Watches)
 	if err != nil {
 		return err
 	}
 	startWatches()
-	return nil
-}
-
-func (d *daemon) openDNS() (err error) {
-	dns := dnsConfig(d.cfg, d.part("dns"))
-	d.view = dnsview.New(dnsview.Config{
-		Logger: d.part("dns"), Node: d.cfg.Node.Name, Datacenter: d.cfg.Node.Datacenter, Policy: d.cfg.ACL.DNS,
-		Store: d.store, Tokens: d.tokens,
-		AsAgent: d.api.OwnHandler(), AsUser: d.api.InternalHandler(),
-	})
-	dns.View, dns.Remote, dns.Networks = d.view.Readable, d.view.Remote(), d.docker.Networks
-	dns.Bridges, dns.ProjectOf, dns.Links = d.docker.Bridges, d.docker.ProjectOf, sockets.ContainerLinks()
-	dns.Failovers = d.failovers
-	dns.Domains = func() []domains.Domain { return d.store.View().Domains() }
-	if d.hasStandby() {
-		dns.FormerHosts = standby.SavedHosts(standbyRules)
-	}
-	if d.dns, err = d.listenDNS(dns); err != nil {
-		return dnsFailure(err)
-	}
-	d.view.Attach(d.dns)
-	d.store.OnChange(d.dns.CatalogChanged)
 	return nil
 }
 
@@ -315,23 +305,6 @@ func (d *daemon) openStore() (err error) {
 	return withRecoveryHint(err, c.DataDir)
 }
 
-// DNSError says that a configured DNS address cannot be bound. It has its own exit status, because an agent without DNS is of no
-// use to its host.
-type DNSError struct{ error }
-
-// Unwrap is the cause.
-func (e DNSError) Unwrap() error { return e.error }
-
-// dnsFailure makes a DNSError of the errors of binding.
-func dnsFailure(err error) error {
-	for _, no := range []syscall.Errno{syscall.EADDRINUSE, syscall.EADDRNOTAVAIL, syscall.EACCES} {
-		if errors.Is(err, no) {
-			return DNSError{err}
-		}
-	}
-	return err
-}
-
 func (d *daemon) part(name string) *slog.Logger { return d.log.With("part", name) }
 
 // closeAll closes everything that open has opened, after a failed start.
@@ -342,7 +315,7 @@ func (d *daemon) closeAll() {
 	if d.api != nil {
 		_ = d.api.Close()
 	}
-	d.cliSockets.close()
+	d.cliSockets.Close()
 	if d.store != nil {
 		d.store.Close()
 	}
@@ -350,6 +323,7 @@ func (d *daemon) closeAll() {
 
 // parts lists what runs, in the order of its start.
 func (d *daemon) parts() []lifecycle.Part {
+	serveCLI := func(ctx context.Context) error { return d.cliSockets.Serve(ctx, d.api, d.cliToken) }
 	parts := []lifecycle.Part{
 		{Name: "dns", Run: d.runDNS, Limit: 5 * time.Second},
 		{Name: "dns rights", Run: d.view.FollowToken, Limit: time.Second},
@@ -357,34 +331,41 @@ func (d *daemon) parts() []lifecycle.Part {
 		{Name: "store", Run: d.store.Run, Limit: 12 * time.Second},
 		{Name: "agent", Run: d.agent.Run, Limit: 5 * time.Second},
 		{Name: "deregistrations", Run: d.gone.Run, Limit: 3 * time.Second},
-		{Name: "cli socket", Run: d.serveCLI, Limit: 2 * time.Second},
+		{Name: "cli socket", Run: serveCLI, Limit: 2 * time.Second},
 		{Name: "http", Run: d.api.Run, Limit: 6 * time.Second},
 		{Name: "watches", Run: d.watches.Run, Limit: 3 * time.Second},
 		{Name: "state gauges", Run: d.metrics.Run, Limit: 3 * time.Second},
-		{Name: "host report", Run: d.reporter.run, Limit: 3 * time.Second},
-		{Name: "report pushes", Run: store.ReportPusher(d.store, d.reporter.report, d.reporter.changed.Wait).Run, Limit: time.Second},
+		{Name: "host report", Run: d.reporter.Run, Limit: 3 * time.Second},
+		{Name: "report pushes", Run: store.ReportPusher(d.store, d.reporter.Report, d.reporter.Changed).Run, Limit: time.Second},
 		{Name: "problems", Run: d.monitor.Run, Limit: 3 * time.Second},
 		{Name: "notifications", Run: d.notifier.Run, Limit: 5 * time.Second},
 		{Name: "backups", Run: d.backups.Run, Limit: 5 * time.Second},
 	}
 	if d.cfg.Node.DataDir != "" {
-		parts = append(parts, lifecycle.Part{Name: "admin socket", Run: d.serveAdmin, Limit: time.Second})
+		admin := localsocket.Admin{
+			Log: d.log, DataDir: d.cfg.Node.DataDir, ACLReset: d.api.AdminHandler(), Recovery: store.NewRecovery(d.store),
+			Enrollment: d.enrollment, Token: d.cliToken, Leave: func() { d.cliToken.MarkLeaving(); d.stop(true) },
+		}
+		parts = append(parts, lifecycle.Part{Name: "admin socket", Run: admin.Run, Limit: time.Second})
 	}
 	if socket := healthSocket(); socket != "" {
-		serve := func(ctx context.Context) error { return serveHealth(ctx, socket, d.healthHandler(), d.log) }
+		routes := localsocket.HealthRoutes(d.api.OwnHandler())
+		serve := func(ctx context.Context) error { return localsocket.ServeHealth(ctx, socket, routes, d.log) }
 		parts = append(parts, lifecycle.Part{Name: "health socket", Run: serve, Limit: time.Second})
 	}
-	if d.systemd != "" && sdnotify.ReloadSocket() != "" {
-		parts = append(parts, lifecycle.Part{Name: "unit socket", Run: d.serveUnit, Limit: time.Second})
+	if file := sdnotify.ReloadSocket(); d.systemd != "" && file != "" {
+		serve := func(ctx context.Context) error { return localsocket.ServeUnit(ctx, file, d.reloader.Reload, d.log) }
+		parts = append(parts, lifecycle.Part{Name: "unit socket", Run: serve, Limit: time.Second})
 	}
-	if d.standby != nil {
+	if d.listeners.Link() != nil {
 		parts = append(parts, lifecycle.Part{Name: "standby's rules", Run: d.recordRules, Limit: 5 * time.Second})
 	}
-	if d.port53 != nil {
-		parts = append(parts, lifecycle.Part{Name: "port 53", Run: d.port53.Run, Limit: 3 * time.Second})
+	if guard := d.listeners.Guard(); guard != nil {
+		parts = append(parts, lifecycle.Part{Name: "port 53", Run: guard.Run, Limit: 3 * time.Second})
 	}
 	if d.cfg.Node.PIDFile != "" {
-		parts = append(parts, lifecycle.Part{Name: "pid file", Run: d.keepPIDFile, Limit: time.Second})
+		keep := func(ctx context.Context) error { return pidfile.Keep(ctx, d.cfg.Node.PIDFile, d.log) }
+		parts = append(parts, lifecycle.Part{Name: "pid file", Run: keep, Limit: time.Second})
 	}
 	if !d.cfg.Checks.NoRemoteExec {
 		exec := func(ctx context.Context) error {
@@ -392,16 +373,18 @@ func (d *daemon) parts() []lifecycle.Part {
 		}
 		parts = append(parts, lifecycle.Part{Name: "remote exec", Run: exec, Limit: 3 * time.Second})
 	}
-	parts = append(parts, lifecycle.Part{Name: "address", Run: d.watchAddress, Limit: time.Second})
+	watchAddress := func(ctx context.Context) error { return advertised.Watch(ctx, d.cfg, d.part("address")) }
+	parts = append(parts, lifecycle.Part{Name: "address", Run: watchAddress, Limit: time.Second})
 	parts = append(parts, lifecycle.Part{Name: "host dns", Run: d.watchHostDNS, Limit: time.Second})
 	parts = append(parts, lifecycle.Part{Name: "gc pace", Run: gcpace.Run, Limit: time.Second})
 	parts = append(parts, lifecycle.Part{Name: "memory", Run: returnMemory, Limit: time.Second})
 	if d.cfg.Leave.AutoReload {
-		parts = append(parts, lifecycle.Part{Name: "auto reload", Run: d.autoReload, Limit: time.Second})
+		parts = append(parts, lifecycle.Part{Name: "auto reload", Run: d.reloader.WatchFiles, Limit: time.Second})
 	}
 	if d.docker != nil {
 		parts = append(parts, lifecycle.Part{Name: "host claims", Run: d.claims.Run, Limit: 3 * time.Second})
-		parts = append(parts, lifecycle.Part{Name: "traefik names", Run: d.followTraefik, Limit: 3 * time.Second})
+		follow := func(ctx context.Context) error { return d.traefik.Run(ctx, d.docker.Refresh) }
+		parts = append(parts, lifecycle.Part{Name: "traefik names", Run: follow, Limit: 3 * time.Second})
 		parts = append(parts, lifecycle.Part{Name: "registrator", Run: d.docker.Run, Limit: 3 * time.Second})
 	}
 	return parts
@@ -452,71 +435,6 @@ func outcome(failed, stopping error, askedToStop bool) error {
 	return err
 }
 
-// drain takes this host's instances out of DNS everywhere, by a critical check of the node, and waits for the drain
-// time, so that clients can end their work with them.
-func (d *daemon) drain(ctx context.Context) {
-	d.log.Info("leaving the cluster", "drain", d.cfg.Leave.DrainTime)
-	d.withdrawal().BeforeLeave(ctx)
-}
-
-// leaveLimit limits a graceful leave, without the drain time.
-const leaveLimit = 15 * time.Second
-
-// stopAllowance is for the rest of the shutdown, as TimeoutStopSec in the unit.
-const stopAllowance = 20 * time.Second
-
-// leave takes this node out of the cluster. The agent part must have stopped, because nothing may be written for the node
-// afterwards.
-func (d *daemon) leave() {
-	ctx, cancel := context.WithTimeout(context.Background(), leaveLimit)
-	defer cancel()
-	d.cli.endIfLeaving(ctx)
-	if err := d.store.Leave(ctx); errors.Is(err, removal.ErrVoteRemains) {
-		d.left <- err
-	} else if err != nil {
-		d.log.Error("leave failed; the others will see this node as failed", "err", err)
-		d.left <- fmt.Errorf("leave failed; the others will see this node as failed: %w", err)
-	}
-	close(d.left)
-}
-
-// leaveAndWait makes the daemon leave the cluster and end. It returns when the node has left.
-func (d *daemon) leaveAndWait(ctx context.Context) error {
-	d.cli.markLeaving()
-	// First, so that the host also stays out if it loses power during the drain.
-	if err := store.MarkLeft(d.store); err != nil {
-		d.log.Error("the leave cannot be recorded, so this host joins again at its next start", "err", err)
-	}
-	d.stop(true)
-	select {
-	case err := <-d.left:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-// watchHostDNS warns when another program replaces the resolver settings that `berth host install` made, and restores
-// them if dns_config.reassert says so.
-func (d *daemon) watchHostDNS(ctx context.Context) error {
-	log := d.part("host dns")
-	watcher.ReportHijacks(ctx, hostdns.RecordFile, func(h watcher.Hijack) {
-		metrics.IncrCounter([]string{"resolvconf_hijacked"}, 1)
-		log := log.With("path", h.Path, "by", h.By)
-		if d.cfg.HostDNS.Reassert {
-			err := h.Reassert()
-			if err == nil {
-				log.Warn("another program replaced the host's resolver settings, they were set again")
-				return
-			}
-			log = log.With("reassert", err)
-		}
-		log.Warn("another program has replaced the host's resolver settings, names of services may not resolve here; " +
-			"run `berth host doctor` to see why and `berth host install` to set them again")
-	})
-	return nil
-}
-
 // apiConfig joins the API with the other parts.
 func (d *daemon) apiConfig() httpapi.Config {
 	c := httpConfig(d.cfg, d.part("http"), d.store.ID())
@@ -537,7 +455,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	}
 	c.DNSListeners = func() ([]string, bool) {
 		addrs := d.dns.Addrs()
-		return addrs, d.reporter.servesHost() && doctor.UsesAgent(new(hostdns.Host), addrs)
+		return addrs, d.listeners.ServesHost() && doctor.UsesAgent(new(hostdns.Host), addrs)
 	}
 	c.Metrics, c.Measure = d.metrics.JSON(), d.metrics.Request
 	if d.metrics.Registry != nil {
@@ -546,14 +464,14 @@ func (d *daemon) apiConfig() httpapi.Config {
 	if d.https != nil {
 		c.TLS = d.https.Config()
 	}
-	c.Reload = func(context.Context) (any, error) { return d.reload() }
+	c.Reload = func(context.Context) (any, error) { return d.reloader.Reload() }
 	remover := store.NewRemover(d.store)
 	c.Leave, c.Remover, c.ClientRemover = d.leaveAndWait, remover, remover
 	c.Failovers = failoverSource{store.NewQueries(d.store), d}
 	c.Domains = store.NewQueries(d.store)
-	c.ReadIndex, c.Backup = d.store.ReadIndex, d.backupStatus
+	c.ReadIndex, c.Backup = d.store.ReadIndex, d.backups.Status
 	c.Monitor, c.Live = d.monitor, store.LiveOf(d.store)
-	c.Lookups = d.lookups
+	c.Lookups = d.reporter.Lookups
 	c.Findings = func() []problems.Finding { return append(d.reporter.Findings(), d.store.ClusterFindings()...) }
 	return c
 }

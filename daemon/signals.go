@@ -2,16 +2,13 @@ package daemon
 
 import (
 	"context"
-	"fmt"
-	"io"
+	"log/slog"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 	"time"
 
 	"berth/internal/backoff"
-	"berth/internal/datadir/disk"
 )
 
 // watchSignals acts on signals until the returned function is called. HUP reloads, USR1 logs DNS statistics; both also come from
@@ -55,11 +52,11 @@ const signalGrace = 500 * time.Millisecond
 func (d *daemon) onSignal(s os.Signal, ending time.Time) time.Time {
 	switch s {
 	case syscall.SIGHUP:
-		if ending.IsZero() {
-			d.reloadOnSignal()
-		} else { // systemd must not hear that a stopping agent is ready
-			_, _ = d.reload() // which has logged the result
+		if ending.IsZero() { // systemd must not hear that a stopping agent is ready
+			logNotify(d.log, d.systemd.Reloading())
+			defer func() { logNotify(d.log, d.systemd.Ready()) }()
 		}
+		_, _ = d.reloader.Reload() // which has logged the result
 	case syscall.SIGUSR1:
 		d.log.Info("dns statistics", "stats", d.dns.Stats())
 	default:
@@ -85,42 +82,40 @@ func (d *daemon) onSignal(s os.Signal, ending time.Time) time.Time {
 	return ending
 }
 
-// keepPIDFile writes the number of this process into pid_file, and removes the file when ctx ends.
-func (d *daemon) keepPIDFile(ctx context.Context) error {
-	path, pause := d.cfg.Node.PIDFile, backoff.Backoff{Min: time.Second, Max: 30 * time.Second}
-	special, own := disk.Special(path), fmt.Sprintln(os.Getpid())
-	if !special && strings.Trim(readPIDFile(path), "0123456789 \t\r\n\x00") != "" { // a crash may leave zero bytes
-		return fmt.Errorf("pid_file: %s holds something other than a PID: choose another file, or remove it", path)
-	}
-	for warned := false; ; warned = true {
-		err := os.WriteFile(path, []byte(own), 0o644)
-		if err == nil {
-			break
+// restartSignal stops an agent that is about to be started again: the unit's RestartKillSignal.
+const restartSignal = syscall.SIGUSR2
+
+// readyLimit bounds the wait for gossip, because Docker starts after the agent. An agent at a new
+// address first looks for a clone of itself, which can take half a minute.
+const readyLimit = 5 * time.Second
+
+// notifyReady tells systemd that the agent has started, once gossip runs: the next command of a
+// unit may be a join. Waiting for peers or a leader too would time out the first server's unit.
+func (d *daemon) notifyReady(ctx context.Context, ending func() bool) {
+	for began := time.Now(); d.systemd != "" && !ending(); {
+		if len(d.store.Members(false)) > 0 || time.Since(began) > readyLimit {
+			d.reportReady()
+			return
 		}
-		if !disk.Full(err) {
-			return fmt.Errorf("pid_file: %w", err)
-		}
-		if !warned {
-			d.log.Warn("pid_file cannot be written, trying again", "err", err)
-		}
-		if pause.Wait(ctx) != nil {
-			return nil
+		if backoff.Sleep(ctx, 10*time.Millisecond) != nil {
+			return
 		}
 	}
-	<-ctx.Done()
-	if !special && readPIDFile(path) == own { // another process may have taken the file over
-		_ = os.Remove(path)
-	}
-	return nil
 }
 
-// readPIDFile returns the beginning of a file, or "" if it cannot be read. A mistyped path may name a large file.
-func readPIDFile(path string) string {
-	f, err := os.Open(path)
-	if err != nil {
-		return ""
+// reportReady ends the start of the unit. The package's postinst takes the status as the sign of an
+// agent that knows restartSignal.
+func (d *daemon) reportReady() {
+	if d.sockets != nil {
+		logNotify(d.log, d.sockets.Started())
+		logNotify(d.log, d.systemd.Status("Restarts keep the DNS sockets open"))
 	}
-	defer f.Close()
-	text, _ := io.ReadAll(io.LimitReader(f, 64<<10))
-	return string(text)
+	logNotify(d.log, d.systemd.Ready())
+}
+
+// logNotify logs a message that did not reach systemd. The agent works all the same.
+func logNotify(log *slog.Logger, err error) {
+	if err != nil {
+		log.Warn("systemd cannot be notified", "err", err)
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/daemon/internal/dnslisten"
 	"berth/daemon/internal/telemetry"
 	"berth/daemon/options"
 	"berth/internal/logs"
@@ -31,12 +32,12 @@ type Simulated struct {
 // OpenSimulated needs a configuration without listeners for HTTP and DNS.
 func OpenSimulated(ctx context.Context, cfg *options.Config, log *slog.Logger) (*Simulated, error) {
 	d := &daemon{cfg: cfg, log: log, out: logs.New(io.Discard, slog.LevelError, false)}
+	d.listeners = &dnslisten.Listeners{Log: log, Options: cfg}
 	d.metrics = telemetry.Discard()
-	d.applied.Store(cfg)
 	if err := d.open(ctx); err != nil {
 		return nil, err
 	}
-	d.cliSockets.close()
+	d.cliSockets.Close()
 	d.dns.CatalogChanged([]berth.Change{{All: true}}) // as its Run does
 	return &Simulated{d.store, d.api.Handler(), make(chan os.Signal, 1), d, make(chan struct{})}, nil
 }
@@ -63,7 +64,7 @@ func (s *Simulated) Run(ctx context.Context) error {
 }
 
 // BeforeShutdown is what berth-shutdown.service asks for.
-func (s *Simulated) BeforeShutdown(ctx context.Context) { s.d.withdrawal().BeforeShutdown(ctx) }
+func (s *Simulated) BeforeShutdown(ctx context.Context) { s.d.withdrawal.BeforeShutdown(ctx) }
 
 // Resolve waits for the stored catalog, as a query in the socket does.
 func (s *Simulated) Resolve(ctx context.Context, name string) (berth.Resolution, error) {
