@@ -22,7 +22,7 @@ import (
 	"berth/store/internal/lag"
 	"berth/store/internal/lockdelay"
 	"berth/store/internal/missinghosts"
-	"berth/store/internal/recovery"
+	"berth/store/internal/recoverer"
 	"berth/store/internal/roster"
 	"berth/store/internal/verify"
 	"berth/store/leader"
@@ -269,7 +269,7 @@ func (s *server) lead(ctx context.Context) {
 	} {
 		loops.Go(func() { loop(ctx) })
 	}
-	recovery.FollowPrimary(ctx, s.self, s.credentials.Roster(), stateAdapter{s.router})
+	recoverer.FollowPrimary(ctx, s.self, s.credentials.Roster(), stateAdapter{s.router})
 	s.duties.Run(ctx)
 }
 

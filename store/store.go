@@ -25,7 +25,7 @@ import (
 	"berth/store/internal/hosttoken"
 	"berth/store/internal/membership"
 	"berth/store/internal/reads"
-	"berth/store/internal/recovery"
+	"berth/store/internal/recoverer"
 	"berth/store/state"
 )
 
@@ -43,7 +43,7 @@ type Store struct {
 	unkept    bool // the node ID could not be written yet
 	claim     gossip.Claim
 	hostToken *hosttoken.Holder
-	recovery  *recovery.Agent
+	recovery  *recoverer.Agent
 	live      *Live
 	api       http.Handler
 	changeFns []func([]berth.Change)

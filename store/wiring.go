@@ -23,7 +23,7 @@ import (
 	"berth/store/internal/membership"
 	"berth/store/internal/missinghosts"
 	"berth/store/internal/ports"
-	"berth/store/internal/recovery"
+	"berth/store/internal/recoverer"
 	"berth/store/internal/roster"
 	"berth/store/internal/storedir"
 	"berth/store/internal/verify"
@@ -200,7 +200,7 @@ func (s *Store) openFeatures(tokens *hosttoken.Issuer, raft *consensus.Log) (err
 		Store: stateAdapter{s.router}, Router: routeAdapter{s.router}, Authorizer: s, Issuer: tokens,
 	})
 	s.reader = s.newReader(s.router.role)
-	s.recovery, err = recovery.New(recovery.Config{
+	s.recovery, err = recoverer.New(recoverer.Config{
 		Logger: s.log, Self: s.self, Directory: s.directory, RPC: s.rpc, Credentials: s.credentials, DataDir: s.dataDir,
 		State: s.state, Raft: raft,
 	})

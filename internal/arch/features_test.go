@@ -26,7 +26,7 @@ var siblings = map[string]map[string][]string{
 		"fork":         {"identity", "membership", "rpc", "credentials", "userdata"},
 		"enrollment":   {"identity", "membership", "rpc", "credentials", "formation", "fork", "userdata"},
 		"decommission": {"identity", "membership", "rpc", "credentials", "roster"},
-		"recovery":     {"identity", "membership", "rpc", "credentials", "formation", "roster", "snapshot", "userdata", "storedir"},
+		"recoverer":    {"identity", "membership", "rpc", "credentials", "formation", "roster", "snapshot", "userdata", "storedir"},
 		"prepared":     {"reads"},
 		"snapshot":     {"hosttoken"},
 		"ports":        {"identity", "membership", "rpc", "credentials"},
@@ -68,9 +68,12 @@ var siblings = map[string]map[string][]string{
 		"servicecmd": {"cli", "aclview", "inventory"},
 	},
 	"daemon": {
-		"dnsview":   {"agenttoken"},
-		"explainer": {"hostclaims"},
-		"telemetry": {"backup", "metrics"},
+		"dnsview":    {"agenttoken"},
+		"explainer":  {"hostclaims"},
+		"telemetry":  {"backup", "metrics"},
+		"dnslisten":  {"dnsport", "standby"},
+		"hostreport": {"dnslisten", "reload"},
+		"reload":     {"tlsconfig", "watch"},
 	},
 }
 

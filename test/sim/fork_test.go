@@ -20,7 +20,7 @@ import (
 	"berth/internal/backoff"
 	"berth/internal/join/clusterid"
 	"berth/internal/join/enroll"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/internal/problems"
 	"berth/internal/testkit/memnet"
 	"berth/internal/testkit/testcluster"
@@ -136,7 +136,7 @@ func (s scene) cutOff(h *host) *host {
 
 func (s scene) continueAlone(h *host) *host {
 	before := h.history()
-	s.recoverAt(h, recoveryplan.Continue, func(now recoveryplan.Survey) bool { return clusterid.Supersedes(now.Self().Cluster, before) })
+	s.recoverAt(h, recovery.Continue, func(now recovery.Survey) bool { return clusterid.Supersedes(now.Self().Cluster, before) })
 	return h
 }
 
@@ -161,12 +161,12 @@ func (s scene) foundBesideServers() []*host {
 		var own bytes.Buffer
 		agent, lost := store.NewRecovery(s.cutOff(h).Store), h.history()
 		testutil.NoError(s.t, agent.SaveOwn(&own))
-		former := slices.DeleteFunc(agent.Hosts(), func(other recoveryplan.Host) bool { return other.Node == h.Name })
+		former := slices.DeleteFunc(agent.Hosts(), func(other recovery.Host) bool { return other.Node == h.Name })
 		up, cfg := h.down(stop), h.config()
 		cfg.DataDir, cfg.Server, cfg.BootstrapExpect, cfg.Join = testcluster.Of(s.t).NewDir(), true, 1, store.JoinConfig{}
-		credentials, err := recoveryplan.NewAuthority(h.Name, s.dc.name, gossip.NewKey(), former)
+		credentials, err := recovery.NewAuthority(h.Name, s.dc.name, gossip.NewKey(), former)
 		testutil.NoError(s.t, err)
-		_, err = recoveryplan.Founding(lost, own.Bytes()).Stage(cfg.DataDir)
+		_, err = recovery.Founding(lost, own.Bytes()).Stage(cfg.DataDir)
 		testutil.NoError(s.t, errors.Join(err, credentials.Save(cfg.DataDir)))
 		up()
 	}
@@ -263,7 +263,7 @@ func (s scene) followWayOut(way []string) (saved []apitypes.ExportedKey) {
 	}
 	at := s.named(way[4])[0]
 	for _, h := range s.named(way[5]) {
-		other := recoveryplan.Baseline{Since: clusterid.Parted(h.history(), at.history()).Index}
+		other := recovery.Baseline{Since: clusterid.Parted(h.history(), at.history()).Index}
 		s.insist("compare", func() *host { return at }, func(ctx context.Context, server *store.Store) error {
 			token, err := joinToken(ctx, server)
 			other.Rows = enroll.Inventory(ctx, token)
@@ -274,7 +274,7 @@ func (s scene) followWayOut(way []string) (saved []apitypes.ExportedKey) {
 		}
 		found, err := store.Salvage(*h.config(), os.DirFS(filepath.Join(h.config().DataDir, "raft")), other)
 		testutil.NoError(s.t, err)
-		if file := found.Files[recoveryplan.NewKeysFile]; file != nil {
+		if file := found.Files[recovery.NewKeysFile]; file != nil {
 			var keys []apitypes.ExportedKey
 			testutil.NoError(s.t, json.Unmarshal(file, &keys))
 			saved = append(saved, keys...)
@@ -294,7 +294,7 @@ func TestPromotion_KeepsWhatTheFormerPrimaryHasRevoked(t *testing.T) {
 	}
 	run := func(s scene) {
 		former, next, removed := s.dc.leader(), s.cutOff(s.datacenters[1].leader()), s.clients()[0]
-		s.recoverAt(next, recoveryplan.Promote, func(now recoveryplan.Survey) bool { return now.Primary == "dc2" })
+		s.recoverAt(next, recovery.Promote, func(now recovery.Survey) bool { return now.Primary == "dc2" })
 		slices.Reverse(s.datacenters)
 		s.remove(removed)
 		_, err := former.call(s.t.Context(), http.MethodPut, "/v1/acl/policy", `{"Name": "meanwhile"}`)

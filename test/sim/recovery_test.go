@@ -17,7 +17,7 @@ import (
 	"berth/internal/join/clusterid"
 	"berth/internal/join/enroll"
 	"berth/internal/join/hostcert"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/internal/testkit/testcluster"
 	"berth/internal/testkit/testutil"
 	"berth/store"
@@ -51,14 +51,14 @@ func (s scene) lose(hosts []*host) (back func()) {
 }
 
 // recoverAt is `berth recover` on a server, until done reports that the step is taken.
-func (s scene) recoverAt(h *host, step recoveryplan.Step, done func(recoveryplan.Survey) bool) {
+func (s scene) recoverAt(h *host, step recovery.Step, done func(recovery.Survey) bool) {
 	s.insist("recover at "+h.String(), func() *host { return h }, func(ctx context.Context, server *store.Store) error {
 		agent := store.NewRecovery(server)
-		look := func() (recoveryplan.Survey, error) { return agent.Survey(ctx) }
+		look := func() (recovery.Survey, error) { return agent.Survey(ctx) }
 		if now, err := look(); err != nil || done(now) {
 			return err
 		}
-		_, err := recoveryplan.Watch(ctx, look, recoveryplan.Decide)
+		_, err := recovery.Watch(ctx, look, recovery.Decide)
 		if err == nil {
 			err = agent.Take(ctx, step)
 		}
@@ -71,7 +71,7 @@ func (s scene) recoverQuorum() {
 	survivor := pick(s.rnd, servers)
 	before := survivor.history()
 	back := s.lose(except(servers, survivor))
-	s.recoverAt(survivor, recoveryplan.Continue, func(now recoveryplan.Survey) bool {
+	s.recoverAt(survivor, recovery.Continue, func(now recovery.Survey) bool {
 		return clusterid.Supersedes(now.Self().Cluster, before)
 	})
 	back()
@@ -168,7 +168,7 @@ func (s scene) promote() {
 		ups = append(ups, h.down(powerOff))
 	}
 	s.note("%s takes the place of %s", next.name, former.name)
-	s.recoverAt(pick(s.rnd, next.servers()), recoveryplan.Promote, func(now recoveryplan.Survey) bool { return now.Primary == next.name })
+	s.recoverAt(pick(s.rnd, next.servers()), recovery.Promote, func(now recovery.Survey) bool { return now.Primary == next.name })
 	slices.Reverse(s.datacenters)
 	for _, up := range ups {
 		up()

@@ -9,7 +9,7 @@ import (
 
 	"berth"
 
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/internal/testkit/memnet"
 	"berth/internal/testkit/testutil"
 	"berth/store"
@@ -88,8 +88,8 @@ func TestRecover_RefusesWhileTheServerReadsItsLog(t *testing.T) {
 		server, client, p := s.dc.leader(), s.clients()[0], new(process)
 		var refusal error
 		look := sync.OnceFunc(func() { // holds up the replay
-			survey := func() (recoveryplan.Survey, error) { return store.NewRecovery(client.Store).Survey(s.t.Context()) }
-			_, refusal = recoveryplan.Watch(s.t.Context(), survey, recoveryplan.Decide)
+			survey := func() (recovery.Survey, error) { return store.NewRecovery(client.Store).Survey(s.t.Context()) }
+			_, refusal = recovery.Watch(s.t.Context(), survey, recovery.Decide)
 		})
 		s.dc.Kill(server.index)
 		s.dc.starting = func() {

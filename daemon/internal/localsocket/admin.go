@@ -11,16 +11,16 @@ import (
 
 	"berth"
 	"berth/internal/join/enroll"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 )
 
 // Recovery is this agent's side of `berth recover`.
 type Recovery interface {
-	Survey(ctx context.Context) (recoveryplan.Survey, error)
-	Hosts() []recoveryplan.Host
+	Survey(ctx context.Context) (recovery.Survey, error)
+	Hosts() []recovery.Host
 	SaveOwn(w io.Writer) error
-	Writes(other recoveryplan.Baseline) recoveryplan.Writes
-	Take(ctx context.Context, step recoveryplan.Step) error
+	Writes(other recovery.Baseline) recovery.Writes
+	Take(ctx context.Context, step recovery.Step) error
 }
 
 // Admin is the socket in the data directory at which the host's owner sets up and repairs the cluster.
@@ -75,23 +75,23 @@ func handleRecovery(mux *http.ServeMux, r Recovery) {
 		}
 		writeJSON(w, result)
 	}
-	mux.HandleFunc("GET "+recoveryplan.PathSurvey, func(w http.ResponseWriter, req *http.Request) {
+	mux.HandleFunc("GET "+recovery.PathSurvey, func(w http.ResponseWriter, req *http.Request) {
 		survey, err := r.Survey(req.Context())
 		respond(w, survey, err)
 	})
-	mux.HandleFunc("GET "+recoveryplan.PathHosts, func(w http.ResponseWriter, _ *http.Request) { respond(w, r.Hosts(), nil) })
-	mux.HandleFunc("GET "+recoveryplan.PathOwn, func(w http.ResponseWriter, _ *http.Request) {
+	mux.HandleFunc("GET "+recovery.PathHosts, func(w http.ResponseWriter, _ *http.Request) { respond(w, r.Hosts(), nil) })
+	mux.HandleFunc("GET "+recovery.PathOwn, func(w http.ResponseWriter, _ *http.Request) {
 		var archive bytes.Buffer
 		err := r.SaveOwn(&archive)
 		respond(w, archive.Bytes(), err)
 	})
-	mux.HandleFunc("POST "+recoveryplan.PathWrites, func(w http.ResponseWriter, req *http.Request) {
-		var other recoveryplan.Baseline
+	mux.HandleFunc("POST "+recovery.PathWrites, func(w http.ResponseWriter, req *http.Request) {
+		var other recovery.Baseline
 		err := json.NewDecoder(req.Body).Decode(&other)
 		respond(w, r.Writes(other), err)
 	})
-	mux.HandleFunc("POST "+recoveryplan.PathStep, func(w http.ResponseWriter, req *http.Request) {
-		var step recoveryplan.Step
+	mux.HandleFunc("POST "+recovery.PathStep, func(w http.ResponseWriter, req *http.Request) {
+		var step recovery.Step
 		err := json.NewDecoder(req.Body).Decode(&step)
 		if err == nil {
 			err = r.Take(req.Context(), step)

@@ -19,7 +19,7 @@ import (
 
 	"berth/internal/apitypes"
 	"berth/internal/join/enroll"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/internal/testkit/testutil"
 )
 
@@ -88,7 +88,7 @@ func TestAdmin_Routes(t *testing.T) {
 	}.Run)
 	testutil.Equal(t, request(t, file, "PUT", "/other"), "200 /other")
 	testutil.Equal(t, mode(t, file), os.FileMode(0o600))
-	testutil.Equal(t, request(t, file, "GET", recoveryplan.PathOwn), "409 no state")
+	testutil.Equal(t, request(t, file, "GET", recovery.PathOwn), "409 no state")
 	testutil.Equal(t, strings.Contains(request(t, file, "GET", enroll.PathStatus), `"RootCLI":true`), true)
 	testutil.Equal(t, request(t, file, "POST", enroll.PathLeave), "200")
 	responded <- struct{}{}

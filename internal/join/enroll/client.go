@@ -19,7 +19,7 @@ import (
 	"berth/internal/host/hostnet"
 	"berth/internal/join/hostcert"
 	"berth/internal/join/jointoken"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 )
 
 const (
@@ -60,7 +60,7 @@ func Certify(ctx context.Context, t jointoken.Token, host Request) (grant hostce
 
 // Inventory returns hashes of the cluster's data. It is nil for a token that admits only clients, from servers before 0.5.0,
 // and above maxResponse.
-func Inventory(ctx context.Context, t jointoken.Token) (rows recoveryplan.Inventory) {
+func Inventory(ctx context.Context, t jointoken.Token) (rows recovery.Inventory) {
 	_ = askInTurn(ctx, t, func(server netip.AddrPort) error { // the caller then compares by index alone
 		_, err := call(ctx, t, server, PathInventory, struct{}{}, &rows)
 		return err

@@ -14,7 +14,7 @@ import (
 	"berth/internal/join/clusterid"
 	"berth/internal/join/enroll"
 	"berth/internal/join/jointoken"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/store/internal/rpc"
 )
 
@@ -40,8 +40,8 @@ type Server struct {
 
 	// These are only for a server of a forked cluster.
 	Counted bool
-	Writes  recoveryplan.Writes // since the two have parted
-	Hosts   []string            // alive in its gossip
+	Writes  recovery.Writes // since the two have parted
+	Hosts   []string        // alive in its gossip
 }
 
 // describe returns this server's account for a server of the cluster other, which may be "".
@@ -52,7 +52,7 @@ func (w *Watcher) describe(other string) Server {
 	c := w.cfg
 	own := Server{Node: c.Self.NodeName, Addr: c.Self.Addr, Cluster: c.Directory.Home.ID(), NoLeader: !w.cfg.Raft.HasLeader()}
 	if own.Counted = w.isForked(other); own.Counted {
-		own.Writes = w.cfg.UserData.Lacking(w.cfg.State().Whole(), recoveryplan.Baseline{Since: clusterid.Parted(own.Cluster, other).Index})
+		own.Writes = w.cfg.UserData.Lacking(w.cfg.State().Whole(), recovery.Baseline{Since: clusterid.Parted(own.Cluster, other).Index})
 		for _, m := range c.Directory.LAN.Members() {
 			if m.Status == berth.MemberAlive {
 				own.Hosts = append(own.Hosts, m.Name)

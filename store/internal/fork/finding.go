@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"berth/internal/join/clusterid"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/internal/problems"
 	"berth/internal/text/plain"
 )
@@ -33,7 +33,7 @@ func (s *side) count(srv Server) {
 	}
 }
 
-func total(writes recoveryplan.Writes) (n int) {
+func total(writes recovery.Writes) (n int) {
 	for _, c := range writes {
 		n += c.N
 	}
@@ -71,7 +71,7 @@ func finding(all []side, joinTokens bool) problems.Finding {
 	}
 	return problems.Finding{
 		Kind: problems.KindFork, What: problems.Conflict, Apart: apart, Remedy: remedy(all, joinTokens),
-		Why: fmt.Sprintf("%s. The two clusters parted %s. %s: %s", cause(all), recoveryplan.When(parted), counts,
+		Why: fmt.Sprintf("%s. The two clusters parted %s. %s: %s", cause(all), recovery.When(parted), counts,
 			strings.Join(plain.Each(all, func(s side) string { return written(s.Server) + " on " + s.String() }), "; ")),
 	}
 }
@@ -127,5 +127,5 @@ func remedy(all []side, joinTokens bool) string {
 func loss(own string, other Server) string {
 	return fmt.Sprintf("%s is a server of a second cluster, which parted from this one %s, and has written since: %s. "+
 		"A removal saves none of its data, unlike the `berth init -join TOKEN -server` that `berth doctor` describes.",
-		other.Node, recoveryplan.When(clusterid.Parted(own, other.Cluster)), written(other))
+		other.Node, recovery.When(clusterid.Parted(own, other.Cluster)), written(other))
 }

@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"berth/internal/join/clusterid"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/internal/testkit/testutil"
 )
 
 func TestFinding(t *testing.T) {
-	keys := func(n int) recoveryplan.Writes { return recoveryplan.Writes{{Kind: "keys", N: n}} }
+	keys := func(n int) recovery.Writes { return recovery.Writes{{Kind: "keys", N: n}} }
 	recovered := clusterid.Recovered("ID", []string{"a"}, false, clusterid.Point{Index: 9, Time: time.Unix(1_800_000_000, 0)})
-	a := Server{Node: "a", Cluster: recovered, Counted: true, Writes: append(keys(278), recoveryplan.Count{Kind: "policies", N: 1})}
+	a := Server{Node: "a", Cluster: recovered, Counted: true, Writes: append(keys(278), recovery.Count{Kind: "policies", N: 1})}
 	b := Server{Node: "b", Cluster: "ID", Counted: true, Writes: keys(2), Hosts: []string{"client"}}
 	lagging := Server{Node: "c", Cluster: "ID", Counted: true, NoLeader: true}
 

@@ -15,7 +15,7 @@ import (
 	"berth/internal/client"
 	"berth/internal/join/clusterid"
 	"berth/internal/join/hostcert"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/internal/problems"
 	"berth/internal/text/plain"
 	"berth/store/internal/credentials"
@@ -88,7 +88,7 @@ func aclConflict(r *hostcert.Roster, former string, status apitypes.ACLReplicati
 	return []problems.Finding{{
 		Kind: problems.KindACLConflict, What: fmt.Sprintf("the ACLs of %s have parted from those of %s", former, r.Primary),
 		Why: fmt.Sprintf("a recovery %s has left %s the primary datacenter, and %s %s",
-			recoveryplan.When(clusterid.Point{Time: r.EraBegan()}), r.Primary, former, plain.Line(counts)),
+			recovery.When(clusterid.Point{Time: r.EraBegan()}), r.Primary, former, plain.Line(counts)),
 		Remedy: fmt.Sprintf("To keep those of %s, run `berth snapshot save acls.snap` and `berth acl adopt -replace` on a "+
 			"server of %s. To keep those of %[2]s, stop the servers of %[1]s, run `berth recover` on a server of %[2]s, "+
 			"start them again, and run the first two commands in %[1]s. Keys and services stay either way.", r.Primary, former),

@@ -5,7 +5,7 @@ import (
 	"encoding/base64"
 	"fmt"
 
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/store/state"
 )
 
@@ -33,11 +33,11 @@ func (x row) hash() string {
 }
 
 // Inventory describes a state for a server that compares its own with it.
-func (s Server) Inventory(r *state.Reader) recoveryplan.Inventory {
-	all := recoveryplan.Inventory{}
+func (s Server) Inventory(r *state.Reader) recovery.Inventory {
+	all := recovery.Inventory{}
 	for x := range s.lasting(r) {
 		if id := x.id(); x.index >= all[id].Index { // a key may be newer than the tombstone of its name as a prefix
-			all[id] = recoveryplan.Row{Hash: x.hash(), Index: x.index}
+			all[id] = recovery.Row{Hash: x.hash(), Index: x.index}
 		}
 	}
 	return all
@@ -52,7 +52,7 @@ const (
 	disputed                   // both have changed it, or the other has lost it in an unknown way
 )
 
-func (x row) compare(other recoveryplan.Baseline) difference {
+func (x row) compare(other recovery.Baseline) difference {
 	theirs := other.Rows[x.id()]
 	changedHere, changedThere := x.index > other.Since, theirs.Index > other.Since
 	switch {
@@ -69,7 +69,7 @@ func (x row) compare(other recoveryplan.Baseline) difference {
 }
 
 // Lacking counts what a state has and the other side lacks.
-func (s Server) Lacking(r *state.Reader, other recoveryplan.Baseline) (writes recoveryplan.Writes) {
+func (s Server) Lacking(r *state.Reader, other recovery.Baseline) (writes recovery.Writes) {
 	for x := range s.lasting(r) {
 		if x.compare(other) != covered {
 			writes = writes.With(x.kind)

@@ -11,7 +11,7 @@ import (
 	"berth"
 	"berth/internal/apitypes"
 	"berth/internal/join/clusterid"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/store/consensus"
 	"berth/store/fsm"
 	"berth/store/internal/snapshot"
@@ -19,14 +19,14 @@ import (
 )
 
 // Salvage reads raft files that no agent uses, from a temporary copy below scratch.
-func (s Server) Salvage(raft fs.FS, scratch string, other recoveryplan.Baseline) (recoveryplan.Salvage, error) {
+func (s Server) Salvage(raft fs.FS, scratch string, other recovery.Baseline) (recovery.Salvage, error) {
 	dir, err := os.MkdirTemp(scratch, ".salvage-")
 	if err != nil {
-		return recoveryplan.Salvage{}, err
+		return recovery.Salvage{}, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }() // only its owner can read it
 	if err := os.CopyFS(dir, raft); err != nil {
-		return recoveryplan.Salvage{}, err
+		return recovery.Salvage{}, err
 	}
 	var unreadable error
 	log := slog.New(slog.DiscardHandler)
@@ -34,24 +34,24 @@ func (s Server) Salvage(raft fs.FS, scratch string, other recoveryplan.Baseline)
 	machine.Fatal = func(err error) { unreadable = err }
 	id, err := consensus.Salvage(consensus.Options{Dir: dir, Logger: log, Machine: machine, Fatal: machine.Fatal})
 	if err = errors.Join(err, unreadable); err != nil {
-		return recoveryplan.Salvage{}, err
+		return recovery.Salvage{}, err
 	}
 	r := machine.State().Whole()
 	if len(s.Kinds(r)) == 0 {
-		return recoveryplan.Salvage{}, nil
+		return recovery.Salvage{}, nil
 	}
 	var archive bytes.Buffer
 	err = snapshot.SaveDetached(&archive, dir, r, snapshot.Origin{Datacenter: s.Datacenter, Cluster: clusterid.Origin(id)})
-	out := recoveryplan.Salvage{Writes: s.Lacking(r, other), Files: map[string][]byte{recoveryplan.SnapshotFile: archive.Bytes()}}
+	out := recovery.Salvage{Writes: s.Lacking(r, other), Files: map[string][]byte{recovery.SnapshotFile: archive.Bytes()}}
 	for name, entries := range s.keyFiles(r, other) {
 		out.Files[name], _ = json.MarshalIndent(apitypes.ExportKeys(entries), "", "\t") // strings, numbers and bytes
 	}
 	return out, err
 }
 
-func (s Server) keyFiles(r *state.Reader, other recoveryplan.Baseline) map[string][]berth.KVEntry {
+func (s Server) keyFiles(r *state.Reader, other recovery.Baseline) map[string][]berth.KVEntry {
 	files := map[string][]berth.KVEntry{}
-	names := map[difference]string{onlyHere: recoveryplan.NewKeysFile, disputed: recoveryplan.DisputedKeysFile}
+	names := map[difference]string{onlyHere: recovery.NewKeysFile, disputed: recovery.DisputedKeysFile}
 	for x := range s.lasting(r) {
 		if name := names[x.compare(other)]; x.kv != nil && name != "" {
 			files[name] = append(files[name], *x.kv)
@@ -59,7 +59,7 @@ func (s Server) keyFiles(r *state.Reader, other recoveryplan.Baseline) map[strin
 	}
 	_, all := r.KVList(nil, "")
 	for _, kv := range all {
-		files[recoveryplan.AllKeysFile] = append(files[recoveryplan.AllKeysFile], *kv)
+		files[recovery.AllKeysFile] = append(files[recovery.AllKeysFile], *kv)
 	}
 	return files
 }

@@ -6,7 +6,7 @@ import (
 
 	"berth"
 	"berth/internal/apitypes"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/internal/testkit/testutil"
 	"berth/internal/text/plain"
 	"berth/store/internal/statetest"
@@ -25,18 +25,18 @@ func TestLacking(t *testing.T) {
 		key("imported", "1", 6), key("outdated", "1", 4), key("deleted there", "1", 4), key("missing", "1", 4),
 		key("restored there", "2", 4), deleted("deleted here"), semaphore)
 	var s Server
-	other := recoveryplan.Baseline{Since: 5, Rows: s.Inventory(statetest.With(t, key("common", "1", 5), key("changed", "1", 2),
+	other := recovery.Baseline{Since: 5, Rows: s.Inventory(statetest.With(t, key("common", "1", 5), key("changed", "1", 2),
 		key("both", "other", 6), key("imported", "1", 8), key("outdated", "2", 8), deleted("deleted there"),
 		key("restored there", "1", 2), key("deleted here", "1", 2)))}
 	in := func(file string) []string {
 		return plain.Each(s.keyFiles(own, other)[file], func(kv berth.KVEntry) string { return kv.Key })
 	}
-	testutil.Equal(t, in(recoveryplan.NewKeysFile), []string{"added", "changed"})
-	testutil.Equal(t, in(recoveryplan.DisputedKeysFile), []string{"both", "missing", "restored there"})
-	testutil.Equal(t, len(in(recoveryplan.AllKeysFile)), 10)
+	testutil.Equal(t, in(recovery.NewKeysFile), []string{"added", "changed"})
+	testutil.Equal(t, in(recovery.DisputedKeysFile), []string{"both", "missing", "restored there"})
+	testutil.Equal(t, len(in(recovery.AllKeysFile)), 10)
 	testutil.Equal(t, s.Lacking(own, other).String(), "5 keys, 1 deletion")
 	for since, want := range map[uint64]string{0: "9 keys", 5: "4 keys, 1 deletion", 7: "nothing"} {
-		testutil.Equal(t, s.Lacking(own, recoveryplan.Baseline{Since: since}).String(), want)
+		testutil.Equal(t, s.Lacking(own, recovery.Baseline{Since: since}).String(), want)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"berth/internal/backoff"
 	"berth/internal/join/enroll"
 	"berth/internal/join/jointoken"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/internal/text/plain"
 )
 
@@ -101,7 +101,7 @@ const returnLimit = 20 * time.Second
 
 // report names the hosts that are back, and the command for each of the others.
 func report(e *cli.Env, done hostinit.Recovered) error {
-	if done.Step == recoveryplan.Found {
+	if done.Step == recovery.Found {
 		others := "every other host"
 		if len(done.Former) > 0 {
 			others = nodes(done.Former)
@@ -113,31 +113,31 @@ func report(e *cli.Env, done hostinit.Recovered) error {
 	if err != nil {
 		return err
 	}
-	var survey recoveryplan.Survey
-	if err := done.Admin.Get(e.Ctx, recoveryplan.PathSurvey, nil, &survey); err != nil {
+	var survey recovery.Survey
+	if err := done.Admin.Get(e.Ctx, recovery.PathSurvey, nil, &survey); err != nil {
 		return err
 	}
-	back := slices.DeleteFunc(slices.Clone(hosts), func(h recoveryplan.Host) bool { return !h.Back })
+	back := slices.DeleteFunc(slices.Clone(hosts), func(h recovery.Host) bool { return !h.Back })
 	e.Printf("%s works again. These hosts are back: %s.", survey.Datacenter, nodes(back))
-	if missing := slices.DeleteFunc(hosts, func(h recoveryplan.Host) bool { return h.Back }); len(missing) > 0 {
+	if missing := slices.DeleteFunc(hosts, func(h recovery.Host) bool { return h.Back }); len(missing) > 0 {
 		printMissing(e, missing)
 	}
-	if done.Step == recoveryplan.Restore {
+	if done.Step == recovery.Restore {
 		e.Printf("\nA host that has joined since the backup is not listed. If it does not return, it needs `berth init -join` too.")
 	}
 	printDatacenters(e, survey, done)
 	return nil
 }
 
-func nodes(hosts []recoveryplan.Host) string {
-	return strings.Join(plain.Each(hosts, func(h recoveryplan.Host) string { return h.Node }), ", ")
+func nodes(hosts []recovery.Host) string {
+	return strings.Join(plain.Each(hosts, func(h recovery.Host) string { return h.Node }), ", ")
 }
 
-func awaitClients(e *cli.Env, done hostinit.Recovered) (hosts []recoveryplan.Host, err error) {
-	awaited := func(h recoveryplan.Host) bool { return !h.Back && (!h.Server || done.Step == recoveryplan.Promote) }
+func awaitClients(e *cli.Env, done hostinit.Recovered) (hosts []recovery.Host, err error) {
+	awaited := func(h recovery.Host) bool { return !h.Back && (!h.Server || done.Step == recovery.Promote) }
 	for end := time.Now().Add(returnLimit); ; {
 		hosts = nil
-		err = done.Admin.Get(e.Ctx, recoveryplan.PathHosts, nil, &hosts)
+		err = done.Admin.Get(e.Ctx, recovery.PathHosts, nil, &hosts)
 		if err == nil && !slices.ContainsFunc(hosts, awaited) || time.Now().After(end) {
 			return hosts, err
 		}
@@ -147,9 +147,9 @@ func awaitClients(e *cli.Env, done hostinit.Recovered) (hosts []recoveryplan.Hos
 	}
 }
 
-func printMissing(e *cli.Env, missing []recoveryplan.Host) {
-	servers := slices.DeleteFunc(slices.Clone(missing), func(h recoveryplan.Host) bool { return !h.Server })
-	clients := slices.DeleteFunc(slices.Clone(missing), func(h recoveryplan.Host) bool { return h.Server })
+func printMissing(e *cli.Env, missing []recovery.Host) {
+	servers := slices.DeleteFunc(slices.Clone(missing), func(h recovery.Host) bool { return !h.Server })
+	clients := slices.DeleteFunc(slices.Clone(missing), func(h recovery.Host) bool { return h.Server })
 	// A token from before the recovery would be valid on both sides of it.
 	token, err := createJoinToken(e, jointoken.Description, joinTokenTTL, joinTokenNote, "")
 	forServers, forClients := "berth init -join "+token.Encode()+" -server", "berth init -join "+token.Encode()
@@ -170,7 +170,7 @@ func printMissing(e *cli.Env, missing []recoveryplan.Host) {
 	e.Printf("\nFor each that is gone for good, run here: berth remove NODE")
 }
 
-func printDatacenters(e *cli.Env, s recoveryplan.Survey, done hostinit.Recovered) {
+func printDatacenters(e *cli.Env, s recovery.Survey, done hostinit.Recovered) {
 	unreachable := s.Unreachable()
 	for _, name := range unreachable {
 		if name == s.Primary {
@@ -181,7 +181,7 @@ func printDatacenters(e *cli.Env, s recoveryplan.Survey, done hostinit.Recovered
 			"else `berth init -join TOKEN -datacenter %[1]s` with a token from `berth join-token create` here. To retire it, "+
 			"run here: berth remove -datacenter %[1]s", name)
 	}
-	if done.NewID && slices.ContainsFunc(s.Servers, func(srv recoveryplan.Server) bool { return srv.Datacenter != s.Datacenter }) {
+	if done.NewID && slices.ContainsFunc(s.Servers, func(srv recovery.Server) bool { return srv.Datacenter != s.Datacenter }) {
 		e.Printf("\nThe backup is from before 0.4.0, and lacks the cluster's ID. So run on a server of each other "+
 			"datacenter: berth operator federation accept %s", s.Datacenter)
 	}

@@ -15,7 +15,7 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/join/enroll"
 	"berth/internal/join/jointoken"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/store"
 )
 
@@ -163,5 +163,5 @@ func (h *host) mayHaveCluster(ctx context.Context) bool {
 		return true
 	}
 	survey, _, err := store.Visit(ctx, cfg.Store, h.credentials, nil)
-	return err != nil || slices.ContainsFunc(survey.Servers, func(s recoveryplan.Server) bool { return s.State >= recoveryplan.HasData })
+	return err != nil || slices.ContainsFunc(survey.Servers, func(s recovery.Server) bool { return s.State >= recovery.HasData })
 }

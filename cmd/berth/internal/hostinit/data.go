@@ -16,7 +16,7 @@ import (
 
 	"berth/internal/backoff"
 	"berth/internal/datadir"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 )
 
 // Patterns of files in the data directory. The services of this host are not among them.
@@ -34,7 +34,7 @@ type dataChange struct {
 	prefix   string            // of the directory for the former files; "": that of init
 	harmless bool              // a running agent is not disturbed by it
 
-	next *recoveryplan.Baseline // the next cluster, if it does not continue this host's raft log
+	next *recovery.Baseline // the next cluster, if it does not continue this host's raft log
 
 	aside string   // directory of the former files
 	moved []string // their names

@@ -11,7 +11,7 @@ import (
 	"berth/internal/join/clusterid"
 	"berth/internal/join/enroll"
 	"berth/internal/join/jointoken"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/internal/problems"
 	"berth/store/gossip"
 )
@@ -25,7 +25,7 @@ func (h *host) forkedFrom(c enroll.Cluster) bool {
 // planExport has a server's data compared with that of the token's side.
 func (h *host) planExport(ctx context.Context, p *plan, t jointoken.Token, c enroll.Cluster) {
 	if p.enters && h.forkedFrom(c) && h.hasRaft() {
-		p.data.next = &recoveryplan.Baseline{Since: clusterid.Parted(h.status.History, c.History).Index, Rows: enroll.Inventory(ctx, t)}
+		p.data.next = &recovery.Baseline{Since: clusterid.Parted(h.status.History, c.History).Index, Rows: enroll.Inventory(ctx, t)}
 	}
 }
 
@@ -74,7 +74,7 @@ func (h *host) agreeToSwitch(ctx context.Context, p *plan) error {
 		return nil
 	}
 	h.say("A recovery has parted this server's cluster from that of the token, %s.",
-		recoveryplan.When(clusterid.Parted(h.status.History, p.history)))
+		recovery.When(clusterid.Parted(h.status.History, p.history)))
 	if len(h.status.Datacenters) > 0 && h.status.Cluster != p.cluster {
 		h.say("The token's cluster is not federated with %s.", problems.Names(h.status.Datacenters))
 	}

@@ -14,7 +14,7 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
 	"berth/internal/join/enroll"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/internal/text/plain"
 	"berth/store"
 )
@@ -30,10 +30,10 @@ type RecoverOptions struct {
 // Recovered says how a recovery has ended.
 type Recovered struct {
 	Result
-	Step   recoveryplan.Step
-	Admin  *client.Client      // at the admin socket, if Running
-	Former []recoveryplan.Host // with the step Found, those of the lost cluster
-	NewID  bool                // other datacenters have pinned another cluster ID
+	Step   recovery.Step
+	Admin  *client.Client  // at the admin socket, if Running
+	Former []recovery.Host // with the step Found, those of the lost cluster
+	NewID  bool            // other datacenters have pinned another cluster ID
 
 	mark string // the file that says that it has not ended
 }
@@ -44,8 +44,8 @@ var errNotRunning = errors.New("the agent does not run: start it, or name a back
 type recoverer struct {
 	*host
 	replace bool
-	former  []recoveryplan.Host  // with the step Found, the other hosts of the lost cluster
-	backup  *recoveryplan.Backup // nil: none
+	former  []recovery.Host  // with the step Found, the other hosts of the lost cluster
+	backup  *recovery.Backup // nil: none
 }
 
 // Recover brings this host's cluster back with what is left of it.
@@ -59,7 +59,7 @@ func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
 	plan, err := r.decide(ctx, o.File)
 	out := Recovered{Step: plan.Step, Admin: h.socket(enroll.AdminSocket), mark: datadir.Recovering.In(h.dataDir).Path}
 	switch {
-	case errors.Is(err, recoveryplan.ErrHasLeader) && exists(out.mark) && h.hasLeader(ctx):
+	case errors.Is(err, recovery.ErrHasLeader) && exists(out.mark) && h.hasLeader(ctx):
 		_ = os.Remove(datadir.RecoveryBegun.In(h.dataDir).Path) // if that run has left it
 		h.say("The recovery that was interrupted here has succeeded.")
 	case err != nil:
@@ -119,27 +119,27 @@ func refuseFullDisk(dir string) error {
 }
 
 // decide watches the cluster until it is clear what is left.
-func (r *recoverer) decide(ctx context.Context, file string) (recoveryplan.Plan, error) {
+func (r *recoverer) decide(ctx context.Context, file string) (recovery.Plan, error) {
 	if file != "" {
 		return r.decideBackup(ctx, file)
 	}
 	if err := r.startServer(ctx); err != nil {
-		return recoveryplan.Plan{}, err
+		return recovery.Plan{}, err
 	}
 	plan, err := r.look(ctx)
-	if file := r.newestBackup(); file != "" && (errors.Is(err, recoveryplan.ErrNoData) || plan.Step == recoveryplan.Found) {
+	if file := r.newestBackup(); file != "" && (errors.Is(err, recovery.ErrNoData) || plan.Step == recovery.Found) {
 		r.say("No server has the data, but this host has the backup %s.", file)
 		return r.decideBackup(ctx, file)
 	}
 	return plan, err
 }
 
-func (r *recoverer) look(ctx context.Context) (recoveryplan.Plan, error) {
+func (r *recoverer) look(ctx context.Context) (recovery.Plan, error) {
 	if r.isUnused() {
-		return recoveryplan.Decide(recoveryplan.Survey{})
+		return recovery.Decide(recovery.Survey{})
 	}
 	r.say("Looking at what is left. That takes 10 s, in case a server only restarts.")
-	return recoveryplan.Watch(ctx, func() (recoveryplan.Survey, error) { return r.survey(ctx) }, recoveryplan.Decide)
+	return recovery.Watch(ctx, func() (recovery.Survey, error) { return r.survey(ctx) }, recovery.Decide)
 }
 
 // startServer starts a stopped agent whose files may be the cluster's last. Only it can tell how far its log reaches.
@@ -166,9 +166,9 @@ func (r *recoverer) cannotStart(ctx context.Context) error {
 }
 
 // survey asks the agent, or else looks with this host's certificate.
-func (r *recoverer) survey(ctx context.Context) (s recoveryplan.Survey, err error) {
+func (r *recoverer) survey(ctx context.Context) (s recovery.Survey, err error) {
 	for end := time.Now().Add(startupLimit); r.running; { // the agent may be starting again for an earlier run
-		err = r.socket(enroll.AdminSocket).Get(ctx, recoveryplan.PathSurvey, nil, &s)
+		err = r.socket(enroll.AdminSocket).Get(ctx, recovery.PathSurvey, nil, &s)
 		if err == nil || errors.As(err, new(*client.StatusError)) || time.Now().After(end) || backoff.Sleep(ctx, pollEvery) != nil {
 			return s, refusal(err)
 		}
@@ -192,9 +192,9 @@ func refusal(err error) error {
 }
 
 // carryOutRecovery shows the plan, asks, and returns when this host leads.
-func (r *recoverer) carryOutRecovery(ctx context.Context, shown recoveryplan.Plan, out *Recovered) error {
+func (r *recoverer) carryOutRecovery(ctx context.Context, shown recovery.Plan, out *Recovered) error {
 	var p *plan
-	if shown.Step == recoveryplan.Restore || shown.Step == recoveryplan.Found {
+	if shown.Step == recovery.Restore || shown.Step == recovery.Found {
 		var err error
 		if p, err = r.planServer(); err != nil {
 			return err
@@ -231,12 +231,12 @@ func (r *recoverer) carryOutRecovery(ctx context.Context, shown recoveryplan.Pla
 		return err
 	}
 	out.Former = r.former
-	return r.becomeServer(ctx, p, recoveryplan.Founding(r.status.Cluster, archive))
+	return r.becomeServer(ctx, p, recovery.Founding(r.status.Cluster, archive))
 }
 
 // unchanged looks once more, since the question may have waited for long.
-func (r *recoverer) unchanged(ctx context.Context, step recoveryplan.Step) error {
-	look, decide := r.survey, recoveryplan.Decide
+func (r *recoverer) unchanged(ctx context.Context, step recovery.Step) error {
+	look, decide := r.survey, recovery.Decide
 	if r.backup != nil {
 		look, decide = r.surveyWithBackup, r.backup.Decide
 	}
@@ -252,19 +252,19 @@ func (r *recoverer) unchanged(ctx context.Context, step recoveryplan.Step) error
 }
 
 // takeStep has the agent recover, for which it starts again by itself.
-func (r *recoverer) takeStep(ctx context.Context, step recoveryplan.Step) error {
+func (r *recoverer) takeStep(ctx context.Context, step recovery.Step) error {
 	if err := r.mark(datadir.Recovering); err != nil {
 		return err
 	}
 	admin := r.socket(enroll.AdminSocket)
 	// The agent may stop before its response is out, so only a refusal counts.
-	if err := admin.Call(ctx, http.MethodPost, recoveryplan.PathStep, nil, step, nil); errors.As(err, new(*client.StatusError)) {
+	if err := admin.Call(ctx, http.MethodPost, recovery.PathStep, nil, step, nil); errors.As(err, new(*client.StatusError)) {
 		return errors.Join(refusal(err), os.Remove(datadir.Recovering.In(r.dataDir).Path))
 	}
 	for end := time.Now().Add(readyLimit); ; {
 		s, err := r.ask(ctx)
 		done := s.InPrimary
-		if step == recoveryplan.Continue { // until the agent starts again, a leader would be one of the old servers
+		if step == recovery.Continue { // until the agent starts again, a leader would be one of the old servers
 			done = s.History != r.status.History || s.Peers == 0
 		}
 		if err == nil && !s.Starting && done && s.HasLeader && s.Registered && (s.RootCLI || !r.status.RootCLI) {

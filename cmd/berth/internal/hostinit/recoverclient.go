@@ -13,7 +13,7 @@ import (
 	"berth/internal/datadir/lastaddr"
 	"berth/internal/join/enroll"
 	"berth/internal/join/hostcert"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/store"
 	"berth/store/gossip"
 )
@@ -29,7 +29,7 @@ func (r *recoverer) planEmpty(p *plan) error {
 	p.file = r.withMember(p.file.with("primary_datacenter", name), r.ownKey(), berth.ACLDeny, true)
 	if r.ownKey() == "" {
 		p.certify = func(context.Context) (*hostcert.Credentials, error) {
-			return recoveryplan.NewAuthority(p.cfg.Node.Name, name, gossip.NewKey(), r.former)
+			return recovery.NewAuthority(p.cfg.Node.Name, name, gossip.NewKey(), r.former)
 		}
 	}
 	return nil
@@ -39,24 +39,24 @@ func (r *recoverer) planEmpty(p *plan) error {
 func (r *recoverer) readRemains(ctx context.Context) (archive []byte, err error) {
 	if r.running {
 		admin := r.socket(enroll.AdminSocket)
-		err = errors.Join(admin.Get(ctx, recoveryplan.PathOwn, nil, &archive), admin.Get(ctx, recoveryplan.PathHosts, nil, &r.former))
+		err = errors.Join(admin.Get(ctx, recovery.PathOwn, nil, &archive), admin.Get(ctx, recovery.PathHosts, nil, &r.former))
 	} else {
 		var empty bytes.Buffer
 		err = store.SaveEmpty(&empty, r.cfg.Node.Datacenter)
 		archive = empty.Bytes()
 	}
 	r.addStoredHosts()
-	r.former = slices.DeleteFunc(r.former, func(h recoveryplan.Host) bool { return h.Node == r.cfg.Node.Name })
-	slices.SortFunc(r.former, func(a, b recoveryplan.Host) int { return strings.Compare(a.Node, b.Node) })
+	r.former = slices.DeleteFunc(r.former, func(h recovery.Host) bool { return h.Node == r.cfg.Node.Name })
+	slices.SortFunc(r.former, func(a, b recovery.Host) int { return strings.Compare(a.Node, b.Node) })
 	return archive, err
 }
 
 // addStoredHosts adds the roster's servers and gossip's last members, for an agent that is stopped or has no catalog.
 func (r *recoverer) addStoredHosts() {
 	add := func(node, addr string, server bool) {
-		if !slices.ContainsFunc(r.former, func(h recoveryplan.Host) bool { return strings.EqualFold(h.Node, node) }) {
+		if !slices.ContainsFunc(r.former, func(h recovery.Host) bool { return strings.EqualFold(h.Node, node) }) {
 			ip, _, _ := net.SplitHostPort(addr) // without one the host is only listed
-			r.former = append(r.former, recoveryplan.Host{Node: node, Server: server, Address: ip})
+			r.former = append(r.former, recovery.Host{Node: node, Server: server, Address: ip})
 		}
 	}
 	if r.credentials != nil {

@@ -19,7 +19,7 @@ import (
 	"berth/internal/datadir/backupfile"
 	"berth/internal/join/clusterid"
 	"berth/internal/join/hostcert"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/internal/problems"
 	"berth/internal/text/plain"
 	"berth/store"
@@ -50,27 +50,27 @@ func (r *recoverer) isUnused() bool {
 	return alone && s.Peers+len(s.Members)+len(s.UserData)+len(s.Datacenters) == 0
 }
 
-func (r *recoverer) decideBackup(ctx context.Context, file string) (recoveryplan.Plan, error) {
+func (r *recoverer) decideBackup(ctx context.Context, file string) (recovery.Plan, error) {
 	if err := r.needsPackage(); err != nil {
-		return recoveryplan.Plan{}, err
+		return recovery.Plan{}, err
 	}
 	archive, err := os.ReadFile(file)
 	if err != nil {
-		return recoveryplan.Plan{}, fmt.Errorf("%w: name one of the .snap files in a server's %s", err, backupfile.DefaultDir)
+		return recovery.Plan{}, fmt.Errorf("%w: name one of the .snap files in a server's %s", err, backupfile.DefaultDir)
 	}
 	if r.backup, err = store.ReadBackup(archive); err != nil {
-		return recoveryplan.Plan{}, fmt.Errorf("%s is no usable backup: %w", file, err)
+		return recovery.Plan{}, fmt.Errorf("%s is no usable backup: %w", file, err)
 	}
 	if r.credentials != nil {
 		r.backup.Learn(r.credentials.Roster)
 	}
 	if s := r.status; !r.inBackup() && s.HasLeader && s.Peers+len(s.Members)+len(s.Datacenters) > 0 {
-		return recoveryplan.Plan{}, fmt.Errorf("this host is in a working cluster with %s: use another host, or run `berth leave` "+
+		return recovery.Plan{}, fmt.Errorf("this host is in a working cluster with %s: use another host, or run `berth leave` "+
 			"first. `berth snapshot restore FILE` puts a backup into a running cluster",
 			problems.Names(slices.Concat(s.Members, s.Datacenters)))
 	}
 	if s := r.status; r.isForeign() && !r.replace && s.Server && s.Peers+len(s.UserData) > 0 {
-		return recoveryplan.Plan{}, fmt.Errorf("%s is a backup of another cluster: %s. This server has its own cluster's data, "+
+		return recovery.Plan{}, fmt.Errorf("%s is a backup of another cluster: %s. This server has its own cluster's data, "+
 			"perhaps the last copy. To recover that, run `berth recover` without a file. To set it aside for the backup, "+
 			"add -replace", file, r.bothClusters())
 	}
@@ -79,7 +79,7 @@ func (r *recoverer) decideBackup(ctx context.Context, file string) (recoveryplan
 		r.backup.Cluster = r.status.Cluster
 	}
 	r.say("Looking for the servers of %s. That takes 10 s, in case one only restarts.", r.backup.Datacenter)
-	return recoveryplan.Watch(ctx, func() (recoveryplan.Survey, error) { return r.surveyWithBackup(ctx) }, r.backup.Decide)
+	return recovery.Watch(ctx, func() (recovery.Survey, error) { return r.surveyWithBackup(ctx) }, r.backup.Decide)
 }
 
 func (r *recoverer) needsPackage() error {
@@ -116,9 +116,9 @@ func (r *recoverer) bothClusters() string {
 }
 
 // surveyWithBackup adds what the backup's authority can find out to what this host's agent knows.
-func (r *recoverer) surveyWithBackup(ctx context.Context) (recoveryplan.Survey, error) {
+func (r *recoverer) surveyWithBackup(ctx context.Context) (recovery.Survey, error) {
 	b, cfg := r.backup, r.cfg.Store
-	all := recoveryplan.Survey{Node: cfg.NodeName, Datacenter: b.Datacenter}
+	all := recovery.Survey{Node: cfg.NodeName, Datacenter: b.Datacenter}
 	// Without a roster, a backup from before 0.4.0 does not show whether it is of this host's cluster.
 	if r.running && !r.hasLeft() && (r.inBackup() || b.Roster == nil && !r.status.HasLeader) {
 		own, err := r.survey(ctx)
@@ -157,7 +157,7 @@ func (r *recoverer) planServer() (p *plan, err error) {
 	if r.service == nil && r.running {
 		return nil, errNoUnit
 	}
-	p = &plan{data: &dataChange{patterns: membership, prefix: recoveryplan.KeptPrefix}}
+	p = &plan{data: &dataChange{patterns: membership, prefix: recovery.KeptPrefix}}
 	keep := func(name string) {
 		p.data.patterns = slices.DeleteFunc(slices.Clone(p.data.patterns), func(s string) bool { return strings.HasPrefix(s, name) })
 	}
@@ -169,9 +169,9 @@ func (r *recoverer) planServer() (p *plan, err error) {
 		keep(datadir.Peers.Name)
 	}
 	if r.hasRaft() && !r.isUnused() {
-		p.data.next = &recoveryplan.Baseline{Rows: recoveryplan.Inventory{}}
+		p.data.next = &recovery.Baseline{Rows: recovery.Inventory{}}
 		if b := r.backup; b != nil {
-			p.data.next = &recoveryplan.Baseline{Since: clusterid.Parted(r.status.History, b.NewID(b.Cluster)).Index, Rows: b.Rows}
+			p.data.next = &recovery.Baseline{Since: clusterid.Parted(r.status.History, b.NewID(b.Cluster)).Index, Rows: b.Rows}
 		}
 	}
 	p.file = r.withRole(r.file, true, 1).without("retry_join").without("retry_join_wan")
@@ -226,7 +226,7 @@ func (r *recoverer) planBackup(p *plan) error {
 }
 
 // becomeServer applies the plan, or undoes it.
-func (r *recoverer) becomeServer(ctx context.Context, p *plan, start *recoveryplan.Backup) error {
+func (r *recoverer) becomeServer(ctx context.Context, p *plan, start *recovery.Backup) error {
 	p.stage = func(dir string) (err error) {
 		p.cluster, err = start.Stage(dir)
 		return err

@@ -14,7 +14,7 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/datadir/format"
 	"berth/internal/join/enroll"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/internal/text/plain"
 	"berth/store"
 )
@@ -28,13 +28,13 @@ const (
 
 type pendingExport struct {
 	Version uint64
-	recoveryplan.Baseline
+	recovery.Baseline
 }
 
 func (h *host) hasRaft() bool { return exists(filepath.Join(h.dataDir, datadir.Raft.Name)) }
 
 // announce says what this server is about to set aside. It reports whether that may be anything which other lacks.
-func (h *host) announce(ctx context.Context, next recoveryplan.Baseline, other string) (loses bool) {
+func (h *host) announce(ctx context.Context, next recovery.Baseline, other string) (loses bool) {
 	writes, err := h.lackingIn(ctx, next)
 	switch {
 	case err != nil: // as from an agent of 0.4.0, or corrupt files
@@ -45,9 +45,9 @@ func (h *host) announce(ctx context.Context, next recoveryplan.Baseline, other s
 	return err != nil || len(writes) > 0
 }
 
-func (h *host) lackingIn(ctx context.Context, next recoveryplan.Baseline) (writes recoveryplan.Writes, err error) {
+func (h *host) lackingIn(ctx context.Context, next recovery.Baseline) (writes recovery.Writes, err error) {
 	if h.running {
-		err = h.socket(enroll.AdminSocket).Call(ctx, http.MethodPost, recoveryplan.PathWrites, nil, next, &writes)
+		err = h.socket(enroll.AdminSocket).Call(ctx, http.MethodPost, recovery.PathWrites, nil, next, &writes)
 		return writes, err
 	}
 	root, err := os.OpenRoot(h.dataDir)
@@ -60,10 +60,10 @@ func (h *host) lackingIn(ctx context.Context, next recoveryplan.Baseline) (write
 }
 
 // readRaft works on a copy outside the data directory, because root follows no path that the agent's user controls.
-func (h *host) readRaft(root *os.Root, dir string, next recoveryplan.Baseline) (recoveryplan.Salvage, error) {
+func (h *host) readRaft(root *os.Root, dir string, next recovery.Baseline) (recovery.Salvage, error) {
 	raft, err := fs.Sub(root.FS(), path.Join(dir, datadir.Raft.Name))
 	if err != nil {
-		return recoveryplan.Salvage{}, err
+		return recovery.Salvage{}, err
 	}
 	cfg := h.cfg.Store
 	cfg.DataDir = h.confDir
@@ -71,12 +71,12 @@ func (h *host) readRaft(root *os.Root, dir string, next recoveryplan.Baseline) (
 }
 
 // markPending precedes the move of the raft files into dir.
-func markPending(root *os.Root, dir string, next recoveryplan.Baseline) error {
+func markPending(root *os.Root, dir string, next recovery.Baseline) error {
 	text, _ := json.Marshal(pendingExport{pendingVersion, next}) // strings and numbers
 	return errors.Join(root.MkdirAll(dir, 0o700), root.WriteFile(path.Join(dir, pendingFile), text, 0o600))
 }
 
-func readPending(files fs.FS, dir string) (recoveryplan.Baseline, error) {
+func readPending(files fs.FS, dir string) (recovery.Baseline, error) {
 	var pending pendingExport
 	text, err := fs.ReadFile(files, path.Join(dir, pendingFile))
 	if err == nil {
@@ -129,7 +129,7 @@ func (h *host) export(root *os.Root, dir string) error {
 
 type exportFile struct{ name, intro string }
 
-func exports(next recoveryplan.Baseline) []exportFile {
+func exports(next recovery.Baseline) []exportFile {
 	const command = "\n\n  berth kv import @"
 	newKeys := "To add the keys that only this server's side has changed, run this on a server, with a copy if need be:"
 	if next.Rows == nil {
@@ -137,10 +137,10 @@ func exports(next recoveryplan.Baseline) []exportFile {
 			"overwrites the other side's changes of those keys:"
 	}
 	return []exportFile{
-		{recoveryplan.NewKeysFile, "\n" + newKeys + command},
-		{recoveryplan.DisputedKeysFile, "\nThe other side has changed some keys too, or may have deleted them. To put this " +
+		{recovery.NewKeysFile, "\n" + newKeys + command},
+		{recovery.DisputedKeysFile, "\nThe other side has changed some keys too, or may have deleted them. To put this " +
 			"server's values in their place, review the file and run:" + command},
-		{recoveryplan.AllKeysFile, "\nAll its former keys are in "},
-		{recoveryplan.SnapshotFile, "A snapshot of all its former data is "},
+		{recovery.AllKeysFile, "\nAll its former keys are in "},
+		{recovery.SnapshotFile, "A snapshot of all its former data is "},
 	}
 }

@@ -7,15 +7,15 @@ import (
 	"testing/fstest"
 
 	"berth/internal/datadir/format"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/internal/testkit/testutil"
 )
 
 func TestReadPending(t *testing.T) {
 	got, err := readPending(os.DirFS("."), "testdata")
 	testutil.NoError(t, err)
-	rows := recoveryplan.Inventory{"3q2+7wAAAAAA": {Hash: "yv66vgAAAAAA", Index: 57}, "AAAAAAAAAAAA": {Index: 58}}
-	testutil.Equal(t, got, recoveryplan.Baseline{Since: 41, Rows: rows})
+	rows := recovery.Inventory{"3q2+7wAAAAAA": {Hash: "yv66vgAAAAAA", Index: 57}, "AAAAAAAAAAAA": {Index: 58}}
+	testutil.Equal(t, got, recovery.Baseline{Since: 41, Rows: rows})
 	_, err = readPending(fstest.MapFS{pendingFile: {Data: []byte(`{"Version":2}`)}}, ".")
 	testutil.Equal(t, errors.Is(err, format.ErrNewer), true)
 }

@@ -1,6 +1,6 @@
-// Package recovery is an agent's part in `berth recover`: it finds out what is left of the cluster, and takes the step
+// Package recoverer is an agent's part in `berth recover`: it finds out what is left of the cluster, and takes the step
 // that an operator has agreed to.
-package recovery
+package recoverer
 
 import (
 	"cmp"
@@ -14,7 +14,7 @@ import (
 
 	"berth"
 	"berth/internal/join/clusterid"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/store/consensus"
 	"berth/store/internal/formation"
 	"berth/store/internal/rpc"
@@ -45,12 +45,12 @@ func knownServers(c Config, members []berth.Member) (all []place) {
 }
 
 // survey asks all places at once, and keeps the best response of each server.
-func survey(c Config, places []place, ask func(place) recoveryplan.Server) recoveryplan.Survey {
+func survey(c Config, places []place, ask func(place) recovery.Server) recovery.Survey {
 	slices.SortFunc(places, func(a, b place) int {
 		return cmp.Or(strings.Compare(a.datacenter, b.datacenter), strings.Compare(a.node, b.node), strings.Compare(a.addr, b.addr))
 	})
 	places = slices.Compact(places)
-	servers := make([]recoveryplan.Server, len(places))
+	servers := make([]recovery.Server, len(places))
 	var asking sync.WaitGroup
 	for i, p := range places {
 		asking.Go(func() {
@@ -61,51 +61,51 @@ func survey(c Config, places []place, ask func(place) recoveryplan.Server) recov
 		})
 	}
 	asking.Wait()
-	out := recoveryplan.Survey{
+	out := recovery.Survey{
 		Node: c.Self.NodeName, Datacenter: c.Self.Datacenter, Primary: c.Self.Primary, Certified: c.Credentials.Roster().Enforced(),
 	}
 	out.Add(servers)
 	return out
 }
 
-func stateOf(hasData bool, leader string) recoveryplan.State {
+func stateOf(hasData bool, leader string) recovery.State {
 	switch {
 	case !hasData:
-		return recoveryplan.Empty
+		return recovery.Empty
 	case leader == "":
-		return recoveryplan.HasData
+		return recovery.HasData
 	}
-	return recoveryplan.HasLeader
+	return recovery.HasLeader
 }
 
 // askAsClient uses the API, which is all that a client's certificate opens.
-func askAsClient(ctx context.Context, c Config, p place) recoveryplan.Server {
+func askAsClient(ctx context.Context, c Config, p place) recovery.Server {
 	switch who, err := c.RPC.Identify(ctx, p.addr, rpc.QuickTimeout); {
 	case err != nil:
-		return recoveryplan.Server{}
+		return recovery.Server{}
 	case who.Starting: // it names no peers yet, like an empty one
-		return recoveryplan.Server{State: recoveryplan.HasData}
+		return recovery.Server{State: recovery.HasData}
 	}
 	var leader string
 	var peers []string
 	for path, into := range map[string]any{"/v1/status/leader": &leader, "/v1/status/peers": &peers} {
 		if c.RPC.CallJSON(ctx, http.MethodGet, p.addr, path, nil, into, rpc.QuickTimeout) != nil {
-			return recoveryplan.Server{}
+			return recovery.Server{}
 		}
 	}
-	return recoveryplan.Server{State: stateOf(len(peers) > 0, leader)}
+	return recovery.Server{State: stateOf(len(peers) > 0, leader)}
 }
 
 // askAsServer also learns how far the server's log reaches.
-func askAsServer(ctx context.Context, c Config, p place) recoveryplan.Server {
+func askAsServer(ctx context.Context, c Config, p place) recovery.Server {
 	theirs, err := formation.HistoryAt(ctx, c.RPC, p.addr)
 	var log consensus.Progress
 	if err != nil || c.RPC.CallJSON(ctx, http.MethodGet, p.addr, "/internal/store/stats", nil, &log, rpc.QuickTimeout) != nil {
-		return recoveryplan.Server{Refuses: c.RPC.TLS != nil && !errors.Is(err, context.DeadlineExceeded) && showsOwnCertificate(ctx, c, p.addr)}
+		return recovery.Server{Refuses: c.RPC.TLS != nil && !errors.Is(err, context.DeadlineExceeded) && showsOwnCertificate(ctx, c, p.addr)}
 	}
 	unrelated := p.datacenter == c.Self.Datacenter && clusterid.Relate(c.Directory.Home.ID(), theirs.Cluster) == clusterid.Unrelated
 	member := theirs.IsMember() && !unrelated
-	return recoveryplan.Server{State: stateOf(member, theirs.Leader), Cluster: theirs.Cluster, Term: log.LastTerm, Index: log.LastIndex}
+	return recovery.Server{State: stateOf(member, theirs.Leader), Cluster: theirs.Cluster, Term: log.LastTerm, Index: log.LastIndex}
 }
 
 // showsOwnCertificate reports whether the agent at a server port proves to be a server of this cluster. TLS 1.3 lets the

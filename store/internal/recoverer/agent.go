@@ -1,4 +1,4 @@
-package recovery
+package recoverer
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
 	"berth/internal/join/hostcert"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/internal/signal"
 	"berth/store/consensus"
 	"berth/store/internal/credentials"
@@ -71,18 +71,18 @@ func (a *Agent) Run(ctx context.Context) error {
 }
 
 // Survey asks every server that this agent has heard of.
-func (a *Agent) Survey(ctx context.Context) recoveryplan.Survey {
+func (a *Agent) Survey(ctx context.Context) recovery.Survey {
 	c := a.cfg
 	places := append(knownServers(c, slices.Concat(c.Directory.Members(false), c.Directory.Members(true))), a.raftPeers()...)
 	if !c.Self.Server {
-		return survey(c, append(places, a.catalogServers()...), func(p place) recoveryplan.Server { return askAsClient(ctx, c, p) })
+		return survey(c, append(places, a.catalogServers()...), func(p place) recovery.Server { return askAsClient(ctx, c, p) })
 	}
 	isSelf := func(p place) bool {
 		return p.datacenter == c.Self.Datacenter && strings.EqualFold(p.node, c.Self.NodeName)
 	}
-	out := survey(c, slices.DeleteFunc(places, isSelf), func(p place) recoveryplan.Server {
+	out := survey(c, slices.DeleteFunc(places, isSelf), func(p place) recovery.Server {
 		if p.addr == c.Self.Addr { // this host has taken that server's address
-			return recoveryplan.Server{}
+			return recovery.Server{}
 		}
 		return askAsServer(ctx, c, p)
 	})
@@ -90,11 +90,11 @@ func (a *Agent) Survey(ctx context.Context) recoveryplan.Survey {
 	return out
 }
 
-func (a *Agent) self() recoveryplan.Server {
+func (a *Agent) self() recovery.Server {
 	raft := a.cfg.Raft
 	peers, _ := raft.Servers()
 	log := raft.Progress()
-	return recoveryplan.Server{
+	return recovery.Server{
 		Node: a.cfg.Self.NodeName, Datacenter: a.cfg.Self.Datacenter, Self: true, Cluster: raft.ClusterID(),
 		State: stateOf(len(peers) > 0 && !raft.Refilling(), raft.Leader()), Term: log.LastTerm, Index: log.LastIndex,
 	}
@@ -124,15 +124,15 @@ func (a *Agent) catalogServers() (all []place) {
 }
 
 // Take takes a step that needs no other configuration, unless the cluster has changed since it was planned.
-func (a *Agent) Take(ctx context.Context, step recoveryplan.Step) error {
-	switch plan, err := recoveryplan.Decide(a.Survey(ctx)); {
+func (a *Agent) Take(ctx context.Context, step recovery.Step) error {
+	switch plan, err := recovery.Decide(a.Survey(ctx)); {
 	case err != nil:
 		return err
 	case plan.Step != step:
 		return berth.Invalid("the cluster has changed meanwhile: run the command again")
-	case step == recoveryplan.Continue:
+	case step == recovery.Continue:
 		return a.leadAlone()
-	case step == recoveryplan.Promote:
+	case step == recovery.Promote:
 		return a.becomePrimary()
 	}
 	return berth.Invalid("an agent cannot take the step " + string(step))
@@ -167,7 +167,7 @@ func (a *Agent) becomePrimary() error {
 }
 
 // Hosts lists those of this datacenter.
-func (a *Agent) Hosts() (all []recoveryplan.Host) {
+func (a *Agent) Hosts() (all []recovery.Host) {
 	c := a.cfg
 	for node, server := range a.expected() {
 		m, met := c.Directory.Indexed().ByName[strings.ToLower(node)]
@@ -177,13 +177,13 @@ func (a *Agent) Hosts() (all []recoveryplan.Host) {
 		} else if server {
 			back = false
 		}
-		h := recoveryplan.Host{Node: node, Server: server, Back: back || node == c.Self.NodeName}
+		h := recovery.Host{Node: node, Server: server, Back: back || node == c.Self.NodeName}
 		if _, n := a.cfg.State().Read().Node(nil, node); n != nil {
 			h.Address = n.Address
 		}
 		all = append(all, h)
 	}
-	slices.SortFunc(all, func(x, y recoveryplan.Host) int { return strings.Compare(x.Node, y.Node) })
+	slices.SortFunc(all, func(x, y recovery.Host) int { return strings.Compare(x.Node, y.Node) })
 	return all
 }
 

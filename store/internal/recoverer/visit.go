@@ -1,4 +1,4 @@
-package recovery
+package recoverer
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 	"berth"
 	"berth/internal/host/hostnet"
 	"berth/internal/join/hostcert"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/store/internal/roster"
 	"berth/store/internal/rpc"
 )
@@ -21,14 +21,14 @@ const maxWitnesses = 32
 // Visit surveys a cluster from outside, as an agent that does not run and has no state. The servers may all be newer than
 // its credentials, so it also looks into the gossip of the roster's hosts and of witnesses. latest is the latest roster
 // that a server has sent, or nil.
-func Visit(ctx context.Context, c Config, witnesses []string) (_ recoveryplan.Survey, latest *hostcert.Roster) {
+func Visit(ctx context.Context, c Config, witnesses []string) (_ recovery.Survey, latest *hostcert.Roster) {
 	var mu sync.Mutex
-	ask := func(p place) recoveryplan.Server {
+	ask := func(p place) recovery.Server {
 		if !c.Credentials.Trust().Self.Server {
 			return askAsClient(ctx, c, p)
 		}
 		srv := askAsServer(ctx, c, p)
-		if srv.State == recoveryplan.Silent {
+		if srv.State == recovery.Silent {
 			return srv
 		}
 		r := roster.Later(ctx, c.RPC, c.Credentials, p.addr)

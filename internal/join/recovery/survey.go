@@ -1,6 +1,6 @@
-// Package recoveryplan decides what `berth recover` does with what is left of a cluster. docs/decisions/0016-recover.md
+// Package recovery decides what `berth recover` does with what is left of a cluster. docs/decisions/0016-recover.md
 // gives the reasons.
-package recoveryplan
+package recovery
 
 import (
 	"context"

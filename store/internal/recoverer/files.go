@@ -1,4 +1,4 @@
-package recovery
+package recoverer
 
 import (
 	"bytes"
@@ -17,7 +17,7 @@ import (
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/datadir"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/store/fsm"
 	"berth/store/gossip"
 	"berth/store/internal/membership"
@@ -40,7 +40,7 @@ func keepRaft(dataDir string) error {
 	if err != nil {
 		return nil
 	}
-	kept := filepath.Join(dataDir, recoveryplan.KeptPrefix+peers.ModTime().UTC().Format("20060102T150405.000"))
+	kept := filepath.Join(dataDir, recovery.KeptPrefix+peers.ModTime().UTC().Format("20060102T150405.000"))
 	if _, err := os.Stat(kept); err == nil {
 		return nil
 	}
@@ -105,7 +105,7 @@ func (a *Agent) callHosts(ctx context.Context) {
 func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 
 // ReadBackup checks an archive, and describes it.
-func ReadBackup(content []byte) (*recoveryplan.Backup, error) {
+func ReadBackup(content []byte) (*recovery.Backup, error) {
 	staged, err := stage(bytes.NewReader(content), "")
 	if err != nil {
 		return nil, err
@@ -119,7 +119,7 @@ func ReadBackup(content []byte) (*recoveryplan.Backup, error) {
 		return nil, err
 	}
 	r, meta := st.Read(), staged.Meta
-	b := &recoveryplan.Backup{
+	b := &recovery.Backup{
 		Archive: content, Datacenter: meta.Datacenter, Cluster: meta.Cluster, Time: meta.Time(), Index: meta.Index,
 		History: meta.History, Rows: userdata.Server{Datacenter: meta.Datacenter}.Inventory(r),
 		ACLMode: cmp.Or(r.ACLSettings().Mode, berth.ACLOff),

@@ -1,4 +1,4 @@
-package recovery
+package recoverer
 
 import (
 	"bytes"
@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"berth"
-	"berth/internal/join/recoveryplan"
+	"berth/internal/join/recovery"
 	"berth/internal/testkit/testutil"
 	"berth/store/internal/featuretest"
 	"berth/store/internal/rpc"
@@ -32,13 +32,13 @@ func TestSurvey_OfAClientFindsTheRostersServersWithoutGossip(t *testing.T) {
 		serve(agents[2], true, "")
 		serve(agents[3], false, "")
 		agents[4].PowerOff()
-		got := map[string]recoveryplan.State{}
+		got := map[string]recovery.State{}
 		for _, srv := range agentOf(t, agents[5]).Survey(t.Context()).Servers {
 			got[srv.Node] = srv.State
 		}
-		testutil.Equal(t, got, map[string]recoveryplan.State{
-			"n0": recoveryplan.HasLeader, "n1": recoveryplan.HasData, "n2": recoveryplan.HasData,
-			"n3": recoveryplan.Empty, "n4": recoveryplan.Silent,
+		testutil.Equal(t, got, map[string]recovery.State{
+			"n0": recovery.HasLeader, "n1": recovery.HasData, "n2": recovery.HasData,
+			"n3": recovery.Empty, "n4": recovery.Silent,
 		})
 	})
 }

@@ -1,4 +1,4 @@
-package recoveryplan
+package recovery
 
 import (
 	"cmp"
