@@ -100,6 +100,9 @@ func TestGoAPI(t *testing.T) {
 				slices.Contains(withMovedInternals, asOnPage.Replace(m[1])) {
 				continue
 			}
+			if r.commit == testrelease.Fifth && asOnPage.Replace(m[1]) == withRenamedInternal {
+				continue
+			}
 			if !first || !moved.MatchString(m[2]) {
 				broken[asOnPage.Replace(m[1])] = true
 			}

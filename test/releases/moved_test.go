@@ -18,17 +18,20 @@ var withMovedInternals = []string{
 	"dnsproxy/forward.Route.Filter", "store.Enrollment.Status", "store.Inspect",
 }
 
+// withRenamedInternal is such a name of 0.4.0. The embedder uses it under the build tag since040.
+const withRenamedInternal = "httpapi.Config.Backup"
+
 func TestGoAPI_ProgramCompilesAgainstBothTrees(t *testing.T) {
 	t.Parallel()
 	now, err := filepath.Abs(root)
 	testutil.NoError(t, err)
-	for _, source := range []string{testrelease.Source(t, testrelease.Third), now} {
+	for source, tags := range map[string]string{testrelease.Source(t, testrelease.Third): "", now: "since040"} {
 		dir := t.TempDir()
 		testutil.NoError(t, os.CopyFS(dir, os.DirFS("testdata/embedder")))
 		for _, name := range []string{"go.mod", "go.sum"} {
 			testutil.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(readFile(t, source, name)), 0o600))
 		}
 		output(t, goCommand(dir, "mod", "edit", "-module=embedder", "-require=berth@v0.0.0", "-replace=berth="+source))
-		output(t, goCommand(dir, "build", "."))
+		output(t, goCommand(dir, "build", "-tags="+tags, "."))
 	}
 }
