@@ -12,6 +12,8 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"runtime"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -193,6 +195,17 @@ func runOnce(ctx context.Context, cfg *options.Config, signals <-chan os.Signal,
 	return d.run(ctx, d.parts(), func(ctx context.Context) func() { return d.watchSignals(ctx, signals) })
 }
 
+// useProcessors lets a server with a data directory run one thread more than the machine has processors. While a write waits for
+// the disk, Go keeps its thread occupied for a moment.
+func useProcessors(cfg *options.Config) {
+	if cfg.Store.Server && cfg.Node.DataDir != "" && os.Getenv("GOMAXPROCS") == "" {
+		addProcessor()
+	}
+}
+
+// addProcessor acts once, since the agent may start again in the same process.
+var addProcessor = sync.OnceFunc(func() { runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1) })
+
 // open makes all parts and binds all listeners; nothing runs yet.
 func (d *daemon) open(ctx context.Context) (err error) {
 	if err = d.openStore(); disk.Full(err) {
@@ -265,7 +278,7 @@ func (d *daemon) openDefinitions() error {
 		return err
 	}
 	if d.docker != nil {
-		d.docker.Restore() // the agent's first word to the catalog and to its peers must cover the containers
+		d.docker.Restore() // the agent's first report to the catalog and to its peers must cover the containers
 	}
 	startWatches, err := d.watches.Prepare(d.cfg.Definitions.Watches)
 	if err != nil {
