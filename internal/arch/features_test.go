@@ -1,6 +1,8 @@
 package arch
 
 import (
+	"go/ast"
+	"go/types"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -137,9 +139,26 @@ func TestFeatures_KeepTheRootsSmall(t *testing.T) {
 	for _, s := range sources(t) {
 		files[s.dir]++
 	}
-	for dir, most := range map[string]int{"store": 55, "httpapi": 30, "cmd/berth": 15, "daemon": 38} {
+	for dir, most := range map[string]int{"store": 55, "httpapi": 30, "cmd/berth": 15, "daemon": 22} {
 		if files[dir] > most {
 			t.Errorf("%s has %d source files, %d is the limit: a feature is a package in %[1]s/internal", dir, files[dir], most)
+		}
+	}
+}
+
+func TestFeatures_HaveNoLargeType(t *testing.T) {
+	const most = 40
+	methods := map[string]int{}
+	for _, s := range sources(t) {
+		for _, d := range s.ast.Decls {
+			if f, ok := d.(*ast.FuncDecl); ok && f.Recv != nil && (within(s.dir, "daemon") || within(s.dir, "store/internal")) {
+				methods[s.dir+"."+strings.TrimPrefix(types.ExprString(f.Recv.List[0].Type), "*")]++
+			}
+		}
+	}
+	for name, n := range methods {
+		if n > most {
+			t.Errorf("%s has %d methods, %d is the limit: give one of its jobs another owner", name, n, most)
 		}
 	}
 }

@@ -60,6 +60,20 @@ func TestTree_SharedPackagesImportNoComponent(t *testing.T) {
 	}
 }
 
+func TestTree_PackageNamesAreUnique(t *testing.T) {
+	dirs := map[string]string{}
+	for _, s := range sources(t) {
+		name := s.ast.Name.Name
+		if name == "main" || within(s.dir, "test") { // nothing imports these
+			continue
+		}
+		if other, taken := dirs[name]; taken && other != s.dir {
+			t.Errorf("%s has the name of %s: name one of them after its own job", s.dir, other)
+		}
+		dirs[name] = s.dir
+	}
+}
+
 func TestTree_IsAsDrawn(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(root, "docs/architecture.md"))
 	if err != nil {
