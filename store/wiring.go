@@ -173,7 +173,8 @@ func (s *server) openFeatures() {
 		Raft: s.raft, Store: stateAdapter{r}, Checkpoints: &s.checkpoints,
 	})
 	s.duties = leader.New(leader.Config{
-		Log: s.log, Members: s.directory.LAN.Members, Raft: s.raft, State: s.state, Propose: s.propose, Progress: s.progress, Forget: func(name string) { s.forget.Put(name) },
+		Log: s.log, Members: s.directory.LAN.Members, Raft: s.raft, State: s.state, Propose: s.propose, Progress: s.progress,
+		Forget: func(name string) { s.forget.Put(name) },
 		Self: leader.Self{
 			Node: s.cfg.NodeName, ID: s.self.ID, Datacenter: s.cfg.Datacenter, WANAddr: s.cfg.Net.AdvertiseAddrWAN,
 			TaggedAddresses: s.cfg.TaggedAddresses, NodeMeta: s.cfg.NodeMeta,

@@ -150,7 +150,8 @@ func (e *guests) confirmed(next http.Handler) http.Handler {
 func (e *guests) serveEnroll(w http.ResponseWriter, r *http.Request, host enroll.Request) {
 	out := enroll.Cluster{
 		ID: e.cfg.Directory.Home.Origin(), Datacenter: e.cfg.Self.Datacenter, PrimaryDatacenter: e.cfg.Self.Primary,
-		History: e.cfg.Directory.Home.ID(), Domain: e.cfg.Domain, ACLMode: e.cfg.Store.ACLMode(), OwnCertificates: e.cfg.Credentials.OwnTLS(), Now: time.Now(),
+		History: e.cfg.Directory.Home.ID(), Domain: e.cfg.Domain, ACLMode: e.cfg.Store.ACLMode(),
+		OwnCertificates: e.cfg.Credentials.OwnTLS(), Now: time.Now(),
 		Servers: e.lanServers(), Namesake: e.namesake(host), WANSeeds: e.wanSeeds(host.Datacenter),
 	}
 	var err error

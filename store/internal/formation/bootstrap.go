@@ -69,7 +69,8 @@ func (b *bootstrap) expected() []member.Server {
 			continue
 		}
 		if srv.Expect != 0 && srv.Expect != b.cfg.Self.BootstrapExpect {
-			b.log.Error("servers disagree on bootstrap_expect: give all the same number", "server", srv.Name, "theirs", srv.Expect, "ours", b.cfg.Self.BootstrapExpect)
+			b.log.Error("servers disagree on bootstrap_expect: give all the same number",
+				"server", srv.Name, "theirs", srv.Expect, "ours", b.cfg.Self.BootstrapExpect)
 			return nil
 		}
 		if srv.Expect != 0 {

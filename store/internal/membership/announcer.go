@@ -37,8 +37,8 @@ type Announcer struct {
 // GossipTags are the tags of this agent in gossip.
 func (a *Announcer) GossipTags() map[string]string {
 	t := map[string]string{
-		"role": member.RoleClient, "dc": a.cfg.Self.Datacenter, "id": a.cfg.Self.ID, "segment": "", "build": a.cfg.Self.Version + ":" + version.Commit(),
-		"vsn": "2", "vsn_min": "2", "vsn_max": "3", "berth": "1", "features": features,
+		"role": member.RoleClient, "dc": a.cfg.Self.Datacenter, "id": a.cfg.Self.ID, "segment": "",
+		"build": a.cfg.Self.Version + ":" + version.Commit(), "vsn": "2", "vsn_min": "2", "vsn_max": "3", "berth": "1", "features": features,
 	}
 	if a.cfg.Credentials.Possible() {
 		t["features"] += "," + FeatureCerts
@@ -58,7 +58,9 @@ func (a *Announcer) GossipTags() map[string]string {
 	if !a.cfg.Self.Server {
 		return t
 	}
-	maps.Copy(t, map[string]string{"role": member.RoleServer, "port": strconv.Itoa(a.cfg.Self.Port), "raft_vsn": "3", "acls": "0", "ft_fs": "1", "ft_si": "1"})
+	maps.Copy(t, map[string]string{
+		"role": member.RoleServer, "port": strconv.Itoa(a.cfg.Self.Port), "raft_vsn": "3", "acls": "0", "ft_fs": "1", "ft_si": "1",
+	})
 	if m := *a.mode.Load(); m != berth.ACLOff {
 		t["acls"], t["acl"] = "1", m
 	}

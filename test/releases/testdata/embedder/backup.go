@@ -8,7 +8,9 @@ import (
 	"berth/httpapi"
 )
 
-func _(c httpapi.Config) (string, bool, time.Time) {
+func Backup(c httpapi.Config) {
 	b := c.Backup()
-	return b.Node, b.Enabled, b.Last
+	are[string](b.Node)
+	are[bool](b.Enabled)
+	are[time.Time](b.Last)
 }
