@@ -1,6 +1,7 @@
 package joiner
 
 import (
+	"net"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ func joinerOf(a *featuretest.Agent, addrs ...string) *Joiner {
 }
 
 func TestJoin_CommandsOnlyFromTheConfiguration(t *testing.T) {
+	_, _ = net.LookupHost("no name") // sends nothing, but makes the resolver's global channels outside the simulation
 	featuretest.Run(t, featuretest.Options{Servers: 1, Clients: 2, Apart: true}, func(t *testing.T, agents []*featuretest.Agent) {
 		echo := "exec=echo " + agents[0].GossipAddr()
 		joined, _ := joinerOf(agents[1]).Join([]string{echo}, false)
