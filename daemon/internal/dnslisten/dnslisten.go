@@ -1,7 +1,8 @@
 // Package dnslisten binds the sockets of the agent's DNS server, and keeps the host's lookups working around a start.
 //
-// It takes sockets from the standby and from systemd, and hands them back. It leaves port 53 to a program that has held
-// it, and runs a forwarding server while the agent cannot start. The only file that it writes is the record of dnsport.
+// It takes sockets from systemd and from the standby, which is the process that forwards outside names while no agent
+// runs, and hands them back. It leaves port 53 to a program that has held it, and runs a forwarding server while the agent
+// cannot start. The only file that it writes is dnsport's list of those programs.
 package dnslisten
 
 import (
@@ -57,11 +58,11 @@ type Listeners struct {
 // Guard returns the guard of the default listeners on port 53, which the caller runs, or nil if there are none.
 func (l *Listeners) Guard() *dnsport.Guard { return l.guard }
 
-// Link returns the connection to the standby, or nil unless this agent has taken the host's DNS sockets.
+// Link returns the connection to the standby, which need not be running. It is nil before Listen, and unless HasStandby.
 func (l *Listeners) Link() *standby.Link { return l.link }
 
 // GuardPort53 prepares the default listeners on port 53. A configured port needs no guard.
-// dir is where berth may write, if anywhere.
+// Call it before Listen. dir is where berth may write, if anywhere.
 func (l *Listeners) GuardPort53(dir string) {
 	if l.Options.Addrs.DNSDenied {
 		l.Log.With("part", "dns").Warn(port53Denied.String())
@@ -113,8 +114,8 @@ func hasPort53(c *options.Config) bool {
 		c.DNS.Dnsmasq != nil && c.DNS.Dnsmasq.Listen.Port == 53
 }
 
-// HasStandby reports whether the host's standby, if there is one, stands in for this agent. It keeps answering beside one that
-// has lost port 53, and beside a second agent.
+// HasStandby reports whether the host's standby, if there is one, stands in for this agent. The standby does not yield to an
+// agent without port 53, or to a second agent on the host.
 func (l *Listeners) HasStandby() bool {
 	return hasPort53(l.Options) && (l.InUnit || l.Options.Node.DataDir == filepath.Dir(hostdns.RecordFile))
 }
@@ -133,7 +134,7 @@ func (l *Listeners) socketStore() dnsproxy.SocketStore {
 	return nil
 }
 
-// Serve runs a server in the standby's place.
+// Serve runs a server, to which the standby, if there is one, yields meanwhile.
 func (l *Listeners) Serve(ctx context.Context, server *dnsproxy.Server) error {
 	if l.link != nil {
 		defer signal.Start(context.WithoutCancel(ctx), l.link.Run)()
@@ -173,6 +174,7 @@ const failedHold = 5 * time.Second
 
 // ForwardBeforeEnd forwards names for a moment after a failed start, if this host and its containers ask only berth:
 // systemd starts the agent again and again, and most names resolve meanwhile. A standby does that without gaps.
+// bindFailed reports whether the start has failed on the DNS sockets themselves.
 func (l *Listeners) ForwardBeforeEnd(ctx context.Context, c dnsproxy.Config, why error, bindFailed bool) {
 	l.Release(false)
 	if l.HasStandby() && standby.Yield(l.StandbySocket) {

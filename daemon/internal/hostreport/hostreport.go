@@ -70,7 +70,7 @@ type Docker interface {
 
 // Reporter is safe for concurrent use once its exported fields are set.
 type Reporter struct {
-	Options    *options.Config   // of the start
+	Options    *options.Config   // as the agent started with them
 	Sources    []problems.Source // the components that have findings of their own
 	Store      Store
 	Agent      Agent
@@ -88,7 +88,8 @@ type Reporter struct {
 	firstSeen map[string]time.Time
 }
 
-// Changed returns a channel that is closed when the report or its receiver may next differ.
+// Changed returns a channel that is closed at the next change of the services, containers, configuration or leader.
+// Other findings, such as those about the disk, change without a signal.
 func (h *Reporter) Changed() <-chan struct{} { return h.changed.Wait() }
 
 // Findings lists what is wrong with this agent. Both `berth health` and the leader's list are made from it.
@@ -119,7 +120,7 @@ func (h *Reporter) diskFindings() (list []problems.Finding) {
 	if free, total, err := disk.Space(h.Options.Node.DataDir); err == nil { // -dev has no directory
 		list = problems.Disk(h.Options.Node.DataDir, free, total)
 	}
-	if err := h.Backups.Failure(); list == nil || !errors.Is(err, syscall.ENOSPC) { // else one cause
+	if err := h.Backups.Failure(); list == nil || !errors.Is(err, syscall.ENOSPC) { // a full disk is reported once
 		list = append(list, problems.KindBackupFailed.If(err)...)
 	}
 	return list
@@ -147,7 +148,7 @@ func (h *Reporter) Report() *problems.Report {
 	return r
 }
 
-// addProjects reports the Compose projects whose names DNS cannot keep from leading elsewhere.
+// addProjects reports the Compose projects whose service names may resolve to a service outside the project.
 func (h *Reporter) addProjects(r *problems.Report, host *hostdns.Host) {
 	projects := h.Docker.Projects()
 	if len(projects) == 0 {
@@ -165,7 +166,7 @@ func (h *Reporter) addProjects(r *problems.Report, host *hostdns.Host) {
 	}
 }
 
-// Run passes on the events after which the report or its receiver may differ, until ctx ends.
+// Run signals Changed, and looks up the names that containers may hide, until ctx ends.
 func (h *Reporter) Run(ctx context.Context) error {
 	defer signal.Start(ctx, h.findShadows)()
 	for {
@@ -197,7 +198,7 @@ func (h *Reporter) findShadows(ctx context.Context) {
 	}
 }
 
-// Dismiss closes the problem with this ID: it forgets a crash, and accepts a finding for good.
+// Dismiss closes the problem with this ID: it forgets a crash, and accepts this host's findings of that kind for good.
 func (h *Reporter) Dismiss(id string) error {
 	defer h.changed.Fire()
 	r := h.Report()

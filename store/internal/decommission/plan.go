@@ -56,7 +56,7 @@ func (pl *planner) noteEffects() {
 		pl.note("Afterwards take %s.", hostcert.NewBackup)
 	}
 	for _, node := range pl.nodes() {
-		if loss := pl.cfg.Forks.Loss(node); loss != "" && !pl.remote { // last, so that it stands next to the question
+		if loss := pl.cfg.Forks.Loss(node); loss != "" && !pl.remote { // last, so that it stands next to the command's prompt
 			pl.note("%s", loss)
 		}
 	}
@@ -257,7 +257,7 @@ func (pl *planner) checkPrimary(ctx context.Context) (err error) {
 		return berth.Invalid("the conversion to host certificates is not finished: run `berth operator certificates " +
 			"enable` first, after `berth force-leave -prune " + plain.Operand(cmp.Or(pl.Node, "NODE")) + "` if that host is dead")
 	case pl.certified:
-		err = pl.cfg.Roster.Edit(ctx, roster.Edit{})
+		err = pl.cfg.Roster.Edit(ctx, roster.Edit{}) // an empty edit only proves that the leader responds
 	case !pl.cfg.Self.InPrimary() && pl.cfg.Store.State().Read().ACLSettings().Mode != "":
 		err = pl.cfg.Agents.PingPrimary(ctx)
 	}

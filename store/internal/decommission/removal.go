@@ -29,7 +29,7 @@ type Removal struct {
 	retry string                        // the command line that finishes this removal if a step fails
 }
 
-// Run takes the host out of the cluster for good. It goes on when ctx ends.
+// Run takes the host out of the cluster for good. It goes on when ctx ends, for up to removalLimit.
 func (r *Removal) Run(ctx context.Context) (removal.Plan, error) {
 	if len(r.Steps) == 0 { // no client was selected
 		return r.Plan, nil
@@ -45,7 +45,7 @@ func (r *Removal) Run(ctx context.Context) (removal.Plan, error) {
 				step, err, r.retry))
 		}
 	}
-	_ = backoff.Sleep(ctx, problems.Interval) // the leader reuses its list for that long
+	_ = backoff.Sleep(ctx, problems.Interval) // the leader reuses its list of problems for that long
 	log.Info("the host is removed")
 	return r.Plan, nil
 }

@@ -103,7 +103,7 @@ func (e executor) forget(ctx context.Context) error {
 		if !e.remote {
 			return e.cfg.Store.Deregister(ctx, &berth.Deregistration{Node: e.Node})
 		}
-		if len(e.cfg.Directory.Federation()[e.Datacenter]) == 0 { // a new cluster may take the name
+		if len(e.cfg.Directory.Federation()[e.Datacenter]) == 0 { // an empty pin frees the name for a new cluster
 			_, err = e.cfg.Store.Propose(ctx, &command.Pin{Datacenter: e.Datacenter})
 		}
 		return err

@@ -28,7 +28,7 @@ func newTarget(cfg Config, datacenter, node string) *target {
 	return t
 }
 
-// only returns one of several hosts.
+// only returns one of several clients, which are always of this datacenter.
 func (t *target) only(node string) *target { return newTarget(t.cfg, "", node) }
 
 // whole reports whether all hosts of a datacenter are to be removed.
