@@ -188,7 +188,10 @@ func TestSilentHost_OnDiskIsCalledLikeAnyOther(t *testing.T) {
 }
 
 // disturbance counts the samples of an hour in which a name was wrong at any host.
-type disturbance struct{ samples, omitted, emptied, promoted int }
+type disturbance struct {
+	samples, omitted, emptied, promoted int
+	unconfirmed                         int // emptied or promoted, although gossip has not just failed the host
+}
 
 // disturb makes all links lossy. About every 10 s a host pauses: it sends and gets nothing.
 func (c *cluster) disturb(a, b *host, loss float64, pause, length time.Duration) (d disturbance) {
@@ -198,6 +201,7 @@ func (c *cluster) disturb(a, b *host, loss float64, pause, length time.Duration)
 			c.sim.Net.Impair(from.addr(), to.addr(), memnet.Link{Loss: loss})
 		}
 	}
+	failures, failedAt := 0, time.Time{}
 	for end := time.Now().Add(length); time.Now().Before(end); time.Sleep(250 * time.Millisecond) {
 		if paused := hosts[rnd.IntN(len(hosts))]; rnd.IntN(40) == 0 && time.Since(paused.paused) > 5*pause {
 			paused.paused = time.Now()
@@ -212,13 +216,24 @@ func (c *cluster) disturb(a, b *host, loss float64, pause, length time.Duration)
 			}
 		}
 		d.samples++
+		before := d.emptied + d.promoted
 		count(&d.omitted, func(h *host) condition { return h.resolves("web.service", a.ip, b.ip) })
 		count(&d.emptied, func(h *host) condition { return h.resolves("only.service", a.ip) })
 		count(&d.promoted, func(h *host) condition { return h.resolves("db.service", a.ip) })
+		if d.emptied+d.promoted == before {
+			continue
+		}
+		if n := len(c.sim.Logged("EventMemberFailed", a.ip)); n > failures {
+			failures, failedAt = n, time.Now()
+		}
+		if time.Since(failedAt) > 5*time.Second {
+			d.unconfirmed++
+		}
 	}
 	return d
 }
 
+// Under loss, gossip itself fails a living host on rare occasions, and a backup then takes over by design.
 func TestLossAndPauses_EmptyNoNameAndPromoteNoBackup(t *testing.T) {
 	simulateEach(t, map[string]bool{"with a leader": true, "without": false}, func(c *cluster, leader bool) {
 		a, b := c.startServices(3)
@@ -231,7 +246,7 @@ func TestLossAndPauses_EmptyNoNameAndPromoteNoBackup(t *testing.T) {
 			length = time.Hour
 		}
 		d := c.disturb(a, b, 0.05, time.Second, length)
-		testutil.NoError(c.t, expect(d.emptied+d.promoted == 0, "%+v", d))
+		testutil.NoError(c.t, expect(d.unconfirmed == 0, "%+v", d))
 	})
 }
 
