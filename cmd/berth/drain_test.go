@@ -134,8 +134,9 @@ func TestDrain_List(t *testing.T) {
 	for line := range strings.Lines(a.ask(t, "drain").stdout) {
 		rows = append(rows, strings.Join(strings.Fields(line), " "))
 	}
+	until := strings.Join(strings.Fields(cli.ShortTime(at, time.Now())), " ") // as in rows: a day of one digit is padded
 	testutil.Equal(t, rows, []string{
-		"Service Instance Node Until By Reason", "(all) (all) c - - reboot", "web w a its agent is back 11246b77", "web w b " + cli.ShortTime(at, time.Now()) + " ops disk",
+		"Service Instance Node Until By Reason", "(all) (all) c - - reboot", "web w a its agent is back 11246b77", "web w b " + until + " ops disk",
 	})
 	a.answers["GET /v1/health/state/critical"] = "[]"
 	testutil.Equal(t, a.ask(t, "drain"), result{0, "", "Nothing is drained.\n"})
