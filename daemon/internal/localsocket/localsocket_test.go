@@ -98,7 +98,7 @@ func TestCLI_TheGroupOnlyReads(t *testing.T) {
 	t.Setenv("RUNTIME_DIRECTORY", "")
 	group, err := user.LookupGroupId(strconv.Itoa(os.Getgid())) // it stands in for docker
 	if err != nil {
-		t.Skip(err)
+		t.Skip("the socket needs a group by name, and this user's has none: ", err)
 	}
 	root, readers := staleFile(t, enroll.CLISocket), staleFile(t, "readers")
 	c := OpenCLI(filepath.Dir(root), testutil.Logger(t))

@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"berth"
-	"berth/internal/join/hostcert"
 	"berth/internal/problems"
 	"berth/store/internal/rpc"
 )
@@ -47,12 +46,7 @@ func (pl *planner) respondingServers(ctx context.Context) []string {
 
 // identifyAll puts the servers last, so that an interrupted removal leaves the datacenter known.
 func (pl *planner) identifyAll(context.Context) error {
-	known := pl.knownHosts()
-	if pl.certified {
-		for _, id := range pl.cfg.Credentials.Roster().Removing {
-			known = append(known, hostcert.Host{Identity: id})
-		}
-	}
+	known := pl.removableHosts()
 	for _, servers := range []bool{false, true} {
 		for _, host := range known {
 			if host.Datacenter == pl.Datacenter && host.Server == servers && !slices.Contains(pl.Hosts, host.Node) {

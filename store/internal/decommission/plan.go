@@ -104,10 +104,18 @@ func (pl *planner) knownHosts() (all []hostcert.Host) {
 		add(srv.Name, srv.Datacenter, srv.ID, true)
 	}
 	catalog := pl.cfg.Store.State().Read()
-	_, nodes := catalog.Nodes(nil)
-	for _, n := range nodes {
-		if catalog.Check(n.Name, berth.NodeHealthCheckID) != nil {
-			add(n.Name, pl.cfg.Self.Datacenter, n.ID, catalog.Instance(n.Name, berth.ConsulServiceID) != nil)
+	for _, n := range membership.AgentNodes(catalog) {
+		add(n.Name, pl.cfg.Self.Datacenter, n.ID, catalog.Instance(n.Name, berth.ConsulServiceID) != nil)
+	}
+	return all
+}
+
+// removableHosts is knownHosts with the hosts whose removal was interrupted.
+func (pl *planner) removableHosts() []hostcert.Host {
+	all := pl.knownHosts()
+	if pl.certified {
+		for _, id := range pl.cfg.Credentials.Roster().Removing {
+			all = append(all, hostcert.Host{Identity: id})
 		}
 	}
 	return all

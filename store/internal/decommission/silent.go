@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/join/hostcert"
 	"berth/internal/join/removal"
 	"berth/internal/problems"
 	"berth/store/internal/membership"
@@ -57,12 +56,7 @@ func (pl *planner) selectSilent(ctx context.Context, which removal.Clients) {
 
 // absentClients lists the clients that neither this server's gossip nor the leader's catalog has as alive.
 func (pl *planner) absentClients(ctx context.Context) (nodes []string) {
-	known := pl.knownHosts()
-	if pl.certified {
-		for _, id := range pl.cfg.Credentials.Roster().Removing {
-			known = append(known, hostcert.Host{Identity: id})
-		}
-	}
+	known := pl.removableHosts()
 	for _, host := range known {
 		check := pl.cfg.Store.State().Read().Check(host.Node, berth.NodeHealthCheckID)
 		if host.Datacenter != pl.Datacenter || hasName(nodes, host.Node) || check != nil && check.Status == berth.StatusPassing {

@@ -14,6 +14,7 @@ import (
 	"berth/internal/join/enroll"
 	"berth/internal/join/hostcert"
 	"berth/internal/join/jointoken"
+	"berth/store/internal/membership"
 	"berth/store/internal/rpc"
 )
 
@@ -61,7 +62,7 @@ func (e *guests) authorize(host enroll.Request, clientsOnly bool) error {
 	case isListed && listed.Server:
 		return fmt.Errorf("%q is the name of a server, and this join token admits only clients: "+
 			"run `berth remove` for that server first, or %s", host.Node, enroll.RenameRemedy)
-	case !isListed && node != nil && current.Check(node.Name, berth.NodeHealthCheckID) == nil:
+	case !isListed && node != nil && !membership.HasAgent(current, node.Name):
 		return fmt.Errorf("the catalog has a node named %q with external services: %s", node.Name, enroll.RenameRemedy)
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"berth"
 	"berth/internal/backoff"
 	"berth/store/command"
+	"berth/store/internal/membership"
 	"berth/store/internal/rpc"
 	"berth/store/member"
 )
@@ -208,7 +209,7 @@ func (s *Issuer) sweepCLITokens(ctx context.Context, before, now map[string]bert
 		m, isMember := now[strings.ToLower(node)]
 		switch {
 		case !isMember:
-			return wasMember || settled && s.cfg.Store.State().Read().Check(node, berth.NodeHealthCheckID) == nil
+			return wasMember || settled && !membership.HasAgent(s.cfg.Store.State().Read(), node)
 		case m.Status == berth.MemberLeft: // a client also leaves gossip when it stops
 			return server || was.Status == berth.MemberFailed
 		}

@@ -159,8 +159,13 @@ func (d *Directory) RecordedPort() int {
 	return d.LAN.Port()
 }
 
+// HasAgent reports whether the catalog has a node as that of an agent, which an external node is not.
+func HasAgent(r *state.Reader, node string) bool {
+	return r.Check(node, berth.NodeHealthCheckID) != nil
+}
+
 // AgentNodes lists the catalog's nodes that have an agent, and so belong in gossip.
 func AgentNodes(r *state.Reader) []*berth.Node {
 	_, nodes := r.Nodes(nil)
-	return slices.DeleteFunc(slices.Clone(nodes), func(n *berth.Node) bool { return r.Check(n.Name, berth.NodeHealthCheckID) == nil })
+	return slices.DeleteFunc(slices.Clone(nodes), func(n *berth.Node) bool { return !HasAgent(r, n.Name) })
 }

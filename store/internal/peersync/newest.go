@@ -129,16 +129,12 @@ func (x *Exchange) owned(before, now *state.Reader) []*berth.Node {
 		return members[strings.ToLower(n.Name)].Status == status
 	}
 	return slices.Concat(
-		slices.DeleteFunc(membership.AgentNodes(before), func(n *berth.Node) bool { return !hasAgent(now, n) && !is(n, berth.MemberAlive) }),
+		slices.DeleteFunc(membership.AgentNodes(before), func(n *berth.Node) bool { return !membership.HasAgent(now, n.Name) && !is(n, berth.MemberAlive) }),
 		slices.DeleteFunc(membership.AgentNodes(now), func(n *berth.Node) bool {
 			_, seen := x.seen.Load(strings.ToLower(n.Name))
-			return hasAgent(before, n) || !seen && !is(n, berth.MemberLeft)
+			return membership.HasAgent(before, n.Name) || !seen && !is(n, berth.MemberLeft)
 		}),
 	)
-}
-
-func hasAgent(r *state.Reader, n *berth.Node) bool {
-	return r.Check(n.Name, berth.NodeHealthCheckID) != nil
 }
 
 // isPassing takes a node that has an agent.

@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
@@ -124,7 +123,7 @@ func (p peers) get(ctx context.Context, s *source, path string, query url.Values
 	if !ok || m.Status == berth.MemberLeft {
 		return nil, errors.New("gossip does not have it at its address in the catalog")
 	}
-	u := url.URL{Scheme: "https", Host: net.JoinHostPort(m.Addr, strconv.Itoa(int(m.Port))), Path: path, RawQuery: query.Encode()}
+	u := url.URL{Scheme: "https", Host: membership.GossipAddr(m), Path: path, RawQuery: query.Encode()}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
 	if err != nil {
 		return nil, err

@@ -8,9 +8,9 @@ import (
 	"net/http"
 	"time"
 
-	"berth"
 	"berth/internal/join/hostcert"
 	"berth/internal/signal"
+	"berth/store/internal/membership"
 	"berth/store/internal/rpc"
 	"berth/store/member"
 	"berth/store/transport"
@@ -111,7 +111,7 @@ func (s *Server) listClient(ctx context.Context, r *hostcert.Roster, h hostcert.
 	renamed := !h.Is(h.Datacenter, node)
 	if renamed {
 		catalog := s.cfg.State().Read()
-		if _, n := catalog.Node(nil, node); n != nil && catalog.Check(node, berth.NodeHealthCheckID) == nil {
+		if _, n := catalog.Node(nil, node); n != nil && !membership.HasAgent(catalog, node) {
 			return fmt.Errorf("the catalog has a node %q without an agent: deregister it", node)
 		}
 		if at := s.cfg.Directory.LAN.AliveAt(h.Node); at != "" {
