@@ -483,8 +483,8 @@ func (d *daemon) apiConfig() httpapi.Config {
 	c.Failovers = failoverSource{store.NewQueries(d.store), d}
 	c.Domains = store.NewQueries(d.store)
 	c.ReadIndex, c.Backup = d.store.ReadIndex, d.backups.Status
-	c.Monitor, c.Live = d.monitor, store.LiveOf(d.store)
+	c.Monitor, c.Dismissals, c.Live = d.monitor, d.monitor, store.LiveOf(d.store)
 	c.Lookups = d.reporter.Lookups
-	c.Findings = func() []problems.Finding { return append(d.reporter.Findings(), d.store.ClusterFindings()...) }
+	c.Findings = d.healthFindings
 	return c
 }

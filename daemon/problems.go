@@ -7,6 +7,7 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/problems"
 	"berth/internal/problems/notify"
+	"berth/store"
 )
 
 // openProblems makes the list of problems, and the parts that feed it or act on it.
@@ -17,7 +18,7 @@ func (d *daemon) openProblems() (err error) {
 		return err
 	}
 	d.peers = &problemrpc.Peers{Node: node, Cluster: d.store, Reporter: d.reporter}
-	d.monitor = problems.NewMonitor(d.cfg.Node.Datacenter, node, monitored{d.store, d}, d.peers)
+	d.monitor = problems.NewMonitor(d.cfg.Node.Datacenter, node, monitored{d.store, d}, d.peers, store.NewQueries(d.store))
 	d.store.OnChange(d.monitor.CatalogChanged)
 	d.backups = backup.New(node, d.cfg.Backup, newBackupSource(d.store, d.cfg.Node.Datacenter, d.peers.InTouch), d.part("backup"))
 	ledger := datadir.Notified.In(d.cfg.Node.DataDir).Path
@@ -34,4 +35,10 @@ func (d *daemon) connectReporter() {
 	if d.docker != nil {
 		r.Docker, r.Explainer, r.Sources = d.docker, d.explainer(), append(r.Sources, d.docker)
 	}
+}
+
+// healthFindings are those that `berth health` shows.
+func (d *daemon) healthFindings() []problems.Finding {
+	own := d.monitor.Dismissed().FilterFindings(d.cfg.Node.Name, d.reporter.Findings())
+	return append(own, d.store.ClusterFindings()...)
 }

@@ -48,6 +48,7 @@ var fuzzedRequests = []struct{ method, target, body string }{
 	{"GET", "/v1/catalog/service/web?tag=a&near=_agent&cached&filter=ServicePort==80", ""}, {"GET", "/v1/catalog/node/n1?filter=Service==web", ""}, {"GET", "/v1/catalog/node-services/n1", ""},
 	{"GET", "/v1/health/service/web?passing&tag=a&filter=Service.Port==80", ""}, {"GET", "/v1/health/node/n1", ""}, {"GET", "/v1/health/checks/web?node-meta=k:v", ""}, {"GET", "/v1/health/state/any?near=_agent", ""},
 	{"GET", "/v1/health/problems?index=3&wait=1ms", ""}, {"DELETE", "/v1/health/problem/crash-1", ""},
+	{"GET", "/v1/health/dismissed", ""}, {"DELETE", "/v1/health/dismissed/mixed-versions", ""},
 	{"GET", "/v1/kv/dir/?recurse", ""}, {"GET", "/v1/kv/dir/?keys&separator=/", ""}, {"GET", "/v1/kv/dir/a?raw", ""}, {"GET", "/v1/kv/dir/a?index=1&wait=1s&stale", ""},
 	{"PUT", "/v1/kv/dir/b?flags=3&cas=0", "v"}, {"PUT", "/v1/kv/dir/c?acquire=" + fuzzedSession, "v"}, {"PUT", "/v1/kv/dir/c?release=" + fuzzedSession, "v"}, {"DELETE", "/v1/kv/none?recurse", ""}, {"DELETE", "/v1/kv/none?cas=7", ""},
 	{"PUT", "/v1/session/create?dc=dc1", `{"Name":"s","LockDelay":"15s","TTL":"10s","Behavior":"delete","NodeChecks":["serfHealth"],"ServiceChecks":[{"ID":"c"}]}`}, {"PUT", "/v1/session/create", ""},

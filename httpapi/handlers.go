@@ -79,7 +79,7 @@ func (s *Server) newHandlers() *handlers {
 			Datacenter: self.Datacenter, Certificates: cfg.Certificates, Remover: cfg.Remover, Backup: cfg.Backup,
 			ClientRemover: cfg.ClientRemover,
 			Verifier:      cfg.Verifier, AcceptDatacenter: cfg.AcceptDatacenter, LostByAccepting: cfg.LostByAccepting}),
-		status: statusapi.New(statusapi.Config{Store: cfg.Store, Monitor: cfg.Monitor, Findings: cfg.Findings,
+		status: statusapi.New(statusapi.Config{Store: cfg.Store, Monitor: cfg.Monitor, Dismissals: cfg.Dismissals, Findings: cfg.Findings,
 			Problems: cfg.Problems, Warnings: cfg.Warnings}),
 		diag: diagapi.New(diagapi.Config{Logger: cfg.Logger, Store: cfg.Store, NodeName: self.NodeName,
 			DNSDomain: cfg.DNSDomain, Internal: s.InternalHandler(), Explainer: cfg.Explainer, Bridges: cfg.Bridges,

@@ -140,8 +140,7 @@ services and nodes.
 ### Problems
 
 ` + "`GET /v1/health/problems`" + ` returns the [problems](troubleshooting.md#problems), worst first, filtered by node:read and
-service:read. ` + "`DELETE /v1/health/problem/<ID>`" + ` dismisses a crash, with service:write, or ` + "`open-api`" + `, with
-operator:write. Both take ` + "`dc`" + `.
+service:read.
 
 | field | meaning |
 |---|---|
@@ -150,11 +149,15 @@ operator:write. Both take ` + "`dc`" + `.
 | ` + "`Node`" + `, ` + "`Service`" + `, ` + "`Container`" + `, ` + "`Nodes`" + ` | the subject |
 | ` + "`Down`" + ` | services left without a healthy instance |
 | ` + "`ExitCode`" + ` | of a crash |
-| ` + "`Dismissible`" + ` | true for a crash and for ` + "`open-api`" + ` |
+| ` + "`Dismissible`" + ` | true for a crash and for every warning |
 
 In blocking queries the index is a hash: compare it only for equality. Up to 1,000 hosts, a change shows within a second
 if it concerns a container, a check, the connection to Docker or a reload. What a host has to look for, such as a full
 disk, its resolver's settings or a stale replica, takes up to 10 s.
+
+` + "`DELETE /v1/health/problem/<ID>`" + ` [dismisses](troubleshooting.md#dismiss-a-warning) a problem. A warning that only a command
+on its host finds also needs ` + "`?host=NODE`" + `. ` + "`GET /v1/health/dismissed`" + ` lists the dismissed warnings, with the time of the
+dismissal in ` + "`Since`" + `, and ` + "`DELETE /v1/health/dismissed/<ID>`" + ` brings one back. All these routes take ` + "`dc`" + `.
 
 ### Lookups
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"berth/httpapi"
+	"berth/internal/acl"
 	"berth/internal/problems"
 	"berth/internal/testkit/testutil"
 )
@@ -53,4 +54,41 @@ func TestProblems_BlockAndDismiss(t *testing.T) {
 		testutil.Equal(t, h.do("DELETE", "/v1/health/problem/crash-1", "").Code, http.StatusOK)
 		testutil.Equal(t, h.do("DELETE", "/v1/health/problem/crash-1", "").Code, http.StatusNotFound)
 	})
+}
+
+func (m *fakeMonitor) Dismissed() problems.DismissedWarnings { return m.list }
+
+func (*fakeMonitor) Undismiss(context.Context, problems.Problem) error { return nil }
+
+func TestProblems_WhoMayDismissAndUndismiss(t *testing.T) {
+	const reads = `node_prefix "" { policy = "read" } service_prefix "" { policy = "read" } `
+	monitor := new(fakeMonitor)
+	h := newHarness(t, func(c *httpapi.Config) { c.Monitor, c.Dismissals = monitor, monitor })
+	h.store.tokens = map[string]*acl.Rights{
+		"web":      rightsOf(t, reads+`service "web" { policy = "write" }`),
+		"operator": rightsOf(t, reads+`operator = "write"`),
+		"n1":       rightsOf(t, reads+`agent "n1" { policy = "write" }`),
+		"blind":    rightsOf(t, `service "db" { policy = "write" }`),
+	}
+	for allowed, p := range map[string]problems.Problem{
+		"web n1": {Node: "n1", Service: "web", Container: "web-1"}, "web": {Service: "web"},
+		"operator n1": {Node: "n1"}, "operator": {}, "": {Node: "n2", Service: "db"},
+	} {
+		p.ID, p.Dismissible = "p", true
+		for token := range h.store.tokens {
+			for _, path := range []string{"/v1/health/problem/p", "/v1/health/dismissed/p"} {
+				monitor.list = []problems.Problem{p}
+				if code := h.do("DELETE", path, "", "X-Consul-Token", token).Code; (code == http.StatusOK) != strings.Contains(allowed, token) {
+					t.Errorf("%s for %+v with the token %s: status %d", path, p, token, code)
+				}
+			}
+		}
+	}
+	monitor.list = []problems.Problem{{Node: "n2"}}
+	testutil.Equal(t, strings.TrimSpace(h.do("GET", "/v1/health/dismissed", "", "X-Consul-Token", "blind").Body.String()), "[]")
+	for node, want := range map[string]int{"n1": http.StatusOK, "n2": http.StatusForbidden} {
+		path := "/v1/health/problem/" + problems.KindFirewall.New(problems.Problem{}, node).ID
+		testutil.Equal(t, h.do("DELETE", path, "", "X-Consul-Token", "n1").Code, http.StatusNotFound)
+		testutil.Equal(t, h.do("DELETE", path+"?host="+node, "", "X-Consul-Token", "n1").Code, want)
+	}
 }

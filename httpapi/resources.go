@@ -229,6 +229,7 @@ type (
 	failoverStore  interface{ failoverapi.Failovers }
 	domainStore    interface{ domainapi.Store }
 	problemMonitor interface{ statusapi.Monitor }
+	dismissalStore interface{ statusapi.Dismissals }
 	hostRemover    interface{ operatorapi.Remover }
 	clientRemover  interface{ operatorapi.ClientRemover }
 	stateVerifier  interface{ operatorapi.Verifier }

@@ -72,6 +72,8 @@ type Config struct {
 	Failovers failoverStore
 	// Domains serves /v1/domain; nil: there are none.
 	Domains domainStore
+	// Dismissals serves /v1/health/dismissed; nil: there are none.
+	Dismissals dismissalStore
 	// DNSDomain is the catalog's domain in DNS; "": consul.
 	DNSDomain string
 	// DNSListeners returns the addresses of the agent's DNS, and whether the host's resolver uses it; nil: no DNS.

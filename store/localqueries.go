@@ -9,6 +9,8 @@ import (
 	"berth/internal/acl"
 	"berth/internal/domains"
 	"berth/internal/failover"
+	"berth/internal/problems"
+	"berth/internal/setting"
 	"berth/internal/text/servicename"
 	"berth/store/command"
 	"berth/store/internal/prepared"
@@ -16,7 +18,7 @@ import (
 	"berth/store/state"
 )
 
-// Queries reads prepared queries, failovers and domains from this agent's own state, so that they outlast the servers.
+// Queries reads prepared queries and the settings among them from this agent's own state, so that they outlast the servers.
 type Queries struct{ store *Store }
 
 // NewQueries returns those of s.
@@ -53,6 +55,23 @@ func (q Queries) SetDomain(ctx context.Context, d domains.Domain) error {
 // RemoveDomain removes a domain, if it is there.
 func (q Queries) RemoveDomain(ctx context.Context, d domains.Domain) error {
 	_, err := q.store.propose(ctx, &command.Query{Verb: command.VerbDelete, Query: *d.Query()})
+	return err
+}
+
+// DismissedWarnings returns the warnings that `berth doctor -dismiss` has taken out of the list of problems.
+func (q Queries) DismissedWarnings() problems.DismissedWarnings {
+	return problems.ReadDismissedWarnings(q.store.self.Datacenter, q.store.View().Settings(setting.Dismissal))
+}
+
+// DismissWarning adds one of DismissedWarnings.
+func (q Queries) DismissWarning(ctx context.Context, p problems.Problem) error {
+	_, err := q.store.propose(ctx, &command.Query{Verb: command.VerbCreate, Query: *p.DismissalQuery()})
+	return err
+}
+
+// UndismissWarning removes one of DismissedWarnings.
+func (q Queries) UndismissWarning(ctx context.Context, p problems.Problem) error {
+	_, err := q.store.propose(ctx, &command.Query{Verb: command.VerbDelete, Query: *p.DismissalQuery()})
 	return err
 }
 

@@ -94,16 +94,18 @@ const inOrder = (text) => text.replace(/[\u202a-\u202e\u2066-\u2069]/g, '\ufffd'
 
 /** @param {Problem} problem */
 function dismissButton(problem) {
+  const onHost = ['crash', 'open-api'].includes(problem.Kind);
+  const until = onHost ? '' : `, until you run: berth doctor -undismiss ${problem.ID}`;
   const confirm = () => ask(
     'Dismiss this problem',
-    `${inOrder(problem.What).replace(/\.$/, '')}. It leaves the list for everybody.`,
+    `${inOrder(problem.What).replace(/\.$/, '')}. It leaves the list for everybody${until || '.'}`,
     null,
     'Dismiss',
     () => dismiss(problem),
   );
-  const permission = problem.Kind === 'open-api'
-    ? 'operator write'
-    : `service write ${problem.Service || ''}`;
+  const permission = problem.Service || problem.Container
+    ? `service write ${problem.Service || ''}`
+    : 'operator write';
   const element = button('Dismiss...', permission, confirm);
   // A phone shows no tooltip, so the reason for a disabled button is written next to it.
   return h('p', { class: 'dismiss' }, element, element.title && h('small', {}, element.title));

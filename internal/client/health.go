@@ -44,7 +44,16 @@ func (h Health) Undrained(ctx context.Context, service string) (apitypes.Undrain
 
 // Problems returns the datacenter's open problems. partial reports that the token may not read everything.
 func (h Health) Problems(ctx context.Context) (list []problems.Problem, partial bool, err error) {
-	resp, err := h.c.Open(ctx, http.MethodGet, "/v1/health/problems", nil, nil)
+	return h.problems(ctx, "/v1/health/problems")
+}
+
+// Dismissed is like Problems for the dismissed warnings.
+func (h Health) Dismissed(ctx context.Context) (list []problems.Problem, partial bool, err error) {
+	return h.problems(ctx, "/v1/health/dismissed")
+}
+
+func (h Health) problems(ctx context.Context, path string) (list []problems.Problem, partial bool, err error) {
+	resp, err := h.c.Open(ctx, http.MethodGet, path, nil, nil)
 	if err != nil {
 		return nil, false, err
 	}
@@ -54,8 +63,13 @@ func (h Health) Problems(ctx context.Context) (list []problems.Problem, partial 
 }
 
 // Dismiss closes a problem that is Dismissible.
-func (h Health) Dismiss(ctx context.Context, id string) error {
-	return h.c.Call(ctx, http.MethodDelete, "/v1/health/problem/"+Segment(id), nil, nil, nil)
+func (h Health) Dismiss(ctx context.Context, p problems.Problem) error {
+	return h.c.Call(ctx, http.MethodDelete, "/v1/health/problem/"+Segment(p.ID), Query("host", p.Node), nil, nil)
+}
+
+// Undismiss ends the dismissal of a warning.
+func (h Health) Undismiss(ctx context.Context, id string) error {
+	return h.c.Call(ctx, http.MethodDelete, "/v1/health/dismissed/"+Segment(id), nil, nil, nil)
 }
 
 // Process returns what is wrong with the agent or registrator itself. A kind that is not empty selects one kind.

@@ -25,7 +25,7 @@ type row struct {
 	remedy    string
 	openWhile string // for docs/troubleshooting.md; variants have none
 
-	dismissible bool // an operator may accept a finding of this kind for good
+	dismissible bool // its agent stores a dismissal in Dismissals; those of other warnings go to the WarningStore
 }
 
 var table = map[Kind]row{}
@@ -40,6 +40,9 @@ func (k Kind) Listed() Kind {
 	name, _, _ := strings.Cut(string(k), "/")
 	return Kind(name)
 }
+
+// dismissedOnHost reports whether the problem's own agent stores a dismissal.
+func (k Kind) dismissedOnHost() bool { return k == KindCrash || table[k].dismissible }
 
 // id derives an ID from what the problem is about, so that every agent finds the same one.
 func (k Kind) id(about ...string) string {

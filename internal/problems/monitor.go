@@ -62,6 +62,7 @@ type Monitor struct {
 	datacenter, node string
 	cluster          Cluster
 	agents           Agents
+	warnings         WarningStore
 	reports          hostReports
 	changed          signal.Broadcast
 
@@ -76,9 +77,9 @@ type Monitor struct {
 }
 
 // NewMonitor starts nothing.
-func NewMonitor(datacenter, node string, cluster Cluster, agents Agents) *Monitor {
+func NewMonitor(datacenter, node string, cluster Cluster, agents Agents, warnings WarningStore) *Monitor {
 	m := &Monitor{
-		datacenter: datacenter, node: node, cluster: cluster, agents: agents,
+		datacenter: datacenter, node: node, cluster: cluster, agents: agents, warnings: warnings,
 		turn: make(chan struct{}, 1),
 	}
 	m.reports = hostReports{agents: agents, accepts: cluster.Accepts, changed: m.changed.Fire, hosts: map[string]hostReport{}}
@@ -161,6 +162,7 @@ func (m *Monitor) Current(ctx context.Context) (Result, error) {
 	reuse := max(Interval, time.Duration(len(fleet.Nodes))*reusePerNode)
 	m.expires, m.result.kept, m.result.changed = facts.Now.Add(reuse), facts.Now.Add(reuse/changeSpeedup), changed
 	m.firstSeen = Date(m.result.Problems, m.firstSeen, facts.Now)
+	m.result.Problems = m.Dismissed().Filter(m.result.Problems)
 	Sort(m.result.Problems)
 	return m.result, nil
 }
@@ -229,12 +231,29 @@ func (m *Monitor) poll(ctx context.Context, nodes []string) {
 
 // Dismiss closes a problem that is Dismissible. The next list does not have it.
 func (m *Monitor) Dismiss(ctx context.Context, p Problem) error {
+	defer m.expire()
+	if !p.Kind.dismissedOnHost() {
+		p.Since = time.Now()
+		return m.warnings.DismissWarning(ctx, p)
+	}
 	if err := m.agents.Dismiss(ctx, p.Node, p.ID); err != nil {
 		return err
 	}
 	m.reports.poll(ctx, p.Node)
+	return nil
+}
+
+// Dismissed returns the datacenter's dismissed warnings.
+func (m *Monitor) Dismissed() DismissedWarnings { return m.warnings.DismissedWarnings() }
+
+// Undismiss ends the dismissal of a warning. The next list has it, if its cause is still there.
+func (m *Monitor) Undismiss(ctx context.Context, p Problem) error {
+	defer m.expire()
+	return m.warnings.UndismissWarning(ctx, p)
+}
+
+func (m *Monitor) expire() {
 	m.turn <- struct{}{}
 	m.expires = time.Time{}
 	<-m.turn
-	return nil
 }

@@ -46,7 +46,7 @@ func TestMonitor_ReadsALargerCatalogLessOften(t *testing.T) {
 				node := &berth.NodeServices{Node: &berth.Node{Name: fmt.Sprint("host-", i)}}
 				cluster.fleet.Nodes = append(cluster.fleet.Nodes, node)
 			}
-			m := NewMonitor("dc1", "host-0", cluster, new(pushingHost))
+			m := NewMonitor("dc1", "host-0", cluster, new(pushingHost), storedWarnings{})
 			for range 20 {
 				_, err := m.Current(t.Context())
 				testutil.NoError(t, err)

@@ -83,7 +83,7 @@ func (h *pushingHost) send(_ context.Context, _ string, p Push) (Receipt, error)
 }
 
 func (h *pushingHost) elect(leader string) {
-	h.locked(func() { h.leader, h.monitor = leader, NewMonitor("dc1", leader, h, h) })
+	h.locked(func() { h.leader, h.monitor = leader, NewMonitor("dc1", leader, h, h, storedWarnings{}) })
 }
 
 // watch follows the list for a time, and checks what it says of the host then.
@@ -206,7 +206,7 @@ func TestPush_AHostHangsReturnsAndLeaves(t *testing.T) {
 
 func TestPush_TheNextListLacksWhatWasDismissed(t *testing.T) {
 	withFullDisk(t, func(h *pushingHost) {
-		testutil.NoError(h.t, h.monitor.Dismiss(h.t.Context(), Problem{Node: "Web"}))
+		testutil.NoError(h.t, h.monitor.Dismiss(h.t.Context(), Problem{Kind: KindCrash, Node: "Web"}))
 		h.watch(0)
 	})
 }

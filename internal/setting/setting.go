@@ -1,4 +1,5 @@
-// Package setting defines how a datacenter's settings are stored: those of `berth failover` and `berth domain`.
+// Package setting defines how a datacenter's settings are stored: those of `berth failover`, `berth domain` and
+// `berth doctor -dismiss`.
 //
 // A setting is a prepared query, which every release replicates, saves and restores. Three fields keep it apart
 // from users' queries:
@@ -20,12 +21,13 @@ type Kind string
 
 // The kinds of settings.
 const (
-	Failover Kind = "berth-failover-1"
-	Domain   Kind = "berth-domain-1"
+	Failover  Kind = "berth-failover-1"
+	Domain    Kind = "berth-domain-1"
+	Dismissal Kind = "berth-dismissal-1"
 )
 
 // Is reports whether q is a setting of any kind.
-func Is(q *berth.PreparedQuery) bool { return Failover.Is(q) || Domain.Is(q) }
+func Is(q *berth.PreparedQuery) bool { return Failover.Is(q) || Domain.Is(q) || Dismissal.Is(q) }
 
 // Is reports whether q is a setting of this kind. Its subject is q.Service.Service.
 func (k Kind) Is(q *berth.PreparedQuery) bool {

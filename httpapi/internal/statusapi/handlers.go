@@ -7,11 +7,12 @@ import (
 
 // Config is what the handlers need.
 type Config struct {
-	Store    Store
-	Monitor  Monitor                   // nil: this agent keeps no list of problems
-	Findings func() []problems.Finding // what is wrong with this agent
-	Problems func() []string           // besides the findings; may be nil
-	Warnings func() []string           // may be nil
+	Store      Store
+	Monitor    Monitor                   // nil: this agent keeps no list of problems
+	Dismissals Dismissals                // nil: no warning is dismissed
+	Findings   func() []problems.Finding // what is wrong with this agent
+	Problems   func() []string           // besides the findings; may be nil
+	Warnings   func() []string           // may be nil
 }
 
 // Store is the part of the store that these endpoints use.

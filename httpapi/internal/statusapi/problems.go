@@ -122,35 +122,3 @@ func problemsIndex(list []problems.Problem) uint64 {
 	_ = json.NewEncoder(h).Encode(list) // neither can fail
 	return h.Sum64()>>12 | 1
 }
-
-// DismissProblem answers DELETE /v1/health/problem/<ID>.
-func (h *Handlers) DismissProblem(c *web.Call) (any, error) {
-	all, err := h.problems(c)
-	if err != nil {
-		return nil, err
-	}
-	i := slices.IndexFunc(all.Problems, func(p problems.Problem) bool {
-		return p.ID == c.Tail && readsProblem(c, p)
-	})
-	if i < 0 {
-		if err := c.May(acl.Service, acl.Write, ""); err != nil && !c.ReadsAll() {
-			return nil, err // it may be hidden
-		}
-		return nil, web.StatusError(http.StatusNotFound, "No open problem has this ID: `berth doctor` lists them")
-	}
-	if !all.Problems[i].Dismissible {
-		return nil, berth.Invalid("This problem cannot be dismissed: it closes when it is repaired")
-	}
-	if err := mayDismiss(c, all.Problems[i]); err != nil {
-		return nil, err
-	}
-	return true, h.cfg.Monitor.Dismiss(c.Ctx, all.Problems[i])
-}
-
-// mayDismiss keeps an application's token from silencing a warning about a host.
-func mayDismiss(c *web.Call, p problems.Problem) error {
-	if p.Kind == problems.KindOpenAPI {
-		return c.May(acl.Operator, acl.Write, "")
-	}
-	return c.May(acl.Service, acl.Write, p.Service)
-}

@@ -8,6 +8,7 @@ import (
 
 	"berth"
 	"berth/internal/apitypes"
+	"berth/internal/setting"
 	"berth/store/internal/hosttoken"
 	"berth/store/state"
 )
@@ -58,6 +59,7 @@ func (s Server) lasting(r *state.Reader) iter.Seq[row] {
 func (s Server) classify(r *state.Reader, rec state.Record) row {
 	switch {
 	case hosttoken.MadeByInit(rec):
+	case rec.Query != nil && setting.Dismissal.Is(rec.Query): // it must not keep a lone server from joining a cluster
 	case rec.KV != nil:
 		return row{keys, rec.KV.Key, rec.KV.ModifyIndex, rec.KV}
 	case rec.Tombstone != nil:

@@ -27,10 +27,13 @@ var doctorSpecs = []cli.Spec{{
 const (
 	exitProblems  = 2
 	doctorTimeout = 20 * time.Second
+
+	incompleteList = "The list may be incomplete: the token lacks node:read or service:read for some names."
 )
 
 type doctorCommand struct {
-	dismiss string
+	dismiss, undismiss string
+	dismissed          bool
 }
 
 func (c *doctorCommand) Flags(f *cli.FlagSet) {
@@ -38,7 +41,9 @@ func (c *doctorCommand) Flags(f *cli.FlagSet) {
 	f.Datacenter("only this datacenter; empty is all")
 	f.Formats()
 	f.Verbose()
-	f.StringVar(&c.dismiss, "dismiss", "", "close a crash or an open-api problem, by its `ID` or its container's name")
+	f.StringVar(&c.dismiss, "dismiss", "", "close a warning or a crash, by its `ID` or its container's name")
+	f.BoolVar(&c.dismissed, "dismissed", false, "list the dismissed warnings of this datacenter, or of -datacenter")
+	f.StringVar(&c.undismiss, "undismiss", "", "bring a dismissed warning back, by its `ID` or its container's name")
 }
 
 // diagnosis is the response of one datacenter.
@@ -54,6 +59,14 @@ func (c *doctorCommand) Run(e *cli.Env, args []string) int {
 		return e.Errorf("Error: doctor takes no arguments; got %q", args)
 	}
 	e.Agent.Warn = nil // this command says what is missing, once
+	switch {
+	case c.dismiss != "" && c.undismiss != "", c.dismissed && c.dismiss+c.undismiss != "":
+		return e.Errorf("Error: give only one of -dismiss, -dismissed and -undismiss")
+	case c.dismissed:
+		return listDismissed(e)
+	case e.Flags.Given("undismiss"):
+		return undismiss(e, c.undismiss)
+	}
 	all := diagnoseAll(e)
 	if all.err != nil {
 		e.Errorf("Error: %v", all.err)
@@ -65,7 +78,7 @@ func (c *doctorCommand) Run(e *cli.Env, args []string) int {
 		return cli.ExitFailed
 	}
 	if c.dismiss != "" {
-		return c.dismissProblem(e, all.problems)
+		return dismiss(e, c.dismiss, all)
 	}
 	all.problems = withHostProblems(e, all.problems, e.Flags.Lookup("datacenter").Value.String(), false)
 	problems.Sort(all.problems)
@@ -75,7 +88,7 @@ func (c *doctorCommand) Run(e *cli.Env, args []string) int {
 	}
 	printProblems(e, all.problems, time.Now())
 	if all.partial {
-		e.Errorf("The list may be incomplete: the token lacks node:read or service:read for some names.")
+		e.Errorf(incompleteList)
 	}
 	switch {
 	case len(all.problems) > 0:
@@ -183,25 +196,8 @@ func printProblems(e *cli.Env, list []problems.Problem, now time.Time) {
 		for _, line := range remedy[1:] {
 			e.Text("        " + plain.Line(line))
 		}
+		if p.Dismissible && !strings.Contains(p.Remedy, p.ID) {
+			e.Paragraph("  dismiss ", "`berth doctor -dismiss "+plain.Operand(p.ID)+"`")
+		}
 	}
-}
-
-func (c *doctorCommand) dismissProblem(e *cli.Env, list []problems.Problem) int {
-	list = slices.DeleteFunc(list, func(p problems.Problem) bool {
-		return p.ID != c.dismiss && (p.Container != c.dismiss || !p.Dismissible)
-	})
-	if len(list) == 0 {
-		return e.Errorf("Error: no open problem has the ID or container %q; `berth doctor` lists them", c.dismiss)
-	}
-	if len(list) > 1 {
-		e.Result(list)
-		printProblems(e, list, time.Now())
-		return e.Errorf("Error: several containers are called %q: give the ID of one crash", c.dismiss)
-	}
-	p := list[0]
-	if err := e.Agent.In(p.Datacenter).Health().Dismiss(e.Ctx, p.ID); err != nil {
-		return e.Errorf("Error: %v", err)
-	}
-	e.Printf("Dismissed: %s", p.What)
-	return 0
 }

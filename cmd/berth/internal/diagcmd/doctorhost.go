@@ -29,7 +29,7 @@ func withHostProblems(e *cli.Env, list []problems.Problem, datacenter string, on
 	if datacenter != "" && datacenter != own {
 		return list
 	}
-	return problems.WithLocal(list, own, node, findings, time.Now())
+	return withoutDismissed(e, problems.WithLocal(list, own, node, findings, time.Now()), own)
 }
 
 // agentNames takes the host's name for the node's if the token may not read that.

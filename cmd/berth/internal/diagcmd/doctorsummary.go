@@ -53,5 +53,6 @@ func sumUp(group []problems.Problem, remedy string) problems.Problem {
 	sum.What = fmt.Sprintf("%d hosts %s: %s", len(group), state, problems.Names(nodes))
 	sum.Why, sum.Down = "for each of them, "+sum.Why, slices.Compact(down)
 	sum.Remedy = remedy + " `berth doctor -verbose` lists each host."
+	sum.Dismissible = false // its ID is that of one host
 	return sum
 }

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"berth/internal/problems"
+	"berth/internal/testkit/testutil"
+)
+
+func TestLive_Doctor_DismissesAnyWarning(t *testing.T) {
+	t.Parallel()
+	engine, docker := serveEngine(t)
+	args := []string{"-server", "-bootstrap", "-data-dir", t.TempDir(), "-bind", "127.0.0.1", "-docker", docker, "-docker-ip", "192.0.2.10",
+		"-config", "{services: [{name: db, check: {ttl: 1h, status: warning}}]}"}
+	a := startLiveWith(t, "", args...)
+	runContainer(engine, "web-1", "8081", "SERVICE_NAME=web", "SERVICE_CHECK_INTERVAL=5s")
+	runContainer(engine, "web-2", "8082", "SERVICE_NAME=web", "SERVICE_CHECK_INTERVAL=5s")
+	for _, p := range a.awaitProblems(problems.KindIgnoredLabel, problems.KindIgnoredLabel, problems.KindServiceDegraded) {
+		a.run("doctor").mustSay(t, hasProblems, "berth doctor -dismiss "+p.ID)
+		if p.Service == "db" {
+			a.want("doctor", "-dismiss", p.ID)
+		}
+	}
+	a.want("doctor", "-dismiss", "web-1")
+	testutil.Equal(t, a.awaitProblems(problems.KindIgnoredLabel)[0].Container, "web-2")
+	testutil.Equal(t, strings.TrimSpace(a.get("/v1/query")), "[]")
+
+	testutil.NoError(t, a.stop())
+	a = startLiveWith(t, "", args...)
+	a.awaitProblems(problems.KindIgnoredLabel)
+	a.run("doctor", "-dismissed").mustSay(t, 0, "container web-1 has no effect", "db is degraded")
+	a.run("doctor", "-undismiss", "web-2").mustSay(t, 1, "no dismissed warning")
+	a.run("doctor", "-undismiss", "").mustSay(t, 1, "no dismissed warning")
+	a.run("doctor", "-dismissed", "-dismiss", "web-2").mustSay(t, 1, "only one of")
+	a.want("doctor", "-undismiss", "web-1")
+	testutil.NoError(t, a.client().Put(t.Context(), "/v1/agent/check/fail/service:db", nil, nil, nil))
+	down := a.awaitProblems(problems.KindIgnoredLabel, problems.KindIgnoredLabel, problems.KindServiceDown)[0]
+	a.run("doctor", "-dismiss", down.ID).mustSay(t, 1, "cannot be dismissed")
+}
+
+func TestDoctor_AContainersNameMeansItsCrashFirst(t *testing.T) {
+	newFakeAgent(t, map[string]string{
+		"GET /v1/catalog/datacenters": `["dc1"]`,
+		"GET /v1/health/problems": `[{"ID": "label", "Kind": "ignored-label", "Container": "pay", "Dismissible": true},
+			{"ID": "end", "Kind": "crash", "What": "it crashed", "Container": "pay", "Dismissible": true}]`,
+		"DELETE /v1/health/problem/end": "true",
+	}).ask(t, "doctor", "-dismiss", "pay").mustSay(t, 0, "Dismissed: it crashed")
+}
