@@ -27,6 +27,9 @@ func (d *decoder) yamlDocument(text []byte, into values) {
 // parseYAML returns nil for an empty text, and after an error. A second document is an error: the
 // text is two files in one, or has a brace too many.
 func (d *decoder) parseYAML(text []byte) *yaml.Node {
+	if !d.probeAliases(text) {
+		return nil
+	}
 	switch root, second, err := yamlRoots(text); {
 	case err != nil:
 		d.syntax(text, err)
