@@ -27,3 +27,19 @@ func TestInit_BesideAServerOf010(t *testing.T) {
 	added.says("berth members", "old +10.9.0.1:8301 +alive")
 	added.says(join, "nothing to change")
 }
+
+// All that init adds to such a server is its backups, for which the agent need not restart.
+func TestInit_AServerOf030WithoutSystemdInvitesAtOnce(t *testing.T) {
+	t.Parallel()
+	a, old := initHosts(t, 1)[0], testrelease.Binary(t, testrelease.Fourth)
+	a.sh(old + " init")
+	agent := a.start(old, "agent", "-config-dir", "/etc/berth")
+	a.await("berth kv put works now", "Success")
+	agent.stop()
+	a.start(berthBin(t), "agent", "-config-dir", "/etc/berth")
+	a.await("berth kv get works", "now")
+	a.says("berth init -dry-run", "reload the agent")
+	a.says("berth init", "berth init -join berthjoin_")
+	a.await("ls /var/backups/berth", `\.snap`)
+	a.says("berth init", "nothing to change")
+}

@@ -40,9 +40,12 @@ type plan struct {
 }
 
 // inForce reports whether the agent already runs as planned.
-func (h *host) inForce(p *plan) bool {
-	s := h.status
-	return h.running && p.file == h.file && p.data == nil && !p.founds && s.Encrypted && s.RootCLI &&
+func (h *host) inForce(p *plan) bool { return p.file == h.file && h.needsNoRestart(p) }
+
+// needsNoRestart reports whether the agent runs as planned, except for its backups, which a reload can turn on.
+func (h *host) needsNoRestart(p *plan) bool {
+	s, sameFile := h.status, p.file.without("backup") == h.file.without("backup")
+	return h.running && sameFile && p.data == nil && !p.founds && s.Encrypted && s.RootCLI &&
 		s.Server == p.cfg.Store.Server && s.Addr == p.cfg.Addrs.Advertise.String()
 }
 
@@ -74,8 +77,17 @@ func (h *host) carryOut(ctx context.Context, p *plan) (Result, error) {
 				"That directory may contain keys and tokens: delete it unless you need those.", kept)
 		}
 	}
-	if h.service == nil {
+	switch {
+	case h.service != nil:
+		return running, nil
+	case !h.needsNoRestart(p):
 		return Result{}, nil
+	}
+	if err := h.await(ctx, p); err != nil {
+		return Result{}, err
+	}
+	if _, err := running.Agent.Agent().Reload(ctx); err != nil {
+		h.say("Backups begin at the agent's next start, because its reload has failed: %v", err)
 	}
 	return running, nil
 }
@@ -100,9 +112,12 @@ func (h *host) show(p *plan) {
 	if p.enters && h.status.Server {
 		h.say("  move this server's raft log aside, in %s", h.dataDir)
 	}
-	if h.service != nil {
+	switch {
+	case h.service != nil:
 		h.say("  restart %s, and wait until this host resolves the cluster's names", h.service)
-	} else {
+	case h.needsNoRestart(p):
+		h.say("  reload the agent")
+	default:
 		h.say("  say how to start the agent, since there is no systemd unit %s", unit)
 	}
 }
