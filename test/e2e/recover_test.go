@@ -33,7 +33,7 @@ func commandFor(t *testing.T, out, node string) string {
 	return line[1]
 }
 
-// register uses a file, since root on a client may not use the API for that.
+// register uses a file, which outlasts a change of the data directory.
 func (m *machine) register(name string) {
 	m.sh("echo 'service: {name: " + name + ", port: 80}' >/etc/berth/service-" + name + ".yaml")
 	m.await("berth reload", "")

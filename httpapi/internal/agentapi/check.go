@@ -74,7 +74,7 @@ func (h *Handlers) mayWriteCheck(c *web.Call, serviceID string) error {
 	if s := model.LocalService(h.cfg.AgentIndex, serviceID); s != nil {
 		serviceID = s.Name
 	}
-	return c.May(acl.Service, acl.Write, serviceID)
+	return h.mayService(c, acl.Write, serviceID)
 }
 
 // mayCopy judges an alias check: it shows the status of another service or node.

@@ -98,7 +98,7 @@ func (h *Handlers) ServiceRegister(c *web.Call) (any, error) {
 	if err := c.AskAuthorizer("service", web.VerbWrite, def.Name); err != nil {
 		return nil, err
 	}
-	if err := c.May(acl.Service, acl.Write, def.Name); err != nil {
+	if err := h.mayService(c, acl.Write, def.Name); err != nil {
 		return nil, err
 	}
 	if err := h.mayReplace(c, def); err != nil {
@@ -144,7 +144,7 @@ func (h *Handlers) ServiceMaintenance(c *web.Call) (any, error) {
 		return nil, err
 	}
 	level := acl.Write
-	// Who may drain the whole host may drain one instance on it. That is root on a client, during a redeploy.
+	// Who may drain the whole host may drain one instance on it.
 	if !c.Rights.Off && c.Rights.Allows(acl.Node, acl.Write, h.cfg.Self.NodeName) {
 		level = acl.Read
 	}
@@ -161,11 +161,22 @@ func (h *Handlers) mayLocal(c *web.Call, level acl.Level, id string) error {
 		return nil
 	}
 	for _, s := range h.cfg.AgentIndex.ServicesWithID(id) {
-		if err := c.May(acl.Service, level, s.Name); err != nil {
+		if err := h.mayService(c, level, s.Name); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// mayService authorizes a request about this agent's instances of a service. Root on this host may change them, as it
+// can by a label or a file. A rule in the host's token would also cover the instances on other nodes.
+func (h *Handlers) mayService(c *web.Call, level acl.Level, name string) error {
+	injected := web.InjectedTokenOf(c.Ctx)
+	isRoot := injected != nil && !injected.ReadOnly && c.Rights.Allows(acl.Node, acl.Write, h.cfg.Self.NodeName)
+	if isRoot && !strings.EqualFold(name, berth.ConsulServiceName) {
+		level = acl.Read
+	}
+	return c.May(acl.Service, level, name)
 }
 
 // agentError replaces errors of the agent by those that Consul returns; id is the ID in the request.
