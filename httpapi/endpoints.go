@@ -118,7 +118,8 @@ func (h *handlers) healthEndpoints() []endpoint {
 		{path: "/v1/health/undrained/", methods: "GET", place: web.OnServer, need: needs(web.InPath, acl.Service, acl.Read),
 			handle: h.diag.Undrained, live: true, name: "service name", also: "/v1/health/service/"},
 		{path: "/v1/health/problem/", methods: "DELETE", place: web.OnLeaderOrAgent, need: needs(web.InHandler, acl.Service, acl.Write), handle: h.status.DismissProblem, name: "problem ID"},
-		{path: "/v1/health/dismissed", methods: "GET", place: web.OnLeaderOrAgent, need: needs(web.InAnswer, acl.Service, acl.Read), handle: h.status.Dismissed, also: "/v1/health/problems"},
+		{path: "/v1/health/dismissed", methods: "GET", place: web.OnLeaderOrAgent, need: needs(web.InAnswer, acl.Service, acl.Read), handle: h.status.Dismissed,
+			also: "/v1/health/problems,/v1/health/state/,/v1/health/service/,/v1/agent/explain"},
 		{path: "/v1/health/dismissed/", methods: "DELETE", place: web.OnWrite, need: needs(web.InHandler, acl.Service, acl.Write), handle: h.status.Undismiss, name: "problem ID"},
 	}
 }
