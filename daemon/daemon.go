@@ -256,16 +256,12 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	}
 	d.gone = deregistration.New(d.cfg.Node.Name, d.store, d.agent, d.part("agent"))
 	d.store.OnChange(d.gone.Changed)
-	d.metrics.Watch(telemetry.Parts{
-		Datacenter: d.cfg.Node.Datacenter, Node: d.cfg.Node.Name, Version: d.cfg.Version,
-		Store: d.store, Agent: d.agent, DNS: d.dns, Docker: d.docker, Monitor: d.monitor, Backups: d.backups,
-	})
 	d.watches = watch.New(d.api.OwnHandler(), d.part("watch"))
 	d.reloader = reload.New(reload.Config{
 		Log: d.log, AtStart: d.cfg, Output: d.out, HTTPS: d.https, RPC: d.rpc, Agent: d.agent, Watches: d.watches,
 		Before: d.prepareComponents, After: d.prepareLoops,
 	})
-	d.connectReporter()
+	d.connectMonitoring()
 	return d.openDefinitions()
 }
 
@@ -291,7 +287,7 @@ func (d *daemon) openDefinitions() error {
 func (d *daemon) openAgent() (err error) {
 	c := agentConfig(d.cfg, d.part("agent"), d.store)
 	c.ExitCause = d.exitCause
-	if c.CheckTLS, err = tlsconfig.ForChecks(d.cfg); err != nil {
+	if c.CheckTLS, err = tlsconfig.ForChecks(d.cfg, d.rpc); err != nil {
 		return err
 	}
 	if d.agent, err = agent.New(c); err == nil {

@@ -4,6 +4,8 @@ import (
 	"berth/daemon/internal/backup"
 	"berth/daemon/internal/hostreport"
 	"berth/daemon/internal/problemrpc"
+	"berth/daemon/internal/telemetry"
+	"berth/daemon/internal/tlsconfig"
 	"berth/internal/datadir"
 	"berth/internal/problems"
 	"berth/internal/problems/notify"
@@ -27,11 +29,17 @@ func (d *daemon) openProblems() (err error) {
 	return err
 }
 
-// connectReporter gives the reporter the parts that are made after it.
-func (d *daemon) connectReporter() {
+// connectMonitoring gives the metrics and the reporter the parts that are made after them.
+func (d *daemon) connectMonitoring() {
+	certificates := tlsconfig.Loaded{HTTPS: d.https, RPC: d.rpc}
+	d.metrics.Watch(telemetry.Parts{
+		Datacenter: d.cfg.Node.Datacenter, Node: d.cfg.Node.Name, Version: d.cfg.Version,
+		Store: d.store, Agent: d.agent, DNS: d.dns, Docker: d.docker, Monitor: d.monitor, Backups: d.backups,
+		Expiries: certificates.Expiries,
+	})
 	r := d.reporter
 	r.DNS, r.Backups, r.Reloader = d.dns, d.backups, d.reloader
-	r.Sources = []problems.Source{d.store, d.agent, d.api, d.dns, d.notifier}
+	r.Sources = []problems.Source{d.store, d.agent, d.api, d.dns, d.notifier, certificates}
 	if d.docker != nil {
 		r.Docker, r.Explainer, r.Sources = d.docker, d.explainer(), append(r.Sources, d.docker)
 	}

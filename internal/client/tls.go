@@ -22,20 +22,9 @@ func (t TLS) Config() (*tls.Config, error) {
 		MinVersion: tls.VersionTLS12, ServerName: t.ServerName,
 		InsecureSkipVerify: !t.Verify, // only when the user says so
 	}
-	files := []string{}
-	if t.CAFile != "" {
-		files = append(files, t.CAFile)
-	}
-	if t.CAPath != "" {
-		entries, err := os.ReadDir(t.CAPath)
-		if err != nil {
-			return nil, fmt.Errorf("ca-path: %w", err)
-		}
-		for _, e := range entries {
-			if !e.IsDir() {
-				files = append(files, filepath.Join(t.CAPath, e.Name()))
-			}
-		}
+	files, err := t.AuthorityFiles()
+	if err != nil {
+		return nil, err
 	}
 	if len(files) > 0 {
 		c.RootCAs = x509.NewCertPool()
@@ -60,4 +49,24 @@ func (t TLS) Config() (*tls.Config, error) {
 		c.Certificates = []tls.Certificate{pair}
 	}
 	return c, nil
+}
+
+// AuthorityFiles lists CAFile and the files in CAPath.
+func (t TLS) AuthorityFiles() ([]string, error) {
+	files := []string{}
+	if t.CAFile != "" {
+		files = append(files, t.CAFile)
+	}
+	if t.CAPath != "" {
+		entries, err := os.ReadDir(t.CAPath)
+		if err != nil {
+			return nil, fmt.Errorf("ca-path: %w", err)
+		}
+		for _, e := range entries {
+			if !e.IsDir() {
+				files = append(files, filepath.Join(t.CAPath, e.Name()))
+			}
+		}
+	}
+	return files, nil
 }

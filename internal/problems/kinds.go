@@ -71,6 +71,13 @@ var (
 	KindCertificate = declare("certificate", row{severity: Critical, unhealthy: true, public: true,
 		what:      "$node has no valid host certificate",
 		openWhile: "an agent's [certificate](security.md#host-certificates) is missing, revoked, refused, or for another name"})
+	KindTLSExpiry = declare("tls-expiry", row{severity: Warning,
+		what:      "A TLS certificate of $node expires soon",
+		remedy:    expiryRemedy,
+		openWhile: "a [certificate in `tls`](by-hand.md#renew-a-certificate) expires within 30 days; critical once it has expired"})
+	KindTLSExpired = declare("tls-expiry/expired", row{severity: Critical,
+		what:   "A TLS certificate of $node has expired",
+		remedy: expiryRemedy})
 	KindOutsideGossip = declare("outside-gossip", row{severity: Critical, unhealthy: true, public: true,
 		what:      "The server $node is in raft, but not in gossip",
 		openWhile: "a server has a leader, but for 30 s no other server in gossip"})
@@ -310,6 +317,7 @@ const (
 		"Until Docker answers, its containers stay registered as they were."
 	instancesRemedy = "Repair the instances: `berth instances $service` lists them. " +
 		"`berth drain` takes one out of use on purpose."
-	crashRemedy = "Start or replace the container, or run `berth doctor -dismiss $id`."
-	labelRemedy = "Correct the label, and create the container again."
+	crashRemedy  = "Start or replace the container, or run `berth doctor -dismiss $id`."
+	expiryRemedy = "Put a renewed certificate into that file, and run `berth reload` on that host."
+	labelRemedy  = "Correct the label, and create the container again."
 )

@@ -93,11 +93,17 @@ groups:
         annotations:
           summary: "{{ $labels.what }}"
           description: "{{ $labels.remedy }} `berth doctor` says why."
+      - alert: BerthCertificateExpires
+        expr: max without (kind) (datacenter:berth_problem:held{kind="tls-expiry"})
+        for: 5m
+        annotations:
+          summary: "{{ $labels.what }}"
+          description: "`berth doctor` names the file and the date. {{ $labels.remedy }}"
       - alert: BerthProblem
         expr: >-
           datacenter:berth_problem:held{
           kind!~"no-leader|service-down|service-degraded|host-check|crash|host-silent",
-          kind!~"docker-unreachable|stale-replica|diverged|cluster|no-failure-tolerance"}
+          kind!~"docker-unreachable|stale-replica|diverged|cluster|no-failure-tolerance|tls-expiry"}
         for: 5m
         annotations:
           summary: "{{ $labels.what }}"

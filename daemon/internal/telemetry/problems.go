@@ -19,6 +19,7 @@ type problemCollector struct {
 	store            *store.Store
 	monitor          *problems.Monitor
 	backups          *backup.Scheduler
+	expiries         func() map[string]time.Time
 }
 
 var (
@@ -29,6 +30,7 @@ var (
 		"datacenter", "service")
 	descInstances = desc("service_instances", "instances that are healthy, failing or drained",
 		"datacenter", "service", "state")
+	descExpiry = desc("tls_expiry_timestamp_seconds", "end of the certificate that an option in tls names", "option")
 )
 
 // Describe is empty, because the metrics depend on who leads.
@@ -38,6 +40,9 @@ func (*problemCollector) Describe(chan<- *prometheus.Desc) {}
 func (c *problemCollector) Collect(ch chan<- prometheus.Metric) {
 	if last := c.backups.Last(); last != 0 {
 		gauge(ch, "backup_last_success_timestamp_seconds", "time of the newest backup", float64(last))
+	}
+	for option, end := range c.expiries() {
+		ch <- prometheus.MustNewConstMetric(descExpiry, prometheus.GaugeValue, float64(end.Unix()), option)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()

@@ -120,6 +120,8 @@ type Parts struct {
 	Docker  *registrator.Registrator // nil: containers are not registered
 	Monitor *problems.Monitor
 	Backups *backup.Scheduler
+
+	Expiries func() map[string]time.Time // of the certificates in tls, by option
 }
 
 // Watch adds the counters of the parts.
@@ -128,7 +130,7 @@ func (t *Metrics) Watch(p Parts) {
 	t.state.cluster.Store(cluster)
 	all := []prometheus.Collector{
 		cluster, &checkCollector{p.Agent}, &dnsCollector{p.DNS},
-		&problemCollector{p.Datacenter, p.Node, p.Store, p.Monitor, p.Backups},
+		&problemCollector{p.Datacenter, p.Node, p.Store, p.Monitor, p.Backups, p.Expiries},
 	}
 	if p.Docker != nil {
 		all = append(all, &dockerCollector{p.Docker})

@@ -1,4 +1,4 @@
-// Package tlsconfig loads and reloads the certificates that the configuration names.
+// Package tlsconfig loads and reloads the certificates that the configuration names, and reports when they expire.
 package tlsconfig
 
 import (
@@ -15,6 +15,7 @@ import (
 // HTTPS is the TLS of a listener whose certificate can be read again while it serves.
 type HTTPS struct {
 	current atomic.Pointer[tls.Config]
+	needed  atomic.Pointer[[]certificate]
 }
 
 // NewHTTPS reads the files; nil when no certificate is configured.
@@ -48,7 +49,11 @@ func (s *HTTPS) Prepare(c options.TLSConfig) (apply func(), err error) {
 		t.ClientAuth = tls.RequireAndVerifyClientCert
 	}
 	t.NextProtos = []string{"h2", "http/1.1"}
-	return func() { s.current.Store(t) }, nil
+	needed := neededCertificates("tls.https", c)
+	return func() {
+		s.current.Store(t)
+		s.needed.Store(&needed)
+	}, nil
 }
 
 // readTLS reads the files of one TLS block of the configuration: certificate and authorities (RootCAs). It also sets the allowed

@@ -20,6 +20,7 @@ type RPC struct {
 	isServer       bool
 	domain         string // of server names
 	server, client atomic.Pointer[tls.Config]
+	needed         atomic.Pointer[[]certificate]
 }
 
 // NewRPC reads the files; nil when no file is configured.
@@ -50,7 +51,9 @@ func (t *RPC) Prepare(c options.TLSConfig) (apply func(), err error) {
 	if t.isServer && len(base.Certificates) == 0 {
 		return nil, errors.New("tls.internal_rpc: a server needs cert_file and key_file in addition to ca_file")
 	}
+	needed := neededCertificates("tls.internal_rpc", c)
 	return func() {
+		t.needed.Store(&needed)
 		t.server.Store(t.listener(base, c))
 		t.client.Store(t.dialler(base, c))
 	}, nil
@@ -126,14 +129,22 @@ func (t *RPC) Server() *tls.Config { return t.server.Load().Clone() }
 func (t *RPC) Client() *tls.Config { return t.client.Load().Clone() }
 
 // ForChecks is the TLS of checks when enable_agent_tls_for_checks is set: the certificate and authorities of
-// tls.internal_rpc.
-func ForChecks(c *options.Config) (func() *tls.Config, error) {
+// tls.internal_rpc. Running checks get a renewed certificate from rpc, which may be nil.
+func ForChecks(c *options.Config, rpc *RPC) (func() *tls.Config, error) {
 	if !c.Checks.AgentTLS {
 		return nil, nil
 	}
 	base, err := readTLS("tls.internal_rpc", c.TLS.RPC)
 	if err != nil {
 		return nil, fmt.Errorf("enable_agent_tls_for_checks: %w", err)
+	}
+	if rpc != nil {
+		base.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			if own := rpc.client.Load().Certificates; len(own) > 0 && request.SupportsCertificate(&own[0]) == nil {
+				return &own[0], nil
+			}
+			return new(tls.Certificate), nil
+		}
 	}
 	return func() *tls.Config { return base }, nil
 }

@@ -183,7 +183,9 @@ func TestCheckTLS(t *testing.T) {
 	for _, on := range []bool{true, false} {
 		c := loaded(t, fmt.Sprintf("enable_agent_tls_for_checks: %v", on))
 		c.TLS.RPC = options.TLSConfig{CAFile: a.CA(), CertFile: cert, KeyFile: key}
-		own, err := ForChecks(c)
+		rpc, err := NewRPC(c)
+		testutil.NoError(t, err)
+		own, err := ForChecks(c, rpc)
 		testutil.NoError(t, err)
 		runners := check.NewRunners(check.Config{Logger: testutil.Logger(t), TLS: own})
 		r, err := runners.New(&berth.CheckDefinition{ID: "c", CheckTarget: berth.CheckTarget{

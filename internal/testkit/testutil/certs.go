@@ -15,6 +15,9 @@ import (
 	"time"
 )
 
+// Lifetime is that of an Authority, and by default of its certificates.
+const Lifetime = 100 * 24 * time.Hour
+
 // Authority makes certificates for tests.
 type Authority struct {
 	dir  string
@@ -29,7 +32,7 @@ func NewAuthority(t *testing.T) *Authority {
 	a.key = newKey(t)
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "test CA"}, IsCA: true, BasicConstraintsValid: true,
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), KeyUsage: x509.KeyUsageCertSign,
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(Lifetime), KeyUsage: x509.KeyUsageCertSign,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, &a.key.PublicKey, a.key)
 	NoError(t, err)
@@ -57,11 +60,17 @@ func (a *Authority) CA() string { return filepath.Join(a.dir, "ca.pem") }
 // Issue makes a certificate for a DNS name and 127.0.0.1; it gives the two files.
 func (a *Authority) Issue(t *testing.T, name string) (cert, key string) {
 	t.Helper()
+	return a.IssueUntil(t, name, time.Now().Add(Lifetime))
+}
+
+// IssueUntil is Issue for a certificate that expires at end.
+func (a *Authority) IssueUntil(t *testing.T, name string, end time.Time) (cert, key string) {
+	t.Helper()
 	k := newKey(t)
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: name}, DNSNames: []string{name},
 		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		NotBefore:   time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), KeyUsage: x509.KeyUsageDigitalSignature,
+		NotBefore:   time.Now().Add(-time.Hour), NotAfter: end, KeyUsage: x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, &k.PublicKey, a.key)

@@ -1,0 +1,102 @@
+package tlsconfig
+
+import (
+	"bytes"
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"slices"
+	"time"
+
+	"berth/daemon/options"
+	"berth/internal/client"
+	"berth/internal/problems"
+	"berth/internal/text/textfile"
+)
+
+// expiryNotice is how long before its end a certificate is a problem.
+const expiryNotice = 30 * 24 * time.Hour
+
+// Loaded has the certificates that an agent uses now. Either field may be nil.
+type Loaded struct {
+	HTTPS *HTTPS
+	RPC   *RPC
+}
+
+// certificate is one of those in a file of the configuration.
+type certificate struct {
+	*x509.Certificate
+	option, file string
+}
+
+func byExpiry(a, b certificate) int { return a.NotAfter.Compare(b.NotAfter) }
+
+// certificates returns them with the first to expire in front.
+func (l Loaded) certificates() (list []certificate) {
+	if l.RPC != nil {
+		list = append(list, *l.RPC.needed.Load()...)
+	}
+	if l.HTTPS != nil {
+		list = append(list, *l.HTTPS.needed.Load()...)
+	}
+	slices.SortStableFunc(list, byExpiry)
+	return list
+}
+
+// Expiries returns, for each option such as tls.https.cert_file, when the first of its certificates expires.
+func (l Loaded) Expiries() map[string]time.Time {
+	ends := map[string]time.Time{}
+	for _, c := range slices.Backward(l.certificates()) {
+		ends[c.option] = c.NotAfter
+	}
+	return ends
+}
+
+// Findings reports the certificate that expires first, if that is soon.
+func (l Loaded) Findings() []problems.Finding {
+	list := l.certificates()
+	if len(list) == 0 || time.Until(list[0].NotAfter) > expiryNotice {
+		return nil
+	}
+	c, kind := list[0], problems.KindTLSExpiry
+	if time.Now().After(c.NotAfter) {
+		kind = problems.KindTLSExpired
+	}
+	why := fmt.Sprintf("%s is valid until %s (%s, subject %q)", c.file, c.NotAfter.UTC().Format("2006-01-02 15:04 MST"), c.option, c.Subject)
+	return []problems.Finding{{Kind: kind, Why: why}}
+}
+
+// neededCertificates returns the certificates on which a block depends: the agent's own, and its issuers. A bundle of
+// authorities may also have retired or unrelated ones. If it has no issuer, its most lasting certificate stands for it.
+func neededCertificates(block string, c options.TLSConfig) (chain []certificate) {
+	own := readCertificates(block+".cert_file", c.CertFile)
+	inPath, _ := client.TLS{CAPath: c.CAPath}.AuthorityFiles() // readTLS reports the error
+	authorities := append(readCertificates(block+".ca_file", c.CAFile), readCertificates(block+".ca_path", inPath...)...)
+	for next := own[:min(1, len(own))]; len(next) > 0; {
+		last := slices.MaxFunc(next, byExpiry)
+		if slices.Contains(chain, last) {
+			break
+		}
+		chain = append(chain, last)
+		next = slices.DeleteFunc(slices.Concat(authorities, own), func(issuer certificate) bool {
+			return !bytes.Equal(last.RawIssuer, issuer.RawSubject) || last.CheckSignatureFrom(issuer.Certificate) != nil
+		})
+	}
+	if len(authorities) > 0 && !slices.ContainsFunc(authorities, func(a certificate) bool { return slices.Contains(chain, a) }) {
+		chain = append(chain, slices.MaxFunc(authorities, byExpiry))
+	}
+	return chain
+}
+
+// readCertificates skips what is no certificate, as crypto/tls does.
+func readCertificates(option string, files ...string) (list []certificate) {
+	for _, file := range files {
+		text, _ := textfile.ReadPEM(file) // readTLS reports the error
+		for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+			if c, err := x509.ParseCertificate(block.Bytes); err == nil {
+				list = append(list, certificate{c, option, file})
+			}
+		}
+	}
+	return list
+}
