@@ -103,7 +103,8 @@ func storeSnapshot(name string, r io.Reader) (*archive.Meta, error) {
 		return nil, err
 	}
 	var ofConsul bool
-	info, err := readSnapshotState(tmp.Name(), func(r io.Reader, _ int64) error {
+	file := &snapshotFile{name: tmp.Name()}
+	info, err := readSnapshotState(file, func(r io.Reader, _ int64) error {
 		ofConsul = consulsnap.Detect(bufio.NewReader(r))
 		return nil
 	})
@@ -111,7 +112,7 @@ func storeSnapshot(name string, r io.Reader) (*archive.Meta, error) {
 		return nil, fmt.Errorf("what the agent sent: %w", err)
 	}
 	if !ofConsul { // Consul can restore more than berth can convert
-		if err := checkRestorable(tmp.Name()); err != nil {
+		if err := checkRestorable(file); err != nil {
 			return nil, keepUnverified(tmp.Name(), name+".unverified", err)
 		}
 	}
@@ -128,8 +129,8 @@ func keepUnverified(tmp, name string, refusal error) error {
 
 // checkRestorable says why a restore would refuse a file whose checksums match. It accepts the state of a newer version or
 // of an unknown program, which only its writer can validate.
-func checkRestorable(name string) error {
-	f, err := os.Open(name)
+func checkRestorable(file *snapshotFile) error {
+	f, err := file.open()
 	if err != nil {
 		return err
 	}
@@ -153,14 +154,15 @@ func (c *snapshotRestore) Run(e *cli.Env, args []string) int {
 	if len(args) != 1 {
 		return e.Errorf("Error: snapshot restore needs one FILE")
 	}
-	content, _, err := new(snapshotInspect).read(args[0]) // the servers may know rows that this program does not
+	file := &snapshotFile{name: args[0]}
+	content, _, err := new(snapshotInspect).read(file) // the servers may know rows that this program does not
 	if err != nil {
 		return e.Errorf("Error: %v", err)
 	}
 	if !c.yes && !confirmOrigin(e, content.Meta.Datacenter, content.Meta.Cluster) {
 		return e.Errorf("Nothing was changed.")
 	}
-	f, err := os.Open(args[0])
+	f, err := file.open()
 	if err != nil {
 		return e.Errorf("Error opening snapshot: %v", err)
 	}
@@ -248,8 +250,8 @@ func snapshotFindings(e *cli.Env, title string, all consulsnap.Findings) {
 }
 
 // readSnapshotState checks a snapshot file and calls rows with its state.bin.
-func readSnapshotState(name string, rows func(io.Reader, int64) error) (*archive.Meta, error) {
-	f, err := os.Open(name)
+func readSnapshotState(file *snapshotFile, rows func(io.Reader, int64) error) (*archive.Meta, error) {
+	f, err := file.open()
 	if err != nil {
 		return nil, fmt.Errorf("open snapshot: %w", err)
 	}
@@ -261,13 +263,13 @@ func readSnapshotState(name string, rows func(io.Reader, int64) error) (*archive
 		return nil
 	})
 	if errors.Is(err, format.ErrNewer) {
-		return nil, fmt.Errorf("%s: %w", name, err)
+		return nil, fmt.Errorf("%s: %w", file.name, err)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s is not a snapshot, or a damaged one: %w", name, err)
+		return nil, fmt.Errorf("%s is not a snapshot, or a damaged one: %w", file.name, err)
 	}
 	if rowsErr != nil {
-		return nil, fmt.Errorf("%s: %w", name, rowsErr)
+		return nil, fmt.Errorf("%s: %w", file.name, rowsErr)
 	}
 	return meta, nil
 }

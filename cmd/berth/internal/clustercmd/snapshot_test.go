@@ -20,7 +20,7 @@ func TestSnapshotFile_NewerIsNotCalledDamaged(t *testing.T) {
 		testutil.NoError(t, archive.Write(&b, meta, strings.NewReader("x"), 1))
 		path := filepath.Join(t.TempDir(), "backup.snap")
 		testutil.NoError(t, os.WriteFile(path, b.Bytes(), 0o600))
-		_, err := readSnapshotState(path, func(io.Reader, int64) error {
+		_, err := readSnapshotState(&snapshotFile{name: path}, func(io.Reader, int64) error {
 			return errors.New("newer rows")
 		})
 		if err == nil || !strings.Contains(err.Error(), want) ||

@@ -52,7 +52,8 @@ func (c *snapshotInspect) Run(e *cli.Env, args []string) int {
 	if len(args) != 1 {
 		return e.Errorf("Error: snapshot inspect needs one FILE")
 	}
-	out, foreign, err := c.read(args[0])
+	file := &snapshotFile{name: args[0]}
+	out, foreign, err := c.read(file)
 	if err != nil {
 		return e.Errorf("Error: %v", err)
 	}
@@ -72,7 +73,7 @@ func (c *snapshotInspect) Run(e *cli.Env, args []string) int {
 		statsTable(e, "Key Name", out.StatsKV, out.TotalSizeKV)
 	}
 	consulReport(e, "Left out when berth restores this snapshot of Consul:", out.Consul)
-	switch err := checkRestorable(args[0]); {
+	switch err := checkRestorable(file); {
 	case err == nil:
 	case out.Consul != nil: // it may be good for Consul
 		e.Errorf("Warning: %v", err)
@@ -96,11 +97,11 @@ func (s *snapshotStats) printOrigin(e *cli.Env) {
 
 // read counts the rows of a snapshot file. foreign is the error when an unknown program has
 // written them.
-func (c *snapshotInspect) read(name string) (out *snapshotStats, foreign, err error) {
+func (c *snapshotInspect) read(file *snapshotFile) (out *snapshotStats, foreign, err error) {
 	kinds, keys := map[string]snapshotStat{}, map[string]snapshotStat{}
 	out = new(snapshotStats)
 	var datacenter string // of the nodes, for archives that name none
-	out.Meta, err = readSnapshotState(name, func(r io.Reader, _ int64) (err error) {
+	out.Meta, err = readSnapshotState(file, func(r io.Reader, _ int64) (err error) {
 		count := func(row fsm.Row) {
 			datacenter = cmp.Or(datacenter, row.Datacenter)
 			countRow(kinds, row.Kind, row.Size)
