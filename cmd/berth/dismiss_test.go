@@ -17,7 +17,7 @@ func TestLive_Doctor_DismissesAnyWarning(t *testing.T) {
 	runContainer(engine, "web-1", "8081", "SERVICE_NAME=web", "SERVICE_CHECK_INTERVAL=5s")
 	runContainer(engine, "web-2", "8082", "SERVICE_NAME=web", "SERVICE_CHECK_INTERVAL=5s")
 	for _, p := range a.awaitProblems(problems.KindIgnoredLabel, problems.KindIgnoredLabel, problems.KindServiceDegraded) {
-		a.run("doctor").mustSay(t, hasProblems, "berth doctor -dismiss "+p.ID)
+		a.run("doctor", "-verbose").mustSay(t, hasProblems, "berth doctor -dismiss "+p.ID)
 		if p.Service == "db" {
 			a.want("doctor", "-dismiss", p.ID)
 		}

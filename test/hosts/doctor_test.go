@@ -46,6 +46,8 @@ func changedSettings(l *lab.Lab, h *lab.Host) {
 	h.Sh("ip route del unreachable $UPSTREAM; echo nameserver " + l.Address(54) + " >>/etc/resolv.conf")
 	h.Await("berth health 2>&1 | grep 'resolver settings'")
 	listsOnce(l.T, h, "resolver settings of", l.Address(54), "berth host install", "systemctl restart berth-watch")
+	h.Sh(`berth doctor -dismiss "$(berth doctor -format json | grep -o 'host-settings-[0-9a-f]*')"`)
+	lacks(l.T, h.Sh("berth doctor; berth status; berth health 2>&1"), "resolver settings")
 }
 
 // siteRules ends with a rule that rejects, so a rule that is appended has no effect.

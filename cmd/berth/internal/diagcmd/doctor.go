@@ -172,6 +172,7 @@ func readsNoNode(e *cli.Env) bool {
 }
 
 func printProblems(e *cli.Env, list []problems.Problem, now time.Time) {
+	showIDs := e.Width() > 0 || e.Flags.Given("verbose") || e.Flags.Given("dismiss") // scripts read the other rows
 	for i, p := range list {
 		if i > 0 {
 			e.Printf("")
@@ -196,7 +197,7 @@ func printProblems(e *cli.Env, list []problems.Problem, now time.Time) {
 		for _, line := range remedy[1:] {
 			e.Text("        " + plain.Line(line))
 		}
-		if p.Dismissible && !strings.Contains(p.Remedy, p.ID) {
+		if showIDs && p.Dismissible && !strings.Contains(p.Remedy, p.ID) {
 			e.Paragraph("  dismiss ", "`berth doctor -dismiss "+plain.Operand(p.ID)+"`")
 		}
 	}
