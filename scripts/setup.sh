@@ -15,11 +15,12 @@ fi
 
 say() { printf '==> %s\n' "$*" >&2; }
 missing=()
+ubuntu() { grep -qsx ID=ubuntu /etc/os-release; }
 can_install() { [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; }
 
 # Others may ask apt at the same time, and apt refuses the second one.
 apt() { flock -o scripts apt-get "$@" >/dev/null; }
-updated= offline=
+updated='' offline=''
 install() { # package...
 	if can_install && [ -z "$updated$offline" ]; then scripts/apt-reachable.sh || offline=1; fi
 	if ! can_install || [ -n "$offline" ]; then
@@ -31,7 +32,8 @@ install() { # package...
 		apt update -qq || true
 		updated=1
 	fi
-	DEBIAN_FRONTEND=noninteractive apt install -y -qq --no-install-recommends "$@" || missing+=("$@")
+	# apt would otherwise resolve a conflict by removing what the user has, such as docker-ce.
+	DEBIAN_FRONTEND=noninteractive apt install -y -qq --no-remove --no-install-recommends "$@" || missing+=("$@")
 }
 need() { # command package
 	command -v "$1" >/dev/null || install "$2"
@@ -61,8 +63,17 @@ fi
 need make make
 wanted=()
 for p in "$@"; do
-	# Debian's package conflicts with Docker's own plugin.
-	if [ "$p" = docker-compose ] && docker compose version >/dev/null 2>&1; then continue; fi
+	# These two often come from elsewhere: Compose from Docker's own packages, and Chromium from a snap or an archive.
+	case $p in
+	docker-compose)
+		if docker compose version >/dev/null 2>&1; then continue; fi
+		if ubuntu; then p=docker-compose-v2; fi
+		;;
+	chromium)
+		if command -v "${CHROMIUM:-chromium}" >/dev/null; then continue; fi
+		if ubuntu; then p=chromium-browser; fi
+		;;
+	esac
 	dpkg-query -W -f='${Status}' "$p" 2>/dev/null | grep -q 'ok installed' || wanted+=("$p")
 done
 [ ${#wanted[@]} = 0 ] || install "${wanted[@]}"

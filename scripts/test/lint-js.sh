@@ -6,6 +6,8 @@ cd "$(dirname "$0")/../.."
 BERTH_NO_DOCKER=1 scripts/setup.sh eslint node-typescript
 # Only Debian's own build of Node.js looks there by itself.
 export NODE_PATH=/usr/share/nodejs
+# Versions from npm, such as the tsc of GitHub's runners, have other rules and come first on the PATH.
+PATH=/usr/bin:$PATH
 
 mapfile -t files < <(git ls-files --cached --others --exclude-standard '*.js' | grep -vxFf .ci/js-exempt)
 eslint --format unix "${files[@]}"
