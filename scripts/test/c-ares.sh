@@ -8,22 +8,11 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 dir=$PWD/build/debroot/c-ares
 
-private_apt() {
-	apt-get -qq -o Dir::Etc::SourceList="$dir/apt/sources.list" -o Dir::Etc::SourceParts=- \
-		-o Dir::State="$dir/apt" -o Dir::State::status=/dev/null -o Dir::Cache="$dir/apt" \
-		-o APT::Default-Release= -o APT::Sandbox::User=root -o APT::Update::Error-Mode=any "$@" >&2
-}
-
 download() {
-	local mirror deb keyring=/usr/share/keyrings/debian-archive-keyring.gpg
-	scripts/apt-reachable.sh
-	mirror=$(scripts/test/mirror.sh)
+	local deb
 	echo "==> unpacking c-ares" >&2
 	rm -rf "$dir"
-	mkdir -p "$dir/apt/lists/partial"
-	echo "deb [signed-by=$keyring target=Packages] $mirror trixie main" >"$dir/apt/sources.list"
-	private_apt update
-	(cd "$dir/apt" && private_apt download libc-ares-dev libc6-dev)
+	scripts/test/debian-apt.sh trixie "$dir/apt" download libc-ares-dev libc6-dev
 	for deb in "$dir"/apt/*.deb; do dpkg-deb -x "$deb" "$dir"; done
 	rm -rf "$dir/apt"
 	touch "$dir/.complete"

@@ -17,10 +17,11 @@ if [ "$(docker image inspect -f '{{.Comment}}' "$image" 2>/dev/null)" = "$packag
 command -v debootstrap >/dev/null || { echo "debian-image: needs debootstrap: apt-get install debootstrap" >&2; exit 1; }
 if [ ! -f "$tar" ]; then
 	mirror=$(scripts/test/mirror.sh)
+	keyring=$(scripts/test/keyring.sh) # If debootstrap finds none by itself, it only warns and verifies nothing.
 	dir=$(mktemp -d)
 	trap 'rm -rf "$dir"' EXIT
 	debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,adduser,python3-minimal,python3-apt,iproute2,procps,ca-certificates,man-db"${2:+,$2}" \
-		"${suites[release]}" "$dir/root" "$mirror" >"$dir/log" 2>&1 || { tail "$dir/log" >&2; exit 1; }
+		--keyring="$keyring" "${suites[release]}" "$dir/root" "$mirror" >"$dir/log" 2>&1 || { tail "$dir/log" >&2; exit 1; }
 	# The tests that need these services start them.
 	find "$dir/root/etc/systemd/system" -type l \( -lname '*/firewalld.service' -o -lname '*/systemd-resolved.service' \) -delete
 	find "$dir/root/etc/resolv.conf" -type l -delete

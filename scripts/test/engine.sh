@@ -12,27 +12,18 @@ suite=${1:?usage: scripts/test/engine.sh [--fetch] bookworm|trixie|unstable}
 scripts=$(cd "$(dirname "$0")" && pwd)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/berth/engines
 dir=$cache/$suite
-keyring=/usr/share/keyrings/debian-archive-keyring.gpg
 
 packages=(docker.io containerd docker-cli docker-compose docker-buildx)
 # Debian 12 has the CLI in docker.io, and neither Compose v2 nor buildx.
 if [ "$suite" = bookworm ]; then packages=(docker.io containerd); fi
 
-private_apt() {
-	apt-get -qq -o Dir::Etc::SourceList="$dir/apt/sources.list" -o Dir::Etc::SourceParts=- \
-		-o Dir::State="$dir/apt" -o Dir::State::status=/dev/null -o Dir::Cache="$dir/apt" \
-		-o APT::Default-Release= -o APT::Sandbox::User=root -o APT::Update::Error-Mode=any "$@" >&2
-}
-
 download() {
-	local mirror deb
-	mirror=$("$scripts/mirror.sh")
-	mkdir -p "$dir/apt/lists/partial"
-	echo "deb [signed-by=$keyring target=Packages] $mirror $suite main" >"$dir/apt/sources.list"
-	private_apt update
-	(cd "$dir/apt" && private_apt download "${packages[@]}")
-	for deb in "$dir"/apt/*.deb; do dpkg-deb -x "$deb" "$dir"; done
-	rm -rf "$dir/apt"
+	local deb
+	rm -rf "$dir.debs"
+	"$scripts/debian-apt.sh" "$suite" "$dir.debs" download "${packages[@]}"
+	rm -rf "$dir" # This comes after the download, so that a machine without a network keeps its engine.
+	for deb in "$dir.debs"/*.deb; do dpkg-deb -x "$deb" "$dir"; done
+	rm -rf "$dir.debs"
 }
 
 # The CLI finds plugins only in fixed directories and by its configuration, so a wrapper names one.
@@ -60,14 +51,11 @@ mkdir -p "$cache"
 exec 9>"$dir.lock"
 flock 9
 if ! cached; then
-	if [ ! -f $keyring ] || ! command -v apt-get >/dev/null; then
-		echo "engine: needs apt and debian-archive-keyring. BERTH_TEST_ENGINE=system" \
-			"tests with this machine's own Docker instead" >&2
+	if ! command -v apt-get >/dev/null; then
+		echo "engine: needs apt. BERTH_TEST_ENGINE=system tests with this machine's own Docker instead" >&2
 		exit 1
 	fi
-	"$scripts/../apt-reachable.sh"
 	echo "==> unpacking the Docker of Debian $suite into $dir" >&2
-	rm -rf "$dir"
 	download
 	link_programs
 	"$dir/bin/dockerd" --version >&2

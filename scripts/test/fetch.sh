@@ -18,9 +18,9 @@ fetch() { # SCRIPT ARGUMENT...
 # The name and the packages must be those that the test passes to debroot.sh.
 packages() { fetch debroot.sh "build/debroot/$1" "${@:2}"; }
 
-# Only root can run an engine. Without Debian's keyring, tests use the machine's own.
+# Only root can run an engine. Without apt, tests use the machine's own.
 engine() { # SUITE
-	if [ "$1" != system ] && [ $EUID = 0 ] && [ -f /usr/share/keyrings/debian-archive-keyring.gpg ]; then
+	if [ "$1" != system ] && [ $EUID = 0 ] && command -v apt-get >/dev/null; then
 		fetch engine.sh "$1"
 	fi
 }

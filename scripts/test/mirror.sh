@@ -1,23 +1,26 @@
 #!/usr/bin/env bash
-# Prints the Debian mirror: DEBIAN_MIRROR, or the one that apt is configured with.
+# Prints the Debian mirror: DEBIAN_MIRROR, or the one that apt is configured with, or Debian's default.
 set -euo pipefail
+cd "$(dirname "$0")/../.."
 
-configured() {
-	# shellcheck disable=SC2016 # apt expands the field
-	apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' 2>/dev/null | sed -n 1p
+sources() {
+	# shellcheck disable=SC2016 # apt expands the fields
+	apt-get indextargets --format '$(LABEL)|$(REPO_URI)'
 }
 
-mirror=${DEBIAN_MIRROR:-$(configured || true)}
-if [ -z "$mirror" ]; then # apt knows a source's label only after an update
-	apt-get update -qq >/dev/null 2>&1 || true
-	mirror=$(configured || true)
+mirror=${DEBIAN_MIRROR:-}
+if [ -z "$mirror" ]; then
+	known=$(sources)
+	if [ -z "$known" ]; then # apt knows a source's label only after an update
+		scripts/apt-reachable.sh
+		flock -o scripts apt-get update -qq >/dev/null 2>&1 || true
+		known=$(sources)
+	fi
+	mirror=$(awk -F '|' '$1 == "Debian" {print $2; exit}' <<<"$known")
 fi
 if [[ $mirror == mirror+file:* ]]; then # Debian's cloud images name a file of mirrors
 	list=${mirror#mirror+file:}
 	mirror=$(awk '/^[a-z]/ {print $1; exit}' "${list%/}")
 fi
-if [ -z "$mirror" ]; then
-	echo "mirror: apt knows no Debian mirror here: set DEBIAN_MIRROR to the URL of one" >&2
-	exit 1
-fi
+mirror=${mirror:-http://deb.debian.org/debian}
 echo "${mirror%/}"

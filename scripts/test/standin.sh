@@ -56,15 +56,9 @@ build_nginx() { # ROOT
 # No stable Debian has an nginx that follows SRV records. That of unstable needs its own libraries, libc among them.
 build_nginx-srv() { # ROOT
 	local apt=$1.apt deb
-	mkdir -p "$apt/lists/partial"
-	echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg target=Packages] $(scripts/test/mirror.sh) unstable main" \
-		>"$apt/sources.list"
-	local options=(-qq -o Dir::Etc::SourceList="$apt/sources.list" -o Dir::Etc::SourceParts=- -o Dir::State="$apt"
-		-o Dir::State::status=/dev/null -o Dir::Cache="$apt" -o APT::Default-Release= -o APT::Sandbox::User=root)
-	apt-get "${options[@]}" -o APT::Update::Error-Mode=any update >&2
-	apt-get "${options[@]}" install -y --download-only --no-install-recommends nginx >&2
-	for deb in "$apt"/archives/{nginx_,lib,zlib}*.deb; do dpkg-deb -x "$deb" "$1"; done
-	dpkg-deb -x "$apt"/archives/nginx-common_*.deb "$apt/common"
+	scripts/test/debian-apt.sh unstable "$apt" install nginx
+	for deb in "$apt"/{nginx_,lib,zlib}*.deb; do dpkg-deb -x "$deb" "$1"; done
+	dpkg-deb -x "$apt"/nginx-common_*.deb "$apt/common"
 	rm -rf "${1:?}/usr/share"
 	ln -s usr/lib usr/lib64 "$1/"
 	configure_nginx "$1" "$apt/common"

@@ -24,10 +24,10 @@ const (
 )
 
 // Default is the suite of Start, StartIn and Shared: BERTH_TEST_ENGINE, or Stable, or System
-// on a machine that cannot verify Debian's packages.
+// on a machine that cannot fetch Debian's packages.
 func Default() Suite {
 	fallback := Stable
-	if _, err := os.Stat("/usr/share/keyrings/debian-archive-keyring.gpg"); err != nil {
+	if _, err := exec.LookPath("apt-get"); err != nil {
 		fallback = System
 	}
 	return cmp.Or(Suite(os.Getenv("BERTH_TEST_ENGINE")), fallback)
