@@ -252,6 +252,8 @@ func (b *hostBench) enter(dir string) {
 	}
 	must(unix.Mount("tmpfs", root+"/run", "tmpfs", 0, ""))
 	must(copyProgram(filepath.Join(dir, "berth"), root+b.berth))
+	// On a machine with systemd-resolved this is a link to resolvectl, which would hide the program under test.
+	must(os.RemoveAll(root + "/usr/sbin/resolvconf"))
 	for _, from := range filepath.SplitList(os.Getenv("BERTH_TEST_PACKAGES")) {
 		b.sh(fmt.Sprintf("tar -C %q -c . | tar -C %q -x --keep-directory-symlink --skip-old-files",
 			from, root))
