@@ -108,7 +108,7 @@ func checkContents(t *testing.T, dist string, a target) string {
 	tool := func(name string) string {
 		return fmt.Sprintf("env '%s' RPM_CONFIGDIR='%s/usr/lib/rpm' '%[2]s/usr/bin/%s' --dbpath '%s/db' ", libraries, root, name, dir)
 	}
-	contains(t, sh(t, dir, tool("rpmkeys")+"--checksig '"+rpm+"'"), "digests OK")
+	contains(t, sh(t, dir, tool("rpmkeys")+"--checksig --nosignature '"+rpm+"'"), "digests OK")
 	sum := func(file string) string { return sh(t, dir, "sha256sum <tar/"+file+" | cut -c 1-64") }
 	contains(t, sh(t, dir, tool("rpm")+`-qp --qf '%{ARCH} %{LICENSE}\n[%{FILENAMES} %{FILEMODES:perms} %{FILEDIGESTS}\n]' '`+rpm+"'"),
 		a.rpm+" Apache-2.0\n",

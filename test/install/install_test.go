@@ -42,6 +42,8 @@ func newMachine(l *lab.Lab, h *lab.Host) *machine {
 	// rpm's database does not know what dpkg has installed.
 	lend(l, "rpm", rpm+"/usr/bin/rpm", libraries, "--nodeps")
 	sh(l.T, l.Shared, "cp -R '"+rpm+"/usr/lib/rpm' lent/rpm-config")
+	// rpm 6 requires signatures by default, and this makes any version do so.
+	sh(l.T, l.Shared, "echo '%_pkgverify_level all' >>lent/rpm-config/macros")
 	h.Env = []string{"RPM_CONFIGDIR=/shared/lent/rpm-config"}
 	h.Await("docker info")
 	h.ImportImages()
@@ -136,7 +138,7 @@ func TestInstall(t *testing.T) {
 	t.Log("the rpm")
 	m.Sh(page.Command("sudo rpm -U"))
 	m.works(t, "/usr/bin/berth")
-	m.upgrades(t, "/usr/bin/berth", "rpm --reinstall berth-*.rpm")
+	m.upgrades(t, "/usr/bin/berth", "rpm --reinstall --nosignature berth-*.rpm")
 	m.Sh("rpm -V berth; " + page.Command("sudo rpm -e"))
 	m.removed(t)
 	m.reset(t)
