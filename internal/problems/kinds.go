@@ -78,6 +78,13 @@ var (
 	KindTLSExpired = declare("tls-expiry/expired", row{severity: Critical,
 		what:   "A TLS certificate of $node has expired",
 		remedy: expiryRemedy})
+	KindCAExpiry = declare("tls-ca-expiry", row{severity: Warning,
+		what:      "A certificate authority of $node expires soon",
+		remedy:    expiryRemedy,
+		openWhile: "an [issuer or authority in `tls`](by-hand.md#renew-a-certificate) expires within 30 days; critical once it has expired"})
+	KindCAExpired = declare("tls-ca-expiry/expired", row{severity: Critical,
+		what:   "A certificate authority of $node has expired",
+		remedy: expiryRemedy})
 	KindOutsideGossip = declare("outside-gossip", row{severity: Critical, unhealthy: true, public: true,
 		what:      "The server $node is in raft, but not in gossip",
 		openWhile: "a server has a leader, but for 30 s no other server in gossip"})
@@ -318,6 +325,6 @@ const (
 	instancesRemedy = "Repair the instances: `berth instances $service` lists them. " +
 		"`berth drain` takes one out of use on purpose."
 	crashRemedy  = "Start or replace the container, or run `berth doctor -dismiss $id`."
-	expiryRemedy = "Put a renewed certificate into that file, and run `berth reload` on that host."
+	expiryRemedy = "Put a renewed certificate into that file, and run `berth reload` on that host, or send its agent SIGHUP."
 	labelRemedy  = "Correct the label, and create the container again."
 )

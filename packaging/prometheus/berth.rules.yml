@@ -94,7 +94,7 @@ groups:
           summary: "{{ $labels.what }}"
           description: "{{ $labels.remedy }} `berth doctor` says why."
       - alert: BerthCertificateExpires
-        expr: max without (kind) (datacenter:berth_problem:held{kind="tls-expiry"})
+        expr: max without (kind) (datacenter:berth_problem:held{kind=~"tls-expiry|tls-ca-expiry"})
         for: 5m
         annotations:
           summary: "{{ $labels.what }}"
@@ -103,7 +103,7 @@ groups:
         expr: >-
           datacenter:berth_problem:held{
           kind!~"no-leader|service-down|service-degraded|host-check|crash|host-silent",
-          kind!~"docker-unreachable|stale-replica|diverged|cluster|no-failure-tolerance|tls-expiry"}
+          kind!~"docker-unreachable|stale-replica|diverged|cluster|no-failure-tolerance|tls-expiry|tls-ca-expiry"}
         for: 5m
         annotations:
           summary: "{{ $labels.what }}"

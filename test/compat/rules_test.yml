@@ -67,6 +67,7 @@ tests:
       - {series: 'berth_problem{instance="a", id="cluster", kind="cluster"}', values: '1x80'}
       - {series: 'berth_problem{instance="a", id="no-failure-tolerance", kind="no-failure-tolerance"}', values: '1x80'}
       - {series: 'berth_problem{instance="a", id="tls-expiry", kind="tls-expiry"}', values: '1x80'}
+      - {series: 'berth_problem{instance="a", id="tls-ca-expiry", kind="tls-ca-expiry"}', values: '1x80'}
       - {series: 'berth_problem{instance="a", id="disk-full", kind="disk-full"}', values: '1x80'}
       - {series: 'berth_problem{instance="a", id="of-a-later-version", kind="of-a-later-version"}', values: '1x80'}
     promql_expr_test:
@@ -85,6 +86,7 @@ tests:
           - {labels: '{alertname="BerthClusterProblem", id="cluster"}', value: 1}
           - {labels: '{alertname="BerthNoSpareServer", id="no-failure-tolerance"}', value: 1}
           - {labels: '{alertname="BerthCertificateExpires", id="tls-expiry"}', value: 1}
+          - {labels: '{alertname="BerthCertificateExpires", id="tls-ca-expiry"}', value: 1}
           - {labels: '{alertname="BerthProblem", id="disk-full"}', value: 1}
           - {labels: '{alertname="BerthProblem", id="of-a-later-version"}', value: 1}
     alert_rule_test:

@@ -27,6 +27,7 @@ type Loaded struct {
 type certificate struct {
 	*x509.Certificate
 	option, file string
+	leaf         bool // the agent's own, and no issuer
 }
 
 func byExpiry(a, b certificate) int { return a.NotAfter.Compare(b.NotAfter) }
@@ -52,18 +53,24 @@ func (l Loaded) Expiries() map[string]time.Time {
 	return ends
 }
 
-// Findings reports the certificate that expires first, if that is soon.
-func (l Loaded) Findings() []problems.Finding {
-	list := l.certificates()
-	if len(list) == 0 || time.Until(list[0].NotAfter) > expiryNotice {
-		return nil
+// Findings reports the certificates that expire soon, the first in front. Authorities have a kind of their own, so that
+// whoever dismisses the warning for short-lived certificates still gets theirs.
+func (l Loaded) Findings() (list []problems.Finding) {
+	for _, c := range l.certificates() {
+		kind, expired := problems.KindTLSExpiry, problems.KindTLSExpired
+		if !c.leaf {
+			kind, expired = problems.KindCAExpiry, problems.KindCAExpired
+		}
+		if time.Now().After(c.NotAfter) {
+			kind = expired
+		}
+		if time.Until(c.NotAfter) <= expiryNotice && !slices.ContainsFunc(list, func(f problems.Finding) bool { return f.Kind == kind }) {
+			end := c.NotAfter.UTC().Format("2006-01-02 15:04 MST")
+			why := fmt.Sprintf("%s has the expiry date %s (%s, subject %q)", c.file, end, c.option, c.Subject)
+			list = append(list, problems.Finding{Kind: kind, Why: why})
+		}
 	}
-	c, kind := list[0], problems.KindTLSExpiry
-	if time.Now().After(c.NotAfter) {
-		kind = problems.KindTLSExpired
-	}
-	why := fmt.Sprintf("%s is valid until %s (%s, subject %q)", c.file, c.NotAfter.UTC().Format("2006-01-02 15:04 MST"), c.option, c.Subject)
-	return []problems.Finding{{Kind: kind, Why: why}}
+	return list
 }
 
 // neededCertificates returns the certificates on which a block depends: the agent's own, and its issuers. A bundle of
@@ -72,20 +79,32 @@ func neededCertificates(block string, c options.TLSConfig) (chain []certificate)
 	own := readCertificates(block+".cert_file", c.CertFile)
 	inPath, _ := client.TLS{CAPath: c.CAPath}.AuthorityFiles() // readTLS reports the error
 	authorities := append(readCertificates(block+".ca_file", c.CAFile), readCertificates(block+".ca_path", inPath...)...)
+	inChain := func(a certificate) bool {
+		return slices.ContainsFunc(chain, func(b certificate) bool { return a.Equal(b.Certificate) })
+	}
 	for next := own[:min(1, len(own))]; len(next) > 0; {
 		last := slices.MaxFunc(next, byExpiry)
-		if slices.Contains(chain, last) {
+		if inChain(last) {
 			break
 		}
 		chain = append(chain, last)
-		next = slices.DeleteFunc(slices.Concat(authorities, own), func(issuer certificate) bool {
-			return !bytes.Equal(last.RawIssuer, issuer.RawSubject) || last.CheckSignatureFrom(issuer.Certificate) != nil
-		})
+		if next = last.issuersIn(own); len(next) == 0 { // peers get those of cert_file, even if ca_file has newer ones
+			next = last.issuersIn(authorities)
+		}
 	}
-	if len(authorities) > 0 && !slices.ContainsFunc(authorities, func(a certificate) bool { return slices.Contains(chain, a) }) {
+	if len(chain) > 0 {
+		chain[0].leaf = true
+	}
+	if len(authorities) > 0 && !slices.ContainsFunc(authorities, inChain) {
 		chain = append(chain, slices.MaxFunc(authorities, byExpiry))
 	}
 	return chain
+}
+
+func (c certificate) issuersIn(list []certificate) []certificate {
+	return slices.DeleteFunc(slices.Clone(list), func(issuer certificate) bool {
+		return !bytes.Equal(c.RawIssuer, issuer.RawSubject) || c.CheckSignatureFrom(issuer.Certificate) != nil
+	})
 }
 
 // readCertificates skips what is no certificate, as crypto/tls does.
@@ -94,7 +113,7 @@ func readCertificates(option string, files ...string) (list []certificate) {
 		text, _ := textfile.ReadPEM(file) // readTLS reports the error
 		for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 			if c, err := x509.ParseCertificate(block.Bytes); err == nil {
-				list = append(list, certificate{c, option, file})
+				list = append(list, certificate{Certificate: c, option: option, file: file})
 			}
 		}
 	}

@@ -33,7 +33,7 @@ func TestFindings_FollowTheLoadedCertificateAndItsAuthority(t *testing.T) {
 		l := Loaded{HTTPS: https}
 		wantFinding(t, l, "", "")
 		time.Sleep(time.Second)
-		wantFinding(t, l, problems.KindTLSExpiry, "web.pem is valid until 2000-01-31 00:00 UTC (tls.https.cert_file")
+		wantFinding(t, l, problems.KindTLSExpiry, "web.pem has the expiry date 2000-01-31 00:00 UTC (tls.https.cert_file")
 
 		time.Sleep(31 * day)
 		a.Issue(t, "web")
@@ -43,7 +43,7 @@ func TestFindings_FollowTheLoadedCertificateAndItsAuthority(t *testing.T) {
 		apply()
 		wantFinding(t, l, "", "")
 		time.Sleep(40 * day)
-		wantFinding(t, l, problems.KindTLSExpiry, "tls.https.ca_file")
+		wantFinding(t, l, problems.KindCAExpiry, "tls.https.ca_file")
 	})
 }
 
@@ -58,7 +58,7 @@ func TestFindings_OfABundleOnlyTheAuthorityInUseCounts(t *testing.T) {
 			return Loaded{RPC: rpcOf(t, issuer, false, name, func(c *options.TLSConfig) { c.CAFile, c.CAPath = "", dir })}
 		}
 		wantFinding(t, of(current, "client"), "", "")
-		wantFinding(t, of(retired, "client"), problems.KindTLSExpired, "retired.pem")
+		wantFinding(t, of(retired, "client"), problems.KindCAExpired, "retired.pem")
 		testutil.Equal(t, of(current, "").Expiries(), map[string]time.Time{"tls.internal_rpc.ca_path": time.Now().Add(testutil.Lifetime).UTC()})
 	})
 }
@@ -78,4 +78,22 @@ func TestForChecks_ShowsTheRenewedCertificate(t *testing.T) {
 	})
 	testutil.NoError(t, err)
 	testutil.Equal(t, shown.Leaf.Subject.CommonName, "new")
+}
+
+func TestFindings_TheServedIssuerCountsAlthoughItWasRenewed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := testutil.NewAuthority(t)
+		time.Sleep(testutil.Lifetime - day)
+		c := options.TLSConfig{CAFile: a.CA()}
+		c.CertFile, c.KeyFile = a.Issue(t, "web")
+		leaf, err := os.ReadFile(c.CertFile)
+		testutil.NoError(t, err)
+		issuer, err := os.ReadFile(a.CA())
+		testutil.NoError(t, err)
+		testutil.NoError(t, os.WriteFile(c.CertFile, append(leaf, issuer...), 0o600))
+		a.Renew(t)
+		https, err := NewHTTPS(c)
+		testutil.NoError(t, err)
+		wantFinding(t, Loaded{HTTPS: https}, problems.KindCAExpiry, "tls.https.cert_file")
+	})
 }

@@ -30,6 +30,13 @@ func NewAuthority(t *testing.T) *Authority {
 	t.Helper()
 	a := &Authority{dir: t.TempDir()}
 	a.key = newKey(t)
+	a.Renew(t)
+	return a
+}
+
+// Renew gives the authority a new certificate for its key.
+func (a *Authority) Renew(t *testing.T) {
+	t.Helper()
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "test CA"}, IsCA: true, BasicConstraintsValid: true,
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(Lifetime), KeyUsage: x509.KeyUsageCertSign,
@@ -39,7 +46,6 @@ func NewAuthority(t *testing.T) *Authority {
 	a.cert, err = x509.ParseCertificate(der)
 	NoError(t, err)
 	writePEM(t, a.CA(), "CERTIFICATE", der)
-	return a
 }
 
 func newKey(t *testing.T) *ecdsa.PrivateKey {
