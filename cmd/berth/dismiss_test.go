@@ -23,6 +23,7 @@ func TestLive_Doctor_DismissesAnyWarning(t *testing.T) {
 		}
 	}
 	a.want("doctor", "-dismiss", "web-1")
+	a.run("doctor", "-dismiss", "web-1").mustSay(t, 0, "Already dismissed")
 	testutil.Equal(t, a.awaitProblems(problems.KindIgnoredLabel)[0].Container, "web-2")
 	testutil.Equal(t, strings.TrimSpace(a.get("/v1/query")), "[]")
 
@@ -46,4 +47,12 @@ func TestDoctor_AContainersNameMeansItsCrashFirst(t *testing.T) {
 			{"ID": "end", "Kind": "crash", "What": "it crashed", "Container": "pay", "Dismissible": true}]`,
 		"DELETE /v1/health/problem/end": "true",
 	}).ask(t, "doctor", "-dismiss", "pay").mustSay(t, 0, "Dismissed: it crashed")
+}
+
+func TestDoctor_NamesTheDatacenterOfAnAmbiguousID(t *testing.T) {
+	newFakeAgent(t, map[string]string{
+		"GET /v1/catalog/datacenters": `["dc1"]`,
+		"GET /v1/health/problems": `[{"ID": "same", "Datacenter": "dc1", "Dismissible": true},
+			{"ID": "same", "Datacenter": "dc2", "Dismissible": true}]`,
+	}).ask(t, "doctor", "-dismiss", "same").mustSay(t, 1, "-dismiss same -datacenter dc1", "-dismiss same -datacenter dc2")
 }

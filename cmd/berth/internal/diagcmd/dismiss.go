@@ -12,6 +12,7 @@ import (
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/client"
 	"berth/internal/problems"
+	"berth/internal/text/plain"
 )
 
 var errNoDismissals = errors.New("the agent or the leader runs a version that cannot dismiss every warning: upgrade it")
@@ -25,10 +26,7 @@ func dismiss(e *cli.Env, name string, all diagnosis) int {
 	list = prefer(list, func(p problems.Problem) bool { return p.Dismissible })
 	list = prefer(list, func(p problems.Problem) bool { return p.Kind == problems.KindCrash })
 	if len(list) == 0 {
-		if all.partial {
-			e.Errorf(incompleteList)
-		}
-		return e.Errorf("Error: no open problem has the ID or container %q; `berth doctor` lists them", name)
+		return dismissUnlisted(e, name, all.partial)
 	}
 	if len(list) > 1 {
 		e.Result(list)
@@ -47,6 +45,38 @@ func dismiss(e *cli.Env, name string, all diagnosis) int {
 	}
 	e.Printf("Dismissed: %s", p.What)
 	return 0
+}
+
+// dismissUnlisted succeeds for a warning that is dismissed already, so that a script can run again.
+func dismissUnlisted(e *cli.Env, name string, partial bool) int {
+	dismissed, _ := tryDismissed(e)
+	if found := named(dismissed, name); len(found) > 0 {
+		e.Printf("Already dismissed: %s", found[0].What)
+		return 0
+	}
+	if partial {
+		e.Errorf(incompleteList)
+	}
+	return e.Errorf("Error: no open problem has the ID or container %q; `berth doctor -verbose` lists them", name)
+}
+
+// dismissCommand names the datacenter if the ID alone is ambiguous in the list.
+func dismissCommand(p problems.Problem, list []problems.Problem) string {
+	command := "berth doctor -dismiss " + plain.Operand(p.ID)
+	if slices.ContainsFunc(list, func(q problems.Problem) bool { return q.ID == p.ID && q.Datacenter != p.Datacenter }) {
+		command += " -datacenter " + plain.Operand(p.Datacenter)
+	}
+	return command
+}
+
+// noteDismissed reminds a person at a terminal that the list may be empty only because of dismissals.
+func noteDismissed(e *cli.Env) {
+	if e.Width() == 0 {
+		return
+	}
+	if list, _ := tryDismissed(e); len(list) > 0 {
+		e.Printf("Dismissed warnings: %d. `berth doctor -dismissed` lists them.", len(list))
+	}
 }
 
 // undismiss brings back all warnings that have this ID or container.
@@ -99,18 +129,24 @@ func dismissedWarnings(e *cli.Env) ([]problems.Problem, error) {
 	return list, err
 }
 
+// tryDismissed is for callers that can do without the dismissed warnings, as with an older agent.
+func tryDismissed(e *cli.Env) (list problems.DismissedWarnings, ok bool) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(e.Ctx), statusTimeout)
+	defer cancel()
+	list, _, err := e.Agent.Health().Dismissed(ctx)
+	return list, err == nil
+}
+
 // withoutDismissed filters the problems of the agent's datacenter again, since its leader has not seen what this
 // command has found on the host. If the dismissals cannot be read, all problems stay.
 func withoutDismissed(e *cli.Env, list []problems.Problem, datacenter string) []problems.Problem {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(e.Ctx), statusTimeout)
-	defer cancel()
-	dismissed, _, err := e.Agent.Health().Dismissed(ctx)
-	if err != nil {
+	dismissed, ok := tryDismissed(e)
+	if !ok {
 		return list
 	}
 	own := where(list, func(p problems.Problem) bool { return p.Datacenter == datacenter })
 	others := where(list, func(p problems.Problem) bool { return p.Datacenter != datacenter })
-	return append(problems.DismissedWarnings(dismissed).Filter(own), others...)
+	return append(dismissed.Filter(own), others...)
 }
 
 func named(list []problems.Problem, name string) []problems.Problem {

@@ -20,7 +20,8 @@ import (
 var doctorSpecs = []cli.Spec{{
 	Name: "doctor", Synopsis: "List the cluster's problems and their remedies",
 	Help: "The exit status is 0 without problems, 2 with problems, and 1 if the agent cannot be\n" +
-		"reached. On the agent's host it includes the faults that `berth host doctor` finds.",
+		"reached. On the agent's host it includes the faults that `berth host doctor` finds.\n" +
+		"On a terminal, or with -verbose, it prints the command that dismisses each warning.",
 	New: func() cli.Action { return new(doctorCommand) },
 }}
 
@@ -97,6 +98,7 @@ func (c *doctorCommand) Run(e *cli.Env, args []string) int {
 		return e.Errorf("Error: the token may read no host, so this needs another.\n%s", client.TokenRemedy())
 	}
 	e.Printf("No problems.")
+	noteDismissed(e)
 	return 0
 }
 
@@ -198,7 +200,7 @@ func printProblems(e *cli.Env, list []problems.Problem, now time.Time) {
 			e.Text("        " + plain.Line(line))
 		}
 		if showIDs && p.Dismissible && !strings.Contains(p.Remedy, p.ID) {
-			e.Paragraph("  dismiss ", "`berth doctor -dismiss "+plain.Operand(p.ID)+"`")
+			e.Paragraph("  dismiss ", "`"+dismissCommand(p, list)+"`")
 		}
 	}
 }
