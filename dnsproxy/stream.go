@@ -7,9 +7,9 @@ import (
 	"sync"
 	"syscall"
 	"time"
-	"unsafe"
 
 	"berth/dnsproxy/wire"
+	"berth/internal/host/sockets"
 
 	"golang.org/x/sys/unix"
 )
@@ -35,7 +35,7 @@ type stream struct {
 
 // readNow reads into buf, which the stream uses until detach. Without data, the error is EAGAIN.
 func (s *stream) readNow(buf []byte) error {
-	n, err := transfer(unix.SYS_READ, uintptr(s.fd), buf)
+	n, err := sockets.ReadNow(uintptr(s.fd), buf)
 	if s.in = buf[:n]; n == 0 && err == nil {
 		return io.EOF
 	}
@@ -45,7 +45,7 @@ func (s *stream) readNow(buf []byte) error {
 // writeNow returns how many bytes the socket has taken.
 func (s *stream) writeNow(framed []byte) (n int) {
 	if len(framed) > 0 {
-		n, _ = transfer(unix.SYS_WRITE, uintptr(s.fd), framed)
+		n, _ = sockets.WriteNow(uintptr(s.fd), framed)
 	}
 	return n
 }
@@ -78,7 +78,7 @@ func (s *stream) close() {
 	if s.closed = true; s.file != nil {
 		s.file.Close()
 	} else {
-		_, _, _ = unix.RawSyscall(unix.SYS_CLOSE, uintptr(s.fd), 0, 0)
+		sockets.CloseNow(s.fd)
 	}
 }
 
@@ -117,7 +117,7 @@ func (s *stream) read(deadline time.Time) error {
 	var n int
 	var errno error
 	err := s.raw.Read(func(fd uintptr) bool {
-		n, errno = transfer(unix.SYS_READ, fd, s.buf[have:])
+		n, errno = sockets.ReadNow(fd, s.buf[have:])
 		return errno != unix.EAGAIN
 	})
 	s.in = s.buf[:have+n]
@@ -135,26 +135,13 @@ func (s *stream) read(deadline time.Time) error {
 // write sends messages that appendMessage has framed. Only a client that is slow costs a timer.
 func (s *stream) write(framed []byte, limit time.Duration) error {
 	var n int
-	_ = s.raw.Control(func(fd uintptr) { n, _ = transfer(unix.SYS_WRITE, fd, framed) })
+	_ = s.raw.Control(func(fd uintptr) { n, _ = sockets.WriteNow(fd, framed) })
 	if n == len(framed) {
 		return nil
 	}
 	_ = s.file.SetWriteDeadline(time.Now().Add(limit))
 	_, err := s.file.Write(framed[n:])
 	return err
-}
-
-// transfer reads into or writes from b, which is not empty.
-func transfer(call, fd uintptr, b []byte) (int, error) {
-	for {
-		n, _, errno := unix.RawSyscall(call, fd, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)))
-		if errno == 0 {
-			return int(n), nil
-		}
-		if errno != unix.EINTR {
-			return 0, errno
-		}
-	}
 }
 
 // appendMessage appends a message after its length. nil is no message.

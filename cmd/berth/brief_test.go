@@ -107,19 +107,3 @@ func TestHelp_OnATerminal(t *testing.T) {
 	testutil.Equal(t, strings.Count(piped, "\n    "), len(all))
 	testutil.Equal(t, strings.Fields(onTerminal(t, "help -verbose")), strings.Fields(piped))
 }
-
-// briefInstall runs `berth host install` on a terminal, in the namespaces of TestHost_InNamespace.
-func (b *hostBench) briefInstall(t *testing.T) {
-	install := func(flags string) string {
-		defer b.sh(b.berth + " host uninstall")
-		return onTerminal(t, "host install -no-docker "+flags, noColour)
-	}
-	brief := install("-yes")
-	mustShow(t, brief, "Wrote /etc/resolv.conf", "berth is the resolver of this host.")
-	if strings.Contains(brief, "[ok  ]") || strings.Contains(brief, "Plan") {
-		t.Errorf("details without -verbose:\n%s", brief)
-	}
-	mustShow(t, install("-yes -verbose"), "[ok ] TCP", "+nameserver 127.0.0.1", "Installed, mode resolvconf-file.")
-	mustShow(t, install(""), "+nameserver 127.0.0.1", "Apply?", "you did not agree")
-	mustShow(t, install("-yes -compare none.corp.example"), "[ok ] TCP", "+nameserver 127.0.0.1", "Rolling back", "Error:")
-}

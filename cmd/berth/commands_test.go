@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -429,4 +430,21 @@ func TestRegistrator_CommandLine(t *testing.T) {
 		}
 	}
 	testutil.Equal(t, invocation([]string{"/bin/registrator", "-internal"}), []string{"registrator", "-internal"})
+}
+
+// copyProgram makes the test binary the program: see TestMain.
+func copyProgram(from, to string) error {
+	in, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	out, err := os.OpenFile(to, os.O_CREATE|os.O_WRONLY, 0o755)
+	if err != nil {
+		return err
+	}
+	if _, err := io.Copy(out, in); err != nil {
+		return err
+	}
+	return out.Close()
 }

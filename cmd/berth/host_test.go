@@ -1,9 +1,10 @@
+//go:build linux
+
 package main
 
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -140,23 +141,6 @@ func runInNamespace(t *testing.T, packages []string, environ ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-}
-
-// copyProgram makes the test binary the program: see TestMain.
-func copyProgram(from, to string) error {
-	in, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	out, err := os.OpenFile(to, os.O_CREATE|os.O_WRONLY, 0o755)
-	if err != nil {
-		return err
-	}
-	if _, err := io.Copy(out, in); err != nil {
-		return err
-	}
-	return out.Close()
 }
 
 // hostBench is a machine in namespaces: resolv.conf names a dnsmasq, and an agent runs.
@@ -537,4 +521,20 @@ int main(int n, char **v) {
 		testutil.Equal(t, b.sh("/tmp/look example.com"), "192.0.2.7\n")
 		b.host(t, 0, "uninstall")
 	}
+}
+
+// briefInstall runs `berth host install` on a terminal, in the namespaces of TestHost_InNamespace.
+func (b *hostBench) briefInstall(t *testing.T) {
+	install := func(flags string) string {
+		defer b.sh(b.berth + " host uninstall")
+		return onTerminal(t, "host install -no-docker "+flags, noColour)
+	}
+	brief := install("-yes")
+	mustShow(t, brief, "Wrote /etc/resolv.conf", "berth is the resolver of this host.")
+	if strings.Contains(brief, "[ok  ]") || strings.Contains(brief, "Plan") {
+		t.Errorf("details without -verbose:\n%s", brief)
+	}
+	mustShow(t, install("-yes -verbose"), "[ok ] TCP", "+nameserver 127.0.0.1", "Installed, mode resolvconf-file.")
+	mustShow(t, install(""), "+nameserver 127.0.0.1", "Apply?", "you did not agree")
+	mustShow(t, install("-yes -compare none.corp.example"), "[ok ] TCP", "+nameserver 127.0.0.1", "Rolling back", "Error:")
 }

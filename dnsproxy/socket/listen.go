@@ -2,12 +2,14 @@
 package socket
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/netip"
-	"runtime"
+	"os"
 	"syscall"
 
 	"berth/internal/host/sockets"
@@ -29,9 +31,17 @@ type Binding struct {
 // MaxReply is the largest reply over UDP that a Batch has room for.
 const MaxReply = 16384
 
-// readers is how many UDP sockets an address gets. One busy reader is woken less often than two that share the load, and
-// the clients need processors too.
-func readers() int { return max(1, min(runtime.GOMAXPROCS(0)/2, 4)) }
+// Incoming stands for the listener in the result of Acceptor.Wait.
+const Incoming = -1
+
+const (
+	batchIn = 2048 // longer datagrams are no queries
+	lineIn  = 4096 // a line cuts longer datagrams
+
+	// socketBuffer holds the queries of a short pause, and the replies to clients that are gone: the system looks for
+	// these for 3 s.
+	socketBuffer = 4 << 20
+)
 
 // Listen binds addr. The TCP socket is bound first: it keeps a second daemon out, which could share the UDP port.
 func Listen(addr string) (*Binding, error) {
@@ -105,39 +115,12 @@ func (b *Binding) Close() error {
 		}
 	}
 	for _, r := range b.Readers {
-		r.socket.close()
+		r.close()
 	}
 	if errors.Is(first, net.ErrClosed) {
 		return nil
 	}
 	return first
-}
-
-func reusePort(_, _ string, c syscall.RawConn) error {
-	var err error
-	if cerr := c.Control(func(fd uintptr) {
-		err = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEPORT, 1)
-	}); cerr != nil {
-		return cerr
-	}
-	return err
-}
-
-// growBuffers asks for a receive buffer that is large enough for a short pause, and for a send buffer that has room for
-// replies to clients that are gone: the system looks for these for 3 s. Root may exceed the system's limits.
-func growBuffers(u *net.UDPConn) {
-	const size = 4 << 20
-	raw, err := u.SyscallConn()
-	if err != nil {
-		return
-	}
-	_ = raw.Control(func(fd uintptr) {
-		for force, limited := range map[int]int{unix.SO_RCVBUFFORCE: unix.SO_RCVBUF, unix.SO_SNDBUFFORCE: unix.SO_SNDBUF} {
-			if unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, force, size) != nil {
-				_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, limited, size)
-			}
-		}
-	})
 }
 
 // bindError looks for the program that holds a port only when the text is needed: the search goes through all processes.
@@ -156,4 +139,32 @@ func (e bindError) Error() string {
 		text += ": stop that program or give dns another address"
 	}
 	return text
+}
+
+// OpenReaders moves the sockets from UDP to Readers. An error closes b.
+func (b *Binding) OpenReaders() error {
+	for _, conn := range b.UDP {
+		r, err := newReader(conn)
+		if err != nil {
+			_ = b.Close()
+			return bindError{"udp", b.Addr.String(), err}
+		}
+		b.Readers = append(b.Readers, r)
+	}
+	b.UDP = nil
+	return nil
+}
+
+// takeSocket closes conn, which is the only way to get its socket out of Go's poller. The socket stays non-blocking.
+func takeSocket(conn interface {
+	syscall.Conn
+	io.Closer
+}) (dup int, err error) {
+	defer func() { _ = conn.Close() }()
+	raw, err := conn.SyscallConn()
+	if err != nil {
+		return 0, err
+	}
+	closed := raw.Control(func(fd uintptr) { dup, err = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0) })
+	return dup, cmp.Or(closed, os.NewSyscallError("fcntl", err))
 }

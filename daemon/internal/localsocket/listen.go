@@ -9,6 +9,7 @@
 package localsocket
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,8 +22,6 @@ import (
 	"berth/internal/apitypes"
 	"berth/internal/backoff"
 	"berth/internal/datadir/disk"
-
-	"golang.org/x/sys/unix"
 )
 
 // ServeHealth serves h at the health socket until ctx ends.
@@ -126,12 +125,6 @@ func peerUser(c *net.UnixConn) (uid uint32, err error) {
 	if err != nil {
 		return 0, err
 	}
-	var who *unix.Ucred
-	if e := raw.Control(func(fd uintptr) { who, err = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED) }); e != nil {
-		return 0, e
-	}
-	if err != nil {
-		return 0, err
-	}
-	return who.Uid, nil
+	closed := raw.Control(func(fd uintptr) { uid, err = socketPeer(int(fd)) })
+	return uid, cmp.Or(closed, err)
 }

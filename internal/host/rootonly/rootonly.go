@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // Check examines the file at an absolute path, and each directory on the way to it, also through symbolic links. Its error
@@ -46,7 +48,7 @@ func checkBelow(dir, path string) error {
 // trustsGroup accepts root's group, and staff in /usr/local, which Debian may give to it. Its members can already put any
 // program first on root's PATH.
 func trustsGroup(name string, gid uint32) bool {
-	if _, err := syscall.Getxattr(name, "system.posix_acl_access", nil); err == nil {
+	if _, err := unix.Getxattr(name, "system.posix_acl_access", nil); err == nil {
 		return false // the group's bits then stand for everyone whom the ACL names
 	}
 	if gid == 0 {

@@ -1,3 +1,5 @@
+//go:build linux
+
 // Command setcap gives a program file the right to bind ports below 1024 without being root, as
 // setcap(8) would: `setcap FILE` sets cap_net_bind_service=+p. It does not set the effective bit, with which the program
 // could not start in a container without that right (--cap-drop ALL). berth makes the right effective by itself.

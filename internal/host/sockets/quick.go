@@ -8,7 +8,6 @@ import (
 	"sync"
 	"syscall"
 	"time"
-	"unsafe"
 )
 
 // quickBytes is the most that a quickConn moves in one system call.
@@ -25,7 +24,7 @@ type quickConn struct {
 // direction is the state of reading, or of writing.
 type direction struct {
 	op   string
-	call uintptr                               // number of the system call
+	call func(uintptr, []byte) (int, error)    // ReadNow or WriteNow
 	poll func(try func(fd uintptr) bool) error // of syscall.RawConn
 	set  func(time.Time) error                 // the socket's deadline
 	try  func(fd uintptr) bool                 // move, made once
@@ -33,7 +32,7 @@ type direction struct {
 	busy  sync.Mutex // held by a Read or Write; guards buf and the result of move
 	buf   []byte
 	n     int
-	errno syscall.Errno
+	errno error
 
 	mu       sync.Mutex // guards deadline, and changes of waiting
 	deadline time.Time
@@ -51,8 +50,8 @@ func Quick(conn net.Conn) net.Conn {
 		return conn
 	}
 	c := &quickConn{Conn: conn}
-	c.in = direction{op: "read", call: syscall.SYS_READ, poll: raw.Read, try: c.in.move, set: conn.SetReadDeadline}
-	c.out = direction{op: "write", call: syscall.SYS_WRITE, poll: raw.Write, try: c.out.move, set: conn.SetWriteDeadline}
+	c.in = direction{op: "read", call: ReadNow, poll: raw.Read, try: c.in.move, set: conn.SetReadDeadline}
+	c.out = direction{op: "write", call: WriteNow, poll: raw.Write, try: c.out.move, set: conn.SetWriteDeadline}
 	return c
 }
 
@@ -112,7 +111,7 @@ func (d *direction) run(p []byte) (int, error) {
 		_ = d.set(time.Time{})
 		d.mu.Unlock()
 	}
-	if err == nil && d.errno != 0 {
+	if err == nil {
 		err = d.errno
 	}
 	if err != nil {
@@ -123,11 +122,7 @@ func (d *direction) run(p []byte) (int, error) {
 
 // move makes the system call. It returns false when the caller has to wait.
 func (d *direction) move(fd uintptr) bool {
-	for d.errno = syscall.EINTR; d.errno == syscall.EINTR; {
-		n, _, errno := syscall.RawSyscall(d.call, fd, uintptr(unsafe.Pointer(&d.buf[0])), uintptr(len(d.buf)))
-		d.n, d.errno = int(n), errno
-	}
-	if d.errno != syscall.EAGAIN {
+	if d.n, d.errno = d.call(fd, d.buf); d.errno != syscall.EAGAIN {
 		return true
 	}
 	d.mu.Lock()

@@ -11,23 +11,6 @@ import (
 	"syscall"
 )
 
-// LowPortRemedy says how a process gets the permission to bind port 53.
-const LowPortRemedy = "ports below 1024 need root or CAP_NET_BIND_SERVICE " +
-	"(systemd: AmbientCapabilities=CAP_NET_BIND_SERVICE; a binary: setcap cap_net_bind_service=+p; " +
-	"Docker: --user 0 --cap-add NET_BIND_SERVICE)"
-
-// ListenConfig returns one that, with freebind, also binds an address that the host does not have yet.
-func ListenConfig(freebind bool) *net.ListenConfig {
-	if !freebind {
-		return new(net.ListenConfig)
-	}
-	return &net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
-		return c.Control(func(fd uintptr) {
-			_ = syscall.SetsockoptInt(int(fd), syscall.SOL_IP, syscall.IP_FREEBIND, 1) // or else bind fails
-		})
-	}}
-}
-
 // ListenTCP binds ip:port. what names the purpose in errors.
 func ListenTCP(what, ip string, port int) (net.Listener, error) {
 	addr := net.JoinHostPort(ip, strconv.Itoa(port))

@@ -2,8 +2,10 @@ package testutil
 
 import (
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -27,8 +29,7 @@ func FreePort(t testing.TB) int {
 	t.Helper()
 	for range lastPort - firstPort {
 		port := firstPort + int(portsTried.Add(1)%(lastPort-firstPort))
-		// An abstract socket has the scope of a port, the network namespace, and ends with its process.
-		claim, err := net.ListenPacket("unixgram", fmt.Sprint("@berth-test-port-", port))
+		claim, err := claimPort(port)
 		if err != nil {
 			continue
 		}
@@ -40,6 +41,15 @@ func FreePort(t testing.TB) int {
 	}
 	t.Fatal("no port is free for both TCP and UDP")
 	return 0
+}
+
+// claimPort fails while another test has claimed the port.
+func claimPort(port int) (io.Closer, error) {
+	if runtime.GOOS != "linux" { // only Linux has abstract sockets, so a port above the range stands in
+		return net.ListenPacket("udp", fmt.Sprint("127.0.0.1:", port+lastPort-firstPort))
+	}
+	// An abstract socket has the scope of a port, the network namespace, and ends with its process.
+	return net.ListenPacket("unixgram", fmt.Sprint("@berth-test-port-", port))
 }
 
 // free tries a port. No program may be started meanwhile: between fork and exec it would hold the
@@ -60,3 +70,7 @@ func free(port int) bool {
 	p.Close()
 	return true
 }
+
+// NoResolver is the variable that keeps an agent from sending queries to the resolver of the machine. Even an idle
+// agent probes its upstreams for a loop.
+const NoResolver = "BERTH_DNS_CONFIG_RESOLV_CONF=/nonexistent/resolv.conf"

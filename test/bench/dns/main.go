@@ -1,3 +1,5 @@
+//go:build linux
+
 // Command dns is the benchmark that bench.sh starts. "compare" runs it. It starts this program again
 // as "noop", which sends each query back, and as "berth", which is dnsproxy with a catalog of so many
 // instances, and the table of lookups on or off.

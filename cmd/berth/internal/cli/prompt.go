@@ -7,18 +7,14 @@ import (
 	"os"
 	"strings"
 
-	"golang.org/x/sys/unix"
+	"github.com/mattn/go-isatty"
 )
 
 // HasKeyboard reports whether standard input is a terminal. It needs no size: a serial console has none, nor has the
 // terminal on which a script types the answers.
 func (e *Env) HasKeyboard() bool {
 	f, ok := e.Stdin.(*os.File)
-	if !ok {
-		return false
-	}
-	_, err := unix.IoctlGetTermios(int(f.Fd()), unix.TCGETS)
-	return err == nil
+	return ok && isatty.IsTerminal(f.Fd())
 }
 
 // Ask asks a question at the terminal. It returns false when the user interrupts the command or there is no

@@ -16,7 +16,11 @@ import (
 	"os"
 	"os/exec"
 	"strconv"
+	"syscall"
 	"time"
+
+	"berth/internal/host/boot"
+	"berth/internal/host/platform"
 
 	"golang.org/x/sys/unix"
 )
@@ -44,7 +48,7 @@ type Process struct {
 
 // Start starts a command. The program must call SuperviseIfAsked.
 func Start(c Command, deadline time.Time) (*Process, error) {
-	ends, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	ends, err := socketPair()
 	if err != nil {
 		return nil, fmt.Errorf("connect to the command's supervisor: %w", err)
 	}
@@ -64,10 +68,24 @@ func Start(c Command, deadline time.Time) (*Process, error) {
 	return p, nil
 }
 
+// socketPair holds off forks until both ends are close-on-exec, because macOS has no SOCK_CLOEXEC.
+func socketPair() (ends [2]int, err error) {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	if ends, err = unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM, 0); err == nil {
+		unix.CloseOnExec(ends[0])
+		unix.CloseOnExec(ends[1])
+	}
+	return ends, err
+}
+
 // ownProgram prefers the link that still leads to this version after an upgrade has replaced the file.
 func ownProgram() string {
 	const link = "/proc/self/exe"
-	if _, err := os.Stat(link); err != nil {
+	if _, err := os.Stat(link); err != nil || !platform.Linux {
+		if path, err := os.Executable(); err == nil {
+			return path
+		}
 		if path, err := exec.LookPath(os.Args[0]); err == nil {
 			return path
 		}
@@ -77,7 +95,7 @@ func ownProgram() string {
 
 // Extend sets a later deadline. It has no effect once the former one has passed.
 func (p *Process) Extend(deadline time.Time) {
-	at := uptime() + time.Until(deadline) // in this order, a pause between the two makes it earlier
+	at := boot.Uptime() + time.Until(deadline) // in this order, a pause between the two makes it earlier
 	p.control(func(fd int) error {
 		return unix.Send(fd, binary.NativeEndian.AppendUint64(nil, uint64(at)), unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL)
 	})
@@ -105,11 +123,4 @@ func (p *Process) Wait(ctx context.Context) error {
 		}
 	}
 	return err
-}
-
-// uptime reads a monotonic clock that all processes share. Unlike Go's, it also counts while the host is suspended.
-func uptime() time.Duration {
-	var now unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &now) // every kernel that runs Go has it
-	return time.Duration(now.Nano())
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"berth/internal/host/platform"
 	"berth/internal/testkit/testutil"
 )
 
@@ -36,11 +37,16 @@ func wantRest(t *testing.T, output io.Reader, want string) {
 }
 
 // withOrphan reports its start after its last fork: a process that begins after SIGTERM would make a test wait for SIGKILL.
-const withOrphan = `sleep 30 & ( (sleep 30 & echo started; wait; echo survived) & ); wait; echo survived`
+func withOrphan() string {
+	if !platform.Linux { // only Linux finds a process that is an orphan from its start
+		return `sleep 30 & (sleep 30 & echo started; wait; echo survived) & wait; echo survived`
+	}
+	return `sleep 30 & ( (sleep 30 & echo started; wait; echo survived) & ); wait; echo survived`
+}
 
 func TestSupervisor_KillsAtTheDeadlineWithoutItsCaller(t *testing.T) {
 	t.Parallel()
-	p, output := start(t, `trap "" TERM; `+withOrphan, time.Hour)
+	p, output := start(t, `trap "" TERM; `+withOrphan(), time.Hour)
 	_, err := output.ReadString('\n')
 	testutil.NoError(t, err)
 	p.Extend(time.Now().Add(-Grace))
@@ -51,7 +57,7 @@ func TestSupervisor_KillsAtTheDeadlineWithoutItsCaller(t *testing.T) {
 
 func TestSupervisor_EndsTheCommandWhenItsCallerIsGone(t *testing.T) {
 	t.Parallel()
-	p, output := start(t, withOrphan, time.Hour)
+	p, output := start(t, withOrphan(), time.Hour)
 	_, err := output.ReadString('\n')
 	testutil.NoError(t, errors.Join(err, p.socket.Close()))
 	wantRest(t, output, "")
@@ -71,6 +77,9 @@ func TestSupervisor_LeavesDaemonsUnlessTheCommandWasKilled(t *testing.T) {
 		{`(sleep 0.1; echo daemon) & exit 4`, "exit status 4", "daemon\n"},
 		{`(sleep 30 & kill $$; wait; echo survived) & wait`, "signal: terminated", ""},
 	} {
+		if c.rest == "" && !platform.Linux {
+			continue // the shell ends before the supervisor has seen its children
+		}
 		p, output := start(t, c.script, time.Hour)
 		testutil.Equal(t, p.Wait(t.Context()).Error(), c.failure)
 		wantRest(t, output, c.rest)

@@ -8,10 +8,11 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"runtime"
 	"strconv"
 	"syscall"
 	"time"
+
+	"berth/internal/host/boot"
 
 	"golang.org/x/sys/unix"
 )
@@ -64,27 +65,28 @@ func readDeadlines(caller io.Reader) <-chan time.Duration {
 func supervise(deadlines <-chan time.Duration, argv []string) error {
 	surviveSignals()
 	deadline := <-deadlines
-	if uptime() >= deadline {
+	if boot.Uptime() >= deadline {
 		return ErrDeadline
 	}
 	c, err := startChild(argv)
 	if err != nil {
 		return err
 	}
-	for uptime() < deadline {
+	for boot.Uptime() < deadline {
 		select {
-		case <-time.After(min(deadline-uptime(), clockCheck)):
+		case <-time.After(min(deadline-boot.Uptime(), clockCheck)):
+			c.noteDescendants()
 		case <-c.ended:
 			if c.status.Signaled() { // as a shell by Ctrl-C, whose children may still be at work
-				c.terminate(min(uptime(), deadline) + Grace)
+				c.terminate(min(boot.Uptime(), deadline) + Grace)
 			}
 			return c.failure()
 		case next, open := <-deadlines:
 			if !open {
-				c.terminate(min(uptime(), deadline) + Grace)
+				c.terminate(min(boot.Uptime(), deadline) + Grace)
 				return c.failure()
 			}
-			if uptime() < deadline {
+			if boot.Uptime() < deadline {
 				deadline = next
 			}
 		}
@@ -115,16 +117,14 @@ func surviveSignals() {
 type child struct {
 	process *os.Process
 	ended   chan struct{}
-	status  unix.WaitStatus // valid when ended is closed
+	status  unix.WaitStatus    // valid when ended is closed
+	known   map[processID]bool // the last result of descendants
 }
 
 func startChild(argv []string) (*child, error) {
-	// Orphans become children of this process, so that terminate finds them. An emulator may lack the option.
-	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
-	runtime.LockOSThread() // the kernel sends Pdeathsig when the parent's thread ends
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: unix.SIGKILL}
+	cmd.SysProcAttr = tieToSupervisor()
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}

@@ -5,7 +5,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/prometheus/procfs"
+	"berth/internal/host/boot"
+	"berth/internal/host/platform"
 )
 
 const poll = 20 * time.Millisecond
@@ -14,7 +15,7 @@ const poll = 20 * time.Millisecond
 // it sends SIGKILL, also to those that were started meanwhile.
 func (c *child) terminate(killAt time.Duration) {
 	c.signalAll(syscall.SIGTERM)
-	for uptime() < killAt && c.signalAll(0) {
+	for boot.Uptime() < killAt && c.signalAll(0) {
 		time.Sleep(poll)
 	}
 	for c.signalAll(syscall.SIGKILL) {
@@ -25,8 +26,9 @@ func (c *child) terminate(killAt time.Duration) {
 
 // signalAll reports whether any process got the signal. Another user's does not. Without /proc it finds only the command.
 func (c *child) signalAll(s syscall.Signal) (sent bool) {
+	c.noteDescendants()
 	sent = c.process.Signal(s) == nil
-	for _, pid := range descendants() {
+	for _, pid := range c.descendants() {
 		if pid != c.process.Pid && syscall.Kill(pid, s) == nil {
 			sent = true
 		}
@@ -34,22 +36,45 @@ func (c *child) signalAll(s syscall.Signal) (sent bool) {
 	return sent
 }
 
-// descendants lists those of this process that run. Parents come before their children, so that a script does not go on to
-// its next step when one is ended.
-func descendants() []int {
-	if self, err := procfs.Self(); err != nil || self.PID != os.Getpid() { // /proc may be of another namespace
-		return nil
+// processID has the start time, since the kernel reuses PIDs.
+type processID struct {
+	pid     int
+	started uint64
+}
+
+// process is one that runs, and is no zombie.
+type process struct {
+	processID
+	parent int
+}
+
+// noteDescendants lets descendants find processes after their parents have ended. Linux makes such orphans children of the
+// supervisor, so it needs no notes.
+func (c *child) noteDescendants() {
+	if !platform.Linux {
+		c.descendants()
 	}
-	all, _ := procfs.AllProcs() // Self has just read that directory
-	children := map[int][]int{}
+}
+
+// descendants lists those of this process that run, including orphans that its last call has seen. Parents come before
+// their children, so that a script does not go on to its next step when one is ended.
+func (c *child) descendants() (pids []int) {
+	self, children := os.Getpid(), map[int][]processID{}
+	all, ours := processes(), map[int]bool{}
 	for _, p := range all {
-		if stat, err := p.Stat(); err == nil && (stat.State != "Z" || stat.NumThreads > 1) {
-			children[stat.PPID] = append(children[stat.PPID], p.PID)
+		ours[p.pid] = c.known[p.processID]
+	}
+	for _, p := range all {
+		if ours[p.pid] && !ours[p.parent] {
+			p.parent = self
 		}
+		children[p.parent] = append(children[p.parent], p.processID)
 	}
-	found := children[os.Getpid()]
-	for i := 0; i < len(found); i++ {
-		found = append(found, children[found[i]]...)
+	c.known = map[processID]bool{}
+	for queue := children[self]; len(queue) > 0; queue = queue[1:] {
+		p := queue[0]
+		c.known[p], pids = true, append(pids, p.pid)
+		queue = append(queue, children[p.pid]...)
 	}
-	return found
+	return pids
 }

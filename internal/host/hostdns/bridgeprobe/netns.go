@@ -7,46 +7,10 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"runtime"
 	"strings"
-
-	"golang.org/x/sys/unix"
 
 	"berth/internal/host/hostdns"
 )
-
-const threadNetns = "/proc/thread-self/ns/net"
-
-// InNetns runs f on a thread in the network namespace at path.
-func InNetns(path string, f func()) error {
-	ns, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer ns.Close()
-	return onSpareThread(func() error {
-		err := unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET)
-		if err == nil {
-			f()
-		}
-		return err
-	})
-}
-
-// onSpareThread runs f on a thread that ends afterwards, so that f may change its namespace.
-func onSpareThread(f func() error) error {
-	done := make(chan error)
-	go func() {
-		runtime.LockOSThread()
-		if unix.Gettid() == os.Getpid() { // /proc/self and /proc/net show the main thread's namespace
-			defer runtime.UnlockOSThread()
-			done <- onSpareThread(f)
-			return
-		}
-		done <- f()
-	}()
-	return <-done
-}
 
 // sandbox is a network namespace on a bridge, like that of a container. It needs no image, and the kernel removes it even
 // if this process is killed.
@@ -68,12 +32,7 @@ func attach(ctx context.Context, h *hostdns.Host, b bridge) (*sandbox, error) {
 		return nil, errors.New(b.name + " has no free address")
 	}
 	s := &sandbox{h: h, bridge: b, veth: fmt.Sprintf("vethberth%x", iface.Index)}
-	err = onSpareThread(func() (err error) {
-		if err = unix.Unshare(unix.CLONE_NEWNET); err == nil {
-			s.ns, err = os.Open(threadNetns)
-		}
-		return err
-	})
+	s.ns, err = newNetns()
 	if err != nil {
 		return nil, fmt.Errorf("make a network namespace: %w", err)
 	}

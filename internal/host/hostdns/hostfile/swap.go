@@ -1,10 +1,6 @@
 package hostfile
 
-import (
-	"os"
-
-	"golang.org/x/sys/unix"
-)
+import "os"
 
 // Swap is Put for a plain file that another program may be writing. It replaces only what was found, and reports whether
 // it has. A comparison beforehand would miss a write during the flush, so it exchanges the files and compares afterwards.
@@ -20,7 +16,7 @@ func (e Entry) Swap(path string, found Entry) (swapped bool, err error) {
 	case !unchanged(path):
 		return false, nil
 	case err != nil:
-	case unix.Renameat2(unix.AT_FDCWD, aside, unix.AT_FDCWD, path, unix.RENAME_EXCHANGE) == nil:
+	case exchange(aside, path) == nil:
 		if unchanged(aside) {
 			return true, nil
 		}

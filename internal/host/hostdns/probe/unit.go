@@ -8,8 +8,6 @@ import (
 	"regexp"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
 	"berth/internal/host/hostdns"
 	"berth/internal/host/sidecar"
 )
@@ -57,7 +55,8 @@ func FindUnit(ctx context.Context, h *hostdns.Host) (*AgentUnit, error) {
 func mayAddAddress(h *hostdns.Host) bool {
 	status, _ := os.ReadFile(h.Path("/proc/1/status")) // if it is hidden, the attempt tells
 	_, rest, _ := strings.Cut(string(status), "CapBnd:")
+	const capNetAdmin = 12 // package unix has it only on Linux
 	var bounding uint64
 	_, err := fmt.Sscanf(rest, "%x", &bounding)
-	return err != nil || bounding&(1<<unix.CAP_NET_ADMIN) != 0
+	return err != nil || bounding&(1<<capNetAdmin) != 0
 }

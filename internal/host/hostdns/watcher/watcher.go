@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"syscall"
 	"time"
 
 	"berth/internal/backoff"
@@ -56,7 +55,7 @@ func Run(ctx context.Context, h *hostdns.Host, program string, log *slog.Logger)
 
 // keepAddress undoes what systemd-networkd does to addresses and routes that it has not made itself.
 func keepAddress(ctx context.Context, h *hostdns.Host, log *slog.Logger) {
-	changes := sockets.Changes(ctx, syscall.RTNLGRP_IPV4_ROUTE)
+	changes := sockets.Changes(ctx, sockets.Routes)
 	for backoff.Sleep(ctx, addressPause) == nil {
 		switch missing, err := install.RestoreOwnAddr(ctx, h); {
 		case ctx.Err() != nil:

@@ -1,3 +1,5 @@
+//go:build !portable
+
 package socket
 
 import (
@@ -12,7 +14,6 @@ import (
 const (
 	batchSize  = 32
 	batchArena = 64 << 10
-	batchIn    = 2048 // longer datagrams are no queries
 )
 
 type mmsghdr struct {

@@ -1,8 +1,9 @@
+//go:build !portable
+
 package socket
 
 import (
 	"net"
-	"os"
 	"runtime"
 	"sync/atomic"
 	"time"
@@ -39,37 +40,17 @@ type Reader struct {
 	since  time.Time
 }
 
-// OpenReaders moves the sockets from UDP to Readers. An error closes b.
-func (b *Binding) OpenReaders() error {
-	for _, conn := range b.UDP {
-		socket, err := takeSocket(conn)
-		if err != nil {
-			_ = b.Close()
-			return bindError{"udp", b.Addr.String(), err}
-		}
-		b.Readers = append(b.Readers, &Reader{socket: socket})
-	}
-	b.UDP = nil
-	return nil
-}
-
-// takeSocket closes conn, which is the only way to get its socket out of Go's poller.
-func takeSocket(conn *net.UDPConn) (*gated, error) {
-	defer func() { _ = conn.Close() }()
-	raw, err := conn.SyscallConn()
+// newReader owns conn, even after an error.
+func newReader(conn *net.UDPConn) (*Reader, error) {
+	fd, err := takeSocket(conn)
 	if err != nil {
 		return nil, err
 	}
-	var dup int
-	closed := raw.Control(func(fd uintptr) { dup, err = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0) })
-	if closed != nil {
-		return nil, closed
-	}
-	if err != nil {
-		return nil, os.NewSyscallError("fcntl", err)
-	}
-	return newGated(dup)
+	socket, err := newGated(fd)
+	return &Reader{socket: socket}, err
 }
+
+func (r *Reader) close() { r.socket.close() }
 
 // Serve calls handle for each batch of n datagrams and sends its replies, until the reader is stopped or
 // its binding is closed. Under load it also reads lines.

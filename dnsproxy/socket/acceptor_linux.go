@@ -1,3 +1,5 @@
+//go:build !portable
+
 package socket
 
 import (
@@ -11,9 +13,6 @@ import (
 
 	"golang.org/x/sys/unix"
 )
-
-// Incoming stands for the listener in the result of Acceptor.Wait.
-const Incoming = -1
 
 // Acceptor accepts TCP connections as bare descriptors and waits for many of them at once. For a
 // connection with one query, that takes half the system calls of package net. It is for one

@@ -1,3 +1,5 @@
+//go:build !portable
+
 package socket
 
 import (
@@ -13,6 +15,8 @@ import (
 	"sync/atomic"
 	"unsafe"
 
+	"berth/internal/host/sockets"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -27,7 +31,7 @@ type Lines struct {
 
 	reader sync.Mutex // held during a round, and guards what follows; taken before the other locks
 	events [64]unix.EpollEvent
-	buf    [4096]byte
+	buf    [lineIn]byte
 	sender sender
 
 	mu     sync.Mutex // guards what follows
@@ -78,7 +82,7 @@ func (s *Lines) Run(ctx context.Context) error {
 	s.closed = true
 	for _, spare := range s.spare {
 		for _, fd := range spare {
-			closeSocket(fd)
+			sockets.CloseNow(fd)
 		}
 	}
 	left := slices.Collect(maps.Values(s.open))
@@ -194,7 +198,7 @@ func (s *Lines) socket(family int) (fd uintptr, reused bool, err error) {
 	event := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLET, Fd: int32(fd)}
 	_ = s.epoll.Control(func(epoll uintptr) { err = unix.EpollCtl(int(epoll), unix.EPOLL_CTL_ADD, int(fd), &event) })
 	if err != nil {
-		closeSocket(int(fd))
+		sockets.CloseNow(int(fd))
 		return 0, false, os.NewSyscallError("epoll_ctl", err)
 	}
 	return fd, false, nil
@@ -247,13 +251,11 @@ func (l *Line) Close() {
 	}
 	s.mu.Unlock()
 	if l.bound {
-		closeSocket(used.fd)
+		sockets.CloseNow(used.fd)
 	} else if !queued {
 		s.recycle([]usedSocket{used})
 	}
 }
-
-func closeSocket(fd int) { _, _, _ = unix.RawSyscall(unix.SYS_CLOSE, uintptr(fd), 0, 0) }
 
 // sockaddr is ap as the system reads it; an address that is missing is any address. fd is a socket, to look up a zone.
 func sockaddr(fd int, ap netip.AddrPort, family int) (addr unix.RawSockaddrInet6, size uintptr) {

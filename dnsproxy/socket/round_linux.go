@@ -1,7 +1,11 @@
+//go:build !portable
+
 package socket
 
 import (
 	"unsafe"
+
+	"berth/internal/host/sockets"
 
 	"golang.org/x/sys/unix"
 )
@@ -96,12 +100,12 @@ func (s *sender) sendmmsg(fd uintptr) {
 
 // recycle makes spare sockets of used ones, since new ones cost several times more. It closes those
 // that hold a datagram or an error, which must not reach the next line.
-func (s *Lines) recycle(sockets []usedSocket) {
-	if len(sockets) == 0 {
+func (s *Lines) recycle(all []usedSocket) {
+	if len(all) == 0 {
 		return
 	}
 	polls := make([]unix.PollFd, 0, len(s.events))
-	for _, used := range sockets {
+	for _, used := range all {
 		poll := unix.PollFd{Fd: -1, Events: unix.POLLIN}
 		if used.disconnect() {
 			poll.Fd = int32(used.fd)
@@ -111,9 +115,9 @@ func (s *Lines) recycle(sockets []usedSocket) {
 	var noWait unix.Timespec
 	_, _, e := unix.RawSyscall6(unix.SYS_PPOLL,
 		uintptr(unsafe.Pointer(&polls[0])), uintptr(len(polls)), uintptr(unsafe.Pointer(&noWait)), 0, 0, 0)
-	for i, used := range sockets {
+	for i, used := range all {
 		if clean := e == 0 && polls[i].Fd >= 0 && polls[i].Revents == 0; !clean || !s.keep(used) {
-			closeSocket(used.fd)
+			sockets.CloseNow(used.fd)
 		}
 	}
 }

@@ -1,3 +1,5 @@
+//go:build !portable
+
 package socket
 
 import (
@@ -5,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"berth/internal/host/sockets"
 	"berth/internal/testkit/testutil"
 )
 
@@ -18,7 +21,7 @@ func TestGated_UnmutingReportsWhatArrivedMeanwhile(t *testing.T) {
 	// An edge-triggered poller like Go's, which the test can ask.
 	poller, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	testutil.NoError(t, err)
-	defer closeSocket(poller)
+	defer sockets.CloseNow(poller)
 	edge := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLET}
 	testutil.NoError(t, g.raw.Control(func(gate uintptr) {
 		testutil.NoError(t, unix.EpollCtl(poller, unix.EPOLL_CTL_ADD, int(gate), &edge))

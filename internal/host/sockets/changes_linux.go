@@ -1,3 +1,5 @@
+//go:build !portable
+
 package sockets
 
 import (
@@ -9,8 +11,11 @@ import (
 	"berth/internal/signal"
 )
 
+// Routes makes Changes report changes of IPv4 routes too.
+const Routes = syscall.RTNLGRP_IPV4_ROUTE
+
 // Changes returns a channel that gets a value after an interface or an address of this host has changed, until ctx ends. It is nil
-// where the kernel does not report changes. moreGroups are further kinds of change, such as RTNLGRP_IPV4_ROUTE.
+// where the kernel does not report changes. moreGroups are further kinds of change, such as Routes.
 func Changes(ctx context.Context, moreGroups ...int) <-chan struct{} {
 	fd, err := syscall.Socket(syscall.AF_NETLINK, syscall.SOCK_RAW|syscall.SOCK_CLOEXEC|syscall.SOCK_NONBLOCK, syscall.NETLINK_ROUTE)
 	if err != nil {

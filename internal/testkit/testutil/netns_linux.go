@@ -99,7 +99,3 @@ func raiseLoopback() error {
 	}
 	return nil
 }
-
-// NoResolver is the variable that keeps an agent from sending queries to the resolver of the machine. Even an idle
-// agent probes its upstreams for a loop.
-const NoResolver = "BERTH_DNS_CONFIG_RESOLV_CONF=/nonexistent/resolv.conf"

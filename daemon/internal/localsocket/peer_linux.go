@@ -1,0 +1,11 @@
+package localsocket
+
+import "golang.org/x/sys/unix"
+
+func socketPeer(fd int) (uid uint32, err error) {
+	who, err := unix.GetsockoptUcred(fd, unix.SOL_SOCKET, unix.SO_PEERCRED)
+	if err != nil {
+		return 0, err
+	}
+	return who.Uid, nil
+}

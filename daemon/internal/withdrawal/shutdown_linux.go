@@ -1,0 +1,5 @@
+package withdrawal
+
+import "syscall"
+
+const shutdownSignal = syscall.SIGPWR

@@ -1,0 +1,6 @@
+//go:build !linux || portable
+
+package platform
+
+// Linux is false on macOS, and with the build tag portable.
+const Linux = false
