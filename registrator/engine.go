@@ -26,6 +26,7 @@ import (
 	"github.com/docker/docker/client"
 
 	agentclient "berth/internal/client"
+	"berth/internal/host/platform"
 	"berth/internal/text/textfile"
 	"berth/registrator/internal/proxylabels"
 	"berth/registrator/labels"
@@ -139,6 +140,9 @@ func (e *engine) info(ctx context.Context) (engineInfo, error) {
 	switch {
 	case err == nil:
 		out.id, out.version, out.rootless = inf.ID, inf.ServerVersion, inf.Rootless
+		if !platform.Linux && inf.OSType == "linux" {
+			out.rootless = true // a virtual machine hides its networks from the host just as a rootless engine does
+		}
 		if t, perr := time.Parse(time.RFC3339Nano, inf.SystemTime); perr == nil {
 			out.clock = t
 		}

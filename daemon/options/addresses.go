@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"berth/internal/host/platform"
 )
 
 // expand resolves a go-sockaddr template in the value of key; other text stays as it is.
@@ -196,7 +198,7 @@ func (l *loader) dnsListeners() {
 		return
 	}
 	a.DNS = withPort(addrs, defaultDNSPort)
-	if given || l.Dev {
+	if given || l.Dev || !platform.Linux { // the resolver of macOS can ask any port, so it needs no port 53
 		return
 	}
 	if a.DNSDenied = !l.sources.Host.LowPorts(); a.DNSDenied {

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"berth/internal/host/platform"
 	"berth/internal/host/sockets"
 )
 
@@ -113,6 +114,9 @@ func (machine) LowPorts() bool {
 // containerBridge tells whether an interface belongs to containers, so that other hosts cannot use its address.
 func containerBridge(name string) bool {
 	prefixes := []string{"docker", "br-", "veth", "virbr", "cni", "flannel", "cali", "podman", "lxc", "lxdbr"}
+	if !platform.Linux {
+		prefixes = append(prefixes, "bridge1") // macOS numbers the networks of virtual machines from bridge100
+	}
 	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(name, p) })
 }
 

@@ -64,7 +64,7 @@ var siblings = map[string]map[string][]string{
 		"aclcmd":     {"cli", "aclview", "hostinit"},
 		"clustercmd": {"cli", "aclview"},
 		"diagcmd":    {"cli", "hostinit", "inventory", "thishost"},
-		"explaincmd": {"cli", "inventory"},
+		"explaincmd": {"cli", "inventory", "thishost"},
 		"hostcmd":    {"cli", "aclview", "hostinit", "migrate", "thishost"},
 		"kvcmd":      {"cli", "inventory", "kvlock", "proctree"},
 		"servicecmd": {"cli", "aclview", "inventory"},

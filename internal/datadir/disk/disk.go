@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 )
@@ -75,6 +76,9 @@ func SyncDir(dir string) error { return Sync(dir) }
 // Special reports whether name exists and is no regular file, as with /dev/null, or is a link to an open file of the
 // process, as /dev/stdout is. Other programs need such a name, so it must not be renamed, replaced or removed.
 func Special(name string) bool {
+	if runtime.GOOS == "darwin" && strings.HasPrefix(name, "/dev/") { // there /dev/fd/1 looks like the open file itself
+		return true
+	}
 	if target, err := os.Readlink(name); err == nil && strings.HasPrefix(target, "/proc/") {
 		return true
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"berth/internal/datadir"
+	"berth/internal/host/platform"
 )
 
 // ReadNode parses datadir.NodeAddress or datadir.Cloned, which have a node ID and a gossip address.
@@ -99,6 +100,9 @@ func Save(dir string, ip netip.Addr, iface string, chosen bool) error {
 // IsTunnel reports whether an interface has the name of a VPN's.
 func IsTunnel(name string) bool {
 	prefixes := []string{"wg", "tun", "tap", "tailscale", "zt", "nebula"}
+	if !platform.Linux {
+		prefixes = append(prefixes, "utun")
+	}
 	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(name, p) })
 }
 

@@ -25,6 +25,8 @@ type Spec struct {
 
 	UsageStatus int // the exit status after a wrong flag; 0 stands for 1
 
+	Refusal string // if set, the command fails with this sentence, because it cannot run on this system
+
 	// Flags may follow the arguments. These two keep the meaning that command lines have in the releases.
 	Literal          func(f *FlagSet, words []string) bool // the words from the first argument on are no flags
 	FlagsAfterDashes bool                                  // "--" covers only the next word
@@ -124,6 +126,9 @@ func (s Spec) Run(outer *Env, args []string) int {
 		outer.Errorf("Error: %v\nRun `berth %s -help` for its options.", meantFlag(fs, err), s.Name)
 		return cmp.Or(s.UsageStatus, ExitFailed)
 	}
+	if s.Refusal != "" {
+		a = simpleAction{do: func(e *Env, _ []string) int { return e.Refuse(s.Refusal) }}
+	}
 	e := *outer
 	e.Flags = fs
 	run := func() int {
@@ -137,6 +142,12 @@ func (s Spec) Run(outer *Env, args []string) int {
 		return e.runAsJSON(run)
 	}
 	return run()
+}
+
+// Refuse says why a command cannot run on this system, and returns the exit status.
+func (e *Env) Refuse(why string) int {
+	e.Errorf("Error: %s.", why)
+	return ExitFailed
 }
 
 // runAction runs a command whose flags are parsed, with a client if it asks an agent.

@@ -9,13 +9,14 @@ import (
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/thishost"
 	"berth/internal/host/hostdns/doctor"
+	"berth/internal/host/platform"
 	"berth/internal/problems"
 )
 
 // withHostProblems adds what `berth host doctor` finds on the agent's host, if that is this one. datacenter may be "" for all.
 func withHostProblems(e *cli.Env, list []problems.Problem, datacenter string, onlyLook bool) []problems.Problem {
 	api, local := e.Agent.LocalPort()
-	if !local || e.Image != nil { // a container has files and processes of its own
+	if !platform.Linux || !local || e.Image != nil { // a container has files and processes of its own
 		return list
 	}
 	h, ctx, stop := thishost.Open(e)

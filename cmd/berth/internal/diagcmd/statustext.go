@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"berth/cmd/berth/internal/cli"
+	"berth/cmd/berth/internal/thishost"
+	"berth/internal/host/platform"
 	"berth/internal/text/plain"
 )
 
@@ -120,6 +122,8 @@ func (o *overview) resolverText() string {
 	switch r := o.Host.Resolver; {
 	case r == nil:
 		return o.unknown("Resolver")
+	case !platform.Linux:
+		return "left to the system; " + thishost.PrintAdvice
 	case !r.Installed && o.left != nil:
 		return "not set up"
 	case !r.Installed:
@@ -161,7 +165,10 @@ func (o *overview) printCluster(e *statusScreen) {
 	e.statusLine("Servers", o.counts(c.Servers, "Members")+"; failure tolerance "+tolerance, c.Servers.states()...)
 	members := o.counts(c.Members, "Members")
 	if c.Encrypted != nil && !*c.Encrypted && maps.Equal(c.Members, tally{"alive": 1}) { // as the package starts it
-		members += ", unencrypted; `berth init` starts or joins a cluster"
+		members += ", unencrypted"
+		if platform.Linux {
+			members += "; `berth init` starts or joins a cluster"
+		}
 	}
 	e.statusLine("Members", members, c.Members.states()...)
 	e.statusLine("Services", services, c.Instances.states()...)

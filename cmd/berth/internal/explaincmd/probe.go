@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -15,6 +16,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"berth/cmd/berth/internal/cli"
+	"berth/cmd/berth/internal/thishost"
+	"berth/internal/host/platform"
 	"berth/internal/host/sockets"
 	"berth/internal/lookups"
 	"berth/internal/netaddr"
@@ -129,6 +132,9 @@ func (e ForeignResolverError) Error() string { return "this host's resolver is "
 // lookupOnHost resolves a name by /etc/resolv.conf. It sends nothing to servers on other machines, since a public
 // resolver should not learn the catalog's names.
 func lookupOnHost(ctx context.Context, name string) ([]string, error) {
+	if !platform.Linux && hasResolverFile(name) {
+		return net.DefaultResolver.LookupHost(ctx, name+".")
+	}
 	var foreign atomic.Pointer[ForeignResolverError]
 	dial := func(ctx context.Context, network, server string) (net.Conn, error) {
 		if at, err := netip.ParseAddrPort(server); err != nil || !sockets.IsHost(at.Addr()) {
@@ -144,6 +150,12 @@ func lookupOnHost(ctx context.Context, name string) ([]string, error) {
 	return addrs, err
 }
 
+// hasResolverFile reports whether macOS has a server for one of the name's domains, which resolv.conf does not show.
+func hasResolverFile(name string) bool {
+	files, _ := os.ReadDir(platform.ResolverDir) // most Macs lack the directory
+	return slices.ContainsFunc(files, func(f os.DirEntry) bool { return strings.HasSuffix("."+name, "."+f.Name()) })
+}
+
 // resolverFault says why this host's programs do not get the addresses that berth has for them, or returns "".
 func resolverFault(ctx context.Context, name string, host serviceurl.Client) string {
 	if serviceurl.IsWildcard(name) {
@@ -151,7 +163,10 @@ func resolverFault(ctx context.Context, name string, host serviceurl.Client) str
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	const install = "Run `berth host install` to make berth the resolver, or `berth host doctor` if it should be."
+	install := "Run `berth host install` to make berth the resolver, or `berth host doctor` if it should be."
+	if !platform.Linux {
+		install = thishost.PrintAdvice + "."
+	}
 	got, err := Surroundings.Lookup(ctx, name)
 	var foreign ForeignResolverError
 	expected := func(a string) bool { return slices.Contains(host.A, a) }

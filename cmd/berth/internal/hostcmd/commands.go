@@ -5,9 +5,35 @@ import (
 	"slices"
 
 	"berth/cmd/berth/internal/cli"
+	"berth/cmd/berth/internal/thishost"
+	"berth/internal/host/platform"
 )
 
 // Commands returns the commands of this package. Each file declares its own.
 func Commands() []cli.Spec {
-	return slices.Concat(hostSpecs, initSpecs, joinTokenSpecs, recoverSpecs, sidecarSpecs, migrateSpecs, unitSpecs)
+	specs := slices.Concat(hostSpecs, initSpecs, joinTokenSpecs, recoverSpecs, sidecarSpecs, migrateSpecs, unitSpecs)
+	for i, s := range specs {
+		if advice, listed := linuxOnly[s.Name]; listed && !platform.Linux {
+			specs[i].Refusal = needsLinux(s.Name, advice)
+		}
+	}
+	return specs
+}
+
+// linuxOnly has the commands that need Linux whatever their flags, and what to do on a Mac instead.
+var linuxOnly = map[string]string{
+	"init":           "on a Mac, run `berth agent -dev`",
+	"recover":        "run it on a server",
+	"sidecar":        "on a Mac, run `berth agent -dev`",
+	"host uninstall": "on a Mac, remove the files that you have added to " + platform.ResolverDir,
+	"host status":    "on a Mac, `scutil --dns` lists the resolvers",
+	"host doctor":    thishost.PrintAdvice,
+	"host confirm":   thishost.PrintAdvice,
+	"host standby":   thishost.PrintAdvice,
+	"host watch":     thishost.PrintAdvice,
+	"host reload":    "run `berth reload`",
+}
+
+func needsLinux(command, advice string) string {
+	return "`berth " + command + "` needs Linux: " + advice
 }

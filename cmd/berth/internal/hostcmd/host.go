@@ -17,10 +17,12 @@ import (
 	"berth"
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/thishost"
+	"berth/internal/apitypes"
 	"berth/internal/client"
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/doctor"
 	"berth/internal/host/hostdns/install"
+	"berth/internal/host/platform"
 )
 
 var hostSpecs = []cli.Spec{{
@@ -148,6 +150,9 @@ func (c *hostInstall) Flags(f *cli.FlagSet) {
 }
 
 func (c *hostInstall) Run(e *cli.Env, args []string) int {
+	if !platform.Linux && c.o.Mode != hostdns.Print {
+		return e.Refuse(needsLinux("host install", thishost.PrintAdvice))
+	}
 	if e.Image != nil && c.o.Mode != hostdns.Print {
 		return leaveToHost(e)
 	}
@@ -162,6 +167,9 @@ func (c *hostInstall) Run(e *cli.Env, args []string) int {
 func (c *hostInstall) install(e *cli.Env, args []string) int {
 	if len(args) == 0 {
 		c.askAgent(e)
+	}
+	if !platform.Linux {
+		c.o.Address = cmp.Or(c.o.Address, netip.MustParseAddrPort("127.0.0.1:8600")) // an agent on a Mac leaves port 53 alone
 	}
 	if e.Flags == nil || !e.Flags.Given("search") { // an earlier installation decides
 		c.o.Search = ""
@@ -189,6 +197,10 @@ func (c *hostInstall) askAgent(e *cli.Env) {
 		return
 	}
 	c.o.Domain = cmp.Or(c.o.Domain, self.DebugConfig.DNSDomain)
+	if !platform.Linux {
+		_, local := e.Agent.LocalPort()
+		c.o.Address = cmp.Or(c.o.Address, dnsAddress(self, local))
+	}
 	if services, err := e.Agent.Catalog().Services(ctx, client.CatalogQuery{}); err == nil {
 		for _, name := range slices.Sorted(maps.Keys(services)) {
 			if name != berth.ConsulServiceName && !strings.Contains(name, ".") { // with a dot it has no short name
@@ -201,6 +213,24 @@ func (c *hostInstall) askAgent(e *cli.Env) {
 	if err != nil && c.o.Mode == hostdns.Print {
 		e.Errorf("Warning: your own domains may be missing: %v", err)
 	}
+}
+
+// dnsAddress returns an address at which this host reaches the agent's DNS, or the zero value.
+func dnsAddress(self apitypes.AgentSelf, local bool) netip.AddrPort {
+	own, _ := netip.ParseAddr(self.Member.Addr)
+	if local {
+		own = netip.MustParseAddr("127.0.0.1") // a laptop's other addresses change
+	}
+	for _, text := range self.DebugConfig.DNSAddrs {
+		switch at, err := netip.ParseAddrPort(strings.TrimPrefix(text, "udp://")); {
+		case err != nil:
+		case at.Addr().IsUnspecified():
+			return netip.AddrPortFrom(own, at.Port())
+		case local || at.Addr() == own:
+			return at
+		}
+	}
+	return netip.AddrPort{}
 }
 
 type hostUninstall struct {
@@ -292,7 +322,7 @@ func (c *hostLookup) Run(e *cli.Env, args []string) int {
 	}
 	ctx, cancel := context.WithTimeout(e.Ctx, 5*time.Second)
 	defer cancel()
-	resolver := &net.Resolver{PreferGo: true}
+	resolver := &net.Resolver{PreferGo: platform.Linux} // only the resolver of macOS reads /etc/resolver
 	lookup := resolver.LookupHost
 	if c.reverse {
 		lookup = resolver.LookupAddr

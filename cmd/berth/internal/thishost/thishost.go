@@ -15,6 +15,9 @@ import (
 	"berth/internal/text/plain"
 )
 
+// PrintAdvice takes the place of the advice to run `berth host install`, which needs Linux.
+const PrintAdvice = "`berth host install --mode print` shows how a Mac resolves berth's names"
+
 // agentTimeout bounds the requests for this host's instances.
 const agentTimeout = 20 * time.Second
 

@@ -3,9 +3,12 @@ package install
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"berth/internal/host/hostdns"
+	"berth/internal/host/platform"
+	"berth/internal/host/resolvconf"
 )
 
 // Parts of the format in snippets. NAME stands for each domain.
@@ -21,6 +24,11 @@ const (
         name: "NAME"
         forward-addr: %[2]s@%[3]d
 `
+	macHeading = `# These commands make macOS ask berth at %[1]s for its domains. To undo that, remove the files.
+sudo mkdir -p %[4]s
+`
+	macFile = `printf 'nameserver %[2]s\nport %[3]d\n' | sudo tee %[4]s/NAME
+`
 	loopAdvice = `
 berth forwards the names in your domains that no container has. If its upstream is the
 resolver in front, they go in a circle: see docs/host-dns.md#prevent-a-loop
@@ -31,6 +39,11 @@ resolver in front, they go in a circle: see docs/host-dns.md#prevent-a-loop
 // so it has no further lines unless the user has domains.
 func snippets(at netip.AddrPort, domain string, user []string) string {
 	all := append([]string{domain}, user...)
+	if !platform.Linux {
+		// The domains come from the agent, and the user pastes these lines into a shell.
+		all = slices.DeleteFunc(all, func(name string) bool { return !resolvconf.ValidDomain(name) })
+		return fmt.Sprintf(macHeading+each(all, macFile), at, at.Addr(), at.Port(), platform.ResolverDir)
+	}
 	var rebind, private, advice string
 	if len(user) > 0 {
 		rebind = "    rebind-domain-ok=/" + each(all, "NAME/") + "\n"
