@@ -1,4 +1,4 @@
-CPUS       := $(shell nproc)
+CPUS       := $(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
 # How many tests run at once where they wait more than they compute.
 WAITERS    := $(shell echo $$((2 * $(CPUS))))
 # Vet is left to `make lint`. internal/testkit/suites sets JSON.
@@ -35,16 +35,16 @@ test-compiled:
 	@$(MAKE) -s build
 
 # .ci/run is these three in order: test-static, test, test-system.
-test-static: ## lint and go-api
+test-static: ## lint, darwin and go-api
 	@scripts/setup.sh --optional curl iproute2 iptables
 	@$(MAKE) -s -j2 test-packages test-compiled
-	@$(SUITES) lint go-api
+	@$(SUITES) lint darwin go-api
 
 # race keeps all CPUs busy, and demos and journey count requests that are late, so each runs alone. Of the others the
 # longest start first, so that all lanes end together.
 test-system: test-tools ## the suites that CI runs after test; needs root and Debian
 	@BERTH_REQUIRE_DOCKER=1 RELEASES_ARGS='-short -skip TestGoAPI' $(SUITES) race then demos then journey \
-		then docs releases browser schedule e2e-engine host-dns install-test resolver-plain compat-locks
+		then docs releases browser schedule e2e-engine host-dns portable install-test resolver-plain compat-locks
 
 # The packages' tests share dist and build/stage. Those after them keep all CPUs busy.
 test-long: test-tools ## the suites that CI leaves out; needs root and Debian
@@ -94,6 +94,30 @@ e2e-engine: build ## of e2e, restarts of dockerd, network modes, health checks a
 e2e-long: build ## the rest of e2e
 	@$(BERTH_FETCH) e2e
 	$(GOTEST) -tags e2e -timeout 25m -parallel $(WAITERS) -skip '$(QUICK)|$(ENGINE)' ./test/e2e
+
+# The tests of the other packages take Linux for granted, or are too long to run twice.
+PORTABLE := ./dnsproxy/... ./test/portable ./cmd/berth/internal/proctree ./agent/journal \
+	./internal/dropin/dnsmasq ./internal/host/sockets
+# These are slow, and use sockets only as quicker tests do.
+PORTABLE_SKIP := TestFindings_AllUpstreamsDead|TestZone_TooManyInstances|TestChoice_|TestPool_|TestLimits_Lines
+PORTABLE_SKIP := $(PORTABLE_SKIP)|TestTwin_(Dead|Stale|Generated)|TestServer_ChangesAtFullRate
+ifeq ($(shell uname -s),Darwin)
+# These need /proc, an interface named lo, or another loopback address than 127.0.0.1.
+PORTABLE_SKIP := $(PORTABLE_SKIP)|TestDrops_|^TestOwn|TestHolder_|TestListenTCP_PortInUse|TestNew_Errors|TestServer_OptionalAddr
+PORTABLE_SKIP := $(PORTABLE_SKIP)|TestForwarder_(AskedAtTwoAddresses|AsksFromTheGivenAddress|IgnoresOtherSenders)
+endif
+PORTABLE_SOURCE = $(sort $(dir $(shell find . -path ./build -prune -o -name '*_portable.go' -print)))
+portable: ## the code for macOS, which the build tag portable selects on Linux
+	$(GO) build -tags portable -ldflags '$(LDFLAGS)' -o bin/portable/berth ./cmd/berth
+	BERTH_BIN='$(CURDIR)/bin/portable/berth' $(GOTEST) -tags portable -timeout 10m -p $(WAITERS) -parallel 8 \
+		-skip '$(PORTABLE_SKIP)' $(PORTABLE)
+	$(GOTEST) -tags portable -run TestPortable_ ./daemon/options
+
+test-macos: build portable ## what a Mac can run; needs neither root nor Docker
+
+# Vet has each imported package compiled. Nothing runs that code, so it is not optimized.
+darwin: ## cross-compiles and vets the source and its tests for macOS
+	GOOS=darwin GOARCH=arm64 GOGC=400 scripts/test/vet-module.sh . -gcflags='all=-N -l -dwarf=false'
 
 engine-oldest: build ## containers' life cycle on Docker 20.10
 	@BERTH_TEST_ENGINE=bookworm $(BERTH_FETCH) engine
@@ -225,6 +249,7 @@ lint: lint-new lint-workflows ## gofmt, vet, staticcheck, errcheck, shellcheck, 
 	scripts/test/vet-module.sh test/browser
 	scripts/test/vet-module.sh packaging/pack
 	GOGC=200 '$(LINTERS)/staticcheck' -tags $(TAGS) ./...
+	GOGC=200 '$(LINTERS)/staticcheck' -tags portable -tests=false $(PORTABLE_SOURCE)
 	$(GO) test -vet off ./internal/arch
 	git ls-files --cached --others --exclude-standard '*.sh' | grep -vxFf .ci/shellcheck-exempt | xargs shellcheck
 	scripts/test/lint-js.sh

@@ -46,7 +46,11 @@ root=$(pwd -P)
 for module in "${!new_go_files[@]}"; do
 	cd -P "$module"
 	mapfile -t files < <(printf %s "${new_go_files[$module]}")
-	mapfile -t packages < <(dirname "${files[@]}" | sort -u)
+	# The tag portable replaces files, so those need a pass of their own.
+	portable='^//go:build.* portable'
+	mapfile -t packages < <(grep -l "$portable" "${files[@]}" | xargs -rd '\n' dirname | sort -u)
+	if [ ${#packages[@]} != 0 ]; then tags=portable check "$errcheck" -abspath; fi
+	mapfile -t packages < <(grep -L "$portable" "${files[@]}" | xargs -d '\n' dirname | sort -u)
 	# This tag of test/compat adds Traefik and Prometheus, which take minutes to analyze.
 	tags=$main_tags
 	if grep -q '^//go:build.*programs' "${files[@]}"; then tags+=,programs; fi
