@@ -15,9 +15,9 @@ install: ## install below PREFIX (/usr/local) and DESTDIR; as root, also start t
 	@$(PACKAGING) scripts/packaging/install.sh
 
 uninstall: ## remove what install has added; configuration and data stay
-	@packaging/install.sh uninstall
+	@scripts/packaging/install.sh uninstall
 
-dist: ## tar.gz, deb and rpm for amd64, arm64 and armv7 (or ARCH), with SHA256SUMS, in dist/
+dist: ## tar.gz, deb and rpm for amd64, arm64 and armv7, and tar.gz for macOS (or ARCH), with SHA256SUMS, in dist/
 	@$(PACKAGING) scripts/packaging/dist.sh dist
 
 deb: ## dist/berth_VERSION_ARCH.deb

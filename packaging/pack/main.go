@@ -67,10 +67,10 @@ var (
 )
 
 type release struct {
-	source, stage, out              string
-	arch, version, commit, homepage string
-	time                            time.Time
-	level                           int
+	source, stage, out                  string
+	os, arch, version, commit, homepage string
+	time                                time.Time
+	level                               int
 }
 
 func main() {
@@ -78,6 +78,7 @@ func main() {
 	flag.StringVar(&r.source, "source", "", "the root of the repository")
 	flag.StringVar(&r.stage, "stage", "", "the staged files")
 	flag.StringVar(&r.out, "out", "", "the directory to write to")
+	flag.StringVar(&r.os, "os", "linux", "the GOOS in the name of a tar.gz")
 	flag.StringVar(&r.arch, "arch", "", "armv7, or a value of GOARCH")
 	flag.StringVar(&r.version, "version", "", "the version")
 	flag.StringVar(&r.commit, "commit", "", "the commit, if it is known")
@@ -123,7 +124,7 @@ func modeOf(name string) fs.FileMode {
 }
 
 func (r release) tarball(w io.Writer) (string, error) {
-	top := fmt.Sprintf("berth_%s_linux_%s", r.version, r.arch)
+	top := fmt.Sprintf("berth_%s_%s_%s", r.version, r.os, r.arch)
 	zw, err := gzip.NewWriterLevel(w, r.level)
 	if err != nil {
 		return "", err

@@ -3,7 +3,8 @@
 #
 #   dist.sh stage    for `make install`: build/stage/current points to this machine's files
 #   dist.sh deb      the Debian package for ARCH, or for this machine
-#   dist.sh dist     tar.gz, deb and rpm for each word of ARCH, or for amd64, arm64 and armv7
+#   dist.sh dist     tar.gz, deb and rpm for each word of ARCH, or for amd64, arm64 and armv7;
+#                    only a tar.gz for darwin-amd64 and darwin-arm64, which are also in that default
 #
 # The same commit and the same release of Go give the same bytes.
 set -euo pipefail
@@ -17,6 +18,10 @@ fail() {
 	exit 1
 }
 
+if [ "$(uname -s)" = Darwin ]; then
+	[ "$1" = stage ] || fail "packages are made on Linux: on a Mac, use 'make build'"
+	exit 0 # there `make install` needs only bin/berth
+fi
 [[ $version =~ ^[0-9A-Za-z][0-9A-Za-z.+~:_-]*$ ]] || fail "VERSION=$version is not a version such as 1.2.3"
 [[ $1 = stage || $version = [0-9]* ]] || fail "VERSION=$version: a package's version starts with a digit"
 command -v "$go" >/dev/null || fail "$go is not on the PATH: building needs Go 1.26 or newer"
@@ -43,10 +48,10 @@ canonical() { # ARCH
 	x86_64) echo amd64 ;;
 	aarch64) echo arm64 ;;
 	armhf | armv7l | armv7hl) echo armv7 ;;
-	amd64 | arm64 | armv7) echo "$1" ;;
+	amd64 | arm64 | armv7 | darwin-amd64 | darwin-arm64) echo "$1" ;;
 	*)
 		"$go" tool dist list | grep -Fx -- "linux/$1" >/dev/null ||
-			fail "ARCH=$1 is unknown: use amd64, arm64 or armv7"
+			fail "ARCH=$1 is unknown: use amd64, arm64, armv7, darwin-amd64 or darwin-arm64"
 		echo "$1"
 		;;
 	esac
@@ -55,6 +60,7 @@ canonical() { # ARCH
 go_for() { # ARCH ARGUMENT...
 	case $1 in
 	armv7) GOARCH=arm GOARM=7 "$go" "${@:2}" ;;
+	darwin-*) GOOS=darwin GOARCH=${1#darwin-} "$go" "${@:2}" ;;
 	*) GOARCH=$1 "$go" "${@:2}" ;;
 	esac
 }
@@ -73,12 +79,9 @@ stage() { # ARCH
 	local dir=$stages/$1
 	if [ "$1" != "$native" ]; then compile "$1"; fi
 	rm -rf "${dir:?}/lib" "$dir/share"
-	mkdir -p "$dir/lib/systemd/system" "$dir/share/berth" "$dir/share/doc/berth" "$dir/share/man/man1"
+	mkdir -p "$dir/share/berth" "$dir/share/doc/berth" "$dir/share/man/man1"
 	env -i "$stages/$native/bin/berth" docs man >"$dir/share/man/man1/berth.1"
 	"$go" run ./packaging/completion "$dir/share"
-	install -m 644 packaging/berth.service packaging/berth-shutdown.service "$dir/lib/systemd/system/"
-	install -m 644 packaging/berth.yaml cmd/berth/internal/hostinit/newinstall/defaults.yaml "$dir/share/berth/"
-	install -m 755 packaging/service.sh "$dir/share/berth/"
 	install -m 644 LICENSE "$dir/share/doc/berth/"
 	# The manual keeps the layout of the repository, so that its relative links work.
 	scripts/packaging/manual.sh | while read -r file; do
@@ -87,21 +90,33 @@ stage() { # ARCH
 	done >"$dir/share/berth/manual.list"
 	go_for "$1" list -deps -json=ImportPath,Dir,Module ./cmd/berth |
 		"$go" run ./packaging/licenses "$("$go" env GOROOT)" >"$dir/share/doc/berth/THIRD-PARTY-LICENSES"
+	# The remaining files set up the service, which a Mac does not have.
+	if [[ $1 = darwin-* ]]; then
+		rm -r "$dir/share/berth"
+		return
+	fi
+	mkdir -p "$dir/lib/systemd/system"
+	install -m 644 packaging/berth.service packaging/berth-shutdown.service "$dir/lib/systemd/system/"
+	install -m 644 packaging/berth.yaml cmd/berth/internal/hostinit/newinstall/defaults.yaml "$dir/share/berth/"
+	install -m 755 packaging/service.sh "$dir/share/berth/"
 	install -m 755 packaging/install.sh "$dir/"
 }
 
 pack() { # ARCH FORMAT...
-	"$go" -C packaging/pack run . -source "$PWD" -stage "$PWD/$stages/$1" -out "$out" -arch "$1" \
+	local os=linux formats=("${@:2}")
+	if [[ $1 = darwin-* ]]; then os=darwin formats=(tar.gz); fi
+	"$go" -C packaging/pack run . -source "$PWD" -stage "$PWD/$stages/$1" -out "$out" -os $os -arch "${1#darwin-}" \
 		-version "$version" -commit "$commit" -time "$epoch" -homepage "${HOMEPAGE:-}" \
-		${GZIP_LEVEL:+-gzip "$GZIP_LEVEL"} "${@:2}"
+		${GZIP_LEVEL:+-gzip "$GZIP_LEVEL"} "${formats[@]}"
 }
 
 case $1 in
 stage) wanted=$native ;;
 deb) wanted=${ARCH:-$native} ;;
-dist) wanted=${ARCH:-amd64 arm64 armv7} ;;
+dist) wanted=${ARCH:-amd64 arm64 armv7 darwin-amd64 darwin-arm64} ;;
 *) fail "usage: dist.sh stage|deb|dist" ;;
 esac
+[[ $1 != deb || $wanted != *darwin* ]] || fail "macOS has no deb: use 'make dist'"
 read -ra arches <<<"$wanted"
 for i in "${!arches[@]}"; do arches[i]=$(canonical "${arches[i]}"); done
 

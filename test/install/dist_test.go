@@ -47,7 +47,10 @@ func TestDist(t *testing.T) {
 
 	sh(t, checkout, "make dist")
 	testutil.Equal(t, sh(t, checkout, "git status --porcelain"), "")
-	testutil.Equal(t, sh(t, dist, "sha256sum -c SHA256SUMS | grep -c OK; ls -A | wc -l"), "9\n10")
+	testutil.Equal(t, sh(t, dist, "sha256sum -c SHA256SUMS | grep -c OK; ls -A | wc -l"), "11\n12")
+	for _, arch := range []string{"amd64", "arm64"} {
+		t.Run("darwin-"+arch, func(t *testing.T) { checkDarwin(t, dist, arch) })
+	}
 	for _, a := range targets {
 		t.Run(a.name, func(t *testing.T) {
 			berth := checkContents(t, dist, a)
@@ -117,6 +120,21 @@ func checkContents(t *testing.T, dist string, a target) string {
 		"/usr/share/licenses/berth/THIRD-PARTY-LICENSES -rw-r--r-- "+sum("share/doc/berth/THIRD-PARTY-LICENSES"),
 		"/usr/share/man/man1/berth.1.gz", "/usr/share/bash-completion/completions/berth")
 	return berth
+}
+
+// checkDarwin examines an archive for macOS, whose binary cannot run here.
+func checkDarwin(t *testing.T, dist, arch string) {
+	dir := t.TempDir()
+	sh(t, dir, "tar -xzf '"+dist+"/berth_"+version.Number()+"_darwin_"+arch+".tar.gz' --strip-components 1")
+	testutil.Equal(t, sh(t, dir, "echo * share/*"), "bin share share/bash-completion share/doc share/fish share/man share/zsh")
+	sh(t, dir, "test -x bin/berth && test -s share/doc/berth/docs/macos.md")
+	info, err := buildinfo.ReadFile(filepath.Join(dir, "bin/berth"))
+	testutil.NoError(t, err)
+	contains(t, info.String(), "GOOS=darwin\n", "GOARCH="+arch+"\n", "CGO_ENABLED=0")
+	licenses := sh(t, dir, "cat share/doc/berth/THIRD-PARTY-LICENSES")
+	for _, module := range info.Deps {
+		contains(t, licenses, "\n"+module.Path+" "+module.Version+": ")
+	}
 }
 
 // checkAgent writes to a server under qemu-user, restarts it, and looks up what it has written.
