@@ -21,7 +21,7 @@ endif
 ##@ Tests (CONTRIBUTING.md)
 
 test: ## unit and e2e-quick; skips and lists what needs root or Docker, unless CI=true
-	@scripts/setup.sh --optional curl iproute2 iptables
+	@scripts/setup.sh --optional curl iproute2 iptables gpg gpg-agent
 	@$(MAKE) -s -j2 test-packages test-compiled
 	@BERTH_FETCH=true $(SUITES) unit e2e-quick
 
@@ -36,24 +36,24 @@ test-compiled:
 
 # .ci/run is these three in order: test-static, test, test-system.
 test-static: ## lint, darwin and go-api
-	@scripts/setup.sh --optional curl iproute2 iptables
+	@scripts/setup.sh --optional curl iproute2 iptables gpg gpg-agent
 	@$(MAKE) -s -j2 test-packages test-compiled
 	@$(SUITES) lint darwin go-api
 
 # race keeps all CPUs busy, and demos and journey count requests that are late, so each runs alone. Of the others the
 # longest start first, so that all lanes end together.
-test-system: test-tools ## the suites that CI runs after test; needs root and Debian
+test-system: test-tools ## the suites that CI runs after test; needs root on Debian or Ubuntu
 	@BERTH_REQUIRE_DOCKER=1 RELEASES_ARGS='-short -skip TestGoAPI' $(SUITES) race then demos then journey \
 		then docs releases browser schedule e2e-engine host-dns portable install-test resolver-plain compat-locks
 
 # The packages' tests share dist and build/stage. Those after them keep all CPUs busy.
-test-long: test-tools ## the suites that CI leaves out; needs root and Debian
+test-long: test-tools ## the suites that CI leaves out; needs root on Debian or Ubuntu
 	@BERTH_REQUIRE_DOCKER=1 SOAK=3m $(SUITES) -keep-going \
 		hosts-long e2e-long fault-long journey-clients releases compat engine-oldest image-multistage \
 		then dist-test then deb-test then ansible-test then engine-newest then race-long then fuzz then soak
 
 test-tools: build
-	@scripts/setup.sh curl iproute2 iptables chromium debootstrap gcc musl-tools strace
+	@scripts/setup.sh curl iproute2 iptables chromium debootstrap gcc libc6-dev musl-tools strace
 	@for tag in fault hosts releases; do $(PRECOMPILE) -tags $$tag ./test/$$tag >/dev/null || exit; done
 
 test-all: ## every test: test-static, test, test-system and test-long
@@ -223,16 +223,22 @@ RACE_MOVES := AllServersRestartWithNewAddresses|ServerNewIP|AtAnothersFormerAddr
 # These repeat, for a statistic or a table of cases, what shorter tests do under the race detector.
 RACE_REPEATS := WithinAMedianOf|TestLossAndPauses_|EachVanishedHostIsOne|^TestWakeups$$|^TestPromise_|^TestTwoHosts_
 RACE_REPEATS := $(RACE_REPEATS)|^TestSilentHost_|^TestFailedHost_|^TestOutage_A|^TestPast_ARe|^TestRemover_|^TestRemove_Several
-RACE_ARGS = -skip '$(RACE_SKIP)|$(RACE_REPEATS)'
+# These take longest under the race detector, and the daemon's simulations run the same agents and stores.
+RACE_LONG := ./cmd/berth ./store ./test/sim
+RACE_QUICK = $(filter-out $(RACE_LONG),$(RACE))
 RACE_SKIP := $(RACE_MOVES)|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave|EveryReachableState|^TestMistakenRecovery$$
-race: ## the components, the daemon and the CLI under the race detector
-	@BERTH_NO_DOCKER=1 scripts/setup.sh gcc
+RACETEST = CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -timeout 20m -parallel 4
+race-tools:
+	@BERTH_NO_DOCKER=1 scripts/setup.sh gcc libc6-dev
 	@$(BERTH_FETCH) host-dns
-	@CGO_ENABLED=1 $(PRECOMPILE) -race $(RACE) >/dev/null
-	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -timeout 15m -parallel 4 $(RACE_ARGS) $(RACE)
+	@CGO_ENABLED=1 $(PRECOMPILE) -race $(RACE_QUICK) >/dev/null
 
-race-long: RACE_ARGS = -run '$(RACE_REPEATS)' -skip '$(RACE_SKIP)'
-race-long: race ## the repetitive simulations that race leaves out
+race: race-tools ## the components and the daemon under the race detector
+	$(RACETEST) -skip '$(RACE_SKIP)|$(RACE_REPEATS)' $(RACE_QUICK)
+
+race-long: race-tools ## what race leaves out: the CLI, whole stores, and repetitive simulations
+	$(RACETEST) -skip '$(RACE_SKIP)' $(RACE_LONG)
+	$(RACETEST) -skip '$(RACE_SKIP)' -run '$(RACE_REPEATS)' $(RACE_QUICK)
 
 compat: build ## third-party Consul clients against the binary
 	test/compat/run.sh $(or $(JSON),-v)
