@@ -80,7 +80,8 @@ func TestRecovery(t *testing.T) {
 
 	j.CleanStep("only clients")
 	far.PowerOff()
-	recovers(client, "", "Lost: all keys.*berth init -join")
+	recovers(client, "", `Lost: all keys.*The lines below are for host-4\..*berth init -join`) // not for the removed hosts
+	client.Sh("berth remove -yes host-4")
 	serves(client, "four")
 	j.Quiet()
 }

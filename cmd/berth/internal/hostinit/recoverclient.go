@@ -46,13 +46,16 @@ func (r *recoverer) readRemains(ctx context.Context) (archive []byte, err error)
 		archive = empty.Bytes()
 	}
 	r.addStoredHosts()
-	r.former = slices.DeleteFunc(r.former, func(h recovery.Host) bool { return h.Node == r.cfg.Node.Name })
+	r.former = slices.DeleteFunc(r.former, func(h recovery.Host) bool {
+		return h.Node == r.cfg.Node.Name || r.credentials != nil && r.credentials.Roster.Removed(r.cfg.Node.Datacenter, h.Node)
+	})
 	slices.SortFunc(r.former, func(a, b recovery.Host) int { return strings.Compare(a.Node, b.Node) })
 	return archive, err
 }
 
 // addStoredHosts adds the roster's servers and gossip's last members, for an agent that is stopped or has no catalog.
 func (r *recoverer) addStoredHosts() {
+	hasCatalog := len(r.former) > 0
 	add := func(node, addr string, server bool) {
 		if !slices.ContainsFunc(r.former, func(h recovery.Host) bool { return strings.EqualFold(h.Node, node) }) {
 			ip, _, _ := net.SplitHostPort(addr) // without one the host is only listed
@@ -65,6 +68,9 @@ func (r *recoverer) addStoredHosts() {
 				add(h.Node, h.Addr, h.Server)
 			}
 		}
+	}
+	if hasCatalog { // gossip's file also has the hosts that have left or were removed
+		return
 	}
 	for node, addr := range lastaddr.Members(datadir.LANMembers.In(r.dataDir).Path) {
 		add(node, addr, false)
