@@ -45,6 +45,10 @@ func TestDist(t *testing.T) {
 	testutil.Equal(t, sh(t, dist, "dpkg-deb -f "+deb+" Homepage Architecture"), "Homepage: https://example.com/\nArchitecture: arm64")
 	refused(t, "ARCH=vax is unknown")(try(checkout, "make deb ARCH=vax"))
 
+	// Each command has a time limit, which compiling for all targets at once can exceed.
+	for _, arch := range []string{"darwin-amd64", "darwin-arm64"} {
+		sh(t, checkout, "make dist GZIP_LEVEL=0 ARCH="+arch)
+	}
 	sh(t, checkout, "make dist")
 	testutil.Equal(t, sh(t, checkout, "git status --porcelain"), "")
 	testutil.Equal(t, sh(t, dist, "sha256sum -c SHA256SUMS | grep -c OK; ls -A | wc -l"), "11\n12")
