@@ -50,7 +50,7 @@ test-system: test-tools ## the suites that CI runs after test; needs root on Deb
 test-long: test-tools ## the suites that CI leaves out; needs root on Debian or Ubuntu
 	@BERTH_REQUIRE_DOCKER=1 SOAK=3m $(SUITES) -keep-going \
 		hosts-long e2e-long fault-long journey-clients releases compat engine-oldest image-multistage \
-		then dist-test then deb-test then ansible-test then engine-newest then race-long then fuzz then soak
+		then demos-long then dist-test then deb-test then ansible-test then engine-newest then race-long then fuzz then soak
 
 test-tools: build
 	@scripts/setup.sh curl iproute2 iptables chromium debootstrap gcc libc6-dev musl-tools strace
@@ -125,7 +125,7 @@ engine-oldest: build ## containers' life cycle on Docker 20.10
 		-run 'TestContainer_|TestEngine_|TestNetworks_' -skip Storm ./test/e2e
 
 engine-newest: build ## unit, host-dns, e2e and docs on the Docker and Compose of Debian unstable
-	BERTH_TEST_ENGINE=unstable BERTH_REQUIRE_DOCKER=1 $(SUITES) demos then docs e2e unit host-dns
+	BERTH_TEST_ENGINE=unstable BERTH_REQUIRE_DOCKER=1 $(SUITES) demos then demos-long then docs e2e unit host-dns
 
 browser: build ## the web UI in Chromium, with real agents and containers
 	@scripts/setup.sh chromium curl
@@ -135,9 +135,12 @@ browser: build ## the web UI in Chromium, with real agents and containers
 DEMOS := TestStacks_|TestCompose_Up
 docs: DOCS_ARGS = -skip '$(DEMOS)'
 docs: ## every command of the manual, except the recipes
-demos: DOCS_ARGS = -run '$(DEMOS)'
-demos: ## the demos and the recipes, under load
-docs demos: build
+LONG_DEMOS := TestStacks_/(two-datacenters|mysql-failover)
+demos: DOCS_ARGS = -run '$(DEMOS)' -skip '$(LONG_DEMOS)'
+demos: ## the Compose demo, and the proxies' recipes under load
+demos-long: DOCS_ARGS = -run '$(LONG_DEMOS)'
+demos-long: ## the demos in which a datacenter or a database fails
+docs demos demos-long: build
 	@scripts/setup.sh curl iproute2 iptables
 	@$(BERTH_FETCH) docs
 	BERTH_REQUIRE_DOCKER=1 $(GOTEST) -tags e2e -timeout 25m -parallel 2 $(DOCS_ARGS) ./test/docs
@@ -214,7 +217,7 @@ releases: ## the data, interfaces and upgrades of earlier releases, built from t
 	$(GOTEST) -tags releases -timeout 15m $(RELEASES_ARGS) ./test/releases
 
 # The packages with goroutines, servers, timers or locks. The tests of fsm are slow and sequential.
-RACE = $(filter-out ./internal/testkit/dockertest ./internal/testkit/suites ./store/fsm,$(sort $(patsubst %/,./%,$(dir $(shell \
+RACE = $(filter-out ./internal/arch ./internal/testkit/dockertest ./internal/testkit/suites ./store/fsm,$(sort $(patsubst %/,./%,$(dir $(shell \
 	grep -rlE --include='*.go' --exclude-dir=testdata '^\s*go |\.Go\b|httptest\.|testcluster\.|AfterFunc|sync\.|atomic\.' \
 	registrator store agent dnsproxy httpapi internal daemon cmd/berth))))) ./test/sim
 # The skipped tests run in `make unit`. In RACE_MOVES a server changes its address: raft 1.8.0 then writes a peer's ID that
