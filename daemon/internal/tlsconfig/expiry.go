@@ -2,6 +2,7 @@ package tlsconfig
 
 import (
 	"bytes"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
@@ -11,7 +12,6 @@ import (
 	"berth/daemon/options"
 	"berth/internal/client"
 	"berth/internal/problems"
-	"berth/internal/text/textfile"
 )
 
 // expiryNotice is how long before its end a certificate is a problem.
@@ -75,10 +75,7 @@ func (l Loaded) Findings() (list []problems.Finding) {
 
 // neededCertificates returns the certificates on which a block depends: the agent's own, and its issuers. A bundle of
 // authorities may also have retired or unrelated ones. If it has no issuer, its most lasting certificate stands for it.
-func neededCertificates(block string, c options.TLSConfig) (chain []certificate) {
-	own := readCertificates(block+".cert_file", c.CertFile)
-	inPath, _ := client.TLS{CAPath: c.CAPath}.AuthorityFiles() // readTLS reports the error
-	authorities := append(readCertificates(block+".ca_file", c.CAFile), readCertificates(block+".ca_path", inPath...)...)
+func neededCertificates(own, authorities []certificate) (chain []certificate) {
 	inChain := func(a certificate) bool {
 		return slices.ContainsFunc(chain, func(b certificate) bool { return a.Equal(b.Certificate) })
 	}
@@ -107,15 +104,32 @@ func (c certificate) issuersIn(list []certificate) []certificate {
 	})
 }
 
-// readCertificates skips what is no certificate, as crypto/tls does.
-func readCertificates(option string, files ...string) (list []certificate) {
-	for _, file := range files {
-		text, _ := textfile.ReadPEM(file) // readTLS reports the error
-		for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-			if c, err := x509.ParseCertificate(block.Bytes); err == nil {
-				list = append(list, certificate{Certificate: c, option: option, file: file})
-			}
+func parseOwn(block string, c options.TLSConfig, pairs []tls.Certificate) (list []certificate) {
+	for _, pair := range pairs {
+		for _, der := range pair.Certificate {
+			list = appendParsed(list, der, block+".cert_file", c.CertFile)
 		}
+	}
+	return list
+}
+
+func parseAuthorities(block string, c options.TLSConfig, files []client.AuthorityFile) (list []certificate) {
+	for _, file := range files {
+		option := block + ".ca_path"
+		if file.Name == c.CAFile {
+			option = block + ".ca_file"
+		}
+		for part, rest := pem.Decode(file.PEM); part != nil; part, rest = pem.Decode(rest) {
+			list = appendParsed(list, part.Bytes, option, file.Name)
+		}
+	}
+	return list
+}
+
+// appendParsed skips what is no certificate, as crypto/tls does.
+func appendParsed(list []certificate, der []byte, option, file string) []certificate {
+	if c, err := x509.ParseCertificate(der); err == nil {
+		return append(list, certificate{Certificate: c, option: option, file: file})
 	}
 	return list
 }

@@ -2,6 +2,7 @@ package tlsconfig
 
 import (
 	"crypto/tls"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -96,4 +97,38 @@ func TestFindings_TheServedIssuerCountsAlthoughItWasRenewed(t *testing.T) {
 		testutil.NoError(t, err)
 		wantFinding(t, Loaded{HTTPS: https}, problems.KindCAExpiry, "tls.https.cert_file")
 	})
+}
+
+// readableOnce returns a pipe with the file's text. It stands for a file that is replaced right after it was read.
+func readableOnce(t *testing.T, file string) string {
+	text, err := os.ReadFile(file)
+	testutil.NoError(t, err)
+	r, w, err := os.Pipe()
+	testutil.NoError(t, err)
+	t.Cleanup(func() { _ = r.Close() })
+	_, err = w.Write(text)
+	testutil.NoError(t, err)
+	testutil.NoError(t, w.Close())
+	return fmt.Sprint("/dev/fd/", r.Fd())
+}
+
+func TestExpiries_AreThoseOfWhatWasLoaded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, now := testutil.NewAuthority(t), time.Now().UTC()
+		cert, key := a.IssueUntil(t, "web", now.Add(day))
+		https, err := NewHTTPS(options.TLSConfig{CAFile: readableOnce(t, a.CA()), CertFile: readableOnce(t, cert), KeyFile: key})
+		testutil.NoError(t, err)
+		testutil.Equal(t, Loaded{HTTPS: https}.Expiries(),
+			map[string]time.Time{"tls.https.cert_file": now.Add(day), "tls.https.ca_file": now.Add(testutil.Lifetime)})
+	})
+}
+
+func TestNewHTTPS_NamesTheFilesOfAHalfRenewedPair(t *testing.T) {
+	a := testutil.NewAuthority(t)
+	_, key := a.Issue(t, "old")
+	cert, _ := a.Issue(t, "new")
+	_, err := NewHTTPS(options.TLSConfig{CertFile: cert, KeyFile: key})
+	if want := "tls.https: certificate " + cert + " with key " + key; !strings.HasPrefix(fmt.Sprint(err), want) {
+		t.Fatalf("got %v, want %s", err, want)
+	}
 }

@@ -37,7 +37,7 @@ func (s *HTTPS) Prepare(c options.TLSConfig) (apply func(), err error) {
 	if c.CertFile == "" {
 		return nil, errors.New("tls.https: cert_file was taken out: that needs a restart")
 	}
-	t, err := readTLS("tls.https", c)
+	t, needed, err := readTLS("tls.https", c)
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +49,6 @@ func (s *HTTPS) Prepare(c options.TLSConfig) (apply func(), err error) {
 		t.ClientAuth = tls.RequireAndVerifyClientCert
 	}
 	t.NextProtos = []string{"h2", "http/1.1"}
-	needed := neededCertificates("tls.https", c)
 	return func() {
 		s.current.Store(t)
 		s.needed.Store(&needed)
@@ -58,11 +57,11 @@ func (s *HTTPS) Prepare(c options.TLSConfig) (apply func(), err error) {
 
 // readTLS reads the files of one TLS block of the configuration: certificate and authorities (RootCAs). It also sets the allowed
 // versions and cipher suites.
-func readTLS(block string, c options.TLSConfig) (*tls.Config, error) {
+func readTLS(block string, c options.TLSConfig) (t *tls.Config, needed []certificate, err error) {
 	files := client.TLS{CAFile: c.CAFile, CAPath: c.CAPath, Cert: c.CertFile, Key: c.KeyFile, Verify: true}
-	t, err := files.Config()
+	t, authorities, err := files.Load()
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", block, err)
+		return nil, nil, fmt.Errorf("%s: %w", block, err)
 	}
 	if c.MinVersion == "TLSv1_3" {
 		t.MinVersion = tls.VersionTLS13
@@ -73,11 +72,11 @@ func readTLS(block string, c options.TLSConfig) (*tls.Config, error) {
 		}
 		id, ok := cipherSuite(name)
 		if !ok {
-			return nil, fmt.Errorf("%s: cipher suite %q is not known", block, name)
+			return nil, nil, fmt.Errorf("%s: cipher suite %q is not known", block, name)
 		}
 		t.CipherSuites = append(t.CipherSuites, id)
 	}
-	return t, nil
+	return t, neededCertificates(parseOwn(block, c, t.Certificates), parseAuthorities(block, c, authorities)), nil
 }
 
 func cipherSuite(name string) (uint16, bool) {

@@ -44,14 +44,13 @@ func (t *RPC) Prepare(c options.TLSConfig) (apply func(), err error) {
 	if !explicit(c) {
 		return nil, errors.New("tls.internal_rpc: ca_file and cert_file were taken out: that needs a restart")
 	}
-	base, err := readTLS("tls.internal_rpc", c)
+	base, needed, err := readTLS("tls.internal_rpc", c)
 	if err != nil {
 		return nil, err
 	}
 	if t.isServer && len(base.Certificates) == 0 {
 		return nil, errors.New("tls.internal_rpc: a server needs cert_file and key_file in addition to ca_file")
 	}
-	needed := neededCertificates("tls.internal_rpc", c)
 	return func() {
 		t.needed.Store(&needed)
 		t.server.Store(t.listener(base, c))
@@ -134,7 +133,7 @@ func ForChecks(c *options.Config, rpc *RPC) (func() *tls.Config, error) {
 	if !c.Checks.AgentTLS {
 		return nil, nil
 	}
-	base, err := readTLS("tls.internal_rpc", c.TLS.RPC)
+	base, _, err := readTLS("tls.internal_rpc", c.TLS.RPC)
 	if err != nil {
 		return nil, fmt.Errorf("enable_agent_tls_for_checks: %w", err)
 	}
