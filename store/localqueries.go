@@ -32,12 +32,11 @@ func (q Queries) Failovers() map[string][]string { return q.store.View().Failove
 
 // SetFailover replaces the failover of a service, whose name is in lower case. Without datacenters it removes it.
 func (q Queries) SetFailover(ctx context.Context, service string, datacenters []string) error {
-	c := &command.Query{Verb: command.VerbCreate, Query: *failover.Query(service, datacenters)}
+	verb := command.VerbCreate
 	if len(datacenters) == 0 {
-		c.Verb = command.VerbDelete
+		verb = command.VerbDelete
 	}
-	_, err := q.store.propose(ctx, c)
-	return err
+	return q.write(ctx, verb, failover.Query(service, datacenters))
 }
 
 // Domains returns View.Domains, and Known.
@@ -48,14 +47,12 @@ func (q Queries) Domains() (list []domains.Domain, known bool) {
 
 // SetDomain adds or replaces a domain.
 func (q Queries) SetDomain(ctx context.Context, d domains.Domain) error {
-	_, err := q.store.propose(ctx, &command.Query{Verb: command.VerbCreate, Query: *d.Query()})
-	return err
+	return q.write(ctx, command.VerbCreate, d.Query())
 }
 
 // RemoveDomain removes a domain, if it is there.
 func (q Queries) RemoveDomain(ctx context.Context, d domains.Domain) error {
-	_, err := q.store.propose(ctx, &command.Query{Verb: command.VerbDelete, Query: *d.Query()})
-	return err
+	return q.write(ctx, command.VerbDelete, d.Query())
 }
 
 // DismissedWarnings returns the warnings that `berth doctor -dismiss` has taken out of the list of problems.
@@ -65,13 +62,16 @@ func (q Queries) DismissedWarnings() problems.DismissedWarnings {
 
 // DismissWarning adds one of DismissedWarnings.
 func (q Queries) DismissWarning(ctx context.Context, p problems.Problem) error {
-	_, err := q.store.propose(ctx, &command.Query{Verb: command.VerbCreate, Query: *p.DismissalQuery()})
-	return err
+	return q.write(ctx, command.VerbCreate, p.DismissalQuery())
 }
 
 // UndismissWarning removes one of DismissedWarnings.
 func (q Queries) UndismissWarning(ctx context.Context, p problems.Problem) error {
-	_, err := q.store.propose(ctx, &command.Query{Verb: command.VerbDelete, Query: *p.DismissalQuery()})
+	return q.write(ctx, command.VerbDelete, p.DismissalQuery())
+}
+
+func (q Queries) write(ctx context.Context, verb string, query *berth.PreparedQuery) error {
+	_, err := q.store.propose(ctx, &command.Query{Verb: verb, Query: *query})
 	return err
 }
 

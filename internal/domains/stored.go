@@ -18,7 +18,7 @@ func (d Domain) Query() *berth.PreparedQuery {
 	return setting.Domain.Query(value)
 }
 
-// FromQuery returns the domain whose stored form q is, if it is one.
-func FromQuery(q *berth.PreparedQuery) (Domain, bool) {
-	return Domain{q.Service.Service, slices.Contains(q.Service.Tags, tagProxyLabels)}, setting.Domain.Is(q)
+// FromQuery reverses Query.
+func FromQuery(q *berth.PreparedQuery) Domain {
+	return Domain{q.Service.Service, slices.Contains(q.Service.Tags, tagProxyLabels)}
 }

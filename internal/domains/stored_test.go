@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"berth"
+	"berth/internal/setting"
 	"berth/internal/testkit/testutil"
 )
 
@@ -14,12 +15,11 @@ func TestStored_Version1(t *testing.T) {
 	testutil.NoError(t, err)
 	var q berth.PreparedQuery
 	testutil.NoError(t, json.Unmarshal(data, &q))
-	d, ok := FromQuery(&q)
-	testutil.Equal(t, ok, true)
+	d := FromQuery(&q)
+	testutil.Equal(t, setting.Domain.Is(&q), true)
 	testutil.Equal(t, d, Domain{"example.com", true})
 	testutil.Equal(t, d.Query().Service, q.Service)
 
 	q.ID = berth.NewUUID() // as for any query that a user has made
-	_, ok = FromQuery(&q)
-	testutil.Equal(t, ok, false)
+	testutil.Equal(t, setting.Domain.Is(&q), false)
 }

@@ -19,9 +19,7 @@ func (v View) Settings(kind setting.Kind) (list []*berth.PreparedQuery) {
 // Domains returns the domains that `berth domain` has added.
 func (v View) Domains() (list []domains.Domain) {
 	for _, q := range v.Settings(setting.Domain) {
-		if d, ok := domains.FromQuery(q); ok {
-			list = append(list, d)
-		}
+		list = append(list, domains.FromQuery(q))
 	}
 	return list
 }
