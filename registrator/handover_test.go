@@ -92,7 +92,7 @@ func TestHandover_IsNoProblem(t *testing.T) {
 		h.claimant("holder", "healthy")
 		h.claimant("waiting", "starting")
 		var report problems.Report
-		report.AddContainers(realNode, h.reg.Explain(""), nil)
+		report.AddContainers(realNode, h.reg.Explain(""), nil, nil)
 		testutil.Equal(t, len(report.Problems), 0)
 	})
 }

@@ -40,6 +40,21 @@ func TestLive_Doctor_DismissesAnyWarning(t *testing.T) {
 	a.run("doctor", "-dismiss", down.ID).mustSay(t, 1, "cannot be dismissed")
 }
 
+func TestLive_Doctor_ADismissalHidesNoOtherWarningOfTheContainer(t *testing.T) {
+	t.Parallel()
+	engine, docker := serveEngine(t)
+	a := startLiveWith(t, "", "-dev", "-docker", docker, "-docker-ip", "192.0.2.10")
+	runContainer(engine, "web-1", "8081", "SERVICE_NAME=web", "SERVICE_TGAS=a", "SERVICE_81_ID=b")
+	runContainer(engine, "db-1", "", "SERVICE_NAME=db", "SERVICE_TGAS=a")
+	for _, p := range a.awaitProblems(problems.KindMisspeltLabel, problems.KindMisspeltLabel) {
+		a.want("doctor", "-dismiss", p.Container)
+	}
+	a.awaitProblems(problems.KindIgnoredLabel, problems.KindUnregistered)
+	a.want("doctor", "-dismiss", "web-1")
+	a.want("doctor", "-undismiss", "db-1")
+	testutil.Equal(t, a.awaitProblems(problems.KindMisspeltLabel)[0].Container, "db-1")
+}
+
 func TestDoctor_AContainersNameMeansItsCrashFirst(t *testing.T) {
 	newFakeAgent(t, map[string]string{
 		"GET /v1/catalog/datacenters": `["dc1"]`,

@@ -23,8 +23,9 @@ var internalPort = []string{"not-published", "loopback-only"}
 // AddContainers adds what follows from the registrator's explanations. overdue reports whether an
 // instance was deregistered because its check stayed critical.
 func (r *Report) AddContainers(
-	node string, containers []berth.ContainerReport, overdue func(serviceID string) bool,
+	node string, containers []berth.ContainerReport, overdue func(serviceID string) bool, dismissed DismissedWarnings,
 ) {
+	isDismissed := dismissed.matcher()
 	for i := range containers {
 		c := &containers[i]
 		for _, port := range c.Ports {
@@ -37,12 +38,29 @@ func (r *Report) AddContainers(
 				r.Implicit = append(r.Implicit, Unlabelled{Service: port.Service, Container: c.Name})
 			}
 		}
-		if p := containerProblem(c, overdue); p.Kind != "" && c.State == "running" {
-			p.Node, p.Container = node, c.Name
-			r.Problems = append(r.Problems, p.Kind.New(p, node, c.Name))
+		if c.State == "running" {
+			r.addProblemOf(node, *c, overdue, isDismissed)
 		}
 	}
 	r.Labelled = sortedSet(r.Labelled)
+}
+
+// addProblemOf adds the container's first problem. A misspelling may cause the others, so it goes first until it is dismissed.
+func (r *Report) addProblemOf(node string, c berth.ContainerReport, overdue func(string) bool, isDismissed func(Problem) bool) {
+	complete := func(p Problem) Problem {
+		p.Node, p.Container = node, c.Name
+		return p.Kind.New(p, node, c.Name)
+	}
+	p := containerProblem(&c, overdue)
+	if p.Kind == KindMisspeltLabel && isDismissed(complete(p)) {
+		c.Misspelt = nil
+		if next := containerProblem(&c, overdue); next.Kind != "" {
+			p = next
+		}
+	}
+	if p.Kind != "" {
+		r.Problems = append(r.Problems, complete(p))
+	}
 }
 
 // isNamed reports whether a port's service has its name from the container's settings. With

@@ -163,7 +163,7 @@ func TestEvaluate_OneCauseIsOneProblem(t *testing.T) {
 			f.Nodes[2].Services = nil
 			port := berth.PortReport{Service: "pay", Reason: reasonDeregistered}
 			f.Reports["c"].AddContainers("c", []berth.ContainerReport{{State: "running", Ports: []berth.PortReport{port}}},
-				func(string) bool { return true })
+				func(string) bool { return true }, nil)
 		}, "deregistered critical c [pay]", "so long"},
 		"unlabelled twin": {func(f *Facts) {
 			f.Reports["a"].Labelled = []string{"web"}

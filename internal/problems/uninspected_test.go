@@ -13,6 +13,6 @@ func TestAddContainers_UninspectedIsNotUnlabelled(t *testing.T) {
 	ports := []berth.PortReport{{Service: "db"}}
 	r.AddContainers("n1", []berth.ContainerReport{
 		{Name: "stored", State: "unknown", Ports: ports}, {Name: "plain", State: "running", Ports: ports},
-	}, nil)
+	}, nil, nil)
 	testutil.Equal(t, r.Implicit, []Unlabelled{{Service: "db", Container: "plain"}})
 }

@@ -28,23 +28,28 @@ type subject struct {
 
 func (p Problem) subject() subject { return subject{p.ID, p.Kind, p.Node, p.Service} }
 
-// Filter removes the dismissed warnings from a list, and marks the other warnings as dismissible. A problem that has
-// become critical stays.
-func (d DismissedWarnings) Filter(list []Problem) []Problem {
+// matcher returns a function that reports whether a problem is dismissed. One that has become critical is not.
+func (d DismissedWarnings) matcher() func(Problem) bool {
 	dismissed := make(map[subject]bool, len(d))
 	for _, p := range d {
 		dismissed[p.subject()] = true
 	}
+	return func(p Problem) bool { return p.Severity == Warning && dismissed[p.subject()] }
+}
+
+// Filter removes the dismissed warnings from a list, and marks the other warnings as dismissible.
+func (d DismissedWarnings) Filter(list []Problem) []Problem {
 	for i, p := range list {
 		list[i].Dismissible = p.Dismissible || p.Severity == Warning
 	}
-	return slices.DeleteFunc(list, func(p Problem) bool { return p.Severity == Warning && dismissed[p.subject()] })
+	return slices.DeleteFunc(list, d.matcher())
 }
 
 // FilterFindings removes a node's dismissed findings, except those that make its agent unhealthy.
 func (d DismissedWarnings) FilterFindings(node string, list []Finding) []Finding {
+	isDismissed := d.matcher()
 	return slices.DeleteFunc(list, func(f Finding) bool {
-		return !table[f.Kind].unhealthy && len(d.Filter([]Problem{f.Kind.New(Problem{Node: node}, node)})) == 0
+		return !table[f.Kind].unhealthy && isDismissed(f.Kind.New(Problem{Node: node}, node))
 	})
 }
 

@@ -20,7 +20,7 @@ func diagnoseResult(r Result) (berth.ContainerReport, []problems.Problem) {
 	Advise(&report)
 	Advise(&report) // the agent does so again
 	var doctor problems.Report
-	doctor.AddContainers("host", []berth.ContainerReport{report}, nil)
+	doctor.AddContainers("host", []berth.ContainerReport{report}, nil, nil)
 	return report, doctor.Problems
 }
 

@@ -80,7 +80,8 @@ type Reporter struct {
 	Backups    interface{ Failure() error }
 	Listeners  *dnslisten.Listeners
 	Reloader   *reload.Reloader
-	Dismissals *problems.Dismissals
+	Dismissals *problems.Dismissals              // those that this host stores
+	Warnings   func() problems.DismissedWarnings // those that the servers store
 
 	shadows   problems.Shadows
 	changed   signal.Broadcast
@@ -133,7 +134,7 @@ func (h *Reporter) Report() *problems.Report {
 	r.Unreachable = h.Store.Unreachable()
 	if h.Docker != nil {
 		r.Crashes, r.Bridges = h.Docker.Crashes(), h.Docker.Bridges()
-		r.AddContainers(node, h.Explainer.Explain(""), h.Agent.Overdue)
+		r.AddContainers(node, h.Explainer.Explain(""), h.Agent.Overdue, h.Warnings())
 		h.shadows.Mark(r.Implicit)
 		for _, l := range h.DNS.Lookups().Misspelt(h.lookupCatalog(), time.Now()) {
 			r.AddMisspelt(node, l.Container, l.Service, l.Suggestion)

@@ -59,7 +59,8 @@ func newReporter(t *testing.T) (*Reporter, *host) {
 	dismissals, err := problems.LoadDismissals("", log)
 	testutil.NoError(t, err)
 	return &Reporter{
-		Options: cfg, Sources: []problems.Source{h}, Store: h, Agent: h, DNS: h, Docker: h, Explainer: h, Backups: h,
+		Warnings: func() problems.DismissedWarnings { return nil },
+		Options:  cfg, Sources: []problems.Source{h}, Store: h, Agent: h, DNS: h, Docker: h, Explainer: h, Backups: h,
 		Listeners: &dnslisten.Listeners{Options: cfg}, Reloader: reload.New(reload.Config{Log: log, AtStart: cfg}),
 		Dismissals: dismissals,
 	}, h

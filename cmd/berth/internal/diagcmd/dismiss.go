@@ -1,13 +1,12 @@
 package diagcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
 	"slices"
 	"time"
-
-	"cmp"
 
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/client"
