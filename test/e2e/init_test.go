@@ -278,9 +278,12 @@ func TestInit_WithoutSystemd(t *testing.T) {
 	p.stop()
 	second := b.start(agent...)
 	b.await("berth resolve web.service.consul", `10\.9\.0\.1`)
+	second.stop()
+	third := b.start(agent[2:]...)
+	b.await("berth members", `a +10\.9\.0\.1:8301 +alive`)
 
 	// To become a server it needs a valid token again, which need not be the first that it gets.
-	second.stop()
+	third.stop()
 	agent[1] = "BERTH_JOIN_TOKEN=" + a.sh("berth join-token create -quiet -client; berth join-token create -quiet")
 	b.start(append(agent, "-server")...)
 	a.await("berth operator raft list-peers", "b .*10.9.0.2")

@@ -24,6 +24,20 @@ func enrolled(dataDir string) bool {
 	return exists(filepath.Join(datadir.Current(dataDir), enroll.SettingsDir, FileName))
 }
 
+// HasEnrolled reports whether the agent of these sources has enrolled itself, and `berth init` has not set it up since.
+func HasEnrolled(src options.Sources) bool {
+	if slices.ContainsFunc(src.Files, isStream) { // to read it here would leave nothing for the agent
+		return false
+	}
+	cfg, err := src.Validate()
+	return err == nil && enrolled(cfg.Node.DataDir) && !cfg.Store.SetUpByInit
+}
+
+func isStream(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && !info.IsDir() && !info.Mode().IsRegular()
+}
+
 // Tokens reads the join tokens that the user has given, of which there is at least one.
 type Tokens func() ([]jointoken.Token, error)
 
