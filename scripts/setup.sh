@@ -18,8 +18,8 @@ missing=()
 ubuntu() { grep -qsx ID=ubuntu /etc/os-release; }
 can_install() { [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; }
 
-# Others may ask apt at the same time, and apt refuses the second one.
-apt() { flock -o scripts apt-get "$@" >/dev/null; }
+# Others may ask apt at the same time, and apt refuses the second one. A new machine often runs its own updates.
+apt() { flock -o scripts apt-get -o DPkg::Lock::Timeout=300 "$@" >/dev/null; }
 updated='' offline=''
 install() { # package...
 	if can_install && [ -z "$updated$offline" ]; then scripts/apt-reachable.sh || offline=1; fi

@@ -22,6 +22,7 @@ jobs:
           GH_TOKEN: ${{ github.token }}
 
   image:
+    needs: packages # A failed release must not become latest.
     runs-on: ubuntu-latest
     permissions:
       contents: read
