@@ -347,6 +347,15 @@ func TestLoad_LeaveDefaults(t *testing.T) {
 	testutil.Equal(t, server.Leave, Leave{SkipOnInterrupt: true, DrainTime: 5 * time.Second})
 }
 
+func TestLoad_ANodeNameMayHaveDots(t *testing.T) {
+	label := strings.Repeat("n", 63)
+	for name, warnings := range map[string]int{"MacBook-Pro.local": 0, label + ".example.com": 0, label + "n.local": 1, "a..b": 1} {
+		if got := load(t, "-dev", "-node", name).Warnings; len(got) != warnings {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}
+
 func TestLoad_Warnings(t *testing.T) {
 	for text, want := range map[string]string{
 		"connect: {enabled: true}":           "c.yaml:2: connect is ignored: there is no service mesh",

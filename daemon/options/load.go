@@ -9,6 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/config"
+	"berth/internal/host/platform"
 	"berth/internal/join/jointoken"
 	"berth/registrator"
 	"berth/registrator/labels"
@@ -313,7 +314,8 @@ func (l *loader) validate() {
 
 var (
 	datacenterPattern = regexp.MustCompile(`^[a-z0-9_-]+$`)
-	dnsNamePattern    = regexp.MustCompile(`^[A-Za-z0-9-]+$`)
+	dnsNamePattern    = regexp.MustCompile(`^[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*$`)
+	longLabelPattern  = regexp.MustCompile(`[^.]{64}`)
 	metaKeyPattern    = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
 	uuidPattern       = regexp.MustCompile(`^[0-9a-f]{8}-([0-9a-f]{4}-){3}[0-9a-f]{12}$`)
 )
@@ -321,7 +323,7 @@ var (
 func (l *loader) validateNode() {
 	n := l.Node
 	if n.DataDir == "" && !l.Dev {
-		l.fail("data_dir cannot be empty: set data_dir (-data-dir /var/lib/berth), or use -dev to keep nothing")
+		l.fail("data_dir cannot be empty: set data_dir (-data-dir %s), or use -dev to keep nothing", platform.DataDir("~"))
 	}
 	for key, dc := range map[string]string{"datacenter": n.Datacenter, "primary_datacenter": n.PrimaryDatacenter} {
 		if !datacenterPattern.MatchString(dc) {
@@ -332,7 +334,7 @@ func (l *loader) validateNode() {
 		l.fail("node_name cannot be empty")
 	} else if !dnsNamePattern.MatchString(n.Name) {
 		l.warn("node_name %q will not resolve by DNS: it has characters other than letters, digits and -", n.Name)
-	} else if len(n.Name) > 63 {
+	} else if longLabelPattern.MatchString(n.Name) {
 		l.warn("node_name %q will not resolve by DNS: it is longer than 63 characters", n.Name)
 	}
 	if n.ID != "" && !uuidPattern.MatchString(n.ID) {

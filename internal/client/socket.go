@@ -5,6 +5,8 @@ import (
 	"net"
 	"os"
 	"sync/atomic"
+
+	"berth/internal/host/platform"
 )
 
 // HeaderHostToken marks the response to a request to which the agent has added its host's token.
@@ -15,8 +17,11 @@ const HostTokenRemedy = "; root on a client may not do this: run it on a server,
 
 // TokenRemedy says how to get a token.
 func TokenRemedy() string {
-	const text = "Give one by -token, -token-file or BERTH_HTTP_TOKEN. `sudo berth acl token create` on a server " +
-		"makes one.\nOn a host of `berth init`, root needs none"
+	text := "Give one by -token, -token-file or BERTH_HTTP_TOKEN. `sudo berth acl token create` on a server makes one.\n"
+	if !platform.Linux {
+		return text + "With an agent of your own, set BERTH_DATA_DIR to its data directory instead."
+	}
+	text += "On a host of `berth init`, root needs none"
 	if os.Geteuid() == 0 {
 		return text + " while the host is in its cluster: check with `berth health`."
 	}

@@ -23,9 +23,13 @@ func TestInit_APortableAgentJoinsByAVariable(t *testing.T) {
 	token := anyJoinToken.FindString(a.sh("berth join-token create -client"))
 
 	laptop.sh("install -d -o 65534 /run/home; install " + program + " /run/home; mount -t tmpfs none /proc")
-	const user = "setpriv --reuid 65534 --regid 65534 --clear-groups env BERTH_DATA_DIR=/run/home/data "
-	laptop.start("sh", "-c", "exec "+user+"BERTH_JOIN_TOKEN="+token+" /run/home/berth agent -node laptop")
+	const user = "setpriv --reuid 65534 --regid 65534 --clear-groups env HOME=/run/home "
+	const agent = " /run/home/berth agent -node laptop -data-dir /run/home/.berth"
+	first := laptop.start("sh", "-c", "exec "+user+"BERTH_JOIN_TOKEN="+token+agent)
 	laptop.await(user+"/run/home/berth resolve web.service.consul", `10\.9\.0\.1`)
+	first.stop()
+	laptop.start("sh", "-c", "exec "+user+agent)
+	laptop.await(user+"HOME=/ /run/home/berth members || true", "set BERTH_DATA_DIR")
 	laptop.await(user+"/run/home/berth services register -name draft -port 3000", "draft")
 	a.await("berth resolve draft.service.consul", `10\.9\.0\.2`)
 }

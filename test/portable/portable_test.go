@@ -140,7 +140,7 @@ func (a agent) serves(path, want string) {
 
 func TestDeveloper(t *testing.T) {
 	h := newHome(t)
-	dev := h.start(t, "-dev", "-node", "dev")
+	dev := h.start(t, "-dev", "-node", "MacBook-Pro.local")
 	client := h.start(t, "-node", "laptop", "-data-dir", string(h)+"/data", "-retry-join", loopback(dev.LAN),
 		"-enable-local-script-checks", "-hcl", fmt.Sprintf(`disable_remote_exec = false
 			service { name = "web", port = 80, checks = [{args = ["echo", "script ran"], interval = "1s"}, {tcp = %q, interval = "1s"}] }`,
@@ -173,6 +173,7 @@ func TestDeveloper(t *testing.T) {
 	})
 	client.await("locked", "lock", "job", "echo locked")
 	client.await("laptop: remote", "exec", "-node", "laptop", "echo remote")
+	client.await("On this Mac", "domain", "add", "example.test")
 	client.await("Saved", "snapshot", "save", "state.snap")
 	client.await(fmt.Sprintf(`port %d\n' | sudo tee /etc/resolver/consul`, client.DNS), "host", "install", "--mode", "print")
 

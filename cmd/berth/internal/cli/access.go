@@ -10,6 +10,7 @@ import (
 	"berth/cmd/berth/internal/hostinit"
 	"berth/internal/client"
 	"berth/internal/datadir"
+	"berth/internal/host/platform"
 	"berth/internal/host/sidecar"
 	"berth/internal/join/enroll"
 	"berth/internal/text/textfile"
@@ -71,7 +72,7 @@ func (e *Env) explainingRefusal(run func() int) int {
 
 // AgentSockets are the places at which the agent of this host may serve root's commands.
 func (e *Env) AgentSockets() []string {
-	dirs := []string{cmp.Or(e.Getenv("BERTH_DATA_DIR"), hostinit.DataDir)}
+	dirs := []string{cmp.Or(e.Getenv("BERTH_DATA_DIR"), platform.DataDir(e.Getenv("HOME")))}
 	if e.Image != nil {
 		dirs = append(dirs, e.Image.DataDirs()...)
 	}

@@ -22,7 +22,7 @@ func Commands() []cli.Spec {
 
 // linuxOnly has the commands that need Linux whatever their flags, and what to do on a Mac instead.
 var linuxOnly = map[string]string{
-	"init":           "on a Mac, run `berth agent -dev`, or join a cluster with " + joinTokenVar + " and `berth agent -data-dir DIR`",
+	"init":           "on a Mac, run `berth agent -dev`, or join a cluster with " + joinTokenVar + " and `berth agent -data-dir ~/.berth`",
 	"recover":        "run it on a server",
 	"sidecar":        "on a Mac, run `berth agent -dev`",
 	"host uninstall": "on a Mac, remove the files that you have added to " + platform.ResolverDir,

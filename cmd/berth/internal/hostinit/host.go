@@ -23,6 +23,7 @@ import (
 	"berth/internal/config"
 	"berth/internal/datadir"
 	"berth/internal/datadir/lastaddr"
+	"berth/internal/host/platform"
 	"berth/internal/join/enroll"
 	"berth/internal/join/hostcert"
 	"berth/store"
@@ -31,7 +32,7 @@ import (
 // The directories of the package.
 const (
 	ConfigDir = "/etc/berth"
-	DataDir   = "/var/lib/berth"
+	DataDir   = platform.SystemDataDir
 )
 
 // SocketLink leads commands to the agent's socket if data_dir is not the package's.

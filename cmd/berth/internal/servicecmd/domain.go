@@ -8,6 +8,7 @@ import (
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/client"
 	"berth/internal/domains"
+	"berth/internal/host/platform"
 )
 
 var domainSpecs = []cli.Spec{{
@@ -46,6 +47,9 @@ func (c *domainAddCommand) Run(e *cli.Env, args []string) int {
 	}
 	e.Printf("Names below %s come from %s, on all hosts of this datacenter.", d.Name, nameSources(d))
 	e.Printf("On each host with systemd-resolved, run `berth host install` again.")
+	if !platform.Linux {
+		e.Printf("On this Mac, run the commands that `berth host install --mode print` shows.")
+	}
 	return 0
 }
 
