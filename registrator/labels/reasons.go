@@ -117,7 +117,7 @@ var advices = map[string]berth.Advice{
 		Remedy: "The service is registered when the container runs."},
 }
 
-// afterMisspelling are the reasons that a misspelt key can cause.
+// afterMisspelling are the reasons that a misspelt name key can cause.
 var afterMisspelling = []string{reasonNoPorts, reasonNotPublished, reasonExplicit}
 
 // Advise completes a report: each reason code gets its advice, unless Read has given one. When no port is registered, the
@@ -141,7 +141,8 @@ func Advise(r *berth.ContainerReport) {
 		}
 	}
 	r.Advice = cmp.Or(main, advice(r.Reason, name, ""))
-	if len(r.Misspelt) > 0 && slices.Contains(afterMisspelling, r.Reason) {
+	lacksName := len(r.Named) == 0 || r.Reason == reasonExplicit
+	if len(r.Misspelt) > 0 && lacksName && slices.Contains(afterMisspelling, r.Reason) {
 		r.Advice = berth.Advice{Title: "A label is misspelt", Remedy: "Correct the label, and create the container again."}
 	}
 }

@@ -93,3 +93,11 @@ func TestRemedy_ForANameThatTheImageIgnores(t *testing.T) {
 		}
 	}
 }
+
+func TestRemedy_AMisspeltTagIsNotWhyAPortIsUnpublished(t *testing.T) {
+	const container = "expose 80\nlabel SERVICE_NAME=web\n"
+	want, _ := diagnose(t, newInstallation, container)
+	if got, _ := diagnose(t, newInstallation, container+"label SERVICE_TGAS=a"); got.Advice != want.Advice || len(got.Misspelt) != 1 {
+		t.Errorf("got %+v, want %+v", got, want.Advice)
+	}
+}
