@@ -338,7 +338,8 @@ func tokenOfVariables(e *cli.Env) hostinit.Tokens {
 // or at an earlier start, to the agent's sources.
 func EnrollAgent(e *cli.Env, sources *options.Sources) error {
 	token := tokenOfVariables(e)
-	if token == nil && e.Image == nil && !hostinit.HasEnrolled(*sources) {
+	if token == nil && e.Image == nil {
+		hostinit.AddSavedSettings(sources)
 		return nil
 	}
 	// As the first process of a container, this one gets only the signals that it asks for.

@@ -16,21 +16,44 @@ import (
 	"berth/internal/join/enroll"
 	"berth/internal/join/jointoken"
 	"berth/internal/join/recovery"
+	"berth/internal/text/textfile"
 	"berth/store"
 )
 
 // enrolled reports whether an agent has enrolled itself with this data directory.
 func enrolled(dataDir string) bool {
-	return exists(filepath.Join(datadir.Current(dataDir), enroll.SettingsDir, FileName))
+	return exists(filepath.Join(settingsDir(dataDir), FileName))
 }
 
-// HasEnrolled reports whether the agent of these sources has enrolled itself, and `berth init` has not set it up since.
-func HasEnrolled(src options.Sources) bool {
-	if slices.ContainsFunc(src.Files, isStream) { // to read it here would leave nothing for the agent
-		return false
+func settingsDir(dataDir string) string {
+	return filepath.Join(datadir.Current(dataDir), enroll.SettingsDir)
+}
+
+// everyStart marks the file of an agent that has enrolled itself with 0.5.0 or later. Outside the image, an older agent
+// read that file only when it had a token, and may have run with other settings since.
+const everyStart = "# While this line is here, the agent also reads this directory without a join token.\n"
+
+// AddSavedSettings is Agent for a start outside the image and without a token. It does nothing once `berth init` has set
+// the agent up.
+func AddSavedSettings(src *options.Sources) {
+	rereadable := *src
+	rereadable.Files = slices.DeleteFunc(slices.Clone(src.Files), isStream)
+	cfg, err := rereadable.Validate()
+	if err != nil || cfg.Dev || cfg.Store.SetUpByInit { // the agent reports the error
+		return
 	}
-	cfg, err := src.Validate()
-	return err == nil && enrolled(cfg.Node.DataDir) && !cfg.Store.SetUpByInit
+	dir := settingsDir(cfg.Node.DataDir)
+	if text, err := textfile.Read(filepath.Join(dir, FileName)); err == nil && strings.Contains(string(text), everyStart) {
+		addSettings(src, dir)
+	}
+}
+
+// addSettings keeps the order of ConfigDir: the defaults come first, and the cluster's settings after all other files.
+func addSettings(src *options.Sources, dir string) {
+	if defaults := filepath.Join(dir, newinstall.FileName); exists(defaults) {
+		src.Files = slices.Insert(slices.Clone(src.Files), 0, defaults)
+	}
+	src.Last = append(src.Last, filepath.Join(dir, FileName))
 }
 
 func isStream(path string) bool {
@@ -70,11 +93,7 @@ func Agent(ctx context.Context, src *options.Sources, token Tokens, out io.Write
 			return err
 		}
 	}
-	// As in ConfigDir: the defaults come first, and the cluster's settings after all other files.
-	if defaults := filepath.Join(h.confDir, newinstall.FileName); exists(defaults) {
-		src.Files = slices.Insert(slices.Clone(src.Files), 0, defaults)
-	}
-	src.Last = append(src.Last, filepath.Join(h.confDir, FileName))
+	addSettings(src, h.confDir)
 	return nil
 }
 
@@ -143,7 +162,7 @@ func (h *host) enrolledFile(p *plan) confFile {
 		return h.withRole(h.file, h.Server, expect)
 	}
 	// The role stays with the command line, so that the next start may change it.
-	f := confFile(fileHeader)
+	f := confFile(fileHeader + everyStart)
 	if expect == 0 {
 		f = f.with("bootstrap_expect", 0)
 	}

@@ -2,7 +2,6 @@ package hostinit
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,32 +11,46 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-func TestHasEnrolled_FindsTheDataDirectoryInAFile(t *testing.T) {
+// storedMark is in users' files, so it must not follow a change of everyStart.
+const storedMark = "# While this line is here, the agent also reads this directory without a join token.\n"
+
+// joined returns the sources of an agent whose saved settings begin with header.
+func joined(t *testing.T, header string) (src options.Sources) {
 	dir := t.TempDir()
-	var src options.Sources
 	src.Files = []string{filepath.Join(dir, "agent.yaml")}
 	testutil.NoError(t, os.WriteFile(src.Files[0], []byte("data_dir: "+dir), 0o600))
-	testutil.Equal(t, HasEnrolled(src), false)
 	testutil.NoError(t, os.Mkdir(filepath.Join(dir, enroll.SettingsDir), 0o700))
-	testutil.NoError(t, os.WriteFile(filepath.Join(dir, enroll.SettingsDir, FileName), []byte(fileHeader), 0o600))
-	testutil.Equal(t, HasEnrolled(src), true)
-
-	src.Dirs = []string{t.TempDir()} // `berth init` has run since
-	testutil.NoError(t, os.WriteFile(filepath.Join(src.Dirs[0], FileName), []byte(fileHeader), 0o600))
-	testutil.Equal(t, HasEnrolled(src), false)
+	testutil.NoError(t, os.WriteFile(filepath.Join(dir, enroll.SettingsDir, FileName), []byte(header+"datacenter: fra"), 0o600))
+	return src
 }
 
-func TestHasEnrolled_LeavesAPipeToTheAgent(t *testing.T) {
+func started(t *testing.T, src options.Sources) *options.Config {
+	AddSavedSettings(&src)
+	cfg, err := src.Validate()
+	testutil.NoError(t, err)
+	return cfg
+}
+
+func TestAddSavedSettings_LeavesOtherSetUpsAlone(t *testing.T) {
+	testutil.Equal(t, started(t, joined(t, fileHeader)).Node.Datacenter, "dc1") // of 0.4.0
+
+	src := joined(t, storedMark)
+	testutil.Equal(t, started(t, src).Node.Datacenter, "fra")
+	src.Dirs = []string{t.TempDir()} // `berth init` has run since
+	testutil.NoError(t, os.WriteFile(filepath.Join(src.Dirs[0], FileName), []byte("datacenter: ams"), 0o600))
+	testutil.Equal(t, started(t, src).Node.Datacenter, "ams")
+}
+
+func TestAddSavedSettings_LeavesAPipeToTheAgent(t *testing.T) {
 	r, w, err := os.Pipe()
 	testutil.NoError(t, err)
 	t.Cleanup(func() { _ = r.Close() })
 	_, err = w.WriteString("server: true")
 	testutil.NoError(t, err)
 	testutil.NoError(t, w.Close())
-	var src options.Sources
-	src.Files = []string{fmt.Sprint("/dev/fd/", r.Fd())}
-	testutil.Equal(t, HasEnrolled(src), false)
-	left, err := io.ReadAll(r)
-	testutil.NoError(t, err)
-	testutil.Equal(t, string(left), "server: true")
+	src := joined(t, storedMark)
+	src.Files = append(src.Files, fmt.Sprint("/dev/fd/", r.Fd()))
+	cfg := started(t, src)
+	testutil.Equal(t, cfg.Node.Datacenter, "fra")
+	testutil.Equal(t, cfg.Store.Server, true)
 }
