@@ -323,7 +323,10 @@ var (
 func (l *loader) validateNode() {
 	n := l.Node
 	if n.DataDir == "" && !l.Dev {
-		l.fail("data_dir cannot be empty: set data_dir (-data-dir %s), or use -dev to keep nothing", platform.DataDir("~"))
+		l.fail("data_dir cannot be empty: set data_dir (-data-dir %s), or use -dev to keep nothing", platform.DataDir("$HOME"))
+	}
+	if !platform.Linux && strings.HasPrefix(n.DataDir, "~/") { // on Linux, agents may already keep their data there
+		l.fail("data_dir: %q would create a directory named ~: give the full path", n.DataDir)
 	}
 	for key, dc := range map[string]string{"datacenter": n.Datacenter, "primary_datacenter": n.PrimaryDatacenter} {
 		if !datacenterPattern.MatchString(dc) {

@@ -19,7 +19,7 @@ const HostTokenRemedy = "; root on a client may not do this: run it on a server,
 func TokenRemedy() string {
 	text := "Give one by -token, -token-file or BERTH_HTTP_TOKEN. `sudo berth acl token create` on a server makes one.\n"
 	if !platform.Linux {
-		return text + "With an agent of your own, set BERTH_DATA_DIR to its data directory instead."
+		return text + "Your own agent needs none: give no address, and set BERTH_DATA_DIR unless that is ~/.berth."
 	}
 	text += "On a host of `berth init`, root needs none"
 	if os.Geteuid() == 0 {
