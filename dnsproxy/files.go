@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 	"unicode"
 
@@ -199,22 +197,7 @@ func (s *Server) filesChanged() {
 }
 
 // fingerprint changes when one of the files, or a file of a directory among them, does.
-func fingerprint(paths []string) string {
-	var sb strings.Builder
-	for _, p := range hostsFiles(paths) {
-		st, err := os.Stat(p)
-		if err != nil {
-			fmt.Fprintf(&sb, "%s gone\n", p)
-			continue
-		}
-		fmt.Fprintf(&sb, "%s %d %d %v", p, st.Size(), st.ModTime().UnixNano(), st.Mode())
-		if owner, ok := st.Sys().(*syscall.Stat_t); ok { // with the mode, it decides whether the file can be read
-			fmt.Fprintf(&sb, " %d:%d", owner.Uid, owner.Gid)
-		}
-		sb.WriteByte('\n')
-	}
-	return sb.String()
-}
+func fingerprint(paths []string) string { return filewatch.Stamp(hostsFiles(paths)...) }
 
 func readFile(name string, limit int64) ([]byte, error) {
 	data, err := dnsmasq.ReadFile(name, limit)

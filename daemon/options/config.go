@@ -49,6 +49,7 @@ type Config struct {
 	Warnings []string // for the log, once it is open
 	Files    []string // configuration files that were read, in order
 
+	stamps  []string // of Files
 	sources Sources
 	given   *config.Given
 }

@@ -41,7 +41,7 @@ func (l *loader) dnsmasq() {
 		return
 	}
 	l.warnings = append(l.warnings, conf.Warnings...)
-	l.Files = append(l.Files, conf.Files...)
+	l.Files, l.stamps = append(l.Files, conf.Files...), append(l.stamps, conf.Stamps...)
 	l.DNS.Dnsmasq = conf
 	l.dnsmasqForwarding(conf)
 	l.dnsmasqTuning(conf.Tuning)
@@ -187,7 +187,7 @@ func (c *Config) dnsmasqChanged(next *Config) (reload, restart bool) {
 		}
 		f.forwardMax, f.maxTCP = conf.Tuning.ForwardMax, conf.Tuning.MaxTCP
 		rest.Listen = dnsmasq.Listen{LocalOnly: conf.Listen.LocalOnly}
-		rest.Files, rest.Warnings, rest.Tuning.ForwardMax, rest.Tuning.MaxTCP = nil, nil, 0, 0
+		rest.Files, rest.Stamps, rest.Warnings, rest.Tuning.ForwardMax, rest.Tuning.MaxTCP = nil, nil, nil, 0, 0
 		return rest, f
 	}
 	oldRest, oldFixed := split(c.DNS.Dnsmasq)

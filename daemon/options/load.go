@@ -63,7 +63,7 @@ func Load(src Sources) (*Config, error) {
 	if given.Text("acl_datacenter") != "" { // Consul's switch before acl.enabled
 		layers = append(layers, "acl: {enabled: true}")
 	}
-	c := &Config{Dev: src.Dev, Version: src.Version, Files: given.Files, sources: src, given: given}
+	c := &Config{Dev: src.Dev, Version: src.Version, Files: given.Files, stamps: given.Stamps, sources: src, given: given}
 	l := &loader{Config: c, problems: given.Fill(c, layers...)}
 	l.consulValues()
 	l.node()
@@ -100,6 +100,9 @@ func (c *Config) Reload() (*Config, error) {
 	}
 	return next, nil
 }
+
+// FilesStamp returns an opaque text for the state in which Files were read.
+func (c *Config) FilesStamp() string { return strings.Join(c.stamps, "") }
 
 // Changed lists the keys whose values differ between c and next, first those that a reload applies.
 func (c *Config) Changed(next *Config) (reload, restart []string) {

@@ -10,6 +10,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"berth/internal/host/filewatch"
 )
 
 // Sources say where a configuration comes from. Later sources win, in the order of the fields.
@@ -45,6 +47,7 @@ func (e *Error) Error() string {
 // Given is what a user has set.
 type Given struct {
 	Files    []string // that were read, in order
+	Stamps   []string // of each of Files, from before it was read
 	Warnings []string
 
 	table    *Table
@@ -186,6 +189,7 @@ func (g *Given) file(name string, mayBeDir bool) (text []byte) {
 		g.dir(name)
 		return nil
 	}
+	stamp := filewatch.Stamp(name)
 	if err == nil {
 		text, err = readLimited(name)
 	}
@@ -193,7 +197,7 @@ func (g *Given) file(name string, mayBeDir bool) (text []byte) {
 		g.problems = append(g.problems, fmt.Sprintf("cannot read the configuration: %v", err))
 		return nil
 	}
-	g.Files = append(g.Files, name)
+	g.Files, g.Stamps = append(g.Files, name), append(g.Stamps, stamp)
 	g.text(name, cmp.Or(g.format, strings.TrimPrefix(filepath.Ext(name), ".")), text)
 	return text
 }

@@ -22,10 +22,10 @@ func (g *Given) otherExtension(name string) {
 		g.Warnings = append(g.Warnings, name+" is skipped as a backup: rename it to have it read")
 		return
 	}
-	files, problems := g.Files, g.problems
+	files, stamps, problems := g.Files, g.Stamps, g.problems
 	text := g.file(name, false)
 	if len(g.problems) > len(problems) && text != nil && !settingText.Match(textfile.Clean(text)) {
-		g.Files, g.problems = files, problems
+		g.Files, g.Stamps, g.problems = files, stamps, problems
 		g.Warnings = append(g.Warnings, name+" is skipped: it has no settings")
 	}
 }

@@ -8,9 +8,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -23,6 +21,7 @@ import (
 	"berth/daemon/options"
 	"berth/internal/apitypes"
 	"berth/internal/backoff"
+	"berth/internal/host/filewatch"
 	"berth/internal/logs"
 	"berth/internal/problems"
 	"berth/internal/signal"
@@ -182,9 +181,9 @@ const autoReloadEvery = time.Second
 // WatchFiles reloads when a configuration file has changed and has then stayed the same for a second, until ctx ends.
 // The files are those of the last reload: a file of dnsmasq may have come to include others.
 func (r *Reloader) WatchFiles(ctx context.Context) error {
-	last := stamps(r.Applied().Files)
+	last := r.Applied().FilesStamp() // a file may have changed while the agent started
 	for before := last; backoff.Sleep(ctx, autoReloadEvery) == nil; {
-		now := stamps(r.Applied().Files)
+		now := filewatch.Stamp(r.Applied().Files...)
 		if now != last && now == before {
 			last = now
 			_, _ = r.Reload() // which has logged the result
@@ -192,18 +191,4 @@ func (r *Reloader) WatchFiles(ctx context.Context) error {
 		before = now
 	}
 	return nil
-}
-
-// stamps returns a text that changes when one of the files changes.
-func stamps(files []string) string {
-	var b strings.Builder
-	for _, f := range files {
-		st, err := os.Stat(f)
-		if err != nil {
-			fmt.Fprintf(&b, "%s gone\n", f)
-			continue
-		}
-		fmt.Fprintf(&b, "%s %d %d\n", f, st.Size(), st.ModTime().UnixNano())
-	}
-	return b.String()
 }

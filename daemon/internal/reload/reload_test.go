@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,18 +16,19 @@ import (
 	"berth"
 	"berth/daemon/internal/watch"
 	"berth/daemon/options"
+	"berth/internal/host/filewatch"
 	"berth/internal/logs"
 	"berth/internal/testkit/testutil"
 )
 
 // load returns the configuration of a dev agent, and its empty file.
-func load(t *testing.T) (*options.Config, string) {
+func load(t *testing.T, args ...string) (*options.Config, string) {
 	file := filepath.Join(t.TempDir(), "berth.yaml")
 	testutil.NoError(t, os.WriteFile(file, []byte("{}"), 0o600))
 	var sources options.Sources
 	flags := flag.NewFlagSet("agent", flag.ContinueOnError)
 	options.AgentFlags(flags, &sources)
-	testutil.NoError(t, flags.Parse([]string{"-dev", "-config-file", file}))
+	testutil.NoError(t, flags.Parse(append([]string{"-dev", "-config-file", file}, args...)))
 	cfg, err := options.Load(sources)
 	testutil.NoError(t, err)
 	return cfg, file
@@ -47,6 +49,59 @@ func TestAutoReload_WaitsForTheWholeFile(t *testing.T) {
 		time.Sleep(2 * autoReloadEvery)
 		testutil.Equal(t, len(r.Findings()) > 0, true)
 	})
+}
+
+// reloadsByItself reports whether an agent that has started with cfg tries a reload.
+func reloadsByItself(t *testing.T, cfg *options.Config) (tried bool) {
+	synctest.Test(t, func(t *testing.T) {
+		r, _ := withComponents(cfg)
+		ended := r.Ended()
+		testutil.Start(t, r.WatchFiles)
+		select {
+		case <-ended:
+			tried = true
+		case <-time.After(time.Minute):
+		}
+	})
+	return tried
+}
+
+func TestAutoReload_SeesAChangeDuringTheStart(t *testing.T) {
+	for changed, want := range map[string]bool{
+		"conf.d/web.json": true, "dnsmasq.conf": true, "dnsmasq.d/old": true, "dnsmasq.d/new": true, "servers": true,
+		"conf.d/README": false, "unrelated": false,
+	} {
+		t.Run(changed, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			for name, text := range map[string]string{
+				"conf.d/web.json": "{}", "conf.d/README": "Some words.",
+				"dnsmasq.conf": "conf-dir=dnsmasq.d\nservers-file=servers", "dnsmasq.d/old": "",
+			} {
+				testutil.NoError(t, os.MkdirAll(filepath.Dir(name), 0o700))
+				testutil.NoError(t, os.WriteFile(name, []byte(text), 0o600))
+			}
+			backdate(t, "dnsmasq.d")
+			cfg, _ := load(t, "-config-format", "json", "-config-dir", "conf.d", "-dnsmasq-conf", "dnsmasq.conf")
+			testutil.NoError(t, os.WriteFile(changed, []byte("\n"), 0o600))
+			testutil.Equal(t, reloadsByItself(t, cfg), want)
+		})
+	}
+}
+
+// backdate gives the next change a different time, however coarse the file system's clock is.
+func backdate(t *testing.T, name string) {
+	testutil.NoError(t, os.Chtimes(name, time.Time{}, time.Unix(1, 0)))
+}
+
+func TestAutoReload_TakesAWrittenPipeForUnchanged(t *testing.T) {
+	pipe := filepath.Join(t.TempDir(), "piped.yaml")
+	testutil.NoError(t, syscall.Mkfifo(pipe, 0o600))
+	backdate(t, pipe)
+	written := make(chan error, 1)
+	go func() { written <- os.WriteFile(pipe, []byte("{}"), 0o600) }()
+	cfg, _ := load(t, "-config-file", pipe)
+	testutil.NoError(t, <-written)
+	testutil.Equal(t, filewatch.Stamp(cfg.Files...), cfg.FilesStamp()) // a reload would wait for a writer forever
 }
 
 // components record what is applied to them.
@@ -75,6 +130,10 @@ func (c *components) step(name string) Step {
 func edited(t *testing.T, text string) (*Reloader, *components) {
 	cfg, file := load(t)
 	testutil.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+	return withComponents(cfg)
+}
+
+func withComponents(cfg *options.Config) (*Reloader, *components) {
 	c, out := new(components), logs.New(io.Discard, slog.LevelInfo, false)
 	return New(Config{
 		Log: out.Logger(), AtStart: cfg, Output: out, Agent: c, Watches: watch.New(nil, out.Logger()),

@@ -10,6 +10,7 @@ import (
 // Config is the content of all files. It is read-only after Load.
 type Config struct {
 	Files    []string // files and directories that were read, in order
+	Stamps   []string // of each of Files, from before it was read
 	Warnings []string // each with file and line
 	Listen   Listen
 	Tuning   Tuning

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"berth/internal/host/filewatch"
 	"berth/internal/text/textfile"
 )
 
@@ -40,16 +41,21 @@ func (p *parser) readFile(name string) error {
 	if p.bytes += info.Size(); p.bytes > maxBytes {
 		return fmt.Errorf("%s: %w", name, p.exceeded(maxBytes>>20, "MiB for all files"))
 	}
+	stamp := filewatch.Stamp(name)
 	data, err := ReadFile(name, maxBytes)
 	if err != nil {
 		return err
 	}
 	p.seen[idOf(info)] = true
-	p.Files = append(p.Files, name)
+	p.addFile(name, stamp)
 	p.depth++
 	p.parse(name, string(textfile.Clean(data)))
 	p.depth--
 	return nil
+}
+
+func (p *parser) addFile(name, stamp string) {
+	p.Files, p.Stamps = append(p.Files, name), append(p.Stamps, stamp)
 }
 
 // fileID is the same for all names of a file.
@@ -61,6 +67,7 @@ func idOf(info os.FileInfo) fileID {
 }
 
 func (p *parser) readDir(dir string, suffixes []string) error {
+	stamp := filewatch.Stamp(dir)
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return err
@@ -72,7 +79,7 @@ func (p *parser) readDir(dir string, suffixes []string) error {
 	if err != nil {
 		return err
 	}
-	p.Files = append(p.Files, dir) // so that auto_reload_config sees a new file
+	p.addFile(dir, stamp) // so that auto_reload_config sees a new file
 	for _, name := range files {
 		if err := p.readFile(name); err != nil || p.stopped {
 			return err
@@ -167,9 +174,10 @@ func (p *parser) confDir(l line) error {
 
 // serversFile may be missing: other programs write it while dnsmasq runs.
 func (p *parser) serversFile(l line) error {
+	stamp := filewatch.Stamp(l.value())
 	err := p.confFile(l)
 	if errors.Is(err, fs.ErrNotExist) {
-		p.Files = append(p.Files, l.value())
+		p.addFile(l.value(), stamp)
 		p.warn(p.at, "servers-file: %s does not exist; a reload reads it when it does", l.value())
 		return nil
 	}
