@@ -153,7 +153,25 @@ func (d *members) nodeFailed(ctx context.Context, node string) error {
 	}
 	d.Log.Info("member failed, its instances leave health answers", "member", node)
 	dead := &berth.Registration{Node: node, Address: have.Node.Address, ID: have.Node.ID, SkipNodeUpdate: true, Check: check}
-	return d.write(ctx, berth.CatalogOp{Register: dead})
+	if err := d.write(ctx, berth.CatalogOp{Register: dead}); err != nil {
+		return err
+	}
+	return d.undoRevival(ctx, have.Node)
+}
+
+// undoRevival removes a node that the write of nodeFailed has created, because somebody had just deregistered it.
+// That write cannot be conditional: servers of earlier releases must apply it in the same way.
+func (d *members) undoRevival(ctx context.Context, before *berth.Node) error {
+	now := d.State().Whole().NodeNamed(before.Name)
+	if now == nil || now.Node.CreateIndex == before.CreateIndex {
+		return nil
+	}
+	onlyFailure := len(now.Services) == 0 && len(now.Checks) == 1 && now.Checks[0].Output == outputFailed
+	if !onlyFailure || now.Checks[0].ModifyIndex != now.Node.CreateIndex {
+		return nil // somebody else has registered it again
+	}
+	d.Log.Info("the failed member was removed meanwhile, deregistering its node", "member", before.Name)
+	return d.write(ctx, berth.CatalogOp{Deregister: &berth.Deregistration{Node: before.Name}})
 }
 
 // nodeLeft removes the node with everything on it.
