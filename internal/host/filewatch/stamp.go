@@ -22,7 +22,7 @@ func state(path string) string {
 	if err != nil {
 		return "gone"
 	}
-	if !info.Mode().IsRegular() && !info.IsDir() {
+	if isStream(info) {
 		return "stream" // a pipe's time changes while it is read, and it cannot be read again
 	}
 	text := fmt.Sprint(info.Size(), info.ModTime().UnixNano(), info.Mode())
@@ -31,3 +31,11 @@ func state(path string) string {
 	}
 	return text
 }
+
+// IsStream reports whether path is a pipe, a device or a socket, whose content can be read only once.
+func IsStream(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && isStream(info)
+}
+
+func isStream(info os.FileInfo) bool { return !info.Mode().IsRegular() && !info.IsDir() }

@@ -13,6 +13,7 @@ import (
 	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
 	"berth/internal/datadir"
+	"berth/internal/host/filewatch"
 	"berth/internal/join/enroll"
 	"berth/internal/join/jointoken"
 	"berth/internal/join/recovery"
@@ -37,7 +38,7 @@ const everyStart = "# While this line is here, the agent also reads this directo
 // the agent up.
 func AddSavedSettings(src *options.Sources) {
 	rereadable := *src
-	rereadable.Files = slices.DeleteFunc(slices.Clone(src.Files), isStream)
+	rereadable.Files = slices.DeleteFunc(slices.Clone(src.Files), filewatch.IsStream)
 	cfg, err := rereadable.Validate()
 	if err != nil || cfg.Dev || cfg.Store.SetUpByInit { // the agent reports the error
 		return
@@ -54,11 +55,6 @@ func addSettings(src *options.Sources, dir string) {
 		src.Files = slices.Insert(slices.Clone(src.Files), 0, defaults)
 	}
 	src.Last = append(src.Last, filepath.Join(dir, FileName))
-}
-
-func isStream(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && !info.IsDir() && !info.Mode().IsRegular()
 }
 
 // Tokens reads the join tokens that the user has given, of which there is at least one.
