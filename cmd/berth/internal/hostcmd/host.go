@@ -303,7 +303,7 @@ type hostConfirm struct{ hostUsage }
 func (c *hostConfirm) Flags(f *cli.FlagSet) { c.dry(f, "show what would be confirmed") }
 
 func (c *hostConfirm) Run(e *cli.Env, args []string) int {
-	return onHost(e, args, func(_ context.Context, h *hostdns.Host) error { return install.Confirm(h, c.dryRun) })
+	return onHost(e, args, func(ctx context.Context, h *hostdns.Host) error { return install.Confirm(ctx, h, c.dryRun) })
 }
 
 // hostLookup resolves a name with Go's resolver, which reads resolv.conf when the process starts.

@@ -10,9 +10,18 @@ import (
 	"berth/internal/host/hostdns/record"
 )
 
-// waitConfirmed waits until `berth host confirm` has changed the record.
+// waitConfirmed returns nil if `berth host confirm` has succeeded. After an error that command no longer succeeds.
 func waitConfirmed(ctx context.Context, h *hostdns.Host, limit time.Duration) error {
 	h.Printf("Run `berth host confirm` within %v, or this is undone.\n", limit)
+	if err := pollConfirmed(ctx, h, limit); err != nil && !closeConfirmation(h) {
+		return err
+	}
+	h.Println("Confirmed.")
+	return nil
+}
+
+// pollConfirmed waits until `berth host confirm` has changed the record.
+func pollConfirmed(ctx context.Context, h *hostdns.Host, limit time.Duration) error {
 	end := time.NewTimer(limit)
 	defer end.Stop()
 	tick := time.NewTicker(pollEvery)
@@ -25,7 +34,6 @@ func waitConfirmed(ctx context.Context, h *hostdns.Host, limit time.Duration) er
 				return fmt.Errorf("waiting for confirmation: %w", err)
 			}
 			if r.Phase == record.PhaseInstalled {
-				h.Println("Confirmed.")
 				return nil
 			}
 		case <-end.C:
@@ -36,11 +44,40 @@ func waitConfirmed(ctx context.Context, h *hostdns.Host, limit time.Duration) er
 	}
 }
 
+// closeConfirmation looks at the record a last time, and marks an unconfirmed installation as unfinished.
+// The rollback may be the user's only way back to the host, so neither a stuck writer nor a full disk prevents it.
+func closeConfirmation(h *hostdns.Host) (confirmed bool) {
+	ctx, cancel := context.WithTimeout(context.Background(), h.SettleTime())
+	defer cancel()
+	if unlock, err := record.Lock(ctx, h); err == nil {
+		defer unlock()
+	}
+	r, err := record.Load(h)
+	if err != nil {
+		return false
+	}
+	if r.Phase == record.PhaseWaiting {
+		r.Phase = record.PhaseApplying
+		_ = record.Save(h, r)
+	}
+	return r.Phase == record.PhaseInstalled
+}
+
 // Confirm keeps an installation that waits for confirmation.
-func Confirm(h *hostdns.Host, dryRun bool) error {
+func Confirm(ctx context.Context, h *hostdns.Host, dryRun bool) error {
 	r, err := record.Load(h)
 	if err != nil {
 		return err
+	}
+	if r.Phase == record.PhaseWaiting && !dryRun { // before there is a record, there is nothing to lock
+		unlock, err := record.Lock(ctx, h)
+		if err != nil {
+			return err
+		}
+		defer unlock()
+		if r, err = record.Load(h); err != nil {
+			return err
+		}
 	}
 	switch {
 	case r.Phase == record.PhaseInstalled:

@@ -174,7 +174,7 @@ func (p *plan) apply(ctx context.Context, names []string) (err error) {
 	}
 	retired := &removal{h: h, r: p.retired()}
 	r.Changes = slices.Concat(retired.r.Changes, p.changes) // in case this process is killed
-	if err := begin(ctx, h, r); err != nil {
+	if err := saveLocked(ctx, h, r); err != nil { // from now on the watcher leaves the files alone
 		return err
 	}
 	retired.files()
@@ -196,7 +196,7 @@ func (p *plan) apply(ctx context.Context, names []string) (err error) {
 		if o.Confirm > 0 {
 			r.Phase, r.ConfirmBy = record.PhaseWaiting, h.Time().Add(o.Confirm).UTC()
 		}
-		err = record.Save(h, r)
+		err = saveLocked(ctx, h, r)
 	}
 	if err == nil && o.Confirm > 0 {
 		err = waitConfirmed(ctx, h, o.Confirm)
@@ -215,8 +215,8 @@ func (p *plan) apply(ctx context.Context, names []string) (err error) {
 	return nil
 }
 
-// begin saves the record of an unfinished installation, which the watcher leaves alone.
-func begin(ctx context.Context, h *hostdns.Host, r *record.Record) error {
+// saveLocked saves the record so that no other writer comes between its two files.
+func saveLocked(ctx context.Context, h *hostdns.Host, r *record.Record) error {
 	unlock, err := record.Lock(ctx, h)
 	if err != nil {
 		return err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -148,13 +147,12 @@ func TestInstall_Confirm(t *testing.T) {
 	err := installYes(b, Options{Confirm: 50 * time.Millisecond})
 	hosttest.WantError(t, err, "not confirmed within 50ms", "as before")
 	testutil.Equal(t, b.Read(hostdns.ResolvConfPath), hosttest.Corporate)
-	hosttest.WantError(t, Confirm(b.Host, false), "not installed")
+	hosttest.WantError(t, Confirm(t.Context(), b.Host, false), "not installed")
 
 	done := make(chan error, 1)
+	other := otherTerminal(b)
 	go func() { done <- installYes(b, Options{Confirm: 20 * time.Second}) }()
-	other := *b.Host // another terminal
-	other.Out = new(strings.Builder)
-	testutil.Eventually(t, 5*time.Second, 10*time.Millisecond, func() error { return Confirm(&other, false) })
+	testutil.Eventually(t, 5*time.Second, 10*time.Millisecond, func() error { return Confirm(t.Context(), other, false) })
 	testutil.NoError(t, <-done)
 	hosttest.Contains(t, b.Said(), "Confirmed.", "Installed")
 	testutil.NoError(t, Uninstall(t.Context(), b.Host, false, false))

@@ -146,7 +146,7 @@ func (p *plan) checkpoint() (rollBack func(cause error) error, err error) {
 		defer cancel()
 		err := back.change(ctx)
 		(&removal{h: h, r: &record.Record{Changes: without(p.changes, old.Changes)}}).commands(ctx)
-		if err = errors.Join(err, record.Save(h, old)); err != nil {
+		if err = errors.Join(err, saveLocked(ctx, h, old)); err != nil {
 			return fmt.Errorf("%w, and rolling back is not complete: %w", cause, err)
 		}
 		return fmt.Errorf("%w; %w, the earlier installation stays", cause, hostdns.ErrRolledBack)
