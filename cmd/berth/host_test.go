@@ -403,6 +403,10 @@ func (b *hostBench) bindMount(t *testing.T) {
 func (b *hostBench) notConfirmed(t *testing.T) {
 	b.host(t, 1, "install --yes --confirm 1", "not confirmed within 1s", "everything is as before")
 	b.file(t, "/etc/resolv.conf", corporateConf)
+
+	// The output's reader ends at the prompt, as with a broken connection.
+	b.sh(b.berth + " host install --yes --confirm 1 | grep -q 'or this is undone'")
+	b.file(t, "/etc/resolv.conf", corporateConf)
 }
 
 func (b *hostBench) rolledBack(t *testing.T) {

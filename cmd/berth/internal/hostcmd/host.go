@@ -179,6 +179,8 @@ func (c *hostInstall) install(e *cli.Env, args []string) int {
 		if c.dryRun {
 			return install.Install(ctx, h, c.o)
 		}
+		ctx, stop := catchSignals(ctx)
+		defer stop()
 		details := e.HoldDetails(h.Out)
 		h.Details = details.Writer()
 		return details.ShowAfter(install.Install(ctx, h, c.o))
