@@ -184,11 +184,12 @@ func TestRemove_AnotherDatacenter(t *testing.T) {
 	far.now("remove -yes c1", 0)
 	near.now("doctor", 0)
 
+	near.soon("acl token list", 0, "far of dc2", "c2 of dc2")
 	near.now("remove -yes -datacenter dc2 far", 0, "retires that datacenter", "(c2), with: berth remove -datacenter dc2")
 	near.now("remove -datacenter dc2 c2", 1, "To remove the client c2")
 	near.now("remove -yes -datacenter dc2", 0, "its hosts (c2)", "Removed datacenter dc2.")
 	near.now("catalog datacenters", 0, "!dc2")
-	near.now("acl token list", 0, "!dc2")
+	near.now("acl token list", 0, "!of dc2") // a random ID can contain dc2
 	far.soon("doctor", hasProblems, "was removed")
 	near.now("doctor", 0)
 	near.now("health", 0, "!WAN join")
