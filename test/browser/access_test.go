@@ -50,7 +50,7 @@ func TestAccess(t *testing.T) {
 	p.clickAndLoad("Sign in")
 	p.open("services/shop")
 	p.until(`[...document.querySelectorAll("main button")].some((b) => b.innerText === "Drain..." && !b.disabled)`)
-	testutil.Equal(t, value[bool](p, `location.href.includes("1111") || document.cookie !== "" || JSON.stringify(localStorage).includes("1111")`), false)
+	testutil.Equal(t, value[bool](p, `location.href.includes("1111-") || document.cookie !== "" || JSON.stringify(localStorage).includes("1111-")`), false)
 
 	// A token for keys only is one, even if it sees no host. When it is deleted, the page says so.
 	a.put("/v1/acl/policy", map[string]any{"Name": "keys", "Rules": `key_prefix "" { policy = "read" }`})

@@ -98,7 +98,7 @@ func TestEngine_UserNetworks(t *testing.T) {
 	a := startAgent(t, e.Host(), "-dev", "-docker-internal")
 	third := os.Getpid() % 200
 	for i, n := range []string{"front", "back"} {
-		e.Docker("network", "create", "--subnet", fmt.Sprintf("10.%d.%d.0/24", 214+i, third), n)
+		e.Docker("network", "create", "--subnet", fmt.Sprintf("10.%d.%d.0/24", 216+i, third), n)
 		t.Cleanup(func() { _, _ = e.TryDocker("network", "rm", n) })
 	}
 	id := e.Docker("run", "-d", "--network", "front", "-l", "SERVICE_NAME=mover", "--expose", "8080", dockertest.Image)
