@@ -219,7 +219,7 @@ func TestRemove_WithoutCertificates(t *testing.T) {
 	s.now("remove -yes live", 0, "keeps a valid gossip key", "(dead)", "berth operator certificates enable", "!rotate")
 	clients[0].soon("health", 1, "was removed")
 	s.now("remove -yes dead", 0, "rotate the gossip key", "berth operator certificates enable")
-	s.now("keyring -list", 0, "!"+memberKey, "[2/2]")
+	s.soon("keyring -list", 0, "!"+memberKey, "[2/2]") // replies count for only 16 gossip intervals
 	clients[2].now("doctor", 0)
 }
 
