@@ -174,7 +174,8 @@ func (p *plan) apply(ctx context.Context, names []string) (err error) {
 	}
 	retired := &removal{h: h, r: p.retired()}
 	r.Changes = slices.Concat(retired.r.Changes, p.changes) // in case this process is killed
-	if err := saveLocked(ctx, h, r); err != nil { // from now on the watcher leaves the files alone
+	// The watcher leaves an unfinished installation alone.
+	if err := saveLocked(ctx, h, r); err != nil {
 		return err
 	}
 	retired.files()
