@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/proxied"
 )
 
 // Health says how likely an instance is to serve, the best first.
@@ -15,7 +16,7 @@ type Health uint8
 const (
 	Healthy    Health = iota
 	HostFailed        // its checks passed, but its host has failed, which the catalog does not say
-	Held              // it went silent or was asked to stop a short while ago, and may still serve
+	Held              // it may still serve: it has just gone silent or been asked to stop, or its proxy still routes it
 	Unhealthy
 )
 
@@ -61,7 +62,7 @@ func (r Rules) Health(e *berth.HealthEntry) Health {
 		return HostFailed
 	case passes:
 		return Healthy
-	case r.Hold > 0 && r.mayHold(e):
+	case r.Hold > 0 && r.mayHold(e), proxied.StillRouted(e):
 		return Held
 	}
 	return Unhealthy

@@ -2,7 +2,7 @@
 //
 // Each name in a container's proxy labels is one instance. Its service is the host name itself, such as
 // wiki.example.com, so the containers of all hosts form one service whatever they are called. Its address and port are
-// the proxy's. berth.MetaNames has the name too, unless another host or service owns it.
+// the proxy's. berth.MetaNames has the name too, unless it lacks its Proof, or another host or service owns it.
 package proxied
 
 import "berth"

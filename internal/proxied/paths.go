@@ -75,7 +75,13 @@ func (p Paths) Wider(node string) (wider []string) {
 
 // Serving returns the instances of one name without those of hosts that serve only a part of another host's paths.
 // DNS does not know the path of a request, so a host must not get the name while it lacks one of its containers.
+// Before that, it leaves out the instances whose Proof is worse than that of a healthy one.
 func Serving(entries []*berth.HealthEntry, healthy func(*berth.HealthEntry) bool) []*berth.HealthEntry {
+	best := BestProof(entries, healthy)
+	beaten := func(e *berth.HealthEntry) bool { return best.Beats(ProofOf(e.Service.Meta)) }
+	if slices.ContainsFunc(entries, beaten) {
+		entries = slices.DeleteFunc(slices.Clone(entries), beaten)
+	}
 	paths := PathsOf(entries, healthy)
 	if len(paths) < 2 {
 		return entries

@@ -1,0 +1,68 @@
+package proxied
+
+import (
+	"slices"
+	"strings"
+
+	"berth"
+)
+
+const (
+	// MetaProof has the instance's Proof. Unless that is Served, the instance only proposes its name: berth.MetaNames
+	// lacks it, and DNS returns the instance only if nothing else has an address for the name.
+	MetaProof = berth.MetaPrefix + "proof"
+	// MetaUnproven says for people why the proof has failed.
+	MetaUnproven = berth.MetaPrefix + "unproven"
+	// MetaLeftAlone marks a proposal whose host has seen that an upstream or another service has an address for the name.
+	MetaLeftAlone = berth.MetaPrefix + "left-alone"
+	// MetaRouted marks an instance whose container is stopped or unhealthy, and whose proxy routes the name all the same.
+	MetaRouted = berth.MetaPrefix + "routed"
+)
+
+// Proof is what a host has seen its proxy do with a name.
+type Proof string
+
+// The values of Proof.
+const (
+	Served   Proof = ""         // as a browser needs it; or the domain takes names without proof
+	Partly   Proof = "partly"   // served, but on another port, or without a certificate for the name
+	Unserved Proof = "unserved" // refused, or treated like an unknown name
+	Pending  Proof = "pending"  // the proxy has not been asked yet
+)
+
+// ProofOf returns the proof of the instance with this metadata. It is Served for any that is not proxied.
+func ProofOf(meta map[string]string) Proof { return Proof(meta[MetaProof]) }
+
+// Beats reports whether p is the better proof.
+func (p Proof) Beats(other Proof) bool {
+	order := []Proof{Unserved, Partly, Served}
+	return slices.Index(order, p) > slices.Index(order, other)
+}
+
+// Proposes reports whether the instance with this metadata only proposes its name.
+func Proposes(meta map[string]string) bool { return ProofOf(meta) != Served }
+
+// LeftAlone reports whether the metadata has MetaLeftAlone.
+func LeftAlone(meta map[string]string) bool { return meta[MetaLeftAlone] != "" }
+
+// BestProof returns the best proof among the instances that count, or Pending if none does.
+func BestProof(entries []*berth.HealthEntry, counts func(*berth.HealthEntry) bool) Proof {
+	best := Pending
+	for _, e := range entries {
+		if proof := ProofOf(e.Service.Meta); proof.Beats(best) && counts(e) {
+			best = proof
+		}
+	}
+	return best
+}
+
+// StillRouted reports whether an instance has MetaRouted, and fails no checks but its container's own.
+func StillRouted(e *berth.HealthEntry) bool {
+	if e.Service == nil || e.Service.Meta[MetaRouted] == "" {
+		return false
+	}
+	return !slices.ContainsFunc(e.Checks, func(c *berth.Check) bool {
+		own := c.CheckID == berth.DockerCheckPrefix+e.Service.ID || strings.HasPrefix(c.CheckID, "service:")
+		return c.Status == berth.StatusCritical && !own
+	})
+}
