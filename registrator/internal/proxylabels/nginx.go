@@ -9,7 +9,7 @@ import (
 )
 
 var nginxVariables = []string{"VIRTUAL_HOST", "VIRTUAL_HOST_MULTIPORTS", "VIRTUAL_PATH", "VIRTUAL_PORT",
-	"HTTPS_METHOD", "CERT_NAME", "LETSENCRYPT_HOST", "EXTERNAL_HTTP_PORT", "EXTERNAL_HTTPS_PORT"}
+	"HTTPS_METHOD", "CERT_NAME", "ACME_HOST", "LETSENCRYPT_HOST", "EXTERNAL_HTTP_PORT", "EXTERNAL_HTTPS_PORT"}
 
 // Variables returns those of a container's environment that Read needs; nil if there are none.
 func Variables(env []string) (found map[string]string) {
@@ -29,7 +29,7 @@ func nginxRoutes(env map[string]string) (routes []Route) {
 	switch method := env["HTTPS_METHOD"]; {
 	case method == "nohttps":
 		r.Scheme = schemeHTTP
-	case method == "nohttp", env["CERT_NAME"] != "", env["LETSENCRYPT_HOST"] != "":
+	case method == "nohttp", env["CERT_NAME"] != "", env["ACME_HOST"] != "", env["LETSENCRYPT_HOST"] != "":
 		r.Scheme, r.Port = schemeHTTPS, portNumber(env["EXTERNAL_HTTPS_PORT"])
 	}
 	if sites, set := env["VIRTUAL_HOST_MULTIPORTS"]; set { // it replaces VIRTUAL_HOST, even if it is invalid

@@ -64,6 +64,7 @@ var cases = [][2]string{
 
 	{"$VIRTUAL_HOST=a.x, b.x,, ; $VIRTUAL_PORT=81 ; $VIRTUAL_PATH=/p/", "a.x[/p]>81 b.x[/p]>81"},
 	{"$VIRTUAL_HOST=a.x ; $LETSENCRYPT_HOST=a.x", "https://a.x"},
+	{"$VIRTUAL_HOST=a.x ; $ACME_HOST=a.x", "https://a.x"},
 	{"$VIRTUAL_HOST=a.x ; $CERT_NAME=x ; $HTTPS_METHOD=nohttps", "http://a.x"},
 	{"VIRTUAL_HOST=a.x", ""},
 	{`$VIRTUAL_HOST=a.x ; $VIRTUAL_HOST_MULTIPORTS={b.x: , c.x: {"/p": {port: 81}}}`, "b.x c.x[/p]>81"},
