@@ -2,7 +2,6 @@ package labels
 
 import (
 	"iter"
-	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -159,13 +158,30 @@ var (
 	quoted      = regexp.MustCompile("[`\"']([^`\"']+)[`\"']")
 )
 
+// maxRuleBytes bounds the work of traefikHosts, which reads a container's rules once for each of its instances.
+const maxRuleBytes = 1 << 20
+
+// traefikRules returns the sorted labels that have rules, or none if the next instance would exceed maxRuleBytes.
+func (b *builder) traefikRules() (labels []string) {
+	left := maxRuleBytes / (len(b.out.Instances) + 1)
+	for label, rule := range b.c.Labels {
+		if !strings.HasPrefix(label, traefikPrefix) || !strings.HasSuffix(label, ".rule") {
+			continue
+		}
+		if left -= len(label) + len(rule); left < 0 {
+			b.keys.note("Traefik's rules exceed 1 MiB, counted once for each instance; instances above that limit get no names from them")
+			return nil
+		}
+		labels = append(labels, label)
+	}
+	slices.Sort(labels)
+	return labels
+}
+
 // traefikHosts yields the names in the rules of Traefik's routers, each with its label. HostSNI(`*`) names none.
 func (b *builder) traefikHosts() iter.Seq2[string, string] {
 	return func(yield func(label, host string) bool) {
-		for _, label := range slices.Sorted(maps.Keys(b.c.Labels)) {
-			if !strings.HasPrefix(label, traefikPrefix) || !strings.HasSuffix(label, ".rule") {
-				continue
-			}
+		for _, label := range b.traefikRules() {
 			for _, m := range traefikHost.FindAllStringSubmatch(b.c.Labels[label], -1) {
 				for _, host := range quoted.FindAllStringSubmatch(m[2], -1) {
 					if m[1] == "" && host[1] != "*" && !yield(label, strings.ToLower(host[1])) {

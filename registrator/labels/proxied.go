@@ -29,9 +29,12 @@ func (b *builder) addProxied() {
 	if !slices.ContainsFunc(b.host.Domains, func(d domains.Domain) bool { return d.ProxyLabels }) || b.ownNamesOnly {
 		return
 	}
-	routes := proxylabels.Read(b.c.Labels, b.c.ProxyEnv)
+	routes, notes := proxylabels.Read(b.c.Labels, b.c.ProxyEnv)
+	for _, note := range notes {
+		b.keys.note(note)
+	}
 	if len(routes) == 0 && proxylabels.Present(b.c.Labels, b.c.ProxyEnv) {
-		b.unproxied = "its proxy labels are disabled, invalid, or without a plain host name"
+		b.unproxied = cmp.Or(strings.Join(notes, "; "), "its proxy labels are disabled, invalid, or without a plain host name")
 	}
 	for _, r := range routes {
 		if !domains.Proxied(b.host.Domains, r.Host) {

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"berth/internal/text/plain"
 )
 
 var (
@@ -30,7 +32,7 @@ type caddySite struct {
 	backend   int
 }
 
-func caddyRoutes(labels map[string]string) (routes []Route) {
+func caddyRoutes(labels map[string]string, b *budget) (routes []Route) {
 	sites := map[string]*caddySite{}
 	for _, label := range slices.Sorted(maps.Keys(labels)) {
 		if m := caddyLabel.FindStringSubmatch(label); m != nil {
@@ -40,17 +42,17 @@ func caddyRoutes(labels map[string]string) (routes []Route) {
 			sites[m[1]].set(m[2], m[3], labels[label])
 		}
 	}
-	work := 0
-	for label, site := range sites {
-		if work += site.combinations(); work > maxWork {
-			return nil
+	for _, label := range slices.Sorted(maps.Keys(sites)) {
+		site, from := sites[label], "label "+label
+		if names, combinations := site.size(); !b.admit(from, names, combinations) {
+			continue
 		}
 		for _, address := range site.addresses {
 			m := caddyAddress.FindStringSubmatch(address)
 			if m == nil {
 				continue
 			}
-			r := Route{From: "label " + label, Scheme: cmp.Or(m[1], schemeHTTPS), Port: portNumber(m[3]),
+			r := Route{From: from, Scheme: cmp.Or(m[1], schemeHTTPS), Port: portNumber(m[3]),
 				Backend: site.backend, proxies: []string{caddy}}
 			if r.Port == 80 {
 				r.Scheme = schemeHTTP
@@ -83,6 +85,9 @@ func (s *caddySite) set(directive, subdirective, value string) {
 		if subdirective == "" && len(args) > 0 {
 			subdirective, args = args[0], args[1:]
 		}
+		if subdirective == "host" {
+			args = plain.Each(args, canonical)
+		}
 		key := [2]string{directive, subdirective}
 		s.named[key] = append(s.named[key], args...)
 	case subdirective != "" || !slices.Contains(caddyHandlers, directive):
@@ -93,12 +98,18 @@ func (s *caddySite) set(directive, subdirective, value string) {
 	}
 }
 
-func (s *caddySite) combinations() (n int) {
-	for _, matcher := range s.matchers {
-		n += (1 + len(s.named[[2]string{matcher, "host"}])) * (1 + len(s.named[[2]string{matcher, "path"}]))
-		n = min(n, maxWork)
+// size returns upper bounds of the site's names, and of their combinations with paths.
+func (s *caddySite) size() (names, combinations int) {
+	for key, args := range s.named {
+		if key[1] == "host" {
+			names += len(args)
+		}
 	}
-	return (1 + n) * len(s.addresses)
+	for _, matcher := range s.matchers {
+		hosts, paths := s.named[[2]string{matcher, "host"}], s.named[[2]string{matcher, "path"}]
+		combinations = min(combinations+product(1+len(hosts), 1+len(paths)), maxCombinations)
+	}
+	return product(1+names, len(s.addresses)), product(1+combinations, len(s.addresses))
 }
 
 // hosts returns the names that the site serves at one of its addresses, each with its paths. Containers often share a
@@ -120,7 +131,7 @@ func (s *caddySite) hosts(address string) map[string][]string {
 			names = []string{address}
 		}
 		for _, name := range names {
-			if name = canonical(name); name == address || wildcard && strings.HasSuffix(name, domain) {
+			if name == address || wildcard && strings.HasSuffix(name, domain) {
 				hosts[name] = append(hosts[name], paths...)
 			}
 		}

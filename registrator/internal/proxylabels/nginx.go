@@ -24,7 +24,7 @@ func Variables(env []string) (found map[string]string) {
 	return found
 }
 
-func nginxRoutes(env map[string]string) (routes []Route) {
+func nginxRoutes(env map[string]string, b *budget) (routes []Route) {
 	r := Route{Port: portNumber(env["EXTERNAL_HTTP_PORT"]), proxies: []string{nginxProxy}}
 	switch method := env["HTTPS_METHOD"]; {
 	case method == "nohttps":
@@ -33,7 +33,7 @@ func nginxRoutes(env map[string]string) (routes []Route) {
 		r.Scheme, r.Port = schemeHTTPS, portNumber(env["EXTERNAL_HTTPS_PORT"])
 	}
 	if sites, set := env["VIRTUAL_HOST_MULTIPORTS"]; set { // it replaces VIRTUAL_HOST, even if it is invalid
-		return multiportRoutes(r, sites)
+		return multiportRoutes(r, sites, b)
 	}
 	r.From, r.Paths, r.Backend = "env VIRTUAL_HOST", []string{env["VIRTUAL_PATH"]}, portNumber(env["VIRTUAL_PORT"])
 	for host := range strings.SplitSeq(env["VIRTUAL_HOST"], ",") {
@@ -41,18 +41,29 @@ func nginxRoutes(env map[string]string) (routes []Route) {
 			routes = append(routes, r)
 		}
 	}
+	if !b.admit(r.From, len(routes), len(routes)) {
+		return nil
+	}
 	return routes
 }
 
 // multiportRoutes returns a copy of common for each name in the YAML of VIRTUAL_HOST_MULTIPORTS.
-func multiportRoutes(common Route, text string) (routes []Route) {
+func multiportRoutes(common Route, text string, b *budget) (routes []Route) {
+	common.From = "env VIRTUAL_HOST_MULTIPORTS"
+	var document yaml.Node
+	if yaml.Unmarshal([]byte(text), &document) != nil || hasDuplicateKey(&document) {
+		return nil
+	}
+	if !b.admit(common.From, 0, expandedSize(&document, maxCombinations)) {
+		return nil
+	}
 	var sites map[string]map[string]any
-	if yaml.Unmarshal([]byte(text), &sites) != nil {
+	if document.Decode(&sites) != nil || !b.admit(common.From, len(sites), 0) {
 		return nil
 	}
 	for host, site := range sites {
 		r := common
-		r.Host, r.From = host, "env VIRTUAL_HOST_MULTIPORTS"
+		r.Host = host
 		for path := range site {
 			if strings.HasPrefix(path, "/") {
 				r.Paths = append(r.Paths, path)
@@ -65,4 +76,33 @@ func multiportRoutes(common Route, text string) (routes []Route) {
 		routes = append(routes, r)
 	}
 	return routes
+}
+
+// hasDuplicateKey finds what Decode would refuse too, but with an error message for each pair of equal keys.
+func hasDuplicateKey(n *yaml.Node) bool {
+	if n.Kind == yaml.MappingNode {
+		seen := map[string]bool{}
+		for pair := range slices.Chunk(n.Content, 2) {
+			if seen[pair[0].Value] {
+				return true
+			}
+			seen[pair[0].Value] = true
+		}
+	}
+	return slices.ContainsFunc(n.Content, hasDuplicateKey)
+}
+
+// expandedSize counts the nodes of YAML with its aliases resolved, and stops above limit. A long value counts as several.
+func expandedSize(n *yaml.Node, limit int) int {
+	if n.Alias != nil {
+		n = n.Alias
+	}
+	size := 1 + len(n.Value)/64
+	for _, child := range n.Content {
+		if size > limit {
+			break
+		}
+		size += expandedSize(child, limit-size)
+	}
+	return size
 }

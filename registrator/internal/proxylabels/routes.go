@@ -4,7 +4,6 @@ package proxylabels
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,12 +26,6 @@ const (
 // schemes has the best first. A name often has a second route, which only redirects from HTTP.
 var schemes = []string{schemeHTTPS, "", schemeHTTP, schemeTLS}
 
-// maxValue is the length of the longest label or variable that is read.
-const maxValue = 8 << 10
-
-// maxWork bounds the combinations of names and paths in a container's labels for Caddy, which multiply.
-const maxWork = 1 << 16
-
 // anyPath stands for all paths of a name.
 const anyPath = ""
 
@@ -49,10 +42,11 @@ type Route struct {
 	proxies  []string // that read From
 }
 
-// Read returns one route for each name, sorted. env is the result of Variables.
-func Read(labels, env map[string]string) (routes []Route) {
-	labels, env = withoutHuge(labels), withoutHuge(env)
-	all := slices.Concat(traefikRoutes(labels), caddyRoutes(labels), nginxRoutes(env))
+// Read returns one route for each name, sorted, and notes on the settings that it has left out. env is the result of Variables.
+func Read(labels, env map[string]string) (routes []Route, notes []string) {
+	b := &budget{skipped: map[string][]string{}}
+	labels, env = b.withoutHuge("label", labels), b.withoutHuge("env", env)
+	all := slices.Concat(traefikRoutes(labels, b), caddyRoutes(labels, b), nginxRoutes(env, b))
 	for i := range all {
 		all[i].Host = canonical(all[i].Host)
 	}
@@ -75,7 +69,7 @@ func Read(labels, env map[string]string) (routes []Route) {
 	for i := range routes {
 		routes[i].Paths = canonicalPaths(routes[i].Paths)
 	}
-	return routes
+	return routes, b.notes()
 }
 
 // Present reports whether a container has settings for a proxy, with or without a name in them.
@@ -86,12 +80,6 @@ func Present(labels, env map[string]string) bool {
 		}
 	}
 	return env["VIRTUAL_HOST"] != "" || env["VIRTUAL_HOST_MULTIPORTS"] != ""
-}
-
-func withoutHuge(values map[string]string) map[string]string {
-	values = maps.Clone(values)
-	maps.DeleteFunc(values, func(_, value string) bool { return len(value) > maxValue })
-	return values
 }
 
 func canonical(host string) string { return strings.ToLower(strings.TrimSuffix(host, ".")) }

@@ -19,7 +19,8 @@ func read(text string) []Route {
 		name, value, _ := strings.Cut(setting, "=")
 		labels[name] = value
 	}
-	return Read(labels, Variables(env))
+	routes, _ := Read(labels, Variables(env))
+	return routes
 }
 
 // cases have the routes as SCHEME://HOST:PORT[PATHS]>BACKEND, without the parts that are empty.

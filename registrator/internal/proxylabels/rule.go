@@ -20,13 +20,20 @@ type rule struct {
 }
 
 // ruleHosts returns the names that a rule can match, each with its paths. A rule with a syntax error has none.
-func ruleHosts(text string) map[string][]string {
+func ruleHosts(from, text string, b *budget) map[string][]string {
 	expr, err := parser.ParseExpr(text) // Traefik reads rules as Go expressions too
 	if err != nil {
 		return nil
 	}
 	hosts := map[string][]string{}
 	r := newRule(expr, false, hosts)
+	if r == nil {
+		return nil
+	}
+	others := r.arguments() - len(hosts) // each can add a path to every name
+	if !b.admit(from, len(hosts), product(len(hosts), 1+others)) {
+		return nil
+	}
 	for host := range hosts {
 		if hosts[host] = r.paths(host); len(hosts[host]) == 0 {
 			delete(hosts, host)
@@ -83,11 +90,17 @@ func (r *rule) isHost() bool {
 	return r.matcher == "host" || r.matcher == "hostheader" || r.matcher == "hostsni"
 }
 
+// arguments counts the arguments of all matchers.
+func (r *rule) arguments() int {
+	if r.left != nil {
+		return r.left.arguments() + r.right.arguments()
+	}
+	return len(r.args)
+}
+
 // paths returns the paths for which a request to host can match; none if it cannot.
 func (r *rule) paths(host string) []string {
 	switch {
-	case r == nil:
-		return nil
 	case r.left != nil:
 		left, right := r.left.paths(host), r.right.paths(host)
 		switch {

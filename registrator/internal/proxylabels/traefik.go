@@ -15,7 +15,7 @@ type traefikRouter struct {
 	tls         bool
 }
 
-func traefikRoutes(labels map[string]string) (routes []Route) {
+func traefikRoutes(labels map[string]string, b *budget) (routes []Route) {
 	routers := map[string]*traefikRouter{}
 	backends := map[[2]string]int{} // by protocol and service; a router without a service gets the container's only one
 	for _, label := range slices.Sorted(maps.Keys(labels)) {
@@ -38,9 +38,11 @@ func traefikRoutes(labels map[string]string) (routes []Route) {
 			routers[id].set(label, key[4], labels[label])
 		}
 	}
-	for _, r := range routers {
-		for host, paths := range ruleHosts(r.rule) {
-			routes = append(routes, Route{Host: host, From: "label " + r.label, Scheme: r.scheme(), Paths: paths,
+	for _, id := range slices.Sorted(maps.Keys(routers)) {
+		r := routers[id]
+		from := "label " + r.label
+		for host, paths := range ruleHosts(from, r.rule, b) {
+			routes = append(routes, Route{Host: host, From: from, Scheme: r.scheme(), Paths: paths,
 				Backend: backends[[2]string{r.protocol, r.service}], proxies: []string{traefik}})
 		}
 	}
