@@ -58,6 +58,9 @@ type Config struct {
 	// Domains returns those of `berth domain`, with known false while there is no catalog. It must not block, and may
 	// be nil. Call Refresh when they change.
 	Domains func() (list []domains.Domain, known bool)
+	// ServedElsewhere reports whether an upstream or another service has an address for a name in proxy labels. It may
+	// block, and may be nil.
+	ServedElsewhere func(ctx context.Context, name string) (bool, error)
 	// AddressChanged is told which container has an address now, if any. It must not block, and may be nil.
 	AddressChanged func(netip.Addr, lookups.Container)
 	// Checker may be nil. Then only the health that Docker reports decides who has a service ID.
@@ -66,7 +69,8 @@ type Config struct {
 	Engine    string `key:"docker" rflag:"docker" initial:"auto" same:"auto=" doc:"engine endpoint, off, or auto: DOCKER_HOST, the context, the usual sockets"`
 	EngineTLS EngineTLS
 	Getenv    func(string) string // nil: os.Getenv
-	// Dial connects to the engine, Probe to an instance's port while the engine is away; nil: as usual.
+	// Dial connects to the engine, Probe to the host's proxy, and to an instance's port while the engine is away;
+	// nil: as usual.
 	Dial, Probe func(ctx context.Context, network, addr string) (net.Conn, error)
 
 	labels.Options

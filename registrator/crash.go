@@ -123,7 +123,7 @@ func (s *state) newEnd(rec *record, c *inspected, now time.Time) (runEnd, bool) 
 	end := runEnd{at: finished.UnixNano(), code: c.state.exitCode}
 	missed := finished.Before(s.connectedAt) || now.Sub(finished) > missedAfter
 	_, wasUnseen := rec.phase.(*unseen)
-	wasRegistered := len(rec.defs) > 0 || len(e.services) > 0
+	wasRegistered := (len(rec.defs) > 0 || len(e.services) > 0) && !rec.stopped()
 	switch ev := e.die; {
 	case ev != nil:
 		e.die, end.at = nil, ev.at

@@ -7,6 +7,7 @@ import (
 	"berth"
 	"berth/internal/domains"
 	"berth/internal/proxied"
+	"berth/registrator/internal/proxylabels"
 )
 
 // domainState is the last result of Config.Domains.
@@ -34,10 +35,16 @@ func (s *state) domainsFor(rec *record) []domains.Domain {
 		return list
 	}
 	for _, def := range rec.defs {
+		if proxied.Is(def.Meta) {
+			_, parent, _ := strings.Cut(def.Name, ".")
+			gate := rec.gates[def.Name]
+			proof := gate != nil && gate.Verdict() != proxylabels.Verdict{}
+			list = append(list, domains.Domain{Name: parent, ProxyLabels: true, Proof: proof})
+		}
 		for name := range (&berth.ServiceInstance{Meta: def.Meta}).DNSNames() {
 			_, parent, _ := strings.Cut(name, ".")
 			if parent, complete := strings.CutSuffix(parent, "."); complete {
-				list = append(list, domains.Domain{Name: parent, ProxyLabels: proxied.Is(def.Meta)})
+				list = append(list, domains.Domain{Name: parent})
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"berth"
 	hostsockets "berth/internal/host/sockets"
+	"berth/internal/proxied"
 	"berth/registrator/labels"
 )
 
@@ -141,6 +142,9 @@ func (r *Registrator) portReports(rec *record, ports []berth.PortReport, rep *be
 		}
 		p.Status = berth.StatusPassing
 		p.Address = cmp.Or(p.Address, net.JoinHostPort(d.Address, strconv.Itoa(d.Port))) // a proxy's is not in the labels
+		if why := d.Meta[proxied.MetaUnproven]; why != "" {
+			p.Detail = "the name is not proven: " + why
+		}
 		for _, c := range d.AllChecks() {
 			p.Checks = append(p.Checks, c.ID+" ("+checkKind(c)+")")
 			if c.Passive && c.Status != berth.StatusPassing {

@@ -150,7 +150,7 @@ func (s *state) gone(rec *record, now time.Time) {
 		rec.retryAt = s.holdUntil
 		return
 	}
-	rec.retryAt = time.Time{}
+	rec.retryAt, rec.removed, rec.waking = time.Time{}, true, nil
 	s.noteMember(rec.id, nil) // a slow inspect may have brought it back after followTopology saw the removal
 	s.judgeEnd(rec, rec.last, true, now)
 	if len(rec.defs) == 0 {
@@ -194,7 +194,8 @@ func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 	if rec.last == nil && !c.state.up() {
 		s.filterRestored(rec, c)
 	}
-	rec.name, rec.last = c.Name, c
+	rec.name, rec.last, rec.removed = c.Name, c, false
+	s.readWaking(rec)
 	s.judgeEnd(rec, c, false, now)
 	s.judgeStart(rec, c, now)
 	p, isRunning := rec.phase.(*running)
@@ -326,7 +327,7 @@ func (s *state) exited(rec *record, now time.Time) {
 			code = p.death.code
 		}
 	}
-	if len(rec.defs) == 0 {
+	if len(rec.defs) == 0 || rec.stopped() {
 		s.down(rec)
 		return
 	}

@@ -73,6 +73,7 @@ func (r *Registrator) step(ctx context.Context) time.Duration {
 	r.state.countMissed(now)
 	r.collectResults(now)
 	r.state.followProxies(now)
+	r.beginTrials(ctx, now)
 	r.dispatch(ctx)
 	r.mu.Unlock()
 	r.handOver(now)

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"berth"
-	"berth/registrator/internal/proxylabels"
 	"berth/registrator/labels"
 )
 
@@ -33,8 +32,6 @@ type (
 		paused bool
 		stop   *stopping // the container was asked to stop
 		death  *death    // an event says that the container has ended
-
-		gates map[string]*proxylabels.Gate // by the names in settings.Proxied
 	}
 
 	// restarting: the engine is going to start the container again.
@@ -51,7 +48,7 @@ type (
 		until time.Time // then they are removed; zero: with the container
 	}
 
-	// down: the container has ended, nothing of it is registered.
+	// down: the container has ended, nothing of it is registered but the names in record.waking.
 	down struct{}
 )
 
@@ -180,3 +177,9 @@ func (rec *record) lifetime() *lifetime {
 }
 
 func (rec *record) running() bool { _, ok := rec.phase.(*running); return ok }
+
+// stopped reports whether the container's end has been dealt with, in this run of the agent or the last one.
+func (rec *record) stopped() bool {
+	p, isUnseen := rec.phase.(*unseen)
+	return rec.phase == down{} || isUnseen && p.Stopped
+}

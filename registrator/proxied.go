@@ -8,12 +8,14 @@ import (
 	"berth"
 	"berth/internal/proxied"
 	"berth/registrator/internal/proxylabels"
+	"berth/registrator/labels"
 )
 
 // proxyState has the containers that may be this host's reverse proxy.
 type proxyState struct {
 	listeners      []proxylabels.Listener
 	listenersKnown bool // the first pass is complete
+	trials         int  // that are under way
 }
 
 // followProxies brings the names in proxy labels up to date when a proxy has changed.
@@ -31,9 +33,9 @@ func (s *state) followProxies(now time.Time) {
 	if s.listenersKnown == s.synced && slices.Equal(list, s.listeners) {
 		return
 	}
-	s.proxyState = proxyState{list, s.synced}
+	s.listeners, s.listenersKnown = list, s.synced
 	for _, rec := range s.records {
-		if rec.running() { // also without such names now, since it may have some from docker.json
+		if rec.running() || len(rec.waking) > 0 { // also without such names now, since it may have some from docker.json
 			s.settle(rec, now)
 		}
 	}
@@ -48,35 +50,59 @@ func (s *state) proxyFault(rec *record) string {
 	return why
 }
 
-// defineProxied returns the definitions for the names in the proxy labels of a running container.
-func (s *state) defineProxied(rec *record, p *running, now time.Time) (defs []berth.ServiceDefinition) {
+// defineProxied returns the definitions for names in a container's proxy labels. why is as for defineInstance.
+func (s *state) defineProxied(rec *record, names []labels.Proxied, why string, now time.Time) (defs []berth.ServiceDefinition) {
 	if !s.listenersKnown { // the proxy may not have been inspected yet, so docker.json knows better
 		defs = slices.DeleteFunc(slices.Clone(rec.defs), func(d berth.ServiceDefinition) bool { return !proxied.Is(d.Meta) })
-		if why := p.critical(); why != "" {
+		if why != "" && len(rec.waking) == 0 {
 			return critical(defs, why)
 		}
 		return defs
 	}
-	before := p.gates
-	p.gates = make(map[string]*proxylabels.Gate, len(p.settings.Proxied))
-	for _, in := range p.settings.Proxied {
+	before := rec.gates
+	if before == nil || !s.domainsUnknown { // until then, names may lack some that have a saved proof
+		rec.gates = make(map[string]*proxylabels.Gate, len(names))
+	}
+	for _, in := range names {
 		gate := before[in.Route.Host]
 		if gate == nil {
-			gate = proxylabels.NewGate(in.Route, s.listeners, rec.startedAt())
+			gate = proxylabels.NewGate(proxylabels.Verdict{Proof: proxied.Pending})
 		}
-		p.gates[in.Route.Host] = gate
-		defs = append(defs, gate.Apply(s.defineInstance(&in.Instance, p.critical(), rec.health), in.Route, s.listeners, now))
+		rec.gates[in.Route.Host] = gate
+		c := proxylabels.Container{Started: rec.startedAt(), Running: why == "", Unhealthy: in.UseHealth && rec.health.Status == "unhealthy"}
+		defs = append(defs, gate.Apply(s.defineInstance(&in.Instance, why, rec.health), in.Route, c, s.listeners, now))
 	}
 	return defs
 }
 
-// nextGate is when the next of the container's gates opens; zero: none will.
+// readWaking finds the names that stay registered while the container is stopped, because a request starts it.
+func (s *state) readWaking(rec *record) {
+	rec.waking = nil
+	if rec.last == nil || rec.removed || !proxylabels.Wakes(rec.last.Labels) {
+		return
+	}
+	for _, in := range s.read(rec, rec.last, rec.last).Proxied {
+		if in.Route.Wakes {
+			in.Definition.Checks, in.Heartbeat = nil, nil // its address may be another container's by then
+			rec.waking = append(rec.waking, in)
+		}
+	}
+}
+
+// withWaking puts the names of rec.waking among the definitions of a container that has ended.
+func (s *state) withWaking(rec *record, defs []berth.ServiceDefinition, now time.Time) []berth.ServiceDefinition {
+	if len(rec.waking) == 0 {
+		return defs
+	}
+	defs = slices.DeleteFunc(defs, func(d berth.ServiceDefinition) bool { return proxied.Is(d.Meta) })
+	return append(defs, s.defineProxied(rec, rec.waking, cmp.Or(rec.phase.critical(), "exited"), now)...)
+}
+
+// nextGate is when the next of the container's gates has something due; zero: none has.
 func (rec *record) nextGate(now time.Time) (next time.Time) {
-	if p, ok := rec.phase.(*running); ok {
-		for _, gate := range p.gates {
-			if gate.Deadline().After(now) {
-				next = earliest(next, gate.Deadline())
-			}
+	for _, gate := range rec.gates {
+		if gate.Deadline().After(now) {
+			next = earliest(next, gate.Deadline())
 		}
 	}
 	return next

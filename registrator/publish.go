@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/registrator/internal/proxylabels"
 	"berth/registrator/labels"
 )
 
@@ -60,7 +61,9 @@ func (r *Registrator) checkResults() map[claimKey][]berth.Check {
 func (s *state) desired() []berth.ServiceDefinition {
 	claims := s.elect(time.Now())
 	sort.Slice(claims, func(i, j int) bool { return claims[i].def.ID < claims[j].def.ID })
-	return uniqueChecks(claims)
+	defs := uniqueChecks(claims)
+	proxylabels.Reconcile(defs)
+	return defs
 }
 
 // uniqueChecks returns the definitions of claims with unique check IDs: without this, a check of service "a:2" could

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/registrator/internal/proxylabels"
 	"berth/registrator/labels"
 )
 
@@ -15,10 +16,14 @@ type record struct {
 	id, name string
 	phase    phase
 	last     *inspected // result of the last inspect; nil: none has succeeded
+	removed  bool       // the engine no longer has the container
 	health   health
 	defs     []berth.ServiceDefinition
 	taken    map[string]string // service IDs that another container has, with its name
 	chain    []string          // IDs of the owners of its network
+
+	gates  map[string]*proxylabels.Gate // by the names in its proxy labels
+	waking []labels.Proxied             // those names that the proxy also routes while the container is stopped
 
 	starts  []time.Time // within flapWindow
 	delayed time.Time   // too many starts: registered only after this
@@ -160,7 +165,7 @@ func (s *state) define(rec *record, now time.Time) []berth.ServiceDefinition {
 			return p.saved
 		}
 	case down:
-		return nil
+		return s.withWaking(rec, nil, now)
 	case *running:
 		if !rec.delayed.IsZero() {
 			return critical(rec.defs, "restarting too often")
@@ -169,7 +174,7 @@ func (s *state) define(rec *record, now time.Time) []berth.ServiceDefinition {
 		for i := range p.settings.Instances {
 			out = append(out, s.defineInstance(&p.settings.Instances[i], p.critical(), rec.health))
 		}
-		return append(out, s.defineProxied(rec, p, now)...)
+		return append(out, s.defineProxied(rec, p.settings.Proxied, p.critical(), now)...)
 	}
-	return critical(rec.defs, rec.phase.critical())
+	return s.withWaking(rec, critical(rec.defs, rec.phase.critical()), now)
 }

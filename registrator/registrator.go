@@ -17,6 +17,7 @@ import (
 	"berth/internal/dockerapi"
 	"berth/internal/problems"
 	"berth/internal/signal"
+	"berth/registrator/internal/proxyprobe"
 	"berth/registrator/labels"
 )
 
@@ -26,6 +27,8 @@ type Registrator struct {
 	watcher watcher
 	results chan result // inspects -> loop; as many slots as inspects in flight
 	refresh trigger     // read all settings again
+	prober  proxyprobe.Prober
+	trials  sync.WaitGroup // goroutines of runTrial
 
 	checked <-chan struct{} // from Checker.WatchEntries while an ID is contested; belongs to the loop
 
@@ -65,6 +68,7 @@ func (t trigger) fire() {
 
 // New checks cfg. It starts nothing and does not talk to Docker.
 func New(cfg Config) (*Registrator, error) {
+	prober := newProber(cfg)
 	cfg.connect()
 	if err := errors.Join(cfg.missing(), cfg.Complete()); err != nil {
 		return nil, fmt.Errorf("registrator: %w", err)
@@ -82,7 +86,7 @@ func New(cfg Config) (*Registrator, error) {
 	sh.addresses.changed = cfg.AddressChanged
 	sh.loadTopology()
 	return &Registrator{shared: sh, watcher: watcher{shared: sh, inbox: make(chan any)}, results: make(chan result, inspectWorkers),
-		refresh: newTrigger(), state: newState(sh)}, nil
+		refresh: newTrigger(), prober: prober, state: newState(sh)}, nil
 }
 
 // Restore hands the instances in docker.json to the Sink, if there is such a file. Run begins with it, and reports its
@@ -115,6 +119,7 @@ func (r *Registrator) Run(ctx context.Context) error {
 	g.Go(func() error { return r.probeLoop(gctx) })
 	g.Go(func() error { return r.loop(gctx) })
 	err = g.Wait()
+	r.trials.Wait()
 	r.unwatchAll()
 	if r.cfg.LeaveOnExit {
 		r.leave()

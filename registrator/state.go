@@ -311,9 +311,13 @@ func (s *state) rebuildAll(now time.Time) {
 	s.nodeAddr, s.nodeAddr6 = s.cfg.nodeAddresses()
 	s.readDomains()
 	for _, rec := range s.records {
+		for _, gate := range rec.gates {
+			gate.Retry()
+		}
 		if p, ok := rec.phase.(*running); ok {
 			s.rebuild(rec, p)
-			s.settle(rec, now)
 		}
+		s.readWaking(rec)
+		s.settle(rec, now)
 	}
 }

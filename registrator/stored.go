@@ -7,6 +7,7 @@ import (
 
 	"berth"
 	"berth/internal/proxied"
+	"berth/registrator/internal/proxylabels"
 )
 
 // clues let the next run of the agent check a container without the engine. They are in docker.json.
@@ -14,10 +15,26 @@ type clues struct {
 	PID     int               `json:",omitempty"` // of its first process, if the agent could watch that
 	Probe   *string           `json:",omitempty"` // see probeAddress; nil: 0.4.0 has written the file
 	Proxies map[string]string `json:",omitempty"` // the proxy's container for each name in its proxy labels
+
+	// These outlast a reboot.
+	Proofs  map[string]proxylabels.Verdict `json:",omitempty"` // of those names
+	Stopped bool                           `json:",omitempty"` // it is saved only for the names in record.waking
+}
+
+// gates returns those for the saved proofs.
+func (c clues) gates() map[string]*proxylabels.Gate {
+	gates := map[string]*proxylabels.Gate{}
+	for name, verdict := range c.Proofs {
+		gates[name] = proxylabels.NewGate(verdict)
+	}
+	return gates
 }
 
 func (rec *record) clues() clues {
-	c := clues{Probe: new(string)}
+	c := clues{Probe: new(string), Stopped: rec.stopped(), Proofs: map[string]proxylabels.Verdict{}}
+	for name, gate := range rec.gates {
+		c.Proofs[name] = gate.Verdict()
+	}
 	switch p := rec.phase.(type) {
 	case *unseen:
 		return p.clues
@@ -26,7 +43,7 @@ func (rec *record) clues() clues {
 			c.PID = p.c.state.pid
 		}
 		*c.Probe, c.Proxies = p.probeAddress(), map[string]string{}
-		for name, gate := range p.gates {
+		for name, gate := range rec.gates {
 			c.Proxies[name] = gate.Proxy()
 		}
 	}
@@ -35,7 +52,7 @@ func (rec *record) clues() clues {
 
 // worthSaving reports whether instances depend on the container: its own, or those whose proxy it may be.
 func (rec *record) worthSaving() bool {
-	if p, ok := rec.phase.(*unseen); ok && p.PID != 0 {
+	if p, ok := rec.phase.(*unseen); ok && (p.PID != 0 || len(p.Proofs) > 0) {
 		return true
 	}
 	return len(rec.defs) > 0 || rec.running() && len(rec.lifetime().settings.Listeners) > 0
@@ -55,6 +72,7 @@ func (s *state) restore(f *owned) {
 		}
 		rec := s.record(id)
 		rec.name, rec.defs, rec.health, rec.phase = c.Name, c.Services, c.Health, p
+		rec.gates = c.gates()
 	}
 	s.findEnded()
 }

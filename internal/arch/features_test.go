@@ -55,6 +55,9 @@ var siblings = map[string]map[string][]string{
 		"telemetryapi":  {"web"},
 		"txnapi":        {"web", "model"},
 	},
+	"registrator": {
+		"proxyprobe": {"proxylabels"},
+	},
 	"cmd/berth": {
 		"cli":        {"hostinit"},
 		"aclview":    {"cli"},

@@ -3,6 +3,7 @@
 package domains
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -15,6 +16,8 @@ import (
 type Domain struct {
 	Name        string // in lower case, without a final dot
 	ProxyLabels bool   // names below it are also read from the labels of reverse proxies
+	// Proof keeps such a name from displacing anything until a host's proxy has served it.
+	Proof bool `json:",omitempty"`
 }
 
 // Shared are the defaults of registrator.allow_hosts. Routers and clouds have names in them too, so berth takes over all
@@ -24,6 +27,18 @@ var Shared = []string{"lan", "internal", "home.arpa", "test", "intranet", "priva
 // Change is the body of PUT /v1/domain/<name>.
 type Change struct {
 	ProxyLabels *bool `json:",omitempty"` // nil: as before, or off for a new domain
+	Proof       *bool `json:",omitempty"` // nil: as before, or on if this change turns ProxyLabels on
+}
+
+// Apply returns the domain after a change.
+func (d Domain) Apply(c Change) (Domain, error) {
+	proof := d.Proof || !d.ProxyLabels
+	d.ProxyLabels = *cmp.Or(c.ProxyLabels, &d.ProxyLabels)
+	if c.Proof != nil && !d.ProxyLabels {
+		return d, berth.Invalid("A proof concerns only the names in proxy labels: add -proxy-labels, or leave -proof out")
+	}
+	d.Proof = d.ProxyLabels && *cmp.Or(c.Proof, &proof)
+	return d, nil
 }
 
 // maxLength leaves room for a host name below the domain.
@@ -48,4 +63,15 @@ func (d Domain) Has(host string) bool { return strings.HasSuffix(host, "."+d.Nam
 // Proxied reports whether a host name in proxy labels counts.
 func Proxied(list []Domain, host string) bool {
 	return slices.ContainsFunc(list, func(d Domain) bool { return d.ProxyLabels && d.Has(host) })
+}
+
+// NeedsProof reports whether a host name in proxy labels needs a proof. The longest domain that reads the labels decides.
+func NeedsProof(list []Domain, host string) bool {
+	var longest Domain
+	for _, d := range list {
+		if d.ProxyLabels && d.Has(host) && len(d.Name) > len(longest.Name) {
+			longest = d
+		}
+	}
+	return longest.Proof
 }

@@ -7,12 +7,19 @@ import (
 	"berth/internal/setting"
 )
 
-const tagProxyLabels = "proxy-labels"
+// A domain has at most one of these tags. 0.5.0 knows only the first, so its agents take no name that needs a proof.
+const (
+	tagProxyLabels  = "proxy-labels"
+	tagProvenLabels = "proven-labels"
+)
 
 // Query returns the stored form of the domain.
 func (d Domain) Query() *berth.PreparedQuery {
 	value := berth.ServiceQuery{Service: d.Name}
-	if d.ProxyLabels {
+	switch {
+	case d.Proof:
+		value.Tags = []string{tagProvenLabels}
+	case d.ProxyLabels:
 		value.Tags = []string{tagProxyLabels}
 	}
 	return setting.Domain.Query(value)
@@ -20,5 +27,6 @@ func (d Domain) Query() *berth.PreparedQuery {
 
 // FromQuery reverses Query.
 func FromQuery(q *berth.PreparedQuery) Domain {
-	return Domain{q.Service.Service, slices.Contains(q.Service.Tags, tagProxyLabels)}
+	proof := slices.Contains(q.Service.Tags, tagProvenLabels)
+	return Domain{Name: q.Service.Service, ProxyLabels: proof || slices.Contains(q.Service.Tags, tagProxyLabels), Proof: proof}
 }

@@ -66,3 +66,17 @@ func StillRouted(e *berth.HealthEntry) bool {
 		return c.Status == berth.StatusCritical && !own
 	})
 }
+
+// WhyUnproven says why an instance only proposes its name, or returns "".
+func WhyUnproven(e *berth.HealthEntry) string {
+	switch ProofOf(e.Service.Meta) {
+	case Served:
+		return ""
+	case Pending:
+		return "the proxy of " + e.Node.Name + " has not been asked for the name yet"
+	}
+	return "on " + e.Node.Name + ", " + e.Service.Meta[MetaUnproven]
+}
+
+// Sample returns a name that a host name or a wildcard stands for.
+func Sample(host string) string { return strings.Replace(host, "*", "berth-probe", 1) }

@@ -47,7 +47,8 @@ func (b *builder) dnsNames(p Port, own serviceName) []string {
 	}
 	if b.opts.TraefikService != "" {
 		for label, host := range b.traefikHosts() {
-			if domains.Proxied(b.host.Domains, host) { // it leads to this host's own proxy
+			// It leads to this host's own proxy. With a proof, that is left to proxylabels.Reconcile.
+			if domains.Proxied(b.host.Domains, host) && !domains.NeedsProof(b.host.Domains, host) {
 				continue
 			}
 			if why := b.hostForbidden(host); why != "" {

@@ -56,6 +56,7 @@ func (b *builder) addProxied() {
 		}
 		in := b.proxiedInstance(r, p)
 		in.Definition.Address, r.Networks = host[0].at.IP.String(), b.networkNames()
+		r.NeedsProof = domains.NeedsProof(b.host.Domains, r.Host)
 		b.out.Proxied = append(b.out.Proxied, Proxied{in, r})
 	}
 }
@@ -130,7 +131,7 @@ func (b *builder) reportProxied() {
 
 // listeners returns the ports at which the container may be its host's proxy, whether or not it is registered.
 func (b *builder) listeners() (list []proxylabels.Listener) {
-	l := proxylabels.Listener{Container: b.c.Name, Image: cmp.Or(imageName(b.c.Image), imageName(b.c.RepoTag))}
+	l := proxylabels.Listener{Container: b.c.Name, ID: ShortID(b.c.ID), Image: cmp.Or(imageName(b.c.Image), imageName(b.c.RepoTag))}
 	if b.net.kind() == "host" && l.MayBeProxy() {
 		return []proxylabels.Listener{l}
 	}

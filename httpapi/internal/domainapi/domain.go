@@ -53,7 +53,9 @@ func (h *Handlers) Set(c *web.Call) (any, error) {
 	if err := c.Decode(&change); err != nil {
 		return nil, err
 	}
-	d.ProxyLabels = *cmp.Or(change.ProxyLabels, &d.ProxyLabels)
+	if d, err = d.Apply(change); err != nil {
+		return nil, err
+	}
 	return d, h.Store.SetDomain(c.Ctx, d)
 }
 

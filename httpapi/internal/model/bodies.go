@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"berth"
+	"berth/internal/proxied"
 )
 
 // InstanceBody is an instance in a catalog registration or transaction.
@@ -22,6 +23,7 @@ type InstanceBody struct {
 // ignored, so that a client can write back what it has read.
 func (b *InstanceBody) ToInstance() *berth.ServiceInstance {
 	delete(b.Meta, berth.MetaNames)
+	delete(b.Meta, proxied.MetaProof) // it proposes the service's name as one
 	return &b.ServiceInstance
 }
 

@@ -22,51 +22,127 @@ const (
 	intervalContainer = 10 * time.Second
 )
 
-// Gate keeps the instance of one route critical until the proxy can serve it. It lasts for one run of its container.
+// Container is the state of a route's container.
+type Container struct {
+	Started   time.Time
+	Running   bool // and neither paused nor stopping
+	Unhealthy bool // by its HEALTHCHECK
+}
+
+// Gate keeps the instance of one route critical until the proxy can serve it, and without its name until the proxy has
+// done so. It lasts as long as its container.
 type Gate struct {
+	proof
+	applied bool      // Apply has been called
+	started time.Time // the container's start at the previous call
 	proxy   string    // its container at the previous call
 	last    Listener  // see Route.Find
-	blocked bool      // the proxy or the container was not healthy at the previous call
+	blocked bool      // the proxy lacked the route at the previous call, as far as its health and the container's tell
 	opens   time.Time // the end of the warm-up; zero: it is over
 }
 
-// NewGate returns the gate for a container that has started at that time.
-func NewGate(r Route, listeners []Listener, started time.Time) *Gate {
-	return &Gate{proxy: r.Find(listeners, Listener{}).Container, opens: started.Add(warmUp)}
-}
+// NewGate returns a gate that begins with the verdict v.
+func NewGate(v Verdict) *Gate { return &Gate{proof: proof{verdict: v}} }
 
-// Deadline is when Apply must be called again without a change; zero: never.
-func (g *Gate) Deadline() time.Time { return g.opens }
+// Deadline is when Apply and Begin must be called again without a change; zero: never.
+func (g *Gate) Deadline() time.Time {
+	if g.wanted {
+		return g.retry
+	}
+	return g.opens
+}
 
 // Proxy is the name of the proxy's container at the last Apply; "": none.
 func (g *Gate) Proxy() string { return g.proxy }
 
-// Apply returns the route's definition with the address, port and checks of its proxy. def has the container's own checks.
-func (g *Gate) Apply(def berth.ServiceDefinition, r Route, listeners []Listener, now time.Time) berth.ServiceDefinition {
-	proxy := r.Find(listeners, g.last)
-	if proxy.Container != "" {
-		g.last = proxy
+// Apply returns the route's definition with the address, port and checks of its proxy. def has the host's address and the
+// container's own checks.
+func (g *Gate) Apply(def berth.ServiceDefinition, r Route, c Container, listeners []Listener, now time.Time) berth.ServiceDefinition {
+	g.aim(r, r.targets(listeners, def.Address))
+	if !r.NeedsProof && (g.verdict.Proof != proxied.Served || g.replaced()) {
+		g.verdict = Verdict{}
 	}
-	blocked := proxy.Fault != "" || slices.ContainsFunc(def.Checks, func(c *berth.CheckDefinition) bool {
-		return c.Passive && c.Status != berth.StatusPassing
+	proxy, scheme := g.locate(listeners)
+	failing := slices.ContainsFunc(def.Checks, func(c *berth.CheckDefinition) bool {
+		return c.Passive && c.Status == berth.StatusCritical
 	})
-	// The last case is an engine whose clock is ahead.
-	if latest := now.Add(warmUp); g.blocked && !blocked || g.proxy != proxy.Container || g.opens.After(latest) {
-		g.opens = latest
-	}
-	if !g.opens.After(now) {
-		g.opens = time.Time{}
-	}
-	g.proxy, g.blocked = proxy.Container, blocked
+	routed := r.Wakes || c.Running && c.Unhealthy && r.ignoresHealth()
+	g.warmUp(c, proxy, proxy.Fault != "" || !routed && !passes(def.Checks), now)
+
+	ready := c.Running && (!failing || routed && c.Unhealthy)
+	unproven := r.NeedsProof && (g.verdict.Proof != proxied.Served || g.replaced())
+	g.wanted = ready && unproven && g.opens.IsZero()
+	// A name that was taken without proof keeps working while its proxy is asked.
+	undecided := g.verdict.Proof == proxied.Pending || g.replaced() && g.verdict != Verdict{}
 
 	def.Address, def.Port = cmp.Or(proxy.Address, def.Address), proxy.Port
 	def.Meta = maps.Clone(def.Meta)
-	def.Meta[proxied.MetaScheme] = r.SchemeAt(proxy)
-	def.Checks = slices.Concat(def.Checks, g.checks(&def, proxy))
+	def.Meta[proxied.MetaScheme] = scheme
+	if routed {
+		def.Meta[proxied.MetaRouted] = "true"
+	}
+	if g.verdict.Proof != proxied.Served {
+		propose(&def, g.verdict)
+	}
+	if !g.verdict.LeftAlone { // else no request depends on what berth takes for the proxy
+		def.Checks = slices.Concat(def.Checks, g.checks(&def, proxy, ready && undecided))
+	}
 	return def
 }
 
-func (g *Gate) checks(def *berth.ServiceDefinition, proxy Listener) []*berth.CheckDefinition {
+// passes reports whether the checks that follow from the container's state pass.
+func passes(checks []*berth.CheckDefinition) bool {
+	return !slices.ContainsFunc(checks, func(c *berth.CheckDefinition) bool { return c.Passive && c.Status != berth.StatusPassing })
+}
+
+// ignoresHealth reports whether the route's proxy keeps it while the container's HEALTHCHECK fails. Only Traefik does not.
+func (r Route) ignoresHealth() bool { return !slices.Contains(r.proxies, traefik) }
+
+// locate returns the proxy that has served the name, or else the likeliest one, and the scheme of the name there.
+func (g *Gate) locate(listeners []Listener) (proxy Listener, scheme string) {
+	if served := g.verdict.Target; served.Port != 0 {
+		proxy, scheme = served.listener(listeners), served.Scheme()
+	} else {
+		proxy = g.route.Find(listeners, g.last)
+		scheme = g.route.SchemeAt(proxy)
+	}
+	if proxy.Container != "" {
+		g.last = proxy
+	}
+	return proxy, scheme
+}
+
+// End takes the result of a trial, unless the container or the proxies have changed meanwhile. Apply must follow.
+func (g *Gate) End(trial Trial, v Verdict, now time.Time) {
+	if g.learn(trial, v, now) && v.Target.Port != 0 { // a proxy that has served the name needs no warm-up
+		g.proxy, g.last, g.blocked = v.Target.Container, Listener{}, false
+	}
+}
+
+// warmUp gives the proxy time after each event that makes it load the route.
+func (g *Gate) warmUp(c Container, proxy Listener, blocked bool, now time.Time) {
+	if !g.applied {
+		g.proxy = proxy.Container
+	}
+	switch latest := now.Add(warmUp); {
+	case g.blocked && !blocked, g.proxy != proxy.Container:
+		g.opens = latest
+	case !g.applied, !c.Started.Equal(g.started) && !g.route.Wakes:
+		g.opens = c.Started.Add(warmUp)
+		if g.opens.After(latest) { // the engine's clock is ahead
+			g.opens = latest
+		}
+	}
+	if g.opens.After(now) {
+		g.Retry()
+	} else {
+		g.opens = time.Time{}
+	}
+	g.applied, g.started, g.proxy, g.blocked = true, c.Started, proxy.Container, blocked
+}
+
+// checks returns those of the proxy. undecided keeps the instance critical until a trial has ended.
+func (g *Gate) checks(def *berth.ServiceDefinition, proxy Listener, undecided bool) []*berth.CheckDefinition {
 	port := &berth.CheckDefinition{ID: "proxy-port:" + def.ID, Name: "Proxy's port", ServiceID: def.ID}
 	port.TCP, port.Interval = net.JoinHostPort(def.Address, strconv.Itoa(def.Port)), berth.Duration(intervalProcess)
 	state := &berth.CheckDefinition{ID: berth.DockerCheckPrefix + def.ID + ":proxy", Name: "Proxy's route", ServiceID: def.ID,
@@ -82,7 +158,7 @@ func (g *Gate) checks(def *berth.ServiceDefinition, proxy Listener) []*berth.Che
 	switch {
 	case proxy.Fault != "":
 		state.Status, state.Output = berth.StatusCritical, "container "+proxy.Container+": "+proxy.Fault
-	case g.opens.IsZero():
+	case g.opens.IsZero() && !undecided:
 	case proxy.Container == "" && g.last.Container != "": // until the check of the port has noticed
 		state.Status, state.Output = berth.StatusCritical, "container "+g.last.Container+": exited"
 	default:

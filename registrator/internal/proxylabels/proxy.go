@@ -9,6 +9,7 @@ import (
 // Listener is a port of the host at which a container may be the proxy.
 type Listener struct {
 	Container string
+	ID        string // of Container
 	Image     string // without registry and tag
 	Networks  string // their names, separated by blanks
 	Address   string

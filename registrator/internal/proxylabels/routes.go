@@ -38,8 +38,12 @@ type Route struct {
 	Paths   []string // sorted
 	Backend int      // the container's port; 0: its default
 
-	Networks []string // the container's, which the caller of Read adds
-	proxies  []string // that read From
+	Wakes   bool     // the proxy keeps it while the container is stopped, so that a request can start that
+	proxies []string // that read From
+
+	// The caller of Read adds these.
+	Networks   []string // the container's
+	NeedsProof bool     // see domains.Domain
 }
 
 // Read returns one route for each name, sorted, and notes on the settings that it has left out. env is the result of Variables.

@@ -38,15 +38,27 @@ func traefikRoutes(labels map[string]string, b *budget) (routes []Route) {
 			routers[id].set(label, key[4], labels[label])
 		}
 	}
+	wakes := Wakes(labels)
 	for _, id := range slices.Sorted(maps.Keys(routers)) {
 		r := routers[id]
 		from := "label " + r.label
 		for host, paths := range ruleHosts(from, r.rule, b) {
 			routes = append(routes, Route{Host: host, From: from, Scheme: r.scheme(), Paths: paths,
-				Backend: backends[[2]string{r.protocol, r.service}], proxies: []string{traefik}})
+				Backend: backends[[2]string{r.protocol, r.service}], Wakes: wakes, proxies: []string{traefik}})
 		}
 	}
 	return routes
+}
+
+// Wakes reports whether Traefik keeps the routers of a container with these labels while it is stopped, as Sablier needs.
+func Wakes(labels map[string]string) bool {
+	for label, value := range labels {
+		if option, ok := strings.CutPrefix(label, "traefik.docker."); ok && strings.EqualFold(option, "allownonrunning") {
+			on, _ := strconv.ParseBool(value)
+			return on
+		}
+	}
+	return false
 }
 
 func (r *traefikRouter) set(label, option, value string) {

@@ -1,0 +1,279 @@
+package registrator_test
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"berth"
+	"berth/internal/choice"
+	"berth/internal/domains"
+	"berth/internal/proxied"
+	"berth/internal/testkit/testutil"
+	"berth/registrator"
+	"berth/registrator/enginetest"
+)
+
+const (
+	wikiName  = "wiki.example.com"
+	wikiRule  = "traefik.http.routers.w.rule=Host(`" + wikiName + "`)"
+	usualPort = "192.0.2.10:443"
+	taken     = "https://" + usualPort + " taken"
+)
+
+// proofHost is a host whose ports lead to simulated proxies.
+type proofHost struct {
+	*harness
+	dir      string
+	cert     tls.Certificate
+	routes   sync.Map // by address, the path that it serves of wikiName
+	requests atomic.Int64
+
+	public, noProof, noCatalog atomic.Bool
+}
+
+func withProofs(t *testing.T, test func(*proofHost)) {
+	public, key, err := ed25519.GenerateKey(nil)
+	testutil.NoError(t, err)
+	template := &x509.Certificate{DNSNames: []string{wikiName}, NotAfter: time.Now().Add(time.Hour)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, public, key)
+	testutil.NoError(t, err)
+	h := &proofHost{dir: t.TempDir(), cert: tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}}
+	h.routes.Store(usualPort, "/")
+	bubble(t, nil, h.configure, func(_ *testing.T, first *harness) {
+		h.harness = first
+		defer func() { h.end() }()
+		test(h)
+	})
+}
+
+func (h *proofHost) configure(c *registrator.Config) {
+	c.Explicit, c.DataDir, c.Probe, c.TraefikService = true, h.dir, h.dial, "central"
+	c.ServedElsewhere = func(context.Context, string) (bool, error) { return h.public.Load(), nil }
+	c.Domains = func() ([]domains.Domain, bool) {
+		if h.noCatalog.Load() {
+			return nil, false
+		}
+		return []domains.Domain{{Name: "example.com", ProxyLabels: true, Proof: !h.noProof.Load()}}, true
+	}
+}
+
+func (h *proofHost) dial(_ context.Context, _, addr string) (net.Conn, error) {
+	h.requests.Add(1)
+	path, listens := h.routes.Load(addr)
+	if !listens {
+		return nil, syscall.ECONNREFUSED
+	}
+	client, server := net.Pipe()
+	go func() {
+		defer func() { _ = server.Close() }()
+		conn := tls.Server(server, &tls.Config{Certificates: []tls.Certificate{h.cert}})
+		status := http.StatusNotFound
+		if r, err := http.ReadRequest(bufio.NewReader(conn)); err == nil && r.Host == wikiName && r.URL.Path == path {
+			status = http.StatusOK
+		}
+		_, _ = fmt.Fprintf(conn, "HTTP/1.1 %d \r\nContent-Length: 0\r\n\r\n", status)
+	}()
+	return client, nil
+}
+
+func (h *proofHost) proxy(name, ip, port string) string {
+	return h.eng.Run(enginetest.Container{Name: name, Image: "traefik:v3",
+		Ports: map[string][]enginetest.Binding{"443/tcp": {{HostIP: ip, HostPort: port}}}})
+}
+
+func (h *proofHost) app(name string, labels ...string) string {
+	return h.web(name, "8080", func(c *enginetest.Container) {
+		clear(c.Labels)
+		for _, label := range labels {
+			key, value, _ := strings.Cut(label, "=")
+			c.Labels[key] = value
+		}
+	})
+}
+
+func (h *proofHost) restart(reboot bool) {
+	h.end()
+	if file := filepath.Join(h.dir, "docker.json"); reboot {
+		saved, err := os.ReadFile(file)
+		testutil.NoError(h.t, err)
+		testutil.NoError(h.t, os.Remove(file+".sum"))
+		testutil.NoError(h.t, os.WriteFile(file, bytes.Replace(saved, []byte(`"BootID":"`), []byte(`"BootID":"x`), 1), 0o600))
+	}
+	h.harness = startHarness(h.t, h.eng, h.configure)
+}
+
+func (h *proofHost) definition(id string) berth.ServiceDefinition {
+	h.rec.mu.Lock()
+	defer h.rec.mu.Unlock()
+	return h.rec.last[realNode+":"+id]
+}
+
+// is checks the name of the container wiki after a pause: its URL, its proof, and its health by the passive checks.
+func (h *proofHost) is(pause time.Duration, want string) {
+	h.t.Helper()
+	h.pass(pause)
+	def := h.definition("wiki:" + wikiName)
+	e := &berth.HealthEntry{Node: &berth.Node{}, Service: &berth.ServiceInstance{ID: def.ID, Meta: def.Meta}}
+	for _, c := range def.Checks {
+		if c.Passive {
+			e.Checks = append(e.Checks, &berth.Check{CheckID: c.ID, Status: c.Status})
+		}
+	}
+	got := fmt.Sprintf("%s://%s:%d %s", def.Meta[proxied.MetaScheme], def.Address, def.Port, cmp.Or(proxied.ProofOf(def.Meta), "taken"))
+	got += map[choice.Health]string{choice.Held: ", held", choice.Unhealthy: ", critical"}[choice.Rules{}.Health(e)]
+	testutil.Equal(h.t, got, want)
+	testutil.Equal(h.t, e.Service.HasDNSName(wikiName+"."), !proxied.Proposes(def.Meta))
+}
+
+func TestProof_BacksOffAndEndsWithSuccess(t *testing.T) {
+	withProofs(t, func(h *proofHost) {
+		h.routes.Store(usualPort, "none")
+		proxy, wiki := h.proxy("proxy", "0.0.0.0", "443"), h.app("wiki", wikiRule)
+		h.is(2*time.Second, "https://"+usualPort+" pending, critical")
+		h.is(time.Hour, "https://"+usualPort+" unserved")
+		if n := h.requests.Swap(0); n > 50 {
+			h.t.Errorf("%d requests in an hour", n)
+		}
+		h.eng.Stop(wiki)
+		h.pass(time.Hour)
+		testutil.Equal(h.t, h.requests.Load(), int64(0))
+		h.eng.Start(wiki)
+		h.pass(time.Hour)
+		h.routes.Store(usualPort, "/")
+		h.reg.Refresh()
+		h.is(time.Second, taken)
+
+		h.requests.Store(0)
+		h.eng.Stop(proxy)
+		h.is(time.Second, taken+", critical")
+		h.pass(time.Minute)
+		h.eng.Start(proxy)
+		h.is(time.Minute, taken)
+		h.noCatalog.Store(true)
+		h.restart(false)
+		h.is(0, taken)
+		h.noCatalog.Store(false)
+		h.is(time.Hour, taken)
+		testutil.Equal(h.t, h.requests.Load(), int64(0))
+	})
+}
+
+func TestProof_FollowsTheProxyThatServes(t *testing.T) {
+	withProofs(t, func(h *proofHost) {
+		h.routes.Store(usualPort, "none")
+		h.routes.Store("192.0.2.11:443", "/")
+		h.proxy("a", "192.0.2.10", "443")
+		b := h.proxy("b", "192.0.2.11", "443")
+		h.app("wiki", wikiRule)
+		h.is(4*time.Second, "https://192.0.2.11:443 taken")
+		h.eng.Stop(b)
+		h.eng.Remove(b)
+		h.is(time.Second, "https://192.0.2.11:443 taken, critical")
+		h.routes.Store("192.0.2.10:449", "/")
+		h.proxy("b", "0.0.0.0", "449")
+		h.is(time.Minute, "https://192.0.2.10:449 partly")
+		h.noCatalog.Store(true)
+		h.restart(false)
+		h.is(time.Minute, "https://192.0.2.10:449 partly")
+	})
+}
+
+func TestProof_ANameThatIsLeftAloneHasNoChecksOfAProxy(t *testing.T) {
+	withProofs(t, func(h *proofHost) {
+		h.eng.SetHealth(h.proxy("proxy", "0.0.0.0", "443"), "unhealthy", "")
+		h.app("wiki", wikiRule)
+		h.is(time.Minute, "https://"+usualPort+" unserved, critical")
+		h.public.Store(true)
+		h.is(time.Minute, "https://"+usualPort+" unserved")
+		checks := h.definition("wiki:" + wikiName).Checks
+		testutil.Equal(h.t, slices.ContainsFunc(checks, func(c *berth.CheckDefinition) bool { return !c.Passive }), false)
+	})
+}
+
+func TestProof_TurnedOffAndOn(t *testing.T) {
+	withProofs(t, func(h *proofHost) {
+		h.routes.Clear()
+		h.proxy("proxy", "0.0.0.0", "443")
+		h.app("wiki", wikiRule)
+		for range 2 {
+			h.is(time.Minute, "https://"+usualPort+" unserved")
+			h.noProof.Store(true)
+			h.is(time.Minute, taken)
+			h.requests.Store(0)
+			h.is(time.Hour, taken)
+			testutil.Equal(h.t, h.requests.Load(), int64(0))
+			h.noProof.Store(false)
+		}
+	})
+}
+
+func TestProof_NeedsEachPathBeforeItLeavesTheCentralProxy(t *testing.T) {
+	withProofs(t, func(h *proofHost) {
+		central := func() bool { return strings.Contains(h.definition("wiki:80").Meta[berth.MetaNames], "=central") }
+		h.proxy("proxy", "0.0.0.0", "443")
+		h.app("wiki", wikiRule, "SERVICE_NAME=wiki")
+		api := h.app("api", wikiRule+" && PathPrefix(`/api`)")
+		h.is(time.Minute, "https://"+usualPort+" unserved")
+		testutil.Equal(h.t, central(), true)
+		h.eng.Stop(api)
+		h.is(time.Second, taken)
+		testutil.Equal(h.t, central(), false)
+	})
+}
+
+func TestRouted_AStoppedContainerThatARequestWakes(t *testing.T) {
+	withProofs(t, func(h *proofHost) {
+		proxy, wiki := h.proxy("proxy", "0.0.0.0", "443"), h.app("wiki", wikiRule, "traefik.docker.allowNonRunning=true")
+		h.is(time.Minute, taken)
+		h.requests.Store(0)
+		h.eng.Kill(wiki, 15)
+		h.is(time.Second, taken+", held")
+		h.eng.Die(wiki, 1, false)
+		h.is(time.Hour, taken+", held")
+		for _, reboot := range []bool{false, true} {
+			h.restart(reboot)
+			h.is(time.Minute, taken+", held")
+			testutil.Equal(h.t, len(h.reg.Crashes()), 0)
+		}
+		h.eng.Pause(proxy)
+		h.is(time.Second, taken+", critical")
+		h.eng.Unpause(proxy)
+		h.is(time.Minute, taken+", held")
+		h.eng.Start(wiki)
+		h.is(time.Second, taken)
+		testutil.Equal(h.t, h.requests.Load(), int64(0))
+		h.eng.Stop(wiki)
+		h.is(time.Second, taken+", held")
+		h.eng.Remove(wiki)
+		h.pass(time.Second)
+		h.want("after the removal")
+	})
+}
+
+func TestRouted_AnUnhealthyContainer(t *testing.T) {
+	for label, want := range map[string]string{"caddy=" + wikiName: taken + ", held", wikiRule: "https://" + usualPort + " pending, critical"} {
+		withProofs(t, func(h *proofHost) {
+			h.proxy("proxy", "0.0.0.0", "443")
+			h.eng.SetHealth(h.app("wiki", label), "unhealthy", "")
+			h.is(time.Minute, want)
+		})
+	}
+}
