@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"berth"
@@ -31,4 +32,22 @@ func TestDomain_Command(t *testing.T) {
 	var queries []berth.PreparedQuery
 	testutil.NoError(t, a.client().Get(t.Context(), "/v1/query", nil, &queries))
 	testutil.Equal(t, len(queries), 0)
+}
+
+func TestDomain_ProofIsOnUntilItIsTurnedOff(t *testing.T) {
+	t.Parallel()
+	a := startLive(t)
+	testutil.NoError(t, a.says("domain add -proof=false example.com", 1, "add -proxy-labels"))
+	for _, step := range []struct {
+		flags string
+		proof bool
+	}{
+		{"-proxy-labels", true}, {"", true}, {"-proof=false", false}, {"-proxy-labels", false}, {"-proof", true},
+		{"-proxy-labels=false", false}, {"-proxy-labels -proof=false", false}, {"-proxy-labels=false", false}, {"-proxy-labels", true},
+	} {
+		testutil.NoError(t, a.says("domain add example.com "+step.flags, 0, "Names below"))
+		if out := a.run("domain", "list", "-format", "json").stdout; strings.Contains(out, `"Proof": true`) != step.proof {
+			t.Errorf("after %q: %s", step.flags, out)
+		}
+	}
 }

@@ -18,6 +18,10 @@ func (s *service) advise(v *view) Client {
 	withheld := s.withheld(v)
 	stray := where(v.a, func(t target) bool { return s.strayLoopback(v.networks, t) })
 	switch {
+	case s.leftAlone():
+		c.Why = "The name has an address elsewhere, and keeps it until a host's proxy has served the name to berth. " +
+			"If it works, there is nothing to do."
+		return c
 	case s.proxied && len(s.omitted) == len(s.all):
 		c.Why = "The name leads to none of these instances. The list of instances says why."
 		return c

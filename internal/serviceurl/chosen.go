@@ -6,6 +6,7 @@ import (
 
 	"berth"
 	"berth/internal/choice"
+	"berth/internal/proxied"
 )
 
 // abroad returns copies of another datacenter's instances whose nodes, such as h1.dc2, cannot be taken for local ones.
@@ -49,7 +50,11 @@ func (s *service) reasons(v *view) (texts []string) {
 	}
 	add(where(v.a, func(t target) bool { return choice.IsBackup(t.entry.Service) }),
 		"No regular instance is healthy, so DNS returns the backups: %s.")
-	add(having(v.a, choice.Held), "Nothing is healthy, so DNS holds %s for a while (dns_config.hold_last_healthy).")
+	held := having(v.a, choice.Held)
+	add(where(held, func(t target) bool { return !proxied.StillRouted(t.entry) }),
+		"Nothing is healthy, so DNS holds %s for a while (dns_config.hold_last_healthy).")
+	add(where(held, func(t target) bool { return proxied.StillRouted(t.entry) }),
+		"Nothing is healthy, so DNS returns %s, whose proxy still routes the name.")
 	add(having(v.a, choice.HostFailed), "Nothing else is left, so DNS returns %s, although the host does not answer.")
 	add(judged(v.all, choice.StandsBy), "DNS omits %s: backups wait until no regular instance is healthy (dns_backup).")
 	add(append(having(judged(v.all, choice.LessHealthy), choice.HostFailed), judged(v.all, choice.Suspected)...),

@@ -16,7 +16,10 @@ func IsProxied(list []*berth.HealthEntry) bool {
 	return slices.ContainsFunc(list, func(e *berth.HealthEntry) bool { return proxied.Is(e.Service.Meta) })
 }
 
-func ownsName(s *berth.ServiceInstance) bool { return s.HasDNSName(s.Name + ".") }
+// ownsName reports whether an instance has its name, or proposes one that nothing else serves.
+func ownsName(s *berth.ServiceInstance) bool {
+	return s.HasDNSName(s.Name+".") || proxied.Proposes(s.Meta) && !proxied.LeftAlone(s.Meta)
+}
 
 // proxiedScheme is "" for a route that is not HTTP.
 func proxiedScheme(e *berth.HealthEntry) string {
@@ -30,12 +33,16 @@ func proxiedScheme(e *berth.HealthEntry) string {
 func (s *service) useHostName(list []*berth.HealthEntry) []*berth.HealthEntry {
 	s.proxied, s.Name, s.scheme, s.omitted = true, list[0].Service.Name, "", map[*berth.HealthEntry]string{}
 	var owners []*berth.HealthEntry
+	best := proxied.BestProof(list, func(e *berth.HealthEntry) bool { return s.policy.Allows(s.Rules.Health(e)) })
 	for _, e := range list {
 		s.scheme = max(s.scheme, proxiedScheme(e)) // https, if any has it
-		if ownsName(e.Service) {
+		switch {
+		case proxied.LeftAlone(e.Service.Meta), best.Beats(proxied.ProofOf(e.Service.Meta)):
+			s.omitted[e] = proxied.WhyUnproven(e)
+		case ownsName(e.Service):
 			owners = append(owners, e)
 			s.omitted[e] = "its host serves only a part of the paths that another host serves"
-		} else {
+		default:
 			s.omitted[e] = "another host or service owns the name; see `berth doctor`"
 		}
 	}
@@ -44,6 +51,21 @@ func (s *service) useHostName(list []*berth.HealthEntry) []*berth.HealthEntry {
 		delete(s.omitted, e)
 	}
 	return serving
+}
+
+// leftAlone reports whether a proxied name resolves as it would without its labels.
+func (s *service) leftAlone() bool {
+	marked := func(e *berth.HealthEntry) bool { return proxied.LeftAlone(e.Service.Meta) }
+	return len(s.candidates) == 0 && slices.ContainsFunc(s.all, marked)
+}
+
+// proofNote says why a name that leads to an instance would yield to an upstream's record.
+func (s *service) proofNote() []string {
+	if len(s.candidates) == 0 || !proxied.Proposes(s.candidates[0].Service.Meta) {
+		return nil
+	}
+	return []string{"The name is not proven, and leads here because nothing else has an address for it: " +
+		proxied.WhyUnproven(s.candidates[0]) + "."}
 }
 
 // chooseProxyPort is choosePort for a proxied name. The proxy spreads requests over the containers of its host.

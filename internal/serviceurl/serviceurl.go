@@ -53,6 +53,7 @@ type Report struct {
 	Name      string     // always the full name: in a Compose project, a short name may be the project's own service
 	Scheme    string     `json:",omitempty"` // http or https; "" if nothing suggests HTTP
 	Proxied   bool       `json:",omitempty"` // Name is a host name in proxy labels, and the addresses are the proxies'
+	LeftAlone bool       `json:",omitempty"` // no proxy has served that name, and something else has an address for it
 	Total     int        // instances
 	Healthy   int        // instances whose checks allow them into DNS
 	Unknown   int        `json:",omitempty"` // instances that were healthy when their datacenter could last be read
@@ -94,10 +95,10 @@ func Explain(in Input) Report {
 	if len(s.all) == 0 {
 		return r
 	}
-	if len(s.candidates) == 0 && !in.Partial && in.SRV != nil && len(in.SRV.Answers) > 0 {
+	if len(s.candidates) == 0 && !s.leftAlone() && !in.Partial && in.SRV != nil && len(in.SRV.Answers) > 0 {
 		r.Notes = append(r.Notes, "DNS still returns the last healthy instances (dns_config.empty_service).")
 	}
-	r.Notes = append(r.Notes, s.projectNote()...)
+	r.Notes, r.LeftAlone = slices.Concat(r.Notes, s.projectNote(), s.proofNote()), s.leftAlone()
 	host := s.viewFrom("")
 	r.Notes = append(r.Notes, s.sortingNote(host)...)
 	r.Clients, r.URLs = s.clients(host), URLs(in)

@@ -13,6 +13,7 @@ import (
 	"berth"
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/client"
+	"berth/internal/proxied"
 	"berth/internal/serviceurl"
 	"berth/internal/text/plain"
 )
@@ -38,6 +39,9 @@ func (m *nameMatch) explainService(service string) explainedService {
 		return explainedService{Service: service, Report: &r, urlVerdict: urlVerdict{NoURL: "It has no instance."}}
 	}
 	m.trace.fillWildcard(&r)
+	if r.LeftAlone {
+		return explainLeftAlone(e, service, &r)
+	}
 	_, local := e.Agent.LocalPort()
 	probes := probeAll(e.Ctx, &r, local)
 	x := explainedService{Service: service, Report: &r, Connections: connections(&r, probes)}
@@ -61,6 +65,17 @@ func (m *nameMatch) explainService(service string) explainedService {
 		printFull(e, &shown, probes, v)
 	}
 	return x
+}
+
+// explainLeftAlone prints where a name in proxy labels leads instead of its instances, and why.
+func explainLeftAlone(e *cli.Env, service string, r *serviceurl.Report) explainedService {
+	why := r.Clients[len(r.Clients)-1].Why
+	resolved, _ := e.Agent.Agent().Resolve(e.Ctx, "", proxied.Sample(r.Name), "") // without it, a line is missing
+	field(e, "Service", r.Name)
+	field(e, "Resolves to", strings.Join(plain.Each(resolved.Answers, func(a berth.DNSRecord) string { return a.Data }), ", "))
+	field(e, "Left alone", why)
+	fields(e, "Why", plain.Each(r.Instances, func(in serviceurl.Instance) string { return in.Name + ": " + in.Unhealthy }))
+	return explainedService{Service: service, Report: r, urlVerdict: urlVerdict{NoURL: why}}
 }
 
 // labelNotDirect stands before the reason why the name in the catalog's domain has no URL, while another name has one.

@@ -78,6 +78,7 @@ type sighting struct {
 
 	repeated []string // the names in service that are instances of the containers in local
 	unserved []string // this host's running containers that ask for the service, if only other hosts serve it
+	notes    []string // on what is healthy
 }
 
 func (c *waitCommand) Run(e *cli.Env, args []string) int {
@@ -117,6 +118,9 @@ func (c *waitCommand) await(e *cli.Env, began time.Time) int {
 		seen, err := c.look(e)
 		if healthy, enough := c.verdict(seen); err == nil && enough {
 			c.report(e, healthy, seen.unserved)
+			for _, note := range seen.notes {
+				e.Errorf("Note: %s", plain.Line(note))
+			}
 			return 0
 		}
 		if errors.Is(err, errOtherDomain) {

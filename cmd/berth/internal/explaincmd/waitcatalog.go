@@ -36,6 +36,7 @@ type catalogLook struct {
 	answers     map[string]berth.Resolution // by service
 	reports     []berth.ContainerReport     // of this host, once localContainers has read them
 	judged      []string                    // the instances whose faults a local container reports
+	notes       []string                    // on healthy instances whose name is not proven
 }
 
 func newCatalogLook(e *cli.Env, s *subject) *catalogLook {
@@ -92,6 +93,7 @@ func (c *waitCommand) lookInCatalog(e *cli.Env) (seen sighting, err error) {
 	if seen.service, err = l.candidates(entries); err == nil && !c.serviceOnly && len(seen.local) == 0 {
 		seen.unserved = l.unserved(entries)
 	}
+	seen.notes = slices.Compact(slices.Sorted(slices.Values(l.notes)))
 	return seen, err
 }
 
@@ -232,10 +234,20 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 	if _, overlay := x.Service.TaggedAddresses[berth.OverlayTag]; overlay {
 		return nil, nil // DNS gives it only to the overlay's containers, and this command asks as the host
 	}
-	service := x.Service.Name
+	service, proof := x.Service.Name, proxied.ProofOf(x.Service.Meta)
+	// The other instance need not be healthy: a move may have begun with its drain.
+	if proxied.BestProof(l.services[service], func(*berth.HealthEntry) bool { return true }).Beats(proof) {
+		return []string{"its proxy has not served " + service + ": " + proxied.WhyUnproven(x)}, nil
+	}
+	if proof != proxied.Served {
+		l.notes = append(l.notes, proofNote(x))
+	}
+	if proxied.LeftAlone(x.Service.Meta) {
+		return nil, nil
+	}
 	paths := proxied.PathsOf(l.services[service], func(other *berth.HealthEntry) bool {
 		failed, _ := l.failed.Has(other.Node.Name, service, other.Service.ID) // the next look asks again
-		return !failed && other.Status() != berth.StatusCritical
+		return !failed && other.Status() != berth.StatusCritical && proxied.ProofOf(other.Service.Meta) == proof
 	})
 	if wider := paths.Wider(x.Node.Name); len(wider) > 0 {
 		return []string{service + " leads to " + wider[0] + ", which serves more of its paths"}, nil
@@ -252,6 +264,13 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 			r.Name, r.Status, plain.Operand(service))}, nil
 	}
 	return nil, nil
+}
+
+func proofNote(x *berth.HealthEntry) string {
+	if proxied.LeftAlone(x.Service.Meta) {
+		return x.Service.Name + " is left alone, and resolves as it did without its label: " + proxied.WhyUnproven(x)
+	}
+	return x.Service.Name + " is not proven: " + proxied.WhyUnproven(x)
 }
 
 // findLocal returns the containers of the agent's host that the name means, and the agent's reports of all.

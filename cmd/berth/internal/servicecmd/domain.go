@@ -15,11 +15,13 @@ var domainSpecs = []cli.Spec{{
 	Name: "domain add", Args: "DOMAIN", Synopsis: "Let containers have host names below a domain",
 	Help: "It applies at once to all hosts of this datacenter, and to those that join later. Names that no\n" +
 		"container has are still forwarded. With -proxy-labels, a name in the labels for Traefik,\n" +
-		"caddy-docker-proxy or nginx-proxy leads to each host on which the container and the proxy are healthy.",
+		"caddy-docker-proxy or nginx-proxy leads to each host on which the container and the proxy are healthy.\n" +
+		"A name that resolves already is left alone until a host's proxy has served it on port 443.",
 	New: func() cli.Action { return new(domainAddCommand) },
 }, {
 	Name: "domain list", Synopsis: "List the domains that have been added",
-	New: func() cli.Action { return new(domainListCommand) },
+	Help: "On a terminal it also shows where each of their names leads, or why it was left alone.",
+	New:  func() cli.Action { return new(domainListCommand) },
 }, {
 	Name: "domain remove", Args: "DOMAIN", Synopsis: "Remove a domain, and the containers' names below it",
 	New: func() cli.Action { return new(domainRemoveCommand) },
@@ -29,11 +31,17 @@ type domainAddCommand struct{ change domains.Change }
 
 func (c *domainAddCommand) Flags(f *cli.FlagSet) {
 	f.HTTP()
-	f.BoolFunc("proxy-labels", "also read names from proxy labels, until -proxy-labels=false", func(value string) error {
+	f.BoolFunc("proxy-labels", "also read names from proxy labels, until -proxy-labels=false", setBool(&c.change.ProxyLabels))
+	f.BoolFunc("proof", "with -proof=false, take the names in proxy labels without asking the proxy", setBool(&c.change.Proof))
+}
+
+// setBool is for a flag that changes nothing unless it is given.
+func setBool(to **bool) func(string) error {
+	return func(value string) error {
 		on, err := strconv.ParseBool(value)
-		c.change.ProxyLabels = &on
+		*to = &on
 		return err
-	})
+	}
 }
 
 func (c *domainAddCommand) Run(e *cli.Env, args []string) int {
@@ -50,6 +58,11 @@ func (c *domainAddCommand) Run(e *cli.Env, args []string) int {
 	if !platform.Linux {
 		e.Printf("On this Mac, run the commands that `berth host install --mode print` shows.")
 	}
+	if asked := c.change.Proof; asked != nil && *asked && !d.Proof {
+		return e.Errorf("Error: the leader is too old for -proof, and takes the names without one. " +
+			"Upgrade all hosts to berth 0.6.0 or later; `berth members` shows the versions")
+	}
+	showNames(e, []domains.Domain{d}, true)
 	return 0
 }
 
@@ -74,6 +87,7 @@ func (*domainListCommand) Run(e *cli.Env, _ []string) int {
 		rows = append(rows, []string{d.Name, nameSources(d)})
 	}
 	e.Table(rows)
+	showNames(e, list, false)
 	return 0
 }
 

@@ -17,10 +17,19 @@ import (
 func drainOutlook(
 	service string, all, chosen []*berth.HealthEntry, failovers func() []failover.Status,
 ) (text string, none bool) {
-	var healthy, left, backups int
+	var healthy, left, backups, leftAlone int
+	var unproven string // why another host cannot take a proxied name over
+	best := proxied.BestProof(all, func(x *berth.HealthEntry) bool { return x.Status() != berth.StatusCritical })
 	for _, x := range all {
 		if x.Status() == berth.StatusCritical {
 			continue
+		}
+		if best.Beats(proxied.ProofOf(x.Service.Meta)) {
+			unproven = proxied.WhyUnproven(x)
+			continue
+		}
+		if proxied.LeftAlone(x.Service.Meta) {
+			leftAlone++
 		}
 		if healthy++; slices.Contains(chosen, x) {
 			continue
@@ -34,14 +43,19 @@ func drainOutlook(
 	switch {
 	case healthy == 0:
 		return "no instance is healthy now", false
+	case leftAlone == healthy:
+		return "berth has left this name alone, so a drain does not move it", false
 	case left == 0 && backups > 0:
 		return "no regular instance will be left: " + service + " will lead to its backups", false
 	case left == 0:
 		if dc := failoverTarget(failovers(), service); dc != "" {
 			return "no healthy instance will be left: " + service + " will fail over to " + dc, true
 		}
+		if unproven != "" {
+			return "no host will be left whose proxy has served it: " + unproven, true
+		}
 		return "no healthy instance will be left: " + service + " will not resolve", true
-	case losesPaths(all, chosen):
+	case losesPaths(all, chosen, best):
 		return "no host will be left that serves all of its paths", true
 	case left == 1:
 		text = "1 healthy instance will be left"
@@ -55,8 +69,10 @@ func drainOutlook(
 }
 
 // losesPaths reports whether a drain leaves a proxied name only hosts that lack some of its containers.
-func losesPaths(all, chosen []*berth.HealthEntry) bool {
-	healthy := func(x *berth.HealthEntry) bool { return x.Status() != berth.StatusCritical }
+func losesPaths(all, chosen []*berth.HealthEntry, proof proxied.Proof) bool {
+	healthy := func(x *berth.HealthEntry) bool {
+		return x.Status() != berth.StatusCritical && proxied.ProofOf(x.Service.Meta) == proof
+	}
 	left := func(x *berth.HealthEntry) bool { return healthy(x) && !slices.Contains(chosen, x) }
 	return proxied.PathsOf(all, left).Most() < proxied.PathsOf(all, healthy).Most()
 }
