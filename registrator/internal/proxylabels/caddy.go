@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/net/idna"
+
 	"berth/internal/text/plain"
 )
 
@@ -57,7 +59,7 @@ func caddyRoutes(labels map[string]string, b *budget) (routes []Route) {
 			if r.Port == 80 {
 				r.Scheme = schemeHTTP
 			}
-			for r.Host, r.Paths = range site.hosts(canonical(m[2])) {
+			for r.Host, r.Paths = range site.hosts(caddyHost(m[2])) {
 				if m[4] != "" {
 					r.Paths = []string{m[4]}
 				}
@@ -86,7 +88,7 @@ func (s *caddySite) set(directive, subdirective, value string) {
 			subdirective, args = args[0], args[1:]
 		}
 		if subdirective == "host" {
-			args = plain.Each(args, canonical)
+			args = plain.Each(args, caddyHost)
 		}
 		key := [2]string{directive, subdirective}
 		s.named[key] = append(s.named[key], args...)
@@ -96,6 +98,19 @@ func (s *caddySite) set(directive, subdirective, value string) {
 	default:
 		s.matchers = append(s.matchers, anyPath)
 	}
+}
+
+// caddyHost returns a name as Caddy matches it: an international one in its xn-- form.
+func caddyHost(name string) string {
+	const maxBytes = 4 * 253 // of a valid name in UTF-8; encoding takes quadratic time
+	name = canonical(name)
+	if len(name) > maxBytes {
+		return name
+	}
+	if ascii, err := idna.ToASCII(name); err == nil {
+		return ascii
+	}
+	return name
 }
 
 // size returns upper bounds of the site's names, and of their combinations with paths.

@@ -38,6 +38,7 @@ var cases = [][2]string{
 	{"R.a.rule=Host('a.x') && PathPrefix('/') ; R.b.rule=Host('a.x') && Path('/admin')", "a.x"},
 	{`R.a.rule=Header('X', 'Host("a.x")') || HostRegexp('b.x')`, ""},
 	{"R.a.rule=Host('a.x'", ""},
+	{"R.a.rule=Host('a.x') || Host('bücher.x') ; R.b.rule=Host('xn--bcher-kva.x') && Path('/ü')", "xn--bcher-kva.x[/ü]"},
 	{"R.a.rule=Host('a.x') || Host('')", ""},
 	{"R.a.rule=Host('a.x') || Host(b.x)", ""},
 	{"R.a.rule=Host('a.x') | Host('b.x')", ""},
@@ -60,6 +61,8 @@ var cases = [][2]string{
 	{"caddy=a.x ; caddy.@m.path=/p /q/* ; caddy.1_reverse_proxy_2=@m {{upstreams}}", "https://a.x[/p /q]"},
 	{"caddy=*.x ; caddy.@w=host w.x ; caddy.handle=@w ; caddy.handle.reverse_proxy={{upstreams}}", "https://w.x"},
 	{"caddy=*.x ; caddy.1_@w.host=v.x w.x ; caddy.1_@w.path=/p ; caddy.reverse_proxy=@w {{upstreams}}", "https://v.x[/p] https://w.x[/p]"},
+	{"caddy=BÜcher.x", "https://xn--bcher-kva.x"},
+	{"caddy=*.bücher.x ; caddy.@w=host w.bücher.x ; caddy.handle=@w", "https://w.xn--bcher-kva.x"},
 	{"caddy=*.x ; caddy.tls.dns=provider secret", ""},
 	{"caddy=a.x ; traefik.enable=false", "https://a.x"},
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
 // rule is a Traefik rule without parentheses, whose negations have moved to the matchers.
@@ -29,6 +30,12 @@ func ruleHosts(from, text string, b *budget) map[string][]string {
 	r := newRule(expr, false, hosts)
 	if r == nil {
 		return nil
+	}
+	for host := range hosts {
+		if strings.ContainsFunc(host, func(c rune) bool { return c > unicode.MaxASCII }) {
+			b.skip(from, "Traefik refuses a rule with a non-ASCII host name; write the name in its xn-- form")
+			return nil
+		}
 	}
 	others := r.arguments() - len(hosts) // each can add a path to every name
 	if !b.admit(from, len(hosts), product(len(hosts), 1+others)) {
