@@ -148,7 +148,11 @@ func (b *builder) hostForbidden(name string) string {
 		}
 	}
 	why := "not below a domain that registrator.allow_hosts allows: " + strings.Join(b.opts.AllowHosts, ", ")
-	if strings.Contains(parent, ".") && !ParseAddr(name).IsValid() {
+	switch {
+	case !strings.Contains(parent, "."), ParseAddr(name).IsValid():
+	case domains.IsPublicSuffix(parent):
+		why += "; " + domains.SuffixAdvice(name, "berth domain add")
+	default:
 		why += "; `berth domain add " + parent + "` adds yours"
 	}
 	return why

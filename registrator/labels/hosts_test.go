@@ -85,3 +85,16 @@ func TestWays(t *testing.T) {
 		}
 	}
 }
+
+func TestHosts_AdvisesNoPublicSuffix(t *testing.T) {
+	for name, want := range map[string]string{
+		"shop.co.uk": "shop.co.uk", "www.shop.co.uk": "shop.co.uk", "me.duckdns.org": "me.duckdns.org",
+		"*.duckdns.org": "", "a.compute.amazonaws.com": "", "example.com": "", "*.home.arpa": "home.arpa",
+	} {
+		r := testReader(t, nil).read(parse(t, "publish 80>80\nlabel SERVICE_HOSTS="+name))
+		_, advice, _ := strings.Cut(strings.Join(r.Dropped, " "), "`berth domain add ")
+		if got, _, _ := strings.Cut(advice, "`"); got != want {
+			t.Errorf("%s: %q", name, r.Dropped)
+		}
+	}
+}
