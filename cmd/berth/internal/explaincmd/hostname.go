@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/net/idna"
+
 	"berth"
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/inventory"
@@ -51,9 +53,21 @@ type claim struct {
 	service  string
 }
 
+// browserNames maps names as browsers do, which also accept underscores, and hyphens in any position.
+var browserNames = idna.New(idna.MapForLookup(), idna.StrictDomainName(false), idna.CheckHyphens(false))
+
+// asciiHost returns an international name in its xn-- form, and an invalid one unchanged.
+func asciiHost(host string) string {
+	if ascii, err := browserNames.ToASCII(host); err == nil {
+		return ascii
+	}
+	return host
+}
+
 // traceHost adds the services behind a host name. As in DNS, the longest name wins, a wildcard comes before its parent,
 // and labels to the left of a name are a tag.
 func (m *nameMatch) traceHost(host string) {
+	host = asciiHost(host)
 	if len(host) > 253 {
 		return
 	}

@@ -15,6 +15,9 @@ import (
 // whyUntraced says why a name with a dot leads to no service, and what to do.
 func (m *nameMatch) whyUntraced(arg string) string {
 	host := dnsName(arg)
+	if ascii := asciiHost(host); ascii != host {
+		host, arg = ascii, ascii
+	}
 	if _, err := netip.ParseAddr(host); err == nil {
 		return "It is an address, and this command takes names: " + seeResolve(arg)
 	}
@@ -50,13 +53,16 @@ func (m *nameMatch) hostRemedy(host string) string {
 		if d.Name == host {
 			return "Only names below " + host + " can be a container's. The domain itself is forwarded."
 		}
-		if d.Has(host) {
+		if d.Has(host) && !domains.IsPublicSuffix(d.Name) {
 			return fmt.Sprintf(remedy+".", d.Name, label)
 		}
 	}
 	_, domain, _ := strings.Cut(host, ".")
 	if !strings.Contains(domain, ".") { // nobody should add com
 		return "Only names below an allowed domain count. " + fmt.Sprintf(remedy+".", "DOMAIN", label)
+	}
+	if domains.IsPublicSuffix(domain) {
+		return domains.SuffixAdvice(host, "berth domain add -proxy-labels") + "."
 	}
 	return fmt.Sprintf(remedy+", after `berth domain add %[1]s` unless that domain is allowed.", plain.Operand(domain), label)
 }
