@@ -24,13 +24,14 @@ const (
 	Third  = "2220a5c" // 0.2.0
 	Fourth = "4f92454" // 0.3.0, the first with host certificates
 	Fifth  = "3d74164" // 0.4.0, the first with the standby and `berth recover`
+	Sixth  = "036ca50" // 0.5.0, the first with `berth domain`
 
 	// Last is the release from which most users upgrade to this build.
-	Last = Fifth
+	Last = Sixth
 )
 
 // All lists the releases, oldest first.
-var All = []string{First, Second, Third, Fourth, Fifth}
+var All = []string{First, Second, Third, Fourth, Fifth, Sixth}
 
 // Before reports whether one release is older than another.
 func Before(commit, other string) bool { return slices.Index(All, commit) < slices.Index(All, other) }
