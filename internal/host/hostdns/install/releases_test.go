@@ -10,6 +10,7 @@ import (
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/hosttest"
 	"berth/internal/host/hostdns/record"
+	"berth/internal/host/resolvconf"
 	"berth/internal/testkit/testrelease"
 	"berth/internal/testkit/testutil"
 )
@@ -73,6 +74,19 @@ func TestUninstall_TheStandbyOf040(t *testing.T) {
 	testutil.NoError(t, Uninstall(t.Context(), b.Host, false, false))
 	sameFiles(t, files(b), map[string]string{hostdns.ResolvConfPath: hosttest.Corporate, hostdns.DaemonJSON: `{"debug": true}` + "\n"})
 	hosttest.Contains(t, strings.Join(b.Programs.Ran, "\n"), "systemctl stop berth-standby.service", "ip address del 169.254.53.1/32 dev lo")
+}
+
+// The fixture is of a host with systemd, where 0.5.0 records typed steps and names the former servers in resolv.conf.
+func TestRecord_OfAWatchedHostOf050(t *testing.T) {
+	dir := filepath.Join(testrelease.Sixth, "watched")
+	fixture := filepath.Join("..", "testdata", dir, "host-dns.json")
+	r, err := readFixture(t, fixture)
+	testutil.NoError(t, err)
+	testutil.HoldsJSON(t, r, fixture)
+
+	b := hosttest.InstalledBy(t, dir)
+	conf := resolvconf.Parse([]byte(b.Read(hostdns.ResolvConfPath)))
+	testutil.Equal(t, fmt.Sprint(formerServers(conf)), "[10.9.9.9]")
 }
 
 func TestRecord_KeepsTheServersThatDockerdHasLoaded(t *testing.T) {
