@@ -136,7 +136,8 @@ func (c *catalog) failover(name string, s choice.Situation) []Problem {
 	if known := c.services[name]; known != nil {
 		p.Service = known.Name
 	}
-	if s.Rules.AnyHealthy(s.Entries) {
+	site := s.Site()
+	if site == nil && s.Rules.AnyHealthy(s.Entries) {
 		for _, standby := range s.Standbys {
 			if standby.Unusable < unusableLimit || standby.Refused { // a refusal is KindFailoverDenied
 				return nil
@@ -146,7 +147,9 @@ func (c *catalog) failover(name string, s choice.Situation) []Problem {
 		return []Problem{KindFailoverUnavailable.New(p, name)}
 	}
 	p.Why = c.Datacenter + " has no healthy instance"
-	site := s.Site()
+	if s.Rules.AnyHealthy(s.Entries) {
+		p.Why += " whose proxy serves the name"
+	}
 	if site != nil && site.Reachable {
 		p.What = p.Service + " has failed over to " + site.Datacenter
 		return []Problem{KindFailedOver.New(p, name)}
