@@ -117,7 +117,7 @@ func (t *try) entry(r *records.Response) (e *entry, err error) {
 	if r.EDNS {
 		t.u.sawEDNS.Store(t.began.UnixNano())
 	}
-	if e = newEntry(t.q, r, t.f.cache.cfg.Load()); e == nil {
+	if e = newEntry(t.q, r, t.f.cacheConfig(t.q)); e == nil {
 		return nil, errNoTCP
 	}
 	e.ad = e.ad && t.u.trusted()

@@ -36,6 +36,7 @@ type Forwarder struct {
 	route     func(*wire.Query) (Route, bool)
 	cache     *cache
 	routes    atomic.Pointer[routes]
+	shared    atomic.Pointer[[]*sharedDomain]
 	lines     *socket.Lines
 	flights   flights
 	probes    probes
@@ -95,6 +96,7 @@ func New(o Options) (*Forwarder, error) {
 	}
 	f.cache.refresh = f.wantRefresh
 	f.routes.Store(&routes{def: &group{}})
+	f.shared.Store(new([]*sharedDomain))
 	return f, nil
 }
 
@@ -110,6 +112,9 @@ func (f *Forwarder) Configure(cfg Config, cache CacheConfig) (changed bool) {
 
 // Upstreams are the addresses of the default upstreams.
 func (f *Forwarder) Upstreams() []string { return f.routes.Load().def.text() }
+
+// Silent reports whether all upstreams of a route have stopped responding. Run probes them until one is back.
+func (f *Forwarder) Silent(r Route) bool { return f.routes.Load().group(r.Rule).silent() }
 
 // Cached is the reply to q from an answer that has not expired, or nil. It allocates nothing.
 func (f *Forwarder) Cached(q *wire.Query, out []byte, now time.Time) []byte {
