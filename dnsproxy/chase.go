@@ -64,6 +64,7 @@ func (z *zones) follow(ctx context.Context, q *wire.Query, p plan) *answer {
 // take adds the records of another local answer, which are about name.
 func (a *answer) take(other *answer, name []byte) {
 	a.limit, a.udpLimit, a.heaviest, a.sorted = other.limit, other.udpLimit, other.heaviest, other.sorted
+	a.lead += other.lead
 	for i := range spread(other.count(), maxRecords) {
 		r := *other.record(i)
 		if r.owner == nil {

@@ -61,10 +61,16 @@ type Config struct {
 	// instance. CatalogChanged calls it, so it must not block. nil: there are none.
 	Failovers func() map[string][]string
 
-	// Domains gives those of `berth domain`. It must not block. nil: there are none.
+	// Domains gives those of `berth domain`. New and CatalogChanged call it, so it must not block. nil: there are none.
 	Domains func() []domains.Domain
+	// DomainsKnown is false while the replica lacks the domains, so that all names of proxy labels count. nil: true.
+	DomainsKnown func() bool
+	// AllowHosts are further domains below which the instances of a failover datacenter may have host names.
+	AllowHosts []string
 	// FormerHosts are the containers' host names before a restart. They count as having just lost their last instance.
 	FormerHosts []string
+	// FormerLabelHosts are those of them that came from proxy labels.
+	FormerLabelHosts []string
 
 	// Networks gives the Docker networks of the container with an address, see berth.Asker; nil: there are no containers.
 	Networks func(netip.Addr) string

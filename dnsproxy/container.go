@@ -1,85 +1,37 @@
 package dnsproxy
 
 import (
-	"maps"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 
 	"berth"
-	"berth/dnsproxy/internal/recent"
 	"berth/dnsproxy/wire"
 	"berth/internal/choice"
-	"berth/internal/domains"
 	"berth/internal/proxied"
-	"berth/internal/serviceurl"
 
 	"github.com/miekg/dns"
 )
 
-// hostZones has the last two labels of all complete names that containers have asked for, such as example.lan. For names
-// outside these zones, which are nearly all, one look into it is enough.
-type hostZones struct {
-	mu sync.Mutex                      // held while m is replaced
-	m  atomic.Pointer[map[string]bool] // by wire name
-
-	recent recent.Names
+// hostScope says which of the containers' complete names a plan sees. The zero value has those that are claimed.
+type hostScope struct {
+	none      bool
+	proposals bool   // instead of the claims
+	except    string // a name whose proxy labels do not count
 }
 
-// have tells whether a container may have asked for the name of q.
-func (h *hostZones) have(q *wire.Query) bool {
-	m := h.m.Load()
-	if m == nil {
-		return false
+// byHost is host for a query. Below an added domain, the upstreams keep the SRV names that no instance serves, and a
+// negative response names that domain as the zone.
+func (z *zones) byHost(b *build, q *wire.Query) (plan, bool) {
+	if b.scope.none || q.OwnProject || !z.hosts.have(q) {
+		return plan{}, false
 	}
-	zone := lastTwo(q.Name(), q.Labels)
-	return (*m)[string(zone)] || q.Labels > 1 && (*m)[string(zone[1+zone[0]:])] // the latter for *.lan
-}
-
-// lastTwo is the last two of a wire name's labels.
-func lastTwo(name []byte, labels int) []byte {
-	for ; labels > 2; labels-- {
-		name = name[1+name[0]:]
+	apex, addedAt := b.apex, z.hosts.addedAt(q.Name())
+	if apex == 0 {
+		b.apex = addedAt
 	}
-	return name
-}
-
-// changed adds the zones of new names. Zones without names stay until the whole catalog changes: that costs only time.
-func (h *hostZones) changed(changes []berth.Change, view func() View) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	zones := map[string]bool{}
-	add := func(name string) {
-		if v := view(); v != nil {
-			h.recent.Update(name, v.Named(name))
-		}
-		if packed, ok := wire.PackName(strings.TrimPrefix(name, "*.")); ok {
-			zones[string(lastTwo(packed, len(wire.SplitName(packed))))] = true
-		}
-	}
-	whole := false
-	for _, c := range changes {
-		switch {
-		case c.Host != "":
-			add(c.Host)
-		case c.All && !whole:
-			whole = true
-			if v := view(); v != nil {
-				for _, name := range slices.AppendSeq(h.recent.All(), v.Hosts()) {
-					add(name)
-				}
-			}
-		}
-	}
-	old := h.m.Load()
-	if !whole && len(zones) == 0 || old == nil && len(zones) == 0 {
-		return
-	}
-	if !whole && old != nil {
-		maps.Copy(zones, *old)
-	}
-	h.m.Store(&zones)
+	p, ok := z.host(b, wire.SplitName(q.Name()))
+	b.apex, p.host = apex, true
+	return p, ok && !(p.unserved && addedAt > 0)
 }
 
 // host answers a complete name that a container has asked for, as its service would be answered. The longest name wins;
@@ -92,28 +44,29 @@ func (z *zones) host(b *build, labels []string) (plan, bool) {
 	case v == nil || b.set.exclude[labels[0]] || isAttribute(labels, b.qtype):
 		return plan{}, false
 	case !v.Synced():
-		return plan{answer: b.servfail(dns.ExtendedErrorCodeNotReady)}, hadHost(v, labels) || z.reserved(labels)
+		had := hadHost(v, labels) || z.reserved(labels, "")
+		return plan{answer: b.servfail(dns.ExtendedErrorCodeNotReady)}, had && !b.scope.proposals
+	case b.scope.proposals:
+		return b.fromProposals(v, labels, srv)
 	}
 	for i := range labels {
 		name := strings.Join(labels[i:], ".") + "."
 		if i > 0 {
-			if services := v.Named("*." + name); len(services) > 0 {
-				return b.fromHost(v, "*."+name, services[0], "", srv), true
+			if p, ok := b.fromHost(v, "*."+name, "", srv); ok {
+				return p, true
 			}
 		}
-		services := v.Named(name)
-		if len(services) == 0 {
+		p, ok := b.fromHost(v, name, strings.Join(labels[:i], "."), srv)
+		if !ok {
 			continue
 		}
-		tag := strings.Join(labels[:i], ".")
-		p := b.fromHost(v, name, services[0], tag, srv)
-		if i > 0 && p.answer != nil && p.answer.rcode == dns.RcodeNameError && !p.answer.empty {
+		if i > 0 && p.missing() && !p.answer.empty {
 			break // no instance has the tag: the name may exist elsewhere
 		}
 		return p, true
 	}
-	if z.reserved(labels) {
-		return plan{answer: b.nxdomain(), once: true}, true
+	if z.reserved(labels, b.scope.except) {
+		return plan{answer: b.nxdomain(), once: true, unserved: srv != (srvService{})}, true
 	}
 	return plan{}, false
 }
@@ -123,38 +76,6 @@ func (z *zones) host(b *build, labels []string) (plan, bool) {
 func isAttribute(labels []string, qtype uint16) bool {
 	return qtype != dns.TypeA && qtype != dns.TypeAAAA && qtype != dns.TypeSRV &&
 		slices.ContainsFunc(labels, func(label string) bool { return strings.HasPrefix(label, "_") })
-}
-
-// reserved reports whether upstreams must not answer a name, because a container has it or has just had it. That holds for
-// the gateway and below the domains of `berth domain`. Elsewhere a container may only stand in for a host of the site.
-func (z *zones) reserved(labels []string) bool {
-	for i := range labels {
-		name := strings.Join(labels[i:], ".")
-		if i > 0 {
-			name = "*." + name
-		}
-		if z.reserves(name + ".") {
-			return true
-		}
-	}
-	return false
-}
-
-// reserves is reserved for a name or wildcard as a container has it.
-func (z *zones) reserves(name string) bool {
-	switch service := z.hosts.recent.Service(name); {
-	case service == "":
-		return false
-	case service == serviceurl.GatewayService, !z.hasCatalog(): // without which the domains are not known either
-		return true
-	}
-	name = strings.TrimSuffix(name, ".")
-	return z.domains != nil && slices.ContainsFunc(z.domains(), func(d domains.Domain) bool { return d.Has(name) })
-}
-
-// ReservedHosts returns the containers' host names that are not forwarded, even if they have no instance now.
-func (s *Server) ReservedHosts() []string {
-	return slices.DeleteFunc(s.zones.hosts.recent.All(), func(name string) bool { return !s.zones.reserves(name) })
 }
 
 // Hidden says why the complete name of a container is not answered although the container has it, or "".
@@ -174,23 +95,50 @@ func (s *Server) Hidden(name string) string {
 	return ""
 }
 
-// fromHost answers with the instances of a service that have the name themselves: containers of one image are one service
-// unless their labels say otherwise. If none has it, other services' instances say that the name leads to the service.
-func (b *build) fromHost(v View, name, service, tag string, srv srvService) plan {
-	service = strings.ToLower(service)
-	entries, pending := b.failOver(service, tag, v.Service(service))
-	if pending != nil {
-		return plan{pending: pending, build: b.clone()}
-	}
-	var own []*berth.HealthEntry
-	for _, e := range entries {
-		if e.Service.HasDNSName(name) {
-			own = append(own, e)
+// fromHost answers with the instances that claim a name, here or in a failover datacenter; false: the name is free.
+func (b *build) fromHost(v View, name, tag string, srv srvService) (plan, bool) {
+	service := b.claimant(v, name)
+	claimedHere := service != ""
+	if !claimedHere {
+		if service = b.remoteClaimant(name); service == "" {
+			return plan{}, false
 		}
 	}
-	if len(own) == 0 {
-		own = entries
+	site := *b
+	entries, pending := site.failOver(service, tag, v.Service(service))
+	if pending != nil {
+		return plan{pending: pending, build: b.clone()}, true
 	}
+	b.brief = site.brief
+	if site.dc == b.dc || !site.rules().AnyHealthy(choice.Claiming(entries)) {
+		site, entries = *b, v.Service(service)
+		if !claimedHere || b.zones.yields(name) && !b.rules().AnyUsable(holders(entries, name)) {
+			return plan{}, false
+		}
+	}
+	return site.fromInstances(service, entries, holders(entries, name), tag, srv), true
+}
+
+// holders returns the instances of a service that have the name themselves: containers of one image are one service
+// unless their labels say otherwise. If none has it, other services' instances say that the name leads to the service.
+func holders(entries []*berth.HealthEntry, name string) []*berth.HealthEntry {
+	if own := matching(entries, func(e *berth.HealthEntry) bool { return e.Service.HasDNSName(name) }); len(own) > 0 {
+		return own
+	}
+	return choice.Claiming(entries)
+}
+
+func matching[T any](list []T, match func(T) bool) (out []T) {
+	for _, item := range list {
+		if match(item) {
+			out = append(out, item)
+		}
+	}
+	return out
+}
+
+// fromInstances answers a complete name with own, which are among the entries of a service.
+func (b *build) fromInstances(service string, entries, own []*berth.HealthEntry, tag string, srv srvService) plan {
 	rules := b.rules()
 	own = proxied.Serving(own, func(e *berth.HealthEntry) bool { return rules.Health(e) == choice.Healthy })
 	serving := srv.filter(own)
@@ -198,7 +146,7 @@ func (b *build) fromHost(v View, name, service, tag string, srv srvService) plan
 		return b.fromRows(&catalogName{kind: kindService, name: service, tag: tag}, rows{instances: entries})
 	}
 	if !anyTagged(serving, tag) && anyTagged(own, tag) {
-		return plan{answer: b.nodata()} // the name is the container's, so no upstream is asked
+		return plan{answer: b.nodata(), unserved: true}
 	}
 	return b.service(serving, tag, b.serviceTTL(service, entries))
 }

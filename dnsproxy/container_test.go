@@ -201,7 +201,7 @@ func TestNames_NoFallThrough(t *testing.T) {
 	c.add("n2", "wiki.example.com", "10.0.0.2", 443, serves("api"), status(berth.StatusCritical))
 	c.add("n1", "berth-gateway", "10.0.0.3", 80, names("*.apps.example.org. *.lan."))
 	s := start(t, c, upstreams(dnstest.NewUpstream(t, records...)), func(cfg *Config) {
-		cfg.Domains = func() []domains.Domain { return []domains.Domain{{Name: "example.com"}} }
+		cfg.Domains = func() []domains.Domain { return []domains.Domain{{Name: "example.com", ProxyLabels: true}} }
 	})
 	s.CatalogChanged([]berth.Change{{All: true}}) // Resolve does not wait for Run
 	resolve := func(name, recordType, want string) {

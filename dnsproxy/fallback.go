@@ -66,7 +66,7 @@ func (b *build) now() time.Time {
 // situation also returns the first refresh under way that may change the choice of the site.
 func (b *build) situation(list []*standby, local []*berth.HealthEntry) (s choice.Situation, pending *refresh) {
 	s = choice.Situation{Rules: b.rules(), Entries: local}
-	needed, now := !s.Rules.AnyHealthy(local), time.Now()
+	needed, now := !s.Rules.AnyHealthy(choice.Claiming(local)), time.Now()
 	for _, remote := range list {
 		if needed {
 			earlier := s.Site()
@@ -91,7 +91,7 @@ func (b *build) failOver(name, tag string, local []*berth.HealthEntry) (_ []*ber
 	if list == nil && len(local) == 0 {
 		list = b.zones.standbys.of(strings.ReplaceAll(name, "_", "-"))
 	}
-	if list == nil || b.rules().AnyHealthy(local) {
+	if list == nil || b.rules().AnyHealthy(choice.Claiming(local)) {
 		return local, nil
 	}
 	b.brief = true
@@ -114,9 +114,14 @@ func losesTag(s choice.Situation, site *choice.Standby, tag string) bool {
 	return tag != "" && usable(s.Rules, s.Entries) && !usable(s.Rules.Remote(), site.Entries)
 }
 
-// settle returns a plan for q that waits for no refresh. It blocks.
+// settle returns a plan for q that waits for no refresh and no inquiry. It blocks.
 func (z *zones) settle(ctx context.Context, q *wire.Query, p plan) plan {
-	for p.pending != nil {
+	for p.pending != nil || p.inquiry != nil {
+		if p.inquiry != nil {
+			p.inquiry.ask(ctx)
+			p = p.inquiry.plan(q)
+			continue
+		}
 		if !p.pending.wait(ctx) {
 			return plan{answer: p.build.servfail(wire.NoEDE)}
 		}

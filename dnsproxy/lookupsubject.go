@@ -171,6 +171,18 @@ func (s *Server) subjectOfHost(labels []string, found bool) (lookups.Subject, bo
 			return lookups.Subject{Services: []string{strings.ToLower(services[0])}, Exists: true}, true
 		}
 	}
+	if !found || v == nil {
+		return lookups.Subject{}, false
+	}
+	for name := range nameAndWildcards(labels) { // it is only proposed, or has failed over
+		service := strings.TrimSuffix(name, ".")
+		if !fromLabels(v, name, service) {
+			service = (&build{zones: &s.zones}).remoteClaimant(name)
+		}
+		if service != "" {
+			return lookups.Subject{Services: []string{service}, Exists: true}, true
+		}
+	}
 	return lookups.Subject{}, false
 }
 

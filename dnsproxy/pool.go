@@ -232,6 +232,9 @@ func (p *pool) dropRecord(m *member) {
 func (p *pool) answer(b *build) *answer {
 	var addresses, hostNames bool
 	for c, used := range p.used {
+		if used && c.Health == choice.Held { // the pool lacks those that are held for a time
+			return nil
+		}
 		addresses = addresses || used && !c.hostName
 		hostNames = hostNames || used && c.hostName
 	}

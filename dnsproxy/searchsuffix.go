@@ -46,7 +46,7 @@ func (z *zones) suffixesHost(set *settings, q *wire.Query, at int) bool {
 	host, suffix := q.Name()[:at], q.Name()[at:]
 	return z.hosts.m.Load() != nil && len(suffix) > 1 &&
 		(set.site.search[string(suffix)] || bytes.HasSuffix(host, suffix[:len(suffix)-1])) &&
-		z.reserved(wire.SplitName(host)) && !set.claims(q, suffix)
+		z.reserved(wire.SplitName(host), "") && !set.claims(q, suffix)
 }
 
 // meansCatalog reports whether the labels left of the catalog's domain can only be meant for the catalog. A site may have a

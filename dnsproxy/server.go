@@ -9,12 +9,14 @@ import (
 	"net"
 	"net/netip"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"berth"
 	"berth/dnsproxy/forward"
+	"berth/dnsproxy/internal/recent"
 	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
 	"berth/internal/dropin/dnsmasq"
@@ -96,13 +98,15 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s.zones.log, s.zones.view, s.zones.forwarder = s.log, cfg.View, s.forwarder
-	s.zones.domains = cfg.Domains
-	for _, name := range cfg.FormerHosts {
-		s.zones.hosts.recent.Update(name, []string{name}) // its service is not known
+	s.zones.hosts.hostDomains = hostDomains{source: cfg.Domains, known: cfg.DomainsKnown, allowed: cfg.AllowHosts}
+	s.zones.hosts.readDomains(s.forwarder)
+	for _, name := range cfg.FormerHosts { // their services are not known
+		s.zones.hosts.recent.Hold(name, recent.Claim{Service: name, Label: slices.Contains(cfg.FormerLabelHosts, name)})
 	}
 	s.zones.remotes = remotes{ask: cfg.Remote, asked: make(chan struct{}, 1), m: map[remoteKey]*remoteName{}}
 	s.zones.standbys = standbys{
 		ask: cfg.Remote, wanted: cfg.Failovers, healthy: s.healthyElsewhere, changed: make(chan struct{}, 1),
+		renamed: func() { s.CatalogChanged([]berth.Change{{All: true}}) },
 	}
 	if err := s.listeners.listen(cfg.Addrs, cfg.OptionalAddrs); err != nil {
 		return nil, err
@@ -190,7 +194,10 @@ func (s *Server) serve(ctx context.Context, g *errgroup.Group, b *socket.Binding
 // CatalogChanged makes answers from the changed services and nodes stale; the next question builds them again from a
 // View. It never blocks.
 func (s *Server) CatalogChanged(changes []berth.Change) {
-	s.zones.hosts.changed(changes, s.zones.view)
+	if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All || c.Domains }) {
+		s.zones.hosts.readDomains(s.forwarder)
+	}
+	s.zones.hosts.changed(changes, s.zones.view, &s.zones.standbys)
 	if s.zones.standbys.update() {
 		s.zones.versions.changed([]berth.Change{{All: true}})
 	}
@@ -263,8 +270,8 @@ func (s *Server) local(q *wire.Query, set *settings, out []byte, now time.Time, 
 		c.zoneMisses.Add(1)
 		return s.send(q, a, out, now, c), "zone", nil
 	}
-	planFirst := mayJoinCatalog(q)
-	if !planFirst && !s.zones.hosts.have(q) { // a container may have got the name since it was forwarded
+	planFirst := mayJoinCatalog(q) || s.zones.hosts.have(q) // a container may have got the name since it was forwarded
+	if !planFirst {
 		if reply := s.forwarder.Cached(q, out, now); reply != nil {
 			s.noteForwarded(q, reply, now, c)
 			return c.cacheHit(reply), "cache", nil
@@ -272,7 +279,11 @@ func (s *Server) local(q *wire.Query, set *settings, out []byte, now time.Time, 
 	}
 	p := s.zones.plan(set, q)
 	s.markLookup(q, cmp.Or(p.answer, p.fallback))
-	if planFirst && p.route != nil {
+	if p.reply != nil {
+		s.noteForwarded(q, p.reply, now, c)
+		return c.cacheHit(append(out, p.reply...)), "cache", nil
+	}
+	if planFirst && p.route != nil && p.inquiry == nil {
 		if reply := s.forwarder.Cached(q, out, now); reply != nil {
 			s.noteForwarded(q, reply, now, c)
 			return c.cacheHit(s.noteFallback(q, &p, s.orFallback(q, &p, reply, out), now, c)), "cache", nil
@@ -329,9 +340,13 @@ func (s *Server) send(q *wire.Query, a *answer, out []byte, now time.Time, c *co
 // respondLater answers a question that needs other hosts, as planned. It blocks until there is a reply.
 func (s *Server) respondLater(ctx context.Context, q *wire.Query, p *plan, out []byte, c *counters) []byte {
 	began := time.Now()
-	if p.pending != nil {
+	if p.pending != nil || p.inquiry != nil {
 		*p = s.zones.settle(ctx, q, *p)
 		s.markLookup(q, p.fallback)
+	}
+	if p.reply != nil {
+		s.fromUpstream(q, p.reply, began, c)
+		return append(out, p.reply...)
 	}
 	if p.route != nil {
 		reply := s.orFallback(q, p, s.forwarder.Reply(ctx, *p.route, q, out), out)

@@ -28,6 +28,7 @@ type build struct {
 	apex  int     // offset of the SOA's owner in the question's name
 	dc    string
 	asker berth.Asker
+	scope hostScope
 
 	chosen bool   // a prepared query has picked the instances by health
 	sorted bool   // it has also put the nearest first

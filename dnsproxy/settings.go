@@ -174,6 +174,9 @@ func newRules(f *forward.Config) zoneIndex[rule] {
 	return indexZones(rules)
 }
 
+// forwardsNothing reports whether the configuration has no upstream, and no source of one.
+func (s *settings) forwardsNothing() bool { return s.dnsmasqRoutes.noUpstreams && !s.manyRoutes }
+
 // tooOld tells whether the replica has not heard from a leader for longer than answers may be old. Kept answers are built
 // again every maxAge, so clients see them for that much longer.
 func (s *settings) tooOld(v View) bool {

@@ -129,6 +129,12 @@ func (s *Server) admit(q *wire.Query, p *plan, now time.Time, c *counters) *rese
 
 // withoutSlot makes the reply that q would get if the other hosts failed.
 func (s *Server) withoutSlot(q *wire.Query, p *plan, out []byte, c *counters) (reply []byte) {
+	if in := p.inquiry; in != nil {
+		in.gaveUp = true
+		if *p = in.plan(q); p.answer != nil {
+			return s.send(q, p.answer, out, time.Now(), c)
+		}
+	}
 	if p.route != nil {
 		reply = s.forwarder.Stale(q, out)
 	}

@@ -33,9 +33,11 @@ type standbys struct {
 	wanted  func() map[string][]string
 	healthy func([]*berth.HealthEntry) bool // reports whether any of them is
 	changed chan struct{}
+	renamed func() // called when hosts has changed
 
-	mu sync.Mutex                            // held while m is replaced
-	m  atomic.Pointer[map[string][]*standby] // by service
+	mu     sync.Mutex                            // held while m or byHost is replaced
+	m      atomic.Pointer[map[string][]*standby] // by service
+	byHost atomic.Pointer[map[string]string]     // see hosts
 }
 
 func (ss *standbys) all() map[string][]*standby {
@@ -100,6 +102,7 @@ func (ss *standbys) run(ctx context.Context) error {
 	defer jobs.Wait()
 	running := map[*standby]context.CancelFunc{}
 	for signal.Await(ctx, ss.changed) {
+		ss.indexHosts()
 		for s, stop := range running {
 			if !slices.Contains(ss.of(s.service), s) {
 				stop()
@@ -184,8 +187,13 @@ func (ss *standbys) follow(ctx context.Context, s *standby) {
 		} else {
 			retry.Reset()
 		}
+		names := s.hostNames()
 		if inUse := s.store(entries, ss.healthy(entries), err); inUse {
 			pause = standbyBusy
+		}
+		if !slices.Equal(names, s.hostNames()) {
+			ss.indexHosts()
+			ss.renamed()
 		}
 		if backoff.SleepOr(ctx, pause, s.needed) != nil {
 			return

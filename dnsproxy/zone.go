@@ -12,7 +12,6 @@ import (
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/wire"
 	"berth/internal/choice"
-	"berth/internal/domains"
 	"berth/internal/dropin/dnsmasq"
 	"berth/internal/proxied"
 	"berth/internal/text/servicename"
@@ -31,7 +30,6 @@ type zones struct {
 	suspect   atomic.Pointer[choice.Hosts] // likewise
 	forwarder *forward.Forwarder           // for the targets of aliases
 	hosts     hostZones
-	domains   func() []domains.Domain // may be nil
 	pools     pools
 	set       atomic.Pointer[settings]
 }
@@ -47,23 +45,49 @@ type plan struct {
 	route   *forward.Route // upstreams to ask
 	build   *build
 
-	fallback *answer // with route: the answer unless an upstream knows the name
+	fallback *answer  // with route: the answer unless an upstream knows the name
+	inquiry  *inquiry // with route: it waits for these upstreams, after which the plan is made again
+	reply    []byte   // with route: what the upstreams have replied already
+
+	host      bool // the name is a container's
+	unserved  bool // it is an SRV name that no instance serves
+	leftAlone bool // the answer has proposals with proxied.MetaLeftAlone
+}
+
+// hasRecords reports whether a local plan is an alias, or has more than CNAMEs.
+func (p *plan) hasRecords() bool {
+	if a := p.answer; a != nil && a.count() > 0 {
+		return wire.Get16(a.record(a.count()-1).body, 0) != dns.TypeCNAME
+	}
+	return p.cname != ""
 }
 
 // route tells where the forwarder sends q; false: q is not forwarded.
 func (z *zones) route(q *wire.Query) (forward.Route, bool) {
-	p := z.plan(z.set.Load(), q)
+	p := z.planWithin(hostScope{none: z.hosts.addedAt(q.Name()) > 0}, z.set.Load(), q)
 	if p.route == nil {
 		return forward.Route{}, false
 	}
 	return *p.route, true
 }
 
-// plan decides how to answer q. A name exists if static data has other types of it or names below it, whatever the
-// other sources say.
+// plan decides how to answer q.
 func (z *zones) plan(set *settings, q *wire.Query) plan {
+	if z.hosts.addedAt(q.Name()) == 0 {
+		return z.planWithin(hostScope{}, set, q)
+	}
+	in := &inquiry{zones: z, set: set, replies: map[string][]byte{}}
+	if z.forwarder.CameBack(q) {
+		return plan{answer: in.build(q).nxdomain(), once: true}
+	}
+	return in.plan(q)
+}
+
+// planWithin is plan without regard to the upstreams' responses. A name exists if static data has other types of it or
+// names below it, whatever the other sources say.
+func (z *zones) planWithin(scope hostScope, set *settings, q *wire.Query) plan {
 	seen := z.versions.all.Load()
-	p := set.static.dnsmasq.restrict(set, q, z.firstPlan(set, q))
+	p := set.static.dnsmasq.restrict(set, q, z.firstPlan(scope, set, q))
 	if p.answer != nil && p.answer.version == nil { // a container may get the name
 		p.answer.version, p.answer.seen = &z.versions.all, seen
 	}
@@ -86,8 +110,8 @@ func (z *zones) plan(set *settings, q *wire.Query) plan {
 
 // firstPlan is the first answer in this order: static data, reverse names of the catalog, per-domain upstreams longer
 // than our domain, catalog names, hosts of containers, special names, short names, reverse names of private networks, upstreams.
-func (z *zones) firstPlan(set *settings, q *wire.Query) plan {
-	b := &build{set: set, qtype: q.Type, zone: set.domain, at: -1, dc: set.dc, zones: z}
+func (z *zones) firstPlan(scope hostScope, set *settings, q *wire.Query) plan {
+	b := &build{set: set, qtype: q.Type, zone: set.domain, at: -1, dc: set.dc, zones: z, scope: scope}
 	b.asker = berth.Asker{Node: set.node, Networks: q.Networks, OnHost: q.OnHost, Bridges: set.bridges}
 	rule, ruleAt := set.rules.find(q.Name())
 	if rule != nil && rule.index < 0 {
@@ -126,10 +150,8 @@ func (z *zones) byName(b *build, q *wire.Query, rule *rule, ruleAt int) plan {
 		}
 		return z.inDomain(b, labels)
 	}
-	if z.hosts.have(q) && !q.OwnProject {
-		if p, ok := z.host(b, wire.SplitName(q.Name())); ok {
-			return p
-		}
+	if p, ok := z.byHost(b, q); ok {
+		return p
 	}
 	if rule == nil || match.Length > len(rule.text) && match.Action != dnsmasq.Catalog {
 		if p, ok := z.byDomain(b, q, match); ok {

@@ -20,25 +20,45 @@ type Names struct {
 	pruned  time.Time
 }
 
+// Claim says who has a name, and by which right.
+type Claim struct {
+	Service string
+	Label   bool // the name is from proxy labels
+	Added   bool // it is below a domain of `berth domain`, or has been
+}
+
 type entry struct {
-	service string
-	left    time.Time // zero: the service has the name now
+	Claim
+	left time.Time // zero: the service has the name now
 }
 
 func (e entry) expired(now time.Time) bool { return !e.left.IsZero() && now.Sub(e.left) >= For }
 
-// Update notes to which services a name leads now, if to any.
-func (n *Names) Update(name string, services []string) {
+// Hold notes that a name is claimed now.
+func (n *Names) Hold(name string, c Claim) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	now := time.Now()
 	if n.entries == nil {
 		n.entries = map[string]entry{}
 	}
-	if len(services) > 0 {
-		n.entries[name] = entry{service: services[0]}
-	} else if e, known := n.entries[name]; known && e.left.IsZero() {
-		n.entries[name] = entry{e.service, now}
+	c.Added = c.Added || n.entries[name].Added
+	n.entries[name] = entry{Claim: c}
+}
+
+// Forget drops a name at once.
+func (n *Names) Forget(name string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	delete(n.entries, name)
+}
+
+// Release notes that a name is not claimed now.
+func (n *Names) Release(name string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	now := time.Now()
+	if e, known := n.entries[name]; known && e.left.IsZero() {
+		n.entries[name] = entry{e.Claim, now}
 	}
 	if now.Sub(n.pruned) >= For {
 		n.pruned = now
@@ -46,14 +66,14 @@ func (n *Names) Update(name string, services []string) {
 	}
 }
 
-// Service returns the service that has a name or has had it recently, or "".
-func (n *Names) Service(name string) string {
+// Claim returns the present or recent claim to a name, or the zero value.
+func (n *Names) Claim(name string) Claim {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
 	if e := n.entries[name]; !e.expired(time.Now()) {
-		return e.service
+		return e.Claim
 	}
-	return ""
+	return Claim{}
 }
 
 // All returns the names that are remembered.

@@ -11,15 +11,15 @@ import (
 func TestNames_CountFromTheLastInstance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var n Names
-		n.Update("a.lan.", []string{"a"})
+		n.Hold("a.lan.", Claim{Service: "a"})
 		time.Sleep(2 * For)
-		n.Update("a.lan.", nil)
+		n.Release("a.lan.")
 		time.Sleep(For - time.Second)
-		n.Update("a.lan.", nil)
-		testutil.Equal(t, n.Service("a.lan."), "a")
+		n.Release("a.lan.")
+		testutil.Equal(t, n.Claim("a.lan.").Service, "a")
 		time.Sleep(time.Second)
-		testutil.Equal(t, n.Service("a.lan."), "")
-		n.Update("b.lan.", nil)
+		testutil.Equal(t, n.Claim("a.lan.").Service, "")
+		n.Release("b.lan.")
 		testutil.Equal(t, len(n.All()), 0)
 	})
 }

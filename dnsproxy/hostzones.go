@@ -1,0 +1,99 @@
+package dnsproxy
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"berth"
+	"berth/dnsproxy/internal/recent"
+	"berth/dnsproxy/wire"
+)
+
+// hostZones has the last two labels of all complete names that containers have asked for, such as example.lan. For names
+// outside these zones, which are nearly all, one look into it is enough.
+type hostZones struct {
+	mu sync.Mutex                      // held while m is replaced
+	m  atomic.Pointer[map[string]bool] // by wire name
+
+	recent recent.Names
+	hostDomains
+}
+
+// have tells whether a container may have asked for the name of q.
+func (h *hostZones) have(q *wire.Query) bool {
+	if h.addedAt(q.Name()) > 0 {
+		return true
+	}
+	m := h.m.Load()
+	if m == nil {
+		return false
+	}
+	zone := lastTwo(q.Name(), q.Labels)
+	return (*m)[string(zone)] || q.Labels > 1 && (*m)[string(zone[1+zone[0]:])] // the latter for *.lan
+}
+
+// lastTwo is the last two of a wire name's labels.
+func lastTwo(name []byte, labels int) []byte {
+	for ; labels > 2; labels-- {
+		name = name[1+name[0]:]
+	}
+	return name
+}
+
+// changed adds the zones of new names. Zones without names stay until the whole catalog changes: that costs only time.
+func (h *hostZones) changed(changes []berth.Change, view func() View, remote *standbys) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	zones := map[string]bool{}
+	add := func(name string) {
+		if v := view(); v != nil {
+			h.note(v, name)
+		}
+		if packed, ok := wire.PackName(strings.TrimPrefix(name, "*.")); ok {
+			zones[string(lastTwo(packed, len(wire.SplitName(packed))))] = true
+		}
+	}
+	whole := false
+	for _, c := range changes {
+		switch {
+		case c.Host != "":
+			add(c.Host)
+		case (c.All || c.Domains) && !whole:
+			whole = true
+			for name := range remote.hosts() {
+				add(name)
+			}
+			if v := view(); v != nil {
+				for _, name := range slices.AppendSeq(h.recent.All(), v.Hosts()) {
+					add(name)
+				}
+			}
+		case strings.Contains(c.Service, ".") && h.recent.Claim(c.Service+".").Service != "":
+			add(c.Service + ".") // a proposal may have got its verdict
+		}
+	}
+	old := h.m.Load()
+	if !whole && len(zones) == 0 || old == nil && len(zones) == 0 {
+		return
+	}
+	if !whole && old != nil {
+		maps.Copy(zones, *old)
+	}
+	h.m.Store(&zones)
+}
+
+// note records who claims a name now. A name that a proxy has failed to serve ends with its last claim.
+func (h *hostZones) note(v View, name string) {
+	services := v.Named(name)
+	switch {
+	case len(services) > 0:
+		h.recent.Hold(name, recent.Claim{Service: services[0], Label: fromLabels(v, name, services[0]), Added: h.isAdded(name)})
+	case disproved(v, name):
+		h.recent.Forget(name)
+	default:
+		h.recent.Release(name)
+	}
+}

@@ -1,0 +1,128 @@
+package dnsproxy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"berth"
+	"berth/dnsproxy/internal/records"
+	"berth/dnsproxy/wire"
+	"berth/internal/proxied"
+
+	"github.com/miekg/dns"
+)
+
+func proposes(e *berth.HealthEntry) bool { return proxied.Proposes(e.Service.Meta) }
+
+// disproved reports whether a host has asked its proxy for a complete name, and does not claim it.
+func disproved(v View, name string) bool {
+	return slices.ContainsFunc(v.Service(strings.TrimSuffix(name, ".")), func(e *berth.HealthEntry) bool {
+		return proposes(e) && proxied.ProofOf(e.Service.Meta) != proxied.Pending
+	})
+}
+
+// fromProposals answers with the instances that propose a name, or else the nearest wildcard.
+func (b *build) fromProposals(v View, labels []string, srv srvService) (plan, bool) {
+	for name := range nameAndWildcards(labels) {
+		if !b.zones.hosts.readsLabels(name) {
+			break
+		}
+		service, site := strings.TrimSuffix(name, "."), *b
+		entries, pending := site.failOver(service, "", v.Service(service))
+		if pending != nil {
+			return plan{pending: pending, build: b.clone()}, true
+		}
+		if own := matching(entries, proposes); len(own) > 0 {
+			p := site.fromInstances(service, entries, own, "", srv)
+			p.leftAlone = slices.ContainsFunc(own, func(e *berth.HealthEntry) bool { return proxied.LeftAlone(e.Service.Meta) })
+			return p, true
+		}
+		if b.zones.reserves(name) {
+			break
+		}
+	}
+	return plan{}, false
+}
+
+// address plans a type that containers answer. Proposals count only if nothing else has an address for the name.
+func (in *inquiry) address(q *wire.Query) plan {
+	p := in.within(hostScope{except: in.except}, q)
+	if p.host && p.hasRecords() || in.except != "" {
+		return p
+	}
+	offer := in.within(hostScope{proposals: true}, q)
+	if !offer.host {
+		return p
+	}
+	if p.route != nil && !offer.leftAlone && in.zones.forwarder.Silent(*p.route) {
+		in.gaveUp = true
+	}
+	found, unsure := in.findAddress(q)
+	if found || unsure && offer.leftAlone {
+		return p
+	}
+	offer.once = offer.once || unsure
+	return offer
+}
+
+// findAddress reports whether the host that q is about has an address of either family without any proposal. unsure
+// says that the upstreams have failed, or that the name's containers are down.
+func (in *inquiry) findAddress(q *wire.Query) (found, unsure bool) {
+	name := q.Name()
+	if srv, _ := cutSRVService(wire.SplitName(name)); srv != (srvService{}) {
+		name = name[1+name[0]:]
+		name = name[1+name[0]:]
+	}
+	for _, family := range []uint16{dns.TypeA, dns.TypeAAAA} {
+		sub := q.About(name, family)
+		p := in.withLocalTargets(sub, in.within(hostScope{except: in.except}, sub))
+		if p.route == nil {
+			found, unsure = p.hasRecords(), unsure || p.host
+		} else if r := in.response(p.route, sub); r != nil {
+			found = r.Truncated() || slices.ContainsFunc(r.Answer, func(rr records.Record) bool { return rr.IsAddress() })
+		} else if !in.set.forwardsNothing() {
+			unsure = true
+		}
+		if found {
+			return true, false
+		}
+	}
+	return false, unsure
+}
+
+// ServedElsewhere reports whether another service claims a host name, or whether the name has an address without the
+// proxy labels that have it. For a wildcard it looks up a name below. It blocks, and fails if the upstreams do.
+func (s *Server) ServedElsewhere(ctx context.Context, name string) (bool, error) {
+	name = dns.CanonicalName(name)
+	packed, ok := wire.PackName(strings.Replace(name, "*", "berth-any-name", 1))
+	if !ok || name == "." {
+		return false, berth.Invalid(fmt.Sprintf("%q is no host name", name))
+	}
+	if !s.zones.hasCatalog() {
+		return false, errors.New("DNS has no catalog yet")
+	}
+	q := wire.NewQuery(packed, dns.TypeA)
+	q.Loopback, q.OnHost = true, true
+	in := &inquiry{zones: &s.zones, set: s.current(), client: q, except: name, replies: map[string][]byte{}}
+	b := &build{set: in.set, zones: in.zones, scope: hostScope{except: name}}
+	for ctx.Err() == nil {
+		in.lacking, in.targets = nil, 0
+		claimed := b.claimant(s.zones.view(), name) != "" || in.within(b.scope, q).host
+		switch found, unsure := in.findAddress(q); {
+		case in.lacking != nil && in.lacking.pending != nil:
+			in.lacking.pending.wait(ctx)
+		case claimed, found:
+			return true, nil
+		case in.lacking != nil:
+			in.ask(ctx)
+		case unsure:
+			return false, fmt.Errorf("no DNS upstream answers for %s", strings.TrimSuffix(name, "."))
+		default:
+			return false, nil
+		}
+	}
+	return false, ctx.Err()
+}

@@ -1,0 +1,66 @@
+package dnsproxy
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// remoteClaimant returns the service whose failover may answer a complete name that no local instance claims, or "".
+// Another datacenter gets no name that a container of this one could not have.
+func (b *build) remoteClaimant(name string) string {
+	z := b.zones
+	if len(z.standbys.all()) == 0 {
+		return ""
+	}
+	own := strings.TrimSuffix(name, ".")
+	if z.standbys.of(own) != nil && b.takesLabel(name) {
+		return own
+	}
+	if !z.hosts.allows(name) {
+		return ""
+	}
+	last := z.hosts.recent.Claim(name)
+	if service := strings.ToLower(last.Service); !last.Label && z.standbys.of(service) != nil {
+		return service
+	}
+	return z.standbys.hosts()[name]
+}
+
+// hosts returns the services by the names that SERVICE_HOSTS gives them in their failover datacenters.
+func (ss *standbys) hosts() map[string]string {
+	if m := ss.byHost.Load(); m != nil {
+		return *m
+	}
+	return nil
+}
+
+// indexHosts brings hosts up to date.
+func (ss *standbys) indexHosts() {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	next := map[string]string{}
+	for _, service := range slices.Sorted(maps.Keys(ss.all())) { // so that all agents agree
+		for _, s := range ss.of(service) {
+			for _, name := range s.hostNames() {
+				next[name] = service
+			}
+		}
+	}
+	ss.byHost.Store(&next)
+}
+
+func (s *standby) hostNames() (names []string) {
+	for _, e := range s.last().Entries {
+		if e.Service == nil || isProxied(e) {
+			continue
+		}
+		for name, service := range e.Service.DNSNames() {
+			if strings.HasSuffix(name, ".") && service == e.Service.Name {
+				names = append(names, name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}

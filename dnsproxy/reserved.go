@@ -1,0 +1,108 @@
+package dnsproxy
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"berth"
+	"berth/internal/choice"
+	"berth/internal/proxied"
+	"berth/internal/serviceurl"
+)
+
+// nameAndWildcards yields a complete name, and then the wildcards that cover it, the nearest first.
+func nameAndWildcards(labels []string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		prefix := ""
+		for i := range labels {
+			if !yield(prefix + strings.Join(labels[i:], ".") + ".") {
+				return
+			}
+			prefix = "*."
+		}
+	}
+}
+
+// reserved reports whether upstreams must not give a name its address, because a container has it or has just had it. That
+// holds for the gateway and below the domains of `berth domain`. Elsewhere a container may only stand in for a host of the
+// site. The name or wildcard except does not count.
+func (z *zones) reserved(labels []string, except string) bool {
+	for name := range nameAndWildcards(labels) {
+		if name != except && z.reserves(name) && !z.yields(name) {
+			return true
+		}
+	}
+	return false
+}
+
+// yields reports whether a name is forwarded while its claims have no usable instance.
+func (z *zones) yields(name string) bool {
+	return z.hosts.readsLabels(name) && z.hasCatalog() && disproved(z.view(), name)
+}
+
+// reserves is reserved for a name or wildcard as a container has it.
+func (z *zones) reserves(name string) bool {
+	switch claim := z.hosts.recent.Claim(name); {
+	case claim.Service == "":
+		return false
+	case !z.hasCatalog(): // without which the domains are not known either
+		return true
+	case claim.Label:
+		return z.hosts.readsLabels(name)
+	case claim.Service == serviceurl.GatewayService:
+		return !claim.Added || z.hosts.allows(name)
+	}
+	return z.hosts.isAdded(name)
+}
+
+// ReservedHosts returns the containers' host names that are not forwarded, even if they have no instance now.
+func (s *Server) ReservedHosts() []string {
+	return matching(s.zones.hosts.recent.All(), s.zones.reserves)
+}
+
+// TakenHosts returns the next server's Config.FormerHosts and Config.FormerLabelHosts, sorted.
+func (s *Server) TakenHosts() (all, fromLabels []string) {
+	z := &s.zones
+	b := &build{set: s.current(), zones: z}
+	all = matching(z.hosts.recent.All(), func(name string) bool { return z.reserves(name) || b.claimant(z.view(), name) != "" })
+	slices.Sort(all)
+	return all, matching(all, func(name string) bool { return z.hosts.recent.Claim(name).Label })
+}
+
+// claimant returns the service that has a complete name in this datacenter, or "". It leaves out the claims that a change
+// of the domains has ended, since a dead host cannot withdraw them.
+func (b *build) claimant(v View, name string) string {
+	for _, service := range v.Named(name) {
+		service = strings.ToLower(service)
+		if fromLabels(v, name, service) {
+			if b.takesLabel(name) {
+				return service
+			}
+		} else if b.zones.hosts.allows(name) || !b.onDeadHosts(holders(v.Service(service), name)) {
+			return service // a live host may allow more than this one
+		}
+	}
+	return ""
+}
+
+func (b *build) takesLabel(name string) bool {
+	return name != b.scope.except && b.zones.hosts.readsLabels(name)
+}
+
+func isProxied(e *berth.HealthEntry) bool { return proxied.Is(e.Service.Meta) }
+
+// fromLabels reports whether a service stands for a complete name in proxy labels.
+func fromLabels(v View, name, service string) bool {
+	return service == strings.TrimSuffix(name, ".") && slices.ContainsFunc(v.Service(service), isProxied)
+}
+
+// onDeadHosts reports whether there are instances, and all are out of DNS with their hosts.
+func (b *build) onDeadHosts(entries []*berth.HealthEntry) bool {
+	dead := func(c *berth.Check) bool {
+		return c.CheckID == berth.NodeHealthCheckID && c.Status == berth.StatusCritical
+	}
+	return len(entries) > 0 && !slices.ContainsFunc(entries, func(e *berth.HealthEntry) bool {
+		return !slices.ContainsFunc(e.Checks, dead) || b.rules().Health(e) != choice.Unhealthy
+	})
+}

@@ -1,0 +1,114 @@
+package dnsproxy
+
+import (
+	"slices"
+
+	"berth/dnsproxy/internal/records"
+	"berth/dnsproxy/wire"
+
+	"github.com/miekg/dns"
+)
+
+// byType shares out a name below an added domain: containers have its address, and the upstreams its other records.
+func (in *inquiry) byType(q *wire.Query) plan {
+	switch q.Type {
+	case dns.TypeA, dns.TypeAAAA, dns.TypeHTTPS, dns.TypeSVCB, dns.TypeANY:
+		return in.address(q)
+	case dns.TypeSRV:
+		return in.srv(q)
+	}
+	p := in.within(hostScope{none: true}, q)
+	_, labels := cutSRVService(wire.SplitName(q.Name()))
+	if isAttribute(labels, q.Type) || !in.address(q.About(q.Name(), dns.TypeA)).host {
+		return p
+	}
+	if p.missing() || p.route != nil && in.set.forwardsNothing() {
+		return plan{answer: in.build(q).nodata()}
+	}
+	if p.route != nil {
+		r := in.response(p.route, q)
+		if r != nil && (r.Rcode == dns.RcodeNameError || slices.ContainsFunc(r.Answer, isCNAME)) {
+			return plan{answer: in.besideAddress(q, r), once: true}
+		}
+	}
+	return p
+}
+
+// srv prefers the upstreams' records to SERVFAIL while no catalog says which SRV names the instances serve.
+func (in *inquiry) srv(q *wire.Query) plan {
+	p := in.address(q)
+	if !p.host || in.zones.hasCatalog() {
+		return p
+	}
+	if rest := in.within(hostScope{none: true}, q); rest.route != nil {
+		r := in.response(rest.route, q)
+		if r != nil && len(r.Answer) > 0 && r.Answer[0].Type == dns.TypeSRV {
+			return rest
+		}
+	}
+	return p
+}
+
+func isCNAME(rr records.Record) bool { return rr.Type == dns.TypeCNAME }
+
+func recordOf(rr records.Record) record {
+	return record{owner: []byte(rr.Owner), body: rr.AppendBody(nil)}
+}
+
+func (in *inquiry) build(q *wire.Query) *build {
+	return &build{set: in.set, qtype: q.Type, zone: in.set.domain, at: -1, apex: in.zones.hosts.addedAt(q.Name())}
+}
+
+// besideAddress rewrites an upstream's NXDOMAIN or CNAME for a container's name, since caches would apply either to the
+// address too. The name gets the records of the CNAME's target, except those that would make it a zone.
+func (in *inquiry) besideAddress(q *wire.Query, r *records.Response) *answer {
+	a := in.build(q).nodata()
+	a.aa, a.tc = false, r.Truncated() && !q.TCP
+	inherits := !slices.Contains([]uint16{dns.TypeCNAME, dns.TypeSOA, dns.TypeNS, dns.TypeDS, dns.TypeDNSKEY}, q.Type)
+	for _, rr := range r.Answer {
+		if rr.Type == q.Type && inherits {
+			a.soa, a.recs = nil, append(a.recs, record{body: rr.AppendBody(nil)})
+		}
+	}
+	for _, rr := range r.Authority {
+		if _, above := wire.Suffix(q.Name(), []byte(records.Lower(rr.Owner))); above && rr.Type == dns.TypeSOA {
+			a.soa, a.auth = nil, []record{recordOf(rr)}
+		}
+	}
+	return a
+}
+
+// withLocalTargets ends a forwarded chain of CNAMEs at the first name below an added domain that this server answers.
+func (in *inquiry) withLocalTargets(q *wire.Query, p plan) plan {
+	if p.route == nil {
+		return p
+	}
+	r := in.response(p.route, q)
+	if r == nil || q.Type == dns.TypeCNAME || q.Type == dns.TypeANY {
+		return p
+	}
+	var chain []record
+	for _, rr := range matching(r.Answer, isCNAME) {
+		chain = append(chain, recordOf(rr))
+		target := q.About([]byte(rr.Target()), q.Type)
+		if in.zones.hosts.addedAt(target.Name()) == 0 || in.targets == 4*maxChain { // CNAMEs may form a circle
+			continue
+		}
+		in.targets++
+		switch local := in.byType(target); {
+		case local.cname != "":
+			return in.build(q).alias(dotted(target.Name()), rr.TTL)
+		case local.answer == nil, local.missing():
+		case local.answer.rcode != dns.RcodeSuccess:
+			return local
+		default:
+			a := in.build(q).nodata()
+			a.aa, a.recs, a.lead = false, chain, len(chain)
+			if a.take(local.answer, target.Name()); local.hasRecords() {
+				a.soa = nil
+			}
+			return plan{answer: a, once: true}
+		}
+	}
+	return p
+}
