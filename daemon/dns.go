@@ -18,7 +18,6 @@ import (
 	"berth/dnsproxy"
 	"berth/internal/backoff"
 	"berth/internal/datadir"
-	"berth/internal/domains"
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/watcher"
 	"berth/internal/host/sockets"
@@ -49,7 +48,8 @@ func RunStandby(ctx context.Context, addrs []string, log io.Writer) error {
 func (d *daemon) recordRules(ctx context.Context) error {
 	r := standby.Recorder{
 		Log: d.part("dns"), File: standbyRules, Link: d.listeners.Link(),
-		Reloaded: d.reloader.Succeeded(), Reserved: d.dns.ReservedHosts,
+		Reloaded: d.reloader.Succeeded(), Hosts: d.dns.TakenHosts,
+		Domains: d.view.Domains, DomainsChanged: d.view.DomainsChanged(),
 	}
 	r.Rules = func() standby.Rules {
 		c := d.reloader.Applied()
@@ -103,15 +103,16 @@ func (d *daemon) openDNS() (err error) {
 	dns.View, dns.Remote, dns.Networks = d.view.Readable, d.view.Remote(), d.docker.Networks
 	dns.Bridges, dns.ProjectOf, dns.Links = d.docker.Bridges, d.docker.ProjectOf, sockets.ContainerLinks()
 	dns.Failovers = store.NewQueries(d.store).Failovers
-	dns.Domains = func() []domains.Domain { return d.store.View().Domains() }
+	dns.Domains, dns.DomainsKnown = d.view.Domains, store.NewQueries(d.store).Known
+	dns.AllowHosts = d.cfg.Registrator.AllowHosts
 	if d.listeners.HasStandby() {
-		dns.FormerHosts = standby.SavedHosts(standbyRules)
+		dns.FormerHosts, dns.FormerLabelHosts = standby.SavedHosts(standbyRules)
 	}
 	if d.dns, err = d.listeners.Listen(dns); err != nil {
 		return dnsFailure(err)
 	}
 	d.view.Attach(d.dns)
-	d.store.OnChange(d.dns.CatalogChanged)
+	d.store.OnChange(d.view.CatalogChanged)
 	return nil
 }
 

@@ -6,11 +6,14 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"slices"
 
 	"berth"
 	"berth/daemon/internal/agenttoken"
 	"berth/dnsproxy"
 	"berth/internal/client"
+	"berth/internal/domains"
+	"berth/internal/signal"
 	"berth/store"
 )
 
@@ -32,6 +35,8 @@ type Source struct {
 	live   *store.Live
 	access *dnsAccess
 	remote *remote
+
+	domainsChanged chan struct{}
 }
 
 // New starts nothing. Call Attach before its loops run.
@@ -44,7 +49,7 @@ func New(cfg Config) *Source {
 	return &Source{live, access, &remote{
 		agent: client.InProcess(cfg.AsAgent), user: client.InProcess(cfg.AsUser),
 		now: &access.now, store: cfg.Store, node: cfg.Node, datacenter: cfg.Datacenter,
-	}}
+	}, make(chan struct{}, 1)}
 }
 
 // Attach names the server that is told of changes, and gives it the hosts that had failed in the last run.
@@ -53,6 +58,20 @@ func (s *Source) Attach(dns *dnsproxy.Server) {
 	hosts, _ := s.live.Hosts()
 	dns.SetFailedHosts(hosts.Failed)
 }
+
+// CatalogChanged passes a commit on to the server. It never blocks.
+func (s *Source) CatalogChanged(changes []berth.Change) {
+	s.access.dns.CatalogChanged(changes)
+	if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All || c.Domains }) {
+		signal.Wake(s.domainsChanged)
+	}
+}
+
+// Domains returns those of `berth domain`.
+func (s *Source) Domains() []domains.Domain { return s.access.store.View().Domains() }
+
+// DomainsChanged gets a value once the server knows of a change of Domains. It is for one receiver.
+func (s *Source) DomainsChanged() <-chan struct{} { return s.domainsChanged }
 
 // Readable returns the catalog as far as the token for DNS may read it. It never blocks.
 func (s *Source) Readable() dnsproxy.View { return s.access.current() }

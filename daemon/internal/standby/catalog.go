@@ -14,6 +14,7 @@ import (
 	"berth"
 	"berth/dnsproxy"
 	"berth/internal/datadir"
+	"berth/internal/domains"
 	"berth/store/state"
 )
 
@@ -22,12 +23,19 @@ func (r Rules) View() dnsproxy.View { return r.noCatalog() }
 
 func (r Rules) noCatalog() noCatalog { return noCatalog{empty(), r.Services, r.Hosts} }
 
+func (r Rules) domains() (list []domains.Domain) {
+	for _, name := range r.Domains {
+		list = append(list, domains.Domain{Name: name})
+	}
+	return list
+}
+
 var empty = sync.OnceValue(func() state.View { return state.New(nil).View() })
 
 // WithoutCatalog makes c answer as the standby does, for an agent that cannot open its store.
 func WithoutCatalog(c *dnsproxy.Config, file datadir.File) {
 	r, _ := loadRules(file, c.Logger)
-	c.View, c.Remote = r.View, noRemote{}
+	c.View, c.Remote, c.Domains = r.View, noRemote{}, r.domains
 }
 
 type noCatalog struct {

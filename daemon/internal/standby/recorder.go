@@ -10,6 +10,7 @@ import (
 
 	"berth/dnsproxy"
 	"berth/internal/datadir"
+	"berth/internal/domains"
 	"berth/internal/signal"
 	"berth/internal/text/servicename"
 )
@@ -22,11 +23,14 @@ type Recorder struct {
 	Log   *slog.Logger
 	File  datadir.File
 	Link  *Link
-	Rules func() Rules // without Addrs, Services and Hosts
+	Rules func() Rules // without Addrs and the catalog's names
 	// Catalog returns what DNS may read, an index that changes with it, and a function that lists all services.
 	Catalog func() (view dnsproxy.View, index uint64, services func() []string)
-	// Reserved returns the host names that must not be forwarded, although the catalog may lack them.
-	Reserved func() []string
+	// Hosts returns Rules.Hosts and Rules.LabelHosts.
+	Hosts func() (all, fromLabels []string)
+	// Domains returns those of `berth domain`, and DomainsChanged gets a value when they may have changed.
+	Domains        func() []domains.Domain
+	DomainsChanged <-chan struct{}
 	// Reloaded gets a value when Rules has changed.
 	Reloaded <-chan struct{}
 
@@ -45,7 +49,7 @@ func (r *Recorder) Run(ctx context.Context) error {
 	defer tick.Stop()
 	for last := false; ; {
 		next.Addrs = r.Link.Names()
-		next.Services, next.Hosts = r.names(next)
+		r.addNames(&next)
 		r.save(next)
 		if last {
 			return nil
@@ -54,6 +58,7 @@ func (r *Recorder) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			last = true
 		case <-tick.C:
+		case <-r.DomainsChanged:
 		case <-r.Link.Connected():
 			r.saved.Version = 0 // an uninstall has removed the file meanwhile
 		case <-r.Reloaded:
@@ -62,19 +67,27 @@ func (r *Recorder) Run(ctx context.Context) error {
 	}
 }
 
-// names lists the short and the complete names of the catalog. known has the last result, which holds while the catalog is
-// unchanged.
-func (r *Recorder) names(known Rules) (services, hosts []string) {
+// addNames brings the catalog's names up to date. Services hold while the catalog is unchanged.
+func (r *Recorder) addNames(next *Rules) {
 	view, index, list := r.Catalog()
-	switch {
-	case !view.Synced():
-		return r.saved.Services, r.saved.Hosts
-	case known.Services != nil && index == r.index:
-		return known.Services, r.hosts(view)
+	if !view.Synced() {
+		next.Services, next.Domains = r.saved.Services, r.saved.Domains
+		next.Hosts, next.LabelHosts = r.saved.Hosts, r.saved.LabelHosts
+		return
 	}
-	r.index = index
+	if next.Services == nil || index != r.index {
+		next.Services, r.index = shortNames(view, list()), index
+	}
+	next.Hosts, next.LabelHosts = r.Hosts()
+	next.Domains = nil
+	for _, d := range r.Domains() {
+		next.Domains = append(next.Domains, d.Name)
+	}
+}
+
+func shortNames(view dnsproxy.View, services []string) []string {
 	names := map[string]bool{}
-	for _, service := range list() {
+	for _, service := range services {
 		service = strings.ToLower(service)
 		for _, e := range view.Service(service) {
 			names[service] = true
@@ -90,19 +103,13 @@ func (r *Recorder) names(known Rules) (services, hosts []string) {
 		sorted = append(sorted, name)
 	}
 	slices.Sort(sorted)
-	return sorted, r.hosts(view)
-}
-
-func (r *Recorder) hosts(view dnsproxy.View) []string {
-	hosts := slices.AppendSeq(r.Reserved(), view.Hosts())
-	slices.Sort(hosts)
-	return slices.Compact(hosts)
+	return sorted
 }
 
 // SavedHosts returns the host names that the last agent has recorded.
-func SavedHosts(file datadir.File) []string {
+func SavedHosts(file datadir.File) (all, fromLabels []string) {
 	rules, _ := loadRules(file, nil)
-	return rules.Hosts
+	return rules.Hosts, rules.LabelHosts
 }
 
 func (r *Recorder) save(next Rules) {

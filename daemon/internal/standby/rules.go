@@ -33,6 +33,10 @@ type Rules struct {
 	Services []string
 	// Hosts are the complete names of containers, such as "*.apps.internal.", sorted.
 	Hosts []string `json:",omitempty"`
+	// LabelHosts are those of them that come from proxy labels.
+	LabelHosts []string `json:",omitempty"`
+	// Domains are those of `berth domain`.
+	Domains []string `json:",omitempty"`
 }
 
 // DnsmasqRules name dnsmasq's files, which are too large to copy. Their servers stand in if the files cannot be loaded.
@@ -68,7 +72,7 @@ func loadRules(file datadir.File, log *slog.Logger) (Rules, bool) {
 // newServer completes base. What made the agent fail may also be in a file that the rules name, and they may be of another
 // release, so it does with less until a server starts.
 func (r Rules) newServer(base dnsproxy.Config) (server *dnsproxy.Server, err error) {
-	base.Remote = noRemote{}
+	base.Remote, base.Domains = noRemote{}, r.domains
 	var choices []dnsproxy.Config
 	if r.Version != 0 {
 		whole := base

@@ -41,7 +41,8 @@ func newHost(t *testing.T) *host {
 	dir, err := os.MkdirTemp("", "standby") // the path of a socket has to be short
 	testutil.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	upstream := dnstest.NewUpstream(t, "example.com. 60 A 192.0.2.1", "wiki. 60 A 192.0.2.2", "web. 60 A 192.0.2.3")
+	upstream := dnstest.NewUpstream(t, "example.com. 60 A 192.0.2.1", "wiki. 60 A 192.0.2.2", "web. 60 A 192.0.2.3",
+		"shop.example.com. 60 MX 1 example.com.", "_imap._tcp.shop.example.com. 60 SRV 1 1 143 example.com.")
 	c := dnsproxy.Config{Forward: forward.Config{Upstreams: []string{upstream.Addr}}}
 	testutil.NoError(t, config.Complete(&c))
 	h := &host{t: t, rules: NewRules(c, DnsmasqRules{}), Config: Config{
@@ -124,6 +125,21 @@ func (h *host) always() (stop func()) {
 			time.Sleep(time.Millisecond)
 		}
 	})
+}
+
+func TestStandby_ForwardsOtherTypesBelowADomain(t *testing.T) {
+	h := newHost(t)
+	h.rules.Domains = []string{"example.com"}
+	h.startStandby()
+	h.await("shop.example.com", "SERVFAIL")
+	for _, x := range []struct{ name, typ, want string }{
+		{"shop", "MX", "NOERROR 1"}, {"a.apps", "MX", "NOERROR 0"},
+		{"_imap._tcp.shop", "SRV", "NOERROR 1"}, {"_https._tcp.shop", "SRV", "SERVFAIL 0"},
+	} {
+		r, _, err := (&dns.Client{Timeout: patience}).Exchange(dnstest.Message(x.name+".example.com", x.typ), h.Addrs[0])
+		testutil.NoError(t, err)
+		testutil.Equal(t, fmt.Sprint(dns.RcodeToString[r.Rcode], " ", len(r.Answer)), x.want)
+	}
 }
 
 func TestStandby_AnswersWithoutAnAgent(t *testing.T) {
