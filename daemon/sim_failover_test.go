@@ -69,3 +69,19 @@ func TestFailover_IsInTheHistory(t *testing.T) {
 		leadsTo("dc1", "failback web "+server.name())
 	})
 }
+
+func TestFailover_TakesHostNames(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		far, server := c.federate(func(*host) {}), c.servers[0]
+		set := func(name string) error { return server.put("/v1/failover/"+name, `{"Datacenters": ["dc2"]}`) }
+		server.mustPut("/v1/domain/example.com", `{"ProxyLabels": true}`)
+		far.deploy("wiki.example.com")
+		c.within(usual, func() error { return set("Wiki.example.com.") }, func() error { return set("*.example.com") }, func() error {
+			status, err := server.get("/v1/failover")
+			return expect(strings.Contains(status, `"LeadsTo":"dc2"`), "%s (%v)", status, err)
+		})
+		for _, name := range []string{"wiki.example.org", "a.*.example.com", "v2.web.service.consul"} {
+			c.within(usual, func() error { return expect(set(name) != nil, "%s is accepted", name) })
+		}
+	})
+}

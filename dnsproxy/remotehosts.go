@@ -13,18 +13,19 @@ func (b *build) remoteClaimant(name string) string {
 	if len(z.standbys.all()) == 0 {
 		return ""
 	}
-	own := strings.TrimSuffix(name, ".")
-	if z.standbys.of(own) != nil && b.takesLabel(name) {
+	if z.hosts.allows(name) {
+		last := z.hosts.recent.Claim(name)
+		if service := strings.ToLower(last.Service); !last.Label && z.standbys.of(service) != nil {
+			return service
+		}
+		if service := z.standbys.hosts()[name]; service != "" {
+			return service
+		}
+	}
+	if own := strings.TrimSuffix(name, "."); z.standbys.of(own) != nil && b.takesLabel(name) {
 		return own
 	}
-	if !z.hosts.allows(name) {
-		return ""
-	}
-	last := z.hosts.recent.Claim(name)
-	if service := strings.ToLower(last.Service); !last.Label && z.standbys.of(service) != nil {
-		return service
-	}
-	return z.standbys.hosts()[name]
+	return ""
 }
 
 // hosts returns the services by the names that SERVICE_HOSTS gives them in their failover datacenters.

@@ -72,7 +72,7 @@ func (s *Server) newHandlers() *handlers {
 			KVMaxValueSize: cfg.Limits.KVMaxValueSize}),
 		event: eventapi.New(eventapi.Config{Store: cfg.Store, MaxQueryTime: cfg.MaxQueryTime}),
 		query: queryapi.New(queryapi.Config{Store: cfg.Store, Datacenter: self.Datacenter}),
-		failover: failoverapi.New(failoverapi.Config{Store: cfg.Store, Failovers: cfg.Failovers,
+		failover: failoverapi.New(failoverapi.Config{Store: cfg.Store, Failovers: cfg.Failovers, Domains: cfg.Domains,
 			Datacenter: self.Datacenter, DNSDomain: cfg.DNSDomain}),
 		domain: &domainapi.Handlers{Store: cfg.Domains, DNSDomain: cfg.DNSDomain},
 		operator: operatorapi.New(operatorapi.Config{Logger: cfg.Logger, Store: cfg.Store,

@@ -15,6 +15,7 @@ import (
 	"berth/internal/acl"
 	"berth/internal/apitypes"
 	"berth/internal/choice"
+	"berth/internal/domains"
 	"berth/internal/failover"
 	"berth/internal/text/plain"
 )
@@ -34,6 +35,11 @@ type Failovers interface {
 	LastKnown(service string, datacenters []string) choice.Situation
 	// Instances returns what this agent's DNS sees of a service, healthy or not.
 	Instances(ctx context.Context, dc, service string) ([]*berth.HealthEntry, error)
+}
+
+// Domains has those of `berth domain`.
+type Domains interface {
+	Domains() (list []domains.Domain, known bool)
 }
 
 func errNoFailovers() error {

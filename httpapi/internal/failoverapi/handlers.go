@@ -8,6 +8,7 @@ import (
 // Config is what the handlers need.
 type Config struct {
 	Store      Store
+	Domains    Domains   // nil: there are none
 	Failovers  Failovers // nil: there are none
 	Datacenter string
 	DNSDomain  string // "": consul

@@ -12,6 +12,7 @@ import (
 	"berth"
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
+	"berth/internal/domains"
 	"berth/internal/text/servicename"
 	"berth/internal/text/spelling"
 )
@@ -21,14 +22,19 @@ var failoverLabel = regexp.MustCompile(`^[\pL\pN][\pL\pM\pN_-]*$`)
 
 const maxFailoverLabel = 63
 
+var hostName = regexp.MustCompile(`^(\*|[a-z0-9_-]{1,63})(\.[a-z0-9_-]{1,63})+$`)
+
+const maxHostName = 253
+
 // writableFailover returns the service that the path means, if the token may write it.
 func (h *Handlers) writableFailover(c *web.Call, targets []string) (string, error) {
 	name, err := failoverService(c.Tail, cmp.Or(strings.ToLower(strings.Trim(h.cfg.DNSDomain, ".")), "consul"))
 	if err != nil {
-		return "", err
-	}
-	// A container's my_app is registered as my-app, but the API and files may register my_app itself.
-	if label := servicename.Label(name); label != name {
+		if name = strings.TrimSuffix(strings.ToLower(c.Tail), "."); !h.isHostName(name) {
+			return "", err
+		}
+	} else if label := servicename.Label(name); label != name {
+		// A container's my_app is registered as my-app, but the API and files may register my_app itself.
 		if !c.WritesService(name) && !c.WritesService(label) || !h.isExactService(c, name, targets) {
 			name = label
 		}
@@ -43,6 +49,18 @@ func (h *Handlers) writableFailover(c *web.Call, targets []string) (string, erro
 		}
 	}
 	return name, c.May(acl.Service, acl.Write, name)
+}
+
+// isHostName reports whether proxy labels may have a name, or it has a failover from when they could.
+func (h *Handlers) isHostName(name string) bool {
+	if len(h.cfg.Failovers.Failovers()[name]) > 0 {
+		return true
+	}
+	if h.cfg.Domains == nil || len(name) > maxHostName || !hostName.MatchString(name) {
+		return false
+	}
+	list, _ := h.cfg.Domains.Domains()
+	return domains.Proxied(list, name)
 }
 
 // isExactService reports whether a failover has just this name, or else the nearest instances that it finds.
@@ -68,7 +86,8 @@ func failoverService(given, domain string) (string, error) {
 	name, rest, _ := strings.Cut(strings.TrimSuffix(strings.ToLower(given), "."), ".")
 	if rest != "" && rest != "service" && rest != "service."+domain {
 		return "", berth.Invalid(fmt.Sprintf("Invalid service name %.100q: write it as web or web.service.%s, "+
-			"without a tag or a datacenter", given, domain))
+			"without a tag or a datacenter. A host name must be below a domain that reads proxy labels; "+
+			"for one in SERVICE_HOSTS, name its service", given, domain))
 	}
 	if utf8.RuneCountInString(name) > maxFailoverLabel || !failoverLabel.MatchString(name) {
 		return "", berth.Invalid(fmt.Sprintf("Invalid service name %.100q: use up to 63 letters, digits, - and _, "+

@@ -22,6 +22,7 @@ var failoverSpecs = []cli.Spec{{
 	Synopsis:         "Let a service's name fail over to other datacenters",
 	Help: "`berth failover web dc2 dc3` makes web.service.consul lead to dc2, or else to dc3, while this datacenter\n" +
 		"has no healthy instance. It replaces an earlier list, and applies to all hosts of this datacenter.\n" +
+		"SERVICE may be a host name in proxy labels, such as wiki.example.com.\n" +
 		"Without arguments, lists the failovers and where each name leads now.",
 	New: func() cli.Action { return new(failoverCommand) },
 }}

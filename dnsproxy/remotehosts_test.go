@@ -1,0 +1,69 @@
+package dnsproxy
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"berth"
+	"berth/dnsproxy/forward"
+	"berth/dnsproxy/internal/recent"
+	"berth/internal/domains"
+	"berth/internal/proxied"
+	"berth/internal/testkit/testutil"
+)
+
+func newSitesWithDomain(t *testing.T) *sites {
+	return newSites(t, func(c *Config) {
+		c.Domains = func() []domains.Domain { return []domains.Domain{withLabels} }
+		c.AllowHosts, c.Forward = domains.Shared, forward.Config{LocalZones: []string{"test", "lan", "com"}}
+	})
+}
+
+func TestFailover_ServiceHosts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSitesWithDomain(t)
+		s.catalogs["dc2"].put("git", names("git.my.test. *.git.lan. bank.com. *.lan."))
+		s.failOver(map[string][]string{"git": {"dc2"}})
+		leadsTo := func(address string) {
+			t.Helper()
+			for name, want := range map[string]string{"git.my.test": address, "a.git.lan": address, "bank.com": "", "nas.lan": ""} {
+				testutil.Equal(t, strings.Join(s.records(name, "A"), " "), want)
+			}
+		}
+		leadsTo("10.2.0.1") // as after a restart
+		s.CatalogChanged(s.catalogs["dc1"].put("git", names("git.my.test. *.git.lan.")))
+		leadsTo("10.1.0.1")
+		s.CatalogChanged(s.catalogs["dc1"].put("git"))
+		leadsTo("10.2.0.1")
+		time.Sleep(2 * recent.For)
+		leadsTo("10.2.0.1")
+		s.failOver(nil)
+		leadsTo("")
+	})
+}
+
+func TestFailover_ProxyLabels(t *testing.T) {
+	type instances = []func(*berth.HealthEntry)
+	claim, proposal := label(proxied.Served), label(proxied.Partly)
+	for _, x := range []struct {
+		here, there instances
+		want        string
+	}{
+		{nil, instances{claim}, "10.2.0.1"},
+		{instances{proposal}, instances{proposal, claim}, "10.2.0.2"},
+		{instances{label(proxied.Served, stillRouted)}, instances{claim}, "10.2.0.1"},
+		{instances{label(proxied.Served, stillRouted)}, instances{proposal}, "10.1.0.1"},
+		{instances{proposal}, instances{proposal}, "10.1.0.1"},
+		{nil, instances{proposal}, "10.2.0.1"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSitesWithDomain(t)
+			s.catalogs["dc2"].put(wiki, x.there...)
+			s.CatalogChanged(s.catalogs["dc1"].put(wiki, x.here...))
+			s.failOver(map[string][]string{wiki: {"dc2"}})
+			testutil.Equal(t, s.records(wiki, "A"), []string{x.want})
+		})
+	}
+}
