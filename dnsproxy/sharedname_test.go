@@ -78,3 +78,20 @@ func TestSharedName_Undo(t *testing.T) {
 	d.want("git.my.test", "A", "192.0.2.1")
 	d.want("a.apps.my.test", "A", "192.0.2.1")
 }
+
+func TestSharedName_UndoAfterRestart(t *testing.T) {
+	first := newOwnDomain(t)
+	first.run(wiki, label(proxied.Served))
+	first.run("new.my.test", label(proxied.Partly))
+	first.run("git", names("git.my.test."))
+	d := newOwnDomain(t, publicZone(t, wiki+". A 192.0.2.1"), func(c *Config) {
+		c.FormerHosts, c.FormerLabelHosts = first.TakenHosts()
+	})
+	d.want(wiki, "A", "")
+	for _, each := range []*ownDomain{first, d} {
+		each.setDomains(domains.Domain{Name: "my.test"})
+		forStandby, _ := each.TakenHosts()
+		testutil.Equal(t, forStandby, []string{"git.my.test."})
+	}
+	d.want(wiki, "A", "192.0.2.1")
+}
