@@ -4,8 +4,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
+	"berth/dnsproxy/wire"
 	"berth/internal/problems"
+
+	"github.com/miekg/dns"
 )
 
 // Findings implements problems.Source.
@@ -18,6 +22,7 @@ func (s *Server) Findings() []problems.Finding {
 		problems.KindReloadFailed.If(err),
 		problems.KindFailoverDenied.If(s.zones.standbys.refusal()),
 		problems.KindUpstreamsDown.If(s.upstreamsError()),
+		problems.KindDomainLoop.If(s.loopError()),
 	)
 }
 
@@ -27,4 +32,42 @@ func (s *Server) upstreamsError() error {
 		return nil
 	}
 	return fmt.Errorf("no DNS upstream answers: %s", strings.Join(dead, ", "))
+}
+
+// loopedQuery is an address query that has failed because the upstreams forward its domain to this server. A loop alone
+// is no problem: containers may have all names that clients use.
+type loopedQuery struct {
+	q  *wire.Query
+	at time.Time
+}
+
+// loopReported is how long a loopedQuery is a problem, unless the loop ends.
+const loopReported = 15 * time.Minute
+
+func (s *Server) noteLoop(q *wire.Query, now time.Time) {
+	if q.Type == dns.TypeA && s.loopOf(q) != nil {
+		s.looped.Store(&loopedQuery{q.Clone(), now})
+	}
+}
+
+func (s *Server) loopError() error {
+	if last := s.looped.Load(); last != nil && time.Since(last.at) < loopReported {
+		return s.loopOf(last.q.Clone())
+	}
+	return nil
+}
+
+// loopOf describes the loop that q would run into now, if any.
+func (s *Server) loopOf(q *wire.Query) error {
+	set := s.zones.set.Load()
+	route := s.zones.planWithin(hostScope{}, set, q).route
+	if route == nil {
+		return nil
+	}
+	domain, upstreams := s.forwarder.DomainLoop(*route, q)
+	if domain == "" || s.zones.planWithin(hostScope{proposals: true}, set, q).host {
+		return nil
+	}
+	return fmt.Errorf("the upstream %s forwards %s back to this host, so %s has failed",
+		strings.Join(upstreams, ", "), domain, dotted(q.Name()))
 }

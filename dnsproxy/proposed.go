@@ -83,7 +83,7 @@ func (in *inquiry) findAddress(q *wire.Query) (found, unsure bool) {
 			found, unsure = p.hasRecords(), unsure || p.host
 		} else if r := in.response(p.route, sub); r != nil {
 			found = r.Truncated() || slices.ContainsFunc(r.Answer, func(rr records.Record) bool { return rr.IsAddress() })
-		} else if !in.set.forwardsNothing() {
+		} else if loop, _ := in.zones.forwarder.DomainLoop(*p.route, sub); loop == "" && !in.set.forwardsNothing() {
 			unsure = true
 		}
 		if found {

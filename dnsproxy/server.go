@@ -57,6 +57,7 @@ type Server struct {
 	filesRead string                 // fingerprint of the files that were read last
 	hostsErr  atomic.Pointer[error]  // of the last reading of the hosts files
 	links     hostLinks
+	looped    atomic.Pointer[loopedQuery] // the last one
 
 	fromResolvConf []string // with Config.Dnsmasq: the upstreams that were read last; reload guards it
 }
@@ -367,6 +368,9 @@ func (s *Server) respondLater(ctx context.Context, q *wire.Query, p *plan, out [
 // fromUpstream counts a reply of the forwarder.
 func (s *Server) fromUpstream(q *wire.Query, reply []byte, began time.Time, c *counters) {
 	c.reply(reply)
+	if isFailure(reply) {
+		s.noteLoop(q, began)
+	}
 	s.noteForwarded(q, reply, began, c)
 	s.stats.upstream.add(time.Since(began))
 	s.queryLog.note(q, reply, "upstream", began)

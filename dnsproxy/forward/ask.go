@@ -19,7 +19,7 @@ var errSlow = errors.New("no answer yet")
 // With a wait above 0 it returns errSlow after that time.
 func (f *Forwarder) lookup(ctx context.Context, r Route, q *wire.Query, wait time.Duration) (*entry, error) {
 	f.lastAsked.Store(f.cache.clock(time.Now()))
-	g := f.routes.Load().group(r.Rule)
+	g := f.groupFor(r, q)
 	fl, first, ok := f.flights.join(q, g)
 	if !ok {
 		return nil, errBusy
@@ -61,6 +61,7 @@ func (f *Forwarder) fly(ctx context.Context, g *group, r Route, q *wire.Query, f
 		e = f.accept(g, r, q, e)
 	} else if ctx.Err() == nil {
 		f.cache.putFailure(q, failureCode(err), time.Now())
+		f.suspectDomainLoop(q)
 	}
 }
 

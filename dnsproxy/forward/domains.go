@@ -2,9 +2,11 @@ package forward
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"berth/dnsproxy/wire"
+	"berth/internal/logs"
 	"berth/internal/signal"
 )
 
@@ -15,10 +17,13 @@ const sharedTTL = 30 * time.Second
 type sharedDomain struct {
 	name string
 	wire []byte
+
+	loops     sync.Map // by Endpoint, see backFrom
+	suspected logs.Every
 }
 
-// ShareDomains names the domains in which the caller answers some names itself. Responses below them have short TTLs.
-// Calls must not overlap.
+// ShareDomains names the domains in which the caller answers some names itself. Responses below them have short TTLs,
+// and each is probed for loops. Calls must not overlap.
 func (f *Forwarder) ShareDomains(names []string) {
 	old := *f.shared.Load()
 	var next, added []*sharedDomain
@@ -34,6 +39,16 @@ func (f *Forwarder) ShareDomains(names []string) {
 		f.Purge(d.wire)
 		signal.Wake(f.probes.wake)
 	}
+}
+
+// domainOf returns the longest shared domain that q is about or below, or nil.
+func (f *Forwarder) domainOf(q *wire.Query) (longest *sharedDomain) {
+	for _, d := range *f.shared.Load() {
+		if _, ok := wire.Suffix(q.Name(), d.wire); ok && (longest == nil || len(d.wire) > len(longest.wire)) {
+			longest = d
+		}
+	}
+	return longest
 }
 
 // cacheConfig returns the limits for the response to q.

@@ -172,7 +172,7 @@ func (f *Forwarder) Stale(q *wire.Query, out []byte) []byte {
 
 // Abandon stops waiting for the upstreams' answer to q. Its clients get what they would after a timeout.
 func (f *Forwarder) Abandon(r Route, q *wire.Query) {
-	f.flights.abandon(q, f.routes.Load().group(r.Rule))
+	f.flights.abandon(q, f.groupFor(r, q))
 }
 
 func (f *Forwarder) replyFailure(err error, q *wire.Query, out []byte) []byte {

@@ -21,6 +21,9 @@ import (
 // probeAgain is how often a disabled upstream is looked at again.
 const probeAgain = 60 * time.Second
 
+// probeWait is how long a probe may take.
+const probeWait = 2 * time.Second
+
 // maxProbes is how many probes are under way at once. Each has a socket.
 const maxProbes = 64
 
@@ -32,6 +35,8 @@ type probes struct {
 
 	mu   sync.Mutex // guards sent
 	sent map[string]*upstream
+
+	inDomains sync.Map // each domainProbe under way, by its wire name
 }
 
 // take removes a probe and returns the upstream that it was sent to, or nil.
@@ -43,8 +48,15 @@ func (p *probes) take(secret string) *upstream {
 	return u
 }
 
-// looping tells whether any upstream is disabled.
+// looping tells whether any upstream is disabled, or sends a shared domain back.
 func (f *Forwarder) looping() bool {
+	for _, d := range *f.shared.Load() {
+		for _, u := range f.routes.Load().upstreams() {
+			if _, loops := d.backFrom(u); loops {
+				return true
+			}
+		}
+	}
 	return slices.ContainsFunc(f.routes.Load().upstreams(), func(u *upstream) bool { return u.loop.Load() })
 }
 
@@ -58,6 +70,7 @@ func (r *routes) onlyForTailnet(u *upstream) bool {
 func (f *Forwarder) findLoops(ctx context.Context) {
 	var round sync.WaitGroup
 	defer round.Wait()
+	round.Go(func() { f.findDomainLoops(ctx) })
 	for n, u := range f.routes.Load().upstreams() {
 		if f.routes.Load().onlyForTailnet(u) {
 			u.loop.Store(false)
@@ -78,7 +91,7 @@ func (f *Forwarder) findLoops(ctx context.Context) {
 			f.probes.sent[secret] = u
 			f.probes.mu.Unlock()
 			before := u.loop.Load()
-			ctx, stop := context.WithTimeout(ctx, 2*time.Second)
+			ctx, stop := context.WithTimeout(ctx, probeWait)
 			defer stop()
 			sent := time.Now()
 			err := f.probe(ctx, u, wire.NewQuery(name, dns.TypeTXT), form{})
@@ -108,7 +121,7 @@ func (f *Forwarder) probe(ctx context.Context, u *upstream, q *wire.Query, form 
 func (f *Forwarder) CameBack(q *wire.Query) bool {
 	name := q.Name()
 	if q.Labels != 4 || name[0] != 32 || !bytes.HasSuffix(name, []byte("\x04loop\x04test\x00")) {
-		return false
+		return f.cameBackInDomain(q)
 	}
 	u := f.probes.take(string(name[1:33]))
 	if u == nil {

@@ -27,7 +27,7 @@ type opening struct {
 // uses Reply: the same question is under way, there is an expired answer to fall back on, or one upstream alone is not
 // likely to answer.
 func (f *Forwarder) Ask(ctx context.Context, r Route, q *wire.Query, reply func([]byte)) bool {
-	g, now := f.routes.Load().group(r.Rule), time.Now()
+	g, now := f.groupFor(r, q), time.Now()
 	if g.policy == PolicyAll || g.links != nil || f.cache.find(q) != nil {
 		return false
 	}
