@@ -25,7 +25,7 @@ type domainProbe struct {
 
 // findDomainLoops probes the upstreams of each shared domain.
 func (f *Forwarder) findDomainLoops(ctx context.Context) {
-	for _, d := range *f.shared.Load() {
+	for _, d := range f.sharedDomains() {
 		q := d.randomQuery()
 		if q == nil {
 			continue

@@ -25,7 +25,7 @@ type sharedDomain struct {
 // ShareDomains names the domains in which the caller answers some names itself. Responses below them have short TTLs,
 // and each is probed for loops. Calls must not overlap.
 func (f *Forwarder) ShareDomains(names []string) {
-	old := *f.shared.Load()
+	old := f.sharedDomains()
 	var next, added []*sharedDomain
 	for _, name := range names {
 		if i := slices.IndexFunc(old, func(d *sharedDomain) bool { return d.name == name }); i >= 0 {
@@ -43,7 +43,7 @@ func (f *Forwarder) ShareDomains(names []string) {
 
 // domainOf returns the longest shared domain that q is about or below, or nil.
 func (f *Forwarder) domainOf(q *wire.Query) (longest *sharedDomain) {
-	for _, d := range *f.shared.Load() {
+	for _, d := range f.sharedDomains() {
 		if _, ok := wire.Suffix(q.Name(), d.wire); ok && (longest == nil || len(d.wire) > len(longest.wire)) {
 			longest = d
 		}
@@ -54,7 +54,7 @@ func (f *Forwarder) domainOf(q *wire.Query) (longest *sharedDomain) {
 // cacheConfig returns the limits for the response to q.
 func (f *Forwarder) cacheConfig(q *wire.Query) *CacheConfig {
 	cfg := f.cache.cfg.Load()
-	for _, d := range *f.shared.Load() {
+	for _, d := range f.sharedDomains() {
 		if at, _ := wire.Suffix(q.Name(), d.wire); at > 0 {
 			capped := *cfg
 			capped.MaxTTL = min(cfg.MaxTTL, sharedTTL)
@@ -62,4 +62,11 @@ func (f *Forwarder) cacheConfig(q *wire.Query) *CacheConfig {
 		}
 	}
 	return cfg
+}
+
+func (f *Forwarder) sharedDomains() []*sharedDomain {
+	if list := f.shared.Load(); list != nil {
+		return *list
+	}
+	return nil
 }

@@ -96,7 +96,6 @@ func New(o Options) (*Forwarder, error) {
 	}
 	f.cache.refresh = f.wantRefresh
 	f.routes.Store(&routes{def: &group{}})
-	f.shared.Store(new([]*sharedDomain))
 	return f, nil
 }
 

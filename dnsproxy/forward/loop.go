@@ -50,7 +50,7 @@ func (p *probes) take(secret string) *upstream {
 
 // looping tells whether any upstream is disabled, or sends a shared domain back.
 func (f *Forwarder) looping() bool {
-	for _, d := range *f.shared.Load() {
+	for _, d := range f.sharedDomains() {
 		for _, u := range f.routes.Load().upstreams() {
 			if _, loops := d.backFrom(u); loops {
 				return true
