@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"net/netip"
 	"slices"
 	"time"
@@ -36,6 +37,7 @@ func (d *daemon) openRegistrator() (err error) {
 	rc.AddressChanged = func(addr netip.Addr, owner lookups.Container) {
 		d.dns.Lookups().SetOwner(addr, owner, time.Now()) // DNS is made after the registrator, but before that runs
 	}
+	rc.ServedElsewhere = func(ctx context.Context, name string) (bool, error) { return d.dns.ServedElsewhere(ctx, name) }
 	rc.Logger, rc.Sink, rc.Container = d.log, d.claims, image.ContainerID()
 	rc.Checker, rc.Domains = d.agent, store.NewQueries(d.store).Domains
 	if d.docker, err = registrator.New(rc); err != nil {

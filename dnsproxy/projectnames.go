@@ -67,7 +67,7 @@ func (z *zones) byShortName(name string) []*berth.HealthEntry {
 	if entries := serviceOrAlias(v, name); len(entries) > 0 {
 		return entries
 	}
-	return ownPorts(named(v, name+".container"), true)
+	return ownPorts(v, named(v, name+".container"), true)
 }
 
 func inProject(e *berth.HealthEntry, project string) bool {

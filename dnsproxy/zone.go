@@ -207,7 +207,7 @@ func (z *zones) catalog(b *build, labels []string) plan {
 		r, version, seen = n.otherRows(v), &z.versions.all, seenOfAll
 	}
 	if n.kind == kindContainer || n.kind == kindProject {
-		r.instances = ownPorts(r.instances, b.at < 0)
+		r.instances = ownPorts(v, r.instances, b.at < 0)
 	}
 	if n.kind == kindService && n.dc == "" {
 		var pending *refresh
@@ -283,13 +283,13 @@ func named(v View, name string) (out []*berth.HealthEntry) {
 }
 
 // ownPorts drops the instances that lead to a container's proxy. They stay only for the full name of a container that has
-// no others, by which `berth wait` finds it.
-func ownPorts(all []*berth.HealthEntry, shortName bool) []*berth.HealthEntry {
+// no others, by which `berth wait` finds it, and only while no other host has a better proof.
+func ownPorts(v View, all []*berth.HealthEntry, shortName bool) []*berth.HealthEntry {
 	own := slices.DeleteFunc(slices.Clone(all), func(e *berth.HealthEntry) bool { return proxied.Is(e.Service.Meta) })
 	if len(own) > 0 || shortName {
 		return own
 	}
-	return all
+	return matching(all, func(e *berth.HealthEntry) bool { return !proxied.Outdone(e, v.Service(e.Service.Name)) })
 }
 
 // fromRows answers a catalog name from its rows.

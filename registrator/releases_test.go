@@ -8,8 +8,10 @@ import (
 )
 
 func TestStored_FormatLosesNoField(t *testing.T) {
-	fixture := datadir.Docker.In("../internal/datadir/testdata/7389a5b")
-	f, _, err := datadir.LoadJSON[owned](fixture, nil)
-	testutil.NoError(t, err)
-	testutil.HoldsJSON(t, f, fixture.Path)
+	for _, commit := range []string{"7389a5b", "8b193c4"} {
+		fixture := datadir.Docker.In("../internal/datadir/testdata/" + commit)
+		f, _, err := datadir.LoadJSON[owned](fixture, nil)
+		testutil.NoError(t, err)
+		testutil.HoldsJSON(t, f, fixture.Path)
+	}
 }

@@ -73,7 +73,7 @@ func TestExplain_URLs(t *testing.T) {
 	check("a.b.example.com", 1, "`berth domain add -proxy-labels example.com`")
 	check("example.org", 1, "-proxy-labels DOMAIN")
 	check("shop.co.uk", 1, "co.uk is a public suffix", "www.shop.co.uk", "`berth domain add -proxy-labels shop.co.uk`")
-	a.run("domain", "add", "duckdns.org").mustSay(t, 0)
+	a.run("domain", "add", "duckdns.org").mustSay(t, 0, "Warning: duckdns.org is a public suffix")
 	a.awaitOutput("duckdns.org", "domain", "list")
 	check("wiki.me.duckdns.org", 1, "`berth domain add -proxy-labels me.duckdns.org`")
 	check("http://127.0.0.1:80", 1, "It is an address")

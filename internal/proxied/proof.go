@@ -56,6 +56,12 @@ func BestProof(entries []*berth.HealthEntry, counts func(*berth.HealthEntry) boo
 	return best
 }
 
+// Outdone reports whether another instance of e's name has a better proof. That one need not be healthy, since a move may
+// begin with its drain.
+func Outdone(e *berth.HealthEntry, all []*berth.HealthEntry) bool {
+	return slices.ContainsFunc(all, func(o *berth.HealthEntry) bool { return ProofOf(o.Service.Meta).Beats(ProofOf(e.Service.Meta)) })
+}
+
 // StillRouted reports whether an instance has MetaRouted, and fails no checks but its container's own.
 func StillRouted(e *berth.HealthEntry) bool {
 	if e.Service == nil || e.Service.Meta[MetaRouted] == "" {

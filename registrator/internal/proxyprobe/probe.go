@@ -117,6 +117,9 @@ func (v visit) judge(ctx context.Context, got response) error {
 		return fmt.Errorf("responds with %d", got.status)
 	}
 	doubt := fmt.Errorf("responds with %d, as it may to any unknown name", got.status)
+	if got.status == http.StatusNotFound && strings.HasPrefix(v.route.Host, "*") {
+		return doubt // the wildcard is the proxy's catch-all
+	}
 	before, err := v.unknown(ctx, "berth-unknown")
 	switch {
 	case err != nil, before.status == http.StatusTooManyRequests:

@@ -108,6 +108,8 @@ func TestProve_PathsAndWildcards(t *testing.T) {
 			t.Errorf("%s: %+v", path, v)
 		}
 	}
+	catchAll := proxy(t, "berth-probe.example.com/", http.NotFound, reply(200, ""))
+	testutil.Equal(t, prove(t, proxylabels.Route{Host: "*.example.com"}, catchAll).Proof, proxied.Unserved)
 }
 
 func TestProve_TakesTheBestTarget(t *testing.T) {

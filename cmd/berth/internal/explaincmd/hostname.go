@@ -79,6 +79,11 @@ func (m *nameMatch) traceHost(host string) {
 	if i := slices.IndexFunc(names, func(name string) bool { return claims[name+"."] != nil }); i >= 0 {
 		m.follow(host, names[i], claims[names[i]+"."])
 	}
+	for _, name := range names { // a name in proxy labels has no claim here if it is only proposed, or has failed over
+		if m.trace != nil || (name == host || serviceurl.IsWildcard(name)) && m.addService(name) {
+			return
+		}
+	}
 }
 
 // claims returns the claims of the services that have one of the names, by the name with its final dot.

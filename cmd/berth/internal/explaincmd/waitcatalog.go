@@ -235,8 +235,7 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 		return nil, nil // DNS gives it only to the overlay's containers, and this command asks as the host
 	}
 	service, proof := x.Service.Name, proxied.ProofOf(x.Service.Meta)
-	// The other instance need not be healthy: a move may have begun with its drain.
-	if proxied.BestProof(l.services[service], func(*berth.HealthEntry) bool { return true }).Beats(proof) {
+	if proxied.Outdone(x, l.services[service]) {
 		return []string{"its proxy has not served " + service + ": " + proxied.WhyUnproven(x)}, nil
 	}
 	if proof != proxied.Served {

@@ -58,6 +58,9 @@ func (c *domainAddCommand) Run(e *cli.Env, args []string) int {
 	if !platform.Linux {
 		e.Printf("On this Mac, run the commands that `berth host install --mode print` shows.")
 	}
+	if warning := domains.SuffixWarning(d.Name); warning != "" {
+		e.Errorf("Warning: %s", warning)
+	}
 	if asked := c.change.Proof; asked != nil && *asked && !d.Proof {
 		return e.Errorf("Error: the leader is too old for -proof, and takes the names without one. " +
 			"Upgrade all hosts to berth 0.6.0 or later; `berth members` shows the versions")
