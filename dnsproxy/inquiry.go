@@ -34,6 +34,9 @@ func (in *inquiry) plan(q *wire.Query) plan {
 	version := &in.zones.versions.all
 	seen := version.Load()
 	p := in.withLocalTargets(q, in.byType(q))
+	if p.emptied && in.deniedElsewhere(q) {
+		p.answer.rcode = dns.RcodeNameError
+	}
 	switch {
 	case in.lacking != nil:
 		return *in.lacking
@@ -53,7 +56,7 @@ func (in *inquiry) within(scope hostScope, q *wire.Query) plan {
 	}
 	in.brief = in.brief || p.answer != nil && p.answer.brief
 	if p.host && p.missing() { // the upstreams may have other records of the name
-		p.answer.rcode = dns.RcodeSuccess
+		p.answer.rcode, p.emptied = dns.RcodeSuccess, true
 	}
 	return p
 }

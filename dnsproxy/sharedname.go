@@ -2,6 +2,7 @@ package dnsproxy
 
 import (
 	"slices"
+	"time"
 
 	"berth/dnsproxy/internal/records"
 	"berth/dnsproxy/wire"
@@ -47,6 +48,24 @@ func (in *inquiry) srv(q *wire.Query) plan {
 		}
 	}
 	return p
+}
+
+// denialWait is short because it only decides between NXDOMAIN and NODATA.
+const denialWait = 200 * time.Millisecond
+
+// deniedElsewhere reports whether the name of q is known to have no records but a container's. Any type would tell.
+func (in *inquiry) deniedElsewhere(q *wire.Query) bool {
+	sub := q.About(q.Name(), dns.TypeMX)
+	p := in.within(hostScope{none: true}, sub)
+	switch {
+	case p.route == nil:
+		return p.missing()
+	case in.set.forwardsNothing():
+		return true
+	}
+	p.route.Wait = denialWait
+	r := in.response(p.route, sub)
+	return r != nil && r.Rcode == dns.RcodeNameError
 }
 
 func isCNAME(rr records.Record) bool { return rr.Type == dns.TypeCNAME }

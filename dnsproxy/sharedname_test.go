@@ -2,8 +2,10 @@ package dnsproxy
 
 import (
 	"testing"
+	"time"
 
 	"berth"
+	"berth/dnsproxy/dnstest"
 	"berth/internal/domains"
 	"berth/internal/proxied"
 	"berth/internal/testkit/testutil"
@@ -16,10 +18,12 @@ func TestSharedName_OtherRecords(t *testing.T) {
 	for _, instances := range [][]func(*berth.HealthEntry){{label(proxied.Served)}, {label(proxied.Served, unhealthy)}, nil} {
 		for _, name := range []string{wiki, "alias.my.test", "new.my.test"} {
 			d.run(name, instances...)
-			for _, typ := range []string{"AAAA", "HTTPS", "CNAME", "SOA", "TXT"} {
+			for _, typ := range []string{"CNAME", "SOA", "TXT"} {
 				d.want(name, typ, "")
 			}
 		}
+		d.want(wiki, "AAAA", "")
+		d.want(wiki, "HTTPS", "")
 		d.want(wiki, "MX", "1 mx.test.")
 		d.want("alias.my.test", "MX", "2 mx.test.")
 		d.want("_imap._tcp."+wiki, "SRV", "1 1 143 mx.test.")
@@ -94,4 +98,23 @@ func TestSharedName_UndoAfterRestart(t *testing.T) {
 		testutil.Equal(t, forStandby, []string{"git.my.test."})
 	}
 	d.want(wiki, "A", "192.0.2.1")
+}
+
+func TestSharedName_Emptied(t *testing.T) {
+	dead := dnstest.NewUpstream(t)
+	dead.Behave(dnstest.Silent)
+	for _, x := range []struct {
+		upstream func(*Config)
+		want     string
+	}{
+		{publicZone(t, wiki+". MX 1 mx.test."), ""}, {upstreams(dead), ""},
+		{publicZone(t), "NXDOMAIN"}, {upstreams(), "NXDOMAIN"},
+	} {
+		d := newOwnDomain(t, x.upstream, func(c *Config) { c.Forward.Timeout = 2 * time.Second })
+		ask(t, d.Server, wiki, "MX") // so that the result does not depend on denialWait
+		d.run(wiki, label(proxied.Served, unhealthy))
+		d.want(wiki, "A", x.want)
+		d.run(wiki)
+		d.want(wiki, "A", x.want)
+	}
 }

@@ -50,6 +50,7 @@ type plan struct {
 	reply    []byte   // with route: what the upstreams have replied already
 
 	host      bool // the name is a container's
+	emptied   bool // it has no usable instance
 	unserved  bool // it is an SRV name that no instance serves
 	leftAlone bool // the answer has proposals with proxied.MetaLeftAlone
 }
