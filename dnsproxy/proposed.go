@@ -93,6 +93,22 @@ func (in *inquiry) findAddress(q *wire.Query) (found, unsure bool) {
 	return false, unsure
 }
 
+// fromAnAgent reports whether the upstreams have a name from berth itself, as a router does that forwards the domain to one
+// of the hosts. Only then does an SRV record lead into the catalog's domain.
+func (in *inquiry) fromAnAgent(q *wire.Query) bool {
+	sub := q.About(q.Name(), dns.TypeSRV)
+	route := in.within(hostScope{none: true}, sub).route
+	if route == nil {
+		return false
+	}
+	r := in.response(route, sub)
+	if r == nil || len(r.Answer) == 0 || r.Answer[0].Type != dns.TypeSRV {
+		return false
+	}
+	_, own := wire.Suffix([]byte(records.Lower(r.Answer[0].Target())), in.set.domain.wire)
+	return own
+}
+
 // ServedElsewhere reports whether another service claims a host name, or whether the name has an address without the
 // proxy labels that have it. For a wildcard it looks up a name below. It blocks, and fails if the upstreams do.
 func (s *Server) ServedElsewhere(ctx context.Context, name string) (bool, error) {
@@ -111,10 +127,12 @@ func (s *Server) ServedElsewhere(ctx context.Context, name string) (bool, error)
 	for ctx.Err() == nil {
 		in.lacking, in.targets = nil, 0
 		claimed := b.claimant(s.zones.view(), name) != "" || in.within(b.scope, q).host
-		switch found, unsure := in.findAddress(q); {
+		found, unsure := in.findAddress(q)
+		found = found && !in.fromAnAgent(q)
+		switch {
 		case in.lacking != nil && in.lacking.pending != nil:
 			in.lacking.pending.wait(ctx)
-		case claimed, found:
+		case claimed, found && in.lacking == nil:
 			return true, nil
 		case in.lacking != nil:
 			in.ask(ctx)

@@ -186,3 +186,20 @@ func TestProposed_UpstreamTrouble(t *testing.T) {
 	d.want(wiki, "A", "10.0.0.1")
 	d.want(wiki, "MX", "")
 }
+
+func TestProposed_TheFirstOfTwoHostsWithOtherPathsKeepsTheName(t *testing.T) {
+	d := newOwnDomain(t)
+	later := func(e *berth.HealthEntry) { e.Service.CreateIndex = 9 }
+	d.run(wiki, label(proxied.Partly, withMeta(proxied.MetaPaths, "api"), later), label(proxied.Partly, withMeta(proxied.MetaPaths, "root")))
+	d.want(wiki, "A", "10.0.0.2")
+}
+
+func TestProposed_IsNotServedElsewhereByAnotherAgent(t *testing.T) {
+	other := newOwnDomain(t)
+	other.run(wiki, label(proxied.Partly))
+	d := newOwnDomain(t, func(c *Config) { c.Forward.Upstreams = other.Addrs() })
+	d.run(wiki, label(proxied.Partly))
+	served, err := d.ServedElsewhere(t.Context(), wiki)
+	testutil.NoError(t, err)
+	testutil.Equal(t, served, false)
+}

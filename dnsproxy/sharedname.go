@@ -115,9 +115,11 @@ func (in *inquiry) withLocalTargets(q *wire.Query, p plan) plan {
 		}
 		in.targets++
 		switch local := in.byType(target); {
+		case local.cname == "" && (local.answer == nil || local.missing()):
+		case in.within(hostScope{proposals: true}, q).host: // no proxy has served this name, so it keeps its address
+			return plan{answer: in.besideAddress(q, r), once: true}
 		case local.cname != "":
 			return in.build(q).alias(dotted(target.Name()), rr.TTL)
-		case local.answer == nil, local.missing():
 		case local.answer.rcode != dns.RcodeSuccess:
 			return local
 		default:

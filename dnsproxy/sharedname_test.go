@@ -118,3 +118,10 @@ func TestSharedName_Emptied(t *testing.T) {
 		d.want(wiki, "A", x.want)
 	}
 }
+
+func TestSharedName_AProposalDoesNotFollowItsCNAMEToAHost(t *testing.T) {
+	d := newOwnDomain(t, publicZone(t, "docs.my.test. CNAME "+wiki+".", wiki+". A 192.0.2.1"))
+	d.run(wiki, label(proxied.Served))
+	d.run("docs.my.test", label(proxied.Unserved))
+	d.want("docs.my.test", "A", "192.0.2.1")
+}

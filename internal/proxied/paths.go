@@ -1,6 +1,7 @@
 package proxied
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"slices"
@@ -87,11 +88,16 @@ func Serving(entries []*berth.HealthEntry, healthy func(*berth.HealthEntry) bool
 		return entries
 	}
 	partial := map[string]bool{} // by the paths, which most hosts have in common
-	return slices.DeleteFunc(slices.Clone(entries), func(e *berth.HealthEntry) bool {
+	entries = slices.DeleteFunc(slices.Clone(entries), func(e *berth.HealthEntry) bool {
 		key := strings.Join(paths[e.Node.Name], " ")
 		if _, known := partial[key]; !known {
 			partial[key] = len(paths.Wider(e.Node.Name)) > 0
 		}
 		return partial[key]
 	})
+	if best == Served { // the agents have settled who owns the name
+		return entries
+	}
+	first := slices.MinFunc(entries, func(a, b *berth.HealthEntry) int { return cmp.Compare(a.Service.CreateIndex, b.Service.CreateIndex) })
+	return slices.DeleteFunc(entries, func(e *berth.HealthEntry) bool { return paths.Split(first.Node.Name, e.Node.Name) })
 }
