@@ -17,6 +17,7 @@ import (
 	"berth/internal/choice"
 	"berth/internal/domains"
 	"berth/internal/failover"
+	"berth/internal/proxied"
 	"berth/internal/text/plain"
 )
 
@@ -136,6 +137,7 @@ func (h *Handlers) failoverStatuses(c *web.Call, services []string, targets map[
 	}
 	requests.Wait()
 	for i, s := range situations {
+		s.Entries = withoutLeftAlone(s.Entries)
 		out[i].Local = failover.Site{Datacenter: h.cfg.Datacenter, Healthy: s.Rules.CountHealthy(s.Entries)}
 		policy := choice.PolicyOf(s.Entries...)
 		inDNS := func(e *berth.HealthEntry) bool { return policy.Allows(s.Rules.Health(e)) }
@@ -148,12 +150,20 @@ func (h *Handlers) failoverStatuses(c *web.Call, services []string, targets map[
 	return out
 }
 
+// withoutLeftAlone drops the instances whose name leads to an upstream's address, however healthy they are.
+func withoutLeftAlone(entries []*berth.HealthEntry) []*berth.HealthEntry {
+	return slices.DeleteFunc(slices.Clone(entries), func(e *berth.HealthEntry) bool {
+		return e.Service != nil && proxied.LeftAlone(e.Service.Meta)
+	})
+}
+
 // askSite brings standby up to date, and returns its health.
 func (h *Handlers) askSite(ctx context.Context, service string, rules choice.Rules, standby *choice.Standby) failover.Site {
 	site := failover.Site{Datacenter: standby.Datacenter}
 	entries, err := h.cfg.Failovers.Instances(ctx, site.Datacenter, service)
 	switch standby.Reachable = err == nil; {
 	case err == nil:
+		entries = withoutLeftAlone(entries)
 		standby.Entries, site.Healthy = entries, rules.Remote().CountHealthy(entries)
 	case ctx.Err() != nil:
 		site.Error = fmt.Sprintf("no response within %v", siteLimit)

@@ -84,6 +84,27 @@ func (m *nameMatch) traceHost(host string) {
 			return
 		}
 	}
+	m.traceFailover(host, names)
+}
+
+// traceFailover adds the service whose instances have a name of SERVICE_HOSTS in the datacenter that it has failed over to.
+func (m *nameMatch) traceFailover(host string, names []string) {
+	failovers, _ := m.e.Agent.Stale().Failover().List(m.e.Ctx) // an older agent has none
+	for _, f := range failovers {
+		if f.LeadsTo == "" || f.LeadsTo == f.Local.Datacenter {
+			continue
+		}
+		entries, err := m.e.Agent.Stale().In(f.LeadsTo).Health().Service(m.e.Ctx, f.Service, client.CatalogQuery{})
+		m.note(err)
+		for _, name := range names {
+			own := having(entries, func(s *berth.ServiceInstance) bool { return s.HasDNSName(name + ".") })
+			if len(own) > 0 && (name == host || serviceurl.IsWildcard(name)) {
+				m.trace = &hostTrace{Name: host, Matches: name, Service: f.Service, Instances: plain.Each(own, inventory.Place)}
+				m.addService(f.Service)
+				return
+			}
+		}
+	}
 }
 
 // claims returns the claims of the services that have one of the names, by the name with its final dot.

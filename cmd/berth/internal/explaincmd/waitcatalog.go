@@ -238,18 +238,16 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 	if proxied.Outdone(x, l.services[service]) {
 		return []string{"its proxy has not served " + service + ": " + proxied.WhyUnproven(x)}, nil
 	}
-	if proof != proxied.Served {
-		l.notes = append(l.notes, proofNote(x))
-	}
-	if proxied.LeftAlone(x.Service.Meta) {
-		return nil, nil
-	}
 	paths := proxied.PathsOf(l.services[service], func(other *berth.HealthEntry) bool {
 		failed, _ := l.failed.Has(other.Node.Name, service, other.Service.ID) // the next look asks again
 		return !failed && other.Status() != berth.StatusCritical && proxied.ProofOf(other.Service.Meta) == proof
 	})
-	if wider := paths.Wider(x.Node.Name); len(wider) > 0 {
+	if wider := paths.Wider(x.Node.Name); len(wider) > 0 && !proxied.LeftAlone(x.Service.Meta) {
 		return []string{service + " leads to " + wider[0] + ", which serves more of its paths"}, nil
+	}
+	if proof != proxied.Served { // an upstream may have the name
+		l.notes = append(l.notes, proofNote(x))
+		return nil, nil
 	}
 	r, known := l.answers[service]
 	if !known {

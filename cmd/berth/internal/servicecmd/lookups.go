@@ -51,7 +51,8 @@ func (c *lookupsCommand) Run(e *cli.Env, args []string) int {
 	e.Result(hosts)
 	rows := lookupRows(hosts, time.Now())
 	if len(rows) == 1 && strings.Contains(service, ".") {
-		return e.Nothing("No lookups were recorded. Give the name of a service, such as web, not a DNS name.")
+		return e.Nothing("No lookups were recorded. Give the name of a service, such as web, not a DNS name, " +
+			"unless that is in proxy labels.")
 	}
 	caveat := recordedSince(hosts) + lookupsCaveat
 	if len(rows) > 1 {
