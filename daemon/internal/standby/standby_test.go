@@ -329,9 +329,11 @@ func TestRules_FixtureKeepsItsMeaning(t *testing.T) {
 }
 
 // The rules embed the configuration types of dnsproxy, so renaming a field there changes the stored format.
-func TestRules_KeepEveryFieldOf040(t *testing.T) {
-	fixture := datadir.Standby.In("../../../internal/datadir/testdata/3d74164/client")
-	r, ok := loadRules(fixture, quiet)
-	testutil.Equal(t, ok, true)
-	testutil.HoldsJSON(t, r, fixture.Path)
+func TestRules_KeepEveryField(t *testing.T) {
+	for _, dir := range []string{"3d74164/client", "957e1b1"} {
+		fixture := datadir.Standby.In("../../../internal/datadir/testdata/" + dir)
+		r, ok := loadRules(fixture, quiet)
+		testutil.Equal(t, ok, true)
+		testutil.HoldsJSON(t, r, fixture.Path)
+	}
 }
