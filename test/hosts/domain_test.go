@@ -24,7 +24,7 @@ const (
 		--providers.docker.exposedbydefault=false --providers.file.directory=/conf --entrypoints.websecure.address=:443 \
 		--entrypoints.websecure.transport.keepAliveMaxTime=10s`
 	runCaddy = `printf '%s\n' '{' 'auto_https off' 'servers {' 'protocols h1' '}' '}' \
-		':443 {' 'tls /shared/own.crt /shared/own.key' 'header Connection close' 'reverse_proxy wiki:8080' '}' >proxy/Caddyfile
+		'wiki.example.com:443 {' 'tls /shared/own.crt /shared/own.key' 'header Connection close' 'reverse_proxy wiki:8080' '}' >proxy/Caddyfile
 		` + runProxy + "caddy caddy run --config /conf/Caddyfile"
 )
 
@@ -76,6 +76,7 @@ func TestDomain(t *testing.T) {
 	l.RequireCalm(hosts...)
 
 	t.Log("another host serves another path")
+	server.Sh("berth domain add -proof=false example.com") // neither proxy reads this container's label
 	a.Sh("docker run -d --name api -l 'caddy=wiki.example.com/api/*' berth-webapp 8080")
 	server.Await("berth doctor | tr -s ' \\n' ' ' | grep '" + b.Name + " had this name first'")
 	leadsTo(b.IP)
@@ -84,6 +85,7 @@ func TestDomain(t *testing.T) {
 	b.Refuses("berth wait -timeout 1s wiki-wiki-1", "serves more of its paths")
 	a.Refuses("berth drain -node "+a.Name+" wiki.example.com", "no host will be left that serves all")
 	a.Sh("docker rm -f api; cd wiki; docker compose down")
+	server.Sh("berth domain add -proof example.com")
 
 	t.Log("without a leader")
 	server.PowerOff()
