@@ -51,6 +51,7 @@ func (s *schedule) keepAgreement() {
 	if a.stopped || time.Now().Before(a.next) {
 		return
 	}
+	s.checkProposals()
 	pairs := map[pairKey]pair{}
 	for _, dc := range s.datacenters {
 		for _, h := range dc.members {

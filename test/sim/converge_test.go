@@ -22,7 +22,7 @@ func (s *schedule) converged() error {
 			return err
 		}
 	}
-	for _, check := range []func(*host) error{s.knowsMembers, listsInstances, equalsLeader, isHealthy, s.isFederated} {
+	for _, check := range []func(*host) error{s.knowsMembers, listsInstances, equalsLeader, resolvesNames, isHealthy, s.isFederated} {
 		for _, h := range s.members() {
 			if err := check(h); err != nil {
 				return fmt.Errorf("%s: %w", h, err)

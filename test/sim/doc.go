@@ -1,6 +1,6 @@
 // Package sim runs seeded random schedules on simulated clusters. It needs no root, and a seed takes seconds.
 //
-// A host is a store, an agent with two services, and the HTTP API, with host certificates and ACLs. The cluster grows
+// A host is a store, an agent with a few services, DNS and the HTTP API, with host certificates and ACLs. The cluster grows
 // from one server by join tokens, as with `berth init`. Each step of the plan is an operation (a join, a removal, a key
 // rotation, a restore, a second datacenter, a loss of data, a recovery, a trial of a backup, an old disk) with faults
 // that overlap it and each other. Clients work all the while, in each datacenter. A schedule passes if:
@@ -9,6 +9,8 @@
 //   - no acknowledged write is lost, and a restore brings back exactly its snapshot;
 //   - hosts that reach each other know each other's instances within 6 s, with or without a leader;
 //   - no running agent's view for DNS gets an instance back that its host has replaced, which is checked every 50 ms;
+//   - while each step also changes a domain, no unproven name displaces a wildcard, and in the end each host's DNS
+//     follows the domain and the proofs;
 //   - every operation succeeds once the faults are over, and no handler hangs;
 //   - after a recovery every host of the roster is back, or a finding names it with a command that brings it back;
 //   - after a mistaken recovery all sides report the fork first, and its remedies leave one cluster, with each acknowledged

@@ -15,6 +15,7 @@ import (
 
 	"berth"
 	"berth/agent"
+	"berth/dnsproxy"
 	"berth/httpapi"
 	"berth/internal/client"
 	"berth/internal/testkit/history"
@@ -40,6 +41,7 @@ type process struct {
 	ctx        context.Context
 	api        http.Handler
 	agent      *agent.Agent
+	dns        *dnsproxy.Server
 	enrollment *store.Enrollment
 	fatal      atomic.Bool // it has called Config.Fatal
 	dismissed  atomic.Bool // a removal has stopped its agent
@@ -81,9 +83,9 @@ func (h *host) wire(p *process) {
 			go local.Sync(true)
 		}
 	})
-	p.agent = local
+	p.agent, p.dns = local, h.wireNames(local)
 	api, err := httpapi.New(httpapi.Config{
-		Logger: log, Store: s, Agent: local, ReadIndex: s.ReadIndex,
+		Logger: log, Store: s, Agent: local, ReadIndex: s.ReadIndex, Domains: store.NewQueries(s),
 		Self: httpapi.Self{NodeName: h.Name, NodeID: s.ID(), Datacenter: h.dc.name, PrimaryDatacenter: s.PrimaryDatacenter(), Server: h.server()},
 	})
 	testutil.NoError(t, err)

@@ -73,6 +73,7 @@ func (s *schedule) run() {
 	s.await("converge", s.converged)
 	for _, dc := range s.datacenters {
 		s.audit(dc)
+		s.addAndUndoDomain(dc)
 	}
 	for _, h := range except(s.hosts, s.members()...) { // testcluster would compare their states too
 		h.dc.Stop(h.index)
@@ -96,6 +97,7 @@ func (s *schedule) runStep(step step) {
 	}
 	s.note("step in %s: %s", dc.name, step.name)
 	s.moveClock(dc, step.seed)
+	s.changeDomain(dc, step.seed)
 	step.run(scene{s, dc, rnd})
 	s.sleep(step.pause)
 }
