@@ -18,7 +18,7 @@ type clues struct {
 
 	// These outlast a reboot.
 	Proofs  map[string]proxylabels.Verdict `json:",omitempty"` // of those names
-	Stopped bool                           `json:",omitempty"` // it is saved only for the names in record.waking
+	Stopped bool                           `json:",omitempty"` // its end has been dealt with
 }
 
 // gates returns those for the saved proofs.
@@ -50,9 +50,10 @@ func (rec *record) clues() clues {
 	return c
 }
 
-// worthSaving reports whether instances depend on the container: its own, or those whose proxy it may be.
+// worthSaving reports whether instances depend on the container: its own, or those whose proxy it may be. So does a
+// proof, at its next start.
 func (rec *record) worthSaving() bool {
-	if p, ok := rec.phase.(*unseen); ok && (p.PID != 0 || len(p.Proofs) > 0) {
+	if p, ok := rec.phase.(*unseen); ok && p.PID != 0 || len(rec.gates) > 0 {
 		return true
 	}
 	return len(rec.defs) > 0 || rec.running() && len(rec.lifetime().settings.Listeners) > 0

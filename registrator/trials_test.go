@@ -46,7 +46,7 @@ type proofHost struct {
 	routes   sync.Map // by address, the path that it serves of wikiName
 	requests atomic.Int64
 
-	public, noProof, noCatalog atomic.Bool
+	booting, public, noProof, noCatalog atomic.Bool
 }
 
 func withProofs(t *testing.T, test func(*proofHost)) {
@@ -88,6 +88,9 @@ func (h *proofHost) dial(_ context.Context, _, addr string) (net.Conn, error) {
 		status := http.StatusNotFound
 		if r, err := http.ReadRequest(bufio.NewReader(conn)); err == nil && r.Host == wikiName && r.URL.Path == path {
 			status = http.StatusOK
+			if h.booting.Load() {
+				status = http.StatusBadGateway
+			}
 		}
 		_, _ = fmt.Fprintf(conn, "HTTP/1.1 %d \r\nContent-Length: 0\r\n\r\n", status)
 	}()
@@ -225,17 +228,61 @@ func TestProof_TurnedOffAndOn(t *testing.T) {
 	})
 }
 
-func TestProof_NeedsEachPathBeforeItLeavesTheCentralProxy(t *testing.T) {
+func TestProof_APathWaitsForTheRootBeforeItLeavesTheCentralProxy(t *testing.T) {
 	withProofs(t, func(h *proofHost) {
 		central := func() bool { return strings.Contains(h.definition("wiki:80").Meta[berth.MetaNames], "=central") }
+		h.routes.Store(usualPort, "/api")
 		h.proxy("proxy", "0.0.0.0", "443")
-		h.app("wiki", wikiRule, "SERVICE_NAME=wiki")
-		api := h.app("api", wikiRule+" && PathPrefix(`/api`)")
+		h.app("wiki", wikiRule+" && PathPrefix(`/api`)", "SERVICE_NAME=wiki")
+		h.pass(2 * time.Second)
+		root := h.app("root", wikiRule)
+		h.is(2*time.Second, "https://"+usualPort+" pending")
 		h.is(time.Minute, "https://"+usualPort+" unserved")
 		testutil.Equal(h.t, central(), true)
-		h.eng.Stop(api)
+		h.eng.Stop(root)
 		h.is(time.Second, taken)
 		testutil.Equal(h.t, central(), false)
+	})
+}
+
+func TestProof_AGuardedPathDoesNotCostTheName(t *testing.T) {
+	withProofs(t, func(h *proofHost) {
+		h.public.Store(true)
+		h.proxy("proxy", "0.0.0.0", "443")
+		h.app("wiki", wikiRule)
+		h.app("metrics", wikiRule+" && PathPrefix(`/metrics`)")
+		h.is(time.Minute, taken)
+		testutil.Equal(h.t, proxied.LeftAlone(h.definition("metrics:"+wikiName).Meta), false)
+	})
+}
+
+func TestProof_WaitsForASlowStart(t *testing.T) {
+	for took, meanwhile := range map[time.Duration]string{time.Minute: " pending, critical", time.Hour: " unserved"} {
+		withProofs(t, func(h *proofHost) {
+			h.booting.Store(true)
+			h.proxy("proxy", "0.0.0.0", "443")
+			h.app("wiki", wikiRule)
+			h.is(took, "https://"+usualPort+meanwhile)
+			h.booting.Store(false)
+			h.is(took/6, taken)
+		})
+	}
+}
+
+func TestProof_OutlastsAShutdown(t *testing.T) {
+	withProofs(t, func(h *proofHost) {
+		proxy, wiki := h.proxy("proxy", "0.0.0.0", "443"), h.app("wiki", wikiRule)
+		h.is(time.Minute, taken)
+		h.requests.Store(0)
+		h.eng.Stop(wiki)
+		h.eng.Stop(proxy)
+		h.pass(time.Minute)
+		h.restart(true)
+		h.eng.Start(wiki)
+		h.pass(time.Minute)
+		h.eng.Start(proxy)
+		h.is(time.Minute, taken)
+		testutil.Equal(h.t, h.requests.Load(), int64(0))
 	})
 }
 

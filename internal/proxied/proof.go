@@ -27,7 +27,7 @@ const (
 	Served   Proof = ""         // as a browser needs it; or the domain takes names without proof
 	Partly   Proof = "partly"   // served, but on another port, or without a certificate for the name
 	Unserved Proof = "unserved" // refused, or treated like an unknown name
-	Pending  Proof = "pending"  // the proxy has not been asked yet
+	Pending  Proof = "pending"  // the proxy has not been asked yet, or the container is still starting
 )
 
 // ProofOf returns the proof of the instance with this metadata. It is Served for any that is not proxied.
@@ -56,10 +56,12 @@ func BestProof(entries []*berth.HealthEntry, counts func(*berth.HealthEntry) boo
 	return best
 }
 
-// Outdone reports whether another instance of e's name has a better proof. That one need not be healthy, since a move may
-// begin with its drain.
+// Outdone reports whether another instance with e's name and paths has a better proof. That one need not be healthy,
+// since a move may begin with its drain.
 func Outdone(e *berth.HealthEntry, all []*berth.HealthEntry) bool {
-	return slices.ContainsFunc(all, func(o *berth.HealthEntry) bool { return ProofOf(o.Service.Meta).Beats(ProofOf(e.Service.Meta)) })
+	return slices.ContainsFunc(all, func(o *berth.HealthEntry) bool {
+		return o.Service.Meta[MetaPaths] == e.Service.Meta[MetaPaths] && ProofOf(o.Service.Meta).Beats(ProofOf(e.Service.Meta))
+	})
 }
 
 // StillRouted reports whether an instance has MetaRouted, and fails no checks but its container's own.
@@ -79,7 +81,7 @@ func WhyUnproven(e *berth.HealthEntry) string {
 	case Served:
 		return ""
 	case Pending:
-		return "the proxy of " + e.Node.Name + " has not been asked for the name yet"
+		return "the proxy of " + e.Node.Name + " has not served the name yet"
 	}
 	return "on " + e.Node.Name + ", " + e.Service.Meta[MetaUnproven]
 }

@@ -34,7 +34,6 @@ type Container struct {
 type Gate struct {
 	proof
 	applied bool      // Apply has been called
-	started time.Time // the container's start at the previous call
 	proxy   string    // its container at the previous call
 	last    Listener  // see Route.Find
 	blocked bool      // the proxy lacked the route at the previous call, as far as its health and the container's tell

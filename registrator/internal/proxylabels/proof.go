@@ -7,12 +7,16 @@ import (
 	"berth/internal/proxied"
 )
 
-// The pause between two trials grows by half each time.
+// The pause between two trials doubles each time.
 const (
 	firstPause = time.Second
 	maxPause   = 10 * time.Minute
 	// maxPauseWaking is for a container that is stopped when idle, which requests would keep awake.
 	maxPauseWaking = 24 * time.Hour
+
+	// For startTime after a container's start, a result with Verdict.Starting decides nothing, and pauses stay short.
+	startTime        = 4 * time.Minute
+	maxPauseStarting = 4 * time.Second
 )
 
 // Trial is one attempt to prove that a route is served.
@@ -28,14 +32,16 @@ type Verdict struct {
 	Target    Target        `json:",omitzero"`  // that has served the name, if only partly
 	Why       string        `json:",omitempty"` // see proxied.MetaUnproven
 	LeftAlone bool          `json:",omitempty"` // see proxied.MetaLeftAlone
+	Starting  bool          `json:"-"`          // the proxy is starting, or cannot reach the container
 }
 
 // proof decides when a route's proxy is asked. A name that it has served stays proven until the proxy is replaced.
 type proof struct {
 	verdict Verdict
 	route   Route
-	targets []Target // at present
-	tried   []Target // those of verdict; nil after a restart of the agent
+	started time.Time // of the container
+	targets []Target  // at present
+	tried   []Target  // those of verdict; nil after a restart of the agent
 
 	wanted  bool // a trial is due at retry
 	running bool // a trial is under way
@@ -84,11 +90,20 @@ func (p *proof) learn(trial Trial, v Verdict, now time.Time) bool {
 	if !p.wanted || !slices.Equal(trial.Targets, p.targets) {
 		return false
 	}
+	if v.Starting && v.Proof == proxied.Unserved && now.Sub(p.started).Abs() < startTime {
+		p.backOff(maxPauseStarting, now)
+		return false
+	}
 	limit := maxPause
 	if p.route.Wakes {
 		limit = maxPauseWaking
 	}
-	p.pause = min(max(firstPause, p.pause*3/2), limit)
-	p.verdict, p.tried, p.retry = v, trial.Targets, now.Add(p.pause)
+	p.backOff(limit, now)
+	p.verdict, p.tried = v, trial.Targets
 	return true
+}
+
+func (p *proof) backOff(limit time.Duration, now time.Time) {
+	p.pause = min(max(firstPause, 2*p.pause), limit)
+	p.retry = now.Add(p.pause)
 }

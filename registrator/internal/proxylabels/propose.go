@@ -30,22 +30,25 @@ func withoutNames(meta map[string]string, drop func(entry string) bool) map[stri
 
 // Reconcile applies the rules that span the instances of a host, and replaces the elements of defs that they change:
 //
-//   - A name is only as proven as the worst of its paths, because DNS sends all of them to the host.
+//   - A name is only as proven as the path that decides, because DNS sends all of its paths to the host.
 //   - A name leads to the central Traefik only until the host's own proxy has served it.
 func Reconcile(defs []berth.ServiceDefinition) {
 	byName := map[string][]*berth.ServiceDefinition{}
 	for i := range defs {
-		if def := &defs[i]; proxied.Is(def.Meta) && proxied.ProofOf(def.Meta) != proxied.Pending {
+		if def := &defs[i]; proxied.Is(def.Meta) {
 			byName[def.Name] = append(byName[def.Name], def)
 		}
 	}
 	taken := map[string]bool{}
 	for name, list := range byName {
-		worst := worstPath(list)
+		worst := decidingPath(list)
 		taken[name] = worst.Proof == proxied.Served
 		for _, def := range list {
 			if proxied.ProofOf(def.Meta).Beats(worst.Proof) {
 				propose(def, worst)
+			} else if taken[name] && proxied.LeftAlone(def.Meta) {
+				def.Meta = maps.Clone(def.Meta)
+				delete(def.Meta, proxied.MetaLeftAlone)
 			}
 		}
 	}
@@ -59,8 +62,9 @@ func Reconcile(defs []berth.ServiceDefinition) {
 	}
 }
 
-// worstPath returns the verdict on the path of a name whose best container has the worst proof.
-func worstPath(list []*berth.ServiceDefinition) (worst Verdict) {
+// decidingPath returns the verdict on a name's root, or without one on its worst path. Once the root is served, another path
+// can only fail because this proxy guards it or cannot reach it, which no other address would change.
+func decidingPath(list []*berth.ServiceDefinition) (worst Verdict) {
 	best := map[string]map[string]string{} // the metadata of each path's container
 	for _, def := range list {
 		for path := range strings.FieldsSeq(def.Meta[proxied.MetaPaths]) {
@@ -69,10 +73,12 @@ func worstPath(list []*berth.ServiceDefinition) (worst Verdict) {
 			}
 		}
 	}
+	if root := proxied.EncodePaths([]string{anyPath}); best[root] != nil {
+		best = map[string]map[string]string{root: best[root]}
+	}
 	for _, path := range slices.Sorted(maps.Keys(best)) {
 		if meta := best[path]; worst.Proof.Beats(proxied.ProofOf(meta)) {
-			why := "for another container's path, " + meta[proxied.MetaUnproven]
-			worst = Verdict{Proof: proxied.ProofOf(meta), Why: why, LeftAlone: proxied.LeftAlone(meta)}
+			worst = Verdict{Proof: proxied.ProofOf(meta), Why: meta[proxied.MetaUnproven], LeftAlone: proxied.LeftAlone(meta)}
 		}
 	}
 	return worst

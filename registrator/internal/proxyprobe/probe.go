@@ -36,6 +36,7 @@ func (p Prober) Prove(ctx context.Context, trial proxylabels.Trial) proxylabels.
 			break
 		}
 		cert, err := p.serves(ctx, trial.Route, target)
+		v.Starting = v.Starting || errors.Is(err, errBadGateway) || target.Fault == "starting"
 		if err == nil && v.Proof == proxied.Unserved {
 			v.Proof, v.Target = proxied.Partly, target
 		}
@@ -113,6 +114,9 @@ var refusals = []int{http.StatusBadRequest, http.StatusForbidden, http.StatusMis
 
 // judge returns nil if got is a response that only a route for the name explains.
 func (v visit) judge(ctx context.Context, got response) error {
+	if got.status == http.StatusBadGateway {
+		return errBadGateway
+	}
 	if got.status >= http.StatusInternalServerError || slices.Contains(refusals, got.status) {
 		return fmt.Errorf("responds with %d", got.status)
 	}

@@ -31,6 +31,7 @@ var (
 	errRefused     = errors.New("refuses connections")
 	errUnreachable = errors.New("cannot be reached from its own host")
 	errTimeout     = errors.New("does not respond in time")
+	errBadGateway  = errors.New("responds with 502, so it does not reach the container")
 	errDropped     = errors.New("ends the connection without an HTTP response")
 )
 
