@@ -90,8 +90,12 @@ func (h *hostZones) note(v View, name string) {
 	services := v.Named(name)
 	switch {
 	case len(services) > 0:
-		h.recent.Hold(name, recent.Claim{Service: services[0], Label: fromLabels(v, name, services[0]), Added: h.isAdded(name)})
-	case disproved(v, name):
+		claim := recent.Claim{Service: services[0], Label: fromLabels(v, name, services[0]), Added: h.isAdded(name)}
+		if own := holders(v.Service(strings.TrimSuffix(name, ".")), name); len(own) > 0 {
+			claim.Place = placeOf(own[0])
+		}
+		h.recent.Hold(name, claim)
+	case h.disproved(v, name):
 		h.recent.Forget(name)
 	default:
 		h.recent.Release(name)

@@ -17,11 +17,19 @@ import (
 
 func proposes(e *berth.HealthEntry) bool { return proxied.Proposes(e.Service.Meta) }
 
-// disproved reports whether a host has asked its proxy for a complete name, and does not claim it.
-func disproved(v View, name string) bool {
+// disproved reports whether the proposals of a complete name end its reservation: the place of its last claim has failed to
+// serve it, or a proxy serves it in a way that an upstream's address may lead to. Any other failure changes nothing.
+func (h *hostZones) disproved(v View, name string) bool {
+	last := h.recent.Claim(name).Place
 	return slices.ContainsFunc(v.Service(strings.TrimSuffix(name, ".")), func(e *berth.HealthEntry) bool {
-		return proposes(e) && proxied.ProofOf(e.Service.Meta) != proxied.Pending
+		proof := proxied.ProofOf(e.Service.Meta)
+		return proof == proxied.Partly || proof == proxied.Unserved && placeOf(e) == last
 	})
+}
+
+// placeOf returns what stays the same when a container is recreated: its host and its paths.
+func placeOf(e *berth.HealthEntry) string {
+	return e.Node.Name + " " + e.Service.Meta[proxied.MetaPaths]
 }
 
 // fromProposals answers with the instances that propose a name, or else the nearest wildcard.

@@ -203,3 +203,14 @@ func TestProposed_IsNotServedElsewhereByAnotherAgent(t *testing.T) {
 	testutil.NoError(t, err)
 	testutil.Equal(t, served, false)
 }
+
+func TestProposed_AnotherHostsFailureLeavesTheNameReserved(t *testing.T) {
+	d := newOwnDomain(t, publicZone(t, wiki+". A 192.0.2.1"))
+	broken := label(proxied.Unserved, leftAlone)
+	d.run(wiki, broken, label(proxied.Served, unhealthy))
+	d.want(wiki, "A", "")
+	d.run(wiki, broken)
+	d.want(wiki, "A", "")
+	d.run(wiki, broken, broken)
+	d.want(wiki, "A", "192.0.2.1")
+}

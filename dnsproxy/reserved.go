@@ -38,7 +38,7 @@ func (z *zones) reserved(labels []string, except string) bool {
 
 // yields reports whether a name is forwarded while its claims have no usable instance.
 func (z *zones) yields(name string) bool {
-	return z.hosts.readsLabels(name) && z.hasCatalog() && disproved(z.view(), name)
+	return z.hosts.readsLabels(name) && z.hasCatalog() && z.hosts.disproved(z.view(), name)
 }
 
 // reserves is reserved for a name or wildcard as a container has it.

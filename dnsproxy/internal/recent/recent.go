@@ -23,8 +23,9 @@ type Names struct {
 // Claim says who has a name, and by which right.
 type Claim struct {
 	Service string
-	Label   bool // the name is from proxy labels
-	Added   bool // it is below a domain of `berth domain`, or has been
+	Label   bool   // the name is from proxy labels
+	Place   string // of one of its instances, if it is
+	Added   bool   // it is below a domain of `berth domain`, or has been
 }
 
 type entry struct {
