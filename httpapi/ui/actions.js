@@ -33,7 +33,8 @@ const times = { '10m': '10 minutes', '30m': '30 minutes', '1h': '1 hour', '4h': 
 
 export function drain(name, list) {
   list = list.filter((i) => i.agent && i.status !== 'drained' && i.status !== 'lost');
-  const left = fleet.services.get(name).instances.filter((i) => answers(i) && !list.includes(i));
+  const proven = list.some((i) => !i.unproven); // a host whose proxy lacks the name cannot take it over
+  const left = fleet.services.get(name).instances.filter((i) => answers(i) && !list.includes(i) && !(proven && i.unproven));
   const down = dark(list, left), { peers, place } = beside(list, left);
   const time = h('select', { 'aria-label': 'For how long' }, Object.entries(times).map(([value, text]) => h('option', { value }, text)));
   const why = h('input', { placeholder: 'Why (others see it)', 'aria-label': 'Why' });

@@ -4,7 +4,7 @@ import { call, setLocalDatacenter } from './api.js';
 /**
  * @typedef {{Name: string, Output?: string, Notes?: string, status: string, since: number | null}} Check
  * @typedef {Record<'key' | 'id' | 'service' | 'host' | 'dc' | 'address' | 'version' | 'container' | 'by' | 'status', string>
- *   & {agent: boolean, backup: boolean, started: number | null, since: number | null, checks: Check[]}} Instance
+ *   & {agent: boolean, backup: boolean, unproven: string, started: number | null, since: number | null, checks: Check[]}} Instance
  * @typedef {{name: string, dc: string, server: boolean, alive: boolean, instances: Instance[]}} Host
  */
 
@@ -129,7 +129,7 @@ function instance(i, x) {
   return {
     key: `${x.dc}/${x.name}/${i.ID}`, id: i.ID, service: i.Service, host: x.name, dc: x.dc, agent: x.agent, address: i.Address,
     tags: i.Tags.filter((tag) => !proxyLabel.test(tag)), allTags: i.Tags,
-    backup: Boolean(i.Backup), proxied: Boolean(i.Proxied),
+    backup: Boolean(i.Backup), proxied: Boolean(i.Proxied), unproven: i.Unproven ?? '',
     version: i.Version || '', image: i.Image || '', container: i.Container ? containerName(i) : '', by: { docker: 'label', config: 'file' }[i.Source] || 'API',
     started: time(i.Started), status: x.alive ? transition(i) || states[i.Status] : 'lost', since: time(i.Since), until: time(worst?.Until),
     checks: (i.Checks || []).map((c) => ({ ...c, status: states[c.Status], since: time(c.Since) })),

@@ -34,6 +34,7 @@ type FleetInstance struct {
 	Version   string         `json:",omitempty"` // metadata "version", or the tag of the image
 	Backup    bool           `json:",omitempty"` // DNS returns it only while no regular instance is healthy
 	Proxied   bool           `json:",omitempty"` // Service is a host name in proxy labels, and Address is the proxy's
+	Unproven  string         `json:",omitempty"` // why that proxy does not count as serving the name
 	Started   string         `json:",omitempty"`
 	Status    string         // passing, warning, critical or maintenance
 	Since     *time.Time     `json:",omitempty"`

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"berth/internal/choice"
+	"berth/internal/proxied"
 
 	"berth"
 )
@@ -22,6 +23,8 @@ type service struct {
 	instances []placed
 	failed    []failure // by a critical check of their own
 	warned    []failure
+	claimed   bool     // an instance does more than propose a host name
+	unserved  int      // healthy instances whose proxy does not serve that name
 	lost      bool     // a failure has removed an instance from the catalog
 	notDocker []string // nodes with an instance from the API or a file
 }
@@ -55,6 +58,9 @@ func newCatalog(f *Facts) *catalog {
 		}
 	}
 	for _, s := range c.services {
+		if s.claimed {
+			s.Healthy -= s.unserved
+		}
 		s.Down = s.Healthy == 0 && (s.Failing > 0 || s.lost)
 	}
 	return c
@@ -93,6 +99,7 @@ func (c *catalog) addNode(n *berth.NodeServices) {
 		}
 		health := c.Rules.Health(&berth.HealthEntry{Node: n.Node, Checks: slices.Concat(checks[""], own)})
 		s.instances = append(s.instances, placed{in, node, health == choice.Healthy})
+		s.claimed = s.claimed || !proxied.Proposes(in.Meta)
 		check := worst(own)
 		switch {
 		case hostDrained || slices.ContainsFunc(own, isMaintenance):
@@ -102,6 +109,9 @@ func (c *catalog) addNode(n *berth.NodeServices) {
 			host.services = append(host.services, s)
 		case check == nil:
 			s.Healthy++
+			if proxied.ProofOf(in.Meta) == proxied.Unserved {
+				s.unserved++
+			}
 		case check.Status == berth.StatusWarning:
 			s.Healthy++
 			s.warned = append(s.warned, failure{node, check})

@@ -111,3 +111,12 @@ func TestReach_ServicePageShowsBackupsAndFailover(t *testing.T) {
 	p.says("A: 192.0.2.3")
 	p.picture("reach-failover")
 }
+
+func TestReach_ServicePageMarksAnUnprovenInstance(t *testing.T) {
+	t.Parallel()
+	a := startServer(t, "host-1", "")
+	a.put("/v1/catalog/register", map[string]any{"Node": "nas", "Address": "127.0.0.2", "Service": map[string]any{
+		"Service": "wiki.lan", "Port": 443, "Meta": map[string]string{"berth-unproven": "it is served on port 449"},
+	}})
+	newPage(t, a.url, "services/wiki.lan").says("not proven")
+}

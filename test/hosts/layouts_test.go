@@ -41,7 +41,7 @@ var layouts = []layout{
 	{name: "plain", docker: published, leadsTo: "HOST"},
 	{name: "host-network", docker: "--network host", leadsTo: "HOST"},
 	{name: "login", docker: published, labels: guarded + "basicauth.users=a:b", handler: "respond 401", status: "401", leadsTo: "HOST"},
-	{name: "redirect", docker: published, handler: "redir /login", status: "302", leadsTo: "HOST",
+	{name: "redirect", docker: published, handler: "redir * /login", status: "302", leadsTo: "HOST",
 		labels: guarded + "redirectregex.regex=/$ -l traefik.http.middlewares.m.redirectregex.replacement=/login"},
 	{name: "two-proxies", before: "web first HOST:443 'respond 404'", docker: "--network proxy -p SECOND:443:443",
 		public: "SECOND:443" + viaTLS, leadsTo: "SECOND"},
@@ -203,8 +203,11 @@ func TestDomain_Layouts(t *testing.T) {
 		s.b.Await("berth wait -timeout 1s app 2>&1 | grep 'its proxy has not served'")
 		s.b.Refuses("runuser -u nobody -g docker -- berth wait -timeout 1s app", "not healthy")
 		s.a.Refuses("berth drain -node "+s.a.Name+" "+name, "whose proxy has served it")
-		s.onTerminal("berth domain list; berth explain " + name)
+		s.edge.Sh("berth instances " + name + " | grep 'not proven'")
 	})
+	s.a.Sh("docker stop proxy")
+	s.edge.Await("berth doctor | grep '" + name + " is down'")
+	s.a.Sh("docker start proxy")
 
 	t.Log("the other datacenter takes over")
 	far := s.NewHost(4)

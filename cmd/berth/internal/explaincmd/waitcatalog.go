@@ -245,13 +245,14 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 	if wider := paths.Wider(x.Node.Name); len(wider) > 0 && !proxied.LeftAlone(x.Service.Meta) {
 		return []string{service + " leads to " + wider[0] + ", which serves more of its paths"}, nil
 	}
+	name, recordType := l.nameInDNS(x.Service), "SRV"
 	if proof != proxied.Served { // an upstream may have the name
+		name, recordType = proxied.Sample(name), ""
 		l.notes = append(l.notes, proofNote(x))
-		return nil, nil
 	}
 	r, known := l.answers[service]
 	if !known {
-		if r, err = l.e.Agent.Agent().Resolve(l.e.Ctx, "", l.nameInDNS(x.Service), "SRV"); err != nil {
+		if r, err = l.e.Agent.Agent().Resolve(l.e.Ctx, "", name, recordType); err != nil {
 			return nil, err
 		}
 		l.answers[service] = r

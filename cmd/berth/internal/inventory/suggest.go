@@ -2,11 +2,14 @@ package inventory
 
 import (
 	"context"
+	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"berth"
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/client"
 )
@@ -33,6 +36,13 @@ func SimilarService(e *cli.Env, name string) string {
 	names := slices.Sorted(maps.Keys(services))
 	if slices.ContainsFunc(names, func(s string) bool { return strings.EqualFold(s, name) }) {
 		return ""
+	}
+	if strings.Contains(name, ".") { // it may be in SERVICE_HOSTS
+		pattern := "(^| )" + regexp.QuoteMeta(strings.ToLower(name)) + `\.( |$)`
+		filter := fmt.Sprintf("ServiceMeta[%q] matches %s", berth.MetaNames, client.Quote(pattern))
+		if holders, _ := agent.Catalog().Services(ctx, client.CatalogQuery{Filter: filter}); len(holders) > 0 {
+			return slices.Min(slices.Collect(maps.Keys(holders)))
+		}
 	}
 	return cli.ClosestOrLonger(strings.ToLower(name), names)
 }

@@ -158,6 +158,8 @@ func nameState(entries []*berth.HealthEntry) string {
 		return "taken"
 	case slices.ContainsFunc(entries, func(x *berth.HealthEntry) bool { return proxied.LeftAlone(x.Service.Meta) }):
 		return "left alone"
+	case proxied.BestProof(entries, func(*berth.HealthEntry) bool { return true }) == proxied.Pending:
+		return "waiting"
 	}
 	return "not proven"
 }
@@ -169,5 +171,6 @@ func whyNotTaken(x *berth.HealthEntry) string {
 		return proxied.WhyUnproven(x)
 	}
 	c := x.Checks[i]
-	return fmt.Sprintf("on %s, the check %q is critical: %.100s", x.Node.Name, c.Name, cmp.Or(c.Output, c.Notes, "no result yet"))
+	output, _, _ := strings.Cut(strings.TrimSpace(cmp.Or(c.Output, c.Notes, "no result yet")), "\n")
+	return fmt.Sprintf("on %s, the check %q is critical: %.100s", x.Node.Name, c.Name, output)
 }

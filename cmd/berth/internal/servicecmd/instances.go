@@ -40,6 +40,7 @@ type listedInstance struct {
 	Since                                       time.Time     `json:",omitzero"`
 	Checks                                      []listedCheck `json:",omitempty"`
 	Backup                                      bool          `json:",omitempty"`
+	Unproven                                    string        `json:",omitempty"`
 }
 
 type listedCheck struct {
@@ -54,7 +55,7 @@ func listedInstances(all []inventory.Instance) (list []listedInstance) {
 			checks = append(checks, listedCheck{c.ID, c.Name, c.Status, c.Notes, c.Output, orZero(c.Until)})
 		}
 		list = append(list, listedInstance{
-			x.Node, x.ID, x.Service, x.Address, x.Version, x.Status, x.Tags, orZero(x.Since), checks, x.Backup,
+			x.Node, x.ID, x.Service, x.Address, x.Version, x.Status, x.Tags, orZero(x.Since), checks, x.Backup, x.Unproven,
 		})
 	}
 	return list
@@ -163,6 +164,8 @@ func instanceRows(all []inventory.Instance, now time.Time) [][]string {
 		}
 		if len(x.Checks) > 0 {
 			why = whyFailing(&x.Checks[0], now)
+		} else if x.Unproven != "" {
+			why = "not proven: " + x.Unproven
 		} else if x.Backup {
 			why = "backup"
 		}
