@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"berth/internal/choice"
+	"berth/internal/proxied"
 
 	"berth"
 )
@@ -54,7 +55,7 @@ func (s *service) instance(e *berth.HealthEntry, host *view, advice Client) Inst
 	if s.lastKnown() && s.Rules.Health(e) == choice.Healthy {
 		in.Status = "unknown"
 	}
-	in.Unhealthy = cmp.Or(in.Unhealthy, s.omitted[e])
+	in.Unhealthy = cmp.Or(in.Unhealthy, s.omitted[e], proxied.WhyUnproven(e))
 	if given { // for lack of a better one
 		in.Unhealthy = ""
 	}

@@ -56,7 +56,7 @@ func (s *service) useHostName(list []*berth.HealthEntry) []*berth.HealthEntry {
 // leftAlone reports whether a proxied name resolves as it would without its labels.
 func (s *service) leftAlone() bool {
 	marked := func(e *berth.HealthEntry) bool { return proxied.LeftAlone(e.Service.Meta) }
-	return len(s.candidates) == 0 && slices.ContainsFunc(s.all, marked)
+	return len(s.candidates) == 0 && len(choice.Claiming(s.all)) == 0 && slices.ContainsFunc(s.all, marked)
 }
 
 // proofNote says why a name that leads to an instance would yield to an upstream's record.

@@ -220,7 +220,7 @@ func TestDomain_Layouts(t *testing.T) {
 	s.a.Sh("docker stop app")
 	s.arrives(name, "200", far.IP)
 	s.edge.Sh("berth failover -format json | grep '\"Healthy\": 0'") // the host without the middleware does not count
-	testutil.Equal(t, strings.Contains(s.onTerminal("berth explain "+name), "URL: https://"+name), true)
+	testutil.Equal(t, regexp.MustCompile("URL: https://"+name+".*not in DNS").MatchString(s.onTerminal("berth explain "+name)), true)
 	s.a.Sh("docker start app")
 	s.arrives(name, "200", s.a.IP)
 
