@@ -100,7 +100,7 @@ func (v visit) get(ctx context.Context, sni, host string) (response, error) {
 	case err != nil:
 		return response{}, errUnreachable
 	}
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	transport := &http.Transport{
 		DialContext:            func(context.Context, string, string) (net.Conn, error) { return conn, nil },
 		TLSClientConfig:        &tls.Config{ServerName: sni, InsecureSkipVerify: true}, // see checkCertificate
@@ -114,7 +114,7 @@ func (v visit) get(ctx context.Context, sni, host string) (response, error) {
 	resp, err := transport.RoundTrip(req.WithContext(ctx))
 	switch {
 	case err == nil:
-		defer resp.Body.Close()
+		defer func() { _ = resp.Body.Close() }()
 		return read(resp, host), nil
 	case ctx.Err() != nil:
 		return response{}, errTimeout
