@@ -252,7 +252,7 @@ func TestProof_AGuardedPathDoesNotCostTheName(t *testing.T) {
 		h.app("wiki", wikiRule)
 		h.app("metrics", wikiRule+" && PathPrefix(`/metrics`)")
 		h.is(time.Minute, taken)
-		testutil.Equal(h.t, proxied.LeftAlone(h.definition("metrics:"+wikiName).Meta), false)
+		testutil.Equal(h.t, proxied.LeftAlone(h.definition("metrics:"+wikiName).Meta), true) // so DNS never falls back on it
 	})
 }
 
@@ -267,6 +267,24 @@ func TestProof_WaitsForASlowStart(t *testing.T) {
 			h.is(took/6, taken)
 		})
 	}
+}
+
+func TestProof_AProxysRestartDuringAStartDecidesNothing(t *testing.T) {
+	withProofs(t, func(h *proofHost) {
+		const waits = "https://" + usualPort + " pending, critical"
+		proxy := h.proxy("proxy", "0.0.0.0", "443")
+		h.app("wiki", wikiRule)
+		h.pass(time.Second)
+		h.routes.Clear()
+		h.eng.Kill(proxy, 15)
+		h.is(5*time.Second, waits)
+		h.eng.Die(proxy, 0, false)
+		h.is(10*time.Second, waits)
+		h.eng.Start(proxy)
+		h.is(10*time.Second, waits)
+		h.routes.Store(usualPort, "/")
+		h.is(5*time.Second, taken)
+	})
 }
 
 func TestProof_OutlastsAShutdown(t *testing.T) {

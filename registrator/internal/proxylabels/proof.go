@@ -14,7 +14,7 @@ const (
 	// maxPauseWaking is for a container that is stopped when idle, which requests would keep awake.
 	maxPauseWaking = 24 * time.Hour
 
-	// For startTime after a container's start, a result with Verdict.Starting decides nothing, and pauses stay short.
+	// For startTime after a container's start, Verdict.Starting keeps failures from counting, and the pauses short.
 	startTime        = 4 * time.Minute
 	maxPauseStarting = 4 * time.Second
 )
@@ -32,7 +32,7 @@ type Verdict struct {
 	Target    Target        `json:",omitzero"`  // that has served the name, if only partly
 	Why       string        `json:",omitempty"` // see proxied.MetaUnproven
 	LeftAlone bool          `json:",omitempty"` // see proxied.MetaLeftAlone
-	Starting  bool          `json:"-"`          // the proxy is starting, or cannot reach the container
+	Starting  bool          `json:"-"`          // the proxy is starting or stopping, or cannot reach the container
 }
 
 // proof decides when a route's proxy is asked. A name that it has served stays proven until the proxy is replaced.
@@ -43,10 +43,11 @@ type proof struct {
 	targets []Target  // at present
 	tried   []Target  // those of verdict; nil after a restart of the agent
 
-	wanted  bool // a trial is due at retry
-	running bool // a trial is under way
-	retry   time.Time
-	pause   time.Duration
+	wanted   bool // a trial is due at retry
+	starting bool // a trial has had Verdict.Starting, and all since then have failed
+	running  bool // a trial is under way
+	retry    time.Time
+	pause    time.Duration
 }
 
 // aim notes where the route may be served now.
@@ -90,7 +91,8 @@ func (p *proof) learn(trial Trial, v Verdict, now time.Time) bool {
 	if !p.wanted || !slices.Equal(trial.Targets, p.targets) {
 		return false
 	}
-	if v.Starting && v.Proof == proxied.Unserved && now.Sub(p.started).Abs() < startTime {
+	p.starting = (p.starting || v.Starting) && v.Proof == proxied.Unserved && now.Sub(p.started).Abs() < startTime
+	if p.starting {
 		p.backOff(maxPauseStarting, now)
 		return false
 	}

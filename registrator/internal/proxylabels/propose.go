@@ -46,9 +46,6 @@ func Reconcile(defs []berth.ServiceDefinition) {
 		for _, def := range list {
 			if proxied.ProofOf(def.Meta).Beats(worst.Proof) {
 				propose(def, worst)
-			} else if taken[name] && proxied.LeftAlone(def.Meta) {
-				def.Meta = maps.Clone(def.Meta)
-				delete(def.Meta, proxied.MetaLeftAlone)
 			}
 		}
 	}

@@ -36,7 +36,8 @@ func (p Prober) Prove(ctx context.Context, trial proxylabels.Trial) proxylabels.
 			break
 		}
 		cert, err := p.serves(ctx, trial.Route, target)
-		v.Starting = v.Starting || errors.Is(err, errBadGateway) || target.Fault == "starting"
+		inTransition := target.Fault != "" && target.Fault != "unhealthy"
+		v.Starting = v.Starting || inTransition || errors.Is(err, errBadGateway)
 		if err == nil && v.Proof == proxied.Unserved {
 			v.Proof, v.Target = proxied.Partly, target
 		}
