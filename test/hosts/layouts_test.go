@@ -216,8 +216,9 @@ func TestDomain_Layouts(t *testing.T) {
 	s.equip(far)
 	s.start(far, working)
 	far.Sh("berth domain add -proxy-labels example.com; berth wait app")
-	s.edge.Sh("berth failover " + name + " dc2")
 	s.a.Sh("docker stop app")
+	s.edge.Await("berth explain " + name + " | grep 'has no address now'")
+	s.edge.Sh("berth failover " + name + " dc2")
 	s.arrives(name, "200", far.IP)
 	s.edge.Sh("berth failover -format json | grep '\"Healthy\": 0'") // the host without the middleware does not count
 	testutil.Equal(t, regexp.MustCompile("URL: https://"+name+".*not in DNS").MatchString(s.onTerminal("berth explain "+name)), true)

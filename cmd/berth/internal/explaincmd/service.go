@@ -69,11 +69,15 @@ func (m *nameMatch) explainService(service string) explainedService {
 
 // explainLeftAlone prints where a name in proxy labels leads instead of its instances, and why.
 func explainLeftAlone(e *cli.Env, service string, r *serviceurl.Report) explainedService {
-	why := r.Clients[len(r.Clients)-1].Why
-	resolved, _ := e.Agent.Agent().Resolve(e.Ctx, "", proxied.Sample(r.Name), "") // without it, a line is missing
+	state, why := "Left alone", r.Clients[len(r.Clients)-1].Why
+	resolved, err := e.Agent.Agent().Resolve(e.Ctx, "", proxied.Sample(r.Name), "")
+	if err == nil && len(resolved.Answers) == 0 {
+		state, why = "No URL", "The name has no address now ("+resolved.Status+"). If the container that had it has stopped, "+
+			"start that: for five minutes, the name does not go back to the upstream."
+	}
 	field(e, "Service", r.Name)
 	field(e, "Resolves to", strings.Join(plain.Each(resolved.Answers, func(a berth.DNSRecord) string { return a.Data }), ", "))
-	field(e, "Left alone", why)
+	field(e, state, why)
 	fields(e, "Why", plain.Each(r.Instances, func(in serviceurl.Instance) string { return in.Name + ": " + in.Unhealthy }))
 	return explainedService{Service: service, Report: r, urlVerdict: urlVerdict{NoURL: why}}
 }

@@ -13,6 +13,7 @@ import (
 	"berth"
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/inventory"
+	"berth/internal/choice"
 	"berth/internal/client"
 	"berth/internal/proxied"
 	"berth/internal/text/plain"
@@ -248,7 +249,7 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 	name, recordType := l.nameInDNS(x.Service), "SRV"
 	if proof != proxied.Served { // an upstream may have the name
 		name, recordType = proxied.Sample(name), ""
-		l.notes = append(l.notes, proofNote(x))
+		l.notes = append(l.notes, proofNote(x, l.services[service]))
 	}
 	r, known := l.answers[service]
 	if !known {
@@ -264,11 +265,11 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 	return nil, nil
 }
 
-func proofNote(x *berth.HealthEntry) string {
-	if proxied.LeftAlone(x.Service.Meta) {
+func proofNote(x *berth.HealthEntry, all []*berth.HealthEntry) string {
+	if proxied.LeftAlone(x.Service.Meta) && len(choice.Claiming(all)) == 0 {
 		return x.Service.Name + " is left alone, and resolves as it did without its label: " + proxied.WhyUnproven(x)
 	}
-	return x.Service.Name + " is not proven: " + proxied.WhyUnproven(x)
+	return "a route of " + x.Service.Name + " is not proven: " + proxied.WhyUnproven(x)
 }
 
 // findLocal returns the containers of the agent's host that the name means, and the agent's reports of all.

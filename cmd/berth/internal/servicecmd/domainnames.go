@@ -113,7 +113,8 @@ func (n hostNames) print(e *cli.Env) {
 	g.SetLimit(namesParallel)
 	for i, name := range names {
 		g.Go(func() error {
-			rows[i] = []string{name, leadsTo(e, name, n[name]), nameState(n[name])}
+			addresses := leadsTo(e, name, n[name])
+			rows[i] = []string{name, cmp.Or(addresses, "no address"), nameState(n[name], addresses != "")}
 			return nil
 		})
 	}
@@ -149,14 +150,14 @@ func leadsTo(e *cli.Env, name string, entries []*berth.HealthEntry) string {
 		}
 	}
 	slices.Sort(addresses)
-	return cmp.Or(strings.Join(addresses, ", "), "no address")
+	return strings.Join(addresses, ", ")
 }
 
-func nameState(entries []*berth.HealthEntry) string {
+func nameState(entries []*berth.HealthEntry, resolves bool) string {
 	switch {
 	case slices.ContainsFunc(entries, func(x *berth.HealthEntry) bool { return !proxied.Proposes(x.Service.Meta) }):
 		return "taken"
-	case slices.ContainsFunc(entries, func(x *berth.HealthEntry) bool { return proxied.LeftAlone(x.Service.Meta) }):
+	case resolves && slices.ContainsFunc(entries, func(x *berth.HealthEntry) bool { return proxied.LeftAlone(x.Service.Meta) }):
 		return "left alone"
 	case proxied.BestProof(entries, func(*berth.HealthEntry) bool { return true }) == proxied.Pending:
 		return "waiting"
@@ -171,6 +172,9 @@ func whyNotTaken(x *berth.HealthEntry) string {
 		return proxied.WhyUnproven(x)
 	}
 	c := x.Checks[i]
+	if c.Type == berth.CheckMaintenance {
+		return "on " + x.Node.Name + ", it is drained"
+	}
 	output, _, _ := strings.Cut(strings.TrimSpace(cmp.Or(c.Output, c.Notes, "no result yet")), "\n")
 	return fmt.Sprintf("on %s, the check %q is critical: %.100s", x.Node.Name, c.Name, output)
 }
