@@ -249,7 +249,8 @@ func TestProof_AGuardedPathDoesNotCostTheName(t *testing.T) {
 	withProofs(t, func(h *proofHost) {
 		h.public.Store(true)
 		h.proxy("proxy", "0.0.0.0", "443")
-		h.app("wiki", wikiRule)
+		h.routes.Store(usualPort, "/api")
+		h.app("wiki", wikiRule+" && PathPrefix(`/api`)")
 		h.app("metrics", wikiRule+" && PathPrefix(`/metrics`)")
 		h.is(time.Minute, taken)
 		testutil.Equal(h.t, proxied.LeftAlone(h.definition("metrics:"+wikiName).Meta), true) // so DNS never falls back on it
@@ -284,6 +285,21 @@ func TestProof_AProxysRestartDuringAStartDecidesNothing(t *testing.T) {
 		h.is(10*time.Second, waits)
 		h.routes.Store(usualPort, "/")
 		h.is(5*time.Second, taken)
+	})
+}
+
+func TestProof_ARecreatedProxyGetsTimeToLoadItsRoutes(t *testing.T) {
+	withProofs(t, func(h *proofHost) {
+		proxy := h.proxy("proxy", "0.0.0.0", "443")
+		h.app("wiki", wikiRule)
+		h.is(time.Hour, taken)
+		h.eng.Stop(proxy)
+		h.eng.Remove(proxy)
+		h.routes.Store(usualPort, "none")
+		h.proxy("proxy", "0.0.0.0", "443")
+		h.is(8*time.Second, taken+", critical")
+		h.routes.Store(usualPort, "/")
+		h.is(4*time.Second, taken)
 	})
 }
 

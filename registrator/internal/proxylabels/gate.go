@@ -113,8 +113,9 @@ func (g *Gate) locate(listeners []Listener) (proxy Listener, scheme string) {
 
 // End takes the result of a trial, unless the container or the proxies have changed meanwhile. Apply must follow.
 func (g *Gate) End(trial Trial, v Verdict, now time.Time) {
-	v.Starting = v.Starting || g.proxy == "" && g.last.Container != "" // the proxy is between two runs
-	if g.learn(trial, v, now) && v.Target.Port != 0 {                  // a proxy that has served the name needs no warm-up
+	proxyGone := g.proxy == "" && g.last.Container != ""
+	v.Starting = v.Starting || proxyGone
+	if g.learn(trial, v, now) && v.Target.Port != 0 { // a proxy that has served the name needs no warm-up
 		g.proxy, g.last, g.blocked = v.Target.Container, Listener{}, false
 	}
 }

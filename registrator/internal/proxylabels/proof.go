@@ -92,7 +92,10 @@ func (p *proof) learn(trial Trial, v Verdict, now time.Time) bool {
 		return false
 	}
 	p.starting = (p.starting || v.Starting) && v.Proof == proxied.Unserved && now.Sub(p.started).Abs() < startTime
-	if p.starting {
+	// A new proxy may take longer than the warm-up to load what its predecessor has served.
+	wasServed := p.verdict.Proof == proxied.Served && p.verdict != Verdict{}
+	loading := wasServed && v.Proof != proxied.Served && p.pause < maxPauseStarting
+	if p.starting || loading {
 		p.backOff(maxPauseStarting, now)
 		return false
 	}

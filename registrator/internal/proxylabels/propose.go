@@ -30,7 +30,7 @@ func withoutNames(meta map[string]string, drop func(entry string) bool) map[stri
 
 // Reconcile applies the rules that span the instances of a host, and replaces the elements of defs that they change:
 //
-//   - A name is only as proven as the path that decides, because DNS sends all of its paths to the host.
+//   - A name is only as proven as its root, because DNS sends all of its paths to the host.
 //   - A name leads to the central Traefik only until the host's own proxy has served it.
 func Reconcile(defs []berth.ServiceDefinition) {
 	byName := map[string][]*berth.ServiceDefinition{}
@@ -41,11 +41,11 @@ func Reconcile(defs []berth.ServiceDefinition) {
 	}
 	taken := map[string]bool{}
 	for name, list := range byName {
-		worst := decidingPath(list)
-		taken[name] = worst.Proof == proxied.Served
+		verdict := verdictOn(list)
+		taken[name] = verdict.Proof == proxied.Served
 		for _, def := range list {
-			if proxied.ProofOf(def.Meta).Beats(worst.Proof) {
-				propose(def, worst)
+			if proxied.ProofOf(def.Meta).Beats(verdict.Proof) {
+				propose(def, verdict)
 			}
 		}
 	}
@@ -59,24 +59,16 @@ func Reconcile(defs []berth.ServiceDefinition) {
 	}
 }
 
-// decidingPath returns the verdict on a name's root, or without one on its worst path. Once the root is served, another path
-// can only fail because this proxy guards it or cannot reach it, which no other address would change.
-func decidingPath(list []*berth.ServiceDefinition) (worst Verdict) {
-	best := map[string]map[string]string{} // the metadata of each path's container
+// verdictOn returns the best verdict among the instances of a name's root, or among all if none has the root. Once a proxy
+// serves the name, another path fails because the proxy guards it or cannot reach it, which no other address would change.
+func verdictOn(list []*berth.ServiceDefinition) Verdict {
+	root := proxied.EncodePaths([]string{anyPath})
+	isRoot := func(def *berth.ServiceDefinition) bool { return def.Meta[proxied.MetaPaths] == root }
+	hasRoot, best := slices.ContainsFunc(list, isRoot), Verdict{Proof: proxied.Pending}
 	for _, def := range list {
-		for path := range strings.FieldsSeq(def.Meta[proxied.MetaPaths]) {
-			if best[path] == nil || proxied.ProofOf(def.Meta).Beats(proxied.ProofOf(best[path])) {
-				best[path] = def.Meta
-			}
+		if proof := proxied.ProofOf(def.Meta); isRoot(def) == hasRoot && proof.Beats(best.Proof) {
+			best = Verdict{Proof: proof, Why: def.Meta[proxied.MetaUnproven], LeftAlone: proxied.LeftAlone(def.Meta)}
 		}
 	}
-	if root := proxied.EncodePaths([]string{anyPath}); best[root] != nil {
-		best = map[string]map[string]string{root: best[root]}
-	}
-	for _, path := range slices.Sorted(maps.Keys(best)) {
-		if meta := best[path]; worst.Proof.Beats(proxied.ProofOf(meta)) {
-			worst = Verdict{Proof: proxied.ProofOf(meta), Why: meta[proxied.MetaUnproven], LeftAlone: proxied.LeftAlone(meta)}
-		}
-	}
-	return worst
+	return best
 }
