@@ -9,8 +9,12 @@ import (
 	"berth/registrator/internal/proxyprobe"
 )
 
-// maxTrials is how many names the host's proxies are asked for at a time.
-const maxTrials = 8
+// maxTrials is how many names the host's proxies are asked for at a time. Names that have failed before get only a part
+// of that, because their requests may hang.
+const (
+	maxTrials   = 8
+	maxRetrials = 4
+)
 
 // newProber takes a Config that does not have its defaults yet. In a container's network the host's addresses cannot be
 // seen, so there the word of the engine and of the configuration has to do.
@@ -33,6 +37,9 @@ func (r *Registrator) beginTrials(ctx context.Context, now time.Time) {
 		for _, gate := range rec.gates {
 			if s.trials == maxTrials {
 				return
+			}
+			if s.trials >= maxRetrials && gate.Verdict().Why != "" {
+				continue
 			}
 			if trial, due := gate.Begin(now); due {
 				s.trials++

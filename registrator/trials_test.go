@@ -10,6 +10,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -86,7 +87,11 @@ func (h *proofHost) dial(_ context.Context, _, addr string) (net.Conn, error) {
 		defer func() { _ = server.Close() }()
 		conn := tls.Server(server, &tls.Config{Certificates: []tls.Certificate{h.cert}})
 		status := http.StatusNotFound
-		if r, err := http.ReadRequest(bufio.NewReader(conn)); err == nil && r.Host == wikiName && r.URL.Path == path {
+		r, err := http.ReadRequest(bufio.NewReader(conn))
+		if err == nil && strings.HasPrefix(r.Host, "hangs-") {
+			_, _ = io.Copy(io.Discard, conn)
+		}
+		if err == nil && r.Host == wikiName && r.URL.Path == path {
 			status = http.StatusOK
 			if h.booting.Load() {
 				status = http.StatusBadGateway
@@ -357,4 +362,20 @@ func TestRouted_AnUnhealthyContainer(t *testing.T) {
 			h.is(time.Minute, want)
 		})
 	}
+}
+
+func TestProof_NamesThatHangDoNotDelayANewOne(t *testing.T) {
+	withProofs(t, func(h *proofHost) {
+		h.proxy("proxy", "0.0.0.0", "443")
+		for i := range 100 {
+			h.app(fmt.Sprint("hangs-", i), fmt.Sprintf("caddy=hangs-%d.example.com", i))
+		}
+		h.pass(2 * time.Minute)
+		for range 3 {
+			wiki := h.app("wiki", wikiRule)
+			h.is(4*time.Second, taken)
+			h.eng.Stop(wiki)
+			h.eng.Remove(wiki)
+		}
+	})
 }
