@@ -45,7 +45,8 @@ func (z *zones) host(b *build, labels []string) (plan, bool) {
 		return plan{}, false
 	case !v.Synced():
 		had := hadHost(v, labels) || z.reserved(labels, "")
-		return plan{answer: b.servfail(dns.ExtendedErrorCodeNotReady)}, had && !b.scope.proposals
+		// The name may be proven, and an alias is better off with the upstreams' address than with none.
+		return plan{answer: b.servfail(dns.ExtendedErrorCodeNotReady), proven: true}, had && !b.scope.proposals
 	case b.scope.proposals:
 		return b.fromProposals(v, labels, srv)
 	}
@@ -53,6 +54,7 @@ func (z *zones) host(b *build, labels []string) (plan, bool) {
 		name := strings.Join(labels[i:], ".") + "."
 		if i > 0 {
 			if p, ok := b.fromHost(v, "*."+name, "", srv); ok {
+				p.sampled = p.proven && !z.reserved(labels, b.scope.except)
 				return p, true
 			}
 		}
@@ -66,7 +68,9 @@ func (z *zones) host(b *build, labels []string) (plan, bool) {
 		return p, true
 	}
 	if z.reserved(labels, b.scope.except) {
-		return plan{answer: b.nxdomain(), once: true, unserved: srv != (srvService{})}, true
+		name := strings.Join(labels, ".") + "."
+		proven := z.hosts.recent.Claim(name).Label && z.hosts.needsProof(name)
+		return plan{answer: b.nxdomain(), once: true, proven: proven, unserved: srv != (srvService{})}, true
 	}
 	return plan{}, false
 }
@@ -116,7 +120,9 @@ func (b *build) fromHost(v View, name, tag string, srv srvService) (plan, bool) 
 			return plan{}, false
 		}
 	}
-	return site.fromInstances(service, entries, holders(entries, name), tag, srv), true
+	p := site.fromInstances(service, entries, holders(entries, name), tag, srv)
+	p.proven = slices.ContainsFunc(entries, isProxied) && b.zones.hosts.needsProof(name)
+	return p, true
 }
 
 // holders returns the instances of a service that have the name themselves: containers of one image are one service

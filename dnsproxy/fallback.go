@@ -38,7 +38,12 @@ func (s *Server) Situation(ctx context.Context, service string, entries []*berth
 
 // healthyElsewhere reports whether any of another datacenter's instances is healthy.
 func (s *Server) healthyElsewhere(entries []*berth.HealthEntry) bool {
-	return (&build{set: s.current()}).rules().AnyHealthy(entries)
+	return s.zones.checkRules().AnyHealthy(entries)
+}
+
+// checkRules judge an instance by its checks alone.
+func (z *zones) checkRules() choice.Rules {
+	return choice.Rules{OnlyPassing: z.set.Load().zone.OnlyPassing}
 }
 
 // rules are those for the datacenter that the response is about. Like a View, they are read after the version.

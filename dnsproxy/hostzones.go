@@ -10,6 +10,8 @@ import (
 	"berth"
 	"berth/dnsproxy/internal/recent"
 	"berth/dnsproxy/wire"
+	"berth/internal/choice"
+	"berth/internal/proxied"
 )
 
 // hostZones has the last two labels of all complete names that containers have asked for, such as example.lan. For names
@@ -44,13 +46,13 @@ func lastTwo(name []byte, labels int) []byte {
 }
 
 // changed adds the zones of new names. Zones without names stay until the whole catalog changes: that costs only time.
-func (h *hostZones) changed(changes []berth.Change, view func() View, remote *standbys) {
+func (h *hostZones) changed(changes []berth.Change, view func() View, remote *standbys, rules choice.Rules) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	zones := map[string]bool{}
 	add := func(name string) {
 		if v := view(); v != nil {
-			h.note(v, name)
+			h.note(v, name, rules)
 		}
 		if packed, ok := wire.PackName(strings.TrimPrefix(name, "*.")); ok {
 			zones[string(lastTwo(packed, len(wire.SplitName(packed))))] = true
@@ -71,8 +73,8 @@ func (h *hostZones) changed(changes []berth.Change, view func() View, remote *st
 					add(name)
 				}
 			}
-		case strings.Contains(c.Service, ".") && h.recent.Claim(c.Service+".").Service != "":
-			add(c.Service + ".") // a proposal may have got its verdict
+		case strings.Contains(c.Service, ".") && h.readsLabels(c.Service+"."):
+			add(c.Service + ".") // an instance may have got its verdict, or have become healthy
 		}
 	}
 	old := h.m.Load()
@@ -86,18 +88,29 @@ func (h *hostZones) changed(changes []berth.Change, view func() View, remote *st
 }
 
 // note records who claims a name now. A name that a proxy has failed to serve ends with its last claim.
-func (h *hostZones) note(v View, name string) {
+func (h *hostZones) note(v View, name string, rules choice.Rules) {
 	services := v.Named(name)
 	switch {
 	case len(services) > 0:
 		claim := recent.Claim{Service: services[0], Label: fromLabels(v, name, services[0]), Added: h.isAdded(name)}
-		if own := holders(v.Service(strings.TrimSuffix(name, ".")), name); len(own) > 0 {
+		own := holders(v.Service(strings.TrimSuffix(name, ".")), name)
+		if len(own) > 0 {
 			claim.Place = placeOf(own[0])
 		}
-		h.recent.Hold(name, claim)
+		if claim.Label && h.needsProof(name) && !h.earned(name, own, rules) {
+			h.recent.Forget(name)
+		} else {
+			h.recent.Hold(name, claim)
+		}
 	case h.disproved(v, name):
 		h.recent.Forget(name)
 	default:
 		h.recent.Release(name)
 	}
+}
+
+// earned reports whether a proven name may hide an upstream's address while it has no usable instance: only after it has had one.
+func (h *hostZones) earned(name string, own []*berth.HealthEntry, rules choice.Rules) bool {
+	usable := rules.AnyHealthy(own) || slices.ContainsFunc(own, proxied.StillRouted)
+	return !h.sampled(name) && (usable || h.recent.Claim(name).Service != "")
 }

@@ -55,20 +55,28 @@ func (b *build) fromProposals(v View, labels []string, srv srvService) (plan, bo
 	return plan{}, false
 }
 
-// address plans a type that containers answer. Proposals count only if nothing else has an address for the name.
+// address plans a type that containers answer. Proposals and proven wildcards count only if nothing else has an address
+// for the name.
 func (in *inquiry) address(q *wire.Query) plan {
-	p := in.within(hostScope{except: in.except}, q)
-	if p.host && p.hasRecords() || in.except != "" {
+	scope := hostScope{except: in.except}
+	p := in.within(scope, q)
+	offer := p
+	switch {
+	case p.sampled:
+		scope = hostScope{none: true}
+		p = in.within(scope, q)
+	case p.host && p.hasRecords() || in.except != "":
 		return p
+	default:
+		offer = in.within(hostScope{proposals: true}, q)
 	}
-	offer := in.within(hostScope{proposals: true}, q)
 	if !offer.host {
 		return p
 	}
 	if p.route != nil && !offer.leftAlone && in.zones.forwarder.Silent(*p.route) {
 		in.gaveUp = true
 	}
-	found, unsure := in.findAddress(q)
+	found, unsure := in.findAddress(scope, q)
 	if found || unsure && offer.leftAlone {
 		return p
 	}
@@ -76,9 +84,9 @@ func (in *inquiry) address(q *wire.Query) plan {
 	return offer
 }
 
-// findAddress reports whether the host that q is about has an address of either family without any proposal. unsure
+// findAddress reports whether the host that q is about has an address of either family within a scope. unsure
 // says that the upstreams have failed, or that the name's containers are down.
-func (in *inquiry) findAddress(q *wire.Query) (found, unsure bool) {
+func (in *inquiry) findAddress(scope hostScope, q *wire.Query) (found, unsure bool) {
 	name := q.Name()
 	if srv, _ := cutSRVService(wire.SplitName(name)); srv != (srvService{}) {
 		name = name[1+name[0]:]
@@ -86,7 +94,10 @@ func (in *inquiry) findAddress(q *wire.Query) (found, unsure bool) {
 	}
 	for _, family := range []uint16{dns.TypeA, dns.TypeAAAA} {
 		sub := q.About(name, family)
-		p := in.withLocalTargets(sub, in.within(hostScope{except: in.except}, sub))
+		p := in.within(scope, sub)
+		if !scope.none {
+			p = in.withLocalTargets(sub, p)
+		}
 		if p.route == nil {
 			found, unsure = p.hasRecords(), unsure || p.host
 		} else if r := in.response(p.route, sub); r != nil {
@@ -121,7 +132,7 @@ func (in *inquiry) fromAnAgent(q *wire.Query) bool {
 // proxy labels that have it. For a wildcard it looks up a name below. It blocks, and fails if the upstreams do.
 func (s *Server) ServedElsewhere(ctx context.Context, name string) (bool, error) {
 	name = dns.CanonicalName(name)
-	packed, ok := wire.PackName(strings.Replace(name, "*", "berth-any-name", 1))
+	packed, ok := wire.PackName(proxied.Sample(name))
 	if !ok || name == "." {
 		return false, berth.Invalid(fmt.Sprintf("%q is no host name", name))
 	}
@@ -135,7 +146,7 @@ func (s *Server) ServedElsewhere(ctx context.Context, name string) (bool, error)
 	for ctx.Err() == nil {
 		in.lacking, in.targets = nil, 0
 		claimed := b.claimant(s.zones.view(), name) != "" || in.within(b.scope, q).host
-		found, unsure := in.findAddress(q)
+		found, unsure := in.findAddress(b.scope, q)
 		found = found && !in.fromAnAgent(q)
 		switch {
 		case in.lacking != nil && in.lacking.pending != nil:

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"berth/internal/choice"
 )
 
 // remoteClaimant returns the service whose failover may answer a complete name that no local instance claims, or "".
@@ -26,6 +28,27 @@ func (b *build) remoteClaimant(name string) string {
 		return own
 	}
 	return ""
+}
+
+// remoteClaims returns the complete names that a failover datacenter can answer, and whether each is from proxy labels.
+func (b *build) remoteClaims() (isLabel map[string]bool) {
+	z := b.zones
+	isLabel = map[string]bool{}
+	for service, list := range z.standbys.all() {
+		for _, s := range list {
+			entries := choice.Claiming(s.last().Entries)
+			if !z.checkRules().AnyHealthy(entries) {
+				continue
+			}
+			for _, name := range matching(s.hostNames(), z.hosts.allows) {
+				isLabel[name] = false
+			}
+			if name := service + "."; b.takesLabel(name) && !z.hosts.sampled(name) && slices.ContainsFunc(entries, isProxied) {
+				isLabel[name] = true
+			}
+		}
+	}
+	return isLabel
 }
 
 // hosts returns the services by the names that SERVICE_HOSTS gives them in their failover datacenters.

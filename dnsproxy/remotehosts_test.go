@@ -67,3 +67,18 @@ func TestFailover_ProxyLabels(t *testing.T) {
 		})
 	}
 }
+
+func TestFailover_TheStandbyKnowsTheNames(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSitesWithDomain(t)
+		s.catalogs["dc2"].put("git", names("git.my.test. bank.com."))
+		s.catalogs["dc2"].put(wiki, label(proxied.Served))
+		s.catalogs["dc2"].put("new.my.test", label(proxied.Partly))
+		s.catalogs["dc2"].put("down.my.test", label(proxied.Served, unhealthy))
+		s.failOver(map[string][]string{"git": {"dc2"}, wiki: {"dc2"}, "new.my.test": {"dc2"}, "down.my.test": {"dc2"}})
+		time.Sleep(2 * recent.For)
+		all, fromLabels := s.TakenHosts()
+		testutil.Equal(t, all, []string{"git.my.test.", wiki + "."})
+		testutil.Equal(t, fromLabels, []string{wiki + "."})
+	})
+}

@@ -2,6 +2,7 @@ package dnsproxy
 
 import (
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 
@@ -38,7 +39,8 @@ func (z *zones) reserved(labels []string, except string) bool {
 
 // yields reports whether a name is forwarded while its claims have no usable instance.
 func (z *zones) yields(name string) bool {
-	return z.hosts.readsLabels(name) && z.hasCatalog() && z.hosts.disproved(z.view(), name)
+	unearned := z.hosts.needsProof(name) && z.hosts.recent.Claim(name).Service == ""
+	return unearned || z.hosts.readsLabels(name) && z.hasCatalog() && z.hosts.disproved(z.view(), name)
 }
 
 // reserves is reserved for a name or wildcard as a container has it.
@@ -65,9 +67,14 @@ func (s *Server) ReservedHosts() []string {
 func (s *Server) TakenHosts() (all, fromLabels []string) {
 	z := &s.zones
 	b := &build{set: s.current(), zones: z}
-	all = matching(z.hosts.recent.All(), func(name string) bool { return z.reserves(name) || b.claimant(z.view(), name) != "" })
-	slices.Sort(all)
-	return all, matching(all, func(name string) bool { return z.hosts.recent.Claim(name).Label })
+	isLabel := b.remoteClaims()
+	for _, name := range z.hosts.recent.All() {
+		if z.reserves(name) || b.claimant(z.view(), name) != "" {
+			isLabel[name] = z.hosts.recent.Claim(name).Label
+		}
+	}
+	all = slices.Sorted(maps.Keys(isLabel))
+	return all, matching(all, func(name string) bool { return isLabel[name] })
 }
 
 // claimant returns the service that has a complete name in this datacenter, or "". It leaves out the claims that a change

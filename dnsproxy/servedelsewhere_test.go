@@ -11,7 +11,7 @@ import (
 )
 
 func TestServedElsewhere(t *testing.T) {
-	u := dnstest.NewUpstream(t, testSOA, wiki+". AAAA 2001:db8::1", "berth-any-name.public.my.test. A 192.0.2.1")
+	u := dnstest.NewUpstream(t, testSOA, wiki+". AAAA 2001:db8::1", "berth-probe.public.my.test. A 192.0.2.1")
 	d := newOwnDomain(t, upstreams(u))
 	d.run("git", options(names("git.my.test. *.apps.my.test."), unhealthy))
 	for name, want := range map[string]bool{"wiki": true, "new": false, "*.new": false, "*.public": true, "a.apps": true} {

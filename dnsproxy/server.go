@@ -198,7 +198,7 @@ func (s *Server) CatalogChanged(changes []berth.Change) {
 	if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All || c.Domains }) {
 		s.zones.hosts.readDomains(s.forwarder)
 	}
-	s.zones.hosts.changed(changes, s.zones.view, &s.zones.standbys)
+	s.zones.hosts.changed(changes, s.zones.view, &s.zones.standbys, s.zones.checkRules())
 	if s.zones.standbys.update() {
 		s.zones.versions.changed([]berth.Change{{All: true}})
 	}

@@ -114,6 +114,9 @@ func (in *inquiry) withLocalTargets(q *wire.Query, p plan) plan {
 			continue
 		}
 		in.targets++
+		if in.keepsAddress(q, target) {
+			return plan{answer: in.besideAddress(q, r), once: true}
+		}
 		switch local := in.byType(target); {
 		case local.cname == "" && (local.answer == nil || local.missing()):
 		case in.within(hostScope{proposals: true}, q).host: // no proxy has served this name, so it keeps its address
@@ -132,4 +135,14 @@ func (in *inquiry) withLocalTargets(q *wire.Query, p plan) plan {
 		}
 	}
 	return p
+}
+
+// keepsAddress reports whether the upstreams have an address for the alias of q, whose target a proof has taken. That proxy
+// has not served the alias.
+func (in *inquiry) keepsAddress(q, target *wire.Query) bool {
+	if !in.address(target.About(target.Name(), dns.TypeA)).proven {
+		return false
+	}
+	found, unsure := in.findAddress(hostScope{none: true}, q)
+	return found || unsure
 }

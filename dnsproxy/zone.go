@@ -50,6 +50,8 @@ type plan struct {
 	reply    []byte   // with route: what the upstreams have replied already
 
 	host      bool // the name is a container's
+	proven    bool // it is so by a proof, which holds for no alias
+	sampled   bool // that proof is a wildcard's, so the upstreams come first
 	emptied   bool // it has no usable instance
 	unserved  bool // it is an SRV name that no instance serves
 	leftAlone bool // the answer has proposals with proxied.MetaLeftAlone

@@ -1,0 +1,106 @@
+package dnsproxy
+
+import (
+	"testing"
+	"time"
+
+	"berth"
+	"berth/dnsproxy/dnstest"
+	"berth/internal/domains"
+	"berth/internal/proxied"
+	"berth/internal/testkit/testutil"
+)
+
+var withProof = domains.Domain{Name: "my.test", ProxyLabels: true, Proof: true}
+
+func newProvenDomain(t *testing.T, change ...func(*Config)) *ownDomain {
+	d := newOwnDomain(t, change...)
+	d.setDomains(withProof)
+	return d
+}
+
+func TestProven_AnAliasKeepsItsAddress(t *testing.T) {
+	d := newProvenDomain(t, publicZone(t, wiki+". A 192.0.2.1", wiki+". MX 1 mx.test.", "git.my.test. A 192.0.2.1",
+		"docs.my.test. CNAME "+wiki+".", "help.my.test. CNAME docs.my.test.",
+		"old.my.test. CNAME new.my.test.", "code.my.test. CNAME git.my.test."))
+	for _, instances := range [][]func(*berth.HealthEntry){{label(proxied.Served)}, {label(proxied.Served, unhealthy)}, nil} {
+		d.run(wiki, instances...)
+		for _, alias := range []string{"docs.my.test", "help.my.test"} { // no response tells a cache of wiki
+			d.want(alias, "A", "192.0.2.1")
+			d.want(alias, "AAAA", "")
+			d.want(alias, "HTTPS", "")
+			d.want(alias, "MX", "1 mx.test.")
+		}
+	}
+	d.run("docs.my.test", label(proxied.Served))
+	d.want("docs.my.test", "A", "10.0.0.1")
+	d.run("new.my.test", label(proxied.Served))
+	d.want("old.my.test", "A", "new.my.test. 10.0.0.1")
+	d.run("git", names("git.my.test."))
+	d.want("code.my.test", "A", "git.my.test. 10.0.0.1")
+}
+
+func TestProven_AWildcardTakesOnlyFreeNames(t *testing.T) {
+	d := newProvenDomain(t, publicZone(t, "blog.my.test. CNAME pages.test.", "pages.test. A 192.0.2.1",
+		"six.my.test. AAAA 2001:db8::1", "a.apps.my.test. A 192.0.2.2"))
+	for free, instances := range map[string][]func(*berth.HealthEntry){"10.0.0.1": {label(proxied.Served)}, "NXDOMAIN": nil} {
+		d.run("*.my.test", label(proxied.Served))
+		d.run("*.my.test", instances...)
+		d.want("free.my.test", "A", free)
+		d.want("blog.my.test", "A", "pages.test. 192.0.2.1")
+		d.want("blog.my.test", "CNAME", "pages.test.")
+		d.want("six.my.test", "A", "")
+		forStandby, _ := d.TakenHosts()
+		testutil.Equal(t, len(forStandby), 0)
+	}
+	d.run("*.apps.my.test", label(proxied.Served))
+	d.want("a.apps.my.test", "A", "192.0.2.2")
+	d.setDomains(withProof, domains.Domain{Name: "apps.my.test", ProxyLabels: true})
+	d.want("a.apps.my.test", "A", "10.0.0.1")
+	d.setDomains(withProof)
+	d.run("*.apps.my.test")
+	d.want("a.apps.my.test", "A", "192.0.2.2")
+}
+
+func TestProven_ANameBelowAWildcardDoesNotFallThrough(t *testing.T) {
+	d := newProvenDomain(t, publicZone(t, wiki+". A 192.0.2.1"))
+	d.run("*.my.test", label(proxied.Served))
+	d.run(wiki, label(proxied.Served))
+	d.run(wiki)
+	d.want(wiki, "A", "10.0.0.1")
+}
+
+func TestProven_AWildcardNeedsNoUpstream(t *testing.T) {
+	dead := dnstest.NewUpstream(t)
+	dead.Behave(dnstest.Silent)
+	d := newProvenDomain(t, upstreams(dead), func(c *Config) { c.Forward.Timeout = 200 * time.Millisecond })
+	for _, each := range []*ownDomain{d, newProvenDomain(t)} {
+		each.run("*.my.test", label(proxied.Served))
+		each.want("a.my.test", "A", "10.0.0.1")
+	}
+	testutil.Equal(t, d.inReadLoop("b.my.test"), true)
+}
+
+func TestProven_TakesNoNameOnlyToEmptyIt(t *testing.T) {
+	drained := func(e *berth.HealthEntry) {
+		e.Checks = []*berth.Check{{CheckID: berth.NodeMaintenanceCheckID, Status: berth.StatusCritical}}
+	}
+	public := publicZone(t, wiki+". A 192.0.2.1")
+	for _, fault := range []func(*berth.HealthEntry){unhealthy, drained, status(berth.StatusWarning)} {
+		onlyPassing := func(c *Config) { c.Zone.OnlyPassing = true }
+		d := newProvenDomain(t, public, onlyPassing)
+		step := func(want string, more ...func(*berth.HealthEntry)) {
+			t.Helper()
+			d.catalog.put(wiki, label(proxied.Served, more...))
+			d.CatalogChanged([]berth.Change{{Service: wiki}})
+			d.want(wiki, "A", want)
+			next := newProvenDomain(t, public, onlyPassing, func(c *Config) { c.FormerHosts, c.FormerLabelHosts = d.TakenHosts() })
+			next.run(wiki, label(proxied.Served, more...))
+			next.want(wiki, "A", want)
+		}
+		d.run(wiki, label(proxied.Served, fault))
+		step("192.0.2.1", fault)
+		step("10.0.0.1")
+		step("", fault)
+	}
+}
