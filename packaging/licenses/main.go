@@ -22,10 +22,20 @@ var (
 	noticeName  = regexp.MustCompile(`(?i)^(notice|patents|copyright)([-_.].*)?$`)
 )
 
+// embedded has the notices for data that a package embeds without its license, by import path.
+var embedded = map[string]string{
+	"golang.org/x/net/publicsuffix": `
+golang.org/x/net/publicsuffix contains the Public Suffix List, which is subject
+to the Mozilla Public License, v. 2.0: https://mozilla.org/MPL/2.0/
+Its source is at https://github.com/publicsuffix/list, in the revision that the
+package's table.go names.
+`,
+}
+
 // listed is a package as `go list` prints it.
 type listed struct {
-	Dir    string
-	Module *struct {
+	Dir, ImportPath string
+	Module          *struct {
 		Path, Version, Dir string
 		Main               bool
 	}
@@ -54,6 +64,7 @@ func main() {
 
 func collect(list io.Reader, goroot string) ([]byte, error) {
 	components := map[string]component{"Go": goComponent(goroot)}
+	var notices string
 	for d := json.NewDecoder(list); d.More(); {
 		var p listed
 		if err := d.Decode(&p); err != nil {
@@ -62,6 +73,7 @@ func collect(list io.Reader, goroot string) ([]byte, error) {
 		if p.Module == nil || p.Module.Main {
 			continue
 		}
+		notices += embedded[p.ImportPath]
 		name := p.Module.Path + " " + p.Module.Version
 		if _, ok := components[name]; !ok {
 			components[name] = component{p.Module.Dir, map[string]bool{".": true}}
@@ -77,7 +89,7 @@ func collect(list io.Reader, goroot string) ([]byte, error) {
 	}
 	var b bytes.Buffer
 	b.WriteString("berth contains the following software. Each module's source is available\n" +
-		"with `go mod download MODULE@VERSION`.\n")
+		"with `go mod download MODULE@VERSION`.\n" + notices)
 	for _, name := range slices.Sorted(maps.Keys(components)) {
 		if err := components[name].write(&b, name); err != nil {
 			return nil, err

@@ -52,3 +52,14 @@ func TestCollect_FailsWithoutALicense(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestCollect_CreditsThePublicSuffixList(t *testing.T) {
+	const format = `{"ImportPath": %q, "Dir": %q, "Module": {"Path": "golang.org/x/net", "Dir": %[2]q}}`
+	root := tree(t, "LICENSE")
+	for pkg, want := range map[string]bool{"golang.org/x/net/publicsuffix": true, "golang.org/x/net/idna": false} {
+		text, err := collect(strings.NewReader(fmt.Sprintf(format, pkg, root)), root)
+		if err != nil || strings.Contains(string(text), "https://mozilla.org/MPL/2.0/") != want {
+			t.Errorf("%s: %v\n%s", pkg, err, text)
+		}
+	}
+}
