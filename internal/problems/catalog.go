@@ -25,6 +25,7 @@ type service struct {
 	warned    []failure
 	claimed   bool     // an instance does more than propose a host name
 	unserved  int      // healthy instances whose proxy does not serve that name
+	routed    bool     // the proxy of a failed instance still routes that name
 	lost      bool     // a failure has removed an instance from the catalog
 	notDocker []string // nodes with an instance from the API or a file
 }
@@ -97,8 +98,8 @@ func (c *catalog) addNode(n *berth.NodeServices) {
 		if in.Meta[berth.MetaSource] != berth.SourceDocker {
 			s.notDocker = append(s.notDocker, node)
 		}
-		health := c.Rules.Health(&berth.HealthEntry{Node: n.Node, Checks: slices.Concat(checks[""], own)})
-		s.instances = append(s.instances, placed{in, node, health == choice.Healthy})
+		entry := &berth.HealthEntry{Node: n.Node, Service: in, Checks: slices.Concat(checks[""], own)}
+		s.instances = append(s.instances, placed{in, node, c.Rules.Health(entry) == choice.Healthy})
 		s.claimed = s.claimed || !proxied.Proposes(in.Meta)
 		check := worst(own)
 		switch {
@@ -122,6 +123,7 @@ func (c *catalog) addNode(n *berth.NodeServices) {
 		default:
 			s.Failing++
 			s.failed = append(s.failed, failure{node, check})
+			s.routed = s.routed || proxied.StillRouted(entry)
 		}
 	}
 }

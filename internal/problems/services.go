@@ -34,6 +34,9 @@ func (c *catalog) serviceProblems() (list []Problem) {
 		if s.Down {
 			kind, p.Down = KindServiceDown, []string{s.Name}
 			p.Since = failures[len(failures)-1].since()
+			if s.routed {
+				p.What = s.Name + " has no healthy instance, but its proxy still routes it"
+			}
 		}
 		list = append(list, kind.New(p, s.Name))
 	}
