@@ -13,22 +13,30 @@ import (
 	"berth/internal/proxied"
 )
 
+const textNoProvenHost = "no host will be left whose proxy has served it: "
+
 // drainOutlook says what a drain of chosen leaves of a service's instances. none reports that it takes the last ones.
 func drainOutlook(
 	service string, all, chosen []*berth.HealthEntry, failovers func() []failover.Status,
 ) (text string, none bool) {
 	var healthy, left, backups, leftAlone int
 	var unproven string // why another host cannot take a proxied name over
+	claims := choice.Claiming(all)
+	held, heldLeft := countHeld(claims, chosen)
 	best := proxied.BestProof(all, func(x *berth.HealthEntry) bool { return x.Status() != berth.StatusCritical })
+	if held > 0 {
+		best = proxied.Served
+	}
 	for _, x := range all {
 		if x.Status() == berth.StatusCritical {
 			continue
 		}
-		if best.Beats(proxied.ProofOf(x.Service.Meta)) {
+		alone := proxied.LeftAlone(x.Service.Meta)
+		if best.Beats(proxied.ProofOf(x.Service.Meta)) || alone && len(claims) > 0 {
 			unproven = proxied.WhyUnproven(x)
 			continue
 		}
-		if proxied.LeftAlone(x.Service.Meta) {
+		if alone {
 			leftAlone++
 		}
 		if healthy++; slices.Contains(chosen, x) {
@@ -42,7 +50,7 @@ func drainOutlook(
 	}
 	switch {
 	case healthy == 0:
-		return "no instance is healthy now", false
+		return unhealthyOutlook(held > 0 && heldLeft == 0, unproven)
 	case leftAlone == healthy:
 		return "berth has left this name alone, so a drain does not move it", false
 	case left == 0 && backups > 0:
@@ -51,8 +59,11 @@ func drainOutlook(
 		if dc := failoverTarget(failovers(), service); dc != "" {
 			return "no healthy instance will be left: " + service + " will fail over to " + dc, true
 		}
+		if heldLeft > 0 {
+			return "no healthy instance will be left: " + service + " will lead to a host whose proxy still routes it", true
+		}
 		if unproven != "" {
-			return "no host will be left whose proxy has served it: " + unproven, true
+			return textNoProvenHost + unproven, true
 		}
 		return "no healthy instance will be left: " + service + " will not resolve", true
 	case losesPaths(all, chosen, best):
@@ -66,6 +77,34 @@ func drainOutlook(
 		text += ", besides the backups"
 	}
 	return text, false
+}
+
+// unhealthyOutlook is drainOutlook for a name that leads to no healthy instance. It objects only to a move to an unproven
+// host, because scripts drain a broken container without -yes.
+func unhealthyOutlook(takesLastHeld bool, unproven string) (text string, none bool) {
+	switch {
+	case takesLastHeld && unproven != "":
+		return textNoProvenHost + unproven, true
+	case takesLastHeld:
+		return "no instance is healthy now, and the name will lose the last host whose proxy still routes it", false
+	case unproven != "":
+		return "no host whose proxy has served it is healthy now", false
+	}
+	return "no instance is healthy now", false
+}
+
+// countHeld counts the instances that DNS may return because their proxy still routes them, before and after a drain.
+func countHeld(all, chosen []*berth.HealthEntry) (before, after int) {
+	holds := choice.PolicyOf(all...).Allows(choice.Held)
+	for _, x := range all {
+		if holds && proxied.StillRouted(x) {
+			before++
+			if !slices.Contains(chosen, x) {
+				after++
+			}
+		}
+	}
+	return before, after
 }
 
 // losesPaths reports whether a drain leaves a proxied name only hosts that lack some of its containers.
