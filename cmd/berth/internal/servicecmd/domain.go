@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/client"
@@ -61,11 +62,8 @@ func (c *domainAddCommand) Run(e *cli.Env, args []string) int {
 	if warning := domains.SuffixWarning(d.Name); warning != "" {
 		e.Errorf("Warning: %s", warning)
 	}
-	if asked := c.change.Proof; asked != nil && *asked && !d.Proof {
-		return e.Errorf("Error: the leader is too old for -proof, and takes the names without one. " +
-			"Upgrade all hosts to berth 0.6.0 or later; `berth members` shows the versions")
-	}
 	showNames(e, []domains.Domain{d}, true)
+	noteNoProof(e, d)
 	return 0
 }
 
@@ -91,6 +89,9 @@ func (*domainListCommand) Run(e *cli.Env, _ []string) int {
 	}
 	e.Table(rows)
 	showNames(e, list, false)
+	if e.Width() > 0 {
+		noteNoProof(e, list...)
+	}
 	return 0
 }
 
@@ -128,10 +129,24 @@ func nameSources(d domains.Domain) string {
 	return "SERVICE_HOSTS"
 }
 
+// noteNoProof names the domains that take names without proof. A leader of 0.5.0 stores every domain that way.
+func noteNoProof(e *cli.Env, list ...domains.Domain) {
+	for _, d := range list {
+		if d.ProxyLabels && !d.Proof {
+			e.Errorf("Note: names below %s are taken without proof, also where the proxy does not serve them. "+
+				"If all hosts run berth 0.6.0 or later, `berth domain add -proof %[1]s` changes that.", d.Name)
+		}
+	}
+}
+
 func domainError(e *cli.Env, doing string, err error) int {
 	if client.HasStatus(err, http.StatusNotFound) {
 		return e.Errorf("Error %s: this agent or the leader is too old for domains. "+
 			"Upgrade all hosts to berth 0.5.0 or later; `berth members` shows the versions", doing)
+	}
+	if strings.Contains(err.Error(), `unknown field "Proof"`) {
+		return e.Errorf("Error %s: the leader is too old for -proof, so nothing has changed. Upgrade all hosts to "+
+			"berth 0.6.0 or later, or leave the flag out to take the names without proof", doing)
 	}
 	return e.Errorf("Error %s: %v", doing, err)
 }

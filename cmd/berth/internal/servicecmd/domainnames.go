@@ -48,13 +48,6 @@ func showNames(e *cli.Env, list []domains.Domain, changed bool) {
 	default:
 		names.print(e)
 	}
-	for _, d := range list {
-		if d.ProxyLabels && !d.Proof {
-			e.Printf("")
-			e.Paragraph("", "Names below "+d.Name+" are taken without proof, also where the proxy does not serve them. "+
-				"`berth domain add -proof "+d.Name+"` changes that.")
-		}
-	}
 }
 
 func readNames(e *cli.Env, list []domains.Domain) (hostNames, error) {
