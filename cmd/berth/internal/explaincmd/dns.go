@@ -2,14 +2,13 @@ package explaincmd
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
 	"berth"
-	"berth/internal/client"
+	"berth/cmd/berth/internal/inventory"
 	"berth/internal/text/plain"
 )
 
@@ -53,9 +52,7 @@ func (m *nameMatch) resolveService(service string) {
 
 // addHolders adds the services of the instances that have this entry in berth.MetaNames.
 func (m *nameMatch) addHolders(entry string) {
-	pattern := "(^| )" + regexp.QuoteMeta(entry) + "( |$)"
-	filter := fmt.Sprintf("ServiceMeta[%q] matches %s", berth.MetaNames, client.Quote(pattern))
-	services, err := m.catalog().Services(m.e.Ctx, client.CatalogQuery{Filter: filter})
+	services, err := m.catalog().Services(m.e.Ctx, inventory.HoldersOf(entry))
 	m.note(err)
 	for _, service := range slices.Sorted(maps.Keys(services)) {
 		m.addService(service)

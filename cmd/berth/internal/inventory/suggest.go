@@ -38,13 +38,17 @@ func SimilarService(e *cli.Env, name string) string {
 		return ""
 	}
 	if strings.Contains(name, ".") { // it may be in SERVICE_HOSTS
-		pattern := "(^| )" + regexp.QuoteMeta(strings.ToLower(name)) + `\.( |$)`
-		filter := fmt.Sprintf("ServiceMeta[%q] matches %s", berth.MetaNames, client.Quote(pattern))
-		if holders, _ := agent.Catalog().Services(ctx, client.CatalogQuery{Filter: filter}); len(holders) > 0 {
+		if holders, _ := agent.Catalog().Services(ctx, HoldersOf(strings.ToLower(name)+".")); len(holders) > 0 {
 			return slices.Min(slices.Collect(maps.Keys(holders)))
 		}
 	}
 	return cli.ClosestOrLonger(strings.ToLower(name), names)
+}
+
+// HoldersOf selects the instances that have this entry in berth.MetaNames.
+func HoldersOf(entry string) client.CatalogQuery {
+	pattern := "(^| )" + regexp.QuoteMeta(entry) + "( |$)"
+	return client.CatalogQuery{Filter: fmt.Sprintf("ServiceMeta[%q] matches %s", berth.MetaNames, client.Quote(pattern))}
 }
 
 // SuggestService follows the message that nothing was found for a name.
