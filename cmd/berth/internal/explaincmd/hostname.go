@@ -27,16 +27,30 @@ type hostTrace struct {
 	Instances []string // those of Service that have the name, healthy or not
 	Behind    []string `json:",omitempty"` // the services to which Service passes requests on
 	Missing   []string `json:",omitempty"` // what a request still needs
+
+	undrained []string // of Instances
 }
 
+func newHostTrace(host, matches, service string, entries []*berth.HealthEntry) *hostTrace {
+	t := &hostTrace{Name: host, Matches: matches, Service: service, Instances: cli.OrEmpty(plain.Each(entries, inventory.Place))}
+	for _, x := range entries {
+		if !slices.ContainsFunc(x.Checks, func(c *berth.Check) bool { return c.Type == berth.CheckMaintenance }) {
+			t.undrained = append(t.undrained, inventory.Place(x))
+		}
+	}
+	return t
+}
+
+// few is how many names a line lists.
+const few = 5
+
 func (t *hostTrace) print(e *cli.Env) {
-	const few = 5
 	field(e, "Name", t.Name)
 	if t.Matches != t.Name {
 		field(e, "Matches", t.Matches)
 	}
-	instances := cmp.Or(strings.Join(t.Instances[:min(len(t.Instances), few)], ", "), "no instance")
-	if more := len(t.Instances) - few; more > 0 {
+	instances := cmp.Or(strings.Join(t.undrained[:min(len(t.undrained), few)], ", "), "no instance")
+	if more := len(t.undrained) - few; more > 0 {
 		instances += fmt.Sprintf(" and %d more", more)
 	}
 	if t.Service != t.Matches {
@@ -99,7 +113,7 @@ func (m *nameMatch) traceFailover(host string, names []string) {
 		for _, name := range names {
 			own := having(entries, func(s *berth.ServiceInstance) bool { return s.HasDNSName(name + ".") })
 			if len(own) > 0 && (name == host || serviceurl.IsWildcard(name)) {
-				m.trace = &hostTrace{Name: host, Matches: name, Service: f.Service, Instances: plain.Each(own, inventory.Place)}
+				m.trace = newHostTrace(host, name, f.Service, own)
 				m.addService(f.Service)
 				return
 			}
@@ -140,7 +154,7 @@ func (m *nameMatch) follow(host, name string, claims []claim) {
 			return
 		}
 	}
-	t := &hostTrace{Name: host, Matches: name, Service: oldest.service, Instances: cli.OrEmpty(plain.Each(entries, inventory.Place))}
+	t := newHostTrace(host, name, oldest.service, entries)
 	m.trace, m.complete = t, true
 	switch {
 	case t.Service == serviceurl.GatewayService && serviceurl.IsWildcard(name) && host != name:

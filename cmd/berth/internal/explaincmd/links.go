@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"sync"
 
+	"berth/cmd/berth/internal/cli"
 	"berth/internal/serviceurl"
 )
 
@@ -44,6 +45,32 @@ func (v *verdict) addLinks(ctx context.Context, r *serviceurl.Report, probes [][
 	}
 	if v.URL == "" && len(v.urls) > 0 {
 		v.URL, v.NoURL, v.notDirect, v.direct = v.urls[0], "", v.NoURL, ""
+	}
+}
+
+// useHostName makes the verdict one on a name in SERVICE_HOSTS of a service on port 443. There the name selects the
+// certificate, and at a proxy the application, so the service's other URLs are no substitute.
+func (v *verdict) useHostName(e *cli.Env, name string, probes [][]probe, local bool) {
+	if serviceurl.IsWildcard(name) {
+		return
+	}
+	l := serviceurl.Link{URL: "https://" + name, Via: serviceurl.ViaHosts, Host: name, Port: 443}
+	resolved, err := e.Agent.Agent().Resolve(e.Ctx, "", name, "")
+	for _, record := range resolved.Answers {
+		l.A = append(l.A, record.Data)
+	}
+	untried := v.untried
+	*v = verdict{urls: v.urls}
+	if e.Brief() { // it would begin with the first of them
+		v.urls = nil
+	}
+	if err == nil && len(l.A) == 0 {
+		v.NoURL = name + " has no address now: " + seeResolve(name) + "."
+	} else if local {
+		v.NoURL = linkFault(e.Ctx, l, probes)
+	}
+	if v.NoURL == "" {
+		v.URL, v.untried = l.URL, untried
 	}
 }
 

@@ -51,6 +51,9 @@ func (m *nameMatch) explainService(service string) explainedService {
 		v = judge(e.Ctx, &r, host, probes)
 	}
 	v.addLinks(e.Ctx, &r, probes, local)
+	if t := m.trace; t != nil && t.Service == service && !r.Proxied && host.URL == "https://"+r.Name {
+		v.useHostName(e, t.Name, probes, local)
+	}
 	if local {
 		x.urlVerdict = v.urlVerdict
 	} else {
