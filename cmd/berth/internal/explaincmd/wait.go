@@ -169,7 +169,11 @@ func (c *waitCommand) report(e *cli.Env, healthy []candidate, unserved []string)
 	}
 	slices.Sort(names)
 	slices.Sort(inDNS)
-	subject, dnsNames := c.name, strings.Join(slices.Compact(inDNS), " and ")
+	inDNS = slices.Compact(inDNS)
+	subject, dnsNames := c.name, strings.Join(inDNS, " and ")
+	if len(inDNS) > few {
+		dnsNames = plain.Some(inDNS, few, plain.Line)
+	}
 	isID := len(c.name) >= shortID && inventory.MayBeID(c.name) // which nobody takes for a name in DNS
 	if isID && dnsNames != "" && e.Width() > 0 {
 		subject = dnsNames
