@@ -10,10 +10,13 @@ import (
 	"sync"
 	"time"
 
+	"berth"
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/hostinit"
+	"berth/internal/choice"
 	"berth/internal/client"
 	"berth/internal/problems"
+	"berth/internal/proxied"
 	"berth/internal/text/plain"
 )
 
@@ -88,6 +91,7 @@ func (c *doctorCommand) Run(e *cli.Env, args []string) int {
 		all.problems = sumUpAbsentHosts(all.problems)
 	}
 	printProblems(e, all.problems, time.Now())
+	defer noteFailedProofs(e)
 	if all.partial {
 		e.Errorf(incompleteList)
 	}
@@ -100,6 +104,32 @@ func (c *doctorCommand) Run(e *cli.Env, args []string) int {
 	e.Printf("No problems.")
 	noteDismissed(e)
 	return 0
+}
+
+// noteFailedProofs names the hosts that fail the proof of a name, unless that is left alone. A proof can be wrong, so
+// this is no problem, and neither is a failure to read the catalog.
+func noteFailedProofs(e *cli.Env) {
+	ctx, cancel := context.WithTimeout(e.Ctx, statusTimeout)
+	defer cancel()
+	agent := e.Agent.Stale()
+	agent.Refused = nil
+	names, _ := agent.Catalog().Services(ctx, client.CatalogQuery{Filter: fmt.Sprintf("%q in ServiceMeta", proxied.MetaUnproven)})
+	var places []string
+	for name := range names {
+		all, _ := agent.Health().Service(ctx, name, client.CatalogQuery{})
+		unserved := proxied.BestProof(all, func(*berth.HealthEntry) bool { return true }) == proxied.Unserved
+		taken := len(choice.Claiming(all)) > 0
+		for _, x := range all {
+			asked := x.Status() != berth.StatusCritical && proxied.ProofOf(x.Service.Meta) != proxied.Pending
+			matters := taken || !proxied.LeftAlone(x.Service.Meta)
+			if asked && matters && (unserved || proxied.Outdone(x, all)) {
+				places = append(places, name+" on "+x.Node.Name)
+			}
+		}
+	}
+	if slices.Sort(places); len(places) > 0 {
+		e.Errorf("Note: the proxy has not served %s. `berth explain NAME` says why.", plain.Line(problems.Names(slices.Compact(places))))
+	}
 }
 
 // isPrimary is false for a token that may not read the agent.
