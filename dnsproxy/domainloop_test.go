@@ -47,6 +47,8 @@ func TestDomainLoop(t *testing.T) {
 	d.want("other.test", "A", "192.0.2.2")
 	testutil.Equal(t, len(d.Findings()), 0)
 	d.want("www.my.test", "A", "SERVFAIL")
+	testutil.Equal(t, len(d.Findings()), 0) // as in 0.5.0
+	d.setDomains(withProof)
 	d.want("my.test", "A", "SERVFAIL")
 	testutil.Equal(t, d.Findings()[0].Kind, problems.KindDomainLoop)
 

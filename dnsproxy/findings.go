@@ -44,8 +44,9 @@ type loopedQuery struct {
 // loopReported is how long a loopedQuery is a problem, unless the loop ends.
 const loopReported = 15 * time.Minute
 
+// noteLoop leaves out the domains that 0.5.0 may have stored. A stray query must not make such a site fail `berth doctor`.
 func (s *Server) noteLoop(q *wire.Query, now time.Time) {
-	if q.Type == dns.TypeA && s.loopOf(q) != nil {
+	if q.Type == dns.TypeA && s.zones.hosts.needsProof("*."+dotted(q.Name())) && s.loopOf(q) != nil {
 		s.looped.Store(&loopedQuery{q.Clone(), now})
 	}
 }
