@@ -88,3 +88,10 @@ func WhyUnproven(e *berth.HealthEntry) string {
 
 // Sample returns a name that a host name or a wildcard stands for.
 func Sample(host string) string { return strings.Replace(host, "*", "berth-probe", 1) }
+
+// WhyWildcardYields says why a name below a wildcard leads elsewhere although a proxy has served the wildcard.
+func WhyWildcardYields(wildcard string) string {
+	domain := strings.TrimPrefix(wildcard, "*.")
+	return "a wildcard takes only the names that have no other address; `berth domain add -proxy-labels -proof=false " +
+		domain + "` takes all names below " + domain + ", also those that it would break"
+}

@@ -53,7 +53,7 @@ type Report struct {
 	Name      string     // always the full name: in a Compose project, a short name may be the project's own service
 	Scheme    string     `json:",omitempty"` // http or https; "" if nothing suggests HTTP
 	Proxied   bool       `json:",omitempty"` // Name is a host name in proxy labels, and the addresses are the proxies'
-	LeftAlone bool       `json:",omitempty"` // no proxy has served that name, and something else has an address for it
+	LeftAlone bool       `json:",omitempty"` // that name keeps the address that it has elsewhere
 	Total     int        // instances
 	Healthy   int        // instances whose checks allow them into DNS
 	Unknown   int        `json:",omitempty"` // instances that were healthy when their datacenter could last be read

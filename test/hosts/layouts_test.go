@@ -90,7 +90,8 @@ func newSite(t *testing.T) *site {
 	upstream := fmt.Sprintf(`mkdir -p /etc/berth
 		echo 'dns_config: {upstreams: [{domain: example.com, servers: ["%s"]}]}' >/etc/berth/public.yaml`, l.Address(54))
 	l.Serve("public", 54, "dnsmasq", "-k", "-R", "--local=/example.com/", "--address=/example.com/"+l.HostAddress(1),
-		"--mx-host=plain.example.com,mail.example.com")
+		"--mx-host=plain.example.com,mail.example.com",
+		"--host-record=front.example.com,"+l.HostAddress(1), "--cname=docs.example.com,front.example.com")
 	hosts := l.Cluster(3, exampleImage, upstream)
 	s := &site{l, hosts[0], hosts[1], hosts[2], os.Getenv("BERTH_TEST_TRAEFIK") != ""}
 	shareCertificate(l, "own", "*.example.com", time.Hour)

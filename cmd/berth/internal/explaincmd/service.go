@@ -13,7 +13,6 @@ import (
 	"berth"
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/client"
-	"berth/internal/proxied"
 	"berth/internal/serviceurl"
 	"berth/internal/text/plain"
 )
@@ -39,8 +38,8 @@ func (m *nameMatch) explainService(service string) explainedService {
 		return explainedService{Service: service, Report: &r, urlVerdict: urlVerdict{NoURL: "It has no instance."}}
 	}
 	m.trace.fillWildcard(&r)
-	if r.LeftAlone {
-		return explainLeftAlone(e, service, &r)
+	if x, ok := explainLeftAlone(e, service, &r); ok {
+		return x
 	}
 	_, local := e.Agent.LocalPort()
 	probes := probeAll(e.Ctx, &r, local)
@@ -68,21 +67,6 @@ func (m *nameMatch) explainService(service string) explainedService {
 		printFull(e, &shown, probes, v)
 	}
 	return x
-}
-
-// explainLeftAlone prints where a name in proxy labels leads instead of its instances, and why.
-func explainLeftAlone(e *cli.Env, service string, r *serviceurl.Report) explainedService {
-	state, why := "Left alone", r.Clients[len(r.Clients)-1].Why
-	resolved, err := e.Agent.Agent().Resolve(e.Ctx, "", proxied.Sample(r.Name), "")
-	if err == nil && len(resolved.Answers) == 0 {
-		state, why = "No URL", "The name has no address now ("+resolved.Status+"). If the container that had it has stopped, "+
-			"start that: for five minutes, the name does not go back to the upstream."
-	}
-	field(e, "Service", r.Name)
-	field(e, "Resolves to", strings.Join(plain.Each(resolved.Answers, func(a berth.DNSRecord) string { return a.Data }), ", "))
-	field(e, state, why)
-	fields(e, "Why", plain.Each(r.Instances, func(in serviceurl.Instance) string { return in.Name + ": " + in.Unhealthy }))
-	return explainedService{Service: service, Report: r, urlVerdict: urlVerdict{NoURL: why}}
 }
 
 // labelNotDirect stands before the reason why the name in the catalog's domain has no URL, while another name has one.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"berth/internal/client"
@@ -25,8 +26,21 @@ func (m *nameMatch) whyUntraced(arg string) string {
 		return "This command does not take other forms of DNS names, such as those of tags, nodes and prepared " +
 			"queries: " + seeResolve(arg)
 	}
-	return "berth has no instance with this name.\n" +
+	return "berth has no instance with this name.\n" + m.aliasNote(host) +
 		"If it is the gateway's, start the gateway; if that runs, `berth doctor` says what it lacks.\n" + m.hostRemedy(host) + "\n" + seeResolve(arg)
+}
+
+// aliasNote returns a line for a CNAME below an added domain. It sends no other name to the upstreams.
+func (m *nameMatch) aliasNote(host string) string {
+	list, _ := m.e.Agent.Domains().List(m.e.Ctx) // an older agent has none
+	if !slices.ContainsFunc(list, func(d domains.Domain) bool { return d.Has(host) }) {
+		return ""
+	}
+	r, _ := m.e.Agent.Agent().Resolve(m.e.Ctx, "", host, "CNAME")
+	if len(r.Answers) == 0 {
+		return ""
+	}
+	return "It is a CNAME of " + plain.Line(dnsName(r.Answers[0].Data)) + ". A proof of that name does not move this one.\n"
 }
 
 func (m *nameMatch) inCatalogDomain(host string) bool {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -13,9 +14,12 @@ import (
 	"berth"
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/backoff"
+	"berth/internal/choice"
 	"berth/internal/client"
 	"berth/internal/domains"
+	"berth/internal/failover"
 	"berth/internal/proxied"
+	"berth/internal/serviceurl"
 	"berth/internal/text/plain"
 )
 
@@ -102,21 +106,28 @@ func (n hostNames) awaitProof() bool {
 func (n hostNames) print(e *cli.Env) {
 	names := slices.Sorted(maps.Keys(n))
 	rows := make([][]string, len(names))
+	elsewhere := make([]bool, len(names))
+	failovers := sync.OnceValue(func() []failover.Status { return readFailovers(e) })
 	var g errgroup.Group
 	g.SetLimit(namesParallel)
 	for i, name := range names {
 		g.Go(func() error {
-			addresses := leadsTo(e, name, n[name])
-			rows[i] = []string{name, cmp.Or(addresses, "no address"), nameState(n[name], addresses != "")}
+			addresses, foreign := leadsTo(e, name, n[name])
+			elsewhere[i] = foreign && serviceurl.IsProxied(n[name]) && !failedOver(failovers(), name)
+			rows[i] = []string{name, cmp.Or(addresses, "no address"), nameState(n[name], addresses != "", elsewhere[i])}
 			return nil
 		})
 	}
 	_ = g.Wait() // no function returns an error
 	e.Table(append([][]string{{"Name", "Leads to", "State"}}, rows...))
 	affected := map[string][]string{} // by the reason
-	for _, name := range names {
+	for i, name := range names {
 		for _, x := range n[name] {
-			if why := whyNotTaken(x); why != "" && !slices.Contains(affected[why], name) {
+			why := whyNotTaken(x)
+			if why == "" && elsewhere[i] && serviceurl.IsWildcard(name) {
+				why = proxied.WhyWildcardYields(name)
+			}
+			if why != "" && !slices.Contains(affected[why], name) {
 				affected[why] = append(affected[why], name)
 			}
 		}
@@ -127,11 +138,17 @@ func (n hostNames) print(e *cli.Env) {
 	}
 }
 
-// leadsTo returns the addresses of a name, each with the host whose instance has it.
-func leadsTo(e *cli.Env, name string, entries []*berth.HealthEntry) string {
+func failedOver(all []failover.Status, service string) bool {
+	return slices.ContainsFunc(all, func(s failover.Status) bool {
+		return s.Service == service && s.LeadsTo != "" && s.LeadsTo != s.Local.Datacenter
+	})
+}
+
+// leadsTo returns the addresses of a name, each with the host whose instance has it. foreign says that one is no instance's.
+func leadsTo(e *cli.Env, name string, entries []*berth.HealthEntry) (_ string, foreign bool) {
 	r, err := e.Agent.Agent().Resolve(e.Ctx, "", proxied.Sample(name), "")
 	if err != nil {
-		return "unknown: " + err.Error()
+		return "unknown: " + err.Error(), false
 	}
 	var addresses []string
 	for _, record := range r.Answers {
@@ -139,16 +156,18 @@ func leadsTo(e *cli.Env, name string, entries []*berth.HealthEntry) string {
 		if i := slices.IndexFunc(entries, at); i >= 0 {
 			addresses = append(addresses, record.Data+" ("+entries[i].Node.Name+")")
 		} else if record.Type == r.Type {
-			addresses = append(addresses, record.Data)
+			addresses, foreign = append(addresses, record.Data), true
 		}
 	}
 	slices.Sort(addresses)
-	return strings.Join(addresses, ", ")
+	return strings.Join(addresses, ", "), foreign
 }
 
-func nameState(entries []*berth.HealthEntry, resolves bool) string {
-	switch {
-	case slices.ContainsFunc(entries, func(x *berth.HealthEntry) bool { return !proxied.Proposes(x.Service.Meta) }):
+func nameState(entries []*berth.HealthEntry, resolves, elsewhere bool) string {
+	switch claimed := len(choice.Claiming(entries)) > 0; {
+	case claimed && elsewhere:
+		return "left alone"
+	case claimed:
 		return "taken"
 	case resolves && slices.ContainsFunc(entries, func(x *berth.HealthEntry) bool { return proxied.LeftAlone(x.Service.Meta) }):
 		return "left alone"
