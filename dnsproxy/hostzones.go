@@ -89,28 +89,30 @@ func (h *hostZones) changed(changes []berth.Change, view func() View, remote *st
 
 // note records who claims a name now. A name that a proxy has failed to serve ends with its last claim.
 func (h *hostZones) note(v View, name string, rules choice.Rules) {
-	services := v.Named(name)
+	claim, services := h.recent.Claim(name), v.Named(name)
+	own := holders(v.Service(strings.TrimSuffix(name, ".")), name)
+	if len(services) > 0 {
+		claim = recent.Claim{Service: services[0], Label: fromLabels(v, name, services[0]), Added: h.isAdded(name)}
+	}
+	if len(own) > 0 {
+		claim.Place = placeOf(own[0])
+	}
 	switch {
-	case len(services) > 0:
-		claim := recent.Claim{Service: services[0], Label: fromLabels(v, name, services[0]), Added: h.isAdded(name)}
-		own := holders(v.Service(strings.TrimSuffix(name, ".")), name)
-		if len(own) > 0 {
-			claim.Place = placeOf(own[0])
-		}
-		if claim.Label && h.needsProof(name) && !h.earned(name, own, rules) {
-			h.recent.Forget(name)
-		} else {
-			h.recent.Hold(name, claim)
-		}
-	case h.disproved(v, name):
+	case claim.Label && !h.mayReserve(name, own, rules), len(services) == 0 && h.disproved(v, name):
 		h.recent.Forget(name)
+	case len(services) > 0:
+		h.recent.Hold(name, claim)
 	default:
 		h.recent.Release(name)
 	}
 }
 
-// earned reports whether a proven name may hide an upstream's address while it has no usable instance: only after it has had one.
-func (h *hostZones) earned(name string, own []*berth.HealthEntry, rules choice.Rules) bool {
+// mayReserve reports whether a name in proxy labels may hide an upstream's address while it has no usable instance. A
+// proven one must have had such an instance first.
+func (h *hostZones) mayReserve(name string, own []*berth.HealthEntry, rules choice.Rules) bool {
+	if !h.needsProof(name) {
+		return h.readsLabels(name)
+	}
 	usable := rules.AnyHealthy(own) || slices.ContainsFunc(own, proxied.StillRouted)
 	return !h.sampled(name) && (usable || h.recent.Claim(name).Service != "")
 }

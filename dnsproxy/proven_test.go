@@ -104,3 +104,14 @@ func TestProven_TakesNoNameOnlyToEmptyIt(t *testing.T) {
 		step("", fault)
 	}
 }
+
+func TestProven_AnUndoEndsTheReservationForGood(t *testing.T) {
+	for _, meanwhile := range [][]func(*berth.HealthEntry){nil, {label(proxied.Served, unhealthy)}} {
+		d := newProvenDomain(t, publicZone(t, wiki+". A 192.0.2.1"))
+		d.run(wiki, label(proxied.Served))
+		d.run(wiki, meanwhile...)
+		d.setDomains()
+		d.setDomains(withProof)
+		d.want(wiki, "A", "192.0.2.1")
+	}
+}

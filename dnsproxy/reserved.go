@@ -39,8 +39,8 @@ func (z *zones) reserved(labels []string, except string) bool {
 
 // yields reports whether a name is forwarded while its claims have no usable instance.
 func (z *zones) yields(name string) bool {
-	unearned := z.hosts.needsProof(name) && z.hosts.recent.Claim(name).Service == ""
-	return unearned || z.hosts.readsLabels(name) && z.hasCatalog() && z.hosts.disproved(z.view(), name)
+	unreserved := z.hosts.needsProof(name) && z.hosts.recent.Claim(name).Service == ""
+	return unreserved || z.hosts.readsLabels(name) && z.hasCatalog() && z.hosts.disproved(z.view(), name)
 }
 
 // reserves is reserved for a name or wildcard as a container has it.
