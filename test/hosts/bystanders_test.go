@@ -27,7 +27,7 @@ func TestDomain_Bystanders(t *testing.T) {
 	leftAlone := func(label, name, why string) {
 		t.Helper()
 		s.edge.Await("berth explain " + name + " | grep 'Left alone'")
-		shows("explain "+name, "Left alone.*"+why)
+		shows("explain "+name, "Leads to: "+s.edge.IP+" .*Left alone.*"+why)
 		shows("domain list", regexp.QuoteMeta(label)+" "+s.edge.IP+" left alone .*"+why)
 	}
 	const front = "front.example.com"

@@ -15,6 +15,7 @@ import (
 	"berth/cmd/berth/internal/inventory"
 	"berth/internal/choice"
 	"berth/internal/client"
+	"berth/internal/proxied"
 	"berth/internal/serviceurl"
 	"berth/internal/text/plain"
 )
@@ -28,14 +29,14 @@ type hostTrace struct {
 	Behind    []string `json:",omitempty"` // the services to which Service passes requests on
 	Missing   []string `json:",omitempty"` // what a request still needs
 
-	undrained []string // of Instances
+	leadsTo []string // the Instances that are not drained, or the records that DNS gives instead
 }
 
 func newHostTrace(host, matches, service string, entries []*berth.HealthEntry) *hostTrace {
 	t := &hostTrace{Name: host, Matches: matches, Service: service, Instances: cli.OrEmpty(plain.Each(entries, inventory.Place))}
 	for _, x := range entries {
 		if !slices.ContainsFunc(x.Checks, func(c *berth.Check) bool { return c.Type == berth.CheckMaintenance }) {
-			t.undrained = append(t.undrained, inventory.Place(x))
+			t.leadsTo = append(t.leadsTo, inventory.Place(x))
 		}
 	}
 	return t
@@ -49,8 +50,8 @@ func (t *hostTrace) print(e *cli.Env) {
 	if t.Matches != t.Name {
 		field(e, "Matches", t.Matches)
 	}
-	instances := cmp.Or(strings.Join(t.undrained[:min(len(t.undrained), few)], ", "), "no instance")
-	if more := len(t.undrained) - few; more > 0 {
+	instances := cmp.Or(strings.Join(t.leadsTo[:min(len(t.leadsTo), few)], ", "), "no instance")
+	if more := len(t.leadsTo) - few; more > 0 {
 		instances += fmt.Sprintf(" and %d more", more)
 	}
 	if t.Service != t.Matches {
@@ -156,6 +157,15 @@ func (m *nameMatch) follow(host, name string, claims []claim) {
 	}
 	t := newHostTrace(host, name, oldest.service, entries)
 	m.trace, m.complete = t, true
+	if serviceurl.IsProxied(entries) {
+		records, _, _ := resolveHost(m.e, host) // without them, the catalog's word stands
+		given := func(x *berth.HealthEntry) bool {
+			return slices.Contains(records, cmp.Or(x.Service.Address, x.Node.Address))
+		}
+		if len(records) > 0 && !slices.ContainsFunc(entries, given) {
+			t.leadsTo = records
+		}
+	}
 	switch {
 	case t.Service == serviceurl.GatewayService && serviceurl.IsWildcard(name) && host != name:
 		m.followGateway(left)
@@ -174,6 +184,12 @@ func (m *nameMatch) follow(host, name string, claims []claim) {
 		t.Missing = append(t.Missing, "A healthy instance of "+t.Service+".")
 		m.addService(t.Service)
 	}
+}
+
+// resolveHost returns the data of the records that the agent's DNS gives for a host name, or for a name below a wildcard.
+func resolveHost(e *cli.Env, name string) (records []string, status string, err error) {
+	r, err := e.Agent.Agent().Resolve(e.Ctx, "", proxied.Sample(name), "")
+	return plain.Each(r.Answers, func(a berth.DNSRecord) string { return a.Data }), r.Status, err
 }
 
 // followGateway adds the service that the gateway calls for the part of a name before its domain.

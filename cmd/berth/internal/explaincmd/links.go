@@ -54,11 +54,8 @@ func (v *verdict) useHostName(e *cli.Env, name string, probes [][]probe, local b
 	if serviceurl.IsWildcard(name) {
 		return
 	}
-	l := serviceurl.Link{URL: "https://" + name, Via: serviceurl.ViaHosts, Host: name, Port: 443}
-	resolved, err := e.Agent.Agent().Resolve(e.Ctx, "", name, "")
-	for _, record := range resolved.Answers {
-		l.A = append(l.A, record.Data)
-	}
+	records, _, err := resolveHost(e, name)
+	l := serviceurl.Link{URL: "https://" + name, Via: serviceurl.ViaHosts, Host: name, Port: 443, A: records}
 	untried := v.untried
 	*v = verdict{urls: v.urls}
 	if e.Brief() { // it would begin with the first of them
