@@ -77,16 +77,5 @@ func (h *hostDomains) sampled(name string) bool {
 
 // allows reports whether this host's registrator would accept a name in SERVICE_HOSTS.
 func (h *hostDomains) allows(name string) bool {
-	parent, wildcard := strings.CutPrefix(strings.TrimSuffix(name, "."), "*.")
-	switch {
-	case strings.HasSuffix("."+name, ".google.internal."), name == "*.internal.":
-		return false
-	case h.isAdded(name):
-		return true
-	case wildcard && slices.Contains(domains.Shared, parent):
-		return false
-	}
-	return slices.ContainsFunc(h.allowed, func(zone string) bool {
-		return strings.HasSuffix(name, "."+strings.ToLower(strings.Trim(zone, "."))+".")
-	})
+	return domains.Allows(h.added.Load().list, h.allowed, strings.TrimSuffix(name, "."))
 }

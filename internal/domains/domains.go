@@ -75,3 +75,23 @@ func NeedsProof(list []Domain, host string) bool {
 	}
 	return longest.Proof
 }
+
+// HidesMetadata reports whether a host name or a wildcard would get the requests for Google's metadata server.
+func HidesMetadata(host string) bool {
+	return strings.HasSuffix("."+host, ".google.internal") || host == "*.internal"
+}
+
+// HidesShared reports whether host is a wildcard for all of a Shared domain.
+func HidesShared(host string) bool {
+	parent, wildcard := strings.CutPrefix(host, "*.")
+	return wildcard && slices.Contains(Shared, parent)
+}
+
+// Allows reports whether a container may have a name in SERVICE_HOSTS. allowHosts is registrator.allow_hosts.
+func Allows(list []Domain, allowHosts []string, host string) bool {
+	added := slices.ContainsFunc(list, func(d Domain) bool { return d.Has(host) })
+	listed := slices.ContainsFunc(allowHosts, func(zone string) bool {
+		return strings.HasSuffix(host, "."+strings.ToLower(strings.Trim(zone, ".")))
+	})
+	return !HidesMetadata(host) && (added || listed && !HidesShared(host))
+}

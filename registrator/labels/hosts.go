@@ -132,20 +132,14 @@ func (b *builder) hostForbidden(name string) string {
 	if !hostName.MatchString(name) || len(name) > 253 {
 		return "not a host name such as shop.example.lan or *.shop.lan"
 	}
-	if strings.HasSuffix("."+name, ".google.internal") || name == "*.internal" {
-		return "Google's cloud answers its metadata there: programs would send their questions to the container"
-	}
-	if slices.ContainsFunc(b.host.Domains, func(d domains.Domain) bool { return d.Has(name) }) {
-		return ""
-	}
 	_, parent, _ := strings.Cut(name, ".")
-	if name == "*."+parent && slices.Contains(domains.Shared, parent) {
+	switch {
+	case domains.Allows(b.host.Domains, b.opts.AllowHosts, name):
+		return ""
+	case domains.HidesMetadata(name):
+		return "Google's cloud answers its metadata there: programs would send their questions to the container"
+	case domains.HidesShared(name):
 		return "not below a domain of your own, and would hide your network's names; `berth domain add " + parent + "` allows that"
-	}
-	for _, zone := range b.opts.AllowHosts {
-		if strings.HasSuffix(name, "."+strings.ToLower(strings.Trim(zone, "."))) {
-			return ""
-		}
 	}
 	why := "not below a domain that registrator.allow_hosts allows: " + strings.Join(b.opts.AllowHosts, ", ")
 	switch {
