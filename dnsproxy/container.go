@@ -54,7 +54,7 @@ func (z *zones) host(b *build, labels []string) (plan, bool) {
 		name := strings.Join(labels[i:], ".") + "."
 		if i > 0 {
 			if p, ok := b.fromHost(v, "*."+name, "", srv); ok {
-				p.sampled = p.proven && !z.reserved(labels, b.scope.except)
+				p.partial = p.partial && !z.reserved(labels, b.scope.except)
 				return p, true
 			}
 		}
@@ -120,8 +120,10 @@ func (b *build) fromHost(v View, name, tag string, srv srvService) (plan, bool) 
 			return plan{}, false
 		}
 	}
-	p := site.fromInstances(service, entries, holders(entries, name), tag, srv)
+	own := holders(entries, name)
+	p := site.fromInstances(service, entries, own, tag, srv)
 	p.proven = slices.ContainsFunc(entries, isProxied) && b.zones.hosts.needsProof(name)
+	p.partial = p.proven && !b.zones.hosts.mayReserve(name, own, b.zones.checkRules())
 	return p, true
 }
 

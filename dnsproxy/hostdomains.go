@@ -69,12 +69,6 @@ func (h *hostDomains) needsProof(name string) bool {
 	return domains.NeedsProof(h.added.Load().list, strings.TrimSuffix(name, "."))
 }
 
-// sampled reports whether the proof of a name in proxy labels is that of one made-up name, which says nothing of the
-// names that the upstreams have.
-func (h *hostDomains) sampled(name string) bool {
-	return strings.HasPrefix(name, "*") && h.needsProof(name)
-}
-
 // allows reports whether this host's registrator would accept a name in SERVICE_HOSTS.
 func (h *hostDomains) allows(name string) bool {
 	return domains.Allows(h.added.Load().list, h.allowed, strings.TrimSuffix(name, "."))

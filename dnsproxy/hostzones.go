@@ -12,6 +12,7 @@ import (
 	"berth/dnsproxy/wire"
 	"berth/internal/choice"
 	"berth/internal/proxied"
+	"berth/internal/serviceurl"
 )
 
 // hostZones has the last two labels of all complete names that containers have asked for, such as example.lan. For names
@@ -51,7 +52,7 @@ func (h *hostZones) changed(changes []berth.Change, view func() View, remote *st
 	defer h.mu.Unlock()
 	zones := map[string]bool{}
 	add := func(name string) {
-		if v := view(); v != nil {
+		if v := view(); v != nil && v.Synced() { // before that, a server replays the past
 			h.note(v, name, rules)
 		}
 		if packed, ok := wire.PackName(strings.TrimPrefix(name, "*.")); ok {
@@ -60,6 +61,9 @@ func (h *hostZones) changed(changes []berth.Change, view func() View, remote *st
 	}
 	whole := false
 	for _, c := range changes {
+		if c.Domains {
+			h.freeAbandoned(view())
+		}
 		switch {
 		case c.Host != "":
 			add(c.Host)
@@ -87,6 +91,18 @@ func (h *hostZones) changed(changes []berth.Change, view func() View, remote *st
 	h.m.Store(&zones)
 }
 
+// freeAbandoned gives back the names that no proxy label has any more. Only the user knows that none will return.
+func (h *hostZones) freeAbandoned(v View) {
+	if v == nil || !v.Synced() {
+		return
+	}
+	for _, name := range h.recent.All() {
+		if h.recent.Claim(name).Label && h.needsProof(name) && len(v.Service(strings.TrimSuffix(name, "."))) == 0 {
+			h.recent.Forget(name)
+		}
+	}
+}
+
 // note records who claims a name now. A name that a proxy has failed to serve ends with its last claim.
 func (h *hostZones) note(v View, name string, rules choice.Rules) {
 	claim, services := h.recent.Claim(name), v.Named(name)
@@ -108,11 +124,13 @@ func (h *hostZones) note(v View, name string, rules choice.Rules) {
 }
 
 // mayReserve reports whether a name in proxy labels may hide an upstream's address while it has no usable instance. A
-// proven one must have had such an instance first.
+// proven one must have been served whole first.
 func (h *hostZones) mayReserve(name string, own []*berth.HealthEntry, rules choice.Rules) bool {
 	if !h.needsProof(name) {
 		return h.readsLabels(name)
 	}
-	usable := rules.AnyHealthy(own) || slices.ContainsFunc(own, proxied.StillRouted)
-	return !h.sampled(name) && (usable || h.recent.Claim(name).Service != "")
+	served := slices.ContainsFunc(own, func(e *berth.HealthEntry) bool {
+		return !proxied.ServesAPart(e) && (rules.Health(e) == choice.Healthy || proxied.StillRouted(e))
+	})
+	return served || !serviceurl.IsWildcard(name) && h.recent.Claim(name).Service != ""
 }

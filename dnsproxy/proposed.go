@@ -55,14 +55,14 @@ func (b *build) fromProposals(v View, labels []string, srv srvService) (plan, bo
 	return plan{}, false
 }
 
-// address plans a type that containers answer. Proposals and proven wildcards count only if nothing else has an address
+// address plans a type that containers answer. Proposals and partial proofs count only if nothing else has an address
 // for the name.
 func (in *inquiry) address(q *wire.Query) plan {
 	scope := hostScope{except: in.except}
 	p := in.within(scope, q)
 	offer := p
 	switch {
-	case p.sampled:
+	case p.partial:
 		scope = hostScope{none: true}
 		p = in.within(scope, q)
 	case p.host && p.hasRecords() || in.except != "":

@@ -15,7 +15,8 @@ var withProof = domains.Domain{Name: "my.test", ProxyLabels: true, Proof: true}
 
 func newProvenDomain(t *testing.T, change ...func(*Config)) *ownDomain {
 	d := newOwnDomain(t, change...)
-	d.setDomains(withProof)
+	d.list.Store(&[]domains.Domain{withProof})
+	d.CatalogChanged([]berth.Change{{All: true}})
 	return d
 }
 
@@ -114,4 +115,50 @@ func TestProven_AnUndoEndsTheReservationForGood(t *testing.T) {
 		d.setDomains(withProof)
 		d.want(wiki, "A", "192.0.2.1")
 	}
+}
+
+func TestProven_ALogsHistoryReservesNothing(t *testing.T) {
+	d := newProvenDomain(t, publicZone(t, wiki+". A 192.0.2.1", "git.my.test. A 192.0.2.1"))
+	replaying := func(on bool) {
+		d.catalog.mu.Lock()
+		defer d.catalog.mu.Unlock()
+		d.catalog.unsynced = on
+	}
+	replaying(true)
+	d.run(wiki, label(proxied.Served))
+	d.run(wiki, label(proxied.Served, unhealthy))
+	d.run("git", names("git.my.test."))
+	d.run("git")
+	replaying(false)
+	d.CatalogChanged([]berth.Change{{All: true}})
+	d.want(wiki, "A", "192.0.2.1")
+	d.want("git.my.test", "A", "192.0.2.1")
+}
+
+func TestProven_APathDoesNotTakeTheWholeName(t *testing.T) {
+	d := newProvenDomain(t, publicZone(t, wiki+". A 192.0.2.1"))
+	serves := func(path string) func(*berth.HealthEntry) {
+		return label(proxied.Served, withMeta(proxied.MetaPaths, proxied.EncodePaths([]string{path})))
+	}
+	d.run("new.my.test", serves("/api"))
+	d.want("new.my.test", "A", "10.0.0.1")
+	d.run(wiki, serves("/api"), label(proxied.Partly))
+	d.want(wiki, "A", "192.0.2.1")
+	d.run(wiki, serves("/api"), options(serves(""), unhealthy))
+	d.want(wiki, "A", "192.0.2.1")
+	d.run(wiki, serves(""))
+	d.want(wiki, "A", "10.0.0.1")
+	d.run(wiki, serves("/api")) // while the root's container is recreated
+	d.want(wiki, "A", "10.0.0.1")
+}
+
+func TestProven_AddingTheDomainAgainFreesANameWithoutAContainer(t *testing.T) {
+	d := newProvenDomain(t, publicZone(t, wiki+". A 192.0.2.1"))
+	d.run(wiki, label(proxied.Served))
+	d.run(wiki, label(proxied.Pending, unhealthy))
+	d.setDomains(withProof)
+	d.run(wiki)
+	d.want(wiki, "A", "")
+	d.setDomains(withProof)
+	d.want(wiki, "A", "192.0.2.1")
 }

@@ -43,7 +43,7 @@ func (b *build) remoteClaims() (isLabel map[string]bool) {
 			for _, name := range matching(s.hostNames(), z.hosts.allows) {
 				isLabel[name] = false
 			}
-			if name := service + "."; b.takesLabel(name) && !z.hosts.sampled(name) && slices.ContainsFunc(entries, isProxied) {
+			if name := service + "."; slices.ContainsFunc(entries, isProxied) && z.hosts.mayReserve(name, entries, z.checkRules()) {
 				isLabel[name] = true
 			}
 		}

@@ -51,7 +51,7 @@ type plan struct {
 
 	host      bool // the name is a container's
 	proven    bool // it is so by a proof, which holds for no alias
-	sampled   bool // that proof is a wildcard's, so the upstreams come first
+	partial   bool // that proof does not hold for the whole name, so the upstreams come first
 	emptied   bool // it has no usable instance
 	unserved  bool // it is an SRV name that no instance serves
 	leftAlone bool // the answer has proposals with proxied.MetaLeftAlone

@@ -26,6 +26,11 @@ func EncodePaths(paths []string) string {
 	return strings.Join(digests, " ")
 }
 
+var rootPaths = EncodePaths([]string{""})
+
+// HasRoot reports whether the instance with this metadata serves all paths of its name that no other one has.
+func HasRoot(meta map[string]string) bool { return cmp.Or(meta[MetaPaths], rootPaths) == rootPaths }
+
 // Paths has the digests of the paths that each node serves of one name.
 type Paths map[string][]string
 

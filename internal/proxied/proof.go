@@ -89,9 +89,17 @@ func WhyUnproven(e *berth.HealthEntry) string {
 // Sample returns a name that a host name or a wildcard stands for.
 func Sample(host string) string { return strings.Replace(host, "*", "berth-probe", 1) }
 
-// WhyWildcardYields says why a name below a wildcard leads elsewhere although a proxy has served the wildcard.
-func WhyWildcardYields(wildcard string) string {
-	domain := strings.TrimPrefix(wildcard, "*.")
-	return "a wildcard takes only the names that have no other address; `berth domain add -proxy-labels -proof=false " +
-		domain + "` takes all names below " + domain + ", also those that it would break"
+// ServesAPart reports whether an instance's proof holds only for some requests to its name: it is that of a path, or of one
+// made-up name below a wildcard.
+func ServesAPart(e *berth.HealthEntry) bool {
+	return strings.HasPrefix(e.Service.Name, "*") || !HasRoot(e.Service.Meta)
+}
+
+// WhyYields says why a name keeps an upstream's address although a healthy instance ServesAPart.
+func WhyYields(name string) string {
+	if domain, wildcard := strings.CutPrefix(name, "*."); wildcard {
+		return "a wildcard takes only the names that have no other address; `berth domain add -proxy-labels -proof=false " +
+			domain + "` takes all names below " + domain + ", also those that it would break"
+	}
+	return "only some of its paths are served, and a name moves only with the path /"
 }

@@ -19,7 +19,7 @@ func (s *service) advise(v *view) Client {
 	stray := where(v.a, func(t target) bool { return s.strayLoopback(v.networks, t) })
 	switch {
 	case s.leftAlone():
-		c.Why = "The name has an address elsewhere, and keeps it until a host's proxy has served the name to berth. " +
+		c.Why = "The name has an address elsewhere, and keeps it until a host's proxy has served the whole name to berth. " +
 			"If it works, there is nothing to do."
 		return c
 	case s.proxied && len(s.omitted) == len(s.all):

@@ -55,6 +55,10 @@ func (s *service) useHostName(list []*berth.HealthEntry) []*berth.HealthEntry {
 
 // leftAlone reports whether a proxied name resolves as it would without its labels.
 func (s *service) leftAlone() bool {
+	whole := func(e *berth.HealthEntry) bool { return !proxied.ServesAPart(e) }
+	if s.proxied && len(s.candidates) > 0 && !slices.ContainsFunc(s.candidates, whole) {
+		return s.missingInDNS()
+	}
 	marked := func(e *berth.HealthEntry) bool { return proxied.LeftAlone(e.Service.Meta) }
 	return len(s.candidates) == 0 && len(choice.Claiming(s.all)) == 0 && slices.ContainsFunc(s.all, marked)
 }

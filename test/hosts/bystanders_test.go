@@ -30,7 +30,13 @@ func TestDomain_Bystanders(t *testing.T) {
 		shows("explain "+name, "Leads to: "+s.edge.IP+" .*Left alone.*"+why)
 		shows("domain list", regexp.QuoteMeta(label)+" "+s.edge.IP+" left alone .*"+why)
 	}
-	const front = "front.example.com"
+	serve := func(site, labels string) {
+		s.a.Sh(`docker ps -aq | xargs docker rm -f
+			printf '{\nauto_https off\n}\n` + site + ` {\ntls /shared/own.crt /shared/own.key\nrespond any\n}\n' >proxy/any
+			docker run -d --name any ` + labels + ` -p 443:443 -v /shared:/shared:ro -v /root/proxy:/conf \
+				caddy caddy run --adapter caddyfile --config /conf/any`)
+	}
+	const front, waits = "front.example.com", "berth wait any 2>notes; grep 'is left alone' notes"
 
 	t.Log("an alias of a name that is taken")
 	s.start(s.a, layout{name: "front", docker: published})
@@ -47,8 +53,16 @@ func TestDomain_Bystanders(t *testing.T) {
 		add()
 		leftAlone(front, front, "drained")
 	})
+	s.edge.Sh("systemctl restart berth") // whose log has a time when the name was taken
+	leftAlone(front, front, "drained")
 	s.a.Sh("berth maint -disable")
 	s.arrives(front, "200", s.a.IP)
+
+	t.Log("a container that has gone for good")
+	s.a.Sh("docker rm -f app")
+	s.edge.Await("berth explain " + front + " 2>&1 | grep 'not forwarded yet'")
+	s.edge.Sh("berth domain add example.com")
+	s.arrives(front, "202", s.edge.IP)
 	undo()
 
 	t.Log("a label's check that fails")
@@ -59,14 +73,20 @@ func TestDomain_Bystanders(t *testing.T) {
 		undo()
 	})
 
+	t.Log("a container with only a path")
+	serve(front, "-l caddy="+front+" -l 'caddy.reverse_proxy=/api/* {{upstreams}}'")
+	keepsWorking(front, func() {
+		add()
+		leftAlone(front, front, "only some of its paths")
+		s.a.Sh(waits)
+		undo()
+	})
+
 	t.Log("a wildcard")
-	s.a.Sh(`docker rm -f app proxy
-		printf '{\nauto_https off\n}\n*.example.com {\ntls /shared/own.crt /shared/own.key\nrespond any\n}\n' >proxy/any
-		docker run -d --name any -l 'caddy=*.example.com' -p 443:443 -v /shared:/shared:ro -v /root/proxy:/conf \
-			caddy caddy run --adapter caddyfile --config /conf/any`)
+	serve("*.example.com", "-l 'caddy=*.example.com'")
 	keepsWorking("blog.example.com", func() {
 		add()
-		s.a.Sh("berth wait any")
+		s.a.Sh(waits)
 		leftAlone("*.example.com", "blog.example.com", "-proof=false")
 		s.edge.Await("berth doctor | grep '^No problems'")
 	})

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"time"
 
 	"berth"
 	"berth/daemon/internal/agenttoken"
@@ -96,6 +97,10 @@ func (s *Source) FollowLive(ctx context.Context) error {
 	for dns := s.access.dns; ; {
 		hosts, hostsChanged := s.live.Hosts()
 		viewChanged := s.live.Changed()
+		var again <-chan time.Time // nothing announces that a server has caught up
+		if !s.Whole().Synced() {
+			again = time.After(time.Second)
+		}
 		dns.SetHosts(hosts.Failed, hosts.Suspect)
 		dns.CatalogChanged([]berth.Change{{All: true}})
 		select {
@@ -103,6 +108,7 @@ func (s *Source) FollowLive(ctx context.Context) error {
 			return nil
 		case <-hostsChanged:
 		case <-viewChanged:
+		case <-again:
 		}
 	}
 }

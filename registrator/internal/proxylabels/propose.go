@@ -62,8 +62,7 @@ func Reconcile(defs []berth.ServiceDefinition) {
 // verdictOn returns the best verdict among the instances of a name's root, or among all if none has the root. Once a proxy
 // serves the name, another path fails because the proxy guards it or cannot reach it, which no other address would change.
 func verdictOn(list []*berth.ServiceDefinition) Verdict {
-	root := proxied.EncodePaths([]string{anyPath})
-	isRoot := func(def *berth.ServiceDefinition) bool { return def.Meta[proxied.MetaPaths] == root }
+	isRoot := func(def *berth.ServiceDefinition) bool { return proxied.HasRoot(def.Meta) }
 	hasRoot, best := slices.ContainsFunc(list, isRoot), Verdict{Proof: proxied.Pending}
 	for _, def := range list {
 		if proof := proxied.ProofOf(def.Meta); isRoot(def) == hasRoot && proof.Beats(best.Proof) {

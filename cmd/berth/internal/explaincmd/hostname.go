@@ -159,10 +159,7 @@ func (m *nameMatch) follow(host, name string, claims []claim) {
 	m.trace, m.complete = t, true
 	if serviceurl.IsProxied(entries) {
 		records, _, _ := resolveHost(m.e, host) // without them, the catalog's word stands
-		given := func(x *berth.HealthEntry) bool {
-			return slices.Contains(records, cmp.Or(x.Service.Address, x.Node.Address))
-		}
-		if len(records) > 0 && !slices.ContainsFunc(entries, given) {
+		if len(records) > 0 && !anyAt(entries, records[0]) {
 			t.leadsTo = records
 		}
 	}
@@ -211,6 +208,10 @@ func (m *nameMatch) followGateway(service string) {
 		t.Missing = append(t.Missing, fmt.Sprintf("The tag %s, without which the gateway does not serve %s. "+
 			"Add it to SERVICE_TAGS.", serviceurl.GatewayTag, service))
 	}
+}
+
+func anyAt(entries []*berth.HealthEntry, address string) bool {
+	return slices.ContainsFunc(entries, func(x *berth.HealthEntry) bool { return cmp.Or(x.Service.Address, x.Node.Address) == address })
 }
 
 func having(entries []*berth.HealthEntry, keep func(*berth.ServiceInstance) bool) []*berth.HealthEntry {

@@ -6,17 +6,17 @@ import (
 	"slices"
 	"strings"
 
-	"berth/cmd/berth/internal/cli"
 	"berth/internal/proxied"
 	"berth/internal/serviceurl"
 	"berth/internal/text/plain"
 )
 
 // explainLeftAlone prints where a name in proxy labels leads instead of its instances, and why, if it does.
-func explainLeftAlone(e *cli.Env, service string, r *serviceurl.Report) (_ explainedService, printed bool) {
+func (m *nameMatch) explainLeftAlone(service string, r *serviceurl.Report) (_ explainedService, printed bool) {
 	if !r.Proxied {
 		return explainedService{}, false
 	}
+	e, entries := m.e, m.services[service]
 	state, why := "Left alone", r.Clients[len(r.Clients)-1].Why
 	records, status, err := resolveHost(e, r.Name)
 	switch {
@@ -30,8 +30,8 @@ func explainLeftAlone(e *cli.Env, service string, r *serviceurl.Report) (_ expla
 		return explainedService{}, false
 	}
 	ifHealthy := "a static record or another service has the name"
-	if serviceurl.IsWildcard(service) {
-		ifHealthy = proxied.WhyWildcardYields(service)
+	if slices.ContainsFunc(entries, proxied.ServesAPart) {
+		ifHealthy = proxied.WhyYields(service)
 	}
 	field(e, "Service", service)
 	field(e, "Resolves to", strings.Join(records, ", "))

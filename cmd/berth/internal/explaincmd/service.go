@@ -38,7 +38,7 @@ func (m *nameMatch) explainService(service string) explainedService {
 		return explainedService{Service: service, Report: &r, urlVerdict: urlVerdict{NoURL: "It has no instance."}}
 	}
 	m.trace.fillWildcard(&r)
-	if x, ok := explainLeftAlone(e, service, &r); ok {
+	if x, ok := m.explainLeftAlone(service, &r); ok {
 		return x
 	}
 	_, local := e.Agent.LocalPort()

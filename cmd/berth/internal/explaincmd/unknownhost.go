@@ -26,21 +26,26 @@ func (m *nameMatch) whyUntraced(arg string) string {
 		return "This command does not take other forms of DNS names, such as those of tags, nodes and prepared " +
 			"queries: " + seeResolve(arg)
 	}
-	return "berth has no instance with this name.\n" + m.aliasNote(host) +
+	return "berth has no instance with this name.\n" + m.dnsNote(host) +
 		"If it is the gateway's, start the gateway; if that runs, `berth doctor` says what it lacks.\n" + m.hostRemedy(host) + "\n" + seeResolve(arg)
 }
 
-// aliasNote returns a line for a CNAME below an added domain. It sends no other name to the upstreams.
-func (m *nameMatch) aliasNote(host string) string {
+// dnsNote returns a line on what DNS has for a name below an added domain. It sends no other name to the upstreams.
+func (m *nameMatch) dnsNote(host string) string {
 	list, _ := m.e.Agent.Domains().List(m.e.Ctx) // an older agent has none
-	if !slices.ContainsFunc(list, func(d domains.Domain) bool { return d.Has(host) }) {
+	i := slices.IndexFunc(list, func(d domains.Domain) bool { return d.Has(host) })
+	if i < 0 {
 		return ""
 	}
-	r, _ := m.e.Agent.Agent().Resolve(m.e.Ctx, "", host, "CNAME")
-	if len(r.Answers) == 0 {
-		return ""
+	records, _, err := resolveHost(m.e, host)
+	alias, _ := m.e.Agent.Agent().Resolve(m.e.Ctx, "", host, "CNAME")
+	switch {
+	case len(records) > 0 && len(alias.Answers) > 0:
+		return plain.Line("It is a CNAME of "+dnsName(alias.Answers[0].Data)+", and leads to "+records[len(records)-1]) + ".\n"
+	case len(records) == 0 && err == nil && domains.NeedsProof(list, host):
+		return "If a proxy label had it in the last five minutes, it is not forwarded yet; `berth domain add " + list[i].Name + "` ends that.\n"
 	}
-	return "It is a CNAME of " + plain.Line(dnsName(r.Answers[0].Data)) + ". A proof of that name does not move this one.\n"
+	return ""
 }
 
 func (m *nameMatch) inCatalogDomain(host string) bool {

@@ -247,8 +247,11 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 		return []string{service + " leads to " + wider[0] + ", which serves more of its paths"}, nil
 	}
 	name, recordType := l.nameInDNS(x.Service), "SRV"
-	if proof != proxied.Served { // an upstream may have the name
+	partial := proxied.Is(x.Service.Meta) && proxied.ServesAPart(x)
+	if proof != proxied.Served || partial { // an upstream may have the name
 		name, recordType = proxied.Sample(name), ""
+	}
+	if proof != proxied.Served {
 		l.notes = append(l.notes, proofNote(x, l.services[service]))
 	}
 	r, known := l.answers[service]
@@ -261,6 +264,9 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 	if len(r.Answers) == 0 {
 		return []string{fmt.Sprintf("its checks pass, but DNS has no record for %s (%s); `berth explain %s` says why",
 			r.Name, r.Status, plain.Operand(service))}, nil
+	}
+	if partial && proof == proxied.Served && r.Type != "SRV" && !anyAt(l.services[service], r.Answers[0].Data) {
+		l.notes = append(l.notes, service+" is left alone: "+proxied.WhyYields(service))
 	}
 	return nil, nil
 }

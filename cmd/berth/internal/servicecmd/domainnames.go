@@ -124,8 +124,8 @@ func (n hostNames) print(e *cli.Env) {
 	for i, name := range names {
 		for _, x := range n[name] {
 			why := whyNotTaken(x)
-			if why == "" && elsewhere[i] && serviceurl.IsWildcard(name) {
-				why = proxied.WhyWildcardYields(name)
+			if why == "" && elsewhere[i] && proxied.ServesAPart(x) {
+				why = proxied.WhyYields(name)
 			}
 			if why != "" && !slices.Contains(affected[why], name) {
 				affected[why] = append(affected[why], name)
