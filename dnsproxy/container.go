@@ -54,7 +54,9 @@ func (z *zones) host(b *build, labels []string) (plan, bool) {
 		name := strings.Join(labels[i:], ".") + "."
 		if i > 0 {
 			if p, ok := b.fromHost(v, "*."+name, "", srv); ok {
-				p.partial = p.partial && !z.reserved(labels, b.scope.except)
+				if p.partial && z.reserved(labels, b.scope.except) {
+					p.partial, p.once = false, true
+				}
 				return p, true
 			}
 		}
@@ -124,6 +126,7 @@ func (b *build) fromHost(v View, name, tag string, srv srvService) (plan, bool) 
 	p := site.fromInstances(service, entries, own, tag, srv)
 	p.proven = slices.ContainsFunc(entries, isProxied) && b.zones.hosts.needsProof(name)
 	p.partial = p.proven && !b.zones.hosts.mayReserve(name, own, b.zones.checkRules())
+	p.once = p.once || p.proven && !slices.ContainsFunc(own, hasRoot) // its reservation ends without a commit
 	return p, true
 }
 

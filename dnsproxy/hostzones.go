@@ -61,9 +61,6 @@ func (h *hostZones) changed(changes []berth.Change, view func() View, remote *st
 	}
 	whole := false
 	for _, c := range changes {
-		if c.Domains {
-			h.freeAbandoned(view())
-		}
 		switch {
 		case c.Host != "":
 			add(c.Host)
@@ -91,18 +88,6 @@ func (h *hostZones) changed(changes []berth.Change, view func() View, remote *st
 	h.m.Store(&zones)
 }
 
-// freeAbandoned gives back the names that no proxy label has any more. Only the user knows that none will return.
-func (h *hostZones) freeAbandoned(v View) {
-	if v == nil || !v.Synced() {
-		return
-	}
-	for _, name := range h.recent.All() {
-		if h.recent.Claim(name).Label && h.needsProof(name) && len(v.Service(strings.TrimSuffix(name, "."))) == 0 {
-			h.recent.Forget(name)
-		}
-	}
-}
-
 // note records who claims a name now. A name that a proxy has failed to serve ends with its last claim.
 func (h *hostZones) note(v View, name string, rules choice.Rules) {
 	claim, services := h.recent.Claim(name), v.Named(name)
@@ -113,15 +98,18 @@ func (h *hostZones) note(v View, name string, rules choice.Rules) {
 	if len(own) > 0 {
 		claim.Place = placeOf(own[0])
 	}
+	onlyPaths := claim.Label && h.needsProof(name) && !slices.ContainsFunc(own, hasRoot)
 	switch {
 	case claim.Label && !h.mayReserve(name, own, rules), len(services) == 0 && h.disproved(v, name):
 		h.recent.Forget(name)
-	case len(services) > 0:
+	case len(services) > 0 && !onlyPaths:
 		h.recent.Hold(name, claim)
 	default:
 		h.recent.Release(name)
 	}
 }
+
+func hasRoot(e *berth.HealthEntry) bool { return proxied.HasRoot(e.Service.Meta) }
 
 // mayReserve reports whether a name in proxy labels may hide an upstream's address while it has no usable instance. A
 // proven one must have been served whole first.

@@ -2,10 +2,12 @@ package dnsproxy
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"berth"
 	"berth/dnsproxy/dnstest"
+	"berth/dnsproxy/internal/recent"
 	"berth/internal/domains"
 	"berth/internal/proxied"
 	"berth/internal/testkit/testutil"
@@ -152,13 +154,25 @@ func TestProven_APathDoesNotTakeTheWholeName(t *testing.T) {
 	d.want(wiki, "A", "10.0.0.1")
 }
 
-func TestProven_AddingTheDomainAgainFreesANameWithoutAContainer(t *testing.T) {
+func TestProven_AddingTheDomainAgainFreesNoName(t *testing.T) {
 	d := newProvenDomain(t, publicZone(t, wiki+". A 192.0.2.1"))
 	d.run(wiki, label(proxied.Served))
-	d.run(wiki, label(proxied.Pending, unhealthy))
-	d.setDomains(withProof)
 	d.run(wiki)
-	d.want(wiki, "A", "")
 	d.setDomains(withProof)
-	d.want(wiki, "A", "192.0.2.1")
+	d.want(wiki, "A", "")
+}
+
+func TestProven_APathDoesNotKeepANameForEver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSites(t, func(c *Config) { c.Domains = func() []domains.Domain { return []domains.Domain{withProof} } })
+		api := label(proxied.Served, withMeta(proxied.MetaPaths, "api"))
+		s.CatalogChanged(s.catalogs["dc1"].put(wiki, label(proxied.Served)))
+		s.CatalogChanged(s.catalogs["dc1"].put(wiki, api))
+		for _, want := range []int{1, 0} {
+			forStandby, _ := s.TakenHosts()
+			testutil.Equal(t, len(forStandby), want)
+			testutil.Equal(t, len(s.ReservedHosts()), want)
+			time.Sleep(recent.For)
+		}
+	})
 }

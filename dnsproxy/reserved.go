@@ -69,7 +69,7 @@ func (s *Server) TakenHosts() (all, fromLabels []string) {
 	b := &build{set: s.current(), zones: z}
 	isLabel := b.remoteClaims()
 	for _, name := range z.hosts.recent.All() {
-		if z.reserves(name) || b.claimant(z.view(), name) != "" {
+		if z.reserves(name) || !z.hosts.isAdded(name) && b.claimant(z.view(), name) != "" {
 			isLabel[name] = z.hosts.recent.Claim(name).Label
 		}
 	}

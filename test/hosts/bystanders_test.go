@@ -61,7 +61,8 @@ func TestDomain_Bystanders(t *testing.T) {
 	t.Log("a container that has gone for good")
 	s.a.Sh("docker rm -f app")
 	s.edge.Await("berth explain " + front + " 2>&1 | grep 'not forwarded yet'")
-	s.edge.Sh("berth domain add example.com")
+	s.edge.Sh("berth domain add -proxy-labels=false example.com; berth domain add -proxy-labels example.com")
+	s.a.Await(addressOf(front) + " | grep -x " + s.edge.IP)
 	s.arrives(front, "202", s.edge.IP)
 	undo()
 
@@ -79,6 +80,7 @@ func TestDomain_Bystanders(t *testing.T) {
 		add()
 		leftAlone(front, front, "only some of its paths")
 		s.a.Sh(waits)
+		s.a.Sh("berth drain " + front + " | grep 'left this name alone'")
 		undo()
 	})
 

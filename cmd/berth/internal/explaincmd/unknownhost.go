@@ -33,8 +33,7 @@ func (m *nameMatch) whyUntraced(arg string) string {
 // dnsNote returns a line on what DNS has for a name below an added domain. It sends no other name to the upstreams.
 func (m *nameMatch) dnsNote(host string) string {
 	list, _ := m.e.Agent.Domains().List(m.e.Ctx) // an older agent has none
-	i := slices.IndexFunc(list, func(d domains.Domain) bool { return d.Has(host) })
-	if i < 0 {
+	if !slices.ContainsFunc(list, func(d domains.Domain) bool { return d.Has(host) }) {
 		return ""
 	}
 	records, _, err := resolveHost(m.e, host)
@@ -42,8 +41,8 @@ func (m *nameMatch) dnsNote(host string) string {
 	switch {
 	case len(records) > 0 && len(alias.Answers) > 0:
 		return plain.Line("It is a CNAME of "+dnsName(alias.Answers[0].Data)+", and leads to "+records[len(records)-1]) + ".\n"
-	case len(records) == 0 && err == nil && domains.NeedsProof(list, host):
-		return "If a proxy label had it in the last five minutes, it is not forwarded yet; `berth domain add " + list[i].Name + "` ends that.\n"
+	case len(records) == 0 && err == nil:
+		return "If a container had it in the last five minutes, it is not forwarded yet.\n"
 	}
 	return ""
 }

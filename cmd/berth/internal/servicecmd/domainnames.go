@@ -48,7 +48,7 @@ func showNames(e *cli.Env, list []domains.Domain, changed bool) {
 	case err != nil:
 		e.Errorf("Warning: the names cannot be listed: %v", err)
 	case len(names) == 0:
-		e.Printf("No container has a name there yet.")
+		e.Printf("No container has a name there.")
 	default:
 		names.print(e)
 	}
@@ -188,5 +188,5 @@ func whyNotTaken(x *berth.HealthEntry) string {
 		return "on " + x.Node.Name + ", it is drained"
 	}
 	output, _, _ := strings.Cut(strings.TrimSpace(cmp.Or(c.Output, c.Notes, "no result yet")), "\n")
-	return fmt.Sprintf("on %s, the check %q is critical: %.100s", x.Node.Name, c.Name, output)
+	return fmt.Sprintf("on %s, the check %q is critical: %.200s", x.Node.Name, c.Name, output)
 }

@@ -17,6 +17,7 @@ import (
 	"berth/cmd/berth/internal/inventory"
 	"berth/internal/client"
 	"berth/internal/failover"
+	"berth/internal/proxied"
 	"berth/internal/text/plain"
 )
 
@@ -121,7 +122,13 @@ func (c *drainCommand) confirmed(e *cli.Env, chosen []*berth.HealthEntry) bool {
 			continue
 		}
 		seen = append(seen, name)
-		text, none := drainOutlook(name, withoutFailedHosts(e, c.services[strings.ToLower(name)]), chosen, failovers)
+		all := c.services[strings.ToLower(name)]
+		text, none := drainOutlook(name, withoutFailedHosts(e, all), chosen, failovers)
+		if none && proxied.Is(x.Service.Meta) && proxied.ServesAPart(x) && e.Flags.Client.Datacenter == "" {
+			if _, foreign := leadsTo(e, name, all); foreign {
+				text, none = textLeftAlone, false
+			}
+		}
 		e.Printf("%s: %s", name, text)
 		ask = ask || none
 	}

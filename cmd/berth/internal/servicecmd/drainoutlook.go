@@ -13,7 +13,10 @@ import (
 	"berth/internal/proxied"
 )
 
-const textNoProvenHost = "no host will be left whose proxy has served it: "
+const (
+	textNoProvenHost = "no host will be left whose proxy has served it: "
+	textLeftAlone    = "berth has left this name alone, so a drain does not move it"
+)
 
 // drainOutlook says what a drain of chosen leaves of a service's instances. none reports that it takes the last ones.
 func drainOutlook(
@@ -52,7 +55,7 @@ func drainOutlook(
 	case healthy == 0:
 		return unhealthyOutlook(held > 0 && heldLeft == 0, unproven)
 	case leftAlone == healthy:
-		return "berth has left this name alone, so a drain does not move it", false
+		return textLeftAlone, false
 	case left == 0 && backups > 0:
 		return "no regular instance will be left: " + service + " will lead to its backups", false
 	case left == 0:
