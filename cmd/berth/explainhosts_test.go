@@ -29,6 +29,11 @@ func startProxies(t *testing.T) *waitHost {
 
 func TestExplain_NamesOfAProxy(t *testing.T) {
 	a := startProxies(t)
+	for _, name := range []string{"nas.lan", "unresolved.lan"} { // as in 0.5.0
+		a.run("explain", name).endsWith(t, "URL: https://proxy.service.consul")
+	}
+	mustShow(t, onTerminal(t, "explain nas.lan", append(a.environ(), noColour)...), "URL: https://nas.lan")
+	a.want("domain", "add", "-proxy-labels", "lan")
 	a.run("explain", "proxy").endsWith(t, "URL: https://proxy.service.consul")
 	for _, name := range []string{"nas.lan", "zone.lan", "router.lan"} {
 		a.run("explain", name).endsWith(t, "URL: https://"+name)

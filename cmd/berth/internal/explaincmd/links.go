@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"berth/cmd/berth/internal/cli"
+	"berth/internal/domains"
 	"berth/internal/serviceurl"
 )
 
@@ -51,7 +52,7 @@ func (v *verdict) addLinks(ctx context.Context, r *serviceurl.Report, probes [][
 // useHostName makes the verdict one on a name in SERVICE_HOSTS of a service on port 443. There the name selects the
 // certificate, and at a proxy the application, so the service's other URLs are no substitute.
 func (v *verdict) useHostName(e *cli.Env, name string, probes [][]probe, local bool) {
-	if serviceurl.IsWildcard(name) {
+	if serviceurl.IsWildcard(name) || keepsCatalogURL(e, name) {
 		return
 	}
 	records, _, err := resolveHost(e, name)
@@ -69,6 +70,15 @@ func (v *verdict) useHostName(e *cli.Env, name string, probes [][]probe, local b
 	if v.NoURL == "" {
 		v.URL, v.untried = l.URL, untried
 	}
+}
+
+// keepsCatalogURL reports whether a script of 0.5.0 may read the URL. That release has no domain with proof.
+func keepsCatalogURL(e *cli.Env, name string) bool {
+	if e.Brief() {
+		return false
+	}
+	list, _ := e.Agent.Domains().List(e.Ctx) // an older agent has none
+	return !domains.NeedsProof(list, name)
 }
 
 // linkFault says why a URL does not work from this host, or returns "". instances are the probes of the service.
