@@ -34,3 +34,6 @@ type Site struct {
 	Healthy    int
 	Error      string `json:",omitempty"` // why Healthy is not known
 }
+
+// FailedOver reports whether the service's names lead to another datacenter.
+func (s Status) FailedOver() bool { return s.LeadsTo != "" && s.LeadsTo != s.Local.Datacenter }

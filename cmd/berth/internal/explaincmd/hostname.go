@@ -106,7 +106,7 @@ func (m *nameMatch) traceHost(host string) {
 func (m *nameMatch) traceFailover(host string, names []string) {
 	failovers, _ := m.e.Agent.Stale().Failover().List(m.e.Ctx) // an older agent has none
 	for _, f := range failovers {
-		if f.LeadsTo == "" || f.LeadsTo == f.Local.Datacenter {
+		if !f.FailedOver() {
 			continue
 		}
 		entries, err := m.e.Agent.Stale().In(f.LeadsTo).Health().Service(m.e.Ctx, f.Service, client.CatalogQuery{})

@@ -26,13 +26,14 @@ func (m *nameMatch) whyUntraced(arg string) string {
 		return "This command does not take other forms of DNS names, such as those of tags, nodes and prepared " +
 			"queries: " + seeResolve(arg)
 	}
-	return "berth has no instance with this name.\n" + m.dnsNote(host) +
-		"If it is the gateway's, start the gateway; if that runs, `berth doctor` says what it lacks.\n" + m.hostRemedy(host) + "\n" + seeResolve(arg)
+	list, listErr := m.e.Agent.Domains().List(m.e.Ctx)
+	return "berth has no instance with this name.\n" + m.dnsNote(host, list) +
+		"If it is the gateway's, start the gateway; if that runs, `berth doctor` says what it lacks.\n" +
+		hostRemedy(host, list, listErr) + "\n" + seeResolve(arg)
 }
 
 // dnsNote returns a line on what DNS has for a name below an added domain. It sends no other name to the upstreams.
-func (m *nameMatch) dnsNote(host string) string {
-	list, _ := m.e.Agent.Domains().List(m.e.Ctx) // an older agent has none
+func (m *nameMatch) dnsNote(host string, list []domains.Domain) string {
 	if !slices.ContainsFunc(list, func(d domains.Domain) bool { return d.Has(host) }) {
 		return ""
 	}
@@ -55,11 +56,10 @@ func (m *nameMatch) inCatalogDomain(host string) bool {
 func isWithin(host, domain string) bool { return strings.HasSuffix("."+host, "."+dnsName(domain)) }
 
 // hostRemedy says how a container gets a host name.
-func (m *nameMatch) hostRemedy(host string) string {
-	list, err := m.e.Agent.Domains().List(m.e.Ctx)
+func hostRemedy(host string, list []domains.Domain, listErr error) string {
 	label := "the label SERVICE_HOSTS=" + host
 	switch {
-	case client.HasStatus(err, http.StatusNotFound): // an older agent
+	case client.HasStatus(listErr, http.StatusNotFound): // an older agent
 		return "Give a container " + label + ", and list its domain in registrator.allow_hosts."
 	case domains.Proxied(list, host):
 		return "Start a container that has it in its proxy labels, or has " + label +

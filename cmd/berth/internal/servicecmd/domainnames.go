@@ -140,7 +140,7 @@ func (n hostNames) print(e *cli.Env) {
 
 func failedOver(all []failover.Status, service string) bool {
 	return slices.ContainsFunc(all, func(s failover.Status) bool {
-		return s.Service == service && s.LeadsTo != "" && s.LeadsTo != s.Local.Datacenter
+		return s.Service == service && s.FailedOver()
 	})
 }
 
