@@ -7,7 +7,6 @@ import (
 	"berth"
 	"berth/dnsproxy/wire"
 	"berth/internal/choice"
-	"berth/internal/proxied"
 
 	"github.com/miekg/dns"
 )
@@ -150,8 +149,7 @@ func matching[T any](list []T, match func(T) bool) (out []T) {
 
 // fromInstances answers a complete name with own, which are among the entries of a service.
 func (b *build) fromInstances(service string, entries, own []*berth.HealthEntry, tag string, srv srvService) plan {
-	rules := b.rules()
-	own = proxied.Serving(own, func(e *berth.HealthEntry) bool { return rules.Health(e) == choice.Healthy })
+	own = b.rules().Serving(own)
 	serving := srv.filter(own)
 	if len(serving) == len(entries) {
 		return b.fromRows(&catalogName{kind: kindService, name: service, tag: tag}, rows{instances: entries})

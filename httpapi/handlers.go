@@ -62,7 +62,7 @@ func (s *Server) newHandlers() *handlers {
 			DockerConnected: cfg.DockerConnected, Tokens: cfg.Tokens, Leave: cfg.Leave,
 			Reload: cfg.Reload}),
 		catalog: catalogapi.New(catalogapi.Config{Store: cfg.Store, Agent: cfg.Agent, AgentIndex: index,
-			Rules: rules, NodeName: self.NodeName, Datacenter: self.Datacenter}),
+			Rules: rules, NodeName: self.NodeName, Datacenter: self.Datacenter, Situation: cfg.Situation}),
 		coordinate: coordinateapi.New(coordinateapi.Config{Store: cfg.Store,
 			DisableCoordinates: cfg.DisableCoordinates}),
 		kv: kvapi.New(kvapi.Config{Store: cfg.Store, KeyListPolicy: cfg.KeyListPolicy}),

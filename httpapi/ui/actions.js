@@ -33,14 +33,16 @@ const times = { '10m': '10 minutes', '30m': '30 minutes', '1h': '1 hour', '4h': 
 
 export function drain(name, list) {
   list = list.filter((i) => i.agent && i.status !== 'drained' && i.status !== 'lost');
+  const others = fleet.services.get(name).instances.filter((i) => answers(i) && !list.includes(i));
   const proven = list.some((i) => !i.unproven); // a host whose proxy lacks the name cannot take it over
-  const left = fleet.services.get(name).instances.filter((i) => answers(i) && !list.includes(i) && !(proven && i.unproven));
+  const left = others.filter((i) => !i.omitted && !(proven && i.unproven));
   const down = dark(list, left), { peers, place } = beside(list, left);
   const time = h('select', { 'aria-label': 'For how long' }, Object.entries(times).map(([value, text]) => h('option', { value }, text)));
   const why = h('input', { placeholder: 'Why (others see it)', 'aria-label': 'Why' });
   const title = `Drain ${list.length > 1 ? `${list.length} instances of ${name}` : list.length ? `${name} on ${called(list[0])}` : name}`;
   if (!list.length) return ask(title, 'There is nothing to drain: its instances are drained already, or no agent answers on their hosts.');
   const note = !down.length ? `${list.length > 1 ? 'They leave DNS now and come' : 'It leaves DNS now and comes'} back by itself. ${count(peers.length, 'healthy instance')} will be left${place}${peers.every((i) => i.backup) ? ', only backups' : ''}.`
+    : others.length > left.length ? state('down', 'No host will be left whose proxy serves the whole name.')
     : state('down', `No healthy instance will be left${left.length ? ` in ${names(down)}` : ''}: the name will not resolve${left.length ? ' there, unless it has a failover' : ''}.`);
   return ask(title, note, h('div', { class: 'fields' }, time, why), 'Drain', () => maintain(list, { enable: true, for: time.value || undefined, reason: why.value }));
 }

@@ -3,7 +3,7 @@ import { call, setLocalDatacenter } from './api.js';
 
 /**
  * @typedef {{Name: string, Output?: string, Notes?: string, status: string, since: number | null}} Check
- * @typedef {Record<'key' | 'id' | 'service' | 'host' | 'dc' | 'address' | 'version' | 'container' | 'by' | 'status', string>
+ * @typedef {Record<'key' | 'id' | 'service' | 'host' | 'dc' | 'address' | 'version' | 'container' | 'by' | 'status' | 'omitted', string>
  *   & {agent: boolean, backup: boolean, unproven: string, started: number | null, since: number | null, checks: Check[]}} Instance
  * @typedef {{name: string, dc: string, server: boolean, alive: boolean, instances: Instance[]}} Host
  */
@@ -28,6 +28,9 @@ const retries = new EventTarget(); // its event ends the pauses before the next 
 
 export const words = { ok: 'healthy', warn: 'warning', out: 'out', drained: 'drained', starting: 'starting', stopping: 'stopping', lost: 'lost with its host', none: 'not registered' };
 const states = { passing: 'ok', warning: 'warn', critical: 'out', maintenance: 'drained' };
+// The agent's word for an instance that is not healthy. One before 0.6.0 gives only the checks' status.
+const given = { starting: 'starting', stopping: 'stopping', failing: 'out', 'host-failed': 'lost' };
+const unrouted = ['unproven', 'not-owner', 'fewer-paths'];
 const time = (text) => text ? Date.parse(text) : null;
 
 // start follows all datacenters and calls onChange after each change.
@@ -93,7 +96,7 @@ async function attempt(f, dc = fleet.datacenters[0]) {
 // are asked each half second or less often.
 
 async function follow(dc, number) {
-  let index;
+  let index, rules;
   for (;;) {
     if (document.hidden) await new Promise((done) => document.addEventListener('visibilitychange', done, { once: true }));
     const stop = new AbortController();
@@ -103,13 +106,31 @@ async function follow(dc, number) {
     const answer = await attempt(() => call('GET', '/v1/catalog/instances', { query, stop }), dc);
     document.removeEventListener('visibilitychange', hidden);
     if (!answer) continue;
+    const { Whole, Nodes, Rules } = answer.value;
+    if (!Whole && (Rules !== rules || Nodes.some((n) => sharesHostName(n, dc)))) {
+      index = undefined;
+      continue;
+    }
     index = answer.index;
+    rules = Rules;
     fleet.partial ||= answer.partial;
     if (answer.value.Whole) nodes.set(dc, new Map());
     for (const n of answer.value.Nodes) nodes.get(dc).set(n.Node, host(n, dc));
     if (answer.value.Whole || answer.value.Nodes.length) rebuild();
     if (number) await new Promise((done) => setTimeout(done, 500 * number));
   }
+}
+
+/**
+ * Reports whether a host has or had a proxied name that another host has too. Its change may then
+ * change the verdicts there, which only a whole response has.
+ * @param {{Node: string, Instances: {Service: string}[]}} n
+ * @param {string} dc
+ */
+function sharesHostName(n, dc) {
+  const before = nodes.get(dc).get(n.Node)?.instances ?? [];
+  const names = new Set([...n.Instances.map((i) => i.Service), ...before.map((i) => i.service)]);
+  return fleet.instances.some((i) => i.proxied && i.dc === dc && i.host !== n.Node && names.has(i.service));
 }
 
 function host(n, dc) {
@@ -130,25 +151,11 @@ function instance(i, x) {
     key: `${x.dc}/${x.name}/${i.ID}`, id: i.ID, service: i.Service, host: x.name, dc: x.dc, agent: x.agent, address: i.Address,
     tags: i.Tags.filter((tag) => !proxyLabel.test(tag)), allTags: i.Tags,
     backup: Boolean(i.Backup), proxied: Boolean(i.Proxied), unproven: i.Unproven ?? '',
+    omitted: i.State === 'healthy' && unrouted.includes(i.Verdict) ? i.Reason : '',
     version: i.Version || '', image: i.Image || '', container: i.Container ? containerName(i) : '', by: { docker: 'label', config: 'file' }[i.Source] || 'API',
-    started: time(i.Started), status: x.alive ? transition(i) || states[i.Status] : 'lost', since: time(i.Since), until: time(worst?.Until),
+    started: time(i.Started), status: x.alive ? given[i.State] || states[i.Status] : 'lost', since: time(i.Since), until: time(worst?.Until),
     checks: (i.Checks || []).map((c) => ({ ...c, status: states[c.Status], since: time(c.Since) })),
   };
-}
-
-/**
- * Says whether a container is critical only because it starts or stops. The list of problems
- * passes over those too: see inTransition in internal/problems.
- * @param {{Source: string, Status: string, Checks: Record<string, string>[]}} i
- * @returns {'starting' | 'stopping' | undefined}
- */
-function transition({ Source, Status, Checks }) {
-  if (Source !== 'docker' || Status !== 'critical') return undefined;
-  const critical = Checks.filter((c) => c.Status === 'critical');
-  const container = critical.find((c) => c.ID.startsWith('docker:'));
-  if (/^(stopping|exited$)/.test(container?.Output)) return 'stopping';
-  const starts = container ? container.Output === 'starting' : critical.every((c) => !c.Output && c.Type !== 'ttl');
-  return starts ? 'starting' : undefined;
 }
 
 // resting has the states in which an instance is out of DNS without a fault.

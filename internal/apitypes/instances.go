@@ -2,12 +2,16 @@ package apitypes
 
 import (
 	"time"
+
+	"berth/internal/choice"
 )
 
 // FleetOf is the response of /v1/catalog/instances, with each FleetNode as an N.
 type FleetOf[N any] struct {
 	Whole bool // Nodes are all nodes; otherwise they replace those that the client has
 	Nodes []N  // each instance repeats the failing checks of its node
+	// Rules changes when states may have changed without a change of the catalog. The client then needs a Whole response.
+	Rules uint32 `json:",omitempty"`
 }
 
 // FleetNode is a host with all its instances.
@@ -39,6 +43,10 @@ type FleetInstance struct {
 	Status    string         // passing, warning, critical or maintenance
 	Since     *time.Time     `json:",omitempty"`
 	Checks    []FailingCheck `json:",omitempty"` // the worst first
+
+	// These are those of choice.Assessment. A verdict depends on other nodes, so only a Whole response has it.
+	State           choice.State `json:",omitempty"`
+	Verdict, Reason string       `json:",omitempty"`
 }
 
 // FailingCheck is a check that does not pass.

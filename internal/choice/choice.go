@@ -1,5 +1,5 @@
 // Package choice decides which instances a name returns. Site picks the datacenter, and Choose the instances in it.
-// Both are pure, so DNS, `berth explain` and the list of problems cannot disagree.
+// Assess puts that into words for the API, the commands and the list of problems. All are pure, so they cannot disagree.
 package choice
 
 import (
@@ -57,6 +57,12 @@ const (
 	OtherHost           // the service prefers the client's host, which has an instance
 	NoWeight            // its weight is 0, which only an SRV record can tell
 	Suspected           // its host may have failed, and a regular instance can take its place
+
+	// Assess gives these to the instances of a name in proxy labels, before it calls Choose.
+	LeftAlone  // the name keeps the address that it has elsewhere
+	Unproven   // another host's proxy has served the name better
+	NotOwner   // another host or service had the name first
+	FewerPaths // see Rules.Serving
 )
 
 // Choose returns a verdict for each instance that a name leads to. Policy.Limit is left to each response, which draws

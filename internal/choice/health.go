@@ -23,6 +23,7 @@ const (
 // Rules are what an agent adds to the catalog's checks.
 type Rules struct {
 	OnlyPassing bool
+	LastKnown   bool          // DNS repeats its last response for a name of which no instance is chosen
 	Failed      *Hosts        // they do not respond, whatever the catalog says
 	Suspect     *Hosts        // they have only just stopped responding; see Candidate.Suspect
 	Hold        time.Duration // dns_config.hold_last_healthy
@@ -101,7 +102,7 @@ func (r Rules) mayHold(e *berth.HealthEntry) bool {
 	forbids := func(c *berth.Check) bool {
 		switch {
 		case c.Status != berth.StatusCritical:
-			return c.Status != berth.StatusPassing && r.OnlyPassing
+			return r.Excludes(c)
 		case stop >= 0: // a check that passes while the container runs has this output too
 			return c.Output != berth.OutputStopping || !recent(e.Checks[stop])
 		}

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strconv"
 )
 
 // Stale returns a client whose reads the agent may answer without the leader.
@@ -13,6 +14,9 @@ func (c *Client) Stale() *Client { return c.with("stale", "true") }
 // Live returns a client whose reads of instances, while there is no leader, get what the agent's DNS has. Its
 // other requests do not wait for servers that have failed.
 func (c *Client) Live() *Client { return c.with("live", "true") }
+
+// OnlyPassing returns a client whose list of instances has the verdicts for this value of dns_config.only_passing.
+func (c *Client) OnlyPassing(on bool) *Client { return c.with("only-passing", strconv.FormatBool(on)) }
 
 // In returns a client for a datacenter. "" keeps the present one.
 func (c *Client) In(datacenter string) *Client { return c.with("dc", datacenter) }

@@ -78,31 +78,3 @@ func (p Paths) Wider(node string) (wider []string) {
 	slices.Sort(wider)
 	return wider
 }
-
-// Serving returns the instances of one name without those of hosts that serve only a part of another host's paths.
-// DNS does not know the path of a request, so a host must not get the name while it lacks one of its containers.
-// Before that, it leaves out the instances whose Proof is worse than that of a healthy one.
-func Serving(entries []*berth.HealthEntry, healthy func(*berth.HealthEntry) bool) []*berth.HealthEntry {
-	best := BestProof(entries, healthy)
-	beaten := func(e *berth.HealthEntry) bool { return best.Beats(ProofOf(e.Service.Meta)) }
-	if slices.ContainsFunc(entries, beaten) {
-		entries = slices.DeleteFunc(slices.Clone(entries), beaten)
-	}
-	paths := PathsOf(entries, healthy)
-	if len(paths) < 2 {
-		return entries
-	}
-	partial := map[string]bool{} // by the paths, which most hosts have in common
-	entries = slices.DeleteFunc(slices.Clone(entries), func(e *berth.HealthEntry) bool {
-		key := strings.Join(paths[e.Node.Name], " ")
-		if _, known := partial[key]; !known {
-			partial[key] = len(paths.Wider(e.Node.Name)) > 0
-		}
-		return partial[key]
-	})
-	if best == Served { // the agents have settled who owns the name
-		return entries
-	}
-	first := slices.MinFunc(entries, func(a, b *berth.HealthEntry) int { return cmp.Compare(a.Service.CreateIndex, b.Service.CreateIndex) })
-	return slices.DeleteFunc(entries, func(e *berth.HealthEntry) bool { return paths.Split(first.Node.Name, e.Node.Name) })
-}

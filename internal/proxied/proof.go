@@ -103,3 +103,8 @@ func WhyYields(name string) string {
 	}
 	return "only some of its paths are served, and a name moves only with the path /"
 }
+
+// OwnsName reports whether an instance has its name, or proposes one that nothing else serves.
+func OwnsName(s *berth.ServiceInstance) bool {
+	return s.HasDNSName(s.Name+".") || Proposes(s.Meta) && !LeftAlone(s.Meta)
+}

@@ -22,11 +22,11 @@ func (s *service) advise(v *view) Client {
 		c.Why = "The name has an address elsewhere, and keeps it until a host's proxy has served the whole name to berth. " +
 			"If it works, there is nothing to do."
 		return c
-	case s.proxied && len(s.omitted) == len(s.all):
+	case s.every(func(a choice.Assessment) bool { return a.Verdict.Unrouted() }):
 		c.Why = "The name leads to none of these instances. The list of instances says why."
 		return c
 	case len(s.candidates) == 0:
-		c.Why = "No instance is healthy. The list of instances says why; one that is still starting needs only time."
+		c.Why = "No instance is healthy. The list of instances says why."
 		return c
 	case s.missingInDNS():
 		c.A, c.MoreA, c.SRV, c.MoreSRV = []string{}, 0, []string{}, 0

@@ -2,7 +2,6 @@ package serviceurl
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -22,6 +21,10 @@ type Instance struct {
 	Unhealthy string `json:",omitempty"` // why its checks keep it out of DNS
 	Protocol  string // tcp, udp or sctp
 	Routes    []Route
+
+	// These are those of choice.Assessment.
+	State           choice.State `json:",omitempty"`
+	Verdict, Reason string       `json:",omitempty"`
 }
 
 // Route is an address of an instance. The first is that of its SRV record. There is a second one if its A record has
@@ -39,23 +42,22 @@ func (s *service) instance(e *berth.HealthEntry, host *view, advice Client) Inst
 		ID: e.Service.ID, Name: instanceName(e.Service), Node: e.Node.Name, Status: e.Status(),
 		Container: e.Service.Meta[berth.MetaContainer], Protocol: protocol(e.Service),
 	}
-	for _, c := range e.Checks {
-		switch {
-		case c.CheckID == berth.NodeMaintenanceCheckID || strings.HasPrefix(c.CheckID, berth.ServiceMaintenancePrefix):
-			in.Status, in.Unhealthy = berth.StatusMaint, strings.TrimSuffix("it is drained: "+c.Reason(), ": ")
-		case s.excludes(c) && in.Unhealthy == "":
-			output, _, _ := strings.Cut(strings.TrimSpace(cmp.Or(c.Output, c.Notes, "no result yet")), "\n")
-			in.Unhealthy = fmt.Sprintf("check %q is %s: %.200s", c.Name, c.Status, output)
-		}
+	a := s.assessed[e]
+	in.State, in.Verdict, in.Reason = a.State, a.Verdict.Name(), a.Reason
+	if a.State != choice.Up || a.Verdict.Unrouted() {
+		in.Unhealthy = a.Reason
+	}
+	switch {
+	case a.State == choice.Drained:
+		in.Status = berth.StatusMaint
+	case a.State == choice.Lost, a.State == choice.Up && s.Rules.Suspect.Has(e.Node.Name):
+		in.Status, in.Unhealthy = berth.StatusCritical, cmp.Or(in.Unhealthy, choice.TextLost)
 	}
 	given := slices.ContainsFunc(host.srv, func(t target) bool { return t.entry == e })
-	if health := s.Rules.Health(e); health == choice.HostFailed || health == choice.Healthy && s.Rules.Suspect.Has(e.Node.Name) {
-		in.Status, in.Unhealthy = berth.StatusCritical, "its host does not answer"
-	}
 	if s.lastKnown() && s.Rules.Health(e) == choice.Healthy {
 		in.Status = "unknown"
 	}
-	in.Unhealthy = cmp.Or(in.Unhealthy, s.omitted[e], proxied.WhyUnproven(e))
+	in.Unhealthy = cmp.Or(in.Unhealthy, proxied.WhyUnproven(e))
 	if given { // for lack of a better one
 		in.Unhealthy = ""
 	}

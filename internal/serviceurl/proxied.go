@@ -16,11 +16,6 @@ func IsProxied(list []*berth.HealthEntry) bool {
 	return slices.ContainsFunc(list, func(e *berth.HealthEntry) bool { return proxied.Is(e.Service.Meta) })
 }
 
-// ownsName reports whether an instance has its name, or proposes one that nothing else serves.
-func ownsName(s *berth.ServiceInstance) bool {
-	return s.HasDNSName(s.Name+".") || proxied.Proposes(s.Meta) && !proxied.LeftAlone(s.Meta)
-}
-
 // proxiedScheme is "" for a route that is not HTTP.
 func proxiedScheme(e *berth.HealthEntry) string {
 	if scheme := e.Service.Meta[proxied.MetaScheme]; scheme == "http" || scheme == "https" {
@@ -29,28 +24,12 @@ func proxiedScheme(e *berth.HealthEntry) string {
 	return ""
 }
 
-// useHostName makes s the service of a proxied name. It returns the instances to which that name may lead.
-func (s *service) useHostName(list []*berth.HealthEntry) []*berth.HealthEntry {
-	s.proxied, s.Name, s.scheme, s.omitted = true, list[0].Service.Name, "", map[*berth.HealthEntry]string{}
-	var owners []*berth.HealthEntry
-	best := proxied.BestProof(list, func(e *berth.HealthEntry) bool { return s.policy.Allows(s.Rules.Health(e)) })
+// useHostName makes s the service of a proxied name.
+func (s *service) useHostName(list []*berth.HealthEntry) {
+	s.proxied, s.Name, s.scheme = true, list[0].Service.Name, ""
 	for _, e := range list {
 		s.scheme = max(s.scheme, proxiedScheme(e)) // https, if any has it
-		switch {
-		case proxied.LeftAlone(e.Service.Meta), best.Beats(proxied.ProofOf(e.Service.Meta)):
-			s.omitted[e] = proxied.WhyUnproven(e)
-		case ownsName(e.Service):
-			owners = append(owners, e)
-			s.omitted[e] = "its host serves only a part of the paths that another host serves"
-		default:
-			s.omitted[e] = "another host or service owns the name; see `berth doctor`"
-		}
 	}
-	serving := proxied.Serving(owners, func(e *berth.HealthEntry) bool { return s.Rules.Health(e) == choice.Healthy })
-	for _, e := range serving {
-		delete(s.omitted, e)
-	}
-	return serving
 }
 
 // leftAlone reports whether a proxied name resolves as it would without its labels.

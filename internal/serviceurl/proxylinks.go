@@ -42,7 +42,7 @@ func (s *service) atOwnProxy(e *berth.HealthEntry) (links []Link) {
 func proxiedNames(instances []*berth.ServiceInstance) map[string][]string {
 	names := map[string][]string{}
 	for _, s := range instances {
-		if container := s.Meta[berth.MetaContainer]; proxied.Is(s.Meta) && ownsName(s) {
+		if container := s.Meta[berth.MetaContainer]; proxied.Is(s.Meta) && proxied.OwnsName(s) {
 			names[container] = append(names[container], s.Name)
 		}
 	}

@@ -50,6 +50,7 @@ type Input struct {
 
 // Report says who can call a service, and how.
 type Report struct {
+	Options
 	Name      string     // always the full name: in a Compose project, a short name may be the project's own service
 	Scheme    string     `json:",omitempty"` // http or https; "" if nothing suggests HTTP
 	Proxied   bool       `json:",omitempty"` // Name is a host name in proxy labels, and the addresses are the proxies'
@@ -62,6 +63,24 @@ type Report struct {
 	URLs      []Link     `json:",omitempty"` // the best first
 	Notes     []string   `json:",omitempty"`
 	Snippets  []Snippet  `json:",omitempty"`
+}
+
+// Options are the choice.Rules that a command needs to say what a change would do.
+type Options struct {
+	OnlyPassing bool     `json:",omitempty"`
+	LastKnown   bool     `json:",omitempty"`
+	FailedHosts []string `json:",omitempty"` // the instances' hosts that do not respond to the agent
+}
+
+// Options returns those of the report.
+func (in Input) Options() Options {
+	o := Options{OnlyPassing: in.Rules.OnlyPassing, LastKnown: in.Rules.LastKnown}
+	for _, node := range distinct(in.Entries, func(e *berth.HealthEntry) string { return e.Node.Name }) {
+		if in.Rules.Failed.Has(node) || in.Rules.Suspect.Has(node) {
+			o.FailedHosts = append(o.FailedHosts, node)
+		}
+	}
+	return o
 }
 
 // Client is a group of clients that get the same DNS responses. Either URL or Why is set.
@@ -84,7 +103,7 @@ func Explain(in Input) Report {
 	s := newService(in)
 	r := Report{
 		Name: s.Name, Scheme: s.scheme, Proxied: s.proxied, Total: len(s.all), Healthy: s.Rules.CountHealthy(s.all),
-		Instances: []Instance{}, Clients: []Client{}, Notes: s.failoverNote(),
+		Instances: []Instance{}, Clients: []Client{}, Notes: s.failoverNote(), Options: in.Options(),
 	}
 	if s.lastKnown() {
 		r.Healthy, r.Unknown = 0, r.Healthy
@@ -119,8 +138,8 @@ type service struct {
 	candidates []*berth.HealthEntry // those that some client may get
 	policy     choice.Policy
 	scheme     string
-	proxied    bool                          // Name is a host name in proxy labels
-	omitted    map[*berth.HealthEntry]string // why a proxied name does not lead to an instance
+	proxied    bool // Name is a host name in proxy labels
+	assessed   map[*berth.HealthEntry]choice.Assessment
 }
 
 func newService(in Input) *service {
@@ -139,16 +158,23 @@ func newService(in Input) *service {
 			cmp.Compare(a.Service.ID, b.Service.ID))
 	})
 	serving := s.all
+	s.assessed = map[*berth.HealthEntry]choice.Assessment{}
+	for i, a := range s.Rules.Assess(s.all) {
+		s.assessed[s.all[i]] = a.Beside(s.site)
+	}
 	if s.site != nil {
 		serving = abroad(s.site)
+		for i, a := range s.Rules.Assess(serving) {
+			s.assessed[serving[i]] = a
+		}
 		s.all = slices.Concat(serving, s.all)
 	}
 	s.scheme, s.policy = scheme(s.all), choice.PolicyOf(serving...)
 	if IsProxied(serving) {
-		serving = s.useHostName(serving)
+		s.useHostName(serving)
 	}
 	for _, e := range serving {
-		if s.policy.Allows(s.Rules.Health(e)) {
+		if v := s.assessed[e].Verdict; v != choice.NotHealthy && !v.Unrouted() {
 			s.candidates = append(s.candidates, e)
 		}
 	}
@@ -159,7 +185,7 @@ func newService(in Input) *service {
 // healthy are then that datacenter's, as last seen.
 func (s *service) lastKnown() bool { return s.site != nil && !s.site.Reachable }
 
-// excludes reports whether a check keeps its instance out of DNS.
-func (s *service) excludes(c *berth.Check) bool {
-	return c.Status == berth.StatusCritical || s.Rules.OnlyPassing && c.Status == berth.StatusWarning
+// every reports whether the assessments of all instances match.
+func (s *service) every(match func(choice.Assessment) bool) bool {
+	return !slices.ContainsFunc(s.all, func(e *berth.HealthEntry) bool { return !match(s.assessed[e]) })
 }

@@ -9,6 +9,7 @@ import (
 
 	"berth"
 	"berth/daemon/internal/hostclaims"
+	"berth/internal/choice"
 	"berth/registrator/labels"
 )
 
@@ -162,7 +163,7 @@ func awaitsHealthcheck(r *berth.ContainerReport, checks []*berth.Check) string {
 
 // maintenance says that c keeps s out of use, why and until when; "" if c is another check.
 func maintenance(c *berth.Check, s *berth.ServiceInstance) string {
-	if c.Type != berth.CheckMaintenance {
+	if !choice.IsDrain(c) {
 		return ""
 	}
 	what := "this host is in maintenance"

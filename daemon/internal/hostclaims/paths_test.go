@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/choice"
 	"berth/internal/proxied"
 	"berth/internal/testkit/testutil"
 )
@@ -30,7 +31,7 @@ func (c *cluster) servers() string {
 		entries = append(entries, &berth.HealthEntry{Node: &berth.Node{Name: s.Node}, Service: s})
 	}
 	var nodes []string
-	for _, e := range proxied.Serving(entries, func(*berth.HealthEntry) bool { return true }) {
+	for _, e := range (choice.Rules{}).Serving(entries) {
 		nodes = append(nodes, e.Node.Name)
 	}
 	for node, a := range c.hosts {

@@ -11,6 +11,7 @@ import (
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
 	"berth/internal/apitypes"
+	"berth/internal/choice"
 	"berth/internal/text/servicename"
 )
 
@@ -76,10 +77,8 @@ func (h *Handlers) localHealth(c *web.Call, s *berth.ServiceInstance) *agentHeal
 
 // aggregate returns the worst status: maintenance, critical, warning or passing.
 func aggregate(checks []*berth.Check) string {
-	for _, k := range checks {
-		if k.CheckID == berth.NodeMaintenanceCheckID || strings.HasPrefix(k.CheckID, berth.ServiceMaintenancePrefix) {
-			return berth.StatusMaint
-		}
+	if slices.ContainsFunc(checks, choice.IsDrain) {
+		return berth.StatusMaint
 	}
 	return berth.WorstStatus(checks)
 }

@@ -6,6 +6,7 @@ import (
 
 	"berth"
 	"berth/httpapi/internal/model"
+	"berth/internal/choice"
 )
 
 // Config is what the handlers need.
@@ -16,6 +17,7 @@ type Config struct {
 	Rules      *model.CatalogRules
 	NodeName   string
 	Datacenter string
+	Situation  func(ctx context.Context, service string) choice.Situation // nil on an agent without DNS
 }
 
 // Store is the part of the store that these endpoints use.

@@ -2,6 +2,9 @@ package catalogapi
 
 import (
 	"cmp"
+	"context"
+	"fmt"
+	"hash/crc32"
 	"net"
 	"slices"
 	"strconv"
@@ -23,27 +26,65 @@ func (h *Handlers) Instances(c *web.Call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	rules := h.situation("").Rules
+	if c.Form.Has("only-passing") { // of the client's own agent, which may have forwarded the request
+		if rules.OnlyPassing, err = c.Form.Flag("only-passing"); err != nil {
+			return nil, berth.Invalid("Invalid value for ?only-passing")
+		}
+	}
+	instances := h.assess(rules, all)
 	nodes := web.Visible(c, all.Nodes, func(n *berth.NodeServices) bool { return c.Reads(acl.Node, n.Node.Name) })
 	out := apitypes.FleetOf[web.InPieces]{Whole: all.Whole, Nodes: make([]web.InPieces, len(nodes))}
+	if rules.OnlyPassing || rules.Failed != nil {
+		out.Rules = crc32.ChecksumIEEE(fmt.Append(nil, rules.OnlyPassing, rules.Failed))
+	}
 	for i, n := range nodes {
 		n := *n
 		n.Services = web.Visible(c, n.Services, func(s *berth.ServiceInstance) bool {
 			return s.Name == berth.ConsulServiceName || c.Reads(acl.Service, s.Name) // who may read a node may know that it is a server
 		})
-		out.Nodes[i] = web.InPieces{Value: newFleetNode(&n)}
+		out.Nodes[i] = web.InPieces{Value: newFleetNode(&n, instances)}
 	}
 	return web.InPieces{Value: out}, nil
 }
 
-func newFleetNode(n *berth.NodeServices) apitypes.FleetNode {
+// situation is that of the agent's DNS, if it has one. It waits for no other datacenter.
+func (h *Handlers) situation(service string) choice.Situation {
+	if h.cfg.Situation == nil {
+		return choice.Situation{}
+	}
+	noWait, cancel := context.WithCancel(context.Background())
+	cancel()
+	return h.cfg.Situation(noWait, service)
+}
+
+type fleetInstances map[*berth.ServiceInstance]apitypes.FleetInstance
+
+// assess includes the instances that the token may not read, since the others' verdicts depend on them.
+func (h *Handlers) assess(rules choice.Rules, fleet berth.Fleet) fleetInstances {
+	out := fleetInstances{}
+	for service, entries := range choice.ByService(fleet.Nodes) {
+		var site *choice.Standby
+		if fleet.Whole && !rules.AnyHealthy(choice.Claiming(entries)) {
+			site = h.situation(service).Site()
+		}
+		for i, a := range rules.Assess(entries) {
+			e, a := entries[i], a.Beside(site)
+			in := newFleetInstance(e.Node, e.Service, e.Checks)
+			if in.State = a.State; fleet.Whole {
+				in.Verdict, in.Reason = a.Verdict.Name(), a.Reason
+			}
+			out[e.Service] = in
+		}
+	}
+	return out
+}
+
+func newFleetNode(n *berth.NodeServices, instances fleetInstances) apitypes.FleetNode {
 	out := apitypes.FleetNode{Node: n.Node.Name, Address: n.Node.Address, Datacenter: n.Node.Datacenter, Version: n.Node.Meta[berth.MetaNodeVersion], Instances: []apitypes.FleetInstance{}}
-	onService := make(map[string][]*berth.Check)
 	for _, check := range n.Checks {
 		if check.CheckID == berth.NodeHealthCheckID {
 			out.Status, out.Since = check.Status, model.Moment(check.StatusSince)
-		}
-		if check.Status != berth.StatusPassing {
-			onService[strings.ToLower(check.ServiceID)] = append(onService[strings.ToLower(check.ServiceID)], check)
 		}
 	}
 	for _, s := range n.Services {
@@ -51,7 +92,7 @@ func newFleetNode(n *berth.NodeServices) apitypes.FleetNode {
 			out.Server = true
 			continue
 		}
-		out.Instances = append(out.Instances, newFleetInstance(n.Node, s, slices.Concat(onService[""], onService[strings.ToLower(s.ID)])))
+		out.Instances = append(out.Instances, instances[s])
 	}
 	return out
 }
@@ -69,7 +110,7 @@ func newFleetInstance(n *berth.Node, s *berth.ServiceInstance, checks []*berth.C
 	for _, check := range checks {
 		f := apitypes.FailingCheck{ID: check.CheckID, Name: check.Name, Type: check.Type, Status: check.Status, Notes: check.Notes, Output: check.Output,
 			Since: model.Moment(check.StatusSince), Until: model.Moment(check.Until)}
-		if check.CheckID == berth.NodeMaintenanceCheckID || strings.HasPrefix(check.CheckID, berth.ServiceMaintenancePrefix) {
+		if choice.IsDrain(check) {
 			f.Status = berth.StatusMaint
 		}
 		out.Checks = append(out.Checks, f)

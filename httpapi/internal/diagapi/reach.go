@@ -43,7 +43,7 @@ func (h *Handlers) AgentReach(c *web.Call) (any, error) {
 		in.Agent = h.agentAddresses(c)
 	}
 	if len(in.Entries) == 0 && (len(in.Standbys) == 0 || !c.Reads(acl.Service, c.Tail)) {
-		return struct{}{}, nil // a hidden service looks like a missing one
+		return in.Options(), nil // a hidden service looks like a missing one
 	}
 	in.Interfaces = sockets.Prefixes(net.InterfaceAddrs())
 	if h.cfg.Projects != nil && (c.Rights.Off || c.Rights.Allows(acl.Agent, acl.Read, in.Node)) {

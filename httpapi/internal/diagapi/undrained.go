@@ -12,6 +12,7 @@ import (
 	"berth/httpapi/internal/web"
 	"berth/internal/acl"
 	"berth/internal/apitypes"
+	"berth/internal/choice"
 	"berth/internal/client"
 )
 
@@ -58,7 +59,7 @@ func (h *Handlers) Undrained(c *web.Call) (any, error) {
 			out.Silent = append(out.Silent, agent)
 		}
 		for _, e := range replicas[i] {
-			if e == nil || e.Node == nil || e.Service == nil || isDrained(e) {
+			if e == nil || e.Node == nil || e.Service == nil || slices.ContainsFunc(e.Checks, choice.IsDrain) {
 				continue
 			}
 			if !c.WritesService(e.Service.Name) && !c.Reads(acl.Node, e.Node.Name) {
@@ -74,12 +75,6 @@ func (h *Handlers) Undrained(c *web.Call) (any, error) {
 		}
 	}
 	return out, nil
-}
-
-func isDrained(e *berth.HealthEntry) bool {
-	return slices.ContainsFunc(e.Checks, func(k *berth.Check) bool {
-		return k.CheckID == berth.ServiceMaintenancePrefix+e.Service.ID
-	})
 }
 
 // replicaOf reads a service from one agent's replica, with that agent's own permissions. Older agents support this too.

@@ -139,11 +139,9 @@ func (h *Handlers) failoverStatuses(c *web.Call, services []string, targets map[
 	for i, s := range situations {
 		s.Entries = withoutLeftAlone(s.Entries)
 		out[i].Local = failover.Site{Datacenter: h.cfg.Datacenter, Healthy: s.Rules.CountHealthy(s.Entries)}
-		policy := choice.PolicyOf(s.Entries...)
-		inDNS := func(e *berth.HealthEntry) bool { return policy.Allows(s.Rules.Health(e)) }
 		if site := s.Site(); site != nil {
 			out[i].LeadsTo = site.Datacenter
-		} else if slices.ContainsFunc(s.Entries, inDNS) {
+		} else if s.Rules.AnyUsable(s.Entries) {
 			out[i].LeadsTo = out[i].Local.Datacenter
 		}
 	}

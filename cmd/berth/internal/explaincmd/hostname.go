@@ -35,7 +35,7 @@ type hostTrace struct {
 func newHostTrace(host, matches, service string, entries []*berth.HealthEntry) *hostTrace {
 	t := &hostTrace{Name: host, Matches: matches, Service: service, Instances: cli.OrEmpty(plain.Each(entries, inventory.Place))}
 	for _, x := range entries {
-		if !slices.ContainsFunc(x.Checks, func(c *berth.Check) bool { return c.Type == berth.CheckMaintenance }) {
+		if !slices.ContainsFunc(x.Checks, choice.IsDrain) {
 			t.leadsTo = append(t.leadsTo, inventory.Place(x))
 		}
 	}

@@ -32,7 +32,7 @@ type catalogLook struct {
 	node        string // the agent's
 	datacenter  string // "": the agent's
 	onlyPassing bool
-	failed      *inventory.FailedHosts // nil: the name is of another datacenter
+	assessed    map[*berth.HealthEntry]choice.Assessment
 	services    map[string][]*berth.HealthEntry
 	answers     map[string]berth.Resolution // by service
 	reports     []berth.ContainerReport     // of this host, once localContainers has read them
@@ -43,6 +43,7 @@ type catalogLook struct {
 func newCatalogLook(e *cli.Env, s *subject) *catalogLook {
 	return &catalogLook{
 		subject: s, e: e, services: map[string][]*berth.HealthEntry{}, answers: map[string]berth.Resolution{},
+		assessed: map[*berth.HealthEntry]choice.Assessment{},
 	}
 }
 
@@ -65,9 +66,6 @@ func (l *catalogLook) readAgent() error {
 		l.datacenter = dc
 	}
 	l.node, l.onlyPassing = self.Config.NodeName, self.DebugConfig.DNSOnlyPassing
-	if l.datacenter == "" {
-		l.failed = inventory.NewFailedHosts(l.e, l.node)
-	}
 	return nil
 }
 
@@ -145,7 +143,7 @@ func datacenterIn(suffix string, domains ...string) (dc string, ok bool) {
 
 // instances returns all instances of a service.
 func (l *catalogLook) instances(service string) ([]*berth.HealthEntry, error) {
-	list, known := l.services[service]
+	list, known := l.services[strings.ToLower(service)]
 	if known {
 		return list, nil
 	}
@@ -158,7 +156,7 @@ func (l *catalogLook) instances(service string) ([]*berth.HealthEntry, error) {
 	if len(list) == 0 && (*filtered || l.e.Agent.Hidden.Load()) {
 		return nil, errHidden
 	}
-	l.services[service] = list
+	l.services[service], l.services[strings.ToLower(service)] = list, list
 	return list, nil
 }
 
@@ -213,21 +211,28 @@ func (l *catalogLook) candidates(entries []*berth.HealthEntry) (list []candidate
 	return list, nil
 }
 
+// assess returns what DNS does with an instance.
+func (l *catalogLook) assess(x *berth.HealthEntry) (_ choice.Assessment, err error) {
+	if a, known := l.assessed[x]; known {
+		return a, nil
+	}
+	var rules choice.Rules
+	all := l.services[strings.ToLower(x.Service.Name)]
+	if l.datacenter == "" && slices.ContainsFunc(all, func(o *berth.HealthEntry) bool { return o.Node.Name != l.node }) {
+		rules, err = inventory.Rules(l.e, all) // for the failed hosts
+	}
+	rules.OnlyPassing = l.onlyPassing
+	for i, a := range rules.Assess(all) {
+		l.assessed[all[i]] = a
+	}
+	return l.assessed[x], err
+}
+
 // faults says why an instance is not healthy in DNS. One that DNS only holds is not.
 func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) {
-	for _, c := range x.Checks {
-		if c.Status == berth.StatusCritical || l.onlyPassing && c.Status != berth.StatusPassing {
-			output, _, _ := strings.Cut(strings.TrimSpace(cmp.Or(c.Output, c.Notes, "no result yet")), "\n")
-			faults = append(faults, fmt.Sprintf("check %q is %s: %s", c.Name, c.Status, output))
-		}
-	}
-	if len(faults) > 0 {
-		return faults, nil
-	}
-	if failed, err := l.failed.Has(x.Node.Name, x.Service.Name, x.Service.ID); err != nil {
-		return nil, err
-	} else if failed {
-		return []string{inventory.TextHostFailed}, nil
+	a, err := l.assess(x)
+	if err != nil || a.State != choice.Up {
+		return []string{a.Reason}, err
 	}
 	if l.engine.ended(l.e.Ctx, x.Service) {
 		return []string{"it belongs to an earlier run of its container"}, nil
@@ -239,12 +244,8 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 	if proxied.Outdone(x, l.services[service]) {
 		return []string{"its proxy has not served " + service + ": " + proxied.WhyUnproven(x)}, nil
 	}
-	paths := proxied.PathsOf(l.services[service], func(other *berth.HealthEntry) bool {
-		failed, _ := l.failed.Has(other.Node.Name, service, other.Service.ID) // the next look asks again
-		return !failed && other.Status() != berth.StatusCritical && proxied.ProofOf(other.Service.Meta) == proof
-	})
-	if wider := paths.Wider(x.Node.Name); len(wider) > 0 && !proxied.LeftAlone(x.Service.Meta) {
-		return []string{service + " leads to " + wider[0] + ", which serves more of its paths"}, nil
+	if a.Verdict == choice.FewerPaths {
+		return []string{service + " does not lead here: " + a.Reason}, nil
 	}
 	name, recordType := l.nameInDNS(x.Service), "SRV"
 	partial := proxied.Is(x.Service.Meta) && proxied.ServesAPart(x)

@@ -179,14 +179,12 @@ func nameState(entries []*berth.HealthEntry, resolves, elsewhere bool) string {
 
 // whyNotTaken says what an instance lacks, or returns "".
 func whyNotTaken(x *berth.HealthEntry) string {
-	i := slices.IndexFunc(x.Checks, func(c *berth.Check) bool { return c.Status == berth.StatusCritical })
-	if i < 0 || x.Service.Meta[proxied.MetaUnproven] != "" {
+	switch state, cause := (choice.Rules{}).State(x); {
+	case state == choice.Up || x.Service.Meta[proxied.MetaUnproven] != "":
 		return proxied.WhyUnproven(x)
-	}
-	c := x.Checks[i]
-	if c.Type == berth.CheckMaintenance {
+	case state == choice.Drained:
 		return "on " + x.Node.Name + ", it is drained"
+	default:
+		return "on " + x.Node.Name + ", the " + choice.Describe(cause)
 	}
-	output, _, _ := strings.Cut(strings.TrimSpace(cmp.Or(c.Output, c.Notes, "no result yet")), "\n")
-	return fmt.Sprintf("on %s, the check %q is critical: %.200s", x.Node.Name, c.Name, output)
 }

@@ -15,6 +15,7 @@ import (
 	"berth/cmd/berth/internal/aclview"
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/inventory"
+	"berth/internal/choice"
 	"berth/internal/client"
 	"berth/internal/failover"
 	"berth/internal/proxied"
@@ -123,7 +124,8 @@ func (c *drainCommand) confirmed(e *cli.Env, chosen []*berth.HealthEntry) bool {
 		}
 		seen = append(seen, name)
 		all := c.services[strings.ToLower(name)]
-		text, none := drainOutlook(name, withoutFailedHosts(e, all), chosen, failovers)
+		rules, _ := inventory.Rules(e, all) // without them, the catalog's word stands
+		text, none := drainOutlook(name, rules, all, chosen, failovers)
 		if none && proxied.Is(x.Service.Meta) && proxied.ServesAPart(x) && e.Flags.Client.Datacenter == "" {
 			if _, foreign := leadsTo(e, name, all); foreign {
 				text, none = textLeftAlone, false
@@ -231,7 +233,7 @@ func (c *drainCommand) list(e *cli.Env) int {
 		return e.Errorf("Error listing what is drained: %v", err)
 	}
 	checks = slices.DeleteFunc(checks, func(k berth.Check) bool {
-		return k.CheckID != berth.NodeMaintenanceCheckID && !strings.HasPrefix(k.CheckID, berth.ServiceMaintenancePrefix) || c.node != "" && k.Node != c.node
+		return !choice.IsDrain(&k) || c.node != "" && k.Node != c.node
 	})
 	e.Result(checks)
 	if len(checks) == 0 {

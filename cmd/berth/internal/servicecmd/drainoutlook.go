@@ -18,68 +18,93 @@ const (
 	textLeftAlone    = "berth has left this name alone, so a drain does not move it"
 )
 
+// standing counts the instances of a service by what DNS does with them.
+type standing struct {
+	regular, backups int // healthy
+	held             int // returned because their proxy still routes them
+	leftAlone        int
+	paths            int    // the most that one host serves
+	unproven         string // why a healthy host does not have a proxied name
+	warning          string // why an instance in warning does not count
+}
+
+// newStanding counts the instances with the given proof or a better one: DNS falls back on the others, but they may not serve.
+func newStanding(rules choice.Rules, entries []*berth.HealthEntry, proof proxied.Proof) (s standing) {
+	paths := proxied.Paths{}
+	for i, a := range rules.Assess(entries) {
+		switch x := entries[i]; {
+		case a.Verdict == choice.Chosen && rules.Health(x) == choice.Held:
+			s.held++
+		case a.State == choice.Failing && a.Cause.Status == berth.StatusWarning:
+			s.warning = "; " + inventory.Place(x) + " is in warning, and dns_config.only_passing is set"
+		case a.State != choice.Up:
+		case a.Verdict == choice.LeftAlone:
+			s.leftAlone++
+			s.unproven = a.Reason
+		case proof.Beats(proxied.ProofOf(x.Service.Meta)):
+			s.unproven = proxied.WhyUnproven(x)
+		case a.Verdict.Unrouted():
+		case choice.IsBackup(x.Service):
+			s.backups++
+		default:
+			s.regular++
+			paths.Add(x.Node.Name, x.Service.Meta)
+		}
+	}
+	s.paths = paths.Most()
+	return s
+}
+
 // drainOutlook says what a drain of chosen leaves of a service's instances. none reports that it takes the last ones.
 func drainOutlook(
-	service string, all, chosen []*berth.HealthEntry, failovers func() []failover.Status,
+	service string, rules choice.Rules, all, chosen []*berth.HealthEntry, failovers func() []failover.Status,
 ) (text string, none bool) {
-	var healthy, left, backups, leftAlone int
-	var unproven string // why another host cannot take a proxied name over
-	claims := choice.Claiming(all)
-	held, heldLeft := countHeld(claims, chosen)
-	best := proxied.BestProof(all, func(x *berth.HealthEntry) bool { return x.Status() != berth.StatusCritical })
-	if held > 0 {
-		best = proxied.Served
-	}
-	for _, x := range all {
-		if x.Status() == berth.StatusCritical {
-			continue
-		}
-		alone := proxied.LeftAlone(x.Service.Meta)
-		if best.Beats(proxied.ProofOf(x.Service.Meta)) || alone && len(claims) > 0 {
-			unproven = proxied.WhyUnproven(x)
-			continue
-		}
-		if alone {
-			leftAlone++
-		}
-		if healthy++; slices.Contains(chosen, x) {
-			continue
-		}
-		if choice.IsBackup(x.Service) {
-			backups++
-		} else {
-			left++
+	drained := slices.Clone(all) // they stay in the catalog, where their metadata goes on setting the policy
+	for i, x := range all {
+		if slices.Contains(chosen, x) {
+			drain := &berth.Check{Type: berth.CheckMaintenance, Status: berth.StatusCritical}
+			drained[i] = &berth.HealthEntry{Node: x.Node, Service: x.Service, Checks: []*berth.Check{drain}}
 		}
 	}
-	switch {
-	case healthy == 0:
-		return unhealthyOutlook(held > 0 && heldLeft == 0, unproven)
-	case leftAlone == healthy:
+	policy := choice.PolicyOf(all...)
+	proof := proxied.BestProof(all, func(x *berth.HealthEntry) bool { return policy.Allows(rules.Health(x)) })
+	before, after := newStanding(rules, all, proof), newStanding(rules, drained, proof)
+	switch healthy := before.regular + before.backups; {
+	case healthy == 0 && before.leftAlone > 0 && len(choice.Claiming(all)) == 0:
 		return textLeftAlone, false
-	case left == 0 && backups > 0:
+	case healthy == 0:
+		return unhealthyOutlook(before.held > 0 && after.held == 0, before.unproven)
+	case after.regular == 0 && after.backups > 0:
 		return "no regular instance will be left: " + service + " will lead to its backups", false
-	case left == 0:
-		if dc := failoverTarget(failovers(), service); dc != "" {
-			return "no healthy instance will be left: " + service + " will fail over to " + dc, true
-		}
-		if heldLeft > 0 {
-			return "no healthy instance will be left: " + service + " will lead to a host whose proxy still routes it", true
-		}
-		if unproven != "" {
-			return textNoProvenHost + unproven, true
-		}
-		return "no healthy instance will be left: " + service + " will not resolve", true
-	case losesPaths(all, chosen, best):
+	case after.regular == 0:
+		return emptyOutlook(service, rules, after, failoverTarget(failovers(), service)) + after.warning, true
+	case after.paths < before.paths:
 		return "no host will be left that serves all of its paths", true
-	case left == 1:
+	case after.regular == 1:
 		text = "1 healthy instance will be left"
 	default:
-		text = fmt.Sprintf("%d healthy instances will be left", left)
+		text = fmt.Sprintf("%d healthy instances will be left", after.regular)
 	}
-	if backups > 0 {
+	if after.backups > 0 {
 		text += ", besides the backups"
 	}
 	return text, false
+}
+
+// emptyOutlook says where a name will lead without a healthy instance. standby is its failover datacenter, or "".
+func emptyOutlook(service string, rules choice.Rules, after standing, standby string) string {
+	text := "no healthy instance will be left: " + service
+	switch {
+	case standby != "":
+		return text + " will fail over to " + standby
+	case after.held > 0:
+		return text + " will lead to a host whose proxy still routes it"
+	case after.unproven != "":
+		return textNoProvenHost + after.unproven
+	case rules.LastKnown:
+		return text + " will keep its last addresses, although they are drained (dns_config.empty_service)"
+	}
+	return text + " will not resolve"
 }
 
 // unhealthyOutlook is drainOutlook for a name that leads to no healthy instance. It objects only to a move to an unproven
@@ -94,48 +119,6 @@ func unhealthyOutlook(takesLastHeld bool, unproven string) (text string, none bo
 		return "no host whose proxy has served it is healthy now", false
 	}
 	return "no instance is healthy now", false
-}
-
-// countHeld counts the instances that DNS may return because their proxy still routes them, before and after a drain.
-func countHeld(all, chosen []*berth.HealthEntry) (before, after int) {
-	holds := choice.PolicyOf(all...).Allows(choice.Held)
-	for _, x := range all {
-		if holds && proxied.StillRouted(x) {
-			before++
-			if !slices.Contains(chosen, x) {
-				after++
-			}
-		}
-	}
-	return before, after
-}
-
-// losesPaths reports whether a drain leaves a proxied name only hosts that lack some of its containers.
-func losesPaths(all, chosen []*berth.HealthEntry, proof proxied.Proof) bool {
-	healthy := func(x *berth.HealthEntry) bool {
-		return x.Status() != berth.StatusCritical && proxied.ProofOf(x.Service.Meta) == proof
-	}
-	left := func(x *berth.HealthEntry) bool { return healthy(x) && !slices.Contains(chosen, x) }
-	return proxied.PathsOf(all, left).Most() < proxied.PathsOf(all, healthy).Most()
-}
-
-// withoutFailedHosts leaves out the instances whose checks pass only because nobody has recorded their host's failure.
-// Where the agent does not say which those are, the catalog's word stands.
-func withoutFailedHosts(e *cli.Env, all []*berth.HealthEntry) []*berth.HealthEntry {
-	if e.Flags.Client.Datacenter != "" {
-		return all
-	}
-	quiet := *e
-	quiet.Agent = e.Agent.Stale()
-	quiet.Agent.Warn, quiet.Agent.Refused = nil, nil
-	hosts := inventory.NewFailedHosts(&quiet, "")
-	return slices.DeleteFunc(slices.Clone(all), func(x *berth.HealthEntry) bool {
-		if x.Status() == berth.StatusCritical {
-			return false
-		}
-		failed, _ := hosts.Has(x.Node.Name, x.Service.Name, x.Service.ID)
-		return failed
-	})
 }
 
 // readFailovers takes up to 2 s, because the agent asks the other datacenters.

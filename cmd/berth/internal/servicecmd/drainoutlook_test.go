@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"berth"
+	"berth/internal/choice"
 	"berth/internal/failover"
 	"berth/internal/proxied"
 )
@@ -46,7 +47,7 @@ func TestDrainOutlook_ProxiedNames(t *testing.T) {
 		for name := range strings.FieldsSeq(c.hosts) {
 			all = append(all, hosts[name])
 		}
-		text, asks := drainOutlook("wiki.lan", all, all[:1], func() []failover.Status { return nil })
+		text, asks := drainOutlook("wiki.lan", choice.Rules{}, all, all[:1], func() []failover.Status { return nil })
 		if !strings.HasSuffix(text, c.want) || asks != c.asks {
 			t.Errorf("%s: got %q, %v; want %q, %v", c.hosts, text, asks, c.want, c.asks)
 		}

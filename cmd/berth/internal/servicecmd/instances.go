@@ -12,6 +12,7 @@ import (
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/inventory"
 	"berth/internal/apitypes"
+	"berth/internal/choice"
 	"berth/internal/client"
 )
 
@@ -40,7 +41,7 @@ type listedInstance struct {
 	Since                                       time.Time     `json:",omitzero"`
 	Checks                                      []listedCheck `json:",omitempty"`
 	Backup                                      bool          `json:",omitempty"`
-	Unproven                                    string        `json:",omitempty"`
+	Unproven, State, Verdict, Reason            string        `json:",omitempty"`
 }
 
 type listedCheck struct {
@@ -56,6 +57,7 @@ func listedInstances(all []inventory.Instance) (list []listedInstance) {
 		}
 		list = append(list, listedInstance{
 			x.Node, x.ID, x.Service, x.Address, x.Version, x.Status, x.Tags, orZero(x.Since), checks, x.Backup, x.Unproven,
+			string(x.State), x.Verdict, x.Reason,
 		})
 	}
 	return list
@@ -67,7 +69,7 @@ func orZero(t *time.Time) time.Time { return *cmp.Or(t, new(time.Time)) }
 func whyFailing(c *apitypes.FailingCheck, now time.Time) string {
 	switch {
 	case c.ID == berth.NodeHealthCheckID:
-		return inventory.TextHostFailed
+		return choice.TextLost
 	case c.Status != berth.StatusMaint:
 		return c.Name + ": " + strings.TrimSpace(cmp.Or(c.Output, c.Notes, "no output"))
 	}
@@ -92,7 +94,7 @@ func (c *instancesCommand) Run(e *cli.Env, args []string) int {
 		return e.Errorf("Error: give one name; got %q", args)
 	}
 	e.Agent = e.Agent.Live()
-	all, err := e.Agent.Catalog().Fleet(e.Ctx)
+	all, err := withOwnRules(e).Catalog().Fleet(e.Ctx)
 	if err != nil {
 		e.Errorf("Error reading the instances: %v", err)
 		if !e.Flags.Client.Stale && errors.Is(err, client.ErrNoLeader) {
@@ -104,7 +106,7 @@ func (c *instancesCommand) Run(e *cli.Env, args []string) int {
 	if len(found) == 0 {
 		defer inventory.SuggestIfUnknown(e, cmp.Or(args...))
 	}
-	markFailedHosts(e, found)
+	markFailedHosts(found)
 	if c.broken {
 		found = slices.DeleteFunc(found, func(x inventory.Instance) bool { return x.Status == berth.StatusPassing })
 	}
@@ -125,27 +127,21 @@ func (c *instancesCommand) Run(e *cli.Env, args []string) int {
 	return 0
 }
 
-// markFailedHosts shows the instances of failed hosts as a leader would have recorded them. Where the agent does not
-// say which those are, the catalog's word stands.
-func markFailedHosts(e *cli.Env, all []inventory.Instance) {
-	e.Agent.Warn, e.Agent.Refused = nil, nil // they would be repeated for each service
-	self, err := e.Agent.Agent().Self(e.Ctx)
-	if dc := e.Flags.Client.Datacenter; err != nil || dc != "" && !strings.EqualFold(dc, self.Config.Datacenter) {
-		return
+// withOwnRules returns a client whose list has the verdicts of the agent's own DNS, also if the leader responds.
+func withOwnRules(e *cli.Env) *client.Client {
+	quiet := e.Agent.Stale()
+	quiet.Warn, quiet.Refused = nil, nil
+	if self, err := quiet.Agent().Self(e.Ctx); err == nil && e.Flags.Client.Datacenter == "" {
+		return e.Agent.OnlyPassing(self.DebugConfig.DNSOnlyPassing)
 	}
-	if !e.Flags.Client.Stale && self.Stats["consul"]["leader_addr"] != "" {
-		return
-	}
-	hosts := inventory.NewFailedHosts(e, self.Config.NodeName)
+	return e.Agent
+}
+
+// markFailedHosts shows the instances of failed hosts as a leader would have recorded them.
+func markFailedHosts(all []inventory.Instance) {
 	check := apitypes.FailingCheck{ID: berth.NodeHealthCheckID, Name: berth.NodeHealthCheckName, Status: berth.StatusCritical}
 	for i := range all {
-		x := &all[i]
-		if x.Status != berth.StatusPassing && x.Status != berth.StatusWarning {
-			continue
-		}
-		if failed, err := hosts.Has(x.Node, x.Service, x.ID); err != nil {
-			return
-		} else if failed {
+		if x := &all[i]; x.State == choice.Lost && x.Status != berth.StatusCritical {
 			x.Status, x.Since, x.Checks = berth.StatusCritical, nil, slices.Insert(x.Checks, 0, check)
 		}
 	}
@@ -155,21 +151,31 @@ func instanceRows(all []inventory.Instance, now time.Time) [][]string {
 	rows := [][]string{{"Service", "Where", "Address", "Status", "Since", "Why"}}
 	for i := range all {
 		x := &all[i]
-		where, since, why := x.Node, "", ""
+		where, since := x.Node, ""
 		if name := x.ContainerName(); name != x.Service {
 			where += "/" + name
 		}
 		if !orZero(x.Since).IsZero() {
 			since = cli.ShortTime(*x.Since, now)
 		}
-		if len(x.Checks) > 0 {
-			why = whyFailing(&x.Checks[0], now)
-		} else if x.Unproven != "" {
-			why = "not proven: " + x.Unproven
-		} else if x.Backup {
-			why = "backup"
-		}
-		rows = append(rows, []string{x.Service, where, x.Address, x.Status, since, why})
+		rows = append(rows, []string{x.Service, where, x.Address, x.Status, since, whyNotChosen(x, now)})
 	}
 	return rows
+}
+
+// whyNotChosen says what is wrong with an instance, and what DNS does with it if its status would mislead.
+func whyNotChosen(x *inventory.Instance, now time.Time) string {
+	switch {
+	case x.Status == berth.StatusWarning && x.Verdict == choice.NotHealthy.Name():
+		return "not in DNS: " + x.Reason
+	case len(x.Checks) > 0 && x.State != choice.Up && x.Verdict == choice.Chosen.Name():
+		return whyFailing(&x.Checks[0], now) + " (in DNS as a last resort)"
+	case len(x.Checks) > 0:
+		return whyFailing(&x.Checks[0], now)
+	case x.Unproven != "":
+		return "not proven: " + x.Unproven
+	case x.Backup:
+		return "backup"
+	}
+	return x.Reason
 }

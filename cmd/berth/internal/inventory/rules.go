@@ -1,0 +1,30 @@
+package inventory
+
+import (
+	"net/http"
+	"slices"
+
+	"berth"
+	"berth/cmd/berth/internal/cli"
+	"berth/internal/choice"
+	"berth/internal/client"
+)
+
+// Rules returns those by which the agent's DNS chooses among the instances of one service.
+func Rules(e *cli.Env, entries []*berth.HealthEntry) (choice.Rules, error) {
+	agent := e.Agent.Stale()
+	agent.Warn, agent.Refused = nil, nil
+	r, err := agent.Agent().Reach(e.Ctx, entries[0].Service.Name)
+	if client.HasStatus(err, http.StatusNotFound) || client.HasStatus(err, http.StatusForbidden) {
+		err = nil // an older agent lacks the endpoint, and an operator may block it
+	}
+	for _, in := range r.Instances {
+		passes := func(x *berth.HealthEntry) bool {
+			return x.Node.Name == in.Node && x.Service.ID == in.ID && x.Status() != berth.StatusCritical
+		}
+		if in.State == "" && in.Status == berth.StatusCritical && slices.ContainsFunc(entries, passes) { // as 0.5.0 says it
+			r.FailedHosts = append(r.FailedHosts, in.Node)
+		}
+	}
+	return choice.Rules{OnlyPassing: r.OnlyPassing, LastKnown: r.LastKnown, Failed: choice.NewHosts(r.FailedHosts)}, err
+}

@@ -1,0 +1,17 @@
+package proxied
+
+import "berth"
+
+// PortCheckID identifies an instance's check of its proxy's port.
+func PortCheckID(serviceID string) string { return "proxy-port:" + serviceID }
+
+// RouteCheckID identifies an instance's check with the state of its proxy's container.
+func RouteCheckID(serviceID string) string { return berth.DockerCheckPrefix + serviceID + ":proxy" }
+
+// ServiceCheckID identifies an instance's alias of its proxy's own service.
+func ServiceCheckID(serviceID string) string { return "proxy-service:" + serviceID }
+
+// ChecksProxy reports whether a check is that of a proxy's port or route. Its Notes then name the proxy's container, if any.
+func ChecksProxy(c *berth.Check) bool {
+	return c.CheckID == PortCheckID(c.ServiceID) || c.CheckID == RouteCheckID(c.ServiceID)
+}
