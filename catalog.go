@@ -96,7 +96,7 @@ type Check struct {
 	ModifyIndex uint64
 
 	// DeregisterAfter is DeregisterCriticalServiceAfter of a check that an agent runs. The Definition of
-	// such a check is empty, as in Consul.
+	// such a check is empty, as in Consul, except for the target of an alias.
 	DeregisterAfter Duration `json:"-" codec:",omitempty"`
 	// CriticalSince is when the check became critical, in Unix nanoseconds; 0 when it is not critical.
 	// The catalog sets it.

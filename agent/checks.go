@@ -57,6 +57,7 @@ func checkRow(node string, def *berth.CheckDefinition, svc *localService) *berth
 		ServiceID: def.ServiceID, Type: def.Type, DeregisterAfter: def.DeregisterCriticalServiceAfter,
 		Until: def.Until, By: def.By,
 	}
+	row.Definition.AliasNode, row.Definition.AliasService = def.AliasNode, def.AliasService // problems are grouped by them
 	if row.Type == "" {
 		row.Type = def.Kind()
 	}
@@ -184,11 +185,17 @@ func (c *localCheck) report(r check.Result) {
 	c.setResult(status, c.output(r))
 }
 
+// outputNone stands for the empty output of a container's failed check, which would look as if the check had not run yet.
+const outputNone = "no output"
+
 // setResult has a new status written to the catalog at once, and new output alone after some time.
 func (c *localCheck) setResult(status, output string) {
 	h := c.host
 	if h.cfg.DiscardCheckOutput {
 		output = keptOutput(output)
+	}
+	if output == "" && status != berth.StatusPassing && c.src.name == berth.SourceDocker {
+		output = outputNone
 	}
 	old := c.row
 	if old.Status == status && old.Output == output {

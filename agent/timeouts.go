@@ -31,9 +31,9 @@ func (c *localCheck) reportPassive(status, output string) {
 	c.setResult(status, c.output(r))
 }
 
-// keptOutput is what discard_check_output leaves of an output: the marks, which DNS needs.
+// keptOutput is what discard_check_output leaves of an output: the marks, which package choice needs.
 func keptOutput(output string) string {
-	if output == berth.OutputStopping {
+	if output == berth.OutputStopping || output == "starting" || output == outputNone {
 		return output
 	}
 	if strings.HasPrefix(output, berth.OutputTimedOut) {

@@ -126,8 +126,8 @@ function withCommands(text) {
  * Names the services that a problem takes down, unless that is its headline.
  * @param {Problem} problem
  */
-function outage({ Kind, Down = [] }) {
-  if (Kind === 'service-down' || !Down.length) {
+function outage({ What, Down = [] }) {
+  if (Down.every((name) => What.startsWith(`${name} `))) {
     return null;
   }
   const links = Down.slice(0, 8).map((name, n) => [n > 0 && ', ', to.service(name)]);

@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -11,21 +12,28 @@ import (
 	"berth"
 )
 
-// catalog sorts each unhealthy instance under its cause: its host, a crash, or its own check.
+// catalog sorts each unhealthy instance under its cause: its host, a crash, its own check, or what that check follows.
 type catalog struct {
 	*Facts
 	services map[string]*service // by lower-case name
-	hosts    []*failedHost
+	hosts    []failure           // those whose own check does not pass
+	troubled map[cause]*instance // those with a check that does not pass, under inInstance and inContainer
+	affected map[cause][]*instance
+}
+
+// instance is one with a check that does not pass.
+type instance struct {
+	*berth.HealthEntry
+	choice.Assessment
+	of *service
 }
 
 type service struct {
 	Service
 	instances []placed
-	failed    []failure // by a critical check of their own
+	failed    []failure // by a check of their own
 	warned    []failure
-	claimed   bool     // an instance does more than propose a host name
-	unserved  int      // healthy instances whose proxy does not serve that name
-	routed    bool     // the proxy of a failed instance still routes that name
+	routed    bool     // the proxy of a failed instance still routes its host name
 	lost      bool     // a failure has removed an instance from the catalog
 	notDocker []string // nodes with an instance from the API or a file
 }
@@ -35,16 +43,21 @@ type failure struct {
 	check *berth.Check
 }
 
-// failedHost is a host whose own check does not pass.
-type failedHost struct {
-	failure
-	services []*service
-}
-
 func newCatalog(f *Facts) *catalog {
-	c := &catalog{Facts: f, services: map[string]*service{}}
+	c := &catalog{Facts: f, services: map[string]*service{}, troubled: map[cause]*instance{}, affected: map[cause][]*instance{}}
 	for _, n := range f.Nodes {
-		c.addNode(n)
+		own := slices.DeleteFunc(slices.Clone(n.Checks), func(check *berth.Check) bool { return check.ServiceID != "" })
+		if check := choice.Cause(own); check != nil && !choice.IsDrain(check) {
+			c.hosts = append(c.hosts, failure{n.Node.Name, check})
+		}
+	}
+	var troubled []*instance
+	all := choice.ByService(f.Nodes)
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		troubled = append(troubled, c.addService(all[name])...)
+	}
+	for _, in := range troubled {
+		c.count(in)
 	}
 	for _, r := range f.Reports {
 		for _, crash := range r.Crashes {
@@ -59,9 +72,6 @@ func newCatalog(f *Facts) *catalog {
 		}
 	}
 	for _, s := range c.services {
-		if s.claimed {
-			s.Healthy -= s.unserved
-		}
 		s.Down = s.Healthy == 0 && (s.Failing > 0 || s.lost)
 	}
 	return c
@@ -75,108 +85,48 @@ func (c *catalog) service(name string) *service {
 	return c.services[key]
 }
 
-func (c *catalog) addNode(n *berth.NodeServices) {
-	node := n.Node.Name
-	checks := map[string][]*berth.Check{} // those that do not pass; the node's own under ""
-	for _, check := range n.Checks {
-		if check.Status != berth.StatusPassing {
-			id := strings.ToLower(check.ServiceID)
-			checks[id] = append(checks[id], check)
+// addService counts the healthy instances of a service, and returns those with a check that does not pass.
+func (c *catalog) addService(entries []*berth.HealthEntry) (troubled []*instance) {
+	s, claimed := c.service(entries[0].Service.Name), len(choice.Claiming(entries)) > 0
+	// The facts have a check for each host that has been silent for long enough, so the agent's first doubts do not count.
+	for i, a := range c.Rules.Remote().Assess(entries) {
+		e := entries[i]
+		if e.Service.Meta[berth.MetaSource] != berth.SourceDocker {
+			s.notDocker = append(s.notDocker, e.Node.Name)
 		}
-	}
-	hostDrained := slices.ContainsFunc(checks[""], isMaintenance)
-	var host *failedHost
-	if check := worst(checks[""]); check != nil && !hostDrained {
-		host = &failedHost{failure: failure{node, check}}
-		c.hosts = append(c.hosts, host)
-	}
-	for _, in := range n.Services {
-		if in.Name == berth.ConsulServiceName {
-			continue
-		}
-		s, own := c.service(in.Name), checks[strings.ToLower(in.ID)]
-		if in.Meta[berth.MetaSource] != berth.SourceDocker {
-			s.notDocker = append(s.notDocker, node)
-		}
-		entry := &berth.HealthEntry{Node: n.Node, Service: in, Checks: slices.Concat(checks[""], own)}
-		s.instances = append(s.instances, placed{in, node, c.Rules.Health(entry) == choice.Healthy})
-		s.claimed = s.claimed || !proxied.Proposes(in.Meta)
-		check := worst(own)
-		switch {
-		case hostDrained || slices.ContainsFunc(own, isMaintenance):
-			s.Drained++
-		case host != nil && host.check.Status == berth.StatusCritical:
-			s.Failing++
-			host.services = append(host.services, s)
-		case check == nil:
+		s.instances = append(s.instances, placed{e.Service, e.Node.Name, c.Rules.Health(e) == choice.Healthy})
+		unserved := a.Verdict == choice.LeftAlone || proxied.ProofOf(e.Service.Meta) == proxied.Unserved
+		if a.State == choice.Up && !(claimed && unserved) {
 			s.Healthy++
-			if proxied.ProofOf(in.Meta) == proxied.Unserved {
-				s.unserved++
-			}
-		case check.Status == berth.StatusWarning:
-			s.Healthy++
-			s.warned = append(s.warned, failure{node, check})
-		case c.hasCrashed(node, in):
-			s.Failing++
-		case inTransition(in, check):
-			s.Drained++
-		default:
-			s.Failing++
-			s.failed = append(s.failed, failure{node, check})
-			s.routed = s.routed || proxied.StillRouted(entry)
+		}
+		if a.Cause != nil && a.Verdict != choice.LeftAlone { // no request for that name depends on berth
+			in := &instance{e, a, s}
+			c.index(in)
+			troubled = append(troubled, in)
 		}
 	}
+	return troubled
 }
 
-// hasCrashed reports whether a crash explains why the instance is critical.
-func (c *catalog) hasCrashed(node string, in *berth.ServiceInstance) bool {
-	r, id := c.Reports[node], in.Meta[berth.MetaContainer]
-	return r != nil && id != "" && slices.ContainsFunc(r.Crashes, func(crash Crash) bool {
-		return strings.HasPrefix(crash.ContainerID, id)
-	})
-}
-
-// inTransition reports whether a container is critical only because it starts, stops or has ended.
-// If that end was a crash, its host reports it.
-func inTransition(in *berth.ServiceInstance, check *berth.Check) bool {
-	if in.Meta[berth.MetaSource] != berth.SourceDocker {
-		return false
+// count adds an instance to its service's numbers, and to the problem of its cause.
+func (c *catalog) count(in *instance) {
+	s, why := in.of, c.causeOf(in, nil)
+	switch {
+	case in.State == choice.Up:
+	case why == noFault:
+		s.Drained++
+	default:
+		s.Failing++
 	}
-	if check.Type == berth.CheckAlias { // of a proxied name; the service that it follows has the problem, if there is one
-		return true
+	switch own := (failure{in.Node.Name, in.Cause}); {
+	case why != ownChecks(s):
+		c.affected[why] = append(c.affected[why], in)
+	case in.State == choice.Up:
+		s.warned = append(s.warned, own)
+	default:
+		s.failed = append(s.failed, own)
+		s.routed = s.routed || proxied.StillRouted(in.HealthEntry)
 	}
-	if !isContainerState(check) {
-		return check.Output == "" && check.Type != berth.CheckTTL // it has not run yet
-	}
-	return slices.Contains([]string{"starting", "restarting"}, check.Output) ||
-		strings.HasPrefix(check.Output, berth.OutputStopping) || strings.HasPrefix(check.Output, "exited")
-}
-
-func isContainerState(c *berth.Check) bool {
-	return strings.HasPrefix(c.CheckID, berth.DockerCheckPrefix)
-}
-
-func isMaintenance(c *berth.Check) bool {
-	return c.Type == berth.CheckMaintenance || c.CheckID == berth.NodeMaintenanceCheckID ||
-		strings.HasPrefix(c.CheckID, berth.ServiceMaintenancePrefix)
-}
-
-// worst returns the check that says most about the cause. When an agent is silent or a container
-// ends, the other checks only follow.
-func worst(checks []*berth.Check) *berth.Check {
-	rank := func(c *berth.Check) int {
-		switch {
-		case c.Status != berth.StatusCritical:
-			return 0
-		case c.CheckID == berth.NodeHealthCheckID || isContainerState(c):
-			return 2
-		}
-		return 1
-	}
-	if len(checks) == 0 {
-		return nil
-	}
-	return slices.MaxFunc(checks, func(a, b *berth.Check) int { return rank(a) - rank(b) })
 }
 
 func (f failure) since() time.Time {

@@ -13,22 +13,29 @@ import (
 // that getting worse does not look like the end of a problem.
 func (c *catalog) serviceProblems() (list []Problem) {
 	for _, s := range c.services {
-		failures, state := s.failed, "fail"
+		failures := s.failed
 		if len(failures) == 0 {
-			failures, state = s.warned, "warn"
+			failures = s.warned
 		}
 		if len(failures) == 0 {
 			continue
 		}
 		slices.SortStableFunc(failures, func(a, b failure) int { return a.since().Compare(b.since()) })
 		var nodes []string
+		state := "warn"
 		for _, f := range failures {
 			nodes = append(nodes, f.node)
+			if f.check.Status == berth.StatusCritical {
+				state = "fail"
+			}
 		}
 		kind, p := KindServiceDegraded, Problem{Service: s.Name, Nodes: sortedSet(nodes), Since: failures[0].since()}
 		share := "its only instance"
 		if all := s.Healthy + s.Failing + s.Drained; all > 1 {
 			share = fmt.Sprintf("%d of %d instances", len(failures), all)
+		}
+		if state == "warn" && len(s.failed) > 0 {
+			share += " (dns_config.only_passing)"
 		}
 		p.Why = fmt.Sprintf("checks %s for %s, on %s. %s", state, share, Names(p.Nodes), failures[0].output())
 		if s.Down {
@@ -38,9 +45,11 @@ func (c *catalog) serviceProblems() (list []Problem) {
 				p.What = s.Name + " has no healthy instance, but its proxy still routes it"
 			}
 		}
-		list = append(list, kind.New(p, s.Name))
+		p = kind.New(p, s.Name)
+		p.markDown(c.takenDown(ownChecks(s)))
+		list = append(list, p)
 	}
-	return list
+	return append(list, c.dependencyProblems()...)
 }
 
 func (c *catalog) crashes() (list []Problem) {
@@ -68,7 +77,7 @@ func (c *catalog) crash(node string, crash Crash) Problem {
 	if len(services) > 0 {
 		p.Service = services[0].Name
 	}
-	p.markDown(services)
+	p.markDown(append(services, c.takenDown(newCause(inContainer, node, crash.ContainerID))...))
 	if crash.Count > 1 && crash.StartError == "" {
 		p.Why += fmt.Sprintf(", and has crashed %d times", crash.Count)
 	}
@@ -120,7 +129,7 @@ func (c *catalog) hostProblems() (list []Problem) {
 					"retry_join. During `berth migrate`, a host that runs Consul needs nothing."
 			}
 		}
-		p.markDown(h.services)
+		p.markDown(c.takenDown(newCause(inHost, h.node, "")))
 		list = append(list, p)
 	}
 	return list

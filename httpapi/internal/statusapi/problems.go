@@ -86,8 +86,12 @@ func (h *Handlers) readableProblems(c *web.Call, all []problems.Problem) []probl
 	hiddenService := func(name string) bool { return !c.Reads(acl.Service, name) }
 	out := []problems.Problem{}
 	for _, p := range all {
+		p.Down = slices.DeleteFunc(slices.Clone(p.Down), hiddenService)
 		switch {
 		case readsProblem(c, p):
+		case len(p.Down) > 0 && (p.Kind == problems.KindServiceDown || p.Kind == problems.KindServiceDegraded):
+			p = problems.KindServiceDown.New(problems.Problem{Service: p.Down[0], Down: p.Down, Datacenter: p.Datacenter,
+				Since: p.Since, Why: "its checks follow something that the token may not read"}, p.ID)
 		case p.Kind == problems.KindCertificate && h.cfg.Store.Leader() == "":
 			// It is this agent's own, which can verify no token. `berth health` tells anybody as much.
 			p = p.Kind.New(problems.Problem{What: "This host has no valid host certificate",
@@ -95,7 +99,6 @@ func (h *Handlers) readableProblems(c *web.Call, all []problems.Problem) []probl
 		default:
 			continue
 		}
-		p.Down = slices.DeleteFunc(slices.Clone(p.Down), hiddenService)
 		if slices.ContainsFunc(p.Nodes, hiddenNode) {
 			p.Nodes, p.Why = nil, "the details need node:read"
 		}

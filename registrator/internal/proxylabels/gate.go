@@ -144,10 +144,11 @@ func (g *Gate) warmUp(c Container, proxy Listener, blocked bool, now time.Time) 
 
 // checks returns those of the proxy. undecided keeps the instance critical until a trial has ended.
 func (g *Gate) checks(def *berth.ServiceDefinition, proxy Listener, undecided bool) []*berth.CheckDefinition {
-	port := &berth.CheckDefinition{ID: "proxy-port:" + def.ID, Name: "Proxy's port", ServiceID: def.ID}
+	port := &berth.CheckDefinition{ID: proxied.PortCheckID(def.ID), Name: "Proxy's port", ServiceID: def.ID}
 	port.TCP, port.Interval = net.JoinHostPort(def.Address, strconv.Itoa(def.Port)), berth.Duration(intervalProcess)
-	state := &berth.CheckDefinition{ID: berth.DockerCheckPrefix + def.ID + ":proxy", Name: "Proxy's route", ServiceID: def.ID,
+	state := &berth.CheckDefinition{ID: proxied.RouteCheckID(def.ID), Name: "Proxy's route", ServiceID: def.ID,
 		Passive: true, Type: berth.CheckDocker, Status: berth.StatusPassing, Output: "not waiting"}
+	port.Notes, state.Notes = g.last.Container, g.last.Container
 	switch {
 	case proxy.Container == "" && g.last.Container != "":
 		port.Name = "Proxy's port, which the container " + g.last.Container + " had"
@@ -168,7 +169,7 @@ func (g *Gate) checks(def *berth.ServiceDefinition, proxy Listener, undecided bo
 	if proxy.ServiceID == "" {
 		return []*berth.CheckDefinition{port, state}
 	}
-	service := &berth.CheckDefinition{ID: "proxy-service:" + def.ID, Name: "Proxy's service", ServiceID: def.ID}
+	service := &berth.CheckDefinition{ID: proxied.ServiceCheckID(def.ID), Name: "Proxy's service", ServiceID: def.ID}
 	service.AliasService = proxy.ServiceID
 	return []*berth.CheckDefinition{port, state, service}
 }

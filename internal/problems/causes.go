@@ -1,0 +1,148 @@
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"berth"
+	"berth/internal/choice"
+	"berth/internal/proxied"
+	"berth/internal/text/plain"
+)
+
+// cause is what has to be repaired. All instances with the same cause share one problem.
+type cause struct{ in, node, name string }
+
+// The values of cause.in.
+const (
+	inHost      = "host"
+	inContainer = "container" // name is its ID
+	inService   = "service"
+	inProxy     = "proxy"
+	inInstance  = "instance" // name is the target of alias checks, which has no problem of its own
+)
+
+// noFault is the cause of an instance that is drained, starts or stops.
+var noFault = cause{}
+
+func newCause(in, node, name string) cause {
+	return cause{in, strings.ToLower(node), strings.ToLower(name)}
+}
+
+func ownChecks(s *service) cause { return newCause(inService, "", s.Name) }
+
+func (in *instance) container() cause {
+	return newCause(inContainer, in.Node.Name, in.Service.Meta[berth.MetaContainer])
+}
+
+// index lets causeOf find an instance. A container stands for one of its services, or else for its first host name.
+func (c *catalog) index(in *instance) {
+	c.troubled[newCause(inInstance, in.Node.Name, in.Service.ID)] = in
+	if choice.IsContainerState(in.Cause) && (c.troubled[in.container()] == nil || !proxied.Is(in.Service.Meta)) {
+		c.troubled[in.container()] = in
+	}
+}
+
+// causeOf follows an instance's checks to their cause. followers are the instances that have led here.
+func (c *catalog) causeOf(in *instance, followers []*instance) cause {
+	node, id := in.Node.Name, in.Service.Meta[berth.MetaContainer]
+	crash := c.findCrash(node, func(x Crash) bool { return id != "" && strings.HasPrefix(x.ContainerID, id) })
+	switch {
+	case in.State == choice.Drained:
+		return noFault
+	case in.Cause.ServiceID == "":
+		return newCause(inHost, node, "")
+	case in.State != choice.Up && crash != noFault:
+		return crash
+	case in.State != choice.Up && in.State != choice.Failing:
+		return noFault
+	case slices.Contains(followers, in): // aliases of each other
+	case proxied.ChecksProxy(in.Cause):
+		return c.causeOfProxy(in, append(followers, in))
+	case in.Cause.Type == berth.CheckAlias:
+		return c.causeOfAlias(in, in.Cause, append(followers, in))
+	case choice.IsContainerState(in.Cause) && proxied.Is(in.Service.Meta) && c.troubled[in.container()] != in:
+		return c.causeOf(c.troubled[in.container()], followers)
+	}
+	return ownChecks(in.of)
+}
+
+func (c *catalog) findCrash(node string, match func(Crash) bool) cause {
+	if r := c.Reports[node]; r != nil {
+		if i := slices.IndexFunc(r.Crashes, match); i >= 0 {
+			return newCause(inContainer, node, r.Crashes[i].ContainerID)
+		}
+	}
+	return noFault
+}
+
+// causeOfProxy prefers a problem that the proxy has anyway: its crash, or that of its service.
+func (c *catalog) causeOfProxy(in *instance, followers []*instance) cause {
+	why := c.findCrash(in.Node.Name, func(x Crash) bool { return x.Container == in.Cause.Notes })
+	for _, check := range in.Checks {
+		if check.CheckID == proxied.ServiceCheckID(check.ServiceID) {
+			why = cmp.Or(why, c.causeOfAlias(in, check, followers))
+		}
+	}
+	return cmp.Or(why, newCause(inProxy, in.Node.Name, ""))
+}
+
+func (c *catalog) causeOfAlias(in *instance, alias *berth.Check, followers []*instance) (why cause) {
+	node, id := cmp.Or(alias.Definition.AliasNode, in.Node.Name), alias.Definition.AliasService
+	target := newCause(inInstance, node, id)
+	switch {
+	case c.troubled[target] != nil:
+		why = c.causeOf(c.troubled[target], followers)
+	case id != "":
+		why = c.findCrash(node, func(x Crash) bool { return strings.HasPrefix(id, node+":"+x.Container+":") })
+	case alias.Definition.AliasNode == "": // an agent before 0.6.0 does not say what the check follows
+		target = ownChecks(in.of)
+	case slices.ContainsFunc(c.hosts, func(h failure) bool { return strings.EqualFold(h.node, node) }):
+		why = newCause(inHost, node, "")
+	}
+	if in.Service.Meta[berth.MetaSource] == berth.SourceDocker { // a host name starts, stops and is drained with its service
+		return why
+	}
+	return cmp.Or(why, target)
+}
+
+// takenDown returns the services of which the cause keeps an instance out of DNS.
+func (c *catalog) takenDown(why cause) (list []*service) {
+	for _, in := range c.affected[why] {
+		if in.State != choice.Up {
+			list = append(list, in.of)
+		}
+	}
+	return list
+}
+
+// dependencyProblems lists the proxies and the targets of aliases that fail other instances, and have no other problem.
+func (c *catalog) dependencyProblems() (list []Problem) {
+	for why, followers := range c.affected {
+		if why.in != inProxy && why.in != inInstance {
+			continue
+		}
+		first := failure{followers[0].Node.Name, followers[0].Cause}
+		names := sortedSet(plain.Each(followers, func(in *instance) string { return in.of.Name }))
+		p := Problem{Service: followers[0].of.Name, Since: first.since(), Why: first.output()}
+		p.Nodes = sortedSet(plain.Each(followers, func(in *instance) string { return in.Node.Name }))
+		if why.in == inProxy {
+			proxies := sortedSet(plain.Each(followers, func(in *instance) string { return in.Cause.Notes }))
+			proxy := strings.TrimSpace("The proxy " + strings.TrimPrefix(Names(proxies), ", ")) // a process has no name
+			p.Node, p.What = first.node, fmt.Sprintf("%s on %s does not serve %s", proxy, first.node, Names(names))
+			p.Remedy = "Start or repair the proxy on that host. Its names then return by themselves."
+		} else {
+			p.What = fmt.Sprintf("%s is missing or not healthy, and the checks of %s follow it",
+				excerpt(cmp.Or(why.name, why.node)), Names(names))
+			p.Remedy = "Bring it back, or correct alias_service and alias_node of those checks."
+		}
+		kind := KindServiceDegraded
+		if p.markDown(c.takenDown(why)); len(p.Down) > 0 {
+			kind = KindServiceDown
+		}
+		list = append(list, kind.New(p, why.in, why.node, why.name))
+	}
+	return list
+}
