@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"berth/daemon/internal/agenttoken"
 	"berth/internal/acl"
 	"berth/internal/choice"
+	"berth/internal/problems"
 	"berth/store"
 	"berth/store/state"
 )
@@ -15,6 +17,13 @@ import (
 // situation returns what this agent's DNS chooses a service's instances from.
 func (d *daemon) situation(ctx context.Context, service string) choice.Situation {
 	return d.dns.Situation(ctx, service, d.view.Whole().Service(service))
+}
+
+// hiddenMachine names the machine of the site that a service's short name hides, or returns "".
+func (d *daemon) hiddenMachine(ctx context.Context, service string) string {
+	ctx, cancel := context.WithTimeout(ctx, time.Second) // `berth explain` waits for it
+	defer cancel()
+	return cmp.Or(problems.HiddenName(ctx, d.dns, service), d.dns.ShadowedMachine(ctx, service))
 }
 
 // monitored is problems.Cluster.

@@ -457,7 +457,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 		c.Networks, c.Bridges = d.docker.Networks, d.docker.Bridges
 	}
 	c.AcceptDatacenter, c.DNSDomain, c.Situation = d.store.AcceptDatacenter, d.cfg.DNS.Zone.Domain, d.situation
-	c.LostByAccepting = d.store.LostByAccepting
+	c.LostByAccepting, c.HiddenMachine = d.store.LostByAccepting, d.hiddenMachine
 	c.Certificates = certificates{store.NewCertificates(d.store), d}
 	c.Resolve = func(ctx context.Context, name, recordType string) (berth.Resolution, error) {
 		return d.dns.Resolve(ctx, name, recordType) // made after the API

@@ -121,10 +121,15 @@ checks, ` + "`/v1/health/checks/`" + ` at changes of its instances, and ACL read
 - ` + "`/v1/agent/resolve?name=web.service.consul&type=SRV`" + ` returns a host's DNS response.
 - ` + "`/v1/agent/reach/web`" + ` returns the [advice](troubleshooting.md#a-request-does-not-arrive) on calling a
   service from the agent's host. Each group in ` + "`Clients`" + ` has a ` + "`URL`" + `, or ` + "`Why`" + ` it has
-  none. The agent reads its own replica and connects to no instance. Without a readable instance, the object is empty.
+  none. The agent reads its own replica and connects to no instance. Without a readable instance, the object has at most
+  the DNS options ` + "`OnlyPassing`" + ` and ` + "`LastKnown`" + `. With ` + "`?hides`" + `, a note names a machine that the short name hides.
   ` + "`dc=`" + ` asks that datacenter for the instances, and ` + "`?snippets`" + ` adds those of the [web UI](operations.md#the-web-ui).
   ` + "`URLs`" + ` has [the service's URLs](calling.md#the-urls-of-a-service), the best first.
 - ` + "`/v1/agent/urls`" + ` maps each service of the agent's datacenter to its best URL, if it has one.
+- ` + "`/v1/catalog/instances`" + ` lists all instances by node, with their [verdicts](redeploy.md#verdicts). ` + "`only-passing=`" + ` overrides
+  that option of the responding agent. A blocking query may return only the changed nodes, without ` + "`Verdict`" + ` and ` + "`Reason`" + `.
+  Read the whole list again when ` + "`Rules`" + ` changes.
+- The ` + "`Definition`" + ` of an alias check has its ` + "`AliasNode`" + ` and ` + "`AliasService`" + `.
 - Both maintenance endpoints take ` + "`for=30m`" + ` (1s to 720h). The check then has ` + "`Until`" + `, the end in Unix nanoseconds,
   and ` + "`By`" + `, the requester's AccessorID. For an instance, node:write on its host with service:read is enough.
 - With ` + "`?live`" + `, a read of nodes, instances or checks, or of ` + "`/v1/health/undrained/`" + `, gets what the agent's DNS has while the

@@ -80,6 +80,8 @@ type Config struct {
 	DNSListeners func() (addrs []string, hostResolver bool)
 	// Situation returns what DNS chooses a service's instances from; nil: the catalog alone.
 	Situation func(ctx context.Context, service string) choice.Situation
+	// HiddenMachine names the machine that a service's short name hides, or returns ""; nil: none.
+	HiddenMachine func(ctx context.Context, service string) string
 	// Live serves the parameter live; nil: it has no effect.
 	Live diagapi.Live
 

@@ -157,8 +157,8 @@ func (a Agent) Containers(ctx context.Context, q ContainerQuery) ([]berth.Contai
 }
 
 // Reach returns how the agent's host and its containers can call a service.
-func (a Agent) Reach(ctx context.Context, service string) (serviceurl.Report, error) {
-	return get[serviceurl.Report](ctx, a.c, "/v1/agent/reach/"+Segment(service), nil)
+func (a Agent) Reach(ctx context.Context, service string, params ...string) (serviceurl.Report, error) {
+	return get[serviceurl.Report](ctx, a.c, "/v1/agent/reach/"+Segment(service), Query(params...))
 }
 
 // Resolve has the DNS of a node's agent answer one query. An empty node is this agent.

@@ -68,7 +68,7 @@ func (s *Shadows) Update(ctx context.Context, dns Resolver) (changed bool) {
 		if !old.due() {
 			continue
 		}
-		found := shadow{hiddenName(ctx, dns, service), time.Now()}
+		found := shadow{HiddenName(ctx, dns, service), time.Now()}
 		s.mu.Lock()
 		s.known[service] = found
 		s.mu.Unlock()
@@ -77,7 +77,8 @@ func (s *Shadows) Update(ctx context.Context, dns Resolver) (changed bool) {
 	return changed
 }
 
-func hiddenName(ctx context.Context, dns Resolver, service string) string {
+// HiddenName returns the name in a search domain that a service's short name hides, or "". It blocks.
+func HiddenName(ctx context.Context, dns Resolver, service string) string {
 	ctx, cancel := context.WithTimeout(ctx, shadowTimeout)
 	defer cancel()
 	lookup := func(name string) (data []string) {

@@ -59,6 +59,12 @@ func (h *Handlers) AgentReach(c *web.Call) (any, error) {
 	others := &otherServices{store: h.cfg.Store, call: c}
 	in.OnNode, in.Proxies = others.onNode, others.proxies()
 	report := serviceurl.Explain(in)
+	if c.Form.Has("hides") && h.cfg.Hides != nil && c.Datacenter == "" && !strings.Contains(c.Tail, ".") {
+		if machine := h.cfg.Hides(c.Ctx, c.Tail); machine != "" {
+			report.Notes = append(report.Notes, fmt.Sprintf("The short name %s means this service, and hides the machine %s. "+
+				"To give it back, rename the service, or add %[1]s to dns_config.short_names_exclude.", c.Tail, machine))
+		}
+	}
 	return report, others.err
 }
 

@@ -3,6 +3,7 @@ package explaincmd
 import (
 	"berth"
 	"berth/cmd/berth/internal/cli"
+	"berth/internal/problems"
 	"berth/internal/serviceurl"
 )
 
@@ -10,7 +11,8 @@ import (
 type explanation struct {
 	Containers []explainedContainer
 	Services   []explainedService
-	Host       *hostTrace `json:",omitempty"`
+	Host       *hostTrace         `json:",omitempty"`
+	Crashes    []problems.Problem `json:",omitempty"`
 }
 
 type explainedContainer struct {

@@ -98,7 +98,11 @@ func (m *nameMatch) print(arg string, containersErr error) {
 			e.Errorf("Warning: the name may mean more than this: %v", plain.Line(err.Error()))
 		}
 	}
-	section := sections(e)
+	section, crashes := sections(e), m.crashes()
+	for _, p := range crashes {
+		section()
+		field(e, "Crashed", fmt.Sprintf("%s on %s: %s. %s", p.Container, p.Node, p.Why, p.Remedy))
+	}
 	if m.trace != nil {
 		section()
 		m.trace.print(e)
@@ -124,7 +128,7 @@ func (m *nameMatch) print(arg string, containersErr error) {
 		services = append(services, m.explainService(service))
 	}
 	result := newExplanation(m.containers, services)
-	result.Host = m.trace
+	result.Host, result.Crashes = m.trace, crashes
 	e.Result(result)
 	if more := len(m.explained) - maxExplained; more > 0 {
 		e.Errorf("Warning: %d more services are not shown; name one of them", more)

@@ -24,7 +24,7 @@ func (m *nameMatch) explainService(service string) explainedService {
 		return m.listInstances(service, "The service is in another datacenter. "+
 			"For a URL, run `berth explain` on a host of "+m.datacenter+".")
 	}
-	r, err := e.Agent.Agent().Reach(e.Ctx, service)
+	r, err := e.Agent.Agent().Reach(e.Ctx, service, "hides", "true")
 	switch {
 	case client.HasStatus(err, http.StatusNotFound):
 		return m.listInstances(service, "The agent is an older release, and cannot say which address works from here. "+

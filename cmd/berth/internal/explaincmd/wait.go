@@ -76,9 +76,10 @@ type sighting struct {
 	local   []candidate // containers of this host
 	service []candidate // instances of the service, or else of containers on other hosts
 
-	repeated []string // the names in service that are instances of the containers in local
-	unserved []string // this host's running containers that ask for the service, if only other hosts serve it
-	notes    []string // on what is healthy
+	repeated  []string // the names in service that are instances of the containers in local
+	unserved  []string // this host's running containers that ask for the service, if only other hosts serve it
+	notes     []string // on what is healthy
+	leftAlone []string // the names that keep the address that they have elsewhere
 }
 
 func (c *waitCommand) Run(e *cli.Env, args []string) int {
@@ -117,7 +118,7 @@ func (c *waitCommand) await(e *cli.Env, began time.Time) int {
 	for {
 		seen, err := c.look(e)
 		if healthy, enough := c.verdict(seen); err == nil && enough {
-			c.report(e, healthy, seen.unserved)
+			c.report(e, healthy, seen)
 			for _, note := range seen.notes {
 				e.Errorf("Note: %s", plain.Line(note))
 			}
@@ -162,14 +163,19 @@ func (c *waitCommand) look(outer *cli.Env) (sighting, error) {
 const shortID = 12
 
 // report says what is healthy. Scripts read that line, so what the argument has turned out to mean is a note.
-func (c *waitCommand) report(e *cli.Env, healthy []candidate, unserved []string) {
+func (c *waitCommand) report(e *cli.Env, healthy []candidate, seen sighting) {
 	var names, inDNS []string
 	for _, x := range healthy {
 		names, inDNS = append(names, x.name), append(inDNS, x.inDNS...)
 	}
 	slices.Sort(names)
 	slices.Sort(inDNS)
-	inDNS = slices.Compact(inDNS)
+	alone := func(name string) bool { return slices.Contains(seen.leftAlone, strings.ToLower(name)) }
+	if alone(c.name) {
+		e.Printf("%s does not lead to its healthy instances: %s", c.name, strings.Join(names, ", "))
+		return
+	}
+	inDNS = slices.DeleteFunc(slices.Compact(inDNS), alone)
 	subject, dnsNames := c.name, strings.Join(inDNS, " and ")
 	if len(inDNS) > few {
 		dnsNames = plain.Some(inDNS, few, plain.Line)
@@ -182,9 +188,9 @@ func (c *waitCommand) report(e *cli.Env, healthy []candidate, unserved []string)
 	if !isID && dnsNames != "" {
 		e.Errorf("Note: its name in DNS is %s", plain.Line(dnsNames))
 	}
-	if len(unserved) > 0 {
+	if len(seen.unserved) > 0 {
 		e.Errorf("Note: no instance on this host is healthy yet; to wait for that, run `berth wait %s`",
-			plain.Line(strings.Join(unserved, " ")))
+			plain.Line(strings.Join(seen.unserved, " ")))
 	}
 }
 

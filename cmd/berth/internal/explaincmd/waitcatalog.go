@@ -37,6 +37,7 @@ type catalogLook struct {
 	answers     map[string]berth.Resolution // by service
 	reports     []berth.ContainerReport     // of this host, once localContainers has read them
 	judged      []string                    // the instances whose faults a local container reports
+	leftAlone   []string                    // the names that keep the address that they have elsewhere
 	notes       []string                    // on healthy instances whose name is not proven
 }
 
@@ -92,6 +93,7 @@ func (c *waitCommand) lookInCatalog(e *cli.Env) (seen sighting, err error) {
 	if seen.service, err = l.candidates(entries); err == nil && !c.serviceOnly && len(seen.local) == 0 {
 		seen.unserved = l.unserved(entries)
 	}
+	seen.leftAlone = l.leftAlone
 	seen.notes = slices.Compact(slices.Sorted(slices.Values(l.notes)))
 	return seen, err
 }
@@ -245,15 +247,18 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 		return []string{"its proxy has not served " + service + ": " + proxied.WhyUnproven(x)}, nil
 	}
 	if a.Verdict == choice.FewerPaths {
-		return []string{service + " does not lead here: " + a.Reason}, nil
+		return []string{service + " leads to another host, which serves more of its paths"}, nil
 	}
 	name, recordType := l.nameInDNS(x.Service), "SRV"
 	partial := proxied.Is(x.Service.Meta) && proxied.ServesAPart(x)
 	if proof != proxied.Served || partial { // an upstream may have the name
 		name, recordType = proxied.Sample(name), ""
 	}
-	if proof != proxied.Served {
-		l.notes = append(l.notes, proofNote(x, l.services[service]))
+	if a.Verdict == choice.LeftAlone && len(choice.Claiming(l.services[service])) == 0 {
+		l.leftAlone = append(l.leftAlone, service)
+		l.notes = append(l.notes, service+" is left alone, and resolves as it did without its label: "+a.Reason)
+	} else if proof != proxied.Served {
+		l.notes = append(l.notes, "a route of "+service+" is not proven: "+proxied.WhyUnproven(x))
 	}
 	r, known := l.answers[service]
 	if !known {
@@ -267,16 +272,10 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 			r.Name, r.Status, plain.Operand(service))}, nil
 	}
 	if partial && proof == proxied.Served && r.Type != "SRV" && !anyAt(l.services[service], r.Answers[0].Data) {
+		l.leftAlone = append(l.leftAlone, service)
 		l.notes = append(l.notes, service+" is left alone: "+proxied.WhyYields(service))
 	}
 	return nil, nil
-}
-
-func proofNote(x *berth.HealthEntry, all []*berth.HealthEntry) string {
-	if proxied.LeftAlone(x.Service.Meta) && len(choice.Claiming(all)) == 0 {
-		return x.Service.Name + " is left alone, and resolves as it did without its label: " + proxied.WhyUnproven(x)
-	}
-	return "a route of " + x.Service.Name + " is not proven: " + proxied.WhyUnproven(x)
 }
 
 // findLocal returns the containers of the agent's host that the name means, and the agent's reports of all.

@@ -1,0 +1,25 @@
+package explaincmd
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"berth/internal/problems"
+)
+
+// crashes returns the first few open crashes of the name's containers and services. Between two crashes a container looks
+// as if it were starting, or even healthy.
+func (m *nameMatch) crashes() []problems.Problem {
+	ctx, cancel := context.WithTimeout(m.e.Ctx, time.Second)
+	defer cancel()
+	agent := m.e.Agent.In(m.datacenter)
+	agent.Warn, agent.Refused = nil, nil
+	all, _, _ := agent.Health().Problems(ctx) // the rest is worth showing without them
+	all = slices.DeleteFunc(all, func(p problems.Problem) bool {
+		its := func(r located) bool { return r.Name == p.Container && cmp.Or(r.node, m.node) == p.Node }
+		return p.Kind != problems.KindCrash || !slices.Contains(m.explained, p.Service) && !slices.ContainsFunc(m.containers, its)
+	})
+	return all[:min(len(all), few)]
+}
