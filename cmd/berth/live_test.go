@@ -45,13 +45,19 @@ func startLive(t *testing.T, args ...string) *liveAgent {
 // startLiveWith is startLive without -dev, for an agent that wants a token.
 func startLiveWith(t *testing.T, token string, args ...string) *liveAgent {
 	t.Helper()
+	return startLiveResolving(t, token, testutil.NoResolver, args...)
+}
+
+// startLiveResolving is startLiveWith with a variable that names the agent's resolv.conf.
+func startLiveResolving(t *testing.T, token, resolver string, args ...string) *liveAgent {
+	t.Helper()
 	pid := os.Getpid()
 	ip := fmt.Sprintf("127.%d.%d.%d", 1+pid>>8%250, pid%256, liveAgents.Add(1))
 	a := &liveAgent{t: t, addr: ip + ":18500", token: token}
 	set := flag.NewFlagSet("agent", flag.ContinueOnError)
 	sources := options.Sources{Version: version}
 	// Commands run in this process, so their idle connections outlive them.
-	sources.Environ = []string{testutil.NoResolver, "BERTH_LIMITS_HTTP_MAX_CONNS_PER_CLIENT=0"}
+	sources.Environ = []string{resolver, "BERTH_LIMITS_HTTP_MAX_CONNS_PER_CLIENT=0"}
 	options.AgentFlags(set, &sources)
 	testutil.NoError(t, set.Parse(append([]string{
 		"-docker", "off", "-node", "n1", "-bind", ip, "-client", ip, "-http-port", "18500", "-dns-port", "-1",

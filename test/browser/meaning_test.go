@@ -128,3 +128,15 @@ func TestMeaning_ContainersAreGroupedByTitle(t *testing.T) {
 	testutil.Equal(t, value[[]string](p, `[...document.querySelectorAll(".reason")].map((e) => e.innerText.replace(/\s+/g, " "))`),
 		[]string{"The container has no port job on host-1 Publish one.", "A label is misspelt news on host-1 Correct it."})
 }
+
+// With only_passing, DNS omits an instance in warning, so the page must not count on it.
+func TestMeaning_OnlyPassing(t *testing.T) {
+	t.Parallel()
+	a := startServer(t, "host-1", "", "-config", "dns_config: {only_passing: true}")
+	a.service("shop", "shop-1", "passing", "")
+	a.service("shop", "shop-2", "warning", "429")
+	p := newPage(t, a.url, "services/shop")
+	p.says("1 of 2 out")
+	p.until(`document.querySelector("tr button.act").click() || true`)
+	p.says("No healthy instance will be left")
+}

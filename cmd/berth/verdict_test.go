@@ -1,0 +1,245 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"berth"
+	"berth/internal/apitypes"
+	"berth/internal/client"
+	"berth/internal/problems"
+	"berth/internal/serviceurl"
+	"berth/internal/testkit/testutil"
+)
+
+// instanceState is a state in which the catalog can have an instance.
+type instanceState struct {
+	name, status, output      string
+	backup, weightless, fault bool
+}
+
+var instanceStates = []instanceState{
+	{name: "passing", status: "passing"},
+	{name: "warning", status: "warning", output: "429", fault: true},
+	{name: "critical", status: "critical", output: "500", fault: true},
+	{name: "stalled", status: "critical", output: berth.OutputTimedOut, fault: true},
+	{name: "drained", status: "passing"},
+	{name: "backup", status: "passing", backup: true},
+	{name: "warningbackup", status: "warning", output: "429", backup: true, fault: true},
+	{name: "weightless", status: "warning", output: "429", weightless: true, fault: true},
+}
+
+// addresses sends a query to the agent's DNS port.
+func (a *liveAgent) addresses(service string) (list []string) {
+	host, _, _ := net.SplitHostPort(a.addr)
+	r, err := dns.Exchange(new(dns.Msg).SetQuestion(service+".service.consul.", dns.TypeA), host+":18600")
+	testutil.NoError(a.t, err)
+	for _, record := range r.Answer {
+		list = append(list, record.(*dns.A).A.String())
+	}
+	slices.Sort(list)
+	return list
+}
+
+func (a *liveAgent) put(path string, body any) {
+	a.t.Helper()
+	testutil.NoError(a.t, a.client().Call(a.t.Context(), http.MethodPut, path, nil, body, nil))
+}
+
+func (a *liveAgent) register(service string, n int, s instanceState) {
+	id := fmt.Sprint(service, n)
+	weights := berth.Weights{Passing: 1, Warning: 1}
+	if s.weightless {
+		weights.Warning = 0
+	}
+	a.put("/v1/agent/service/register", map[string]any{
+		"ID": id, "Name": service, "Address": fmt.Sprint("127.0.9.", n), "Weights": weights,
+		"Meta": map[string]string{berth.MetaDNSBackup: fmt.Sprint(s.backup)}, "Check": map[string]string{"TTL": "1h", "Status": "passing"},
+	})
+	a.put("/v1/agent/check/update/service:"+id, map[string]string{"Status": s.status, "Output": s.output})
+	if s.name == "drained" {
+		a.want("maint", "-enable", "-service", id)
+	}
+}
+
+func printed[T any](a *liveAgent, args ...string) T {
+	a.t.Helper()
+	v, err := client.Decode[T]([]byte(a.run(slices.Insert(args, 1, "-format=json")...).stdout))
+	testutil.NoError(a.t, err)
+	return v
+}
+
+// Each pair of states is a service. What the commands, the metrics and the web UI's data say of it must be what DNS does.
+func TestVerdict_EveryConsumerAgreesWithDNS(t *testing.T) {
+	for _, options := range []string{
+		"hold_last_healthy: 0s", "hold_last_healthy: 0s, only_passing: true, empty_service: nodata",
+		"hold_last_healthy: 1h", "hold_last_healthy: 1h, only_passing: true",
+	} {
+		t.Run(options, func(t *testing.T) {
+			a := startLive(t, "-dns-port", "18600", "-config", "dns_config: {"+options+"}")
+			pairs := map[string][2]instanceState{}
+			for _, first := range instanceStates {
+				for _, second := range instanceStates {
+					service := first.name + "-" + second.name
+					pairs[service] = [2]instanceState{first, second}
+					a.register(service, 1, first)
+					a.register(service, 2, second)
+				}
+			}
+			a.register("last", 1, instanceState{status: "critical"})
+			var all overall
+			testutil.Eventually(t, 20*time.Second, 50*time.Millisecond, func() error { return all.read(a) })
+			for service, pair := range pairs {
+				all.compare(a, service, pair)
+				compareDrain(a, service, pair)
+			}
+		})
+	}
+}
+
+// overall has what is said of all services at once.
+type overall struct {
+	down    []string // by doctor
+	metrics string
+	listed  []struct{ Service, Address, Verdict, Reason string }
+	fleet   apitypes.Fleet
+}
+
+func (o *overall) read(a *liveAgent) error {
+	o.down = nil
+	for _, p := range printed[[]problems.Problem](a, "doctor") {
+		o.down = append(o.down, p.Down...)
+	}
+	if !slices.Contains(o.down, "last") {
+		return fmt.Errorf("doctor lacks the last service: %v", o.down)
+	}
+	response, err := a.client().Open(a.t.Context(), http.MethodGet, "/v1/agent/metrics", client.Query("format", "prometheus"), nil)
+	testutil.NoError(a.t, err)
+	defer func() { _ = response.Body.Close() }()
+	text, err := io.ReadAll(response.Body)
+	testutil.NoError(a.t, err)
+	o.metrics, o.listed = string(text), printed[[]struct{ Service, Address, Verdict, Reason string }](a, "instances")
+	o.fleet, err = a.client().Stale().Catalog().Fleet(a.t.Context())
+	return err
+}
+
+// served reports whether DNS has an address of the service, other than one that it holds as a last resort.
+func served(a *liveAgent, service string, pair [2]instanceState) bool {
+	return slices.ContainsFunc(a.addresses(service), func(address string) bool {
+		return pair[address[len(address)-1]-'1'].name != "stalled"
+	})
+}
+
+func (o *overall) compare(a *liveAgent, service string, pair [2]instanceState) {
+	addresses, up := a.addresses(service), served(a, service, pair)
+	same := func(who string, got, want any) {
+		if fmt.Sprint(got) != fmt.Sprint(want) {
+			a.t.Errorf("%s, for which DNS has %v: %s gives %v, want %v", service, addresses, who, got, want)
+		}
+	}
+	var inUI, inList []string
+	healthyInUI := false
+	for _, x := range o.fleet.Nodes[0].Instances {
+		healthyInUI = healthyInUI || x.Service == service && x.State == "healthy"
+		if x.Service == service && x.Verdict == "chosen" {
+			inUI = append(inUI, x.Address)
+		}
+	}
+	for _, x := range o.listed {
+		if x.Service == service && x.Verdict == "chosen" {
+			inList = append(inList, x.Address)
+		} else if x.Service == service {
+			same("a reason in instances", x.Reason != "", true)
+		}
+	}
+	slices.Sort(inList)
+	same("the web UI's verdict", inUI, addresses)
+	same("the web UI's state", healthyInUI, up)
+	same("instances", inList, addresses)
+	explained := printed[struct{ Services []serviceurl.Report }](a, "explain", service).Services[0]
+	same("explain", explained.Clients[len(explained.Clients)-1].A, addresses)
+	same("wait", a.run("wait", "-timeout=1ns", service).status == 0, up)
+	down := !up && (pair[0].fault || pair[1].fault)
+	same("doctor", slices.Contains(o.down, service), down)
+	same("the metric", strings.Contains(o.metrics, `berth_service_down{datacenter="dc1",service="`+service+`"} 1`), down)
+}
+
+func compareDrain(a *liveAgent, service string, pair [2]instanceState) {
+	before := served(a, service, pair)
+	refused := a.run("drain", service+"1").status != 0
+	said := a.want("drain", "-yes", "-wait", service+"1")
+	if after := served(a, service, pair); refused != (before && !after) {
+		a.t.Errorf("%s: served before the drain: %v, and after it: %v; refused: %v\n%s", service, before, after, refused, said)
+	}
+}
+
+func TestVerdict_ADrainSaysThatLastKnownKeepsTheAddress(t *testing.T) {
+	a := startLive(t, "-dns-port", "18600", "-config", "dns_config: {empty_service: last_known}")
+	a.register("web", 1, instanceStates[0])
+	a.want("wait", "web")
+	before := a.addresses("web")
+	if said := a.want("drain", "-yes", "-wait", "web"); !strings.Contains(said, "will keep its last addresses") {
+		t.Error(said)
+	}
+	testutil.Equal(t, a.addresses("web"), before)
+}
+
+func TestVerdict_AliasesShareTheProblemOfTheirTarget(t *testing.T) {
+	a := startLive(t)
+	a.register("db", 1, instanceState{status: "critical"})
+	for name, target := range map[string]string{"api": "db1", "shop": "api"} {
+		a.put("/v1/agent/service/register", map[string]any{"Name": name, "Check": map[string]string{"AliasService": target}})
+	}
+	await := func(want string) {
+		testutil.Eventually(t, 20*time.Second, 50*time.Millisecond, func() error {
+			list, _, err := a.client().Health().Problems(t.Context())
+			if len(list) != 1 || fmt.Sprint(list[0].What, list[0].Down) != want {
+				return fmt.Errorf("got %+v, want %s", list, want)
+			}
+			return err
+		})
+	}
+	await("db is down: no instance is healthy[api db shop]")
+	a.put("/v1/agent/service/deregister/db1", nil)
+	await("db1 is missing or not healthy, and the checks of api, shop follow it[api shop]")
+}
+
+func TestExplain_NamesTheMachineThatAShortNameHides(t *testing.T) {
+	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
+	testutil.NoError(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	site := map[string]string{"mail.corp.example.": "127.0.9.25", "nas.": "127.0.9.26", "same.corp.example.": "127.0.9.1"}
+	go func() {
+		_ = dns.ActivateAndServe(nil, conn, dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
+			r, name := new(dns.Msg).SetReply(q), q.Question[0].Name
+			if address := site[strings.ToLower(name)]; address != "" && q.Question[0].Qtype == dns.TypeA {
+				r.Answer = []dns.RR{&dns.A{Hdr: dns.RR_Header{Name: name, Rrtype: dns.TypeA, Class: dns.ClassINET}, A: net.ParseIP(address)}}
+			}
+			r.RecursionAvailable = true
+			_ = w.WriteMsg(r)
+		}))
+	}()
+	resolvConf := filepath.Join(t.TempDir(), "resolv.conf")
+	testutil.NoError(t, os.WriteFile(resolvConf, []byte("search corp.example\n"), 0o600))
+	a := startLiveResolving(t, "", "BERTH_DNS_CONFIG_RESOLV_CONF="+resolvConf,
+		"-dev", "-dns-port", "18600", "-recursor", conn.LocalAddr().String())
+	for service, want := range map[string]string{
+		"mail": "mail.corp.example", "nas": "nas at 127.0.9.26", "n1": "n1.node.consul", "same": "", "web": "",
+	} {
+		a.register(service, 1, instanceStates[0])
+		a.want("wait", service)
+		_, rest, _ := strings.Cut(a.want("explain", service), "hides the machine ")
+		got, _, _ := strings.Cut(rest, ". ")
+		testutil.Equal(t, got, want)
+	}
+}

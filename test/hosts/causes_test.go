@@ -1,0 +1,48 @@
+//go:build hosts
+
+package hosts
+
+import (
+	"fmt"
+	"testing"
+
+	"berth/internal/testkit/lab"
+)
+
+// TestCauses breaks things on a client, and reads what the server says of them.
+func TestCauses(t *testing.T) {
+	l := lab.New(t)
+	hosts := l.Cluster(2, exampleImage)
+	server, a := hosts[0], hosts[1]
+	onlyProblem := func(text string) {
+		t.Helper()
+		server.Await(fmt.Sprintf(`berth doctor -format=json >list || true; cat list; [ $(grep -c '"ID"' list) = 1 ]; grep -q %q list`, text))
+	}
+
+	t.Log("a stopped proxy")
+	startOwnProxies(l, a)
+	server.Sh("berth domain add -proxy-labels -proof=false example.com")
+	a.Sh("for n in a b c; do docker run -d --name $n -l caddy=$n.example.com berth-webapp 8080; done; berth wait a b c")
+	a.Sh("docker stop proxy")
+	onlyProblem("The proxy proxy on " + a.Name + " does not serve a.example.com, b.example.com, c.example.com")
+	a.Sh("docker start proxy")
+	server.Await("berth doctor")
+
+	t.Log("a container that keeps crashing")
+	a.Sh("docker run -d --name job --restart always -p 8081:8080 -l SERVICE_NAME=jobs berth-webapp -no-such-flag")
+	server.Await("berth explain jobs >said; cat said; head -1 said | grep 'exited with code 2'")
+	a.Sh("docker rm -f job")
+
+	t.Log("a check that fails without an output")
+	a.Sh("echo 'discard_check_output: true' >/etc/berth/quiet.yaml; systemctl restart berth")
+	a.Sh("docker run -d --name mute -p 8082:9 -l SERVICE_NAME=mute -l SERVICE_CHECK_HTTP=/ berth-webapp 8080")
+	onlyProblem("mute is down")
+	a.Sh("docker rm -f mute")
+
+	t.Log("only_passing on one host")
+	a.Sh(`echo 'dns_config: {only_passing: true}' >/etc/berth/strict.yaml
+		echo 'services: [{name: busy, check: {ttl: 1h, status: warning}}]' >>/etc/berth/strict.yaml; berth reload`)
+	a.Await("berth instances busy | grep 'not in DNS'")
+	a.Sh("getent hosts busy.service.consul. && exit 1; true")
+	onlyProblem("busy is down for the clients of " + a.Name)
+}
